@@ -301,8 +301,8 @@ void rn_cluster_tick(struct rn_cluster *c, uint64_t now_ns) {
       continue;
     c->stats.failed++;
     rn_verdict_silence(c, a, false, now_ns);
-    /* The list may have changed: start again. Terminates, because each pass leaves one fewer that
-     * is due. */
+    /* The list may have changed: start again. The loop ends, because each pass leaves one overdue
+     * request fewer. */
     next = c->open.next;
   }
   if (c->quarter_ns <= now_ns)
@@ -374,7 +374,7 @@ int rn_cluster_heard(struct rn_cluster *c, const struct rn_addr *from, uint64_t 
   if (m.type == RN_SWIM_PING_REQ)
     return on_ping_req(c, &m, request, sender, now_ns);
   c->stats.pings++;
-  /* Answer the sender before we ping it: it waits. */
+  /* Answer first, because the sender is waiting. Then ping it, if it is a stranger. */
   rn_msg_ack(c, request, &m);
   if (sender == NULL) {
     const struct rn_addr there = rn_msg_complete(&m.addr, from);

@@ -18,7 +18,7 @@
 /* Largest message, in bytes: it fits one frame of one packet, because the published crate reads
  * only once. */
 #define RN_CLUSTER_MSG_MAX 1100u
-/* Of these, the largest update about this node. Every Ack contains it. */
+/* Largest update about this node, in bytes. Every Ack in this node's name contains that update. */
 #define RN_CLUSTER_SELF_MAX  500u
 #define RN_CLUSTER_ASKS_MAX  128u /* requests that this node has open */
 #define RN_CLUSTER_RELAY_MAX 16u  /* of these, Pings that peers requested by PingReq */
@@ -83,22 +83,22 @@ struct rn_cluster_io {
 };
 
 struct rn_cluster_stats {
-  uint64_t asks;         /* requests sent */
-  uint64_t answers;      /* requests answered */
-  uint64_t empty;        /* requests whose stream ended without bytes */
-  uint64_t failed;       /* requests without a connection, or without an answer in time */
-  uint64_t asks_limit;   /* requests not sent: RN_CLUSTER_ASKS_MAX were open */
-  uint64_t pings;        /* received */
-  uint64_t ping_reqs;    /* received */
-  uint64_t relays_limit; /* PingReqs not tried: RN_CLUSTER_RELAY_MAX were open */
-  uint64_t syncs;        /* members to which we began to send our whole table */
-  uint64_t syncs_limit;  /* whole tables not sent: too many at a time */
-  uint64_t watch_limit; /* members that each round should ping and does not: RN_CLUSTER_WATCH_MAX */
-  uint64_t suspicions;  /* begun by this node */
+  uint64_t asks;          /* requests sent */
+  uint64_t answers;       /* requests answered */
+  uint64_t empty;         /* requests whose stream ended without bytes */
+  uint64_t failed;        /* requests without a connection, or without an answer in time */
+  uint64_t asks_limit;    /* requests not sent: RN_CLUSTER_ASKS_MAX were open */
+  uint64_t pings;         /* received */
+  uint64_t ping_reqs;     /* received */
+  uint64_t relays_limit;  /* PingReqs not tried: RN_CLUSTER_RELAY_MAX were open */
+  uint64_t syncs;         /* members to which we began to send our whole table */
+  uint64_t syncs_limit;   /* whole tables not sent: too many at a time */
+  uint64_t watch_limit;   /* members not watched: above RN_CLUSTER_WATCH_MAX */
+  uint64_t suspicions;    /* begun by this node */
   uint64_t confirmations; /* of a suspicion that existed already */
   uint64_t reprieves;     /* missing answers that phi did not find unusual */
   uint64_t vouched;       /* published nodes marked Alive again, because they answered */
-  /* Ticks that came much too late: what is overdue then says nothing about other nodes. */
+  /* Ticks that came over half an interval late. Deadlines are then extended by the lost time. */
   uint64_t lost_time;
   uint64_t bad_messages; /* messages that do not decode, or do not fit the request */
   uint64_t strangers;    /* updates ignored: a stranger sent them */
@@ -122,10 +122,10 @@ int rn_cluster_init(void *mem, const struct rn_cluster_config *cfg,
  * nothing has changed. */
 int rn_cluster_configure(struct rn_cluster *c, const struct rn_cluster_config *cfg);
 
-/* Adds an address to ping while no member is known there: each round while no other member is
- * alive, else each tenth round. RN_OK or RN_ERR_LIMIT. */
+/* Adds a seed: an address that is pinged while no member is known there. It is pinged each round
+ * while no other member is alive, else each tenth round. RN_OK or RN_ERR_LIMIT. */
 int rn_cluster_seed(struct rn_cluster *c, const struct rn_addr *addr);
-/* Takes it away again. Members that were found there stay. */
+/* Removes a seed. Members that were found there stay. */
 void rn_cluster_unseed(struct rn_cluster *c, const struct rn_addr *addr);
 
 /* Sets the wall clock, in milliseconds since 1970: rn_members_clock. */
@@ -156,8 +156,8 @@ void rn_cluster_failed(struct rn_cluster *c, uint32_t id, uint64_t now_ns);
  * printable. */
 int rn_cluster_tag_set(struct rn_cluster *c, struct rn_bin_str key, struct rn_bin_str value);
 int rn_cluster_tag_unset(struct rn_cluster *c, struct rn_bin_str key);
-/* Makes this node Left. The members that it watches are told at once, the others by the rounds,
- * which go on. */
+/* Makes this node Left. The members that it watches are told at once. The rounds go on, and tell
+ * the other members. */
 void rn_cluster_leave(struct rn_cluster *c, uint64_t now_ns);
 
 /* The membership table; valid as long as c. */

@@ -10,8 +10,9 @@
 
 #define SYNCS_MAX 4u
 #define MEETS_MAX 256u /* strangers pinged in one round */
-/* While we watch published nodes, our incarnation rises by one in this time, 1 ms. It began as
- * milliseconds since 1970, so it rises no faster than the clock, and the next start is above it. */
+/* While we watch published nodes, our incarnation rises by one in this time, 1 ms. It began as the
+ * milliseconds since 1970, and is meant to keep pace with that clock, so that the next run starts
+ * above it. */
 #define RN_CLUSTER_RISE_NS 1000000u
 /* Pings per round to each published node that we watch. */
 #define RN_CLUSTER_QUARTERS 4u
@@ -34,7 +35,7 @@ struct ask {
   uint32_t id;         /* low bits: index in c->asks; the other bits are new for each request */
   uint8_t purpose;
   bool helped;           /* PROBE: helpers were looked for */
-  uint8_t asked, nacked; /* PROBE: helpers asked; of these, failed to reach the member */
+  uint8_t asked, nacked; /* PROBE: helpers asked; helpers that did not reach the member */
   uint8_t slot;          /* RELAY, SYNC: index in c->relays, c->syncs */
   uint64_t due_ns, seq;
   struct rn_member *member; /* NULL: not known, or removed from the table since */
@@ -83,7 +84,7 @@ struct rn_cluster {
   struct rn_rng rng;
   struct rn_health health;
   struct rn_partition partition;
-  bool partition_stale; /* a member changed since the last look */
+  bool partition_stale; /* a member changed since the last rn_partition_look */
   struct rn_slab *suspect_slab;
   struct rn_list suspects;
   struct rn_list open, spare;
@@ -98,10 +99,11 @@ struct rn_cluster {
   uint32_t seed_count;
   struct meet meets[MEETS_MAX]; /* in this round */
   uint32_t meet_count;
-  uint32_t second_looks;             /* Pings to Suspect or Failed senders, in this round */
-  struct rn_kring_subjects subjects; /* of the sender of the message at hand, if subjects_known */
+  uint32_t second_looks; /* Pings to Suspect or Failed senders, in this round */
+  /* Members that the sender of the present message watches; valid if subjects_known. */
+  struct rn_kring_subjects subjects;
   bool subjects_known;
-  /* PULL: size of our table at the last one; round of the next one. */
+  /* Size of our table at the last PULL; round of the next PULL. */
   uint32_t pulled_at, pull_round;
   uint64_t round_ns, rounds, seq;
   uint64_t quarter_ns; /* next extra Ping to published nodes; UINT64_MAX: none */
@@ -122,7 +124,7 @@ void rn_cluster_changed(struct rn_cluster *c, struct rn_member *member, unsigned
 
 /* ---- message.c ---- */
 
-/* Send a Ping to `to`, and a PingReq to a->member that asks it to ping target. */
+/* The first sends a Ping to `to`. The second sends a PingReq that asks a->member to ping target. */
 void rn_msg_ping(struct rn_cluster *c, struct ask *a, const struct rn_addr *to);
 void rn_msg_ping_req(struct rn_cluster *c, struct ask *a, const struct rn_member *target);
 /* Sends a PingReq with this node as the target: it asks a->member to send its whole table. */
@@ -135,8 +137,8 @@ uint64_t rn_msg_last_ns(const struct rn_cluster *c);
 void rn_msg_ack(struct rn_cluster *c, uint64_t request, const struct rn_swim_msg *msg);
 /* Answers a PingReq with an Ack: the member has answered us. */
 void rn_msg_relayed(struct rn_cluster *c, const struct relay *r, const struct rn_member *member);
-/* Applies the updates of a message that came from address `at`: of a request, or, with a, of the
- * answer to a. Returns the member that sent it; NULL: a stranger did. */
+/* Applies the updates of a message that came from address `at`. The message is the answer to `a`,
+ * or a request if `a` is NULL. Returns the member that sent it; NULL: a stranger did. */
 struct rn_member *rn_msg_updates(struct rn_cluster *c, const struct rn_swim_msg *msg,
                                  const struct rn_addr *at, const struct ask *a, uint64_t now_ns);
 /* Returns `from`, with the host of `at` if `from` has none: a node that is bound to all addresses
@@ -169,8 +171,8 @@ struct watch *rn_round_watch(struct rn_cluster *c, const struct rn_member *membe
 
 /* ---- verdict.c ---- */
 
-/* Request a was answered by `from`; NULL: by an unknown node. Closes a, except when another node
- * answered a probe: that counts as silence. */
+/* Request a was answered by `from`; NULL: by an unknown node. Closes a. But if the wrong node
+ * answered a probe, that is handled as silence. */
 void rn_verdict_answer(struct rn_cluster *c, struct ask *a, struct rn_member *from,
                        uint64_t now_ns);
 /* Request a got no answer. empty: the peer ended the stream without bytes. */
@@ -180,7 +182,7 @@ void rn_verdict_silence(struct rn_cluster *c, struct ask *a, bool empty, uint64_
 void rn_verdict_heard(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns);
 /* The member sent us a request. */
 void rn_verdict_asked(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns);
-/* Call it before the updates of a message: the hearsay that follows is of another sender. */
+/* Forgets the sender of the previous message. Call it before the updates of each message. */
 void rn_verdict_message(struct rn_cluster *c);
 /* `by` reports a member as Suspect. is_new: the member was not Suspect here before. */
 void rn_verdict_hearsay(struct rn_cluster *c, struct rn_member *member, struct rn_member *by,

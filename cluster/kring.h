@@ -23,29 +23,29 @@ typedef bool rn_kring_counts(const struct rn_member *member);
 uint32_t rn_kring_watched(const struct rn_members *m, const struct rn_member *of,
                           rn_kring_counts *counts, struct rn_member **out);
 
-/* A member that takes no part is watched too: on each ring by the nearest member before it that
- * takes part. Fills out[0..cap) with the members that `of` watches in this way, without duplicates.
- * Returns how many there are, which may be more than cap. */
+/* A member that takes no part is watched too. On each ring, its watcher is the nearest preceding
+ * member that takes part. Fills out[0..cap) with the members that `of` watches in this way, without
+ * duplicates. Returns how many there are, which may be more than cap. */
 uint32_t rn_kring_kept(const struct rn_members *m, const struct rn_member *of,
                        rn_kring_counts *counts, struct rn_member **out, uint32_t cap);
 
-/* What one member watches, in either of these two ways. It stays valid when members are removed,
- * but does not follow changes. */
+/* The members that one member watches, in either of these two ways. It stays valid when members are
+ * removed, but does not follow changes. */
 struct rn_kring_subjects {
   bool takes_part;            /* else it watches nothing */
   uint64_t at[RN_KRING];      /* its places on the rings */
   uint64_t reach[RN_KRING];   /* distance from there to the next member that takes part */
-  uint64_t watched[RN_KRING]; /* first places of the members that rn_kring_watched gives */
+  uint64_t watched[RN_KRING]; /* ring[0] of each member that rn_kring_watched gives */
   uint32_t watched_count;
 };
 /* Fills *out with what `of` watches now. Takes time in proportion to the members. */
 void rn_kring_find_subjects(const struct rn_members *m, const struct rn_member *of,
                             rn_kring_counts *counts, struct rn_kring_subjects *out);
-/* Whether the member is watched, which takes no time. counts: as given to
+/* Whether the member is among the subjects in *e. Takes constant time. counts: as given to
  * rn_kring_find_subjects. */
 bool rn_kring_is_subject(const struct rn_kring_subjects *e, const struct rn_member *member,
                          rn_kring_counts *counts);
-/* Both for one question. */
+/* Whether `of` watches the member. Takes time in proportion to the members. */
 static inline bool rn_kring_watches(const struct rn_members *m, const struct rn_member *of,
                                     const struct rn_member *member, rn_kring_counts *counts) {
   struct rn_kring_subjects e;

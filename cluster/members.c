@@ -13,7 +13,7 @@
 #include "util/text.h"
 
 #define CAPACITY_MAX (1u << 20)
-#define GROUPS       1024u /* hosts with the same hash share a group, and so its places */
+#define GROUPS       1024u /* hosts with the same hash count as one host for eviction */
 /* rn_members_rise stops this far below the highest incarnation: refutations need the rest. */
 #define RISE_ROOM_MS 3600000u
 
@@ -25,7 +25,7 @@ struct rn_members {
   struct rn_member **places;
   struct rn_member *self;
   uint32_t count, capacity;
-  uint64_t highest;    /* incarnation that is believed */
+  uint64_t highest;    /* the highest incarnation that is believed */
   struct rn_addr told; /* rn_members_told_by; family 0: this node */
   bool left;
   const struct rn_members_events *events;
@@ -72,7 +72,7 @@ static bool has_id(const struct rn_member *member, struct rn_bin_str id) {
   return member->id_len == id.len && memcmp(member->id, id.p, id.len) == 0;
 }
 
-/* By the hash alone: an id with the same hash as another finds that member. */
+/* Finds a member by the hash of the id alone. After a collision, its id differs from `id`. */
 static struct rn_member *by_hash(const struct rn_members *m, struct rn_bin_str id) {
   uint8_t key[8];
   uint32_t idx;
@@ -162,7 +162,7 @@ static struct rn_member *member_to_evict(const struct rn_members *m, uint16_t ne
   return youngest;
 }
 
-/* Removes the oldest tombstone; without one, a member of the largest group. */
+/* If the table is full, removes the oldest tombstone, or else a member of the largest group. */
 static bool make_room(struct rn_members *m, uint16_t newcomer) {
   struct rn_member *oldest = NULL;
   if (m->count < m->capacity)
@@ -304,8 +304,8 @@ static unsigned int insert(struct rn_members *m, const struct rn_swim_update *u,
   return RN_MEMBER_ADDED | RN_MEMBER_STATE;
 }
 
-/* Raises our incarnation above `than`, so that peers take our update for newer. It may be one above
- * the highest: peers believe it a millisecond later. */
+/* Raises our incarnation above `than`, so that peers take our update for newer. The result may be
+ * one above rn_members_highest: peers then believe it a millisecond later. */
 static void raise_own_incarnation(struct rn_members *m, uint64_t than) {
   m->self->incarnation = than < RN_INCARNATION_MAX ? than + 1 : RN_INCARNATION_MAX;
 }

@@ -1,6 +1,6 @@
-/* cluster/members.h: the membership table, and the rules by which an update changes it. Of fixed
- * size, in the caller's memory; one thread owns each. It decides nothing by time: the caller says
- * which member is suspected, and when a suspect has failed.
+/* cluster/members.h: the membership table, and the rules by which an update changes it. The table
+ * has a fixed size, and is in the caller's memory; one thread owns it. It decides nothing by time:
+ * the caller says which member is suspected, and when a suspect has failed.
  *
  * Which update wins:
  *
@@ -18,8 +18,8 @@
  * tombstones, until rn_members_bury or until their places are needed.
  *
  * Members are told apart by id. When two ids have one address, an alias "seed-ADDR" gives way to
- * any other id. Of two other ids, the one with the higher incarnation stays, and the other has
- * failed. */
+ * any other id. If neither is an alias, the id with the higher incarnation keeps the address. A
+ * member that loses its address becomes Failed. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -49,12 +49,12 @@ struct rn_member {
   uint8_t id_len;
   uint8_t state;  /* enum rn_swim_state */
   bool alias;     /* stands for an address whose node id we do not know */
-  bool behind;    /* the last update from the member itself had a lower incarnation than this one */
+  bool behind;    /* the member's last update about itself was below `incarnation` */
   uint32_t place; /* for rn_members_at; changes when other members are removed */
   struct rn_addr addr;
   uint64_t incarnation;     /* 0..RN_INCARNATION_MAX */
-  uint64_t own_incarnation; /* the last one that it gave itself, as far as we heard */
-  uint64_t since_ns;        /* begin of the state */
+  uint64_t own_incarnation; /* from the member's last update about itself */
+  uint64_t since_ns;        /* when the member entered its state */
   bool met;                 /* has answered us at its address: rn_members_met */
   uint16_t group; /* the same for all members that one host reported: rn_members_told_by */
   struct rn_tags tags;
@@ -146,8 +146,8 @@ bool rn_members_judge(struct rn_members *m, struct rn_member *member, enum rn_sw
  * its state. */
 bool rn_members_vouch(struct rn_members *m, struct rn_member *member, uint64_t now_ns);
 
-/* Changes a tag of this node, and raises its incarnation so that peers accept the change. RN_OK or
- * RN_ERR_LIMIT. */
+/* Changes a tag of this node, and raises its incarnation so that peers accept the change. RN_OK, or
+ * the error of rn_tags_set. */
 int rn_members_tag_set(struct rn_members *m, struct rn_bin_str key, struct rn_bin_str value);
 void rn_members_tag_unset(struct rn_members *m, struct rn_bin_str key);
 /* Raises this node's incarnation by `by`. Peers need not be told. Does nothing after

@@ -5,8 +5,8 @@
 
 #include "util/err.h"
 
-/* Bytes of a message beside the updates: tag, from, an address, the count, seq; in an Ack and a
- * PingReq a second id. */
+/* Bytes of a message without its updates: tag, from, an address, the count, seq. An Ack and a
+ * PingReq have a second id. */
 #define HEAD_BYTES(ids) (4 + 8 + 22 + 8 + 8 + 8 + (ids))
 
 /* Members that an Ack names to a node of this implementation that is not yet a member. */
@@ -59,9 +59,9 @@ static void add_rumors(struct rn_cluster *c, struct draft *d, const struct rn_me
 
 /* Lifeguard's buddy system: whatever we send to a suspected node of this implementation tells it of
  * the suspicion, so that it can refute it.
- * We do the same for a node whose incarnation is lower than in its previous run, as its clock was
- * set back. Peers ignore what it says about itself until its incarnation is higher. Published nodes
- * are not told: they would believe it. */
+ * We do the same for a node whose incarnation is lower than in its previous run, because its clock
+ * was set back. Peers ignore what it says about itself until its incarnation is higher. Published
+ * nodes are not told: they would believe it. */
 static void add_buddy(struct draft *d, const struct rn_member *to) {
   if (to != NULL && (to->state != RN_SWIM_ALIVE || to->behind) && rn_cluster_own(to))
     message_add(d, to);
@@ -180,8 +180,8 @@ static void add_some(struct rn_cluster *c, struct draft *d) {
   }
 }
 
-/* An id that is too long for a member is cut, between two characters: the sender does not compare
- * it. */
+/* Cuts an id to RN_MEMBER_ID_MAX, between two UTF-8 characters. That does no harm: the sender does
+ * not compare the id in our Ack with its own. */
 static struct rn_bin_str short_id(struct rn_bin_str id) {
   if (id.len <= RN_MEMBER_ID_MAX)
     return id;
@@ -244,8 +244,8 @@ static bool speaks(const struct rn_cluster *c, const struct rn_member *sender,
          rn_addr_same_host(&sender->addr, at);
 }
 
-/* Whether a sender's update about itself counts. The address in it must be the one at which it has
- * answered, or on the host where it is known. */
+/* Whether a sender's update about itself counts. The address in it must be the address at which the
+ * sender answered, or be on the sender's known host. */
 static bool shows_addr(const struct rn_cluster *c, const struct rn_swim_update *u,
                        const struct rn_member *before, const struct rn_addr *at,
                        const struct ask *a) {

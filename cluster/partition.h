@@ -1,6 +1,6 @@
 /* cluster/partition.h: whether the network has split. Many members that become unreachable at about
- * the same time are more likely behind a broken link than dead. The nodes on the smaller side
- * should know that they are. One call looks at the whole table; time is an argument. */
+ * the same time are more likely behind a broken link than dead. A node should know when it is on
+ * the smaller side. One call looks at the whole table; time is an argument. */
 #pragma once
 #include "cluster/members.h"
 

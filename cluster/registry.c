@@ -7,14 +7,14 @@
 #include "cluster/worker_tags.h"
 #include "util/err.h"
 
-/* A worker's slot is kept while it is a member, whatever its state: it may be back soon, with calls
- * still open. */
+/* A worker keeps its slot while it is a member, whatever its state: it may be back soon, with calls
+ * still open. sweep() makes an exception when few slots are left. */
 struct known {
   uint64_t key;
   const struct rn_member *member; /* as of the last refresh that saw it */
   uint16_t slot;
   bool seen;
-  bool chosen; /* for a route, since the last sweep */
+  bool chosen; /* a route has taken this worker since the last sweep */
 };
 
 /* A possible worker of a route. */
@@ -144,8 +144,8 @@ static struct known *registry_find(struct rn_registry *r, uint64_t key) {
   return at < r->known_count && r->known[at].key == key ? &r->known[at] : NULL;
 }
 
-/* Takes back the slots of workers that are no longer members. When few slots are left, also those
- * of workers that no route had room for the last time. */
+/* Takes back the slots of workers that are no longer members. When few slots are left, also takes
+ * back the slots of workers that were in no snapshot at the last refresh. */
 static void sweep(struct rn_registry *r, const struct rn_members *m) {
   const bool few = r->unused_count < r->lim.slots / FEW_SLOTS;
   uint32_t kept = 0;

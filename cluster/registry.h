@@ -32,12 +32,12 @@ struct rn_registry_route {
   const struct rn_tags *want; /* tags of its workers */
 };
 
-/* All but the first are values of the last refresh. Workers of several routes count for each,
+/* Except for `refreshes`, these are values of the last refresh. A worker counts once per route,
  * except in `workers`. */
 struct rn_registry_stats {
   uint64_t refreshes;
-  uint64_t workers;  /* workers with a slot */
-  uint64_t left_out; /* workers without room in a route's pool */
+  uint64_t workers;  /* workers with a slot, whatever their state */
+  uint64_t left_out; /* workers without room in a route's snapshot */
   uint64_t no_slot;  /* workers without a free slot */
   /* Tags "weight" that are not a number (taken as 1) or too high (taken as the highest). */
   uint64_t bad_weights;
@@ -56,8 +56,8 @@ size_t rn_registry_footprint(const struct rn_registry_limits *lim);
 int rn_registry_init(void *mem, const struct rn_registry_limits *lim, uint64_t version,
                      struct rn_registry **out);
 
-/* Takes the slots of workers over from a registry with the same limits, which r is to replace. So
- * the calls that workers have open go on counting (balance/load.h). Before r's first refresh. */
+/* Copies the workers' slots from `before`, a registry with the same limits that r replaces. So open
+ * calls are still counted (balance/load.h). Call it before r's first refresh. */
 void rn_registry_follow(struct rn_registry *r, const struct rn_registry *before);
 
 /* Sets routes[0..count), or changes nothing on an error. The next refresh makes their snapshots.
@@ -69,8 +69,8 @@ int rn_registry_set_routes(struct rn_registry *r, const struct rn_registry_route
 /* Makes the snapshots again; call it after m has changed. Returns how many routes have a snapshot
  * that the caller has not seen yet. */
 uint32_t rn_registry_refresh(struct rn_registry *r, const struct rn_members *m);
-/* The lowest index of a route with such a snapshot, which then counts as seen; RN_ROUTE_NONE: no
- * more. */
+/* Returns the lowest index of a route with an unseen snapshot, and marks that snapshot as seen.
+ * RN_ROUTE_NONE: there is none. */
 uint32_t rn_registry_next_changed(struct rn_registry *r);
 
 /* The snapshot of a route, valid until the next refresh; NULL before the first. idx must be below

@@ -11,8 +11,9 @@
  * less often, so that the cost per node stays the same. */
 #define SYNC_ROUNDS  30u
 #define SYNC_MEMBERS 64u
-/* A new node asks for whole tables during its first PULL_ROUNDS rounds: in each round while its own
- * table grows by more than a sixteenth from one to the next, else after PULL_PAUSE rounds. */
+/* A new node pulls whole tables during its first PULL_ROUNDS rounds. If its own table grew by more
+ * than a sixteenth since the last pull, it pulls again in the next round. Otherwise it waits
+ * PULL_PAUSE rounds. */
 #define PULL_ROUNDS 30u
 #define PULL_GROWTH 16u
 #define PULL_PAUSE  10u
@@ -55,8 +56,8 @@ void rn_round_address(struct rn_cluster *c, const struct rn_addr *addr, uint64_t
     rn_msg_ping(c, a, addr);
 }
 
-/* Pings to addresses of no member may take half of the requests, so that members can always be
- * pinged. */
+/* Whether ADDRESS Pings take half of the requests. No stranger is pinged then, so that members can
+ * always be pinged. */
 static bool many_addresses(const struct rn_cluster *c) {
   uint32_t n = 0;
   for (const struct rn_list *at = c->open.next; at != &c->open; at = at->next)
@@ -104,8 +105,8 @@ bool rn_round_sync(struct rn_cluster *c, struct rn_member *to, uint64_t now_ns) 
   return true;
 }
 
-/* A random member that may() accepts. All of these are equally likely, unless they are few. NULL:
- * there is none. */
+/* A random member that may() accepts. All such members are equally likely, unless they are few.
+ * NULL: there is none. */
 static struct rn_member *draw(struct rn_cluster *c,
                               bool (*may)(const struct rn_cluster *c,
                                           const struct rn_member *member,
@@ -243,7 +244,8 @@ static void pull(struct rn_cluster *c, uint64_t now_ns) {
   rn_msg_pull(c, a);
 }
 
-/* With much news at a time, the usual four Pings per round would take minutes to spread it. */
+/* Sends extra Pings when there is much news. The usual four Pings per round would take minutes to
+ * spread it. */
 static void spread(struct rn_cluster *c, uint64_t now_ns) {
   const uint32_t more = c->rumors.count / SPREAD_NEWS;
   for (uint32_t i = 0; i < more && i < SPREAD_MAX; i++) {
@@ -256,7 +258,7 @@ static void spread(struct rn_cluster *c, uint64_t now_ns) {
   }
 }
 
-/* While the state is healthy, it changes only when a member does. */
+/* Updates c->partition. While no member is out, that is needed only after a member has changed. */
 static void look_for_partition(struct rn_cluster *c, uint64_t now_ns) {
   const bool healthy = c->partition.state == RN_PARTITION_HEALTHY;
   if (healthy && c->partition.out == 0 && !c->partition_stale)
@@ -266,9 +268,10 @@ static void look_for_partition(struct rn_cluster *c, uint64_t now_ns) {
     c->io->event(c->app, RN_CLUSTER_PARTITION, rn_members_self(c->members));
 }
 
-/* A defect of published nodes: after its connection to us has failed once, such a node never gets
- * an answer from us again. With each request it then suspects us at an incarnation one higher. Our
- * incarnation in the Ping of each round must be above that, however many nodes do so. */
+/* Raises our incarnation if we watch a published node, and returns whether we do. Published nodes
+ * have a defect: after the connection to us has failed once, such a node never gets an answer from
+ * us again. With each request it then suspects us at an incarnation one higher. Our incarnation in
+ * the Ping of each round must be above that, however many nodes do so. */
 static bool refute_in_advance(struct rn_cluster *c) {
   bool published = false;
   for (uint32_t i = 0; i < c->watch_count && !published; i++)
@@ -278,7 +281,7 @@ static bool refute_in_advance(struct rn_cluster *c) {
   return published;
 }
 
-/* Plans the next extra Ping, but none where the next round begins. */
+/* Schedules the next extra Ping, unless it would be close to the start of the next round. */
 static void next_quarter(struct rn_cluster *c, uint64_t now_ns) {
   const uint64_t quarter_ns = c->cfg.interval_ns / RN_CLUSTER_QUARTERS;
   c->quarter_ns =

@@ -1,7 +1,7 @@
-/* cluster/rumors.h: which updates go out with the next message. News of a member is sent until
- * enough messages had it to reach all members. The news that was sent least often goes first (SWIM:
- * Das, Gupta, Motivala 2002, section 4.1). Newer news of the same member replaces it. One thread
- * owns each object. */
+/* cluster/rumors.h: which updates go out with the next message. News of a member is sent often
+ * enough to reach all members. The news that was sent least often goes first (SWIM: Das, Gupta,
+ * Motivala 2002, section 4.1). Newer news of the same member replaces it. One thread owns each
+ * object. */
 #pragma once
 #include <stdint.h>
 
@@ -10,7 +10,8 @@
 
 #define RN_RUMOR_ROUNDS_MAX 64u
 #define RN_RUMOR_PICK_MAX   32u /* in one message */
-/* Largest update that is sent, in bytes. A longer one fits no message beside the longest ids. */
+/* Largest update that is sent, in bytes. A longer update would not fit a message that has the
+ * longest ids. */
 #define RN_RUMOR_BYTES_MAX 780u
 
 struct rn_rumors {

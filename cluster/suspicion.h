@@ -26,7 +26,7 @@ uint64_t rn_health_stretch_ns(const struct rn_health *h, uint64_t ns);
 struct rn_suspicion {
   uint64_t start_ns, min_ns, max_ns;
   uint64_t by[1 + RN_SUSPICION_CONFIRMERS]; /* the members that reported it, in this order */
-  uint8_t wanted, confirmations;            /* confirmations after which it ends at min_ns */
+  uint8_t wanted, confirmations;            /* confirmations needed to reach min_ns; those so far */
 };
 
 /* The least time that a suspect has to refute: multiplier * max(1, log10(members)) * interval.

@@ -223,8 +223,8 @@ void rn_verdict_answer(struct rn_cluster *c, struct ask *a, struct rn_member *fr
 
 /* ---- silence ---- */
 
-/* The member could not be reached. If no helper was asked, phi decides: a member that is often late
- * may be late again. */
+/* The member could not be reached. If no helper was asked, phi decides whether to suspect it: a
+ * member that is often late may be late again. */
 static void nobody_reached(struct rn_cluster *c, struct ask *probe, uint64_t now_ns) {
   struct rn_member *member = probe->member;
   const uint8_t asked = probe->asked, nacked = probe->nacked;
@@ -248,7 +248,8 @@ static void nobody_reached(struct rn_cluster *c, struct ask *probe, uint64_t now
   suspect(c, member, now_ns);
 }
 
-/* A helper has ended. When all of them failed, there is nothing left to wait for. */
+/* A request to a helper has ended without an Ack. The probe ends early when all helpers have said
+ * that they failed. */
 static void helper_ended(struct rn_cluster *c, const struct ask *help, bool empty,
                          uint64_t now_ns) {
   struct ask *probe = rn_ask_find(c, help->probe);

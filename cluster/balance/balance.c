@@ -1,5 +1,5 @@
-/* cluster/balance/balance.c: the object: snapshots, which workers can be chosen, calls that begin
- * and end. */
+/* cluster/balance/balance.c: adopts snapshots, decides which workers can be chosen, and counts open
+ * calls. */
 #include "cluster/balance/balance.h"
 
 #include <string.h>
@@ -299,7 +299,7 @@ int rn_bal_pick(struct rn_bal *b, const struct rn_bal_ask *ask, struct rn_bal_ti
   uint32_t idx = set->count == 1 ? set->at[0] : b->cfg.strategy->pick(b, set, ask);
   b->stats.picks++;
   b->stats.panic += b->panic;
-  /* Unless away, the usual set holds the near workers, if the snapshot has any. */
+  /* Without b->away, the usual set holds the near workers, if the snapshot has any. */
   if (b->cfg.near_first)
     b->stats.spilled += b->away || (set != &b->set && !set_has(&b->set, idx));
   balance_begin(b, idx, ask->now_ns, out);
@@ -311,8 +311,8 @@ const struct rn_bal_worker *rn_bal_worker_of(const struct rn_bal *b,
   return &rn_worker_set_workers(b->snapshot)[t->idx];
 }
 
-/* What we know of the worker. NULL: it is no longer in the snapshot, or it left and came back as
- * a new one. */
+/* What we know of the worker. NULL: it is no longer in the snapshot, or it left and came back after
+ * the call began. */
 static struct item *item_of(struct rn_bal *b, const struct rn_bal_ticket *t) {
   uint32_t idx = t->idx;
   if (t->version != b->version)

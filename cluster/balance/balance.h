@@ -1,7 +1,7 @@
 /* cluster/balance/balance.h: which worker a call goes to. There is one struct rn_bal per route and
  * lcore; only that lcore calls it. It chooses among the workers of the last snapshot it was given
- * (worker_set.h), by the rule of a strategy. What calls have shown about a worker is kept by the
- * worker's key, so it outlives snapshots.
+ * (worker_set.h), by the rule of a strategy. A worker's measured values are stored under its key,
+ * so they outlive snapshots.
  *
  *   rn_bal_pick ------> call ------> rn_bal_answered ------> rn_bal_done
  *   counts it as open                latency, success        no longer counts it as open;
@@ -43,7 +43,7 @@ struct rn_bal_ask {
 struct rn_bal_strategy {
   /* Returns the index in the snapshot of one worker of set. set has at least two. */
   uint32_t (*pick)(struct rn_bal *b, const struct rn_bal_set *set, const struct rn_bal_ask *ask);
-  /* Called after the usual set has changed; NULL: the strategy does not need it. */
+  /* Called after the usual set has changed: the workers that a first try can go to. May be NULL. */
   void (*changed)(struct rn_bal *b);
 };
 
@@ -65,7 +65,7 @@ struct rn_bal_config {
 /* The caller keeps it until the call is done. Plain data: it may be copied and moved. */
 struct rn_bal_ticket {
   uint64_t key;
-  uint64_t version; /* of the snapshot at the time */
+  uint64_t version; /* of the snapshot when the worker was picked */
   uint64_t begin_ns;
   uint32_t generation; /* of the slot */
   uint16_t idx;        /* in that snapshot */
@@ -106,13 +106,13 @@ struct rn_bal_config rn_bal_defaults(const struct rn_bal_strategy *strategy);
 /* Bytes needed for pools of up to `workers` workers, 64-byte aligned; 0 unless that is
  * 1..RN_BAL_WORKERS_MAX. */
 size_t rn_bal_footprint(uint32_t workers);
-/* Formats mem, which stays the caller's, with an empty snapshot. load: the lcore's, shared by its
- * routes; outlives *out. seed: random, and different on each lcore, or all lcores begin with the
- * same worker. RN_OK or RN_ERR_INVAL. Nothing to release. */
+/* Formats mem, which stays the caller's, with an empty snapshot. load: the lcore's counts of open
+ * calls, shared by its routes; must outlive *out. seed: random, and different on each lcore, or all
+ * lcores begin with the same worker. RN_OK or RN_ERR_INVAL. Nothing to release. */
 int rn_bal_init(void *mem, uint32_t workers, const struct rn_bal_config *cfg, struct rn_load *load,
                 uint64_t seed, struct rn_bal **out);
-/* Takes all of cfg, or nothing on an error. Calls, and what is known of workers, stay. RN_OK or
- * RN_ERR_INVAL. */
+/* Takes all of cfg, or nothing on an error. Open calls and the workers' measured values stay. RN_OK
+ * or RN_ERR_INVAL. */
 int rn_bal_configure(struct rn_bal *b, const struct rn_bal_config *cfg);
 
 /* Takes the workers of snapshot from now on. rn_worker_set_check must have accepted snapshot.
@@ -126,11 +126,11 @@ int rn_bal_adopt(struct rn_bal *b, const struct rn_worker_set *snapshot);
 int rn_bal_pick(struct rn_bal *b, const struct rn_bal_ask *ask, struct rn_bal_ticket *out);
 /* The worker of a ticket that was just picked; valid until the next rn_bal_adopt. */
 const struct rn_bal_worker *rn_bal_worker_of(const struct rn_bal *b, const struct rn_bal_ticket *t);
-/* The first bytes of an answer have come. For calls whose end says little about the worker. May be
- * left out; a second time does nothing. */
+/* The first bytes of an answer have come. Use this for calls whose end says little about the
+ * worker. Optional; only the first use for a ticket counts. */
 void rn_bal_answered(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t now_ns);
-/* The call is over. Call this once for each ticket. A good call counts as answered now, if it was
- * not before. */
+/* The call is over. Call this once for each ticket. A good call counts as answered now, unless
+ * rn_bal_answered was called for it. */
 void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome outcome,
                  uint64_t now_ns);
 /* Adds a worker. Above RN_BAL_TRIED_MAX, the oldest one is dropped. */

@@ -18,7 +18,7 @@ struct item {
   uint64_t since;       /* version of the snapshot that added the worker */
   double ewma_ns;       /* 0: nothing yet */
   uint64_t heard_ns;    /* when ewma_ns was last updated */
-  uint64_t answered_ns; /* begin of the latest call that it has answered */
+  uint64_t answered_ns; /* start of the latest call that the worker has answered */
   uint64_t turn;        /* weighted.c: its next turn */
   uint32_t open_count;
   uint32_t weight;
@@ -47,19 +47,19 @@ struct rn_bal {
   uint32_t in_flight;  /* all calls, also of workers that have left */
   uint32_t capacity;
   uint32_t eligible, out; /* workers that are not draining; of these, the ejected or probing ones */
-  struct rn_bal_set set;  /* the usual one, for picks that leave out no worker */
+  struct rn_bal_set set;  /* the "usual set": for picks that leave out no tried worker */
 
   /* written by each pick */
   struct rn_rng rng;
   /* round_robin.c: index of the next worker. least_connections.c: where to begin in the set. */
   uint32_t cursor;
-  uint64_t turn_now; /* weighted.c: of the last pick */
+  uint64_t turn_now; /* weighted.c: the turn of the last pick */
   double typical_ns; /* an average answer of this route; 0: there was none */
   struct rn_bal_stats stats;
 
   struct rn_bal_set rest; /* for a pick that leaves out workers */
   uint64_t version;
-  struct turn *turns; /* weighted.c: of set */
+  struct turn *turns; /* weighted.c: the heap of the workers in set */
   uint64_t *ring;     /* consistent_hash.c: the snapshot's ring with the points of set alone */
   uint16_t *ring_first;
   struct item *spare; /* second array for items: the two are swapped at each adopt */

@@ -1,6 +1,5 @@
-/* cluster/balance/budget.h: how many tries beyond the first the calls of a route may have. Without
- * such a limit, retries would make an overload worse. One lcore owns each object; time is an
- * argument.
+/* cluster/balance/budget.h: limits the retries and hedges of a route. Without such a limit, retries
+ * would make an overload worse. One lcore owns each object; time is an argument.
  *
  * A try beyond the first takes a token. The last RN_BUDGET_SLICES slices of time count, the present
  * one included; together they are window_ns long. There is a token while, in these slices,
@@ -35,7 +34,7 @@ int rn_budget_init(struct rn_budget *b, const struct rn_budget_config *cfg);
 /* Counts the first try of a call. */
 void rn_budget_first(struct rn_budget *b, uint64_t now_ns);
 /* Takes a token for one more try. RN_OK, or RN_ERR_AGAIN: the call fails with the result it has. A
- * time before the last one counts as the last one. */
+ * now_ns that goes back counts as the latest time seen. */
 int rn_budget_take(struct rn_budget *b, uint64_t now_ns);
 
 /* Checks the sums over the slices. RN_OK or RN_ERR_STATE. */

@@ -5,15 +5,16 @@
  * affinity has PROBES places on the ring. It belongs to the worker whose point follows one of these
  * places most closely (Appleton and O'Reilly, "Multi-probe consistent hashing", 2015).
  *
- * By simulation, the largest share of 3 to 10 workers is 1.06 to 1.09 times the mean on average
- * over pools, and 1.23 in the worst of a hundred. One point and 21 probes cost twice as much, and
- * gave 1.09 to 1.13 and 1.5. A worker that cannot be used is skipped as if it had no points. */
+ * By simulation, the largest share of 3 to 10 workers is on average 1.06 to 1.09 times the mean
+ * share. In the worst of a hundred sets of workers it is 1.23. One point and 21 probes cost twice
+ * as much, and gave 1.09 to 1.13 and 1.5. A worker that cannot be used is skipped as if it had no
+ * points. */
 #include "cluster/balance/balance_priv.h"
 
 #define PROBES 12u
-/* Bounded: overloaded workers that a pick skips before it looks for the least loaded one. */
+/* pick_bounded skips this many overloaded workers, and then takes the least loaded worker. */
 #define PASSES 8u
-#define PLACE  (~(uint64_t)0xffff) /* of a point; the rest is the worker's index */
+#define PLACE  (~(uint64_t)0xffff) /* a point's place; the other bits: the worker's index */
 
 static uint64_t mix(uint64_t z) {
   z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9u;
@@ -72,8 +73,8 @@ static uint32_t pick(struct rn_bal *b, const struct rn_bal_set *set, const struc
   return owner(&r, set, ask->affinity);
 }
 
-/* Makes a ring of the usual set alone. The set usually leaves out few workers. When it leaves out
- * most, a pick need not walk past all their points. */
+/* Makes a ring of the usual set alone. So a pick need not walk past the points of other workers,
+ * which matters when the set leaves out most workers. */
 static void changed(struct rn_bal *b) {
   const uint64_t *points = rn_worker_set_ring(b->snapshot);
   uint32_t n = 0, arc = 0, shift = 64 - b->snapshot->ring_bits;

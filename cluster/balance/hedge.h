@@ -1,6 +1,7 @@
-/* cluster/balance/hedge.h: after which delay a call without an answer gets a second try at another
- * worker: a quantile of the latencies of the last one to two windows. budget.h says whether there
- * is a token for that try. One lcore owns each object; time is an argument. */
+/* cluster/balance/hedge.h: the delay after which a call without an answer gets a second try (a
+ * hedge) at another worker. The delay is a quantile of the latencies of the last one to two
+ * windows. budget.h says whether there is a token for that try. One lcore owns each object; time is
+ * an argument. */
 #pragma once
 #include <stdint.h>
 
@@ -10,7 +11,7 @@
 
 struct rn_hedge_config {
   uint32_t percentile; /* 50..99 */
-  uint32_t calls_min;  /* with fewer there is no delay yet; at least 1 */
+  uint32_t calls_min;  /* with fewer latencies, no call is hedged; at least 1 */
   uint64_t min_ns;     /* a hedge never starts earlier */
   uint64_t window_ns;  /* above 0 */
 };
@@ -38,5 +39,5 @@ void rn_hedge_add(struct rn_hedge *h, uint64_t latency_ns, uint64_t now_ns);
  * hedge that wins would take a slow call out of the percentile, and the delay would sink. */
 void rn_hedge_unanswered(struct rn_hedge *h, uint64_t waited_ns, uint64_t now_ns);
 
-/* Measured from the begin of the call; RN_HEDGE_NEVER while there were too few calls. */
+/* Measured from the start of the call; RN_HEDGE_NEVER while there were too few calls. */
 static inline uint64_t rn_hedge_delay_ns(const struct rn_hedge *h) { return h->delay_ns; }

@@ -20,8 +20,8 @@ static uint32_t pick(struct rn_bal *b, const struct rn_bal_set *set, const struc
     }
     at = at + 1 < set->count ? at + 1 : 0;
   }
-  /* In a small set, go on after the chosen worker. In a large set that would stay in the same part:
-   * go on to the next piece, unless this one had an idle worker. */
+  /* In a small set, go on after the chosen worker. In a large set, picks would then stay in one
+   * piece. So go on to the next piece, unless this piece had an idle worker. */
   b->cursor = n == set->count || best == 0 ? best_at + 1 : at;
   return set->at[best_at];
 }

@@ -47,7 +47,7 @@ int rn_load_init(void *mem, void *shared, uint32_t lcores, uint32_t slots, uint3
   return RN_OK;
 }
 
-/* One writer: no locked instruction. */
+/* Publishes the slot's count. Only this lcore writes it, so no locked instruction is needed. */
 static void show(struct rn_load *l, uint32_t slot) {
   atomic_store_explicit(&l->mine[slot], l->slot[slot].open_count, memory_order_relaxed);
 }

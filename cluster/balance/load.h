@@ -6,9 +6,9 @@
  * A worker's sum is one relaxed load per lcore: it can be a call behind, never torn. Each lcore
  * begins on a cache line of its own.
  *
- * A slot is a place in these arrays, the same one in all pools. Control gives it to a worker for as
- * long as it knows the worker. When another worker gets the slot, each lcore counts from 0 again.
- * Open calls to the previous worker then end without being counted. */
+ * A slot is a place in these arrays, the same for all routes. Control gives a slot to a worker for
+ * as long as it knows the worker. When another worker gets the slot, each lcore counts from 0
+ * again. Open calls to the previous worker then end without being counted. */
 #pragma once
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -55,7 +55,7 @@ void rn_load_claim(struct rn_load *l, uint32_t slot, uint64_t key);
 /* A call begins. Pass *generation to rn_load_end. False, and nothing is counted, when another
  * worker has the slot. slot < slots. */
 bool rn_load_begin(struct rn_load *l, uint32_t slot, uint64_t key, uint32_t *generation);
-/* The call ends. slot and generation are those of its begin. */
+/* The call ends. slot and generation: as in rn_load_begin. */
 void rn_load_end(struct rn_load *l, uint32_t slot, uint32_t generation);
 
 /* Open calls of the slot's worker, over all lcores. slot < slots. */

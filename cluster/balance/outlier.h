@@ -14,10 +14,10 @@
 #include <stdint.h>
 
 struct rn_outlier_config {
-  uint32_t row;          /* failures without a success between them that eject; 0: no number does */
-  uint32_t rate_percent; /* share of failures in the window that ejects, 1..100; 0: none does */
+  uint32_t row;          /* this many failures in a row eject the worker; 0: off */
+  uint32_t rate_percent; /* this share of failures in the window ejects, 1..100; 0: off */
   uint32_t rate_calls;   /* with fewer calls in the window, its rate does not count */
-  uint32_t probes;       /* good ones in a row that end the ejection; at least 1 */
+  uint32_t probes;       /* this many good probes in a row end the ejection; at least 1 */
   uint64_t window_ns;    /* kept in two halves: at least half of it counts, at most all */
   uint64_t eject_ns;     /* length of the first ejection; the n-th is n times as long */
   uint64_t eject_max_ns; /* longest ejection. After this time without trouble, n is one less */

@@ -5,8 +5,8 @@
  * The latency is a moving average over time. It rises at once to a higher value, and falls slowly
  * to a lower one. So a worker that begins to stall is avoided after one slow answer or timeout.
  *
- * A worker without calls gives no new latency: its old one fades, until a call tries it again. A
- * worker that has never answered counts as an average one. */
+ * A worker without calls gives no new latency: its old latency fades, until a call goes to the
+ * worker again. A worker that has never answered counts as an average one. */
 #include "cluster/balance/balance_priv.h"
 
 /* The part of an old value that is left after dt_ns: e^-t, t being dt_ns / decay_ns.

@@ -7,7 +7,8 @@
 #define RN_ROUTE_GET_WORKER "DirectorRegistry.get_worker"
 
 /* As rn_routes_match, for a node that has handlers of its own. Calls about the node itself
- * (about_node in lib/schema/methods.def; RN_ROUTE_GET_WORKER with get_worker) stay with the node.
- * Only a route for exactly that method takes them, not a pattern with "*". */
+ * are forwarded only by a route for exactly that method, not by a pattern with "*". These are the
+ * methods with about_node in lib/schema/methods.def, and RN_ROUTE_GET_WORKER if get_worker is
+ * set. */
 uint32_t rn_routes_leave(const struct rn_routes *t, bool get_worker, const char *method,
                          size_t len);

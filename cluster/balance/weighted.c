@@ -43,8 +43,8 @@ static void changed(struct rn_bal *b) {
     sift_down(b->turns, i, b->set.count);
 }
 
-/* Workers were left out, so look at all of set. Workers outside the usual set are not in the
- * heap. */
+/* Picks from a set other than the usual set, by a linear search. Workers outside the usual set are
+ * not in the heap. */
 static uint32_t pick_of_rest(struct rn_bal *b, const struct rn_bal_set *set) {
   uint32_t best = set->at[0];
   for (uint32_t i = 0; i < set->count; i++) {

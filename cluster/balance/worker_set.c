@@ -67,8 +67,8 @@ static uint64_t point_of(uint64_t key, uint32_t n, uint32_t idx) {
   return ((z ^ z >> 32) & RING_PLACE) | idx;
 }
 
-/* The places are spread evenly. So each point is put into its arc, and then moved back past the few
- * before it. */
+/* Sorts the points: a bucket sort by arc, then an insertion sort. The places are spread evenly, so
+ * each point moves only a little. */
 static void form_ring(const struct rn_bal_worker *w, uint32_t count, uint32_t ring_bits,
                       uint64_t *ring, uint16_t *first) {
   uint32_t arcs = 1u << ring_bits, shift = 64 - ring_bits, points = count * RN_BAL_POINTS, sum = 0;
@@ -121,7 +121,7 @@ int rn_worker_set_form(void *mem, size_t cap, uint64_t version, uint64_t zone,
   if (bytes > cap)
     return RN_ERR_TOOBIG;
   struct rn_worker_set *p = mem;
-  memset(p, 0, bytes); /* also the padding: equal pools are equal bytes */
+  memset(p, 0, bytes); /* also the padding: equal snapshots are equal bytes */
   *p = (struct rn_worker_set){ .version = version,
                                .zone = zone,
                                .bytes = (uint32_t)bytes,
@@ -163,7 +163,7 @@ static bool workers_fit(const struct rn_worker_set *p) {
   return at == texts_at(p->count, p->ring_bits) + p->text_bytes;
 }
 
-/* Checks that the points are in order, and that each worker has its number of them. Their places
+/* Checks that the points are in order, and that each worker has RN_BAL_POINTS of them. Their places
  * are not checked: control is responsible for those. */
 static bool ring_fits(const struct rn_worker_set *p) {
   const uint64_t *ring = rn_worker_set_ring(p);

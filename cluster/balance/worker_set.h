@@ -1,15 +1,15 @@
-/* cluster/balance/worker_set.h: a snapshot of the workers that one route can choose among, also
- * called a snapshot. Control forms it, publishes its bytes to each lcore, and never changes it; the
- * next one has a higher version. It holds no pointers, so it can be copied as it is.
- * rn_worker_set_check says whether any bytes are a valid one.
+/* cluster/balance/worker_set.h: the workers that one route can choose among, also called a
+ * snapshot. Control forms it, publishes its bytes to each lcore, and never changes it; the next
+ * snapshot has a higher version. A snapshot holds no pointers, so it can be copied as it is.
+ * rn_worker_set_check says whether given bytes are a valid snapshot.
  *
  *   +--------+----------------+-------------+--------------------+-------+
  *   | header | workers by key | ring points | ring: first points | texts |
  *   +--------+----------------+-------------+--------------------+-------+
  *
  * The ring is for consistent_hash.c. It has RN_BAL_POINTS points per worker, sorted by their
- * places. For each of 2^ring_bits equal arcs it has the first point that does not lie before the
- * arc. */
+ * places. For each of 2^ring_bits equal arcs it has the index of the first point at or after the
+ * start of the arc. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -45,7 +45,7 @@ _Static_assert(sizeof(struct rn_bal_worker) == 56, "two processes share it");
 struct rn_worker_set {
   uint64_t version;
   uint64_t zone;  /* our own; 0: none */
-  uint32_t bytes; /* of all of it */
+  uint32_t bytes; /* of the whole snapshot */
   uint32_t count; /* workers, 0..RN_BAL_WORKERS_MAX */
   uint32_t ring_bits;
   uint32_t text_bytes;
