@@ -40,7 +40,7 @@ struct rn_admin {
   struct rn_node *node;
   uint32_t clients;
   bool waits; /* a new connection is not accepted until a client has ended */
-  /* The extra one accepts a client above the limit, to refuse it. All are allocated at the start:
+  /* The extra entry accepts a client above the limit, to refuse it. All are allocated at the start:
    * libuv stops listening while a connection is not accepted. */
   struct rn_admin_client of[RN_ADMIN_CLIENTS_MAX + 1];
 };
@@ -396,7 +396,7 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf) {
   (void)buf;
   if (n == 0)
     return;
-  if (n < 0 && c->asked) { /* it sends no more; if it does not read either, its job ends */
+  if (n < 0 && c->asked) { /* no more input; a client that is gone loses its job */
     uv_read_stop(s);
     if (c->job != 0 && is_gone(c))
       close_client(c);
@@ -426,7 +426,7 @@ static void on_connection(uv_stream_t *listener, int status) {
   if (status != 0)
     return;
   struct rn_admin_client *c = free_client(a);
-  a->waits = c == NULL; /* on_closed accepts it */
+  a->waits = c == NULL; /* on_closed accepts the connection later */
   if (c == NULL)
     return;
   memset(c, 0, sizeof(*c));

@@ -5,9 +5,9 @@
  *   {"request": NAME, ...}  -->  {"ok": true, "result": ...} or {"ok": false, "error": "..."}
  *                              and "more": [further lines], if there are any
  *
- * The answer to qlog has no result: after its line comes the log, until its time is over.
+ * The answer to qlog has no result: the log follows its line, for the time that was requested.
  *
- *   status, stats
+ *   status, stats, turns
  *   trace         "count": at most this many traces of each lcore, the newest;
  *                 "after": [number per lcore], only newer traces
  *   connections   "lcore": only this lcore; "limit": at most this many connections
@@ -17,7 +17,8 @@
  *   qlog          "connection": its name, or "client": the next connection from this address
  *                 (absent: from any address); "seconds": how long, 1..3600
  *
- * The requests about the cluster are in control/admin_cluster.c. */
+ * The requests about the cluster are in control/admin_cluster.c, those about the block list in
+ * control/admin_block.c. */
 #pragma once
 #include <uv.h>
 
@@ -29,5 +30,6 @@
 
 struct rn_admin;
 
-/* Serves the listening socket fd, and closes it at the end. RN_OK or RN_ERR_SYS. n outlives it. */
+/* Serves the listening socket fd, and closes it at the end. RN_OK or RN_ERR_SYS. n must outlive
+ * *out. */
 int rn_admin_new(uv_loop_t *loop, int fd, struct rn_node *n, struct rn_admin **out);

@@ -16,7 +16,7 @@
 
 static const struct rn_config_key prefix_key = { .type = RN_CONFIG_PREFIX };
 
-/* Reads "192.0.2.0/24" or an address. NULL, or what is wrong. */
+/* Reads "192.0.2.0/24" or an address. Returns NULL, or a text that says what is wrong. */
 static const char *read_prefix(const char *text, struct rn_config_prefix *out) {
   struct rn_addr addr;
   if (rn_addr_parse(text, &addr) == RN_OK && addr.port == 0) {
@@ -30,7 +30,7 @@ static const char *read_prefix(const char *text, struct rn_config_prefix *out) {
 
 /* ---- what must not be blocked ---- */
 
-/* Whether the prefix has this address; then why says so. */
+/* Whether the prefix covers this address. If so, writes the refusal into why. */
 static bool holds(const struct rn_config_prefix *p, const struct rn_addr *addr, const char *what,
                   char *why, size_t why_bytes) {
   static const struct rn_config_key addr_key = { .type = RN_CONFIG_ADDR };
@@ -56,8 +56,8 @@ static bool holds_member(const struct rn_node *n, const struct rn_config_prefix 
   return false;
 }
 
-/* spare: an object whose keys are addresses that only rpcnetctl knows of, and whose values say what
- * they are. */
+/* Whether the prefix covers an address that must not be blocked. spare: a JSON object with more
+ * such addresses, which only rpcnetctl knows. Its keys are addresses, its values describe them. */
 static bool is_refused(const struct rn_node *n, const struct rn_config_prefix *p, yyjson_val *spare,
                        char *why, size_t why_bytes) {
   const struct rn_config_port *port = &n->cfg->port;
@@ -94,7 +94,7 @@ static void list(struct rn_admin_client *c, yyjson_val *request) {
   rn_admin_answer_doc(c, doc);
 }
 
-/* An error about a prefix, with its text. */
+/* Answers an add or del request with the result err. text: the prefix as the client wrote it. */
 static void answer_change(struct rn_admin_client *c, int err, const char *text) {
   char why[2 * TEXT_MAX];
   yyjson_mut_val *r;

@@ -13,7 +13,7 @@
 #include "util/err.h"
 
 #define EVENTS_AT_A_TIME 200u
-#define OTHERS_MAX       20u /* members without calls that an answer has */
+#define OTHERS_MAX       20u /* an answer lists at most this many members that get no calls */
 
 static const char *const state_names[RN_SWIM_STATE_COUNT] = { "alive", "suspect", "failed",
                                                               "left" };
@@ -98,7 +98,7 @@ static void add_worker(yyjson_mut_doc *doc, yyjson_mut_val *list,
   yyjson_mut_obj_add_bool(doc, o, "draining", w->flags & RN_BAL_DRAINING);
 }
 
-/* Why the route has no worker. is_known: there was a search for workers. */
+/* Adds why the route has no worker. is_known: the route has a snapshot already. */
 static void add_why_empty(struct rn_admin_client *c, yyjson_mut_doc *doc, yyjson_mut_val *r,
                           const struct rn_tags *want, bool is_known) {
   const struct rn_cluster *cluster = rn_membership_cluster(rn_admin_node(c)->gossip);
@@ -108,8 +108,8 @@ static void add_why_empty(struct rn_admin_client *c, yyjson_mut_doc *doc, yyjson
   yyjson_mut_obj_add_strcpy(doc, r, "no_worker", why);
 }
 
-/* The members that get no calls of the route, each with the reason: first those that have its tags.
- * others_count also counts those that the list has no room for. */
+/* Lists the members that get no calls of the route, each with the reason. Members with the route's
+ * tags come first. others_count also counts members that the list has no room for. */
 static void add_others(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_tags *want,
                        const struct rn_members *m) {
   yyjson_mut_val *list = yyjson_mut_obj_add_arr(doc, r, "others");

@@ -1,6 +1,5 @@
-/* control/app_names.h: says which methods the applications of a node may serve, by its
- * configuration. Patterns are those of director.routes: "A.*" is every method that begins with
- * "A.". Any thread. */
+/* control/app_names.h: says which methods a node's configuration lets applications serve. Patterns
+ * are those of director.routes: "A.*" is every method that begins with "A.". Any thread. */
 #pragma once
 #include <stdbool.h>
 

@@ -21,7 +21,7 @@
 
 #define SILENCE_MS   5000u
 #define ASKS_PER_S   200u
-#define ASKS_BURST   1024u /* four times all methods of an attachment */
+#define ASKS_BURST   1024u /* four times RN_ATTACH_METHODS_MAX */
 #define UNREAD_MAX   64u
 #define LOG_EVERY_NS (100 * RN_NS_PER_MS)
 #define LOG_BURST    100u
@@ -229,8 +229,8 @@ void rn_app_listen(struct rn_app *app, bool on) {
     uv_poll_start(&app->socket, UV_DISCONNECT | (on ? UV_READABLE : 0), on_socket);
 }
 
-/* Its process ended. The socket does not always show this: children of the process may still hold
- * it open. */
+/* The application's process ended. The socket does not always show this: children of the process
+ * may still hold it open. */
 static void on_process(uv_poll_t *h, int status, int events) {
   (void)status;
   (void)events;
@@ -265,8 +265,8 @@ static bool set_up(struct rn_app *app) {
   return uv_timer_start(&app->silence, on_silence, app->apps->silence_ms, 0) == 0;
 }
 
-/* The share's holder for a user. There are as many holders as places, so a holder is free whenever
- * a place is. */
+/* The user's holder index in a->share (util/share.h). There are as many holders as places, so a
+ * holder is free whenever a place is. */
 static uint32_t holder_of(struct rn_apps *a, uint32_t uid) {
   uint32_t unused = 0;
   for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
@@ -397,8 +397,8 @@ int rn_apps_new(uv_loop_t *loop, int fd, struct rn_node *n, const uint32_t *user
   a->fd = fd;
   a->silence_ms = SILENCE_MS;
   a->listener.data = a->retry.data = a;
-  /* Random, so that they differ from the numbers of earlier control processes: late messages may
-   * still be about their attachments. */
+  /* generation and job start at random values, to differ from those of earlier control processes.
+   * Late messages may still be about the attachments of those processes. */
   if (getrandom(&a->generation, sizeof(a->generation), 0) != sizeof(a->generation) ||
       getrandom(&a->job, sizeof(a->job), 0) != sizeof(a->job) ||
       uv_timer_init(loop, &a->retry) != 0 || uv_poll_init(loop, &a->listener, fd) != 0 ||

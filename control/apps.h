@@ -14,8 +14,8 @@
 struct rn_node;
 struct rn_apps;
 
-/* Serves the listening socket fd, and closes it at the end. n outlives it. Sets n->apps. users: the
- * user ID of each rule in apps.allow, in the same order. RN_OK or RN_ERR_SYS. */
+/* Serves the listening socket fd, and closes it at the end. n must outlive n->apps. Sets n->apps.
+ * users: the user ID of each rule in apps.allow, in the same order. RN_OK or RN_ERR_SYS. */
 int rn_apps_new(uv_loop_t *loop, int fd, struct rn_node *n, const uint32_t *users);
 /* Call it when the loop runs no more. NULL is fine, here and below. */
 void rn_apps_free(struct rn_apps *a);
@@ -30,12 +30,12 @@ void rn_apps_on_message(struct rn_apps *a, uint32_t lcore_idx, const struct rn_m
 /* Call it once a second. */
 void rn_apps_second(struct rn_apps *a);
 
-/* Another configuration is in force. Withdraws the tags that apps.tags no longer has. */
+/* Call it when a new configuration is in force. Withdraws the tags that apps.tags no longer has. */
 void rn_apps_withdraw_tags(struct rn_apps *a, const struct rn_config_apps *before);
-/* The same, after the cluster has its new tags. users: as in rn_apps_new. Applications whose
- * methods are not allowed any more have to leave. */
+/* Call it after rn_apps_withdraw_tags, once the cluster has its new tags. users: as in rn_apps_new.
+ * Ends each attachment that serves a method that is no longer allowed. */
 void rn_apps_configure(struct rn_apps *a, const uint32_t *users);
 
-/* The applications that are attached, and the last ones that were, as the text of an answer. The
+/* Returns the JSON answer that lists the attached applications and those that ended recently. The
  * caller must free() it. NULL: out of memory. */
 char *rn_apps_json(const struct rn_apps *a, size_t *len);

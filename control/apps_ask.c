@@ -102,7 +102,7 @@ static void welcome(struct rn_app *app) {
   n->stats.apps_attached++;
   if (rn_apps_may_log(app->apps))
     rn_info("application %s attached", rn_app_who(app, who));
-  close(app->fds[1]); /* the lcores have it */
+  close(app->fds[1]); /* the lcores have their own copy */
   app->fds[1] = app->bell;
   app->bell = 0;
   rn_app_answer(app, &m, app->fds, app->fd_count);
@@ -234,7 +234,7 @@ static void on_forget(struct rn_app *app, uint32_t number) {
 static void served(struct rn_app *app) {
   const uint32_t number = app->method->number;
   char who[RN_APP_WHO_BYTES];
-  if (app->step_status != RN_OK) { /* some lcores may have it */
+  if (app->step_status != RN_OK) { /* some lcores may have added the method */
     app->undo = true;
     rn_app_tell(app, RN_MSG_APP_FORGET);
     return;

@@ -10,7 +10,7 @@
 #include "util/err.h"
 
 #define RETRY_MS 2u
-#define JOB_NS   (5 * RN_NS_PER_S) /* after which an answer is no longer expected */
+#define JOB_NS   (5 * RN_NS_PER_S) /* longest wait for the answers to APPS */
 
 uint32_t rn_apps_all_lcores(const struct rn_apps *a) {
   return UINT32_MAX >> (32 - a->node->topo.lcore_count);
@@ -208,8 +208,8 @@ static void keep_tags(struct rn_apps *a) {
 }
 
 /* A data plane that is older than this process may still have attachments. Each lcore ends them
- * when it reads our CTL_HELLO. An lcore that has answered APPS has read it, so then the memory of
- * those attachments can be given back. */
+ * when it reads our CTL_HELLO. An lcore that has answered APPS has read CTL_HELLO. So when all have
+ * answered, the memory of those attachments can be given back. */
 void rn_apps_serving(struct rn_apps *a) {
   if (a == NULL || a->ready || a->node->state != RN_NODE_SERVING || a->node->apps_fd < 0)
     return;

@@ -30,8 +30,8 @@
 #define RN_APPS_ENDED_MAX 32u        /* ended attachments that are remembered */
 #define RN_APP_OPENED     UINT32_MAX /* number in the APP_DONE that answers APP_OPEN */
 
-/* Size of each ring. It has twice as many slots as calls, so an answer that fits a slot always
- * finds one. */
+/* Size of each ring. It has two slots for each call, so an answer that fits a slot always finds a
+ * free slot. */
 #define RN_APP_SLOTS      256u
 #define RN_APP_RING_BYTES (256u << 10)
 #define RN_APP_CALLS_MAX  (RN_APP_SLOTS / 2)
@@ -73,7 +73,7 @@ struct rn_app {
   uint32_t place, generation;
   uint32_t pid, uid, holder; /* holder: of apps->share */
   char name[RN_APP_NAME_BYTES];
-  uint64_t since_ns; /* attached */
+  uint64_t since_ns; /* when it was attached */
 
   int fd; /* -1: the connection has ended */
   int pidfd;
@@ -83,14 +83,15 @@ struct rn_app {
   struct rn_bucket asks; /* limits its requests */
 
   uint32_t calls; /* at most this many at a time, on each lcore */
-  /* Until WELCOME: the region, its bell (the lcores' end), the bells of the lcores. */
+  /* Until WELCOME: the region, the lcores' end of the application's bell, and the bell of each
+   * lcore. A bell is a descriptor that wakes a thread. */
   int fds[2 + RN_TOPO_LCORES_MAX];
   int bell; /* the application's end of its bell, until WELCOME; 0: none */
   uint32_t fd_count;
   bool unsent; /* MAP or UNMAP is still to be sent: the channel was full */
 
-  /* Lcores, as bits. Only one message at a time is on its way to them. Until all lcores have
-   * answered it, the application's requests are not read. */
+  /* Only one message at a time, the "step", is on its way to the lcores. Until all lcores have
+   * answered it, the application's requests are not read. Sets of lcores are bit masks. */
   uint32_t step;                /* enum rn_msg_type; 0: none */
   uint32_t untold;              /* lcores whose ring was full */
   uint32_t unanswered;          /* lcores that have not answered it */
@@ -132,7 +133,7 @@ struct rn_apps {
   uint64_t job_ns, counted_ns;
   uint64_t waiting, next_waiting; /* calls that wait for an application */
   bool tagged;                    /* apps.tags are announced */
-  uint64_t served_ns;             /* when a method was served last; 0: never */
+  uint64_t served_ns;             /* when an application last offered a method; 0: never */
 
   uint64_t ended_count;
   struct rn_app_ended ended[RN_APPS_ENDED_MAX];
@@ -144,20 +145,20 @@ struct rn_apps {
 /* Sends an answer to the application. If the application does not read its answers, its connection
  * ends. */
 void rn_app_answer(struct rn_app *app, struct rn_attach_msg *m, const int *fds, uint32_t fd_count);
-/* Turns on or off that the application's requests are read. */
+/* Starts or stops reading the application's requests. */
 void rn_app_listen(struct rn_app *app, bool on);
 /* Ends the connection, if it is still open, and then the attachment. tell: sends the reason to the
  * application first. app may be freed afterwards. */
 __attribute__((format(printf, 3, 4))) void rn_app_end(struct rn_app *app, bool tell,
                                                       const char *fmt, ...);
-/* Gives its place back. app may be freed afterwards. */
+/* Gives the application's place back. app may be freed afterwards. */
 void rn_app_release(struct rn_app *app);
 void rn_app_close_fds(struct rn_app *app);
 /* "hello (pid 12, user ada)" into out[RN_APP_WHO_BYTES]; returns out. */
 #define RN_APP_WHO_BYTES 160u
 const char *rn_app_who(const struct rn_app *app, char *out);
-/* Asks before a log line that applications can cause at will. False: too many lines were logged
- * recently. */
+/* Call it before each log line that applications can cause at will. False: too many lines were
+ * logged recently. */
 bool rn_apps_may_log(struct rn_apps *a);
 
 /* ---- apps_ask.c ---- */
@@ -177,9 +178,10 @@ void rn_app_step_done(struct rn_app *app);
 /* Sends the message to all lcores; APP_CLOSE only to those that know the attachment. Where a ring
  * is full, the message is sent later. */
 void rn_app_tell(struct rn_app *app, enum rn_msg_type type);
-/* Sends MAP or UNMAP, by its state; later if the channel is full. */
+/* Sends MAP or UNMAP, depending on app->state. If the channel is full, it is sent later. */
 void rn_app_send_map(struct rn_app *app);
-/* Gives its region back. Call it when no lcore knows the attachment any more. */
+/* Asks the data plane to unmap the application's region. Call it when no lcore knows the attachment
+ * any more. */
 void rn_app_unmap(struct rn_app *app);
 uint32_t rn_apps_all_lcores(const struct rn_apps *a);
 /* Asks every lcore to describe its applications (APPS). False: not possible now. */
@@ -193,5 +195,5 @@ void rn_apps_counted(struct rn_apps *a);
 /* Announces apps.tags in the cluster while applications serve methods, and withdraws them later.
  * Directors choose the node by these tags. */
 void rn_apps_settle_tags(struct rn_apps *a);
-/* Checks places, shares and bits of lcores, for tests. RN_OK or RN_ERR_STATE. */
+/* Checks places, shares and the bit masks of lcores, for tests. RN_OK or RN_ERR_STATE. */
 int rn_apps_check(const struct rn_apps *a);

@@ -78,7 +78,7 @@ void rn_apps_settle_tags(struct rn_apps *a) {
     int err = wanted ? rn_membership_tag_set(a->node->gossip, key, value)
                      : rn_membership_tag_unset(a->node->gossip, key);
     if (err == RN_ERR_STATE)
-      return; /* not yet a member: tried again in a second; or it has left */
+      return; /* the node has left, or is no member yet: try again in a second */
     if (err != RN_OK)
       rn_warn("apps.tags: %s is not announced: %s", key, rn_err_text(err));
   }
@@ -99,7 +99,7 @@ void rn_apps_withdraw_tags(struct rn_apps *a, const struct rn_config_apps *befor
     if (!stays)
       (void)rn_membership_tag_unset(a->node->gossip, key);
   }
-  a->tagged = false; /* the next rn_apps_settle_tags announces those of now */
+  a->tagged = false; /* the next rn_apps_settle_tags announces the new tags */
 }
 
 int rn_apps_check(const struct rn_apps *a) {

@@ -44,11 +44,10 @@ static struct rn_cert_mark mark_with(const struct stat *st, const struct timespe
                                 .changed_ns = (uint64_t)changed->tv_nsec };
 }
 
-/* The time of the last change of the inode: a program can set the time of the last write, but not
- * this one. */
+/* A mark with ctime, because a program can set mtime but not ctime. */
 static struct rn_cert_mark mark_of(const struct stat *st) { return mark_with(st, &st->st_ctim); }
 
-/* The time of the last write: that of the inode also changes when a file loses its name. */
+/* A mark with mtime, because ctime also changes when a file loses its name. */
 static struct rn_cert_mark content_of(int fd) {
   struct stat st;
   return fd >= 0 && fstat(fd, &st) == 0 ? mark_with(&st, &st.st_mtim) : (struct rn_cert_mark){ 0 };

@@ -1,11 +1,11 @@
 /* control/cert_files.h: the files of certificates and keys, as rpcnetd keeps them open. It notices
- * when other files take their names, by renaming or by the change of a link on the way to them.
+ * when a path leads to another file, after a rename or a change of a symbolic link.
  *
  *   in use    what rpcnet-control serves with. A descriptor still leads to a file whose name has
  *             gone. So a control process that is started again gets the same files.
- *   offered   other files, with which rpcnet-control has not finished yet
+ *   offered   new files that rpcnet-control has neither accepted nor refused yet
  *
- * Arrays are by place in enum rn_parent_file, from RN_PARENT_FILE_CERT on. Time is an argument. */
+ * Arrays are indexed by enum rn_parent_file, minus RN_PARENT_FILE_CERT. Time is an argument. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,9 +26,9 @@ struct rn_cert_files {
   bool offering;
   struct rn_cert_mark seen[RN_PARENT_CERT_FILES];  /* by the last look */
   struct rn_cert_mark known[RN_PARENT_CERT_FILES]; /* in use, offered or refused */
-  /* The content of those in use, and of those offered. */
+  /* Marks with the time of the last write: of the files in use, and of the offered files. */
   struct rn_cert_mark in_use_text[RN_PARENT_CERT_FILES], offered_text[RN_PARENT_CERT_FILES];
-  bool served;       /* a control process has served with those in use */
+  bool served;       /* a control process has served with the files in use */
   uint64_t look_ns;  /* when to look next */
   uint64_t again_ns; /* when to offer refused files again; 0: none were refused */
 };
@@ -39,17 +39,18 @@ void rn_cert_files_close(struct rn_cert_files *f);
 /* Call it when control serves with the files in use. */
 void rn_cert_files_serve(struct rn_cert_files *f);
 /* Call it when control has ended. Closes the files in use if no control process has served with
- * them, or if one of them was written over in its place. Then the next rn_cert_files_open finds the
- * files of that moment. */
+ * them, or if one of them was overwritten in place. The next rn_cert_files_open then opens its path
+ * again. */
 void rn_cert_files_control_ended(struct rn_cert_files *f);
 
 /* The file in use, read from its beginning. If there is none, opens path, which is then in use. The
  * descriptor stays f's. -1 with errno. */
 int rn_cert_files_open(struct rn_cert_files *f, uint32_t i, const char *path);
 
-/* Looks for other files at these paths; "": there is none. A change counts when two looks in a row
- * find the same, because a file may be half written. True: f->offered has them. False: nothing new,
- * or a file that cannot be opened, which why names, again and again. Else why is empty. */
+/* Looks for changed files at these paths; a path of "" is not in use. A change counts when two
+ * looks in a row find the same, because a file may be half written. True: f->offered has the new
+ * files. False: nothing is new, or a file cannot be opened. why names such a file, again every
+ * RN_CERT_FILES_AGAIN_NS; otherwise why is empty. */
 bool rn_cert_files_look(struct rn_cert_files *f, const char *const paths[RN_PARENT_CERT_FILES],
                         uint64_t now_ns, char *why, size_t why_bytes);
 

@@ -18,8 +18,8 @@ struct rn_certs {
   size_t peer_ca_bytes;
 };
 
-/* Reads the open files, by place in enum rn_parent_file from RN_PARENT_FILE_CERT on; -1: there is
- * none. The descriptors stay the caller's. RN_OK; RN_ERR_CONFIG or RN_ERR_SYS with all that is
+/* Reads the open files. fds is indexed by enum rn_parent_file, minus RN_PARENT_FILE_CERT; -1: no
+ * file. The descriptors stay the caller's. RN_OK; RN_ERR_CONFIG or RN_ERR_SYS with all that is
  * wrong in why, and *out is empty. why is empty if tls.cert or tls.key is not there. */
 int rn_certs_load(const struct rn_config *cfg, const int fds[RN_PARENT_CERT_FILES],
                   struct rn_certs *out, char *why, size_t why_bytes);

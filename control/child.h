@@ -15,15 +15,15 @@ struct rn_child {
   uint64_t start_from_ns; /* not before this moment */
 };
 
-/* Back-off before a start: none after a process that ran for RN_CHILD_STEADY_NS. Then it doubles
- * from the first pause to the last. */
+/* Back-off before a start: none after a process that ran for RN_CHILD_STEADY_NS. With each further
+ * early end, it doubles from RN_CHILD_PAUSE_FIRST_NS up to RN_CHILD_PAUSE_LAST_NS. */
 #define RN_CHILD_PAUSE_FIRST_NS 50000000ull
 #define RN_CHILD_PAUSE_LAST_NS  800000000ull
 #define RN_CHILD_STEADY_NS      1000000000ull
 
 void rn_child_init(struct rn_child *c, const char *name);
 void rn_child_started(struct rn_child *c, pid_t pid, int pidfd, uint64_t now_ns);
-/* It ended: closes pidfd, and sets start_from_ns. */
+/* The process ended: closes pidfd, and sets start_from_ns. */
 void rn_child_ended(struct rn_child *c, uint64_t now_ns);
 /* The process could not be started: the same back-off. */
 void rn_child_failed(struct rn_child *c, uint64_t now_ns);

@@ -28,7 +28,7 @@ static int unreadable(struct rn_config_errors *errs, int sys_err) {
   return RN_ERR_SYS;
 }
 
-/* The keys of the running node that keep their values, with the others from the file. */
+/* Checks the file's keys together with the START keys of the running node. */
 static void check_with(struct rn_config_load *l, const struct rn_config *running) {
   rn_config_copy(&l->cfg, running, 1u << START);
   rn_config_check_keys(l);

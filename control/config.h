@@ -34,14 +34,15 @@ int rn_config_load_fd(int fd, const char *name, struct rn_config *out,
 int rn_config_load_text(const char *name, const char *text, size_t len, struct rn_config *out,
                         struct rn_config_errors *errs);
 
-/* What a file means for a node that runs. */
+/* The result of reloading a file on a running node. */
 struct rn_config_reload {
   struct rn_config file; /* as at a start of the node */
   struct rn_config now;  /* the same, but START keys keep the values of the running node */
 };
 
-/* As rn_config_load_fd, for a node that runs with `running`. The file has to be right for a start,
- * and it has to be right together with the START keys of running. */
+/* As rn_config_load_fd, for a node whose configuration is `running`. START keys are those that
+ * change only at a start. The file must be valid by itself, and also with the START keys of
+ * `running`. */
 int rn_config_reload_fd(int fd, const char *name, const struct rn_config *running,
                         struct rn_config_reload *out, struct rn_config_errors *errs);
 

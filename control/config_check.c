@@ -1,8 +1,8 @@
 /* control/config_check.c: finds contradictions between the keys of a configuration.
  *
  * A clash between two keys is reported at the first key, or at the second if the first was not
- * given. It is not reported if one of them is already wrong by itself: then the check would see its
- * default. */
+ * given. It is not reported if one of the keys is already wrong by itself: the check would then see
+ * that key's default. */
 #include <string.h>
 
 #include "cluster/balance/routes.h"
@@ -15,8 +15,9 @@
 #define BUFFER_BYTES_MIN 2304u /* least size of an ordinary packet buffer */
 #define UNIX_PATH_MAX    107u  /* bytes of a unix socket's path */
 
-/* Chance decides which lcore of a worker a port reaches, and at which of ours the answers arrive.
- * With 16 ports for each lcore, one of 30,000 misses one of two lcores. */
+/* Chance decides which lcore of a worker a source port reaches, and at which of our lcores the
+ * answers arrive. With 16 ports and two lcores, the chance that no port reaches one of the lcores
+ * is 1 in 30,000. */
 #define DIAL_PORTS_PER_LCORE 16u
 #define DIAL_PORTS_MAX       64u
 
@@ -538,7 +539,7 @@ static void check_route(struct rn_config_load *l, uint32_t i) {
   if (wrong != NULL)
     rn_config_report(l->errs, RN_CONFIG_CONTRADICTION, at, path, "%s", wrong);
   /* Routes may have any order: of the patterns that match a method, the longest counts
-   * (cluster/balance/routes.h). So only equal patterns are a mistake. */
+   * (util/routes.h). So only equal patterns are a mistake. */
   for (uint32_t j = 0; wrong == NULL && j < i; j++)
     if (strcmp(all[j].method, r->method) == 0) {
       rn_config_report(l->errs, RN_CONFIG_CONTRADICTION, at, path,

@@ -65,7 +65,7 @@ static const uint8_t *partner(const struct rn_config_key *k, const uint8_t *entr
   return NULL;
 }
 
-/* Entries of `of`, which are compared with those of `with`. gone: reports only entries of `of` that
+/* Compares the list entries of `of` with those of `with`. gone: reports only entries of `of` that
  * have no partner. */
 static void compare_entries(const struct diff *d, const struct rn_config_key *k, const char *list,
                             const uint8_t *of, const uint8_t *with, bool gone) {

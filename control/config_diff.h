@@ -12,7 +12,7 @@ struct rn_config_change {
   char before[RN_CONFIG_VALUE_BYTES], after[RN_CONFIG_VALUE_BYTES];
 };
 
-/* Calls each once for each key that differs, in the order of lib/schema/config.def. Entries of a
+/* Calls `each` once for every key that differs, in the order of lib/schema/config.def. Entries of a
  * list of mappings are compared with the entry that has the same name in its first key. Their order
  * does not matter. */
 void rn_config_diff(const struct rn_config *before, const struct rn_config *after,

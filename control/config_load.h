@@ -28,13 +28,14 @@ struct rn_config_load {
   struct rn_config cfg;
   struct rn_config_errors *errs;
   struct rn_config_place section_at[RN_CONFIG_SECTION_COUNT];
-  struct rn_config_given given[RN_CONFIG_KEY_COUNT]; /* of all but items */
+  struct rn_config_given given[RN_CONFIG_KEY_COUNT]; /* not for keys of list items */
   /* Place of the last required key of each element of a list of items. The first index is the
    * section that describes the items. */
   struct rn_config_place item_at[RN_CONFIG_SECTION_COUNT][RN_CONFIG_ITEMS_MAX];
 };
 
-/* Reports text that is not UTF-8, or has a control character or a directive. False: reported. */
+/* Reports text that is not UTF-8, or has a control character or a directive. False: an error was
+ * reported. */
 bool rn_config_scan(struct rn_config_load *l, const char *text, size_t len);
 
 /* Reads text into l->cfg, which holds the defaults. False when the text is not YAML or not a

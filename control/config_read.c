@@ -1,8 +1,9 @@
 /* control/config_read.c: YAML into struct rn_config, one event after the other.
  *
- * Events rather than a document: keys before a mistake in the YAML itself are still checked,
- * anchors and aliases cannot multiply, and memory does not depend on the file. The recursion
- * follows the schema (section, list, item). Any other nesting is skipped by counting. */
+ * It reads events, not a whole document, for three reasons. Keys that precede a YAML syntax error
+ * are still checked. Anchors and aliases cannot multiply. Memory use does not depend on the file.
+ * The recursion follows the schema (section, list, item). Any other nesting is skipped by
+ * counting. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -37,7 +38,7 @@ static struct rn_config_place config_place(const struct reader *r) {
   const struct fy_mark *m = fy_event_start_mark(r->ev);
   if (m == NULL || m->line < 0 || m->column < 0)
     return (struct rn_config_place){ 1, 1 };
-  /* libfyaml's mark is behind a quote and behind the asterisk of an alias. */
+  /* libfyaml's mark is after the opening quote, or after the asterisk of an alias. */
   enum fy_scalar_style style =
       at(r, FYET_SCALAR) ? fy_token_scalar_style(r->ev->scalar.value) : FYSS_PLAIN;
   bool behind = at(r, FYET_ALIAS) || style == FYSS_SINGLE_QUOTED || style == FYSS_DOUBLE_QUOTED;
@@ -117,7 +118,8 @@ static void report_value(const struct reader *r, enum rn_config_error_kind kind,
                    found(r, text), rn_config_allowed(k, one, allowed));
 }
 
-/* Aliases and tags are more than a configuration needs. True: reported. */
+/* Refuses YAML aliases and tags, which a configuration does not need. True: an error was
+ * reported. */
 static bool refuse_extras(const struct reader *r, const char *path) {
   bool tagged = (at(r, FYET_SCALAR) && r->ev->scalar.tag != NULL) ||
                 (at(r, FYET_MAPPING_START) && r->ev->mapping_start.tag != NULL) ||
@@ -193,7 +195,7 @@ static void report_unknown(const struct reader *r, const char *path, const char 
 
 /* ---- keys ---- */
 
-/* Reads a key: path becomes prefix and its text. False: the key is not text, or the YAML is broken;
+/* Reads a key, and sets path to "prefix.key". False: the key is not text, or the YAML is broken;
  * key and value have been skipped. */
 static bool read_key(struct reader *r, const char *prefix, char path[PATH_BYTES],
                      size_t *name_len) {
@@ -215,7 +217,7 @@ static bool read_key(struct reader *r, const char *prefix, char path[PATH_BYTES]
 static void read_mapping(struct reader *r, enum rn_config_section_id section, const char *path,
                          uint8_t *base, struct rn_config_given *given);
 
-/* One scalar into out. False: reported. */
+/* Reads one scalar into out. False: an error was reported. */
 static bool read_one(struct reader *r, const struct rn_config_key *k, const char *path, bool one,
                      void *out) {
   bool ok = false;
@@ -247,7 +249,7 @@ static bool refuse_other(struct reader *r, const struct rn_config_key *k, const 
   return true;
 }
 
-/* One tag and its value into *tags. False: reported. */
+/* Reads one tag and its value into *tags. False: an error was reported. */
 static bool read_tag(struct reader *r, const struct rn_config_key *k, const char *path,
                      struct rn_tags *tags) {
   static const struct rn_config_key tag = { .bytes = RN_TAG_MAX + 1, .need = REQUIRED },
@@ -386,7 +388,7 @@ static void read_mapping(struct reader *r, enum rn_config_section_id section, co
 
 static void read_section(struct reader *r, const struct rn_config_section *s) {
   char text[FOUND_BYTES];
-  if (at(r, FYET_SCALAR) && scalar(r).null) /* all its keys are comments */
+  if (at(r, FYET_SCALAR) && scalar(r).null) /* an empty section, or only comments */
     next(r);
   else if (refuse_extras(r, s->name))
     skip(r);

@@ -211,7 +211,7 @@ static const char *parse_bool(const char *text, size_t len, bool *out) {
   return NULL;
 }
 
-/* An address of the family that k asks for, or its word. */
+/* Reads an address of the family that k asks for, or k->word, which stands for no address. */
 static const char *parse_addr_key(const struct rn_config_key *k, const char *text, size_t len,
                                   void *out) {
   struct rn_addr a = { 0 };
@@ -331,7 +331,7 @@ static const char *delay_text(const struct rn_config_key *k, const struct rn_con
   return out;
 }
 
-/* In one line, without quotes: for names and values that need none. */
+/* Writes the tags in one line. Adds no quotes, even where YAML would need them. */
 static const char *tags_text(const struct rn_tags *t, char *out) {
   struct writer w = { out, RN_CONFIG_VALUE_BYTES };
   struct rn_bin_str key, value;
@@ -342,7 +342,7 @@ static const char *tags_text(const struct rn_tags *t, char *out) {
   return out;
 }
 
-/* Without the port, unless there is one. */
+/* Writes the address, with its port unless that is 0. */
 static const char *value_addr_text(const struct rn_config_key *k, const struct rn_addr *a,
                                    char *out) {
   char text[RN_ADDR_TEXT_BYTES];

@@ -7,19 +7,20 @@
 #include "config/table.h"
 
 #define RN_CONFIG_ALLOWED_BYTES 192 /* longest text of rn_config_allowed, with its NUL */
-#define RN_CONFIG_VALUE_BYTES   256 /* the same of rn_config_value_text */
+#define RN_CONFIG_VALUE_BYTES   256 /* the same for rn_config_value_text */
 
 /* Reads text[0..len) as a value of k's type, or as one element of its list, into *out (k->bytes).
- * quoted: it stood in quotes, which is wrong for numbers without a unit, true and false. NULL, or
- * static text that says what is wrong with it, and *out unchanged. k must not be a list of
- * items or a mapping of tags. */
+ * quoted: the text was in quotes, which is wrong for numbers without a unit and for booleans.
+ * Returns NULL, or static text that says what is wrong; *out is then unchanged. k must not be a
+ * list of items or a mapping of tags. */
 const char *rn_config_value_parse(const struct rn_config_key *k, const char *text, size_t len,
                                   bool quoted, void *out);
 
-/* What k may be set to, as in "a duration from 100ms to 24h, or none", into
+/* Writes the allowed values of k, such as "a duration from 100ms to 24h, or none", into
  * out[RN_CONFIG_ALLOWED_BYTES]; returns out. one: an element of a list rather than the list. */
 const char *rn_config_allowed(const struct rn_config_key *k, bool one, char *out);
 
-/* The value at in (k->bytes) as it is written in a file, into out[RN_CONFIG_VALUE_BYTES]; returns
- * out. For all types but items. A text that is too long is cut. */
+/* Writes the value *in (k->bytes), in the form that it has in a file, into
+ * out[RN_CONFIG_VALUE_BYTES]; returns out. For all types but items. A text that is too long is
+ * cut. */
 const char *rn_config_value_text(const struct rn_config_key *k, const void *in, char *out);

@@ -1,4 +1,4 @@
-/* control/configure.c: another configuration for control itself. */
+/* control/configure.c: applies a new configuration to the control process. */
 #include "control/apps.h"
 #include "control/http.h"
 #include "control/membership.h"

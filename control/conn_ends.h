@@ -6,8 +6,8 @@
 #include "ring/msg.h"
 #include "sys/log.h"
 
-/* Rate limits of the two kinds of lines. Each has its own, because clients cause the first kind at
- * will, and peers the second. Zeroed at start. */
+/* Rate limits of the two kinds of lines. Each kind has its own limit, because clients can cause the
+ * first kind at will, and peers the second. Zeroed at start. */
 struct rn_conn_ends {
   struct rn_log_limit greedy, refused;
 };

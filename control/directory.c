@@ -33,7 +33,8 @@ struct rn_directory {
   uint64_t keep_until_ns;
   uint64_t retry_ns; /* when lcores whose ring was full are told again; UINT64_MAX: none was */
   bool unsent[RN_TOPO_LCORES_MAX][RN_ROUTES_MAX];
-  /* When a route that has no worker is reported. 0: it has one. UINT64_MAX: it was reported. */
+  /* When to log that a route has no worker. 0: the route has a worker. UINT64_MAX: already
+   * logged. */
   uint64_t report_ns[RN_ROUTES_MAX];
 };
 
@@ -169,7 +170,7 @@ static void look_for_empty(struct rn_directory *d, uint64_t now_ns) {
       rn_info("director: route %s has workers", rn_registry_routes(d->registry)->of[r].text);
     if (!is_empty)
       *at = 0;
-    else if (*at == 0) /* not while the lcores keep the old workers, and we learn the members */
+    else if (*at == 0) /* no report while the lcores still keep the old workers */
       *at = (now_ns > d->keep_until_ns ? now_ns : d->keep_until_ns) + EMPTY_NS;
   }
 }

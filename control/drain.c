@@ -14,8 +14,8 @@
 /* How long an lcore may take to say that it refuses new calls. */
 #define HEED_NS UINT64_C(1000000000)
 
-/* The last answers may be lost, and are then sent again: how long the node waits for
- * acknowledgements after the last call. */
+/* How long the node waits for acknowledgements after the last call. The last answers may be lost,
+ * and must then be sent again. */
 #define ACKED_NS UINT64_C(500000000)
 
 static void drain_enter(struct rn_node *n, enum rn_drain_phase phase) {
@@ -31,7 +31,7 @@ static void tell_parent(const struct rn_node *n, uint64_t within_ns) {
   (void)rn_sys_send(n->channel, &m, sizeof(m), NULL, 0);
 }
 
-/* Tells the lcores to refuse new calls. One whose ring is full is told in a later tick. */
+/* Tells the lcores to refuse new calls. An lcore whose ring is full is told in a later tick. */
 static void tell_lcores(struct rn_node *n) {
   const struct rn_msg_ctl_drain m = { 0 };
   for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
@@ -47,9 +47,10 @@ static void finish_calls(struct rn_node *n) {
   drain_enter(n, RN_DRAIN_FINISHING);
 }
 
-/* Calls that have not finished. Once the page of an lcore says that it refuses new calls, its count
- * includes all calls that it took before. An lcore that hangs, or does not obey, will finish
- * nothing: it is not waited for. Sets *unacked if a peer has not acknowledged all that was sent. */
+/* Calls that have not finished. Once the statistics page of an lcore says that it refuses new
+ * calls, its count includes all calls that it took before. An lcore that hangs, or does not obey,
+ * will finish nothing: it is not waited for. Sets *unacked if a peer has not acknowledged all that
+ * was sent. */
 static uint64_t calls_left(struct rn_node *n, bool *unacked) {
   const uint64_t now_ns = rn_sys_now_ns();
   const bool told_just_now = now_ns - n->drain.since_ns < HEED_NS;

@@ -19,7 +19,7 @@ struct rn_drain {
   uint8_t phase; /* enum rn_drain_phase */
   uint32_t within_ms;
   uint64_t since_ns;    /* of the phase */
-  uint64_t answered_ns; /* when no call was left for the first time; 0: not yet */
+  uint64_t answered_ns; /* when the last open call ended; 0: not yet */
   uint32_t untold;      /* FINISHING: lcores that have not been told yet, as bits */
 };
 

@@ -136,7 +136,7 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *mhd, const c
 
 /* ---- connections ---- */
 
-/* libmicrohttpd sees that the socket ended, and cleans up as if the client had gone. */
+/* Shuts the socket down. libmicrohttpd then cleans up as if the client had gone. */
 static void end_conn(struct conn *c) {
   const union MHD_ConnectionInfo *fd =
       MHD_get_connection_info(c->mhd, MHD_CONNECTION_INFO_CONNECTION_FD);
@@ -211,7 +211,7 @@ static void end_late(struct rn_http *h, uint64_t now_ns) {
 
 static void on_timer(uv_timer_t *t);
 
-/* Wakes for libmicrohttpd's time or the first connection that will be late. */
+/* Sets the timer to the next timeout: that of libmicrohttpd, or that of a connection. */
 static void schedule(struct rn_http *h, uint64_t now_ns) {
   uint64_t wait_ms = UINT64_MAX, mhd_ms;
   for (const struct conn *c = h->conns; c < h->conns + conns_max(h); c++) {

@@ -24,13 +24,13 @@ struct rn_http_limits {
 
 struct rn_http;
 
-/* Serves the listening socket fd, and closes it at the end. Counts in n->stats. n outlives it.
- * RN_OK; RN_ERR_SYS, and everything is freed. */
+/* Serves the listening socket fd, and closes it at the end. Counts in n->stats. n must outlive
+ * *out. RN_OK; RN_ERR_SYS, and everything is freed. */
 int rn_http_new(uv_loop_t *loop, int fd, const struct rn_http_limits *limits, struct rn_node *n,
                 struct rn_http **out);
 
-/* Serves fd in place of the server that n has, by n's configuration; fd -1: none is wanted. RN_OK
- * or RN_ERR_SYS. */
+/* Closes n's server, and starts a new one on fd with n's configuration. With fd -1 it starts none.
+ * RN_OK or RN_ERR_SYS. */
 int rn_http_serve(struct rn_node *n, int fd);
 
 /* Ends every connection. The memory is freed in the next turns of the loop. NULL is fine. */

@@ -164,8 +164,8 @@ static void add_addr(yyjson_mut_doc *doc, yyjson_mut_val *o, const char *key,
   yyjson_mut_obj_add_strcpy(doc, o, key, rn_addr_text(a, text));
 }
 
-/* Names are those of the configuration; null: TLS has not agreed on any, or the lcore says
- * nonsense. */
+/* Adds the value by its name in the configuration. Adds null if TLS has not agreed on a value yet,
+ * or if the lcore sent an invalid one. */
 static void add_choice(yyjson_mut_doc *doc, yyjson_mut_val *o, const char *key,
                        enum rn_config_set set, uint32_t value) {
   const char *word = rn_config_choice_word(set, value);

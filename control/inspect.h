@@ -1,8 +1,8 @@
 /* control/inspect.h: shows people what only the lcores know: connections, the qlog of a connection,
  * traces, the longest turns. On the event loop.
  *
- * A job belongs to a client, whose functions get the results. It ends with done, or with
- * rn_inspect_cancel. */
+ * A job belongs to a client, whose functions get the results. The job ends with a call of the
+ * client's `done`, or with rn_inspect_cancel. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,7 +26,7 @@ struct rn_inspect_client {
   void *arg;
 };
 
-/* For n, which outlives it. NULL: out of memory. */
+/* n must outlive the result. NULL: out of memory. */
 struct rn_inspect *rn_inspect_new(struct rn_node *n);
 /* Cancels all jobs. NULL is fine. */
 void rn_inspect_free(struct rn_inspect *in);
@@ -46,7 +46,7 @@ uint32_t rn_inspect_qlog(struct rn_inspect *in, const char *name, const struct r
 /* Ends the job without calling done. Does nothing if the job is over or in is NULL. */
 void rn_inspect_cancel(struct rn_inspect *in, uint32_t job);
 
-/* CONN, CONNS_END and QLOG_TEXT of an lcore. */
+/* Handles CONN, CONNS_END and QLOG_TEXT of an lcore. */
 void rn_inspect_on_message(struct rn_inspect *in, uint32_t lcore_idx, const struct rn_msg *m);
 
 /* The data plane is gone: all jobs end with an error. */

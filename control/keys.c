@@ -50,8 +50,8 @@ struct why {
   size_t bytes;
 };
 
-/* OpenSSL reads keys by way of ordinary memory, too, and does not wipe all of it. So this process
- * wipes whatever OpenSSL frees. */
+/* While it reads a key, OpenSSL also uses ordinary memory, and does not wipe all of it. So this
+ * process wipes whatever OpenSSL frees. */
 static void *keys_malloc(size_t bytes, const char *file, int line) {
   (void)file, (void)line;
   return malloc(bytes);
@@ -116,7 +116,7 @@ static bool has_issued(X509 *issuer, X509 *cert) {
 }
 
 /* Reads the certificates after the first one, so that a file that was cut off is noticed. *fits:
- * one of them has issued the first, or there are none. */
+ * the first is self-signed, or one of the others has issued it, or there are no others. */
 static int read_others(BIO *bio, const char *name, X509 *first, bool *fits, const struct why *w) {
   unsigned int count = 1;
   *fits = has_issued(first, first);

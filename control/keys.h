@@ -1,7 +1,8 @@
 /* control/keys.h: the node's certificate and private key. Only rpcnet-control links this: the key's
  * bytes are in its memory and nowhere else.
  *
- * One thread, but several threads may sign at a time: each has to hold the key. */
+ * One thread calls these functions. Several threads may sign at a time; each needs a reference
+ * (rn_keys_hold). */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,9 +30,9 @@ bool rn_keys_dials(const struct rn_keys *k);
  * 1.3 servers cannot use here, a key that is not the certificate's), RN_ERR_SYS with why. */
 int rn_keys_load(int cert_fd, const char *cert_name, int key_fd, const char *key_name,
                  struct rn_keys **out, char *why, size_t why_bytes);
-/* One more rn_keys_free is needed until k is gone. Returns k. */
+/* Takes a reference to k, which rn_keys_free gives back. Returns k. */
 struct rn_keys *rn_keys_hold(struct rn_keys *k);
-void rn_keys_free(struct rn_keys *k); /* the last one wipes the key; NULL is fine */
+void rn_keys_free(struct rn_keys *k); /* the last reference wipes the key; NULL is fine */
 
 /* The chain's PEM text as it was in the file. */
 const char *rn_keys_cert_pem(const struct rn_keys *k, size_t *bytes);
@@ -41,8 +42,8 @@ const char *rn_keys_type(const struct rn_keys *k);    /* "P-256", "P-384", "RSA-
 const char *rn_keys_subject(const struct rn_keys *k); /* "CN=localhost" */
 int64_t rn_keys_not_after(const struct rn_keys *k);   /* seconds since 1970 */
 int64_t rn_keys_not_before(const struct rn_keys *k);
-/* False if there are further certificates in the file, and none of them has issued the first
- * one. */
+/* False if the file has further certificates, and the first one is neither self-signed nor issued
+ * by one of them. */
 bool rn_keys_chain_fits(const struct rn_keys *k);
 
 /* True when the key can make signatures of this TLS SignatureScheme (RFC 8446, 4.2.3). */

@@ -211,7 +211,7 @@ static void use_secret(const struct rn_parent_msg *hello) {
   rn_secrets_wipe(&startup.secrets);
 }
 
-/* The block list of rpcnetd, which every control process goes on with. */
+/* Maps the block list. rpcnetd keeps its memory, so the list outlives each control process. */
 static int open_blocks(void) {
   uint64_t key[2];
   size_t bytes;
@@ -238,8 +238,8 @@ static int run(const char *config) {
     return EXIT_CONFIG;
   if (rn_startup_load(&src, &startup) != RN_OK || rn_startup_attach(&src, &startup) != RN_OK)
     return EXIT_CONFIG;
-  /* All files are open now. This comes before the event loop, which would set up an io_uring: the
-   * filter does not see what goes through one. */
+  /* All files are open now. The filter must be there before the event loop could set up an
+   * io_uring. It does not see operations that go through an io_uring. */
   if (startup.config.now.node.sandbox && rn_control_sandbox() != RN_OK)
     rn_warn("system calls are not filtered: %s", strerror(errno));
   /* Slow signatures use these threads; they must not crowd the lcores out of a small machine. */
@@ -260,7 +260,8 @@ static int run(const char *config) {
                       1);
   node.signer.loop = &loop;
   use_secret(&hello);
-  /* Before the lcores are asked for anything: they may wait for signatures with either key. */
+  /* Take the offer before the lcores are asked for anything: they may wait for signatures with the
+   * old key or the new one. */
   if (startup.offer.type == RN_PARENT_OFFER)
     rn_reload_offer(&node, &startup.offer, startup.offer_fds, startup.offer_fd_count);
   rn_startup_correct(&startup, &hello, fds, &fd_count);
@@ -274,7 +275,7 @@ static int run(const char *config) {
   if (err == RN_OK)
     err = rn_node_init(&node, &hello, fds, fd_count, why, sizeof(why));
   for (size_t i = 0; i < startup.unasked_count && err == RN_OK; i++) {
-    if (startup.unasked[i].type != RN_PARENT_ENDED) /* which rn_startup_correct has told */
+    if (startup.unasked[i].type != RN_PARENT_ENDED) /* rn_startup_correct has handled ENDED */
       err = rn_node_on_parent(&node, &startup.unasked[i]);
   }
   if (err == RN_OK && start_handles(&loop) != RN_OK) {
@@ -302,8 +303,8 @@ int main(int argc, char **argv) {
   argp_err_exit_status = EXIT_CONFIG;
   argp_parse(&argp, argc, argv, 0, NULL, &args);
   rn_log_init("rpcnet-control", RN_LOG_INFO);
-  /* Before the key is read: rpcnetd started us as another user and without capabilities. No other
-   * process of that user may read our memory. */
+  /* This must happen before the key is read. rpcnetd started us as another user and without
+   * capabilities. No other process of that user may read our memory. */
   if (rn_sys_not_dumpable() != RN_OK) {
     rn_error("cannot protect this process from others of its user");
     return EXIT_FAILURE;

@@ -25,8 +25,9 @@
  * sign them. */
 #define TURN_NS     UINT64_C(2000000)
 #define HEARD_MAX   64u /* requests of peers that may wait */
-#define OF_ONE_HOST 16u /* of those, from one address */
-/* Answers that may wait. The cluster has fewer requests open: more than these are not answers. */
+#define OF_ONE_HOST 16u /* of those, from one IP address */
+/* Answers that may wait. The cluster never has this many requests open, so further messages cannot
+ * be real answers. */
 #define CAME_MAX (2 * RN_CLUSTER_ASKS_MAX)
 
 struct waiting {
@@ -85,7 +86,8 @@ static void forget_waiting(struct rn_membership *g) {
 
 static bool is_serving(const struct rn_membership *g) { return g->node->state == RN_NODE_SERVING; }
 
-/* An lcore whose ring is full gets it when settle runs next: within a second. */
+/* Sends our own entry to the lcores. An lcore whose ring is full gets it when settle runs next:
+ * within a second. */
 static void send_self(struct rn_membership *g) {
   const struct rn_msg_gossip_self m = { .alive = g->said_alive };
   for (uint32_t i = 0; is_serving(g) && i < g->node->topo.lcore_count; i++) {
@@ -186,8 +188,8 @@ static void on_ask(void *app, uint32_t id, const struct rn_addr *to, uint64_t wa
     rn_node_send(g->node, lcore_for(g, to), RN_MSG_GOSSIP_ASK, &m, msg, len);
 }
 
-/* A request's number that differs between lcores and data planes. It uses bits 16 to 31, which the
- * lcore's own number leaves free. */
+/* Makes a request number unique across lcores and data planes. Puts the lcore's index and the
+ * generation into bits 16 to 31, which are unused in `number`. */
 static uint64_t request_of(const struct rn_membership *g, uint32_t lcore_idx, uint64_t number) {
   return (number & UINT64_C(0xffffffff0000ffff)) | lcore_idx << 16 |
          (uint64_t)(g->node->generation & 0xff) << 24;
@@ -237,15 +239,15 @@ static const struct rn_cluster_io io = { .ask = on_ask, .answer = on_answer, .ev
 
 /* ---- begin ---- */
 
-/* Makes our own entry: first its bytes in buf, then the update that is read from them, because tags
- * are only ever read from bytes. */
+/* Makes our own entry: writes its bytes into buf, and reads the update from there. An update can
+ * hold tags only as encoded bytes. */
 static int make_self(const struct rn_membership *g, const struct rn_addr *addr, uint8_t *buf,
                      size_t cap, struct rn_swim_update *out) {
   const struct rn_config_cluster *cfg = &g->node->cfg->cluster;
   struct rn_bin_writer w = { .buf = buf, .cap = cap };
   char id[RN_MEMBER_ID_MAX + 1], text[RN_ADDR_TEXT_BYTES];
-  /* The wall clock, as the published nodes do: it is higher than our earlier incarnations. If the
-   * clock was set back, we refute what we hear about ourselves. */
+  /* Start at the wall clock, as published nodes do: that is higher than our earlier incarnations.
+   * If the clock was set back, we refute what we hear about ourselves. */
   const uint64_t incarnation = rn_sys_wall_ns() / RN_NS_PER_MS;
   size_t used;
   if (cfg->node_id[0] != '\0')
@@ -346,7 +348,7 @@ void rn_membership_serving(struct rn_membership *g, const struct rn_addr *addr) 
     warn_of_strangers(g);
   }
   g->said_len = UINT32_MAX; /* these lcores were told nothing */
-  forget_waiting(g);        /* the lcores that they came from are gone */
+  forget_waiting(g);        /* the messages came from lcores that are gone */
   if (g->directory != NULL)
     rn_directory_serving(g->directory, now_ns(),
                          g->node->adopted ? HOLD_ROUNDS * g->node->cfg->cluster.gossip_interval_ns
@@ -437,7 +439,7 @@ void rn_membership_configure(struct rn_membership *g, const struct rn_config *be
   if (g == NULL)
     return;
   const struct rn_config_cluster *now = &g->node->cfg->cluster;
-  /* There is none if the lcores do not serve, or if only control's own keys have changed. */
+  /* g->next is NULL if the lcores do not serve, or if only control's own keys have changed. */
   if (g->directory != NULL && g->next == NULL)
     g->next = rn_directory_new(g->node, &g->node->cfg->director, g->directory);
   /* The old directory has the old configuration, which is about to go. Without memory for a new one
@@ -453,7 +455,7 @@ void rn_membership_configure(struct rn_membership *g, const struct rn_config *be
     return;
   const struct rn_cluster_config c = cluster_config(now);
   const int err = rn_cluster_configure(g->cluster, &c);
-  RN_ASSERT(err == RN_OK); /* the ranges of config.def are within its own */
+  RN_ASSERT(err == RN_OK); /* config.def allows only values that the cluster accepts */
   if (g->left_ns == 0)
     change_tags(g, &before->cluster.tags, &now->tags);
   change_seeds(g, &before->cluster, now);
@@ -533,7 +535,7 @@ void rn_membership_on_message(struct rn_membership *g, uint32_t lcore_idx, const
     wait_for_turn(g, lcore_idx, m);
 }
 
-/* Seeds that never answer look like a healthy cluster of one. */
+/* Warns when no seed answers. Otherwise the node would look like a healthy cluster of one. */
 static void warn_of_silence(struct rn_membership *g) {
   const struct rn_config_cluster *cfg = &g->node->cfg->cluster;
   const uint64_t now = now_ns();

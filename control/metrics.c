@@ -53,13 +53,13 @@ static const char *kind_name(enum rn_metric_kind kind) {
   return kind == RN_METRIC_COUNTER ? "counter" : "gauge";
 }
 
-/* Exact, which a double would not be. */
+/* Prints ns as seconds, exactly: a double would round. */
 static void put_seconds(struct text *t, uint64_t ns) {
   uint64_t whole_s = ns / RN_NS_PER_S, rest_ns = ns % RN_NS_PER_S;
   put(t, " %" PRIu64 ".%09" PRIu64 "\n", whole_s, rest_ns);
 }
 
-/* As seconds where the name says nanoseconds. */
+/* Prints v; in seconds if the metric's name says nanoseconds. */
 static void put_value(struct text *t, const char *name, uint64_t v) {
   if (rn_metric_is_time(name))
     put_seconds(t, v);

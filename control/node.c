@@ -126,9 +126,9 @@ int rn_node_start(struct rn_node *n) {
 /* ---- a data plane that runs already ---- */
 
 /* Makes the description with which we would start a data plane now, to compare it with that of the
- * running one. It has the keys of the epoch that was the newest when that data plane started; it
- * got all others later. If that epoch has been retired since then, its keys cannot be derived
- * again, and those of the data plane stand for them. */
+ * running one. That description has the keys of the epoch that was the newest when the data plane
+ * started. If this epoch has been retired since, its keys cannot be derived again. They are then
+ * copied from the running data plane's description. */
 static int describe_as(struct rn_node *n, const struct rn_topo *placed, struct rn_topo *t) {
   for (uint32_t i = 0; i < n->secrets.count; i++) {
     if (n->secrets.of[i].epoch == placed->cid.key_epoch)
@@ -159,8 +159,8 @@ static int node_adopt(struct rn_node *n, const struct rn_parent_msg *hello, int 
   if (rn_topo_attach(map, bytes, &n->view, why, why_bytes) != RN_OK)
     return RN_ERR_CORRUPT;
   const struct rn_topo *placed = &n->view.topo;
-  /* Other certificates, and keys that are not START, are no reason to end it: it can exchange them
-   * (control/reload.c). */
+  /* Different certificates, or different configuration keys other than START keys, are no reason to
+   * end the data plane. It can change them while it runs (control/reload.c). */
   const struct rn_topo_blobs blobs = { .cert.bytes = placed->cert.bytes,
                                        .ca.bytes = placed->ca.bytes,
                                        .peer_ca.bytes = placed->peer_ca.bytes };
@@ -412,7 +412,7 @@ void rn_node_shut_down(struct rn_node *n, uint32_t within_ms) {
   if (n->state == RN_NODE_NONE)
     return;
   /* While the data plane starts, its lcores read no messages, perhaps for long: the port may wait
-   * for its peer. So rpcnetd ends it. */
+   * for its peer. So rpcnetd ends the data plane. */
   if (n->state == RN_NODE_STARTING) {
     const struct rn_parent_msg stop = { .type = RN_PARENT_STOP };
     (void)rn_sys_send(n->channel, &stop, sizeof(stop), NULL, 0);

@@ -40,8 +40,8 @@ struct rn_node_lcore {
   bool ready;
   uint32_t keys_owed;          /* answers to KEYS that are still to come, for rn_rotation.step */
   uint32_t key_epoch;          /* the epoch that it uses */
-  uint64_t settings;           /* the certificates that it uses: rn_settings_version */
-  uint64_t settings_ready;     /* those that it is ready to use */
+  uint64_t settings;           /* configuration and certificates in use: rn_settings_version */
+  uint64_t settings_ready;     /* the version that it is ready to use */
   uint32_t settings_got;       /* bytes that it has of rn_reload.version */
   uint16_t mtu;                /* bytes, from READY */
   struct rn_addr addr;         /* the port's first one, from READY */
@@ -54,7 +54,7 @@ struct rn_node_lcore {
 
 struct rn_node {
   const struct rn_config *cfg;  /* in force */
-  struct rn_new_config *config; /* which cfg belongs to; NULL: to the start of this process */
+  struct rn_new_config *config; /* owns cfg; NULL: cfg is from the start of this process */
   struct rn_certs certs;        /* in use; freed by fini */
   struct rn_secrets secrets;    /* wiped by fini */
   struct rn_rotation {
@@ -88,7 +88,7 @@ struct rn_node {
   struct rn_signer signer;
   struct rn_control_stats stats;
   struct rn_rates rates;
-  /* Workers that calls may be sent to, over all routes. Set by control/directory.c. */
+  /* Workers of all routes: rn_registry_stats.workers. Set by control/directory.c. */
   uint32_t healthy_workers;
   struct rn_conn_ends conn_ends;
   struct rn_inspect *inspect;   /* NULL: before rn_admin_new */
@@ -97,14 +97,16 @@ struct rn_node {
   struct rn_http *http;         /* NULL: not enabled */
 };
 
-/* Set cfg, certs, secrets, epoch_base, privileged, bpf_attached, channel and signer.loop before.
- * hello and its descriptors, which n then owns, say whether a data plane runs. It is adopted if it
- * serves what we would start; else it is ended. RN_OK; RN_ERR_CONFIG or RN_ERR_SYS with why. */
+/* First set cfg, certs, secrets, epoch_base, privileged, bpf_attached, channel and signer.loop.
+ * hello and its descriptors, which n then owns, say whether a data plane runs. A running data plane
+ * is adopted if its description is the one that we would start it with; else it is ended. RN_OK;
+ * RN_ERR_CONFIG or RN_ERR_SYS with why. */
 int rn_node_init(struct rn_node *n, const struct rn_parent_msg *hello, const int *fds,
                  size_t fd_count, char *why, size_t why_bytes);
 void rn_node_fini(struct rn_node *n);
 
-/* Takes a configuration into force, except in the lcores (configure.c). It belongs to n then. */
+/* Puts a configuration into force in control, not in the lcores (configure.c). n then owns
+ * config. */
 void rn_node_configure(struct rn_node *n, struct rn_new_config *config);
 
 /* Asks rpcnetd to start a data plane with a new region. RN_OK; RN_ERR_CONFIG or RN_ERR_SYS,
@@ -142,6 +144,6 @@ int rn_node_send(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, c
 int rn_node_try(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, const void *fixed,
                 const void *tail, size_t tail_bytes);
 
-/* Reads the statistics pages; with share, computes how busy each lcore was since the last time with
- * share. */
+/* Reads the statistics pages. If share is set, also computes each lcore's busy_share since the
+ * previous call with share set. */
 void rn_node_sample(struct rn_node *n, bool share);

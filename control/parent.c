@@ -117,7 +117,7 @@ static int start_control(struct rn_parent *p, uint64_t now_ns) {
   p->channel = pair[0];
   rn_info("%s started, pid %d", p->control.name, pid);
   say_hello(p, root);
-  if (p->certs.offering) /* the previous control process had not finished with them */
+  if (p->certs.offering) /* the previous control process did not answer the offer */
     (void)rn_parent_offer(p, now_ns);
   else if (p->ready_once)
     rn_parent_look_again(p);
@@ -136,9 +136,9 @@ struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, bool root) {
   return m;
 }
 
-/* Starts it with the descriptors of START and, after them, its end of a new channel and the block
- * list. p->dp_apps is the other end of that channel. Each data plane has its own channel, so that
- * messages that were on their way to the previous one are gone. */
+/* Starts the data plane with the descriptors of START and, after them, its end of a new channel and
+ * the block list. p->dp_apps is the other end of that channel. Each data plane has its own channel,
+ * so that messages that were on their way to the previous one are gone. */
 static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *pid, int *pidfd) {
   int fds[4 + RN_TOPO_LCORES_MAX], pair[2];
   if (rn_sys_channel(pair) != RN_OK)
@@ -262,9 +262,9 @@ static void control_ended(struct rn_parent *p, int status, uint64_t now_ns) {
   rn_cert_files_control_ended(&p->certs);
   if (!p->certs.offering)
     rn_parent_config_taken(p, false);
-  p->wish = RN_WISH_NONE; /* who asked is gone, too */
+  p->wish = RN_WISH_NONE; /* the control process that asked is gone */
   if (p->start_wanted)
-    rn_parent_drop_fds(p); /* its successor asks again */
+    rn_parent_drop_fds(p); /* the next control process sends START again */
   if (final_failure(p, &p->control, status))
     return;
   log_end(p, &p->control, pid, status);

@@ -17,8 +17,8 @@
  * data plane gets SIGTERM, after KILL_NS it gets SIGKILL. */
 #define RN_PARENT_TERM_NS 3000000000ull
 #define RN_PARENT_KILL_NS 5000000000ull
-/* Comes before both if the node is in a cluster: the other members learn that it leaves
- * (control/drain.h). */
+/* If the node is in a cluster, this time comes first. During it, the other members learn that the
+ * node leaves (control/drain.h). */
 #define RN_DRAIN_ANNOUNCE_NS 3000000000ull
 
 /* A configuration that was read while the node runs, until control has answered OFFER. */
@@ -36,9 +36,10 @@ struct rn_parent {
   const char *control_path;
   const char *dataplane_path;
   int start_fd;  /* a copy of the configuration, as the node started */
-  int config_fd; /* the same of the last one that was taken */
+  int config_fd; /* a copy of the last configuration that control accepted */
   struct rn_parent_next next;
-  /* What has to wait because something is offered: SIGHUP, and a request of control. */
+  /* Reloads that wait until the present offer is answered. look_again: after SIGHUP. wish:
+   * requested by control. */
   bool look_again;
   enum rn_parent_wish { RN_WISH_NONE, RN_WISH_RELOAD, RN_WISH_LOOK } wish;
   int signal_fd;
@@ -93,10 +94,11 @@ bool rn_parent_offer(struct rn_parent *p, uint64_t now_ns);
 
 /* Reads the configuration when the node starts. RN_OK; RN_ERR_CONFIG or RN_ERR_SYS, reported. */
 int rn_parent_load_config(struct rn_parent *p);
-/* Reads it again, and offers it to control. look: only to say what would change. asked: control
- * asked for it and gets the reason for a refusal, which is else reported as at a start. */
+/* Reads the configuration again, and offers it to control. look: only to say what would change.
+ * asked: control asked for this, and gets the reasons for a refusal. Otherwise the reasons go to
+ * stderr. */
 void rn_parent_look(struct rn_parent *p, bool look, bool asked);
-/* The same for what had to wait, if anything did. */
+/* Calls rn_parent_look for the reloads that had to wait, if there are any. */
 void rn_parent_look_again(struct rn_parent *p);
 /* Control has answered the offer of the next configuration. */
 void rn_parent_config_taken(struct rn_parent *p, bool taken);

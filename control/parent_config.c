@@ -16,8 +16,8 @@
 
 /* ---- the file ---- */
 
-/* Copies the file to memory, so that control gets exactly what was checked here. flags: further
- * ones for open(). -1 with why. */
+/* Copies the file to memory, so that control gets exactly what was checked here. flags: more flags
+ * for open(). Returns the descriptor of the copy, or -1 with why. */
 static int copy_config(const char *path, int flags, char *why, size_t why_bytes) {
   char buf[65536];
   ssize_t n;
@@ -103,7 +103,8 @@ static int read_next(struct rn_parent *p, FILE *report) {
   return err;
 }
 
-/* The socket of control's HTTP server. The old one goes on until control has the new one. */
+/* Opens the next socket of control's HTTP server. The old socket listens until control has the new
+ * one. */
 static int listen_next(struct rn_parent *p, FILE *report) {
   const struct rn_config_http *now = &p->cfg.http, *next = &p->next.cfg.http;
   if (!next->enabled)

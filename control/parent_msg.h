@@ -63,19 +63,19 @@ enum rn_parent_type {
   RN_PARENT_TAKEN,
   /* rpcnetd says */
   /* arg: lcore count of the running data plane; 0: none runs. Descriptors: those of its START, then
-   * the one of the REPLY. Also seed and starts. */
+   * the descriptor of the REPLY to that START. seed and starts are set too. */
   RN_PARENT_HELLO,
-  /* To the request named by arg. status; text when it is not RN_OK. One descriptor for OPEN: the
-   * file. One for START: control's end of that data plane's channel for regions of applications
-   * (attach/map.h). */
+  /* Answers the request whose type is arg. status is the result; text explains an error. One
+   * descriptor for OPEN: the file. One for START: control's end of that data plane's channel for
+   * regions of applications (attach/map.h). */
   RN_PARENT_REPLY,
   RN_PARENT_ENDED,    /* status: as waitpid gives it; pid; starts */
   RN_PARENT_SHUTDOWN, /* within_ms */
   RN_PARENT_RELOAD,   /* SIGHUP: read node.secret_file again */
-  /* Other files to serve with: certificates and keys were replaced, or the configuration was read
-   * again. arg: bit i is set if there is a file RN_PARENT_FILE_CERT + i, and then the bits below;
-   * the descriptors are these files, in the order of the bits. arg 0: one of them cannot be opened,
-   * and text says which and why; rpcnetd expects no answer. */
+  /* Offers new files: certificates and keys were replaced, or the configuration was read again.
+   * arg: bit i is set if there is a file RN_PARENT_FILE_CERT + i; the higher bits are enum
+   * rn_parent_offer. The descriptors are these files, in the order of the bits. arg 0: a file
+   * cannot be opened, and text says which and why; rpcnetd expects no answer. */
   RN_PARENT_OFFER,
   RN_PARENT_TYPE_COUNT
 };
@@ -90,7 +90,7 @@ enum rn_parent_offer {
 
 enum rn_parent_taken {
   RN_PARENT_REFUSED, /* the old files stay in use */
-  RN_PARENT_IN_USE,  /* and the old ones are not needed any more */
+  RN_PARENT_IN_USE,  /* the new files are in use; the old ones are not needed */
   RN_PARENT_LOOKED_AT,
 };
 
@@ -112,7 +112,7 @@ struct rn_parent_msg {
   int32_t status;  /* enum rn_err in REPLY */
   uint32_t starts; /* HELLO, REPLY to START, ENDED: data planes started so far, this one included */
   uint32_t pid;    /* of the data plane: HELLO, REPLY to START, ENDED */
-  /* SHUTDOWN: time for the lcores to end, from when they are told to, after the calls. */
+  /* SHUTDOWN: time that the lcores get to end. It begins when the calls are over. */
   uint32_t within_ms;
   /* HELLO: 1 when the data plane starts as root and has to change to another user. */
   uint8_t privileged;

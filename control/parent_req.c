@@ -79,7 +79,7 @@ static void say_errno(struct rn_parent_msg *r) {
   snprintf(r->text, sizeof(r->text), "%s", strerror(errno));
 }
 
-/* The certificates in use, not those that have taken their names since. */
+/* Opens the certificate file that is in use, even if its path now leads to another file. */
 static int open_cert(struct rn_parent *p, uint32_t file, const char *path,
                      struct rn_parent_msg *r) {
   int fd = rn_cert_files_open(&p->certs, file - RN_PARENT_FILE_CERT, path);

@@ -16,7 +16,7 @@ struct rn_rates {
   double cpu_s;
   struct rn_tally_copy latency; /* of all lcores */
 
-  /* between the last two; 0 until then */
+  /* between the last two samples; 0 before there are two */
 #define RN_EXPOSED(group, name, help) double name;
 #include "schema/metrics/exposed.def"
 };
@@ -25,6 +25,6 @@ struct rn_rates {
  * never compared with each other. */
 void rn_rates_sample(struct rn_rates *r, const struct rn_node *n, uint64_t now_ns);
 
-/* Sum over all lcores of a running data plane; nothing when there is none. */
+/* Sums over all lcores of the running data plane; zeros when none runs. */
 void rn_rates_hist(const struct rn_node *n, uint32_t hist_id, struct rn_tally_copy *out);
 uint64_t rn_rates_calls(const struct rn_node *n);

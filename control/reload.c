@@ -16,12 +16,12 @@
 #include "util/err.h"
 
 #define DAY_S 86400
-/* An lcore that has not answered for so long is not waited for. */
+/* Longest wait for the answer of an lcore. */
 #define PATIENCE_NS (5 * RN_NS_PER_S)
-/* Lcores can cause reasons that differ each time. */
+/* Limits log lines about refusals, because an lcore can give another reason each time. */
 #define LOG_EVERY_NS (10 * RN_NS_PER_S)
 #define LOG_BURST    5
-/* rpcnetd reads the configuration much faster. */
+/* Longest wait for rpcnetd's answer to LOOK. It normally comes much sooner. */
 #define ANSWER_NS (10 * RN_NS_PER_S)
 
 void rn_new_config_free(struct rn_new_config *c) {
@@ -69,7 +69,7 @@ static void tell_client(struct rn_node *n, const char *error, char *report, size
     free(report);
 }
 
-/* rpcnetd offers refused files again, so the same reason would come again and again. */
+/* Reports a refusal. Logs the same reason only once, because rpcnetd offers refused files again. */
 static void complain(struct rn_node *n, const char *why, bool of_config) {
   struct rn_reload *r = &n->reload;
   tell_client(n, why, NULL, 0);
@@ -168,7 +168,7 @@ static uint32_t awaited(const struct rn_node *n) {
   return i;
 }
 
-/* From now on a new data plane, too, starts with them. */
+/* Switches to the new settings. From now on, a new data plane starts with them too. */
 static void begin_use(struct rn_node *n) {
   struct rn_reload *r = &n->reload;
   r->step = RN_RELOAD_USE;
@@ -272,8 +272,8 @@ static void begin_read(struct rn_node *n) {
   reload_go_on(n);
 }
 
-/* All lcores get what is in use. Some may have the new settings already, if an earlier control
- * process had come that far. */
+/* Gives up the new settings, and sends all lcores the old ones. Some lcores may have the new
+ * settings already, from an earlier control process. */
 static void give_up_next(struct rn_node *n) {
   struct rn_reload *r = &n->reload;
   if (n->gossip != NULL)
@@ -299,11 +299,12 @@ static void lcore_refuses(struct rn_node *n, uint32_t idx, const struct rn_msg *
   if (m->tail_bytes == 0)
     snprintf(why, sizeof(why), "lcore %u: %s", idx, rn_err_text(m->settings_done.status));
   complain(n, why, r->config != NULL);
-  if (r->next.keys != NULL) /* else they are in use: the next tick tries again */
+  if (r->next.keys != NULL) /* else it refused the settings in use: retry next tick */
     give_up_next(n);
 }
 
-/* An lcore has not answered for too long. The old key must not stay for its sake. */
+/* An lcore has not answered for too long. The old key must not stay in memory because of that
+ * lcore. */
 static void stop_waiting(struct rn_node *n) {
   char why[64];
   snprintf(why, sizeof(why), "lcore %u does not answer", awaited(n));
@@ -394,7 +395,7 @@ static int load_new_config(const struct rn_node *n, const struct rn_parent_msg *
   int err = errs != NULL && c != NULL ? RN_OK : RN_ERR_SYS;
   if (err == RN_OK)
     err = rn_config_reload_fd(config_fd, "configuration", n->cfg, &c->of, errs);
-  if (err != RN_OK) { /* rpcnetd has accepted it */
+  if (err != RN_OK) { /* unexpected: rpcnetd has accepted this file */
     const bool known = errs != NULL && rn_config_errors_count(errs) > 0;
     snprintf(why, why_bytes, "%s", known ? rn_config_errors_get(errs, 0)->text : rn_err_text(err));
     free(c);
@@ -413,7 +414,7 @@ static int load_new_config(const struct rn_node *n, const struct rn_parent_msg *
   return RN_OK;
 }
 
-/* RN_OK with *out; else why. */
+/* Reads and checks the certificates. RN_OK with *out, or an error with why. */
 static int load_certs(const struct rn_node *n, const struct rn_config *cfg,
                       const int fds[RN_PARENT_CERT_FILES], struct rn_certs *out, char *why,
                       size_t why_bytes) {
@@ -422,7 +423,7 @@ static int load_certs(const struct rn_node *n, const struct rn_config *cfg,
     return err;
   const struct rn_topo_blobs now = rn_certs_texts(&n->certs), then = rn_certs_texts(out);
   const char *fault = rn_certs_fault(out, (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S));
-  /* The fault of a certificate that is in use is no reason against anything else. */
+  /* A fault of the certificate that is already in use must not block other changes. */
   if (fault == NULL || same_text(&now.cert, &then.cert))
     return RN_OK;
   snprintf(why, why_bytes, "%s: %s", cfg->tls.cert, fault);
@@ -450,7 +451,8 @@ static int load_offer(const struct rn_node *n, const struct rn_parent_msg *m, co
   return err;
 }
 
-/* Takes what is offered, or answers at once. config and certs are r's then. */
+/* Begins to apply r->config and r->next. Answers the offer at once if it is only a look, or if
+ * nothing changes for the lcores. */
 static void consider(struct rn_node *n, bool look) {
   struct rn_reload *r = &n->reload;
   const struct rn_settings next = wanted(n);
@@ -496,7 +498,7 @@ void rn_reload_offer(struct rn_node *n, const struct rn_parent_msg *m, const int
     consider(n, (m->arg & RN_PARENT_OFFER_LOOK) != 0);
     return;
   }
-  if (err != RN_OK) { /* with a configuration that was read, the certificates are at fault */
+  if (err != RN_OK) { /* if the configuration was read, the certificates are at fault */
     complain(n, why, (m->arg & RN_PARENT_OFFER_CONFIG) != 0 && config == NULL);
   } else { /* in the middle of a renewal: rpcnetd offers the files again later */
     tell_client(n, "the certificate is being renewed: try again", NULL, 0);
@@ -512,7 +514,7 @@ int rn_reload_ask(struct rn_node *n, bool look, const struct rn_reload_client *c
   const struct rn_parent_msg m = { .type = RN_PARENT_LOOK, .arg = look };
   struct rn_reload *r = &n->reload;
   const uint64_t now_ns = rn_sys_now_ns();
-  /* Or this client would get the answer to another reload. */
+  /* Refuse while another reload is under way: this client would get the wrong answer. */
   if (r->client.done != NULL || r->offered || r->step != RN_RELOAD_IDLE ||
       (r->asked_ns != 0 && now_ns - r->asked_ns < ANSWER_NS) ||
       rn_sys_send(n->channel, &m, sizeof(m), NULL, 0) != RN_OK)

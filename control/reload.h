@@ -3,14 +3,14 @@
  *
  *   IDLE --rpcnetd offers files, and they are fine--> READ --> USE --> FADE --> IDLE
  *
- *   READ: one lcore after the other gets the configuration and the certificates, and makes itself
- *         ready for them. Then all get the workers of new routes.
- *   USE: all lcores go on with them.
+ *   READ: one lcore after the other gets the configuration and the certificates, and prepares
+ *         to use them. Then all get the workers of new routes.
+ *   USE: all lcores switch to the new settings.
  *   FADE: only after a change of the key. Handshakes that began with the old certificate come to
  *         their end. Then the old key is wiped, and rpcnetd hears that the new files are in use.
  *
- * If an lcore cannot use them, or does not answer, the steps begin again with what is in use, so
- * that all lcores have the same.
+ * If an lcore cannot use the new settings, or does not answer, the steps begin again with the old
+ * settings. So all lcores end with the same settings.
  *
  * Meanwhile both keys sign: a request for a signature names the certificate that the handshake has
  * shown. Until FADE is over, rpcnetd keeps the old files open as well. So a control process that is
@@ -43,10 +43,10 @@ struct rn_new_config {
 
 void rn_new_config_free(struct rn_new_config *c); /* NULL is fine */
 
-/* The client of rpcnetctl reload. */
+/* The client that waits for the result of rpcnetctl reload. */
 struct rn_reload_client {
-  /* Called once. error: all that is wrong, in lines; NULL: report, which the client has to free, is
-   * the answer. */
+  /* Called once. error: all that is wrong, one mistake per line. If error is NULL, report is the
+   * answer, and the client must free it. */
   void (*done)(void *arg, const char *error, char *report, size_t report_bytes);
   void *arg;
 };
@@ -59,13 +59,13 @@ struct rn_reload {
   struct rn_config *lcores;     /* of the first configuration, as the lcores have it */
   uint64_t version;             /* of what the lcores are to use */
   uint64_t in_use;              /* of the node's configuration and certificates */
-  uint64_t moved_ns;            /* READ, USE: when an lcore was last a step further */
+  uint64_t moved_ns;            /* READ, USE: when an lcore last made progress */
   uint64_t faded_ns;            /* FADE: when it is over */
-  bool refused;                 /* by an lcore */
+  bool refused;                 /* an lcore refused the new settings, or did not answer */
   bool offered;                 /* rpcnetd waits for an answer */
-  bool answer_owed;             /* there was no room for it in the channel */
+  bool answer_owed;             /* the answer is still to be sent: the channel was full */
   enum rn_parent_taken taken;   /* the answer */
-  bool silence_logged;          /* of an lcore that did not answer */
+  bool silence_logged;          /* a silent lcore has been logged */
   char reported[512];           /* the last reason for a refusal: it is logged once */
   struct rn_log_limit log_limit;
   struct rn_reload_client client;

@@ -3,7 +3,7 @@
 #include "control/reload.h"
 #include "control/status.h"
 
-/* Keys that are logged one by one. */
+/* At most this many changed keys are logged one by one. */
 #define LOGGED_MAX 50u
 
 static const char *const takes_effect[] = {

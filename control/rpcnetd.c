@@ -81,7 +81,7 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   }
 }
 
-/* True when another node answers at the socket: it has the same configuration. */
+/* True when another node, configured with the same path, answers at the socket. */
 static bool is_alive(const struct sockaddr_un *a, int type) {
   int fd = socket(AF_UNIX, type | SOCK_CLOEXEC, 0);
   bool alive = fd >= 0 && connect(fd, (const struct sockaddr *)a, sizeof(*a)) == 0;

@@ -1,6 +1,6 @@
 /* control/sandbox.c: the system calls of control, each with its use. There is no execve, no socket,
  * no connect, no ptrace, no open for writing. An attacker that takes over control has its memory
- * and its descriptors, and can reach nothing else. */
+ * and its descriptors. Beyond these, it can only read the files that control's user may read. */
 #include "control/sandbox.h"
 
 #include <errno.h>

@@ -25,7 +25,7 @@ enum rn_secrets_step {
 
 /* The client that waits for a rotation or reload. */
 struct rn_secrets_client {
-  void (*done)(void *arg, const char *error); /* NULL: every lcore uses the newest epoch */
+  void (*done)(void *arg, const char *error); /* error is NULL on success */
   void *arg;
 };
 
@@ -50,6 +50,6 @@ void rn_secrets_on_done(struct rn_node *n, uint32_t lcore_idx, const struct rn_m
 /* Call it once a second: sends again what may have been lost. */
 void rn_secrets_tick(struct rn_node *n);
 
-/* "secrets" for rpcnetctl; the caller must free() it. NULL: out of memory. Numbers of epochs,
- * never their bytes. */
+/* The answer to "rpcnetctl secrets": the numbers of the epochs, never their bytes. The caller must
+ * free() it. NULL: out of memory. */
 char *rn_secrets_json(struct rn_node *n, size_t *len);

@@ -5,9 +5,9 @@
  *   64 x 0x20 | "TLS 1.3, server CertificateVerify" | 0x00 | transcript hash (32 or 48 bytes)
  *
  * and control hashes it itself. So an attacker that controls the data plane can prove to be this
- * server in TLS 1.3 handshakes, but only as long as it controls it. It gets nothing else signed: no
- * certificate, no token, no TLS 1.2 message. A client's CertificateVerify, which says "client", is
- * signed only where the node dials others (rn_keys_set_dials). */
+ * server in TLS 1.3 handshakes, but only while it controls the data plane. The attacker gets
+ * nothing else signed: no certificate, no token, no TLS 1.2 message. A client's CertificateVerify,
+ * which says "client", is signed only where the node dials others (rn_keys_set_dials). */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>

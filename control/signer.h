@@ -38,10 +38,10 @@ struct rn_signer {
   void *arg;
 };
 
-/* Signs with these keys from now on, which stay the caller's. NULL: none. Signatures in progress
- * hold their key. */
+/* Signs with these keys from now on, which stay the caller's. NULL: none. A signature in progress
+ * keeps a reference to its key. */
 void rn_signer_use(struct rn_signer *s, struct rn_keys *keys, struct rn_keys *other);
 
-/* Takes a request. done is called also when it cannot be signed. The fields from job to tbs are
- * read. */
+/* Takes a request. done is called even if the request cannot be signed. Reads all fields of *j but
+ * status, sig and sig_bytes. */
 void rn_signer_submit(struct rn_signer *s, const struct rn_sign_job *j);

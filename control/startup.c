@@ -56,8 +56,8 @@ static bool keep_unasked(struct rn_startup *s, const struct rn_parent_msg *m) {
   return true;
 }
 
-/* Keeps an OFFER, whose descriptors are s's then. One without files is dropped: rpcnetd repeats it.
- * True: m was an OFFER. */
+/* Keeps an OFFER; s then owns its descriptors. An OFFER without files is dropped: rpcnetd repeats
+ * it. True: m was an OFFER. */
 static bool keep_offer(struct rn_startup *s, const struct rn_parent_msg *m, const int *fds,
                        size_t fd_count) {
   if (m->type != RN_PARENT_OFFER || (m->arg != 0 && s->offer.type != RN_PARENT_NONE))
@@ -109,7 +109,7 @@ static int open_file(const struct rn_startup_source *src, struct rn_startup *s,
   return RN_OK;
 }
 
-/* The text of rpcnetd in this file. Reports all that is wrong with it. */
+/* Loads one of rpcnetd's copies of the configuration. errs gets all that is wrong with it. */
 static int load_text(const struct rn_startup_source *src, struct rn_startup *s,
                      enum rn_parent_file file, const struct rn_config *running,
                      struct rn_config_errors *errs) {
@@ -122,7 +122,8 @@ static int load_text(const struct rn_startup_source *src, struct rn_startup *s,
   return err;
 }
 
-/* START keys have the values with which the node started, the others those that were taken last. */
+/* START keys get the values with which the node started. All other keys get the values of the last
+ * accepted configuration. */
 static int load_config(const struct rn_startup_source *src, struct rn_startup *s) {
   struct rn_config_errors *errs = rn_config_errors_new();
   int err = errs != NULL ? RN_OK : RN_ERR_SYS;

@@ -20,8 +20,9 @@ struct rn_startup {
   struct rn_secrets secrets;                   /* count 0: no file is configured */
   uint32_t app_users[RN_CONFIG_APP_RULES_MAX]; /* user IDs of the rules in apps.allow */
   bool bpf_attached;
-  /* Messages of rpcnetd that were no replies, in order: ENDED, SHUTDOWN, RELOAD, each once at most.
-   * This control process has started nothing yet; and of several RELOAD the first one is kept. */
+  /* Messages of rpcnetd that were not replies, in the order of arrival. ENDED, SHUTDOWN and RELOAD
+   * occur at most once each. This control process has started no data plane yet, and only the first
+   * RELOAD is kept. */
   struct rn_parent_msg unasked[3];
   size_t unasked_count;
   /* An OFFER that the previous control process had not finished with, and its descriptors. Type 0:

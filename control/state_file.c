@@ -153,7 +153,7 @@ static bool state_of(yyjson_val *v, enum rn_swim_state *out) {
 
 /* Tags as they are in a message. */
 struct wire_tags {
-  uint8_t buf[RN_TAGS_BYTES * 9]; /* 16 rather than 2 for each, and its text */
+  uint8_t buf[RN_TAGS_BYTES * 9]; /* a tag's lengths take 16 bytes here, 2 in rn_tags */
 };
 
 static bool tags_of(yyjson_val *v, struct wire_tags *wire, struct rn_swim_tags *out) {
@@ -169,7 +169,7 @@ static bool tags_of(yyjson_val *v, struct wire_tags *wire, struct rn_swim_tags *
       return false;
     int err = rn_tags_set(&tags, key, value);
     if (err == RN_ERR_INVAL)
-      unprintable++; /* earlier versions kept them */
+      unprintable++; /* skipped: earlier versions saved such tags */
     else if (err != RN_OK)
       return false;
   }

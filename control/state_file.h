@@ -7,8 +7,8 @@
  *   ],"sum":"0123456789abcdef"}
  *
  * Each member is one line in the file. sum is the SipHash-2-4, with a key of zeros, of all bytes
- * before ,"sum": it detects damage by a disk, not changes on purpose. At most RN_STATE_BYTES_MAX
- * are written. One thread. Any bytes are safe to read. */
+ * that precede ,"sum". It detects damage by a disk, not deliberate changes. At most
+ * RN_STATE_BYTES_MAX are written. One thread. Any bytes are safe to read. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>

@@ -10,4 +10,4 @@
  * RN_OK; RN_ERR_SYS with why, for instance because another program has the port. */
 int rn_udp_guard_open(const char *interface, uint16_t port, int out_fds[2], char *why,
                       size_t why_bytes);
-void rn_udp_guard_close(int fds[2]); /* those >= 0, which become -1 */
+void rn_udp_guard_close(int fds[2]); /* closes each one that is open, and sets it to -1 */

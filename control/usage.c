@@ -5,7 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* /proc/PID/stat: fields 14, 15 and 24 after the name in parentheses, which may hold anything. */
+/* Reads fields 14, 15 and 24 of /proc/PID/stat. Parsing starts after field 2, the name in
+ * parentheses, which may hold anything. */
 struct rn_usage rn_usage_of(uint32_t pid) {
   char path[64], line[1024];
   unsigned long utime = 0, stime = 0;

@@ -7,5 +7,5 @@ struct rn_usage {
   uint64_t memory_bytes; /* resident */
 };
 
-/* Of process pid, from /proc; zeros when there is none, and for pid 0. */
+/* Reads the usage of process pid from /proc; zeros if there is no such process, and for pid 0. */
 struct rn_usage rn_usage_of(uint32_t pid);

@@ -11,8 +11,8 @@
  * it before the sandbox begins. RN_OK or RN_ERR_NOENT. */
 int rn_user_find(const char *text, uint32_t *uid);
 
-/* Finds the user of each rule in apps.allow. RN_OK, or RN_ERR_CONFIG with the first one that is not
- * there in why. */
+/* Finds the user of each rule in apps.allow. RN_OK, or RN_ERR_CONFIG with why, which names the
+ * first unknown user. */
 int rn_users_of_rules(const struct rn_config_apps *c, uint32_t uids[RN_CONFIG_APP_RULES_MAX],
                       char *why, size_t why_bytes);
 

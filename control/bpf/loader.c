@@ -80,7 +80,7 @@ static int attach(struct rn_bpf_links *l, unsigned int ifindex) {
       return 0;
     err = -l->fd;
     if (err == EPERM || err == EBUSY || err == EEXIST)
-      break; /* the other way would end the same */
+      break; /* the other mode would fail in the same way */
   }
   return err;
 }

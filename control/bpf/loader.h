@@ -2,7 +2,7 @@
  * CAP_BPF and CAP_NET_ADMIN, or CAP_SYS_ADMIN.
  *
  * The program is held by a bpf_link: it stays while the link's descriptor is open in any process,
- * and leaves the interface with the last one. Nothing is pinned in a file system. */
+ * and leaves the interface when the last copy is closed. Nothing is pinned in a file system. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -11,8 +11,8 @@ struct rn_bpf_links;
 
 enum rn_bpf_kind {
   RN_BPF_NATIVE, /* run by the device's driver: a veth's peer sends no frames above the MTU */
-  /* The driver knows no XDP: frames above the MTU are possible where a NIC merges what it
-   * receives. */
+  /* The driver does not support XDP. Frames above the MTU are possible if the NIC merges received
+   * packets. */
   RN_BPF_GENERIC,
 };
 

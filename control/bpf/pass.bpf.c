@@ -1,8 +1,8 @@
 /* control/bpf/pass.bpf.c: lets every frame pass.
  *
- * That is its whole use. While a program of this kind sits on an end of a veth, the kernel
- * switches off the segmentation offloads of the other end. So the kernel cuts a peer's large
- * sends into single datagrams, and the node need not do it. */
+ * It is attached for a side effect. While an XDP program is on one end of a veth, the kernel
+ * switches off the segmentation offloads of the other end. So the kernel cuts a peer's large sends
+ * into single datagrams, and the node need not do it. */
 #include <linux/bpf.h>
 
 #include <bpf/bpf_helpers.h>
