@@ -9,7 +9,8 @@ static uint16_t group(const uint8_t *p) { return (uint16_t)(p[0] << 8 | p[1]); }
 
 /* ---- text ---- */
 
-/* The longest run of at least two zero groups, the first of equals (RFC 5952 section 4.2). */
+/* Finds the longest run of at least two zero groups; of equally long runs, the first (RFC 5952
+ * section 4.2). */
 static void longest_zeros(const uint16_t g[8], int *at, int *len) {
   *at = -1;
   *len = 1;

@@ -40,8 +40,8 @@ static inline bool rn_path_eq(const struct rn_path *a, const struct rn_path *b) 
 #define RN_ADDR_TEXT_BYTES 56
 
 /* Writes "192.0.2.1:8080" or "[2001:db8::1]:8080" (RFC 5952) into out[RN_ADDR_TEXT_BYTES]; returns
- * out. "none" for family 0. An IPv4-mapped address stays the IPv6 address that it is, unequal to
- * the IPv4 one, and is written as RFC 5952 section 5 has it: "[::ffff:192.0.2.1]:8080". */
+ * out. "none" for family 0. An IPv4-mapped address stays an IPv6 address, and is not equal to the
+ * IPv4 address. It is written as in RFC 5952 section 5: "[::ffff:192.0.2.1]:8080". */
 const char *rn_addr_text(const struct rn_addr *a, char *out);
 
 /* Reads "192.0.2.1", "192.0.2.1:8080", "2001:db8::1" or "[2001:db8::1]:8080"; the port is 0 where

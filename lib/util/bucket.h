@@ -8,8 +8,8 @@ struct rn_bucket {
   uint64_t full_ns;  /* when the bucket is full again */
 };
 
-/* Starts full. rate_per_s 1..1,000,000, kept to whole ns a token, so up to 0.1 % fast; burst >= 1.
- * RN_OK, or RN_ERR_INVAL with *b unchanged. */
+/* Starts full. rate_per_s 1..1,000,000; burst >= 1. The time per token is rounded down to whole ns,
+ * so the rate is up to 0.1 % too high. RN_OK, or RN_ERR_INVAL with *b unchanged. */
 int rn_bucket_init(struct rn_bucket *b, uint32_t rate_per_s, uint32_t burst);
 
 /* Takes all n or none. RN_OK, or RN_ERR_AGAIN. now_ns < 2^62; when it goes back, nothing is

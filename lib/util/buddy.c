@@ -3,8 +3,8 @@
  * One byte (a tag) per smallest block tells what begins there: nothing (it lies inside a block), or
  * a free or a taken block and its order.
  *
- * A free block is bare if its pages were never used, or were given back. Others stand in front of
- * bare ones in the lists, and are used first. */
+ * A free block is bare if its pages were never used, or were given back. The other free blocks are
+ * in front of bare blocks in the lists, and are used first. */
 #include "util/buddy.h"
 #include "util/err.h"
 #include "util/list.h"
@@ -19,7 +19,7 @@
 #define TAG_BARE   0x20u
 #define TAG_ORDER  0x1fu
 #define PAGE       ((uintptr_t)4096)
-#define GIVE_MOST  ((size_t)4 << 20) /* at a time: the caller's other work waits for it */
+#define GIVE_MOST  ((size_t)4 << 20) /* given back per call: the caller's other work waits */
 
 struct rn_buddy {
   uint8_t *base;
@@ -61,7 +61,7 @@ static void put_free(struct rn_buddy *b, size_t idx, unsigned int order, uint8_t
   }
 }
 
-/* Returns whether the block was bare, as put_free takes it. */
+/* Takes a block off its free list. Returns TAG_BARE if it was bare, else 0. */
 static uint8_t unfree(struct rn_buddy *b, size_t idx) {
   const uint8_t tag = b->tags[idx], bare = tag & TAG_BARE;
   if (bare)
@@ -137,7 +137,7 @@ void rn_buddy_free(struct rn_buddy *b, void *ptr) {
   put_free(b, idx, order, 0);
 }
 
-/* All pages but the one with the list's node. */
+/* Gives back the pages of a free block, except the page with the list node. Returns the bytes. */
 static size_t give_pages(struct rn_buddy *b, size_t idx, void (*give_back)(void *mem, size_t n)) {
   const unsigned int order = b->tags[idx] & TAG_ORDER;
   const uintptr_t at = (uintptr_t)node_of(b, idx),

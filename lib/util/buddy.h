@@ -20,9 +20,9 @@ void *rn_buddy_alloc(struct rn_buddy *b, size_t bytes, size_t *room);
 /* ptr came from alloc; NULL is fine. */
 void rn_buddy_free(struct rn_buddy *b, void *ptr);
 
-/* Calls give_back for the pages of free blocks that were used before, until `keep` bytes of such
- * memory are left, or 4 MiB and more were given. Returns how many bytes were given. Free blocks
- * have at most 4 MiB afterwards, until a neighbour is freed. */
+/* Calls give_back for the pages of free blocks that were used before. Stops when at most `keep`
+ * bytes of such memory are left, or after 4 MiB or more. Returns how many bytes were given back. A
+ * block above 4 MiB is split first; the parts merge again when a neighbour is freed. */
 size_t rn_buddy_give_back(struct rn_buddy *b, size_t keep, void (*give_back)(void *mem, size_t n));
 
 size_t rn_buddy_in_use(const struct rn_buddy *b); /* bytes, rounded up to blocks */

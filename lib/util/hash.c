@@ -186,7 +186,7 @@ int rn_cidmap_check(const struct rn_cidmap *m) {
     if (!e->used)
       continue;
     used++;
-    /* A search from home meets this entry: no empty place and no equal before it. */
+    /* A lookup must find this entry, without meeting an empty slot or an equal key first. */
     uint32_t hash = (uint32_t)rn_siphash(m->hash_key, e, offsetof(struct entry, value));
     if (e->len > RN_CIDMAP_KEY_MAX || e->hash != hash || hash_find(m, e) != i)
       return RN_ERR_STATE;

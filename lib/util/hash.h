@@ -1,4 +1,4 @@
-/* lib/util/hash.h: keyed hashing of what peers choose, and a map from connection IDs. */
+/* lib/util/hash.h: keyed hashing of data that peers choose, and a map keyed by connection ID. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,8 +1,8 @@
 /* lib/util/heap.c
  *
- * A span's description stands beside the region, so that allocations of a power of two stay aligned
- * and a stray write into one does not reach it. Spans with room are listed by class; a full span is
- * in no list. */
+ * A span's description (struct span) is kept outside the region. So allocations of a power of two
+ * stay aligned, and a stray write into an allocation does not reach the description. Spans with
+ * room are listed by class; a full span is in no list. */
 #include "util/heap.h"
 #include "util/buddy.h"
 #include "util/err.h"
@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-/* With less at its peak, a heap keeps its pages. */
+/* A heap whose peak use is below this gives no pages back. */
 #define WORTH_IT    ((size_t)16 << 20)
 #define SPAN_BYTES  65536u
 #define REGION_MAX  ((size_t)128 << 30)

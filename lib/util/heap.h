@@ -27,8 +27,8 @@ void rn_heap_free(struct rn_heap *h, void *ptr);
 size_t rn_heap_room(const struct rn_heap *h, const void *ptr);
 /* Whether ptr lies in the region. */
 bool rn_heap_owns(const struct rn_heap *h, const void *ptr);
-/* Calls give_back for whole pages that are not in use, as rn_buddy_give_back does. Keeps as much as
- * an eighth of what is in use, and 1 MiB; keeps all if no more than 16 MiB were ever in use. */
+/* Calls give_back for whole pages that are not in use, as rn_buddy_give_back does. Keeps 1 MiB plus
+ * an eighth of the bytes in use. Keeps everything if less than 16 MiB were ever in use. */
 size_t rn_heap_give_back(struct rn_heap *h, void (*give_back)(void *mem, size_t n));
 size_t rn_heap_in_use(const struct rn_heap *h); /* bytes, rounded up to classes */
 uint64_t rn_heap_failures(const struct rn_heap *h);

@@ -1,6 +1,6 @@
 /* lib/util/hist.h: log-linear histogram of 64-bit values, for latencies in ns. A plain struct of
  * fixed size, so it can lie in shared memory; one writer. A value is kept to within 1/64 of itself.
- * A reader beside the writer sees each field whole, but the fields may differ by one value. */
+ * A concurrent reader sees each field whole, but the fields may differ by one value. */
 #pragma once
 #include <stdint.h>
 #include <string.h>
@@ -34,7 +34,7 @@ static inline void rn_hist_add(struct rn_hist *h, uint64_t v) {
 /* Forgets everything; all zeros is an empty histogram. */
 static inline void rn_hist_reset(struct rn_hist *h) { memset(h, 0, sizeof(*h)); }
 
-/* 0 when there are none. */
+/* 0 when there are no values. */
 static inline double rn_hist_mean(const struct rn_hist *h) {
   return h->count == 0 ? 0 : (double)h->sum / (double)h->count;
 }
@@ -45,5 +45,5 @@ uint64_t rn_hist_bucket_max(uint32_t bucket);
  * below it, at most 1/64 above it, and never above max; 0 when there are no values. q below 0
  * counts as 0, above 1 as 1. */
 uint64_t rn_hist_quantile(const struct rn_hist *h, double q);
-/* Adds all of from to to. */
+/* Adds all values of `from` to `to`. */
 void rn_hist_merge(struct rn_hist *to, const struct rn_hist *from);

@@ -19,8 +19,8 @@
 #define RN_IDENTITY_SHA256_BYTES 72u /* "sha256:", 64 digits, NUL */
 
 struct rn_identity {
-  /* For the module that has rules: which of them allow this peer, and the version of the rules by
-   * which that was decided. 0 at first. */
+  /* A cache for the module that has the access rules. allowed: which rules allow this peer.
+   * version: the version of the rules that gave this result. 0 at first. */
   uint64_t allowed, version;
   uint32_t bytes; /* of names */
   char names[RN_IDENTITY_SHA256_BYTES + RN_IDENTITY_NAMES_BYTES];

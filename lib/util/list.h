@@ -36,7 +36,7 @@ static inline void rn_list_remove(struct rn_list *n) {
   n->prev = n->next = n;
 }
 
-/* Moves all nodes of `from` behind those of `to`. */
+/* Moves all nodes of `from` to the end of `to`. */
 static inline void rn_list_append(struct rn_list *to, struct rn_list *from) {
   if (rn_list_empty(from))
     return;

@@ -7,7 +7,7 @@
 
 static bool is_prefix(const struct rn_route_pattern *p) { return p->text[p->len - 1] == '*'; }
 
-/* How many bytes of a method the pattern gives. */
+/* The length of the pattern without its "*". */
 static uint32_t literal_bytes(const struct rn_route_pattern *p) {
   return p->len - (uint32_t)is_prefix(p);
 }
@@ -17,8 +17,7 @@ static bool pattern_fits(const char *text, size_t len) {
   return len > 0 && len <= RN_ROUTE_TEXT_MAX && (star == NULL || star == text + len - 1);
 }
 
-/* Whether a is more specific than b: it gives more bytes of the method, or as many but without
- * "*". */
+/* Whether a is more specific than b: it has more literal bytes, or as many but no "*". */
 static bool is_more_specific(const struct rn_route_pattern *a, const struct rn_route_pattern *b) {
   return literal_bytes(a) != literal_bytes(b) ? literal_bytes(a) > literal_bytes(b)
                                               : !is_prefix(a) && is_prefix(b);

@@ -19,8 +19,8 @@ struct rn_routes {
   } of[RN_ROUTES_MAX];
 };
 
-/* Adds a pattern as the last one. text is NUL-terminated, stays the caller's, and must stay in
- * place as long as the table. RN_OK; RN_ERR_LIMIT; RN_ERR_EXIST: the table has it already;
+/* Adds a pattern as the last one. text is NUL-terminated, stays the caller's, and must stay valid
+ * as long as the table is used. RN_OK; RN_ERR_LIMIT; RN_ERR_EXIST: the table has it already;
  * RN_ERR_INVAL: empty, too long, or a "*" that is not at its end. */
 int rn_routes_add(struct rn_routes *t, const char *text);
 

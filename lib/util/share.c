@@ -47,7 +47,7 @@ bool rn_share_ask(struct rn_share *s, uint32_t holder, uint64_t n) {
     return false;
   }
   if (held <= s->small) {
-    /* The second half of the reserve: room is made before the first small one is refused. */
+    /* In the second half of the reserve, make room early: before a small holding is refused. */
     if (used > s->open + (s->total - s->open) / 2)
       (void)room_is_made(s, holder, held);
     return true;

@@ -3,16 +3,16 @@
  *
  * A share only counts, in objects or bytes; the pool itself lies elsewhere.
  *
- * What a holder may have depends on how much of the pool is in use:
+ * How much a holder may have depends on how much of the pool is in use:
  *
  *   0               free                 open         total
  *   | any amount    | at most as much    | reserve:   |
  *   |               | as is still unused | small only |
  *
  * A holding is small while it is at most total / holders: what each holder would have if all of
- * them had the same. Where that is very little, the owner may allow more. So a small holding grows
- * as long as anything is left. When the pool runs short the owner is asked to make room, which
- * means to end the holder that holds the most. */
+ * them had the same. Where that is very little, the owner may allow more (`least`). A small holding
+ * may grow as long as anything is left. When the pool runs short the owner is asked to make room,
+ * which means to end the holder that holds the most. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -20,8 +20,8 @@
 
 struct rn_share;
 
-/* The pool runs short, and `holder` would hold `wants` of it. True: a holder of at least twice as
- * much is about to give everything back, so `holder` may take from what is left. */
+/* The pool runs short, and `holder` would hold `wants` of it. True: another holder, which holds at
+ * least twice as much, is about to give everything back, so `holder` may take from what is left. */
 typedef bool rn_share_make_room(void *ctx, struct rn_share *s, uint32_t holder, uint64_t wants);
 
 struct rn_share_config {
@@ -31,7 +31,7 @@ struct rn_share_config {
   bool whole;                    /* one holder alone may take all but the reserve, not only half */
   rn_share_make_room *make_room; /* NULL: no holder is ended */
   void *ctx;                     /* its first argument */
-  /* The pool's name for people: its key of the configuration. Static; NULL: none. */
+  /* The pool's name for people: its configuration key. Static; NULL: none. */
   const char *name;
 };
 
@@ -43,11 +43,11 @@ struct rn_share {
   uint64_t ended;   /* holders ended to make room; counted by make_room */
   rn_share_make_room *make_room;
   void *ctx;
-  /* Set while make_room runs because the pool has room, but no piece of it is large enough. Small
-   * holdings count, too, then. */
+  /* Set while make_room runs because the pool has room, but no piece of it is large enough. Holders
+   * of small holdings may then be ended, too. */
   bool in_pieces;
-  uint64_t asked_ns; /* make_room's: when it last looked for a holder to end */
-  uint32_t leaving;  /* make_room's: the holder that it ended last; UINT32_MAX: none */
+  uint64_t asked_ns; /* kept by make_room: when it last looked for a holder to end */
+  uint32_t leaving;  /* kept by make_room: the holder that it ended last; UINT32_MAX: none */
   uint32_t holders;
   const char *name;
   uint64_t held[]; /* by holder */
@@ -57,8 +57,8 @@ struct rn_share {
 size_t rn_share_footprint(uint32_t holders);
 /* Formats mem (64-byte aligned, zeroed), which stays the caller's. Nothing to release. */
 void rn_share_init(void *mem, const struct rn_share_config *cfg, struct rn_share **out);
-/* New values hold from now on; cfg->holders stays the same. Holdings stay, even if they are above
- * the new limit together. */
+/* The new values apply from now on; cfg->holders must not change. Holdings stay, even if their sum
+ * is above the new limit. */
 void rn_share_configure(struct rn_share *s, const struct rn_share_config *cfg);
 
 /* From now on make_room is called, with ctx, when the pool runs short. */
@@ -95,8 +95,8 @@ uint64_t rn_share_room(const struct rn_share *s, uint32_t holder);
 /* The most that one holder can ever have. */
 uint64_t rn_share_most(const struct rn_share *s);
 
-/* The holder that has the most, of those that have `least` or more and more than a small holding,
- * and for which may_end says yes. UINT32_MAX: there is none. Walks all holders. */
+/* Returns the largest holder that holds `least` or more, holds more than a small holding, and is
+ * accepted by may_end. UINT32_MAX: there is none. Walks all holders. */
 uint32_t rn_share_largest(const struct rn_share *s, uint64_t least,
                           bool (*may_end)(void *ctx, uint32_t holder), void *ctx);
 

@@ -1,6 +1,6 @@
 /* lib/util/tally.h: log-linear histogram of times, which other threads and processes can read while
  * its one writer counts. 8 steps to each doubling from 64 ns to 2^34 ns (17 s), 1.8 KB. hist.h has
- * finer steps, but its reader is the writer.
+ * finer steps, but a copy made while its writer counts may be inconsistent.
  *
  *   cell     0          1 .. 8          9 .. 16           ...   217 .. 224            225
  *   counts   <= 64 ns   each 8 ns more  each 16 ns more         each 2^30 ns more     > 2^34 ns
@@ -17,7 +17,7 @@
 #define RN_TALLY_LAST_BIT  34u /* the last cell but one ends at 2^34 ns */
 #define RN_TALLY_CELLS     ((RN_TALLY_LAST_BIT - RN_TALLY_FIRST_BIT) * RN_TALLY_SUB + 2)
 
-/* All zeros is an empty one. */
+/* All zeros is an empty histogram. */
 struct rn_tally {
   _Atomic uint64_t sum_ns; /* modulo 2^64 */
   _Atomic uint64_t cells[RN_TALLY_CELLS];
@@ -30,7 +30,7 @@ struct rn_tally_copy {
   uint64_t cells[RN_TALLY_CELLS];
 };
 
-/* Which cell counts ns: a bound belongs to the cell that it ends. */
+/* The cell that counts ns. A cell includes its upper bound. */
 static inline uint32_t rn_tally_cell(uint64_t ns) {
   uint64_t v = ns - (ns != 0);
   if (v < (1u << RN_TALLY_FIRST_BIT))
@@ -48,7 +48,7 @@ static inline void rn_tally_bump(_Atomic uint64_t *v, uint64_t by) {
                         memory_order_relaxed);
 }
 
-/* Counts `count` events that took ns each. The writer's thread. */
+/* Counts `count` events that took ns each. Only on the writer's thread. */
 static inline void rn_tally_add(struct rn_tally *t, uint64_t ns, uint64_t count) {
   rn_tally_bump(&t->sum_ns, ns * count);
   rn_tally_bump(&t->cells[rn_tally_cell(ns)], count);
@@ -57,17 +57,17 @@ static inline void rn_tally_add(struct rn_tally *t, uint64_t ns, uint64_t count)
 /* The largest time that a cell counts, in ns; UINT64_MAX for the last. cell < RN_TALLY_CELLS. */
 uint64_t rn_tally_bound(uint32_t cell);
 
-/* Copies what is there now; any bytes are safe. The sum may be an event ahead of the cells. Any
- * thread. */
+/* Copies what is there now; any bytes are safe. The sum may be slightly ahead of the cells, or
+ * behind them. Any thread. */
 void rn_tally_read(const struct rn_tally *t, struct rn_tally_copy *out);
 
-/* Adds all of from to to. */
+/* Adds all counts of `from` to `to`. */
 void rn_tally_merge(struct rn_tally_copy *to, const struct rn_tally_copy *from);
 
 /* Subtracts `before`, an earlier copy, so that *t is what was counted since. If *t does not
  * continue `before` (a cell would be negative), *t stays unchanged. */
 void rn_tally_since(struct rn_tally_copy *t, const struct rn_tally_copy *before);
 
-/* The time in ns that a share q (0..1) of all events did not exceed. Events count as evenly spread
- * within a cell, those of the last cell as at its beginning. 0 when there are none. */
+/* The time in ns that a share q (0..1) of all events did not exceed. It interpolates linearly
+ * within a cell; for the last cell it returns the lower bound. 0 when there are no events. */
 uint64_t rn_tally_quantile(const struct rn_tally_copy *t, double q);

@@ -1,4 +1,4 @@
-/* lib/util/text.h: checks text from strangers before it goes to a terminal, a log or a table; and
+/* lib/util/text.h: checks untrusted text before it goes to a terminal, a log or a table; and
  * compares words, to guess what a mistyped one should be. */
 #pragma once
 #include <stdbool.h>

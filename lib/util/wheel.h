@@ -12,8 +12,8 @@
  *     level 0: next 63 ticks, 1 ms | level 1: 66 ms | level 2: 4.3 s | ... | level 7: 146 years
  *
  * A timer for at_ns is due at the first tick that begins at or after at_ns and that begins after
- * the last fire. rn_wheel_fire fires it when now_ns has reached that tick: never early, and less
- * than one tick late by itself. */
+ * the last fire. rn_wheel_fire fires it when now_ns has reached that tick: never early, and the
+ * wheel itself adds less than one tick of delay. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -27,7 +27,7 @@
 #define RN_WHEEL_SLOTS      (1u << RN_WHEEL_DIGIT_BITS)
 #define RN_WHEEL_LEVELS     8u
 #define RN_WHEEL_TICK_MAX   ((UINT64_C(1) << (RN_WHEEL_DIGIT_BITS * RN_WHEEL_LEVELS)) - 1)
-/* A timer for this time or a later one never fires. Time itself ends one tick before. */
+/* A timer for this time or a later one never fires. The wheel's own time stops one tick earlier. */
 #define RN_WHEEL_NEVER_NS (RN_WHEEL_TICK_MAX << RN_WHEEL_TICK_BITS)
 
 struct rn_timer {
@@ -60,7 +60,7 @@ static inline void rn_timer_init(struct rn_timer *t, void (*fire)(struct rn_time
 }
 static inline bool rn_timer_is_set(const struct rn_timer *t) { return !rn_list_empty(&t->node); }
 
-/* Internal: where t->tick, which is after w->tick, lies. */
+/* Internal: puts t into the slot for t->tick, which must be after w->tick. */
 static inline void rn_wheel_place(struct rn_wheel *w, struct rn_timer *t) {
   uint32_t level = (63u - (uint32_t)__builtin_clzll(t->tick ^ w->tick)) / RN_WHEEL_DIGIT_BITS;
   uint32_t d = (uint32_t)(t->tick >> (RN_WHEEL_DIGIT_BITS * level)) & (RN_WHEEL_SLOTS - 1);
@@ -79,7 +79,7 @@ static inline void rn_wheel_cancel(struct rn_wheel *w, struct rn_timer *t) {
 }
 
 /* Sets or moves t, which was initialised and is in no other wheel. If the time has passed, t fires
- * with the next rn_wheel_fire of a later tick, never within the one that is running. */
+ * with the next rn_wheel_fire of a later tick, never within an rn_wheel_fire that is running. */
 static inline void rn_wheel_set(struct rn_wheel *w, struct rn_timer *t, uint64_t at_ns) {
   uint64_t tick = (at_ns >> RN_WHEEL_TICK_BITS) + ((at_ns & (RN_WHEEL_TICK_NS - 1)) != 0);
   if (tick <= w->passed)
@@ -95,15 +95,15 @@ static inline void rn_wheel_set(struct rn_wheel *w, struct rn_timer *t, uint64_t
   rn_wheel_place(w, t);
 }
 
-/* When to call rn_wheel_fire next: after the last now_ns, and never after a timer is due. It is
- * earlier if the next timer is far away: then a fire only moves timers down a level, at most seven
- * times for each. UINT64_MAX: no timer is set. */
+/* When to call rn_wheel_fire next: after the last now_ns, and never after a timer is due. If the
+ * next timer is far away, the result is earlier than its time. That fire then only moves timers to
+ * a lower level, at most seven times for each timer. UINT64_MAX: no timer is set. */
 uint64_t rn_wheel_next_expiry(const struct rn_wheel *w);
 
 /* Fires every timer that is due, in the order of ticks, those of one tick in any order. A timer is
- * out of the wheel when its function runs; the function may set and cancel any and release the
- * timer's memory, and does not call rn_wheel_fire. A now_ns that goes back fires nothing. Returns
- * how many fired. */
+ * out of the wheel when its function runs. The function may set and cancel any timer, and free its
+ * own timer's memory. It must not call rn_wheel_fire. A now_ns that goes back fires nothing.
+ * Returns how many fired. */
 uint32_t rn_wheel_fire(struct rn_wheel *w, uint64_t now_ns);
 
 /* Walks every slot. RN_OK or RN_ERR_STATE. Slow; not from a callback. */
