@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* Skips the ASCII that p starts with. May stop shortly before its end. */
+/* Skips the ASCII that p starts with. May stop a few bytes before the ASCII ends. */
 static const uint8_t *skip_ascii(const uint8_t *p, const uint8_t *end) {
   uint64_t eight;
   uint32_t four;

@@ -31,9 +31,9 @@ struct rn_wire_response {
 #define RN_WIRE_RESULT_HEAD_BYTES                17
 #define RN_WIRE_ERROR_HEAD_BYTES                 18
 #define RN_WIRE_NAME_BYTES_MAX                   1023 /* of a streaming method */
-#define RN_WIRE_STREAM_NAME_MIN                  3u   /* shorter ones begin like a SWIM message */
+#define RN_WIRE_STREAM_NAME_MIN                  3u   /* a shorter name looks like a SWIM message */
 
-/* Any bytes are safe; bytes behind the message are left alone. max_bytes: the largest message
+/* Any bytes are safe; bytes after the message are left alone. max_bytes: the largest message
  * accepted. RN_OK with *used; RN_ERR_SHORT with *need, a lower bound of the message's length, exact
  * once the lengths are there; RN_ERR_TOOBIG; RN_ERR_PROTO (method is not UTF-8). Other outputs are
  * untouched on error. */
@@ -46,7 +46,7 @@ void rn_wire_request_head(uint8_t *out, uint64_t id, const char *method, size_t 
 /* As rn_wire_request_get; also RN_ERR_PROTO for an Option tag that is neither 0 nor 1. */
 int rn_wire_response_get(const uint8_t *buf, size_t len, size_t max_bytes,
                          struct rn_wire_response *out, size_t *used, size_t *need);
-/* Writes everything before the result; behind the result follows one zero byte. */
+/* Writes everything before the result; one zero byte has to follow the result. */
 void rn_wire_result_head(uint8_t out[RN_WIRE_RESULT_HEAD_BYTES], uint64_t id, size_t result_bytes);
 /* Writes everything before the error's text; nothing follows it. */
 void rn_wire_error_head(uint8_t out[RN_WIRE_ERROR_HEAD_BYTES], uint64_t id, size_t text_bytes);

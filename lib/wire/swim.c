@@ -3,14 +3,14 @@
 
 #define TAG_BYTES_MIN    16u /* two empty strings */
 #define UPDATE_BYTES_MIN 38u /* empty id, IPv4, no tags */
-#define SEQ_BYTES        8u  /* behind the updates */
+#define SEQ_BYTES        8u  /* after the updates */
 
 static struct rn_bin_reader reader(const uint8_t *buf, size_t len) {
   return (struct rn_bin_reader){ .buf = buf, .len = len, .str_max = RN_SWIM_STR_MAX };
 }
 
-/* Refuses a count that the bytes received so far cannot hold, without a loop over it. With more
- * bytes it may be fine. */
+/* Reads a count of items. RN_ERR_SHORT at once if the bytes received so far cannot hold that many,
+ * so that a huge count causes no long loop. */
 static uint64_t get_count(struct rn_bin_reader *r, size_t item_bytes_min) {
   uint64_t n = rn_bin_u64(r);
   if (r->err == RN_OK && n > (r->len - r->at) / item_bytes_min) {

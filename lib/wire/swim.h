@@ -48,15 +48,15 @@ struct rn_swim_update {
   struct rn_swim_tags tags;
 };
 
-/* Any bytes are safe; bytes behind the message are left alone. RN_OK with *used; RN_ERR_SHORT;
+/* Any bytes are safe; bytes after the message are left alone. RN_OK with *used; RN_ERR_SHORT;
  * RN_ERR_TOOBIG (a string above RN_SWIM_STR_MAX); RN_ERR_PROTO (unknown tag, state or address
  * family, text that is not UTF-8). *out is untouched on error. */
 int rn_swim_get(const uint8_t *buf, size_t len, struct rn_swim_msg *out, size_t *used);
-/* The same for a message of which more may come. RN_ERR_SHORT: *need is the least number of bytes
- * that it has, which is more than len. */
+/* The same for a message that may be incomplete. With RN_ERR_SHORT, *need is a lower bound of the
+ * message's length, and is more than len. */
 int rn_swim_get_part(const uint8_t *buf, size_t len, struct rn_swim_msg *out, size_t *used,
                      size_t *need);
-/* The same for one NodeUpdate by itself. */
+/* As rn_swim_get, for one NodeUpdate by itself. */
 int rn_swim_update_get(const uint8_t *buf, size_t len, struct rn_swim_update *out, size_t *used);
 
 /* The next update or tag of an accepted message; false: there are no more. */
