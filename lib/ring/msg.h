@@ -26,7 +26,7 @@ enum rn_msg_settings_step { RN_MSG_SETTINGS_READ = 1, RN_MSG_SETTINGS_USE };
 enum rn_msg_qlog_what {
   RN_MSG_QLOG_STOP,
   RN_MSG_QLOG_CONN, /* the connection with this number, from now on */
-  RN_MSG_QLOG_NEXT, /* the next connection that client dials, from its first packet on */
+  RN_MSG_QLOG_NEXT, /* the next connection of the given client, from its first packet on */
 };
 
 enum rn_msg_dir { RN_MSG_TO_CONTROL = 1, RN_MSG_TO_LCORE = 2 };
@@ -56,7 +56,7 @@ struct rn_msg {
 #include "schema/messages.def"
 #undef RN_MSG
   };
-  uint8_t tail[8192]; /* tail_bytes of it are the message's */
+  uint8_t tail[8192]; /* the first tail_bytes bytes are valid */
 };
 
 /* The hash over all declarations: the ring's schema, and part of the region's layout hash. */

@@ -68,7 +68,7 @@ int rn_ring_tx_attach(struct rn_ring_tx *tx, void *mem, const struct rn_ring_siz
     .bytes_floor = atomic_load_explicit(&hdr->bytes_tail, memory_order_relaxed),
     .tail_seen = ring_taken(hdr),
   };
-  /* The producer before us may have died between publishing and noting where it was. */
+  /* The previous producer may have died after it published a slot, but before it updated head. */
   for (uint32_t n = 0; n < size->slot_count; n++, t.head++) {
     if (!ring_published(&t.slots[t.head & t.mask], t.head))
       break;
@@ -96,7 +96,7 @@ int rn_ring_rx_attach(struct rn_ring_rx *rx, void *mem, const struct rn_ring_siz
   return RN_OK;
 }
 
-/* Room in the slots, reading the consumer's line only when the last look said full. */
+/* Checks for a free slot. Reads the consumer's cache line only if the ring seemed full. */
 static int slot_room(struct rn_ring_tx *tx) {
   if (tx->head - tx->tail_seen <= tx->mask)
     return RN_OK;
@@ -114,7 +114,7 @@ static uint64_t start_whole(const struct rn_ring_tx *tx, uint64_t pos, uint64_t 
   return len <= left ? pos : pos + left;
 }
 
-/* Room in the byte area; *start is the payload's place. */
+/* Checks for room in the byte area, and sets *start to the payload's position. */
 static int bytes_room(struct rn_ring_tx *tx, uint64_t len, uint64_t *start) {
   if (len > tx->bytes_cap)
     return RN_ERR_TOOBIG;
@@ -129,8 +129,8 @@ static int bytes_room(struct rn_ring_tx *tx, uint64_t len, uint64_t *start) {
   uint64_t taken = ring_bytes_taken(tx->hdr);
   if ((int64_t)(tx->bytes_floor - taken) > 0)
     taken = tx->bytes_floor;
-  /* A newly attached producer does not know the floor of the producer before it. So it may count up
-   * to one whole area too many as in use. */
+  /* A newly attached producer does not know the bytes_floor of the previous producer. So it may
+   * count up to one whole area too many as in use. */
   if (tx->head - tx->tail_seen > tx->mask + 1 || tx->bytes_head - taken > 2 * tx->bytes_cap)
     return RN_ERR_CORRUPT;
   return *start + len - taken <= tx->bytes_cap ? RN_OK : RN_ERR_AGAIN;
@@ -183,7 +183,7 @@ bool rn_ring_has_slots(struct rn_ring_tx *tx, uint32_t count) {
 }
 
 bool rn_ring_has_bytes(const struct rn_ring_tx *tx, uint64_t len) {
-  struct rn_ring_tx copy = *tx; /* nothing is taken */
+  struct rn_ring_tx copy = *tx; /* a copy, so that tx does not change */
   uint64_t start;
   return bytes_room(&copy, len, &start) == RN_OK;
 }

@@ -73,8 +73,8 @@ int rn_ring_format(void *mem, const struct rn_ring_size *size, uint32_t schema,
 
 /* Attaches one end to a ring of this size and schema. After the process of an end died, a new one
  * may attach: a producer goes on after the last message that was published, a consumer with the
- * first that was not given back (it may see that message twice). RN_OK, or RN_ERR_CORRUPT when mem
- * holds no such ring. */
+ * first message that was not given back (it may see that message twice). RN_OK, or RN_ERR_CORRUPT
+ * when mem holds no such ring. */
 int rn_ring_tx_attach(struct rn_ring_tx *tx, void *mem, const struct rn_ring_size *size,
                       uint32_t schema);
 int rn_ring_rx_attach(struct rn_ring_rx *rx, void *mem, const struct rn_ring_size *size,
@@ -97,8 +97,9 @@ bool rn_ring_sleeps(const struct rn_ring_tx *tx);
 /* Whether there is a free slot for each of count more messages. */
 bool rn_ring_has_slots(struct rn_ring_tx *tx, uint32_t count);
 
-/* Whether there is room for payloads of len bytes in sum, beside the slots. Only payloads longer
- * than RN_RING_INLINE_BYTES need any. It may say false for the last len bytes. */
+/* Whether the byte area has room for payloads of len bytes in total. Only payloads longer than
+ * RN_RING_INLINE_BYTES use that area. It asks for len bytes in one piece, so it may say false
+ * although the payloads would fit. */
 bool rn_ring_has_bytes(const struct rn_ring_tx *tx, uint64_t len);
 
 /* Takes the next message: its payload is copied to buf. RN_OK; RN_ERR_AGAIN when there is none;

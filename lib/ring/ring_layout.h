@@ -4,7 +4,7 @@
  *   line 0   constant after rn_ring_format: magic, ABI, sizes, schema, generation
  *   line 1   written by the producer: its position (read again only when a producer attaches)
  *   line 2   written by the consumer: what it has taken
- *   line 3   the consumer's "I sleep", read by the producer after each burst: not in line 2,
+ *   line 3   the consumer's flag `asleep`, read by the producer after each burst: not in line 2,
  *            which changes all the time
  *   slots    slot_count of 192 bytes, each with its own sequence
  *   bytes    bytes_cap bytes for payloads that do not fit a slot; each lies in one piece
@@ -32,7 +32,7 @@ struct rn_ring_hdr {
   uint32_t slot_count; /* power of two */
   uint32_t bytes_cap;  /* power of two, or 0: only payloads that fit a slot */
   uint32_t schema;     /* family of messages, see ring.h */
-  uint64_t generation; /* changes with each format or reset */
+  uint64_t generation; /* as given to rn_ring_format */
   uint8_t pad0[RN_RING_LINE - 32];
   /* line 1: producer */
   _Atomic uint64_t head;       /* not ahead of the first unpublished slot */

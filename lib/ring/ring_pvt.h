@@ -8,9 +8,9 @@
  *   [sleep]
  *     seq, fence, asleep ?         (seq_cst)     asleep = 1, fence, seq ?   (seq_cst)
  *
- * In [sleep] each side writes its own word and then reads the other's; with a full fence in between
- * at least one of them sees the other's write, so no message is left in a ring whose consumer
- * sleeps unrung. */
+ * In [sleep] each side writes its own word and then reads the other side's word, with a full fence
+ * in between. So at least one side sees the other's write. Either the consumer finds the message,
+ * or the producer rings the bell. */
 #pragma once
 #include <stdatomic.h>
 #include <stdint.h>
@@ -33,10 +33,10 @@ static inline bool ring_is_overrun(const struct rn_ring_slot *slot, uint64_t pos
   return (int64_t)(atomic_load_explicit(&slot->seq, memory_order_relaxed) - (pos + 1)) > 0;
 }
 
-/* [give back], consumer's side: our reads of the slots come before. */
+/* [give back], consumer's side: our reads of the slots are ordered before this store. */
 static inline void ring_give_back(struct rn_ring_hdr *hdr, uint64_t tail, uint64_t bytes_tail) {
   atomic_store_explicit(&hdr->bytes_tail, bytes_tail,
-                        memory_order_relaxed); /* ordered by the next one */
+                        memory_order_relaxed); /* ordered by the next store */
   atomic_store_explicit(&hdr->tail, tail, memory_order_release);
 }
 
@@ -72,8 +72,8 @@ static inline void ring_clear_asleep(struct rn_ring_hdr *hdr) {
   atomic_store_explicit(&hdr->asleep, 0, memory_order_relaxed);
 }
 
-/* [sleep], producer's side. True: this call cleared the flag, so ring the bell. The exchange makes
- * that one ring per sleep. */
+/* [sleep], producer's side. True: this call cleared the flag, so ring the bell. Because of the
+ * exchange, the bell is rung only once per sleep. */
 static inline bool ring_take_asleep(struct rn_ring_hdr *hdr) {
   atomic_thread_fence(memory_order_seq_cst); /* pairs with the fence of ring_set_asleep */
   if (atomic_load_explicit(&hdr->asleep, memory_order_relaxed) == 0)
