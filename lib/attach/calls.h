@@ -25,9 +25,9 @@
  * (rn_attach_piece), they come in several messages. The first one says how long the whole is, and
  * MORE messages have the rest in order. Messages of other calls may lie in between.
  *
- * Messages cross. After CANCEL no message of that call comes down, not even MORE. Messages that the
- * application sent before it read the CANCEL are still valid. The application ignores down messages
- * of a call that it has just ended.
+ * Messages of the two directions can cross. After CANCEL no message of that call comes down, not
+ * even MORE. Messages that the application sent before it read the CANCEL are still valid. The
+ * application ignores down messages of a call that it has just ended.
  *
  * The lcore trusts nothing that comes up. An unknown call, a message that does not belong there, or
  * too many bytes is counted and dropped, and the attachment that sent it is ended. */
@@ -43,9 +43,9 @@
 #define RN_ATTACH_VERSION 1u
 
 #define RN_ATTACH_LCORES_MAX 32u
-/* Flow control of a streaming call, in each direction. Another item, however long, may be sent
+/* Flow control of a streaming call, in each direction. Another item, of any length, may be sent
  * while fewer bytes than this are on their way: sent, but not yet reported by TAKEN or WINDOW. Each
- * side reports at the latest when it has taken half as many. */
+ * side reports at the latest when it has taken half of the window. */
 #define RN_ATTACH_WINDOW 65536u
 #define RN_ATTACH_FAILED_ITEM                                                                      \
   64u /* Bytes that an ITEM_ERROR counts in the window: it has none, but takes room. */
@@ -73,17 +73,17 @@ enum rn_attach_up {
   RN_UP_END,
   RN_UP_TAKEN, /* value: bytes of items that the handler has taken */
   /* The application waits for room in this ring, where it keeps a slot free for this message. Its
-   * call is 0. RN_DOWN_ROOM follows when all messages before it have been read. */
+   * call is 0. The lcore answers RN_DOWN_ROOM when it has read all earlier messages. */
   RN_UP_ROOM,
   RN_UP_COUNT
 };
 
 struct rn_attach_head {
-  uint64_t call;  /* the lcore's number for it: comes back unchanged */
+  uint64_t call;  /* the lcore's number for the call: comes back unchanged */
   uint64_t value; /* CALL, OPEN: deadline, ns of CLOCK_MONOTONIC, 0: none; else see above */
   /* Bytes of the params, item, answer or text. MORE: bytes still to come, with this piece. */
   uint32_t total;
-  uint32_t method; /* CALL, OPEN: the number that the application gave it */
+  uint32_t method; /* CALL, OPEN: the application's number for the method */
 };
 static_assert(sizeof(struct rn_attach_head) == 24, "no holes: they would leak memory");
 

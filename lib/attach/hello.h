@@ -13,9 +13,10 @@
  *                                        <---   DONE, when the last call has ended
  *
  * The attachment lasts as long as the connection. WELCOME comes with descriptors, which the
- * application owns then: the region (attach/calls.h), a doorbell that the lcores ring when the
- * application sleeps (each ring is 8 bytes to read), and for each lcore an eventfd that the
- * application rings when that lcore sleeps. */
+ * application then owns:
+ *   - the region (attach/calls.h)
+ *   - a doorbell that the lcores ring when the application sleeps; read 8 bytes for each time
+ *   - for each lcore, an eventfd that the application rings when that lcore sleeps */
 #pragma once
 #include <assert.h>
 #include <stdint.h>
@@ -39,7 +40,7 @@ enum rn_attach_kind { RN_ATTACH_UNARY, RN_ATTACH_STREAMING };
 
 struct rn_attach_msg {
   uint32_t type;    /* enum rn_attach_type */
-  uint16_t version; /* HELLO: the highest that the library speaks; WELCOME: the one to speak */
+  uint16_t version; /* HELLO: the highest that the library speaks; WELCOME: the version to use */
   uint16_t version_least; /* HELLO: the lowest */
   /* SERVE, FORGET and their answers: number of the method, 0..RN_ATTACH_METHODS_MAX - 1, chosen by
    * the application. WELCOME: number of the attachment. */
@@ -49,7 +50,7 @@ struct rn_attach_msg {
    * gets its calls. */
   uint16_t idempotent;
   /* HELLO: how many calls at a time each lcore may give the application; 0: as many as the rings
-   * hold. WELCOME: how many it will be. */
+   * hold. WELCOME: the limit that the node has set. */
   uint32_t calls;
   uint32_t lcore_count; /* WELCOME: struct rn_attach_size */
   uint32_t slot_count;
