@@ -1,6 +1,7 @@
 /* lib/config/check.c: checks each value by the table, and the relations between keys. The data
- * plane checks the shared region with it, which may hold anything: a bool that is neither 0 nor 1,
- * an enum without a name, a text without an end. So every value is looked at as bytes first. */
+ * plane uses this file to check the shared region. The region may hold anything: a bool that is
+ * neither 0 nor 1, an enum without a name, a text without an end. So every value is looked at as
+ * bytes first. */
 #include <stdio.h>
 #include <string.h>
 
@@ -101,7 +102,7 @@ static uint64_t number_at(const struct rn_config_key *k, const uint8_t *value) {
   return n;
 }
 
-/* Static text, or NULL. Not for items. */
+/* Returns what is wrong with a value, as static text; NULL: it is fine. Not for items. */
 static const char *value_fault(const struct rn_config_key *k, const uint8_t *value) {
   const void *p = value;
   switch (k->type) {
@@ -176,7 +177,7 @@ static bool key_ok(const struct rn_config_key *k, const uint8_t *base, struct fa
   return what == NULL;
 }
 
-/* The recursion ends: a list of items is in a section, and in no item. */
+/* The recursion ends: only sections have lists of items, items do not. */
 static bool section_ok(enum rn_config_section_id id, const uint8_t *base, struct fault *f) {
   for (const struct rn_config_key *k = rn_config_keys; k < rn_config_keys + RN_CONFIG_KEY_COUNT;
        k++) {
@@ -239,7 +240,8 @@ bool rn_config_holds(const struct rn_config *cfg, const struct rn_config_relatio
   return false;
 }
 
-/* The RPC server relies on rules that rn_routes_add takes. */
+/* Checks that rn_routes_add accepts the method of each access rule. The RPC server relies on
+ * that. */
 static bool access_ok(const struct rn_config_rpc *r, char *why, size_t why_bytes) {
   struct rn_routes methods = { 0 };
   for (uint32_t i = 0; i < r->access_count; i++) {

@@ -2,7 +2,7 @@
  *
  * Control reads it from YAML (control/config.h) and copies it unchanged into the shared region
  * (lib/topo/topo.h), where the data plane finds the same structures. The keys are declared once, in
- * lib/schema/config.def. lib/config/table.h has their ranges, by which both processes check. */
+ * lib/schema/config.def. lib/config/table.h has their ranges, which both processes check. */
 #pragma once
 #include <assert.h>
 #include <stdbool.h>
@@ -51,10 +51,10 @@ enum rn_config_group {
   RN_CONFIG_GROUP_X25519MLKEM768 = 4588,
 };
 
-/* A time to wait: fixed, or as long as most calls took. */
+/* A time to wait: fixed, or a percentile of the calls' latency. */
 struct rn_config_delay {
-  uint64_t ns;         /* 0: none, or percentile */
-  uint32_t percentile; /* 50..99; 0: ns counts */
+  uint64_t ns;         /* 0: no delay, or percentile is used */
+  uint32_t percentile; /* 50..99; 0: ns is used */
 };
 
 /* An address and the prefix of its link, as in 192.0.2.7/24. */
@@ -63,10 +63,10 @@ struct rn_config_prefix {
   uint32_t prefix_bits; /* 1..32 or 1..128 */
 };
 
-/* struct rn_config_<section>: durations end in _ns; sizes are bytes, rates bytes per second; 0
- * where the word of a key was given ("none", "auto", "keep", "unlimited"); auto in lcores, limits
- * and port.dial_ports has become a number. Texts are NUL-terminated, empty when not set. Lists have
- * a <key>_count. */
+/* struct rn_config_<section>: durations end in _ns; sizes are bytes, rates bytes per second. A
+ * value is 0 where the key's special word was given ("none", "auto", "keep", "unlimited"). But in
+ * lcores, limits and port.dial_ports, auto was already replaced by a number. Texts are
+ * NUL-terminated, empty when not set. Lists have a <key>_count. */
 /* clang-format off */
 #define RN_SECTION(section, help) struct rn_config_##section {
 #define RN_ITEM(section, help) struct rn_config_##section {
@@ -117,9 +117,9 @@ void rn_config_defaults(struct rn_config *out);
 /* Sets all keys that only control uses back to their defaults (CONTROL in config.def). */
 void rn_config_drop_control(struct rn_config *cfg);
 
-/* Checks that the bytes at cfg, which may be any, are a configuration that control/config.h could
- * have read, as far as the data plane relies on it. It checks each value by itself, and the
- * relations between keys. RN_OK, or RN_ERR_INVAL with the key and what is wrong with it in why. */
+/* Checks that cfg is a configuration that control/config.h could have read, as far as the data
+ * plane relies on it. Any bytes are safe. It checks each value by itself, and the relations between
+ * keys. RN_OK, or RN_ERR_INVAL with the key and what is wrong with it in why. */
 int rn_config_check(const struct rn_config *cfg, char *why, size_t why_bytes);
 
 #define RN_CONFIG_PLACE_BYTES 256u
@@ -135,6 +135,6 @@ int rn_config_port_parse(const char *text, struct rn_config_port *out);
 #define RN_CONFIG_NAMES_BYTES 256u
 
 /* Writes OpenSSL's names of the configured suites or groups, ':' between them, into
- * out[RN_CONFIG_NAMES_BYTES]. Empty if the list is. Returns out. */
+ * out[RN_CONFIG_NAMES_BYTES]. The text is empty if the list is empty. Returns out. */
 const char *rn_config_cipher_text(const struct rn_config *cfg, char *out);
 const char *rn_config_group_text(const struct rn_config *cfg, char *out);

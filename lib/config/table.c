@@ -178,7 +178,7 @@ void rn_config_defaults(struct rn_config *out) {
 static size_t offset_of(const struct rn_config_key *k) {
   return rn_config_sections[k->section].offset + k->offset;
 }
-/* Of a list, all its places. */
+/* Bytes of a key's value. For a list: of all count_max elements. */
 static size_t bytes_of(const struct rn_config_key *k) {
   return (size_t)k->bytes * (k->count_max > 0 ? k->count_max : 1);
 }

@@ -7,7 +7,7 @@
 
 #include "config/config.h"
 
-/* RN_CONFIG_SECTION_quic and so on; list elements have one, too. */
+/* RN_CONFIG_SECTION_quic and so on; each kind of list item has an ID, too. */
 enum rn_config_section_id {
 #define RN_SECTION(section, help) RN_CONFIG_SECTION_##section,
 #define RN_ITEM(section, help)    RN_CONFIG_SECTION_##section,
@@ -126,17 +126,18 @@ const struct rn_config_section *rn_config_section_find(const char *name, size_t 
 const struct rn_config_key *rn_config_key_find(enum rn_config_section_id section, const char *name,
                                                size_t len);
 
-/* The word of a value of this set; NULL: no such. */
+/* The word for a value of this set; NULL: the set has no such value. */
 const char *rn_config_choice_word(enum rn_config_set set, uint32_t value);
-/* The value of a word[0..len) of this set. False: no such, and *value is unchanged. */
+/* The value of a word[0..len) of this set. False: the set has no such word, and *value is
+ * unchanged. */
 bool rn_config_choice_value(enum rn_config_set set, const char *word, size_t len, uint32_t *value);
 
 /* The key that names what a driver opens, such as RN_CONFIG_port_interface; RN_CONFIG_KEY_COUNT: it
  * opens nothing. */
 enum rn_config_key_id rn_config_driver_key(enum rn_config_driver driver);
 
-/* The keys that take effect at certain times: 1u << CONN and so on, or'ed. Copies them, or compares
- * them byte by byte. */
+/* Copies, or compares byte by byte, the keys that take effect at certain times. `when` is a mask of
+ * enum rn_config_when, such as 1u << NOW | 1u << CONN. */
 void rn_config_copy(struct rn_config *to, const struct rn_config *from, uint32_t when);
 bool rn_config_same(const struct rn_config *a, const struct rn_config *b, uint32_t when);
 
