@@ -120,7 +120,8 @@ static uint64_t mark_of_entry(const struct rn_blocks *b, const struct rn_blocks_
   return mark_of(b, e->family, number_of(e->family, e->ip), e->bits);
 }
 
-/* A control process has died while it wrote: finishes that, and counts anew. */
+/* Repairs the list after a control process died during a change: rebuilds marks and counts from the
+ * entries. */
 static void finish(struct rn_blocks *b) {
   b->count = 0;
   memset(b->of_length4, 0, sizeof(b->of_length4));
@@ -152,7 +153,8 @@ void rn_blocks_open(struct rn_blocks *b, const uint64_t key[2]) {
     finish(b);
 }
 
-/* An order of writes that a process which dies in between does not upset. */
+/* Changes one slot. `changing` is set meanwhile, so that finish() repairs the list if the process
+ * dies. */
 static void change_entry(struct rn_blocks *b, uint32_t slot, const struct rn_blocks_entry *e,
                          uint64_t mark) {
   const struct rn_blocks_entry old = b->entries[slot];
@@ -188,7 +190,7 @@ int rn_blocks_add(struct rn_blocks *b, const struct rn_config_prefix *p) {
   return RN_OK;
 }
 
-/* Frees slots without an entry at the end of a run of used ones: lookups then end earlier. */
+/* Turns GONE slots at the end of a run of used slots into FREE ones: lookups then end earlier. */
 static void free_end(struct rn_blocks *b, uint32_t slot) {
   if (atomic_load_explicit(&b->marks[slot_at(slot, 1)], memory_order_relaxed) != FREE)
     return;

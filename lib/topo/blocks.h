@@ -3,8 +3,8 @@
  * at the same time; the data plane cannot write to it.
  *
  * It is a hash table with linear probing. Lcores read only `marks`: a hash over prefix and length.
- * A lookup tries each length that is in use. So an empty list costs an lcore next to nothing, and a
- * long one with few lengths little.
+ * A lookup tries each length that is in use. So an empty list costs an lcore almost nothing, and a
+ * long list with few lengths costs little.
  *
  * Only pages that are used take memory: up to 8 MiB. */
 #pragma once
@@ -32,25 +32,26 @@ struct rn_blocks {
   _Atomic uint64_t lengths6[3];
   /* Read and written by control only. */
   uint32_t count;
-  uint32_t changing; /* 1 while an entry is written: rn_blocks_open finishes what was begun */
+  uint32_t changing; /* 1 while an entry is written: rn_blocks_open repairs after a crash */
   uint32_t of_length4[33];
   uint32_t of_length6[129];
-  _Alignas(64) _Atomic uint64_t marks[RN_BLOCKS_SLOTS]; /* 0: free; 1: free, but go on looking */
-  struct rn_blocks_entry entries[RN_BLOCKS_SLOTS];      /* of the marks */
+  _Alignas(64) _Atomic uint64_t marks[RN_BLOCKS_SLOTS]; /* 0: free; 1: deleted (tombstone) */
+  struct rn_blocks_entry entries[RN_BLOCKS_SLOTS];      /* same index as marks */
 };
 
 /* Prepares the list for its writer. key: random, for a list that was never written. */
 void rn_blocks_open(struct rn_blocks *b, const uint64_t key[2]);
 
-/* True if p has bits behind its prefix, as 192.0.2.1/24 has; *out is then without them. */
+/* Copies p to *out with its host bits cleared. True if any was set, as in 192.0.2.1/24. */
 bool rn_blocks_trim(const struct rn_config_prefix *p, struct rn_config_prefix *out);
 
-/* Adds a prefix without such bits. RN_OK; RN_ERR_EXIST; RN_ERR_LIMIT: the list is full. */
+/* Adds a prefix whose host bits are 0. RN_OK; RN_ERR_EXIST; RN_ERR_LIMIT: the list is full. */
 int rn_blocks_add(struct rn_blocks *b, const struct rn_config_prefix *p);
 /* RN_OK or RN_ERR_NOENT. */
 int rn_blocks_remove(struct rn_blocks *b, const struct rn_config_prefix *p);
 
-/* The next prefix at or after *at, and *at behind it. Begin with 0. False: there is none. */
+/* Finds the next prefix at or after slot *at, and moves *at past it. Begin with 0. False: there is
+ * none. */
 bool rn_blocks_next(const struct rn_blocks *b, uint32_t *at, struct rn_config_prefix *out);
 
 /* Whether the list has this address (4 or 16 bytes, by family). For lcores; any contents of the

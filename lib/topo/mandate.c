@@ -13,7 +13,7 @@ void rn_mandate_text(const struct rn_mandate *m, char out[RN_MANDATE_TEXT_BYTES]
            m->sandbox, m->driver, m->udp_ports, m->place);
 }
 
-/* Decimal digits up to a ':', which *text moves past. */
+/* Reads decimal digits up to a ':', and moves *text past the ':'. */
 static int read_number(const char **text, uint64_t max, uint64_t *out) {
   const char *p = *text;
   uint64_t n = 0;

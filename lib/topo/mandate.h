@@ -2,9 +2,9 @@
  * line.
  *
  * The data plane starts with rpcnetd's privileges, but its description comes from the control
- * process, which an attacker may have taken over. So the user that the data plane becomes, and the
- * port that it opens with those privileges, have to be those that rpcnetd read in the
- * configuration. */
+ * process, which an attacker may have taken over. So the data plane compares two things with the
+ * configuration that rpcnetd read: the user that it becomes, and the port that it opens with those
+ * privileges. */
 #pragma once
 #include <stddef.h>
 #include <stdint.h>

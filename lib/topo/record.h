@@ -12,7 +12,7 @@
 #include <string.h>
 
 /* Copies `count` words from a structure into the record. A writer that died in the middle left seq
- * odd: the next one goes on from there. */
+ * odd: the next writer goes on from there. */
 static inline void rn_record_write(_Atomic uint64_t *seq, _Atomic uint64_t *words, const void *from,
                                    size_t count) {
   const uint64_t before = atomic_load_explicit(seq, memory_order_relaxed) & ~1ull;
@@ -26,8 +26,8 @@ static inline void rn_record_write(_Atomic uint64_t *seq, _Atomic uint64_t *word
   atomic_store_explicit(seq, before + 2, memory_order_release);
 }
 
-/* Copies the record to a structure. False: the writer is busy with it, and what was copied makes no
- * sense. */
+/* Copies the record to a structure. False: the writer is busy with it, and the copy is not
+ * valid. */
 static inline bool rn_record_read(const _Atomic uint64_t *seq, const _Atomic uint64_t *words,
                                   void *to, size_t count) {
   const uint64_t before = atomic_load_explicit(seq, memory_order_acquire);

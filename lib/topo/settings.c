@@ -81,7 +81,8 @@ int rn_settings_read(const struct rn_config *running, const uint8_t *block, size
   return RN_OK;
 }
 
-/* The hash of one part depends on those before it, and on where it ends. */
+/* Hashes one more part. The result depends on the hash of the earlier parts, and on this part's
+ * length. */
 static uint64_t hash_on(uint64_t before, const void *p, size_t bytes) {
   const uint64_t state[2] = { before, bytes };
   uint8_t key[16];

@@ -1,6 +1,7 @@
-/* lib/topo/settings.h: what lcores can exchange while they serve: the configuration except for its
- * START keys, the node's certificate, and the trust anchors for clients and for peers. Control
- * sends it to each lcore as one block of bytes, in pieces (SETTINGS in lib/schema/messages.def):
+/* lib/topo/settings.h: the settings that can be replaced while lcores serve: the configuration
+ * except for its START keys, the node's certificate, and the trust anchors for clients and for
+ * peers. Control sends them to each lcore as one block of bytes, in pieces (SETTINGS in
+ * lib/schema/messages.def):
  *
  *   struct rn_settings_hdr | struct rn_config | certificate chain | anchors for clients |
  *   anchors for peers */
@@ -29,18 +30,18 @@ size_t rn_settings_bytes(const struct rn_settings *s);
  * written; 0 at the block's end. */
 size_t rn_settings_piece(const struct rn_settings *s, size_t offset, uint8_t *out, size_t room);
 
-/* Finds the settings in a block, which may be any bytes, aligned as from malloc; they stay there.
- * running: the configuration of the node. RN_OK; RN_ERR_INVAL if the running node cannot serve with
- * them, with why. */
+/* Finds the settings in a block; *out points into the block. The block is aligned as from malloc,
+ * and any bytes are safe. running: the node's current configuration. RN_OK; RN_ERR_INVAL if the
+ * running node cannot use these settings, with the reason in why. */
 int rn_settings_read(const struct rn_config *running, const uint8_t *block, size_t bytes,
                      struct rn_settings *out, char *why, size_t why_bytes);
 
 /* The configuration in a block that rn_settings_read has accepted. */
 const struct rn_config *rn_settings_config(const uint8_t *block);
 
-/* A hash over the settings, by which control and lcores compare what they have. */
+/* A hash over the settings, so that control and lcores can tell whether their settings match. */
 uint64_t rn_settings_version(const struct rn_settings *s);
-/* Names the private key of a certificate chain in requests for signatures (SIGN_REQ). */
+/* The ID of a certificate chain's private key, as used in requests for signatures (SIGN_REQ). */
 uint32_t rn_settings_key(const struct rn_topo_blob *cert);
 
 /* Why a node with this configuration cannot serve with texts of these sizes; NULL: it can. Static

@@ -87,8 +87,8 @@ void rn_stats_clear_modules(struct rn_lcore_stats *s);
 void rn_stats_publish(struct rn_stats_page *page, const struct rn_lcore_stats *s, uint64_t now_ns);
 
 /* Copies the counters that were last published. published_ns may be NULL. RN_OK, or RN_ERR_AGAIN
- * with *out unchanged: the writer was busy at each of 100 tries. It died while writing, or is
- * hostile. */
+ * with *out unchanged: the writer was busy at each of 100 tries. The writer then died while
+ * writing, or is hostile. */
 int rn_stats_read(const struct rn_stats_page *page, struct rn_lcore_stats *out,
                   uint64_t *published_ns);
 

@@ -22,7 +22,7 @@
 static uint64_t round_up(uint64_t v, uint64_t to) { return (v + to - 1) / to * to; }
 
 uint64_t rn_topo_layout_hash(void) {
-  /* The text of the declarations, and what this compiler made of them. */
+  /* Hashes the text of the declarations, and the sizes that this compiler gave them. */
   const size_t sizes[] = { sizeof(struct rn_topo), sizeof(struct rn_stats_page),
                            sizeof(struct rn_ring_hdr) };
   uint64_t h = RN_TOPO_LAYOUT;

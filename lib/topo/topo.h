@@ -10,7 +10,7 @@
  *   5 + lcore_count  its end of the channel for regions of applications (attach/map.h)
  *   6 + lcore_count  the block list (topo/blocks.h), readable only
  *
- * It maps all of 3 (rn_sys_memfd_check, rn_sys_map), calls
+ * The data plane maps all of descriptor 3 (rn_sys_memfd_check, rn_sys_map), calls
  *
  *   rn_topo_attach(map, bytes, &v, why, sizeof(why))     not RN_OK: logs why, exit status 2
  *   rn_mandate_check(...)                                the same: topo/mandate.h
@@ -72,7 +72,7 @@ struct rn_topo {
   struct rn_ring_size ring; /* of each ring in the region */
   struct rn_topo_span cert; /* PEM chain, leaf first; never empty */
   struct rn_topo_span ca; /* PEM trust anchors; bytes 0: clients are not asked for a certificate */
-  /* PEM trust anchors for peers that are dialled; bytes 0: no peer is */
+  /* PEM trust anchors for peers that are dialled; bytes 0: no peer is dialled */
   struct rn_topo_span peer_ca;
   struct rn_topo_lcore lcores[RN_TOPO_LCORES_MAX];
 };
@@ -102,11 +102,11 @@ struct rn_topo_blobs {
 uint64_t rn_topo_layout_hash(void);
 
 /* Fills in the fields that are computed from the configuration and these PEM texts. Returns the
- * bytes of a region for both; 0 if something is out of range. */
+ * bytes that the region needs; 0 if something is out of range. */
 size_t rn_topo_place(struct rn_topo *t, const struct rn_topo_blobs *blobs);
 
-/* Checks all but places in the region. RN_OK, or RN_ERR_INVAL with the field's name and what is
- * wrong with it in why. */
+/* Checks everything except the places in the region. RN_OK, or RN_ERR_INVAL with the field's name
+ * and what is wrong with it in why. */
 int rn_topo_check(const struct rn_topo *t, char *why, size_t why_bytes);
 
 /* Writes a region into mem (zeroed, 64-byte aligned, with the size that rn_topo_place returned for
@@ -130,7 +130,7 @@ int rn_topo_control_rings(const struct rn_topo_view *v, uint32_t idx, struct rn_
 struct rn_stats_page *rn_topo_stats(const struct rn_topo_view *v, uint32_t idx);
 
 /* The PEM texts in the region, with which the data plane starts. p is NULL where there is none.
- * Later ones come in messages: topo/settings.h. */
+ * Later texts come in messages: topo/settings.h. */
 struct rn_topo_blobs rn_topo_texts(const struct rn_topo_view *v);
 
 /* Number of descriptors the data plane inherits above 2. */

@@ -43,12 +43,12 @@ struct rn_trace {
   uint32_t request_bytes;             /* params */
   uint32_t answer_bytes;              /* result or error text */
   uint32_t outcome;                   /* enum rn_trace_outcome */
-  uint32_t method_bytes;              /* of the name's beginning in method */
+  uint32_t method_bytes;              /* bytes used in method; a longer name is cut */
   char method[RN_TRACE_METHOD_BYTES]; /* may hold any bytes; no NUL */
 };
 #define RN_TRACE_WORDS (sizeof(struct rn_trace) / sizeof(uint64_t))
 
-/* All zeros is an empty one. */
+/* All zeros is an empty page. */
 struct rn_trace_page {
   _Atomic uint64_t written; /* records so far: the last is number `written` */
   struct rn_trace_slot {
@@ -57,7 +57,7 @@ struct rn_trace_page {
   } slots[RN_TRACE_SLOTS];
 };
 
-/* Sets t->number and keeps a copy. The page's one writer. */
+/* Sets t->number and keeps a copy. Called by the page's one writer. */
 void rn_trace_put(struct rn_trace_page *page, struct rn_trace *t);
 
 /* Copies record `number`. RN_OK; RN_ERR_NOENT: not written yet, overwritten, or its writer is busy

@@ -1,5 +1,5 @@
-/* lib/topo/turns.h: the longest turns of an lcore, in its statistics page, with what took the time.
- * One writer, the lcore; readers copy a turn whole or not at all. */
+/* lib/topo/turns.h: the longest turns of an lcore, in its statistics page, with the time of each
+ * part. One writer, the lcore; readers copy a turn whole or not at all. */
 #pragma once
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -7,10 +7,10 @@
 
 /* Parts of a turn. */
 enum rn_turn_part {
-  RN_TURN_CORE,      /* before it: another process had the core, and packets had to wait */
+  RN_TURN_CORE,      /* before the turn: another process had the core, and packets waited */
   RN_TURN_RX,        /* frames from the driver */
   RN_TURN_QUIC,      /* packets of connections, and the handlers of calls */
-  RN_TURN_HANDSHAKE, /* TLS; in no other part */
+  RN_TURN_HANDSHAKE, /* TLS; not counted in any other part */
   RN_TURN_CONTROL,   /* messages from control */
   RN_TURN_MODULES,   /* modules that poll, such as apps */
   RN_TURN_TIMERS,
@@ -35,7 +35,7 @@ struct rn_turn {
 };
 #define RN_TURN_WORDS (sizeof(struct rn_turn) / sizeof(uint64_t))
 
-/* In no order. All zeros is an empty one. */
+/* The turns are in no order. All zeros is an empty page. */
 struct rn_turn_page {
   struct rn_turn_slot {
     _Atomic uint64_t seq;
@@ -43,7 +43,7 @@ struct rn_turn_page {
   } slots[RN_TURNS_KEPT];
 };
 
-/* Replaces the turn in slot i < RN_TURNS_KEPT. The page's one writer. */
+/* Replaces the turn in slot i < RN_TURNS_KEPT. Called by the page's one writer. */
 void rn_turn_put(struct rn_turn_page *page, uint32_t i, const struct rn_turn *t);
 
 /* Copies the turn in slot i. False: there is none, or its writer is busy with it. Whatever is in
