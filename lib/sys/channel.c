@@ -58,8 +58,8 @@ int rn_sys_send(int sock, const void *msg, size_t len, const int *fds, size_t fd
   return n < 0 ? error_of_errno() : RN_OK;
 }
 
-/* Moves the descriptors of a received message to out[0..room); closes what finds no room. Returns
- * how many there were. */
+/* Moves the descriptors of a received message to out[0..room); closes those that do not fit.
+ * Returns how many there were. */
 static size_t take_fds(struct msghdr *mh, int *out, size_t room) {
   size_t count = 0;
   for (struct cmsghdr *cm = CMSG_FIRSTHDR(mh); cm != NULL; cm = CMSG_NXTHDR(mh, cm)) {

@@ -10,6 +10,6 @@ uint64_t rn_sys_now_ns(void);  /* CLOCK_MONOTONIC: the same in all processes of 
 uint64_t rn_sys_wall_ns(void); /* CLOCK_REALTIME, since 1970 */
 uint64_t rn_sys_cpu_ns(void);  /* processor time of the calling thread; a system call */
 
-/* Sleeps of the calling thread, and of the threads that it starts, end on time from now on. Without
- * this the kernel may let each of them last 50 us longer. */
+/* Sets the timer slack to 1 ns, for the calling thread and the threads that it starts later.
+ * Without this the kernel may let each sleep last 50 us longer. */
 void rn_sys_sleep_exactly(void);

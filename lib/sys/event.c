@@ -22,7 +22,7 @@ int rn_sys_event(int *out_fd) {
 
 void rn_sys_event_ring(int fd) {
   const uint64_t one = 1;
-  /* EAGAIN: the counter is at its end, so the bell has been ringing for long. */
+  /* EAGAIN: the counter is at its maximum, so the bell is ringing already. */
   ssize_t n = write(fd, &one, sizeof(one));
   (void)n;
 }
@@ -43,7 +43,7 @@ int rn_sys_event_pair(int *ring_fd, int *hear_fd) {
 
 void rn_sys_event_knock(int ring_fd) {
   const uint64_t one = 1;
-  /* EAGAIN: as many rings as there is room for were not heard yet. */
+  /* EAGAIN: the socket is full of unread knocks, so the bell is ringing already. */
   ssize_t n = send(ring_fd, &one, sizeof(one), MSG_DONTWAIT | MSG_NOSIGNAL);
   (void)n;
 }

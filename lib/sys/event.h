@@ -8,10 +8,11 @@ int rn_sys_event(int *out_fd);
 void rn_sys_event_ring(int fd);  /* one system call; no effect on a bell that is ringing */
 bool rn_sys_event_clear(int fd); /* true when it was ringing */
 
-/* A doorbell of another process that is not trusted. Both ends of an eventfd have the same flags,
- * so that process could fill it, make it blocking, and keep this one waiting. Here this process
- * keeps *ring_fd, for rn_sys_event_knock alone, and gives *hear_fd away, which is then used like
- * any doorbell. Both are non-blocking and close-on-exec. RN_OK or RN_ERR_SYS. */
+/* Makes a doorbell for another process that is not trusted, as a socket pair. An eventfd would not
+ * do: its flags are shared, so that process could fill it, make it blocking, and block this
+ * process. Keep *ring_fd and use it only with rn_sys_event_knock. Give *hear_fd to the other
+ * process, which reads it like any doorbell. Both are non-blocking and close-on-exec. RN_OK or
+ * RN_ERR_SYS. */
 int rn_sys_event_pair(int *ring_fd, int *hear_fd);
 void rn_sys_event_knock(int ring_fd); /* one system call, which never waits */
 

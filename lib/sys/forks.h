@@ -7,8 +7,8 @@
 /* From now on counts forks. Any thread, any number of times. */
 void rn_forks_watch(void);
 
-/* Changes in a child process: the forks between this process and the one that first called
- * rn_forks_watch. */
+/* The number of forks between the process that first called rn_forks_watch and this process. So a
+ * child has another value than its parent. */
 extern _Atomic uint32_t rn_fork_count;
 static inline uint32_t rn_forks(void) {
   return atomic_load_explicit(&rn_fork_count, memory_order_relaxed);

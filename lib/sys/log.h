@@ -1,8 +1,8 @@
 /* lib/sys/log.h: log lines to standard error, or with priorities to the journal when systemd
  * connected it (JOURNAL_STREAM).
  *
- * Any thread may log; a line is one write. Never per packet: an lcore logs at start, at end, and
- * through control's ring in between. */
+ * Any thread may log; a line is one write. Never log per packet. An lcore logs directly only at its
+ * start and end; in between it logs through its ring to control. */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>
@@ -25,15 +25,15 @@ void rn_log(enum rn_log_level level, const char *fmt, ...) __attribute__((format
 #define rn_info(...)  rn_log(RN_LOG_INFO, __VA_ARGS__)
 #define rn_debug(...) rn_log(RN_LOG_DEBUG, __VA_ARGS__)
 
-/* A limit for lines that a peer can cause: first burst lines, then one per interval. Zeroed at
+/* A limit for lines that a peer can cause: `burst` lines at once, then one per interval. Zeroed at
  * start; belongs to one thread. */
 struct rn_log_limit {
   uint64_t full_ns; /* as in a token bucket kept as a point in time */
   uint64_t suppressed;
 };
 
-/* True when a line may be written now; *suppressed is how many were not since the last one.
- * interval_ns > 0, burst >= 1. */
+/* True when a line may be written now; *suppressed is how many lines were suppressed since the last
+ * one. interval_ns > 0, burst >= 1. */
 bool rn_log_may(struct rn_log_limit *l, uint64_t now_ns, uint64_t interval_ns, uint32_t burst,
                 uint64_t *suppressed);
 

@@ -46,7 +46,7 @@ static int map_for(int fd, size_t bytes, int access, void **out) {
   void *map = mmap(NULL, bytes, access, MAP_SHARED, fd, 0);
   if (map == MAP_FAILED)
     return RN_ERR_SYS;
-  /* Shared memory is for the processes that were given it: not for a core dump, not for a child. */
+  /* Keep shared memory out of core dumps: it is only for the processes that were given it. */
   (void)madvise(map, bytes, MADV_DONTDUMP);
   *out = map;
   return RN_OK;

@@ -1,4 +1,4 @@
-/* lib/sys/privs.c: by system call, so that no capability library is needed. */
+/* lib/sys/privs.c: uses system calls directly, so that no capability library is needed. */
 #include "sys/privs.h"
 
 #include <errno.h>
@@ -11,13 +11,13 @@
 
 #include "util/err.h"
 
-/* The kernel forgets a process's wish to end with its parent when its user changes. */
+/* Sets the parent-death signal again: the kernel clears it when the process's user changes. */
 static int renew_parent_death(int sig, pid_t parent) {
   if (sig == 0)
     return RN_OK;
   if (prctl(PR_SET_PDEATHSIG, sig) != 0)
     return RN_ERR_SYS;
-  if (getppid() != parent) /* it ended in between */
+  if (getppid() != parent) /* the parent ended in between */
     raise(sig);
   return RN_OK;
 }
@@ -27,7 +27,7 @@ int rn_sys_become(uid_t uid, gid_t gid) {
   pid_t parent = getppid();
   if (uid == 0 && gid == 0)
     return RN_OK;
-  if (uid == 0 || gid == 0) /* it would become root's */
+  if (uid == 0 || gid == 0) /* the process would become user or group root */
     return RN_ERR_INVAL;
   if (prctl(PR_GET_PDEATHSIG, &sig) != 0 || setgroups(0, NULL) != 0 ||
       setresgid(gid, gid, gid) != 0 || setresuid(uid, uid, uid) != 0)
@@ -50,8 +50,8 @@ uint64_t rn_sys_caps(void) {
 }
 
 int rn_sys_drop_caps(void) {
-  /* The bounding set needs CAP_SETPCAP; without it no_new_privs alone keeps an execution from
-   * gaining anything. */
+  /* Changing the bounding set needs CAP_SETPCAP. Without that, no_new_privs alone keeps execve from
+   * granting capabilities. */
   for (unsigned long cap = 0; cap < 64; cap++) {
     if (prctl(PR_CAPBSET_READ, cap, 0, 0, 0) != 1)
       continue;

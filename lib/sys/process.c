@@ -21,7 +21,7 @@
 #define FIRST_FD 3
 
 /* Moves the wanted descriptors to 3, 4, ...: first out of the way of these numbers, then into
- * place. Close-on-exec goes with dup2. */
+ * place. dup2 clears close-on-exec. */
 static bool child_fds(const struct rn_sys_spawn *s) {
   int tmp[RN_SYS_CHANNEL_FDS_MAX];
   int above = FIRST_FD + (int)s->fd_count;
@@ -37,8 +37,8 @@ static bool child_fds(const struct rn_sys_spawn *s) {
   return syscall(SYS_close_range, (unsigned int)above, ~0u, 0) == 0;
 }
 
-/* The signal state of a freshly started program; handlers go with the execution anyway. SIGHUP may
- * be sent to the whole process group, and is meant for the parent alone. */
+/* Resets the signal mask and SIGPIPE; execve resets the handlers itself. SIGHUP is ignored: it may
+ * be sent to the whole process group, but is meant for the parent alone. */
 static void child_signals(void) {
   sigset_t none;
   sigemptyset(&none);
@@ -47,8 +47,8 @@ static void child_signals(void) {
   signal(SIGHUP, SIG_IGN);
 }
 
-/* Runs in the child between fork and execution; the exec error travels back over report, which
- * execution closes. */
+/* Runs in the child between fork and execve. On failure it writes errno to `report`; a successful
+ * execve closes `report`. */
 static void child(const struct rn_sys_spawn *s, pid_t parent, int report) {
   int fds[RN_SYS_CHANNEL_FDS_MAX];
   struct rn_sys_spawn with_report = *s;
@@ -102,7 +102,7 @@ int rn_sys_spawn(const struct rn_sys_spawn *s, pid_t *pid, int *pidfd) {
     errno = n == (ssize_t)sizeof(child_errno) ? child_errno : EIO;
     return errno == ENOENT || errno == EACCES ? RN_ERR_NOENT : RN_ERR_SYS;
   }
-  /* Only our caller reaps the child, so the number still belongs to it. */
+  /* Only our caller reaps the child, so the pid still belongs to the child. */
   if (rn_sys_pidfd(p, pidfd) != RN_OK) {
     kill(p, SIGKILL);
     waitpid(p, NULL, 0);

@@ -10,7 +10,7 @@ struct rn_sys_spawn {
   const char *path;
   char *const *argv; /* NULL-terminated */
   const int *fds;    /* become 3, 4, ... in the child; everything else above 2 is closed */
-  size_t fd_count;   /* 0..RN_SYS_CHANNEL_FDS_MAX */
+  size_t fd_count;   /* 0..RN_SYS_CHANNEL_FDS_MAX - 1 */
   uid_t uid;         /* user of the child before it executes; 0 with gid 0: unchanged */
   gid_t gid;
   /* True: keeps user, group and capabilities; uid and gid are ignored. False: has no capability and
@@ -27,16 +27,16 @@ int rn_sys_spawn(const struct rn_sys_spawn *s, pid_t *pid, int *pidfd);
  * False when the parent ended before. */
 bool rn_sys_die_with_parent(pid_t parent);
 
-/* Signal through the pidfd: never hits another process that got the number later. RN_OK or
- * RN_ERR_CLOSED. */
+/* Sends a signal through the pidfd, so it never hits another process that got the same pid later.
+ * RN_OK or RN_ERR_CLOSED. */
 int rn_sys_pidfd_kill(int pidfd, int sig);
 
 /* Opens a pidfd (close-on-exec) of any process. RN_OK or RN_ERR_NOENT. */
 int rn_sys_pidfd(pid_t pid, int *out_fd);
 
-/* How often the kernel has taken the core from the calling thread, for another process. A system
+/* How often the kernel has preempted the calling thread (involuntary context switches). A system
  * call. */
 uint64_t rn_sys_core_taken(void);
 
-/* Tells systemd (NOTIFY_SOCKET), e.g. "READY=1"; nothing happens outside of it. */
+/* Tells systemd (NOTIFY_SOCKET), e.g. "READY=1"; does nothing without systemd. */
 void rn_sys_notify(const char *state);

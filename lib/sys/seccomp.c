@@ -1,4 +1,4 @@
-/* lib/sys/seccomp.c: a table of calls to a classic BPF program.
+/* lib/sys/seccomp.c: compiles a table of system calls to a classic BPF program.
  *
  *   A = arch;  not ours: kill
  *   A = nr;    above the x32 bit: kill
@@ -35,7 +35,7 @@
 
 #define MAX_ERRNO 4095 /* of the kernel */
 
-/* arch and nr (6), five to seven per entry, the verdict. */
+/* Instructions: at most 6 for arch and nr, 2 or 7 for each entry, 1 for the verdict. */
 #define PROG_MAX (6 + 7 * RN_SYS_CALLS_MAX + 1)
 
 struct prog {
@@ -68,7 +68,7 @@ static void emit_call(struct prog *p, const struct rn_sys_call *c) {
   }
   ret(p, c->err > 0 ? SECCOMP_RET_ERRNO | (uint32_t)c->err : SECCOMP_RET_ALLOW);
   if (with_arg)
-    load(p, offsetof(struct seccomp_data, nr)); /* the argument took its place */
+    load(p, offsetof(struct seccomp_data, nr)); /* the argument has overwritten nr in A */
 }
 
 int rn_sys_seccomp(const struct rn_sys_call *table, size_t count, enum rn_sys_deny deny) {

@@ -5,7 +5,7 @@
 
 /* One allowed system call. arg_idx -1: with any arguments; else only when argument arg_idx (0..5)
  * equals arg (all 64 bits). Several entries for one call allow any of them. err above 0: the call
- * is not allowed, and fails with that errno, by which the C library knows to use an older call. */
+ * is not allowed, and fails with that errno. That tells the C library to use an older call. */
 struct rn_sys_call {
   int nr; /* __NR_... */
   int arg_idx;
