@@ -14,7 +14,7 @@
 #include "util/err.h"
 
 #define THREADS_MAX 64u
-#define ANSWER_MS   5000u /* the node's time for an answer */
+#define ANSWER_MS   5000u /* how long we wait for the node's answer */
 #define STRUCT_RULE                                                                                \
   ": begin with RPCNET_SIZE, and set nothing that this version of librpcnet-app does not know"
 
@@ -175,8 +175,8 @@ static int enter(struct rpcnet_app *app, struct rn_method *m, const char **why) 
     *why = "the application serves this method already";
     return -1;
   }
-  /* Numbers are used in turn, so that each comes back as late as possible: calls of its old method
-   * may still be in progress. */
+  /* Numbers are used in turn, so that a number is reused as late as possible: calls of its old
+   * method may still be in progress. */
   for (uint32_t i = 0; i < RN_ATTACH_METHODS_MAX; i++) {
     const uint32_t n = app->next_number++ % RN_ATTACH_METHODS_MAX;
     if (app->methods[n] == NULL) {

@@ -40,7 +40,7 @@ static void finish(struct rpcnet_call *c, uint16_t type, const void *data, size_
   rn_link_unlock(l);
 }
 
-/* How many bytes of text fit an error and end with a whole UTF-8 character. */
+/* Returns how many bytes of text fit into an error, without cutting a UTF-8 character. */
 static size_t cut(const char *text, size_t len) {
   if (len <= RN_ATTACH_ERROR_MAX)
     return len;

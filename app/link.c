@@ -22,7 +22,7 @@ static pthread_mutex_t idle_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct rn_call_block *idle_blocks;
 static pthread_once_t forks_once = PTHREAD_ONCE_INIT;
 
-/* A child process makes the lock anew: another thread of the parent may have held it. */
+/* A child process initialises the lock again: another thread of the parent may have held it. */
 static void renew_lock(void) { pthread_mutex_init(&idle_lock, NULL); }
 static void watch_forks(void) {
   (void)pthread_atfork(NULL, NULL, renew_lock);
@@ -130,7 +130,7 @@ static void close_region(struct rn_link *l) {
 }
 
 /* Drops the waiting messages, and puts all unfinished calls into l->visited. The caller cancels
- * those. Hold the lock. */
+ * these calls. Hold the lock. */
 static void cancel_known(struct rn_lcore *lc) {
   while (!rn_list_empty(&lc->waiting)) {
     struct rpcnet_call *c = RN_LIST_ENTRY(lc->waiting.next, struct rpcnet_call, waiting);

@@ -1,15 +1,16 @@
-/* app/link.h: one attachment to the node: its rings, and the calls that came by them.
+/* app/link.h: one attachment to the node: its rings, and the calls that came through them.
  *
  *   worker thread   reads the `down` rings, from the lcores, and runs handlers (rn_link_turn)
  *   any thread      finishes calls and sends items. It holds `lock`, which guards the `up` rings
  *
- * Groups of fields are marked with who may use them: the worker's thread, or who holds the lock.
+ * A "worker" here is a thread of the application (worker.h). A comment marks each group of fields:
+ * only the worker's thread uses them, or the lock guards them.
  *
  * An unfinished call is in the `table` of its lcore, by the number that the lcore gave it. A call
  * that is answered at once is never put there, and takes the lock only once.
  *
  * When the connection ends the link is `dead`. Finishing its calls then only gives back memory, and
- * the last one frees the link. */
+ * finishing the last call frees the link. */
 #pragma once
 #include <assert.h>
 #include <pthread.h>
@@ -47,7 +48,7 @@ enum rn_served_state { RN_SERVED_ASKED, RN_SERVED_YES, RN_SERVED_FORGOTTEN, RN_S
 struct rn_served {
   struct rn_method *method; /* NULL: none */
   uint32_t calls;           /* of this method; finished ones count until rn_link_collect */
-  uint32_t drained;         /* rn_link.drained when the node last answered a request about it */
+  uint32_t drained;         /* rn_link.drained at the node's last answer about this method */
   enum rn_served_state state;
 };
 
@@ -59,7 +60,7 @@ struct rn_item {
   _Alignas(16) uint8_t data[];
 };
 
-/* A message to an lcore, of which something is still to be sent. */
+/* A message to an lcore that is not completely sent yet. */
 struct rn_out {
   struct rn_out *next;
   const uint8_t *data;
@@ -72,9 +73,9 @@ struct rn_out {
 };
 
 struct rpcnet_call {
-  /* Zero when a call begins, up to link. */
+  /* The fields up to `link` are zeroed when a call begins. */
   struct rn_lcore *lcore;
-  uint64_t number; /* the lcore's */
+  uint64_t number; /* the lcore's number for the call */
   uint64_t deadline_ns;
   struct rn_served *served; /* NULL: the node asked for a method that is not served */
   void *state;
@@ -83,12 +84,12 @@ struct rpcnet_call {
   bool streaming;
 
   /* worker's thread */
-  bool started;      /* the handler knows of it */
+  bool started;      /* the handler was told of the call */
   bool caller_ended; /* END came; the handler is told when it has taken all items */
   bool end_told;
   bool over;        /* finished in its handler, and everything is sent */
   uint64_t untaken; /* bytes of received items that the handler has not taken yet */
-  uint64_t taken;   /* bytes that it took and that we have not reported to the node */
+  uint64_t taken;   /* bytes that the handler took, not yet reported to the node */
 
   /* lock */
   uint64_t sent;          /* bytes of items that the node has not reported as taken */
@@ -102,7 +103,7 @@ struct rpcnet_call {
   struct rn_link *link;
   struct rn_memory memory;
   struct rpcnet_call *next; /* in its bucket, or in a list of free ones */
-  _Atomic uint16_t uses;    /* counts the calls that had this place before */
+  _Atomic uint16_t uses;    /* counts the earlier calls that used this struct */
 
   /* worker's thread */
   struct rpcnet_call *next_visited;
@@ -118,9 +119,9 @@ struct rpcnet_call {
 };
 
 /* The user has a handle of a call: its address, and `uses` in the 16 bits that addresses do not
- * use. A handle may be used after its call has ended, for example for a second answer. It is then
- * not mistaken for the next call at that place. Memory of calls is never given back (link.c), so
- * the place can always be read. */
+ * use. A handle may be used after its call has ended, for example for a second answer. `uses` then
+ * tells it from the next call at that address. Memory of calls is never freed (link.c), so the
+ * address can always be read. */
 #define RN_HANDLE_BITS 48u
 static_assert(sizeof(uintptr_t) == 8, "handles need 64-bit addresses");
 
@@ -160,7 +161,7 @@ struct rn_link {
   pthread_mutex_t lock;
   /* constant */
   pthread_t thread; /* the worker's */
-  uint32_t forks;   /* rn_forks() of the process that it belongs to */
+  uint32_t forks;   /* rn_forks() of the process that owns the link */
   uint32_t lcore_count;
   uint32_t piece;
   uint32_t answer_max;
@@ -187,7 +188,7 @@ struct rn_link {
   struct rpcnet_call *freed;             /* free calls that the worker's thread has not collected */
   _Atomic(struct rpcnet_call *) resumed; /* any thread reads its head */
   bool dead;
-  bool orphan;      /* the worker has left it: the last call frees it */
+  bool orphan;      /* the worker has left the link: the last call frees it */
   uint32_t orphans; /* calls that an orphan still has */
   /* Any thread sets it: the node sent an invalid message, or there is no memory for one of ours. */
   _Atomic bool broken;
@@ -195,7 +196,8 @@ struct rn_link {
   struct rn_lcore lcores[];
 };
 
-/* Before the first link: makes rn_forks count, and keeps links usable in child processes. */
+/* Call this before the first link is made. Starts counting forks (rn_forks), and keeps links usable
+ * in child processes. */
 void rn_link_watch_forks(void);
 
 /* Makes a link from the message WELCOME and its descriptors, and takes over the descriptors. NULL:
@@ -216,8 +218,8 @@ uint32_t rn_link_turn(struct rn_link *l, uint32_t max);
 bool rn_link_sleep(struct rn_link *l);
 void rn_link_awake(struct rn_link *l);
 
-/* Ends a burst: tells the node which items were taken, lets go of visited calls, gives back the
- * room in the rings and rings bells. */
+/* Ends a burst: tells the node which items were taken, clears `busy` of the visited calls, gives
+ * back the room in the rings and wakes the lcores. */
 void rn_link_flush(struct rn_link *l);
 
 /* Takes back the calls that other threads have finished. */
@@ -239,7 +241,7 @@ void rn_call_recycle(struct rpcnet_call *c);
 void rn_call_cancel(struct rpcnet_call *c);
 
 /* Hold the lock when you call the functions from here to rn_say_nothing. */
-void rn_call_visit(struct rpcnet_call *c); /* busy until the next flush. Worker's thread */
+void rn_call_visit(struct rpcnet_call *c); /* marks it busy until the next flush. Worker only */
 /* Visits all calls in link->resumed. */
 void rn_call_take_resumed(struct rn_link *l);
 struct rpcnet_call *rn_call_find(struct rn_lcore *lc, uint64_t number);
@@ -247,7 +249,7 @@ void rn_call_enter(struct rpcnet_call *c); /* puts it into the table */
 void rn_call_leave(struct rpcnet_call *c); /* takes it out, if it is there */
 /* Frees the call if it is finished and not in use any more. */
 void rn_call_settle(struct rpcnet_call *c);
-/* Releases the lock, and the link if it is an orphan without calls. */
+/* Releases the lock, and frees the link if it is an orphan without calls. */
 void rn_link_unlock(struct rn_link *l);
 
 /* Sends a message of a call, now or when there is room. lasts: data stays as it is until the call

@@ -7,7 +7,7 @@ struct rn_chunk;
 
 /* All zero: empty. */
 struct rn_memory {
-  struct rn_chunk *last; /* chunks that are linked backwards; new memory comes from this one */
+  struct rn_chunk *last; /* the newest chunk, used for new memory; links to the older ones */
 };
 
 /* Returns memory: 16-byte aligned, not cleared. NULL: out of memory. */

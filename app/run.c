@@ -108,8 +108,8 @@ static int sleep_ms(const struct rn_app_thread *w, uint64_t now_ns, uint64_t *en
   return now_ns < *end_ns ? (int)((*end_ns - now_ns) / RN_NS_PER_MS) + 1 : 0;
 }
 
-/* Handles calls until rpcnet_app_stop, then until the last one is finished. False: it took too
- * long. */
+/* Handles calls until rpcnet_app_stop, then until the last one is finished. False: the calls took
+ * longer than drain_ms. */
 static bool work(struct rn_app_thread *w) {
   const uint64_t spin_ns = w->app->options.spin_us * 1000ull;
   uint64_t busy_ns = rn_sys_now_ns(), looked_ns = busy_ns, end_ns = 0;

@@ -55,7 +55,7 @@ void rn_say_bells(struct rn_link *l) {
 }
 
 /* If calls wait for room, asks the lcore to answer when it has read the ring. rn_say_waiting then
- * goes on. */
+ * sends more. */
 static void ask_for_room(struct rn_lcore *lc) {
   const struct rn_attach_head head = { .call = 0 };
   if (!lc->room_asked && !rn_list_empty(&lc->waiting))
@@ -67,7 +67,7 @@ static void wait_for_room(struct rpcnet_call *c, const struct rn_out *rest) {
   const uint32_t left = rest->len - rest->at;
   struct rn_out *o = malloc(sizeof(*o) + (rest->lasts ? 0 : left));
   if (o == NULL) {
-    c->link->broken = true; /* the node would wait for it for ever: end the attachment */
+    c->link->broken = true; /* end the attachment, or the node waits for this message for ever */
     return;
   }
   *o = *rest;

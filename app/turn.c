@@ -11,7 +11,7 @@
 #define IN_ROW_MAX 16u                 /* messages of one lcore before we look at the next */
 #define TICK_NS    (10 * RN_NS_PER_MS) /* more than a step of the coarse clock */
 
-/* Behind the exact clock by up to a step of 1 to 10 ms, but four times cheaper. */
+/* The coarse clock. It lags by up to one step (1 to 10 ms), but is four times cheaper to read. */
 static uint64_t coarse_ns(void) {
   struct timespec ts;
   clock_gettime(CLOCK_MONOTONIC_COARSE, &ts);
@@ -119,7 +119,8 @@ static void offer_again(struct rpcnet_call *c) {
   tell_end(c);
 }
 
-/* An item is complete: item, or if that is NULL, data. False: no memory. */
+/* Offers a complete item to the handler, or queues it. Its bytes are in `item`, or in `data` if
+ * `item` is NULL. False: no memory. */
 static bool item_down(struct rpcnet_call *c, struct rn_item *item, const void *data, uint32_t len) {
   if (is_over(c) || (c->items == NULL && offer(c, item != NULL ? item->data : data, len))) {
     free(item);
@@ -220,7 +221,7 @@ static bool more_down(struct rpcnet_call *c, const uint8_t *data, uint32_t len) 
   if (g->have < g->len)
     return true;
   if (!c->streaming) {
-    handle_unary(c, g->data, g->len); /* they last until the call is recycled */
+    handle_unary(c, g->data, g->len); /* the parameters last until the call is recycled */
     return true;
   }
   c->gather = NULL;
@@ -344,7 +345,7 @@ uint32_t rn_link_turn(struct rn_link *l, uint32_t max) {
     }
     empty = 0;
     done++;
-    /* If a handler took long, answers and room in the rings do not wait for the end of the
+    /* If a handler took long, flush now: answers and ring space should not wait for the end of the
      * burst. */
     const uint64_t now_ns = coarse_ns();
     if (now_ns != l->tick_ns)

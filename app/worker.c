@@ -20,7 +20,7 @@
 
 #define PAUSE_LEAST_MS 10u
 #define PAUSE_MOST_MS  1000u
-#define ANSWER_MS      5000u /* the node's time to welcome us */
+#define ANSWER_MS      5000u /* how long we wait for WELCOME */
 
 void rn_app_thread_trouble(struct rn_app_thread *w, const char *format, ...) {
   va_list args;
@@ -317,7 +317,7 @@ int rn_worker_settle(struct rn_app_thread *w, uint32_t timeout_ms) {
 /* --- events --- */
 
 static void on_alarm(struct rn_app_thread *w) {
-  (void)rn_sys_event_clear(w->alarm); /* is read like an eventfd */
+  (void)rn_sys_event_clear(w->alarm); /* a timerfd is read like an eventfd */
   if (w->state == RN_WORKER_GREETING) {
     rn_app_thread_trouble(w, "%s: the node does not answer", w->app->socket);
     disconnect(w);
@@ -336,7 +336,7 @@ void rn_app_thread_events(struct rn_app_thread *w, int timeout_ms) {
       break;
     case BELL:
       while (w->link != NULL && rn_sys_event_clear(w->link->bell)) {
-      } /* each lcore has rung for itself */
+      } /* each lcore's ring of the bell is a message of its own */
       break;
     case POKE:
       (void)rn_sys_event_clear(w->poke);

@@ -1,12 +1,12 @@
 /* app/worker.h: an application, and its threads.
  *
- * Each thread has its own attachment to the node (link.h). It attaches again when the node comes
- * back.
+ * Each thread ("worker") has its own attachment to the node (link.h). It attaches again when the
+ * node comes back.
  *
  *   AWAY --connect, HELLO--> GREETING --WELCOME--> HERE --the connection ends--> AWAY
  *
- * While HERE it compares the application's methods with those that the node knows (rn_link.served),
- * and tells the node each difference, one request at a time. */
+ * While HERE, the thread compares the application's methods with those that the node knows
+ * (rn_link.served), and tells the node each difference, one request at a time. */
 #pragma once
 #include <pthread.h>
 #include <stdatomic.h>
@@ -27,10 +27,10 @@ struct rn_app_thread {
   struct rn_link *link; /* NULL unless HERE */
   uint32_t asked;       /* enum rn_attach_type of the request that waits for its answer; 0: none */
   uint32_t asked_number;
-  uint32_t version; /* of the methods, as the node knows them */
+  uint32_t version; /* rpcnet_app.version of the methods that the node knows */
   uint32_t pause_ms;
   bool over; /* the connection has ended, or is to end */
-  bool left; /* it has no calls any more, after rpcnet_app_stop */
+  bool left; /* after rpcnet_app_stop: the thread has no calls any more */
 
   int epoll;
   int poke;  /* eventfd: look at everything again */
@@ -55,7 +55,7 @@ struct rpcnet_app {
   _Atomic bool stopping;
   char printed[RN_TROUBLE_BYTES]; /* the trouble printed last */
 
-  /* The first one belongs to the thread that opened the application. rpcnet_app_run starts the
+  /* The first worker belongs to the thread that opened the application. rpcnet_app_run starts the
    * others. */
   _Atomic uint32_t worker_count;
   struct rn_app_thread workers[];
