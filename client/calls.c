@@ -4,8 +4,8 @@
  *                        ^               |
  *                        +---may repeat--+--connection lost, or the server gave it up--> over
  *
- * A call ends in each state by its time, by rpcnet_client_cancel and by rpcnet_client_close. All
- * ways lead to call_answer, which frees it. */
+ * In any state, a call can also end by its timeout, by rpcnet_client_cancel or by
+ * rpcnet_client_close. Every call ends in call_answer, which frees it. */
 #include "client/library.h"
 
 #include <stdarg.h>
@@ -166,7 +166,7 @@ static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct
                                             .status = RPCNET_ANSWER_ERROR,
                                             .may_have_run = 1 });
     break;
-  case RN_ERR_CANCEL: /* call_recall: its caller goes on */
+  case RN_ERR_CANCEL: /* from call_recall, whose caller ends the call */
     break;
   case RN_ERR_CLOSED:
     if (rn_quic_conn_is_ready(c->conn)) {
@@ -194,8 +194,8 @@ void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *con
                         const struct rn_quic_close *why) {
   char text[RN_QUIC_CLOSE_TEXT_BYTES];
   rn_quic_close_text(why, text, sizeof(text));
-  /* A server refuses our certificate only after our side of the handshake is complete. It has not
-   * read any call then. */
+  /* A server refuses our certificate only after our side of the handshake is complete. The server
+   * has not read any call then. */
   const bool unread = rn_quic_close_is_alert(why) && !rn_quic_conn_is_confirmed(conn);
   while (!rn_list_empty(&cl->lost)) {
     struct rn_client_call *c = RN_LIST_ENTRY(cl->lost.next, struct rn_client_call, node);
@@ -282,7 +282,7 @@ bool rn_calls_take(struct rpcnet_client *cl) {
   }
 }
 
-/* False: not now. */
+/* False: the call cannot be sent now. */
 static bool call_send(struct rn_client_call *c, struct rn_quic_conn *conn) {
   c->conn = conn;
   if (rn_rpc_client_call(rn_client_rpc(c->cl->io), conn, c->method, c->params, c->len, 0,
@@ -424,7 +424,7 @@ struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *m
   if (!cl->closing) {
     (void)call_start(c);
     rn_turn_await(cl, &ask.waiter, until_ns);
-    if (ask.call != NULL) /* the thread that has the turn does not come back */
+    if (ask.call != NULL) /* the thread that has the turn is stuck in a user's function */
       ask.call->ask = NULL;
   } else {
     free(c);
@@ -445,7 +445,8 @@ int rpcnet_client_cancel(struct rpcnet_client *cl, uint64_t call) {
   if (rn_library_refusal(cl, false) != NULL)
     return RPCNET_CLOSED;
   pthread_mutex_lock(&cl->lock);
-  /* The newest first: there is nothing to look up for calls that nobody cancels. */
+  /* Linear search, the newest first. An index would also cost time for calls that are never
+   * cancelled. */
   struct rn_list *n = cl->all.prev;
   while (n != &cl->all && RN_LIST_ENTRY(n, struct rn_client_call, all_node)->id != call)
     n = n->prev;

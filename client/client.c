@@ -284,7 +284,7 @@ int rn_client_connect(struct rn_client *c, const struct rn_addr *to, const char 
   struct rn_path path = { .local = *c->io->local(c->io_ctx), .remote = *to };
   if (path.local.family == 0)
     path.local.family = to->family;
-  /* For timers: ngtcp2 does not allow that time goes back within a step. */
+  /* Within a step (from a timer), use the step's time: ngtcp2 does not allow time to go back. */
   const uint64_t now_ns = c->stepping ? rn_quic_now(c->quic) : rn_client_now();
   return rn_quic_connect(c->quic, now_ns, &path, server_name, out);
 }

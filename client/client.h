@@ -24,8 +24,8 @@ struct rn_client_config {
   struct rn_addr local; /* port 0: any; family must be that of the peers, 0 reaches both */
   const char *ca_pem;   /* trust anchors; NULL: the peer is not verified */
   size_t ca_pem_bytes;
-  /* Shown to servers that ask for a certificate: the chain, leaf first, and its private key. NULL:
-   * none. */
+  /* Presented to servers that ask for a certificate: the chain, leaf first, and its private key.
+   * NULL: none. */
   const char *cert_pem, *key_pem;
   size_t cert_pem_bytes, key_pem_bytes;
   /* Names for error texts, such as those of the files; may be NULL. */
@@ -37,10 +37,10 @@ struct rn_client_config {
   enum rn_quic_cc cc;
   uint64_t max_body_bytes;  /* of a request or an answer */
   uint64_t stream_window;   /* bytes that a peer may send on a stream before they are taken */
-  bool huge_pages;          /* faster with many calls at a time, but even an idle client has MiB */
+  bool huge_pages;          /* faster under load, but even an idle client then uses MiBs */
   uint32_t max_udp_payload; /* largest datagram to send, 1200..65,527 */
-  /* A step sleeps only after there was nothing to do for this long. To wake a sleeping client costs
-   * a local peer more than to send the datagram. 0 for a program that shares its core. */
+  /* A step sleeps only after there was nothing to do for this long. For a local peer, waking a
+   * sleeping client costs more than sending the datagram. 0 for a program that shares its core. */
   uint64_t spin_ns;
   /* Receives and sends the datagrams; NULL: the client opens a UDP socket. The client closes it. */
   const struct rn_client_io *io;
@@ -63,7 +63,7 @@ int rn_client_connect(struct rn_client *c, const struct rn_addr *to, const char 
 /* One turn: receives, fires timers, sends. Sleeps at most wait_ns if there was nothing to do for
  * spin_ns. Returns true if there was something to do. */
 bool rn_client_step(struct rn_client *c, uint64_t wait_ns);
-/* When there is something to do although no datagram comes: CLOCK_MONOTONIC; 0: now. */
+/* Returns when the next step is due even if no datagram arrives: CLOCK_MONOTONIC; 0: now. */
 uint64_t rn_client_next_ns(const struct rn_client *c);
 /* Whether the last step left datagrams unread: they arrive faster than this thread handles them. */
 bool rn_client_behind(const struct rn_client *c);
@@ -74,7 +74,7 @@ int rn_client_rebind(struct rn_client *c);
 
 struct rn_rpc_client *rn_client_rpc(struct rn_client *c);
 struct rn_quic *rn_client_quic(struct rn_client *c);
-/* Call this when another thread may use or free the client next; rn_quic_tls_rest. */
+/* Call this before another thread may use or free the client. See rn_quic_tls_rest. */
 void rn_client_rest(struct rn_client *c);
 const char *rn_client_refused(const struct rn_client *c); /* rn_quic_tls_refused */
 uint64_t rn_client_now(void);                             /* CLOCK_MONOTONIC, ns */

@@ -69,8 +69,8 @@ static void clear_alarm(struct rn_dialler *d) {
 
 /* ---- failures ---- */
 
-/* Twice as long after each failure. By chance up to half shorter, so that the clients of a server
- * that was started again do not all come at the same time. */
+/* Exponential backoff: the pause doubles after each failure. Jitter makes it up to half shorter, so
+ * that the clients of a restarted server do not all come at the same time. */
 static void pause_dialling(struct rn_dialler *d) {
   uint64_t ns = PAUSE_NS;
   for (uint32_t i = 0; i < d->failures && ns < PAUSE_MOST_NS; i++)
@@ -136,7 +136,8 @@ static bool is_loopback(const struct rn_addr *a) {
   return a->family == 4 ? a->ip[0] == 127 : memcmp(a->ip, v6, sizeof(v6)) == 0;
 }
 
-/* weak: any other reason is better. */
+/* Notes that address i cannot be reached. weak: `why` does not replace the reason of another
+ * address. */
 static void note_refused(struct rn_dialler *d, uint32_t i, const char *why, bool weak) {
   char at[RN_ADDR_TEXT_BYTES];
   if (!d->hopeless && !(weak && d->refused > 0))
@@ -144,7 +145,8 @@ static void note_refused(struct rn_dialler *d, uint32_t i, const char *why, bool
   d->refused++;
 }
 
-/* All addresses have failed. A server that was there once may be starting again. */
+/* All addresses have failed. If the server was reached earlier, it may be restarting: that is not
+ * hopeless. */
 static void end_round(struct rn_dialler *d) {
   if (d->refused == d->addr_count && d->ready_ns == 0 &&
       dialler_now(d) - d->begun_ns >= STARTING_NS)
@@ -220,7 +222,7 @@ static void read_lookup(struct rn_dialler *d) {
     d->next = d->refused = 0;
     dial_next(d);
   } else {
-    /* A name that was there may be gone only while its server is started again. */
+    /* If the server was reached earlier, its name may be missing just for a restart. */
     lookup_failed(d, why, err == RN_ERR_NOENT && d->ready_ns == 0);
   }
   rn_lookup_free(d->lookup);
@@ -329,7 +331,7 @@ struct rn_quic_conn *rn_dialler_get(struct rn_dialler *d) {
     return NULL;
   if (dialler_now(d) - d->heard_ns <= SILENT_NS)
     return d->conn;
-  /* Ask soon. A datagram that has waited in the socket would delay the usual keep-alive. */
+  /* Send a PING soon. A datagram that has waited in the socket would delay the usual keep-alive. */
   dialler_set_state(d, EV_DOUBT);
   d->drained = false;
   set_alarm(d, DOUBT_NS);
@@ -344,7 +346,7 @@ static void look_at_connection(struct rn_dialler *d) {
     clear_alarm(d);
     rn_quic_conn_keep_alive(d->conn, d->busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS);
   }
-  /* Datagrams that have waited in the socket say nothing about the server of today. */
+  /* Datagrams that have waited in the socket do not prove that the server is still there. */
   d->drained = !rn_client_behind(d->client);
   d->heard_ns = heard_ns;
 }

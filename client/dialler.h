@@ -9,7 +9,7 @@
  *   PAUSED           pause over -> IDLE
  *
  * DIALLING tries the addresses one after another, without waiting for the earlier ones to fail (RFC
- * 8305). The first one that is ready stays.
+ * 8305). The first connection that is ready is kept.
  *
  * DOUBTED: nothing was heard for 11 s, although a PING is due after 10 s. The server is gone, or no
  * thread ran the client. New calls wait until the server is heard again. If the server was started
@@ -37,7 +37,7 @@ enum rn_dialler_state {
 
 struct rn_dialler {
   struct rn_client *client;
-  const char *host, *server_name, *trusts; /* trusts: for error texts */
+  const char *host, *server_name, *trusts; /* trusts: the CA file's name, for error texts */
   uint16_t port;
   int bell; /* rings when a lookup is finished */
   enum rn_dialler_state state;
@@ -50,8 +50,9 @@ struct rn_dialler {
   uint32_t refused;              /* addresses of this round without a listener or a route */
   struct rn_quic_conn *conn;     /* READY and DOUBTED */
   struct rn_timer alarm;         /* the next address, the end of doubt, or the end of a pause */
-  uint64_t ready_ns, heard_ns; /* since when the connection is ready; when the server last spoke */
-  uint64_t begun_ns;           /* when the first address was looked up; 0: not yet */
+  /* since when the connection is ready; when the server was last heard */
+  uint64_t ready_ns, heard_ns;
+  uint64_t begun_ns; /* when the first address was looked up; 0: not yet */
   uint32_t failures;
   bool drained;  /* at the last look, no datagram was left unread in the socket */
   bool busy;     /* calls wait for answers */
@@ -61,7 +62,7 @@ struct rn_dialler {
   char trouble[1280]; /* why there is no connection; "" at first */
 };
 
-/* All texts stay the caller's. Nothing happens before the first rn_dialler_get. */
+/* The strings are not copied. Nothing happens before the first rn_dialler_get. */
 void rn_dialler_init(struct rn_dialler *d, struct rn_client *client, const char *host,
                      uint16_t port, const char *server_name, const char *trusts, int bell);
 void rn_dialler_fini(struct rn_dialler *d);
@@ -73,8 +74,8 @@ struct rn_quic_conn *rn_dialler_get(struct rn_dialler *d);
 /* Call this after each step of the client. True if rn_dialler_get may have another answer now. */
 bool rn_dialler_look(struct rn_dialler *d);
 
-/* Tells the dialler whether calls wait for answers. While they do, it sends a PING after each
- * second of silence. */
+/* Tells the dialler whether calls wait for answers. While they do, the client sends a PING after
+ * each second of silence. */
 void rn_dialler_watch(struct rn_dialler *d, bool busy);
 
 /* Events of the client. */

@@ -6,8 +6,7 @@
 
 struct rn_client_config;
 
-/* Reads cfg->key_pem and compares it with the first certificate in cfg->cert_pem. RN_OK with a
- * key that is the caller's to free with EVP_PKEY_free; RN_ERR_INVAL with err_text naming what is
- * wrong. */
+/* Reads cfg->key_pem and compares it with the first certificate in cfg->cert_pem. RN_OK: the caller
+ * frees *out with EVP_PKEY_free; RN_ERR_INVAL with err_text naming what is wrong. */
 int rn_client_key(const struct rn_client_config *cfg, EVP_PKEY **out, char *err_text,
                   size_t err_text_bytes);

@@ -8,11 +8,11 @@
  *   trust.c     files with certificates
  *   assert.c    failed assertions of ngtcp2
  *
- * One thread at a time has the turn: it drives the client, and calls the user's functions. The
- * other threads put their calls into lists, wake it, and wait. So each field of struct
- * rpcnet_client, and of its calls, belongs to one of three groups: set in rpcnet_client_open and
- * never changed; guarded by `lock`; used only by the thread that has the turn. The lock is not held
- * while a function of the user runs. */
+ * One thread at a time, the "driver", has the turn: it drives the client, and calls the user's
+ * functions. The other threads put their calls into lists, wake the driver, and wait. So each field
+ * of struct rpcnet_client, and of its calls, belongs to one of three groups: set in
+ * rpcnet_client_open and never changed; guarded by `lock`; used only by the thread that has the
+ * turn. The lock is not held while a function of the user runs. */
 #pragma once
 #include <pthread.h>
 #include <stdatomic.h>
@@ -58,7 +58,8 @@ struct rpcnet_client {
 
   /* ---- guarded by lock ---- */
   pthread_mutex_t lock;
-  pthread_cond_t changed; /* while closing: the turn is free, or a thread has left; also `told` */
+  /* `told` was cleared; while closing: the turn is free, or a thread left */
+  pthread_cond_t changed;
   struct rn_list all;     /* calls without an answer, the newest last */
   struct rn_list started; /* calls that the driver has not seen */
   struct rn_list cancelled;
@@ -73,10 +74,10 @@ struct rpcnet_client {
   pthread_t driver, loop; /* loop: the thread that calls rpcnet_client_process; see epoll */
   _Atomic int epoll;      /* -1: no event loop drives the client; read without the lock */
   bool orphan;            /* closed by its driver: the last thread inside frees it */
-  bool parted;            /* it is being freed, except for what its streams need */
-  bool bare;              /* only that is left: who closes the last stream frees it */
-  _Atomic bool news;      /* something is in started or cancelled; read without the lock */
-  _Atomic bool closing;   /* the same */
+  bool parted;            /* the client is being freed, except the parts that its streams need */
+  bool bare;              /* only these parts are left: closing the last stream frees them */
+  _Atomic bool news;      /* started, cancelled or stream_news has entries; read without the lock */
+  _Atomic bool closing;   /* read without the lock */
 
   /* ---- used by the thread that has the turn ---- */
   struct rn_client *io; /* NULL: the client has an error */
@@ -85,22 +86,23 @@ struct rpcnet_client {
   struct rn_budget budget;
   struct rn_list queued; /* calls that wait for a connection, or for a stream of it */
   struct rn_list sent;
-  struct rn_list lost;         /* their connection is gone; the reason comes next */
+  struct rn_list lost;         /* their connection is gone; rn_calls_on_closed follows */
   uint32_t active;             /* calls in these three lists */
   struct rn_list stream_queue; /* streams that wait for a connection */
   uint32_t live;               /* streams on a connection */
-  uint64_t busy_ns;            /* when there was something to do last */
-  uint64_t left_ns;            /* when a thread gave back the turn last */
+  uint64_t busy_ns;            /* when there last was something to do */
+  uint64_t left_ns;            /* when a thread last gave back the turn */
   int timer;                   /* timerfd of the event loop */
-  uint64_t timer_ns;           /* for which it is set; 0: not set */
+  uint64_t timer_ns;           /* when the timer expires; 0: not set */
 };
 
 /* open.c */
 
-/* NULL, or why this thread cannot use the client now. blocks: it wants to wait. */
+/* Returns why this thread cannot use the client now; NULL: it can. blocks: the thread wants to
+ * wait. */
 const char *rn_library_refusal(struct rpcnet_client *cl, bool blocks);
-/* Each thread that drives or waits is inside: the client is not freed before it leaves. Both change
- * the lock: enter takes it, leave gives it back. */
+/* A thread calls these around driving or waiting: the client is not freed in between. enter also
+ * takes the lock, and leave releases it. */
 void rn_library_enter(struct rpcnet_client *cl);
 void rn_library_leave(struct rpcnet_client *cl);
 
@@ -109,16 +111,16 @@ void rn_library_free_rest(struct rpcnet_client *cl);
 
 /* calls.c */
 
-/* Never NULL; for rpcnet_answer_free. */
+/* Returns a copy, never NULL. Free it with rpcnet_answer_free. */
 struct rpcnet_answer *rn_answer_copy(const struct rpcnet_answer *a);
 
 /* For the thread that has the turn: */
 
 /* Looks at calls that were started or cancelled. True if there were any. */
 bool rn_calls_take(struct rpcnet_client *cl);
-/* Sends what can be sent. True if something was, or has failed. */
+/* Sends as many queued calls as possible. True if a call was sent or has failed. */
 bool rn_calls_send(struct rpcnet_client *cl);
-/* After a connection has ended: decides about the calls that it had. */
+/* After a connection has ended: queues each of its calls again, or fails it. */
 void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *c,
                         const struct rn_quic_close *why);
 void rn_calls_end_all(struct rpcnet_client *cl);
@@ -138,10 +140,10 @@ void rn_waiter_init(struct rn_waiter *w);
 void rn_waiter_wake(struct rn_waiter *w);
 /* Waits until w is woken or until_ns has come. Drives the client if no other thread does. */
 void rn_turn_await(struct rpcnet_client *cl, struct rn_waiter *w, uint64_t until_ns);
-/* There is news for the thread that has the turn. */
+/* Tells the driver that there is new work, and wakes it if it sleeps. */
 void rn_turn_poke(struct rpcnet_client *cl);
 bool rn_turn_is_mine(const struct rpcnet_client *cl);
-/* Waits for the turn; other threads do not get it any more. While closing. */
+/* Call this while closing. Waits for the turn and keeps it: no other thread gets it any more. */
 void rn_turn_take_last(struct rpcnet_client *cl);
 /* Without the lock: one turn, if no other thread drives the client or will do so. */
 void rn_turn_once(struct rpcnet_client *cl);

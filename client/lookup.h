@@ -9,13 +9,13 @@
 
 struct rn_lookup;
 
-/* Starts. host is a name or an address. bell: an eventfd that rings when the result is there; it is
- * duplicated. RN_OK, or RN_ERR_SYS. */
+/* Starts a lookup. host is a name or an address. bell: an eventfd that rings when the result is
+ * there; it is duplicated. RN_OK, or RN_ERR_SYS. */
 int rn_lookup_new(const char *host, uint16_t port, int bell, struct rn_lookup **out);
 
 /* RN_OK: out[0..*count) has the addresses, the preferred one first. RN_ERR_AGAIN: not finished.
- * RN_ERR_NOENT: there is no such host, with the reason in *why. RN_ERR_SYS: the lookup failed for
- * now. *why is valid as long as the lookup. */
+ * RN_ERR_NOENT: there is no such host, with the reason in *why. RN_ERR_SYS: the lookup failed, but
+ * may succeed later. *why is valid as long as the lookup. */
 int rn_lookup_result(const struct rn_lookup *l, struct rn_addr out[RN_LOOKUP_ADDRS],
                      uint32_t *count, const char **why);
 

@@ -16,7 +16,7 @@
 #include "util/err.h"
 
 #define PORT_DEFAULT  8080u
-#define OPTIONS_MOST  4096u /* bytes of any version's options */
+#define OPTIONS_MOST  4096u /* upper limit for the bytes of any version's options */
 #define CONNS         32u   /* two rounds of dials, and connections that are being closed */
 #define CALLS_SPARE   64u
 #define ENVELOPE      1024u /* bytes of an answer around its result */
@@ -58,7 +58,7 @@ static bool take_options(struct rpcnet_client *cl, const struct rpcnet_client_op
       known = ((const uint8_t *)given)[i] == 0;
   }
   if (!known) {
-    o->thread = given->thread; /* there is a thread, if wanted, to answer calls with this error */
+    o->thread = given->thread; /* the thread is still needed, to answer calls with this error */
     fail(cl, "options: begin with RPCNET_SIZE, and set nothing that this version of librpcnet does "
              "not know");
   }
@@ -270,8 +270,8 @@ void rn_library_leave(struct rpcnet_client *cl) {
 
 /* ---- close ---- */
 
-/* A child process only closes its descriptors: another thread of the parent may have been at work
- * on the rest when it was copied. */
+/* A child process only closes its descriptors: at the fork, another thread of the parent may have
+ * been changing the rest of the client. */
 static void abandon(struct rpcnet_client *cl) {
   const int fds[] = { cl->bell, cl->epoll, cl->timer, cl->udp != NULL ? rn_udp_fd(cl->udp) : -1 };
   for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++) {
@@ -292,9 +292,9 @@ void rpcnet_client_close(struct rpcnet_client *cl) {
   cl->closing = true;
   rn_turn_poke(cl);
   pthread_mutex_unlock(&cl->lock);
-  if (again) /* by a function that this function calls */
+  if (again) /* called again by a callback during the close */
     return;
-  if (inner) { /* by a function that the client calls: its caller frees the client */
+  if (inner) { /* called by a callback: the last thread that leaves frees the client */
     if (cl->threaded)
       pthread_detach(pthread_self());
     rn_calls_end_all(cl);

@@ -2,8 +2,8 @@
  *
  *   rpcnet_stream_send --out--> driver --rpc--> server --rpc--> driver --in--> rpcnet_stream_next
  *
- * Both queues hold KEEP_BYTES, or one item. When `out` is full its writer waits. When `in` is full
- * the driver takes no more items, and QUIC's flow control makes the server wait. */
+ * Each queue holds up to KEEP_BYTES, or one longer item. When `out` is full its writer waits. When
+ * `in` is full the driver takes no more items, and QUIC's flow control makes the server wait. */
 #include "client/library.h"
 
 #include <stdarg.h>
@@ -39,7 +39,7 @@ struct rpcnet_stream {
   bool ending;               /* rpcnet_stream_end was called */
   bool closed;               /* by the user */
   bool paused;               /* `in` was full */
-  bool refused;              /* an item, because `out` was full */
+  bool refused;              /* an item was refused, because `out` was full */
 
   /* Used by the thread that has the turn. */
   struct rn_list node; /* in rpcnet_client.stream_queue, or linked to itself */
@@ -367,8 +367,8 @@ struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *m
   return closing ? NULL : s;
 }
 
-/* Waits, inside the client, until *slot is woken. False: wait_ms have passed since began_ns, or
- * this thread must not wait. */
+/* Waits until *slot is woken. Call rn_library_enter first. False: wait_ms have passed since
+ * began_ns, or this thread must not wait. */
 static bool await(struct rpcnet_client *cl, struct rn_waiter **slot, uint64_t began_ns,
                   uint32_t wait_ms) {
   struct rn_waiter w;

@@ -1,8 +1,8 @@
 /* client/turn.c: which thread drives a client of librpcnet.
  *
- * With the option `thread`, the client's own thread. With an event loop, the loop's thread. Else
- * one of the threads that wait for an answer. When that thread has its answer, another waiting
- * thread takes over. */
+ * With the option `thread`, the client's own thread drives it. With an event loop, the loop's
+ * thread does. Otherwise one of the threads that wait for an answer does. When that thread has its
+ * answer, another waiting thread takes over. */
 #include "client/library.h"
 
 #include <errno.h>
@@ -16,8 +16,8 @@
 #include "sys/event.h"
 
 #define NS_PER_S     UINT64_C(1000000000)
-#define NAP_LEAST_NS UINT64_C(20000)   /* a shorter one is not worth a system call */
-#define SELDOM_NS    UINT64_C(1000000) /* between the calls of a thread that does other things */
+#define NAP_LEAST_NS UINT64_C(20000)   /* a shorter sleep is not worth a system call */
+#define SELDOM_NS    UINT64_C(1000000) /* ACK at once if calls are further apart than this */
 #define TURNS_MAX    64u               /* of one rpcnet_client_process */
 
 /* ---- waiting threads ---- */
@@ -51,8 +51,8 @@ static bool may_take(const struct rpcnet_client *cl) {
          (cl->epoll < 0 || pthread_equal(cl->loop, pthread_self()));
 }
 
-/* Nobody has looked at the clock since the last turn: what is done before the next step needs the
- * time. */
+/* Updates the wheel's time, which is that of the last turn. Work before the next step needs the
+ * current time. */
 static void look_at_clock(struct rpcnet_client *cl) {
   if (cl->io != NULL)
     rn_wheel_set_now(rn_quic_wheel(rn_client_quic(cl->io)), rn_client_now());
@@ -144,12 +144,12 @@ static void drive(struct rpcnet_client *cl, uint64_t until_ns) {
     nap(cl, until_ns);
 }
 
-/* Has the descriptor become readable at the next timer. */
+/* Makes the event loop's descriptor readable when the next timer is due; at once if `more`. */
 static void set_timer(struct rpcnet_client *cl, bool more) {
   const uint64_t next_ns = cl->io != NULL ? rn_client_next_ns(cl->io) : UINT64_MAX;
   if (more || next_ns == 0)
     rn_sys_event_ring(cl->bell);
-  /* A timer that is set too early costs less than to set it each time. */
+  /* Keep a timer that expires too early: that costs less than setting it each time. */
   if (cl->epoll < 0 || (next_ns >= cl->timer_ns && turn_now(cl) < cl->timer_ns))
     return;
   const uint64_t at_ns = next_ns != UINT64_MAX ? next_ns : 0; /* 0: off */
@@ -159,8 +159,9 @@ static void set_timer(struct rpcnet_client *cl, bool more) {
   cl->timer_ns = at_ns;
 }
 
-/* Nobody may drive the client for a while now. A thread that calls often acknowledges each answer
- * with its next call. Another one has to do so now, or the server would send the answer again. */
+/* Sends an ACK now, because it may be long until a thread drives the client again. Otherwise the
+ * server would send the answer again. A thread that calls often skips this: its next call carries
+ * the ACK. */
 static void acknowledge(struct rpcnet_client *cl, uint64_t taken_ns) {
   if (cl->io == NULL || cl->dialler.conn == NULL || taken_ns - cl->left_ns < SELDOM_NS)
     return;
@@ -168,7 +169,7 @@ static void acknowledge(struct rpcnet_client *cl, uint64_t taken_ns) {
   (void)rn_client_step(cl->io, 0);
 }
 
-/* Another thread may have the next turn. */
+/* Releases this thread's TLS state, because another thread may have the next turn. */
 static void rest(struct rpcnet_client *cl) {
   if (cl->io != NULL && cl->dialler.shook)
     rn_client_rest(cl->io);

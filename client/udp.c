@@ -181,7 +181,7 @@ void rn_udp_close(struct rn_udp *u) {
 }
 
 int rn_udp_rebind(struct rn_udp *u) {
-  /* As if a NAT had changed the port: peers see a new one, but the connections here keep their
+  /* As if a NAT had changed the port: peers see a new port, but the connections here keep their
    * local address. */
   const struct rn_addr inside = u->local;
   struct rn_addr any_port = inside;

@@ -1,8 +1,8 @@
 /* client/udp.h: a UDP socket in bursts: GSO and GRO (UDP_SEGMENT, UDP_GRO) where the kernel has
  * them, ECN both ways.
  *
- * The sink writes datagrams into one arena, one after the other. Those of equal size and path leave
- * the process in one system call, and cross the kernel's stack as one packet. One thread uses
+ * The sink writes datagrams into one arena, one after the other. Datagrams of equal size and path
+ * leave the process in one system call, and cross the kernel's stack as one packet. One thread uses
  * each socket. */
 #pragma once
 #include <stddef.h>
