@@ -52,7 +52,7 @@ struct rpcnet_app_options {
    * them. Use more for handlers that block. Default: 1 */
   uint32_t threads;
 
-  /* The maximum of calls that each lcore of the node gives to one thread at a time. 1 suits
+  /* The maximum number of calls that each lcore of the node gives to one thread at a time. 1 suits
    * handlers that block: other calls then go to other threads. Default: the node's limit */
   uint32_t calls;
 
@@ -69,11 +69,11 @@ struct rpcnet_app_options {
   /* How `rpcnetctl apps` shows this application. Default: the name of the program */
   const char *name;
 
-  /* What rpcnet_call_user returns. */
+  /* The pointer that rpcnet_call_user returns. */
   void *user;
 };
 
-/* What happens to a streaming call. Each function may be NULL. */
+/* The events of a streaming call. Each function may be NULL. */
 struct rpcnet_stream_events {
   uint32_t size; /* write RPCNET_SIZE(object) as the first initialiser */
   uint32_t zero; /* reserved: leave it 0 */
@@ -124,7 +124,8 @@ int rpcnet_app_remove(struct rpcnet_app *app, const char *name);
  * those in progress are finished, and closes the application. Returns the exit status for main: 0,
  * or 1 after an error or if calls were left without an answer. Prints errors on stderr; no other
  * function prints anything.
- * It handles both signals itself, unless they are ignored. The same signal again ends it. */
+ * It handles both signals itself, unless they are ignored. The same signal a second time ends the
+ * process. */
 int rpcnet_app_run(struct rpcnet_app *app);
 
 /* For programs with an event loop of their own, instead of rpcnet_app_run. Watch the descriptor
@@ -132,8 +133,8 @@ int rpcnet_app_run(struct rpcnet_app *app);
  * the library and stays the same. Returns -1 after an error. */
 int rpcnet_app_fd(struct rpcnet_app *app);
 
-/* Runs handlers for what has arrived: at most max messages from the node, or all if max is 0. A
- * long item takes several messages. Does not wait. Returns the number of messages; RPCNET_CLOSED
+/* Runs handlers for the messages that have arrived from the node: at most max, or all if max is 0.
+ * A long item takes several messages. Does not wait. Returns the number of messages; RPCNET_CLOSED
  * after rpcnet_app_stop, when all calls are finished; RPCNET_ERROR. It uses one thread: to use
  * more, open an application in each. */
 int rpcnet_app_process(struct rpcnet_app *app, uint32_t max);
@@ -147,7 +148,7 @@ void rpcnet_app_stop(struct rpcnet_app *app);
 void rpcnet_app_close(struct rpcnet_app *app);
 
 /* Returns what went wrong, as text for people: the error that the application remembers, or else
- * what failed last. "" if all is well. The text is valid until the next function call with app. */
+ * the last failure. "" if all is well. The text is valid until the next function call with app. */
 const char *rpcnet_app_error(const struct rpcnet_app *app);
 
 #ifdef __GNUC__

@@ -18,7 +18,7 @@
  * reason, and answers each call with it.
  *
  * Trust: the client connects only to a server whose certificate it can verify. It trusts the CAs,
- * or single certificates, in the first of these files that exists:
+ * or single certificates, in the first of these that applies (1 and 2: if set; 3: if it exists):
  *   1. the field `ca` of the options
  *   2. $RPCNET_CA
  *   3. /etc/rpcnet/ca.crt
@@ -27,8 +27,10 @@
  * Connections: the client connects with its first call. If the connection is lost, it connects
  * again with the next call, and looks up the server's name anew. It tries at once, then after 50
  * ms, and then less and less often, down to every 5 s. Calls wait for a connection as long as their
- * time allows. So a restart of the server fails only the calls that it had. Only if there was no
- * connection yet, and nothing has listened at the server's port for a second, calls fail at once.
+ * time allows. So a restart of the server fails only the calls that it was handling. Calls fail at
+ * once only if waiting cannot help. That is so after a TLS alert, such as a refused certificate.
+ * Before the first connection it is also so if the name is unknown, or if nothing has listened at
+ * the server's port for a second.
  *
  * Three ways to use a client:
  *   blocking       rpcnet_client_call, from any number of threads. Nothing else is needed.
@@ -37,9 +39,10 @@
  *
  * Threads: all functions may be used by several threads at the same time. Functions that you give
  * to the library are called on the thread that drives the client: that of rpcnet_client_process,
- * the client's own thread, or one that waits in a blocking function. They may use every function
- * but those that block. The library starts threads only with the option `thread`, and for a moment
- * to look up a name. Close a client that has a thread before the program ends.
+ * the client's own thread, or one that waits in a blocking function. Your functions may use every
+ * function of the library that does not block. The library starts threads only with the option
+ * `thread`, and for a moment to look up a name. Close a client that has a thread before the program
+ * ends.
  *
  * Fork: a child process cannot use the client of its parent. It may open its own. */
 #pragma once
@@ -96,8 +99,8 @@ struct rpcnet_client_options {
   /* 1: a thread of the library drives the client. It calls your functions. */
   uint32_t thread;
 
-  /* The maximum of calls at a time, 1 to 65,536. Others are answered with RPCNET_ANSWER_LIMIT at
-   * once. Default: 4,096 */
+  /* The maximum number of calls at a time, 1 to 65,536. Further calls are answered with
+   * RPCNET_ANSWER_LIMIT at once. Default: 4,096 */
   uint32_t calls;
 
   /* Longest parameters, result or item, 1,024 to 1,000,000,000 bytes. Default: 67,108,864 */
@@ -107,7 +110,7 @@ struct rpcnet_client_options {
    * calls faster and uses more CPU. Default: 20 */
   uint32_t spin_us;
 
-  /* 1: do not verify the server. Then anybody on the way can read and change all calls. */
+  /* 1: do not verify the server. Then anybody on the network path can read and change all calls. */
   uint32_t unverified;
 
   /* A file with the certificates to trust, in PEM. See "Trust" above. */
@@ -125,7 +128,7 @@ struct rpcnet_client_options {
 
 /* Makes a client for one server: "NAME:PORT", "ADDRESS:PORT" or "[IPV6]:PORT". Without a port it is
  * 8080. NULL means "localhost". options may be NULL. All of it is copied, and files are read now.
- * Returns NULL only if there is no memory: all functions accept that. */
+ * Returns NULL only if there is no memory. All functions accept a NULL client. */
 struct rpcnet_client *rpcnet_client_open(const char *server,
                                          const struct rpcnet_client_options *options);
 
@@ -134,8 +137,8 @@ struct rpcnet_client *rpcnet_client_open(const char *server,
 const char *rpcnet_client_error(const struct rpcnet_client *cl);
 
 /* Answers all calls in progress with RPCNET_ANSWER_CANCELLED, and frees the client. Waits for
- * functions of yours that run on another thread. None of them is called after it has returned. You
- * may use it in such a function. cl may be NULL. */
+ * functions of yours that run on another thread. None of your functions is called after this one
+ * has returned. You may close the client from within one of them. cl may be NULL. */
 void rpcnet_client_close(struct rpcnet_client *cl);
 
 /* ---- calls ---- */
@@ -146,12 +149,12 @@ struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *m
                                          const void *params, size_t len, uint32_t timeout_ms);
 
 /* Says that the server may run calls of this method more than once. The client then makes such a
- * call again when its connection is lost: at most three times, and not more than 100 and a fifth of
- * all such calls in 10 seconds. Calls of other methods are never run twice. Returns RPCNET_OK, or
- * RPCNET_ERROR if there is no memory. */
+ * call again when its connection is lost: at most three times. In any 10 seconds, it repeats at
+ * most 100 calls plus a fifth of all such calls. Calls of other methods are never run twice.
+ * Returns RPCNET_OK, or RPCNET_ERROR if there is no memory. */
 int rpcnet_client_idempotent(struct rpcnet_client *cl, const char *method);
 
-/* Gets the answer of a call. It is valid until the function returns; do not free it. */
+/* Gets the answer of a call. The answer is valid until the function returns; do not free it. */
 typedef void rpcnet_done(void *user, const struct rpcnet_answer *answer);
 
 /* Starts a call and does not wait. done is called exactly once, and never within this function; it
@@ -168,15 +171,15 @@ int rpcnet_client_cancel(struct rpcnet_client *cl, uint64_t call);
 /* ---- streams ---- */
 
 /* A call of a streaming method: both sides send items, in any order. One thread at a time may send,
- * and one may take items. Example: examples/talk.c. */
+ * and one thread at a time may take items. Example: examples/talk.c. */
 struct rpcnet_stream;
 
 /* Says that rpcnet_stream_next or rpcnet_stream_send may have something new to return. */
 typedef void rpcnet_ready(void *user, struct rpcnet_stream *s);
 
-/* Starts the call. ready may be NULL, if functions that wait are enough. The name has 3 to 1,023
- * bytes and is copied. Returns NULL if there is no memory or the client is closed: all functions
- * accept that. */
+/* Starts the call. ready may be NULL if you use only functions that wait. The name has 3 to 1,023
+ * bytes and is copied. Returns NULL if there is no memory or the client is closed. All functions
+ * accept a NULL stream. */
 struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *method,
                                          rpcnet_ready *ready, void *user);
 

@@ -9,7 +9,7 @@
  *   both        rpcnet_call_error, rpcnet_call_errorf
  *
  * Finish each call exactly once: in the handler, or later, from any thread. Do not use the struct
- * rpcnet_call after that: it does nothing then, and rpcnet_app_run warns on stderr. Finishing
+ * rpcnet_call after that: such a use does nothing, and rpcnet_app_run warns on stderr. Finishing
  * never fails, and never waits for the caller.
  *
  * Cancelled calls: the caller may give up, or its time may run out. Finish such a call like any
@@ -85,14 +85,14 @@ int rpcnet_call_send_error(struct rpcnet_call *c);
 /* Finishes the call: the caller gets no more items. */
 void rpcnet_call_end(struct rpcnet_call *c);
 
-/* Delivers the item again that the event `item` did not take (RPCNET_AGAIN). */
+/* Delivers again the item that the event `item` refused with RPCNET_AGAIN. */
 void rpcnet_call_resume(struct rpcnet_call *c);
 
 /* ---- deadline and cancellation ---- */
 
 /* Returns the nanoseconds until the node gives up the call: 0 if that time has passed,
- * UINT64_MAX if there is no limit. A call whose time runs out while it waits for its handler
- * never gets there. */
+ * UINT64_MAX if there is no limit. If a call's time runs out while the call is queued, its handler
+ * is never run. */
 uint64_t rpcnet_call_left_ns(const struct rpcnet_call *c);
 
 /* Returns 1 if the caller does not wait for the answer any more, else 0. */
