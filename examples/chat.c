@@ -1,4 +1,4 @@
-/* examples/chat.c: items both ways. What a guest says, all others hear. */
+/* examples/chat.c: a stream with items both ways. Each guest's items go to all other guests. */
 #include <rpcnet/app.h>
 
 #include <stdio.h>
@@ -39,7 +39,7 @@ static int speak(struct rpcnet_call *c, const void *words, size_t len) {
   return RPCNET_OK;
 }
 
-/* Ends the call, and with it the guest, whose memory is the call's. */
+/* Ends the call. That also frees the guest, whose memory belongs to the call. */
 static void leave(struct rpcnet_call *c) {
   struct guest **at = &guests;
   while (*at != rpcnet_call_state(c))

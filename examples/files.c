@@ -33,7 +33,7 @@ static void close_file(const struct transfer *t) {
     fclose(t->file);
 }
 
-/* Also when the caller has gone. */
+/* Closes the file and ends the call. Also runs when the caller has gone. */
 static void finish(struct rpcnet_call *c) {
   close_file(rpcnet_call_state(c));
   rpcnet_call_end(c);
@@ -86,7 +86,7 @@ static void written(struct rpcnet_call *c) {
   finish(c);
 }
 
-/* Sends until the caller has to read first. Then `writable` sends more. */
+/* Sends until flow control says RPCNET_AGAIN. The event `writable` then calls this again. */
 static void send_more(struct rpcnet_call *c) {
   const struct transfer *t = rpcnet_call_state(c);
   char block[16384];
@@ -108,7 +108,7 @@ static int read_name(struct rpcnet_call *c, const void *name, size_t len) {
   struct transfer *t = rpcnet_call_state(c);
   struct stat st;
   if (t->file != NULL)
-    return RPCNET_OK; /* one file a call */
+    return RPCNET_OK; /* one file per call */
   t->file = open_file(name, len, "rb");
   if (t->file == NULL || fstat(fileno(t->file), &st) != 0 || !S_ISREG(st.st_mode))
     return fail(c, "no such file");

@@ -1,4 +1,4 @@
-# Programs of users: they see what is installed, no more.
+# Built like users' programs: they see only the installed headers and libraries.
 examples = []
 if get_option('parts') != 'client'
   foreach name : ['hello', 'calculator', 'chat', 'files', 'tokens']

@@ -30,7 +30,7 @@ int main(int argc, char **argv) {
   while (status == RPCNET_ANSWER_OK && fgets(line, sizeof(line), stdin) != NULL) {
     const size_t len = strcspn(line, "\n");
     while (len > 0 && rpcnet_stream_send(s, line, len, 0) == RPCNET_AGAIN)
-      print_items(s, 10); /* no room: the server may not read on before we take its items */
+      print_items(s, 10); /* no room: the server may be waiting until we take its items */
     status = print_items(s, 1);
   }
   rpcnet_stream_end(s);

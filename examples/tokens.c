@@ -29,7 +29,7 @@ static void *generate(void *arg) {
     while ((status = rpcnet_call_send(j->call, j->prompt + at, end - at)) == RPCNET_AGAIN)
       sem_wait(&j->go_on);
   }
-  rpcnet_call_end(j->call); /* with it, j is gone */
+  rpcnet_call_end(j->call); /* this also frees j */
   return NULL;
 }
 
@@ -37,7 +37,7 @@ static int start(struct rpcnet_call *c, const void *prompt, size_t len) {
   pthread_t thread;
   struct job *j = rpcnet_call_state(c) == NULL ? rpcnet_call_alloc(c, sizeof(*j)) : NULL;
   if (j == NULL)
-    return RPCNET_OK; /* one prompt a call */
+    return RPCNET_OK; /* one prompt per call */
   *j = (struct job){ .call = c, .prompt = rpcnet_call_keep(c, prompt, len), .len = len };
   sem_init(&j->go_on, 0, 0);
   rpcnet_call_set_state(c, j);
@@ -48,13 +48,13 @@ static int start(struct rpcnet_call *c, const void *prompt, size_t len) {
   return RPCNET_OK;
 }
 
-/* The model's thread finds out by itself what has changed. */
+/* Wakes the model's thread, which finds out by itself what has changed. */
 static void go_on(struct rpcnet_call *c) {
   struct job *j = rpcnet_call_state(c);
   if (j != NULL)
     sem_post(&j->go_on);
   else
-    rpcnet_call_end(c); /* it never had a prompt */
+    rpcnet_call_end(c); /* the call never had a prompt */
 }
 
 int main(void) {
