@@ -1,7 +1,7 @@
 # A director and two workers behind a virtual switch: 192.0.2.1 to .3, UDP port 8080. They and their
 # client share a directory with sockets. They have no network, no capability, and are not root.
 # tools/topology up virtio-cluster starts them, tools/topology bench virtio-cluster starts the
-# client. It sets the variables.
+# client. tools/topology sets the variables used below.
 
 x-apart: &apart
   image: ${RPCNET_IMAGE:-rpcnet}

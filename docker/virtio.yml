@@ -1,8 +1,8 @@
 # A node and its client, which share only a directory with a socket. They have no network and no
 # capability, and are not root. The node is 192.0.2.1, UDP port 8080, for the process that listens
 # at the socket.
-# tools/topology up virtio starts the node, tools/topology bench virtio starts the client. It sets
-# the variables.
+# tools/topology up virtio starts the node, tools/topology bench virtio starts the client.
+# tools/topology sets the variables used below.
 
 x-apart: &apart
   image: ${RPCNET_IMAGE:-rpcnet}
