@@ -34,7 +34,7 @@
 /* The command line. */
 struct rn_ctl_args {
   const struct rn_ctl_command *command;
-  const char *operands[RN_CTL_OPERANDS_MAX + 1]; /* errors name the first one too many */
+  const char *operands[RN_CTL_OPERANDS_MAX + 1]; /* one more, to name an extra operand in errors */
   unsigned int operand_count;
 #define RN_OPTION(field, name, letter, kind, value, help) RN_CTL_TYPE_##kind field;
 #include "schema/commands.def"
@@ -73,7 +73,7 @@ yyjson_doc *rn_ctl_ask(const char *socket_path, const char *request);
  * timeout_s: how long the node may be silent. 0, or -1 with the reason printed. */
 int rn_ctl_copy(const char *socket_path, const char *request, uint32_t timeout_s, FILE *out);
 
-/* For requests whose success needs no words. */
+/* For requests that print nothing when they succeed. */
 void rn_ctl_print_nothing(FILE *out, yyjson_val *result);
 /* Print tables. result: the "result" of an answer. */
 void rn_ctl_print_status(FILE *out, yyjson_val *result);

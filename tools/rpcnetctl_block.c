@@ -9,7 +9,7 @@
 
 /* ---- addresses that only this program knows of ---- */
 
-/* From where the operator is logged in. */
+/* Adds the operator's SSH address to `spare`, the addresses that the node must not block. */
 static void add_caller(yyjson_mut_doc *doc, yyjson_mut_val *spare) {
   const char *ssh = getenv("SSH_CONNECTION"); /* "192.0.2.9 50000 192.0.2.1 22" */
   const size_t len = ssh != NULL ? strcspn(ssh, " ") : 0;
@@ -18,7 +18,7 @@ static void add_caller(yyjson_mut_doc *doc, yyjson_mut_val *spare) {
                        yyjson_mut_str(doc, "from which you are logged in"));
 }
 
-/* The IPv4 gateways of this machine, which the node uses in mode shared. */
+/* Adds the IPv4 gateways of this machine, which the node uses in mode shared. */
 static void add_gateways(yyjson_mut_doc *doc, yyjson_mut_val *spare) {
   FILE *f = fopen("/proc/net/route", "re");
   char line[LINE_BYTES], text[16];

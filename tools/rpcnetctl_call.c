@@ -37,7 +37,7 @@ static int print_json(const struct rpcnet_answer *a) {
   yyjson_mut_obj_add_bool(doc, root, "ok", a->status == RPCNET_ANSWER_OK);
   yyjson_mut_obj_add_bool(doc, root, "may_have_run", a->may_have_run != 0);
   yyjson_mut_obj_add_strn(doc, root, "text", a->data, a->len);
-  /* Together: bytes that are no UTF-8 become U+FFFD. */
+  /* With both flags, bytes that are not UTF-8 become U+FFFD. */
   char *text =
       yyjson_mut_write(doc, YYJSON_WRITE_ALLOW_INVALID_UNICODE | YYJSON_WRITE_ESCAPE_UNICODE, NULL);
   printf("%s\n", text != NULL ? text : "{}");
@@ -46,7 +46,7 @@ static int print_json(const struct rpcnet_answer *a) {
   return a->status == RPCNET_ANSWER_OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-/* Prints the result unchanged. On a terminal the next line begins after it. */
+/* Prints the result unchanged. On a terminal it adds a newline. */
 static int print_answer(const struct rpcnet_answer *a) {
   if (a->status != RPCNET_ANSWER_OK) {
     fprintf(stderr, "rpcnetctl: %.*s\n", (int)a->len, (const char *)a->data);

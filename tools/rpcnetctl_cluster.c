@@ -151,7 +151,7 @@ static bool print_events(const struct rn_ctl_args *a, uint64_t *after) {
     fprintf(stderr, "rpcnetctl: %" PRIu64 " events were overwritten before they were read\n",
             cluster_number(r, "lost"));
   yyjson_arr_foreach(yyjson_obj_get(r, "events"), i, n, e) { print_event(stdout, e, a->json); }
-  /* Also goes back: a new control process counts from the beginning. */
+  /* *after may decrease: a new control process counts from the beginning. */
   *after = cluster_number(r, "last");
   yyjson_doc_free(answer);
   return true;
@@ -168,7 +168,7 @@ int rn_ctl_events(const struct rn_ctl_args *a) {
   return EXIT_FAILURE;
 }
 
-/* ---- what changes it ---- */
+/* ---- commands that change the node ---- */
 
 int rn_ctl_tag(const struct rn_ctl_args *a) {
   char request[RN_CTL_REQUEST_BYTES];

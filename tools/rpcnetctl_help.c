@@ -7,8 +7,8 @@
 #define COLUMNS     80u
 #define TEXT_COLUMN 22u /* where the explanation of a command or option begins */
 
-/* Words of text up to the last column, then on a new line that begins at column. The cursor stands
- * at column already. */
+/* Writes text, wrapped at COLUMNS. Each new line is indented to `column`. The cursor is at `column`
+ * already. */
 static void write_text(FILE *out, size_t column, const char *text) {
   size_t at = column;
   while (*text != '\0') {
@@ -41,7 +41,7 @@ static const char *form_text(const struct rn_ctl_form *f, char out[64]) {
   return out;
 }
 
-/* command RN_CTL_COMMAND_COUNT: only what every command takes. */
+/* command RN_CTL_COMMAND_COUNT: only the options that every command takes. */
 static void write_options(FILE *out, enum rn_ctl_command_id command) {
   char text[RN_CTL_OPTION_BYTES], row[RN_CTL_OPTION_BYTES + 4];
   fprintf(out, "\nOptions:\n");

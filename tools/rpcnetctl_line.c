@@ -34,7 +34,7 @@ __attribute__((noreturn, format(printf, 2, 3))) static void refuse(const struct 
 
 /* ---- command and operands ---- */
 
-/* The command that begins with word, or else the nearest. NULL: none is near. */
+/* The command that begins with word, or else the most similar one. NULL: none is similar. */
 static const struct rn_ctl_command *nearest(const char *word) {
   const struct rn_ctl_command *found = NULL;
   const size_t len = strlen(word);

@@ -88,7 +88,7 @@ static void man_text(FILE *out, const char *text) {
   }
 }
 
-/* The same with a new line after each sentence, where the formatter adds the right space. */
+/* The same with a line break after each sentence, so that the formatter adds the right space. */
 static void man_sentences(FILE *out, const char *text) {
   const char *end;
   char sentence[1024];

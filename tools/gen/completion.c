@@ -14,7 +14,8 @@ static void write_names(FILE *out) {
   fprintf(out, "%s%s", id > 0 ? " " : "", rn_ctl_commands[id].name);
 }
 
-/* The words that can be the first operand of a command. False: there are none. out: or NULL. */
+/* Writes the words that can be the first operand of a command. False: there are none. With out NULL
+ * it writes nothing. */
 static bool write_operands(FILE *out, enum rn_ctl_command_id id) {
   const char *space = "";
   size_t len;
@@ -51,7 +52,8 @@ static const char bash_head[] =
     "    fi\n"
     "    case $word in\n";
 
-/* A branch for options whose value is the next word: paths, or all others. */
+/* Writes a case branch for the options whose value is the next word. paths: those that take a path;
+ * else all the others. */
 static void bash_values(FILE *out, bool paths) {
   const char *before = "    ";
   FOR_OPTIONS(id) {

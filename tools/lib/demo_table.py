@@ -1,4 +1,4 @@
-"""Makes the table of tools/demo from the JSON files in a folder, and writes demo.json to it."""
+"""Makes the table of tools/demo --single from the JSON files in a folder, and writes demo.json."""
 import json
 import sys
 

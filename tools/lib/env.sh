@@ -82,7 +82,7 @@ rn_docker_build() {
   # The legacy builder would keep the container of a failed step.
   docker buildx version >/dev/null 2>&1 || args+=(--force-rm)
   log=$(mktemp)
-  # On this machine's network: on the bridge of Docker, a name server or proxy may be out of reach.
+  # Use this machine's network: from Docker's bridge, a name server or proxy may be out of reach.
   if ! docker build --network host -t "$tag" "${args[@]}" "$@" >"$log" 2>&1; then
     tail -n 40 "$log" >&2
     rm -f "$log"
@@ -136,8 +136,8 @@ rn_system() {
   echo "$image"
 }
 
-# rn_peers: prints the name of the image for bench/run. It is that of stage interop with gRPC, which
-# nothing else needs, in a layer of its own.
+# rn_peers: prints the name of the image for bench/run. That image is stage interop plus a layer
+# with gRPC, which nothing else needs.
 rn_peers() {
   local base tag
   base=$(rn_env interop) || return
@@ -195,7 +195,7 @@ rn_build() {
   debug) options=(-Ddebug=true -Doptimization=1 '-Db_sanitize=address,undefined' -Dngtcp2:optimization=2 -Dngtcp2:b_sanitize=none) ;;
   clang) cc=clang env=() options=(--buildtype=debugoptimized) ;;
   release) options=("${release[@]}") ;;
-  # The seed keeps the time of compiling out of the counts.
+  # With a fixed seed, the files with the counts do not depend on the time of compiling.
   train) options=(-Ddebug=false -Doptimization=3 -Db_pgo=generate -Dc_args=-frandom-seed=0) ;;
   # Code that the training did not reach is compiled as in the release build, not for size. With a
   # profile gcc warns of cases that cannot happen.
