@@ -1,6 +1,6 @@
 /* lib/quic/admit.c: which Initials may start a connection, and when.
  *
- *   Initial of no connection --> not listening, too short, bad token: dropped
+ *   Initial of no connection --> not listening, too short: dropped; bad token: refused
  *                            --> many open handshakes, or the client's prefix over its rate: Retry
  *                            --> the queue --> admit_timer: a connection
  *
@@ -11,8 +11,8 @@
  * connections run short, the prefix that holds the most gives one up: its oldest handshake, or a
  * connection, if possible an unused one.
  *
- * Beginning a handshake costs as much as a hundred calls. So only one Initial is admitted per
- * turn of the lcore: a crowd of new clients slows down itself, and not the calls of connected
+ * Beginning a handshake costs as much as a hundred calls. So only one Initial is admitted per turn
+ * of the lcore: a crowd of new clients slows only its own handshakes, not the calls of connected
  * clients. */
 #include "quic/brief.h"
 #include "quic/quic_priv.h"
@@ -21,8 +21,8 @@
 
 #define SUSPICION_NS UINT64_C(1000000000)
 #define PREFIX_ROWS  2
-#define LOOKED_AT    512u /* connections, to find one that can end */
-#define FEW          256u /* a prefix has few connections if it has at most this part of all */
+#define LOOKED_AT    512u /* most slots checked in one search for a connection to end */
+#define FEW          256u /* a prefix has "few" connections if it has at most 1/FEW of all */
 #define PREFIX_CELLS RN_QUIC_PREFIXES /* in each row */
 
 struct admit_entry {
@@ -94,9 +94,9 @@ static bool prefix_may(struct rn_quic *q, const struct rn_addr *addr) {
 /* ---- Retry ---- */
 
 /* True while open handshakes and queued Initials together exceed half of the half-open limit. Also
- * true for a second after as many handshakes failed within a second as may be open. This detects a
- * flood of Initials that cannot be decrypted: their connections end at once, and never add up to
- * half of the limit. */
+ * true for one second after more handshakes failed per second than that limit. This detects a flood
+ * of Initials that cannot be decrypted: their connections end at once, and never add up to half of
+ * the limit. */
 static bool is_crowded(const struct rn_quic *q) {
   return (q->stats.half_open + admit_waiting(q)) * 2 > q->lim.half_open ||
          clock_ns(q) < q->admit->suspicious_until_ns;
@@ -179,7 +179,7 @@ static uint32_t largest_prefix(const struct rn_share *s, uint16_t prefix) {
   return most != UINT32_MAX || s->held[prefix] == 0 ? most : prefix;
 }
 
-/* Ends the oldest handshake of the prefix that has the most: an honest one does not take that
+/* Ends the oldest handshake of the prefix that has the most: an honest handshake does not take that
  * long. */
 static void end_a_handshake(struct rn_quic *q, uint16_t prefix) {
   const uint32_t from = largest_prefix(q->opening_share, prefix);
@@ -193,15 +193,14 @@ static void end_a_handshake(struct rn_quic *q, uint16_t prefix) {
   }
 }
 
-/* Half of the reserve (util/share.h) is taken. */
+/* True if only the "last places" are left: half of the reserve (util/share.h) is taken. */
 static bool is_last_place(const struct rn_share *s) {
   return s->used >= s->open + (s->total - s->open) / 2;
 }
 
-/* Finds a connection of the prefix `from` that can end for another client's. The best one has no
- * stream, and has opened none since the last look at it. If there is none and in_use is true, any
- * other will do, if possible one that began no call since the last look. NULL: none of those that
- * were looked at. */
+/* Finds a connection of the prefix `from` that can be ended to make room for another client. Best
+ * is a connection without streams that opened none since its last check. Failing that, if in_use is
+ * true, any other will do, if possible one without a new call. NULL: no checked connection fits. */
 static struct rn_quic_conn *find_conn_to_end(struct rn_quic *q, uint32_t from, bool in_use) {
   struct rn_quic_conn *found = NULL;
   bool found_busy = false;
@@ -222,8 +221,9 @@ static struct rn_quic_conn *find_conn_to_end(struct rn_quic *q, uint32_t from, b
   return found;
 }
 
-/* Ends an unused connection of the prefix that holds the most. For the last places it may also end
- * one in use, if that prefix holds at least twice as many as the client's prefix will then have. */
+/* Ends an unused connection of the prefix that holds the most. When only the last places are left,
+ * it may also end a connection in use. That prefix must then hold at least twice as many as the
+ * client's prefix will then have. */
 static void end_a_connection(struct rn_quic *q, uint16_t prefix) {
   const struct rn_share *s = q->conn_share;
   const uint32_t from = largest_prefix(s, prefix);
@@ -241,7 +241,7 @@ static void end_a_connection(struct rn_quic *q, uint16_t prefix) {
   rn_quic_conn_close(c, RN_QUIC_EXCESSIVE_LOAD);
 }
 
-/* Makes room before the last places are taken, so that the next client finds some. */
+/* Makes room before the last places are taken, so that the next client finds a place. */
 static void make_room(struct rn_quic *q, uint16_t prefix) {
   if (q->opening_share->used >= q->opening_share->open)
     end_a_handshake(q, prefix);
@@ -298,7 +298,7 @@ void admit_initial(struct rn_quic *q, const struct rn_dgram *d, bool follows) {
   memcpy(e->bytes, d->data, d->len);
   if (!rn_timer_is_set(&q->admit_timer))
     rn_wheel_set(q->wheel, &q->admit_timer, clock_ns(q));
-  if (!follows) /* a full map costs a repetition at most */
+  if (!follows) /* if the map is full, the client at worst repeats its Initial */
     (void)rn_cidmap_put(q->initials, in.hd.dcid.data, in.hd.dcid.datalen, &d->path.remote,
                         INITIAL_QUEUED);
 }

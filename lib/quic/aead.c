@@ -33,12 +33,12 @@ static const struct suite suites[RN_AEAD_SUITE_COUNT] = {
     .max_encryption = (encryptions),                                                               \
     .max_decryption_failure = (failures) }
 
-/* What an AEAD context needs to be kept for. Its expanded key takes ten times as much. */
+/* The part of an AEAD context that is always kept. Its expanded key is ten times as large. */
 struct aead_ctx {
   const struct suite *suite;
   struct rn_aead_pool *pool;
   union {
-    struct expanded *expanded; /* NULL: not used yet, or its place was taken */
+    struct expanded *expanded; /* NULL: not used yet, or another context took its entry */
     struct aead_ctx *next_free;
   };
   uint8_t key[RN_AEAD_KEY_BYTES_MAX];
@@ -274,8 +274,8 @@ void rn_aead_hp_put(struct rn_aead_pool *p, ngtcp2_crypto_cipher_ctx *ctx) {
 
 /* ---- expanded keys ---- */
 
-/* Never fails: when all entries are in use, takes that of another context, which expands its key
- * again when it has a packet. */
+/* Never fails: when all entries are in use, takes the entry of another context. That context
+ * expands its key again for its next packet. */
 static struct expanded *expanded_alloc(struct rn_aead_pool *p) {
   struct expanded *e = p->expanded_free;
   if (e != NULL) {

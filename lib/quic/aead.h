@@ -5,7 +5,7 @@
  *
  * A context is small. AES-GCM needs a key in an expanded form of about 1 KB, which is made when the
  * first packet needs it. RN_AEAD_EXPANDED_MOST keys are expanded at a time: idle connections, and
- * the next keys of all others, take no memory for that. */
+ * the next keys of all others, take no memory for that form. */
 #pragma once
 #include <stddef.h>
 #include <stdint.h>
@@ -29,7 +29,7 @@ enum rn_aead_suite {
  * 1-RTT both ways, 0-RTT, and a client's Retry key. */
 #define RN_AEAD_CTX_PER_CONN 8
 
-/* Enough for 2,048 connections that all have packets. With more, a packet may first have to expand
+/* Enough for 2,048 connections that are all active. With more, a packet may first have to expand
  * its key. */
 #define RN_AEAD_EXPANDED_MOST 4096u
 

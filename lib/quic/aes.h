@@ -1,5 +1,5 @@
-/* lib/quic/aes.h: single AES-128 blocks with AES-NI, for what is made of a few blocks (connection
- * IDs, tokens). A packet's worth of AES goes through quic/imb.h. */
+/* lib/quic/aes.h: single AES-128 blocks with AES-NI, for data of a few blocks (connection IDs,
+ * tokens). A packet's worth of AES goes through quic/imb.h. */
 #pragma once
 #include <stdint.h>
 

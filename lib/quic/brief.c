@@ -11,7 +11,7 @@
 #define DATA_MOST  1100u /* bytes that we send in one frame: they fit a packet on any path */
 #define HELD_MOST  1000u /* A larger first frame without FIN is a part of a large message. */
 #define VECS       64u
-#define ACK_BYTES  32u /* room for what ngtcp2 writes before our frames */
+#define ACK_BYTES  32u /* room for the frames that ngtcp2 puts ahead of ours */
 #define SHORT_HEAD 5u  /* of a packet, without the connection ID: first byte, packet number */
 
 /* ---- streams by ID ---- */
@@ -66,8 +66,8 @@ void brief_init(struct rn_quic *q, void *mem, uint32_t streams) {
 
 bool brief_open(struct rn_quic_stream *s) {
   struct rn_quic_conn *c = s->conn;
-  /* Without heap the call must fail now. When ngtcp2 has to make a stream later and cannot, that
-   * ends the connection. */
+  /* If the heap is short, let ngtcp2 open the stream, so that only this call fails. A later
+   * hand-over that finds no memory would end the connection. */
   if (!c->confirmed || c->q->brief_off || c->q->heap_share->used > c->q->heap_share->open)
     return false;
   s->id = c->ng->local.bidi.next_stream_id;
@@ -109,7 +109,7 @@ ngtcp2_strm *brief_hand_over(ngtcp2_conn *ng, int64_t id) {
   if (s->rx_done)
     strm->flags |= NGTCP2_STRM_FLAG_SHUT_RD;
   if (s->fin_sent) {
-    /* Our flight brings it to the peer: for ngtcp2 it is there already. */
+    /* Our flight delivers the message, so ngtcp2 treats it as acknowledged. */
     strm->tx.offset = strm->tx.cont_acked_offset = s->queued_end;
     strm->flags |= NGTCP2_STRM_FLAG_SHUT_WR | NGTCP2_STRM_FLAG_ANY_SENT;
     if (!s->reset_sent) /* else RESET_STREAM must go out: the flight may be lost */
@@ -122,8 +122,8 @@ ngtcp2_strm *brief_hand_over(ngtcp2_conn *ng, int64_t id) {
 
 /* ---- receiving ---- */
 
-/* The last event of s. The peer may open another stream in its place when all answers that wait
- * have been sent: so a client that does not read cannot go on asking. */
+/* The last event of s. The peer gets credit for a new stream only when all waiting answers have
+ * been sent. So a client that does not read cannot keep sending requests. */
 static void close_stream(struct rn_quic_stream *s) {
   struct rn_quic_conn *c = s->conn;
   const bool local = s->local;
@@ -192,7 +192,7 @@ static bool has_credit(const ngtcp2_conn *ng, const struct frame *f) {
   return f->offset + f->len <= most && f->len <= ng->rx.max_offset - ng->rx.offset;
 }
 
-/* 1: the frame is done with; 0: it is ngtcp2's; else an error of ngtcp2. */
+/* 1: the frame was handled here; 0: ngtcp2 has to handle it; else an error of ngtcp2. */
 static inline int take_frame(ngtcp2_conn *ng, const struct frame *f) {
   struct rn_quic_conn *c = ng->user_data;
   struct rn_quic_stream *s = find(c, f->id);
@@ -226,7 +226,7 @@ int brief_recv(ngtcp2_conn *ng, const ngtcp2_stream *fr, uint64_t len) {
                                          .fin = fr->fin });
 }
 
-/* Reads a variable-length integer, and moves *at behind it. False: it is not complete. */
+/* Reads a variable-length integer, and moves *at past it. False: it is not complete. */
 static bool read_varint(const uint8_t **at, const uint8_t *end, uint64_t *out) {
   if (*at == end || (size_t)(end - *at) < ngtcp2_get_uvarintlen(*at))
     return false;
@@ -235,8 +235,8 @@ static bool read_varint(const uint8_t **at, const uint8_t *end, uint64_t *out) {
 }
 
 /* ngtcp2 calls this before it decodes the frame at `from` of a 1-RTT packet. The most common form
- * of frame is read here: STREAM from the beginning, with its length. Returns its bytes if it is
- * done with; 0: it is ngtcp2's; else an error of ngtcp2. */
+ * of frame is read here: STREAM at offset 0, with a length field. Returns the frame's size if it
+ * was handled here; 0: ngtcp2 has to handle it; else an error of ngtcp2. */
 ngtcp2_ssize brief_read(ngtcp2_conn *ng, const uint8_t *from, size_t len);
 ngtcp2_ssize brief_read(ngtcp2_conn *ng, const uint8_t *from, size_t len) {
   const uint8_t *at = from + 1, *end = from + len;
@@ -257,10 +257,10 @@ static bool has_plenty(const struct rn_share *pool, uint32_t slot) {
   return pool->used <= pool->free && pool->held[slot] <= pool->total / 16;
 }
 
-/* Sent bytes count against the connection that sends them until they are acknowledged. Workers that
- * acknowledge nothing must not take a director's pools in this way. So requests go on counting
- * against the clients that made them, as those of ngtcp2's streams do, when a pool runs short or
- * this connection has a sixteenth of it. */
+/* Whether s's segments may count against its own connection, as those of brief frames do until they
+ * are acknowledged. Workers that acknowledge nothing must not use up a director's pools this way.
+ * So the answer is no when a pool runs short, or this connection holds a sixteenth of it. Requests
+ * then still count against the clients that made them, as on ngtcp2's streams. */
 static bool may_take_over(const struct rn_quic_stream *s) {
   const struct rn_quic *q = s->conn->q;
   const uint32_t slot = s->conn->slot;
@@ -283,7 +283,7 @@ static bool is_one_frame(const struct rn_quic_stream *s) {
                             : peers->initial_max_stream_data_bidi_local);
 }
 
-/* Writes the frame's head before the first segment, which has room for it. */
+/* Writes the frame's head in front of the first segment's data, where there is room for it. */
 static void write_head(struct seg *g, int64_t id, uint32_t bytes) {
   uint8_t *const end = (uint8_t *)(uintptr_t)g->base;
   uint8_t *at = end - 1 - ngtcp2_put_uvarintlen((uint64_t)id) - ngtcp2_put_uvarintlen(bytes);
@@ -340,7 +340,8 @@ struct batch {
   struct seg *last; /* NULL: no frame */
 };
 
-/* Takes as many frames as fit, and lets the peer open the streams that they have credit for. */
+/* Takes as many frames as fit, and releases the credit for new streams that waited for these
+ * frames. */
 static void fill(struct rn_quic_conn *c, struct batch *b, size_t room) {
   struct seg *g = c->frames;
   b->count = 0;
@@ -381,7 +382,7 @@ ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_i
   const size_t room = room_in_packet(c, cap, begun);
   struct batch b;
   fill(c, &b, room < 2 ? 0 : room - 2); /* ngtcp2 leaves room for the length of a DATAGRAM */
-  if (b.last == NULL)                   /* the packet goes as it is */
+  if (b.last == NULL)                   /* finish the packet without our frames */
     return ngtcp2_conn_writev_stream(ng, path, pi, buf, cap, NULL, 0, -1, NULL, 0, now_ns);
   stream_give_back_credit(c);
   b.vec[0].base++; /* ngtcp2 writes the first frame's type */
@@ -418,7 +419,7 @@ static void give_frames(struct rn_quic_conn *c, struct seg *g) {
   while (g != NULL) {
     struct seg *next = g->next;
     c->read_bytes += g->len;
-    g->release = NULL; /* `flight` was in its place */
+    g->release = NULL; /* `flight` shares its memory */
     seg_give(c->q, c->slot, g);
     g = next;
   }
@@ -426,7 +427,7 @@ static void give_frames(struct rn_quic_conn *c, struct seg *g) {
 
 int brief_acked(ngtcp2_conn *ng, uint64_t id, void *user) {
   (void)ng;
-  if (id == 0) /* they were sent again before */
+  if (id == 0) /* brief_probe has sent these frames again */
     return 0;
   struct seg *g = (struct seg *)(uintptr_t)id;
   rn_list_remove(&g->flight);
@@ -441,8 +442,8 @@ int brief_lost(ngtcp2_conn *ng, uint64_t id, void *user) {
   struct rn_quic_conn *c = user;
   struct seg *first = (struct seg *)(uintptr_t)id, *last = first;
   rn_list_remove(&first->flight);
-  /* At the front, because all packets of a window may be lost at the same time. ngtcp2 tells of the
-   * oldest one last. */
+  /* At the front, because all packets of a window may be lost at the same time. ngtcp2 reports the
+   * oldest packet last. */
   while (last->next != NULL)
     last = last->next;
   last->next = c->frames;
@@ -453,7 +454,7 @@ int brief_lost(ngtcp2_conn *ng, uint64_t id, void *user) {
   return 0;
 }
 
-/* Takes the frames of a packet from ngtcp2, which sees an empty one from now on. False: it has
+/* Takes our frames back from a sent packet; ngtcp2 sees it as empty from now on. False: it has
  * none. */
 static bool take_back(struct rn_quic_conn *c, const ngtcp2_rtb_entry *packet) {
   for (ngtcp2_frame_chain *f = packet->frc; f != NULL; f = f->next) {
@@ -472,7 +473,7 @@ void brief_probe(struct rn_quic_conn *c) {
   if (sent->probe_pkt_left == 0 || rn_list_empty(&c->flights) || c->frames != NULL ||
       !rn_list_empty(&c->ready))
     return;
-  ngtcp2_ksl_it it = ngtcp2_ksl_end(&sent->ents); /* behind the oldest */
+  ngtcp2_ksl_it it = ngtcp2_ksl_end(&sent->ents); /* one past the oldest packet */
   while (!ngtcp2_ksl_it_begin(&it)) {
     ngtcp2_ksl_it_prev(&it);
     if (take_back(c, ngtcp2_ksl_it_get(&it)))

@@ -21,14 +21,14 @@
 
 #include "quic/quic_priv.h"
 
-/* Bytes before the data of each segment: type, stream ID and length of a frame. */
+/* Room in front of each segment's data, for a frame's type, stream ID and length. */
 #define BRIEF_HEAD_BYTES 11u
 
 size_t brief_footprint(uint32_t streams);
 /* mem: zeroed. */
 void brief_init(struct rn_quic *q, void *mem, uint32_t streams);
 
-/* Opens a stream of ours; false: it has to be one of ngtcp2. s->id is set then. */
+/* Opens s as a brief stream and sets s->id. False: ngtcp2 has to open it. */
 bool brief_open(struct rn_quic_stream *s);
 /* s ends, or ngtcp2 takes it over. */
 void brief_leave(struct rn_quic_stream *s);
@@ -43,7 +43,7 @@ ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_i
 /* After a PTO: if there is nothing else to send, frames that were sent already go out again. They
  * are a better probe than a PING (RFC 9002 section 6.2.4). */
 void brief_probe(struct rn_quic_conn *c);
-/* Whether the peer has not acknowledged all that was sent here. */
+/* Whether frames of brief streams still wait to be sent or acknowledged. */
 static inline bool brief_waits(const struct rn_quic_conn *c) {
   return !rn_list_empty(&c->flights) || c->frames != NULL;
 }

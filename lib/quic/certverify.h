@@ -1,5 +1,5 @@
-/* lib/quic/certverify.h: makes the signature of a CertificateVerify (RFC 8446 section 4.4.3), where
- * the private key is. Any thread; keeps no state. */
+/* lib/quic/certverify.h: makes the signature of a CertificateVerify (RFC 8446 section 4.4.3), in
+ * the process that has the private key. Any thread; keeps no state. */
 #pragma once
 #include <stddef.h>
 #include <stdint.h>

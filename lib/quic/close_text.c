@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#define CRYPTO_ERROR 0x100u /* and the alert, RFC 9000 section 20.1 */
+#define CRYPTO_ERROR 0x100u /* plus the alert's number, RFC 9000 section 20.1 */
 
 /* ours, theirs: what to do when this side, or the peer, found the error. NULL: nothing to say. */
 struct meaning {

@@ -8,8 +8,8 @@
  *
  * A connection gives its memory back when it ends. Two things stay for 3 PTO (RFC 9000 section
  * 10.2), LINGER_MAX_NS at most: its slot, so that late packets find it, and the CONNECTION_CLOSE
- * that answers them. When no slot is free, a new connection takes that of the one that ended
- * first. */
+ * that answers them. When no slot is free, a new connection takes the slot of the connection that
+ * ended first. */
 #include "quic/brief.h"
 #include "quic/contain.h"
 #include "quic/quic_priv.h"
@@ -351,7 +351,7 @@ void conn_settle(struct rn_quic_conn *c) {
 
 /* ---- end ---- */
 
-#define CLOSE_BYTES_MAX 1280u /* that of a handshake is padded to 1,200 */
+#define CLOSE_BYTES_MAX 1280u /* a handshake's close datagram is padded to 1,200 */
 
 /* The close datagram is written while ngtcp2 still has its keys; it is sent, and repeated, by
  * tx. */
@@ -380,15 +380,16 @@ static void count_close(struct rn_quic *q, const struct rn_quic_close *why) {
   q->stats.conns_closed++;
 }
 
-/* A peer that acknowledges slowly can make the PTO as long as it likes, but not keep its slot for
- * longer than this. Later packets are answered with a stateless reset (RFC 9000 section 10.2). */
+/* The longest time that an ended connection keeps its slot. A peer that acknowledges slowly could
+ * make 3 PTO as long as it likes. Later packets are answered with a stateless reset (RFC 9000
+ * section 10.2). */
 #define LINGER_MAX_NS UINT64_C(5000000000)
 
 /* Tells the application, then gives back everything but the slot, which stays for 3 PTO. */
 static void conn_end(struct rn_quic_conn *c, enum conn_event ev, const struct rn_quic_close *why) {
   struct rn_quic *q = c->q;
   uint64_t pto_ns = 0;
-  if (c->ng != NULL) { /* else rn_quic_fini ends a packed one */
+  if (c->ng != NULL) { /* NULL when rn_quic_fini ends a packed connection */
     pto_ns = ngtcp2_conn_get_pto(c->ng);
     forget_reset_tokens(c);
   }

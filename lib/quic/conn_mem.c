@@ -8,7 +8,7 @@
 #include <string.h>
 
 struct block {
-  struct rn_list node; /* in rn_quic_conn.blocks; ngtcp2's bytes follow, aligned as before */
+  struct rn_list node; /* in rn_quic_conn.blocks; ngtcp2's bytes follow, still aligned */
 };
 static_assert(sizeof(struct block) == 16, "what follows stays aligned");
 
@@ -25,8 +25,8 @@ static struct block *give_up(void *ptr) {
   return b;
 }
 
-/* Only an estimate: the heap rounds up, so what it takes is known afterwards. Connections that we
- * dialled have no limit: they serve many clients. */
+/* Whether c may take size more bytes. An estimate: the heap rounds up, so the true size is known
+ * only afterwards. Connections that we dialled have no limit: they serve many clients. */
 static bool may_have(struct rn_quic_conn *c, size_t size) {
   if (size <= c->granted) {
     c->granted -= (uint32_t)size;

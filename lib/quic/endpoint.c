@@ -10,7 +10,7 @@
 #define SEGS_MIN              16u
 #define RATE_MAX              1000000u
 #define CREDIT_BATCH_MOST     128u
-#define RESET_TOKENS_PER_CONN 2u /* the first one, and the one of the ID in use */
+#define RESET_TOKENS_PER_CONN 2u /* the token of the first ID, and that of the ID in use */
 
 /* ---- memory ---- */
 

@@ -125,9 +125,9 @@ static struct epoch *newest_with(const struct rn_quic *q, uint8_t config_id) {
   return config_id < RN_SECRET_EPOCHS_MAX ? q->epochs->newest[config_id] : NULL;
 }
 
-/* Several epochs may be able to read the same bytes. Without a connection here, an ID that names an
- * lcore of this node wins; of equals, that of the newest epoch. Each lcore must choose the same.
- * Otherwise two lcores could hand a datagram to each other for ever. */
+/* Several epochs may be able to read the same bytes. If none finds a connection here, a reading
+ * that names an lcore of this node wins. In a tie the newest epoch wins. Each lcore must choose the
+ * same. Otherwise two lcores could hand a datagram to each other for ever. */
 static bool is_better(enum rn_cid_verdict a, enum rn_cid_verdict b) {
   static const uint8_t rank[] = {
     [RN_CID_LCORE] = 2, [RN_CID_OURS] = 2, [RN_CID_STALE] = 1, [RN_CID_FOREIGN] = 0
@@ -228,7 +228,7 @@ static void epoch_forget(struct rn_quic *q, struct epoch *e) {
   link_out(q->epochs, e);
 }
 
-/* A free place, or that of the oldest epoch. NULL: the new epoch would be older than that one. */
+/* A free entry, or the entry of the oldest epoch. NULL: the new epoch is even older. */
 static struct epoch *make_room(struct rn_quic *q, uint32_t number) {
   struct epochs *t = q->epochs;
   struct epoch *oldest = NULL;

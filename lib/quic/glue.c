@@ -1,5 +1,5 @@
 /* lib/quic/glue.c: ngtcp2's callbacks about keys: Initial and Retry keys (RFC 9001 sections 5.2 and
- * 5.8), key updates (section 6), and the end of each. */
+ * 5.8), key updates (section 6), and the deletion of keys. */
 #include "quic/aead.h"
 
 #include <stdbool.h>

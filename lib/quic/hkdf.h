@@ -21,7 +21,7 @@ struct rn_hmac {
   } inner, outer;
 };
 
-/* Makes a key of any length ready for rn_hmac, and wipes it. */
+/* Prepares a key of any length for rn_hmac. Wipe *k with rn_hmac_wipe when done. */
 void rn_hmac_init(struct rn_hmac *k, enum rn_hash hash, const uint8_t *key, size_t key_bytes);
 /* HMAC of {a, b}: writes rn_hash_bytes. b may be NULL with b_bytes 0. */
 void rn_hmac(const struct rn_hmac *k, const uint8_t *a, size_t a_bytes, const uint8_t *b,

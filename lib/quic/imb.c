@@ -11,7 +11,7 @@ static once_flag once = ONCE_FLAG_INIT;
 
 /* struct gcm_key_data is a union with room for the largest machine's hash keys; most machines use
  * half of it or less. The packet functions read only bytes that the key expansion writes. Two
- * fillings tell an untouched byte from one that was written with the filling's value. */
+ * different fill patterns show which bytes it leaves untouched. */
 static size_t gcm_key_used(aes_gcm_pre_t pre) {
   static const uint8_t key[32] = { 1 };
   _Alignas(64) struct gcm_key_data a, b; /* the library stores whole registers */

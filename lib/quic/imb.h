@@ -1,7 +1,7 @@
 /* lib/quic/imb.h: the functions of intel-ipsec-mb that fit this machine, picked once per process.
  *
  * Only functions that keep no state of their own are here, so all lcores may call them at the same
- * time. A multi-buffer manager (225 KB) is built for the choice and given back. */
+ * time. A multi-buffer manager (225 KB) is built only to choose them, and then freed. */
 #pragma once
 #include <stddef.h>
 

@@ -8,8 +8,8 @@
 #include "quic/quic.h"
 #include "util/addr.h"
 
-/* A number for the connection that no other one of the endpoint has, until its slot was used 2^24
- * more times. The low half is the slot. */
+/* A number that identifies the connection in its endpoint. It repeats only after the slot was used
+ * 2^24 more times. The low half is the slot. */
 uint64_t rn_quic_conn_number(const struct rn_quic_conn *c);
 
 enum rn_quic_conn_phase {
@@ -28,7 +28,7 @@ struct rn_quic_conn_info {
   uint32_t server; /* 1: the peer dialled */
   uint32_t streams;
   uint32_t lost_packets;
-  uint32_t cipher_suite, group; /* of TLS, by their numbers there; 0 during the handshake */
+  uint32_t cipher_suite, group; /* IANA numbers of TLS; 0 during the handshake */
   uint64_t age_ns;              /* since its first datagram */
   uint64_t silent_ns;           /* since the last datagram that was read */
   uint64_t rtt_ns;              /* smoothed; 0 before the first sample */
@@ -46,7 +46,7 @@ uint32_t rn_quic_conns_next(const struct rn_quic *q, uint32_t from, bool *found,
 
 /* ---- qlog: JSON text sequences (RFC 7464) of draft-ietf-quic-qlog-main-schema-02 ----
  *
- * An endpoint logs one connection at a time. If the connection is there already, the log has its
+ * An endpoint logs one connection at a time. If the connection exists already, the log has its
  * datagrams, the bytes that they moved on each stream, the congestion state, and its end. If it is
  * logged from its first packet, ngtcp2 writes the log, with every packet and frame. */
 

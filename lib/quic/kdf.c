@@ -18,7 +18,7 @@
 /* One derivation. libssl makes a context for each, and hands over everything with it. */
 struct kdf {
   OSSL_LIB_CTX *lib;
-  EVP_KDF_CTX *openssl; /* does it, once something unusual was asked for; else NULL */
+  EVP_KDF_CTX *openssl; /* OpenSSL's own KDF, after an unusual request; else NULL */
 };
 
 /* ---- what is asked for: EVP_KDF-TLS13_KDF(7) ---- */

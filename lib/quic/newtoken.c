@@ -1,6 +1,6 @@
-/* lib/quic/newtoken.c: address tokens (RFC 9000 section 8.1.3): a server's NEW_TOKEN spares the
- * client the Retry of its next connection; a client keeps one for each of the servers it talked to
- * last, and uses it once. */
+/* lib/quic/newtoken.c: address tokens (RFC 9000 section 8.1.3). A server's NEW_TOKEN spares the
+ * client a Retry on its next connection. A client keeps one token for each recent server, and uses
+ * it once. */
 #include "quic/quic_priv.h"
 
 #include <string.h>

@@ -36,8 +36,8 @@ void overdue_answered(struct rn_quic_stream *s) {
 }
 
 /* When to send the next STOP_SENDING. Clients get time, because they end their half once they have
- * read the answer, and some take FIN after STOP_SENDING for a new stream. A client that uses up its
- * streams is asked sooner, so that it need not wait for new ones. */
+ * read the answer. Also, some mistake a FIN after STOP_SENDING for a new stream. A client that uses
+ * up its streams is asked sooner, so that it need not wait for new ones. */
 static uint64_t ask_at_ns(const struct rn_quic_conn *c) {
   if (rn_list_empty(&c->unfinished))
     return UINT64_MAX;

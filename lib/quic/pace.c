@@ -65,8 +65,8 @@ uint64_t pace_window(const struct rn_quic_config *cfg, uint64_t window) {
   return window < most ? window : most;
 }
 
-/* How much is given at a time: ngtcp2 tells the peer of credit when it is more than a quarter of
- * the window. */
+/* How much credit is given at a time. ngtcp2 tells the peer of new credit only when it exceeds a
+ * quarter of the window. */
 static uint64_t next_credit(const struct rn_quic_stream *s) {
   const ngtcp2_transport_params *p = ngtcp2_conn_get_local_transport_params2(s->conn->ng);
   const uint64_t window =
@@ -74,7 +74,7 @@ static uint64_t next_credit(const struct rn_quic_stream *s) {
   return s->own_credit <= window / 4 ? s->own_credit : window / 4 + 1;
 }
 
-/* When the peer may have that much. */
+/* When the peer may get next_credit(s). */
 static uint64_t due_ns(const struct rn_quic_stream *s) {
   const uint64_t rate = s->conn->q->cfg.max_stream_bandwidth;
   return rate != 0 ? s->credit_ns + time_of(next_credit(s), rate) : 0;
@@ -133,8 +133,8 @@ static void wake_senders(struct rn_quic_conn *c) {
   }
 }
 
-/* All wait for about as long, so only the first is looked at. Others may get their credit later,
- * but then more of it. */
+/* All streams wait about equally long, so only the first is checked. The others may get their
+ * credit late, but then get more. */
 static void wake_receivers(struct rn_quic_conn *c) {
   while (!rn_list_empty(&c->owing)) {
     struct rn_quic_stream *s = RN_LIST_ENTRY(c->owing.next, struct rn_quic_stream, credit_node);

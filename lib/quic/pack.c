@@ -1,7 +1,7 @@
 /* lib/quic/pack.c: an idle connection takes little memory.
  *
  * ngtcp2 has some 30 KB for a connection, and most of that is empty when no call is in progress.
- * After some silence we give back what ngtcp2 would make again by itself, and pack the rest into
+ * After some silence we free the parts that ngtcp2 can rebuild by itself, and pack the rest into
  * one block, without the zero bytes. The next datagram, timer or call unpacks it.
  *
  *   c->ng, and its blocks in c->blocks  --conn_pack-->  c->packed, the only one of c->blocks
@@ -10,11 +10,11 @@
  * Blocks come back at other addresses, so the pointers between them have to change. A word is a
  * pointer if it holds an address within these blocks. But a peer can choose numbers that look like
  * one, and would learn our addresses when they came back changed. So we know where ngtcp2 has
- * pointers. If one seems to be anywhere else, the connection stays as it is.
+ * pointers. If a word anywhere else looks like a pointer, the connection is not packed.
  *
  * A packed block is a sequence of codes, each with the bytes that belong to it:
  *
- *   0..127           one zero word more than that
+ *   0..127           a run of code + 1 zero words
  *   kind + 0..8      a word, and how many of its lowest bytes follow */
 #include "quic/brief.h"
 
@@ -39,12 +39,12 @@ enum kind {
 #define KIND_MASK 0xf0u
 
 struct packed {
-  ngtcp2_conn_info info; /* for those who ask meanwhile */
+  ngtcp2_conn_info info; /* answers conn_info while the connection is packed */
   uint64_t streams_left;
   uint64_t ends_ns; /* when the idle timeout ends the connection */
   uint32_t parts;
   uint16_t words[PARTS_MOST]; /* of each part */
-  uint8_t codes[];            /* and 8 bytes that nobody uses: words are read whole */
+  uint8_t codes[];            /* plus 8 spare bytes, because words are read whole */
 };
 
 /* ---- where ngtcp2 has pointers ---- */
@@ -156,8 +156,8 @@ static bool find_parts(struct packer *k, struct rn_quic_conn *c) {
   return true;
 }
 
-/* Whether the word is an address in a part, or just behind it: buffers point to their end. Another
- * part never begins there, because the heads of blocks lie between them. */
+/* Whether the word is an address in a part, or just past its end: buffers point to their end.
+ * Another part never begins there, because the heads of blocks lie between them. */
 static bool is_pointer(const struct packer *k, uint64_t word, uint64_t *out) {
   if (word < k->low || word > k->high)
     return false;
@@ -172,7 +172,7 @@ static bool is_pointer(const struct packer *k, uint64_t word, uint64_t *out) {
 }
 
 /* Whether ngtcp2 may have a pointer in this word of a part. Most parts are blocks of skip lists,
- * whose keys stand behind the pointers, or keys and connection IDs, which are smaller. */
+ * where the pointers come first. The other parts are keys and connection IDs, which are smaller. */
 static bool may_point(const struct packer *k, const struct part *p, size_t i) {
   if (p->word == (const uint64_t *)(const void *)k->ng)
     return i < CONN_WORDS && (k->map.bits[i / 64] >> i % 64 & 1) != 0;
@@ -214,9 +214,9 @@ static bool pack_part(struct packer *k, const struct part *p) {
   return true;
 }
 
-/* ---- before ---- */
+/* ---- before packing ---- */
 
-/* Nothing is on its way or waits for something, so nobody but c points to what ngtcp2 has, and its
+/* True if nothing is in flight or waiting. Then only c points into ngtcp2's memory, and ngtcp2's
  * pools of objects are not in use. */
 static bool is_quiet(const struct rn_quic_conn *c) {
   const ngtcp2_conn *ng = c->ng;
@@ -253,7 +253,7 @@ static void forget_sent(ngtcp2_rtb *sent) {
   sent->num_lost_pkts = sent->num_lost_ignore_pkts = 0;
 }
 
-/* Gives back what ngtcp2 makes again when it needs it. */
+/* Frees the parts that ngtcp2 rebuilds when it needs them. */
 static void empty_pools(ngtcp2_conn *ng) {
   forget_sent(&ng->pktns.rtb);
   ngtcp2_objalloc_clear(&ng->frc_objalloc);
@@ -268,7 +268,7 @@ static void empty_pools(ngtcp2_conn *ng) {
   memset(ng->rx.path_challenge.buf, 0, sizeof(ng->rx.path_challenge.buf));
 }
 
-/* ---- there and back ---- */
+/* ---- packing and unpacking ---- */
 
 static void wipe(struct rn_quic_conn *c, void *mem, size_t bytes) {
   explicit_bzero(mem, bytes); /* there are keys in it */
@@ -337,8 +337,9 @@ static const uint8_t *unpack_part(const uint8_t *at, const struct part *all, con
   return at;
 }
 
-/* Asks once for all that c needs when it is awake. If it got only a part, it would have to end. One
- * that ends gives everything back at once, so it always may. */
+/* Asks the heap's share once for all memory that c needs when unpacked. With only a part of it, c
+ * would have to end. A connection that is ending may always wake, because it frees everything at
+ * once. */
 static bool may_wake(struct rn_quic_conn *c) {
   uint32_t all = AWAKE_BYTES;
   for (uint32_t i = 0; i < c->packed->parts; i++)

@@ -1,4 +1,4 @@
-/* lib/quic/peer.c: whom the peer's certificate names. */
+/* lib/quic/peer.c: reads the names in the peer's certificate. */
 #include "quic/tls_pvt.h"
 
 #include <openssl/err.h>
@@ -57,6 +57,6 @@ int rn_tls_note_peer(struct rn_tls_conn *tc) {
   rn_identity_init(id, sha256);
   add_names(id, cert);
   tc->peer = id;
-  ERR_clear_error(); /* of names that cannot be read: SSL_get_error looks at the thread's queue */
+  ERR_clear_error(); /* errors of unreadable names; SSL_get_error would see them */
   return RN_OK;
 }

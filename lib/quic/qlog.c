@@ -1,7 +1,7 @@
 /* lib/quic/qlog.c: logs one connection.
  *
  * ngtcp2 can log a connection only from its first packet on; it then logs each packet. A connection
- * that is there already is logged from outside: datagrams, streams, and the congestion controller's
+ * that exists already is logged from outside: datagrams, streams, and the congestion controller's
  * state after each visit. */
 #include <inttypes.h>
 #include <stdarg.h>

@@ -11,8 +11,8 @@
  *
  * Threads: one lcore owns an endpoint and calls everything here. Nothing blocks.
  *
- * Memory: rn_quic_init reserves all of it, within rn_quic_limits. What would exceed a limit is
- * refused and counted.
+ * Memory: rn_quic_init reserves all of it, within rn_quic_limits. Anything that would exceed a
+ * limit is refused and counted.
  *
  * Events are called from within rn_quic_rx, rn_quic_tx, rn_quic_sign_done, rn_quic_close_all and
  * timers. An event may call every rn_quic_stream_* and rn_quic_conn_* function, but not rx, tx,
@@ -66,8 +66,8 @@ struct rn_quic_close {
   } kind;
   bool app;      /* code is an application code (frame 0x1d), else a transport code (0x1c) */
   uint64_t code; /* RFC 9000 section 20 */
-  /* If we closed it because a pool ran short of which its client held the most: the name of the
-   * pool (rn_share_config.name). Else NULL. */
+  /* If we closed it because a pool ran short and its client held the most: the name of that pool
+   * (rn_share_config.name). Else NULL. */
   const char *pool;
 };
 
@@ -95,8 +95,8 @@ struct rn_quic_stream_events {
 
   void (*reset)(void *owner, struct rn_quic_stream *s, uint64_t code); /* peer gave up sending */
   /* The peer wants no more data from us (STOP_SENDING). The event comes only with the next write:
-   * published servers send STOP_SENDING along with a complete answer, when it does not matter any
-   * more. A stream that has nothing to write and has received everything is closed instead. */
+   * servers of the Rust crate send STOP_SENDING with every complete answer, where it means nothing.
+   * A stream that has nothing to write and has received everything is closed instead. */
   void (*stop)(void *owner, struct rn_quic_stream *s);
   /* Comes after a write returned RN_ERR_AGAIN: at least half of the send limit is free again, or
    * there are send segments again for the refused bytes. Other streams may take those segments
@@ -111,7 +111,7 @@ extern const struct rn_quic_stream_events rn_quic_stream_ignored;
 
 struct rn_quic_events {
   void (*conn_ready)(void *app, struct rn_quic_conn *c);
-  /* Last event of a connection; all its streams have had stream_closed before. c is invalid when
+  /* Last event of a connection; all its streams have had their event `closed`. c is invalid when
    * this returns. */
   void (*conn_closed)(void *app, struct rn_quic_conn *c, const struct rn_quic_close *why);
   /* The peer lets us open more streams, after rn_quic_stream_open returned RN_ERR_AGAIN. */
@@ -131,9 +131,9 @@ struct rn_quic_events {
   void (*versions)(void *app, const struct rn_dgram *d);
 };
 
-/* Spreads Initials with a connection ID of the client's choice over the lcores. Needed where the
- * port does not bring all packets of a client to one lcore: all datagrams of a first flight must
- * meet. lcores 0 or 1: Initials stay where they arrive. */
+/* Spreads Initials over the lcores, by the connection ID that the client chose. All datagrams of a
+ * first flight must reach the same lcore, and not every port ensures that. lcores 0 or 1: Initials
+ * stay where they arrive. */
 struct rn_quic_spread {
   uint8_t lcores;  /* of this node; an Initial belongs to number siphash(key, DCID) mod lcores */
   uint8_t key[16]; /* the same on all lcores; random, so that clients cannot aim */
@@ -151,12 +151,14 @@ struct rn_quic_limits {
 };
 #define RN_QUIC_SEG_BYTES 256
 
-/* The first connection takes a span of 64 KiB for each size of object that ngtcp2 makes: 16 as a
- * client, 17 as a server, and one for idle connections: 1,152 KiB. The rest of the 2 MiB is for the
- * sizes that only lost packets or a Retry need; tests/unit/quic/test_least_heap.c. */
+/* The first connection takes 1,152 KiB: a span of 64 KiB for each size of object that ngtcp2 makes.
+ * There are 16 sizes as a client, 17 as a server, and one for idle connections. The rest of the 2
+ * MiB is for the sizes that only lost packets or a Retry need;
+ * tests/unit/quic/test_least_heap.c. */
 #define RN_QUIC_HEAP_BYTES_MIN ((size_t)2 << 20)
-/* Heap of the first connection, and of each further one: 4 KiB while it is idle, up to 45 KiB else.
- * So a fifth of all may be at work at the same time; tests/unit/quic/test_least_heap.c. */
+/* Heap of the first connection, and the average for each further one. A connection takes 4 KiB
+ * while idle, else up to 45 KiB. So a fifth of all may be busy at the same time;
+ * tests/unit/quic/test_least_heap.c. */
 #define RN_QUIC_HEAP_BYTES_FIRST ((size_t)1152 << 10)
 #define RN_QUIC_HEAP_BYTES_EACH  ((size_t)12 << 10)
 
@@ -171,8 +173,8 @@ struct rn_quic_config {
   enum rn_quic_retry retry;
   uint64_t idle_timeout_ns; /* 0: none */
   uint64_t keep_alive_ns;   /* sends a PING after this much silence; 0: never */
-  /* Connections without streams are packed after this much silence: they take an eighth of the
-   * memory then, and some microseconds more for the next datagram; 0: never. */
+  /* Connections without streams are packed after this much silence (pack.c); 0: never. They then
+   * take an eighth of the memory, and their next datagram takes some microseconds longer. */
   uint64_t pack_after_ns;
   uint64_t handshake_timeout_ns; /* > 0 */
   /* Of a handshake that waits for a signature; 0: as long as the handshake may take. */
@@ -183,8 +185,8 @@ struct rn_quic_config {
   uint64_t stream_window;     /* initial_max_stream_data_*, bytes */
   uint64_t own_stream_window; /* the same for streams that we open; 0: stream_window */
   uint64_t max_streams_bidi;  /* concurrent, of a client on one connection */
-  /* Bytes/s on a stream, in each direction; 0: no limit. The peer may send at once what that allows
-   * in 260 ms, or 16 KiB if that is more. The windows above are smaller if necessary. */
+  /* Bytes/s on a stream, in each direction; 0: no limit. The peer may send a burst of 260 ms at
+   * this rate, or of 16 KiB if that is more. The windows above are reduced to fit. */
   uint64_t max_stream_bandwidth;
   /* How long a peer's stream may stand still: opened without a byte, or with an answer that the
    * peer does not read; 0: for ever. */
@@ -227,7 +229,7 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
  * changed. */
 int rn_quic_configure(struct rn_quic *q, const struct rn_quic_config *cfg);
 
-/* Sets the wall clock. Tokens carry its time, because other nodes read them, and we after a
+/* Sets the wall clock. Tokens carry its time, because other nodes read them, and so do we after a
  * restart. Until the first call, now_ns is used in its place. Call this again now and then: the
  * wall clock may be adjusted. */
 void rn_quic_set_wall(struct rn_quic *q, uint64_t now_ns, uint64_t wall_ns);
@@ -235,8 +237,8 @@ void rn_quic_set_wall(struct rn_quic *q, uint64_t now_ns, uint64_t wall_ns);
 /* From now on understands connection IDs, tokens and tickets that were made with these keys, too.
  * The keys are copied. Connection IDs are understood for the 32 newest epochs: connections that
  * still hold an ID of an older epoch are closed with application code 0. RN_OK, also if the keys
- * are here already; RN_ERR_EXIST: this epoch has other keys here; RN_ERR_LIMIT: all epochs here are
- * newer; RN_ERR_CRYPTO. */
+ * are here already; RN_ERR_EXIST: this epoch has other keys here; RN_ERR_LIMIT: the table is full
+ * and its epochs are newer; RN_ERR_CRYPTO. */
 int rn_quic_keys_add(struct rn_quic *q, uint64_t now_ns, const struct rn_secret_keys *keys);
 
 /* From now on makes connection IDs, tokens and tickets with this epoch's keys. Refuses tokens and
@@ -267,8 +269,8 @@ void rn_quic_sign_done(struct rn_quic *q, uint64_t now_ns, uint64_t job, int err
  * waiting. */
 void rn_quic_sign_again(struct rn_quic *q, uint64_t now_ns);
 
-/* Calls give_back for whole pages that are free again, after there were many connections. Returns
- * how many bytes they have. For housekeeping. */
+/* Calls give_back for whole pages of the heap that have become free, as after a peak of
+ * connections. Returns their total bytes. For housekeeping. */
 size_t rn_quic_give_back(struct rn_quic *q, void (*give_back)(void *mem, size_t n));
 
 /* The counters so far. The pointer stays valid; each call brings the gauges up to date. */
@@ -315,11 +317,11 @@ int rn_quic_connect_tls(struct rn_quic *q, uint64_t now_ns, const struct rn_path
  * rn_quic_tx returns, never from within this call. The last one is conn_closed. */
 void rn_quic_conn_close(struct rn_quic_conn *c, uint64_t code);
 
-/* The connection's number among those of its endpoint, 0..rn_quic_limits.conns-1, as long as it
- * lives: the holder in a share of a pool that belongs to all connections (util/share.h). */
+/* The connection's index in its endpoint, 0..rn_quic_limits.conns-1; fixed while it lives. It
+ * serves as the holder in shares of pools that all connections use (util/share.h). */
 uint32_t rn_quic_conn_idx(const struct rn_quic_conn *c);
-/* For rn_share_config.make_room, with the endpoint as ctx: the client's connection that holds most
- * of the pool is closed with RN_QUIC_EXCESSIVE_LOAD before the next rn_quic_tx returns. It is
+/* For rn_share_config.make_room, with the endpoint as ctx: closes the accepted connection that
+ * holds most of the pool, with RN_QUIC_EXCESSIVE_LOAD, before the next rn_quic_tx returns. It is
  * counted in rn_share.ended. */
 rn_share_make_room rn_quic_make_room;
 #define RN_QUIC_EXCESSIVE_LOAD 0x107 /* H3_EXCESSIVE_LOAD, RFC 9114 section 8.1 */
@@ -333,7 +335,7 @@ void rn_quic_close_all(struct rn_quic *q, uint64_t now_ns, uint64_t code);
 int rn_quic_conn_migrate(struct rn_quic_conn *c, uint64_t now_ns, const struct rn_addr *local);
 
 /* Starts a key update, RFC 9001 section 6. RN_OK, or RN_ERR_STATE before the handshake is confirmed
- * and while the last one is not yet acknowledged. */
+ * and while the last update is not yet acknowledged. */
 int rn_quic_conn_update_keys(struct rn_quic_conn *c, uint64_t now_ns);
 
 /* Whether the endpoint's send buffers have room for len bytes now. */
@@ -359,8 +361,8 @@ uint64_t rn_quic_conn_heard_ns(const struct rn_quic_conn *c);
 /* The names of the peer's certificate (util/identity.h). NULL: the peer has none, or the handshake
  * is not completed. Valid as long as c. */
 struct rn_identity *rn_quic_conn_peer(const struct rn_quic_conn *c);
-/* What c has received is acknowledged with the next rn_quic_tx, without waiting for other data to
- * send: for a client that will not run for a while. */
+/* Acknowledges everything that c has received with the next rn_quic_tx, without waiting for data to
+ * send. For a client that will not run for a while. */
 void rn_quic_conn_ack(struct rn_quic_conn *c);
 /* Sends a PING after this much silence, on this connection alone; 0: never. */
 void rn_quic_conn_keep_alive(struct rn_quic_conn *c, uint64_t interval_ns);
@@ -388,8 +390,8 @@ void rn_quic_stream_own(struct rn_quic_stream *s, const struct rn_quic_stream_ev
 void *rn_quic_stream_owner(const struct rn_quic_stream *s);
 
 /* Queues a copy of len bytes (0 is fine), all or nothing; fin ends the sending side with the last
- * of them. RN_OK; RN_ERR_AGAIN when send_bytes are queued already or segments ran out
- * (stream_writable follows); RN_ERR_LIMIT when it is more than all segments of the endpoint hold;
+ * of them. RN_OK; RN_ERR_AGAIN when send_bytes are queued already or segments ran out (the event
+ * `writable` follows); RN_ERR_LIMIT when it is more than all segments of the endpoint hold;
  * RN_ERR_CLOSED after fin, reset or STOP_SENDING. A stream with nothing queued takes any len for
  * which there are segments. */
 int rn_quic_stream_write(struct rn_quic_stream *s, const void *data, size_t len, bool fin);
@@ -402,8 +404,8 @@ struct rn_quic_part {
 int rn_quic_stream_writev(struct rn_quic_stream *s, const struct rn_quic_part *parts, size_t count,
                           bool fin);
 
-/* The same for a small message that is all the stream ever sends: the caller writes its len
- * bytes to *out at once. Also RN_ERR_TOOBIG: use rn_quic_stream_write. */
+/* The same for a small message, if the stream sends nothing else: the caller writes its len bytes
+ * to *out at once. Also RN_ERR_TOOBIG: use rn_quic_stream_write. */
 int rn_quic_stream_message(struct rn_quic_stream *s, size_t len, uint8_t **out);
 
 /* The same without a copy: data stays unchanged until release(arg) is called, which happens exactly
@@ -412,13 +414,12 @@ int rn_quic_stream_write_ref(struct rn_quic_stream *s, const void *data, size_t 
                              void (*release)(void *arg), void *arg);
 
 /* From now on queued bytes begin in a packet of their own, so that as much as fits a packet goes
- * out in one STREAM frame. For readers that take the first piece for the whole (docs/protocol.md,
- * "Gossip"). About 1,140 bytes fit on any path. */
+ * out in one STREAM frame. For readers that mistake the first piece for the whole message
+ * (docs/protocol.md, "Gossip"). About 1,140 bytes fit on any path. */
 void rn_quic_stream_keep_whole(struct rn_quic_stream *s);
 
-/* From now on the bytes queued on s, old and new, count against c's share of the send segments, as
- * if they were c's own: for bytes that are passed on. c must not end before s has another payer, or
- * its queue is empty. */
+/* For forwarded bytes: from now on all bytes queued on s, old and new, count against c's share of
+ * the send segments. c must not end before s has another payer, or its queue is empty. */
 void rn_quic_stream_paid_by(struct rn_quic_stream *s, const struct rn_quic_conn *c);
 
 /* Bytes queued and not acknowledged. */
@@ -431,7 +432,7 @@ void rn_quic_stream_consume(struct rn_quic_stream *s, size_t n);
 void rn_quic_stream_consume_conn(struct rn_quic_stream *s, size_t n);
 void rn_quic_stream_consume_own(struct rn_quic_stream *s, size_t n);
 
-/* Gives up sending (RESET_STREAM), or asks the peer to (STOP_SENDING); RFC 9000 sections 3.3 and
- * 3.5. Idempotent. */
+/* Gives up sending (RESET_STREAM), or asks the peer to stop sending (STOP_SENDING); RFC 9000
+ * sections 3.3 and 3.5. Idempotent. */
 void rn_quic_stream_reset(struct rn_quic_stream *s, uint64_t code);
 void rn_quic_stream_stop(struct rn_quic_stream *s, uint64_t code);

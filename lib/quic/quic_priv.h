@@ -74,10 +74,10 @@ struct seg {
   struct seg *next;
   const uint8_t *base;
   union {
-    uint64_t end;           /* stream offset behind the last byte */
+    uint64_t end;           /* stream offset after the last byte */
     struct {                /* in conn->frames and conn->flights */
       uint32_t frame_bytes; /* of the frame that begins here; 0: none does */
-      uint32_t streams;     /* that the peer may open when this is sent */
+      uint32_t streams;     /* new streams that the peer may open once this is sent */
     };
   };
   union {
@@ -85,7 +85,7 @@ struct seg {
       void (*release)(void *arg);
       void *arg;
     };
-    struct rn_list flight; /* the first one of a packet: in conn->flights */
+    struct rn_list flight; /* in conn->flights, if this is a packet's first segment */
   };
   uint32_t len;
   uint32_t cap; /* of bytes[]; 0 for a reference */
@@ -113,25 +113,25 @@ struct rn_quic_stream {
   bool owing : 1;      /* pace.c: in conn->owing */
   bool heard;          /* bytes of it have come in order */
   bool reset_told;     /* overdue.c: the application was told that the peer has reset it */
-  uint8_t still;       /* overdue.c: looks since anything moved */
+  uint8_t still;       /* overdue.c: checks since anything moved */
   uint16_t payer;      /* slot of the connection whose share its segments count against */
-  uint32_t seen_acked; /* overdue.c: acked, modulo 2^32, at its last look */
-  uint64_t queued_end; /* stream offset behind the last byte queued */
+  uint32_t seen_acked; /* overdue.c: `acked` at the last check, modulo 2^32 */
+  uint64_t queued_end; /* stream offset after the last byte queued */
   uint64_t acked;      /* stream offset below which all is acknowledged */
   void *user;
   uint64_t pace_ns;    /* max_stream_bandwidth: nothing is sent before this time */
-  uint64_t credit_ns;  /* pace.c: up to when the stream's rate is used up by credit of the peer */
+  uint64_t credit_ns;  /* pace.c: the credit given so far uses up the rate until this time */
   uint32_t rx_bytes;   /* brief: bytes received */
-  uint32_t own_credit; /* bytes that the application has taken, and the peer has no credit for */
+  uint32_t own_credit; /* bytes that the application took, not yet given back as credit */
 
-  struct rn_list ready_node; /* in conn->ready, blocked or starved, or linked to itself */
+  struct rn_list ready_node; /* in conn->ready, blocked, starved or paced, or linked to itself */
   const struct rn_quic_stream_events *ev;
   void *owner; /* first argument of ev's functions */
   int64_t id;
   struct rn_quic_conn *conn;
   struct rn_list conn_node; /* in conn->streams */
   union {
-    struct rn_quic_stream *brief_next; /* brief: the next one in its cell of rn_quic.brief */
+    struct rn_quic_stream *brief_next; /* brief: the next stream in its cell of rn_quic.brief */
     struct rn_list credit_node;        /* owing: in conn->owing */
   };
   /* In conn->seg_waiting; after FIN is queued, in conn->unfinished, stopped or complete; or linked
@@ -140,7 +140,7 @@ struct rn_quic_stream {
   union {
     struct {               /* seg_waiting */
       uint32_t wait_bytes; /* of the refused write */
-      uint32_t seg_look;   /* rn_quic.seg_look when segwait.c looked at it last */
+      uint32_t seg_look;   /* rn_quic.seg_look when segwait.c last checked it */
     };
     uint64_t end_ns; /* unfinished, stopped: since when */
   };
@@ -160,7 +160,7 @@ enum conn_state {
 struct rn_quic_conn {
   ngtcp2_conn *ng;       /* NULL while packed, and in CLOSING, DRAINING, FREE */
   struct packed *packed; /* pack.c: READY, but nothing happens; NULL: it is not packed */
-  uint64_t pack_at_ns;   /* it could not be packed: the next try is then */
+  uint64_t pack_at_ns;   /* after packing failed: the time of the next try */
   uint32_t granted;      /* bytes of memory that conn_unpack has asked for already */
   struct rn_quic *q;
   struct rn_list dirty_node;
@@ -168,7 +168,7 @@ struct rn_quic_conn {
   struct rn_list blocked; /* streams that the connection's flow control stopped */
   struct rn_list starved; /* streams that their own flow control stopped */
   struct rn_list paced;   /* streams that max_stream_bandwidth stopped */
-  struct rn_list owing;   /* streams whose peer gets credit later, because of it */
+  struct rn_list owing;   /* streams whose credit max_stream_bandwidth holds back */
   struct rn_list streams; /* all */
   const struct rn_quic_stream_events *stream_ev; /* of streams that will be opened */
   void *stream_owner;
@@ -190,19 +190,20 @@ struct rn_quic_conn {
   /* An assertion of ngtcp2 failed in a call by the application: rn_quic_tx abandons the
    * connection. */
   bool broken : 1;
-  bool used : 1;      /* the client has opened a stream since admit.c looked last */
-  bool no_memory : 1; /* ngtcp2 had none for a stream of brief.c: conn_settle ends the connection */
+  bool used : 1;      /* the client has opened a stream since admit.c's last check */
+  /* ngtcp2 had no memory to take over a brief stream: conn_settle ends the connection. */
+  bool no_memory : 1;
   uint64_t close_code;
   const char *close_pool;     /* rn_quic_close.pool */
   uint64_t pace_at_ns;        /* when to call pace_wake; UINT64_MAX: never */
-  uint32_t streams_withheld;  /* closed streams of the peer that it got no new credit for yet */
+  uint32_t streams_withheld;  /* closed streams of the peer, not yet given back as credit */
   struct rn_list credit_node; /* in rn_quic.credit_queue, or linked to itself */
   void *user;
   struct rn_tls_conn tls;
 
   uint64_t keep_alive_ns; /* 0: none */
   uint64_t born_ns;
-  uint32_t born_epoch; /* of the secret: its connection IDs are of this one or of later ones */
+  uint32_t born_epoch; /* of the secret; no connection ID of this connection is older */
   uint64_t heard_ns;   /* when the last datagram was read */
   struct rn_path path; /* the one in use; sockaddr form beside it to compare quickly */
   union sockaddr_any path_local, path_remote;
@@ -225,7 +226,7 @@ struct rn_quic_conn {
   struct rn_list seg_waiting; /* streams whose write was refused for lack of segments */
   struct rn_list queue_node;  /* seg_waiting not empty: in rn_quic.seg_queue or seg_seen */
   uint64_t read_bytes; /* acknowledged bytes of the segments that count against this connection */
-  uint64_t read_ns;    /* room.c: when it last looked whether the peer reads; 0: never */
+  uint64_t read_ns;    /* room.c: time of the last check whether the peer reads; 0: never */
   uint64_t read_seen;  /* room.c: read_bytes then */
 
   struct rn_list unfinished; /* the peer's streams that we answered and it did not end */
@@ -257,7 +258,7 @@ struct kept_token {
 
 struct rn_quic {
   struct rn_wheel *wheel; /* the owner's */
-  uint64_t wall_ahead_ns; /* the wall clock's lead over the wheel's; modulo 2^64 */
+  uint64_t wall_ahead_ns; /* wall clock minus the wheel's clock, modulo 2^64 */
   struct rn_quic_limits lim;
   struct rn_quic_config cfg;
   const struct rn_quic_events *ev;
@@ -277,12 +278,13 @@ struct rn_quic {
   struct rn_list dirty;     /* connections that may have something to send, oldest first */
   struct rn_list lingering; /* connections that ended and keep their slot for 3 PTO, oldest first */
   struct rn_list signing;   /* connections that wait for a signature */
-  /* Connections with streams that wait for segments: to be looked at, and looked at in vain. */
+  /* Connections with streams that wait for segments: still to be checked, and checked without
+   * success. */
   struct rn_list seg_queue, seg_seen;
-  /* Connections that get no credit for new streams before stream objects are no longer short. */
+  /* Connections that get no credit for new streams while stream objects are short. */
   struct rn_list credit_queue;
-  bool segs_freed;            /* since seg_look: look at all of them again */
-  uint32_t seg_look;          /* how often segwait.c began to look at all of them, modulo 2^32 */
+  bool segs_freed;            /* segments came back: check all waiting streams again */
+  uint32_t seg_look;          /* rounds of checks that segwait.c has begun, modulo 2^32 */
   struct rn_quic_conn *conns; /* lim.conns of them, by slot */
   uint32_t credit_batch;      /* streams that a peer gets credit for at once */
   uint32_t conn_free;         /* head of the free list, or UINT32_MAX */
@@ -301,15 +303,15 @@ struct rn_quic {
   uint16_t *prefix_of;
   uint64_t prefix_sums[RN_QUIC_PREFIXES]; /* room.c: what each prefix holds of a pool */
   struct rn_list opening; /* accepted connections in their handshake, oldest first */
-  uint32_t hand;      /* admit.c: the slot to look at next for a connection that is not in use */
-  uint32_t pack_hand; /* pack.c: the slot to look at next for one to pack */
+  uint32_t hand;      /* admit.c: clock hand, the next slot to check for an unused connection */
+  uint32_t pack_hand; /* pack.c: clock hand, the next slot to check for packing */
   struct rn_cidmap *initials;     /* (client DCID, client address) -> slot, or INITIAL_QUEUED */
   struct rn_cidmap *reset_tokens; /* stateless reset token of a connection ID that we use -> slot */
 
   struct admit *admit;            /* Initials that wait for their turn */
   struct rn_timer admit_timer;    /* set while there are any */
-  struct rn_bucket answers;       /* stateless ones, per second */
-  struct rn_bucket other_answers; /* the same without Retry: half as many */
+  struct rn_bucket answers;       /* rate of stateless answers */
+  struct rn_bucket other_answers; /* rate of those that are not a Retry: half as high */
 
   struct kept_token kept_tokens[RN_QUIC_KEPT_TOKENS];
   uint32_t kept_next; /* written next */
@@ -331,7 +333,7 @@ struct rn_quic {
 static inline uint64_t clock_ns(const struct rn_quic *q) { return rn_wheel_now(q->wheel); }
 
 /* conn.c */
-/* odcid: set when the client answered a Retry. token: the verdict on hd's token. */
+/* The verdict on an Initial's token. conn_accept reads odcid only with TOKEN_RETRY. */
 enum token_verdict { TOKEN_NONE, TOKEN_RETRY, TOKEN_ADDRESS, TOKEN_BAD };
 int conn_accept(struct rn_quic *q, const ngtcp2_pkt_hd *hd, enum token_verdict token,
                 const ngtcp2_cid *odcid, const struct rn_path *path, struct rn_quic_conn **out);
@@ -429,8 +431,8 @@ void newtoken_use(struct rn_quic *q, const struct rn_addr *server, ngtcp2_settin
 
 /* conn_mem.c */
 void conn_mem_init(struct rn_quic_conn *c);
-/* A block for pack.c, which gives back more in a moment: so no share limits it. NULL: there is no
- * memory. */
+/* A block for pack.c. No share limits it, because pack.c frees more than that right afterwards.
+ * NULL: there is no memory. */
 void *conn_mem_spare(struct rn_quic_conn *c, size_t size);
 struct conn_block {
   void *mem;
@@ -456,12 +458,13 @@ void stream_give(struct rn_quic_stream *s);
 size_t stream_gather(const struct rn_quic_stream *s, ngtcp2_vec vec[RN_QUIC_VEC_MAX], bool *fin);
 void stream_sent(struct rn_quic_stream *s, size_t bytes, bool fin);
 void stream_acked(struct rn_quic_stream *s, uint64_t upto);
-/* All that s had queued was sent, with FIN, and its segments belong to somebody else. */
+/* Notes that all queued bytes of s count as sent, with FIN. The caller has taken over its
+ * segments. */
 void stream_sent_whole(struct rn_quic_stream *s);
 /* Gives g back, which counts against the connection in slot `payer`. */
 void seg_give(struct rn_quic *q, uint32_t payer, struct seg *g);
 /* Copies the bytes, at most 1,280, to a segment of the smallest size that holds them. Its `payer`
- * may be above its share. NULL: there is none. */
+ * may be above its share. NULL: no segment is free. */
 struct seg *seg_keep(struct rn_quic *q, uint32_t payer, const uint8_t *bytes, size_t len);
 /* ngtcp2 takes nothing more for s: the peer sent STOP_SENDING. */
 void stream_stopped(struct rn_quic_stream *s);
@@ -500,7 +503,7 @@ static inline void pace_forget(struct rn_quic_stream *s) {
 }
 
 /* segwait.c */
-/* s has no segments for len bytes, and gets stream_writable when there are some. */
+/* s has no segments for len bytes, and gets the event `writable` when there are some. */
 void segwait_join(struct rn_quic_stream *s, size_t len);
 void segwait_left(struct rn_quic_stream *s);
 /* Takes s->wait_node out of the list that it is in. */
@@ -518,8 +521,8 @@ void segwait_tell(struct rn_quic *q);
 /* overdue.c */
 /* The last byte of s was sent, and the peer has not ended its half. */
 void overdue_answered(struct rn_quic_stream *s);
-/* Call this when c has written what it may. at_ns: its next expiry. Returns when to call it again,
- * at the latest at_ns. */
+/* Call this after c has written all that it may. at_ns: its next expiry. Returns when to call it
+ * again, at the latest at_ns. */
 uint64_t overdue_watch(struct rn_quic_conn *c, uint64_t at_ns);
 /* The peer has ended its half, or s is gone. */
 static inline void overdue_leave(struct rn_quic_stream *s) {
@@ -528,13 +531,13 @@ static inline void overdue_leave(struct rn_quic_stream *s) {
 }
 
 /* pack.c */
-/* Call this when c has written what it may. at_ns: its next expiry. Packs c if it is idle. Returns
- * when to call this again, at the latest at_ns. */
+/* Call this after c has written all that it may. at_ns: its next expiry. Packs c if it is idle.
+ * Returns when to call this again, at the latest at_ns. */
 uint64_t pack_watch(struct rn_quic_conn *c, uint64_t at_ns);
 /* While more than half of the heap is in use, has rn_quic_tx visit connections that can be packed
  * soon. */
 void pack_sooner(struct rn_quic *q);
-/* Use conn_awake. False: there is no memory; the timer tries again. */
+/* Unpacks c; call it through conn_awake. False: there is no memory; the timer tries again. */
 bool conn_unpack(struct rn_quic_conn *c);
 /* Whether c->ng can be used, for a connection that is alive. */
 static inline bool conn_awake(struct rn_quic_conn *c) {
@@ -543,7 +546,7 @@ static inline bool conn_awake(struct rn_quic_conn *c) {
 static inline bool conn_is_alive(const struct rn_quic_conn *c) {
   return c->ng != NULL || c->packed != NULL;
 }
-/* What ngtcp2 said when c was packed. */
+/* The values that ngtcp2 reported when c was packed. */
 const ngtcp2_conn_info *packed_info(const struct rn_quic_conn *c);
 uint64_t packed_streams_left(const struct rn_quic_conn *c);
 
@@ -555,7 +558,7 @@ void path_to_native(const struct rn_path *p, struct native_path *out);
 void path_of_packet(const struct rn_quic_conn *c, const ngtcp2_path *np, struct rn_path *out);
 void path_adopt(struct rn_quic_conn *c, const ngtcp2_path *np);
 
-/* qlog.c: datagram, moved and metrics for connections that are logged only. */
+/* qlog.c. Call qlog_datagram, qlog_moved and qlog_metrics only if c->logged. */
 /* c is about to be made for a client at path->remote. */
 void qlog_offer(struct rn_quic_conn *c, const struct rn_path *path, ngtcp2_settings *s);
 /* what: "sent" or "received" */

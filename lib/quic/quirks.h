@@ -1,4 +1,4 @@
-/* lib/quic/quirks.h: what we do because of ngtcp2 1.25.0, and what would end it.
+/* lib/quic/quirks.h: our workarounds for ngtcp2 1.25.0, and which change there would end each.
  *
  * Where a few lines in ngtcp2 are enough, we edit it: subprojects/packagefiles/ngtcp2/edits.py.
  * This is the rest:

@@ -105,7 +105,7 @@ static struct rn_vneg_lcore lcore_in(uint32_t version) {
   return (struct rn_vneg_lcore){ .idx = (uint8_t)idx, .count = (uint8_t)count };
 }
 
-/* The connection IDs change places: an empty one, and ours. */
+/* The answer swaps the connection IDs: first an empty one, then our id. */
 bool rn_version_answers(uint64_t id, const uint8_t *packet, size_t len) {
   return len >= 7 + sizeof(id) && packet[5] == 0 && packet[6] == sizeof(id) &&
          memcmp(packet + 7, &id, sizeof(id)) == 0;

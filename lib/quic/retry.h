@@ -43,8 +43,9 @@ struct rn_vneg_lcore {
 size_t rn_vneg_write(const struct rn_retry_cid *dcid, const struct rn_retry_cid *scid, uint8_t rnd,
                      struct rn_vneg_lcore from, uint8_t *out, size_t cap);
 
-/* The lcore that sent a Version Negotiation packet. Another server than ours usually counts as a
- * node with one lcore. Any bytes are safe. In the result idx is below count, or count is 16. */
+/* The lcore that sent a Version Negotiation packet. A server of another implementation usually
+ * counts as a node with one lcore. Any bytes are safe. In the result idx is below count, or count
+ * is 16. */
 struct rn_vneg_lcore rn_vneg_read(const uint8_t *packet, size_t len);
 
 #define RN_VERSION_ASK_BYTES 1200u /* below that servers need not answer, RFC 9000 section 14.1 */

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-/* A peer reads if it acknowledges a sixteenth of what it holds within this time. Its segments come
- * back by themselves. */
+/* A peer "reads" if it acknowledges a sixteenth of the bytes in its segments within this time. Its
+ * segments then come back by themselves. */
 #define READS_NS    UINT64_C(1000000000)
 #define READS_SHARE 16u
 
@@ -16,8 +16,8 @@ static bool may_end(const struct rn_quic *q, uint32_t slot) {
   return conn_is_alive(c) && !c->close_wanted;
 }
 
-/* True at the second call for the connection at the earliest. This is called only when segments run
- * short, so it costs nothing otherwise. */
+/* Compares with the previous call for this connection, so the first call returns false. It is
+ * called only when segments run short, and costs nothing otherwise. */
 static bool does_not_read(const struct rn_quic *q, uint32_t slot) {
   struct rn_quic_conn *c = &q->conns[slot];
   const uint64_t since_ns = clock_ns(q) - c->read_ns;

@@ -1,10 +1,10 @@
 /* lib/quic/segwait.c: streams whose write was refused because no send segment was left for their
  * connection.
  *
- * Such a stream may have nothing on its way, so that no acknowledgement would tell it to go on.
- * Segments come back from other streams, of any connection. So connections with waiting streams are
- * in one queue, and are checked in turn after segments came back. A connection that has its share
- * already does not keep the others waiting.
+ * Such a stream may have nothing in flight, so no acknowledgement would tell it to go on. Segments
+ * come back from other streams, of any connection. So connections with waiting streams are in one
+ * queue, and are checked in turn after segments came back. A connection that has its share already
+ * does not keep the others waiting.
  *
  *   seg_seen --segments came back--> seg_queue --none of its streams can go on--> seg_seen
  *

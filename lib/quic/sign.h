@@ -1,7 +1,7 @@
-/* lib/quic/sign.h: a private key that is not here.
+/* lib/quic/sign.h: signs with a private key that another process holds.
  *
- * An OpenSSL provider whose keys hold the public part only, and whose signing operation hands out
- * what is to be signed and pauses the handshake (an ASYNC job) until the answer has come:
+ * This is an OpenSSL provider whose keys hold only the public part. Its signing operation hands out
+ * the bytes to sign, and pauses the handshake (an ASYNC job) until the answer has come:
  *
  *   SSL_do_handshake -> CertificateVerify -> EVP_DigestSign -> our digest_sign
  *        <------ SSL_ERROR_WANT_ASYNC ------- ASYNC_pause_job: *slot = the job
@@ -30,7 +30,7 @@ struct rn_sign_job {
 
 struct rn_sign; /* the provider in one library context */
 
-/* What the default properties of a library context have to prefer, so that only keys of rn_sign_key
+/* The property that a library context has to prefer by default, so that only keys of rn_sign_key
  * belong to this provider. */
 #define RN_SIGN_AVOID "rpcnet.remote=no"
 

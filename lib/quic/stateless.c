@@ -13,7 +13,7 @@
 #define RETRY_LIFETIME_NS UINT64_C(10000000000)
 
 /* Answers other than Retry may take at most half of the rate and of the ring: any datagram of a few
- * bytes asks for one. While Retry is on, no client can connect without its Retry. */
+ * bytes can provoke one. While Retry is on, no client can connect without its Retry. */
 enum reply_kind { REPLY_RETRY, REPLY_OTHER };
 
 static bool rate_allows(struct rn_quic *q, enum reply_kind kind) {

@@ -22,10 +22,10 @@ static_assert(sizeof(struct rn_quic_stream) <= 192, "a stream has three cache li
 
 /* ---- segments ---- */
 
-/* Segments that a stream with queued bytes leaves to the other streams of its connection, which
- * have none queued. 0 while the connection holds few. One connection may carry the calls of many
- * clients, as a director's does: a client that reads nothing must not keep the others from their
- * answers. */
+/* How many segments a stream with queued bytes must leave for the streams of its connection that
+ * have none queued. 0 while the connection holds few segments. One connection may carry the calls
+ * of many clients, as a director's does: a client that reads nothing must not keep the others from
+ * their answers. */
 static inline uint64_t left_to_others(const struct rn_quic_stream *s,
                                       const struct rn_share *share) {
   return s->head != NULL && share->held[s->payer] > share->small ? share->total / 16 : 0;
@@ -137,8 +137,8 @@ static void seg_give_chain(struct rn_quic_stream *s, struct seg *g) {
 
 /* ---- life ---- */
 
-/* No share limits the streams that we open, as that is our own decision. Nor does one limit what we
- * send on them, except after rn_quic_stream_paid_by. */
+/* No share limits the streams that we open, as that is our own decision. Nor does a share limit the
+ * bytes that we send on them, except after rn_quic_stream_paid_by. */
 struct rn_quic_stream *stream_new(struct rn_quic_conn *c, int64_t id, bool local) {
   struct rn_share *share = c->q->stream_share;
   if (!local && !rn_share_may(share, c->slot, 1))
@@ -164,8 +164,8 @@ struct rn_quic_stream *stream_new(struct rn_quic_conn *c, int64_t id, bool local
   return s;
 }
 
-/* Peers that have used up their streams may be silent until they get credit: rn_quic_tx gives it,
- * without an event of theirs. */
+/* A peer that has used up its streams may stay silent until it gets credit. So have rn_quic_tx give
+ * the credit without waiting for a packet. */
 static void end_credit_queue(struct rn_quic *q) {
   while (!rn_list_empty(&q->credit_queue)) {
     struct rn_quic_conn *c = RN_LIST_ENTRY(q->credit_queue.next, struct rn_quic_conn, credit_node);
@@ -259,7 +259,7 @@ static void read_bytes(struct reader *r, uint8_t *out, size_t n) {
   while (n > 0) {
     const struct rn_quic_part *p = &r->parts[r->idx];
     size_t left = p->len - r->off, take = left < n ? left : n;
-    if (take > 0) /* or data may be NULL */
+    if (take > 0) /* data may be NULL if len is 0 */
       memcpy(out, (const uint8_t *)p->data + r->off, take);
     out += take;
     n -= take;
@@ -271,7 +271,7 @@ static void read_bytes(struct reader *r, uint8_t *out, size_t n) {
   }
 }
 
-/* The bytes of a segment that is no reference. */
+/* The bytes of a segment that is not a reference. */
 static uint8_t *bytes_of(struct seg *g) { return g->bytes + BRIEF_HEAD_BYTES; }
 
 static size_t tail_room(const struct rn_quic_stream *s) {
@@ -337,7 +337,7 @@ static inline void queued(struct rn_quic_stream *s, size_t len, bool fin) {
     mark_ready(s);
 }
 
-/* No segment is left for len bytes. More than the stream could ever have is refused for good. */
+/* No segment is left for len bytes. RN_ERR_LIMIT if the stream could never have that many. */
 static int no_segs(struct rn_quic_stream *s, size_t len) {
   s->conn->q->stats.seg_exhausted++;
   if (!can_ever_suffice(s, len))
@@ -562,7 +562,7 @@ static void open_stream(struct rn_quic_conn *c, void *arg) {
   o->err = ngtcp2_conn_open_bidi_stream(c->ng, &o->s->id, o->s);
 }
 
-/* A stream of ngtcp2 for s. False: there is none. */
+/* Opens a stream of ngtcp2 for s. False: that failed. */
 static bool open_with_ngtcp2(struct rn_quic_stream *s) {
   struct opening o = { .s = s, .err = NGTCP2_ERR_INTERNAL }; /* stays after a failed assertion */
   contain_call(s->conn, open_stream, &o);

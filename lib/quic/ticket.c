@@ -128,8 +128,8 @@ static int hello_seen(SSL *ssl, int *alert, void *arg) {
   return SSL_CLIENT_HELLO_SUCCESS;
 }
 
-/* The client's numbers: after a full handshake, and after a resumed one. SSL_CTX_add_custom_ext(3)
- * describes this function and the next ones. */
+/* Reads how many tickets the client wants: after a full handshake, and after a resumed one.
+ * SSL_CTX_add_custom_ext(3) describes this function and the next ones. */
 static int request_read(SSL *ssl, unsigned int type, unsigned int context, const unsigned char *in,
                         size_t bytes, X509 *x, size_t chain_idx, int *alert, void *arg) {
   (void)type, (void)context, (void)x, (void)chain_idx, (void)arg;

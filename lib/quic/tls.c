@@ -259,7 +259,7 @@ static int make_set(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
   return err;
 }
 
-/* What t keeps for its life. */
+/* Sets up the parts of t that never change. */
 static int make_lib(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
                     const struct err_out *e) {
   const char *alpn = cfg->alpn != NULL ? cfg->alpn : "h3";
@@ -353,7 +353,7 @@ int rn_tls_stacks(void *(*take)(size_t *bytes), void (*give)(void *stack)) {
 
 int rn_tls_thread_init(uint32_t sign_jobs) {
   rn_tls_thread_fini(); /* a pool that OpenSSL made by itself would be lost */
-  /* One more runs while all others wait. */
+  /* One job more: it runs while all others wait. */
   if (ASYNC_init_thread((size_t)sign_jobs + 1, 0) != 1)
     return RN_ERR_CRYPTO;
   thread_jobs = sign_jobs;

@@ -19,7 +19,7 @@
  * free. */
 struct rn_quic_tls;
 
-/* Which connections are to come. */
+/* Which roles the connections will have. */
 enum rn_tls_role { RN_TLS_BOTH, RN_TLS_SERVER, RN_TLS_CLIENT };
 
 struct rn_quic_tls_config {
@@ -33,7 +33,7 @@ struct rn_quic_tls_config {
   const char *ca_pem;
   size_t ca_pem_bytes;
   /* Server role; needs ca_pem. If false, clients are still asked for a certificate where there is a
-   * ca_pem. They need not have one, but one that does not verify is refused. */
+   * ca_pem. They need not show one, but a certificate that does not verify is refused. */
   bool require_client_cert;
   /* Client role: patterns for the certificates that servers may have; needs ca_pem. They take the
    * place of the name that a server's certificate has to be valid for. */
@@ -50,12 +50,12 @@ struct rn_quic_tls_config {
   const uint8_t *ticket_keys;
   uint32_t ticket_epoch;
   /* Called before (begins) and after each step of a handshake. A step can take as long as hundreds
-   * of calls. NULL: nobody wants to know. */
+   * of calls. May be NULL. */
   void (*step)(void *ctx, bool begins);
   void *step_ctx;
 };
 #define RN_TLS_TICKET_KEY_BYTES 80 /* name 16, HMAC 32, AES 32 */
-#define RN_TLS_TICKET_KEYS      7u /* of epochs that follow each other */
+#define RN_TLS_TICKET_KEYS      7u /* keys kept, of consecutive epochs */
 
 /* Allocates: called at start and on reload. The texts of cfg are not needed afterwards. RN_OK;
  * RN_ERR_INVAL (a certificate that cannot be read, an unknown suite or group) or RN_ERR_CRYPTO, and
@@ -78,19 +78,20 @@ const char *rn_quic_tls_refused(const struct rn_quic_tls *t);
  * ticket_epoch are ignored: t keeps its own. Errors as rn_quic_tls_new. */
 int rn_quic_tls_prepare(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg, char *err_text,
                         size_t err_text_bytes);
-/* From now on connections begin with what was made ready. Those that have begun go on with what
- * they had; it is freed with the last of them. RN_OK; RN_ERR_STATE: nothing is ready. */
+/* From now on new connections use the settings of rn_quic_tls_prepare. Existing connections keep
+ * the old settings, which are freed with the last of them. RN_OK; RN_ERR_STATE: nothing is
+ * ready. */
 int rn_quic_tls_use(struct rn_quic_tls *t);
 
-/* Accepts session tickets under this epoch's key, too. Its place is that of all epochs with the
- * same number modulo RN_TLS_TICKET_KEYS: it replaces an older one, but not a newer one. Nothing
- * happens if the keys are random. */
+/* Accepts session tickets under this epoch's key, too. Epochs with the same number modulo
+ * RN_TLS_TICKET_KEYS share one entry: the key replaces an older key there, but not a newer one.
+ * Nothing happens if the keys are random. */
 void rn_quic_tls_ticket_key(struct rn_quic_tls *t, uint32_t epoch,
                             const uint8_t key[RN_TLS_TICKET_KEY_BYTES]);
 /* From now on makes tickets under this epoch's key, and accepts none of epochs before oldest.
  * Nothing happens if the key was not given before. */
 void rn_quic_tls_ticket_use(struct rn_quic_tls *t, uint32_t epoch, uint32_t oldest);
-/* How many tickets came so far whose key is not here. */
+/* How many tickets with an unknown key have come so far. */
 uint64_t rn_quic_tls_tickets_unknown(const struct rn_quic_tls *t);
 
 /* Where the stacks of handshakes come from, in place of malloc: take returns the lowest address,
@@ -99,7 +100,8 @@ uint64_t rn_quic_tls_tickets_unknown(const struct rn_quic_tls *t);
 int rn_tls_stacks(void *(*take)(size_t *bytes), void (*give)(void *stack));
 
 /* Once per thread that runs server handshakes, before the first: how many may wait for a signature
- * at a time. Without it there is no limit. RN_OK or RN_ERR_CRYPTO. fini when none is left. */
+ * at a time. Without it there is no limit. RN_OK or RN_ERR_CRYPTO. Call rn_tls_thread_fini when no
+ * handshake is left. */
 int rn_tls_thread_init(uint32_t sign_jobs);
 /* The sign_jobs of the calling thread; 0: no limit. */
 uint32_t rn_tls_thread_jobs(void);
@@ -139,9 +141,9 @@ struct rn_tls_conn {
   bool sign_wanted;
 };
 
-/* Makes the SSL of one connection. server_name: client role only (SNI and, unless there are
- * patterns for servers, the name or IP address that the certificate must carry; without a
- * subjectAltName its common name counts); NULL: no SNI, any name. conn is set on tc and tc handed
+/* Makes the SSL of one connection. server_name is for the client role only; NULL: no SNI, any name.
+ * It is sent as SNI. Unless there are patterns for servers, the certificate must carry this name or
+ * IP address. Without a subjectAltName its common name counts. conn is set on tc, and tc is handed
  * to ngtcp2 as TLS native handle. RN_OK, RN_ERR_INVAL (server role without a certificate, unusable
  * name), RN_ERR_LIMIT or RN_ERR_CRYPTO; after an error there is nothing to release. */
 int rn_tls_conn_init(struct rn_tls_conn *tc, struct rn_quic_tls *t, struct rn_aead_pool *aead,
@@ -150,8 +152,8 @@ int rn_tls_conn_init(struct rn_tls_conn *tc, struct rn_quic_tls *t, struct rn_ae
 /* Ends a paused signature, too. Touches neither conn nor aead, which may be gone. */
 void rn_tls_conn_fini(struct rn_tls_conn *tc);
 
-/* The handshake is confirmed (RFC 9001 section 4.1.2): releases, unless this is a client that wants
- * tickets. Not from within a callback of ngtcp2. */
+/* The handshake is confirmed (RFC 9001 section 4.1.2): calls rn_tls_conn_release, unless this is a
+ * client that wants tickets. Do not call it from within a callback of ngtcp2. */
 void rn_tls_conn_confirmed(struct rn_tls_conn *tc);
 
 /* Frees what TLS holds (about 15 KB). ngtcp2 needs no TLS for key updates. Later, a client reads
@@ -168,14 +170,14 @@ int rn_tls_recv_crypto(ngtcp2_conn *conn, ngtcp2_encryption_level level, uint64_
  * from client_initial. 0 or an NGTCP2_ERR. */
 int rn_tls_start(struct rn_tls_conn *tc);
 
-/* When tc->sign_wanted: what has to be signed, and sign_wanted is cleared. tbs stays valid until
- * done or fini. */
+/* Call this when tc->sign_wanted is set. Returns the bytes to sign, and clears sign_wanted. tbs
+ * stays valid until rn_tls_sign_done or rn_tls_conn_fini. */
 void rn_tls_sign_request(struct rn_tls_conn *tc, uint16_t *scheme, const uint8_t **tbs,
                          size_t *tbs_bytes);
 /* Resumes the handshake; err != RN_OK fails it. Nothing happens when no signature is awaited. 0, or
- * an NGTCP2_ERR to close the connection with. After 0 the caller goes on with
- * ngtcp2_conn_continue_handshake, which reads packets that came too early and tells a client that
- * it is done, and then writes packets. */
+ * an NGTCP2_ERR to close the connection with. After 0 the caller calls
+ * ngtcp2_conn_continue_handshake, and then writes packets. That function reads packets that came
+ * too early, and tells a client that the handshake is done. */
 int rn_tls_sign_done(struct rn_tls_conn *tc, int err, const uint8_t *sig, size_t sig_bytes);
 
 /* True if the handshake is complete and used a session ticket. False after rn_tls_conn_release. */

@@ -63,7 +63,7 @@ static void rx_pop(struct rn_tls_conn *tc) {
 }
 
 /* Clients split their ClientHello over frames, some of them into many. A server need not call TLS,
- * nor set up a job, before all of it is there. */
+ * nor set up a job, before the whole ClientHello is there. */
 static bool hello_complete(struct rn_tls_conn *tc) {
   if (!tc->server || tc->hello_seen)
     return true;
@@ -466,7 +466,7 @@ int rn_tls_conn_init(struct rn_tls_conn *tc, struct rn_quic_tls *t, struct rn_ae
 }
 
 void rn_tls_conn_confirmed(struct rn_tls_conn *tc) {
-  if (!tc->wants_tickets) /* a server's own are written with the end of the handshake */
+  if (!tc->wants_tickets) /* a server has written its tickets by now */
     rn_tls_conn_release(tc);
 }
 
@@ -474,7 +474,7 @@ void rn_tls_conn_release(struct rn_tls_conn *tc) {
   SSL *ssl = tc->ssl;
   if (ssl == NULL)
     return;
-  /* Without a shutdown SSL_free takes the session for a bad one. */
+  /* Without a shutdown SSL_free treats the session as bad. */
   SSL_set_shutdown(ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
   SSL_free(ssl);
   tc->ssl = NULL;
@@ -509,8 +509,8 @@ int rn_tls_recv_crypto(ngtcp2_conn *conn, ngtcp2_encryption_level level, uint64_
   struct rn_tls_conn *tc = ngtcp2_conn_get_tls_native_handle(conn);
   (void)offset;
   (void)user_data;
-  /* Tickets are skipped from their first byte on, also before the release: that may come in the
-   * middle of a ticket. */
+  /* Tickets are skipped from their first byte on, also before rn_tls_conn_release, which may come
+   * in the middle of a ticket. */
   if (level == NGTCP2_ENCRYPTION_LEVEL_1RTT && !tc->server && !tc->wants_tickets)
     return skip_tickets(tc, data, len);
   if (tc->ssl == NULL) {

@@ -1,7 +1,7 @@
 /* lib/quic/token.h: address validation tokens (RFC 9000 section 8.1): of Retry, and of NEW_TOKEN.
  *
- * A token is AES-SIV (RFC 5297) under the node's token key, which needs no nonce that must never
- * repeat: a node under attack writes more Retry tokens in an hour than random GCM nonces allow.
+ * A token is AES-SIV (RFC 5297) under the node's token key. SIV needs no unique nonce, unlike GCM:
+ * a node under attack writes more Retry tokens in an hour than random GCM nonces allow.
  *
  *   0      1            17       25        33          34     54
  *   | kind | SIV tag    | issued | random  | ODCID len | ODCID |     Retry: 54 bytes

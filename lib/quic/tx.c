@@ -9,8 +9,8 @@
 
 #include <string.h>
 
-/* Datagrams of one connection in a row: about what ngtcp2's send quantum allows, and others get
- * their turn. */
+/* The most datagrams of one connection in a row, before others get their turn. It is about ngtcp2's
+ * send quantum. */
 #define TX_BURST 16
 
 enum written {
@@ -21,7 +21,7 @@ enum written {
   CONN_ENDED,
 };
 
-/* The next stream whose bytes go through ngtcp2. Small messages before it join c->frames. */
+/* The next stream whose bytes go through ngtcp2. Small messages ahead of it join c->frames. */
 static struct rn_quic_stream *next_ready(struct rn_quic_conn *c) {
   while (!rn_list_empty(&c->ready)) {
     struct rn_quic_stream *s = RN_LIST_ENTRY(c->ready.next, struct rn_quic_stream, ready_node);
@@ -83,7 +83,7 @@ static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
     struct rn_quic_stream *s = next_ready(c);
     const bool brief = c->frames != NULL;
     if (brief || (s != NULL && s->whole && begun))
-      s = NULL; /* whole: the packet goes as it is, because the next one has room for it */
+      s = NULL; /* whole: finish this packet, so that s begins in the next one */
     bool fin = false, last = true;
     size_t n = 0;
     uint32_t flags = NGTCP2_WRITE_STREAM_FLAG_NONE;
@@ -138,7 +138,7 @@ static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
   }
 }
 
-/* The CONNECTION_CLOSE of a connection that has ended otherwise. */
+/* Sends the CONNECTION_CLOSE of a connection that has ended. */
 static enum written write_close_pkt(struct rn_quic_conn *c, struct visit *v) {
   if (!c->close_send)
     return WROTE_NOTHING;
