@@ -16,7 +16,7 @@ struct rn_rpc_access {
   uint64_t version;         /* how often the rules were set */
 };
 
-/* Sets the rules, which are kept, not copied. They are valid: rn_config_check has seen them. */
+/* Sets the rules, which are kept, not copied. They must have passed rn_config_check. */
 void rn_rpc_access_set(struct rn_rpc_access *a, const struct rn_config_access *rules,
                        uint32_t count);
 

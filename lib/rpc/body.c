@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#define FIRST_CAP 200u /* with struct body before it, the smallest block */
+#define FIRST_CAP 200u /* together with struct body, it fills the smallest block */
 
 /* Calls with requests or items of at least this size are in rn_rpc_server.large. */
 #define LARGE_BYTES 65536u
@@ -22,9 +22,10 @@ static void leave_large(struct rn_call *c) {
   rn_list_remove(&c->large);
 }
 
-/* The connection of c has its share. It may carry the calls of many clients, as a director's does.
- * So one request that is not complete must not take the room of all others: ends the largest, if it
- * has at least twice as much as c needs. False: there is none. */
+/* The connection of c has used up its share. It may carry the calls of many clients, as a
+ * director's does, so one incomplete request must not take the room of all others. Ends the
+ * connection's largest incomplete request, if that holds at least twice as much as c needs. False:
+ * there is none. */
 static bool make_room(const struct rn_call *c, size_t bytes) {
   struct rn_rpc_server *v = c->v;
   struct rn_call *found = NULL;
@@ -82,7 +83,7 @@ void body_free(void *body) {
   v->stats.body_bytes = rn_buddy_in_use(v->bodies);
 }
 
-/* need comes from the peer and may be false. So the buffer is at most twice as large as the bytes
+/* `need` comes from the peer and may be a lie. So the buffer is at most twice as large as the bytes
  * that have really come. One byte is always left for the zero that ends an answer made in place. */
 int body_append(struct rn_call *c, const uint8_t *data, size_t len, size_t need) {
   struct body *b = c->body;

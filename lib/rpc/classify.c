@@ -3,7 +3,7 @@
 #include "rpc/methods.h"
 #include "wire/rpc.h"
 
-#define UNARY_LENGTHS_AT 16 /* id and the method's length stand before */
+#define UNARY_LENGTHS_AT 16 /* the name's offset: after the id and the name's length */
 #define SWIM_TAGS        3u /* Ping, Ack, PingReq */
 #define SWIM_NODE_ID_MAX 255u
 
@@ -41,8 +41,8 @@ enum rn_rpc_class rn_rpc_classify(const struct rn_rpc_methods *m, const uint8_t 
   uint64_t from_bytes = rn_wire_u64(buf + 4), method_bytes = rn_wire_u64(buf + 8);
   if (first < SWIM_TAGS && from_bytes >= 1 && from_bytes <= SWIM_NODE_ID_MAX)
     return RN_RPC_SWIM;
-  /* No name of a streaming method has NULs, so this is an id below 2^32. The method's name may then
-   * be as long as a request. */
+  /* Four zero bytes here mean an id below 2^32, because no streaming method's name has NULs. The
+   * method's name may then be as long as a request. */
   const bool small_id = rn_wire_u32(buf + 4) == 0;
   if (method_bytes <= RN_WIRE_NAME_BYTES_MAX || small_id) {
     if (len - UNARY_LENGTHS_AT < method_bytes ||

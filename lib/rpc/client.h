@@ -22,8 +22,8 @@ struct rn_rpc_client_limits {
  * client would give ("Stream error: ...", "Request timeout", ...). All fields are valid only during
  * the callback. */
 struct rn_rpc_result {
-  /* RN_ERR_REFUSED: the peer answered with an error; RN_ERR_TIMEOUT, RN_ERR_CLOSED, RN_ERR_PROTO,
-   * RN_ERR_LIMIT */
+  /* RN_ERR_REFUSED: the peer answered with an error. Also RN_ERR_TIMEOUT, RN_ERR_CLOSED,
+   * RN_ERR_PROTO, RN_ERR_LIMIT, RN_ERR_TOOBIG and RN_ERR_CANCEL. */
   int err;
   const uint8_t *data;
   size_t len;
@@ -73,8 +73,8 @@ int rn_rpc_client_send(struct rn_rpc_client_call *call, const void *data, size_t
  * follows). */
 int rn_rpc_client_send_end(struct rn_rpc_client_call *call);
 
-/* Streaming: no more items, and no end, until rn_rpc_client_resume. The peer may send one more
- * window and then has to wait. May be called from within `item`. */
+/* Streaming: delivers no more items, and no end, until rn_rpc_client_resume. The peer may send one
+ * more window and then has to wait. May be called from within `item`. */
 void rn_rpc_client_pause(struct rn_rpc_client_call *call);
 /* Delivers what has come meanwhile; the call may be over when this returns. Not from within events
  * of the call. */
@@ -84,10 +84,11 @@ void rn_rpc_client_resume(struct rn_rpc_client_call *call);
  * RN_ERR_CANCEL before it returns. */
 void rn_rpc_client_cancel(struct rn_rpc_client_call *call);
 
-/* Cancels the call, and takes back what the peer has not received: both directions are reset. */
+/* Cancels the call, and resets both directions. Bytes that the peer has not received yet are
+ * dropped. */
 void rn_rpc_client_abandon(struct rn_rpc_client_call *call);
 
-/* The requests of calls that follow count against c's share of the send segments (quic.h,
+/* The requests of later calls count against c's share of the send segments (quic.h,
  * rn_quic_stream_paid_by), until they end. c must not end before them. NULL: against none. */
 void rn_rpc_client_paid_by(struct rn_rpc_client *v, const struct rn_quic_conn *c);
 
@@ -101,7 +102,8 @@ void rn_rpc_client_stream_closed(struct rn_rpc_client *v, struct rn_quic_stream 
 uint32_t rn_rpc_client_calls(const struct rn_rpc_client *v); /* outstanding */
 /* How often a limit was hit. */
 uint64_t rn_rpc_client_call_limit(const struct rn_rpc_client *v); /* calls not started */
-uint64_t rn_rpc_client_body_limit(const struct rn_rpc_client *v); /* answers not gathered */
+/* Answers for which there was no memory. */
+uint64_t rn_rpc_client_body_limit(const struct rn_rpc_client *v);
 /* For tests: from now on, refuses every n-th call object (or body) as if the limit were reached;
  * 0: none. Returns how many were refused since the last call. Only in builds with RN_REFUSALS, see
  * util/refuse.h. */

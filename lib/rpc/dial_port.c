@@ -1,5 +1,6 @@
-/* lib/rpc/dial_port.c: the state of a peer is in the place that the hash of its address selects.
- * Another peer with the same place replaces it; the lost state can be probed again. */
+/* lib/rpc/dial_port.c: the state of a peer is in a table entry ("place") that the hash of its
+ * address selects. Another peer that hashes to the same place replaces it; the lost state can be
+ * probed again. */
 #include "rpc/dial_port.h"
 #include "util/err.h"
 #include "util/hash.h"
@@ -7,20 +8,20 @@
 #define PLACES 4096u /* a power of two */
 /* Ports probed at a time. That many datagrams can wait for the MAC address of a neighbour. */
 #define BATCH 8u
-/* How long a connection waits for answers, from the last probe on: if there is none, and if only
- * the lcore meant for it has not answered. */
+/* How long a connection waits for answers after the last probe. SILENT: no answer has come. SLOW:
+ * only its intended lcore has not answered. URGENT: the same while calls wait. */
 #define SILENT_NS UINT64_C(100000000)
 #define SLOW_NS   UINT64_C(1000000000)
 #define URGENT_NS UINT64_C(20000000)
-/* Then probe again: the peer may have restarted with another number of lcores. */
+/* After this time, probe again: the peer may have restarted with another number of lcores. */
 #define FRESH_NS UINT64_C(60000000000)
 
 struct place {
   struct rn_path path; /* local.port 0; remote.family 0: unused */
-  uint64_t ports;      /* those that may be good */
-  uint64_t good;       /* those whose answers came to us */
+  uint64_t ports;      /* ports that may be good */
+  uint64_t good;       /* ports whose answers came to us */
   uint64_t begun_ns;
-  uint64_t asked_ns; /* last */
+  uint64_t asked_ns; /* time of the last probe */
   uint32_t next;     /* next port to probe, counted from the first one probed */
   bool asking;       /* rn_dial_port has not returned a port yet */
   struct rn_dial_lcores lcores;
@@ -82,7 +83,7 @@ static uint64_t ports_to(uint64_t good, const struct rn_dial_lcores *peer, uint3
 uint32_t rn_dial_port_choose(uint64_t good, const struct rn_dial_lcores *peer, uint32_t turn) {
   const uint32_t wanted = turn % peer->count, round = turn / peer->count;
   uint64_t ports = ports_to(good, peer, wanted), reached[RN_DIAL_PORTS_MAX];
-  uint32_t count = 0, missing_before = 0; /* lcores that good ports reach; below `wanted`: do not */
+  uint32_t count = 0, missing_before = 0; /* lcores reached; unreached ones below `wanted` */
   for (uint32_t i = 0; i < peer->count; i++) {
     reached[count] = ports_to(good, peer, i);
     missing_before += i < wanted && reached[count] == 0;
@@ -145,7 +146,7 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
   const struct rn_path of = without_port(path);
   const bool same = rn_path_eq(&p->path, &of);
   if (!same && p->asking && now_ns - p->asked_ns < SILENT_NS)
-    return RN_ERR_AGAIN; /* the place is soon free */
+    return RN_ERR_AGAIN; /* another peer is using the place, but not for long */
   if (!same || (!p->asking && now_ns - p->begun_ns >= FRESH_NS))
     *p = (struct place){
       .path = of, .ports = maybe_good(d, &of), .begun_ns = now_ns, .asking = true, .lcores.count = 1

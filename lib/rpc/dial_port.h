@@ -10,7 +10,7 @@
  * exist. Any server answers it without a handshake (Version Negotiation, RFC 9000 section 6.1). The
  * port is good if the answer arrives at this lcore. A node of ours also tells in the answer which
  * of its lcores sent it, and how many it has. So each connection can wait for a port that reaches
- * the lcore meant for it, even if that lcore answers late.
+ * its intended lcore, even if that lcore answers late.
  *
  *   rn_dial_port --RN_OK-----> dial from this port
  *                --AGAIN-----> ports were probed, or answers are awaited: call again in about 1 ms
@@ -50,12 +50,12 @@ size_t rn_dial_port_footprint(void);
 /* Formats mem, zeroed, which stays the caller's. RN_OK or RN_ERR_INVAL. */
 int rn_dial_port_init(void *mem, const struct rn_dial_port_config *cfg, struct rn_dial_port **out);
 
-/* Sets path->local.port for a connection to path->remote. nth: number of the connection among
- * those to this peer, from 0. Connections with successive numbers reach successive lcores of the
- * peer. urgent: calls wait for the connection. RN_OK, or RN_ERR_AGAIN: the port is not known
- * yet. If other ports are known to be good, the connection waits 1 s for an answer of the lcore
- * meant for it, or 20 ms if it is urgent. If none is, it waits 100 ms, and then uses any port
- * that may be good. */
+/* Sets path->local.port for a connection to path->remote. nth: number of the connection among those
+ * to this peer, from 0. Connections with successive numbers reach successive lcores of the peer.
+ * urgent: calls wait for the connection. RN_OK, or RN_ERR_AGAIN: the port is not known yet. While
+ * its intended lcore has not answered, the connection waits 1 s (20 ms if urgent) and then takes
+ * another good port. If no port is known to be good, it waits 100 ms and then takes any port that
+ * may be good. */
 int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urgent,
                  struct rn_path *path);
 

@@ -197,8 +197,8 @@ void fan_settle(struct fan *k) {
   rn_call_reply(c, f->out, len);
 }
 
-/* Runs fn on each ask. Any of them may settle the last one, so `pending` is one higher
- * meanwhile. */
+/* Runs fn on each ask. `pending` is one higher meanwhile, so that fn cannot free k by settling the
+ * last ask. */
 static void for_each_ask(struct fan *k, void (*fn)(struct fan_ask *a)) {
   k->pending++;
   for (struct rn_list *n = k->asks.next; n != &k->asks; n = n->next)

@@ -82,8 +82,8 @@ struct rn_fanout_params {
 size_t rn_fanout_footprint(const struct rn_fanout_limits *lim);
 /* Formats mem, which stays the caller's. RN_OK or RN_ERR_INVAL. Nothing to release. */
 int rn_fanout_init(void *mem, const struct rn_fanout_params *p, struct rn_fanout **out);
-/* Limit of the whole answer to a client, 1 KiB..limits.answer_bytes, which it is at first. Holds
- * for the workers' answers that come from now on. */
+/* Sets the limit of the whole answer to a client, 1 KiB..limits.answer_bytes. At first it is
+ * limits.answer_bytes. It applies to the workers' answers that come from now on. */
 void rn_fanout_configure(struct rn_fanout *f, size_t answer_bytes);
 
 /* From now on r serves the unary calls of method, in place of any earlier handler. method is kept,
@@ -96,9 +96,9 @@ int rn_fanout_serve(struct rn_fanout *f, struct rn_rpc_server *v, const char *me
 
 /* The counters so far; the pointer stays valid. */
 const struct rn_fanout_stats *rn_fanout_stats(struct rn_fanout *f);
-/* For tests: from now on, refuses every n-th object of a client's call, object of a worker's
- * request, or memory for an answer, as if the limit were reached; 0: none. Returns how many were
- * refused since the last call. Only in builds with RN_REFUSALS, see util/refuse.h. */
+/* For tests: from now on, refuses every n-th call object (or ask, or body) as if the limit were
+ * reached; 0: none. Returns how many were refused since the last call. Only in builds with
+ * RN_REFUSALS, see util/refuse.h. */
 uint64_t rn_fanout_fail_calls(struct rn_fanout *f, uint32_t n);
 uint64_t rn_fanout_fail_asks(struct rn_fanout *f, uint32_t n);
 uint64_t rn_fanout_fail_bodies(struct rn_fanout *f, uint32_t n);

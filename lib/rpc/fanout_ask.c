@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
-#define TUPLE_BYTES 20u /* lengths of the id and of the answer, and the tag before it */
+#define TUPLE_BYTES 20u /* the id's length, the Result's tag and the answer's length */
 
 static const char unreached[] = "Connection error: The worker cannot be reached";
 static const char late[] = "Request timeout";
@@ -115,7 +115,7 @@ void ask_free(struct fan_ask *a) {
   rn_slab_give(f->asks, a);
 }
 
-/* ---- the question ---- */
+/* ---- the request to the worker ---- */
 
 /* The length of an error text from our RPC client, without a last character that the client has cut
  * in two. */

@@ -38,16 +38,15 @@ struct rn_config_route;
  * hedge_ns and the content of *cfg may change at any time. */
 struct rn_forward_route {
   /* The route's configuration; stays in place as long as the route. The forwarder uses:
-   *   idempotent       a call may be made again although a worker may have begun with it. The value
-   *                    at the call's begin counts
+   *   idempotent       a call may be made again although a worker may have started on it. The value
+   *                    at the start of the call counts
    *   timeout_ns       unary: for the request, then for the first byte of the answer. After that,
    *                    and for streaming calls from the start: the longest time without a byte
    *   try_timeout_ns   idempotent: another worker is tried if no byte of an answer has come this
    *                    long after the last byte of the request */
   const struct rn_config_route *cfg;
   uint8_t tries; /* workers that a call may be given to, 1..RN_FORWARD_TRIES_MAX */
-  /* Hedge, if idempotent: a second worker is tried beside the first one after this time;
-   * 0: never. */
+  /* Hedge, if idempotent: after this time a second worker is tried in parallel; 0: never. */
   uint64_t hedge_ns;
   /* Limit of calls in progress per client connection (rn_quic_conn_idx). Calls above it are
    * answered with an error. A unary call counts from its last byte. NULL: no limit. */
@@ -74,8 +73,8 @@ enum rn_forward_outcome {
   RN_FORWARD_UNREACHED, /* no connection */
   RN_FORWARD_BROKEN,    /* a whole unary request was reset, or the connection was lost */
   RN_FORWARD_LATE,      /* try_timeout_ns or timeout_ns */
-  /* Says nothing about the worker: the client gave up, never finished its request or did not read
-   * the answer, a streaming call was reset, another worker was faster, or we had no room. */
+  /* Says nothing about the worker. The client gave up, never finished its request or did not read
+   * the answer. Or a streaming call was reset, another worker was faster, or we had no room. */
   RN_FORWARD_DROPPED,
 };
 
@@ -87,7 +86,7 @@ struct rn_forward_times {
   uint64_t connect_ns;
   uint64_t worker_ns; /* from then until the first byte of the answer */
   uint64_t answer_ns; /* from then until the answer's end was passed on */
-  uint64_t asked_ns;  /* from the request's last byte until then */
+  uint64_t asked_ns;  /* from the request's last byte until the answer's end was passed on */
 };
 
 struct rn_forward_ops {
@@ -103,7 +102,7 @@ struct rn_forward_ops {
   void (*begun)(void *ctx, uint32_t worker);
   void (*ended)(void *ctx, uint32_t worker, enum rn_forward_outcome how, uint64_t latency_ns);
   /* Whether another worker may be tried because the first one, which was reached, failed or is
-   * slow. True takes from the retry budget. */
+   * slow. Returning true uses up retry budget. */
   bool (*may_retry)(void *ctx, struct rn_forward_route *route);
   /* The end of an answer was passed on. May be NULL. */
   void (*answered)(void *ctx, const struct rn_forward_times *t);

@@ -34,7 +34,7 @@ struct fwd_buf {
 
 /* ---- one worker's part in a call ---- */
 
-/*   NONE --picked--> WAITING --connection--> OPEN --its stream closed behind the answer--> SPENT
+/*   NONE --picked--> WAITING --connection--> OPEN --its stream closed after the answer---> SPENT
  *     ^                 |                     |                                              |
  *     +-----ended-------+---------------------+----------------------------------------------+ */
 enum try_state { TRY_NONE, TRY_WAITING, TRY_OPEN, TRY_SPENT, TRY_STATE_COUNT };
@@ -75,7 +75,7 @@ struct fwd_call {
   uint8_t length_bytes; /* unary: how many of the eight have come */
   uint8_t kind;         /* enum rn_handler_kind */
   bool req_fin : 1, resp_fin : 1;
-  bool keep : 1;      /* the request is kept, so that a worker that has begun can be replaced */
+  bool keep : 1;      /* the request is kept, so that another worker can get it */
   bool counted : 1;   /* in route->in_flight */
   bool alone : 1;     /* begin no second try, however slow the first one is */
   bool resp_done : 1; /* FIN was queued for the client */
@@ -131,8 +131,8 @@ bool call_is_asked(const struct fwd_call *k);
 /* Whether the next bytes have to come from the worker. If not, a failure is not the worker's fault:
  * the request is not complete, or the client does not read the answer. */
 bool call_waits_for_worker(const struct fwd_call *k);
-/* Call this before len bytes of the request are passed on. False: k has ended, because its route
- * has too many calls, or because fin came too soon. */
+/* Accounts for len new bytes of the request; call it before they are passed on. False: k has ended,
+ * because its route has too many calls, or because fin came too soon. */
 bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin);
 
 /* forward_buf.c: appends len bytes to b. small: a chunk to use first, may be NULL. RN_OK or

@@ -5,7 +5,7 @@
 #include "rpc/forward_priv.h"
 #include "util/err.h"
 
-#define CREDIT_LEAST 1024u /* smaller calls need no credit */
+#define CREDIT_LEAST 1024u /* least credit given at a time: small calls need none */
 
 /* Gives s credit for the bytes that were taken from us. So the bytes that its sender has in flight
  * and those that we keep are together at most the stream's window. */
@@ -59,7 +59,7 @@ void pump_to_worker(struct fwd_try *t) {
     int err = rn_quic_stream_write(t->s, data, n, fin);
     if (err == RN_ERR_AGAIN)
       return;
-    t->closed = err != RN_OK; /* by STOP_SENDING; other events tell what comes of it */
+    t->closed = err != RN_OK; /* by STOP_SENDING; other events decide the try's outcome */
     t->sent += err == RN_OK ? n : 0;
     t->fin_sent |= err == RN_OK && fin;
     k->f->stats.request_bytes += err == RN_OK ? n : 0;
@@ -85,8 +85,8 @@ static bool pass_to_worker(struct fwd_call *k, const uint8_t *data, size_t len, 
   return true;
 }
 
-/* The request is too long to be kept for a retry. If there are two tries, ends the slower one: for
- * its sake the request would have to be kept all the same. */
+/* The request is too long to be kept for a retry. If there are two tries, ends the slower one:
+ * otherwise the request would still have to be kept for it. */
 static void keep_no_more(struct fwd_call *k) {
   struct fwd_try *a = &k->tries[0], *b = &k->tries[1];
   k->keep = false;
@@ -109,7 +109,7 @@ void pump_request(struct fwd_call *k, const uint8_t *data, size_t len, bool fin)
   /* The worker's time runs from when it has the whole request. */
   const bool arms = k->keep && !call_is_asked(k);
   k->req_fin |= fin;
-  /* Bytes behind a whole request do not give the worker more time to answer. */
+  /* Bytes after a complete request do not give the worker more time to answer. */
   if (k->kind == RN_HANDLER_STREAMING || !call_is_whole(k))
     k->asked_ns = k->moved_ns = forward_now(f);
   if (k->keep && k->req.end + len > f->cfg.replay_bytes)

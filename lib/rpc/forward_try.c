@@ -116,9 +116,9 @@ int try_begin(struct fwd_call *k, struct fwd_try *t, const uint8_t *head, size_t
 
 /* ---- end ---- */
 
-/* Detaches the stream. The call may be gone before the stream has ended: what still comes is
- * dropped, and for the pool the stream is no longer in use. The client may be gone, too: bytes that
- * the worker has not acknowledged count against the worker's connection from now on. */
+/* Detaches the stream. The call may be gone before the stream has ended: later bytes are dropped,
+ * and for the pool the stream is no longer in use. The client may be gone, too: bytes that the
+ * worker has not acknowledged count against the worker's connection from now on. */
 static void detach_stream(struct fwd_try *t) {
   if (t->s == NULL)
     return;
@@ -195,7 +195,7 @@ static bool allowed(const struct fwd_call *k) {
   return false;
 }
 
-/* If nothing was sent, no worker has begun with the call, and another try adds no load: no budget
+/* If nothing was sent, no worker has started on the call, and another try adds no load: no budget
  * needed. */
 static bool may_repeat(const struct fwd_call *k, bool was_sent) {
   return can_repeat(k) && (!was_sent || (k->keep && allowed(k)));
@@ -238,7 +238,7 @@ static uint64_t waited_from_ns(const struct fwd_call *k, const struct fwd_try *t
   return t->begun_ns > k->asked_ns ? t->begun_ns : k->asked_ns;
 }
 
-/* The only live try, beside which a hedge may be set; NULL: there are two, or none. */
+/* The only live try, which may get a hedge; NULL: there are two, or none. */
 static const struct fwd_try *alone(const struct fwd_call *k) {
   const struct fwd_try *a = &k->tries[0], *b = &k->tries[1];
   if (try_is_live(a) == try_is_live(b))
@@ -273,7 +273,7 @@ uint64_t try_look_ns(const struct fwd_call *k) {
   return at;
 }
 
-/* Begins a second try beside `slow`. False: there is none, and it is not attempted again. */
+/* Begins a second try beside `slow`. False: that is not possible, and is not attempted again. */
 static bool begin_hedge(struct fwd_call *k, struct fwd_try *slow) {
   struct fwd_try *t = other_of(slow);
   k->alone = (slow->state != TRY_WAITING && !allowed(k)) || try_begin(k, t, NULL, 0) != RN_OK;
@@ -284,7 +284,8 @@ static bool begin_hedge(struct fwd_call *k, struct fwd_try *slow) {
   return true;
 }
 
-/* Replaces a late try by one with another worker. If there is none, the late one may go on. */
+/* Replaces a late try with a try at another worker. If there is no other worker, the late try goes
+ * on. */
 static void replace_late(struct fwd_try *t) {
   struct fwd_call *k = t->call;
   bool other = try_is_live(other_of(t));

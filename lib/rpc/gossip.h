@@ -64,7 +64,7 @@ struct rn_gossip_stats {
 size_t rn_gossip_footprint(const struct rn_gossip_limits *lim);
 /* Formats mem, which stays the caller's, as do pool and v. Becomes the gossip handler of v. RN_OK
  * or RN_ERR_INVAL. Nothing to release. Before mem is reused, the calls of v and the asks have to be
- * over, or must never be looked at again. */
+ * over, or must never be used again. */
 int rn_gossip_init(void *mem, const struct rn_gossip_limits *lim,
                    const struct rn_gossip_config *cfg, const struct rn_gossip_io *io,
                    struct rn_rpc_server *v, struct rn_pool *pool, struct rn_gossip **out);

@@ -163,8 +163,9 @@ const struct rn_quic_stream_events gossip_streams = { .data = on_data,
 
 /* ---- time ---- */
 
-/* Whether not even a QUIC acknowledgement came. Then the peer is gone, or a new process is at its
- * address, which may not tell us. So the connection is dropped, and the next ask dials again. */
+/* True if nothing came from the peer since the request, not even a QUIC acknowledgement. Then the
+ * peer is gone, or a new process is at its address, which may not tell us. So the connection is
+ * dropped, and the next ask dials again. */
 static bool is_dead(const struct ask *a) {
   return a->s != NULL && rn_quic_conn_heard_ns(rn_quic_stream_conn(a->s)) < a->sent_ns;
 }

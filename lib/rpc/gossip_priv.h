@@ -7,7 +7,7 @@
 #include "util/slab.h"
 #include "util/wheel.h"
 
-#define PEER_ID_MAX 255u /* lib/rpc/classify.c takes no more for gossip */
+#define PEER_ID_MAX 255u /* classify.c does not treat longer ids as gossip */
 #define ANSWER_MAX  4096u
 
 /* A peer's request that waits for control. */
@@ -32,7 +32,7 @@ struct ask {
   struct rn_addr to;
   uint64_t sent_ns;
   uint32_t id;
-  uint32_t len; /* of bytes: what is sent, then what has come */
+  uint32_t len; /* used of bytes[]: first the request, then the answer so far */
   uint8_t bytes[ANSWER_MAX];
 };
 
@@ -49,7 +49,7 @@ struct rn_gossip {
   struct rn_slab *asks;
   struct rn_list open;    /* asks */
   struct rn_wheel *wheel; /* the endpoint's */
-  uint32_t self_len;      /* 0: nothing to say */
+  uint32_t self_len;      /* 0: no update is set */
   uint8_t self[RN_GOSSIP_SELF_MAX];
   struct rn_gossip_stats stats;
 };

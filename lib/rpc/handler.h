@@ -24,9 +24,9 @@ struct rn_handler {
   void (*request)(struct rn_call *c, const uint8_t *params, size_t len);
 
   /* Streaming; each may be NULL. An item's data is valid during the function. `item` returns RN_OK
-   * if it takes the item, else RN_ERR_AGAIN: then the item is delivered again. When: as soon as the
-   * peer reads again if rn_call_item had returned RN_ERR_AGAIN, else after rn_call_resume. After
-   * `end` the peer sends no more items. */
+   * if it takes the item, else RN_ERR_AGAIN: then the item is delivered again. If rn_call_item had
+   * returned RN_ERR_AGAIN, that happens as soon as the peer reads again; otherwise after
+   * rn_call_resume. After `end` the peer sends no more items. */
   void (*open)(struct rn_call *c);
   int (*item)(struct rn_call *c, const uint8_t *data, size_t len);
   void (*end)(struct rn_call *c);
@@ -85,8 +85,7 @@ int rn_call_item(struct rn_call *c, const void *data, size_t len);
 /* The text that the peer gets for an item that failed, whatever the error was. Published nodes send
  * the same. */
 #define RN_CALL_ITEM_ERROR "Error processing request"
-/* Streaming: sends an item that says that one failed; the stream goes on. Errors as
- * rn_call_item. */
+/* Streaming: sends RN_CALL_ITEM_ERROR as an item; the stream goes on. Errors as rn_call_item. */
 int rn_call_item_error(struct rn_call *c);
 /* Streaming: no more items from us; the call is over. */
 void rn_call_end(struct rn_call *c);

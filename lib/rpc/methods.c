@@ -9,14 +9,14 @@
 
 struct method {
   struct rn_rpc_method pub;
-  const struct rn_handler *covered; /* the one that pub.h replaces; NULL: none */
+  const struct rn_handler *covered; /* the handler that pub.h replaces; NULL: none */
   size_t name_bytes;
   uint64_t hash;
 };
 
 struct rn_rpc_methods {
   uint32_t capacity, count, mask;
-  uint32_t streaming;      /* of count */
+  uint32_t streaming;      /* how many of count are streaming methods */
   uint64_t stream_lengths; /* bit min(length, 63): a streaming method of that length exists */
   struct method table[];
 };
@@ -92,8 +92,8 @@ int rn_rpc_methods_add(struct rn_rpc_methods *m, const struct rn_handler *h) {
   return RN_OK;
 }
 
-/* A search ends at the first hole. So each entry behind the hole moves into it, unless the entry's
- * home is behind the hole, too. */
+/* A search ends at the first hole. So each entry after the hole moves into it, unless the entry's
+ * home slot is after the hole, too. */
 static void close_gap(struct rn_rpc_methods *m, uint32_t hole) {
   for (uint32_t i = (hole + 1) & m->mask; m->table[i].pub.h != NULL; i = (i + 1) & m->mask) {
     const uint32_t home = (uint32_t)m->table[i].hash & m->mask;

@@ -16,10 +16,11 @@ void rn_rpc_methods_init(void *mem, uint32_t capacity, struct rn_rpc_methods **o
  * not UTF-8. */
 int rn_rpc_methods_add(struct rn_rpc_methods *m, const struct rn_handler *h);
 /* As add, but replaces a handler of the same name and kind, if there is one, until h is removed.
- * The method's limits stay. A handler that has replaced one itself does not come back, but that
- * one. */
+ * The method's limits stay. After several replacements, removing h brings back the original
+ * handler, not those in between. */
 int rn_rpc_methods_replace(struct rn_rpc_methods *m, const struct rn_handler *h);
-/* Removes h, which may be replaced at the time. RN_OK, or RN_ERR_NOENT: it is not in the table. */
+/* Removes h, even if another handler replaces it at the moment. RN_OK, or RN_ERR_NOENT: it is not
+ * in the table. */
 int rn_rpc_methods_remove(struct rn_rpc_methods *m, const struct rn_handler *h);
 /* Limits of one method. 0: the limit that is configured for all methods. */
 struct rn_rpc_method_limits {

@@ -171,8 +171,8 @@ void peer_settle(struct rn_pool *p, struct pool_peer *peer) {
 }
 
 /* Calls of one turn share datagrams, in both directions, if they share a connection. So a turn
- * stays with its connection until that has TURN_STREAMS more streams than the least used one, or
- * streams_per_conn of them. */
+ * keeps its connection until it has streams_per_conn streams, or TURN_STREAMS more than the least
+ * used connection. */
 static struct pool_link *link_for_turn(const struct rn_pool *p, struct pool_peer *peer,
                                        struct pool_link *least) {
   struct pool_link *l = peer->last;
@@ -182,8 +182,8 @@ static struct pool_link *link_for_turn(const struct rn_pool *p, struct pool_peer
     return l;
   peer->last = least;
   peer->last_ns = pool_now(p);
-  /* Of equally used connections the next turn takes another, because each may reach another lcore
-   * of the peer. */
+  /* Among equally used connections, the next turn takes a different one, because each may reach
+   * another lcore of the peer. */
   rn_list_remove(&least->peer_node);
   rn_list_push_back(&peer->links, &least->peer_node);
   return least;
@@ -221,8 +221,8 @@ static struct rn_pool_waiter *next_waiter(struct rn_pool *p, struct rn_list *fro
   return w;
 }
 
-/* The endpoint reports streams_available only after it has refused a stream. So ask for one that it
- * refuses. */
+/* The endpoint reports streams_available only after it has refused a stream. So try to open a
+ * stream that it will refuse. */
 static void ask_for_streams(const struct pool_peer *peer) {
   struct rn_quic_stream *none;
   for (struct rn_list *n = peer->links.next; n != &peer->links; n = n->next) {
@@ -255,7 +255,7 @@ void peer_serve(struct rn_pool *p, struct pool_peer *peer) {
 void peer_fail(struct rn_pool *p, struct pool_peer *peer, int err) {
   struct rn_list all;
   rn_list_init(&all);
-  /* Waiters that wait again during done are not among them. */
+  /* Take the list first, so that a waiter that waits again from within done is not failed again. */
   while (!rn_list_empty(&peer->waiters)) {
     struct rn_list *n = peer->waiters.next;
     rn_list_remove(n);

@@ -33,17 +33,17 @@ struct rn_pool_limits {
 
 struct rn_pool_config {
   uint32_t conns_per_peer; /* 1..64 */
-  /* When each connection has this many streams open, the pool dials another connection. 0: only
+  /* When all connections have this many streams open, the pool dials another connection. 0: only
    * when the peer allows no more streams. */
   uint32_t streams_per_conn;
-  /* Limit of waiters at a time. 0: none can wait; rn_pool_get then starts a dial and returns
+  /* Limit of waiters at a time. 0: no caller can wait; rn_pool_get then starts a dial and returns
    * RN_ERR_LIMIT. */
   uint32_t waiters;
   uint64_t dial_timeout_ns; /* > 0 */
   uint64_t idle_timeout_ns; /* close after this time without a stream; 0: never */
   uint64_t keep_alive_ns;   /* QUIC PING after this much silence; 0: none */
   /* Close when the peer was silent for this time; 0: never. Needs a keep_alive_ns of at most half
-   * of it. */
+   * this time. */
   uint64_t silence_ns;
   uint64_t backoff_first_ns; /* back-off after a failed dial; doubles with each further one; > 0 */
   uint64_t backoff_most_ns;  /* longest back-off; >= backoff_first_ns */
@@ -124,8 +124,8 @@ void rn_pool_revive(struct rn_pool *p, const struct rn_addr *peer);
 /* How many ready connections there are to the peer. */
 uint32_t rn_pool_ready(const struct rn_pool *p, const struct rn_addr *peer);
 
-/* The pool that dialled c; NULL: none, or it has given c up. Only for client-role connections: it
- * looks at rn_quic_conn_user. */
+/* The pool that dialled c; NULL: none, or rn_pool_conn_closed was called for c. Only for
+ * client-role connections: it looks at rn_quic_conn_user. */
 struct rn_pool *rn_pool_of(const struct rn_quic_conn *c);
 
 /* Events of connections that are the pool's, as in struct rn_quic_events. */

@@ -95,7 +95,8 @@ static void dial_failed(struct rn_pool *p, struct pool_peer *peer, int err) {
 /* ---- numbers ---- */
 
 /* The number of a lost connection is used again. So its successor reaches the same lcore of the
- * peer, and not the lcore that another connection reaches already. There must be less than 64. */
+ * peer, and not the lcore that another connection reaches already. The peer must have fewer than 64
+ * links. */
 static uint8_t free_number(const struct pool_peer *peer) {
   uint64_t used = 0;
   for (const struct rn_list *n = peer->links.next; n != &peer->links; n = n->next)
@@ -127,7 +128,7 @@ static bool wants_dial(const struct rn_pool *p, const struct pool_peer *peer) {
 }
 
 /* Takes an object for one more connection. If there is none, closes an idle connection.
- * RN_ERR_AGAIN: try again when that is gone; RN_ERR_LIMIT. */
+ * RN_ERR_AGAIN: try again when that connection is gone; RN_ERR_LIMIT. */
 static int take_room(struct rn_pool *p, struct pool_link **out) {
   bool full = rn_slab_free_count(p->links) == 0;
   if (full && p->stats.conns > p->stats.conns_ready + p->stats.conns_dialling)
@@ -193,7 +194,7 @@ static void dial_as_wanted(struct rn_pool *p, struct pool_peer *peer) {
     peer->more = false;
     int err = pool_dial(p, peer);
     if (err == RN_ERR_AGAIN) {
-      /* Behind all others, so that no peer waits for one that does not answer. */
+      /* To the end of the queue, so that a peer that does not answer delays no other peer. */
       peer->more = true;
       rn_list_push_back(&p->to_dial, &peer->dial_node);
       return;
@@ -314,7 +315,7 @@ static bool is_spare(const struct rn_pool *p, const struct pool_link *l) {
   const struct pool_peer *peer = l->peer;
   if (l->streams > 0)
     return false;
-  if (l->nth >= p->cfg.conns_per_peer) /* which was higher when l was dialled */
+  if (l->nth >= p->cfg.conns_per_peer) /* the limit was higher when l was dialled */
     return true;
   return p->cfg.idle_timeout_ns != 0 && pool_now(p) - l->used_ns >= p->cfg.idle_timeout_ns &&
          l->nth >= peer->warm && peer->link_count - peer->dialling > peer->warm;
@@ -338,7 +339,7 @@ static void look_at(struct rn_pool *p, struct pool_link *l) {
   }
   if (l->streams > 0 || cfg->idle_timeout_ns == 0 ||
       pool_now(p) - l->used_ns >= cfg->idle_timeout_ns)
-    l->used_ns = pool_now(p); /* in use, or kept warm: look again a timeout later */
+    l->used_ns = pool_now(p); /* in use, or kept warm: check again a timeout later */
   rn_wheel_set(p->wheel, &l->timer, look_at_ns(l));
 }
 

@@ -39,7 +39,7 @@ struct pool_peer {
   struct rn_list spare_node;
   struct rn_list warm_node; /* warm > 0: in rn_pool.warm */
   struct rn_timer timer;    /* warm: the next dial */
-  uint64_t retry_ns;        /* no dial before */
+  uint64_t retry_ns;        /* no dial before this time */
   struct pool_link *last; /* connection that the turn at last_ns used; NULL: none, or it is gone */
   uint64_t last_ns;
   uint32_t link_count, dialling, warm, failures;
@@ -82,8 +82,8 @@ void peer_wants_dial(struct rn_pool *p, struct pool_peer *peer);
 void peer_serve(struct rn_pool *p, struct pool_peer *peer);
 /* Fails every waiter of the peer with err. */
 void peer_fail(struct rn_pool *p, struct pool_peer *peer, int err);
-/* Puts the peer on the spare list or takes it off. Call this when its links, waiters or warmth may
- * have ended. */
+/* Puts the peer on the spare list or takes it off. Call this when it may have lost its last link or
+ * waiter, or is no longer kept warm. */
 void peer_settle(struct rn_pool *p, struct pool_peer *peer);
 bool peer_in_backoff(const struct rn_pool *p, const struct pool_peer *peer);
 

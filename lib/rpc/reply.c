@@ -152,7 +152,7 @@ static int write_result(struct rn_call *c, const void *data, size_t len) {
     return err;
   rn_wire_result_head(at, c->id, len);
   at += RN_WIRE_RESULT_HEAD_BYTES;
-  if (len > 0) /* or data may be NULL */
+  if (len > 0) /* data may be NULL if len is 0 */
     memcpy(at, data, len);
   at[len] = no_error;
   return RN_OK;
@@ -181,8 +181,8 @@ void rn_call_reply_params(struct rn_call *c) {
   struct body *b = c->body;
   /* c->params, but not const */
   uint8_t *params = b != NULL ? b->bytes + (c->params - b->bytes) : NULL;
-  /* The answer's head overwrites the request's head, which stands before the params and is longer.
-   * If rn_call_hold has copied the params alone, there is no such room. */
+  /* The answer's head overwrites the request's head, which lies in front of the params and is
+   * longer. If rn_call_hold has copied the params alone, there is no such room. */
   if (b == NULL || c->params_bytes < IN_PLACE_MIN ||
       (size_t)(params - b->bytes) < RN_WIRE_RESULT_HEAD_BYTES) {
     rn_call_reply(c, c->params, c->params_bytes);
@@ -229,8 +229,8 @@ int rn_call_item_error(struct rn_call *c) {
   return rn_call_item(c, handler_item_error, sizeof(handler_item_error) - 1);
 }
 
-/* Sends the last bytes of the stream, in one write. If the end went out without the error before
- * it, the peer would take an incomplete answer for the whole one. */
+/* Sends the last bytes of the stream, in one write. If the end marker went out without the error
+ * item, the peer would mistake an incomplete answer for a complete one. */
 static void end_stream(struct rn_call *c, const void *bytes, size_t len) {
   /* Asks the client to stop if it still sends: it could go on for ever. The published server does
    * the same. */

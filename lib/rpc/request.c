@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#define UNARY_NAME_AT  16u /* id and the name's length stand before */
+#define UNARY_NAME_AT  16u /* after the id and the name's length */
 #define STREAM_NAME_AT 4u
 
 static const char draining[] = "Internal error: server is shutting down";
@@ -28,7 +28,7 @@ static void request_begin(struct rn_call *c, const struct rn_wire_request *r) {
   c->watched = v->watch->begun(v->watch->ctx, &b);
 }
 
-/* m: NULL: there is no such method. */
+/* m is NULL if there is no such method. */
 static inline void dispatch(struct rn_call *c, const struct rn_wire_request *r,
                             const struct rn_rpc_method *m) {
   struct rn_rpc_server *v = c->v;
@@ -138,8 +138,8 @@ static void hand_to_gossip(struct rn_call *c, const uint8_t *buf, size_t len) {
 static int read_gossip(struct rn_call *c, const uint8_t *buf, size_t len, size_t *need) {
   struct rn_swim_msg m;
   size_t used;
-  /* *need says when to read on. Otherwise the message would be read from its beginning at each byte
-   * that comes. */
+  /* *need says how many bytes to wait for. Otherwise the message would be read from its beginning
+   * at each byte that comes. */
   int err = rn_swim_get_part(buf, len, &m, &used, need);
   if (err == RN_ERR_SHORT && *need <= RN_RPC_GOSSIP_MAX)
     return err;
@@ -152,8 +152,8 @@ static int read_gossip(struct rn_call *c, const uint8_t *buf, size_t len, size_t
 
 /* ---- who may call ---- */
 
-/* A worker without such a streaming method may read a shorter name as the id and the length of a
- * unary request, whose method comes later. */
+/* Names of streaming methods from this length on are unambiguous. A worker without the method may
+ * read a shorter name as part of the head of a unary request, whose method comes later. */
 #define STREAM_NAME_SURE 6u
 
 /* Whether each of these rules allows the client of s. */
@@ -171,7 +171,7 @@ static uint64_t unary_rule(const struct rn_rpc_server *v, const uint8_t *buf, si
              : 0;
 }
 
-/* The rules for a streaming method of n bytes. */
+/* The rules that a client must pass for a streaming method whose name has n bytes. */
 static uint64_t streaming_rules(const struct rn_rpc_server *v, const uint8_t *buf, size_t n,
                                 bool forwarded) {
   return forwarded && n < STREAM_NAME_SURE
@@ -182,7 +182,7 @@ static uint64_t streaming_rules(const struct rn_rpc_server *v, const uint8_t *bu
 /* ---- diverted calls ---- */
 
 /* Whether the diversion may be asked about these bytes as a name. A route's pattern may match any
- * name, so lengths from other messages must not pass for one. */
+ * name, so lengths from other messages must not be mistaken for a name. */
 static bool is_name(const uint8_t *name, size_t len) {
   for (size_t i = 0; i < len; i++) {
     if (name[i] < 0x20 || name[i] == 0x7f)
@@ -195,8 +195,8 @@ static bool diverts(const struct rn_rpc_server *v) {
   return v->diversion != NULL && v->stats.draining == 0;
 }
 
-/* Whether the diversion may take a call of which len bytes are here. It gives the credit for all
- * bytes, so a call that got credit before the diversion was set stays. */
+/* Whether the diversion may take a call of which len bytes are here. The diversion gives the credit
+ * for all bytes. So a call that got credit before the diversion was set stays with the server. */
 static bool may_leave(const struct rn_call *c, size_t len) {
   return diverts(c->v) && c->uncredited == len;
 }
@@ -213,14 +213,14 @@ static void *streaming_route(const struct rn_call *c, const uint8_t *buf, size_t
 }
 
 /* Whether the id of a unary request also reads as the length and name of a streaming method. No
- * peer sends that by chance. A worker with such a method would take the request for a streaming
+ * peer sends that by chance. A worker with such a method would mistake the request for a streaming
  * call, which the diversion was not asked about. */
 static bool reads_as_streaming(const uint8_t *buf) {
   const uint32_t n = rn_wire_u32(buf);
   return n >= 1 && n <= UNARY_NAME_AT - STREAM_NAME_AT && is_name(buf + STREAM_NAME_AT, n);
 }
 
-/* buf was found to begin a unary request. */
+/* The route of the unary request that begins in buf; NULL: it is not diverted. */
 static void *unary_route(const struct rn_rpc_diversion *d, const uint8_t *buf, size_t len) {
   uint64_t n = rn_wire_u64(buf + 8);
   if (n == 0 || n > RN_WIRE_NAME_BYTES_MAX || n > len - UNARY_NAME_AT || reads_as_streaming(buf) ||

@@ -113,8 +113,8 @@ int rn_rpc_server_limit(struct rn_rpc_server *v, const char *method, uint64_t re
  * gossip. Cannot be undone. */
 void rn_rpc_server_drain(struct rn_rpc_server *v);
 
-/* Sets the pointer that rn_call_server_user returns, by which handlers find their driver's state;
- * NULL at first. */
+/* Sets the pointer that rn_call_server_user returns; NULL at first. Handlers find their owner's
+ * state through it. */
 void rn_rpc_server_set_user(struct rn_rpc_server *v, const void *user);
 
 /* Sets the observer; w is kept, not copied; NULL: none. w->begun is called only for calls that

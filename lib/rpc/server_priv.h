@@ -41,15 +41,15 @@ struct body {
 };
 
 struct rn_call {
-  /* Zero at first, as far as begun_ns. */
+  /* The fields above begun_ns are zero at first. */
   uint8_t state;       /* enum call_state; written by call_set_state only */
   uint8_t watched;     /* rn_rpc_watch.begun's number for it, or 0 */
-  bool held : 1;       /* params stay */
+  bool held : 1;       /* rn_call_hold keeps the params */
   bool busy : 1;       /* between server_enter and leave: DONE does not free it yet */
   bool stalled : 1;    /* streaming: an item was refused; no further item until writable */
-  bool paused : 1;     /* streaming: the handler refused one; no further one until rn_call_resume */
+  bool paused : 1;     /* streaming: the handler refused an item; no more until rn_call_resume */
   bool ending : 1;     /* streaming: over for the handler; `answer` holds the last bytes */
-  bool peer_ended : 1; /* end marker or FIN was told to the handler */
+  bool peer_ended : 1; /* the handler was told of the end marker or FIN */
   bool peer_fin : 1;
   bool is_large : 1; /* in rn_rpc_server.large */
   const struct rn_handler *h;
@@ -116,8 +116,9 @@ void call_start_deadline(struct rn_call *c, uint64_t own_ns);
 void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin);
 /* There is no memory for the rest of a request that begins with these bytes: ends the call. */
 void request_no_room(struct rn_call *c, const uint8_t *data, size_t len);
-/* Whether the diversion took the stream with its first bytes, so that it needs no rn_call. Knows
- * unary calls with an id below 2^32, which read as nothing else (classify.c): most calls. */
+/* Whether the diversion took the stream with its first bytes, so that it needs no rn_call. This
+ * fast path handles most calls: unary ones with an id below 2^32, whose bytes are unambiguous
+ * (classify.c). */
 bool request_divert(struct rn_rpc_server *v, struct rn_quic_stream *s, const uint8_t *data,
                     size_t len, bool fin);
 
@@ -147,8 +148,8 @@ int pieces_flush(struct rn_call *c);
  * handler. */
 void pieces_end(struct rn_call *c, const void *bytes, size_t len);
 
-/* body.c: RN_OK or RN_ERR_LIMIT. Before there is no memory for c, another call of the same
- * connection ends if its request is much larger and not complete. */
+/* body.c: RN_OK or RN_ERR_LIMIT. If there is no memory for c, these first end another call of the
+ * same connection whose request is much larger and incomplete. */
 int body_append(struct rn_call *c, const uint8_t *data, size_t len, size_t need);
 struct body *body_new(struct rn_call *c, size_t cap);
 void body_free(void *body);

@@ -63,7 +63,7 @@ static size_t streaming_deliver(struct rn_call *c, const uint8_t *buf, size_t le
     const uint8_t *item;
     size_t item_bytes, used;
     if (c->peer_ended)
-      return len; /* behind the end marker: ignored */
+      return len; /* bytes after the end marker are ignored */
     int err = rn_wire_frame_get(buf + at, len - at, c->v->cfg.max_item_bytes, &item, &item_bytes,
                                 &used, need);
     if (err == RN_ERR_SHORT)
@@ -86,8 +86,8 @@ static size_t streaming_deliver(struct rn_call *c, const uint8_t *buf, size_t le
   return at;
 }
 
-/* Delivers kept items. To a peer that reads little at a time they go one by one, so the rest is
- * moved to the front only when more than half of the bytes were delivered. */
+/* Delivers kept items. If the peer reads slowly, they are delivered one by one. So the rest is
+ * moved to the front only after more than half of the bytes were delivered. */
 static void deliver_kept(struct rn_call *c) {
   struct body *b = c->body;
   size_t need = 0;
