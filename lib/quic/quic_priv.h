@@ -190,7 +190,7 @@ struct rn_quic_conn {
   /* An assertion of ngtcp2 failed in a call by the application: rn_quic_tx abandons the
    * connection. */
   bool broken : 1;
-  bool used : 1;      /* the client has opened a stream since admit.c's last check */
+  bool used : 1; /* the client has opened a stream since admit.c's last check */
   /* ngtcp2 had no memory to take over a brief stream: conn_settle ends the connection. */
   bool no_memory : 1;
   uint64_t close_code;
@@ -303,8 +303,8 @@ struct rn_quic {
   uint16_t *prefix_of;
   uint64_t prefix_sums[RN_QUIC_PREFIXES]; /* room.c: what each prefix holds of a pool */
   struct rn_list opening; /* accepted connections in their handshake, oldest first */
-  uint32_t hand;      /* admit.c: clock hand, the next slot to check for an unused connection */
-  uint32_t pack_hand; /* pack.c: clock hand, the next slot to check for packing */
+  uint32_t hand;          /* admit.c: clock hand, the next slot to check for an unused connection */
+  uint32_t pack_hand;     /* pack.c: clock hand, the next slot to check for packing */
   struct rn_cidmap *initials;     /* (client DCID, client address) -> slot, or INITIAL_QUEUED */
   struct rn_cidmap *reset_tokens; /* stateless reset token of a connection ID that we use -> slot */
 
