@@ -85,8 +85,8 @@ static int map_region(struct rn_app_maps *m, const struct rn_attach_map *msg, co
   bytes = rn_attach_bytes(&msg->size);
   if (rn_sys_map(fds[0], bytes, &map) != RN_OK)
     return RN_ERR_SYS;
-  /* No huge pages: if the application punched a hole in one, it could not be filled again, and
-   * would kill this process. */
+  /* No huge pages: if the application punched a hole in one, the hole could not be filled again,
+   * and touching it would kill this process. */
   (void)madvise(map, bytes, MADV_NOHUGEPAGE);
   if (hear_bells(m, fds + FDS_BEFORE_LCORES) != RN_OK) {
     ignore_bells(m, fds + FDS_BEFORE_LCORES);

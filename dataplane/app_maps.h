@@ -63,5 +63,5 @@ int rn_app_maps_take(struct rn_app_maps *m, uint32_t lcore_idx, uint32_t app, ui
 /* The lcore has stopped using the place. */
 void rn_app_maps_give(struct rn_app_maps *m, uint32_t lcore_idx, uint32_t app);
 
-/* Call when the lcore was woken by its descriptor: the next ring then wakes it again. */
+/* Call when the lcore was woken by its descriptor: the next bell then wakes it again. */
 void rn_app_maps_woken(struct rn_app_maps *m, uint32_t lcore_idx);

@@ -11,7 +11,7 @@
 /* NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming) */
 void __assert_fail(const char *assertion, const char *file, unsigned int line,
                    const char *function) {
-  /* Lcores share it without a lock: at worst a line more or less. */
+  /* Lcores share the limit without a lock: at worst one line more or less is logged. */
   static struct rn_log_limit limit;
   uint64_t held_back;
   if (rn_log_may(&limit, rn_sys_now_ns(), RN_NS_PER_S, 10, &held_back))

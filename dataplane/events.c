@@ -8,7 +8,7 @@
 
 /* ---- connections ---- */
 
-/* The pool that dialled c. NULL: a client's connection, or the pool has given it up. */
+/* The pool that dialled c. NULL: a client's connection, or no pool owns it. */
 static struct rn_pool *pool_of(const struct rn_quic_conn *c) {
   return rn_quic_conn_is_server(c) ? NULL : rn_pool_of(c);
 }

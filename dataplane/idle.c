@@ -3,9 +3,9 @@
 
 /* After this time without work the lcore yields, which shows whether its core is shared. */
 #define POLL_NS UINT64_C(10000)
-/* A yield that took longer let another process run. */
+/* A yield that takes longer than this has let another process run. */
 #define ALONE_NS UINT64_C(10000)
-/* If a check for work took longer, another process had the core. */
+/* If a check for work takes longer than this, another process had the core. */
 #define TAKEN_NS UINT64_C(100000)
 /* For this long the core then counts as shared. */
 #define SHARED_NS UINT64_C(10000000)
@@ -16,7 +16,7 @@
 /* Until the first measurement. */
 #define WAKE_LATE_NS UINT64_C(10000)
 #define WAKE_CPU_NS  UINT64_C(10000)
-/* A process that has the core can make one wake take milliseconds. */
+/* Upper limit for measurements: another process on the core can make one wake take milliseconds. */
 #define WAKE_MAX_NS     (RN_IDLE_MEASURE_NS / 2)
 #define MEASURE_SOON_NS UINT64_C(1000000)
 #define MEASURE_NS      UINT64_C(100000000)
@@ -34,7 +34,8 @@ static uint64_t price(const struct rn_idle *s, uint64_t now_ns) {
   return now_ns < s->shared_until_ns ? 2 : 1;
 }
 
-/* From none at all to the safe one, after which waiting awake has cost as much as a wake. */
+/* Patience number i, from 0 ns up to the safe one. After the safe patience, waiting awake has cost
+ * as much as a wake. */
 static uint64_t patience(const struct rn_idle *s, uint32_t i, uint64_t price) {
   return i == 0 ? 0 : (rn_idle_wake_ns(s) / price) >> (RN_IDLE_PATIENCES - 1 - i);
 }

@@ -8,11 +8,11 @@
  *   work | awake, for at most its patience | asleep | being woken | work
  *        |<------------------- gap ---------------->|
  *
- * If the patience is what being woken costs, the lcore never spends more than twice as much as the
- * better of two fixed rules: never sleep, or always sleep at once. This is the ski-rental problem.
- * The lcore also adds up what shorter patiences would have cost in the last gaps, and takes the
- * cheapest one. It goes back to the safe patience whenever the others have cost too much. So what
- * it spends stays below 2.2 times what the better rule would, plus 10 wakes.
+ * If the patience equals the cost of being woken (the "safe" patience), the lcore never spends more
+ * than twice as much as the better of two fixed rules: never sleep, or always sleep at once. This
+ * is the ski-rental problem. The lcore also adds up what shorter patiences would have cost in the
+ * last gaps, and takes the cheapest one. It goes back to the safe patience whenever the others have
+ * cost too much. So its cost stays below 2.2 times that of the better rule, plus 10 wakes.
  *
  * Time is an argument. One lcore owns each object. */
 #pragma once
@@ -32,10 +32,10 @@ enum rn_idle_way {
 
 struct rn_idle {
   uint64_t since_ns;        /* when the last work ended */
-  uint64_t shared_until_ns; /* until then: other processes have run on our core */
+  uint64_t shared_until_ns; /* until this time the core counts as shared with other processes */
   uint64_t patience_ns;
-  uint64_t costs_ns[RN_IDLE_PATIENCES]; /* of each patience, in the last gaps; the oldest fade */
-  uint64_t lost_ns; /* what learning has cost more than the safe patience would have */
+  uint64_t costs_ns[RN_IDLE_PATIENCES]; /* of each patience over recent gaps; old gaps fade */
+  uint64_t lost_ns; /* the extra cost of learning, compared with the safe patience */
   bool slept;       /* in this gap */
 
   /* What being woken costs, as measured. */
@@ -62,7 +62,7 @@ void rn_idle_waited(struct rn_idle *s, enum rn_idle_way how, uint64_t now_ns, ui
 static inline uint64_t rn_idle_wake_ns(const struct rn_idle *s) { return s->late_ns + s->cpu_ns; }
 
 /* Ask before each sleep. True, a few times a second: let a timer end this sleep after
- * RN_IDLE_MEASURE_NS. If nothing else ended it before, call rn_idle_measured: how late the sleep
- * ended, and the processor time that it took. */
+ * RN_IDLE_MEASURE_NS. If the timer did end it, call rn_idle_measured with how late the sleep ended,
+ * and the processor time that it took. */
 bool rn_idle_measures(struct rn_idle *s, uint64_t now_ns);
 void rn_idle_measured(struct rn_idle *s, uint64_t late_ns, uint64_t cpu_ns);

@@ -7,14 +7,14 @@
 #include <string.h>
 
 #define CONNS_MAX 32u
-#define FIXED_MAX 16u /* bytes of a message before its tail */
+#define FIXED_MAX 16u /* most bytes of a message in front of its tail */
 
 static_assert(sizeof(struct rn_msg_conn) <= FIXED_MAX &&
                   sizeof(struct rn_msg_qlog_text) <= FIXED_MAX,
               "what has_room allows for");
 static_assert(sizeof(struct rn_quic_conn_info) <= RN_MSG_CONN_TAIL_MAX, "travels as a tail");
 
-/* Whether there is room for `messages` with tails of tail_bytes in sum. */
+/* Whether there is room for `messages` messages whose tails have tail_bytes together. */
 static bool has_room(const struct rn_lcore *lc, size_t messages, size_t tail_bytes) {
   return rn_control_has_room(&lc->control, messages) &&
          rn_ring_has_bytes(&lc->control.tx, messages * FIXED_MAX + tail_bytes);

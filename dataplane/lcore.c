@@ -27,7 +27,8 @@ static uint64_t read_clock(void *ctx) {
 
 static uint64_t clock_ns(struct rn_lcore *lc) { return read_clock(lc); }
 
-/* Adjusts the lcore's clock to the kernel's, unless something came between the readings. */
+/* Adjusts the lcore's clock to the kernel's, unless the thread was interrupted between the
+ * readings. */
 static void adjust_clock(struct rn_lcore *lc) {
   uint64_t before = rte_rdtsc(), ns = rn_sys_now_ns(), after = rte_rdtsc();
   if (after - before < rte_get_tsc_hz() / 500000) /* 2 us */
@@ -72,7 +73,7 @@ static void give_back(void *mem, size_t bytes) { (void)madvise(mem, bytes, MADV_
 static void give_back_memory(struct rn_lcore *lc) {
   if (rn_quic_give_back(lc->quic, give_back) == 0 || lc->small_pages)
     return;
-  /* Or the kernel would fill the holes again, to make huge pages. */
+  /* Otherwise the kernel would fill the holes again, to make huge pages. */
   (void)madvise(lc->quic, lc->quic_bytes, MADV_NOHUGEPAGE);
   lc->small_pages = true;
 }
@@ -255,7 +256,7 @@ static size_t scatter(struct rn_lcore *lc, const struct rn_dgram *dgrams, size_t
   return kept;
 }
 
-/* Gives datagrams to QUIC, in two parts if the tracer takes the time between them. */
+/* Gives datagrams to QUIC, in two parts if the tracer reads the clock between them. */
 static void lcore_feed(struct rn_lcore *lc, const struct rn_dgram *dgrams, size_t n) {
   size_t first = n > 0 ? rn_tracer_arm(&lc->tracer, lc->now_ns, n) : RN_TRACE_NO;
   if (first == RN_TRACE_NO) {
@@ -321,7 +322,8 @@ static bool lcore_turn(struct rn_lcore *lc) {
   return work > 0;
 }
 
-/* Records one of the longest turns, and adds what is not measured in each turn. */
+/* Records one of the longest turns, and adds the details that are too costly to measure in every
+ * turn. */
 static void keep_turn(struct rn_lcore *lc) {
   struct rn_turn *t = &lc->turns.turn;
   const uint64_t taken = rn_sys_core_taken();

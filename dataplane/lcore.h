@@ -42,7 +42,7 @@
 #define RN_LCORE_MESSAGES 64 /* from control, per turn */
 
 struct rn_lcore {
-  /* Read only after setup. */
+  /* Set once, in setup. */
   const struct rn_topo_view *view;
   struct rn_topo *topo; /* this lcore's own copy, whose configuration settings.c changes */
   uint32_t idx;
@@ -70,7 +70,7 @@ struct rn_lcore {
   struct rn_idle idle;
   struct rn_turns turns;
   uint64_t handshake_ns; /* when the current step of a handshake began */
-  uint64_t blind_ns;     /* how long the last look or yield took: packets may have waited */
+  uint64_t blind_ns;     /* duration of the last poll or yield: packets may have waited */
   uint64_t taken;        /* rn_sys_core_taken, when it was last called */
   uint64_t now_ns;
   uint64_t published_ns; /* when the statistics were last published */
@@ -114,10 +114,9 @@ int rn_lcore_source(void *ctx, const struct rn_addr *peer, uint32_t nth, bool ur
                     struct rn_addr *out);
 int rn_lcore_dial(void *ctx, const struct rn_addr *peer, uint32_t nth, bool urgent,
                   struct rn_addr *out);
-/* Makes what rn_lcore_dial needs, if the node is a director. RN_OK or RN_ERR_SYS. */
+/* Sets up lc->dial for rn_lcore_dial, if the node is a director. RN_OK or RN_ERR_SYS. */
 int rn_lcore_dial_setup(struct rn_lcore *lc);
-/* Event of the endpoint: a peer answered a question that was sent to find a port
- * (rpc/dial_port.h). */
+/* Event of the endpoint: a peer answered a probe for a good source port (rpc/dial_port.h). */
 void rn_lcore_versions(void *app, const struct rn_dgram *d);
 
 /* events.c: passes the endpoint's events to their owners; the events' app is the lcore. */

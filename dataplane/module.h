@@ -53,21 +53,21 @@ struct rn_module {
   /* Makes the object in self. RN_OK, or an error: then the data plane does not start. */
   int (*init)(void *self, const struct rn_module_env *env, void *shared);
   /* The configuration is about to change to next. Keys that are START in lib/schema/config.def are
-   * the same. Makes ready what configure needs, which cannot fail. May be called again with another
-   * configuration, without configure in between. env: as in init. RN_OK, or an error: no lcore
-   * takes next. Writes the reason to why, unless the error says enough. NULL: there is nothing to
-   * make ready. */
+   * the same. Prepares everything that configure needs, because configure cannot fail. May be
+   * called again with another configuration, without configure in between. env: as in init. RN_OK,
+   * or an error: no lcore takes next. Writes the reason to why, unless the error says enough. NULL:
+   * there is nothing to prepare. */
   int (*prepare)(void *self, const struct rn_module_env *env, const struct rn_config *next,
                  char *why, size_t why_bytes);
-  /* env->topo->config has changed to what prepare got last. It was overwritten in place. NULL: the
-   * module reads values where it uses them. */
+  /* env->topo->config has changed to the configuration that prepare got last. It was overwritten in
+   * place. NULL: the module reads values where it uses them. */
   void (*configure)(void *self, const struct rn_module_env *env);
   /* The descriptor that the module has from rpcnetd (topo/topo.h); -1: it is not there. NULL: the
    * module needs none. */
   int (*descriptor)(const struct rn_topo *t);
-  /* Starts what the process has once, such as a thread. fd: as descriptor returned, else -1. Called
-   * when all lcores have their objects, before privileges are dropped. RN_OK, or an error: then the
-   * data plane does not start. NULL: there is nothing to start. */
+  /* Starts things that exist once per process, such as a thread. fd: as descriptor returned, else
+   * -1. Called when all lcores have their objects, before privileges are dropped. RN_OK, or an
+   * error: then the data plane does not start. NULL: there is nothing to start. */
   int (*start)(void *shared, const struct rn_topo *t, int fd);
 
   uint64_t messages; /* messages that it wants from control: RN_MODULE_WANTS of each type, or'ed */
@@ -75,11 +75,11 @@ struct rn_module {
    * and no further module gets the message. */
   int (*message)(void *self, const struct rn_msg *m);
 
-  /* Copies the module's counters to its groups of *out, which are zero before. Adds them if modules
+  /* Copies the module's counters to its groups of *out, which start at zero. Adds them if modules
    * share the group. Called about every 100 us. NULL: the module has no counters. */
   void (*publish)(void *self, struct rn_lcore_stats *out);
 
-  /* For modules that poll rings or the like. All three are NULL, or none. Called only while
+  /* For modules that poll rings or the like. Set all three, or none of them. Called only while
    * rn_modules_watch has them switched on. */
 
   /* Called in each turn of the lcore, after datagrams and messages from control. Returns how much
@@ -92,7 +92,7 @@ struct rn_module {
    * after a sleep that returned -1. */
   void (*awake)(void *self, bool rang);
 
-  /* System calls that the module makes when privileges are dropped, beyond those of every lcore
+  /* System calls that the module makes after privileges were dropped, beyond those of every lcore
    * (sandbox.c). NULL: none. */
   const struct rn_sys_calls *calls;
 };
@@ -129,8 +129,8 @@ int rn_modules_init(struct rn_modules *m, const struct rn_module *const *list,
 int rn_modules_start(const struct rn_module *const *list, const struct rn_topo *t,
                      void *const shared[RN_MODULES_MAX], char *why, size_t why_bytes);
 
-/* Calls prepare of all modules, until one has an error. Errors as rn_modules_init; after one, the
- * configuration in use stays. To drop a prepared configuration, prepare the one in use. */
+/* Calls prepare of all modules, until one has an error. Errors as rn_modules_init; after an error,
+ * the configuration in use stays. To drop a prepared configuration, prepare the one in use. */
 int rn_modules_prepare(struct rn_modules *m, const struct rn_config *next, char *why,
                        size_t why_bytes);
 /* Calls configure of all modules. The last rn_modules_prepare has returned RN_OK. */

@@ -7,7 +7,7 @@
  * client reads slowly. */
 #define FORWARDED_WINDOW (256u << 10)
 
-/* Longer than most pauses between the calls of a client that is at work. */
+/* Longer than most pauses between the calls of an active client. */
 #define PACK_AFTER_NS UINT64_C(3000000000)
 
 static uint64_t own_stream_window(const struct rn_config *cfg) {

@@ -52,14 +52,14 @@ static const struct rn_sys_call base[] = {
  * configured to keep its user, and then DPDK's threads would keep the capabilities that they
  * started with. So each thread gets a signal that tells it to drop its own. */
 
-#define DROP_SIGNAL SIGRTMAX /* DPDK's net_tap takes the first free one */
+#define DROP_SIGNAL SIGRTMAX /* DPDK's net_tap takes the first free real-time signal */
 #define WAIT_MS     1000
 
 static _Atomic unsigned int dropped;
 
 static void on_drop(int sig) {
   (void)sig;
-  (void)rn_sys_drop_caps(); /* seen below if it failed */
+  (void)rn_sys_drop_caps(); /* look() finds out if it failed */
   atomic_fetch_add(&dropped, 1);
 }
 

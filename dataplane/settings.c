@@ -74,7 +74,7 @@ int rn_lcore_settings_init(struct rn_lcore *lc, char *why, size_t why_bytes) {
   return rn_quic_tls_new(&cfg, &lc->peer_tls, why, why_bytes);
 }
 
-/* ---- later ones ---- */
+/* ---- later settings ---- */
 
 static void forget_next(struct rn_lcore_settings *s) {
   free(s->block);
@@ -110,7 +110,7 @@ static int read_piece(struct rn_lcore *lc, const struct rn_msg *m, char *why, si
     return RN_ERR_INVAL;
   if (p->version != s->next || p->bytes != s->bytes) {
     forget_next(s);
-    s->block = malloc(p->bytes); /* like the memory of TLS, which is made of it */
+    s->block = malloc(p->bytes); /* malloc, like the TLS objects that are made from it */
     if (s->block == NULL)
       return RN_ERR_SYS;
     s->next = p->version;

@@ -1,5 +1,4 @@
-/* dataplane/settings.h: the exchange of an lcore's configuration and certificates while it
- * serves. */
+/* dataplane/settings.h: replaces an lcore's configuration and certificates while it serves. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,7 +14,7 @@ struct rn_lcore_settings {
   uint64_t next;    /* of the block that comes in, or that is ready for use */
   uint8_t *block;   /* NULL: there is none */
   uint32_t bytes;   /* of the whole block */
-  uint32_t got;     /* of them */
+  uint32_t got;     /* bytes received so far */
   bool ready;       /* TLS and modules are ready to use next */
 };
 

@@ -119,7 +119,7 @@ static struct rn_rpc_server_config rpc_config(const struct rn_config_rpc *r) {
                                         .stream_item_timeout_ns = r->stream_item_timeout_ns };
 }
 
-/* The server keeps the rules where they are: in the lcore's own copy. */
+/* The server does not copy the rules: they stay in the lcore's own configuration. */
 static void set_access(struct rn_lcore *lc) {
   const struct rn_config_rpc *r = &lc->topo->config.rpc;
   rn_rpc_server_access(lc->rpc, r->access, r->access_count);
@@ -181,14 +181,14 @@ void rn_lcore_configure(struct rn_lcore *lc, const struct rn_config *next) {
   struct rn_quic_limits limits;
   struct rn_quic_config quic;
   unlimit_methods(lc);
-  memcpy(&lc->topo->config, next, sizeof(*next)); /* holes too: versions are compared as bytes */
+  memcpy(&lc->topo->config, next, sizeof(*next)); /* padding too: versions are compared as bytes */
   quic_config(lc, &limits, &quic);
   set_access(lc);
   const struct rn_rpc_server_config rpc = rpc_config(&next->rpc);
   int err = rn_quic_configure(lc->quic, &quic);
   if (err == RN_OK)
     err = rn_rpc_server_configure(lc->rpc, &rpc);
-  RN_ASSERT(err == RN_OK); /* the ranges of config.def are within theirs */
+  RN_ASSERT(err == RN_OK); /* config.def allows only values that both accept */
   rn_modules_configure(&lc->modules);
   limit_methods(lc);
   lc->tracer.interval_ns = next->lcores.trace_interval_ns;

@@ -1,7 +1,7 @@
 /* dataplane/sleep.c: replaces libc's nanosleep(), for one caller: EAL. If the CPU does not tell the
- * frequency of its time stamp counter, EAL measures it for 100 ms. That was more than a third of
- * the time that a data plane needs to serve again after its death. 10 ms are enough: EAL rounds to
- * 10 MHz, and the lcores keep adjusting the value (tsc.h). */
+ * frequency of its time stamp counter, EAL measures it for 100 ms. That would be more than a third
+ * of the time that a data plane needs to serve again after its death. 10 ms are enough: EAL rounds
+ * to 10 MHz, and the lcores keep adjusting the value (tsc.h). */
 #include <errno.h>
 #include <stdatomic.h>
 #include <time.h>

@@ -103,7 +103,7 @@ size_t rn_steer_receive(struct rn_steer *s) {
     if (n > before)
       rn_ring_release(&s->from[i]);
   }
-  s->first = (s->first + 1) % s->count; /* a busy lcore does not starve the ones behind it */
+  s->first = (s->first + 1) % s->count; /* so that a busy lcore does not starve the others */
   return n;
 }
 

@@ -2,7 +2,7 @@
  * From time to time one call is followed through its stages (topo/trace.h).
  *
  * In a turn in which a call is to be followed, the lcore splits its burst at a random datagram. It
- * takes the time there, when request bytes come, and when the handler starts. The first call that
+ * reads the clock there, when request bytes come, and when the handler starts. The first call that
  * begins after that datagram is followed. The random split gives late calls of a burst a chance,
  * too. All other turns read no clock for this.
  *
@@ -18,7 +18,8 @@
 
 /* At most this many calls are followed at the same time. */
 #define RN_TRACE_OPEN 15u
-/* Room for answers to calls of earlier turns. Further answers are timed before they are sent. */
+/* Room for answers to calls of earlier turns. With more answers, the time until they are sent is
+ * not counted. */
 #define RN_TRACE_LATE 64u
 
 struct rn_tracer {

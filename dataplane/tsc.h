@@ -29,7 +29,7 @@ static inline uint64_t rn_tsc_ns(struct rn_tsc *t, uint64_t tsc) {
   return t->last_ns;
 }
 
-/* Takes a new pair of readings, at least 10 ms after the last one (else ignored). An error below 50
- * ms is corrected slowly, until the next pair. If the clock is further behind, because the machine
- * slept, it jumps forward at once. */
+/* Takes a new pair of readings, at least 10 ms after the last one (else ignored). An error is
+ * corrected gradually, by the time of the next pair. If the clock is more than 50 ms behind,
+ * because the machine slept, it jumps forward at once. */
 void rn_tsc_adjust(struct rn_tsc *t, uint64_t tsc, uint64_t ns);

@@ -15,11 +15,11 @@
 
 struct rn_turns {
   struct rn_turn_page *page;
-  struct rn_turn turn; /* the one that runs */
+  struct rn_turn turn; /* the turn in progress */
   uint64_t mark_ns;    /* when its last part ended */
   uint64_t inner_ns;   /* spent on handshakes since then */
   uint64_t enough_ns;  /* only longer turns are kept */
-  uint32_t slot;       /* whose turn the next one replaces */
+  uint32_t slot;       /* the entry of kept[] that the next long turn replaces */
   struct {
     uint64_t at_ns, took_ns;
   } kept[RN_TURNS_KEPT];
@@ -49,8 +49,8 @@ static inline void rn_turns_handshake(struct rn_turns *t, uint64_t took_ns) {
   t->inner_ns += took_ns;
 }
 
-/* A turn that found work ends; it has taken took_ns without blind_ns. True: it is one of the
- * longest. Then complete t->turn, and call rn_turns_keep. */
+/* A turn that found work ends; took_ns does not include blind_ns. True: it is one of the longest.
+ * Then complete t->turn, and call rn_turns_keep. */
 bool rn_turns_end(struct rn_turns *t, uint64_t now_ns, uint64_t took_ns);
 void rn_turns_keep(struct rn_turns *t);
 

@@ -29,8 +29,8 @@ uint8_t *rn_net_build_eth(const struct rn_net_if *nif, const uint8_t dst_mac[6],
   return p;
 }
 
-/* Headers are put together in registers, and checksums computed from there. To read bytes back that
- * several smaller writes have just left, the processor has to wait for all of them. */
+/* Headers are put together in registers, and checksums computed from there. Reading back bytes that
+ * several smaller writes have just stored would stall the processor. */
 
 /* Four 16-bit fields in network order. */
 static uint64_t fields(uint32_t a, uint32_t b, uint32_t c, uint32_t d) {

@@ -40,7 +40,7 @@ void rn_joined_set_len(uint8_t *hdr, size_t hdr_bytes, size_t len) {
     rn_put16(ip + 4, (uint16_t)total);
   }
   rn_put16(udp + 4, (uint16_t)total);
-  /* The addresses stand right before the UDP header, in both versions of IP. */
+  /* The addresses lie right in front of the UDP header, in both versions of IP. */
   const uint16_t sum = (uint16_t)~rn_net_sum_fold(rn_net_sum_pseudo(
       udp - 2 * ip_bytes, udp - ip_bytes, ip_bytes, RN_IPPROTO_UDP, (uint32_t)total));
   memcpy(udp + 6, &sum, sizeof(sum));

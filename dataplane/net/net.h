@@ -86,7 +86,7 @@ static inline void rn_put16(uint8_t *p, uint16_t v) {
 }
 
 /* Sets *a from an address in network order; family is 4 or 6. Writes whole words from registers:
- * the processor has to wait when it reads bytes that several smaller writes have just left. */
+ * reading back bytes that several smaller writes have just stored would stall the processor. */
 static inline void rn_net_addr_set(struct rn_addr *a, uint8_t family, const uint8_t *ip,
                                    uint16_t port) {
   static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "words are put together here");

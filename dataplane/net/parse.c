@@ -191,7 +191,7 @@ static enum rn_net_kind ip6(struct parse *p, const uint8_t *b, uint32_t len) {
   return udp(p, 6, src, dst, b + at, total - at);
 }
 
-/* IEEE 802.1Q: untagged, priority-tagged (VLAN 0), or tagged for our VLAN; never two tags. */
+/* IEEE 802.1Q: only our VLAN; without one, untagged or priority-tagged (0). Never two tags. */
 static bool vlan_ours(const struct rn_net_if *nif, uint16_t type, uint16_t vid) {
   if (type == RN_ETHERTYPE_VLAN || type == RN_ETHERTYPE_QINQ)
     return false;

@@ -25,8 +25,8 @@ static inline uint64_t two_words(const uint8_t *p) {
 }
 
 /* Sums whole blocks as 32-bit words, which fit 64 bits for any datagram. The compiler makes a
- * version for AVX2 too, which takes half the time; the processor's is chosen when the program
- * starts. */
+ * version for AVX2 too, which takes half the time; the version that fits the processor is chosen
+ * when the program starts. */
 #ifdef __x86_64__
 __attribute__((target_clones("avx2", "default")))
 #endif

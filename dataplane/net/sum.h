@@ -1,7 +1,6 @@
 /* dataplane/net/sum.h: the Internet checksum, RFC 1071. Bytes are summed in machine order: the
  * result is stored the same way, and swapping each word would change nothing. A sum is kept in 64
- * bits, each carry out of them is added at the low end, and 16 bits are made of it only at the
- * end. */
+ * bits with end-around carry, and folded to 16 bits only at the end. */
 #pragma once
 #include <stddef.h>
 #include <stdint.h>

@@ -1,11 +1,11 @@
 /* dataplane/port/af_packet.c: any network interface of Linux, by a packet socket for each queue.
  *
- * Frames are received from the socket's ring (packet_ring.h), and sent by writev(), which takes a
- * quarter less time than a transmit ring: the kernel copies a frame into one piece, where those of
- * a ring are pages that it has to copy once more on their way.
+ * Frames are received from the socket's ring (packet_ring.h), and sent by writev(). That takes a
+ * quarter less time than a transmit ring. writev() copies a frame into one piece, whereas a ring's
+ * frames are pages that the kernel has to copy again later.
  *
- * Datagrams in a row for one peer are sent as one joined frame (dataplane/net/joined.h). A passage
- * through the kernel costs nearly the same for one datagram as for ten. */
+ * Consecutive datagrams for one peer are sent as one joined frame (dataplane/net/joined.h). A
+ * passage through the kernel costs nearly the same for one datagram as for ten. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/filter.h>
@@ -199,8 +199,9 @@ static uint16_t rx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m,
 
 /* ---- open and close ---- */
 
-/* Owned mode has groups and perhaps a MAC address that the kernel does not know of. Asked for by
- * the socket, promiscuous mode ends with it; the interface's flag stays behind. */
+/* In owned mode we use multicast groups, and perhaps a MAC address, that the kernel does not know
+ * of. Promiscuous mode is requested through the socket, so it ends with the socket. A flag on the
+ * interface would stay set. */
 static int take_all_frames(int fd, unsigned int ifindex) {
   const struct packet_mreq mr = { .mr_ifindex = (int)ifindex, .mr_type = PACKET_MR_PROMISC };
   return setsockopt(fd, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &mr, sizeof(mr)) == 0 ? RN_OK
@@ -208,7 +209,7 @@ static int take_all_frames(int fd, unsigned int ifindex) {
 }
 
 /* Frames of one pair of addresses and ports always come to the same socket of the group. *group is
- * 0 for the first socket, for which the kernel makes a new one. */
+ * 0 for the first socket, for which the kernel makes a new group. */
 static int join_group(int fd, int *group) {
   const unsigned int kind = PACKET_FANOUT_HASH | PACKET_FANOUT_FLAG_IGNORE_OUTGOING;
   const int first = (int)((kind | PACKET_FANOUT_FLAG_UNIQUEID) << 16);
@@ -218,7 +219,7 @@ static int join_group(int fd, int *group) {
   return getsockopt(fd, SOL_PACKET, PACKET_FANOUT, group, &len) == 0 ? RN_OK : RN_ERR_SYS;
 }
 
-/* Sets up the socket of a queue. It receives nothing until it is bound, last. */
+/* Sets up the socket of a queue. It receives nothing until it is bound, which happens last. */
 static int open_queue(struct rn_port *p, uint16_t queue, const struct rn_port_config *cfg,
                       unsigned int ifindex, int *group) {
   const struct sockaddr_ll at = { .sll_family = AF_PACKET,
@@ -279,7 +280,8 @@ static uint64_t missed(struct rn_port *p, uint16_t queue) {
   socklen_t len = sizeof(st);
   if (getsockopt(p->fds[queue], SOL_PACKET, PACKET_STATISTICS, &st, &len) != 0)
     return 0;
-  /* An empty ring has room: the kernel has no reason to lose all frames since then. */
+  /* The ring was empty at the last reading, so it had room. If all frames since then were lost, the
+   * kernel is at fault. */
   if (was_empty[queue] && st.tp_drops > 0 && st.tp_drops == st.tp_packets &&
       !atomic_exchange(&told, true))
     rn_error("%s: the kernel no longer fills the receive ring of queue %u, because of a fault with "

@@ -53,7 +53,8 @@ static void allowed_cpus(char *out, size_t cap) {
   snprintf(out + n, cap - n, ")");
 }
 
-/* "0@4,(1,2)@(0-7)": pinned lcores, each with its core, then all others with those they share. */
+/* "0@4,(1,2)@(0-7)": pinned lcores, each with its core, then all other lcores with the cores that
+ * they share. */
 static void lcores(struct args *a, const struct rn_eal_config *cfg) {
   char text[TEXT_BYTES / 2], any[512];
   size_t n = 0, others = 0;

@@ -26,7 +26,7 @@ int rn_kernel_open(const char *interface, struct rn_kernel *out) {
   const struct sockaddr_nl addr = { .nl_family = AF_NETLINK,
                                     .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR |
                                                  RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE };
-  /* An answer never takes that long: the kernel writes it within the request. */
+  /* An answer never takes this long: the kernel writes it during the request. */
   const struct timeval timeout = { .tv_sec = TIMEOUT_MS / 1000 };
   struct sockaddr_nl own;
   socklen_t own_bytes = sizeof(own);
@@ -104,7 +104,8 @@ static void take_route(struct rn_net_if *nif, unsigned int ifindex, const struct
     rn_net_addr_set(to, family, gateway, 0);
 }
 
-/* Reads one dump to its end. Announcements in between may be about what was read before them. */
+/* Reads one dump to its end. An announcement in between may concern entries that were read already,
+ * so it sets k->changed. */
 static int answers(struct rn_kernel *k, struct rn_net_if *nif) {
   _Alignas(struct nlmsghdr) static _Thread_local uint8_t buf[BUF_BYTES];
   for (;;) {

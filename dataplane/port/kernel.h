@@ -9,7 +9,7 @@
 struct rn_kernel {
   int fd; /* readable when something changed */
   unsigned int ifindex;
-  uint32_t number; /* the kernel's name for the socket: its answers have it */
+  uint32_t number; /* the socket's netlink port ID, which answers carry */
   uint32_t seq;
   bool changed; /* an announcement came while we read answers */
 };

@@ -19,7 +19,7 @@
 #define STUCK_NS  10000000u   /* frames are dropped once the driver took none for this long */
 #define PARKED_NS 3000000000u /* as long as a neighbour is asked for */
 
-/* A finished frame that lacks its destination. */
+/* A finished frame that lacks only its destination MAC address. */
 struct parked {
   struct rte_mbuf *m;
   struct rn_addr hop;
@@ -48,7 +48,7 @@ struct rn_link {
   uint64_t stuck_since_ns; /* 0: the driver took something last time */
   struct rn_icmp icmp;
 
-  /* The last lookups: a burst mostly is one peer's. */
+  /* Cache of the last lookups: most frames of a burst belong to one peer. */
   struct rn_addr rx_peer;
   uint8_t rx_peer_mac[6];
   uint64_t rx_peer_ns;
@@ -62,7 +62,7 @@ struct rn_link {
    * are still in the processor's cache. */
   struct rte_mbuf *stock[RN_LINK_BURST];
   struct rte_mbuf *rx[RN_LINK_BURST];
-  struct rte_mbuf *tx[RN_LINK_BURST + 2]; /* a datagram may need a request for its neighbour sent */
+  struct rte_mbuf *tx[RN_LINK_BURST + 2]; /* a datagram may also need a request for its neighbour */
   struct rn_dgram
       dgrams[RN_LINK_BURST + 1]; /* one more: the parser may write to it for a frame it drops */
 };
@@ -121,7 +121,7 @@ static struct rte_mbuf *take_buffer(struct rn_link *l) {
   return m;
 }
 
-/* Of a buffer that was taken, so there is room for it. */
+/* Puts a buffer from take_buffer back into the stock, which has room for it. */
 static void give_back(struct rn_link *l, struct rte_mbuf *m) { l->stock[l->stock_count++] = m; }
 
 /* Sends a frame that net/ wrote into buf[0..len). */
@@ -155,7 +155,7 @@ static int resolve(struct rn_link *l, const struct rn_addr *remote, uint8_t mac[
   struct rn_addr ip = *remote;
   ip.port = 0;
   if (!rn_net_on_link(&l->nif, &ip) && rn_neigh_peek(l->neigh, &ip, mac) == RN_NEIGH_KNOWN)
-    return RN_OK; /* it came through another router than ours: answer that one */
+    return RN_OK; /* the peer came through another router: answer through that */
   const struct rn_addr *next = rn_net_next_hop(&l->nif, &ip);
   if (next == NULL)
     return RN_ERR_NOENT;
@@ -180,7 +180,7 @@ static void park(struct rn_link *l, struct rte_mbuf *m, const struct rn_addr *ho
   l->parked[l->parked_count++] = (struct parked){ .m = m, .hop = *hop, .since_ns = l->now_ns };
 }
 
-/* Sends what waited and can go, drops what waited too long. */
+/* Sends the parked frames whose neighbour is known now, and drops those that waited too long. */
 static void unpark(struct rn_link *l) {
   uint16_t kept = 0;
   for (uint16_t i = 0; i < l->parked_count; i++) {
@@ -200,8 +200,8 @@ static void unpark(struct rn_link *l) {
   l->parked_count = kept;
 }
 
-/* Sink: the payload starts behind room for all headers, so that they can be written once the path
- * is known. The room is the buffer's headroom. */
+/* Sink: the payload starts after the buffer's headroom. The headers are written there once the path
+ * is known. */
 static uint8_t *reserve(void *ctx, size_t cap) {
   struct rn_link *l = ctx;
   struct rte_mbuf *m = take_buffer(l);
@@ -211,8 +211,8 @@ static uint8_t *reserve(void *ctx, size_t cap) {
   return cap <= rte_pktmbuf_tailroom(m) ? rte_pktmbuf_mtod(m, uint8_t *) : NULL;
 }
 
-/* The reserved buffer is the last one in stock until it is used: a request for a neighbour takes
- * another. */
+/* The reserved buffer is the last one in stock. Take it out before resolve(), which may need
+ * another buffer for a request to a neighbour. */
 static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len) {
   struct rn_link *l = ctx;
   if (len == 0)
@@ -293,7 +293,7 @@ void rn_link_overheard(struct rn_link *l, enum rn_net_kind kind, const struct rn
   unpark(l);
 }
 
-/* Answers a frame that is no datagram: ARP, neighbour discovery or echo. */
+/* Answers a frame that is not a datagram: ARP, neighbour discovery or echo. */
 static void link_answer(struct rn_link *l, enum rn_net_kind kind, const struct rn_dgram *d,
                         const struct rn_net_meta *m) {
   uint8_t frame[RN_NET_ANSWER_MAX];
@@ -380,7 +380,7 @@ void rn_link_tidy(struct rn_link *l, uint64_t now_ns) {
             l->nif.mtu);
   l->cut_said = l->ns->drop_cut > 0;
   unpark(l);
-  /* An answer to the last request may be overdue: ask again for what waits. */
+  /* An answer to the last request may be overdue: ask again for the neighbours of parked frames. */
   for (uint16_t i = 0; i < l->parked_count; i++) {
     uint8_t mac[6];
     if (rn_neigh_lookup(l->neigh, now_ns, &l->parked[i].hop, mac) == RN_NEIGH_ASK)

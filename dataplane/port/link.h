@@ -65,15 +65,15 @@ bool rn_link_waiting(const struct rn_link *l);
  * the datagram learns the address with rn_link_learn. False: it is not known. */
 bool rn_link_mac(struct rn_link *l, const struct rn_addr *remote, uint8_t mac[6]);
 void rn_link_learn(struct rn_link *l, const struct rn_addr *remote, const uint8_t mac[6]);
-/* Learns from what another lcore's link overheard; answers nothing. */
+/* Learns from an ARP or NDP message that another lcore received; answers nothing. */
 void rn_link_overheard(struct rn_link *l, enum rn_net_kind kind, const struct rn_dgram *d,
                        const struct rn_net_meta *m);
 
-/* Housekeeping, a few times a second: reads the driver's counter, drops what waited too long for a
- * neighbour. */
+/* Housekeeping, a few times a second: reads the driver's counter, drops frames that waited too long
+ * for a neighbour. */
 void rn_link_tidy(struct rn_link *l, uint64_t now_ns);
 
-/* Owned mode: tells the link which addresses are ours (RFC 5227 section 3, RFC 4861 section
+/* Owned mode: announces our addresses to the neighbours (RFC 5227 section 3, RFC 4861 section
  * 7.2.6). */
 void rn_link_announce(struct rn_link *l, uint64_t now_ns);
 

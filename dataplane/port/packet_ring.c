@@ -15,7 +15,8 @@
 #include "dataplane/net/joined.h"
 #include "util/err.h"
 
-/* What the kernel puts before a frame: headers and address, rounded up, see tpacket_rcv(). */
+/* Bytes that the kernel puts in front of a frame: headers and address, rounded up, see
+ * tpacket_rcv(). */
 #define SLOT_HDR_BYTES 96u
 #define PAGE_BYTES     4096u
 #define SEGMENTS_MAX   128u /* in a joined frame, as the kernel has it */
@@ -49,7 +50,7 @@ int rn_packet_ring_open(struct rn_packet_ring *r, int fd, uint32_t slot_count, u
   r->has_vnet_hdr = kernel_is_since_6_2();
   if (setsockopt(fd, SOL_PACKET, PACKET_VERSION, &version, sizeof(version)) != 0 ||
       (r->has_vnet_hdr && (setsockopt(fd, SOL_PACKET, PACKET_VNET_HDR, &on, sizeof(on)) != 0 ||
-                           /* Keep what is longer than a slot. */
+                           /* Keep frames that are longer than a slot. */
                            setsockopt(fd, SOL_PACKET, PACKET_COPY_THRESH, &on, sizeof(on)) != 0)) ||
       setsockopt(fd, SOL_PACKET, PACKET_RX_RING, &req, sizeof(req)) != 0)
     return RN_ERR_SYS;
@@ -72,8 +73,8 @@ void rn_packet_ring_close(struct rn_packet_ring *r) {
 
 /* ---- joined frames ---- */
 
-/* Takes the frame of slot h for cut(), if it is a joined one. If the kernel kept a frame, it is
- * read in any case, or the next one would be mistaken for it. */
+/* Takes the frame of slot h for cut(), if it is a joined one. A frame that the kernel kept beside
+ * the ring is always read. Otherwise it would be mistaken for the next such frame. */
 static bool take_joined(struct rn_packet_ring *r, const struct tpacket2_hdr *h, uint32_t status) {
   if (!r->has_vnet_hdr)
     return false;
@@ -86,7 +87,7 @@ static bool take_joined(struct rn_packet_ring *r, const struct tpacket2_hdr *h, 
   if (status & TP_STATUS_COPY) {
     const size_t most = udp ? sizeof(r->joined) : sizeof(how);
     bytes = read(r->fd, &r->joined, most);
-    if (bytes < 0) /* that the interface was down is told once, instead of a frame */
+    if (bytes < 0) /* the kernel reports once that the interface was down: read again */
       bytes = read(r->fd, &r->joined, most);
   } else if (udp && h->tp_len == h->tp_snaplen) { /* else the socket's buffer was full */
     bytes = (ssize_t)(sizeof(how) + h->tp_snaplen);

@@ -15,9 +15,9 @@ struct rte_mempool;
 
 struct rn_packet_ring {
   int fd; /* the packet socket, which stays the caller's */
-  /* Each frame, received or sent, has a struct virtio_net_hdr before it. Not before Linux 6.2:
-   * there the header cannot describe joined datagrams, and the first of them would stop the
-   * ring. */
+  /* Each frame, received or sent, has a struct virtio_net_hdr in front of it. False before Linux
+   * 6.2: there the header cannot describe joined datagrams, and the first joined frame would stop
+   * the ring. */
   bool has_vnet_hdr;
   uint8_t *slots;
   uint32_t slot_bytes, slot_count;
@@ -25,7 +25,7 @@ struct rn_packet_ring {
   /* A joined frame: the payloads in frame[at..len) are not given out yet. */
   uint32_t len, at, hdr_bytes;
   struct {
-    struct virtio_net_hdr how; /* what the kernel puts before each frame */
+    struct virtio_net_hdr how; /* the kernel puts this in front of each frame */
     uint8_t frame[65536 + 64];
   } joined;
 };

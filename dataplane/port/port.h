@@ -1,6 +1,6 @@
 /* dataplane/port/port.h: where packets come from. A driver is one constant structure of functions
- * in one file, and a line of lib/schema/drivers.def; what all of DPDK's Ethernet devices share is
- * in ethdev.c.
+ * in one file, and a line of lib/schema/drivers.def; code that all of DPDK's Ethernet devices share
+ * is in ethdev.c.
  *
  *   rn_eal_init, once -> rn_port_open -> rn_link_init per queue (link.h) -> rx_burst, tx_burst
  *                     -> rn_port_close
@@ -55,7 +55,7 @@ struct rn_port {
 };
 
 struct rn_port_driver {
-  bool flows_stay; /* what has the same addresses and ports always comes to the same queue */
+  bool flows_stay; /* frames with the same addresses and ports always come to the same queue */
 
   /* Looks at the device. RN_OK; RN_ERR_NOENT or RN_ERR_SYS with the reason in why. */
   int (*probe)(const struct rn_config_port *profile, struct rn_port_info *out, char *why,
@@ -72,15 +72,15 @@ struct rn_port_driver {
   /* Frames lost since the last call because the receive queue was full. A system call at most: for
    * housekeeping. */
   uint64_t (*missed)(struct rn_port *p, uint16_t queue);
-  /* on: from now on a frame makes the queue's descriptor readable, and what did so before is
-   * forgotten. Frames that are there already do not: look once more. Off: the descriptor says
-   * nothing, and the peer need not signal. By the queue's lcore. NULL: the descriptor always
-   * tells. */
+  /* on true: from now on a new frame makes the queue's descriptor readable, and earlier signals are
+   * forgotten. Frames that are there already do not signal: check once more. on false: the
+   * descriptor means nothing, and the peer need not signal. Called by the queue's lcore. NULL: the
+   * descriptor always signals. */
   void (*arm)(struct rn_port *p, uint16_t queue, bool on);
   /* A system call at most: for housekeeping. */
   enum rn_port_state (*state)(struct rn_port *p);
   void (*close)(struct rn_port *p);
-  struct rn_sys_calls calls; /* that it makes after the port was opened */
+  struct rn_sys_calls calls; /* system calls that it makes after the port was opened */
 };
 
 /* Opens a port by its profile: finds the driver, probes, makes a pool per queue. RN_OK and *out,

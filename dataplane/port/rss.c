@@ -17,8 +17,8 @@ void rn_ethdev_spread(const struct rn_port *p, uint16_t queues, struct rte_eth_c
     conf->rxmode.mq_mode = RTE_ETH_MQ_RX_RSS;
 }
 
-/* Asks the device to use the queues in turn, and then reads the table: the device may not let us
- * choose. */
+/* Asks the device to use the queues round-robin, and then reads the table: the device may not let
+ * us choose. */
 static int table_of(const struct rn_port *p, uint16_t entries,
                     struct rte_eth_rss_reta_entry64 table[GROUPS]) {
   for (uint16_t i = 0; i < entries; i++) {

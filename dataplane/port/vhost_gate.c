@@ -26,8 +26,8 @@
 #define RINGS   (2u * RN_TOPO_LCORES_MAX)
 /* DPDK takes 32 frames at a time and notes them in a list as long as the ring. */
 #define RING_MIN   32u
-#define PIECES_MS  100 /* for the rest of a message */
-#define REFUSED_MS 100 /* before a refused peer is connected to again */
+#define PIECES_MS  100 /* how long to wait for the rest of a message */
+#define REFUSED_MS 100 /* pause before we connect to a refused peer again */
 
 /* Features that are not offered. MRG_RXBUF: DPDK would note all buffers of 32 frames in the list
  * that is only as long as the ring (RING_MIN). RING_PACKED, LOG_ALL: we do not need them, and they
@@ -141,7 +141,8 @@ static bool is_shared(const struct region *r, uint32_t count, uint64_t at, uint6
   return false;
 }
 
-/* All three parts, avail and used with flags, index and event index. */
+/* Whether all three parts of the ring are in shared memory. The 6 bytes of avail and used are
+ * flags, index and event index. */
 static bool ring_is_shared(const struct ring *q, const struct region *r, uint32_t count) {
   return is_shared(r, count, q->place.desc_user_addr, q->size * sizeof(struct vring_desc)) &&
          is_shared(r, count, q->place.avail_user_addr, 6 + q->size * sizeof(uint16_t)) &&
@@ -264,8 +265,9 @@ static void pause_ms(long ms) {
   (void)nanosleep(&ts, NULL);
 }
 
-/* DPDK signals to the peer from this thread, too, and nothing would end the wait if the peer's
- * descriptor blocked. The peer has the same open file, so lcores are watched all the same. */
+/* DPDK signals the peer from this thread too, and would wait for ever if the peer's descriptor
+ * blocked. The peer shares the open file and can undo this, so vhost_user.c still watches the
+ * lcores. */
 static void make_nonblocking(const int *fds, size_t count) {
   for (size_t i = 0; i < count; i++)
     (void)fcntl(fds[i], F_SETFL, O_NONBLOCK);

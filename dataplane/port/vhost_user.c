@@ -37,11 +37,11 @@
 #include "sys/event.h"
 #include "sys/log.h"
 
-#define LOOK_NS  20000000  /* between two looks for the peer */
-#define AGAIN_NS 500000000 /* after a peer that broke off */
-#define LEAVE_NS 10000     /* between two looks whether an lcore has left DPDK */
-#define WATCH_NS 100000000 /* between two looks at the lcores */
-#define HELD     5         /* looks that find an lcore in the same call, before the process ends */
+#define LOOK_NS  20000000  /* between two checks for the peer */
+#define AGAIN_NS 500000000 /* pause after a peer broke off */
+#define LEAVE_NS 10000     /* between two checks whether an lcore has left DPDK */
+#define WATCH_NS 100000000 /* between two checks of the lcores */
+#define HELD     5         /* checks that find an lcore in the same call, before the process ends */
 #define STUCK    2         /* the same for frames that wait and are not taken; 200 ms apart */
 
 static void pause_ns(long ns) {
@@ -153,8 +153,8 @@ static struct held {
   /* Calls into DPDK, plus returns from them: odd while inside. */
   _Alignas(64) _Atomic uint32_t crossings;
   uint64_t taken;        /* frames received */
-  uint64_t taken_before; /* at the last look */
-  uint32_t stuck;        /* looks in a row: frames waited, none were taken */
+  uint64_t taken_before; /* at the last check */
+  uint32_t stuck;        /* checks in a row in which frames waited and none were taken */
 } held[RN_TOPO_LCORES_MAX];
 
 static char place[sizeof(((struct rn_config_port *)0)->socket)];
@@ -171,8 +171,8 @@ static void cross(uint16_t queue) {
   atomic_store_explicit(&held[queue].crossings, n + 1, memory_order_release); /* for on_peer */
 }
 
-/* Backend: the memory of the peer is there. DPDK keeps its burst functions out before it unmaps
- * that memory, but not the function that arm() calls. */
+/* Backend: the peer's memory is mapped. Before DPDK unmaps it, DPDK stops its burst functions from
+ * using it, but not the function that arm() calls. */
 static _Atomic bool has_peer = true;
 
 /* See rn_vhost_gate_open. */
@@ -216,8 +216,8 @@ static int hear_changes(struct rn_port *p) {
 }
 
 /* Ends the process when an lcore does not return from DPDK. A write to a descriptor of the peer can
- * block, and a chain in shared memory can be a circle. If the process is stopped, for example by a
- * debugger, this thread stops as well and does no harm. */
+ * block, and a descriptor chain in shared memory can be a loop. If the process is stopped, for
+ * example by a debugger, this thread stops as well and does no harm. */
 static void *watch(void *arg) {
   uint32_t seen[RN_TOPO_LCORES_MAX] = { 0 }, looks[RN_TOPO_LCORES_MAX] = { 0 };
   (void)arg;
@@ -234,7 +234,7 @@ static void *watch(void *arg) {
   return NULL;
 }
 
-/* After this handler the instruction that found no memory runs again, and ends the process. */
+/* After this handler the faulting instruction runs again, and ends the process. */
 static void on_bus_error(int sig) {
   rn_error("port %s: the peer has cut the memory that it shares", place);
   signal(sig, SIG_DFL);

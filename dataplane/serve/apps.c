@@ -15,7 +15,7 @@
 #define DESCRIBED_ONCE 4u
 #define NO_JOB         UINT32_MAX
 #define LINGER_CALLS   4u
-#define LAST_TURNS     4u /* that empty a full ring */
+#define LAST_TURNS     4u /* turns that are enough to empty a full ring */
 #define LINGER_NS      2000u
 
 /* ---- to control ---- */
@@ -207,7 +207,7 @@ static int take_forget(struct apps *a, const struct rn_msg_app_forget *m) {
   return RN_OK;
 }
 
-/* An attachment that is not there has ended by itself, and control was told. */
+/* If the attachment is not there, it has ended by itself, and control was told. */
 static int take_leave(struct apps *a, const struct rn_msg_app_leave *m) {
   struct attached *app = find_open(a, m->app, m->generation);
   if (app == NULL)
@@ -291,9 +291,9 @@ static void look_if_stalled(struct apps *a, struct attached *app) {
 }
 
 /* Waits for the answers to new calls, if there are few. An application that is awake answers a call
- * within 300 to 1,000 ns: most of that is the way between the two cores. If the lcore waits that
- * long, one packet has the answer and acknowledges the request. If an application takes longer, the
- * lcore waits for it less and less often. */
+ * within 300 to 1,000 ns: most of that is the transfer between the two cores. If the lcore waits
+ * that long, a single packet carries the answer and acknowledges the request. If an application
+ * takes longer, the lcore waits for it less and less often. */
 static uint32_t linger(struct apps *a, struct attached *app) {
   const uint32_t fresh = app->fresh;
   uint32_t n = 0;
@@ -320,7 +320,8 @@ static uint32_t serve(struct apps *a, struct attached *app, bool look) {
     work += linger(a, app);
   if (app->state == APP_OPEN && (!rn_list_empty(&app->due) || app->wants_room))
     work += apps_say_due(a, app);
-  /* Its ring was read to the end by then: what comes now was written after its end. */
+  /* After LAST_TURNS its ring was read to the end: later messages were written after the attachment
+   * ended. */
   if (app->state == APP_ENDING && (work == 0 || !app->reads_up || ++app->last_turns > LAST_TURNS)) {
     end_on(a, app, ENDS_PER_TURN);
     return work + 1;
@@ -356,7 +357,7 @@ static void watch(struct apps *a) {
 static uint32_t turn(void *self) {
   struct apps *a = self;
   const uint64_t look_ns = a->env->topo->config.apps.stall_ns / 8;
-  const bool look = look_ns != 0 && apps_now(a) - a->looked_ns >= look_ns; /* apps.stall: none */
+  const bool look = look_ns != 0 && apps_now(a) - a->looked_ns >= look_ns; /* apps.stall 0: never */
   uint32_t work = 0;
   if (look)
     a->looked_ns = apps_now(a);

@@ -58,7 +58,7 @@ static int make(struct apps *a, enum rn_handler_kind kind, const char *name,
   if (rn_list_empty(&a->free_methods))
     return RN_ERR_LIMIT;
   struct app_method *m = RN_LIST_ENTRY(a->free_methods.next, struct app_method, node);
-  struct rn_list node = m->node; /* in the list of free ones until the server has taken it */
+  struct rn_list node = m->node; /* stays in free_methods until the server has accepted m */
   *m = (struct app_method){ .handler = kind == RN_HANDLER_UNARY ? apps_unary : apps_streaming,
                             .apps = a,
                             .node = node };
@@ -176,7 +176,7 @@ int apps_method_forget(struct apps *a, const struct attached *app, uint32_t numb
     if ((m->servers & app_bit(app)) == 0 || m->numbers[app->idx] != number)
       continue;
     leave(m, app, 0);
-    if (m->servers == 0) { /* at once, as the application is told that it is done */
+    if (m->servers == 0) { /* at once: the application is told that it is done */
       rn_wheel_cancel(a->wheel, &m->gone);
       end_method(m);
     }

@@ -33,9 +33,9 @@
 #include "util/tally.h"
 #include "util/wheel.h"
 
-#define APPS_METHODS   512u /* most of what METHODS in setup.c has room for */
+#define APPS_METHODS   512u /* most of the METHODS of setup.c */
 #define APPS_CALLS_MAX 256u /* of one attachment */
-/* A call that was in progress at the end of this many attachments is not repeated: it may be the
+/* A call is not repeated once this many attachments have ended while they had it: it may be the
  * cause. */
 #define APPS_TRIES_MAX   3u
 #define APPS_NUMBER_NONE UINT16_MAX
@@ -78,13 +78,14 @@ struct attached {
   struct rn_ring_tx down;
   struct rn_ring_rx up;
   struct rn_list calls; /* calls that it has, the oldest first */
-  struct rn_list due;   /* those of them with a message still to send */
+  struct rn_list due;   /* those calls that have a message still to send */
   uint64_t unread_ns;   /* since when messages may be unread; 0: all are read */
   uint32_t piece;       /* rn_attach_piece */
   uint32_t idx;         /* its place */
   uint32_t most, in_flight;
   uint32_t fresh; /* calls that it was given since the last turn */
-  /* Turns with new calls that pass before the lcore waits for an answer again. */
+  /* After a slow answer the lcore does not wait for answers (linger in apps.c) for linger_gap turns
+   * with new calls. linger_in of these turns are left. */
   uint8_t linger_gap;
   uint8_t linger_in;
   uint8_t state;   /* enum app_state */
@@ -94,7 +95,7 @@ struct attached {
   /* The rest. */
   uint32_t generation;
   int32_t status;     /* why it ends */
-  uint8_t last_turns; /* since its end began, in which it still had messages */
+  uint8_t last_turns; /* turns since its end began in which it still had messages */
   bool is_asked;      /* control waits for APP_CLOSED */
   bool is_leaving;    /* it gets no new calls */
   bool says_idle;     /* control waits for APP_IDLE */
@@ -134,7 +135,7 @@ struct app_call {
   bool is_stream;
   bool is_kept;       /* the params are kept, so the call can go to another attachment */
   bool is_held_back;  /* it waits in method->held_back */
-  bool was_held_back; /* and is counted */
+  bool was_held_back; /* already counted in stats.held_back */
   bool is_refused;    /* streaming: an item waits in the server for rn_call_resume */
   bool says_cancel;   /* CANCEL is due */
   bool says_end;      /* END is due: the client sends no more items */
@@ -165,11 +166,11 @@ struct apps {
   struct rn_share *waiting; /* by connection */
   /* Streaming calls that attachments have, by place and connection: apps_streams. */
   uint16_t *streams;
-  uint64_t frees;     /* times that places for calls became free, or that their number changed */
-  uint64_t open;      /* attachments that take calls, a bit for each place */
-  uint64_t used;      /* places with an attachment, in any state */
-  uint64_t rings;     /* attachments that got messages since their bells were last checked */
-  uint64_t looked_ns; /* when attachments were last checked for stalls */
+  uint64_t frees;          /* how often places for calls became free, or their number changed */
+  uint64_t open;           /* attachments that take calls, a bit for each place */
+  uint64_t used;           /* places with an attachment, in any state */
+  uint64_t rings;          /* attachments that got messages since their bells were last checked */
+  uint64_t looked_ns;      /* when attachments were last checked for stalls */
   uint64_t gathered_most;  /* the limit for attached.gathered */
   uint64_t method_gone_ns; /* time of the last turn in which on_gone ended a method */
   bool is_tight;           /* a call waits for room in a ring, or for its method's turn */
@@ -223,7 +224,7 @@ struct app_places {
 struct app_places apps_method_places(const struct apps *a, const struct app_method *m);
 
 /* apps_call.c */
-extern const struct rn_handler apps_unary, apps_streaming; /* complete but for the name */
+extern const struct rn_handler apps_unary, apps_streaming; /* templates: only the name is missing */
 /* Answers c with this error, and frees c. */
 void apps_call_refuse(struct apps *a, struct app_call *c, const char *text);
 /* The attachment that had c has ended: c goes to another attachment, or gets an error. */

@@ -4,8 +4,8 @@
  * turns. So a client with many calls does not hold up the others.
  *
  * A streaming call has its place in an attachment for as long as its client likes. So the last
- * sixteenth of the places is for connections with few streams: a connection that has as many as
- * there are free places gets no more. Its further streams are held back. */
+ * sixteenth of the places is for connections with few streams: a connection that has as many
+ * streams as there are free places gets no more. Its further streams are held back. */
 #include "dataplane/serve/apps_priv.h"
 #include "util/err.h"
 
@@ -13,8 +13,9 @@
 #define BYTES_PER_TURN   (128u << 10)
 #define HUNGRY_PER_TURN  16u
 #define CHECKED_PER_TURN 8u /* calls that are held back */
-/* With fewer than 16 places this is none, and one client may fill them all: handlers that block
- * have one place for each thread, and a director is a single client. */
+/* The reserve is 1/16 of the places. With fewer than 16 places there is none, and one client may
+ * fill them all. That is wanted: handlers that block have one place for each thread, and a director
+ * is a single client. */
 #define RESERVE_SHIFT 4
 
 static_assert(APPS_QUEUES <= 32, "app_method.queued has a bit for each");
@@ -170,7 +171,7 @@ static bool feed_one(struct apps *a, struct app_method *m, size_t *bytes) {
   apps_queue_leave(a, c);
   if (apps_give(a, p.best, c) != RN_OK) {
     a->is_tight = true;
-    rn_share_add(a->waiting, c->holder, 1); /* its share is still free */
+    rn_share_add(a->waiting, c->holder, 1); /* it has just given this unit back */
     enqueue(a, c, true);
     return false;
   }

@@ -52,7 +52,7 @@ static int on_error(struct apps *a, struct app_call *c, const struct up_msg *m) 
   if (len > sizeof(text) || m->head.total != len)
     return RN_ERR_CORRUPT;
   memcpy(text, m->bytes, len);
-  if (!rn_wire_utf8_ok(text, len)) /* the caller could not read the answer */
+  if (!rn_wire_utf8_ok(text, len)) /* the client could not decode the answer */
     rn_text_mask(text, len, '?');
   struct rn_call *rpc = end_call(a, c, true);
   if (rpc != NULL)
@@ -94,7 +94,7 @@ static void settle(struct apps *a, struct app_call *c) {
 static void begin_pieces(struct apps *a, struct app_call *c, const struct up_msg *m) {
   const size_t total = m->head.total;
   const uint64_t gathered = c->app->gathered;
-  /* The limit is for several at a time. A single one may be longer. */
+  /* The limit applies to several answers at a time. A single answer may be longer. */
   if (total > m->len && gathered > 0 && gathered + total > a->gathered_most) {
     fail(a, c);
     return;

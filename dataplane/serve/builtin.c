@@ -121,7 +121,7 @@ static void check(struct reversal *r, size_t most) {
   const size_t left = r->len - r->at, n = left < most ? left : most;
   const size_t good = rn_wire_utf8_prefix(r->p + r->at, n);
   r->at += good;
-  r->text = good == n || (n < left && n - good < 4); /* or a character goes on behind n */
+  r->text = good == n || (n < left && n - good < 4); /* or a character continues past n */
   next_step(r, !r->text || r->at == r->len);
 }
 
@@ -141,7 +141,7 @@ static void mend(struct reversal *r, size_t most) {
   while (r->text && r->at < stop) {
     const size_t start = r->at;
     while ((r->p[r->at] & 0xc0) == 0x80)
-      r->at++; /* continuation bytes now stand before the first one */
+      r->at++; /* continuation bytes now lie in front of the lead byte */
     reverse_bytes(r->p + start, ++r->at - start);
   }
   next_step(r, !r->text || r->at >= r->len);

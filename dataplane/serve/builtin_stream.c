@@ -36,7 +36,7 @@ static uint32_t items_now(const struct rn_call *c, uint32_t wanted) {
   return builtin_steps(c, most * ITEM_STEPS) / ITEM_STEPS;
 }
 
-/* Does only a little work at a time: a client may give the call up in the packet that asks for
+/* Does only a little work at a time: a client may cancel the call in the same packet that starts
  * it. */
 static void count_on(struct rn_call *c) {
   struct count *k = rn_call_scratch(c);

@@ -8,7 +8,7 @@
 #include "util/err.h"
 
 #define CALLS_MAX  1024u
-#define ASKS_MAX   16384u /* workers asked at a time: every one of the largest route 16 times */
+#define ASKS_MAX   16384u /* workers asked at a time: 16 calls of the largest route */
 #define ANSWER_MAX (16u << 20)
 #define ANSWER_MIN 1024u
 #define BODY_BYTES (64u << 20)
@@ -93,8 +93,8 @@ static void serve(struct rn_call_all *a, uint32_t place, const struct rn_config_
   RN_ASSERT(err == RN_OK); /* METHODS in setup.c has room */
 }
 
-/* Serves the configuration's routes with call_all, and no others. A method may have a new route in
- * place of an old one, which has to go first. */
+/* Serves the configuration's routes with call_all, and no others. Old routes are removed first,
+ * because a new route may have the same method. */
 static void take_routes(struct rn_call_all *a) {
   const struct rn_config_route *cfg[RN_DIRECTOR_PLACES];
   for (uint32_t i = 0; i < RN_DIRECTOR_PLACES; i++) {
@@ -151,7 +151,8 @@ int rn_call_all_check(const struct rn_call_all *a) {
 
 /* ---- the module ---- */
 
-/* Makes the object when the first route needs it, because its memory would be touched. */
+/* Makes the object only when the first route needs it, so that its memory stays untouched until
+ * then. */
 static int make(struct rn_call_all *a, const struct rn_module_env *env,
                 const struct rn_config *config) {
   if (a->fanout != NULL || !rn_upstream_is_needed(config, true))

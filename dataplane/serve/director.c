@@ -13,7 +13,7 @@ size_t snapshot_bytes(void) {
          ~(size_t)63;
 }
 
-/* What every director uses comes first, so that it shares huge pages. */
+/* The parts that every director uses come first, so that they share huge pages. */
 struct layout {
   size_t load, by_client, share, places, memory, leases, total;
 };
@@ -82,9 +82,9 @@ static int bad(struct rn_director *d, struct place *p) {
   return RN_ERR_CORRUPT;
 }
 
-/* The version counts only among snapshots for the same configuration: the two kinds may come from
- * different registries, and the later one may be dropped. So the balancer gets a version of
- * ours. */
+/* Versions can be compared only among snapshots for the same configuration. Those for the current
+ * and the prepared configuration may come from different registries, and the prepared one may be
+ * dropped. So the balancer gets a version number of ours. */
 static int adopt(struct rn_director *d, struct place *p, uint64_t *adopted) {
   struct rn_worker_set *next = (struct rn_worker_set *)(void *)p->snapshot[!p->current];
   p->got = 0;
@@ -129,7 +129,7 @@ int rn_director_take(struct rn_director *d, const struct rn_msg_workers *m, cons
                                                       : bad(d, p);
 }
 
-/* ---- looking ---- */
+/* ---- counters and invariants ---- */
 
 void add_balancer(struct rn_director_stats *s, const struct rn_bal *b) {
   const struct rn_bal_stats *from = rn_bal_stats(b);

@@ -12,8 +12,8 @@
 
 #define RN_DIRECTOR_WORKERS 1024u /* of one route: control/directory.h */
 #define RN_DIRECTOR_SLOTS   4096u
-/* Places of routes, of two configurations and with get_worker's. A route keeps its place while the
- * configuration changes. */
+/* Places for the routes of two configurations, each with one more for get_worker. A route keeps its
+ * place while the configuration changes. */
 #define RN_DIRECTOR_PLACES (2 * (RN_CONFIG_ROUTES_MAX + 1))
 
 struct rn_director; /* opaque; director.c */
@@ -34,13 +34,13 @@ size_t rn_director_shared_bytes(const struct rn_topo *t);
 int rn_director_init(void *mem, const struct rn_module_env *env, void *shared,
                      struct rn_director **out);
 
-/* Makes places for the routes that cfg has, and that the configuration in use has not. Frees those
- * of the configuration that was prepared before, unless it is in use now. RN_OK; RN_ERR_LIMIT with
- * why: there are too few places, because removed routes still have calls; or the error of
- * rn_routes_add. After an error nothing is prepared. */
+/* Makes places for the routes that are new in cfg. Frees the places of the configuration that was
+ * prepared before, unless that is in use now. RN_OK; RN_ERR_LIMIT with why: there are too few
+ * places, because removed routes still have calls; or the error of rn_routes_add. After an error
+ * nothing is prepared. */
 int rn_director_prepare(struct rn_director *d, const struct rn_config_director *cfg, char *why,
                         size_t why_bytes);
-/* The configuration has changed to the prepared one. Routes that it has not get no new calls. */
+/* The configuration has changed to the prepared one. Removed routes get no new calls. */
 void rn_director_configure(struct rn_director *d);
 
 /* Takes a piece of a snapshot. RN_OK, also if the snapshot is too old, or for a configuration that
@@ -60,8 +60,8 @@ uint32_t rn_director_changed(const struct rn_director *d, const struct rn_msg *m
  * its content may change. */
 const struct rn_config_route *rn_director_cfg(const struct rn_director *d, uint32_t place,
                                               bool call_all);
-/* The workers of a route. Like rn_director_share only for places that the functions above have
- * returned, or that still have calls. */
+/* The workers of a route. Call this and rn_director_share only for places that the functions above
+ * have returned, or that still have calls. */
 struct rn_bal *rn_director_bal(struct rn_director *d, uint32_t place);
 /* Divides the route's max_in_flight among the clients' connections. */
 struct rn_share *rn_director_share(struct rn_director *d, uint32_t place);

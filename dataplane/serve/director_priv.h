@@ -21,7 +21,7 @@ struct lease {
   uint16_t place; /* of the route that has the ticket */
 };
 
-/* A route and its workers. get_worker is one, too, with an empty method. */
+/* A route and its workers. get_worker is a route too, with an empty method. */
 struct place {
   struct rn_config_route cfg; /* a copy, because the configuration is overwritten */
   bool is_used;               /* by the configuration in use */
@@ -52,7 +52,7 @@ struct rn_director {
   bool has_next;
   struct rn_load *load;
   struct place *places; /* RN_DIRECTOR_PLACES of them */
-  uint32_t opened;      /* so many of them were ever used */
+  uint32_t opened;      /* how many places were ever used */
   uint8_t *memory;      /* of the places */
   uint64_t version;     /* of the snapshot that was adopted last */
   struct rn_handler get_worker;

@@ -1,9 +1,9 @@
 /* dataplane/serve/director_routes.c: which routes there are, and how they change while they have
  * calls.
  *
- * A route has a place, which holds its workers and what is known of them. The place stays the same
- * while each new configuration has the route, too, and until the last call of the route has ended.
- * There are twice as many places as routes, so that all routes can be replaced together. */
+ * A route has a place, which holds its workers and what is known of them. The route keeps its place
+ * for as long as new configurations have the route, and then until the last call of the route has
+ * ended. There are twice as many places as routes, so that all routes can be replaced together. */
 #include "dataplane/serve/director_priv.h"
 #include "util/err.h"
 
@@ -12,7 +12,7 @@
 
 /* ---- one route ---- */
 
-/* A route with other workers is another route. */
+/* A route whose tags select other workers counts as another route. */
 static bool is_same(const struct rn_config_route *a, const struct rn_config_route *b) {
   return a->call_all == b->call_all && strcmp(a->method, b->method) == 0 &&
          rn_tags_eq(&a->tags, &b->tags);
@@ -47,7 +47,7 @@ static struct rn_share_config share_config(const struct rn_director *d,
                                    /* An honest client has a few calls at a time. */
                                    .least = r->max_in_flight / 1024,
                                    .whole = true,
-                                   /* A lower limit spares the workers. A client that uses it up
+                                   /* A lower limit protects the workers. A client that uses it up
                                     * does nothing wrong. */
                                    .make_room =
                                        !r->call_all && r->max_in_flight >= conns ? make_room : NULL,

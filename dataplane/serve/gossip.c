@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Requests that wait for control. The requests of a whole round of the cluster come in spread over
- * the round's interval. */
+/* Requests that wait for control. Those of one round of the cluster do not come at once, but spread
+ * over the round's interval. */
 #define HEARD_MAX 1024u
 #define ASKS_MAX  256u /* control has at most RN_CLUSTER_ASKS_MAX, 128, open */
 

@@ -16,15 +16,14 @@
 #define TRIES          3u
 #define WAITERS        4096u
 #define WARM_WORKERS   1024u /* with more workers, none is dialled before there is a call */
-#define AFFINITY_BYTES 64u   /* first bytes of the parameters, by which calls count as alike */
+#define AFFINITY_BYTES 64u   /* first bytes of the parameters that go into the affinity key */
 
 #define SEAT_BITS 20u
 #define SLOT_MASK ((1u << SEAT_BITS) - 1)
 #define SLOTS     (1u << 18) /* two for each call, and more, so that a place is not reused soon */
 
 /* One try of a call at a worker. Its number holds the place and how often that place was used, so
- * an old number is recognised as invalid. Places are reused in turn: the place that was given back
- * last is used last. */
+ * an old number is recognised as invalid. Places are reused in FIFO order. */
 struct slot {
   struct rn_bal_ticket ticket;
   uint32_t used; /* how often */
@@ -291,7 +290,7 @@ static void begin_route(struct rn_proxy *f, uint32_t place, const struct rn_conf
   RN_ASSERT(err == RN_OK);
 }
 
-/* The delay of hedges that was learnt stays, unless another percentile is wanted. */
+/* Keeps the learnt delay of hedges, unless another percentile is wanted. */
 static void configure_hedge(struct rn_proxy *f, uint32_t place) {
   struct route *r = &f->routes[place];
   const struct rn_config_delay *delay = &r->to.cfg->hedge;
@@ -380,7 +379,8 @@ int rn_proxy_check(const struct rn_proxy *f) {
 
 /* ---- the module ---- */
 
-/* Makes the object when the first route needs it, because its memory would be touched. */
+/* Makes the object only when the first route needs it, so that its memory stays untouched until
+ * then. */
 static int make(struct rn_proxy *f, const struct rn_module_env *env,
                 const struct rn_config *config) {
   if (f->forward != NULL || !rn_upstream_is_needed(config, false))

@@ -6,7 +6,7 @@
 #include <assert.h>
 
 #define CONNS_MAX 4096u
-/* With this many on each connection to a worker, another connection is made. */
+/* With this many streams on each connection to a worker, another connection is made. */
 #define STREAMS_BUSY 256u
 /* A worker that is silent for SILENCE_NS counts as gone: calls that wait for it may go to another
  * worker. */
