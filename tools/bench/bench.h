@@ -18,7 +18,7 @@
 #include "util/hist.h"
 
 #define BENCH_WHY_BYTES 768 /* room for any error and what it is about */
-/* What every report says if a faster client might have measured more. */
+/* The text that every report prints if a faster client might have measured more. */
 #define BENCH_CLIENT_LIMIT "this client was the limit"
 
 enum bench_mode {
@@ -45,7 +45,7 @@ struct bench_options {
   uint32_t outstanding; /* per connection; stream: items sent ahead of the answers */
   uint32_t payload_bytes;
   double duration_s, warmup_s;
-  double time_s;     /* capacity: for all of it */
+  double time_s;     /* capacity: time limit for the whole search */
   double rate_per_s; /* open loop: calls offered, over all connections; 0: closed loop */
   uint64_t p99_ns;   /* capacity: highest p99 that is allowed */
   uint64_t timeout_ns;
@@ -58,8 +58,8 @@ struct bench_result {
   struct rn_hist latency;   /* ns; open loop: from the intended time of sending */
   struct rn_hist refusal;   /* the same, of calls that were answered with an error */
   struct rn_hist handshake; /* ns, of each connection */
-  /* late: calls of an open loop that were not sent, because outstanding calls were at their
-   * limit. */
+  /* late: calls of an open loop that were not sent, because the limit of outstanding calls was
+   * reached. */
   uint64_t calls, errors, timeouts, refused, late;
   double seconds;
   double client_cpu_s;

@@ -8,17 +8,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define GUESSES        5 /* closed loops for a first load, as long as a trial. The best counts */
+#define GUESSES        5 /* closed-loop trials to guess the first load; the best counts */
 #define LATENCY_TRIALS 3 /* at each share */
-/* A trial is longer than --duration if fewer calls than this fit, but at most TRIAL_MOST_S. */
+/* A trial lasts longer than --duration if it would have fewer than TRIAL_CALLS calls, but at most
+ * TRIAL_MOST_S. */
 #define TRIAL_CALLS  1000
 #define TRIAL_MOST_S 1.0
-/* So many trials have to fit in the time, those for latencies included. */
+/* At least this many trials have to fit into --time, those for latencies included. */
 #define TRIALS_LEAST 25
-/* Share of the calls in the closed loop. If this load is too much, the limit of the latency cannot
- * be met, or the machine is too busy. */
+/* The lowest load that is tried, as a share of the closed loop's rate. If even this load is too
+ * much, the latency limit cannot be met, or the machine is too busy. */
 #define LOWEST_SHARE 0.01
-/* Share of a call's time. Above it, the client is to blame for a bad trial. */
+/* If the client causes more than this share of the calls' time, it is to blame for a bad trial. */
 #define CLIENT_SHARE 0.5
 
 static struct search_trial judge(const struct bench_options *o, const struct bench_result *r) {
@@ -51,7 +52,7 @@ static double guess(struct bench_crew *crew, const struct bench_options *o,
   return best;
 }
 
-/* Ends in time for the trials that measure latencies. */
+/* Runs the search. Ends early enough to leave time for the trials that measure latencies. */
 static int search_load(struct bench_crew *crew, const struct bench_options *o, uint64_t start_ns,
                        struct search *search, struct capacity *c, struct bench_result *r) {
   c->trial_s = o->duration_s;

@@ -17,8 +17,8 @@ struct capacity {
   double lowest_per_s; /* no smaller load was tried */
   double trial_s;      /* measured time of a trial */
   uint32_t trials;     /* of the search */
-  uint32_t disturbed;  /* how often less load than before was too much */
-  double seconds;      /* that all of it took */
+  uint32_t disturbed;  /* how often a load below the result was too much */
+  double seconds;      /* total time */
 };
 
 /* Searches for the highest load, measures latencies below it, and prints both. RN_OK, or an error

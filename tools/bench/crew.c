@@ -29,8 +29,8 @@ struct member {
 struct bench_crew {
   const struct bench_options *o;
   const struct bench_load *load;
-  /* Threads look at this while their clients idle. A new number is an order. It is written after
-   * everything that the order is about. */
+  /* Threads poll this while their clients idle. A new number tells them to run, or to end if `over`
+   * is set. It is written after `over` and the members' parts. */
   _Atomic uint32_t order;
   bool over;
   pthread_mutex_t lock;

@@ -41,9 +41,9 @@ struct engine {
   struct conn *conns;
   struct call *calls;
   uint8_t *payload;
-  uint32_t lost; /* connections, and streams that no run can measure: they end the run */
+  uint32_t lost; /* connections lost, and streams that failed unmeasured: they end the run */
   char first_loss[BENCH_WHY_BYTES];
-  /* of the run that is under way, or was the last one */
+  /* part and r belong to the current run, or to the last one. */
   struct bench_part *part;
   struct bench_result *r;
   uint64_t now_ns;
@@ -52,9 +52,9 @@ struct engine {
   struct schedule schedule;
   uint64_t scheduled; /* open loop: calls that were due, and were sent or given up */
   uint64_t done;      /* calls that ended */
-  /* The client's own part of latencies: when it last looked at the socket and schedule. */
+  /* When the client last checked the socket and the schedule; for its own part of latencies. */
   uint64_t looked_ns;
-  double unseen_ns2; /* sum of the squares of the times between two looks */
+  double unseen_ns2; /* sum of the squares of the times between two checks */
 };
 
 /* ---- outcomes ---- */
@@ -148,7 +148,7 @@ static bool send_anywhere(struct engine *e, uint64_t start_ns) {
 
 /* Sends the calls that are due, and returns the time until the next call. If all connections have
  * their limit in flight, a call waits (every_call), or counts as late and is not sent. Late calls
- * are counted because the latencies would otherwise leave out just the calls that had to wait. */
+ * are counted because the latencies leave out exactly these calls. */
 static uint64_t send_due(struct engine *e) {
   for (;; e->scheduled++) {
     uint64_t at = schedule_at(&e->schedule, e->scheduled);
@@ -189,8 +189,8 @@ static void on_stream_writable(void *user, struct rn_rpc_client_call *handle) {
   stream_send(user);
 }
 
-/* A stream that fails before its time is measured, perhaps even before the first run: the server
- * does not know the method, for example. */
+/* A stream may fail before the measured time, even before the first run, for example if the server
+ * does not know the method. That counts in e->lost. */
 static void on_stream_done(void *user, struct rn_rpc_client_call *handle,
                            const struct rn_rpc_result *res) {
   (void)handle;

@@ -1,5 +1,5 @@
 /* tools/bench/handshake.c: connections that are made and closed again, a fixed number at a time;
- * with --rate, that many a second. */
+ * with --rate, at that rate. */
 #include "bench.h"
 #include "schedule.h"
 #include "util/err.h"

@@ -20,7 +20,7 @@
 
 #include <rte_lcore.h>
 
-#define MEMORY_MB  64u /* for each queue, like the next three */
+#define MEMORY_MB  64u /* for each queue, like the next three values */
 #define MBUFS      8192u
 #define DESCS      1024u
 #define NEIGHBOURS 256u
@@ -103,8 +103,8 @@ static int own_address(const struct rn_net_if *nif, uint8_t family, struct rn_ad
   return RN_ERR_NOENT;
 }
 
-/* While the queues are opened, one thread has them all: what a queue learns of a neighbour is
- * passed to the others. */
+/* While the queues are opened, one thread uses them all. During that time, ARP and NDP messages are
+ * passed on to the other queues. */
 static void overhear(void *ctx, enum rn_net_kind kind, const struct rn_dgram *d,
                      const struct rn_net_meta *m) {
   struct device *dev = ((struct bench_port *)ctx)->device;
@@ -149,7 +149,8 @@ static void ask_from(struct bench_port *p, const struct rn_addr *to, uint16_t ud
   sink->commit(sink->ctx, &path, 0, RN_VERSION_ASK_BYTES);
 }
 
-/* True if the first answer came to this queue: the port that it was sent to becomes the queue's. */
+/* True if this queue got its first answer. The answer's destination port becomes the queue's
+ * port. */
 static bool hear_answer(struct bench_port *p) {
   const struct rn_dgram *d;
   size_t frames, n = rn_link_rx(p->link, rn_sys_now_ns(), &d, &frames);

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define FULL_PCT 90 /* a client that is busier could not have made many more calls */
+#define FULL_PCT 90 /* a busier client could not have made many more calls */
 
 static const char *unit(const struct bench_options *o) {
   return o->mode == BENCH_HANDSHAKE ? "handshakes" : o->stream ? "items" : "RPC";

@@ -9,7 +9,7 @@
 #define STRIDE_FIRST 2
 #define STRIDE_MOST  35 /* twice the load */
 #define CHECK_BELOW  4  /* steps from the result down to the load of a check */
-#define TOPS         8  /* so many bad trials above the result have to count */
+#define TOPS         8  /* the search ends when this many bad trials above the result count */
 
 static double step_per_s(int step) { return SEARCH_LOWEST_PER_S * pow(STEP, step); }
 
@@ -65,7 +65,7 @@ static void count_top(struct search_climb *c) {
   c->client_tops += c->client;
 }
 
-/* Chooses the distance to the next load after a trial for this goal that was no check. */
+/* Chooses the distance to the next load after a trial for this goal that was not a check. */
 static void stride(struct search *s, struct search_climb *c, int step, bool bad) {
   const bool climbing = c->best[1] >= 0;
   if (bad && !climbing) {

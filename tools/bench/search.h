@@ -35,7 +35,7 @@ struct search_climb {
   int from;    /* while there is no result: the load to try */
   int stride;  /* steps to the next load: up from the result, or down from `from` */
   bool check;  /* the next trial is a check */
-  bool client; /* search_trial.client of the last trial that was no check */
+  bool client; /* search_trial.client of the last trial that was not a check */
   uint32_t tops;        /* bad trials above the result that count */
   uint32_t client_tops; /* those that the client caused */
 };
