@@ -1,4 +1,6 @@
-"""Our changes to ngtcp2: where, what, why, and what its authors would be asked for. meson.build applies them when it compiles.
+"""Our changes to ngtcp2: where, what, why, and what we would ask its authors for.
+
+meson.build applies them when it compiles.
 
 usage: edits.py --files           names the files that are changed
        edits.py SOURCE OUTPUT     writes SOURCE, changed, to OUTPUT
@@ -14,10 +16,10 @@ class Edit(NamedTuple):
     file: str
     function: str  # the change is made in its body
     place: str  # regular expression
-    ours: str  # what stands there instead
+    ours: str  # the replacement
     why: str
     upstream: str
-    times: int = 1  # that the place matches
+    times: int = 1  # how often `place` must match
 
 
 EDITS = [
@@ -105,8 +107,8 @@ EDITS = [
         " connection's credit covers and the stream's does not. That ended all calls beside it.",
         upstream="A setting that lets this pass: nothing of such a stream is kept.",
     ),
-    # The next ones are for lib/quic/brief.c, which keeps the frames of small calls. Its functions are
-    # weak symbols, because some programs have ngtcp2 without it.
+    # The next edits are for lib/quic/brief.c, which handles the frames of small calls. Its
+    # functions are weak symbols, because some programs link ngtcp2 without brief.c.
     Edit(
         "ngtcp2_conn.c", "conn_recv_stream",
         r"strm = ngtcp2_conn_find_stream\(conn, fr->stream_id\);",

@@ -9,7 +9,7 @@ endif
 subdir('lib/includes/ngtcp2')
 python = find_program('python3')
 sources = run_command('sh', '-c', 'cd "$1" && ls lib/*.c', 'sh', meson.current_source_dir(), check: true).stdout().strip().split('\n')
-fs.read('edits.py') # so that a change of it configures again
+fs.read('edits.py') # so that meson configures again when edits.py changes
 changed = run_command(python, 'edits.py', '--files', check: true).stdout().strip().split('\n')
 compiled = []
 foreach source : sources
