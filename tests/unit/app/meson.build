@@ -7,8 +7,9 @@ foreach name : ['test_attach', 'test_calls', 'test_hostile', 'test_streams']
        suite: 'unit', timeout: 60)
 endforeach
 
-# The same under ThreadSanitizer. It cannot be combined with other sanitizers, so the library is compiled in. gcc says that ThreadSanitizer ignores
-# fences: the ring has them only for its bells.
+# The same tests under ThreadSanitizer. It cannot be combined with other sanitizers, so the library
+# is compiled in. gcc warns that ThreadSanitizer ignores fences. That is harmless: the ring uses
+# fences only for its bells.
 foreach name : ['attach', 'calls', 'streams']
   test('app_' + name + '_races', executable('test_app_' + name + '_races', 'test_' + name + '.c', 'node.c', app_sources, include_directories: app_test_inc,
                                             dependencies: [dep_cmocka, dependency('threads')], c_args: cc.get_supported_arguments('-Wno-tsan'),

@@ -27,7 +27,7 @@ struct partial {
 
 struct attachment {
   int sock;    /* -1: none */
-  bool leaves; /* LEAVE received, its end not sent yet */
+  bool leaves; /* LEAVE received, not answered yet */
   bool waits;  /* HELLO received, WELCOME not sent yet */
   int app_bell, bells[NODE_LCORES];
   void *map;
@@ -379,7 +379,7 @@ void *node_down_ring(struct node *n, uint32_t lcore) {
 
 /* --- rings from the application --- */
 
-/* Adds a piece. True when it completes the message, which is then in *out. */
+/* Adds a piece. True if the piece completes the message, which is then in *out. */
 static bool gather(struct attachment *a, uint16_t type, const struct rn_attach_head *h,
                    const uint8_t *data, uint32_t len, struct node_said *out) {
   struct partial **at = &a->partials;

@@ -34,13 +34,13 @@ const char *node_path(const struct node *n);
 /* Closes all connections. absent: also stops listening, until the next call with false. */
 void node_restart(struct node *n, bool absent);
 
-/* hold: like a node that starts, accepts connections and does not answer HELLO, until called with
- * false. */
+/* While hold is true, the node accepts connections but does not answer HELLO, like a node that is
+ * starting. */
 void node_hold_welcome(struct node *n, bool hold);
 
 /* Refuses the application's next requests with this text. NULL: accepts them again. */
 void node_refuse(struct node *n, const char *text);
-/* hold: does not answer LEAVE until called with false. By default LEAVE is answered at once. */
+/* While hold is true, the node does not answer LEAVE. By default it answers at once. */
 void node_hold_leave(struct node *n, bool hold);
 bool node_was_left(struct node *n);
 
@@ -65,7 +65,7 @@ bool node_say_raw(struct node *n, uint32_t lcore, uint16_t type, const void *pay
 void node_call(struct node *n, uint32_t lcore, uint64_t call, const char *method,
                const void *params, size_t len);
 
-/* The application's next message. Skips RN_UP_ROOM, which it answers, and RN_UP_TAKEN unless
+/* The application's next message. Answers and skips RN_UP_ROOM. Skips RN_UP_TAKEN too, unless
  * node_hear_taken() asked for it. False: no message yet. */
 bool node_hear(struct node *n, uint32_t lcore, struct node_said *out);
 /* Reads and drops all messages of the application. */
@@ -81,7 +81,7 @@ uint32_t node_under_way(struct node *n);
 
 /* Marks the lcore as asleep: the application has to ring its bell. */
 void node_sleep(struct node *n, uint32_t lcore);
-/* Rings of the lcore's bell since the last call. */
+/* How often the lcore's bell was rung since the last call. */
 uint64_t node_rings(struct node *n, uint32_t lcore);
 
 /* The shared region itself, so that a test can write nonsense into it. */

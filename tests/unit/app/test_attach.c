@@ -1,5 +1,5 @@
 /* tests/unit/app/test_attach.c: attaching to a node, methods that come and go, node restarts, and
- * the end. */
+ * shutdown. */
 #include "rn_test.h"
 
 #include <poll.h>
@@ -163,7 +163,7 @@ static void a_late_call_finds_its_old_method(void **state) {
   node_call(n, 0, 1, "7", "x", 1);
   assert_int_equal(rpcnet_app_remove(app, "7"), RPCNET_OK);
   assert_int_equal(rpcnet_app_unary(app, "new", echo), RPCNET_OK);
-  assert_int_equal(node_method(n, "new"), -1); /* waits until the number is free */
+  assert_int_equal(node_method(n, "new"), -1); /* the method waits until its number is free */
   wait_for_attachment(n, app, 1, "new");
   expect_answer(n, 0, 1, "old");
   node_call(n, 0, 2, "new", "x", 1);
@@ -198,7 +198,7 @@ static void handlers_change_methods(void **state) {
 
 /* --- nodes that come and go --- */
 
-static struct rpcnet_app *refused_by; /* the application that asks in vain */
+static struct rpcnet_app *refused_by; /* the application whose method the node refuses */
 static struct rpcnet_call *held[8];
 static uint32_t held_count, cancels;
 static void count_cancel(struct rpcnet_call *c) {
@@ -222,7 +222,8 @@ static void ask_in_vain(struct rpcnet_call *c, const void *params, size_t len) {
   rpcnet_call_reply(c, "asked", 5);
 }
 
-/* One lcore had room for the method and sent a call of it, another had none: the node refuses. */
+/* The node refuses a method, because one lcore has no room for it. Another lcore had room, and has
+ * already sent a call of that method. */
 static void a_refused_method_lasts_as_long_as_its_calls(void **state) {
   struct node *n = *state;
   const struct rpcnet_app_options o = { RPCNET_SIZE(o), .user = n };
@@ -271,8 +272,8 @@ static void attaches_again_when_the_node_is_back(void **state) {
   rpcnet_call_reply(held[2], "x", 1); /* the last call frees the rest */
 }
 
-/* The node, or a child process of ours, may keep a bell that we have closed. It must not wake us
- * forever. */
+/* The node, or a child process of ours, may keep a bell that we have closed. That bell must not
+ * keep waking us. */
 static void a_bell_of_an_ended_attachment_wakes_no_worker(void **state) {
   struct node *n = *state;
   struct rpcnet_app *app = open_app(n);
@@ -307,7 +308,8 @@ static void waits_for_a_node_that_is_not_there_yet(void **state) {
   rpcnet_app_close(app);
 }
 
-/* Longer than any other answer may take: the data plane may wait for its port's peer. */
+/* Sends WELCOME later than any other answer may come: the data plane may be waiting for its port's
+ * peer. */
 static void *serve_late(void *n) {
   poll(NULL, 0, 5200);
   node_hold_welcome(n, false);

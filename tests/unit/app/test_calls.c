@@ -65,11 +65,11 @@ static void rings_once_for_an_lcore_that_sleeps(void **state) {
   assert_int_equal(node_rings(f->node, 0), 1);
   node_call(f->node, 0, 10, "greet", "Ada", 3);
   rpcnet_app_process(f->app, 0);
-  assert_int_equal(node_rings(f->node, 0), 0); /* it is awake */
+  assert_int_equal(node_rings(f->node, 0), 0); /* the lcore is awake */
   node_drop(f->node);
   node_sleep(f->node, 0);
   rpcnet_app_process(f->app, 0);
-  assert_int_equal(node_rings(f->node, 0), 0); /* the application has nothing for it */
+  assert_int_equal(node_rings(f->node, 0), 0); /* no message for the lcore */
 }
 
 static void reverse(struct rpcnet_call *c, const void *params, size_t len) {
@@ -197,7 +197,7 @@ static void params_last_until_the_answer_when_they_are_kept(void **state) {
   assert_string_equal(answer_of(f, 1, 500, RN_UP_REPLY), "large");
 }
 
-/* The memory of a call is used again, perhaps for another caller. */
+/* The second answer must not reach a later call, which may reuse the memory of the first call. */
 static void a_second_answer_is_dropped(void **state) {
   struct fix *f = *state;
   struct node_said said;
@@ -318,7 +318,7 @@ static void answers_wait_while_the_ring_is_full(void **state) {
       assert_int_equal(said.data[said.len - 1], said.call);
       if (said.call == 99)
         last_came = count;
-      if (said.call == 50) /* long ones take turns */
+      if (said.call == 50) /* long answers take turns */
         assert_true(node_under_way(f->node) > 30);
       count++;
       free(said.data);

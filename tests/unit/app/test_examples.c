@@ -51,7 +51,7 @@ static void start(struct fix *f, const char *name, const char *method) {
   }
 }
 
-/* The example ends by itself, without an error and without a leak. */
+/* Sends SIGTERM. The example must exit without an error and without a leak. */
 static void stop(struct fix *f) {
   int status;
   kill(f->program, SIGTERM);
@@ -183,7 +183,7 @@ static void files(void **state) {
   assert_int_equal(unlink(path), 0);
 }
 
-/* The most memory that the program has had so far. */
+/* The program's peak memory use so far. */
 static long most_memory_kib(const struct fix *f) {
   char line[256];
   long kib = 0;

@@ -337,7 +337,7 @@ static void events_of_another_size_are_taken_or_refused(void **state) {
     struct rpcnet_stream_events now;
     void (*later)(struct rpcnet_call *c);
   } events = { .now = { .size = sizeof(events), .end = rpcnet_call_end } };
-  rpcnet_app_process(f->app, 0); /* from now on errors are not kept */
+  rpcnet_app_process(f->app, 0); /* from now on an error does not make the application fail */
   assert_int_equal(rpcnet_app_stream(f->app, "newer", &events.now), RPCNET_OK);
   events.later = rpcnet_call_end;
   assert_int_equal(rpcnet_app_stream(f->app, "newest", &events.now), RPCNET_ERROR);
