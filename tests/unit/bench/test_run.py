@@ -27,7 +27,7 @@ from figures import Figure, count, medians, spread, time_of  # noqa: E402
 
 
 def rounds(rps, cpu=1.0, busy=None, us=10.0):
-    """Three rounds: 10 % below, 20 % above, and the median."""
+    """Three rounds: 10 % below the median, 20 % above it, and the median itself."""
     return [{"rps": rps * f, "p50_us": us * f, "p99_us": 3 * us * f, "p999_us": 9 * us * f, "errors": 0, "client_cpu_pct": 50.0,
              **loads.of_server(rps * f, cpu, busy or cpu)} for f in (0.9, 1.2, 1.0)]
 
@@ -87,7 +87,7 @@ class Targets(unittest.TestCase):
         self.assertEqual((rows["two lcores: calls a second, against one"]["found"], rows["two lcores: calls a second, against one"]["met"]), (None, None))
 
     def test_the_worst_latency_is_found_in_all_parts(self):
-        # 5 against 50 us everywhere, but 10 against 60 us at 10,000 calls a second.
+        # The node takes 5 us and the published server 50 us; at 10,000 calls a second, 10 and 60.
         worst = targets.Found(stored()["medians"]).worst("outstanding", "load")
         self.assertAlmostEqual(worst.median, 1 / 6)
         self.assertEqual(worst.of, "load 10000: p50")
