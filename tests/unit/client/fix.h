@@ -66,7 +66,7 @@ static inline bool says(const struct rpcnet_answer *a, const char *words) {
   return memmem(a->data, a->len, words, strlen(words)) != NULL;
 }
 
-/* Checks an answer and frees it. words: "" for any text. */
+/* Checks an answer and frees it. The answer's text must contain `words`; "" matches any text. */
 static inline void expect(struct rpcnet_answer *a, int status, uint32_t may_have_run,
                           const char *words) {
   if (a->status != status || a->may_have_run != may_have_run || !says(a, words))

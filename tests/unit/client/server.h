@@ -15,15 +15,15 @@ struct server_options {
   uint16_t port;             /* 0: any */
 };
 
-/* Has the built-in methods, and `count`, which counts how often it runs and answers with its
- * parameters. Servers have the same secrets, so that a new one can reset connections of an old
- * one. NULL: the address cannot be used here. */
+/* Starts a server with the built-in methods and the method `count`, which counts its calls and
+ * echoes its parameters. All servers have the same secrets, so a new server can reset the
+ * connections of an old one. NULL: the address cannot be used here. */
 struct server *server_start(const struct server_options *o);
-/* The server dies: its clients hear nothing of it. */
+/* Ends the server without telling its clients. */
 void server_kill(struct server *s);
 
 uint16_t server_port(const struct server *s);
-uint32_t server_runs(const struct server *s); /* of `count` */
+uint32_t server_runs(const struct server *s); /* calls of `count` */
 uint64_t server_sent(const struct server *s); /* datagrams */
 uint32_t server_conns(const struct server *s);
 /* From now on loses this percentage of the datagrams, each way. */

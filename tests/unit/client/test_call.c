@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <time.h>
 
-/* Both the library and the server read the time here: a test can let it pass. */
+/* The library and the server both read the clock here, so a test can move it forward. */
 static _Atomic int64_t ahead_s;
 
 int clock_gettime(clockid_t clock, struct timespec *out) {
@@ -147,7 +147,8 @@ static void finds_what_to_trust(void **state) {
   assert_string_equal(rpcnet_client_error(f->cl), "/nowhere/ca.crt: No such file or directory");
   expect(rpcnet_client_call(f->cl, "echo", "x", 1, 5000), RPCNET_ANSWER_MISUSE, 0, "/nowhere");
   rpcnet_client_close(f->cl);
-  /* Without any of ours, the system's certificates. They do not include the test's. */
+  /* Without RPCNET_CA the client trusts the system's certificates. SSL_CERT_FILE puts the test's CA
+   * in their place. */
   unsetenv("RPCNET_CA");
   setenv("SSL_CERT_FILE", f->ca, 1);
   f->cl = rpcnet_client_open(f->at, NULL);
@@ -330,8 +331,8 @@ static void calls_wait_for_a_server_that_starts(void **state) {
   pthread_join(thread, NULL);
 }
 
-/* After a long pause, a call waits until the server is heard. So it is not lost if the server was
- * started again. */
+/* After a long pause, the client sends a call only when it has heard from the server. So the call
+ * is not lost if the server was restarted. */
 static void a_pause_loses_no_call(void **state) {
   struct fix *f = *state;
   f->cl = rpcnet_client_open(f->at, NULL);
@@ -339,7 +340,8 @@ static void a_pause_loses_no_call(void **state) {
   ahead_s += 12;
   expect(rpcnet_client_call(f->cl, "count", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
   assert_int_equal(server_runs(f->server), 2);
-  /* The last answer was not acknowledged, so it came again, and waits in the socket. */
+  /* The last answer was not acknowledged, so the server sent it again. That copy waits in the
+   * socket. */
   usleep(100000);
   ahead_s += 12;
   expect(rpcnet_client_call(f->cl, "count", "x", 1, 500), RPCNET_ANSWER_OK, 1, "x");

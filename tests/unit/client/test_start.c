@@ -15,7 +15,7 @@ struct tally {
   _Atomic uint32_t total, by[RPCNET_ANSWER_MISUSE + 1];
   uint32_t more;  /* calls that on_answer starts */
   bool closes;    /* on_answer closes the client */
-  bool may_block; /* what a blocking call in on_answer gets is counted, too */
+  bool may_block; /* on_answer makes one blocking call, and counts its status too */
 };
 
 static void on_answer(void *user, const struct rpcnet_answer *a) {
@@ -36,7 +36,7 @@ static void on_answer(void *user, const struct rpcnet_answer *a) {
     t->closes = false;
     rpcnet_client_close(t->cl);
     t->cl = NULL;
-    assert_int_equal(t->total + 1, CALLS); /* all others have their answer now */
+    assert_int_equal(t->total + 1, CALLS); /* all other calls have their answer now */
   }
   t->total++; /* last, because another thread waits for it */
 }
@@ -47,8 +47,8 @@ static void start_calls(struct tally *t, const char *method, uint32_t n) {
     assert_true(rpcnet_client_start(t->cl, method, &ms, sizeof(ms), 30000, on_answer, t) != 0);
 }
 
-/* An event loop, until there are this many answers. Returns what rpcnet_client_process returned
- * last. */
+/* Runs an event loop until t has counted this many answers. Returns the last result of
+ * rpcnet_client_process. */
 static int loop(struct tally *t, int fd, uint32_t answers) {
   struct pollfd p = { .fd = fd, .events = POLLIN };
   int result = RPCNET_OK;
@@ -87,7 +87,8 @@ static void *call_from_elsewhere(void *arg) {
   return ok ? arg : NULL;
 }
 
-/* Another thread waits for the loop to handle its call; if that is stuck, for the call's time. */
+/* Another thread makes a blocking call and waits for the loop to handle it. If the loop is stuck,
+ * the thread waits until the call's timeout. */
 static void other_threads_may_call_beside_the_loop(void **state) {
   struct fix *f = *state;
   pthread_t thread;
@@ -145,18 +146,18 @@ static void calls_are_cancelled_in_each_state(void **state) {
   f->cl = rpcnet_client_open(f->at, NULL);
   struct tally t = { .cl = f->cl };
   const int fd = rpcnet_client_fd(f->cl);
-  /* Not seen by the driver yet */
+  /* Cancel a call that the driver has not seen yet. */
   uint64_t id = rpcnet_client_start(f->cl, "sleep", &ms, 8, 5000, on_answer, &t);
   assert_int_equal(rpcnet_client_cancel(f->cl, id), RPCNET_OK);
   assert_int_equal(rpcnet_client_cancel(f->cl, id), RPCNET_OK);
   assert_int_equal(loop(&t, fd, 1), RPCNET_OK);
   assert_int_equal(rpcnet_client_cancel(f->cl, id), RPCNET_CLOSED);
-  /* Waits for a connection */
+  /* Cancel a call that waits for a connection. */
   id = rpcnet_client_start(f->cl, "sleep", &ms, 8, 5000, on_answer, &t);
   rpcnet_client_process(f->cl);
   assert_int_equal(rpcnet_client_cancel(f->cl, id), RPCNET_OK);
   assert_int_equal(loop(&t, fd, 2), RPCNET_OK);
-  /* Sent */
+  /* Cancel a call that was sent. */
   start_calls(&t, "echo", 1);
   assert_int_equal(loop(&t, fd, 3), RPCNET_OK);
   id = rpcnet_client_start(f->cl, "sleep", &ms, 8, 5000, on_answer, &t);
@@ -176,7 +177,7 @@ static void closing_answers_all_calls(void **state) {
     struct rpcnet_client_options o = { RPCNET_SIZE(o), .thread = thread };
     struct tally t = { .cl = rpcnet_client_open(f->at, &o) };
     start_calls(&t, "sleep", CALLS);
-    poll(NULL, 0, 20 * (int)thread); /* some are sent */
+    poll(NULL, 0, 20 * (int)thread); /* some calls are sent */
     rpcnet_client_close(t.cl);
     assert_int_equal(t.total, CALLS);
     assert_int_equal(t.by[RPCNET_ANSWER_CANCELLED], CALLS);
@@ -201,7 +202,7 @@ static void callbacks_may_close_it(void **state) {
     poll(NULL, 0, 1);
   assert_int_equal(t.by[RPCNET_ANSWER_CANCELLED], CALLS - 1);
 
-  /* In a blocking call, whose thread drives the client: that call is answered, too. */
+  /* Close the client while a blocking call drives it. The blocking call is answered, too. */
   t = (struct tally){ .cl = rpcnet_client_open(f->at, NULL), .closes = true };
   start_calls(&t, "sleep", CALLS - 1);
   cl = t.cl;

@@ -34,7 +34,7 @@ static void items_go_both_ways(void **state) {
   s = rpcnet_stream_open(((struct fix *)*state)->cl, "count_stream", NULL, NULL);
   assert_int_equal(rpcnet_stream_send(s, &(uint32_t){ 3 }, 4, 1000), RPCNET_OK);
   expect_next(s, RPCNET_ANSWER_OK, "token-0");
-  rpcnet_stream_close(s); /* the rest is given up */
+  rpcnet_stream_close(s); /* drops the remaining items */
 }
 
 static void streams_that_cannot_be(void **state) {
@@ -108,7 +108,7 @@ static void slow_readers_stop_the_sender(void **state) {
   }
 }
 
-/* For event loops: all is done in `ready`. */
+/* For event loops: the callback `ready` does all the work. */
 struct talk {
   uint32_t sent, got;
   bool over;
