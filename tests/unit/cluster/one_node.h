@@ -160,7 +160,7 @@ static inline void parse(const uint8_t *msg, size_t len, struct rn_swim_msg *out
   assert_int_equal(used, len);
 }
 
-/* Answers a with an Ack of `from`. */
+/* Answers request `a` with an Ack from node `from`. */
 static inline void ack(const struct asked *a, const char *from, uint64_t seq_off) {
   struct rn_swim_msg m;
   uint8_t buf[512];

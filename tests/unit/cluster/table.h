@@ -34,7 +34,7 @@ table_new(uint32_t capacity, const struct rn_members_events *events, void *app, 
   memset(mem, 0x5a, bytes);
   if (rn_members_init(mem, capacity, hash_key, &self, events, app, now_ns, &m) != RN_OK)
     abort();
-  return m; /* begins where mem does */
+  return m; /* same address as mem */
 }
 
 /* Adds "n<host>" at the address of that host. */

@@ -172,7 +172,7 @@ static void a_stranger_is_pinged_at_its_address(void **state) {
   uint8_t buf[256];
   hear(&(struct said){ .type = RN_SWIM_PING, .from = "who", .host = 7 });
   assert_non_null(last_to(7, RN_SWIM_PING));
-  /* A node that is bound to all addresses: ping it at the host where its request came from. */
+  /* A node that is bound to all addresses is pinged at the host that its request came from. */
   struct rn_bin_writer w = { .buf = buf, .cap = sizeof(buf) };
   const struct rn_addr all = { .port = 9000, .family = 4 };
   rn_swim_put_head(&w, RN_SWIM_PING, text("node-0.0.0.0:9000"), &all, text(""), 0);
@@ -196,7 +196,7 @@ static void begin_open(void) {
   begin(&cfg);
 }
 
-/* Answers a with the Ack of node "id", with updates about itself and others. */
+/* Answers request `a` with an Ack from node `id`, which has updates about itself and others. */
 static void answer_as(const struct asked *a, const char *id, const struct rn_swim_update *updates,
                       uint32_t count) {
   struct rn_swim_msg m;
@@ -314,7 +314,7 @@ static void a_stranger_cannot_have_others_asked(void **state) {
     assert_int_equal(rn_cluster_heard(c, &from, 1, buf, say(&s, buf, sizeof(buf)), now), RN_OK);
   }
   assert_int_equal(asked_count, 1);
-  /* Other nodes do not have to wait for that. */
+  /* A node on another host is still pinged at once. */
   hear_ping(8, true);
   assert_non_null(last_to(8, RN_SWIM_PING));
   /* The node answers, but gives an address on another host. */
@@ -401,10 +401,10 @@ static void a_failed_indirect_probe_is_answered_in_time(void **state) {
   run_answering(now + RN_CLUSTER_RELAY_NS, 3);
   assert_int_equal(answers, 1);
   assert_int_equal(answer_len, 0);
-  hear_ping_req(99, 1); /* no member */
+  hear_ping_req(99, 1); /* the target is not a member */
   assert_int_equal(answers, 2);
   assert_int_equal(answer_len, 0);
-  /* 300 ms are too short for a verdict of ours. */
+  /* The indirect probe lasted only 300 ms: too short for us to suspect the member. */
   assert_int_equal(member(3)->state, RN_SWIM_ALIVE);
 }
 
@@ -479,8 +479,8 @@ static void hear_pull(uint32_t host) {
   hear(&(struct said){ .type = RN_SWIM_PING_REQ, .from = id, .host = host, .to = id, .seq = 9 });
 }
 
-/* A PingReq with its sender as the target: it cannot mean an indirect probe, so it asks for our
- * whole table. */
+/* A PingReq whose target is its own sender cannot mean an indirect probe. It is a pull: it asks for
+ * our whole table. */
 static void a_pull_gets_the_whole_table(void **state) {
   (void)state;
   struct rn_swim_msg m;
@@ -498,18 +498,18 @@ static void a_pull_gets_the_whole_table(void **state) {
   assert_true(answer_len > 0);
   hear_pull(3); /* a published node does not ask for the table */
   assert_int_equal(answer_len, 0);
-  hear_pull(4); /* no member */
+  hear_pull(4); /* not a member */
   assert_int_equal(answer_len, 0);
   assert_int_equal(rn_cluster_stats(c)->syncs, syncs + 1);
   for (uint32_t i = 10; i < 20; i++)
     hear_ping(i, true);
   hear_pull(19);
-  assert_int_equal(answer_len, 0); /* four others are being sent the table */
+  assert_int_equal(answer_len, 0); /* four other members are getting the table */
   assert_int_equal(answers, 15);
 }
 
-/* n2 leaves and is forgotten before it has answered our table, and the table for n3 takes its
- * place. The end of the request to n2 must not stop the table for n3. */
+/* n2 leaves and is forgotten before it has acknowledged our table. The transfer to n3 takes the
+ * slot of the transfer to n2. The end of the request to n2 must not stop the transfer to n3. */
 static void a_table_is_sent_on_though_the_last_one_ends(void **state) {
   (void)state;
   struct rn_cluster_config cfg = config();
@@ -545,11 +545,12 @@ static uint32_t pulls(uint32_t from) {
   return n;
 }
 
-/* The other members may have known us before. Then they do not send their tables by themselves. */
+/* The other members may know us from an earlier run. Then they do not send their tables unless we
+ * ask. */
 static void a_new_node_pulls_whole_tables(void **state) {
   (void)state;
   hear_ping(2, true);
-  run_answering(now + S, 0); /* seeds, if there were any */
+  run_answering(now + S, 0); /* time to contact seeds, if there were any */
   assert_int_equal(pulls(0), 0);
   uint32_t seen = asked_count;
   for (uint32_t i = 3; i < 6; i++) { /* the table grows by more than a sixteenth each time */

@@ -52,7 +52,8 @@ static void everybody_is_watched_by_as_many_as_there_are_rings(void **state) {
     sum += n;
   }
   assert_int_equal(sum, NODES * RN_KRING);
-  /* A neighbour on one ring may be one on another ring too: then the next member is watched. */
+  /* A member may be our neighbour on two rings. On the second ring we then watch the next
+   * member. */
   for (uint32_t i = 1; i <= NODES; i++)
     assert_in_range(watchers[i], RN_KRING - 1, RN_KRING + 1);
 }

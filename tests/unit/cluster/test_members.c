@@ -55,7 +55,7 @@ static int teardown(void **state) {
   return 0;
 }
 
-/* ---- what wins ---- */
+/* ---- which update wins ---- */
 
 static void a_member_is_learned_once(void **state) {
   (void)state;
@@ -206,7 +206,7 @@ static void there_is_always_a_higher_incarnation_to_refute_with(void **state) {
   expect("me", RN_SWIM_ALIVE, highest);
 }
 
-/* One message says, at the highest incarnation, that we are Suspect, or that another member is
+/* One message has the highest incarnation. It says that we are Suspect, or that another member is
  * Alive. */
 static void no_message_makes_an_incarnation_final(void **state) {
   (void)state;
@@ -220,7 +220,8 @@ static void no_message_makes_an_incarnation_final(void **state) {
     u.incarnation = top[i];
     rn_members_apply(other, &u, RN_MEMBER_HEARSAY, now_ns, NULL);
   }
-  /* "me" is "a" in the other table: it leaves a few milliseconds later, and is believed. */
+  /* The other table knows "me" as "a". We leave a few milliseconds later, and the other table
+   * accepts our Left. */
   rn_members_clock(m, 110);
   rn_members_clock(other, 110);
   rn_members_leave(m, now_ns);
@@ -239,7 +240,7 @@ static void the_clock_decides_which_incarnations_are_believed(void **state) {
   assert_int_equal(hear("b", 3, year_2026 + RN_INCARNATION_AHEAD, RN_SWIM_ALIVE), 0);
   rn_members_clock(m, year_2026);
   assert_int_not_equal(hear("b", 3, year_2026 + RN_INCARNATION_AHEAD, RN_SWIM_ALIVE), 0);
-  rn_members_clock(m, 5); /* set back: incarnations that were believed still are */
+  rn_members_clock(m, 5); /* clock set back: accepted incarnations stay valid */
   assert_int_equal(rn_members_highest(m), year_2026 + RN_INCARNATION_AHEAD);
   rn_members_clock(m, UINT64_MAX);
   assert_int_equal(rn_members_highest(m), RN_INCARNATION_MAX);
@@ -261,8 +262,8 @@ static void our_tags_and_our_leaving_are_news(void **state) {
   expect("me", RN_SWIM_LEFT, 103);
 }
 
-/* A peer that knows a higher incarnation for us would ignore our Left. It may be from our previous
- * run, or from other nodes. */
+/* A peer that knows a higher incarnation for us would ignore our Left. That incarnation may be from
+ * our previous run, or from other nodes. */
 static void our_left_beats_a_higher_incarnation(void **state) {
   (void)state;
   rn_members_leave(m, 5);
@@ -284,8 +285,8 @@ static void an_alias_gives_way(void **state) {
                    RN_MEMBER_ADDED | RN_MEMBER_STATE);
   assert_int_equal(gone, 1);
   assert_null(rn_members_by_id(m, alias.node_id));
-  /* From then on the alias is another name of the member, and an update about it counts for
-   * nothing. */
+  /* From then on the alias is another name of the member, and updates about the alias are
+   * ignored. */
   alias.incarnation = 1000;
   alias.state = RN_SWIM_SUSPECT;
   assert_int_equal(rn_members_apply(m, &alias, RN_MEMBER_HEARSAY, 1, &member), 0);
@@ -327,7 +328,7 @@ static void our_address_is_ours(void **state) {
   (void)state;
   assert_int_equal(hear("thief", 1, 1000, RN_SWIM_ALIVE), 0);
   assert_null(rn_members_by_id(m, text("thief")));
-  /* Not even a Failed member gets it: we would ping it there, and so ping ourselves. */
+  /* Not even a Failed member gets our address: pinging that member would ping ourselves. */
   assert_int_equal(hear("thief", 1, 1000, RN_SWIM_FAILED), 0);
   assert_null(rn_members_by_id(m, text("thief")));
   hear("a", 2, 10, RN_SWIM_ALIVE);
@@ -429,8 +430,8 @@ static void invented_members_keep_out_no_others(void **state) {
   rn_members_told_by(m, &honest);
   hear("c", 5, 1, RN_SWIM_ALIVE);
   assert_non_null(rn_members_by_id(m, text("c")));
-  /* A member that has answered us is real. It does not count against the member that told us of
-   * it. */
+  /* A member that has answered us is real. It no longer counts against the limit of the host that
+   * reported it. */
   struct rn_member *met = rn_members_by_id(m, text("x100"));
   rn_members_met(m, met);
   for (uint8_t i = 10; i < 20; i++) {
@@ -444,8 +445,8 @@ static void invented_members_keep_out_no_others(void **state) {
 
 /* ---- anything ---- */
 
-/* After any sequence of updates: no incarnation goes back while the member is known, no Left member
- * is back at the incarnation with which it left, and the table is sound. */
+/* After any sequence of updates the table is consistent. No incarnation goes back while the member
+ * is known. No Left member returns at the incarnation with which it left. */
 static void any_sequence_leaves_a_sound_table(void **state) {
   for (uint64_t seed = 1; seed <= 200; seed++) {
     struct rn_rng rng;

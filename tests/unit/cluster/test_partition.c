@@ -1,5 +1,5 @@
 /* tests/unit/cluster/test_partition.c: the members are "n<host>"; the node itself is "me", which
- * comes before all of these ids. */
+ * sorts before all of these ids. */
 #include "rn_test.h"
 
 #include "cluster/partition.h"
@@ -126,7 +126,7 @@ static void the_smaller_side_knows_it(void **state) {
   become(15, 15, RN_SWIM_ALIVE, 2, 12 * S);
   assert_true(look(12 * S));
   assert_false(p.minority);
-  /* Two halves again, and a member of the other half has an id before ours. */
+  /* Two halves again, and a member of the other half has an id that sorts before ours. */
   const struct rn_swim_update early = update("a", 40, 1, RN_SWIM_ALIVE);
   const struct rn_swim_update gone = update("a", 40, 1, RN_SWIM_FAILED);
   rn_members_apply(m, &early, RN_MEMBER_HEARSAY, 12 * S, NULL);

@@ -53,7 +53,7 @@ static struct rn_member *put(uint32_t host, enum rn_swim_state state, const char
   return member;
 }
 
-static struct rn_tags wants[16]; /* in turn, for the routes of one test */
+static struct rn_tags wants[16]; /* the tags of each route of one test */
 static uint32_t wants_next;
 
 static struct rn_registry_route route(const char *pattern, const char *want) {
@@ -210,7 +210,7 @@ static void only_changed_snapshots_are_told_of(void **state) {
   assert_int_equal(refresh(), 1);
   assert_int_equal(rn_registry_snapshot(reg, 0)->count, 0);
   put(2, RN_SWIM_ALIVE, "a=1");
-  assert_int_equal(refresh(), 1); /* the caller has not seen the last two: it is told once */
+  assert_int_equal(refresh(), 1); /* two unseen changes are reported as one */
   assert_int_equal(rn_registry_next_changed(reg), 0);
   assert_int_equal(rn_registry_next_changed(reg), RN_ROUTE_NONE);
 }
@@ -327,8 +327,8 @@ static void a_slot_stays_while_its_worker_is_a_member(void **state) {
   put(2, RN_SWIM_ALIVE, "");
   refresh();
   assert_int_equal(worker(0, 2)->slot, two);
-  /* The slot is given back when the worker is no longer a member, and is the last to be used
-   * again. */
+  /* The slot is freed when the worker is no longer a member. It is reused after all other free
+   * slots. */
   put(2, RN_SWIM_LEFT, "");
   rn_members_bury(members, UINT64_MAX);
   refresh();
@@ -386,7 +386,7 @@ static void too_many_workers_are_left_out_and_counted(void **state) {
   assert_memory_equal(before + 2, after + 2, 8);
 }
 
-/* Any node can compute rn_bal_key, so an attacker can choose ids for their keys. */
+/* Any node can compute rn_bal_key, so an attacker can search for ids that give certain keys. */
 static void no_id_displaces_a_worker_that_has_answered(void **state) {
   (void)state;
   bool found[200];
@@ -398,7 +398,7 @@ static void no_id_displaces_a_worker_that_has_answered(void **state) {
   refresh();
   for (uint32_t i = 2; i < 6; i++)
     rn_members_met(members, put(i, RN_SWIM_ALIVE, ""));
-  /* The slots that the other members took come back. */
+  /* The slots that the other members took are free again. */
   refresh();
   refresh();
   assert_int_equal(find_all(2, 6, found), 4);

@@ -11,20 +11,22 @@ static void one_missing_answer_without_helpers_is_no_suspicion(void **state) {
   run_answering(silent + 3 * S, 2);
   assert_int_equal(member(2)->state, RN_SWIM_SUSPECT);
   assert_true(rn_cluster_stats(c)->reprieves >= 1);
-  /* Suspect after the next round and twice the time that an answer may take, not a round later. */
+  /* The member is Suspect after the next round plus twice the answer timeout, not a round later. */
   assert_in_range((member(2)->since_ns - silent) / MS, 1000, 2550);
   assert_int_equal(events[RN_CLUSTER_SUSPECTED], 1);
-  /* After the least time of a suspicion the member has failed: multiplier 4, few members. */
+  /* The member stays Suspect for the minimum suspicion time: 4 s, with multiplier 4 and few
+   * members. */
   run_answering(member(2)->since_ns + 4 * S - 1, 2);
   assert_int_equal(member(2)->state, RN_SWIM_SUSPECT);
-  /* It has two rounds to answer the last Ping. They are long, as our health score is bad. */
+  /* Then the member has two rounds to answer a last Ping. The rounds are long, because our health
+   * score is bad. */
   run_answering(now + 7 * S, 2);
   assert_int_equal(member(2)->state, RN_SWIM_FAILED);
   assert_int_equal(events[RN_CLUSTER_FAILED], 1);
 }
 
-/* Without a route to the member, each Ping fails at once. It is pinged once more, not again and
- * again. */
+/* Without a route to the member, each Ping fails at once. The member is pinged once more, not again
+ * and again. */
 static void an_unreachable_member_is_pinged_twice_a_round(void **state) {
   (void)state;
   hear_ping(2, false);
@@ -38,7 +40,7 @@ static void an_unreachable_member_is_pinged_twice_a_round(void **state) {
   assert_in_range(asked_count, 2, 10);
 }
 
-/* The members are suspected by hearsay, and their refutations never came here. */
+/* Other nodes report the members as Suspect, and the members' refutations never reach us. */
 static void a_suspect_that_answers_its_last_ping_does_not_fail(void **state) {
   (void)state;
   for (uint32_t i = 2; i <= 9; i++)
@@ -156,7 +158,7 @@ static void an_answer_that_does_not_fit_is_ignored(void **state) {
   assert_int_equal(rn_cluster_stats(c)->answers, answered);
 }
 
-/* How long a suspicion lasts with that many confirming watchers: each of them shortens it. */
+/* How long a suspicion lasts when this many watchers confirm it. Each confirmation shortens it. */
 static uint64_t fails_after(uint32_t confirmers) {
   const struct rn_cluster_config cfg = config();
   begin(&cfg);
@@ -170,7 +172,8 @@ static uint64_t fails_after(uint32_t confirmers) {
       whom = member(i);
   assert_non_null(whom);
   const struct rn_swim_update u = update(whom->id, whom->addr.ip[3], 1, RN_SWIM_SUSPECT);
-  /* Members that do not watch it pass the suspicion on too, which does not confirm it. */
+  /* Members that do not watch the suspect also pass the suspicion on. That is not a
+   * confirmation. */
   for (uint32_t i = 2; i <= 9; i++) {
     const bool watches = rn_kring_watches(rn_cluster_members(c), member(i), whom, rn_cluster_own);
     if (member(i) == whom || (watches && confirmers == 0))
@@ -227,7 +230,7 @@ static void a_suspect_is_told_each_time(void **state) {
     assert_int_equal(u.state, RN_SWIM_SUSPECT);
     told++;
   }
-  assert_true(told > 2 * rn_rumors_rounds(2)); /* longer than the rumor lasts */
+  assert_true(told > 2 * rn_rumors_rounds(2)); /* more often than a rumor is sent */
 }
 
 /* A node that was restarted with a clock set back must learn its old incarnation from others. Until
@@ -276,7 +279,7 @@ static void we_vouch_for_a_published_node_that_we_hear(void **state) {
 }
 
 /* A published node whose heartbeats are stopped ends our requests without an answer, but goes on
- * sending requests. These may contain its last update about itself. */
+ * sending requests. Its requests may contain its last update about itself. */
 static void run_mute(uint64_t to, uint32_t host) {
   uint64_t ping_ns = now;
   while (now < to) {
@@ -299,7 +302,7 @@ static void a_published_node_that_asks_and_does_not_answer_is_suspect(void **sta
   assert_int_equal(member(2)->state, RN_SWIM_FAILED);
   assert_int_equal(events[RN_CLUSTER_SUSPECTED], 1);
   assert_int_equal(events[RN_CLUSTER_RECOVERED], 0);
-  /* It is pinged when it sends a request, which it does each round, and its answer counts. */
+  /* Each round the member sends a request. We then ping it, and its answer counts. */
   asked_count = 0;
   hear_ping(2, false);
   const struct asked *a = last_to(2, RN_SWIM_PING);
@@ -320,7 +323,7 @@ static void a_published_suspect_that_was_started_anew_is_alive(void **state) {
   assert_int_equal(member(2)->state, RN_SWIM_ALIVE);
 }
 
-/* However many failed members send requests, and however often. */
+/* The limit holds however many failed members send requests, and however often. */
 static void few_failed_senders_are_pinged_per_round(void **state) {
   (void)state;
   for (uint32_t i = 2; i <= 30; i++)

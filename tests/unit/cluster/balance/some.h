@@ -37,11 +37,11 @@ static inline uint64_t some_key(uint32_t i) {
   return some_spec(i, id).worker.key;
 }
 
-/* Changes the spec of worker i; false: the snapshot is to be without it. */
+/* Changes the spec of worker i. False: leave the worker out of the snapshot. */
 typedef bool some_change(struct rn_bal_spec *s, uint32_t i);
 
-/* A snapshot of the workers w0..w<n-1> for which change returns true; NULL: all, unchanged. The
- * caller frees it. */
+/* A snapshot of the workers w0..w<n-1> for which change returns true; change NULL: all of them,
+ * unchanged. The caller frees it. */
 static inline struct rn_worker_set *some_pool(uint32_t n, uint64_t version, uint64_t zone,
                                               some_change *change) {
   static struct rn_bal_spec specs[RN_BAL_WORKERS_MAX];

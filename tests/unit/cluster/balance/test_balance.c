@@ -220,8 +220,8 @@ static void the_failing_are_ejected_up_to_half(void **state) {
   }
 }
 
-/* A client may ask for work that takes longer than the route allows. A worker that answers other
- * calls meanwhile is well; one that answers none is not. */
+/* A client may ask for work that takes longer than the route allows. So a late call counts against
+ * the worker only if the worker answers no other call meanwhile. */
 static void a_late_call_counts_if_the_worker_answers_no_other(void **state) {
   (void)state;
   struct some s;
@@ -381,7 +381,7 @@ static void measured_values_outlive_snapshots(void **state) {
   assert_int_equal(open_count, 1);
   assert_int_equal((int)ns, 700);
   assert_false(rn_bal_look(s.b, some_key(1), &open_count, &ns, NULL));
-  some_adopt(&s, 6, 0, NULL); /* 1 is back, as a new worker */
+  some_adopt(&s, 6, 0, NULL); /* w1 is back, as a new worker */
   assert_true(rn_bal_look(s.b, some_key(1), &open_count, &ns, NULL));
   assert_int_equal(open_count, 0);
   for (uint32_t i = 0; i < 5; i++)

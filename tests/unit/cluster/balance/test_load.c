@@ -77,7 +77,7 @@ static void a_slot_with_a_new_owner_counts_anew(void **state) {
   free(shared);
 }
 
-/* Other processes can change our sums through the shared array, and nothing else. */
+/* Other processes can write to the shared array. That may change our sums, but nothing else. */
 static void shared_memory_is_not_believed(void **state) {
   (void)state;
   size_t bytes = rn_load_shared_bytes(2, 100);

@@ -59,7 +59,8 @@ static void failures_in_a_row_eject(void **state) {
   (void)state;
   struct rn_outlier o = { 0 };
   assert_true(rn_outlier_lets_in(&o));
-  /* One success in between is enough, as long as the failure rate is low enough. */
+  /* One success between failures prevents the ejection, as long as the failure rate is low
+   * enough. */
   for (uint32_t i = 0; i < 100; i++) {
     bad(&o, i * 20 * SECOND);
     bad(&o, i * 20 * SECOND);
@@ -135,7 +136,7 @@ static void probes_come_one_at_a_time_until_enough_were_good(void **state) {
   struct rn_outlier o = { 0 };
   eject(&o, 0);
   assert_true(rn_outlier_due(&o, 4 * SECOND));
-  assert_int_equal(good(&o, 4 * SECOND), RN_OUTLIER_NOTHING); /* began before: does not count */
+  assert_int_equal(good(&o, 4 * SECOND), RN_OUTLIER_NOTHING); /* not a probe: does not count */
   assert_int_equal(bad(&o, 4 * SECOND), RN_OUTLIER_NOTHING);
   assert_int_equal(probe(&o, true, 5 * SECOND), RN_OUTLIER_PROBED);
   assert_true(rn_outlier_probe(&o));

@@ -94,7 +94,7 @@ static void random_is_uniform(void **state) {
     start(&s, &rn_bal_random, sizes[k], 11 + k);
     count_calls(&s, 100 * sizes[k], counts);
     double u = unevenness(counts, sizes[k], 100 * sizes[k]);
-    assert_true(u < (sizes[k] < 10 ? 6.0 : 2.2)); /* chance of more: 1 in 10^4 or less */
+    assert_true(u < (sizes[k] < 10 ? 6.0 : 2.2)); /* fails by chance at most 1 in 10^4 */
     assert_true(sizes[k] < 100 || u > 0.5);       /* and random, not round robin */
     some_stop(&s);
   }
@@ -173,8 +173,8 @@ static void least_connections_fills_a_large_pool_evenly(void **state) {
   }
   assert_in_range(least, 19, 20);
   assert_in_range(most, 20, 21);
-  /* A worker that has become idle is found within the picks that together look at all workers
-   * once. */
+  /* Together, a few picks look at every worker once. One of these picks finds a worker that has
+   * become idle. */
   for (uint32_t i = 0, w = some_picked(&s, &open[0]); i < 20000; i++)
     if (some_picked(&s, &open[i]) == w)
       rn_bal_done(s.b, &open[i], RN_BAL_GOOD, 0);
@@ -323,7 +323,7 @@ static void p2c_ewma_avoids_a_worker_that_does_not_answer(void **state) {
     uint32_t w = some_pick(&s, &ask, &t);
     now += 1000000;
     if (i > 100 && w == 2)
-      stuck++; /* and is never done */
+      stuck++; /* the call stays open */
     else
       rn_bal_done(s.b, &t, RN_BAL_GOOD, now);
   }
@@ -363,7 +363,7 @@ static bool one_heavy(struct rn_bal_spec *s, uint32_t i) {
   return true;
 }
 
-/* Ten of 19 calls go to one worker: never more than two one after the other. */
+/* One worker gets 10 of 19 calls, mixed with the calls of the others: at most six in a row. */
 static void weighted_mixes_smoothly(void **state) {
   (void)state;
   struct some s;
@@ -422,7 +422,7 @@ static void weighted_copes_with_the_largest_weights(void **state) {
 
 static void owners_of(struct some *s, uint16_t owners[KEYS]) {
   for (uint32_t i = 0; i < KEYS; i++) {
-    struct rn_bal_ask ask = { .affinity = i }; /* in a row: the strategy must mix them */
+    struct rn_bal_ask ask = { .affinity = i }; /* consecutive: the strategy must hash them */
     owners[i] = (uint16_t)some_call(s, &ask, RN_BAL_GOOD);
   }
 }
@@ -443,7 +443,8 @@ static void consistent_hash_is_the_same_everywhere_and_fair(void **state) {
       counts[a[i]]++;
     for (uint32_t i = 0; i < n; i++)
       most = counts[i] > most ? counts[i] : most;
-    /* 10 % above the mean, plus chance, as each worker has only few keys. */
+    /* The limit is 10 % above the mean, plus a margin for chance, because each worker has only a
+     * few keys. */
     assert_true(most <= KEYS / n * (n < 100 ? 1.2 : 1.5));
     some_stop(&s);
     some_stop(&other);
@@ -477,7 +478,7 @@ static void consistent_hash_moves_only_the_share_of_a_lost_worker(void **state) 
     assert_in_range(moved, KEYS / n / 2, KEYS / n * 5 / 4 + 10);
     for (uint32_t i = 0; i < n; i++)
       heirs += to[i] > 0;
-    assert_true(heirs >= (n == 10 ? 6 : 8)); /* not one neighbour inherits it all */
+    assert_true(heirs >= (n == 10 ? 6 : 8)); /* the keys go to many workers, not to one neighbour */
     some_stop(&s);
   }
 }
@@ -499,7 +500,7 @@ static void consistent_hash_treats_the_ejected_and_tried_as_gone(void **state) {
   some_stop(&s);
 }
 
-/* One affinity for all: the bound spreads it. Calls stay open. */
+/* All calls have the same affinity and stay open. The bound spreads them over the workers. */
 static void the_bounded_one_never_goes_above_the_bound(void **state) {
   (void)state;
   static struct rn_bal_ticket t[4000];

@@ -114,7 +114,7 @@ static void a_ring_that_leads_elsewhere_is_refused(void **state) {
   }
   for (uint32_t i = 0; i < 5 * RN_BAL_POINTS; i++) {
     uint64_t whole = ring[i];
-    /* One worker has a point too many. */
+    /* Give one worker a point too many on the ring. */
     ring[i] = (whole & ~(uint64_t)0xffff) | ((whole & 0xffff) + 1) % 5;
     assert_int_equal(rn_worker_set_check(p, p->bytes), RN_ERR_CORRUPT);
     ring[i] = whole | 0xffff;
