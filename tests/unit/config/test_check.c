@@ -9,7 +9,7 @@
 
 static char why[256];
 
-/* One element in each list of items, so that every key has a place. */
+/* A valid configuration. Each list has one item, so that every key has a value. */
 static struct rn_config sound(void) {
   struct rn_config c;
   rn_config_defaults(&c);
@@ -79,7 +79,7 @@ static bool damage(const struct rn_config_key *k, uint8_t *value, uint32_t n) {
   case RN_CONFIG_IDENTITY:
     memset(value, n == 0 ? 'a' : 0, k->bytes);
     if (n == 2)
-      memcpy(value, "dns:A", 5); /* control writes small letters */
+      memcpy(value, "dns:A", 5); /* control writes lower case */
     return n < 3;
   case RN_CONFIG_ITEM:
     break;
