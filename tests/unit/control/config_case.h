@@ -33,8 +33,7 @@ static inline void config_load_good(struct config_case *c, const char *text) {
   assert_int_equal(rn_config_errors_count(c->errs), 0);
 }
 
-/* Expects exactly one error about key, with part in its text. Prints all errors if there is
- * none. */
+/* Expects exactly one error about key, with part in its text. Prints all errors if none matches. */
 static inline void config_expect(const struct config_case *c, enum rn_config_error_kind kind,
                                  uint32_t line, uint32_t column, const char *key,
                                  const char *part) {

@@ -10,7 +10,7 @@ struct fake_node {
   struct rn_config cfg;
   struct rn_node node;
   struct rn_stats_page pages[FAKE_LCORES];
-  struct rn_lcore_stats stats[FAKE_LCORES]; /* what fake_node_publish publishes */
+  struct rn_lcore_stats stats[FAKE_LCORES]; /* input of fake_node_publish */
 };
 
 /* The node serves and has published nothing yet. */

@@ -1,6 +1,6 @@
 /* tests/unit/control/node_fix.h: rpcnet-control between rpcnetd and a data plane. The test plays
  * both: it has one end of the channel, and the lcores' ends of the rings in the region that control
- * makes. For one test program. */
+ * makes. Include it in only one file of a program. */
 #pragma once
 #include "rn_test.h"
 
@@ -62,7 +62,7 @@ static inline struct fix *fix_new(const char *kind, unsigned int bits, const cha
 
 static inline char *copy_of_text(const char *text) { return text != NULL ? strdup(text) : NULL; }
 
-/* Certificates with these keys, which are held, and f's trust anchors. */
+/* Certificates with these keys and f's trust anchors. Takes a reference to the keys. */
 static inline struct rn_certs certs_of(const struct fix *f, struct rn_keys *keys) {
   return (struct rn_certs){ .keys = rn_keys_hold(keys),
                             .ca_pem = copy_of_text(f->ca),

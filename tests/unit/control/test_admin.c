@@ -1,5 +1,5 @@
 /* tests/unit/control/test_admin.c: each command of rpcnetctl has a request of the admin socket, and
- * the reverse; and how many clients the socket serves at a time. */
+ * the reverse. Also: how many clients the socket serves at a time. */
 #include "rn_test.h"
 
 #include <stdio.h>
@@ -35,7 +35,7 @@ static void each_command_has_a_request(void **state) {
   (void)state;
   for (size_t i = 0; i < RN_CTL_COMMAND_COUNT; i++) {
     const struct rn_ctl_command *c = &rn_ctl_commands[i];
-    /* Like any client, rpcnetctl call calls the data plane. */
+    /* `rpcnetctl call` does not use the admin socket: it calls the data plane, like any client. */
     const bool asks = c->group != RN_CTL_GROUP_HELP && strcmp(c->name, "call") != 0;
     if (is_request(c->name) != asks)
       fail_msg("%s is a command in lib/schema/commands.def; control does not fit", c->name);
@@ -88,7 +88,8 @@ static bool is_answered(int fd) {
   return recv(fd, answer, sizeof(answer) - 1, 0) > 0 && strstr(answer, "unknown request") != NULL;
 }
 
-/* Clients beyond the limit are refused, also many at once, and the next ones are served again. */
+/* Clients beyond the limit are refused, even if many come at once. Later clients are served
+ * again. */
 static void serves_again_after_a_crowd(void **state) {
   (void)state;
   int fds[RN_ADMIN_CLIENTS_MAX], more[8];

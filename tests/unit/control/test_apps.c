@@ -1,6 +1,6 @@
 /* tests/unit/control/test_apps.c: rpcnet-control between applications and a data plane. The test
- * plays both: clients of control's socket, the other ends of two lcores' rings, and of the channel
- * for regions. */
+ * plays both. It connects to control's socket, and holds the other ends of two lcores' rings and of
+ * the channel for regions. */
 #include "fake_apps.h"
 
 #include "sys/memfd.h"
@@ -201,7 +201,7 @@ static void an_application_that_leaves_has_not_crashed(void **state) {
     turn();
     const struct rn_app_ended *e = &t.apps->ended[t.apps->ended_count - 1];
     assert_int_equal(strcmp(e->why, "it left") == 0, says_it);
-    assert_int_equal(t.f.node.stats.apps_died, 1); /* the first one */
+    assert_int_equal(t.f.node.stats.apps_died, 1); /* only the first application */
     forget(&who);
   }
 }
@@ -253,7 +253,7 @@ static void too_many_requests_end_it(void **state) {
   struct rn_attach_map who;
   int fd = attach(&who);
   const struct rn_attach_msg m = { .type = RN_ATTACH_FORGET, .number = 3 };
-  for (uint32_t i = 0; i < 100000; i++) { /* a slow machine makes hardly more than are allowed */
+  for (uint32_t i = 0; i < 100000; i++) { /* a slow machine hardly exceeds the allowed rate */
     (void)rn_sys_send(fd, &m, sizeof(m), NULL, 0);
     turn();
     struct rn_attach_msg r = { 0 };
@@ -326,7 +326,7 @@ static void a_method_that_one_lcore_has_no_room_for_is_taken_back(void **state) 
   }
   all_do(&who, RN_MSG_APP_FORGET, 5);
   refused(fd, "no room");
-  serves(fd, &who, 5, "greet"); /* now there is one */
+  serves(fd, &who, 5, "greet"); /* now there is room */
   ask(fd, RN_ATTACH_FORGET, 5, "");
   all_do(&who, RN_MSG_APP_FORGET, 5);
   (void)answered(fd, RN_ATTACH_DONE);
@@ -479,7 +479,8 @@ static void a_lost_data_plane_ends_all_but_waiting_attachments(void **state) {
   close(fd);
 }
 
-/* Control died: its successor starts without applications, and has the old regions unmapped. */
+/* Control died. Its successor starts without applications, and tells the data plane to unmap the
+ * old regions. */
 static void a_new_control_process_waits_until_no_lcore_looks_at_old_memory(void **state) {
   (void)state;
   struct rn_msg end = { .type = RN_MSG_APPS_END };

@@ -80,7 +80,7 @@ static void a_renamed_pair_is_offered_when_it_rests(void **state) {
   same_text(f.offered[0], "cert 2");
   same_text(f.offered[1], "key 2");
   assert_int_equal(f.offered[2], -1);
-  /* A control process that starts now still gets the old ones. */
+  /* A control process that starts now still gets the old files. */
   same_text(rn_cert_files_open(&f, 0, cert), "cert 1");
   same_text(rn_cert_files_open(&f, 1, key), "key 1");
   replace(key, "key 3");
@@ -92,7 +92,7 @@ static void a_renamed_pair_is_offered_when_it_rests(void **state) {
   same_text(f.offered[1], "key 3");
 }
 
-/* As Kubernetes replaces secrets: only a link on the way to the files changes. */
+/* Kubernetes replaces secrets like this: only a symbolic link in the path of the files changes. */
 static void a_link_on_the_way_is_noticed(void **state) {
   (void)state;
   for (int i = 1; i <= 2; i++) {
@@ -138,7 +138,7 @@ static void a_missing_file_is_named(void **state) {
   assert_string_equal(why, "");
   assert_false(look(2));
   assert_non_null(strstr(why, "/key: No such file"));
-  for (uint64_t s = 3; s < 30; s++) { /* control says the same only once */
+  for (uint64_t s = 3; s < 30; s++) { /* repeated every 10 s; control logs it only once */
     assert_false(look(s));
     assert_int_equal(why[0] != '\0', s == 12 || s == 22);
   }
@@ -174,8 +174,9 @@ static void files_that_were_only_looked_at_are_offered_again(void **state) {
   same_text(f.offered[0], "cert 2");
 }
 
-/* Control may end for any reason. Its successor gets the files in use, even if there are others.
- * But a file that was written over has lost what was in use. */
+/* Control may end for any reason. Its successor gets the files in use, even if newer files have
+ * replaced them. But if a file in use was overwritten in place, its old content is lost: then all
+ * files are opened again. */
 static void only_files_that_were_written_over_are_opened_anew(void **state) {
   (void)state;
   replace(key, "broken");
@@ -189,7 +190,7 @@ static void only_files_that_were_written_over_are_opened_anew(void **state) {
   rn_cert_files_control_ended(&f);
   same_text(rn_cert_files_open(&f, 0, cert), "certificate 2");
   same_text(rn_cert_files_open(&f, 1, key), "key 2");
-  /* Control cannot serve with them, and somebody replaces one. */
+  /* Control cannot serve with these files, and the operator replaces one of them. */
   replace(cert, "certificate 3");
   rn_cert_files_control_ended(&f);
   same_text(rn_cert_files_open(&f, 0, cert), "certificate 3");
@@ -200,7 +201,7 @@ static void a_pipe_holds_up_nothing(void **state) {
   assert_int_equal(unlink(key), 0);
   assert_int_equal(mkfifo(key, 0600), 0);
   assert_false(look(1));
-  assert_true(look(2)); /* control finds out that it is no key */
+  assert_true(look(2)); /* control finds out that it is not a key */
 }
 
 int main(void) {

@@ -110,7 +110,7 @@ static void rules_for_applications_make_sense(void **state) {
   config_done(&c);
 }
 
-/* Connections as large as the error message allows must be accepted. */
+/* As many connections as the error message allows for a heap must be accepted. */
 static void connections_fit_their_heap(void **state) {
   (void)state;
   static const char *const right[] = {
@@ -275,8 +275,8 @@ static void a_socket_path_has_to_fit(void **state) {
 
 static void a_bad_value_contradicts_nothing(void **state) {
   (void)state;
-  /* connections has no valid value, so half_open is not compared with its default, which is
-   * lower. */
+  /* connections has no valid value, so half_open is not compared with the default of connections,
+   * which is lower. */
   config_one_error("limits: {connections: 1e4, half_open: 5000}\n" CONFIG_PORT CONFIG_TLS,
                    RN_CONFIG_VALUE, 1, 23, "limits.connections", "not a whole number");
 }

@@ -353,7 +353,7 @@ static void each_way_to_choose_a_worker_can_be_configured(void **state) {
   }
 }
 
-/* The longest matching pattern wins, so a general route may stand before a special one. */
+/* The longest matching pattern wins, so a general route may come before a more specific one. */
 static void routes_come_in_any_order(void **state) {
   (void)state;
   struct config_case c;

@@ -1,5 +1,5 @@
-/* tests/unit/control/test_config_reload.c: a configuration for a node that runs, and what differs
- * from the one in force. */
+/* tests/unit/control/test_config_reload.c: a new configuration for a running node, and how it
+ * differs from the one in use. */
 #include "rn_test.h"
 
 #include <unistd.h>
@@ -117,7 +117,7 @@ static uint32_t another_choice(const struct rn_config_key *k, uint32_t value) {
   return rn_config_choices[i].value;
 }
 
-/* Gives it another value, which can be written as text. */
+/* Changes the value of key k to another value that can be written as text. */
 static void change_value(const struct rn_config_key *k, uint8_t *value) {
   static const struct rn_addr addr = { .family = 4, .ip = { 192, 0, 2, 1 } };
   uint32_t choice;

@@ -19,7 +19,7 @@ static char *read_sample(void) {
   return text;
 }
 
-/* Removes "# " before "key: value" and before the lines of a list of items. Drops other
+/* Removes "# " in front of "key: value" and in front of the lines of a list of items. Drops other
  * comments. */
 static void uncomment(char *text) {
   char *out = text;
@@ -62,7 +62,7 @@ static void the_sample_loads(void **state) {
   free(text);
 }
 
-/* The example of rpc.access needs tls.ca, and with that a cluster needs trust anchors, too. */
+/* The example of rpc.access needs tls.ca, and with tls.ca a cluster needs trust anchors, too. */
 static void set_anchors(char *text) {
   while ((text = strstr(text, " ca: \"\"")) != NULL)
     memcpy(text, " ca: xx", 7);

@@ -47,7 +47,7 @@ static int teardown(void **state) {
   return 0;
 }
 
-/* As the lcores do, docs/cluster.md. */
+/* Control follows the same rule as the lcores (docs/cluster.md). */
 static void calls_about_the_node_itself_are_not_forwarded(void **state) {
   (void)state;
   assert_int_equal(rn_directory_route(directory, "any"), 0);
@@ -56,7 +56,8 @@ static void calls_about_the_node_itself_are_not_forwarded(void **state) {
   assert_int_equal(rn_directory_route(directory, "DirectorRegistry.get_worker"), RN_ROUTE_NONE);
 }
 
-/* The other lcore still keeps its old workers of a route for which none is known yet. */
+/* The ring of lcore 0 is full, so control must try again soon. It must not wait for lcore 1, which
+ * keeps its old workers longer for a route that has no known worker. */
 static void an_lcore_whose_ring_was_full_is_told_soon(void **state) {
   (void)state;
   const struct rn_msg_ctl_hello filler = { .pid = 1 };

@@ -57,7 +57,7 @@ static int dial(void) {
   return fd;
 }
 
-/* Runs the loop once, when the server or the client has an event. */
+/* Waits until the server or the client has an event, then runs the loop once. */
 static void turn(int fd) {
   struct pollfd p[2] = { { .fd = uv_backend_fd(&loop), .events = POLLIN },
                          { .fd = fd, .events = POLLIN } };
@@ -132,7 +132,7 @@ static void scrapes_close_together_share_one_text(void **state) {
   uint64_t first_ns = rn_sys_now_ns();
   f.node.stats.sign_done = 6;
   ask("GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
-  /* otherwise this process was delayed */
+  /* Skip the check if this process was delayed. */
   if (rn_sys_now_ns() - first_ns < RN_HTTP_CACHE_MS * RN_NS_PER_MS / 2)
     assert_non_null(strstr(answer, "\nrpcnet_control_sign_done_total 0\n"));
   const char *now = NULL;

@@ -1,5 +1,5 @@
-/* tests/unit/control/test_inspect.c: what people are shown of a data plane that may have been taken
- * over. */
+/* tests/unit/control/test_inspect.c: what an operator is shown of a data plane that may be
+ * compromised. */
 #include "fake_node.h"
 
 #include <unistd.h>
@@ -8,7 +8,7 @@
 
 static struct fake_node f;
 
-/* The data plane says that it has recorded as many calls as can be numbered. */
+/* The data plane claims that its count of recorded calls has the highest possible value. */
 static void calls_are_listed_up_to_the_highest_number(void **state) {
   (void)state;
   struct rn_trace t = { .method = "echo", .method_bytes = 4 };
@@ -28,8 +28,8 @@ static void calls_are_listed_up_to_the_highest_number(void **state) {
   free(json);
 }
 
-/* In the order of their length, whichever lcore they are of. A part of the loop that belongs to a
- * module is shown by the module's name. */
+/* Turns are sorted by their length, across all lcores. A part of the loop that belongs to a module
+ * is shown by the module's name. */
 static void longest_turns_come_first(void **state) {
   (void)state;
   const struct rn_turn turns[] = {

@@ -1,5 +1,5 @@
-/* tests/unit/control/test_membership.c: this node's part in its cluster, between lcores that say
- * what they like and rpcnetd, which writes the state file. */
+/* tests/unit/control/test_membership.c: this node's part in its cluster. The test plays the lcores,
+ * which may send anything, and rpcnetd, which writes the state file. */
 #include "fake_apps.h"
 
 #include "control/membership.h"
@@ -40,7 +40,8 @@ static int teardown(void **state) {
   return 0;
 }
 
-/* The cluster has few requests open, so an lcore that brings more answers has been taken over. */
+/* The cluster has only a few requests open, so an lcore that delivers more answers is
+ * compromised. */
 static void answers_without_end_are_not_kept(void **state) {
   (void)state;
   const struct rn_msg m = { .type = RN_MSG_GOSSIP_CAME,
@@ -49,7 +50,7 @@ static void answers_without_end_are_not_kept(void **state) {
   for (uint32_t i = 0; i < 20000 && *late == 0; i++)
     rn_membership_on_message(t.f.node.gossip, 0, &m);
   assert_int_equal(*late, 1);
-  for (uint32_t i = 0; i < 100; i++) /* some of them have their turn, and there is room again */
+  for (uint32_t i = 0; i < 100; i++) /* handles some answers, so there is room again */
     uv_run(&t.loop, UV_RUN_NOWAIT);
   rn_membership_on_message(t.f.node.gossip, 0, &m);
   assert_int_equal(*late, 1);
@@ -80,7 +81,7 @@ static void the_state_file_is_written_again_after_an_error(void **state) {
   assert_false(is_saved());
 }
 
-/* Other members cause events, as many as they like. 100 lines may come at once, and then 10 a
+/* Other members can cause any number of events. The log takes 100 lines at once, and then 10 a
  * second. */
 static void events_without_end_do_not_fill_the_log(void **state) {
   (void)state;

@@ -29,7 +29,8 @@ static int teardown(void **state) {
   return 0;
 }
 
-/* The value after a name with its labels at the start of a line; NULL: there is no such line. */
+/* The value of a series (its name and labels, at the start of a line). NULL: there is no such
+ * line. */
 static const char *find(const char *series) {
   static char value[64];
   size_t n = strlen(series);
@@ -252,7 +253,7 @@ static void rates_do_not_compare_two_data_planes(void **state) {
   rn_stats_hist_add(&f.pages[0], RN_HIST_call_ns, 1000, 15);
   sample(2 * RN_NS_PER_S);
   assert_true(f.node.rates.throughput_rps == 6000);
-  assert_true(f.node.rates.latency_p50_us > 900); /* of the new one's 35 calls, not of 25 */
+  assert_true(f.node.rates.latency_p50_us > 900); /* of the 35 new calls, not of 35 - 10 */
 }
 
 /* ---- health ---- */

@@ -37,7 +37,7 @@ static void signature_returns_to_the_lcore_that_asked(void **state) {
   assert_true(rn_ring_sleep(&f->rx[1]));
   ask_signature(f, 1, 77, 0x0403);
   rn_node_drain(&f->node);
-  assert_true(rn_sys_event_clear(f->fds[3])); /* control rang its bell, as it slept */
+  assert_true(rn_sys_event_clear(f->fds[3])); /* the lcore slept, so control rang */
   assert_int_equal(rn_msg_pop(&f->rx[1], RN_MSG_TO_LCORE, &m), RN_OK);
   assert_int_equal(m.type, RN_MSG_SIGN_RSP);
   assert_int_equal(m.sign_rsp.job, 77);
@@ -59,7 +59,7 @@ static void queue_of_slow_signatures_is_bounded(void **state) {
   struct fix *f = serving("RSA", 2048, NULL);
   struct rn_msg m;
   unsigned int ok = 0, limit = 0;
-  for (uint64_t job = 0; job < 10; job++) /* room for twice the signing_queue of 2 */
+  for (uint64_t job = 0; job < 10; job++) /* 4 jobs fit: twice the signing_queue of 2 */
     ask_signature(f, 0, job, 0x0804);
   rn_node_drain(&f->node);
   assert_int_equal(f->node.stats.sign_queue, 4);
@@ -348,7 +348,7 @@ static void unfinished_calls_get_the_drain_timeout(void **state) {
   fix_free(f);
 }
 
-/* Their statistics pages are old, so control does not wait for their calls. */
+/* The statistics pages of these lcores are old, so control does not wait for their calls. */
 static void lcores_that_stand_still_are_not_waited_for(void **state) {
   (void)state;
   struct fix *f = serving("EC", 0, "P-256");

@@ -6,16 +6,17 @@
 
 /* What the lcores do with SETTINGS. */
 struct lcores {
-  uint32_t left; /* messages that they still handle, before control is killed */
-  int refusing;  /* this lcore cannot use what it reads; -1: none */
+  uint32_t left; /* messages that the lcores still handle before control is killed */
+  int refusing;  /* this lcore refuses the new settings; -1: none */
   uint64_t ready[2];
   uint32_t got[2], reads[2];
   uint32_t signed_ok, signed_not;
 };
 
-static uint32_t pieces; /* in which an lcore gets the settings; set by version_of */
+static uint32_t pieces; /* how many pieces the settings have; set by version_of */
 
-/* The messages after which a step is disturbed: near the first and last piece of each lcore. */
+/* The next number of messages after which a test disturbs a step. Skips numbers that are not near
+ * an lcore's first or last piece. */
 static uint32_t next_point(uint32_t n) {
   return pieces > 4 && n % pieces == 2 ? n + pieces - 4 : n + 1;
 }
@@ -112,7 +113,7 @@ static void lcore_takes(struct fix *f, struct lcores *p, uint32_t i, const struc
   }
 }
 
-/* Lets control and the lcores talk until all is said, or the lcores stop. */
+/* Lets control and the lcores talk until no message is left, or the lcores stop. */
 static void play(struct fix *f, struct lcores *p) {
   struct rn_msg m;
   for (bool moved = true; moved;) {
@@ -195,7 +196,7 @@ static void no_lcore_changes_if_one_cannot(void **state) {
   rn_reload_tick(&f->node, after_s(16));
   assert_int_equal(hear(f, RN_PARENT_TAKEN).arg, 0);
   assert_null(f->node.reload.old.keys);
-  /* Next time it can. */
+  /* Next time the lcore accepts the files. */
   p.refusing = -1;
   offer(f, &next);
   play(f, &p);
@@ -205,7 +206,7 @@ static void no_lcore_changes_if_one_cannot(void **state) {
   fix_free(f);
 }
 
-/* rpcnetd has both pairs until control has finished. So its successor gets both. */
+/* rpcnetd has both pairs until control has finished. So control's successor gets both. */
 static void successor(struct fix *f, const struct pem_pair *offered) {
   int fds[5]; /* [4]: in place of the channel for applications' regions */
   const struct rn_parent_msg hello = {
@@ -349,7 +350,7 @@ static void files_with_the_same_content_are_no_news(void **state) {
   fix_free(f);
 }
 
-/* An answer that was lost: the lcore's ring to control was full. */
+/* An lcore's answer was lost, because its ring to control was full. */
 static void a_lost_message_is_repeated(void **state) {
   (void)state;
   struct fix *f = serving("EC", 0, "P-256");
@@ -378,8 +379,8 @@ static void a_lost_message_is_repeated(void **state) {
   fix_free(f);
 }
 
-/* In the middle of a step an lcore falls silent. Later files have to be taken up all the same, and
- * an old key must not stay. */
+/* In the middle of a step an lcore falls silent. Control must still accept later files, and must
+ * not keep an old key. */
 static void a_silent_lcore_is_not_waited_for(void **state) {
   (void)state;
   for (uint32_t heard = 0; heard <= 2 * pieces + 1; heard = next_point(heard)) {
@@ -398,7 +399,7 @@ static void a_silent_lcore_is_not_waited_for(void **state) {
     assert_int_equal(hear(f, RN_PARENT_TAKEN).arg, heard >= 2 * pieces);
     assert_null(f->node.reload.old.keys);
     assert_int_equal(f->node.stats.certs_wrong, heard < 2 * pieces);
-    /* It answers again. */
+    /* The lcore answers again. */
     p.left = UINT32_MAX;
     for (int i = 0; i < 3; i++) {
       rn_reload_tick(&f->node, after_s(0));
@@ -410,8 +411,8 @@ static void a_silent_lcore_is_not_waited_for(void **state) {
   }
 }
 
-/* Lcores refuse the certificates in use, which an earlier control process had from a file that was
- * written over. */
+/* An lcore has other certificates than control, and refuses control's. That can happen if a file
+ * was overwritten after an earlier control process had read it. */
 static void an_offer_ends_a_correction_that_fails(void **state) {
   (void)state;
   struct fix *f = serving("EC", 0, "P-256");
@@ -555,7 +556,7 @@ static void a_slow_signature_keeps_its_key(void **state) {
   offer(f, &next);
   play(f, &p);
   rn_reload_tick(&f->node, after_s(16));
-  rn_keys_free(f->keys); /* now the signature alone holds it */
+  rn_keys_free(f->keys); /* now only the signing job holds the key */
   f->keys = rn_keys_hold(f->node.certs.keys);
   while (f->node.signer.queued > 0)
     uv_run(&f->loop, UV_RUN_ONCE);

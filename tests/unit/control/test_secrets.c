@@ -21,7 +21,7 @@ static void newest_epoch_is_used_once_all_know_it(void **state) {
   rn_secrets_tick(&f->node);
   const struct rn_msg_keys use = answer_keys(f, 1, RN_OK);
   assert_int_equal(use.epoch, 9);
-  assert_int_equal(use.oldest, 3); /* seven epochs can be told apart */
+  assert_int_equal(use.oldest, 3); /* only seven epochs can be told apart */
   assert_int_equal(f->node.lcores[1].key_epoch, 9);
   expect_silence(f);
   rn_secrets_tick(&f->node);

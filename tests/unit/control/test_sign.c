@@ -1,5 +1,5 @@
-/* tests/unit/control/test_sign.c: control signs only the TLS 1.3 CertificateVerify input of
- * servers. */
+/* tests/unit/control/test_sign.c: control signs only the input of a TLS 1.3 CertificateVerify: that
+ * of a server, or that of a client if the node dials other nodes. */
 #include "rn_test.h"
 
 #include <unistd.h>
@@ -115,7 +115,7 @@ static void anything_else_is_refused(void **state) {
   size_t len = input(tbs, 32), n = sizeof(sig);
   memcpy(tbs + 64 + 9, "client", 6);
   assert_int_equal(rn_sign(f.keys, 0x0403, tbs, len, sig, &n), RN_ERR_REFUSED);
-  /* Control signs it once the node may dial other nodes. */
+  /* Control signs a client's input once the node may dial other nodes. */
   rn_keys_set_dials(f.keys, true);
   assert_int_equal(rn_sign(f.keys, 0x0403, tbs, len, sig, &n), RN_OK);
   memcpy(tbs + 64 + 9, "clienT", 6);

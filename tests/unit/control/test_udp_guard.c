@@ -1,4 +1,4 @@
-/* tests/unit/control/test_udp_guard.c: on the loopback interface. */
+/* tests/unit/control/test_udp_guard.c: the guard for UDP ports, on the loopback interface. */
 #include "rn_test.h"
 
 #include <arpa/inet.h>
@@ -91,7 +91,7 @@ static void of_the_further_ports_the_free_ones_are_taken(void **state) {
   rn_port_attach_release(&a);
   assert_true(unreachable((uint16_t)(port.listen_port + 7)));
 
-  /* The first port is the one at which others reach us: if it is taken, attaching fails. */
+  /* Other nodes reach us at the first port. If that port is taken, attaching fails. */
   assert_int_equal(rn_udp_guard_open("lo", (uint16_t)port.listen_port, other, why, 256), RN_OK);
   assert_int_equal(rn_port_attach(&a, &port, why, sizeof(why)), RN_ERR_SYS);
   assert_non_null(strstr(why, "Address already in use"));
