@@ -1,8 +1,8 @@
-/* tests/unit/dataplane/apps_world.h: the module for attached applications, as an lcore has it. On
- * one side clients on a simulated link; on the other applications that work the rings by hand. The
- * test plays control. For one test program. */
+/* tests/unit/dataplane/apps_world.h: an lcore's module for attached applications. On one side are
+ * clients on a simulated link, on the other side fake applications that use the rings directly. The
+ * test plays control. Include it in only one file of a program. */
 #pragma once
-#include "dataplane/serve/apps_priv.h" /* before the world: its one variable has a short name */
+#include "dataplane/serve/apps_priv.h" /* first, or it would shadow the world's `w` */
 #include "sys/event.h"
 #include "sys/memfd.h"
 #include "util/err.h"
@@ -80,7 +80,7 @@ static inline struct fake_app *open_app(uint32_t i) {
   p->bytes = rn_attach_bytes(&size);
   assert_int_equal(rn_sys_memfd("test", p->bytes, &fds[0]), RN_OK);
   assert_int_equal(rn_sys_event_pair(&fds[1], &bell) + rn_sys_event(&fds[2]), RN_OK);
-  close(bell); /* it never sleeps */
+  close(bell); /* the fake application never sleeps */
   assert_int_equal(rn_sys_map(fds[0], p->bytes, &p->map), RN_OK);
   assert_true(rn_app_maps_handle(maps, &m, fds, 3, &answer));
   assert_int_equal(answer.type, RN_ATTACH_MAPPED);
@@ -308,7 +308,7 @@ static inline struct rn_rpc_client_call *stream(struct outcome *o) {
   return c;
 }
 
-/* The i-th item, of len bytes; turns until the client may send it. */
+/* Sends the i-th item, of len bytes. Runs turns until the client may send it. */
 static inline void send_item(struct rn_rpc_client_call *c, uint32_t i, size_t len) {
   static uint8_t item[4u << 20];
   int err;

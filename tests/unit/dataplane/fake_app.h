@@ -1,5 +1,6 @@
-/* tests/unit/dataplane/fake_app.h: an application that works its rings by hand, with one attachment
- * and one lcore. It echoes what it receives. For one test program. */
+/* tests/unit/dataplane/fake_app.h: an application that uses its rings directly, without the
+ * library. It has one attachment and one lcore, and echoes what it receives. Include it in only one
+ * file of a program. */
 #pragma once
 #include "rn_test.h"
 
@@ -29,7 +30,7 @@ struct fake_app {
   struct rn_ring_rx down;
   struct rn_ring_tx up;
   size_t piece;
-  bool holds;   /* sends nothing back until the test does */
+  bool holds;   /* sends nothing back by itself */
   bool is_deaf; /* reads nothing */
   uint32_t count, windows, rooms, ends, cancels;
   uint64_t open_most; /* the highest `open` of any call */

@@ -1,6 +1,6 @@
 /* tests/unit/dataplane/test_af_packet.c: the port driver on one end of a veth. The test has a
- * packet socket on the other end, where it sees and sends frames as the kernel passes them on:
- * joined ones in one piece. Skipped where no network interface may be made. */
+ * packet socket on the other end, where it sees and sends frames as the kernel passes them on.
+ * Joined frames stay in one piece. Skipped where no network interface may be made. */
 #include <errno.h>
 #include <linux/if_packet.h>
 #include <linux/virtio_net.h>
@@ -61,7 +61,8 @@ static void reopen(void) {
   assert_int_equal(rn_port_open(&cfg, &port, why, sizeof(why)), RN_OK);
 }
 
-/* A datagram of len bytes, all of them fill, to this UDP port of 10.0.0.9 or 2001:db8::9. */
+/* A datagram to this UDP port of 10.0.0.9 or 2001:db8::9. Its len bytes all have the value
+ * `fill`. */
 static struct rte_mbuf *datagram(uint8_t family, uint16_t to, uint8_t fill, size_t len) {
   const struct rn_net_if nif = frames_port(false);
   struct rn_path path;
@@ -90,13 +91,13 @@ static void give(size_t len) {
   assert_int_equal(send(wire, &seen, sizeof(seen.how) + len, 0), sizeof(seen.how) + len);
 }
 
-/* Checks that the driver gives a frame with a payload of len bytes fill. */
+/* Checks that the frame's payload is len bytes of the value `fill`. */
 static void expect(struct rte_mbuf *m, uint8_t fill, size_t len) {
   const struct rn_net_if nif = frames_port(false);
   struct rn_stats_net st = { 0 };
   struct rn_net_meta meta;
   struct rn_dgram d;
-  struct rn_net_if peer = nif; /* it reads what was sent to the test's end */
+  struct rn_net_if peer = nif; /* parses frames sent to the test's end */
   memcpy(peer.mac, peer_mac, 6);
   peer.udp_port = 40000;
   peer.addrs[0].addr.ip[3] = 9;
@@ -147,7 +148,8 @@ static void sends_datagrams_of_a_path_as_one_frame(void **state) {
   }
 }
 
-/* What the driver joined comes back to it: frames that fit a slot of its ring, and longer ones. */
+/* Frames that the driver joined are sent back to it. Some fit a slot of its ring, some are
+ * longer. */
 static void receives_joined_frames(void **state) {
   (void)state;
   static const size_t sizes[] = { 300, 1200 };
@@ -160,7 +162,7 @@ static void receives_joined_frames(void **state) {
       const size_t len = next_frame();
       give(len);
       give(len);
-      /* A small burst must not lose the rest. */
+      /* A small burst must not lose the remaining datagrams. */
       for (uint8_t k = 0; k < 10; k++) {
         assert_int_equal(port->driver->rx_burst(port, 0, m, 1), 1);
         expect(m[0], k % 5, k % 5 < 4 ? sizes[i] : 100);
@@ -169,7 +171,8 @@ static void receives_joined_frames(void **state) {
   }
 }
 
-/* Longer than the port's MTU, and not joined: the parser drops it. */
+/* The frame is longer than the port's MTU, and is not joined. The driver cuts it, and the parser
+ * drops it. */
 static void gives_out_too_long_frames_cut(void **state) {
   (void)state;
   struct rte_mbuf *m[3] = { datagram(4, 40000, 1, 1200), datagram(4, 40000, 2, 1200) };
@@ -198,12 +201,12 @@ static void receives_joined_frames_after_the_interface_was_down(void **state) {
   expect(m[1], 2, 1200);
 }
 
-/* Only what the parser can use comes into the ring. */
+/* Only frames that the parser can use come into the ring. */
 static void filters_other_protocols_and_ports(void **state) {
   (void)state;
   static const struct {
     uint8_t family, proto;
-    uint16_t port, owned, shared; /* frames that come in */
+    uint16_t port, owned, shared; /* owned, shared: frames that arrive in that mode */
   } cases[] = {
     { 4, 17, 40000, 1, 1 }, { 4, 17, 40001, 1, 0 }, { 4, 17, 39999, 1, 0 },
     { 4, 1, 40000, 1, 0 },  { 4, 6, 40000, 0, 0 },  { 4, 132, 40000, 0, 0 },
@@ -245,7 +248,7 @@ static void sends_alone_where_the_kernel_refuses_joined_frames(void **state) {
   }
 }
 
-/* Linux before 6.2, as uname() tells it. */
+/* uname() reports a Linux older than 6.2. */
 static void needs_no_vnet_header(void **state) {
   (void)state;
   assert_true(personality(UNAME26) >= 0);
@@ -263,8 +266,8 @@ static void needs_no_vnet_header(void **state) {
 
 /* ---- the interface ---- */
 
-/* In a network namespace of our own, which ends with the process. Without IPv6 addresses the kernel
- * sends nothing by itself. */
+/* Makes the veth pair in a network namespace of our own, which ends with the process. Without IPv6
+ * addresses the kernel sends nothing by itself. */
 static bool make_wire(void) {
   const int on = 1;
   if (unshare(CLONE_NEWNET) != 0 ||

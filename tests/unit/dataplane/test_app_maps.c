@@ -66,7 +66,7 @@ static int unmap(uint32_t app, uint32_t generation) {
 }
 
 static int start(void **state) {
-  static struct rn_app_maps all[4]; /* threads of earlier cases may still read theirs */
+  static struct rn_app_maps all[4]; /* threads of earlier cases may still use theirs */
   static uint32_t next;
   static const int32_t cpus[LCORES] = { -1, -1 };
   (void)state;

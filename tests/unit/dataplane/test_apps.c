@@ -79,8 +79,8 @@ static void calls_wait_for_room_up_to_a_limit(void **state) {
   assert_int_equal(stats().answered, CALLS - (uint32_t)refused);
 }
 
-/* An application with 2 places has 30 calls of "app.echo". A call of `method` that comes after them
- * must be answered after a few of them. anew: another client makes it. */
+/* An application with 2 places has 30 calls of "app.echo". A later call of `method` must be
+ * answered after only a few of these 30. anew: another client makes the later call. */
 static void overtakes(const char *method, bool anew) {
   enum { MANY = 30 };
   static struct outcome many[MANY], o;
@@ -259,7 +259,7 @@ static void a_new_control_process_ends_old_attachments(void **state) {
   fake_die(f);
   rn_sys_unmap(places[0].map, places[0].bytes);
   places[0].map = NULL;
-  attach_app(0); /* before the old one's calls have ended */
+  attach_app(0); /* before the old application's calls have ended */
   turns(10);
   assert_int_equal(o.done, 1);
   expect_echo("app.echo", 10, 20);
@@ -311,7 +311,7 @@ static void a_forgotten_method_is_unknown_at_once(void **state) {
   assert_true(o.done == 1 && o.len == 10 && other.done == 1 && other.len == 11);
 }
 
-/* Nobody will serve it under this name again. */
+/* No application will serve a method of this name again. */
 static void a_call_of_a_forgotten_method_ends_with_its_application(void **state) {
   static struct outcome o;
   (void)state;

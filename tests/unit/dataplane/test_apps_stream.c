@@ -48,7 +48,7 @@ static void a_slow_application_holds_the_client_up(void **state) {
     sent += rn_rpc_client_send(c, item, sizeof(item)) == RN_OK;
     turns(1);
   }
-  /* the item that exceeds the window is the last */
+  /* The application gets no item after the one that exceeds the window. */
   assert_int_equal(f->open_most, 7 * sizeof(item));
   f->holds = false;
   assert_int_equal(rn_rpc_client_send_end(c), RN_OK);
@@ -148,8 +148,9 @@ static void new_places_are_for_streams_that_were_held_back(void **state) {
   turns(20);
 }
 
-/* The application answers on streams whose next item waits for it, when the client's connection has
- * its share of the memory. The stream must not end to make room for itself. */
+/* The client's connection has used up its share of the memory. The application then answers on
+ * streams whose next item is waiting. A stream must not be ended to make room for its own
+ * answer. */
 static void a_stream_does_not_make_room_for_itself(void **state) {
   enum { STREAMS = 10 }; /* more than fit into the share */
   static struct outcome o[STREAMS];
@@ -183,8 +184,8 @@ static void a_stream_does_not_make_room_for_itself(void **state) {
 
 /* ---- hostile applications ---- */
 
-/* Each case is one message that our library never sends, to an lcore with calls of "app.echo" and
- * "app.items" in progress. */
+/* Each case is one message that our library never sends. It goes to an lcore with calls of
+ * "app.echo" and "app.items" in progress. */
 struct wrong {
   const char *what;
   uint16_t type;
@@ -283,7 +284,7 @@ static void random_memory_harms_no_other_application(void **state) {
     for (uint32_t step = 0; step < 20; step++) {
       for (uint32_t n = 0; n < 2000; n++) {
         x ^= x << 13, x ^= x >> 7, x ^= x << 17;
-        /* Mostly where the positions are, and in the first slots. */
+        /* Mostly overwrite the ring's positions and its first slots. */
         const size_t reach = x & 7 ? 4096 : places[0].bytes;
         uint8_t *ring = rn_attach_up(places[0].map, &size, 0);
         if (x & 8)

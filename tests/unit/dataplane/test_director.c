@@ -1,7 +1,7 @@
 /* A director's answers to get_worker: their bytes, which workers they name, how long a lease lasts;
  * and snapshots that arrive in pieces. */
 #include "dataplane/serve/call_all.h"
-#include "dataplane/serve/director_priv.h" /* before the world: its one variable has a short name */
+#include "dataplane/serve/director_priv.h" /* first, or it would shadow the world's `w` */
 #include "wire/bincode.h"
 
 #include "../rpc/world.h"
@@ -62,7 +62,7 @@ static int start(void **state) {
 
 static int stop(void **state) {
   int checked = rn_director_check(director);
-  int err = teardown(state); /* until then timers point to all three */
+  int err = teardown(state); /* until teardown, timers point into all three */
   region_free(memory, memory_bytes);
   region_free(shared, shared_bytes);
   region_free(more, more_bytes);
@@ -320,7 +320,7 @@ static void a_snapshot_counts_when_all_of_it_is_there_and_sound(void **state) {
   assert_int_equal(rn_director_stats(director)->snapshots, 2);
 }
 
-/* A later piece names another size, so that more would fit than there is memory for. */
+/* A later piece names a larger size, so the pieces could overflow the snapshot's memory. */
 static void all_pieces_of_a_snapshot_name_one_size(void **state) {
   (void)state;
   size_t bytes;
@@ -361,7 +361,8 @@ static void declared_methods_are_served(void **state) {
     assert_int_equal(rn_rpc_server_limit(w->rpc_server, names[i], 0, 0), RN_OK);
 }
 
-/* The route * does not take methods that ask about the node itself. A route that names one does. */
+/* The route * does not take methods that ask about the node itself. A route that names such a
+ * method does take it. */
 static void methods_about_the_node_stay_here(void **state) {
   (void)state;
   assert_int_equal(rn_director_route(director, "any", 3), 0);

@@ -1,4 +1,4 @@
-/* The cores that DPDK is told, on a machine with many. */
+/* The list of cores that DPDK gets, on a machine with many cores. */
 #include "rn_test.h"
 
 #include <sched.h>

@@ -6,7 +6,7 @@
 
 #define US      UINT64_C(1000)
 #define MS      UINT64_C(1000000)
-#define LOOK_NS 200u /* a look for work that finds none */
+#define LOOK_NS 200u /* one poll that finds no work */
 #define WORK_NS (5 * US)
 
 struct sim {
@@ -70,7 +70,7 @@ static uint64_t fixed_ns(const struct sim *s) {
   return s->gaps_ns < asleep_ns ? s->gaps_ns : asleep_ns;
 }
 
-/* What dataplane/idle.h promises. The looks of the simulation are not infinitely short. */
+/* Checks the promise of dataplane/idle.h, with a margin because each simulated poll takes time. */
 static void assert_promise(const struct sim *s) {
   assert_true(spent_ns(s) <= fixed_ns(s) * 22 / 10 + 10 * wake_ns(s) + s->gaps * s->look_ns);
 }
@@ -93,12 +93,12 @@ static void steady_slow_traffic_finds_the_lcore_asleep(void **state) {
   sim_init(&s, 12 * US, 15 * US);
   run_many(&s, 150 * US, 1000);
   assert_int_equal(s.wakes, 1000);
-  /* It learns within some gaps, and then sleeps at once. */
+  /* The lcore learns within a few gaps, and then sleeps at once. */
   assert_true(s.awake_ns < 10 * wake_ns(&s));
   assert_promise(&s);
 }
 
-/* Work comes in bursts with short gaps: worth waiting for. Between bursts nothing is. */
+/* Work comes in bursts. Polling pays off in the short gaps of a burst, but not between bursts. */
 static void bursts_cost_one_wake_each(void **state) {
   (void)state;
   struct sim s;
@@ -108,7 +108,8 @@ static void bursts_cost_one_wake_each(void **state) {
     run(&s, 2 * MS);
   }
   assert_in_range(s.wakes, 500, 520);
-  /* Far less than either rule: 500 bursts with 40 us awake and a wake each are the least. */
+  /* The cost is far below that of either fixed rule. The minimum is 40 us awake and one wake for
+   * each of the 500 bursts. */
   assert_true(spent_ns(&s) < 500 * (40 * US + wake_ns(&s)) * 13 / 10);
   assert_true(spent_ns(&s) < fixed_ns(&s) / 3);
 }
@@ -143,8 +144,8 @@ static void random_traffic_keeps_the_promise(void **state) {
   }
 }
 
-/* The worst that can happen: work comes at once when the lcore has no patience, and just after it
- * has lost its patience otherwise. */
+/* The worst case. If the lcore sleeps at once, work comes at once. If the lcore polls first, work
+ * comes just after it has stopped polling. */
 static void malicious_traffic_keeps_the_promise(void **state) {
   (void)state;
   struct sim s;
@@ -178,7 +179,7 @@ static void dear_wakes_make_patient(void **state) {
   run_many(&dear, 40 * US, 1000);
   assert_int_equal(cheap.wakes, 1000);
   assert_int_equal(cheap.idle.patience_ns, 0);
-  assert_in_range(dear.wakes, 0, 1); /* before it learned */
+  assert_in_range(dear.wakes, 0, 1); /* one wake before the lcore has learned */
 }
 
 static void few_extreme_measurements_do_not_matter(void **state) {
@@ -211,8 +212,8 @@ static void measures_often_at_first_then_seldom(void **state) {
 
 /* ---- cores ---- */
 
-/* Another process runs whenever the lcore yields: it then yields from the start, and is less
- * patient, because the other process waits for the core meanwhile. */
+/* Another process runs whenever the lcore yields. The lcore then yields from the start and sleeps
+ * sooner, because the other process is waiting for the core. */
 static void shared_core_is_offered_to_others(void **state) {
   (void)state;
   struct sim s;
@@ -224,13 +225,13 @@ static void shared_core_is_offered_to_others(void **state) {
   assert_int_equal(rn_idle_choose(&s.idle, s.now_ns), RN_IDLE_YIELD);
   run_many(&s, 20 * US, 100);
   assert_true(s.idle.patience_ns <= wake_ns(&s) / 2);
-  /* Alone again. */
+  /* The lcore has the core to itself again. */
   s.yield_ns = US;
   run_many(&s, 5 * US, 2000);
   assert_int_equal(rn_idle_choose(&s.idle, s.now_ns), RN_IDLE_POLL);
 }
 
-/* Processes of other containers do not run when the lcore yields. The kernel takes the core for
+/* Processes of other containers do not run when the lcore yields. The kernel preempts the lcore for
  * them. */
 static void core_that_was_taken_is_shared(void **state) {
   (void)state;

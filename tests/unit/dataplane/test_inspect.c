@@ -8,7 +8,7 @@
 #define SCHEMA 1u
 #define JOB    7u
 
-/* Small enough that a long record's first piece has room, and its next has not. */
+/* The ring has room for the first piece of a long record, but not for the second piece. */
 static const struct rn_ring_size size = { .slot_count = 1024, .bytes_cap = 2048 };
 
 static void records_come_whole_or_are_counted(void **state) {

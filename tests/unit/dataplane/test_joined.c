@@ -27,7 +27,8 @@ static void knows_plain_udp_only(void **state) {
   assert_int_equal(rn_joined_hdr_bytes(f, len), 0);
 }
 
-/* Every byte of the headers but lengths and checksums says where or how a datagram goes. */
+/* Every byte of the headers, except for lengths and checksums, says where or how a datagram
+ * goes. */
 static void joins_only_datagrams_of_one_path(void **state) {
   (void)state;
   uint8_t a[FRAMES_MAX], b[FRAMES_MAX];
@@ -45,7 +46,7 @@ static void joins_only_datagrams_of_one_path(void **state) {
   }
 }
 
-/* The checksum that the kernel or the card makes from ours is right. */
+/* The kernel or the card completes our partial checksum. The result must be correct. */
 static void writes_headers_for_a_payload(void **state) {
   (void)state;
   uint8_t f[FRAMES_MAX];
@@ -57,7 +58,7 @@ static void writes_headers_for_a_payload(void **state) {
     assert_int_equal(rn_get16(f + hdr - 4), 8 + payload);
     const uint16_t sum = rn_net_sum_fold(rn_net_sum(f + hdr - 8, 8 + payload, 0));
     memcpy(f + hdr - 2, &sum, sizeof(sum));
-    assert_true(frames_sums_ok(f)); /* which also reads the IP header's length */
+    assert_true(frames_sums_ok(f)); /* also checks the length in the IP header */
   }
 }
 

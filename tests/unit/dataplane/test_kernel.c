@@ -10,7 +10,7 @@
 #define OURS    7u
 #define IFINDEX 3u
 
-static int kernel; /* its end */
+static int kernel; /* the kernel's end */
 
 static void say(uint16_t type, uint32_t number, uint32_t seq) {
   const struct {
@@ -37,7 +37,7 @@ static void a_change_while_we_read_is_not_lost(void **state) {
   struct rn_net_if nif = { 0 };
   say(RTM_NEWADDR, OURS, 1);
   say(NLMSG_DONE, OURS, 1);
-  say(RTM_NEWADDR, 9, 2); /* of a program that also counts its requests from 1 */
+  say(RTM_NEWADDR, 9, 2); /* for another program, whose requests also count from 1 */
   say(NLMSG_DONE, OURS, 2);
   say(NLMSG_DONE, OURS, 3);
   assert_int_equal(rn_kernel_addrs(&k, &nif), RN_OK);

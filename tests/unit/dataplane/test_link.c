@@ -238,7 +238,7 @@ static void an_answer_that_another_link_receives_is_learned(void **state) {
   free(mem);
 }
 
-/* Needed when a datagram moves to another lcore. */
+/* A link needs this when a datagram moves to another lcore. */
 static void a_link_learns_from_another_link(void **state) {
   (void)state;
   struct rn_path p = path("10.0.0.2:8080", "10.0.0.9:40000"),

@@ -1,6 +1,6 @@
-/* A module that answers a method, has a timer, gets a message from control and counts. It is made,
- * fed and read as an lcore does it. */
-#include "dataplane/module.h" /* before the world: its one variable has a short name */
+/* A module that answers a method, has a timer, gets a message from control and counts. The test
+ * drives it as an lcore would. */
+#include "dataplane/module.h" /* first, or it would shadow the world's `w` */
 #include "util/err.h"
 
 #include "../rpc/world.h"

@@ -161,7 +161,8 @@ static uint32_t count_good(struct outcome *o, uint32_t count) {
   return good;
 }
 
-/* Of 64 places, a connection may have 60. The third small holding after that needs room. */
+/* Of 64 places, one connection may have 60. The third call of the second client needs room, so the
+ * first connection is ended. */
 static void the_largest_client_makes_room_in_a_full_route(void **state) {
   (void)state;
   static struct outcome large[60], small[4];

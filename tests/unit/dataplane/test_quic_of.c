@@ -1,4 +1,4 @@
-/* Settings of the endpoint that do not stand in the configuration as they are. */
+/* Settings of the endpoint that are derived from the configuration, not copied from it. */
 #include "rn_test.h"
 
 #include "dataplane/quic_of.h"
@@ -17,7 +17,7 @@ static uint64_t own_window(bool director, uint64_t stream_window) {
 static void a_director_keeps_little_of_an_answer(void **state) {
   (void)state;
   assert_int_equal(own_window(true, 1u << 20), 256u << 10);
-  assert_int_equal(own_window(true, 64u << 10), 0); /* stream_window, which is less */
+  assert_int_equal(own_window(true, 64u << 10), 0); /* 0: use stream_window, which is less */
   assert_int_equal(own_window(false, 1u << 20), 0);
 }
 

@@ -1,5 +1,5 @@
-/* Another configuration for a director that has calls in progress. The modules of an lcore get it
- * as from control: prepared, then the workers of its routes, then used. */
+/* A new configuration for a director that has calls in progress. The lcore's modules get it in the
+ * same steps as from control: prepare it, receive the workers of its routes, use it. */
 #include "dataplane/serve/call_all.h"
 #include "dataplane/serve/proxy.h"
 #include "rpc/server_priv.h"
@@ -54,7 +54,7 @@ static void start_workers(void) {
   }
 }
 
-/* ---- the part of control ---- */
+/* ---- the test plays control ---- */
 
 /* The workers of a route are the bits of its tag `set`. */
 static uint32_t set_of(const struct rn_tags *tags) {
@@ -244,7 +244,7 @@ static uint32_t place(const char *method) {
 
 /* ---- cases ---- */
 
-/* Without a route, no call is looked at by the forwarder. */
+/* Without a route, the forwarder sees no call. */
 static void a_route_comes_with_its_workers_and_goes(void **state) {
   (void)state;
   assert_null(world->dir.server->diversion);
@@ -315,7 +315,7 @@ static void a_route_to_all_workers_gives_up_its_place_as_well(void **state) {
   a_route_goes(true);
 }
 
-/* The versions of the two kinds of snapshots have nothing to do with each other. */
+/* Snapshots for the configuration in use and for the prepared one have independent versions. */
 static void a_dropped_configuration_leaves_the_workers_up_to_date(void **state) {
   (void)state;
   add("m0", 1);
@@ -361,7 +361,7 @@ static void all_routes_can_be_replaced_once(void **state) {
   assert_int_equal(ask_now("m7"), 2);
 }
 
-/* A call that began before the route was idempotent. */
+/* The call begins before the route becomes idempotent. */
 static void a_call_is_not_repeated_because_of_a_later_configuration(void **state) {
   (void)state;
   struct outcome o = { 0 };
@@ -391,7 +391,7 @@ static void the_nodes_name_changes(void **state) {
   assert_string_equal(info->label, "other");
 }
 
-/* client: one digit. */
+/* Asks for a worker. client: the client's connection id, one digit. */
 static const char *get_worker(struct outcome *o, char client) {
   const uint8_t params[] = { 1, 1, 0, 0, 0, 0, 0, 0, 0, (uint8_t)client, 0, 0, 0, 0, 0, 0, 0, 0 };
   forget(o);
@@ -414,7 +414,7 @@ static void get_worker_goes_off_and_on(void **state) {
   next.director.lease_ns = 100 * MS;
   change();
   assert_int_equal(rn_director_stats(d)->leases, 1);
-  run_ms(100); /* the shorter lease holds for clients that were sent to a worker before */
+  run_ms(100); /* the shorter lease also applies to existing leases */
   assert_int_equal(rn_director_stats(d)->leases, 0);
   assert_string_equal(get_worker(&o, '1'), "");
   assert_int_equal(o.data[0], 0); /* there are no such workers */
@@ -431,7 +431,7 @@ static void get_worker_goes_off_and_on(void **state) {
 
 struct expected {
   struct outcome o;
-  uint32_t workers; /* of which one may answer; 0: none */
+  uint32_t workers; /* one bit for each worker that may answer; 0: none */
   bool by_all;
 };
 

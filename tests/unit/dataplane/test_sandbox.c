@@ -14,10 +14,10 @@
 #include "dataplane/sandbox.h"
 #include "util/err.h"
 
-/* The number of the first expectation that fails; 0: all hold. */
+/* Returns the number of the first expectation that fails; 0: all hold. */
 static int within(int fd, const struct sockaddr_in *to) {
   char why[256];
-  /* As in mode shared. The user stays. */
+  /* As in mode shared. The user id does not change. */
   const struct rn_sys_calls calls[] = { rn_port_af_packet.calls, rn_kernel_calls };
   if (rn_sandbox_enter(0, 0, 1, calls, 2, why, sizeof(why)) != RN_OK)
     return 1;
@@ -27,7 +27,7 @@ static int within(int fd, const struct sockaddr_in *to) {
   errno = 0;
   if (sendto(fd, "x", 1, 0, (const struct sockaddr *)to, sizeof(*to)) != -1 || errno != EPERM)
     return 3;
-  if (send(fd, "x", 1, 0) != 1) /* rn_kernel_calls has it */
+  if (send(fd, "x", 1, 0) != 1) /* rn_kernel_calls allows it */
     return 4;
   return 0;
 }

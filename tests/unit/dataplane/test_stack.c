@@ -1,4 +1,4 @@
-/* How deep the stacks of handshakes become, and what is below them. */
+/* How much of their stacks handshakes use, and what lies below the stacks. */
 #include "rn_test.h"
 
 #include <signal.h>
@@ -16,7 +16,7 @@
 static ASYNC_stack_alloc_fn ours;
 static ASYNC_stack_free_fn ours_free;
 
-/* One for each job: a client and a server run at once. */
+/* One stack for each job: a client and a server run at the same time. */
 static struct stack {
   uint8_t *at; /* NULL: none */
   size_t bytes;
@@ -51,7 +51,7 @@ static int setup(void **state) {
   return ASYNC_set_mem_functions(note_stack, forget_stack) == 1 ? 0 : -1;
 }
 
-/* Bytes that were in use of the fullest stack, in percent of its size. A new stack is all zeros. */
+/* How much of the fullest stack was used, in percent. A new stack is all zeros. */
 static size_t used_percent(void) {
   size_t most = 0;
   for (size_t i = 0; i < sizeof(stacks) / sizeof(stacks[0]); i++) {
@@ -147,7 +147,7 @@ static size_t percent_with(const char *type, const char *curve, int count) {
   const size_t percent = used_percent();
   print_message("%s %s: %zu %%\n", type, curve != NULL ? curve : "", percent);
   pair_end(&p);
-  rn_tls_thread_fini(); /* the next one gets new stacks */
+  rn_tls_thread_fini(); /* the next handshake gets new stacks */
   rn_quic_tls_free(client);
   rn_quic_tls_free(server);
   for (int i = 0; i < count; i++)

@@ -7,7 +7,7 @@
 
 static struct rn_stats_page page;
 static struct rn_tracer tracer;
-static uint64_t ahead_ns; /* how far it is ahead of the simulation's clock */
+static uint64_t ahead_ns; /* how far this clock is ahead of the simulation's */
 
 static uint64_t read_clock(void *ctx) {
   (void)ctx;
@@ -151,8 +151,7 @@ static void one_per_interval_is_followed(void **state) {
   assert_int_equal(counted(RN_HIST_call_ns), 200);
 }
 
-/* More calls are answered in one turn, late, than there is room for; and more are in progress than
- * can be traced. */
+/* Late answers in one turn exceed RN_TRACE_LATE, and the calls in progress exceed RN_TRACE_OPEN. */
 static void late_answers_are_counted_with_all_of_their_time(void **state) {
   (void)state;
   enum { N = RN_TRACE_LATE * 2 };
