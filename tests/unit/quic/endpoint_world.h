@@ -1,6 +1,5 @@
-/* tests/unit/quic/endpoint_world.h: a client and a server that echoes, on a simulated link,
- * for tests of what happens between them. Each program that includes it has its own copy, and
- * need not use all of it. */
+/* tests/unit/quic/endpoint_world.h: a client and an echo server on a simulated link. Each program
+ * that includes this file has its own copy, and need not use all of it. */
 #pragma once
 #include "harness/peer.h"
 

@@ -65,7 +65,7 @@ static void keep(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len)
   f->path = (struct rn_path){ .local = path->remote, .remote = path->local };
 }
 
-/* Keeps what q sends now, in place of what was kept before. */
+/* Stores the datagrams that q sends now, and drops those stored before. */
 static void collect(struct world *w, struct rn_quic *q) {
   const struct rn_quic_sink sink = { reserve, keep, w };
   w->count = 0;
@@ -127,7 +127,7 @@ static void a_repeated_initial_finds_its_connection(void **state) {
   deliver(&w, w.server.q);
   deliver(&w, w.server.q); /* still queued */
   turns(&w, 4);
-  deliver(&w, w.server.q); /* there already */
+  deliver(&w, w.server.q); /* the connections exist already */
   turns(&w, 2);
   assert_int_equal(stats(&w)->conns_accepted, 2);
   finish(&w);
@@ -142,7 +142,8 @@ static void the_line_has_an_end(void **state) {
   deliver(&w, w.server.q);
   knock(&w, 2, 9);
   deliver(&w, w.server.q);
-  /* Of 256 places 16 are for other prefixes, one for each. */
+  /* The queue has 256 places. The last 16 are reserved for other prefixes, one place for each
+   * prefix. */
   assert_int_equal(stats(&w)->drop_admit_queue, 18);
   turns(&w, 300);
   assert_int_equal(stats(&w)->conns_accepted, 241);
@@ -155,7 +156,7 @@ static void an_initial_too_long_for_the_line_is_dropped(void **state) {
   prepare(&w);
   start(&w);
   knock(&w, 1, 1);
-  static uint8_t padded[3000]; /* what follows the packet is padding of the datagram */
+  static uint8_t padded[3000]; /* the bytes after the packet pad the datagram */
   memcpy(padded, w.firsts[0].bytes, w.firsts[0].len);
   const struct rn_dgram d = { .data = padded, .len = sizeof(padded), .path = w.firsts[0].path };
   rn_quic_rx(w.server.q, w.now_ns, &d, 1);
@@ -177,7 +178,7 @@ static void retry_starts_by_itself_and_stops(void **state) {
     knock(&w, 1, 8);
     deliver(&w, w.server.q);
     turns(&w, 8);
-    assert_int_equal(stats(&w)->conns_accepted, 5 * round); /* the fifth is more than half */
+    assert_int_equal(stats(&w)->conns_accepted, 5 * round); /* 5 is more than half of 8 */
     assert_int_equal(stats(&w)->retry_sent, 3 * round);
     assert_int_equal(stats(&w)->retry_starts, round);
     assert_int_equal(stats(&w)->half_open, 5);
@@ -199,14 +200,14 @@ static void a_prefix_over_its_rate_has_to_prove_its_address(void **state) {
   knock(&w, 1, 3);
   deliver(&w, w.server.q);
   assert_int_equal(stats(&w)->retry_sent, 1);
-  /* It proves its address, and is still over the rate. */
+  /* The client proves its address, but is still over the rate. */
   collect(&w, w.server.q);
   assert_int_equal(w.count, 1);
   deliver(&w, w.client.q);
   collect(&w, w.client.q);
   deliver(&w, w.server.q);
   assert_int_equal(stats(&w)->drop_prefix_rate, 1);
-  /* Other prefixes are not. */
+  /* Other prefixes are not over the rate. */
   knock(&w, 2, 2);
   deliver(&w, w.server.q);
   turns(&w, 10);
@@ -386,13 +387,14 @@ static uint64_t call_without_end(struct world *w, uint8_t net, size_t n) {
   return stats(w)->conns_accepted - before;
 }
 
-/* When a few networks have nearly all connections, some of these end although they are in use. They
- * only make room for clients of other networks. */
+/* When a few networks have nearly all connections, some of their connections are ended even if in
+ * use. That happens only to make room for clients of other networks. */
 static void networks_with_many_connections_make_room(void **state) {
   (void)state;
   struct world w;
   prepare(&w);
-  /* Four of these are the reserve, and two the last places. */
+  /* The reserve is four of these 64 places. Two of the four are the "last places" of
+   * lib/quic/admit.c. */
   w.server.params.limits.conns = w.server.params.limits.half_open = 64;
   start(&w);
   for (uint8_t net = 1; net <= 3; net++)

@@ -46,8 +46,9 @@ static void put(struct keys *k) {
   rn_aead_hp_put(pool, &k->hp);
 }
 
-/* Protects a packet as RFC 9001 sections 5.3 and 5.4 say. header[0..n) with the packet number in
- * its last pn_bytes, in clear; payload behind it. Returns the length. */
+/* Protects a packet as RFC 9001 sections 5.3 and 5.4 say. packet holds header_n bytes of header in
+ * the clear, then the payload. The header ends with pn_bytes of packet number. Returns the
+ * length. */
 static size_t protect(const struct keys *k, uint8_t *packet, size_t header_n, size_t pn_bytes,
                       uint64_t pn, size_t payload_n) {
   uint8_t nonce[12], mask[5];
@@ -268,7 +269,8 @@ static void a_full_pool_refuses_and_takes_nothing(void **state) {
     put(&k[i]);
 }
 
-/* More connections than there are places for expanded keys have packets in turn. */
+/* Connections take turns with packets, and there are more connections than places for expanded
+ * keys. */
 static void keys_are_expanded_again_when_others_took_their_place(void **state) {
   (void)state;
   enum { COUNT = RN_AEAD_EXPANDED_MOST + 3 };

@@ -8,7 +8,7 @@
 
 #include "endpoint_world.h"
 
-/* ---- odd frames: both ways do the same with them ---- */
+/* ---- odd frames: brief.c and ngtcp2 treat them alike ---- */
 
 #define STREAMS 8u   /* that frames are sent on */
 #define PACKETS 30u  /* of such frames, in a run */
@@ -22,7 +22,7 @@ struct seen {
 };
 static struct seen server_saw[STREAMS], client_saw[STREAMS];
 
-/* The frames of the next packet with data, in place of its own. */
+/* These frames replace the frames of the next packet that has data. */
 static uint8_t frames[ROOM];
 static size_t frames_len;
 static bool ended[STREAMS]; /* by a frame of this packet */
@@ -59,8 +59,9 @@ static void put_data(uint32_t stream, uint64_t from, uint64_t to, bool fin) {
 
 static size_t size_of(uint32_t stream) { return 1 + stream * stream * 5; }
 
-/* Mostly what a client would send, at times twice, in pieces, late or never. Nothing of a stream
- * follows its end in the same packet: then the answer may be on its way already, or not yet. */
+/* Adds a frame. Most frames are what a client would send, but some come twice, in pieces, late or
+ * never. No frame of a stream follows the stream's end in the same packet: the answer might or
+ * might not be on its way by then. */
 static void put_some_frame(struct rn_rng *r) {
   const uint32_t stream = (uint32_t)rn_rng_below(r, STREAMS);
   if (ended[stream])
@@ -105,7 +106,7 @@ static void note(struct seen *seen, struct rn_quic_stream *s, const uint8_t *dat
   seen[i].fins += fin;
 }
 
-static bool client_is_told; /* The server sends the odd frames, else the client. */
+static bool client_is_told; /* true: the server sends the odd frames; false: the client does */
 
 /* Answers as soon as the request is there, without waiting for FIN. */
 static void serve(void *app, struct rn_quic_stream *s, const uint8_t *data, size_t len, bool fin) {
@@ -143,7 +144,7 @@ static void client_reset(void *app, struct rn_quic_stream *s, uint64_t code) {
 
 struct outcome {
   struct seen server[STREAMS], client[STREAMS];
-  uint64_t error; /* that the side found which got the frames; 0: none */
+  uint64_t error; /* found by the side that got the frames; 0: none */
 };
 
 /* Some requests are complete, one is not, and one has not begun. */
@@ -157,7 +158,7 @@ static void send_requests(struct world *w) {
   run_ms(w, 100, NULL);
 }
 
-/* Has the sender write a packet that is large enough for the frames. */
+/* Makes the sender write a packet that is large enough for the frames. */
 static void send_packet(struct world *w) {
   static const uint8_t junk[ROOM + 100];
   struct rn_quic_stream *s;
@@ -242,7 +243,7 @@ static void odd_frames_of_a_server_do_what_they_do_with_ngtcp2(void **state) {
 
 /* ---- calls ---- */
 
-static uint32_t brief_ones, others; /* streams that the server got data of */
+static uint32_t brief_ones, others; /* streams on which the server got data */
 
 static void echo(void *app, struct rn_quic_stream *s, const uint8_t *data, size_t len, bool fin) {
   (void)app;
@@ -263,7 +264,8 @@ static void begin_echo(struct world *w, struct rn_quic_events *events) {
   brief_ones = others = 0;
 }
 
-/* Far more calls than the client may have at a time, and than the windows have bytes. */
+/* The calls need far more streams than the client may have at a time, and more bytes than the
+ * windows hold. */
 static void calls_get_credit_for_streams_and_bytes(void **state) {
   (void)state;
   struct rn_quic_events events;
@@ -301,7 +303,7 @@ static void answer_first_bytes(void *app, struct rn_quic_stream *s, const uint8_
   rn_quic_stream_consume(s, len);
 }
 
-/* As the published client does. */
+/* The published client sends its FIN this late. */
 static void fin_that_comes_after_the_answer_ends_the_call(void **state) {
   (void)state;
   struct rn_quic_events events;

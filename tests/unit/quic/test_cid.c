@@ -111,7 +111,8 @@ static void tells_node_and_lcore_of_an_id(void **state) {
   b = config();
   b.key[0] ^= 1;
   assert_int_equal(read_as(a, b), RN_CID_FOREIGN);
-  /* An lcore that this process does not have; an earlier start may have had it. */
+  /* The ID names an lcore that this process does not have. An earlier start may have had that
+   * lcore. */
   b = config();
   b.lcore_idx = 0;
   b.lcore_count = 2;
@@ -130,7 +131,7 @@ static void takes_any_bytes(void **state) {
   for (size_t n = 0; n <= sizeof(cid); n++)
     if (n != RN_CID_BYTES)
       assert_int_equal(rn_cid_read(k, cid, n, &got), RN_CID_FOREIGN);
-  /* Random IDs look like this node's once in 65,536. */
+  /* One random ID in 65,536 looks like an ID of this node. */
   int foreign = 0;
   uint64_t x = 88172645463325252ull;
   for (int i = 0; i < 20000; i++) {
@@ -175,8 +176,8 @@ static void reset_token_is_an_hmac_of_node_and_cid(void **state) {
   free(k);
 }
 
-/* RFC 9000 section 21.11: else an attacker who sees a connection ID could get its
- * token from another node. */
+/* RFC 9000 section 21.11: otherwise an attacker who sees a connection ID could get its reset token
+ * from another node. */
 static void nodes_of_one_secret_do_not_know_each_others_reset_tokens(void **state) {
   (void)state;
   struct rn_cid_config a = config(), b = config();
@@ -291,7 +292,7 @@ static void derivation_is_stable(void **state) {
   }
 }
 
-/* Two epochs that a peer could mistake for each other are seven apart. */
+/* Only epochs that are a multiple of seven apart have the same config ID. */
 static void config_ids_of_seven_epochs_in_a_row_differ(void **state) {
   (void)state;
   for (uint32_t first = 0; first < 20; first++) {

@@ -1,6 +1,6 @@
 /* A failed assertion of ngtcp2 ends one connection; the endpoint and its other connections go on.
- * The assertion that fails here is our own, with the name of one of ngtcp2's files. It fails where
- * ngtcp2 is on the stack. */
+ * The assertion that fails here is our own, with the name of one of ngtcp2's files. It fails while
+ * a function of ngtcp2 is on the stack. */
 #include "rn_test.h"
 
 #include <assert.h>
@@ -27,7 +27,7 @@ static void fail_if_armed(void) {
 }
 
 static const struct rn_quic_events *plain;
-static struct rn_quic_stream *heard; /* last */
+static struct rn_quic_stream *heard; /* the last stream that got data */
 
 static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, size_t len,
                     bool fin) {
@@ -94,8 +94,8 @@ static void expect_one_lost(struct world *w) {
   assert_int_equal(w->server.closed, 1);
   assert_int_equal(w->server.why.code, 1); /* INTERNAL_ERROR */
   assert_int_equal(w->server.streams_open, w->server.streams_closed);
-  /* The other connection works as before. The client of the lost one repeats what was not
-   * acknowledged, and learns of the loss by a stateless reset. */
+  /* The other connection works as before. The client of the lost connection retransmits, and learns
+   * of the loss by a stateless reset. */
   send_on(w, 1, "hello", 5);
   net_run(w->net, net_now(w->net) + 1000 * MS, NULL, NULL);
   assert_int_equal(w->clients[1].bytes, 5);
@@ -140,7 +140,7 @@ static void while_writing_ends_one_connection(void **state) {
   armed = true;
   rn_quic_tx(w.server.q, net_now(w.net), &sink);
   assert_false(armed);
-  assert_int_equal(reserved, 0); /* each was committed */
+  assert_int_equal(reserved, 0); /* each reserved buffer was committed */
   assert_int_equal(rn_quic_stats(w.server.q)->assertions, 1);
   assert_int_equal(rn_quic_stats(w.server.q)->conns, 1);
   assert_int_equal(rn_quic_check(w.server.q), RN_OK);
@@ -167,8 +167,8 @@ int __wrap_ngtcp2_conn_open_bidi_stream(ngtcp2_conn *c, int64_t *id, void *user)
   return __real_ngtcp2_conn_open_bidi_stream(c, id, user);
 }
 
-/* A call from outside of any event, as from timers of the RPC layer. The call returns, and the
- * connection ends after it. */
+/* The application calls the endpoint outside of any event, as timers of the RPC layer do. The call
+ * returns, and then the connection ends. */
 static void in_a_call_of_the_application_ends_one_connection(void **state) {
   (void)state;
   struct world w;
@@ -182,7 +182,7 @@ static void in_a_call_of_the_application_ends_one_connection(void **state) {
   assert_int_equal(w.server.closed, 0);
   w.server.echo = true;
   net_run(w.net, net_now(w.net) + 20 * MS, NULL, NULL);
-  send_on(&w, 0, "y", 1); /* else the client has no reason to ask */
+  send_on(&w, 0, "y", 1); /* the client must send to get a stateless reset */
   expect_one_lost(&w);
   end(&w);
 }
@@ -192,7 +192,7 @@ static void while_a_stream_opens_ends_one_connection(void **state) {
   struct world w;
   struct rn_quic_stream *s;
   begin(&w);
-  w.clients[0].q->brief_off = true; /* or the stream would not be one of ngtcp2 */
+  w.clients[0].q->brief_off = true; /* so that ngtcp2 handles the stream */
   armed = true;
   assert_int_equal(rn_quic_stream_open(w.clients[0].conn, &s), RN_ERR_LIMIT);
   assert_false(armed);

@@ -1,5 +1,5 @@
-/* Credit for a connection's window and for a stream's can be given separately. A stream whose bytes
- * are kept then stops alone, and stops no other stream. */
+/* Credit for a connection's window and for a stream's can be given separately. So a stream whose
+ * bytes are kept stops, but other streams go on. */
 #include "rn_test.h"
 
 #include "harness/peer.h"

@@ -1,5 +1,5 @@
-/* Which certificates an endpoint trusts when it dials: its TLS context may be another
- * one than for accepting. */
+/* Which certificates an endpoint trusts when it dials. It may dial with one TLS context and accept
+ * with another. */
 #include "rn_test.h"
 
 #include "harness/peer.h"
@@ -72,8 +72,8 @@ static void context_of_one_dial_goes_first(void **state) {
   end(&w);
 }
 
-/* TLS refuses the name when the connection is half made. Its slot must not refer
- * to what was released. */
+/* TLS refuses the name when the connection is half made. The connection's slot must not refer to
+ * anything that was released. */
 static void a_dial_that_fails_at_once_leaves_nothing(void **state) {
   (void)state;
   struct world w;

@@ -1,5 +1,5 @@
-/* What some of our edits of ngtcp2 are for (subprojects/packagefiles/ngtcp2/edits.py). The
- * simulations of clients that move show the others. */
+/* Tests of some of our edits of ngtcp2 (subprojects/packagefiles/ngtcp2/edits.py). The simulations
+ * of clients that change their address test the other edits. */
 #include "rn_test.h"
 
 #include "quic/aead.h"
@@ -88,9 +88,9 @@ static size_t varint(const uint8_t *at, uint64_t *out) {
   return n;
 }
 
-static bool probe; /* the next packet */
+static bool probe; /* the next packet becomes a probe */
 
-/* Padding in place of the ACK frame, which may follow PATH_RESPONSE and PING. */
+/* Replaces the ACK frame with padding. The ACK frame may follow PATH_RESPONSE and PING. */
 static void acknowledge_nothing(uint8_t *frames, size_t len) {
   if (probe && len > 8) {
     probe = false;
@@ -112,8 +112,8 @@ static void acknowledge_nothing(uint8_t *frames, size_t len) {
 
 static bool server_closed(void *arg) { return ((struct world *)arg)->server.closed == 1; }
 
-/* The client probes from one port after another. The server retires a connection ID for each, and
- * gets no acknowledgement of that. */
+/* The client probes from one port after another. The server retires a connection ID for each port,
+ * and the client never acknowledges that. */
 static void client_that_acknowledges_no_retired_id_is_closed(void **state) {
   (void)state;
   struct world w;

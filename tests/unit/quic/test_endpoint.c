@@ -108,8 +108,8 @@ static void first_flights_meet_at_one_lcore(void **state) {
   assert_in_range(accepted[0], 6, 26);
 }
 
-/* A pool of 32 streams, 31 of them open. A stream that ends gives no new credit before
- * more than two are free. */
+/* The pool has 32 streams, and 31 are open. A stream that ends gives no new credit until more than
+ * two streams are free. */
 static void credit_is_withheld_while_streams_run_low(void **state) {
   (void)state;
   struct world w;
@@ -148,9 +148,9 @@ static void credit_is_withheld_while_streams_run_low(void **state) {
 static uint32_t fins_wanted;
 static bool fins_came(void *arg) { return ((struct world *)arg)->client.fins == fins_wanted; }
 
-/* One call at a time between machines of one rack. An acknowledgement travels with the next data,
- * or covers two packets. Credit for streams, a sixteenth of 256 at a time, does not travel alone
- * either. By itself ngtcp2 sends four datagrams for each call. */
+/* One call at a time between machines of one rack. An acknowledgement is sent with the next data,
+ * or covers two packets. Credit for streams (16 of 256 at a time) is also sent with data. Without
+ * these rules ngtcp2 sends four datagrams for each call. */
 static void acknowledgements_wait_for_company(void **state) {
   (void)state;
   struct world w;
@@ -169,7 +169,7 @@ static void acknowledgements_wait_for_company(void **state) {
   assert_in_range(rn_quic_stats(w.client.q)->tx_datagrams - asked, calls, calls + calls * 6 / 10);
   assert_in_range(rn_quic_stats(w.server.q)->tx_datagrams - answered, calls, calls + calls / 5);
   assert_in_range(rn_quic_stats(w.server.q)->streams, 0, 2);
-  run_ms(&w, 1, NULL); /* the last acknowledgement does not wait that long */
+  run_ms(&w, 1, NULL); /* the last acknowledgement waits less than 1 ms */
   assert_int_equal(rn_quic_stats(w.server.q)->streams, 0);
   assert_in_range(rn_quic_conn_streams_left(w.client.conn), 256 - 15, 256);
   world_end(&w);
@@ -217,7 +217,7 @@ static void referenced_bytes_are_released_once(void **state) {
   run_ms(&w, 3000, NULL);
   assert_int_equal(released, 1);
   assert_int_equal(w.client.bytes, sizeof(big) + 8);
-  /* And when the connection ends early. */
+  /* The memory is also released when the connection ends early. */
   assert_int_equal(rn_quic_stream_open(w.client.conn, &s), RN_OK);
   assert_int_equal(rn_quic_stream_write_ref(s, big, sizeof(big), true, count_release, NULL), RN_OK);
   rn_quic_conn_close(w.client.conn, 7);
@@ -230,7 +230,8 @@ static void close_reaches_the_peer_with_its_code(void **state) {
   (void)state;
   struct world w;
   begin(&w);
-  /* So slow that 3 PTO are longer than a slot may stay. */
+  /* The link is so slow that 3 PTO exceed the time for which a closed connection may keep its
+   * slot. */
   w.client_host->link.delay_ns = w.server_host->link.delay_ns = 3000 * MS;
   for (int i = 0; i < 3; i++) {
     call(&w, "hello", 5);
@@ -250,7 +251,7 @@ static void close_reaches_the_peer_with_its_code(void **state) {
   world_end(&w);
 }
 
-/* A server that ends tells all its clients, also if it has fewer large send buffers than
+/* A server that ends tells all its clients, even if it has fewer large send buffers than
  * clients. */
 static void each_client_hears_of_the_end(void **state) {
   enum { CLIENTS = 40 };
@@ -312,7 +313,7 @@ static void retry_is_answered_and_accepted(void **state) {
   world_end(&w);
 }
 
-/* Not with INTERNAL_ERROR, which the wire has for this case. */
+/* The code is not INTERNAL_ERROR, which is the code on the wire for this case. */
 static void an_unanswered_handshake_ends_with_code_0(void **state) {
   (void)state;
   struct world w;
@@ -458,7 +459,7 @@ static void key_update_before_the_handshake_is_confirmed_is_refused(void **state
   world_end(&w);
 }
 
-/* Parts of a message may be empty, and then have no address. */
+/* Parts of a message may be empty, and their pointer may then be NULL. */
 static void empty_parts_are_no_bytes(void **state) {
   (void)state;
   struct world w;
@@ -528,7 +529,7 @@ static void forgotten_connection_gets_a_stateless_reset(void **state) {
   struct world w;
   begin(&w);
   run_ms(&w, 200, NULL);
-  /* The server starts anew: another epoch, the same keys. */
+  /* The server restarts with another epoch and the same keys. */
   struct rn_quic_params params = w.server.params;
   const struct pki *pki = w.pki;
   peer_stop(&w.server);
@@ -648,7 +649,7 @@ static void path_mtu_is_probed(void **state) {
   uint64_t before = rn_quic_stats(w.server.q)->tx_datagrams;
   call(&w, buf, sizeof(buf));
   run_ms(&w, 3000, NULL);
-  /* 200,000 B in packets of 1,452 B are 140; in packets of 1,200 B 170. */
+  /* 200,000 B need about 140 packets of 1,452 B, or 170 packets of 1,200 B. */
   assert_in_range(rn_quic_stats(w.server.q)->tx_datagrams - before, 138, 165);
   world_end(&w);
 }

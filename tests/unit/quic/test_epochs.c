@@ -1,5 +1,5 @@
-/* Epochs whose connection IDs begin with the same three bits, so that an ID may make sense with the
- * keys of each. */
+/* Epochs whose connection IDs begin with the same three bits. One ID may then look valid with the
+ * keys of both epochs. */
 #include "rn_test.h"
 
 #include "harness/peer.h"
@@ -8,8 +8,8 @@
 #define LCORES 128
 #define OTHER  22
 
-/* Made with the keys of epoch 8 for lcore 0. With those of epoch 1 it names lcore OTHER. Found by
- * trying 19 million IDs. */
+/* An ID for lcore 0, made with the keys of epoch 8. With the keys of epoch 1 it names lcore OTHER.
+ * Found by trying 19 million IDs. */
 static const uint8_t ambiguous[RN_CID_BYTES] = { 0x30, 0x12, 0xb7, 0x86, 0xb6, 0x9d,
                                                  0xb3, 0xf2, 0xff, 0x33, 0xa3, 0x1b,
                                                  0x92, 0xef, 0xa3, 0xf5, 0x3f };
@@ -45,7 +45,7 @@ static uint8_t lcore_of(uint32_t epoch) {
   return id.lcore_idx;
 }
 
-/* Else each of two lcores hands the datagram to the other, for ever. */
+/* If they disagreed, two lcores would hand the datagram to each other forever. */
 static void lcores_agree_on_the_owner_of_an_ambiguous_id(void **state) {
   (void)state;
   struct pki *pki = pki_new(PKI_P256);

@@ -125,7 +125,7 @@ static void openssl_hkdf(const char *md, uint8_t *key, size_t key_n, uint8_t *sa
   EVP_KDF_free(kdf);
 }
 
-/* Both hashes, keys and salts below, at and above a block. */
+/* Both hashes, with keys and salts that are shorter than a block, as long, and longer. */
 static void agrees_with_openssl(void **state) {
   (void)state;
   uint8_t key[200], salt[200], info[100], prk[RN_HASH_BYTES_MAX], got[300], want[300];

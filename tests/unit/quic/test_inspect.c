@@ -168,7 +168,7 @@ static void an_existing_connection_is_logged_from_outside(void **state) {
                    RN_OK);
   assert_int_equal(rn_quic_qlog_start(w->server.q, net_now(w->net), info[0].number, &w->sink),
                    RN_ERR_EXIST);
-  run_ms(w, 200); /* a timer of it was set before */
+  run_ms(w, 200); /* a timer of this connection was set before the log began */
   size_t before = w->log.len;
   say(w, 0, "not logged");
   assert_int_equal(w->log.len, before);
@@ -197,7 +197,7 @@ static void stopped_log_is_silent(void **state) {
   say(w, 0, "x");
   assert_int_equal(w->log.len, before);
   assert_int_equal(w->log.last, 0);
-  /* and another may be logged */
+  /* Now another connection may be logged. */
   assert_int_equal(rn_quic_qlog_start(w->server.q, net_now(w->net), info[0].number, &w->sink),
                    RN_OK);
 }

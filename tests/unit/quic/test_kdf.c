@@ -42,7 +42,7 @@ static void put_params(const struct ask *a, OSSL_PARAM *p) {
   *p = OSSL_PARAM_construct_end();
 }
 
-/* Derives with the provider that props name. early: the parameters are set before. */
+/* Derives with the provider that props name. early: set the parameters in a separate call first. */
 static bool derive(OSSL_LIB_CTX *lib, const char *props, const struct ask *a, bool early,
                    uint8_t *out) {
   OSSL_PARAM params[8];
@@ -65,7 +65,7 @@ static void assert_same(OSSL_LIB_CTX *lib, const struct ask *a, bool early) {
   assert_memory_equal(ours, theirs, sizeof(ours));
 }
 
-/* Every hash, mode, label and length that TLS 1.3 may come with, and some that it never does. */
+/* Every hash, mode, label and length that TLS 1.3 may use, and some that it never uses. */
 static void agrees_with_openssl(void **state) {
   (void)state;
   struct rn_quic_tls *t = tls_new(&(struct rn_quic_tls_config){ 0 });
@@ -83,7 +83,7 @@ static void agrees_with_openssl(void **state) {
   for (size_t i = 0; i < sizeof(bytes); i++)
     bytes[i] = (uint8_t)(i * 7 + i / 256);
   uint32_t done = 0;
-  /* Every fifth combination. None of the factors has a 5, so each value meets each other one. */
+  /* Every fifth combination. No factor is a multiple of 5, so every pair of values occurs. */
   for (uint32_t i = 0; i < 2 * 6 * 2 * 9 * 6 * 7 * 6 * 3; i += 5) {
     uint32_t n = i;
     struct ask a = { .mode = n % 2 ? EXPAND : EXTRACT };

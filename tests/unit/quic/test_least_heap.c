@@ -1,5 +1,5 @@
-/* The least heap that an endpoint takes is enough for a handshake and calls, whatever the
- * configuration; less is refused. */
+/* The smallest heap that an endpoint accepts is enough for a handshake and calls, whatever the
+ * configuration. A smaller heap is refused. */
 #include "rn_test.h"
 
 #include "harness/peer.h"
@@ -93,7 +93,7 @@ static void the_least_is_enough(void **state) {
 /* Keys of packets and headers, with the next ones for a key update. */
 #define KEY_BYTES (4 * 64u + 2 * 256u)
 
-/* The configuration's check counts with these figures (control/config_check.c). */
+/* The configuration's check relies on these figures (control/config_check.c). */
 static void idle_connections_fit_their_documented_size(void **state) {
   (void)state;
   struct rn_path path = { .remote = { .ip = { 10, 0, 0, 2 }, .port = 2, .family = 4 } };

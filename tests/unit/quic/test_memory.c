@@ -1,6 +1,6 @@
 /* How much of OpenSSL's memory connections take: little once their handshake is confirmed, and
- * nothing when they are gone. A program of its own, because OpenSSL accepts an allocator only
- * before its first allocation. */
+ * nothing when they are gone. This is a program of its own, because OpenSSL accepts an allocator
+ * only before its first allocation. */
 #include "rn_test.h"
 
 #include <openssl/crypto.h>
@@ -12,7 +12,7 @@
 
 static size_t in_use;
 
-/* The size stands before each block. */
+/* Each block has a header that holds its size. */
 #define HEAD 16
 
 static void *track(void *raw, size_t bytes) {
@@ -150,7 +150,7 @@ static void idle_connections_hold_little(bool server_tickets) {
     update(&w, w.client.conn);
     update(&w, w.server.conn);
   }
-  assert_int_equal(w.client.closed + w.server.closed, 2); /* the first one */
+  assert_int_equal(w.client.closed + w.server.closed, 2); /* both ends of the first connection */
   rn_quic_close_all(w.client.q, net_now(w.net), 0);
   assert_true(run_ms(&w, 20000, all_gone));
   assert_int_equal(in_use, before);
@@ -162,7 +162,7 @@ static void without_tickets(void **state) {
   idle_connections_hold_little(false);
 }
 
-/* The client did not ask for tickets and gets some: it skips them. */
+/* The client gets tickets although it did not ask for them, and skips them. */
 static void with_the_servers_tickets(void **state) {
   (void)state;
   idle_connections_hold_little(true);

@@ -1,5 +1,5 @@
-/* Streams that the peer opens and then leaves, and connections that take too much
- * of the shared pools. */
+/* Streams that the peer opens and then abandons, and connections that take too much of the shared
+ * pools. */
 #include "rn_test.h"
 
 #include "endpoint_world.h"
@@ -39,7 +39,8 @@ static void begin_answering(struct world *w, uint64_t stream_timeout_ms) {
   connect_world(w);
 }
 
-/* A client that does not end its half is asked to. Before that it has time to do so by itself. */
+/* The server asks a client to end its half of the stream. It first gives the client time to do so
+ * by itself. */
 static void answered_streams_end_without_fin(void **state) {
   (void)state;
   struct world w;
@@ -56,8 +57,8 @@ static void answered_streams_end_without_fin(void **state) {
   world_end(&w);
 }
 
-/* More calls than the client may have streams. It gets new ones at once, and not only after the
- * time that clients have to end their half. */
+/* The client makes more calls than it may have streams. It gets new streams at once, without
+ * waiting for the time that clients have to end their half. */
 static void a_quick_client_without_fin_is_not_held_up(void **state) {
   (void)state;
   struct world w;
@@ -72,8 +73,8 @@ static void a_quick_client_without_fin_is_not_held_up(void **state) {
   world_end(&w);
 }
 
-/* The first of three datagrams is lost, and so is all that the client sends again. Nothing comes in
- * order, which costs the server memory. */
+/* The first of three datagrams is lost, and so are all retransmissions. No byte arrives in order,
+ * so the server has to buffer the rest. */
 static void streams_without_a_byte_in_order_end(void **state) {
   (void)state;
   struct world w;
@@ -100,7 +101,7 @@ static void streams_without_a_byte_in_order_end(void **state) {
   world_end(&w);
 }
 
-/* The client gives no credit: of 100 kB it has read what its window held. */
+/* The client gives no credit, so it gets only one window of the 100 kB. */
 static void unread_answers_end(void **state) {
   (void)state;
   struct world w;
@@ -147,7 +148,7 @@ static void echo(void *app, struct rn_quic_stream *s, const uint8_t *data, size_
 }
 
 /* A client that reads nothing may take half of the segments, and the next client is still served.
- * The first one must go for a client that has little. */
+ * If segments run out, the first client is ended in favour of a client that holds few. */
 static void a_client_that_reads_nothing_does_not_block_others(void **state) {
   (void)state;
   struct world w;
@@ -258,7 +259,8 @@ static void ask_as_stranger(struct world *w, struct second *x, uint8_t net, int 
   run_ms(w, 100, NULL);
 }
 
-/* The connection gets the slot that it had before, which had been marked as about to be free. */
+/* The new connection gets the slot of the ended connection. That slot was marked as about to be
+ * free. */
 static void a_client_that_was_ended_can_be_ended_again(void **state) {
   (void)state;
   struct world w;
@@ -308,8 +310,8 @@ static void abort_streams(struct rn_quic_stream **s, uint32_t n) {
   }
 }
 
-/* Two clients share a pool of 32 streams. One has used up its streams while there were none to
- * spare, and says nothing more. It gets new ones when the other client has ended. */
+/* Two clients share a pool of 32 streams. One client used up its credit for streams while the pool
+ * had none to spare, and sends nothing more. It gets new credit when the other client has ended. */
 static void withheld_credit_comes_back_without_a_word(void **state) {
   (void)state;
   struct world w;

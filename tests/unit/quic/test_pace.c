@@ -4,8 +4,8 @@
 #include "endpoint_world.h"
 
 #define RATE   UINT64_C(100000) /* bytes/s */
-#define WINDOW 25000u           /* what RATE allows in 250 ms */
-#define BURST  (WINDOW + 1000u) /* and in 10 ms more */
+#define WINDOW 25000u           /* bytes that RATE allows in 250 ms */
+#define BURST  (WINDOW + 1000u) /* plus the bytes of 10 ms */
 #define BYTES  300000u
 
 static uint8_t bytes[BYTES];
@@ -22,11 +22,11 @@ static void begin_with(struct world *w, uint64_t rate, uint64_t window) {
 
 static bool all_came(void *arg) { return ((const struct world *)arg)->server.fins == 1; }
 
-/* Milliseconds until the server has the whole upload. At no time may more have come than the rate
- * allows since any earlier time, and a burst. */
+/* Returns the milliseconds until the server has the whole upload. Checks that in any interval no
+ * more bytes arrive than the rate allows, plus a burst. */
 static uint64_t upload(struct world *w, size_t len, uint64_t rate, uint64_t burst) {
   const uint64_t from_ns = net_now(w->net), before = w->server.bytes;
-  double least = 0; /* of what came, less what the rate allows */
+  double least = 0; /* minimum so far of bytes received minus bytes allowed */
   w->server.fins = 0;
   call(w, bytes, len);
   for (uint64_t ms = 0; !run_ms(w, 1, all_came); ms++) {
@@ -48,7 +48,7 @@ static void sending_is_limited(void **state) {
   connect_world(&w);
   call(&w, bytes, BYTES);
   run_ms(&w, 1000, NULL);
-  /* 1 s at 100 kB/s, the burst, and a packet more. */
+  /* The upper limit is 1 s at 100 kB/s, plus the burst and a few packets. */
   assert_in_range(w.server.bytes, 90000, 105000);
   run_ms(&w, 3000, NULL);
   assert_int_equal(w.server.bytes, BYTES);
@@ -89,7 +89,7 @@ static void a_small_request_never_waits(void **state) {
   world_end(&w);
 }
 
-/* The window holds such transfers up, not the rate. */
+/* The window limits these transfers; the rate does not. */
 static void small_windows_work_as_without_a_limit(void **state) {
   (void)state;
   for (uint64_t window = 1000; window <= 64000; window *= 4) {

@@ -1,4 +1,5 @@
-/* Idle connections are packed: they take little memory, and nobody notices. */
+/* Idle connections are packed: they take little memory, and neither the peer nor the application
+ * notices. */
 #include "rn_test.h"
 
 #include "endpoint_world.h"
@@ -91,10 +92,10 @@ static void keep_alive_goes_on(void **state) {
   begin_idle(&w, 4000 * MS, 10000 * MS);
   run_ms(&w, 60000, NULL);
   assert_int_equal(w.client.closed + w.server.closed, 0);
-  /* Once for each PING, not more often. */
+  /* The connection is unpacked once for each PING, not more often. */
   assert_in_range(rn_quic_stats(w.server.q)->unpacked, 10, 16);
   assert_in_range(rn_quic_stats(w.client.q)->unpacked, 10, 32);
-  /* It can be switched off while the connection is packed. */
+  /* Keep-alive can be switched off while the connection is packed. */
   must_be_packed(&w);
   rn_quic_conn_keep_alive(w.client.conn, 0);
   assert_true(run_ms(&w, 15000, both_closed));
@@ -166,8 +167,8 @@ static void without_memory_the_peer_has_to_repeat(void **state) {
   world_end(&w);
 }
 
-/* A peer chooses its connection IDs. If one changed because it looks like an address of ours, the
- * peer would know that address. */
+/* A peer chooses its connection IDs, so an ID may look like one of our pointers. If packing changed
+ * such an ID, the peer would learn that memory address. */
 static void an_address_in_a_peers_number_is_noticed(void **state) {
   (void)state;
   struct world w;

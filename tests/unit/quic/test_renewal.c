@@ -68,7 +68,8 @@ static void a_new_certificate_is_for_new_connections(void **state) {
   assert_int_equal(rn_quic_tls_prepare(w.server, &second, err, sizeof(err)), RN_OK);
   handshake_with(&w, 0);
 
-  /* This one has shown the first certificate when the second one takes its place. */
+  /* This handshake has already shown the first certificate when the second certificate replaces
+   * it. */
   struct pair p = { .server_key = w.key[0], .hold_signatures = true };
   assert_true(pair_start(&p, w.client, w.server, "localhost"));
   pair_run(&p);
@@ -96,7 +97,7 @@ static void unusable_certificates_change_nothing(void **state) {
   assert_int_equal(rn_quic_tls_prepare(w.server, &second, err, sizeof(err)), RN_OK);
   assert_int_equal(rn_quic_tls_prepare(w.server, &half, err, sizeof(err)), RN_ERR_INVAL);
   assert_non_null(strstr(err, "certificate"));
-  assert_int_equal(rn_quic_tls_use(w.server), RN_ERR_STATE); /* the second one is forgotten */
+  assert_int_equal(rn_quic_tls_use(w.server), RN_ERR_STATE); /* the prepared certificate is gone */
   handshake_with(&w, 0);
   two_free(&w);
 }

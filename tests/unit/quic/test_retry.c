@@ -79,7 +79,7 @@ static void version_negotiation_offers_version_1_and_grease(void **state) {
   }
 }
 
-/* Other servers offer any reserved version: this one is of quinn. */
+/* Other servers offer any reserved version: this version is the one of quinn. */
 static void another_server_counts_as_one_lcore(void **state) {
   (void)state;
   static const uint8_t packet[] = { 0xc0, 0, 0, 0, 0, 0, 0, 0x0a, 0x1a, 0x2a, 0x3a, 0, 0, 0, 1 };
@@ -88,7 +88,7 @@ static void another_server_counts_as_one_lcore(void **state) {
   assert_int_equal(from.count, 1);
 }
 
-/* The answer has the ID of the question: nobody else can know it. */
+/* A true answer repeats the connection ID of the question, which an attacker cannot know. */
 static void a_forged_answer_is_recognised(void **state) {
   (void)state;
   const uint64_t id = 12345678;

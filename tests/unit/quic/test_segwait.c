@@ -22,7 +22,7 @@ static void run_ms(struct world *w, uint64_t ms) {
   net_run(w->net, net_now(w->net) + ms * MS, NULL, NULL);
 }
 
-/* server_window: what the server takes on a stream; 0: plenty. */
+/* server_window: the server's window for a stream; 0: plenty. */
 static void begin_with(struct world *w, uint64_t server_window) {
   static const struct rn_path path = { .local = { .ip = { 10, 0, 0, 1 }, .port = 1, .family = 4 },
                                        .remote = {
@@ -99,7 +99,7 @@ static void a_closed_stream_gets_no_writable_event(void **state) {
   end(&w);
 }
 
-/* A stream that waits for many segments lets others pass. It has its turn when there is
+/* A stream that waits for many segments lets other streams go first. It has its turn when there is
  * room for all its bytes. */
 static void little_passes_much(void **state) {
   (void)state;

@@ -113,7 +113,8 @@ static void tickets_of_a_retired_epoch_mean_a_full_handshake(void **state) {
   rn_quic_tls_ticket_use(n.server, 2, 2);
   assert_false(resumes(&n));
   assert_int_equal(rn_quic_tls_tickets_unknown(n.server), 1);
-  /* Seven epochs later another key has its place. An older key does not push out a newer one. */
+  /* Seven epochs later another key takes the place of the ticket's key. An older key does not
+   * replace a newer one. */
   uint8_t key[RN_TLS_TICKET_KEY_BYTES];
   memset(key, 9, sizeof(key));
   rn_quic_tls_ticket_key(n.server, 9, key);
@@ -128,7 +129,8 @@ static void tickets_of_a_retired_epoch_mean_a_full_handshake(void **state) {
   node_free(&n);
 }
 
-/* Else a client without a certificate could get its ticket at a node that does not ask for one. */
+/* Otherwise a client without a certificate could get its ticket at a node that does not ask for
+ * one. */
 static void tickets_do_not_pass_for_client_certificates(void **state) {
   (void)state;
   const uint32_t one[] = { 1 };
@@ -149,8 +151,8 @@ static void tickets_do_not_pass_for_client_certificates(void **state) {
 
 /* ---- who the client is ---- */
 
-/* Makes a connection of a client with this certificate, then another one with the ticket of the
- * first. Both times its names fit the pattern, or do not. */
+/* Connects a client with this certificate, then connects it again with the ticket of the first
+ * connection. fits: whether the client's names must match the pattern, both times. */
 static void client_fits(const struct pair_cert_opt *cert, const char *pattern, bool fits) {
   uint8_t ticket_keys[RN_TLS_TICKET_KEY_BYTES] = { 7 };
   EVP_PKEY *key = pair_key("P-256");
@@ -288,7 +290,8 @@ static void clients_that_cannot_use_a_ticket_get_none(void **state) {
   struct node n = node_new("P-256", &localhost, &cfg, NULL);
   assert_int_equal(tickets_after_hello(n.server, TLS13 PSK_MODE), 1);
   assert_int_equal(tickets_after_hello(n.server, TLS13), 0);
-  /* ticket_request, RFC 9149: after a full handshake, after a resumed one */
+  /* ticket_request (RFC 9149) has two counts: tickets after a full handshake, and after a resumed
+   * one. */
   assert_int_equal(tickets_after_hello(n.server, TLS13 PSK_MODE "003a00020100"), 1);
   assert_int_equal(tickets_after_hello(n.server, TLS13 PSK_MODE "003a00020001"), 0);
   node_free(&n);

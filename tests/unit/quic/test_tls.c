@@ -101,7 +101,7 @@ static void handshake_waits_for_the_signature(void **state) {
   assert_int_equal(p.server.error, 0);
   assert_true(p.server.tls.sign_wanted);
   assert_false(p.client.completed);
-  /* More from the client meanwhile, here its first flight again, changes nothing. */
+  /* More bytes from the client meanwhile (here its first flight again) change nothing. */
   p.now_ns += 2000000000;
   assert_int_equal(ngtcp2_conn_handle_expiry(p.client.conn, p.now_ns), 0);
   pair_exchange(&p, 3);
@@ -115,7 +115,7 @@ static void handshake_waits_for_the_signature(void **state) {
   node_free(&n);
 }
 
-/* RFC 9001 section 4.1.3: the ClientHello is the last of its level. */
+/* RFC 9001 section 4.1.3: the ClientHello is the last message of its encryption level. */
 static void bytes_after_the_client_hello_wait_and_are_refused(void **state) {
   (void)state;
   struct node n = node_new("P-256", &localhost, NULL, NULL);
@@ -193,7 +193,7 @@ static void wrong_signature_is_refused_by_the_client(void **state) {
 static void a_connection_may_end_while_it_waits(void **state) {
   (void)state;
   struct node n = node_new("P-384", &localhost, NULL, NULL);
-  /* More rounds than the thread has jobs: a leaked one would end this. */
+  /* There are more rounds than the thread has jobs, so a leaked job would fail the test. */
   assert_int_equal(rn_tls_thread_init(2), RN_OK);
   for (int i = 0; i < 8; i++) {
     struct pair p = { .server_key = n.key, .hold_signatures = true };
@@ -234,7 +234,7 @@ static void jobs_beyond_the_limit_fail_cleanly(void **state) {
   (void)state;
   struct node n = node_new("P-256", &localhost, NULL, NULL);
   struct pair p[3];
-  assert_int_equal(rn_tls_thread_init(1), RN_OK); /* one waits, one runs */
+  assert_int_equal(rn_tls_thread_init(1), RN_OK); /* two jobs: one to wait, one to run */
   for (int i = 0; i < 3; i++) {
     p[i] = (struct pair){ .server_key = n.key, .hold_signatures = true };
     assert_true(pair_start(&p[i], n.client, n.server, "localhost"));
@@ -324,7 +324,7 @@ static void hello_retry_request_finds_a_common_group(void **state) {
   node_free(&n);
 }
 
-/* Both orders of preference, without another round trip where the client offers one group only. */
+/* Both orders of preference work. A client that offers only one group needs no extra round trip. */
 static void server_takes_the_group_that_the_client_offers(void **state) {
   (void)state;
   static const struct {
@@ -460,7 +460,7 @@ static void where_there_is_a_ca_a_certificate_is_asked_for_but_not_required(void
   pair_end(&p);
 
   p = (struct pair){ .server_key = n.key, .client_key = other.key };
-  assert_true(pair_start(&p, other.server, asking, NULL)); /* with one that does not verify */
+  assert_true(pair_start(&p, other.server, asking, NULL)); /* its certificate does not verify */
   pair_run(&p);
   assert_int_equal(p.server.error, NGTCP2_ERR_CRYPTO);
   pair_end(&p);
@@ -482,7 +482,7 @@ static void a_client_can_insist_on_certain_servers(void **state) {
                                               .peers = (const char(*)[256])allowed,
                                               .peer_count = 2 });
     static const char *const names[] = { "localhost", "elsewhere", "192.0.2.1" };
-    for (size_t i = 0; i < 3; i++) { /* the patterns take the name's place */
+    for (size_t i = 0; i < 3; i++) { /* the patterns replace the check of the name */
       p = (struct pair){ .server_key = n.key };
       assert_true(pair_start(&p, choosy, n.server, names[i]));
       pair_run(&p);
@@ -492,7 +492,7 @@ static void a_client_can_insist_on_certain_servers(void **state) {
         assert_int_equal(p.client.error, NGTCP2_ERR_CRYPTO);
         assert_int_equal(p.client.alert, SSL_AD_ACCESS_DENIED);
         assert_false(p.client.completed);
-        strcpy(allowed[1], p.client.tls.peer->names); /* the first one: its SHA-256 */
+        strcpy(allowed[1], p.client.tls.peer->names); /* the first name is the SHA-256 */
       }
       pair_end(&p);
     }
@@ -541,7 +541,8 @@ static int late_crypto(struct pair *p, const uint8_t *data, size_t len) {
   return rn_tls_recv_crypto(p->client.conn, NGTCP2_ENCRYPTION_LEVEL_1RTT, 0, data, len, NULL);
 }
 
-/* RFC 9001 section 6: a KeyUpdate message is an error, also to a client that let go of TLS. */
+/* RFC 9001 section 6: a KeyUpdate message is an error, even for a client that has freed its TLS
+ * state. */
 static void a_client_reads_past_tickets_and_nothing_else(void **state) {
   (void)state;
   struct node n = node_new("P-256", &localhost, NULL, NULL);
@@ -551,7 +552,7 @@ static void a_client_reads_past_tickets_and_nothing_else(void **state) {
   const uint8_t tickets[] = { 4, 0, 0, 3, 'a', 'b', 'c', 4, 0, 0, 0, 4, 0, 0, 1, 24 };
   const uint8_t key_update[] = { 24, 0, 0, 1, 0 };
   for (size_t i = 0; i < sizeof(tickets); i++) {
-    if (i == 2) /* in the midst of a head */
+    if (i == 2) /* in the middle of a message header */
       rn_tls_conn_confirmed(&p.client.tls);
     assert_int_equal(late_crypto(&p, tickets + i, 1), 0);
   }
@@ -579,7 +580,8 @@ static void a_client_that_wants_tickets_keeps_tls(void **state) {
   node_free(&n);
 }
 
-/* Every take of a context fails once: the connection ends, and gives back what it has. */
+/* The pool runs out at each allocation of a context in turn. The connection ends, and gives back
+ * its contexts. */
 static void a_pool_too_small_fails_the_handshake_cleanly(void **state) {
   (void)state;
   struct node n = node_new("P-256", &localhost, NULL, NULL);

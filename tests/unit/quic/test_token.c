@@ -172,7 +172,7 @@ static void retry_token_hides_what_it_carries(void **state) {
   free(k);
 }
 
-/* A reader with several keys then tries only one of them. */
+/* So a reader with several keys has to try only one of them. */
 static void tokens_name_the_epoch_of_their_key(void **state) {
   (void)state;
   for (uint8_t id = 0; id < 7; id++) {
@@ -185,7 +185,8 @@ static void tokens_name_the_epoch_of_their_key(void **state) {
     assert_int_equal(address[0] & RN_TOKEN_ID_MASK, id);
     assert_int_equal(address[0] & RN_TOKEN_KIND_MASK, RN_TOKEN_NEW_TOKEN);
     assert_int_equal(read_retry(k, 100 * S, &client, scid, 17, retry, sizeof(retry)), RN_OK);
-    /* The name is authenticated: the same key under another name does not open it. */
+    /* The epoch in the token is authenticated: the same key with another epoch does not open the
+     * token. */
     retry[0] = (uint8_t)(RN_TOKEN_RETRY | (id + 1) % 7);
     assert_int_equal(read_retry(next, 100 * S, &client, scid, 17, retry, sizeof(retry)),
                      RN_ERR_REFUSED);

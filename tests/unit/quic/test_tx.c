@@ -18,7 +18,7 @@ static void count_pieces(void *app, struct rn_quic_stream *s, const uint8_t *dat
 }
 
 /* Writes 800 bytes to one stream and 1,000 to the next. The first packet has room for all of the
- * first stream and a part of the second one. whole: the second one must not be split. */
+ * first stream and a part of the second. whole: the second stream must not be split. */
 static void write_two(struct world *w, bool whole) {
   static uint8_t first[800], second[1000];
   memset(first, 'f', sizeof(first));
@@ -43,7 +43,7 @@ static void a_whole_stream_is_not_split_over_packets(void **state) {
   counting.stream.data = count_pieces;
   w.server.params.events = &counting;
   world_start(&w);
-  w.client.q->brief_off = true; /* it never splits small messages */
+  w.client.q->brief_off = true; /* brief.c never splits small messages */
   connect_world(&w);
   run_ms(&w, 100, NULL);
   write_two(&w, false);

@@ -16,8 +16,8 @@ struct pair_end {
   struct rn_aead_pool *pool;
   bool has_conn; /* there is something to release */
   bool completed;
-  int error;     /* NGTCP2_ERR that ended the connection; 0 */
-  uint8_t alert; /* TLS alert set then */
+  int error;     /* NGTCP2_ERR that ended the connection; 0: none */
+  uint8_t alert; /* the TLS alert of that error */
 };
 
 struct pair {
@@ -36,7 +36,7 @@ struct pair {
   size_t dgram_to_server_bytes;
 };
 
-/* A PEM certificate for key. */
+/* Options for pair_cert, which makes a PEM certificate for a key. */
 struct pair_cert_opt {
   const char *cn;
   const char *san;   /* as in openssl.cnf, "DNS:a,IP:127.0.0.1"; NULL: no extension */
@@ -61,8 +61,8 @@ struct node node_new(const char *key_type, const struct pair_cert_opt *cert,
                      const struct rn_quic_tls_config *more_client);
 void node_free(struct node *n);
 
-/* TLS objects stay the caller's. name: what the client expects. Returns
- * false when set-up failed. */
+/* Starts both ends. The TLS objects stay the caller's. name: the server name that the client
+ * expects. Returns false if set-up failed. */
 bool pair_start(struct pair *p, struct rn_quic_tls *client, struct rn_quic_tls *server,
                 const char *name);
 /* Exchanges datagrams until both completed, one failed, or nothing moves any more. */
