@@ -135,7 +135,7 @@ static void byte_area_is_full_on_its_own(void **state) {
   assert_int_equal(push(&f, 1, in, 400), RN_OK);
   assert_false(rn_ring_has_bytes(&f.tx, 400));
   assert_int_equal(push(&f, 1, in, 400), RN_ERR_AGAIN);
-  assert_int_equal(push(&f, 1, in, 20), RN_OK); /* a slot is enough for this one */
+  assert_int_equal(push(&f, 1, in, 20), RN_OK); /* this payload fits into its slot */
   assert_int_equal(rn_ring_pop(&f.rx, &m, out, sizeof(out)), RN_OK);
   rn_ring_release(&f.rx);
   assert_int_equal(push(&f, 1, in, 400), RN_OK);
@@ -207,8 +207,8 @@ static void half_written_message_is_not_seen_and_is_overwritten(void **state) {
   struct rn_ring_msg m;
   fill(in, sizeof(in), 5);
   assert_int_equal(push(&f, 1, in, 300), RN_OK);
-  /* A producer that died after it wrote all but the sequence: slot, byte area, its note of
-   * bytes_head. */
+  /* A producer died after it wrote the slot, the byte area and bytes_head, but before it wrote the
+   * slot's sequence number. */
   struct rn_ring_hdr *hdr = f.mem;
   struct rn_ring_slot *slot = &f.tx.slots[1];
   slot->len = 500;
@@ -257,7 +257,7 @@ static void an_attaching_producer_finds_unnoted_messages(void **state) {
   struct rn_ring_hdr *hdr = f.mem;
   for (uint16_t i = 0; i < 3; i++)
     assert_int_equal(push(&f, i, "x", 1), RN_OK);
-  atomic_store(&hdr->head, 2); /* died between publishing the third and noting it */
+  atomic_store(&hdr->head, 2); /* died after publishing message 3, before storing head */
   assert_int_equal(rn_ring_tx_attach(&f.tx, f.mem, &f.size, SCHEMA), RN_OK);
   assert_int_equal(push(&f, 3, "x", 1), RN_OK);
   assert_int_equal(push(&f, 4, "x", 1), RN_ERR_AGAIN);
@@ -279,7 +279,8 @@ static void an_attaching_consumer_goes_on_with_unreleased_messages(void **state)
   for (uint16_t i = 0; i < 2; i++)
     assert_int_equal(rn_ring_pop(&f.rx, &m, out, sizeof(out)), RN_OK);
   rn_ring_release(&f.rx);
-  assert_int_equal(rn_ring_pop(&f.rx, &m, out, sizeof(out)), RN_OK); /* the third, then it dies */
+  /* takes message 3, then the consumer dies */
+  assert_int_equal(rn_ring_pop(&f.rx, &m, out, sizeof(out)), RN_OK);
   assert_int_equal(rn_ring_rx_attach(&f.rx, f.mem, &f.size, SCHEMA), RN_OK);
   for (uint16_t i = 2; i < 5; i++) {
     assert_int_equal(rn_ring_pop(&f.rx, &m, out, sizeof(out)), RN_OK);
@@ -304,7 +305,7 @@ static void nonsense_of_the_consumer_stops_the_producer(void **state) {
   free(f.mem);
 }
 
-/* It would look empty for ever, while its producer thinks that it sends. */
+/* Otherwise the ring would look empty forever, while its producer keeps sending. */
 static void a_producer_that_does_not_wait_for_room_is_noticed(void **state) {
   (void)state;
   struct fix f;

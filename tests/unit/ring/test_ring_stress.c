@@ -1,6 +1,6 @@
-/* tests/unit/ring/test_ring_stress.c: both ends at once: two processes (also one that is killed and
- * replaced), and two threads, for a build with thread sanitizer (meson -Db_sanitize=thread).
- * Limited by time and by number of messages. */
+/* tests/unit/ring/test_ring_stress.c: both ends of a ring run at once, as two processes or as two
+ * threads. One test kills and replaces the producer. The threads are for a build with
+ * ThreadSanitizer (meson -Db_sanitize=thread). Time and the number of messages are limited. */
 #include "rn_test.h"
 
 #include <poll.h>
@@ -84,7 +84,7 @@ static void wait_for_bell(struct rn_ring_rx *rx) {
   if (rn_ring_sleep(rx)) {
     struct pollfd p = { .fd = bell, .events = POLLIN };
     uint64_t count;
-    assert_int_equal(poll(&p, 1, LIMIT_S * 1000), 1); /* a lost bell shows here */
+    assert_int_equal(poll(&p, 1, LIMIT_S * 1000), 1); /* fails if a wake-up is lost */
     assert_int_equal(read(bell, &count, 8), 8);
   }
   rn_ring_awake(rx);
@@ -142,9 +142,9 @@ static void two_threads_exchange_every_message_in_order(void **state) {
   pthread_join(t, NULL);
 }
 
-/* Producers are killed at arbitrary instructions; each successor goes on, and no message that
- * arrives is torn. Numbers may be missing at most where a kill hit (the number itself is the
- * producer's memory, so the successor starts a new range). */
+/* Producers are killed at arbitrary instructions, and each successor goes on. No message is torn,
+ * lost or repeated. Each producer starts a new range of numbers, because the next number was only
+ * in the memory of its predecessor. */
 static void killed_producers_never_tear_a_message(void **state) {
   (void)state;
   struct rn_ring_rx rx;
