@@ -1,5 +1,5 @@
-/* tests/unit/rpc/forward_world.h: the world of a director for the tests of one program, and calls
- * of its client. */
+/* tests/unit/rpc/forward_world.h: a simulated director with its workers, and calls of its client.
+ * Each test program has its own copy. */
 #pragma once
 #include "rn_test.h"
 
@@ -63,7 +63,8 @@ static inline void world_start(void) {
   run_ms(30);
 }
 
-/* A test may leave no call, and when the connections are closed nothing at all. */
+/* Checks that the test left no call, and that nothing at all is left after the connections are
+ * closed. */
 static inline int teardown(void **state) {
   (void)state;
   for (uint32_t i = 0; i < world->worker_count; i++)

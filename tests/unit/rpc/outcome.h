@@ -1,4 +1,4 @@
-/* tests/unit/rpc/outcome.h: calls of the client in world.h, and what came of them. */
+/* tests/unit/rpc/outcome.h: calls of the client in world.h, and their results. */
 #pragma once
 #include "world.h"
 

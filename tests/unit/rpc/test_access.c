@@ -66,15 +66,16 @@ static int start(bool with_certificate) {
 static int setup(void **state) { return (void)state, start(true); }
 static int setup_nameless(void **state) { return (void)state, start(false); }
 
-/* Sets a rule at server v: only clients that match `client` may call `method`. NULL: no client. */
+/* Sets a rule at server v: only clients that match `client` may call `method`. client NULL: no
+ * client may. */
 static void allow(struct rn_rpc_server *v, const char *method, const char *client) {
   rules[0] = rule(method, client);
   rules[1] = rule("another.*", "dns:another");
   rn_rpc_server_access(v, rules, 2);
 }
 
-/* From now on calls go over a new connection, to the worker itself. tls: of another client; NULL:
- * of this one. */
+/* From now on calls go over a new connection, to the worker itself. tls: the TLS context of another
+ * client; NULL: that of the world's client. */
 static void connect_to_worker(struct rn_quic_tls *tls) {
   const struct rn_path path = { .local = world_addr(1, 4000), .remote = world_addr(11, 8080) };
   const uint32_t before = world->client.base.ready;

@@ -196,7 +196,7 @@ static void client_times_out_by_itself(void **state) {
   assert_int_equal(o.err, RN_ERR_TIMEOUT);
   assert_string_equal(o.text, "Request timeout");
   run_ms(100);
-  /* The server heard of it: the call is gone. */
+  /* The server learned of the cancellation: the call is gone. */
   assert_int_equal(rn_rpc_server_stats(w->rpc_server)->cancelled, 1);
   assert_int_equal(rn_rpc_server_stats(w->rpc_server)->calls, 0);
 }
@@ -343,7 +343,7 @@ static void cancelled_stream_frees_the_server(void **state) {
   clear(&o);
 }
 
-/* A request cut at every byte, with FIN held back, and bytes behind it. */
+/* A request cut at every byte, with FIN held back, and extra bytes after it. */
 static void split_at_any_byte(void **state) {
   (void)state;
   uint8_t req[64];
@@ -366,14 +366,14 @@ static void split_at_any_byte(void **state) {
   assert_int_equal(rn_quic_stats(w->server.q)->streams, 0);
 }
 
-/* All that the server answers to these bytes and FIN. */
+/* Sends these bytes and FIN, and collects the server's whole answer in `raw`. */
 static void ask(const uint8_t *bytes, size_t len) {
   struct rn_quic_stream *s;
   assert_int_equal(rn_quic_stream_open(w->client.conn, &s), RN_OK);
   raw = (struct raw){ .s = s };
   assert_int_equal(rn_quic_stream_write(s, bytes, len, true), RN_OK);
   run_ms(10);
-  raw.s = NULL; /* the next stream may lie where this one was */
+  raw.s = NULL; /* the next stream may get the same address */
 }
 
 /* The server remembers the method that was called last, and reads requests for it in a shorter way.
@@ -459,7 +459,7 @@ static void a_silent_stream_ends(void **state) {
   assert_int_equal(rn_rpc_server_configure(w->rpc_server, &cfg), RN_OK);
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = stream("echo_stream", &o);
-  for (int i = 0; i < 3; i++) { /* each item starts the time anew */
+  for (int i = 0; i < 3; i++) { /* each item restarts the timeout */
     run_ms(400);
     assert_int_equal(rn_rpc_client_send(c, "x", 1), RN_OK);
   }

@@ -1,4 +1,4 @@
-/* Calls when the server is short of something, and when much is lost. */
+/* Calls when the server is short of a resource, and when many packets are lost. */
 #include "outcome.h"
 
 static int setup_few_segs(void **state) {
@@ -19,8 +19,8 @@ static int setup_few_calls(void **state) {
   return setup_with(0, 256);
 }
 
-/* Without send buffers an error takes the place of the result, then a reset takes the place of the
- * error. Calls work again as soon as there is memory. */
+/* Without send buffers the server sends an error instead of the result. If that fails too, it
+ * resets the stream. Calls work again as soon as there is memory. */
 static void without_send_buffers_calls_end_all_the_same(void **state) {
   (void)state;
   static struct outcome o[100];
@@ -43,8 +43,8 @@ static void without_send_buffers_calls_end_all_the_same(void **state) {
   expect_result("echo", params, sizeof(params), params, sizeof(params));
 }
 
-/* 256 calls for 32 connections. The first connection may take half of them. Each other one may take
- * as many as it leaves free of 240, but at least 8. */
+/* The server has 256 calls for 32 connections. The first connection may take half of them. Each
+ * further connection may take half of what is left of 240, but at least 8. */
 static void the_last_calls_are_for_others(void **state) {
   (void)state;
   enum { GREEDY = 7, WANTED = 200, KEPT = 2 };
@@ -79,8 +79,8 @@ static void the_last_calls_are_for_others(void **state) {
 }
 
 /* When a path stalls for a while, the client sends again what is in flight; then both copies
- * arrive. Ten thousand small calls give as many frames with nothing new, more than ngtcp2
- * would accept by itself. */
+ * arrive. Tens of thousands of small calls give as many duplicate frames, more than ngtcp2 accepts
+ * by default. */
 static void duplicate_frames_are_tolerated(void **state) {
   (void)state;
   enum { CALLS = 2000, ROUNDS = 30 };
@@ -91,7 +91,7 @@ static void duplicate_frames_are_tolerated(void **state) {
     for (int i = 0; i < CALLS; i++)
       call("echo", "x", 1, &o[i]);
     w->client_host->link.delay_ns =
-        round > 0 ? 200 * MS : MS; /* the first one opens the congestion window */
+        round > 0 ? 200 * MS : MS; /* round 0 opens the congestion window */
     run_ms(25);
     w->client_host->link.delay_ns = MS;
     run_ms(300);
@@ -142,8 +142,8 @@ static void unfinished_requests_make_room_on_their_own_connection(void **state) 
   run_ms(20);
 }
 
-/* A request that finds no memory gets an error, so a director need not take it for a fault of the
- * worker. */
+/* A request that finds no memory gets an error, so a director does not mistake it for a fault of
+ * the worker. */
 static void a_request_without_memory_gets_an_error(void **state) {
   (void)state;
   enum { UNFINISHED = 520, BYTES = 60000 };

@@ -1,5 +1,5 @@
-/* A hash decides which lcore gets a peer's answers. So the lcore asks from several ports, and dials
- * from one whose answer came to it. */
+/* A hash decides which lcore gets a peer's answers. So the lcore probes from several ports, and
+ * dials from a port whose answer reached this lcore. */
 #include "rn_test.h"
 
 #include "rpc/dial_port.h"
@@ -47,8 +47,8 @@ static int dial(const struct rn_addr *to, uint32_t nth, uint16_t *port) {
   return dial_from(to, nth, false, port);
 }
 
-/* Answers of lcore idx of the peer, which has two, to all questions since `from`. Those from ports
- * with port / 2 % 2 == idx reach it. Only answers to even ports come back to us. */
+/* The peer has two lcores. Its lcore idx answers all probes since number `from` that reach it:
+ * those from ports with port / 2 % 2 == idx. Only answers to even ports come back to us. */
 static void answer_by(uint8_t idx, uint32_t from) {
   for (uint32_t i = from; i < w.asks; i++) {
     const uint16_t port = w.asked[i].local.port;
@@ -67,7 +67,7 @@ static void dials_from_a_port_whose_answers_come_back(void **state) {
   uint16_t port, seen[4];
   start(0xffff, 0);
   assert_int_equal(dial(&peer, 0, &port), RN_ERR_AGAIN);
-  assert_int_equal(w.asks, 8); /* no more packets wait for a neighbour's MAC address */
+  assert_int_equal(w.asks, 8); /* at most 8 packets wait for a neighbour's MAC address */
   answer(0);
   assert_int_equal(dial(&peer, 0, &port), RN_ERR_AGAIN);
   assert_int_equal(w.asks, 16);
@@ -78,7 +78,7 @@ static void dials_from_a_port_whose_answers_come_back(void **state) {
     assert_int_equal(seen[nth] / 2 % 2, nth % 2); /* another lcore of the peer each time */
   }
   assert_int_not_equal(seen[0], seen[2]);
-  assert_int_equal(w.asks, 16); /* once is enough */
+  assert_int_equal(w.asks, 16); /* the peer is not probed again */
   assert_int_equal(rn_dial_port_blind(w.d), 0);
   test_free(w.d);
 }
@@ -143,8 +143,8 @@ static void an_lcore_of_the_peer_that_answers_late_gets_its_connection(void **st
   }
 }
 
-/* No port may reach one of the peer's lcores. Then the connection meant for it reaches another one:
- * after a second, or after 20 ms if calls wait for it. */
+/* It can happen that no port reaches one of the peer's lcores. The connection meant for that lcore
+ * then goes to another lcore: after a second, or after 20 ms if calls wait for it. */
 static void an_lcore_that_no_port_reaches_is_not_waited_for_long(void **state) {
   (void)state;
   uint16_t port;
@@ -165,7 +165,8 @@ static void an_lcore_that_no_port_reaches_is_not_waited_for_long(void **state) {
   }
 }
 
-/* Calls do not wait for probes that are not needed. Later connections profit from these. */
+/* Calls do not wait for probes that are not needed. Later connections use the results of these
+ * probes. */
 static void an_urgent_connection_takes_the_first_port_that_will_do(void **state) {
   (void)state;
   uint16_t port;
@@ -186,7 +187,8 @@ static void unexpected_answers_are_ignored(void **state) {
   struct rn_path path = { .local = { .family = 4, .ip = { 10, 0, 0, 1 }, .port = FIRST + 3 },
                           .remote = peer };
   start(0xf7, 0);
-  rn_dial_port_heard(w.d, &path, (struct rn_vneg_lcore){ 0, 1 }); /* of no peer that we dial */
+  /* from a peer that we do not dial */
+  rn_dial_port_heard(w.d, &path, (struct rn_vneg_lcore){ 0, 1 });
   assert_int_equal(dial(&peer, 0, &port), RN_ERR_AGAIN);
   static const uint16_t others[] = { FIRST + 3, FIRST + 8, FIRST + 64, FIRST - 1 };
   for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
@@ -200,7 +202,8 @@ static void unexpected_answers_are_ignored(void **state) {
   test_free(w.d);
 }
 
-/* More peers than places. A peer whose place is taken waits, and all get a port. */
+/* There are more peers than places. A peer whose place is taken waits, and in the end all peers get
+ * a port. */
 static void peers_that_share_a_place_take_turns(void **state) {
   (void)state;
   uint32_t left = 0;
@@ -253,8 +256,8 @@ static void a_peer_with_another_number_of_lcores_is_noticed(void **state) {
   test_free(w.d);
 }
 
-/* Only ports whose answers the card brings to our queue are asked. One of them is used even when
- * the peer does not answer. */
+/* The lcore probes only from ports whose answers the card puts into our queue. It uses one of these
+ * ports even if the peer does not answer. */
 static void the_settings_of_the_card_are_enough(void **state) {
   (void)state;
   struct rn_rss rss = { .entries = 128 };
@@ -287,8 +290,8 @@ static void the_settings_of_the_card_are_enough(void **state) {
   card = NULL;
 }
 
-/* The choice by itself: lcores of a node, each with good ports of its own, to a peer
- * with lcores of its own. */
+/* Tests only the choice of a port. Each lcore of a node has good ports of its own, and dials a peer
+ * that has several lcores. */
 static void connections_are_spread_over_the_lcores_of_the_peer(void **state) {
   (void)state;
   struct rn_dial_lcores peer_lcores;
@@ -314,8 +317,8 @@ static void connections_are_spread_over_the_lcores_of_the_peer(void **state) {
   }
 }
 
-/* Of four lcores, the good ports reach some. These get the same number of connections, to within
- * one. */
+/* The good ports reach only some of the peer's four lcores. These lcores get the same number of
+ * connections, to within one. */
 static void lcores_that_no_port_reaches_leave_their_share_to_all_others(void **state) {
   (void)state;
   struct rn_dial_lcores peer_lcores = { .count = 4 };

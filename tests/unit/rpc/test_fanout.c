@@ -225,7 +225,7 @@ static void worker_that_is_not_there_is_an_error(void **state) {
   world->dir.workers[1].addr = world_addr(99, 8080);
   for (int i = 0; i < 2; i++) {
     call(&o, method, "abc", 3);
-    run_ms(i == 0 ? 1100 : 10); /* the dial's time, then its backoff */
+    run_ms(i == 0 ? 1100 : 10); /* the dial's timeout, then its backoff */
     parts_of(&o, p, 3);
     is_part(&p[0], "w-0", 0, "abc");
     is_part(&p[1], "w-1", 1, unreached);
@@ -288,7 +288,7 @@ static void late_workers_are_told(void **state) {
   assert_int_equal(fan()->late, 3);
 }
 
-/* The server's own time for calls does not count here. */
+/* The server's own timeout for calls does not apply here. */
 static void route_alone_says_how_long_it_may_take(void **state) {
   (void)state;
   uint8_t ms[8];
@@ -442,7 +442,7 @@ static void another_limit_holds_at_once(void **state) {
   assert_int_equal(count_answers_with_room(), 2);
 }
 
-/* Two of three answers of 1,500 bytes have room in 4 KiB beside all names. */
+/* Two of three answers of 1,500 bytes have room in 4 KiB together with the names of all workers. */
 static void answer_without_room_is_left_out(void **state) {
   (void)state;
   struct part p[3];
@@ -510,7 +510,7 @@ static void refusals_are_answered(void **state) {
   fails_with("x", 1, "Stream error: Internal error: server overloaded");
   assert_int_equal(rn_rpc_server_fail_bodies(world->dir.server, 0), 1);
   assert_int_equal(fan()->errors_overload, 3);
-  for (int large = 0; large < 2; large++) { /* the second is gathered by the client of ours */
+  for (int large = 0; large < 2; large++) { /* our client gathers a large answer from pieces */
     rn_fanout_fail_bodies(world->dir.fanout, 1);
     call(&o, method, big, large ? sizeof(big) : 10);
     run_ms(200);

@@ -95,7 +95,7 @@ static void methods_without_a_route_stay(void **state) {
   assert_int_equal(stats()->calls, 0);
 }
 
-/* The server gave the client credit for the first half already. */
+/* The server has already given the client credit for the first half of the request. */
 static void a_request_in_progress_stays_when_a_diversion_comes(void **state) {
   (void)state;
   uint8_t req[RN_WIRE_REQUEST_HEAD_BYTES(4) + 100];
@@ -136,16 +136,16 @@ static void connect_failure_goes_to_another_worker(void **state) {
   set_there(true, true, false);
   struct outcome o = { 0 };
   call(&o, "echo", "hi", 2);
-  run_ms(1200); /* the dial's time */
+  run_ms(1200); /* the dial's timeout */
   assert_int_equal(o.done, 1);
   assert_int_equal(o.err, RN_OK);
   forget(&o);
   assert_int_equal(world->dir.workers[0].ended[RN_FORWARD_UNREACHED], 1);
   assert_int_equal(world->dir.workers[1].ended[RN_FORWARD_ANSWERED], 1);
   world->dir.next = 0;
-  echoes("again", 5); /* without delay: its dials back off */
+  echoes("again", 5); /* at once: dials to worker 0 are backing off */
   assert_int_equal(world->dir.workers[0].ended[RN_FORWARD_UNREACHED], 2);
-  assert_int_equal(world->dir.asked, 0); /* nothing was sent: no part of the retry budget */
+  assert_int_equal(world->dir.asked, 0); /* nothing was sent, so no retry budget is used */
 }
 
 static void workers_that_cannot_be_reached_run_out(void **state) {
@@ -190,7 +190,7 @@ static void close_connections(void) {
   rn_quic_close_all(world->workers[0].base.q, net_now(world->net), 0);
 }
 
-/* As published workers do when a handler panics. */
+/* Ends the stream without an answer, as published workers do when a handler panics. */
 static void answer_nothing(void) {
   struct rn_forward *f = world->dir.forward;
   struct fwd_call *k = RN_LIST_ENTRY(f->calls.next, struct fwd_call, node);
@@ -330,7 +330,7 @@ static void half_requests_hold_no_place_of_a_route(void **state) {
   const struct rn_share_config most = { .total = 2, .holders = 16, .whole = true };
   rn_share_init(share, &most, &world->dir.routes[0].r.in_flight);
   for (size_t i = 0; i < 8; i++)
-    part_of_a_request(22 + 5 * i, false); /* from within the length of the parameters on */
+    part_of_a_request(22 + 5 * i, false); /* cut in the params' length field, or after it */
   run_ms(50);
   assert_int_equal(stats()->in_flight, 8);
   assert_int_equal(world->dir.routes[0].r.in_flight->used, 0);
@@ -340,7 +340,7 @@ static void half_requests_hold_no_place_of_a_route(void **state) {
   assert_int_equal(stats()->in_flight, 0);
 }
 
-/* Not even if the route replaces workers that are late. */
+/* This holds even if the route replaces workers that are late. */
 static void a_worker_is_not_late_while_the_request_comes(void **state) {
   (void)state;
   world->dir.routes[0].cfg.idempotent = true;
@@ -372,8 +372,8 @@ static void a_request_cut_short_is_the_clients_failure(void **state) {
   assert_int_equal(world->dir.workers[0].ended[RN_FORWARD_BROKEN], 0);
 }
 
-/* A worker with a streaming method "chat" would take these bytes for a call of it, which
- * no route lets through. */
+/* A worker with a streaming method "chat" would read these bytes as a call of "chat". No route
+ * allows that call. */
 static void an_id_that_names_a_streaming_method_is_not_passed_on(void **state) {
   (void)state;
   uint8_t req[RN_WIRE_REQUEST_HEAD_BYTES(4)];
@@ -388,7 +388,8 @@ static void an_id_that_names_a_streaming_method_is_not_passed_on(void **state) {
   assert_int_equal(rn_rpc_server_stats(world->dir.server)->errors_unknown, 1);
 }
 
-/* A worker that we dial has nothing to ask. Once, a stream that it opened ended the process. */
+/* A worker that we dial has no reason to open a stream. Such a stream must not end the director's
+ * process. */
 static void workers_may_open_no_streams(void **state) {
   (void)state;
   struct rn_quic_stream *s;
@@ -541,7 +542,7 @@ static void unfinished_request_is_given_up(void **state) {
   rn_quic_stream_write(s, head, sizeof(head), false);
   run_ms(150);
   assert_int_equal(stats()->in_flight, 1);
-  rn_quic_stream_write(s, "a", 1, false); /* does not make the time longer */
+  rn_quic_stream_write(s, "a", 1, false); /* does not extend the timeout */
   run_ms(100);
   assert_int_equal(stats()->unread, 1);
 }

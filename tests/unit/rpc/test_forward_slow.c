@@ -50,7 +50,7 @@ static int teardown_slow(void **state) {
   return left;
 }
 
-/* Beside the director and the workers: a client with an endpoint of its own. */
+/* Starts one more client, with an endpoint of its own. */
 static void slow_client_start(void) {
   const struct rn_path path = { .local = world_addr(3, 4000), .remote = world_addr(2, 8080) };
   struct rn_quic_conn *c;
@@ -137,8 +137,8 @@ static void slow_client_that_goes_leaves_nothing(void **state) {
   assert_int_equal(stats()->cancelled, 1);
 }
 
-/* A worker that takes no byte beyond its window. The director keeps what the client sent before it
- * had to stop: at most its first window. */
+/* The worker takes no byte beyond its window. The director keeps what the client sent before it had
+ * to stop: at most its first window. */
 static void slow_worker_stops_its_client_only(void **state) {
   (void)state;
   const struct rn_addr at = world_addr(4, 8080);
@@ -165,7 +165,7 @@ static void slow_worker_stops_its_client_only(void **state) {
   run_ms(500);
 }
 
-static struct rn_quic_stream *unread; /* on which the slow worker got a request */
+static struct rn_quic_stream *unread; /* the stream on which the slow worker got a request */
 static uint64_t unread_id;
 
 static void keeps(void *app, struct rn_quic_stream *s, const uint8_t *data, size_t len, bool fin) {
@@ -175,8 +175,9 @@ static void keeps(void *app, struct rn_quic_stream *s, const uint8_t *data, size
   unread = s;
 }
 
-/* A worker answers a request that it does not read to the end. The director keeps the rest for it,
- * and the client's next connection does not pay for that: rn_quic_check, in each step. */
+/* A worker answers a request that it does not read to the end. The director keeps the rest for the
+ * worker. These bytes must not be charged to the client's next connection; rn_quic_check checks
+ * that in each step. */
 static void bytes_for_a_worker_outlive_their_client(void **state) {
   (void)state;
   static const uint8_t end_of_result[1];
@@ -265,7 +266,7 @@ static struct rn_quic_stream *begin_request(const char *method, size_t len) {
   return s;
 }
 
-/* The server keeps the first piece until it knows whose call it is. */
+/* The server keeps the first piece until it knows the method's name. */
 static void a_name_in_pieces_is_credited_once(void **state) {
   (void)state;
   char method[121] = "";
@@ -281,8 +282,8 @@ static void a_name_in_pieces_is_credited_once(void **state) {
   }
 }
 
-/* The first worker is lost when it has taken a part of the request. The second one has taken
- * nothing yet when more of it comes. */
+/* The first worker is lost after it has taken a part of the request. More of the request arrives
+ * before the second worker has taken any. */
 static void a_request_that_begins_again_is_credited_once(void **state) {
   (void)state;
   static const uint8_t bytes[5000];

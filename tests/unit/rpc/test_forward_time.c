@@ -65,7 +65,7 @@ static void silent_stream_ends_after_the_timeout(void **state) {
   world->dir.routes[0].cfg.timeout_ns = 200 * MS;
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = stream(&o, "echo_stream");
-  for (int i = 0; i < 5; i++) { /* each item starts the time anew */
+  for (int i = 0; i < 5; i++) { /* each item restarts the timeout */
     rn_rpc_client_send(c, "a", 1);
     run_ms(150);
   }

@@ -24,7 +24,7 @@ struct node {
   struct rn_addr addr;
   void *mem[3];
   size_t bytes[3];
-  bool busy; /* control takes nothing */
+  bool busy; /* control accepts no message */
   struct question heard[64];
   uint32_t heard_count, answered, failed, pieces;
   int why;
@@ -316,7 +316,7 @@ static void without_an_own_update_requests_get_no_bytes(void **state) {
   assert_int_equal(a.answered, 1);
   assert_int_equal(a.answer_len, 0);
   say_self(&b, "node-b");
-  assert_int_equal(rn_gossip_self(b.gossip, NULL, 0), RN_OK); /* after leave */
+  assert_int_equal(rn_gossip_self(b.gossip, NULL, 0), RN_OK); /* as after the node has left */
   ask(RN_SWIM_PING, 1000);
   run_ms(60);
   assert_int_equal(a.answered, 2);
@@ -324,8 +324,8 @@ static void without_an_own_update_requests_get_no_bytes(void **state) {
   assert_int_equal(rn_gossip_stats(b.gossip)->own_ends, 2);
 }
 
-/* Only control can probe for others. It has more time to answer, and if it does not, the stream
- * ends empty. */
+/* Only control can probe for others. Control has more time to answer a PingReq. If it does not
+ * answer, the stream ends empty. */
 static void a_ping_req_waits_longer_and_ends_empty(void **state) {
   (void)state;
   say_self(&b, "node-b");
@@ -375,14 +375,14 @@ static void an_unreachable_peer_is_not_dialled_for_a_while(void **state) {
   assert_int_equal(rn_pool_stats(a.pool)->dials, 2);
   run_ms(410);
   assert_int_equal(a.failed, 2);
-  ask(RN_SWIM_PING, 1000); /* 200 ms now */
+  ask(RN_SWIM_PING, 1000); /* the backoff is 200 ms now */
   assert_int_equal(a.failed, 3);
   assert_int_equal(a.why, RN_ERR_REFUSED);
   assert_int_equal(rn_pool_stats(a.pool)->dials, 2);
 }
 
-/* The published peer does not send stateless resets. Without this, a restarted peer could not be
- * reached for 30 s, because of the old connection. */
+/* The published peer does not send stateless resets. If we kept the dead connection, a restarted
+ * peer could not be reached for 30 s. */
 static void a_connection_that_is_dead_is_given_up(void **state) {
   (void)state;
   say_self(&b, "node-b");
@@ -415,8 +415,8 @@ static void a_decider_that_is_gone_is_not_told(void **state) {
   assert_int_equal(rn_quic_stats(b.peer.q)->streams, 0);
 }
 
-/* RFC 9000 section 10.1.2: a PING each 10 s on a connection that has gossiped, against the
- * idle timeout of 30 s. */
+/* RFC 9000 section 10.1.2: a connection that has carried gossip sends a PING every 10 s. That
+ * prevents the idle timeout of 30 s. */
 static void connections_that_gossip_stay_up(void **state) {
   (void)state;
   say_self(&b, "node-b");

@@ -151,7 +151,7 @@ static void a_replaced_method_comes_back(void **state) {
   assert_int_equal(o.done, 0);
   rn_call_reply(current, "", 0);
   run_ms(20);
-  /* The replaced handler may go first. */
+  /* The replaced handler may be removed first. */
   assert_int_equal(rn_rpc_server_replace(v, &other), RN_OK);
   assert_int_equal(rn_rpc_server_remove(v, &later), RN_OK);
   assert_int_equal(rn_rpc_server_remove(v, &later), RN_ERR_NOENT);
@@ -166,8 +166,8 @@ static void a_removed_stream_is_unknown(void **state) {
   (void)state;
   assert_int_equal(rn_rpc_server_remove(w->rpc_server, &items), RN_OK);
   struct rn_rpc_client_call *c = stream("items");
-  o.items = 'E'; /* what on_item expects, of the error's text */
-  /* The name alone does not tell the server what this is. */
+  o.items = 'E'; /* on_item expects this value; the error's text begins with it */
+  /* The name alone does not tell the server what kind of call this is. */
   assert_int_equal(rn_rpc_client_send(c, "hello", 5), RN_OK);
   run_ms(20);
   assert_int_equal(o.done, 1);
@@ -180,8 +180,8 @@ static void a_removed_stream_is_unknown(void **state) {
   assert_int_equal(cancels, 1);
 }
 
-/* Methods are removed in any order, from as many as there is room for. Those that are left are
- * found, removed ones are not. */
+/* Fills the table of methods, then removes methods in any order. The remaining methods are found,
+ * the removed ones are not. */
 static void any_of_many_methods_can_go(void **state) {
   enum { COUNT = 300 };
   static struct rn_handler h[COUNT];
@@ -246,7 +246,8 @@ static void refused_items_come_again_in_order(void **state) {
   assert_int_equal(o.err, RN_OK);
 }
 
-/* A peer that waits for the handler is not silent. It can send no more than its window. */
+/* A peer that waits for the handler does not count as silent. It can send no more than its
+ * window. */
 static void a_peer_whose_items_wait_is_held_up_and_not_late(void **state) {
   (void)state;
   const struct rn_rpc_server_config cfg = { .max_request_bytes = 16u << 20,

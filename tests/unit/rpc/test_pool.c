@@ -32,7 +32,7 @@ struct world {
   /* For this server, local_addr returns RN_ERR_AGAIN the next `again` times. */
   struct rn_addr undecided;
   uint32_t again;
-  bool urgent;                /* the last dial was */
+  bool urgent;                /* the last dial was urgent */
   uint32_t numbers[8], dials; /* of the connections that were dialled */
 };
 
@@ -246,7 +246,7 @@ static void calls_of_one_turn_share_a_connection(void **state) {
   run_ms(100);
 }
 
-/* The number decides which lcore of the peer the connection reaches. */
+/* A connection's number decides which lcore of the peer the connection reaches. */
 static void a_new_connection_gets_the_number_of_the_lost_one(void **state) {
   (void)state;
   const struct rn_addr at = addr(0);
@@ -394,7 +394,7 @@ static void idle_connections_are_closed_and_warm_ones_kept(void **state) {
   assert_int_equal(stats()->conns, 0);
 }
 
-/* They reach different lcores of the peer. */
+/* The connections reach different lcores of the peer. */
 static void connections_above_a_lower_limit_are_closed(void **state) {
   (void)state;
   const struct rn_addr at = addr(0);
@@ -427,7 +427,7 @@ static void the_lowest_numbers_stay_warm(void **state) {
 }
 
 /* The list of warm peers is replaced. A peer on both lists keeps its connection. A peer that is no
- * longer on the list loses it, if it was idle for long. */
+ * longer on the list loses its connection, if that was idle for long. */
 static void the_last_list_of_warm_peers_counts(void **state) {
   (void)state;
   const struct rn_addr a = addr(0), b = addr(1), c = addr(2);
@@ -455,7 +455,7 @@ static void connection_in_use_is_not_idle(void **state) {
   assert_int_equal(stats()->conns_ready, 1);
   finish(0);
   run_ms(4900);
-  assert_int_equal(stats()->conns_ready, 1); /* the time begins with the last stream's end */
+  assert_int_equal(stats()->conns_ready, 1); /* the idle time begins when the last stream ends */
 }
 
 static void silent_peer_is_given_up(void **state) {
@@ -511,7 +511,7 @@ static void forgets_peers_that_are_of_no_use_first(void **state) {
   assert_int_equal(get(4, 0), RN_ERR_AGAIN);
   run_ms(100);
   assert_int_equal(w->callers[4].err, RN_OK);
-  assert_int_equal(get(5, 13), RN_ERR_REFUSED); /* still known; 10 is forgotten */
+  assert_int_equal(get(5, 13), RN_ERR_REFUSED); /* peer 13 is still known; peer 10 is forgotten */
   finish(4);
   run_ms(100);
 }

@@ -65,7 +65,7 @@ static struct raw {
   struct rn_quic_stream *s;
   size_t len;
   uint8_t bytes[4096];
-  bool slow; /* the test reads: what comes is counted here, and gets no credit */
+  bool slow; /* received bytes are counted, but get credit only from read_slowly */
   size_t unread, total;
 } raw;
 
