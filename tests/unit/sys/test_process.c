@@ -22,7 +22,7 @@
 #error "CHILD is the path of tests/unit/sys/child"
 #endif
 
-/* Runs child with its output in out. Returns the wait status. */
+/* Runs the child and stores its output in out. Returns the wait status. */
 static int run(struct rn_sys_spawn *s, char *const *argv, char *out, size_t cap) {
   int pipe_fds[2], pidfd;
   pid_t pid;
@@ -116,7 +116,7 @@ static void pidfd_signals_the_child(void **state) {
   close(pidfd);
 }
 
-/* A process that starts the child in this mode and is killed. */
+/* Forks a process that starts the child in this mode, then kills that process. */
 static void parent_dies(const char *mode) {
   int pipe_fds[2];
   assert_int_equal(pipe(pipe_fds), 0);

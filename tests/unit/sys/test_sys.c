@@ -242,7 +242,7 @@ static void log_knows_the_journal_by_its_inode(void **state) {
   setenv("JOURNAL_STREAM", stream, 1);
   rn_log_init("prog", RN_LOG_INFO);
   rn_warn("one");
-  /* The stream of another process: JOURNAL_STREAM was inherited. */
+  /* JOURNAL_STREAM was inherited, and names the stream of another process. */
   snprintf(stream, sizeof(stream), "%llu:%llu", (unsigned long long)st.st_dev,
            (unsigned long long)st.st_ino + 1);
   setenv("JOURNAL_STREAM", stream, 1);
