@@ -46,7 +46,7 @@ static void a_client_without_idle_time_was_the_limit(void **state) {
   struct bench_options o = { .target_text = "a", .method = "echo", .cores = 2, .quiet = true };
   for (int i = 0; i < 2; i++) {
     o.mode = modes[i];
-    r.client_idle_s = 0.3; /* of 4 s that two threads have */
+    r.client_idle_s = 0.3; /* of the 4 s of two threads */
     print(&o, &r, text, sizeof(text));
     assert_non_null(strstr(text, "this client was the limit"));
     r.client_idle_s = 0.5;

@@ -2,8 +2,8 @@
 """usage: test_rpcnetctl.py COMMANDS_DEF RPCNETCTL BASH_COMPLETION ZSH_COMPLETION MANUAL_PAGE
 
 What rpcnetctl does with its command line, for each command and option that COMMANDS_DEF declares;
-and completion, in shells that this test types into. Where zsh or mandoc is not installed, only what
-needs it is left out.
+and completion, in shells that this test types into. Where zsh or mandoc is not installed, only the
+tests that need it are left out.
 """
 import json
 import os

@@ -4,7 +4,7 @@
 #include "util/rng.h"
 
 #define CAPACITY_PER_S 1e6
-#define LATENCY_SHARE  0.93 /* of the capacity: where p99 passes the goal */
+#define LATENCY_SHARE  0.93 /* share of the capacity at which p99 exceeds the goal */
 
 /* A simulated server whose capacity varies from trial to trial, on a machine where other processes
  * spoil some trials. */
@@ -36,7 +36,7 @@ static struct search_trial run_trial(struct server *m, double per_s) {
 }
 
 #define LOWEST_PER_S 1e4
-#define TIME_TRIALS  100 /* that fit in the default --time */
+#define TIME_TRIALS  100 /* trials that fit in the default --time */
 
 static uint32_t search(struct search *s, struct server *m, double guess_per_s) {
   search_init(s, guess_per_s, LOWEST_PER_S);
@@ -104,8 +104,8 @@ static void repeated_searches_on_a_noisy_machine_agree(void **state) {
   assert_in_range(trials / 200, 20, 120);
 }
 
-/* Searches as long as the default --time allows. A result that is called exact is that of the fast
- * spells. */
+/* Searches as long as the default --time allows. A result that is called exact must be the capacity
+ * during the fast spells. */
 static void slow_spells_do_not_change_the_result(void **state) {
   (void)state;
   static struct search s;
@@ -185,8 +185,8 @@ static void a_slow_client_is_named_as_the_limit(void **state) {
 static void a_client_that_spoils_each_trial_ends_the_search(void **state) {
   (void)state;
   static struct search s;
-  /* The client's answers are late at any load. In one trial, each in turn, it does not look like
-   * the client's fault. */
+  /* The client's answers are late at any load. In one trial (each trial in turn) that does not look
+   * like the client's fault. */
   for (uint32_t odd = 0; odd < 20; odd++) {
     search_init(&s, 1.2e5, 1e3);
     for (double per_s; (per_s = search_next(&s)) > 0;) {
