@@ -97,7 +97,7 @@ static void trims_an_address_to_its_prefix(void **state) {
   assert_true(rn_blocks_covers(&out, &p.addr));
 }
 
-/* A model: an array of the same prefixes. */
+/* Compares with a model: an array of the same prefixes. */
 static void a_full_list_keeps_what_it_was_given(void **state) {
   (void)state;
   static uint32_t ips[RN_BLOCKS_MAX];
@@ -127,7 +127,7 @@ static void a_full_list_keeps_what_it_was_given(void **state) {
     assert_int_equal(list->marks[i], 0);
 }
 
-/* The writer may be taken over. */
+/* The writer may be compromised. */
 static void any_contents_are_safe(void **state) {
   (void)state;
   struct rn_rng rng;
@@ -148,7 +148,7 @@ static void a_new_writer_finishes_what_was_begun(void **state) {
   struct rn_config_prefix first;
   assert_true(rn_blocks_next(list, &at, &first));
   list->changing = 1;
-  memset(&list->entries[at - 1], 0, sizeof(list->entries[0])); /* removed, but for its mark */
+  memset(&list->entries[at - 1], 0, sizeof(list->entries[0])); /* removed, but still marked */
   rn_blocks_open(list, (uint64_t[]){ 3, 4 });
   assert_int_equal(list->count, 1);
   assert_int_equal(list->changing, 0);
@@ -157,7 +157,7 @@ static void a_new_writer_finishes_what_was_begun(void **state) {
   at = 0;
   assert_true(rn_blocks_next(list, &at, &first));
   list->changing = 1;
-  list->marks[at - 1] = 0; /* added, but for its mark */
+  list->marks[at - 1] = 0; /* added, but not marked yet */
   list->lengths4 = 0;
   rn_blocks_open(list, (uint64_t[]){ 3, 4 });
   assert_true(rn_blocks_has(list, 4, first.addr.ip));

@@ -123,8 +123,8 @@ static void another_build_is_refused(void **state) {
   free(r.mem);
 }
 
-/* Each 8 bytes of header and description take hostile values. Attaching is refused, or the accepted
- * description passes the checks and points inside the region. */
+/* Writes hostile values into each 8 bytes of header and description. Attaching is refused, or the
+ * accepted description passes the checks and points inside the region. */
 static void no_value_anywhere_leads_out_of_the_region(void **state) {
   (void)state;
   static const uint64_t values[] = { 0,          1,          63,         64,
@@ -164,7 +164,7 @@ static void refused(struct rn_topo *t, const char *field) {
     fail_msg("\"%s\" does not name %s", why, field);
 }
 
-/* tests/unit/config has the errors of the configuration itself. */
+/* tests/unit/config tests the errors of the configuration itself. */
 static void errors_name_the_field(void **state) {
   (void)state;
   struct rn_topo t;
