@@ -49,7 +49,7 @@ struct key {
   struct rn_addr addr;
 };
 
-/* Neighbours differ in the address only, or in the length only. */
+/* Neighbouring keys differ only in the address, or only in the length. */
 static struct key key_of(uint32_t k) {
   return (struct key){ .bytes = { (uint8_t)(k / 4) },
                        .len = k % 2 == 0 ? 1 + k / 4 : 2 + k / 4,

@@ -141,7 +141,8 @@ static void give_back(void *mem, size_t n) {
   given += n;
 }
 
-/* Zeroes what is given back: a block in use, or a list, would notice. */
+/* give_back zeroes the memory that it gets. The test would notice if that memory belonged to a
+ * block in use or to a free list. */
 static void unused_pages_are_given_back_once(void **state) {
   (void)state;
   enum { COUNT = 100, BYTES = 65536 };

@@ -59,7 +59,7 @@ static int by_value(const void *a, const void *b) {
   return x < y ? -1 : x > y;
 }
 
-/* Two histograms merged, against all values sorted. */
+/* Merges two histograms, and compares the quantiles with those of all values sorted. */
 static void quantiles_agree_with_sorting(void **state) {
   (void)state;
   static const double shares[] = { 0, 0.001, 0.1, 0.5, 0.9, 0.99, 0.999, 1 };

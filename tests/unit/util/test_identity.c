@@ -116,7 +116,7 @@ static void names_that_find_no_room_are_left_out(void **state) {
   char name[253];
   memset(name, 'x', sizeof(name));
   name[63] = name[127] = name[191] = '.';
-  assert_false(takes_dns(name, RN_IDENTITY_NAMES_BYTES - 4)); /* "dns:" stands before */
+  assert_false(takes_dns(name, RN_IDENTITY_NAMES_BYTES - 4)); /* the prefix "dns:" counts, too */
   assert_true(takes_dns(name, RN_IDENTITY_NAMES_BYTES - 5));
   struct rn_identity id = named(NULL, NULL);
   rn_identity_add_uri(&id, uri, 200);

@@ -44,7 +44,7 @@ static void appends_a_whole_list(void **state) {
   struct item items[4] = { { .id = 0 }, { .id = 1 }, { .id = 2 }, { .id = 3 } };
   rn_list_init(&to);
   rn_list_init(&from);
-  rn_list_append(&to, &from); /* nothing to nothing */
+  rn_list_append(&to, &from); /* both lists are empty */
   assert_true(rn_list_empty(&to));
   for (int i = 0; i < 4; i++) {
     rn_list_push_back(&from, &items[i].node);

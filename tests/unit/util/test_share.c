@@ -28,8 +28,8 @@ static bool make_room(void *ctx, struct rn_share *s, uint32_t holder, uint64_t w
 
 static _Alignas(64) uint8_t mem[1024];
 
-/* A pool of 1,600. A small holding is at most 200, the largest possible one 800; the reserve begins
- * at 1,500. */
+/* A pool of 1,600. A small holding is at most 200, the largest possible holding is 800; the reserve
+ * begins at 1,500. */
 static struct owner owner_of(bool whole) {
   struct owner o = { .ended = UINT32_MAX };
   memset(mem, 0, sizeof(mem));
@@ -74,7 +74,7 @@ static void the_largest_makes_room(void **state) {
   assert_true(rn_share_take(o.s, 2, 300)); /* holder 0 has more than twice as much */
   assert_int_equal(o.ended, 0);
   assert_int_equal(o.s->held[0], 0);
-  /* No holder is ended for one that would have as much itself. */
+  /* No holder is ended in favour of another holder that would then hold as much. */
   assert_true(rn_share_take(o.s, 3, 400));
   o.ended = UINT32_MAX;
   assert_false(rn_share_take(o.s, 3, 200));

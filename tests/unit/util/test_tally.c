@@ -99,8 +99,8 @@ static void quantiles_lie_in_the_right_cell(void **state) {
   assert_int_equal(rn_tally_quantile(&copy, 1), rn_tally_bound(rn_tally_cell(1000000)));
 }
 
-/* Ten thousand times, evenly spread: each quantile is correct to within its cell, which is at most
- * an eighth wide. */
+/* Ten thousand durations, evenly spread. Each quantile is correct to within its cell, whose width
+ * is at most an eighth of its value. */
 static void quantiles_agree_with_an_even_spread(void **state) {
   (void)state;
   for (uint64_t v = 1; v <= 10000; v++)

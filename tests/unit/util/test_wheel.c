@@ -127,7 +127,7 @@ static void fires_each_timer_at_its_tick(void **state) {
   }
 }
 
-/* Jumping from expiry to expiry, as a simulation does, meets every timer exactly at its tick. */
+/* Jumping from expiry to expiry, as a simulation does, fires every timer exactly at its tick. */
 static void next_expiry_leads_to_every_timer(void **state) {
   (void)state;
   struct rn_rng rng;
