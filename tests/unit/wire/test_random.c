@@ -42,8 +42,8 @@ static uint8_t *exact(const uint8_t *p, size_t n) {
 
 /* ---- UTF-8 ---- */
 
-/* Writes code point c in count bytes, also surrogates and 0x10ffff + 1. Well-formed only if count
- * is the shortest possible. */
+/* Writes code point c in count bytes, even a surrogate or a value above 0x10ffff. Well-formed only
+ * if count is the shortest possible. */
 static void put_code_point(uint8_t *out, uint32_t c, size_t count) {
   static const uint8_t lead[] = { 0, 0, 0xc0, 0xe0, 0xf0 };
   for (size_t i = count - 1; i > 0; i--, c >>= 6)
@@ -145,7 +145,8 @@ static void put_option(struct rn_bin_writer *w, bool some, const uint8_t *p, siz
     rn_bin_put_str(w, (const char *)p, n);
 }
 
-/* Answers are sent with heads from functions of their own, which must write the same bytes. */
+/* Separate functions write the heads of answers. They must write the same bytes as the function for
+ * a whole answer. */
 static void check_heads(const uint8_t *buf, const struct rn_wire_response *r) {
   uint8_t result[RN_WIRE_RESULT_HEAD_BYTES], error[RN_WIRE_ERROR_HEAD_BYTES];
   memset(result, 0xee, sizeof(result));
@@ -485,13 +486,14 @@ static void any_gossip_comes_back_and_every_cut_is_short(void **state) {
       assert_in_range(need, cut + 1, len);
       looks++;
     }
-    /* Parsing again only once `need` bytes are there keeps the number of attempts low. */
+    /* The test parses again only when `need` bytes are there. That must keep the number of attempts
+     * low. */
     assert_in_range(looks, 1, 12 + len / 16);
   }
 }
 
-/* A count larger than the bytes allow: the parser must not loop over it, nor report updates that do
- * not exist. */
+/* The count of updates is larger than the bytes allow. The parser must not loop that often, nor
+ * report updates that do not exist. */
 static void counts_that_cannot_be_are_short(void **state) {
   static uint8_t buf[BYTES_MAX];
   (void)state;

@@ -188,7 +188,7 @@ static size_t count_frames(size_t at, size_t len, size_t *lens, bool *marker) {
   return n;
 }
 
-/* After every cut exactly the frames that end before it are found. */
+/* Cuts the bytes at each position. Exactly the frames that end before the cut must be found. */
 static void check_cuts(size_t start, size_t len, const size_t *ends, size_t frames) {
   size_t lens[64];
   bool marker;
