@@ -4,8 +4,8 @@
 #include "bench/wire.h"
 #include "harness/rpc_peer.h"
 
-/* Zeroed at the start. When a connection ends, client.base.why has the reason, and its calls get an
- * error. */
+/* Must be zeroed at the start. When a connection ends, client.base.why has the reason, and its
+ * calls get an error. */
 struct pair {
   struct rpc_peer client, server;
   struct wire to_server, to_client;

@@ -12,7 +12,7 @@ struct wire {
   uint8_t bytes[WIRE_QUEUE_MAX][1500];
   struct rn_dgram dgrams[WIRE_QUEUE_MAX];
   uint32_t count;
-  struct rn_path seen_as; /* the sender's path, as the receiver sees it */
+  struct rn_path seen_as; /* the path of its datagrams, as the receiver sees it */
 };
 
 static inline uint8_t *wire_reserve(void *ctx, size_t cap) {
@@ -37,7 +37,7 @@ static inline size_t wire_send(struct wire *w, struct rn_quic *q, uint64_t now_n
   return rn_quic_tx(q, now_ns, &sink);
 }
 
-/* Gives q all datagrams in w, and fires its timers. Returns their number. */
+/* Gives q all datagrams in w, and fires q's timers. Returns the number of datagrams. */
 static inline uint32_t wire_receive(struct wire *w, struct rn_quic *q, uint64_t now_ns) {
   uint32_t n = w->count;
   rn_quic_rx(q, now_ns, w->dgrams, n);

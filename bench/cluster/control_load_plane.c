@@ -22,7 +22,7 @@
 #include "util/err.h"
 #include "util/hist.h"
 
-#define ASKS  256u /* more than control has open at a time */
+#define ASKS  256u /* more requests than control has open at a time */
 #define HEARD 65536u
 
 struct ask {
@@ -226,7 +226,7 @@ static bool run_swarm(struct load *l) {
 
 static void kill_some(struct load *l) {
   const uint32_t count = (uint32_t)atoi(getenv("RN_LOAD_KILL"));
-  for (uint32_t i = 1; i <= count; i++) /* spread evenly, without the seed */
+  for (uint32_t i = 1; i <= count; i++) /* spread evenly; the seed node is spared */
     swarm_kill(l->swarm, i * (l->nodes - 2) / (count + 1) + 1);
   fprintf(l->out, "{\"what\": \"killed\", \"t\": %.4f, \"count\": %u}\n", since_s(l), count);
   kill_wanted = 0;
@@ -256,7 +256,7 @@ static void run(struct load *l) {
 
 /* ---- start ---- */
 
-/* All nodes but control, and they know each other. */
+/* Starts all nodes but control. They already know each other. */
 static void make_swarm(struct load *l) {
   const struct swarm_config cfg = { .seed = 1,
                                     .nodes = l->nodes,

@@ -1,6 +1,6 @@
 /* bench/cluster/control_load_region.h: maps the memory that control shares with a data plane of one
- * lcore. control_load_plane.c uses it, but is compiled with a smaller RN_TAGS_BYTES. So its struct
- * rn_config does not fit the shared memory. That is why this code is a file of its own. */
+ * lcore. This code cannot be in control_load_plane.c, its user. That file is compiled with a
+ * smaller RN_TAGS_BYTES, so its struct rn_config does not match the shared memory. */
 #pragma once
 #include "ring/ring.h"
 #include "topo/stats.h"

@@ -1,7 +1,7 @@
 /* bench/cluster/lean_map.c: the map of util/hash.h for simulations of thousands of nodes: an entry
- * takes 8 bytes instead of 56. It keeps only 44 bits of a key's hash, so two keys may be taken for
- * the same. With 5,000 members in a table the chance is one in a million; hash keys are the same in
- * each run. */
+ * takes 8 bytes instead of 56. It keeps only 44 bits of a key's hash, so two keys may collide. With
+ * 5,000 members in a table the chance is one in a million. The hash keys are the same in each
+ * run. */
 #include <string.h>
 
 #include "util/err.h"
@@ -91,7 +91,7 @@ void rn_cidmap_del(struct rn_cidmap *m, const uint8_t *key, size_t len,
   if (m->entries[i] == 0)
     return;
   m->count--;
-  /* Entries after it that were not in their own place move up. */
+  /* Backward shift: displaced entries after the removed entry move up. */
   for (uint32_t k = (i + 1) & m->mask; m->entries[k] != 0; k = (k + 1) & m->mask) {
     const uint32_t from = home(m, m->entries[k] >> VALUE_BITS);
     if (((k - from) & m->mask) < ((k - i) & m->mask))

@@ -1,7 +1,7 @@
 # Simulated clusters for bench/cluster/run: ours, and plain SWIM, which replaces the modules for
 # fixed watchers and for Lifeguard. The lean programs are for thousands of nodes: members have room
-# for less text, and maps are smaller, so that all tables fit into one machine. Their functions for
-# maps and tags get other names (lean_args), as the libraries have the ordinary ones.
+# for less text, and maps are smaller, so that all tables fit into one machine. lean_args renames
+# their functions for maps and tags, because the libraries already define those names.
 scale_files = files('cost.c', 'report.c', 'scale.c', 'scenarios.c', 'world.c') + swarm_files
 scale_variants = {
   'scale': ['ours', cluster_files, []],

@@ -4,7 +4,7 @@
 
 #include "util/hash.h"
 
-/* Members are still identified by these hashes. */
+/* Members are identified by these hashes in plain SWIM too. */
 void rn_kring_places(struct rn_bin_str id, uint64_t ring[RN_KRING]) {
   for (uint8_t i = 0; i < RN_KRING; i++) {
     const uint8_t key[16] = { 'k', 'r', 'i', 'n', 'g', i };

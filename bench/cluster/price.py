@@ -31,13 +31,13 @@ DIAL, DIAL_PACKETS = 11100, 12
 # CPU time in seconds. Control: a message in or out. Its processing in cluster/ is not included: the
 # simulation measures that.
 CONTROL_MESSAGE_S = 12e-6
-# The lcore: a packet in or out while it does nothing else, with cold caches, and a system call of
-# its driver for each.
+# The lcore: a packet in or out on an otherwise idle lcore, with cold caches. Includes one system
+# call of the driver.
 PACKET_S = 25e-6
 # The lcore stays awake after its part of an exchange or a PING: it polls for 200 us after a packet
 # (dataplane/lcore.c).
 AWAKE_S = 200e-6
-# One end. From 3.1 k handshakes a second and core (bench/run).
+# One end of a handshake. From 3.1 k handshakes per second and core (bench/run).
 DIAL_S = 320e-6
 # One end of an idle connection, with 4,000 at a node (bench/run).
 CONN_BYTES = 47616

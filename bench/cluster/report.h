@@ -15,7 +15,7 @@ struct report {
   uint32_t nodes;
   uint64_t seed;
   double loss;
-  struct samples first, director, all; /* since a failure, or a change of tags */
+  struct samples first, director, all; /* counted from a failure, or a change of tags */
   struct samples settled;              /* until all nodes knew each other again */
   double node_hours;                   /* time in which wrong verdicts were counted */
   struct wrong wrong;
@@ -29,6 +29,6 @@ struct report {
 void samples_add(struct samples *s, uint64_t ns);
 /* q: 0..1, where 1 gives the largest. 0 if there are no samples. */
 double samples_quantile(struct samples *s, double q);
-/* Adds the results of the world's subjects. */
+/* Adds the times measured for the world's subjects (struct subject). */
 void report_subjects(struct report *r, const struct world *w);
 void report_print(struct report *r);

@@ -92,8 +92,8 @@ static bool play(const struct options *o, const struct scenario *sc, struct worl
   return !o->aims || aims_met(&r);
 }
 
-/* Plays in a child process: it starts with a copy of the prepared cluster, which stays unchanged
- * for the next scenario. */
+/* Plays the scenario in a child process, on a copy of the prepared cluster. The original stays
+ * unchanged for the next scenario. */
 static bool play_apart(const struct options *o, const struct scenario *sc, struct world *w) {
   int status;
   fflush(stdout);

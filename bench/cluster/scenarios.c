@@ -78,7 +78,7 @@ static void crashes(struct world *w, struct report *r, uint32_t samples) {
   }
 }
 
-/* Marks this share of the nodes as impaired, chosen from the healthy ones. */
+/* Picks this share of the nodes among the healthy ones, and marks them as impaired. */
 static uint32_t impair(struct world *w, double share, uint32_t *out) {
   uint32_t n = (uint32_t)(share * w->cfg.nodes + 0.5), got = 0;
   for (n = n > 0 ? n : 1; got < n; got++) {
@@ -124,8 +124,8 @@ static void slow(struct world *w, struct report *r, uint32_t samples) {
   crashes(w, r, (samples + 3) / 4);
 }
 
-/* One-way cuts. A tenth of the nodes reach only seven tenths of the others. Those reach them, but
- * get no answers. */
+/* One-way cuts. A tenth of the nodes each cannot send to three tenths of the others. Requests in
+ * the opposite direction arrive, but their answers are lost. */
 static void one_way(struct world *w, struct report *r, uint32_t samples) {
   uint32_t nodes[SWARM_NODES_MAX];
   const uint32_t count = impair(w, 0.1, nodes);
@@ -161,7 +161,7 @@ static void overload(struct world *w, struct report *r, uint32_t samples) {
   take_wrong(w, r, swarm_now(w->swarm) - from);
 }
 
-/* A tenth of the clocks jump ahead by up to a minute, each once in half a minute. */
+/* A tenth of the clocks jump ahead by up to a minute. Each of these jumps every 30 s. */
 static void jumps(struct world *w, struct report *r, uint32_t samples) {
   uint32_t nodes[SWARM_NODES_MAX];
   const uint32_t count = impair(w, 0.1, nodes);

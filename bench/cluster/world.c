@@ -10,8 +10,8 @@ static bool runs(const struct world *w, uint32_t i) { return swarm_node(w->swarm
 
 /* ---- events of the swarm ---- */
 
-/* `node` has found out about `other`: records the time, if `other` is a subject and this is the
- * first news of it at `node`. */
+/* `node` has found out about `other`. Records the time if `other` is a subject and `node` did not
+ * know yet. */
 static void learned(struct world *w, uint32_t node, uint32_t other) {
   struct subject *s = w->subject_of[other] >= 0 ? &w->subjects[w->subject_of[other]] : NULL;
   if (s == NULL || s->known[node])

@@ -8,10 +8,10 @@
 #include "harness/swarm.h"
 #include "util/rng.h"
 
-#define DIRECTOR 0u /* measures how long a dead node is still chosen */
+#define DIRECTOR 0u /* the node that shows how long a dead node is still chosen */
 
-/* A node that was killed, or that has changed its tags, and the nodes that know of it. Times in ns
- * since then; UINT64_MAX: not yet. */
+/* A subject: a node that was killed or has changed its tags, and the nodes that know of this.
+ * at_ns: when it happened. The other times are in ns since then; UINT64_MAX: not yet. */
 struct subject {
   uint32_t node;
   bool tags;
@@ -20,13 +20,14 @@ struct subject {
   uint8_t *known;         /* by node */
 };
 
-/* Wrong verdicts: on nodes that run. Index 1: on impaired nodes, 0: on healthy ones. */
+/* Wrong verdicts: a running node was taken for Suspect or Failed. Index 1: verdicts on impaired
+ * nodes, 0: on healthy nodes. */
 struct wrong {
   uint64_t suspected[2]; /* by a node's own judgement, not by hearsay */
-  /* Times that a running node became Failed anywhere. Counts again once no node has it as
-   * Failed. */
+  /* Times that a running node became Failed in any view. The same node counts again only after no
+   * view has it as Failed. */
   uint64_t failed[2];
-  uint64_t failed_events[2]; /* times that a node took it for Failed */
+  uint64_t failed_events[2]; /* the same, counted for each node that judged so */
 };
 
 struct world {
@@ -44,7 +45,7 @@ struct world {
   uint32_t unsettled;  /* the node where world_settled() stopped last */
 };
 
-/* Makes a cluster whose nodes all run and know each other; empty: without nodes. */
+/* Makes a cluster whose nodes all run and know each other. If `empty`, no node is started. */
 struct world *world_new(const struct swarm_config *cfg, bool empty);
 void world_free(struct world *w);
 
@@ -57,7 +58,7 @@ bool world_knows(const struct world *w, uint32_t i);
 /* True if world_knows() is true for every running node. Looks at all pairs. */
 bool world_settled(struct world *w);
 
-/* Watches these nodes from now on, instead of earlier ones. */
+/* Makes these nodes the subjects, in place of the earlier subjects. */
 void world_subjects(struct world *w, const uint32_t *nodes, uint32_t count, bool tags);
 /* Runs until all nodes know of all subjects, at most for limit_ns. */
 void world_until_known(struct world *w, uint64_t limit_ns);

@@ -195,7 +195,7 @@ int main(int argc, char **argv) {
   struct world *w = region_new((sizeof(*w) + 63) & ~(size_t)63);
   w->now_ns = 1000 * MS;
   pair_prepare(&w->pair, pki);
-  w->pair.server.base.defer_sign = true; /* in a node another process does it */
+  w->pair.server.base.defer_sign = true; /* in a node another process signs */
   pair_start(&w->pair, pki);
   w->count_server = argv[2][0] == 's';
   uint64_t counted = 0;

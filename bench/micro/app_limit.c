@@ -38,8 +38,8 @@
 #define BYTES_MAX  16384
 #define SLICE_NS   UINT64_C(1000000) /* the built-in echo and the application take turns */
 #define WARM_UP_NS UINT64_C(200000)
-#define SETTLE_NS  UINT64_C(20000) /* calls that start so soon after `start` are not counted */
-#define WAIT_NS    UINT64_C(25000) /* a thread waited for its core if it had it this much less */
+#define SETTLE_NS  UINT64_C(20000) /* calls in this time after `start` are not counted */
+#define WAIT_NS    UINT64_C(25000) /* a thread waited if CPU time lags the clock by more */
 #define HELD       128u            /* most calls that the application has at a time */
 
 enum { BUILT_IN, BY_APP, WAYS };
@@ -49,8 +49,8 @@ struct sums {
   struct rn_hist latency;
 };
 
-/* When a slice began: by the clock, and by the processor time of this thread and the
- * application's. */
+/* The start of a slice: by the clock, by this thread's CPU time, and by the CPU time of the
+ * application's thread. */
 struct start {
   uint64_t at_ns, cpu_ns, app_ns;
 };
@@ -188,7 +188,7 @@ static void turns(struct bench *b, uint64_t for_ns) {
   while (clock_ns() < end) {
     client_turn(b);
     /* Repeat the server's turn while the client has nothing to do. A client on another machine
-     * would not take this thread's time from it. */
+     * would not take time from the server either. */
     do
       server_turn(b);
     while (b->pair.to_client.count == 0 && b->in_flight == b->outstanding && clock_ns() < end);
@@ -258,7 +258,7 @@ static void attach(struct bench *b) {
   serve_method(b);
 }
 
-/* Reads the lcore's messages to control. True once it has closed the attachment. */
+/* Reads the lcore's messages to control. True once the lcore has closed the attachment. */
 static bool is_closed(struct bench *b) {
   static struct rn_msg m;
   bool closed = false;
@@ -307,7 +307,7 @@ static uint64_t cpu_ns(clockid_t clock) {
   return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
 }
 
-/* The clock comes last, so that this function's time does not count. */
+/* Reads the clock last, so that this function's own time does not count. */
 static void start(struct bench *b) {
   b->start.app_ns = cpu_ns(b->app_clock);
   b->start.cpu_ns = cpu_ns(CLOCK_THREAD_CPUTIME_ID);
@@ -336,7 +336,7 @@ struct options {
 /* Adds what one slice counted to *sum. False: the slice is left out. */
 static bool run_slice(struct bench *b, int way, struct sums *sum) {
   b->method = way == BUILT_IN ? "echo" : "app.echo";
-  memset(&b->slice, 0, sizeof(b->slice)); /* before the warm-up, as it empties the cache */
+  memset(&b->slice, 0, sizeof(b->slice)); /* before the warm-up: this evicts the cache */
   b->start.at_ns = UINT64_MAX - SETTLE_NS;
   turns(b, WARM_UP_NS);
   b->slice.calls = b->slice.server_ns = 0;
@@ -405,7 +405,7 @@ static void run(struct bench *b, const struct options *o, uint32_t outstanding, 
 }
 
 /* Ends the application while it has HELD calls. turn_ns: the lcore's longest turn until all calls
- * have their error. all_ns: the time until then. False: it is left out. */
+ * have their error. all_ns: the time until then. False: this measurement is left out. */
 static bool end_once(struct bench *b, struct rn_hist *turn_ns, struct rn_hist *all_ns) {
   const struct rn_msg close_app = { .type = RN_MSG_APP_CLOSE,
                                     .app_close = { .generation = b->generation } };

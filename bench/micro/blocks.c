@@ -36,7 +36,7 @@ static struct rn_addr addr4(uint32_t ip, uint16_t port) {
   return a;
 }
 
-/* Blocks are of 128.0.0.0/1, clients of 10.0.0.0/8. */
+/* Blocked prefixes are in 128.0.0.0/1, clients in 10.0.0.0/8. */
 static struct rn_blocks *list_of(uint32_t count, struct rn_rng *rng) {
   struct rn_blocks *b = aligned_alloc(64, sizeof(*b));
   memset(b, 0, sizeof(*b));

@@ -69,7 +69,7 @@ static void must(bool ok, const char *what) {
 
 static void kept(void *arg) { (void)arg; }
 
-/* Writes as much of an endless transfer as is taken now. */
+/* Writes as much of an endless transfer as the stream accepts now. */
 static void pump(void *app, struct rn_quic_stream *s) {
   static const uint8_t zeros[CHUNK_BYTES];
   (void)app;
@@ -131,7 +131,7 @@ static void start(struct world *w, struct peer *p, struct rn_quic_tls *tls,
                   struct rn_quic_events *events) {
   p->params.events = events;
   p->params.app = w;
-  /* Nothing but congestion control holds a transfer up. */
+  /* Large limits, so that only congestion control slows a transfer. */
   p->params.config.conn_window = p->params.config.stream_window = 64u << 20;
   p->params.config.send_bytes = 8u << 20;
   p->params.config.max_streams_bidi = 2 * CALLS;
@@ -161,7 +161,8 @@ static struct world *world_new(const struct network *n, uint64_t seed) {
   start(w, &w->server, server_tls, &w->server_events);
   w->up = w->down =
       (struct net_bottleneck){ .rate_bytes_s = rate_bytes_s, .packets = n->queue_packets };
-  /* Each seed has a slightly different path, or all runs without loss would be the same. */
+  /* Each seed gets a slightly different round trip. Otherwise all runs without loss would be the
+   * same. */
   const uint64_t rtt_ns = n->rtt_ms * MS * (95 + rn_rng_below(&w->rng, 11)) / 100;
   struct net_link link = { .delay_ns = rtt_ns / 2, .loss = n->loss_percent / 100.0 };
   link.bottleneck = &w->up;
@@ -221,7 +222,7 @@ static double transfer(const struct network *n, uint64_t seed, enum rn_quic_cc c
   return mbit;
 }
 
-/* Without an answer: the time so far. */
+/* How long the call took. Without an answer: the time so far. */
 static double took_ms(const struct world *w, const struct call *c) {
   return (double)(c->took_ns != 0 ? c->took_ns : net_now(w->net) - c->begun_ns) / 1e6;
 }
@@ -255,7 +256,7 @@ static struct beside calls_beside(const struct network *n, uint64_t seed, enum r
   return r;
 }
 
-/* Median time of a call with a larger answer, one of 100 calls. */
+/* Median time of the calls with a medium answer. Every 100th call is such a call. */
 static double medium_ms(const struct network *n, uint64_t seed, enum rn_quic_cc cc) {
   struct world *w = world_new(n, seed);
   struct rn_quic_conn *c = dial(w, cc);
@@ -273,8 +274,8 @@ static double medium_ms(const struct network *n, uint64_t seed, enum rn_quic_cc 
 }
 
 struct shares {
-  double first; /* part of both connections' bytes that the first one had */
-  double jain;  /* 1: both had the same; 0.5: one had all */
+  double first; /* the first connection's share of all bytes */
+  double jain;  /* Jain's fairness index. 1: equal shares; 0.5: one had all */
 };
 
 /* Two connections with endless downloads over one link. */

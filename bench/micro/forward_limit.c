@@ -25,7 +25,7 @@ struct bench {
   struct rn_quic_conn *conn;
   uint32_t outstanding, in_flight;
   uint64_t calls, director_ns, director_rx;
-  bool counting; /* director_counted */
+  bool counting; /* turns go through director_counted */
   uint8_t request[RN_WIRE_REQUEST_HEAD_BYTES(4) + PARAM_BYTES];
 };
 
@@ -120,7 +120,7 @@ static void director_turn(struct bench *b) {
   b->director_ns += clock_ns() - now;
 }
 
-/* Must not be inlined or cloned, because its name is looked for. */
+/* bench/guard/run counts by this function's name, so it must not be inlined or cloned. */
 #ifdef __clang__
 __attribute__((noinline)) /* clang has no noipa */
 #else

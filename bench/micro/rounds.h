@@ -28,7 +28,7 @@ struct rounds {
 /* Not 0: the clock is this counter. */
 static uint64_t counted_ns;
 
-/* The option --calls, for benches that run in one thread. Each run then does the same. */
+/* The option --calls, for benches that run in one thread. It makes runs repeat exactly. */
 #define ROUNDS_CALLS                                                                               \
   { "calls", 'c', "N", 0, "one round of N calls, always the same; times mean nothing then", 0 }
 static inline void rounds_of_calls(struct rounds *r, const char *calls) {

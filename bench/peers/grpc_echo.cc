@@ -27,7 +27,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using Seconds = std::chrono::duration<double>;
 
-constexpr int kWaitingCalls = 256; // so many requests can come at once
+constexpr int kWaitingCalls = 256; // requests that can arrive at once
 
 std::string read_file(const char *path) {
   std::ifstream file(path);
@@ -41,7 +41,7 @@ std::string read_file(const char *path) {
 
 /* ---- the server ---- */
 
-/* Waits for a request, answers it, and is gone. */
+/* One call: waits for a request, answers it, and deletes itself. */
 class Served {
  public:
   Served(peers::Echo::AsyncService *service, grpc::ServerCompletionQueue *queue)
@@ -113,7 +113,7 @@ double cpu_s() {
   return double(u.ru_utime.tv_sec + u.ru_stime.tv_sec) + double(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
 }
 
-/* A connection of its own: channels with equal arguments would share one. */
+/* Opens a separate connection. Channels with equal arguments would share a connection. */
 std::unique_ptr<peers::Echo::Stub> connect(const char *address, const std::string &cert) {
   grpc::SslCredentialsOptions tls;
   tls.pem_root_certs = cert;
@@ -159,7 +159,8 @@ int call(char **args) {
       idle.back()->start(request, &queue, rate > 0 ? due : now);
       idle.pop_back();
     }
-    /* Between two calls of a schedule the client polls: gRPC's timers count milliseconds. */
+    /* With a fixed rate the client polls between calls, because gRPC's timers only count
+     * milliseconds. */
     void *tag;
     bool ok;
     const auto wait = std::chrono::system_clock::now() + std::chrono::milliseconds(rate > 0 ? 0 : 100);

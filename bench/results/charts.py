@@ -1,4 +1,5 @@
-"""Plots as SVG inside a page. Colours are the page's: class NAME of a series."""
+"""Plots as SVG inside a page. Each series has a CSS class, and the page gives that class its
+colour."""
 import math
 from html import escape
 
@@ -64,7 +65,7 @@ class Axis:
 
 def lines(title, x_title, series, x_text=short, y_text=short, how=str, linear=False):
     """A plot. series: [(class of the colour, name, is dashed, [(x, Figure)])]. A vertical line at
-    each point shows the spread. how: a value as text, for the point's title."""
+    each point shows the spread. how: formats a value for the point's title."""
     points = [(x, f) for _, _, _, all_points in series for x, f in all_points]
     x_axis = Axis.of_points({x for x, _ in points}, LEFT, WIDTH - LEFT - RIGHT, linear)
     y_axis = Axis([v for _, f in points for v in (f.min, f.max)], HEIGHT - BOTTOM, TOP + BOTTOM - HEIGHT, linear)

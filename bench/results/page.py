@@ -27,8 +27,8 @@ PLOTS = (
 
 
 def series(cases, wanted):
-    """Yields what charts.lines wants. The name of a case is its place on the x axis, with "workers"
-    after it or not."""
+    """Yields the series for charts.lines. The name of a case is its x value, perhaps followed by "
+    workers"."""
     for who, figure, name in wanted:
         places = [(float(case.removesuffix(" workers")), ways[who]) for case, ways in cases.items() if case.removesuffix(" workers").isdigit() and who in ways]
         if places:
@@ -75,7 +75,7 @@ COLUMNS = {
 
 
 def table(titles, rows, kind="wide"):
-    """kind: wide, or stack if a phone shows a row as lines."""
+    """kind: "wide", or "stack": on a phone each cell then gets its own line."""
     body = "".join("<tr>" + "".join(f'<td data-of="{title}">{cell}</td>' for title, cell in zip(titles, row)) + "</tr>" for row in rows)
     return f'<div class="{kind}"><table><thead><tr>{"".join(f"<th>{t}</th>" for t in titles)}</tr></thead><tbody>{body}</tbody></table></div>'
 
@@ -112,7 +112,8 @@ def conditions(found):
 
 
 def failures(medians):
-    """Yields a text for each measurement in which calls failed: only the others count."""
+    """Yields a text for each measurement in which calls failed. Failed calls are not in the
+    figures."""
     for part, cases in medians.items():
         for case, ways in cases.items():
             for who, m in ways.items():

@@ -1,5 +1,5 @@
-"""The speed that this project aims at, and what the published crate's guide claims: each is
-declared here, once. bench/run shows them beside what it measured."""
+"""The speed targets of this project, and the claims of the published crate's guide. Each is
+declared once, here. bench/run shows them beside its measurements."""
 from dataclasses import dataclass, replace
 from typing import Callable
 
@@ -25,8 +25,8 @@ class Found:
         return max((replace(self.ratio(part, case, f"{k}_us"), of=f"{part} {case}: {k}") for part, case in loads for k in ("p50", "p99")), key=lambda f: f.median)
 
     def client_time(self):
-        """The highest processor time that the published client takes for a call, as a multiple of
-        what its own server costs it."""
+        """The published client's CPU time for a call to our node, as a multiple of that for a call
+        to the published server. Returns the highest of all cases."""
         def of(case, who):
             return self("crate", case, who, "client_cpu_pct") / self("crate", case, who, "rps")
 
@@ -94,14 +94,14 @@ TARGETS = (
 
 
 def targets(medians):
-    """Yields for each target what is aimed at and what was found, as text, and whether it is met.
-    found and met are None if it was not measured."""
+    """Yields for each target its aim and the measured value, as text, and whether it is met. found
+    and met are None if the target was not measured."""
     found = Found(medians)
     for t in TARGETS:
         row = {"what": t.what, "aim": f"{t.order} {t.show(t.bound)}", "part": t.part, "found": None, "met": None}
         try:
             value = t.value(found)
-        except (KeyError, ValueError):  # ValueError: the highest of nothing
+        except (KeyError, ValueError):  # ValueError: max() of no values
             yield row
             continue
         good = value.median >= t.bound if t.order == AT_LEAST else value.median <= t.bound

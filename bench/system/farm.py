@@ -60,9 +60,9 @@ class Farm:
         return result, [used(a, b) for a, b in zip(before, after)]
 
     def called(self, way, seconds, *args):
-        """Measures one round of a farm with the workers [0, 1], of which the director knows the
-        second: its client calls the first one (straight), the second one, which shares the client's
-        core (beside), or the second one through the director (forwarded)."""
+        """Measures one round of a farm with the workers [0, 1]. The director knows only the second
+        worker, which shares the client's core. way: the client calls the first worker (straight),
+        the second worker (beside), or the second worker through the director (forwarded)."""
         alone, beside = self.workers
         watched = {"straight": [alone], "beside": [beside], "forwarded": [self.director, beside]}[way]
         result, nodes = self.measure(watched[0], watched, WARMUP_S, seconds, *args)
@@ -76,8 +76,9 @@ class Farm:
 
     def hops(self, to, seconds, *args):
         """Runs a load while tcpdump watches the bridge. Returns rpcnet-bench's result, datagrams
-        per second, and delays in us by (from, via, to): the time between a datagram to `via` and
-        the next one, which `via` sends. tcpdump takes its part of both cores."""
+        per second, and delays in us by (from, via, to). A delay is the time from a datagram to
+        `via` until the next datagram, which `via` sends. tcpdump itself uses some time of both
+        cores."""
         names = {self.client.ip4: "client", **{n.place.ip4: n.name for n in [self.director, *self.workers]}}
         capture = os.path.join(self.world.work, "pcap")
         dump = self.world.bridge.popen("tcpdump", "-Z", "root", "-i", "any", "-y", "LINUX_SLL2", "-s", 80, "-B", 65536, "--time-stamp-precision=nano",

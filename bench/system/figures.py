@@ -15,7 +15,8 @@ def over(a, b):
 @dataclass(frozen=True)
 class Figure:
     """A median with the lowest and the highest value. A ratio or difference of two figures has the
-    widest spread that their values allow. of: what it was measured at, if that is not clear."""
+    widest spread that their values allow. of: the case in which it was measured, if that is not
+    clear."""
     median: float
     min: float
     max: float

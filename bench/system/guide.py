@@ -1,8 +1,8 @@
-"""The clusters of which the published crate's guide says how fast they are: one director, and
-workers that serve echo. Ours and published ones take turns.
+"""The clusters for which the published crate's guide gives figures: one director, and workers that
+serve echo. Our clusters and published clusters take turns.
 
-A published director only names workers, and its clients call them. Ours does the same, and also
-forwards calls. Parts of bench/run, as in parts.py."""
+A published director only names workers, and its clients call them. Our director does the same, and
+also forwards calls. The functions here are parts of bench/run, as in parts.py."""
 import contextlib
 import sys
 from collections import Counter
@@ -17,13 +17,13 @@ sys.path.insert(0, str(ROOT / "tests/interop"))
 from clusters.world import World, until  # noqa: E402
 
 EDGE_S = 0.1
-SLOW_MS = 5  # what an echo takes at a slow worker
+SLOW_MS = 5  # time of an echo at a slow worker
 EVERYBODY = {"director", *(f"worker{i}" for i in range(10))}
 
 
 class Cluster:
-    """ours: names of the members that are nodes of ours. The others are the published crate's. It
-    ends with `worlds`."""
+    """ours: names of the members that are our nodes. The others are the published crate's. The
+    cluster ends when the ExitStack `worlds` closes."""
 
     def __init__(self, b, worlds, ours, strategy="round_robin"):
         self.b, self.workers = b, []
@@ -59,8 +59,8 @@ class Cluster:
 
     def measure(self, load, forwarded=False):
         """Calls the director, or the workers that it names. Returns the figures of all clients
-        together: their latencies are the means of the workers', weighted by calls. Of the nodes:
-        the share of a core of the busiest one, and the memory of a worker."""
+        together; latencies are means over the workers, weighted by calls. Also returns the busiest
+        node's share of a core, and the memory of a worker."""
         to = {self.director.addr: load.connections} if forwarded else self.named(load.connections)
         shares = [(addr, replace(load, connections=n, rate=load.rate * n / load.connections, beside=load.connections - n)) for addr, n in to.items()]
         nodes = [self.pids(n) for n in (self.director, *self.workers)]

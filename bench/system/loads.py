@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from servers import ALLOCATOR, GRPC, PUBLISHED, sampled
 
 WARMUP_S = 0.3
-HANDSHAKES_PER_S = 1500  # fewer than each server here makes
+HANDSHAKES_PER_S = 1500  # fewer than any server here can make
 EDGE_S = 0.05  # left out at both ends of the measured time
 CRATE_CLIENT = PUBLISHED.replace("server", "bench")
 
@@ -56,9 +56,9 @@ def grpc_client(_, certs, addr, load, seconds):
 
 
 def measure(server, load, seconds, client=None):
-    """Calls a server from the machine's last cores. Returns the client's figures, the calls for
-    each second of processor time of the server's processes, and those for each busy second: a node
-    polls while it waits, and only turns that found work are busy."""
+    """Calls a server from the machine's last cores. Returns the client's figures, and the calls per
+    second of the server's CPU time and of its busy time. The two differ because a node polls while
+    it waits: only turns that found work are busy."""
     client = client or (grpc_client if server.name == "grpc" else rpcnet_bench)
     cores, pids = sorted(os.sched_getaffinity(0)), server.pids()
     cores = cores[-min(load.threads, max(len(cores) // 2, 1)):]
@@ -77,5 +77,5 @@ def of_client(result):
 
 
 def of_server(rps, cpu, busy):
-    """Figures from its shares of a core."""
+    """The server's figures, from its CPU time and busy time as shares of a core."""
     return {"cpu_pct": 100 * cpu, "rps_per_core": rps / cpu, "busy_pct": 100 * busy, "rps_per_busy_core": rps / busy}

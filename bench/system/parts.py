@@ -15,7 +15,7 @@ from loads import Load, crate_client, measure, rpcnet_bench
 from ports import Generator, Link, Receiver
 from servers import Grpc, Node, Plain, Published, memory_bytes, run
 
-IDLE_S = 12  # until an idle connection has given back what it does not need
+IDLE_S = 12  # until an idle connection has freed the memory that it does not need
 RECEIVER = 9  # number of the namespace of the node that vhost_user calls
 
 
@@ -37,7 +37,7 @@ class Bench:
 
     @contextlib.contextmanager
     def servers(self, *kinds):
-        """Those of them that start."""
+        """Starts a server of each kind, and yields those that did start."""
         started = []
         try:
             for kind in kinds:
@@ -130,7 +130,7 @@ def lcores(b):
         b.leave_out("two lcores", f"they and their client need 4 cores, and there are {os.cpu_count()}")
         return
     with b.servers(Node, TwoLcores) as servers:
-        # The kernel chooses an lcore by the client's port, and each thread has one.
+        # The kernel chooses an lcore by the client's port, and each thread has its own port.
         yield "16x64", b.calls(servers, Load(connections=16, threads=8))
 
 
@@ -147,7 +147,7 @@ def settled_bytes(server):
 
 
 def under(b, servers, load):
-    """The memory of each server during a load that changes nothing any more."""
+    """The memory of each server under this load, once the memory has settled."""
     with contextlib.ExitStack() as clients:
         for s in servers:
             command = ["ip", "netns", "exec", "rnvsc", *rpcnet_bench(b.build, b.work, f"{s.addr}:8080", load, 60)]

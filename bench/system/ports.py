@@ -19,7 +19,7 @@ EAL = ["--main-lcore=0", "--no-huge", "--no-pci", "--no-shconf", "--no-telemetry
 
 
 class Link:
-    """The name of a driver's device for each program: testpmd as generator and as receiver,
+    """How each program names the device of a driver: testpmd as generator and as receiver,
     port-echo, a node (keys of its section port), rpcnet-bench."""
 
     def __init__(self, driver, socket=None, near="rncli0", far="rnsrv0"):
@@ -38,7 +38,7 @@ class Link:
         return self.socket is None or self.socket.exists()
 
     def clear(self):
-        """Removes the socket that a killed program left, before the next one listens."""
+        """Removes the socket that a killed program left, before the next program listens."""
         if self.socket is not None:
             self.socket.unlink(missing_ok=True)
 
@@ -77,7 +77,7 @@ class Testpmd(Program):
         return self.ask("")[1] != "0"
 
     def counted(self):
-        """Its counters. Only after it has received a frame."""
+        """testpmd's counters. Works only after it has received a frame."""
         frames, cycles, mhz = self.ask(r"[\s\S]*busy cycles=(\d+) .* at (\d+) MHz").groups()
         return {"frames": int(frames), "busy_ns": int(cycles) * 1000 / int(mhz)}
 

@@ -28,8 +28,8 @@ def cpu_s(pids):
 
 
 def sampled(commands, sample, *at_s):
-    """Runs clients side by side. Returns the JSON object that each prints, and for each time after
-    their start (time, sample())."""
+    """Runs clients side by side. Calls sample() at each time of at_s, counted from their start.
+    Returns the JSON object that each client prints, and a list of (time, sample)."""
     samples = []
     timers = [threading.Timer(s, lambda: samples.append((time.monotonic(), sample()))) for s in at_s]
     clients = [subprocess.Popen(c, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) for c in commands]
@@ -119,7 +119,7 @@ class Published(Server):
         return [self.process.pid]  # ip and taskset exec the server
 
     def busy_s(self):
-        """None: it does not poll, so it is busy for as long as it runs."""
+        """None: this server does not poll, so all its CPU time is busy time."""
         return None
 
 
