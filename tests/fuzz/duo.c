@@ -151,7 +151,7 @@ static void on_writable(void *app, struct rn_quic_stream *qs) {
 static void on_stream_closed(void *app, struct rn_quic_stream *qs) {
   struct duo_stream *st = rn_quic_stream_user(qs);
   (void)app;
-  if (st == NULL) /* refused: it was never ours */
+  if (st == NULL) /* the application refused this stream */
     return;
   CHECK(st->s == qs);
   st->s = NULL;
@@ -209,7 +209,7 @@ struct duo_stream *duo_open(struct duo_side *s, struct rn_quic_conn *c) {
 
 static void on_release(void *arg) {
   struct duo_ref *r = arg;
-  CHECK(r->used); /* once */
+  CHECK(r->used); /* released only once */
   r->used = false;
   memset(r->bytes, 0xee, sizeof(r->bytes));
 }
@@ -279,7 +279,7 @@ void duo_abort(struct duo_stream *st, bool reset, bool stop) {
 void duo_sign(struct duo_side *s, uint32_t which, bool fail) {
   if (s->job_count == 0)
     return;
-  /* Free the entry before the answer: the answer may bring the next request. */
+  /* Free the entry before answering, because the answer may cause the next request. */
   const uint32_t i = s->job_count - 1 - which % s->job_count;
   const struct duo_job j = s->jobs[i];
   s->job_count--;
@@ -350,7 +350,7 @@ void duo_start(struct duo *d) {
     s->params.wheel = &s->wheel;
     rn_wheel_init(&s->wheel, 0);
     CHECK(s->mem_bytes > 0);
-    /* Pages that are never touched cost nothing this way. */
+    /* With mmap, pages that are never touched cost nothing. */
     s->mem = mmap(NULL, s->mem_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     CHECK(s->mem != MAP_FAILED && rn_quic_init(s->mem, &s->params, &s->q) == RN_OK);
   }
@@ -366,8 +366,8 @@ static void check_empty(struct duo_side *s) {
     CHECK(s->conns[i] == NULL);
 }
 
-/* A datagram in flight may start a new connection after both sides have
- * closed. Its timers end it. */
+/* A datagram in flight may start a new connection after both sides have closed. That connection
+ * ends by its own timers. */
 static void let_end(struct duo *d) {
   for (uint8_t i = 0; i < DUO_SIDES; i++)
     rn_quic_close_all(d->sides[i].q, d->now_ns, 0);
@@ -421,7 +421,7 @@ static void sink_commit(void *ctx, const struct rn_path *path, uint8_t ecn, size
 void duo_tx(struct duo *d, uint8_t side) {
   const struct rn_quic_sink sink = { .reserve = sink_reserve, .commit = sink_commit, .ctx = d };
   uint32_t from = d->count;
-  /* Timers first, as in a turn of the lcore's loop: handshakes begin in them. */
+  /* Timers first, as in a turn of the lcore's loop, because handshakes begin in timers. */
   rn_wheel_fire(&d->sides[side].wheel, d->now_ns);
   rn_quic_tx(d->sides[side].q, d->now_ns, &sink);
   for (uint32_t i = from; i < d->count; i++)

@@ -58,7 +58,7 @@ struct duo_side {
   struct rn_addr addr;
   struct rn_rng rng;
   uint8_t idx;
-  struct rn_quic_conn *conns[DUO_CONNS]; /* those that became ready */
+  struct rn_quic_conn *conns[DUO_CONNS]; /* the connections that became ready */
   struct duo_stream streams[DUO_STREAMS];
   struct duo_ref refs[DUO_REFS];
   struct duo_job jobs[DUO_JOBS]; /* requests for signatures, not yet answered */
@@ -71,7 +71,7 @@ struct duo_side {
 
 struct duo {
   uint64_t now_ns;
-  bool honest; /* no attacker: what arrives must be what was written */
+  bool honest; /* no attacker: received bytes must equal written bytes */
   struct duo_side sides[DUO_SIDES];
   uint32_t count;
   struct duo_dgram dgrams[DUO_DGRAMS];
@@ -81,8 +81,8 @@ struct duo {
  * between prepare and start. */
 void duo_prepare(struct duo *d);
 void duo_start(struct duo *d);
-/* Ends both. gently: closes all connections, lets time pass until nothing may be left, and
- * checks that nothing is. */
+/* Ends both endpoints. If `gently`, first closes all connections, waits out all timeouts, and
+ * checks that nothing is left. */
 void duo_end(struct duo *d, bool gently);
 
 /* The client dials. */
@@ -105,14 +105,15 @@ struct rn_path duo_path_to(const struct duo *d, uint8_t side);
 
 /* The application. */
 struct duo_stream *duo_open(struct duo_side *s, struct rn_quic_conn *c);
-/* n bytes of the stream's pattern, in one, several or referenced pieces. */
+/* How duo_write writes n bytes of the stream's pattern: in one piece, in several, or by
+ * reference. */
 enum duo_write { DUO_WRITE, DUO_WRITEV, DUO_WRITE_REF };
 void duo_write(struct duo_side *s, struct duo_stream *st, enum duo_write how, size_t n, bool fin);
-/* Gives credit for all or half of the received bytes that have none yet. */
+/* Gives credit for all, or half, of the received bytes that are not credited yet. */
 void duo_consume(struct duo_stream *st, bool all);
 void duo_abort(struct duo_stream *st, bool reset, bool stop);
-/* Answers one of the requests for a signature that wait. which: 0: the newest. */
+/* Answers one of the waiting requests for a signature. which: 0 is the newest. */
 void duo_sign(struct duo_side *s, uint32_t which, bool fail);
 
-/* rn_quic_check of both. */
+/* Runs rn_quic_check on both endpoints. */
 void duo_check(const struct duo *d);

@@ -73,7 +73,7 @@ static int attacker_encrypt(uint8_t *dest, const ngtcp2_crypto_aead *aead,
   if (f->armed && f->armed_level == level && f->armed_at < plain_bytes) {
     size_t room = plain_bytes - f->armed_at;
     memcpy(changed + f->armed_at, f->armed_with, f->armed_bytes < room ? f->armed_bytes : room);
-    if (f->armed_bytes < room) /* the rest is no longer a frame: PADDING */
+    if (f->armed_bytes < room) /* the rest would be a broken frame: make it PADDING */
       memset(changed + f->armed_at + f->armed_bytes, 0, room - f->armed_bytes);
     f->armed = false;
   }
@@ -307,8 +307,8 @@ static uint8_t *put_length(uint8_t *p, size_t n) {
   return p;
 }
 
-/* Writes packet number, frames and tag at p, which is behind the length. Then protects the header.
- * first: where the packet starts. */
+/* Writes packet number, frames and tag at p, which is just after the length field. Then protects
+ * the header. first: where the packet starts. */
 static size_t seal(const struct forge_keys *k, uint8_t *first, uint8_t *p, uint64_t pn,
                    const uint8_t *frames, size_t n) {
   uint8_t nonce[RN_AEAD_IV_BYTES], mask[5], *number_at = p;

@@ -17,7 +17,7 @@ struct forge_keys {
   ngtcp2_crypto_aead_ctx aead;
   ngtcp2_crypto_cipher_ctx hp;
   uint8_t iv[RN_AEAD_IV_BYTES];
-  uint64_t last_pn; /* the last that the attacker sent or we forged */
+  uint64_t last_pn; /* the last packet number that the attacker sent or we forged */
   uint8_t key_phase;
 };
 
@@ -25,7 +25,7 @@ struct forge {
   struct duo *duo;
   uint8_t attacker; /* which side */
   struct forge_keys keys[FORGE_LEVELS];
-  uint64_t victim_pn[FORGE_LEVELS]; /* the last that the victim sent */
+  uint64_t victim_pn[FORGE_LEVELS]; /* the last packet number that the victim sent */
   uint8_t challenge[8];             /* the last PATH_CHALLENGE of the victim */
   uint8_t dcid[20], scid[20];       /* as the attacker uses them */
   size_t dcid_bytes, scid_bytes;
@@ -36,15 +36,16 @@ struct forge {
   uint8_t armed_with[FORGE_PACKET_MAX];
 };
 
-/* Watches both ends of d from now on. Call it before duo_connect; one forge at a time. */
+/* Watches both ends of d from now on. Call it before duo_connect. Only one forge may exist at a
+ * time. */
 void forge_watch(struct forge *f, struct duo *d, uint8_t attacker);
 
-/* Writes frames as the input describes them: 1 octet with their number, then each frame. Returns
- * their bytes, at most cap. */
+/* Writes frames as the input describes them: 1 octet for the count, then each frame. Returns the
+ * bytes written, at most cap. */
 size_t forge_frames(struct forge *f, struct fuzz_in *in, uint8_t level, uint8_t *out, size_t cap);
 
 /* Writes a packet with these frames, encrypted with the attacker's keys. 1 octet of flags from the
- * input changes its header and packet number. Returns its bytes; 0 without keys. */
+ * input changes its header and packet number. Returns its length; 0 if there are no keys. */
 size_t forge_packet(struct forge *f, struct fuzz_in *in, uint8_t level, const uint8_t *frames,
                     size_t frames_bytes, uint8_t *out, size_t cap);
 

@@ -1,4 +1,4 @@
-/* tests/fuzz/fuzz.h: what the targets share. */
+/* tests/fuzz/fuzz.h: helpers for all fuzz targets. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -68,8 +68,8 @@ static inline void fuzz_read_all(const void *p, size_t n) {
     sum = (uint8_t)(sum + ((const uint8_t *)p)[i]);
 }
 
-/* The length of the prefix to try after cut: all short ones and the last ones,
- * some of those between. */
+/* The prefix length to try after `cut`. Tries all short lengths, the last few, and some in
+ * between. */
 static inline size_t fuzz_next_cut(size_t cut, size_t n) {
   return cut < 64 || cut + 8 >= n ? cut + 1 : cut + (n - cut) / 8;
 }

@@ -70,7 +70,7 @@ static struct {
   void *map;
   struct rn_ring_rx down;
   struct rn_ring_tx up;
-  struct known known[KNOWN]; /* the last */
+  struct known known[KNOWN]; /* the most recent calls */
   uint32_t count;
 } app;
 
@@ -422,7 +422,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len) {
   close_place(1, &other);
   for (size_t i = 0; i < STREAMS; i++)
     close_stream(&streams[i]);
-  for (int i = 0; i < 40; i++) { /* waiting calls get their error, and the methods are removed */
+  for (int i = 0; i < 40; i++) { /* waiting calls fail, and the methods are removed */
     pass_time(10 * MS);
     one_turn();
   }

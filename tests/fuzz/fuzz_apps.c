@@ -51,7 +51,7 @@ static void hear(struct client *c) {
     c->answered++;
   }
   if (err != RN_ERR_AGAIN && c->fd >= 0) {
-    CHECK(c->answered <= c->asked + 1); /* one more message may say why it ended */
+    CHECK(c->answered <= c->asked + 1); /* one extra message may say why it was closed */
     close(c->fd);
     c->fd = -1;
   }
@@ -179,7 +179,7 @@ static void step(struct fuzz_in *in) {
   case 10:
     rn_apps_second(t.apps);
     break;
-  default: /* all is well for a while */
+  default: /* the data plane behaves well for a while */
     for (uint32_t i = 0; i < 8; i++) {
       map_one(RN_OK, 0);
       answer(i % FAKE_LCORES, RN_OK);

@@ -85,7 +85,7 @@ static void snapshot(struct fuzz_in *in) {
   CHECK(rn_worker_set_form(mem, sizeof(mem), ++f.version, how % 3, specs, n, &whole) == RN_OK);
   size_t bytes = whole->bytes;
   change(in, mem, bytes);
-  /* A block of its own: the sanitizer sees reads past it. */
+  /* An exact copy in its own block, so that the sanitizer sees reads past the end. */
   struct rn_worker_set *pool = mem_of(bytes);
   memcpy(pool, mem, bytes);
   uint64_t version = pool->version;

@@ -3,13 +3,13 @@
  *
  *   1 octet     bits 0, 1: how many members there is room for; bit 2: no indirect probes;
  *               bit 3: tombstones last 3 s; bit 4: seeds; bit 5: our id has 200 octets
- *   then steps  1 octet: the low half says what, the rest how; most are followed by octets
+ *   then steps  1 octet: low half: which step; high half: its variant; most steps read more octets
  *     0, 1      a request arrives (see talk below); 1: some of its octets are changed
  *     2, 3      an answer to one of our requests arrives; 3: some of its octets are changed
  *     4         an answer without bytes
  *     5         one of our requests fails
  *     6         all members that we pinged acknowledge
- *     7         time goes on to when something is due, and a bit further
+ *     7         time goes on until something is due, and a bit further
  *     8         time goes on by up to 2.5 s or 25 s, all at once
  *     9         time goes back
  *     10, 11    a tag is set; 11: unset
@@ -134,8 +134,8 @@ static void on_answer(void *app, uint64_t request, const uint8_t *msg, size_t le
   if (!r->kept)
     return;
   CHECK(m.seq == r->msg.seq);
-  /* Another node is named as the sender only when a PingReq asked us to ping it. A PingReq whose
-   * target is its own sender does not count. */
+  /* The Ack names another node as its sender only if a PingReq asked us to ping that node.
+   * Exception: the PingReq's target is the PingReq's own sender. */
   const size_t whole = r->msg.from.len;
   const bool for_sender =
       r->msg.to.len == whole && whole > 0 && memcmp(r->msg.to.p, r->msg.from.p, whole) == 0;
@@ -310,7 +310,7 @@ static void acknowledge_all(void) {
   }
 }
 
-/* ---- what the table may not do ---- */
+/* ---- invariants of the table ---- */
 
 static void remember(void) {
   world.before_count = 0;
@@ -328,8 +328,8 @@ static void remember(void) {
 
 static void compare(const struct memory *m) {
   const struct rn_member *who = rn_members_by_id(table(), text(m->id));
-  /* A member that was removed and came again is a new one. One message may have made it fail and
-   * removed it to make room. */
+  /* A member that was removed and added again is a new member. A single message may make a member
+   * Failed and evict it to make room. */
   if (who == NULL || m->alias || world.evicted != rn_members_stats(table())->evicted)
     return;
   CHECK(who->incarnation >= m->incarnation);
@@ -498,7 +498,7 @@ static void begin(uint8_t flags) {
   remember();
 }
 
-/* All open requests come to their end by time alone. */
+/* Lets time pass, which alone must end all open requests. */
 static void end(void) {
   for (uint32_t i = 0; i < 40; i++) {
     tick(rn_cluster_next_ns(world.c));

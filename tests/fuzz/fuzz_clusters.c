@@ -3,7 +3,7 @@
  * commands.
  *
  *   1 octet     bits 0, 1: 2..5 nodes; bit 2: they know each other at the beginning
- *   then steps  1 octet: the low half says what, the rest which; some are followed by octets
+ *   then steps  1 octet: low half: which step; high half: its variant; some steps read more octets
  *     0         one of the messages under way arrives
  *     1         a message is lost
  *     2         a message arrives with up to 3 octets changed
@@ -50,7 +50,7 @@ struct message {
   uint64_t at;
   uint32_t from, to; /* nodes */
   uint32_t life;     /* of `to` for an answer, of `from` for a request */
-  uint32_t id;       /* of the asker */
+  uint32_t id;       /* the request's id at the node that asked */
   size_t len;
   uint8_t bytes[RN_CLUSTER_MSG_MAX];
 };
@@ -100,7 +100,7 @@ static struct rn_member *view(uint32_t i, uint32_t k) {
 
 /* ---- the network ---- */
 
-/* Without room for another message, the oldest one is lost. */
+/* Puts a message on the network. If the network is full, the oldest message is lost. */
 static void send(struct message m) {
   if (world.flying == FLIGHT) {
     memmove(world.flight, world.flight + 1, (FLIGHT - 1) * sizeof(m));
@@ -250,7 +250,7 @@ static void tick_all(void) {
   }
 }
 
-/* The next time at which a node has something to do, limit_ns at most. */
+/* The next time at which a node has something to do, or limit_ns if that is earlier. */
 static uint64_t next_ns(uint64_t limit_ns) {
   for (uint32_t i = 0; i < world.count; i++) {
     const struct node *n = &world.nodes[i];

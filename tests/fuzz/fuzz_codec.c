@@ -130,7 +130,8 @@ static void new_token(struct fuzz_in *in) {
     return;
   }
   rn_token_new_make(token_codec(), issued_ns, &client, rnd, token);
-  bool changed = change(in, token, sizeof(token)) || (flags & 2) != 0; /* any port is accepted */
+  /* A changed port does not count: a token of NEW_TOKEN is valid from any port. */
+  bool changed = change(in, token, sizeof(token)) || (flags & 2) != 0;
   CHECK(rn_token_new_read(token_codec(), NOW_NS, LIFETIME_NS, &a, token, sizeof(token)) ==
         (changed ? RN_ERR_REFUSED : verdict(issued_ns)));
 }
@@ -196,7 +197,7 @@ static struct parts parts_of(struct fuzz_in *in) {
   return p;
 }
 
-/* Checks that a long header has this version and these IDs. Returns what is behind them. */
+/* Checks that a long header has this version and these IDs. Returns the position after the IDs. */
 static const uint8_t *long_header(const struct parts *p, uint8_t version, unsigned int dcid,
                                   unsigned int scid) {
   const struct rn_retry_cid *d = &p->ids[dcid], *s = &p->ids[scid];

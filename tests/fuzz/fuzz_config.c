@@ -1,5 +1,5 @@
-/* Any bytes as a configuration: either it is right and within its limits, or at least
- * one error says why not. */
+/* Any bytes as a configuration. Either the configuration is valid and within its limits, or at
+ * least one error says what is wrong. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 const char *__lsan_default_suppressions(void);
 
-/* libfyaml 0.8 loses the text of some quoted keys, at most a few KiB per file. */
+/* libfyaml 0.8 leaks the text of some quoted keys, at most a few KiB per file. */
 const char *__lsan_default_suppressions(void) { return "leak:libfyaml.so"; }
 
 static void check_errors(const struct rn_config_errors *errs) {
@@ -26,7 +26,7 @@ static void check_errors(const struct rn_config_errors *errs) {
   }
 }
 
-/* What the users of a configuration rely on. */
+/* Checks the properties that the users of a configuration rely on. */
 static void check_config(const struct rn_config *c) {
   char why[256];
   RN_ASSERT(rn_config_check(c, why, sizeof(why)) == RN_OK); /* as the data plane checks it */

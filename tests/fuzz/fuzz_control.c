@@ -61,7 +61,7 @@ static uv_loop_t loop;
 /* NULL in a build without sanitizers. */
 void __sanitizer_set_report_fd(void *fd) __attribute__((weak));
 
-/* Control logs to standard error: without this there are a million lines. */
+/* Standard error is saved here while it is silenced. Otherwise control logs a million lines. */
 static int kept_stderr;
 
 static void hush(bool on) { CHECK(dup2(on ? fileno(null) : kept_stderr, STDERR_FILENO) >= 0); }
@@ -156,7 +156,7 @@ static void begin_node(uint8_t *mem) {
   }
 }
 
-/* The same callback as rn_node_init sets; that one is static in node.c. */
+/* A copy of the callback that rn_node_init sets, which is static in node.c. */
 static uint64_t answered;
 static void on_signed(void *arg, const struct rn_sign_job *j) {
   const struct rn_msg_sign_rsp rsp = { .job = j->job, .status = j->status };
@@ -254,8 +254,8 @@ static void turn(unsigned int times) {
     uv_run(&loop, UV_RUN_NOWAIT);
 }
 
-/* One client asks. It gets one line of JSON, or nothing. It gets nothing if the lcores must help
- * and it leaves before they have answered. */
+/* One client sends a request, and gets one line of JSON or nothing. It gets nothing if the answer
+ * needs the lcores, and the client leaves before they have answered. */
 static void ask(struct fuzz_in *in, bool in_pieces) {
   static char got[1 << 20];
   size_t n, len = 0;
@@ -265,7 +265,7 @@ static void ask(struct fuzz_in *in, bool in_pieces) {
   CHECK(fd >= 0 && connect(fd, (struct sockaddr *)&admin_addr, admin_addr_bytes) == 0);
   for (size_t at = 0; at < n;) {
     size_t piece = in_pieces ? 1 + (n - at) / 3 : n;
-    if (send(fd, p + at, piece, MSG_NOSIGNAL) < 0) /* closed: the line has ended before */
+    if (send(fd, p + at, piece, MSG_NOSIGNAL) < 0) /* control closed after an earlier newline */
       break;
     at += piece;
     turn(in_pieces ? 3 : 1);
@@ -287,7 +287,8 @@ static void ask(struct fuzz_in *in, bool in_pieces) {
   yyjson_doc_free(doc);
 }
 
-/* Any message but ENDED, after which control makes a new region in other memory. */
+/* Sends control any message but ENDED. After ENDED control would make a new region in other
+ * memory. */
 static void hear_parent(struct fuzz_in *in) {
   struct rn_parent_msg m = { .type = fuzz_u8(in),
                              .arg = fuzz_u8(in),

@@ -1,6 +1,6 @@
 /* tests/fuzz/fuzz_endpoint.c: an endpoint whose peer has the right keys and does what it likes
  * with them (forge.h). The peer sends packets with any frames at any time, puts other frames into
- * its own packets before they are encrypted, and sends what needs no keys.
+ * its own packets before they are encrypted, and sends packets that need no keys.
  *
  *   1 octet     bit 0: the server attacks, else the client; bit 1: Retry; bit 2: BBR; bit 3: the
  *               victim gives no credit; bit 4: it refuses streams; bit 5: signatures wait; bit 6:

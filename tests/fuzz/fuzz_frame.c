@@ -16,8 +16,8 @@
 
 static const size_t limits[] = { 1, 16, 300, 65536, (size_t)1 << 30, SIZE_MAX };
 
-/* Where the items lay, and what stopped the reading: the end marker (RN_OK),
- * RN_ERR_SHORT or RN_ERR_TOOBIG. */
+/* The positions of the items, and why reading stopped: the end marker (RN_OK), RN_ERR_SHORT or
+ * RN_ERR_TOOBIG. */
 struct seen {
   size_t count, end, need;
   int err;
@@ -26,7 +26,7 @@ struct seen {
   } items[FRAMES_MAX];
 };
 
-/* Reads the length without lib/wire, which is what we test. */
+/* Reads the length without lib/wire, because lib/wire is under test. */
 static size_t length_at(const uint8_t *p) {
   return p[0] + 256u * p[1] + 65536u * p[2] + ((size_t)p[3] << 24);
 }
@@ -51,7 +51,7 @@ static int get(const uint8_t *buf, size_t len, size_t max, size_t *item_bytes, s
   return err;
 }
 
-/* Reads on from s->end until something stops it. */
+/* Reads frames from s->end on, until the end marker or an error. */
 static void read_frames(struct seen *s, const uint8_t *buf, size_t len, size_t max) {
   size_t item_bytes, used, need;
   for (;;) {

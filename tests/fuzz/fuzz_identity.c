@@ -12,7 +12,7 @@
 
 typedef const char text_of[RN_IDENTITY_TEXT_BYTES];
 
-/* The bytes of the part that begins here. */
+/* The length of the part that begins at s. */
 static size_t part_bytes(const char *s, char end) {
   size_t n = 0;
   while (s[n] != '\0' && s[n] != end)
@@ -46,7 +46,7 @@ static bool should_fit(const char *name, const char *pattern) {
   return strcmp(name, pattern) == 0;
 }
 
-/* Checks the names of id, and returns whether one of them should fit. */
+/* Checks the names of id. Returns whether any of them should fit the pattern. */
 static bool check_names(const struct rn_identity *id, text_of *pattern) {
   char same[RN_IDENTITY_TEXT_BYTES];
   bool any = false;

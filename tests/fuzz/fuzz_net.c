@@ -75,8 +75,8 @@ static void put_sum(uint8_t *at, uint64_t acc) {
   memcpy(at, &sum, sizeof(sum));
 }
 
-/* Corrects the checksums. The input cannot guess them, and the code behind their
- * check would never run. */
+/* Corrects the checksums. The fuzzer cannot guess them, so the code after their check would never
+ * run. */
 static void make_sums(uint8_t *frame, uint32_t len) {
   uint8_t *b = frame + RN_ETH_BYTES;
   uint32_t n = len > RN_ETH_BYTES ? len - RN_ETH_BYTES : 0;
@@ -117,7 +117,7 @@ static void one(const struct rn_net_if *nif, struct rn_neigh *t, struct rn_icmp 
   }
   if (kind == RN_NET_DROP)
     return;
-  /* The message alone: what follows it in the frame must not be read. */
+  /* Copy only the message, so that the sanitizer sees a read of the rest of the frame. */
   uint8_t *exact = exact_copy(d.data, d.len);
   d.data = exact;
   if (kind == RN_NET_ARP)

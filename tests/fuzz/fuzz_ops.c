@@ -11,10 +11,10 @@
  *     3         credit for received bytes; 4: keys are updated; 5: the connection is closed; 6: the
  *               client moves to another address; 7: a signature comes, or fails
  *     8         from now on: no credit by itself, no streams accepted, signatures wait
- *     9         both talk; 10: one sends; 11: one datagram arrives: the first or any other; 12: one
- *               is lost, or all
- *     13        one arrives twice; 14: time passes; 15: the configuration changes, or the client
- *               dials again
+ *     9         both sides talk; 10: one side sends; 11: one datagram arrives: the first or any
+ *               other; 12: one datagram is lost, or all
+ *     13        a datagram arrives twice; 14: time passes; 15: the configuration changes, or the
+ *               client dials again
  *
  * Checked at each step: rn_quic_check of both. Events come as quic.h says. What arrives is what
  * was written, in order (duo.c). At the end no connection, stream, segment, byte of the heap or
@@ -173,7 +173,7 @@ static void step(struct fuzz_in *in) {
     arrive(what, how & 0x80 ? fuzz_u8(in) : 0);
     break;
   }
-  if (what < 9 || what == 15) /* else duo.c has checked it */
+  if (what < 9 || what == 15) /* in the other steps duo.c has checked the endpoint */
     CHECK(rn_quic_check(s->q) == RN_OK);
 }
 

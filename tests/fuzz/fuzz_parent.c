@@ -3,9 +3,9 @@
  *   per request   1 octet type, 1 octet argument, 1 octet: bits 0-2: how many descriptors, bits
  *                 3-5: of which kind each is; and 1 octet that fills the rest
  *
- * Checked: each request gets one message as its answer, as its type asks. A file is opened only
- * when the configuration names it. What START brought is kept only if that start is allowed. No
- * descriptor is lost. */
+ * Checked: each request gets one answer, which fits the request's type. A file is opened only when
+ * the configuration names it. The descriptors of START are kept only if that start is allowed. No
+ * descriptor leaks. */
 #include "fuzz.h"
 
 #include <dirent.h>
@@ -30,7 +30,7 @@ static unsigned int open_fds(void) {
   return n;
 }
 
-/* rpcnetd logs what it refuses, to standard error. */
+/* Silences standard error, where rpcnetd logs each refused request. */
 static void hush(bool on) { CHECK(dup2(on ? null_fd : kept_stderr, STDERR_FILENO) >= 0); }
 
 static void begin(void) {

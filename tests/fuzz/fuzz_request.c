@@ -14,7 +14,7 @@
 
 static const size_t limits[] = { 24, 64, 1024, 65536, (size_t)1 << 30, SIZE_MAX };
 
-/* The result of one call, whose outputs were filled with a marker before. */
+/* The result of one call of the parser. The outputs are filled with a marker before the call. */
 struct result {
   int err;
   struct rn_wire_request r;
@@ -69,7 +69,7 @@ static void check_accepted(const uint8_t *buf, size_t len, size_t max) {
   CHECK(above.err == RN_ERR_TOOBIG);
 }
 
-/* With as many bytes as it asked for, the parser gets further. */
+/* Given as many bytes as it asked for, the parser must make progress. */
 static void check_short(const uint8_t *buf, size_t len, size_t max, size_t need) {
   if (need - len > 65536)
     return;

@@ -81,7 +81,7 @@ static void check_accepted(const uint8_t *buf, size_t len, size_t max) {
   CHECK(above.err == RN_ERR_TOOBIG);
 }
 
-/* With as many bytes as it asked for, the parser gets further. */
+/* Given as many bytes as it asked for, the parser must make progress. */
 static void check_short(const uint8_t *buf, size_t len, size_t max, size_t need) {
   if (need - len > 65536)
     return;

@@ -41,14 +41,15 @@ struct sent {
 struct world {
   struct rn_ring_size size;
   size_t bytes;
-  uint8_t *mem, *before; /* the ring; its copy from before the call */
+  uint8_t *mem, *before; /* the ring; a copy made before the call */
   struct rn_ring_tx tx;
   struct rn_ring_rx rx;
   bool tx_ok, rx_ok, honest;
   enum rn_msg_dir dir;
   struct sent sent[SLOTS_MAX];
   uint32_t sent_count;
-  uint32_t given_back; /* of sent_count: taken; they come again after an attach */
+  /* Entries of sent[] that were taken but not given back yet. They come again after an attach. */
+  uint32_t given_back;
   uint8_t number;
   uint32_t taken_since_write;
 };
@@ -64,8 +65,8 @@ static struct rn_ring_slot *slot(struct world *w, uint64_t pos) {
 
 static void note(struct world *w) { memcpy(w->before, w->mem, w->bytes); }
 
-/* The call may have changed [from, from + n). Bytes outside of all such
- * places must be unchanged. */
+/* Allows the call to have changed [from, from + n). All bytes outside such ranges must be
+ * unchanged. */
 static void may_change(struct world *w, const void *from, size_t n) {
   size_t at = (size_t)((const uint8_t *)from - w->mem);
   memcpy(w->before + at, w->mem + at, n);
@@ -146,7 +147,7 @@ static void push(struct world *w, struct fuzz_in *in) {
 
 /* ---- the consumer ---- */
 
-/* Checks m against its declaration, with tables made here and not those of lib/ring. */
+/* Checks m against its declaration. Uses its own tables, not those of lib/ring. */
 static void check_declared(const struct world *w, const struct rn_msg *m) {
   static const struct {
     enum rn_msg_dir dir;
@@ -265,7 +266,7 @@ static void wrote(struct world *w) {
 static void write_slot(struct world *w, struct fuzz_in *in) {
   struct rn_ring_slot *s = slot(w, w->rx.tail);
   s->len = (uint32_t)fuzz_le(in, 2);
-  if (s->len >= 0x8000) /* long ones: near 2^32 */
+  if (s->len >= 0x8000) /* long lengths become values near 2^32 */
     s->len |= 0xffff0000u;
   s->type = fuzz_u8(in);
   s->flags = fuzz_u8(in) % 4;

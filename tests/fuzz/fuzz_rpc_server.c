@@ -33,7 +33,7 @@
 #define BODY_BYTES  65536u
 #define METHODS_MAX 16u
 #define MS          UINT64_C(1000000)
-#define BULK_BYTES  20000u /* a large answer that is not the params */
+#define BULK_BYTES  20000u /* a large answer that is not an echo */
 #define PUSHES      5u
 #define ROUNDS_MAX  100000
 
@@ -43,7 +43,7 @@ static struct rn_quic_stream streams[STREAMS];
 
 /* ---- handlers ---- */
 
-/* In a call's scratch. */
+/* A handler's state, kept in the call's scratch memory. */
 struct work {
   bool live, ended, stalled;
   uint32_t items;
@@ -77,7 +77,7 @@ static struct work *work_of(struct rn_call *c) {
   return w;
 }
 
-/* Call it before the call is answered: nothing of the call may be touched after that. */
+/* Call this before answering: after the answer the call must not be touched. */
 static void finish(struct rn_call *c) {
   work_of(c)->live = false;
   CHECK(live_calls-- > 0);
@@ -169,7 +169,7 @@ static int stream_fails(struct rn_call *c, const uint8_t *data, size_t len) {
   return RN_OK;
 }
 
-/* Ends some time after its peer's end. Nothing may come to it in between. */
+/* This method ends some time after the peer's end. No item may arrive in between. */
 static int slow_item(struct rn_call *c, const uint8_t *data, size_t len) {
   CHECK(!work_of(c)->ended && data != NULL && len > 0);
   return RN_OK;
@@ -187,7 +187,7 @@ static void slow_timer(struct rn_call *c) {
   rn_call_end(c);
 }
 
-/* Sends items of its own, whatever comes. */
+/* Sends its own items, whatever the peer sends. */
 static void push_some(struct rn_call *c) {
   static const uint8_t item[100] = { 'p' };
   struct work *w = work_of(c);
@@ -488,7 +488,7 @@ static void run_out(void) {
   CHECK(st->read_timeouts + st->item_timeouts == late);
 }
 
-/* Reads the complete frame at *at and moves *at behind it. False when there is none. */
+/* Reads the complete frame at *at and moves *at past it. False when there is no complete frame. */
 static bool next_frame(const struct bytes *b, size_t *at, const uint8_t **item, size_t *bytes) {
   size_t used, need;
   if (rn_wire_frame_get(b->p + *at, b->len - *at, SIZE_MAX, item, bytes, &used, &need) != RN_OK)
@@ -505,7 +505,7 @@ static void check_unary_answer(const struct rn_quic_stream *s) {
   CHECK(used == s->out.len && a.id == rn_wire_u64(s->in.p));
   CHECK((a.result != NULL) != (a.error != NULL));
   if (rn_wire_request_get(s->in.p, s->in.len, SIZE_MAX, &r, &used, &need) != RN_OK)
-    return; /* too large: it got an error before all of it was there */
+    return; /* too large: the request was refused before it was complete */
   method_bytes = r.method_bytes;
   bool is_echo = (method_bytes == 4 && memcmp(r.method, "echo", 4) == 0) ||
                  (method_bytes == 5 && memcmp(r.method, "later", 5) == 0);

@@ -1,4 +1,4 @@
-/* tests/fuzz/fuzz_swim.c: gossip from anyone. The input is one message, and bytes behind it.
+/* tests/fuzz/fuzz_swim.c: gossip from anyone. The input is one message, then any bytes.
  *
  * Checked: an accepted message gives the updates and tags that it announces, all inside the
  * bytes. All text is UTF-8 and within its limit. Written again it gives the same bytes, which

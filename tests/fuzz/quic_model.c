@@ -2,7 +2,7 @@
 #include "quic_model.h"
 #include "fuzz.h"
 
-#define SMALL_LAST 224u /* up to this many bytes with FIN are accepted by a full queue */
+#define SMALL_LAST 224u /* a full queue still accepts this many bytes with FIN */
 
 void model_put(struct bytes *b, const void *data, size_t len) {
   if (b->len + len > b->cap) {

@@ -1,8 +1,8 @@
-/* tests/fuzz/quic_model.h: a model of the parts of lib/quic that lib/rpc needs. A stream keeps
- * what it received and what the server wrote, and refuses what does not fit its queue. The
- * model ends the process where the contract is broken: credit for bytes that never came, a
- * call for a closed stream, changes to bytes that were given by reference. It calls no events;
- * the fuzz target does. */
+/* tests/fuzz/quic_model.h: a model of the parts of lib/quic that lib/rpc needs. A stream keeps the
+ * bytes that it received and those that the server wrote. It refuses writes that do not fit its
+ * queue. The model aborts when the contract is broken: credit for bytes that never came, a call for
+ * a closed stream, changes to bytes that were given by reference. The fuzz target calls the event
+ * callbacks; the model does not. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -10,11 +10,11 @@
 
 #include "quic/quic.h"
 
-#define MODEL_REFS 64u /* per stream; beyond them there are no send buffers */
+#define MODEL_REFS 64u /* per stream; one more write by reference gives RN_ERR_AGAIN */
 
 struct rn_quic {
   struct rn_wheel wheel;
-  size_t queue_bytes; /* per stream; a write beyond them gives RN_ERR_AGAIN */
+  size_t queue_bytes; /* per stream; a write beyond this gives RN_ERR_AGAIN */
 };
 
 struct rn_quic_conn {
@@ -31,7 +31,7 @@ struct rn_quic_stream {
   const struct rn_quic_stream_events *ev;
   void *owner, *user;
   struct bytes in;  /* given to the server */
-  struct bytes out; /* written by it */
+  struct bytes out; /* written by the server */
   size_t credited, queued;
   bool open, rx_done, rx_reset, stop_sent, fin_said, reset_said, peer_stopped, want_writable;
   size_t ref_count;

@@ -42,7 +42,7 @@ static void run_file(uint8_t *data, size_t len, struct rn_rng *rng, unsigned int
     /* Any byte, or one from elsewhere in the file, so that text can stay text. */
     data[at] = i % 2 == 0 ? (uint8_t)rn_rng_next(rng) : data[rn_rng_next(rng) % len];
     run_one(data, len);
-    if (i % 4 != 0) /* some changes add up */
+    if (i % 4 != 0) /* every fourth change stays, so that changes add up */
       data[at] = kept;
   }
 }
