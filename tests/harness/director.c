@@ -8,7 +8,7 @@
 
 #include "util/err.h"
 
-/* ---- events: of connections to their pool, of clients' streams to the server ---- */
+/* ---- events: a connection's go to its pool, a client stream's to the server ---- */
 
 static void note(struct director *d, const char *what, int64_t id, uint64_t value) {
   if (d->net != NULL)
@@ -302,7 +302,7 @@ void director_stop(struct director *d) {
     region_free(d->mem[i], d->mem_bytes[i]);
 }
 
-/* ---- what is left ---- */
+/* ---- leaks ---- */
 
 static bool zero(const char *what, uint64_t value) {
   if (value != 0)

@@ -25,7 +25,8 @@ struct director_route {
   struct rn_forward_route r; /* all but r.cfg */
 };
 
-/* A method whose calls go to all workers that are there. Their names are "w-0" and so on. */
+/* A method whose calls go to all workers with `there` set. The workers' names are "w-0" and so
+ * on. */
 struct director_fan {
   const char *method; /* NULL: no such method, and no fan-out */
   struct rn_config_route cfg;
@@ -42,7 +43,7 @@ struct director {
   struct rn_rpc_server_config server_config;
   struct rn_pool_params pool_params;
   struct rn_forward_params forward_params;
-  struct director_worker workers[DIRECTOR_WORKERS]; /* up to the first without an address */
+  struct director_worker workers[DIRECTOR_WORKERS]; /* ends at the first without an address */
   struct director_route routes[DIRECTOR_ROUTES];
   struct director_fan fan;
   uint32_t next;                 /* worker to look at first */
@@ -63,11 +64,12 @@ struct director {
 
 /* Sets the defaults: no workers, no routes, no limit of retries. */
 void director_prepare(struct director *d, const struct pki *pki, uint64_t seed);
-/* tls: as a server; client_tls: as a client. Both stay the caller's. net: as for rpc_peer_start. */
+/* tls: the director's context as a server; client_tls: as a client. The caller still owns both.
+ * net: as for rpc_peer_start. */
 void director_start(struct director *d, struct rn_quic_tls *tls, struct rn_quic_tls *client_tls,
                     struct net *net, const struct rn_addr *addr);
 void director_stop(struct director *d);
 /* True if nothing is in flight and every try has ended. Prints on stderr what is left. */
 bool director_is_quiet(const struct director *d);
-/* True if every pool has all it had at the start. The connections must be gone before. */
+/* True if every pool is as full as at the start. All connections must have ended first. */
 bool director_is_clean(const struct director *d);

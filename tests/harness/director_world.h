@@ -4,7 +4,7 @@
 #include "harness/director.h"
 #include "harness/rpc_peer.h"
 
-/* What all endpoints of a world need for TLS. Several worlds may share one. */
+/* The certificate and TLS contexts for all endpoints of a world. Several worlds may share them. */
 struct world_keys {
   struct pki *pki;
   struct rn_quic_tls *accept, *dial; /* contexts of a server and of a client */
@@ -22,18 +22,18 @@ struct director_world {
   struct rn_quic_conn *conn; /* the client's */
 };
 
-/* 10.0.0.LAST. The client has 1, the director 2, the workers have 11 and so on. */
+/* 10.0.0.LAST. The client has 1, the director 2, the workers 11, 12 and so on. */
 struct rn_addr world_addr(unsigned int last, uint16_t port);
 
 /* Sets the defaults. The director may choose each of its workers, at most DIRECTOR_WORKERS, but has
  * no route. Peers and routes may be changed before director_world_start. */
 void director_world_prepare(struct director_world *w, const struct world_keys *keys,
                             uint32_t workers, uint64_t seed);
-/* Starts all endpoints, whose links are as `link`, and connects the client. False if this takes
+/* Starts all endpoints, each with a copy of `link`, and connects the client. False if this takes
  * longer than limit_ns. */
 bool director_world_start(struct director_world *w, const struct net_link *link, uint64_t limit_ns);
-/* Waits until all calls have ended, then closes the connections. Returns what is left over
- * anywhere, or has not ended in calls_ns or conns_ns; NULL: nothing. */
+/* Waits up to calls_ns until all calls have ended. Then closes the connections, and waits up to
+ * conns_ns for their end. Returns a text that names anything left over; NULL: nothing is left. */
 const char *director_world_end(struct director_world *w, uint64_t calls_ns, uint64_t conns_ns);
 /* For a failed test: prints the transcript, and how many streams each endpoint has. */
 void director_world_print(const struct director_world *w);

@@ -15,18 +15,18 @@ struct farm_config {
   double slow;         /* worker 0 takes this many times as long */
   uint64_t wire_ns;    /* one way */
   double load;         /* calls offered, as a share of what all workers together can do; below 1 */
-  double seconds;      /* measured time; a tenth of it more before, to warm up */
+  double seconds;      /* measured time; a warm-up of a tenth of this comes first */
   uint64_t seed;
 };
 
 struct farm_result {
   double capacity_per_s, offered_per_s;
   double answered_per_s; /* within the time measured */
-  /* Of the calls that came in the measured time, whenever they were answered. */
+  /* Latency of the calls that arrived in the measured time, even if they were answered later. */
   double p50_ms, p99_ms;
   double slow_share; /* share of these calls that went to worker 0 */
 };
 
-/* Five workers of 1 ms, one lcore, 50 us of wire, 20 s. */
+/* Five workers that take 1 ms for a call, one lcore, 50 us on the wire, 20 s. */
 struct farm_config farm_defaults(const struct rn_bal_strategy *strategy);
 struct farm_result farm_run(const struct farm_config *cfg);

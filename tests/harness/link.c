@@ -27,10 +27,10 @@ static bool in_bits(const struct net_link *l) {
   return i < l->loss_bits_count && (l->loss_bits[i / 8] >> (i % 8) & 1) != 0;
 }
 
-/* When a datagram of len bytes leaves the bottleneck, or UINT64_MAX: it was full. */
+/* When a datagram of len bytes leaves the bottleneck. UINT64_MAX: the bottleneck was full. */
 static uint64_t pass(struct net_bottleneck *b, uint64_t now_ns, uint32_t len) {
   uint64_t *left_ns = &b->left_ns[b->taken % b->packets];
-  if (*left_ns > now_ns) /* the one taken `packets` before is still in */
+  if (*left_ns > now_ns) /* full: the oldest of the last `packets` is still queued */
     return UINT64_MAX;
   const uint64_t last_ns = b->taken > 0 ? b->left_ns[(b->taken - 1) % b->packets] : 0;
   b->taken++;

@@ -15,12 +15,12 @@ struct net_hole {
   uint64_t from_ns, until_ns;
 };
 
-/* The slowest part of a path, and the queue before it. Links that share one compete for its
- * rate. */
+/* The slowest part of a path, and the queue in front of it. Links that share a bottleneck compete
+ * for its rate. */
 struct net_bottleneck {
   uint64_t rate_bytes_s;
-  uint32_t packets; /* that it holds, 1..BOTTLENECK_MOST: further ones are lost */
-  /* Kept by link.c: how many it took, and when each of the last ones left. */
+  uint32_t packets; /* queue length, 1..BOTTLENECK_MOST; further datagrams are lost */
+  /* Kept by link.c: how many datagrams it took, and when each of the last `packets` leaves. */
   uint64_t taken, left_ns[BOTTLENECK_MOST];
 };
 
@@ -28,7 +28,7 @@ struct net_bottleneck {
  * of this link from 0. */
 struct net_link {
   uint64_t delay_ns;
-  uint64_t jitter_ns;                /* uniform on top of delay_ns: reorders */
+  uint64_t jitter_ns;                /* uniform, added to delay_ns; causes reordering */
   uint64_t rate_bytes_s;             /* 0: no limit */
   uint64_t queue_ns;                 /* with a rate: datagrams that would wait longer are lost */
   struct net_bottleneck *bottleneck; /* the caller's; NULL: there is none */
@@ -39,11 +39,11 @@ struct net_link {
   struct net_hole holes[4];
   const uint8_t *loss_bits; /* exact: bit i set loses datagram i */
   uint64_t loss_bits_count;
-  const char *fate;                    /* exact: fate[i] of datagram i, a verdict; '.': on time */
+  const char *fate;                    /* exact: fate[i] is datagram i's verdict; '.': on time */
   uint64_t sent, lost, bytes, free_ns; /* kept by link.c */
 };
 
-/* What happened, as one letter, in transcripts and in net_link.fate. */
+/* What happened to a datagram, as one letter. Used in transcripts and in net_link.fate. */
 enum verdict {
   LINK_ON_TIME = '>',
   LINK_LOST = 'x',

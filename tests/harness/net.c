@@ -192,7 +192,7 @@ static void sink_commit(void *ctx, const struct rn_path *path, uint8_t ecn, size
     f->path.remote.port = from->open_port;
   if (from->open_ip != 0)
     f->path.remote.ip[3] = from->open_ip;
-  if (f->to != NULL && f->to->nat) { /* inside the NAT nothing has changed */
+  if (f->to != NULL && f->to->nat) { /* behind the NAT the host still sees its own address */
     f->path.local = f->to->addr;
     f->path.local.port = f->to->own_port;
   }
@@ -289,8 +289,8 @@ static bool run(struct net *n, uint64_t until_ns, bool (*done)(void *arg), void 
     receive_due(n);
     for (uint32_t i = 0; i < n->host_count; i++)
       fire_due(n, &n->hosts[i]);
-    /* A timer wheel works in ticks: without this an expiry within the current tick
-     * would not move time. */
+    /* Move time on a little. A timer wheel works in ticks, so an expiry within the current tick
+     * would otherwise stop the clock. */
     if (n->heap_count == 0 || n->heap[0]->at_ns > n->now_ns)
       n->now_ns += 1000;
   }
@@ -298,7 +298,7 @@ static bool run(struct net *n, uint64_t until_ns, bool (*done)(void *arg), void 
 
 bool net_run(struct net *n, uint64_t until_ns, bool (*done)(void *arg), void *arg) {
   const bool is_done = run(n, until_ns, done, arg);
-  /* For the calls that the caller makes next. */
+  /* Set the wheels' time, for the functions that the caller calls next. */
   for (uint32_t i = 0; i < n->host_count; i++)
     rn_wheel_set_now(rn_quic_wheel(n->hosts[i].q), n->now_ns);
   return is_done;

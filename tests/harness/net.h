@@ -15,7 +15,7 @@
 /* A module on top of an endpoint, such as RPC, with invariants of its own. Its timers are on
  * the endpoint's wheel. */
 struct net_layer {
-  /* Called after each step. False: an invariant is broken, and check has explained it on stderr.
+  /* Called after each step. Returns false if an invariant is broken, and explains it on stderr.
    * NULL: there are no invariants. */
   bool (*check)(void *ctx);
   void *ctx;
@@ -45,24 +45,24 @@ struct rn_rng *net_rng(struct net *n);
 /* Adds a host with this endpoint and address. Its link starts perfect. */
 struct net_host *net_add(struct net *n, struct rn_quic *q, const struct rn_addr *addr);
 /* A NAT gives the host another port, and another IPv4 address if new_ip. Datagrams sent to the old
- * one from now on are lost; those already in flight arrive. */
+ * address from now on are lost; those already in flight arrive. */
 void net_rebind(struct net *n, struct net_host *h, bool new_ip);
 /* Sends and receives until until_ns, or until done(arg) is true. Returns whether done(arg) was
  * true. Checks the invariants after every step: if one is broken, prints the transcript and
  * aborts. */
 bool net_run(struct net *n, uint64_t until_ns, bool (*done)(void *arg), void *arg);
-/* For benches: checks no invariants from now on, which takes most of the time. */
+/* For benches: stops checking the invariants. The checks take most of a run's time. */
 void net_unchecked(struct net *n);
 
-/* The host whose endpoint or layer is being called by the simulation. NULL: none, as during
- * the caller's own calls. */
+/* The host whose endpoint or layer the simulation is calling now. NULL: no host, as during the
+ * test's own calls. */
 const struct net_host *net_at_work(const struct net *n);
 
 /* Adds a line to the transcript (transcript.h). h: NULL for the whole simulation. */
 void net_event(struct net *n, const struct net_host *h, const char *what, int64_t id,
                uint64_t value);
-/* Sets the command that runs this simulation again, which is printed with the transcript. It is
- * copied and cut at 255 characters. */
+/* Sets the command that runs this simulation again. It is printed with the transcript. The text is
+ * copied, and cut at 255 characters. */
 void net_set_replay(struct net *n, const char *command);
 /* For a failed test: prints the last lines of the transcript, newest last, and the command that
  * runs the simulation again. */

@@ -26,7 +26,7 @@ def check(condition, why):
 
 def until(ready, limit_s, what, every_s=0.05):
     """Waits until ready() is true. Returns its value, and the seconds that this took. what: text
-    for the error, or a function that makes it then."""
+    for the error, or a function that returns the text."""
     start = time.monotonic()
     while True:
         value = ready()
@@ -46,7 +46,7 @@ def run(*command, **options):
 
 
 class Namespace:
-    """A network namespace. enter: the beginning of a command that runs in it."""
+    """A network namespace. enter: the prefix that runs a command in the namespace."""
 
     def __init__(self):
         self.holder = subprocess.Popen(["unshare", "-n", "sleep", "7200"])
@@ -82,7 +82,8 @@ class Place(Namespace):
         self.ip("link set lo up", "link set eth0 up", f"address add {self.ip4}/16 dev eth0", f"address add {self.ip6}/64 dev eth0 nodad")
 
     def cut(self):
-        """From now on no frame gets in or out. The place is not told."""
+        """From now on no frame gets in or out. The interface stays up, so programs here are not
+        told."""
         self.bridge.ip(f"link set {self.port} nomaster")
 
     def mend(self):
@@ -177,7 +178,7 @@ class Node:
         self.wait_ready()
 
     def log(self):
-        """What the node has said since its last start."""
+        """The node's log since its last start."""
         with open(self.log_path, encoding="utf-8", errors="replace") as f:
             f.seek(self.log_start)
             return f.read()
@@ -245,7 +246,7 @@ class Node:
         return {m["id"]: m for m in self.ask("members")["members"]}
 
     def sees(self, other, state):
-        """Whether the other is in this state for this node. False while it does not answer."""
+        """Whether this node sees `other` in this state. False while this node does not answer."""
         return any(m["id"] == other.id and m["state"] == state for m in self.try_ask("members").get("members", []))
 
     def counters(self):

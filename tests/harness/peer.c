@@ -125,7 +125,7 @@ void peer_prepare(struct peer *p, const struct pki *pki, uint64_t seed) {
                 .cc = RN_QUIC_CC_CUBIC,
                 .retry = RN_QUIC_RETRY_NEVER,
                 .idle_timeout_ns = 30000000000u,
-                .pack_after_ns = 100000000, /* often, because it must not be noticed */
+                .pack_after_ns = 100000000, /* short: packing must never change behaviour */
                 .handshake_timeout_ns = 10000000000u,
                 .max_ack_delay_ns = 25000000,
                 .conn_window = 1u << 20,
@@ -146,8 +146,8 @@ void peer_prepare(struct peer *p, const struct pki *pki, uint64_t seed) {
 
 /* ---- memory ---- */
 
-/* mmap: only pages that are touched cost time. The protected page behind the end
- * catches writes past it. */
+/* Regions come from mmap, so only touched pages cost time. A protected page after the end catches
+ * writes past it. */
 static size_t region_pages(size_t bytes) {
   size_t page = (size_t)sysconf(_SC_PAGESIZE);
   return (bytes + page - 1) / page * page;

@@ -19,14 +19,15 @@ struct peer {
   const struct pki *pki;
   struct rn_rng rng;
   /* what the application does */
-  bool echo;       /* send back what comes, FIN with FIN */
-  bool defer_sign; /* keep the request in sign_*, the test answers */
+  bool echo;       /* sends back all stream data, and FIN after FIN */
+  bool defer_sign; /* keeps the request in sign_*; the test answers it */
   bool refuse_sign;
-  bool no_credit; /* never consume */
+  bool no_credit; /* never gives flow control credit */
   /* what it saw */
-  struct rn_quic_conn *conn; /* the last that became ready */
+  struct rn_quic_conn *conn; /* the last connection that became ready */
   uint32_t ready, closed, streams_open, streams_closed, resets, stops, writables, available;
-  /* hash: FNV over all stream data in order of arrival. One per stream would need state. */
+  /* hash: FNV over the data of all streams, in order of arrival. A hash for each stream would need
+   * more state. */
   uint64_t bytes, fins, hash;
   struct rn_quic_close why;
   uint64_t sign_job;
@@ -36,15 +37,15 @@ struct peer {
   uint32_t foreign;
 };
 
-/* Defaults: server when pki is given, 64 connections, 256 streams each, windows of 1 MiB,
- * idle 30 s. Change p->params before peer_start. ca: the certificate the client trusts;
- * NULL: it trusts any. */
+/* peer_prepare sets the defaults: a server if pki is given, 64 connections, 256 streams each,
+ * windows of 1 MiB, idle timeout 30 s. Change p->params before peer_start. ca: the certificate that
+ * the client trusts; NULL: it trusts any. */
 void peer_prepare(struct peer *p, const struct pki *pki, uint64_t seed);
 void peer_start(struct peer *p, const struct pki *ca,
                 const struct rn_quic_tls_config *tls_override);
 void peer_stop(struct peer *p);
-/* peer_start in two steps, for many peers with one TLS context, which stays the caller's.
- * own: NULL for a client. */
+/* peer_start in two steps, so that many peers can share one TLS context. The caller still owns the
+ * context. own: NULL for a client. */
 struct rn_quic_tls *peer_tls(const struct pki *own, const struct pki *ca,
                              const struct rn_quic_tls_config *tls_override);
 void peer_start_with(struct peer *p, struct rn_quic_tls *tls);

@@ -70,8 +70,8 @@ size_t published_round(struct published *p, uint8_t *out, size_t cap, struct rn_
   return put(p, RN_SWIM_PING, text(""), p->seq++, out, cap);
 }
 
-/* The last update wins unless its incarnation is lower, whichever node sent it and
- * whichever member it is about. */
+/* The last update wins unless its incarnation is lower. It does not matter which node sent the
+ * update, or which member it is about. */
 static void apply(struct published *p, const struct rn_swim_update *u) {
   uint32_t i = find(p, u->node_id);
   if (i == p->count)

@@ -26,9 +26,9 @@ const char *scarce_name(enum scarce_pool pool) { return names[pool]; }
 /* ---- OpenSSL ---- */
 
 /* OpenSSL has one allocator for the whole process. So we refuse its allocations only while the
- * client's endpoint is at work. We do not refuse them while the client dials, nor at the server,
- * which does the same when it accepts. SSL_set_connect_state and SSL_set_accept_state of OpenSSL
- * 3.5 cannot report a failure, and use what they could not allocate. */
+ * client's endpoint is at work. We do not refuse them while the client dials, nor at the server.
+ * Dialling calls SSL_set_connect_state, and accepting SSL_set_accept_state. In OpenSSL 3.5 these
+ * cannot report a failure, and use the memory that they could not allocate. */
 static struct rn_refusals tls;
 static const struct rpc_peer *tls_of;
 
@@ -58,7 +58,7 @@ void scarce_setup(void) {
 
 /* ---- pools ---- */
 
-/* Whether it is a pool of the endpoint; *out: which. */
+/* Whether `pool` belongs to the QUIC endpoint. If so, *out is the endpoint's name for it. */
 static bool is_quics(enum scarce_pool pool, enum rn_quic_pool *out) {
   static const enum rn_quic_pool of[SCARCE_CALLS] = {
     [SCARCE_STREAMS] = RN_QUIC_POOL_STREAMS,
@@ -144,7 +144,7 @@ uint64_t scarce_counted(const struct rpc_peer *p, enum scarce_pool pool) {
   case SCARCE_CALLS:
   case SCARCE_BODIES:
     return counted_rpc(p, pool);
-  case SCARCE_TLS: /* the system's memory, not ours: a handshake fails, no counter moves */
+  case SCARCE_TLS: /* the system's memory: a handshake fails, but nothing is counted */
   case SCARCE_POOLS:
     return 0;
   case SCARCE_ALL:
@@ -159,7 +159,7 @@ bool scarce_is_used(enum scarce_pool pool, bool server) {
   switch (pool) {
   case SCARCE_INITIALS:
     return server;
-  case SCARCE_RESET_TOKENS: /* a server gives one with its first connection ID, a client cannot */
+  case SCARCE_RESET_TOKENS: /* a server gives a token with its first ID; a client cannot */
   case SCARCE_TLS:
     return !server;
   default:

@@ -1,4 +1,5 @@
-/* tests/harness/scarce.h: an RPC endpoint with one pool that refuses every n-th take. */
+/* tests/harness/scarce.h: an RPC endpoint with one pool that refuses every n-th take
+ * (allocation). */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>
@@ -30,5 +31,5 @@ void scarce_setup(void);
 void scarce_begin(struct rpc_peer *p, enum scarce_pool pool, uint32_t n);
 /* Ends the refusals. Returns how many takes were refused since scarce_begin. */
 uint64_t scarce_end(struct rpc_peer *p, enum scarce_pool pool);
-/* Refused takes by the endpoint's own counters; 0 for TLS, which has none. */
+/* Refused takes, according to the endpoint's own counters. 0 for TLS, which has no counter. */
 uint64_t scarce_counted(const struct rpc_peer *p, enum scarce_pool pool);

@@ -17,7 +17,7 @@
 enum kind { TICK, REQUEST, ANSWER };
 
 struct event {
-  uint64_t at, order; /* order: among events at the same time */
+  uint64_t at, order; /* order: breaks ties between events at the same time */
   enum kind kind;
   uint32_t node, life; /* the node, and which of its processes */
   uint32_t from, from_life, id;
@@ -31,11 +31,12 @@ struct node {
   uint32_t life;
   bool frozen;
   uint64_t slow_ns, tick_ns, ahead_ns, bytes, messages;
-  struct event *waiting; /* while frozen, in order */
+  struct event *waiting; /* events held back while frozen, in order */
   uint32_t waiting_count, waiting_room;
 };
 
-/* The node that an answer goes to. In an unused entry, id is the next unused one. */
+/* An open request: the node that the answer goes to. In an unused entry, id is the index of the
+ * next unused entry. */
 struct request {
   uint32_t from, from_life, id;
 };
@@ -50,7 +51,7 @@ struct swarm {
   struct rn_rng rng;
   uint64_t now, order;
   struct node *nodes;
-  uint8_t *cuts; /* from * nodes + to */
+  uint8_t *cuts; /* index: from * nodes + to */
   struct event *heap;
   uint32_t count, room;
   struct request *requests;
@@ -237,7 +238,7 @@ void swarm_start(struct swarm *s, uint32_t i, const uint32_t *seeds, uint32_t se
                                        .incarnation = 1 + s->now / SWARM_MS,
                                        .tags = { .buf = tags, .len = w.len, .left = 1 } };
   cfg.capacity = s->cfg.nodes < 16 ? 16 : s->cfg.nodes + s->cfg.nodes / 4;
-  cfg.open = true; /* as where cluster.peers is empty */
+  cfg.open = true; /* as with an empty cluster.peers */
   if (s->cfg.suspicion_multiplier != 0)
     cfg.suspicion_multiplier = s->cfg.suspicion_multiplier;
   reset_node(s, i);
@@ -372,7 +373,7 @@ void swarm_run(struct swarm *s, uint64_t ns) {
 
 uint64_t swarm_next(const struct swarm *s) { return s->count > 0 ? s->heap[0].at : UINT64_MAX; }
 
-/* ---- a node elsewhere ---- */
+/* ---- a node outside the simulation ---- */
 
 void swarm_outside(struct swarm *s, uint32_t i, const struct swarm_outside *o) {
   RN_ASSERT(s->nodes[i].c == NULL && s->nodes[i].p == NULL);

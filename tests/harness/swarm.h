@@ -13,7 +13,7 @@ struct swarm_config {
   uint64_t seed;
   uint32_t nodes; /* addresses: node i is "node-<address>" at 10.1.i/256.i%256:8080 */
   uint64_t delay_min, delay_max; /* of a message */
-  double loss; /* of a packet: its content comes later, or never after several losses */
+  double loss; /* of a packet. Its message comes later, or never after several losses */
   uint64_t interval_ns;
   uint32_t suspicion_multiplier; /* 0: the default */
 };
@@ -28,22 +28,22 @@ typedef void swarm_event(void *app, uint32_t node, enum rn_cluster_event_type ty
 struct swarm *swarm_new(const struct swarm_config *cfg, swarm_event *on_event, void *app);
 void swarm_free(struct swarm *s);
 
-/* Starts a process for node i, which must have none. It knows its seeds (node numbers; itself is
- * left out), and has the tag role=worker. */
+/* Starts a process for node i, which must not be running. The node has the tag role=worker. seeds:
+ * node numbers; i itself is skipped. */
 void swarm_start(struct swarm *s, uint32_t i, const uint32_t *seeds, uint32_t seed_count);
 /* The same with a node of the published crate. */
 void swarm_start_published(struct swarm *s, uint32_t i, const uint32_t *seeds, uint32_t seed_count);
-/* Makes all processes of ours know each other, as after a long time together: no
- * update is left to send. */
+/* Makes all our running nodes know each other, as after a long time together: no update is left to
+ * send. */
 void swarm_acquaint(struct swarm *s);
 /* The process dies without a message to others. */
 void swarm_kill(struct swarm *s, uint32_t i);
 /* Like SIGSTOP and SIGCONT: messages that come meanwhile wait. */
 void swarm_freeze(struct swarm *s, uint32_t i, bool frozen);
-/* mute: a published node answers requests with an empty stream, but goes on asking.
- * false: it answers again. */
+/* mute true: a published node answers requests with an empty stream, but still sends its own
+ * requests. false: it answers again. */
 void swarm_mute(struct swarm *s, uint32_t i, bool mute);
-/* cut: messages from i to k are lost from now on. false: they arrive again. */
+/* cut true: messages from i to k are lost from now on. false: they arrive again. */
 void swarm_cut(struct swarm *s, uint32_t i, uint32_t k, bool cut);
 /* The node is busy: everything that it does comes up to up_to_ns later. */
 void swarm_slow(struct swarm *s, uint32_t i, uint64_t up_to_ns);
@@ -57,8 +57,8 @@ typedef void swarm_message(void *app, uint32_t from, uint32_t to, bool answer, s
 /* Calls on_message for each message from now on, with the app of swarm_new. */
 void swarm_tap(struct swarm *s, swarm_message *on_message);
 
-/* Node i, which must have no process here, runs outside of the simulation. These functions get what
- * reaches it. It sends with the two functions below. */
+/* Node i runs outside the simulation, and must have no process in it. These callbacks get the
+ * messages that reach the node. The node sends with the two functions below. */
 struct swarm_outside {
   void (*request)(void *app, uint64_t number, const struct rn_addr *from, const uint8_t *msg,
                   size_t len);
@@ -67,11 +67,11 @@ struct swarm_outside {
 void swarm_outside(struct swarm *s, uint32_t i, const struct swarm_outside *o);
 void swarm_outside_ask(struct swarm *s, uint32_t i, uint32_t id, const struct rn_addr *to,
                        const uint8_t *msg, size_t len);
-/* Call it once for each number. */
+/* Call it once for each request's number. */
 void swarm_outside_answer(struct swarm *s, uint32_t i, uint64_t number, const uint8_t *msg,
                           size_t len);
 
-/* Lets ns pass. Checks the tables of a node after one step in cfg.nodes, on average. */
+/* Lets ns pass. After a step, checks that node's tables with a chance of 1 in cfg.nodes. */
 void swarm_run(struct swarm *s, uint64_t ns);
 
 uint64_t swarm_now(const struct swarm *s);
@@ -85,8 +85,8 @@ struct rn_cluster *swarm_node(const struct swarm *s, uint32_t i);
 /* The state of k in the view of i. RN_SWIM_STATE_COUNT: i does not know k. i may
  * be a published node. */
 enum rn_swim_state swarm_view(const struct swarm *s, uint32_t i, uint32_t k);
-/* i's entry of k, or NULL; not for a published node i. */
+/* The entry for k in the table of i, or NULL. i must not be a published node. */
 struct rn_member *swarm_member(const struct swarm *s, uint32_t i, uint32_t k);
-/* Bytes that i has sent in messages, and how many. */
+/* The bytes, and the number, of the messages that i has sent. */
 uint64_t swarm_bytes(const struct swarm *s, uint32_t i);
 uint64_t swarm_messages(const struct swarm *s, uint32_t i);

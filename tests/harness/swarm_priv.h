@@ -1,4 +1,4 @@
-/* tests/harness/swarm_priv.h: what swarm.c and published.c share. */
+/* tests/harness/swarm_priv.h: declarations that swarm.c and published.c share. */
 #pragma once
 #include "cluster/cluster.h"
 #include "harness/swarm.h"
@@ -18,7 +18,7 @@ struct published {
     struct rn_addr addr;
     uint64_t incarnation;
     enum rn_swim_state state;
-  } members[PUBLISHED_MEMBERS]; /* the first is itself */
+  } members[PUBLISHED_MEMBERS]; /* the first is the node itself */
 };
 
 void swarm_id(uint32_t i, char out[64]);
@@ -32,6 +32,6 @@ size_t published_round(struct published *p, uint8_t *out, size_t cap, struct rn_
 /* Handles a request and writes the answer. Returns its length; 0: no answer. */
 size_t published_heard(struct published *p, const uint8_t *msg, size_t len, uint8_t *out,
                        size_t cap);
-/* Handles the answer to the Ping of that member. len 0: there was none within its timeout. */
+/* Handles the answer to the Ping that went to member `asked`. len 0: the Ping timed out. */
 void published_answered(struct published *p, uint32_t asked, const uint8_t *msg, size_t len);
 enum rn_swim_state published_view(const struct published *p, const char *id);

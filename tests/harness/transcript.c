@@ -90,7 +90,7 @@ static bool varint(const uint8_t *b, size_t len, size_t *at, uint64_t *out) {
   return true;
 }
 
-/* Moves *at behind the packet with a long header that starts there. False: the packet is cut off or
+/* Moves *at past the long-header packet that starts there. False: the packet is cut off or
  * invalid. */
 static bool skip_long(const uint8_t *b, size_t len, size_t *at, bool initial) {
   size_t p = *at + LONG_FIXED - 1;
@@ -132,7 +132,7 @@ void transcript_kinds(const uint8_t *bytes, size_t len, char out[TRANSCRIPT_KIND
   }
 }
 
-/* ---- for people ---- */
+/* ---- printing ---- */
 
 static void print_line(const struct line *l, FILE *f) {
   const struct transcript_dgram *d = &l->dgram;

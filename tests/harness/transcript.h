@@ -23,8 +23,8 @@ struct transcript_dgram {
 };
 void transcript_sent(struct transcript *t, const struct transcript_dgram *d, const uint8_t *bytes);
 
-/* An event at a host. what: a string literal; id: the number of a stream or
- * connection; value: how much. */
+/* An event at a host. what: a string literal; id: the number of a stream or connection; value: an
+ * amount. */
 void transcript_event(struct transcript *t, uint64_t now_ns, int host, const char *what, int64_t id,
                       uint64_t value);
 
