@@ -23,9 +23,9 @@ UNKNOWN_VERSION = 0x1A2A3A4A
 
 
 def case(shows, name=None, limit_s=30, waits=False, special=False):
-    """Registers an async function of (target) as a case. waits: it mostly waits, so it runs beside
-    the others. A special case needs a node with its own configuration, and runs only when it is
-    named."""
+    """Registers an async function of (target) as a case. waits: the case mostly waits, so it runs
+    in parallel with the others. A special case needs a node with its own configuration, and runs
+    only when it is named."""
 
     def register(run):
         CASES.append((name or run.__name__, shows, limit_s, waits, special, run))
@@ -431,7 +431,7 @@ async def run(name, limit_s, body, args):
     except TimeoutError:
         print(f"not ok {name}: not done after {limit_s} s", flush=True)
         return False
-    except Exception as why:  # a case that breaks is a case that fails
+    except Exception as why:  # a case that raises has failed
         print(f"not ok {name}: {why or type(why).__name__}", flush=True)
         return False
     finally:

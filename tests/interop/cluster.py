@@ -60,7 +60,7 @@ def run(one, options):
     except Failed as why:
         late = f" (ended after {one.limit_s} s)" if time.monotonic() - start >= one.limit_s else ""
         lines.append(f"not ok {one.name}: {why}{late}")
-    except Exception as why:  # a case that breaks is a case that fails
+    except Exception as why:  # a case that raises has failed
         where = traceback.extract_tb(why.__traceback__)[-1]
         lines.append(f"not ok {one.name}: {type(why).__name__} {why} ({os.path.basename(where.filename)}:{where.lineno})")
     finally:

@@ -33,10 +33,10 @@ DIFFERENT = {
     "aioquic/retry": "it needs a node that sends Retry to all: tests/interop/run retry",
 }
 
-# Without --long: each kind of call. Left out are cases that mostly wait, or that test only the
-# connection between client and director. Only the slowest sender makes a call of 12 MB: while a
-# published worker reads a large request, it answers no other, and after 3 s the director takes it
-# for dead.
+# The cases without --long: each kind of call. Cases that mostly wait, or that test only the
+# connection between client and director, are left out. Only the slowest sender makes a call of 12
+# MB. While a published worker reads a large request it answers no other call, and after 3 s the
+# director takes it for dead.
 SHORT = [
     *("rust/echo_[!1]*", "rust/echo_1", "rust/echo_1[!2]*", "rust/unknown_*", "rust/fail_text", "rust/bad_params", "rust/errors_then_ok"),
     *("rust/count_stream_*", "rust/sum_stream_*", "rust/tick_duplex", "rust/err_stream", "rust/frame_sizes", "rust/concurrent_streams", "rust/mixed"),
@@ -248,7 +248,7 @@ def run_case(one, options):
     world = World(SimpleNamespace(**vars(options), report=lambda text: print(f"# {one.name}: {text}", flush=True)))
     try:
         one.run(world)
-    except Exception as e:  # a case that breaks is a case that fails
+    except Exception as e:  # a case that raises has failed
         why = str(e) if isinstance(e, Failed) else f"{type(e).__name__} {e}"
         if options.verbose:
             print("\n".join(f"# {one.name}: {text}" for text in world.logs()))
@@ -261,8 +261,8 @@ def run_case(one, options):
 
 
 def wanted(name, args):
-    """True if the case is to run: it was named, or no case was named and it belongs to this kind of
-    run."""
+    """True if the case is to run: it was named, or no case was named and it is in the default list
+    (which depends on --long)."""
     patterns = args.cases or (["*"] if args.long or "/" not in name else SHORT)
     return any(fnmatch.fnmatch(name, pattern) for pattern in patterns)
 

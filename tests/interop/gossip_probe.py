@@ -32,8 +32,8 @@ ALIVE, SUSPECT, FAILED, LEFT = range(4)
 
 
 def case(shows, limit_s=20, waits=False):
-    """Registers an async function of (probe) as a case. waits: it mostly waits, so it runs beside
-    the others."""
+    """Registers an async function of (probe) as a case. waits: the case mostly waits, so it runs in
+    parallel with the others."""
 
     def register(run):
         CASES.append(SimpleNamespace(name=run.__name__, shows=shows, limit_s=limit_s, waits=waits, run=run))
@@ -226,8 +226,8 @@ class Probe:
         return bytes(stream.data), took, peer._quic.stream_frames.get(stream.id, [])
 
     def check_ack(self, data, seq, addr=None):
-        """Checks and returns the Ack in these bytes: its form, and that its only update is about
-        the sender itself, at addr (default: the node's address)."""
+        """Checks and returns the Ack in these bytes. It must be well-formed, and its only update
+        must be about the sender itself, at addr (default: the node's address)."""
         check(data, "FIN without an Ack")
         try:
             found = Reader(data).message()
@@ -339,7 +339,7 @@ async def dials_back(probe):
 
 
 async def heard(probe, count, wait_s):
-    """Waits until the probe has been pinged that often."""
+    """Waits until the probe has been pinged `count` times."""
     deadline = time.monotonic() + wait_s
     while sum(m.kind == 0 for _, m in probe.heard) < count:
         check(time.monotonic() < deadline, f"{len(probe.heard)} pings within {wait_s} s")
@@ -410,7 +410,7 @@ async def run(one, args):
         return True
     except TimeoutError:
         print(f"not ok {one.name}: not done after {one.limit_s} s", flush=True)
-    except Exception as why:  # a case that breaks is a case that fails
+    except Exception as why:  # a case that raises has failed
         print(f"not ok {one.name}: {why or type(why).__name__}", flush=True)
     finally:
         with contextlib.suppress(Exception):

@@ -141,8 +141,8 @@ class Peer(QuicConnectionProtocol):
         if not self.raw_frames or space is not self._quic._spaces[Epoch.ONE_RTT]:
             self._write_ack(builder, space, now)
 
-    # The peer repeats STOP_SENDING if it takes the packet for lost. aioquic 1.2 asserts that a
-    # stream is reset only once. The second packet would then never be acknowledged, and the peer
+    # The peer repeats STOP_SENDING if it thinks that the packet was lost. aioquic 1.2 asserts that
+    # a stream is reset only once. The second packet would then never be acknowledged, and the peer
     # would send it again and again. So a repeated STOP_SENDING gets a dummy stream.
     def _stream_that_may_be_reset_again(self, frame_type, stream_id):
         stream = self._get_stream(frame_type, stream_id)

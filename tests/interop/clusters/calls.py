@@ -137,6 +137,6 @@ def call_all(world):
     check(calls.ask("call_all", "echo", "all") == [{"ok": "all"}] * 3, "not three echoes")
     check(calls.ask("call_all", "echo", "one", "label=worker3") == [{"ok": "one"}], "not one echo")
     check(spread(workers, before) == [1, 1, 2], f"calls {spread(workers, before)}")
-    # Must stand after the counts above: a node of ours counts this as a call too.
+    # Must come after the counts above, because a node of ours counts this as a call too.
     unknown = calls.ask("call_all", "nobody.home", "x")
     check(unknown == [{"error": "Stream error: Unknown method: nobody.home"}] * 3, f"{unknown}")

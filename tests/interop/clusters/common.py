@@ -12,12 +12,12 @@ from .world import check, until
 CASES = []
 # Time for a director of ours to notice a change, at default intervals.
 SOON_S = 3.0
-# Time for the published director, in cases where only it can be the cause.
+# Time for a published director to notice a change.
 SLOW_S = 30.0
 
 
 def case(shows, parts, limit_s=120, long=False, mixed=False):
-    """Registers a function of (world) as a case. parts: the names of its members, of PARTS. long:
+    """Registers a function of (world) as a case. parts: the names of its members, from PARTS. long:
     runs only with --long. mixed: needs at least one member of ours among `parts`."""
 
     def register(run):
@@ -28,8 +28,8 @@ def case(shows, parts, limit_s=120, long=False, mixed=False):
 
 
 def limit(world):
-    """The time within which the director has to notice. It is long for the published director
-    beside nodes of ours."""
+    """The time within which the director has to notice a change. It is long for a published
+    director in a cluster with nodes of ours."""
     return SOON_S if world.is_ours("director") or not world.options.ours else SLOW_S
 
 
@@ -47,8 +47,8 @@ def pool(world, count=3, **options):
     for worker in workers:
         sampler.wait_for(worker.addr, 20, since=0.0)
     if not director.is_ours:
-        # A published director pings one random member a second. Without a ping it has no connection
-        # to a worker, so none that could be stuck.
+        # A published director pings one random member a second. Until it has pinged a worker it has
+        # no connection there, so no connection could get stuck.
         until(lambda: director.stats()["connections"] >= count, 60, "the director has pinged each worker")
     return director, workers, sampler
 
@@ -77,9 +77,9 @@ def at_once(functions):
 
 
 def alive_share(world, watcher, of, seconds):
-    """The share of samples in which the watcher has the other as alive. There is one sample a
-    second, at a random moment: the watcher's round is also a second, so equal distances would
-    always hit the same moment of it."""
+    """The share of samples in which `watcher` sees `of` as alive. There is one sample a second, at
+    a random moment. The watcher's round is also a second, so equal intervals would always hit the
+    same phase."""
     samples, start = [], time.monotonic()
     for i in range(int(seconds)):
         time.sleep(max(0.0, start + i + random.random() - time.monotonic()))
@@ -90,8 +90,8 @@ def alive_share(world, watcher, of, seconds):
 
 
 def unanswered(member):
-    """The members whose last ping from this published member got no answer, by the names that it
-    knows."""
+    """The members that did not answer the last ping of this published member, by the names that it
+    has for them."""
     last = {}
     for _, line in member.events("trace"):
         said = re.search(r'(Received|No) ACK from NodeId\("([^"]*)"\)', line["text"])
@@ -101,10 +101,10 @@ def unanswered(member):
 
 
 def check_pools(world, members, looks=6):
-    """Checks that no published member has a pool entry that was never released: a connection in use
-    at each look, a second apart. One exception is allowed beside a member of ours: an entry for
-    another published member. They know each other only through ours, and let connections end that
-    are silent for 30 s."""
+    """Checks that no published member has a stuck pool entry: a connection that is in use at each
+    of `looks` samples, a second apart. In a cluster with a member of ours, an entry for another
+    published member may be stuck. Those two know each other only through our member, and let
+    connections end that are silent for 30 s."""
     published = [m for m in members if not m.is_ours]
     stuck = {m.name for m in published}
     for _ in range(looks):

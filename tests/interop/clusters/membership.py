@@ -218,8 +218,8 @@ def stays_long(world):
 
 
 def child_killed(world, name, seconds, share, count):
-    """Kills a process of each node of ours, `count` times. Checks the view of the published nodes
-    that ping it."""
+    """Kills a process of each node of ours, `count` times. Checks how the published nodes that ping
+    the node see it."""
     director, workers, sampler = pool(world)
     ours = [m for m in [director, *workers] if m.is_ours]
     check(ours, "nobody here is ours")
@@ -346,7 +346,7 @@ def after_parting(world, seconds):
     one, two = world.workers(2, [node])
     until(lambda: state_of(one, node) == "alive", 20, "worker1 knows the node")
     separate(one, node)
-    if one.is_ours:  # it does not suspect a node that another member reaches for it
+    if one.is_ours:  # our node does not suspect a member that answers indirect probes
         time.sleep(5)
     else:
         until(lambda: state_of(one, node) == "suspect", 20, "worker1 suspects the node")

@@ -93,7 +93,7 @@ def rejoin(one, two):
 
 class Program:
     """interop-cluster, or our client of a director. It reads commands and writes JSON lines.
-    `lines` has them as (monotonic time, object), without the replies."""
+    `lines` has these lines as (monotonic time, object), except the replies to commands."""
 
     def __init__(self, world, role, place, *args):
         self.world, self.role, self.place, self.args = world, role, place, list(args)
@@ -202,7 +202,7 @@ class Real(Program):
         self.ready_at = self.event("ready", START_S)[0]
 
     def first_ping(self, limit_s):
-        """Waits for its first ping to any member. Returns the time of it."""
+        """Waits for this member's first ping to any member. Returns the ping's time."""
         until(lambda: any("Sending Ping" in line["text"] for _, line in self.events("trace")), limit_s, f"{self.name} pings")
         return next(t for t, line in self.events("trace") if "Sending Ping" in line["text"])
 
@@ -262,7 +262,7 @@ class Ours(nodes.Node):
             self.configure(director={"enabled": True, "strategy": "round_robin"})
 
     def first_ping(self, limit_s):
-        """Others have to hear of it from the moment it is ready."""
+        """Returns the time when the node became ready. Others have to hear of it from then on."""
         return self.ready_at
 
     def kill_child(self, name):

@@ -1,6 +1,6 @@
-/* The client of a director, with our library: asks it for a worker, takes tokens from that one, and
- * when it fails asks again. Prints the same lines of JSON as the role client of
- * tests/interop/rust/src/cluster. */
+/* The client of a director, with our library. It asks the director for a worker, takes tokens from
+ * that worker, and asks again when the worker fails. Prints the same lines of JSON as the role
+ * client of tests/interop/rust/src/cluster. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,7 +41,7 @@ struct tokens {
   struct state *state;
   struct rn_rpc_client_call *call;
   uint32_t done;
-  bool failed; /* noted */
+  bool failed; /* fail() has the reason */
 };
 
 /* ---- bytes ---- */
@@ -62,7 +62,7 @@ static uint64_t number(struct reader *r, size_t bytes) {
   return value;
 }
 
-/* A string, cut to what fits; characters that JSON would want escaped become blanks. */
+/* Reads a string, and cuts it to fit. Characters that JSON would have to escape become blanks. */
 static void string(struct reader *r, char out[TEXT_BYTES]) {
   uint64_t len = number(r, 8);
   out[0] = '\0';
@@ -131,7 +131,7 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
   t->done = 1;
 }
 
-/* Sends a request each time one is due. False with a note when the stream takes none. */
+/* Sends the next request if it is due. If the stream refuses it, calls fail() and returns false. */
 static bool send_requests(struct tokens *t, uint32_t *sent, uint64_t *next_ns) {
   uint8_t request[2 * (TEXT_BYTES + 8)];
   char prompt[32];
@@ -148,7 +148,8 @@ static bool send_requests(struct tokens *t, uint32_t *sent, uint64_t *next_ns) {
   return true;
 }
 
-/* Tokens of one worker until there are enough. False with a note when it is of no more use. */
+/* Takes tokens from one worker until there are enough. If the worker fails, calls fail() and
+ * returns false. */
 static bool take_tokens(struct state *s, const struct target *worker) {
   static const struct rn_rpc_stream_events events = { on_item, NULL, on_done };
   struct tokens t = { .state = s };
@@ -176,7 +177,8 @@ static bool take_tokens(struct state *s, const struct target *worker) {
 
 /* ---- the director ---- */
 
-/* A worker: its address in worker. False with a note when there is none. */
+/* Asks the director for a worker, and writes its address to *worker. If there is none, calls fail()
+ * and returns false. */
 static bool get_worker(struct state *s, struct target *worker) {
   uint8_t params[TEXT_BYTES + 64];
   char addr[TEXT_BYTES], message[TEXT_BYTES];

@@ -13,10 +13,10 @@ struct run {
   void (*params)(uint32_t i, uint8_t *out);
   uint32_t total, ahead, conns, params_bytes;
   uint32_t started, done, most;
-  bool wrong; /* noted */
+  bool wrong; /* fail() has the reason */
 };
 
-/* One of the calls outstanding; run is NULL while there is none. */
+/* A slot for an outstanding call. run is NULL while the slot is free. */
 struct run_call {
   struct run *run;
   uint32_t i;
@@ -26,7 +26,8 @@ static struct run_call slots[MAX_AHEAD];
 
 static void on_answer(void *user, struct rn_rpc_client_call *call, const struct rn_rpc_result *res);
 
-/* Starts the next call in slot; in vain if the peer allows no more streams at present. */
+/* Starts the next call in slot. The slot stays free if the peer allows no more streams at
+ * present. */
 static void start_next(struct run *r, struct run_call *slot) {
   uint8_t params[64];
   slot->run = NULL;
@@ -76,14 +77,14 @@ static bool all(struct run *r, const struct target *t, uint64_t limit_ns) {
       ok =
           fail("%u of %u after %llu ms", r->done, r->total, (unsigned long long)(limit_ns / MS_NS));
   }
-  r->wrong = true; /* what closing ends starts no more */
+  r->wrong = true; /* calls that the close ends must not start new calls */
   peer_close(&p);
   return ok;
 }
 
 static void counted(uint32_t i, uint8_t *out) { pattern(out, 15, i); }
 
-/* Longer than it takes to send them all. */
+/* Sleeps of about 8 s: longer than it takes to send all calls. */
 static void eight_seconds(uint32_t i, uint8_t *out) {
   const uint64_t ms = 8000 + i % 500;
   memcpy(out, &ms, sizeof(ms));

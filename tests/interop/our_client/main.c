@@ -58,7 +58,8 @@ static bool run(const struct kase *k, const struct target *t) {
   return ok;
 }
 
-/* Starts the cases that wait, runs the others, waits for the former. True if all passed. */
+/* Starts the cases that mostly wait, runs the other cases meanwhile, then waits for all. True if
+ * all passed. */
 static bool run_all(const struct target *t, char **names, int count) {
   bool ok = true;
   int status, children = 0;

@@ -1,4 +1,4 @@
-/* Time, addresses, certificates. */
+/* Cases about time, addresses and certificates. */
 #include <stdlib.h>
 #include <string.h>
 

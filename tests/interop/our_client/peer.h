@@ -22,16 +22,17 @@ struct target {
 struct kase {
   const char *name;
   const char *shows;
-  bool waits; /* mostly waits: runs beside the others */
+  bool waits; /* mostly waits, so it runs in parallel with the others */
   bool (*run)(const struct target *t);
 };
 
 /* The lists of this program, each ended by a case without a name. */
 extern const struct kase unary_cases[], streaming_cases[], load_cases[], network_cases[];
 
-/* Notes why the case fails, printf-like, and returns false. The first note of a case stays. */
+/* Records a note that says why the case fails, printf-like, and returns false. Only the first note
+ * of a case is kept. "False with a note" below means that this function was called. */
 bool fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* The note, and no note any more. */
+/* Returns the note, and clears it. */
 const char *fail_take(void);
 
 /* A client with up to PEER_CONNS connections. */
@@ -39,24 +40,24 @@ struct peer {
   struct rn_client *client;
   struct rn_quic_conn *conn[PEER_CONNS];
   uint32_t ready, closed;
-  char why[128]; /* of the last close */
+  char why[128]; /* the reason for the last close */
 };
 
-/* Opens conns connections and waits until they are ready. calls: outstanding at most. False with a
- * note. */
+/* Opens conns connections and waits until they are ready. calls: the most outstanding calls. On
+ * failure, false with a note. */
 bool peer_open(struct peer *p, const struct target *t, uint32_t conns, uint32_t calls);
-/* The same, with another limit than 12 s for all of them to be ready. */
+/* The same, but waits up to limit_ns instead of 12 s. */
 bool peer_open_within(struct peer *p, const struct target *t, uint32_t conns, uint32_t calls,
                       uint64_t limit_ns);
 void peer_close(struct peer *p);
 
-/* Steps until *done is not smaller than want. False with a note after limit_ns, or when a
+/* Runs the client until *done is at least want. False with a note after limit_ns, or when a
  * connection ended. */
 bool peer_until(struct peer *p, const uint32_t *done, uint32_t want, uint64_t limit_ns);
-/* Steps for that long. False with a note when a connection ended. */
+/* Runs the client for time_ns. False with a note when a connection ended. */
 bool peer_idle(struct peer *p, uint64_t time_ns);
 
-/* An answer; data is the owner's to free. */
+/* An answer. The owner frees data. */
 struct answer {
   uint32_t done;
   int err;
@@ -66,20 +67,20 @@ struct answer {
   char text[256];
 };
 
-/* A unary call on the first connection that waits for its answer; free(a->data) afterwards. False
- * with a note if none came. */
+/* Makes a unary call on the first connection, and waits for its answer; free(a->data) afterwards.
+ * False with a note if no answer came. */
 bool ask(struct peer *p, const char *method, const void *params, size_t len, uint64_t timeout_ns,
          struct answer *a);
-/* The same, and the answer has to be this. */
+/* The same, and the answer has to equal `want`. */
 bool ask_for(struct peer *p, const char *method, const void *params, size_t len, const void *want,
              size_t want_len);
-/* The same, and it has to fail with this text. */
+/* The same, and the call has to fail with this text. */
 bool ask_error(struct peer *p, const char *method, const void *params, size_t len,
                const char *text);
-/* Echo of len bytes that seed makes. */
+/* Calls echo with len bytes of pattern(seed), and checks the answer. */
 bool echo(struct peer *p, size_t len, uint64_t seed);
 
 /* Fills out with bytes that differ from position to position and from seed to seed. */
 void pattern(uint8_t *out, size_t len, uint64_t seed);
-/* False with a note naming what differs. */
+/* Compares got with want. False with a note that names the difference. */
 bool same(const char *what, const void *got, size_t got_len, const void *want, size_t want_len);

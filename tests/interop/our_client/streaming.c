@@ -8,24 +8,24 @@
 
 #define ITEM_BYTES 5000000u
 
-/* One streaming call: what is sent, what has to come back. */
+/* One streaming call: the items to send, and the items that have to come back. */
 struct exchange {
   uint32_t send_count, want_count;
   size_t (*make)(uint32_t i, uint8_t *out); /* item i to send; at most ITEM_BYTES */
   size_t (*want)(uint32_t i, uint8_t *out); /* item i that has to come */
-  bool held;                                /* ends and sends only what the case itself lets it */
+  bool held;                                /* pump() sends no item and no end for now */
   uint8_t *out, *expected;                  /* ITEM_BYTES each */
   struct rn_rpc_client_call *call;
   uint32_t sent, got, done;
   int err;
-  bool wrong; /* noted */
+  bool wrong; /* fail() has the reason */
   char text[256];
 };
 
 static void pump(struct exchange *x) {
   while (!x->held && x->sent < x->send_count) {
     if (rn_rpc_client_send(x->call, x->out, x->make(x->sent, x->out)) != RN_OK)
-      return; /* writable follows */
+      return; /* the writable event continues */
     x->sent++;
   }
   if (!x->held)
@@ -69,7 +69,7 @@ static bool begin(struct peer *p, const char *method, struct exchange *x) {
   return true;
 }
 
-/* Waits for the end; everything that was wanted has to have come. Releases x. */
+/* Waits for the end of the call, and checks that all expected items came. Releases x. */
 static bool finish(struct peer *p, struct exchange *x, bool so_far) {
   bool ok = so_far && peer_until(p, &x->done, 1, 30 * S_NS);
   if (!ok)

@@ -84,8 +84,8 @@ fn cpu_s() -> f64 {
     tasks.filter_map(ran_ns).sum::<f64>() / 1e9
 }
 
-/// Makes one call after another. Returns how long each took whose answer came between `from` and
-/// `until`, in ns, and the number of failed ones.
+/// Makes one call after another. Returns the duration in ns of each call that was answered between
+/// `from` and `until`, and the number of failed calls.
 async fn calls(client: Arc<RpcClient>, payload: usize, from: Instant, until: Instant) -> (Vec<u64>, u64) {
     let (params, mut took_ns, mut errors) = (vec![7u8; payload], Vec::new(), 0);
     loop {

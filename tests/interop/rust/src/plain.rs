@@ -1,5 +1,5 @@
-//! Answers `echo` on the crate's QUIC library alone: no dispatch, no handlers, no serde. Shows what
-//! the crate itself adds.
+//! Answers `echo` on the crate's QUIC library alone: no dispatch, no handlers, no serde. Shows the
+//! cost that the crate itself adds.
 use s2n_quic::{provider::limits::Limits, stream::BidirectionalStream, Server};
 use std::{fmt::Display, path::Path};
 

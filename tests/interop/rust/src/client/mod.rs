@@ -42,7 +42,7 @@ pub struct Case {
     pub shows: &'static str,
     /// The case fails after this time.
     pub limit_s: u64,
-    /// It mostly waits, so it runs beside the others.
+    /// The case mostly waits, so it runs in parallel with the others.
     pub waits: bool,
     pub run: Run,
 }
@@ -68,7 +68,7 @@ impl Target {
         self.client_at(self.addr).await
     }
 
-    /// A client of the same node by another address.
+    /// A client that reaches the same node at another address.
     pub async fn client_at(&self, addr: SocketAddr) -> Result<RpcClient, String> {
         RpcClient::connect(addr, self.config()).await.map_err(|e| format!("connect: {e}"))
     }

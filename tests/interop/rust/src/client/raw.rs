@@ -115,7 +115,7 @@ fn frame(data: &[u8]) -> Vec<u8> {
     [&(data.len() as u32).to_le_bytes()[..], data].concat()
 }
 
-/// Name, items and end marker of a streaming request; without a name, of a response.
+/// Encodes a streaming request: name, items and end marker. Without a name it encodes a response.
 fn frames(name: Option<&str>, items: &[&[u8]]) -> Vec<u8> {
     let mut all: Vec<u8> = name.map(|n| frame(n.as_bytes())).unwrap_or_default();
     items.iter().for_each(|item| all.extend(frame(item)));
@@ -324,7 +324,7 @@ async fn dropped_freed(t: T) -> Outcome {
             match s.receive().await {
                 Ok(Some(data)) => same("item", &data, &frame(b"item")),
                 other => Err(format!("{other:?}")),
-            } // dropping it sends FIN and STOP_SENDING
+            } // dropping the stream sends FIN and STOP_SENDING
         }
     })
     .await

@@ -34,7 +34,7 @@ impl Relay {
         Ok(Relay { addr, change })
     }
 
-    /// A socket to the node with a port of its own.
+    /// A socket to the node, with a new port.
     async fn back(node: SocketAddr) -> std::io::Result<UdpSocket> {
         let socket = UdpSocket::bind(if node.is_ipv6() { "[::]:0" } else { "0.0.0.0:0" }).await?;
         socket.connect(node).await?;

@@ -60,7 +60,7 @@ pub async fn run(o: Options) -> Result<(), String> {
                 Err(why) => Err(why),
             },
         };
-        // The failure may be the connection's: the next command makes a new one.
+        // The connection may be broken, so the next command makes a new connection.
         if result.is_err() {
             client = None;
         }

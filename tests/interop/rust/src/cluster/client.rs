@@ -1,4 +1,4 @@
-//! Gets tokens from the worker that the director names. When it fails, continues with the next one.
+//! Gets tokens from the worker that the director names. When that worker fails, asks for the next.
 use super::{
     ask::{connect, get_worker},
     messages::{InferenceError, InferenceRequest, InferenceResponse, Reply, GENERATE},

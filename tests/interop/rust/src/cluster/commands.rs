@@ -26,8 +26,8 @@ pub struct Member {
     calls: Arc<AtomicU64>,
 }
 
-/// Replaces the handlers of `echo` and `sleep`, which every kind of node has, with ones that count
-/// calls. An echo takes `delay`.
+/// Replaces the handlers of `echo` and `sleep`, which every kind of node has, with handlers that
+/// count calls. An echo takes `delay`.
 pub async fn count_calls(server: &RpcServer, delay: Duration) -> Arc<AtomicU64> {
     let calls = Arc::new(AtomicU64::new(0));
     for slow in [false, true] {
@@ -165,7 +165,7 @@ impl Member {
     }
 }
 
-/// Runs commands until standard input ends, in parallel, because a call may take long.
+/// Runs commands until standard input ends. They run in parallel, because a call may take long.
 pub async fn serve(member: Member) {
     let (member, mut lines) = (Arc::new(member), lines());
     while let Some(line) = lines.recv().await {

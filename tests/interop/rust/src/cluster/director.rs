@@ -11,7 +11,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-/// Set once the server has joined, because handlers are registered before that.
+/// Empty until the server has joined the cluster. The handlers that use it are registered earlier.
 pub type Registry = Arc<OnceLock<Arc<WorkerRegistry>>>;
 
 /// "conn-" and a random UUID of version 4.
