@@ -8,7 +8,7 @@ foreach name : ['bandwidth', 'handshake', 'links', 'migration', 'rotation']
     suite: 'sim', timeout: 300)
 endforeach
 
-# Calls on bad networks: a test for each scenario, so that they run at once.
+# Calls on bad networks: a test for each scenario, so that they run in parallel.
 sim_rpc = executable('test_rpc', 'test_rpc.c', 'scenario.c', 'calls.c', include_directories: inc, dependencies: rpc_harness_dep, c_args: sim_args)
 foreach name : ['loss', 'corruption', 'reordering', 'duplication', 'satellite', 'blackhole', 'rebinding', 'mixture']
   test('sim_rpc_' + name, sim_rpc, args: ['--scenario', name], suite: 'sim', timeout: 300)

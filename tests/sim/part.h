@@ -3,7 +3,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-/* 1: all of them; N: the first N-th. RPCNET_SIM_PART, or what meson.build says for this build. */
+/* 1: play all seeds; N: only the first N-th of them. N comes from RPCNET_SIM_PART, or else from
+ * meson.build. */
 static inline uint32_t sim_part(void) {
   const char *given = getenv("RPCNET_SIM_PART");
   const int part = given != NULL ? atoi(given) : SIM_PART_USUAL;

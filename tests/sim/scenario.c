@@ -12,14 +12,14 @@
 #include "harness/rpc_peer.h"
 #include "util/err.h"
 
-/* The link that all scenarios share. It holds so few packets that the link is the limit and not
- * the congestion window. */
+/* The link that all scenarios share. Few packets fit into it, so the link limits the rate, not the
+ * congestion window. */
 #define RATE_BYTES_S UINT64_C(500000)
 #define QUEUE_NS     (60 * MS)
 #define DELAY_NS     (10 * MS)
 
-/* A client behind a NAT that rebinds must send something now and then, even while it waits: what
- * the server sends to the old address is lost. */
+/* A client behind a NAT that rebinds must send something now and then, even while it waits.
+ * Otherwise the server keeps sending to the old address, where datagrams are lost. */
 #define KEEP_ALIVE_NS (100 * MS)
 
 #define HANDSHAKE_NS (120000 * MS)
@@ -69,7 +69,7 @@ void scenario_fail(const struct scenario *sc, enum role role, uint64_t seed, con
   fflush(stdout);
   fprintf(stderr, "not ok %s, role %s, seed=%" PRIu64 ": %s\n", sc->name, role_names[role], seed,
           why);
-  _exit(1); /* no search for leaks: nothing was released */
+  _exit(1); /* skips the leak check: nothing was freed */
 }
 
 static void must(const struct world *w, bool ok, const char *why) {
@@ -102,7 +102,8 @@ static void set_link(struct world *w, enum role side, double loss) {
   l->late_ns = t->late_ns;
 }
 
-/* Puts the hole somewhere in the first half second of calls. */
+/* Puts the hole (a time in which nothing gets through) somewhere in the first half second of
+ * calls. */
 static void dig_hole(struct world *w) {
   uint64_t from = net_now(w->net) + rn_rng_below(net_rng(w->net), 500 * MS);
   const struct net_hole hole = { from, from + w->sc->hole_ns };
@@ -128,8 +129,8 @@ static bool confirmed(void *arg) {
 }
 
 /* Starts to rebind while calls are in flight, but only after the handshake is confirmed. Before
- * that no client survives a new address: it sends Handshake packets, for which the server has
- * dropped the keys. RFC 9002 section 6.2.1 lets it probe with no others. */
+ * that no client survives a new address. It probes only with Handshake packets (RFC 9002 section
+ * 6.2.1), for which the server has dropped the keys. */
 static void start_rebinding(struct world *w) {
   struct net_host *client = w->peers[ROLE_CLIENT].host;
   if (w->sc->rebind_ns == 0 || w->lossless)
@@ -172,7 +173,7 @@ static void begin(struct world *w) {
   must(w, err == RN_OK, "the client cannot dial");
 }
 
-/* The time of the side that took longer. */
+/* The recovery time after the hole, of the side that took longer. */
 static uint64_t recovery(const struct world *w) {
   uint64_t longest_ns = 0;
   for (enum role side = 0; side < ROLES; side++) {

@@ -8,7 +8,7 @@
 
 #define MS UINT64_C(1000000)
 
-/* The side whose datagrams meet the trouble. With an even seed those of its peer meet it, too. */
+/* The side whose datagrams get the trouble. With an even seed its peer's datagrams get it too. */
 enum role { ROLE_CLIENT, ROLE_SERVER, ROLES };
 extern const char *const role_names[ROLES];
 
@@ -21,7 +21,7 @@ struct scenario {
   /* Interval at which the client's NAT gives it another port (role client) or another
    * address (role server). */
   uint64_t rebind_ns;
-  uint64_t limit_ns;  /* for all calls, besides the hole */
+  uint64_t limit_ns;  /* time limit for all calls, without the hole */
   double goodput_min; /* share of what the network lets through; see below */
 };
 

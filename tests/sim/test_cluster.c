@@ -30,8 +30,9 @@ struct world {
   const char *scenario;
   struct swarm_config cfg;
   uint32_t count[RN_CLUSTER_EVENT_COUNT];
-  uint64_t first_ns[RN_CLUSTER_EVENT_COUNT]; /* since the counts were cleared; 0: none */
-  struct report reports[REPORTS];            /* the last ones */
+  /* Time of the first since the counts were cleared; 0: none. */
+  uint64_t first_ns[RN_CLUSTER_EVENT_COUNT];
+  struct report reports[REPORTS]; /* the last ones */
   uint64_t reported;
 };
 
@@ -102,7 +103,7 @@ static bool all_alive(const struct world *w) {
   return true;
 }
 
-/* Runs in steps of 50 ms until cond is true. False: it was not within that time. */
+/* Runs in steps of 50 ms until cond is true. False: cond was still false after limit_ns. */
 #define UNTIL(w, cond, limit_ns)                                                                   \
   ({                                                                                               \
     const uint64_t until_ = swarm_now((w)->swarm) + (limit_ns);                                    \
@@ -206,7 +207,7 @@ static void partition(struct world *w) {
   MUST(w, swarm_view(w->swarm, 0, w->cfg.nodes - 1) == RN_SWIM_FAILED);
   MUST(w, swarm_view(w->swarm, w->cfg.nodes - 1, 0) == RN_SWIM_FAILED);
   MUST(w, swarm_view(w->swarm, 0, 1) == RN_SWIM_ALIVE);
-  /* Of two equal halves, the one with the first id is the majority: node-10.1.0.0. */
+  /* Of two equal halves, the half with the lowest id (node-10.1.0.0) is the majority. */
   for (uint32_t i = 0; i < w->cfg.nodes; i++) {
     const struct rn_partition *p = rn_cluster_partition(swarm_node(w->swarm, i));
     MUST(w, p->state == RN_PARTITION_PARTITIONED && p->reached == w->cfg.nodes / 2);
@@ -219,7 +220,7 @@ static void partition(struct world *w) {
     MUST(w, rn_cluster_partition(swarm_node(w->swarm, i))->state == RN_PARTITION_HEALTHY);
 }
 
-/* From node 7 on, each node cannot be reached by one other node, but by all the rest. */
+/* Each node from 7 on is unreachable for exactly one other node. */
 static void one_way(struct world *w) {
   settle(w);
   for (uint32_t k = 1; k < w->cfg.nodes; k++)
@@ -254,7 +255,7 @@ static void published(struct world *w) {
     swarm_start_published(w->swarm, i, seeds, 1);
   MUST(w, UNTIL(w, all_alive(w), 10 * SWARM_S));
   run_s(w, 5);
-  /* The other published nodes learn from our nodes what a published one told them. */
+  /* Published nodes learn of each other through our nodes. */
   MUST(w,
        swarm_view(w->swarm, 3, 4) == RN_SWIM_ALIVE && swarm_view(w->swarm, 5, 3) == RN_SWIM_ALIVE);
   struct rn_bin_str role;
@@ -271,8 +272,8 @@ static void published(struct world *w) {
   MUST(w, UNTIL(w, agree(w, 4, RN_SWIM_FAILED, 4), 30 * SWARM_S));
   swarm_start_published(w->swarm, 4, seeds, 1);
   MUST(w, UNTIL(w, agree(w, 4, RN_SWIM_ALIVE, 4), 10 * SWARM_S));
-  /* No running node was considered failed, although published nodes suspect
-   * members without an end. */
+  /* No running node was considered failed, although published nodes keep suspecting members. The
+   * three events are those of our nodes about the killed node. */
   MUST(w, w->count[RN_CLUSTER_FAILED] == 3);
   /* One of our nodes cannot reach a published one: the others vouch for it. */
   clear(w);
@@ -281,8 +282,8 @@ static void published(struct world *w) {
   MUST(w, w->count[RN_CLUSTER_FAILED] == 0 && swarm_view(w->swarm, 0, 3) == RN_SWIM_ALIVE);
 }
 
-/* Nodes of ours and one of the published crate's. It stops answering but goes on asking, which does
- * not count as a sign of health. */
+/* Nodes of ours and one published node. The published node stops answering but still sends
+ * requests, which do not count as a sign of health. */
 static void mute(struct world *w) {
   static const uint32_t seeds[] = { 0 };
   const uint32_t k = w->cfg.nodes - 1;

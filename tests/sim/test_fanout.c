@@ -22,11 +22,11 @@
 #define SEEDS        (60u / sim_part())
 #define REPLAY_EVERY 10u
 #define PARAMS_MAX   40000u
-#define METHOD       "sleep" /* answers with its parameters, after the ms that they begin with */
+#define METHOD       "sleep" /* echoes its params after the ms in their first bytes */
 
 enum trouble {
   NONE,
-  /* Nothing comes from one worker any more; the others close all their connections now and then. */
+  /* One worker falls silent; the others close all their connections now and then. */
   LOST,
   GIVEN_UP, /* the client cancels some calls, and in the end closes its connection */
   STARVED,  /* pools of the director refuse takes */
@@ -64,7 +64,7 @@ static _Noreturn void fail(const struct world *w, const char *why) {
   director_world_print(&w->d);
   fflush(stdout);
   fprintf(stderr, "not ok %s, seed=%" PRIu64 ": %s\n", w->sc->name, w->seed, why);
-  _exit(1); /* no search for leaks: nothing was released */
+  _exit(1); /* skips the leak check: nothing was freed */
 }
 
 static void must(const struct world *w, bool ok, const char *why) {
@@ -79,7 +79,7 @@ static uint64_t below(struct world *w, uint64_t n) { return rn_rng_below(net_rng
 static void prepare(struct world *w) {
   director_world_prepare(&w->d, &keys, WORKERS, w->seed);
   struct rn_pool_config *pool = &w->d.dir.fan.pool_params.config;
-  pool->dial_timeout_ns = 10000 * MS; /* a lost Initial is sent again after a second at first */
+  pool->dial_timeout_ns = 10000 * MS; /* at first a lost Initial is resent only after a second */
   pool->keep_alive_ns = 300 * MS;
   pool->silence_ns = 1500 * MS;
   pool->conns_per_peer = 1 + w->seed % 2;

@@ -1,5 +1,5 @@
-/* A client, a director and three workers on lossy links. Calls of every kind come back byte by
- * byte, whatever happens to workers, and nothing is left over anywhere. */
+/* A client, a director and three workers on lossy links. Calls of every kind get exactly the right
+ * answer, whatever happens to workers. Nothing is left over anywhere. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -17,7 +17,7 @@
 #define SEEDS          (60u / sim_part())
 #define REPLAY_EVERY   10u
 #define LIMIT_NS       (120000 * MS)
-#define RESET_EVERY_NS (800 * MS) /* calls end before all three workers have reset them */
+#define RESET_EVERY_NS (800 * MS) /* long enough that not all three workers reset a call */
 
 enum trouble {
   NONE,
@@ -75,7 +75,7 @@ static _Noreturn void fail(const struct world *w, const char *why) {
           st->errors_overload);
   fflush(stdout);
   fprintf(stderr, "not ok %s, seed=%" PRIu64 ": %s\n", w->sc->name, w->seed, why);
-  _exit(1); /* no search for leaks: nothing was released */
+  _exit(1); /* skips the leak check: nothing was freed */
 }
 
 static void must(const struct world *w, bool ok, const char *why) {
@@ -193,8 +193,8 @@ static uint32_t tries_lost(const struct world *w) {
   return n;
 }
 
-/* An idempotent call fails only when its answer had begun. Where workers reset again and again, it
- * may also fail when all its tries were lost. */
+/* An idempotent call may fail only if its answer had begun. If workers reset again and again, it
+ * may also fail because all its tries were lost. */
 static bool failed_rightly(const struct world *w, uint64_t failed) {
   const struct rn_forward_stats *st = rn_forward_stats(w->d.dir.forward);
   const uint64_t why_not = st->errors_begun + st->errors_no_worker;

@@ -151,8 +151,8 @@ static void rebind(struct world *w, uint16_t port) {
   w->client_host->open_port = port;
 }
 
-/* The port changes before the client has an answer. To the server it is then another client, and
- * one of the two gets through. */
+/* The port changes before the client has an answer. The server then sees two clients, and one of
+ * the two handshakes completes. */
 static void rebinding_before_the_answer_starts_anew(void **state) {
   (void)state;
   struct world w;

@@ -13,11 +13,7 @@ struct scenario {
   uint64_t delay_ns; /* one way */
   uint64_t every_ms; /* between changes */
   uint32_t moves;
-  enum {
-    MOVE,
-    NAT,
-    EITHER
-  } by; /* the client changes its port, or the network, or now one and now the other */
+  enum { MOVE, NAT, EITHER } by; /* who changes the port: the client, a NAT, or either at random */
   double loss;
   uint64_t seed;
 };
@@ -82,7 +78,7 @@ static void call(struct world *w) {
   w->sent += sizeof(body);
 }
 
-/* The port changes, unless the client is out of connection IDs, and a call goes out. */
+/* Changes the port, unless the client is out of connection IDs. Then makes a call. */
 static void move(struct world *w, const struct scenario *sc, uint32_t i) {
   struct net_host *h = w->client_host;
   struct rn_addr a = { .family = 4, .ip = { 10, 0, 0, 1 }, .port = (uint16_t)(5000 + i) };

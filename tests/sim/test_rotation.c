@@ -15,7 +15,7 @@ struct world {
   struct peer server, client;
   struct net_host *server_host, *client_host;
   struct rn_path path; /* of the next dial */
-  uint32_t wanted;     /* fins of the client */
+  uint32_t wanted;     /* the client's count of FINs, or of ready connections, to wait for */
 };
 
 static struct rn_addr addr(uint8_t last, uint16_t port) {
@@ -98,7 +98,7 @@ static bool is_answered(void *arg) {
 
 static bool client_closed(void *arg) { return ((struct world *)arg)->client.closed == 1; }
 
-/* One more connection, which gets ready. */
+/* Dials one more connection, and waits until it is ready. */
 static void connect_world(struct world *w) {
   struct rn_quic_conn *c;
   assert_int_equal(rn_quic_connect(w->client.q, net_now(w->net), &w->path, "localhost", &c), RN_OK);
@@ -139,7 +139,7 @@ static void a_connection_outlives_31_rotations(void **state) {
   end(&w);
 }
 
-/* No frame makes a peer drop the connection IDs that it has. */
+/* The server has to close the connection: no frame can force a peer to drop its connection IDs. */
 static void after_32_rotations_it_is_closed_as_at_a_regular_end(void **state) {
   (void)state;
   struct world w;
@@ -157,11 +157,11 @@ static void after_32_rotations_it_is_closed_as_at_a_regular_end(void **state) {
   assert_true(w.client.why.app);
   assert_int_equal(w.client.why.code, 0);
   assert_int_equal(rn_quic_stats(w.server.q)->closed_epoch, 1);
-  call(&w); /* the younger one goes on */
+  call(&w); /* the newer connection goes on */
   end(&w);
 }
 
-/* What an endpoint returns for keys that do not fit those it has. */
+/* Checks the errors for keys that conflict with the endpoint's present keys. */
 static void keys_come_once_and_only_forward(void **state) {
   (void)state;
   struct world w;
@@ -178,7 +178,7 @@ static void keys_come_once_and_only_forward(void **state) {
   for (uint32_t epoch = 100; epoch < 100 + EPOCHS - 2; epoch++)
     add(&w, epoch);
   other = keys_of(4);                                               /* older than all */
-  assert_int_equal(rn_quic_keys_add(w.server.q, 0, &other), RN_OK); /* 1 makes way */
+  assert_int_equal(rn_quic_keys_add(w.server.q, 0, &other), RN_OK); /* epoch 1 is evicted */
   other = keys_of(3);
   assert_int_equal(rn_quic_keys_add(w.server.q, 0, &other), RN_ERR_LIMIT);
   assert_int_equal(rn_quic_check(w.server.q), RN_OK);
@@ -312,8 +312,8 @@ static void a_token_is_good_at_another_node_with_the_secret(void **state) {
   end(&w);
 }
 
-/* A token says that the client had this address once, not that it is there now. So a server that
- * hears nothing more sends at most three times what it got. */
+/* A token says that the client had this address once, not that the client is there now. So a server
+ * that hears nothing more sends at most three times the bytes that it received. */
 static void a_token_does_not_lift_the_limit(void **state) {
   (void)state;
   struct world w;

@@ -139,7 +139,7 @@ static void run_all(const struct options *o) {
   }
 }
 
-/* One line for each scenario and role: for another process to compare. */
+/* Prints one line for each scenario and role, which another process compares. */
 static void print_digests(const struct options *o) {
   for (size_t i = 0; i < SCENARIOS; i++) {
     for (enum role role = 0; role < ROLES; role++) {

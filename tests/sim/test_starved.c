@@ -1,6 +1,6 @@
-/* RPC between two endpoints, one with a pool that refuses every n-th take. What cannot be done then
- * is counted and fails in time, with an error to its caller. Nothing is left over, and everything
- * works again once the pool does. */
+/* RPC between two endpoints, one with a pool that refuses every n-th take. An operation that is
+ * refused is counted and fails in time, with an error to its caller. Nothing is left over, and
+ * everything works again once the refusals end. */
 #include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -28,8 +28,8 @@
 enum role { ROLE_CLIENT, ROLE_SERVER, ROLES };
 static const char *const role_names[ROLES] = { "client", "server" };
 
-/* Every how many takes one is refused, by seed. Connections take far more often from some
- * pools than from others. */
+/* The n of "every n-th take is refused", by pool and seed. Connections take far more often from
+ * some pools than from others. */
 #define EVERYS 4
 static const uint32_t every[SCARCE_POOLS][EVERYS] = {
   [SCARCE_STREAMS] = { 1, 2, 7, 40 },     [SCARCE_SEGS] = { 1, 2, 7, 40 },
@@ -72,7 +72,7 @@ static _Noreturn void fail(const struct world *w, const char *why) {
           w->peers[ROLE_CLIENT].base.closed, (unsigned)c->kind, c->code);
   fprintf(stderr, "not ok %s of the %s, every %u-th, seed=%" PRIu64 ": %s\n",
           scarce_name(w->is.pool), role_names[w->is.role], w->is.n, w->is.seed, why);
-  _exit(1); /* no search for leaks: nothing was released */
+  _exit(1); /* skips the leak check: nothing was freed */
 }
 
 static void must(const struct world *w, bool ok, const char *why) {
@@ -116,8 +116,8 @@ static bool ready_or_closed(void *arg) {
   return c->ready != w->ready || c->closed != w->closed;
 }
 
-/* Dials. Returns whether there is a connection then. Each attempt must end,
- * one way or the other. */
+/* Dials, and returns whether there is a connection afterwards. Each attempt must end, in success or
+ * failure. */
 static bool dial(struct world *w) {
   static const struct rn_path path = { addrs[ROLE_CLIENT], addrs[ROLE_SERVER] };
   struct peer *p = &w->peers[ROLE_CLIENT].base;
@@ -135,8 +135,8 @@ static bool dial(struct world *w) {
 
 static bool calls_ended(void *arg) { return calls_over(((const struct world *)arg)->calls); }
 
-/* A call that was refused a send segment gets it at its next try, or the one after that: no call
- * takes more than two of the small ones. */
+/* Whether calls must still make progress. A call that was refused a send segment gets it at its
+ * next try, or the try after that. No call takes more than two small segments. */
 static bool may_go_on(const struct world *w) { return w->is.pool == SCARCE_SEGS && w->is.n > 3; }
 
 /* Makes all calls on the connection. Returns how many got their answer. */
@@ -158,7 +158,7 @@ static uint32_t call(struct world *w, uint64_t timeout_ns, struct outcome *out) 
 
 /* ---- one run ---- */
 
-/* With every second group of EVERYS seeds the first handshake is spared. */
+/* In every second group of EVERYS seeds, the refusals begin only after the first handshake. */
 static void starved(struct world *w, struct outcome *out) {
   if (w->is.seed / EVERYS % 2 == 1)
     must(w, dial(w), "no connection before anything was refused");
@@ -176,8 +176,8 @@ static void starved(struct world *w, struct outcome *out) {
   out->refused = scarce_end(&w->peers[w->is.role], w->is.pool);
 }
 
-/* The other side may have lost a connection from the time of refusals. So calls may fail on an old
- * connection, but not on a new one. */
+/* The other side may have lost a connection during the refusals. So calls may fail on an old
+ * connection, but not on a new connection. */
 static void fed(struct world *w) {
   struct outcome ignored = { 0 };
   struct peer *p = &w->peers[ROLE_CLIENT].base;
@@ -338,8 +338,8 @@ int main(int argc, char **argv) {
   pki = pki_new(PKI_P256);
   tls[ROLE_CLIENT] = peer_tls(NULL, pki, NULL);
   tls[ROLE_SERVER] = peer_tls(pki, NULL, NULL);
-  /* OpenSSL keeps some of what the first handshakes of a thread allocate, so later ones ask
-   * less. */
+  /* A warm-up run. OpenSSL keeps some memory that the first handshakes of a thread allocate, so
+   * later handshakes allocate less. */
   (void)run(&(const struct sample){ .pool = SCARCE_TLS, .n = UINT32_MAX, .seed = 1 });
   run_all(&o);
   rn_quic_tls_free(tls[ROLE_CLIENT]);
