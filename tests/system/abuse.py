@@ -41,7 +41,7 @@ sys.path[:0] = [str(ROOT / "tests/interop"), str(ROOT / "tests/system")]
 
 
 class Attack:
-    """What a case works with: the node under attack, and the honest clients."""
+    """The context of a case: the node under attack, and the honest clients."""
 
     def __init__(self, place, friends, seconds, slow):
         from quic_peer import Target
@@ -55,8 +55,8 @@ class Attack:
         return time.monotonic() < self.until
 
     def in_place(self):
-        """Call this once the attack holds all that it needs: its time starts now. The honest
-        clients' results from now on are also judged separately."""
+        """Starts the attack's time. Call this once the attack holds all the resources that it
+        needs. The honest clients' results from now on are also judged separately."""
         self.until = time.monotonic() + self.seconds
         self.friends.begin_window()
 
@@ -68,8 +68,8 @@ class Attack:
         return value
 
     async def grows(self, counter, value, limit_s=10):
-        """Waits until the counter has changed from `value`. On a slow machine too, the resource
-        under attack is then full."""
+        """Waits until the counter has changed from `value`. The resource under attack is then full,
+        even on a slow machine."""
         end = time.monotonic() + limit_s
         while self.place.counters()[counter] == value and time.monotonic() < end:
             await asyncio.sleep(0.1)
@@ -226,7 +226,8 @@ def at(name, cases, seconds, slow):
 
     os.sched_setaffinity(0, range(os.cpu_count()))
     place = places.OPEN[name](slow)
-    # These cases first take all that they can get, and only then does their time start.
+    # Half the time is enough: these cases first take all that they can get, and only then does
+    # their time start.
     if name != "small":
         seconds /= 2
     place.enter()

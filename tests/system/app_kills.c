@@ -38,7 +38,7 @@ struct kills {
   pid_t app;
   bool answers;                   /* this process has answered */
   uint64_t killed_ns, kill_at_ns; /* of the last kill; of the next one */
-  uint64_t last_ns; /* from the last death to the last error that it caused; 0: none */
+  uint64_t last_ns;               /* time from the latest death to its last error; 0: none */
   uint32_t in_flight[KINDS];
   uint64_t answered, died[KINDS], failed;
   struct rn_hist last, back; /* ns from a death to its last error, and to the next answer */
@@ -122,7 +122,7 @@ static void top_up(struct kills *k) {
   }
 }
 
-/* ---- the course ---- */
+/* ---- the main loop ---- */
 
 static void kill_app(struct kills *k) {
   if (k->last_ns != 0)

@@ -1,5 +1,6 @@
 /* tests/system/ask.c: makes one unary call and prints the result as a line of JSON: {"ok": HEX,
- * "ms": N} or {"error": TEXT, "ms": N}. To the method "sleep", TEXT is a number of milliseconds. */
+ * "ms": N} or {"error": TEXT, "ms": N}. For the method "sleep", the last argument is a number of
+ * milliseconds. */
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# The block list of a real node: a client whose address is in it gets no answer, another one does.
-# The list outlives control and the data plane. What an operator needs is not blocked by mistake.
+# The block list of a real node: a client whose address is listed gets no answer, other clients do.
+# The list outlives control and the data plane. Addresses that an operator needs are not blocked by
+# mistake.
 # Prints "ok NAME" or "not ok NAME: why" lines.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
@@ -24,7 +25,7 @@ start_node
 # answers ADDRESS: whether the node answers a call there within a second.
 answers() { [ "$(in_peer "$build/tools/rpcnet-call" --timeout 1 "$1:8080" echo hello 2>&1)" = hello ]; }
 silent() { ! answers "$1"; }
-# refuses WORDS... TEXT: whether rpcnetctl block ends with status 1 and this error.
+# refuses WORDS... TEXT: whether rpcnetctl block WORDS fails with the error TEXT.
 refuses() {
   local said
   ! said=$(ctl block "${@:1:$#-1}" 2>&1) && [ "$said" = "rpcnetctl: $sock: ${*: -1}" ]

@@ -75,7 +75,7 @@ def workers_of(node):
 
 
 def from_client(world, program, *args):
-    """Starts one of our programs in a place for all clients of this world."""
+    """Starts one of our programs in the network namespace that all clients of this world share."""
     if not hasattr(world, "clients"):
         world.clients = world.place()
     return world.clients.popen(f"{BUILD}/{program}", *args, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
@@ -229,11 +229,12 @@ def nodes_show_certificates_and_clients_need_none(world):
     check(stranger.id not in nodes[0].members(), "the stranger is a member")
 
 
-# ---- who may call what ----
+# ---- access rules ----
 
 
 def issue(world, name, names):
-    """Makes a certificate with these names, of a CA that is made at first. Returns the keys of a node's section tls."""
+    """Makes a certificate with these names. The first call also makes the CA. Returns the keys for
+    a node's section tls."""
     def made(what):
         return os.path.join(world.work, what)
 
@@ -256,7 +257,7 @@ def by_ctl(world, to, tls, method):
 
 def resumed(world, to, tls, method):
     """Makes the call over two connections of openssl, the second with the session ticket of the
-    first. Returns what the second one gets."""
+    first. Returns the answer on the second connection."""
     request = struct.pack("<QQ", 1, len(method)) + method.encode() + struct.pack("<Q5s", 5, b"hello")
     ticket = f"{world.work}/ticket-{to.name}-{os.path.basename(tls['cert']) if tls else ''}-{method}"
     own = ["-cert", tls["cert"], "-key", tls["key"]] if tls else []
@@ -302,7 +303,8 @@ def certificates_say_who_may_call(world):
         wanted, unwanted = (answers[method], "Permission denied") if may else (f"Permission denied: {method}", answers[method])
         check(wanted in got and unwanted not in got, f"{how.__name__}, {method} of client {who} at {node.name}: {got[-200:]!r}, wanted {wanted!r}")
     note(f"{len(table)} calls: {len(clients)} clients, {len(allowed)} methods, directly and forwarded, on new and on resumed connections")
-    refused = sum(who not in allowed[method] for _, node, who, method in table if node is alone) * 3 // 2  # the first connections count, too
+    # A resumed call is made twice.
+    refused = sum(who not in allowed[method] for _, node, who, method in table if node is alone) * 3 // 2
     for node in (alone, first):
         check(node.total("rpc", "errors_denied") == refused, f"{node.name} counts {node.total('rpc', 'errors_denied')} refused calls, not {refused}")
         check(node.total("quic", "conns_resumed") == len(clients) * len(allowed), f"{node.name}: {node.total('quic', 'conns_resumed')} connections resumed")
@@ -401,8 +403,8 @@ def calls_reach_every_lcore(world):
 
 @case
 def one_lcore_reaches_both_of_a_worker(world):
-    """A director with one lcore and two connections to a worker with two lcores: each of these gets
-    half of the calls."""
+    """A director with one lcore and two connections to a worker with two lcores. Each lcore of the
+    worker gets half of the calls."""
     routes = [{"method": "echo", "tags": {"role": "worker"}}]
     first = start(world, "director", role="director", director={"enabled": True, "routes": routes, "warm_connections": 2})
     worker = start(world, "w0", [first], lcores={"count": 2})
@@ -488,8 +490,8 @@ def workers_restart_in_turn(world, options):
 
 @case
 def control_that_knows_nobody_takes_nothing_away(world):
-    """The director's control is killed while the control processes of all workers are stopped, so
-    nothing tells it of workers. The lcore keeps using those that it knew before."""
+    """The director's control is killed while the control processes of all workers are stopped. So
+    the new control hears of no worker. The lcore keeps using the workers that it knew before."""
     first, nodes = director(world, 2)
     for n in nodes:
         os.kill(n.pids()["control"], signal.SIGSTOP)
@@ -503,8 +505,8 @@ def control_that_knows_nobody_takes_nothing_away(world):
 
 
 def faults(world, options, **route):
-    """Runs a load while a worker is killed, one frozen, one cut off, one drained, one joins, and
-    the director's control is killed. Returns the client's figures."""
+    """Runs a load during faults: one worker is killed, one frozen, one cut off, one drained, and
+    one joins. The director's control is killed too. Returns the client's figures."""
     seconds, rate = (60, 20000) if options.long else (32, 2000)
     first, nodes = director(world, 5, **route)
     load = client(world, first, seconds, rate)

@@ -33,7 +33,7 @@ RPCNET_BUILD=${RPCNET_BUILD:-build/release} tools/image "$box" >"$log" 2>&1
 verdict 'the image is made' $? 'tools/image fails'
 
 # Prints the libraries of section runtime in docker/packages.txt that no program loads. tools/image
-# prints those that the section lacks.
+# prints the libraries that are missing from the section.
 unneeded() {
   local libraries
   mapfile -t libraries < <(docker/apt --print runtime | grep ^lib)

@@ -78,7 +78,7 @@ static void on_closed(void *user, struct rn_quic_conn *quic, const struct rn_qui
   m->quic = NULL;
 }
 
-/* ---- the course ---- */
+/* ---- the main loop ---- */
 
 static void dial(struct crowd *c) {
   for (struct member *m = c->members; m < c->members + c->conns && c->pending < PENDING; m++) {

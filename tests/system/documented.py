@@ -34,7 +34,7 @@ ON_MACHINE = "RPCNET_IN_ENV" in os.environ
 WITH_DOCKER = re.compile(r"\b(docker|cargo)\b|tools/(topology|image)\b")
 # Commands that run until Ctrl-C, or for minutes. They get three seconds.
 ENDLESS = re.compile(r"--watch|valgrind|rpcnet-bench capacity|openssl speed")
-# What stands in a document, and what runs instead.
+# Pairs of a pattern in a document and the text that runs instead.
 INSTEAD = (
     (r"(--duration |--seconds |--rounds |-max_total_time=)\d+", r"\g<1>1"),  # results do not matter here
     (r"tidy\.py all\b", "tidy.py text commands"),  # the suite tidy runs all
@@ -47,8 +47,8 @@ INSTALL = "docs/install.md"
 
 
 def blocks(mark, wanted):
-    """Yields (place, commands, what they print) of each block with this mark that runs here, from the
-    documents for whose path wanted() is true."""
+    """Yields (place, commands, expected output) of each block with this mark that runs here. Reads
+    only the documents for whose path wanted() is true."""
     for path, text in sorted(documents(Tree(ROOT))):
         terminal = None
         if not wanted(path):
@@ -68,8 +68,9 @@ def blocks(mark, wanted):
 
 
 def typed_into(terminal, commands):
-    """What a reader types into the container that the block before this one has opened. Its last
-    command goes on in the background. The image of the environment has the packages already."""
+    """Returns a script that types `commands` into the container that the previous block opened, as
+    a reader would. The last command keeps running in the background. The image of the environment
+    already has the packages."""
     image = "$(bash -c 'source tools/lib/env.sh; rn_env build')"
     opened = terminal.strip().replace(" -it ", " -i ").replace("debian:trixie", f"{image} bash -ex")
     typed = re.sub("^apt-get .*\n", "", commands, flags=re.M)
@@ -94,7 +95,7 @@ def run(commands, cwd, says):
 
 
 def run_all(mark, functions, cwd_of, wanted=lambda path: True):
-    """Runs the blocks, after these functions of the shell. True if all went well."""
+    """Runs the blocks, with these shell functions defined. True if all passed."""
     good = True
     for place, commands, says in blocks(mark, wanted):
         for documented, instead in INSTEAD:
@@ -108,7 +109,7 @@ def run_all(mark, functions, cwd_of, wanted=lambda path: True):
 
 # ---- a machine with a node ----
 
-# The other documents speak of a node that has all this.
+# The other documents assume a node with this configuration.
 CONFIGURATION = """
 node: { name: node-1, secret_file: /etc/rpcnet/secret }
 port: { interface: rn0 }
@@ -146,7 +147,7 @@ rpcnet-call() { CLIENTS /usr/bin/rpcnet-call "$@"; }
 
 
 def first_configuration():
-    """The one that docs/install.md begins with."""
+    """The first configuration in docs/install.md."""
     return re.search(r"^```yaml\n(node:.*?)^```", Path(INSTALL).read_text(encoding="utf-8"), re.M | re.S)[1]
 
 
@@ -154,7 +155,7 @@ def on_machine():
     from nodes import Namespace
     from nodes import run as must
 
-    # What the commands write into the tree ends with this container.
+    # An overlay, so that files which the commands write into the tree vanish with this container.
     must("mount", "-t", "tmpfs", "tmpfs", "/mnt")
     must("mkdir", "/mnt/new", "/mnt/work")
     must("mount", "-t", "overlay", "overlay", "-o", f"lowerdir={ROOT},upperdir=/mnt/new,workdir=/mnt/work", str(ROOT))
@@ -170,7 +171,7 @@ def on_machine():
     (home / "my-service").symlink_to(ROOT / "build/release/examples/example-hello")
     unit = re.search(r"^```ini\n(.*?)^```", Path(INSTALL).read_text(encoding="utf-8"), re.M | re.S)
     (units / "rpcnet.service").write_text(unit[1], encoding="utf-8")
-    # rpcnetctl shows connections and calls, so there are some.
+    # Make some connections and calls for rpcnetctl to show.
     clients.popen("sh", "-c", "while sleep 0.5; do rpcnet-call 192.0.2.1:8080 echo hello; done >/dev/null 2>&1")
     in_clone = re.compile(r"\b(tools|bench|build)/")
     functions = FOR_MACHINE.replace("CLIENTS", " ".join(clients.enter))
@@ -186,7 +187,7 @@ def on_machine():
 
 
 def shows_mistakes():
-    """docs/configuration.md shows what rpcnetd says about these mistakes."""
+    """Checks that docs/configuration.md shows the errors that rpcnetd prints for these mistakes."""
     page = Path("docs/configuration.md").read_text(encoding="utf-8")
     shown = next(m[3] for m in FENCE.finditer(page) if m[3].startswith("node.yaml:"))
     Path("/tmp/node.yaml").write_text(MISTAKES, encoding="utf-8")

@@ -56,7 +56,7 @@ static void ask_for_signatures(void) {
   memset(tbs, 0x20, 64);
   memcpy(tbs + 64, context, sizeof(context));
   memset(tbs + 98, 0x11, 32);
-  /* the key supports one of them */
+  /* try each scheme: the key supports one of them */
   for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++) {
     struct rn_msg_sign_req req = { .job = 1000 + schemes[i],
                                    .scheme = schemes[i],

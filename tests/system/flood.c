@@ -53,7 +53,7 @@ struct flood {
   uint8_t (*frames)[FRAME_BYTES];
   size_t lens[FRAMES];
   size_t count;
-  uint8_t payload[FRAME_BYTES]; /* of the next frame, headers before it */
+  uint8_t payload[FRAME_BYTES]; /* room for the next frame: headers, then payload */
 };
 
 static _Noreturn void die(const char *what) {

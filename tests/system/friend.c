@@ -37,7 +37,7 @@ static const struct {
 struct tally {
   uint64_t asked, good;
   uint64_t refused; /* answered with an error or a reset, not merely late */
-  double worst_ms;  /* slowest call in time */
+  double worst_ms;  /* the slowest call that was answered in time */
   char why[128];    /* the first failure */
 };
 
@@ -82,7 +82,7 @@ static void on_signal(int sig) {
 
 /* ---- the end of a call ---- */
 
-/* Ends a call. why NULL: it was answered, which is good if it was in time. */
+/* Ends a call. If why is NULL the call was answered; it counts as good only if it was in time. */
 static void done(struct ask *a, const char *why) {
   double ms = (double)(rn_client_now() - a->begun_ns) / 1e6;
   struct tally *t = a->t;
@@ -130,12 +130,12 @@ static void on_end(void *user, struct rn_rpc_client_call *call, const struct rn_
     done(a, a->items == ITEMS ? NULL : "items are missing");
 }
 
-/* ---- the begin of a call ---- */
+/* ---- the start of a call ---- */
 
 static struct ask *ask_new(struct friend *f, enum kind kind, uint64_t now) {
   struct ask *a = f->asks;
   while (a->used)
-    RN_ASSERT(++a < f->asks + ASKS); /* none lasts much longer than PATIENCE_NS */
+    RN_ASSERT(++a < f->asks + ASKS); /* no call lasts much longer than PATIENCE_NS */
   *a = (struct ask){ .f = f, .t = &f->windows[f->window][kind], .begun_ns = now, .used = true };
   a->t->asked++;
   return a;
@@ -198,7 +198,8 @@ static void on_ready(void *user, struct rn_quic_conn *quic) {
   }
 }
 
-/* For calls on a permanent connection their own callbacks have run already. */
+/* Only a call of kind NEW is ended here. The callbacks of calls on a permanent connection have
+ * already run. */
 static void on_closed(void *user, struct rn_quic_conn *quic, const struct rn_quic_close *why) {
   struct line *l = line_of(user, quic);
   struct ask *a = rn_quic_conn_user(quic);
@@ -246,7 +247,7 @@ static bool is_waiting(const struct friend *f) {
   return false;
 }
 
-/* ---- the course ---- */
+/* ---- the main loop ---- */
 
 static void step(struct friend *f) {
   rn_client_step(f->client, MS);

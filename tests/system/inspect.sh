@@ -56,7 +56,7 @@ TEXT
 
 # ---- turns ----
 
-# The load's handshakes are among the longest.
+# The turns with the load's handshakes are among the longest.
 same 'the longest turns, longest first' "$(value turns '(lambda took: took == sorted(took, reverse=True) and len(took) > 1)([t["took_ns"] for t in r["turns"]])')" True
 same 'with what took the time' "$(value turns 'all(0.9 * t["took_ns"] <= sum(t["part_ns"].values()) <= 1.1 * t["took_ns"] for t in r["turns"])')" True
 same 'such as handshakes' "$(value turns 'any(t["handshakes"] > 0 and t["part_ns"]["handshake"] > 50000 for t in r["turns"])')" True

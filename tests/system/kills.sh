@@ -92,8 +92,8 @@ if [ "$dataplane_kills" -gt 0 ]; then
   sleep 2
   echo "# $dataplane_kills kills of the data plane:"
   stop_client
-  # On a busy machine there may be more outages than kills: after 20 ms without an answer the client
-  # changes its connection, too.
+  # On a busy machine there may be more outages than kills: the client also changes its connection
+  # after 50 ms without an answer.
   between "data plane killed $dataplane_kills times: the client sees as many outages" "$(figure outages)" "$dataplane_kills" $((dataplane_kills * 3))
   at_most "and none is longer than a second" "$(figure max_ms)" 1000
   between "each old connection is told by a stateless reset" "$(figure resets)" "$dataplane_kills" $((dataplane_kills * 3))
@@ -121,7 +121,7 @@ if [ "$both_kills" -gt 0 ]; then
   same "nothing is left behind" "$(held)" "$before"
 fi
 
-# Kills at any instruction of a start.
+# Kills at random moments of a start.
 for ((i = 0; i < 8; i++)); do
   kill -KILL "$(dataplane)" 2>/dev/null
   pause 0 0.4
@@ -136,7 +136,7 @@ same "nothing is left behind" "$(held)" "$before"
 kill -STOP "$(control)"
 bench handshake -c 16 -d 2 >"$work/asked" 2>/dev/null &
 asked=$!
-sleep 1 # for both; the counter below shows whether that was enough
+sleep 1 # the counter below shows whether that was long enough
 killed_and_back control
 wait "$asked"
 same "handshakes that wait while control is killed are signed by the next one: errors" "$(fields errors <"$work/asked")" 0
@@ -171,7 +171,7 @@ c=$(control) d=$(dataplane)
 stop_node
 same "SIGTERM ends the node with status" $? 0
 check "and its processes with it" gone "$c" "$d"
-# Kills at any instruction of the node's end.
+# Kills at random moments of the node's end.
 for victims in control dataplane 'control dataplane'; do
   start_node
   pids=()

@@ -31,7 +31,7 @@ same 'it is not dumpable' "$(stat -c %U "/proc/$dataplane/environ")" root
 check 'a handshake over IPv6' handshake '[fd77::2]'
 
 # A compromised control process could make the region's description differ from the configuration.
-# Here rpcnetd's own argument is changed on its way to the data plane instead.
+# To get the same mismatch, this test changes an argument that rpcnetd passes to the data plane.
 check 'the node ends' stop_node
 different() {
   printf '#!/bin/bash\nexec "%s/dataplane/rpcnet-dataplane" "$1" "${2/%s/%s}"\n' "$PWD/$build" "$2" "$3" >"$work/different"

@@ -66,7 +66,7 @@ between "none was lost on the way" "$(total lcore.handoff_full)" 0 0
 kill "$nat"
 wait "$nat" 2>/dev/null
 
-# A client with a port of its own: with the kernel's address, then with one that only it has.
+# A client on an af_packet port: first with the kernel's address, then with an address of its own.
 for port in af_packet:rn1 af_packet:rn1,10.77.0.9/24; do
   check "a client on $port with two queues is answered" \
     in_peer timeout 20 "$build/tools/bench/rpcnet-bench" throughput 10.77.0.2:8080 --port "$port" --cores 2 -d 0.5 -q 2>>"$log"

@@ -232,7 +232,7 @@ wait "$node" 2>/dev/null
 check 'without rpcnetd the data plane ends' within 2 gone "$dataplane"
 check 'without rpcnetd control ends' within 2 gone "$control"
 
-# ---- a data plane that crashes whenever it is started ----
+# ---- a data plane that crashes at every start ----
 
 export RN_FAKE_CALM=$work/calm
 start crash

@@ -32,7 +32,7 @@ LOAD_S = 25  # about as long as all keys take
 
 
 def keys():
-    """Of each key that does not wait for a start: what is allowed, and the default."""
+    """For each key that can change without a restart: the allowed values, and the default."""
     section, found = "", {}
     for line in Path("docs/configuration.md").read_text(encoding="utf-8").splitlines():
         if line.startswith("## "):
@@ -44,7 +44,8 @@ def keys():
 
 
 def another(allowed, default):
-    """A value beside the default: a number less by one, the other boolean, another word."""
+    """A value other than the default: a neighbouring number, the lowest allowed value, the other
+    boolean, or another word."""
     if default in ("true", "false"):
         return default == "false"
     number = re.fullmatch(r"(\d+)(\D*)", default)
@@ -89,7 +90,7 @@ class Scene:
         return self.client.popen(f"{BUILD}/{program}", *words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
     def end(self):
-        """What both clients have seen."""
+        """Ends the load. Returns the figures of both clients."""
         load = json.loads(self.load.communicate(timeout=60)[0])
         self.steady.terminate()
         return json.loads(self.steady.communicate(timeout=20)[0].splitlines()[-1]), load
@@ -98,7 +99,7 @@ class Scene:
         return self.node.try_ask("route", method).get("workers", [])
 
     def call(self, method, text="x"):
-        """What a new client gets for a call; an error as its text."""
+        """Makes a call from a new client. Returns the answer, or the error's text."""
         words = [*self.client.enter, f"{BUILD}/tools/rpcnet-call", "--ca", self.ca, self.node.addr, method, text]
         done = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, timeout=15)
         return done.stdout.strip()
@@ -108,7 +109,7 @@ class Scene:
         return "rpcnet_ready" in subprocess.run(words, capture_output=True, text=True, check=False).stdout
 
     def rises(self, group, name):
-        """Whether a counter rises while a new client comes."""
+        """Whether a counter rises when a new client makes a call."""
         before = self.node.total(group, name)
         self.call("echo")
         time.sleep(0.2)
@@ -120,8 +121,8 @@ class Scene:
 
 # ---- the changes ----
 
-# Values that do not follow from what is allowed. {work}: the directory of the world; {sha256}: of the
-# nodes' certificate.
+# Values that cannot be derived from the allowed range. {work}: the directory of the world;
+# {sha256}: the hash of the nodes' certificate.
 VALUES = {
     "node.name": "other",
     "http.listen": "127.0.0.1:9465",
@@ -163,7 +164,8 @@ WITH = {
     "rpc.access[].clients": ACCESS,
     "director.routes[].call_all": {"director": {"routes": [ROUTE, {"method": "add", "tags": {"role": "worker"}}]}},
 }
-# How an effect shows outside the process. tests/unit/dataplane shows that the lcores have the values.
+# How to see a key's effect from outside the process. tests/unit/dataplane checks that the lcores
+# get the values.
 SEEN = {
     "node.name": lambda s: s.node.ask("status")["node"] == "other",
     "http.enabled": lambda s: s.http("127.0.0.1:9464"),
@@ -182,7 +184,7 @@ SEEN = {
 
 
 def place(value, scene):
-    """The value with what this world has in place of words in braces."""
+    """The value with {work} and {sha256} filled in."""
     return json.loads(json.dumps(value).replace("{work}", scene.world.work).replace("{sha256}", scene.sha256))
 
 

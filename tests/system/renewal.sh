@@ -23,7 +23,7 @@ renewals=${1:-$renewals}
 [ -n "${RPCNET_IN_ENV:-}" ] || exec tools/in-env tests/system/renewal.sh "$renewals"
 # shellcheck source=tests/system/lib/pair.sh
 source tests/system/lib/pair.sh
-served=$work/served # what the configuration names
+served=$work/served # the directory that the configuration names
 mkdir "$served"
 # A handshake may take 3 s here, and wait 2 s for its signature. So an old key is needed for 5 s.
 cat >"$work/node.yaml" <<TEXT
@@ -47,12 +47,12 @@ issue() {
   openssl req -new -key "$work/$1/node.key" -subj "/CN=n-$1" |
     openssl x509 -req -CA "$work/ca.crt" -CAkey "$work/ca.key" -days 30 -extfile "$work/ext" -out "$work/$1/node.crt" 2>/dev/null
 }
-# link N: the files of certificate N take their place as in a Kubernetes volume: one link changes.
+# link N: installs the files of certificate N as in a Kubernetes volume: one link changes.
 link() {
   ln -sfn "../$1" "$served/..next"
   mv -T "$served/..next" "$served/..data"
 }
-# put FILE N: the file of certificate N takes its place by renaming.
+# put FILE N: installs this file of certificate N by renaming.
 put() {
   cp "$work/$2/$1" "$served/$1.next"
   mv "$served/$1.next" "$served/$1"
@@ -68,7 +68,7 @@ warnings() { grep -c 'the certificates in use stay' "$log"; }
 # key_in N PROCESS: the forms of key N that are in the memory of that process, or "absent".
 key_in() { tests/system/lib/key_search "$work/$1/node.key" "$("$2")" 2>&1 | cut -d ' ' -f 2-; }
 found() { key_in "$1" control | grep found; }
-# forgotten N: waits until control has forgotten key N. Prints what is left.
+# forgotten N: waits until control has forgotten key N. Prints the forms of the key that are left.
 forgotten() {
   local left
   for _ in $(seq 10); do
@@ -120,7 +120,8 @@ start_node
 dataplane=$(dataplane)
 same 'the node shows its first certificate' "$(shown)" 'n-0 '
 check 'the search finds the key in use' found 0
-# The load lasts as long as the renewals. Each waits until the key before the last is forgotten.
+# The load lasts as long as the renewals. Each renewal waits until the key before the last is
+# forgotten.
 begin_load $((renewals * 8 + 5))
 slowest=0
 for n in $(seq "$renewals"); do
@@ -162,7 +163,7 @@ check 'with its other half it is used' within 5 uses "$n"
 head -c 300 "$work/$n/node.crt" >"$served/node.crt.next"
 mv "$served/node.crt.next" "$served/node.crt"
 check 'a certificate that was cut off is noticed' within 12 complained 2
-sleep 11 # it is tried again
+sleep 11 # meanwhile the node tries the file again
 same 'once' "$(warnings)" 2
 same 'and counted' "$(control_stat certs_refused)" 2
 same 'the old pair serves on' "$(shown)" "n-$n "

@@ -50,6 +50,7 @@ PYTHON
 all_forms() { [ "$(search "$holder")" = "found DER, PEM, $1" ]; }
 
 # try_key TYPE HANDSHAKES NUMBERS IN-CONTROL: NUMBERS are the forms of the key's secret numbers.
+# IN-CONTROL is a pattern for the forms that must be found in control.
 try_key() {
   local type=$1 count=$2 dataplane
   rm -r "$work/tls"

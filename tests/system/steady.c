@@ -48,7 +48,8 @@ static void on_term(int sig) {
 
 /* ---- calls ---- */
 
-/* The first answer of a new line ends an outage. A late answer of the same line was a stall. */
+/* The first answer on a new line (connection) ends an outage. A late answer on the same line was a
+ * stall. */
 static void note_gap(struct steady *s, uint64_t now, bool same_line) {
   double ms = (double)(now - s->answered_ns) / 1e6;
   if (s->answered_ns == 0) {
@@ -93,7 +94,7 @@ static void ask(struct steady *s, uint64_t now) {
   s->asked_ns = now;
 }
 
-/* ---- lines ---- */
+/* ---- lines: the client's connections ---- */
 
 static void dial(struct steady *s, uint64_t now) {
   for (struct line *l = s->lines; l < s->lines + CONNS; l++) {
@@ -119,7 +120,7 @@ static void on_ready(void *user, struct rn_quic_conn *quic) {
     return;
   }
   if (s->current != NULL)
-    s->current->role = FORMER; /* kept, to see whether it is told that it is dead */
+    s->current->role = FORMER; /* kept, to see whether the node resets it */
   l->role = CURRENT;
   s->current = l;
   s->in_flight = false;

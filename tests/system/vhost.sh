@@ -22,8 +22,8 @@ kills=${1:-3}
 # shellcheck source=tests/system/lib/node.sh
 source tests/system/lib/node.sh
 
-# The beginning of all commands: without capabilities, as a user that does not exist here, and with no
-# interface but a loopback that is down.
+# The prefix of all commands. They run without capabilities, as a user that does not exist here, and
+# with no interface but a loopback that is down.
 user=45454
 alone=(unshare -n setpriv --reuid "$user" --regid "$user" --clear-groups --inh-caps=-all --bounding-set=-all)
 # shellcheck disable=SC2034 # for node.sh

@@ -24,8 +24,8 @@ async def attach(a, example):
 
 
 async def call_both(a, peer, counts):
-    """Calls examples/calculator.c again and again. With each call it also calls the liar, and does
-    not wait for its answer."""
+    """Calls examples/calculator.c again and again. With each call it also calls the liar, without
+    waiting for the liar's answer."""
     while True:
         counts[0] += 1
         Stream(peer).send(request(1, "lie", b"x" * 100), fin=True)
@@ -68,7 +68,7 @@ liar_case("requests", "an application that attaches, serves and forgets methods,
 
 
 async def visits(a, peer):
-    """A guest of examples/chat.c comes and leaves again. Whether that worked."""
+    """Joins examples/chat.c as a guest and leaves again. Returns whether that worked."""
     guest = peer.stream("chat")
     try:
         return await guest.item(wait_s=a.slow) == b""
@@ -79,7 +79,7 @@ async def visits(a, peer):
 
 @case("5,000 guests of one client who come to a chat, say nothing and never leave", on="alone", apps_held_back=1)
 async def app_silent_streams(a):
-    """Each guest has a place in the application for as long as it likes."""
+    """A guest may keep its place in the application for as long as it likes."""
     chat = await attach(a, "chat")
     try:
         peer = await a.connect()

@@ -12,8 +12,8 @@ from aioquic.tls import Epoch
 from quic_peer import Failed
 
 ROOM = 1150  # bytes of frames in a datagram
-# Most unacknowledged datagrams. The node's port holds that many, and one of its connections sends
-# fewer at once.
+# Limit of unacknowledged datagrams. The node's port can hold that many, and a connection of the
+# node sends fewer at once.
 WINDOW = 200
 PING = b"\x01\0\0\0"  # with padding: a packet has a minimum size
 
@@ -111,8 +111,8 @@ class Bare:
         self.quic._handle_ack_frame(context, kind, buf)
 
     def write(self, payload, first=None):
-        """Sends a packet. first: the packet number of the first copy, if this one repeats it. An
-        ACK of any copy counts, or a slow node would be sent them all forever."""
+        """Sends a packet. first: if this is a retransmission, the packet number of the first copy.
+        An ACK of any copy counts; otherwise a slow node would get retransmissions forever."""
         if not self.closed:
             number = write_packet(self.peer, payload)
             first = number if first is None else first

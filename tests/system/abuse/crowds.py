@@ -21,7 +21,7 @@ class Crowd:
         return self
 
     async def holds(self):
-        """Returns once the crowd holds all that it is to hold."""
+        """Returns once the crowd has set up all its connections and calls."""
         check(await self.process.stdout.readline(), "the crowd has ended")
 
     async def __aexit__(self, *_):
@@ -46,7 +46,7 @@ async def call_limit(a):
 @case("4,840 connections from 22 networks, each with a call that does not end", on="alone", quic_ended_in_use=1)
 async def many_networks(a):
     """The node counts clients by network: an IPv4 /24 or an IPv6 /56. A site with an IPv6 /48 has
-    256 of those."""
+    256 such networks."""
     async with contextlib.AsyncExitStack() as stack:
         for i in range(22):
             own = f"10.88.{100 + i}.1"

@@ -16,8 +16,8 @@ SLEEP = struct.pack("<Q", 25_000)  # milliseconds
 
 
 def begun_case(name, shows, streams):
-    """Sends each of `streams`, the first bytes of a request, on a stream of its own. Takes at once
-    whatever becomes free."""
+    """Sends each of `streams`, the first bytes of a request, on a stream of its own. Then keeps
+    opening more streams, to take any memory that becomes free."""
 
     @case(shows, name, "director")
     async def attack(a):

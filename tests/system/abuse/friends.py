@@ -11,7 +11,7 @@ LEAST = 0.9
 
 
 def friend_program(build):
-    """The client's program. A build of an old commit may not have it: then that of this tree."""
+    """The client's program. If the build has none, as with an old commit, that of this tree."""
     path = f"{build}/tests/system/friend"
     return path if os.path.exists(path) else "build/release/tests/system/friend"
 

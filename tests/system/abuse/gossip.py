@@ -1,5 +1,5 @@
 """Attacks by a member of the cluster through the cost of gossip. Control has one loop, which also
-takes the handshakes that are to be signed."""
+handles the requests to sign handshakes."""
 
 import asyncio
 import time

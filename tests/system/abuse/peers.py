@@ -1,6 +1,6 @@
 """Attacks by a false member of the cluster. A node dials it for gossip, or because a route sends
-calls to it. Also a client that wants to become a member, and an attack with connection IDs that
-were seen on the wire."""
+calls to it. There are two more attacks: by a client that wants to become a member, and with
+connection IDs seen on the wire."""
 
 import asyncio
 import os
@@ -15,8 +15,8 @@ from .table import case
 
 
 class FalseMember(Member):
-    """Opens a stream when a call with `trigger` in it arrives. Only the end that dialled may open
-    streams."""
+    """Opens a stream when a call with `trigger` in it arrives. That breaks the protocol: only the
+    end that dialled may open streams."""
 
     def quic_event_received(self, event):
         super().quic_event_received(event)
@@ -101,9 +101,9 @@ class ForgingClient(Probe):
 
 @case("a client with a certificate of tls.ca says that it is a worker", on="alone")
 async def client_as_worker(a):
-    """Attacks directors of its own. Without cluster.ca, a director could not tell nodes from
-    clients, and must not start. With cluster.ca it believes a newcomer only once it has reached
-    it, and must refuse the client's certificate."""
+    """Starts its own directors and attacks them. Without cluster.ca, a director could not tell
+    nodes from clients, and must not start. With cluster.ca the director trusts a new member only
+    after dialling it, and must refuse the client's certificate."""
     clients = f"{a.place.world.work}/clients"
     subprocess.run(["tools/certs", clients], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     check(not await would_be_worker(a, clients), "without cluster.ca the node starts")

@@ -26,11 +26,12 @@ ROUTES = [
 
 
 class Place:
-    """A node under attack, in a world of its own. workers: how many workers it has to know before a
-    case begins. idle: what it holds without clients. honest: (name, command prefix, own address) of
-    each honest client. One has an address of its own; the other shares the attacker's, as behind a
-    NAT. direct: the attacker is at the other end of the node's link, because a bridge drops packets
-    with errors in their IP header. Then the node reaches nobody else."""
+    """A node under attack, in a world of its own. workers: how many workers the node has to know
+    before a case begins. idle: the resources that it holds without clients. honest: (name, command
+    prefix, own address) of each honest client. One client has an address of its own; the other
+    shares the attacker's, as behind a NAT. direct: the attacker is at the other end of the node's
+    link, because a bridge drops packets with errors in their IP header. Then the node reaches no
+    other host."""
 
     def __init__(self, world, node, workers=0, idle=(), direct=False):
         self.world, self.node, self.workers, self.idle = world, node, workers, dict(idle)
@@ -115,7 +116,7 @@ def director(slow):
     first.start()
     for name in ("worker1", "worker2"):
         world.add(name, limits=None, node={"secret_file": f"{world.work}/secret"}, cluster={**tags, "seeds": [first.addr]}).start()
-    # Gossip continues, on connections that open and close.
+    # The idle values are not 0: gossip continues, on connections that open and close.
     return Place(world, first, 2, {"quic.conns": 20, "quic.streams": 20, "quic.segs": 100, "quic.heap_bytes": 16 << 20, "rpc.calls": 10})
 
 

@@ -160,8 +160,8 @@ halves_case("forwarded_large_halves", "director")
 
 @case("12,300 calls on one connection whose client never sends FIN", on="alone", quic_streams_forgotten=300)
 async def never_fin(a):
-    """A stream is over once its call is answered. So only a few may still be open, and the
-    connection has to accept further calls."""
+    """A stream is over once its call is answered, even without the client's FIN. So only a few
+    streams may still be open, and the connection has to accept further calls."""
     b, done = await connect(a), 0
     for wanted in (300, 6300, 12300):
         await b.send(packed(stream_frame(i, request(i, "echo")) for i in range(done, wanted)))

@@ -61,5 +61,5 @@ within() {
   done
 }
 
-gone() { ! kill -0 "$@" 2>/dev/null; } # all of these PIDs
+gone() { ! kill -0 "$@" 2>/dev/null; } # true if all of these PIDs are gone
 now_ms() { date +%s%3N; }

@@ -6,7 +6,7 @@
 source tests/system/lib/checks.sh
 build=${RPCNET_BUILD:-build/release}
 sock=$work/run/control.sock
-inside=()  # the beginning of a command that starts a node
+inside=()  # the prefix of the command that starts a node
 outside=() # the same for a client
 node=      # PID of rpcnetd
 tools/certs "$work/tls" >/dev/null 2>&1
@@ -36,10 +36,11 @@ stop_node() {
   wait "$node"
 }
 
-# PIDs of its other processes; nothing while they do not run. The kernel cuts names to 15 characters.
+# PIDs of the node's other processes; nothing while they do not run. The kernel cuts names to 15
+# characters.
 control() { pgrep -n -P "$node" -x rpcnet-control; }
 dataplane() { pgrep -n -P "$node" -x 'rpcnet-dataplan|fake-dataplane'; }
-# another FUNCTION PID: true if the process whose PID the function prints is another one now.
+# another FUNCTION PID: true if FUNCTION now prints a PID other than PID.
 another() {
   local pid
   pid=$("$1") && [ "$pid" != "$2" ]
@@ -67,7 +68,7 @@ start_client() {
   client=$!
 }
 answered() { grep -q '^answered' "$work/steady"; }
-# stop_client: ends it, and prints what it saw.
+# stop_client: ends the client, and prints its report.
 stop_client() {
   kill "$client"
   wait "$client"
@@ -77,5 +78,5 @@ kill_client() {
   kill -KILL "$client"
   wait "$client" 2>/dev/null
 }
-# figure NAME...: what it counted.
+# figure NAME...: these values of the client's report.
 figure() { tail -n 1 "$work/steady" | fields "$@"; }

@@ -34,7 +34,7 @@ begin_calls() {
   within 5 answered
 }
 
-# handshake [ADDRESS]: makes one with OpenSSL's client, which verifies the certificate.
+# handshake [ADDRESS]: makes a handshake with OpenSSL's client, which verifies the certificate.
 handshake() {
   in_peer timeout 8 openssl s_client -quic -alpn h3 -connect "${1:-10.77.0.2}:8080" -servername localhost \
     -CAfile "$work/tls/node.crt" -verify_return_error </dev/null >/dev/null 2>&1
