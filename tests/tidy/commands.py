@@ -2,7 +2,7 @@
 import os
 import re
 
-# Programs of this project, by the file that declares their options.
+# Programs of this project, each with the file that declares its options.
 PROGRAMS = {"rpcnetd": "control/rpcnetd.c", "rpcnet-bench": "tools/bench/main.c", "rpcnet-call": "tools/rpcnet_call.c"}
 # Programs of others. Their options are not checked.
 OTHERS = set("""apt-get bash cargo cat cc cd clang-format coredumpctl cp curl dmesg docker echo git grep kill ls meson ninja nstat openssl perf pgrep
@@ -24,7 +24,7 @@ class Commands:
     def read(self, path):
         return self.tree.read(path) if path in self.paths else ""
 
-    # ---- what is wrong with a command: texts ----
+    # ---- objections to a command, as texts ----
 
     def objections(self, words):
         program, args = words[0], words[1:]
@@ -80,11 +80,12 @@ class Commands:
         """A program of a build directory: build/BUILD/DIR/NAME, made in DIR."""
         where, name = os.path.split(program.split("/", 2)[-1])
         sources = [p for p in self.paths if os.path.dirname(p) == where]
-        last = re.split("[-_]", name)[-1]  # of test_quic_tx, made of test_tx.c, or replay_net, made of fuzz_net.c
+        # test_quic_tx is built from test_tx.c, replay_net from fuzz_net.c.
+        last = re.split("[-_]", name)[-1]
         if not any(os.path.splitext(p)[0].endswith(last) for p in sources):
             yield f"{program}: {where} makes no {name}"
         text = "".join(self.read(p) for p in sources if p.endswith((".c", ".h")))
-        if not name.startswith("fuzz_"):  # the options of libFuzzer are its own
+        if not name.startswith("fuzz_"):  # fuzzers have libFuzzer's options, which are not checked
             yield from self.options(program, args, {f"--{o}" for o in re.findall(r'\{ "([\w-]+)"', text)})
 
     def of_a_script(self, program, args):

@@ -20,8 +20,8 @@ TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 
 
 def complete(given, work):
-    """given with all that a node needs; files and users that this machine does not have are
-    replaced."""
+    """Returns `given`, completed with all keys that a node needs. Replaces files and users that
+    this machine does not have."""
     port, tls = given.setdefault("port", {}), given.setdefault("tls", {})
     if port.get("driver", "af_packet") == "af_packet":
         port.setdefault("interface", "eth0")

@@ -1,9 +1,10 @@
-"""What must not be in the tree: keys, certificates, names of hosts and places that are one machine's."""
+"""Finds what must not be in the tree: keys, certificates, names of hosts, and paths that exist on
+one machine only."""
 import re
 
 from tree import line_of
 
-# Written in pieces, so that this file does not hold them.
+# Written in pieces, so that the checks do not find these texts in this file.
 PEM = "-" * 5 + "BEGIN "
 HOSTS = [r"docker\.io", r"ghcr\.io", r"quay\.io", r"gcr\.io", r"mcr\.microsoft\.com", r"public\.ecr\.aws", r"registry\.\w+\.\w+",
          r"crates\.io", r"pypi\.org", r"npmjs\.org", r"proxy\.golang\.org", r"(?:deb|security|snapshot|ftp)\.debian\.org"]
@@ -36,5 +37,5 @@ def check_keys(tree):
     """no key and no certificate"""
     for path in tree.files(".key", ".crt", ".pem", ".p12", ".pfx", ".der", ".csr"):
         yield path, 1, "looks like a key or a certificate by its name"
-    # A marker with a body; programs that look for markers have none behind them.
+    # Only a PEM marker with a body counts. Programs that look for markers contain the marker alone.
     yield from matches(tree, re.escape(PEM) + r"[A-Z0-9 ]+-----\s*\n[A-Za-z0-9+/=]{40}", "PEM")

@@ -1,4 +1,4 @@
-"""Documents say only what is so: links, names, commands, examples and results."""
+"""Checks that documents are true: their links, names, commands, examples and results."""
 import functools
 import os
 import re
@@ -48,7 +48,7 @@ def check_volume(tree):
 
 
 def anchor(heading):
-    """As GitHub makes it of a heading."""
+    """The anchor that GitHub makes from a heading."""
     return re.sub(r"[^\w\- ]", "", heading.strip().lower()).replace(" ", "-")
 
 

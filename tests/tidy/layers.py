@@ -4,7 +4,8 @@ import re
 
 from tree import code_only, line_of
 
-# Layer: layers whose headers it may include, besides its own. A layer is the longest prefix here of a file's path.
+# For each layer: the layers whose headers it may include, besides its own. A file's layer is the
+# longest key here that is a prefix of its path.
 LIB = {"lib/util", "lib/wire", "lib/ring", "lib/attach", "lib/quic", "lib/config", "lib/rpc", "lib/topo", "lib/sys"}
 EDGES = {
     "lib/util": set(),
@@ -26,10 +27,12 @@ EDGES = {
     "examples": {"include"},
     "include": set(),
 }
-# These see every layer: they drive what others only use. lib/schema is seen by all; it has declarations only.
+# These folders may include every layer, because they test the internals. Every layer may include
+# lib/schema, which has declarations only.
 FREE = {"tests", "bench"}
 
-# Sans-IO layers: bytes, time and randomness are arguments. Headers of the compiler and of libc that do no I/O.
+# Headers that sans-IO layers may include: those of the compiler and of libc that do no I/O. In such
+# layers bytes, time and randomness are arguments.
 PLAIN = {
     "assert.h", "ctype.h", "errno.h", "float.h", "inttypes.h", "limits.h", "math.h", "stdalign.h", "stdarg.h", "stdatomic.h",
     "stdbool.h", "stddef.h", "stdint.h", "stdio.h", "stdlib.h", "string.h", "endian.h", "immintrin.h", "x86intrin.h", "cpuid.h",
@@ -46,7 +49,7 @@ SANS_IO = {
     "cluster/balance": PLAIN,
     "cluster": PLAIN,
 }
-# Third parties, by the prefix of their headers: folders that may see them.
+# For each third party, by the prefix of its headers: the folders that may include them.
 THIRD = {
     "openssl/": {"lib/quic", "control", "tests", "bench", "client", "tools"},
     "ngtcp2/": {"lib/quic", "tests", "bench"},
@@ -61,7 +64,7 @@ THIRD = {
     "cmocka.h": {"tests"},
 }
 
-# Words that a sans-IO layer never says: memory that grows, time, randomness, I/O, threads.
+# Functions that a sans-IO layer never calls: allocation, time, randomness, I/O, threads.
 CALLS = re.compile(
     r"(?<![\w.>])(malloc|calloc|realloc|free|strdup|strndup|asprintf|vasprintf|aligned_alloc|posix_memalign|alloca|mmap|"
     r"time|clock|clock_gettime|gettimeofday|nanosleep|sleep|usleep|rand|random|srand|getrandom|getentropy|arc4random|"

@@ -125,7 +125,8 @@ POINTS_ELSEWHERE = re.compile(r"^(?:It|Its|They|Their|This|These|Those|Such|Also
 
 
 def wrong_help(arguments, text, names):
-    """Yields what a reader of Prometheus misses in the help of a metric, declared with these arguments."""
+    """Yields the faults that a Prometheus user would find in the help text of a metric, declared
+    with these arguments."""
     words = re.findall(r"[a-z0-9.']+", text.lower())
     if not re.match("[A-Z0-9]", text):
         yield "begins with a small letter"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Each check of tests/tidy finds what it is there for, and says nothing about a tree that is right."""
+"""Tests that each check of tests/tidy finds its faults, and reports nothing for a correct tree."""
 import contextlib
 import io
 import os
@@ -20,7 +20,7 @@ RN_TAKES(reload, dry_run, "Only print")
 HEADER = "/* {0}: for a test. */\n#pragma once\n"
 SCRIPT = "#!/usr/bin/env bash\necho 'usage: x'\necho 'example: x'\n"
 
-# check: files that it must object to, one tree each.
+# For each check: trees of files that the check must reject.
 WRONG = {
     "includes": [
         {"lib/util/a.c": '#include "quic/quic.h"\n', "lib/quic/quic.h": ""},

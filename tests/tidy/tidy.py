@@ -24,7 +24,7 @@ CHECKS = {
 
 
 def run(tree, name):
-    """True when there is nothing to say against the tree."""
+    """Runs one check and prints its findings. True if there are none."""
     found = list(CHECKS[name](tree))
     for path, line, text in found:
         print(f"{path}:{line}: {text}")

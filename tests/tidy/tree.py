@@ -14,7 +14,7 @@ class Tree:
         self.paths = sorted(self._tracked() or self._walk())
 
     def _tracked(self):
-        """What git would commit, new files included; None where there is no repository."""
+        """The files that git would commit, new files included. None if there is no repository."""
         if not os.path.exists(os.path.join(self.root, ".git")):
             return None
         got = subprocess.run(
