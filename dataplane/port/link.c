@@ -96,7 +96,7 @@ size_t rn_link_flush(struct rn_link *l, uint64_t now_ns) {
   memmove(l->tx, l->tx + sent, l->tx_count * sizeof(l->tx[0]));
   if (sent > 0 || l->stuck_since_ns == 0) {
     l->stuck_since_ns = now_ns | 1;
-  } else if (now_ns - l->stuck_since_ns > STUCK_NS) {
+  } else if (now_ns > l->stuck_since_ns + STUCK_NS) {
     l->ps->drop_stuck += l->tx_count;
     rte_pktmbuf_free_bulk(l->tx, l->tx_count);
     l->tx_count = 0;

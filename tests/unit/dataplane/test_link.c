@@ -352,6 +352,7 @@ static void a_driver_that_takes_nothing_is_not_waited_for(void **state) {
   wire.take_max = 0;
   assert_true(send_bytes(&p, 100));
   rn_link_flush(l, now);
+  rn_link_flush(l, now); /* a turn may flush more than once */
   rn_link_flush(l, now + 9 * MS);
   assert_int_equal(st.port.drop_stuck, 0);
   rn_link_flush(l, now + 11 * MS);
