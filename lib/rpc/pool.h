@@ -45,8 +45,10 @@ struct rn_pool_config {
   /* Close when the peer was silent for this time; 0: never. Needs a keep_alive_ns of at most half
    * this time. */
   uint64_t silence_ns;
-  uint64_t backoff_first_ns; /* back-off after a failed dial; doubles with each further one; > 0 */
-  uint64_t backoff_most_ns;  /* longest back-off; >= backoff_first_ns */
+  /* Back-off after a failed dial; > 0. It doubles with each further failure, until a connection has
+   * lasted for a second. */
+  uint64_t backoff_first_ns;
+  uint64_t backoff_most_ns; /* longest back-off; >= backoff_first_ns */
   /* Which peers to trust; NULL: as the endpoint. Settings without trust anchors trust any peer. */
   struct rn_quic_tls *tls;
   /* Name that the peer's certificate must carry; NULL: "localhost". Kept, not copied. */

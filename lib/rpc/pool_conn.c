@@ -41,7 +41,8 @@ static void set_idle(struct pool_link *l, bool idle) {
   }
 }
 
-/* Detaches l from its peer, and from the counts of connections in use. */
+/* Detaches l from its peer, and from the counts of connections in use. A connection that has
+ * lasted ends the peer's series of failures. */
 static void link_detach(struct pool_link *l) {
   struct rn_pool *p = l->pool;
   struct pool_peer *peer = l->peer;
@@ -53,6 +54,8 @@ static void link_detach(struct pool_link *l) {
     p->stats.conns_dialling--;
   } else {
     p->stats.conns_ready--;
+    if (pool_now(p) - l->ready_ns >= SHORT_LIFE_NS)
+      peer->failures = 0;
   }
   peer->link_count--;
   if (peer->last == l)

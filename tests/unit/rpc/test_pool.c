@@ -329,6 +329,30 @@ static void unreachable_peer_times_out_and_backs_off(void **state) {
   run_ms(1100);
 }
 
+/* Dials server 0, which closes the connection after life_ms. */
+static void connect_for(uint64_t life_ms) {
+  assert_int_equal(get(0, 0), RN_ERR_AGAIN);
+  run_ms(life_ms);
+  assert_non_null(w->callers[0].s);
+  rn_quic_close_all(w->servers[0].q, net_now(w->net), 0);
+  run_ms(20);
+}
+
+static void a_connection_that_lasts_ends_a_series_of_failures(void **state) {
+  (void)state;
+  connect_for(100);
+  run_ms(100);
+  connect_for(100);
+  run_ms(100);
+  assert_int_equal(get(1, 0), RN_ERR_REFUSED); /* short lives add up: 200 ms */
+  run_ms(100);
+  connect_for(2000);
+  connect_for(100);
+  assert_int_equal(get(1, 0), RN_ERR_REFUSED);
+  run_ms(100); /* the first back-off again */
+  connect_for(100);
+}
+
 static void lost_connection_is_gone_at_once(void **state) {
   (void)state;
   assert_int_equal(get(0, 0), RN_ERR_AGAIN);
@@ -612,6 +636,7 @@ int main(void) {
     CASE(callers_wait_for_streams_of_the_peer),
     CASE(waiters_are_bounded_and_may_leave),
     CASE(unreachable_peer_times_out_and_backs_off),
+    CASE(a_connection_that_lasts_ends_a_series_of_failures),
     CASE(lost_connection_is_gone_at_once),
     CASE(a_dying_connection_is_not_given_out),
     CASE(idle_connections_are_closed_and_warm_ones_kept),
