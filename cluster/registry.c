@@ -252,6 +252,7 @@ static uint32_t collect(struct rn_registry *r, uint32_t route, const struct rn_m
     struct known *k = known_of(r, member);
     if (k == NULL)
       continue;
+    r->stats.chosen += !k->chosen;
     k->chosen = true;
     r->specs[count++] = (struct rn_bal_spec){
       .worker = { .key = k->key,

@@ -33,10 +33,11 @@ struct rn_registry_route {
 };
 
 /* Except for `refreshes`, these are values of the last refresh. A worker counts once per route,
- * except in `workers`. */
+ * except in `workers` and `chosen`. */
 struct rn_registry_stats {
   uint64_t refreshes;
   uint64_t workers;  /* workers with a slot, whatever their state */
+  uint64_t chosen;   /* workers in the snapshot of at least one route */
   uint64_t left_out; /* workers without room in a route's snapshot */
   uint64_t no_slot;  /* workers without a free slot */
   /* Tags "weight" that are not a number (taken as 1) or too high (taken as the highest). */

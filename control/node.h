@@ -88,7 +88,7 @@ struct rn_node {
   struct rn_signer signer;
   struct rn_control_stats stats;
   struct rn_rates rates;
-  /* Workers of all routes: rn_registry_stats.workers. Set by control/directory.c. */
+  /* Workers of all routes: rn_registry_stats.chosen. Set by control/directory.c. */
   uint32_t healthy_workers;
   struct rn_conn_ends conn_ends;
   struct rn_inspect *inspect;   /* NULL: before rn_admin_new */

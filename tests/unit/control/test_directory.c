@@ -72,6 +72,19 @@ static void an_lcore_whose_ring_was_full_is_told_soon(void **state) {
   assert_true(rn_directory_next_ns(directory) <= now_ns + hold_ns + 100 * MS);
 }
 
+static void only_workers_that_get_calls_are_healthy(void **state) {
+  (void)state;
+  const uint64_t now_ns = 100000 * MS;
+  struct rn_member *second = table_add(members, 3, RN_SWIM_ALIVE);
+  rn_directory_serving(directory, now_ns, 0);
+  rn_directory_tick(directory, members, now_ns);
+  assert_int_equal(f.node.healthy_workers, 2); /* each once, although two routes have them */
+  assert_true(rn_members_judge(members, second, RN_SWIM_FAILED, now_ns));
+  rn_directory_changed(directory);
+  rn_directory_tick(directory, members, now_ns + 100 * MS);
+  assert_int_equal(f.node.healthy_workers, 1);
+}
+
 /* A route without a worker is reported once, but not at the start: the members are unknown then. */
 static void a_route_without_workers_is_reported(void **state) {
   (void)state;
@@ -90,6 +103,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(calls_about_the_node_itself_are_not_forwarded),
     CASE(an_lcore_whose_ring_was_full_is_told_soon),
+    CASE(only_workers_that_get_calls_are_healthy),
     CASE(a_route_without_workers_is_reported),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
