@@ -271,13 +271,14 @@ static void look_for_partition(struct rn_cluster *c, uint64_t now_ns) {
 /* Raises our incarnation if we watch a published node, and returns whether we do. Published nodes
  * have a defect: after the connection to us has failed once, such a node never gets an answer from
  * us again. With each request it then suspects us at an incarnation one higher. Our incarnation in
- * the Ping of each round must be above that, however many nodes do so. */
+ * the Ping of each round must be above that, however many nodes do so. The rise is
+ * rounded down, so that it does not outrun the clock (RN_CLUSTER_RISE_NS). */
 static bool refute_in_advance(struct rn_cluster *c) {
   bool published = false;
   for (uint32_t i = 0; i < c->watch_count && !published; i++)
     published = !rn_cluster_own(c->watches[i].member);
   if (published)
-    rn_members_rise(c->members, c->cfg.interval_ns / RN_CLUSTER_RISE_NS / RN_CLUSTER_QUARTERS + 1);
+    rn_members_rise(c->members, c->cfg.interval_ns / RN_CLUSTER_RISE_NS / RN_CLUSTER_QUARTERS);
   return published;
 }
 

@@ -631,6 +631,23 @@ static void a_leave_is_told_at_once_and_not_refuted(void **state) {
   assert_int_equal(events[RN_CLUSTER_REFUTED], 0);
 }
 
+/* The next run starts at the clock. Published nodes ignore it while its incarnation is lower. */
+static void the_incarnation_does_not_outrun_the_clock(void **state) {
+  (void)state;
+  const uint64_t intervals_ms[] = { 1000, 100, 10 };
+  for (size_t i = 0; i < sizeof(intervals_ms) / sizeof(intervals_ms[0]); i++) {
+    struct rn_cluster_config cfg = { RN_CLUSTER_DEFAULTS(intervals_ms[i] * MS) };
+    cfg.capacity = 256;
+    begin(&cfg);
+    hear_ping(2, false);
+    run_answering(now + 10 * cfg.interval_ns, 0);
+    const struct rn_member *me = rn_members_self(rn_cluster_members(c));
+    const uint64_t before = me->incarnation, run_ms = 100 * intervals_ms[i];
+    run_answering(now + run_ms * MS, 0);
+    assert_in_range(me->incarnation - before, run_ms * 3 / 4, run_ms);
+  }
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(a_configuration_out_of_range_is_refused),
@@ -663,6 +680,7 @@ int main(void) {
     CASE(telling_all_is_bounded),
     CASE(open_requests_are_limited),
     CASE(a_leave_is_told_at_once_and_not_refuted),
+    CASE(the_incarnation_does_not_outrun_the_clock),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
