@@ -93,7 +93,7 @@ int rn_bpf_attach(const char *interface, struct rn_bpf_links **out, char *why, s
   }
   struct rn_bpf_links *l = calloc(1, sizeof(*l));
   if (l == NULL)
-    return RN_ERR_SYS;
+    return bpf_refuse(ENOMEM, interface, why, why_bytes);
   l->fd = -1;
   libbpf_set_print(libbpf_line);
   l->skel = rn_pass__open_and_load();
