@@ -6,6 +6,7 @@
 #include "tools/rpcnetctl.h"
 
 #define LINE_BYTES 256
+#define BLANKS     " \t\r\n"
 
 /* ---- addresses that only this program knows of ---- */
 
@@ -53,20 +54,42 @@ static int change_one(const struct rn_ctl_args *a, const char *prefix) {
   return rn_ctl_show(a, request, rn_ctl_print_nothing);
 }
 
-/* One prefix a line. Goes on after a line that is wrong. */
+/* A line has one prefix or none. Blanks and a comment after # are ignored. */
+static int change_line(const struct rn_ctl_args *a, char *line) {
+  char *rest;
+  line[strcspn(line, "#")] = '\0';
+  const char *prefix = strtok_r(line, BLANKS, &rest);
+  if (prefix == NULL)
+    return EXIT_SUCCESS;
+  const char *more = strtok_r(NULL, BLANKS, &rest);
+  if (more == NULL)
+    return change_one(a, prefix);
+  fprintf(
+      stderr,
+      "rpcnetctl: %.60s is followed by %.60s: write one prefix a line, and # before a comment\n",
+      prefix, more);
+  return EXIT_FAILURE;
+}
+
+/* Goes on after a line that is wrong. */
 static int change_all(const struct rn_ctl_args *a, const char *name) {
   FILE *f = strcmp(name, "-") == 0 ? stdin : fopen(name, "re");
-  char line[LINE_BYTES];
+  char *line = NULL;
+  size_t cap = 0;
   int status = EXIT_SUCCESS;
   if (f == NULL) {
     perror(name);
     return EXIT_FAILURE;
   }
-  while (fgets(line, sizeof(line), f) != NULL) {
-    line[strcspn(line, " \t\r\n#")] = '\0';
-    if (line[0] != '\0' && change_one(a, line) != EXIT_SUCCESS)
+  while (getline(&line, &cap, f) >= 0) {
+    if (change_line(a, line) != EXIT_SUCCESS)
       status = EXIT_FAILURE;
   }
+  if (!feof(f)) {
+    perror(name);
+    status = EXIT_FAILURE;
+  }
+  free(line);
   if (f != stdin)
     fclose(f);
   return status;

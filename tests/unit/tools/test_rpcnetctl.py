@@ -40,11 +40,13 @@ def run(*args):
 
 
 class Node(threading.Thread):
-    """A fake admin socket. It answers a request with the result, and refuses a repeated one."""
+    """A fake admin socket. It answers a request with the result, and refuses a repeated one,
+    unless that has a prefix."""
 
     def __init__(self, path, result=None):
         super().__init__(daemon=True)
         self.requests = []
+        self.prefixes = []
         self.result = result or {}
         self.listener = socket.socket(socket.AF_UNIX)
         self.listener.bind(path)
@@ -63,9 +65,12 @@ class Node(threading.Thread):
             except OSError:
                 return
             with client, client.makefile("rw") as stream:
-                request = json.loads(stream.readline())["request"]
-                again = request in self.requests
+                asked = json.loads(stream.readline())
+                request = asked["request"]
+                again = request in self.requests and "prefix" not in asked
                 self.requests.append(request)
+                if "prefix" in asked:
+                    self.prefixes.append(asked["prefix"])
                 refusal, result = {"ok": False, "error": "again"}, {"ok": True, "result": self.result}
                 answer = refusal if again else result
                 stream.write(json.dumps(answer) + "\n")
@@ -101,6 +106,22 @@ class CommandLine(unittest.TestCase):
                     self.assertIn("a?]0;pwned?", got.stdout)
                     self.assertNotRegex(got.stdout, "[\x1b\x07]")
             node.close()
+
+    def test_no_line_of_a_block_list_is_skipped_silently(self):
+        a, b = "192.0.2.0/24", "198.51.100.7"
+        for lines, prefixes, status in (
+            (f"  {a}\n\t{b} \r\n", [a, b], 0),
+            (f"\n \n # {b}\n{a} # why", [a], 0),
+            (f"#{' ' * 254}{b}\n{' ' * 250}{a}\n", [a], 0),
+            (f"{a} {a}\n{b}\n", [b], 1),
+            (f"{'x' * 255}{a}\n{b}\n", [b], 1),
+        ):
+            with self.subTest(lines=lines), tempfile.TemporaryDirectory() as where:
+                node = Node(f"{where}/socket")
+                got = run_any([RPCNETCTL, "--socket", f"{where}/socket", "block", "add", "-"], input=lines)
+                node.close()
+                self.assertEqual((node.prefixes, got.returncode), (prefixes, status), got.stderr)
+                self.assertEqual(got.stderr != "", status != 0)
 
     def test_an_option_of_other_commands_is_refused(self):
         for command in COMMANDS:
