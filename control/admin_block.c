@@ -120,7 +120,7 @@ static void change(struct rn_admin_client *c, yyjson_val *request, bool add) {
   if (wrong != NULL) {
     snprintf(why, sizeof(why), "prefix %.200s: %s", text != NULL ? text : "", wrong);
   } else if (rn_blocks_trim(&p, &trimmed)) {
-    snprintf(why, sizeof(why), "%.200s has bits behind its prefix: write %s", text,
+    snprintf(why, sizeof(why), "%.200s has host bits set: write %s", text,
              rn_config_value_text(&prefix_key, &trimmed, right));
   } else if (!add) {
     answer_change(c, rn_blocks_remove(n->blocks, &p), text);

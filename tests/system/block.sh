@@ -25,10 +25,11 @@ start_node
 # answers ADDRESS: whether the node answers a call there within a second.
 answers() { [ "$(in_peer "$build/tools/rpcnet-call" --timeout 1 "$1:8080" echo hello 2>&1)" = hello ]; }
 silent() { ! answers "$1"; }
-# refuses WORDS... TEXT: whether rpcnetctl block WORDS fails with the error TEXT.
+# refuses WORDS... TEXT: whether rpcnetctl block WORDS fails with status 1 and the error TEXT.
 refuses() {
   local said
-  ! said=$(ctl block "${@:1:$#-1}" 2>&1) && [ "$said" = "rpcnetctl: $sock: ${*: -1}" ]
+  said=$(ctl block "${@:1:$#-1}" 2>&1)
+  [ $? = 1 ] && [ "$said" = "rpcnetctl: $sock: ${*: -1}" ]
 }
 
 check 'both addresses of the client are answered' answers 10.77.0.2
@@ -54,7 +55,7 @@ check 'it is not in the list twice' refuses del 10.77.0.1/32 '10.77.0.1/32 is no
 same 'a prefix of both' "$(ctl block add fd77::/64 2>&1)" ''
 check 'is blocked as well' silent '[fd77::2]'
 
-check 'a prefix with host bits is refused' refuses add 192.0.2.1/24 '192.0.2.1/24 has bits behind its prefix: write 192.0.2.0/24'
+check 'a prefix with host bits is refused' refuses add 192.0.2.1/24 '192.0.2.1/24 has host bits set: write 192.0.2.0/24'
 check 'so is a mistyped address' refuses add 300.1.1.1 'prefix 300.1.1.1: neither an address nor a prefix, such as 192.0.2.0/24'
 same 'and a very long one' "$(ctl block add "$(printf 'x%.0s' {1..1500})" 2>&1 | cut -d : -f 3)" ' too long for a prefix'
 export SSH_CONNECTION='198.51.100.9 50000 198.51.100.1 22'
