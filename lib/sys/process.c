@@ -20,21 +20,25 @@
 
 #define FIRST_FD 3
 
-/* Moves the wanted descriptors to 3, 4, ...: first out of the way of these numbers, then into
- * place. dup2 clears close-on-exec. */
-static bool child_fds(const struct rn_sys_spawn *s) {
+/* Moves the wanted descriptors to 3, 4, ..., and *report after them: first out of the way of these
+ * numbers, then into place. dup2 clears close-on-exec. *report follows its descriptor, so it is
+ * valid after a failure too. */
+static bool child_fds(const struct rn_sys_spawn *s, int *report) {
   int tmp[RN_SYS_CHANNEL_FDS_MAX];
-  int above = FIRST_FD + (int)s->fd_count;
-  for (size_t i = 0; i < s->fd_count; i++) {
-    tmp[i] = fcntl(s->fds[i], F_DUPFD, above);
+  const int last = FIRST_FD + (int)s->fd_count;
+  for (size_t i = 0; i <= s->fd_count; i++) {
+    tmp[i] = fcntl(i < s->fd_count ? s->fds[i] : *report, F_DUPFD, last + 1);
     if (tmp[i] < 0)
       return false;
   }
-  for (size_t i = 0; i < s->fd_count; i++) {
+  *report = tmp[s->fd_count];
+  for (size_t i = 0; i <= s->fd_count; i++) {
     if (dup2(tmp[i], FIRST_FD + (int)i) < 0)
       return false;
   }
-  return syscall(SYS_close_range, (unsigned int)above, ~0u, 0) == 0;
+  *report = last;
+  return fcntl(last, F_SETFD, FD_CLOEXEC) == 0 &&
+         syscall(SYS_close_range, (unsigned int)last + 1, ~0u, 0) == 0;
 }
 
 /* Resets the signal mask and SIGPIPE; execve resets the handlers itself. SIGHUP is ignored: it may
@@ -50,21 +54,12 @@ static void child_signals(void) {
 /* Runs in the child between fork and execve. On failure it writes errno to `report`; a successful
  * execve closes `report`. */
 static void child(const struct rn_sys_spawn *s, pid_t parent, int report) {
-  int fds[RN_SYS_CHANNEL_FDS_MAX];
-  struct rn_sys_spawn with_report = *s;
-  for (size_t i = 0; i < s->fd_count; i++)
-    fds[i] = s->fds[i];
-  fds[s->fd_count] = report; /* kept as the last one, then made close-on-exec again */
-  with_report.fds = fds;
-  with_report.fd_count = s->fd_count + 1;
   child_signals();
-  int report_fd = FIRST_FD + (int)s->fd_count;
-  if (child_fds(&with_report) && fcntl(report_fd, F_SETFD, FD_CLOEXEC) == 0 &&
-      (s->keep_caps || rn_sys_become(s->uid, s->gid) == RN_OK) &&
+  if (child_fds(s, &report) && (s->keep_caps || rn_sys_become(s->uid, s->gid) == RN_OK) &&
       (s->keep_caps || rn_sys_drop_caps() == RN_OK) && rn_sys_die_with_parent(parent))
     execv(s->path, s->argv);
   int err = errno != 0 ? errno : EPERM;
-  ssize_t n = write(report_fd, &err, sizeof(err));
+  ssize_t n = write(report, &err, sizeof(err));
   (void)n;
   _exit(127);
 }

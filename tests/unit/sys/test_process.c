@@ -102,6 +102,22 @@ static void a_program_that_cannot_be_executed_is_an_error(void **state) {
   assert_int_equal(pidfd, -5);
 }
 
+static void a_descriptor_that_cannot_be_passed_is_an_error(void **state) {
+  (void)state;
+  char *argv[] = { (char *)"child", NULL };
+  const int fds[] = { STDERR_FILENO, STDERR_FILENO, STDERR_FILENO, -1 };
+  pid_t pid;
+  int pidfd;
+  /* Several counts: with one of them, the pipe for the error may be in its place by chance. */
+  for (size_t n = 1; n <= 4; n++) {
+    struct rn_sys_spawn s = {
+      .path = CHILD, .argv = argv, .fds = fds + 4 - n, .fd_count = n, .keep_caps = true
+    };
+    assert_int_equal(rn_sys_spawn(&s, &pid, &pidfd), RN_ERR_SYS);
+    assert_int_equal(errno, EBADF);
+  }
+}
+
 static void pidfd_signals_the_child(void **state) {
   (void)state;
   char *argv[] = { (char *)"child", (char *)"sleep", NULL };
@@ -277,6 +293,7 @@ int main(void) {
     cmocka_unit_test(child_gets_its_descriptors_and_no_others),
     cmocka_unit_test(child_has_no_privileges_unless_it_keeps_them),
     cmocka_unit_test(a_program_that_cannot_be_executed_is_an_error),
+    cmocka_unit_test(a_descriptor_that_cannot_be_passed_is_an_error),
     cmocka_unit_test(pidfd_signals_the_child),
     cmocka_unit_test(child_ends_when_its_parent_does),
     cmocka_unit_test(child_that_became_another_user_does_too),
