@@ -117,13 +117,20 @@ static int read_name(struct rpcnet_call *c, const void *name, size_t len) {
   return RPCNET_OK;
 }
 
+/* The caller sends no more. A download that has begun goes on. */
+static void need_name(struct rpcnet_call *c) {
+  const struct transfer *t = rpcnet_call_state(c);
+  if (t->file == NULL)
+    (void)fail(c, "no name of a file");
+}
+
 int main(int argc, char **argv) {
   static const struct rpcnet_stream_events upload = { RPCNET_SIZE(upload), .open = begin,
                                                       .item = write_item, .end = written,
                                                       .cancel = finish };
   static const struct rpcnet_stream_events download = { RPCNET_SIZE(download), .open = begin,
-                                                        .item = read_name, .writable = send_more,
-                                                        .cancel = finish };
+                                                        .item = read_name,     .end = need_name,
+                                                        .writable = send_more, .cancel = finish };
   if (argc != 2 || chdir(argv[1]) != 0) {
     fprintf(stderr, "usage: files DIRECTORY\n");
     return 2;

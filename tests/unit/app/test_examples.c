@@ -163,6 +163,7 @@ static void files(void **state) {
   expect_text(f, 1, RN_UP_END, "");
   open_stream(f, 2, "download");
   say(f, 2, RN_DOWN_ITEM, "data", 4);
+  say(f, 2, RN_DOWN_END, NULL, 0); /* the download goes on */
   expect_text(f, 2, RN_UP_ITEM, "3000000");
   for (size_t at = 0; at < FILE_BYTES;) {
     const struct node_said said = expect(f, 2, RN_UP_ITEM);
@@ -176,6 +177,9 @@ static void files(void **state) {
   open_stream(f, 3, "download");
   say(f, 3, RN_DOWN_ITEM, "../etc/passwd", 13);
   expect_text(f, 3, RN_UP_ERROR, "no such file");
+  open_stream(f, 4, "download");
+  say(f, 4, RN_DOWN_END, NULL, 0);
+  expect_text(f, 4, RN_UP_ERROR, "no name of a file");
   stop(f);
   free(data);
   char path[128];
