@@ -87,7 +87,7 @@ struct rpcnet_client {
   struct rn_list queued; /* calls that wait for a connection, or for a stream of it */
   struct rn_list sent;
   struct rn_list lost;         /* their connection is gone; rn_calls_on_closed follows */
-  uint32_t active;             /* calls in these three lists */
+  uint32_t active;             /* calls in these three lists, and streams in the next one */
   struct rn_list stream_queue; /* streams that wait for a connection */
   uint32_t live;               /* streams on a connection */
   uint64_t busy_ns;            /* when there last was something to do */

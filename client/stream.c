@@ -120,6 +120,12 @@ static void stream_free(struct rpcnet_stream *s) {
   free(s);
 }
 
+/* Takes s out of stream_queue, if it is there. */
+static void unqueue(struct rpcnet_stream *s) {
+  s->cl->active -= !rn_list_empty(&s->node);
+  rn_list_remove(&s->node);
+}
+
 /* The last event of a stream. */
 __attribute__((format(printf, 3, 4))) static void
 stream_finish(struct rpcnet_stream *s, int32_t status, const char *format, ...) {
@@ -132,7 +138,7 @@ stream_finish(struct rpcnet_stream *s, int32_t status, const char *format, ...) 
       .data = text, .len = strlen(text), .status = status, .may_have_run = s->sent });
   s->cl->live -= s->rpc != NULL;
   s->rpc = NULL;
-  rn_list_remove(&s->node);
+  unqueue(s);
   pthread_mutex_lock(&s->cl->lock);
   s->end = end;
   queue_clear(&s->out);
@@ -146,7 +152,7 @@ static void give_up(struct rpcnet_stream *s) {
   struct rn_rpc_client_call *rpc = s->rpc;
   s->cl->live -= rpc != NULL;
   s->rpc = NULL;
-  rn_list_remove(&s->node);
+  unqueue(s);
   if (rpc != NULL)
     rn_rpc_client_cancel(rpc);
 }
@@ -229,17 +235,19 @@ static void begin(struct rpcnet_stream *s) {
   struct rpcnet_client *cl = s->cl;
   const size_t name_bytes = strlen(s->method);
   s->begun = true;
-  if (cl->error[0] != '\0')
+  if (cl->error[0] != '\0') {
     stream_finish(s, RPCNET_ANSWER_MISUSE, "%s", cl->error);
-  else if (name_bytes < 3 || name_bytes > RN_WIRE_NAME_BYTES_MAX)
+  } else if (name_bytes < 3 || name_bytes > RN_WIRE_NAME_BYTES_MAX) {
     stream_finish(s, RPCNET_ANSWER_MISUSE, "the name of a streaming method has 3 to %u bytes",
                   (unsigned int)RN_WIRE_NAME_BYTES_MAX);
-  else if (cl->active + cl->live >= cl->options.calls)
+  } else if (cl->active + cl->live >= cl->options.calls) {
     stream_finish(s, RPCNET_ANSWER_LIMIT,
                   "%s: %u calls are in progress, and the option calls allows no more", s->method,
                   cl->active + cl->live);
-  else
+  } else {
     rn_list_push_back(&cl->stream_queue, &s->node);
+    cl->active++;
+  }
 }
 
 static void serve(struct rpcnet_stream *s, bool resume) {
@@ -288,7 +296,7 @@ bool rn_streams_send(struct rpcnet_client *cl) {
       stream_finish(s, RPCNET_ANSWER_UNREACHED, "%s", d->trouble);
     } else if (conn != NULL && rn_rpc_client_stream(rn_client_rpc(cl->io), conn, s->method, 0,
                                                     &events, s, &s->rpc) == RN_OK) {
-      rn_list_remove(&s->node);
+      unqueue(s);
       cl->live++;
       s->sent = true;
       flush(s);

@@ -147,6 +147,27 @@ static void an_event_loop_does_the_same(void **state) {
   assert_int_equal(t.got, ITEMS + 1);
 }
 
+static void streams_that_wait_count_as_calls(void **state) {
+  struct fix *f = *state;
+  struct rpcnet_client_options o = { RPCNET_SIZE(o), .calls = 2 };
+  struct rpcnet_stream *s[3];
+  f->cl = rpcnet_client_open(f->at, &o);
+  for (size_t i = 0; i < 3; i++) /* before there is a connection */
+    s[i] = rpcnet_stream_open(f->cl, "echo_stream", NULL, NULL);
+  struct rpcnet_answer *a = rpcnet_stream_next(s[2], 5000);
+  assert_non_null(a);
+  expect(a, RPCNET_ANSWER_LIMIT, 0, "2 calls are in progress");
+  for (size_t i = 0; i < 3; i++)
+    rpcnet_stream_close(s[i]);
+  for (size_t i = 0; i < 2; i++) { /* both places are free again */
+    s[i] = rpcnet_stream_open(f->cl, "echo_stream", NULL, NULL);
+    assert_int_equal(rpcnet_stream_send(s[i], "one", 3, 1000), RPCNET_OK);
+    expect_next(s[i], RPCNET_ANSWER_OK, "one");
+  }
+  rpcnet_stream_close(s[0]);
+  rpcnet_stream_close(s[1]);
+}
+
 static void lost_connections_end_streams(void **state) {
   struct fix *f = *state;
   struct rpcnet_stream *s = rpcnet_stream_open(open_client(f, 0), "echo_stream", NULL, NULL);
@@ -162,8 +183,11 @@ static void lost_connections_end_streams(void **state) {
 
 int main(void) {
   const struct CMUnitTest tests[] = {
-    CASE(items_go_both_ways),           CASE(streams_that_cannot_be),
-    CASE(slow_readers_stop_the_sender), CASE(an_event_loop_does_the_same),
+    CASE(items_go_both_ways),
+    CASE(streams_that_cannot_be),
+    CASE(slow_readers_stop_the_sender),
+    CASE(an_event_loop_does_the_same),
+    CASE(streams_that_wait_count_as_calls),
     CASE(lost_connections_end_streams),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
