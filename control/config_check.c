@@ -103,9 +103,9 @@ static void unique(struct rn_config_load *l, enum rn_config_key_id id, size_t by
 static void check_socket(struct rn_config_load *l, enum rn_config_key_id id, const char *socket) {
   size_t before = socket[0] == '/' ? 0 : strlen(l->cfg.node.run_dir) + 1;
   clash(l, socket[0] == 0, id, id, "empty");
-  clash(
-      l, before + strlen(socket) > UNIX_PATH_MAX, id, RN_CONFIG_node_run_dir,
-      "with node.run_dir before it, longer than the 107 bytes that a unix socket's path may have");
+  clash(l, before + strlen(socket) > UNIX_PATH_MAX, id, RN_CONFIG_node_run_dir,
+        "with node.run_dir in front of it, longer than the 107 bytes that a unix socket's path may "
+        "have");
 }
 
 static void check_node(struct rn_config_load *l) {
@@ -114,10 +114,11 @@ static void check_node(struct rn_config_load *l) {
         RN_CONFIG_node_control_uid,
         "the same as node.control_uid: the data plane could then read the private key's process");
   clash(l, (n->control_uid == 0) != (n->control_gid == 0), RN_CONFIG_node_control_gid,
-        RN_CONFIG_node_control_uid, "keep goes for node.control_uid and node.control_gid together");
+        RN_CONFIG_node_control_uid,
+        "node.control_uid and node.control_gid can only be \"keep\" together");
   clash(l, (n->dataplane_uid == 0) != (n->dataplane_gid == 0), RN_CONFIG_node_dataplane_gid,
         RN_CONFIG_node_dataplane_uid,
-        "keep goes for node.dataplane_uid and node.dataplane_gid together");
+        "node.dataplane_uid and node.dataplane_gid can only be \"keep\" together");
   clash(l, n->run_dir[0] != '/', RN_CONFIG_node_run_dir, RN_CONFIG_node_run_dir,
         "has to begin with /");
   check_socket(l, RN_CONFIG_admin_socket, l->cfg.admin.socket);

@@ -27,7 +27,8 @@ static const struct argp_option options[] = {
   { 0 },
 };
 static const char doc[] =
-    "Calls a method and prints what it answers.\vTEXT are the parameters, none if it is left out. "
+    "Calls a method and prints what it answers.\vTEXT is sent as the parameters; "
+    "without it they are empty. "
     "With --stream, each TEXT is an item; without any, each line of standard input is one. The "
     "items that come back are printed a line each. Exit status: 1 for an error, which is on "
     "stderr; 2 for a wrong command line.\n\n"

@@ -209,7 +209,7 @@ void rn_ctl_print_secrets(FILE *out, yyjson_val *r) {
   fprintf(out, "%-16s %s\n", "file", text(r, "file"));
   print_numbers(out, "epochs", yyjson_obj_get(r, "epochs"));
   fprintf(out, "%-16s %" PRIu64 "\n", "newest", print_number(r, "newest"));
-  fprintf(out, "%-16s %" PRIu64 "\n", "taken from", print_number(r, "oldest"));
+  fprintf(out, "%-16s %" PRIu64 "\n", "oldest accepted", print_number(r, "oldest"));
   print_numbers(out, "lcores use", yyjson_obj_get(r, "lcores"));
 }
 

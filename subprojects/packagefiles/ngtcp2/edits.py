@@ -71,8 +71,9 @@ EDITS = [
         conn->pv->dcid.seq == pv->fallback_dcid.seq) {
       ngtcp2_cid_zero(&conn->pv->dcid.cid); /* conn_stop_pv retires none then */
     }""",
-        why="A client that moves during a path validation had the connection ID of the path to fall"
-        " back to retired, which was counted on and used. Either ended the connection.",
+        why="When a client moved again during a path validation, ngtcp2 retired the connection ID of"
+        " the fallback path. But it still counted that ID and used it. Each of these ended the"
+        " connection.",
         upstream="Keep a connection ID that the next path validation has as its fallback.",
     ),
     Edit(
@@ -88,15 +89,16 @@ EDITS = [
     Edit(
         "ngtcp2_conn.c", "conn_recv_handshake_done", r"if \(conn->server\)",
         "if (conn->server || conn->state != NGTCP2_CS_POST_HANDSHAKE)",
-        why="HANDSHAKE_DONE from a server that cannot have our Finished yet: the Handshake packets"
-        " were dropped, and the next write read them.",
+        why="A server could send HANDSHAKE_DONE before the client had sent its Finished. ngtcp2 then"
+        " freed its state for Handshake packets, and the next write still read that state.",
         upstream="Refuse HANDSHAKE_DONE before the client's Finished is sent.",
     ),
     Edit(
         "ngtcp2_conn.c", "conn_retry_early_payloadlen",
         r"if \(conn->flags & NGTCP2_CONN_FLAG_EARLY_DATA_REJECTED\)",
         "if (!conn->early.ckm || (conn->flags & NGTCP2_CONN_FLAG_EARLY_DATA_REJECTED))",
-        why="A client's RESET_STREAM and STOP_SENDING of before its Finished were never sent.",
+        why="If a client queued RESET_STREAM or STOP_SENDING before it had sent its Finished, ngtcp2"
+        " never sent that frame.",
         upstream="Leave the queue of streams alone when there is no early data.",
     ),
     Edit(
