@@ -11,7 +11,8 @@ node:
   # server_id: auto
   # File with the secret from which the keys of connection IDs, stateless resets, tokens and tickets
   # are derived (security.md), created if it is missing. Nodes that share the file understand each
-  # other's. Not set: random keys at each start. Allowed: a text of at most 255 bytes.
+  # other's connection IDs, tokens and tickets. Not set: random keys at each start. Allowed: a text
+  # of at most 255 bytes.
   # secret_file: ""
   # Directory for sockets, created at the start if it is missing. Allowed: a text of at most 95
   # bytes.
@@ -119,7 +120,8 @@ lcores:
 
 # Packet memory of the data plane
 memory:
-  # Take packet memory from huge pages, which have to be reserved before. Allowed: true or false.
+  # Take packet memory from huge pages, which have to be reserved before the node starts. Allowed:
+  # true or false.
   # hugepages: false
   # Memory for packet buffers and driver queues. auto: the packet buffers of all lcores, and 64 MiB
   # more. Huge pages are taken at the start, other pages when they are first used. Allowed: a size
@@ -165,9 +167,9 @@ quic:
   # Bytes of one stream that may be queued or not yet acknowledged before its handler has to wait.
   # Allowed: a size from 4KiB to 1GiB.
   # send_buffer: 2MiB
-  # Most bytes per second on one stream, in each direction. A client may send at once what this
-  # allows in a quarter of a second, or 16 KiB if that is more. Allowed: a rate from 1KiB/s to
-  # 100GiB/s, or unlimited.
+  # Most bytes per second on one stream, in each direction. A client may send a burst of a quarter
+  # of a second at this rate, or of 16 KiB if that is more. Allowed: a rate from 1KiB/s to 100GiB/s,
+  # or unlimited.
   # max_stream_bandwidth: unlimited
   # Silence after which a connection ends. Allowed: a duration from 100ms to 24h, or none.
   # max_idle_timeout: 30s
@@ -236,9 +238,9 @@ limits:
   # Handshakes that wait for a signature, each with a stack of 32 KiB; auto: 256, or
   # limits.half_open if that is less. Allowed: a whole number from 1 to 65536, or auto.
   # signing_queue: auto
-  # New connections per second from one IPv4 /24 or IPv6 /56. Above that, clients have to prove
-  # their address first, and new connections of clients that did are dropped. Allowed: a whole
-  # number from 1 to 1000000, or unlimited.
+  # New connections per second from one IPv4 /24 or IPv6 /56. Above this rate, a client has to prove
+  # its address first; if the address is proven already, its new connection is dropped. Allowed: a
+  # whole number from 1 to 1000000, or unlimited.
   # handshakes_per_prefix: unlimited
   # Version Negotiation, Retry and stateless reset packets per second; half of them are for Retry
   # alone. Allowed: a whole number from 1 to 1000000, or unlimited.
@@ -252,8 +254,9 @@ limits:
   # send_segments: 262144
   # Send buffers of 4 KiB. Allowed: a whole number from 16 to 4194304.
   # bulk_segments: 16384
-  # Memory for the state of connections: 1152 KiB for the first, about 12 KiB for each further one.
-  # An idle one takes 4 KiB, one at work 45 KiB. Allowed: a size from 2MiB to 64GiB.
+  # Memory for the state of connections: at least 1152 KiB for the first, and 12 KiB for each
+  # further one. An idle connection takes 4 KiB, a busy one up to 45 KiB: so 12 KiB is enough while
+  # at most a fifth of them are busy. Allowed: a size from 2MiB to 64GiB.
   # connection_heap: 256MiB
   # Memory for requests and answers that do not fit one packet. Allowed: a size from 1MiB to 64GiB.
   # request_buffer: 256MiB
@@ -285,8 +288,8 @@ cluster:
   # Number of other members asked to ping a member that did not answer. Allowed: a whole number from
   # 0 to 8.
   # indirect_probes: 3
-  # How long a suspected member has to refute, in multiples of gossip_interval; larger clusters give
-  # it more time. Allowed: a whole number from 1 to 100.
+  # How much time a suspected member gets to refute the suspicion, in multiples of gossip_interval;
+  # larger clusters give it more time. Allowed: a whole number from 1 to 100.
   # suspicion_multiplier: 4
   # Members that are remembered, failed and left ones included. Further members are refused and
   # counted. Allowed: a whole number from 1 to 1048576.
@@ -299,8 +302,9 @@ cluster:
   # tls.ca, or else tls.cert itself, for nodes that share a certificate. Allowed: a text of at most
   # 255 bytes.
   # ca: ""
-  # Name for which the certificate of each node that this one connects to has to be valid. With
-  # cluster.peers it is sent, but not checked. Allowed: 1 to 255 letters, digits and . _ : -.
+  # When this node connects to another node, that node's certificate has to be valid for this name.
+  # With cluster.peers the name is sent, but not checked. Allowed: 1 to 255 letters, digits and . _
+  # : -.
   # server_name: localhost
   # File in which rpcnetd keeps the members for the next start. It is replaced as a whole, and
   # ignored if it is damaged. Not set: only the seeds are known after a start. Allowed: a text of at
