@@ -199,7 +199,7 @@ static int make_bells(struct rn_node *n) {
 static void take_bells(struct rn_node *n, const int *fds, size_t fd_count) {
   close(n->bell_fd);
   n->bell_fd = fds[1];
-  for (size_t i = 0; i + 2 < fd_count; i++) {
+  for (size_t i = 0; i + 2 < fd_count && i < RN_TOPO_LCORES_MAX; i++) {
     close(n->lcores[i].bell_fd);
     n->lcores[i].bell_fd = fds[2 + i];
   }
