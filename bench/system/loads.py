@@ -2,13 +2,16 @@
 bench/run."""
 import os
 import sys
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from servers import ALLOCATOR, GRPC, PUBLISHED, sampled
 
 WARMUP_S = 0.3
 HANDSHAKES_PER_S = 1500  # fewer than any server here can make
 EDGE_S = 0.05  # left out at both ends of the measured time
+# A client with a core of its own waits awake. Asleep, it would measure how long this machine takes
+# to wake it.
+OWN_CORE_SPIN_US = 100_000
 CRATE_CLIENT = PUBLISHED.replace("server", "bench")
 
 
@@ -24,6 +27,7 @@ class Load:
     kind: str = "calls"  # or stream, or handshakes: connections made and closed
     threads: int = 1  # of the client, each with a UDP port of its own
     beside: int = 0  # connections that other clients make at the same time
+    spin_us: int = 0  # how long rpcnet-bench waits awake for an answer
 
     def settle_s(self):
         """Time until all connections are there and calls go at their rate."""
@@ -35,8 +39,7 @@ class Load:
 
 def rpcnet_bench(build, certs, addr, load, seconds):
     mode = "handshake" if load.kind == "handshakes" else "load" if load.rate else "throughput"
-    # Threads that share a core must not spin while they wait.
-    threads = ["--cores", str(load.threads), *(["--spin", "0"] if load.threads > 1 else [])]
+    threads = ["--cores", str(load.threads), "--spin", str(load.spin_us)]
     more = ["--stream"] if load.kind == "stream" else ["--method", load.method, *(["--rate", str(load.rate)] if load.rate else [])]
     return [f"{build}/tools/bench/rpcnet-bench", mode, addr, "--ca", f"{certs}/node.crt", "--connections", str(load.connections), "--outstanding", str(load.outstanding),
             "--payload", str(load.payload), *threads, "--warmup", str(load.settle_s()), "--duration", str(seconds), "--quiet", "--json", *more]
@@ -55,13 +58,16 @@ def grpc_client(_, certs, addr, load, seconds):
 # ---- a measurement ----
 
 
-def measure(server, load, seconds, client=None):
+def measure(server, load, seconds, client=None, shares_core=False):
     """Calls a server from the machine's last cores. Returns the client's figures, and the calls per
     second of the server's CPU time and of its busy time. The two differ because a node polls while
-    it waits: only turns that found work are busy."""
+    it waits: only turns that found work are busy. shares_core: another program needs
+    the client's core."""
     client = client or (grpc_client if server.name == "grpc" else rpcnet_bench)
     cores, pids = sorted(os.sched_getaffinity(0)), server.pids()
     cores = cores[-min(load.threads, max(len(cores) // 2, 1)):]
+    if len(cores) >= load.threads and not shares_core:
+        load = replace(load, spin_us=OWN_CORE_SPIN_US)
     command = ["ip", "netns", "exec", "rnvsc", "taskset", "-c", ",".join(map(str, cores)), *client(server.build, server.work, f"{server.addr}:8080", load, seconds)]
     first_s = load.settle_s() + EDGE_S
     (result,), ((t0, (cpu0, busy0)), (t1, (cpu1, busy1))) = sampled([command], lambda: server.used_s(pids), first_s, first_s + seconds - 2 * EDGE_S)
