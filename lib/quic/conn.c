@@ -17,6 +17,8 @@
 
 #include <string.h>
 
+#include "ngtcp2_conn.h"
+
 #define NS_PER_MS         1000000u
 #define CLOSE_REPEAT_MASK 7u /* while closing, answer the 1st, 9th, 17th ... datagram */
 #define DEFAULT_RTT_NS    (333u * NS_PER_MS)
@@ -534,24 +536,21 @@ void conn_rx_closed(struct rn_quic_conn *c) {
 
 /* ---- time ---- */
 
-/* Delays an acknowledgement, so that it can travel with the next data. A second packet to
- * acknowledge ends the wait. Alone, an acknowledgement is a datagram that costs both ends as much
- * as an answer. The other timers are late too, by ACK_WAIT_NS at most. */
-static uint64_t wait_for_company(const struct rn_quic_conn *c, uint64_t at) {
-  const uint64_t late = c->heard_ns + ACK_WAIT_NS;
-  if (c->state != CONN_READY || !rn_list_empty(&c->ready) || c->frames != NULL || at >= late)
-    return at;
-  ngtcp2_conn_info info;
-  ngtcp2_conn_get_conn_info(c->ng, &info);
-  if (info.smoothed_rtt / 8 >= ACK_WAIT_NS) /* ngtcp2 itself waits that long */
-    return at;
-  return late - at < ACK_WAIT_NS ? late : at + ACK_WAIT_NS;
+/* When ngtcp2 wants to be called, with the time of the next packet put off by late_ns (quirks.h).
+ * Otherwise a timer would wake the lcore after each answer, for nothing. */
+static uint64_t expiry(const struct rn_quic_conn *c, uint64_t late_ns) {
+  uint64_t *const pace_ns = &c->ng->tx.pacing.next_ts, next_ns = *pace_ns;
+  if (next_ns != UINT64_MAX)
+    *pace_ns += late_ns;
+  const uint64_t at = ngtcp2_conn_get_expiry(c->ng);
+  *pace_ns = next_ns;
+  return at;
 }
 
-void conn_arm(struct rn_quic_conn *c) {
+void conn_arm(struct rn_quic_conn *c, uint64_t late_ns) {
   if (c->ng == NULL)
     return;
-  uint64_t at = overdue_watch(c, wait_for_company(c, ngtcp2_conn_get_expiry(c->ng)));
+  uint64_t at = overdue_watch(c, expiry(c, late_ns));
   if (c->pace_at_ns < at)
     at = c->pace_at_ns;
   if (c->sign_pending && c->sign_by_ns < at)

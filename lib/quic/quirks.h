@@ -19,10 +19,9 @@
  *   qlog.c
  *       ngtcp2 logs a connection from its first packet or not at all. A connection that exists
  *       already is logged from outside. Ends with a function that begins a log later.
- *   conn.c, wait_for_company
- *       ngtcp2 has an acknowledgement wait for an eighth of the round trip: a microsecond or two
- *       within a rack. A longer time there would also keep it out of the next answer. Ends with a
- *       setting for acknowledgements that travel alone.
+ *   conn.c, expiry
+ *       ngtcp2 wants to be called when the next packet may go, also if there is none. Ends with a
+ *       function that says whether it has something to send.
  *   ack.c
  *       ngtcp2 cannot be told to acknowledge now. A program that makes one call and then does other
  *       things has to: the server would send its answer again and again. Ends with a function.
@@ -30,7 +29,11 @@
  *       Ends when ngtcp2 counts packets, and not frames, that say nothing new. */
 #pragma once
 
-#define ACK_WAIT_NS 250000u /* the longest we delay an acknowledgement that would travel alone */
+/* ngtcp2 wants to be called as soon as pacing allows another packet. We call it this much later when
+ * we have nothing to send (SENT), or when ngtcp2 has no frames of its own left either (ALL_SENT).
+ * Only its probes of the path's MTU wait for that call. */
+#define PACE_SENT_NS     250000u
+#define PACE_ALL_SENT_NS 10000000u
 
 /* Frames that say nothing new, after which ngtcp2 ends a connection, and how many are forgiven per
  * second. Its own limits, 10,000 and 330, are for large streams. A peer that repeats a window of

@@ -6,8 +6,11 @@
 #include "quic/brief.h"
 #include "quic/contain.h"
 #include "quic/quic_priv.h"
+#include "quic/quirks.h"
 
 #include <string.h>
+
+#include "ngtcp2_conn.h"
 
 /* The most datagrams of one connection in a row, before others get their turn. It is about ngtcp2's
  * send quantum. */
@@ -15,7 +18,8 @@
 
 enum written {
   WROTE_PACKET,
-  WROTE_LAST, /* a packet, and nothing is left to send now */
+  WROTE_LAST, /* a packet, and we have nothing left to send now */
+  WROTE_ALL,  /* a packet, and neither we nor ngtcp2 have anything left to send */
   WROTE_NOTHING,
   SINK_FULL,
   CONN_ENDED,
@@ -115,8 +119,9 @@ static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
       if (c->logged)
         qlog_datagram(c, "sent", (size_t)wrote, (uint8_t)pi.ecn);
       bool done = rn_list_empty(&c->ready) && c->frames == NULL && !brief_credit_waits(c) &&
-                  c->state == CONN_READY && (size_t)wrote + 64 < cap;
-      return done ? WROTE_LAST : WROTE_PACKET;
+                  ngtcp2_pq_empty(&c->ng->tx.strmq) && c->state == CONN_READY &&
+                  (size_t)wrote + 64 < cap;
+      return !done ? WROTE_PACKET : brief ? WROTE_ALL : WROTE_LAST;
     }
     if (wrote == NGTCP2_ERR_WRITE_MORE) {
       begun = true;
@@ -168,9 +173,10 @@ static void visit_conn(struct rn_quic_conn *c, void *arg) {
   stream_give_back_credit(c);
   if (c->ng != NULL)
     brief_probe(c);
+  enum written w = WROTE_NOTHING;
   for (unsigned burst = 0; burst < TX_BURST; burst++) {
-    enum written w = c->ng != NULL ? write_datagram(c, v) : write_close_pkt(c, v);
-    if (w == WROTE_PACKET || w == WROTE_LAST)
+    w = c->ng != NULL ? write_datagram(c, v) : write_close_pkt(c, v);
+    if (w == WROTE_PACKET || w == WROTE_LAST || w == WROTE_ALL)
       v->count++;
     if (w == CONN_ENDED)
       continue; /* its CONNECTION_CLOSE is next */
@@ -187,7 +193,7 @@ static void visit_conn(struct rn_quic_conn *c, void *arg) {
     if (c->logged)
       qlog_metrics(c);
     conn_settle(c);
-    conn_arm(c);
+    conn_arm(c, w == WROTE_ALL ? PACE_ALL_SENT_NS : w == WROTE_LAST ? PACE_SENT_NS : 0);
   }
 }
 

@@ -20,10 +20,12 @@
 #define SEEDS        (52u / sim_part())
 #define REPLAY_EVERY 10u          /* one seed in this many is run twice */
 #define DIALS        2u           /* while starved */
-#define TIMEOUT_NS   (2000 * MS)  /* of a call while starved */
 #define HANDSHAKE_NS (5000 * MS)  /* timeout */
 #define IDLE_NS      (10000 * MS) /* timeout */
-#define CALLS_NS     (CALLS_COUNT * TIMEOUT_NS)
+/* Of a call while starved. With 2 % loss the link carries about 400 KB a second, and the calls have
+ * 500 KB for each direction, one after the other. */
+#define TIMEOUT_NS (4000 * MS)
+#define CALLS_NS   (CALLS_COUNT * TIMEOUT_NS)
 
 enum role { ROLE_CLIENT, ROLE_SERVER, ROLES };
 static const char *const role_names[ROLES] = { "client", "server" };

@@ -109,6 +109,20 @@ EDITS = [
         " connection's credit covers and the stream's does not. That ended all calls beside it.",
         upstream="A setting that lets this pass: nothing of such a stream is kept.",
     ),
+    Edit(
+        "ngtcp2_conn.c", "conn_compute_ack_delay", r"NGTCP2_NANOSECONDS",
+        "250 * NGTCP2_MICROSECONDS",
+        why="An acknowledgement waited for an eighth of the round trip: a microsecond or two within a"
+        " rack. So it nearly always travelled alone, and cost as much as an answer.",
+        upstream="A setting for the least time that an acknowledgement waits for other frames.",
+    ),
+    Edit(
+        "ngtcp2_conn.c", "conn_write_pkt", r"conn_compute_ack_delay\(conn\)",
+        "vmsg ? 0 : conn_compute_ack_delay(conn)",
+        why="An acknowledgement that was not due yet was left out of a packet with data. It then"
+        " needed a packet of its own.",
+        upstream="Add the acknowledgement to each packet with application data.",
+    ),
     # The next edits are for lib/quic/brief.c, which handles the frames of small calls. Its
     # functions are weak symbols, because some programs link ngtcp2 without brief.c.
     Edit(

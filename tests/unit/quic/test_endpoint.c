@@ -175,6 +175,23 @@ static void acknowledgements_wait_for_company(void **state) {
   world_end(&w);
 }
 
+/* An acknowledgement, or a packet that might follow, would wake a server between two calls. */
+static void an_answer_leaves_nothing_to_do_soon(void **state) {
+  (void)state;
+  struct world w;
+  world_prepare(&w, PKI_P256);
+  world_start(&w);
+  w.client_host->link.delay_ns = w.server_host->link.delay_ns = 10000;
+  connect_world(&w);
+  run_ms(&w, 100, NULL);
+  for (fins_wanted = 1; fins_wanted <= 20; fins_wanted++) {
+    call(&w, "hello", 5);
+    assert_true(run_ms(&w, 100, fins_came));
+    assert_in_range(rn_wheel_next_expiry(&w.server.wheel) - net_now(w.net), 2 * MS, 10000 * MS);
+  }
+  world_end(&w);
+}
+
 static bool all_back(void *arg) { return ((struct world *)arg)->client.bytes == (8u << 20); }
 
 static void large_transfer_crosses_the_windows(void **state) {
@@ -660,6 +677,7 @@ int main(void) {
     cmocka_unit_test(answers_with_every_kind_of_key),
     cmocka_unit_test(credit_is_withheld_while_streams_run_low),
     cmocka_unit_test(acknowledgements_wait_for_company),
+    cmocka_unit_test(an_answer_leaves_nothing_to_do_soon),
     cmocka_unit_test(carries_much_over_many_streams),
     cmocka_unit_test(large_transfer_crosses_the_windows),
     cmocka_unit_test(referenced_bytes_are_released_once),
