@@ -283,7 +283,12 @@ static size_t lcore_receive(struct rn_lcore *lc) {
   }
   lcore_feed(lc, dgrams, n);
   rn_link_rx_done(lc->link);
-  return spent(lc, RN_TURN_QUIC, frames);
+  spent(lc, RN_TURN_QUIC, frames);
+  if (n > 0 && lc->port->driver->sends_are_dear)
+    rn_gather_came(&lc->gather, lc->now_ns, lc->turns.mark_ns, dgrams[n - 1].len);
+  else
+    rn_gather_none(&lc->gather, lc->now_ns);
+  return frames;
 }
 
 /* Takes datagrams of our connections from other lcores, and ARP and NDP messages that they
@@ -305,19 +310,28 @@ static size_t receive_handed_over(struct rn_lcore *lc) {
   return n;
 }
 
+/* Returns how many datagrams QUIC has written. */
+static size_t lcore_send(struct rn_lcore *lc, size_t work) {
+  const size_t n =
+      rn_quic_tx_pending(lc->quic) ? rn_quic_tx(lc->quic, lc->now_ns, rn_link_sink(lc->link)) : 0;
+  rn_link_flush(lc->link, lc->now_ns);
+  spent(lc, RN_TURN_TX, work + n);
+  rn_tracer_sent(&lc->tracer, lc->unsent_ns);
+  return n;
+}
+
 /* True when there was work. */
 static bool lcore_turn(struct rn_lcore *lc) {
   rn_turns_begin(&lc->turns, lc->now_ns, lc->blind_ns);
+  if (!lc->gather.waits)
+    lc->unsent_ns = lc->now_ns;
   size_t work = lcore_receive(lc);
   work += spent(lc, RN_TURN_QUIC, receive_handed_over(lc));
   work += spent(lc, RN_TURN_CONTROL, rn_control_drain(lc));
   work += spent(lc, RN_TURN_MODULES, rn_modules_turn(&lc->modules));
   work += spent(lc, RN_TURN_TIMERS, fire_timers(lc));
-  if (rn_quic_tx_pending(lc->quic))
-    work += rn_quic_tx(lc->quic, lc->now_ns, rn_link_sink(lc->link));
-  rn_link_flush(lc->link, lc->now_ns);
-  spent(lc, RN_TURN_TX, work);
-  rn_tracer_sent(&lc->tracer, lc->now_ns);
+  if (!rn_gather_waits(&lc->gather, rn_quic_tx_pending(lc->quic)))
+    work += lcore_send(lc, work);
   housekeeping(lc);
   return work > 0;
 }
@@ -381,6 +395,9 @@ int rn_lcore_run(struct rn_lcore *lc) {
       lc->stats.lcore.busy_ns += took;
       record_turn(lc, took);
       rn_idle_worked(&lc->idle, start, now);
+    } else if (lc->gather.waits) {
+      lc->stats.lcore.idle_ns += took;
+      lc->stats.lcore.gather_ns += took;
     } else {
       idle(lc, took);
       set_now(lc, clock_ns(lc));

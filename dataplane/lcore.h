@@ -24,6 +24,7 @@
 #include <stdint.h>
 
 #include "dataplane/control_ring.h"
+#include "dataplane/gather.h"
 #include "dataplane/idle.h"
 #include "dataplane/module.h"
 #include "dataplane/port/kernel.h"
@@ -68,6 +69,8 @@ struct rn_lcore {
   struct rn_wheel wheel; /* of all timers; its time is now_ns */
   struct rn_tracer tracer;
   struct rn_idle idle;
+  struct rn_gather gather;
+  uint64_t unsent_ns; /* start of the turn that made the oldest answers that are not sent */
   struct rn_turns turns;
   uint64_t handshake_ns; /* when the current step of a handshake began */
   uint64_t blind_ns;     /* duration of the last poll or yield: packets may have waited */

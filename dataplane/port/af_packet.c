@@ -310,6 +310,7 @@ static const struct rn_sys_call calls[] = {
 
 const struct rn_port_driver rn_port_af_packet = {
   .flows_stay = true, /* PACKET_FANOUT_HASH */
+  .sends_are_dear = true,
   .probe = probe,
   .open = open_port,
   .rx_burst = rx_burst,

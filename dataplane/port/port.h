@@ -55,7 +55,8 @@ struct rn_port {
 };
 
 struct rn_port_driver {
-  bool flows_stay; /* frames with the same addresses and ports always come to the same queue */
+  bool flows_stay;     /* frames with the same addresses and ports always come to the same queue */
+  bool sends_are_dear; /* each tx_burst is a system call: see dataplane/gather.h */
 
   /* Looks at the device. RN_OK; RN_ERR_NOENT or RN_ERR_SYS with the reason in why. */
   int (*probe)(const struct rn_config_port *profile, struct rn_port_info *out, char *why,

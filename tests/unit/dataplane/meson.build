@@ -9,7 +9,7 @@ foreach name : ['answers', 'build', 'joined', 'neigh', 'parse']
 endforeach
 
 # Parts of the lcore that need no DPDK.
-foreach name : ['idle', 'steer', 'tsc', 'turns']
+foreach name : ['gather', 'idle', 'steer', 'tsc', 'turns']
   test('dataplane_' + name,
     executable('test_dataplane_' + name, 'test_@0@.c'.format(name),
       include_directories: include_directories('../..'), dependencies: [lcore_parts_dep, dep_cmocka]),
