@@ -60,9 +60,17 @@ static inline struct seg *seg_take_small(struct rn_quic_stream *s) {
   return g != NULL ? seg_init(g, SMALL_ROOM) : NULL;
 }
 
+/* A stream that has written much in small pieces will probably go on. While there are plenty of
+ * large segments it gets one of them, because each segment costs time until it is acknowledged. */
+static bool is_busy(const struct rn_quic_stream *s) {
+  const struct rn_share *bulk = s->conn->q->bulk_share;
+  return s->queued_end - s->acked > 2 * SMALL_ROOM && bulk->used < bulk->total / 8;
+}
+
 static struct seg *seg_take(struct rn_quic_stream *s, size_t want) {
   struct rn_quic *q = s->conn->q;
-  struct seg *g = want > 2 * SMALL_ROOM ? take_of(s, q->bulk_segs, q->bulk_share) : NULL;
+  struct seg *g =
+      want > 2 * SMALL_ROOM || is_busy(s) ? take_of(s, q->bulk_segs, q->bulk_share) : NULL;
   return g != NULL ? seg_init(g, BULK_ROOM) : seg_take_small(s);
 }
 
@@ -361,6 +369,21 @@ int rn_quic_stream_message(struct rn_quic_stream *s, size_t len, uint8_t **out) 
   queued(s, len, true);
   *out = bytes_of(g);
   return RN_OK;
+}
+
+uint8_t *rn_quic_stream_more(struct rn_quic_stream *s, size_t len) {
+  struct rn_quic *q = s->conn->q;
+  /* With bytes to send, s is in one of its connection's lists already, and will be visited. */
+  if (s->cur == NULL || s->fin_queued || len > tail_room(s) ||
+      s->queued_end - s->acked + len > q->cfg.send_bytes)
+    return NULL;
+  struct seg *t = s->tail;
+  uint8_t *at = bytes_of(t) + t->len;
+  t->len += (uint32_t)len;
+  t->end += len;
+  s->queued_end += len;
+  q->stats.stream_tx_bytes += len;
+  return at;
 }
 
 int rn_quic_stream_writev(struct rn_quic_stream *s, const struct rn_quic_part *parts, size_t count,

@@ -4,6 +4,7 @@
  * sends FIN when the answer has ended. An answer that comes in one piece is parsed in place;
  * otherwise its pieces are gathered in a buffer. */
 #include "rpc/client.h"
+#include "rpc/item.h"
 #include "util/buddy.h"
 #include "util/err.h"
 #include "util/list.h"
@@ -18,17 +19,13 @@
 #define SIZE_CAP         ((size_t)1 << 30)
 
 struct rn_rpc_client_call {
-  struct rn_rpc_client *v;
-  struct rn_quic_stream *s;
-  uint64_t id;
-  rn_rpc_done done;
-  void *user;
-  struct rn_rpc_stream_events ev; /* streaming */
-  uint64_t timeout_ns;
+  /* Zero at first, up to v. */
   uint8_t *body;
   size_t body_len, body_cap, need;
   size_t owed; /* bytes that came during a pause: the stream has no credit for them yet */
-  struct rn_timer timer;
+  /* streaming: the events of struct rn_rpc_stream_events */
+  void (*item)(void *user, struct rn_rpc_client_call *call, const uint8_t *data, size_t len);
+  void (*writable)(void *user, struct rn_rpc_client_call *call);
   bool streaming : 1;
   bool ended : 1; /* our end marker is queued */
   bool paused : 1;
@@ -36,6 +33,14 @@ struct rn_rpc_client_call {
   bool busy : 1;    /* stream_data is working on it, and frees it */
   bool over : 1;    /* done was called */
   bool is_paid : 1; /* rn_rpc_client_paid_by */
+
+  struct rn_rpc_client *v;
+  struct rn_quic_stream *s;
+  uint64_t id;
+  rn_rpc_done done;
+  void *user;
+  uint64_t timeout_ns;
+  struct rn_timer timer;
 };
 
 struct rn_rpc_client {
@@ -49,6 +54,8 @@ struct rn_rpc_client {
 
 /* User pointer of streams whose call is over. */
 static char answered;
+
+static const struct rn_rpc_result stream_ended = { .err = RN_OK, .text = "" };
 
 /* ---- memory ---- */
 
@@ -115,9 +122,7 @@ static void client_finish(struct rn_rpc_client_call *c, const struct rn_rpc_resu
 }
 
 static void client_fail(struct rn_rpc_client_call *c, int err, const char *text) {
-  struct rn_rpc_result r = { .err = err, .id = c->id };
-  snprintf(r.text, sizeof(r.text), "%s", text);
-  client_finish(c, &r);
+  client_finish(c, &(struct rn_rpc_result){ .err = err, .text = text, .id = c->id });
 }
 
 /* Closes the stream as a published client does when it drops a call: FIN, and STOP_SENDING if the
@@ -149,20 +154,18 @@ static void restart_timer(struct rn_rpc_client_call *c) {
     rn_wheel_set(c->v->wheel, &c->timer, rn_wheel_now(c->v->wheel) + c->timeout_ns);
 }
 
-static int start(struct rn_rpc_client *v, struct rn_quic_conn *conn,
-                 const struct rn_rpc_client_call *init, const struct rn_quic_part *parts,
-                 size_t part_count, struct rn_rpc_client_call **out) {
-  size_t len = 0;
-  for (size_t i = 0; i < part_count; i++)
-    len += parts[i].len;
+/* A call with a new stream, which is about to send len bytes. RN_OK, or the errors of
+ * rn_rpc_client_call. */
+static inline int call_new(struct rn_rpc_client *v, struct rn_quic_conn *conn, size_t len,
+                           struct rn_rpc_client_call **out) {
   /* Without send buffers, a stream would be opened only to be reset. */
   struct rn_rpc_client_call *c = rn_quic_conn_has_room(conn, len) ? rn_slab_take(v->calls) : NULL;
   if (c == NULL)
     return RN_ERR_LIMIT;
-  *c = *init;
+  memset(c, 0, offsetof(struct rn_rpc_client_call, v));
   c->v = v;
   rn_timer_init(&c->timer, on_timer);
-  int err = rn_quic_stream_open(conn, &c->s);
+  const int err = rn_quic_stream_open(conn, &c->s);
   if (err != RN_OK) {
     rn_slab_give(v->calls, c);
     return err;
@@ -171,13 +174,19 @@ static int start(struct rn_rpc_client *v, struct rn_quic_conn *conn,
   c->is_paid = v->payer != NULL;
   if (c->is_paid)
     rn_quic_stream_paid_by(c->s, v->payer);
-  err = rn_quic_stream_writev(c->s, parts, part_count, !c->streaming);
-  if (err != RN_OK) {
+  *out = c;
+  return RN_OK;
+}
+
+/* Begins the call if its first bytes were written (write_err is RN_OK), else frees it. */
+static inline int call_begin(struct rn_rpc_client_call *c, int write_err,
+                             struct rn_rpc_client_call **out) {
+  if (write_err != RN_OK) {
     if (c->is_paid)
-      rn_quic_stream_paid_by(c->s, conn);
+      rn_quic_stream_paid_by(c->s, rn_quic_stream_conn(c->s));
     rn_quic_stream_reset(c->s, 0);
     rn_quic_stream_stop(c->s, 0);
-    rn_slab_give(v->calls, c);
+    rn_slab_give(c->v->calls, c);
     return RN_ERR_LIMIT;
   }
   rn_quic_stream_set_user(c->s, c);
@@ -187,20 +196,41 @@ static int start(struct rn_rpc_client *v, struct rn_quic_conn *conn,
   return RN_OK;
 }
 
+/* A small request is written in place. */
+static int write_request(struct rn_rpc_client_call *c, const char *method, size_t method_bytes,
+                         const void *params, size_t len) {
+  const size_t head_bytes = RN_WIRE_REQUEST_HEAD_BYTES(method_bytes);
+  uint8_t *at = NULL;
+  const int err = rn_quic_stream_message(c->s, head_bytes + len, &at);
+  if (err == RN_ERR_TOOBIG) {
+    uint8_t head[RN_WIRE_REQUEST_HEAD_BYTES(RN_WIRE_NAME_BYTES_MAX)];
+    rn_wire_request_head(head, c->id, method, method_bytes, len);
+    const struct rn_quic_part parts[] = { { head, head_bytes }, { params, len } };
+    return rn_quic_stream_writev(c->s, parts, 2, true);
+  }
+  if (err != RN_OK)
+    return err;
+  rn_wire_request_head(at, c->id, method, method_bytes, len);
+  if (len > 0) /* or params may be NULL */
+    memcpy(at + head_bytes, params, len);
+  return RN_OK;
+}
+
 int rn_rpc_client_call(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,
                        const void *params, size_t len, uint64_t timeout_ns, rn_rpc_done done,
                        void *user, struct rn_rpc_client_call **out) {
-  uint8_t head[RN_WIRE_REQUEST_HEAD_BYTES(RN_WIRE_NAME_BYTES_MAX)];
-  size_t method_bytes = strlen(method);
+  struct rn_rpc_client_call *c = NULL;
+  const size_t method_bytes = strlen(method);
   if (method_bytes > RN_WIRE_NAME_BYTES_MAX)
     return RN_ERR_INVAL;
-  const struct rn_rpc_client_call init = {
-    .id = v->next_id, .done = done, .user = user, .timeout_ns = timeout_ns
-  };
-  rn_wire_request_head(head, init.id, method, method_bytes, len);
-  const struct rn_quic_part parts[] = { { head, RN_WIRE_REQUEST_HEAD_BYTES(method_bytes) },
-                                        { params, len } };
-  int err = start(v, conn, &init, parts, 2, out);
+  int err = call_new(v, conn, RN_WIRE_REQUEST_HEAD_BYTES(method_bytes) + len, &c);
+  if (err != RN_OK)
+    return err;
+  c->id = v->next_id;
+  c->done = done;
+  c->user = user;
+  c->timeout_ns = timeout_ns;
+  err = call_begin(c, write_request(c, method, method_bytes, params, len), out);
   if (err == RN_OK)
     v->next_id++;
   return err;
@@ -209,16 +239,22 @@ int rn_rpc_client_call(struct rn_rpc_client *v, struct rn_quic_conn *conn, const
 int rn_rpc_client_stream(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,
                          uint64_t idle_timeout_ns, const struct rn_rpc_stream_events *ev,
                          void *user, struct rn_rpc_client_call **out) {
-  uint8_t head[4];
-  size_t method_bytes = strlen(method);
+  struct rn_rpc_client_call *c = NULL;
+  const size_t method_bytes = strlen(method);
   if (method_bytes == 0 || method_bytes > RN_WIRE_NAME_BYTES_MAX)
     return RN_ERR_INVAL;
-  const struct rn_rpc_client_call init = {
-    .done = ev->done, .user = user, .ev = *ev, .timeout_ns = idle_timeout_ns, .streaming = true
-  };
-  rn_wire_put_u32(head, (uint32_t)method_bytes);
-  const struct rn_quic_part parts[] = { { head, 4 }, { method, method_bytes } };
-  return start(v, conn, &init, parts, 2, out);
+  const int err = call_new(v, conn, 4 + method_bytes, &c);
+  if (err != RN_OK)
+    return err;
+  c->id = 0;
+  c->done = ev->done;
+  c->user = user;
+  c->timeout_ns = idle_timeout_ns;
+  c->item = ev->item;
+  c->writable = ev->writable;
+  c->streaming = true;
+  /* The method's name has the form of an item. */
+  return call_begin(c, rn_rpc_item_write(c->s, method, method_bytes), out);
 }
 
 int rn_rpc_client_send(struct rn_rpc_client_call *call, const void *data, size_t len) {
@@ -226,10 +262,7 @@ int rn_rpc_client_send(struct rn_rpc_client_call *call, const void *data, size_t
     return RN_ERR_INVAL;
   if (call->ended)
     return RN_ERR_CLOSED;
-  uint8_t head[4];
-  rn_wire_put_u32(head, (uint32_t)len);
-  const struct rn_quic_part parts[] = { { head, 4 }, { data, len } };
-  return rn_quic_stream_writev(call->s, parts, 2, false);
+  return rn_rpc_item_write(call->s, data, len);
 }
 
 int rn_rpc_client_send_end(struct rn_rpc_client_call *call) {
@@ -262,7 +295,7 @@ static int gather(struct rn_rpc_client_call *c, const uint8_t *data, size_t len)
 }
 
 static void finish_response(struct rn_rpc_client_call *c, const struct rn_wire_response *w) {
-  struct rn_rpc_result r = { .id = c->id };
+  struct rn_rpc_result r = { .text = "", .id = c->id };
   if (w->id != c->id) {
     client_fail(c, RN_ERR_PROTO, "Connection error: Stream closed unexpectedly");
   } else if (w->result != NULL && w->error == NULL) {
@@ -270,10 +303,12 @@ static void finish_response(struct rn_rpc_client_call *c, const struct rn_wire_r
     r.len = w->result_bytes;
     client_finish(c, &r);
   } else if (w->error != NULL && w->result == NULL) {
+    char text[RN_RPC_TEXT_BYTES];
     r.err = RN_ERR_REFUSED;
+    r.text = text;
     r.error = w->error;
     r.error_bytes = w->error_bytes;
-    snprintf(r.text, sizeof(r.text), "Stream error: %.*s",
+    snprintf(text, sizeof(text), "Stream error: %.*s",
              (int)(w->error_bytes < 230 ? w->error_bytes : 230), w->error);
     client_finish(c, &r);
   } else {
@@ -312,12 +347,11 @@ static size_t read_items(struct rn_rpc_client_call *c, const uint8_t *buf, size_
     }
     at += used;
     if (item_bytes > 0) {
-      c->ev.item(c->user, c, item, item_bytes);
+      c->item(c->user, c, item, item_bytes);
       continue;
     }
-    struct rn_rpc_result ok = { 0 };
     rn_quic_stream_write(c->s, NULL, 0, true);
-    client_finish(c, &ok);
+    client_finish(c, &stream_ended);
   }
   return at;
 }
@@ -354,12 +388,11 @@ static void client_feed(struct rn_rpc_client_call *c, const uint8_t *data, size_
 }
 
 static void read_fin(struct rn_rpc_client_call *c) {
-  struct rn_rpc_result ok = { 0 };
   if (!c->fin || c->over || c->paused)
     return;
   rn_quic_stream_write(c->s, NULL, 0, true);
   if (c->streaming)
-    client_finish(c, &ok);
+    client_finish(c, &stream_ended);
   else
     client_fail(c, RN_ERR_CLOSED, "Connection error: Stream closed unexpectedly");
 }
@@ -432,8 +465,8 @@ void rn_rpc_client_stream_reset(struct rn_rpc_client *v, struct rn_quic_stream *
 void rn_rpc_client_stream_writable(struct rn_rpc_client *v, struct rn_quic_stream *s) {
   (void)v;
   struct rn_rpc_client_call *c = call_of(s);
-  if (c != NULL && c->ev.writable != NULL)
-    c->ev.writable(c->user, c);
+  if (c != NULL && c->writable != NULL)
+    c->writable(c->user, c);
 }
 
 void rn_rpc_client_stream_closed(struct rn_rpc_client *v, struct rn_quic_stream *s) {

@@ -18,6 +18,8 @@ struct rn_rpc_client_limits {
   size_t body_bytes; /* for answers that span datagrams, >= 64 KiB */
 };
 
+#define RN_RPC_TEXT_BYTES 256
+
 /* How a call ended. err RN_OK: data is the result. Else text is the error text that a published
  * client would give ("Stream error: ...", "Request timeout", ...). All fields are valid only during
  * the callback. */
@@ -27,7 +29,7 @@ struct rn_rpc_result {
   int err;
   const uint8_t *data;
   size_t len;
-  char text[256]; /* cut if longer */
+  const char *text; /* "" without an error; cut to RN_RPC_TEXT_BYTES, its NUL included */
   /* RN_ERR_REFUSED: the peer's own text, UTF-8, whole and without a final NUL. */
   const char *error;
   size_t error_bytes;

@@ -1,5 +1,6 @@
 /* lib/rpc/reply.c: turns a handler's answers into bytes. FIN goes on the answer's last STREAM
  * frame: a client that gets it separately sends a STOP_SENDING as well. */
+#include "rpc/item.h"
 #include "rpc/server_priv.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -198,10 +199,7 @@ void rn_call_reply_params(struct rn_call *c) {
 /* ---- streaming ---- */
 
 static int write_frame(struct rn_call *c, const void *data, size_t len) {
-  uint8_t head[4];
-  rn_wire_put_u32(head, (uint32_t)len);
-  const struct rn_quic_part parts[] = { { head, sizeof(head) }, { data, len } };
-  int err = rn_quic_stream_writev(c->s, parts, 2, false);
+  int err = rn_rpc_item_write(c->s, data, len);
   if (err == RN_OK) {
     c->v->stats.stream_items_tx++;
   } else if (err == RN_ERR_AGAIN && !c->stalled) {

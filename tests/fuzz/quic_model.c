@@ -61,6 +61,15 @@ int rn_quic_stream_message(struct rn_quic_stream *s, size_t len, uint8_t **out) 
   return err;
 }
 
+uint8_t *rn_quic_stream_more(struct rn_quic_stream *s, size_t len) {
+  static const uint8_t later[SMALL_LAST];
+  const struct rn_quic_part part = { later, len };
+  if (s->queued == 0 || len > SMALL_LAST || s->queued + len > s->conn->q->queue_bytes ||
+      rn_quic_stream_writev(s, &part, 1, false) != RN_OK)
+    return NULL;
+  return s->out.p + s->out.len - len;
+}
+
 int rn_quic_stream_write(struct rn_quic_stream *s, const void *data, size_t len, bool fin) {
   const struct rn_quic_part part = { data, len };
   return rn_quic_stream_writev(s, &part, 1, fin);

@@ -100,7 +100,7 @@ static void on_answer(void *user, struct rn_rpc_client_call *call, const struct 
   (void)call;
   a->err = r->err;
   a->id = r->id;
-  memcpy(a->text, r->text, sizeof(a->text));
+  snprintf(a->text, sizeof(a->text), "%s", r->text);
   if (r->err == RN_OK && r->len > 0) {
     a->data = malloc(r->len);
     RN_ASSERT(a->data != NULL);

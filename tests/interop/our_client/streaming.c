@@ -51,7 +51,7 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
   struct exchange *x = user;
   (void)call;
   x->err = r->err;
-  memcpy(x->text, r->text, sizeof(x->text));
+  snprintf(x->text, sizeof(x->text), "%s", r->text);
   x->call = NULL;
   x->done = 1;
 }

@@ -94,7 +94,7 @@ static inline void on_done(void *user, struct rn_rpc_client_call *call,
   (void)call;
   o->done++;
   o->err = r->err;
-  memcpy(o->text, r->text, sizeof(o->text));
+  snprintf(o->text, sizeof(o->text), "%s", r->text);
   if (r->len > 0)
     keep(o, r->data, r->len);
 }

@@ -9,7 +9,7 @@ static inline void on_done(void *user, struct rn_rpc_client_call *call,
   o->done++;
   o->err = r->err;
   o->id = r->id;
-  memcpy(o->text, r->text, sizeof(o->text));
+  snprintf(o->text, sizeof(o->text), "%s", r->text);
   if (r->data != NULL) {
     o->data = realloc(o->data, r->len + 1);
     memcpy(o->data, r->data, r->len);
