@@ -7,12 +7,18 @@
 
 #include "util/require.h"
 
-#define FRAME_TYPE 0x0b  /* STREAM with LEN and FIN, RFC 9000 section 19.8 */
-#define DATA_MOST  1100u /* bytes that we send in one frame: they fit a packet on any path */
-#define HELD_MOST  1000u /* A larger first frame without FIN is a part of a large message. */
-#define VECS       64u
-#define ACK_BYTES  32u /* room for the frames that ngtcp2 puts ahead of ours */
-#define SHORT_HEAD 5u  /* of a packet, without the connection ID: first byte, packet number */
+/* The type of STREAM frames and its flags, RFC 9000 section 19.8. */
+#define STREAM     0x08u
+#define STREAM_OFF 0x04u
+#define STREAM_LEN 0x02u
+#define STREAM_FIN 0x01u
+
+#define DATA_MOST    1100u /* bytes that we send in one frame: they fit a packet on any path */
+#define HELD_MOST    1000u /* A larger first frame without FIN is a part of a large message. */
+#define PADDING_MOST 200u  /* bytes that a packet of frames may be filled up with */
+#define VECS         64u
+#define ACK_BYTES    32u /* room for the frames that ngtcp2 puts ahead of ours */
+#define SHORT_HEAD   5u  /* of a packet, without the connection ID: first byte, packet number */
 
 /* ---- streams by ID ---- */
 
@@ -234,16 +240,22 @@ static bool read_varint(const uint8_t **at, const uint8_t *end, uint64_t *out) {
   return true;
 }
 
-/* ngtcp2 calls this before it decodes the frame at `from` of a 1-RTT packet. The most common form
- * of frame is read here: STREAM at offset 0, with a length field. Returns the frame's size if it
- * was handled here; 0: ngtcp2 has to handle it; else an error of ngtcp2. */
+/* ngtcp2 calls this before it decodes the frame at `from` of a 1-RTT packet. STREAM frames are read
+ * here, which takes a fraction of the time of ngtcp2's decoder. Returns the frame's bytes if it is
+ * done with; 0: it is ngtcp2's; else an error of ngtcp2. */
 ngtcp2_ssize brief_read(ngtcp2_conn *ng, const uint8_t *from, size_t len);
 ngtcp2_ssize brief_read(ngtcp2_conn *ng, const uint8_t *from, size_t len) {
-  const uint8_t *at = from + 1, *end = from + len;
+  const uint8_t type = from[0], *at = from + 1, *end = from + len;
   uint64_t id;
-  struct frame f = { .fin = (from[0] & 1) != 0 };
-  if ((from[0] & 0xfe) != 0x0a || !read_varint(&at, end, &id) || !read_varint(&at, end, &f.len) ||
-      f.len > (size_t)(end - at) || (id & 2) != 0 || ((struct rn_quic_conn *)ng->user_data)->logged)
+  struct frame f = { .fin = (type & STREAM_FIN) != 0 };
+  if ((type & ~(STREAM_OFF | STREAM_LEN | STREAM_FIN)) != STREAM || !read_varint(&at, end, &id) ||
+      ((type & STREAM_OFF) != 0 && !read_varint(&at, end, &f.offset)))
+    return 0;
+  if ((type & STREAM_LEN) == 0)
+    f.len = (size_t)(end - at);
+  else if (!read_varint(&at, end, &f.len) || f.len > (size_t)(end - at))
+    return 0;
+  if ((id & 2) != 0 || ((struct rn_quic_conn *)ng->user_data)->logged)
     return 0;
   f.id = (int64_t)id;
   f.data = at;
@@ -291,7 +303,7 @@ static void write_head(struct seg *g, int64_t id, uint32_t bytes) {
   g->base = at;
   g->len += head;
   g->frame_bytes = head + bytes;
-  *at = FRAME_TYPE;
+  *at = STREAM | STREAM_LEN | STREAM_FIN;
   ngtcp2_put_uvarint(ngtcp2_put_uvarint(at + 1, (uint64_t)id), bytes);
 }
 
@@ -338,6 +350,7 @@ struct batch {
   ngtcp2_vec vec[VECS];
   size_t count;
   struct seg *last; /* NULL: no frame */
+  size_t room;      /* bytes that the packet has left behind them */
 };
 
 /* Takes as many frames as fit, and releases the credit for new streams that waited for these
@@ -346,6 +359,7 @@ static void fill(struct rn_quic_conn *c, struct batch *b, size_t room) {
   struct seg *g = c->frames;
   b->count = 0;
   b->last = NULL;
+  b->room = room;
   while (g != NULL && g->frame_bytes <= room) {
     struct seg *last;
     size_t n = b->count;
@@ -361,6 +375,7 @@ static void fill(struct rn_quic_conn *c, struct batch *b, size_t room) {
     } while (g != NULL && g->frame_bytes == 0); /* the frame's other segments */
     b->count = n;
     b->last = last;
+    b->room = room;
   }
 }
 
@@ -388,6 +403,11 @@ ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_i
   b.vec[0].base++; /* ngtcp2 writes the first frame's type */
   b.vec[0].len--;
   const bool more = b.last->next == NULL && !rn_list_empty(&c->ready);
+  /* The kernel takes the datagrams of a connection in one piece (GSO) only if all but the last have
+   * the same length. That saves far more than a little padding costs. */
+  const uint8_t flags = b.last->next != NULL && b.room <= PADDING_MOST
+                            ? NGTCP2_WRITE_PKT_FLAG_PADDING_IF_NOT_EMPTY
+                            : NGTCP2_WRITE_PKT_FLAG_NONE;
   int taken = 0;
   ngtcp2_vmsg msg = {
     .type = NGTCP2_VMSG_TYPE_DATAGRAM,
@@ -397,8 +417,8 @@ ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_i
                   .paccepted = &taken,
                   .flags = more ? NGTCP2_WRITE_DATAGRAM_FLAG_MORE : 0 },
   };
-  const ngtcp2_ssize wrote = ngtcp2_conn_write_vmsg(ng, path, NGTCP2_PKT_INFO_VERSION, pi, buf, cap,
-                                                    NGTCP2_WRITE_PKT_FLAG_NONE, &msg, now_ns);
+  const ngtcp2_ssize wrote =
+      ngtcp2_conn_write_vmsg(ng, path, NGTCP2_PKT_INFO_VERSION, pi, buf, cap, flags, &msg, now_ns);
   if (taken) {
     ng->frame_counts.stream++;
     batch_sent(c, &b);

@@ -208,14 +208,15 @@ EDITS = [
         """q = id_from_stream_id(stream_id);
 
   const ngtcp2_ksl_blk *root = idtr->gap.gap.root;
-  if (root && root->leaf && root->n == 1) { /* no ID was left out so far */
-    ngtcp2_range *rest = (ngtcp2_range *)(void *)root->keys;
-    if (rest->begin == q) {
-      ++rest->begin;
+  for (size_t i = 0; root && root->leaf && i < root->n; ++i) {
+    ngtcp2_range *gap = (ngtcp2_range *)(void *)root->keys + i; /* of IDs that are not used yet */
+    if (gap->end - gap->begin > 1 && (q == gap->begin || q == gap->end - 1)) {
+      q == gap->begin ? ++gap->begin : --gap->end;
       return 0;
     }
   }""",
-        why="Two searches and an update of a tree for each stream, where IDs come in order.",
+        why="Each stream took two searches and an update of a tree, although most IDs are next to"
+        " one that is used already.",
         upstream="The same lines.",
     ),
 ]  # fmt: skip

@@ -6,6 +6,7 @@
 #include "quic/quic_priv.h"
 
 #include "endpoint_world.h"
+#include "ngtcp2_idtr.h"
 
 #define WINDOW 8000u
 
@@ -165,12 +166,36 @@ static void stream_that_is_reset_before_our_finished_ends(void **state) {
   world_end(&w);
 }
 
+/* ---- IDs of streams ---- */
+
+/* Spreads from "in order" to so wide that the gaps do not fit one block of ngtcp2's tree. */
+static void each_stream_id_can_be_opened_once_in_any_order(void **state) {
+  (void)state;
+  enum { IDS = 2000 };
+  for (uint32_t spread = 1; spread <= 512; spread *= 2) {
+    bool is_open[IDS + 512] = { false };
+    struct rn_rng rng;
+    ngtcp2_idtr ids;
+    rn_rng_init(&rng, spread);
+    ngtcp2_idtr_init(&ids, ngtcp2_mem_default());
+    for (uint32_t step = 0; step < 4 * IDS; step++) {
+      const int64_t n = (int64_t)(step / 4 + rn_rng_below(&rng, spread));
+      assert_int_equal(ngtcp2_idtr_open(&ids, 4 * n), is_open[n] ? NGTCP2_ERR_STREAM_IN_USE : 0);
+      is_open[n] = true;
+    }
+    for (int64_t n = 0; n < IDS + 512; n++)
+      assert_int_equal(ngtcp2_idtr_is_open(&ids, 4 * n) != 0, is_open[n]);
+    ngtcp2_idtr_free(&ids);
+  }
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(final_size_beyond_a_stopped_streams_credit_ends_no_connection),
     cmocka_unit_test(handshake_done_before_our_finished_is_a_protocol_violation),
     cmocka_unit_test(client_that_acknowledges_no_retired_id_is_closed),
     cmocka_unit_test(stream_that_is_reset_before_our_finished_ends),
+    cmocka_unit_test(each_stream_id_can_be_opened_once_in_any_order),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -79,9 +79,110 @@ static void small_messages_do_not_wait_for_large_ones(void **state) {
   }
 }
 
+/* Queues `count` pieces of 40 bytes on a new stream, in place where that is possible. Returns how
+ * many were written in place. */
+static uint32_t write_pieces(struct world *w, uint32_t count, struct rn_quic_stream **s) {
+  uint32_t in_place = 0;
+  assert_int_equal(rn_quic_stream_open(w->client.conn, s), RN_OK);
+  for (uint32_t i = 0; i < count; i++) {
+    uint8_t piece[40], *at = rn_quic_stream_more(*s, sizeof(piece));
+    memset(at != NULL ? at : piece, (int)i, sizeof(piece));
+    in_place += at != NULL;
+    if (at == NULL)
+      assert_int_equal(rn_quic_stream_write(*s, piece, sizeof(piece), false), RN_OK);
+  }
+  assert_int_equal(rn_quic_check(w->client.q), RN_OK);
+  return in_place;
+}
+
+static void small_pieces_are_written_in_place_into_few_segments(void **state) {
+  (void)state;
+  static uint8_t all[1000][40];
+  struct world w, reference;
+  struct rn_quic_stream *s;
+  begin(&w);
+  run_ms(&w, 100, NULL);
+  assert_in_range(write_pieces(&w, 1000, &s), 980, 999);
+  assert_in_range(rn_slab_in_use(w.client.q->segs) + rn_slab_in_use(w.client.q->bulk_segs), 1, 15);
+  assert_int_equal(rn_quic_stream_write(s, NULL, 0, true), RN_OK);
+  assert_null(rn_quic_stream_more(s, 1)); /* not behind FIN */
+  run_ms(&w, 1000, NULL);
+
+  for (int i = 0; i < 1000; i++)
+    memset(all[i], i, sizeof(all[i]));
+  begin(&reference);
+  call(&reference, all, sizeof(all));
+  run_ms(&reference, 1000, NULL);
+  assert_int_equal(w.server.bytes, sizeof(all));
+  assert_int_equal(w.server.hash, reference.server.hash);
+  world_end(&reference);
+  world_end(&w);
+}
+
+static void pieces_in_place_keep_to_the_limit_of_the_queue(void **state) {
+  (void)state;
+  struct world w;
+  struct rn_quic_stream *s;
+  world_prepare(&w, PKI_P256);
+  w.client.params.config.send_bytes = 2000;
+  world_start(&w);
+  connect_world(&w);
+  write_pieces(&w, 50, &s);
+  assert_null(rn_quic_stream_more(s, 1));
+  assert_int_equal(rn_quic_stream_write(s, "x", 1, false), RN_ERR_AGAIN);
+  world_end(&w);
+}
+
+struct lengths {
+  uint8_t room[NET_DGRAM_MAX];
+  size_t of[64], count;
+};
+
+static uint8_t *give_room(void *ctx, size_t cap) {
+  (void)cap;
+  return ((struct lengths *)ctx)->room;
+}
+
+static void note_length(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len) {
+  struct lengths *l = ctx;
+  (void)path, (void)ecn;
+  if (len > 0)
+    l->of[l->count++] = len;
+}
+
+/* The lengths of the datagrams that carry `count` calls of about `bytes` bytes. */
+static void send_calls(uint32_t count, size_t bytes, struct lengths *l) {
+  static const uint8_t params[1000];
+  const struct rn_quic_sink sink = { .reserve = give_room, .commit = note_length, .ctx = l };
+  struct world w;
+  begin(&w);
+  run_ms(&w, 1000, NULL);
+  for (uint32_t i = 0; i < count; i++)
+    call(&w, params, bytes + i % 7);
+  l->count = 0;
+  rn_quic_tx(w.client.q, net_now(w.net), &sink);
+  world_end(&w);
+}
+
+static void datagrams_of_small_calls_have_one_length_but_the_last(void **state) {
+  (void)state;
+  struct lengths l;
+  send_calls(70, 50, &l);
+  assert_true(l.count >= 3);
+  for (size_t i = 1; i + 1 < l.count; i++)
+    assert_int_equal(l.of[i], l.of[0]);
+  assert_true(l.of[l.count - 1] < l.of[0]);
+  send_calls(3, 800, &l); /* too much would be padding */
+  assert_int_equal(l.count, 3);
+  assert_in_range(l.of[0], 800, 900);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_whole_stream_is_not_split_over_packets),
+    cmocka_unit_test(small_pieces_are_written_in_place_into_few_segments),
+    cmocka_unit_test(pieces_in_place_keep_to_the_limit_of_the_queue),
+    cmocka_unit_test(datagrams_of_small_calls_have_one_length_but_the_last),
     cmocka_unit_test(small_messages_do_not_wait_for_large_ones),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
