@@ -278,6 +278,8 @@ static void balance_begin(struct rn_bal *b, uint32_t idx, uint64_t now_ns,
   }
 }
 
+bool rn_bal_uses_affinity(const struct rn_bal *b) { return b->cfg.strategy->uses_affinity; }
+
 int rn_bal_pick(struct rn_bal *b, const struct rn_bal_ask *ask, struct rn_bal_ticket *out) {
   if (b->snapshot == NULL || b->snapshot->count == 0) {
     b->stats.none++;

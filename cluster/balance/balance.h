@@ -45,6 +45,7 @@ struct rn_bal_strategy {
   uint32_t (*pick)(struct rn_bal *b, const struct rn_bal_set *set, const struct rn_bal_ask *ask);
   /* Called after the usual set has changed: the workers that a first try can go to. May be NULL. */
   void (*changed)(struct rn_bal *b);
+  bool uses_affinity; /* pick reads ask->affinity */
 };
 
 /* rn_bal_round_robin and so on. The index of the table is enum rn_strategy. */
@@ -120,6 +121,9 @@ int rn_bal_configure(struct rn_bal *b, const struct rn_bal_config *cfg);
  * RN_OK; RN_ERR_STATE: its version is not above the last; RN_ERR_TOOBIG: too many workers;
  * RN_ERR_INVAL: a slot that load does not have. */
 int rn_bal_adopt(struct rn_bal *b, const struct rn_worker_set *snapshot);
+
+/* Whether the strategy reads rn_bal_ask.affinity. If not, the caller need not compute it. */
+bool rn_bal_uses_affinity(const struct rn_bal *b);
 
 /* Chooses a worker, and counts a call to it as open. RN_OK with *out, which must be given back by
  * rn_bal_done; RN_ERR_NOENT: no worker, or none left; RN_ERR_LIMIT: max_open. */

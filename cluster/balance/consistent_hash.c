@@ -138,6 +138,9 @@ bool consistent_hash_check(const struct rn_bal *b) {
   return true;
 }
 
-const struct rn_bal_strategy rn_bal_consistent_hash = { .pick = pick, .changed = changed };
+const struct rn_bal_strategy rn_bal_consistent_hash = { .pick = pick,
+                                                        .changed = changed,
+                                                        .uses_affinity = true };
 const struct rn_bal_strategy rn_bal_consistent_hash_bounded = { .pick = pick_bounded,
-                                                                .changed = changed };
+                                                                .changed = changed,
+                                                                .uses_affinity = true };

@@ -67,6 +67,8 @@ static struct slot *slot_take(struct rn_proxy *f, uint32_t *number) {
     f->free_first = f->slots[place].next;
     f->free_last = f->free_first != UINT32_MAX ? f->free_last : UINT32_MAX;
   }
+  if (f->free_first != UINT32_MAX) /* it was free for longest, so it is not in the cache */
+    __builtin_prefetch(&f->slots[f->free_first]);
   struct slot *s = &f->slots[place];
   s->used++;
   *number = place | s->used << SEAT_BITS;
@@ -140,7 +142,9 @@ static int on_pick(void *ctx, const struct rn_forward_question *q, uint32_t *wor
     if (s != NULL)
       rn_bal_tried_add(&tried, s->ticket.key);
   }
-  const struct rn_bal_ask ask = { .now_ns = now_ns, .affinity = affinity_of(q), .tried = &tried };
+  const struct rn_bal_ask ask = { .now_ns = now_ns,
+                                  .affinity = rn_bal_uses_affinity(b) ? affinity_of(q) : 0,
+                                  .tried = &tried };
   struct rn_bal_ticket t;
   int err = rn_bal_pick(b, &ask, &t);
   if (err != RN_OK)

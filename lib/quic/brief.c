@@ -198,6 +198,14 @@ static bool has_credit(const ngtcp2_conn *ng, const struct frame *f) {
   return f->offset + f->len <= most && f->len <= ng->rx.max_offset - ng->rx.offset;
 }
 
+/* Answers, and FINs that were held back, mostly come in the order of their streams. The streams
+ * were last used a round trip ago, and may have left the cache. */
+static inline void prefetch_next(const struct rn_quic_conn *c, int64_t id) {
+  const uintptr_t next = (uintptr_t)*cell_of(c, id + 2 * 4);
+  for (size_t at = 0; at < sizeof(struct rn_quic_stream); at += 64)
+    __builtin_prefetch((const void *)(next + at));
+}
+
 /* 1: the frame was handled here; 0: ngtcp2 has to handle it; else an error of ngtcp2. */
 static inline int take_frame(ngtcp2_conn *ng, const struct frame *f) {
   struct rn_quic_conn *c = ng->user_data;
@@ -213,6 +221,8 @@ static inline int take_frame(ngtcp2_conn *ng, const struct frame *f) {
     if (s == NULL || !s->brief)
       return err;
   }
+  if (is_local(ng, f->id) || f->offset > 0)
+    prefetch_next(c, f->id);
   ng->rx.offset += f->len;
   s->rx_bytes += (uint32_t)f->len;
   stream_data(s, f->data, f->len, f->fin);

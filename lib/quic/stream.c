@@ -40,6 +40,7 @@ static inline struct seg *take_of(struct rn_quic_stream *s, struct rn_slab *pool
   struct seg *g = rn_slab_take(pool);
   if (g == NULL)
     return NULL;
+  rn_slab_prefetch(pool, 2 * sizeof(*g));
   rn_share_add(share, s->payer, 1);
   return g;
 }
@@ -154,6 +155,7 @@ struct rn_quic_stream *stream_new(struct rn_quic_conn *c, int64_t id, bool local
   struct rn_quic_stream *s = rn_slab_take(c->q->streams);
   if (s == NULL)
     return NULL;
+  rn_slab_prefetch(c->q->streams, sizeof(*s));
   rn_share_add(share, c->slot, 1);
   memset(s, 0, offsetof(struct rn_quic_stream, ready_node));
   if (local)

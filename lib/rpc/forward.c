@@ -101,6 +101,7 @@ static struct fwd_call *call_new(struct rn_forward *f, uint32_t holder) {
   f->stats.call_limit += k == NULL;
   if (k != NULL)
     rn_share_add(f->call_share, holder, 1);
+  rn_slab_prefetch(f->slab, offsetof(struct fwd_call, small_bytes));
   return k;
 }
 

@@ -45,6 +45,14 @@ static inline void *rn_slab_take(struct rn_slab *s) {
   return obj;
 }
 
+/* Fetches the first `bytes` of the object that will be taken next into the cache. With thousands of
+ * objects in use, it has left the cache since it was given back. bytes: a constant. */
+static inline void rn_slab_prefetch(const struct rn_slab *s, size_t bytes) {
+#pragma GCC unroll 16
+  for (size_t at = 0; at < bytes; at += 64)
+    __builtin_prefetch((const void *)((uintptr_t)s->free + at)); /* NULL does no harm */
+}
+
 /* obj came from take and was not given back since. */
 static inline void rn_slab_give(struct rn_slab *s, void *obj) {
   *(void **)obj = s->free;

@@ -11,6 +11,7 @@ static struct rn_proxy *forwarding;
 static void *memory[3];
 static size_t bytes[3];
 static uint32_t most = 64; /* the route's max_in_flight; there are 16 connections */
+static enum rn_strategy strategy;
 
 static void *part(uint32_t i, size_t n) {
   bytes[i] = n;
@@ -62,6 +63,7 @@ static int start(void **state) {
                          .lease_ns = 1,
                          .routes_count = 1,
                          .routes = { { .method = "*",
+                                       .strategy = strategy,
                                        .idempotent = true,
                                        .max_in_flight = most,
                                        .hedge.percentile = 95 } } },
@@ -183,12 +185,50 @@ static void a_low_limit_ends_no_connection(void **state) {
   assert_int_equal(stats()->errors_route, 1);
 }
 
+static int start_hashing(void **state) {
+  strategy = RN_STRATEGY_consistent_hash;
+  const int err = start(state);
+  strategy = 0;
+  return err;
+}
+
+/* Calls echo with these params. Returns the index of the worker that got the call. */
+static uint32_t worker_for(uint8_t params) {
+  uint64_t before[DIRECTOR_WORKERS];
+  struct outcome o = { 0 };
+  for (uint32_t i = 0; i < world->worker_count; i++)
+    before[i] = rn_rpc_server_stats(world->workers[i].server)->requests;
+  call(&o, "echo", &params, 1);
+  run_ms(50);
+  assert_int_equal(o.done, 1);
+  forget(&o);
+  uint32_t i = 0;
+  while (i < world->worker_count &&
+         rn_rpc_server_stats(world->workers[i].server)->requests == before[i])
+    i++;
+  assert_true(i < world->worker_count);
+  return i;
+}
+
+static void consistent_hash_chooses_the_worker_by_the_params(void **state) {
+  (void)state;
+  uint64_t used = 0;
+  for (uint8_t params = 0; params < 20; params++) {
+    const uint32_t worker = worker_for(params);
+    assert_int_equal(worker_for(params), worker);
+    used |= UINT64_C(1) << worker;
+  }
+  assert_int_equal(__builtin_popcountll(used), world->worker_count);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(a_second_worker_is_asked_after_the_routes_own_percentile, start,
                                     stop),
     cmocka_unit_test_setup_teardown(the_largest_client_makes_room_in_a_full_route, start, stop),
     cmocka_unit_test_setup_teardown(a_low_limit_ends_no_connection, start_low, stop),
+    cmocka_unit_test_setup_teardown(consistent_hash_chooses_the_worker_by_the_params, start_hashing,
+                                    stop),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
