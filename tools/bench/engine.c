@@ -13,6 +13,9 @@
 #define DRAIN_NS     (5 * NS_PER_S)
 #define IDLE_WAIT_NS UINT64_C(2000000)
 #define SLEEP_MS     10 /* argument of the method sleep */
+/* With more handshakes at a time, this thread would read answers so late that it repeats its first
+ * packets. The server would then hold connections for them that nobody completes. */
+#define DIALS_AT_ONCE 64u
 
 struct call;
 
@@ -111,7 +114,7 @@ static void on_done(void *user, struct rn_rpc_client_call *handle,
   c->idle = k;
   c->in_flight--;
   if (closed_loop && !e->stopping && res->err == RN_OK)
-    send_call(c, rn_client_now());
+    send_call(c, e->now_ns); /* record has just read the clock */
 }
 
 static bool send_call(struct conn *c, uint64_t start_ns) {
@@ -169,8 +172,8 @@ static uint64_t send_due(struct engine *e) {
 
 static void stream_send(struct conn *c) {
   struct engine *e = c->e;
+  const uint64_t now = rn_client_now(); /* once: the clock would take longer than an item */
   while (!e->stopping && c->stream != NULL && c->sent - c->received < e->o->outstanding) {
-    uint64_t now = rn_client_now();
     if (rn_rpc_client_send(c->stream, e->payload, e->o->payload_bytes) != RN_OK)
       return;
     c->sent_ns[c->sent++ % e->o->outstanding] = now;
@@ -244,6 +247,10 @@ static bool all_confirmed(const struct engine *e) {
   return true;
 }
 
+static bool is_dialling(const struct conn *c) {
+  return c->quic != NULL && !rn_quic_conn_is_confirmed(c->quic);
+}
+
 /* Dials the missing connections, and waits until the server has confirmed all. */
 static int dial(struct engine *e, char *why, size_t why_bytes) {
   uint64_t give_up = rn_client_now() + CONNECT_NS;
@@ -261,6 +268,9 @@ static int dial(struct engine *e, char *why, size_t why_bytes) {
     }
     rn_quic_conn_set_user(c->quic, c);
     rn_client_step(e->client, 0);
+    while (i >= DIALS_AT_ONCE && is_dialling(&e->conns[i - DIALS_AT_ONCE]) &&
+           rn_client_now() < give_up)
+      rn_client_step(e->client, IDLE_WAIT_NS);
   }
   while (!all_confirmed(e) && e->lost == 0 && rn_client_now() < give_up)
     rn_client_step(e->client, IDLE_WAIT_NS);
