@@ -1,3 +1,5 @@
 subdir('micro')
 subdir('guard')
 subdir('cluster')
+
+echo_app = executable('echo-app', 'echo_app.c', dependencies: app_dep)

@@ -70,6 +70,7 @@ COLUMNS = {
     "rps": ("per second", count), "rps_per_core": ("per core", count), "rps_per_busy_core": ("per busy core", count), "p50_us": ("p50", time_of), "p99_us": ("p99", time_of),
     "p999_us": ("p99.9", time_of), "errors": ("errors", "{:.0f}".format), "cpu_pct": ("server's core", percent), "busy_pct": ("busy", percent), "client_cpu_pct": ("client's core", percent),
     "busy_ns": ("busy time", "{:.0f} ns".format), "by_application_ns": ("by an application", "{:.0f} ns".format), "application_pct": ("against built-in", percent),
+    "added_p50_us": ("it adds, p50", time_of), "added_p99_us": ("it adds, p99", time_of),
     "bytes_each": ("memory", octets), "worker_mb": ("a worker's memory", "{:.0f} MB".format),
 }
 

@@ -120,6 +120,20 @@ def crate(b):
                 yield f"{c}x{n}", b.calls(servers, Load(connections=c, outstanding=n), crate_client)
 
 
+def application(b):
+    """the built-in echo, and that of an application on the client's core"""
+    with b.servers(Node) as (node,):
+        env = {**os.environ, "RPCNET_APP_SOCKET": str(b.work / node.netns / "app.sock")}
+        with subprocess.Popen(["taskset", "-c", "1", f"{b.build}/bench/echo-app"], env=env) as app:
+            try:
+                node.wait_for(lambda: "app.echo" in json.dumps(node.ask("apps")))
+                for c in (1, 16):
+                    yield f"{c}x64", {who: partial(measure, node, Load(connections=c, method=method), b.seconds, shares_core=True)
+                                      for who, method in (("built-in", "echo"), ("application", "app.echo"))}
+            finally:
+                app.kill()
+
+
 class TwoLcores(Node):
     name, lcores = "two lcores", "cores: [0, 1]"
 
@@ -148,14 +162,18 @@ def settled_bytes(server):
 
 def under(b, servers, load):
     """The memory of each server under this load, once the memory has settled."""
-    with contextlib.ExitStack() as clients:
+    with contextlib.ExitStack() as stack:
+        clients = {}
         for s in servers:
             command = ["ip", "netns", "exec", "rnvsc", *rpcnet_bench(b.build, b.work, f"{s.addr}:8080", load, 60)]
-            client = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-            clients.callback(client.wait)
-            clients.callback(client.kill)
+            clients[s.name] = stack.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True))
+            stack.callback(clients[s.name].kill)
         time.sleep(load.settle_s() + IDLE_S)
-        return {s.name: settled_bytes(s) for s in servers}
+        found = {s.name: settled_bytes(s) for s in servers}
+        for name, client in clients.items():
+            if client.poll() is not None:  # its connections are gone, so the memory says nothing
+                sys.exit(f"the client of {name} has ended: {client.stderr.read().strip()}")
+        return found
 
 
 def memory(b):
@@ -163,7 +181,8 @@ def memory(b):
     def each(found, before, count):
         return {name: lambda n=name: {"bytes_each": (found[n] - before[n]) / count} for name in found}
 
-    count, calls = b.some(4000, 1000), 100_000
+    # A node ends idle connections when nearly all of its 4,096 places are taken.
+    count, calls = b.some(3000, 1000), 100_000
     with b.servers(Node, Published) as servers:
         start = {s.name: settled_bytes(s) for s in servers}
         yield "start", each(start, dict.fromkeys(start, 0), 1)
@@ -207,7 +226,8 @@ def limits(b):
 
     def served(n):
         found = said("app_limit", n, "--ends", "1")["calls"][0]
-        return {"busy_ns": found["builtin_ns"], "by_application_ns": found["app_ns"], "application_pct": found["share_pct"]}
+        return {"busy_ns": found["builtin_ns"], "by_application_ns": found["app_ns"], "application_pct": found["share_pct"],
+                "added_p50_us": found["added_p50_ns"] / 1e3, "added_p99_us": found["added_p99_ns"] / 1e3}
 
     for n in b.some((1, 16, 64, 256), (1, 64)):
         yield str(n), {"quic": partial(busy, "quic_limit", n), "calls": partial(served, n), "forwarded": partial(busy, "forward_limit", n)}

@@ -188,11 +188,11 @@ def head(**more):
             "kernel": platform.release(), **more, "load_average_before": os.getloadavg()[0]}
 
 
-def outside(program, args, stage=(), target="suites"):
+def outside(program, args, stage=()):
     """Builds our programs, then runs this program in the environment."""
     os.chdir(ROOT)
     if "RPCNET_BUILD" not in os.environ:
-        run("bash", "-euc", f"source tools/lib/env.sh; rn_build release {target}")
+        run("bash", "-euc", "source tools/lib/env.sh; rn_build release suites")
     commit = run("git", "describe", "--always", "--dirty", "--abbrev=12", "--exclude=*", stdout=subprocess.PIPE).stdout.strip()
     os.environ["RN_COMMIT"] = commit
     os.execv("tools/in-env", ["tools/in-env", *stage, program, *args])
