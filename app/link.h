@@ -9,8 +9,8 @@
  * An unfinished call is in the `table` of its lcore, by the number that the lcore gave it. A call
  * that is answered at once is never put there, and takes the lock only once.
  *
- * When the connection ends the link is `dead`. Finishing its calls then only gives back memory, and
- * finishing the last call frees the link. */
+ * When the connection to the node ends, the link is `dead`. Finishing its calls then only gives
+ * back memory, and finishing the last call frees the link. */
 #pragma once
 #include <assert.h>
 #include <pthread.h>
@@ -69,7 +69,7 @@ struct rn_out {
   uint32_t at; /* bytes that were sent */
   uint16_t type;
   bool begun;
-  bool lasts; /* data belongs to the call, and is not in this block */
+  bool lasts; /* true: data is the call's memory. False: data is a copy behind this struct */
 };
 
 struct rpcnet_call {
@@ -79,7 +79,7 @@ struct rpcnet_call {
   uint64_t deadline_ns;
   struct rn_served *served; /* NULL: the node asked for a method that is not served */
   void *state;
-  void *room; /* of rpcnet_call_room */
+  void *room; /* the buffer that rpcnet_call_room returned */
   void (*on_cancel)(struct rpcnet_call *c);
   bool streaming;
 
@@ -98,8 +98,8 @@ struct rpcnet_call {
   _Atomic bool finished;  /* read by all */
   _Atomic bool cancelled; /* read by all */
 
-  /* These keep their value from one call to the next, or are back at their first value when a call
-   * ends. */
+  /* The fields from here on are not zeroed when a call begins. Each one either keeps its value for
+   * the next call, or is reset when a call ends. */
   struct rn_link *link;
   struct rn_memory memory;
   struct rpcnet_call *next; /* in its bucket, or in a list of free ones */
@@ -118,10 +118,10 @@ struct rpcnet_call {
   struct rn_out *out, **out_end; /* messages to send, in order */
 };
 
-/* The user has a handle of a call: its address, and `uses` in the 16 bits that addresses do not
- * use. A handle may be used after its call has ended, for example for a second answer. `uses` then
- * tells it from the next call at that address. Memory of calls is never freed (link.c), so the
- * address can always be read. */
+/* The user has a handle of a call: its address, with `uses` in the top 16 bits. The user may by
+ * mistake use a handle after its call has ended, for example for a second answer. `uses` then
+ * differs, so the next call at that address is not harmed. Memory of calls is never freed (link.c),
+ * so the address can always be read. */
 #define RN_HANDLE_BITS 48u
 static_assert(sizeof(uintptr_t) == 8, "handles need 64-bit addresses");
 
@@ -186,7 +186,7 @@ struct rn_link {
 
   /* lock */
   struct rpcnet_call *freed;             /* free calls that the worker's thread has not collected */
-  _Atomic(struct rpcnet_call *) resumed; /* any thread reads its head */
+  _Atomic(struct rpcnet_call *) resumed; /* by rpcnet_call_resume; head is read without lock */
   bool dead;
   bool orphan;      /* the worker has left the link: the last call frees it */
   uint32_t orphans; /* calls that an orphan still has */
@@ -196,8 +196,8 @@ struct rn_link {
   struct rn_lcore lcores[];
 };
 
-/* Call this before the first link is made. Starts counting forks (rn_forks), and keeps links usable
- * in child processes. */
+/* Call this before the first link is made. Starts counting forks (rn_forks), and lets a child
+ * process make links of its own. */
 void rn_link_watch_forks(void);
 
 /* Makes a link from the message WELCOME and its descriptors, and takes over the descriptors. NULL:
@@ -205,10 +205,11 @@ void rn_link_watch_forks(void);
 struct rn_link *rn_link_new(const struct rn_attach_msg *welcome, const int *fds, size_t fd_count,
                             int poke, void *user);
 
-/* The connection has ended: cancels all calls. Only on the worker's thread, not in a handler. */
+/* The connection to the node has ended: cancels all calls. The link is freed now, or when its last
+ * call is finished. Only on the worker's thread, not in a handler. */
 void rn_link_orphan(struct rn_link *l);
 
-/* The same in a child process after fork: only closes the descriptors. */
+/* Replaces rn_link_orphan in a child process after fork. Only closes the descriptors. */
 void rn_link_abandon(struct rn_link *l);
 
 /* Handles at most max messages of the rings; returns how many. */
@@ -218,8 +219,8 @@ uint32_t rn_link_turn(struct rn_link *l, uint32_t max);
 bool rn_link_sleep(struct rn_link *l);
 void rn_link_awake(struct rn_link *l);
 
-/* Ends a burst: tells the node which items were taken, clears `busy` of the visited calls, gives
- * back the room in the rings and wakes the lcores. */
+/* Ends a burst: clears `busy` of the visited calls, gives back the room in the rings and wakes the
+ * lcores. Reports a call's `taken` bytes to the node once they reach half a window. */
 void rn_link_flush(struct rn_link *l);
 
 /* Takes back the calls that other threads have finished. */

@@ -23,7 +23,7 @@ _Static_assert(RN_CONFIG_ROUTES_MAX < RN_ROUTES_MAX, "one more for get_worker");
 struct rn_directory {
   struct rn_node *node;
   const struct rn_config_director *cfg;
-  bool next; /* of a configuration that the lcores do not use yet */
+  bool next; /* true: the lcores do not use this directory's configuration yet */
   struct rn_registry *registry;
   uint32_t route_count;
   uint32_t get_worker; /* RN_ROUTE_NONE: is not served */

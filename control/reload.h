@@ -56,9 +56,9 @@ struct rn_reload {
   struct rn_certs next;         /* READ: what the lcores are to use; empty: what the node uses */
   struct rn_certs old;          /* USE, FADE: what handshakes may still need */
   struct rn_new_config *config; /* READ: comes with next; NULL: the configuration stays */
-  struct rn_config *lcores;     /* of the first configuration, as the lcores have it */
+  struct rn_config *lcores;     /* the first configuration, without control's own keys */
   uint64_t version;             /* of what the lcores are to use */
-  uint64_t in_use;              /* of the node's configuration and certificates */
+  uint64_t in_use;              /* version of the node's configuration and certificates */
   uint64_t moved_ns;            /* READ, USE: when an lcore last made progress */
   uint64_t faded_ns;            /* FADE: when it is over */
   bool refused;                 /* an lcore refused the new settings, or did not answer */

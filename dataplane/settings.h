@@ -11,7 +11,7 @@ struct rn_lcore;
 
 struct rn_lcore_settings {
   uint64_t version; /* in use: rn_settings_version */
-  uint64_t next;    /* of the block that comes in, or that is ready for use */
+  uint64_t next;    /* version of the block that comes in, or that is ready for use */
   uint8_t *block;   /* NULL: there is none */
   uint32_t bytes;   /* of the whole block */
   uint32_t got;     /* bytes received so far */

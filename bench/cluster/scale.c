@@ -67,9 +67,12 @@ static bool aims_met(struct report *r) {
     ok &= expect(r, "everyone has the tag, s", samples_quantile(&r->all, 1), 10);
   if (is(r, "steady"))
     ok &= expect(r, "suspicions", (double)(r->wrong.suspected[0] + r->wrong.suspected[1]), 0);
-  /* Nodes that are cut off from some members, or stalled most of the time, may become Failed. */
+  /* No healthy node may become Failed. "restart" is an exception: the verdict on a killed node may
+   * come when the node runs again. */
   ok &= expect(r, "healthy nodes Failed", (double)r->wrong.failed[0],
                is(r, "restart") ? r->nodes : 0);
+  /* Not checked in "one_way" and "overload": nodes that are cut off from some members, or stalled
+   * most of the time, may become Failed. */
   if (is(r, "slow") || is(r, "jumps"))
     ok &= expect(r, "slow nodes Failed", (double)r->wrong.failed[1], 0);
   ok &= expect(r, "not noticed", r->first.missed + r->all.missed + r->settled.missed, 0);

@@ -1,5 +1,5 @@
 /* bench/micro/rounds.h: shared by the benches of this folder: command line, rounds, medians, and
- * applications that do nothing. */
+ * QUIC event callbacks that do nothing. */
 #pragma once
 #include "quic/quic.h"
 
@@ -25,7 +25,7 @@ struct rounds {
   uint32_t outstanding[16]; /* 1 to 4096 */
 };
 
-/* Not 0: the clock is this counter. */
+/* A fake clock for --calls: each clock_ns() adds 1 us to it. 0: clock_ns reads the real clock. */
 static uint64_t counted_ns;
 
 /* The option --calls, for benches that run in one thread. It makes runs repeat exactly. */
@@ -122,7 +122,7 @@ static inline void rounds_print(const struct rounds *r, int nth, double *ns,
   fflush(stdout);
 }
 
-/* ---- applications ---- */
+/* ---- QUIC event callbacks ---- */
 
 static inline void quiet_conn(void *app, struct rn_quic_conn *c) { (void)app, (void)c; }
 static inline int quiet_open(void *app, struct rn_quic_stream *s) {
@@ -141,8 +141,8 @@ static inline void closed_is_wrong(void *app, struct rn_quic_conn *c,
   }
 }
 
-/* An application that accepts every stream and ignores its events. The caller still has to set
- * stream.data. If the other side closes the connection, the program exits. */
+/* Callbacks that accept every stream and ignore its events. The caller still has to set
+ * stream.data. The program exits if a connection ends, unless this side closed it. */
 static inline struct rn_quic_events quiet_events(void) {
   return (struct rn_quic_events){
     .conn_ready = quiet_conn,

@@ -12,9 +12,10 @@ BUSY = "this node, busy time"
 
 # ---- plots ----
 
-# title, x axis, part, [(who, figure, name)], texts of the x and y axis, a value as text, linear
 PER_CORE = [("node", "rps_per_busy_core", BUSY)] + [(who, "rps_per_core", NAMES[who]) for who in ("node", "published", "s2n-quic", "grpc")]
 PEERS = ("node", "published", "s2n-quic", "grpc")
+# Each plot: its title, the title of the x axis, the part of the run, [(server, figure, name)], the
+# functions that format x labels, y labels and a point's value, and whether the axes are linear.
 PLOTS = (
     ("Latency against load: p50", "calls offered a second", "load", [(who, "p50_us", NAMES[who]) for who in PEERS], short, short_time, time_of, False),
     ("Latency against load: p99", "calls offered a second", "load", [(who, "p99_us", NAMES[who]) for who in PEERS], short, short_time, time_of, False),
@@ -27,8 +28,8 @@ PLOTS = (
 
 
 def series(cases, wanted):
-    """Yields the series for charts.lines. The name of a case is its x value, perhaps followed by "
-    workers"."""
+    """Yields the series for charts.lines. The name of a case gives its x value: "16", or
+    "4 workers"."""
     for who, figure, name in wanted:
         places = [(float(case.removesuffix(" workers")), ways[who]) for case, ways in cases.items() if case.removesuffix(" workers").isdigit() and who in ways]
         if places:
@@ -65,7 +66,7 @@ def bars(medians):
 
 # ---- tables ----
 
-# figure: column, a value as text
+# For each figure: the title of its column, and the function that formats a value.
 COLUMNS = {
     "rps": ("per second", count), "rps_per_core": ("per core", count), "rps_per_busy_core": ("per busy core", count), "p50_us": ("p50", time_of), "p99_us": ("p99", time_of),
     "p999_us": ("p99.9", time_of), "errors": ("errors", "{:.0f}".format), "cpu_pct": ("server's core", percent), "busy_pct": ("busy", percent), "client_cpu_pct": ("client's core", percent),

@@ -38,7 +38,7 @@ class Target:
     what: str
     order: str
     bound: float
-    show: Callable  # a value as text
+    show: Callable  # formats a value
     part: str  # of bench/run
     value: Callable  # Found -> Figure
 

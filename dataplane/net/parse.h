@@ -20,7 +20,8 @@ struct rn_net_meta {
 
 /* Parses frame[0..len); any bytes are safe. The UDP checksum is not checked: frames from a virtual
  * interface carry unfinished ones, and AEAD (RFC 9001) protects better. d->data points into the
- * frame. d and m are written for every kind but RN_NET_DROP. */
+ * frame. After RN_NET_ARP only d->data, d->len and m->src_mac are valid. After RN_NET_DROP nothing
+ * in d or m is valid. */
 enum rn_net_kind rn_net_parse(const struct rn_net_if *nif, struct rn_stats_net *st,
                               const uint8_t *frame, uint32_t len, struct rn_dgram *d,
                               struct rn_net_meta *m);

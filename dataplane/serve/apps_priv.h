@@ -119,8 +119,8 @@ struct app_call {
   struct rn_call *rpc; /* NULL: the caller is gone */
   struct app_method *method;
   struct attached *app; /* NULL: it waits */
-  struct rn_list node;  /* of app->calls, or of the method's calls that wait */
-  struct rn_list due;   /* of app->due */
+  struct rn_list node;  /* in app->calls, or in a list of the method's calls that wait */
+  struct rn_list due;   /* in app->due */
   uint64_t given_ns;
   uint64_t deadline_ns;
   const uint8_t *params;

@@ -523,7 +523,7 @@ void brief_end(struct rn_quic_conn *c) {
 
 static int check_frames(const struct rn_quic_conn *c) {
   const struct seg *last = NULL;
-  uint32_t left = 0; /* of a frame */
+  uint32_t left = 0; /* bytes of the current frame that later segments hold */
   for (const struct seg *g = c->frames; g != NULL; g = g->next) {
     RN_REQUIRE((g->frame_bytes == 0) == (left > 0));
     left += g->frame_bytes - g->len;

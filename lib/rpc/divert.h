@@ -9,8 +9,8 @@
 #include "quic/quic.h"
 #include "rpc/handler.h"
 
-/* The server calls `route` for each call as soon as the method's name is there, before it looks for
- * a handler of its own. */
+/* The server calls `route` as soon as a call's method name is there, before it looks for a handler
+ * of its own. It may ask more than once about one call. It does not ask while it drains. */
 struct rn_rpc_diversion {
   /* Returns a value that is passed to take, or NULL: the call stays with the server. name: text
    * without control characters, of 1 to 1,023 bytes, not NUL-terminated. Not called for streaming
@@ -18,7 +18,8 @@ struct rn_rpc_diversion {
   void *(*route)(void *ctx, enum rn_handler_kind kind, const char *name, size_t len);
   /* Takes the call. The stream has no owner (rn_quic_stream_ignored) until take calls
    * rn_quic_stream_own. bytes[0..len): all bytes received so far, at least up to the end of the
-   * name; the peer has had no credit for them. fin: no more bytes will come. */
+   * name. The server gave no flow-control credit for them, so the module must give it. fin: no more
+   * bytes will come. */
   void (*take)(void *ctx, void *route, enum rn_handler_kind kind, struct rn_quic_stream *s,
                const uint8_t *bytes, size_t len, bool fin);
   void *ctx;

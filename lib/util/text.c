@@ -58,7 +58,8 @@ static uint8_t smaller(uint8_t a, uint8_t b) { return a < b ? a : b; }
 
 /* Optimal string alignment. */
 size_t rn_text_distance(const char *a, size_t a_len, const char *b) {
-  uint8_t d[RN_TEXT_WORD_MAX + 1][RN_TEXT_WORD_MAX + 1]; /* [i][j]: of a[0..i) and b[0..j) */
+  /* d[i][j]: the distance between a[0..i) and b[0..j). */
+  uint8_t d[RN_TEXT_WORD_MAX + 1][RN_TEXT_WORD_MAX + 1];
   const size_t b_len = strlen(b);
   if (a_len > RN_TEXT_WORD_MAX || b_len > RN_TEXT_WORD_MAX)
     return SIZE_MAX;

@@ -1,10 +1,10 @@
-/* tests/fuzz/fuzz_state.c: any bytes as the file of a cluster's members.
+/* tests/fuzz/fuzz_state.c: reads any bytes as the state file, which lists a cluster's members.
  *
- *   1 octet     odd: the rest is a text without its checksum, which is appended; even: the rest is
- *               the whole text
+ *   1 octet     bit 0: append the right checksum to the text
+ *   the rest    the text of the file
  *
- * Checked: all members are reported, or none and the reason. Reported members can be applied, and
- * the file that is then written can be read again. */
+ * Checked: rn_state_read either succeeds, or reports no member and gives a reason. Reported members
+ * can be applied, and the file that is then written can be read again. */
 #include "fuzz.h"
 
 #include <inttypes.h>

@@ -26,7 +26,7 @@ static void on_signal(int sig) { *(sig == SIGTERM ? &stop : &asked) = 1; }
 
 struct args {
   struct rn_config_port profile;
-  struct rn_addr send_to; /* family 0: sends none at the start */
+  struct rn_addr send_to; /* gets one datagram at the start; family 0: none is sent */
   uint32_t send_bytes;
   bool bpf, guard, spin;
   const char *mac;

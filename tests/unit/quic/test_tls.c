@@ -234,7 +234,7 @@ static void jobs_beyond_the_limit_fail_cleanly(void **state) {
   (void)state;
   struct node n = node_new("P-256", &localhost, NULL, NULL);
   struct pair p[3];
-  assert_int_equal(rn_tls_thread_init(1), RN_OK); /* two jobs: one to wait, one to run */
+  assert_int_equal(rn_tls_thread_init(1), RN_OK); /* makes two jobs, so the third one fails */
   for (int i = 0; i < 3; i++) {
     p[i] = (struct pair){ .server_key = n.key, .hold_signatures = true };
     assert_true(pair_start(&p[i], n.client, n.server, "localhost"));
@@ -294,7 +294,7 @@ static void each_thread_has_jobs_of_its_own(void **state) {
   assert_int_equal(pthread_create(&t, NULL, on_another_thread, &o), 0);
   assert_int_equal(pthread_join(t, NULL), 0);
   assert_int_equal(o.jobs_at_first, 0);
-  assert_int_equal(o.wait_at_first, 3); /* this thread's limit is not the other's */
+  assert_int_equal(o.wait_at_first, 3); /* a new thread starts without a limit */
   assert_int_equal(o.jobs_then, 1);
   assert_int_equal(o.wait_then, 2);
   assert_int_equal(rn_tls_thread_jobs(), 1);
@@ -324,7 +324,8 @@ static void hello_retry_request_finds_a_common_group(void **state) {
   node_free(&n);
 }
 
-/* Both orders of preference work. A client that offers only one group needs no extra round trip. */
+/* The server takes the client's first group, even if it prefers another one itself. So no extra
+ * round trip is needed. */
 static void server_takes_the_group_that_the_client_offers(void **state) {
   (void)state;
   static const struct {
@@ -426,7 +427,7 @@ static void client_certificates_are_asked_for_and_signed_elsewhere(void **state)
   pair_end(&p);
 
   p = (struct pair){ .server_key = n.key, .client_key = n.key };
-  assert_true(pair_start(&p, n.server, n.server, NULL)); /* a node dials with its own */
+  assert_true(pair_start(&p, n.server, n.server, NULL)); /* with a node's certificate */
   pair_run(&p);
   assert_completed(&p);
   assert_int_equal(p.sign_requests, 2);
@@ -469,7 +470,8 @@ static void where_there_is_a_ca_a_certificate_is_asked_for_but_not_required(void
   node_free(&other);
 }
 
-/* One CA may sign the certificates of clients and of nodes. */
+/* One CA may sign the certificates of clients and of nodes. So a valid certificate alone does not
+ * prove that the server is a node. */
 static void a_client_can_insist_on_certain_servers(void **state) {
   (void)state;
   struct node n = node_new("P-256", &localhost, NULL, NULL);
@@ -492,7 +494,8 @@ static void a_client_can_insist_on_certain_servers(void **state) {
         assert_int_equal(p.client.error, NGTCP2_ERR_CRYPTO);
         assert_int_equal(p.client.alert, SSL_AD_ACCESS_DENIED);
         assert_false(p.client.completed);
-        strcpy(allowed[1], p.client.tls.peer->names); /* the first name is the SHA-256 */
+        /* Allow this server in the next round. `names` begins with its certificate's SHA-256. */
+        strcpy(allowed[1], p.client.tls.peer->names);
       }
       pair_end(&p);
     }
@@ -580,8 +583,8 @@ static void a_client_that_wants_tickets_keeps_tls(void **state) {
   node_free(&n);
 }
 
-/* The pool runs out at each allocation of a context in turn. The connection ends, and gives back
- * its contexts. */
+/* The pool of AEAD contexts has 1, 2, 3... entries, so each allocation fails in one of the rounds.
+ * The connection then ends, and gives back its contexts. */
 static void a_pool_too_small_fails_the_handshake_cleanly(void **state) {
   (void)state;
   struct node n = node_new("P-256", &localhost, NULL, NULL);

@@ -340,7 +340,8 @@ static void half_requests_hold_no_place_of_a_route(void **state) {
   assert_int_equal(stats()->in_flight, 0);
 }
 
-/* This holds even if the route replaces workers that are late. */
+/* The route has a timeout for each try, and hedges. Neither fires while the request is still
+ * incomplete. */
 static void a_worker_is_not_late_while_the_request_comes(void **state) {
   (void)state;
   world->dir.routes[0].cfg.idempotent = true;
@@ -511,7 +512,8 @@ static void requests_may_be_split_anywhere(void **state) {
   assert_int_equal(worker_stats(0)->bad_requests, 0);
 }
 
-/* FIN without the end marker ends the request, too, with the first bytes or later. */
+/* FIN ends a streaming request even without the end marker. FIN may come with the last bytes, or
+ * alone after them. */
 static void fin_of_the_client_reaches_the_worker(void **state) {
   (void)state;
   uint8_t frames[4 + 11 + 4 + 5];
