@@ -23,7 +23,8 @@ static const char usage_text[] =
     "                              members know it within 10 s (up to 10 nodes: 3 s)\n"
     "                     tags     all members know a changed tag within 10 s\n"
     "                     steady   no node is suspected\n"
-    "                     others   no running node is called failed, not even a slow one\n"
+    "                     others   no healthy node is called failed (except in restart), and\n"
+    "                              in slow and jumps no slow one\n"
     "\n"
     "scenarios:";
 

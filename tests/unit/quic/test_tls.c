@@ -305,15 +305,16 @@ static void each_thread_has_jobs_of_its_own(void **state) {
 
 static void hello_retry_request_finds_a_common_group(void **state) {
   (void)state;
-  struct rn_quic_tls_config cfg = { .groups = "X25519" };
-  struct node n = node_new("P-256", &localhost, &cfg, NULL);
+  struct rn_quic_tls_config cfg = { .groups = "P-384" };
+  struct rn_quic_tls_config other = { .groups = "X25519:P-384" };
+  struct node n = node_new("P-256", &localhost, &cfg, &other);
   struct pair p;
   handshake_ok(&n, "localhost", &p);
+  assert_int_equal(p.client_flights, 2);
   pair_end(&p);
   node_free(&n);
 
   cfg.groups = "P-521";
-  struct rn_quic_tls_config other = { .groups = "X25519" };
   n = node_new("P-256", &localhost, &cfg, &other);
   p = (struct pair){ .server_key = n.key };
   assert_true(pair_start(&p, n.client, n.server, "localhost"));
