@@ -1,5 +1,5 @@
-/* bench/echo_app.c: an application whose method app.echo does what the built-in echo does. bench/run
- * calls both in turn. */
+/* bench/echo_app.c: an application whose method app.echo does what the built-in echo does.
+ * bench/run calls both in turn. */
 #include <rpcnet/app.h>
 
 static void echo(struct rpcnet_call *c, const void *params, size_t len) {

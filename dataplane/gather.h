@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #define RN_GATHER_WAIT_NS    UINT64_C(3000) /* for the next datagram */
-#define RN_GATHER_MOST_NS    UINT64_C(15000) /* no wait ends later after the first answer was ready */
+#define RN_GATHER_MOST_NS    UINT64_C(15000) /* for all waits after the first answer was ready */
 #define RN_GATHER_FULL_BYTES 1000u           /* each path carries 1,200 (RFC 9000 section 14) */
 
 struct rn_gather {
@@ -29,8 +29,8 @@ struct rn_gather {
   bool waits;        /* the last turn did not send */
 };
 
-/* A turn that began at turn_ns has found datagrams, and has handled them at done_ns. last_bytes: the
- * UDP payload of the last one. */
+/* A turn that began at turn_ns has found datagrams, and has handled them at done_ns. last_bytes:
+ * the UDP payload of the last one. */
 void rn_gather_came(struct rn_gather *g, uint64_t turn_ns, uint64_t done_ns, uint32_t last_bytes);
 
 /* A turn that began at turn_ns has found no datagram. */

@@ -1,5 +1,6 @@
 /* lib/quic/brief.c */
 #include "quic/brief.h"
+#include "quic/seg.h"
 
 #include "ngtcp2_conn.h"
 #include "ngtcp2_conv.h"

@@ -14,6 +14,7 @@
 #include "quic/contain.h"
 #include "quic/quic_priv.h"
 #include "quic/quirks.h"
+#include "quic/seg.h"
 
 #include <string.h>
 

@@ -33,6 +33,7 @@ quic_sources = files(
   'room.c',
   'rx.c',
   'secret.c',
+  'seg.c',
   'segwait.c',
   'sign.c',
   'signing.c',

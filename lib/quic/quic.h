@@ -408,8 +408,9 @@ int rn_quic_stream_writev(struct rn_quic_stream *s, const struct rn_quic_part *p
  * to *out at once. Also RN_ERR_TOOBIG: use rn_quic_stream_write. */
 int rn_quic_stream_message(struct rn_quic_stream *s, size_t len, uint8_t **out);
 
-/* Queues len > 0 more bytes without FIN, if they fit behind bytes that are still to be sent. Returns
- * their place, which the caller fills at once. NULL: nothing was queued, use rn_quic_stream_write. */
+/* Queues len > 0 more bytes without FIN, if they fit behind bytes that are still to be sent.
+ * Returns their place, which the caller fills at once. NULL: nothing was queued, use
+ * rn_quic_stream_write. */
 uint8_t *rn_quic_stream_more(struct rn_quic_stream *s, size_t len);
 
 /* The same without a copy: data stays unchanged until release(arg) is called, which happens exactly

@@ -14,6 +14,7 @@
  *   newtoken.c   address tokens
  *   stream.c     streams and their send queues
  *   pace.c       limits what a stream sends and receives in a second
+ *   seg.c        send segments
  *   segwait.c    streams that wait for send segments
  *   room.c       ends connections that hold most of a pool that is short
  *   quirks.h     what we do because of ngtcp2
@@ -463,11 +464,6 @@ void stream_acked(struct rn_quic_stream *s, uint64_t upto);
 /* Notes that all queued bytes of s count as sent, with FIN. The caller has taken over its
  * segments. */
 void stream_sent_whole(struct rn_quic_stream *s);
-/* Gives g back, which counts against the connection in slot `payer`. */
-void seg_give(struct rn_quic *q, uint32_t payer, struct seg *g);
-/* Copies the bytes, at most 1,280, to a segment of the smallest size that holds them. Its `payer`
- * may be above its share. NULL: no segment is free. */
-struct seg *seg_keep(struct rn_quic *q, uint32_t payer, const uint8_t *bytes, size_t len);
 /* ngtcp2 takes nothing more for s: the peer sent STOP_SENDING. */
 void stream_stopped(struct rn_quic_stream *s);
 void stream_tell_reset(struct rn_quic_stream *s, uint64_t code);
@@ -485,8 +481,6 @@ void stream_give_back_credit(struct rn_quic_conn *c);
 static inline bool streams_are_short(const struct rn_quic *q) {
   return rn_slab_free_count(q->streams) <= q->lim.streams / 16;
 }
-/* Whether s could have segments for a write of len bytes now. */
-bool stream_segs_suffice(const struct rn_quic_stream *s, size_t len);
 
 /* pace.c: max_stream_bandwidth */
 /* True when s may not send yet; it is then in conn->paced. */

@@ -29,9 +29,9 @@
  *       Ends when ngtcp2 counts packets, and not frames, that say nothing new. */
 #pragma once
 
-/* ngtcp2 wants to be called as soon as pacing allows another packet. We call it this much later when
- * we have nothing to send (SENT), or when ngtcp2 has no frames of its own left either (ALL_SENT).
- * Only its probes of the path's MTU wait for that call. */
+/* ngtcp2 wants to be called as soon as pacing allows another packet. We call it this much later
+ * when we have nothing to send (SENT), or when ngtcp2 has no frames of its own left either
+ * (ALL_SENT). Only its probes of the path's MTU wait for that call. */
 #define PACE_SENT_NS     250000u
 #define PACE_ALL_SENT_NS 10000000u
 

@@ -11,6 +11,7 @@
  * In each connection, streams that were not checked since then come first. */
 #include "quic/contain.h"
 #include "quic/quic_priv.h"
+#include "quic/seg.h"
 
 #define LOOKED_AT 64u /* connections checked in one rn_quic_tx */
 #define OF_EACH   16u /* streams of each, at a time */
@@ -47,7 +48,7 @@ static struct rn_quic_stream *next_of(struct rn_quic_conn *c, bool *more) {
     *more = s->seg_look != c->q->seg_look;
     if (!*more)
       return NULL;
-    if (stream_segs_suffice(s, s->wait_bytes))
+    if (seg_suffice_now(s, s->wait_bytes))
       return s;
     s->seg_look = c->q->seg_look;
     rn_list_remove(&s->wait_node);

@@ -10,139 +10,12 @@
 #include "quic/brief.h"
 #include "quic/contain.h"
 #include "quic/quic_priv.h"
+#include "quic/seg.h"
 
 #include <assert.h>
 #include <string.h>
 
-#define HEAD_BYTES ((uint32_t)sizeof(struct seg) + BRIEF_HEAD_BYTES)
-#define SMALL_ROOM (RN_QUIC_SEG_BYTES - HEAD_BYTES)
-#define BULK_ROOM  (RN_QUIC_BULK_SEG_BYTES - HEAD_BYTES)
-
 static_assert(sizeof(struct rn_quic_stream) <= 192, "a stream has three cache lines");
-
-/* ---- segments ---- */
-
-/* How many segments a stream with queued bytes must leave for the streams of its connection that
- * have none queued. 0 while the connection holds few segments. One connection may carry the calls
- * of many clients, as a director's does: a client that reads nothing must not keep the others from
- * their answers. */
-static inline uint64_t left_to_others(const struct rn_quic_stream *s,
-                                      const struct rn_share *share) {
-  return s->head != NULL && share->held[s->payer] > share->small ? share->total / 16 : 0;
-}
-
-/* One object of a pool of segments; NULL: there is none, or the connection has its share
- * already. */
-static inline struct seg *take_of(struct rn_quic_stream *s, struct rn_slab *pool,
-                                  struct rn_share *share) {
-  if (s->shares && !rn_share_may(share, s->payer, 1 + left_to_others(s, share)))
-    return NULL;
-  struct seg *g = rn_slab_take(pool);
-  if (g == NULL)
-    return NULL;
-  rn_slab_prefetch(pool, 2 * sizeof(*g));
-  rn_share_add(share, s->payer, 1);
-  return g;
-}
-
-static inline struct seg *seg_init(struct seg *g, uint32_t cap) {
-  g->next = NULL;
-  g->base = g->bytes + BRIEF_HEAD_BYTES;
-  g->release = NULL;
-  g->arg = NULL;
-  g->len = 0;
-  g->cap = cap;
-  return g;
-}
-
-static inline struct seg *seg_take_small(struct rn_quic_stream *s) {
-  struct rn_quic *q = s->conn->q;
-  struct seg *g = take_of(s, q->segs, q->seg_share);
-  return g != NULL ? seg_init(g, SMALL_ROOM) : NULL;
-}
-
-/* A stream that has written much in small pieces will probably go on. While there are plenty of
- * large segments it gets one of them, because each segment costs time until it is acknowledged. */
-static bool is_busy(const struct rn_quic_stream *s) {
-  const struct rn_share *bulk = s->conn->q->bulk_share;
-  return s->queued_end - s->acked > 2 * SMALL_ROOM && bulk->used < bulk->total / 8;
-}
-
-static struct seg *seg_take(struct rn_quic_stream *s, size_t want) {
-  struct rn_quic *q = s->conn->q;
-  struct seg *g =
-      want > 2 * SMALL_ROOM || is_busy(s) ? take_of(s, q->bulk_segs, q->bulk_share) : NULL;
-  return g != NULL ? seg_init(g, BULK_ROOM) : seg_take_small(s);
-}
-
-/* Whether `bulk` large and `small` small segments hold len bytes. They are taken as seg_take does:
- * small ones for the last bytes, and when no large ones are left. */
-static bool suffice(uint64_t bulk, uint64_t small, size_t len) {
-  while (len > 2 * SMALL_ROOM && bulk-- > 0)
-    len -= len < BULK_ROOM ? len : BULK_ROOM;
-  return len <= small * SMALL_ROOM;
-}
-
-bool rn_quic_conn_has_room(const struct rn_quic_conn *c, size_t len) {
-  return suffice(rn_slab_free_count(c->q->bulk_segs), rn_slab_free_count(c->q->segs), len);
-}
-
-static uint64_t free_for(const struct rn_quic_stream *s, const struct rn_slab *pool,
-                         const struct rn_share *share) {
-  const uint64_t left = rn_slab_free_count(pool), others = left_to_others(s, share);
-  const uint64_t room = s->shares ? rn_share_room(share, s->payer) : left;
-  if (room <= others)
-    return 0;
-  return room - others < left ? room - others : left;
-}
-
-bool stream_segs_suffice(const struct rn_quic_stream *s, size_t len) {
-  const struct rn_quic *q = s->conn->q;
-  return suffice(free_for(s, q->bulk_segs, q->bulk_share), free_for(s, q->segs, q->seg_share),
-                 len > 0 ? len : 1);
-}
-
-/* Whether s could ever have segments for len bytes. */
-static bool can_ever_suffice(const struct rn_quic_stream *s, size_t len) {
-  const struct rn_quic *q = s->conn->q;
-  return s->shares ? suffice(rn_share_most(q->bulk_share), rn_share_most(q->seg_share), len)
-                   : suffice(q->bulk_segs->count, q->segs->count, len);
-}
-
-static bool is_bulk(const struct seg *g) { return g->cap == BULK_ROOM; }
-
-static struct rn_share *share_of(const struct rn_quic *q, const struct seg *g) {
-  return is_bulk(g) ? q->bulk_share : q->seg_share;
-}
-
-void seg_give(struct rn_quic *q, uint32_t payer, struct seg *g) {
-  if (g->release != NULL)
-    g->release(g->arg);
-  rn_share_give(share_of(q, g), payer, 1);
-  rn_slab_give(is_bulk(g) ? q->bulk_segs : q->segs, g);
-  q->segs_freed = true;
-}
-
-struct seg *seg_keep(struct rn_quic *q, uint32_t payer, const uint8_t *bytes, size_t len) {
-  struct seg *g = len <= SMALL_ROOM ? rn_slab_take(q->segs) : NULL;
-  const bool is_small = g != NULL;
-  q->stats.seg_exhausted += len <= SMALL_ROOM && !is_small;
-  if (!is_small && (g = rn_slab_take(q->bulk_segs)) == NULL)
-    return NULL;
-  rn_share_add(is_small ? q->seg_share : q->bulk_share, payer, 1);
-  seg_init(g, is_small ? SMALL_ROOM : BULK_ROOM);
-  memcpy(g->bytes, bytes, len);
-  g->len = (uint32_t)len;
-  return g;
-}
-
-static void seg_give_chain(struct rn_quic_stream *s, struct seg *g) {
-  while (g != NULL) {
-    struct seg *next = g->next;
-    seg_give(s->conn->q, s->payer, g);
-    g = next;
-  }
-}
 
 /* ---- life ---- */
 
@@ -350,7 +223,7 @@ static inline void queued(struct rn_quic_stream *s, size_t len, bool fin) {
 /* No segment is left for len bytes. RN_ERR_LIMIT if the stream could never have that many. */
 static int no_segs(struct rn_quic_stream *s, size_t len) {
   s->conn->q->stats.seg_exhausted++;
-  if (!can_ever_suffice(s, len))
+  if (!seg_can_ever_suffice(s, len))
     return RN_ERR_LIMIT;
   segwait_join(s, len);
   return RN_ERR_AGAIN;
