@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define RN_GATHER_WAIT_NS    UINT64_C(3000) /* for the next datagram */
+#define RN_GATHER_WAIT_NS    UINT64_C(3000)  /* for the next datagram */
 #define RN_GATHER_MOST_NS    UINT64_C(15000) /* for all waits after the first answer was ready */
 #define RN_GATHER_FULL_BYTES 1000u           /* each path carries 1,200 (RFC 9000 section 14) */
 

@@ -276,8 +276,8 @@ cluster:
   # Allowed: a list of at most 16, each an address and a port, as in 192.0.2.7:8080 or
   # [2001:db8::7]:8080.
   # seeds: []
-  # Tags that this node gives itself, such as its role and its zone; rpcnet.swim is not to be set.
-  # Allowed: a mapping of at most 16 tags to values, texts of at most 255 bytes.
+  # Tags that this node gives itself, such as its role and its zone. The tag rpcnet.swim is
+  # reserved. Allowed: a mapping of at most 16 tags to values, texts of at most 255 bytes.
   # tags: {}
   # How often this node pings some members to see whether they are alive. Allowed: a duration from
   # 10ms to 1h.
@@ -288,8 +288,8 @@ cluster:
   # Number of other members asked to ping a member that did not answer. Allowed: a whole number from
   # 0 to 8.
   # indirect_probes: 3
-  # How much time a suspected member gets to refute the suspicion, in multiples of gossip_interval;
-  # larger clusters give it more time. Allowed: a whole number from 1 to 100.
+  # Least time that a suspected member gets to refute the suspicion, in multiples of
+  # gossip_interval; larger clusters give it more time. Allowed: a whole number from 1 to 100.
   # suspicion_multiplier: 4
   # Members that are remembered, failed and left ones included. Further members are refused and
   # counted. Allowed: a whole number from 1 to 1048576.
