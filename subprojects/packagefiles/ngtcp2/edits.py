@@ -180,6 +180,14 @@ EDITS = [
         " acknowledged or lost.",
     ),
     Edit(
+        "ngtcp2_conn.c", "conn_write_pkt",
+        r"PADDING_IF_NOT_EMPTY\)\) &&\s+\(rtb_entry_flags & NGTCP2_RTB_ENTRY_FLAG_ACK_ELICITING\)",
+        """PADDING_IF_NOT_EMPTY)) &&
+      (rtb_entry_flags & NGTCP2_RTB_ENTRY_FLAG_DATAGRAM)""",
+        why="When a long ACK left no room for our frames, the packet was filled with padding instead.",
+        upstream="Pad for NGTCP2_WRITE_DATAGRAM_FLAG_PADDING only if the DATAGRAM was written.",
+    ),
+    Edit(
         "ngtcp2_pkt.c", "ngtcp2_pkt_encode_datagram_frame", r"\*p\+\+ = \(uint8_t\)fr->type;",
         """/* The first frame's type: STREAM with LEN and FIN. */
   *p++ = fr->type == NGTCP2_FRAME_DATAGRAM ? 0x0b : (uint8_t)fr->type;""",

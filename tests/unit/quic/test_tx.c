@@ -4,6 +4,7 @@
 #include "quic/quic_priv.h"
 
 #include "endpoint_world.h"
+#include "ngtcp2_conn.h"
 
 /* How the stream with 1,000 bytes arrived: the number of pieces, and their bytes. */
 static size_t pieces, piece_bytes;
@@ -177,12 +178,33 @@ static void datagrams_of_small_calls_have_one_length_but_the_last(void **state) 
   assert_in_range(l.of[0], 800, 900);
 }
 
+static void a_long_ack_that_leaves_no_room_for_calls_is_not_padded(void **state) {
+  (void)state;
+  static const uint8_t params[20];
+  struct lengths l = { .count = 0 };
+  const struct rn_quic_sink sink = { .reserve = give_room, .commit = note_length, .ctx = &l };
+  struct world w;
+  begin(&w);
+  run_ms(&w, 1000, NULL);
+  for (uint32_t i = 0; i < 70; i++)
+    call(&w, params, sizeof(params));
+  ngtcp2_conn *ng = w.client.conn->ng;
+  for (int64_t number = 1000; number < 31000; number += 1000) /* three bytes for each range */
+    assert_int_equal(ngtcp2_acktr_add(&ng->pktns.acktr, number, 1, 0), 0);
+  ngtcp2_conn_extend_max_offset(ng, 1u << 30); /* MAX_DATA: the packet needs an ACK itself */
+  rn_quic_tx(w.client.q, net_now(w.net), &sink);
+  assert_true(l.count >= 2);
+  assert_in_range(l.of[0], 100, 200);
+  world_end(&w);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_whole_stream_is_not_split_over_packets),
     cmocka_unit_test(small_pieces_are_written_in_place_into_few_segments),
     cmocka_unit_test(pieces_in_place_keep_to_the_limit_of_the_queue),
     cmocka_unit_test(datagrams_of_small_calls_have_one_length_but_the_last),
+    cmocka_unit_test(a_long_ack_that_leaves_no_room_for_calls_is_not_padded),
     cmocka_unit_test(small_messages_do_not_wait_for_large_ones),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
