@@ -6,6 +6,7 @@
 #include <linux/vhost_types.h>
 #include <linux/virtio_net.h>
 #include <linux/virtio_ring.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -110,6 +111,10 @@ static struct gate {
   bool has_peer; /* it has sent a message */
   void (*on_peer)(bool is_there);
 } gate;
+
+static _Atomic uint32_t crossings;
+
+uint32_t rn_vhost_gate_crossings(void) { return atomic_load(&crossings); }
 
 void rn_vhost_gate_open(const char *path, void (*on_peer)(bool is_there)) {
   gate = (struct gate){ .path = path, .on_peer = on_peer };
@@ -224,7 +229,19 @@ static const char *take_features(uint64_t features) {
 
 /* ---- messages ---- */
 
+/* DPDK keeps descriptors, and closes them where nothing watches. Closing a socket can block. */
+static bool has_socket(const int *fds, size_t count) {
+  struct stat st;
+  for (size_t i = 0; i < count; i++) {
+    if (fstat(fds[i], &st) != 0 || S_ISSOCK(st.st_mode))
+      return true;
+  }
+  return false;
+}
+
 static const char *take(const struct message *m, const int *fds, size_t fd_count) {
+  if (has_socket(fds, fd_count))
+    return "a request carries a socket";
   if (m->request >= sizeof(requests) / sizeof(requests[0]) || !requests[m->request].known)
     return "a request is not offered";
   const struct request *r = &requests[m->request];
@@ -296,6 +313,15 @@ static const char *look(int socket) {
   return "a request has no end";
 }
 
+/* Unread messages may carry descriptors whose closing blocks. Drop them here, where vhost_user.c
+ * watches, and not when DPDK closes the connection. */
+static void drop_unread(int socket) {
+  char bytes[4096];
+  (void)shutdown(socket, SHUT_RD);
+  while (recv(socket, bytes, sizeof(bytes), MSG_DONTWAIT) > 0) {
+  }
+}
+
 static void say_refused(const char *why) {
   static struct rn_log_limit limit;
   uint64_t held_back;
@@ -314,6 +340,7 @@ int rn_vhost_gate_pass(int vid, int socket) {
     (void)rte_vhost_driver_set_protocol_features(gate.path, PROTOCOL_FEATURES);
     gate.limited = true;
   }
+  atomic_fetch_add(&crossings, 1);
   const char *why = look(socket);
   if (why != NULL) {
     say_refused(why);
@@ -323,8 +350,10 @@ int rn_vhost_gate_pass(int vid, int socket) {
   if (err >= 0 && !gate.has_peer)
     gate.on_peer(gate.has_peer = true);
   if (err < 0) { /* the next message is of another connection */
+    drop_unread(socket);
     gate.on_peer(false);
     rn_vhost_gate_open(gate.path, gate.on_peer);
   }
+  atomic_fetch_add(&crossings, 1);
   return err;
 }

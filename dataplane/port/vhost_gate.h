@@ -8,8 +8,13 @@
  * DPDK connects again. */
 #pragma once
 #include <stdbool.h>
+#include <stdint.h>
 
 /* For the one backend port of this process. Call before its device is configured. path: the port's
  * socket; kept, not copied. on_peer is called by DPDK's thread: true when a peer has sent its first
  * message; false when its connection has ended, just before DPDK unmaps the peer's memory. */
 void rn_vhost_gate_open(const char *path, void (*on_peer)(bool is_there));
+
+/* How often DPDK's thread began or ended work on a message: odd while it works. A peer can block
+ * that work, for example by not reading answers. Any thread. */
+uint32_t rn_vhost_gate_crossings(void);

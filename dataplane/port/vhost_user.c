@@ -42,6 +42,7 @@
 #define LEAVE_NS 10000     /* between two checks whether an lcore has left DPDK */
 #define WATCH_NS 100000000 /* between two checks of the lcores */
 #define HELD     5         /* checks that find an lcore in the same call, before the process ends */
+#define GATE     10        /* the same for the work on one message of the peer */
 #define STUCK    2         /* the same for frames that wait and are not taken; 200 ms apart */
 
 static void pause_ns(long ns) {
@@ -215,21 +216,33 @@ static int hear_changes(struct rn_port *p) {
              : RN_ERR_SYS;
 }
 
-/* Ends the process when an lcore does not return from DPDK. A write to a descriptor of the peer can
- * block, and a descriptor chain in shared memory can be a loop. If the process is stopped, for
- * example by a debugger, this thread stops as well and does no harm. */
+struct watched {
+  uint32_t crossings, checks;
+};
+
+/* Returns how many checks in a row have found a thread in the same call. */
+static uint32_t checks_inside(struct watched *w, uint32_t crossings) {
+  w->checks = crossings % 2 != 0 && crossings == w->crossings ? w->checks + 1 : 0;
+  w->crossings = crossings;
+  return w->checks;
+}
+
+/* Ends the process when an lcore, or the thread that reads messages, does not return from DPDK. A
+ * write to a descriptor of the peer can block, and a descriptor chain in shared memory can be a
+ * loop. If the process is stopped, for example by a debugger, this thread stops as well and does no
+ * harm. */
 static void *watch(void *arg) {
-  uint32_t seen[RN_TOPO_LCORES_MAX] = { 0 }, looks[RN_TOPO_LCORES_MAX] = { 0 };
+  struct watched lcores[RN_TOPO_LCORES_MAX] = { 0 }, gate = { 0 };
   (void)arg;
   for (;;) {
     pause_ns(WATCH_NS);
     for (size_t i = 0; i < RN_TOPO_LCORES_MAX; i++) {
       const uint32_t now = atomic_load_explicit(&held[i].crossings, memory_order_relaxed);
-      looks[i] = now % 2 != 0 && now == seen[i] ? looks[i] + 1 : 0;
-      seen[i] = now;
-      if (looks[i] == HELD)
+      if (checks_inside(&lcores[i], now) == HELD)
         give_up("the peer blocks an lcore");
     }
+    if (checks_inside(&gate, rn_vhost_gate_crossings()) == GATE)
+      give_up("the peer blocks the thread that reads its messages");
   }
   return NULL;
 }
@@ -340,6 +353,7 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(clock_nanosleep, "the same, once a second"),
   RN_SYS_CALL(fcntl, "the same: the socket then blocks"),
   RN_SYS_CALL(fstat, "page size of the peer's memory"),
+  RN_SYS_CALL(shutdown, "a peer that was refused cannot send more"),
   RN_SYS_CALL(get_mempolicy, "NUMA node of the peer's memory"),
   /* frontend: the interrupt thread takes a peer that comes back */
   RN_SYS_CALL(accept, "a peer comes back"),

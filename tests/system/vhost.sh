@@ -149,7 +149,8 @@ check 'the node ends' stop_node 4
 # lies ROLE PEER: runs all lies of a peer in the role PEER.
 lies() {
   check "$1: the node waits for a peer" within 5 port_is 'waiting for the vhost-user peer'
-  "${alone[@]}" tests/system/vhost_liar "$2" "$work/shared/a.sock" || failures=$((failures + 1))
+  # Not in an empty namespace: one lie needs a loopback that is up.
+  "${alone[@]:2}" tests/system/vhost_liar "$2" "$work/shared/a.sock" || failures=$((failures + 1))
   call "$2"
   check "$1: after all lies an honest peer's calls are answered" within 2 answered
   kill_client
