@@ -102,10 +102,10 @@ void rn_app_release(struct rn_app *app) {
  * loses our last message. */
 static void read_rest(int fd) {
   struct rn_attach_msg m;
-  size_t len, no_fds = 0;
+  size_t len;
   int err = RN_OK;
   for (uint32_t i = 0; i < UNREAD_MAX && (err == RN_OK || err == RN_ERR_TOOBIG); i++)
-    err = rn_sys_recv(fd, &m, sizeof(m), &len, NULL, &no_fds);
+    err = rn_sys_recv_untrusted(fd, &m, sizeof(m), &len);
 }
 
 static void send_refusal(int fd, const char *why) {
@@ -119,7 +119,7 @@ static void close_connection(struct rn_app *app) {
   close_handle(app, (uv_handle_t *)&app->socket);
   close_handle(app, (uv_handle_t *)&app->process);
   close_handle(app, (uv_handle_t *)&app->silence);
-  close(app->fd);
+  rn_sys_close_untrusted(app->fd);
   if (app->pidfd >= 0)
     close(app->pidfd);
   app->fd = app->pidfd = -1;
@@ -190,10 +190,10 @@ void rn_app_answer(struct rn_app *app, struct rn_attach_msg *m, const int *fds, 
 /* True if the application sent LEAVE, even as its last message, which was not read yet. */
 static bool has_left(const struct rn_app *app) {
   struct rn_attach_msg m = { 0 };
-  size_t len, no_fds = 0;
+  size_t len;
   int err = RN_OK;
   for (uint32_t i = 0; i < UNREAD_MAX && err == RN_OK && m.type != RN_ATTACH_LEAVE; i++)
-    err = rn_sys_recv(app->fd, &m, sizeof(m), &len, NULL, &no_fds);
+    err = rn_sys_recv_untrusted(app->fd, &m, sizeof(m), &len);
   return app->state == RN_APP_LEFT || (err == RN_OK && m.type == RN_ATTACH_LEAVE);
 }
 
@@ -208,12 +208,12 @@ static void on_gone(struct rn_app *app) {
 static void on_socket(uv_poll_t *h, int status, int events) {
   struct rn_app *app = h->data;
   struct rn_attach_msg m;
-  size_t len, no_fds = 0;
+  size_t len;
   if (status != 0 || (events & UV_DISCONNECT) != 0) {
     on_gone(app);
     return;
   }
-  int err = rn_sys_recv(app->fd, &m, sizeof(m), &len, NULL, &no_fds);
+  int err = rn_sys_recv_untrusted(app->fd, &m, sizeof(m), &len);
   if (err == RN_ERR_AGAIN)
     return;
   if (err != RN_OK || len != sizeof(m) || memchr(m.text, '\0', sizeof(m.text)) == NULL)
@@ -330,7 +330,7 @@ static void on_listener(uv_poll_t *h, int status, int events) {
   if (app == NULL) {
     a->node->stats.apps_limit++;
     send_refusal(fd, why);
-    close(fd);
+    rn_sys_close_untrusted(fd);
     return;
   }
   app->fd = fd;
@@ -417,7 +417,7 @@ void rn_apps_free(struct rn_apps *a) {
     if (app == NULL)
       continue;
     if (app->fd >= 0)
-      close(app->fd);
+      rn_sys_close_untrusted(app->fd);
     if (app->pidfd >= 0)
       close(app->pidfd);
     rn_app_close_fds(app);

@@ -48,7 +48,7 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(setsockopt, "libmicrohttpd: when a segment goes out"),
   RN_SYS_CALL(recvfrom, "HTTP requests"),
   RN_SYS_CALL(sendto, "HTTP answers; is an admin client still there"),
-  RN_SYS_CALL(shutdown, "HTTP connections that end, or are late"),
+  RN_SYS_CALL(shutdown, "HTTP connections that end, or are late; doorbells of applications"),
   /* rpcnetd and the data plane */
   RN_SYS_CALL(sendmsg, "requests to rpcnetd, with descriptors"),
   RN_SYS_CALL(recvmsg, "its answers"),
@@ -76,6 +76,7 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(rt_sigaction, "libuv's signal handling"),
   RN_SYS_CALL(rt_sigprocmask, "the same"),
   RN_SYS_CALL(rt_sigreturn, "the same"),
+  RN_SYS_CALL(setitimer, "ends waits that an application causes: rn_sys_recv_untrusted"),
   RN_SYS_CALL(restart_syscall, "after SIGSTOP and SIGCONT"),
   RN_SYS_CALL(getpid, "the status answer; OpenSSL sees forks"),
   RN_SYS_CALL(getppid, "the status answer"),

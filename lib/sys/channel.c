@@ -2,9 +2,12 @@
 #include "sys/channel.h"
 
 #include <errno.h>
+#include <signal.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include "util/err.h"
@@ -103,4 +106,44 @@ int rn_sys_recv(int sock, void *buf, size_t cap, size_t *len, int *fds, size_t *
   *fd_count = count;
   *len = (size_t)n;
   return RN_OK;
+}
+
+/* ---- a peer that is not trusted ---- */
+
+#define INTERRUPT_US 1000
+
+static void on_alarm(int sig) { (void)sig; }
+
+/* A signal ends the kernel's wait for a lingering socket. The timer repeats, because its first
+ * signal may come before the wait begins. */
+static void interrupt_waits(bool on) {
+  const struct sigaction action = { .sa_handler = on_alarm, .sa_flags = SA_RESTART };
+  const struct timeval every = { .tv_usec = on ? INTERRUPT_US : 0 };
+  const int before = errno;
+  if (on)
+    (void)sigaction(SIGALRM, &action, NULL);
+  (void)setitimer(ITIMER_REAL, &(struct itimerval){ every, every }, NULL);
+  errno = before;
+}
+
+/* Without room for descriptors the kernel drops them. So no close() of ours gets a file whose flush
+ * the sender can delay (FUSE). */
+int rn_sys_recv_untrusted(int sock, void *buf, size_t cap, size_t *len) {
+  struct iovec iov = { .iov_base = buf, .iov_len = cap };
+  struct msghdr mh = { .msg_iov = &iov, .msg_iovlen = 1 };
+  interrupt_waits(true);
+  const ssize_t n = recvmsg(sock, &mh, MSG_DONTWAIT);
+  interrupt_waits(false);
+  if (n <= 0)
+    return n == 0 ? RN_ERR_CLOSED : error_of_errno();
+  if ((mh.msg_flags & (MSG_TRUNC | MSG_CTRUNC)) != 0)
+    return RN_ERR_TOOBIG;
+  *len = (size_t)n;
+  return RN_OK;
+}
+
+void rn_sys_close_untrusted(int sock) {
+  interrupt_waits(true);
+  close(sock);
+  interrupt_waits(false);
 }

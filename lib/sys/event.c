@@ -36,6 +36,8 @@ int rn_sys_event_pair(int *ring_fd, int *hear_fd) {
   int fds[2];
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds) != 0)
     return RN_ERR_SYS;
+  /* One way only. Else the other process could send descriptors whose closing blocks. */
+  (void)shutdown(fds[0], SHUT_RD);
   *ring_fd = fds[0];
   *hear_fd = fds[1];
   return RN_OK;

@@ -3,8 +3,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <signal.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -134,14 +136,54 @@ static void a_full_channel_refuses(void **state) {
   close(pair[1]);
 }
 
-/* The other process fills the doorbell, makes its end blocking, and never reads. */
+#define LINGER_S 20
+
+/* Sends a TCP socket whose last close waits LINGER_S for its peer to read. Returns the listener,
+ * which holds that peer. */
+static int send_lingering_socket(int channel) {
+  static const char bytes[4096];
+  const struct linger linger = { .l_onoff = 1, .l_linger = LINGER_S };
+  struct sockaddr_in at = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+  socklen_t len = sizeof(at);
+  const int listener = socket(AF_INET, SOCK_STREAM, 0), s = socket(AF_INET, SOCK_STREAM, 0);
+  assert_int_equal(bind(listener, (struct sockaddr *)&at, len), 0);
+  assert_int_equal(listen(listener, 1), 0);
+  assert_int_equal(getsockname(listener, (struct sockaddr *)&at, &len), 0);
+  assert_int_equal(connect(s, (struct sockaddr *)&at, len), 0);
+  while (send(s, bytes, sizeof(bytes), MSG_DONTWAIT) > 0) {
+  }
+  assert_int_equal(setsockopt(s, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger)), 0);
+  assert_int_equal(rn_sys_send(channel, "x", 1, &s, 1), RN_OK);
+  close(s);
+  return listener;
+}
+
+static void a_lingering_socket_blocks_neither_receiving_nor_closing(void **state) {
+  (void)state;
+  int channel[2];
+  char byte;
+  size_t len;
+  assert_int_equal(rn_sys_channel(channel), RN_OK);
+  const int taken = send_lingering_socket(channel[1]), unread = send_lingering_socket(channel[1]);
+  const uint64_t before = rn_sys_now_ns();
+  assert_int_equal(rn_sys_recv_untrusted(channel[0], &byte, 1, &len), RN_ERR_TOOBIG);
+  rn_sys_close_untrusted(channel[0]);
+  assert_true(rn_sys_now_ns() - before < LINGER_S / 2 * RN_NS_PER_S);
+  signal(SIGALRM, SIG_DFL);
+  close(channel[1]);
+  close(taken);
+  close(unread);
+}
+
+/* The other process tries to fill the doorbell, makes its end blocking, and never reads. */
 static void a_knock_never_waits(void **state) {
   (void)state;
   const uint64_t most = UINT64_MAX - 1; /* fills an eventfd */
   uint64_t heard = 0;
   int ring, hear;
   assert_int_equal(rn_sys_event_pair(&ring, &hear), RN_OK);
-  assert_int_equal(write(hear, &most, sizeof(most)), sizeof(most));
+  assert_int_equal(send(hear, &most, sizeof(most), MSG_NOSIGNAL), -1);
+  assert_int_equal(errno, EPIPE);
   assert_int_equal(fcntl(hear, F_SETFL, 0), 0);
   alarm(10); /* ends the test if it waits */
   for (unsigned int i = 0; i < 10000; i++)
@@ -268,6 +310,7 @@ int main(void) {
     cmocka_unit_test(channel_carries_descriptors),
     cmocka_unit_test(more_than_asked_for_is_dropped_with_its_descriptors),
     cmocka_unit_test(a_full_channel_refuses),
+    cmocka_unit_test(a_lingering_socket_blocks_neither_receiving_nor_closing),
     cmocka_unit_test(a_knock_never_waits),
     cmocka_unit_test(a_knock_is_heard_like_any_bell),
     cmocka_unit_test(signals_arrive_at_the_descriptor),
