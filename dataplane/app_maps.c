@@ -14,6 +14,8 @@
 #include <unistd.h>
 
 #include "sys/channel.h"
+#include "sys/clock.h"
+#include "sys/event.h"
 #include "sys/log.h"
 #include "sys/memfd.h"
 #include "topo/topo.h"
@@ -22,8 +24,11 @@
 #define FDS_BEFORE_LCORES 2u /* the region, the application's bell */
 #define REGION_MAX        (256u << 20)
 #define WOKEN_MAX         64
+#define SLOW_BELL_NS      200000u
+#define RELAY_FACTOR      100u /* so a slow bell takes 1 % of an lcore at most */
 
 static_assert(RN_ATTACH_LCORES_MAX <= 32, "rn_app_place.users has a bit for each");
+static_assert(RN_ATTACH_APPS_MAX <= 64, "rn_app_maps.relays has a bit for each");
 static_assert(RN_TOPO_LCORES_MAX <= RN_ATTACH_LCORES_MAX, "an application has rings to all lcores");
 
 static const struct rn_sys_call calls[] = {
@@ -96,6 +101,7 @@ static int map_region(struct rn_app_maps *m, const struct rn_attach_map *msg, co
   make_rings(map, &msg->size, msg->generation);
   p->region = (struct rn_app_region){ .map = map, .size = msg->size, .bell_fd = fds[1] };
   memcpy(p->lcore_bells, fds + FDS_BEFORE_LCORES, m->lcore_count * sizeof(int));
+  atomic_store(&p->relay_until_ns, atomic_load(&m->relay_until_ns)); /* attaching anew is no help */
   atomic_store(&p->generation, msg->generation); /* pairs with the load in rn_app_maps_take */
   return RN_OK;
 }
@@ -178,6 +184,23 @@ void rn_app_maps_give(struct rn_app_maps *m, uint32_t lcore_idx, uint32_t app) {
   atomic_fetch_and(&m->places[app].users, ~(1u << lcore_idx));
 }
 
+bool rn_app_maps_wake(struct rn_app_maps *m, uint32_t app) {
+  struct rn_app_place *p = &m->places[app];
+  const uint64_t now = rn_sys_now_ns();
+  if (now < atomic_load_explicit(&p->relay_until_ns, memory_order_relaxed)) {
+    atomic_fetch_or(&m->relays, UINT64_C(1) << app);
+    rn_sys_event_ring(m->relay_fd);
+    return false;
+  }
+  rn_sys_event_knock(p->region.bell_fd);
+  const uint64_t took = rn_sys_now_ns() - now;
+  if (took > SLOW_BELL_NS) {
+    atomic_store(&p->relay_until_ns, now + took * RELAY_FACTOR);
+    atomic_store(&m->relay_until_ns, now + took * RELAY_FACTOR);
+  }
+  return true;
+}
+
 void rn_app_maps_woken(struct rn_app_maps *m, uint32_t lcore_idx) {
   struct epoll_event events[WOKEN_MAX];
   (void)epoll_wait(m->wake_fds[lcore_idx], events, WOKEN_MAX, 0);
@@ -202,14 +225,25 @@ static int take_message(struct rn_app_maps *m) {
   return RN_OK;
 }
 
+static void relay_bells(struct rn_app_maps *m) {
+  (void)rn_sys_event_clear(m->relay_fd);
+  for (uint64_t left = atomic_exchange(&m->relays, 0); left != 0; left &= left - 1) {
+    const struct rn_app_place *p = &m->places[__builtin_ctzll(left)];
+    if (atomic_load(&p->generation) != 0)
+      rn_sys_event_knock(p->region.bell_fd);
+  }
+}
+
 /* Ends when rpcnetd ends. rpcnetd makes a new channel for each data plane. */
 static void *run(void *arg) {
   struct rn_app_maps *m = arg;
   int err = RN_OK;
   while (err != RN_ERR_CLOSED && err != RN_ERR_SYS) {
-    struct pollfd fd = { .fd = m->channel, .events = POLLIN };
-    if (err == RN_ERR_AGAIN && ppoll(&fd, 1, NULL, NULL) < 0 && errno != EINTR)
+    struct pollfd fds[] = { { .fd = m->channel, .events = POLLIN },
+                            { .fd = m->relay_fd, .events = POLLIN } };
+    if (err == RN_ERR_AGAIN && ppoll(fds, 2, NULL, NULL) < 0 && errno != EINTR)
       break;
+    relay_bells(m);
     err = take_message(m);
   }
   return NULL;
@@ -244,6 +278,8 @@ int rn_app_maps_start(struct rn_app_maps *m, uint32_t lcore_count, const int32_t
   RN_ASSERT(lcore_count >= 1 && lcore_count <= RN_ATTACH_LCORES_MAX);
   m->lcore_count = lcore_count;
   m->channel = channel;
+  if (rn_sys_event(&m->relay_fd) != RN_OK)
+    return RN_ERR_SYS;
   for (uint32_t i = 0; i < lcore_count; i++) {
     m->wake_fds[i] = epoll_create1(EPOLL_CLOEXEC);
     if (m->wake_fds[i] < 0)

@@ -19,7 +19,7 @@
 struct rn_app_region {
   void *map;
   struct rn_attach_size size;
-  int bell_fd; /* to be rung when the application sleeps */
+  int bell_fd; /* rn_app_maps_wake rings it */
 };
 
 struct rn_app_place {
@@ -27,6 +27,7 @@ struct rn_app_place {
   _Atomic uint32_t users;      /* lcores that have taken the place, a bit for each */
   struct rn_app_region region;
   int lcore_bells[RN_ATTACH_LCORES_MAX]; /* the application rings them */
+  _Atomic uint64_t relay_until_ns;       /* until then the thread rings region.bell_fd */
 };
 
 /* All zeros: there are no applications. */
@@ -35,6 +36,10 @@ struct rn_app_maps {
   int channel; /* to rpcnet-control */
   /* By lcore: readable when an application rang. The lcore then calls rn_app_maps_woken. */
   int wake_fds[RN_ATTACH_LCORES_MAX];
+  /* Bells that the thread rings for the lcores: see rn_app_maps_wake. */
+  int relay_fd;                    /* wakes the thread */
+  _Atomic uint64_t relays;         /* places whose bell is to be rung, a bit for each */
+  _Atomic uint64_t relay_until_ns; /* set by the last slow bell; new places begin with it */
   struct rn_app_place places[RN_ATTACH_APPS_MAX];
 };
 
@@ -62,6 +67,12 @@ int rn_app_maps_take(struct rn_app_maps *m, uint32_t lcore_idx, uint32_t app, ui
                      struct rn_app_region *out);
 /* The lcore has stopped using the place. */
 void rn_app_maps_give(struct rn_app_maps *m, uint32_t lcore_idx, uint32_t app);
+
+/* Wakes the application of a place that this lcore has taken. An application can make its bell
+ * slow: the kernel visits each epoll watch on it, and there may be 100,000. So after a slow ring
+ * the thread rings that bell, for a hundred times as long as the ring took. False: the thread rings
+ * it this time. */
+bool rn_app_maps_wake(struct rn_app_maps *m, uint32_t app);
 
 /* Call when the lcore was woken by its descriptor: the next bell then wakes it again. */
 void rn_app_maps_woken(struct rn_app_maps *m, uint32_t lcore_idx);

@@ -3,7 +3,6 @@
  * application and the lcores have mapped (attach/calls.h). */
 #include "dataplane/serve/apps_priv.h"
 #include "sys/clock.h"
-#include "sys/event.h"
 #include "util/err.h"
 #include "util/layout.h"
 
@@ -87,10 +86,10 @@ static void describe_on(struct apps *a) {
 
 /* The lcore stops using the attachment's memory. */
 static void let_go(struct apps *a, struct attached *app) {
-  if (app->state == APP_NONE || app->bell_fd < 0)
+  if (app->state == APP_NONE || !app->has_place)
     return;
   app->reads_up = false;
-  app->bell_fd = -1;
+  app->has_place = false;
   a->rings &= ~app_bit(app);
   rn_app_maps_give(a->maps, a->env->lcore_idx, app->idx);
 }
@@ -172,7 +171,7 @@ static int attach(struct apps *a, struct attached *app, const struct rn_msg_app_
   app->idx = m->app;
   app->generation = m->generation;
   app->most = m->calls < APPS_CALLS_MAX ? m->calls : APPS_CALLS_MAX;
-  app->bell_fd = r.bell_fd;
+  app->has_place = true;
   app->reads_up = true;
   app->state = APP_OPEN;
   a->used |= app_bit(app);
@@ -264,8 +263,8 @@ static int take_message(struct apps *a, const struct rn_msg *m) {
 static void ring_bells(struct apps *a) {
   for (uint64_t left = a->rings; left != 0; left &= left - 1) {
     struct attached *app = &a->apps[__builtin_ctzll(left)];
-    if (rn_ring_must_wake(&app->down))
-      rn_sys_event_knock(app->bell_fd);
+    if (rn_ring_must_wake(&app->down) && !rn_app_maps_wake(a->maps, app->idx))
+      a->stats.wakes_relayed++;
   }
   a->rings = 0;
 }

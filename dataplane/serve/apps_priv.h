@@ -99,11 +99,11 @@ struct attached {
   bool is_asked;      /* control waits for APP_CLOSED */
   bool is_leaving;    /* it gets no new calls */
   bool says_idle;     /* control waits for APP_IDLE */
-  int bell_fd;
-  uint32_t lost;     /* calls that got an error because it ended */
-  uint64_t sent;     /* messages sent to it */
-  uint64_t read;     /* messages that it had read at the last check */
-  uint64_t gathered; /* bytes of answers that are coming in pieces */
+  bool has_place;     /* rn_app_maps_take */
+  uint32_t lost;      /* calls that got an error because it ended */
+  uint64_t sent;      /* messages sent to it */
+  uint64_t read;      /* messages that it had read at the last check */
+  uint64_t gathered;  /* bytes of answers that are coming in pieces */
   uint64_t given, errors, full, stalls;
   struct rn_tally times; /* from sending a call to reading its answer */
 };

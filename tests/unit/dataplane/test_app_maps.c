@@ -10,6 +10,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/epoll.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -66,7 +67,7 @@ static int unmap(uint32_t app, uint32_t generation) {
 }
 
 static int start(void **state) {
-  static struct rn_app_maps all[4]; /* threads of earlier cases may still use theirs */
+  static struct rn_app_maps all[5]; /* threads of earlier cases may still use theirs */
   static uint32_t next;
   static const int32_t cpus[LCORES] = { -1, -1 };
   (void)state;
@@ -140,6 +141,44 @@ static void each_ring_of_a_bell_wakes_its_lcore(void **state) {
   region_close(&b);
 }
 
+/* Each watch makes a ring of the bell take longer. */
+#define EPOLLS  200
+#define WATCHES 200 /* of each */
+
+static void watch_often(int bell, int fds[EPOLLS + WATCHES]) {
+  struct epoll_event ev = { .events = EPOLLIN };
+  for (int i = 0; i < EPOLLS + WATCHES; i++)
+    fds[i] = i < EPOLLS ? epoll_create1(0) : dup(bell);
+  for (int i = 0; i < EPOLLS * WATCHES; i++)
+    assert_int_equal(epoll_ctl(fds[i % EPOLLS], EPOLL_CTL_ADD, fds[EPOLLS + i / EPOLLS], &ev), 0);
+}
+
+static void the_thread_rings_a_bell_that_was_slow(void **state) {
+  struct region r, next;
+  int bell, fds[EPOLLS + WATCHES];
+  (void)state;
+  region_make(&r, rn_attach_bytes(&size));
+  region_make(&next, rn_attach_bytes(&size));
+  close(r.fds[1]);
+  assert_int_equal(rn_sys_event_pair(&r.fds[1], &bell), RN_OK);
+  assert_int_equal(map(0, 1, &r, 2 + LCORES), RN_OK);
+  watch_often(bell, fds);
+  assert_true(rn_app_maps_wake(maps, 0));
+  assert_false(rn_app_maps_wake(maps, 0));
+  for (int i = 0; i < 2; i++) {
+    assert_int_equal(poll(&(struct pollfd){ .fd = bell, .events = POLLIN }, 1, 5000), 1);
+    assert_true(rn_sys_event_clear(bell));
+  }
+  assert_int_equal(map(1, 2, &next, 2 + LCORES), RN_OK);
+  assert_int_equal(maps->places[1].relay_until_ns, maps->places[0].relay_until_ns);
+  assert_int_equal(unmap(0, 1) + unmap(1, 2), RN_OK);
+  for (int i = 0; i < EPOLLS + WATCHES; i++)
+    close(fds[i]);
+  close(bell);
+  region_close(&r);
+  region_close(&next);
+}
+
 static void invalid_regions_are_refused(void **state) {
   struct region r, small;
   struct rn_attach_map m = { .type = RN_ATTACH_MAP, .generation = 1, .size = size };
@@ -183,9 +222,8 @@ static void a_new_control_process_gives_all_back(void **state) {
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, start, stop)
   const struct CMUnitTest tests[] = {
-    T(an_lcore_gets_the_mapped_region),
-    T(each_ring_of_a_bell_wakes_its_lcore),
-    T(invalid_regions_are_refused),
+    T(an_lcore_gets_the_mapped_region),       T(each_ring_of_a_bell_wakes_its_lcore),
+    T(the_thread_rings_a_bell_that_was_slow), T(invalid_regions_are_refused),
     T(a_new_control_process_gives_all_back),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
