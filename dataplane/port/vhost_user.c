@@ -42,7 +42,7 @@
 #define LEAVE_NS 10000     /* between two checks whether an lcore has left DPDK */
 #define WATCH_NS 100000000 /* between two checks of the lcores */
 #define HELD     5         /* checks that find an lcore in the same call, before the process ends */
-#define GATE     10        /* the same for the work on one message of the peer */
+#define GATE     7         /* the same for the work on one message of the peer */
 #define STUCK    2         /* the same for frames that wait and are not taken; 200 ms apart */
 
 static void pause_ns(long ns) {

@@ -160,7 +160,7 @@ echo "# peers that lie"
 rm -f "$work/shared/a.sock"
 start backend
 lies backend frontend
-same 'backend: two lies cost the data plane its life: it was started' "$(value status 'r["dataplane"]["starts"]')" 3
+same 'backend: four lies cost the data plane its life: it was started' "$(value status 'r["dataplane"]["starts"]')" 5
 check 'backend: the log says what was refused' grep -q 'disconnected from its peer: a ring is not in the shared memory' "$log"
 check 'the node ends' stop_node 4
 start frontend
