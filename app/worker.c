@@ -183,7 +183,7 @@ static bool is_free(const struct rn_link *l, const struct rn_served *s) {
 }
 
 /* Writes the request for the next difference between the application's methods and those that the
- * node knows. False: there is none for now. Hold the application's lock. */
+ * node knows. False: no request is due. Hold the application's lock. */
 static bool next_request(struct rn_app_thread *w, struct rn_attach_msg *m) {
   bool must_wait = false;
   for (uint32_t n = 0; n < RN_ATTACH_METHODS_MAX; n++) {

@@ -140,7 +140,7 @@ void rn_waiter_init(struct rn_waiter *w);
 void rn_waiter_wake(struct rn_waiter *w);
 /* Waits until w is woken or until_ns has come. Drives the client if no other thread does. */
 void rn_turn_await(struct rpcnet_client *cl, struct rn_waiter *w, uint64_t until_ns);
-/* Tells the driver that there is new work, and wakes it if it sleeps. */
+/* Reports new work to the driver thread. Wakes that thread if it sleeps. */
 void rn_turn_poke(struct rpcnet_client *cl);
 bool rn_turn_is_mine(const struct rpcnet_client *cl);
 /* Call this while closing. Waits for the turn and keeps it: no other thread gets it any more. */

@@ -11,8 +11,8 @@
 
 /* Reads text[0..len) as a value of k's type, or as one element of its list, into *out (k->bytes).
  * quoted: the text was in quotes, which is wrong for numbers without a unit and for booleans.
- * Returns NULL, or static text that says what is wrong; *out is then unchanged. k must not be a
- * list of items or a mapping of tags. */
+ * k must not be a list of items or a mapping of tags. Returns NULL on success. Otherwise returns a
+ * static error message and leaves *out unchanged. */
 const char *rn_config_value_parse(const struct rn_config_key *k, const char *text, size_t len,
                                   bool quoted, void *out);
 

@@ -57,8 +57,8 @@ static inline void rn_tally_add(struct rn_tally *t, uint64_t ns, uint64_t count)
 /* The largest time that a cell counts, in ns; UINT64_MAX for the last. cell < RN_TALLY_CELLS. */
 uint64_t rn_tally_bound(uint32_t cell);
 
-/* Copies what is there now; any bytes are safe. The sum may be slightly ahead of the cells, or
- * behind them. Any thread. */
+/* Copies the tally, which need not hold valid values. The writer is not stopped, so the copied sum
+ * may differ slightly from the copied cells. Any thread. */
 void rn_tally_read(const struct rn_tally *t, struct rn_tally_copy *out);
 
 /* Adds all counts of `from` to `to`. */

@@ -3,14 +3,22 @@
 
 #include "endpoint_world.h"
 
+static void dial(struct world *w) {
+  struct rn_quic_conn *c;
+  assert_int_equal(rn_quic_connect(w->client.q, net_now(w->net), &w->path, "localhost", &c), RN_OK);
+}
+
+static void dial_a_server_that_signs_late(struct world *w) {
+  world_prepare(w, PKI_P256);
+  w->server.defer_sign = true;
+  world_start(w);
+  dial(w);
+}
+
 static void late_signature_resumes_the_handshake(void **state) {
   (void)state;
   struct world w;
-  world_prepare(&w, PKI_P256);
-  w.server.defer_sign = true;
-  world_start(&w);
-  struct rn_quic_conn *c;
-  assert_int_equal(rn_quic_connect(w.client.q, net_now(w.net), &w.path, "localhost", &c), RN_OK);
+  dial_a_server_that_signs_late(&w);
   assert_false(run_ms(&w, 500, both_ready));
   assert_int_equal(rn_quic_stats(w.server.q)->sign_jobs, 1);
   uint8_t sig[RN_QUIC_SIG_BYTES_MAX];
@@ -30,14 +38,13 @@ static void refused_or_missing_signature_ends_the_handshake(void **state) {
   world_prepare(&w, PKI_P256);
   w.server.refuse_sign = true;
   world_start(&w);
-  struct rn_quic_conn *c;
-  assert_int_equal(rn_quic_connect(w.client.q, net_now(w.net), &w.path, "localhost", &c), RN_OK);
+  dial(&w);
   assert_true(run_ms(&w, 5000, both_closed));
   assert_int_equal(rn_quic_stats(w.server.q)->sign_failures, 1);
   w.server.refuse_sign = false;
   w.server.defer_sign = true;
   w.server.closed = w.client.closed = 0;
-  assert_int_equal(rn_quic_connect(w.client.q, net_now(w.net), &w.path, "localhost", &c), RN_OK);
+  dial(&w);
   assert_true(run_ms(&w, 30000, both_closed));
   assert_int_equal(rn_quic_stats(w.server.q)->sign_jobs, 0);
   world_end(&w);
@@ -50,8 +57,7 @@ static void signature_that_never_comes_refuses_the_handshake(void **state) {
   w.server.defer_sign = true;
   w.server.params.config.sign_timeout_ns = 2000000000;
   world_start(&w);
-  struct rn_quic_conn *c;
-  assert_int_equal(rn_quic_connect(w.client.q, net_now(w.net), &w.path, "localhost", &c), RN_OK);
+  dial(&w);
   assert_false(run_ms(&w, 1900, client_closed));
   assert_int_equal(rn_quic_stats(w.server.q)->sign_jobs, 1);
   assert_true(run_ms(&w, 300, both_closed));
@@ -74,12 +80,8 @@ static bool two_pairs_ready(void *arg) {
 static void signature_is_asked_for_again(void **state) {
   (void)state;
   struct world w;
-  world_prepare(&w, PKI_P256);
-  w.server.defer_sign = true;
-  world_start(&w);
-  struct rn_quic_conn *c;
-  assert_int_equal(rn_quic_connect(w.client.q, net_now(w.net), &w.path, "localhost", &c), RN_OK);
-  assert_int_equal(rn_quic_connect(w.client.q, net_now(w.net), &w.path, "localhost", &c), RN_OK);
+  dial_a_server_that_signs_late(&w);
+  dial(&w);
   assert_false(run_ms(&w, 500, two_pairs_ready));
   assert_int_equal(rn_quic_stats(w.server.q)->sign_jobs, 2);
   rn_quic_sign_again(w.server.q, net_now(w.net)); /* asked again, and again there is no answer */
