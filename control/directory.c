@@ -28,7 +28,8 @@ struct rn_directory {
   uint32_t route_count;
   uint32_t get_worker; /* RN_ROUTE_NONE: is not served */
   bool changed;
-  uint64_t not_before_ns; /* of the next refresh */
+  uint64_t hold_until_ns; /* until then we learn the members, and make no snapshots */
+  uint64_t not_before_ns; /* of the next refresh by a tick; at least hold_until_ns */
   /* Until then, an lcore is not told that a route has no workers: we may not know them yet. */
   uint64_t keep_until_ns;
   uint64_t retry_ns; /* when lcores whose ring was full are told again; UINT64_MAX: none was */
@@ -73,7 +74,8 @@ struct rn_directory *rn_directory_new(struct rn_node *n, const struct rn_config_
     if (before != NULL) {
       rn_registry_follow(d->registry, before->registry);
       d->keep_until_ns = before->keep_until_ns;
-      d->not_before_ns = before->not_before_ns;
+      /* The pause between refreshes is not taken over: this directory has no snapshots yet. */
+      d->not_before_ns = d->hold_until_ns = before->hold_until_ns;
     }
     d->retry_ns = UINT64_MAX;
     err = set_routes(d);
@@ -151,8 +153,10 @@ void rn_directory_serving(struct rn_directory *d, uint64_t now_ns, uint64_t hold
   d->changed = true;
   d->retry_ns = 0;
   d->keep_until_ns = now_ns + KEEP_HOLDS * hold_ns;
-  if (d->not_before_ns < now_ns + hold_ns)
-    d->not_before_ns = now_ns + hold_ns;
+  if (d->hold_until_ns < now_ns + hold_ns)
+    d->hold_until_ns = now_ns + hold_ns;
+  if (d->not_before_ns < d->hold_until_ns)
+    d->not_before_ns = d->hold_until_ns;
 }
 
 /* ---- routes without workers ---- */
@@ -232,7 +236,7 @@ bool rn_directory_prepare(struct rn_directory *d, const struct rn_members *m, ui
       mark(d, r);
   }
   /* While we learn the members, the lcores keep the workers that they have. */
-  if (now_ns < d->not_before_ns)
+  if (now_ns < d->hold_until_ns)
     return true;
   if (d->changed)
     (void)rn_registry_refresh(d->registry, m);

@@ -97,6 +97,51 @@ static void a_route_without_workers_is_reported(void **state) {
   assert_int_equal(rn_directory_next_ns(directory), UINT64_MAX);
 }
 
+/* Takes the messages of lcore 0. Returns how many snapshots for the next configuration it got. */
+static uint32_t snapshots_for_next(void) {
+  uint32_t count = 0;
+  for (struct rn_msg m; rn_msg_pop(&lcores[0], RN_MSG_TO_LCORE, &m) == RN_OK;)
+    count += m.type == RN_MSG_WORKERS && m.workers.next != 0;
+  return count;
+}
+
+/* The pause between refreshes must not apply: a new route would begin without workers. */
+static void a_reload_right_after_a_refresh_sends_the_workers_first(void **state) {
+  (void)state;
+  const uint64_t now_ns = 100000 * MS;
+  rn_directory_serving(directory, now_ns, 0);
+  rn_directory_tick(directory, members, now_ns);
+  struct rn_directory *next = rn_directory_new(&f.node, &f.node.cfg->director, directory);
+  assert_true(rn_directory_prepare(next, members, now_ns + MS));
+  assert_int_equal(snapshots_for_next(), 3);
+  rn_directory_free(next);
+}
+
+/* If only control's own keys change, nothing is prepared. rpcnetctl must still list the workers. */
+static void a_new_directory_knows_the_workers_after_its_first_tick(void **state) {
+  (void)state;
+  const uint64_t now_ns = 100000 * MS;
+  rn_directory_serving(directory, now_ns, 0);
+  rn_directory_tick(directory, members, now_ns);
+  struct rn_directory *next = rn_directory_new(&f.node, &f.node.cfg->director, directory);
+  rn_directory_use(next);
+  rn_directory_tick(next, members, now_ns + MS);
+  assert_non_null(rn_registry_snapshot(rn_directory_registry(next), 0));
+  rn_directory_free(next);
+}
+
+static void a_reload_sends_no_workers_while_control_learns_the_members(void **state) {
+  (void)state;
+  const uint64_t now_ns = 100000 * MS;
+  rn_directory_serving(directory, now_ns, 1000 * MS);
+  struct rn_directory *next = rn_directory_new(&f.node, &f.node.cfg->director, directory);
+  assert_true(rn_directory_prepare(next, members, now_ns + 999 * MS));
+  assert_int_equal(snapshots_for_next(), 0);
+  rn_directory_use(next);
+  assert_int_equal(rn_directory_next_ns(next), now_ns + 1000 * MS);
+  rn_directory_free(next);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void) {
@@ -105,6 +150,9 @@ int main(void) {
     CASE(an_lcore_whose_ring_was_full_is_told_soon),
     CASE(only_workers_that_get_calls_are_healthy),
     CASE(a_route_without_workers_is_reported),
+    CASE(a_reload_right_after_a_refresh_sends_the_workers_first),
+    CASE(a_new_directory_knows_the_workers_after_its_first_tick),
+    CASE(a_reload_sends_no_workers_while_control_learns_the_members),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
