@@ -160,12 +160,17 @@ int rn_cluster_init(void *mem, const struct rn_cluster_config *cfg,
   return RN_OK;
 }
 
-int rn_cluster_configure(struct rn_cluster *c, const struct rn_cluster_config *cfg) {
+int rn_cluster_configure(struct rn_cluster *c, const struct rn_cluster_config *cfg,
+                         uint64_t now_ns) {
   if (!config_ok(cfg))
     return RN_ERR_INVAL;
   const uint32_t capacity = c->cfg.capacity;
   c->cfg = *cfg;
   c->cfg.capacity = capacity;
+  /* A shorter interval must not wait for the end of the old one, which may be an hour away. */
+  const uint64_t latest_ns = now_ns + rn_health_stretch_ns(&c->health, cfg->interval_ns);
+  if (c->round_ns > latest_ns)
+    c->round_ns = latest_ns;
   return RN_OK;
 }
 

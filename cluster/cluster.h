@@ -118,9 +118,10 @@ int rn_cluster_init(void *mem, const struct rn_cluster_config *cfg,
                     const struct rn_cluster_io *io, void *app, uint64_t now_ns,
                     struct rn_cluster **out);
 
-/* Takes other values from now on; capacity stays. RN_OK, or RN_ERR_INVAL: cfg is out of range, and
- * nothing has changed. */
-int rn_cluster_configure(struct rn_cluster *c, const struct rn_cluster_config *cfg);
+/* Takes other values from now on; capacity stays. The next round comes within the new interval.
+ * RN_OK, or RN_ERR_INVAL: cfg is out of range, and nothing has changed. */
+int rn_cluster_configure(struct rn_cluster *c, const struct rn_cluster_config *cfg,
+                         uint64_t now_ns);
 
 /* Adds a seed: an address that is pinged while no member is known there. It is pinged each round
  * while no other member is alive, else each tenth round. RN_OK or RN_ERR_LIMIT. */

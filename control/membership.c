@@ -454,7 +454,7 @@ void rn_membership_configure(struct rn_membership *g, const struct rn_config *be
   if (g->cluster == NULL)
     return;
   const struct rn_cluster_config c = cluster_config(now);
-  const int err = rn_cluster_configure(g->cluster, &c);
+  const int err = rn_cluster_configure(g->cluster, &c, now_ns());
   RN_ASSERT(err == RN_OK); /* config.def allows only values that the cluster accepts */
   if (g->left_ns == 0)
     change_tags(g, &before->cluster.tags, &now->tags);

@@ -365,6 +365,23 @@ static void lost_time_does_not_count_against_members(void **state) {
     assert_int_equal(member(i)->state, RN_SWIM_ALIVE);
 }
 
+/* ---- another configuration ---- */
+
+static void a_shorter_interval_holds_at_once(void **state) {
+  (void)state;
+  struct rn_cluster_config cfg = config();
+  cfg.interval_ns = 3600 * S;
+  assert_int_equal(rn_cluster_configure(c, &cfg, now), RN_OK);
+  run_to(now + 2 * S);
+  assert_true(rn_cluster_next_ns(c) > now + 3000 * S);
+  cfg.interval_ns = S;
+  assert_int_equal(rn_cluster_configure(c, &cfg, now), RN_OK);
+  assert_int_equal(rn_cluster_next_ns(c), now + S);
+  /* Reloads that keep the interval do not put the round off. */
+  assert_int_equal(rn_cluster_configure(c, &cfg, now + S / 2), RN_OK);
+  assert_int_equal(rn_cluster_next_ns(c), now + S);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(one_missing_answer_without_helpers_is_no_suspicion),
@@ -387,6 +404,7 @@ int main(void) {
     CASE(few_failed_senders_are_pinged_per_round),
     CASE(we_refute),
     CASE(lost_time_does_not_count_against_members),
+    CASE(a_shorter_interval_holds_at_once),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
