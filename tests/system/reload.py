@@ -1,249 +1,165 @@
 #!/usr/bin/env python3
-"""usage: tests/system/reload.py [KEY...]
+"""usage: tests/system/reload.py [--long] [KEY...]
 
-Changes every key of the configuration that can change while a node runs, and changes it back, with
-`rpcnetctl reload`. Meanwhile clients make calls, to the node itself and through it to a worker: no call
-fails, and no connection is closed. Each change is reported by its name, and its effect is looked for
-where it shows outside. The keys come from docs/configuration.md, which is made from
-lib/schema/config.def.
+Changes every key of lib/schema/config.def that can change while a node runs, with `rpcnetctl
+reload`. Meanwhile clients make calls, to the node itself and through it to a worker: no call fails,
+and no connection is closed. Each change is reported by its name.
+
+Each key has a probe in tests/system/reload, which looks for the effect of the new value from outside
+the node. The probe must see the effect after the change, and must not see it before. A key without
+a probe fails. Afterwards the key is changed back.
+
+Some probes need a node of their own, for example because they end it. --long also runs these probes
+without the change, on one more node. It runs the slow probes too, and looks longer for effects that
+must not be there.
 
 Prints "ok NAME" or "not ok NAME: why" lines.
 
 example: tests/system/reload.py quic.retry "director.routes[].timeout"
 """
+import asyncio
 import copy
-import json
+import logging
 import os
 import re
-import shutil
-import subprocess
 import sys
 import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 os.chdir(ROOT)
+if "-h" in sys.argv or "--help" in sys.argv:
+    print(__doc__)
+    sys.exit(0)
 if not os.environ.get("RPCNET_IN_ENV"):
     os.execv("tools/in-env", ["tools/in-env", "tests/system/reload.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from nodes import BUILD, Failed, World, check, run, until  # noqa: E402
+sys.path[:0] = ["tests/harness", "tests/interop"]
+import quic_peer  # noqa: E402
+from nodes import Failed, World, check  # noqa: E402
 
-LOAD_S = 25  # about as long as all keys take
+from reload import apps, cluster, director, node, quic, rpc, tls  # noqa: E402, F401
+from reload.scene import Look, Scene  # noqa: E402
+from reload.table import PROBES  # noqa: E402
+
+FAILURES = (Failed, quic_peer.Failed)
 
 
 def keys():
-    """For each key that can change without a restart: the allowed values, and the default."""
-    section, found = "", {}
-    for line in Path("docs/configuration.md").read_text(encoding="utf-8").splitlines():
-        if line.startswith("## "):
-            section = line[3:]
-        cells = [cell.strip(" |`") for cell in line.split(" | ")]
-        if line.startswith("| `") and cells[-1] in ("now", "connections"):
-            found[f"{section}.{cells[0]}"] = (cells[-3], cells[-2])
-    return found
+    """The keys that can change without a restart, as in "rpc.methods[].name"."""
+    text = Path("lib/schema/config.def").read_text(encoding="utf-8")
+    lists = {item: f"{section}.{name}[]" for section, name, item in re.findall(r"^RN_ITEM_LIST\((\w+), (\w+), \w+, \w+, (\w+),", text, re.M)}
+    return [f"{lists.get(section, section)}.{name}" for section, name in re.findall(r"^RN_\w+\((\w+), (\w+), (?:NOW|CONN|CONTROL),", text, re.M)]
 
 
-def another(allowed, default):
-    """A value other than the default: a neighbouring number, the lowest allowed value, the other
-    boolean, or another word."""
-    if default in ("true", "false"):
-        return default == "false"
-    number = re.fullmatch(r"(\d+)(\D*)", default)
-    if number:
-        n = int(number[1]) - 1 if int(number[1]) > 1 else int(number[1]) + 1
-        return f"{n}{number[2]}" if number[2] else n
-    least = re.search(r"from (\S+) to", allowed)
-    if least:
-        return int(least[1]) if least[1].isdigit() else least[1]
-    return next(word for word in allowed.split(", ") if word != default)
+def put(target, key, value):
+    """Writes a key into the node's file. The key of a list's element goes into the last element."""
+    section, _, name = key.rpartition(".")
+    if section.endswith("[]"):
+        section, _, items = section[:-2].partition(".")
+        entries = copy.deepcopy(target.sections[section][items])
+        entries[-1][name] = value
+        name, value = items, entries
+    target.configure(**{section: {name: value}})
 
 
-# ---- the nodes ----
-
-ROUTE = {"method": "binary_echo", "tags": {"role": "worker"}, "idempotent": True}
-RULE = {"user": "root", "methods": ["A.*"]}
-
-
-class Scene:
-    """A director and a worker under load, and what new clients see of the director."""
-
-    def __init__(self, world):
-        self.world, self.client = world, world.place()
-        self.ca = f"{world.certs}/node.crt"
-        self.sha256 = run("openssl", "x509", "-in", self.ca, "-noout", "-fingerprint", "-sha256").partition("=")[2].strip()
-        for name in ("node.crt", "node.key"):
-            shutil.copy(f"{world.certs}/{name}", f"{world.work}/copy-{name}")
-            os.chmod(f"{world.work}/copy-{name}", 0o644)
-        self.worker = world.add("worker", cluster={"enabled": True, "tags": {"role": "worker"}})
-        self.worker.start()
-        cluster = {"enabled": True, "tags": {"role": "director"}, "seeds": [self.worker.addr], "ca": self.ca}
-        self.node = world.add(
-            "node", cluster=cluster, director={"enabled": True, "routes": [ROUTE]}, apps={"allow": [RULE]}, rpc={"methods": [{"name": "sleep"}]}
-        )
-        self.node.start()
-        until(lambda: self.workers("binary_echo"), 15, "the node knows its worker")
-        self.steady = self.start("tests/system/steady", self.node.addr)
-        options = f"--ca {self.ca} --method binary_echo --rate 500 --connections 4 --duration {LOAD_S} --warmup 0 --quiet --json"
-        self.load = self.start("tools/bench/rpcnet-bench", "load", self.node.addr, *options.split())
-
-    def start(self, program, *words):
-        return self.client.popen(f"{BUILD}/{program}", *words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-
-    def end(self):
-        """Ends the load. Returns the figures of both clients."""
-        load = json.loads(self.load.communicate(timeout=60)[0])
-        self.steady.terminate()
-        return json.loads(self.steady.communicate(timeout=20)[0].splitlines()[-1]), load
-
-    def workers(self, method):
-        return self.node.try_ask("route", method).get("workers", [])
-
-    def call(self, method, text="x"):
-        """Makes a call from a new client. Returns the answer, or the error's text."""
-        words = [*self.client.enter, f"{BUILD}/tools/rpcnet-call", "--ca", self.ca, self.node.addr, method, text]
-        done = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, timeout=15)
-        return done.stdout.strip()
-
-    def http(self, address):
-        words = [*self.node.place.enter, "curl", "-s", "-m", "2", f"http://{address}/metrics"]
-        return "rpcnet_ready" in subprocess.run(words, capture_output=True, text=True, check=False).stdout
-
-    def rises(self, group, name):
-        """Whether a counter rises when a new client makes a call."""
-        before = self.node.total(group, name)
-        self.call("echo")
-        time.sleep(0.2)
-        return self.node.total(group, name) > before
-
-    def zone(self):
-        return self.node.members()[self.node.id]["tags"].get("zone")
-
-
-# ---- the changes ----
-
-# Values that cannot be derived from the allowed range. {work}: the directory of the world;
-# {sha256}: the hash of the nodes' certificate.
-VALUES = {
-    "node.name": "other",
-    "http.listen": "127.0.0.1:9465",
-    "tls.cert": "{work}/copy-node.crt",
-    "tls.key": "{work}/copy-node.key",
-    "tls.ca": "{work}/copy-node.crt",
-    "tls.cipher_suites": ["TLS13_CHACHA20_POLY1305_SHA256"],
-    "tls.groups": ["P-384"],
-    "rpc.methods": [{"name": "sleep"}, {"name": "echo"}],
-    "rpc.methods[].name": "reverse",
-    "rpc.access": [{"method": "reverse", "clients": ["dns:ops.example.org"]}],
-    "rpc.access[].method": "add",
-    "rpc.access[].clients": ["dns:ops.example.org"],
-    "cluster.seeds": ["192.0.2.1:1"],
-    "cluster.tags": {"role": "director", "zone": "b"},
-    "cluster.ca": "{work}/copy-node.crt",
-    "cluster.server_name": "LOCALHOST",
-    "cluster.state_file": "{work}/state",
-    "cluster.gossip_interval": "900ms",
-    "cluster.peers": ["sha256:{sha256}"],
-    "director.worker_tags": {"role": "other"},
-    "director.routes": [ROUTE, {"method": "reverse", "tags": {"role": "worker"}}],
-    "director.routes[].method": "binary*",
-    "director.routes[].tags": {"role": "worker", "rpcnet.swim": "1"},
-    "director.routes[].idempotent": False,
-    "apps.tags": {"app": "x"},
-    "apps.allow": [RULE, {"user": "1", "methods": ["B.*"]}],
-    "apps.allow[].user": "2",
-    "apps.allow[].methods": ["C.*"],
-}
-# Other keys that a key needs.
-ACCESS = {"tls": {"ca": "{work}/copy-node.crt"}, "rpc": {"access": [{"method": "sleep", "clients": ["spiffe://a/b"]}]}}
-WITH = {
-    "http.listen": {"http": {"enabled": True}},
-    "tls.require_client_cert": {"tls": {"ca": "{work}/copy-node.crt"}},
-    "cluster.peers": {"tls": {"ca": "{work}/copy-node.crt"}},
-    "rpc.access": {"tls": {"ca": "{work}/copy-node.crt"}},
-    "rpc.access[].method": ACCESS,
-    "rpc.access[].clients": ACCESS,
-    "director.routes[].call_all": {"director": {"routes": [ROUTE, {"method": "add", "tags": {"role": "worker"}}]}},
-}
-# How to see a key's effect from outside the process. tests/unit/dataplane checks that the lcores
-# get the values.
-SEEN = {
-    "node.name": lambda s: s.node.ask("status")["node"] == "other",
-    "http.enabled": lambda s: s.http("127.0.0.1:9464"),
-    "http.listen": lambda s: s.http("127.0.0.1:9465") and not s.http("127.0.0.1:9464"),
-    "lcores.idle": lambda s: not s.rises("lcore", "sleeps"),
-    "tls.require_client_cert": lambda s: s.call("echo") != "x",
-    "quic.retry": lambda s: not s.rises("quic", "retry_sent"),
-    "rpc.methods": lambda s: s.call("echo") == "x",
-    "rpc.access": lambda s: "Permission denied" in s.call("reverse"),
-    "cluster.tags": lambda s: s.zone() == "b",
-    "cluster.state_file": lambda s: until(lambda: os.path.exists(f"{s.world.work}/state"), 10, "the state file"),
-    "director.routes": lambda s: s.workers("reverse") and s.call("reverse", "abc") == "cba",
-    "director.routes[].method": lambda s: s.workers("binary_other"),
-    "director.routes[].tags": lambda s: s.workers("binary_echo"),
-}
-
-
-def place(value, scene):
-    """The value with {work} and {sha256} filled in."""
-    return json.loads(json.dumps(value).replace("{work}", scene.world.work).replace("{sha256}", scene.sha256))
-
-
-def reload(scene):
-    answer = scene.node.ask("reload")
+async def reload(target):
+    """Returns the keys that the node reports as changed."""
+    answer = await asyncio.to_thread(target.ask, "reload")
     check(answer["in_force"], "it is not in force")
     return {re.sub(r"\[.*?\]", "[]", change["key"]) for change in answer["changes"]}
 
 
-def change(scene, key, value):
-    """Changes one key, and changes it back."""
-    node = scene.node
-    before = copy.deepcopy(node.sections)
-    node.configure(**place(WITH.get(key, {}), scene))
-    reload(scene)
-    section, _, name = key.rpartition(".")
-    if section.endswith("[]"):
-        section, _, items = section[:-2].partition(".")
-        entries = copy.deepcopy(node.sections[section][items])
-        entries[-1][name] = value
-        name, value = items, entries
-    node.configure(**{section: {name: place(value, scene)}})
-    changes = reload(scene)
+async def change(look, key, probe):
+    for name, value in {**probe.also, key: probe.value}.items():
+        put(look.node, name, look.fill(value))
+    changes = await reload(look.node)
+    check(changes & {key, f"{key}[]", key.rpartition(".")[0]}, f"reported: {sorted(changes)}")
+    look.changed = True
+
+
+async def with_the_director(scene, key, probe, looks):
+    target, before = scene.director, copy.deepcopy(scene.director.sections)
     try:
-        parent = key.rpartition(".")[0]
-        check(any(c in (key, f"{key}[]", parent) for c in changes), f"reported: {sorted(changes)}")
-        if key in SEEN:
-            check(SEEN[key](scene), "no effect is seen")
+        async with Look(scene, target) as look:
+            if probe.needs:
+                for name, value in probe.needs.items():
+                    put(target, name, look.fill(value))
+                await reload(target)
+            check(not (looks and await look.sees(probe)), "the effect is seen before the change")
+            await change(look, key, probe)
+            check(not looks or await look.sees(probe), "no effect is seen")
     finally:
-        node.sections = before
-        node.configure()
-        reload(scene)
-    check(not reload(scene), "something is left of it")
+        target.sections = before
+        target.configure()
+        await reload(target)
+
+
+async def with_a_new_node(scene, key, probe, looks, changes=True):
+    target = await asyncio.to_thread(scene.world.add, f"node{len(scene.world.nodes)}")
+    async with Look(scene, target) as look:
+        for name, value in probe.needs.items():
+            put(target, name, look.fill(value))
+        await look.start_node()
+        if changes:
+            await change(look, key, probe)
+            check(not looks or await look.sees(probe), "no effect is seen")
+        else:
+            check(not await look.sees(probe), "the effect is seen without the change")
+
+
+async def try_key(scene, key):
+    """Returns whether the effect was looked for."""
+    check(key in PROBES, "it has no probe in tests/system/reload")
+    probe = PROBES[key]
+    looks = scene.long or not probe.slow
+    if not probe.alone:
+        await with_the_director(scene, key, probe, looks)
+        return looks
+    if scene.long:
+        await with_a_new_node(scene, key, probe, looks, changes=False)
+    await with_a_new_node(scene, key, probe, looks)
+    return looks
+
+
+async def run(world, wanted, long):
+    """Returns the number of failures."""
+    scene, failed = Scene(world, long), 0
+    try:
+        await scene.start()
+        for key in wanted:
+            begun = time.monotonic()
+            try:
+                looked = await try_key(scene, key)
+                print(f"ok {key}{' and its effect' if looked else ''} ({time.monotonic() - begun:.1f} s)", flush=True)
+            except FAILURES as why:
+                failed += 1
+                print(f"not ok {key}: {why}", flush=True)
+        left = await reload(scene.director)
+        own, forwarded = [await client.end() for client in scene.clients]
+        for name, why in (
+            ("nothing is left of the changes", sorted(left)),
+            ("no call to the director failed, and its connection stayed", own.faults),
+            ("no forwarded call failed, and its connection stayed", forwarded.faults),
+        ):
+            failed += bool(why)
+            print(f"not ok {name}: {why}" if why else f"ok {name}")
+        print(f"# {own.calls} calls to the director, {forwarded.calls} calls through it")
+    finally:
+        for client in scene.clients:
+            await client.end()
+    return failed
 
 
 def main():
-    if {"-h", "--help"} & set(sys.argv[1:]):
-        print(__doc__)
-        return 0
-    wanted, failed, world = sys.argv[1:], 0, World()
+    wanted = [word for word in sys.argv[1:] if word != "--long"]
+    unknown = sorted({*wanted, *PROBES} - set(keys()))
+    if unknown:
+        print(f"not ok keys: not in config.def, or only for the start: {' '.join(unknown)}")
+        return 1
+    logging.getLogger("quic").setLevel(logging.ERROR)  # some handshakes are meant to fail
+    world = World()
     try:
-        scene = Scene(world)
-        for key, (allowed, default) in keys().items():
-            if wanted and key not in wanted:
-                continue
-            try:
-                change(scene, key, VALUES[key] if key in VALUES else another(allowed, default))
-                print(f"ok {key}{' and its effect' if key in SEEN else ''}", flush=True)
-            except Failed as why:
-                failed += 1
-                print(f"not ok {key}: {why}", flush=True)
-        steady, load = scene.end()
-        for name, why in (
-            ("no connection was closed", [steady[n] for n in ("failed", "resets", "closed_otherwise")]),
-            ("no forwarded call failed", [load["errors"]]),
-        ):
-            failed += any(why)
-            print(f"not ok {name}: {why}" if any(why) else f"ok {name}")
-        print(f"# {steady['calls']} calls to the node, {load['calls']} calls through it")
+        failed = asyncio.run(run(world, wanted or keys(), "--long" in sys.argv))
         if failed:
             print("\n".join(world.logs()))
     finally:

@@ -1,6 +1,9 @@
 /* tests/system/steady.c: a client that makes one call after another on one connection. When no
  * answer comes for 50 ms, it dials again, every 50 ms, until the node answers. After SIGTERM it
- * reports the outages, as such a client sees them. */
+ * reports the outages, as such a client sees them.
+ *
+ * With --stay METHOD it calls that method, and keeps its first connection however late an answer
+ * is. After SIGTERM it waits for the answer to its last call. */
 #include <math.h>
 #include <signal.h>
 #include <stdio.h>
@@ -29,6 +32,8 @@ struct line {
 struct steady {
   struct rn_client *client;
   struct rn_addr to;
+  const char *method;
+  bool stays;
   struct line lines[CONNS];
   struct line *current;
   bool in_flight;
@@ -72,7 +77,8 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
   uint64_t now = rn_client_now();
   (void)call;
   if (res->err != RN_OK) {
-    s->failed++; /* a new line repeats the call */
+    s->failed++;
+    s->in_flight &= !s->stays; /* otherwise a new line repeats the call */
     return;
   }
   s->calls++;
@@ -87,8 +93,8 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
 }
 
 static void ask(struct steady *s, uint64_t now) {
-  if (rn_rpc_client_call(rn_client_rpc(s->client), s->current->quic, "echo", (const uint8_t *)"?",
-                         1, CALL_NS, on_done, s->current, NULL) != RN_OK)
+  if (rn_rpc_client_call(rn_client_rpc(s->client), s->current->quic, s->method,
+                         (const uint8_t *)"?", 1, CALL_NS, on_done, s->current, NULL) != RN_OK)
     return;
   s->in_flight = true;
   s->asked_ns = now;
@@ -172,8 +178,13 @@ int main(int argc, char **argv) {
   struct rn_client_config cfg;
   const struct rn_client_events ev = { .ready = on_ready, .closed = on_closed };
   char why[256];
+  s.stays = argc > 2 && strcmp(argv[1], "--stay") == 0;
+  s.method = s.stays ? argv[2] : "echo";
+  argc -= 2 * s.stays;
+  argv += 2 * s.stays;
   if (argc < 2 || argc > 3 || rn_addr_parse(argv[1], &s.to) != RN_OK || s.to.port == 0) {
-    fputs("usage: steady ADDRESS:PORT [PORT]    until SIGTERM; PORT as for rpcnet-bench --port\n"
+    fputs("usage: steady [--stay METHOD] ADDRESS:PORT [PORT]\n"
+          "Calls until SIGTERM. PORT: as for rpcnet-bench --port\n"
           "example: steady 10.77.0.2:8080\n",
           stderr);
     return 2;
@@ -200,10 +211,10 @@ int main(int argc, char **argv) {
   }
   signal(SIGTERM, on_term);
   dial(&s, rn_client_now());
-  while (!stop) {
+  while (!stop || (s.stays && s.current != NULL && s.in_flight)) {
     uint64_t now = rn_client_now();
     bool waits = s.current == NULL || (s.in_flight && now - s.asked_ns > PATIENCE_NS);
-    if (waits && now - s.dialled_ns > PATIENCE_NS)
+    if (waits && !s.stays && now - s.dialled_ns > PATIENCE_NS)
       dial(&s, now);
     if (s.current != NULL && !s.in_flight && now - s.answered_ns > PAUSE_NS)
       ask(&s, now);

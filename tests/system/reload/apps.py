@@ -1,0 +1,83 @@
+"""Probes of the section apps. The application is examples/calculator.c."""
+
+import asyncio
+import os
+import signal
+import struct
+import subprocess
+
+from nodes import BUILD, check
+
+from .cluster import worker_sees_tag
+from .scene import begin, must
+from .table import NEVER, probe
+
+NUMBERS = struct.pack("<qq", 40, 2)
+RULE = {"user": "root", "methods": ["plus", "times", "divided_by"]}
+
+
+async def serves(look):
+    """Starts the application. Returns its process once it answers; None if apps.allow forbids it."""
+    environment = {**os.environ, "RPCNET_APP_SOCKET": f"{look.node.directory}/run/app.sock"}
+    peer = await look.connect()
+    app = await asyncio.create_subprocess_exec(f"{BUILD}/examples/example-calculator", env=environment, stderr=subprocess.PIPE)
+    look.undo.push_async_callback(kill, look, app)
+
+    async def is_decided():  # the application asks for divided_by last
+        return app.returncode is not None or (await peer.call("divided_by", NUMBERS))[1] is None
+
+    await must(is_decided, "the application answers or ends")
+    if app.returncode is None:
+        return app
+    said = (await app.stderr.read()).decode()
+    check("apps.allow" in said, f"the application ended with {app.returncode}: {said}")
+    return None
+
+
+async def kill(look, app):
+    async def is_gone():
+        return await look.total("apps.attached") == 0
+
+    if app.returncode is None:
+        app.kill()
+    await app.wait()
+    await must(is_gone, "the node notices that the application has ended")
+
+
+async def started(look):
+    app = await serves(look)
+    check(app, "the node refuses the application")
+    return app
+
+
+@probe("apps.grace", "50ms", {"apps.grace": NEVER, "rpc.request_timeout": NEVER}, alone=True)
+async def grace(look):
+    await kill(look, await started(look))
+    call = begin(await look.connect(), "plus", NUMBERS)
+    return await look.soon(lambda: call.fin)
+
+
+@probe("apps.stall", "50ms", {"apps.stall": NEVER})
+async def stall(look):
+    stalled = await look.rise("apps.stalls")
+    (await started(look)).send_signal(signal.SIGSTOP)
+    peer = await look.connect()
+
+    def one_more():
+        begin(peer, "plus", NUMBERS)
+        return stalled()
+
+    return await look.soon(one_more)
+
+
+@probe("apps.tags", {"app": "calculator"})
+async def tags(look):
+    await started(look)
+    return await worker_sees_tag(look, "app")
+
+
+@probe("apps.allow", [{**RULE, "methods": ["Other.*"]}])
+@probe("apps.allow[].user", "1", {"apps.allow": [RULE]})
+@probe("apps.allow[].methods", ["Other.*"], {"apps.allow": [RULE]})
+async def application_is_refused(look):
+    return not await serves(look)

@@ -1,0 +1,48 @@
+"""Probes of the section rpc."""
+
+from .table import NEVER, probe
+
+LARGE = b"x" * 2000
+SMALL_ONLY = {"name": "reverse", "max_request_bytes": "1KiB"}
+CA = {"tls.ca": "{certs}/node.crt"}
+RULE = {"method": "reverse", "clients": ["dns:ops.example.org"]}
+
+
+@probe("rpc.max_request_bytes", "1KiB")
+@probe("rpc.methods", [SMALL_ONLY])
+@probe("rpc.methods[].name", "reverse", {"rpc.methods": [{**SMALL_ONLY, "name": "add"}]})
+@probe("rpc.methods[].max_request_bytes", "1KiB", {"rpc.methods": [{"name": "reverse"}]})
+async def large_request_is_refused(look):
+    return "request is larger" in await look.error("reverse", LARGE)
+
+
+@probe("rpc.max_response_bytes", "1KiB")
+async def max_response_bytes(look):
+    return "response is larger" in await look.error("reverse", LARGE)
+
+
+@probe("rpc.max_item_bytes", "1KiB")
+async def max_item_bytes(look):
+    refused = await look.rise("rpc.too_large")
+    (await look.connect()).stream("echo_stream", [LARGE])
+    return await look.soon(refused)
+
+
+@probe("rpc.request_timeout", "100ms", {"rpc.request_timeout": NEVER})
+@probe("rpc.methods[].request_timeout", "50ms", {"rpc.methods": [{"name": "sleep", "request_timeout": NEVER}]})
+async def request_timeout(look):
+    return await look.times_out()
+
+
+@probe("rpc.stream_item_timeout", "50ms")
+async def stream_item_timeout(look):
+    ended = await look.rise("rpc.item_timeouts")
+    (await look.connect()).stream("echo_stream", [b"x"], end=False)
+    return await look.soon(ended)
+
+
+@probe("rpc.access", [RULE], CA)
+@probe("rpc.access[].method", "reverse", {**CA, "rpc.access": [{**RULE, "method": "add"}]})
+@probe("rpc.access[].clients", RULE["clients"], {**CA, "rpc.access": [{**RULE, "clients": ["sha256:{sha256}"]}]})
+async def call_is_denied(look):
+    return "Permission denied" in await look.error("reverse", shows=look.certs)
