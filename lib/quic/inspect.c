@@ -60,3 +60,15 @@ uint32_t rn_quic_conns_next(const struct rn_quic *q, uint32_t from, bool *found,
   }
   return from < q->conn_fresh ? from : UINT32_MAX;
 }
+
+static void tell_secret(struct rn_tls_conn *tc, const struct rn_quic_secret *s) {
+  const struct rn_quic_conn *c = (const void *)((char *)tc - offsetof(struct rn_quic_conn, tls));
+  c->q->secret_fn(c->q->secret_ctx, &c->path.remote, s);
+}
+
+void rn_quic_watch_secrets(struct rn_quic *q, rn_quic_secret_fn *fn, void *ctx) {
+  q->secret_fn = fn;
+  q->secret_ctx = ctx;
+  rn_quic_tls_watch(q->tls, fn != NULL ? tell_secret : NULL);
+  rn_quic_tls_watch(q->client_tls, fn != NULL ? tell_secret : NULL);
+}

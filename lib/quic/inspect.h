@@ -70,3 +70,29 @@ int rn_quic_qlog_next(struct rn_quic *q, const struct rn_addr *client,
 
 /* Ends what start or next began; write is not called any more. */
 void rn_quic_qlog_stop(struct rn_quic *q);
+
+/* ---- the secrets that protect a connection's packets (RFC 9001 section 5.1) ---- */
+
+enum rn_quic_secret_kind {
+  RN_QUIC_SECRET_CLIENT_EARLY,
+  RN_QUIC_SECRET_CLIENT_HANDSHAKE,
+  RN_QUIC_SECRET_SERVER_HANDSHAKE,
+  RN_QUIC_SECRET_CLIENT_TRAFFIC,
+  RN_QUIC_SECRET_SERVER_TRAFFIC,
+  RN_QUIC_SECRET_KINDS
+};
+
+struct rn_quic_secret {
+  uint32_t kind;             /* enum rn_quic_secret_kind */
+  uint32_t bytes;            /* of secret: 32 or 48 */
+  uint8_t client_random[32]; /* of the ClientHello: it names the connection */
+  uint8_t secret[48];
+};
+
+/* s is wiped after the call. The function must not call the endpoint. */
+typedef void rn_quic_secret_fn(void *ctx, const struct rn_addr *peer,
+                               const struct rn_quic_secret *s);
+
+/* From now on calls fn with each secret that a handshake makes; NULL: no more. It applies to the
+ * TLS settings in struct rn_quic_params, which no other endpoint may use meanwhile. */
+void rn_quic_watch_secrets(struct rn_quic *q, rn_quic_secret_fn *fn, void *ctx);

@@ -326,6 +326,8 @@ struct rn_quic {
     uint64_t start_ns;
     struct rn_addr client;
   } qlog;
+  rn_quic_secret_fn *secret_fn; /* rn_quic_watch_secrets */
+  void *secret_ctx;
 
   struct rn_quic_stats stats;
 };

@@ -345,6 +345,11 @@ int rn_quic_tls_use(struct rn_quic_tls *t) {
   return RN_OK;
 }
 
+void rn_quic_tls_watch(struct rn_quic_tls *t,
+                       void (*fn)(struct rn_tls_conn *tc, const struct rn_quic_secret *s)) {
+  t->watch = fn;
+}
+
 static _Thread_local uint32_t thread_jobs;
 
 int rn_tls_stacks(void *(*take)(size_t *bytes), void (*give)(void *stack)) {

@@ -94,6 +94,12 @@ void rn_quic_tls_ticket_use(struct rn_quic_tls *t, uint32_t epoch, uint32_t olde
 /* How many tickets with an unknown key have come so far. */
 uint64_t rn_quic_tls_tickets_unknown(const struct rn_quic_tls *t);
 
+struct rn_tls_conn;
+struct rn_quic_secret;
+/* From now on calls fn with each secret that a connection of t makes; NULL: no more. */
+void rn_quic_tls_watch(struct rn_quic_tls *t,
+                       void (*fn)(struct rn_tls_conn *tc, const struct rn_quic_secret *s));
+
 /* Where the stacks of handshakes come from, in place of malloc: take returns the lowest address,
  * and says how many bytes there are. Once, before the first handshake of any thread. RN_OK or
  * RN_ERR_CRYPTO. */

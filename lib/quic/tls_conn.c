@@ -7,6 +7,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include "quic/inspect.h"
 #include "quic/tls_pvt.h"
 #include "util/err.h"
 
@@ -194,6 +195,22 @@ static int ngtcp2_level(uint32_t level) {
   }
 }
 
+static void show_secret(struct rn_tls_conn *tc, uint32_t level, bool tx, const uint8_t *secret,
+                        size_t secret_bytes) {
+  const bool of_server = tx == tc->server;
+  struct rn_quic_secret s = { .kind = RN_QUIC_SECRET_CLIENT_EARLY,
+                              .bytes = (uint32_t)secret_bytes };
+  RN_ASSERT(secret_bytes <= sizeof(s.secret)); /* the hash of a suite that suite_from knows */
+  if (level == OSSL_RECORD_PROTECTION_LEVEL_HANDSHAKE)
+    s.kind = of_server ? RN_QUIC_SECRET_SERVER_HANDSHAKE : RN_QUIC_SECRET_CLIENT_HANDSHAKE;
+  else if (level == OSSL_RECORD_PROTECTION_LEVEL_APPLICATION)
+    s.kind = of_server ? RN_QUIC_SECRET_SERVER_TRAFFIC : RN_QUIC_SECRET_CLIENT_TRAFFIC;
+  SSL_get_client_random(tc->ssl, s.client_random, sizeof(s.client_random));
+  memcpy(s.secret, secret, secret_bytes);
+  tc->tls->watch(tc, &s);
+  explicit_bzero(&s, sizeof(s));
+}
+
 static int yield_secret(SSL *ssl, uint32_t level, int direction, const unsigned char *secret,
                         size_t secret_bytes, void *arg) {
   struct rn_tls_conn *tc = arg;
@@ -226,6 +243,8 @@ static int yield_secret(SSL *ssl, uint32_t level, int direction, const unsigned 
     ngtcp2_conn_set_tls_error(tc->conn, rv);
     return 0;
   }
+  if (tc->tls->watch != NULL)
+    show_secret(tc, level, tx, secret, secret_bytes);
   if (!tx)
     return 1;
   tc->tx_level = ngtcp2_level(level);

@@ -55,7 +55,8 @@ struct rn_quic_tls {
   uint32_t alpn_bytes;
   void (*step)(void *ctx, bool begins); /* as in the configuration */
   void *step_ctx;
-  char refused[640]; /* rn_quic_tls_refused */
+  void (*watch)(struct rn_tls_conn *tc, const struct rn_quic_secret *s); /* rn_quic_tls_watch */
+  char refused[640];                                                     /* rn_quic_tls_refused */
 };
 
 /* lib/quic/peer.c: sets tc->peer if the peer has shown a certificate, now or when it got the ticket

@@ -260,6 +260,33 @@ static void log_from_the_first_packet_can_be_stopped(void **state) {
   assert_true(w->log.len > before);
 }
 
+struct secrets {
+  struct rn_addr peer;
+  uint32_t count;
+  struct rn_quic_secret of[RN_QUIC_SECRET_KINDS];
+};
+
+static void on_secret(void *ctx, const struct rn_addr *peer, const struct rn_quic_secret *s) {
+  struct secrets *all = ctx;
+  assert_true(rn_addr_eq(peer, &all->peer));
+  all->of[s->kind] = *s;
+  all->count++;
+}
+
+static void both_ends_show_the_same_secrets_while_watched(void **state) {
+  struct world *w = *state;
+  struct secrets server = { .peer = addr(0, 4000) }, client = { .peer = addr(9, 8080) };
+  rn_quic_watch_secrets(w->server.q, on_secret, &server);
+  rn_quic_watch_secrets(w->clients[0].q, on_secret, &client);
+  dial(w, 0);
+  rn_quic_watch_secrets(w->server.q, NULL, NULL);
+  dial(w, 1);
+  assert_int_equal(server.count, 4);
+  assert_memory_equal(server.of, client.of, sizeof(server.of));
+  for (uint32_t kind = RN_QUIC_SECRET_CLIENT_HANDSHAKE; kind < RN_QUIC_SECRET_KINDS; kind++)
+    assert_int_equal(server.of[kind].bytes, 32);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(every_connection_is_listed_once, setup, teardown),
@@ -271,6 +298,7 @@ int main(void) {
     cmocka_unit_test_setup_teardown(the_next_connection_is_logged_after_one_without_memory, setup,
                                     teardown),
     cmocka_unit_test_setup_teardown(log_from_the_first_packet_can_be_stopped, setup, teardown),
+    cmocka_unit_test_setup_teardown(both_ends_show_the_same_secrets_while_watched, setup, teardown),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
