@@ -37,11 +37,14 @@ struct rn_link {
                    const struct rn_net_meta *m);
   void *overhear_ctx;
   struct rn_quic_sink sink;
+  rn_link_watch_fn *watch;
+  void *watch_ctx;
   uint64_t now_ns;
   uint16_t queue;
   uint16_t rx_count;
   uint16_t rx_early; /* frames that rn_link_sleep found */
   uint16_t tx_count;
+  uint16_t tx_offered; /* the first frames of tx: the driver did not take them */
   uint16_t stock_count;
   uint16_t parked_count;
   bool cut_said;
@@ -74,6 +77,18 @@ size_t rn_link_footprint(uint32_t neighbours) {
   return table == 0 ? 0 : head_bytes() + table;
 }
 
+void rn_link_watch(struct rn_link *l, rn_link_watch_fn *fn, void *ctx) {
+  l->watch = fn;
+  l->watch_ctx = ctx;
+}
+
+__attribute__((noinline, cold)) static void show_frames(const struct rn_link *l, bool sent,
+                                                        struct rte_mbuf *const *m, size_t n) {
+  for (size_t i = 0; i < n; i++)
+    l->watch(l->watch_ctx, sent, rte_pktmbuf_mtod(m[i], const uint8_t *), m[i]->data_len,
+             m[i]->pkt_len);
+}
+
 /* ---- transmit ---- */
 
 static void queue_frame(struct rn_link *l, struct rte_mbuf *m) {
@@ -84,22 +99,24 @@ static void queue_frame(struct rn_link *l, struct rte_mbuf *m) {
 size_t rn_link_flush(struct rn_link *l, uint64_t now_ns) {
   if (l->tx_count == 0)
     return 0;
+  if (l->watch != NULL) /* now, because the driver frees the frames that it takes */
+    show_frames(l, true, l->tx + l->tx_offered, (size_t)(l->tx_count - l->tx_offered));
   uint16_t sent = l->driver->tx_burst(l->port, l->queue, l->tx, l->tx_count);
   l->ps->tx_frames += sent;
   if (sent == l->tx_count) {
-    l->tx_count = 0;
+    l->tx_count = l->tx_offered = 0;
     l->stuck_since_ns = 0;
     return sent;
   }
   l->ps->tx_full++;
-  l->tx_count = (uint16_t)(l->tx_count - sent);
+  l->tx_count = l->tx_offered = (uint16_t)(l->tx_count - sent);
   memmove(l->tx, l->tx + sent, l->tx_count * sizeof(l->tx[0]));
   if (sent > 0 || l->stuck_since_ns == 0) {
     l->stuck_since_ns = now_ns | 1;
   } else if (now_ns > l->stuck_since_ns + STUCK_NS) {
     l->ps->drop_stuck += l->tx_count;
     rte_pktmbuf_free_bulk(l->tx, l->tx_count);
-    l->tx_count = 0;
+    l->tx_count = l->tx_offered = 0;
   }
   return sent;
 }
@@ -335,6 +352,8 @@ size_t rn_link_rx(struct rn_link *l, uint64_t now_ns, const struct rn_dgram **ou
   if (l->rx_count == 0)
     l->rx_count = l->driver->rx_burst(l->port, l->queue, l->rx, RN_LINK_BURST);
   l->ps->rx_frames += l->rx_count;
+  if (l->watch != NULL)
+    show_frames(l, false, l->rx, l->rx_count);
   for (uint16_t i = 0; i < l->rx_count; i++)
     rte_prefetch0(rte_pktmbuf_mtod(l->rx[i], void *));
   for (uint16_t i = 0; i < l->rx_count; i++) {

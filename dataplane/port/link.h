@@ -77,6 +77,13 @@ void rn_link_tidy(struct rn_link *l, uint64_t now_ns);
  * 7.2.6). */
 void rn_link_announce(struct rn_link *l, uint64_t now_ns);
 
+/* Gets frame[0..len), the part in the first buffer, of a frame of frame_bytes. */
+typedef void rn_link_watch_fn(void *ctx, bool sent, const uint8_t *frame, uint32_t len,
+                              uint32_t frame_bytes);
+/* From now on calls fn once with each frame; NULL: no more. A received frame comes before it is
+ * parsed, a sent frame when it is first offered to the driver. Both are then as on the wire. */
+void rn_link_watch(struct rn_link *l, rn_link_watch_fn *fn, void *ctx);
+
 /* The port's addresses. The caller may change them between two turns. */
 struct rn_net_if *rn_link_if(struct rn_link *l);
 /* Readable when frames wait, between rn_link_sleep and rn_link_awake; -1: cannot be waited for. */

@@ -184,6 +184,34 @@ static void a_datagram_is_answered_to_where_it_came_from(void **state) {
   assert_int_equal(st.net.arp_requests, 0);
 }
 
+static void on_watched(void *ctx, bool sent, const uint8_t *frame, uint32_t len,
+                       uint32_t frame_bytes) {
+  char *seen = ctx;
+  assert_int_equal(len, frame_bytes);
+  sprintf(seen + strlen(seen), "%s%u ", sent && frame[len - 1] == 'x' ? "tx" : "rx", len);
+}
+
+static void a_watcher_sees_each_frame_once(void **state) {
+  (void)state;
+  const struct rn_path p = path("10.0.0.2:8080", "10.0.0.9:40000");
+  const struct rn_dgram *d;
+  char seen[64] = "";
+  learn_nine();
+  rn_link_watch(l, on_watched, seen);
+  give_hex("0200000000"); /* the parser drops it */
+  assert_int_equal(turn(&d), 0);
+  wire.take_max = 1;
+  assert_true(send_bytes(&p, 100) && send_bytes(&p, 101));
+  assert_int_equal(rn_link_flush(l, now), 1);
+  assert_true(send_bytes(&p, 102));
+  assert_int_equal(rn_link_flush(l, now) + rn_link_flush(l, now), 2);
+  assert_true(send_bytes(&p, 103));
+  rn_link_flush(l, now);
+  rn_link_watch(l, NULL, NULL);
+  learn_nine();
+  assert_string_equal(seen, "rx5 tx142 tx143 tx144 tx145 ");
+}
+
 static void a_peer_behind_another_router_is_answered_through_it(void **state) {
   (void)state;
   const struct rn_dgram *d;
@@ -463,6 +491,7 @@ int main(void) {
       rte_pktmbuf_pool_create("test", MBUFS, 0, 0, RTE_PKTMBUF_HEADROOM + 2048, SOCKET_ID_ANY);
   const struct CMUnitTest tests[] = {
     CASE(a_datagram_is_answered_to_where_it_came_from),
+    CASE(a_watcher_sees_each_frame_once),
     CASE(a_peer_behind_another_router_is_answered_through_it),
     CASE(an_answer_that_another_link_receives_is_learned),
     CASE(a_link_learns_from_another_link),
