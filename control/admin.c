@@ -19,6 +19,7 @@
 #define CONNECTIONS_DEFAULT 1000u
 #define QLOG_SECONDS        10u
 #define QLOG_SECONDS_MAX    3600u
+#define STREAM_END_MS       60000u     /* for a slow reader to take the rest of a capture */
 #define QLOG_BACKLOG_MAX    (8u << 20) /* bytes that a slow reader may leave unread */
 
 struct rn_admin_client {
@@ -30,6 +31,7 @@ struct rn_admin_client {
   uint32_t writes;
   bool asked;                /* its request has been read */
   bool log;                  /* the first text of a log was sent: no error can follow */
+  bool streams;              /* rn_admin_stream was called */
   bool ending;               /* closed when all is written */
   unsigned int open_handles; /* 0: free for the next connection */
   char line[RN_ADMIN_LINE_MAX];
@@ -37,6 +39,7 @@ struct rn_admin_client {
 
 struct rn_admin {
   uv_pipe_t listener;
+  uv_timer_t capture_timer;
   struct rn_node *node;
   uint32_t clients;
   bool waits; /* a new connection is not accepted until a client has ended */
@@ -65,6 +68,7 @@ static void close_client(struct rn_admin_client *c) {
   rn_inspect_cancel(c->admin->node->inspect, c->job);
   rn_secrets_forget(c->admin->node, c);
   rn_reload_forget(c->admin->node, c);
+  rn_capture_forget(c->admin->node, c);
   uv_close((uv_handle_t *)&c->pipe, on_closed);
   uv_close((uv_handle_t *)&c->timer, on_closed);
 }
@@ -101,12 +105,20 @@ struct written {
   uv_write_t req;
   struct rn_admin_client *client;
   char *text;
+  size_t len;
 };
+
+/* The text of a stream may have secrets. */
+static void free_text(const struct rn_admin_client *c, char *text, size_t len) {
+  if (c->streams && text != NULL)
+    explicit_bzero(text, len);
+  free(text);
+}
 
 static void on_written(uv_write_t *req, int status) {
   struct written *w = (struct written *)req;
   struct rn_admin_client *c = w->client;
-  free(w->text);
+  free_text(c, w->text, w->len);
   free(w);
   c->writes--;
   if (status != 0)
@@ -119,18 +131,19 @@ static void on_written(uv_write_t *req, int status) {
 static void say(struct rn_admin_client *c, char *text, size_t len) {
   struct written *w = text != NULL ? malloc(sizeof(*w)) : NULL;
   if (w == NULL || uv_is_closing((uv_handle_t *)&c->pipe)) {
-    free(text);
+    free_text(c, text, len);
     free(w);
     admin_refuse(c);
     return;
   }
   w->client = c;
   w->text = text;
+  w->len = len;
   uv_buf_t buf = uv_buf_init(text, (unsigned int)len);
   c->writes++;
   if (uv_write(&w->req, (uv_stream_t *)&c->pipe, &buf, 1, on_written) != 0) {
     c->writes--;
-    free(text);
+    free_text(c, text, len);
     free(w);
     close_client(c);
   }
@@ -162,6 +175,26 @@ void rn_admin_error(struct rn_admin_client *c, const char *why) {
   rn_admin_answer(c, json, len);
 }
 
+void rn_admin_stream(struct rn_admin_client *c, const void *bytes, size_t len) {
+  char *copy = malloc(len);
+  if (copy != NULL)
+    memcpy(copy, bytes, len);
+  c->streams = true;
+  uv_timer_stop(&c->timer);
+  say(c, copy, len);
+}
+
+void rn_admin_stream_end(struct rn_admin_client *c, yyjson_mut_doc *doc) {
+  uv_timer_start(&c->timer, on_timeout, STREAM_END_MS, 0);
+  rn_admin_answer_doc(c, doc);
+}
+
+size_t rn_admin_backlog(struct rn_admin_client *c) {
+  return uv_stream_get_write_queue_size((uv_stream_t *)&c->pipe);
+}
+
+uv_timer_t *rn_admin_capture_timer(struct rn_admin_client *c) { return &c->admin->capture_timer; }
+
 struct rn_node *rn_admin_node(struct rn_admin_client *c) { return c->admin->node; }
 
 /* ---- requests ---- */
@@ -180,8 +213,7 @@ static void on_stats(struct rn_admin_client *c, yyjson_val *request) {
   rn_admin_answer(c, json, len);
 }
 
-/* A number of the request, or `otherwise` if it has none. */
-static uint32_t number_of(yyjson_val *request, const char *key, uint32_t otherwise) {
+uint32_t rn_admin_number(yyjson_val *request, const char *key, uint32_t otherwise) {
   yyjson_val *v = yyjson_obj_get(request, key);
   if (!yyjson_is_uint(v))
     return otherwise;
@@ -197,7 +229,7 @@ static void on_trace(struct rn_admin_client *c, yyjson_val *request) {
       after[count++] = yyjson_get_uint(v);
   }
   char *json = rn_inspect_traces_json(c->admin->node, after, count,
-                                      number_of(request, "count", TRACES_DEFAULT), &len);
+                                      rn_admin_number(request, "count", TRACES_DEFAULT), &len);
   rn_admin_answer(c, json, len);
 }
 
@@ -222,8 +254,8 @@ static void on_job_done(void *arg, char *json, size_t len) {
 static void on_connections(struct rn_admin_client *c, yyjson_val *request) {
   const struct rn_inspect_client who = { .done = on_job_done, .arg = c };
   uint32_t job =
-      rn_inspect_connections(c->admin->node->inspect, number_of(request, "lcore", UINT32_MAX),
-                             number_of(request, "limit", CONNECTIONS_DEFAULT), &who);
+      rn_inspect_connections(c->admin->node->inspect, rn_admin_number(request, "lcore", UINT32_MAX),
+                             rn_admin_number(request, "limit", CONNECTIONS_DEFAULT), &who);
   if (job == 0)
     rn_admin_error(c, "too many requests at a time: try again");
   else if (!c->ending)
@@ -236,7 +268,7 @@ static void on_log_text(void *arg, const char *text, size_t len) {
   struct rn_admin_client *c = arg;
   if (c->ending)
     return;
-  if (uv_stream_get_write_queue_size((uv_stream_t *)&c->pipe) > QLOG_BACKLOG_MAX) {
+  if (rn_admin_backlog(c) > QLOG_BACKLOG_MAX) {
     admin_refuse(c);
     return;
   }
@@ -255,7 +287,7 @@ static void on_qlog(struct rn_admin_client *c, yyjson_val *request) {
   const char *name = yyjson_get_str(yyjson_obj_get(request, "connection"));
   const char *from = yyjson_get_str(yyjson_obj_get(request, "client")), *why;
   struct rn_addr client_addr = { 0 };
-  uint32_t seconds = number_of(request, "seconds", QLOG_SECONDS);
+  uint32_t seconds = rn_admin_number(request, "seconds", QLOG_SECONDS);
   if (from != NULL && rn_addr_parse(from, &client_addr) != RN_OK) {
     rn_admin_error(c, "client must be an IP address, like 192.0.2.1");
     return;
@@ -333,7 +365,8 @@ static const struct rn_admin_request requests[] = {
   { "trace", on_trace },   { "connections", on_connections },
   { "qlog", on_qlog },     { "secrets", on_secrets },
   { "apps", on_apps },     { "turns", on_turns },
-  { "reload", on_reload }, { NULL, NULL },
+  { "reload", on_reload }, { "capture", rn_admin_capture },
+  { NULL, NULL },
 };
 const struct rn_admin_request *const rn_admin_tables[] = { requests, rn_admin_block_requests,
                                                            rn_admin_cluster_requests, NULL };
@@ -398,7 +431,7 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf) {
     return;
   if (n < 0 && c->asked) { /* no more input; a client that is gone loses its job */
     uv_read_stop(s);
-    if (c->job != 0 && is_gone(c))
+    if ((c->job != 0 || c->streams) && is_gone(c))
       close_client(c);
     return;
   }
@@ -406,8 +439,10 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf) {
     admin_refuse(c);
     return;
   }
-  if (c->asked) /* bytes after the line are ignored */
+  if (c->asked) { /* bytes after the line end a capture; other requests ignore them */
+    rn_capture_stop(c->admin->node, c);
     return;
+  }
   const char *end = memchr(c->line + c->len, '\n', (size_t)n);
   c->len += (size_t)n;
   if (end != NULL)
@@ -456,6 +491,8 @@ int rn_admin_new(uv_loop_t *loop, int fd, struct rn_node *n, struct rn_admin **o
   n->inspect = rn_inspect_new(n);
   if (n->inspect == NULL)
     return RN_ERR_SYS;
+  uv_timer_init(loop, &a->capture_timer);
+  a->capture_timer.data = n;
   a->listener.data = a;
   if (uv_pipe_init(loop, &a->listener, 0) != 0 || uv_pipe_open(&a->listener, fd) != 0 ||
       uv_listen((uv_stream_t *)&a->listener, RN_ADMIN_CLIENTS_MAX, on_connection) != 0)

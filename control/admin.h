@@ -18,7 +18,7 @@
  *                 (absent: from any address); "seconds": how long, 1..3600
  *
  * The requests about the cluster are in control/admin_cluster.c, those about the block list in
- * control/admin_block.c. */
+ * control/admin_block.c. control/admin_capture.c has the request capture, and its answer. */
 #pragma once
 #include <uv.h>
 

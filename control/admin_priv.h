@@ -3,6 +3,7 @@
 #pragma once
 #include <stddef.h>
 
+#include <uv.h>
 #include <yyjson.h>
 
 #include "control/node.h"
@@ -16,6 +17,20 @@ void rn_admin_answer(struct rn_admin_client *c, char *json, size_t len);
 /* The same for a document that is not written as text yet. Frees doc. */
 void rn_admin_answer_doc(struct rn_admin_client *c, yyjson_mut_doc *doc);
 void rn_admin_error(struct rn_admin_client *c, const char *why);
+
+/* A number of the request, or `otherwise` if it has none. */
+uint32_t rn_admin_number(yyjson_val *request, const char *key, uint32_t otherwise);
+
+/* Sends a copy of bytes[0..len), and wipes the copy afterwards. The connection stays open without a
+ * time limit, until rn_admin_stream_end sends the last line as rn_admin_answer_doc does. */
+void rn_admin_stream(struct rn_admin_client *c, const void *bytes, size_t len);
+void rn_admin_stream_end(struct rn_admin_client *c, yyjson_mut_doc *doc);
+/* Bytes that wait in our memory until the client reads. */
+size_t rn_admin_backlog(struct rn_admin_client *c);
+/* The one timer for captures, which outlives the client. Its data is the node. */
+uv_timer_t *rn_admin_capture_timer(struct rn_admin_client *c);
+/* admin_capture.c */
+void rn_admin_capture(struct rn_admin_client *c, yyjson_val *request);
 
 struct rn_admin_request {
   const char *name;

@@ -48,6 +48,8 @@ static int attach_rings(struct rn_node *n) {
   for (uint32_t i = 0; i < n->topo.lcore_count; i++) {
     struct rn_node_lcore *l = &n->lcores[i];
     int err = rn_topo_control_rings(&n->view, i, &l->from, &l->to);
+    if (err == RN_OK)
+      err = rn_topo_capture_rx(&n->view, i, &l->capture);
     if (err != RN_OK)
       return err;
     l->ready = false;
@@ -296,6 +298,7 @@ static void on_ready(struct rn_node *n, uint32_t idx, const struct rn_msg_ready 
   n->lcores[idx].mtu = m->mtu;
   n->lcores[idx].addr = m->addr;
   n->lcores[idx].settings = m->settings;
+  rn_capture_on_ready(n, idx);
   if (n->state != RN_NODE_STARTING)
     return;
   for (uint32_t i = 0; i < n->topo.lcore_count; i++) {
@@ -479,6 +482,7 @@ int rn_node_on_parent(struct rn_node *n, const struct rn_parent_msg *m) {
     rn_node_drain(n); /* its last messages */
     set_state(n, RN_NODE_NONE);
     rn_inspect_lost(n->inspect);
+    rn_capture_lost(n);
     rn_apps_lost(n->apps);
     rn_node_take_channel(n, -1);
     release_region(n);

@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "control/capture.h"
 #include "control/config.h"
 #include "control/conn_ends.h"
 #include "control/drain.h"
@@ -36,6 +37,7 @@ enum rn_node_state { RN_NODE_NONE, RN_NODE_STARTING, RN_NODE_SERVING, RN_NODE_ST
 struct rn_node_lcore {
   struct rn_ring_rx from;
   struct rn_ring_tx to;
+  struct rn_ring_rx capture;
   int bell_fd;
   bool ready;
   uint32_t keys_owed;          /* answers to KEYS that are still to come, for rn_rotation.step */
@@ -91,6 +93,7 @@ struct rn_node {
   /* Workers of all routes: rn_registry_stats.chosen. Set by control/directory.c. */
   uint32_t healthy_workers;
   struct rn_conn_ends conn_ends;
+  struct rn_capture capture;
   struct rn_inspect *inspect;   /* NULL: before rn_admin_new */
   struct rn_membership *gossip; /* NULL: without cluster.enabled */
   struct rn_apps *apps;         /* NULL: not yet */

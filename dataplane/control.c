@@ -81,6 +81,7 @@ static void take_keys(struct rn_lcore *lc, const struct rn_msg *m) {
 
 static void hello(struct rn_lcore *lc) {
   rn_inspect_stop(lc);
+  rn_capturer_stop(&lc->capturer); /* before READY, at which control wipes the ring */
   rn_control_ready(lc);
   /* Repeats the signature requests that the previous control process took but did not answer. */
   rn_quic_sign_again(lc->quic, lc->now_ns);
@@ -105,6 +106,8 @@ static bool handle_own(struct rn_lcore *lc, const struct rn_msg *m) {
   case RN_MSG_QLOG:
     rn_inspect_qlog(lc, &m->qlog);
     return true;
+  case RN_MSG_CAPTURE:
+    return rn_capturer_take(&lc->capturer, &m->capture, lc->now_ns) == RN_OK;
   case RN_MSG_KEYS:
     take_keys(lc, m);
     return true;

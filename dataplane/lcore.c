@@ -88,6 +88,7 @@ static void tidy(struct rn_lcore *lc) {
   rn_turns_tidy(&lc->turns, lc->now_ns);
   rn_quic_set_wall(lc->quic, lc->now_ns, rn_sys_wall_ns());
   rn_link_tidy(lc->link, lc->now_ns);
+  rn_capturer_tidy(&lc->capturer, lc->now_ns);
   say_state(lc, state);
   give_back_memory(lc);
   if (lc->kernel.fd >= 0 && rn_kernel_changed(&lc->kernel))

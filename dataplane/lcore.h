@@ -8,6 +8,7 @@
  *   control.c  messages from control; control_ring.h has those to control
  *   module.h   services on top of the endpoint and the RPC server
  *   inspect.c  answers control's questions about connections
+ *   capture.c  copies frames for rpcnetctl capture
  *   settings.c configuration and certificates, which may change while the lcore serves
  *   stack.c    stacks for handshakes
  *   setup.c    memory and objects of an lcore, from the description of the node
@@ -23,6 +24,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/capture.h"
 #include "dataplane/control_ring.h"
 #include "dataplane/gather.h"
 #include "dataplane/idle.h"
@@ -87,6 +89,7 @@ struct rn_lcore {
   uint64_t close_by_ns;
   _Atomic bool *stop;          /* SIGTERM */
   struct rn_lcore_stats stats; /* port and net are written in place, the rest in housekeeping */
+  struct rn_capturer capturer;
 };
 
 /* What lcores have in common. */

@@ -228,6 +228,8 @@ int rn_lcore_setup(struct rn_lcore *lc, const struct rn_lcore_shared *shared, ui
     return RN_ERR_SYS;
   memcpy(lc->topo, &view->topo, sizeof(*lc->topo));
   int err = rn_topo_lcore_rings(view, idx, &lc->control.tx, &lc->control.rx);
+  if (err == RN_OK)
+    err = rn_topo_capture_tx(view, idx, &lc->capturer.ring);
   if (err != RN_OK) {
     snprintf(why, why_bytes, "the rings to control are damaged");
     return err;
@@ -247,5 +249,8 @@ int rn_lcore_setup(struct rn_lcore *lc, const struct rn_lcore_shared *shared, ui
     err = make_modules(lc, shared, why, why_bytes);
   if (err == RN_OK)
     limit_methods(lc);
+  lc->capturer.link = lc->link;
+  lc->capturer.quic = lc->quic;
+  lc->capturer.stats = &lc->stats.lcore;
   return err;
 }

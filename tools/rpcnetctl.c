@@ -169,6 +169,7 @@ int main(int argc, char **argv) {
     .count = UINT32_MAX,
     .lcore = UINT32_MAX,
     .seconds = UINT32_MAX,
+    .snaplen = UINT32_MAX,
     .watch = UINT32_MAX,
   };
   rn_ctl_parse(argc, argv, &args);

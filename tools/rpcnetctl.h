@@ -4,6 +4,7 @@
  *   rpcnetctl_apps.c      the command about applications
  *   rpcnetctl_block.c     the command about the block list
  *   rpcnetctl_call.c      the command that calls a method
+ *   rpcnetctl_capture.c   the command that writes frames to a file
  *   rpcnetctl_cluster.c   the commands about the cluster
  *   rpcnetctl_commands.c  the tables of lib/schema/commands.def
  *   rpcnetctl_line.c      reads the command line
@@ -72,6 +73,12 @@ yyjson_doc *rn_ctl_ask(const char *socket_path, const char *request);
 /* The same for an answer that has text after its line. The text is copied to out as it arrives.
  * timeout_s: how long the node may be silent. 0, or -1 with the reason printed. */
 int rn_ctl_copy(const char *socket_path, const char *request, uint32_t timeout_s, FILE *out);
+
+/* Sends the request, and reads only the first line of the answer. If its "ok" is true, returns the
+ * connection, which the caller must close. Else -1 with the reason printed. */
+int rn_ctl_open(const char *socket_path, const char *request);
+/* Reads one line of an answer. Returns as rn_ctl_ask does. */
+yyjson_doc *rn_ctl_answer(const char *socket_path, const char *line, size_t len);
 
 /* For requests that print nothing when they succeed. */
 void rn_ctl_print_nothing(FILE *out, yyjson_val *result);

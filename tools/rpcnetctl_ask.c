@@ -96,8 +96,7 @@ static void mask_texts(yyjson_doc *doc) {
   }
 }
 
-/* Parses and checks the answer in a line. NULL with the error printed. */
-static yyjson_doc *parse(const char *path, const char *line, size_t len) {
+yyjson_doc *rn_ctl_answer(const char *path, const char *line, size_t len) {
   yyjson_doc *doc = yyjson_read(line, len, 0);
   yyjson_val *root = yyjson_doc_get_root(doc);
   mask_texts(doc);
@@ -122,7 +121,7 @@ yyjson_doc *rn_ctl_ask(const char *path, const char *request) {
   while ((got = ctl_receive(fd, &t)) > 0)
     ;
   if (got == 0 && t.len > 0)
-    doc = parse(path, t.bytes, t.len);
+    doc = rn_ctl_answer(path, t.bytes, t.len);
   else
     rn_ctl_fail(path, why_none(got));
   close(fd);
@@ -130,30 +129,44 @@ yyjson_doc *rn_ctl_ask(const char *path, const char *request) {
   return doc;
 }
 
+/* timeout_s: how long the node may be silent, now and later. */
+static int ctl_open(const char *path, const char *request, uint32_t timeout_s) {
+  char line[RN_CTL_REQUEST_BYTES];
+  size_t len = 0;
+  ssize_t got = 0;
+  const int fd = ctl_begin(path, request, timeout_s);
+  if (fd < 0)
+    return -1;
+  /* Byte by byte, so that the rest stays in the socket. */
+  while (len < sizeof(line) && (got = recv(fd, line + len, 1, 0)) > 0 && line[len] != '\n')
+    len++;
+  if (got <= 0)
+    rn_ctl_fail(path, why_none(got));
+  yyjson_doc *doc = got > 0 ? rn_ctl_answer(path, line, len) : NULL;
+  if (doc == NULL) {
+    close(fd);
+    return -1;
+  }
+  yyjson_doc_free(doc);
+  return fd;
+}
+
+int rn_ctl_open(const char *path, const char *request) {
+  return ctl_open(path, request, RN_CTL_TIMEOUT_S);
+}
+
 int rn_ctl_copy(const char *path, const char *request, uint32_t timeout_s, FILE *out) {
   struct text t = { 0 };
   int status = -1;
-  const char *end = NULL;
-  ssize_t got = 0;
-  int fd = ctl_begin(path, request, timeout_s);
+  ssize_t got;
+  const int fd = ctl_open(path, request, timeout_s);
   if (fd < 0)
     return -1;
-  while (end == NULL && (got = ctl_receive(fd, &t)) > 0)
-    end = memchr(t.bytes, '\n', t.len);
-  if (end == NULL) {
-    rn_ctl_fail(path, why_none(got));
-    goto out;
-  }
-  yyjson_doc *doc = parse(path, t.bytes, (size_t)(end - t.bytes));
-  if (doc == NULL)
-    goto out;
-  yyjson_doc_free(doc);
-  size_t from = (size_t)(end + 1 - t.bytes);
-  do {
-    if (fwrite(t.bytes + from, 1, t.len - from, out) != t.len - from || fflush(out) != 0)
+  while ((got = ctl_receive(fd, &t)) > 0) {
+    if (fwrite(t.bytes, 1, t.len, out) != t.len || fflush(out) != 0)
       goto out; /* the reader of out is gone */
-    t.len = from = 0;
-  } while ((got = ctl_receive(fd, &t)) > 0);
+    t.len = 0;
+  }
   status = got == 0 ? 0 : rn_ctl_fail(path, why_none(got));
 out:
   close(fd);

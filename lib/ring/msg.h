@@ -29,6 +29,13 @@ enum rn_msg_qlog_what {
   RN_MSG_QLOG_NEXT, /* the next connection of the given client, from its first packet on */
 };
 
+/* rn_msg_capture.what */
+enum rn_msg_capture_what {
+  RN_MSG_CAPTURE_STOP,
+  RN_MSG_CAPTURE_FRAMES,  /* start */
+  RN_MSG_CAPTURE_SECRETS, /* start, with the secrets of new connections */
+};
+
 enum rn_msg_dir { RN_MSG_TO_CONTROL = 1, RN_MSG_TO_LCORE = 2 };
 
 #define RN_FIELD(type, name) type name;

@@ -30,11 +30,21 @@ size_t rn_ring_footprint(const struct rn_ring_size *size) {
          size->bytes_cap;
 }
 
+static bool can_format(const void *mem, const struct rn_ring_size *size) {
+  return size_ok(size) && (uintptr_t)mem % RN_RING_LINE == 0;
+}
+
 int rn_ring_format(void *mem, const struct rn_ring_size *size, uint32_t schema,
                    uint64_t generation) {
-  if (!size_ok(size) || (uintptr_t)mem % RN_RING_LINE != 0)
+  if (can_format(mem, size))
+    memset(mem, 0, rn_ring_footprint(size));
+  return rn_ring_format_zeroed(mem, size, schema, generation);
+}
+
+int rn_ring_format_zeroed(void *mem, const struct rn_ring_size *size, uint32_t schema,
+                          uint64_t generation) {
+  if (!can_format(mem, size))
     return RN_ERR_INVAL;
-  memset(mem, 0, rn_ring_footprint(size));
   struct rn_ring_hdr *hdr = mem;
   hdr->abi = RN_RING_ABI;
   hdr->slot_count = size->slot_count;

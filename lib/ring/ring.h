@@ -71,6 +71,11 @@ size_t rn_ring_footprint(const struct rn_ring_size *size);
 int rn_ring_format(void *mem, const struct rn_ring_size *size, uint32_t schema,
                    uint64_t generation);
 
+/* The same for memory that is all zero. It writes only the first bytes, so the other pages of a
+ * fresh mapping take no memory until the ring is used. */
+int rn_ring_format_zeroed(void *mem, const struct rn_ring_size *size, uint32_t schema,
+                          uint64_t generation);
+
 /* Attaches one end to a ring of this size and schema. After the process of an end died, a new one
  * may attach: a producer goes on after the last message that was published, a consumer with the
  * first message that was not given back (it may see that message twice). RN_OK, or RN_ERR_CORRUPT

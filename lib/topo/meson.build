@@ -9,7 +9,7 @@ endforeach
 topo_layout = custom_target('topo_layout',
   input: files('blocks.h', 'region.h', 'settings.h', 'stats.h', 'topo.h', 'trace.h', 'turns.h', '../ring/ring_layout.h', '../config/config.h', '../quic/cid.h', '../quic/quic.h', '../util/addr.h', '../util/log_level.h',
                '../wire/tags.h', '../schema/choices.def', '../schema/config.def', '../schema/drivers.def', '../schema/strategies.def',
-               '../util/tally.h', '../schema/messages.def', '../schema/metrics/hist.def', '../schema/metrics/groups.def', metrics),
+               'capture.h', '../quic/inspect.h', '../util/tally.h', '../schema/messages.def', '../schema/metrics/hist.def', '../schema/metrics/groups.def', metrics),
   output: 'topo_layout.h',
   command: [python, files('layout_hash.py'), '@OUTPUT@', '@INPUT@'])
 # The block list: the parser of frames links it alone.

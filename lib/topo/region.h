@@ -4,6 +4,7 @@
  *   topo_off       struct rn_topo: written by control before the data plane starts, read once by it
  *   blob_off       certificate chain, trust anchors (PEM; never a private key)
  *   per lcore      ring lcore -> control, ring control -> lcore, statistics page
+ *   per lcore      ring for captures (topo/capture.h)
  *
  * It is one memfd, sealed against shrinking and growing, and has no name in any file system. Each
  * start of the data plane gets a new region, so a data plane that died leaves nothing to repair. */

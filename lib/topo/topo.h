@@ -57,6 +57,7 @@ struct rn_topo_lcore {
   struct rn_topo_span to_control;
   struct rn_topo_span from_control;
   struct rn_topo_span stats;
+  struct rn_topo_span capture;
 };
 
 struct rn_topo {
@@ -125,6 +126,11 @@ int rn_topo_lcore_rings(const struct rn_topo_view *v, uint32_t idx, struct rn_ri
 /* Control's ends of the same. */
 int rn_topo_control_rings(const struct rn_topo_view *v, uint32_t idx, struct rn_ring_rx *from_lcore,
                           struct rn_ring_tx *to_lcore);
+
+/* The data plane's end and control's end of lcore idx's ring for captures. RN_OK or
+ * RN_ERR_CORRUPT. */
+int rn_topo_capture_tx(const struct rn_topo_view *v, uint32_t idx, struct rn_ring_tx *out);
+int rn_topo_capture_rx(const struct rn_topo_view *v, uint32_t idx, struct rn_ring_rx *out);
 
 /* lcore idx's statistics page. */
 struct rn_stats_page *rn_topo_stats(const struct rn_topo_view *v, uint32_t idx);

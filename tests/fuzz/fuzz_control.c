@@ -16,6 +16,8 @@
  *     12        a request for the connections or a log: 1 octet which, 1 octet argument; 13: an
  *               lcore answers: 1 octet type, 1 octet job (1: the last), 1 octet status, next or
  *               last, 1 octet n, n octets; 14: traces are read
+ *     15        a capture: 1 octet: begin, stop, forget, a turn, or a record of an lcore: 1 octet
+ *               type, 1 octet frame length, 1 octet n, n octets
  *
  * Checked: control takes at most as many messages at a time as a ring holds, and counts each. It
  * answers each request for a signature once, and each job once. Its answers to rpcnetctl are JSON,
@@ -33,6 +35,7 @@
 #include "control/admin.h"
 #include "control/config.h"
 #include "control/node.h"
+#include "control/pcapng.h"
 #include "control/status.h"
 #include "quic/inspect.h"
 #include "control/topo_of.h"
@@ -40,6 +43,7 @@
 #include "sys/event.h"
 #include "unit/control/pem_files.h"
 #include "tools/rpcnetctl.h"
+#include "topo/capture.h"
 #include "topo/settings.h"
 #include "util/err.h"
 
@@ -76,11 +80,14 @@ static void make_region(void) {
   CHECK(rn_topo_of_config(&cfg, &in, &topo) == RN_OK);
   region_bytes = rn_topo_place(&topo, &blobs);
   CHECK(region_bytes > 0);
-  region = calloc(1, region_bytes);
   void *mem = aligned_alloc(4096, region_bytes);
-  CHECK(region != NULL && mem != NULL);
+  CHECK(mem != NULL);
   memset(mem, 0, region_bytes);
   CHECK(rn_topo_build(mem, region_bytes, &topo, &blobs, 1, why, sizeof(why)) == RN_OK);
+  /* The rings for captures are too large to copy for each run: begin_node makes small ones. */
+  region_bytes = topo.lcores[0].capture.off;
+  region = malloc(region_bytes);
+  CHECK(region != NULL);
   memcpy(region, mem, region_bytes);
   free(mem);
 }
@@ -126,6 +133,8 @@ static uint8_t *copy_of_region(void) {
 struct lcore {
   struct rn_ring_tx tx;
   struct rn_ring_rx rx;
+  struct rn_ring_tx capture;
+  _Alignas(64) uint8_t capture_mem[8192];
 };
 
 static struct lcore lcores[LCORES];
@@ -153,6 +162,10 @@ static void begin_node(uint8_t *mem) {
     node.lcores[i].bell_fd = bells[1 + i];
     CHECK(rn_topo_lcore_rings(&node.view, i, &lcores[i].tx, &lcores[i].rx) == RN_OK);
     CHECK(rn_topo_control_rings(&node.view, i, &node.lcores[i].from, &node.lcores[i].to) == RN_OK);
+    const struct rn_ring_size small = { .slot_count = 16, .bytes_cap = 1024 };
+    CHECK(rn_ring_format(lcores[i].capture_mem, &small, 1, 1) == RN_OK);
+    CHECK(rn_ring_tx_attach(&lcores[i].capture, lcores[i].capture_mem, &small, 1) == RN_OK);
+    CHECK(rn_ring_rx_attach(&node.lcores[i].capture, lcores[i].capture_mem, &small, 1) == RN_OK);
   }
 }
 
@@ -257,6 +270,7 @@ static void turn(unsigned int times) {
 /* One client sends a request, and gets one line of JSON or nothing. It gets nothing if the answer
  * needs the lcores, and the client leaves before they have answered. */
 static void ask(struct fuzz_in *in, bool in_pieces) {
+  const uint32_t capture_job = node.capture.job;
   static char got[1 << 20];
   size_t n, len = 0;
   const uint64_t before = node.stats.admin_requests + node.stats.admin_refused;
@@ -280,7 +294,7 @@ static void ask(struct fuzz_in *in, bool in_pieces) {
   close(fd);
   turn(3);
   CHECK(node.stats.admin_requests + node.stats.admin_refused > before);
-  if (len == 0)
+  if (len == 0 || node.capture.job != capture_job) /* more than a line follows a capture's start */
     return;
   yyjson_doc *doc = yyjson_read(got, len, 0);
   CHECK(doc != NULL && memchr(p, '\n', n) != NULL && memchr(got, '\n', len) == got + len - 1);
@@ -381,6 +395,60 @@ static void read_traces(struct fuzz_in *in) {
   free(text);
 }
 
+/* ---- captures ---- */
+
+static void on_blocks(void *arg, const void *blocks, size_t len) {
+  uint32_t head[2]; /* type and length */
+  (void)arg;
+  for (size_t at = 0; at < len; at += head[1]) {
+    memcpy(head, (const uint8_t *)blocks + at, sizeof(head));
+    CHECK(head[1] >= 12 && head[1] % 4 == 0 && head[1] <= len - at);
+    CHECK(head[0] != RN_PCAPNG_SECRETS || node.capture.request.secrets);
+  }
+}
+
+static size_t no_backlog(void *arg) {
+  (void)arg;
+  return 0;
+}
+
+static void on_captured(void *arg, const struct rn_capture_result *r) {
+  (void)arg;
+  CHECK(r->frames <= node.capture.request.count);
+}
+
+static void write_record(struct lcore *l, struct fuzz_in *in) {
+  const uint8_t type = fuzz_u8(in);
+  const struct rn_capture_head head = { .job = node.capture.job, .frame_bytes = fuzz_u8(in) };
+  size_t n;
+  const uint8_t *p = fuzz_bytes(in, fuzz_u8(in), &n);
+  const struct rn_ring_part parts[] = { { &head, type & 0x80 ? 0 : sizeof(head) },
+                                        { p, (uint32_t)n } };
+  (void)rn_ring_push(&l->capture, type % 8, parts, 2);
+}
+
+static void step_capture(struct lcore *l, struct fuzz_in *in) {
+  const struct rn_capture_client client = { on_blocks, no_backlog, on_captured, &node };
+  const uint8_t how = fuzz_u8(in), arg = how >> 3;
+  const struct rn_capture_request request = {
+    .seconds = 1, .count = 1u + arg, .snap_bytes = 200, .secrets = arg & 1
+  };
+  const enum rn_node_state state = node.state;
+  hush(true);
+  if (how % 8 == 0) {
+    node.state = RN_NODE_SERVING;
+    (void)rn_capture_begin(&node, &request, &client, 0);
+    node.state = state;
+  } else if (how % 8 == 1) {
+    (arg & 1 ? rn_capture_stop : rn_capture_forget)(&node, &node);
+  } else if (how % 8 <= 3) {
+    (void)rn_capture_turn(&node, arg * UINT64_C(100000000));
+  } else {
+    write_record(l, in);
+  }
+  hush(false);
+}
+
 static void step(struct fuzz_in *in) {
   uint8_t how = fuzz_u8(in);
   uint32_t idx = how >> 4 & 1;
@@ -427,6 +495,7 @@ static void step(struct fuzz_in *in) {
     read_traces(in);
     break;
   default:
+    step_capture(&lcores[idx], in);
     break;
   }
 }
@@ -441,6 +510,9 @@ static void run(struct fuzz_in *in) {
     step(in);
   drain();
   rn_inspect_lost(node.inspect);
+  hush(true);
+  rn_capture_lost(&node);
+  hush(false);
   CHECK(jobs_open == 0);
   while (recv(channel[1], byte, sizeof(byte), MSG_DONTWAIT) > 0)
     ;

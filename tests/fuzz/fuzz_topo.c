@@ -19,6 +19,7 @@ static_assert(sizeof(struct rn_region_hdr) + sizeof(struct rn_topo) <= 1 << 24,
 
 static uint8_t *region, *mem; /* the valid region, and the copy that is changed */
 static size_t region_bytes;
+static size_t used_bytes; /* without the large rings for captures, which nothing here reads */
 
 static void make_region(void) {
   char why[256];
@@ -27,6 +28,7 @@ static void make_region(void) {
   topo.config.lcores.count = 2;
   region_bytes = rn_topo_place(&topo, &blobs);
   CHECK(region_bytes > 0);
+  used_bytes = topo.lcores[0].capture.off;
   region = aligned_alloc(4096, region_bytes);
   mem = aligned_alloc(4096, region_bytes);
   CHECK(region != NULL && mem != NULL);
@@ -108,10 +110,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len) {
   if (region == NULL)
     make_region();
   read_settings(in);
-  memcpy(mem, region, region_bytes);
+  memcpy(mem, region, used_bytes);
   memcpy(&hdr, mem, sizeof(hdr));
   while (fuzz_more(&in))
-    write_into(&in, mem, hdr.topo_off + sizeof(struct rn_topo), region_bytes);
+    write_into(&in, mem, hdr.topo_off + sizeof(struct rn_topo), used_bytes);
   memset(&v, 0x5a, sizeof(v));
   memset(&before, 0x5a, sizeof(before));
   int err = rn_topo_attach(mem, region_bytes, &v, why, sizeof(why));

@@ -13,7 +13,7 @@ foreach name : ['config', 'config_check', 'config_cluster', 'config_reload', 'co
        suite: 'unit', env: {'RN_SOURCE_ROOT': meson.project_source_root()})
 endforeach
 
-foreach name : ['conn_ends', 'node', 'reload', 'secrets', 'startup']
+foreach name : ['capture', 'conn_ends', 'node', 'reload', 'secrets', 'startup']
   test('control_' + name, executable('test_control_' + name, 'test_@0@.c'.format(name), include_directories: include_directories('../..'),
                         link_with: control_pem_files, dependencies: [control_dep, dep_cmocka]),
        suite: 'unit')
@@ -28,7 +28,7 @@ test('control_sandbox',
   executable('test_control_sandbox', 'test_sandbox.c', files('../../../control/sandbox.c'),
     include_directories: include_directories('../..'), dependencies: [sys_dep, dep_cmocka]),
   suite: 'unit')
-foreach name : ['apps', 'directory', 'http', 'inspect', 'membership', 'metrics', 'topo_of']
+foreach name : ['apps', 'directory', 'http', 'inspect', 'membership', 'metrics', 'pcapng', 'topo_of']
   test('control_' + name, executable('test_control_' + name, 'test_@0@.c'.format(name), include_directories: include_directories('../..'), c_args: version_arg,
                         dependencies: [control_dep, parent_dep, dep_cmocka]),
        suite: 'unit')

@@ -56,6 +56,12 @@ test('dataplane_stack',
     dependencies: [lcore_parts_dep, dep_cmocka]),
   suite: 'unit')
 
+test('dataplane_capture',
+  executable('test_dataplane_capture', 'test_capture.c', files('../../../dataplane/capture.c'),
+    include_directories: include_directories('../..'), link_with: dataplane_frames,
+    dependencies: [topo_dep, dep_net, sys_dep, dep_cmocka]),
+  suite: 'unit')
+
 test('dataplane_inspect',
   executable('test_dataplane_inspect', 'test_inspect.c', files('../../../dataplane/inspect.c'),
     include_directories: inc, dependencies: [harness_dep, lcore_parts_dep, serve_dep]),

@@ -74,6 +74,8 @@ class Node(threading.Thread):
                 refusal, result = {"ok": False, "error": "again"}, {"ok": True, "result": self.result}
                 answer = refusal if again else result
                 stream.write(json.dumps(answer) + "\n")
+                if request == "capture":  # no blocks, their end, the result
+                    stream.write("\0" * 8 + json.dumps(answer) + "\n")
 
 
 class CommandLine(unittest.TestCase):
