@@ -94,17 +94,21 @@ static void list(struct rn_admin_client *c, yyjson_val *request) {
   rn_admin_answer_doc(c, doc);
 }
 
-/* Answers an add or del request with the result err. text: the prefix as the client wrote it. */
-static void answer_change(struct rn_admin_client *c, int err, const char *text) {
+/* Answers an add or del request with the result err. text: prefix p as the client wrote it. */
+static void answer_change(struct rn_admin_client *c, int err, const struct rn_config_prefix *p,
+                          const char *text) {
+  const struct rn_node *n = rn_admin_node(c);
   char why[2 * TEXT_MAX];
   yyjson_mut_val *r;
   if (err == RN_OK) {
+    if (n->xdp_blocks != NULL)
+      rn_blocks_mirror(n->blocks, p, n->xdp_blocks);
     rn_admin_answer_doc(c, rn_status_answer(&r));
     return;
   }
   if (err == RN_ERR_LIMIT)
     snprintf(why, sizeof(why), "%.200s is not blocked: the list is full, with %u prefixes", text,
-             rn_admin_node(c)->blocks->count);
+             n->blocks->count);
   else
     snprintf(why, sizeof(why), "%.200s is %s", text,
              err == RN_ERR_EXIST ? "in the list already" : "not in the list");
@@ -123,11 +127,11 @@ static void change(struct rn_admin_client *c, yyjson_val *request, bool add) {
     snprintf(why, sizeof(why), "%.200s has host bits set: write %s", text,
              rn_config_value_text(&prefix_key, &trimmed, right));
   } else if (!add) {
-    answer_change(c, rn_blocks_remove(n->blocks, &p), text);
+    answer_change(c, rn_blocks_remove(n->blocks, &p), &p, text);
     return;
   } else if (yyjson_get_bool(yyjson_obj_get(request, "force")) ||
              !is_refused(n, &p, yyjson_obj_get(request, "spare"), why, sizeof(why))) {
-    answer_change(c, rn_blocks_add(n->blocks, &p), text);
+    answer_change(c, rn_blocks_add(n->blocks, &p), &p, text);
     return;
   }
   rn_admin_error(c, why);

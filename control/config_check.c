@@ -165,12 +165,14 @@ static void check_gateway(struct rn_config_load *l, const struct rn_addr *gatewa
         "on no link of port.addresses: it could never be reached");
 }
 
-/* The driver that uses this key to find its device. NULL: no driver does. */
-static const char *owner_of(enum rn_config_key_id key) {
+/* Writes the drivers that use this key to find their device, as in "nic or dpdk". Returns out. */
+static const char *owners_of(enum rn_config_key_id key, char out[64]) {
+  out[0] = 0;
   for (uint32_t d = 0; d < RN_CONFIG_DRIVER_COUNT; d++)
     if (rn_config_driver_key((enum rn_config_driver)d) == key)
-      return rn_config_choice_word(RN_CONFIG_SET_DRIVER, d);
-  return NULL;
+      snprintf(out + strlen(out), 64 - strlen(out), "%s%s", out[0] != 0 ? " or " : "",
+               rn_config_choice_word(RN_CONFIG_SET_DRIVER, d));
+  return out;
 }
 
 /* Checks key id, which only one driver uses. That driver finds its device by the key `names`, which
@@ -180,10 +182,10 @@ static void check_driver_key(struct rn_config_load *l, enum rn_config_key_id id,
   const enum rn_config_driver driver = l->cfg.port.driver;
   const enum rn_config_key_id own = rn_config_driver_key(driver);
   const char *word = rn_config_choice_word(RN_CONFIG_SET_DRIVER, driver);
-  char text[160], path[64];
+  char text[200], path[64], owners[64];
   snprintf(text, sizeof(text), "required by port.driver %s and not given", word);
   clash(l, own == id && !set, id, RN_CONFIG_port_driver, text);
-  snprintf(text, sizeof(text), "a key of port.driver %s; %s has %s", owner_of(names), word,
+  snprintf(text, sizeof(text), "a key of port.driver %s; %s has %s", owners_of(names, owners), word,
            own != RN_CONFIG_KEY_COUNT ? key_path(own, path) : "no such key");
   clash(l, own != names && set, id, RN_CONFIG_port_driver, text);
 }
@@ -194,6 +196,7 @@ static void check_driver(struct rn_config_load *l) {
   const struct rn_config_port *p = &l->cfg.port;
   const char *driver = rn_config_choice_word(RN_CONFIG_SET_DRIVER, p->driver);
   const bool interface = rn_config_driver_has_interface(p->driver);
+  const bool nic = p->driver == RN_CONFIG_DRIVER_nic, xdp = p->driver == RN_CONFIG_DRIVER_af_xdp;
   char text[160];
   check_driver_key(l, RN_CONFIG_port_interface, RN_CONFIG_port_interface, p->interface[0] != 0);
   check_driver_key(l, RN_CONFIG_port_socket, RN_CONFIG_port_socket, p->socket[0] != 0);
@@ -202,12 +205,18 @@ static void check_driver(struct rn_config_load *l) {
   check_driver_key(l, RN_CONFIG_port_device, RN_CONFIG_port_device, p->device[0] != 0);
   snprintf(text, sizeof(text), "port.driver %s has no kernel to share with; allowed: owned",
            driver);
-  clash(l, !interface && p->mode == RN_CONFIG_MODE_SHARED, RN_CONFIG_port_mode,
+  clash(l, !interface && !nic && p->mode == RN_CONFIG_MODE_SHARED, RN_CONFIG_port_mode,
         RN_CONFIG_port_driver, text);
   snprintf(text, sizeof(text), "port.driver %s has no interface to attach to; allowed: auto, off",
            driver);
   clash(l, !interface && p->bpf == RN_CONFIG_BPF_REQUIRED, RN_CONFIG_port_bpf,
         RN_CONFIG_port_driver, text);
+  clash(l, xdp && p->bpf == RN_CONFIG_BPF_OFF, RN_CONFIG_port_bpf, RN_CONFIG_port_driver,
+        "port.driver af_xdp gets its frames from the XDP program; allowed: auto, required");
+  clash(l, !xdp && p->xdp != RN_CONFIG_XDP_AUTO, RN_CONFIG_port_xdp, RN_CONFIG_port_driver,
+        "a key of port.driver af_xdp");
+  clash(l, rn_config_port_is_card(p) && !l->cfg.memory.hugepages, RN_CONFIG_memory_hugepages,
+        RN_CONFIG_port_driver, "port.driver nic needs memory.hugepages: true");
   clash(l, p->socket[0] != 0 && p->socket[0] != '/', RN_CONFIG_port_socket, RN_CONFIG_port_socket,
         "has to begin with /");
   clash(l, strpbrk(p->socket, ",[]") != NULL, RN_CONFIG_port_socket, RN_CONFIG_port_socket,

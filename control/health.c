@@ -17,6 +17,12 @@ bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_b
     snprintf(why, why_bytes, "the port waits for its peer at %s", n->cfg->port.socket);
     return false;
   }
+  if (n->state == RN_NODE_SERVING && n->cfg->port.driver == RN_CONFIG_DRIVER_nic &&
+      n->lcores[0].stats.port.state == RN_PORT_DOWN) {
+    /* Probes come over another interface, so they would not notice. */
+    snprintf(why, why_bytes, "the link of %s is down", n->cfg->port.device);
+    return false;
+  }
   if (n->state != RN_NODE_SERVING) {
     snprintf(why, why_bytes, "the data plane %s", states[n->state]);
     return false;

@@ -224,6 +224,9 @@ static int open_blocks(void) {
   key[0] |= 1;
   node.blocks = map;
   rn_blocks_open(node.blocks, key);
+  node.xdp_blocks = startup.xdp_blocks;
+  if (node.xdp_blocks != NULL) /* the previous control process may have died within a change */
+    rn_blocks_mirror(node.blocks, NULL, node.xdp_blocks);
   return RN_OK;
 }
 

@@ -2,7 +2,7 @@ subdir('bpf')
 
 # The configuration, for the processes, their tests and the generator of its documents.
 config_lib = static_library('rn_config',
-  'app_names.c', 'config.c', 'config_check.c', 'config_diff.c', 'config_errors.c', 'config_read.c', 'config_scan.c', 'config_value.c', 'users.c',
+  'app_names.c', 'config.c', 'config_check.c', 'config_diff.c', 'config_errors.c', 'config_read.c', 'config_scan.c', 'config_value.c', 'paths.c', 'users.c',
   include_directories: inc, dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep])
 config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
   dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep])
@@ -20,12 +20,14 @@ version_arg = '-DRN_VERSION="@0@"'.format(meson.project_version())
 secret_file_lib = static_library('rn_secret_file', 'file_put.c', 'secret_file.c', include_directories: inc, dependencies: util_dep)
 secret_file_dep = declare_dependency(link_with: secret_file_lib, include_directories: inc, dependencies: util_dep)
 
+subdir('host')
+
 # rpcnetd: no cryptography, no event library, nothing that reads from the network.
 parent_lib = static_library('rn_parent',
-  'cert_files.c', 'child.c', 'http_listen.c', 'parent.c', 'parent_config.c', 'parent_req.c', 'paths.c', 'port_attach.c', 'udp_guard.c',
-  include_directories: inc, dependencies: [bpf_dep, config_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
+  'cert_files.c', 'child.c', 'http_listen.c', 'parent.c', 'parent_config.c', 'parent_req.c', 'port_attach.c', 'udp_guard.c',
+  include_directories: inc, dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
 parent_dep = declare_dependency(link_with: parent_lib, include_directories: inc,
-  dependencies: [bpf_dep, config_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
+  dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
 rpcnetd = executable('rpcnetd', 'rpcnetd.c', c_args: version_arg, dependencies: parent_dep, install: true)
 
 control_deps = [attach_dep, blocks_dep, cluster_dep, config_dep, control_keys_dep, secret_file_dep, ring_dep, sys_dep, topo_dep, quic_dep, util_dep, dep_microhttpd, dep_uv, dep_yyjson, dep_crypto]

@@ -69,6 +69,7 @@ struct rn_node {
   uint8_t epoch_base;
   bool privileged;
   bool bpf_attached;
+  struct rn_block_table *xdp_blocks; /* as in struct rn_startup */
   int channel;
 
   enum rn_node_state state;

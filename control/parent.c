@@ -136,35 +136,56 @@ struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, bool root) {
   return m;
 }
 
-/* Starts the data plane with the descriptors of START and, after them, its end of a new channel and
- * the block list. p->dp_apps is the other end of that channel. Each data plane has its own channel,
- * so that messages that were on their way to the previous one are gone. */
+/* Starts the data plane with the descriptors of START and, after them, its end of a new channel,
+ * the block list and the XDP program's maps. p->dp_apps is the other end of that channel. Each data
+ * plane has its own channel, so that messages that were on their way to the previous one are
+ * gone. */
 static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *pid, int *pidfd) {
-  int fds[4 + RN_TOPO_LCORES_MAX], pair[2];
+  int fds[6 + RN_TOPO_LCORES_MAX], pair[2];
   if (rn_sys_channel(pair) != RN_OK)
     return RN_ERR_SYS;
   memcpy(fds, p->dp_fds, p->dp_fd_count * sizeof(int));
   fds[p->dp_fd_count] = pair[0];
   fds[p->dp_fd_count + 1] = p->blocks_reader_fd;
+  fds[p->dp_fd_count + 2] = p->port.grant.page_fd;
+  fds[p->dp_fd_count + 3] = p->port.grant.sockets_fd;
   s->fds = fds;
-  s->fd_count = p->dp_fd_count + 2;
+  s->fd_count = p->dp_fd_count + (p->port.grant.has_xdp ? 4 : 2);
   int err = rn_sys_spawn(s, pid, pidfd);
   close(pair[0]);
   p->dp_apps = pair[1];
   return err;
 }
 
+#define GRANT_WORDS 7
+
+/* Writes the options by which the data plane gets the grant. */
+static void grant_words(const struct rn_port_grant *g, const char *out[GRANT_WORDS]) {
+  *out++ = "--pci";
+  *out++ = g->pci;
+  *out++ = "--interface";
+  *out++ = g->interface;
+  if (g->no_iommu)
+    *out++ = "--no-iommu";
+  if (g->has_xdp)
+    *out++ = "--xdp";
+  if (g->zero_copy)
+    *out = "--zero-copy";
+}
+
 int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
   char mandate[RN_MANDATE_TEXT_BYTES];
   struct rn_mandate m = rn_parent_mandate(&p->cfg, geteuid() == 0);
-  m.udp_ports &= ~p->port.ports_taken;
+  m.udp_ports &= p->port.udp_ports;
   rn_mandate_text(&m, mandate);
-  char *argv[] = { (char *)(uintptr_t)"rpcnet-dataplane", (char *)(uintptr_t)"--mandate", mandate,
-                   NULL };
+  const char *argv[3 + GRANT_WORDS + 1] = { "rpcnet-dataplane", "--mandate", mandate };
+  grant_words(&p->port.grant, argv + 3);
   /* The data plane opens its port with our privileges, and then gives them up itself (its
    * sandbox.c). The mandate says that it must, and which port. This is not left to the description,
    * because control writes that. */
-  struct rn_sys_spawn s = { .path = p->dataplane_path, .argv = argv, .keep_caps = true };
+  struct rn_sys_spawn s = { .path = p->dataplane_path,
+                            .argv = (char *const *)(uintptr_t)argv,
+                            .keep_caps = true };
   pid_t pid;
   int pidfd;
   p->start_wanted = false;

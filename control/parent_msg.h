@@ -8,7 +8,7 @@
  *   rpcnetd                          rpcnet-control
  *   HELLO (what runs already)  --->
  *                              <---  OPEN file            -> REPLY with a descriptor
- *                              <---  ATTACH port          -> REPLY (BPF program, UDP guard)
+ *                              <---  ATTACH port          -> REPLY with the XDP block list
  *                              <---  START + descriptors  -> REPLY with a descriptor, once started
  *                              <---  READY                (every lcore serves)
  *   ENDED (the data plane)     --->  control builds the next region: START
@@ -66,8 +66,9 @@ enum rn_parent_type {
    * the descriptor of the REPLY to that START. seed and starts are set too. */
   RN_PARENT_HELLO,
   /* Answers the request whose type is arg. status is the result; text explains an error. One
-   * descriptor for OPEN: the file. One for START: control's end of that data plane's channel for
-   * regions of applications (attach/map.h). */
+   * descriptor for OPEN: the file. One for ATTACH, if `attached`: the XDP program's copy of the
+   * block list. One for START: control's end of that data plane's channel for regions of
+   * applications (attach/map.h). */
   RN_PARENT_REPLY,
   RN_PARENT_ENDED,    /* status: as waitpid gives it; pid; starts */
   RN_PARENT_SHUTDOWN, /* within_ms */

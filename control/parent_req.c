@@ -138,16 +138,12 @@ static void do_open(struct rn_parent *p, const struct rn_parent_msg *m) {
 }
 
 static void do_attach(struct rn_parent *p, const struct rn_parent_msg *m) {
-  struct rn_parent_msg r = reply_to(m, RN_ERR_REFUSED);
-  if (m->arg == 0) {
-    r.status = rn_port_attach(&p->port, &p->cfg.port, r.text, sizeof(r.text));
-    r.attached = p->port.bpf_attached;
-    if (r.status == RN_OK)
-      snprintf(r.text, sizeof(r.text), "%s", p->port.note);
-  } else {
+  struct rn_parent_msg r = reply_to(m, m->arg == 0 ? RN_OK : RN_ERR_REFUSED);
+  if (m->arg == 0)
+    r.attached = p->port.grant.has_xdp;
+  else
     rn_warn("refused to attach to port %u: there is none", m->arg);
-  }
-  rn_parent_send(p, &r, NULL, 0);
+  rn_parent_send(p, &r, &p->port.bpf.blocks_fd, r.attached ? 1 : 0);
 }
 
 /* After an error the caller must close fds. */

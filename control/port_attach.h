@@ -1,28 +1,25 @@
-/* control/port_attach.h: the BPF programs and UDP sockets that rpcnetd keeps on the node's
- * interface as long as the node runs. */
+/* control/port_attach.h: prepares a port for its driver: checks the machine, and keeps the XDP
+ * program and the UDP guards on the interface. rpcnetd does this for a node, so that all of it
+ * outlives the data plane. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "control/config.h"
+#include "config/config.h"
+#include "control/bpf/loader.h"
+#include "topo/grant.h"
 
 #define RN_PORT_GUARDS_MAX 64u /* port.dial_ports */
 
-struct rn_bpf_links;
-
 struct rn_port_attach {
-  bool done;         /* attached, as far as the configuration asks */
-  bool bpf_attached; /* our programs sit on the interface */
-  struct rn_bpf_links *links;
+  struct rn_port_grant grant; /* its descriptors are those of bpf */
+  struct rn_bpf bpf;
   int guard_fds[RN_PORT_GUARDS_MAX][2]; /* of each port from port.listen_port on; -1: none */
-  uint64_t ports_taken;                 /* bit i: another program has port.listen_port + i */
-  /* Why there are no programs, or what they cannot do. Empty: all is well, or none are wanted. */
-  char note[256];
+  uint64_t udp_ports;                   /* bit i: port.listen_port + i is ours */
 };
 
 void rn_port_attach_init(struct rn_port_attach *a);
-/* Attaches once; later calls do nothing. RN_OK; RN_ERR_CONFIG or RN_ERR_SYS with why, when
- * something that is required is not possible. */
-int rn_port_attach(struct rn_port_attach *a, const struct rn_config_port *port, char *why,
-                   size_t why_bytes);
+/* Logs what is not as it should be. RN_OK; RN_ERR_CONFIG: the configuration asks for something that
+ * is not possible; RN_ERR_SYS: the machine is not ready. After an error nothing is attached. */
+int rn_port_attach(struct rn_port_attach *a, const struct rn_config *cfg);
 void rn_port_attach_release(struct rn_port_attach *a);

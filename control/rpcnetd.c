@@ -136,6 +136,14 @@ static int listen_local(struct rn_parent *p) {
   return err == RN_OK ? listen_at(p->apps_path, SOCK_SEQPACKET, p->cfg.apps.gid, &p->apps_fd) : err;
 }
 
+/* Only our own: a socket that we could not make may be another node's. */
+static void remove_sockets(const struct rn_parent *p) {
+  if (p->admin_fd >= 0)
+    (void)unlink(p->admin_path);
+  if (p->apps_fd >= 0)
+    (void)unlink(p->apps_path);
+}
+
 static int listen_http(struct rn_parent *p) {
   const struct rn_config_http *c = &p->cfg.http;
   if (!c->enabled || rn_http_listen(c->listen, &p->http_fd) == RN_OK)
@@ -185,7 +193,10 @@ static int prepare(struct rn_parent *p) {
     err = listen_local(p);
   if (err == RN_OK)
     err = listen_http(p);
-  return err == RN_OK ? make_secret(p) : err;
+  if (err == RN_OK)
+    err = make_secret(p);
+  /* After the sockets: they tell whether this node runs already. */
+  return err == RN_OK ? rn_port_attach(&p->port, &p->cfg) : err;
 }
 
 /* Executes rpcnet-control --check: some checks need the private key, which only control reads. */
@@ -231,12 +242,13 @@ int main(int argc, char **argv) {
     return EXIT_CONFIG;
   rn_log_set_level(p.cfg.node.log_level);
   int err = prepare(&p);
-  if (err != RN_OK)
+  if (err != RN_OK) {
+    remove_sockets(&p);
     return err == RN_ERR_CONFIG ? EXIT_CONFIG : EXIT_FAILURE;
+  }
   rn_info("node %s: starting", p.cfg.node.name);
   int status = rn_parent_run(&p);
-  (void)unlink(p.admin_path);
-  (void)unlink(p.apps_path);
+  remove_sockets(&p);
   rn_port_attach_release(&p.port);
   rn_parent_drop_fds(&p);
   rn_cert_files_close(&p.certs);

@@ -16,6 +16,8 @@
 #include "sys/channel.h"
 #include "sys/clock.h"
 #include "sys/log.h"
+#include "sys/memfd.h"
+#include "topo/block_table.h"
 #include "util/err.h"
 
 #define ANSWER_MS 10000 /* rpcnetd does nothing that takes long */
@@ -280,6 +282,11 @@ int rn_startup_attach(const struct rn_startup_source *src, struct rn_startup *s)
   struct rn_parent_msg reply;
   int fd;
   int err = startup_ask(src->channel, s, RN_PARENT_ATTACH, 0, &reply, &fd);
+  void *map = NULL;
+  if (err == RN_OK && fd >= 0 && rn_sys_map(fd, sizeof(*s->xdp_blocks), &map) != RN_OK) {
+    snprintf(reply.text, sizeof(reply.text), "the XDP program's block list: %s", strerror(errno));
+    err = RN_ERR_SYS;
+  }
   if (fd >= 0)
     close(fd);
   if (err != RN_OK) {
@@ -287,8 +294,7 @@ int rn_startup_attach(const struct rn_startup_source *src, struct rn_startup *s)
     return RN_ERR_CONFIG;
   }
   s->bpf_attached = reply.attached != 0;
-  if (reply.text[0] != '\0')
-    rn_warn("port: %s", reply.text);
+  s->xdp_blocks = map;
   return RN_OK;
 }
 

@@ -20,6 +20,7 @@ struct rn_startup {
   struct rn_secrets secrets;                   /* count 0: no file is configured */
   uint32_t app_users[RN_CONFIG_APP_RULES_MAX]; /* user IDs of the rules in apps.allow */
   bool bpf_attached;
+  struct rn_block_table *xdp_blocks; /* the XDP program's copy of the block list; NULL: none */
   /* Messages of rpcnetd that were not replies, in the order of arrival. ENDED, SHUTDOWN and RELOAD
    * occur at most once each. This control process has started no data plane yet, and only the first
    * RELOAD is kept. */
@@ -41,7 +42,7 @@ struct rn_startup_source {
 /* Blocks until it has everything. Logs each error. RN_OK, RN_ERR_CONFIG or RN_ERR_SYS. */
 int rn_startup_load(const struct rn_startup_source *src, struct rn_startup *out);
 
-/* Asks rpcnetd to attach to the port. The same errors. */
+/* Asks rpcnetd what it has attached to the port. The same errors. */
 int rn_startup_attach(const struct rn_startup_source *src, struct rn_startup *s);
 
 /* Waits for rpcnetd's first message. *fd_count: room in, received out. RN_OK or RN_ERR_SYS. */

@@ -57,7 +57,10 @@ static void publish(struct rn_lcore *lc) {
 /* Logs a change of the port's state. It is the same for all lcores, so only lcore 0 logs it. */
 static void say_state(const struct rn_lcore *lc, uint64_t before) {
   static const char *const texts[] = {
-    [RN_PORT_UP] = "is up", [RN_PORT_DOWN] = "is down", [RN_PORT_WAITING] = "waits for its peer"
+    [RN_PORT_UP] = "is up",
+    [RN_PORT_DOWN] = "is down",
+    [RN_PORT_WAITING] = "waits for its peer",
+    [RN_PORT_LOST] = "is lost",
   };
   const uint64_t state = lc->stats.port.state;
   char place[RN_CONFIG_PLACE_BYTES];
@@ -90,6 +93,9 @@ static void tidy(struct rn_lcore *lc) {
   rn_link_tidy(lc->link, lc->now_ns);
   rn_capturer_tidy(&lc->capturer, lc->now_ns);
   say_state(lc, state);
+  /* What was announced while the link was down has reached nobody. */
+  if (lc->idx == 0 && state == RN_PORT_DOWN && lc->stats.port.state == RN_PORT_UP)
+    rn_link_announce(lc->link, lc->now_ns);
   give_back_memory(lc);
   if (lc->kernel.fd >= 0 && rn_kernel_changed(&lc->kernel))
     rn_kernel_addrs(&lc->kernel, rn_link_if(lc->link));
@@ -359,9 +365,12 @@ static void record_turn(struct rn_lcore *lc, uint64_t took_ns) {
   lc->modules.last = NULL;
 }
 
+static bool is_lost(const struct rn_lcore *lc) { return lc->stats.port.state == RN_PORT_LOST; }
+
 static bool is_finished(const struct rn_lcore *lc) {
-  return lc->closing && ((!rn_quic_tx_pending(lc->quic) && !rn_link_waiting(lc->link)) ||
-                         lc->now_ns >= lc->close_by_ns);
+  return is_lost(lc) ||
+         (lc->closing && ((!rn_quic_tx_pending(lc->quic) && !rn_link_waiting(lc->link)) ||
+                          lc->now_ns >= lc->close_by_ns));
 }
 
 int rn_lcore_run(struct rn_lcore *lc) {
@@ -406,5 +415,5 @@ int rn_lcore_run(struct rn_lcore *lc) {
     }
   }
   publish(lc);
-  return RN_OK;
+  return is_lost(lc) ? RN_ERR_NOENT : RN_OK;
 }

@@ -142,8 +142,9 @@ void *rn_lcore_memory(size_t bytes);
 /* lcore.c: struct rn_quic_tls_config.step; ctx: the lcore. */
 void rn_lcore_handshake_step(void *ctx, bool begins);
 /* lcore.c: runs until CTL_SHUTDOWN or *stop, then closes every connection, flushes and returns.
- * Call on the lcore's own thread. RN_OK, or RN_ERR_CRYPTO if TLS cannot be set up on the thread.
- * After an error *stop is set: a node does not run without one of its lcores. */
+ * Call on the lcore's own thread. RN_OK; RN_ERR_NOENT: the port is lost, for all lcores;
+ * RN_ERR_CRYPTO: TLS cannot be set up on the thread. *stop is set then: a node does not run without
+ * one of its lcores. */
 int rn_lcore_run(struct rn_lcore *lc);
 
 /* sleep.c: from now on nanosleep() sleeps for the whole time asked for. Call after EAL has

@@ -27,10 +27,11 @@ static void on_sigterm(int sig) {
   atomic_store_explicit(&stop, true, memory_order_relaxed);
 }
 
-enum { OPT_MANDATE = 256 };
+enum { OPT_MANDATE = 256, OPT_PCI, OPT_INTERFACE, OPT_NO_IOMMU, OPT_XDP, OPT_ZERO_COPY };
 
 struct args {
   struct rn_mandate mandate;
+  struct rn_port_grant grant;
   bool given;
 };
 
@@ -41,6 +42,21 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     if (rn_mandate_parse(arg, &a->mandate) != RN_OK)
       argp_error(state, "--mandate %s: not UID:GID:SANDBOX:DRIVER:PORTS:PLACE", arg);
     a->given = true;
+    return 0;
+  case OPT_PCI:
+    snprintf(a->grant.pci, sizeof(a->grant.pci), "%s", arg);
+    return 0;
+  case OPT_INTERFACE:
+    snprintf(a->grant.interface, sizeof(a->grant.interface), "%s", arg);
+    return 0;
+  case OPT_NO_IOMMU:
+    a->grant.no_iommu = true;
+    return 0;
+  case OPT_XDP:
+    a->grant.has_xdp = true;
+    return 0;
+  case OPT_ZERO_COPY:
+    a->grant.zero_copy = true;
     return 0;
   case ARGP_KEY_END:
     if (!a->given)
@@ -82,10 +98,13 @@ static int map_blocks(const struct rn_topo *t, const struct rn_blocks **out) {
   return RN_OK;
 }
 
-static int start_eal(const struct rn_topo *t, char *why, size_t why_bytes) {
+static int start_eal(const struct rn_topo *t, const struct rn_port_grant *grant, char *why,
+                     size_t why_bytes) {
   struct rn_eal_config cfg = { .lcore_count = t->lcore_count,
                                .memory_mb = t->memory_mb,
-                               .hugepages = t->config.memory.hugepages };
+                               .hugepages = t->config.memory.hugepages,
+                               .nic = rn_config_port_is_card(&t->config.port),
+                               .no_iommu = grant->no_iommu };
   for (uint32_t i = 0; i < t->lcore_count; i++)
     cfg.cpus[i] = t->lcores[i].cpu;
   return rn_eal_init(&cfg, why, why_bytes);
@@ -100,18 +119,27 @@ static bool go_on_waiting(void *ctx) {
   return !atomic_load_explicit(&stop, memory_order_relaxed);
 }
 
-static int open_port(const struct rn_topo_view *view, struct rn_port **out, char *why,
-                     size_t why_bytes) {
+static int open_port(const struct rn_topo_view *view, const struct args *args, struct rn_port **out,
+                     char *why, size_t why_bytes) {
   const struct rn_topo *t = &view->topo;
   const struct rn_config_port *p = &t->config.port;
-  const struct rn_port_config cfg = { .profile = p,
-                                      .queues = (uint16_t)t->lcore_count,
-                                      .rx_descs = (uint16_t)p->rx_descriptors,
-                                      .tx_descs = (uint16_t)p->tx_descriptors,
-                                      .mbufs = t->config.memory.packet_buffers,
-                                      .go_on = go_on_waiting,
-                                      .go_on_ctx = (void *)(uintptr_t)view };
-  return rn_port_open(&cfg, out, why, why_bytes);
+  struct rn_port_config cfg = { .profile = p,
+                                .grant = args->grant,
+                                .udp_ports = args->mandate.udp_ports,
+                                .queues = (uint16_t)t->lcore_count,
+                                .rx_descs = (uint16_t)p->rx_descriptors,
+                                .tx_descs = (uint16_t)p->tx_descriptors,
+                                .mbufs = t->config.memory.packet_buffers,
+                                .go_on = go_on_waiting,
+                                .go_on_ctx = (void *)(uintptr_t)view };
+  cfg.grant.page_fd = RN_TOPO_FD_XDP(t->lcore_count);
+  cfg.grant.sockets_fd = cfg.grant.page_fd + 1;
+  const int err = rn_port_open(&cfg, out, why, why_bytes);
+  if (cfg.grant.has_xdp) {
+    close(cfg.grant.page_fd);
+    close(cfg.grant.sockets_fd);
+  }
+  return err;
 }
 
 static int run(void *arg) { return rn_lcore_run(arg); }
@@ -205,7 +233,9 @@ static int run_all(const struct start *start, struct rn_port *port, char *why, s
   for (uint32_t i = 0; i < t->lcore_count; i++)
     args[i] = &lcores[i];
   err = rn_eal_run(run, args, t->lcore_count);
-  if (err != RN_OK)
+  if (err == RN_ERR_NOENT)
+    snprintf(why, why_bytes, "the port is lost: the next data plane opens it anew");
+  else if (err != RN_OK)
     snprintf(why, why_bytes, "an lcore did not start: %s", rn_err_text(err));
   return err;
 }
@@ -214,6 +244,11 @@ int main(int argc, char **argv) {
   static const struct argp_option options[] = {
     { "mandate", OPT_MANDATE, "UID:GID:SANDBOX:DRIVER:PORTS:PLACE", 0,
       "What to become and to open; a region that says otherwise is refused (required)", 0 },
+    { "pci", OPT_PCI, "ADDRESS", 0, "The port's card", 0 },
+    { "interface", OPT_INTERFACE, "NAME", 0, "The kernel's interface of that card", 0 },
+    { "no-iommu", OPT_NO_IOMMU, NULL, 0, "The card uses physical addresses", 0 },
+    { "xdp", OPT_XDP, NULL, 0, "The last two descriptors are maps of the XDP program", 0 },
+    { "zero-copy", OPT_ZERO_COPY, NULL, 0, "af_xdp should try zero copy", 0 },
     { 0 },
   };
   static const struct argp argp = {
@@ -241,10 +276,10 @@ int main(int argc, char **argv) {
 
   struct rn_port *port = NULL;
   rn_sys_sleep_exactly();
-  int err = start_eal(&view->topo, why, sizeof(why));
+  int err = start_eal(&view->topo, &args.grant, why, sizeof(why));
   rn_sleep_as_asked();
   if (err == RN_OK)
-    err = open_port(view, &port, why, sizeof(why));
+    err = open_port(view, &args, &port, why, sizeof(why));
   if (err == RN_OK)
     err = run_all(&start, port, why, sizeof(why));
   if (err == RN_ERR_CLOSED) {

@@ -67,7 +67,10 @@ static int make_link(struct rn_lcore *lc, const struct rn_lcore_shared *shared, 
   cfg.nif.udp_ports = shared->udp_ports;
   cfg.nif.blocks = shared->blocks;
   void *mem = rn_lcore_memory(rn_link_footprint(NEIGHBOURS));
-  return mem != NULL ? rn_link_init(mem, &cfg, &lc->link) : RN_ERR_SYS;
+  err = mem != NULL ? rn_link_init(mem, &cfg, &lc->link) : RN_ERR_SYS;
+  if (err == RN_OK)
+    rn_link_limit(lc->link, lc->topo->config.limits.handshakes_per_prefix);
+  return err;
 }
 
 /* This node's number in its connection IDs: the same on all lcores, and after each restart. */
@@ -191,6 +194,7 @@ void rn_lcore_configure(struct rn_lcore *lc, const struct rn_config *next) {
   RN_ASSERT(err == RN_OK); /* config.def allows only values that both accept */
   rn_modules_configure(&lc->modules);
   limit_methods(lc);
+  rn_link_limit(lc->link, next->limits.handshakes_per_prefix);
   lc->tracer.interval_ns = next->lcores.trace_interval_ns;
   rn_log_set_level(next->node.log_level);
 }

@@ -60,17 +60,21 @@ http:
 
 # The port: where packets come from and go to
 port:
-  # Driver that receives and sends the packets. Allowed: af_packet, vhost_user, dpdk, null.
+  # Driver that receives and sends the packets. Allowed: af_packet, af_xdp, nic, vhost_user, dpdk,
+  # null.
   # driver: af_packet
-  # Network interface for driver af_packet. Allowed: 1 to 15 letters, digits and . _ : -.
+  # Network interface for the drivers af_packet and af_xdp. Allowed: 1 to 15 letters, digits and . _
+  # : -.
   interface: eth0
   # Socket file for driver vhost_user, an absolute path. Allowed: a text of at most 107 bytes.
   # socket: ""
   # Role of this node at the socket of driver vhost_user; the peer has the other role. Allowed:
   # backend, frontend.
   # role: backend
-  # Device for driver dpdk, written as for DPDK's --vdev: a name and its arguments, such as
-  # net_tap0,iface=rn0. Allowed: a text of at most 255 bytes.
+  # For driver nic: the card's PCI address (0000:3b:00.0), its interface (ens1f0), or env:NAME, an
+  # environment variable that holds one of these. DPDK's arguments for the card may follow a comma.
+  # For driver dpdk: a device as for DPDK's --vdev, such as net_tap0,iface=rn0. Allowed: a text of
+  # at most 255 bytes.
   # device: ""
   # Whether the kernel or this node answers for the port's addresses. Allowed: shared, owned.
   # mode: shared
@@ -88,8 +92,8 @@ port:
   # from all of them, to spread calls over lcores. auto: 16 for each lcore of a director, at most
   # 64; 1 for other nodes. Allowed: a whole number from 1 to 64, or auto.
   # dial_ports: auto
-  # Largest IP packet in bytes; auto: the MTU that the interface reports. Allowed: a whole number
-  # from 1280 to 9216, or auto.
+  # Largest IP packet in bytes; auto: the MTU that the interface reports, or 1500 if the port has no
+  # interface. af_xdp takes at most 3498. Allowed: a whole number from 1280 to 9216, or auto.
   # mtu: auto
   # Packets that the driver's receive queue holds, per lcore; a power of two. Allowed: a whole
   # number from 64 to 8192.
@@ -97,9 +101,13 @@ port:
   # Packets that the driver's transmit queue holds, per lcore; a power of two. Allowed: a whole
   # number from 64 to 8192.
   # tx_descriptors: 1024
-  # Whether to attach an XDP program to the interface, so that the other end of a veth sends no
-  # frames above the MTU (install.md). Allowed: auto, off, required.
+  # Whether driver af_packet attaches the XDP program to the interface. It drops blocked sources and
+  # floods before they cost the node any time, and makes the other end of a veth send no frames
+  # above the MTU (install.md). Allowed: auto, off, required.
   # bpf: auto
+  # How frames get from the card to the node with driver af_xdp. Allowed: auto, copy, zero_copy,
+  # generic.
+  # xdp: auto
 
 # Threads of the data plane, each with a core, a queue pair and a QUIC endpoint of its own
 lcores:
@@ -239,8 +247,9 @@ limits:
   # limits.half_open if that is less. Allowed: a whole number from 1 to 65536, or auto.
   # signing_queue: auto
   # New connections per second from one IPv4 /24 or IPv6 /56. Above this rate, a client has to prove
-  # its address first; if the address is proven already, its new connection is dropped. Allowed: a
-  # whole number from 1 to 1000000, or unlimited.
+  # its address first; if the address is proven already, its new connection is dropped. Of a flood
+  # far above this rate, most is dropped without an answer: by the XDP program if there is one
+  # (security.md). Allowed: a whole number from 1 to 1000000, or unlimited.
   # handshakes_per_prefix: unlimited
   # Version Negotiation, Retry and stateless reset packets per second; half of them are for Retry
   # alone. Allowed: a whole number from 1 to 1000000, or unlimited.

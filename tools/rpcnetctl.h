@@ -6,6 +6,7 @@
  *   rpcnetctl_call.c      the command that calls a method
  *   rpcnetctl_capture.c   the command that writes frames to a file
  *   rpcnetctl_cluster.c   the commands about the cluster
+ *   rpcnetctl_port.c      the command that checks and prepares the machine
  *   rpcnetctl_commands.c  the tables of lib/schema/commands.def
  *   rpcnetctl_line.c      reads the command line
  *   rpcnetctl_help.c      prints help

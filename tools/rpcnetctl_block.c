@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "control/host/host.h"
 #include "tools/rpcnetctl.h"
 
 #define LINE_BYTES 256
@@ -12,15 +13,15 @@
 
 /* Adds the operator's SSH address to `spare`, the addresses that the node must not block. */
 static void add_caller(yyjson_mut_doc *doc, yyjson_mut_val *spare) {
-  const char *ssh = getenv("SSH_CONNECTION"); /* "192.0.2.9 50000 192.0.2.1 22" */
-  const size_t len = ssh != NULL ? strcspn(ssh, " ") : 0;
-  if (len > 0)
-    yyjson_mut_obj_add(spare, yyjson_mut_strncpy(doc, ssh, len),
+  const struct rn_host h = { .root = "" };
+  struct rn_word client, server;
+  if (rn_host_ssh(&h, &client, &server))
+    yyjson_mut_obj_add(spare, yyjson_mut_strcpy(doc, client.text),
                        yyjson_mut_str(doc, "from which you are logged in"));
 }
 
 /* Adds the IPv4 gateways of this machine, which the node uses in mode shared. */
-static void add_gateways(yyjson_mut_doc *doc, yyjson_mut_val *spare) {
+static void add_gateways4(yyjson_mut_doc *doc, yyjson_mut_val *spare) {
   FILE *f = fopen("/proc/net/route", "re");
   char line[LINE_BYTES], text[16];
   unsigned int to, by; /* as stored: the first octet is the lowest */
@@ -32,6 +33,36 @@ static void add_gateways(yyjson_mut_doc *doc, yyjson_mut_val *spare) {
   }
   if (f != NULL)
     fclose(f);
+}
+
+/* The same for IPv6. A line has destination, its length, source, its length and gateway. */
+static void add_gateways6(yyjson_mut_doc *doc, yyjson_mut_val *spare) {
+  FILE *f = fopen("/proc/net/ipv6_route", "re");
+  char line[LINE_BYTES], hex[33], text[40];
+  unsigned int bits;
+  while (f != NULL && fgets(line, sizeof(line), f) != NULL) {
+    if (sscanf(line, "%*s %x %*s %*s %32s", &bits, hex) != 2 || bits != 0 || strspn(hex, "0") == 32)
+      continue;
+    snprintf(text, sizeof(text), "%.4s:%.4s:%.4s:%.4s:%.4s:%.4s:%.4s:%.4s", hex, hex + 4, hex + 8,
+             hex + 12, hex + 16, hex + 20, hex + 24, hex + 28);
+    yyjson_mut_obj_add(spare, yyjson_mut_strcpy(doc, text), yyjson_mut_str(doc, "the gateway"));
+  }
+  if (f != NULL)
+    fclose(f);
+}
+
+/* The same for all prefixes of a file, so it is made once. It lasts until the program ends. */
+static yyjson_mut_val *spared_addresses(void) {
+  static yyjson_mut_doc *doc;
+  if (doc == NULL) {
+    doc = yyjson_mut_doc_new(NULL);
+    yyjson_mut_val *spare = yyjson_mut_obj(doc);
+    yyjson_mut_doc_set_root(doc, spare);
+    add_caller(doc, spare);
+    add_gateways4(doc, spare);
+    add_gateways6(doc, spare);
+  }
+  return yyjson_mut_doc_get_root(doc);
 }
 
 /* ---- requests ---- */
@@ -47,9 +78,7 @@ static int change_one(const struct rn_ctl_args *a, const char *prefix) {
   yyjson_mut_obj_add_str(doc, root, "action", a->operands[0]);
   yyjson_mut_obj_add_str(doc, root, "prefix", prefix);
   yyjson_mut_obj_add_bool(doc, root, "force", a->force);
-  yyjson_mut_val *spare = yyjson_mut_obj_add_obj(doc, root, "spare");
-  add_caller(doc, spare);
-  add_gateways(doc, spare);
+  yyjson_mut_obj_add_val(doc, root, "spare", yyjson_mut_val_mut_copy(doc, spared_addresses()));
   rn_ctl_finish(doc, request);
   return rn_ctl_show(a, request, rn_ctl_print_nothing);
 }
@@ -112,6 +141,11 @@ int rn_ctl_block(const struct rn_ctl_args *a) {
     return what[0] == '@'           ? change_all(a, what + 1)
            : strcmp(what, "-") == 0 ? change_all(a, what)
                                     : change_one(a, what);
+  }
+  if (a->operand_count == 1 && strcmp(a->operands[0], "list") != 0) {
+    fprintf(stderr, "rpcnetctl: block takes list, add PREFIX or del PREFIX, not %s\n",
+            a->operands[0]);
+    return 2;
   }
   yyjson_mut_doc *doc = rn_ctl_begin("block", &root);
   if (a->count != UINT32_MAX)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #define RN_CTL_SOCKET       "/run/rpcnet/control.sock"
+#define RN_CTL_CONFIG       "/etc/rpcnet/node.yaml"
 #define RN_CTL_OPERANDS_MAX 3u
 
 enum rn_ctl_group_id {

@@ -50,11 +50,15 @@ void rn_ctl_print_status(FILE *out, yyjson_val *r) {
   fprintf(out, "node         %s, rpcnet %s\n", text(r, "node"), text(r, "version"));
   fprintf(out, "data plane   %s for %" PRIu64 " s, started %" PRIu64 " times\n", text(dp, "state"),
           print_number(dp, "uptime_seconds"), print_number(dp, "starts"));
-  fprintf(out, "port         %s %s, %s, %s, UDP port %" PRIu64 ", MTU %" PRIu64 ", BPF %s\n",
+  fprintf(out, "port         %s %s, %s, %s, UDP port %" PRIu64 ", MTU %" PRIu64 ", BPF %s",
           text(port, "driver"), text(port, "device"), text(port, "state"), text(port, "mode"),
           print_number(port, "udp_port"), print_number(port, "mtu"),
           yyjson_get_bool(yyjson_obj_get(port, "bpf")) ? "attached" : "none");
-  fprintf(out, "certificate  %s, %s, until ", text(cert, "subject"), text(cert, "key"));
+  if (yyjson_obj_get(port, "xdp") != NULL)
+    fprintf(out, ", %s", text(port, "xdp"));
+  if (yyjson_obj_get(port, "mbit_per_s") != NULL)
+    fprintf(out, ", %" PRIu64 " Mbit/s", print_number(port, "mbit_per_s"));
+  fprintf(out, "\ncertificate  %s, %s, until ", text(cert, "subject"), text(cert, "key"));
   print_date(out, yyjson_get_sint(yyjson_obj_get(cert, "not_after_unix_s")));
   print_waiting(out, yyjson_obj_get(yyjson_obj_get(r, "configuration"), "waiting"));
   fprintf(out, "\n\n  %-16s %8s %12s %11s\n", "process", "pid", "CPU", "memory");

@@ -17,21 +17,11 @@
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wconversion"
 #pragma GCC diagnostic ignored "-Wsign-conversion"
-#include "pass.skel.h"
+#include "filter.skel.h"
 #pragma GCC diagnostic pop
 
 #include "sys/log.h"
 #include "util/err.h"
-
-struct rn_bpf_links {
-  struct rn_pass *skel;
-  int fd;
-  enum rn_bpf_kind kind;
-};
-
-#define COST                                                                                       \
-  "large sends from the other end of a veth take the node more time, and a kernel before 6.2 "     \
-  "loses them"
 
 /* libbpf logs many lines. They are shown only at log level debug. */
 static int libbpf_line(enum libbpf_print_level level, const char *fmt, va_list ap) {
@@ -43,78 +33,76 @@ static int libbpf_line(enum libbpf_print_level level, const char *fmt, va_list a
   return n;
 }
 
-static int bpf_refuse(int err, const char *interface, char *why, size_t why_bytes) {
-  switch (err) {
-  case EPERM:
-  case EACCES:
-    snprintf(
-        why, why_bytes,
-        "BPF may not be loaded on %s (it takes CAP_BPF and CAP_NET_ADMIN, or CAP_SYS_ADMIN): " COST,
-        interface);
-    return RN_ERR_REFUSED;
-  case EBUSY:
-  case EEXIST:
+static int bpf_refuse(int error, const char *what, char *why, size_t why_bytes) {
+  if (error == EPERM) {
     snprintf(why, why_bytes,
-             "%s has another XDP program; that does no harm unless it drops or redirects packets "
-             "of the node",
-             interface);
-    return RN_ERR_EXIST;
-  default:
-    snprintf(why, why_bytes, "BPF on %s: %s: " COST, interface, strerror(err));
-    return RN_ERR_SYS;
+             "BPF may not be loaded (it takes CAP_BPF and CAP_NET_ADMIN, or CAP_SYS_ADMIN)");
+    return RN_ERR_REFUSED;
   }
+  snprintf(why, why_bytes, "the kernel does not %s the XDP program (%s)%s", what, strerror(error),
+           error == EACCES ? ": some kernels want CAP_PERFMON beside CAP_BPF" : "");
+  return RN_ERR_SYS;
 }
 
-/* 0, or an errno. */
-static int attach(struct rn_bpf_links *l, unsigned int ifindex) {
-  static const struct {
-    enum rn_bpf_kind kind;
-    unsigned int flags;
-  } ways[] = { { RN_BPF_NATIVE, XDP_FLAGS_DRV_MODE }, { RN_BPF_GENERIC, XDP_FLAGS_SKB_MODE } };
-  int err = 0;
-  for (size_t i = 0; i < 2; i++) {
-    LIBBPF_OPTS(bpf_link_create_opts, opts, .flags = ways[i].flags);
-    l->kind = ways[i].kind;
-    l->fd = bpf_link_create(bpf_program__fd(l->skel->progs.rn_pass), (int)ifindex, BPF_XDP, &opts);
-    if (l->fd >= 0)
-      return 0;
-    err = -l->fd;
-    if (err == EPERM || err == EBUSY || err == EEXIST)
-      break; /* the other mode would fail in the same way */
+int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char *why,
+                size_t why_bytes) {
+  libbpf_set_print(libbpf_line);
+  struct rn_filter *s = rn_filter__open();
+  if (s == NULL)
+    return bpf_refuse(errno, "load", why, why_bytes);
+  s->rodata->udp_port = udp_port;
+  s->rodata->udp_ports = udp_ports;
+  const int err = rn_filter__load(s);
+  if (err != 0) {
+    rn_filter__destroy(s);
+    return bpf_refuse(-err, "load", why, why_bytes);
   }
-  return err;
+  *out = (struct rn_bpf){ .skeleton = s,
+                          .program_fd = bpf_program__fd(s->progs.rn_filter),
+                          .blocks_fd = bpf_map__fd(s->maps.rn_blocks),
+                          .page_fd = bpf_map__fd(s->maps.rn_page),
+                          .sockets_fd = bpf_map__fd(s->maps.rn_sockets),
+                          .link_fd = -1 };
+  return RN_OK;
 }
 
-int rn_bpf_attach(const char *interface, struct rn_bpf_links **out, char *why, size_t why_bytes) {
-  unsigned int ifindex = if_nametoindex(interface);
+static int refuse_other(unsigned int ifindex, const char *interface, char *why, size_t why_bytes) {
+  LIBBPF_OPTS(bpf_xdp_query_opts, other);
+  (void)bpf_xdp_query((int)ifindex, 0, &other);
+  snprintf(why, why_bytes, "%s has another XDP program (bpftool prog show id %u)", interface,
+           other.prog_id);
+  return RN_ERR_EXIST;
+}
+
+int rn_bpf_attach(struct rn_bpf *b, const char *interface, unsigned int modes, char *why,
+                  size_t why_bytes) {
+  const unsigned int ifindex = if_nametoindex(interface);
+  int error = 0;
   if (ifindex == 0) {
     snprintf(why, why_bytes, "there is no network interface %s", interface);
     return RN_ERR_NOENT;
   }
-  struct rn_bpf_links *l = calloc(1, sizeof(*l));
-  if (l == NULL)
-    return bpf_refuse(ENOMEM, interface, why, why_bytes);
-  l->fd = -1;
-  libbpf_set_print(libbpf_line);
-  l->skel = rn_pass__open_and_load();
-  int err = l->skel == NULL ? errno : attach(l, ifindex);
-  if (err == 0) {
-    *out = l;
-    return RN_OK;
+  for (enum rn_bpf_mode mode = RN_BPF_NATIVE; mode <= RN_BPF_GENERIC && error != EPERM; mode++) {
+    LIBBPF_OPTS(bpf_link_create_opts, opts,
+                .flags = mode == RN_BPF_NATIVE ? XDP_FLAGS_DRV_MODE : XDP_FLAGS_SKB_MODE);
+    if ((modes & mode) == 0)
+      continue;
+    const int fd = bpf_link_create(b->program_fd, (int)ifindex, BPF_XDP, &opts);
+    if (fd >= 0) {
+      b->link_fd = fd;
+      b->mode = mode;
+      return RN_OK;
+    }
+    error = -fd;
+    if (error == EBUSY || error == EEXIST)
+      return refuse_other(ifindex, interface, why, why_bytes);
   }
-  rn_bpf_release(l);
-  return bpf_refuse(err, interface, why, why_bytes);
+  return bpf_refuse(error, "attach", why, why_bytes);
 }
 
-enum rn_bpf_kind rn_bpf_kind(const struct rn_bpf_links *l) { return l->kind; }
-
-int rn_bpf_link_fd(const struct rn_bpf_links *l) { return l->fd; }
-
-void rn_bpf_release(struct rn_bpf_links *l) {
-  if (l == NULL)
-    return;
-  if (l->fd >= 0)
-    close(l->fd);
-  rn_pass__destroy(l->skel); /* NULL is fine */
-  free(l);
+void rn_bpf_release(struct rn_bpf *b) {
+  if (b->skeleton != NULL && b->link_fd >= 0)
+    close(b->link_fd);
+  rn_filter__destroy(b->skeleton); /* NULL is fine */
+  *b = (struct rn_bpf){ 0 };
 }

@@ -1,31 +1,40 @@
-/* control/bpf/loader.h: puts our BPF programs on an interface. Only rpcnetd calls this. It needs
- * CAP_BPF and CAP_NET_ADMIN, or CAP_SYS_ADMIN.
+/* control/bpf/loader.h: puts our XDP program (filter.bpf.c) on an interface. It needs CAP_BPF and
+ * CAP_NET_ADMIN, or CAP_SYS_ADMIN.
  *
  * The program is held by a bpf_link: it stays while the link's descriptor is open in any process,
  * and leaves the interface when the last copy is closed. Nothing is pinned in a file system. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
-struct rn_bpf_links;
+struct rn_filter;
 
-enum rn_bpf_kind {
-  RN_BPF_NATIVE, /* run by the device's driver: a veth's peer sends no frames above the MTU */
-  /* The driver does not support XDP. Frames above the MTU are possible if the NIC merges received
-   * packets. */
-  RN_BPF_GENERIC,
+enum rn_bpf_mode {
+  RN_BPF_NATIVE = 1,  /* run by the device's driver: a veth's peer sends no frames above the MTU */
+  RN_BPF_GENERIC = 2, /* run by the kernel, after any driver */
 };
 
-/* Attaches the pass program (pass.bpf.c) to the interface. RN_OK with *out, to be released; or
- * RN_ERR_NOENT (no such interface), RN_ERR_REFUSED (BPF may not be loaded here), RN_ERR_EXIST
- * (another XDP program is there) or RN_ERR_SYS, with why: one line that says what failed and what
- * it costs. */
-int rn_bpf_attach(const char *interface, struct rn_bpf_links **out, char *why, size_t why_bytes);
+/* A loaded program. All descriptors stay its own. */
+struct rn_bpf {
+  struct rn_filter *skeleton; /* NULL: none is loaded */
+  int program_fd;
+  int blocks_fd;         /* one struct rn_block_table, to be mapped */
+  int page_fd;           /* as in struct rn_port_grant */
+  int sockets_fd;        /* the same */
+  int link_fd;           /* -1: not attached */
+  enum rn_bpf_mode mode; /* once it is attached */
+};
 
-enum rn_bpf_kind rn_bpf_kind(const struct rn_bpf_links *l);
-/* The link's descriptor, which stays l's: duplicate it to keep the program beyond release. */
-int rn_bpf_link_fd(const struct rn_bpf_links *l);
+/* Loads the program for these UDP ports: bit i of udp_ports stands for udp_port + i. RN_OK, and
+ * *out is to be released; RN_ERR_REFUSED (BPF may not be loaded here) or RN_ERR_SYS, with why. */
+int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char *why,
+                size_t why_bytes);
 
-/* Closes the link: the program leaves the interface unless the descriptor was duplicated. NULL is
- * fine. */
-void rn_bpf_release(struct rn_bpf_links *l);
+/* Attaches it in the best of `modes` that works. RN_OK; RN_ERR_NOENT (no such interface),
+ * RN_ERR_REFUSED, RN_ERR_EXIST (another XDP program is there) or RN_ERR_SYS, with why. */
+int rn_bpf_attach(struct rn_bpf *b, const char *interface, unsigned int modes, char *why,
+                  size_t why_bytes);
+
+/* The program leaves the interface. A zeroed *b is fine. */
+void rn_bpf_release(struct rn_bpf *b);

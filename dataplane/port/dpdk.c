@@ -1,7 +1,5 @@
 /* dataplane/port/dpdk.c: opens any virtual device of DPDK that this program links (meson.build).
  * DPDK alone interprets the device's text. */
-#include <stdio.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -11,15 +9,9 @@
 #include "dataplane/port/drivers.h"
 #include "dataplane/port/ethdev.h"
 
-/* port.device is the device's name and, after a comma, its arguments. */
 static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                      size_t why_bytes) {
-  char name[sizeof(cfg->profile->device)];
-  snprintf(name, sizeof(name), "%s", cfg->profile->device);
-  char *comma = strchr(name, ',');
-  if (comma != NULL)
-    *comma = 0;
-  int err = rn_ethdev_make(p, name, comma != NULL ? comma + 1 : "", why, why_bytes);
+  int err = rn_ethdev_make_named(p, cfg->profile->device, "", why, why_bytes);
   if (err == RN_OK)
     err = rn_ethdev_start(p, cfg, why, why_bytes);
   if (err == RN_OK)

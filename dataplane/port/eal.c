@@ -79,10 +79,11 @@ static void build(struct args *a, const struct rn_eal_config *cfg) {
   arg(a, "rpcnet-dataplane");
   lcores(a, cfg);
   arg(a, "--main-lcore=0");
-  arg(a, "--iova-mode=va"); /* no physical addresses: they would need a capability */
+  arg(a, "--iova-mode=%s", cfg->no_iommu ? "pa" : "va");
   arg(a, "--no-telemetry"); /* its socket and its thread are not needed */
-  if (!cfg->nic)
-    arg(a, "--no-pci");
+  /* DPDK would take every card that it can open. A list with an address that is no card prevents
+   * that; the driver opens its card later. */
+  arg(a, "%s", cfg->nic ? "--allow=0000:00:00.0" : "--no-pci");
   if (cfg->hugepages) {
     arg(a, "--in-memory"); /* no files that outlive us */
     arg(a, "--single-file-segments");

@@ -14,6 +14,7 @@ struct rn_eal_config {
   uint32_t memory_mb;               /* for packet buffers, >= 16 */
   bool hugepages;                   /* else ordinary pages */
   bool nic;                         /* a PCI device will be opened */
+  bool no_iommu;                    /* it uses physical addresses, which need a capability */
 };
 
 /* Call once per process, on the main thread, which becomes lcore 0. DPDK's own messages go to the

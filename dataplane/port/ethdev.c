@@ -8,11 +8,13 @@
 #include <unistd.h>
 
 #include <rte_atomic.h>
-#include <rte_bus_vdev.h>
 #include <rte_dev.h>
 #include <rte_errno.h>
 #include <rte_ethdev.h>
+#include <rte_flow.h>
 #include <rte_interrupts.h>
+
+#include "sys/log.h"
 
 #define MTU_DEFAULT 1500u
 #define FRAME_SLACK 32u /* Ethernet, a VLAN tag and virtio's header */
@@ -22,8 +24,9 @@ static int ethdev_refuse(char *why, size_t why_bytes, const char *name, const ch
   return RN_ERR_SYS;
 }
 
-int rn_ethdev_probe(const struct rn_config_port *profile, struct rn_port_info *out, char *why,
+int rn_ethdev_probe(const struct rn_port_config *cfg, struct rn_port_info *out, char *why,
                     size_t why_bytes) {
+  const struct rn_config_port *profile = cfg->profile;
   const struct rn_addr *a = &profile->addresses[0].addr;
   const uint8_t *end = a->ip + (a->family == 4 ? 4 : 16);
   uint16_t mtu = profile->mtu != 0 ? (uint16_t)profile->mtu : MTU_DEFAULT;
@@ -39,29 +42,33 @@ int rn_ethdev_probe(const struct rn_config_port *profile, struct rn_port_info *o
 
 int rn_ethdev_make(struct rn_port *p, const char *name, const char *args, char *why,
                    size_t why_bytes) {
-  int err = rte_vdev_init(name, args);
+  struct rte_eth_dev_info info;
+  char text[RN_CONFIG_PLACE_BYTES + 64];
+  snprintf(text, sizeof(text), "%s%s%s", name, args[0] != '\0' ? "," : "", args);
+  int err = rte_dev_probe(text);
   if (err != 0)
-    return ethdev_refuse(why, why_bytes, name, "the device cannot be made", err);
-  err = rte_eth_dev_get_port_by_name(name, &p->ethdev);
-  if (err != 0) {
-    (void)rte_vdev_uninit(name);
-    return ethdev_refuse(why, why_bytes, name, "the device is not there", err);
+    return ethdev_refuse(why, why_bytes, name, "DPDK cannot open the device", err);
+  /* Some drivers name a port otherwise than its device. */
+  RTE_ETH_FOREACH_DEV(p->ethdev) {
+    if (rte_eth_dev_info_get(p->ethdev, &info) == 0 && strcmp(rte_dev_name(info.device), name) == 0)
+      return RN_OK;
   }
-  return RN_OK;
+  return ethdev_refuse(why, why_bytes, name, "it is no Ethernet device", -ENODEV);
 }
 
-static int queues(struct rn_port *p, const struct rn_port_config *cfg) {
-  struct rte_eth_conf conf = { .rxmode = { .mq_mode = RTE_ETH_MQ_RX_NONE } };
+static int queues(struct rn_port *p, const struct rn_port_config *cfg, bool interrupts) {
+  struct rte_eth_conf conf = { .rxmode = { .mq_mode = RTE_ETH_MQ_RX_NONE, .mtu = p->info.mtu } };
   struct rte_eth_dev_info info;
   int err = rte_eth_dev_info_get(p->ethdev, &info);
   if (err != 0)
     return err;
-  if (p->interface[0] == '\0') /* else the kernel's MTU counts, and DPDK must not set one */
-    conf.rxmode.mtu = p->info.mtu;
+  conf.intr_conf.rxq = interrupts;
   if (p->driver->arm != NULL) {
-    conf.intr_conf.rxq = 1;
     conf.intr_conf.lsc = (*info.dev_flags & RTE_ETH_DEV_INTR_LSC) != 0;
+    conf.intr_conf.rmv = (*info.dev_flags & RTE_ETH_DEV_INTR_RMV) != 0;
   }
+  /* The only offload: others would take a driver off its vector code. Each queue has one pool. */
+  conf.txmode.offloads = info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_MBUF_FAST_FREE;
   rn_ethdev_spread(p, cfg->queues, &conf);
   err = rte_eth_dev_configure(p->ethdev, cfg->queues, cfg->queues, &conf);
   uint16_t rx_descs = cfg->rx_descs, tx_descs = cfg->tx_descs;
@@ -80,7 +87,7 @@ static int queues(struct rn_port *p, const struct rn_port_config *cfg) {
  * them stay readable for ever. */
 static int descriptors(struct rn_port *p) {
   int err = 0;
-  for (uint16_t i = 0; i < p->queues && err == 0 && p->driver->arm != NULL; i++) {
+  for (uint16_t i = 0; i < p->queues && err == 0; i++) {
     p->fds[i] = epoll_create1(EPOLL_CLOEXEC);
     err = p->fds[i] < 0
               ? -errno /* to DPDK, -1 is a descriptor of the calling thread */
@@ -89,28 +96,55 @@ static int descriptors(struct rn_port *p) {
   return err;
 }
 
+static void stop_queues(struct rn_port *p) {
+  (void)rte_eth_dev_stop(p->ethdev);
+  for (uint16_t i = 0; i < p->queues; i++) {
+    if (p->fds[i] >= 0)
+      close(p->fds[i]);
+    p->fds[i] = -1;
+  }
+}
+
+/* 0, or a negative errno and what failed. */
+static int start_queues(struct rn_port *p, const struct rn_port_config *cfg, bool interrupts,
+                        const char **what) {
+  *what = "its queues cannot be set up";
+  int err = queues(p, cfg, interrupts);
+  if (err != 0)
+    return err;
+  /* Then the card gives us only what flow rules ask for, and the kernel keeps the rest. */
+  *what = "it cannot be shared with the kernel";
+  if (cfg->profile->mode == RN_CONFIG_MODE_SHARED &&
+      (err = rte_flow_isolate(p->ethdev, 1, NULL)) != 0)
+    return err;
+  *what = "the device does not start";
+  err = rte_eth_dev_start(p->ethdev);
+  if (err != 0 || !interrupts)
+    return err;
+  *what = "its queues have no interrupts";
+  return descriptors(p);
+}
+
 int rn_ethdev_start(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                     size_t why_bytes) {
-  const char *what = "its queues cannot be set up";
-  int err = queues(p, cfg);
-  if (err == 0) {
-    what = "the device does not start";
-    err = rte_eth_dev_start(p->ethdev);
-  }
-  if (err == 0) {
-    what = "its queues have no interrupts";
-    err = descriptors(p);
-  }
-  if (err == 0) {
-    (void)rte_eth_allmulticast_enable(
-        p->ethdev); /* for neighbour discovery; virtual devices have no filter */
-    rn_ethdev_read_rss(p);
-    return RN_OK;
-  }
   char name[RTE_ETH_NAME_MAX_LEN] = "device";
+  const char *what;
   (void)rte_eth_dev_get_name_by_port(p->ethdev, name);
-  rn_ethdev_close(p);
-  return ethdev_refuse(why, why_bytes, name, what, err);
+  int err = start_queues(p, cfg, p->driver->arm != NULL, &what);
+  if (err != 0 && p->driver->may_poll) {
+    stop_queues(p);
+    err = start_queues(p, cfg, false, &what);
+    if (err == 0)
+      rn_info("%s has no receive interrupts: its lcores never sleep", name);
+  }
+  if (err != 0) {
+    rn_ethdev_close(p);
+    return ethdev_refuse(why, why_bytes, name, what, err);
+  }
+  if (cfg->profile->mode == RN_CONFIG_MODE_OWNED) /* for neighbour discovery */
+    (void)rte_eth_allmulticast_enable(p->ethdev);
+  rn_ethdev_read_rss(p);
+  return RN_OK;
 }
 
 uint16_t rn_ethdev_rx(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
@@ -148,12 +182,19 @@ enum rn_port_state rn_ethdev_state(struct rn_port *p) {
 }
 
 void rn_ethdev_close(struct rn_port *p) {
-  char name[RTE_ETH_NAME_MAX_LEN];
-  bool named = rte_eth_dev_get_name_by_port(p->ethdev, name) == 0;
-  (void)rte_eth_dev_stop(p->ethdev);
+  struct rte_eth_dev_info info;
+  const bool known = rte_eth_dev_info_get(p->ethdev, &info) == 0;
+  stop_queues(p);
   (void)rte_eth_dev_close(p->ethdev);
-  if (named)
-    (void)rte_vdev_uninit(name);
-  for (uint16_t i = 0; i < p->queues && p->driver->arm != NULL; i++)
-    close(p->fds[i]);
+  if (known)
+    (void)rte_dev_remove(info.device);
+}
+
+int rn_ethdev_make_named(struct rn_port *p, const char *text, const char *name, char *why,
+                         size_t why_bytes) {
+  char own[RN_CONFIG_PLACE_BYTES];
+  const char *comma = strchr(text, ',');
+  snprintf(own, sizeof(own), "%.*s", (int)strcspn(text, ","), text);
+  return rn_ethdev_make(p, name[0] != '\0' ? name : own, comma != NULL ? comma + 1 : "", why,
+                        why_bytes);
 }

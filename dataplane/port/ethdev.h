@@ -5,12 +5,16 @@
 /* For a driver whose device is not the kernel's. The MTU is port.mtu or 1500. The MAC address
  * follows from the port's first address: it is the same after each start, and differs from the
  * neighbours'. RN_OK, or RN_ERR_SYS with why: the port has no address. */
-int rn_ethdev_probe(const struct rn_config_port *profile, struct rn_port_info *out, char *why,
+int rn_ethdev_probe(const struct rn_port_config *cfg, struct rn_port_info *out, char *why,
                     size_t why_bytes);
-/* Makes the virtual device name (such as "net_af_packet0") with these arguments and sets p->ethdev.
- * RN_OK, or RN_ERR_SYS with why. */
+/* Opens the device name (such as "net_null0", or a PCI address) with these arguments and sets
+ * p->ethdev. RN_OK, or RN_ERR_SYS with why. */
 int rn_ethdev_make(struct rn_port *p, const char *name, const char *args, char *why,
                    size_t why_bytes);
+/* The same for the text of port.device: a name and, after a comma, the arguments. name: in place of
+ * the text's own, unless it is empty. */
+int rn_ethdev_make_named(struct rn_port *p, const char *text, const char *name, char *why,
+                         size_t why_bytes);
 /* Sets up the device's queues and starts it. RN_OK, or RN_ERR_SYS with why, the device removed. */
 int rn_ethdev_start(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                     size_t why_bytes);

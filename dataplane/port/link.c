@@ -15,6 +15,7 @@
 #include "dataplane/net/neigh.h"
 #include "dataplane/net/parse.h"
 #include "sys/log.h"
+#include "topo/xdp_page.h"
 
 #define STUCK_NS  10000000u   /* frames are dropped once the driver took none for this long */
 #define PARKED_NS 3000000000u /* as long as a neighbour is asked for */
@@ -50,6 +51,8 @@ struct rn_link {
   bool cut_said;
   uint64_t stuck_since_ns; /* 0: the driver took something last time */
   struct rn_icmp icmp;
+  struct rn_xdp_page *xdp; /* NULL: there is none, or the link of queue 0 looks after it */
+  struct rn_xdp_drops xdp_counted;
 
   /* Cache of the last lookups: most frames of a burst belong to one peer. */
   struct rn_addr rx_peer;
@@ -68,6 +71,7 @@ struct rn_link {
   struct rte_mbuf *tx[RN_LINK_BURST + 2]; /* a datagram may also need a request for its neighbour */
   struct rn_dgram
       dgrams[RN_LINK_BURST + 1]; /* one more: the parser may write to it for a frame it drops */
+  struct rn_prefix_rate initials;
 };
 
 static size_t head_bytes(void) { return (sizeof(struct rn_link) + 63) / 64 * 64; }
@@ -344,6 +348,17 @@ static void link_answer(struct rn_link *l, enum rn_net_kind kind, const struct r
   }
 }
 
+/* True if the datagram is an Initial of a flood, which is counted then. */
+static bool is_flood(struct rn_link *l, const struct rn_dgram *d) {
+  const struct rn_addr *from = &d->path.remote;
+  if (l->initials.cost_ns == 0 || d->len < RN_PREFIX_RATE_HEAD || !rn_prefix_rate_counts(d->data) ||
+      rn_prefix_rate_passes(&l->initials, from->family, rn_ip_number(from->family, from->ip),
+                            l->now_ns))
+    return false;
+  l->ns->drop_prefix_rate++;
+  return true;
+}
+
 size_t rn_link_rx(struct rn_link *l, uint64_t now_ns, const struct rn_dgram **out, size_t *frames) {
   size_t n = 0;
   l->now_ns = now_ns;
@@ -362,6 +377,8 @@ size_t rn_link_rx(struct rn_link *l, uint64_t now_ns, const struct rn_dgram **ou
     l->ps->rx_bytes += b->pkt_len;
     enum rn_net_kind kind = rn_net_parse(&l->nif, l->ns, rte_pktmbuf_mtod(b, const uint8_t *),
                                          b->data_len, &l->dgrams[n], &m);
+    if (kind == RN_NET_UDP && is_flood(l, &l->dgrams[n]))
+      continue;
     if (kind == RN_NET_UDP)
       learn(l, &l->dgrams[n++].path.remote, m.src_mac);
     else if (kind != RN_NET_DROP)
@@ -386,6 +403,41 @@ void rn_link_rx_done(struct rn_link *l) {
   l->rx_count = 0;
 }
 
+/* ---- the XDP program ---- */
+
+/* Tells the program our addresses, and adds what it has dropped to the parser's counters. */
+static void tidy_xdp(struct rn_link *l) {
+  static_assert(RN_NET_ADDRS_MAX <= RN_XDP_ADDRS_MAX, "the page has room for all");
+  struct rn_xdp_drops sum = { 0 };
+  for (uint8_t i = 0; i < l->nif.addr_count; i++) {
+    const struct rn_addr *a = &l->nif.addrs[i].addr;
+    l->xdp->addrs[i] = (struct rn_xdp_addr){ rn_ip_number(a->family, a->ip), a->family };
+  }
+  l->xdp->addr_count = l->nif.addr_count;
+  for (const struct rn_xdp_drops *d = l->xdp->drops; d < l->xdp->drops + RN_XDP_CORES; d++) {
+    sum.blocked += __atomic_load_n(&d->blocked, __ATOMIC_RELAXED);
+    sum.prefix_rate += __atomic_load_n(&d->prefix_rate, __ATOMIC_RELAXED);
+  }
+  l->ns->drop_blocked += sum.blocked - l->xdp_counted.blocked;
+  l->ns->drop_prefix_rate += sum.prefix_rate - l->xdp_counted.prefix_rate;
+  l->xdp_counted = sum;
+}
+
+/* The program's buckets outlive the data plane, and so does their key. */
+static void adopt_xdp(struct rn_link *l) {
+  l->xdp = l->port->xdp;
+  if (l->xdp->rate.key[0] == 0)
+    memcpy(l->xdp->rate.key, l->initials.key, sizeof(l->initials.key));
+  tidy_xdp(l);
+}
+
+/* The program sees the frames of all lcores, and the limit is per lcore. */
+void rn_link_limit(struct rn_link *l, uint32_t handshakes_per_s) {
+  rn_prefix_rate_set(&l->initials, handshakes_per_s);
+  if (l->xdp != NULL)
+    rn_prefix_rate_set(&l->xdp->rate, handshakes_per_s * l->port->queues);
+}
+
 /* ---- the rest ---- */
 
 void rn_link_tidy(struct rn_link *l, uint64_t now_ns) {
@@ -394,6 +446,10 @@ void rn_link_tidy(struct rn_link *l, uint64_t now_ns) {
   l->ps->tx_refused = l->port->refused[l->queue];
   l->ps->tx_joined = l->port->joined[l->queue];
   l->ps->state = l->driver->state(l->port);
+  l->ps->speed = l->port->mbit_per_s;
+  l->ps->zero_copy = l->port->zero_copy;
+  if (l->xdp != NULL)
+    tidy_xdp(l);
   if (l->ns->drop_cut > 0 && !l->cut_said)
     rn_warn("dropped a frame that is longer than the port's MTU of %u: the peer's MTU is larger",
             l->nif.mtu);
@@ -458,6 +514,10 @@ int rn_link_init(void *mem, const struct rn_link_config *cfg, struct rn_link **o
                          .sink = { .reserve = reserve, .commit = commit, .ctx = l },
                          .queue = cfg->queue,
                          .nif = cfg->nif };
+  l->initials.key[0] = rn_ip_mix(cfg->seed, 0x9e3779b97f4a7c15u) | 1;
+  l->initials.key[1] = cfg->nif.flow_key ^ cfg->seed;
+  if (cfg->queue == 0 && cfg->port->xdp != NULL)
+    adopt_xdp(l);
   int err = rn_neigh_init((uint8_t *)mem + head_bytes(), cfg->neighbours, cfg->seed, cfg->net_stats,
                           &l->neigh);
   if (err == RN_OK)

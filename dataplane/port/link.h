@@ -73,6 +73,10 @@ void rn_link_overheard(struct rn_link *l, enum rn_net_kind kind, const struct rn
  * for a neighbour. */
 void rn_link_tidy(struct rn_link *l, uint64_t now_ns);
 
+/* From now on drops floods of Initials, here and in the XDP program (topo/prefix_rate.h).
+ * handshakes_per_s: limits.handshakes_per_prefix; 0: no limit. */
+void rn_link_limit(struct rn_link *l, uint32_t handshakes_per_s);
+
 /* Owned mode: announces our addresses to the neighbours (RFC 5227 section 3, RFC 4861 section
  * 7.2.6). */
 void rn_link_announce(struct rn_link *l, uint64_t now_ns);

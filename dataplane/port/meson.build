@@ -2,7 +2,7 @@
 # a PLT entry. Drivers and the mempool's ring register themselves by constructors, so they are
 # linked whole.
 dpdk_whole = ['rte_bus_vdev', 'rte_mempool_ring', 'rte_net_null', 'rte_net_memif', 'rte_net_ring', 'rte_net_tap', 'rte_net_vhost', 'rte_net_virtio']
-dpdk_libs = ['rte_vhost', 'rte_gso', 'rte_cryptodev', 'rte_dmadev', 'rte_hash', 'rte_rcu', 'rte_bus_pci', 'rte_pci', 'rte_ethdev', 'rte_net', 'rte_mbuf', 'rte_mempool', 'rte_ring', 'rte_meter', 'rte_eal', 'rte_telemetry', 'rte_argparse',
+dpdk_libs = ['rte_vhost', 'rte_gso', 'rte_cryptodev', 'rte_dmadev', 'rte_hash', 'rte_rcu', 'rte_timer', 'rte_bus_pci', 'rte_pci', 'rte_ethdev', 'rte_net', 'rte_mbuf', 'rte_mempool', 'rte_ring', 'rte_meter', 'rte_eal', 'rte_telemetry', 'rte_argparse',
              'rte_kvargs', 'rte_log']
 dep_dpdk_static = declare_dependency(
   dependencies: [dep_dpdk.partial_dependency(compile_args: true, includes: true).as_system(), dependency('threads'), dep_m,
@@ -18,8 +18,16 @@ foreach line : import('fs').read('../../lib/schema/drivers.def').split('\n')
   endif
 endforeach
 port_lib = static_library('rn_port',
-  drivers, 'eal.c', 'ethdev.c', 'kernel.c', 'link.c', 'packet_ring.c', 'port.c', 'rss.c', 'vhost_gate.c', 'vhost_hangup.c',
+  drivers, 'eal.c', 'ethdev.c', 'kernel.c', 'link.c', 'packet_ring.c', 'packet_socket.c', 'port.c', 'rss.c', 'vhost_gate.c', 'vhost_hangup.c', 'xsk.c',
   include_directories: inc, dependencies: [dep_dpdk_static.partial_dependency(compile_args: true, includes: true), sys_dep, topo_dep, util_dep, dep_net])
 port_dep = declare_dependency(link_with: port_lib, include_directories: inc,
   link_args: ['-Wl,--wrap=vhost_user_msg_handler', '-Wl,--wrap=recv'], # vhost_gate.c, vhost_hangup.c
   dependencies: [dep_dpdk_static, sys_dep, topo_dep, util_dep, dep_net])
+
+# The drivers of cards, for the programs that open one. control/host/check_device.c names their makers.
+card_drivers = ['rte_net_e1000', 'rte_net_ena', 'rte_net_gve', 'rte_net_i40e', 'rte_net_iavf', 'rte_net_ice', 'rte_net_igc', 'rte_net_ixgbe', 'rte_net_mlx5',
+                'rte_net_vmxnet3', 'rte_common_mlx5', 'rte_bus_auxiliary']
+cards_dep = declare_dependency(
+  dependencies: [dependency('libibverbs'), dependency('libmlx5')],
+  link_args: ['-Wl,--whole-archive,-l:lib' + '.a,-l:lib'.join(card_drivers) + '.a,--no-whole-archive',
+              '-Wl,--start-group,-l:lib' + '.a,-l:lib'.join(['rte_common_iavf', 'rte_security'] + dpdk_libs) + '.a,--end-group'])

@@ -3,11 +3,11 @@
 #include "dataplane/port/drivers.h"
 #include "dataplane/port/ethdev.h"
 
-static int probe(const struct rn_config_port *profile, struct rn_port_info *out, char *why,
+static int probe(const struct rn_port_config *cfg, struct rn_port_info *out, char *why,
                  size_t why_bytes) {
   (void)why;
   (void)why_bytes;
-  uint16_t mtu = profile->mtu != 0 ? (uint16_t)profile->mtu : 1500;
+  uint16_t mtu = cfg->profile->mtu != 0 ? (uint16_t)cfg->profile->mtu : 1500;
   *out = (struct rn_port_info){ .mtu = mtu, .mac = { 2, 0, 0, 0, 0, 1 }, .frame_bytes = mtu + 32u };
   return RN_OK;
 }

@@ -1,6 +1,7 @@
 /* dataplane/port/port.c: finds the driver and makes the pools. */
 #include "dataplane/port/port.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,8 @@
 #include <rte_mbuf.h>
 
 #include "dataplane/port/drivers.h"
+#include "sys/memfd.h"
+#include "topo/xdp_page.h"
 
 static const struct {
   const struct rn_port_driver *driver;
@@ -62,9 +65,22 @@ static int make_pools(struct rn_port *p, const struct rn_port_config *cfg, char 
   return RN_OK;
 }
 
-static void free_pools(struct rn_port *p) {
+static int map_page(struct rn_port *p, const struct rn_port_config *cfg, char *why,
+                    size_t why_bytes) {
+  void *map;
+  if (rn_sys_map(cfg->grant.page_fd, sizeof(*p->xdp), &map) != RN_OK) {
+    snprintf(why, why_bytes, "the memory of the XDP program: %s", strerror(errno));
+    return RN_ERR_SYS;
+  }
+  p->xdp = map;
+  return RN_OK;
+}
+
+static void free_port(struct rn_port *p) {
+  rn_sys_unmap(p->xdp, sizeof(*p->xdp));
   for (uint16_t i = 0; i < p->queues; i++)
     rte_mempool_free(p->pools[i]); /* NULL is fine */
+  free(p);
 }
 
 int rn_port_open(const struct rn_port_config *cfg, struct rn_port **out, char *why,
@@ -80,14 +96,15 @@ int rn_port_open(const struct rn_port_config *cfg, struct rn_port **out, char *w
   p->queues = cfg->queues;
   for (uint32_t i = 0; i < RN_TOPO_LCORES_MAX; i++)
     p->fds[i] = -1;
-  int err = driver->probe(cfg->profile, &p->info, why, why_bytes);
+  int err = driver->probe(cfg, &p->info, why, why_bytes);
+  if (err == RN_OK && cfg->grant.has_xdp)
+    err = map_page(p, cfg, why, why_bytes);
   if (err == RN_OK)
     err = make_pools(p, cfg, why, why_bytes);
   if (err == RN_OK)
     err = driver->open(p, cfg, why, why_bytes);
   if (err != RN_OK) {
-    free_pools(p);
-    free(p);
+    free_port(p);
     return err;
   }
   *out = p;
@@ -98,6 +115,5 @@ void rn_port_close(struct rn_port *p) {
   if (p == NULL)
     return;
   p->driver->close(p);
-  free_pools(p);
-  free(p);
+  free_port(p);
 }

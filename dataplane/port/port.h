@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "sys/seccomp.h"
+#include "topo/grant.h"
 #include "topo/stats.h"
 #include "topo/topo.h"
 #include "util/err.h"
@@ -22,10 +23,13 @@ struct rte_mempool;
 
 struct rn_port_config {
   const struct rn_config_port *profile; /* not needed after open */
+  struct rn_port_grant grant;           /* its descriptors stay the caller's */
+  uint64_t udp_ports;                   /* bit i: profile->listen_port + i is ours */
   uint16_t queues;   /* receive and transmit pairs, one per lcore: 1..RN_TOPO_LCORES_MAX */
   uint16_t rx_descs; /* per queue */
   uint16_t tx_descs;
-  uint32_t mbufs; /* packet buffers, per queue */
+  uint32_t mbufs;   /* packet buffers, per queue */
+  bool promiscuous; /* a card also takes frames for other MAC addresses than its own */
   /* Asked many times a second while open waits for a peer: false ends it. NULL: wait for ever. */
   bool (*go_on)(void *ctx);
   void *go_on_ctx;
@@ -44,6 +48,9 @@ struct rn_port {
   struct rn_port_info info;
   char interface[16]; /* the kernel's device; empty: there is none */
   uint16_t queues;
+  bool zero_copy;              /* of af_xdp */
+  _Atomic uint32_t mbit_per_s; /* of the link; 0: not known */
+  struct rn_xdp_page *xdp;     /* shared with the XDP program; NULL: there is none */
   uint16_t ethdev;             /* DPDK's number of the device */
   struct rn_rss rss;           /* how the device chooses the queue; entries 0: it does not say */
   int fds[RN_TOPO_LCORES_MAX]; /* per queue: readable when frames wait; -1: cannot be waited for */
@@ -56,10 +63,11 @@ struct rn_port {
 
 struct rn_port_driver {
   bool flows_stay;     /* frames with the same addresses and ports always come to the same queue */
+  bool may_poll;       /* a device without interrupts is fine: its lcores never sleep */
   bool sends_are_dear; /* each tx_burst is a system call: see dataplane/gather.h */
 
   /* Looks at the device. RN_OK; RN_ERR_NOENT or RN_ERR_SYS with the reason in why. */
-  int (*probe)(const struct rn_config_port *profile, struct rn_port_info *out, char *why,
+  int (*probe)(const struct rn_port_config *cfg, struct rn_port_info *out, char *why,
                size_t why_bytes);
   /* Makes the device of p (info and pools are set) and starts it; sets ethdev and fds. RN_OK;
    * RN_ERR_SYS with why, nothing left; RN_ERR_CLOSED after go_on said no: the process has to end, a

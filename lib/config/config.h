@@ -37,6 +37,12 @@ enum rn_config_role { RN_CONFIG_ROLE_BACKEND, RN_CONFIG_ROLE_FRONTEND };
 enum rn_config_mode { RN_CONFIG_MODE_SHARED, RN_CONFIG_MODE_OWNED };
 enum rn_config_idle { RN_CONFIG_IDLE_ADAPTIVE, RN_CONFIG_IDLE_SPIN };
 enum rn_config_bpf { RN_CONFIG_BPF_AUTO, RN_CONFIG_BPF_OFF, RN_CONFIG_BPF_REQUIRED };
+enum rn_config_xdp {
+  RN_CONFIG_XDP_AUTO,
+  RN_CONFIG_XDP_COPY,
+  RN_CONFIG_XDP_ZERO_COPY,
+  RN_CONFIG_XDP_GENERIC
+};
 /* By their numbers in TLS (IANA). */
 enum rn_config_cipher {
   RN_CONFIG_CIPHER_AES_128_GCM = 0x1301,
@@ -131,6 +137,15 @@ const char *rn_config_port_place(const struct rn_config_port *p, char *out);
  * af_packet:eth0. A socket without a role keeps the role of out. Sets the keys that the text names
  * and no others. RN_OK; RN_ERR_INVAL for any other text, out unchanged. */
 int rn_config_port_parse(const char *text, struct rn_config_port *out);
+
+/* The configuration of a node with one lcore on such a port, and otherwise the defaults. The same
+ * results. */
+int rn_config_of_port(const char *text, struct rn_config *out);
+/* Whether the port is a PCI card that DPDK drives. False for net_tap, which stands in for one. */
+bool rn_config_port_is_card(const struct rn_config_port *p);
+
+/* MiB of packet memory, with `auto` worked out. */
+uint32_t rn_config_packet_memory_mb(const struct rn_config *c);
 
 #define RN_CONFIG_NAMES_BYTES 256u
 

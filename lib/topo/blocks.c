@@ -2,84 +2,32 @@
 #include "topo/blocks.h"
 
 #include <endian.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #include "util/err.h"
 
-#define FREE   0u
-#define GONE   1u
-#define PROBES 128u /* at half load, runs of used slots are shorter */
-
-/* An address or prefix; IPv4 is in the upper half of hi. */
-struct number {
-  uint64_t hi, lo;
-};
-
-static struct number number_of(uint8_t family, const uint8_t *ip) {
-  struct number n = { 0, 0 };
-  uint32_t word;
-  if (family == 4) {
-    memcpy(&word, ip, sizeof(word));
-    n.hi = (uint64_t)be32toh(word) << 32;
-    return n;
-  }
-  memcpy(&n.hi, ip, 8);
-  memcpy(&n.lo, ip + 8, 8);
-  return (struct number){ be64toh(n.hi), be64toh(n.lo) };
-}
-
-/* The first `bits` bits. More than 128, which only a damaged list has, do no harm. */
-static struct number first_bits(struct number n, uint32_t bits) {
-  n.lo &= bits > 64 ? UINT64_MAX << ((128 - bits) & 63) : 0;
-  n.hi &= bits >= 64 ? UINT64_MAX : bits > 0 ? UINT64_MAX << (64 - bits) : 0;
-  return n;
-}
-
-static uint64_t mix(uint64_t h, uint64_t by) {
-  h *= by;
-  return h ^ h >> 32;
-}
-
-/* Never FREE or GONE. Without the key, nobody can find another address with the same mark. */
-static uint64_t mark_of(const struct rn_blocks *b, uint8_t family, struct number n, uint32_t bits) {
-  uint64_t h = mix(n.hi ^ b->key[0], 0x9e3779b97f4a7c15u);
-  h = mix(h ^ n.lo, 0xd6e8feb86659fd93u);
-  h = mix(h ^ b->key[1] ^ ((uint64_t)family << 8 | bits), 0xff51afd7ed558ccdu);
-  return h > GONE ? h : h + 2;
-}
-
-static uint32_t slot_at(uint64_t mark, uint32_t probe) {
-  return (uint32_t)(mark + probe) & (RN_BLOCKS_SLOTS - 1);
-}
+#define FREE   RN_BLOCKS_FREE
+#define GONE   RN_BLOCKS_GONE
+#define PROBES RN_BLOCKS_PROBES
 
 /* ---- lcores ---- */
 
-static bool has_mark(const struct rn_blocks *b, uint64_t mark) {
-  for (uint32_t i = 0; i < PROBES; i++) {
-    const uint64_t m = atomic_load_explicit(&b->marks[slot_at(mark, i)], memory_order_relaxed);
-    if (m == mark || m == FREE)
-      return m == mark;
-  }
-  return false;
-}
-
-static bool has_length(const struct rn_blocks *b, uint8_t family, struct number n,
-                       const _Atomic uint64_t *lengths, uint32_t first) {
-  for (uint64_t left = atomic_load_explicit(lengths, memory_order_relaxed); left != 0;
-       left &= left - 1) {
-    const uint32_t bits = first + (uint32_t)__builtin_ctzll(left);
-    if (has_mark(b, mark_of(b, family, first_bits(n, bits), bits)))
+static bool has_length(const struct rn_blocks *b, uint8_t family, struct rn_ip_number n,
+                       uint64_t lengths, uint32_t first) {
+  for (; lengths != 0; lengths &= lengths - 1) {
+    if (rn_block_table_has(&b->table, family, n, first + (uint32_t)__builtin_ctzll(lengths)))
       return true;
   }
   return false;
 }
 
 bool rn_blocks_has(const struct rn_blocks *b, uint8_t family, const uint8_t *ip) {
-  const struct number n = number_of(family, ip);
+  const struct rn_ip_number n = rn_ip_number(family, ip);
   if (family == 4)
-    return has_length(b, 4, n, &b->lengths4, 0);
+    return has_length(b, 4, n, b->table.lengths4, 0);
   for (uint32_t i = 0; i < 3; i++) {
-    if (has_length(b, 6, n, &b->lengths6[i], 64 * i))
+    if (has_length(b, 6, n, b->table.lengths6[i], 64 * i))
       return true;
   }
   return false;
@@ -88,13 +36,16 @@ bool rn_blocks_has(const struct rn_blocks *b, uint8_t family, const uint8_t *ip)
 /* ---- control ---- */
 
 bool rn_blocks_covers(const struct rn_config_prefix *p, const struct rn_addr *addr) {
-  const struct number a = first_bits(number_of(p->addr.family, p->addr.ip), p->prefix_bits),
-                      of = first_bits(number_of(addr->family, addr->ip), p->prefix_bits);
+  const struct rn_ip_number a = rn_ip_first_bits(rn_ip_number(p->addr.family, p->addr.ip),
+                                                 p->prefix_bits),
+                            of = rn_ip_first_bits(rn_ip_number(addr->family, addr->ip),
+                                                  p->prefix_bits);
   return addr->family == p->addr.family && a.hi == of.hi && a.lo == of.lo;
 }
 
 bool rn_blocks_trim(const struct rn_config_prefix *p, struct rn_config_prefix *out) {
-  const struct number n = first_bits(number_of(p->addr.family, p->addr.ip), p->prefix_bits);
+  const struct rn_ip_number n =
+      rn_ip_first_bits(rn_ip_number(p->addr.family, p->addr.ip), p->prefix_bits);
   const uint64_t words[2] = { htobe64(n.hi), htobe64(n.lo) };
   struct rn_config_prefix trimmed = *p;
   memcpy(trimmed.addr.ip, words, sizeof(words));
@@ -105,19 +56,20 @@ bool rn_blocks_trim(const struct rn_config_prefix *p, struct rn_config_prefix *o
 
 static void note_length(struct rn_blocks *b, uint8_t family, uint32_t bits, bool more) {
   uint32_t *const count = family == 4 ? &b->of_length4[bits] : &b->of_length6[bits];
-  _Atomic uint64_t *const lengths = family == 4 ? &b->lengths4 : &b->lengths6[bits / 64];
+  volatile uint64_t *const lengths =
+      family == 4 ? &b->table.lengths4 : &b->table.lengths6[bits / 64];
   const uint64_t bit = UINT64_C(1) << bits % 64;
   *count += more ? 1 : UINT32_MAX;
-  const uint64_t old = atomic_load_explicit(lengths, memory_order_relaxed);
-  atomic_store_explicit(lengths, *count > 0 ? old | bit : old & ~bit, memory_order_relaxed);
+  *lengths = *count > 0 ? *lengths | bit : *lengths & ~bit;
 }
 
-static void set_mark(struct rn_blocks *b, uint32_t slot, uint64_t mark) {
-  atomic_store_explicit(&b->marks[slot], mark, memory_order_relaxed);
+static uint64_t mark_of(const struct rn_blocks *b, const struct rn_config_prefix *p) {
+  return rn_ip_mark(b->table.key, p->addr.family, rn_ip_number(p->addr.family, p->addr.ip),
+                    p->prefix_bits);
 }
 
 static uint64_t mark_of_entry(const struct rn_blocks *b, const struct rn_blocks_entry *e) {
-  return mark_of(b, e->family, number_of(e->family, e->ip), e->bits);
+  return rn_ip_mark(b->table.key, e->family, rn_ip_number(e->family, e->ip), e->bits);
 }
 
 /* Repairs the list after a control process died during a change: rebuilds marks and counts from the
@@ -129,26 +81,26 @@ static void finish(struct rn_blocks *b) {
   for (uint32_t i = 0; i < RN_BLOCKS_SLOTS; i++) {
     const struct rn_blocks_entry *e = &b->entries[i];
     if (e->family != 0) {
-      set_mark(b, i, mark_of_entry(b, e));
+      b->table.marks[i] = mark_of_entry(b, e);
       note_length(b, e->family, e->bits, true);
       b->count++;
-    } else if (atomic_load_explicit(&b->marks[i], memory_order_relaxed) != FREE) {
-      set_mark(b, i, GONE);
+    } else if (b->table.marks[i] != FREE) {
+      b->table.marks[i] = GONE;
     }
   }
   for (uint32_t i = 0; i <= 128; i++) { /* lengths that are in use no more */
     const uint64_t bit = UINT64_C(1) << i % 64;
     if (i <= 32 && b->of_length4[i] == 0)
-      atomic_fetch_and_explicit(&b->lengths4, ~bit, memory_order_relaxed);
+      b->table.lengths4 &= ~bit;
     if (b->of_length6[i] == 0)
-      atomic_fetch_and_explicit(&b->lengths6[i / 64], ~bit, memory_order_relaxed);
+      b->table.lengths6[i / 64] &= ~bit;
   }
   b->changing = 0;
 }
 
 void rn_blocks_open(struct rn_blocks *b, const uint64_t key[2]) {
-  if (b->key[0] == 0)
-    memcpy(b->key, key, sizeof(b->key));
+  if (b->table.key[0] == 0)
+    memcpy(b->table.key, key, sizeof(b->table.key));
   if (b->changing != 0)
     finish(b);
 }
@@ -162,7 +114,7 @@ static void change_entry(struct rn_blocks *b, uint32_t slot, const struct rn_blo
   b->changing = 1;
   atomic_signal_fence(memory_order_seq_cst);
   b->entries[slot] = *e;
-  set_mark(b, slot, mark);
+  b->table.marks[slot] = mark;
   note_length(b, more ? e->family : old.family, more ? e->bits : old.bits, more);
   b->count += more ? 1 : UINT32_MAX;
   atomic_signal_fence(memory_order_seq_cst);
@@ -175,8 +127,8 @@ int rn_blocks_add(struct rn_blocks *b, const struct rn_config_prefix *p) {
   const uint64_t mark = mark_of_entry(b, &e);
   uint32_t slot = UINT32_MAX;
   for (uint32_t i = 0; i < PROBES; i++) {
-    const uint32_t at = slot_at(mark, i);
-    const uint64_t m = atomic_load_explicit(&b->marks[at], memory_order_relaxed);
+    const uint32_t at = rn_block_slot(mark, i);
+    const uint64_t m = b->table.marks[at];
     if (m == mark)
       return RN_ERR_EXIST;
     if (m <= GONE && slot == UINT32_MAX)
@@ -192,20 +144,18 @@ int rn_blocks_add(struct rn_blocks *b, const struct rn_config_prefix *p) {
 
 /* Turns GONE slots at the end of a run of used slots into FREE ones: lookups then end earlier. */
 static void free_end(struct rn_blocks *b, uint32_t slot) {
-  if (atomic_load_explicit(&b->marks[slot_at(slot, 1)], memory_order_relaxed) != FREE)
+  if (b->table.marks[rn_block_slot(slot, 1)] != FREE)
     return;
-  for (; atomic_load_explicit(&b->marks[slot], memory_order_relaxed) == GONE;
-       slot = slot_at(slot, RN_BLOCKS_SLOTS - 1))
-    set_mark(b, slot, FREE);
+  for (; b->table.marks[slot] == GONE; slot = rn_block_slot(slot, RN_BLOCKS_SLOTS - 1))
+    b->table.marks[slot] = FREE;
 }
 
 int rn_blocks_remove(struct rn_blocks *b, const struct rn_config_prefix *p) {
   const struct rn_blocks_entry none = { 0 };
-  const uint64_t mark =
-      mark_of(b, p->addr.family, number_of(p->addr.family, p->addr.ip), p->prefix_bits);
+  const uint64_t mark = mark_of(b, p);
   for (uint32_t i = 0; i < PROBES; i++) {
-    const uint32_t at = slot_at(mark, i);
-    const uint64_t m = atomic_load_explicit(&b->marks[at], memory_order_relaxed);
+    const uint32_t at = rn_block_slot(mark, i);
+    const uint64_t m = b->table.marks[at];
     if (m == FREE)
       break;
     if (m != mark)
@@ -215,6 +165,23 @@ int rn_blocks_remove(struct rn_blocks *b, const struct rn_config_prefix *p) {
     return RN_OK;
   }
   return RN_ERR_NOENT;
+}
+
+void rn_blocks_mirror(const struct rn_blocks *b, const struct rn_config_prefix *p,
+                      struct rn_block_table *copy) {
+  const struct rn_block_table *t = &b->table;
+  /* A change lies in the run after the prefix's own slot. free_end may clear slots before it. */
+  const uint64_t first = p != NULL ? mark_of(b, p) - PROBES : 0;
+  const uint32_t count = p != NULL ? 2 * PROBES : RN_BLOCKS_SLOTS;
+  memcpy(copy->key, t->key, sizeof(t->key));
+  for (uint32_t i = 0; i < count; i++) {
+    const uint32_t slot = rn_block_slot(first, i);
+    /* Reading an empty list would make its pages take memory. */
+    copy->marks[slot] = b->count > 0 ? t->marks[slot] : FREE;
+  }
+  copy->lengths4 = t->lengths4;
+  for (size_t i = 0; i < 3; i++)
+    copy->lengths6[i] = t->lengths6[i];
 }
 
 bool rn_blocks_next(const struct rn_blocks *b, uint32_t *at, struct rn_config_prefix *out) {

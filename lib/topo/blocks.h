@@ -1,21 +1,14 @@
-/* lib/topo/blocks.h: the block list: IP prefixes whose packets the lcores drop. rpcnetd keeps its
+/* lib/topo/blocks.h: the block list: IP prefixes whose packets are dropped. rpcnetd keeps its
  * memory, so the list outlives the other two processes. Control writes it, and all lcores read it
- * at the same time; the data plane cannot write to it.
- *
- * It is a hash table with linear probing. Lcores read only `marks`: a hash over prefix and length.
- * A lookup tries each length that is in use. So an empty list costs an lcore almost nothing, and a
- * long list with few lengths costs little.
+ * at the same time; the data plane cannot write to it. The XDP program has a copy of the table.
  *
  * Only pages that are used take memory: up to 8 MiB. */
 #pragma once
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "config/config.h"
-
-#define RN_BLOCKS_MAX   131072u
-#define RN_BLOCKS_SLOTS (2 * RN_BLOCKS_MAX)
+#include "topo/block_table.h"
 
 /* A prefix, as control reads it again. */
 struct rn_blocks_entry {
@@ -26,17 +19,13 @@ struct rn_blocks_entry {
 };
 
 struct rn_blocks {
-  uint64_t key[2]; /* random; 0: the list was never written */
-  /* Bit n: there are prefixes of n bits. */
-  _Atomic uint64_t lengths4;
-  _Atomic uint64_t lengths6[3];
+  struct rn_block_table table;
   /* Read and written by control only. */
   uint32_t count;
   uint32_t changing; /* 1 while an entry is written: rn_blocks_open repairs after a crash */
   uint32_t of_length4[33];
   uint32_t of_length6[129];
-  _Alignas(64) _Atomic uint64_t marks[RN_BLOCKS_SLOTS]; /* 0: free; 1: deleted (tombstone) */
-  struct rn_blocks_entry entries[RN_BLOCKS_SLOTS];      /* same index as marks */
+  struct rn_blocks_entry entries[RN_BLOCKS_SLOTS]; /* same index as table.marks */
 };
 
 /* Prepares the list for its writer. key: random, for a list that was never written. */
@@ -49,6 +38,11 @@ bool rn_blocks_trim(const struct rn_config_prefix *p, struct rn_config_prefix *o
 int rn_blocks_add(struct rn_blocks *b, const struct rn_config_prefix *p);
 /* RN_OK or RN_ERR_NOENT. */
 int rn_blocks_remove(struct rn_blocks *b, const struct rn_config_prefix *p);
+
+/* Brings a copy of the table up to date after prefix p was added or removed. p NULL: compares all
+ * of the table. */
+void rn_blocks_mirror(const struct rn_blocks *b, const struct rn_config_prefix *p,
+                      struct rn_block_table *copy);
 
 /* Finds the next prefix at or after slot *at, and moves *at past it. Begin with 0. False: there is
  * none. */

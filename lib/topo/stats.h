@@ -24,7 +24,7 @@ struct rn_lcore_stats {
 };
 
 /* Values of port.state. */
-enum rn_port_state { RN_PORT_STATE_NONE, RN_PORT_UP, RN_PORT_DOWN, RN_PORT_WAITING };
+enum rn_port_state { RN_PORT_STATE_NONE, RN_PORT_UP, RN_PORT_DOWN, RN_PORT_WAITING, RN_PORT_LOST };
 
 #define RN_STATS_VALUES (sizeof(struct rn_lcore_stats) / sizeof(uint64_t))
 

@@ -14,11 +14,7 @@
 #define LINE 64u
 #define PAGE 4096u
 
-#define GOSSIP_BYTES       (1u << 19) /* holds the gossip that arrives while control is busy */
-#define STANDARD_MTU       1900
-#define BUFFER_BYTES       3072u  /* of a packet buffer with its headers, rounded up */
-#define JUMBO_BUFFER_BYTES 10240u /* the same for an MTU of 9216 */
-#define PACKET_SLACK_MB    64u    /* driver queues, and what EAL needs itself */
+#define GOSSIP_BYTES (1u << 19) /* holds the gossip that arrives while control is busy */
 
 static uint64_t round_up(uint64_t v, uint64_t to) { return (v + to - 1) / to * to; }
 
@@ -53,17 +49,6 @@ static struct rn_ring_size ring_of(const struct rn_config *c) {
                                 .bytes_cap = pow2_at_least(512 * jobs + gossip, 65536, 1u << 25) };
 }
 
-/* packet_memory 0 means auto. An MTU of 0 does not tell whether there are jumbo frames. Without
- * huge pages memory is taken only when touched, so the size then allows for jumbo frames. */
-static uint32_t packet_memory_mb(const struct rn_config *c) {
-  const struct rn_config_memory *m = &c->memory;
-  if (m->packet_memory != 0)
-    return (uint32_t)(m->packet_memory >> 20);
-  bool jumbo = c->port.mtu > STANDARD_MTU || (c->port.mtu == 0 && !m->hugepages);
-  uint64_t buffer_bytes = jumbo ? JUMBO_BUFFER_BYTES : BUFFER_BYTES;
-  return PACKET_SLACK_MB + (uint32_t)(c->lcores.count * m->packet_buffers * buffer_bytes >> 20);
-}
-
 /* Fills in all that is computed from the configuration and the sizes of the PEM texts. Each lcore's
  * memory starts on a page of its own. Returns the region's size. */
 static uint64_t lay_out(struct rn_topo *t, struct rn_region_hdr *hdr, uint64_t cert_bytes,
@@ -71,7 +56,7 @@ static uint64_t lay_out(struct rn_topo *t, struct rn_region_hdr *hdr, uint64_t c
   const struct rn_config *c = &t->config;
   t->lcore_count = c->lcores.count;
   t->cid.lcore_count = (uint8_t)c->lcores.count;
-  t->memory_mb = packet_memory_mb(c);
+  t->memory_mb = rn_config_packet_memory_mb(c);
   t->ring = ring_of(c);
   uint64_t at = sizeof(struct rn_region_hdr);
   uint64_t ring_bytes = rn_ring_footprint(&t->ring);

@@ -9,6 +9,7 @@
  *   5 + lcore_idx  the lcore's doorbell (non-blocking eventfd): control writes, the lcore reads
  *   5 + lcore_count  its end of the channel for regions of applications (attach/map.h)
  *   6 + lcore_count  the block list (topo/blocks.h), readable only
+ *   7 + lcore_count  with --xdp, and the next one: the maps of the XDP program (topo/grant.h)
  *
  * The data plane maps all of descriptor 3 (rn_sys_memfd_check, rn_sys_map), calls
  *
@@ -40,6 +41,7 @@
 #define RN_TOPO_FD_LCORE(i)            (5 + (int)(i))
 #define RN_TOPO_FD_APPS(lcore_count)   (5 + (int)(lcore_count))
 #define RN_TOPO_FD_BLOCKS(lcore_count) (6 + (int)(lcore_count)) /* topo/blocks.h, read only */
+#define RN_TOPO_FD_XDP(lcore_count)    (7 + (int)(lcore_count))
 
 #define RN_TOPO_LCORES_MAX RN_CONFIG_LCORES_MAX
 #define RN_TOPO_BLOB_MAX   (1u << 20)

@@ -39,11 +39,16 @@ same 'an address is blocked' "$(ctl block add 10.77.0.1 2>&1)" ''
 check 'its calls get no answer' silent 10.77.0.2
 check 'those of the other address do' answers '[fd77::2]'
 lost() { [ "$(total net.drop_blocked)" -gt 0 ]; }
-check 'and are counted' lost
+check 'and are counted' within 2 lost
 kill_client
+frames=$(total port.rx_frames) blocked=$(total net.drop_blocked)
+in_peer bash -c 'for ((i = 0; i < 100; i++)); do echo >/dev/udp/10.77.0.2/8080; done'
+counted() { [ "$(total net.drop_blocked)" -ge $((blocked + 100)) ]; }
+check 'each of 100 datagrams is counted' within 2 counted
+between 'the XDP program dropped them before the lcores' "$(total port.rx_frames)" "$frames" $((frames + 20))
 
 kill -KILL "$(control)"
-listed() { [ "$(ctl block 2>/dev/null)" = 10.77.0.1/32 ]; }
+listed() { [ "$(ctl block list 2>/dev/null)" = 10.77.0.1/32 ]; }
 check 'control is killed: the list is there again' within 10 listed
 kill -KILL "$(dataplane)"
 check 'the data plane is killed, and serves again' within 10 answers '[fd77::2]'
@@ -58,6 +63,10 @@ check 'is blocked as well' silent '[fd77::2]'
 check 'a prefix with host bits is refused' refuses add 192.0.2.1/24 '192.0.2.1/24 has host bits set: write 192.0.2.0/24'
 check 'so is a mistyped address' refuses add 300.1.1.1 'prefix 300.1.1.1: neither an address nor a prefix, such as 192.0.2.0/24'
 same 'and a very long one' "$(ctl block add "$(printf 'x%.0s' {1..1500})" 2>&1 | cut -d : -f 3)" ' too long for a prefix'
+in_us ip route add default via fd77::fe && in_us ip route add default via 10.77.0.254
+ctl() { in_us "$build/tools/rpcnetctl" --socket "$sock" "$@"; }
+check 'so is the gateway' refuses add 10.77.0.128/25 '10.77.0.128/25 has 10.77.0.254, the gateway: --force blocks it all the same'
+check 'of IPv6, too' refuses add fd77::/112 'fd77::/112 has fd77::fe, the gateway: --force blocks it all the same'
 export SSH_CONNECTION='198.51.100.9 50000 198.51.100.1 22'
 check 'so is the operator' refuses add 198.51.100.0/24 \
   '198.51.100.0/24 has 198.51.100.9, from which you are logged in: --force blocks it all the same'
@@ -68,4 +77,11 @@ same 'all are listed' "$(value block 'r["count"]')" 202
 same 'not all at once' "$(ctl block --count 1 | tail -n 1)" 'and 201 more'
 stop_node
 same 'the node ends' $? 0
+
+sed -i 's/interface: rn0/&, bpf: off/' "$work/node.yaml"
+start_node
+ctl block add 10.77.0.1
+check 'without the XDP program the lcores drop' silent 10.77.0.2
+check 'with the same counter' lost
+stop_node
 [ "$failures" = 0 ]

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "dataplane/net/build.h"
+#include "dataplane/net/sum.h"
 #include "harness/peer.h"
 #include "quic/token.h"
 #include "sys/clock.h"
@@ -43,6 +44,7 @@ struct args {
   struct rn_addr target, source;
   uint8_t mac[6];
   double rate, seconds;
+  uint32_t hosts, per_network; /* sources in all, and in each /24 */
   enum kind kind;
 };
 
@@ -152,19 +154,16 @@ static void make_frames(struct flood *f) {
 
 /* ---- sending ---- */
 
-/* Sets another host of the source's /16 and another port. The IPv4 checksum is updated (RFC 1624).
- * The UDP checksum is left out, as IPv4 allows. */
+/* Sets another host and another port. The UDP checksum is left out, as IPv4 allows. */
 static void forge_source(struct flood *f, uint8_t *frame) {
   uint8_t *ip = frame + RN_ETH_BYTES, *udp = ip + RN_IP4_BYTES;
-  uint64_t r = rn_rng_next(&f->rng);
-  uint32_t sum = (uint32_t)(uint16_t)~(ip[10] << 8 | ip[11]) + (uint16_t)~(ip[14] << 8 | ip[15]);
-  ip[14] = (uint8_t)r;
-  ip[15] = (uint8_t)((r >> 8) % 254 + 1);
-  sum += (uint32_t)(ip[14] << 8 | ip[15]);
-  sum = (sum & 0xffff) + (sum >> 16);
-  sum = ~((sum & 0xffff) + (sum >> 16));
-  ip[10] = (uint8_t)(sum >> 8);
-  ip[11] = (uint8_t)sum;
+  const uint64_t r = rn_rng_next(&f->rng);
+  const uint32_t host = (uint32_t)(r >> 32) % f->a.hosts;
+  rn_put16(ip + 13, (uint16_t)(rn_get16(f->a.source.ip + 1) + host / f->a.per_network));
+  ip[15] = (uint8_t)(host % f->a.per_network + 1);
+  ip[10] = ip[11] = 0;
+  const uint16_t sum = rn_net_sum_fold(rn_net_sum(ip, RN_IP4_BYTES, 0));
+  memcpy(ip + 10, &sum, sizeof(sum));
   udp[0] = (uint8_t)(r >> 16 | 0x80);
   udp[1] = (uint8_t)(r >> 24);
   udp[6] = udp[7] = 0;
@@ -236,6 +235,12 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     if (rn_addr_parse(arg, &a->source) != RN_OK || a->source.family != 4)
       argp_error(state, "--sources: \"%s\" is no IPv4 address", arg);
     break;
+  case 'H':
+  case 'n':
+    if (atoi(arg) < 1 || (key == 'n' && atoi(arg) > 254))
+      argp_error(state, "%s is out of range", arg);
+    *(key == 'H' ? &a->hosts : &a->per_network) = (uint32_t)atoi(arg);
+    break;
   case 'm':
     if (sscanf(arg, "%x:%x:%x:%x:%x:%x", &m[0], &m[1], &m[2], &m[3], &m[4], &m[5]) != 6)
       argp_error(state, "--mac: \"%s\" is no MAC address", arg);
@@ -269,7 +274,9 @@ int main(int argc, char **argv) {
   static const struct argp_option options[] = {
     { "interface", 'i', "NAME", 0, "send on this interface", 0 },
     { "mac", 'm', "MAC", 0, "to this MAC address", 0 },
-    { "sources", 's', "ADDRESS", 0, "from its /16 (default 10.99.0.0)", 0 },
+    { "sources", 's', "ADDRESS", 0, "from its /24 on (default 10.99.0.0)", 0 },
+    { "hosts", 'H', "N", 0, "number of sources (default 65024: a /16)", 0 },
+    { "per-network", 'n', "N", 0, "sources in each /24, 1 to 254 (default 254)", 0 },
     { "kind", 'k', "KIND", 0,
       "initial (default): real first flights; undecryptable: Initials of random bytes; token: with "
       "a forged Retry token; version: of a "
@@ -291,6 +298,8 @@ int main(int argc, char **argv) {
   };
   static struct flood f = { .a = { .seconds = 5 } };
   rn_addr_parse("10.99.0.0", &f.a.source);
+  f.a.per_network = 254;
+  f.a.hosts = 256 * f.a.per_network;
   argp_parse(&argp, argc, argv, 0, NULL, &f.a);
   f.a.source.port = 40000;
   rn_rng_init(&f.rng, rn_sys_now_ns());

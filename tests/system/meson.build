@@ -1,5 +1,5 @@
 fake_dataplane = executable('fake-dataplane', 'fake_dataplane.c', dependencies: [ring_dep, sys_dep, topo_dep, util_dep])
-port_echo = executable('port-echo', 'port_echo.c', dependencies: [port_dep, bpf_dep, parent_dep])
+port_echo = executable('port-echo', 'port_echo.c', dependencies: [port_dep, cards_dep, parent_dep])
 # Linking a program with QUIC takes half a minute, so these programs share one library. It comes
 # first, before the archives of other dependencies.
 shared_client = declare_dependency(

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control/bpf/loader.h"
+#include "control/port_attach.h"
 #include "control/udp_guard.h"
 #include "dataplane/port/eal.h"
 #include "dataplane/port/kernel.h"
@@ -18,7 +18,8 @@
 #include "sys/clock.h"
 #include "sys/log.h"
 
-#define TIDY_NS (100 * RN_NS_PER_MS)
+#define MEMORY_MB 64u
+#define TIDY_NS   (100 * RN_NS_PER_MS)
 
 static volatile sig_atomic_t stop, asked;
 
@@ -203,22 +204,35 @@ int main(int argc, char **argv) {
   rn_log_init("port-echo", RN_LOG_INFO);
   signal(SIGTERM, on_signal);
   signal(SIGUSR1, on_signal);
-  struct rn_bpf_links *links = NULL;
-  int guards[2] = { -1, -1 };
-  if (a.bpf)
-    must(rn_bpf_attach(a.profile.interface, &links, why, sizeof(why)) == RN_OK, why);
-  if (a.guard)
-    must(rn_udp_guard_open(a.profile.interface, (uint16_t)a.profile.listen_port, guards, why,
-                           sizeof(why)) == RN_OK,
-         why);
+  static struct rn_config node;
+  struct rn_port_attach attached;
+  rn_config_defaults(&node);
+  node.port = a.profile;
+  node.port.bpf = a.bpf || a.profile.driver == RN_CONFIG_DRIVER_af_xdp ? RN_CONFIG_BPF_REQUIRED
+                                                                       : RN_CONFIG_BPF_OFF;
+  node.port.dial_ports = node.lcores.count = 1;
+  node.memory.packet_memory = MEMORY_MB << 20;
+  node.memory.hugepages = rn_config_port_is_card(&a.profile);
+  rn_port_attach_init(&attached);
+  must(rn_port_attach(&attached, &node) == RN_OK, "the port cannot be opened");
+  if (!a.guard)
+    rn_udp_guard_close(attached.guard_fds[0]);
 
-  const struct rn_eal_config eal = { .lcore_count = 1, .cpus = { -1 }, .memory_mb = 64 };
+  const struct rn_eal_config eal = { .lcore_count = 1,
+                                     .cpus = { -1 },
+                                     .memory_mb = MEMORY_MB,
+                                     .hugepages = node.memory.hugepages,
+                                     .nic = node.memory.hugepages,
+                                     .no_iommu = attached.grant.no_iommu };
   must(rn_eal_init(&eal, why, sizeof(why)) == RN_OK, why);
   const struct rn_port_config cfg = { .profile = &a.profile,
+                                      .grant = attached.grant,
+                                      .udp_ports = attached.udp_ports,
                                       .queues = 1,
                                       .rx_descs = 512,
                                       .tx_descs = 512,
                                       .mbufs = 2048,
+                                      .promiscuous = a.mac != NULL,
                                       .go_on = go_on };
   struct rn_port *port = NULL;
   must(rn_port_open(&cfg, &port, why, sizeof(why)) == RN_OK, why);
@@ -254,8 +268,7 @@ int main(int argc, char **argv) {
   if (kernel.fd >= 0)
     rn_kernel_close(&kernel);
   rn_port_close(port);
-  rn_udp_guard_close(guards);
-  rn_bpf_release(links);
+  rn_port_attach_release(&attached);
   rn_eal_fini();
   return 0;
 }

@@ -65,7 +65,8 @@ static const struct argp_option options[] = {
   { "key", OPT_KEY, "FILE", 0, "private key of --cert, PEM", 0 },
   { "server-name", OPT_NAME, "NAME", 0, "name the certificate must carry (default localhost)", 0 },
   { "port", OPT_PORT, "DRIVER:DEVICE[,ADDRESS/BITS]", 0,
-    "over a DPDK port instead of a UDP socket: af_packet:eth0, or with an address of its own "
+    "over a DPDK port instead of a UDP socket: af_packet:eth0, af_xdp:eth0, or with an address of "
+    "its own nic:ens1f0,192.0.2.9/24 or "
     "vhost_user:/run/vhost/a.sock,192.0.2.9/24, which is the frontend of a node's backend",
     0 },
   { "json", OPT_JSON, NULL, 0, "print one JSON object", 0 },

@@ -1,8 +1,7 @@
 /* tools/bench/port.c */
 #include "port.h"
 #include "config/table.h"
-#include "control/bpf/loader.h"
-#include "control/udp_guard.h"
+#include "control/port_attach.h"
 #include "dataplane/port/eal.h"
 #include "dataplane/port/kernel.h"
 #include "dataplane/port/link.h"
@@ -25,14 +24,14 @@
 #define DESCS      1024u
 #define NEIGHBOURS 256u
 #define TIDY_NS    UINT64_C(200000000)
-#define UDP_PORTS  64u   /* to choose from when there are several queues */
+#define UDP_PORTS  64u /* to choose from when there are several queues */
+#define LINK_MS    15000u
 #define ASKS_MAX   2000u /* a millisecond each */
 
 /* One queue. */
 struct bench_port {
   struct device *device;
   struct rn_link *link;
-  int guard[2];
   struct rn_addr local; /* port 0: not known yet */
   uint64_t tidied_ns;
   struct rn_stats_port port_stats;
@@ -40,10 +39,10 @@ struct bench_port {
 };
 
 struct device {
-  struct rn_config_port profile;
+  struct rn_config config; /* of a node on this port */
   struct rn_port *port;
   struct rn_kernel kernel;
-  struct rn_bpf_links *bpf;
+  struct rn_port_attach attached;
   bool apart;            /* each queue is used by its own thread */
   _Atomic uint32_t open; /* queues that are not closed */
   uint32_t count;
@@ -123,15 +122,15 @@ static int make_link(struct device *dev, uint16_t queue, uint8_t family) {
                                 .net_stats = &p->net_stats,
                                 .overhear = dev->count > 1 ? overhear : NULL,
                                 .overhear_ctx = p };
-  const bool shared = dev->profile.mode == RN_CONFIG_MODE_SHARED;
+  const bool shared = dev->config.port.mode == RN_CONFIG_MODE_SHARED;
   uint32_t flow_key = 0;
   if (getrandom(&cfg.seed, sizeof(cfg.seed), 0) < 0 ||
       getrandom(&flow_key, sizeof(flow_key), 0) < 0 ||
-      rn_kernel_if(dev->port, &dev->profile, shared ? &dev->kernel : NULL, flow_key, &cfg.nif) !=
-          RN_OK ||
+      rn_kernel_if(dev->port, &dev->config.port, shared ? &dev->kernel : NULL, flow_key,
+                   &cfg.nif) != RN_OK ||
       own_address(&cfg.nif, family, &p->local) != RN_OK)
     return RN_ERR_NOENT;
-  cfg.nif.udp_ports = UINT64_MAX >> (64 - dev->profile.dial_ports);
+  cfg.nif.udp_ports = dev->attached.udp_ports;
   void *mem = aligned_alloc(64, rn_link_footprint(NEIGHBOURS));
   return mem != NULL ? rn_link_init(mem, &cfg, &p->link) : RN_ERR_SYS;
 }
@@ -171,7 +170,7 @@ static int find_udp_ports(struct device *dev, const struct rn_addr *to) {
   for (uint32_t asks = 0; found < dev->count && asks < ASKS_MAX; asks++) {
     struct bench_port *p = &dev->queues[asks % dev->count];
     if (p->local.port == 0)
-      ask_from(p, to, (uint16_t)(dev->profile.listen_port + asks % UDP_PORTS));
+      ask_from(p, to, (uint16_t)(dev->config.port.listen_port + asks % UDP_PORTS));
     for (uint32_t i = 0; i < dev->count; i++)
       found += hear_answer(&dev->queues[i]);
     nanosleep(&pause, NULL);
@@ -182,30 +181,45 @@ static int find_udp_ports(struct device *dev, const struct rn_addr *to) {
 /* ---- the device ---- */
 
 static int open_device(struct device *dev, char *why, size_t why_bytes) {
-  const struct rn_config_port *profile = &dev->profile;
+  struct rn_config *c = &dev->config;
+  c->lcores.count = dev->count;
+  c->memory.packet_memory = (uint64_t)MEMORY_MB * dev->count << 20;
+  c->memory.hugepages = rn_config_port_is_card(&c->port);
+  if (rn_port_attach(&dev->attached, c) != RN_OK) {
+    snprintf(why, why_bytes, "the port cannot be opened");
+    return RN_ERR_SYS;
+  }
   const struct rn_eal_config eal = { .lcore_count = 1,
                                      .cpus = { -1 },
-                                     .memory_mb = MEMORY_MB * dev->count };
-  const struct rn_port_config cfg = { .profile = profile,
+                                     .memory_mb = MEMORY_MB * dev->count,
+                                     .hugepages = c->memory.hugepages,
+                                     .nic = c->memory.hugepages,
+                                     .no_iommu = dev->attached.grant.no_iommu };
+  const struct rn_port_config cfg = { .profile = &c->port,
+                                      .grant = dev->attached.grant,
+                                      .udp_ports = dev->attached.udp_ports,
                                       .queues = (uint16_t)dev->count,
                                       .rx_descs = DESCS,
                                       .tx_descs = DESCS,
                                       .mbufs = MBUFS };
-  char note[256];
-  if (rn_config_driver_has_interface(profile->driver) &&
-      rn_bpf_attach(profile->interface, &dev->bpf, note, sizeof(note)) != RN_OK)
-    fprintf(stderr, "rpcnet-bench: %s\n", note);
   int err = rn_eal_init(&eal, why, why_bytes);
   if (err == RN_OK)
     err = rn_port_open(&cfg, &dev->port, why, why_bytes);
   return err;
 }
 
+/* A card's link comes up seconds after the card has started. */
+static void wait_for_link(struct rn_port *port) {
+  const struct timespec pause = { .tv_nsec = 10 * RN_NS_PER_MS };
+  for (uint32_t ms = 0; ms < LINK_MS && port->driver->state(port) == RN_PORT_DOWN; ms += 10)
+    nanosleep(&pause, NULL);
+}
+
 static int open_queues(struct device *dev, const struct rn_addr *to, char *why, size_t why_bytes) {
-  const struct rn_config_port *profile = &dev->profile;
+  const struct rn_config_port *profile = &dev->config.port;
   const bool shared = profile->mode == RN_CONFIG_MODE_SHARED;
   char place[RN_CONFIG_PLACE_BYTES];
-  int err = shared ? rn_kernel_open(profile->interface, &dev->kernel) : RN_OK;
+  int err = shared ? rn_kernel_open(dev->port->interface, &dev->kernel) : RN_OK;
   for (uint16_t i = 0; i < dev->count && err == RN_OK; i++)
     err = make_link(dev, i, to->family);
   if (err != RN_OK) {
@@ -213,6 +227,8 @@ static int open_queues(struct device *dev, const struct rn_addr *to, char *why, 
              rn_config_port_place(profile, place), to->family);
     return err;
   }
+  if (profile->driver == RN_CONFIG_DRIVER_nic)
+    wait_for_link(dev->port);
   if (dev->count == 1)
     dev->queues[0].local.port = (uint16_t)profile->listen_port;
   else
@@ -221,10 +237,6 @@ static int open_queues(struct device *dev, const struct rn_addr *to, char *why, 
     snprintf(why, why_bytes,
              "the server does not answer on each of %u queues: does it have as many lcores?",
              dev->count);
-  for (struct bench_port *p = dev->queues; p < dev->queues + dev->count && err == RN_OK; p++) {
-    if (shared)
-      err = rn_udp_guard_open(profile->interface, p->local.port, p->guard, why, why_bytes);
-  }
   return err;
 }
 
@@ -233,18 +245,19 @@ int bench_port_open(const char *spec, const struct rn_addr *to, uint16_t udp_por
   struct device *dev = calloc(1, sizeof(*dev) + count * sizeof(dev->queues[0]));
   if (dev == NULL)
     return RN_ERR_SYS;
-  dev->profile = (struct rn_config_port){ .mode = RN_CONFIG_MODE_SHARED,
-                                          .role = RN_CONFIG_ROLE_FRONTEND,
-                                          .listen_port = udp_port,
-                                          .dial_ports = count > 1 ? UDP_PORTS : 1 };
+  rn_config_defaults(&dev->config);
+  dev->config.port.role = RN_CONFIG_ROLE_FRONTEND;
+  dev->config.port.listen_port = udp_port;
+  dev->config.port.dial_ports = count > 1 ? UDP_PORTS : 1;
+  rn_port_attach_init(&dev->attached);
   dev->kernel.fd = -1;
   dev->count = count;
   dev->open = count;
   for (uint32_t i = 0; i < count; i++) {
-    dev->queues[i] = (struct bench_port){ .device = dev, .guard = { -1, -1 } };
+    dev->queues[i] = (struct bench_port){ .device = dev };
     out[i] = &dev->queues[i];
   }
-  int err = parse_spec(spec, &dev->profile, why, why_bytes);
+  int err = parse_spec(spec, &dev->config.port, why, why_bytes);
   if (err == RN_OK)
     err = open_device(dev, why, why_bytes);
   if (err == RN_OK)
@@ -303,13 +316,12 @@ static void io_close(void *ctx) {
   struct device *dev = p->device;
   rn_link_fini(p->link);
   free(p->link);
-  rn_udp_guard_close(p->guard);
   if (atomic_fetch_sub(&dev->open, 1) > 1)
     return;
   rn_port_close(dev->port);
   if (dev->kernel.fd >= 0)
     rn_kernel_close(&dev->kernel);
-  rn_bpf_release(dev->bpf);
+  rn_port_attach_release(&dev->attached);
   free(dev);
 }
 

@@ -64,6 +64,9 @@ void gen_commands(FILE *out) {
   fputs(intro, out);
   for (enum rn_ctl_group_id g = 0; g < RN_CTL_GROUP_COUNT; g++)
     md_group(out, g);
+  fprintf(out, "\n## Checks of rpcnetctl port\n\n| check | what has to be so |\n|---|---|\n");
+#define RN_CHECK(name, help) fprintf(out, "| `%s` | %s |\n", #name, help);
+#include "schema/checks.def"
   fprintf(out, "\n## Options of every command\n");
   md_options(out, RN_CTL_COMMAND_COUNT, true);
   fprintf(out, "\n## Exit status\n\n| status | meaning |\n|---|---|\n");

@@ -6,6 +6,7 @@ work=$(mktemp -d)
 chmod 755 "$work"
 log=$work/log # the tested program's log; its end is shown when a check fails
 failures=0
+patience=0 # above 0: `within` waits this many times as long, by the clock
 
 # shellcheck disable=SC2317 # the trap calls it
 cleanup() {
@@ -52,11 +53,11 @@ between() {
 
 # within SECONDS COMMAND...: repeats it until it succeeds.
 within() {
-  local tries=$(($1 * 50))
+  local tries=$(($1 * 50)) end=$((SECONDS + $1 * patience))
   shift
   while ! "$@"; do
     tries=$((tries - 1))
-    [ "$tries" -gt 0 ] || return 1
+    if [ "$patience" = 0 ]; then [ "$tries" -gt 0 ]; else [ "$SECONDS" -lt "$end" ]; fi || return 1
     sleep 0.02
   done
 }

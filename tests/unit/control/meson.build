@@ -37,3 +37,8 @@ test('control_admin',
   executable('test_control_admin', 'test_admin.c', include_directories: [inc, include_directories('../..')],
     dependencies: [control_dep, ctl_commands_dep, dep_cmocka]),
   suite: 'unit')
+foreach name : ['host_check', 'host_setup']
+  test('control_' + name, executable('test_control_' + name, 'test_@0@.c'.format(name), 'machine.c', include_directories: include_directories('../..'),
+                        dependencies: [host_dep, dep_cmocka]),
+       suite: 'unit')
+endforeach

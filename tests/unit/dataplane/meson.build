@@ -16,9 +16,9 @@ foreach name : ['gather', 'idle', 'steer', 'tsc', 'turns']
     suite: 'unit')
 endforeach
 
-test('bpf_pass',
-  executable('test_bpf_pass', '../bpf/test_pass.c', pass_skel,
-    include_directories: include_directories('../..'), dependencies: [bpf_dep, dep_cmocka]),
+test('bpf_filter',
+  executable('test_bpf_filter', '../bpf/test_filter.c', include_directories: include_directories('../..'), link_with: dataplane_frames,
+    dependencies: [bpf_dep, dep_net, dep_cmocka]),
   suite: 'unit')
 
 test('dataplane_link',

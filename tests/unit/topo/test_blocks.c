@@ -124,7 +124,7 @@ static void a_full_list_keeps_what_it_was_given(void **state) {
   }
   assert_int_equal(list->count, 0);
   for (uint32_t i = 0; i < RN_BLOCKS_SLOTS; i++)
-    assert_int_equal(list->marks[i], 0);
+    assert_int_equal(list->table.marks[i], 0);
 }
 
 /* The writer may be compromised. */
@@ -134,7 +134,8 @@ static void any_contents_are_safe(void **state) {
   rn_rng_init(&rng, 9);
   for (size_t i = 0; i < sizeof(*list) / sizeof(uint64_t); i++)
     ((uint64_t *)(void *)list)[i] = rn_rng_next(&rng);
-  list->lengths4 = list->lengths6[0] = list->lengths6[1] = list->lengths6[2] = UINT64_MAX;
+  list->table.lengths4 = list->table.lengths6[0] = list->table.lengths6[1] =
+      list->table.lengths6[2] = UINT64_MAX;
   assert_false(has("192.0.2.1"));
   assert_false(has("2001:db8::1"));
 }
@@ -157,10 +158,29 @@ static void a_new_writer_finishes_what_was_begun(void **state) {
   at = 0;
   assert_true(rn_blocks_next(list, &at, &first));
   list->changing = 1;
-  list->marks[at - 1] = 0; /* added, but not marked yet */
-  list->lengths4 = 0;
+  list->table.marks[at - 1] = 0; /* added, but not marked yet */
+  list->table.lengths4 = 0;
   rn_blocks_open(list, (uint64_t[]){ 3, 4 });
   assert_true(rn_blocks_has(list, 4, first.addr.ip));
+}
+
+static void a_copy_follows_each_change_and_heals_after_a_missed_one(void **state) {
+  static struct rn_block_table copy;
+  struct rn_rng rng;
+  (void)state;
+  rn_rng_init(&rng, 3);
+  for (uint32_t i = 0; i < 150000; i++) { /* enough for runs of used slots */
+    struct rn_config_prefix p = { .addr = { .family = 4, .ip = { 10 } }, .prefix_bits = 32 };
+    const uint32_t host = (uint32_t)rn_rng_next(&rng) % 200000;
+    memcpy(p.addr.ip + 1, &host, 3);
+    if (rn_blocks_remove(list, &p) != RN_OK)
+      assert_int_equal(rn_blocks_add(list, &p), RN_OK);
+    rn_blocks_mirror(list, &p, &copy);
+  }
+  assert_true(memcmp(&copy, &list->table, sizeof(copy)) == 0);
+  assert_int_equal(add("2001:db8::", 32), RN_OK);
+  rn_blocks_mirror(list, NULL, &copy);
+  assert_true(memcmp(&copy, &list->table, sizeof(copy)) == 0);
 }
 
 int main(void) {
@@ -172,6 +192,7 @@ int main(void) {
     CASE(trims_an_address_to_its_prefix),
     CASE(a_full_list_keeps_what_it_was_given),
     CASE(any_contents_are_safe),
+    CASE(a_copy_follows_each_change_and_heals_after_a_missed_one),
     CASE(a_new_writer_finishes_what_was_begun),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,38 @@
+/* control/host/card.h: finds the network card or interface that a port's configuration names. */
+#pragma once
+#include <stdbool.h>
+#include <stdint.h>
+
+struct rn_host;
+
+enum rn_card_kind {
+  RN_CARD_NONE,      /* the port's driver uses none */
+  RN_CARD_MISSING,   /* see `missing` */
+  RN_CARD_INTERFACE, /* af_packet, af_xdp: an interface of the kernel */
+  RN_CARD_VFIO,      /* nic: a card that has to be taken from the kernel */
+  RN_CARD_MLX5,      /* nic: a card that DPDK and the kernel use together */
+  RN_CARD_TAP,       /* nic: net_tap, which stands in for a card in tests */
+};
+
+/* Texts are empty where there is no such thing. */
+struct rn_card {
+  enum rn_card_kind kind;
+  char pci[16];       /* "0000:3b:00.0" */
+  char interface[16]; /* in this network namespace */
+  char driver[32];    /* of the kernel */
+  char group[16];     /* number of the IOMMU group */
+  bool no_iommu;      /* vfio works without an IOMMU here */
+  int64_t vendor;     /* PCI vendor ID */
+  int64_t numa_node;  /* -1: not known, or the machine has only one */
+  char missing[320];  /* why it was not found */
+};
+
+/* Sets h->card from h->cfg. Call again after the card got another driver. */
+void rn_card_find(struct rn_host *h);
+
+/* The PCI address, or else the name of the interface. */
+const char *rn_card_name(const struct rn_card *c);
+
+/* Opens the file through which a process gets a card on vfio-pci or mlx5, and closes it again.
+ * Writes its name into path[RN_HOST_WORD_BYTES]. 0 or an errno; EBUSY: a process has the card. */
+int rn_card_open(const struct rn_host *h, char *path);

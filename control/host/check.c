@@ -1,0 +1,85 @@
+/* control/host/check.c */
+#include "control/host/check.h"
+
+#include <stdarg.h>
+
+#include "sys/log.h"
+#include "util/err.h"
+
+const struct rn_check_entry rn_checks[RN_CHECK_COUNT] = {
+#define RN_CHECK(name, help) { #name, &rn_check_##name },
+#include "schema/checks.def"
+};
+
+const char *rn_verdict_word(enum rn_verdict verdict) {
+  static const char *const words[] = { "fine", "note", "slow", "broken", "not known" };
+  return words[verdict];
+}
+
+void rn_found(struct rn_finding *f, enum rn_verdict verdict, const char *found, ...) {
+  va_list ap;
+  va_start(ap, found);
+  vsnprintf(f->found, sizeof(f->found), found, ap);
+  va_end(ap);
+  f->verdict = verdict;
+}
+
+void rn_wanted(struct rn_finding *f, const char *wanted, ...) {
+  va_list ap;
+  va_start(ap, wanted);
+  vsnprintf(f->wanted, sizeof(f->wanted), wanted, ap);
+  va_end(ap);
+}
+
+void rn_command(struct rn_finding *f, const char *command, ...) {
+  va_list ap;
+  va_start(ap, command);
+  vsnprintf(f->command, sizeof(f->command), command, ap);
+  va_end(ap);
+}
+
+bool rn_check_is_xdp(const struct rn_host *h) {
+  return h->card.kind == RN_CARD_INTERFACE && h->cfg->port.driver == RN_CONFIG_DRIVER_af_xdp;
+}
+
+bool rn_check_is_card(const struct rn_host *h) {
+  return h->card.kind == RN_CARD_VFIO || h->card.kind == RN_CARD_MLX5;
+}
+
+size_t rn_host_check(struct rn_host *h, struct rn_finding out[RN_CHECK_COUNT]) {
+  size_t count = 0;
+  rn_card_find(h);
+  for (const struct rn_check_entry *e = rn_checks; e < rn_checks + RN_CHECK_COUNT; e++) {
+    if (!e->check->applies(h))
+      continue;
+    out[count] = (struct rn_finding){ .name = e->name, .check = e->check };
+    e->check->check(h, &out[count++]);
+  }
+  return count;
+}
+
+static void log_finding(const struct rn_finding *f) {
+  static const enum rn_log_level levels[] = { [RN_CHECK_FINE] = RN_LOG_DEBUG,
+                                              [RN_CHECK_NOTE] = RN_LOG_INFO,
+                                              [RN_CHECK_SLOW] = RN_LOG_WARN,
+                                              [RN_CHECK_BROKEN] = RN_LOG_ERROR,
+                                              [RN_CHECK_UNKNOWN] = RN_LOG_DEBUG };
+  const char *command = f->by_init ? "rpcnetctl port init" : f->command;
+  rn_log(levels[f->verdict], "port check %s: %s%s%s%s%s", f->name, f->found,
+         f->wanted[0] != '\0' ? "; wanted: " : "", f->wanted, command[0] != '\0' ? "; try: " : "",
+         command);
+}
+
+int rn_host_allows(const struct rn_config *cfg, struct rn_card *card) {
+  struct rn_host h = { .root = "", .ops = &rn_host_linux, .cfg = cfg, .is_node = true };
+  struct rn_finding findings[RN_CHECK_COUNT];
+  const size_t count = rn_host_check(&h, findings);
+  int err = RN_OK;
+  for (const struct rn_finding *f = findings; f < findings + count; f++) {
+    log_finding(f);
+    if (f->verdict == RN_CHECK_BROKEN && err == RN_OK)
+      err = f->check == &rn_check_device ? RN_ERR_CONFIG : RN_ERR_SYS;
+  }
+  *card = h.card;
+  return err;
+}

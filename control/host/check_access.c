@@ -1,0 +1,45 @@
+/* control/host/check_access.c: the device files through which a process gets the card. */
+#include "control/host/check.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define VFIO_FILE "/dev/vfio/vfio"
+
+static bool has_driver(const struct rn_host *h) {
+  return h->card.kind == RN_CARD_MLX5
+             ? rn_host_has(h, RN_HOST_PCI "%s/infiniband_verbs", h->card.pci)
+             : strcmp(h->card.driver, "vfio-pci") == 0;
+}
+
+static void check(const struct rn_host *h, struct rn_finding *f) {
+  char file[RN_HOST_WORD_BYTES] = VFIO_FILE, path[RN_HOST_PATH_BYTES];
+  if (!has_driver(h)) {
+    rn_found(f, RN_CHECK_UNKNOWN, "the card has to be bound first");
+    return;
+  }
+  int error = h->card.kind == RN_CARD_VFIO ? h->ops->open(rn_host_path(h, path, VFIO_FILE)) : 0;
+  if (error == 0)
+    error = rn_card_open(h, file);
+  if (error == 0 || (error == EBUSY && h->node_runs)) {
+    rn_found(f, RN_CHECK_FINE, "%s%s", file, error == 0 ? "" : ", which the node has");
+  } else if (error == EBUSY) {
+    rn_found(f, RN_CHECK_BROKEN, "another program has %s", file);
+    rn_command(f, "fuser -v %s", file);
+  } else if (error == EACCES) {
+    /* rpcnetd may start as another user than the one who asks. */
+    rn_found(f, h->is_node ? RN_CHECK_BROKEN : RN_CHECK_UNKNOWN, "this user may not open %s", file);
+    rn_wanted(f, "rpcnetd started as root, or as the file's owner");
+    rn_command(f, "chown USER %s", file);
+  } else {
+    rn_found(f, RN_CHECK_BROKEN, "%s: %s", file, strerror(error));
+    rn_wanted(f, "this device in the container");
+    rn_command(f, "docker run --device %s", file);
+  }
+}
+
+const struct rn_check rn_check_access = {
+  .applies = rn_check_is_card,
+  .check = check,
+  .privileges = "root on the host",
+};

@@ -1,0 +1,148 @@
+/* control/host/check_binding.c: which kernel driver has the card. vfio-pci hands a card to a
+ * process. An mlx5 card stays with mlx5_core, which gives the process queues of its own. */
+#include "control/host/check.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "control/host/addresses.h"
+#include "util/err.h"
+
+#define VFIO    "vfio-pci"
+#define WAIT_MS 10000 /* for the interface of a card that has its driver again */
+
+static bool is_bound(const struct rn_host *h, const char *driver) {
+  return strcmp(h->card.driver, driver) == 0;
+}
+
+static void check_mlx5(const struct rn_host *h, struct rn_finding *f) {
+  const struct rn_card *c = &h->card;
+  if (!is_bound(h, "mlx5_core")) {
+    rn_found(f, RN_CHECK_BROKEN, "%s has %s", c->pci, c->driver[0] ? c->driver : "no driver");
+    rn_wanted(f, "mlx5_core");
+    rn_command(f, "driverctl unset-override %s", c->pci);
+  } else if (c->interface[0] == '\0') {
+    rn_found(f, RN_CHECK_BROKEN, "the interface of %s is in another network namespace", c->pci);
+    rn_wanted(f, "the interface here; with Docker, --network host");
+  } else if (!rn_host_has(h, RN_HOST_PCI "%s/infiniband_verbs", c->pci)) {
+    rn_found(f, RN_CHECK_BROKEN, "%s has no verbs device", c->pci);
+    rn_command(f, "modprobe -a ib_uverbs mlx5_ib");
+  } else {
+    rn_found(f, RN_CHECK_FINE, "mlx5_core");
+  }
+}
+
+static void check(const struct rn_host *h, struct rn_finding *f) {
+  const struct rn_card *c = &h->card;
+  if (c->kind == RN_CARD_MLX5) {
+    check_mlx5(h, f);
+  } else if (is_bound(h, VFIO)) {
+    rn_found(f, RN_CHECK_FINE, VFIO);
+  } else {
+    rn_found(f, RN_CHECK_BROKEN, "%s has %s%s", c->pci,
+             c->driver[0] != '\0' ? "the kernel's driver " : "no driver", c->driver);
+    rn_wanted(f, VFIO);
+    rn_command(f, "driverctl set-override %s " VFIO, c->pci);
+    f->by_init = true;
+  }
+}
+
+/* The link by which rn_card_find knows the card under the name that its interface had. */
+static const char *name_link(const struct rn_host *h, yyjson_mut_val *kept,
+                             char out[RN_HOST_PATH_BYTES]) {
+  const char *name = rn_kept_text(yyjson_mut_obj_get(kept, "link"), "ifname");
+  return name[0] != '\0' && strchr(name, '/') == NULL
+             ? rn_host_path(h, out, "%s/port/%s", h->cfg->node.run_dir, name)
+             : NULL;
+}
+
+/* Gives the card to another driver, or to none. override: what driver_override is left at. */
+static int move_card(struct rn_host *h, const char *driver, const char *override) {
+  char pci[sizeof(h->card.pci)];
+  memcpy(pci, h->card.pci, sizeof(pci));
+  int err = rn_host_write(h, override, RN_HOST_PCI "%s/driver_override", pci);
+  if (err != RN_OK || is_bound(h, driver))
+    return err;
+  if (!is_bound(h, ""))
+    err = rn_host_write(h, pci, RN_HOST_PCI "%s/driver/unbind", pci);
+  if (err == RN_OK && driver[0] != '\0')
+    err = rn_host_write(h, pci, "/sys/bus/pci/drivers/%s/bind", driver);
+  rn_card_find(h);
+  return err;
+}
+
+static int keep_card(struct rn_host *h, yyjson_mut_val *kept) {
+  const struct rn_word override = rn_host_read(h, RN_HOST_PCI "%s/driver_override", h->card.pci);
+  char link[RN_HOST_PATH_BYTES];
+  int err = h->card.interface[0] != '\0' ? rn_addresses_keep(h, kept) : RN_OK;
+  if (err != RN_OK)
+    return err;
+  yyjson_mut_obj_add_strcpy(h->kept, kept, "driver", h->card.driver);
+  yyjson_mut_obj_add_strcpy(h->kept, kept, "override",
+                            strcmp(override.text, "(null)") != 0 ? override.text : "");
+  err = rn_host_keep(h);
+  if (err == RN_OK && name_link(h, kept, link) != NULL && symlink(h->card.pci, link) != 0 &&
+      errno != EEXIST)
+    return rn_host_fail(h, RN_ERR_SYS, "%s: %s", link, strerror(errno));
+  return err;
+}
+
+static int init(struct rn_host *h, yyjson_mut_val *kept) {
+  int err = RN_OK;
+  if (!rn_host_has(h, "/sys/bus/pci/drivers/" VFIO))
+    err = rn_host_run(h, "modprobe " VFIO);
+  if (err == RN_OK && yyjson_mut_obj_size(kept) == 0)
+    err = keep_card(h, kept);
+  if (err == RN_OK)
+    err = move_card(h, VFIO, VFIO);
+  if (err == RN_OK)
+    rn_addresses_print(h, kept);
+  return err;
+}
+
+/* Some drivers make the interface after they have taken the card, and udev renames it later. */
+static int wait_for_interface(struct rn_host *h) {
+  char *output = NULL;
+  for (int ms = 0; ms < WAIT_MS && h->card.interface[0] == '\0'; ms += 50) {
+    usleep(50000);
+    rn_card_find(h);
+  }
+  (void)h->ops->run((const char *const[]){ "udevadm", "settle", "--timeout=10", NULL }, &output);
+  free(output);
+  rn_card_find(h);
+  if (h->card.interface[0] == '\0')
+    return rn_host_fail(h, RN_ERR_TIMEOUT, "%s has no interface yet: dmesg may say why",
+                        h->card.pci);
+  return RN_OK;
+}
+
+static int fini(struct rn_host *h, yyjson_mut_val *kept) {
+  const char *driver = rn_kept_text(kept, "driver");
+  char file[RN_HOST_WORD_BYTES], link[RN_HOST_PATH_BYTES];
+  if (strchr(driver, '/') != NULL)
+    return rn_host_fail(h, RN_ERR_INVAL, "%s is not the name of a driver", driver);
+  /* The kernel would make the unbinding wait for that program. */
+  if (is_bound(h, VFIO) && rn_card_open(h, file) == EBUSY)
+    return rn_host_fail(h, RN_ERR_REFUSED, "a program has %s: stop it first (fuser -v %s)",
+                        h->card.pci, file);
+  int err = move_card(h, driver, rn_kept_text(kept, "override"));
+  if (err != RN_OK || name_link(h, kept, link) == NULL)
+    return err;
+  err = wait_for_interface(h);
+  if (err == RN_OK)
+    err = rn_addresses_restore(h, kept);
+  if (err == RN_OK)
+    (void)unlink(link);
+  return err;
+}
+
+const struct rn_check rn_check_binding = {
+  .applies = rn_check_is_card,
+  .check = check,
+  .init = init,
+  .fini = fini,
+  .interrupts = true,
+  .privileges = "root on the host",
+};

@@ -1,0 +1,78 @@
+/* control/host/linux.c: struct rn_host_ops of the real machine. */
+#include "control/host/host.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* Closes fd, and returns 0 or the errno of the call that failed. */
+static int close_after(int fd, bool ok) {
+  const int error = ok ? 0 : errno;
+  if (fd >= 0)
+    close(fd);
+  return error;
+}
+
+static int ask_interface(unsigned long request, struct ifreq *ifr) {
+  const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  return close_after(fd, fd >= 0 && ioctl(fd, request, ifr) == 0);
+}
+
+static int try_open(const char *path) {
+  const int fd = open(path, O_RDWR | O_CLOEXEC);
+  return close_after(fd, fd >= 0);
+}
+
+static int write_line(const char *path, const char *text) {
+  const int fd = open(path, O_WRONLY | O_CLOEXEC);
+  return close_after(fd, fd >= 0 && dprintf(fd, "%s\n", text) > 0);
+}
+
+/* All that can be read from fd, as a text; NULL: nothing. Closes fd. */
+static char *read_to_end(int fd) {
+  FILE *f = fdopen(fd, "r");
+  char *text = NULL;
+  size_t cap = 0;
+  if (f == NULL) {
+    close(fd);
+    return NULL;
+  }
+  if (getdelim(&text, &cap, '\0', f) < 0) {
+    free(text);
+    text = NULL;
+  }
+  fclose(f);
+  return text;
+}
+
+static int run_program(const char *const *argv, char **output) {
+  posix_spawn_file_actions_t actions;
+  int ends[2], status = -1;
+  pid_t pid;
+  *output = NULL;
+  if (pipe2(ends, O_CLOEXEC) != 0)
+    return errno;
+  posix_spawn_file_actions_init(&actions);
+  posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
+  posix_spawn_file_actions_adddup2(&actions, ends[1], STDERR_FILENO);
+  const int error =
+      posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)(uintptr_t)argv, environ);
+  posix_spawn_file_actions_destroy(&actions);
+  close(ends[1]);
+  *output = read_to_end(ends[0]);
+  if (error != 0)
+    return error;
+  return waitpid(pid, &status, 0) == pid && status == 0 ? 0 : EIO;
+}
+
+const struct rn_host_ops rn_host_linux = {
+  .ioctl = ask_interface,
+  .open = try_open,
+  .write = write_line,
+  .run = run_program,
+};

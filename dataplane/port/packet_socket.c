@@ -1,0 +1,187 @@
+/* dataplane/port/packet_socket.c */
+#include "dataplane/port/packet_socket.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <linux/filter.h>
+#include <linux/if_ether.h>
+#include <linux/if_packet.h>
+#include <net/if.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "dataplane/net/net.h"
+#include "sys/log.h"
+
+#define BUFFER_BYTES (4 << 20) /* the kernel gives at most net.core.wmem_max and rmem_max */
+
+int rn_interface_probe(const char *interface, uint32_t most_mtu, struct rn_port_info *out,
+                       char *why, size_t why_bytes) {
+  struct ifreq ifr = { 0 };
+  int s = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  snprintf(ifr.ifr_name, sizeof(ifr.ifr_name), "%.15s", interface);
+  bool ok = s >= 0 && ioctl(s, SIOCGIFMTU, &ifr) == 0;
+  int mtu = ifr.ifr_mtu;
+  ok = ok && ioctl(s, SIOCGIFHWADDR, &ifr) == 0;
+  int err = errno;
+  close(s);
+  if (!ok) {
+    snprintf(why, why_bytes, "network interface %s: %s", interface, strerror(err));
+    return err == ENODEV ? RN_ERR_NOENT : RN_ERR_SYS;
+  }
+  if (most_mtu != 0 && (int)most_mtu < mtu)
+    mtu = (int)most_mtu;
+  if (mtu < 1280) {
+    snprintf(why, why_bytes, "network interface %s has an MTU of %d: QUIC over IPv6 needs 1280",
+             interface, mtu);
+    return RN_ERR_SYS;
+  }
+  out->mtu = mtu > 9216 ? 9216 : (uint16_t)mtu;
+  out->frame_bytes = rn_packet_ring_slot_bytes(out->mtu);
+  memcpy(out->mac, ifr.ifr_hwaddr.sa_data, 6);
+  return RN_OK;
+}
+
+enum rn_port_state rn_interface_state(const char *interface, int fd) {
+  struct ifreq ifr = { 0 };
+  snprintf(ifr.ifr_name, sizeof(ifr.ifr_name), "%.15s", interface);
+  const short running = IFF_UP | IFF_RUNNING;
+  return ioctl(fd, SIOCGIFFLAGS, &ifr) == 0 && (ifr.ifr_flags & running) == running ? RN_PORT_UP
+                                                                                    : RN_PORT_DOWN;
+}
+
+/* Lets only those frames into the ring that the parser can use: ARP, UDP, ICMPv6, IPv6 with
+ * extension headers, and in owned mode ICMP. In shared mode other UDP ports are the kernel's
+ * business. The parser does not rely on this filter. VLAN tags are not in the bytes here.
+ *
+ * It also protects the ring: some kernels never fill it again after a joined frame of a protocol
+ * that struct virtio_net_hdr does not know, such as SCTP. */
+static int filter(int fd, const struct rn_config_port *profile) {
+  const bool owned = profile->mode == RN_CONFIG_MODE_OWNED;
+  const uint32_t first_port = owned ? 0 : profile->listen_port;
+  const uint32_t ports = owned ? 65536 : profile->dial_ports > 0 ? profile->dial_ports : 1;
+  const uint32_t icmp = owned ? RN_IPPROTO_ICMP : UINT32_MAX; /* no protocol has this number */
+  const struct sock_filter code[] = {
+    /* 0 */ BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PKTTYPE)),
+    /* 1 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_OUTGOING, 21, 0), /* drop */
+    /* 2 */ BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 12),
+    /* 3 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_ARP, 18, 0), /* accept */
+    /* 4 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_IP6, 7, 0),  /* to 12 */
+    /* 5 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_IP4, 0, 17), /* others: drop */
+    /* 6: IPv4 */ BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 23),
+    /* 7 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_UDP, 1, 0),
+    /* 8 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, icmp, 13, 14), /* accept, others: drop */
+    /* 9 */ BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 14),
+    /* 10 */ BPF_STMT(BPF_LD | BPF_H | BPF_IND, 16),
+    /* 11 */ BPF_STMT(BPF_JMP | BPF_JA, 8), /* to 20 */
+    /* 12: IPv6 */ BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 20),
+    /* 13 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_UDP, 5, 0),   /* to 19 */
+    /* 14 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_ICMP6, 7, 0), /* accept */
+    /* 15 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_HOPOPTS, 6, 0),  /* accept */
+    /* 16 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_ROUTING, 5, 0),  /* accept */
+    /* 17 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_FRAGMENT, 4, 0), /* accept */
+    /* 18 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_DSTOPTS, 3, 4),  /* accept, others: drop */
+    /* 19 */ BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 56),
+    /* 20: the UDP port */ BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, first_port),
+    /* 21 */ BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, ports, 1, 0),
+    /* 22: accept */ BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+    /* 23: drop */ BPF_STMT(BPF_RET | BPF_K, 0),
+  };
+  const struct sock_fprog prog = { .len = sizeof(code) / sizeof(code[0]),
+                                   .filter = (struct sock_filter *)code };
+  return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &prog, sizeof(prog)) == 0 ? RN_OK
+                                                                                : RN_ERR_SYS;
+}
+
+/* In owned mode we use multicast groups, and perhaps a MAC address, that the kernel does not know
+ * of. Promiscuous mode is requested through the socket, so it ends with the socket. A flag on the
+ * interface would stay set. */
+static int take_all_frames(int fd, unsigned int ifindex) {
+  const struct packet_mreq mr = { .mr_ifindex = (int)ifindex, .mr_type = PACKET_MR_PROMISC };
+  return setsockopt(fd, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &mr, sizeof(mr)) == 0 ? RN_OK
+                                                                                 : RN_ERR_SYS;
+}
+
+/* Frames of one pair of addresses and ports always come to the same socket of the group. *group is
+ * 0 for the first socket, for which the kernel makes a new group. */
+static int join_group(int fd, int *group) {
+  const unsigned int kind = PACKET_FANOUT_HASH | PACKET_FANOUT_FLAG_IGNORE_OUTGOING;
+  const int first = (int)((kind | PACKET_FANOUT_FLAG_UNIQUEID) << 16);
+  socklen_t len = sizeof(*group);
+  if (setsockopt(fd, SOL_PACKET, PACKET_FANOUT, *group != 0 ? group : &first, sizeof(first)) != 0)
+    return RN_ERR_SYS;
+  return getsockopt(fd, SOL_PACKET, PACKET_FANOUT, group, &len) == 0 ? RN_OK : RN_ERR_SYS;
+}
+
+/* The socket receives nothing until it is bound, which happens last. */
+static int start_socket(int fd, const struct rn_port *p, const struct rn_config_port *profile,
+                        int *group) {
+  const unsigned int ifindex = if_nametoindex(p->interface);
+  const struct sockaddr_ll at = { .sll_family = AF_PACKET,
+                                  .sll_ifindex = (int)ifindex,
+                                  .sll_protocol = htons(ETH_P_ALL) };
+  const int on = 1, bytes = BUFFER_BYTES;
+  /* Saves time. Where the kernel does not know it, the filter drops these frames. */
+  (void)setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof(on));
+  if (filter(fd, profile) != RN_OK)
+    rn_warn("%s: the kernel refuses a socket filter (%s): the node has to read every frame of the "
+            "interface, which takes more processor time",
+            p->interface, strerror(errno));
+  const bool ok = ifindex != 0 &&
+                  setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes)) == 0 &&
+                  setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes)) == 0 &&
+                  bind(fd, (const struct sockaddr *)&at, sizeof(at)) == 0 &&
+                  (group == NULL || join_group(fd, group) == RN_OK) &&
+                  (profile->mode != RN_CONFIG_MODE_OWNED || take_all_frames(fd, ifindex) == RN_OK);
+  return ok ? RN_OK : RN_ERR_SYS;
+}
+
+int rn_packet_socket_open(struct rn_packet_ring *r, const struct rn_port *p,
+                          const struct rn_port_config *cfg, int *group, char *why,
+                          size_t why_bytes) {
+  const int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  const bool has_ring = fd >= 0 && rn_packet_ring_open(r, fd, cfg->rx_descs, p->info.mtu) == RN_OK;
+  if (has_ring && start_socket(fd, p, cfg->profile, group) == RN_OK)
+    return RN_OK;
+  const int err = errno;
+  if (has_ring)
+    rn_packet_ring_close(r);
+  if (fd >= 0)
+    close(fd);
+  snprintf(why, why_bytes, "a packet socket on %s: %s%s%s", p->interface, strerror(err),
+           err == EPERM ? "; this port needs " : "", err == EPERM ? p->needs : "");
+  return RN_ERR_SYS;
+}
+
+void rn_packet_socket_close(struct rn_packet_ring *r) {
+  const int fd = r->fd;
+  rn_packet_ring_close(r);
+  close(fd);
+}
+
+int rn_side_socket_open(struct rn_packet_ring *r, const struct rn_port *p,
+                        const struct rn_port_config *cfg, char *why, size_t why_bytes) {
+  /* DPDK skips the events of its descriptors that have no pointer. */
+  struct epoll_event event = { .events = EPOLLIN, .data.ptr = NULL };
+  const int err = rn_packet_socket_open(r, p, cfg, NULL, why, why_bytes);
+  if (err != RN_OK || p->fds[0] < 0 || epoll_ctl(p->fds[0], EPOLL_CTL_ADD, r->fd, &event) == 0)
+    return err;
+  snprintf(why, why_bytes, "waiting for a packet socket: %s", strerror(errno));
+  rn_packet_socket_close(r);
+  return RN_ERR_SYS;
+}
+
+uint64_t rn_side_socket_tidy(struct rn_packet_ring *r) {
+  struct tpacket_stats st = { 0 };
+  int error;
+  socklen_t len = sizeof(error);
+  /* After the interface went down, this error would end every sleep at once. */
+  (void)getsockopt(r->fd, SOL_SOCKET, SO_ERROR, &error, &len);
+  len = sizeof(st);
+  (void)getsockopt(r->fd, SOL_PACKET, PACKET_STATISTICS, &st, &len);
+  return st.tp_drops;
+}

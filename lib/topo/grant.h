@@ -1,0 +1,15 @@
+/* lib/topo/grant.h: what has been prepared for a port before its driver opens it
+ * (control/port_attach.h). The data plane gets it from rpcnetd on its command line, because
+ * control, which writes the description, must not choose a card. */
+#pragma once
+#include <stdbool.h>
+
+struct rn_port_grant {
+  char pci[16];       /* address of the card; empty: the port has none */
+  char interface[16]; /* the kernel's interface of the card; empty: it has none */
+  bool no_iommu;      /* the card uses physical addresses */
+  bool zero_copy;     /* af_xdp should try it */
+  bool has_xdp;       /* the XDP program is on the interface, and these are its maps: */
+  int page_fd;        /* one struct rn_xdp_page (xdp_page.h), to be mapped */
+  int sockets_fd;     /* the AF_XDP socket of each queue; a queue without one stays the kernel's */
+};

@@ -1,0 +1,208 @@
+/* tests/unit/control/test_host_check.c: each host check on a table of made-up machines. A row
+ * changes one thing on a machine on which all is fine. */
+#include <errno.h>
+
+#include "machine.h"
+#include "rn_test.h"
+
+#define NIC   "nic:" CARD
+#define XDP   "af_xdp:ens1"
+#define PAGES "/sys/kernel/mm/hugepages/hugepages-"
+#define NODE  "/sys/devices/system/node/node"
+#define TWO_NODES                                                                                  \
+  NODE "1/cpulist=8-15|" NODE "1/cpu8=|" NODE "1/cpu9=|" DEV "numa_node=1|" NODE                   \
+       "1/hugepages/hugepages-2048kB/free_hugepages=99|"
+#define MLX5                                                                                       \
+  DEV "vendor=0x15b3|" DEV "driver>../mlx5_core|" DEV "net/ens1/speed=25000|" DEV                  \
+      "infiniband_verbs/uverbs3=|/dev/infiniband/uverbs3=|"
+#define OTHER                                                                                      \
+  "/sys/kernel/iommu_groups/12/devices/0000:3b:00.1=|" RN_HOST_PCI "0000:3b:00.1/driver>../"
+#define CAPS(hex) "/proc/self/status=CapEff:\t" hex "\nCapBnd:\t000001ffffffffff|"
+#define SLOT(now, max)                                                                             \
+  DEV "current_link_speed=8.0 GT/s PCIe|" DEV "current_link_width=" now "|" DEV                    \
+      "max_link_speed=8.0 GT/s PCIe|" DEV "max_link_width=" max
+
+enum { FINE, NOTE, SLOW, BROKEN, UNKNOWN, NONE };
+
+static void shared(void) { m.cfg.port.mode = RN_CONFIG_MODE_SHARED; }
+static void busy(void) { m.open_error = EBUSY; }
+static void runs(void) { m.open_error = EBUSY, m.host.node_runs = true; }
+static void denied(void) { m.open_error = EACCES; }
+static void operator_asks(void) { m.open_error = EACCES, m.host.is_node = false; }
+static void two_lcores(void) { m.cfg.lcores.count = m.channels.combined_count = 2; }
+static void few_queues(void) { m.cfg.lcores.count = 2; }
+static void many_queues(void) { m.channels.combined_count = 8; }
+static void many_lcores(void) { m.cfg.lcores.count = 9; }
+static void no_pairs(void) {
+  few_queues(), m.channels = (struct ethtool_channels){ .max_rx = 4, .rx_count = 1 };
+}
+static void by_address(void) { two_lcores(), m.hash_fields = RXH_IP_SRC | RXH_IP_DST; }
+static void no_hash(void) { two_lcores(), m.hash_fields = 0; }
+static void lro(void) { m.offloads = ETH_FLAG_LRO; }
+static void down(void) { m.flags = 0; }
+static void no_cable(void) { m.flags = IFF_UP; }
+static void core_8(void) { m.cfg.lcores.cores[0] = 8, m.cfg.lcores.cores_count = 1; }
+static void cores_8_and_2(void) {
+  core_8(), m.cfg.lcores.cores[1] = 2, m.cfg.lcores.cores_count = 2;
+}
+
+static const struct row {
+  const char *check, *port, *tree;
+  void (*change)(void);
+  int verdict;
+  const char *text; /* in what is found, wanted, or the command */
+} rows[] = {
+  { "device", NIC, "", NULL, FINE, CARD ", Intel" },
+  { "device", "nic:3B:00.0,safe-mode-support=1", "", NULL, FINE, CARD },
+  { "device", "nic:ens1", "/run/rpcnet/port/ens1>" CARD, NULL, FINE, CARD },
+  { "device", "nic:ens1", MLX5, NULL, FINE, CARD ", NVIDIA, ens1" },
+  { "device", "nic:env:CARDS", "", NULL, FINE, CARD },
+  { "device", "nic:env:NO_CARDS", "", NULL, BROKEN, "variable NO_CARDS is not set" },
+  { "device", "nic:ens1", "", NULL, BROKEN, "no network interface ens1" },
+  { "device", "nic:veth0", "", NULL, BROKEN, "veth0 is no PCI card" },
+  { "device", "nic:0000:3b:00.7", "", NULL, BROKEN, "no PCI device 0000:3b:00.7" },
+  { "device", "nic:" CARD "/..", "", NULL, BROKEN, "no network interface" },
+  { "device", NIC, DEV "class=0x010802", NULL, BROKEN, "no network card" },
+  { "device", NIC, DEV "vendor=0x10ec", NULL, BROKEN, "af_xdp" },
+  { "device", NIC, "", shared, BROKEN, "port.mode: owned" },
+  { "device", NIC, MLX5, shared, FINE, "NVIDIA" },
+  { "device", "nic:net_tap0", "", NULL, NOTE, "stands in" },
+  { "device", "nic:net_tap0", "", shared, BROKEN, "remote=" },
+  { "device", "af_packet:eth9", "", NULL, BROKEN, "no network interface eth9" },
+  { "device", "vhost_user:/a.sock", "", NULL, NONE, "" },
+
+  { "iommu", NIC, "", NULL, FINE, "group 12" },
+  { "iommu", NIC, DEV "iommu_group", NULL, BROKEN, "VT-d or AMD-Vi" },
+  { "iommu", NIC, OTHER "ice", NULL, BROKEN, "also has 0000:3b:00.1, which the driver ice uses" },
+  { "iommu", NIC, OTHER "pcieport", NULL, FINE, "" },
+  { "iommu", NIC, OTHER "vfio-pci", NULL, FINE, "" },
+  { "iommu", NIC, "/sys/kernel/iommu_groups/12/name=vfio-noiommu|/dev/vfio/noiommu-12=", NULL, NOTE,
+    "unsafe" },
+  { "iommu", NIC, MLX5 DEV "iommu_group", NULL, NONE, "" },
+
+  { "hugepages", NIC, "", NULL, FINE, "76 MiB are free, the node needs 76" },
+  { "hugepages", NIC, PAGES "2048kB/free_hugepages=30", NULL, BROKEN,
+    "echo 46 > " PAGES "2048kB/nr" },
+  { "hugepages", NIC, PAGES "2048kB/resv_hugepages=1", NULL, BROKEN, "74 MiB of huge pages" },
+  { "hugepages", NIC, PAGES "2048kB/free_hugepages=0", runs, FINE, "has its 76 MiB" },
+  { "hugepages", NIC, PAGES "2048kB|" PAGES "1048576kB/free_hugepages=1", NULL, FINE, "1024 MiB" },
+  { "hugepages", NIC, "/sys/fs/cgroup/pods/a/hugetlb.2MB.max=max", NULL, FINE, "" },
+  { "hugepages", NIC, "/sys/fs/cgroup/pods/hugetlb.2MB.max=0", NULL, BROKEN,
+    "group may use 0 MiB" },
+  { "hugepages", NIC, "/sys/fs/cgroup/hugetlb.2MB.max=4194304", NULL, BROKEN,
+    "hugepages-2Mi: 76Mi" },
+  { "hugepages", NIC, "/sys/fs/cgroup/hugetlb/hugetlb.2MB.limit_in_bytes=0", NULL, BROKEN,
+    "group" },
+  { "hugepages", NIC, TWO_NODES NODE "1/hugepages", NULL, SLOW, "echo 38 > " NODE "1/hugepages/" },
+  { "hugepages", XDP, "", NULL, NONE, "" },
+
+  { "binding", NIC, "", NULL, FINE, "vfio-pci" },
+  { "binding", NIC, DEV "driver>../ice", NULL, BROKEN, "kernel's driver ice" },
+  { "binding", NIC, DEV "driver", NULL, BROKEN, "no driver" },
+  { "binding", NIC, MLX5, NULL, FINE, "mlx5_core" },
+  { "binding", NIC, MLX5 DEV "driver>../vfio-pci", NULL, BROKEN, "unset-override" },
+  { "binding", NIC, MLX5 DEV "net", NULL, BROKEN, "another network namespace" },
+  { "binding", NIC, MLX5 DEV "infiniband_verbs", NULL, BROKEN, "modprobe" },
+
+  { "access", NIC, "", NULL, FINE, "/dev/vfio/12" },
+  { "access", NIC, "/dev/vfio/12", NULL, BROKEN, "--device /dev/vfio/12" },
+  { "access", NIC, "/dev/vfio/vfio", NULL, BROKEN, "--device /dev/vfio/vfio" },
+  { "access", NIC, "", busy, BROKEN, "another program" },
+  { "access", NIC, "", runs, FINE, "the node has" },
+  { "access", NIC, "", denied, BROKEN, "chown USER /dev/vfio/12" },
+  { "access", NIC, "", operator_asks, UNKNOWN, "may not open" },
+  { "access", NIC, MLX5 "/dev/infiniband", NULL, BROKEN, "--device /dev/infiniband/uverbs3" },
+
+  { "memlock", NIC, "", NULL, FINE, "CAP_IPC_LOCK" },
+  { "memlock", NIC, CAPS("0"), NULL, BROKEN, "is 8 MiB" },
+  { "memlock", NIC, CAPS("0"), operator_asks, FINE, "if rpcnetd starts as root" },
+  { "memlock", NIC, CAPS("0") "/proc/self/limits=Max locked memory  unlimited", NULL, FINE,
+    "76 MiB" },
+  { "memlock", XDP, CAPS("203000"), NULL, FINE, "8 MiB" },
+  { "memlock", XDP, CAPS("203000"), two_lcores, BROKEN, "16 MiB" },
+
+  { "capabilities", "af_packet:ens1", CAPS("2000"), NULL, FINE, "CAP_NET_RAW" },
+  { "capabilities", "af_packet:ens1", CAPS("1000"), NULL, BROKEN, "--cap-add NET_RAW" },
+  { "capabilities", XDP, CAPS("2000"), NULL, BROKEN, "--cap-add NET_ADMIN --cap-add BPF" },
+  { "capabilities", XDP, CAPS("8000003000"), NULL, FINE, "" },
+  { "capabilities", NIC, MLX5 CAPS("4000"), NULL, BROKEN, "missing: CAP_NET_RAW" },
+  { "capabilities", NIC, "", NULL, NONE, "" },
+
+  { "queues", XDP, "", NULL, FINE, "" },
+  { "queues", XDP, "", few_queues, BROKEN, "ethtool -L ens1 combined 2" },
+  { "queues", XDP, "", no_pairs, BROKEN, "ethtool -L ens1 rx 2 tx 2" },
+  { "queues", XDP, "", many_queues, SLOW, "ethtool -L ens1 combined 1" },
+  { "queues", XDP, "", many_lcores, BROKEN, "lcores.count: 8" },
+  { "queues", "af_xdp:veth0", "", few_queues, BROKEN, "lcores.count: 1" },
+  { "queues", "af_packet:ens1", "", few_queues, NONE, "" },
+
+  { "rss", XDP, "", two_lcores, FINE, "" },
+  { "rss", XDP, "", by_address, SLOW, "rx-flow-hash udp4 sdfn" },
+  { "rss", XDP, "", no_hash, UNKNOWN, "does not tell" },
+  { "rss", XDP, "", NULL, NONE, "" },
+
+  { "offloads", XDP, "", NULL, FINE, "" },
+  { "offloads", XDP, "", lro, SLOW, "ethtool -K ens1 lro off" },
+
+  { "numa", NIC, TWO_NODES, core_8, FINE, "node 1" },
+  { "numa", NIC, TWO_NODES, cores_8_and_2, SLOW, "core 2 is not" },
+  { "numa", XDP, TWO_NODES, NULL, NOTE, "lcores.cores from 8-15" },
+  { "numa", NIC, "", core_8, NONE, "" },
+
+  { "link", XDP, SLOT("4", "8"), NULL, FINE, "ens1 is up" },
+  { "link", XDP, SLOT("2", "8"), NULL, SLOW, "carries 15752 Mbit/s" },
+  { "link", XDP, "", down, NOTE, "ip link set dev ens1 up" },
+  { "link", XDP, "", no_cable, NOTE, "no carrier" },
+  { "link", NIC, SLOT("8", "8"), NULL, UNKNOWN, "rpcnetctl status" },
+  { "link", NIC, SLOT("4", "8"), NULL, NOTE, "which the card can carry" },
+};
+#define ROWS (sizeof(rows) / sizeof(rows[0]))
+
+static void try_row(const struct row *r) {
+  struct rn_finding all[RN_CHECK_COUNT];
+  char text[1024] = "";
+  int verdict = NONE;
+  machine_begin(r->port);
+  machine_set(r->tree);
+  if (r->change != NULL)
+    r->change();
+  const size_t count = rn_host_check(&m.host, all);
+  machine_end();
+  for (const struct rn_finding *f = all; f < all + count; f++) {
+    if (strcmp(f->name, r->check) == 0) {
+      verdict = (int)f->verdict;
+      snprintf(text, sizeof(text), "%s | %s | %s", f->found, f->wanted, f->command);
+      assert_true(f->verdict != RN_CHECK_BROKEN || f->wanted[0] != '\0' || f->command[0] != '\0');
+    } else if (f->verdict == RN_CHECK_BROKEN) {
+      fail_msg("row %td: %s is broken as well: %s", r - rows, f->name, f->found);
+    }
+  }
+  if (verdict != r->verdict || strstr(text, r->text) == NULL)
+    fail_msg("row %td, %s, \"%s\": verdict %d: %s", r - rows, r->check, r->text, verdict, text);
+}
+
+static void each_row_gets_its_finding_and_breaks_no_other_check(void **state) {
+  (void)state;
+  setenv("CARDS", CARD ",0000:3b:00.1", 1);
+  for (size_t i = 0; i < ROWS; i++)
+    try_row(&rows[i]);
+}
+
+static void each_check_has_a_row_that_is_fine_and_one_that_is_not(void **state) {
+  (void)state;
+  for (size_t k = 0; k < RN_CHECK_COUNT; k++) {
+    uint32_t verdicts = 0;
+    for (size_t i = 0; i < ROWS; i++)
+      verdicts |= strcmp(rows[i].check, rn_checks[k].name) == 0 ? 1u << rows[i].verdict : 0;
+    if ((verdicts & 1u << FINE) == 0 || (verdicts & (1u << SLOW | 1u << BROKEN)) == 0)
+      fail_msg("%s", rn_checks[k].name);
+  }
+}
+
+int main(void) {
+  const struct CMUnitTest tests[] = {
+    cmocka_unit_test(each_row_gets_its_finding_and_breaks_no_other_check),
+    cmocka_unit_test(each_check_has_a_row_that_is_fine_and_one_that_is_not),
+  };
+  return cmocka_run_group_tests(tests, NULL, NULL);
+}
