@@ -15,7 +15,8 @@ ADDRESS = "198.51.100.1"  # the receiver's
 WARMUP_S = 0.3
 # The destination of testpmd's generator, which cannot be configured.
 TARGET = ["--mac", "00:01:02:03:04:01", "--owned", "10.253.0.0/8", "--port", "1001"]
-EAL = ["--main-lcore=0", "--no-huge", "--no-pci", "--no-shconf", "--no-telemetry", "--iova-mode=va", "-m", "256", "--log-level=*:error"]
+EAL = ["--main-lcore=0", "--no-telemetry", "--iova-mode=va", "--log-level=*:error"]
+PATIENCE_S = 60  # cards take seconds to start
 
 
 class Link:
@@ -23,12 +24,15 @@ class Link:
     port-echo, a node (keys of its section port), rpcnet-bench."""
 
     def __init__(self, driver, socket=None, near="rncli0", far="rnsrv0"):
-        self.driver, self.socket = driver, None if driver == "af_packet" else socket
+        """near, far: the interfaces of the two ends; for driver nic, the PCI addresses."""
+        self.driver, self.socket = driver, socket if driver in ("vhost_user", "memif") else None
         ring = "blocksz=4096,framesz=2048,framecnt=512,qdisc_bypass=1"  # like our driver's ring
         memif = f"net_memif0,socket={socket},socket-abstract=no,role="
         owned, client = f"mode: owned, addresses: [{ADDRESS}/24]", ADDRESS[:-1] + "9/24"
         self.generator, self.testpmd, self.ours, self.keys, self.client = {
             "af_packet": (f"net_af_packet0,iface={near},{ring}", f"net_af_packet0,iface={far},{ring}", f"af_packet:{far}", f"interface: {far}", f"af_packet:{near}"),
+            "af_xdp": (f"net_af_packet0,iface={near},{ring}", f"net_af_packet0,iface={far},{ring}", f"af_xdp:{far}", f"driver: af_xdp, interface: {far}", f"af_packet:{near}"),
+            "nic": (near, far, f"nic:{far}", f'driver: nic, device: "{far}", {owned}', f"nic:{near},{client}"),
             "vhost_user": (f"net_virtio_user0,path={socket},server=1,queue_size=1024", f"net_vhost0,iface={socket},client=1", f"vhost_user:backend:{socket}",
                            f"driver: vhost_user, socket: {socket}, {owned}", f"vhost_user:frontend:{socket},{client}"),
             "memif": (memif + "server", memif + "client", f"dpdk:{memif}client", f'driver: dpdk, device: "{memif}server", {owned}', f"dpdk:{memif}client,{client}"),
@@ -65,13 +69,21 @@ class Testpmd(Program):
     """Forwards from its start on, with bursts of the same length as our port's."""
 
     def __init__(self, netns, core, device, *args):
-        super().__init__(netns, "stdbuf", "-oL", "dpdk-testpmd", f"--lcores=(0,1)@{core}", *EAL, "--vdev", device, "--", "-i", "--auto-start", "--no-mlockall",
+        where = ["--no-huge", "--no-pci", "--no-shconf", "-m", "256", "--vdev"] if device.startswith("net_") else ["--in-memory", "-m", "128", "--allow"]
+        super().__init__(netns, "stdbuf", "-oL", "dpdk-testpmd", f"--lcores=(0,1)@{core}", *EAL, *where, device, "--", "-i", "--auto-start", "--no-mlockall", "--no-lsc-interrupt",
                          "--total-num-mbufs=8192", "--burst=64", "--record-core-cycles", *args)
 
     def ask(self, answer):
         self.process.stdin.write("show fwd stats all\n")
         self.process.stdin.flush()
         return self.find(r"Accumulated[^\n]*\n +RX-packets: (\d+)" + answer)
+
+    def bits_per_s(self):
+        """The speed of the link; 0: not known."""
+        self.process.stdin.write("show port info 0\n")
+        self.process.stdin.flush()
+        number, unit = self.find(r"Link speed: ([\d.]*) ?(\w+)\n").groups()
+        return int(float(number or 0) * {"Mbps": 10**6, "Gbps": 10**9}.get(unit, 0))
 
     def has_received(self):
         return self.ask("")[1] != "0"
@@ -105,6 +117,7 @@ class Receiver(Node):
 
     def begin(self, name):
         if name == "node":
+            self.limits = "memory: {hugepages: true}\n" if self.link.driver == "nic" else ""
             self.start()
             return
         self.program = (Testpmd(self.netns, 0, self.link.testpmd, "--forward-mode=5tswap") if name == "testpmd" else Echo(self.netns, 0, self.build, self.link.ours))
@@ -128,11 +141,11 @@ class Receiver(Node):
 
 
 def wait_for(true, what):
-    for _ in range(200):
+    for _ in range(PATIENCE_S * 20):
         if true():
             return
         time.sleep(0.05)
-    sys.exit(f"{what}: nothing for 10 s")
+    sys.exit(f"{what}: nothing for {PATIENCE_S} s")
 
 
 def hold(process, percent):
@@ -161,6 +174,7 @@ class Generator:
     """The near end, with the cores from `core` on."""
     link = None
     percent = 100  # of its cores' time
+    bits_per_s = 0  # of a card's link, once there was load
 
     def __init__(self, build, receiver, core, cores=1):
         self.build, self.receiver, self.core, self.cores = build, receiver, core, cores
@@ -174,6 +188,8 @@ class Generator:
             wait_for(self.link.is_there, "testpmd")
             self.receiver.begin(name)
             wait_for(flood.has_received, f"{self.link.driver}, {name}")
+            if self.link.driver == "nic":
+                self.bits_per_s = flood.bits_per_s()
             hold(flood.process, self.percent)
             time.sleep(WARMUP_S)
             back, receiver = during(seconds, flood, self.receiver)

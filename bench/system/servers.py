@@ -82,7 +82,7 @@ class Server:
         self.process = subprocess.Popen(["ip", "netns", "exec", self.netns, *args], stdout=log, stderr=log)
 
     def wait_for(self, ready):
-        for _ in range(100):
+        for _ in range(600):
             if self.process.poll() is not None:
                 break
             if ready():

@@ -63,6 +63,8 @@ chmod +x "$work/bin/docker"
 check 'compose is missing' says 'Docker Compose is not installed' env PATH="$work/bin" tools/topology up single
 check 'the image is missing' says "there is no image $box-none" env RPCNET_IMAGE="$box-none" tools/topology up single
 check 'there is no such topology' says 'there is no topology "double"' tools/topology up double
+check 'nic: no card is named' says 'RPCNET_NIC=0000:3b:00.0 RPCNET_NIC_ADDRESS=' tools/topology up nic
+check 'nic: there is no such card' says 'no PCI device ffff:00:00.0' env RPCNET_NIC=ffff:00:00.0 RPCNET_NIC_ADDRESS=192.0.2.1/24 tools/topology up nic
 check 'it is not up' says 'virtio is not up: tools/topology up virtio' virtio bench
 
 echo '# two at the same time'

@@ -101,5 +101,5 @@ class Commands:
             text = self.tree.read(program)
             for word in args:
                 option = word.split("=")[0]
-                if word.startswith("--") and not re.search(re.escape(option) + r"(?![\w-])", text):
+                if word.startswith("--") and option != "--help" and not re.search(re.escape(option) + r"(?![\w-])", text):
                     yield f"{program} has no option {option}"

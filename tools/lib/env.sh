@@ -136,25 +136,25 @@ rn_system() {
   echo "$image"
 }
 
-# rn_peers: prints the name of the image for bench/run. That image is stage interop plus a layer
-# with gRPC, which nothing else needs.
-rn_peers() {
+# rn_extended STAGE SECTION: prints the name of an image that is this stage plus a layer with the
+# packages of one more section, which few commands need. Makes it if it does not exist.
+rn_extended() {
   local base tag
-  base=$(rn_env interop) || return
-  tag=rpcnet-peers:$({ echo "$base" && "$RN_ROOT/docker/apt" --print peers; } | rn_hash)
+  base=$(rn_env "$1") || return
+  tag=rpcnet-$2:$({ echo "$base" && "$RN_ROOT/docker/apt" --print "$2"; } | rn_hash)
   rn_image_exists "$tag" || rn_locked rn_docker_build "$tag" --target packages -f "$RN_ROOT/docker/Dockerfile.runtime" --build-arg "BASE=$base" \
-    --build-arg SECTION=peers --build-arg "MIRROR=$(rn_mirror)" --build-arg "SECURITY_MIRROR=$(rn_mirror Debian-Security)" "$RN_ROOT/docker" >&2 || return
+    --build-arg "SECTION=$2" --build-arg "MIRROR=$(rn_mirror)" --build-arg "SECURITY_MIRROR=$(rn_mirror Debian-Security)" "$RN_ROOT/docker" >&2 || return
   echo "$tag"
 }
 
 # rn_env STAGE: prints the name of the stage's image. Makes it, unless an image of a larger stage
-# exists. Stage peers is for bench/run only.
+# exists. Stage peers is for bench/run only, and stage guest for tests/guest/boot.
 rn_env() {
   local tag stage stages=(build test interop)
-  if [ "$1" = peers ]; then
-    rn_peers
-    return
-  fi
+  case $1 in
+  peers) rn_extended interop peers; return ;;
+  guest) rn_extended test guest; return ;;
+  esac
   [ "$1" = build ] || stages=("${stages[@]:1}")
   [ "$1" != interop ] || stages=(interop)
   for stage in "${stages[@]}"; do
@@ -177,7 +177,7 @@ rn_is_native() {
   case ${RPCNET_NATIVE:-} in 1) return 0 ;; 0) return 1 ;; esac
   [ -n "${RPCNET_IN_ENV:-}" ] && return 0
   rn_is_trixie || return
-  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; esac
+  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; guest) return 1 ;; esac
   for tool in "${tools[@]}"; do
     PATH=$PATH:/usr/sbin command -v "$tool" >/dev/null || return
   done

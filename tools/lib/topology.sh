@@ -29,7 +29,11 @@ rn_topology() {
     without_root
     nodes=("$project-director" "$project-worker-"{1,2}) target=192.0.2.1:8080 workers=2
     ;;
-  *) rn_die "there is no topology \"$1\": single, cluster, ten-workers, mixed, virtio or virtio-cluster" ;;
+  nic)
+    tls=$RN_ROOT/build/topology/$project
+    nodes=(rpcnet-nic-node) target=$(sed -n 's,^  addresses: \[\(.*\)/.*,\1:8080,p' "$tls/node.yaml" 2>/dev/null || true)
+    ;;
+  *) rn_die "there is no topology \"$1\": single, cluster, ten-workers, mixed, virtio, virtio-cluster or nic" ;;
   esac
 }
 
@@ -41,6 +45,22 @@ without_root() {
   RPCNET_UID=$(id -u)
   [ "$RPCNET_UID" != 0 ] || RPCNET_UID=8080
   export RPCNET_UID RPCNET_TLS=$tls
+}
+
+# Finds the card of topology nic, and writes the node's configuration. Taking a card from the kernel is
+# left to the operator.
+# shellcheck disable=SC2034 # target is for the scripts
+prepare_card() {
+  local card=/sys/bus/pci/devices/${RPCNET_NIC:-} address=${RPCNET_NIC_ADDRESS:-} gateway=${RPCNET_NIC_GATEWAY:-}
+  [ -n "${RPCNET_NIC:-}" ] && [[ $address =~ ^[0-9.]+/[0-9]+$ && $gateway =~ ^[0-9.]*$ ]] ||
+    rn_die 'name the card and its IPv4 address: RPCNET_NIC=0000:3b:00.0 RPCNET_NIC_ADDRESS=192.0.2.1/24 tools/topology up nic'
+  [ -e "$card" ] || rn_die "RPCNET_NIC: there is no PCI device $RPCNET_NIC: lspci -D -d ::0200 lists the cards"
+  [[ $(readlink "$card/driver") == */vfio-pci ]] || rn_die "$RPCNET_NIC is not bound to vfio-pci: rpcnetctl port init nic:$RPCNET_NIC (docs/install.md)"
+  RPCNET_NIC_GROUP=$(basename "$(readlink "$card/iommu_group")")
+  export RPCNET_NIC_GROUP RPCNET_TLS=$tls
+  target=${address%/*}:8080
+  "$RN_ROOT/tools/certs" --ip "${address%/*}" "$tls"
+  sed "s,192.0.2.1/24,$address,; s,192.0.2.254$,$gateway,; /gateway4: $/d" "$RN_ROOT/docker/config/nic.yaml" >"$tls/node.yaml"
 }
 
 # rn_need_compose: ends the script unless Docker Compose is installed, in any version.
@@ -81,13 +101,19 @@ rn_until() {
 
 # Without -q: grep -q would exit before rpcnetctl has written everything, and make it fail.
 serves() { docker exec "$1" rpcnetctl status --json | grep '"state": "serving"'; }
+serves_or_ended() { serves "$1" || [ "$(docker inspect -f '{{.State.Status}}' "$1")" = exited ]; }
 knows_workers() { [ "$(docker exec "$1" rpcnetctl workers --json | grep -c '"addr"')" = "$2" ]; }
 
 # rn_topology_up: makes the files that the topology mounts, if they do not exist. Starts the
 # containers, and waits until they accept calls.
 rn_topology_up() {
-  local said node
-  "$RN_ROOT/tools/certs" "$tls"
+  local said node tries=50
+  if [ "$topology" = nic ]; then
+    prepare_card
+    tries=300 # a card takes seconds to start
+  else
+    "$RN_ROOT/tools/certs" "$tls"
+  fi
   case $topology in
   mixed) "$RN_ROOT/tests/interop/run" --build ;;
   virtio-cluster)
@@ -101,7 +127,7 @@ rn_topology_up() {
     rn_die "docker/$topology.yml could not be started:"$'\n'"$said"
   }
   for node in "${nodes[@]}"; do
-    rn_until 50 serves "$node" || { docker logs --tail 30 "$node" >&2; rn_die "$node does not serve"; }
+    rn_until $tries serves_or_ended "$node" && serves "$node" >/dev/null 2>&1 || { docker logs --tail 30 "$node" >&2; rn_die "$node does not serve"; }
   done
   [ "$workers" = 0 ] || rn_until 150 knows_workers "${nodes[0]}" "$workers" || {
     docker exec "${nodes[0]}" rpcnetctl members >&2
