@@ -230,7 +230,7 @@ static void check_port(struct rn_config_load *l) {
         RN_CONFIG_port_mode, "required by port.mode owned: at least one address");
   clash(l, p->mode == RN_CONFIG_MODE_SHARED && p->addresses_count > 0, RN_CONFIG_port_addresses,
         RN_CONFIG_port_mode,
-        "port.mode shared takes the interface's own; allowed: none, or owned mode");
+        "needs port.mode: owned; in port.mode shared the node has the interface's own addresses");
   unique(l, RN_CONFIG_port_addresses, sizeof(struct rn_addr));
   check_gateway(l, &p->gateway4, RN_CONFIG_port_gateway4);
   check_gateway(l, &p->gateway6, RN_CONFIG_port_gateway6);

@@ -129,6 +129,7 @@ struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, bool root) {
                           .gid = root ? cfg->node.dataplane_gid : 0,
                           .sandbox = cfg->node.sandbox,
                           .driver = cfg->port.driver,
+                          .mode = cfg->port.mode,
                           .udp_ports = 1 };
   if (cfg->port.dial_ports > 1)
     m.udp_ports = UINT64_MAX >> (64 - cfg->port.dial_ports);
@@ -176,6 +177,7 @@ static void grant_words(const struct rn_port_grant *g, const char *out[GRANT_WOR
 int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
   char mandate[RN_MANDATE_TEXT_BYTES];
   struct rn_mandate m = rn_parent_mandate(&p->cfg, geteuid() == 0);
+  rn_port_attach_follow(&p->port, &p->cfg.port);
   m.udp_ports &= p->port.udp_ports;
   rn_mandate_text(&m, mandate);
   const char *argv[3 + GRANT_WORDS + 1] = { "rpcnet-dataplane", "--mandate", mandate };

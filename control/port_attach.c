@@ -1,6 +1,7 @@
 /* control/port_attach.c */
 #include "control/port_attach.h"
 
+#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -78,6 +79,7 @@ int rn_port_attach(struct rn_port_attach *a, const struct rn_config *cfg) {
   int err = rn_host_allows(cfg, &card);
   memcpy(a->grant.pci, card.pci, sizeof(card.pci));
   memcpy(a->grant.interface, card.interface, sizeof(card.interface));
+  a->ifindex = if_nametoindex(card.interface);
   a->grant.no_iommu = card.kind == RN_CARD_VFIO && card.no_iommu;
   a->udp_ports = port->dial_ports > 1 ? UINT64_MAX >> (64 - port->dial_ports) : 1;
   if (err == RN_OK && port->mode == RN_CONFIG_MODE_SHARED && card.interface[0] != '\0')
@@ -89,9 +91,29 @@ int rn_port_attach(struct rn_port_attach *a, const struct rn_config *cfg) {
   return err;
 }
 
-void rn_port_attach_release(struct rn_port_attach *a) {
-  rn_bpf_release(&a->bpf);
+static void close_guards(struct rn_port_attach *a) {
   for (uint32_t i = 0; i < RN_PORT_GUARDS_MAX; i++)
     rn_udp_guard_close(a->guard_fds[i]);
+}
+
+void rn_port_attach_follow(struct rn_port_attach *a, const struct rn_config_port *port) {
+  const unsigned int ifindex = if_nametoindex(a->grant.interface);
+  char why[256];
+  if (ifindex == 0 || ifindex == a->ifindex)
+    return;
+  rn_info("port: %s was made anew", a->grant.interface);
+  close_guards(a);
+  if (port->mode == RN_CONFIG_MODE_SHARED && guard_ports(a, port) != RN_OK)
+    return;
+  if (a->grant.has_xdp && rn_bpf_attach(&a->bpf, a->grant.interface, a->bpf.mode | RN_BPF_GENERIC,
+                                        why, sizeof(why)) != RN_OK)
+    rn_error("port: %s", why);
+  else
+    a->ifindex = ifindex;
+}
+
+void rn_port_attach_release(struct rn_port_attach *a) {
+  rn_bpf_release(&a->bpf);
+  close_guards(a);
   rn_port_attach_init(a);
 }

@@ -12,11 +12,6 @@
 
 #include "sys/seccomp.h"
 
-/* What pthread_create asks for: a thread, and no new namespaces. */
-#define THREAD_FLAGS                                                                               \
-  (CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_SIGHAND | CLONE_THREAD |              \
-   CLONE_SETTLS | CLONE_PARENT_SETTID | CLONE_CHILD_CLEARTID)
-
 static const struct rn_sys_call calls[] = {
   /* the event loop */
   RN_SYS_CALL(epoll_pwait, "libuv waits"),
@@ -62,10 +57,7 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(brk, "the allocator"),
   RN_SYS_CALL(munlock, "memory for secrets is freed at the end"),
   /* worker threads for slow signatures */
-  RN_SYS_CALL_ERR(clone3, ENOSYS, "a filter cannot read its flags: the C library uses clone then"),
-  RN_SYS_CALL_IF(clone, 0, THREAD_FLAGS, "libuv starts them with the first slow signature"),
-  RN_SYS_CALL(set_robust_list, "a thread begins"),
-  RN_SYS_CALL(rseq, "the same"),
+  RN_SYS_CALLS_FOR_THREADS,
   RN_SYS_CALL(sched_getaffinity, "the same, in newer libuv"),
   RN_SYS_CALL(prctl, "the same: its name"),
   RN_SYS_CALL(futex, "locks between them"),

@@ -40,7 +40,7 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   switch (key) {
   case OPT_MANDATE:
     if (rn_mandate_parse(arg, &a->mandate) != RN_OK)
-      argp_error(state, "--mandate %s: not UID:GID:SANDBOX:DRIVER:PORTS:PLACE", arg);
+      argp_error(state, "--mandate %s: not UID:GID:SANDBOX:DRIVER:MODE:PORTS:PLACE", arg);
     a->given = true;
     return 0;
   case OPT_PCI:
@@ -242,7 +242,7 @@ static int run_all(const struct start *start, struct rn_port *port, char *why, s
 
 int main(int argc, char **argv) {
   static const struct argp_option options[] = {
-    { "mandate", OPT_MANDATE, "UID:GID:SANDBOX:DRIVER:PORTS:PLACE", 0,
+    { "mandate", OPT_MANDATE, "UID:GID:SANDBOX:DRIVER:MODE:PORTS:PLACE", 0,
       "What to become and to open; a region that says otherwise is refused (required)", 0 },
     { "pci", OPT_PCI, "ADDRESS", 0, "The port's card", 0 },
     { "interface", OPT_INTERFACE, "NAME", 0, "The kernel's interface of that card", 0 },

@@ -24,6 +24,7 @@
 
 #define RN_CTL_TIMEOUT_S 6 /* the node reports a timeout after 5 s */
 
+#define RN_CTL_EXIT_USAGE    2
 #define RN_CTL_REQUEST_BYTES 1024u
 
 /* Types of the fields that options have in struct rn_ctl_args. */

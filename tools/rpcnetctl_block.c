@@ -136,16 +136,16 @@ static void print_blocks(FILE *out, yyjson_val *r) {
 int rn_ctl_block(const struct rn_ctl_args *a) {
   char request[RN_CTL_REQUEST_BYTES];
   yyjson_mut_val *root;
+  const char *word = a->operand_count > 0 ? a->operands[0] : "list";
+  if (strcmp(word, "list") != 0 && strcmp(word, "add") != 0 && strcmp(word, "del") != 0) {
+    fprintf(stderr, "rpcnetctl: block takes list, add PREFIX or del PREFIX, not %s\n", word);
+    return RN_CTL_EXIT_USAGE;
+  }
   if (a->operand_count > 1) {
     const char *what = a->operands[1];
     return what[0] == '@'           ? change_all(a, what + 1)
            : strcmp(what, "-") == 0 ? change_all(a, what)
                                     : change_one(a, what);
-  }
-  if (a->operand_count == 1 && strcmp(a->operands[0], "list") != 0) {
-    fprintf(stderr, "rpcnetctl: block takes list, add PREFIX or del PREFIX, not %s\n",
-            a->operands[0]);
-    return 2;
   }
   yyjson_mut_doc *doc = rn_ctl_begin("block", &root);
   if (a->count != UINT32_MAX)

@@ -53,22 +53,31 @@ static volatile sig_atomic_t interrupted;
 
 /* ---- the file ---- */
 
+#define FOREIGN "the file belongs to another user, who could read the capture"
+
+/* Devices such as /dev/null, and links such as /dev/stdout, belong to root. */
+static bool is_foreign(const struct stat *st) {
+  return st->st_uid != geteuid() && (st->st_uid != 0 || S_ISREG(st->st_mode));
+}
+
 /* Opens the file, but leaves its contents: the node may refuse. NULL, or what is wrong. */
 static const char *open_file(struct capture *c) {
-  struct stat st;
+  struct stat st = { 0 };
   const bool piped = strcmp(c->name, "-") == 0;
   c->fd = piped ? STDOUT_FILENO : open(c->name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   c->created = !piped && c->fd >= 0;
-  if (c->fd < 0 && errno == EEXIST)
-    c->fd = open(c->name, O_WRONLY | O_NOCTTY | O_CLOEXEC);
+  if (c->fd < 0 && errno == EEXIST) {
+    /* Before the open, which would follow a link, and wait for the reader of a pipe. */
+    if (lstat(c->name, &st) == 0 && is_foreign(&st))
+      return FOREIGN;
+    c->fd = open(c->name, O_WRONLY | O_NOCTTY | O_CLOEXEC | (S_ISLNK(st.st_mode) ? 0 : O_NOFOLLOW));
+  }
   if (c->fd < 0 || fstat(c->fd, &st) != 0)
     return strerror(errno);
   if (isatty(c->fd))
     return "a capture is not text: name a file, or use a pipe such as | tcpdump -r -";
   c->regular = !piped && S_ISREG(st.st_mode);
-  if (c->regular && !c->created && st.st_uid != geteuid())
-    return "the file belongs to another user, who could read the capture";
-  return NULL;
+  return !piped && !c->created && is_foreign(&st) ? FOREIGN : NULL;
 }
 
 static void write_blocks(struct capture *c, const uint8_t *bytes, size_t len) {

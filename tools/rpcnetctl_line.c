@@ -10,8 +10,7 @@
 
 #include "util/text.h"
 
-#define EXIT_USAGE 2
-#define LONG_ONLY  256 /* getopt_long's value of the first option */
+#define LONG_ONLY 256 /* getopt_long's value of the first option */
 
 static_assert(RN_CTL_OPTION_COUNT <= 32, "given has a bit for each option");
 
@@ -29,7 +28,7 @@ __attribute__((noreturn, format(printf, 2, 3))) static void refuse(const struct 
   va_end(ap);
   fprintf(stderr, "\nTry \"rpcnetctl help%s%s\".\n", c != NULL ? " " : "",
           c != NULL ? c->name : "");
-  exit(EXIT_USAGE);
+  exit(RN_CTL_EXIT_USAGE);
 }
 
 /* ---- command and operands ---- */
@@ -121,7 +120,9 @@ static uint32_t line_number(const struct rn_ctl_option *o, const char *text, uin
   char *end;
   errno = 0;
   unsigned long v = strtoul(text, &end, 10);
-  if (errno != 0 || end == text || *end != '\0' || text[0] == '-' || v < least || v >= UINT32_MAX)
+  if (end != text && *end != '\0')
+    refuse(NULL, "--%s: %s is not a number: write it without a unit", o->name, text);
+  if (errno != 0 || end == text || text[0] == '-' || v < least || v >= UINT32_MAX)
     refuse(NULL, "--%s: %s is not a number from %u to %u", o->name, text, least, UINT32_MAX - 1);
   return (uint32_t)v;
 }
@@ -202,7 +203,7 @@ void rn_ctl_parse(int argc, char **argv, struct rn_ctl_args *a) {
   while ((got = getopt_long(argc, argv, letters, longs, NULL)) != -1) {
     if (got == '?') {
       fprintf(stderr, "Try \"rpcnetctl help\".\n");
-      exit(EXIT_USAGE);
+      exit(RN_CTL_EXIT_USAGE);
     }
     given |= UINT32_C(1) << option_of(got);
     store(a, option_of(got), optarg);

@@ -12,8 +12,6 @@
 #include "tools/rpcnetctl.h"
 #include "util/err.h"
 
-#define EXIT_USAGE 2
-
 /* ---- which port ---- */
 
 static bool read_file(const char *path, struct rn_config *cfg) {
@@ -28,15 +26,20 @@ static bool read_file(const char *path, struct rn_config *cfg) {
   return ok;
 }
 
-/* A port on the command line stands for a node with one lcore and the defaults. */
+/* A port on the command line stands for a node with one lcore and the defaults. Of --config only
+ * node.run_dir counts then. */
 static bool read_port(const struct rn_ctl_args *a, struct rn_config *cfg) {
-  if (a->config != NULL) {
-    fprintf(stderr, "rpcnetctl: name either a port or --config, not both\n");
+  char run_dir[sizeof(cfg->node.run_dir)];
+  rn_config_defaults(cfg);
+  if (a->config != NULL && !read_file(a->config, cfg))
     return false;
-  }
-  if (rn_config_of_port(a->operands[1], cfg) == RN_OK)
+  memcpy(run_dir, cfg->node.run_dir, sizeof(run_dir));
+  if (rn_config_of_port(a->operands[1], cfg) == RN_OK) {
+    memcpy(cfg->node.run_dir, run_dir, sizeof(run_dir));
     return true;
-  fprintf(stderr, "rpcnetctl: %s is no port such as nic:ens1f0, nic:0000:3b:00.0 or af_xdp:eth0\n",
+  }
+  fprintf(stderr,
+          "rpcnetctl: %s is not DRIVER:NAME, such as nic:ens1f0, nic:0000:3b:00.0 or af_xdp:eth0\n",
           a->operands[1]);
   return false;
 }
@@ -65,7 +68,8 @@ static void print_findings(const struct rn_finding *findings, size_t count) {
     if (f->by_init)
       print_more("command:", "rpcnetctl port init");
     print_more(f->by_init ? "or:" : "command:", f->command);
-    if (f->verdict == RN_CHECK_BROKEN || f->verdict == RN_CHECK_SLOW)
+    if ((f->verdict == RN_CHECK_BROKEN || f->verdict == RN_CHECK_SLOW) &&
+        f->check->privileges != NULL)
       print_more("needs:", f->check->privileges);
   }
   if (count == 0)
@@ -83,7 +87,8 @@ static void print_findings_json(const struct rn_finding *findings, size_t count)
     yyjson_mut_obj_add_str(doc, o, "wanted", f->wanted);
     yyjson_mut_obj_add_str(doc, o, "command", f->command);
     yyjson_mut_obj_add_bool(doc, o, "by_init", f->by_init);
-    yyjson_mut_obj_add_str(doc, o, "privileges", f->check->privileges);
+    yyjson_mut_obj_add_str(doc, o, "privileges",
+                           f->check->privileges != NULL ? f->check->privileges : "");
   }
   yyjson_mut_val_write_fp(stdout, root,
                           YYJSON_WRITE_PRETTY_TWO_SPACES | YYJSON_WRITE_NEWLINE_AT_END |
@@ -107,23 +112,43 @@ static int port_check(const struct rn_ctl_args *a, struct rn_host *h) {
 
 static int port_init(const struct rn_ctl_args *a, struct rn_host *h) {
   const int err = rn_host_init(h, a->force);
-  const int status = port_check(a, h);
+  const int status = err != RN_ERR_STATE ? port_check(a, h) : EXIT_FAILURE;
   fflush(stdout);
   if (err != RN_OK)
     fprintf(stderr, "rpcnetctl: port init: %s\n", h->why);
   return err == RN_OK ? status : EXIT_FAILURE;
 }
 
+/* Names the ports that init has changed. The configuration may name another one by now. True if
+ * there is any. */
+static bool name_changed_ports(const struct rn_host *h) {
+  size_t i = 0;
+  for (;; i++) {
+    struct rn_word name = rn_host_match(h, i, "%s/port/*.json", h->cfg->node.run_dir);
+    if (name.text[0] == '\0')
+      return i > 0;
+    name.text[strlen(name.text) - strlen(".json")] = '\0';
+    if (strcmp(name.text, "machine") == 0)
+      fprintf(stderr, "rpcnetctl: huge pages are still reserved: rpcnetctl port fini null:\n");
+    else
+      fprintf(stderr, "rpcnetctl: %s is still changed: rpcnetctl port fini %s:%s\n", name.text,
+              strchr(name.text, ':') != NULL ? "nic" : "af_xdp", name.text);
+  }
+}
+
 static int port_fini(const struct rn_ctl_args *a, struct rn_host *h) {
   const int err = rn_host_fini(h);
   if (err == RN_ERR_NOENT)
-    fprintf(h->steps, "# nothing to put back: %s/port has no changes of this port\n",
-            h->cfg->node.run_dir);
+    fprintf(h->steps, "# nothing to put back for this port\n");
   else if (err != RN_OK)
     fprintf(stderr, "rpcnetctl: port fini: %s\n", h->why);
-  if (a->json && (err == RN_OK || err == RN_ERR_NOENT))
+  fflush(stdout);
+  const bool other_port = err == RN_ERR_NOENT || h->card.kind == RN_CARD_MISSING;
+  if (other_port ? name_changed_ports(h) || err != RN_ERR_NOENT : err != RN_OK)
+    return EXIT_FAILURE;
+  if (a->json)
     printf("{ \"changed\": %s }\n", err == RN_OK ? "true" : "false");
-  return err == RN_OK || err == RN_ERR_NOENT ? EXIT_SUCCESS : EXIT_FAILURE;
+  return EXIT_SUCCESS;
 }
 
 int rn_ctl_port(const struct rn_ctl_args *a) {
@@ -136,11 +161,11 @@ int rn_ctl_port(const struct rn_ctl_args *a) {
                                   : NULL;
   if (form == NULL) {
     fprintf(stderr, "rpcnetctl: port takes check, init or fini, not %s\n", word);
-    return EXIT_USAGE;
+    return RN_CTL_EXIT_USAGE;
   }
   const bool named = a->operand_count > 1;
   if (named ? !read_port(a, &cfg) : !read_file(a->config != NULL ? a->config : RN_CTL_CONFIG, &cfg))
-    return EXIT_USAGE;
+    return RN_CTL_EXIT_USAGE;
   struct rn_host h = { .root = "",
                        .ops = &rn_host_linux,
                        .cfg = &cfg,

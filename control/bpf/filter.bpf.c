@@ -116,7 +116,7 @@ static __always_inline int datagram(struct xdp_md *ctx, uint8_t family, const __
   const __u64 at = (__u64)(udp[2] << 8 | udp[3]) - udp_port;
   const struct rn_ip_number source = rn_ip_number(family, from), dest = rn_ip_number(family, to);
   const bool initial =
-      udp + UDP_BYTES + RN_PREFIX_RATE_HEAD <= end && rn_prefix_rate_counts(udp + UDP_BYTES);
+      udp + UDP_BYTES + RN_PREFIX_RATE_BYTES <= end && rn_prefix_rate_counts(udp + UDP_BYTES);
   if (at >= 64 || (udp_ports >> at & 1) == 0 || !is_our_address(family, dest.hi, dest.lo))
     return XDP_PASS;
   struct rn_xdp_page *page = value_of(&rn_page);

@@ -89,6 +89,8 @@ int rn_bpf_attach(struct rn_bpf *b, const char *interface, unsigned int modes, c
       continue;
     const int fd = bpf_link_create(b->program_fd, (int)ifindex, BPF_XDP, &opts);
     if (fd >= 0) {
+      if (b->link_fd >= 0)
+        close(b->link_fd);
       b->link_fd = fd;
       b->mode = mode;
       return RN_OK;

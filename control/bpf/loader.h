@@ -31,8 +31,9 @@ struct rn_bpf {
 int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char *why,
                 size_t why_bytes);
 
-/* Attaches it in the best of `modes` that works. RN_OK; RN_ERR_NOENT (no such interface),
- * RN_ERR_REFUSED, RN_ERR_EXIST (another XDP program is there) or RN_ERR_SYS, with why. */
+/* Attaches it in the best of `modes` that works, in place of an earlier attachment. RN_OK;
+ * RN_ERR_NOENT (no such interface), RN_ERR_REFUSED, RN_ERR_EXIST (another XDP program is there) or
+ * RN_ERR_SYS, with why. */
 int rn_bpf_attach(struct rn_bpf *b, const char *interface, unsigned int modes, char *why,
                   size_t why_bytes);
 

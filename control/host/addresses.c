@@ -2,6 +2,7 @@
 #include "control/host/addresses.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <string.h>
 
 #include "control/host/check.h"
@@ -91,23 +92,38 @@ int rn_addresses_unused(struct rn_host *h) {
 
 /* ---- keeping ---- */
 
+/* The kernel makes the link-local address of IPv6 by itself. */
+static bool is_configured(yyjson_mut_val *address) {
+  return !has_text(address, "family", "inet6") || !has_text(address, "scope", "link");
+}
+
+static bool has_configured(yyjson_mut_val *link) {
+  yyjson_mut_val *address;
+  EACH(address, addresses_of(link)) {
+    if (is_configured(address))
+      return true;
+  }
+  return false;
+}
+
 int rn_addresses_keep(struct rn_host *h, yyjson_mut_val *kept) {
   yyjson_mut_val *link = link_of(h);
   if (link == NULL)
     return RN_ERR_SYS;
+  /* After a fini that was cut short the interface is bare, and the earlier record is the right
+   * one. */
+  if (yyjson_mut_obj_get(kept, "link") != NULL && !has_configured(link))
+    return RN_OK;
+  yyjson_mut_obj_remove_key(kept, "link");
   yyjson_mut_obj_add_val(h->kept, kept, "link", link);
   for (size_t i = 0; i < 2; i++) { /* a kernel without IPv6 has no such routes */
     yyjson_mut_val *routes =
         rn_host_ask(h, "ip -json %s route show table all dev %s", families[i], h->card.interface);
+    yyjson_mut_obj_remove_key(kept, route_keys[i]);
     if (routes != NULL)
       yyjson_mut_obj_add_val(h->kept, kept, route_keys[i], routes);
   }
   return RN_OK;
-}
-
-/* The kernel makes the link-local address of IPv6 by itself. */
-static bool is_configured(yyjson_mut_val *address) {
-  return !has_text(address, "family", "inet6") || !has_text(address, "scope", "link");
 }
 
 void rn_addresses_print(const struct rn_host *h, yyjson_mut_val *kept) {
@@ -139,18 +155,25 @@ void rn_addresses_print(const struct rn_host *h, yyjson_mut_val *kept) {
 
 /* Words for the end of a command of ip. */
 struct options {
-  char text[320];
+  char text[420];
 };
+
+RN_PRINTF(2) static void add_words(struct options *o, const char *words, ...) {
+  const size_t used = strlen(o->text);
+  va_list ap;
+  va_start(ap, words);
+  vsnprintf(o->text + used, sizeof(o->text) - used, words, ap);
+  va_end(ap);
+}
 
 /* Appends " word VALUE" if the object has the key. */
 static void add_option(struct options *o, const char *word, yyjson_mut_val *object,
                        const char *key) {
-  const size_t used = strlen(o->text), room = sizeof(o->text) - used;
   yyjson_mut_val *value = yyjson_mut_obj_get(object, key);
   if (yyjson_mut_is_str(value))
-    snprintf(o->text + used, room, " %s %s", word, yyjson_mut_get_str(value));
+    add_words(o, " %s %s", word, yyjson_mut_get_str(value));
   else if (yyjson_mut_is_uint(value))
-    snprintf(o->text + used, room, " %s %" PRIu64, word, yyjson_mut_get_uint(value));
+    add_words(o, " %s %" PRIu64, word, yyjson_mut_get_uint(value));
 }
 
 static int restore_link(struct rn_host *h, yyjson_mut_val *link) {
@@ -170,8 +193,12 @@ static int restore_link(struct rn_host *h, yyjson_mut_val *link) {
 
 /* An address from DHCP or a router keeps the lifetime that it had left. */
 static int restore_address(struct rn_host *h, const char *interface, yyjson_mut_val *address) {
-  struct options o = { "" };
+  struct options peer = { "" }, o = { "" };
+  add_option(&peer, "peer", address, "address");
   add_option(&o, "broadcast", address, "broadcast");
+  add_option(&o, "metric", address, "metric");
+  if (!has_text(address, "label", interface))
+    add_option(&o, "label", address, "label");
   if (!has_text(address, "scope", "global"))
     add_option(&o, "scope", address, "scope");
   if (rn_kept_number(address, "valid_life_time") != FOREVER) {
@@ -179,23 +206,52 @@ static int restore_address(struct rn_host *h, const char *interface, yyjson_mut_
     add_option(&o, "preferred_lft", address, "preferred_life_time");
   }
   /* The kernel takes no address as the source of a route while it still looks for duplicates. */
-  return rn_host_run(h, "ip address replace %s/%" PRIu64 " dev %s%s%s",
-                     rn_kept_text(address, "local"), rn_kept_number(address, "prefixlen"),
-                     interface, o.text, has_text(address, "family", "inet6") ? " nodad" : "");
+  return rn_host_run(h, "ip address replace %s%s/%" PRIu64 " dev %s%s%s",
+                     rn_kept_text(address, "local"), peer.text,
+                     rn_kept_number(address, "prefixlen"), interface, o.text,
+                     has_text(address, "family", "inet6") ? " nodad" : "");
+}
+
+/* Appends where a route, or one of its several next hops, leads. */
+static void add_hop(struct options *o, const char *interface, yyjson_mut_val *hop) {
+  add_option(o, "via", hop, "gateway");
+  add_option(o, "via inet6", yyjson_mut_obj_get(hop, "via"), "host");
+  add_words(o, " dev %s", has_text(hop, "dev", "") ? interface : rn_kept_text(hop, "dev"));
+  add_option(o, "weight", hop, "weight");
+  if (has_flag(hop, "onlink"))
+    add_words(o, " onlink");
+}
+
+static bool has_gateway(yyjson_mut_val *route) {
+  return !has_text(route, "gateway", "") || yyjson_mut_obj_get(route, "via") != NULL ||
+         yyjson_mut_obj_get(route, "nexthops") != NULL;
 }
 
 static int restore_route(struct rn_host *h, const char *interface, const char *family,
                          yyjson_mut_val *route) {
-  static const char *const options[][2] = { { "via", "gateway" },    { "table", "table" },
-                                            { "proto", "protocol" }, { "scope", "scope" },
-                                            { "src", "prefsrc" },    { "metric", "metric" } };
+  static const char *const options[][2] = { { "table", "table" },   { "proto", "protocol" },
+                                            { "scope", "scope" },   { "src", "prefsrc" },
+                                            { "metric", "metric" }, { "from", "from" } };
+  yyjson_mut_val *hops = yyjson_mut_obj_get(route, "nexthops"), *hop;
+  yyjson_mut_val *metrics = yyjson_mut_arr_get_first(yyjson_mut_obj_get(route, "metrics"));
   struct options o = { "" };
   if (has_text(route, "protocol", "kernel") || has_text(route, "protocol", "ra"))
     return RN_OK; /* they come back by themselves */
+  if (hops == NULL)
+    add_hop(&o, interface, route);
   for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
     add_option(&o, options[i][0], route, options[i][1]);
-  return rn_host_run(h, "ip %s route replace %s dev %s%s%s", family, rn_kept_text(route, "dst"),
-                     interface, o.text, has_flag(route, "onlink") ? " onlink" : "");
+  add_option(&o, "mtu", metrics, "mtu");
+  add_option(&o, "advmss", metrics, "advmss");
+  add_option(&o, "initcwnd", metrics, "initcwnd");
+  EACH(hop, hops) {
+    add_words(&o, " nexthop");
+    add_hop(&o, interface, hop);
+  }
+  /* A route that is there stays: the operator may have moved it to another interface meanwhile. */
+  const int err =
+      rn_host_run(h, "ip %s route add %s%s", family, rn_kept_text(route, "dst"), o.text);
+  return err != RN_OK && strstr(h->why, "File exists") != NULL ? RN_OK : err;
 }
 
 int rn_addresses_restore(struct rn_host *h, yyjson_mut_val *kept) {
@@ -211,7 +267,7 @@ int rn_addresses_restore(struct rn_host *h, yyjson_mut_val *kept) {
   /* A route over a gateway needs the route to that gateway, so those without one come first. */
   for (size_t pass = 0; pass < 4; pass++) {
     EACH(route, yyjson_mut_obj_get(kept, route_keys[pass % 2])) {
-      if (has_text(route, "gateway", "") == (pass < 2))
+      if (has_gateway(route) == (pass >= 2))
         ok = restore_route(h, interface, families[pass % 2], route) == RN_OK && ok;
     }
   }

@@ -8,7 +8,8 @@
  * route or the caller's SSH session, or if other interfaces depend on it. */
 int rn_addresses_unused(struct rn_host *h);
 
-/* Adds the interface's settings to the object `kept`. RN_OK or RN_ERR_SYS. */
+/* Adds the interface's settings to the object `kept`, in place of earlier ones. RN_OK or
+ * RN_ERR_SYS. */
 int rn_addresses_keep(struct rn_host *h, yyjson_mut_val *kept);
 
 /* Prints the keys that give a node the addresses in kept, as comments among the steps. */

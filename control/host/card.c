@@ -80,7 +80,10 @@ static void find_by_name(struct rn_host *h, const char *name) {
   if (read_pci(c, rn_host_link(h, "%s/port/%s", h->cfg->node.run_dir, name).text))
     return;
   if (!find_interface(h, name))
-    miss(c, "there is no network interface %s; a card on vfio-pci has only its PCI address", name);
+    miss(c,
+         "there is no network interface %s; if another program has bound the card to vfio-pci, "
+         "name it by its PCI address",
+         name);
   else if (c->pci[0] == '\0')
     miss(c, "%s is no PCI card; port.driver af_packet or af_xdp can use it", name);
 }
@@ -133,7 +136,9 @@ void rn_card_find(struct rn_host *h) {
 }
 
 const char *rn_card_name(const struct rn_card *c) {
-  return c->pci[0] != '\0' ? c->pci : c->interface;
+  if (c->kind != RN_CARD_INTERFACE && c->pci[0] != '\0')
+    return c->pci;
+  return c->interface[0] != '\0' ? c->interface : "machine";
 }
 
 int rn_card_open(const struct rn_host *h, char *path) {

@@ -30,7 +30,7 @@ struct rn_card {
 /* Sets h->card from h->cfg. Call again after the card got another driver. */
 void rn_card_find(struct rn_host *h);
 
-/* The PCI address, or else the name of the interface. */
+/* The PCI address of a card of driver nic, else the name of the interface, else "machine". */
 const char *rn_card_name(const struct rn_card *c);
 
 /* Opens the file through which a process gets a card on vfio-pci or mlx5, and closes it again.

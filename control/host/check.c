@@ -78,7 +78,7 @@ int rn_host_allows(const struct rn_config *cfg, struct rn_card *card) {
   for (const struct rn_finding *f = findings; f < findings + count; f++) {
     log_finding(f);
     if (f->verdict == RN_CHECK_BROKEN && err == RN_OK)
-      err = f->check == &rn_check_device ? RN_ERR_CONFIG : RN_ERR_SYS;
+      err = f->check->privileges == NULL ? RN_ERR_CONFIG : RN_ERR_SYS;
   }
   *card = h.card;
   return err;

@@ -40,7 +40,7 @@ struct rn_check {
   int (*fini)(struct rn_host *h, yyjson_mut_val *kept);
   bool of_process;        /* about the process that starts the node, not about the machine */
   bool interrupts;        /* init interrupts the other traffic of the interface */
-  const char *privileges; /* of the person who can mend it */
+  const char *privileges; /* of the person who can mend it; NULL: it is the configuration */
 };
 
 enum {
@@ -64,12 +64,14 @@ const char *rn_verdict_word(enum rn_verdict verdict);
 size_t rn_host_check(struct rn_host *h, struct rn_finding out[RN_CHECK_COUNT]);
 
 /* Runs the checks on this machine for a process that is about to open the port, and logs what is
- * not fine. RN_OK; RN_ERR_CONFIG: there is no such device; RN_ERR_SYS: something else is broken. */
+ * not fine. RN_OK; RN_ERR_CONFIG: the configuration does not fit the machine; RN_ERR_SYS: something
+ * else is broken. */
 int rn_host_allows(const struct rn_config *cfg, struct rn_card *card);
 
 /* setup.c: mends what can be mended, and keeps the old values in node.run_dir/port. RN_OK, also if
  * nothing was to do; else an error with h->why. RN_ERR_REFUSED, with nothing changed: something is
- * broken that has to be mended first, or the interface is in use and force is false. */
+ * broken that has to be mended first, or the interface is in use and force is false. RN_ERR_STATE:
+ * this user may not keep values there. */
 int rn_host_init(struct rn_host *h, bool force);
 /* setup.c: puts the old values back. RN_OK; RN_ERR_NOENT: none are kept; else an error with h->why,
  * and what was not put back stays kept. */

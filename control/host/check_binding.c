@@ -3,6 +3,7 @@
 #include "control/host/check.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -17,6 +18,22 @@ static bool is_bound(const struct rn_host *h, const char *driver) {
   return strcmp(h->card.driver, driver) == 0;
 }
 
+/* Whether the card's interface has an address beyond the link-local one, or other interfaces on
+ * top. */
+static bool is_in_use(const struct rn_host *h) {
+  char path[RN_HOST_PATH_BYTES], name[IFNAMSIZ];
+  struct ifreq ifr = { 0 };
+  unsigned int scope;
+  bool used = rn_host_ioctl(h, SIOCGIFADDR, &ifr) == 0 ||
+              rn_host_match(h, 0, "/sys/class/net/%s/upper_*", h->card.interface).text[0] != '\0';
+  FILE *f = fopen(rn_host_path(h, path, "/proc/net/if_inet6"), "re");
+  while (f != NULL && fscanf(f, "%*s %*s %*s %x %*s %15s", &scope, name) == 2)
+    used = used || (scope == 0 && strcmp(name, h->card.interface) == 0);
+  if (f != NULL)
+    fclose(f);
+  return used;
+}
+
 static void check_mlx5(const struct rn_host *h, struct rn_finding *f) {
   const struct rn_card *c = &h->card;
   if (!is_bound(h, "mlx5_core")) {
@@ -29,6 +46,12 @@ static void check_mlx5(const struct rn_host *h, struct rn_finding *f) {
   } else if (!rn_host_has(h, RN_HOST_PCI "%s/infiniband_verbs", c->pci)) {
     rn_found(f, RN_CHECK_BROKEN, "%s has no verbs device", c->pci);
     rn_command(f, "modprobe -a ib_uverbs mlx5_ib");
+  } else if (h->cfg->port.mode == RN_CONFIG_MODE_OWNED && is_in_use(h)) {
+    rn_found(f, RN_CHECK_BROKEN,
+             "the machine uses %s, and port.mode owned would take all of its traffic",
+             c->interface);
+    rn_wanted(f, "port.mode: shared, or an interface without addresses");
+    rn_command(f, "ip address show dev %s", c->interface);
   } else {
     rn_found(f, RN_CHECK_FINE, "mlx5_core");
   }
@@ -79,9 +102,11 @@ static int keep_card(struct rn_host *h, yyjson_mut_val *kept) {
   int err = h->card.interface[0] != '\0' ? rn_addresses_keep(h, kept) : RN_OK;
   if (err != RN_OK)
     return err;
-  yyjson_mut_obj_add_strcpy(h->kept, kept, "driver", h->card.driver);
-  yyjson_mut_obj_add_strcpy(h->kept, kept, "override",
-                            strcmp(override.text, "(null)") != 0 ? override.text : "");
+  if (yyjson_mut_obj_get(kept, "driver") == NULL) {
+    yyjson_mut_obj_add_strcpy(h->kept, kept, "driver", h->card.driver);
+    yyjson_mut_obj_add_strcpy(h->kept, kept, "override",
+                              strcmp(override.text, "(null)") != 0 ? override.text : "");
+  }
   err = rn_host_keep(h);
   if (err == RN_OK && name_link(h, kept, link) != NULL && symlink(h->card.pci, link) != 0 &&
       errno != EEXIST)
@@ -93,11 +118,11 @@ static int init(struct rn_host *h, yyjson_mut_val *kept) {
   int err = RN_OK;
   if (!rn_host_has(h, "/sys/bus/pci/drivers/" VFIO))
     err = rn_host_run(h, "modprobe " VFIO);
-  if (err == RN_OK && yyjson_mut_obj_size(kept) == 0)
+  if (err == RN_OK)
     err = keep_card(h, kept);
   if (err == RN_OK)
     err = move_card(h, VFIO, VFIO);
-  if (err == RN_OK)
+  if (err == RN_OK && h->cfg->port.addresses_count == 0)
     rn_addresses_print(h, kept);
   return err;
 }

@@ -30,8 +30,9 @@ static void check_card(const struct rn_host *h, struct rn_finding *f) {
              (unsigned int)c->vendor);
     rn_wanted(f, "port.driver: af_xdp, which works with every card");
   } else if (h->cfg->port.mode == RN_CONFIG_MODE_SHARED && c->kind != RN_CARD_MLX5) {
-    rn_found(f, RN_CHECK_BROKEN, "port.mode is shared, but %s is no mlx5 card", c->pci);
-    rn_wanted(f, "port.mode: owned, or port.driver: af_xdp");
+    rn_found(f, RN_CHECK_BROKEN,
+             "%s cannot be shared with the kernel, and port.mode is shared by default", c->pci);
+    rn_wanted(f, "port.mode: owned with port.addresses; or port.driver: af_xdp");
   } else {
     rn_found(f, RN_CHECK_FINE, "%s, %s%s%s", c->pci, maker, c->interface[0] != '\0' ? ", " : "",
              c->interface);
@@ -42,7 +43,8 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
   const struct rn_card *c = &h->card;
   if (c->kind == RN_CARD_MISSING) {
     rn_found(f, RN_CHECK_BROKEN, "%s", c->missing);
-    rn_command(f, h->cfg->port.driver == RN_CONFIG_DRIVER_nic ? "lspci -D -d ::0200" : "ip link");
+    rn_command(f, h->cfg->port.driver == RN_CONFIG_DRIVER_nic ? "ip link; lspci -D -d ::0200"
+                                                              : "ip link");
   } else if (c->kind == RN_CARD_INTERFACE) {
     rn_found(f, RN_CHECK_FINE, "%s", c->interface);
   } else if (c->kind != RN_CARD_TAP) {
@@ -58,5 +60,4 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
 const struct rn_check rn_check_device = {
   .applies = applies,
   .check = check,
-  .privileges = "none: it is the configuration",
 };

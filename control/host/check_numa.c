@@ -30,5 +30,4 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
 const struct rn_check rn_check_numa = {
   .applies = applies,
   .check = check,
-  .privileges = "none: it is the configuration",
 };

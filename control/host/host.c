@@ -12,7 +12,7 @@
 
 #include "util/err.h"
 
-#define ARGS_MAX      32u
+#define ARGS_MAX      128u
 #define ANCESTORS_MAX 64u
 
 /* Formats the variable arguments of the calling function, which begin after `format`. */

@@ -61,10 +61,18 @@ static int lock_directory(struct rn_host *h) {
   int fd = -1;
   if (mkdir(path, 0755) == 0 || errno == EEXIST)
     fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-  if (fd >= 0 && faccessat(fd, ".", W_OK, AT_EACCESS) == 0 && flock(fd, LOCK_EX) == 0)
+  struct stat st;
+  if (fd < 0 || fstat(fd, &st) != 0 || flock(fd, LOCK_EX) != 0)
+    (void)rn_host_fail(h, RN_ERR_SYS, "%s: %s%s", path, strerror(errno),
+                       errno == EACCES ? "; this command needs root" : "");
+  else if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
+    /* fini does what the files say. */
+    (void)rn_host_fail(
+        h, RN_ERR_SYS,
+        "%s can be written by another user; this command needs root, and a directory of root's own",
+        path);
+  else
     return fd;
-  (void)rn_host_fail(h, RN_ERR_SYS, "%s: %s%s", path, strerror(errno),
-                     errno == EACCES ? "; this command needs root" : "");
   if (fd >= 0)
     close(fd);
   return -1;
@@ -93,7 +101,7 @@ static int with_kept(struct rn_host *h, int (*work)(struct rn_host *h, bool forc
     return rn_host_fail(h, RN_ERR_REFUSED, "%s", h->card.missing);
   const int lock = lock_directory(h);
   if (lock < 0)
-    return RN_ERR_SYS;
+    return RN_ERR_STATE;
   int err = read_kept(h);
   if (err == RN_OK)
     err = work(h, force);

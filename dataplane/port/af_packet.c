@@ -136,7 +136,7 @@ static void close_port(struct rn_port *p) {
 static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                      size_t why_bytes) {
   int group = 0;
-  snprintf(p->interface, sizeof(p->interface), "%s", cfg->profile->interface);
+  rn_interface_use(p, cfg->profile->interface);
   for (uint16_t i = 0; i < p->queues; i++) {
     if (rn_packet_socket_open(&rings[i], p, cfg, p->queues > 1 ? &group : NULL, why, why_bytes) !=
         RN_OK) {
@@ -169,15 +169,14 @@ static uint64_t missed(struct rn_port *p, uint16_t queue) {
   return st.tp_drops;
 }
 
-static enum rn_port_state state(struct rn_port *p) {
-  return rn_interface_state(p->interface, p->fds[0]);
-}
+static enum rn_port_state state(struct rn_port *p) { return rn_interface_state(p, p->fds[0]); }
 
 static const struct rn_sys_call calls[] = {
   /* Not sendto or sendmsg: with an address a packet socket would send on every interface, not only
    * on its own. */
   RN_SYS_CALL(writev, "sends a frame"),
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFFLAGS, "whether the interface is up"),
+  RN_SYS_CALL_IF(ioctl, 1, SIOCGIFINDEX, "whether it is still the same"),
   RN_SYS_CALL(getsockopt, "frames the kernel lost; the error of an interface that went down"),
 };
 

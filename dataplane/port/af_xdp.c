@@ -6,7 +6,6 @@
  * arrive on a queue without an lcore, so they are slower but not lost. */
 #include <errno.h>
 #include <linux/bpf.h>
-#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -37,7 +36,7 @@ static int probe(const struct rn_port_config *cfg, struct rn_port_info *out, cha
 
 /* 0 or an errno. */
 static int bind_queue(struct rn_port *p, const struct rn_port_config *cfg, uint16_t queue) {
-  const struct rn_xsk_config x = { .ifindex = if_nametoindex(p->interface),
+  const struct rn_xsk_config x = { .ifindex = p->ifindex,
                                    .queue = queue,
                                    .mtu = p->info.mtu,
                                    .rx_descs = cfg->rx_descs,
@@ -109,7 +108,7 @@ static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *
     snprintf(why, why_bytes, "%s has no XDP program of ours", cfg->profile->interface);
     return RN_ERR_SYS;
   }
-  snprintf(p->interface, sizeof(p->interface), "%s", cfg->profile->interface);
+  rn_interface_use(p, cfg->profile->interface);
   p->zero_copy = cfg->grant.zero_copy;
   while (count < p->queues && err == RN_OK)
     err = open_queue(p, cfg, count++, why, why_bytes);
@@ -144,14 +143,13 @@ static uint64_t missed(struct rn_port *p, uint16_t queue) {
   return rn_xsk_missed(&sockets[queue]) + (queue == 0 ? rn_side_socket_tidy(&side) : 0);
 }
 
-static enum rn_port_state state(struct rn_port *p) {
-  return rn_interface_state(p->interface, side.fd);
-}
+static enum rn_port_state state(struct rn_port *p) { return rn_interface_state(p, side.fd); }
 
 static const struct rn_sys_call calls[] = {
   RN_SYS_CALL_IF(sendto, 1, 0, "without a buffer: tells the kernel to send"),
   RN_SYS_CALL(recvfrom, "tells the kernel that it has chunks to fill again"),
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFFLAGS, "whether the interface is up"),
+  RN_SYS_CALL_IF(ioctl, 1, SIOCGIFINDEX, "whether it is still the same"),
   RN_SYS_CALL(getsockopt, "frames the kernel lost; the error of an interface that went down"),
 };
 

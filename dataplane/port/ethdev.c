@@ -49,8 +49,9 @@ int rn_ethdev_make(struct rn_port *p, const char *name, const char *args, char *
   if (err != 0)
     return ethdev_refuse(why, why_bytes, name, "DPDK cannot open the device", err);
   /* Some drivers name a port otherwise than its device. */
-  RTE_ETH_FOREACH_DEV(p->ethdev) {
-    if (rte_eth_dev_info_get(p->ethdev, &info) == 0 && strcmp(rte_dev_name(info.device), name) == 0)
+  for (p->ethdev = 0; p->ethdev < RTE_MAX_ETHPORTS; p->ethdev++) {
+    if (rte_eth_dev_is_valid_port(p->ethdev) && rte_eth_dev_info_get(p->ethdev, &info) == 0 &&
+        strcmp(rte_dev_name(info.device), name) == 0)
       return RN_OK;
   }
   return ethdev_refuse(why, why_bytes, name, "it is no Ethernet device", -ENODEV);

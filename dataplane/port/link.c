@@ -351,7 +351,8 @@ static void link_answer(struct rn_link *l, enum rn_net_kind kind, const struct r
 /* True if the datagram is an Initial of a flood, which is counted then. */
 static bool is_flood(struct rn_link *l, const struct rn_dgram *d) {
   const struct rn_addr *from = &d->path.remote;
-  if (l->initials.cost_ns == 0 || d->len < RN_PREFIX_RATE_HEAD || !rn_prefix_rate_counts(d->data) ||
+  if (l->initials.cost_ns == 0 || d->len < RN_PREFIX_RATE_BYTES ||
+      !rn_prefix_rate_counts(d->data) ||
       rn_prefix_rate_passes(&l->initials, from->family, rn_ip_number(from->family, from->ip),
                             l->now_ns))
     return false;

@@ -3,7 +3,7 @@
  * In mode owned the card is ours alone. In mode shared (mlx5) it sends only the node's UDP ports to
  * our queues, and everything else to the kernel; a packet socket then brings us ARP and NDP.
  *
- * Reading a card's link state or counters can take milliseconds. So DPDK's interrupt thread reads
+ * Reading a card's link state or counters can take milliseconds. So a thread of our own reads
  * them, and the lcores see its results. A card that is reset or removed is not set up again in
  * place: the port is lost, and the next data plane opens it anew. */
 #include <linux/sockios.h>
@@ -16,10 +16,11 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <rte_alarm.h>
 #include <rte_dev.h>
 #include <rte_ethdev.h>
 #include <rte_flow.h>
+#include <rte_spinlock.h>
+#include <rte_thread.h>
 #include <rte_timer.h>
 
 #include "dataplane/port/drivers.h"
@@ -35,8 +36,8 @@ static const enum rte_eth_event_type fatal_events[] = { RTE_ETH_EVENT_INTR_RESET
                                                         RTE_ETH_EVENT_ERR_RECOVERING };
 #define FATAL_EVENTS (sizeof(fatal_events) / sizeof(fatal_events[0]))
 
-/* Written by the interrupt thread. */
-static _Atomic bool link_up, lost;
+static rte_thread_t watcher;
+static _Atomic bool closing, link_up, lost;
 static _Atomic uint64_t missed_frames; /* that queue 0 has not counted yet */
 static uint64_t missed_before;
 
@@ -44,24 +45,27 @@ static bool shared;
 static struct rn_packet_ring side;
 /* A card that has an interface too: its link state is asked through this socket. DPDK would open a
  * new socket each time, which the sandbox refuses. -1: there is none. */
-static _Atomic int kernel_fd = -1;
-static char kernel_name[16];
+static int kernel_fd = -1;
+/* Some drivers keep the interrupts of all queues in one word. */
+static rte_spinlock_t arming = RTE_SPINLOCK_INITIALIZER;
 
 static int probe(const struct rn_port_config *cfg, struct rn_port_info *out, char *why,
                  size_t why_bytes) {
-  if (cfg->profile->mode == RN_CONFIG_MODE_OWNED)
+  if (cfg->grant.interface[0] == '\0')
     return rn_ethdev_probe(cfg, out, why, why_bytes);
   return rn_interface_probe(cfg->grant.interface, cfg->profile->mtu, out, why, why_bytes);
 }
 
-/* ---- on the interrupt thread ---- */
+/* ---- watching the card ---- */
 
-static void look_at_card(void *port) {
-  struct rn_port *p = port;
+static void look_at_card(struct rn_port *p) {
   struct rte_eth_link link;
   struct rte_eth_stats st;
   if (kernel_fd >= 0) {
-    link_up = rn_interface_state(kernel_name, kernel_fd) == RN_PORT_UP;
+    const enum rn_port_state of_kernel = rn_interface_state(p, kernel_fd);
+    link_up = of_kernel == RN_PORT_UP;
+    if (of_kernel == RN_PORT_LOST)
+      lost = true;
   } else if (rte_eth_link_get_nowait(p->ethdev, &link) == 0) {
     p->mbit_per_s = link.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN ? link.link_speed : 0;
     link_up = link.link_status == RTE_ETH_LINK_UP;
@@ -70,7 +74,13 @@ static void look_at_card(void *port) {
     missed_frames += st.imissed > missed_before ? st.imissed - missed_before : 0;
     missed_before = st.imissed;
   }
-  (void)rte_eal_alarm_set(LOOK_US, look_at_card, p);
+}
+
+/* Not on DPDK's interrupt thread: an ena card answers by an interrupt. */
+static uint32_t watch_card(void *port) {
+  while (usleep(LOOK_US), !closing && !lost)
+    look_at_card(port);
+  return 0;
 }
 
 static int on_event(uint16_t ethdev, enum rte_eth_event_type type, void *port, void *unused) {
@@ -129,7 +139,6 @@ static int flow_refuse(struct rn_port *p, const struct rte_flow_error *error, ch
 static int start_shared(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                         size_t why_bytes) {
   struct rte_flow_error error = { 0 };
-  snprintf(p->interface, sizeof(p->interface), "%s", cfg->grant.interface);
   int err = rn_ethdev_start(p, cfg, why, why_bytes);
   if (err != RN_OK)
     return err;
@@ -160,14 +169,13 @@ static int start_owned(struct rn_port *p, const struct rn_port_config *cfg, char
     memcpy(p->info.mac, mac.addr_bytes, sizeof(p->info.mac));
   if (cfg->promiscuous)
     (void)rte_eth_promiscuous_enable(p->ethdev);
-  if (cfg->grant.interface[0] != '\0') /* mlx5 takes the MTU from the kernel's interface */
-    (void)rte_eth_dev_set_mtu(p->ethdev, p->info.mtu);
   return RN_OK;
 }
 
 static int check_card(struct rn_port *p, char *why, size_t why_bytes) {
   struct rte_eth_dev_info info = { 0 };
-  (void)rte_eth_dev_info_get(p->ethdev, &info);
+  if (rte_eth_dev_info_get(p->ethdev, &info) != 0)
+    return RN_OK; /* the start says what is wrong */
   const uint16_t most = (uint16_t)RTE_MIN(info.max_rx_queues, info.max_tx_queues);
   if (p->queues > most)
     snprintf(why, why_bytes, "lcores.count is %u, but the card has queues for %u", p->queues, most);
@@ -180,9 +188,21 @@ static int check_card(struct rn_port *p, char *why, size_t why_bytes) {
   return RN_ERR_SYS;
 }
 
+static void release_card(struct rn_port *p) {
+  (void)rte_dev_event_callback_unregister(NULL, on_request, p);
+  for (size_t i = 0; i < FATAL_EVENTS; i++)
+    (void)rte_eth_dev_callback_unregister(p->ethdev, fatal_events[i], on_event, p);
+  if (kernel_fd >= 0)
+    close(kernel_fd);
+  if (shared)
+    rn_packet_socket_close(&side);
+  rn_ethdev_close(p);
+}
+
 static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                      size_t why_bytes) {
   shared = cfg->profile->mode == RN_CONFIG_MODE_SHARED;
+  rn_interface_use(p, cfg->grant.interface);
   int err = rn_ethdev_make_named(p, cfg->profile->device, cfg->grant.pci, why, why_bytes);
   if (err != RN_OK) {
     snprintf(why + strlen(why), why_bytes - strlen(why),
@@ -199,22 +219,19 @@ static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *
     (void)rte_eth_dev_callback_register(p->ethdev, fatal_events[i], on_event, p);
   (void)rte_dev_event_callback_register(NULL, on_request, p);
   look_at_card(p); /* also for the speed, while DPDK may still ask the kernel */
-  memcpy(kernel_name, cfg->grant.interface, sizeof(kernel_name));
-  if (kernel_name[0] != '\0')
+  if (p->interface[0] != '\0')
     kernel_fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  return RN_OK;
+  if (rte_thread_create_control(&watcher, "card", watch_card, p) == 0)
+    return RN_OK;
+  snprintf(why, why_bytes, "a thread that watches the card cannot be started");
+  release_card(p);
+  return RN_ERR_SYS;
 }
 
 static void close_port(struct rn_port *p) {
-  (void)rte_eal_alarm_cancel(look_at_card, p);
-  (void)rte_dev_event_callback_unregister(NULL, on_request, p);
-  for (size_t i = 0; i < FATAL_EVENTS; i++)
-    (void)rte_eth_dev_callback_unregister(p->ethdev, fatal_events[i], on_event, p);
-  if (kernel_fd >= 0)
-    close(atomic_exchange(&kernel_fd, -1));
-  if (shared)
-    rn_packet_socket_close(&side);
-  rn_ethdev_close(p);
+  closing = true;
+  (void)rte_thread_join(watcher, NULL);
+  release_card(p);
 }
 
 /* ---- on the lcores ---- */
@@ -235,20 +252,31 @@ static uint64_t missed(struct rn_port *p, uint16_t queue) {
   return atomic_exchange(&missed_frames, 0) + (shared ? rn_side_socket_tidy(&side) : 0);
 }
 
+static void arm(struct rn_port *p, uint16_t queue, bool on) {
+  rte_spinlock_lock(&arming);
+  rn_ethdev_arm(p, queue, on);
+  rte_spinlock_unlock(&arming);
+}
+
 static enum rn_port_state state(struct rn_port *p) {
   (void)p;
   return lost ? RN_PORT_LOST : link_up ? RN_PORT_UP : RN_PORT_DOWN;
 }
 
 static const struct rn_sys_call calls[] = {
-  RN_SYS_CALL(timerfd_settime, "the alarm of the interrupt thread"),
+  RN_SYS_CALL(timerfd_settime, "alarms of drivers"),
   RN_SYS_CALL(epoll_ctl, "the interrupt thread waits anew after each change"),
   RN_SYS_CALL(epoll_create, "the same"),
   RN_SYS_CALL(clock_nanosleep, "drivers wait for their card"),
   RN_SYS_CALL(pread64, "the card's PCI configuration, through vfio"),
   RN_SYS_CALL(pwrite64, "the same"),
   RN_SYS_CALL_IF(ioctl, 1, VFIO_DEVICE_SET_IRQS, "acknowledges an interrupt"),
+  /* ixgbe sets up a fibre link in a thread that it starts each time the link was down. */
+  RN_SYS_CALLS_FOR_THREADS,
+  RN_SYS_CALL(sched_getaffinity, "the new thread stays off the lcores' cores"),
+  RN_SYS_CALL(sched_setaffinity, "the same"),
   /* mlx5 and net_tap */
+  RN_SYS_CALL_IF(ioctl, 1, SIOCGIFINDEX, "whether the interface is still the same"),
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFFLAGS, "the link state, from the kernel's interface"),
   RN_SYS_CALL_IF(ioctl, 1, RDMA_VERBS_IOCTL, "mlx5 asks its kernel driver for counters"),
   RN_SYS_CALL(getsockopt, "frames that the packet socket lost"),
@@ -264,7 +292,7 @@ const struct rn_port_driver rn_port_nic = {
   .rx_burst = rx_burst,
   .tx_burst = rn_ethdev_tx,
   .missed = missed,
-  .arm = rn_ethdev_arm,
+  .arm = arm,
   .state = state,
   .close = close_port,
   .calls = RN_SYS_CALLS(calls),

@@ -46,9 +46,16 @@ int rn_interface_probe(const char *interface, uint32_t most_mtu, struct rn_port_
   return RN_OK;
 }
 
-enum rn_port_state rn_interface_state(const char *interface, int fd) {
+void rn_interface_use(struct rn_port *p, const char *interface) {
+  snprintf(p->interface, sizeof(p->interface), "%.15s", interface);
+  p->ifindex = if_nametoindex(interface);
+}
+
+enum rn_port_state rn_interface_state(const struct rn_port *p, int fd) {
   struct ifreq ifr = { 0 };
-  snprintf(ifr.ifr_name, sizeof(ifr.ifr_name), "%.15s", interface);
+  memcpy(ifr.ifr_name, p->interface, sizeof(ifr.ifr_name));
+  if (ioctl(fd, SIOCGIFINDEX, &ifr) == 0 && (unsigned int)ifr.ifr_ifindex != p->ifindex)
+    return RN_PORT_LOST;
   const short running = IFF_UP | IFF_RUNNING;
   return ioctl(fd, SIOCGIFFLAGS, &ifr) == 0 && (ifr.ifr_flags & running) == running ? RN_PORT_UP
                                                                                     : RN_PORT_DOWN;
@@ -120,7 +127,7 @@ static int join_group(int fd, int *group) {
 /* The socket receives nothing until it is bound, which happens last. */
 static int start_socket(int fd, const struct rn_port *p, const struct rn_config_port *profile,
                         int *group) {
-  const unsigned int ifindex = if_nametoindex(p->interface);
+  const unsigned int ifindex = p->ifindex;
   const struct sockaddr_ll at = { .sll_family = AF_PACKET,
                                   .sll_ifindex = (int)ifindex,
                                   .sll_protocol = htons(ETH_P_ALL) };

@@ -11,8 +11,11 @@
 /* For a driver's probe. most_mtu: 0, or a limit for the interface's MTU. */
 int rn_interface_probe(const char *interface, uint32_t most_mtu, struct rn_port_info *out,
                        char *why, size_t why_bytes);
-/* Whether the interface is up and has a carrier. fd: any socket. One system call. */
-enum rn_port_state rn_interface_state(const char *interface, int fd);
+/* For a driver's open: sets p->interface and p->ifindex. */
+void rn_interface_use(struct rn_port *p, const char *interface);
+/* Whether p->interface is up and has a carrier. LOST: it was removed, and another one has its name
+ * now, as after its driver was loaded anew. fd: any socket. Two system calls. */
+enum rn_port_state rn_interface_state(const struct rn_port *p, int fd);
 
 /* Opens a socket on p->interface, with its ring. group: NULL, or the fanout group that the sockets
  * of all queues share; 0 before the first. RN_OK, or RN_ERR_SYS with why. */

@@ -46,7 +46,8 @@ struct rn_port {
   const struct rn_port_driver *driver;
   const char *needs; /* lib/schema/drivers.def: for errors */
   struct rn_port_info info;
-  char interface[16]; /* the kernel's device; empty: there is none */
+  char interface[16];   /* the kernel's device; empty: there is none */
+  unsigned int ifindex; /* of that device */
   uint16_t queues;
   bool zero_copy;              /* of af_xdp */
   _Atomic uint32_t mbit_per_s; /* of the link; 0: not known */

@@ -1,5 +1,7 @@
 /* lib/sys/seccomp.h: a filter of system calls, made of a table that gives a reason for each. */
 #pragma once
+#include <errno.h>
+#include <sched.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -16,6 +18,16 @@ struct rn_sys_call {
 #define RN_SYS_CALL(name, why)                { __NR_##name, -1, 0, why, 0 }
 #define RN_SYS_CALL_IF(name, idx, value, why) { __NR_##name, (idx), (value), why, 0 }
 #define RN_SYS_CALL_ERR(name, errno_, why)    { __NR_##name, -1, 0, why, (errno_) }
+
+/* What pthread_create asks for: a thread, and no new namespaces. */
+#define RN_SYS_THREAD_FLAGS                                                                        \
+  (CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_SIGHAND | CLONE_THREAD |              \
+   CLONE_SETTLS | CLONE_PARENT_SETTID | CLONE_CHILD_CLEARTID)
+/* Entries that let a process start threads. These have the same filter. */
+#define RN_SYS_CALLS_FOR_THREADS                                                                   \
+  RN_SYS_CALL_ERR(clone3, ENOSYS, "a filter cannot read its flags: libc uses clone then"),         \
+      RN_SYS_CALL_IF(clone, 0, RN_SYS_THREAD_FLAGS, "starts a thread"),                            \
+      RN_SYS_CALL(set_robust_list, "a thread begins"), RN_SYS_CALL(rseq, "the same")
 
 /* A table of them. */
 struct rn_sys_calls {

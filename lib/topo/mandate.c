@@ -9,8 +9,8 @@
 
 void rn_mandate_text(const struct rn_mandate *m, char out[RN_MANDATE_TEXT_BYTES]) {
   snprintf(out, RN_MANDATE_TEXT_BYTES,
-           "%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu64 ":%s", m->uid, m->gid,
-           m->sandbox, m->driver, m->udp_ports, m->place);
+           "%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu64 ":%s", m->uid,
+           m->gid, m->sandbox, m->driver, m->mode, m->udp_ports, m->place);
 }
 
 /* Reads decimal digits up to a ':', and moves *text past the ':'. */
@@ -32,7 +32,7 @@ static int read_number(const char **text, uint64_t max, uint64_t *out) {
 
 int rn_mandate_parse(const char *text, struct rn_mandate *out) {
   struct rn_mandate m = { 0 };
-  uint32_t *const numbers[] = { &m.uid, &m.gid, &m.sandbox, &m.driver };
+  uint32_t *const numbers[] = { &m.uid, &m.gid, &m.sandbox, &m.driver, &m.mode };
   for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
     uint64_t n;
     if (read_number(&text, UINT32_MAX, &n) != RN_OK)
@@ -56,7 +56,8 @@ int rn_mandate_check(const struct rn_mandate *m, const struct rn_topo *t, char *
     uint32_t is, has_to_be;
   } numbers[] = { { "uid", t->uid, m->uid },
                   { "gid", t->gid, m->gid },
-                  { "sandbox", t->config.node.sandbox, m->sandbox } };
+                  { "sandbox", t->config.node.sandbox, m->sandbox },
+                  { "mode", t->config.port.mode, m->mode } };
   for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
     if (numbers[i].is != numbers[i].has_to_be) {
       snprintf(why, why_bytes, "%s is %" PRIu32 ", but the configuration says %" PRIu32,

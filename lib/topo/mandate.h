@@ -15,15 +15,16 @@ struct rn_mandate {
   uint32_t uid, gid; /* as in struct rn_topo */
   uint32_t sandbox;
   uint32_t driver;
+  uint32_t mode; /* owned would take a shared card from the kernel */
   /* Bit i: port.listen_port + i belongs to this node; bit 0 is always set. Ports whose bit is 0 are
    * held by another program. */
   uint64_t udp_ports;
   char place[RN_CONFIG_PLACE_BYTES]; /* rn_config_port_place */
 };
 
-#define RN_MANDATE_TEXT_BYTES (4 * 11 + 21 + RN_CONFIG_PLACE_BYTES)
+#define RN_MANDATE_TEXT_BYTES (5 * 11 + 21 + RN_CONFIG_PLACE_BYTES)
 
-/* One word for a command line: "UID:GID:SANDBOX:DRIVER:PORTS:PLACE", numbers in decimal. */
+/* One word for a command line: "UID:GID:SANDBOX:DRIVER:MODE:PORTS:PLACE", numbers in decimal. */
 void rn_mandate_text(const struct rn_mandate *m, char out[RN_MANDATE_TEXT_BYTES]);
 
 /* Reads such a word. RN_OK; RN_ERR_INVAL for any other text. */

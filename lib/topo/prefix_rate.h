@@ -17,7 +17,7 @@
 /* A client's Initials in one handshake: two for a long ClientHello, two more after a Retry, and one
  * acknowledgement. */
 #define RN_PREFIX_RATE_DATAGRAMS 5u
-#define RN_PREFIX_RATE_HEAD      5u /* bytes that rn_prefix_rate_counts reads */
+#define RN_PREFIX_RATE_BYTES     1200u /* a shorter datagram starts nothing (RFC 9000, 14.1) */
 #define RN_PREFIX_RATE_SECOND    UINT64_C(1000000000)
 
 /* Token buckets that hold one second's tokens, each kept as the time when it is full again. */
@@ -34,9 +34,10 @@ static inline void rn_prefix_rate_set(struct rn_prefix_rate *r, uint32_t handsha
   r->cost_ns = per_s > 0 ? RN_PREFIX_RATE_SECOND / per_s : 0;
 }
 
-/* Whether a datagram that begins like this counts: an Initial of QUIC version 1, or a long header
- * of another version (RFC 9000, 17.2). Packets of established connections never count. */
-static inline bool rn_prefix_rate_counts(const uint8_t head[RN_PREFIX_RATE_HEAD]) {
+/* Whether a datagram of RN_PREFIX_RATE_BYTES or more counts: an Initial of QUIC version 1, or a
+ * long header of another version (RFC 9000, 17.2). Packets of established connections never
+ * count. */
+static inline bool rn_prefix_rate_counts(const uint8_t *head) {
   const bool version_1 = (head[1] | head[2] | head[3]) == 0 && head[4] == 1;
   return (head[0] & 0x80) != 0 && (!version_1 || (head[0] & 0x30) == 0);
 }

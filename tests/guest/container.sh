@@ -21,8 +21,9 @@ dockerd --containerd /run/containerd/containerd.sock --iptables=false --ip6table
 mkdir -p "$work/image/usr/bin" build/topology
 mount -t tmpfs none build/topology
 cp "$build"/{control/rpcnetd,control/rpcnet-control,dataplane/rpcnet-dataplane,tools/rpcnetctl} "$work/image/usr/bin"
-ldd "$work"/image/usr/bin/* | grep -o '/lib[^ ]* ' | sort -u | xargs cp -L --parents -t "$work/image"
-mkdir "$work/image/run"
+ldd "$work"/image/usr/bin/* | grep -oP '\s\K/lib\S*' | sort -u | xargs cp -L --parents -t "$work/image"
+cp -L "$build/client/librpcnet.so.0" "$work/image/lib"
+mkdir -p "$work/image/run" "$work/image/var/run"
 docker_answers() { docker version >/dev/null 2>&1; }
 check 'Docker starts' within 10 docker_answers
 tar -C "$work/image" -c . | docker import --change 'CMD ["rpcnetd", "--config", "/etc/rpcnet/node.yaml"]' - rpcnet >/dev/null

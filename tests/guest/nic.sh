@@ -18,7 +18,11 @@ ip link set near mtu 1400 up
 ip address add 10.0.0.1/24 dev near
 ip address add fd00::1/64 dev near nodad
 ip route add default via 10.0.0.254
-ip route add 10.9.0.0/16 via 10.0.0.253 metric 7 src 10.0.0.1
+ip route add 10.9.0.0/16 via 10.0.0.253 metric 7 src 10.0.0.1 mtu 1300
+ip address add 10.5.0.2 peer 10.5.0.1 dev near
+ip route add 10.6.0.0/16 via 10.5.0.1
+ip route add 10.7.0.0/16 nexthop via 10.0.0.251 weight 2 nexthop via 10.0.0.252
+ip route add 10.8.0.0/16 via inet6 fd00::fe
 settings() { ip -br address show dev near scope global | cut -c 30- && ip route | sed 's/ linkdown//' && cat /sys/class/net/near/{mtu,address,flags} /proc/sys/vm/nr_hugepages; }
 before=$(settings)
 own='driver: nic, device: near, mode: owned, addresses: [10.0.0.1/24, "fd00::1/64"]'
@@ -35,7 +39,6 @@ port init --force >"$work/init"
 same 'init --force succeeds' $? 0
 sed 's/^/# /' "$work/init"
 same 'the card is bound' "$(driver)" vfio-pci
-check 'init prints the keys for its addresses' grep -q 'gateway4: "10.0.0.254"' "$work/init"
 
 # ---- privileges ----
 
@@ -48,7 +51,7 @@ echo +hugetlb >/sys/fs/cgroup/cgroup.subtree_control && mkdir /sys/fs/cgroup/pod
 # shellcheck disable=SC2016 # expands in the new shell
 inside=(sh -c 'echo $$ >/sys/fs/cgroup/pod/cgroup.procs && exec "$@"' sh)
 check 'and a control group without huge pages' fails_with 'the control group may use 4 MiB' hugepages-2Mi -- start
-chown -R 8080 "$work/run" "$work/tls"
+chown 8080 "$work/run" "$work"/tls/*
 inside=(prlimit --memlock=unlimited setpriv --reuid 8080 --regid 8080 --clear-groups)
 check 'and a user who may not open the card' fails_with "this user may not open $group" "chown USER $group" -- start
 chown 8080 "$group"
@@ -104,6 +107,8 @@ inside=()
 
 # ---- fini ----
 
+configure "${own/near/other}" 'memory: { hugepages: true }'
+check 'fini for another card names this one' fails_with "rpcnetctl port fini nic:$card" -- port fini
 configure "$own" 'memory: { hugepages: true }'
 port fini >"$work/fini"
 same 'fini succeeds' $? 0

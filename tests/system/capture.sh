@@ -57,6 +57,11 @@ same 'with both directions, the time, and statistics' "$(has "sorted({(f.sent, f
 same 'whole frames, but no plaintext and no secret' "$(has "all(len(f.data) == f.length for f in frames), b'$text' in raw, secrets")" '(True, False, [])'
 check 'control logs it' grep -q 'capture began without secrets' "$log"
 
+mkfifo "$work/pipe" && ln -s "$work/node.yaml" "$work/link" && chown -h 1234 "$work/pipe" "$work/link"
+for name in pipe link; do
+  same "another user's $name is refused" "$(timeout 5 "$build/tools/rpcnetctl" --socket "$sock" capture "$work/$name" --seconds 1 2>&1 | grep -c 'belongs to another user')" 1
+done
+
 # ---- with secrets ----
 
 begin "$file" --secrets --client 10.77.0.1

@@ -82,6 +82,16 @@ check "mode owned: the same UDP port at the kernel's address is the kernel's" wi
 kill $echo
 stop_node
 
+configure 'driver: af_xdp'
+start_node
+in_us ip link del rn0
+in_us ip link add rn0 type veth peer name rn1 netns "/proc/$peer/ns/net"
+join in_us rn0 2
+join in_peer rn1 1
+check 'an interface that is made anew is served' within 3 answers
+check 'and has the program' sh -c "nsenter -n -t $us ip link show rn0 | grep -q xdp"
+stop_node
+
 in_us ip link set rn0 mtu 9000
 configure 'driver: af_packet' 'lcores: { count: 2 }'
 check 'af_packet: the packet memory is enough for jumbo frames on two lcores' start_node

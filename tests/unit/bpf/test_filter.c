@@ -157,11 +157,12 @@ static void blocks_what_the_parser_blocks(void **state) {
 }
 
 /* How many of 20 such datagrams pass. */
-static uint32_t passing(uint8_t network, const char *head) {
-  uint8_t frame[FRAMES_MAX];
-  const uint32_t len = frames_udp4(frame);
+static uint32_t passing(uint8_t network, const char *head, uint32_t bytes) {
+  uint8_t frame[FRAMES_MAX] = { 0 };
+  const uint32_t len = PAYLOAD4 + bytes;
   uint32_t count = 0;
-  memcpy(frame + PAYLOAD4, head, RN_PREFIX_RATE_HEAD);
+  frames_udp4(frame);
+  memcpy(frame + PAYLOAD4, head, 5);
   frame[SOURCE4 + 2] = network;
   for (uint8_t host = 1; host <= 20; host++) {
     frame[SOURCE4 + 3] = host;
@@ -172,16 +173,17 @@ static uint32_t passing(uint8_t network, const char *head) {
 
 static void drops_initials_of_a_network_above_its_rate(void **state) {
   (void)state;
-  assert_int_equal(passing(1, "\xc0\0\0\0\1"), 20);
+  assert_int_equal(passing(1, "\xc0\0\0\0\1", 1200), 20);
   page->rate.cost_ns = RN_PREFIX_RATE_SECOND;
   page->rate.spare_full_ns = UINT64_MAX / 2; /* used up */
-  assert_in_range(passing(1, "\xc0\0\0\0\1"), 1, 3);
-  assert_in_range(passing(2, "\xc0\0\0\0\2"), 1, 3); /* another network, another version */
-  assert_int_equal(passing(1, "\xe0\0\0\0\1"), 20);  /* Handshake */
-  assert_int_equal(passing(1, "\x40\0\0\0\1"), 20);  /* a short header */
+  assert_in_range(passing(1, "\xc0\0\0\0\1", 1200), 1, 3);
+  assert_in_range(passing(2, "\xc0\0\0\0\2", 1200), 1, 3); /* another network, another version */
+  assert_int_equal(passing(1, "\xe0\0\0\0\1", 1200), 20);  /* Handshake */
+  assert_int_equal(passing(1, "\x40\0\0\0\1", 1200), 20);  /* a short header */
+  assert_int_equal(passing(1, "\xc0\0\0\0\1", 1199), 20);
   assert_in_range(drops().prefix_rate, 34, 38);
   page->rate.spare_full_ns = 0;
-  assert_int_equal(passing(1, "\xc0\0\0\0\1"), 20);
+  assert_int_equal(passing(1, "\xc0\0\0\0\1", 1200), 20);
 }
 
 /* ---- the loader ---- */

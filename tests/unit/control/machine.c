@@ -96,7 +96,7 @@ static int fake_ioctl(unsigned long request, struct ifreq *ifr) {
   if (request == SIOCETHTOOL)
     return fake_ethtool((uint32_t *)ifr->ifr_data);
   ifr->ifr_flags = m.flags;
-  return 0;
+  return request == SIOCGIFADDR && !rn_host_has(&m.host, "/address") ? EADDRNOTAVAIL : 0;
 }
 
 static int fake_open(const char *path) {

@@ -22,6 +22,9 @@
   DEV "current_link_speed=8.0 GT/s PCIe|" DEV "current_link_width=" now "|" DEV                    \
       "max_link_speed=8.0 GT/s PCIe|" DEV "max_link_width=" max
 
+#define CORES        "/sys/devices/system/cpu/online=8|/sys/devices/system/cpu/cpu8/topology/core_id=0"
+#define INET6(scope) "/proc/net/if_inet6=20010db8000000000000000000000001 02 40 " scope " 80 ens1"
+
 enum { FINE, NOTE, SLOW, BROKEN, UNKNOWN, NONE };
 
 static void shared(void) { m.cfg.port.mode = RN_CONFIG_MODE_SHARED; }
@@ -71,6 +74,9 @@ static const struct row {
   { "device", "af_packet:eth9", "", NULL, BROKEN, "no network interface eth9" },
   { "device", "vhost_user:/a.sock", "", NULL, NONE, "" },
 
+  { "cores", NIC, CORES, core_8, FINE, "" },
+  { "cores", NIC, CORES, cores_8_and_2, BROKEN, "no core 2 | lcores.cores from 8" },
+
   { "iommu", NIC, "", NULL, FINE, "group 12" },
   { "iommu", NIC, DEV "iommu_group", NULL, BROKEN, "VT-d or AMD-Vi" },
   { "iommu", NIC, OTHER "ice", NULL, BROKEN, "also has 0000:3b:00.1, which the driver ice uses" },
@@ -101,6 +107,11 @@ static const struct row {
   { "binding", NIC, DEV "driver", NULL, BROKEN, "no driver" },
   { "binding", NIC, MLX5, NULL, FINE, "mlx5_core" },
   { "binding", NIC, MLX5 DEV "driver>../vfio-pci", NULL, BROKEN, "unset-override" },
+  { "binding", NIC, MLX5 "/address=", NULL, BROKEN, "would take all of its traffic" },
+  { "binding", NIC, MLX5 "/address=", shared, FINE, "" },
+  { "binding", NIC, MLX5 INET6("00"), NULL, BROKEN, "the machine uses ens1" },
+  { "binding", NIC, MLX5 INET6("20"), NULL, FINE, "" },
+  { "binding", NIC, MLX5 "/sys/class/net/ens1/upper_bond0=", NULL, BROKEN, "the machine uses" },
   { "binding", NIC, MLX5 DEV "net", NULL, BROKEN, "another network namespace" },
   { "binding", NIC, MLX5 DEV "infiniband_verbs", NULL, BROKEN, "modprobe" },
 

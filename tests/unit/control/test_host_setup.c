@@ -1,5 +1,6 @@
 /* tests/unit/control/test_host_setup.c: `port init` and `port fini` on a made-up machine. */
 #include <errno.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -61,8 +62,8 @@ static void fini_puts_back_what_init_found(void **state) {
                "echo " CARD " > /sys/bus/pci/drivers/ice/bind\n"
                "ip link set dev ens1 mtu 9000 up\n"
                "ip address replace 192.0.2.7/24 dev ens1 valid_lft 600 preferred_lft 500\n"
-               "ip -4 route replace 10.0.0.1 dev ens1 scope link\n"
-               "ip -4 route replace default dev ens1 via 10.0.0.1 table 7\n"
+               "ip -4 route add 10.0.0.1 dev ens1 scope link\n"
+               "ip -4 route add default via 10.0.0.1 dev ens1 table 7\n"
                "echo 8 > " PAGES "nr_hugepages\n");
   assert_true(is_as_before());
   assert_int_equal(rn_host_fini(&m.host), RN_ERR_NOENT);
@@ -156,6 +157,28 @@ static void fini_works_after_a_kill_at_each_step(void **state) {
   }
 }
 
+static void addresses_that_were_set_since_an_init_are_the_ones_that_come_back(void **state) {
+  (void)state;
+  assert_int_equal(rn_host_init(&m.host, false), RN_OK);
+  machine_unbind(); /* by hand */
+  machine_set(
+      "/ip/address_show_dev_ens1=[{\"ifname\":\"ens1\",\"addr_info\":[{\"local\":\"10.9.9.9\"}]}]");
+  assert_int_equal(rn_host_init(&m.host, false), RN_OK);
+  machine_unbind();
+  machine_set("/ip/address_show_dev_ens1=[{\"ifname\":\"ens1\"}]");
+  assert_int_equal(rn_host_init(&m.host, false), RN_OK);
+  assert_int_equal(rn_host_fini(&m.host), RN_OK);
+  assert_non_null(strstr(m.steps, "ip address replace 10.9.9.9"));
+}
+
+static void a_directory_that_others_can_write_is_not_obeyed(void **state) {
+  char path[RN_HOST_PATH_BYTES];
+  (void)state;
+  assert_int_equal(rn_host_init(&m.host, false), RN_OK);
+  assert_int_equal(chmod(rn_host_path(&m.host, path, "/run/rpcnet/port"), 0757), 0);
+  assert_int_equal(rn_host_fini(&m.host), RN_ERR_STATE);
+}
+
 static void a_damaged_file_is_named(void **state) {
   (void)state;
   machine_set("/run/rpcnet/port/" CARD ".json={");
@@ -197,6 +220,8 @@ int main(void) {
     CASE(fini_keeps_what_it_could_not_put_back),
     CASE(fini_leaves_the_huge_pages_of_others),
     CASE(fini_works_after_a_kill_at_each_step),
+    CASE(addresses_that_were_set_since_an_init_are_the_ones_that_come_back),
+    CASE(a_directory_that_others_can_write_is_not_obeyed),
     CASE(a_damaged_file_is_named),
     cmocka_unit_test_teardown(settings_of_an_interface_go_back_to_what_they_were, teardown),
   };

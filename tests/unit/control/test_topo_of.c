@@ -49,7 +49,7 @@ static void defaults_are_complete(void **state) {
   accepted(t);
   assert_int_equal(t.lcore_count, 1);
   assert_int_equal(t.lcores[0].cpu, -1);
-  assert_int_equal(t.memory_mb, 64 + 4096 * 10240 / (1 << 20));
+  assert_int_equal(t.memory_mb, 64 + 4096 * 17408 / (1 << 20));
   assert_int_equal(t.uid, 59802);
   assert_int_equal(t.ring.slot_count, 512);
 }

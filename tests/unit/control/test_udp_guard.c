@@ -73,28 +73,28 @@ static void says_when_the_port_is_taken(void **state) {
 static void of_the_further_ports_the_free_ones_are_taken(void **state) {
   (void)state;
   struct rn_port_attach a;
-  struct rn_config_port port = {
-    .interface = "lo", .mode = RN_CONFIG_MODE_SHARED, .bpf = RN_CONFIG_BPF_OFF, .dial_ports = 8
-  };
+  static struct rn_config cfg = { .port = { .interface = "lo",
+                                            .mode = RN_CONFIG_MODE_SHARED,
+                                            .bpf = RN_CONFIG_BPF_OFF,
+                                            .dial_ports = 8 } };
   char why[256] = "";
   int other[2];
-  port.listen_port = free_port() & 0xfff0u;
-  assert_int_equal(rn_udp_guard_open("lo", (uint16_t)(port.listen_port + 2), other, why, 256),
+  cfg.port.listen_port = free_port() & 0xfff0u;
+  assert_int_equal(rn_udp_guard_open("lo", (uint16_t)(cfg.port.listen_port + 2), other, why, 256),
                    RN_OK);
   rn_port_attach_init(&a);
-  assert_int_equal(rn_port_attach(&a, &port, why, sizeof(why)), RN_OK);
-  assert_int_equal(a.ports_taken, 1 << 2);
+  assert_int_equal(rn_port_attach(&a, &cfg), RN_OK);
+  assert_int_equal(a.udp_ports, 0xfb);
   for (uint16_t i = 0; i < 9; i++)
-    assert_int_equal(unreachable((uint16_t)(port.listen_port + i)), i == 8);
+    assert_int_equal(unreachable((uint16_t)(cfg.port.listen_port + i)), i == 8);
   rn_udp_guard_close(other);
-  assert_true(unreachable((uint16_t)(port.listen_port + 2)));
+  assert_true(unreachable((uint16_t)(cfg.port.listen_port + 2)));
   rn_port_attach_release(&a);
-  assert_true(unreachable((uint16_t)(port.listen_port + 7)));
+  assert_true(unreachable((uint16_t)(cfg.port.listen_port + 7)));
 
   /* Other nodes reach us at the first port. If that port is taken, attaching fails. */
-  assert_int_equal(rn_udp_guard_open("lo", (uint16_t)port.listen_port, other, why, 256), RN_OK);
-  assert_int_equal(rn_port_attach(&a, &port, why, sizeof(why)), RN_ERR_SYS);
-  assert_non_null(strstr(why, "Address already in use"));
+  assert_int_equal(rn_udp_guard_open("lo", (uint16_t)cfg.port.listen_port, other, why, 256), RN_OK);
+  assert_int_equal(rn_port_attach(&a, &cfg), RN_ERR_CONFIG);
   rn_udp_guard_close(other);
 }
 

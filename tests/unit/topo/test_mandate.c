@@ -26,12 +26,12 @@ static void goes_through_a_command_line(void **state) {
   struct rn_mandate m = sample, back;
   char text[RN_MANDATE_TEXT_BYTES];
   rn_mandate_text(&m, text);
-  assert_string_equal(text, "59802:59803:1:0:251:eth0");
+  assert_string_equal(text, "59802:59803:1:0:0:251:eth0");
   assert_int_equal(rn_mandate_parse(text, &back), RN_OK);
   assert_memory_equal(&back, &m, sizeof(m));
 
   /* the longest possible text */
-  m.uid = m.gid = m.sandbox = m.driver = UINT32_MAX;
+  m.uid = m.gid = m.sandbox = m.driver = m.mode = UINT32_MAX;
   m.udp_ports = UINT64_MAX;
   memset(m.place, ':', sizeof(m.place) - 1);
   rn_mandate_text(&m, text);
@@ -46,24 +46,24 @@ static void any_other_text_is_refused(void **state) {
     "1",
     "1:2:3",
     "1:2:3:4",
-    ":2:1:0:1:eth0",
-    "1::1:0:1:eth0",
-    "-1:2:1:0:1:eth0",
-    "1:2:1:0x0:1:eth0",
-    " 1:2:1:0:1:eth0",
-    "4294967296:2:1:0:1:eth0",
-    "99999999999999999999999:2:1:0:1:eth0",
-    "1:2:1:0:eth0",
-    "1:2:1:0:2:eth0",
-    "1:2:1:0:18446744073709551617:eth0",
+    ":2:1:0:0:1:eth0",
+    "1::1:0:0:1:eth0",
+    "-1:2:1:0:0:1:eth0",
+    "1:2:1:0x0:0:1:eth0",
+    " 1:2:1:0:0:1:eth0",
+    "4294967296:2:1:0:0:1:eth0",
+    "99999999999999999999999:2:1:0:0:1:eth0",
+    "1:2:1:0:0:eth0",
+    "1:2:1:0:0:2:eth0",
+    "1:2:1:0:0:18446744073709551617:eth0",
   };
   struct rn_mandate m = sample;
   for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
     assert_int_equal(rn_mandate_parse(texts[i], &m), RN_ERR_INVAL);
     assert_memory_equal(&m, &sample, sizeof(m));
   }
-  char too_long[10 + RN_CONFIG_PLACE_BYTES + 1] = "1:2:1:0:1:";
-  memset(too_long + 10, 'a', RN_CONFIG_PLACE_BYTES);
+  char too_long[12 + RN_CONFIG_PLACE_BYTES + 1] = "1:2:1:0:0:1:";
+  memset(too_long + 12, 'a', RN_CONFIG_PLACE_BYTES);
   assert_int_equal(rn_mandate_parse(too_long, &m), RN_ERR_INVAL);
   assert_memory_equal(&m, &sample, sizeof(m));
 }
@@ -81,18 +81,20 @@ static void a_description_that_keeps_to_it_passes(void **state) {
 static void each_thing_that_differs_is_refused_and_named(void **state) {
   (void)state;
   char why[256];
-  for (int what = 0; what < 5; what++) {
+  for (int what = 0; what < 6; what++) {
     static const char *const names[] = {
       "uid is 0, but the configuration says 59802",
       "gid is 0, but the configuration says 59803",
       "sandbox is 0, but the configuration says 1",
       "the port is eth1, but the configuration says eth0",
       "the port is nothing, but the configuration says eth0, by another driver",
+      "mode is 1, but the configuration says 0",
     };
     struct rn_topo t = obedient();
     t.uid = what == 0 ? 0 : t.uid;
     t.gid = what == 1 ? 0 : t.gid;
     t.config.node.sandbox = what != 2;
+    t.config.port.mode = what == 5;
     if (what == 3)
       strcpy(t.config.port.interface, "eth1");
     if (what == 4)
