@@ -4,4 +4,4 @@ executable('balance_pick', 'balance_pick.c', include_directories: inc, dependenc
 balance_farm = executable('balance_farm', 'balance_farm.c', include_directories: inc, dependencies: farm_dep)
 forward_limit = executable('forward_limit', 'forward_limit.c', include_directories: inc, dependencies: rpc_harness_dep)
 app_limit = executable('app_limit', 'app_limit.c', include_directories: inc, dependencies: [rpc_harness_dep, app_dep])
-executable('blocks', 'blocks.c', include_directories: inc, dependencies: [dep_net, util_dep])
+executable('blocks', 'blocks.c', include_directories: inc, dependencies: [bpf_dep, dep_net, util_dep])

@@ -58,7 +58,7 @@ THIRD = {
     "uv.h": {"control"},
     "microhttpd.h": {"control"},
     "libfyaml.h": {"control"},
-    "bpf/": {"control", "tests"},
+    "bpf/": {"control", "tests", "bench"},
     "xdp/": {"control", "dataplane"},
     "yyjson.h": {"control", "tools", "tests", "bench"},
     "cmocka.h": {"tests"},

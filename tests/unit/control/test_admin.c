@@ -35,8 +35,10 @@ static void each_command_has_a_request(void **state) {
   (void)state;
   for (size_t i = 0; i < RN_CTL_COMMAND_COUNT; i++) {
     const struct rn_ctl_command *c = &rn_ctl_commands[i];
-    /* `rpcnetctl call` does not use the admin socket: it calls the data plane, like any client. */
-    const bool asks = c->group != RN_CTL_GROUP_HELP && strcmp(c->name, "call") != 0;
+    /* `rpcnetctl call` does not use the admin socket: it calls the data plane, like any client.
+     * `rpcnetctl port` needs no node. */
+    const bool asks = c->group != RN_CTL_GROUP_HELP && strcmp(c->name, "call") != 0 &&
+                      strcmp(c->name, "port") != 0;
     if (is_request(c->name) != asks)
       fail_msg("%s is a command in lib/schema/commands.def; control does not fit", c->name);
   }

@@ -22,8 +22,9 @@
   DEV "current_link_speed=8.0 GT/s PCIe|" DEV "current_link_width=" now "|" DEV                    \
       "max_link_speed=8.0 GT/s PCIe|" DEV "max_link_width=" max
 
-#define CORES        "/sys/devices/system/cpu/online=8|/sys/devices/system/cpu/cpu8/topology/core_id=0"
-#define INET6(scope) "/proc/net/if_inet6=20010db8000000000000000000000001 02 40 " scope " 80 ens1"
+#define CPU          "/sys/devices/system/cpu/"
+#define CORES        CPU "online=8|" CPU "cpu8/topology/core_id=0"
+#define INET6(scope) "/proc/net/if_inet6=20010db8 02 40 " scope " 80 ens1"
 
 enum { FINE, NOTE, SLOW, BROKEN, UNKNOWN, NONE };
 

@@ -91,7 +91,7 @@ class CommandLine(unittest.TestCase):
                     got = run_any(["bash", "-c", f"{function}; {example}"], cwd=where)
                     # --follow asks again, and is refused; call asks a server, and there is none
                     status = 1 if "--follow" in example or command == "call" else 0
-                    self.assertEqual(node.requests[:1], [] if command in ("help", "call") else [command])
+                    self.assertEqual(node.requests[:1], [] if command in ("help", "call", "port") else [command])
                     self.assertEqual(got.returncode, status, got.stderr)
             node.close()
 
