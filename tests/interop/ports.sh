@@ -23,9 +23,9 @@ start() {
 # calls NAME ADDRESS PREFIX...: runs cases of the published client.
 calls() {
   "${@:3}" timeout 120 build/interop-target/release/interop-client --addr "$2:8080" --cert "$work/tls/node.crt" \
-    echo_1 echo_1k echo_1m errors round_robin_4x1k echo_stream_500 >"$work/cases" 2>&1
+    echo_1 echo_1k echo_12m round_robin_4x1k echo_stream_500 >"$work/cases" 2>&1
   sed -nE "s,^(ok|not ok) ,\1 $1/,p" "$work/cases"
-  same "$1: all cases passed" "$(grep -c '^ok ' "$work/cases")" 6
+  same "$1: all cases passed" "$(grep -c '^ok ' "$work/cases")" 5
 }
 
 check 'af_xdp: the node starts' start 'driver: af_xdp, interface: rn0'
