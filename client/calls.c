@@ -222,8 +222,8 @@ static void on_late(struct rn_timer *t) {
               "%s: the server did not take more calls at a time within %u ms", c->method,
               c->timeout_ms);
   else
-    call_fail(c, RPCNET_ANSWER_UNREACHED, "there was no connection to %s:%u within %u ms%s%s",
-              d->host, d->port, c->timeout_ms, d->trouble[0] != '\0' ? ": " : "", d->trouble);
+    call_fail(c, RPCNET_ANSWER_UNREACHED, "there was no connection to %s within %u ms%s%s",
+              d->where, c->timeout_ms, d->trouble[0] != '\0' ? ": " : "", d->trouble);
 }
 
 /* ---- the driver's work ---- */

@@ -173,7 +173,7 @@ static void dial_next(struct rn_dialler *d) {
     }
     end_try(d, i);
     snprintf(d->trouble, sizeof(d->trouble), "%s: there is no room for another connection",
-             d->host);
+             d->where);
   }
   if (!any_try(d))
     end_round(d);
@@ -206,7 +206,7 @@ static void look_for_refusals(struct rn_dialler *d) {
 }
 
 static void lookup_failed(struct rn_dialler *d, const char *why, bool hopeless) {
-  snprintf(d->trouble, sizeof(d->trouble), "%s: %s", d->host, why);
+  snprintf(d->trouble, sizeof(d->trouble), "%s: %s", d->target.name, why);
   d->hopeless = hopeless;
   pause_dialling(d);
 }
@@ -234,7 +234,7 @@ static void begin(struct rn_dialler *d) {
   d->hopeless = false;
   if (d->begun_ns == 0)
     d->begun_ns = dialler_now(d);
-  if (rn_lookup_new(d->host, d->port, d->bell, &d->lookup) == RN_OK)
+  if (rn_lookup_new(&d->target, d->bell, &d->lookup) == RN_OK)
     read_lookup(d);
   else
     lookup_failed(d, "no thread or descriptor is left to look the name up", false);
@@ -302,15 +302,13 @@ void rn_dialler_watch(struct rn_dialler *d, bool busy) {
   rn_quic_conn_keep_alive(d->conn, busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS);
 }
 
-void rn_dialler_init(struct rn_dialler *d, struct rn_client *client, const char *host,
-                     uint16_t port, const char *server_name, const char *trusts, int bell) {
+void rn_dialler_init(struct rn_dialler *d, struct rn_client *client, const struct rn_target *target,
+                     const char *server_name, const char *trusts, int bell) {
   uint64_t seed = 0;
-  *d = (struct rn_dialler){ .client = client,
-                            .host = host,
-                            .port = port,
-                            .server_name = server_name,
-                            .trusts = trusts,
-                            .bell = bell };
+  *d = (struct rn_dialler){
+    .client = client, .target = *target, .server_name = server_name, .trusts = trusts, .bell = bell
+  };
+  rn_target_text(target, d->where);
   memset(d->refusals, 0xff, sizeof(d->refusals)); /* -1 */
   (void)!getrandom(&seed, sizeof(seed), GRND_NONBLOCK);
   rn_rng_init(&d->rng, seed);

@@ -37,9 +37,10 @@ enum rn_dialler_state {
 
 struct rn_dialler {
   struct rn_client *client;
-  const char *host, *server_name, *trusts; /* trusts: the CA file's name, for error texts */
-  uint16_t port;
-  int bell; /* rings when a lookup is finished */
+  struct rn_target target;
+  char where[RN_TARGET_TEXT_BYTES]; /* the target, for error texts */
+  const char *server_name, *trusts; /* trusts: the CA file's name, for error texts */
+  int bell;                         /* rings when a lookup is finished */
   enum rn_dialler_state state;
   enum rn_dialler_state seen; /* the state at the last rn_dialler_look */
   struct rn_lookup *lookup;
@@ -63,8 +64,8 @@ struct rn_dialler {
 };
 
 /* The strings are not copied. Nothing happens before the first rn_dialler_get. */
-void rn_dialler_init(struct rn_dialler *d, struct rn_client *client, const char *host,
-                     uint16_t port, const char *server_name, const char *trusts, int bell);
+void rn_dialler_init(struct rn_dialler *d, struct rn_client *client, const struct rn_target *target,
+                     const char *server_name, const char *trusts, int bell);
 void rn_dialler_fini(struct rn_dialler *d);
 
 /* The connection for a new call. NULL: none can be used now. Ask again when rn_dialler_look returns

@@ -29,7 +29,6 @@
 #include <rpcnet/client.h>
 
 #define RN_CLIENT_ERROR_BYTES 1280u
-#define RN_CLIENT_HOST_BYTES  256u
 
 /* A thread in a blocking function. */
 struct rn_waiter {
@@ -50,8 +49,8 @@ struct rpcnet_client {
   struct rpcnet_client_options options; /* all defaults filled in; its texts are not used */
   uint32_t forks;
   char error[RN_CLIENT_ERROR_BYTES]; /* "": all is well */
-  char host[RN_CLIENT_HOST_BYTES], server_name[RN_CLIENT_HOST_BYTES], trusts[RN_CLIENT_HOST_BYTES];
-  uint16_t port;
+  struct rn_target target;
+  char server_name[RN_HOST_NAME_BYTES], trusts[256];
   int bell; /* eventfd: wakes the thread that has the turn; -1: there is none */
   bool threaded;
   pthread_t thread;

@@ -2,28 +2,26 @@
 #include "client/lookup.h"
 
 #include <fcntl.h>
-#include <netdb.h>
-#include <netinet/in.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "sys/event.h"
+#include "sys/resolve.h"
 #include "util/err.h"
 
 struct rn_lookup {
   _Atomic uint32_t refs; /* the caller and the thread */
   _Atomic bool done;     /* the fields below are final */
-  int gai;               /* what getaddrinfo returned */
+  int status;            /* of rn_sys_resolve */
+  const char *why;
   uint32_t count;
   struct rn_addr addrs[RN_LOOKUP_ADDRS];
   int bell;
-  uint16_t port;
-  char host[];
+  struct rn_target target;
 };
 
 void rn_lookup_free(struct rn_lookup *l) {
@@ -34,28 +32,10 @@ void rn_lookup_free(struct rn_lookup *l) {
   free(l);
 }
 
-static bool take_address(const struct addrinfo *ai, uint16_t port, struct rn_addr *out) {
-  *out = (struct rn_addr){ .port = port };
-  if (ai->ai_family == AF_INET) {
-    out->family = 4;
-    memcpy(out->ip, &((const struct sockaddr_in *)(const void *)ai->ai_addr)->sin_addr, 4);
-  } else if (ai->ai_family == AF_INET6) {
-    out->family = 6;
-    memcpy(out->ip, &((const struct sockaddr_in6 *)(const void *)ai->ai_addr)->sin6_addr, 16);
-  }
-  return out->family != 0;
-}
-
 static void *look_up(void *arg) {
   struct rn_lookup *l = arg;
-  const struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_DGRAM };
-  struct addrinfo *found = NULL;
-  l->gai = getaddrinfo(l->host, NULL, &hints, &found);
-  for (const struct addrinfo *ai = found; ai != NULL && l->count < RN_LOOKUP_ADDRS;
-       ai = ai->ai_next)
-    l->count += take_address(ai, l->port, &l->addrs[l->count]);
-  if (found != NULL)
-    freeaddrinfo(found);
+  l->count = RN_LOOKUP_ADDRS;
+  l->status = rn_sys_resolve(&l->target, l->addrs, &l->count, &l->why);
   l->done = true;
   rn_sys_event_ring(l->bell);
   rn_lookup_free(l);
@@ -77,17 +57,15 @@ static int start_thread(struct rn_lookup *l) {
   return err == 0 ? RN_OK : RN_ERR_SYS;
 }
 
-int rn_lookup_new(const char *host, uint16_t port, int bell, struct rn_lookup **out) {
-  const size_t len = strlen(host) + 1;
-  struct rn_lookup *l = calloc(1, sizeof(*l) + len);
+int rn_lookup_new(const struct rn_target *target, int bell, struct rn_lookup **out) {
+  struct rn_lookup *l = calloc(1, sizeof(*l));
   if (l == NULL)
     return RN_ERR_SYS;
-  memcpy(l->host, host, len);
-  l->port = port;
+  l->target = *target;
   l->bell = -1;
   l->refs = 1;
-  if (rn_addr_parse(host, &l->addrs[0]) == RN_OK) {
-    l->addrs[0].port = port;
+  if (target->name[0] == '\0') {
+    l->addrs[0] = target->addr;
     l->count = 1;
     l->done = true;
     *out = l;
@@ -108,12 +86,11 @@ int rn_lookup_result(const struct rn_lookup *l, struct rn_addr out[RN_LOOKUP_ADD
                      uint32_t *count, const char **why) {
   if (!l->done)
     return RN_ERR_AGAIN;
-  if (l->gai == 0 && l->count > 0) {
+  if (l->status == RN_OK) {
     memcpy(out, l->addrs, sizeof(l->addrs));
     *count = l->count;
-    return RN_OK;
+  } else {
+    *why = l->why;
   }
-  *why = l->gai != 0 ? gai_strerror(l->gai) : "the name has no IPv4 or IPv6 address";
-  const bool for_now = l->gai == EAI_AGAIN || l->gai == EAI_MEMORY || l->gai == EAI_SYSTEM;
-  return for_now ? RN_ERR_SYS : RN_ERR_NOENT;
+  return l->status;
 }

@@ -3,15 +3,15 @@
 #pragma once
 #include <stdint.h>
 
-#include "util/addr.h"
+#include "util/target.h"
 
 #define RN_LOOKUP_ADDRS 8u /* others are left out */
 
 struct rn_lookup;
 
-/* Starts a lookup. host is a name or an address. bell: an eventfd that rings when the result is
- * there; it is duplicated. RN_OK, or RN_ERR_SYS. */
-int rn_lookup_new(const char *host, uint16_t port, int bell, struct rn_lookup **out);
+/* Starts a lookup. bell: an eventfd that rings when the result is there; it is duplicated.
+ * RN_OK, or RN_ERR_SYS. */
+int rn_lookup_new(const struct rn_target *target, int bell, struct rn_lookup **out);
 
 /* RN_OK: out[0..*count) has the addresses, the preferred one first. RN_ERR_AGAIN: not finished.
  * RN_ERR_NOENT: there is no such host, with the reason in *why. RN_ERR_SYS: the lookup failed, but

@@ -1,6 +1,7 @@
 /* client/open.c: options, and the life of a client of librpcnet. */
 #include "client/library.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -74,28 +75,16 @@ static bool take_options(struct rpcnet_client *cl, const struct rpcnet_client_op
 static bool take_server(struct rpcnet_client *cl, const char *server) {
   if (server == NULL)
     server = "localhost";
-  const char *from = server, *colon = strrchr(server, ':'), *end = colon;
-  if (server[0] == '[') {
-    from = server + 1;
-    end = strchr(server, ']');
-    colon = end != NULL && end[1] == ':' ? end + 1 : NULL;
-    if (end == NULL || (end[1] != ':' && end[1] != '\0'))
-      return fail(cl, "%s: is no \"[ADDRESS]:PORT\"", server);
-  } else if (colon == NULL || strchr(server, ':') != colon) {
-    end = server + strlen(server);
-    colon = NULL;
-  }
-  char *rest = NULL;
-  const unsigned long port = colon != NULL ? strtoul(colon + 1, &rest, 10) : PORT_DEFAULT;
-  if (colon != NULL &&
-      (colon[1] < '0' || colon[1] > '9' || *rest != '\0' || port == 0 || port > 65535))
-    return fail(cl, "%s: a port is 1 to 65535", server);
-  const size_t len = (size_t)(end - from);
-  if (len == 0 || len >= sizeof(cl->host))
-    return fail(cl, "%s: the name of a host has 1 to %zu bytes", server, sizeof(cl->host) - 1);
-  memcpy(cl->host, from, len);
-  cl->port = (uint16_t)port;
-  const char *name = cl->options.server_name != NULL ? cl->options.server_name : cl->host;
+  char address[RN_ADDR_TEXT_BYTES];
+  const char *wrong = rn_target_parse(server, strlen(server), PORT_DEFAULT, &cl->target);
+  if (wrong != NULL)
+    return fail(cl, "%s: %s", server, wrong);
+  const struct rn_addr *a = &cl->target.addr;
+  const char *name = cl->options.server_name;
+  if (name == NULL && a->family == 0)
+    name = cl->target.name;
+  else if (name == NULL)
+    name = inet_ntop(a->family == 4 ? AF_INET : AF_INET6, a->ip, address, sizeof(address));
   if (snprintf(cl->server_name, sizeof(cl->server_name), "%s", name) >=
       (int)sizeof(cl->server_name))
     return fail(cl, "the option server_name has at most %zu bytes", sizeof(cl->server_name) - 1);
@@ -161,7 +150,7 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f) {
     return fail(cl, "%s", why[0] != '\0' ? why : "there is no memory for a client");
   }
   snprintf(cl->trusts, sizeof(cl->trusts), "%s", f->ca.name);
-  rn_dialler_init(&cl->dialler, cl->io, cl->host, cl->port, cl->server_name, cl->trusts, cl->bell);
+  rn_dialler_init(&cl->dialler, cl->io, &cl->target, cl->server_name, cl->trusts, cl->bell);
   return true;
 }
 

@@ -184,11 +184,10 @@ int rn_cluster_seed(struct rn_cluster *c, const struct rn_addr *addr) {
   return RN_OK;
 }
 
-void rn_cluster_unseed(struct rn_cluster *c, const struct rn_addr *addr) {
-  for (uint32_t i = 0; i < c->seed_count; i++) {
-    if (rn_addr_eq(&c->seeds[i], addr))
-      c->seeds[i--] = c->seeds[--c->seed_count];
-  }
+void rn_cluster_set_seeds(struct rn_cluster *c, const struct rn_addr *addrs, uint32_t count) {
+  c->seed_count = 0;
+  for (uint32_t i = 0; i < count; i++)
+    (void)rn_cluster_seed(c, &addrs[i]);
 }
 
 void rn_cluster_clock(struct rn_cluster *c, uint64_t wall_ms) {

@@ -23,7 +23,7 @@
 #define RN_CLUSTER_ASKS_MAX  128u /* requests that this node has open */
 #define RN_CLUSTER_RELAY_MAX 16u  /* of these, Pings that peers requested by PingReq */
 #define RN_CLUSTER_WATCH_MAX 40u  /* members pinged in each round */
-#define RN_CLUSTER_SEEDS_MAX 16u
+#define RN_CLUSTER_SEEDS_MAX 32u
 #define RN_CLUSTER_HELP_MAX  8u
 
 /* A node of this implementation has this tag, with the value "1". Such a node answers PingReq,
@@ -126,8 +126,8 @@ int rn_cluster_configure(struct rn_cluster *c, const struct rn_cluster_config *c
 /* Adds a seed: an address that is pinged while no member is known there. It is pinged each round
  * while no other member is alive, else each tenth round. RN_OK or RN_ERR_LIMIT. */
 int rn_cluster_seed(struct rn_cluster *c, const struct rn_addr *addr);
-/* Removes a seed. Members that were found there stay. */
-void rn_cluster_unseed(struct rn_cluster *c, const struct rn_addr *addr);
+/* Replaces all seeds; count is at most RN_CLUSTER_SEEDS_MAX. Members that were found stay. */
+void rn_cluster_set_seeds(struct rn_cluster *c, const struct rn_addr *addrs, uint32_t count);
 
 /* Sets the wall clock, in milliseconds since 1970: rn_members_clock. */
 void rn_cluster_clock(struct rn_cluster *c, uint64_t wall_ms);

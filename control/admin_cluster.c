@@ -289,14 +289,14 @@ static void on_tag(struct rn_admin_client *c, yyjson_val *request) {
 
 static void on_join(struct rn_admin_client *c, yyjson_val *request) {
   const char *text = yyjson_get_str(yyjson_obj_get(request, "address"));
-  struct rn_addr addr;
+  struct rn_target seed;
   if (cluster_of(c) == NULL)
     return;
-  if (text == NULL || rn_addr_parse(text, &addr) != RN_OK || addr.port == 0)
-    rn_admin_error(c, "address must have a port, like 192.0.2.1:8080");
+  if (text == NULL || rn_target_parse(text, strlen(text), 0, &seed) != NULL)
+    rn_admin_error(c, "address must have a port, like 192.0.2.1:8080 or node-1:8080");
   else
-    answer_or_say(c, rn_membership_join(rn_admin_node(c)->gossip, &addr),
-                  "this node has 16 seeds already, which is the most");
+    answer_or_say(c, rn_membership_join(rn_admin_node(c)->gossip, &seed),
+                  "16 hosts were joined already, which is the most");
 }
 
 static void on_leave(struct rn_admin_client *c, yyjson_val *request) {

@@ -110,15 +110,6 @@ static void check_socket(struct rn_config_load *l, enum rn_config_key_id id, con
 
 static void check_node(struct rn_config_load *l) {
   const struct rn_config_node *n = &l->cfg.node;
-  clash(l, n->control_uid != 0 && n->control_uid == n->dataplane_uid, RN_CONFIG_node_dataplane_uid,
-        RN_CONFIG_node_control_uid,
-        "the same as node.control_uid: the data plane could then read the private key's process");
-  clash(l, (n->control_uid == 0) != (n->control_gid == 0), RN_CONFIG_node_control_gid,
-        RN_CONFIG_node_control_uid,
-        "node.control_uid and node.control_gid can only be \"keep\" together");
-  clash(l, (n->dataplane_uid == 0) != (n->dataplane_gid == 0), RN_CONFIG_node_dataplane_gid,
-        RN_CONFIG_node_dataplane_uid,
-        "node.dataplane_uid and node.dataplane_gid can only be \"keep\" together");
   clash(l, n->run_dir[0] != '/', RN_CONFIG_node_run_dir, RN_CONFIG_node_run_dir,
         "has to begin with /");
   check_socket(l, RN_CONFIG_admin_socket, l->cfg.admin.socket);

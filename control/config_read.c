@@ -9,6 +9,7 @@
 
 #include <libfyaml.h>
 
+#include "control/config_expand.h"
 #include "control/config_load.h"
 #include "control/config_value.h"
 #include "util/text.h"
@@ -168,6 +169,11 @@ static struct guess closest(const char *name, size_t len, int here) {
 static const char *successor(const char *path) {
   static const char *const keys[][2] = {
     { "cluster.allowed_certs", "cluster.peers, with sha256: before each certificate's digits" },
+    { "node.control_uid", "node.control_user" },
+    { "node.control_gid", "node.control_user" },
+    { "node.dataplane_uid", "node.dataplane_user" },
+    { "node.dataplane_gid", "node.dataplane_user" },
+    { "apps.gid", "apps.group" },
   };
   for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
     if (strcmp(keys[i][0], path) == 0)
@@ -217,6 +223,25 @@ static bool read_key(struct reader *r, const char *prefix, char path[PATH_BYTES]
 static void read_mapping(struct reader *r, enum rn_config_section_id section, const char *path,
                          uint8_t *base, struct rn_config_given *given);
 
+/* Reads a scalar that has variables. Quotes do not make it a text: within [] or {}, YAML needs them
+ * around any variable. False: an error was reported. */
+static bool read_expanded(struct reader *r, const struct rn_config_key *k, const char *path,
+                          bool one, void *out) {
+  char value[RN_CONFIG_EXPANDED_BYTES], allowed[RN_CONFIG_ALLOWED_BYTES], text[FOUND_BYTES];
+  size_t len;
+  if (!rn_config_expand(scalar(r).text, scalar(r).len, value, &len)) {
+    rn_config_report(r->l->errs, RN_CONFIG_VALUE, config_place(r), path, "%s; found %s", value,
+                     found(r, text));
+    return false;
+  }
+  const char *wrong = rn_config_value_parse(k, value, len, false, out);
+  if (wrong != NULL)
+    rn_config_report(r->l->errs, RN_CONFIG_VALUE, config_place(r), path,
+                     "%s; found %s, which is \"%.*s\"; allowed: %s", wrong, found(r, text),
+                     FOUND_BYTES, value, rn_config_allowed(k, one, allowed));
+  return wrong == NULL;
+}
+
 /* Reads one scalar into out. False: an error was reported. */
 static bool read_one(struct reader *r, const struct rn_config_key *k, const char *path, bool one,
                      void *out) {
@@ -225,6 +250,8 @@ static bool read_one(struct reader *r, const struct rn_config_key *k, const char
     ok = false;
   } else if (!at(r, FYET_SCALAR) || scalar(r).null) {
     report_value(r, RN_CONFIG_TYPE, path, k, one, "wrong type");
+  } else if (rn_config_has_variable(scalar(r).text, scalar(r).len)) {
+    ok = read_expanded(r, k, path, one, out);
   } else {
     struct scalar s = scalar(r);
     const char *wrong = rn_config_value_parse(k, s.text, s.len, s.quoted, out);

@@ -165,15 +165,24 @@ static const char *parse_addr(const char *text, size_t len, struct rn_addr *out)
 }
 
 /* Loopback addresses are allowed: nodes may run on one machine. */
-static const char *parse_endpoint(const struct rn_config_key *k, const char *text, size_t len,
-                                  struct rn_addr *out) {
+static const char *parse_endpoint(const char *text, size_t len, struct rn_addr *out) {
   struct rn_addr a = { 0 };
-  bool bracket, unset = len == 0 && k->count_max == 0;
+  bool bracket, unset = len == 0;
   const char *wrong = unset ? NULL : parse_unicast(text, len, &bracket, &a);
   if (wrong == NULL && a.port == 0 && !unset)
     wrong = "the port is missing";
   if (wrong == NULL)
     *out = a;
+  return wrong;
+}
+
+static const char *parse_target(const char *text, size_t len, struct rn_target *out) {
+  struct rn_target t;
+  const char *wrong = rn_target_parse(text, len, 0, &t);
+  if (wrong == NULL && t.name[0] == 0)
+    wrong = rn_config_addr_fault(&t.addr);
+  if (wrong == NULL)
+    *out = t;
   return wrong;
 }
 
@@ -272,7 +281,9 @@ const char *rn_config_value_parse(const struct rn_config_key *k, const char *tex
   case RN_CONFIG_PREFIX:
     return parse_prefix(text, len, out);
   case RN_CONFIG_ENDPOINT:
-    return parse_endpoint(k, text, len, out);
+    return parse_endpoint(text, len, out);
+  case RN_CONFIG_TARGET:
+    return parse_target(text, len, out);
   case RN_CONFIG_IDENTITY:
     return parse_identity(text, len, out);
   case RN_CONFIG_UINT:
@@ -291,6 +302,8 @@ const char *rn_config_value_parse(const struct rn_config_key *k, const char *tex
 }
 
 /* ---- to text ---- */
+
+static_assert(RN_CONFIG_VALUE_BYTES >= RN_TARGET_TEXT_BYTES, "rn_target_text");
 
 /* Text that grows in a fixed buffer; what does not fit is cut. */
 struct writer {
@@ -392,6 +405,8 @@ const char *rn_config_value_text(const struct rn_config_key *k, const void *in, 
   case RN_CONFIG_ADDR:
   case RN_CONFIG_ENDPOINT:
     return value_addr_text(k, in, out);
+  case RN_CONFIG_TARGET:
+    return rn_target_text(in, out);
   case RN_CONFIG_PREFIX:
     return prefix_text(k, in, out);
   case RN_CONFIG_ITEM:
@@ -450,6 +465,9 @@ static void put_one(struct writer *w, const struct rn_config_key *k) {
     break;
   case RN_CONFIG_ENDPOINT:
     put(w, "an address and a port, as in 192.0.2.7:8080 or [2001:db8::7]:8080");
+    break;
+  case RN_CONFIG_TARGET:
+    put(w, "a host and a port, as in node-1:8080, 192.0.2.7:8080 or [2001:db8::7]:8080");
     break;
   case RN_CONFIG_IDENTITY:
     put(w, "spiffe://DOMAIN/PATH, dns:NAME or sha256:DIGITS (security.md)");

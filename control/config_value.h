@@ -7,7 +7,7 @@
 #include "config/table.h"
 
 #define RN_CONFIG_ALLOWED_BYTES 192 /* longest text of rn_config_allowed, with its NUL */
-#define RN_CONFIG_VALUE_BYTES   256 /* the same for rn_config_value_text */
+#define RN_CONFIG_VALUE_BYTES   264 /* the same for rn_config_value_text */
 
 /* Reads text[0..len) as a value of k's type, or as one element of its list, into *out (k->bytes).
  * quoted: the text was in quotes, which is wrong for numbers without a unit and for booleans.

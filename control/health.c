@@ -6,12 +6,19 @@
 
 #include "sys/clock.h"
 
+static bool shutting_down(char *why, size_t why_bytes) {
+  snprintf(why, why_bytes, "the node is shutting down");
+  return false;
+}
+
+bool rn_health_accepts(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes) {
+  return n->stopping ? shutting_down(why, why_bytes) : rn_health_ready(n, now_ns, why, why_bytes);
+}
+
 bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes) {
   static const char *const states[RN_NODE_STATE_COUNT] = { "is not running", "is starting", "" };
-  if (n->stopping) {
-    snprintf(why, why_bytes, "the node is shutting down");
-    return false;
-  }
+  if (n->drain.phase == RN_DRAIN_OVER)
+    return shutting_down(why, why_bytes);
   rn_node_sample(n, false);
   if (n->state != RN_NODE_NONE && n->lcores[0].stats.port.state == RN_PORT_WAITING) {
     snprintf(why, why_bytes, "the port waits for its peer at %s", n->cfg->port.socket);

@@ -11,5 +11,11 @@
 #define RN_HEALTH_SILENT_NS 1000000000ull
 
 /* True when every lcore serves and has published within the last second; else why says what is
- * wrong, without quotes or backslashes. Reads the statistics pages. The event loop's thread. */
+ * wrong, without quotes or backslashes. Reads the statistics pages. The event loop's thread.
+ *
+ * A node that drains is ready until its last call is done. Kubernetes cuts the UDP flows of a pod
+ * that is not ready, and those calls would be lost. */
 bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes);
+
+/* The same, but false as soon as a drain begins: whether new clients should come. */
+bool rn_health_accepts(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes);

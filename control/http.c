@@ -88,30 +88,61 @@ static enum MHD_Result answer_metrics(struct rn_http *h, struct MHD_Connection *
   return h->metrics != NULL ? MHD_queue_response(mhd, MHD_HTTP_OK, h->metrics) : MHD_NO;
 }
 
-static enum MHD_Result answer_ready(struct rn_http *h, struct MHD_Connection *mhd) {
-  char why[128], text[192];
-  if (rn_health_ready(h->node, rn_sys_now_ns(), why, sizeof(why)))
-    return send_text(mhd, MHD_HTTP_OK, "application/json", "{\"status\": \"ready\"}\n");
-  snprintf(text, sizeof(text), "{\"status\": \"not ready\", \"reason\": \"%s\"}\n", why);
-  return send_text(mhd, MHD_HTTP_SERVICE_UNAVAILABLE, "application/json", text);
+/* word: the status if all is well. why: what is wrong otherwise. */
+static enum MHD_Result send_health(struct MHD_Connection *mhd, bool well, const char *word,
+                                   const char *why) {
+  char text[256];
+  if (well)
+    snprintf(text, sizeof(text), "{\"status\": \"%s\"}\n", word);
+  else
+    snprintf(text, sizeof(text), "{\"status\": \"not %s\", \"reason\": \"%s\"}\n", word, why);
+  return send_text(mhd, well ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE, "application/json",
+                   text);
 }
+
+static enum MHD_Result answer_live(struct rn_http *h, struct MHD_Connection *mhd) {
+  (void)h;
+  return send_health(mhd, true, "live", "");
+}
+
+static enum MHD_Result answer_ready(struct rn_http *h, struct MHD_Connection *mhd) {
+  char why[128] = "";
+  const bool well = rn_health_ready(h->node, rn_sys_now_ns(), why, sizeof(why));
+  return send_health(mhd, well, "ready", why);
+}
+
+static enum MHD_Result answer_accepts(struct rn_http *h, struct MHD_Connection *mhd) {
+  char why[128] = "";
+  const bool well = rn_health_accepts(h->node, rn_sys_now_ns(), why, sizeof(why));
+  return send_health(mhd, well, "accepting", why);
+}
+
+static const struct page {
+  const char *path;
+  enum MHD_Result (*answer)(struct rn_http *h, struct MHD_Connection *mhd);
+} pages[] = {
+  { "/metrics", answer_metrics },
+  { "/health/live", answer_live },
+  { "/health/ready", answer_ready },
+  { "/health/accepts", answer_accepts },
+  { NULL, NULL },
+};
 
 static enum MHD_Result http_answer(struct rn_http *h, struct MHD_Connection *mhd, const char *url,
                                    const char *method) {
-  bool metrics = strcmp(url, "/metrics") == 0, live = strcmp(url, "/health/live") == 0;
-  if (!metrics && !live && strcmp(url, "/health/ready") != 0) {
+  const struct page *page = pages;
+  while (page->path != NULL && strcmp(url, page->path) != 0)
+    page++;
+  if (page->path == NULL) {
     h->node->stats.http_errors++;
     return send_text(mhd, MHD_HTTP_NOT_FOUND, "text/plain",
-                     "There are /metrics, /health/live and /health/ready.\n");
+                     "There are /metrics, /health/live, /health/ready and /health/accepts.\n");
   }
   if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0) {
     h->node->stats.http_errors++;
     return send_text(mhd, MHD_HTTP_METHOD_NOT_ALLOWED, "text/plain", "GET or HEAD.\n");
   }
-  if (metrics)
-    return answer_metrics(h, mhd);
-  return live ? send_text(mhd, MHD_HTTP_OK, "application/json", "{\"status\": \"live\"}\n")
-              : answer_ready(h, mhd);
+  return page->answer(h, mhd);
 }
 
 /* Called once the headers are there. A body is not waited for: the connection ends with the

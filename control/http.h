@@ -3,6 +3,7 @@
  *   GET /metrics        Prometheus text, control/metrics.h; at most 100 ms old
  *   GET /health/live    200: this process runs its loop
  *   GET /health/ready   200, or 503 with the reason: control/health.h
+ *   GET /health/accepts the same, but 503 as soon as a drain begins
  *
  * Each connection carries one exchange. It must end within timeout_ms, whichever side is slow. Its
  * request must fit into RN_HTTP_REQUEST_MAX. */

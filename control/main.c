@@ -25,6 +25,7 @@
 #include "sys/log.h"
 #include "sys/memfd.h"
 #include "sys/privs.h"
+#include "sys/process.h"
 #include "topo/blocks.h"
 #include "util/err.h"
 
@@ -80,7 +81,11 @@ static int check(const char *config) {
   static const uint8_t any_secret[32];
   static struct rn_topo t;
   char why[256] = "";
+  struct rn_node_users users;
   int err = rn_startup_load(&src, &startup);
+  if (err == RN_OK &&
+      (err = rn_users_of_node(&startup.config.now, true, &users, why, sizeof(why))) != RN_OK)
+    rn_error("%s", why);
   if (err == RN_OK) {
     const struct rn_topo_inputs in = { .secret = any_secret, .secret_bytes = sizeof(any_secret) };
     err = rn_topo_of_config(&startup.config.now, &in, &t);
@@ -144,6 +149,10 @@ static void on_channel(uv_poll_t *h, int status, int events) {
     }
     if (m.type == RN_PARENT_REPLY && (m.arg == RN_PARENT_OPEN || m.arg == RN_PARENT_ROTATE)) {
       rn_secrets_on_reply(&node, &m, fd_count > 0 ? fds[0] : -1);
+      continue;
+    }
+    if (m.type == RN_PARENT_REPLY && m.arg == RN_PARENT_RESOLVE) {
+      rn_membership_resolver_started(node.gossip, fd_count > 0 ? fds[0] : -1);
       continue;
     }
     if (m.type == RN_PARENT_REPLY && m.arg == RN_PARENT_START && fd_count > 0) {
@@ -257,7 +266,7 @@ static int run(const char *config) {
   startup.certs = (struct rn_certs){ 0 };
   node.bpf_attached = startup.bpf_attached;
   node.channel = RN_PARENT_FD_CHANNEL;
-  node.privileged = hello.privileged != 0;
+  node.dataplane_user = hello.dataplane_user;
   /* Derived from the seed, not a part of it, because the data plane gets to know epoch_base. */
   (void)rn_secret_key(hello.seed, sizeof(hello.seed), RN_SECRET_RESET, UINT32_MAX, &node.epoch_base,
                       1);
@@ -306,6 +315,7 @@ int main(int argc, char **argv) {
   argp_err_exit_status = EXIT_CONFIG;
   argp_parse(&argp, argc, argv, 0, NULL, &args);
   rn_log_init("rpcnet-control", RN_LOG_INFO);
+  rn_sys_name_process("rpcnet-control");
   /* This must happen before the key is read. rpcnetd started us as another user and without
    * capabilities. No other process of that user may read our memory. */
   if (rn_sys_not_dumpable() != RN_OK) {

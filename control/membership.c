@@ -8,6 +8,7 @@
 #include <sys/random.h>
 
 #include "control/node.h"
+#include "control/resolver.h"
 #include "control/state_file.h"
 #include "sys/clock.h"
 #include "sys/log.h"
@@ -19,6 +20,8 @@
 /* Time without an answer of any seed, before it is logged. */
 #define ALONE_NS       UINT64_C(10000000000)
 #define ALONE_EVERY_NS UINT64_C(60000000000)
+
+#define LOOKUP_POLL_MS 20u /* while a name is being looked up */
 
 /* Time for gossip within one turn of the loop; later messages wait for a turn of their own. A
  * message can cost control far more than it costs its sender, and handshakes wait for control to
@@ -62,6 +65,9 @@ struct rn_membership {
   uint64_t alone_ns; /* since when we know no other member; 0: we know some */
   struct rn_log_limit alone_limit;
   uint64_t turn_ms, spent_ns; /* in this turn of the loop */
+  struct rn_seeds seeds;
+  struct rn_resolver resolver;
+  uv_timer_t lookup_timer;
 };
 
 static uint64_t now_ns(void) { return rn_sys_now_ns(); }
@@ -237,6 +243,36 @@ static void on_event(void *app, enum rn_cluster_event_type type, const struct rn
 
 static const struct rn_cluster_io io = { .ask = on_ask, .answer = on_answer, .event = on_event };
 
+/* ---- seeds ---- */
+
+static bool is_alone(const struct rn_membership *g) {
+  return rn_members_stats(rn_cluster_members(g->cluster))->alive <= 1;
+}
+
+static void use_seeds(struct rn_membership *g) {
+  struct rn_addr addrs[RN_CLUSTER_SEEDS_MAX];
+  rn_cluster_set_seeds(g->cluster, addrs, rn_seeds_addrs(&g->seeds, addrs));
+}
+
+static void on_lookup_timer(uv_timer_t *t) {
+  struct rn_membership *g = t->data;
+  if (g->left_ns != 0)
+    rn_resolver_fini(&g->resolver);
+  else if (rn_resolver_tick(&g->resolver, &g->seeds, is_alone(g), now_ns()))
+    use_seeds(g);
+  uv_timer_start(t, on_lookup_timer, rn_resolver_busy(&g->resolver) ? LOOKUP_POLL_MS : 1000, 0);
+}
+
+static void seeds_changed(struct rn_membership *g) {
+  use_seeds(g);
+  on_lookup_timer(&g->lookup_timer);
+}
+
+void rn_membership_resolver_started(struct rn_membership *g, int fd) {
+  rn_resolver_started(&g->resolver, fd);
+  on_lookup_timer(&g->lookup_timer);
+}
+
 /* ---- begin ---- */
 
 /* Makes our own entry: writes its bytes into buf, and reads the update from there. An update can
@@ -301,13 +337,12 @@ static int membership_begin(struct rn_membership *g, const struct rn_addr *addr)
   if (g->mem == NULL)
     return RN_ERR_SYS;
   err = rn_cluster_init(g->mem, &c, &self, seed, random + 8, &io, g, now_ns(), &g->cluster);
-  for (uint32_t i = 0; err == RN_OK && i < cfg->seeds_count; i++) {
-    if (!rn_addr_eq(&cfg->seeds[i], addr))
-      err = rn_cluster_seed(g->cluster, &cfg->seeds[i]);
-  }
-  if (err == RN_OK)
-    read_state(g);
-  return err;
+  if (err != RN_OK)
+    return err;
+  read_state(g);
+  rn_seeds_configure(&g->seeds, cfg);
+  seeds_changed(g);
+  return RN_OK;
 }
 
 /* False for an address at which no node can be reached: no family, no port, or all zeros. */
@@ -366,12 +401,13 @@ int rn_membership_new(uv_loop_t *loop, struct rn_node *n, const char *state, siz
   if (n->cfg->director.enabled)
     g->directory = rn_directory_new(n, &n->cfg->director, NULL);
   rn_list_init(&g->waiting);
+  rn_resolver_init(&g->resolver, n->channel, &n->stats);
   if ((n->cfg->director.enabled && g->directory == NULL) || uv_timer_init(loop, &g->timer) != 0 ||
-      uv_idle_init(loop, &g->idle) != 0) {
+      uv_timer_init(loop, &g->lookup_timer) != 0 || uv_idle_init(loop, &g->idle) != 0) {
     rn_membership_free(g);
     return RN_ERR_SYS;
   }
-  g->timer.data = g->idle.data = g;
+  g->timer.data = g->lookup_timer.data = g->idle.data = g;
   n->gossip = g;
   return RN_OK;
 }
@@ -380,6 +416,7 @@ void rn_membership_free(struct rn_membership *g) {
   if (g == NULL)
     return;
   forget_waiting(g);
+  rn_resolver_fini(&g->resolver);
   rn_directory_free(g->directory);
   rn_directory_free(g->next);
   free(g->mem);
@@ -425,16 +462,6 @@ static void change_tags(struct rn_membership *g, const struct rn_tags *before,
   }
 }
 
-static void change_seeds(struct rn_membership *g, const struct rn_config_cluster *before,
-                         const struct rn_config_cluster *now) {
-  for (uint32_t i = 0; i < before->seeds_count; i++)
-    rn_cluster_unseed(g->cluster, &before->seeds[i]);
-  for (uint32_t i = 0; i < now->seeds_count; i++) {
-    if (!rn_addr_eq(&now->seeds[i], &rn_members_self(rn_cluster_members(g->cluster))->addr))
-      (void)rn_cluster_seed(g->cluster, &now->seeds[i]);
-  }
-}
-
 void rn_membership_configure(struct rn_membership *g, const struct rn_config *before) {
   if (g == NULL)
     return;
@@ -458,7 +485,8 @@ void rn_membership_configure(struct rn_membership *g, const struct rn_config *be
   RN_ASSERT(err == RN_OK); /* config.def allows only values that the cluster accepts */
   if (g->left_ns == 0)
     change_tags(g, &before->cluster.tags, &now->tags);
-  change_seeds(g, &before->cluster, now);
+  rn_seeds_configure(&g->seeds, now);
+  seeds_changed(g);
   g->unsaved |= strcmp(before->cluster.state_file, now->state_file) != 0;
   g->warned &= (before->cluster.peers_count == 0) == (now->peers_count == 0);
   warn_of_strangers(g);
@@ -540,8 +568,7 @@ static void warn_of_silence(struct rn_membership *g) {
   const struct rn_config_cluster *cfg = &g->node->cfg->cluster;
   const uint64_t now = now_ns();
   uint64_t held_back;
-  if (cfg->seeds_count == 0 || g->left_ns != 0 ||
-      rn_members_stats(rn_cluster_members(g->cluster))->alive > 1) {
+  if (cfg->seeds_count == 0 || g->left_ns != 0 || !is_alone(g)) {
     g->alone_ns = 0;
     return;
   }
@@ -594,10 +621,14 @@ int rn_membership_tag_unset(struct rn_membership *g, const char *key) {
   return err;
 }
 
-int rn_membership_join(struct rn_membership *g, const struct rn_addr *seed) {
+int rn_membership_join(struct rn_membership *g, const struct rn_target *seed) {
   if (g->cluster == NULL || g->left_ns != 0)
     return RN_ERR_STATE;
-  return usable(seed) ? rn_cluster_seed(g->cluster, seed) : RN_ERR_INVAL;
+  if (seed->name[0] == '\0' && !usable(&seed->addr))
+    return RN_ERR_INVAL;
+  const int err = rn_seeds_join(&g->seeds, seed);
+  seeds_changed(g);
+  return err;
 }
 
 /* Published directors mark a node that left as Alive again when it next answers. But they choose

@@ -44,6 +44,8 @@ void rn_membership_configure(struct rn_membership *g, const struct rn_config *be
 void rn_membership_on_message(struct rn_membership *g, uint32_t lcore_idx, const struct rn_msg *m);
 /* Call it when cluster.state_file could not be written. The write is tried again later. */
 void rn_membership_not_saved(struct rn_membership *g);
+/* Takes rpcnetd's reply to RESOLVE. g then owns fd; -1: the reply has no descriptor. */
+void rn_membership_resolver_started(struct rn_membership *g, int fd);
 /* Call it once a second. */
 void rn_membership_second(struct rn_membership *g);
 
@@ -57,8 +59,8 @@ const struct rn_event_log *rn_membership_events(const struct rn_membership *g);
  * has left it; RN_ERR_LIMIT; RN_ERR_INVAL. */
 int rn_membership_tag_set(struct rn_membership *g, const char *key, const char *value);
 int rn_membership_tag_unset(struct rn_membership *g, const char *key);
-/* Adds a seed: an address at which to look for members. Errors as for tags. */
-int rn_membership_join(struct rn_membership *g, const struct rn_addr *seed);
+/* Adds a seed: a host at which to look for members. Errors as for tags. */
+int rn_membership_join(struct rn_membership *g, const struct rn_target *seed);
 /* Leaves the cluster. We become Left and drop our tags, so that no director chooses us. Our Acks
  * carry the state Left for RN_MEMBERSHIP_LEAVING_NS; after that we send none. */
 int rn_membership_leave(struct rn_membership *g);

@@ -2,7 +2,7 @@ subdir('bpf')
 
 # The configuration, for the processes, their tests and the generator of its documents.
 config_lib = static_library('rn_config',
-  'app_names.c', 'config.c', 'config_check.c', 'config_diff.c', 'config_errors.c', 'config_read.c', 'config_scan.c', 'config_value.c', 'paths.c', 'users.c',
+  'app_names.c', 'config.c', 'config_check.c', 'config_diff.c', 'config_errors.c', 'config_expand.c', 'config_read.c', 'config_scan.c', 'config_value.c', 'paths.c', 'users.c',
   include_directories: inc, dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep])
 config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
   dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep])
@@ -24,7 +24,7 @@ subdir('host')
 
 # rpcnetd: no cryptography, no event library, nothing that reads from the network.
 parent_lib = static_library('rn_parent',
-  'cert_files.c', 'child.c', 'http_listen.c', 'parent.c', 'parent_config.c', 'parent_req.c', 'port_attach.c', 'udp_guard.c',
+  'cert_files.c', 'child.c', 'http_listen.c', 'parent.c', 'parent_config.c', 'parent_req.c', 'port_attach.c', 'program.c', 'udp_guard.c',
   include_directories: inc, dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
 parent_dep = declare_dependency(link_with: parent_lib, include_directories: inc,
   dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
@@ -32,9 +32,12 @@ rpcnetd = executable('rpcnetd', 'rpcnetd.c', c_args: version_arg, dependencies: 
 
 control_deps = [attach_dep, blocks_dep, cluster_dep, config_dep, control_keys_dep, secret_file_dep, ring_dep, sys_dep, topo_dep, quic_dep, util_dep, dep_microhttpd, dep_uv, dep_yyjson, dep_crypto]
 control_lib = static_library('rn_control',
-  'admin.c', 'admin_block.c', 'admin_cluster.c', 'apps.c', 'apps_ask.c', 'apps_lcores.c', 'apps_watch.c', 'certs.c', 'configure.c', 'conn_ends.c', 'directory.c', 'drain.c', 'event_log.c', 'health.c', 'http.c', 'inspect.c', 'membership.c', 'metrics.c', 'node.c', 'rates.c', 'reload.c', 'reload_report.c', 'secrets.c', 'signer.c', 'startup.c', 'state_file.c', 'status.c', 'topo_of.c', 'usage.c',
+  'admin.c', 'admin_block.c', 'admin_cluster.c', 'apps.c', 'apps_ask.c', 'apps_lcores.c', 'apps_watch.c', 'certs.c', 'configure.c', 'conn_ends.c', 'directory.c', 'drain.c', 'event_log.c', 'health.c', 'http.c', 'inspect.c', 'membership.c', 'metrics.c', 'node.c', 'rates.c', 'reload.c', 'reload_report.c', 'resolver.c', 'secrets.c', 'seeds.c', 'signer.c', 'startup.c', 'state_file.c', 'status.c', 'topo_of.c', 'usage.c',
   'admin_capture.c', 'capture.c', 'pcapng.c',
   c_args: version_arg, include_directories: inc, dependencies: control_deps)
 control_dep = declare_dependency(link_with: control_lib, include_directories: inc, dependencies: control_deps)
 rpcnet_control = executable('rpcnet-control', 'main.c', 'sandbox.c', c_args: version_arg, dependencies: control_dep,
+  install: true, install_dir: get_option('libexecdir') / 'rpcnet')
+
+rpcnet_resolve = executable('rpcnet-resolve', 'resolve_main.c', include_directories: inc, dependencies: [cluster_dep, sys_dep, util_dep],
   install: true, install_dir: get_option('libexecdir') / 'rpcnet')

@@ -69,7 +69,7 @@ static int node_describe(struct rn_node *n, const struct rn_secret_epoch *e, str
                                      .key_epoch = e->epoch,
                                      .epoch = (uint8_t)(n->epoch_base + n->starts),
                                      .start_unix_ns = rn_sys_wall_ns(),
-                                     .privileged = n->privileged };
+                                     .user = n->dataplane_user };
   return rn_topo_of_config(n->cfg, &in, t);
 }
 
@@ -492,6 +492,9 @@ int rn_node_on_parent(struct rn_node *n, const struct rn_parent_msg *m) {
   case RN_PARENT_RELOAD:
     if (rn_secrets_reload(n, false, NULL) == RN_ERR_AGAIN)
       n->rotation.again = true; /* the file may have changed since it was read */
+    return RN_OK;
+  case RN_PARENT_REPLACED:
+    n->stats.restart_due = 1;
     return RN_OK;
   case RN_PARENT_SHUTDOWN:
     n->stopping = true;

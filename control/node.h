@@ -67,7 +67,7 @@ struct rn_node {
   } rotation;
   struct rn_reload reload;
   uint8_t epoch_base;
-  bool privileged;
+  struct rn_user dataplane_user;
   bool bpf_attached;
   struct rn_block_table *xdp_blocks; /* as in struct rn_startup */
   int channel;
@@ -101,7 +101,7 @@ struct rn_node {
   struct rn_http *http;         /* NULL: not enabled */
 };
 
-/* First set cfg, certs, secrets, epoch_base, privileged, bpf_attached, channel and signer.loop.
+/* First set cfg, certs, secrets, epoch_base, dataplane_user, bpf_attached, channel, signer.loop.
  * hello and its descriptors, which n then owns, say whether a data plane runs. A running data plane
  * is adopted if its description is the one that we would start it with; else it is ended. RN_OK;
  * RN_ERR_CONFIG or RN_ERR_SYS with why. */

@@ -2,6 +2,7 @@
 #include "control/parent.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -36,10 +37,10 @@ void rn_parent_drop_fds(struct rn_parent *p) {
   p->dp_apps = -1;
 }
 
-static void say_hello(struct rn_parent *p, bool privileged) {
+static void say_hello(struct rn_parent *p) {
   struct rn_parent_msg hello = { .type = RN_PARENT_HELLO,
                                  .starts = p->dataplane.starts,
-                                 .privileged = privileged };
+                                 .dataplane_user = p->users.dataplane };
   int fds[3 + RN_TOPO_LCORES_MAX];
   const bool running = rn_child_running(&p->dataplane);
   memcpy(hello.seed, p->seed, sizeof(hello.seed));
@@ -89,34 +90,61 @@ static void look_at_certs(struct rn_parent *p, uint64_t now_ns) {
     rn_parent_send(p, &failed, NULL, 0);
 }
 
+/* Tells control, once, that the node runs other programs than those that are installed. */
+static void look_at_programs(struct rn_parent *p) {
+  const struct rn_parent_msg m = { .type = RN_PARENT_REPLACED };
+  const struct rn_parent_programs *all = p->programs;
+  if (p->restart_due ||
+      !(rn_program_replaced(&all->rpcnetd) || rn_program_replaced(&all->control) ||
+        rn_program_replaced(&all->dataplane) || rn_program_replaced(&all->resolve)))
+    return;
+  p->restart_due = true;
+  rn_info("the installed programs have changed; this node runs the old ones until its restart");
+  rn_sys_notify("STATUS=serving; a restart is due");
+  rn_parent_send(p, &m, NULL, 0);
+}
+
 /* ---- starts ---- */
 
-static int start_control(struct rn_parent *p, uint64_t now_ns) {
+/* Starts a child without privileges. Its descriptors are its end of a new channel, then
+ * fds[1..fd_count). *out_channel: our end. */
+static int start_unprivileged(struct rn_child *c, const struct rn_program *program,
+                              struct rn_user user, const char *const *argv, int *fds,
+                              size_t fd_count, uint64_t now_ns, int *out_channel) {
   int pair[2], pidfd;
   pid_t pid;
   if (rn_sys_channel(pair) != RN_OK)
     return RN_ERR_SYS;
-  char *argv[] = { (char *)(uintptr_t)"rpcnet-control", (char *)(uintptr_t)"--config",
-                   (char *)(uintptr_t)p->config_name, NULL };
-  const int fds[] = { pair[1], p->admin_fd, p->apps_fd, p->blocks_fd, p->http_fd };
-  bool root = geteuid() == 0;
-  const struct rn_sys_spawn s = { .path = p->control_path,
-                                  .argv = argv,
+  fds[0] = pair[1];
+  const struct rn_sys_spawn s = { .path = program->path,
+                                  .program_fd = program->fd,
+                                  .argv = (char *const *)(uintptr_t)argv,
                                   .fds = fds,
-                                  .fd_count = p->http_fd >= 0 ? 5 : 4,
-                                  .uid = root ? p->cfg.node.control_uid : 0,
-                                  .gid = root ? p->cfg.node.control_gid : 0 };
-  int err = rn_sys_spawn(&s, &pid, &pidfd);
-  close(pair[1]);
-  if (err != RN_OK) {
-    rn_error("cannot start %s: %s", p->control_path, strerror(errno));
+                                  .fd_count = fd_count,
+                                  .uid = user.uid,
+                                  .gid = user.gid };
+  const int err = rn_sys_spawn(&s, &pid, &pidfd);
+  if (err == RN_OK) {
+    rn_child_started(c, pid, pidfd, now_ns);
+    rn_info("%s started, pid %d", c->name, pid);
+    *out_channel = pair[0];
+  } else {
+    rn_error("cannot start %s: %s", program->path, strerror(errno));
     close(pair[0]);
-    return err;
   }
-  rn_child_started(&p->control, pid, pidfd, now_ns);
-  p->channel = pair[0];
-  rn_info("%s started, pid %d", p->control.name, pid);
-  say_hello(p, root);
+  close(pair[1]);
+  return err;
+}
+
+static int start_control(struct rn_parent *p, uint64_t now_ns) {
+  const char *argv[] = { "rpcnet-control", "--config", p->config_name, NULL };
+  int fds[] = { -1, p->admin_fd, p->apps_fd, p->blocks_fd, p->http_fd };
+  const int err = start_unprivileged(&p->control, &p->programs->control, p->users.control, argv,
+                                     fds, p->http_fd >= 0 ? 5 : 4, now_ns, &p->channel);
+  if (err != RN_OK)
+    return err;
+  p->restart_due = false;
+  say_hello(p);
   if (p->certs.offering) /* the previous control process did not answer the offer */
     (void)rn_parent_offer(p, now_ns);
   else if (p->ready_once)
@@ -124,9 +152,27 @@ static int start_control(struct rn_parent *p, uint64_t now_ns) {
   return RN_OK;
 }
 
-struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, bool root) {
-  struct rn_mandate m = { .uid = root ? cfg->node.dataplane_uid : 0,
-                          .gid = root ? cfg->node.dataplane_gid : 0,
+/* The process is reaped later, like an orphan. */
+static void end_resolve(struct rn_parent *p, uint64_t now_ns) {
+  if (!rn_child_running(&p->resolve))
+    return;
+  (void)rn_sys_pidfd_kill(p->resolve.pidfd, SIGKILL);
+  rn_child_ended(&p->resolve, now_ns);
+}
+
+int rn_parent_start_resolve(struct rn_parent *p, uint64_t now_ns, int *out_fd) {
+  const char *argv[] = { "rpcnet-resolve", p->cfg.node.sandbox ? NULL : "--no-sandbox", NULL };
+  int fds[1];
+  if (p->resolve.starts > 0 && now_ns - p->resolve.started_ns < RN_NS_PER_S)
+    return RN_ERR_AGAIN;
+  end_resolve(p, now_ns);
+  return start_unprivileged(&p->resolve, &p->programs->resolve, p->users.resolve, argv, fds, 1,
+                            now_ns, out_fd);
+}
+
+struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, struct rn_user user) {
+  struct rn_mandate m = { .uid = user.uid,
+                          .gid = user.gid,
                           .sandbox = cfg->node.sandbox,
                           .driver = cfg->port.driver,
                           .mode = cfg->port.mode,
@@ -176,7 +222,7 @@ static void grant_words(const struct rn_port_grant *g, const char *out[GRANT_WOR
 
 int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
   char mandate[RN_MANDATE_TEXT_BYTES];
-  struct rn_mandate m = rn_parent_mandate(&p->cfg, geteuid() == 0);
+  struct rn_mandate m = rn_parent_mandate(&p->cfg, p->users.dataplane);
   rn_port_attach_follow(&p->port, &p->cfg.port);
   m.udp_ports &= p->port.udp_ports;
   rn_mandate_text(&m, mandate);
@@ -185,7 +231,8 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
   /* The data plane opens its port with our privileges, and then gives them up itself (its
    * sandbox.c). The mandate says that it must, and which port. This is not left to the description,
    * because control writes that. */
-  struct rn_sys_spawn s = { .path = p->dataplane_path,
+  struct rn_sys_spawn s = { .path = p->programs->dataplane.path,
+                            .program_fd = p->programs->dataplane.fd,
                             .argv = (char *const *)(uintptr_t)argv,
                             .keep_caps = true };
   pid_t pid;
@@ -198,7 +245,7 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
     rn_info("%s started, pid %d", p->dataplane.name, pid);
     r.pid = (uint32_t)pid;
   } else {
-    rn_error("cannot start %s: %s", p->dataplane_path, strerror(errno));
+    rn_error("cannot start %s: %s", s.path, strerror(errno));
     rn_parent_drop_fds(p);
   }
   r.starts = p->dataplane.starts;
@@ -226,7 +273,7 @@ void rn_parent_shutdown(struct rn_parent *p, int exit_status) {
     return;
   p->stopping = true;
   p->exit_status = exit_status;
-  rn_sys_notify("STOPPING=1\nSTATUS=closing connections");
+  rn_sys_notify("STOPPING=1\nSTATUS=draining");
   if (!rn_child_running(&p->dataplane)) {
     rn_parent_drop_fds(p);
     end_control(p, now_ns);
@@ -244,6 +291,15 @@ void rn_parent_shutdown(struct rn_parent *p, int exit_status) {
   }
 }
 
+/* Without this, systemd kills a node whose drain takes longer than the unit's TimeoutStopSec. */
+static void ask_systemd_for_time(uint64_t until_ns) {
+  char text[64];
+  const uint64_t now_ns = rn_sys_now_ns();
+  snprintf(text, sizeof(text), "EXTEND_TIMEOUT_USEC=%" PRIu64,
+           until_ns > now_ns ? (until_ns - now_ns) / 1000 : 0);
+  rn_sys_notify(text);
+}
+
 int rn_parent_draining(struct rn_parent *p, uint32_t within_ms) {
   const uint64_t wanted_ns = rn_sys_now_ns() + within_ms * RN_NS_PER_MS;
   const uint64_t until_ns = wanted_ns < p->drained_by_ns ? wanted_ns : p->drained_by_ns;
@@ -251,6 +307,7 @@ int rn_parent_draining(struct rn_parent *p, uint32_t within_ms) {
     return RN_ERR_STATE;
   p->dp_term_at_ns = until_ns + RN_PARENT_TERM_NS;
   p->dp_kill_at_ns = until_ns + RN_PARENT_KILL_NS;
+  ask_systemd_for_time(p->dp_kill_at_ns + 2 * RN_NS_PER_S); /* control ends last */
   return RN_OK;
 }
 
@@ -282,6 +339,7 @@ static void control_ended(struct rn_parent *p, int status, uint64_t now_ns) {
     close(p->channel);
   p->channel = -1;
   p->control_kill_at_ns = 0;
+  end_resolve(p, now_ns);
   rn_cert_files_control_ended(&p->certs);
   if (!p->certs.offering)
     rn_parent_config_taken(p, false);
@@ -325,6 +383,8 @@ static void reap(struct rn_parent *p) {
       control_ended(p, status, rn_sys_now_ns());
     else if (pid == p->dataplane.pid)
       dataplane_ended(p, status, rn_sys_now_ns());
+    else if (pid == p->resolve.pid) /* control asks for the next one */
+      rn_child_ended(&p->resolve, rn_sys_now_ns());
   }
 }
 
@@ -403,8 +463,10 @@ static void on_time(struct rn_parent *p, uint64_t now_ns) {
   if (p->start_wanted && now_ns >= p->dataplane.start_from_ns &&
       rn_parent_start_dataplane(p, now_ns) != RN_OK && !p->ready_once)
     rn_parent_shutdown(p, 1);
-  if (p->ready_once && p->channel >= 0 && now_ns >= p->certs.look_ns)
+  if (p->ready_once && p->channel >= 0 && now_ns >= p->certs.look_ns) {
     look_at_certs(p, now_ns);
+    look_at_programs(p);
+  }
 }
 
 /* Milliseconds until on_time has something to do; -1: never. */

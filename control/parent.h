@@ -10,6 +10,8 @@
 #include "control/config.h"
 #include "control/parent_msg.h"
 #include "control/port_attach.h"
+#include "control/program.h"
+#include "control/users.h"
 #include "topo/mandate.h"
 #include "topo/topo.h"
 
@@ -30,11 +32,16 @@ struct rn_parent_next {
   uint32_t app_users[RN_CONFIG_APP_RULES_MAX];
 };
 
+struct rn_parent_programs {
+  struct rn_program rpcnetd, control, dataplane, resolve;
+};
+
 struct rn_parent {
   struct rn_config cfg;    /* in force; START keys have the values of the start */
   const char *config_name; /* as on the command line */
-  const char *control_path;
-  const char *dataplane_path;
+  const struct rn_parent_programs *programs;
+  bool restart_due; /* the files of the programs were replaced, and this control process knows it */
+  struct rn_node_users users;
   int start_fd;  /* a copy of the configuration, as the node started */
   int config_fd; /* a copy of the last configuration that control accepted */
   struct rn_parent_next next;
@@ -55,7 +62,8 @@ struct rn_parent {
 
   struct rn_child control;
   struct rn_child dataplane;
-  int channel; /* -1: control is not running */
+  struct rn_child resolve; /* runs only while control wants it */
+  int channel;             /* -1: control is not running */
 
   int dp_fds[2 + RN_TOPO_LCORES_MAX]; /* START's descriptors; they outlive control */
   uint32_t dp_fd_count;               /* 0: none */
@@ -107,9 +115,13 @@ void rn_parent_config_taken(struct rn_parent *p, bool taken);
 void rn_parent_send(struct rn_parent *p, const struct rn_parent_msg *m, const int *fds,
                     size_t fd_count);
 
-/* The user that the data plane becomes and the port that it opens, by this configuration. root:
- * rpcnetd runs as root. */
-struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, bool root);
+/* The user that the data plane becomes, and the port that it opens by this configuration. */
+struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, struct rn_user user);
+
+/* Starts rpcnet-resolve, and ends the previous one. *out_fd: the channel to it, which the caller
+ * must close. RN_OK; RN_ERR_AGAIN: the last start was less than a second ago; or the errors of
+ * rn_sys_spawn, logged. */
+int rn_parent_start_resolve(struct rn_parent *p, uint64_t now_ns, int *out_fd);
 
 /* Starts the data plane with the descriptors of START and the mandate. RN_OK, RN_ERR_NOENT or
  * RN_ERR_SYS. */

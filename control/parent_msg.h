@@ -18,6 +18,8 @@
  *                              <---  LOOK                 -> OFFER, or REPLY: what is wrong
  *   OFFER + files              --->  control checks them, and gives them to the lcores
  *                              <---  TAKEN                (whether they are in use now; no reply)
+ *                              <---  RESOLVE              -> REPLY: a channel to rpcnet-resolve
+ *   REPLACED                   --->  the status says that a restart is due
  *   RELOAD                     --->  control reads node.secret_file again
  *   SHUTDOWN                   --->  control lets calls finish, then tells the lcores to end
  *                              <---  DRAINING (how long)  no reply; rpcnetd waits that long
@@ -29,6 +31,7 @@
 #include <stdint.h>
 
 #include "config/config.h"
+#include "control/users.h"
 
 #define RN_PARENT_SAVE_MAX (4u << 20)
 
@@ -61,6 +64,7 @@ enum rn_parent_type {
   RN_PARENT_LOOK,
   /* Answers OFFER. arg: enum rn_parent_taken. No reply. */
   RN_PARENT_TAKEN,
+  RN_PARENT_RESOLVE, /* start rpcnet-resolve, in place of one that runs */
   /* rpcnetd says */
   /* arg: lcore count of the running data plane; 0: none runs. Descriptors: those of its START, then
    * the descriptor of the REPLY to that START. seed and starts are set too. */
@@ -68,7 +72,7 @@ enum rn_parent_type {
   /* Answers the request whose type is arg. status is the result; text explains an error. One
    * descriptor for OPEN: the file. One for ATTACH, if `attached`: the XDP program's copy of the
    * block list. One for START: control's end of that data plane's channel for regions of
-   * applications (attach/map.h). */
+   * applications (attach/map.h). One for RESOLVE: the channel of control/resolve_msg.h. */
   RN_PARENT_REPLY,
   RN_PARENT_ENDED,    /* status: as waitpid gives it; pid; starts */
   RN_PARENT_SHUTDOWN, /* within_ms */
@@ -78,6 +82,7 @@ enum rn_parent_type {
    * rn_parent_offer. The descriptors are these files, in the order of the bits. arg 0: a file
    * cannot be opened, and text says which and why; rpcnetd expects no answer. */
   RN_PARENT_OFFER,
+  RN_PARENT_REPLACED, /* the installed programs are not the ones that run (control/program.h) */
   RN_PARENT_TYPE_COUNT
 };
 
@@ -115,15 +120,14 @@ struct rn_parent_msg {
   uint32_t pid;    /* of the data plane: HELLO, REPLY to START, ENDED */
   /* SHUTDOWN: time that the lcores get to end. It begins when the calls are over. */
   uint32_t within_ms;
-  /* HELLO: 1 when the data plane starts as root and has to change to another user. */
-  uint8_t privileged;
   uint8_t attached; /* REPLY to ATTACH: 1 when a BPF program of ours sits on the interface */
-  uint8_t zero[6];
+  uint8_t zero[7];
   /* HELLO: random, the same as long as rpcnetd runs. Keys are made of it when no secret is
    * configured. */
   uint8_t seed[32];
   union {
-    char text[448]; /* NUL-terminated */
+    char text[448];                /* NUL-terminated */
+    struct rn_user dataplane_user; /* HELLO: the user that the data plane changes to */
     /* OFFER with a configuration: the user of each rule in its apps.allow */
     uint32_t app_users[RN_CONFIG_APP_RULES_MAX];
   };
@@ -134,8 +138,9 @@ static_assert(sizeof(struct rn_parent_msg) == 512, "no holes: they would leak me
 /* "OPEN"; "?" for an unknown type. */
 static inline const char *rn_parent_type_name(uint32_t type) {
   static const char *const names[RN_PARENT_TYPE_COUNT] = {
-    "NONE", "OPEN", "ATTACH", "START", "STOP",  "READY", "DRAIN",    "DRAINING", "ROTATE",
-    "SAVE", "LOOK", "TAKEN",  "HELLO", "REPLY", "ENDED", "SHUTDOWN", "RELOAD",   "OFFER"
+    "NONE",     "OPEN",   "ATTACH",   "START",  "STOP",  "READY",   "DRAIN",
+    "DRAINING", "ROTATE", "SAVE",     "LOOK",   "TAKEN", "RESOLVE", "HELLO",
+    "REPLY",    "ENDED",  "SHUTDOWN", "RELOAD", "OFFER", "REPLACED"
   };
   return type < RN_PARENT_TYPE_COUNT ? names[type] : "?";
 }

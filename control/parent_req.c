@@ -174,6 +174,16 @@ static void do_stop(struct rn_parent *p, const struct rn_parent_msg *m) {
   rn_parent_send(p, &r, NULL, 0);
 }
 
+static void do_resolve(struct rn_parent *p, const struct rn_parent_msg *m) {
+  int fd = -1;
+  const bool may = p->cfg.cluster.enabled && !p->stopping;
+  const struct rn_parent_msg r =
+      reply_to(m, may ? rn_parent_start_resolve(p, rn_sys_now_ns(), &fd) : RN_ERR_REFUSED);
+  rn_parent_send(p, &r, &fd, fd >= 0 ? 1 : 0);
+  if (fd >= 0)
+    close(fd);
+}
+
 static void do_ready(struct rn_parent *p) {
   if (!p->ready_once) {
     rn_info("node %s is ready", p->cfg.node.name);
@@ -260,6 +270,8 @@ void rn_parent_request(struct rn_parent *p, const struct rn_parent_msg *m, const
     do_rotate(p, m);
   } else if (m->type == RN_PARENT_SAVE) {
     err = do_save(p, m, fds, fd_count);
+  } else if (m->type == RN_PARENT_RESOLVE) {
+    do_resolve(p, m);
   } else if (m->type == RN_PARENT_TAKEN) {
     err = do_taken(p, m);
   } else if (m->type == RN_PARENT_LOOK) {

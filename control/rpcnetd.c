@@ -3,8 +3,6 @@
  * the network. */
 #include <argp.h>
 #include <errno.h>
-#include <libgen.h>
-#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +22,7 @@
 #include "sys/event.h"
 #include "sys/log.h"
 #include "sys/memfd.h"
+#include "sys/privs.h"
 #include "topo/blocks.h"
 #include "util/err.h"
 
@@ -133,7 +132,8 @@ static int listen_local(struct rn_parent *p) {
     return RN_ERR_CONFIG;
   }
   int err = listen_at(p->admin_path, SOCK_STREAM, 0, &p->admin_fd);
-  return err == RN_OK ? listen_at(p->apps_path, SOCK_SEQPACKET, p->cfg.apps.gid, &p->apps_fd) : err;
+  return err == RN_OK ? listen_at(p->apps_path, SOCK_SEQPACKET, p->users.apps_gid, &p->apps_fd)
+                      : err;
 }
 
 /* Only our own: a socket that we could not make may be another node's. */
@@ -180,6 +180,14 @@ static int make_blocks(struct rn_parent *p) {
   return err;
 }
 
+static int find_users(struct rn_parent *p) {
+  char why[512];
+  const int err = rn_users_of_node(&p->cfg, geteuid() == 0, &p->users, why, sizeof(why));
+  if (err != RN_OK)
+    rn_error("%s", why);
+  return err;
+}
+
 static int prepare(struct rn_parent *p) {
   static const int signals[] = { SIGTERM, SIGINT, SIGHUP, SIGCHLD, 0 };
   if (rn_sys_signals(signals, &p->signal_fd) != RN_OK ||
@@ -188,7 +196,11 @@ static int prepare(struct rn_parent *p) {
     return RN_ERR_SYS;
   }
   allow_descriptors();
-  int err = make_blocks(p);
+  if (p->cfg.node.sandbox && rn_sys_no_new_code() != RN_OK)
+    rn_info("this kernel cannot keep the node's processes from writing new code (Linux 6.3 can)");
+  int err = find_users(p);
+  if (err == RN_OK)
+    err = make_blocks(p);
   if (err == RN_OK)
     err = listen_local(p);
   if (err == RN_OK)
@@ -210,22 +222,23 @@ static int check(const char *control_path, char *config) {
 
 int main(int argc, char **argv) {
   static struct rn_parent p;
-  static char control_path[PATH_MAX], dataplane_path[PATH_MAX];
+  static struct rn_parent_programs programs;
   struct args args = { 0 };
   const struct argp argp = { options, parse, NULL, doc, NULL, NULL, NULL };
   argp_err_exit_status = EXIT_CONFIG;
   argp_parse(&argp, argc, argv, 0, NULL, &args);
   rn_log_init("rpcnetd", RN_LOG_INFO);
-  if (!rn_find_program("rpcnet-control", args.control, control_path, sizeof(control_path)) ||
-      (!args.check && !rn_find_program("rpcnet-dataplane", args.dataplane, dataplane_path,
-                                       sizeof(dataplane_path))))
+  if (!rn_program_open(&programs.control, "rpcnet-control", args.control))
     return EXIT_FAILURE;
   if (args.check)
-    return check(control_path, args.config);
+    return check(programs.control.path, args.config);
+  if (!rn_program_open(&programs.dataplane, "rpcnet-dataplane", args.dataplane) ||
+      !rn_program_open(&programs.resolve, "rpcnet-resolve", NULL) ||
+      !rn_program_open_self(&programs.rpcnetd))
+    return EXIT_FAILURE;
 
   p = (struct rn_parent){ .config_name = args.config,
-                          .control_path = control_path,
-                          .dataplane_path = dataplane_path,
+                          .programs = &programs,
                           .channel = -1,
                           .start_fd = -1,
                           .config_fd = -1,
@@ -236,6 +249,7 @@ int main(int argc, char **argv) {
                           .dp_apps = -1 };
   rn_child_init(&p.control, "rpcnet-control");
   rn_child_init(&p.dataplane, "rpcnet-dataplane");
+  rn_child_init(&p.resolve, "rpcnet-resolve");
   rn_port_attach_init(&p.port);
   rn_cert_files_init(&p.certs);
   if (rn_parent_load_config(&p) != RN_OK)

@@ -44,14 +44,14 @@ int rn_startup_hello(int channel, struct rn_parent_msg *out, int *fds, size_t *f
   return RN_OK;
 }
 
-/* While we wait for a reply, the data plane may end, or the node may be told to end or to read its
- * secret again. Keeps these messages of rpcnetd for later. True: m was such a message. */
+/* While we wait for a reply, rpcnetd may have news: for example, the data plane has ended. Keeps
+ * these messages for later. True: m was such a message. */
 static bool keep_unasked(struct rn_startup *s, const struct rn_parent_msg *m) {
   for (size_t i = 0; i < s->unasked_count; i++)
     if (m->type == RN_PARENT_RELOAD && s->unasked[i].type == RN_PARENT_RELOAD)
       return true;
-  if ((m->type != RN_PARENT_ENDED && m->type != RN_PARENT_SHUTDOWN &&
-       m->type != RN_PARENT_RELOAD) ||
+  if ((m->type != RN_PARENT_ENDED && m->type != RN_PARENT_SHUTDOWN && m->type != RN_PARENT_RELOAD &&
+       m->type != RN_PARENT_REPLACED) ||
       s->unasked_count == sizeof(s->unasked) / sizeof(s->unasked[0]))
     return false;
   s->unasked[s->unasked_count++] = *m;

@@ -9,6 +9,7 @@
 
 #include "config/table.h"
 #include "control/config_diff.h"
+#include "control/health.h"
 #include "control/usage.h"
 #include "sys/clock.h"
 #include "util/addr.h"
@@ -124,6 +125,15 @@ static void add_configuration(yyjson_mut_doc *doc, yyjson_mut_val *result,
     rn_config_diff(n->cfg, &n->config->of.file, add_waiting, &w);
 }
 
+static void add_health(yyjson_mut_doc *doc, yyjson_mut_val *result, struct rn_node *n) {
+  char why[128];
+  const bool accepts = rn_health_accepts(n, rn_sys_now_ns(), why, sizeof(why));
+  yyjson_mut_val *o = yyjson_mut_obj_add_obj(doc, result, "health");
+  yyjson_mut_obj_add_bool(doc, o, "accepts", accepts);
+  if (!accepts)
+    yyjson_mut_obj_add_strcpy(doc, o, "reason", why);
+}
+
 char *rn_status_json(struct rn_node *n, size_t *len) {
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
@@ -132,6 +142,8 @@ char *rn_status_json(struct rn_node *n, size_t *len) {
   rn_node_sample(n, false);
   yyjson_mut_obj_add_str(doc, r, "node", n->cfg->node.name);
   yyjson_mut_obj_add_str(doc, r, "version", RN_VERSION);
+  yyjson_mut_obj_add_bool(doc, r, "restart_due", n->stats.restart_due != 0);
+  add_health(doc, r, n);
   yyjson_mut_val *control = yyjson_mut_obj_add_obj(doc, r, "control");
   add_usage(doc, control, (uint32_t)getpid());
   add_usage(doc, yyjson_mut_obj_add_obj(doc, r, "rpcnetd"), (uint32_t)getppid());

@@ -28,8 +28,8 @@ int rn_topo_of_config(const struct rn_config *cfg, const struct rn_topo_inputs *
   memcpy(&out->config, cfg, sizeof(*cfg));
   rn_config_drop_control(&out->config);
   out->start_unix_ns = in->start_unix_ns;
-  out->uid = in->privileged ? cfg->node.dataplane_uid : 0;
-  out->gid = in->privileged ? cfg->node.dataplane_gid : 0;
+  out->uid = in->user.uid;
+  out->gid = in->user.gid;
   return fill_keys(cfg, in, out);
 }
 

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "control/config.h"
+#include "control/users.h"
 #include "topo/topo.h"
 
 /* Values that are not in the configuration. */
@@ -15,7 +16,7 @@ struct rn_topo_inputs {
   uint32_t key_epoch;     /* of the secret */
   uint8_t epoch;          /* of the data plane to be started; changes with each start */
   uint64_t start_unix_ns; /* wall clock */
-  bool privileged;        /* it starts as root and has to change to another user */
+  struct rn_user user;    /* that the data plane changes to */
 };
 
 /* Writes all bytes of *out. RN_OK, or RN_ERR_CONFIG when the secret is too short. rn_topo_place

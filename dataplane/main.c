@@ -7,6 +7,7 @@
 #include "sys/clock.h"
 #include "sys/log.h"
 #include "sys/memfd.h"
+#include "sys/process.h"
 #include "topo/blocks.h"
 #include "topo/mandate.h"
 #include "util/err.h"
@@ -262,6 +263,7 @@ int main(int argc, char **argv) {
   argp_err_exit_status = EXIT_CONFIG;
   argp_parse(&argp, argc, argv, 0, NULL, &args);
   rn_log_init("rpcnet-dataplane", RN_LOG_INFO);
+  rn_sys_name_process("rpcnet-dataplane");
 
   struct start start = { .udp_ports = args.mandate.udp_ports };
   const struct rn_topo_view *view = &start.view;

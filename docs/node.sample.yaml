@@ -17,22 +17,18 @@ node:
   # Directory for sockets, created at the start if it is missing. Allowed: a text of at most 95
   # bytes.
   # run_dir: /run/rpcnet
-  # User ID of rpcnet-control; keep: the user that started rpcnetd. Allowed: a whole number from 1
-  # to 4294967294, or keep.
-  # control_uid: 59801
-  # Group ID of rpcnet-control; keep: the group that rpcnetd was started with. Allowed: a whole
-  # number from 1 to 4294967294, or keep.
-  # control_gid: 59801
-  # User ID of rpcnet-dataplane once its port is open; keep: the user that started rpcnetd. Allowed:
-  # a whole number from 1 to 4294967294, or keep.
-  # dataplane_uid: 59802
-  # Group ID of rpcnet-dataplane once its port is open; keep: the group that rpcnetd was started
-  # with. Allowed: a whole number from 1 to 4294967294, or keep.
-  # dataplane_gid: 59802
+  # User of rpcnet-control: a name, UID:GID, or keep for the user that started rpcnetd. Where the
+  # default does not exist, it stands for 59801:59801. Allowed: 1 to 63 letters, digits and . _ : -.
+  # control_user: rpcnet-control
+  # User of rpcnet-dataplane once its port is open: a name, UID:GID, or keep for the user that
+  # started rpcnetd. Where the default does not exist, it stands for 59802:59802. Allowed: 1 to 63
+  # letters, digits and . _ : -.
+  # dataplane_user: rpcnet-dataplane
   # How long calls in progress may take to finish when the node ends (rpcnetctl drain, SIGTERM); a
   # second SIGTERM ends it at once. Allowed: a duration from 100ms to 1h, or none.
   # drain_timeout: 30s
-  # Filter the system calls of the processes by seccomp. Allowed: true or false.
+  # Filter the system calls of the processes by seccomp, and let them make no memory executable.
+  # Allowed: true or false.
   # sandbox: true
   # Which messages are logged. Allowed: error, warn, info, debug.
   # log_level: info
@@ -46,8 +42,8 @@ admin:
 # Metrics and health over HTTP, without encryption or authentication: only for a network of the
 # operator's own
 http:
-  # Serve /metrics, /health/live and /health/ready. Off by default, so that a node opens no TCP port
-  # unless it is told to. Allowed: true or false.
+  # Serve /metrics, /health/live, /health/ready and /health/accepts. Off by default, so that a node
+  # opens no TCP port unless it is told to. Allowed: true or false.
   # enabled: false
   # Address and TCP port of the HTTP server. Allowed: a text of at most 55 bytes.
   # listen: 127.0.0.1:9464
@@ -281,9 +277,10 @@ cluster:
   # and port.listen_port. Allowed: an address and a port, as in 192.0.2.7:8080 or
   # [2001:db8::7]:8080.
   # advertise_addr: ""
-  # Nodes to contact while no other member is known. Empty: this node waits until others find it.
-  # Allowed: a list of at most 16, each an address and a port, as in 192.0.2.7:8080 or
-  # [2001:db8::7]:8080.
+  # Nodes to contact while no other member is known. All addresses of a name count; a name is looked
+  # up every 5 s while the node is alone, else every minute. Empty: this node waits until others
+  # find it. Allowed: a list of at most 16, each a host and a port, as in node-1:8080,
+  # 192.0.2.7:8080 or [2001:db8::7]:8080.
   # seeds: []
   # Tags that this node gives itself, such as its role and its zone. The tag rpcnet.swim is
   # reserved. Allowed: a mapping of at most 16 tags to values, texts of at most 255 bytes.
@@ -376,9 +373,9 @@ apps:
   # Unix socket at which applications attach; below node.run_dir unless it starts with /. Allowed: a
   # text of at most 95 bytes.
   # socket: app.sock
-  # Group whose members may attach applications, besides the user that started rpcnetd; keep: that
-  # user's own group. Allowed: a whole number from 1 to 4294967294, or keep.
-  # gid: keep
+  # Group whose members may attach applications, besides the user that started rpcnetd: a name or a
+  # number. Not set: the group that rpcnetd was started with. Allowed: a text of at most 63 bytes.
+  # group: ""
   # How long calls wait for an application to come back after it has gone. Allowed: a duration from
   # 10ms to 1h, or none.
   # grace: 5s

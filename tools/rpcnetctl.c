@@ -3,9 +3,11 @@
 #include <string.h>
 #include <time.h>
 
+#include "sys/clock.h"
 #include "tools/rpcnetctl.h"
 
 #define FOLLOW_MS 250
+#define WAIT_MS   50
 
 static void print_json(yyjson_val *v) {
   char *pretty = yyjson_val_write(v, YYJSON_WRITE_PRETTY_TWO_SPACES, NULL);
@@ -27,8 +29,32 @@ int rn_ctl_show(const struct rn_ctl_args *a, const char *request,
   return EXIT_SUCCESS;
 }
 
+static void pause_ms(long ms) {
+  const struct timespec pause = { .tv_nsec = ms * 1000000L };
+  nanosleep(&pause, NULL);
+}
+
+static const char status_request[] = "{\"request\": \"status\"}";
+
+/* True as soon as the node accepts calls; false after a->wait seconds. */
+static bool wait_for_node(const struct rn_ctl_args *a) {
+  const uint64_t end_ns = rn_sys_now_ns() + a->wait * RN_NS_PER_S;
+  for (;; pause_ms(WAIT_MS)) {
+    yyjson_doc *answer = rn_ctl_ask_quietly(a->socket, status_request);
+    const bool accepts = yyjson_get_bool(yyjson_doc_ptr_get(answer, "/result/health/accepts"));
+    yyjson_doc_free(answer);
+    if (accepts || rn_sys_now_ns() >= end_ns)
+      return accepts;
+  }
+}
+
 int rn_ctl_status(const struct rn_ctl_args *a) {
-  return rn_ctl_show(a, "{\"request\": \"status\"}", rn_ctl_print_status);
+  const bool in_time = a->wait == UINT32_MAX || wait_for_node(a);
+  const int status = rn_ctl_show(a, status_request, rn_ctl_print_status);
+  if (in_time || status != EXIT_SUCCESS)
+    return status;
+  rn_ctl_fail(a->socket, "the node did not accept calls in time");
+  return EXIT_FAILURE;
 }
 
 static void print_stats(FILE *out, yyjson_val *r) { rn_ctl_print_stats(out, r, false); }
@@ -104,8 +130,7 @@ static int follow_traces(const struct rn_ctl_args *a) {
     yyjson_doc_free(answer);
     if (fflush(stdout) != 0)
       return EXIT_SUCCESS; /* the reader of stdout is gone */
-    const struct timespec wait = { .tv_nsec = FOLLOW_MS * 1000000L };
-    nanosleep(&wait, NULL);
+    pause_ms(FOLLOW_MS);
   }
 }
 
@@ -171,6 +196,7 @@ int main(int argc, char **argv) {
     .seconds = UINT32_MAX,
     .snaplen = UINT32_MAX,
     .watch = UINT32_MAX,
+    .wait = UINT32_MAX,
   };
   rn_ctl_parse(argc, argv, &args);
   if (args.help)

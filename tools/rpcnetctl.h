@@ -71,9 +71,11 @@ int rn_ctl_fail(const char *socket_path, const char *what);
 /* Sends the request, a JSON object without a newline. Returns the answer, whose "ok" is true; the
  * caller must yyjson_doc_free() it. NULL with the reason printed. */
 yyjson_doc *rn_ctl_ask(const char *socket_path, const char *request);
+/* The same, but no reason is printed. */
+yyjson_doc *rn_ctl_ask_quietly(const char *socket_path, const char *request);
 
-/* The same for an answer that has text after its line. The text is copied to out as it arrives.
- * timeout_s: how long the node may be silent. 0, or -1 with the reason printed. */
+/* Like rn_ctl_ask, for an answer that has text after its line. The text is copied to out as it
+ * arrives. timeout_s: how long the node may be silent. 0, or -1 with the reason printed. */
 int rn_ctl_copy(const char *socket_path, const char *request, uint32_t timeout_s, FILE *out);
 
 /* Sends the request, and reads only the first line of the answer. If its "ok" is true, returns the

@@ -14,8 +14,11 @@
 #define ANSWER_MAX (64u << 20)
 #define PIECE      65536u
 
+static bool quiet;
+
 int rn_ctl_fail(const char *socket_path, const char *what) {
-  fprintf(stderr, "rpcnetctl: %s: %s\n", socket_path, what);
+  if (!quiet)
+    fprintf(stderr, "rpcnetctl: %s: %s\n", socket_path, what);
   return -1;
 }
 
@@ -126,6 +129,13 @@ yyjson_doc *rn_ctl_ask(const char *path, const char *request) {
     rn_ctl_fail(path, why_none(got));
   close(fd);
   free(t.bytes);
+  return doc;
+}
+
+yyjson_doc *rn_ctl_ask_quietly(const char *path, const char *request) {
+  quiet = true;
+  yyjson_doc *doc = rn_ctl_ask(path, request);
+  quiet = false;
   return doc;
 }
 

@@ -1,5 +1,7 @@
 /* tools/rpcnetctl_cluster.c */
+#include "sys/resolve.h"
 #include "tools/rpcnetctl.h"
+#include "util/err.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -185,6 +187,15 @@ int rn_ctl_tag(const struct rn_ctl_args *a) {
 int rn_ctl_join(const struct rn_ctl_args *a) {
   char request[RN_CTL_REQUEST_BYTES];
   yyjson_mut_val *root;
+  struct rn_target seed;
+  struct rn_addr addr;
+  const char *wrong = NULL;
+  /* The node looks the name up later, and could report a mistyped one only in its log. */
+  if (rn_target_parse(a->operands[0], strlen(a->operands[0]), 0, &seed) == NULL &&
+      rn_sys_resolve(&seed, &addr, &(uint32_t){ 1 }, &wrong) != RN_OK) {
+    fprintf(stderr, "rpcnetctl: %s: %s\n", seed.name, wrong);
+    return EXIT_FAILURE;
+  }
   yyjson_mut_doc *doc = rn_ctl_begin("join", &root);
   yyjson_mut_obj_add_str(doc, root, "address", a->operands[0]);
   rn_ctl_finish(doc, request);

@@ -61,6 +61,11 @@ void rn_ctl_print_status(FILE *out, yyjson_val *r) {
   fprintf(out, "\ncertificate  %s, %s, until ", text(cert, "subject"), text(cert, "key"));
   print_date(out, yyjson_get_sint(yyjson_obj_get(cert, "not_after_unix_s")));
   print_waiting(out, yyjson_obj_get(yyjson_obj_get(r, "configuration"), "waiting"));
+  if (yyjson_get_bool(yyjson_obj_get(r, "restart_due")))
+    fprintf(out, "\nprograms     other ones are installed now: a restart is due");
+  if (yyjson_obj_get(yyjson_obj_get(r, "health"), "reason") != NULL)
+    fprintf(out, "\nhealth       takes no new clients: %s",
+            text(yyjson_obj_get(r, "health"), "reason"));
   fprintf(out, "\n\n  %-16s %8s %12s %11s\n", "process", "pid", "CPU", "memory");
   print_process(out, "rpcnetd", yyjson_obj_get(r, "rpcnetd"));
   print_process(out, "rpcnet-control", yyjson_obj_get(r, "control"));

@@ -72,6 +72,14 @@ static const char *endpoint_fault(const struct rn_config_key *k, const struct rn
   return addr_fault(a, addr ? k->of : 0, !addr);
 }
 
+static const char *target_fault(const struct rn_target *t) {
+  if (t->name[0] == 0)
+    return addr_fault(&t->addr, 0, true);
+  if (memchr(t->name, 0, sizeof(t->name)) == NULL)
+    return "not terminated";
+  return t->addr.port == 0 ? "without a port" : NULL;
+}
+
 static const char *prefix_fault(const struct rn_config_prefix *p) {
   const char *wrong = addr_fault(&p->addr, 0, false);
   if (wrong == NULL && (p->prefix_bits < 1 || p->prefix_bits > (p->addr.family == 4 ? 32 : 128)))
@@ -124,6 +132,8 @@ static const char *value_fault(const struct rn_config_key *k, const uint8_t *val
   case RN_CONFIG_ADDR:
   case RN_CONFIG_ENDPOINT:
     return endpoint_fault(k, p);
+  case RN_CONFIG_TARGET:
+    return target_fault(p);
   case RN_CONFIG_PREFIX:
     return prefix_fault(p);
   case RN_CONFIG_TAGS:

@@ -14,6 +14,7 @@
 #include "util/addr.h"
 #include "util/identity.h"
 #include "util/log_level.h"
+#include "util/target.h"
 #include "wire/tags.h"
 
 #define RN_CONFIG_LCORES_MAX 32u
@@ -95,7 +96,7 @@ struct rn_config_prefix {
 #define RN_UINT_LIST(section, key, when, n, ...) RN_LIST(key, uint32_t, n)
 #define RN_ENUM_LIST(section, key, when, n, set, type, ...) RN_LIST(key, type, n)
 #define RN_PREFIX_LIST(section, key, when, n, ...) RN_LIST(key, struct rn_config_prefix, n)
-#define RN_ENDPOINT_LIST(section, key, when, n, ...) RN_LIST(key, struct rn_addr, n)
+#define RN_TARGET_LIST(section, key, when, n, ...) RN_LIST(key, struct rn_target, n)
 #define RN_IDENTITY_LIST(section, key, when, count_max, ...)                                       \
   uint32_t key##_count;                                                                            \
   char key[count_max][RN_IDENTITY_TEXT_BYTES];

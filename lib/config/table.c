@@ -67,8 +67,8 @@ const struct rn_config_key rn_config_keys[RN_CONFIG_KEY_COUNT] = {
   { KEY(key, ENUM, at, help), LIST(s, key, n), .of = RN_CONFIG_SET_##set, .word = "" },
 #define RN_PREFIX_LIST(s, key, at, n, help)                                                        \
   { KEY(key, PREFIX, at, help), LIST(s, key, n), .word = "" },
-#define RN_ENDPOINT_LIST(s, key, at, n, help)                                                      \
-  { KEY(key, ENDPOINT, at, help), LIST(s, key, n), .word = "" },
+#define RN_TARGET_LIST(s, key, at, n, help)                                                        \
+  { KEY(key, TARGET, at, help), LIST(s, key, n), .word = "" },
 #define RN_IDENTITY_LIST(s, key, at, n, needed, example, help)                                     \
   { KEY(key, IDENTITY, at, help), LIST(s, key, n), .need = needed, .text = example, .word = "" },
 #define RN_TEXT_LIST(s, key, at, n, size, needed, example, help)                                   \
@@ -145,6 +145,7 @@ static void put_default(const struct rn_config_key *k, uint8_t *field) {
     break;
   case RN_CONFIG_ADDR: /* not set */
   case RN_CONFIG_ENDPOINT:
+  case RN_CONFIG_TARGET:
   case RN_CONFIG_IDENTITY:
   case RN_CONFIG_PREFIX:
   case RN_CONFIG_ITEM:

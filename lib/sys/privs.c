@@ -66,6 +66,10 @@ int rn_sys_drop_caps(void) {
   return rn_sys_caps() == 0 ? RN_OK : RN_ERR_SYS;
 }
 
+int rn_sys_no_new_code(void) {
+  return prctl(PR_SET_MDWE, PR_MDWE_REFUSE_EXEC_GAIN, 0, 0, 0) == 0 ? RN_OK : RN_ERR_SYS;
+}
+
 int rn_sys_not_dumpable(void) {
   return prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) == 0 ? RN_OK : RN_ERR_SYS;
 }

@@ -17,5 +17,9 @@ int rn_sys_drop_caps(void);
 /* The calling thread's permitted capabilities as a bit mask; 0: none. */
 uint64_t rn_sys_caps(void);
 
+/* From now on, this process and all that it starts cannot make memory executable that is or was
+ * writable. RN_OK, or RN_ERR_SYS: Linux is older than 6.3. */
+int rn_sys_no_new_code(void);
+
 /* No core dump, no ptrace by the same user, /proc/self owned by root. RN_OK or RN_ERR_SYS. */
 int rn_sys_not_dumpable(void);

@@ -20,25 +20,32 @@
 
 #define FIRST_FD 3
 
-/* Moves the wanted descriptors to 3, 4, ..., and *report after them: first out of the way of these
- * numbers, then into place. dup2 clears close-on-exec. *report follows its descriptor, so it is
- * valid after a failure too. */
-static bool child_fds(const struct rn_sys_spawn *s, int *report) {
+/* Moves *fd to a number from `first` on. After a failure *fd is unchanged. */
+static bool move_above(int *fd, int first) {
+  const int moved = fcntl(*fd, F_DUPFD, first);
+  if (moved >= 0)
+    *fd = moved;
+  return moved >= 0;
+}
+
+/* Moves the wanted descriptors to 3, 4, ...: first out of the way of these numbers, then into
+ * place. dup2 clears close-on-exec; all others close with execve. *report and *program stay valid
+ * until then. */
+static bool child_fds(const struct rn_sys_spawn *s, int *report, int *program) {
   int tmp[RN_SYS_CHANNEL_FDS_MAX];
-  const int last = FIRST_FD + (int)s->fd_count;
-  for (size_t i = 0; i <= s->fd_count; i++) {
-    tmp[i] = fcntl(i < s->fd_count ? s->fds[i] : *report, F_DUPFD, last + 1);
-    if (tmp[i] < 0)
+  const int end = FIRST_FD + (int)s->fd_count;
+  if (!move_above(report, end) || (*program >= FIRST_FD && !move_above(program, end)))
+    return false;
+  for (size_t i = 0; i < s->fd_count; i++) {
+    tmp[i] = s->fds[i];
+    if (!move_above(&tmp[i], end))
       return false;
   }
-  *report = tmp[s->fd_count];
-  for (size_t i = 0; i <= s->fd_count; i++) {
+  for (size_t i = 0; i < s->fd_count; i++) {
     if (dup2(tmp[i], FIRST_FD + (int)i) < 0)
       return false;
   }
-  *report = last;
-  return fcntl(last, F_SETFD, FD_CLOEXEC) == 0 &&
-         syscall(SYS_close_range, (unsigned int)last + 1, ~0u, 0) == 0;
+  return close_range((unsigned int)end, ~0u, CLOSE_RANGE_CLOEXEC) == 0;
 }
 
 /* Resets the signal mask and SIGPIPE; execve resets the handlers itself. SIGHUP is ignored: it may
@@ -54,10 +61,15 @@ static void child_signals(void) {
 /* Runs in the child between fork and execve. On failure it writes errno to `report`; a successful
  * execve closes `report`. */
 static void child(const struct rn_sys_spawn *s, pid_t parent, int report) {
+  int program = s->program_fd;
   child_signals();
-  if (child_fds(s, &report) && (s->keep_caps || rn_sys_become(s->uid, s->gid) == RN_OK) &&
-      (s->keep_caps || rn_sys_drop_caps() == RN_OK) && rn_sys_die_with_parent(parent))
-    execv(s->path, s->argv);
+  if (child_fds(s, &report, &program) && (s->keep_caps || rn_sys_become(s->uid, s->gid) == RN_OK) &&
+      (s->keep_caps || rn_sys_drop_caps() == RN_OK) && rn_sys_die_with_parent(parent)) {
+    if (program >= FIRST_FD)
+      fexecve(program, s->argv, environ);
+    else
+      execv(s->path, s->argv);
+  }
   int err = errno != 0 ? errno : EPERM;
   ssize_t n = write(report, &err, sizeof(err));
   (void)n;
@@ -106,6 +118,8 @@ int rn_sys_spawn(const struct rn_sys_spawn *s, pid_t *pid, int *pidfd) {
   *pid = p;
   return RN_OK;
 }
+
+void rn_sys_name_process(const char *name) { (void)prctl(PR_SET_NAME, name); }
 
 bool rn_sys_die_with_parent(pid_t parent) {
   return prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent;

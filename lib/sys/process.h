@@ -8,6 +8,7 @@
 
 struct rn_sys_spawn {
   const char *path;
+  int program_fd;    /* above 2: this open file is executed instead of path; not for scripts */
   char *const *argv; /* NULL-terminated */
   const int *fds;    /* become 3, 4, ... in the child; everything else above 2 is closed */
   size_t fd_count;   /* 0..RN_SYS_CHANNEL_FDS_MAX - 1 */
@@ -22,6 +23,10 @@ struct rn_sys_spawn {
  * *pid; *pidfd (close-on-exec) gets readable when the child has ended. RN_OK; RN_ERR_NOENT when
  * path cannot be executed, RN_ERR_SYS otherwise: errno says why. */
 int rn_sys_spawn(const struct rn_sys_spawn *s, pid_t *pid, int *pidfd);
+
+/* Sets the name that ps shows, cut to 15 bytes. Before Linux 6.14, a program that was executed by
+ * descriptor is named after that descriptor's number. */
+void rn_sys_name_process(const char *name);
 
 /* From now on this process gets SIGTERM when its parent ends, until it executes a setuid program.
  * False when the parent ended before. */

@@ -81,6 +81,13 @@ class Place(Namespace):
         self.bridge.ip(f"link add {self.port} type veth peer name eth0 netns {self.path}", f"link set {self.port} master br0 up")
         self.ip("link set lo up", "link set eth0 up", f"address add {self.ip4}/16 dev eth0", f"address add {self.ip6}/64 dev eth0 nodad")
 
+    def ask_for_names(self, server, directory):
+        """Programs that are started here from now on ask that place for names."""
+        path = f"{directory}/resolv-{self.port}.conf"
+        with open(path, "w", encoding="utf-8") as f:
+            f.write(f"nameserver {server.ip4}\n")
+        self.enter += ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"', path]
+
     def cut(self):
         """From now on no frame gets in or out. The interface stays up, so programs here are not
         told."""
@@ -184,8 +191,8 @@ class Node:
             return f.read()
 
     def pids(self):
-        """PIDs by name: of rpcnetd, and of control and dataplane while they run."""
-        names = {"rpcnet-control": "control", "rpcnet-dataplan": "dataplane"}  # the kernel cuts names to 15 characters
+        """PIDs by name: of rpcnetd, and of control, dataplane and resolve while they run."""
+        names = {"rpcnet-control": "control", "rpcnet-dataplan": "dataplane", "rpcnet-resolve": "resolve"}  # the kernel cuts names to 15 characters
         listed = subprocess.run(["pgrep", "-l", "-P", str(self.process.pid)], stdout=subprocess.PIPE, text=True, check=False).stdout
         children = [line.split() for line in listed.splitlines()]
         return {"rpcnetd": self.process.pid, **{names[name]: int(pid) for pid, name in children if name in names}}

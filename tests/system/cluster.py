@@ -185,6 +185,49 @@ def control_comes_back(world):
     check("is not used" in b.log(), "nothing is said of the damage")
 
 
+@case
+def names_lead_to_members(world):
+    """A seed's name is unknown at first, then has a dead address, then a live one too. A process
+    of its own looks it up, and may die. rpcnetctl join and rpcnet-bench take names too."""
+    zone, dns = Path(world.work, "zone.json"), world.place()
+
+    def publish(names):
+        zone.with_suffix(".new").write_text(json.dumps(names))
+        zone.with_suffix(".new").rename(zone)
+
+    publish({})
+    server = dns.popen("tests/system/lib/name_server", zone)
+    try:
+        a, c = start(world, "a"), start(world, "c")
+        b = world.add("b", cluster={"enabled": True, "seeds": ["seeds.test:8080"]})
+        b.place.ask_for_names(dns, world.work)
+        b.start()
+        until(lambda: "seeds.test cannot be looked up" in b.log(), 10, "an unknown name is reported")
+        check("resolve" not in a.pids(), "a node without names has a resolver")
+        status = Path(f"/proc/{b.pids()['resolve']}/status").read_text()
+        for line in ("Uid:\t59803", "CapPrm:\t0000000000000000", "Seccomp:\t2"):
+            check(line in status, f"the resolver lacks {line}")
+        os.kill(b.pids()["resolve"], signal.SIGKILL)
+        publish({"seeds.test": ["10.88.9.9", b.place.ip4, a.place.ip4], "other.test": [c.place.ip4]})
+        note(f"joined after {until(lambda: all_see([a, b]), 20, 'the name leads to a member')[1]:.1f} s")
+        check(b.log().count("cannot be looked up") == 1 and "has an address now" in b.log(), f"the log: {b.log()}")
+
+        ctl = [f"{BUILD}/tools/rpcnetctl", "--socket", b.socket, "join"]
+        mistyped = b.place.popen(*ctl, "othr.test:8080", stderr=subprocess.PIPE, text=True)
+        check("othr.test: Name or service not known" in mistyped.communicate()[1] and mistyped.returncode == 1, "a mistyped name is joined")
+        b.place.run(*ctl, "other.test:8080")
+        until(lambda: b.sees(c, "alive"), 15, "a name is joined")
+        b.place.run(f"{BUILD}/tools/bench/rpcnet-bench", "latency", "other.test:8080", "--duration", 0.1, "--warmup", 0)
+
+        resolver = b.pids()["resolve"]
+        os.kill(b.pids()["control"], signal.SIGKILL)
+        until(lambda: b.pids().get("resolve", resolver) != resolver and not Path(f"/proc/{resolver}").exists(), 10, "the next control has the only resolver")
+        until(lambda: b.sees(a, "alive"), 10, "and finds the cluster again")
+    finally:
+        server.kill()
+        server.wait()
+
+
 def with_certificates(world, **tls):
     """Returns the options of a node of the cluster, and those of a stranger. Both certificates are
     of tls.ca, but only the first is in cluster.peers."""
@@ -328,13 +371,19 @@ def certificates_say_who_may_call(world):
 @case
 def drain_finishes_calls(world):
     """A drained node first tells the others that it leaves, then refuses new calls. It answers the
-    call that it had begun, and ends with status 0."""
-    node = start(world, "n0")
+    call that it had begun, is ready until then, and ends with status 0."""
+    def health(page):
+        return node.place.run("curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "--noproxy", "*", f"127.0.0.1:9464/health/{page}")
+
+    node = start(world, "n0", http={"enabled": True})
     until(lambda: node.try_ask("members"), 10, "it takes part")
     begun = begin_call(world, node, "sleep", "6000")
     until(lambda: node.total("rpc", "calls") == 1, 3, "it has begun a call")
+    check(health("accepts") == "200", "it does not accept clients")
     node.ctl("drain")
+    until(lambda: health("accepts") == "503", 1, "it accepts no clients")
     until(lambda: "shutting down" in ask(world, node, "echo", "new").get("error", ""), 5, "it refuses new calls")
+    check(health("ready") == "200", "it is not ready, although it has a call")
     check(begun.poll() is None, "the call has ended before the node refused others")
     answer = end_call(begun)
     check("ok" in answer and answer["ms"] >= 6000, f"the call that it had begun got {answer}")

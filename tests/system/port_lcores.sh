@@ -23,8 +23,7 @@ start() {
   cat >"$work/node.yaml" <<TEXT
 node:
   run_dir: $work/run
-  dataplane_uid: keep
-  dataplane_gid: keep
+  dataplane_user: keep
 port:
   interface: rn0
   listen_port: 8080

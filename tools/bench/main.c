@@ -2,6 +2,7 @@
 #include "capacity.h"
 #include "crew.h"
 #include "port.h"
+#include "sys/resolve.h"
 #include "util/err.h"
 
 #include <argp.h>
@@ -63,7 +64,8 @@ static const struct argp_option options[] = {
   { "cert", OPT_CERT, "FILE", 0,
     "show this PEM certificate to a server that asks for one (tls.ca); needs --key", 0 },
   { "key", OPT_KEY, "FILE", 0, "private key of --cert, PEM", 0 },
-  { "server-name", OPT_NAME, "NAME", 0, "name the certificate must carry (default localhost)", 0 },
+  { "server-name", OPT_NAME, "NAME", 0,
+    "name the certificate must carry (default: HOST; for an address, localhost)", 0 },
   { "port", OPT_PORT, "DRIVER:DEVICE[,ADDRESS/BITS]", 0,
     "over a DPDK port instead of a UDP socket: af_packet:eth0, af_xdp:eth0, or with an address of "
     "its own nic:ens1f0,192.0.2.9/24 or "
@@ -95,6 +97,19 @@ static double number(struct argp_state *state, const char *what, const char *arg
   return v;
 }
 
+/* A run measures one server, so a name is looked up once, and its first address is taken. */
+static void take_target(struct bench_options *o, const char *arg, struct argp_state *state) {
+  static struct rn_target target; /* o keeps its name */
+  const char *wrong = rn_target_parse(arg, strlen(arg), 0, &target);
+  if (wrong != NULL)
+    argp_error(state, "\"%s\" is no HOST:PORT, such as node-1:8080 or [::1]:8080: %s", arg, wrong);
+  if (rn_sys_resolve(&target, &o->target, &(uint32_t){ 1 }, &wrong) != RN_OK)
+    argp_failure(state, EXIT_RUNTIME, 0, "%s: %s", target.name, wrong);
+  o->target_text = arg;
+  if (o->server_name == NULL)
+    o->server_name = target.name[0] != '\0' ? target.name : "localhost";
+}
+
 static error_t positional(struct bench_options *o, char *arg, struct argp_state *state) {
   static const char *const modes[BENCH_MODE_COUNT] = { "throughput", "latency", "load", "handshake",
                                                        "capacity" };
@@ -110,10 +125,7 @@ static error_t positional(struct bench_options *o, char *arg, struct argp_state 
                arg);
   }
   if (state->arg_num == 1) {
-    if (rn_addr_parse(arg, &o->target) != RN_OK || o->target.port == 0)
-      argp_error(state, "\"%s\" is no ADDRESS:PORT (for example 127.0.0.1:8080 or [::1]:8080)",
-                 arg);
-    o->target_text = arg;
+    take_target(o, arg, state);
     return 0;
   }
   return ARGP_ERR_UNKNOWN;
@@ -122,7 +134,7 @@ static error_t positional(struct bench_options *o, char *arg, struct argp_state 
 /* Refuses options that do not go together. */
 static void check_together(const struct bench_options *o, struct argp_state *state) {
   if (state->arg_num < 2)
-    argp_error(state, "a mode and the server's ADDRESS:PORT are needed");
+    argp_error(state, "a mode and the server's HOST:PORT are needed");
   if ((o->cert_file == NULL) != (o->key_file == NULL))
     argp_error(state, "%s needs %s", o->cert_file != NULL ? "--cert" : "--key",
                o->cert_file != NULL ? "--key, the certificate's private key"
@@ -266,10 +278,9 @@ static int run(const struct bench_options *o, struct bench_result *r, char *why,
 }
 
 int main(int argc, char **argv) {
-  static const struct argp argp = { options, parse, "MODE ADDRESS:PORT", doc, NULL, NULL, NULL };
+  static const struct argp argp = { options, parse, "MODE HOST:PORT", doc, NULL, NULL, NULL };
   static struct bench_result result; /* its histograms are too large for the stack */
-  struct bench_options o = { .server_name = "localhost",
-                             .cores = 1,
+  struct bench_options o = { .cores = 1,
                              .payload_bytes = 32,
                              .duration_s = -1,
                              .warmup_s = -1,

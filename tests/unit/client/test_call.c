@@ -207,7 +207,7 @@ static void wrong_options_are_remembered(void **state) {
   expect_error("localhost:0", NULL, "localhost:0: a port is 1 to 65535");
   expect_error("localhost:http", NULL, "a port");
   expect_error("[::1", NULL, "[::1");
-  expect_error(":80", NULL, "1 to 255 bytes");
+  expect_error(":80", NULL, "neither an IP address nor a host name");
   expect(rpcnet_client_call(NULL, "echo", "", 0, 1), RPCNET_ANSWER_MISUSE, 0, "memory");
   rpcnet_client_close(NULL);
   rpcnet_answer_free(NULL);

@@ -67,10 +67,11 @@ static bool damage(const struct rn_config_key *k, uint8_t *value, uint32_t n) {
     return n == 0 || (n == 1 && (k->min > 1 || (k->min == 1 && k->word[0] == 0)));
   case RN_CONFIG_ADDR:
   case RN_CONFIG_ENDPOINT:
+  case RN_CONFIG_TARGET:
   case RN_CONFIG_PREFIX:
     *addr = (struct rn_addr){ .ip = { 192, 0, 2, 1 }, .family = n == 0 ? 5 : 4 };
     /* n = 1: a port where none belongs, or none where one is required. */
-    addr->port = (k->type == RN_CONFIG_ENDPOINT) != (n == 1);
+    addr->port = (k->type == RN_CONFIG_ENDPOINT || k->type == RN_CONFIG_TARGET) != (n == 1);
     addr->zero[0] = n == 2;
     return n < 3;
   case RN_CONFIG_TAGS:

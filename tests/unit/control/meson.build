@@ -7,13 +7,13 @@ foreach name : ['keys', 'sign']
        suite: 'unit')
 endforeach
 
-foreach name : ['config', 'config_check', 'config_cluster', 'config_reload', 'config_value', 'config_sample']
+foreach name : ['config', 'config_check', 'config_cluster', 'config_expand', 'config_reload', 'config_value', 'config_sample', 'users']
   test('control_' + name, executable('test_control_' + name, 'test_@0@.c'.format(name), include_directories: [inc, include_directories('../..')],
                         dependencies: [config_dep, dep_cmocka]),
        suite: 'unit', env: {'RN_SOURCE_ROOT': meson.project_source_root()})
 endforeach
 
-foreach name : ['capture', 'conn_ends', 'node', 'reload', 'secrets', 'startup']
+foreach name : ['capture', 'conn_ends', 'node', 'reload', 'secrets', 'seeds', 'startup']
   test('control_' + name, executable('test_control_' + name, 'test_@0@.c'.format(name), include_directories: include_directories('../..'),
                         link_with: control_pem_files, dependencies: [control_dep, dep_cmocka]),
        suite: 'unit')

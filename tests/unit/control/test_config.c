@@ -25,44 +25,43 @@ static void the_least_file_gives_the_defaults(void **state) {
   assert_int_equal(c.cfg.limits.half_open, 1024);
   assert_int_equal(c.cfg.limits.signing_queue, 256);
   assert_true(c.cfg.tls.session_tickets_enabled);
-  assert_int_not_equal(c.cfg.node.control_uid, c.cfg.node.dataplane_uid);
+  assert_string_equal(c.cfg.node.control_user, "rpcnet-control");
   config_done(&c);
 }
 
 static void every_type_is_read(void **state) {
   (void)state;
   struct config_case c;
-  config_load_good(
-      &c,
-      "node: {name: n1, control_uid: keep, control_gid: keep, sandbox: false, log_level: debug}\n"
-      "port:\n"
-      "  interface: eth0.100\n"
-      "  mode: owned\n"
-      "  addresses: [192.0.2.7/24, '2001:db8::7/64']\n"
-      "  gateway4: 192.0.2.1\n"
-      "  gateway6: fe80::1\n"
-      "  mtu: 1400\n"
-      "  bpf: off\n"
-      "lcores: {cores: [3, 1]}\n"
-      "memory: {packet_memory: 1 GiB}\n"
-      "tls:\n"
-      "  cert: /etc/a b.crt\n"
-      "  key: \"a.key\"\n"
-      "  cipher_suites: [TLS13_CHACHA20_POLY1305_SHA256, TLS13_AES_128_GCM_SHA256]\n"
-      "  groups: [X25519MLKEM768, P-256]\n"
-      "quic:\n"
-      "  max_stream_bandwidth: 80Mbit/s\n"
-      "  keep_alive_interval: 500ms\n"
-      "  max_idle_timeout: none\n"
-      "  stream_window: 64k\n"
-      "  congestion_control: bbr\n"
-      "rpc:\n"
-      "  methods:\n"
-      "  - name: sleep\n"
-      "    request_timeout: 2m\n"
-      "  - {name: echo, max_request_bytes: 4KiB}\n");
+  config_load_good(&c,
+                   "node: {name: n1, control_user: keep, sandbox: false, log_level: debug}\n"
+                   "port:\n"
+                   "  interface: eth0.100\n"
+                   "  mode: owned\n"
+                   "  addresses: [192.0.2.7/24, '2001:db8::7/64']\n"
+                   "  gateway4: 192.0.2.1\n"
+                   "  gateway6: fe80::1\n"
+                   "  mtu: 1400\n"
+                   "  bpf: off\n"
+                   "lcores: {cores: [3, 1]}\n"
+                   "memory: {packet_memory: 1 GiB}\n"
+                   "tls:\n"
+                   "  cert: /etc/a b.crt\n"
+                   "  key: \"a.key\"\n"
+                   "  cipher_suites: [TLS13_CHACHA20_POLY1305_SHA256, TLS13_AES_128_GCM_SHA256]\n"
+                   "  groups: [X25519MLKEM768, P-256]\n"
+                   "quic:\n"
+                   "  max_stream_bandwidth: 80Mbit/s\n"
+                   "  keep_alive_interval: 500ms\n"
+                   "  max_idle_timeout: none\n"
+                   "  stream_window: 64k\n"
+                   "  congestion_control: bbr\n"
+                   "rpc:\n"
+                   "  methods:\n"
+                   "  - name: sleep\n"
+                   "    request_timeout: 2m\n"
+                   "  - {name: echo, max_request_bytes: 4KiB}\n");
   const struct rn_config *g = &c.cfg;
-  assert_int_equal(g->node.control_uid, 0);
+  assert_string_equal(g->node.control_user, "keep");
   assert_false(g->node.sandbox);
   assert_int_equal(g->node.log_level, RN_LOG_DEBUG);
   assert_int_equal(g->port.addresses_count, 2);

@@ -32,10 +32,6 @@ static void contradictions_are_found(void **state) {
     { "rpc: {max_request_bytes: 512MiB}", 26, "rpc.max_request_bytes",
       "at most limits.request_buffer" },
     { "rpc: {max_item_bytes: 512MiB}", 23, "rpc.max_item_bytes", "at most limits.request_buffer" },
-    { "node: {control_uid: 7, dataplane_uid: 7}", 39, "node.dataplane_uid",
-      "the same as node.control_uid" },
-    { "node: {control_uid: keep}", 21, "node.control_gid", "together" },
-    { "node: {dataplane_gid: keep}", 23, "node.dataplane_gid", "together" },
     { "node: {run_dir: run}", 17, "node.run_dir", "begin with /" },
     { "admin: {socket: ''}", 17, "admin.socket", "empty" },
     { "admin: {socket: "
@@ -101,7 +97,7 @@ static void rules_for_applications_make_sense(void **state) {
   }
   struct config_case c;
   config_load_good(
-      &c, "apps: {gid: 7, tags: {role: worker}, allow: [{user: billing, methods: "
+      &c, "apps: {group: 7, tags: {role: worker}, allow: [{user: billing, methods: "
           "['Billing.*', greet]}, {user: '12', methods: ['*']}]}\n" CLUSTER CONFIG_PORT CONFIG_TLS);
   assert_int_equal(c.cfg.apps.allow_count, 2);
   assert_int_equal(c.cfg.apps.allow[0].methods_count, 2);

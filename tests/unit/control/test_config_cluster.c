@@ -79,9 +79,9 @@ static void every_key_of_a_cluster_is_read(void **state) {
   assert_int_equal(g->advertise_addr.port, 9000);
   assert_int_equal(g->advertise_addr.ip[3], 7);
   assert_int_equal(g->seeds_count, 2);
-  assert_int_equal(g->seeds[0].ip[0], 127);
-  assert_int_equal(g->seeds[1].family, 6);
-  assert_int_equal(g->seeds[1].port, 8081);
+  assert_int_equal(g->seeds[0].addr.ip[0], 127);
+  assert_int_equal(g->seeds[1].addr.family, 6);
+  assert_int_equal(g->seeds[1].addr.port, 8081);
   assert_int_equal(g->tags.count, 4);
   assert_int_equal(rn_tags_check(&g->tags), RN_OK);
   assert_string_equal(tag(&g->tags, "role"), "worker");
@@ -163,10 +163,11 @@ static void wrong_values_are_named(void **state) {
     { "cluster: {advertise_addr: 'node:1'}", RN_CONFIG_VALUE, 27, "cluster.advertise_addr",
       "not an IP address" },
     { "cluster: {seeds: [127.0.0.1:1, '']}", RN_CONFIG_VALUE, 32, "cluster.seeds[1]",
-      "not an IP address; found \"\"; allowed: an address and a port" },
+      "neither an IP address nor a host name; found \"\"; allowed: a host and a port" },
+    { "cluster: {seeds: [node-1]}", RN_CONFIG_VALUE, 19, "cluster.seeds[0]", "port is missing" },
     { "cluster: {seeds: ['[ff02::1]:1']}", RN_CONFIG_VALUE, 19, "cluster.seeds[0]", "multicast" },
     { "cluster: {seeds: 127.0.0.1:1}", RN_CONFIG_TYPE, 18, "cluster.seeds",
-      "found \"127.0.0.1:1\"; allowed: a list of at most 16, each an address and a port" },
+      "found \"127.0.0.1:1\"; allowed: a list of at most 16, each a host and a port" },
     { "cluster: {tags: [a]}", RN_CONFIG_TYPE, 17, "cluster.tags",
       "wrong type; found a list; allowed: a mapping of at most 16 tags to values, texts of at "
       "most 255 bytes" },

@@ -138,6 +138,7 @@ static void change_value(const struct rn_config_key *k, uint8_t *value) {
     break;
   case RN_CONFIG_ADDR:
   case RN_CONFIG_ENDPOINT:
+  case RN_CONFIG_TARGET:
   case RN_CONFIG_PREFIX:
     memcpy(value, &addr, sizeof(addr));
     break;

@@ -292,8 +292,18 @@ static void a_node_that_does_not_serve_is_not_ready(void **state) {
   f.node.state = RN_NODE_NONE;
   assert_false(ready_at(1));
   assert_string_equal(why, "the data plane is not running");
-  f.node.state = RN_NODE_SERVING;
+}
+
+static void a_node_that_drains_is_ready_but_accepts_nothing(void **state) {
+  (void)state;
+  fake_node_publish(&f, 1);
+  assert_true(rn_health_accepts(&f.node, 1, why, sizeof(why)));
   f.node.stopping = true;
+  for (f.node.drain.phase = RN_DRAIN_ANNOUNCING; f.node.drain.phase != RN_DRAIN_OVER;
+       f.node.drain.phase++) {
+    assert_true(ready_at(1));
+    assert_false(rn_health_accepts(&f.node, 1, why, sizeof(why)));
+  }
   assert_false(ready_at(1));
   assert_string_equal(why, "the node is shutting down");
 }
@@ -316,6 +326,7 @@ int main(void) {
     TEST(a_node_is_ready_while_all_lcores_publish),
     TEST(a_node_is_not_ready_before_each_lcore_has_published),
     TEST(a_node_that_does_not_serve_is_not_ready),
+    TEST(a_node_that_drains_is_ready_but_accepts_nothing),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

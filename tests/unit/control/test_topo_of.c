@@ -27,7 +27,7 @@ static struct rn_topo describe(const char *more, uint8_t epoch) {
                                      .secret_bytes = sizeof(secret),
                                      .epoch = epoch,
                                      .start_unix_ns = 1000u + epoch,
-                                     .privileged = true };
+                                     .user = { 59802, 59802 } };
   struct rn_topo t;
   memset(&t, 0xa5, sizeof(t));
   assert_int_equal(rn_topo_of_config(&cfg, &in, &t), RN_OK);
@@ -59,23 +59,21 @@ static void the_description_agrees_with_the_mandate(void **state) {
   (void)state;
   static const char *const more[] = {
     "port:\n  interface: eth0\n",
-    "node:\n  dataplane_uid: 7\n  dataplane_gid: 8\n  sandbox: false\nport:\n  interface: eth0\n",
-    "node:\n  control_uid: keep\n  control_gid: keep\n  dataplane_uid: keep\n  dataplane_gid: "
-    "keep\n"
+    "node:\n  sandbox: false\nport:\n  interface: eth0\n",
     "port:\n  driver: \"null\"\n  mode: owned\n  addresses: [192.0.2.1/24]\n",
   };
   for (size_t i = 0; i < 2 * sizeof(more) / sizeof(more[0]); i++) {
     const struct rn_config cfg = config(more[i / 2]);
-    const bool root = i % 2 == 0;
+    const struct rn_user user = i % 2 == 0 ? (struct rn_user){ 7, 8 } : (struct rn_user){ 0 };
     const struct rn_topo_inputs in = { .secret = secret,
                                        .secret_bytes = sizeof(secret),
-                                       .privileged = root };
-    const struct rn_mandate m = rn_parent_mandate(&cfg, root);
+                                       .user = user };
+    const struct rn_mandate m = rn_parent_mandate(&cfg, user);
     struct rn_topo t;
     assert_int_equal(rn_topo_of_config(&cfg, &in, &t), RN_OK);
     if (rn_mandate_check(&m, &t, why, sizeof(why)) != RN_OK)
       fail_msg("%s", why);
-    assert_int_equal(m.uid, !root ? 0 : cfg.node.dataplane_uid);
+    assert_int_equal(m.uid, user.uid);
     assert_int_equal(m.sandbox, i / 2 != 1);
   }
 }
@@ -98,7 +96,7 @@ static void extremes_are_accepted_too(void **state) {
 
 static void missing_values_are_computed(void **state) {
   (void)state;
-  struct rn_topo t = describe("node: {server_id: 513, dataplane_uid: 77}\n"
+  struct rn_topo t = describe("node: {server_id: 513}\n"
                               "port: {interface: eth1, mtu: 1400}\n"
                               "lcores: {cores: [2, 5]}\n"
                               "memory: {packet_buffers: 2048}\n"
@@ -107,7 +105,7 @@ static void missing_values_are_computed(void **state) {
   accepted(t);
   assert_int_equal(t.cid.server_id, 513);
   assert_int_equal(t.cid.epoch, 9);
-  assert_int_equal(t.uid, 77);
+  assert_int_equal(t.uid, 59802);
   assert_int_equal(t.lcore_count, 2);
   assert_int_equal(t.cid.lcore_count, 2);
   assert_int_equal(t.lcores[1].cpu, 5);

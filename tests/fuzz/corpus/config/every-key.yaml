@@ -4,10 +4,8 @@ node:
   server_id: 1
   secret_file: ""
   run_dir: /run/rpcnet
-  control_uid: 59801
-  control_gid: 59801
-  dataplane_uid: 59802
-  dataplane_gid: 59802
+  control_user: ${CONTROL_USER:-rpcnet-control}
+  dataplane_user: 59802:59802
   sandbox: true
   log_level: info
 

@@ -1,0 +1,55 @@
+/* control/program.c */
+#include "control/program.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "sys/log.h"
+
+#define SELF "/proc/self/exe"
+
+bool rn_program_open_self(struct rn_program *p) {
+  const ssize_t len = readlink(SELF, p->path, sizeof(p->path) - 1);
+  p->path[len > 0 ? len : 0] = '\0';
+  p->fd = len > 0 ? open(SELF, O_PATH | O_CLOEXEC) : -1;
+  if (p->fd < 0)
+    rn_error("%s: %s; is /proc mounted?", SELF, strerror(errno));
+  return p->fd >= 0;
+}
+
+bool rn_program_open(struct rn_program *p, const char *name, const char *given) {
+  static const char *const places[] = { "", "../libexec/rpcnet/", "../control/", "../dataplane/" };
+  struct rn_program self;
+  p->fd = -1;
+  if (given != NULL) {
+    snprintf(p->path, sizeof(p->path), "%s", given);
+    if (access(p->path, X_OK) == 0)
+      return true;
+    rn_error("%s: %s", given, strerror(errno));
+    return false;
+  }
+  if (!rn_program_open_self(&self))
+    return false;
+  close(self.fd);
+  strrchr(self.path, '/')[1] = '\0';
+  for (size_t i = 0; i < sizeof(places) / sizeof(places[0]) && p->fd < 0; i++) {
+    const int len = snprintf(p->path, sizeof(p->path), "%s%s%s", self.path, places[i], name);
+    if (len > 0 && (size_t)len < sizeof(p->path) && access(p->path, X_OK) == 0)
+      p->fd = open(p->path, O_PATH | O_CLOEXEC);
+  }
+  if (p->fd < 0)
+    rn_error("%s is not installed beside this program (%s) nor in ../libexec/rpcnet", name,
+             self.path);
+  return p->fd >= 0;
+}
+
+bool rn_program_replaced(const struct rn_program *p) {
+  struct stat opened, now;
+  if (p->fd < 0 || fstat(p->fd, &opened) != 0)
+    return false;
+  return stat(p->path, &now) != 0 || now.st_dev != opened.st_dev || now.st_ino != opened.st_ino;
+}
