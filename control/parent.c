@@ -163,9 +163,10 @@ static void end_resolve(struct rn_parent *p, uint64_t now_ns) {
 int rn_parent_start_resolve(struct rn_parent *p, uint64_t now_ns, int *out_fd) {
   const char *argv[] = { "rpcnet-resolve", p->cfg.node.sandbox ? NULL : "--no-sandbox", NULL };
   int fds[1];
-  if (p->resolve.starts > 0 && now_ns - p->resolve.started_ns < RN_NS_PER_S)
+  if (p->resolve.started_ns != 0 && now_ns - p->resolve.started_ns < RN_NS_PER_S)
     return RN_ERR_AGAIN;
   end_resolve(p, now_ns);
+  p->resolve.started_ns = now_ns; /* a start that fails counts too */
   return start_unprivileged(&p->resolve, &p->programs->resolve, p->users.resolve, argv, fds, 1,
                             now_ns, out_fd);
 }

@@ -41,7 +41,8 @@ static void check_config(const struct rn_config *c) {
     RN_ASSERT(c->rpc.methods[i].name[0] != 0);
   RN_ASSERT(c->cluster.seeds_count <= 16 && c->cluster.peers_count <= 64);
   for (uint32_t i = 0; i < c->cluster.seeds_count; i++)
-    RN_ASSERT(c->cluster.seeds[i].family != 0 && c->cluster.seeds[i].port != 0);
+    RN_ASSERT((c->cluster.seeds[i].addr.family != 0) != (c->cluster.seeds[i].name[0] != 0) &&
+              c->cluster.seeds[i].addr.port != 0);
   RN_ASSERT(rn_tags_check(&c->cluster.tags) == RN_OK && c->cluster.tags.count <= 16);
   RN_ASSERT(c->cluster.probe_timeout_ns <= c->cluster.gossip_interval_ns);
   RN_ASSERT(rn_tags_check(&c->director.worker_tags) == RN_OK && c->director.routes_count <= 64);

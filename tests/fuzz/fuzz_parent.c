@@ -34,6 +34,7 @@ static unsigned int open_fds(void) {
 static void hush(bool on) { CHECK(dup2(on ? null_fd : kept_stderr, STDERR_FILENO) >= 0); }
 
 static void begin(void) {
+  static const struct rn_parent_programs programs = { .resolve.path = "/nowhere/at/all" };
   static int pair[2];
   if (pair[0] == 0) {
     CHECK(rn_sys_channel(pair) == RN_OK && rn_sys_memfd("config", 16, &parent.config_fd) == RN_OK);
@@ -43,6 +44,7 @@ static void begin(void) {
   }
   int config_fd = parent.config_fd;
   parent = (struct rn_parent){ .config_name = "/nowhere/at/all/node.yaml",
+                               .programs = &programs,
                                .start_fd = config_fd,
                                .config_fd = config_fd,
                                .next = { .config_fd = -1, .http_fd = -1 },
