@@ -12,11 +12,10 @@ x-node: &node
 
 x-worker: &worker
   <<: *node
-  entrypoint: ["sh", "-c", "sed \"s/LABEL/$$LABEL/; s/DIRECTOR/172.28.82.10/\" /etc/rpcnet/worker.yaml >/etc/rpcnet/node.yaml && exec rpcnetd --config /etc/rpcnet/node.yaml"]
   depends_on:
     - director
   volumes:
-    - ./config/worker.yaml:/etc/rpcnet/worker.yaml:ro
+    - ./config/worker.yaml:/etc/rpcnet/node.yaml:ro
     - ./tls:/etc/rpcnet/tls:ro
 
 services:

@@ -14,28 +14,9 @@ x-node: &node
   <<: *apart
   stop_grace_period: 15s
   tmpfs: /run/rpcnet:uid=${RPCNET_UID:-8080},mode=0700 # sockets between its processes
-  # Configured as in docker/cluster.yml, except for the port.
-  entrypoint:
-    - sh
-    - -euc
-    - |
-      sed "s/LABEL/$$LABEL/; s/DIRECTOR/192.0.2.1/; /^port:/,/^$$/d" /etc/rpcnet/cluster.yaml >/tmp/node.yaml
-      cat >>/tmp/node.yaml <<TEXT
-
-      port:
-        driver: vhost_user
-        socket: /run/vhost/$$LABEL.sock
-        role: frontend # listens at the socket; the switch connects
-        mode: owned
-        addresses: [$$ADDRESS/24]
-      TEXT
-      exec rpcnetd --config /tmp/node.yaml
-
-x-worker: &worker
-  <<: *node
   volumes:
     - vhost:/run/vhost
-    - ./config/worker.yaml:/etc/rpcnet/cluster.yaml:ro
+    - ./config/virtio-cluster.yaml:/etc/rpcnet/node.yaml:ro
     - ${RPCNET_TLS:-./tls}:/etc/rpcnet/tls:ro
 
 services:
@@ -59,20 +40,18 @@ services:
     environment:
       LABEL: director
       ADDRESS: 192.0.2.1
-    volumes:
-      - vhost:/run/vhost
-      - ./config/director.yaml:/etc/rpcnet/cluster.yaml:ro
-      - ${RPCNET_TLS:-./tls}:/etc/rpcnet/tls:ro
+      ROLE: director
+      IS_DIRECTOR: "true"
 
   worker-1:
-    <<: *worker
+    <<: *node
     container_name: ${COMPOSE_PROJECT_NAME:-rpcnet-virtio-cluster}-worker-1
     environment:
       LABEL: worker-1
       ADDRESS: 192.0.2.2
 
   worker-2:
-    <<: *worker
+    <<: *node
     container_name: ${COMPOSE_PROJECT_NAME:-rpcnet-virtio-cluster}-worker-2
     environment:
       LABEL: worker-2

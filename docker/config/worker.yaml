@@ -1,7 +1,7 @@
-# A worker of docker/cluster.yml and docker/ten-workers.yml, which replace LABEL by its name and
-# DIRECTOR by an address. docs/configuration.md has every key and its default.
+# A worker of docker/cluster.yml and docker/ten-workers.yml, which set the variable LABEL.
+# docs/configuration.md has every key and its default.
 node:
-  name: LABEL
+  name: ${LABEL}
 
 port:
   driver: af_packet
@@ -16,7 +16,7 @@ tls:
 cluster:
   enabled: true
   seeds:
-    - DIRECTOR:8080
+    - director:8080 # Docker's DNS knows each service by its name
   tags:
     role: worker
-    label: LABEL
+    label: ${LABEL}

@@ -1,0 +1,30 @@
+# The nodes of docker/virtio-cluster.yml, which sets the variables. docs/configuration.md has every
+# key and its default.
+node:
+  name: ${LABEL}
+
+port:
+  driver: vhost_user
+  socket: /run/vhost/${LABEL}.sock
+  role: frontend # listens at the socket; the switch connects
+  mode: owned
+  addresses:
+    - ${ADDRESS}/24
+
+tls:
+  cert: /etc/rpcnet/tls/node.crt
+  key: /etc/rpcnet/tls/node.key
+
+cluster:
+  enabled: true
+  seeds:
+    - 192.0.2.1:8080
+  tags:
+    role: ${ROLE:-worker}
+    label: ${LABEL}
+
+director:
+  enabled: ${IS_DIRECTOR:-false}
+  routes:
+    - { method: echo, idempotent: true, timeout: 10s, try_timeout: 250ms }
+    - { method: echo_stream, idempotent: true, timeout: none, try_timeout: 250ms }
