@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """usage: tests/tidy/configurations.py RPCNET_CONTROL
 
-Gives each configuration that a document shows to RPCNET_CONTROL --check. What the document leaves
-out, such as certificates, is added. Prints "ok NAME" or "not ok NAME" lines.
+Gives each configuration that a document shows, or that a container of docker/ gets, to
+RPCNET_CONTROL --check. What is left out, such as certificates and variables, is added.
+Prints "ok NAME" or "not ok NAME" lines.
 
 example: tests/tidy/configurations.py build/clang/control/rpcnet-control
 """
@@ -17,6 +18,18 @@ from documents import configurations, documents
 from tree import Tree
 
 TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
+VARIABLES = {"LABEL": "worker-1", "ADDRESS": "192.0.2.2", "POD_NAME": "rpcnet-worker-0", "POD_INDEX": "0",
+             "PCIDEVICE_EXAMPLE_ORG_RPCNET": "0000:3b:02.0"}
+
+
+def all_configurations(tree):
+    """Yields (place, content) of each configuration."""
+    for path, text in documents(tree):
+        for line, content in configurations(text):
+            yield f"{path}:{line}", content
+    for path in tree.files(".yaml"):
+        if path.startswith("docker/") and "/config/" in path:
+            yield path, tree.read(path)
 
 
 def complete(given, work):
@@ -44,16 +57,15 @@ def main(args):
     failed = 0
     with tempfile.TemporaryDirectory() as work:
         subprocess.run([f"{TOP}/tools/certs", work], check=True, stderr=subprocess.DEVNULL)
-        for path, text in documents(Tree(TOP)):
-            for line, content in configurations(text):
-                name = f"{work}/node.yaml"
-                with open(name, "w", encoding="utf-8") as f:
-                    json.dump(complete(yaml.safe_load(content), work), f)
-                got = subprocess.run([args[0], "--check", "--config", name], capture_output=True, text=True, check=False)
-                print(f"{'ok' if got.returncode == 0 else 'not ok'} {path}:{line}")
-                if got.returncode != 0:
-                    print(got.stderr.replace(work + "/", ""), end="")
-                    failed = 1
+        for place, content in all_configurations(Tree(TOP)):
+            name = f"{work}/node.yaml"
+            with open(name, "w", encoding="utf-8") as f:
+                json.dump(complete(yaml.safe_load(content), work), f)
+            got = subprocess.run([args[0], "--check", "--config", name], env=os.environ | VARIABLES, capture_output=True, text=True, check=False)
+            print(f"{'ok' if got.returncode == 0 else 'not ok'} {place}")
+            if got.returncode != 0:
+                print(got.stderr.replace(work + "/", ""), end="")
+                failed = 1
     return failed
 
 

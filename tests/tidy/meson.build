@@ -13,5 +13,5 @@ foreach name, file : {'configuration': 'configuration.md', 'sample': 'node.sampl
   test('docs_' + name, python, args: [files('docs.py'), gen_docs, name, files('../../docs' / file)], suite: 'tidy')
 endforeach
 
-# Configurations that documents show.
+# Configurations that documents show, and those of docker/.
 test('docs_configurations', python, args: [files('configurations.py'), rpcnet_control], suite: 'tidy')

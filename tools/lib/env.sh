@@ -148,12 +148,13 @@ rn_extended() {
 }
 
 # rn_env STAGE: prints the name of the stage's image. Makes it, unless an image of a larger stage
-# exists. Stage peers is for bench/run only, and stage guest for tests/guest/boot.
+# exists. Stage peers is for bench/run only, stage guest for tests/guest/boot, and stage kubernetes
+# for tests/kubernetes/render.
 rn_env() {
   local tag stage stages=(build test interop)
   case $1 in
   peers) rn_extended interop peers; return ;;
-  guest) rn_extended test guest; return ;;
+  guest | kubernetes) rn_extended test "$1"; return ;;
   esac
   [ "$1" = build ] || stages=("${stages[@]:1}")
   [ "$1" != interop ] || stages=(interop)
@@ -177,7 +178,7 @@ rn_is_native() {
   case ${RPCNET_NATIVE:-} in 1) return 0 ;; 0) return 1 ;; esac
   [ -n "${RPCNET_IN_ENV:-}" ] && return 0
   rn_is_trixie || return
-  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; guest) return 1 ;; esac
+  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; guest | kubernetes) return 1 ;; esac
   for tool in "${tools[@]}"; do
     PATH=$PATH:/usr/sbin command -v "$tool" >/dev/null || return
   done
