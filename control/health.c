@@ -11,6 +11,17 @@ static bool shutting_down(char *why, size_t why_bytes) {
   return false;
 }
 
+/* A new director that is ready too early fails calls, or sends all of them to its first worker. So
+ * it waits until it has workers, and gossip has brought no more for two rounds. */
+static bool is_finding_workers(struct rn_node *n, uint64_t now_ns) {
+  const struct rn_config_cluster *c = &n->cfg->cluster;
+  n->has_found_workers |=
+      !n->cfg->director.enabled || c->seeds_count == 0 || n->adopted ||
+      now_ns >= n->started_ns + RN_HEALTH_FINDING_NS ||
+      (n->healthy_workers > 0 && now_ns >= n->workers_changed_ns + 2 * c->gossip_interval_ns);
+  return !n->has_found_workers;
+}
+
 bool rn_health_accepts(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes) {
   return n->stopping ? shutting_down(why, why_bytes) : rn_health_ready(n, now_ns, why, why_bytes);
 }
@@ -43,6 +54,10 @@ bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_b
       snprintf(why, why_bytes, "lcore %u has not started", i);
     else
       snprintf(why, why_bytes, "lcore %u has not responded for %" PRIu64 " ms", i, age_ms);
+    return false;
+  }
+  if (is_finding_workers(n, now_ns)) {
+    snprintf(why, why_bytes, "the director is finding its workers");
     return false;
   }
   return true;

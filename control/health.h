@@ -10,6 +10,9 @@
  * sleeps. */
 #define RN_HEALTH_SILENT_NS 1000000000ull
 
+/* Longest time for which a new director with seeds is not ready because it looks for workers. */
+#define RN_HEALTH_FINDING_NS 15000000000ull
+
 /* True when every lcore serves and has published within the last second; else why says what is
  * wrong, without quotes or backslashes. Reads the statistics pages. The event loop's thread.
  *

@@ -93,6 +93,8 @@ struct rn_node {
   struct rn_rates rates;
   /* Workers of all routes: rn_registry_stats.chosen. Set by control/directory.c. */
   uint32_t healthy_workers;
+  uint64_t workers_changed_ns; /* when that number last changed */
+  bool has_found_workers;      /* control/health.c: the director is past its start */
   struct rn_conn_ends conn_ends;
   struct rn_capture capture;
   struct rn_inspect *inspect;   /* NULL: before rn_admin_new */

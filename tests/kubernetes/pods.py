@@ -97,7 +97,6 @@ class Pod:
 
     def wait_ready(self):
         probe = self.container["startupProbe"]
-        time.sleep(probe["initialDelaySeconds"])
         for _ in range(probe["failureThreshold"]):
             if self.passes("startupProbe") or self.status() is not None:
                 break

@@ -26,10 +26,8 @@ spec:
           ports:
             - { name: rpc, containerPort: 8080, protocol: UDP }
             - { name: http, containerPort: 9464, protocol: TCP }
-          startupProbe:
+          startupProbe: # a director passes when it has found the workers
             httpGet: { path: /health/ready, port: http }
-            # A director is ready before it knows a worker. Let gossip run before clients come.
-            initialDelaySeconds: 3
             periodSeconds: 1
             failureThreshold: 60
           # Not /health/accepts, which fails when a drain begins. kube-proxy forgets the UDP flows of

@@ -294,6 +294,31 @@ static void a_node_that_does_not_serve_is_not_ready(void **state) {
   assert_string_equal(why, "the data plane is not running");
 }
 
+static bool published_and_ready_at(uint64_t s) {
+  fake_node_publish(&f, s * RN_NS_PER_S);
+  return ready_at(s * RN_NS_PER_S);
+}
+
+static void a_new_director_is_ready_when_it_knows_its_workers(void **state) {
+  (void)state;
+  static struct rn_config cfg = {
+    .director.enabled = true, .cluster = { .seeds_count = 1, .gossip_interval_ns = RN_NS_PER_S }
+  };
+  f.node.cfg = &cfg;
+  f.node.started_ns = 100 * RN_NS_PER_S;
+  assert_false(published_and_ready_at(104));
+  assert_string_equal(why, "the director is finding its workers");
+  f.node.healthy_workers = 1;
+  f.node.workers_changed_ns = 104 * RN_NS_PER_S;
+  assert_false(published_and_ready_at(105));
+  assert_true(published_and_ready_at(106));
+  f.node.healthy_workers = 0; /* only the start counts */
+  assert_true(published_and_ready_at(107));
+  f.node.has_found_workers = false;
+  assert_false(published_and_ready_at(114));
+  assert_true(published_and_ready_at(115)); /* there may be no workers at all */
+}
+
 static void a_node_that_drains_is_ready_but_accepts_nothing(void **state) {
   (void)state;
   fake_node_publish(&f, 1);
@@ -326,6 +351,7 @@ int main(void) {
     TEST(a_node_is_ready_while_all_lcores_publish),
     TEST(a_node_is_not_ready_before_each_lcore_has_published),
     TEST(a_node_that_does_not_serve_is_not_ready),
+    TEST(a_new_director_is_ready_when_it_knows_its_workers),
     TEST(a_node_that_drains_is_ready_but_accepts_nothing),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
