@@ -1,12 +1,14 @@
-/* control/host/check_capabilities.c: what the data plane needs to open its port. */
+/* control/host/check_capabilities.c: what rpcnetd needs to open the port and to run its
+ * processes. debian/rpcnet.service grants no more than this. */
 #include "control/host/check.h"
 
 #include <linux/capability.h>
 #include <string.h>
 
 #define BIT(capability) (UINT64_C(1) << (capability))
+#define NAMES_BYTES     256u
 
-static uint64_t needed(const struct rn_host *h) {
+static uint64_t for_driver(const struct rn_host *h) {
   const bool shared = h->cfg->port.mode == RN_CONFIG_MODE_SHARED;
   switch (h->card.kind) {
   case RN_CARD_INTERFACE:
@@ -22,23 +24,49 @@ static uint64_t needed(const struct rn_host *h) {
   }
 }
 
+/* In mode shared, rpcnetd binds the node's UDP port. */
+static uint64_t for_udp_port(const struct rn_host *h) {
+  const bool binds = h->cfg->port.mode == RN_CONFIG_MODE_SHARED && h->card.interface[0] != '\0';
+  const int64_t first_free = rn_host_number(h, "/proc/sys/net/ipv4/ip_unprivileged_port_start");
+  return binds && h->cfg->port.listen_port < first_free ? BIT(CAP_NET_BIND_SERVICE) : 0;
+}
+
+/* Only root gives the processes other users. Without CAP_KILL it could not end one that hangs. */
+static uint64_t for_users(const struct rn_host *h) {
+  const struct rn_config_node *n = &h->cfg->node;
+  const bool root = rn_host_field(h, "Uid:", "/proc/self/status").text[0] == '0';
+  const bool keeps = strcmp(n->control_user, "keep") == 0 && strcmp(n->dataplane_user, "keep") == 0;
+  return root && !keeps ? BIT(CAP_SETUID) | BIT(CAP_SETGID) | BIT(CAP_KILL) : 0;
+}
+
+static uint64_t needed(const struct rn_host *h) {
+  return for_driver(h) | for_udp_port(h) | for_users(h);
+}
+
 /* Writes the names of the capabilities in set, each after `before`. Returns out. */
-static const char *names_of(uint64_t set, const char *before, char out[RN_HOST_WORD_BYTES]) {
+static const char *names_of(uint64_t set, const char *before, char out[NAMES_BYTES]) {
   static const char *const names[] = {
-    [CAP_NET_ADMIN] = "NET_ADMIN", [CAP_NET_RAW] = "NET_RAW", [CAP_SYS_RAWIO] = "SYS_RAWIO",
-    [CAP_SYS_ADMIN] = "SYS_ADMIN", [CAP_BPF] = "BPF",
+    [CAP_NET_ADMIN] = "NET_ADMIN",
+    [CAP_NET_RAW] = "NET_RAW",
+    [CAP_SYS_RAWIO] = "SYS_RAWIO",
+    [CAP_SYS_ADMIN] = "SYS_ADMIN",
+    [CAP_BPF] = "BPF",
+    [CAP_KILL] = "KILL",
+    [CAP_SETGID] = "SETGID",
+    [CAP_SETUID] = "SETUID",
+    [CAP_NET_BIND_SERVICE] = "NET_BIND_SERVICE",
   };
   out[0] = '\0';
   for (; set != 0; set &= set - 1)
-    snprintf(out + strlen(out), RN_HOST_WORD_BYTES - strlen(out), "%s%s%s",
-             out[0] != '\0' ? " " : "", before, names[__builtin_ctzll(set)]);
+    snprintf(out + strlen(out), NAMES_BYTES - strlen(out), "%s%s%s", out[0] != '\0' ? " " : "",
+             before, names[__builtin_ctzll(set)]);
   return out;
 }
 
 static bool applies(const struct rn_host *h) { return needed(h) != 0; }
 
 static void check(const struct rn_host *h, struct rn_finding *f) {
-  char text[RN_HOST_WORD_BYTES];
+  char text[NAMES_BYTES];
   uint64_t missing = 0;
   for (uint64_t left = needed(h); left != 0; left &= left - 1) {
     const int one = __builtin_ctzll(left);

@@ -144,6 +144,6 @@ check "and left with its process" sh -c "! nsenter -n -t $us ip link show rn0 | 
 
 echo "# without capabilities"
 setpriv --bounding-set=-all --inh-caps=-all "$build/tests/system/port-echo" --interface lo >"$log" 2>&1
-check "the error says which one is needed" grep -q 'missing: CAP_NET_RAW' "$log"
+check "the error says which one is needed" grep -q 'missing: [^;]*CAP_NET_RAW' "$log"
 
 [ "$failures" = 0 ]

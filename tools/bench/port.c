@@ -246,6 +246,9 @@ int bench_port_open(const char *spec, const struct rn_addr *to, uint16_t udp_por
   if (dev == NULL)
     return RN_ERR_SYS;
   rn_config_defaults(&dev->config);
+  /* No process is started, so the host checks must not ask for the right to change users. */
+  strcpy(dev->config.node.control_user, "keep");
+  strcpy(dev->config.node.dataplane_user, "keep");
   dev->config.port.role = RN_CONFIG_ROLE_FRONTEND;
   dev->config.port.listen_port = udp_port;
   dev->config.port.dial_ports = count > 1 ? UDP_PORTS : 1;

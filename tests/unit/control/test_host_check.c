@@ -22,6 +22,8 @@
   DEV "current_link_speed=8.0 GT/s PCIe|" DEV "current_link_width=" now "|" DEV                    \
       "max_link_speed=8.0 GT/s PCIe|" DEV "max_link_width=" max
 
+#define ROOT         "\nUid:\t0"
+#define FREE_PORTS   "/proc/sys/net/ipv4/ip_unprivileged_port_start="
 #define CPU          "/sys/devices/system/cpu/"
 #define CORES        CPU "online=8|" CPU "cpu8/topology/core_id=0"
 #define INET6(scope) "/proc/net/if_inet6=20010db8 02 40 " scope " 80 ens1"
@@ -29,6 +31,10 @@
 enum { FINE, NOTE, SLOW, BROKEN, UNKNOWN, NONE };
 
 static void shared(void) { m.cfg.port.mode = RN_CONFIG_MODE_SHARED; }
+static void port_443(void) { m.cfg.port.listen_port = 443; }
+static void one_user(void) {
+  strcpy(m.cfg.node.control_user, "keep"), strcpy(m.cfg.node.dataplane_user, "keep");
+}
 static void busy(void) { m.open_error = EBUSY; }
 static void runs(void) { m.open_error = EBUSY, m.host.node_runs = true; }
 static void denied(void) { m.open_error = EACCES; }
@@ -139,6 +145,11 @@ static const struct row {
   { "capabilities", XDP, CAPS("8000003000"), NULL, FINE, "" },
   { "capabilities", NIC, MLX5 CAPS("4000"), NULL, BROKEN, "missing: CAP_NET_RAW" },
   { "capabilities", NIC, "", NULL, NONE, "" },
+  { "capabilities", NIC, CAPS("40c0" ROOT), NULL, BROKEN, "missing: CAP_KILL |" },
+  { "capabilities", NIC, CAPS("40e0" ROOT), NULL, FINE, "CAP_KILL CAP_SETGID CAP_SETUID" },
+  { "capabilities", NIC, CAPS("4000" ROOT), one_user, NONE, "" },
+  { "capabilities", XDP, CAPS("203000") FREE_PORTS "1024", port_443, BROKEN, "NET_BIND_SERVICE" },
+  { "capabilities", XDP, CAPS("203000") FREE_PORTS "443", port_443, FINE, "" },
 
   { "queues", XDP, "", NULL, FINE, "" },
   { "queues", XDP, "", few_queues, BROKEN, "ethtool -L ens1 combined 2" },
