@@ -1,7 +1,5 @@
 /* tools/gen/commands.c: docs/rpcnetctl.md and the manual page rpcnetctl(1) from
  * lib/schema/commands.def. */
-#include <string.h>
-
 #include "tools/gen/gen.h"
 #include "tools/rpcnetctl_commands.h"
 
@@ -75,35 +73,6 @@ void gen_commands(FILE *out) {
 }
 
 /* ---- rpcnetctl(1), man(7) ---- */
-
-/* Writes text so that it is shown as it is: no request at the start of a line, no escape, and
- * hyphens that can be copied. */
-static void man_text(FILE *out, const char *text) {
-  if (*text == '.' || *text == '\'')
-    fputs("\\&", out);
-  for (; *text != '\0'; text++) {
-    if (*text == '\\')
-      fputs("\\e", out);
-    else if (*text == '-')
-      fputs("\\-", out);
-    else
-      fputc(*text, out);
-  }
-}
-
-/* The same with a line break after each sentence, so that the formatter adds the right space. */
-static void man_sentences(FILE *out, const char *text) {
-  const char *end;
-  char sentence[1024];
-  while ((end = strstr(text, ". ")) != NULL) {
-    snprintf(sentence, sizeof(sentence), "%.*s", (int)(end + 1 - text), text);
-    man_text(out, sentence);
-    fputc('\n', out);
-    text = end + 2;
-  }
-  man_text(out, text);
-  fputc('\n', out);
-}
 
 static void man_options(FILE *out, enum rn_ctl_command_id command, bool common) {
   char text[RN_CTL_OPTION_BYTES];

@@ -1,4 +1,4 @@
-/* tools/gen/configuration.c: docs/configuration.md and docs/node.sample.yaml from
+/* tools/gen/configuration.c: docs/configuration.md, docs/node.sample.yaml and rpcnet.yaml(5) from
  * lib/schema/config.def. */
 #include <string.h>
 
@@ -131,21 +131,69 @@ static void write_section(FILE *out, enum rn_config_section_id id, const char *t
   write_choices(out, id);
 }
 
-void gen_configuration(FILE *out) {
-  fputs(intro, out);
+/* Writes each section, followed by the items of its lists. */
+static void each_section(FILE *out,
+                         void (*write)(FILE *, enum rn_config_section_id, const char *)) {
   for (size_t i = 0; i < RN_CONFIG_SECTION_COUNT; i++) {
     enum rn_config_section_id id = (enum rn_config_section_id)i;
     if (rn_config_sections[i].item)
       continue;
-    write_section(out, id, rn_config_sections[i].name);
+    write(out, id, rn_config_sections[i].name);
     FOR_KEYS(k, id) {
       char title[64];
       if (k->type != RN_CONFIG_ITEM)
         continue;
       snprintf(title, sizeof(title), "%s.%s[]", rn_config_sections[i].name, k->name);
-      write_section(out, (enum rn_config_section_id)k->of, title);
+      write(out, (enum rn_config_section_id)k->of, title);
     }
   }
+}
+
+void gen_configuration(FILE *out) {
+  fputs(intro, out);
+  each_section(out, write_section);
+}
+
+/* ---- rpcnet.yaml(5) ---- */
+
+static void man_key(FILE *out, const struct rn_config_key *k, const char *section) {
+  char allowed[RN_CONFIG_ALLOWED_BYTES], value[RN_CONFIG_VALUE_BYTES], text[2048];
+  const char *dflt = default_text(k, value);
+  fprintf(out, ".TP\n.B %s.%s\n", section, k->name);
+  snprintf(text, sizeof(text), "%s. Allowed: %s. Default: %s. Change: %s.", k->help,
+           rn_config_allowed(k, false, allowed), dflt != NULL ? dflt : "none, the key is required",
+           takes_effect[k->when]);
+  man_sentences(out, text);
+  for (size_t i = 0; k->type == RN_CONFIG_ENUM && i < rn_config_choice_count; i++) {
+    const struct rn_config_choice *c = &rn_config_choices[i];
+    if (c->set != k->of || c->help[0] == 0)
+      continue;
+    fprintf(out, ".IP\n.BR %s :\n", c->word);
+    man_sentences(out, c->help);
+  }
+}
+
+static void man_section(FILE *out, enum rn_config_section_id id, const char *title) {
+  fprintf(out, ".SS %s\n", title);
+  man_sentences(out, rn_config_sections[id].help);
+  FOR_KEYS(k, id)
+  man_key(out, k, title);
+}
+
+void gen_config_man(FILE *out) {
+  fputs(".\\\" Made from lib/schema/config.def.\n"
+        ".TH RPCNET.YAML 5 \"\" \"rpcnet " RN_VERSION "\"\n"
+        ".SH NAME\nrpcnet.yaml \\- configuration of an rpcnet node\n"
+        ".SH SYNOPSIS\n.I /etc/rpcnet/node.yaml\n"
+        ".SH DESCRIPTION\nA YAML file with the sections and keys below.\n"
+        "\\fBrpcnetd \\-\\-check\\fR names each mistake in it.\n"
+        "\\fBrpcnetctl reload\\fR applies it to a running node.\n"
+        "\"Change\" says when a new value then takes effect: now, for new connections, or at the "
+        "next start.\n"
+        ".SH KEYS\n",
+        out);
+  each_section(out, man_section);
+  fputs(".SH SEE ALSO\n.BR rpcnetctl (1),\n.BR rpcnetd (8)\n", out);
 }
 
 /* ---- node.sample.yaml ---- */

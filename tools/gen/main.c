@@ -14,6 +14,7 @@ int main(int argc, char **argv) {
     { "metrics", gen_metrics },
     { "commands", gen_commands },
     { "man", gen_man },
+    { "config-man", gen_config_man },
     { "bash", gen_bash },
     { "zsh", gen_zsh },
   };
@@ -23,6 +24,7 @@ int main(int argc, char **argv) {
       return fflush(stdout) == 0 ? 0 : 1;
     }
   }
-  fprintf(stderr, "usage: %s configuration|sample|metrics|commands|man|bash|zsh\n", argv[0]);
+  fprintf(stderr, "usage: %s configuration|sample|metrics|commands|man|config-man|bash|zsh\n",
+          argv[0]);
   return 2;
 }

@@ -1,14 +1,15 @@
 # Writes the generated documents; tools/gen-docs runs it, tests/tidy compares.
-gen_docs = executable('rn_gen_docs', 'main.c', 'commands.c', 'completion.c', 'configuration.c', 'metrics.c',
+gen_docs = executable('rn_gen_docs', 'main.c', 'commands.c', 'completion.c', 'configuration.c', 'man.c', 'metrics.c',
   c_args: version_arg, include_directories: inc, dependencies: [config_dep, ctl_commands_dep, topo_dep, util_dep])
 
-# The manual page of rpcnetctl and its completion, where man, bash and zsh look for them.
-ctl_files = {}
+# Manual pages and the completion of rpcnetctl, where man, bash and zsh look for them.
+gen_files = {}
 foreach document, place : {
   'man': ['rpcnetctl.1', get_option('mandir') / 'man1', 'man'],
+  'config-man': ['rpcnet.yaml.5', get_option('mandir') / 'man5', 'man'],
   'bash': ['rpcnetctl', get_option('datadir') / 'bash-completion/completions', 'completion'],
   'zsh': ['_rpcnetctl', get_option('datadir') / 'zsh/site-functions', 'completion'],
 }
-  ctl_files += {document: custom_target('rpcnetctl_' + document, output: place[0],
+  gen_files += {document: custom_target(output: place[0],
     command: [gen_docs, document], capture: true, install: true, install_dir: place[1], install_tag: place[2])}
 endforeach

@@ -1,6 +1,6 @@
 # Tests rpcnetctl's command line, help, completion and manual page against lib/schema/commands.def.
 test('tools_rpcnetctl', python, args: [files('test_rpcnetctl.py', '../../../lib/schema/commands.def'), rpcnetctl,
-                                 ctl_files['bash'], ctl_files['zsh'], ctl_files['man']],
+                                 gen_files['bash'], gen_files['zsh'], gen_files['man']],
      suite: 'unit', timeout: 120)
 
 # The parts of rpcnet-bench that need no server.
