@@ -7,5 +7,7 @@ rpcnetctl = executable('rpcnetctl',
 
 rpcnet_call = executable('rpcnet-call', 'rpcnet_call.c', c_args: version_arg, dependencies: library_dep, install: true)
 
+install_data('certs', rename: 'rpcnet-certs', install_dir: get_option('bindir'), install_mode: 'rwxr-xr-x', install_tag: 'setup')
+
 subdir('gen')
 subdir('bench')

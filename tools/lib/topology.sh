@@ -112,7 +112,7 @@ rn_topology_up() {
     prepare_card
     tries=300 # a card takes seconds to start
   else
-    "$RN_ROOT/tools/certs" "$tls"
+    "$RN_ROOT/tools/certs" --ip 172.28.80.10 "$tls"
   fi
   case $topology in
   mixed) "$RN_ROOT/tests/interop/run" --build ;;

@@ -9,7 +9,7 @@ sock=$work/run/control.sock
 inside=()  # the prefix of the command that starts a node
 outside=() # the same for a client
 node=      # PID of rpcnetd
-tools/certs "$work/tls" >/dev/null 2>&1
+tools/certs --ip 172.28.80.10 "$work/tls" >/dev/null 2>&1 # the address that the examples call
 
 # launch_node [OPTION...]: starts rpcnetd with these additional options.
 launch_node() {
