@@ -148,13 +148,13 @@ rn_extended() {
 }
 
 # rn_env STAGE: prints the name of the stage's image. Makes it, unless an image of a larger stage
-# exists. Stage peers is for bench/run only, stage guest for tests/guest/boot, and stage kubernetes
-# for tests/kubernetes/render.
+# exists. Each of the stages peers, guest, kubernetes and package serves one script: tools/in-env --help.
 rn_env() {
   local tag stage stages=(build test interop)
   case $1 in
   peers) rn_extended interop peers; return ;;
   guest | kubernetes) rn_extended test "$1"; return ;;
+  package) rn_extended build package; return ;;
   esac
   [ "$1" = build ] || stages=("${stages[@]:1}")
   [ "$1" != interop ] || stages=(interop)
@@ -178,7 +178,7 @@ rn_is_native() {
   case ${RPCNET_NATIVE:-} in 1) return 0 ;; 0) return 1 ;; esac
   [ -n "${RPCNET_IN_ENV:-}" ] && return 0
   rn_is_trixie || return
-  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; guest | kubernetes) return 1 ;; esac
+  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; package) tools+=(dh help2man lintian) ;; guest | kubernetes) return 1 ;; esac
   for tool in "${tools[@]}"; do
     PATH=$PATH:/usr/sbin command -v "$tool" >/dev/null || return
   done
@@ -191,7 +191,7 @@ rn_is_native() {
 # counts). Prints the errors and returns non-zero if the build fails.
 rn_build() {
   local cc=gcc env=(--build) start=$SECONDS options
-  local release=(-Ddebug=true -Doptimization=3 -Db_lto=true -Db_lto_threads=2 --prefix=/usr)
+  local release=(-Ddebug=true -Doptimization=3 -Db_lto=true -Db_lto_threads=2 --prefix=/usr --libdir=lib/x86_64-linux-gnu)
   case $1 in
   debug) options=(-Ddebug=true -Doptimization=1 '-Db_sanitize=address,undefined' -Dngtcp2:optimization=2 -Dngtcp2:b_sanitize=none) ;;
   clang) cc=clang env=() options=(--buildtype=debugoptimized) ;;
@@ -214,4 +214,17 @@ rn_build() {
     ninja -C "$dir" "$target" >"$dir.log" 2>&1 || { grep -E -A 6 "^FAILED|error:|ERROR" "$dir.log" | head -n 60; exit 1; }
   ' build "$1" "${2:-all}" "$cc" "${options[@]}" </dev/null >&2) || return
   rn_say "built build/$1 in $((SECONDS - start)) s"
+}
+
+# rn_shipped_build TARGET QUICK: prints the build that images and packages are made from. That is
+# RPCNET_BUILD as it is; else TARGET is built: in build/release if QUICK is not empty, or by tools/pgo.
+rn_shipped_build() {
+  [ "$(uname -m)" = x86_64 ] || rn_die 'rpcnet needs a 64-bit x86 processor'
+  if [ -n "${RPCNET_BUILD:-}" ]; then
+    echo "$RPCNET_BUILD"
+  elif [ -n "$2" ]; then
+    rn_build release "$1" && echo build/release
+  else
+    "$RN_ROOT/tools/pgo" "$1" >&2 && echo build/pgo
+  fi
 }
