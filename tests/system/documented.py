@@ -6,8 +6,8 @@ Only measurements take less time. Where a document says that a block prints some
 must contain it. Prints "ok FILE:LINE" or "not ok FILE:LINE: why" lines.
 
 Blocks that use Docker run on this machine. All others run in a container, which stands for a machine
-with a node at 192.0.2.1: the commands of docs/install.md install it. Two kinds of blocks are marked
-in their first line:
+with a node at 192.0.2.1: it has the files of the packages, but no systemd. Two kinds of blocks are
+marked in their first line:
 
   ```sh interop         it needs the published crate: "tests/system/documented.py interop" runs it
   ```sh run by FILE     this file of the tests runs the same programs
@@ -131,14 +131,13 @@ limits:
   connections: 1000
   half_open: 2000
 """
-# Containers have no systemd, so this starts what the unit of docs/install.md starts. Clients are on
+# Containers have no systemd, so this starts what debian/rpcnet.service starts. Clients are on
 # another machine, CLIENTS.
 FOR_MACHINE = """
 systemctl() {
   local pid
-  [ "$1" != daemon-reload ] || return 0
   ! pid=$(pidof rpcnetd) || { kill "$pid" && tail -s 0.1 --pid="$pid" -f /dev/null; }
-  setsid $(sed -n 's/^ExecStart=//p' /etc/systemd/system/rpcnet.service) </dev/null >>/var/log/rpcnet 2>&1 &
+  setsid $(sed -n 's/^ExecStart=//p' UNIT) </dev/null >>/var/log/rpcnet 2>&1 &
   timeout 20 sh -c 'until rpcnetctl status | grep serving; do sleep 0.1; done' 2>/dev/null || { cat /var/log/rpcnet; return 1; }
 }
 rpcnet-bench() { CLIENTS /usr/bin/rpcnet-bench "$@"; }
@@ -164,21 +163,20 @@ def on_machine():
     for where, name, address in ([], "rn0", "192.0.2.1/24"), (clients.enter, "rn1", "192.0.2.7/24"):
         must(*where, "ip", "address", "add", address, "dev", name)
         must(*where, "ip", "link", "set", name, "up")
-    home, units = Path("/etc/rpcnet"), Path("/etc/systemd/system")
-    home.mkdir()
-    units.mkdir(parents=True, exist_ok=True)
+    must("meson", "install", "-C", f"{ROOT}/build/release", "--no-rebuild")
+    home = Path("/etc/rpcnet")
+    must("rpcnet-certs", str(home))
     (home / "node.yaml").write_text(first_configuration().replace("eth0", "rn0"), encoding="utf-8")
     (home / "my-service").symlink_to(ROOT / "build/release/examples/example-hello")
-    unit = re.search(r"^```ini\n(.*?)^```", Path(INSTALL).read_text(encoding="utf-8"), re.M | re.S)
-    (units / "rpcnet.service").write_text(unit[1], encoding="utf-8")
     # Make some connections and calls for rpcnetctl to show.
     clients.popen("sh", "-c", "while sleep 0.5; do rpcnet-call 192.0.2.1:8080 echo hello; done >/dev/null 2>&1")
     in_clone = re.compile(r"\b(tools|bench|build)/")
-    functions = FOR_MACHINE.replace("CLIENTS", " ".join(clients.enter))
+    functions = FOR_MACHINE.replace("CLIENTS", " ".join(clients.enter)).replace("UNIT", f"{ROOT}/debian/rpcnet.service")
 
     def cwd_of(commands):
         return ROOT if in_clone.search(commands) else home
 
+    must("bash", "-ec", f"{functions} systemctl restart rpcnet")
     good = run_all("sh", functions, cwd_of, lambda path: path == INSTALL)
     (home / "node.yaml").write_text(CONFIGURATION, encoding="utf-8")
     must("bash", "-ec", f"{functions} systemctl restart rpcnet")

@@ -5,7 +5,7 @@ import re
 # Programs of this project, each with the file that declares its options.
 PROGRAMS = {"rpcnetd": "control/rpcnetd.c", "rpcnet-bench": "tools/bench/main.c", "rpcnet-call": "tools/rpcnet_call.c"}
 # Programs of others. Their options are not checked.
-OTHERS = set("""apt-get bash cargo cat cc cd clang-format coredumpctl cp curl dmesg docker echo git grep kill kubectl ls meson ninja nstat openssl perf pgrep
+OTHERS = set("""apt apt-get bash cargo cat cc cd clang-format coredumpctl cp curl dmesg docker dpkg echo git grep kill kubectl ls meson ninja nstat openssl perf pgrep
                 mv pkg-config python3 sed sleep source ssh sysctl systemctl valgrind""".split())
 ALWAYS = {"--help", "-h", "--version", "--usage", "-V", "-?"}
 OURS = re.compile(r"(rpcnet(d|ctl|-bench|-call)|\.ci/\w+|(tools|bench|tests|build)/\S+)$")
@@ -35,6 +35,8 @@ class Commands:
         elif program in PROGRAMS:
             declared = re.findall(r'\{ "([\w-]+)",\s*(?:\'(\w)\')?', self.read(PROGRAMS[program]))
             yield from self.options(program, args, {f"--{long}" for long, _ in declared} | {f"-{short}" for _, short in declared if short})
+        elif program == "rpcnet-certs":
+            yield from self.of_a_script("tools/certs", args)
         elif program.startswith("build/"):
             yield from self.of_a_build(program, args)
         elif "/" in program and not program.startswith("./"):

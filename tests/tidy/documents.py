@@ -11,7 +11,7 @@ from tree import line_of
 FENCE = re.compile(r"^( *)```([^\n]*)\n(.*?)^ *```$", re.M | re.S)
 GENERATED = "<!-- Made from "
 BYTES_MAX = 110_000
-ROOMS = ("app", "bench", "client", "cluster", "control", "dataplane", "docker", "docs", "examples", "include", "lib", "subprojects", "tests", "tools")
+ROOMS = ("app", "bench", "client", "cluster", "control", "dataplane", "debian", "docker", "docs", "examples", "include", "lib", "subprojects", "tests", "tools")
 
 
 def documents(tree):
