@@ -143,8 +143,9 @@ static int start_control(struct rn_parent *p, uint64_t now_ns) {
                                      fds, p->http_fd >= 0 ? 5 : 4, now_ns, &p->channel);
   if (err != RN_OK)
     return err;
-  p->restart_due = false;
   say_hello(p);
+  p->restart_due = false;
+  look_at_programs(p);
   if (p->certs.offering) /* the previous control process did not answer the offer */
     (void)rn_parent_offer(p, now_ns);
   else if (p->ready_once)
