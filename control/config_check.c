@@ -298,6 +298,8 @@ static enum served served_as(const struct rn_config_director *d, const char *nam
   for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++)
     if (strcmp(name, methods[i].name) == 0)
       return methods[i].as;
+  if (d->enabled && d->get_worker && strcmp(name, RN_ROUTE_WORKER_LIST) == 0)
+    return STREAMING;
   return d->enabled && d->get_worker && strcmp(name, RN_ROUTE_GET_WORKER) == 0 ? UNARY : NOT_SERVED;
 }
 

@@ -6,6 +6,7 @@
 
 #include "cluster/balance/balance.h"
 #include "control/node.h"
+#include "control/worker_list.h"
 #include "sys/clock.h"
 #include "sys/log.h"
 #include "util/err.h"
@@ -37,6 +38,7 @@ struct rn_directory {
   /* When to log that a route has no worker. 0: the route has a worker. UINT64_MAX: already
    * logged. */
   uint64_t report_ns[RN_ROUTES_MAX];
+  struct rn_worker_list list;
 };
 
 /* ---- routes ---- */
@@ -91,6 +93,7 @@ struct rn_directory *rn_directory_new(struct rn_node *n, const struct rn_config_
 void rn_directory_free(struct rn_directory *d) {
   if (d == NULL)
     return;
+  rn_worker_list_fini(&d->list);
   free(d->registry);
   free(d);
 }
@@ -140,6 +143,14 @@ static void send_unsent(struct rn_directory *d, uint64_t now_ns) {
   }
 }
 
+/* Call it after send_unsent. Like the snapshot of get_worker, an empty list may have to wait. */
+static void send_list(struct rn_directory *d, uint64_t now_ns) {
+  if (d->list.bytes == NULL || (d->list.len == 0 && now_ns < d->keep_until_ns))
+    return;
+  if (!rn_worker_list_send(&d->list, d->node))
+    d->retry_ns = now_ns + RETRY_NS;
+}
+
 static void mark(struct rn_directory *d, uint32_t route) {
   for (uint32_t i = 0; i < RN_TOPO_LCORES_MAX; i++)
     d->unsent[i][route] = true;
@@ -150,6 +161,7 @@ void rn_directory_changed(struct rn_directory *d) { d->changed = true; }
 void rn_directory_serving(struct rn_directory *d, uint64_t now_ns, uint64_t hold_ns) {
   for (uint32_t r = 0; r < d->route_count; r++)
     mark(d, r);
+  rn_worker_list_resend(&d->list);
   d->changed = true;
   d->retry_ns = 0;
   d->keep_until_ns = now_ns + KEEP_HOLDS * hold_ns;
@@ -217,10 +229,16 @@ void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint6
     for (uint32_t r; (r = rn_registry_next_changed(d->registry)) != RN_ROUTE_NONE;)
       mark(d, r);
     look_for_empty(d, now_ns);
+    if (d->get_worker != RN_ROUTE_NONE) { /* also if only tags have changed */
+      d->changed = !rn_worker_list_make(&d->list, rn_registry_snapshot(d->registry, d->get_worker), m);
+      d->retry_ns = 0;
+    }
   }
   report_empty(d, m, now_ns);
-  if (now_ns >= d->retry_ns)
+  if (now_ns >= d->retry_ns) {
     send_unsent(d, now_ns);
+    send_list(d, now_ns);
+  }
 }
 
 uint64_t rn_directory_next_ns(const struct rn_directory *d) {

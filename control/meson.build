@@ -32,7 +32,7 @@ rpcnetd = executable('rpcnetd', 'rpcnetd.c', c_args: version_arg, dependencies: 
 
 control_deps = [attach_dep, blocks_dep, cluster_dep, config_dep, control_keys_dep, secret_file_dep, ring_dep, sys_dep, topo_dep, quic_dep, util_dep, dep_microhttpd, dep_uv, dep_yyjson, dep_crypto]
 control_lib = static_library('rn_control',
-  'admin.c', 'admin_block.c', 'admin_cluster.c', 'apps.c', 'apps_ask.c', 'apps_lcores.c', 'apps_watch.c', 'certs.c', 'configure.c', 'conn_ends.c', 'directory.c', 'drain.c', 'event_log.c', 'health.c', 'http.c', 'inspect.c', 'membership.c', 'metrics.c', 'node.c', 'rates.c', 'reload.c', 'reload_report.c', 'resolver.c', 'secrets.c', 'seeds.c', 'signer.c', 'startup.c', 'state_file.c', 'status.c', 'topo_of.c', 'usage.c',
+  'admin.c', 'admin_block.c', 'admin_cluster.c', 'apps.c', 'apps_ask.c', 'apps_lcores.c', 'apps_watch.c', 'certs.c', 'configure.c', 'conn_ends.c', 'directory.c', 'drain.c', 'event_log.c', 'health.c', 'http.c', 'inspect.c', 'membership.c', 'metrics.c', 'node.c', 'rates.c', 'reload.c', 'reload_report.c', 'resolver.c', 'secrets.c', 'seeds.c', 'signer.c', 'startup.c', 'state_file.c', 'status.c', 'topo_of.c', 'usage.c', 'worker_list.c',
   'admin_capture.c', 'capture.c', 'pcapng.c',
   c_args: version_arg, include_directories: inc, dependencies: control_deps)
 control_dep = declare_dependency(link_with: control_lib, include_directories: inc, dependencies: control_deps)

@@ -331,13 +331,13 @@ director:
   # Serve as a director. Allowed: true or false.
   # enabled: false
   # Answer DirectorRegistry.get_worker, which gives a client the address of a worker to call
-  # directly. Allowed: true or false.
+  # directly, and rpcnet.workers, which lists all of them. Allowed: true or false.
   # get_worker: true
   # How long a client that get_worker sent to a worker counts as one of that worker's connections.
   # Allowed: a duration from 1s to 1h.
   # lease: 30s
-  # Members that have all of these tags are the workers for get_worker. Allowed: a mapping of at
-  # most 16 tags to values, texts of at most 255 bytes.
+  # Members that have all of these tags are the workers for get_worker and rpcnet.workers. Allowed:
+  # a mapping of at most 16 tags to values, texts of at most 255 bytes.
   # worker_tags: {role: worker}
   # How get_worker chooses a worker. Allowed: round_robin, random, least_connections, p2c_ewma,
   # weighted, consistent_hash, consistent_hash_bounded.

@@ -9,7 +9,7 @@ static bool about_node(bool get_worker, const char *method, size_t len) {
   if (about_node && IS(name))                                                                      \
     return true;
 #include "schema/methods.def"
-  return get_worker && IS(RN_ROUTE_GET_WORKER);
+  return get_worker && (IS(RN_ROUTE_GET_WORKER) || IS(RN_ROUTE_WORKER_LIST));
 #undef IS
 }
 
