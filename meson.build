@@ -82,7 +82,7 @@ subdir('bench')
 programs = [rpcnetd, rpcnet_control, rpcnet_dataplane, rpcnet_resolve, rpcnetctl, rpcnet_call, rpcnet_bench, app_lib.get_shared_lib(), library_shared]
 alias_target('programs', programs)
 # All that `meson install` installs.
-installed = [programs, app_lib.get_static_lib(), app_manual, library_static, library_manual, gen_files['man'], gen_files['config-man'], gen_files['bash'], gen_files['zsh']]
+installed = [programs, app_lib.get_static_lib(), app_manual, library_static, library_manual, cluster_manual, gen_files['man'], gen_files['config-man'], gen_files['bash'], gen_files['zsh']]
 alias_target('installed', installed)
 # What bench/run measures.
 alias_target('benches', programs, quic_limit, forward_limit, app_limit, echo_app)

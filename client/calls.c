@@ -5,14 +5,15 @@
  *                        +---may repeat--+--connection lost, or the server gave it up--> over
  *
  * In any state, a call can also end by its timeout, by rpcnet_client_cancel or by
- * rpcnet_client_close. Every call ends in call_answer, which frees it. */
-#include "client/library.h"
+ * rpcnet_client_close. Every call ends in rn_calls_answer, which frees it. */
+#include "client/calls.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cluster/cluster.h"
 #include "quic/close_text.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -30,67 +31,38 @@ struct rn_name {
   char text[];
 };
 
-struct rn_client_call {
-  /* Guarded by the client's lock. */
-  struct rn_list all_node, cancel_node;
-  struct rn_ask *ask; /* the thread that waits; NULL: there is none, or it has gone */
-
-  /* Used by the thread that has the turn. */
-  struct rn_list node; /* in the client's list of started, queued, sent or lost calls */
-  struct rn_timer timer;
-  struct rn_rpc_client_call *rpc; /* NULL: not SENT */
-  struct rn_quic_conn *conn;      /* SENT */
-  uint8_t tries;                  /* how often it was sent, and may have run */
-  bool taken;                     /* counts as active */
-
-  /* Never changed. */
-  struct rpcnet_client *cl;
-  uint64_t id, until_ns;
-  uint32_t timeout_ms;
-  bool idempotent;
-  rpcnet_done *done; /* NULL: a thread waits */
-  void *user;
-  size_t len;
-  const uint8_t *params;
-  char method[];
-};
+static void call_free(struct rn_client_call *c) {
+  free(c->job.choice);
+  free(c);
+}
 
 /* ---- answers ---- */
 
-static const char memory_text[] = "there is no memory for the answer";
-static struct rpcnet_answer no_memory = { .data = memory_text,
-                                          .len = sizeof(memory_text) - 1,
-                                          .status = RPCNET_ANSWER_LIMIT,
-                                          .may_have_run = 1 };
-
-struct rpcnet_answer *rn_answer_copy(const struct rpcnet_answer *a) {
-  struct rpcnet_answer *copy = malloc(sizeof(*copy) + a->len);
-  if (copy == NULL)
-    return &no_memory;
-  *copy = *a;
-  copy->data = copy + 1;
-  if (a->len > 0)
-    memcpy(copy + 1, a->data, a->len);
-  return copy;
+/* What an answer says about the worker that was called. */
+static enum rn_bal_outcome outcome_of(int32_t status) {
+  switch (status) {
+  case RPCNET_ANSWER_OK:
+  case RPCNET_ANSWER_ERROR:
+    return RN_BAL_GOOD;
+  case RPCNET_ANSWER_TIMEOUT:
+    return RN_BAL_LATE;
+  case RPCNET_ANSWER_UNREACHED:
+  case RPCNET_ANSWER_LOST:
+    return RN_BAL_BAD;
+  default:
+    return RN_BAL_CANCELLED;
+  }
 }
 
-void rpcnet_answer_free(struct rpcnet_answer *answer) {
-  if (answer != &no_memory)
-    free(answer);
-}
-
-static struct rpcnet_answer *answer_text(int32_t status, const char *text) {
-  return rn_answer_copy(
-      &(struct rpcnet_answer){ .data = text, .len = strlen(text), .status = status });
-}
-
-/* Gives the call its answer and frees it. The user's function may close the client. */
-static void call_answer(struct rn_client_call *c, const struct rpcnet_answer *a) {
+void rn_calls_answer(struct rn_client_call *c, struct rpcnet_answer *a) {
   struct rpcnet_client *cl = c->cl;
+  struct rn_peer *worker = c->job.choice != NULL ? c->job.peer : NULL;
+  rn_job_leave(cl, &c->job, outcome_of(a->status));
+  if (worker != NULL)
+    a->worker = rn_worker_show(rn_worker_of(worker));
   struct rpcnet_answer *copy = c->done == NULL ? rn_answer_copy(a) : NULL;
   if (cl->io != NULL)
     rn_wheel_cancel(rn_quic_wheel(rn_client_quic(cl->io)), &c->timer);
-  rn_list_remove(&c->node);
   cl->active -= c->taken;
   pthread_mutex_lock(&cl->lock);
   rn_list_remove(&c->all_node);
@@ -105,7 +77,7 @@ static void call_answer(struct rn_client_call *c, const struct rpcnet_answer *a)
   rpcnet_answer_free(copy);
   if (c->done != NULL)
     c->done(c->user, a);
-  free(c);
+  call_free(c);
 }
 
 __attribute__((format(printf, 3, 4))) static void
@@ -115,7 +87,7 @@ call_fail(struct rn_client_call *c, int32_t status, const char *format, ...) {
   va_start(args, format);
   const int len = vsnprintf(text, sizeof(text), format, args);
   va_end(args);
-  call_answer(c, &(struct rpcnet_answer){ .data = text,
+  rn_calls_answer(c, &(struct rpcnet_answer){ .data = text,
                                           .len = (size_t)len < sizeof(text) ? (size_t)len
                                                                             : sizeof(text) - 1,
                                           .status = status,
@@ -126,15 +98,18 @@ call_fail(struct rn_client_call *c, int32_t status, const char *format, ...) {
 static void call_recall(struct rn_client_call *c) {
   if (c->rpc != NULL)
     rn_rpc_client_cancel(c->rpc); /* calls on_rpc_done */
+  if (c->gather != NULL)
+    rn_gather_abandon(c);
 }
 
-static void call_queue(struct rn_client_call *c, bool first) {
-  struct rpcnet_client *cl = c->cl;
-  rn_list_remove(&c->node);
-  if (first)
-    rn_list_push_front(&cl->queued, &c->node);
-  else
-    rn_list_push_back(&cl->queued, &c->node);
+void rn_calls_cancel(struct rn_client_call *c, const char *why) {
+  call_recall(c);
+  call_fail(c, RPCNET_ANSWER_CANCELLED, "%s: %s", c->method, why);
+}
+
+static void call_again(struct rn_client_call *c) {
+  rn_job_leave(c->cl, &c->job, RN_BAL_BAD);
+  rn_job_queue(c->cl, &c->job, true);
 }
 
 /* ---- sent calls ---- */
@@ -145,7 +120,7 @@ static void call_lost(struct rn_client_call *c, const char *why) {
   if (!c->idempotent || c->tries >= TRIES_MAX)
     call_fail(c, RPCNET_ANSWER_LOST, "%s: there is no answer: %s", c->method, why);
   else if (rn_budget_take(&cl->budget, rn_quic_now(rn_client_quic(cl->io))) == RN_OK)
-    call_queue(c, true);
+    call_again(c);
   else
     call_fail(c, RPCNET_ANSWER_LOST,
               "%s: there is no answer, and too many calls were repeated lately: %s", c->method,
@@ -158,10 +133,10 @@ static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct
   c->rpc = NULL;
   switch (r->err) {
   case RN_OK:
-    call_answer(c, &(struct rpcnet_answer){ .data = r->data, .len = r->len, .may_have_run = 1 });
+    rn_calls_answer(c, &(struct rpcnet_answer){ .data = r->data, .len = r->len, .may_have_run = 1 });
     break;
   case RN_ERR_REFUSED:
-    call_answer(c, &(struct rpcnet_answer){ .data = r->error,
+    rn_calls_answer(c, &(struct rpcnet_answer){ .data = r->error,
                                             .len = r->error_bytes,
                                             .status = RPCNET_ANSWER_ERROR,
                                             .may_have_run = 1 });
@@ -172,8 +147,8 @@ static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct
     if (rn_quic_conn_is_ready(c->conn)) {
       call_lost(c, "the server gave up the call");
     } else {
-      rn_list_remove(&c->node);
-      rn_list_push_back(&c->cl->lost, &c->node);
+      rn_list_remove(&c->job.node);
+      rn_list_push_back(&c->cl->lost, &c->job.node);
     }
     break;
   case RN_ERR_LIMIT:
@@ -198,10 +173,10 @@ void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *con
    * has not read any call then. */
   const bool unread = rn_quic_close_is_alert(why) && !rn_quic_conn_is_confirmed(conn);
   while (!rn_list_empty(&cl->lost)) {
-    struct rn_client_call *c = RN_LIST_ENTRY(cl->lost.next, struct rn_client_call, node);
+    struct rn_client_call *c = RN_LIST_ENTRY(cl->lost.next, struct rn_client_call, job.node);
     if (unread) {
       c->tries--;
-      call_queue(c, true);
+      call_again(c);
     } else {
       call_lost(c, text);
     }
@@ -212,27 +187,33 @@ void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *con
 
 static void on_late(struct rn_timer *t) {
   struct rn_client_call *c = RN_LIST_ENTRY(t, struct rn_client_call, timer);
-  const struct rn_dialler *d = &c->cl->dialler;
+  const struct rn_dialler *d = &(c->job.peer != NULL ? c->job.peer : &c->cl->server)->dialler;
+  char why[RN_CLIENT_ERROR_BYTES];
   call_recall(c);
   if (c->tries > 0)
     call_fail(c, RPCNET_ANSWER_TIMEOUT, "%s: there was no answer within %u ms", c->method,
               c->timeout_ms);
+  else if (c->job.peer == NULL)
+    call_fail(c, RPCNET_ANSWER_UNREACHED, "no worker was reached within %u ms: %s", c->timeout_ms,
+              rn_place_trouble(c->cl->cluster, c->job.choice, why));
   else if (d->state == RN_DIALLER_READY)
     call_fail(c, RPCNET_ANSWER_TIMEOUT,
               "%s: the server did not take more calls at a time within %u ms", c->method,
               c->timeout_ms);
   else
     call_fail(c, RPCNET_ANSWER_UNREACHED, "there was no connection to %s within %u ms%s%s",
-              d->where, c->timeout_ms, d->trouble[0] != '\0' ? ": " : "", d->trouble);
+              d->to.where, c->timeout_ms, d->trouble[0] != '\0' ? ": " : "", d->trouble);
 }
 
 /* ---- the driver's work ---- */
 
-static void call_take(struct rn_client_call *c) {
+void rn_calls_take_one(struct rn_client_call *c) {
   struct rpcnet_client *cl = c->cl;
   const size_t name_bytes = strlen(c->method);
   if (cl->error[0] != '\0') {
     call_fail(c, RPCNET_ANSWER_MISUSE, "%s", cl->error);
+  } else if (c->job.choice != NULL && c->job.choice->wrong != NULL) {
+    call_fail(c, RPCNET_ANSWER_MISUSE, "%s", c->job.choice->wrong);
   } else if (name_bytes == 0 || name_bytes > RN_WIRE_NAME_BYTES_MAX) {
     call_fail(c, RPCNET_ANSWER_MISUSE, "a method's name has 1 to %u bytes",
               (unsigned int)RN_WIRE_NAME_BYTES_MAX);
@@ -240,15 +221,15 @@ static void call_take(struct rn_client_call *c) {
     call_fail(c, RPCNET_ANSWER_TOOBIG,
               "%s: %zu bytes of parameters are more than the option max_bytes allows", c->method,
               c->len);
-  } else if (cl->active + cl->live >= cl->options.calls) {
+  } else if (cl->active >= cl->options.calls) {
     call_fail(c, RPCNET_ANSWER_LIMIT,
               "%s: %u calls are in progress, and the option calls allows no more", c->method,
-              cl->active + cl->live);
+              cl->active);
   } else {
     const struct rn_quic *q = rn_client_quic(cl->io);
     c->taken = true;
     cl->active++;
-    call_queue(c, false);
+    rn_job_queue(cl, &c->job, false);
     rn_wheel_set(rn_quic_wheel(q), &c->timer, c->until_ns);
     if (c->idempotent)
       rn_budget_first(&cl->budget, rn_quic_now(q));
@@ -267,7 +248,7 @@ bool rn_calls_take(struct rpcnet_client *cl) {
   rn_list_append(&cancelled, &cl->cancelled);
   pthread_mutex_unlock(&cl->lock);
   while (!rn_list_empty(&started))
-    call_take(RN_LIST_ENTRY(started.next, struct rn_client_call, node));
+    rn_calls_take_one(RN_LIST_ENTRY(started.next, struct rn_client_call, job.node));
   for (;;) {
     /* The lock is for rpcnet_client_cancel, which looks at these nodes. */
     pthread_mutex_lock(&cl->lock);
@@ -277,37 +258,26 @@ bool rn_calls_take(struct rpcnet_client *cl) {
     if (n == &cancelled)
       return true;
     struct rn_client_call *c = RN_LIST_ENTRY(n, struct rn_client_call, cancel_node);
-    call_recall(c);
-    call_fail(c, RPCNET_ANSWER_CANCELLED, "%s: the call was cancelled", c->method);
+    rn_calls_cancel(c, "the call was cancelled");
   }
 }
 
-/* False: the call cannot be sent now. */
-static bool call_send(struct rn_client_call *c, struct rn_quic_conn *conn) {
+static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
+  struct rn_client_call *c = RN_LIST_ENTRY(job, struct rn_client_call, job);
   c->conn = conn;
   if (rn_rpc_client_call(rn_client_rpc(c->cl->io), conn, c->method, c->params, c->len, 0,
                          on_rpc_done, c, &c->rpc) != RN_OK)
     return false;
   c->tries++;
-  rn_list_remove(&c->node);
-  rn_list_push_back(&c->cl->sent, &c->node);
+  rn_job_sent(job);
   return true;
 }
 
-bool rn_calls_send(struct rpcnet_client *cl) {
-  const struct rn_dialler *d = &cl->dialler;
-  bool any = false;
-  while (!rn_list_empty(&cl->queued)) {
-    struct rn_client_call *c = RN_LIST_ENTRY(cl->queued.next, struct rn_client_call, node);
-    struct rn_quic_conn *conn = rn_dialler_get(&cl->dialler);
-    if (conn == NULL && d->hopeless && d->state == RN_DIALLER_PAUSED)
-      call_fail(c, RPCNET_ANSWER_UNREACHED, "%s", d->trouble);
-    else if (conn == NULL || !call_send(c, conn))
-      break;
-    any = true;
-  }
-  return any;
+static void job_fail(struct rn_job *job, int32_t status, const char *text) {
+  call_fail(RN_LIST_ENTRY(job, struct rn_client_call, job), status, "%s", text);
 }
+
+static const struct rn_job_ops job_ops = { .send = job_send, .fail = job_fail };
 
 void rn_calls_end_all(struct rpcnet_client *cl) {
   for (;;) {
@@ -317,8 +287,7 @@ void rn_calls_end_all(struct rpcnet_client *cl) {
     if (n == &cl->all)
       return;
     struct rn_client_call *c = RN_LIST_ENTRY(n, struct rn_client_call, all_node);
-    call_recall(c);
-    call_fail(c, RPCNET_ANSWER_CANCELLED, "%s: the client was closed", c->method);
+    rn_calls_cancel(c, "the client was closed");
   }
 }
 
@@ -352,8 +321,7 @@ void rn_calls_forget_names(struct rpcnet_client *cl) {
   }
 }
 
-/* Copies the arguments. NULL: no memory. */
-static struct rn_client_call *call_new(struct rpcnet_client *cl, const char *method,
+struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method,
                                        const void *params, size_t len, uint32_t timeout_ms) {
   const size_t name_bytes = strlen(method) + 1;
   if (timeout_ms == 0)
@@ -365,12 +333,12 @@ static struct rn_client_call *call_new(struct rpcnet_client *cl, const char *met
   struct rn_client_call *c = malloc(sizeof(*c) + name_bytes + kept);
   if (c == NULL)
     return NULL;
-  *c = (struct rn_client_call){ .cl = cl,
+  *c = (struct rn_client_call){ .job.ops = &job_ops, .cl = cl,
                                 .timeout_ms = timeout_ms,
                                 .until_ns = rn_client_now() + timeout_ms * NS_PER_MS,
                                 .len = len,
                                 .params = (const uint8_t *)c->method + name_bytes };
-  rn_list_init(&c->node);
+  rn_list_init(&c->job.node);
   rn_list_init(&c->all_node);
   rn_list_init(&c->cancel_node);
   rn_timer_init(&c->timer, on_late);
@@ -387,15 +355,23 @@ static uint64_t call_start(struct rn_client_call *c) {
   c->id = id;
   c->idempotent = is_idempotent(cl, c->method);
   rn_list_push_back(&cl->all, &c->all_node);
-  rn_list_push_back(&cl->started, &c->node);
+  rn_list_push_back(&cl->started, &c->job.node);
   rn_turn_poke(cl);
   return id;
 }
 
-uint64_t rpcnet_client_start(struct rpcnet_client *cl, const char *method, const void *params,
-                             size_t len, uint32_t timeout_ms, rpcnet_done *done, void *user) {
-  struct rn_client_call *c =
-      rn_library_refusal(cl, false) == NULL ? call_new(cl, method, params, len, timeout_ms) : NULL;
+/* NULL: no memory. */
+static struct rn_client_call *call_of(struct rpcnet_client *cl, const struct rn_request *r) {
+  struct rn_client_call *c = rn_calls_new(cl, r->method, r->params, r->len, r->timeout_ms);
+  if (c == NULL || rn_choice_new(cl, r, &c->job.choice))
+    return c;
+  free(c);
+  return NULL;
+}
+
+uint64_t rn_calls_start(struct rpcnet_client *cl, const struct rn_request *r, rpcnet_done *done,
+                        void *user) {
+  struct rn_client_call *c = rn_library_refusal(cl, false) == NULL ? call_of(cl, r) : NULL;
   if (c == NULL)
     return 0;
   c->done = done;
@@ -404,18 +380,17 @@ uint64_t rpcnet_client_start(struct rpcnet_client *cl, const char *method, const
   const uint64_t id = !cl->closing ? call_start(c) : 0;
   pthread_mutex_unlock(&cl->lock);
   if (id == 0)
-    free(c);
+    call_free(c);
   return id;
 }
 
-struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *method,
-                                         const void *params, size_t len, uint32_t timeout_ms) {
+struct rpcnet_answer *rn_calls_await(struct rpcnet_client *cl, const struct rn_request *r) {
   const char *refusal = rn_library_refusal(cl, true);
   if (refusal != NULL)
-    return answer_text(RPCNET_ANSWER_MISUSE, refusal);
-  struct rn_client_call *c = call_new(cl, method, params, len, timeout_ms);
+    return rn_answer_text(RPCNET_ANSWER_MISUSE, refusal);
+  struct rn_client_call *c = call_of(cl, r);
   if (c == NULL)
-    return answer_text(RPCNET_ANSWER_LIMIT, "there is no memory for the call");
+    return rn_answer_text(RPCNET_ANSWER_LIMIT, "there is no memory for the call");
   struct rn_ask ask = { .call = c };
   const uint64_t until_ns = c->until_ns + STUCK_NS;
   rn_waiter_init(&ask.waiter);
@@ -427,18 +402,27 @@ struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *m
     if (ask.call != NULL) /* the thread that has the turn is stuck in a user's function */
       ask.call->ask = NULL;
   } else {
-    free(c);
-    ask.answer = answer_text(RPCNET_ANSWER_CANCELLED, "the client is being closed");
+    call_free(c);
+    ask.answer = rn_answer_text(RPCNET_ANSWER_CANCELLED, "the client is being closed");
   }
   rn_library_leave(cl);
   if (ask.answer != NULL)
     return ask.answer;
-  ask.answer =
-      answer_text(RPCNET_ANSWER_TIMEOUT,
-                  "the thread that drives the client is busy in a function of the program");
-  if (ask.answer != &no_memory)
-    ask.answer->may_have_run = 1;
-  return ask.answer;
+  static const char stuck[] = "the thread that drives the client is busy in a function of the program";
+  return rn_answer_copy(&(struct rpcnet_answer){
+      .data = stuck, .len = sizeof(stuck) - 1, .status = RPCNET_ANSWER_TIMEOUT, .may_have_run = 1 });
+}
+
+uint64_t rpcnet_client_start(struct rpcnet_client *cl, const char *method, const void *params,
+                             size_t len, uint32_t timeout_ms, rpcnet_done *done, void *user) {
+  const struct rn_request r = { RN_TO_ANY, NULL, method, params, len, timeout_ms };
+  return rn_calls_start(cl, &r, done, user);
+}
+
+struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *method,
+                                         const void *params, size_t len, uint32_t timeout_ms) {
+  const struct rn_request r = { RN_TO_ANY, NULL, method, params, len, timeout_ms };
+  return rn_calls_await(cl, &r);
 }
 
 int rpcnet_client_cancel(struct rpcnet_client *cl, uint64_t call) {

@@ -1,6 +1,7 @@
 /* client/dialler.c */
 #include "client/dialler.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -16,7 +17,7 @@
 #define PAUSE_NS           (50 * NS_PER_MS)
 #define PAUSE_MOST_NS      (5000 * NS_PER_MS)
 #define SHORT_LIFE_NS      (1000 * NS_PER_MS) /* a connection lost sooner counts as a failure */
-#define SILENT_NS          (RN_DIALLER_KEEP_ALIVE_NS + 1000 * NS_PER_MS)
+#define SILENT_NS          (1000 * NS_PER_MS) /* after a PING was due */
 #define STARTING_NS        (1000 * NS_PER_MS) /* a server may start together with its clients */
 #define BUSY_KEEP_ALIVE_NS (1000 * NS_PER_MS)
 #define DOUBT_NS           (1000 * NS_PER_MS) /* for the answer to a PING */
@@ -56,15 +57,15 @@ static void dialler_set_state(struct rn_dialler *d, enum dialler_event ev) {
 }
 
 static uint64_t dialler_now(const struct rn_dialler *d) {
-  return rn_quic_now(rn_client_quic(d->client));
+  return rn_quic_now(rn_client_quic(d->env->client));
 }
 
 static void set_alarm(struct rn_dialler *d, uint64_t in_ns) {
-  rn_wheel_set(rn_quic_wheel(rn_client_quic(d->client)), &d->alarm, dialler_now(d) + in_ns);
+  rn_wheel_set(rn_quic_wheel(rn_client_quic(d->env->client)), &d->alarm, dialler_now(d) + in_ns);
 }
 
 static void clear_alarm(struct rn_dialler *d) {
-  rn_wheel_cancel(rn_quic_wheel(rn_client_quic(d->client)), &d->alarm);
+  rn_wheel_cancel(rn_quic_wheel(rn_client_quic(d->env->client)), &d->alarm);
 }
 
 /* ---- failures ---- */
@@ -82,14 +83,30 @@ static void pause_dialling(struct rn_dialler *d) {
   set_alarm(d, ns - rn_rng_below(&d->rng, ns / 2));
 }
 
+/* The name that the certificate at address i must have. buf[RN_ADDR_TEXT_BYTES] may hold it. */
+static const char *name_at(const struct rn_dialler *d, uint32_t i, char *buf) {
+  const struct rn_target *t = &d->to.targets[d->addrs[i].target_idx];
+  if (d->to.server_name != NULL || t->name[0] != '\0')
+    return d->to.server_name != NULL ? d->to.server_name : t->name;
+  return inet_ntop(t->addr.family == 4 ? AF_INET : AF_INET6, t->addr.ip, buf, RN_ADDR_TEXT_BYTES);
+}
+
+/* The index of an address of this round; addr_count: it is none of them. */
+static uint32_t index_of(const struct rn_dialler *d, const struct rn_addr *a) {
+  uint32_t i = 0;
+  while (i < d->addr_count && !rn_addr_eq(&d->addrs[i].addr, a))
+    i++;
+  return i;
+}
+
 static void note_closed(struct rn_dialler *d, const struct rn_quic_conn *c,
                         const struct rn_quic_close *why) {
-  char at[RN_ADDR_TEXT_BYTES], text[RN_QUIC_CLOSE_TEXT_BYTES];
+  char at[RN_ADDR_TEXT_BYTES], name[RN_ADDR_TEXT_BYTES], text[RN_QUIC_CLOSE_TEXT_BYTES];
   struct rn_path path;
   if (d->hopeless) /* another address of the server: keep the better reason */
     return;
   rn_quic_conn_path(c, &path);
-  const char *refused = rn_client_refused(d->client);
+  const char *refused = rn_client_refused(d->env->client);
   const bool by_us = why->kind == RN_QUIC_CLOSE_HANDSHAKE && refused[0] != '\0';
   rn_quic_close_text(why, text, sizeof(text));
   d->hopeless = rn_quic_close_is_alert(why);
@@ -98,7 +115,7 @@ static void note_closed(struct rn_dialler *d, const struct rn_quic_conn *c,
              "%s: the server's certificate is not accepted for the name %s (%s). Trusted are the "
              "certificates in %s. Set RPCNET_CA, or the option ca, to a file with the server's CA; "
              "or the option server_name to a name in its certificate",
-             rn_addr_text(&path.remote, at), d->server_name, refused, d->trusts);
+             rn_addr_text(&path.remote, at), name_at(d, index_of(d, &path.remote) % d->addr_count, name), refused, d->env->trusts);
   else
     snprintf(d->trouble, sizeof(d->trouble), "%s: %s", rn_addr_text(&path.remote, at), text);
 }
@@ -117,7 +134,17 @@ static void end_try(struct rn_dialler *d, uint32_t i) {
   if (d->refusals[i] >= 0)
     close(d->refusals[i]);
   d->refusals[i] = -1;
+  if (d->tries[i] != NULL)
+    rn_quic_conn_set_user(d->tries[i], NULL);
   d->tries[i] = NULL;
+}
+
+static void close_tries(struct rn_dialler *d) {
+  for (uint32_t i = 0; i < RN_LOOKUP_ADDRS; i++) {
+    if (d->tries[i] != NULL)
+      rn_quic_conn_close(d->tries[i], 0);
+    end_try(d, i);
+  }
 }
 
 /* True if c was one of the tries. */
@@ -141,7 +168,7 @@ static bool is_loopback(const struct rn_addr *a) {
 static void note_refused(struct rn_dialler *d, uint32_t i, const char *why, bool weak) {
   char at[RN_ADDR_TEXT_BYTES];
   if (!d->hopeless && !(weak && d->refused > 0))
-    snprintf(d->trouble, sizeof(d->trouble), "%s: %s", rn_addr_text(&d->addrs[i], at), why);
+    snprintf(d->trouble, sizeof(d->trouble), "%s: %s", rn_addr_text(&d->addrs[i].addr, at), why);
   d->refused++;
 }
 
@@ -156,24 +183,26 @@ static void end_round(struct rn_dialler *d) {
 }
 
 static void dial_next(struct rn_dialler *d) {
-  d->shook = true;
+  d->env->shook = true;
   while (d->next < d->addr_count) {
     const uint32_t i = d->next++;
+    char name[RN_ADDR_TEXT_BYTES];
     bool no_route;
-    const int refusal = rn_refusal_ask(&d->addrs[i], &no_route);
+    const int refusal = rn_refusal_ask(&d->addrs[i].addr, &no_route);
     if (no_route) {
       note_refused(d, i, "this machine has no route to it", true);
       continue;
     }
     d->refusals[i] = refusal;
-    if (rn_client_connect(d->client, &d->addrs[i], d->server_name, &d->tries[i]) == RN_OK) {
+    if (rn_client_connect(d->env->client, &d->addrs[i].addr, name_at(d, i, name), &d->tries[i]) == RN_OK) {
+      rn_quic_conn_set_user(d->tries[i], d);
       if (d->next < d->addr_count)
-        set_alarm(d, is_loopback(&d->addrs[i]) ? NEXT_LOCAL_NS : NEXT_NS);
+        set_alarm(d, is_loopback(&d->addrs[i].addr) ? NEXT_LOCAL_NS : NEXT_NS);
       return;
     }
     end_try(d, i);
     snprintf(d->trouble, sizeof(d->trouble), "%s: there is no room for another connection",
-             d->where);
+             d->to.where);
   }
   if (!any_try(d))
     end_round(d);
@@ -206,9 +235,17 @@ static void look_for_refusals(struct rn_dialler *d) {
 }
 
 static void lookup_failed(struct rn_dialler *d, const char *why, bool hopeless) {
-  snprintf(d->trouble, sizeof(d->trouble), "%s: %s", d->target.name, why);
+  snprintf(d->trouble, sizeof(d->trouble), "%s: %s", d->to.where, why);
   d->hopeless = hopeless;
   pause_dialling(d);
+}
+
+static void try_used_last(struct rn_dialler *d) {
+  for (uint32_t i = index_of(d, &d->used); i + 1 < d->addr_count; i++) {
+    const struct rn_found used = d->addrs[i];
+    d->addrs[i] = d->addrs[i + 1];
+    d->addrs[i + 1] = used;
+  }
 }
 
 /* Goes on if the lookup is finished. */
@@ -220,6 +257,7 @@ static void read_lookup(struct rn_dialler *d) {
   if (err == RN_OK) {
     dialler_set_state(d, EV_FOUND);
     d->next = d->refused = 0;
+    try_used_last(d);
     dial_next(d);
   } else {
     /* If the server was reached earlier, its name may be missing just for a restart. */
@@ -234,7 +272,7 @@ static void begin(struct rn_dialler *d) {
   d->hopeless = false;
   if (d->begun_ns == 0)
     d->begun_ns = dialler_now(d);
-  if (rn_lookup_new(&d->target, d->bell, &d->lookup) == RN_OK)
+  if (rn_lookup_new(d->to.targets, d->to.count, d->env->bell, &d->lookup) == RN_OK)
     read_lookup(d);
   else
     lookup_failed(d, "no thread or descriptor is left to look the name up", false);
@@ -246,6 +284,8 @@ static void on_alarm(struct rn_timer *t) {
     dial_next(d);
   else if (d->state == RN_DIALLER_PAUSED)
     dialler_set_state(d, EV_RESUMED);
+  else if (d->state == RN_DIALLER_DOUBTED && rn_quic_conn_heard_ns(d->conn) != d->heard_ns)
+    set_alarm(d, DOUBT_NS); /* the answer has waited in the socket */
   else if (d->state == RN_DIALLER_DOUBTED)
     rn_quic_conn_close(d->conn, 0);
 }
@@ -253,15 +293,14 @@ static void on_alarm(struct rn_timer *t) {
 /* ---- the client's events ---- */
 
 void rn_dialler_on_ready(struct rn_dialler *d, struct rn_quic_conn *c) {
-  if (!take_try(d, c))
-    return; /* another try was faster, and this connection is being closed */
-  for (uint32_t i = 0; i < RN_LOOKUP_ADDRS; i++) {
-    if (d->tries[i] != NULL)
-      rn_quic_conn_close(d->tries[i], 0);
-    end_try(d, i);
-  }
+  struct rn_path path;
+  (void)take_try(d, c);
+  close_tries(d);
+  rn_quic_conn_set_user(c, d);
+  rn_quic_conn_path(c, &path);
+  d->used = path.remote;
   clear_alarm(d);
-  d->shook = true;
+  d->env->shook = true;
   dialler_set_state(d, EV_READY);
   d->conn = c;
   d->hopeless = d->busy = false;
@@ -281,9 +320,7 @@ static void connection_lost(struct rn_dialler *d) {
 
 void rn_dialler_on_closed(struct rn_dialler *d, struct rn_quic_conn *c,
                           const struct rn_quic_close *why) {
-  const bool was_try = take_try(d, c);
-  if (!was_try && c != d->conn)
-    return;
+  (void)take_try(d, c);
   note_closed(d, c, why);
   if (c == d->conn)
     connection_lost(d);
@@ -302,13 +339,9 @@ void rn_dialler_watch(struct rn_dialler *d, bool busy) {
   rn_quic_conn_keep_alive(d->conn, busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS);
 }
 
-void rn_dialler_init(struct rn_dialler *d, struct rn_client *client, const struct rn_target *target,
-                     const char *server_name, const char *trusts, int bell) {
+void rn_dialler_init(struct rn_dialler *d, struct rn_dial_env *env, const struct rn_dial_to *to) {
   uint64_t seed = 0;
-  *d = (struct rn_dialler){
-    .client = client, .target = *target, .server_name = server_name, .trusts = trusts, .bell = bell
-  };
-  rn_target_text(target, d->where);
+  *d = (struct rn_dialler){ .env = env, .to = *to };
   memset(d->refusals, 0xff, sizeof(d->refusals)); /* -1 */
   (void)!getrandom(&seed, sizeof(seed), GRND_NONBLOCK);
   rn_rng_init(&d->rng, seed);
@@ -318,23 +351,31 @@ void rn_dialler_init(struct rn_dialler *d, struct rn_client *client, const struc
 void rn_dialler_fini(struct rn_dialler *d) {
   rn_lookup_free(d->lookup);
   d->lookup = NULL;
-  for (uint32_t i = 0; i < RN_LOOKUP_ADDRS; i++)
-    end_try(d, i);
+  clear_alarm(d);
+  close_tries(d);
+  if (d->conn != NULL) {
+    rn_quic_conn_set_user(d->conn, NULL);
+    rn_quic_conn_close(d->conn, 0);
+  }
 }
 
-struct rn_quic_conn *rn_dialler_get(struct rn_dialler *d) {
-  if (d->state == RN_DIALLER_IDLE)
-    begin(d);
-  if (d->state != RN_DIALLER_READY || !rn_quic_conn_is_ready(d->conn))
-    return NULL;
-  if (dialler_now(d) - d->heard_ns <= SILENT_NS)
-    return d->conn;
+void rn_dialler_suspect(struct rn_dialler *d) {
+  const uint64_t ping_ns = d->impatient && d->busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS;
+  if (d->state != RN_DIALLER_READY || dialler_now(d) - d->heard_ns <= ping_ns + SILENT_NS ||
+      !rn_quic_conn_is_ready(d->conn))
+    return;
   /* Send a PING soon. A datagram that has waited in the socket would delay the usual keep-alive. */
   dialler_set_state(d, EV_DOUBT);
   d->drained = false;
   set_alarm(d, DOUBT_NS);
   rn_quic_conn_keep_alive(d->conn, DOUBT_PING_NS);
-  return NULL;
+}
+
+struct rn_quic_conn *rn_dialler_get(struct rn_dialler *d) {
+  if (d->state == RN_DIALLER_IDLE)
+    begin(d);
+  rn_dialler_suspect(d);
+  return d->state == RN_DIALLER_READY && rn_quic_conn_is_ready(d->conn) ? d->conn : NULL;
 }
 
 static void look_at_connection(struct rn_dialler *d) {
@@ -345,7 +386,7 @@ static void look_at_connection(struct rn_dialler *d) {
     rn_quic_conn_keep_alive(d->conn, d->busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS);
   }
   /* Datagrams that have waited in the socket do not prove that the server is still there. */
-  d->drained = !rn_client_behind(d->client);
+  d->drained = !rn_client_behind(d->env->client);
   d->heard_ns = heard_ns;
 }
 

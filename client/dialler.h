@@ -1,4 +1,5 @@
-/* client/dialler.h: keeps a client connected to one server, whose addresses may change.
+/* client/dialler.h: keeps a client connected to one server, whose addresses may change. Several
+ * servers that stand in for each other count as one with several addresses.
  *
  *   IDLE             get -> LOOKUP
  *   LOOKUP           addresses found -> DIALLING; none -> PAUSED
@@ -9,7 +10,8 @@
  *   PAUSED           pause over -> IDLE
  *
  * DIALLING tries the addresses one after another, without waiting for the earlier ones to fail (RFC
- * 8305). The first connection that is ready is kept.
+ * 8305). The first connection that is ready is kept. An address whose connection was lost comes last
+ * the next time.
  *
  * DOUBTED: nothing was heard for 11 s, although a PING is due after 10 s. The server is gone, or no
  * thread ran the client. New calls wait until the server is heard again. If the server was started
@@ -35,16 +37,31 @@ enum rn_dialler_state {
   RN_DIALLER_STATES
 };
 
-struct rn_dialler {
+/* What the diallers of one client share. */
+struct rn_dial_env {
   struct rn_client *client;
-  struct rn_target target;
-  char where[RN_TARGET_TEXT_BYTES]; /* the target, for error texts */
-  const char *server_name, *trusts; /* trusts: the CA file's name, for error texts */
-  int bell;                         /* rings when a lookup is finished */
+  const char *trusts; /* the CA file's name, for error texts */
+  int bell;           /* rings when a lookup is finished */
+  bool shook;         /* this thread ran a handshake: the owner calls rn_client_rest and clears it */
+};
+
+struct rn_dial_to {
+  const struct rn_target *targets;
+  uint32_t count;          /* 1..RN_LOOKUP_ADDRS */
+  const char *where;       /* the targets as a text, for errors */
+  const char *server_name; /* for the certificate; NULL: the name or address of the target */
+};
+
+/* The user pointer of a connection is its dialler, for as long as that cares about it. */
+struct rn_dialler {
+  struct rn_dial_env *env;
+  struct rn_dial_to to;
+  bool impatient; /* the owner may set it: while calls wait, doubt begins after 2 s of silence */
   enum rn_dialler_state state;
   enum rn_dialler_state seen; /* the state at the last rn_dialler_look */
   struct rn_lookup *lookup;
-  struct rn_addr addrs[RN_LOOKUP_ADDRS];
+  struct rn_found addrs[RN_LOOKUP_ADDRS];
+  struct rn_addr used; /* by the last connection that was ready */
   uint32_t addr_count, next;                   /* next: the address to try next */
   struct rn_quic_conn *tries[RN_LOOKUP_ADDRS]; /* NULL: not tried, or it has failed */
   int refusals[RN_LOOKUP_ADDRS]; /* probe socket of each try (client/refusal.h); -1: none */
@@ -57,16 +74,19 @@ struct rn_dialler {
   uint32_t failures;
   bool drained;  /* at the last look, no datagram was left unread in the socket */
   bool busy;     /* calls wait for answers */
-  bool shook;    /* this thread ran a handshake: the owner calls rn_client_rest and clears it */
   bool hopeless; /* trying again will not help, unless somebody changes something */
   struct rn_rng rng;
   char trouble[1280]; /* why there is no connection; "" at first */
 };
 
-/* The strings are not copied. Nothing happens before the first rn_dialler_get. */
-void rn_dialler_init(struct rn_dialler *d, struct rn_client *client, const struct rn_target *target,
-                     const char *server_name, const char *trusts, int bell);
+/* env, and what `to` points to, are not copied. Nothing happens before the first rn_dialler_get. */
+void rn_dialler_init(struct rn_dialler *d, struct rn_dial_env *env, const struct rn_dial_to *to);
+/* Closes the dialler's connections. */
 void rn_dialler_fini(struct rn_dialler *d);
+
+/* Begins to doubt a connection that was silent for too long. rn_dialler_get does this too. Call it
+ * before a step of the client: old datagrams in the socket do not prove that the server lives. */
+void rn_dialler_suspect(struct rn_dialler *d);
 
 /* The connection for a new call. NULL: none can be used now. Ask again when rn_dialler_look returns
  * true. In IDLE this begins a new attempt. Not from within events of the client. */
@@ -79,7 +99,7 @@ bool rn_dialler_look(struct rn_dialler *d);
  * each second of silence. */
 void rn_dialler_watch(struct rn_dialler *d, bool busy);
 
-/* Events of the client. */
+/* Events of the client, for a connection whose user pointer is d. */
 void rn_dialler_on_ready(struct rn_dialler *d, struct rn_quic_conn *c);
 void rn_dialler_on_closed(struct rn_dialler *d, struct rn_quic_conn *c,
                           const struct rn_quic_close *why);

@@ -4,7 +4,10 @@
  *   calls.c     calls, from their start to their one answer
  *   stream.c    streaming calls
  *   turn.c      which thread drives the client, and how the others wait
- *   dialler.c   the connection to the server; lookup.c finds its addresses
+ *   peer.c      a server, and the calls and streams that wait for it
+ *   dialler.c   the connection to a server; lookup.c finds its addresses
+ *   cluster/    what a client of a cluster has besides
+ *   answer.c    answers that the user frees
  *   trust.c     files with certificates
  *   assert.c    failed assertions of ngtcp2
  *
@@ -19,16 +22,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "client/answer.h"
 #include "client/client.h"
-#include "client/dialler.h"
+#include "client/peer.h"
 #include "client/trust.h"
 #include "cluster/balance/budget.h"
 #include "util/list.h"
 #include "util/wheel.h"
 
-#include <rpcnet/client.h>
-
 #define RN_CLIENT_ERROR_BYTES 1280u
+
+struct rn_client_call;
 
 /* A thread in a blocking function. */
 struct rn_waiter {
@@ -49,9 +53,11 @@ struct rpcnet_client {
   struct rpcnet_client_options options; /* all defaults filled in; its texts are not used */
   uint32_t forks;
   char error[RN_CLIENT_ERROR_BYTES]; /* "": all is well */
-  struct rn_target target;
-  char server_name[RN_HOST_NAME_BYTES], trusts[256];
+  struct rn_target targets[RN_LOOKUP_ADDRS];
+  uint32_t target_count;
+  char where[256], server_name[RN_HOST_NAME_BYTES], trusts[256]; /* where: for error texts */
   int bell; /* eventfd: wakes the thread that has the turn; -1: there is none */
+  struct rn_cluster_client *cluster; /* NULL: not a client of a cluster, or one with an error */
   bool threaded;
   pthread_t thread;
 
@@ -81,21 +87,45 @@ struct rpcnet_client {
   /* ---- used by the thread that has the turn ---- */
   struct rn_client *io; /* NULL: the client has an error */
   struct rn_udp *udp;   /* io closes it */
-  struct rn_dialler dialler;
+  struct rn_dial_env dial;
+  struct rn_peer server; /* of a cluster: its directors */
   struct rn_budget budget;
-  struct rn_list queued; /* calls that wait for a connection, or for a stream of it */
-  struct rn_list sent;
-  struct rn_list lost;         /* their connection is gone; rn_calls_on_closed follows */
-  uint32_t active;             /* calls in these three lists, and streams in the next one */
-  struct rn_list stream_queue; /* streams that wait for a connection */
-  uint32_t live;               /* streams on a connection */
+  struct rn_list lost; /* calls whose connection is gone; rn_calls_on_closed follows */
+  uint32_t active;     /* calls and streams that count for the option `calls` */
   uint64_t busy_ns;            /* when there last was something to do */
   uint64_t left_ns;            /* when a thread last gave back the turn */
   int timer;                   /* timerfd of the event loop */
   uint64_t timer_ns;           /* when the timer expires; 0: not set */
 };
 
+/* A call or a stream, as the user asks for it. */
+struct rn_request {
+  enum rn_request_to {
+    RN_TO_ANY,    /* the server; of a cluster: any worker */
+    RN_TO_SERVER, /* of a cluster: the director */
+    RN_TO_ONE,    /* a worker of the choice */
+    RN_TO_ALL,    /* every worker of the choice */
+    RN_TO_NONE,   /* only lists the workers of the choice */
+  } to;
+  const struct rpcnet_choice *choice; /* may be NULL */
+  const char *method;
+  const void *params;
+  size_t len;
+  uint32_t timeout_ms;
+};
+
 /* open.c */
+
+/* rpcnet_client_open. cluster_options, unless NULL, make it a client of a cluster. */
+struct rpcnet_client *rn_library_open(const char *server,
+                                      const struct rpcnet_client_options *options,
+                                      const struct rpcnet_cluster_options *cluster_options);
+/* While opening: remembers the first error. Returns false. */
+__attribute__((format(printf, 2, 3))) bool rn_library_fail(struct rpcnet_client *cl,
+                                                           const char *format, ...);
+/* Copies a structure of the user that begins with its size, and may be of another version, to
+ * out[0..bytes), which is zero. given may be NULL. False: it has no size, or sets unknown fields. */
+bool rn_library_take_sized(void *out, size_t bytes, const void *given);
 
 /* Returns why this thread cannot use the client now; NULL: it can. blocks: the thread wants to
  * wait. */
@@ -108,27 +138,13 @@ void rn_library_leave(struct rpcnet_client *cl);
 /* Frees what is left of the client when the user has closed its last stream. */
 void rn_library_free_rest(struct rpcnet_client *cl);
 
-/* calls.c */
+/* stream.c */
 
-/* Returns a copy, never NULL. Free it with rpcnet_answer_free. */
-struct rpcnet_answer *rn_answer_copy(const struct rpcnet_answer *a);
-
-/* For the thread that has the turn: */
-
-/* Looks at calls that were started or cancelled. True if there were any. */
-bool rn_calls_take(struct rpcnet_client *cl);
-/* Sends as many queued calls as possible. True if a call was sent or has failed. */
-bool rn_calls_send(struct rpcnet_client *cl);
-/* After a connection has ended: queues each of its calls again, or fails it. */
-void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *c,
-                        const struct rn_quic_close *why);
-void rn_calls_end_all(struct rpcnet_client *cl);
-/* Frees what rpcnet_client_idempotent has allocated. */
-void rn_calls_forget_names(struct rpcnet_client *cl);
-
-/* stream.c: the same for streams. */
+/* rpcnet_stream_open, for any kind of request. */
+struct rpcnet_stream *rn_streams_open(struct rpcnet_client *cl, const struct rn_request *r,
+                                      rpcnet_ready *ready, void *user);
+/* For the thread that has the turn, as in calls.h: */
 void rn_streams_take(struct rpcnet_client *cl);
-bool rn_streams_send(struct rpcnet_client *cl);
 void rn_streams_end_all(struct rpcnet_client *cl);
 /* Frees the streams that the user has closed. True if there are no others. */
 bool rn_streams_free_closed(struct rpcnet_client *cl);

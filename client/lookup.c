@@ -16,12 +16,13 @@
 struct rn_lookup {
   _Atomic uint32_t refs; /* the caller and the thread */
   _Atomic bool done;     /* the fields below are final */
-  int status;            /* of rn_sys_resolve */
+  int status;            /* of rn_sys_resolve, if count is 0 */
   const char *why;
   uint32_t count;
-  struct rn_addr addrs[RN_LOOKUP_ADDRS];
+  struct rn_found found[RN_LOOKUP_ADDRS];
   int bell;
-  struct rn_target target;
+  uint32_t target_count;
+  struct rn_target targets[];
 };
 
 void rn_lookup_free(struct rn_lookup *l) {
@@ -32,11 +33,22 @@ void rn_lookup_free(struct rn_lookup *l) {
   free(l);
 }
 
+static void resolve_all(struct rn_lookup *l) {
+  for (uint32_t t = 0; t < l->target_count; t++) {
+    struct rn_addr addrs[RN_LOOKUP_ADDRS];
+    uint32_t count = RN_LOOKUP_ADDRS / l->target_count;
+    const int err = rn_sys_resolve(&l->targets[t], addrs, &count, &l->why);
+    if (err != RN_OK && l->status != RN_ERR_SYS)
+      l->status = err;
+    for (uint32_t i = 0; err == RN_OK && i < count; i++)
+      l->found[l->count++] = (struct rn_found){ addrs[i], t };
+  }
+  l->done = true;
+}
+
 static void *look_up(void *arg) {
   struct rn_lookup *l = arg;
-  l->count = RN_LOOKUP_ADDRS;
-  l->status = rn_sys_resolve(&l->target, l->addrs, &l->count, &l->why);
-  l->done = true;
+  resolve_all(l);
   rn_sys_event_ring(l->bell);
   rn_lookup_free(l);
   return NULL;
@@ -57,17 +69,19 @@ static int start_thread(struct rn_lookup *l) {
   return err == 0 ? RN_OK : RN_ERR_SYS;
 }
 
-int rn_lookup_new(const struct rn_target *target, int bell, struct rn_lookup **out) {
-  struct rn_lookup *l = calloc(1, sizeof(*l));
+int rn_lookup_new(const struct rn_target *targets, uint32_t count, int bell, struct rn_lookup **out) {
+  struct rn_lookup *l = calloc(1, sizeof(*l) + count * sizeof(*targets));
+  bool names = false;
   if (l == NULL)
     return RN_ERR_SYS;
-  l->target = *target;
+  for (; l->target_count < count; l->target_count++) {
+    l->targets[l->target_count] = targets[l->target_count];
+    names |= targets[l->target_count].name[0] != '\0';
+  }
   l->bell = -1;
   l->refs = 1;
-  if (target->name[0] == '\0') {
-    l->addrs[0] = target->addr;
-    l->count = 1;
-    l->done = true;
+  if (!names) {
+    resolve_all(l);
     *out = l;
     return RN_OK;
   }
@@ -82,15 +96,12 @@ int rn_lookup_new(const struct rn_target *target, int bell, struct rn_lookup **o
   return RN_OK;
 }
 
-int rn_lookup_result(const struct rn_lookup *l, struct rn_addr out[RN_LOOKUP_ADDRS],
+int rn_lookup_result(const struct rn_lookup *l, struct rn_found out[RN_LOOKUP_ADDRS],
                      uint32_t *count, const char **why) {
   if (!l->done)
     return RN_ERR_AGAIN;
-  if (l->status == RN_OK) {
-    memcpy(out, l->addrs, sizeof(l->addrs));
-    *count = l->count;
-  } else {
-    *why = l->why;
-  }
-  return l->status;
+  memcpy(out, l->found, sizeof(l->found));
+  *count = l->count;
+  *why = l->why;
+  return l->count > 0 ? RN_OK : l->status;
 }

@@ -5,7 +5,8 @@ client_dep = declare_dependency(link_with: client_lib, include_directories: inc,
 # the client.
 library_map = meson.current_source_dir() / 'rpcnet.map'
 library_shared = shared_library('rpcnet',
-  files('assert.c', 'calls.c', 'dialler.c', 'lookup.c', 'open.c', 'refusal.c', 'stream.c', 'trust.c', 'turn.c'),
+  files('answer.c', 'assert.c', 'calls.c', 'dialler.c', 'lookup.c', 'open.c', 'peer.c', 'refusal.c', 'stream.c', 'trust.c', 'turn.c',
+    'cluster/choice.c', 'cluster/cluster.c', 'cluster/gather.c', 'cluster/get_worker.c', 'cluster/place.c', 'cluster/watch.c', 'cluster/workers.c'),
   include_directories: inc, dependencies: [client_dep, balance_dep, sys_dep, dependency('threads')],
   gnu_symbol_visibility: 'hidden',
   link_args: ['-Wl,--version-script=' + library_map, '-Wl,-z,nodelete'], link_depends: library_map,
@@ -20,6 +21,9 @@ library_dep = declare_dependency(link_with: library_shared, include_directories:
 library_manual = custom_target('rpcnet-client.3', input: ['../include/rpcnet/client.h', '../include/rpcnet/status.h'], output: 'rpcnet-client.3',
   command: [files('../app/man.sh'), 'rpcnet-client', 'call the methods of an rpcnet server', 'rpcnet', '@INPUT@'], capture: true,
   install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')
-install_headers('../include/rpcnet/client.h', '../include/rpcnet/status.h', subdir: 'rpcnet')
+cluster_manual = custom_target('rpcnet-cluster.3', input: '../include/rpcnet/cluster.h', output: 'rpcnet-cluster.3',
+  command: [files('../app/man.sh'), 'rpcnet-cluster', 'call the workers of an rpcnet cluster directly', 'rpcnet', '@INPUT@'], capture: true,
+  install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')
+install_headers('../include/rpcnet/client.h', '../include/rpcnet/cluster.h', '../include/rpcnet/status.h', subdir: 'rpcnet')
 import('pkgconfig').generate(name: 'rpcnet', filebase: 'rpcnet', description: 'Call the methods of an rpcnet server',
   libraries: ['-L${libdir}', '-lrpcnet'], requires_private: ['libssl', 'libcrypto'])

@@ -1,7 +1,6 @@
 /* client/open.c: options, and the life of a client of librpcnet. */
 #include "client/library.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -10,6 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/calls.h"
+#include "client/cluster/cluster.h"
 #include "client/io.h"
 #include "client/udp.h"
 #include "sys/event.h"
@@ -23,8 +24,7 @@
 #define ENVELOPE      1024u /* bytes of an answer around its result */
 #define STREAM_WINDOW (UINT64_C(2) << 20)
 
-/* Remembers the first error. */
-__attribute__((format(printf, 2, 3))) static bool fail(struct rpcnet_client *cl, const char *format,
+bool rn_library_fail(struct rpcnet_client *cl, const char *format,
                                                        ...) {
   if (cl->error[0] != '\0')
     return false;
@@ -44,63 +44,74 @@ static bool take_number(struct rpcnet_client *cl, const char *name, uint32_t *va
     return true;
   *value = by_default;
   return given == 0 ||
-         fail(cl, "the option %s is %u: it has to be %u to %u", name, given, least, most);
+         rn_library_fail(cl, "the option %s is %u: it has to be %u to %u", name, given, least, most);
 }
 
-/* The structure may be of another version. Fields that we do not know must be 0. */
+bool rn_library_take_sized(void *out, size_t bytes, const void *given) {
+  if (given == NULL)
+    return true;
+  const uint32_t size = *(const uint32_t *)given;
+  bool known = size >= sizeof(size) && size <= OPTIONS_MOST;
+  if (known)
+    memcpy(out, given, size < bytes ? size : bytes);
+  for (size_t i = bytes; known && i < size; i++)
+    known = ((const uint8_t *)given)[i] == 0;
+  return known;
+}
+
 static bool take_options(struct rpcnet_client *cl, const struct rpcnet_client_options *given) {
   struct rpcnet_client_options *o = &cl->options;
-  bool known = true;
-  if (given != NULL) {
-    known = given->size >= sizeof(given->size) && given->size <= OPTIONS_MOST;
-    if (known)
-      memcpy(o, given, given->size < sizeof(*o) ? given->size : sizeof(*o));
-    for (size_t i = sizeof(*o); known && i < given->size; i++)
-      known = ((const uint8_t *)given)[i] == 0;
-  }
+  const bool known = rn_library_take_sized(o, sizeof(*o), given);
   if (!known) {
     o->thread = given->thread; /* the thread is still needed, to answer calls with this error */
-    fail(cl, "options: begin with RPCNET_SIZE, and set nothing that this version of librpcnet does "
+    rn_library_fail(cl, "options: begin with RPCNET_SIZE, and set nothing that this version of librpcnet does "
              "not know");
   }
   bool ok = take_number(cl, "calls", &o->calls, 1, 65536, 4096);
   ok &= take_number(cl, "max_bytes", &o->max_bytes, 1024, 1000000000, 64u << 20);
   ok &= take_number(cl, "spin_us", &o->spin_us, 1, 1000000, 20);
   if ((o->cert == NULL) != (o->key == NULL))
-    return fail(cl, "the options cert and key belong together: one of them is missing");
+    return rn_library_fail(cl, "the options cert and key belong together: one of them is missing");
   return ok && known;
 }
 
-/* Reads "HOST", "HOST:PORT", "[IPV6]:PORT" or "IPV6". */
+/* Reads one server, or several with commas between them. */
 static bool take_server(struct rpcnet_client *cl, const char *server) {
-  if (server == NULL)
-    server = "localhost";
-  char address[RN_ADDR_TEXT_BYTES];
-  const char *wrong = rn_target_parse(server, strlen(server), PORT_DEFAULT, &cl->target);
-  if (wrong != NULL)
-    return fail(cl, "%s: %s", server, wrong);
-  const struct rn_addr *a = &cl->target.addr;
-  const char *name = cl->options.server_name;
-  if (name == NULL && a->family == 0)
-    name = cl->target.name;
-  else if (name == NULL)
-    name = inet_ntop(a->family == 4 ? AF_INET : AF_INET6, a->ip, address, sizeof(address));
+  const char *name = cl->options.server_name != NULL ? cl->options.server_name : "";
+  const char *at = server != NULL ? server : "localhost";
+  do {
+    char text[RN_TARGET_TEXT_BYTES];
+    at += strspn(at, " ");
+    const size_t len = strcspn(at, ","), used = strlen(cl->where);
+    if (cl->target_count == RN_LOOKUP_ADDRS)
+      return rn_library_fail(cl, "%s: these are more than %u servers", server, RN_LOOKUP_ADDRS);
+    struct rn_target *t = &cl->targets[cl->target_count++];
+    const char *wrong = rn_target_parse(at, len, PORT_DEFAULT, t);
+    if (wrong != NULL)
+      return rn_library_fail(cl, "%.*s: %s", (int)len, at, wrong);
+    if (snprintf(cl->where + used, sizeof(cl->where) - used, "%s%s", used > 0 ? "," : "",
+                 rn_target_text(t, text)) >= (int)(sizeof(cl->where) - used))
+      memcpy(cl->where + sizeof(cl->where) - 4, "...", 4);
+    at += len;
+  } while (*at++ == ',');
   if (snprintf(cl->server_name, sizeof(cl->server_name), "%s", name) >=
       (int)sizeof(cl->server_name))
-    return fail(cl, "the option server_name has at most %zu bytes", sizeof(cl->server_name) - 1);
+    return rn_library_fail(cl, "the option server_name has at most %zu bytes", sizeof(cl->server_name) - 1);
   return true;
 }
 
 /* ---- open ---- */
 
 static void on_ready(void *user, struct rn_quic_conn *c) {
-  rn_dialler_on_ready(&((struct rpcnet_client *)user)->dialler, c);
+  (void)user;
+  if (rn_quic_conn_user(c) != NULL)
+    rn_dialler_on_ready(rn_quic_conn_user(c), c);
 }
 
 static void on_closed(void *user, struct rn_quic_conn *c, const struct rn_quic_close *why) {
-  struct rpcnet_client *cl = user;
-  rn_dialler_on_closed(&cl->dialler, c, why);
-  rn_calls_on_closed(cl, c, why);
+  if (rn_quic_conn_user(c) != NULL)
+    rn_dialler_on_closed(rn_quic_conn_user(c), c, why);
+  rn_calls_on_closed(user, c, why);
 }
 
 /* The files that the client needs to connect. */
@@ -116,16 +127,16 @@ static bool read_files(struct rpcnet_client *cl, struct files *f) {
     err = rn_file_read(o->cert, &f->cert, why, sizeof(why));
   if (err == RN_OK && o->key != NULL)
     err = rn_file_read(o->key, &f->key, why, sizeof(why));
-  return err == RN_OK || fail(cl, "%s", why);
+  return err == RN_OK || rn_library_fail(cl, "%s", why);
 }
 
-static bool make_io(struct rpcnet_client *cl, const struct files *f) {
+static bool make_io(struct rpcnet_client *cl, const struct files *f, uint32_t conns) {
   static const struct rn_client_events events = { .ready = on_ready, .closed = on_closed };
   const struct rn_addr any = { 0 };
   struct rn_client_config cfg;
   char why[RN_CLIENT_ERROR_BYTES] = "";
   if (rn_udp_open(&any, &cl->udp) != RN_OK)
-    return fail(cl, "there is no UDP socket: %s", strerror(errno));
+    return rn_library_fail(cl, "there is no UDP socket: %s", strerror(errno));
   rn_client_defaults(&cfg);
   cfg.ca_pem = f->ca.text;
   cfg.ca_pem_bytes = f->ca.bytes;
@@ -135,7 +146,7 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f) {
   cfg.key_pem = f->key.text;
   cfg.key_pem_bytes = f->key.bytes;
   cfg.key_name = f->key.name;
-  cfg.conns = CONNS;
+  cfg.conns = conns;
   cfg.calls = cl->options.calls + CALLS_SPARE;
   cfg.max_body_bytes = cl->options.max_bytes + ENVELOPE;
   cfg.stream_window = STREAM_WINDOW;
@@ -146,11 +157,14 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f) {
   if (rn_client_new(&cfg, &events, cl, &cl->io, why, sizeof(why)) != RN_OK) {
     cl->udp = NULL; /* rn_client_new has closed it */
     if (strncmp(why, "CA: ", 4) == 0)
-      return fail(cl, "%s: %s", f->ca.name, why + 4);
-    return fail(cl, "%s", why[0] != '\0' ? why : "there is no memory for a client");
+      return rn_library_fail(cl, "%s: %s", f->ca.name, why + 4);
+    return rn_library_fail(cl, "%s", why[0] != '\0' ? why : "there is no memory for a client");
   }
   snprintf(cl->trusts, sizeof(cl->trusts), "%s", f->ca.name);
-  rn_dialler_init(&cl->dialler, cl->io, &cl->target, cl->server_name, cl->trusts, cl->bell);
+  cl->dial = (struct rn_dial_env){ .client = cl->io, .trusts = cl->trusts, .bell = cl->bell };
+  rn_peer_init(&cl->server, &cl->dial,
+               &(struct rn_dial_to){ cl->targets, cl->target_count, cl->where,
+                                     cl->server_name[0] != '\0' ? cl->server_name : NULL });
   return true;
 }
 
@@ -164,13 +178,14 @@ static void start_thread(struct rpcnet_client *cl) {
   if (pthread_create(&cl->thread, NULL, rn_turn_thread, cl) != 0) {
     cl->inside--;
     cl->threaded = false;
-    fail(cl, "there is no thread for the client");
+    rn_library_fail(cl, "there is no thread for the client");
   }
   pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
-struct rpcnet_client *rpcnet_client_open(const char *server,
-                                         const struct rpcnet_client_options *options) {
+struct rpcnet_client *rn_library_open(const char *server,
+                                      const struct rpcnet_client_options *options,
+                                      const struct rpcnet_cluster_options *cluster_options) {
   struct rpcnet_client *cl = calloc(1, sizeof(*cl));
   struct files files = { 0 };
   if (cl == NULL)
@@ -179,19 +194,18 @@ struct rpcnet_client *rpcnet_client_open(const char *server,
   cl->forks = rn_forks();
   pthread_mutex_init(&cl->lock, NULL);
   pthread_cond_init(&cl->changed, NULL);
-  struct rn_list *const lists[] = { &cl->all,         &cl->started, &cl->cancelled,
-                                    &cl->waiters,     &cl->queued,  &cl->sent,
-                                    &cl->lost,        &cl->streams, &cl->stream_news,
-                                    &cl->stream_queue };
+  struct rn_list *const lists[] = { &cl->all, &cl->started, &cl->cancelled, &cl->waiters, &cl->lost, &cl->streams, &cl->stream_news };
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
     rn_list_init(lists[i]);
   cl->epoll = cl->timer = cl->bell = -1;
   (void)rn_budget_init(&cl->budget, &(struct rn_budget_config){
                                         .percent = 20, .reserve = 100, .window_ns = 10000000000u });
   if (rn_sys_event(&cl->bell) != RN_OK)
-    fail(cl, "there is no descriptor left");
+    rn_library_fail(cl, "there is no descriptor left");
   else if (take_options(cl, options) && take_server(cl, server) && read_files(cl, &files))
-    (void)make_io(cl, &files);
+    (void)make_io(cl, &files, CONNS + (cluster_options != NULL ? RN_CLUSTER_CLIENT_CONNS : 0));
+  if (cl->io != NULL && cluster_options != NULL)
+    cl->cluster = rn_cluster_client_new(cl, cluster_options);
   rn_file_free(&files.ca);
   rn_file_free(&files.cert);
   if (files.key.text != NULL)
@@ -200,6 +214,11 @@ struct rpcnet_client *rpcnet_client_open(const char *server,
   if (cl->options.thread != 0)
     start_thread(cl);
   return cl;
+}
+
+struct rpcnet_client *rpcnet_client_open(const char *server,
+                                         const struct rpcnet_client_options *options) {
+  return rn_library_open(server, options, NULL);
 }
 
 const char *rpcnet_client_error(const struct rpcnet_client *cl) {
@@ -229,7 +248,8 @@ void rn_library_free_rest(struct rpcnet_client *cl) {
 
 static void library_free(struct rpcnet_client *cl) {
   if (cl->io != NULL) {
-    rn_dialler_fini(&cl->dialler);
+    rn_cluster_client_free(cl->cluster);
+    rn_dialler_fini(&cl->server.dialler);
     rn_client_free(cl->io); /* with its socket */
   }
   const int fds[] = { cl->bell, cl->epoll, cl->timer };

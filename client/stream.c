@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cluster/cluster.h"
 #include "sys/forks.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -42,9 +43,10 @@ struct rpcnet_stream {
   bool refused;              /* an item was refused, because `out` was full */
 
   /* Used by the thread that has the turn. */
-  struct rn_list node; /* in rpcnet_client.stream_queue, or linked to itself */
+  struct rn_job job;
   struct rn_rpc_client_call *rpc;
   bool begun, sent;
+  bool taken; /* counts as active */
 
   /* Never changed. */
   struct rpcnet_client *cl;
@@ -117,13 +119,15 @@ static void stream_free(struct rpcnet_stream *s) {
   queue_clear(&s->in);
   queue_clear(&s->out);
   rpcnet_answer_free(s->end);
+  free(s->job.choice);
   free(s);
 }
 
-/* Takes s out of stream_queue, if it is there. */
-static void unqueue(struct rpcnet_stream *s) {
-  s->cl->active -= !rn_list_empty(&s->node);
-  rn_list_remove(&s->node);
+static void leave_peer(struct rpcnet_stream *s, enum rn_bal_outcome outcome) {
+  s->cl->active -= s->taken;
+  s->taken = false;
+  s->rpc = NULL;
+  rn_job_leave(s->cl, &s->job, outcome);
 }
 
 /* The last event of a stream. */
@@ -136,9 +140,9 @@ stream_finish(struct rpcnet_stream *s, int32_t status, const char *format, ...) 
   va_end(args);
   struct rpcnet_answer *end = rn_answer_copy(&(struct rpcnet_answer){
       .data = text, .len = strlen(text), .status = status, .may_have_run = s->sent });
-  s->cl->live -= s->rpc != NULL;
-  s->rpc = NULL;
-  unqueue(s);
+  leave_peer(s, status == RPCNET_ANSWER_END    ? RN_BAL_GOOD
+                : status == RPCNET_ANSWER_LOST ? RN_BAL_BAD
+                                               : RN_BAL_CANCELLED);
   pthread_mutex_lock(&s->cl->lock);
   s->end = end;
   queue_clear(&s->out);
@@ -150,9 +154,7 @@ stream_finish(struct rpcnet_stream *s, int32_t status, const char *format, ...) 
 
 static void give_up(struct rpcnet_stream *s) {
   struct rn_rpc_client_call *rpc = s->rpc;
-  s->cl->live -= rpc != NULL;
-  s->rpc = NULL;
-  unqueue(s);
+  leave_peer(s, RN_BAL_CANCELLED);
   if (rpc != NULL)
     rn_rpc_client_cancel(rpc);
 }
@@ -162,6 +164,8 @@ static void give_up(struct rpcnet_stream *s) {
 static void on_item(void *user, struct rn_rpc_client_call *rpc, const uint8_t *data, size_t len) {
   struct rpcnet_stream *s = user;
   struct piece *p = piece_new(data, len);
+  if (s->job.choice != NULL)
+    rn_place_answered(s->cl->cluster, s->job.choice);
   if (p == NULL) {
     give_up(s);
     stream_finish(s, RPCNET_ANSWER_LIMIT, "%s: there is no memory for an item", s->method);
@@ -237,15 +241,18 @@ static void begin(struct rpcnet_stream *s) {
   s->begun = true;
   if (cl->error[0] != '\0') {
     stream_finish(s, RPCNET_ANSWER_MISUSE, "%s", cl->error);
+  } else if (s->job.choice != NULL && s->job.choice->wrong != NULL) {
+    stream_finish(s, RPCNET_ANSWER_MISUSE, "%s", s->job.choice->wrong);
   } else if (name_bytes < 3 || name_bytes > RN_WIRE_NAME_BYTES_MAX) {
     stream_finish(s, RPCNET_ANSWER_MISUSE, "the name of a streaming method has 3 to %u bytes",
                   (unsigned int)RN_WIRE_NAME_BYTES_MAX);
-  } else if (cl->active + cl->live >= cl->options.calls) {
+  } else if (cl->active >= cl->options.calls) {
     stream_finish(s, RPCNET_ANSWER_LIMIT,
                   "%s: %u calls are in progress, and the option calls allows no more", s->method,
-                  cl->active + cl->live);
+                  cl->active);
   } else {
-    rn_list_push_back(&cl->stream_queue, &s->node);
+    rn_job_queue(cl, &s->job, false);
+    s->taken = true;
     cl->active++;
   }
 }
@@ -283,30 +290,25 @@ void rn_streams_take(struct rpcnet_client *cl) {
   }
 }
 
-bool rn_streams_send(struct rpcnet_client *cl) {
+static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
   static const struct rn_rpc_stream_events events = { .item = on_item,
                                                       .writable = on_writable,
                                                       .done = on_done };
-  const struct rn_dialler *d = &cl->dialler;
-  bool any = false;
-  while (!rn_list_empty(&cl->stream_queue)) {
-    struct rpcnet_stream *s = RN_LIST_ENTRY(cl->stream_queue.next, struct rpcnet_stream, node);
-    struct rn_quic_conn *conn = rn_dialler_get(&cl->dialler);
-    if (conn == NULL && d->hopeless && d->state == RN_DIALLER_PAUSED) {
-      stream_finish(s, RPCNET_ANSWER_UNREACHED, "%s", d->trouble);
-    } else if (conn != NULL && rn_rpc_client_stream(rn_client_rpc(cl->io), conn, s->method, 0,
-                                                    &events, s, &s->rpc) == RN_OK) {
-      unqueue(s);
-      cl->live++;
-      s->sent = true;
-      flush(s);
-    } else {
-      break;
-    }
-    any = true;
-  }
-  return any;
+  struct rpcnet_stream *s = RN_LIST_ENTRY(job, struct rpcnet_stream, job);
+  if (rn_rpc_client_stream(rn_client_rpc(s->cl->io), conn, s->method, 0, &events, s, &s->rpc) !=
+      RN_OK)
+    return false;
+  rn_job_sent(job);
+  s->sent = true;
+  flush(s);
+  return true;
 }
+
+static void job_fail(struct rn_job *job, int32_t status, const char *text) {
+  stream_finish(RN_LIST_ENTRY(job, struct rpcnet_stream, job), status, "%s", text);
+}
+
+static const struct rn_job_ops job_ops = { .send = job_send, .fail = job_fail };
 
 void rn_streams_end_all(struct rpcnet_client *cl) {
   for (;;) {
@@ -349,20 +351,23 @@ static void poke(struct rpcnet_stream *s) {
   rn_turn_poke(s->cl);
 }
 
-struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *method,
-                                         rpcnet_ready *ready, void *user) {
-  const size_t bytes = strlen(method) + 1;
+struct rpcnet_stream *rn_streams_open(struct rpcnet_client *cl, const struct rn_request *r,
+                                      rpcnet_ready *ready, void *user) {
+  const size_t bytes = strlen(r->method) + 1;
   struct rpcnet_stream *s =
       rn_library_refusal(cl, false) == NULL ? calloc(1, sizeof(*s) + bytes) : NULL;
-  if (s == NULL)
+  if (s == NULL || !rn_choice_new(cl, r, &s->job.choice)) {
+    free(s);
     return NULL;
+  }
+  s->job.ops = &job_ops;
   s->cl = cl;
   s->ready = ready;
   s->user = user;
-  memcpy(s->method, method, bytes);
+  memcpy(s->method, r->method, bytes);
   rn_list_init(&s->all_node);
   rn_list_init(&s->news_node);
-  rn_list_init(&s->node);
+  rn_list_init(&s->job.node);
   pthread_mutex_lock(&cl->lock);
   const bool closing = cl->closing;
   if (!closing) {
@@ -371,8 +376,13 @@ struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *m
   }
   pthread_mutex_unlock(&cl->lock);
   if (closing)
-    free(s);
+    stream_free(s);
   return closing ? NULL : s;
+}
+
+struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *method,
+                                         rpcnet_ready *ready, void *user) {
+  return rn_streams_open(cl, &(struct rn_request){ .to = RN_TO_ANY, .method = method }, ready, user);
 }
 
 /* Waits until *slot is woken. Call rn_library_enter first. False: wait_ms have passed since
@@ -438,8 +448,7 @@ struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_
   const char *refusal = s == NULL ? "there is no memory for the stream, or the client is closed"
                                   : rn_library_refusal(s->cl, false);
   if (refusal != NULL)
-    return rn_answer_copy(&(struct rpcnet_answer){
-        .data = refusal, .len = strlen(refusal), .status = RPCNET_ANSWER_MISUSE });
+    return rn_answer_text(RPCNET_ANSWER_MISUSE, refusal);
   struct rpcnet_client *cl = s->cl;
   const uint64_t began_ns = rn_client_now();
   struct rpcnet_answer *a = NULL;

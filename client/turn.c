@@ -12,6 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/calls.h"
+#include "client/cluster/cluster.h"
 #include "client/udp.h"
 #include "sys/event.h"
 
@@ -98,11 +100,15 @@ static bool turn(struct rpcnet_client *cl) {
     rn_streams_take(cl);
   if (cl->io == NULL)
     return busy;
-  busy |= rn_calls_send(cl);
-  busy |= rn_streams_send(cl);
-  rn_dialler_watch(&cl->dialler, !rn_list_empty(&cl->sent) || cl->live > 0);
+  if (cl->cluster != NULL)
+    busy |= rn_cluster_client_send(cl->cluster);
+  busy |= rn_peer_send(&cl->server);
+  if (rn_peer_is_hopeless(&cl->server))
+    busy |= rn_peer_fail_all(&cl->server, &cl->server.queued);
   busy |= rn_client_step(cl->io, 0);
-  busy |= rn_dialler_look(&cl->dialler);
+  busy |= rn_dialler_look(&cl->server.dialler);
+  if (cl->cluster != NULL)
+    busy |= rn_cluster_client_look(cl->cluster);
   return busy;
 }
 
@@ -163,17 +169,20 @@ static void set_timer(struct rpcnet_client *cl, bool more) {
  * server would send the answer again. A thread that calls often skips this: its next call carries
  * the ACK. */
 static void acknowledge(struct rpcnet_client *cl, uint64_t taken_ns) {
-  if (cl->io == NULL || cl->dialler.conn == NULL || taken_ns - cl->left_ns < SELDOM_NS)
+  if (cl->io == NULL || taken_ns - cl->left_ns < SELDOM_NS)
     return;
-  rn_quic_conn_ack(cl->dialler.conn);
+  if (cl->server.dialler.conn != NULL)
+    rn_quic_conn_ack(cl->server.dialler.conn);
+  if (cl->cluster != NULL)
+    rn_cluster_client_ack(cl->cluster);
   (void)rn_client_step(cl->io, 0);
 }
 
 /* Releases this thread's TLS state, because another thread may have the next turn. */
 static void rest(struct rpcnet_client *cl) {
-  if (cl->io != NULL && cl->dialler.shook)
+  if (cl->io != NULL && cl->dial.shook)
     rn_client_rest(cl->io);
-  cl->dialler.shook = false;
+  cl->dial.shook = false;
 }
 
 void rn_turn_await(struct rpcnet_client *cl, struct rn_waiter *w, uint64_t until_ns) {

@@ -6,7 +6,7 @@ if get_option('parts') != 'client'
   endforeach
 endif
 if get_option('parts') != 'app'
-  foreach name : ['call', 'talk']
+  foreach name : ['call', 'talk', 'workers']
     examples += executable('example-' + name, name + '.c', dependencies: library_dep)
   endforeach
 endif

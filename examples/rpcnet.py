@@ -1,14 +1,20 @@
 #!/usr/bin/env python3
-"""Calls the methods of an rpcnet server: librpcnet by ctypes, without a compiler.
+"""Calls the methods of an rpcnet server, or of a cluster's workers: librpcnet by ctypes, without a compiler.
 
     import rpcnet
 
     with rpcnet.Client("172.28.80.10:8080") as client:
         print(client.call("greet", b"Ada"))
 
+    with rpcnet.Client("director-1,director-2", cluster=True, strategy="p2c_ewma") as workers:
+        print(workers.call("greet", b"Ada", tags="zone=a"))
+        print(workers.call_all("greet", b"Ada"))
+
     async def main():                       # the same in asyncio
         with rpcnet.AsyncClient("172.28.80.10:8080") as client:
             print(await asyncio.gather(*(client.call("greet", name) for name in (b"Ada", b"Bob"))))
+
+Keyword arguments are the fields of the same names in rpcnet/client.h and rpcnet/cluster.h.
 
 As a program: rpcnet.py SERVER METHOD [TEXT]
 """
@@ -16,25 +22,69 @@ import asyncio
 import ctypes
 import itertools
 import sys
+import types
+from ctypes import CFUNCTYPE, POINTER, c_char_p, c_int, c_int32, c_size_t, c_uint32, c_uint64, c_void_p
+
+
+def _fields(kind, names):
+    return [(name, kind) for name in names.split()]
+
+
+class _Worker(ctypes.Structure):
+    _fields_ = _fields(c_char_p, "id address tags") + _fields(c_uint64, "calls failures waits connections") + _fields(c_uint32, "in_flight connected down rtt_us")
 
 
 class _Answer(ctypes.Structure):
-    _fields_ = [("data", ctypes.c_void_p), ("len", ctypes.c_size_t), ("status", ctypes.c_int32), ("may_have_run", ctypes.c_uint32)]
+    pass
 
 
-_DONE = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.POINTER(_Answer))
+_Answer._fields_ = [("data", c_void_p), ("len", c_size_t), ("status", c_int32), ("may_have_run", c_uint32),
+                    ("worker", POINTER(_Worker)), ("count", c_size_t), ("each", POINTER(POINTER(_Answer)))]
+_DONE = CFUNCTYPE(None, c_void_p, POINTER(_Answer))
+_CHANGED = CFUNCTYPE(None, c_void_p, c_int32, POINTER(_Worker))
+
+
+class _Sized(ctypes.Structure):
+    """A structure that begins with its size."""
+
+    def __init__(self, **values):
+        for name in values.keys() - dict(self._fields_).keys():
+            raise TypeError(f"there is no option {name}")
+        super().__init__(ctypes.sizeof(self), **{name: value.encode() if isinstance(value, str) else value for name, value in values.items()})
+
+
+class _Options(_Sized):
+    _fields_ = _fields(c_uint32, "size thread calls max_bytes spin_us unverified") + _fields(c_char_p, "ca server_name cert key")
+
+
+class _ClusterOptions(_Sized):
+    _fields_ = [("size", c_uint32), *_fields(c_char_p, "strategy tags worker_name"), ("changed", _CHANGED), ("user", c_void_p)]
+
+
+class _Choice(_Sized):
+    _fields_ = [("size", c_uint32), *_fields(c_char_p, "tags worker key")]
+
+
 _lib = ctypes.CDLL("librpcnet.so.0")
-_ASK = [ctypes.c_void_p, ctypes.c_char_p, ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint32]
+_ASK = [c_char_p, c_char_p, c_size_t, c_uint32]
+_TO = [c_void_p, POINTER(_Choice)]
 for _name, _result, _arguments in (
-        ("client_open", ctypes.c_void_p, [ctypes.c_char_p, ctypes.c_void_p]),
-        ("client_close", None, [ctypes.c_void_p]),
-        ("client_idempotent", ctypes.c_int, [ctypes.c_void_p, ctypes.c_char_p]),
-        ("client_call", ctypes.POINTER(_Answer), _ASK),
-        ("client_start", ctypes.c_uint64, _ASK + [_DONE, ctypes.c_void_p]),
-        ("client_cancel", ctypes.c_int, [ctypes.c_void_p, ctypes.c_uint64]),
-        ("client_fd", ctypes.c_int, [ctypes.c_void_p]),
-        ("client_process", ctypes.c_int, [ctypes.c_void_p]),
-        ("answer_free", None, [ctypes.POINTER(_Answer)])):
+        ("client_open", c_void_p, [c_char_p, POINTER(_Options)]),
+        ("client_close", None, [c_void_p]),
+        ("client_idempotent", c_int, [c_void_p, c_char_p]),
+        ("client_call", POINTER(_Answer), [c_void_p, *_ASK]),
+        ("client_start", c_uint64, [c_void_p, *_ASK, _DONE, c_void_p]),
+        ("client_cancel", c_int, [c_void_p, c_uint64]),
+        ("client_fd", c_int, [c_void_p]),
+        ("client_process", c_int, [c_void_p]),
+        ("cluster_open", c_void_p, [c_char_p, POINTER(_Options), POINTER(_ClusterOptions)]),
+        ("cluster_call_worker", POINTER(_Answer), [*_TO, *_ASK]),
+        ("cluster_start_worker", c_uint64, [*_TO, *_ASK, _DONE, c_void_p]),
+        ("cluster_call_all_workers", POINTER(_Answer), [*_TO, *_ASK]),
+        ("cluster_start_all_workers", c_uint64, [*_TO, *_ASK, _DONE, c_void_p]),
+        ("cluster_workers", POINTER(_Answer), [*_TO, c_uint32]),
+        ("cluster_get_worker", POINTER(_Answer), [c_void_p, c_uint32]),
+        ("answer_free", None, [POINTER(_Answer)])):
     _function = getattr(_lib, "rpcnet_" + _name)
     _function.restype, _function.argtypes = _result, _arguments
 
@@ -48,19 +98,58 @@ class Error(Exception):
         self.may_have_run = may_have_run
 
 
-def _read(answer):
+def _worker(pointer):
+    """A copy of a struct rpcnet_worker."""
+    values = {name: getattr(pointer.contents, name) for name, _ in _Worker._fields_}
+    return types.SimpleNamespace(**{name: value.decode() if isinstance(value, bytes) else value for name, value in values.items()})
+
+
+def _result(answer):
     """The result, or an Error to raise."""
     data = ctypes.string_at(answer.data, answer.len)
     return data if answer.status == 0 else Error(data.decode(errors="replace"), answer.status, bool(answer.may_have_run))
 
 
+def _results(answer):
+    """For each worker's id its result or Error; or an Error to raise."""
+    return {_worker(one.contents.worker).id: _result(one.contents) for one in answer.each[:answer.count]} if answer.count else _result(answer)
+
+
+def _workers(answer):
+    return [_worker(one.contents.worker) for one in answer.each[:answer.count]] if answer.status == 0 else _result(answer)
+
+
+def _ms(timeout):
+    return max(1, int(timeout * 1000))
+
+
 class _Base:
-    def __init__(self, server="localhost"):
-        self._client = _lib.rpcnet_client_open(server.encode(), None)
+    def __init__(self, server="localhost", cluster=False, changed=None, **options):
+        """cluster: server names directors, and calls go to their workers. changed(event, worker) is
+        told "joined", "left" or "changed"."""
+        if cluster:
+            more = {name: options.pop(name) for name in ("strategy", "tags", "worker_name") if name in options}
+            events = dict(enumerate(("joined", "left", "changed")))
+            self._changed = _CHANGED(lambda _, event, worker: changed(events.get(event), _worker(worker))) if changed else _CHANGED()
+            self._client = _lib.rpcnet_cluster_open(server.encode(), _Options(**options), _ClusterOptions(changed=self._changed, **more))
+        else:
+            self._client = _lib.rpcnet_client_open(server.encode(), _Options(**options))
 
     def idempotent(self, method):
         """The server may run calls of this method more than once."""
         _lib.rpcnet_client_idempotent(self._client, method.encode())
+
+    def call(self, method, params=b"", timeout=30.0, **choice):
+        """Returns the result, or raises Error. choice, for a cluster: tags, worker, key."""
+        request = (method.encode(), params, len(params), _ms(timeout))
+        if choice:
+            return self._ask(_result, _lib.rpcnet_cluster_call_worker, _lib.rpcnet_cluster_start_worker, _Choice(**choice), *request)
+        return self._ask(_result, _lib.rpcnet_client_call, _lib.rpcnet_client_start, *request)
+
+    def call_all(self, method, params=b"", timeout=30.0, **choice):
+        """Calls all workers. Returns a dict: for each worker's id its result, or its Error."""
+        request = (_Choice(**choice), method.encode(), params, len(params), _ms(timeout))
+        return self._ask(_results, _lib.rpcnet_cluster_call_all_workers, _lib.rpcnet_cluster_start_all_workers, *request)
 
     def close(self):
         client, self._client = self._client, None
@@ -76,20 +165,28 @@ class _Base:
 class Client(_Base):
     """Its calls wait for their answers. Any number of threads may use it."""
 
-    def call(self, method, params=b"", timeout=30.0):
-        answer = _lib.rpcnet_client_call(self._client, method.encode(), params, len(params), max(1, int(timeout * 1000)))
-        result = _read(answer.contents)
+    def _ask(self, read, call, _, *arguments):
+        answer = call(self._client, *arguments)
+        result = read(answer.contents)
         _lib.rpcnet_answer_free(answer)
         if isinstance(result, Error):
             raise result
         return result
 
+    def workers(self, timeout=30.0, **choice):
+        """The workers of the cluster, with the fields of struct rpcnet_worker."""
+        return self._ask(_workers, _lib.rpcnet_cluster_workers, None, _Choice(**choice), _ms(timeout))
+
+    def get_worker(self, timeout=30.0):
+        """The address of a worker that the director chooses."""
+        return self._ask(_result, _lib.rpcnet_cluster_get_worker, None, _ms(timeout)).decode()
+
 
 class AsyncClient(_Base):
-    """For asyncio: make and use it in one running event loop."""
+    """For asyncio: make and use it in one running event loop, and await its calls."""
 
-    def __init__(self, server="localhost"):
-        super().__init__(server)
+    def __init__(self, *arguments, **options):
+        super().__init__(*arguments, **options)
         self._keys = itertools.count(1)
         self._waiting = {}
         self._done = _DONE(self._answered)
@@ -98,18 +195,19 @@ class AsyncClient(_Base):
         self._loop.add_reader(self._fd, lambda: _lib.rpcnet_client_process(self._client))
 
     def _answered(self, key, answer):
-        future, result = self._waiting.pop(key, None), _read(answer.contents)
+        future, read = self._waiting.pop(key, (None, None))
         if future is None or future.done():
             return
+        result = read(answer.contents)
         if isinstance(result, Error):
             future.set_exception(result)
         else:
             future.set_result(result)
 
-    async def call(self, method, params=b"", timeout=30.0):
+    async def _ask(self, read, _, start, *arguments):
         key, future = next(self._keys), self._loop.create_future()
-        self._waiting[key] = future
-        call = _lib.rpcnet_client_start(self._client, method.encode(), params, len(params), max(1, int(timeout * 1000)), self._done, key)
+        self._waiting[key] = future, read
+        call = start(self._client, *arguments, self._done, key)
         if call == 0:
             del self._waiting[key]
             raise Error("the client is closed", 5, False)

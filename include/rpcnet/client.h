@@ -44,6 +44,8 @@
  * `thread`, and for a moment to look up a name. Close a client that has a thread before the program
  * ends.
  *
+ * To call the workers of a cluster directly, open the client with rpcnet/cluster.h.
+ *
  * Fork: a child process cannot use the client of its parent. It may open its own. */
 #pragma once
 #include <stddef.h>
@@ -73,8 +75,11 @@ enum rpcnet_answer_status {
   RPCNET_ANSWER_TOOBIG = 6,    /* the parameters or the result are longer than `max_bytes` */
   RPCNET_ANSWER_LIMIT = 7,     /* more calls at a time than `calls`, or no memory */
   RPCNET_ANSWER_MISUSE = 8,    /* the options or the arguments are wrong, or a callback blocks */
-  RPCNET_ANSWER_END = 9        /* a stream: the server has sent all its items */
+  RPCNET_ANSWER_END = 9,       /* a stream: the server has sent all its items */
+  RPCNET_ANSWER_NO_WORKER = 10 /* a cluster has no such worker, or does not list its workers */
 };
+
+struct rpcnet_worker; /* rpcnet/cluster.h */
 
 struct rpcnet_answer {
   /* len bytes: the result, or the text of an error in UTF-8. They may begin at any address, and no
@@ -85,6 +90,11 @@ struct rpcnet_answer {
   /* 0: the server has not run the call, so you can safely make it again. 1: it has run the call, or
    * may have. */
   uint32_t may_have_run;
+
+  /* The rest is for clients of a cluster (rpcnet/cluster.h); else it is NULL and 0. */
+  const struct rpcnet_worker *worker;      /* the worker that was called; NULL: none was chosen */
+  size_t count;                            /* of `each` */
+  const struct rpcnet_answer *const *each; /* an answer about several workers: one for each */
 };
 
 /* Frees an answer that a function returned. NULL is fine. */
@@ -127,7 +137,9 @@ struct rpcnet_client_options {
 };
 
 /* Makes a client for one server: "NAME:PORT", "ADDRESS:PORT" or "[IPV6]:PORT". Without a port it is
- * 8080. NULL means "localhost". options may be NULL. All of it is copied, and files are read now.
+ * 8080. NULL means "localhost". Up to 8 servers that stand in for each other, such as directors,
+ * may be named with commas between them: the client uses the first that answers. options may be
+ * NULL. All of it is copied, and files are read now.
  * Returns NULL only if there is no memory. All functions accept a NULL client. */
 struct rpcnet_client *rpcnet_client_open(const char *server,
                                          const struct rpcnet_client_options *options);

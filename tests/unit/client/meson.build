@@ -13,5 +13,5 @@ foreach name : ['call', 'start', 'stream']
     suite: 'unit', timeout: 60)
 endforeach
 test('client_abi', python,
-  args: [files('../app/abi.py'), library_shared, files('abi.txt', '../../../include/rpcnet/client.h', '../../../include/rpcnet/status.h')],
+  args: [files('../app/abi.py'), library_shared, files('abi.txt', '../../../include/rpcnet/client.h', '../../../include/rpcnet/cluster.h', '../../../include/rpcnet/status.h')],
   suite: 'unit')

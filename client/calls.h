@@ -1,0 +1,59 @@
+/* client/calls.h: the unary calls of librpcnet, for its other files. */
+#pragma once
+#include "client/library.h"
+
+struct rn_gather;
+
+struct rn_client_call {
+  /* Guarded by the client's lock. */
+  struct rn_list all_node, cancel_node;
+  struct rn_ask *ask; /* the thread that waits; NULL: there is none, or it has gone */
+
+  /* Used by the thread that has the turn. */
+  struct rn_job job; /* its node is also for the client's lists of started and of lost calls */
+  struct rn_timer timer;
+  struct rn_rpc_client_call *rpc; /* NULL: not SENT */
+  struct rn_quic_conn *conn;      /* SENT */
+  struct rn_gather *gather;       /* a call to all workers, once it has begun; else NULL */
+  uint8_t tries;                  /* how often it was sent, and may have run */
+  bool taken;                     /* counts as active */
+
+  /* Never changed. */
+  struct rpcnet_client *cl;
+  uint64_t id, until_ns;
+  uint32_t timeout_ms;
+  bool idempotent;
+  rpcnet_done *done; /* NULL: a thread waits */
+  void *user;
+  size_t len;
+  const uint8_t *params;
+  char method[];
+};
+
+/* For any thread: rpcnet_client_start and rpcnet_client_call, for any kind of request. */
+uint64_t rn_calls_start(struct rpcnet_client *cl, const struct rn_request *r, rpcnet_done *done,
+                        void *user);
+struct rpcnet_answer *rn_calls_await(struct rpcnet_client *cl, const struct rn_request *r);
+
+/* Makes a call to the client's server that is not started. Copies the arguments. NULL: no
+ * memory. */
+struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method,
+                                    const void *params, size_t len, uint32_t timeout_ms);
+
+/* For the thread that has the turn. A call's answer may run a function of the user, and that may
+ * close the client. */
+
+/* Looks at calls that were started or cancelled. True if there were any. */
+bool rn_calls_take(struct rpcnet_client *cl);
+/* Queues a call of rn_calls_new, or answers it. */
+void rn_calls_take_one(struct rn_client_call *c);
+/* Gives the call its answer, and frees it. Sets a->worker. */
+void rn_calls_answer(struct rn_client_call *c, struct rpcnet_answer *a);
+/* The same, with RPCNET_ANSWER_CANCELLED. */
+void rn_calls_cancel(struct rn_client_call *c, const char *why);
+/* After a connection has ended: queues each of its calls again, or fails it. */
+void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *c,
+                        const struct rn_quic_close *why);
+void rn_calls_end_all(struct rpcnet_client *cl);
+/* Frees what rpcnet_client_idempotent has allocated. */
+void rn_calls_forget_names(struct rpcnet_client *cl);

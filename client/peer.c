@@ -1,0 +1,64 @@
+/* client/peer.c */
+#include "client/peer.h"
+
+#include "client/cluster/cluster.h"
+#include "client/library.h"
+
+void rn_peer_init(struct rn_peer *p, struct rn_dial_env *env, const struct rn_dial_to *to) {
+  rn_dialler_init(&p->dialler, env, to);
+  rn_list_init(&p->queued);
+  p->sent = 0;
+}
+
+bool rn_peer_send(struct rn_peer *p) {
+  bool any = false;
+  while (!rn_list_empty(&p->queued)) {
+    struct rn_job *job = RN_LIST_ENTRY(p->queued.next, struct rn_job, node);
+    struct rn_quic_conn *conn = rn_dialler_get(&p->dialler);
+    if (conn == NULL || !job->ops->send(job, conn))
+      break;
+    any = true;
+  }
+  rn_dialler_watch(&p->dialler, p->sent > 0);
+  return any;
+}
+
+bool rn_peer_is_hopeless(const struct rn_peer *p) {
+  return p->dialler.hopeless && p->dialler.state == RN_DIALLER_PAUSED;
+}
+
+bool rn_peer_fail_all(const struct rn_peer *p, struct rn_list *queue) {
+  const bool any = !rn_list_empty(queue);
+  while (!rn_list_empty(queue)) {
+    struct rn_job *job = RN_LIST_ENTRY(queue->next, struct rn_job, node);
+    job->ops->fail(job, RPCNET_ANSWER_UNREACHED, p->dialler.trouble);
+  }
+  return any;
+}
+
+void rn_job_queue(struct rpcnet_client *cl, struct rn_job *job, bool first) {
+  struct rn_list *queue = job->choice != NULL ? &cl->cluster->unplaced : &cl->server.queued;
+  job->peer = job->choice != NULL ? NULL : &cl->server;
+  rn_list_remove(&job->node);
+  if (first)
+    rn_list_push_front(queue, &job->node);
+  else
+    rn_list_push_back(queue, &job->node);
+}
+
+void rn_job_sent(struct rn_job *job) {
+  rn_list_remove(&job->node);
+  job->sent = true;
+  job->peer->sent++;
+}
+
+void rn_job_leave(struct rpcnet_client *cl, struct rn_job *job, enum rn_bal_outcome outcome) {
+  rn_list_remove(&job->node);
+  if (job->peer == NULL)
+    return;
+  job->peer->sent -= job->sent;
+  if (job->choice != NULL)
+    rn_place_undo(cl->cluster, job, outcome);
+  job->peer = NULL;
+  job->sent = false;
+}

@@ -1,0 +1,54 @@
+/* client/peer.h: a server that librpcnet calls, and the jobs that wait for it. A job is a call or a
+ * stream. All of this belongs to the thread that has the turn (client/library.h).
+ *
+ *   rn_job_queue --> at the client's server, or unplaced --> at a worker --send--> sent
+ *
+ * rn_job_leave takes a job out of any of these states. */
+#pragma once
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "client/dialler.h"
+#include "cluster/balance/balance.h"
+#include "util/list.h"
+
+struct rpcnet_client;
+struct rn_choice;
+struct rn_job;
+
+struct rn_peer {
+  struct rn_dialler dialler;
+  struct rn_list queued; /* jobs that wait for the connection, or for a stream of it */
+  uint32_t sent;         /* jobs on the connection */
+};
+
+struct rn_job_ops {
+  /* False: the job cannot be sent now. Else it has called rn_job_sent. */
+  bool (*send)(struct rn_job *job, struct rn_quic_conn *conn);
+  /* Ends a job that is not sent. status: enum rpcnet_answer_status. */
+  void (*fail)(struct rn_job *job, int32_t status, const char *text);
+};
+
+struct rn_job {
+  struct rn_list node; /* in one of the client's lists or queues, or linked to itself */
+  const struct rn_job_ops *ops;
+  struct rn_choice *choice; /* which worker; NULL: the client's server. Freed with the job */
+  struct rn_peer *peer;     /* NULL: it has none now */
+  bool sent;
+};
+
+void rn_peer_init(struct rn_peer *p, struct rn_dial_env *env, const struct rn_dial_to *to);
+/* Sends as many queued jobs as possible. True if any was sent. */
+bool rn_peer_send(struct rn_peer *p);
+/* True if waiting for a connection cannot help. */
+bool rn_peer_is_hopeless(const struct rn_peer *p);
+/* Ends all jobs of a queue, with the reason why there is no connection to p. True if there were
+ * any. */
+bool rn_peer_fail_all(const struct rn_peer *p, struct rn_list *queue);
+
+/* Lets a job wait for its peer. first: before the other jobs. */
+void rn_job_queue(struct rpcnet_client *cl, struct rn_job *job, bool first);
+/* The job is on its peer's connection now. */
+void rn_job_sent(struct rn_job *job);
+/* The job no longer has a peer, nor waits for one. outcome: what that says about the peer. */
+void rn_job_leave(struct rpcnet_client *cl, struct rn_job *job, enum rn_bal_outcome outcome);

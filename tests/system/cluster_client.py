@@ -1,0 +1,240 @@
+#!/usr/bin/env python3
+"""usage: tests/system/cluster_client.py [CASE...]
+
+librpcnet's client of a cluster (rpcnet/cluster.h, through examples/rpcnet.py) with real directors
+and workers. The cases share one cluster, and run in the order of this file.
+
+Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
+
+example: tests/system/cluster_client.py strategies
+"""
+import asyncio
+import collections
+import ctypes
+import os
+import signal
+import sys
+import threading
+import time
+import traceback
+from pathlib import Path
+
+os.chdir(Path(__file__).resolve().parents[2])
+if {"-h", "--help"} & set(sys.argv):
+    sys.exit(print(__doc__))
+if not os.environ.get("RPCNET_IN_ENV"):
+    os.execv("tools/in-env", ["tools/in-env", "tests/system/cluster_client.py", *sys.argv[1:]])
+sys.path[:0] = ["tests/harness", "examples"]
+from nodes import BUILD, Failed, World, check, until  # noqa: E402
+
+ctypes.CDLL(f"{BUILD}/client/librpcnet.so.0")
+import rpcnet  # noqa: E402
+
+ERROR, UNREACHED, LOST, MISUSE, NO_WORKER = 1, 2, 4, 8, 10
+CASES = {}
+
+
+def case(function):
+    CASES[function.__name__] = function
+
+
+class Cluster:
+    """Two directors and three workers. This process is in a place beside them."""
+
+    def __init__(self, world):
+        self.world, self.directors = world, []
+        for name in ("d0", "d1"):
+            self.directors.append(self.node(name, {"role": "director"}, director={"enabled": True, "routes": [{"method": "*"}]}))
+        self.workers = {name: self.node(name, {"role": "worker", **tags}) for name, tags in
+                        {"w0": {"zone": "a", "weight": "4"}, "w1": {"zone": "a", "gpu": "yes"}, "w2": {"zone": "b"}}.items()}
+        with open(world.place().path, "rb") as namespace:
+            os.setns(namespace)
+        os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
+        self.settle()
+
+    def node(self, name, tags, **sections):
+        node = self.world.add(name, cluster={"enabled": True, "node_id": name, "tags": tags, "seeds": [d.addr for d in self.directors]}, **sections)
+        node.start()
+        return node
+
+    def settle(self):
+        for director in self.directors:
+            with rpcnet.Client(director.addr, cluster=True, server_name="localhost") as client:
+                until(lambda: ids(client.workers()) == list(self.workers), 30, f"{director.name} lists all workers")
+
+    def client(self, kind=rpcnet.Client, **options):
+        return kind(",".join(d.addr for d in self.directors), cluster=True, server_name="localhost", **options)
+
+
+def ms(count):
+    """The parameters of the method sleep."""
+    return count.to_bytes(8, "little")
+
+
+def ids(workers):
+    return [w.id for w in workers]
+
+
+def spread(client, calls, **choice):
+    """How many of these calls each worker gets."""
+    before = {w.id: w.calls for w in client.workers()}
+    for i in range(calls):
+        check(client.call("echo", b"%d" % i, **choice) == b"%d" % i, "a wrong answer")
+    return [w.calls - before[w.id] for w in client.workers()]
+
+
+def refused(status, text, function, *arguments, **options):
+    try:
+        function(*arguments, **options)
+    except rpcnet.Error as error:
+        check(error.status == status and text in str(error) and not error.may_have_run, f"wanted {status} and {text!r}, got {error.status}: {error}")
+    else:
+        raise Failed(f"no error {text!r}")
+
+
+class Load(threading.Thread):
+    """Makes calls of 20 ms, one after the other, until the block ends. Counts them by status."""
+
+    def __init__(self, client):
+        super().__init__(daemon=True)
+        self.client, self.counts, self.over, self.texts = client, collections.Counter(), False, set()
+
+    def run(self):
+        while not self.over:
+            try:
+                self.client.call("sleep", ms(20))
+                self.counts[0] += 1
+            except rpcnet.Error as error:
+                self.counts[error.status] += 1
+                self.texts.add(str(error))
+
+    def __enter__(self):
+        self.start()
+        until(lambda: self.counts[0] > 6, 10, "the load has begun")
+        return self
+
+    def __exit__(self, *_):
+        self.over = True
+        self.join()
+
+
+@case
+def strategies(cluster):
+    """Each strategy spreads 600 calls in its own way."""
+    wanted = {"round_robin": lambda n: n == [200, 200, 200], "weighted": lambda n: abs(n[0] - 400) < 50 and min(n) > 60}
+    for strategy in ("round_robin", "weighted", "random", "least_connections", "p2c_ewma", "consistent_hash", "consistent_hash_bounded"):
+        with cluster.client(strategy=strategy) as client:
+            counts = spread(client, 600)
+            print(f"# {strategy}: {counts}")
+            check(wanted.get(strategy, lambda n: strategy == "p2c_ewma" or min(n) > 50)(counts) and sum(counts) == 600, f"{strategy}: {counts}")
+            if strategy.startswith("consistent"):
+                check(sorted(spread(client, 30, key="user-7")) == [0, 0, 30], "one key goes to several workers")
+    check(all(d.total("forward", "calls") == 0 for d in cluster.directors), "calls have passed a director")
+
+
+@case
+def busy_workers_are_avoided(cluster):
+    """least_connections and p2c_ewma go around the worker that has a long call."""
+    async def run(strategy):
+        with cluster.client(rpcnet.AsyncClient, strategy=strategy) as client:
+            await client.call_all("echo")
+            slow = asyncio.create_task(client.call("sleep", ms(300 if strategy == "p2c_ewma" else 9000)))
+            await asyncio.sleep(0.45)  # p2c_ewma remembers a call that is over
+            before = [w.total("rpc", "requests") for w in cluster.workers.values()]
+            for _ in range(90):
+                await client.call("echo")
+            await asyncio.sleep(0.15)
+            counts = [w.total("rpc", "requests") - n for w, n in zip(cluster.workers.values(), before)]
+            check(min(counts) <= 3 and sum(counts) >= 90, f"{strategy}: {counts}")
+            slow.cancel()
+
+    for strategy in ("least_connections", "p2c_ewma"):
+        asyncio.run(run(strategy))
+
+
+@case
+def choices(cluster):
+    """Tags of the client and of a call, one worker, all workers, the director's choice, mistakes."""
+    with cluster.client(strategy="round_robin") as client, cluster.client(tags="zone=a") as near:
+        check(spread(client, 20, tags="zone=a") == [10, 10, 0], "zone=a")
+        check(spread(client, 5, tags="zone=a,gpu=yes") == [0, 5, 0], "two tags")
+        check(spread(client, 5, worker="w2") == [0, 0, 5], "one worker")
+        check(ids(near.workers()) == ["w0", "w1"], "the tags of a client")
+        check(client.call_all("reverse", b"abc") == dict.fromkeys(cluster.workers, b"cba"), "all workers")
+        check(list(client.call_all("echo", tags="zone=b")) == ["w2"], "all workers with a tag")
+        check([e.status for e in client.call_all("fail", b"no").values()] == [ERROR] * 3, "the error of each worker")
+        w1 = client.workers(worker="w1")[0]
+        check((w1.address, w1.connected, w1.connections, w1.in_flight, w1.failures) == (cluster.workers["w1"].addr, 1, 1, 0, 0) and "gpu=yes,role=worker" in w1.tags, f"{w1}")
+        check(client.get_worker() in [w.addr for w in cluster.workers.values()], "get_worker")
+        refused(NO_WORKER, "none of the 3 workers has the tags zone=c", client.call, "echo", tags="zone=c")
+        refused(NO_WORKER, "none of the 2 workers is w2", near.call_all, "echo", worker="w2")
+        refused(MISUSE, "KEY=VALUE", client.call, "echo", tags="zone")
+    with cluster.client(strategy="fastest") as client:
+        refused(MISUSE, "there are: round_robin", client.call, "echo")
+    with cluster.client(worker_name="other") as client:
+        refused(UNREACHED, "not accepted for the name other", client.call, "echo")
+    with rpcnet.Client(cluster.workers["w0"].addr, cluster=True, server_name="localhost") as client:
+        refused(NO_WORKER, "does not list its workers", client.call, "echo")
+
+
+@case
+def workers_come_and_go(cluster):
+    """An event for each change. A worker that drains fails no call. One that dies fails its own
+    calls, unless they may be repeated."""
+    events = []
+    with cluster.client(thread=1, strategy="round_robin", changed=lambda event, worker: events.append(f"{event} {worker.id}")) as once, \
+            cluster.client(strategy="round_robin") as again:
+        again.idempotent("sleep")
+        with Load(once) as first, Load(again) as second:
+            check(sorted(events) == ["joined w0", "joined w1", "joined w2"], f"{events}")
+            new = cluster.node("w3", {"role": "worker"})
+            until(lambda: "joined w3" in events, 10, "a new worker is reported")
+            new.ctl("tag", "set", "zone", "c")
+            until(lambda: "changed w3" in events and once.workers(tags="zone=c")[0].calls > 0, 10, "its tag is reported, and it gets calls")
+            check(cluster.workers.pop("w2").stop() == 0, "the worker drains")
+            check(not first.texts and not second.texts, f"calls failed: {first.texts | second.texts}")
+            new.kill()
+            print(f"# a dead worker is reported after {until(lambda: 'left w3' in events, 20, 'a dead worker is reported')[1]:.1f} s")
+            for load in (first, second):
+                until(lambda load=load, n=load.counts[0]: load.counts[0] > n + 10, 10, "calls go on")
+        check(events[3:] == ["joined w3", "changed w3", "left w2", "left w3"], f"{events}")
+        check(set(first.counts) <= {0, LOST} and first.counts[LOST] <= 1, f"{first.counts} {first.texts}")
+        check(not second.texts, f"calls that may be repeated failed: {second.texts}")
+
+
+@case
+def directors_die(cluster):
+    """The client goes on with the other director, and then with none. No call fails, and no worker
+    seems to leave."""
+    events, (first, second) = [], cluster.directors
+    with cluster.client(thread=1, changed=lambda event, worker: events.append(event)) as client, Load(client) as load:
+        until(lambda: first.total("worker_list", "watchers") == 1, 5, "the first director is asked")
+        os.kill(first.pids()["control"], signal.SIGKILL)
+        first.ctl("status", "--wait", "10")
+        first.kill()
+        print(f"# the other director is asked after {until(lambda: second.total('worker_list', 'watchers') == 1, 15, 'the other director is asked')[1]:.1f} s")
+        cluster.workers["w0"].ctl("tag", "set", "zone", "d")
+        until(lambda: "changed" in events, 10, "and reports a change")
+        begun = time.monotonic()
+        check(second.stop() == 0 and time.monotonic() - begun < 10, "a client keeps a director from ending")
+        until(lambda n=load.counts[0]: load.counts[0] > n + 20, 10, "calls go on")
+    check(not load.texts and "left" not in events, f"{load.texts} {events}")
+
+
+def main():
+    names, failed, world = sys.argv[1:] or list(CASES), False, World()
+    try:
+        cluster = Cluster(world)
+        for name in names:
+            try:
+                CASES[name](cluster)
+                print(f"ok cluster client: {name}", flush=True)
+            except (Failed, rpcnet.Error) as error:
+                failed = True
+                print(f"not ok cluster client: {name}: {error}", *(f"  | {line}" for line in traceback.format_exc().splitlines() + world.logs()), sep="\n", flush=True)
+    finally:
+        world.close()
+    return failed
+
+
+sys.exit(main())
