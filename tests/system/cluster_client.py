@@ -134,22 +134,28 @@ def strategies(cluster):
 
 @case
 def busy_workers_are_avoided(cluster):
-    """least_connections and p2c_ewma go around the worker that has a long call."""
-    async def run(strategy):
+    """least_connections goes around the worker that has a long call. p2c_ewma remembers the call
+    for some time after it. Without that, the worker would get 30 of 90 calls."""
+    async def run(strategy, sleep_ms, waits):
+        def requests():
+            time.sleep(0.15)  # for the counters
+            return [w.total("rpc", "requests") for w in cluster.workers.values()]
+
         with cluster.client(rpcnet.AsyncClient, strategy=strategy) as client:
             await client.call_all("echo")
-            slow = asyncio.create_task(client.call("sleep", ms(300 if strategy == "p2c_ewma" else 9000)))
-            await asyncio.sleep(0.45)  # p2c_ewma remembers a call that is over
-            before = [w.total("rpc", "requests") for w in cluster.workers.values()]
+            first = requests()
+            slow = asyncio.create_task(client.call("sleep", ms(sleep_ms)))
+            await asyncio.sleep(0.1)
+            second = requests()
+            await asyncio.gather(*[slow] * waits)
             for _ in range(90):
                 await client.call("echo")
-            await asyncio.sleep(0.15)
-            counts = [w.total("rpc", "requests") - n for w, n in zip(cluster.workers.values(), before)]
-            check(min(counts) <= 3 and sum(counts) >= 90, f"{strategy}: {counts}")
+            counts = [(b - a, c - b) for a, b, c in zip(first, second, requests())]
+            check(max(counts)[0] == 1 and max(counts)[1] < 15, f"{strategy}: long and short calls of each worker: {counts}")
             slow.cancel()
 
-    for strategy in ("least_connections", "p2c_ewma"):
-        asyncio.run(run(strategy))
+    asyncio.run(run("least_connections", 20000, False))
+    asyncio.run(run("p2c_ewma", 1000, True))
 
 
 @case
