@@ -88,10 +88,10 @@ call_fail(struct rn_client_call *c, int32_t status, const char *format, ...) {
   const int len = vsnprintf(text, sizeof(text), format, args);
   va_end(args);
   rn_calls_answer(c, &(struct rpcnet_answer){ .data = text,
-                                          .len = (size_t)len < sizeof(text) ? (size_t)len
-                                                                            : sizeof(text) - 1,
-                                          .status = status,
-                                          .may_have_run = c->tries > 0 });
+                                              .len = (size_t)len < sizeof(text) ? (size_t)len
+                                                                                : sizeof(text) - 1,
+                                              .status = status,
+                                              .may_have_run = c->tries > 0 });
 }
 
 /* Takes a call back from the connection, if it was sent. */
@@ -133,13 +133,14 @@ static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct
   c->rpc = NULL;
   switch (r->err) {
   case RN_OK:
-    rn_calls_answer(c, &(struct rpcnet_answer){ .data = r->data, .len = r->len, .may_have_run = 1 });
+    rn_calls_answer(c,
+                    &(struct rpcnet_answer){ .data = r->data, .len = r->len, .may_have_run = 1 });
     break;
   case RN_ERR_REFUSED:
     rn_calls_answer(c, &(struct rpcnet_answer){ .data = r->error,
-                                            .len = r->error_bytes,
-                                            .status = RPCNET_ANSWER_ERROR,
-                                            .may_have_run = 1 });
+                                                .len = r->error_bytes,
+                                                .status = RPCNET_ANSWER_ERROR,
+                                                .may_have_run = 1 });
     break;
   case RN_ERR_CANCEL: /* from call_recall, whose caller ends the call */
     break;
@@ -322,7 +323,7 @@ void rn_calls_forget_names(struct rpcnet_client *cl) {
 }
 
 struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method,
-                                       const void *params, size_t len, uint32_t timeout_ms) {
+                                    const void *params, size_t len, uint32_t timeout_ms) {
   const size_t name_bytes = strlen(method) + 1;
   if (timeout_ms == 0)
     timeout_ms = TIMEOUT_DEFAULT_MS;
@@ -333,7 +334,8 @@ struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method
   struct rn_client_call *c = malloc(sizeof(*c) + name_bytes + kept);
   if (c == NULL)
     return NULL;
-  *c = (struct rn_client_call){ .job.ops = &job_ops, .cl = cl,
+  *c = (struct rn_client_call){ .job.ops = &job_ops,
+                                .cl = cl,
                                 .timeout_ms = timeout_ms,
                                 .until_ns = rn_client_now() + timeout_ms * NS_PER_MS,
                                 .len = len,
@@ -408,9 +410,12 @@ struct rpcnet_answer *rn_calls_await(struct rpcnet_client *cl, const struct rn_r
   rn_library_leave(cl);
   if (ask.answer != NULL)
     return ask.answer;
-  static const char stuck[] = "the thread that drives the client is busy in a function of the program";
-  return rn_answer_copy(&(struct rpcnet_answer){
-      .data = stuck, .len = sizeof(stuck) - 1, .status = RPCNET_ANSWER_TIMEOUT, .may_have_run = 1 });
+  static const char stuck[] =
+      "the thread that drives the client is busy in a function of the program";
+  return rn_answer_copy(&(struct rpcnet_answer){ .data = stuck,
+                                                 .len = sizeof(stuck) - 1,
+                                                 .status = RPCNET_ANSWER_TIMEOUT,
+                                                 .may_have_run = 1 });
 }
 
 uint64_t rpcnet_client_start(struct rpcnet_client *cl, const char *method, const void *params,

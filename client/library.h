@@ -92,10 +92,10 @@ struct rpcnet_client {
   struct rn_budget budget;
   struct rn_list lost; /* calls whose connection is gone; rn_calls_on_closed follows */
   uint32_t active;     /* calls and streams that count for the option `calls` */
-  uint64_t busy_ns;            /* when there last was something to do */
-  uint64_t left_ns;            /* when a thread last gave back the turn */
-  int timer;                   /* timerfd of the event loop */
-  uint64_t timer_ns;           /* when the timer expires; 0: not set */
+  uint64_t busy_ns;    /* when there last was something to do */
+  uint64_t left_ns;    /* when a thread last gave back the turn */
+  int timer;           /* timerfd of the event loop */
+  uint64_t timer_ns;   /* when the timer expires; 0: not set */
 };
 
 /* A call or a stream, as the user asks for it. */

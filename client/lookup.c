@@ -69,7 +69,8 @@ static int start_thread(struct rn_lookup *l) {
   return err == 0 ? RN_OK : RN_ERR_SYS;
 }
 
-int rn_lookup_new(const struct rn_target *targets, uint32_t count, int bell, struct rn_lookup **out) {
+int rn_lookup_new(const struct rn_target *targets, uint32_t count, int bell,
+                  struct rn_lookup **out) {
   struct rn_lookup *l = calloc(1, sizeof(*l) + count * sizeof(*targets));
   bool names = false;
   if (l == NULL)

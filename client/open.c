@@ -24,8 +24,7 @@
 #define ENVELOPE      1024u /* bytes of an answer around its result */
 #define STREAM_WINDOW (UINT64_C(2) << 20)
 
-bool rn_library_fail(struct rpcnet_client *cl, const char *format,
-                                                       ...) {
+bool rn_library_fail(struct rpcnet_client *cl, const char *format, ...) {
   if (cl->error[0] != '\0')
     return false;
   va_list args;
@@ -43,8 +42,8 @@ static bool take_number(struct rpcnet_client *cl, const char *name, uint32_t *va
   if (given >= least && given <= most)
     return true;
   *value = by_default;
-  return given == 0 ||
-         rn_library_fail(cl, "the option %s is %u: it has to be %u to %u", name, given, least, most);
+  return given == 0 || rn_library_fail(cl, "the option %s is %u: it has to be %u to %u", name,
+                                       given, least, most);
 }
 
 bool rn_library_take_sized(void *out, size_t bytes, const void *given) {
@@ -64,8 +63,9 @@ static bool take_options(struct rpcnet_client *cl, const struct rpcnet_client_op
   const bool known = rn_library_take_sized(o, sizeof(*o), given);
   if (!known) {
     o->thread = given->thread; /* the thread is still needed, to answer calls with this error */
-    rn_library_fail(cl, "options: begin with RPCNET_SIZE, and set nothing that this version of librpcnet does "
-             "not know");
+    rn_library_fail(
+        cl, "options: begin with RPCNET_SIZE, and set nothing that this version of librpcnet does "
+            "not know");
   }
   bool ok = take_number(cl, "calls", &o->calls, 1, 65536, 4096);
   ok &= take_number(cl, "max_bytes", &o->max_bytes, 1024, 1000000000, 64u << 20);
@@ -96,7 +96,8 @@ static bool take_server(struct rpcnet_client *cl, const char *server) {
   } while (*at++ == ',');
   if (snprintf(cl->server_name, sizeof(cl->server_name), "%s", name) >=
       (int)sizeof(cl->server_name))
-    return rn_library_fail(cl, "the option server_name has at most %zu bytes", sizeof(cl->server_name) - 1);
+    return rn_library_fail(cl, "the option server_name has at most %zu bytes",
+                           sizeof(cl->server_name) - 1);
   return true;
 }
 
@@ -194,7 +195,8 @@ struct rpcnet_client *rn_library_open(const char *server,
   cl->forks = rn_forks();
   pthread_mutex_init(&cl->lock, NULL);
   pthread_cond_init(&cl->changed, NULL);
-  struct rn_list *const lists[] = { &cl->all, &cl->started, &cl->cancelled, &cl->waiters, &cl->lost, &cl->streams, &cl->stream_news };
+  struct rn_list *const lists[] = { &cl->all,  &cl->started, &cl->cancelled,  &cl->waiters,
+                                    &cl->lost, &cl->streams, &cl->stream_news };
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
     rn_list_init(lists[i]);
   cl->epoll = cl->timer = cl->bell = -1;

@@ -382,7 +382,8 @@ struct rpcnet_stream *rn_streams_open(struct rpcnet_client *cl, const struct rn_
 
 struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *method,
                                          rpcnet_ready *ready, void *user) {
-  return rn_streams_open(cl, &(struct rn_request){ .to = RN_TO_ANY, .method = method }, ready, user);
+  return rn_streams_open(cl, &(struct rn_request){ .to = RN_TO_ANY, .method = method }, ready,
+                         user);
 }
 
 /* Waits until *slot is woken. Call rn_library_enter first. False: wait_ms have passed since

@@ -39,7 +39,8 @@ static void finish(struct rn_gather *g) {
     all.may_have_run |= g->each[i]->may_have_run;
   }
   all.status = good == g->count ? RPCNET_ANSWER_OK : RPCNET_ANSWER_ERROR;
-  all.len = (size_t)(called ? snprintf(text, sizeof(text), "%zu of %zu workers gave a result", good, g->count)
+  all.len = (size_t)(called ? snprintf(text, sizeof(text), "%zu of %zu workers gave a result", good,
+                                       g->count)
                             : snprintf(text, sizeof(text), "%zu workers", g->count));
   g->call->gather = NULL;
   rn_calls_answer(g->call, &all);
@@ -68,8 +69,9 @@ static void start_part(struct part *p, const struct rn_worker *w) {
   p->gather->open++;
   if (call == NULL || !rn_choice_new(whole->cl, &r, &call->job.choice)) {
     free(call);
-    on_part(p, &(struct rpcnet_answer){
-                   .data = no_memory, .len = sizeof(no_memory) - 1, .status = RPCNET_ANSWER_LIMIT });
+    on_part(p, &(struct rpcnet_answer){ .data = no_memory,
+                                        .len = sizeof(no_memory) - 1,
+                                        .status = RPCNET_ANSWER_LIMIT });
     return;
   }
   call->until_ns = whole->until_ns;
@@ -94,7 +96,8 @@ void rn_gather_begin(struct rn_job *job, const struct rn_tags *tags) {
   call->gather = g;
   call->tries = job->choice->to == RN_TO_ALL;
   rn_list_remove(&job->node);
-  rn_wheel_cancel(rn_quic_wheel(rn_client_quic(call->cl->io)), &call->timer); /* parts have theirs */
+  rn_wheel_cancel(rn_quic_wheel(rn_client_quic(call->cl->io)),
+                  &call->timer); /* parts have theirs */
   RN_FOR_WORKERS(w, c) {
     if (!rn_place_allows(job->choice, tags, w))
       continue;

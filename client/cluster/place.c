@@ -82,7 +82,10 @@ static int pool_for(struct rn_cluster_client *c, const char *text, struct rn_poo
 static struct rn_bal_spec spec_of(const struct rn_worker *w) {
   const uint32_t weight = w->is.weight < RN_BAL_WEIGHT_MAX ? w->is.weight : RN_BAL_WEIGHT_MAX;
   return (struct rn_bal_spec){
-    .worker = { .key = w->key, .addr = w->is.addr, .weight = weight > 0 ? weight : 1, .slot = w->slot },
+    .worker = { .key = w->key,
+                .addr = w->is.addr,
+                .weight = weight > 0 ? weight : 1,
+                .slot = w->slot },
     .id = "",
   };
 }
@@ -167,7 +170,9 @@ const char *rn_place_trouble(struct rn_cluster_client *c, const struct rn_choice
   else
     snprintf(out, RN_CLIENT_ERROR_BYTES, "none of the %u workers%s%.300s%s%.600s", c->listed,
              choice->worker_key != 0 ? " is " : "", choice->worker,
-             choice->tags[0] == '\0' ? "" : choice->worker_key != 0 ? " and has the tags " : " has the tags ",
+             choice->tags[0] == '\0'   ? ""
+             : choice->worker_key != 0 ? " and has the tags "
+                                       : " has the tags ",
              choice->tags);
   return out;
 }
@@ -197,7 +202,8 @@ static void wait_or_fail(struct rn_cluster_client *c, struct rn_job *job) {
 /* NULL: none is up. */
 static struct rn_worker *pick(struct rn_cluster_client *c, struct rn_pool_of_tags *p,
                               struct rn_choice *choice) {
-  const struct rn_bal_ask ask = { .now_ns = rn_cluster_client_now(c), .affinity = choice->affinity };
+  const struct rn_bal_ask ask = { .now_ns = rn_cluster_client_now(c),
+                                  .affinity = choice->affinity };
   if (choice->worker_key != 0) {
     struct rn_worker *w = rn_workers_find(c, choice->worker_key);
     return w != NULL && !w->down && rn_place_allows(choice, &p->tags, w) ? w : NULL;

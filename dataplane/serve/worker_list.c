@@ -104,7 +104,8 @@ static bool send_item(struct worker_list *l, struct watcher *w, enum rn_worker_l
 static bool tell(struct worker_list *l, struct watcher *w, uint32_t number) {
   uint64_t *told = &w->told[number / 64];
   const uint64_t bit = UINT64_C(1) << number % 64;
-  const bool wanted = l->places[number].key != 0 && rn_tags_match(&l->workers[number].tags, &w->tags);
+  const bool wanted =
+      l->places[number].key != 0 && rn_tags_match(&l->workers[number].tags, &w->tags);
   if (!wanted && (*told & bit) == 0)
     return true;
   if (!send_item(l, w, wanted ? RN_WORKER_LIST_WORKER : RN_WORKER_LIST_GONE, number))

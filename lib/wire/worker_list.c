@@ -24,7 +24,8 @@ void rn_worker_list_get_tags(struct rn_bin_reader *r, struct rn_tags *out) {
   }
 }
 
-void rn_listed_worker_put(struct rn_bin_writer *w, const char *id, const struct rn_addr *addr, uint32_t weight, const struct rn_tags *tags) {
+void rn_listed_worker_put(struct rn_bin_writer *w, const char *id, const struct rn_addr *addr,
+                          uint32_t weight, const struct rn_tags *tags) {
   rn_bin_put_str(w, id, strlen(id));
   rn_bin_put_addr(w, addr);
   rn_bin_put_u32(w, weight);

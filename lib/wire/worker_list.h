@@ -44,7 +44,8 @@ void rn_worker_list_put_tags(struct rn_bin_writer *w, const struct rn_tags *tags
 void rn_worker_list_get_tags(struct rn_bin_reader *r, struct rn_tags *out);
 
 /* { id: String, addr: SocketAddr, weight: u32, tags: Vec<(String, String)> } */
-void rn_listed_worker_put(struct rn_bin_writer *w, const char *id, const struct rn_addr *addr, uint32_t weight, const struct rn_tags *tags);
+void rn_listed_worker_put(struct rn_bin_writer *w, const char *id, const struct rn_addr *addr,
+                          uint32_t weight, const struct rn_tags *tags);
 void rn_listed_worker_get(struct rn_bin_reader *r, struct rn_listed_worker *out);
 
 /* An item of the director. number and worker are read only for the kinds that have them. */
