@@ -7,7 +7,27 @@
 #include "control/node.h"
 #include "wire/worker_list.h"
 
+/* The list waits while a ring holds this many messages. The rest of the ring is for messages that
+ * are not sent again, such as signatures. */
+#define IN_RING_MAX 48u
+
 static_assert(RN_MSG_WORKER_LIST_TAIL_MAX >= RN_WORKER_LIST_ITEM_BYTES, "a worker fits a message");
+
+/* Takes the newer list, unless an lcore has only a part of the present one. If each change began
+ * anew, a long list that changes often would never arrive. */
+static void take_newer(struct rn_worker_list *l) {
+  for (uint32_t i = 0; i < RN_TOPO_LCORES_MAX; i++)
+    if (l->sent[i] != 0 && l->sent[i] != SIZE_MAX)
+      return;
+  if (l->newer == NULL)
+    return;
+  if (l->bytes == NULL || l->newer_len != l->len || memcmp(l->newer, l->bytes, l->len) != 0)
+    rn_worker_list_resend(l);
+  free(l->bytes);
+  l->bytes = l->newer;
+  l->len = l->newer_len;
+  l->newer = NULL;
+}
 
 bool rn_worker_list_make(struct rn_worker_list *l, const struct rn_worker_set *workers,
                          const struct rn_members *m) {
@@ -21,11 +41,10 @@ bool rn_worker_list_make(struct rn_worker_list *l, const struct rn_worker_set *w
     const struct rn_member *member = rn_members_by_id(m, id);
     rn_listed_worker_put(&w, member->id, &member->addr, worker->weight, &member->tags);
   }
-  if (l->bytes == NULL || w.len != l->len || memcmp(w.buf, l->bytes, w.len) != 0)
-    rn_worker_list_resend(l);
-  free(l->bytes);
-  l->bytes = w.buf;
-  l->len = w.len;
+  free(l->newer);
+  l->newer = w.buf;
+  l->newer_len = w.len;
+  take_newer(l);
   return true;
 }
 
@@ -45,10 +64,10 @@ static size_t piece_bytes(const struct rn_worker_list *l, size_t at) {
 }
 
 bool rn_worker_list_send(struct rn_worker_list *l, struct rn_node *n) {
-  bool all = true;
+  bool all = l->newer == NULL;
   for (uint32_t i = 0; l->bytes != NULL && i < n->topo.lcore_count; i++) {
-    for (size_t at; (at = l->sent[i]) != SIZE_MAX;) {
-      const size_t bytes = piece_bytes(l, at);
+    while (l->sent[i] != SIZE_MAX && rn_ring_used(&n->lcores[i].to) < IN_RING_MAX) {
+      const size_t at = l->sent[i], bytes = piece_bytes(l, at);
       const struct rn_msg_worker_list m = { .first = at == 0, .last = at + bytes == l->len };
       if (rn_node_try(n, i, RN_MSG_WORKER_LIST, &m, l->bytes + at, bytes) != RN_OK)
         break;
@@ -56,7 +75,11 @@ bool rn_worker_list_send(struct rn_worker_list *l, struct rn_node *n) {
     }
     all &= l->sent[i] == SIZE_MAX;
   }
+  take_newer(l);
   return all;
 }
 
-void rn_worker_list_fini(struct rn_worker_list *l) { free(l->bytes); }
+void rn_worker_list_fini(struct rn_worker_list *l) {
+  free(l->bytes);
+  free(l->newer);
+}

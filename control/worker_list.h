@@ -15,6 +15,8 @@ struct rn_node;
 struct rn_worker_list {
   uint8_t *bytes; /* the workers, encoded one after the other */
   size_t len;
+  uint8_t *newer; /* the list that follows when this one is sent; NULL: there is none */
+  size_t newer_len;
   size_t sent[RN_TOPO_LCORES_MAX]; /* bytes that an lcore has; SIZE_MAX: all, and the end */
 };
 
@@ -24,6 +26,6 @@ bool rn_worker_list_make(struct rn_worker_list *l, const struct rn_worker_set *w
                          const struct rn_members *m);
 /* All lcores will get the list again. */
 void rn_worker_list_resend(struct rn_worker_list *l);
-/* Sends the lcores what they lack. False: a ring is full; call it again later. */
+/* Sends the lcores what they lack. False: something is left; call it again later. */
 bool rn_worker_list_send(struct rn_worker_list *l, struct rn_node *n);
 void rn_worker_list_fini(struct rn_worker_list *l);
