@@ -9,3 +9,5 @@ test('wire_random',
   executable('test_wire_random', 'test_random.c', include_directories: [inc, harness_inc],
     dependencies: [wire_dep, util_dep, dep_cmocka]),
   suite: 'unit', timeout: 120)
+test('wire_worker_list',
+  executable('test_wire_worker_list', 'test_worker_list.c', include_directories: [inc, harness_inc], dependencies: [wire_dep, util_dep, dep_cmocka]), suite: 'unit')
