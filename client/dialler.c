@@ -22,6 +22,8 @@
 #define BUSY_KEEP_ALIVE_NS (1000 * NS_PER_MS)
 #define DOUBT_NS           (1000 * NS_PER_MS) /* for the answer to a PING */
 #define DOUBT_PING_NS      (20 * NS_PER_MS)
+/* Probe sockets of a client. A call to 1,000 workers must not take all descriptors of a program. */
+#define PROBES_MAX 64u
 
 /* ---- state ---- */
 
@@ -115,7 +117,8 @@ static void note_closed(struct rn_dialler *d, const struct rn_quic_conn *c,
              "%s: the server's certificate is not accepted for the name %s (%s). Trusted are the "
              "certificates in %s. Set RPCNET_CA, or the option ca, to a file with the server's CA; "
              "or the option server_name to a name in its certificate",
-             rn_addr_text(&path.remote, at), name_at(d, index_of(d, &path.remote) % d->addr_count, name), refused, d->env->trusts);
+             rn_addr_text(&path.remote, at),
+             name_at(d, index_of(d, &path.remote) % d->addr_count, name), refused, d->env->trusts);
   else
     snprintf(d->trouble, sizeof(d->trouble), "%s: %s", rn_addr_text(&path.remote, at), text);
 }
@@ -130,10 +133,16 @@ static bool any_try(const struct rn_dialler *d) {
   return false;
 }
 
-static void end_try(struct rn_dialler *d, uint32_t i) {
-  if (d->refusals[i] >= 0)
-    close(d->refusals[i]);
+static void end_probe(struct rn_dialler *d, uint32_t i) {
+  if (d->refusals[i] < 0)
+    return;
+  close(d->refusals[i]);
   d->refusals[i] = -1;
+  d->env->probes--;
+}
+
+static void end_try(struct rn_dialler *d, uint32_t i) {
+  end_probe(d, i);
   if (d->tries[i] != NULL)
     rn_quic_conn_set_user(d->tries[i], NULL);
   d->tries[i] = NULL;
@@ -194,7 +203,11 @@ static void dial_next(struct rn_dialler *d) {
       continue;
     }
     d->refusals[i] = refusal;
-    if (rn_client_connect(d->env->client, &d->addrs[i].addr, name_at(d, i, name), &d->tries[i]) == RN_OK) {
+    d->env->probes += refusal >= 0;
+    if (d->env->probes > PROBES_MAX)
+      end_probe(d, i);
+    if (rn_client_connect(d->env->client, &d->addrs[i].addr, name_at(d, i, name), &d->tries[i]) ==
+        RN_OK) {
       rn_quic_conn_set_user(d->tries[i], d);
       if (d->next < d->addr_count)
         set_alarm(d, is_loopback(&d->addrs[i].addr) ? NEXT_LOCAL_NS : NEXT_NS);

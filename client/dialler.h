@@ -42,7 +42,8 @@ struct rn_dial_env {
   struct rn_client *client;
   const char *trusts; /* the CA file's name, for error texts */
   int bell;           /* rings when a lookup is finished */
-  bool shook;         /* this thread ran a handshake: the owner calls rn_client_rest and clears it */
+  uint32_t probes;    /* sockets in rn_dialler.refusals */
+  bool shook; /* this thread ran a handshake: the owner calls rn_client_rest and clears it */
 };
 
 struct rn_dial_to {
@@ -61,7 +62,7 @@ struct rn_dialler {
   enum rn_dialler_state seen; /* the state at the last rn_dialler_look */
   struct rn_lookup *lookup;
   struct rn_found addrs[RN_LOOKUP_ADDRS];
-  struct rn_addr used; /* by the last connection that was ready */
+  struct rn_addr used;                         /* by the last connection that was ready */
   uint32_t addr_count, next;                   /* next: the address to try next */
   struct rn_quic_conn *tries[RN_LOOKUP_ADDRS]; /* NULL: not tried, or it has failed */
   int refusals[RN_LOOKUP_ADDRS]; /* probe socket of each try (client/refusal.h); -1: none */

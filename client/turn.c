@@ -141,8 +141,9 @@ static void nap(struct rpcnet_client *cl, uint64_t until_ns) {
   look_at_clock(cl);
 }
 
-static void drive(struct rpcnet_client *cl, uint64_t until_ns) {
-  const bool busy = turn(cl);
+/* w: the waiter of this thread, or NULL. A timer may wake it in a turn that is not busy. */
+static void drive(struct rpcnet_client *cl, const struct rn_waiter *w, uint64_t until_ns) {
+  const bool busy = turn(cl) || (w != NULL && w->woken);
   const uint64_t now_ns = turn_now(cl);
   if (busy)
     cl->busy_ns = now_ns;
@@ -199,11 +200,11 @@ void rn_turn_await(struct rpcnet_client *cl, struct rn_waiter *w, uint64_t until
     pthread_mutex_unlock(&cl->lock);
     const uint64_t taken_ns = turn_now(cl);
     while (!w->woken && !late && !cl->closing) {
-      drive(cl, until_ns);
+      drive(cl, w, until_ns);
       late = turn_now(cl) >= until_ns;
     }
     if (!cl->closing && cl->epoll >= 0)
-      set_timer(cl, false);
+      set_timer(cl, true); /* the last turn may have left work for the next one */
     else if (!cl->closing)
       acknowledge(cl, taken_ns);
     rest(cl);
@@ -234,7 +235,7 @@ void *rn_turn_thread(void *arg) {
   take_turn(cl);
   pthread_mutex_unlock(&cl->lock);
   while (!cl->closing)
-    drive(cl, UINT64_MAX);
+    drive(cl, NULL, UINT64_MAX);
   pthread_mutex_lock(&cl->lock);
   leave_turn(cl);
   rn_library_leave(cl);

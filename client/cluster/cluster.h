@@ -25,11 +25,11 @@ struct rn_worker {
   struct rn_peer peer;
   struct rn_list node; /* in rn_cluster_client.workers */
   struct rn_listed_worker is;
-  uint64_t key;    /* rn_bal_key of its id */
-  uint16_t slot;   /* in rn_cluster_client.by_slot, and for cluster/balance */
-  uint32_t number; /* in the director's list; RN_NO_NUMBER: this director has not named it */
-  bool listed;     /* false: it has left, and is freed after its last job */
-  bool down;       /* it cannot be reached: not chosen, and dialled until it can */
+  uint64_t key;       /* rn_bal_key of its id */
+  uint16_t slot;      /* in rn_cluster_client.by_slot, and for cluster/balance */
+  uint32_t number;    /* in the director's list; RN_NO_NUMBER: this director has not named it */
+  bool listed;        /* false: it has left, and is freed after its last job */
+  bool down;          /* it cannot be reached: not chosen, and dialled until it can */
   uint64_t wanted_ns; /* since when jobs wait for its connection; 0: none does */
   uint64_t ready_ns;  /* of the last connection that was counted */
   uint32_t failures;  /* of its dialler, when it was last looked at */
@@ -42,6 +42,7 @@ struct rn_worker {
 struct rn_watch {
   struct rn_rpc_client_call *call; /* NULL: none */
   bool begun;                      /* the director has sent BEGIN */
+  bool missed;                     /* there was no room for a worker of this call */
   bool known;                      /* there was a complete list, at any time */
   uint32_t refusals;               /* calls in a row that ended without BEGIN */
   uint64_t asked_ns;               /* when the last call began; 0: never */
@@ -130,8 +131,9 @@ const struct rpcnet_worker *rn_worker_show(struct rn_worker *w);
 /* The listed worker with this key; NULL: there is none. */
 struct rn_worker *rn_workers_find(struct rn_cluster_client *c, uint64_t key);
 
-/* The director has named a worker; it has left. Both tell the user. */
-void rn_workers_put(struct rn_cluster_client *c, uint32_t number,
+/* The director has named a worker; it has left. Both tell the user. False: there is no room or no
+ * memory for the worker. */
+bool rn_workers_put(struct rn_cluster_client *c, uint32_t number,
                     const struct rn_listed_worker *is);
 void rn_workers_drop(struct rn_cluster_client *c, struct rn_worker *w);
 /* Drops the workers that the present director has not named. */
@@ -162,7 +164,8 @@ void rn_place_answered(struct rn_cluster_client *c, struct rn_choice *choice);
 /* The job leaves its worker. */
 void rn_place_undo(struct rn_cluster_client *c, struct rn_job *job, enum rn_bal_outcome outcome);
 /* Writes why a job has no worker into out[RN_CLIENT_ERROR_BYTES]; returns out. */
-const char *rn_place_trouble(struct rn_cluster_client *c, const struct rn_choice *choice, char *out);
+const char *rn_place_trouble(struct rn_cluster_client *c, const struct rn_choice *choice,
+                             char *out);
 /* True if w is listed, and the choice allows it. tags: those of the choice. */
 bool rn_place_allows(const struct rn_choice *choice, const struct rn_tags *tags,
                      const struct rn_worker *w);

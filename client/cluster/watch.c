@@ -8,7 +8,7 @@
 #define NS_PER_S UINT64_C(1000000000)
 /* Time for BEGIN. A published director never answers a streaming method that it does not know. */
 #define BEGIN_NS NS_PER_S
-#define AGAIN_NS (2 * NS_PER_S) /* from the start of a refused call to the next one */
+#define AGAIN_NS (2 * NS_PER_S)  /* from the start of a refused call to the next one */
 #define IDLE_NS  (60 * NS_PER_S) /* the same, while nothing needs the list */
 /* A director that has just started knows only some workers. So workers that a new list lacks are
  * kept for this long. */
@@ -39,6 +39,7 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
       director->dialler.conn != NULL && rn_quic_conn_is_ready(director->dialler.conn);
   c->watch.refusals += !c->watch.begun && connected;
   c->watch.call = NULL;
+  c->watch.begun = c->watch.missed = false;
   c->rang = true;
   director->sent--;
   rn_wheel_cancel(wheel_of(c), &c->watch.grace);
@@ -64,7 +65,8 @@ static void on_item(void *user, struct rn_rpc_client_call *call, const uint8_t *
     c->watch.refusals = 0;
     break;
   case RN_WORKER_LIST_WORKER:
-    rn_workers_put(c, item.number, &item.worker);
+    if (!rn_workers_put(c, item.number, &item.worker))
+      c->watch.missed = true;
     break;
   case RN_WORKER_LIST_GONE:
     if (c->by_number[item.number] != NULL)
@@ -84,7 +86,6 @@ static void begin_call(struct rn_cluster_client *c, struct rn_quic_conn *conn) {
   struct rn_bin_writer tags = { .buf = buf, .cap = sizeof(buf) };
   rn_worker_list_put_tags(&tags, &c->tags);
   w->asked_ns = rn_cluster_client_now(c);
-  w->begun = false;
   if (rn_rpc_client_stream(rn_client_rpc(c->cl->io), conn, RN_ROUTE_WORKER_LIST, 0, &events, c,
                            &w->call) != RN_OK)
     return;
@@ -102,7 +103,8 @@ static bool all_have_refused(const struct rn_cluster_client *c) {
 /* The pause also keeps a director that ends each call at once from being asked without end. */
 static uint64_t next_call_ns(const struct rn_cluster_client *c) {
   const bool needed = c->watch.known || c->changed != NULL || !rn_list_empty(&c->unplaced);
-  if (c->watch.asked_ns == 0 || (c->watch.refusals > 0 && !all_have_refused(c)))
+  const bool another = c->cl->server.dialler.ready_ns > c->watch.asked_ns; /* connection */
+  if (c->watch.asked_ns == 0 || (another && c->watch.refusals > 0 && !all_have_refused(c)))
     return 0;
   return c->watch.asked_ns + (needed || c->watch.refusals == 0 ? AGAIN_NS : IDLE_NS);
 }
@@ -113,6 +115,10 @@ void rn_watch_ask(struct rn_cluster_client *c) {
   if (w->call == NULL && conn != NULL && rn_cluster_client_due(c, next_call_ns(c)))
     begin_call(c, conn);
   if (w->call != NULL && !w->begun && rn_cluster_client_due(c, w->asked_ns + BEGIN_NS))
+    rn_rpc_client_cancel(w->call);
+  /* The director names a worker only once. It may do so before it says which one has made room. */
+  if (w->missed && c->listed < RN_BAL_WORKERS_MAX &&
+      rn_cluster_client_due(c, w->asked_ns + AGAIN_NS))
     rn_rpc_client_cancel(w->call);
 }
 

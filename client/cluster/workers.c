@@ -85,7 +85,7 @@ static struct rn_worker *worker_new(struct rn_cluster_client *c, uint64_t key,
   return w;
 }
 
-void rn_workers_put(struct rn_cluster_client *c, uint32_t number,
+bool rn_workers_put(struct rn_cluster_client *c, uint32_t number,
                     const struct rn_listed_worker *is) {
   const uint64_t key = rn_bal_key(is->id, strlen(is->id));
   if (c->by_number[number] != NULL && c->by_number[number]->key != key)
@@ -97,7 +97,7 @@ void rn_workers_put(struct rn_cluster_client *c, uint32_t number,
     describe(w, is);
     if (!same)
       tell_user(c, RPCNET_WORKER_CHANGED, w);
-    return;
+    return true;
   }
   if (w != NULL) /* it has moved */
     rn_workers_drop(c, w);
@@ -105,9 +105,10 @@ void rn_workers_put(struct rn_cluster_client *c, uint32_t number,
     rn_workers_drop_unnamed(c);
   w = worker_new(c, key, is);
   if (w == NULL)
-    return;
+    return false;
   set_number(c, w, number);
   tell_user(c, RPCNET_WORKER_JOINED, w);
+  return true;
 }
 
 /* The worker may only be draining, so its calls go on for as long as it is heard. */
