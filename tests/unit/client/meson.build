@@ -4,14 +4,33 @@ test('client_udp',
   suite: 'unit')
 client_server = static_library('test_client_server', 'server.c', include_directories: [inc, include_directories('../..')],
   dependencies: [rpc_harness_dep, client_dep, sys_dep])
-foreach name : ['call', 'start', 'stream']
+client_test_args = ['-DSOURCES="@0@"'.format(meson.project_source_root() / 'examples'),
+                    '-DLIBRARY="@0@"'.format(meson.project_build_root() / 'client'), '-DPRELOAD="@0@"'.format(preload)]
+foreach name : ['call', 'cluster', 'start', 'stream']
   test('client_' + name,
     executable('test_client_' + name, 'test_@0@.c'.format(name), include_directories: [inc, include_directories('../..')],
-      c_args: ['-DSOURCES="@0@"'.format(meson.project_source_root() / 'examples'),
-               '-DLIBRARY="@0@"'.format(meson.project_build_root() / 'client'), '-DPRELOAD="@0@"'.format(preload)],
+      c_args: client_test_args,
       link_with: client_server, dependencies: [library_dep, rpc_harness_dep, client_dep, sys_dep, dependency('threads')]),
     suite: 'unit', timeout: 60)
 endforeach
+
+# The same tests under ThreadSanitizer. Only the tests and library_sources are instrumented: they
+# have all the locks, and use the lower layers only during a turn. These layers must then be free of
+# other sanitizers, so `tools/test unit` runs the suite `races` in build/clang. It skips the
+# cases about directors, which mostly wait.
+if cc.get_id() == 'clang' and not get_option('b_sanitize').contains('address')
+  races = ['b_sanitize=thread', 'b_lto=false']
+  races_deps = [rpc_harness_dep, client_dep, balance_dep, sys_dep, dependency('threads')]
+  races_lib = static_library('test_client_races', 'server.c', library_sources, include_directories: [inc, include_directories('../..')],
+    dependencies: races_deps, override_options: races)
+  races_programs = []
+  foreach name : ['cluster', 'start']
+    races_programs += executable('test_client_@0@_races'.format(name), 'test_@0@.c'.format(name), include_directories: [inc, include_directories('../..')],
+      c_args: client_test_args, link_whole: races_lib, dependencies: races_deps, override_options: races)
+    test('client_@0@_races'.format(name), races_programs[-1], args: '*director*', suite: 'races', timeout: 60)
+  endforeach
+  alias_target('races', races_programs)
+endif
 test('client_abi', python,
   args: [files('../app/abi.py'), library_shared, files('abi.txt', '../../../include/rpcnet/client.h', '../../../include/rpcnet/cluster.h', '../../../include/rpcnet/status.h')],
   suite: 'unit')

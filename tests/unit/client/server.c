@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "client/client.h"
@@ -13,7 +14,13 @@
 #include "sys/event.h"
 #include "util/err.h"
 
-#define SEED 7u
+#define SEED         7u
+#define SCRIPT_ITEMS 8192u
+
+struct item {
+  size_t len;
+  uint8_t bytes[120];
+};
 
 struct server {
   struct rpc_peer peer;
@@ -27,16 +34,71 @@ struct server {
   _Atomic uint32_t runs, loss, conns;
   _Atomic uint64_t sent;
   _Atomic uint16_t shift;
+  void (*ran)(const uint8_t *params, size_t len);
+  _Atomic uint32_t watches, script_begin, script_end;
+  struct item script[SCRIPT_ITEMS];
 };
 
+static struct server *server_of(const struct rn_call *c) {
+  return RN_LIST_ENTRY(rn_call_server_user(c), struct server, peer.info);
+}
+
 static void count(struct rn_call *c, const uint8_t *params, size_t len) {
-  const struct rn_builtin_info *info = rn_call_server_user(c);
-  struct server *s = RN_LIST_ENTRY(info, struct server, peer.info);
+  struct server *s = server_of(c);
   s->runs++;
+  if (s->ran != NULL)
+    s->ran(params, len);
   rn_call_reply(c, params, len);
 }
 
 static const struct rn_handler counter = { .name = "count", .request = count };
+
+static void play_script(struct rn_call *c) {
+  const struct server *s = server_of(c);
+  for (uint32_t *at = rn_call_scratch(c); *at < s->script_end; ++*at) {
+    const struct item *item = &s->script[*at];
+    if (item->len == SIZE_MAX) /* server_forget */
+      return;
+    if (item->len == 0) {
+      rn_call_end(c);
+      return;
+    }
+    if (rn_call_item(c, item->bytes, item->len) != RN_OK)
+      abort();
+  }
+  rn_call_timer(c, rn_call_now(c) + 1000000);
+}
+
+static void watch(struct rn_call *c) {
+  *(uint32_t *)rn_call_scratch(c) = server_of(c)->script_begin;
+  server_of(c)->watches++;
+  play_script(c);
+}
+
+static void ignore(struct rn_call *c, const uint8_t *params, size_t len) {
+  (void)c, (void)params, (void)len;
+}
+
+static const struct rn_handler silent = { .name = "DirectorRegistry.get_worker",
+                                          .request = ignore };
+static const struct rn_handler lister = {
+  .name = "rpcnet.workers", .kind = RN_HANDLER_STREAMING, .end = watch, .timer = play_script
+};
+
+void server_tell(struct server *s, const void *item, size_t len) {
+  if (s->script_end == SCRIPT_ITEMS || len > sizeof(s->script[0].bytes))
+    abort();
+  s->script[s->script_end].len = len;
+  memcpy(s->script[s->script_end].bytes, item, len);
+  s->script_end++;
+}
+
+void server_forget(struct server *s) {
+  s->script[s->script_end].len = SIZE_MAX;
+  s->script_begin = ++s->script_end;
+}
+
+uint32_t server_watches(const struct server *s) { return s->watches; }
 
 static bool lost(struct server *s) { return rn_rng_below(&s->rng, 100) < s->loss; }
 
@@ -90,14 +152,20 @@ struct server *server_start(const struct server_options *o) {
   const struct rn_quic_tls_config tls = { .require_client_cert = o->clients != NULL };
   struct server *s = calloc(1, sizeof(*s));
   s->udp = udp;
-  rpc_peer_prepare(&s->peer, o->own, SEED);
+  s->ran = o->ran;
+  rpc_peer_prepare(&s->peer, o->own, SEED + rn_udp_local(udp)->port);
   s->peer.server_config.max_request_bytes = 4u << 20;
   s->peer.server_limits.body_bytes = 64u << 20;
+  s->peer.server_limits.methods = 32;
+  s->peer.server_limits.calls = 512;
   s->peer.base.params.limits.bulk_segs = 8192;
   s->tls = peer_tls(o->own, o->clients, &tls);
   rpc_peer_start(&s->peer, s->tls, NULL, NULL);
   rn_rng_init(&s->rng, SEED);
   s->sink = (struct rn_quic_sink){ .reserve = reserve, .commit = commit, .ctx = s };
+  if (o->director && (rn_rpc_server_add(s->peer.server, &lister) != RN_OK ||
+                      rn_rpc_server_add(s->peer.server, &silent) != RN_OK))
+    abort();
   if (rn_rpc_server_add(s->peer.server, &counter) != RN_OK || rn_sys_event(&s->bell) != RN_OK ||
       pthread_create(&s->thread, NULL, serve, s) != 0)
     abort();

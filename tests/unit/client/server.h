@@ -2,6 +2,7 @@
  * Its datagrams can be lost, and clients can seem to change their address. */
 #pragma once
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "harness/pki.h"
@@ -13,10 +14,12 @@ struct server_options {
   const struct pki *clients; /* not NULL: clients must show this certificate */
   bool v6;                   /* at ::1, not at 127.0.0.1 */
   uint16_t port;             /* 0: any */
+  bool director;             /* see server_tell; get_worker is never answered */
+  void (*ran)(const uint8_t *params, size_t len); /* for each call of `count`; may be NULL */
 };
 
 /* Starts a server with the built-in methods and the method `count`, which counts its calls and
- * echoes its parameters. All servers have the same secrets, so a new server can reset the
+ * echoes its parameters. Servers at one port have the same secrets, so a new server can reset the
  * connections of an old one. NULL: the address cannot be used here. */
 struct server *server_start(const struct server_options *o);
 /* Ends the server without telling its clients. */
@@ -30,3 +33,10 @@ uint32_t server_conns(const struct server *s);
 void server_lose(struct server *s, uint32_t percent);
 /* From now on all clients seem to have other ports. */
 void server_shift(struct server *s);
+
+/* Adds an item, which may be any bytes, to the script of a director. Each call of rpcnet.workers
+ * gets the whole script. len 0 ends the call. One thread at a time. */
+void server_tell(struct server *s, const void *item, size_t len);
+/* Begins another script, for later calls only. */
+void server_forget(struct server *s);
+uint32_t server_watches(const struct server *s); /* calls of rpcnet.workers */

@@ -1,0 +1,457 @@
+/* tests/unit/client/test_cluster.c: the cluster client of librpcnet, with made-up directors that
+ * may lie, and workers that die. */
+#include "fix.h"
+
+#include <dirent.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include <rpcnet/cluster.h>
+
+#include "client/client.h"
+#include "wire/worker_list.h"
+
+#define WORKERS  3u
+#define THREADS  8u
+#define CALL_IDS (1u << 18)
+#define NOBODY   9u /* a port at which nothing listens */
+
+static struct world {
+  struct fix *f; /* f->server is a server without a list */
+  struct server *directors[2], *workers[WORKERS];
+  char at[64]; /* both directors */
+  _Atomic uint32_t events[3], answers, by[RPCNET_ANSWER_NO_WORKER + 1];
+  _Atomic bool closes, stop; /* closes: the next callback closes the client */
+  _Atomic uint32_t next_id, twice, wrong;
+  _Atomic uint8_t runs[CALL_IDS];
+} *w;
+
+static const uint64_t long_ms = 20000; /* for the method sleep */
+
+static uint64_t now_ms(void) { return rn_client_now() / 1000000; }
+
+/* Waits for the client's thread. */
+#define AWAIT(condition)                                                                           \
+  for (const uint64_t until_ms = now_ms() + 10000; !(condition); poll(NULL, 0, 1))                 \
+  assert_true(now_ms() < until_ms)
+
+/* ---- the cluster ---- */
+
+/* worker: NULL for kinds without one. */
+static void tell(struct server *director, enum rn_worker_list_kind kind, uint32_t number,
+                 const struct rn_listed_worker *worker) {
+  uint8_t buf[120];
+  struct rn_bin_writer out = { .buf = buf, .cap = sizeof(buf) };
+  rn_worker_list_put(&out, kind, number, worker);
+  server_tell(director, buf, out.len);
+}
+
+/* Names the worker "w<name>", with the tag zone=<zone>. */
+static void name(struct server *director, uint32_t number, uint32_t name, uint16_t port,
+                 const char *zone) {
+  struct rn_listed_worker is = { .addr = { .family = 4, .ip = { 127, 0, 0, 1 }, .port = port } };
+  snprintf(is.id, sizeof(is.id), "w%u", name);
+  rn_tags_set(&is.tags, (struct rn_bin_str){ "zone", 4 }, (struct rn_bin_str){ zone, 1 });
+  tell(director, RN_WORKER_LIST_WORKER, number, &is);
+}
+
+/* A whole list of the first workers. w0 is in zone a, the others in zone b. */
+static void list(struct server *director, uint32_t count) {
+  tell(director, RN_WORKER_LIST_BEGIN, 0, NULL);
+  for (uint32_t i = count; i-- > 0;)
+    name(director, i, i, server_port(w->workers[i]), i == 0 ? "a" : "b");
+  tell(director, RN_WORKER_LIST_COMPLETE, 0, NULL);
+}
+
+static void ran(const uint8_t *params, size_t len) {
+  uint32_t id;
+  if (len != sizeof(id))
+    return;
+  memcpy(&id, params, len);
+  w->twice += w->runs[id]++ > 0;
+}
+
+/* The worker dies, if there is one, and another one starts. port 0: any. */
+static void start_worker(uint32_t i, uint16_t port) {
+  server_kill(w->workers[i]);
+  w->workers[i] =
+      server_start(&(struct server_options){ .own = w->f->pki, .port = port, .ran = ran });
+  assert_non_null(w->workers[i]);
+}
+
+static int start(void **state) {
+  setup(state);
+  w = calloc(1, sizeof(*w));
+  w->f = *state;
+  for (uint32_t i = 0; i < 2; i++)
+    w->directors[i] = server_start(&(struct server_options){ .own = w->f->pki, .director = true });
+  for (uint32_t i = 0; i < WORKERS; i++)
+    start_worker(i, 0);
+  snprintf(w->at, sizeof(w->at), "127.0.0.1:%u, 127.0.0.1:%u", server_port(w->directors[0]),
+           server_port(w->directors[1]));
+  return 0;
+}
+
+static int stop(void **state) {
+  rpcnet_client_close(w->f->cl);
+  w->f->cl = NULL;
+  for (uint32_t i = 0; i < 2; i++)
+    server_kill(w->directors[i]);
+  for (uint32_t i = 0; i < WORKERS; i++)
+    server_kill(w->workers[i]);
+  free(w);
+  return teardown(state);
+}
+
+/* ---- the client ---- */
+
+static void close_if_asked(void) {
+  if (!atomic_exchange(&w->closes, false))
+    return;
+  rpcnet_client_close(w->f->cl);
+  w->f->cl = NULL;
+}
+
+static void on_changed(void *user, int32_t event, const struct rpcnet_worker *worker) {
+  (void)user;
+  close_if_asked();
+  w->events[event] += worker->id[0] == 'w';
+}
+
+static void on_answer(void *user, const struct rpcnet_answer *a) {
+  (void)user;
+  close_if_asked();
+  for (size_t i = 0; i < a->count; i++)
+    w->wrong += a->each[i]->worker->id[0] != 'w';
+  w->by[a->status]++;
+  w->answers++;
+}
+
+/* Opens a client of the first `directors` directors, in place of the present client. */
+static struct rpcnet_client *open_with(uint32_t directors, uint32_t thread, const char *strategy) {
+  const struct rpcnet_client_options o = { RPCNET_SIZE(o), .thread = thread,
+                                           .server_name = "localhost" };
+  const struct rpcnet_cluster_options co = { RPCNET_SIZE(co), .strategy = strategy,
+                                             .changed = on_changed };
+  char at[64];
+  snprintf(at, sizeof(at), "%.*s", (int)strcspn(w->at, directors == 1 ? "," : ""), w->at);
+  rpcnet_client_close(w->f->cl);
+  return w->f->cl = rpcnet_cluster_open(at, &o, &co);
+}
+
+#define CHOICE(...) (&(struct rpcnet_choice){ sizeof(struct rpcnet_choice), __VA_ARGS__ })
+
+/* Makes a call, and returns the number in the name of the worker that has answered. */
+static uint32_t who(const struct rpcnet_choice *choice) {
+  struct rpcnet_answer *a = rpcnet_cluster_call_worker(w->f->cl, choice, "count", "x", 1, 5000);
+  const uint32_t number = a->worker != NULL ? (uint32_t)atoi(a->worker->id + 1) : 0;
+  expect(a, RPCNET_ANSWER_OK, 1, "x");
+  return number;
+}
+
+/* Counts the workers of a choice, or else their calls in flight. */
+static size_t count_of(const struct rpcnet_choice *choice, bool in_flight) {
+  struct rpcnet_answer *a = rpcnet_cluster_workers(w->f->cl, choice, 10000);
+  size_t count = 0;
+  for (size_t i = 0; i < a->count; i++)
+    count += in_flight ? a->each[i]->worker->in_flight : 1;
+  expect(a, RPCNET_ANSWER_OK, 0, "workers");
+  return count;
+}
+
+/* Runs an event loop for this long, or until the client is closed. Returns how often it woke. */
+static uint32_t loop_ms(uint64_t ms) {
+  struct pollfd p = { .fd = rpcnet_client_fd(w->f->cl), .events = POLLIN };
+  uint32_t wakes = 0;
+  for (const uint64_t until_ms = now_ms() + ms; w->f->cl != NULL && now_ms() < until_ms;)
+    if (poll(&p, 1, 10) > 0 && ++wakes > 0)
+      rpcnet_client_process(w->f->cl);
+  return wakes;
+}
+
+/* ---- choices ---- */
+
+static void calls_go_where_the_choice_says(void **state) {
+  (void)state;
+  list(w->directors[0], WORKERS);
+  struct rpcnet_client *cl = open_with(1, 0, "round_robin");
+  assert_int_equal(1u << who(NULL) | 1u << who(NULL) | 1u << who(NULL), 7);
+  assert_int_equal(who(CHOICE(.tags = "zone=b")) + who(CHOICE(.tags = "zone=b")), 1 + 2);
+  assert_int_equal(who(CHOICE(.worker = "w2")), 2);
+  expect(
+      rpcnet_cluster_call_worker(cl, CHOICE(.worker = "w2", .tags = "zone=a"), "count", "", 0, 0),
+      RPCNET_ANSWER_NO_WORKER, 0, "none of the 3 workers is w2 and has the tags zone=a");
+  expect(rpcnet_cluster_call_worker(cl, CHOICE(.tags = "zone"), "count", "", 0, 0),
+         RPCNET_ANSWER_MISUSE, 0, "KEY=VALUE");
+  /* The pool of a call in flight outlives many other pools. */
+  rpcnet_cluster_start_worker(cl, CHOICE(.tags = "zone=a"), "sleep", &long_ms, 8, 0, NULL, NULL);
+  for (char tags[] = "zone=0"; tags[5] < 'Z'; tags[5]++)
+    assert_int_equal(count_of(CHOICE(.tags = tags), false), 0);
+  open_with(1, 0, "consistent_hash");
+  for (char key[] = "a"; key[0] < 'h'; key[0]++)
+    assert_int_equal(who(CHOICE(.key = key)), who(CHOICE(.key = key)));
+}
+
+static void each_change_is_an_event(void **state) {
+  (void)state;
+  struct server *d = w->directors[0];
+  list(d, 2);
+  struct rpcnet_client *cl = open_with(1, 1, NULL);
+  AWAIT(w->events[RPCNET_WORKER_JOINED] == 2);
+  rpcnet_cluster_start_worker(cl, CHOICE(.worker = "w0"), "sleep", &(uint64_t){ 300 }, 8, 0,
+                              on_answer, NULL);
+  AWAIT(count_of(NULL, true) + w->answers == 1);
+  name(d, 7, 1, server_port(w->workers[1]), "b"); /* only another number */
+  tell(d, RN_WORKER_LIST_GONE, 1, NULL);          /* nobody has this one now */
+  name(d, 7, 1, server_port(w->workers[1]), "c");
+  name(d, 0, 2, server_port(w->workers[2]), "c"); /* in place of w0 */
+  AWAIT(w->events[RPCNET_WORKER_JOINED] == 3);
+  assert_int_equal(w->events[RPCNET_WORKER_CHANGED], 1);
+  assert_int_equal(w->events[RPCNET_WORKER_LEFT], 1);
+  assert_int_equal(count_of(CHOICE(.tags = "zone=c"), false), 2);
+  AWAIT(w->by[RPCNET_ANSWER_OK] == 1); /* w0 has finished its call */
+  AWAIT(server_conns(w->workers[0]) == 0);
+}
+
+/* ---- all workers ---- */
+
+static void a_call_to_all_has_each_answer(void **state) {
+  (void)state;
+  list(w->directors[0], 2);
+  name(w->directors[0], 2, 2, NOBODY, "b");
+  struct rpcnet_client *cl = open_with(1, 0, NULL);
+  AWAIT(count_of(NULL, false) == 3);
+  struct rpcnet_answer *a = rpcnet_cluster_call_all_workers(cl, NULL, "count", "x", 1, 5000);
+  assert_int_equal(a->count, 3);
+  for (int i = 0; i < 3; i++) {
+    assert_int_equal(a->each[i]->worker->id[1], '0' + i);
+    assert_int_equal(a->each[i]->status, i < 2 ? RPCNET_ANSWER_OK : RPCNET_ANSWER_UNREACHED);
+  }
+  expect(a, RPCNET_ANSWER_ERROR, 1, "2 of 3 workers");
+  expect(rpcnet_cluster_call_all_workers(cl, CHOICE(.tags = "zone=x"), "count", "", 0, 0),
+         RPCNET_ANSWER_NO_WORKER, 0, "zone=x");
+}
+
+static uint64_t start_on_all(const char *method) {
+  return rpcnet_cluster_start_all_workers(w->f->cl, NULL, method, &long_ms, 8, 0, on_answer, NULL);
+}
+
+static void calls_to_all_are_cancelled_and_closed(void **state) {
+  (void)state;
+  list(w->directors[0], WORKERS);
+  struct rpcnet_client *cl = open_with(1, 0, NULL);
+  const uint64_t id = start_on_all("sleep");
+  start_on_all("sleep");
+  AWAIT(count_of(NULL, true) == 2 * WORKERS);
+  assert_int_equal(rpcnet_client_cancel(cl, id), RPCNET_OK);
+  assert_int_equal(count_of(NULL, true), WORKERS);
+  assert_int_equal(w->by[RPCNET_ANSWER_CANCELLED], 1);
+  w->closes = true; /* within the answer of the last worker */
+  start_on_all("echo");
+  loop_ms(10000);
+  assert_int_equal(w->by[RPCNET_ANSWER_OK], 1);
+  assert_int_equal(w->by[RPCNET_ANSWER_CANCELLED], 2);
+  open_with(1, 0, NULL);
+  w->closes = true; /* within the first event */
+  start_on_all("echo");
+  loop_ms(10000);
+  assert_int_equal(w->events[RPCNET_WORKER_JOINED], WORKERS + 1);
+  assert_int_equal(w->by[RPCNET_ANSWER_CANCELLED], 3);
+  assert_int_equal(w->answers + w->wrong, 4);
+}
+
+/* ---- waking and resting ---- */
+
+/* Nothing is sent when these calls end, so no datagram wakes the thread. */
+static void a_call_that_waits_for_the_list_ends_in_time(void **state) {
+  (void)state;
+  uint64_t least_ms = UINT64_MAX;
+  tell(w->directors[0], RN_WORKER_LIST_BEGIN, 0, NULL);
+  struct rpcnet_client *cl = open_with(1, 0, NULL);
+  for (int i = 0; i < 100 && server_watches(w->directors[0]) == 0; i++)
+    rpcnet_answer_free(rpcnet_client_call(cl, "count", "", 0, 50));
+  for (int i = 0; i < 3; i++) {
+    const uint64_t begun_ms = now_ms();
+    expect(rpcnet_client_call(cl, "count", "", 0, 50), RPCNET_ANSWER_UNREACHED, 0, "still finding");
+    least_ms = i > 0 && now_ms() - begun_ms < least_ms ? now_ms() - begun_ms : least_ms;
+  }
+  assert_in_range(least_ms, 50, 400);
+}
+
+static void an_idle_client_sleeps_although_a_worker_is_down(void **state) {
+  (void)state;
+  list(w->directors[0], 1);
+  name(w->directors[0], 1, 1, NOBODY, "b");
+  open_with(1, 0, "round_robin");
+  assert_int_equal(who(NULL) + who(NULL) + who(NULL), 0);
+  assert_in_range(loop_ms(300), 1, 150);
+}
+
+/* ---- directors ---- */
+
+static void another_director_takes_over(void **state) {
+  (void)state;
+  list(w->directors[0], 1);
+  list(w->directors[1], 1);
+  open_with(2, 1, NULL);
+  assert_int_equal(who(NULL), 0);
+  const uint32_t used = server_watches(w->directors[1]);
+  name(w->directors[!used], 1, 1, server_port(w->workers[1]), "b");
+  server_kill(w->directors[used]);
+  w->directors[used] = NULL;
+  assert_int_equal(who(NULL), 0);
+  AWAIT(w->events[RPCNET_WORKER_JOINED] == 2);
+  assert_int_equal(who(CHOICE(.tags = "zone=b")), 1);
+  assert_int_equal(w->events[RPCNET_WORKER_LEFT], 0);
+}
+
+static void a_director_that_lies_is_passed_over(void **state) {
+  (void)state;
+  static const char *const lies[] = { "\0\0\0\0", "\2\0\0\0\0\x08\0\0", "\1\0\0\0", "\4\0\0\0" };
+  list(w->directors[1], 1);
+  for (uint32_t i = 0; i < 4; i++) {
+    server_forget(w->directors[0]);
+    tell(w->directors[0], RN_WORKER_LIST_BEGIN, 0, NULL);
+    server_tell(w->directors[0], lies[i], i == 1 ? 8 : 4);
+    tell(w->directors[0], RN_WORKER_LIST_COMPLETE, 0, NULL);
+    open_with(2, 0, NULL);
+    assert_int_equal(who(NULL), 0);
+  }
+  snprintf(w->at, sizeof(w->at), "127.0.0.1:%u", server_port(w->f->server));
+  expect(rpcnet_client_call(open_with(1, 0, NULL), "count", "", 0, 5000), RPCNET_ANSWER_NO_WORKER,
+         0, "does not list its workers");
+}
+
+/* The connection stays, because another call is on it. */
+static void a_director_that_lies_is_not_asked_without_pause(void **state) {
+  (void)state;
+  for (uint32_t i = 0; i < 4; i++)
+    tell(w->directors[i % 2], RN_WORKER_LIST_BEGIN, 0, NULL);
+  rpcnet_answer_free(rpcnet_cluster_get_worker(open_with(2, 0, NULL), 300));
+  assert_in_range(server_watches(w->directors[0]) + server_watches(w->directors[1]), 0, 2);
+}
+
+static uint32_t descriptors(void) {
+  uint32_t count = 0;
+  DIR *dir = opendir("/proc/self/fd");
+  while (readdir(dir) != NULL)
+    count++;
+  closedir(dir);
+  return count;
+}
+
+/* A director may name a worker before it says which one has made room for it. */
+static void a_full_list_loses_no_worker(void **state) {
+  (void)state;
+  struct server *d = w->directors[0];
+  tell(d, RN_WORKER_LIST_BEGIN, 0, NULL);
+  for (uint32_t i = 0; i < 2000; i++)
+    name(d, i, i, server_port(w->f->server), i < 100 ? "a" : "b");
+  tell(d, RN_WORKER_LIST_COMPLETE, 0, NULL);
+  struct rpcnet_client *cl = open_with(1, 0, NULL);
+  assert_int_equal(count_of(NULL, false), 1024);
+  /* Many handshakes at a time leave descriptors for the program. */
+  const uint32_t before = descriptors();
+  server_lose(w->f->server, 100);
+  rpcnet_answer_free(
+      rpcnet_cluster_call_all_workers(cl, CHOICE(.tags = "zone=a"), "echo", "", 0, 50));
+  assert_in_range(descriptors() - before, 0, 64);
+  tell(d, RN_WORKER_LIST_GONE, 0, NULL);
+  server_forget(d);
+  tell(d, RN_WORKER_LIST_BEGIN, 0, NULL);
+  name(d, 1999, 1999, NOBODY, "b");
+  AWAIT(count_of(CHOICE(.worker = "w1999"), false) == 1);
+}
+
+static void a_client_uses_the_server_that_answers(void **state) {
+  const struct rpcnet_client_options o = { RPCNET_SIZE(o), .server_name = "localhost" };
+  struct fix *f = *state;
+  snprintf(w->at, sizeof(w->at), "127.0.0.1:%u,127.0.0.1:%u", NOBODY, server_port(w->workers[0]));
+  f->cl = rpcnet_client_open(w->at, &o);
+  expect(rpcnet_client_call(f->cl, "count", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
+  assert_int_equal(server_runs(w->workers[0]), 1);
+  expect(rpcnet_cluster_workers(f->cl, NULL, 0), RPCNET_ANSWER_MISUSE, 0, "rpcnet_cluster_open");
+}
+
+/* ---- workers that die ---- */
+
+static void repeats_stay_within_the_budget(void **state) {
+  (void)state;
+  list(w->directors[0], 1);
+  struct rpcnet_client *cl = open_with(1, 1, NULL);
+  rpcnet_client_idempotent(cl, "sleep");
+  for (uint32_t i = 0; i < 200; i++)
+    rpcnet_client_start(cl, "sleep", &long_ms, 8, 0, on_answer, NULL);
+  AWAIT(count_of(NULL, true) == 200);
+  name(w->directors[0], 1, 1, server_port(w->workers[1]), "b");
+  AWAIT(w->events[RPCNET_WORKER_JOINED] == 2);
+  assert_int_equal(who(CHOICE(.worker = "w1")), 1); /* it has a connection now */
+  start_worker(0, server_port(w->workers[0]));
+  AWAIT(w->by[RPCNET_ANSWER_LOST] > 0 && count_of(NULL, true) + w->answers == 200);
+  assert_int_equal(count_of(CHOICE(.worker = "w1"), true), 100 + 200 / 5);
+}
+
+/* Each call has a number of its own, and the workers count how often each number has run. */
+static void *work(void *cl) {
+  for (uint32_t id; !w->stop && (id = w->next_id++) < CALL_IDS;) {
+    struct rpcnet_answer *a = rpcnet_client_call(cl, "count", &id, sizeof(id), 200);
+    w->wrong += a->status == RPCNET_ANSWER_OK ? memcmp(a->data, &id, sizeof(id)) != 0
+                                              : a->may_have_run == 0 && w->runs[id] > 0;
+    on_answer(NULL, a);
+    rpcnet_answer_free(a);
+    const uint64_t all = start_on_all("echo");
+    if (id % 2 == 0)
+      rpcnet_client_cancel(cl, all);
+  }
+  return NULL;
+}
+
+static void eight_threads_lose_no_call_and_run_none_twice(void **state) {
+  (void)state;
+  pthread_t threads[THREADS];
+  list(w->directors[0], WORKERS);
+  for (uint32_t thread = 0; thread < 2; thread++) {
+    struct rpcnet_client *cl = open_with(1, thread, NULL);
+    w->stop = false;
+    for (uint32_t i = 0; i < THREADS; i++)
+      pthread_create(&threads[i], NULL, work, cl);
+    for (uint32_t i = 0; i < 4; i++) { /* a worker restarts, or moves to another port */
+      const uint32_t at = i % WORKERS, runs = server_runs(w->workers[at]);
+      AWAIT(server_runs(w->workers[at]) > runs + 5);
+      start_worker(at, i % 2 == 0 ? server_port(w->workers[at]) : 0);
+      name(w->directors[0], at, at, server_port(w->workers[at]), "a");
+    }
+    w->stop = true;
+    for (uint32_t i = 0; i < THREADS; i++)
+      pthread_join(threads[i], NULL);
+  }
+  rpcnet_client_close(w->f->cl);
+  w->f->cl = NULL;
+  assert_int_equal(w->answers, 2 * w->next_id);
+  assert_int_equal(w->twice, 0);
+  assert_int_equal(w->wrong, 0);
+}
+
+#define CLUSTER_CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
+
+int main(int argc, char **argv) {
+  const struct CMUnitTest tests[] = {
+    CLUSTER_CASE(calls_go_where_the_choice_says),
+    CLUSTER_CASE(each_change_is_an_event),
+    CLUSTER_CASE(a_call_to_all_has_each_answer),
+    CLUSTER_CASE(calls_to_all_are_cancelled_and_closed),
+    CLUSTER_CASE(a_call_that_waits_for_the_list_ends_in_time),
+    CLUSTER_CASE(an_idle_client_sleeps_although_a_worker_is_down),
+    CLUSTER_CASE(another_director_takes_over),
+    CLUSTER_CASE(a_director_that_lies_is_passed_over),
+    CLUSTER_CASE(a_director_that_lies_is_not_asked_without_pause),
+    CLUSTER_CASE(a_full_list_loses_no_worker),
+    CLUSTER_CASE(a_client_uses_the_server_that_answers),
+    CLUSTER_CASE(repeats_stay_within_the_budget),
+    CLUSTER_CASE(eight_threads_lose_no_call_and_run_none_twice),
+  };
+  if (argc > 1)
+    cmocka_set_skip_filter(argv[1]);
+  return cmocka_run_group_tests(tests, NULL, NULL);
+}
