@@ -376,20 +376,29 @@ static void a_client_uses_the_server_that_answers(void **state) {
 
 /* ---- workers that die ---- */
 
+static void on_unmarked(void *user, const struct rpcnet_answer *a) {
+  w->wrong += a->status != RPCNET_ANSWER_LOST || says(a, "repeated");
+  on_answer(user, a);
+}
+
 static void repeats_stay_within_the_budget(void **state) {
   (void)state;
   list(w->directors[0], 1);
   struct rpcnet_client *cl = open_with(1, 1, NULL);
+  rpcnet_client_start(cl, "sleep", &long_ms, 8, 0, on_unmarked, NULL);
   rpcnet_client_idempotent(cl, "sleep");
   for (uint32_t i = 0; i < 200; i++)
     rpcnet_client_start(cl, "sleep", &long_ms, 8, 0, on_answer, NULL);
-  AWAIT(count_of(NULL, true) == 200);
+  AWAIT(count_of(NULL, true) == 201);
   name(w->directors[0], 1, 1, server_port(w->workers[1]), "b");
   AWAIT(w->events[RPCNET_WORKER_JOINED] == 2);
   assert_int_equal(who(CHOICE(.worker = "w1")), 1); /* it has a connection now */
   start_worker(0, server_port(w->workers[0]));
-  AWAIT(w->by[RPCNET_ANSWER_LOST] > 0 && count_of(NULL, true) + w->answers == 200);
+  AWAIT(w->by[RPCNET_ANSWER_LOST] > 0 && count_of(NULL, true) + w->answers == 201);
   assert_int_equal(count_of(CHOICE(.worker = "w1"), true), 100 + 200 / 5);
+  rpcnet_client_close(cl);
+  w->f->cl = NULL;
+  assert_int_equal(w->wrong, 0);
 }
 
 /* Each call has a number of its own, and the workers count how often each number has run. */

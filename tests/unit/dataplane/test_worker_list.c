@@ -160,12 +160,14 @@ static void a_slow_watcher_misses_steps_but_not_the_result(void **state) {
   assert_true(rn_rpc_server_stats(w->rpc_server)->stream_stalls > 0);
   assert_in_range(stats().items, 1, 2 * WORKERS);
   rn_rpc_client_resume(slow->call);
+  run_ms(300);
+  expect_list(slow, 1 + 700 * 7, 1, WORKERS);
   const struct watcher *odd = watch(1, ODD, 1);
   for (uint32_t i = 0; i < 8; i++) { /* these change places that the walks have passed */
     send_list(8 - i, WORKERS, i, true);
     run_ms(3);
   }
-  run_ms(600);
+  run_ms(300);
   expect_list(slow, 1, 1, WORKERS);
   expect_list(odd, 2, 2, WORKERS / 2);
 }
