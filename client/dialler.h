@@ -10,8 +10,8 @@
  *   PAUSED           pause over -> IDLE
  *
  * DIALLING tries the addresses one after another, without waiting for the earlier ones to fail (RFC
- * 8305). The first connection that is ready is kept. An address whose connection was lost comes last
- * the next time.
+ * 8305). The first connection that is ready is kept. An address whose connection was lost comes
+ * last the next time.
  *
  * DOUBTED: nothing was heard for 11 s, although a PING is due after 10 s. The server is gone, or no
  * thread ran the client. New calls wait until the server is heard again. If the server was started

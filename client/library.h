@@ -124,7 +124,8 @@ struct rpcnet_client *rn_library_open(const char *server,
 __attribute__((format(printf, 2, 3))) bool rn_library_fail(struct rpcnet_client *cl,
                                                            const char *format, ...);
 /* Copies a structure of the user that begins with its size, and may be of another version, to
- * out[0..bytes), which is zero. given may be NULL. False: it has no size, or sets unknown fields. */
+ * out[0..bytes), which is zero. given may be NULL. False: it has no size, or sets unknown
+ * fields. */
 bool rn_library_take_sized(void *out, size_t bytes, const void *given);
 
 /* Returns why this thread cannot use the client now; NULL: it can. blocks: the thread wants to
