@@ -25,7 +25,8 @@ static bool built_in(const struct rn_config_director *d, const char *name) {
     if (strcmp(names[i], name) == 0)
       return true;
   }
-  return d->enabled && (strcmp(name, RN_ROUTE_WORKER_LIST) == 0 || (d->get_worker && strcmp(name, RN_ROUTE_GET_WORKER) == 0));
+  return d->enabled && (strcmp(name, RN_ROUTE_WORKER_LIST) == 0 ||
+                        (d->get_worker && strcmp(name, RN_ROUTE_GET_WORKER) == 0));
 }
 
 /* A pattern is forwarded if a single route covers all of it. */

@@ -230,7 +230,8 @@ void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint6
       mark(d, r);
     look_for_empty(d, now_ns);
     if (d->get_worker != RN_ROUTE_NONE) { /* also if only tags have changed */
-      d->changed = !rn_worker_list_make(&d->list, rn_registry_snapshot(d->registry, d->get_worker), m);
+      d->changed =
+          !rn_worker_list_make(&d->list, rn_registry_snapshot(d->registry, d->get_worker), m);
       d->retry_ns = 0;
     }
   }
