@@ -22,9 +22,10 @@
  * chooses. The functions here say more exactly where a call goes.
  *
  * When a worker fails: a call that was not sent yet goes to another worker, after 500 ms at most.
- * A call that was sent ends as RPCNET_ANSWER_LOST, some 3 s after the worker's last packet. If its
- * method is marked with rpcnet_client_idempotent, it goes to another worker instead. A worker that
- * leaves the cluster gets no new calls, and finishes those that it has.
+ * A call that was sent ends as RPCNET_ANSWER_LOST after some 3 s, or after 30 s at most if no
+ * director can report the failure. If its method is marked with rpcnet_client_idempotent, it goes
+ * to another worker instead. A worker that leaves the cluster gets no new calls, and finishes those
+ * that it has.
  *
  * Workers may be nodes, or programs that use the Rust crate. A director that uses the crate has no
  * list of workers. With such a director only rpcnet_cluster_get_worker works; all other calls end
