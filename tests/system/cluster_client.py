@@ -11,8 +11,10 @@ example: tests/system/cluster_client.py strategies
 import asyncio
 import collections
 import ctypes
+import json
 import os
 import signal
+import subprocess
 import sys
 import threading
 import time
@@ -181,6 +183,37 @@ def choices(cluster):
         refused(UNREACHED, "not accepted for the name other", client.call, "echo")
     with rpcnet.Client(cluster.workers["w0"].addr, cluster=True, server_name="localhost") as client:
         refused(NO_WORKER, "does not list its workers", client.call, "echo")
+
+
+@case
+def bench(cluster):
+    """rpcnet-bench stands on the library in each of its ways, for a node and for a cluster."""
+    def run(*words):
+        command = [f"{BUILD}/tools/bench/rpcnet-bench", *words, "--ca", os.environ["RPCNET_CA"], "--warmup", "0", "--duration", "0.2", "--json", "--quiet"]
+        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=30)
+        return done.returncode, json.loads(done.stdout) if done.stdout else done.stderr
+
+    def served():
+        time.sleep(0.15)  # until the counters are published
+        return [w.total("rpc", "requests") for w in cluster.workers.values()]
+
+    node, directors = cluster.workers["w2"].addr, ",".join(d.addr for d in cluster.directors)
+    for way in ("blocking", "loop", "thread"):
+        status, r = run("throughput", node, "--library", way)
+        check(status == 0 and r["calls"] > r["outstanding"] and r["p50_us"] > 0 and r["client_cpu_pct"] > 0, f"{way}: {r}")
+        # A call of 10 ms is due every 2 ms, and only one may be in flight.
+        status, r = run("load", node, "--library", way, "--rate", "500", "--method", "sleep", "--outstanding", "1")
+        check(status == 0 and 0 < r["calls"] <= 20 and 50 < r["calls"] + r["late"] <= 100 and r["p50_us"] >= 10000, f"{way}, open loop: {r}")
+    status, r = run("latency", node, "--library", "loop", "--method", "fail")
+    check(status == 1 and r["calls"] == 0 and r["refused"] == r["errors"] > 0, f"errors: {r}")
+    before = served()
+    status, r = run("throughput", directors, "--cluster", "--strategy", "round_robin", "--tags", "zone=a")
+    counts = [after - n for after, n in zip(served(), before)]
+    check(status == 0 and min(counts[:2]) >= r["calls"] / 2 - 64 > 0 and counts[2] < 10, f"a cluster: {counts} of {r}")
+    for words, wanted, text in ((["--cluster", "--strategy", "fastest"], 1, "there are: round_robin"), (["--cluster", "--server-name", "other"], 1, "name other"),
+                                (["--tags", "zone=a"], 2, "go with --cluster"), (["--cluster", "--stream"], 2, "does not go with --stream")):
+        status, said = run("latency", cluster.directors[0].addr, *words)
+        check(status == wanted and text in said, f"{words}: {status}, {said}")
 
 
 @case

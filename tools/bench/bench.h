@@ -3,9 +3,10 @@
  *   main.c       options
  *   crew.c       a thread for each core; adds up their results
  *   engine.c     calls in a closed loop, on a schedule, or as one stream; latencies
+ *   library.c    calls in a closed loop or on a schedule, with the public library
  *   handshake.c  connections that are made and closed again
  *   capacity.c   the highest load that the server sustains: runs the trials of search.c
- *   setup.c      a client from the options
+ *   setup.c      a client and the params from the options
  *   report.c     progress, table, JSON; report_capacity.c does it for capacity.c
  *   port.c       datagrams over a DPDK port instead of a UDP socket */
 #pragma once
@@ -30,9 +31,21 @@ enum bench_mode {
   BENCH_MODE_COUNT
 };
 
+/* How librpcnet is used (rpcnet/client.h, "Three ways to use a client"). */
+enum bench_library {
+  BENCH_NO_LIBRARY,
+  BENCH_BLOCKING,
+  BENCH_LOOP,
+  BENCH_THREAD,
+  BENCH_LIBRARY_COUNT
+};
+
 struct bench_options {
   enum bench_mode mode;
-  struct rn_addr target;
+  enum bench_library library;
+  bool cluster;                /* target_text names directors; calls go to their workers */
+  const char *strategy, *tags; /* of the cluster; NULL: the library's defaults */
+  struct rn_addr target;       /* not with the library, which looks up names itself */
   const char *target_text;
   const char *server_name;
   const char *ca_file;              /* NULL: the server is not verified */
@@ -97,10 +110,14 @@ struct bench_load {
   void (*close)(void *load);
 };
 extern const struct bench_load bench_calls;
-extern const struct bench_load bench_handshakes; /* calls and latency count handshakes */
+extern const struct bench_load bench_library_calls; /* not with every_call */
+extern const struct bench_load bench_handshakes;    /* calls and latency count handshakes */
 
 /* User and system time of this thread. */
 double bench_cpu_seconds(void);
+
+/* The params of each call, for free(). NULL if there is no memory. */
+uint8_t *bench_payload_new(const struct bench_options *o);
 
 /* A client with room for this many connections and calls. RN_OK, or an error with why. */
 int bench_client_new(const struct bench_options *o, uint32_t conns, uint32_t calls,

@@ -2,7 +2,6 @@
 #include "bench.h"
 #include "schedule.h"
 #include "util/err.h"
-#include "wire/rpc.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +11,6 @@
 #define CONNECT_NS   (15 * NS_PER_S)
 #define DRAIN_NS     (5 * NS_PER_S)
 #define IDLE_WAIT_NS UINT64_C(2000000)
-#define SLEEP_MS     10 /* argument of the method sleep */
 /* With more handshakes at a time, this thread would read answers so late that it repeats its first
  * packets. The server would then hold connections for them that nobody completes. */
 #define DIALS_AT_ONCE 64u
@@ -445,15 +443,6 @@ static void close_all(void *load) {
   free(e);
 }
 
-static void fill_payload(const struct bench_options *o, uint8_t *payload) {
-  for (uint32_t i = 0; i < o->payload_bytes; i++)
-    payload[i] = (uint8_t)(i * 31 + 1);
-  if (strcmp(o->method, "compute") == 0 && o->payload_bytes >= 4)
-    rn_wire_put_u32(payload, 1000);
-  if (strcmp(o->method, "sleep") == 0 && o->payload_bytes >= 8)
-    rn_wire_put_u64(payload, SLEEP_MS);
-}
-
 static int open_all(const struct bench_options *o, void **load, char *why, size_t why_bytes) {
   static const struct rn_client_events ev = { .ready = on_ready,
                                               .closed = on_closed,
@@ -467,14 +456,13 @@ static int open_all(const struct bench_options *o, void **load, char *why, size_
   e->stopping = true;
   e->conns = calloc(o->connections, sizeof(*e->conns));
   e->calls = calloc((size_t)o->connections * o->outstanding, sizeof(*e->calls));
-  e->payload = calloc(1, o->payload_bytes + 1);
+  e->payload = bench_payload_new(o);
   if (e->conns == NULL || e->calls == NULL || e->payload == NULL) {
     snprintf(why, why_bytes, "no memory for %u connections with %u calls each", o->connections,
              o->outstanding);
     close_all(e);
     return RN_ERR_SYS;
   }
-  fill_payload(o, e->payload);
   int err = bench_client_new(o, conns, o->connections * (o->outstanding + 16), &ev, e, &e->client,
                              why, why_bytes);
   if (err == RN_OK)

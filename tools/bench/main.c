@@ -28,7 +28,11 @@ enum {
   OPT_SPIN,
   OPT_CORES,
   OPT_P99,
-  OPT_TIME
+  OPT_TIME,
+  OPT_LIBRARY,
+  OPT_CLUSTER,
+  OPT_STRATEGY,
+  OPT_TAGS
 };
 
 static const struct argp_option options[] = {
@@ -71,6 +75,18 @@ static const struct argp_option options[] = {
     "its own nic:ens1f0,192.0.2.9/24 or "
     "vhost_user:/run/vhost/a.sock,192.0.2.9/24, which is the frontend of a node's backend",
     0 },
+  { "library", OPT_LIBRARY, "WAY", 0,
+    "throughput, latency, load: call with librpcnet, as a program does. WAY: blocking (one call at "
+    "a time), loop (an event loop, which never spins) or thread. There is one client for each of "
+    "--cores, and it connects again by itself. The time to its first answer counts as handshake",
+    0 },
+  { "cluster", OPT_CLUSTER, NULL, 0,
+    "HOST:PORT names a director, or several with commas; calls go straight to the workers. Uses "
+    "--library, by default loop",
+    0 },
+  { "strategy", OPT_STRATEGY, "NAME", 0,
+    "--cluster: how a worker is chosen, as in a director's routes (default least_connections)", 0 },
+  { "tags", OPT_TAGS, "KEY=VALUE,...", 0, "--cluster: only workers with all of these tags", 0 },
   { "json", OPT_JSON, NULL, 0, "print one JSON object", 0 },
   { "quiet", 'q', NULL, 0, "no progress", 0 },
   { 0 },
@@ -97,17 +113,31 @@ static double number(struct argp_state *state, const char *what, const char *arg
   return v;
 }
 
-/* A run measures one server, so a name is looked up once, and its first address is taken. */
+static enum bench_library library_of(const char *arg, struct argp_state *state) {
+  static const char *const ways[BENCH_LIBRARY_COUNT] = { NULL, "blocking", "loop", "thread" };
+  for (int i = BENCH_BLOCKING; i < BENCH_LIBRARY_COUNT; i++) {
+    if (strcmp(arg, ways[i]) == 0)
+      return (enum bench_library)i;
+  }
+  argp_error(state, "--library: \"%s\" is not one of blocking, loop, thread", arg);
+  return BENCH_NO_LIBRARY;
+}
+
+/* A run measures one server, so a name is looked up once, and its first address is taken. The
+ * library takes several names, looks them up itself, and checks each server for its own name. */
 static void take_target(struct bench_options *o, const char *arg, struct argp_state *state) {
   static struct rn_target target; /* o keeps its name */
-  const char *wrong = rn_target_parse(arg, strlen(arg), 0, &target);
+  const bool library = o->library != BENCH_NO_LIBRARY;
+  const char *wrong = rn_target_parse(arg, strcspn(arg, library ? "," : ""), 0, &target);
   if (wrong != NULL)
     argp_error(state, "\"%s\" is no HOST:PORT, such as node-1:8080 or [::1]:8080: %s", arg, wrong);
-  if (rn_sys_resolve(&target, &o->target, &(uint32_t){ 1 }, &wrong) != RN_OK)
+  if (!library && rn_sys_resolve(&target, &o->target, &(uint32_t){ 1 }, &wrong) != RN_OK)
     argp_failure(state, EXIT_RUNTIME, 0, "%s: %s", target.name, wrong);
   o->target_text = arg;
-  if (o->server_name == NULL)
-    o->server_name = target.name[0] != '\0' ? target.name : "localhost";
+  if (o->server_name == NULL && target.name[0] == '\0')
+    o->server_name = "localhost";
+  else if (o->server_name == NULL && !library)
+    o->server_name = target.name;
 }
 
 static error_t positional(struct bench_options *o, char *arg, struct argp_state *state) {
@@ -158,6 +188,46 @@ static void check_together(const struct bench_options *o, struct argp_state *sta
     argp_error(state, "--stream has no schedule: it does not go with load");
   if (o->stream && o->payload_bytes == 0)
     argp_error(state, "--stream needs --payload above 0: an empty item is the end of a stream");
+}
+
+/* Refuses what the library cannot do. */
+static void check_library(const struct bench_options *o, struct argp_state *state) {
+  const char *option = o->cluster ? "--cluster" : "--library";
+  if (!o->cluster && (o->strategy != NULL || o->tags != NULL))
+    argp_error(state, "--strategy and --tags go with --cluster");
+  if (o->library == BENCH_NO_LIBRARY)
+    return;
+  if (o->mode == BENCH_HANDSHAKE || o->mode == BENCH_CAPACITY)
+    argp_error(state, "%s goes with throughput, latency and load", option);
+  if (o->stream || o->port != NULL)
+    argp_error(state, "%s does not go with %s", option, o->stream ? "--stream" : "--port");
+  if (o->connections > o->cores)
+    argp_error(state, "%s has one client for each of --cores: leave out --connections", option);
+  if (o->library == BENCH_BLOCKING && o->outstanding > 1)
+    argp_error(state, "--library blocking makes one call at a time on each of --cores: leave out "
+                      "--outstanding");
+}
+
+static error_t parse_library(int key, const char *arg, struct argp_state *state) {
+  struct bench_options *o = state->input;
+  switch (key) {
+  case OPT_LIBRARY:
+    o->library = library_of(arg, state);
+    break;
+  case OPT_CLUSTER:
+    o->cluster = true;
+    o->library = o->library != BENCH_NO_LIBRARY ? o->library : BENCH_LOOP;
+    break;
+  case OPT_STRATEGY:
+    o->strategy = arg;
+    break;
+  case OPT_TAGS:
+    o->tags = arg;
+    break;
+  default:
+    return ARGP_ERR_UNKNOWN;
+  }
+  return 0;
 }
 
 static error_t parse(int key, char *arg, struct argp_state *state) {
@@ -227,9 +297,10 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return positional(o, arg, state);
   case ARGP_KEY_END:
     check_together(o, state);
+    check_library(o, state);
     break;
   default:
-    return ARGP_ERR_UNKNOWN;
+    return parse_library(key, arg, state);
   }
   return 0;
 }
@@ -245,7 +316,7 @@ static void fill_defaults(struct bench_options *o) {
   if (o->connections == 0)
     o->connections = o->cores;
   if (o->outstanding == 0)
-    o->outstanding = outstanding[o->mode];
+    o->outstanding = o->library == BENCH_BLOCKING ? 1 : outstanding[o->mode];
   if (o->method == NULL)
     o->method = o->stream ? "echo_stream" : "echo";
   if (o->duration_s < 0)
@@ -263,8 +334,10 @@ static int run(const struct bench_options *o, struct bench_result *r, char *why,
                                  .duration_s = o->duration_s,
                                  .rate_per_s = o->rate_per_s };
   struct bench_crew *crew;
-  int err = bench_crew_open(o, o->mode == BENCH_HANDSHAKE ? &bench_handshakes : &bench_calls, &crew,
-                            why, why_bytes);
+  const struct bench_load *calls =
+      o->library != BENCH_NO_LIBRARY ? &bench_library_calls : &bench_calls;
+  int err = bench_crew_open(o, o->mode == BENCH_HANDSHAKE ? &bench_handshakes : calls, &crew, why,
+                            why_bytes);
   if (err != RN_OK)
     return err;
   bench_crew_run(crew, &all, r);

@@ -85,8 +85,10 @@ static void print_table(const struct bench_options *o, const struct bench_result
   if (o->mode == BENCH_LOAD)
     printf("%-22s %" PRIu64 "\n", "not sent, all in flight", r->late);
   printf("%-22s %.0f us\n", "handshake, median", handshake_us(r));
+  /* The library does not tell how much of its time it only waits awake. */
+  const bool may_spin = o->library == BENCH_BLOCKING || o->library == BENCH_THREAD;
   printf("%-22s %.0f %% of a core%s\n", "client CPU", pct(r, r->client_cpu_s),
-         busy_pct(o, r) >= FULL_PCT ? ": " BENCH_CLIENT_LIMIT : "");
+         busy_pct(o, r) >= FULL_PCT && !may_spin ? ": " BENCH_CLIENT_LIMIT : "");
   if (r->first_error[0] != '\0')
     printf("%-22s %s\n", "first error", r->first_error);
 }

@@ -1,7 +1,8 @@
-/* tools/bench/setup.c: a client from the options. */
+/* tools/bench/setup.c: a client and the params from the options. */
 #include "bench.h"
 #include "port.h"
 #include "util/err.h"
+#include "wire/rpc.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -9,6 +10,7 @@
 #include <string.h>
 
 #define FILE_BYTES_MAX ((size_t)1 << 20)
+#define SLEEP_MS       10 /* argument of the method sleep */
 
 struct file {
   char *text; /* NULL: not given */
@@ -38,6 +40,19 @@ static void forget(struct file *f) {
   if (f->text != NULL)
     explicit_bzero(f->text, f->bytes);
   free(f->text);
+}
+
+uint8_t *bench_payload_new(const struct bench_options *o) {
+  uint8_t *payload = calloc(1, o->payload_bytes + 1);
+  if (payload == NULL)
+    return NULL;
+  for (uint32_t i = 0; i < o->payload_bytes; i++)
+    payload[i] = (uint8_t)(i * 31 + 1);
+  if (strcmp(o->method, "compute") == 0 && o->payload_bytes >= 4)
+    rn_wire_put_u32(payload, 1000);
+  if (strcmp(o->method, "sleep") == 0 && o->payload_bytes >= 8)
+    rn_wire_put_u64(payload, SLEEP_MS);
+  return payload;
 }
 
 int bench_client_new(const struct bench_options *o, uint32_t conns, uint32_t calls,
