@@ -323,6 +323,14 @@ static void wait_for_input(struct rn_client *c, uint64_t wait_ns) {
   c->io->wait(c->io_ctx, left);
 }
 
+void rn_client_send(struct rn_client *c) {
+  const uint64_t now_ns = rn_quic_now(c->quic);
+  c->stepping = true;
+  (void)rn_quic_tx(c->quic, now_ns, c->io->sink(c->io_ctx));
+  c->io->flush(c->io_ctx, now_ns);
+  c->stepping = false;
+}
+
 bool rn_client_step(struct rn_client *c, uint64_t wait_ns) {
   uint64_t now_ns = rn_client_now();
   c->stepping = true;

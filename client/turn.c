@@ -105,6 +105,9 @@ static bool turn(struct rpcnet_client *cl) {
   busy |= rn_peer_send(&cl->server);
   if (rn_peer_is_hopeless(&cl->server))
     busy |= rn_peer_fail_all(&cl->server, &cl->server.queued);
+  /* A blocking call that follows the last one closely leaves before the socket is read. */
+  if (busy && rn_quic_now(rn_client_quic(cl->io)) - cl->left_ns < SELDOM_NS)
+    rn_client_send(cl->io);
   busy |= rn_client_step(cl->io, 0);
   busy |= rn_dialler_look(&cl->server.dialler);
   if (cl->cluster != NULL)
