@@ -323,23 +323,29 @@ static void wait_for_input(struct rn_client *c, uint64_t wait_ns) {
   c->io->wait(c->io_ctx, left);
 }
 
-void rn_client_send(struct rn_client *c) {
-  const uint64_t now_ns = rn_quic_now(c->quic);
+static bool receive_at(struct rn_client *c, uint64_t now_ns) {
   c->stepping = true;
-  (void)rn_quic_tx(c->quic, now_ns, c->io->sink(c->io_ctx));
-  c->io->flush(c->io_ctx, now_ns);
+  const bool any = client_receive(c, now_ns);
+  rn_wheel_fire(&c->wheel, now_ns);
   c->stepping = false;
+  return any;
 }
 
-bool rn_client_step(struct rn_client *c, uint64_t wait_ns) {
-  uint64_t now_ns = rn_client_now();
+static bool send_at(struct rn_client *c, uint64_t now_ns) {
   c->stepping = true;
-  bool busy = client_receive(c, now_ns);
-  rn_wheel_fire(&c->wheel, now_ns);
-  if (rn_quic_tx(c->quic, now_ns, c->io->sink(c->io_ctx)) > 0)
-    busy = true;
+  const bool any = rn_quic_tx(c->quic, now_ns, c->io->sink(c->io_ctx)) > 0;
   c->io->flush(c->io_ctx, now_ns);
   c->stepping = false;
+  return any;
+}
+
+bool rn_client_receive(struct rn_client *c) { return receive_at(c, rn_client_now()); }
+bool rn_client_send(struct rn_client *c) { return send_at(c, rn_quic_now(c->quic)); }
+
+bool rn_client_step(struct rn_client *c, uint64_t wait_ns) {
+  const uint64_t now_ns = rn_client_now();
+  bool busy = receive_at(c, now_ns);
+  busy |= send_at(c, now_ns);
   if (busy)
     c->busy_at_ns = now_ns;
   else if (wait_ns > 0 && now_ns - c->busy_at_ns >= c->spin_ns)

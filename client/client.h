@@ -63,9 +63,10 @@ int rn_client_connect(struct rn_client *c, const struct rn_addr *to, const char 
 /* One turn: receives, fires timers, sends. Sleeps at most wait_ns if there was nothing to do for
  * spin_ns. Returns true if there was something to do. */
 bool rn_client_step(struct rn_client *c, uint64_t wait_ns);
-
-/* Only sends, with the time of the wheel. A step would look at the socket first. */
-void rn_client_send(struct rn_client *c);
+/* The two halves of a step that does not sleep: receives and fires timers; sends, with the time of
+ * the wheel. True if there were datagrams. */
+bool rn_client_receive(struct rn_client *c);
+bool rn_client_send(struct rn_client *c);
 /* Returns when the next step is due even if no datagram arrives: CLOCK_MONOTONIC; 0: now. */
 uint64_t rn_client_next_ns(const struct rn_client *c);
 /* Whether the last step left datagrams unread: they arrive faster than this thread handles them. */

@@ -93,8 +93,8 @@ void rn_turn_take_last(struct rpcnet_client *cl) {
 
 /* ---- what is done in a turn ---- */
 
-/* Returns whether there was something to do. */
-static bool turn(struct rpcnet_client *cl) {
+/* Puts new calls and streams on their connections. Returns whether there was something to do. */
+static bool take_jobs(struct rpcnet_client *cl) {
   bool busy = rn_calls_take(cl);
   if (busy)
     rn_streams_take(cl);
@@ -105,10 +105,22 @@ static bool turn(struct rpcnet_client *cl) {
   busy |= rn_peer_send(&cl->server);
   if (rn_peer_is_hopeless(&cl->server))
     busy |= rn_peer_fail_all(&cl->server, &cl->server.queued);
+  return busy;
+}
+
+/* Returns whether there was something to do. */
+static bool turn(struct rpcnet_client *cl) {
+  bool busy = take_jobs(cl);
+  if (cl->io == NULL)
+    return busy;
   /* A blocking call that follows the last one closely leaves before the socket is read. */
   if (busy && rn_quic_now(rn_client_quic(cl->io)) - cl->left_ns < SELDOM_NS)
-    rn_client_send(cl->io);
-  busy |= rn_client_step(cl->io, 0);
+    (void)rn_client_send(cl->io);
+  busy |= rn_client_receive(cl->io);
+  /* Calls that were started in answer to other calls leave in one datagram with the ACK. */
+  if (cl->news && !cl->closing)
+    busy |= take_jobs(cl);
+  busy |= rn_client_send(cl->io);
   busy |= rn_dialler_look(&cl->server.dialler);
   if (cl->cluster != NULL)
     busy |= rn_cluster_client_look(cl->cluster);
