@@ -115,8 +115,9 @@ static void note_closed(struct rn_dialler *d, const struct rn_quic_conn *c,
   if (d->hopeless && by_us)
     snprintf(d->trouble, sizeof(d->trouble),
              "%s: the server's certificate is not accepted for the name %s (%s). Trusted are the "
-             "certificates in %s. Set RPCNET_CA, or the option ca, to a file with the server's CA; "
-             "or the option server_name to a name in its certificate",
+             "certificates in %s. If the name is wrong, dial one that the certificate has, or set "
+             "the option server_name. Else set RPCNET_CA, or the option ca, to a file with the "
+             "server's CA",
              rn_addr_text(&path.remote, at),
              name_at(d, index_of(d, &path.remote) % d->addr_count, name), refused, d->env->trusts);
   else

@@ -325,6 +325,7 @@ static unsigned int refute(struct rn_members *m, const struct rn_swim_update *u)
   }
   raise_own_incarnation(m, u->incarnation);
   m->stats.refuted++;
+  m->stats.twins += u->state == RN_SWIM_ALIVE && !rn_addr_eq(&u->addr, &me->addr);
   return RN_MEMBER_REFUTE | RN_MEMBER_INCARNATION;
 }
 

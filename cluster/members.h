@@ -98,6 +98,7 @@ struct rn_members_stats {
   uint64_t tags_left_out;    /* tags that did not fit, or were not printable */
   uint64_t stale;            /* updates that lost against what was known */
   uint64_t refuted;
+  uint64_t twins;    /* of these: reports that this node is alive at another address */
   uint64_t replaced; /* members that failed because a newer one has their address */
 };
 

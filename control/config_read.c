@@ -482,16 +482,28 @@ static void read_stream(struct reader *r) {
                      "a second document begins here");
 }
 
+/* True if this line of the text, counted from 1, has a variable. */
+static bool line_has_variable(const char *text, size_t len, uint32_t line) {
+  const char *end = text + len, *next;
+  for (; (next = memchr(text, '\n', (size_t)(end - text))) != NULL && line > 1; line--)
+    text = next + 1;
+  return line == 1 && rn_config_has_variable(text, (size_t)((next != NULL ? next : end) - text));
+}
+
 /* Reports the errors that libfyaml found in the YAML itself. */
-static void report_syntax(struct rn_config_load *l, struct fy_diag *diag) {
+static void report_syntax(struct rn_config_load *l, struct fy_diag *diag, const char *text,
+                          size_t len) {
   struct fy_diag_error *e;
   void *it = NULL;
   size_t n = 0;
   while (diag != NULL && (e = fy_diag_errors_iterate(diag, &it)) != NULL) {
     struct rn_config_place p = { e->line > 0 ? (uint32_t)e->line : 1,
                                  e->column > 0 ? (uint32_t)e->column : 1 };
-    rn_config_report(l->errs, RN_CONFIG_SYNTAX, p, "", "not YAML: %s",
-                     e->msg != NULL ? e->msg : "unreadable");
+    rn_config_report(l->errs, RN_CONFIG_SYNTAX, p, "", "not YAML: %s%s",
+                     e->msg != NULL ? e->msg : "unreadable",
+                     line_has_variable(text, len, p.line)
+                         ? "; within [] or {}, put a value with ${...} in quotes"
+                         : "");
     n++;
   }
   if (n == 0)
@@ -509,7 +521,7 @@ static bool read_with(struct rn_config_load *l, struct fy_parser *fyp, struct fy
     fy_parser_event_free(fyp, r.ev);
   }
   if (!ok)
-    report_syntax(l, diag);
+    report_syntax(l, diag, text, len);
   return ok && !r.formless;
 }
 

@@ -63,7 +63,8 @@ struct rn_membership {
   uint32_t heard;    /* requests among the waiting messages */
   uint32_t came;     /* answers among them */
   uint64_t alone_ns; /* since when we know no other member; 0: we know some */
-  struct rn_log_limit alone_limit;
+  struct rn_log_limit alone_limit, twin_limit;
+  uint64_t twins_said;        /* rn_members_stats.twins at the last warning */
   uint64_t turn_ms, spent_ns; /* in this turn of the loop */
   struct rn_seeds seeds;
   struct rn_resolver resolver;
@@ -582,12 +583,26 @@ static void warn_of_silence(struct rn_membership *g) {
             cfg->server_name);
 }
 
+/* Once is no proof: this node may have moved, with a clock that is behind. */
+static void warn_of_twin(struct rn_membership *g) {
+  const struct rn_members *m = rn_cluster_members(g->cluster);
+  uint64_t held_back;
+  if (rn_members_stats(m)->twins < g->twins_said + 3 ||
+      !rn_log_may(&g->twin_limit, now_ns(), ALONE_EVERY_NS, 1, &held_back))
+    return;
+  g->twins_said = rn_members_stats(m)->twins;
+  rn_warn("cluster: a node at another address has the id %s too. Give each node a "
+          "cluster.node_id of its own",
+          rn_members_self(m)->id);
+}
+
 void rn_membership_second(struct rn_membership *g) {
   if (g == NULL || g->cluster == NULL)
     return;
   if (is_serving(g)) {
     settle(g);
     warn_of_silence(g);
+    warn_of_twin(g);
   }
   save(g);
 }

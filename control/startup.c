@@ -267,6 +267,8 @@ int rn_startup_load(const struct rn_startup_source *src, struct rn_startup *out)
   if (err != RN_OK)
     return err;
   rn_log_set_level(out->config.now.node.log_level);
+  if (out->config.now.cluster.seeds_count > 0 && !out->config.now.cluster.enabled)
+    rn_warn("cluster.seeds is set, but cluster.enabled is not: this node joins no cluster");
   /* All are called, so that all mistakes are reported. */
   int (*const loads[])(const struct rn_startup_source *,
                        struct rn_startup *) = { load_certs, load_secret, load_state, find_users };

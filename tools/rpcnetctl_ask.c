@@ -40,8 +40,8 @@ static int ctl_dial(const char *path, uint32_t timeout_s) {
   if (connect(fd, (struct sockaddr *)&a, sizeof(a)) == 0)
     return fd;
   bool absent = errno == ENOENT || errno == ECONNREFUSED;
-  rn_ctl_fail(path, absent ? "no node is running here; start one with rpcnetd, or name its socket "
-                             "with --socket"
+  rn_ctl_fail(path, absent ? "no node is running here; start one (systemctl start rpcnet, or "
+                             "rpcnetd), or name its socket with --socket"
                            : strerror(errno));
   close(fd);
   return -1;

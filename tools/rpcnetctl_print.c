@@ -62,7 +62,7 @@ void rn_ctl_print_status(FILE *out, yyjson_val *r) {
   print_date(out, yyjson_get_sint(yyjson_obj_get(cert, "not_after_unix_s")));
   print_waiting(out, yyjson_obj_get(yyjson_obj_get(r, "configuration"), "waiting"));
   if (yyjson_get_bool(yyjson_obj_get(r, "restart_due")))
-    fprintf(out, "\nprograms     other ones are installed now: a restart is due");
+    fprintf(out, "\nprograms     the installed ones have changed: a restart is due");
   if (yyjson_obj_get(yyjson_obj_get(r, "health"), "reason") != NULL)
     fprintf(out, "\nhealth       takes no new clients: %s",
             text(yyjson_obj_get(r, "health"), "reason"));

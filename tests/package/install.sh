@@ -29,7 +29,7 @@ before=$(settings) start=$SECONDS
 must 'the node is installed' on node 'apt install -y /dist/rpcnet_*.deb /dist/librpcnet0_*.deb'
 same 'that starts nothing, also not at the next boot' "$(unit node ActiveState UnitFileState)" 'inactive disabled'
 same 'and changes no kernel setting' "$(settings)" "$before"
-must 'it gets a certificate' on node 'rpcnet-certs /etc/rpcnet'
+must 'it gets a certificate' on node "rpcnet-certs --name node-1 --ip $(address node) /etc/rpcnet"
 must 'and its interface' on node 'sed -i "s/eth0/$(ls /sys/class/net | grep ^eth)/" /etc/rpcnet/node.yaml'
 must 'it starts' on node 'systemctl enable --now rpcnet || { journalctl -u rpcnet; false; }'
 same 'it answers' "$(call echo hello)" hello

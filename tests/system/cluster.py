@@ -228,6 +228,15 @@ def names_lead_to_members(world):
         server.wait()
 
 
+@case
+def one_id_for_two_nodes_is_reported(world):
+    """The mistake that is easily made with one file for all workers."""
+    first = start(world, "first")
+    twins = [start(world, name, [first], cluster={"node_id": "twin"}) for name in ("a", "b")]
+    until(lambda: any("has the id twin too" in node.log() for node in twins), 20, "a warning")
+    check("has the id" not in first.log(), "a node without a twin warns")
+
+
 def with_certificates(world, **tls):
     """Returns the options of a node of the cluster, and those of a stranger. Both certificates are
     of tls.ca, but only the first is in cluster.peers."""

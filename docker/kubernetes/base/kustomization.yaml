@@ -1,5 +1,16 @@
 # Three workers, and a director on each machine, on the ordinary pod network.
 # docs/install.md, "On Kubernetes" has the commands. tests/kubernetes/run checks these files.
+#
+# - The pods wait until the Secret rpcnet-tls exists. Its certificate needs the name rpcnet, by which
+#   members know each other, and each name that clients dial, such as rpcnet.rpcnet. Clients in other
+#   namespaces need a copy of its ca.crt.
+# - The pods start as root, with NET_RAW. So the namespace has the Pod Security level privileged.
+# - Pods use UDP 8080 to 8095 among themselves. TCP 9464 has metrics and health, without a login:
+#   limit it with a NetworkPolicy of yours.
+# - workers.yaml says where your service goes.
+# - See the result: kubectl -n rpcnet exec daemonset/rpcnet-director -- rpcnetctl workers
+# - The overlays ../sriov and ../mlx5 give each worker a virtual function of a card, with addresses that
+#   you have to set. They have no directors, because a Service cannot lead to the card's network.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: rpcnet

@@ -64,6 +64,13 @@ static void errors_name_line_and_variable(void **state) {
   (void)state;
   config_one_error(CONFIG_PORT CONFIG_TLS "node:\n  name: a-${POD_NAME}\n", RN_CONFIG_VALUE, 4, 9,
                    "node.name", "the environment variable POD_NAME is not set");
+  struct config_case c;
+  config_load(&c, CONFIG_PORT "node: {name: ${A}}\n" CONFIG_TLS);
+  bool hinted = false;
+  for (size_t i = 0; i < rn_config_errors_count(c.errs); i++)
+    hinted |= strstr(rn_config_errors_get(c.errs, i)->text, "in quotes") != NULL;
+  assert_true(hinted);
+  config_done(&c);
   setenv("WAIT", "soon", 1);
   config_one_error(CONFIG_PORT CONFIG_TLS "node:\n  drain_timeout: ${WAIT}\n", RN_CONFIG_VALUE, 4,
                    18, "node.drain_timeout", "found \"${WAIT}\", which is \"soon\"; allowed: a");
