@@ -82,8 +82,9 @@ void rn_drain_begin(struct rn_node *n, uint32_t within_ms) {
     return;
   n->drain.within_ms = within_ms;
   tell_parent(n, n->cfg->node.drain_timeout_ns + (n->gossip != NULL ? RN_DRAIN_ANNOUNCE_NS : 0));
-  const bool announced = n->gossip != NULL && rn_membership_leave(n->gossip) == RN_OK;
-  if (announced)
+  /* A control process that was started for this drain leaves as soon as its gossip begins. */
+  const bool later = n->gossip != NULL && n->adopted && rn_membership_cluster(n->gossip) == NULL;
+  if (later || (n->gossip != NULL && rn_membership_leave(n->gossip) == RN_OK))
     drain_enter(n, RN_DRAIN_ANNOUNCING);
   else
     finish_calls(n);

@@ -382,6 +382,8 @@ void rn_membership_serving(struct rn_membership *g, const struct rn_addr *addr) 
     rn_info("cluster: taking part as %s at %s", rn_members_self(rn_cluster_members(g->cluster))->id,
             rn_addr_text(ours, text));
     warn_of_strangers(g);
+    if (g->node->stopping)
+      (void)rn_membership_leave(g);
   }
   g->said_len = UINT32_MAX; /* these lcores were told nothing */
   forget_waiting(g);        /* the messages came from lcores that are gone */

@@ -2,7 +2,6 @@
 #include "control/parent.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -246,6 +245,10 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
     rn_child_started(&p->dataplane, pid, pidfd, now_ns);
     rn_info("%s started, pid %d", p->dataplane.name, pid);
     r.pid = (uint32_t)pid;
+    /* Such a port may wait for its peer for ever, and systemd would take that for a failed start. */
+    if (p->cfg.port.driver == RN_CONFIG_DRIVER_vhost_user && !p->ready_once &&
+        p->cfg.port.role == RN_CONFIG_ROLE_FRONTEND)
+      rn_sys_notify("READY=1\nSTATUS=waiting for the vhost-user peer");
   } else {
     rn_error("cannot start %s: %s", s.path, strerror(errno));
     rn_parent_drop_fds(p);
@@ -269,6 +272,32 @@ static uint64_t drain_ns(const struct rn_parent *p) {
   return p->cfg.node.drain_timeout_ns + (p->cfg.cluster.enabled ? RN_DRAIN_ANNOUNCE_NS : 0);
 }
 
+/* Without this, systemd kills a node whose drain takes longer than the unit's TimeoutStopSec. */
+static void ask_systemd_for_time(const struct rn_parent *p) {
+  const uint64_t now_ns = rn_sys_now_ns();
+  char text[64];
+  if (!p->stopping || p->dp_kill_at_ns <= now_ns)
+    return;
+  snprintf(text, sizeof(text), "EXTEND_TIMEOUT_USEC=%llu",
+           (p->dp_kill_at_ns - now_ns + 2 * RN_NS_PER_S) / 1000); /* control ends last */
+  rn_sys_notify(text);
+}
+
+/* Sends SHUTDOWN, if control runs. The data plane is ended soon, unless control asks for time. */
+static void ask_for_drain(struct rn_parent *p, uint64_t now_ns) {
+  const struct rn_parent_msg m = { .type = RN_PARENT_SHUTDOWN,
+                                   .within_ms = (uint32_t)(RN_PARENT_TERM_NS / RN_NS_PER_MS) };
+  rn_parent_send(p, &m, NULL, 0);
+  p->dp_term_at_ns = now_ns + RN_PARENT_TERM_NS;
+  p->dp_kill_at_ns = now_ns + RN_PARENT_KILL_NS;
+}
+
+/* True if a control process that is missing has to be started. A drain needs one, too. */
+static bool wants_control(const struct rn_parent *p, uint64_t now_ns) {
+  const bool drains = p->ready_once && p->dp_term_at_ns != 0 && now_ns < p->drained_by_ns;
+  return !rn_child_running(&p->control) && (!p->stopping || drains);
+}
+
 void rn_parent_shutdown(struct rn_parent *p, int exit_status) {
   uint64_t now_ns = rn_sys_now_ns();
   if (p->stopping)
@@ -281,25 +310,8 @@ void rn_parent_shutdown(struct rn_parent *p, int exit_status) {
     end_control(p, now_ns);
     return;
   }
-  p->dp_kill_at_ns = now_ns + RN_PARENT_KILL_NS;
-  if (rn_child_running(&p->control)) {
-    const struct rn_parent_msg m = { .type = RN_PARENT_SHUTDOWN,
-                                     .within_ms = (uint32_t)(RN_PARENT_TERM_NS / RN_NS_PER_MS) };
-    rn_parent_send(p, &m, NULL, 0);
-    p->dp_term_at_ns = now_ns + RN_PARENT_TERM_NS;
-    p->drained_by_ns = now_ns + drain_ns(p);
-  } else {
-    (void)rn_sys_pidfd_kill(p->dataplane.pidfd, SIGTERM);
-  }
-}
-
-/* Without this, systemd kills a node whose drain takes longer than the unit's TimeoutStopSec. */
-static void ask_systemd_for_time(uint64_t until_ns) {
-  char text[64];
-  const uint64_t now_ns = rn_sys_now_ns();
-  snprintf(text, sizeof(text), "EXTEND_TIMEOUT_USEC=%" PRIu64,
-           until_ns > now_ns ? (until_ns - now_ns) / 1000 : 0);
-  rn_sys_notify(text);
+  p->drained_by_ns = now_ns + drain_ns(p);
+  ask_for_drain(p, now_ns);
 }
 
 int rn_parent_draining(struct rn_parent *p, uint32_t within_ms) {
@@ -309,7 +321,7 @@ int rn_parent_draining(struct rn_parent *p, uint32_t within_ms) {
     return RN_ERR_STATE;
   p->dp_term_at_ns = until_ns + RN_PARENT_TERM_NS;
   p->dp_kill_at_ns = until_ns + RN_PARENT_KILL_NS;
-  ask_systemd_for_time(p->dp_kill_at_ns + 2 * RN_NS_PER_S); /* control ends last */
+  ask_systemd_for_time(p);
   return RN_OK;
 }
 
@@ -351,7 +363,7 @@ static void control_ended(struct rn_parent *p, int status, uint64_t now_ns) {
   if (final_failure(p, &p->control, status))
     return;
   log_end(p, &p->control, pid, status);
-  if (p->stopping && rn_child_running(&p->dataplane)) { /* no process watches the calls now */
+  if (p->stopping && rn_child_running(&p->dataplane) && !wants_control(p, now_ns)) {
     (void)rn_sys_pidfd_kill(p->dataplane.pidfd, SIGTERM);
     p->dp_term_at_ns = 0;
     p->dp_kill_at_ns = now_ns + RN_PARENT_KILL_NS - RN_PARENT_TERM_NS;
@@ -400,12 +412,15 @@ static void on_signal(struct rn_parent *p, int sig) {
     if (p->ready_once)
       rn_parent_look(p, false, false);
   } else if (sig == SIGTERM || sig == SIGINT) {
-    if (p->stopping) { /* asked twice: end at once */
+    if (p->signalled) { /* asked twice: end at once */
+      p->drained_by_ns = 0;
       p->dp_kill_at_ns = p->dp_kill_at_ns != 0 ? 1 : 0;
       p->control_kill_at_ns = p->control_kill_at_ns != 0 ? 1 : 0;
     } else {
       rn_info("%s: ending", strsignal(sig));
+      ask_systemd_for_time(p); /* if rpcnetctl has begun a drain, systemd counts from now */
     }
+    p->signalled = true;
     rn_parent_shutdown(p, 0);
   }
 }
@@ -453,15 +468,17 @@ static void on_time(struct rn_parent *p, uint64_t now_ns) {
   }
   if (due(&p->control_kill_at_ns, now_ns) && rn_child_running(&p->control))
     (void)rn_sys_pidfd_kill(p->control.pidfd, SIGKILL);
+  if (wants_control(p, now_ns) && now_ns >= p->control.start_from_ns) {
+    const int err = start_control(p, now_ns);
+    if (err != RN_OK && !p->ready_once)
+      rn_parent_shutdown(p, 1);
+    else if (err != RN_OK)
+      rn_child_failed(&p->control, now_ns);
+    else if (p->stopping)
+      ask_for_drain(p, now_ns);
+  }
   if (p->stopping)
     return;
-  if (!rn_child_running(&p->control) && now_ns >= p->control.start_from_ns &&
-      start_control(p, now_ns) != RN_OK) {
-    if (!p->ready_once)
-      rn_parent_shutdown(p, 1);
-    else
-      rn_child_failed(&p->control, now_ns);
-  }
   if (p->start_wanted && now_ns >= p->dataplane.start_from_ns &&
       rn_parent_start_dataplane(p, now_ns) != RN_OK && !p->ready_once)
     rn_parent_shutdown(p, 1);
@@ -478,7 +495,7 @@ static int timeout_ms(const struct rn_parent *p, uint64_t now_ns) {
     p->dp_term_at_ns,
     p->dp_kill_at_ns,
     p->control_kill_at_ns,
-    !p->stopping && !rn_child_running(&p->control) ? p->control.start_from_ns : 0,
+    wants_control(p, now_ns) ? p->control.start_from_ns : 0,
     p->start_wanted ? p->dataplane.start_from_ns + 1 : 0,
     !p->stopping && p->ready_once && p->channel >= 0 ? p->certs.look_ns : 0,
   };

@@ -78,6 +78,7 @@ struct rn_parent {
       port;        /* BPF links and UDP guards: they outlive control and the data plane */
   bool ready_once; /* READY came; before that, any failure ends the node */
   bool stopping;
+  bool signalled; /* SIGTERM or SIGINT has come */
   int exit_status;
 };
 

@@ -380,24 +380,28 @@ def certificates_say_who_may_call(world):
 @case
 def drain_finishes_calls(world):
     """A drained node first tells the others that it leaves, then refuses new calls. It answers the
-    call that it had begun, is ready until then, and ends with status 0."""
+    call that it had begun, is ready until then, and ends with status 0. Neither a first SIGTERM nor
+    the death of control cuts that short."""
     def health(page):
         return node.place.run("curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "--noproxy", "*", f"127.0.0.1:9464/health/{page}")
 
     node = start(world, "n0", http={"enabled": True})
     until(lambda: node.try_ask("members"), 10, "it takes part")
-    begun = begin_call(world, node, "sleep", "6000")
+    begun = begin_call(world, node, "sleep", "7000")
     until(lambda: node.total("rpc", "calls") == 1, 3, "it has begun a call")
     check(health("accepts") == "200", "it does not accept clients")
     node.ctl("drain")
     until(lambda: health("accepts") == "503", 1, "it accepts no clients")
+    node.process.terminate()  # as systemd does after that
+    os.kill(node.pids()["control"], signal.SIGKILL)
     until(lambda: "shutting down" in ask(world, node, "echo", "new").get("error", ""), 5, "it refuses new calls")
     check(health("ready") == "200", "it is not ready, although it has a call")
     check(begun.poll() is None, "the call has ended before the node refused others")
     answer = end_call(begun)
-    check("ok" in answer and answer["ms"] >= 6000, f"the call that it had begun got {answer}")
+    check("ok" in answer and answer["ms"] >= 7000, f"the call that it had begun got {answer}")
     until(lambda: node.process.poll() is not None, 15, "it ends")
     check(node.process.returncode == 0, f"ended with {node.process.returncode}")
+    check(node.log().count("cluster: leaving") == 2, f"the second control process did not leave: {node.log()}")
 
 
 # ---- the director ----
