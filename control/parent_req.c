@@ -76,7 +76,10 @@ static int open_state(const char *path, struct rn_parent_msg *r) {
 
 static void say_errno(struct rn_parent_msg *r) {
   r->status = RN_ERR_SYS;
-  snprintf(r->text, sizeof(r->text), "%s", strerror(errno));
+  snprintf(r->text, sizeof(r->text), "%s%s", strerror(errno),
+           errno == EACCES && geteuid() == 0
+               ? "; rpcnetd may read only what root owns, or all may read"
+               : "");
 }
 
 /* Opens the certificate file that is in use, even if its path now leads to another file. */

@@ -103,6 +103,8 @@ int main(int argc, char **argv) {
     rn_error("this program looks up host names for a node. rpcnetd starts it");
     return 2;
   }
+  /* Names are looked up in turn, so a silent name server must not take the usual 10 s. */
+  setenv("RES_OPTIONS", "timeout:2 attempts:1", 0);
   signal(SIGINT, SIG_IGN); /* Ctrl-C reaches all processes of the node; rpcnetd acts on it */
   if (sandbox &&
       rn_sys_seccomp(calls, sizeof(calls) / sizeof(calls[0]), RN_SYS_DENY_EPERM) != RN_OK)

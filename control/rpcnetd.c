@@ -115,7 +115,12 @@ static int listen_at(const char *path, int type, uint32_t gid, int *out_fd) {
     *out_fd = fd;
     return RN_OK;
   }
-  rn_error("%s%s: %s", path, ok ? " for its group" : "", strerror(errno));
+  rn_error("%s%s: %s%s", path, ok ? " for its group" : "", strerror(errno),
+           ok && errno == EPERM
+               ? "; rpcnetd has to be in that group (systemd: SupplementaryGroups=)"
+               : "");
+  if (ok)
+    (void)unlink(path);
   if (fd >= 0)
     close(fd);
   return RN_ERR_CONFIG;

@@ -68,7 +68,8 @@ static bool find_group(const char *text, uint32_t *gid) {
 int rn_users_of_node(const struct rn_config *cfg, bool root, struct rn_node_users *out, char *why,
                      size_t why_bytes) {
   const struct rn_config_node *n = &cfg->node;
-  const char *resolve = strcmp(n->control_user, "keep") == 0 ? "keep" : "rpcnet-resolve";
+  const bool keeps = strcmp(n->control_user, "keep") == 0 && strcmp(n->dataplane_user, "keep") == 0;
+  const char *resolve = keeps ? "keep" : "rpcnet-resolve";
   struct rn_node_users u = { 0 };
   const struct process all[] = {
     { "the user", resolve, "rpcnet-resolve", 59803, &u.resolve },

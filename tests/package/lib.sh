@@ -53,7 +53,7 @@ on() { docker exec "$us-$1" bash -c "$2"; }
 address() { docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' "$us-$1"; }
 booted() { on "$1" 'systemctl is-system-running' 2>&1 | grep -Eq 'running|degraded'; }
 boot() {
-  docker run -d --name "$us-$1" --hostname "$1" --label "$us" --network "$us" --cgroupns private --tmpfs /run \
+  docker run -d --name "$us-$1" --hostname "$1" --label "$us" --network "$us" --network-alias "$1" --cgroupns private --tmpfs /run \
     --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt seccomp=unconfined --security-opt apparmor=unconfined "$us" &&
     within 20 booted "$1"
 }

@@ -29,7 +29,7 @@ make_next() (
 # start_node MACHINE CONFIGURATION
 start_node() {
   boot "$1" && on "$1" 'apt install -y /dist/rpcnet_*.deb /dist/librpcnet0_*.deb' &&
-    sed "s/LABEL/$1/; s/DIRECTOR/$(address director)/" "$2" >"$work/etc/node.yaml" &&
+    cp "$2" "$work/etc/node.yaml" && on "$1" "echo LABEL=$1 >/etc/default/rpcnet" &&
     docker cp "$work/etc/." "$us-$1:/etc/rpcnet" && docker cp "$work/next" "$us-$1:/next" && on "$1" 'systemctl start rpcnet'
 }
 serve() { [ "$(on director 'rpcnetctl workers --json' | grep -c '"addr"')" = "$1" ]; }
@@ -54,7 +54,7 @@ for worker in "${workers[@]}"; do
   check "$worker: control is killed and comes back" on "$worker" 'kill -KILL "$(pidof rpcnet-control)" && rpcnetctl status --wait 10'
   same "$worker: it is still the old node" "$(pids "$worker") $(is_next "$worker")" "$before old"
   check "$worker: status says that a restart is due" within 2 on "$worker" 'rpcnetctl status | grep "a restart is due"'
-  check "$worker: it restarts" on "$worker" 'rpcnetd --check --config /etc/rpcnet/node.yaml && systemctl restart rpcnet'
+  check "$worker: it restarts" on "$worker" 'set -a; . /etc/default/rpcnet; rpcnetd --check --config /etc/rpcnet/node.yaml && systemctl restart rpcnet'
   same "$worker: after a restart it is the new one" "$(is_next "$worker") $(on "$worker" 'rpcnetctl status' | grep -c 'is due')" 'new 0'
   check "$worker: the director has it again" within 10 serve 3
 done
