@@ -245,7 +245,7 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
     rn_child_started(&p->dataplane, pid, pidfd, now_ns);
     rn_info("%s started, pid %d", p->dataplane.name, pid);
     r.pid = (uint32_t)pid;
-    /* Such a port may wait for its peer for ever, and systemd would take that for a failed start. */
+    /* Such a port may wait for its peer for ever. systemd would take that for a failed start. */
     if (p->cfg.port.driver == RN_CONFIG_DRIVER_vhost_user && !p->ready_once &&
         p->cfg.port.role == RN_CONFIG_ROLE_FRONTEND)
       rn_sys_notify("READY=1\nSTATUS=waiting for the vhost-user peer");
