@@ -38,6 +38,7 @@ ENDLESS = re.compile(r"--watch|valgrind|rpcnet-bench capacity|openssl speed")
 INSTEAD = (
     (r"(--duration |--seconds |--rounds |-max_total_time=)\d+", r"\g<1>1"),  # results do not matter here
     (r"tidy\.py all\b", "tidy.py text commands"),  # the suite tidy runs all
+    (r"(?m)^rpcnetctl drain$", r"\g<0>; systemctl restart rpcnet"),  # later blocks need the node
     (r"(\$PWD/)?\.\./|/path/to/", "$READER/"),  # files beside the clone
     (r"--network host\b", "--network container:my-host"),
     (r"-v /etc/rpcnet:", "-v $READER/etc:"),
