@@ -122,7 +122,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="cluster-certs-") as made:
         os.chmod(made, 0o755)
         if not args.certs:
-            check(os.system(f"{ROOT}/tools/certs {made} 2>/dev/null") == 0, "tools/certs failed")
+            check(os.system(f"{ROOT}/tools/certs --ip 172.28.80.10 {made} 2>/dev/null") == 0, "tools/certs failed")  # the address of examples/call.c
         options = SimpleNamespace(ours=ours, certs=args.certs or made, program=args.program, build=args.build, logs=args.logs, verbose=args.verbose)
         with concurrent.futures.ThreadPoolExecutor(args.jobs or (4 if ours else 8)) as jobs:
             return 0 if all(list(jobs.map(lambda c: run(c, options), cases))) else 1
