@@ -113,11 +113,11 @@ static bool turn(struct rpcnet_client *cl) {
   bool busy = take_jobs(cl);
   if (cl->io == NULL)
     return busy;
-  /* A blocking call that follows the last one closely leaves before the socket is read. */
+  /* If blocking calls come in quick succession, send the call first, and then read the socket. */
   if (busy && rn_quic_now(rn_client_quic(cl->io)) - cl->left_ns < SELDOM_NS)
     (void)rn_client_send(cl->io);
   busy |= rn_client_receive(cl->io);
-  /* Calls that were started in answer to other calls leave in one datagram with the ACK. */
+  /* Callbacks may have started new calls. Take them now, so they share a datagram with the ACK. */
   if (cl->news && !cl->closing)
     busy |= take_jobs(cl);
   busy |= rn_client_send(cl->io);

@@ -37,7 +37,7 @@ struct process {
   struct rn_user *out;
 };
 
-/* Returns what is wrong with the user; NULL: it is in *p->out. */
+/* Writes the IDs of the process's user to *p->out. Returns NULL, or the text of an error. */
 static const char *find_user(const struct process *p) {
   const char *colon = strchr(p->user, ':');
   const struct passwd *who = NULL;

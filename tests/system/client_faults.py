@@ -28,16 +28,9 @@ import sys
 import time
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if {"-h", "--help"} & set(sys.argv):
-    sys.exit(print(__doc__))
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/client_faults.py", *sys.argv[1:]])
-sys.path[:0] = ["tests/harness", "examples"]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from nodes import BUILD, PORT, Failed, World, check, run, until  # noqa: E402
-
-ctypes.CDLL(f"{BUILD}/client/librpcnet.so.0")
-import rpcnet  # noqa: E402
+from with_library import rpcnet  # noqa: E402
 
 APP = ctypes.CDLL(f"{BUILD}/app/librpcnet-app.so.0")
 APP.rpcnet_app_open.restype = ctypes.c_void_p

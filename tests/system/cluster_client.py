@@ -10,7 +10,6 @@ example: tests/system/cluster_client.py strategies
 """
 import asyncio
 import collections
-import ctypes
 import json
 import os
 import signal
@@ -21,16 +20,9 @@ import time
 import traceback
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if {"-h", "--help"} & set(sys.argv):
-    sys.exit(print(__doc__))
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/cluster_client.py", *sys.argv[1:]])
-sys.path[:0] = ["tests/harness", "examples"]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from nodes import BUILD, Failed, World, check, until  # noqa: E402
-
-ctypes.CDLL(f"{BUILD}/client/librpcnet.so.0")
-import rpcnet  # noqa: E402
+from with_library import rpcnet  # noqa: E402
 
 ERROR, UNREACHED, LOST, MISUSE, NO_WORKER = 1, 2, 4, 8, 10
 CASES = {}
