@@ -19,6 +19,6 @@ foreach page : [['app', 'serve methods of your own through an rpcnet node'], ['s
     command: [files('man.sh'), 'rpcnet-' + page[0], page[1], 'rpcnet-app', '@INPUT@'], capture: true,
     install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')
 endforeach
-install_headers('../include/rpcnet/app.h', '../include/rpcnet/service.h', '../include/rpcnet/status.h', subdir: 'rpcnet')
+install_headers('../include/rpcnet/app.h', '../include/rpcnet/plugin.h', '../include/rpcnet/service.h', '../include/rpcnet/status.h', subdir: 'rpcnet')
 import('pkgconfig').generate(app_lib, name: 'rpcnet-app', filebase: 'rpcnet-app',
   description: 'Serve methods of your own through an rpcnet node')
