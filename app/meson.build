@@ -22,3 +22,8 @@ endforeach
 install_headers('../include/rpcnet/app.h', '../include/rpcnet/plugin.h', '../include/rpcnet/service.h', '../include/rpcnet/status.h', subdir: 'rpcnet')
 import('pkgconfig').generate(app_lib, name: 'rpcnet-app', filebase: 'rpcnet-app',
   description: 'Serve methods of your own through an rpcnet node')
+# A plugin links no library: the data plane has the functions.
+import('pkgconfig').generate(name: 'rpcnet-plugin', filebase: 'rpcnet-plugin',
+  description: 'Serve methods of your own inside the data plane of an rpcnet node',
+  extra_cflags: ['-DRPCNET_PLUGIN', '-fPIC', '-fvisibility=hidden'], libraries: '-shared',
+  variables: 'plugindir=${prefix}/lib/rpcnet/plugins')

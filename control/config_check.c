@@ -331,7 +331,8 @@ static const char *no_effect(const struct rn_config_load *l, const struct rn_rou
     return "a streaming method: rpc.stream_item_timeout and rpc.max_item_bytes hold for all of "
            "those";
   case NOT_SERVED:
-    if (an_app_may_serve(&l->cfg.apps, m->name))
+    /* The names of a plugin's methods are not known before it is loaded. */
+    if (an_app_may_serve(&l->cfg.apps, m->name) || l->cfg.plugins.load_count > 0)
       return NULL;
     break;
   }

@@ -24,7 +24,7 @@ subdir('host')
 
 # rpcnetd: no cryptography, no event library, nothing that reads from the network.
 parent_lib = static_library('rn_parent',
-  'cert_files.c', 'child.c', 'http_listen.c', 'parent.c', 'parent_config.c', 'parent_req.c', 'port_attach.c', 'program.c', 'udp_guard.c',
+  'cert_files.c', 'child.c', 'http_listen.c', 'parent.c', 'parent_config.c', 'parent_req.c', 'plugin_files.c', 'port_attach.c', 'program.c', 'udp_guard.c',
   include_directories: inc, dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
 parent_dep = declare_dependency(link_with: parent_lib, include_directories: inc,
   dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])

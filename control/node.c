@@ -332,6 +332,16 @@ static void on_sign_request(struct rn_node *n, uint32_t idx, const struct rn_msg
   rn_signer_submit(&n->signer, &j);
 }
 
+static void log_slow_plugin(struct rn_node *n, uint32_t idx, const struct rn_msg *m) {
+  const struct rn_msg_plugin_slow *slow = &m->plugin_slow;
+  uint64_t suppressed;
+  if (rn_log_may(&n->slow_plugins, rn_sys_now_ns(), RN_NS_PER_S, 10, &suppressed))
+    rn_warn("%.*s ran for %llu us, its budget is %llu us; %llu such run(s) on lcore %u since its "
+            "last report",
+            (int)m->tail_bytes, (const char *)m->tail, (unsigned long long)(slow->took_ns / 1000),
+            (unsigned long long)(slow->budget_ns / 1000), (unsigned long long)slow->runs, idx);
+}
+
 /* idx is the lcore whose ring the message came over. An lcore_idx inside a message is only for
  * people who read dumps. */
 static void on_message(struct rn_node *n, uint32_t idx, const struct rn_msg *m) {
@@ -355,6 +365,9 @@ static void on_message(struct rn_node *n, uint32_t idx, const struct rn_msg *m) 
     break;
   case RN_MSG_CONN_ENDED:
     rn_conn_ends_log(&n->conn_ends, idx, m, rn_sys_now_ns());
+    break;
+  case RN_MSG_PLUGIN_SLOW:
+    log_slow_plugin(n, idx, m);
     break;
   case RN_MSG_APP_DONE:
   case RN_MSG_APP_IDLE:

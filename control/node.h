@@ -96,6 +96,7 @@ struct rn_node {
   uint64_t workers_changed_ns; /* when that number last changed */
   bool has_found_workers;      /* control/health.c: the director is past its start */
   struct rn_conn_ends conn_ends;
+  struct rn_log_limit slow_plugins;
   struct rn_capture capture;
   struct rn_inspect *inspect;   /* NULL: before rn_admin_new */
   struct rn_membership *gossip; /* NULL: without cluster.enabled */

@@ -184,12 +184,16 @@ struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, struct rn_user 
   return m;
 }
 
+static uint32_t fds_before_plugins(const struct rn_parent *p) {
+  return p->dp_fd_count + (p->port.grant.has_xdp ? 4 : 2);
+}
+
 /* Starts the data plane with the descriptors of START and, after them, its end of a new channel,
- * the block list and the XDP program's maps. p->dp_apps is the other end of that channel. Each data
- * plane has its own channel, so that messages that were on their way to the previous one are
- * gone. */
+ * the block list, the XDP program's maps and the plugins. p->dp_apps is the other end of that
+ * channel. Each data plane has its own channel, so that messages that were on their way to the
+ * previous one are gone. */
 static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *pid, int *pidfd) {
-  int fds[6 + RN_TOPO_LCORES_MAX], pair[2];
+  int fds[6 + RN_TOPO_LCORES_MAX + RN_CONFIG_PLUGINS_MAX], pair[2];
   if (rn_sys_channel(pair) != RN_OK)
     return RN_ERR_SYS;
   memcpy(fds, p->dp_fds, p->dp_fd_count * sizeof(int));
@@ -198,7 +202,9 @@ static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *p
   fds[p->dp_fd_count + 2] = p->port.grant.page_fd;
   fds[p->dp_fd_count + 3] = p->port.grant.sockets_fd;
   s->fds = fds;
-  s->fd_count = p->dp_fd_count + (p->port.grant.has_xdp ? 4 : 2);
+  s->fd_count = fds_before_plugins(p);
+  for (uint32_t i = 0; i < p->plugins.count; i++)
+    fds[s->fd_count++] = p->plugins.fds[i];
   int err = rn_sys_spawn(s, pid, pidfd);
   close(pair[0]);
   p->dp_apps = pair[1];
@@ -222,13 +228,15 @@ static void grant_words(const struct rn_port_grant *g, const char *out[GRANT_WOR
 }
 
 int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
-  char mandate[RN_MANDATE_TEXT_BYTES];
+  char mandate[RN_MANDATE_TEXT_BYTES], plugins[40];
   struct rn_mandate m = rn_parent_mandate(&p->cfg, p->users.dataplane);
   rn_port_attach_follow(&p->port, &p->cfg.port);
   m.udp_ports &= p->port.udp_ports;
   rn_mandate_text(&m, mandate);
-  const char *argv[3 + GRANT_WORDS + 1] = { "rpcnet-dataplane", "--mandate", mandate };
-  grant_words(&p->port.grant, argv + 3);
+  snprintf(plugins, sizeof(plugins), "--plugins=%u:%u", RN_TOPO_FD_REGION + fds_before_plugins(p),
+           p->plugins.count);
+  const char *argv[4 + GRANT_WORDS + 1] = { "rpcnet-dataplane", "--mandate", mandate, plugins };
+  grant_words(&p->port.grant, argv + 4);
   /* The data plane opens its port with our privileges, and then gives them up itself (its
    * sandbox.c). The mandate says that it must, and which port. This is not left to the description,
    * because control writes that. */

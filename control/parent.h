@@ -9,6 +9,7 @@
 #include "control/child.h"
 #include "control/config.h"
 #include "control/parent_msg.h"
+#include "control/plugin_files.h"
 #include "control/port_attach.h"
 #include "control/program.h"
 #include "control/users.h"
@@ -59,6 +60,7 @@ struct rn_parent {
   char apps_path[200];
   uint8_t seed[32];
   struct rn_cert_files certs;
+  struct rn_plugin_files plugins;
 
   struct rn_child control;
   struct rn_child dataplane;

@@ -260,6 +260,11 @@ int main(int argc, char **argv) {
   if (rn_parent_load_config(&p) != RN_OK)
     return EXIT_CONFIG;
   rn_log_set_level(p.cfg.node.log_level);
+  char why[512];
+  if (rn_plugin_files_open(&p.plugins, &p.cfg.plugins, why, sizeof(why)) != RN_OK) {
+    rn_error("%s", why);
+    return EXIT_CONFIG;
+  }
   int err = prepare(&p);
   if (err != RN_OK) {
     remove_sockets(&p);
@@ -271,6 +276,7 @@ int main(int argc, char **argv) {
   rn_port_attach_release(&p.port);
   rn_parent_drop_fds(&p);
   rn_cert_files_close(&p.certs);
+  rn_plugin_files_close(&p.plugins);
   rn_info("node %s: ended", p.cfg.node.name);
   return status;
 }

@@ -4,6 +4,7 @@
 #include "dataplane/lcore.h"
 #include "dataplane/port/eal.h"
 #include "dataplane/sandbox.h"
+#include "dataplane/serve/plugins.h"
 #include "sys/clock.h"
 #include "sys/log.h"
 #include "sys/memfd.h"
@@ -28,11 +29,21 @@ static void on_sigterm(int sig) {
   atomic_store_explicit(&stop, true, memory_order_relaxed);
 }
 
-enum { OPT_MANDATE = 256, OPT_PCI, OPT_INTERFACE, OPT_NO_IOMMU, OPT_XDP, OPT_ZERO_COPY };
+enum {
+  OPT_MANDATE = 256,
+  OPT_PCI,
+  OPT_INTERFACE,
+  OPT_NO_IOMMU,
+  OPT_XDP,
+  OPT_ZERO_COPY,
+  OPT_PLUGINS
+};
 
 struct args {
   struct rn_mandate mandate;
   struct rn_port_grant grant;
+  uint32_t plugin_count;
+  int plugin_fd; /* of the first one */
   bool given;
 };
 
@@ -58,6 +69,10 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return 0;
   case OPT_ZERO_COPY:
     a->grant.zero_copy = true;
+    return 0;
+  case OPT_PLUGINS:
+    if (sscanf(arg, "%d:%u", &a->plugin_fd, &a->plugin_count) != 2)
+      argp_error(state, "--plugins %s: not FD:COUNT", arg);
     return 0;
   case ARGP_KEY_END:
     if (!a->given)
@@ -97,6 +112,21 @@ static int map_blocks(const struct rn_topo *t, const struct rn_blocks **out) {
   close(fd);
   *out = map;
   return RN_OK;
+}
+
+/* The files come from rpcnetd. Control wrote t, so the paths in it serve only as names. */
+static int load_plugins(const struct rn_topo *t, const struct args *args) {
+  const struct rn_config_plugins *cfg = &t->config.plugins;
+  const int count = (int)cfg->load_count, first = args->plugin_fd;
+  char why[768] = "region: its plugins are not those of rpcnetd";
+  int err = cfg->load_count == args->plugin_count ? RN_OK : RN_ERR_REFUSED;
+  for (int i = 0; i < count && err == RN_OK; i++)
+    err = rn_plugins_load(first + i, cfg->load[i].path, why, sizeof(why));
+  for (int i = 0; i < count && err == RN_OK; i++)
+    close(first + i);
+  if (err != RN_OK)
+    rn_error("%s", why);
+  return err;
 }
 
 static int start_eal(const struct rn_topo *t, const struct rn_port_grant *grant, char *why,
@@ -248,8 +278,9 @@ int main(int argc, char **argv) {
     { "pci", OPT_PCI, "ADDRESS", 0, "The port's card", 0 },
     { "interface", OPT_INTERFACE, "NAME", 0, "The kernel's interface of that card", 0 },
     { "no-iommu", OPT_NO_IOMMU, NULL, 0, "The card uses physical addresses", 0 },
-    { "xdp", OPT_XDP, NULL, 0, "The last two descriptors are maps of the XDP program", 0 },
+    { "xdp", OPT_XDP, NULL, 0, "The two descriptors after the block list are XDP maps", 0 },
     { "zero-copy", OPT_ZERO_COPY, NULL, 0, "af_xdp should try zero copy", 0 },
+    { "plugins", OPT_PLUGINS, "FD:COUNT", 0, "The descriptors of the plugins' files", 0 },
     { 0 },
   };
   static const struct argp argp = {
@@ -272,6 +303,8 @@ int main(int argc, char **argv) {
       map_blocks(&view->topo, &start.blocks) != RN_OK)
     return EXIT_CONFIG;
   rn_log_set_level(view->topo.config.node.log_level);
+  if (load_plugins(&view->topo, &args) != RN_OK)
+    return EXIT_CONFIG;
   const struct sigaction sa = { .sa_handler = on_sigterm };
   sigaction(SIGTERM, &sa, NULL);
   signal(SIGINT, SIG_IGN); /* the parent decides */

@@ -12,5 +12,6 @@ rpcnet_dataplane = executable('rpcnet-dataplane',
   'assert.c', 'capture.c', 'control.c', 'dial.c', 'events.c', 'inspect.c', 'lcore.c', 'main.c', 'modules.c', 'quic_of.c', 'sandbox.c', 'settings.c', 'setup.c', 'sleep.c',
   c_args: '-DRN_VERSION="@0@"'.format(meson.project_version()),
   include_directories: inc,
-  dependencies: [lcore_parts_dep, port_dep, cards_dep, serve_dep, rpc_dep, quic_dep, ring_dep, mandate_dep, topo_dep, sys_dep, util_dep],
+  dependencies: [lcore_parts_dep, port_dep, cards_dep, plugin_host_dep, serve_dep, rpc_dep, quic_dep, ring_dep, mandate_dep, topo_dep, sys_dep, util_dep],
+  link_args: '-Wl,--dynamic-list=' + meson.current_source_dir() / 'exports.list', link_depends: 'exports.list',
   install: true, install_dir: get_option('libexecdir') / 'rpcnet')

@@ -11,7 +11,7 @@
 #include <sys/random.h>
 
 #define NEIGHBOURS 1024u
-#define METHODS    768u /* for the handlers of all modules */
+#define METHODS    1024u /* for the handlers of all modules */
 #define BODY_SLACK (1u << 20)
 
 /* ---- parts ---- */

@@ -395,3 +395,14 @@ apps:
   # allow:
   #   - user: billing
   #     methods: ["Billing.*"]
+
+# Services that run inside the data plane, and are as trusted as the node itself (quickstart.md)
+plugins:
+  # Plugins that the node loads at its start. Empty: none. Allowed: a list of at most 8, each a
+  # mapping.
+  # load:
+  #   - path: /usr/lib/rpcnet/plugins/hello.so
+  #     budget: 100us
+  # Memory per lcore that handlers of plugins may take for their calls. One connection gets at most
+  # half of it. Allowed: a size from 1MiB to 64GiB.
+  # memory: 128MiB

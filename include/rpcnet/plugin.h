@@ -39,8 +39,11 @@
  * System calls: handlers can use malloc, free, clocks and functions that only compute. They cannot
  * open files or sockets, or start threads: the sandbox refuses that with EPERM.
  *
- * Memory: calls and rpcnet_call_alloc use plugins.memory. One client connection gets at most half
- * of it. Without memory a new call gets the error "Internal error: server overloaded". */
+ * Names: rpc.access and rpc.methods hold as for any method. A route of a director that matches the
+ * name comes first. Tags for directors go to cluster.tags: apps.tags are for applications only.
+ *
+ * Memory: rpcnet_call_alloc, rpcnet_call_room and rpcnet_call_keep use plugins.memory. The calls of
+ * one client connection get at most half of it. */
 #pragma once
 #include <stdint.h>
 #include <stdio.h>

@@ -21,6 +21,7 @@
 #define RN_CONFIG_ROUTES_MAX 63u /* get_worker has a route of its own */
 
 #define RN_CONFIG_APP_RULES_MAX 16u
+#define RN_CONFIG_PLUGINS_MAX   8u
 
 /* RN_CONFIG_DRIVER_af_packet and so on. */
 enum rn_config_driver {

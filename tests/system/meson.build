@@ -12,4 +12,5 @@ ask = executable('ask', 'ask.c', include_directories: inc, dependencies: [librar
 friend = executable('friend', 'friend.c', dependencies: shared_client)
 crowd = executable('crowd', 'crowd.c', dependencies: shared_client)
 app_kills = executable('app-kills', 'app_kills.c', dependencies: [shared_client, app_dep])
-system_programs = [fake_dataplane, port_echo, flood, steady, ask, friend, crowd, app_kills]
+plugin_service = executable('plugin-service', 'plugin_service.c', dependencies: app_dep)
+system_programs = [plugin_service, fake_dataplane, port_echo, flood, steady, ask, friend, crowd, app_kills]

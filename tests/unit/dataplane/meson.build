@@ -105,3 +105,8 @@ test('dataplane_app_maps',
   executable('test_dataplane_app_maps', 'test_app_maps.c', include_directories: inc,
     dependencies: [harness_dep, serve_dep, sys_dep]),
   suite: 'unit')
+
+test('dataplane_plugins',
+  executable('test_dataplane_plugins', 'test_plugins.c', include_directories: inc,
+    dependencies: [harness_dep, plugin_host_dep, rpc_dep, dependency('threads')]),
+  suite: 'unit')

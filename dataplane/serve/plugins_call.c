@@ -1,0 +1,483 @@
+/* dataplane/serve/plugins_call.c: the life of a plugin's call, and the functions of
+ * include/rpcnet/service.h. Callers must get the same answers as from app/call.c. */
+#include <rpcnet/service.h>
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "attach/calls.h"
+#include "dataplane/serve/plugins_priv.h"
+#include "sys/clock.h"
+#include "util/err.h"
+#include "util/text.h"
+
+/*  63        32 31    26 25      0
+ * | generation | lcore  | slot    |      a handle. The generation is never 0 while in use. */
+#define SLOT_BITS  26u
+#define SLOT_MASK  ((UINT64_C(1) << SLOT_BITS) - 1)
+#define GENERATION (UINT64_C(1) << 32)
+static_assert(RN_CONFIG_LCORES_MAX <= GENERATION >> SLOT_BITS, "a handle names its lcore");
+
+#define TEXT_BYTES       512u
+#define COPIED_ITEM_MAX  16384u /* a longer item goes to the server's memory for bodies */
+#define DELIVER_PER_TURN 64u
+
+static const char overloaded[] = "Internal error: server overloaded";
+
+struct plugin_block {
+  struct plugin_block *next;
+  size_t bytes; /* with this head */
+  uint8_t data[];
+};
+
+/* This lcore's object, while plugin code runs. */
+static _Thread_local struct plugins *here;
+
+/* ---- handles ---- */
+
+static struct rpcnet_call *handle_of(const struct plugin_call *c) {
+  return (struct rpcnet_call *)(uintptr_t)c->handle;
+}
+
+static struct plugin_call *find(const struct plugins *p, uint64_t handle) {
+  if ((handle & SLOT_MASK) >= p->calls->fresh)
+    return NULL;
+  struct plugin_call *c = rn_slab_at(p->calls, (uint32_t)(handle & SLOT_MASK));
+  return c->handle == handle && !c->is_finished ? c : NULL;
+}
+
+/* The call of a plugin's handle. NULL, and counted: it is finished, or of another thread. */
+static struct plugin_call *call_of(const struct rpcnet_call *handle) {
+  if (here == NULL) {
+    atomic_fetch_add_explicit(&plugins_table.strays, 1, memory_order_relaxed);
+    return NULL;
+  }
+  struct plugin_call *c = find(here, (uintptr_t)handle);
+  here->stats.misuse += c == NULL;
+  return c;
+}
+
+static bool is_stream(const struct plugin_call *c) { return c->method->decl->unary == NULL; }
+
+/* ---- life ---- */
+
+static struct plugin_method *method_of(const struct rn_call *rpc) {
+  return RN_LIST_ENTRY(rn_call_handler(rpc), struct plugin_method, handler);
+}
+
+/* NULL: the plugin has finished the call. */
+static struct plugin_call *call_of_rpc(struct rn_call *rpc) {
+  return find(method_of(rpc)->plugins, *(uint64_t *)rn_call_scratch(rpc));
+}
+
+/* NULL: there is no slot, and the client got an error. */
+static struct plugin_call *plugin_call_new(struct rn_call *rpc) {
+  struct plugin_method *m = method_of(rpc);
+  struct plugins *p = m->plugins;
+  struct plugin_call *c = rn_slab_take(p->calls);
+  if (c == NULL) {
+    p->stats.refused++;
+    rn_call_error(rpc, overloaded, sizeof(overloaded) - 1);
+    return NULL;
+  }
+  uint64_t handle = c->handle + GENERATION;
+  if (c->handle == 0 || handle < GENERATION) /* a fresh slot, or the generations begin again */
+    handle = GENERATION | (uint64_t)p->env->lcore_idx << SLOT_BITS | rn_slab_idx(p->calls, c);
+  *c = (struct plugin_call){ .handle = handle,
+                             .rpc = rpc,
+                             .method = m,
+                             .on_cancel = m->decl->events.cancel,
+                             .begun_ns = rn_wheel_now(p->wheel),
+                             .holder = rn_quic_conn_idx(rn_call_conn(rpc)) };
+  rn_list_init(&c->due);
+  *(uint64_t *)rn_call_scratch(rpc) = handle;
+  p->stats.calls++;
+  return c;
+}
+
+static void plugin_call_free(struct plugins *p, struct plugin_call *c) {
+  while (c->blocks != NULL) {
+    struct plugin_block *b = c->blocks;
+    c->blocks = b->next;
+    rn_share_give(p->memory, c->holder, b->bytes);
+    rn_heap_free(p->heap, b);
+  }
+  rn_list_remove(&c->due);
+  rn_slab_give(p->calls, c);
+}
+
+/* Marks c as finished. Returns the RPC call to answer; NULL: the client is gone. */
+static struct rn_call *finish(struct plugin_call *c) {
+  struct rn_call *rpc = c->rpc;
+  c->rpc = NULL;
+  c->is_finished = true;
+  return rpc;
+}
+
+/* Frees a call after its answer. Its own handler keeps the memory until it returns. */
+static void release(struct plugin_call *c) {
+  if (here->running != c)
+    plugin_call_free(here, c);
+}
+
+static void make_due(struct plugin_call *c) {
+  struct plugins *p = c->method->plugins;
+  if (rn_list_empty(&c->due))
+    rn_list_push_back(&p->due, &c->due);
+  if (!rn_timer_is_set(&p->deliver))
+    rn_wheel_set(p->wheel, &p->deliver, rn_wheel_now(p->wheel));
+}
+
+/* The RPC call is over. The plugin learns that later, and still has to finish c. */
+static void cancel(struct plugin_call *c) {
+  if (c->rpc == NULL)
+    return;
+  c->rpc = NULL;
+  c->method->plugins->stats.cancelled++;
+  make_due(c);
+}
+
+/* ---- running plugin code ---- */
+
+/* All plugin code runs between enter and leave. Returns the start, for leave. */
+static uint64_t run_enter(struct plugin_call *c) {
+  here = c->method->plugins;
+  here->running = c;
+  return plugins_ticks();
+}
+
+/* c may be free afterwards. */
+static void run_leave(struct plugin_call *c, uint64_t start) {
+  /* Signed: the lcore may have moved to a core whose counter is behind. */
+  const int64_t ticks = (int64_t)(plugins_ticks() - start);
+  struct plugins *p = here;
+  here = NULL;
+  p->running = NULL;
+  if (ticks > (int64_t)c->method->budget_ticks)
+    plugins_overrun(c->method, (uint64_t)ticks);
+  if (c->is_finished)
+    plugin_call_free(p, c);
+}
+
+static void run_event(struct plugin_call *c, void (*event)(struct rpcnet_call *c)) {
+  if (event == NULL)
+    return;
+  const uint64_t start = run_enter(c);
+  event(handle_of(c));
+  run_leave(c, start);
+}
+
+void plugins_deliver(struct rn_timer *t) {
+  struct plugins *p = RN_LIST_ENTRY(t, struct plugins, deliver);
+  for (uint32_t n = 0; n < DELIVER_PER_TURN && !rn_list_empty(&p->due); n++) {
+    struct plugin_call *c = RN_LIST_ENTRY(p->due.next, struct plugin_call, due);
+    rn_list_remove(&c->due);
+    if (c->rpc != NULL)
+      rn_call_resume(c->rpc);
+    else if (c->on_cancel != NULL)
+      run_event(c, c->on_cancel);
+    else if (is_stream(c))
+      run_event(c, rpcnet_call_end);
+  }
+  if (!rn_list_empty(&p->due))
+    rn_wheel_set(p->wheel, t, rn_wheel_now(p->wheel));
+}
+
+/* ---- events of the RPC server ---- */
+
+static void on_request(struct rn_call *rpc, const uint8_t *params, size_t len) {
+  struct plugin_call *c = plugin_call_new(rpc);
+  if (c == NULL)
+    return;
+  const uint64_t start = run_enter(c);
+  c->method->decl->unary(handle_of(c), params, len);
+  run_leave(c, start);
+}
+
+static void on_open(struct rn_call *rpc) {
+  struct plugin_call *c = plugin_call_new(rpc);
+  if (c != NULL)
+    run_event(c, c->method->decl->events.open);
+}
+
+static int on_item(struct rn_call *rpc, const uint8_t *data, size_t len) {
+  struct plugin_call *c = call_of_rpc(rpc);
+  if (c == NULL || c->method->decl->events.item == NULL)
+    return RN_OK;
+  const uint64_t start = run_enter(c);
+  const int status = c->method->decl->events.item(handle_of(c), data, len);
+  run_leave(c, start);
+  return status == RPCNET_AGAIN ? RN_ERR_AGAIN : RN_OK;
+}
+
+static void on_end(struct rn_call *rpc) {
+  struct plugin_call *c = call_of_rpc(rpc);
+  if (c != NULL)
+    run_event(c, c->method->decl->events.end);
+}
+
+static void on_writable(struct rn_call *rpc) {
+  struct plugin_call *c = call_of_rpc(rpc);
+  if (c == NULL || !c->is_held_back)
+    return;
+  c->is_held_back = false;
+  make_due(c); /* delivers a refused item again */
+  run_event(c, c->method->decl->events.writable);
+}
+
+static void on_cancel(struct rn_call *rpc) {
+  struct plugin_call *c = call_of_rpc(rpc);
+  if (c != NULL)
+    cancel(c);
+}
+
+const struct rn_handler plugins_unary = { .kind = RN_HANDLER_UNARY,
+                                          .request = on_request,
+                                          .cancel = on_cancel };
+const struct rn_handler plugins_streaming = { .kind = RN_HANDLER_STREAMING,
+                                              .open = on_open,
+                                              .item = on_item,
+                                              .end = on_end,
+                                              .writable = on_writable,
+                                              .cancel = on_cancel };
+
+/* ---- service.h: finishing ---- */
+
+static bool is_too_long(size_t len) {
+  const uint64_t most = here->env->topo->config.rpc.max_response_bytes;
+  return len > UINT32_MAX || (most != 0 && len > most);
+}
+
+void rpcnet_call_error(struct rpcnet_call *handle, const char *text) {
+  struct plugin_call *c = call_of(handle);
+  char copy[RN_ATTACH_ERROR_MAX];
+  if (c == NULL)
+    return;
+  size_t len = strnlen(text, sizeof(copy));
+  while (len > 0 && ((uint8_t)text[len] & 0xc0) == 0x80) /* do not cut a UTF-8 character */
+    len--;
+  memcpy(copy, text, len);
+  if (!rn_wire_utf8_ok(copy, len)) /* the client could not decode the answer */
+    rn_text_mask(copy, len, '?');
+  struct rn_call *rpc = finish(c);
+  if (rpc != NULL) {
+    here->stats.errors++;
+    rn_call_error(rpc, copy, len);
+  }
+  release(c);
+}
+
+void rpcnet_call_errorf(struct rpcnet_call *c, const char *format, ...) {
+  char text[RN_ATTACH_ERROR_MAX + 8];
+  va_list args;
+  va_start(args, format);
+  (void)vsnprintf(text, sizeof(text), format, args);
+  va_end(args);
+  rpcnet_call_error(c, text);
+}
+
+void rpcnet_call_reply(struct rpcnet_call *handle, const void *data, size_t len) {
+  struct plugin_call *c = call_of(handle);
+  if (c == NULL)
+    return;
+  if (is_stream(c)) {
+    rpcnet_call_error(handle, "Internal error: an answer to a streaming call");
+  } else if (is_too_long(len)) {
+    rpcnet_call_error(handle, "Internal error: response is larger than the server allows");
+  } else {
+    struct rn_call *rpc = finish(c);
+    if (rpc != NULL)
+      rn_call_reply(rpc, data, len);
+    release(c);
+  }
+}
+
+void rpcnet_call_replyf(struct rpcnet_call *c, const char *format, ...) {
+  char text[TEXT_BYTES], *whole = text;
+  va_list args;
+  va_start(args, format);
+  const int len = vsnprintf(text, sizeof(text), format, args);
+  va_end(args);
+  if (len >= (int)sizeof(text) && (whole = rpcnet_call_alloc(c, (size_t)len + 1)) != NULL) {
+    va_start(args, format);
+    (void)vsnprintf(whole, (size_t)len + 1, format, args);
+    va_end(args);
+  }
+  if (len < 0)
+    rpcnet_call_error(c, "Internal error: the answer's format is wrong");
+  else if (whole == NULL)
+    rpcnet_call_error(c, "Internal error: the application has no memory for the answer");
+  else
+    rpcnet_call_reply(c, whole, (size_t)len);
+}
+
+void *rpcnet_call_room(struct rpcnet_call *handle, size_t bytes) {
+  struct plugin_call *c = call_of(handle);
+  if (c == NULL)
+    return NULL;
+  c->room = is_too_long(bytes) ? NULL : rpcnet_call_alloc(handle, bytes);
+  c->room_bytes = bytes;
+  return c->room;
+}
+
+void rpcnet_call_done(struct rpcnet_call *handle, size_t used) {
+  const struct plugin_call *c = call_of(handle);
+  if (c == NULL)
+    return;
+  if (c->room != NULL && used > c->room_bytes) { /* the rest is memory of other calls */
+    here->stats.misuse++;
+    rpcnet_call_error(handle, "Internal error: the answer is longer than its room");
+    return;
+  }
+  rpcnet_call_reply(handle, c->room, c->room == NULL ? 0 : used);
+}
+
+void rpcnet_call_end(struct rpcnet_call *handle) {
+  struct plugin_call *c = call_of(handle);
+  if (c == NULL)
+    return;
+  if (!is_stream(c)) {
+    rpcnet_call_error(handle, "Internal error: the service ended the call without an answer");
+    return;
+  }
+  struct rn_call *rpc = finish(c);
+  if (rpc != NULL)
+    rn_call_end(rpc);
+  release(c);
+}
+
+/* ---- service.h: items ---- */
+
+/* Gives an item to the RPC server, which keeps it until the client reads. */
+static int keep_item(struct plugin_call *c, const void *data, size_t len) {
+  struct rn_call *rpc = c->rpc;
+  const int err = rn_call_begin(rpc, len);
+  if (c->rpc == NULL) /* the server ended this call to make room */
+    return RN_ERR_CLOSED;
+  if (err != RN_ERR_LIMIT)
+    return err == RN_OK ? rn_call_add(rpc, data, len) : err;
+  here->stats.no_memory++;
+  rn_call_error(rpc, overloaded, sizeof(overloaded) - 1);
+  return RN_ERR_CLOSED;
+}
+
+/* As for an application, a window of items is taken even if the client does not read. */
+static int send_item(struct plugin_call *c, const void *data, size_t len) {
+  if (c->rpc == NULL)
+    return RPCNET_CLOSED;
+  const size_t kept = rn_call_kept(c->rpc);
+  if (kept >= RN_ATTACH_WINDOW) {
+    c->is_held_back = true;
+    here->stats.held_back++;
+    return RPCNET_AGAIN;
+  }
+  int err = kept == 0 && len <= COPIED_ITEM_MAX ? rn_call_item(c->rpc, data, len) : RN_ERR_AGAIN;
+  if (err == RN_ERR_AGAIN && c->rpc != NULL)
+    err = keep_item(c, data, len);
+  if (err == RN_OK)
+    return RPCNET_OK;
+  cancel(c);
+  return RPCNET_CLOSED;
+}
+
+int rpcnet_call_send(struct rpcnet_call *handle, const void *data, size_t len) {
+  struct plugin_call *c = call_of(handle);
+  if (c == NULL)
+    return RPCNET_CLOSED;
+  if (!is_stream(c) || len == 0)
+    return RPCNET_ERROR;
+  return is_too_long(len) ? RPCNET_TOOBIG : send_item(c, data, len);
+}
+
+int rpcnet_call_send_error(struct rpcnet_call *handle) {
+  static const char text[] = RN_CALL_ITEM_ERROR;
+  struct plugin_call *c = call_of(handle);
+  if (c == NULL)
+    return RPCNET_CLOSED;
+  return is_stream(c) ? send_item(c, text, sizeof(text) - 1) : RPCNET_ERROR;
+}
+
+void rpcnet_call_resume(struct rpcnet_call *handle) {
+  struct plugin_call *c = call_of(handle);
+  if (c != NULL && c->rpc != NULL && is_stream(c))
+    make_due(c);
+}
+
+/* ---- service.h: time, memory, names ---- */
+
+/* How long a unary call of this method may take; 0: no limit. */
+static uint64_t timeout_of(const struct rn_config_rpc *r, const char *method) {
+  for (uint32_t i = 0; i < r->methods_count; i++) {
+    if (r->methods[i].request_timeout_ns != 0 && strcmp(r->methods[i].name, method) == 0)
+      return r->methods[i].request_timeout_ns;
+  }
+  return r->request_timeout_ns;
+}
+
+uint64_t rpcnet_call_left_ns(const struct rpcnet_call *handle) {
+  const struct plugin_call *c = call_of(handle);
+  if (c == NULL)
+    return 0;
+  const uint64_t timeout_ns = timeout_of(&here->env->topo->config.rpc, c->method->decl->name);
+  if (is_stream(c) || timeout_ns == 0)
+    return UINT64_MAX;
+  const uint64_t now_ns = rn_sys_now_ns(), end_ns = c->begun_ns + timeout_ns;
+  return now_ns < end_ns ? end_ns - now_ns : 0;
+}
+
+int rpcnet_call_is_cancelled(const struct rpcnet_call *handle) {
+  const struct plugin_call *c = call_of(handle);
+  return c == NULL || c->rpc == NULL;
+}
+
+void rpcnet_call_on_cancel(struct rpcnet_call *handle, void (*fn)(struct rpcnet_call *c)) {
+  struct plugin_call *c = call_of(handle);
+  if (c != NULL)
+    c->on_cancel = fn;
+}
+
+void *rpcnet_call_alloc(struct rpcnet_call *handle, size_t bytes) {
+  struct plugin_call *c = call_of(handle);
+  if (c == NULL)
+    return NULL;
+  struct plugins *p = here;
+  struct plugin_block *b = NULL;
+  const size_t whole = sizeof(*b) + bytes;
+  if (bytes < p->memory->total && rn_share_may(p->memory, c->holder, whole))
+    b = rn_heap_alloc(p->heap, whole);
+  if (b == NULL) {
+    p->stats.no_memory++;
+    return NULL;
+  }
+  *b = (struct plugin_block){ .next = c->blocks, .bytes = rn_heap_room(p->heap, b) };
+  rn_share_add(p->memory, c->holder, b->bytes);
+  c->blocks = b;
+  return b->data;
+}
+
+const void *rpcnet_call_keep(struct rpcnet_call *handle, const void *data, size_t len) {
+  void *kept = rpcnet_call_alloc(handle, len);
+  return kept != NULL && len > 0 ? memcpy(kept, data, len) : kept;
+}
+
+void rpcnet_call_set_state(struct rpcnet_call *handle, void *state) {
+  struct plugin_call *c = call_of(handle);
+  if (c != NULL)
+    c->state = state;
+}
+
+void *rpcnet_call_state(const struct rpcnet_call *handle) {
+  const struct plugin_call *c = call_of(handle);
+  return c != NULL ? c->state : NULL;
+}
+
+void *rpcnet_call_user(const struct rpcnet_call *handle) {
+  (void)handle;
+  return NULL;
+}
+
+const char *rpcnet_call_method(const struct rpcnet_call *handle) {
+  const struct plugin_call *c = call_of(handle);
+  return c != NULL ? c->method->decl->name : "";
+}
