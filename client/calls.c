@@ -4,6 +4,8 @@
  *                        ^               |
  *                        +---may repeat--+--connection lost, or the server gave it up--> over
  *
+ * A call that a draining server has refused has not run. It is queued again, whatever its method.
+ *
  * In any state, a call can also end by its timeout, by rpcnet_client_cancel or by
  * rpcnet_client_close. Every call ends in rn_calls_answer, which frees it. */
 #include "client/calls.h"
@@ -127,6 +129,16 @@ static void call_lost(struct rn_client_call *c, const char *why) {
               why);
 }
 
+/* The server drains, and has not run the call. The dialler's pauses keep this from going round at
+ * full speed. */
+static void call_refused(struct rn_client_call *c) {
+  c->tries--;
+  if (rn_dialler_leave(&c->job.peer->dialler, c->conn))
+    call_again(c);
+  else
+    call_fail(c, RPCNET_ANSWER_UNREACHED, "%s: the server is shutting down", c->method);
+}
+
 static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_rpc_result *r) {
   struct rn_client_call *c = user;
   (void)rpc;
@@ -137,6 +149,10 @@ static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct
                     &(struct rpcnet_answer){ .data = r->data, .len = r->len, .may_have_run = 1 });
     break;
   case RN_ERR_REFUSED:
+    if (rn_wire_is_draining(r->error, r->error_bytes)) {
+      call_refused(c);
+      break;
+    }
     rn_calls_answer(c, &(struct rpcnet_answer){ .data = r->error,
                                                 .len = r->error_bytes,
                                                 .status = RPCNET_ANSWER_ERROR,
@@ -237,6 +253,18 @@ void rn_calls_take_one(struct rn_client_call *c) {
   }
 }
 
+static void take_started(struct rn_list *started) {
+  uint64_t now_ns = 0;
+  while (!rn_list_empty(started)) {
+    struct rn_client_call *c = RN_LIST_ENTRY(started->next, struct rn_client_call, job.node);
+    if (c->until_ns == 0) {
+      now_ns = now_ns != 0 ? now_ns : rn_client_now();
+      c->until_ns = now_ns + c->timeout_ms * NS_PER_MS;
+    }
+    rn_calls_take_one(c);
+  }
+}
+
 bool rn_calls_take(struct rpcnet_client *cl) {
   struct rn_list started, cancelled;
   if (!cl->news)
@@ -246,21 +274,22 @@ bool rn_calls_take(struct rpcnet_client *cl) {
   pthread_mutex_lock(&cl->lock);
   cl->news = false;
   rn_list_append(&started, &cl->started);
+  const bool any_cancelled = !rn_list_empty(&cl->cancelled);
   rn_list_append(&cancelled, &cl->cancelled);
   pthread_mutex_unlock(&cl->lock);
-  while (!rn_list_empty(&started))
-    rn_calls_take_one(RN_LIST_ENTRY(started.next, struct rn_client_call, job.node));
-  for (;;) {
+  take_started(&started);
+  while (any_cancelled) {
     /* The lock is for rpcnet_client_cancel, which looks at these nodes. */
     pthread_mutex_lock(&cl->lock);
     struct rn_list *n = cancelled.next;
     rn_list_remove(n);
     pthread_mutex_unlock(&cl->lock);
     if (n == &cancelled)
-      return true;
+      break;
     struct rn_client_call *c = RN_LIST_ENTRY(n, struct rn_client_call, cancel_node);
     rn_calls_cancel(c, "the call was cancelled");
   }
+  return true;
 }
 
 static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
@@ -337,7 +366,6 @@ struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method
   *c = (struct rn_client_call){ .job.ops = &job_ops,
                                 .cl = cl,
                                 .timeout_ms = timeout_ms,
-                                .until_ns = rn_client_now() + timeout_ms * NS_PER_MS,
                                 .len = len,
                                 .params = (const uint8_t *)c->method + name_bytes };
   rn_list_init(&c->job.node);
@@ -355,6 +383,9 @@ static uint64_t call_start(struct rn_client_call *c) {
   struct rpcnet_client *cl = c->cl;
   const uint64_t id = ++cl->next_id;
   c->id = id;
+  /* Calls that callbacks start share one look at the clock, in rn_calls_take. */
+  if (!rn_turn_is_mine(cl))
+    c->until_ns = rn_client_now() + c->timeout_ms * NS_PER_MS;
   c->idempotent = is_idempotent(cl, c->method);
   rn_list_push_back(&cl->all, &c->all_node);
   rn_list_push_back(&cl->started, &c->job.node);
@@ -394,13 +425,12 @@ struct rpcnet_answer *rn_calls_await(struct rpcnet_client *cl, const struct rn_r
   if (c == NULL)
     return rn_answer_text(RPCNET_ANSWER_LIMIT, "there is no memory for the call");
   struct rn_ask ask = { .call = c };
-  const uint64_t until_ns = c->until_ns + STUCK_NS;
   rn_waiter_init(&ask.waiter);
   c->ask = &ask;
   rn_library_enter(cl);
   if (!cl->closing) {
     (void)call_start(c);
-    rn_turn_await(cl, &ask.waiter, until_ns);
+    rn_turn_await(cl, &ask.waiter, c->until_ns + STUCK_NS);
     if (ask.call != NULL) /* the thread that has the turn is stuck in a user's function */
       ask.call->ask = NULL;
   } else {

@@ -18,7 +18,7 @@ struct rn_client_call {
   uint8_t tries;                  /* how often it was sent, and may have run */
   bool taken;                     /* counts as active */
 
-  /* Never changed. */
+  /* Not changed once the driver has taken the call. */
   struct rpcnet_client *cl;
   uint64_t id, until_ns;
   uint32_t timeout_ms;
@@ -35,8 +35,8 @@ uint64_t rn_calls_start(struct rpcnet_client *cl, const struct rn_request *r, rp
                         void *user);
 struct rpcnet_answer *rn_calls_await(struct rpcnet_client *cl, const struct rn_request *r);
 
-/* Makes a call to the client's server that is not started. Copies the arguments. NULL: no
- * memory. */
+/* Makes a call to the client's server that is not started. Copies the arguments. until_ns is
+ * not set. NULL: no memory. */
 struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method,
                                     const void *params, size_t len, uint32_t timeout_ms);
 

@@ -298,6 +298,8 @@ static void on_alarm(struct rn_timer *t) {
     dial_next(d);
   else if (d->state == RN_DIALLER_PAUSED)
     dialler_set_state(d, EV_RESUMED);
+  else if (d->state == RN_DIALLER_READY && rn_quic_conn_heard_ns(d->conn) == d->heard_ns)
+    rn_dialler_suspect(d);
   else if (d->state == RN_DIALLER_DOUBTED && rn_quic_conn_heard_ns(d->conn) != d->heard_ns)
     set_alarm(d, DOUBT_NS); /* the answer has waited in the socket */
   else if (d->state == RN_DIALLER_DOUBTED)
@@ -334,6 +336,12 @@ static void connection_lost(struct rn_dialler *d) {
 
 void rn_dialler_on_closed(struct rn_dialler *d, struct rn_quic_conn *c,
                           const struct rn_quic_close *why) {
+  for (uint32_t i = 0; i < d->left_count; i++) {
+    if (d->left[i] == c) {
+      d->left[i] = d->left[--d->left_count];
+      return;
+    }
+  }
   (void)take_try(d, c);
   note_closed(d, c, why);
   if (c == d->conn)
@@ -344,18 +352,48 @@ void rn_dialler_on_closed(struct rn_dialler *d, struct rn_quic_conn *c,
     pause_dialling(d);
 }
 
+/* ---- connections to servers that drain ---- */
+
+bool rn_dialler_leave(struct rn_dialler *d, struct rn_quic_conn *c) {
+  char at[RN_ADDR_TEXT_BYTES];
+  if (c != d->conn)
+    return true; /* an earlier answer has said the same */
+  if (d->left_count == RN_LOOKUP_ADDRS)
+    return false;
+  snprintf(d->trouble, sizeof(d->trouble), "%s: the server is shutting down",
+           rn_addr_text(&d->used, at));
+  d->left[d->left_count++] = c;
+  rn_quic_conn_keep_alive(c, BUSY_KEEP_ALIVE_NS);
+  connection_lost(d);
+  return true;
+}
+
+/* all: also those that still have calls. */
+static void close_left(struct rn_dialler *d, bool all) {
+  for (uint32_t i = d->left_count; i-- > 0;) {
+    struct rn_quic_conn *c = d->left[i];
+    if (!all && rn_quic_conn_stream_count(c) > 0)
+      continue;
+    d->left[i] = d->left[--d->left_count];
+    rn_quic_conn_set_user(c, NULL);
+    rn_quic_conn_close(c, 0);
+  }
+}
+
 /* ---- for the owner ---- */
 
 void rn_dialler_watch(struct rn_dialler *d, bool busy) {
   if (busy == d->busy || d->conn == NULL || d->state == RN_DIALLER_DOUBTED)
     return;
   d->busy = busy;
+  if (busy && d->asked_ns <= d->heard_ns)
+    d->asked_ns = dialler_now(d);
   rn_quic_conn_keep_alive(d->conn, busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS);
 }
 
 void rn_dialler_init(struct rn_dialler *d, struct rn_dial_env *env, const struct rn_dial_to *to) {
   uint64_t seed = 0;
-  *d = (struct rn_dialler){ .env = env, .to = *to };
+  *d = (struct rn_dialler){ .env = env, .to = *to, .impatient = to->count > 1 };
   memset(d->refusals, 0xff, sizeof(d->refusals)); /* -1 */
   (void)!getrandom(&seed, sizeof(seed), GRND_NONBLOCK);
   rn_rng_init(&d->rng, seed);
@@ -367,15 +405,22 @@ void rn_dialler_fini(struct rn_dialler *d) {
   d->lookup = NULL;
   clear_alarm(d);
   close_tries(d);
+  close_left(d, true);
   if (d->conn != NULL) {
     rn_quic_conn_set_user(d->conn, NULL);
     rn_quic_conn_close(d->conn, 0);
   }
 }
 
+/* When doubt begins, unless the server is heard before. */
+static uint64_t doubt_ns(const struct rn_dialler *d) {
+  if (!d->impatient || !d->busy)
+    return d->heard_ns + RN_DIALLER_KEEP_ALIVE_NS + SILENT_NS;
+  return (d->asked_ns > d->heard_ns ? d->asked_ns : d->heard_ns) + BUSY_KEEP_ALIVE_NS + SILENT_NS;
+}
+
 void rn_dialler_suspect(struct rn_dialler *d) {
-  const uint64_t ping_ns = d->impatient && d->busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS;
-  if (d->state != RN_DIALLER_READY || dialler_now(d) - d->heard_ns <= ping_ns + SILENT_NS ||
+  if (d->state != RN_DIALLER_READY || dialler_now(d) < doubt_ns(d) ||
       !rn_quic_conn_is_ready(d->conn))
     return;
   /* Send a PING soon. A datagram that has waited in the socket would delay the usual keep-alive. */
@@ -402,6 +447,8 @@ static void look_at_connection(struct rn_dialler *d) {
   /* Datagrams that have waited in the socket do not prove that the server is still there. */
   d->drained = !rn_client_behind(d->env->client);
   d->heard_ns = heard_ns;
+  if (d->state == RN_DIALLER_READY && d->impatient && d->busy && !rn_timer_is_set(&d->alarm))
+    rn_wheel_set(rn_quic_wheel(rn_client_quic(d->env->client)), &d->alarm, doubt_ns(d));
 }
 
 bool rn_dialler_look(struct rn_dialler *d) {
@@ -411,6 +458,7 @@ bool rn_dialler_look(struct rn_dialler *d) {
     look_at_connection(d);
   if (d->state == RN_DIALLER_DIALLING)
     look_for_refusals(d);
+  close_left(d, false);
   const bool changed = d->state != d->seen;
   d->seen = d->state;
   return changed;

@@ -6,7 +6,7 @@
  *   DIALLING         handshake done -> READY; no address left -> PAUSED
  *   READY            get after 11 s of silence -> DOUBTED
  *   DOUBTED          server heard -> READY
- *   READY, DOUBTED   connection lost -> IDLE; lost within 1 s of the handshake -> PAUSED
+ *   READY, DOUBTED   connection lost or left -> IDLE; within 1 s of the handshake -> PAUSED
  *   PAUSED           pause over -> IDLE
  *
  * DIALLING tries the addresses one after another, without waiting for the earlier ones to fail (RFC
@@ -15,7 +15,10 @@
  *
  * DOUBTED: nothing was heard for 11 s, although a PING is due after 10 s. The server is gone, or no
  * thread ran the client. New calls wait until the server is heard again. If the server was started
- * again meanwhile, calls on the old connection would be lost. */
+ * again meanwhile, calls on the old connection would be lost.
+ *
+ * A connection to a server that drains is left: it gets no new calls, and is closed when the calls
+ * on it are over. */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>
@@ -57,7 +60,9 @@ struct rn_dial_to {
 struct rn_dialler {
   struct rn_dial_env *env;
   struct rn_dial_to to;
-  bool impatient; /* the owner may set it: while calls wait, doubt begins after 2 s of silence */
+  /* While calls wait, doubt begins after 2 s of silence. So it is with several targets, or if the
+   * owner sets it. */
+  bool impatient;
   enum rn_dialler_state state;
   enum rn_dialler_state seen; /* the state at the last rn_dialler_look */
   struct rn_lookup *lookup;
@@ -68,9 +73,12 @@ struct rn_dialler {
   int refusals[RN_LOOKUP_ADDRS]; /* probe socket of each try (client/refusal.h); -1: none */
   uint32_t refused;              /* addresses of this round without a listener or a route */
   struct rn_quic_conn *conn;     /* READY and DOUBTED */
-  struct rn_timer alarm;         /* the next address, the end of doubt, or the end of a pause */
+  struct rn_quic_conn *left[RN_LOOKUP_ADDRS]; /* were left, and still have calls */
+  uint32_t left_count;
+  struct rn_timer alarm; /* the next address, the start or end of doubt, or the end of a pause */
   /* since when the connection is ready; when the server was last heard */
   uint64_t ready_ns, heard_ns;
+  uint64_t asked_ns; /* after heard_ns: when calls began to wait for the silent server */
   uint64_t begun_ns; /* when the first address was looked up; 0: not yet */
   uint32_t failures;
   bool drained;  /* at the last look, no datagram was left unread in the socket */
@@ -99,6 +107,10 @@ bool rn_dialler_look(struct rn_dialler *d);
 /* Tells the dialler whether calls wait for answers. While they do, the client sends a PING after
  * each second of silence. */
 void rn_dialler_watch(struct rn_dialler *d, bool busy);
+
+/* The server of c has said that it drains: later calls get another connection. False: too many
+ * connections were left and still have calls, so c stays in use. */
+bool rn_dialler_leave(struct rn_dialler *d, struct rn_quic_conn *c);
 
 /* Events of the client, for a connection whose user pointer is d. */
 void rn_dialler_on_ready(struct rn_dialler *d, struct rn_quic_conn *c);

@@ -12,10 +12,10 @@ void rn_peer_init(struct rn_peer *p, struct rn_dial_env *env, const struct rn_di
 
 bool rn_peer_send(struct rn_peer *p) {
   bool any = false;
-  while (!rn_list_empty(&p->queued)) {
+  struct rn_quic_conn *conn = rn_list_empty(&p->queued) ? NULL : rn_dialler_get(&p->dialler);
+  while (conn != NULL && !rn_list_empty(&p->queued)) {
     struct rn_job *job = RN_LIST_ENTRY(p->queued.next, struct rn_job, node);
-    struct rn_quic_conn *conn = rn_dialler_get(&p->dialler);
-    if (conn == NULL || !job->ops->send(job, conn))
+    if (!job->ops->send(job, conn))
       break;
     any = true;
   }

@@ -42,7 +42,7 @@ bool rn_turn_is_mine(const struct rpcnet_client *cl) {
 }
 
 void rn_turn_poke(struct rpcnet_client *cl) {
-  cl->news = true;
+  atomic_store_explicit(&cl->news, true, memory_order_relaxed); /* the lock orders the lists */
   if (cl->asleep)
     rn_sys_event_ring(cl->bell);
   cl->asleep = false;
@@ -108,19 +108,27 @@ static bool take_jobs(struct rpcnet_client *cl) {
   return busy;
 }
 
-/* Returns whether there was something to do. */
-static bool turn(struct rpcnet_client *cl) {
+/* Whether blocking calls come in quick succession. */
+static bool is_hurried(const struct rpcnet_client *cl) {
+  return rn_quic_now(rn_client_quic(cl->io)) - cl->left_ns < SELDOM_NS;
+}
+
+/* Returns whether there was something to do. w: the waiter of this thread, or NULL. reads false:
+ * the socket and the timers wait for a later turn. */
+static bool turn(struct rpcnet_client *cl, const struct rn_waiter *w, bool reads) {
   bool busy = take_jobs(cl);
   if (cl->io == NULL)
     return busy;
-  /* If blocking calls come in quick succession, send the call first, and then read the socket. */
-  if (busy && rn_quic_now(rn_client_quic(cl->io)) - cl->left_ns < SELDOM_NS)
+  if (busy && is_hurried(cl)) /* send the call first, and then read the socket */
     (void)rn_client_send(cl->io);
-  busy |= rn_client_receive(cl->io);
+  if (reads)
+    busy |= rn_client_receive(cl->io);
   /* Callbacks may have started new calls. Take them now, so they share a datagram with the ACK. */
   if (cl->news && !cl->closing)
     busy |= take_jobs(cl);
-  busy |= rn_client_send(cl->io);
+  /* After the answer to the only call, just its ACK is left to send. The next call carries it. */
+  if (w == NULL || !w->woken || cl->active > 0 || !is_hurried(cl))
+    busy |= rn_client_send(cl->io);
   busy |= rn_dialler_look(&cl->server.dialler);
   if (cl->cluster != NULL)
     busy |= rn_cluster_client_look(cl->cluster);
@@ -158,7 +166,7 @@ static void nap(struct rpcnet_client *cl, uint64_t until_ns) {
 
 /* w: the waiter of this thread, or NULL. A timer may wake it in a turn that is not busy. */
 static void drive(struct rpcnet_client *cl, const struct rn_waiter *w, uint64_t until_ns) {
-  const bool busy = turn(cl) || (w != NULL && w->woken);
+  const bool busy = turn(cl, w, true) || (w != NULL && w->woken);
   const uint64_t now_ns = turn_now(cl);
   if (busy)
     cl->busy_ns = now_ns;
@@ -236,7 +244,7 @@ void rn_turn_once(struct rpcnet_client *cl) {
   if (may_take(cl) && cl->epoll < 0) {
     take_turn(cl);
     pthread_mutex_unlock(&cl->lock);
-    (void)turn(cl);
+    (void)turn(cl, NULL, true);
     rest(cl);
     pthread_mutex_lock(&cl->lock);
     leave_turn(cl);
@@ -293,6 +301,26 @@ int rpcnet_client_fd(struct rpcnet_client *cl) {
   return fd;
 }
 
+/* Takes turns until nothing is left to do. True if it stopped earlier. rung: rn_turn_poke has rung
+ * the bell.
+ *
+ * System calls that would find nothing are left out. A datagram that comes after the socket was
+ * read keeps the loop's descriptor readable. So does a bell that something else has rung: the next
+ * rpcnet_client_process then has nothing to do, and clears it. */
+static bool loop_turns(struct rpcnet_client *cl, bool rung) {
+  const bool cleared = rung || !turn(cl, NULL, true);
+  if (cleared)
+    (void)rn_sys_event_clear(cl->bell); /* before the turn that looks at what it announced */
+  for (uint32_t i = 0; i < TURNS_MAX; i++) {
+    if (cl->closing)
+      return false;
+    const bool reads = (cleared && i == 0) || (cl->io != NULL && rn_client_behind(cl->io));
+    if (!turn(cl, NULL, reads))
+      return false;
+  }
+  return true;
+}
+
 int rpcnet_client_process(struct rpcnet_client *cl) {
   if (rn_library_refusal(cl, false) != NULL)
     return RPCNET_ERROR;
@@ -303,15 +331,13 @@ int rpcnet_client_process(struct rpcnet_client *cl) {
     rn_library_leave(cl);
     return refused;
   }
+  const bool rung = !cl->asleep;
   cl->loop = pthread_self();
   take_turn(cl);
   pthread_mutex_unlock(&cl->lock);
-  (void)rn_sys_event_clear(cl->bell);
-  uint32_t turns = 0;
-  while (!cl->closing && turn(cl) && turns < TURNS_MAX)
-    turns++;
+  const bool more = loop_turns(cl, rung);
   if (!cl->closing)
-    set_timer(cl, turns == TURNS_MAX);
+    set_timer(cl, more);
   rest(cl);
   pthread_mutex_lock(&cl->lock);
   const int result = cl->closing ? RPCNET_CLOSED : RPCNET_OK;

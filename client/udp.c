@@ -49,6 +49,10 @@ struct rn_udp {
   uint32_t batch_count;
   /* rx */
   uint8_t *rx_bytes;
+  struct mmsghdr rx_msgs[RX_MSGS]; /* ready for the next recvmmsg */
+  struct iovec rx_iovs[RX_MSGS];
+  struct sockaddr_storage rx_names[RX_MSGS];
+  union cmsg_room rx_rooms[RX_MSGS];
   struct rn_dgram dgrams[RX_DGRAMS_MAX];
 };
 
@@ -154,6 +158,17 @@ static int bind_socket(struct rn_udp *u, const struct rn_addr *local) {
 static uint8_t *reserve(void *ctx, size_t cap);
 static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len);
 
+/* Sets up message i for recvmmsg. The kernel changes only the messages that it fills. */
+static void offer(struct rn_udp *u, size_t i) {
+  u->rx_iovs[i] = (struct iovec){ u->rx_bytes + i * RX_MSG_BYTES, RX_MSG_BYTES };
+  u->rx_msgs[i].msg_hdr = (struct msghdr){ .msg_name = &u->rx_names[i],
+                                           .msg_namelen = sizeof(u->rx_names[i]),
+                                           .msg_iov = &u->rx_iovs[i],
+                                           .msg_iovlen = 1,
+                                           .msg_control = u->rx_rooms[i].bytes,
+                                           .msg_controllen = sizeof(u->rx_rooms[i].bytes) };
+}
+
 int rn_udp_open(const struct rn_addr *local, struct rn_udp **out) {
   struct rn_udp *u = calloc(1, sizeof(*u));
   if (u == NULL)
@@ -166,6 +181,8 @@ int rn_udp_open(const struct rn_addr *local, struct rn_udp **out) {
     rn_udp_close(u);
     return RN_ERR_SYS;
   }
+  for (size_t i = 0; i < RX_MSGS; i++)
+    offer(u, i);
   *out = u;
   return RN_OK;
 }
@@ -338,25 +355,13 @@ static size_t split(struct rn_udp *u, const struct mmsghdr *mm, struct msghdr *m
 }
 
 size_t rn_udp_rx(struct rn_udp *u, struct rn_dgram **out) {
-  struct mmsghdr msgs[RX_MSGS];
-  struct iovec iovs[RX_MSGS];
-  struct sockaddr_storage names[RX_MSGS];
-  union cmsg_room rooms[RX_MSGS];
-  memset(msgs, 0, sizeof(msgs));
-  for (size_t i = 0; i < RX_MSGS; i++) {
-    iovs[i] = (struct iovec){ .iov_base = u->rx_bytes + i * RX_MSG_BYTES, .iov_len = RX_MSG_BYTES };
-    msgs[i].msg_hdr = (struct msghdr){ .msg_name = &names[i],
-                                       .msg_namelen = sizeof(names[i]),
-                                       .msg_iov = &iovs[i],
-                                       .msg_iovlen = 1,
-                                       .msg_control = rooms[i].bytes,
-                                       .msg_controllen = sizeof(rooms[i].bytes) };
-  }
-  int got = recvmmsg(u->fd, msgs, RX_MSGS, 0, NULL);
+  const int got = recvmmsg(u->fd, u->rx_msgs, RX_MSGS, 0, NULL);
   u->stats.rx_calls++;
   size_t n = 0;
-  for (int i = 0; i < got; i++)
-    n = split(u, &msgs[i], &msgs[i].msg_hdr, iovs[i].iov_base, n);
+  for (int i = 0; i < got; i++) {
+    n = split(u, &u->rx_msgs[i], &u->rx_msgs[i].msg_hdr, u->rx_iovs[i].iov_base, n);
+    offer(u, (size_t)i);
+  }
   u->stats.rx_datagrams += n;
   *out = u->dgrams;
   return n;

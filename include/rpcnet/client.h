@@ -32,6 +32,10 @@
  * Before the first connection it is also so if the name is unknown, or if nothing has listened at
  * the server's port for a second.
  *
+ * A node that is shutting down refuses new calls without running them. The client then connects
+ * anew, to the next server if there is one, and makes such calls again. Earlier calls finish on the
+ * old connection. A stream that is refused is not opened again.
+ *
  * Three ways to use a client:
  *   blocking       rpcnet_client_call, from any number of threads. Nothing else is needed.
  *   event loop     rpcnet_client_start, rpcnet_client_fd and rpcnet_client_process.
@@ -138,8 +142,9 @@ struct rpcnet_client_options {
 
 /* Makes a client for one server: "NAME:PORT", "ADDRESS:PORT" or "[IPV6]:PORT". Without a port it is
  * 8080. NULL means "localhost". Up to 8 servers that stand in for each other, such as directors,
- * may be named with commas between them: the client uses the first that answers. options may be
- * NULL. All of it is copied, and files are read now.
+ * may be named with commas between them: the client uses the first that answers. It gives that one
+ * up if calls wait and it is silent for 3 s. options may be NULL. All of it is copied, and files
+ * are read now.
  * Returns NULL only if there is no memory. All functions accept a NULL client. */
 struct rpcnet_client *rpcnet_client_open(const char *server,
                                          const struct rpcnet_client_options *options);
@@ -172,7 +177,8 @@ typedef void rpcnet_done(void *user, const struct rpcnet_answer *answer);
 /* Starts a call and does not wait. done is called exactly once, and never within this function; it
  * may be NULL if the answer does not matter. Method and parameters are copied. Returns a number for
  * rpcnet_client_cancel; 0 if the call was not started, because there is no memory or the client is
- * being closed: done is not called then. */
+ * being closed: done is not called then. Within a function that the client calls, the time begins
+ * when the client has handled the answers at hand. */
 uint64_t rpcnet_client_start(struct rpcnet_client *cl, const char *method, const void *params,
                              size_t len, uint32_t timeout_ms, rpcnet_done *done, void *user);
 

@@ -284,5 +284,8 @@ void rn_call_error(struct rn_call *c, const char *text, size_t len) {
     return;
   }
   RN_ASSERT(c->state == CALL_RUNNING);
-  write_error(c, text, text_bytes(text, len, ERROR_TEXT_MAX), NULL, 0);
+  /* A handler may pass on the error of a call that it made itself. But this call has run. */
+  static const char ran[] = " (said by the handler)";
+  write_error(c, text, text_bytes(text, len, ERROR_TEXT_MAX), ran,
+              rn_wire_is_draining(text, len) ? sizeof(ran) - 1 : 0);
 }

@@ -12,7 +12,6 @@
 #define UNARY_NAME_AT  16u /* after the id and the name's length */
 #define STREAM_NAME_AT 4u
 
-static const char draining[] = "Internal error: server is shutting down";
 static const char too_large[] = "Internal error: request is larger than the server allows";
 
 /* The request is complete. r NULL: it is too large to be read to its end. */
@@ -38,7 +37,7 @@ static inline void dispatch(struct rn_call *c, const struct rn_wire_request *r,
   request_begin(c, r);
   v->stats.requests++;
   if (v->stats.draining != 0) {
-    reply_text(c, draining, &v->stats.errors_draining);
+    reply_text(c, RN_WIRE_DRAINING, &v->stats.errors_draining);
     return;
   }
   if (m == NULL) {

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 /* RpcRequest { id, method, params }; the pointers point into the decoded bytes. */
 struct rn_wire_request {
@@ -32,6 +33,14 @@ struct rn_wire_response {
 #define RN_WIRE_ERROR_HEAD_BYTES                 18
 #define RN_WIRE_NAME_BYTES_MAX                   1023 /* of a streaming method */
 #define RN_WIRE_STREAM_NAME_MIN                  3u   /* a shorter name looks like a SWIM message */
+
+/* The error of a node that drains. It says that the call has not run, so a client may make the call
+ * again elsewhere. A node does not let handlers answer with exactly this text. */
+#define RN_WIRE_DRAINING "Internal error: server is shutting down"
+
+static inline bool rn_wire_is_draining(const char *error, size_t len) {
+  return len == sizeof(RN_WIRE_DRAINING) - 1 && memcmp(error, RN_WIRE_DRAINING, len) == 0;
+}
 
 /* Any bytes are safe; bytes after the message are left alone. max_bytes: the largest message
  * accepted. RN_OK with *used; RN_ERR_SHORT with *need, a lower bound of the message's length, exact

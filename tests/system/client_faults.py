@@ -252,9 +252,8 @@ async def move(rig, end, limit_s):
         took = await rig.all_get_results(limit_s)
     await old.start()
     check(old.runs and new.runs, "the calls have not moved")
-    for number, (method, status, _, text) in rig.outcomes.items():
-        refused = "server is shutting down" in text and number not in old.runs
-        check(status == OK or refused or (method, status) == ("once", LOST), f"a call of {method} failed: {text}")
+    for method, status, _, text in rig.outcomes.values():
+        check(status == OK or (method, status) == ("once", LOST), f"a call of {method} failed: {text}")
     return f"the clients have moved after {took:.1f} s"
 
 

@@ -30,7 +30,7 @@ struct server {
   struct rn_rng rng;
   pthread_t thread;
   int bell;
-  _Atomic bool stopping;
+  _Atomic bool stopping, draining;
   _Atomic uint32_t runs, loss, conns;
   _Atomic uint64_t sent;
   _Atomic uint16_t shift;
@@ -52,6 +52,12 @@ static void count(struct rn_call *c, const uint8_t *params, size_t len) {
 }
 
 static const struct rn_handler counter = { .name = "count", .request = count };
+
+static void pass_on(struct rn_call *c, const uint8_t *params, size_t len) {
+  rn_call_error(c, (const char *)params, len);
+}
+
+static const struct rn_handler passer = { .name = "pass_on", .request = pass_on };
 
 static void play_script(struct rn_call *c) {
   const struct server *s = server_of(c);
@@ -119,6 +125,8 @@ static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t le
 static void receive(struct server *s, uint64_t now_ns) {
   struct rn_dgram *d;
   const size_t n = rn_udp_rx(s->udp, &d);
+  if (s->draining)
+    rn_rpc_server_drain(s->peer.server);
   for (size_t i = 0; i < n; i++) {
     d[i].path.remote.port ^= s->shift;
     if (!lost(s))
@@ -166,7 +174,8 @@ struct server *server_start(const struct server_options *o) {
   if (o->director && (rn_rpc_server_add(s->peer.server, &lister) != RN_OK ||
                       rn_rpc_server_add(s->peer.server, &silent) != RN_OK))
     abort();
-  if (rn_rpc_server_add(s->peer.server, &counter) != RN_OK || rn_sys_event(&s->bell) != RN_OK ||
+  if (rn_rpc_server_add(s->peer.server, &counter) != RN_OK ||
+      rn_rpc_server_add(s->peer.server, &passer) != RN_OK || rn_sys_event(&s->bell) != RN_OK ||
       pthread_create(&s->thread, NULL, serve, s) != 0)
     abort();
   return s;
@@ -190,4 +199,5 @@ uint32_t server_runs(const struct server *s) { return s->runs; }
 uint64_t server_sent(const struct server *s) { return s->sent; }
 uint32_t server_conns(const struct server *s) { return s->conns; }
 void server_lose(struct server *s, uint32_t percent) { s->loss = percent; }
+void server_drain(struct server *s) { s->draining = true; }
 void server_shift(struct server *s) { s->shift ^= 0x1555; }

@@ -19,8 +19,9 @@ struct server_options {
 };
 
 /* Starts a server with the built-in methods and the method `count`, which counts its calls and
- * echoes its parameters. Servers at one port have the same secrets, so a new server can reset the
- * connections of an old one. NULL: the address cannot be used here. */
+ * echoes its parameters. `pass_on` answers with its parameters as an error. Servers at one port
+ * have the same secrets, so a new server can reset the connections of an old one. NULL: the address
+ * cannot be used here. */
 struct server *server_start(const struct server_options *o);
 /* Ends the server without telling its clients. */
 void server_kill(struct server *s);
@@ -31,6 +32,8 @@ uint64_t server_sent(const struct server *s); /* datagrams */
 uint32_t server_conns(const struct server *s);
 /* From now on loses this percentage of the datagrams, each way. */
 void server_lose(struct server *s, uint32_t percent);
+/* From now on refuses new calls, as a node that drains. */
+void server_drain(struct server *s);
 /* From now on all clients seem to have other ports. */
 void server_shift(struct server *s);
 

@@ -6,10 +6,12 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <sys/wait.h>
 
 #include <rpcnet/cluster.h>
 
 #include "client/client.h"
+#include "wire/rpc.h"
 #include "wire/worker_list.h"
 
 #define WORKERS  3u
@@ -374,6 +376,109 @@ static void a_client_uses_the_server_that_answers(void **state) {
   expect(rpcnet_cluster_workers(f->cl, NULL, 0), RPCNET_ANSWER_MISUSE, 0, "rpcnet_cluster_open");
 }
 
+/* ---- servers that drain or fall silent ---- */
+
+/* Opens a client of two servers. Returns the index of the server that it uses. */
+static uint32_t open_two(uint32_t thread) {
+  const struct rpcnet_client_options o = { RPCNET_SIZE(o), .thread = thread,
+                                           .server_name = "localhost" };
+  snprintf(w->at, sizeof(w->at), "127.0.0.1:%u,127.0.0.1:%u", server_port(w->workers[0]),
+           server_port(w->workers[1]));
+  w->f->cl = rpcnet_client_open(w->at, &o);
+  expect(rpcnet_client_call(w->f->cl, "count", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
+  return server_runs(w->workers[1]);
+}
+
+static void a_refused_call_goes_to_the_next_server(void **state) {
+  (void)state;
+  const uint32_t used = open_two(1);
+  struct rpcnet_client *cl = w->f->cl;
+  rpcnet_client_start(cl, "sleep", &(uint64_t){ 300 }, 8, 0, on_answer, NULL);
+  expect(rpcnet_client_call(cl, "echo", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
+  server_drain(w->workers[used]);
+  for (uint32_t id = 0; id < 20; id++)
+    rpcnet_client_start(cl, "count", &id, sizeof(id), 5000, on_answer, NULL);
+  AWAIT(w->answers == 21);
+  assert_int_equal(w->by[RPCNET_ANSWER_OK], 21); /* also the call that the old server had */
+  assert_int_equal(server_runs(w->workers[!used]), 20);
+  AWAIT(server_conns(w->workers[used]) == 0);
+}
+
+static void a_refused_call_goes_to_another_worker(void **state) {
+  (void)state;
+  list(w->directors[0], 2);
+  open_with(1, 0, "round_robin");
+  assert_int_equal(who(CHOICE(.worker = "w0")), 0);
+  server_drain(w->workers[0]);
+  assert_int_equal(who(NULL) + who(NULL) + who(NULL), 3);
+}
+
+static void a_refused_call_waits_for_the_restart(void **state) {
+  struct fix *f = *state;
+  const struct rpcnet_client_options o = { RPCNET_SIZE(o), .thread = 1 };
+  f->cl = rpcnet_client_open(f->at, &o);
+  /* Only the node may say that a call has not run. */
+  expect(rpcnet_client_call(f->cl, "pass_on", RN_WIRE_DRAINING, strlen(RN_WIRE_DRAINING), 1000),
+         RPCNET_ANSWER_ERROR, 1, "(said by the handler)");
+  rpcnet_client_idempotent(f->cl, "count"); /* the restart may hit a try */
+  server_drain(f->server);
+  const uint64_t sent = server_sent(f->server);
+  rpcnet_client_start(f->cl, "count", "x", 1, 0, on_answer, NULL);
+  poll(NULL, 0, 200);
+  assert_int_equal(w->answers, 0);
+  assert_in_range(server_sent(f->server) - sent, 1, 100); /* the client makes pauses */
+  AWAIT(server_conns(f->server) == 0);
+  restart_server(f);
+  AWAIT(w->answers == 1);
+  assert_int_equal(w->by[RPCNET_ANSWER_OK], 1);
+  assert_int_equal(server_runs(f->server), 1);
+}
+
+/* Calls with a short time do not begin the 3 s anew. */
+static void a_silent_director_or_server_is_left_in_seconds(void **state) {
+  (void)state;
+  const uint32_t used = open_two(1);
+  server_lose(w->workers[used], 100);
+  const uint64_t begun_ms = now_ms();
+  expect(rpcnet_client_call(w->f->cl, "echo", "x", 1, 1500), RPCNET_ANSWER_TIMEOUT, 1, "");
+  rpcnet_client_idempotent(w->f->cl, "count");
+  expect(rpcnet_client_call(w->f->cl, "count", "x", 1, 8000), RPCNET_ANSWER_OK, 1, "x");
+  assert_in_range(now_ms() - begun_ms, 2900, 4400);
+  assert_int_equal(server_runs(w->workers[!used]), 1);
+}
+
+/* ---- fork ---- */
+
+static bool child_calls(struct rpcnet_client *parents) {
+  struct rpcnet_answer *a = rpcnet_cluster_call_all_workers(parents, NULL, "count", "", 0, 5000);
+  const bool refused = a->status == RPCNET_ANSWER_MISUSE && says(a, "parent") &&
+                       rpcnet_cluster_workers(parents, NULL, 0)->status == RPCNET_ANSWER_MISUSE &&
+                       start_on_all("count") == 0;
+  /* open_with closes the parent's client. */
+  a = rpcnet_cluster_call_all_workers(open_with(1, 0, NULL), NULL, "count", "", 0, 5000);
+  return refused && a->status == RPCNET_ANSWER_OK && a->count == 2;
+}
+
+static void a_child_leaves_the_connections_to_director_and_workers_alone(void **state) {
+  (void)state;
+  int status;
+  list(w->directors[0], 2);
+  struct rpcnet_client *cl = open_with(1, 1, NULL);
+  expect(rpcnet_cluster_call_all_workers(cl, NULL, "count", "", 0, 5000), RPCNET_ANSWER_OK, 1, "");
+  const pid_t child = fork();
+  if (child == 0)
+    _exit(child_calls(cl) ? 0 : 1);
+  assert_int_equal(waitpid(child, &status, 0), child);
+  assert_int_equal(status, 0);
+  struct rpcnet_answer *a = rpcnet_cluster_call_all_workers(cl, NULL, "count", "", 0, 5000);
+  assert_int_equal(a->each[0]->worker->connections + a->each[1]->worker->connections, 2);
+  expect(a, RPCNET_ANSWER_OK, 1, "");
+  assert_int_equal(server_runs(w->workers[0]), 3);
+  name(w->directors[0], 2, 2, server_port(w->workers[2]), "b");
+  AWAIT(w->events[RPCNET_WORKER_JOINED] == 3);
+  assert_int_equal(server_watches(w->directors[0]), 2); /* one of each process */
+}
+
 /* ---- workers that die ---- */
 
 static void on_unmarked(void *user, const struct rpcnet_answer *a) {
@@ -457,6 +562,11 @@ int main(int argc, char **argv) {
     CLUSTER_CASE(a_director_that_lies_is_not_asked_without_pause),
     CLUSTER_CASE(a_full_list_loses_no_worker),
     CLUSTER_CASE(a_client_uses_the_server_that_answers),
+    CLUSTER_CASE(a_refused_call_goes_to_the_next_server),
+    CLUSTER_CASE(a_refused_call_goes_to_another_worker),
+    CLUSTER_CASE(a_refused_call_waits_for_the_restart),
+    CLUSTER_CASE(a_silent_director_or_server_is_left_in_seconds),
+    CLUSTER_CASE(a_child_leaves_the_connections_to_director_and_workers_alone),
     CLUSTER_CASE(repeats_stay_within_the_budget),
     CLUSTER_CASE(eight_threads_lose_no_call_and_run_none_twice),
   };
