@@ -30,5 +30,7 @@ check "a certificate of another CA" says 'unknown_ca (48)'
 try latency --cert "$work/client.crt" --key "$work/node.key"
 check "a key that is not the certificate's is named" says "$work/node.key: is not the key of the first certificate in $work/client.crt"
 try latency --cert "$work/client.crt" --key "$work/client.key" --server-name elsewhere
-check "a wrong name" says 'bad_certificate (42)'
+check "a wrong name" says 'not accepted for the name elsewhere'
+try latency --library none --cert "$work/client.crt" --key "$work/client.key" --server-name elsewhere
+check "the same without the library" says 'bad_certificate (42)'
 [ "$failures" = 0 ]

@@ -196,6 +196,9 @@ def bench(cluster):
         # A call of 10 ms is due every 2 ms, and only one may be in flight.
         status, r = run("load", node, "--library", way, "--rate", "500", "--method", "sleep", "--outstanding", "1")
         check(status == 0 and 0 < r["calls"] <= 20 and 50 < r["calls"] + r["late"] <= 100 and r["p50_us"] >= 10000, f"{way}, open loop: {r}")
+    for way, mode, *words in (("blocking", "latency"), ("none", "latency", "--library", "none"), ("none", "latency", "-c", "2"), ("none", "throughput")):
+        status, r = run(mode, node, *words)
+        check(status == 0 and r["library"] == way, f"{mode} {words} should use {way}: {r}")
     status, r = run("latency", node, "--library", "loop", "--method", "fail")
     check(status == 1 and r["calls"] == 0 and r["refused"] == r["errors"] > 0, f"errors: {r}")
     before = served()

@@ -39,10 +39,12 @@ enum bench_library {
   BENCH_THREAD,
   BENCH_LIBRARY_COUNT
 };
+extern const char *const bench_library_names[BENCH_LIBRARY_COUNT];
 
 struct bench_options {
   enum bench_mode mode;
   enum bench_library library;
+  bool library_given;
   bool cluster;                /* target_text names directors; calls go to their workers */
   const char *strategy, *tags; /* of the cluster; NULL: the library's defaults */
   struct rn_addr target;       /* not with the library, which looks up names itself */

@@ -78,7 +78,9 @@ static const struct argp_option options[] = {
   { "library", OPT_LIBRARY, "WAY", 0,
     "throughput, latency, load: call with librpcnet, as a program does. WAY: blocking (one call at "
     "a time), loop (an event loop, which never spins) or thread. There is one client for each of "
-    "--cores, and it connects again by itself. The time to its first answer counts as handshake",
+    "--cores, and it connects again by itself. The time to its first answer counts as handshake. "
+    "WAY none is the bench's own client: it makes more calls per core, and keeps a schedule more "
+    "exactly. Default: blocking for latency, if the other options allow it; else none",
     0 },
   { "cluster", OPT_CLUSTER, NULL, 0,
     "HOST:PORT names a director, or several with commas; calls go straight to the workers. Uses "
@@ -114,13 +116,22 @@ static double number(struct argp_state *state, const char *what, const char *arg
 }
 
 static enum bench_library library_of(const char *arg, struct argp_state *state) {
-  static const char *const ways[BENCH_LIBRARY_COUNT] = { NULL, "blocking", "loop", "thread" };
-  for (int i = BENCH_BLOCKING; i < BENCH_LIBRARY_COUNT; i++) {
-    if (strcmp(arg, ways[i]) == 0)
+  for (int i = 0; i < BENCH_LIBRARY_COUNT; i++) {
+    if (strcmp(arg, bench_library_names[i]) == 0)
       return (enum bench_library)i;
   }
-  argp_error(state, "--library: \"%s\" is not one of blocking, loop, thread", arg);
+  argp_error(state, "--library: \"%s\" is not one of blocking, loop, thread, none", arg);
   return BENCH_NO_LIBRARY;
+}
+
+/* Latency is measured as a program sees it. Throughput and load look for the server's limits, so
+ * they get the client that costs least. */
+static enum bench_library default_library(const struct bench_options *o) {
+  if (o->cluster)
+    return BENCH_LOOP;
+  const bool can_block =
+      !o->stream && o->port == NULL && o->connections <= o->cores && o->outstanding <= 1;
+  return o->mode == BENCH_LATENCY && can_block ? BENCH_BLOCKING : BENCH_NO_LIBRARY;
 }
 
 /* A run measures one server, so a name is looked up once, and its first address is taken. The
@@ -154,7 +165,9 @@ static error_t positional(struct bench_options *o, char *arg, struct argp_state 
                "\"%s\" is not a mode; allowed: throughput, latency, load, handshake, capacity",
                arg);
   }
-  if (state->arg_num == 1) {
+  if (state->arg_num == 1) { /* argp has read all options by now */
+    if (!o->library_given)
+      o->library = default_library(o);
     take_target(o, arg, state);
     return 0;
   }
@@ -195,6 +208,8 @@ static void check_library(const struct bench_options *o, struct argp_state *stat
   const char *option = o->cluster ? "--cluster" : "--library";
   if (!o->cluster && (o->strategy != NULL || o->tags != NULL))
     argp_error(state, "--strategy and --tags go with --cluster");
+  if (o->cluster && o->library == BENCH_NO_LIBRARY)
+    argp_error(state, "--cluster does not go with --library none");
   if (o->library == BENCH_NO_LIBRARY)
     return;
   if (o->mode == BENCH_HANDSHAKE || o->mode == BENCH_CAPACITY)
@@ -213,10 +228,10 @@ static error_t parse_library(int key, const char *arg, struct argp_state *state)
   switch (key) {
   case OPT_LIBRARY:
     o->library = library_of(arg, state);
+    o->library_given = true;
     break;
   case OPT_CLUSTER:
     o->cluster = true;
-    o->library = o->library != BENCH_NO_LIBRARY ? o->library : BENCH_LOOP;
     break;
   case OPT_STRATEGY:
     o->strategy = arg;

@@ -46,6 +46,7 @@ static double busy_pct(const struct bench_options *o, const struct bench_result 
 static void print_json(const struct bench_options *o, const struct bench_result *r, double rps) {
   static const char *const modes[] = { "throughput", "latency", "load", "handshake" };
   printf("{\"mode\": \"%s\", \"target\": \"%s\", \"method\": \"%s\", \"stream\": %s, "
+         "\"library\": \"%s\", "
          "\"connections\": %u, \"outstanding\": %u, "
          "\"payload_bytes\": %u, \"seconds\": %.3f, \"offered_per_s\": %.0f, \"rps\": %.0f, "
          "\"calls\": %" PRIu64 ", \"errors\": %" PRIu64 ", \"timeouts\": %" PRIu64
@@ -53,10 +54,10 @@ static void print_json(const struct bench_options *o, const struct bench_result 
          ", \"p50_us\": %.1f, \"p90_us\": %.1f, \"p99_us\": %.1f, \"p999_us\": %.1f, \"max_us\": "
          "%.1f, \"mean_us\": %.1f, \"refused_p50_us\": %.1f, \"refused_p99_us\": %.1f, "
          "\"handshake_us\": %.0f, \"client_cpu_pct\": %.1f, \"client_busy_pct\": %.1f}\n",
-         modes[o->mode], o->target_text, o->method, o->stream ? "true" : "false", o->connections,
-         o->outstanding, o->payload_bytes, r->seconds, o->rate_per_s, rps, r->calls, r->errors,
-         r->timeouts, r->refused, r->late, us(r, 0.5), us(r, 0.9), us(r, 0.99), us(r, 0.999),
-         (double)r->latency.max / 1e3,
+         modes[o->mode], o->target_text, o->method, o->stream ? "true" : "false",
+         bench_library_names[o->library], o->connections, o->outstanding, o->payload_bytes,
+         r->seconds, o->rate_per_s, rps, r->calls, r->errors, r->timeouts, r->refused, r->late,
+         us(r, 0.5), us(r, 0.9), us(r, 0.99), us(r, 0.999), (double)r->latency.max / 1e3,
          r->latency.count ? (double)r->latency.sum / (double)r->latency.count / 1e3 : 0,
          refusal_us(r, 0.5), refusal_us(r, 0.99), handshake_us(r), pct(r, r->client_cpu_s),
          busy_pct(o, r));
