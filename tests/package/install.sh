@@ -36,6 +36,14 @@ same 'it answers' "$(call echo hello)" hello
 echo "# $((SECONDS - start)) s from apt to the answer"
 same 'package and program have one version' "$(on node 'dpkg-query -Wf "rpcnetd \${Version}" rpcnet')" "$(on node 'rpcnetd --version')"
 
+# ---- the ten lines of examples/call.c ----
+
+# Only the server and the method are changed: no service runs here.
+sed 's/172.28.80.10:8080/'"$target"'/; s/"greet"/"reverse"/' examples/call.c | docker exec -i "$us-client" tee /tmp/call.c >/dev/null
+on node 'cat /etc/rpcnet/node.crt' | docker exec -i "$us-client" tee /tmp/node.crt >/dev/null
+check 'a client in C compiles with pkg-config' on client 'apt install -y gcc libc6-dev pkgconf && cc /tmp/call.c -o /tmp/call $(pkg-config --cflags --libs rpcnet)'
+same 'and calls the node' "$(on client 'RPCNET_CA=/tmp/node.crt /tmp/call')" adA
+
 # ---- the unit ----
 
 same 'systemd finds no mistake in the unit' "$(on node 'systemd-analyze verify --man=no rpcnet.service' 2>&1)" ''
