@@ -134,6 +134,15 @@ static void add_health(yyjson_mut_doc *doc, yyjson_mut_val *result, struct rn_no
     yyjson_mut_obj_add_strcpy(doc, o, "reason", why);
 }
 
+static void add_plugins(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_config_plugins *p) {
+  yyjson_mut_val *all = yyjson_mut_obj_add_arr(doc, r, "plugins");
+  for (uint32_t i = 0; i < p->load_count; i++) {
+    yyjson_mut_val *one = yyjson_mut_arr_add_obj(doc, all);
+    yyjson_mut_obj_add_str(doc, one, "path", p->load[i].path);
+    yyjson_mut_obj_add_uint(doc, one, "budget_us", p->load[i].budget_ns / 1000);
+  }
+}
+
 char *rn_status_json(struct rn_node *n, size_t *len) {
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
@@ -150,6 +159,7 @@ char *rn_status_json(struct rn_node *n, size_t *len) {
   add_dataplane(doc, r, n);
   add_port(doc, r, n);
   add_configuration(doc, r, n);
+  add_plugins(doc, r, &n->cfg->plugins);
   yyjson_mut_val *cert = yyjson_mut_obj_add_obj(doc, r, "certificate");
   yyjson_mut_obj_add_str(doc, cert, "key", rn_keys_type(n->certs.keys));
   yyjson_mut_obj_add_str(doc, cert, "subject", rn_keys_subject(n->certs.keys));

@@ -44,6 +44,15 @@ static void print_waiting(FILE *out, yyjson_val *keys) {
 
 void rn_ctl_print_nothing(FILE *out, yyjson_val *result) { (void)out, (void)result; }
 
+static void print_plugins(FILE *out, yyjson_val *plugins) {
+  size_t i, count;
+  yyjson_val *p;
+  yyjson_arr_foreach(plugins, i, count, p) {
+    fprintf(out, "\nplugin       %s, budget %" PRIu64 " us", text(p, "path"),
+            print_number(p, "budget_us"));
+  }
+}
+
 void rn_ctl_print_status(FILE *out, yyjson_val *r) {
   yyjson_val *dp = yyjson_obj_get(r, "dataplane"), *port = yyjson_obj_get(r, "port");
   yyjson_val *cert = yyjson_obj_get(r, "certificate");
@@ -60,6 +69,7 @@ void rn_ctl_print_status(FILE *out, yyjson_val *r) {
     fprintf(out, ", %" PRIu64 " Mbit/s", print_number(port, "mbit_per_s"));
   fprintf(out, "\ncertificate  %s, %s, until ", text(cert, "subject"), text(cert, "key"));
   print_date(out, yyjson_get_sint(yyjson_obj_get(cert, "not_after_unix_s")));
+  print_plugins(out, yyjson_obj_get(r, "plugins"));
   print_waiting(out, yyjson_obj_get(yyjson_obj_get(r, "configuration"), "waiting"));
   if (yyjson_get_bool(yyjson_obj_get(r, "restart_due")))
     fprintf(out, "\nprograms     the installed ones have changed: a restart is due");

@@ -60,7 +60,7 @@ answers() {
 }
 
 # measure NAME METHOD
-measure() { [ -z "$measuring" ] || echo "# $1: $(bench throughput --method "$2" --duration 1 | tr -d " \n" | cut -c1-400)"; }
+measure() { [ -z "$measuring" ] || echo "# $1, calls/s and p50 in us: $(bench throughput --method "$2" --duration 2 | fields rps p50_us)"; }
 
 # ---- as an application ----
 
@@ -97,6 +97,10 @@ same 'a slow handler is not stopped' "$(call slow one)" one
 overruns() { [ "$(total plugins.over_budget)" = $((before + 1)) ]; }
 check 'but counted' within 2 overruns
 check 'and logged' within 2 grep -E 'plugin trial: method slow ran for [0-9]{6,7} us, its budget is 250000 us' "$log"
+
+configure "$work/other.so"
+ctl reload >/dev/null 2>&1
+check 'status shows the plugin, which a reload does not replace' grep -x "plugin  *$plugin, budget 250000 us" <(ctl status)
 
 echo 'no longer a plugin' >"$plugin"
 old=$(dataplane)
