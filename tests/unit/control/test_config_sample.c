@@ -97,6 +97,9 @@ static void its_comments_are_the_defaults(void **state) {
   assert_string_equal(with.cfg.apps.allow[0].methods[0], "Billing.*");
   memset(with.cfg.apps.allow, 0, sizeof(with.cfg.apps.allow));
   with.cfg.apps.allow_count = 0;
+  assert_int_equal(with.cfg.plugins.load_count, 1);
+  memset(with.cfg.plugins.load, 0, sizeof(with.cfg.plugins.load));
+  with.cfg.plugins.load_count = 0;
   with.cfg.cluster.enabled = false;
   assert_memory_equal(&with.cfg, &without.cfg, sizeof(with.cfg));
   config_done(&with);
