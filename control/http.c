@@ -12,6 +12,7 @@
 
 #include "control/health.h"
 #include "control/metrics.h"
+#include "control/page.h"
 #include "sys/clock.h"
 #include "sys/log.h"
 #include "util/err.h"
@@ -25,6 +26,13 @@ struct conn {
   bool late; /* being ended */
 };
 
+/* The last answer made for a path. It is reused for RN_HTTP_CACHE_MS, so that many requests cannot
+ * keep the event loop from signing. */
+struct cached {
+  struct MHD_Response *response; /* NULL: none */
+  uint64_t made_ns;
+};
+
 struct rn_http {
   struct MHD_Daemon *daemon;
   struct rn_node *node;
@@ -32,8 +40,7 @@ struct rn_http {
   uv_poll_t poll;
   uv_timer_t timer;
   unsigned int open_handles;
-  struct MHD_Response *metrics; /* the last one made, reused for RN_HTTP_CACHE_MS */
-  uint64_t metrics_ns;
+  struct cached metrics, status;
   uint32_t conn_count;
   struct conn conns[];
 };
@@ -53,6 +60,8 @@ static struct MHD_Response *response(char *text, size_t len, enum MHD_ResponseMe
   }
   (void)MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE, type);
   (void)MHD_add_response_header(r, MHD_HTTP_HEADER_CONNECTION, "close");
+  (void)MHD_add_response_header(r, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+  (void)MHD_add_response_header(r, MHD_HTTP_HEADER_X_CONTENT_TYPE_OPTIONS, "nosniff");
   return r;
 }
 
@@ -72,20 +81,52 @@ static enum MHD_Result send_text(struct MHD_Connection *mhd, unsigned int status
   return done;
 }
 
-static enum MHD_Result answer_metrics(struct rn_http *h, struct MHD_Connection *mhd) {
+static void forget(struct cached *c) {
+  if (c->response != NULL)
+    MHD_destroy_response(c->response); /* a connection that still sends it keeps it */
+  c->response = NULL;
+}
+
+static enum MHD_Result send_cached(struct rn_http *h, struct MHD_Connection *mhd, struct cached *c,
+                                   char *(*make)(struct rn_node *n, size_t *len),
+                                   const char *type) {
   uint64_t now_ns = rn_sys_now_ns();
-  h->node->stats.http_scrapes++;
-  if (h->metrics == NULL || now_ns - h->metrics_ns >= RN_HTTP_CACHE_MS * RN_NS_PER_MS) {
+  if (c->response == NULL || now_ns - c->made_ns >= RN_HTTP_CACHE_MS * RN_NS_PER_MS) {
     size_t len;
-    char *text = rn_metrics_text(h->node, &len);
-    if (h->metrics != NULL)
-      MHD_destroy_response(h->metrics); /* a connection that still sends it keeps it */
-    h->metrics = text == NULL ? NULL
-                              : response(text, len, MHD_RESPMEM_MUST_FREE,
-                                         "text/plain; version=0.0.4; charset=utf-8");
-    h->metrics_ns = now_ns;
+    char *text = make(h->node, &len);
+    forget(c);
+    c->response = text != NULL ? response(text, len, MHD_RESPMEM_MUST_FREE, type) : NULL;
+    c->made_ns = now_ns;
   }
-  return h->metrics != NULL ? MHD_queue_response(mhd, MHD_HTTP_OK, h->metrics) : MHD_NO;
+  return c->response != NULL ? MHD_queue_response(mhd, MHD_HTTP_OK, c->response) : MHD_NO;
+}
+
+static enum MHD_Result answer_metrics(struct rn_http *h, struct MHD_Connection *mhd) {
+  h->node->stats.http_scrapes++;
+  return send_cached(h, mhd, &h->metrics, rn_metrics_text,
+                     "text/plain; version=0.0.4; charset=utf-8");
+}
+
+static enum MHD_Result answer_status(struct rn_http *h, struct MHD_Connection *mhd) {
+  return send_cached(h, mhd, &h->status, rn_page_json, "application/json");
+}
+
+static enum MHD_Result answer_page(struct rn_http *h, struct MHD_Connection *mhd) {
+  (void)h;
+  union {
+    const unsigned char *in;
+    char *out; /* not written */
+  } u = { .in = rn_page };
+  struct MHD_Response *r =
+      response(u.out, rn_page_bytes, MHD_RESPMEM_PERSISTENT, "text/html; charset=utf-8");
+  if (r == NULL)
+    return MHD_NO;
+  enum MHD_Result done =
+      MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_SECURITY_POLICY, rn_page_policy);
+  if (done == MHD_YES)
+    done = MHD_queue_response(mhd, MHD_HTTP_OK, r);
+  MHD_destroy_response(r);
+  return done;
 }
 
 /* word: the status if all is well. why: what is wrong otherwise. */
@@ -121,6 +162,8 @@ static const struct page {
   const char *path;
   enum MHD_Result (*answer)(struct rn_http *h, struct MHD_Connection *mhd);
 } pages[] = {
+  { "/", answer_page },
+  { "/status.json", answer_status },
   { "/metrics", answer_metrics },
   { "/health/live", answer_live },
   { "/health/ready", answer_ready },
@@ -136,7 +179,8 @@ static enum MHD_Result http_answer(struct rn_http *h, struct MHD_Connection *mhd
   if (page->path == NULL) {
     h->node->stats.http_errors++;
     return send_text(mhd, MHD_HTTP_NOT_FOUND, "text/plain",
-                     "There are /metrics, /health/live, /health/ready and /health/accepts.\n");
+                     "There are /, /status.json, /metrics, /health/live, /health/ready and "
+                     "/health/accepts.\n");
   }
   if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0) {
     h->node->stats.http_errors++;
@@ -288,8 +332,8 @@ void rn_http_close(struct rn_http *h) {
     return;
   uv_poll_stop(&h->poll); /* before its descriptor goes */
   MHD_stop_daemon(h->daemon);
-  if (h->metrics != NULL)
-    MHD_destroy_response(h->metrics);
+  forget(&h->metrics);
+  forget(&h->status);
   uv_close((uv_handle_t *)&h->poll, on_closed);
   uv_close((uv_handle_t *)&h->timer, on_closed);
 }

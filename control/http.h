@@ -1,5 +1,7 @@
-/* control/http.h: metrics and health over HTTP. On the event loop.
+/* control/http.h: status, metrics and health over HTTP. It only reads. On the event loop.
  *
+ *   GET /               the status page, control/page.h
+ *   GET /status.json    the figures of that page; at most 100 ms old
  *   GET /metrics        Prometheus text, control/metrics.h; at most 100 ms old
  *   GET /health/live    200: this process runs its loop
  *   GET /health/ready   200, or 503 with the reason: control/health.h

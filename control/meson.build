@@ -30,10 +30,14 @@ parent_dep = declare_dependency(link_with: parent_lib, include_directories: inc,
   dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
 rpcnetd = executable('rpcnetd', 'rpcnetd.c', c_args: version_arg, dependencies: parent_dep, install: true)
 
+page_c = custom_target('page_text.c', input: ['page/embed.py', 'page/page.html', 'page/page.css', 'page/page.js'], output: 'page_text.c',
+  capture: true, command: [python, '@INPUT@'])
+
 control_deps = [attach_dep, blocks_dep, cluster_dep, config_dep, control_keys_dep, secret_file_dep, ring_dep, sys_dep, topo_dep, quic_dep, util_dep, dep_microhttpd, dep_uv, dep_yyjson, dep_crypto]
 control_lib = static_library('rn_control',
   'admin.c', 'admin_block.c', 'admin_cluster.c', 'apps.c', 'apps_ask.c', 'apps_lcores.c', 'apps_watch.c', 'certs.c', 'configure.c', 'conn_ends.c', 'directory.c', 'drain.c', 'event_log.c', 'health.c', 'http.c', 'inspect.c', 'membership.c', 'metrics.c', 'node.c', 'rates.c', 'reload.c', 'reload_report.c', 'resolver.c', 'secrets.c', 'seeds.c', 'signer.c', 'startup.c', 'state_file.c', 'status.c', 'topo_of.c', 'usage.c', 'worker_list.c',
   'admin_capture.c', 'capture.c', 'pcapng.c',
+  'page.c', page_c,
   c_args: version_arg, include_directories: inc, dependencies: control_deps)
 control_dep = declare_dependency(link_with: control_lib, include_directories: inc, dependencies: control_deps)
 rpcnet_control = executable('rpcnet-control', 'main.c', 'sandbox.c', c_args: version_arg, dependencies: control_dep,

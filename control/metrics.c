@@ -8,9 +8,8 @@
 #include <string.h>
 
 #include "control/health.h"
+#include "control/membership.h"
 #include "sys/clock.h"
-
-#define LE_STEP 4 /* cells in one bucket: half a doubling, 57 buckets */
 
 /* ---- text that grows ---- */
 
@@ -105,16 +104,39 @@ static void put_gauges(struct text *t, const struct rn_rates *r) {
 
 /* ---- histograms ---- */
 
+/* Each bucket is a series, so Prometheus gets only some of a tally's bounds: `count` of them, from
+ * first_ns on, each 2^shift times the one before. All have the bound 10.49 ms, which is the tally's
+ * nearest one above the 10 ms of the alert. */
+static const struct buckets {
+  const char *exposed; /* NULL: all others */
+  uint64_t first_ns;
+  uint32_t shift, count;
+} buckets[] = {
+  { "rpc_latency_seconds", 2560, 1, 21 },    /* to 2.7 s */
+  { "rpcnet_forward_seconds", 40960, 2, 8 }, /* to 671 ms */
+  { "rpcnet_turn_seconds", 2560, 2, 7 },     /* to 10 ms */
+  { NULL, 320, 3, 6 },                       /* to 10 ms */
+};
+
+static const struct buckets *buckets_of(const char *exposed) {
+  const struct buckets *b = buckets;
+  while (b->exposed != NULL && strcmp(b->exposed, exposed) != 0)
+    b++;
+  return b;
+}
+
 static void put_histogram(struct text *t, const char *name, const char *labels,
                           const struct rn_tally_copy *h) {
   const char *comma = labels[0] != '\0' ? "," : "", *open = labels[0] != '\0' ? "{" : "";
   const char *close = labels[0] != '\0' ? "}" : "";
+  const struct buckets *b = buckets_of(name);
   uint64_t seen = 0;
-  for (uint32_t i = 0; i + 1 < RN_TALLY_CELLS; i++) {
-    seen += h->cells[i];
-    if (i % LE_STEP == 0)
-      put(t, "%s_bucket{%s%sle=\"%.12g\"} %" PRIu64 "\n", name, labels, comma,
-          (double)rn_tally_bound(i) / (double)RN_NS_PER_S, seen);
+  for (uint32_t i = 0, cell = 0; i < b->count; i++) {
+    const uint64_t bound_ns = b->first_ns << (i * b->shift);
+    while (rn_tally_bound(cell) <= bound_ns)
+      seen += h->cells[cell++];
+    put(t, "%s_bucket{%s%sle=\"%.12g\"} %" PRIu64 "\n", name, labels, comma,
+        (double)bound_ns / (double)RN_NS_PER_S, seen);
   }
   put(t, "%s_bucket{%s%sle=\"+Inf\"} %" PRIu64 "\n", name, labels, comma, h->count);
   put(t, "%s_sum%s%s%s", name, open, labels, close);
@@ -122,10 +144,6 @@ static void put_histogram(struct text *t, const char *name, const char *labels,
   put(t, "%s_count%s%s%s %" PRIu64 "\n", name, open, labels, close, h->count);
 }
 
-static_assert((RN_TALLY_CELLS - 2) % LE_STEP == 0, "the last bound is a bucket's");
-
-/* Turns are shown for each lcore, because they differ between lcores. All other histograms are of
- * the whole node. */
 static void put_histograms(struct text *t, const struct rn_node *n) {
   struct rn_tally_copy h;
   char labels[64];
@@ -133,14 +151,6 @@ static void put_histograms(struct text *t, const struct rn_node *n) {
     const struct rn_hist_desc *d = &rn_hist_descs[i];
     if (i == 0 || strcmp(d->exposed, rn_hist_descs[i - 1].exposed) != 0)
       family(t, d->exposed, "histogram", d->help);
-    if (i == RN_HIST_turn_ns) {
-      for (uint32_t lcore = 0; lcore < n->topo.lcore_count; lcore++) {
-        rn_stats_hist_read(rn_topo_stats(&n->view, lcore), RN_HIST_turn_ns, &h);
-        snprintf(labels, sizeof(labels), "lcore=\"%u\"", lcore);
-        put_histogram(t, d->exposed, labels, &h);
-      }
-      continue;
-    }
     rn_rates_hist(n, i, &h);
     snprintf(labels, sizeof(labels), d->stage[0] != '\0' ? "stage=\"%s\"" : "%s", d->stage);
     put_histogram(t, d->exposed, labels, &h);
@@ -149,12 +159,40 @@ static void put_histograms(struct text *t, const struct rn_node *n) {
 
 /* ---- every counter ---- */
 
+static bool is_per_lcore(const struct rn_metric_desc *d) {
+#define RN_EXPOSED_PER_LCORE(of)                                                                   \
+  if (strcmp(d->group, #of) == 0)                                                                  \
+    return true;
+#include "schema/metrics/exposed.def"
+  return false;
+}
+
+/* The value of metric i for the whole node. */
+static uint64_t of_all_lcores(const struct rn_node *n, size_t i) {
+  uint64_t sum = 0, largest = 0;
+  for (uint32_t l = 0; l < n->topo.lcore_count; l++) {
+    const uint64_t v = rn_stats_value(&n->lcores[l].stats, i);
+    sum += v;
+    largest = v > largest ? v : largest;
+  }
+#define RN_EXPOSED_LARGEST(group, gauge)                                                           \
+  if (i * sizeof(uint64_t) == offsetof(struct rn_lcore_stats, group.gauge))                        \
+    return largest;
+#include "schema/metrics/exposed.def"
+  return sum;
+}
+
 static void put_lcores(struct text *t, const struct rn_node *n) {
   char name[RN_METRIC_EXPOSED_BYTES];
   for (size_t i = 0; i < RN_STATS_VALUES; i++) {
     const struct rn_metric_desc *d = &rn_metric_descs[i];
     rn_metric_exposed(d->group, d->name, d->kind, name);
     family(t, name, kind_name(d->kind), d->help);
+    if (!is_per_lcore(d)) {
+      put(t, "%s", name);
+      put_value(t, d->name, of_all_lcores(n, i));
+      continue;
+    }
     for (uint32_t l = 0; l < n->topo.lcore_count; l++) {
       put(t, "%s{lcore=\"%u\"}", name, l);
       put_value(t, d->name, rn_stats_value(&n->lcores[l].stats, i));
@@ -191,10 +229,24 @@ static void put_node(struct text *t, struct rn_node *n) {
   put(t, "rpcnet_certificate_expires_seconds %" PRId64 "\n", rn_keys_not_after(n->certs.keys));
 }
 
+static void put_cluster(struct text *t, struct rn_node *n) {
+  const struct rn_cluster *c = rn_membership_cluster(n->gossip);
+  const struct rn_partition p = c != NULL ? *rn_cluster_partition(c) : (struct rn_partition){ 0 };
+  const bool partitioned = p.state == RN_PARTITION_PARTITIONED;
+  put_family(t, "rpcnet_cluster_members_alive");
+  put(t, "rpcnet_cluster_members_alive %" PRIu64 "\n",
+      c != NULL ? rn_members_stats(rn_cluster_members(c))->alive : 0);
+  put_family(t, "rpcnet_cluster_partitioned");
+  put(t, "rpcnet_cluster_partitioned %d\n", partitioned);
+  put_family(t, "rpcnet_cluster_minority");
+  put(t, "rpcnet_cluster_minority %d\n", partitioned && p.minority);
+}
+
 char *rn_metrics_text(struct rn_node *n, size_t *len) {
   struct text t = { .at = malloc(65536), .room = 65536 };
   rn_node_sample(n, false);
   put_node(&t, n);
+  put_cluster(&t, n);
   put_gauges(&t, &n->rates);
   put_control(&t, n);
   if (n->state != RN_NODE_NONE) {

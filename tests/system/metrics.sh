@@ -111,6 +111,13 @@ grep '^|' docs/metrics.md | grep -Eo '`(rpc[a-z0-9]*|pool|cluster)_[a-z0-9_]*[`{
 same 'no name comes twice' "$(uniq -d "$work/exposed")" ''
 check 'docs/metrics.md has these and no others' diff "$work/documented" "$work/exposed"
 
+# ---- the status page; tests/monitoring/page.py has it in a browser ----
+
+same 'the page is there' "$(code /)" 200
+same 'its figures are those of rpcnetctl status' "$(get /status.json | json 'r["node"], r["port"], r["certificate"]')" \
+  "$(value status 'r["node"], r["port"], r["certificate"]')"
+same 'without the parts that it does not show' "$(get /status.json | json '"rpcnetd" in r or "plugins" in r')" False
+
 # ---- health, while parts of the node are dead ----
 
 dataplane=$(dataplane)

@@ -5,16 +5,16 @@
 #include "tools/gen/gen.h"
 #include "topo/stats.h"
 
-static const char intro[] = "# Metrics\n"
-                            "\n"
-                            "<!-- Made from lib/schema/metrics and lib/schema/errors.def by "
-                            "tools/gen-docs: do not edit. -->\n"
-                            "\n"
-                            "`rpcnetctl stats` shows them, `rpcnetctl stats --json` gives them to "
-                            "programs, and [Prometheus](operate.md) gets them\n"
-                            "by the name in the second column, those of lcores with the label "
-                            "`lcore`. A counter only grows, from the start of the\n"
-                            "process that counts; a gauge says how much there is now.\n";
+static const char intro[] =
+    "# Metrics\n"
+    "\n"
+    "<!-- Made from lib/schema/metrics and lib/schema/errors.def by "
+    "tools/gen-docs: do not edit. -->\n"
+    "\n"
+    "`rpcnetctl stats` shows them, `rpcnetctl stats --json` gives them to "
+    "programs, and [Prometheus](operate.md) gets them\n"
+    "by the name in the second column. A counter only grows, from the start of the\n"
+    "process that counts; a gauge says how much there is now.\n";
 
 static const char exposed[] =
     "\n## For users of the node\n\nOf all lcores together.\n\n"
@@ -23,7 +23,8 @@ static const char exposed[] =
 static const char histograms[] =
     "\n## Histograms\n\nTimes that each lcore counts in steps of an eighth of a doubling, from 64 "
     "ns to "
-    "17 s.\n\n| name | for Prometheus | what it counts |\n|---|---|---|\n";
+    "17 s. Prometheus gets the sum of all lcores, in fewer buckets.\n\n| name | for Prometheus | "
+    "what it counts |\n|---|---|---|\n";
 
 static const struct {
   const char *name;
@@ -66,9 +67,22 @@ static void write_exposed(FILE *out) {
 #include "schema/metrics/exposed.def"
 }
 
+static void write_lcore_labels(FILE *out) {
+  fputs(
+      "\n## Lcores and series\n\n`rpcnetctl stats --json` has each value of each lcore. Prometheus "
+      "gets the sum of all lcores, except for these:\n\n",
+      out);
+#define RN_EXPOSED_PER_LCORE(group)                                                                \
+  fprintf(out, "- the group `%s`: each lcore's value, with the label `lcore`\n", #group);
+#define RN_EXPOSED_LARGEST(group, gauge)                                                           \
+  fprintf(out, "- `%s.%s`: the largest value\n", #group, #gauge);
+#include "schema/metrics/exposed.def"
+}
+
 void gen_metrics(FILE *out) {
   fputs(intro, out);
   write_exposed(out);
+  write_lcore_labels(out);
   for (size_t g = 0; g < sizeof(groups) / sizeof(groups[0]); g++) {
     write_head(out, groups[g].name, groups[g].help);
     for (size_t i = 0; i < RN_STATS_VALUES; i++) {

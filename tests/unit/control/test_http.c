@@ -9,6 +9,7 @@
 
 #include "control/http.h"
 #include "control/http_listen.h"
+#include "control/page.h"
 #include "sys/clock.h"
 #include "util/err.h"
 
@@ -162,6 +163,18 @@ static void health_is_told_with_its_reason(void **state) {
   assert_int_equal(f.node.stats.http_errors, 0);
 }
 
+static void the_page_comes_with_its_policy(void **state) {
+  (void)state;
+  start(TIMEOUT_MS);
+  ask("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+  begins("HTTP/1.1 200 ");
+  assert_non_null(strstr(answer, "Content-Type: text/html; charset=utf-8\r\n"));
+  assert_non_null(strstr(answer, "Content-Security-Policy: default-src 'none'; "));
+  assert_non_null(strstr(answer, "X-Content-Type-Options: nosniff\r\n"));
+  assert_int_equal(strlen(body()), rn_page_bytes);
+  assert_memory_equal(body(), rn_page, rn_page_bytes);
+}
+
 static void head_has_no_body(void **state) {
   (void)state;
   start(TIMEOUT_MS);
@@ -173,7 +186,7 @@ static void head_has_no_body(void **state) {
 static void other_paths_and_methods_are_refused(void **state) {
   (void)state;
   start(TIMEOUT_MS);
-  ask("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+  ask("GET /index.html HTTP/1.1\r\nHost: x\r\n\r\n");
   begins("HTTP/1.1 404 ");
   ask("GET /metrics/ HTTP/1.1\r\nHost: x\r\n\r\n");
   begins("HTTP/1.1 404 ");
@@ -303,6 +316,7 @@ int main(void) {
     TEST(scrapes_get_text),
     TEST(scrapes_close_together_share_one_text),
     TEST(health_is_told_with_its_reason),
+    TEST(the_page_comes_with_its_policy),
     TEST(head_has_no_body),
     TEST(other_paths_and_methods_are_refused),
     TEST(a_request_that_is_too_large_is_refused),

@@ -53,7 +53,7 @@ static void expect(const char *series, const char *value) {
     fail_msg("%s is %s, not %s", series, found, value);
 }
 
-static void every_metric_is_there_for_each_lcore(void **state) {
+static void every_metric_of_lcores_is_there(void **state) {
   (void)state;
   for (uint32_t l = 0; l < FAKE_LCORES; l++) {
     uint64_t values[RN_STATS_VALUES];
@@ -65,15 +65,32 @@ static void every_metric_is_there_for_each_lcore(void **state) {
   make();
   for (size_t i = 0; i < RN_STATS_VALUES; i++) {
     const struct rn_metric_desc *d = &rn_metric_descs[i];
-    for (uint32_t l = 0; l < FAKE_LCORES; l++) {
-      char name[RN_METRIC_EXPOSED_BYTES], series[128], value[64];
-      rn_metric_exposed(d->group, d->name, d->kind, name);
-      snprintf(series, sizeof(series), "%s{lcore=\"%u\"}", name, l);
-      unsigned int v = (l + 1) * 1000 + (unsigned int)i;
-      snprintf(value, sizeof(value), rn_metric_is_time(d->name) ? "0.%09u" : "%u", v);
-      expect(series, value);
+    const char *format = rn_metric_is_time(d->name) ? "0.%09zu" : "%zu";
+    char name[RN_METRIC_EXPOSED_BYTES], series[128], value[64];
+    rn_metric_exposed(d->group, d->name, d->kind, name);
+    if (strcmp(d->group, "lcore") == 0 || strcmp(d->group, "port") == 0) {
+      for (size_t l = 0; l < FAKE_LCORES; l++) {
+        snprintf(series, sizeof(series), "%s{lcore=\"%zu\"}", name, l);
+        snprintf(value, sizeof(value), format, (l + 1) * 1000 + i);
+        expect(series, value);
+      }
+    } else if (d->kind == RN_METRIC_COUNTER) {
+      snprintf(value, sizeof(value), format, 3000 + 2 * i);
+      expect(name, value);
+    } else {
+      assert_non_null(find(name));
     }
   }
+}
+
+static void gauges_are_summed_unless_lcores_count_the_same_thing(void **state) {
+  (void)state;
+  f.stats[0].quic = (struct rn_stats_quic){ .conns = 3, .key_epoch = 8 };
+  f.stats[1].quic = (struct rn_stats_quic){ .conns = 4, .key_epoch = 7 };
+  fake_node_publish(&f, 1);
+  make();
+  expect("rpcnet_quic_conns", "7");
+  expect("rpcnet_quic_key_epoch", "8");
 }
 
 static void names_say_seconds_and_total(void **state) {
@@ -115,31 +132,31 @@ static void calls_and_errors_are_of_all_lcores(void **state) {
 
 static void a_histogram_is_cumulative(void **state) {
   (void)state;
-  rn_stats_hist_add(&f.pages[0], RN_HIST_call_ns, 64, 1);
-  rn_stats_hist_add(&f.pages[0], RN_HIST_call_ns, 65, 1);
-  rn_stats_hist_add(&f.pages[1], RN_HIST_call_ns, 128, 2);
+  rn_stats_hist_add(&f.pages[0], RN_HIST_call_ns, 2560, 1);
+  rn_stats_hist_add(&f.pages[0], RN_HIST_call_ns, 2561, 1);
+  rn_stats_hist_add(&f.pages[1], RN_HIST_call_ns, 10485760, 2);
   rn_stats_hist_add(&f.pages[1], RN_HIST_call_ns, UINT64_C(20000000000), 1);
   make();
-  expect("rpc_latency_seconds_bucket{le=\"6.4e-08\"}", "1");
-  expect("rpc_latency_seconds_bucket{le=\"9.6e-08\"}", "2");
-  expect("rpc_latency_seconds_bucket{le=\"1.28e-07\"}", "4");
-  expect("rpc_latency_seconds_bucket{le=\"17.179869184\"}", "4");
+  expect("rpc_latency_seconds_bucket{le=\"2.56e-06\"}", "1");
+  expect("rpc_latency_seconds_bucket{le=\"5.12e-06\"}", "2");
+  expect("rpc_latency_seconds_bucket{le=\"0.00524288\"}", "2");
+  expect("rpc_latency_seconds_bucket{le=\"0.01048576\"}", "4");
+  expect("rpc_latency_seconds_bucket{le=\"2.68435456\"}", "4");
   expect("rpc_latency_seconds_bucket{le=\"+Inf\"}", "5");
   expect("rpc_latency_seconds_count", "5");
-  expect("rpc_latency_seconds_sum", "20.000000385");
+  expect("rpc_latency_seconds_sum", "20.020976641");
 }
 
-static void stages_and_turns_have_labels(void **state) {
+static void histograms_are_of_all_lcores_and_name_their_stage(void **state) {
   (void)state;
   rn_stats_hist_add(&f.pages[0], RN_HIST_stage_tx_ns, 100, 1);
   rn_stats_hist_add(&f.pages[1], RN_HIST_stage_tx_ns, 100, 2);
   rn_stats_hist_add(&f.pages[1], RN_HIST_turn_ns, 100, 4);
   make();
-  expect("rpcnet_stage_seconds_bucket{stage=\"tx\",le=\"1.28e-07\"}", "3");
+  expect("rpcnet_stage_seconds_bucket{stage=\"tx\",le=\"3.2e-07\"}", "3");
   expect("rpcnet_stage_seconds_count{stage=\"tx\"}", "3");
   expect("rpcnet_stage_seconds_count{stage=\"rx\"}", "0");
-  expect("rpcnet_turn_seconds_count{lcore=\"0\"}", "0");
-  expect("rpcnet_turn_seconds_bucket{lcore=\"1\",le=\"+Inf\"}", "4");
+  expect("rpcnet_turn_seconds_bucket{le=\"+Inf\"}", "4");
 }
 
 /* The Prometheus format wants one HELP and one TYPE, then all lines of a family together. */
@@ -336,12 +353,13 @@ static void a_node_that_drains_is_ready_but_accepts_nothing(void **state) {
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
   const struct CMUnitTest tests[] = {
-    TEST(every_metric_is_there_for_each_lcore),
+    TEST(every_metric_of_lcores_is_there),
+    TEST(gauges_are_summed_unless_lcores_count_the_same_thing),
     TEST(names_say_seconds_and_total),
     TEST(counters_of_control_are_exposed),
     TEST(calls_and_errors_are_of_all_lcores),
     TEST(a_histogram_is_cumulative),
-    TEST(stages_and_turns_have_labels),
+    TEST(histograms_are_of_all_lcores_and_name_their_stage),
     TEST(families_stand_together_and_are_described_once),
     TEST(without_a_data_plane_only_control_speaks),
     TEST(another_data_plane_counts_from_zero),
