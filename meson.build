@@ -50,10 +50,15 @@ dep_crypto = dependency('libcrypto', version: '>=3.5')
 dep_ngtcp2 = subproject('ngtcp2').get_variable('ngtcp2_dep')
 dep_ipsec_mb = cc.find_library('IPSec_MB', static: true)
 
-if get_option('parts') == 'client'
+if get_option('parts') != 'all'
   subdir('lib')
   subdir('cluster/balance')
   subdir('client')
+  if get_option('parts') == 'libraries'
+    subdir('app')
+    subdir('lib/codec')
+    subdir('tools/rpcnet-gen')
+  endif
   subdir('examples')
   subdir_done()
 endif
@@ -73,8 +78,10 @@ subdir('dataplane')
 subdir('control')
 subdir('client')
 subdir('app')
+subdir('lib/codec')
 subdir('examples')
 subdir('tools')
+subdir('tools/rpcnet-gen')
 subdir('tests')
 subdir('bench')
 
@@ -82,7 +89,7 @@ subdir('bench')
 programs = [rpcnetd, rpcnet_control, rpcnet_dataplane, rpcnet_resolve, rpcnetctl, rpcnet_call, rpcnet_bench, app_lib.get_shared_lib(), library_shared]
 alias_target('programs', programs)
 # All that `meson install` installs.
-installed = [programs, app_lib.get_static_lib(), app_manual, library_static, library_manual, cluster_manual, gen_files['man'], gen_files['config-man'], gen_files['bash'], gen_files['zsh']]
+installed = [programs, rpcnet_gen, codec_lib, codec_manual, app_lib.get_static_lib(), app_manual, library_static, library_manual, cluster_manual, gen_files['man'], gen_files['config-man'], gen_files['bash'], gen_files['zsh']]
 alias_target('installed', installed)
 # What bench/run measures.
 alias_target('benches', programs, quic_limit, forward_limit, app_limit, echo_app)

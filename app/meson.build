@@ -14,7 +14,7 @@ app_lib = both_libraries('rpcnet-app', app_sources,
 app_dep = declare_dependency(link_with: app_lib.get_shared_lib(), include_directories: include_directories('../include'))
 
 app_manual = []
-foreach page : [['app', 'serve methods of your own through an rpcnet node'], ['service', 'a call, and what a handler may do with it']]
+foreach page : [['app', 'serve methods of your own through an rpcnet node'], ['plugin', 'one source for a service, as an application or as a plugin'], ['service', 'a call, and what a handler may do with it']]
   app_manual += custom_target('rpcnet-' + page[0] + '.3', input: ['../include/rpcnet' / page[0] + '.h', '../include/rpcnet/status.h'], output: 'rpcnet-' + page[0] + '.3',
     command: [files('man.sh'), 'rpcnet-' + page[0], page[1], 'rpcnet-app', '@INPUT@'], capture: true,
     install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')

@@ -70,17 +70,18 @@ struct rpcnet_client;
 
 /* How a call ended. These values never change. */
 enum rpcnet_answer_status {
-  RPCNET_ANSWER_OK = 0,        /* data is the result */
-  RPCNET_ANSWER_ERROR = 1,     /* the server answered with an error: data is its text */
-  RPCNET_ANSWER_UNREACHED = 2, /* there was no connection: name, certificate or network */
-  RPCNET_ANSWER_TIMEOUT = 3,   /* the server did not answer in time */
-  RPCNET_ANSWER_LOST = 4,      /* the connection ended, or the server gave up the call */
-  RPCNET_ANSWER_CANCELLED = 5, /* rpcnet_client_cancel or rpcnet_client_close ended the call */
-  RPCNET_ANSWER_TOOBIG = 6,    /* the parameters or the result are longer than `max_bytes` */
-  RPCNET_ANSWER_LIMIT = 7,     /* more calls at a time than `calls`, or no memory */
-  RPCNET_ANSWER_MISUSE = 8,    /* the options or the arguments are wrong, or a callback blocks */
-  RPCNET_ANSWER_END = 9,       /* a stream: the server has sent all its items */
-  RPCNET_ANSWER_NO_WORKER = 10 /* a cluster has no such worker, or does not list its workers */
+  RPCNET_ANSWER_OK = 0,         /* data is the result */
+  RPCNET_ANSWER_ERROR = 1,      /* the server answered with an error: data is its text */
+  RPCNET_ANSWER_UNREACHED = 2,  /* there was no connection: name, certificate or network */
+  RPCNET_ANSWER_TIMEOUT = 3,    /* the server did not answer in time */
+  RPCNET_ANSWER_LOST = 4,       /* the connection ended, or the server gave up the call */
+  RPCNET_ANSWER_CANCELLED = 5,  /* rpcnet_client_cancel or rpcnet_client_close ended the call */
+  RPCNET_ANSWER_TOOBIG = 6,     /* the parameters or the result are longer than `max_bytes` */
+  RPCNET_ANSWER_LIMIT = 7,      /* more calls at a time than `calls`, or no memory */
+  RPCNET_ANSWER_MISUSE = 8,     /* the options or the arguments are wrong, or a callback blocks */
+  RPCNET_ANSWER_END = 9,        /* a stream: the server has sent all its items */
+  RPCNET_ANSWER_NO_WORKER = 10, /* a cluster has no such worker, or does not list its workers */
+  RPCNET_ANSWER_MALFORMED = 11  /* a stub of rpcnet-gen: the result is not of the method's type */
 };
 
 struct rpcnet_worker; /* rpcnet/cluster.h */

@@ -18,7 +18,7 @@ tools/in-env --package lintian --fail-on error,warning "$dist"/*.deb >"$work/lin
 lintian=$!
 must 'a machine for the node boots' boot node
 must 'and one for clients' boot client
-must 'the clients and libraries are installed' on client 'apt install -y /dist/rpcnet-bench_*.deb /dist/librpcnet{0,-app0,-dev}_*.deb'
+must 'the clients and libraries are installed' on client 'apt install -y /dist/rpcnet-bench_*.deb /dist/{librpcnet{0,-app0,-dev},rpcnet-gen}_*.deb'
 target=$(address node):8080
 call() { on client "rpcnet-call --timeout 5 $target $*" 2>&1; }
 settings() { on node 'sysctl -a 2>/dev/null | grep -E "^(net\.(core|ipv4\.conf)|vm\.nr_huge)"; ls /etc/sysctl.d /usr/lib/sysctl.d' | sha256sum; }
@@ -42,6 +42,8 @@ same 'package and program have one version' "$(on node 'dpkg-query -Wf "rpcnetd 
 sed 's/172.28.80.10:8080/'"$target"'/; s/"greet"/"reverse"/' examples/call.c | docker exec -i "$us-client" tee /tmp/call.c >/dev/null
 on node 'cat /etc/rpcnet/node.crt' | docker exec -i "$us-client" tee /tmp/node.crt >/dev/null
 check 'a client in C compiles with pkg-config' on client 'apt install -y gcc libc6-dev pkgconf && cc /tmp/call.c -o /tmp/call $(pkg-config --cflags --libs rpcnet)'
+docker exec -i "$us-client" tee /tmp/greeting.rpc.rs <examples/greeting.rpc.rs >/dev/null
+check 'a typed service compiles' on client 'cd /tmp && rpcnet-gen -i greeting.rpc.rs -o . && cc -I. greeting/{types,server,skeleton}.c $(pkg-config --cflags --libs rpcnet-codec rpcnet-app)'
 same 'and calls the node' "$(on client 'RPCNET_CA=/tmp/node.crt /tmp/call')" adA
 
 # ---- the unit ----

@@ -35,6 +35,8 @@ class Commands:
         elif program in PROGRAMS:
             declared = re.findall(r'\{ "([\w-]+)",\s*(?:\'(\w)\')?', self.read(PROGRAMS[program]))
             yield from self.options(program, args, {f"--{long}" for long, _ in declared} | {f"-{short}" for _, short in declared if short})
+        elif program == "rpcnet-gen":
+            yield from self.options(program, args, set(re.findall(r'"(--?[\w-]+)"', self.read("tools/rpcnet-gen/src/main.rs"))))
         elif program == "rpcnet-certs":
             yield from self.of_a_script("tools/certs", args)
         elif program.startswith("build/"):

@@ -17,12 +17,13 @@ EDGES = {
     "lib/rpc": {"lib/util", "lib/wire", "lib/quic", "lib/config"},
     "lib/topo": {"lib/util", "lib/ring", "lib/quic", "lib/config"},
     "lib/sys": {"lib/util"},
+    "lib/codec": {"include"},
     "cluster/balance": {"lib/util"},
     "cluster": {"lib/util", "lib/wire", "cluster/balance"},
     "dataplane": LIB | {"cluster/balance", "include"},
     "control": LIB | {"cluster", "cluster/balance", "include"},
-    "client": {"lib/util", "lib/wire", "lib/quic", "lib/rpc", "lib/sys", "cluster/balance", "include"},
-    "app": {"lib/util", "lib/wire", "lib/ring", "lib/attach", "lib/sys", "include"},
+    "client": {"lib/util", "lib/wire", "lib/codec", "lib/quic", "lib/rpc", "lib/sys", "cluster/balance", "include"},
+    "app": {"lib/util", "lib/wire", "lib/codec", "lib/ring", "lib/attach", "lib/sys", "include"},
     "tools": LIB | {"client", "app", "cluster", "cluster/balance", "control", "dataplane", "include"},
     "examples": {"include"},
     "include": set(),
@@ -46,6 +47,7 @@ SANS_IO = {
     "lib/config": PLAIN,
     "lib/rpc": PLAIN,
     "lib/topo": PLAIN,
+    "lib/codec": PLAIN | {"rpcnet/bincode.h"},
     "cluster/balance": PLAIN,
     "cluster": PLAIN,
 }
@@ -60,7 +62,8 @@ THIRD = {
     "libfyaml.h": {"control"},
     "bpf/": {"control", "tests", "bench"},
     "xdp/": {"control", "dataplane"},
-    "yyjson.h": {"control", "tools", "tests", "bench"},
+    "yyjson.h": {"control", "tools", "tests", "bench", "lib/codec"},
+    "msgpack": {"lib/codec"},
     "cmocka.h": {"tests"},
 }
 
@@ -78,7 +81,10 @@ HEADER_EXCEPTIONS = {
     ("lib/quic/contain.c", "setjmp.h"): "the way back from a failed assertion of a library",
     ("lib/quic/imb.c", "threads.h"): "call_once: the table of functions for this CPU is the same for all threads",
 }
-CALL_EXCEPTIONS = {}
+CALL_EXCEPTIONS = {
+    ("lib/codec/block.c", "malloc"): "users' programs get a decoded value as one block; the other files take memory as an argument",
+    ("lib/codec/block.c", "free"): "the same",
+}
 
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*(["<])([^">]+)[">]', re.M)
 

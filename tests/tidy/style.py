@@ -161,7 +161,7 @@ def check_idioms(tree):
     found = []
     for path in sorted({*tree.files(*SOURCES, ".md", ".build", ".yml", ".yaml"), *tree.scripts()}):
         if "/corpus/" not in path and not path.startswith("tests/tidy/"):
-            text = tree.read(path).replace("_", " ")
+            text = re.sub(r"\.is_none(?:_or)?\(", "(", tree.read(path)).replace("_", " ")  # without Rust's method
             found += [(path, line_of(text, m.start()), f'"{m.group().strip()}": name what is meant') for m in IDIOMS.finditer(text)]
     return found if len(found) > IDIOMS_MAX else []
 

@@ -1,0 +1,17 @@
+# librpcnet-codec, for the code that rpcnet-gen writes. A program gets only the codecs that it uses: each is an object file of its own.
+escaped = custom_target('escaped.inc', input: 'escaped.rs', output: 'escaped.inc', capture: true,
+  command: ['sh', '-c', 'mkdir -p "$1" && rustc --edition 2021 -o "$1/escaped" "$0" && "$1/escaped"', '@INPUT@', '@PRIVATE_DIR@'])
+codec_sources = [escaped, files('bincode.c', 'block.c', 'codec.c', 'debug.c', 'decimal.c', 'json.c', 'model_read.c', 'model_write.c', 'msgpack.c', 'utf8.c')]
+codec_needs = [dependency('yyjson'), dependency('msgpack-c').partial_dependency(compile_args: true)] # we use only its headers
+codec_lib = static_library('rpcnet-codec', codec_sources, files('../../app/typed.c', '../../client/typed.c'),
+  include_directories: inc, dependencies: codec_needs, gnu_symbol_visibility: 'hidden', pic: true,
+  override_options: 'b_lto=false', # so that each compiler can use the archive
+  install: true)
+codec_dep = declare_dependency(link_with: codec_lib, include_directories: include_directories('../../include'))
+
+codec_manual = custom_target('rpcnet-codec.3', input: '../../include/rpcnet/codec.h', output: 'rpcnet-codec.3',
+  command: [files('../../app/man.sh'), 'rpcnet-codec', 'the values of a typed service, and their bytes', 'rpcnet-codec', '@INPUT@'], capture: true,
+  install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')
+install_headers('../../include/rpcnet/bincode.h', '../../include/rpcnet/codec.h', '../../include/rpcnet/generated.h', subdir: 'rpcnet')
+import('pkgconfig').generate(name: 'rpcnet-codec', filebase: 'rpcnet-codec', description: 'Encode and decode the values of a typed rpcnet service',
+  libraries: ['-L${libdir}', '-lrpcnet-codec', '-Wl,--push-state,--as-needed,-lyyjson,--pop-state'])

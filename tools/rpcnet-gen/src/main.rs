@@ -1,0 +1,144 @@
+//! rpcnet-gen: makes C of a service that is defined in Rust.
+//!
+//! `read` turns the file into a `model::Service`, and finds every error. `write` turns that into
+//! files, and cannot fail. So a wrong definition changes no file.
+
+mod model;
+mod names;
+mod read;
+mod write;
+
+use std::fs;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use model::Codec;
+
+const HELP: &str = "\
+usage: rpcnet-gen --input FILE [OPTION...]
+
+Makes C of a service that is defined in Rust: one trait with #[rpcnet::service], and the structs and
+enums of its methods. The C speaks to Rust programs that were made from the same file.
+
+Options:
+  -i, --input FILE   the definition, such as greeting.rpc.rs
+  -o, --output DIR   writes to DIR/NAME, where NAME is the trait in small letters
+                     (default: src/generated)
+  --codec CODEC      bincode (default), msgpack or json. The crate's own generator has only bincode
+  --server-only      write only the server's files
+  --client-only      write only the client's files
+  --types-only       write only the files of the types, which server and client need
+  -h, --help         print this text
+  -V, --version      print the version
+
+Files:
+  NAME.h             includes the other headers
+  types.h, types.c   a struct for each type; functions that print them
+  server.h, server.c to serve the methods, in an application or a plugin
+  client.h, client.c to call the methods, blocking or not
+  skeleton.c         a whole service without content: copy it, and fill it in
+  meson.build        for subdir()
+
+Methods:
+  async fn NAME(&self, request: REQUEST) -> Result<RESPONSE, ERROR>;
+
+REQUEST, RESPONSE or both may be Pin<Box<dyn Stream<Item = T> + Send>>. A method with
+#[rpcnet::idempotent] may run again if its server dies.
+
+Types:
+Numbers, bool, char, String, tuples, arrays, Option, Result, Box, Rc, Arc, the collections of std,
+and the structs, enums and aliases of the file, also with type parameters. rpcnet/codec.h shows what
+they are in C. Of serde's attributes, these are followed: rename, rename_all, rename_all_fields,
+alias, default, skip, transparent, deny_unknown_fields.
+
+Example:
+  rpcnet-gen --input greeting.rpc.rs --output generated
+";
+
+struct Options {
+    input: PathBuf,
+    output: PathBuf,
+    codec: Codec,
+    parts: write::Parts,
+}
+
+enum Wanted {
+    Text(String),
+    Files(Options),
+}
+
+fn parse_args(mut args: impl Iterator<Item = String>) -> Result<Wanted, String> {
+    let (mut input, mut output, mut codec) = (None, PathBuf::from("src/generated"), Codec::Bincode);
+    let mut only = Vec::new();
+    while let Some(arg) = args.next() {
+        let (name, given) = arg.split_once('=').map_or((&*arg, None), |(n, v)| (n, Some(v.to_string())));
+        let value = || given.or_else(|| args.next()).ok_or(format!("{name} needs a value"));
+        match name {
+            "-h" | "--help" => return Ok(Wanted::Text(HELP.into())),
+            "-V" | "--version" => return Ok(Wanted::Text(format!("rpcnet-gen {}\n", env!("RPCNET_VERSION")))),
+            "-i" | "--input" => input = Some(value()?.into()),
+            "-o" | "--output" => output = value()?.into(),
+            "--codec" => codec = value()?.parse()?,
+            "--server-only" | "--client-only" | "--types-only" => only.push(name.to_string()),
+            _ => return Err(format!("unknown option {arg}")),
+        }
+    }
+    only.dedup();
+    if let [first, second, ..] = &only[..] {
+        return Err(format!("{first} and {second} leave nothing to write"));
+    }
+    let has = |option| only.iter().all(|given| given == option);
+    let parts = write::Parts { types: has("--types-only"), server: has("--server-only"), client: has("--client-only") };
+    Ok(Wanted::Files(Options { input: input.ok_or("--input is missing")?, output, codec, parts }))
+}
+
+/// Shows an error as compilers do: its place, the reason, the line, and a mark below the place.
+fn show(error: &syn::Error, path: &Path, source: &str) -> String {
+    let (start, end) = (error.span().start(), error.span().end());
+    let line = source.lines().nth(start.line - 1).unwrap_or_default().replace('\t', " ");
+    let last = if end.line == start.line { end.column } else { line.chars().count() };
+    let mark = " ".repeat(start.column) + &"^".repeat(last.saturating_sub(start.column).max(1));
+    format!("{}:{}:{}: error: {error}\n  {line}\n  {mark}", path.display(), start.line, start.column + 1)
+}
+
+/// A file that stays the same keeps its time, so make does not compile it again.
+fn put(path: &Path, text: &str) -> std::io::Result<()> {
+    if fs::read(path).is_ok_and(|old| old == text.as_bytes()) {
+        return Ok(());
+    }
+    fs::create_dir_all(path.parent().unwrap_or(path))?;
+    fs::write(path, text)
+}
+
+/// Returns what to print.
+fn generate(o: &Options) -> Result<String, String> {
+    let failed = |path: &Path, e| format!("rpcnet-gen: {}: {e}", path.display());
+    let source = fs::read_to_string(&o.input).map_err(|e| failed(&o.input, e))?;
+    let file_name = o.input.file_name().unwrap_or_default().to_string_lossy();
+    let service = read::service(&source, &file_name, o.codec).map_err(|e| show(&e, &o.input, &source))?;
+    let dir = o.output.join(service.name.to_lowercase());
+    let files = write::files(&service, o.parts);
+    for (name, text) in &files {
+        put(&dir.join(name), text).map_err(|e| failed(&dir.join(name), e))?;
+    }
+    let names: Vec<_> = files.into_iter().map(|(name, _)| name).collect();
+    Ok(format!("{}: {}\n", dir.display(), names.join(" ")))
+}
+
+fn main() -> ExitCode {
+    let args = std::env::args_os().skip(1).map(|arg| arg.to_string_lossy().into_owned());
+    let (result, failure) = match parse_args(args) {
+        Ok(Wanted::Text(text)) => (Ok(text), 0),
+        Ok(Wanted::Files(options)) => (generate(&options), 1),
+        Err(why) => (Err(format!("rpcnet-gen: {why}; see rpcnet-gen --help")), 2),
+    };
+    match result {
+        Ok(text) => drop(std::io::stdout().write_all(text.as_bytes())), // the reader may be gone
+        Err(why) => {
+            eprintln!("{why}");
+            return ExitCode::from(failure);
+        }
+    }
+    ExitCode::SUCCESS
+}
