@@ -32,6 +32,7 @@ fuzz_targets = {
   'state': control_dep,
   'swim': wire_dep,
   'topo': topo_dep,
+  'typed': zoo_dep,
   'worker_list': wire_dep,
 }
 fuzz_more = {

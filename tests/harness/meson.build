@@ -23,3 +23,5 @@ farm_dep = declare_dependency(
   link_with: static_library('rn_farm', files('farm.c'), include_directories: [inc, harness_inc], dependencies: [balance_dep, dep_m]),
   include_directories: harness_inc,
   dependencies: [balance_dep, dep_m])
+
+subdir('zoo')

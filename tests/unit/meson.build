@@ -1,5 +1,6 @@
 subdir('util')
 subdir('wire')
+subdir('codec')
 subdir('ring')
 subdir('sys')
 subdir('app')

@@ -10,3 +10,5 @@ foreach name, sources : { 'report': ['../../../tools/bench/report.c'], 'schedule
       include_directories: [inc, harness_inc], dependencies: [client_dep, util_dep, dep_cmocka, dep_m]),
     suite: 'unit')
 endforeach
+
+test('tools_gen', python, args: [files('test_gen.py'), rpcnet_gen, meson.project_source_root() / 'include', cc.cmd_array()], suite: 'unit', timeout: 60)

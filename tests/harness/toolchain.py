@@ -1,0 +1,80 @@
+"""Compiles typed services as their users do: C with the installed rpcnet-gen and pkg-config, and Rust with
+the published crate. For tests and benches that run in the build environment."""
+
+import json
+import os
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from nodes import BUILD, Failed, run
+
+ROOT = Path(__file__).resolve().parents[2]
+WARNINGS = ["-std=c17", "-Wall", "-Wextra", "-Wpedantic", "-Wconversion", "-Wshadow", "-Wmissing-prototypes", "-Werror"]
+
+
+def enter(crate=False):
+    """Answers --help, and runs this program again in the environment. crate: it needs the published crate."""
+    if {"-h", "--help"} & set(sys.argv):
+        sys.exit(print(sys.modules["__main__"].__doc__, end=""))
+    program = Path(sys.argv[0]).resolve()
+    os.chdir(ROOT)
+    if not os.environ.get("RPCNET_IN_ENV"):
+        if crate:
+            subprocess.run(["tests/interop/run", "--build"], check=True)
+        os.execv("tools/in-env", ["tools/in-env", *(["--interop"] if crate else []), str(program), *sys.argv[1:]])
+
+
+def side_by_side(*jobs):
+    """Returns the results of these functions."""
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        return list(pool.map(lambda job: job(), jobs))
+
+
+def report(name, case, *args):
+    """Runs a case, and prints its line. Returns whether it passed."""
+    try:
+        case(*args)
+    except (Failed, subprocess.TimeoutExpired) as why:
+        print(f"not ok {name}: {why}", flush=True)
+        return False
+    print(f"ok {name}", flush=True)
+    return True
+
+
+def install(work):
+    """Installs the build below work. From now on this process and its children find it there."""
+    run("meson", "install", "-C", BUILD, "--no-rebuild", "--quiet", "--tags", "devel,runtime", "--destdir", f"{work}/root")
+    packages = next(Path(work, "root").rglob("pkgconfig"))
+    os.environ.update(PATH=f"{next(Path(work, 'root').rglob('rpcnet-gen')).parent}:{os.environ['PATH']}", PKG_CONFIG_PATH=str(packages),
+                      PKG_CONFIG_SYSROOT_DIR=f"{work}/root", LD_LIBRARY_PATH=str(packages.parent))
+
+
+def generate(definition, directory, *options):
+    """Returns the directory of the service."""
+    return Path(run("rpcnet-gen", "--input", definition, "--output", directory, *options).split(": ")[0])
+
+
+def cc(output, packages, *words, compiler="gcc"):
+    """Fails for each warning. Returns output."""
+    run(compiler, *WARNINGS, *words, "-o", output, *run("pkg-config", "--cflags", "--libs", "rpcnet-codec", *packages).split())
+    return output
+
+
+class Crate:
+    """The libraries that `tests/interop/run --build` has made. A program is linked with them in seconds."""
+
+    NAMES = ("async_trait", "bincode", "futures", "rmp_serde", "rpcnet", "serde", "serde_json", "tokio")
+
+    def __init__(self):
+        target = ROOT / "build/interop-target"
+        made = [m for m in map(json.loads, (target / "artifacts.json").read_text(encoding="utf-8").splitlines()) if m["reason"] == "compiler-artifact"]
+        files = {m["target"]["name"]: m["filenames"][0] for m in made if m["target"]["name"] in self.NAMES}
+        self.options = [f"-Ldependency={target}/release/deps", *(f"--extern={name}={path}" for name, path in files.items())]
+        self.sources = next(Path(m["manifest_path"]).parent for m in made if m["target"]["name"] == "rpcnet")
+        self.generator = target / "release/interop-gen"
+
+    def rustc(self, output, source, *options):
+        run("rustc", "--edition=2021", "--cap-lints=allow", "-Cstrip=debuginfo", *self.options, *options, source, "-o", output)
+        return output
