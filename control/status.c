@@ -15,6 +15,12 @@
 #include "util/addr.h"
 #include "util/err.h"
 
+#if defined(__OPTIMIZE__) && !defined(__SANITIZE_ADDRESS__)
+#define BUILD_KIND "optimized"
+#else
+#define BUILD_KIND "debug"
+#endif
+
 static char *status_finish(yyjson_mut_doc *doc, size_t *len) {
   char *text = yyjson_mut_write(doc, 0, len);
   yyjson_mut_doc_free(doc);
@@ -151,6 +157,7 @@ char *rn_status_json(struct rn_node *n, size_t *len) {
   rn_node_sample(n, false);
   yyjson_mut_obj_add_str(doc, r, "node", n->cfg->node.name);
   yyjson_mut_obj_add_str(doc, r, "version", RN_VERSION);
+  yyjson_mut_obj_add_str(doc, r, "build", BUILD_KIND);
   yyjson_mut_obj_add_bool(doc, r, "restart_due", n->stats.restart_due != 0);
   add_health(doc, r, n);
   yyjson_mut_val *control = yyjson_mut_obj_add_obj(doc, r, "control");

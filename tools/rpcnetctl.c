@@ -51,6 +51,8 @@ static bool wait_for_node(const struct rn_ctl_args *a) {
 int rn_ctl_status(const struct rn_ctl_args *a) {
   const bool in_time = a->wait == UINT32_MAX || wait_for_node(a);
   const int status = rn_ctl_show(a, status_request, rn_ctl_print_status);
+  if (status == EXIT_SUCCESS && !a->json)
+    rn_ctl_print_findings(stdout, a->socket);
   if (in_time || status != EXIT_SUCCESS)
     return status;
   rn_ctl_fail(a->socket, "the node did not accept calls in time");

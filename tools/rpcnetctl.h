@@ -6,6 +6,8 @@
  *   rpcnetctl_call.c      the command that calls a method
  *   rpcnetctl_capture.c   the command that writes frames to a file
  *   rpcnetctl_cluster.c   the commands about the cluster
+ *   rpcnetctl_doctor.c    the command that says what is wrong
+ *   rpcnetctl_report.c    the command that collects all for a request for help
  *   rpcnetctl_port.c      the command that checks and prepares the machine
  *   rpcnetctl_commands.c  the tables of lib/schema/commands.def
  *   rpcnetctl_line.c      reads the command line
@@ -24,8 +26,9 @@
 
 #define RN_CTL_TIMEOUT_S 6 /* the node reports a timeout after 5 s */
 
-#define RN_CTL_EXIT_USAGE    2
-#define RN_CTL_REQUEST_BYTES 1024u
+#define RN_CTL_EXIT_USAGE     2
+#define RN_CTL_EXIT_NOT_KNOWN 3 /* of doctor, where 2 means "broken" */
+#define RN_CTL_REQUEST_BYTES  1024u
 
 /* Types of the fields that options have in struct rn_ctl_args. */
 #define RN_CTL_TYPE_SWITCH   bool
@@ -73,6 +76,8 @@ int rn_ctl_fail(const char *socket_path, const char *what);
 yyjson_doc *rn_ctl_ask(const char *socket_path, const char *request);
 /* The same, but no reason is printed. */
 yyjson_doc *rn_ctl_ask_quietly(const char *socket_path, const char *request);
+/* The same, and the reason is written to why, unless that is NULL. */
+yyjson_doc *rn_ctl_try(const char *socket_path, const char *request, char *why, size_t why_bytes);
 
 /* Like rn_ctl_ask, for an answer that has text after its line. The text is copied to out as it
  * arrives. timeout_s: how long the node may be silent. 0, or -1 with the reason printed. */
@@ -84,6 +89,11 @@ int rn_ctl_open(const char *socket_path, const char *request);
 /* Reads one line of an answer. Returns as rn_ctl_ask does. */
 yyjson_doc *rn_ctl_answer(const char *socket_path, const char *line, size_t len);
 
+/* Prints a line for each finding of doctor that needs no measurement. */
+void rn_ctl_print_findings(FILE *out, const char *socket_path);
+
+/* Prints a document that this program has made to stdout. */
+void rn_ctl_print_json(yyjson_mut_val *root);
 /* For requests that print nothing when they succeed. */
 void rn_ctl_print_nothing(FILE *out, yyjson_val *result);
 /* Print tables. result: the "result" of an answer. */

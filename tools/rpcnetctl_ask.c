@@ -14,11 +14,18 @@
 #define ANSWER_MAX (64u << 20)
 #define PIECE      65536u
 
-static bool quiet;
+/* During rn_ctl_try, reasons are not printed. */
+static struct {
+  bool is_on;
+  char *why;
+  size_t why_bytes;
+} quiet;
 
 int rn_ctl_fail(const char *socket_path, const char *what) {
-  if (!quiet)
+  if (!quiet.is_on)
     fprintf(stderr, "rpcnetctl: %s: %s\n", socket_path, what);
+  else if (quiet.why != NULL)
+    snprintf(quiet.why, quiet.why_bytes, "%s", what);
   return -1;
 }
 
@@ -107,7 +114,7 @@ yyjson_doc *rn_ctl_answer(const char *path, const char *line, size_t len) {
     return doc;
   const char *error = yyjson_get_str(yyjson_obj_get(root, "error"));
   rn_ctl_fail(path, error != NULL ? error : "the answer cannot be read");
-  yyjson_val *more = yyjson_obj_get(root, "more"), *one;
+  yyjson_val *more = quiet.is_on ? NULL : yyjson_obj_get(root, "more"), *one;
   size_t i, count;
   yyjson_arr_foreach(more, i, count, one) fprintf(stderr, "%s\n", yyjson_get_str(one));
   yyjson_doc_free(doc);
@@ -132,11 +139,17 @@ yyjson_doc *rn_ctl_ask(const char *path, const char *request) {
   return doc;
 }
 
-yyjson_doc *rn_ctl_ask_quietly(const char *path, const char *request) {
-  quiet = true;
+yyjson_doc *rn_ctl_try(const char *path, const char *request, char *why, size_t why_bytes) {
+  quiet.is_on = true;
+  quiet.why = why;
+  quiet.why_bytes = why_bytes;
   yyjson_doc *doc = rn_ctl_ask(path, request);
-  quiet = false;
+  quiet.is_on = false;
   return doc;
+}
+
+yyjson_doc *rn_ctl_ask_quietly(const char *path, const char *request) {
+  return rn_ctl_try(path, request, NULL, 0);
 }
 
 /* timeout_s: how long the node may be silent, now and later. */

@@ -6,7 +6,7 @@
 
 #define RN_CTL_SOCKET       "/run/rpcnet/control.sock"
 #define RN_CTL_CONFIG       "/etc/rpcnet/node.yaml"
-#define RN_CTL_OPERANDS_MAX 3u
+#define RN_CTL_OPERANDS_MAX 32u
 
 enum rn_ctl_group_id {
 #define RN_GROUP(id, title) RN_CTL_GROUP_##id,

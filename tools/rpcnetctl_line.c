@@ -12,7 +12,9 @@
 
 #define LONG_ONLY 256 /* getopt_long's value of the first option */
 
-static_assert(RN_CTL_OPTION_COUNT <= 32, "given has a bit for each option");
+static_assert(RN_CTL_OPTION_COUNT <= 64, "given has a bit for each option");
+
+static int usage_status = RN_CTL_EXIT_USAGE;
 
 static enum rn_ctl_command_id id_of(const struct rn_ctl_command *c) {
   return (enum rn_ctl_command_id)(c - rn_ctl_commands);
@@ -28,7 +30,7 @@ __attribute__((noreturn, format(printf, 2, 3))) static void refuse(const struct 
   va_end(ap);
   fprintf(stderr, "\nTry \"rpcnetctl help%s%s\".\n", c != NULL ? " " : "",
           c != NULL ? c->name : "");
-  exit(RN_CTL_EXIT_USAGE);
+  exit(usage_status);
 }
 
 /* ---- command and operands ---- */
@@ -101,8 +103,9 @@ static void check_operands(const struct rn_ctl_args *a) {
   RN_CTL_FORMS(f, id_of(a->command)) {
     if (known && !begins_with(f, first))
       continue;
-    const unsigned int words = word_count(f->operands);
-    if (words == a->operand_count)
+    const bool repeats = strstr(f->operands, "...") != NULL;
+    const unsigned int words = repeats ? RN_CTL_OPERANDS_MAX : word_count(f->operands);
+    if (words == a->operand_count || (repeats && a->operand_count < words))
       return;
     most = words > most ? words : most;
   }
@@ -149,7 +152,7 @@ static void store(struct rn_ctl_args *a, enum rn_ctl_option_id id, const char *v
 }
 
 /* given: a bit for each option. */
-static void check_options(const struct rn_ctl_command *c, uint32_t given) {
+static void check_options(const struct rn_ctl_command *c, uint64_t given) {
   char takers[256] = "";
   size_t n = 0;
   for (enum rn_ctl_option_id id = 0; id < RN_CTL_OPTION_COUNT; id++) {
@@ -192,20 +195,34 @@ static enum rn_ctl_option_id option_of(int got) {
   return id;
 }
 
+/* Options can be refused before getopt_long() has found the command. So this takes the first word
+ * that is the name of one. */
+static bool is_for_doctor(int argc, char **argv) {
+  for (int i = 1; i < argc; i++) {
+    for (size_t id = 0; id < RN_CTL_COMMAND_COUNT; id++) {
+      if (strcmp(argv[i], rn_ctl_commands[id].name) == 0)
+        return id == RN_CTL_COMMAND_doctor;
+    }
+  }
+  return false;
+}
+
 void rn_ctl_parse(int argc, char **argv, struct rn_ctl_args *a) {
   static char name[] = "rpcnetctl"; /* in getopt's messages */
   struct option longs[RN_CTL_OPTION_COUNT + 1];
   char letters[3 * RN_CTL_OPTION_COUNT + 1];
-  uint32_t given = 0;
+  uint64_t given = 0;
   int got;
   line_describe(longs, letters);
   argv[0] = name;
+  if (is_for_doctor(argc, argv))
+    usage_status = RN_CTL_EXIT_NOT_KNOWN;
   while ((got = getopt_long(argc, argv, letters, longs, NULL)) != -1) {
     if (got == '?') {
       fprintf(stderr, "Try \"rpcnetctl help\".\n");
-      exit(RN_CTL_EXIT_USAGE);
+      exit(usage_status);
     }
-    given |= UINT32_C(1) << option_of(got);
+    given |= UINT64_C(1) << option_of(got);
     store(a, option_of(got), optarg);
   }
   if (optind < argc)

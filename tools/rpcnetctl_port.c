@@ -80,20 +80,12 @@ static void print_findings_json(const struct rn_finding *findings, size_t count)
   yyjson_mut_doc *doc = yyjson_mut_doc_new(NULL);
   yyjson_mut_val *root = yyjson_mut_obj(doc), *list = yyjson_mut_obj_add_arr(doc, root, "checks");
   for (const struct rn_finding *f = findings; f < findings + count; f++) {
-    yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
-    yyjson_mut_obj_add_str(doc, o, "name", f->name);
-    yyjson_mut_obj_add_str(doc, o, "verdict", rn_verdict_word(f->verdict));
-    yyjson_mut_obj_add_str(doc, o, "found", f->found);
-    yyjson_mut_obj_add_str(doc, o, "wanted", f->wanted);
-    yyjson_mut_obj_add_str(doc, o, "command", f->command);
+    yyjson_mut_val *o = rn_finding_json(doc, list, f);
     yyjson_mut_obj_add_bool(doc, o, "by_init", f->by_init);
     yyjson_mut_obj_add_str(doc, o, "privileges",
                            f->check->privileges != NULL ? f->check->privileges : "");
   }
-  yyjson_mut_val_write_fp(stdout, root,
-                          YYJSON_WRITE_PRETTY_TWO_SPACES | YYJSON_WRITE_NEWLINE_AT_END |
-                              YYJSON_WRITE_ALLOW_INVALID_UNICODE,
-                          NULL, NULL);
+  rn_ctl_print_json(root);
   yyjson_mut_doc_free(doc);
 }
 

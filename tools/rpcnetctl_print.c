@@ -42,6 +42,13 @@ static void print_waiting(FILE *out, yyjson_val *keys) {
       fprintf(out, "%s %s", i > 0 ? "," : "", yyjson_get_str(key));
 }
 
+void rn_ctl_print_json(yyjson_mut_val *root) {
+  yyjson_mut_val_write_fp(stdout, root,
+                          YYJSON_WRITE_PRETTY_TWO_SPACES | YYJSON_WRITE_NEWLINE_AT_END |
+                              YYJSON_WRITE_ALLOW_INVALID_UNICODE,
+                          NULL, NULL);
+}
+
 void rn_ctl_print_nothing(FILE *out, yyjson_val *result) { (void)out, (void)result; }
 
 static void print_plugins(FILE *out, yyjson_val *plugins) {
@@ -71,11 +78,6 @@ void rn_ctl_print_status(FILE *out, yyjson_val *r) {
   print_date(out, yyjson_get_sint(yyjson_obj_get(cert, "not_after_unix_s")));
   print_plugins(out, yyjson_obj_get(r, "plugins"));
   print_waiting(out, yyjson_obj_get(yyjson_obj_get(r, "configuration"), "waiting"));
-  if (yyjson_get_bool(yyjson_obj_get(r, "restart_due")))
-    fprintf(out, "\nprograms     the installed ones have changed: a restart is due");
-  if (yyjson_obj_get(yyjson_obj_get(r, "health"), "reason") != NULL)
-    fprintf(out, "\nhealth       takes no new clients: %s",
-            text(yyjson_obj_get(r, "health"), "reason"));
   fprintf(out, "\n\n  %-16s %8s %12s %11s\n", "process", "pid", "CPU", "memory");
   print_process(out, "rpcnetd", yyjson_obj_get(r, "rpcnetd"));
   print_process(out, "rpcnet-control", yyjson_obj_get(r, "control"));

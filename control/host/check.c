@@ -2,6 +2,7 @@
 #include "control/host/check.h"
 
 #include <stdarg.h>
+#include <string.h>
 
 #include "sys/log.h"
 #include "util/err.h"
@@ -16,12 +17,31 @@ const char *rn_verdict_word(enum rn_verdict verdict) {
   return words[verdict];
 }
 
+yyjson_mut_val *rn_finding_json(yyjson_mut_doc *doc, yyjson_mut_val *list,
+                                const struct rn_finding *f) {
+  yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
+  yyjson_mut_obj_add_str(doc, o, "name", f->name);
+  yyjson_mut_obj_add_str(doc, o, "verdict", rn_verdict_word(f->verdict));
+  yyjson_mut_obj_add_str(doc, o, "found", f->found);
+  yyjson_mut_obj_add_str(doc, o, "wanted", f->wanted);
+  yyjson_mut_obj_add_str(doc, o, "command", f->command);
+  return o;
+}
+
 void rn_found(struct rn_finding *f, enum rn_verdict verdict, const char *found, ...) {
   va_list ap;
   va_start(ap, found);
   vsnprintf(f->found, sizeof(f->found), found, ap);
   va_end(ap);
   f->verdict = verdict;
+}
+
+void rn_found_more(struct rn_finding *f, const char *more, ...) {
+  const size_t len = strlen(f->found);
+  va_list ap;
+  va_start(ap, more);
+  vsnprintf(f->found + len, sizeof(f->found) - len, more, ap);
+  va_end(ap);
 }
 
 void rn_wanted(struct rn_finding *f, const char *wanted, ...) {

@@ -26,6 +26,10 @@ struct rn_finding {
   char found[384];
   char wanted[256];  /* empty if there is nothing to do */
   char command[256]; /* mends it, or shows more; may be empty */
+  struct {           /* what `rpcnetctl doctor --fix` writes; empty if it cannot mend it */
+    char files[192]; /* a pattern of the shell */
+    char value[48];
+  } setting;
 };
 
 struct rn_check {
@@ -60,6 +64,10 @@ extern const struct rn_check_entry rn_checks[RN_CHECK_COUNT];
 /* "fine", "not known" and so on. */
 const char *rn_verdict_word(enum rn_verdict verdict);
 
+/* Adds an object with the name, the verdict and the texts of f to a list, and returns it. */
+yyjson_mut_val *rn_finding_json(yyjson_mut_doc *doc, yyjson_mut_val *list,
+                                const struct rn_finding *f);
+
 /* Finds the card, and runs all checks that apply. Returns the number of findings. */
 size_t rn_host_check(struct rn_host *h, struct rn_finding out[RN_CHECK_COUNT]);
 
@@ -80,6 +88,8 @@ int rn_host_fini(struct rn_host *h);
 /* ---- for the checks ---- */
 
 RN_PRINTF(3) void rn_found(struct rn_finding *f, enum rn_verdict verdict, const char *found, ...);
+/* Appends to the text of rn_found. */
+RN_PRINTF(2) void rn_found_more(struct rn_finding *f, const char *more, ...);
 RN_PRINTF(2) void rn_wanted(struct rn_finding *f, const char *wanted, ...);
 RN_PRINTF(2) void rn_command(struct rn_finding *f, const char *command, ...);
 
@@ -87,6 +97,12 @@ RN_PRINTF(2) void rn_command(struct rn_finding *f, const char *command, ...);
 bool rn_check_is_xdp(const struct rn_host *h);
 bool rn_check_is_card(const struct rn_host *h); /* of port.driver nic */
 
+/* setup.c: makes and locks a directory for old values, so that only one command at a time changes
+ * the machine. Returns the lock's descriptor, or -1 with h->why. */
+int rn_host_lock(struct rn_host *h, const char *parent, const char *name);
+/* setup.c: reads h->kept from a file, which need not exist. The path has the root in front. RN_OK,
+ * or RN_ERR_SYS with h->why. The caller frees h->kept, also after an error. */
+int rn_host_read_kept(struct rn_host *h, const char *path);
 /* setup.c: writes h->kept to its file. RN_OK, or RN_ERR_SYS with h->why. */
 int rn_host_keep(struct rn_host *h);
 /* Adds a number to kept, unless an earlier init has added it. */

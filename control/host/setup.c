@@ -52,12 +52,10 @@ const char *rn_kept_text(yyjson_mut_val *kept, const char *key) {
   return text != NULL ? text : "";
 }
 
-/* Locks the directory, so that only one command at a time changes the machine. Returns the lock's
- * descriptor, or -1 with h->why. */
-static int lock_directory(struct rn_host *h) {
+int rn_host_lock(struct rn_host *h, const char *parent, const char *name) {
   char path[RN_HOST_PATH_BYTES];
-  (void)mkdir(rn_host_path(h, path, "%s", h->cfg->node.run_dir), 0755);
-  rn_host_path(h, path, "%s/port", h->cfg->node.run_dir);
+  (void)mkdir(rn_host_path(h, path, "%s", parent), 0755);
+  rn_host_path(h, path, "%s/%s", parent, name);
   int fd = -1;
   if (mkdir(path, 0755) == 0 || errno == EEXIST)
     fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -78,9 +76,8 @@ static int lock_directory(struct rn_host *h) {
   return -1;
 }
 
-static int read_kept(struct rn_host *h) {
-  char path[RN_HOST_PATH_BYTES];
-  if (access(file_of(h, path), F_OK) != 0) {
+int rn_host_read_kept(struct rn_host *h, const char *path) {
+  if (access(path, F_OK) != 0) {
     h->kept = yyjson_mut_doc_new(NULL);
     yyjson_mut_doc_set_root(h->kept, yyjson_mut_obj(h->kept));
   } else {
@@ -99,10 +96,11 @@ static int with_kept(struct rn_host *h, int (*work)(struct rn_host *h, bool forc
   rn_card_find(h);
   if (h->card.kind == RN_CARD_MISSING)
     return rn_host_fail(h, RN_ERR_REFUSED, "%s", h->card.missing);
-  const int lock = lock_directory(h);
+  const int lock = rn_host_lock(h, h->cfg->node.run_dir, "port");
   if (lock < 0)
     return RN_ERR_STATE;
-  int err = read_kept(h);
+  char path[RN_HOST_PATH_BYTES];
+  int err = rn_host_read_kept(h, file_of(h, path));
   if (err == RN_OK)
     err = work(h, force);
   yyjson_mut_doc_free(h->kept);

@@ -9,7 +9,7 @@ test('tidy_itself', python, args: files('test_tidy.py'), suite: 'tidy')
 
 # Documents that are made from lib/schema; tools/gen-docs writes them.
 foreach name, file : {'configuration': 'configuration.md', 'sample': 'node.sample.yaml', 'metrics': 'metrics.md',
-                      'commands': 'rpcnetctl.md'}
+                      'commands': 'rpcnetctl.md', 'findings': 'findings.md'}
   test('docs_' + name, python, args: [files('docs.py'), gen_docs, name, files('../../docs' / file)], suite: 'tidy')
 endforeach
 

@@ -6,6 +6,7 @@ void gen_configuration(FILE *out); /* docs/configuration.md */
 void gen_sample(FILE *out);        /* docs/node.sample.yaml */
 void gen_metrics(FILE *out);       /* docs/metrics.md */
 void gen_commands(FILE *out);      /* docs/rpcnetctl.md */
+void gen_findings(FILE *out);      /* docs/findings.md */
 void gen_man(FILE *out);           /* rpcnetctl.1 */
 void gen_config_man(FILE *out);    /* rpcnet.yaml.5 */
 void gen_bash(FILE *out);          /* completion for bash */

@@ -13,6 +13,7 @@ int main(int argc, char **argv) {
     { "sample", gen_sample },
     { "metrics", gen_metrics },
     { "commands", gen_commands },
+    { "findings", gen_findings },
     { "man", gen_man },
     { "config-man", gen_config_man },
     { "bash", gen_bash },
@@ -24,7 +25,8 @@ int main(int argc, char **argv) {
       return fflush(stdout) == 0 ? 0 : 1;
     }
   }
-  fprintf(stderr, "usage: %s configuration|sample|metrics|commands|man|config-man|bash|zsh\n",
+  fprintf(stderr,
+          "usage: %s configuration|sample|metrics|commands|findings|man|config-man|bash|zsh\n",
           argv[0]);
   return 2;
 }

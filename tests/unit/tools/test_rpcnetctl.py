@@ -91,7 +91,7 @@ class CommandLine(unittest.TestCase):
                     got = run_any(["bash", "-c", f"{function}; {example}"], cwd=where)
                     # --follow asks again, and is refused; call asks a server, and there is none
                     status = 1 if "--follow" in example or command == "call" else 0
-                    self.assertEqual(node.requests[:1], [] if command in ("help", "call", "port") else [command])
+                    self.assertEqual(node.requests[:1], [] if command in ("help", "call", "port") else ["status" if command in ("doctor", "report") else command])
                     self.assertEqual(got.returncode, status, got.stderr)
             node.close()
 
@@ -132,7 +132,7 @@ class CommandLine(unittest.TestCase):
                     continue
                 with self.subTest(command=command, option=option):
                     got = run(command, f"--{option}" + ("" if kind == "SWITCH" else "=1"))
-                    self.assertEqual((got.returncode, got.stdout), (2, ""))
+                    self.assertEqual((got.returncode, got.stdout), (3 if command == "doctor" else 2, ""))
                     self.assertIn(f"--{option} is not an option of {command}, but of ", got.stderr)
 
     def test_wrong_words_are_refused_with_a_hint(self):

@@ -1,0 +1,35 @@
+/* tools/doctor/check_config.c: a configuration file that is not what runs. */
+#include "tools/doctor/check.h"
+
+#include <string.h>
+
+#define NAMED_MAX 3u
+
+void rn_doctor_config(const struct rn_span *s, struct rn_finding *f) {
+  yyjson_val *changes = yyjson_obj_get(rn_doctor_result(s->last, RN_DOCTOR_FILE), "changes"), *c;
+  const char *refusal = s->last->no_file;
+  size_t i, count;
+  if (changes == NULL && (refusal[0] == '\0' || strstr(refusal, "try again") != NULL)) {
+    rn_found(f, RN_CHECK_UNKNOWN, "the node has not compared its configuration with the file");
+    return;
+  }
+  if (changes == NULL) {
+    rn_found(f, RN_CHECK_SLOW, "the node refuses its files, so its next start may fail: %s",
+             refusal);
+    rn_command(f, RN_DOCTOR_RELOAD " --dry-run");
+    return;
+  }
+  if (yyjson_arr_size(changes) == 0) {
+    rn_found(f, RN_CHECK_FINE, "the configuration file is what runs");
+    return;
+  }
+  rn_found(f, RN_CHECK_NOTE, "the configuration file differs from what runs:");
+  yyjson_arr_foreach(changes, i, count, c) {
+    if (i < NAMED_MAX)
+      rn_found_more(f, "%s %s", i > 0 ? "," : "", rn_json_text(c, "key"));
+  }
+  if (count > NAMED_MAX)
+    rn_found_more(f, " and %zu more", count - NAMED_MAX);
+  const bool needs_start = rn_json_find(changes, "takes_effect", "next start") != NULL;
+  rn_command(f, needs_start ? RN_DOCTOR_RESTART : RN_DOCTOR_RELOAD);
+}

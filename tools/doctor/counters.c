@@ -1,0 +1,136 @@
+/* tools/doctor/counters.c: reads the kernel's tables in /proc. */
+#include "tools/doctor/check.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BLANKS " \t\n"
+
+/* A table that is being read. */
+struct table {
+  struct rn_doctor_counters *out;
+  uint32_t cores[RN_CONFIG_LCORES_MAX], core_count;
+  char *head; /* a copy of the line with the names of the columns; NULL before it */
+};
+
+static bool is_lcores(const struct table *t, uint32_t core) {
+  for (uint32_t i = 0; i < t->core_count; i++) {
+    if (t->cores[i] == core)
+      return true;
+  }
+  return false;
+}
+
+/* A counter is -1 until its first value is added. */
+static void add_to(int64_t *counter, uint64_t value) {
+  *counter = (int64_t)(((*counter > 0 ? (uint64_t)*counter : 0) + value) & INT64_MAX);
+}
+
+/* Returns the word at *at, which ends at a blank, and moves *at behind it. NULL: there is none. */
+static const char *next_word(const char **at) {
+  const char *word = *at + strspn(*at, BLANKS);
+  *at = word + strcspn(word, BLANKS);
+  return *word != '\0' ? word : NULL;
+}
+
+static void softnet_line(struct table *t, const char *line) {
+  uint64_t dropped;
+  if (sscanf(line, "%*x %" SCNx64, &dropped) == 1)
+    add_to(&t->out->backlog_drops, dropped);
+}
+
+/* Two lines begin with "Udp: ". The first one has names, the second one numbers. */
+static void snmp_line(struct table *t, const char *line) {
+  if (strncmp(line, "Udp: ", 5) != 0)
+    return;
+  if (t->head == NULL) {
+    t->head = strdup(line);
+    return;
+  }
+  const char *names = t->head, *name, *value;
+  while ((name = next_word(&names)) != NULL && (value = next_word(&line)) != NULL) {
+    if (strncmp(name, "RcvbufErrors", 12) == 0)
+      add_to(&t->out->udp_receive_drops, strtoull(value, NULL, 10));
+    if (strncmp(name, "SndbufErrors", 12) == 0)
+      add_to(&t->out->udp_send_drops, strtoull(value, NULL, 10));
+  }
+}
+
+static void snmp6_line(struct table *t, const char *line) {
+  uint64_t count;
+  if (sscanf(line, "Udp6RcvbufErrors %" SCNu64, &count) == 1)
+    add_to(&t->out->udp_receive_drops, count);
+  if (sscanf(line, "Udp6SndbufErrors %" SCNu64, &count) == 1)
+    add_to(&t->out->udp_send_drops, count);
+}
+
+/* "cpu3 user nice system idle iowait irq softirq steal ..." */
+static void stat_line(struct table *t, const char *line) {
+  enum { STEAL = 7 };
+  uint32_t core;
+  const char *value;
+  if (strncmp(line, "cpu ", 4) == 0 || sscanf(line, "cpu%u", &core) != 1 ||
+      (t->core_count > 0 && !is_lcores(t, core)))
+    return;
+  next_word(&line);
+  for (int column = 0; column <= STEAL && (value = next_word(&line)) != NULL; column++) {
+    add_to(&t->out->ticks, strtoull(value, NULL, 10));
+    if (column == STEAL)
+      add_to(&t->out->stolen_ticks, strtoull(value, NULL, 10));
+  }
+}
+
+/* The head names the cores that are online: "CPU0 CPU2". Only interrupts of devices have numbers,
+ * and only those can be moved. */
+static void interrupts_line(struct table *t, const char *line) {
+  struct rn_doctor_irq irq = { 0 };
+  if (t->head == NULL) {
+    t->head = strdup(line);
+    t->out->irq_count = 0;
+    return;
+  }
+  if (sscanf(line, "%u:", &irq.number) != 1)
+    return;
+  next_word(&line);
+  const char *names = t->head, *name, *value;
+  while ((name = next_word(&names)) != NULL && (value = next_word(&line)) != NULL) {
+    uint32_t core;
+    if (sscanf(name, "CPU%u", &core) == 1 && is_lcores(t, core))
+      irq.count += strtoull(value, NULL, 10);
+  }
+  if (irq.count > 0 && t->out->irq_count < RN_DOCTOR_IRQS_MAX)
+    t->out->irqs[t->out->irq_count++] = irq;
+}
+
+static void read_table(const struct rn_host *h, struct table *t, const char *path,
+                       void (*each)(struct table *t, const char *line)) {
+  FILE *file = rn_doctor_open(h, path);
+  char *line = NULL;
+  size_t cap = 0;
+  if (file == NULL)
+    return;
+  while (getline(&line, &cap, file) >= 0)
+    each(t, line);
+  free(line);
+  free(t->head);
+  t->head = NULL;
+  fclose(file);
+}
+
+void rn_doctor_read_counters(struct rn_doctor_sample *s, const struct rn_host *h) {
+  struct table t = { .out = &s->counters };
+  t.core_count = rn_doctor_cores(s, t.cores);
+  s->counters = (struct rn_doctor_counters){ .backlog_drops = -1,
+                                             .udp_receive_drops = -1,
+                                             .udp_send_drops = -1,
+                                             .ticks = -1,
+                                             .stolen_ticks = -1,
+                                             .irq_count = -1 };
+  read_table(h, &t, "/proc/net/softnet_stat", softnet_line);
+  read_table(h, &t, "/proc/net/snmp", snmp_line);
+  read_table(h, &t, "/proc/net/snmp6", snmp6_line);
+  read_table(h, &t, "/proc/stat", stat_line);
+  if (t.core_count > 0) /* slow to read on a large machine */
+    read_table(h, &t, "/proc/interrupts", interrupts_line);
+}
