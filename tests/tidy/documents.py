@@ -104,9 +104,19 @@ class Schema:
                 self.names.setdefault(group, set()).add(name)
 
 
+def names_of_doctor(tree, schema):
+    """The checks of rpcnetctl doctor read keys and counters by name. A wrong name would read as 0."""
+    for path in tree.files(".c", ".def"):
+        text = tree.read(path) if path.startswith(("tools/doctor/", "lib/schema/findings.def")) else ""
+        for m in re.finditer(r'["`]([a-z_]+)\.([a-z0-9_]+)["`]', text):
+            if m[2] not in schema.names.get(m[1], ()):
+                yield path, line_of(text, m.start()), f"{m[1]}.{m[2]}: no such key or counter"
+
+
 def check_names(tree):
     """files, configuration keys, counters and metrics that documents name exist"""
     schema, paths = Schema(tree), set(tree.paths)
+    yield from names_of_doctor(tree, schema)
     known = "".join(tree.read(p) for p in tree.paths if p == "docs/metrics.md" or p.startswith("include/"))
     for path, text in documents(tree):
         if GENERATED in text:

@@ -39,6 +39,13 @@ yyjson_val *rn_doctor_result(const struct rn_doctor_sample *s, enum rn_doctor_an
   return yyjson_obj_get(yyjson_doc_get_root(s->answers[answer]), "result");
 }
 
+void rn_doctor_sample_free(struct rn_doctor_sample *s) {
+  for (size_t i = 0; i < RN_DOCTOR_ANSWER_COUNT; i++) {
+    yyjson_doc_free(s->answers[i]);
+    s->answers[i] = NULL;
+  }
+}
+
 static yyjson_val *status_at(const struct rn_doctor_sample *sample, const char *pointer) {
   return yyjson_ptr_get(rn_doctor_result(sample, RN_DOCTOR_STATUS), pointer);
 }

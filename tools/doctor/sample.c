@@ -58,10 +58,3 @@ void rn_doctor_sample_take(struct rn_doctor_sample *s, const struct rn_host *h,
       s->answers[RN_DOCTOR_STATUS] == NULL && access(socket_path, W_OK) != 0 && errno == EACCES;
   s->clock_ns = time_the_clock();
 }
-
-void rn_doctor_sample_free(struct rn_doctor_sample *s) {
-  for (size_t i = 0; i < RN_DOCTOR_ANSWER_COUNT; i++) {
-    yyjson_doc_free(s->answers[i]);
-    s->answers[i] = NULL;
-  }
-}

@@ -12,3 +12,11 @@ foreach name, sources : { 'report': ['../../../tools/bench/report.c'], 'schedule
 endforeach
 
 test('tools_gen', python, args: [files('test_gen.py'), rpcnet_gen, meson.project_source_root() / 'include', cc.cmd_array()], suite: 'unit', timeout: 60)
+
+# rpcnetctl doctor and report, on the made-up machines of the host checks.
+foreach name : ['doctor', 'doctor_fix', 'doctor_redact']
+  test('tools_' + name,
+    executable('test_tools_' + name, 'test_@0@.c'.format(name), '../control/machine.c',
+      include_directories: harness_inc, dependencies: [doctor_dep, dep_cmocka]),
+    suite: 'unit')
+endforeach

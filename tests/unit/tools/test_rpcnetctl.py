@@ -159,6 +159,22 @@ class CommandLine(unittest.TestCase):
                 self.assertIn(hint, got.stderr)
                 self.assertIn('Try "rpcnetctl help', got.stderr)
 
+    def test_doctor_ends_with_3_after_a_wrong_command_line(self):
+        for line, hint in {
+            "doctor pining": "did you mean pinning?",
+            "doctor node frobnicate": "there is no check frobnicate; there are node, certificate, ",
+            "doctor --keep": "--keep needs --fix",
+            "doctor --undo node": "it takes no check",
+            "doctor --seconds 0": "from 1 to 3600",
+            "--seconds x doctor": "x is not a number",
+            "doctor --quick --seconds 2": "not both",
+            "doctor" + " node" * 33: "usage: doctor, or doctor CHECK...",
+        }.items():
+            with self.subTest(line=line):
+                got = run(*line.split())
+                self.assertEqual((got.returncode, got.stdout), (3, ""))
+                self.assertIn(hint, got.stderr)
+
     def test_help_is_the_same_however_it_is_asked_for(self):
         for words in [], *([command] for command in COMMANDS):
             with self.subTest(words=words):
