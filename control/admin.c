@@ -369,7 +369,8 @@ static const struct rn_admin_request requests[] = {
   { NULL, NULL },
 };
 const struct rn_admin_request *const rn_admin_tables[] = { requests, rn_admin_block_requests,
-                                                           rn_admin_cluster_requests, NULL };
+                                                           rn_admin_cluster_requests,
+                                                           rn_admin_config_requests, NULL };
 
 static const struct rn_admin_request *admin_find(const char *name) {
   for (size_t i = 0; rn_admin_tables[i] != NULL; i++) {

@@ -13,6 +13,7 @@
 #include "util/err.h"
 
 #define EVENTS_AT_A_TIME 200u
+#define STATUS_MEMBERS   200u
 #define OTHERS_MAX       20u /* an answer lists at most this many members that get no calls */
 
 static const char *const state_names[RN_SWIM_STATE_COUNT] = { "alive", "suspect", "failed",
@@ -62,33 +63,45 @@ static void add_member(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct r
   add_tags(doc, o, &member->tags);
 }
 
-static void on_members(struct rn_admin_client *c, yyjson_val *request) {
-  (void)request;
-  struct rn_cluster *cluster = cluster_of(c);
-  if (cluster == NULL)
-    return;
+/* If there are more than `most` members, those that are not alive come first. */
+static void add_members(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_cluster *cluster,
+                        uint32_t most) {
   const struct rn_members *m = rn_cluster_members(cluster);
   const struct rn_partition *p = rn_cluster_partition(cluster);
-  yyjson_mut_val *r;
-  yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc == NULL) {
-    rn_admin_answer(c, NULL, 0);
-    return;
-  }
+  const bool all = rn_members_count(m) <= most;
   yyjson_mut_obj_add_strcpy(doc, r, "self", rn_members_self(m)->id);
   yyjson_mut_obj_add_uint(doc, r, "alive", rn_members_stats(m)->alive);
   yyjson_mut_obj_add_uint(doc, r, "health", rn_cluster_health(cluster));
   yyjson_mut_obj_add_str(doc, r, "partition", partition_names[p->state]);
   yyjson_mut_obj_add_bool(doc, r, "minority", p->minority);
   yyjson_mut_val *list = yyjson_mut_obj_add_arr(doc, r, "members");
-  for (uint32_t i = 0; i < rn_members_count(m); i++)
-    add_member(doc, list, rn_members_at(m, i));
+  for (int alive = all; alive <= 1; alive++)
+    for (uint32_t i = 0; i < rn_members_count(m) && yyjson_mut_arr_size(list) < most; i++)
+      if (all || (rn_members_at(m, i)->state == RN_SWIM_ALIVE) == alive)
+        add_member(doc, list, rn_members_at(m, i));
+}
+
+void rn_admin_add_cluster(const struct rn_node *n, yyjson_mut_doc *doc, yyjson_mut_val *result) {
+  const struct rn_cluster *cluster = rn_membership_cluster(n->gossip);
+  if (cluster != NULL)
+    add_members(doc, yyjson_mut_obj_add_obj(doc, result, "cluster"), cluster, STATUS_MEMBERS);
+}
+
+static void on_members(struct rn_admin_client *c, yyjson_val *request) {
+  (void)request;
+  const struct rn_cluster *cluster = cluster_of(c);
+  if (cluster == NULL)
+    return;
+  yyjson_mut_val *r;
+  yyjson_mut_doc *doc = rn_status_answer(&r);
+  if (doc != NULL)
+    add_members(doc, r, cluster, UINT32_MAX);
   rn_admin_answer_doc(c, doc);
 }
 
 /* ---- the director ---- */
 
-static void add_worker(yyjson_mut_doc *doc, yyjson_mut_val *list,
+static void add_worker(const struct rn_node *n, yyjson_mut_doc *doc, yyjson_mut_val *list,
                        const struct rn_worker_set *snapshot, const struct rn_bal_worker *w) {
   yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
   yyjson_mut_obj_add_strncpy(doc, o, "id", rn_worker_set_text(snapshot, w), w->text_len);
@@ -96,6 +109,7 @@ static void add_worker(yyjson_mut_doc *doc, yyjson_mut_val *list,
   yyjson_mut_obj_add_uint(doc, o, "weight", w->weight);
   yyjson_mut_obj_add_bool(doc, o, "near", w->flags & RN_BAL_NEAR);
   yyjson_mut_obj_add_bool(doc, o, "draining", w->flags & RN_BAL_DRAINING);
+  rn_meters_worker_json(n, rn_worker_set_text(snapshot, w), w->text_len, doc, o);
 }
 
 /* Adds why the route has no worker. is_known: the route has a snapshot already. */
@@ -165,7 +179,7 @@ static void answer_workers(struct rn_admin_client *c, const struct rn_directory 
   add_tags(doc, r, rn_directory_tags(d, route));
   yyjson_mut_val *list = yyjson_mut_obj_add_arr(doc, r, "workers");
   for (uint32_t i = 0; snapshot != NULL && i < snapshot->count; i++)
-    add_worker(doc, list, snapshot, &rn_worker_set_workers(snapshot)[i]);
+    add_worker(rn_admin_node(c), doc, list, snapshot, &rn_worker_set_workers(snapshot)[i]);
   if (snapshot == NULL || snapshot->count == 0)
     add_why_empty(c, doc, r, rn_directory_tags(d, route), snapshot != NULL);
   const struct rn_cluster *cluster = rn_membership_cluster(rn_admin_node(c)->gossip);

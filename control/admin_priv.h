@@ -1,5 +1,5 @@
 /* control/admin_priv.h: shared by the requests of the admin socket (admin.c, admin_block.c,
- * admin_cluster.c). */
+ * admin_cluster.c, admin_config.c). */
 #pragma once
 #include <stddef.h>
 
@@ -32,6 +32,9 @@ uv_timer_t *rn_admin_capture_timer(struct rn_admin_client *c);
 /* admin_capture.c */
 void rn_admin_capture(struct rn_admin_client *c, yyjson_val *request);
 
+/* admin_cluster.c: adds "cluster" to an answer, if the node is in one. */
+void rn_admin_add_cluster(const struct rn_node *n, yyjson_mut_doc *doc, yyjson_mut_val *result);
+
 struct rn_admin_request {
   const char *name;
   void (*run)(struct rn_admin_client *c, yyjson_val *request);
@@ -40,4 +43,5 @@ struct rn_admin_request {
 /* Each table ends with a name of NULL, the list of tables with NULL. */
 extern const struct rn_admin_request rn_admin_block_requests[];   /* admin_block.c */
 extern const struct rn_admin_request rn_admin_cluster_requests[]; /* admin_cluster.c */
+extern const struct rn_admin_request rn_admin_config_requests[];  /* admin_config.c */
 extern const struct rn_admin_request *const rn_admin_tables[];

@@ -23,7 +23,7 @@ static bool built_in(const struct rn_config_director *d, const char *name) {
   };
   for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
     if (strcmp(names[i], name) == 0)
-      return true;
+      return strcmp(name, RN_METHOD_STAND_IN) != 0;
   }
   return d->enabled && (strcmp(name, RN_ROUTE_WORKER_LIST) == 0 ||
                         (d->get_worker && strcmp(name, RN_ROUTE_GET_WORKER) == 0));

@@ -123,3 +123,34 @@ void rn_config_diff(const struct rn_config *before, const struct rn_config *afte
                               (const uint8_t *)after + s->offset });
   }
 }
+
+static void list_section(enum rn_config_section_id section, const char *name, const uint8_t *base,
+                         void (*each)(void *ctx, const char *key, const char *value), void *ctx) {
+  for (const struct rn_config_key *k = rn_config_keys; k < rn_config_keys + RN_CONFIG_KEY_COUNT;
+       k++) {
+    char key[RN_CONFIG_NAMED_BYTES], value[RN_CONFIG_VALUE_BYTES];
+    if (k->section != section)
+      continue;
+    const uint32_t entries = k->type == RN_CONFIG_ITEM ? count_of(k, base) : 0;
+    for (uint32_t i = 0; i < entries; i++) {
+      const uint8_t *entry = base + k->offset + (size_t)i * k->bytes;
+      snprintf(key, sizeof(key), "%s.%s[%s]", name, k->name, (const char *)entry);
+      list_section(k->of, key, entry, each, ctx);
+    }
+    if (entries > 0)
+      continue;
+    snprintf(key, sizeof(key), "%s.%s", name, k->name);
+    value_of(k, base, value);
+    each(ctx, key, value);
+  }
+}
+
+void rn_config_list(const struct rn_config *config,
+                    void (*each)(void *ctx, const char *key, const char *value), void *ctx) {
+  for (uint32_t i = 0; i < RN_CONFIG_SECTION_COUNT; i++) {
+    const struct rn_config_section *s = &rn_config_sections[i];
+    if (!s->item)
+      list_section((enum rn_config_section_id)i, s->name, (const uint8_t *)config + s->offset, each,
+                   ctx);
+  }
+}

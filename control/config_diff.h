@@ -1,4 +1,4 @@
-/* control/config_diff.h: what differs between two configurations, for people. */
+/* control/config_diff.h: a configuration, and what differs between two, for people. */
 #pragma once
 #include "config/table.h"
 #include "control/config_value.h"
@@ -17,3 +17,7 @@ struct rn_config_change {
  * does not matter. */
 void rn_config_diff(const struct rn_config *before, const struct rn_config *after,
                     void (*each)(void *ctx, const struct rn_config_change *c), void *ctx);
+
+/* Calls `each` for every key of a configuration. Key and value are as in rn_config_change. */
+void rn_config_list(const struct rn_config *config,
+                    void (*each)(void *ctx, const char *key, const char *value), void *ctx);

@@ -20,7 +20,8 @@ void rn_node_configure(struct rn_node *n, struct rn_new_config *config) {
   n->stats.config_reloads++;
   n->config = config;
   n->cfg = &config->of.now;
-  rn_log_set_level(n->cfg->node.log_level);
+  if (n->log_until_ns == 0)
+    rn_log_set_level(n->cfg->node.log_level);
   configure_http(n, before, &config->http_fd);
   /* A tag may move from apps.tags to cluster.tags, or back. */
   rn_apps_withdraw_tags(n->apps, &before->apps);

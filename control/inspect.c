@@ -316,11 +316,17 @@ static void add_trace(yyjson_mut_doc *doc, yyjson_mut_val *list, uint32_t idx,
   yyjson_mut_obj_add_uint(doc, o, "stream", t->stream_id);
   add_addr(doc, o, "peer", &t->peer);
   yyjson_mut_obj_add_strncpy(doc, o, "method", method, t->method_bytes);
+  yyjson_mut_obj_add_bool(doc, o, "streaming", t->streaming != 0);
+  yyjson_mut_obj_add_bool(doc, o, "forwarded", t->forwarded != 0);
+  if (t->worker.family != 0)
+    add_addr(doc, o, "worker", &t->worker);
   yyjson_mut_obj_add_str(doc, o, "outcome", rn_trace_outcome_name(t->outcome));
   yyjson_mut_obj_add_uint(doc, o, "request_bytes", t->request_bytes);
   yyjson_mut_obj_add_uint(doc, o, "answer_bytes", t->answer_bytes);
   yyjson_mut_val *stages = yyjson_mut_obj_add_obj(doc, o, "stage_ns");
   for (uint32_t i = 0; i < RN_TRACE_STAGE_COUNT; i++) {
+    if (!t->forwarded && i >= RN_TRACE_SELECT && i < RN_TRACE_HANDLER)
+      continue;
     yyjson_mut_obj_add_uint(doc, stages, rn_trace_stage_name(i), t->stage_ns[i]);
     total_ns += t->stage_ns[i];
   }

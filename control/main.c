@@ -182,6 +182,8 @@ static void on_second(uv_timer_t *h) {
   rn_membership_second(node.gossip);
   rn_apps_second(node.apps);
   rn_rates_sample(&node.rates, &node, rn_sys_now_ns());
+  rn_meters_sample(&node, rn_sys_now_ns());
+  rn_admin_log_second(&node, rn_sys_now_ns());
 }
 
 static int start_handles(uv_loop_t *loop) {
@@ -241,6 +243,7 @@ static int open_blocks(void) {
 
 static int run(const char *config) {
   const struct rn_startup_source src = { .channel = RN_PARENT_FD_CHANNEL, .config_path = config };
+  node.config_path = config;
   struct rn_parent_msg hello;
   int fds[3 + RN_TOPO_LCORES_MAX];
   size_t fd_count = sizeof(fds) / sizeof(fds[0]);

@@ -49,7 +49,7 @@ static void family(struct text *t, const char *name, const char *kind, const cha
 }
 
 static const char *kind_name(enum rn_metric_kind kind) {
-  return kind == RN_METRIC_COUNTER ? "counter" : "gauge";
+  return kind == RN_METRIC_COUNTER ? "counter" : kind == RN_METRIC_GAUGE ? "gauge" : "histogram";
 }
 
 /* Prints ns as seconds, exactly: a double would round. */
@@ -114,6 +114,7 @@ static const struct buckets {
 } buckets[] = {
   { "rpc_latency_seconds", 2560, 1, 21 },    /* to 2.7 s */
   { "rpcnet_forward_seconds", 40960, 2, 8 }, /* to 671 ms */
+  { "rpcnet_method_seconds", 2560, 2, 11 },  /* to 2.7 s */
   { "rpcnet_turn_seconds", 2560, 2, 7 },     /* to 10 ms */
   { NULL, 320, 3, 6 },                       /* to 10 ms */
 };
@@ -157,6 +158,72 @@ static void put_histograms(struct text *t, const struct rn_node *n) {
   }
 }
 
+/* ---- methods and workers ---- */
+
+#define LABELS_BYTES (2 * RN_METER_NAME_BYTES + 32)
+
+/* A unary and a streaming method, and a route, may have the same name. So kind is a label too. */
+static const char *labels_of(const struct rn_meter_label *label, enum rn_meter_table table,
+                             char out[LABELS_BYTES]) {
+  char *at = stpcpy(out, table == RN_METERS_OF_METHODS ? "method=\"" : "worker=\"");
+  for (const char *c = label->name; *c != '\0'; *at++ = *c++)
+    if (*c == '"' || *c == '\\')
+      *at++ = '\\';
+  at = stpcpy(at, "\"");
+  if (table == RN_METERS_OF_METHODS)
+    stpcpy(stpcpy(stpcpy(at, ",kind=\""), rn_meter_kind_name(label->kind)), "\"");
+  return out;
+}
+
+static uint64_t calls_of(const struct rn_meter_copy *m) { return m->calls; }
+static uint64_t errors_of(const struct rn_meter_copy *m) { return m->errors; }
+static uint64_t in_flight_of(const struct rn_meter_copy *m) { return m->in_flight; }
+static uint64_t time_of(const struct rn_meter_copy *m) { return m->latency.sum_ns; }
+static uint64_t ejections_of(const struct rn_meter_copy *m) { return m->label.ejections; }
+static uint64_t ejected_of(const struct rn_meter_copy *m) { return m->label.ejected != 0; }
+
+static const struct meter_family {
+  enum rn_meter_table table;
+  const char *name;
+  uint64_t (*value)(const struct rn_meter_copy *m); /* NULL: the histogram */
+} meter_families[] = {
+  { RN_METERS_OF_METHODS, "rpcnet_method_calls_total", calls_of },
+  { RN_METERS_OF_METHODS, "rpcnet_method_errors_total", errors_of },
+  { RN_METERS_OF_METHODS, "rpcnet_method_in_flight", in_flight_of },
+  { RN_METERS_OF_METHODS, "rpcnet_method_seconds", NULL },
+  { RN_METERS_OF_WORKERS, "rpcnet_worker_calls_total", calls_of },
+  { RN_METERS_OF_WORKERS, "rpcnet_worker_errors_total", errors_of },
+  { RN_METERS_OF_WORKERS, "rpcnet_worker_seconds_total", time_of },
+  { RN_METERS_OF_WORKERS, "rpcnet_worker_ejections_total", ejections_of },
+  { RN_METERS_OF_WORKERS, "rpcnet_worker_in_flight", in_flight_of },
+  { RN_METERS_OF_WORKERS, "rpcnet_worker_ejected", ejected_of },
+};
+
+static void put_meter(struct text *t, const struct meter_family *f, const struct rn_meter_copy *m) {
+  char labels[LABELS_BYTES];
+  if (m->calls == 0 && m->label.kind != RN_METER_WORKER) /* most are never called */
+    return;
+  labels_of(&m->label, f->table, labels);
+  if (f->value == NULL) {
+    put_histogram(t, f->name, labels, &m->latency);
+    return;
+  }
+  put(t, "%s{%s}", f->name, labels);
+  put_value(t, f->value == time_of ? "time_ns" : "count", f->value(m));
+}
+
+static void put_meters(struct text *t, const struct rn_node *n, enum rn_meter_table table) {
+  struct rn_meter_rows *rows = rn_meters_read(n, table);
+  for (size_t i = 0; rows != NULL && i < sizeof(meter_families) / sizeof(meter_families[0]); i++) {
+    if (meter_families[i].table != table)
+      continue;
+    put_family(t, meter_families[i].name);
+    for (uint32_t r = 0; r < rows->count; r++)
+      put_meter(t, &meter_families[i], &rows->of[r].total);
+  }
+  free(rows);
+}
+
 /* ---- every counter ---- */
 
 static bool is_per_lcore(const struct rn_metric_desc *d) {
@@ -197,6 +264,14 @@ static void put_lcores(struct text *t, const struct rn_node *n) {
       put(t, "%s{lcore=\"%u\"}", name, l);
       put_value(t, d->name, rn_stats_value(&n->lcores[l].stats, i));
     }
+  }
+}
+
+static void put_waits(struct text *t, const struct rn_node *n) {
+  put_family(t, "rpcnet_lcore_wait_seconds_total");
+  for (uint32_t l = 0; l < n->topo.lcore_count; l++) {
+    put(t, "rpcnet_lcore_wait_seconds_total{lcore=\"%u\"}", l);
+    put_seconds(t, n->lcores[l].wait_ns);
   }
 }
 
@@ -252,7 +327,10 @@ char *rn_metrics_text(struct rn_node *n, size_t *len) {
   if (n->state != RN_NODE_NONE) {
     put_calls(&t, n);
     put_histograms(&t, n);
+    put_meters(&t, n, RN_METERS_OF_METHODS);
+    put_meters(&t, n, RN_METERS_OF_WORKERS);
     put_lcores(&t, n);
+    put_waits(&t, n);
   }
   *len = t.len;
   return t.at;

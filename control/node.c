@@ -9,6 +9,7 @@
 #include "control/drain.h"
 #include "control/membership.h"
 #include "control/topo_of.h"
+#include "control/usage.h"
 #include "sys/channel.h"
 #include "sys/clock.h"
 #include "sys/event.h"
@@ -258,6 +259,7 @@ int rn_node_init(struct rn_node *n, const struct rn_parent_msg *hello, const int
 }
 
 void rn_node_fini(struct rn_node *n) {
+  rn_meters_fini(&n->meters);
   rn_inspect_free(n->inspect);
   n->inspect = NULL;
   rn_apps_free(n->apps);
@@ -521,18 +523,29 @@ int rn_node_on_parent(struct rn_node *n, const struct rn_parent_msg *m) {
 
 /* ---- statistics ---- */
 
+/* Returns the share of a counter's growth in all_ns, and remembers its value. */
+static double share_of(uint64_t *before, uint64_t now, uint64_t all_ns) {
+  const uint64_t grown = now > *before ? now - *before : 0;
+  *before = now;
+  return all_ns == 0 ? 0 : grown < all_ns ? (double)grown / (double)all_ns : 1;
+}
+
+static void sample_shares(struct rn_node *n, uint32_t idx) {
+  struct rn_node_lcore *l = &n->lcores[idx];
+  const struct rn_stats_lcore *s = &l->stats.lcore;
+  const uint64_t all_ns = s->busy_ns + s->idle_ns - l->sampled_busy_ns - l->sampled_idle_ns;
+  l->tid = (uint32_t)atomic_load_explicit(&rn_topo_stats(&n->view, idx)->tid, memory_order_relaxed);
+  l->busy_share = share_of(&l->sampled_busy_ns, s->busy_ns, all_ns);
+  l->sleep_share = share_of(&l->sampled_sleep_ns, s->sleep_ns, all_ns);
+  l->wait_share = share_of(&l->wait_ns, rn_usage_wait_ns(n->pid, l->tid), all_ns);
+  l->sampled_idle_ns = s->idle_ns;
+}
+
 void rn_node_sample(struct rn_node *n, bool share) {
-  if (n->state == RN_NODE_NONE)
-    return;
-  for (uint32_t i = 0; i < n->topo.lcore_count; i++) {
+  for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
     struct rn_node_lcore *l = &n->lcores[i];
     (void)rn_stats_read(rn_topo_stats(&n->view, i), &l->stats, &l->stats_ns);
-    if (!share)
-      continue;
-    uint64_t busy_ns = l->stats.lcore.busy_ns - l->sampled_busy_ns;
-    uint64_t idle_ns = l->stats.lcore.idle_ns - l->sampled_idle_ns;
-    l->busy_share = busy_ns + idle_ns > 0 ? (double)busy_ns / (double)(busy_ns + idle_ns) : 0;
-    l->sampled_busy_ns = l->stats.lcore.busy_ns;
-    l->sampled_idle_ns = l->stats.lcore.idle_ns;
+    if (share)
+      sample_shares(n, i);
   }
 }

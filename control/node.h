@@ -17,6 +17,7 @@
 #include "control/drain.h"
 #include "control/inspect.h"
 #include "control/certs.h"
+#include "control/meters.h"
 #include "control/parent_msg.h"
 #include "control/rates.h"
 #include "control/reload.h"
@@ -51,7 +52,10 @@ struct rn_node_lcore {
   uint64_t stats_ns;
   uint64_t sampled_busy_ns; /* at the last sample */
   uint64_t sampled_idle_ns;
-  double busy_share; /* between the last two samples, 0..1 */
+  uint64_t sampled_sleep_ns;
+  uint32_t tid;     /* of its thread, as the data plane says */
+  uint64_t wait_ns; /* for which its thread could run, and another thread had the core */
+  double busy_share, sleep_share, wait_share; /* between the last two samples, 0..1 */
 };
 
 struct rn_node {
@@ -91,6 +95,9 @@ struct rn_node {
   struct rn_signer signer;
   struct rn_control_stats stats;
   struct rn_rates rates;
+  struct rn_meter_samples meters;
+  const char *config_path; /* NULL: not known */
+  uint64_t log_until_ns;   /* when node.log_level holds again after `rpcnetctl log`; 0: it holds */
   /* Workers of all routes: rn_registry_stats.chosen. Set by control/directory.c. */
   uint32_t healthy_workers;
   uint64_t workers_changed_ns; /* when that number last changed */
@@ -151,6 +158,6 @@ int rn_node_send(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, c
 int rn_node_try(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, const void *fixed,
                 const void *tail, size_t tail_bytes);
 
-/* Reads the statistics pages. If share is set, also computes each lcore's busy_share since the
+/* Reads the statistics pages. If share is set, also computes each lcore's shares since the
  * previous call with share set. */
 void rn_node_sample(struct rn_node *n, bool share);

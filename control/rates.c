@@ -63,6 +63,7 @@ void rn_rates_sample(struct rn_rates *r, const struct rn_node *n, uint64_t now_n
     next.throughput_rps = (double)(next.calls - (same ? r->calls : 0)) / seconds;
     next.latency_p50_us = (double)rn_tally_quantile(&recent, 0.5) / 1e3;
     next.latency_p99_us = (double)rn_tally_quantile(&recent, 0.99) / 1e3;
+    next.latency_p999_us = (double)rn_tally_quantile(&recent, 0.999) / 1e3;
     next.hit_rate =
         hit_rate(next.hits - (same ? r->hits : 0), next.misses - (same ? r->misses : 0));
     next.cpu_usage_pct = 100 * growth(next.cpu_s, r->cpu_s) / seconds;

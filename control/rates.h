@@ -17,6 +17,7 @@ struct rn_rates {
   struct rn_tally_copy latency; /* of all lcores */
 
   /* between the last two samples; 0 before there are two */
+  double latency_p999_us;
 #define RN_EXPOSED(group, name, help) double name;
 #include "schema/metrics/exposed.def"
 };

@@ -8,6 +8,7 @@
 #include <yyjson.h>
 
 #include "config/table.h"
+#include "control/admin_priv.h"
 #include "control/config_diff.h"
 #include "control/health.h"
 #include "control/usage.h"
@@ -69,7 +70,10 @@ static void add_lcore(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn
   yyjson_mut_obj_add_uint(doc, o, "lcore", i);
   yyjson_mut_obj_add_int(doc, o, "core", n->topo.lcores[i].cpu);
   yyjson_mut_obj_add_bool(doc, o, "ready", l->ready);
+  yyjson_mut_obj_add_uint(doc, o, "tid", l->tid);
   yyjson_mut_obj_add_real(doc, o, "busy_share", l->busy_share);
+  yyjson_mut_obj_add_real(doc, o, "sleep_share", l->sleep_share);
+  yyjson_mut_obj_add_real(doc, o, "wait_share", l->wait_share);
   yyjson_mut_obj_add_uint(doc, o, "connections", l->stats.quic.conns);
   yyjson_mut_obj_add_uint(doc, o, "streams", l->stats.quic.streams);
   yyjson_mut_obj_add_uint(doc, o, "rx_datagrams", l->stats.quic.rx_datagrams);
@@ -166,6 +170,8 @@ char *rn_status_json(struct rn_node *n, size_t *len) {
   add_dataplane(doc, r, n);
   add_port(doc, r, n);
   add_configuration(doc, r, n);
+  rn_meters_json(n, doc, r);
+  rn_admin_add_cluster(n, doc, r);
   add_plugins(doc, r, &n->cfg->plugins);
   yyjson_mut_val *cert = yyjson_mut_obj_add_obj(doc, r, "certificate");
   yyjson_mut_obj_add_str(doc, cert, "key", rn_keys_type(n->certs.keys));

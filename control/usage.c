@@ -1,6 +1,7 @@
 /* control/usage.c */
 #include "control/usage.h"
 
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -25,4 +26,16 @@ struct rn_usage rn_usage_of(uint32_t pid) {
     fclose(f);
   return (struct rn_usage){ .cpu_s = (double)(utime + stime) / (double)sysconf(_SC_CLK_TCK),
                             .memory_bytes = (uint64_t)rss * (uint64_t)sysconf(_SC_PAGESIZE) };
+}
+
+uint64_t rn_usage_wait_ns(uint32_t pid, uint32_t tid) {
+  char path[64];
+  unsigned long long wait_ns = 0;
+  snprintf(path, sizeof(path), "/proc/%u/task/%u/schedstat", pid, tid);
+  FILE *f = fopen(path, "re");
+  if (f == NULL)
+    return 0;
+  const bool known = fscanf(f, "%*u %llu", &wait_ns) == 1;
+  fclose(f);
+  return known ? wait_ns : 0;
 }

@@ -12,6 +12,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 #include <sys/mman.h>
 
 #define HOUSEKEEPING_NS  UINT64_C(100000)
@@ -387,6 +388,7 @@ int rn_lcore_run(struct rn_lcore *lc) {
   rn_turns_init(&lc->turns, &lc->page->turns);
   lc->taken = rn_sys_core_taken();
   lc->published_ns = lc->now_ns;
+  atomic_store_explicit(&lc->page->tid, (uint64_t)gettid(), memory_order_relaxed);
   rn_tracer_init(&lc->tracer, lc->rpc, lc->page, lc->topo->config.lcores.trace_interval_ns,
                  lc->now_ns);
   lc->tracer.clock_ns = read_clock;

@@ -19,6 +19,7 @@
 #define RN_MODULES_MAX 16u
 
 struct rn_modules;
+struct rn_tracer;
 
 /* What the lcore gives its modules. Valid as long as they exist. */
 struct rn_module_env {
@@ -27,7 +28,8 @@ struct rn_module_env {
   struct rn_quic *quic;
   struct rn_rpc_server *rpc;
   struct rn_control_ring *control;
-  struct rn_stats_page *page; /* for histograms */
+  struct rn_stats_page *page; /* for histograms and meters */
+  struct rn_tracer *tracer;   /* dataplane/trace.h; may be NULL */
   /* Both find the source address for a peer, as struct rn_pool_params.local; ctx: source_ctx.
    * source uses port.listen_port. dial uses a port whose answers come to this lcore, for
    * connections that carry many calls. */

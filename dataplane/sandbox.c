@@ -43,7 +43,7 @@ static const struct rn_sys_call base[] = {
   RN_SYS_CALL(close, "descriptors at the end"),
   RN_SYS_CALL(restart_syscall, "a sleep was interrupted"),
   RN_SYS_CALL(tgkill, "abort() after a failed assertion"),
-  RN_SYS_CALL(gettid, "the same"),
+  RN_SYS_CALL(gettid, "the same; and an lcore says which thread it is"),
 };
 
 /* ---- capabilities ----

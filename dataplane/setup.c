@@ -141,6 +141,7 @@ static int make_rpc(struct rn_lcore *lc) {
   if (err != RN_OK)
     return err;
   rn_rpc_server_on(lc->rpc, lc->quic);
+  rn_rpc_server_meter(lc->rpc, &lc->page->methods);
   set_access(lc);
   return RN_OK;
 }
@@ -170,6 +171,7 @@ static int make_modules(struct rn_lcore *lc, const struct rn_lcore_shared *share
                                      .rpc = lc->rpc,
                                      .control = &lc->control,
                                      .page = lc->page,
+                                     .tracer = &lc->tracer,
                                      .source = rn_lcore_source,
                                      .dial = rn_lcore_dial,
                                      .source_ctx = lc,

@@ -25,9 +25,11 @@ static struct rn_tracer_call *free_call(struct rn_tracer *t) {
 static uint8_t begun(void *ctx, const struct rn_rpc_begun *b) {
   struct rn_tracer *t = ctx;
   struct rn_tracer_call *c = free_call(t);
+  const bool streaming = b->kind == RN_HANDLER_STREAMING;
   rn_tracer_disarm(t);
-  if (c == NULL)
+  if (c == NULL || (streaming && t->streams == RN_TRACE_STREAMS))
     return 0;
+  t->streams += streaming;
   const struct rn_quic_conn *conn = rn_quic_stream_conn(b->s);
   struct rn_path path;
   rn_quic_conn_path(conn, &path);
@@ -36,6 +38,8 @@ static uint8_t begun(void *ctx, const struct rn_rpc_begun *b) {
                             .conn = rn_quic_conn_number(conn),
                             .stream_id = (uint64_t)rn_quic_stream_id(b->s),
                             .peer = path.remote,
+                            .streaming = streaming,
+                            .forwarded = b->forwarded,
                             .request_bytes = (uint32_t)b->params_bytes,
                             .method_bytes = (uint32_t)name };
   memcpy(c->t.method, b->method, name);
@@ -65,12 +69,36 @@ static void ended(void *ctx, uint8_t number, enum rn_rpc_outcome how, size_t byt
   struct rn_tracer *t = ctx;
   struct rn_tracer_call *c = &t->calls[number - 1];
   uint64_t now_ns = clock_ns(t);
-  c->t.stage_ns[RN_TRACE_HANDLER] = now_ns - c->mark_ns;
+  /* The forwarder's times go from turn to turn, so together they may be a little too long. */
+  uint64_t left_ns = now_ns - c->mark_ns;
+  for (size_t i = RN_TRACE_SELECT; i < RN_TRACE_HANDLER; i++) {
+    c->t.stage_ns[i] = c->t.stage_ns[i] < left_ns ? c->t.stage_ns[i] : left_ns;
+    left_ns -= c->t.stage_ns[i];
+  }
+  c->t.stage_ns[RN_TRACE_HANDLER] = left_ns;
+  t->streams -= c->t.streaming;
   c->t.outcome = outcome_of(how);
   c->t.answer_bytes = (uint32_t)bytes;
   c->mark_ns = now_ns;
   c->state = TRACE_ENDED;
   t->ended++;
+}
+
+uint64_t rn_tracer_now(struct rn_tracer *t) { return clock_ns(t); }
+
+void rn_tracer_selected(struct rn_tracer *t, uint8_t number, uint64_t since_ns,
+                        const struct rn_addr *worker) {
+  struct rn_trace *trace = &t->calls[number - 1].t;
+  trace->stage_ns[RN_TRACE_SELECT] += clock_ns(t) - since_ns;
+  trace->stage_ns[RN_TRACE_WORKER] = UINT64_MAX; /* all the rest, unless an answer comes */
+  trace->worker = *worker;
+}
+
+void rn_tracer_forwarded(struct rn_tracer *t, uint8_t number, uint64_t connect_ns,
+                         uint64_t worker_ns) {
+  struct rn_trace *trace = &t->calls[number - 1].t;
+  trace->stage_ns[RN_TRACE_CONNECT] = connect_ns;
+  trace->stage_ns[RN_TRACE_WORKER] = worker_ns;
 }
 
 void rn_tracer_init(struct rn_tracer *t, struct rn_rpc_server *rpc, struct rn_stats_page *page,
@@ -103,21 +131,28 @@ void rn_tracer_disarm(struct rn_tracer *t) {
   rn_rpc_server_arm(t->rpc, false);
 }
 
+static void add_stage(struct rn_tracer *t, enum rn_hist_id hist, uint64_t ns) {
+  rn_stats_hist_add(t->page, hist, ns, 1);
+}
+
 static void add_stages(struct rn_tracer *t, const struct rn_trace *trace) {
-  static const enum rn_hist_id hists[RN_TRACE_STAGE_COUNT] = {
-    RN_HIST_stage_rx_ns, RN_HIST_stage_quic_ns, RN_HIST_stage_classify_ns, RN_HIST_stage_handler_ns,
-    RN_HIST_stage_tx_ns
-  };
-  for (size_t i = 0; i < RN_TRACE_STAGE_COUNT; i++)
-    rn_stats_hist_add(t->page, hists[i], trace->stage_ns[i], 1);
+  add_stage(t, RN_HIST_stage_rx_ns, trace->stage_ns[RN_TRACE_RX]);
+  add_stage(t, RN_HIST_stage_quic_ns, trace->stage_ns[RN_TRACE_QUIC]);
+  add_stage(t, RN_HIST_stage_classify_ns, trace->stage_ns[RN_TRACE_CLASSIFY]);
+  add_stage(t, RN_HIST_stage_tx_ns, trace->stage_ns[RN_TRACE_TX]);
+  if (trace->forwarded) /* proxy.c counts the other stages, of all calls */
+    add_stage(t, RN_HIST_forward_select_ns, trace->stage_ns[RN_TRACE_SELECT]);
+  else if (!trace->streaming)
+    add_stage(t, RN_HIST_stage_handler_ns, trace->stage_ns[RN_TRACE_HANDLER]);
 }
 
 void rn_tracer_sent(struct rn_tracer *t, uint64_t turn_ns) {
-  uint32_t at_once = rn_rpc_server_answered_at_once(t->rpc);
-  if (at_once == 0 && t->late_count == 0 && t->ended == 0)
+  struct rn_metering *metering = rn_rpc_server_metering(t->rpc);
+  if (metering->waiting_count == 0 && t->late_count == 0 && t->ended == 0)
     return;
   uint64_t now_ns = clock_ns(t);
-  rn_stats_hist_add(t->page, RN_HIST_call_ns, now_ns - turn_ns, at_once);
+  rn_stats_hist_add(t->page, RN_HIST_call_ns, now_ns - turn_ns,
+                    rn_metering_sent(metering, now_ns - turn_ns));
   for (uint32_t i = 0; i < t->late_count; i++)
     rn_stats_hist_add(t->page, RN_HIST_call_ns, now_ns - t->late[i], 1);
   t->late_count = 0;

@@ -18,6 +18,8 @@
 
 /* At most this many calls are followed at the same time. */
 #define RN_TRACE_OPEN 15u
+/* Of these, streaming calls. They may last for hours, and would take all places. */
+#define RN_TRACE_STREAMS 5u
 /* Room for answers to calls of earlier turns. With more answers, the time until they are sent is
  * not counted. */
 #define RN_TRACE_LATE 64u
@@ -39,7 +41,8 @@ struct rn_tracer {
     uint64_t mark_ns; /* when the last stage ended */
     struct rn_trace t;
   } calls[RN_TRACE_OPEN];
-  uint32_t ended; /* calls in state TRACE_ENDED */
+  uint32_t streams; /* streaming calls in state TRACE_RUNNING */
+  uint32_t ended;   /* calls in state TRACE_ENDED */
   uint32_t late_count;
   uint64_t late[RN_TRACE_LATE]; /* when the last byte of each request came */
 };
@@ -62,6 +65,15 @@ static inline void rn_tracer_bytes(struct rn_tracer *t) {
   if (t->armed)
     t->bytes_ns = t->clock_ns(t->clock_ctx);
 }
+
+/* For a forwarded call that is followed; number: what watch.begun gave it. Call the first before a
+ * worker is chosen. Give its result to the second, with the worker's address. */
+uint64_t rn_tracer_now(struct rn_tracer *t);
+void rn_tracer_selected(struct rn_tracer *t, uint8_t number, uint64_t since_ns,
+                        const struct rn_addr *worker);
+/* Its answer is complete. watch.ended follows. */
+void rn_tracer_forwarded(struct rn_tracer *t, uint8_t number, uint64_t connect_ns,
+                         uint64_t worker_ns);
 
 /* Call when the driver has the frames of the turn that began at turn_ns. Counts the calls that
  * ended in this turn. */

@@ -6,6 +6,9 @@
  *   rpcnetctl_call.c      the command that calls a method
  *   rpcnetctl_capture.c   the command that writes frames to a file
  *   rpcnetctl_cluster.c   the commands about the cluster
+ *   rpcnetctl_config.c    the commands about the configuration and the log
+ *   rpcnetctl_methods.c   the command about methods; rpcnetctl_columns.c has its table
+ *   top/                  the command that shows all that live
  *   rpcnetctl_doctor.c    the command that says what is wrong
  *   rpcnetctl_report.c    the command that collects all for a request for help
  *   rpcnetctl_port.c      the command that checks and prepares the machine

@@ -1,6 +1,7 @@
 /* tools/rpcnetctl_cluster.c */
 #include "sys/resolve.h"
 #include "tools/rpcnetctl.h"
+#include "tools/rpcnetctl_columns.h"
 #include "util/err.h"
 
 #include <inttypes.h>
@@ -80,34 +81,42 @@ static void print_others(FILE *out, yyjson_val *r) {
     fprintf(out, "  and %" PRIu64 " more\n", count - yyjson_arr_size(others));
 }
 
+static void print_worker(FILE *out, yyjson_val *w) {
+  static const struct rn_ctl_column columns[] = {
+    { "worker", "id", RN_AS_TEXT, 32, 0, 0 },         { "address", "addr", RN_AS_TEXT, 24, 0, 0 },
+    { "weight", "weight", RN_AS_COUNT, 6, 0, 0 },     RN_CTL_CALL_COLUMNS,
+    { "conns", "connections", RN_AS_COUNT, 5, 0, 0 }, { 0 },
+  };
+  static const char *const marks[] = { "near", "draining", "ejected" };
+  fprintf(out, " ");
+  rn_ctl_print_cells(out, w, columns);
+  for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++)
+    if (yyjson_get_bool(yyjson_obj_get(w, marks[i])))
+      fprintf(out, "  %s", marks[i]);
+  fprintf(out, "\n");
+}
+
 static void print_workers(FILE *out, yyjson_val *r) {
   size_t i, n;
   yyjson_val *w;
   print_routes(out, yyjson_obj_get(r, "routes"));
   fprintf(out, "%s, %s, workers with ", text(r, "route"), text(r, "strategy"));
   print_tags(out, yyjson_obj_get(r, "tags"));
-  if (yyjson_arr_size(yyjson_obj_get(r, "workers")) == 0) {
-    fprintf(out, "\n\n  no worker: %s\n", text(r, "no_worker"));
-  } else {
-    fprintf(out, "\n\n  %-32s %-24s %6s\n", "worker", "address", "weight");
-  }
-  yyjson_arr_foreach(yyjson_obj_get(r, "workers"), i, n, w) {
-    fprintf(out, "  %-32s %-24s %6" PRIu64 "%s%s\n", text(w, "id"), text(w, "addr"),
-            cluster_number(w, "weight"), yyjson_get_bool(yyjson_obj_get(w, "near")) ? "  near" : "",
-            yyjson_get_bool(yyjson_obj_get(w, "draining")) ? "  draining" : "");
-  }
+  fprintf(out, "\n\n");
+  if (yyjson_arr_size(yyjson_obj_get(r, "workers")) == 0)
+    fprintf(out, "  no worker: %s\n", text(r, "no_worker"));
+  else
+    print_worker(out, NULL);
+  yyjson_arr_foreach(yyjson_obj_get(r, "workers"), i, n, w) { print_worker(out, w); }
   print_others(out, r);
 }
 
 int rn_ctl_workers(const struct rn_ctl_args *a) {
-  return rn_ctl_show(a, "{\"request\": \"workers\"}", print_workers);
-}
-
-int rn_ctl_route(const struct rn_ctl_args *a) {
   char request[RN_CTL_REQUEST_BYTES];
   yyjson_mut_val *root;
-  yyjson_mut_doc *doc = rn_ctl_begin("route", &root);
-  yyjson_mut_obj_add_str(doc, root, "method", a->operands[0]);
+  yyjson_mut_doc *doc = rn_ctl_begin(a->operand_count > 0 ? "route" : "workers", &root);
+  if (a->operand_count > 0)
+    yyjson_mut_obj_add_str(doc, root, "method", a->operands[0]);
   rn_ctl_finish(doc, request);
   return rn_ctl_show(a, request, print_workers);
 }

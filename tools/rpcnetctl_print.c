@@ -191,10 +191,16 @@ void rn_ctl_print_traces(FILE *out, yyjson_val *r, bool head) {
     yyjson_val *s = yyjson_obj_get(c, "stage_ns");
     fprintf(out,
             "%-16s %-22s %-20s %-10s %8" PRIu64 " %8" PRIu64
-            " %9.2f %9.2f %9.2f %9.2f %9.2f %10.2f\n",
+            " %9.2f %9.2f %9.2f %9.2f %9.2f %10.2f",
             text(c, "connection"), text(c, "peer"), text(c, "method"), text(c, "outcome"),
             print_number(c, "request_bytes"), print_number(c, "answer_bytes"), us(s, "rx"),
             us(s, "quic"), us(s, "classify"), us(s, "handler"), us(s, "tx"), us(c, "total_ns"));
+    if (yyjson_get_bool(yyjson_obj_get(c, "streaming")))
+      fprintf(out, "  stream");
+    if (yyjson_get_bool(yyjson_obj_get(c, "forwarded")))
+      fprintf(out, "  to %s: select %.2f, connect %.2f, worker %.2f", text(c, "worker"),
+              us(s, "select"), us(s, "connect"), us(s, "worker"));
+    fprintf(out, "\n");
   }
 }
 

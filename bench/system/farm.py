@@ -40,7 +40,7 @@ class Farm:
             raise
 
     def chosen(self):
-        return self.director.try_ask("route", "echo").get("workers", [])
+        return self.director.try_ask("workers", "echo").get("workers", [])
 
     def close(self):
         self.world.close()

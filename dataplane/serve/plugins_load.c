@@ -26,11 +26,10 @@ static _Thread_local bool in_setup;
 /* ---- app.h ---- */
 
 static bool is_built_in(const char *name) {
-#define RN_METHOD(method, ...)                                                                     \
-  if (strcmp(name, method) == 0)                                                                   \
-    return true;
+  bool found = false;
+#define RN_METHOD(method, ...) found |= strcmp(name, method) == 0;
 #include "schema/methods.def"
-  return false;
+  return found && strcmp(name, RN_METHOD_STAND_IN) != 0;
 }
 
 /* Why a method cannot have this name; NULL: it can. */

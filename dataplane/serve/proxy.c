@@ -4,6 +4,8 @@
 #include "cluster/balance/budget.h"
 #include "cluster/balance/hedge.h"
 #include "dataplane/serve/upstream.h"
+#include "dataplane/serve/worker_meters.h"
+#include "dataplane/trace.h"
 #include "util/err.h"
 #include "wire/rpc.h"
 
@@ -17,6 +19,7 @@
 #define WAITERS        4096u
 #define WARM_WORKERS   1024u /* with more workers, none is dialled before there is a call */
 #define AFFINITY_BYTES 64u   /* first bytes of the parameters that go into the affinity key */
+#define REFRESH_NS     UINT64_C(250000000) /* of the workers' meters */
 
 #define SEAT_BITS 20u
 #define SLOT_MASK ((1u << SEAT_BITS) - 1)
@@ -29,7 +32,8 @@ struct slot {
   uint32_t used; /* how often */
   uint32_t next; /* the next free place */
   uint16_t route;
-  bool first; /* the call's first worker */
+  uint16_t meter_idx; /* of the worker */
+  bool first;         /* the call's first worker */
 };
 
 struct route {
@@ -52,6 +56,10 @@ struct rn_proxy {
   struct slot *slots;
   uint32_t free_first, free_last, fresh; /* UINT32_MAX: none */
   uint32_t seats_used;
+  struct rn_bal *in_use[RN_DIRECTOR_PLACES]; /* the balancers of the routes that are used */
+  uint32_t in_use_count;
+  struct rn_worker_meters meters;
+  uint64_t refreshed_ns;
 };
 
 /* ---- slots ---- */
@@ -130,9 +138,8 @@ static uint64_t affinity_of(const struct rn_forward_question *q) {
   return n > 0 ? h ^ rn_bal_key((const char *)b + at, n) : h;
 }
 
-static int on_pick(void *ctx, const struct rn_forward_question *q, uint32_t *worker,
-                   struct rn_addr *addr) {
-  struct rn_proxy *f = ctx;
+static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_t *worker,
+                struct rn_addr *addr) {
   struct route *r = route_of(q->route);
   struct rn_bal *b = r->bal;
   const uint64_t now_ns = rn_wheel_now(f->wheel);
@@ -157,10 +164,27 @@ static int on_pick(void *ctx, const struct rn_forward_question *q, uint32_t *wor
   s->ticket = t;
   s->route = (uint16_t)(r - f->routes);
   s->first = q->tried_count == 0;
-  *addr = rn_bal_worker_of(b, &t)->addr;
+  const struct rn_bal_worker *w = rn_bal_worker_of(b, &t);
+  s->meter_idx = rn_worker_meters_begin(&f->meters, w);
+  *addr = w->addr;
   if (q->tried_count == 0)
     rn_budget_first(&r->budget, now_ns);
   return RN_OK;
+}
+
+static int on_pick(void *ctx, const struct rn_forward_question *q, uint32_t *worker,
+                   struct rn_addr *addr) {
+  struct rn_proxy *f = ctx;
+  const uint64_t since_ns = q->watched != 0 ? rn_tracer_now(f->env->tracer) : 0;
+  const int err = pick(f, q, worker, addr);
+  if (q->watched != 0 && err == RN_OK)
+    rn_tracer_selected(f->env->tracer, q->watched, since_ns, addr);
+  return err;
+}
+
+static const struct rn_rpc_watch *on_watch(void *ctx) {
+  struct rn_tracer *t = ((struct rn_proxy *)ctx)->env->tracer;
+  return t != NULL && t->armed ? &t->watch : NULL;
 }
 
 /* rn_bal_pick has counted the call already. */
@@ -194,7 +218,17 @@ static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, ui
   RN_ASSERT(slot_of(f, worker) == s);
   if (latency_ns != 0)
     rn_bal_answered(b, &s->ticket, s->ticket.begin_ns + latency_ns);
+  const bool failed = how != RN_FORWARD_ANSWERED && how != RN_FORWARD_DROPPED;
+  const uint64_t ejections = failed ? rn_bal_stats(b)->ejected : 0;
   rn_bal_done(b, &s->ticket, outcomes[how], now_ns);
+  if (failed)
+    rn_meter_error(&f->meters.of[s->meter_idx]);
+  if (failed && rn_bal_stats(b)->ejected != ejections)
+    rn_worker_meters_ejected(&f->meters, s->meter_idx);
+  /* A worker that is too late must not look fast. */
+  rn_worker_meters_end(&f->meters, s->meter_idx,
+                       latency_ns == 0 && how == RN_FORWARD_LATE ? now_ns - s->ticket.begin_ns
+                                                                 : latency_ns);
   learn_delay(f, s, how, latency_ns, now_ns);
   slot_give(f, worker);
 }
@@ -205,7 +239,12 @@ static bool on_retry(void *ctx, struct rn_forward_route *route) {
 }
 
 static void on_answered(void *ctx, const struct rn_forward_times *t) {
-  struct rn_stats_page *page = ((struct rn_proxy *)ctx)->env->page;
+  struct rn_proxy *f = ctx;
+  struct rn_stats_page *page = f->env->page;
+  if (t->is_error)
+    rn_meter_error(&f->meters.of[f->slots[t->worker & SLOT_MASK].meter_idx]);
+  if (t->watched != 0)
+    rn_tracer_forwarded(f->env->tracer, t->watched, t->connect_ns, t->worker_ns);
   rn_stats_hist_add(page, RN_HIST_forward_connect_ns, t->connect_ns, 1);
   rn_stats_hist_add(page, RN_HIST_forward_worker_ns, t->worker_ns, 1);
   rn_stats_hist_add(page, RN_HIST_forward_answer_ns, t->answer_ns, 1);
@@ -218,7 +257,8 @@ static const struct rn_forward_ops ops = { .route = on_route,
                                            .begun = on_begun,
                                            .ended = on_ended,
                                            .may_retry = on_retry,
-                                           .answered = on_answered };
+                                           .answered = on_answered,
+                                           .watch = on_watch };
 
 /* ---- memory ---- */
 
@@ -278,18 +318,23 @@ void rn_proxy_changed(struct rn_proxy *f, uint32_t place) {
     return;
   rn_upstream_revive(f->pool, workers_of(f, place));
   keep_warm(f);
+  rn_worker_meters_assign(&f->meters, f->in_use, f->in_use_count);
 }
 
 static void begin_route(struct rn_proxy *f, uint32_t place, const struct rn_config_route *cfg) {
   const struct rn_budget_config budget = rn_budget_defaults();
   struct route *r = &f->routes[place];
+  struct rn_metering *metering = rn_rpc_server_metering(f->env->rpc);
   /* A call whose worker answered before the request was complete may still be here. */
   const uint32_t calls = r->to.calls;
-  *r = (struct route){ .to = { .cfg = cfg,
-                               .tries = TRIES,
-                               .in_flight = rn_director_share(f->director, place),
-                               .calls = calls },
-                       .bal = rn_director_bal(f->director, place) };
+  *r = (struct route){
+    .to = { .cfg = cfg,
+            .tries = TRIES,
+            .in_flight = rn_director_share(f->director, place),
+            .meter = &metering->of[rn_metering_find(metering, RN_METER_FORWARDED, cfg->method)],
+            .calls = calls },
+    .bal = rn_director_bal(f->director, place)
+  };
   int err = rn_budget_init(&r->budget, &budget);
   RN_ASSERT(err == RN_OK);
 }
@@ -313,7 +358,7 @@ static void configure_hedge(struct rn_proxy *f, uint32_t place) {
 /* Forwards the calls of the configuration's routes, and no others. Without such a route, the RPC
  * server is not told of the forwarder: its calls would take longer. */
 static void take_routes(struct rn_proxy *f) {
-  bool any = false;
+  f->in_use_count = 0;
   for (uint32_t i = 0; i < RN_DIRECTOR_PLACES; i++) {
     const struct rn_config_route *cfg = rn_director_cfg(f->director, i, false);
     if (cfg != NULL && !f->routes[i].is_used)
@@ -321,9 +366,11 @@ static void take_routes(struct rn_proxy *f) {
     if (cfg != NULL)
       configure_hedge(f, i);
     f->routes[i].is_used = cfg != NULL;
-    any |= cfg != NULL;
+    if (cfg != NULL)
+      f->in_use[f->in_use_count++] = f->routes[i].bal;
   }
-  rn_rpc_server_divert(f->env->rpc, any ? rn_forward_diversion(f->forward) : NULL);
+  rn_worker_meters_assign(&f->meters, f->in_use, f->in_use_count);
+  rn_rpc_server_divert(f->env->rpc, f->in_use_count > 0 ? rn_forward_diversion(f->forward) : NULL);
 }
 
 void rn_proxy_configure(struct rn_proxy *f) {
@@ -351,6 +398,7 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
                           .slots = (struct slot *)(void *)(base + l.slots),
                           .free_first = UINT32_MAX,
                           .free_last = UINT32_MAX };
+  rn_worker_meters_init(&f->meters, &env->page->workers);
   int err = rn_upstream_init(base + l.pool, env, WAITERS, &f->pool);
   const struct rn_forward_params fp = { .limits = forward_limits(env->topo),
                                         .config = { .replay_bytes = REPLAY_BYTES },
@@ -420,9 +468,13 @@ static int message(void *self, const struct rn_msg *m) {
 }
 
 static void publish(void *self, struct rn_lcore_stats *out) {
-  const struct rn_proxy *f = self;
+  struct rn_proxy *f = self;
   if (f->forward == NULL)
     return;
+  if (rn_wheel_now(f->wheel) - f->refreshed_ns >= REFRESH_NS) {
+    f->refreshed_ns = rn_wheel_now(f->wheel);
+    rn_worker_meters_refresh(&f->meters, f->in_use, f->in_use_count, f->pool);
+  }
   const struct rn_forward_stats *s = rn_forward_stats(f->forward);
   static_assert(sizeof(*s) == sizeof(out->forward), "made from the same list");
   memcpy(&out->forward, s, sizeof(*s));

@@ -117,9 +117,9 @@ static void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forwar
   k->id = k->length_at = k->params_bytes = 0;
   k->length_bytes = 0;
   k->begun_ns = k->asked_ns = k->moved_ns = forward_now(f);
-  k->tried_count = 0;
+  k->tried_count = k->watched = 0;
   k->kind = (uint8_t)kind;
-  k->req_fin = k->resp_fin = k->counted = k->alone = k->resp_done = false;
+  k->req_fin = k->resp_fin = k->counted = k->alone = k->is_error = k->resp_done = false;
   k->keep = route->cfg->idempotent && route->tries > 1;
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     k->tries[i].state = TRY_NONE;
@@ -186,6 +186,23 @@ bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
   return !whole && !fin;
 }
 
+/* bytes: the first ones of the call, with the whole name of its method. */
+static void offer_to_watch(struct fwd_call *k, const uint8_t *bytes) {
+  struct rn_forward *f = k->f;
+  const struct rn_rpc_watch *watch = f->ops->watch != NULL ? f->ops->watch(f->ctx) : NULL;
+  if (watch == NULL)
+    return;
+  const bool unary = k->kind == RN_HANDLER_UNARY;
+  const struct rn_rpc_begun b = { .kind = k->kind,
+                                  .forwarded = true,
+                                  .s = k->client,
+                                  .method = (const char *)bytes + (unary ? 16 : 4),
+                                  .method_bytes = rn_wire_u32(bytes + (unary ? 8 : 0)),
+                                  .params_bytes = k->params_bytes };
+  f->watch = watch;
+  k->watched = watch->begun(watch->ctx, &b);
+}
+
 static void forward_take(void *ctx, void *route, enum rn_handler_kind kind,
                          struct rn_quic_stream *s, const uint8_t *bytes, size_t len, bool fin) {
   struct rn_forward *f = ctx;
@@ -194,14 +211,16 @@ static void forward_take(void *ctx, void *route, enum rn_handler_kind kind,
   const uint64_t id = unary ? rn_wire_u64(bytes) : 0;
   const uint32_t holder = rn_quic_conn_idx(rn_quic_stream_conn(s));
   f->stats.calls++;
+  if (r->meter != NULL)
+    rn_meter_begin(r->meter);
   rn_quic_stream_consume_conn(s, len);
   if (r->in_flight != NULL && !rn_share_may(r->in_flight, holder, 1)) {
-    end_refused(f, s, kind, id, WHY_ROUTE, fin);
+    end_refused(f, r, s, kind, id, WHY_ROUTE, fin);
     return;
   }
   struct fwd_call *k = call_new(f, holder);
   if (k == NULL) {
-    end_refused(f, s, kind, id, WHY_OVERLOAD, fin);
+    end_refused(f, r, s, kind, id, WHY_OVERLOAD, fin);
     return;
   }
   call_init(k, f, r, kind, s, holder);
@@ -210,6 +229,7 @@ static void forward_take(void *ctx, void *route, enum rn_handler_kind kind,
   k->req_fin = fin;
   if (!call_hears(k, bytes, len, fin))
     return;
+  offer_to_watch(k, bytes);
   int err = try_begin(k, &k->tries[0], bytes, len);
   if (err != RN_OK)
     end_failed(k, err == RN_ERR_LIMIT ? WHY_OVERLOAD : WHY_NO_WORKER);
@@ -272,8 +292,11 @@ static void worker_data(void *owner, struct rn_quic_stream *s, const uint8_t *da
     unary_failed(t, WHY_BROKEN); /* a published worker's handler panicked */
     return;
   }
-  if (t->call->from == NULL)
+  if (t->call->from == NULL) {
+    /* After the call's id comes the tag of the Option that has the result. */
+    t->call->is_error = t->call->kind == RN_HANDLER_UNARY && len > 8 && data[8] == 0;
     try_wins(t);
+  }
   pump_response(t->call, data, len, fin);
 }
 

@@ -20,6 +20,7 @@
 
 #include "rpc/divert.h"
 #include "rpc/pool.h"
+#include "rpc/server.h"
 
 struct rn_forward;
 
@@ -51,8 +52,9 @@ struct rn_forward_route {
   /* Limit of calls in progress per client connection (rn_quic_conn_idx). Calls above it are
    * answered with an error. A unary call counts from its last byte. NULL: no limit. */
   struct rn_share *in_flight;
-  void *user;     /* the owner's */
-  uint32_t calls; /* being forwarded; written by the forwarder; 0 at first */
+  struct rn_meter *meter; /* counts the route's calls; may be NULL */
+  void *user;             /* the owner's */
+  uint32_t calls;         /* being forwarded; written by the forwarder; 0 at first */
 };
 
 /* The call for which a worker is to be chosen. */
@@ -65,6 +67,7 @@ struct rn_forward_question {
   size_t head_bytes;
   const uint32_t *tried; /* workers that must not be chosen again */
   uint32_t tried_count;
+  uint8_t watched; /* the number that rn_forward_ops.watch gave the call, or 0 */
 };
 
 /* How a try ended, for the worker's statistics. */
@@ -81,6 +84,9 @@ enum rn_forward_outcome {
 /* Durations of an answered call, in ns, by the time of the endpoint's wheel. */
 struct rn_forward_times {
   enum rn_handler_kind kind;
+  uint32_t worker;
+  uint8_t watched; /* as in struct rn_forward_question */
+  bool is_error;   /* unary: the worker's answer is an error text */
   /* From the call's first bytes until a stream to the answering worker was open; includes earlier
    * tries. */
   uint64_t connect_ns;
@@ -106,6 +112,9 @@ struct rn_forward_ops {
   bool (*may_retry)(void *ctx, struct rn_forward_route *route);
   /* The end of an answer was passed on. May be NULL. */
   void (*answered)(void *ctx, const struct rn_forward_times *t);
+  /* Returns the observer for a call that begins now; NULL: nobody follows it. The observer's
+   * answered_late is not used. May be NULL. */
+  const struct rn_rpc_watch *(*watch)(void *ctx);
 };
 
 struct rn_forward_limits {

@@ -63,13 +63,35 @@ static void forward_answer(struct rn_quic_stream *s, enum rn_handler_kind kind, 
     rn_quic_stream_reset(s, 0);
 }
 
-void end_refused(struct rn_forward *f, struct rn_quic_stream *s, enum rn_handler_kind kind,
-                 uint64_t id, enum fwd_why why, bool fin) {
+void end_refused(struct rn_forward *f, const struct rn_forward_route *route,
+                 struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id, enum fwd_why why,
+                 bool fin) {
+  if (route->meter != NULL) {
+    rn_meter_error(route->meter);
+    rn_meter_end(route->meter);
+  }
   forward_count(f, why);
   forward_answer(s, kind, id, texts[why], fin);
 }
 
 /* ---- ends ---- */
+
+/* Tells the route's meter, and the observer, how the call ended for its client. */
+static void tell_outcome(const struct fwd_call *k, enum rn_rpc_outcome how) {
+  const struct rn_forward *f = k->f;
+  struct rn_meter *m = k->route->meter;
+  if (k->watched != 0)
+    f->watch->ended(f->watch->ctx, k->watched, how, (size_t)k->resp.end);
+  if (m == NULL)
+    return;
+  if (how == RN_RPC_CANCELLED)
+    rn_meter_end(m);
+  else
+    rn_meter_answered(m, forward_now(f) - (k->kind == RN_HANDLER_UNARY ? k->asked_ns : k->begun_ns),
+                      1);
+  if (how == RN_RPC_ERROR)
+    rn_meter_error(m);
+}
 
 /* Ends and frees the call. how: the outcome of the tries that are still live. */
 static void end(struct fwd_call *k, enum rn_forward_outcome how) {
@@ -102,6 +124,9 @@ static void tell_times(const struct fwd_call *k) {
     return;
   const struct rn_forward_times times = {
     .kind = (enum rn_handler_kind)k->kind,
+    .worker = t->worker,
+    .watched = k->watched,
+    .is_error = k->is_error,
     .connect_ns = t->begun_ns - k->begun_ns,
     .worker_ns = t->latency_ns,
     .answer_ns = forward_now(f) - t->begun_ns - t->latency_ns,
@@ -113,6 +138,7 @@ static void tell_times(const struct fwd_call *k) {
 void end_answered(struct fwd_call *k) {
   k->f->stats.answered++;
   tell_times(k);
+  tell_outcome(k, k->is_error ? RN_RPC_ERROR : RN_RPC_RESULT);
   /* Asks the client to stop if it still sends: it could go on for ever. The published server does
    * the same. */
   if (k->kind == RN_HANDLER_STREAMING && !k->req_fin)
@@ -122,6 +148,7 @@ void end_answered(struct fwd_call *k) {
 
 void end_cancelled(struct fwd_call *k) {
   k->f->stats.cancelled++;
+  tell_outcome(k, RN_RPC_CANCELLED);
   if (k->client != NULL) {
     rn_quic_stream_stop(k->client, 0);
     rn_quic_stream_reset(k->client, 0);
@@ -131,6 +158,7 @@ void end_cancelled(struct fwd_call *k) {
 
 void end_failed(struct fwd_call *k, enum fwd_why why) {
   forward_count(k->f, why);
+  tell_outcome(k, RN_RPC_ERROR);
   bool begun = k->resp.end > 0;
   k->f->stats.errors_begun += begun && (why == WHY_BROKEN || why == WHY_RESET);
   if (k->client != NULL)

@@ -72,12 +72,14 @@ struct fwd_call {
   uint32_t tried[RN_FORWARD_TRIES_MAX];
   uint32_t holder; /* index of the client's connection, in all shares */
   uint8_t tried_count;
+  uint8_t watched;      /* rn_rpc_watch.begun's number for it, or 0 */
   uint8_t length_bytes; /* unary: how many of the eight have come */
   uint8_t kind;         /* enum rn_handler_kind */
   bool req_fin : 1, resp_fin : 1;
   bool keep : 1;      /* the request is kept, so that another worker can get it */
   bool counted : 1;   /* in route->in_flight */
   bool alone : 1;     /* begin no second try, however slow the first one is */
+  bool is_error : 1;  /* unary: the answer begins as an error */
   bool resp_done : 1; /* FIN was queued for the client */
   struct fwd_try tries[TRIES_AT_ONCE];
   struct fwd_chunk small; /* its bytes are small_bytes */
@@ -89,6 +91,7 @@ struct rn_forward {
   struct rn_pool *pool;
   const struct rn_forward_ops *ops;
   void *ctx;
+  const struct rn_rpc_watch *watch; /* the last one that ops->watch gave */
   struct rn_forward_config cfg;
   struct rn_forward_limits lim;
   struct rn_rpc_diversion diversion;
@@ -194,5 +197,6 @@ void end_cancelled(struct fwd_call *k);
  * passed on. */
 void end_failed(struct fwd_call *k, enum fwd_why why);
 /* The same for a call that is refused at once and has no fwd_call. */
-void end_refused(struct rn_forward *f, struct rn_quic_stream *s, enum rn_handler_kind kind,
-                 uint64_t id, enum fwd_why why, bool fin);
+void end_refused(struct rn_forward *f, const struct rn_forward_route *route,
+                 struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id, enum fwd_why why,
+                 bool fin);

@@ -72,7 +72,8 @@ static int pick(struct fwd_call *k, struct fwd_try *t, const uint8_t *head, size
                                    .head = head,
                                    .head_bytes = head_bytes,
                                    .tried = k->tried,
-                                   .tried_count = k->tried_count };
+                                   .tried_count = k->tried_count,
+                                   .watched = k->watched };
   if (head == NULL && !buf_empty(&k->req))
     q.head = buf_at(&k->req, k->req.base, &q.head_bytes);
   return f->ops->pick(f->ctx, &q, &t->worker, addr);

@@ -18,6 +18,8 @@ struct rn_handler {
   enum rn_handler_kind kind;
   /* Unary: a complete request has no deadline except those that the handler sets itself. */
   bool keeps_time;
+  /* A handler of the same name that is added later replaces this one, until it is removed. */
+  bool stands_in;
 
   /* Unary: the request. Gossip: the message, which lib/wire/swim.h can read. params are valid
    * during this function. To keep them until the answer, call rn_call_hold before it returns. */

@@ -75,10 +75,13 @@ int rn_rpc_methods_add(struct rn_rpc_methods *m, const struct rn_handler *h) {
   size_t len = strlen(h->name);
   if (len == 0 || len > RN_WIRE_NAME_BYTES_MAX || !rn_wire_utf8_ok(h->name, len))
     return RN_ERR_INVAL;
+  uint64_t hash = hash_of(h->name, len);
+  const struct method *there = lookup(m, h->kind, h->name, len, hash);
+  if (there != NULL && there->pub.h->stands_in && !h->stands_in)
+    return rn_rpc_methods_replace(m, h);
   if (m->count == m->capacity)
     return RN_ERR_LIMIT;
-  uint64_t hash = hash_of(h->name, len);
-  if (lookup(m, h->kind, h->name, len, hash) != NULL)
+  if (there != NULL)
     return RN_ERR_EXIST;
   uint32_t i = (uint32_t)hash & m->mask;
   while (m->table[i].pub.h != NULL)
@@ -146,6 +149,13 @@ int rn_rpc_methods_replace(struct rn_rpc_methods *m, const struct rn_handler *h)
   e->covered = e->covered != NULL ? e->covered : e->pub.h;
   e->pub.h = h;
   return RN_OK;
+}
+
+void rn_rpc_methods_meter(struct rn_rpc_methods *m, const struct rn_handler *h,
+                          uint16_t meter_idx) {
+  struct method *e = find_entry(m, h->kind, h->name);
+  if (e != NULL)
+    e->pub.meter_idx = meter_idx;
 }
 
 const struct rn_rpc_method *rn_rpc_methods_find(const struct rn_rpc_methods *m,

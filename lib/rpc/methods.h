@@ -35,7 +35,11 @@ int rn_rpc_methods_limit(struct rn_rpc_methods *m, const char *name,
 struct rn_rpc_method {
   const struct rn_handler *h;
   struct rn_rpc_method_limits lim;
+  uint16_t meter_idx; /* RN_METER_OTHER at first */
 };
+
+/* Sets meter_idx of the method that h serves or is replaced in. Does nothing if there is none. */
+void rn_rpc_methods_meter(struct rn_rpc_methods *m, const struct rn_handler *h, uint16_t meter_idx);
 
 /* The method of this name and kind; NULL: there is none. */
 const struct rn_rpc_method *rn_rpc_methods_find(const struct rn_rpc_methods *m,

@@ -54,6 +54,7 @@ void rn_call_drop_params(struct rn_call *c) {
 
 void reply_give_up(struct rn_call *c) {
   c->v->stats.unanswered++;
+  c->outcome = RN_RPC_UNANSWERED;
   rn_quic_stream_reset(c->s, 0);
   if (c->state == CALL_RUNNING)
     call_end(c, RN_RPC_UNANSWERED, 0);
@@ -253,11 +254,16 @@ static void error_item_and_end(struct rn_call *c) {
   rn_wire_put_u32(bytes, sizeof(handler_item_error) - 1);
   memcpy(bytes + 4, handler_item_error, sizeof(handler_item_error) - 1);
   c->v->stats.errors++;
+  c->outcome = RN_RPC_ERROR;
   end_stream(c, bytes, sizeof(bytes));
 }
 
 void reply_refused_stream(struct rn_call *c, uint64_t *counter) {
+  struct rn_meter *other = &c->v->metering.of[RN_METER_OTHER];
   ++*counter;
+  rn_meter_begin(other);
+  rn_meter_error(other);
+  rn_meter_end(other);
   error_item_and_end(c);
 }
 

@@ -15,15 +15,16 @@
 static const char too_large[] = "Internal error: request is larger than the server allows";
 
 /* The request is complete. r NULL: it is too large to be read to its end. */
-static void request_begin(struct rn_call *c, const struct rn_wire_request *r) {
+static void request_begin(struct rn_call *c, const struct rn_wire_request *r, uint16_t meter_idx) {
   struct rn_rpc_server *v = c->v;
-  call_set_state(c, CALL_EV_REQUEST);
-  c->begun_ns = server_now(v);
+  call_begin(c, CALL_EV_REQUEST, meter_idx);
   if (!v->armed || r == NULL)
     return;
-  const struct rn_rpc_begun b = {
-    .s = c->s, .method = r->method, .method_bytes = r->method_bytes, .params_bytes = r->params_bytes
-  };
+  const struct rn_rpc_begun b = { .kind = RN_HANDLER_UNARY,
+                                  .s = c->s,
+                                  .method = r->method,
+                                  .method_bytes = r->method_bytes,
+                                  .params_bytes = r->params_bytes };
   c->watched = v->watch->begun(v->watch->ctx, &b);
 }
 
@@ -34,7 +35,7 @@ static inline void dispatch(struct rn_call *c, const struct rn_wire_request *r,
   c->id = r->id;
   c->params = r->params;
   c->params_bytes = r->params_bytes;
-  request_begin(c, r);
+  request_begin(c, r, m != NULL ? m->meter_idx : RN_METER_OTHER);
   v->stats.requests++;
   if (v->stats.draining != 0) {
     reply_text(c, RN_WIRE_DRAINING, &v->stats.errors_draining);
@@ -105,7 +106,7 @@ static int read_unary(struct rn_call *c, const uint8_t *buf, size_t len, uint64_
     dispatch(c, &r, find_method(c->v, &r, rule));
   } else if (err == RN_ERR_TOOBIG) {
     c->id = rn_wire_u64(buf);
-    request_begin(c, NULL);
+    request_begin(c, NULL, RN_METER_OTHER);
     reply_text(c, too_large, &c->v->stats.too_large);
   } else if (err != RN_ERR_SHORT) {
     call_refuse(c, &c->v->stats.bad_requests);
@@ -259,7 +260,7 @@ void request_no_room(struct rn_call *c, const uint8_t *data, size_t len) {
     return;
   }
   c->id = rn_wire_u64(data);
-  request_begin(c, NULL);
+  request_begin(c, NULL, RN_METER_OTHER);
   reply_text(c, "Internal error: server overloaded", &c->v->stats.errors_overload);
 }
 
@@ -269,7 +270,7 @@ static int feed_unary(struct rn_call *c, const uint8_t *buf, size_t len, bool fi
   const uint64_t rule = unary_rule(v, buf, len);
   if (!may_call(v, c->s, rule)) {
     c->id = rn_wire_u64(buf);
-    request_begin(c, NULL);
+    request_begin(c, NULL, RN_METER_OTHER);
     reply_denied(c, (const char *)buf + UNARY_NAME_AT, (size_t)rn_wire_u64(buf + 8));
     return RN_OK;
   }

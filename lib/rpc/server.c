@@ -63,6 +63,7 @@ int rn_rpc_server_init(void *mem, const struct rn_rpc_server_limits *lim,
   struct rn_rpc_server *v = mem;
   *v = (struct rn_rpc_server){ .lim = *lim, .cfg = *cfg, .wheel = wheel };
   rn_list_init(&v->large);
+  rn_metering_init(&v->metering, &v->unseen, 1);
   rn_rpc_methods_init(base + l.methods, lim->methods, &v->methods);
   rn_slab_init(base + l.calls, sizeof(struct rn_call), lim->calls, &v->calls);
   rn_buddy_init(base + l.bodies, body_region(lim), BODY_BLOCK_BYTES, &v->bodies);
@@ -121,15 +122,24 @@ void rn_rpc_server_arm(struct rn_rpc_server *v, bool armed) {
   v->armed = armed && v->watch != NULL;
 }
 
-uint32_t rn_rpc_server_answered_at_once(struct rn_rpc_server *v) {
-  uint32_t n = v->answered_at_once;
-  v->answered_at_once = 0;
-  return n;
+void rn_rpc_server_meter(struct rn_rpc_server *v, struct rn_meters *table) {
+  rn_metering_init(&v->metering, table->of, RN_METERS);
+}
+
+struct rn_metering *rn_rpc_server_metering(struct rn_rpc_server *v) { return &v->metering; }
+
+/* Gives a meter to the method of h, unless err says that it was not added. Returns err. */
+static int metered(struct rn_rpc_server *v, const struct rn_handler *h, int err) {
+  const enum rn_meter_kind kind =
+      h->kind == RN_HANDLER_STREAMING ? RN_METER_STREAM : RN_METER_UNARY;
+  if (err == RN_OK)
+    rn_rpc_methods_meter(v->methods, h, rn_metering_find(&v->metering, kind, h->name));
+  return err;
 }
 
 int rn_rpc_server_add(struct rn_rpc_server *v, const struct rn_handler *h) {
   v->last = NULL;
-  return rn_rpc_methods_add(v->methods, h);
+  return metered(v, h, rn_rpc_methods_add(v->methods, h));
 }
 
 int rn_rpc_server_remove(struct rn_rpc_server *v, const struct rn_handler *h) {
@@ -139,7 +149,7 @@ int rn_rpc_server_remove(struct rn_rpc_server *v, const struct rn_handler *h) {
 
 int rn_rpc_server_replace(struct rn_rpc_server *v, const struct rn_handler *h) {
   v->last = NULL;
-  return rn_rpc_methods_replace(v->methods, h);
+  return metered(v, h, rn_rpc_methods_replace(v->methods, h));
 }
 
 /* ---- calls ---- */
@@ -210,7 +220,20 @@ void call_credit(struct rn_call *c) {
   rn_quic_stream_consume(c->s, n);
 }
 
+/* The time of a stream is its whole length. A caller that gives up is no error. */
+static void count_stream(const struct rn_call *c) {
+  struct rn_rpc_server *v = c->v;
+  struct rn_meter *m = &v->metering.of[c->meter_idx];
+  rn_meter_answered(m, server_now(v) - c->begun_ns, 1);
+  if (c->outcome == RN_RPC_ERROR || c->outcome == RN_RPC_UNANSWERED)
+    rn_meter_error(m);
+  if (c->watched != 0)
+    v->watch->ended(v->watch->ctx, c->watched, c->outcome, 0);
+}
+
 void call_done(struct rn_call *c) {
+  if (c->state == CALL_STREAMING)
+    count_stream(c);
   call_set_state(c, CALL_EV_DONE);
   rn_quic_stream_own(c->s, &rn_quic_stream_ignored, NULL);
   rn_quic_stream_consume(c->s, c->uncredited);
@@ -219,13 +242,23 @@ void call_done(struct rn_call *c) {
     call_free(c);
 }
 
+static void count_late(const struct rn_call *c) {
+  struct rn_rpc_server *v = c->v;
+  rn_meter_answered(&v->metering.of[c->meter_idx], server_now(v) - c->begun_ns, 1);
+  if (v->watch != NULL)
+    v->watch->answered_late(v->watch->ctx, c->begun_ns);
+}
+
 void call_end(struct rn_call *c, enum rn_rpc_outcome how, size_t bytes) {
   struct rn_rpc_server *v = c->v;
-  bool has_answer = how == RN_RPC_RESULT || how == RN_RPC_ERROR;
-  if (has_answer && c->begun_ns == server_now(v))
-    v->answered_at_once++;
-  else if (has_answer && v->watch != NULL)
-    v->watch->answered_late(v->watch->ctx, c->begun_ns);
+  if (how != RN_RPC_RESULT && how != RN_RPC_ERROR)
+    rn_meter_end(&v->metering.of[c->meter_idx]);
+  else if (c->begun_ns == server_now(v))
+    rn_metering_at_once(&v->metering, c->meter_idx);
+  else
+    count_late(c);
+  if (how == RN_RPC_ERROR || how == RN_RPC_UNANSWERED)
+    rn_meter_error(&v->metering.of[c->meter_idx]);
   if (c->watched != 0)
     v->watch->ended(v->watch->ctx, c->watched, how, bytes);
   call_done(c);
@@ -241,6 +274,7 @@ void call_refuse(struct rn_call *c, uint64_t *counter) {
 
 void call_cancel(struct rn_call *c) {
   c->v->stats.cancelled++;
+  c->outcome = c->outcome != RN_RPC_RESULT ? c->outcome : RN_RPC_CANCELLED;
   if (c->h != NULL && c->h->cancel != NULL)
     c->h->cancel(c);
   rn_quic_stream_stop(c->s, 0);
@@ -266,6 +300,7 @@ static void end_late(struct rn_call *c) {
   }
   if (c->state == CALL_STREAMING) {
     c->v->stats.item_timeouts++;
+    c->outcome = RN_RPC_UNANSWERED;
     call_cancel(c);
     return;
   }
@@ -320,6 +355,7 @@ void rn_call_resume(struct rn_call *c) {
 
 const struct rn_rpc_stats *rn_rpc_server_stats(const struct rn_rpc_server *v) {
   struct rn_rpc_stats *st = (struct rn_rpc_stats *)(uintptr_t)&v->stats;
+  st->unmetered = v->metering.refused;
   st->ended_calls = v->call_share->ended;
   st->ended_bodies = v->body_share->ended;
   return st;

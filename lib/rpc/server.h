@@ -11,6 +11,7 @@
 #include "quic/quic.h"
 #include "rpc/divert.h"
 #include "rpc/handler.h"
+#include "rpc/metering.h"
 #include "rpc/stats.h"
 
 struct rn_config_access;
@@ -38,7 +39,7 @@ struct rn_rpc_server_config {
 /* The longest SWIM message in bytes; a longer one is refused. */
 #define RN_RPC_GOSSIP_MAX 8192u
 
-/* How a unary call ended, once its request was complete. */
+/* How a call ended, once its request was complete, or its stream was open. */
 enum rn_rpc_outcome {
   RN_RPC_RESULT,
   RN_RPC_ERROR,      /* an error text was queued */
@@ -46,23 +47,25 @@ enum rn_rpc_outcome {
   RN_RPC_CANCELLED,  /* the peer gave up or is gone */
 };
 
-/* A unary call whose handler is about to run. */
+/* A call whose handler is about to run, or that is about to be forwarded. */
 struct rn_rpc_begun {
+  enum rn_handler_kind kind;
+  bool forwarded;
   const struct rn_quic_stream *s;
   const char *method; /* as received: not NUL-terminated; there may be no such method */
   size_t method_bytes;
   size_t params_bytes;
 };
 
-/* Observes unary calls; must not act on them. */
+/* Observes calls; must not act on them. */
 struct rn_rpc_watch {
-  /* A call was answered at a later time (now_ns) than since_ns, when its last byte came. Calls
-   * answered at the same now_ns are only counted, see rn_rpc_server_answered_at_once. */
+  /* A unary call was answered at a later time (now_ns) than since_ns, when its last byte came.
+   * Calls answered at the same now_ns are only counted, see rn_rpc_server_metering. */
   void (*answered_late)(void *ctx, uint64_t since_ns);
   /* Called while the server is armed. Returns 0: not of interest; else a number that is passed to
    * `ended`. */
   uint8_t (*begun)(void *ctx, const struct rn_rpc_begun *b);
-  /* bytes: of the result or the error text. */
+  /* bytes: of the result or the error text; 0 for a streaming call. */
   void (*ended)(void *ctx, uint8_t number, enum rn_rpc_outcome how, size_t bytes);
   void *ctx;
 };
@@ -122,9 +125,11 @@ void rn_rpc_server_set_user(struct rn_rpc_server *v, const void *user);
 void rn_rpc_server_watch(struct rn_rpc_server *v, const struct rn_rpc_watch *w);
 void rn_rpc_server_arm(struct rn_rpc_server *v, bool armed);
 
-/* Unary calls answered at the same now_ns as their last byte came, since the last call of this
- * function. */
-uint32_t rn_rpc_server_answered_at_once(struct rn_rpc_server *v);
+/* Counts the calls of each method in table, which is zeroed and stays the caller's. Call it before
+ * the first method is added. Without it, all calls count in one meter that nobody sees. */
+void rn_rpc_server_meter(struct rn_rpc_server *v, struct rn_meters *table);
+/* The server's meters. After each turn the owner gives the turn's time to rn_metering_sent. */
+struct rn_metering *rn_rpc_server_metering(struct rn_rpc_server *v);
 
 /* Stream events, as in struct rn_quic_stream_events. */
 int rn_rpc_server_stream_open(struct rn_rpc_server *v, struct rn_quic_stream *s);

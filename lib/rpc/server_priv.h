@@ -44,6 +44,8 @@ struct rn_call {
   /* The fields above begun_ns are zero at first. */
   uint8_t state;       /* enum call_state; written by call_set_state only */
   uint8_t watched;     /* rn_rpc_watch.begun's number for it, or 0 */
+  uint16_t meter_idx;  /* from RUNNING or STREAMING on; not for gossip */
+  uint8_t outcome;     /* streaming: enum rn_rpc_outcome */
   bool held : 1;       /* rn_call_hold keeps the params */
   bool busy : 1;       /* between server_enter and leave: DONE does not free it yet */
   bool stalled : 1;    /* streaming: an item was refused; no further item until writable */
@@ -88,9 +90,10 @@ struct rn_rpc_server {
   const struct rn_rpc_diversion *diversion;
   const struct rn_rpc_watch *watch;
   bool armed; /* only with a watch */
-  uint32_t answered_at_once;
   struct rn_rpc_stats stats;
   struct rn_rpc_access access;
+  struct rn_metering metering;
+  struct rn_meter unseen; /* until rn_rpc_server_meter */
 };
 
 static inline uint64_t server_now(const struct rn_rpc_server *v) { return rn_wheel_now(v->wheel); }
@@ -111,6 +114,14 @@ void call_end_for_room(struct rn_call *c);
 void call_credit(struct rn_call *c);
 /* own_ns: the method's own timeout; 0: as configured for all. */
 void call_start_deadline(struct rn_call *c, uint64_t own_ns);
+
+/* The call is about to get its handler, or to be refused. */
+static inline void call_begin(struct rn_call *c, enum call_event ev, uint16_t meter_idx) {
+  call_set_state(c, ev);
+  c->begun_ns = server_now(c->v);
+  c->meter_idx = meter_idx;
+  rn_meter_begin(&c->v->metering.of[meter_idx]);
+}
 
 /* request.c: new bytes of a READING call. */
 void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin);

@@ -18,11 +18,18 @@ static void await_item(struct rn_call *c) {
 }
 
 void streaming_open(struct rn_call *c, const struct rn_handler *h) {
+  struct rn_rpc_server *v = c->v;
+  const struct rn_rpc_begun b = {
+    .kind = h->kind, .s = c->s, .method = h->name, .method_bytes = strlen(h->name)
+  };
   c->h = h;
   c->need = 0;
-  rn_wheel_cancel(c->v->wheel, &c->deadline);
-  call_set_state(c, CALL_EV_STREAM);
-  c->v->stats.streams++;
+  rn_wheel_cancel(v->wheel, &c->deadline);
+  call_begin(c, CALL_EV_STREAM,
+             rn_rpc_methods_find(v->methods, h->kind, b.method, b.method_bytes)->meter_idx);
+  v->stats.streams++;
+  if (v->armed)
+    c->watched = v->watch->begun(v->watch->ctx, &b);
   await_item(c);
   if (h->open != NULL)
     h->open(c);
@@ -70,6 +77,7 @@ static size_t streaming_deliver(struct rn_call *c, const uint8_t *buf, size_t le
       break;
     if (err != RN_OK) {
       c->v->stats.too_large++;
+      c->outcome = RN_RPC_UNANSWERED;
       call_cancel(c);
       break;
     }

@@ -12,6 +12,7 @@
 
 #include "topo/trace.h"
 #include "topo/turns.h"
+#include "util/meter.h"
 #include "util/tally.h"
 
 struct rn_lcore_stats {
@@ -39,14 +40,16 @@ enum rn_hist_id {
 struct rn_stats_page {
   _Atomic uint64_t seq;          /* odd while the lcore writes */
   _Atomic uint64_t published_ns; /* monotonic clock; 0: never */
-  uint8_t pad[48];
+  _Atomic uint64_t tid;          /* of the lcore's thread; 0: it has not started */
+  uint8_t pad[40];
   _Atomic uint64_t values[RN_STATS_VALUES];
   struct rn_tally hists[RN_HIST_COUNT]; /* written in place, not protected by seq */
   struct rn_trace_page traces;          /* the same */
   struct rn_turn_page turns;            /* the same */
+  struct rn_meters methods, workers;    /* the same */
 };
 
-enum rn_metric_kind { RN_METRIC_COUNTER, RN_METRIC_GAUGE };
+enum rn_metric_kind { RN_METRIC_COUNTER, RN_METRIC_GAUGE, RN_METRIC_HISTOGRAM };
 
 /* One metric of rn_lcore_stats, in the order of its members. */
 struct rn_metric_desc {

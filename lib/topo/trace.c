@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "topo/record.h"
+#include "util/record.h"
 #include "util/err.h"
 
 static_assert(sizeof(struct rn_trace) % sizeof(uint64_t) == 0, "read and written as words");
@@ -30,8 +30,9 @@ int rn_trace_get(const struct rn_trace_page *page, uint64_t number, struct rn_tr
 }
 
 const char *rn_trace_stage_name(enum rn_trace_stage stage) {
-  static const char *const names[RN_TRACE_STAGE_COUNT] = { "rx", "quic", "classify", "handler",
-                                                           "tx" };
+  static const char *const names[RN_TRACE_STAGE_COUNT] = { "rx",      "quic",    "classify",
+                                                           "select",  "connect", "worker",
+                                                           "handler", "tx" };
   return names[stage];
 }
 

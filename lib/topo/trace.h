@@ -4,6 +4,11 @@
  *   frame found --rx--> QUIC has it --quic--> request bytes --classify--> handler runs
  *               --handler--> answer queued --tx--> driver has it
  *
+ * A streaming call's handler lasts until its end. A forwarded call has three more stages before
+ * `handler`, which then is the time in which its answer is passed on:
+ *
+ *   --select--> worker chosen --connect--> stream to it open --worker--> first byte of the answer
+ *
  * One writer, the lcore; readers copy a record whole or not at all. */
 #pragma once
 #include <stdatomic.h>
@@ -15,6 +20,9 @@ enum rn_trace_stage {
   RN_TRACE_RX,
   RN_TRACE_QUIC,
   RN_TRACE_CLASSIFY,
+  RN_TRACE_SELECT,
+  RN_TRACE_CONNECT,
+  RN_TRACE_WORKER,
   RN_TRACE_HANDLER,
   RN_TRACE_TX,
   RN_TRACE_STAGE_COUNT
@@ -40,10 +48,12 @@ struct rn_trace {
   uint64_t conn; /* rn_quic_conn_number */
   uint64_t stream_id;
   struct rn_addr peer;
-  uint32_t request_bytes;             /* params */
-  uint32_t answer_bytes;              /* result or error text */
-  uint32_t outcome;                   /* enum rn_trace_outcome */
-  uint32_t method_bytes;              /* bytes used in method; a longer name is cut */
+  struct rn_addr worker;         /* forwarded: the worker that was chosen last; family 0: none */
+  uint16_t streaming, forwarded; /* 0 or 1 */
+  uint32_t request_bytes;        /* params */
+  uint32_t answer_bytes;         /* result or error text */
+  uint32_t outcome;              /* enum rn_trace_outcome */
+  uint32_t method_bytes;         /* bytes used in method; a longer name is cut */
   char method[RN_TRACE_METHOD_BYTES]; /* may hold any bytes; no NUL */
 };
 #define RN_TRACE_WORDS (sizeof(struct rn_trace) / sizeof(uint64_t))

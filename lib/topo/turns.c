@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "topo/record.h"
+#include "util/record.h"
 
 static_assert(sizeof(struct rn_turn) % sizeof(uint64_t) == 0, "read and written as words");
 

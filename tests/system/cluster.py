@@ -71,7 +71,7 @@ def director(world, workers, **route):
 
 
 def workers_of(node):
-    return [w["id"] for w in node.try_ask("route", "echo").get("workers", [])]
+    return [w["id"] for w in node.try_ask("workers", "echo").get("workers", [])]
 
 
 def from_client(world, program, *args):
@@ -485,7 +485,7 @@ def nobody_there_is_said_at_once(world):
     check(r["errors"] > 0 and r["calls"] == 0, f"{r['calls']} calls, {r['errors']} errors")
     other = start(world, "other", [first], role="other")
     reasons = [{"id": other.id, "addr": other.addr, "why": "has the tag role=other, not worker"}]
-    until(lambda: first.try_ask("route", "echo").get("others") == reasons, 10, "the director says why a member gets no calls")
+    until(lambda: first.try_ask("workers", "echo").get("others") == reasons, 10, "the director says why a member gets no calls")
     start(world, "late", [first])
     until(lambda: len(workers_of(first)) == 1, 5, "it knows the worker")
     r = result(client(world, first, 2, 100))
@@ -501,7 +501,7 @@ def call_all_asks_everybody(world):
     check(ask(world, first, "echo", "x").get("error", "").endswith("No workers available"), "an answer without workers")
     nodes = [start(world, f"w{i}", [first]) for i in range(3)]
     until(lambda: len(workers_of(first)) == 3, 15, "the director knows its workers")
-    check(first.ask("route", "echo")["strategy"] == "call_all", "another strategy")
+    check(first.ask("workers", "echo")["strategy"] == "call_all", "another strategy")
     answer = ask(world, first, "echo", "hello")
     note(f"three answers after {answer['ms']} ms")
     check(from_each(answer) == {n.id: ("ok", b"hello") for n in nodes}, f"{from_each(answer)}")

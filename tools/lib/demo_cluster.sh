@@ -62,7 +62,7 @@ watch_director() {
   docker exec rpcnet-director sh -c 'i=0
     while [ $i -lt '"$1"' ]; do
       printf "{\"t\": %s, \"stats\": %s, \"workers\": %s}\n" "$(date +%s.%N)" "$(rpcnetctl stats --all --json | tr -d "\n")" \
-        "$(rpcnetctl route echo --json | tr -d "\n")"
+        "$(rpcnetctl workers echo --json | tr -d "\n")"
       i=$((i + 1))
       sleep 1
     done'

@@ -40,7 +40,7 @@ def director_call_all(world):
     client = world.client("ask", director)
 
     def names():
-        return {w["id"] for w in director.ask("route", "echo")["workers"]}
+        return {w["id"] for w in director.ask("workers", "echo")["workers"]}
 
     _, took = until(lambda: names() == {w.id for w in workers}, 30, "the director knows its workers")
     world.report(f"knows three workers after {took:.1f} s")

@@ -51,7 +51,7 @@ async def routes(look):
 @probe("director.routes[].method", "binary*")
 async def method(look):
     """Changes the route of the load. The new route needs its worker at once."""
-    is_listed = look.node.try_ask("route", "binary_other").get("workers")
+    is_listed = look.node.try_ask("workers", "binary_other").get("workers")
     unknown = look.scene.near.total("rpc", "errors_unknown")
     await look.error("binary_other")
     return is_listed and await look.soon(lambda: look.scene.near.total("rpc", "errors_unknown") > unknown)

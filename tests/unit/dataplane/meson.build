@@ -46,6 +46,10 @@ test('dataplane_eal',
     link_args: ['-Wl,--wrap=sched_getaffinity', '-Wl,--wrap=rte_eal_init']),
   suite: 'unit')
 
+test('dataplane_meters',
+  executable('test_dataplane_meters', 'test_meters.c', include_directories: include_directories('../..'), dependencies: [serve_dep, dep_cmocka]),
+  suite: 'unit')
+
 test('dataplane_trace',
   executable('test_dataplane_trace', 'test_trace.c', include_directories: inc,
     dependencies: [harness_dep, lcore_parts_dep, serve_dep]),

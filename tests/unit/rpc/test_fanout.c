@@ -112,7 +112,7 @@ static void every_worker_answers(void **state) {
   }
   for (unsigned int i = 0; i < 3; i++)
     assert_int_equal(worker_stats(i)->requests, 2);
-  assert_int_equal(rn_rpc_server_answered_at_once(world->dir.server), 0);
+  assert_int_equal(rn_metering_sent(rn_rpc_server_metering(world->dir.server), 0), 0);
   assert_int_equal(fan()->calls, 2);
   assert_int_equal(fan()->answered, 2);
   assert_int_equal(fan()->asked, 6);

@@ -1,4 +1,4 @@
-/* lib/topo/record.h: records in shared memory that have one writer. Readers copy a record whole or
+/* lib/util/record.h: records in shared memory that have one writer. Readers copy a record whole or
  * not at all.
  *
  * Each record has a sequence lock: seq is odd while the writer is busy with the record. Its words

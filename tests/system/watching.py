@@ -1,0 +1,232 @@
+#!/usr/bin/env python3
+"""usage: tests/system/watching.py [--pictures DIRECTORY]
+
+What an operator sees of a director with two lcores and two workers: the counts of methods and workers
+against the calls that were made, traces of forwarded and streaming calls, config, log, and top in tmux.
+
+  --pictures DIRECTORY  of the tree: keeps the screens of top there, as text with colours
+
+example: tests/system/watching.py
+"""
+import json
+import os
+import re
+import subprocess
+import sys
+import time
+import urllib.request
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from nodes import BUILD, World, check, run, until  # noqa: E402
+from toolchain import report  # noqa: E402
+from with_library import rpcnet  # noqa: E402
+
+ROUTES = [{"method": method, "tags": {"role": "worker"}, "strategy": "round_robin", "timeout": "10s"} for method in ("ech*", "fail", "sleep")]
+
+
+def short(v):
+    """A count as top shows it."""
+    for unit in ("", "k", "M"):
+        if v < 999.5:
+            return f"{v:.{0 if not unit or v >= 99.95 else 1 if v >= 9.995 else 2}f}{unit}"
+        v /= 1000
+    return None
+
+
+def latency(us):
+    if us < 999.5:
+        return f"{us:.{0 if us >= 10 else 2}f}us"
+    return short(us).replace("k", "ms").replace("M", "s")
+
+
+class Terminal:
+    """rpcnetctl top in tmux. A shell stays after it, to show the state of the terminal."""
+
+    def __init__(self, node, width, height, environment):
+        self.tmux = ["tmux", "-u", "-S", f"{node.directory}/tmux{width}"]
+        run(*self.tmux, "new-session", "-d", "-x", width, "-y", height,
+            f"before=$(stty -g); {environment} {BUILD}/tools/rpcnetctl --socket {node.socket} top; status=$?; "
+            '[ "$(stty -g)" = "$before" ] && echo "ended with $status, terminal intact"; sleep 60', ";", "set", "status", "off")
+
+    def screen(self, *options):
+        return run(*self.tmux, "capture-pane", "-p", *options)
+
+    def shows(self, pattern, *keys):
+        if keys:
+            run(*self.tmux, "send-keys", *keys)
+        return until(lambda: re.search(pattern, self.screen(), re.M), 10, lambda: f"{pattern} in\n{self.screen()}")[0].string
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        run(*self.tmux, "kill-server")
+
+
+class Scene:
+    def __init__(self, world):
+        self.world, self.caller = world, world.place()
+        self.director = world.add("director", cluster={"enabled": True, "node_id": "director"}, director={"enabled": True, "routes": ROUTES},
+                                  lcores={"count": 2, "trace_interval": "1ms"}, http={"enabled": True, "listen": "0.0.0.0:9090"})
+        self.workers = [world.add(f"w{i}", cluster={"enabled": True, "node_id": f"w{i}", "tags": {"role": "worker"}, "seeds": [self.director.addr]}) for i in (1, 2)]
+        for node in (self.director, *self.workers):
+            node.launch()
+        until(lambda: len(self.director.try_ask("workers", "echo").get("workers", [])) == 2, 20, "the director knows its workers")
+        with open(self.caller.path, "rb") as namespace:
+            os.setns(namespace.fileno(), os.CLONE_NEWNET)
+        self.client = rpcnet.Client(self.director.addr, ca=f"{world.certs}/node.crt", server_name="localhost")
+
+    def call(self, method, params=b""):
+        try:
+            return self.client.call(method, params)
+        except rpcnet.Error:
+            return None
+
+    def stream(self, method):
+        subprocess.run([f"{BUILD}/tools/rpcnet-call", "--stream", self.director.addr, method, "x"], capture_output=True, check=False, timeout=20)
+
+    def rows(self, table):
+        return {row["name"]: row for row in self.director.ask("status")[table]}
+
+    def metrics(self):
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{self.director.place.ip4}:9090/metrics") as answer:
+            return dict(line.rsplit(" ", 1) for line in answer.read().decode().splitlines() if line[0] != "#")
+
+    def counts(self):
+        for method, params, times in (("echo", b"x", 20), ("fail", b"no", 6), ("reverse", b"ab", 7), ("add", b"?", 3), ("sleep", (30).to_bytes(8, "little"), 4)):
+            for _ in range(times):
+                self.call(method, params)
+        for i in range(300):
+            self.call(f'made"up{i}')
+        for method in ("err_stream", "sum_stream", "echo_stream", "no_such_stream"):
+            self.stream(method)
+        wanted = {"ech*": (21, 0), "fail": (6, 6), "sleep": (4, 0), "reverse": (7, 0), "add": (3, 3), "other": (301, 301), "err_stream": (1, 0), "sum_stream": (1, 0)}
+
+        def counted():
+            return {m["name"]: (m["calls"], m["errors"]) for m in self.director.ask("methods")["methods"] if m["in_flight"] == 0}
+
+        until(lambda: counted() == wanted, 5, counted)
+        workers = self.rows("workers").values()
+        check((sum(w["calls"] for w in workers), sum(w["errors"] for w in workers)) == (31, 6) and all(w["connections"] > 0 for w in workers), workers)
+        series = self.metrics()
+        sleeps = 'rpcnet_method_seconds_%s{method="sleep",kind="forwarded"%s}'
+        check(series[sleeps % ("bucket", ',le="0.01048576"')] == "0" and series[sleeps % ("count", "")] == "4" and float(series[sleeps % ("sum", "")]) >= 0.12, "sleep")
+        check(len([s for s in series if s.startswith("rpcnet_method_calls_total")]) == len(wanted), "a client has made series")
+        check(re.search(r"^ fail +forwarded .* 6 +6$", self.director.ctl("methods"), re.M), self.director.ctl("methods"))
+
+    def traces(self):
+        def traced(make, **wanted):
+            def found():
+                make()
+                return next((c for c in self.director.ask("trace", "--count", "5")["calls"] if wanted.items() <= c.items()), None)
+            return until(found, 10, f"a trace with {wanted}")[0]
+
+        t = traced(lambda: self.call("sleep", (30).to_bytes(8, "little")), method="sleep", forwarded=True, outcome="result")
+        check(t["worker"] in [w.addr for w in self.workers] and t["stage_ns"]["select"] > 0 and t["stage_ns"]["worker"] > 28e6 and t["request_bytes"] == 8, t)
+        traced(lambda: self.call("fail", b"no"), method="fail", outcome="error")
+        traced(lambda: self.stream("echo_stream"), method="echo_stream", forwarded=True, streaming=True, outcome="result")
+        traced(lambda: self.stream("sum_stream"), method="sum_stream", forwarded=False, streaming=True)
+        check(int(self.metrics()['rpcnet_forward_seconds_count{stage="select"}']) > 0, "no time of the choice of a worker")
+
+    def config_and_log(self):
+        d = self.director
+        values = d.ask("config")["values"]
+        check(values["lcores.count"] == "2" and values["director.routes[sleep].timeout"] == "10s" and values["node.log_level"] == "info", values)
+        check(d.ctl("config", "lcores.trace").split() == ["lcores.trace_interval", "1ms"], d.ctl("config", "lcores.trace"))
+        d.configure(lcores={"trace_interval": "2ms"})
+        diff = d.ctl("config", "--diff")
+        d.configure(lcores={"trace_interval": "1ms"})
+        check(re.search(r"lcores.trace_interval +1ms +2ms +with rpcnetctl reload", diff) and d.ask("config")["values"] == values, diff)
+        check(d.ctl("log", "debug", "--seconds", "2").startswith("debug for") and d.try_ask("log", "loud") == {}, "the level")
+        until(lambda: self.call("unheard") or "method other: " in d.log() and "rpc.errors_unknown +" in d.log(), 5, d.log)
+        until(lambda: d.ctl("log") == "info\n", 5, "the level goes back")
+
+    def picture(self, name, terminal):
+        if "--pictures" in sys.argv:
+            Path(sys.argv[-1], f"{name}.txt").write_text(terminal.screen("-e"), encoding="utf-8")
+
+    def same_numbers(self, terminal):
+        """The clock of top is that of the node's sample."""
+        samples = {}
+
+        def both():
+            status = self.director.ask("status")
+            samples[time.strftime("%H:%M:%S", time.localtime(status["sampled_unix_ms"] // 1000))] = status
+            screen = terminal.screen()
+            status = samples.get(screen.split("\n")[0][-8:])
+            return status and status["calls"]["per_s"] > 100 and (screen, status)
+
+        screen, status = until(both, 15, terminal.screen)[0]
+        calls, echo = status["calls"], next(m for m in status["methods"] if m["name"] == "ech*")
+        words = " ".join(screen.split())
+        for wanted in (f"{short(calls['per_s'])} calls/s", f"p50 {latency(calls['p50_us'])} p99 {latency(calls['p99_us'])} p99.9 {latency(calls['p999_us'])} open {calls['in_flight']}",
+                       f"ech* {short(echo['per_s'])} 100 {latency(echo['p50_us'])} {latency(echo['p99_us'])} {echo['in_flight']}"):
+            check(wanted in words, f"no '{wanted}' in\n{screen}")
+
+    def top(self):
+        load = subprocess.Popen([f"{BUILD}/tools/bench/rpcnet-bench", "load", self.director.addr, "--rate", "1500", "--duration", "60", "--connections", "30", "--quiet"],
+                                stdout=subprocess.DEVNULL)
+        try:
+            with Terminal(self.director, 80, 24, "LANG=C NO_COLOR=1") as small, Terminal(self.director, 200, 60, "") as large:
+                for name, terminal in (("80x24", small), ("200x60", large)):
+                    self.same_numbers(terminal)
+                    for key, pattern in (("1", r"^ech\* .* forwarded"), ("2", r"^w2 +alive +\d"), ("3", r"^10\.88\S+ +[\d.]+k? "), ("4", r"^1, not pinned +\d"), ("5", r"joined +w1")):
+                        terminal.shows(pattern, key)
+                        self.picture(f"{name}-{key}", terminal)
+                check(small.screen().isascii() and not re.search(r"\033\[3[1-7]m", small.screen("-e")), "colours or block characters")
+                self.keys(small)
+                run("pkill", "-TERM", "-f", "^[^ ]*rpcnetctl .* top$")
+                large.shows("ended with 0, terminal intact")
+        finally:
+            load.terminate()
+            load.wait()
+        check(re.search(r"^w1 +alive", self.director.ctl("top", "workers"), re.M) and "methods" in json.loads(self.director.ctl("top", "--json", "--once")), "without a terminal")
+
+    def keys(self, t):
+        t.shows(r"Rows 1 to \d+ of \d+", "3")
+        t.shows(r"Rows [1-9]\d+ to (\d+) of \1", "End")
+        t.shows('No row has "q1"', "1", "/q1")  # neither quits nor changes the screen
+        check("ech*" not in t.shows("/rev_", "BSpace", "BSpace", "rev"), "the filter")
+        t.shows(r"^name +reverse\nkind +unary\ncalls +7$", "Enter", "Enter")
+        self.picture("80x24-detail", t)
+        t.shows(r"^method .*\nadd .*\nech\* ", "1", "<")
+        t.shows(r"^method .*\nsum_stream ", "r")
+        t.shows("No key changes the node", "?")
+        self.picture("80x24-help", t)
+        run(*t.tmux, "resize-window", "-x", "20", "-y", "4")
+        t.shows("^director", "2")
+        run(*t.tmux, "resize-window", "-x", "80", "-y", "24")
+        t.shows(r"paused \d\d:\d\d:\d\d$", "Space")
+        t.shows("ended with 0, terminal intact", "q")
+
+    def ejection(self):
+        """Both workers are too late for the route. A director ejects half of its workers at most."""
+        self.director.configure(director={"routes": [*ROUTES[:2], {**ROUTES[2], "timeout": "40ms"}]})
+        self.director.ctl("reload")
+
+        def ejected():
+            self.call("sleep", (2000).to_bytes(8, "little"))
+            return [w for w in self.rows("workers").values() if w["ejected"]]
+
+        found = until(ejected, 15, lambda: self.rows("workers"))[0]
+        check(len(found) == 1 and found[0]["ejections"] == 1, found)
+        check(re.search(found[0]["name"] + " .* ejected", self.director.ctl("workers", "sleep")), self.director.ctl("workers", "sleep"))
+        check(self.metrics()[f'rpcnet_worker_ejected{{worker="{found[0]["name"]}"}}'] == "1", "Prometheus does not see it")
+
+
+def main():
+    world = World()
+    try:
+        scene = Scene(world)
+        return not all([report(name, case) for name, case in (
+            ("methods and workers have the counts of the calls, and a client makes no series", scene.counts),
+            ("forwarded and streaming calls are traced, and the choice of a worker is timed", scene.traces),
+            ("config shows what runs and how the file differs; log changes its level for a while", scene.config_and_log),
+            ("top shows the numbers of status at 80x24 and 200x60, follows its keys, and leaves the terminal intact", scene.top),
+            ("a worker that fails is shown as ejected", scene.ejection))])
+    finally:
+        world.close()
+
+
+sys.exit(main())
