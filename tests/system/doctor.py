@@ -32,7 +32,7 @@ if not os.environ.get("RPCNET_IN_ENV"):
 sys.path.insert(0, "tests/harness")
 from nodes import BUILD, Failed, World, check, run, until  # noqa: E402
 
-PROGRAMS = ("control/rpcnetd", "control/rpcnet-control", "control/rpcnet-resolve", "dataplane/rpcnet-dataplane", "tools/rpcnetctl")
+PROGRAMS = ("control/rpcnetd", "control/rpcnet-control", "control/rpcnet-resolve", "dataplane/rpcnet-dataplane", "tools/rpcnetctl", "client/librpcnet.so.0")
 EXIT_STATUS = {"note": 0, "slow": 1, "broken": 2}
 RATE = 1000  # calls a second
 PATIENCE_S = 30
@@ -58,6 +58,7 @@ class Scene:
         for program in PROGRAMS:
             os.makedirs(os.path.dirname(f"{world.build}/{program}"), exist_ok=True)
             shutil.copy(f"{BUILD}/{program}", f"{world.build}/{program}")
+        run("chmod", "-R", "a+rX", world.build)
 
     def node(self, **sections):
         node = self.world.add(f"n{len(self.world.nodes)}", **sections)
@@ -202,8 +203,8 @@ def member_lost(scene):
 
 @case()
 def small_pool(scene):
-    """10 calls are in flight, and the connections to the workers have room for 12."""
-    director, _ = scene.cluster(quic={"max_concurrent_streams": 4})
+    """More than 10 calls are in flight, and the connections to the workers have room for 9."""
+    director, _ = scene.cluster(quic={"max_concurrent_streams": 3})
     director.configure(director={"connections_per_worker": 1})
     director.ctl("reload")
     scene.load(director, "--method", "sleep")
