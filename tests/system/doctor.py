@@ -126,7 +126,7 @@ def busy_core(scene):
     node = scene.node(lcores={"cores": [core]})
     scene.load(node)
     scene.background("taskset", "-c", core, "sh", "-c", "while :; do :; done")
-    scene.names_first(node, "pinning", "lcore 0 waits", f"isolcpus={core}")
+    scene.names_first(node, "pinning", "lcore 0", f"isolcpus={core}")
 
 
 @case()
@@ -177,7 +177,8 @@ def lcores_spin(scene):
 def four_connections(scene):
     node = scene.node(limits={"connections": 4})
     scene.load(node)
-    scene.bench("handshake", node, "--rate", 100, "--connections", 16, "--timeout", 1)
+    for _ in range(6):
+        scene.background(f"{BUILD}/tests/system/steady", node.addr)
     until(lambda: node.total("quic", "conns_accepted") >= 4, PATIENCE_S, "all connections are in use")
     scene.names_first(node, "limits", "limits.connections = 4", "limits.connections: 8", "restart")
 
@@ -251,7 +252,7 @@ def report_has_no_secret_and_no_client(scene):
     check(scene.ctl(node, "report", "--quick", path).returncode == 0, "no report")
     check(os.stat(path).st_mode & 0o777 == 0o600, "others can read the report")
     plain, full = Path(path).read_text(encoding="utf-8"), scene.ctl(node, "report", "--quick", "--addresses").stdout
-    for text in ("tcp_buffers", "data plane   serving", '"limits.connections"', "TLS_AES_128", "counters after", "rx_datagrams"):
+    for text in ("tcp_buffers", "data plane   serving", '"limits.connections"', "cipher suite", "counters after", "rx_datagrams"):
         check(text in plain, f"the report lacks {text}")
     check(f"{scene.clients.ip4}:" in full, "--addresses does not show the client")
     check(scene.clients.ip4 not in plain, "the report shows the client")

@@ -14,12 +14,12 @@ struct table {
   char *head; /* a copy of the line with the names of the columns; NULL before it */
 };
 
-static bool is_lcores(const struct table *t, uint32_t core) {
-  for (uint32_t i = 0; i < t->core_count; i++) {
-    if (t->cores[i] == core)
-      return true;
-  }
-  return false;
+/* The lcore that is pinned to this core; t->core_count if there is none. */
+static uint32_t lcore_on(const struct table *t, uint32_t core) {
+  uint32_t idx = 0;
+  while (idx < t->core_count && t->cores[idx] != core)
+    idx++;
+  return idx;
 }
 
 /* A counter is -1 until its first value is added. */
@@ -67,17 +67,23 @@ static void snmp6_line(struct table *t, const char *line) {
 
 /* "cpu3 user nice system idle iowait irq softirq steal ..." */
 static void stat_line(struct table *t, const char *line) {
-  enum { STEAL = 7 };
+  enum { USER, NICE, SYSTEM, IDLE, IOWAIT, IRQ, SOFTIRQ, STEAL, COLUMNS };
+  uint64_t column[COLUMNS] = { 0 }, ticks = 0;
   uint32_t core;
   const char *value;
-  if (strncmp(line, "cpu ", 4) == 0 || sscanf(line, "cpu%u", &core) != 1 ||
-      (t->core_count > 0 && !is_lcores(t, core)))
+  if (strncmp(line, "cpu ", 4) == 0 || sscanf(line, "cpu%u", &core) != 1)
     return;
   next_word(&line);
-  for (int column = 0; column <= STEAL && (value = next_word(&line)) != NULL; column++) {
-    add_to(&t->out->ticks, strtoull(value, NULL, 10));
-    if (column == STEAL)
-      add_to(&t->out->stolen_ticks, strtoull(value, NULL, 10));
+  for (size_t i = 0; i < COLUMNS && (value = next_word(&line)) != NULL; i++) {
+    column[i] = strtoull(value, NULL, 10);
+    ticks += column[i];
+  }
+  const uint32_t idx = lcore_on(t, core);
+  if (idx < t->core_count)
+    t->out->cores[idx] = (struct rn_doctor_core){ ticks, column[USER] + column[SYSTEM] };
+  if (idx < t->core_count || t->core_count == 0) {
+    add_to(&t->out->ticks, ticks);
+    add_to(&t->out->stolen_ticks, column[STEAL]);
   }
 }
 
@@ -96,7 +102,7 @@ static void interrupts_line(struct table *t, const char *line) {
   const char *names = t->head, *name, *value;
   while ((name = next_word(&names)) != NULL && (value = next_word(&line)) != NULL) {
     uint32_t core;
-    if (sscanf(name, "CPU%u", &core) == 1 && is_lcores(t, core))
+    if (sscanf(name, "CPU%u", &core) == 1 && lcore_on(t, core) < t->core_count)
       irq.count += strtoull(value, NULL, 10);
   }
   if (irq.count > 0 && t->out->irq_count < RN_DOCTOR_IRQS_MAX)
