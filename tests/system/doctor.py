@@ -2,8 +2,8 @@
 """usage: tests/system/doctor.py [--long] [--verbose] [CASE...]
 
 Puts faults into nodes under load, one after another. `rpcnetctl doctor` has to name each one first.
-Also checks `rpcnetctl report`, and the findings at the end of `rpcnetctl status`. Nothing here runs
---fix: tests/unit/tools/test_doctor_fix.c does, on made-up machines.
+Also checks `rpcnetctl report`, and the findings at the end of `rpcnetctl status`. --fix only gets a
+made-up /proc/sys.
 
 --long: all eleven faults, and a healthy cluster 20 times, each measured for 10 s. That needs a quiet
 machine: other work is a fault too, and doctor names it. Without --long: three faults that rank
@@ -269,6 +269,24 @@ def no_node_is_broken_and_no_access_is_not_known(scene):
     done = scene.ctl(node, "doctor")
     check(done.returncode == 2 and done.stdout.split()[:5] == ["broken", "node", "no", "node", "is"], f"{done.returncode}: {done.stdout}")
     check("udp_buffers" in done.stdout.partition("\nfine")[2], f"the machine was not checked: {done.stdout}")
+
+
+MADE_UP = """
+mount -t tmpfs none /proc/sys; mount -t tmpfs none /var/lib
+mkdir -p /proc/sys/net/netfilter; cd /proc/sys/net/netfilter
+echo 900 >nf_conntrack_count; echo 1000 >nf_conntrack_max
+for words in conntrack 'conntrack --fix' --undo; do
+  "$0" --socket none doctor $words && status=0 || status=$?
+  echo "status $status, limit $(cat nf_conntrack_max)"
+done
+"""
+
+
+@case(always=True)
+def fix_measures_again_and_undo_puts_back(scene):
+    said = run("unshare", "--mount", "sh", "-ec", MADE_UP, f"{scene.world.build}/tools/rpcnetctl")
+    steps = ("slow *conntrack --fix*status 1, limit 1000", "echo 2000 > *900 of at most 2000*status 0, limit 2000", "echo 1000 > *status 0, limit 1000")
+    check(fnmatch.fnmatch(said, "\n".join(steps) + "\n"), said)
 
 
 def main():

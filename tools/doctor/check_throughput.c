@@ -52,7 +52,8 @@ void rn_doctor_throughput(const struct rn_span *s, struct rn_finding *f) {
   }
   for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]) && per_s < ENOUGH_PER_S; i++) {
     if (rn_span_found(s, causes[i])) {
-      f->verdict = RN_CHECK_NOTE; /* whether clients want more is not known */
+      f->verdict = RN_CHECK_NOTE;
+      rn_found_more(f, ", perhaps fewer than clients want");
       rn_span_blame(s, f, causes[i]);
       return;
     }
