@@ -14,7 +14,7 @@ static const char *const public_parts[] = {
   "workers", "cluster", "control",     "dataplane", "configuration",   "port",  "certificate",
 };
 
-static char *write_public_parts(yyjson_val *status, size_t *len) {
+static char *write_public_parts(const struct rn_node *n, yyjson_val *status, size_t *len) {
   yyjson_mut_doc *doc = yyjson_mut_doc_new(NULL);
   if (doc == NULL)
     return NULL;
@@ -25,6 +25,7 @@ static char *write_public_parts(yyjson_val *status, size_t *len) {
     if (part != NULL)
       yyjson_mut_obj_add_val(doc, root, public_parts[i], yyjson_val_mut_copy(doc, part));
   }
+  yyjson_mut_obj_add_bool(doc, root, "director", n->cfg->director.enabled);
   char *text = yyjson_mut_write(doc, 0, len);
   yyjson_mut_doc_free(doc);
   return text;
@@ -37,7 +38,7 @@ char *rn_page_json(struct rn_node *n, size_t *len) {
   free(answer);
   if (doc == NULL)
     return NULL;
-  char *text = write_public_parts(yyjson_obj_get(yyjson_doc_get_root(doc), "result"), len);
+  char *text = write_public_parts(n, yyjson_obj_get(yyjson_doc_get_root(doc), "result"), len);
   yyjson_doc_free(doc);
   return text;
 }

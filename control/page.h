@@ -9,6 +9,7 @@ extern const unsigned char rn_page[]; /* HTML in UTF-8 */
 extern const size_t rn_page_bytes;
 extern const char rn_page_policy[]; /* its Content-Security-Policy */
 
-/* The parts of `rpcnetctl status --json` that the page shows. They name no client. Returns *len
- * bytes of JSON, which the caller must free(); NULL: out of memory. On the event loop. */
+/* The parts of `rpcnetctl status --json` that the page shows, and whether the node is a director.
+ * They name no client. Returns *len bytes of JSON, which the caller must free(); NULL: out of
+ * memory. On the event loop. */
 char *rn_page_json(struct rn_node *n, size_t *len);

@@ -23,8 +23,7 @@ const some = (n, noun) => `${words(count(n))} ${noun}${Math.round(n) === 1 ? '' 
 // A call that began in the second before can fail in this one, so errors can outnumber calls.
 const failing = c => c.errors_per_s ? Math.min(1, c.errors_per_s / c.per_s) : 0;
 // Rounds down: 100 % means that no call failed.
-const succeeded = c => c.errors_per_s ? [(Math.floor(1e4 * (1 - failing(c))) / 100).toFixed(2), '%']
-  : c.per_s ? ['100', '%'] : NONE;
+const succeeded = c => c.per_s ? [String(Math.floor(1e4 * (1 - failing(c))) / 100), '%'] : NONE;
 const tone = (v, warn, bad) => v > bad ? 'bad' : v > warn ? 'warn' : '';
 
 // ---- elements ----
@@ -81,7 +80,7 @@ function chart(value, peak) {
   const runs = [], now = samples.at(-1).at;
   samples.forEach((s, i) => {
     if (i === 0 || s.at - samples[i - 1].at > GAP_MS) runs.push([]);
-    runs.at(-1).push([100 - 100 * (now - s.at) / HISTORY_MS, 100 - 100 * value(s) / (peak || 1)]);
+    runs.at(-1).push([100 - 100 * (now - s.at) / HISTORY_MS, 100 - 90 * value(s) / (peak || 1)]);
   });
   const e = svg('svg', {viewBox: '0 0 100 100', preserveAspectRatio: 'none', 'aria-hidden': true});
   e.append(svg('path', {class: 'area', d: runs.map(r => `M${r[0][0]},100L${r.join('L')}V100z`).join('')}),
@@ -104,7 +103,7 @@ const certificateLeft = s => s.certificate.not_after_unix_s - s.sampled_unix_ms 
 function showHeader(s) {
   const d = s.dataplane, left = certificateLeft(s);
   const facts = [
-    ['Role', s.workers ? 'director' : s.cluster ? 'member' : 'single node'],
+    ['Role', s.director ? 'director' : s.cluster ? 'member' : 'single node'],
     ['Up for', words(span(d.uptime_seconds))],
     ['Certificate', left > 0 ? words(span(left)) + ' left' : 'expired'],
     ['Port', `${s.port.device} · ${s.port.udp_port}`],
@@ -146,8 +145,8 @@ function showCalls(s) {
   samples = samples.filter(h => h.at <= s.sampled_unix_ms && s.sampled_unix_ms - h.at <= HISTORY_MS);
   tile('rate', count(c.per_s), '', [`${words(count(sum(s.methods, 'calls')))} since the start`],
        h => h.per_s, v => words(count(v)));
-  tile('ok', succeeded(c), tone(failing(c), 0.001, 0.01), [`${some(c.errors_per_s, 'error')} per second`],
-       h => h.errors_per_s, v => some(v, 'error'));
+  tile('errors', count(c.errors_per_s), tone(failing(c), 0.001, 0.01),
+       [c.per_s ? `${words(succeeded(c))} succeeded` : 'no calls'], h => h.errors_per_s, v => words(count(v)));
   tile('latency', time(c.p99_us), tone(c.p99_us, 1e4, Infinity),
        [`p50 ${words(time(c.p50_us))}`, `p99.9 ${words(time(c.p999_us))}`], h => h.p99_us, v => words(time(v)));
   tile('flight', count(c.in_flight), '', [`on ${some(sum(s.dataplane.lcores, 'connections'), 'connection')}`],
@@ -172,8 +171,8 @@ function showMethods(s) {
 }
 
 function showWorkers(s) {
-  $('workers').hidden = !s.workers;
-  if (!s.workers) return;
+  $('workers').hidden = !s.director;
+  if (!s.director) return;
   const ejected = s.workers.filter(w => w.ejected).length;
   const name = w => [w.name + ' ', w.ejected ? state('ejected', 'bad') : ''];
   table('workers', some(s.workers.length, 'worker') + (ejected ? `, ${ejected} ejected` : ''),
@@ -187,7 +186,7 @@ function showLcores(s) {
     ['', 'text', l => [bar(l.busy_share)], busy],
     ['Busy', '', l => figure(percent(l.busy_share)), busy],
     ['Asleep', 'extra', l => figure(percent(l.sleep_share))],
-    ['No core', '', l => figure(percent(l.wait_share)), l => tone(l.wait_share, 0.05, Infinity)],
+    ['Core taken', '', l => figure(percent(l.wait_share)), l => tone(l.wait_share, 0.05, Infinity)],
   ], s.dataplane.lcores, `The data plane is ${s.dataplane.state}.`);
 }
 
@@ -196,7 +195,7 @@ function showMembers({cluster}) {
   if (!cluster) return;
   const levels = {failed: 'bad', suspect: 'warn', alive: 'good', left: 'quiet'};
   const rank = m => Object.keys(levels).indexOf(m.state);
-  const about = m => [m.id === cluster.self && 'this node', m.tags.role, !m.id.endsWith(m.addr) && m.addr];
+  const about = m => [m.id === cluster.self ? 'this node' : m.tags.role, !m.id.endsWith(m.addr) && m.addr];
   table('members', `${some(cluster.alive, 'member')} alive`, [
     ['Member', 'text', m => named(m.id, about(m).filter(Boolean).join(' · '))],
     ['State', '', m => [state(m.state, levels[m.state])]],

@@ -186,6 +186,32 @@ static void families_stand_together_and_are_described_once(void **state) {
   assert_true(families > RN_STATS_VALUES);
 }
 
+static uint32_t series_with(uint32_t lcores) {
+  uint32_t series = 0;
+  /* The further lcores have the offset 0: they share the first page. */
+  f.node.topo.lcore_count = f.node.view.topo.lcore_count = lcores;
+  make();
+  for (const char *line = text; *line != '\0'; line = strchr(line, '\n') + 1)
+    series += *line != '#';
+  print_message("%u lcores: %u series\n", lcores, series);
+  return series;
+}
+
+/* Each series costs memory in Prometheus, once for each node. */
+static void twenty_methods_make_few_series(void **state) {
+  (void)state;
+  for (uint32_t i = 0; i < 20; i++) {
+    const char name = (char)('a' + i);
+    const struct rn_meter_label label = rn_meter_label(RN_METER_UNARY, &name, 1);
+    rn_meter_set(&f.pages[0].methods.of[i], &label);
+    rn_meter_begin(&f.pages[0].methods.of[i]);
+  }
+  fake_node_publish(&f, 1);
+  assert_in_range(series_with(1), 1, 900);
+  expect("rpcnet_method_calls_total{method=\"t\",kind=\"unary\"}", "1");
+  assert_in_range(series_with(16), 1, 1600);
+}
+
 static void without_a_data_plane_only_control_speaks(void **state) {
   (void)state;
   f.node.state = RN_NODE_NONE;
@@ -361,6 +387,7 @@ int main(void) {
     TEST(a_histogram_is_cumulative),
     TEST(histograms_are_of_all_lcores_and_name_their_stage),
     TEST(families_stand_together_and_are_described_once),
+    TEST(twenty_methods_make_few_series),
     TEST(without_a_data_plane_only_control_speaks),
     TEST(another_data_plane_counts_from_zero),
     TEST(rates_are_of_the_time_between_two_samples),
