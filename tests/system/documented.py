@@ -36,7 +36,7 @@ WITH_DOCKER = re.compile(r"\b(docker|cargo)\b|tools/(topology|image)\b")
 ENDLESS = re.compile(r"--watch|valgrind|rpcnet-bench capacity|openssl speed")
 # Pairs of a pattern in a document and the text that runs instead.
 INSTEAD = (
-    (r"(--duration |--seconds |--rounds |-max_total_time=)\d+", r"\g<1>1"),  # results do not matter here
+    (r"(--duration |--seconds |--rounds |-max_total_time=|-- sleep )\d+", r"\g<1>1"),  # results do not matter here
     (r"tidy\.py all\b", "tidy.py text commands"),  # the suite tidy runs all
     (r"(?m)^rpcnetctl drain$", r"\g<0>; systemctl restart rpcnet"),  # later blocks need the node
     (r"(\$PWD/)?\.\./|/path/to/", "$READER/"),  # files beside the clone
