@@ -148,12 +148,12 @@ rn_extended() {
 }
 
 # rn_env STAGE: prints the name of the stage's image. Makes it, unless an image of a larger stage
-# exists. Each of the stages peers, guest, kubernetes and package serves one script: tools/in-env --help.
+# exists. Each of the stages peers, guest, kubernetes, monitoring and package serves one script: tools/in-env --help.
 rn_env() {
   local tag stage stages=(build test interop)
   case $1 in
   peers) rn_extended interop peers; return ;;
-  guest | kubernetes) rn_extended test "$1"; return ;;
+  guest | kubernetes | monitoring) rn_extended test "$1"; return ;;
   package) rn_extended build package; return ;;
   esac
   [ "$1" = build ] || stages=("${stages[@]:1}")
@@ -178,7 +178,7 @@ rn_is_native() {
   case ${RPCNET_NATIVE:-} in 1) return 0 ;; 0) return 1 ;; esac
   [ -n "${RPCNET_IN_ENV:-}" ] && return 0
   rn_is_trixie || return
-  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; package) tools+=(dh help2man lintian) ;; guest | kubernetes) return 1 ;; esac
+  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; package) tools+=(dh help2man lintian) ;; monitoring) tools+=(chromium prometheus promtool) ;; guest | kubernetes) return 1 ;; esac
   for tool in "${tools[@]}"; do
     PATH=$PATH:/usr/sbin command -v "$tool" >/dev/null || return
   done
