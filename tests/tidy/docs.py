@@ -18,11 +18,11 @@ def main(args):
     made = subprocess.run([generator, document], capture_output=True, text=True, check=True).stdout
     with open(path, encoding="utf-8") as f:
         kept = f.read()
-    sys.stdout.writelines(difflib.unified_diff(kept.splitlines(True), made.splitlines(True), path, "lib/schema", n=0))
+    sys.stdout.writelines(difflib.unified_diff(kept.splitlines(True), made.splitlines(True), path, "declared", n=0))
     if made != kept:
         print(f"not ok {path} is out of date: tools/gen-docs")
         return 1
-    print(f"ok {path} says what lib/schema declares")
+    print(f"ok {path} says what is declared")
     return 0
 
 

@@ -13,5 +13,9 @@ foreach name, file : {'configuration': 'configuration.md', 'sample': 'node.sampl
   test('docs_' + name, python, args: [files('docs.py'), gen_docs, name, files('../../docs' / file)], suite: 'tidy')
 endforeach
 
+foreach name, file : {'document': 'docs/alerts.md', 'rules': 'tools/monitoring/rpcnet.rules.yml', 'dashboard': 'tools/monitoring/dashboard.json'}
+  test('monitoring_' + name, python, args: [files('docs.py', '../../tools/monitoring/generate'), name, files('../..' / file)], suite: 'tidy')
+endforeach
+
 # Configurations that documents show, and those of docker/.
 test('docs_configurations', python, args: [files('configurations.py'), rpcnet_control], suite: 'tidy')
