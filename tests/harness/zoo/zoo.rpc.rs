@@ -35,6 +35,14 @@ pub enum Tree {
 #[derive(Serialize, Deserialize, Debug)]
 pub struct Chain(Option<Box<Chain>>);
 
+/// Names itself only as Self.
+#[derive(Serialize, Deserialize, Debug)]
+pub struct Link(Option<Box<Self>>);
+
+/// C gets the Boxes before what they point to.
+#[derive(Serialize, Deserialize, Debug)]
+pub struct Boxes(Vec<Box<Box<(u8, bool)>>>);
+
 #[derive(Serialize, Deserialize, Debug)]
 pub struct Nothing;
 

@@ -149,6 +149,20 @@ static void nesting_has_a_limit(void **state) {
   refused(&rpcnet_json, &zoo_chain_type, BYTES("1"), "nested more than 1,000 deep");
 }
 
+static void nesting_through_self_has_the_limit_too(void **state) {
+  (void)state;
+  static uint8_t somes[1 << 20];
+  memset(somes, 1, sizeof(somes));
+  refused(&rpcnet_bincode, &zoo_link_type, somes, sizeof(somes), "nested more than 1,000 deep");
+}
+
+/* Else these 8 bytes cost 4 MB, and a loop over 500,000 items. */
+static void a_length_of_boxes_is_checked_before_it_costs(void **state) {
+  (void)state;
+  refused(&rpcnet_bincode, &zoo_boxes_type, BYTES("\0\xf0\7\0\0\0\0\0"), "greater than the data");
+  free(decoded(&rpcnet_bincode, &zoo_boxes_type, BYTES("\2" ZEROS_7 "a\1b\0")));
+}
+
 static void memory_has_a_limit(void **state) {
   (void)state;
   static uint8_t slots[16 + 20000]; /* each None is 528 bytes in C */
@@ -231,6 +245,8 @@ int main(void) {
     cmocka_unit_test(json_and_msgpack_name_the_place_of_an_error),
     cmocka_unit_test(a_message_may_leave_out_what_serde_allows),
     cmocka_unit_test(nesting_has_a_limit),
+    cmocka_unit_test(nesting_through_self_has_the_limit_too),
+    cmocka_unit_test(a_length_of_boxes_is_checked_before_it_costs),
     cmocka_unit_test(memory_has_a_limit),
     cmocka_unit_test(a_value_that_rust_cannot_have_is_not_encoded),
     cmocka_unit_test(floats_have_the_digits_of_rust),

@@ -27,6 +27,12 @@ WRONG = [
     (SERVICE + "struct A(»fn());", "cannot be in a message"),
     (SERVICE + "struct A([u8; »N]);", "length of an array"),
     (SERVICE + "struct A(»[[u64; 1000]; 1000]);", "more than 1 MiB"),
+    (SERVICE + "struct A(»[(); 4000000000]);", "more than 1 MiB"),
+    (SERVICE + "struct A(»self::old::B); struct B(u8); mod old { pub struct B(u64); }", "unknown type B"),
+    (SERVICE + "struct A([u8; N]); »#[cfg(unix)] const N: usize = 1; #[cfg(windows)] const N: usize = 2;", "how the Rust program is compiled"),
+    (SERVICE + "»#[serde_with::skip_serializing_none] struct A { a: Option<u8> }", "changes the bytes"),
+    (SERVICE + "»#[derive(Debug, serde_with::SerializeDisplay)] struct A(u8);", "changes the bytes"),
+    (SERVICE + "»#[derive(Serialize, Deserialize_repr)] enum A { B = 5 }", "changes the bytes"),
     (SERVICE + "struct »A { next: Option<A> }", "use a Box"),
     (SERVICE + "type A = »A;", "does not end"),
     (SERVICE + "struct A(»B); struct B<T>(T);", "B has 1 type parameters, and 0 are given"),
@@ -54,6 +60,8 @@ WRONG = [
 AWKWARD = """
 type Result<T> = std::result::Result<T, ClientError>;
 /// */ /* ??/ \\
+/// ???/
+/// more
 #[derive(Serialize)] pub struct Get { int: u8, errno: u8, r#struct: (), fooBar: u8, foo_bar: u8, linux: [u8; 0], größe: Box<Box<Self>> }
 #[derive(Serialize)] pub struct GetAnswer(Vec<()>, Option<()>, [(); 2], Vec<[u8; 3]>, Vec<Box<u8>>);
 #[derive(Serialize)] pub struct Service {}
@@ -64,6 +72,7 @@ pub enum ClientError {}
 pub trait Client {
     async fn get(&self, request: Get) -> Result<GetAnswer>;
     async fn get_start(&self, request: Box<u8>) -> Result<()>;
+    async fn service_2_any_get(&self) -> Result<()>;
     async fn serve(&self, request: impl Stream<Item = char>) -> Result<Vec<u8>>;
     async fn r#if(&self) -> Result<BoxStream<'_, Result<Box<str>>>>;
 }
@@ -76,7 +85,7 @@ class Generator(unittest.TestCase):
 
     def gen(self, definition, *options):
         (self.work / "a.rpc.rs").write_text(definition, encoding="utf-8")
-        return subprocess.run([GEN, "-i", "a.rpc.rs", *options], cwd=self.work, capture_output=True, text=True, check=False)
+        return subprocess.run([GEN, "-i", "a.rpc.rs", *options], cwd=self.work, capture_output=True, text=True, check=False, timeout=20)
 
     def test_an_error_names_file_line_column_and_reason_and_nothing_is_written(self):
         for marked, reason in WRONG:
@@ -87,6 +96,17 @@ class Generator(unittest.TestCase):
                 self.assertIn(f"a.rpc.rs:{len(before)}:{len(before[-1]) + 1}: error: ", done.stderr)
                 self.assertIn(reason, done.stderr)
                 self.assertFalse((self.work / "src").exists())
+
+    def test_a_type_that_doubles_on_each_level_is_read_in_time(self):
+        aliases = "".join(f"type T{i} = (T{i + 1}, T{i + 1});" for i in range(60)) + "type T60 = u8; struct A(T0);"
+        structs = "".join(f"#[derive(Default)] struct T{i}(T{i + 1}, T{i + 1});" for i in range(60)) + "type T60 = u8; struct A(u8, #[serde(default)] T0);"
+        for types in aliases, structs:
+            with self.subTest(types[:20]):
+                self.assertIn("more than 1 MiB", self.gen(SERVICE + types).stderr)
+
+    def test_a_method_does_not_replace_a_function_of_the_c_library(self):
+        self.gen("#[service] trait Timer { async fn create(&self) -> Result<u8, u8>; }", "-o", ".")
+        self.assertIn("*timer_create_2(", (self.work / "timer/client.h").read_text(encoding="utf-8"))
 
     def test_only_json_limits_the_keys_of_maps(self):
         definition = SERVICE + "struct A(HashMap<(u8, u8), u8>);"

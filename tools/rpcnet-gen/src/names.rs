@@ -12,6 +12,12 @@ const RESERVED: &str = "alignas alignof and and_eq asm assert auto bitand bitor 
     template this thread_local throw true try typedef typeid typename typeof union unix unsigned using \
     virtual void volatile wchar_t while xor xor_eq";
 
+/// Functions of the C library that a service and its method could spell. The linker would take ours
+/// in their place, without a word.
+const C_LIBRARY: &str = "aio_cancel aio_read aio_write clock_getres clock_gettime clock_settime mq_close \
+    mq_notify mq_open mq_receive mq_send sched_yield sem_close sem_destroy sem_init sem_open sem_post \
+    sem_wait shm_open shm_unlink timer_create timer_delete timer_gettime timer_settime";
+
 /// "HTTPRequest2" becomes "http_request2".
 pub fn snake(name: &str) -> String {
     let letters: Vec<char> = name.chars().collect();
@@ -33,6 +39,10 @@ pub fn snake(name: &str) -> String {
 pub struct Scope(HashSet<String>);
 
 impl Scope {
+    pub fn with_c_library() -> Scope {
+        Scope(C_LIBRARY.split(' ').map(String::from).collect())
+    }
+
     /// Returns `wanted`, or that with a number if it is taken. In each of `forms`, "*" stands for the
     /// name. All the forms have to be free, and are taken too.
     pub fn take(&mut self, wanted: &str, forms: &[&str]) -> String {

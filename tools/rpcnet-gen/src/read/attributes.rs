@@ -53,6 +53,19 @@ fn why_not(name: &str) -> &'static str {
     }
 }
 
+/// Macros of serde_with, and derives such as Serialize_repr or DeserializeFromStr.
+fn is_other_macro(attr: &Attribute) -> bool {
+    let is_other_derive = |word: &str| {
+        ["Serialize", "Deserialize"].iter().any(|plain| word.strip_prefix(plain).is_some_and(|rest| !rest.is_empty()))
+    };
+    match &attr.meta {
+        Meta::List(list) if list.path.is_ident("derive") || list.path.is_ident("cfg_attr") => {
+            list.tokens.to_string().split(|c: char| !c.is_alphanumeric() && c != '_').any(is_other_derive)
+        }
+        _ => ["serde_as", "skip_serializing_none"].iter().any(|name| has(std::slice::from_ref(attr), name)),
+    }
+}
+
 impl Serde {
     pub fn of(attrs: &[Attribute]) -> Result<Self> {
         let mut found = Serde::default();
@@ -61,7 +74,7 @@ impl Serde {
                 attr.parse_nested_meta(|meta| found.add(&meta))?;
             } else if attr.path().is_ident("cfg") || attr.path().is_ident("cfg_attr") && mentions(attr, "serde (") {
                 return super::refuse(attr, "the bytes would depend on how the Rust program is compiled");
-            } else if attr.path().is_ident("serde_as") || mentions(attr, "Serialize_repr") {
+            } else if is_other_macro(attr) {
                 return super::refuse(attr, "this changes the bytes by Rust code, which C does not have");
             }
         }

@@ -74,8 +74,18 @@ fn sort(types: &[Type], places: &[Span]) -> Result<Vec<Id>> {
     Ok(sorter.order)
 }
 
-/// Fills in `least_bytes` and `fixed`. A Box may come before its type, and then counts as 0 bytes.
+/// Fills in `least_bytes` and `fixed`. A Box may come before its type, so this takes several passes.
 fn measure(s: &mut Service, places: &[Span]) -> Result<()> {
+    loop {
+        let before = s.least_bytes.clone();
+        measure_once(s, places)?;
+        if s.least_bytes == before {
+            return Ok(());
+        }
+    }
+}
+
+fn measure_once(s: &mut Service, places: &[Span]) -> Result<()> {
     let mut c_bytes = vec![0usize; s.types.len()]; // without padding
     for &id in &s.order {
         let parts = s.types[id].parts();
@@ -86,11 +96,12 @@ fn measure(s: &mut Service, places: &[Span]) -> Result<()> {
             Kind::Items(..) => (8, false, 16),
             Kind::Array(_, count) => (sum(&s.least_bytes) * count, all_fixed, sum(&c_bytes) * count),
             Kind::Option(_) => (1, false, 1 + sum(&c_bytes)),
-            Kind::Box(_) => (sum(&s.least_bytes), false, 8),
+            Kind::Box(_) => (sum(&s.least_bytes).min(8), false, 8), // a circle must not grow for ever
             Kind::Record { .. } => (sum(&s.least_bytes), all_fixed, sum(&c_bytes)),
             Kind::Enum(_) => (4, false, 4 + parts.iter().map(|&part| c_bytes[part]).max().unwrap_or(0)),
         };
-        if c_bytes[id].max(s.least_bytes[id]) > VALUE_BYTES_MAX {
+        c_bytes[id] = c_bytes[id].max(1); // C has no empty struct
+        if c_bytes[id] > VALUE_BYTES_MAX {
             return refuse(places[id], "a value of this type takes more than 1 MiB: use a Vec");
         }
     }

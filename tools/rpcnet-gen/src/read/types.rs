@@ -1,7 +1,7 @@
 //! From Rust's types to those of the model. Each type exists once; one with parameters exists once
 //! for each list of arguments.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use proc_macro2::Span;
 use syn::ext::IdentExt;
@@ -21,7 +21,7 @@ const TYPES_MAX: usize = 20_000;
 const NAME_CHARS_MAX: usize = 48; // of a name that is made up of other names
 
 /// What `write` makes of a type's name.
-const FORMS: [&str; 10] = [
+const FORMS: [&str; 11] = [
     "struct *",
     "struct *_tag",
     "*_type",
@@ -32,6 +32,7 @@ const FORMS: [&str; 10] = [
     "*_get",
     "*_any_size",
     "*_any_put",
+    "*_any_get",
 ];
 
 /// What the parameters of the declaration that is being read stand for, and Self.
@@ -99,7 +100,7 @@ impl<'a> Types<'a> {
                 }
             }
         }
-        let mut scope = Scope::default();
+        let mut scope = Scope::with_c_library();
         scope.take(&prefix, &["struct *_service", "*_serve", "*_allow_retries"]);
         let (all, places, known, open, derived_default, defaults) = Default::default();
         Ok(Types { file, declared, prefix, scope, all, places, known, open, depth: 0, derived_default, defaults })
@@ -162,21 +163,23 @@ impl<'a> Types<'a> {
 
     /// Returns the prefix, the types, and where each is written.
     pub fn finish(self) -> Result<(String, Vec<Type>, Vec<Span>)> {
-        if let Some(&(_, place)) = self.defaults.iter().find(|(id, _)| !self.default_is_zero(*id, 0)) {
+        if let Some(&(_, place)) = self.defaults.iter().find(|(id, _)| !self.default_is_zero(*id, &mut HashSet::new()))
+        {
             return refuse(place, "serde's default is supported only where it is all zero in C: derive Default, with the first variant as #[default], and use no Box");
         }
         Ok((self.prefix, self.all, self.places))
     }
 
-    fn default_is_zero(&self, id: Id, depth: usize) -> bool {
+    fn default_is_zero(&self, id: Id, seen: &mut HashSet<Id>) -> bool {
         let ty = &self.all[id];
         match &ty.kind {
+            _ if !seen.insert(id) => true, // the first look decides
             Kind::Scalar(_) | Kind::Items(..) | Kind::Option(_) => true,
             Kind::Box(_) => false,
             Kind::Enum(_) => self.derived_default.get(&id) == Some(&0),
             Kind::Array(..) | Kind::Record { .. } => {
                 let derived = ty.rust_name.is_none() || self.derived_default.contains_key(&id);
-                derived && depth < DEPTH_MAX && ty.parts().into_iter().all(|part| self.default_is_zero(part, depth + 1))
+                derived && ty.parts().into_iter().all(|part| self.default_is_zero(part, seen))
             }
         }
     }
@@ -278,10 +281,11 @@ impl<'a> Types<'a> {
 
     fn length(&self, expr: &Expr) -> Result<usize> {
         let constant = self.file.items.iter().find_map(|item| match (item, expr) {
-            (Item::Const(c), Expr::Path(path)) if path.path.is_ident(&c.ident) => Some(&*c.expr),
+            (Item::Const(c), Expr::Path(path)) if path.path.is_ident(&c.ident) => Some(c),
             _ => None,
         });
-        match constant.unwrap_or(expr) {
+        constant.map(|c| Serde::of(&c.attrs)).transpose()?; // refuses cfg
+        match constant.map_or(expr, |c| &c.expr) {
             Expr::Lit(ExprLit { lit: Lit::Int(number), .. }) => {
                 number.base10_parse::<u32>().map(|count| count as usize)
             }
@@ -289,13 +293,19 @@ impl<'a> Types<'a> {
         }
     }
 
+    /// Whether a path can name a type at the top of this file.
+    fn is_local(&self, path: &syn::Path) -> bool {
+        let Some(parent) = path.segments.iter().rev().nth(1) else { return true };
+        let is_own_module = self.file.items.iter().any(|item| matches!(item, Item::Mod(m) if m.ident == parent.ident));
+        !is_own_module && ["self", "super", "crate"].iter().any(|word| path.segments[0].ident == word)
+    }
+
     fn read_path(&mut self, path: &syn::Path, bound: &Bound) -> Result<Id> {
         let (last, place) = (path.segments.last().expect("a path has a segment"), path.span());
         let (name, given) = (last.ident.to_string(), arguments(last));
-        let is_local =
-            path.segments.len() == 1 || ["self", "super", "crate"].iter().any(|word| path.segments[0].ident == word);
+        let is_local = self.is_local(path);
         if let Some(&id) = bound.get(&name).filter(|_| is_local) {
-            return Ok(id);
+            return Ok(self.used_again(id)); // Self makes a circle too
         }
         if is_local && self.declared.contains_key(&name) {
             let args = given.iter().map(|arg| self.read(arg, bound)).collect::<Result<_>>()?;
@@ -366,12 +376,14 @@ impl<'a> Types<'a> {
         }
         let mut bound: Bound =
             generics.type_params().map(|param| param.ident.to_string()).zip(args.iter().copied()).collect();
-        if let Item::Type(alias) = item {
-            return self.read(&alias.ty, &bound);
-        }
         let (key, rust_name) = ((ident.to_string(), args), ident.unraw().to_string());
         if let Some(&id) = self.known.get(&key) {
             return Ok(self.used_again(id));
+        }
+        if let Item::Type(alias) = item {
+            let id = self.read(&alias.ty, &bound)?;
+            self.known.insert(key, id);
+            return Ok(id);
         }
         let id = self.add(&self.name_of(self.short(&snake(&rust_name)), &key.1), Kind::Enum(Vec::new()), ident.span());
         self.known.insert(key, id);

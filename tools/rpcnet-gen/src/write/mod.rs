@@ -90,7 +90,7 @@ impl Text {
     fn comment(&mut self, indent: usize, lines: &[impl AsRef<str>]) {
         for (i, line) in lines.iter().enumerate() {
             let printable: String = line.as_ref().chars().filter(|&c| !c.is_control() && !is_bidi(c)).collect();
-            let safe = printable.replace("*/", "* /").replace("/*", "/ *").replace("??", "? ?");
+            let safe = printable.replace("*/", "* /").replace("/*", "/ *").replace("??/", "?? /");
             let text = format!("{:indent$}{} {safe}", "", if i == 0 { "/*" } else { " *" });
             self.0 += text.trim_end().trim_end_matches('\\');
             self.0 += if i + 1 == lines.len() { " */\n" } else { "\n" };
