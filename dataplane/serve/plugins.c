@@ -85,7 +85,8 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
   (void)shared;
   p->env = env;
   p->wheel = rn_quic_wheel(env->quic);
-  rn_list_init(&p->due);
+  rn_list_init(&p->cancelled);
+  rn_list_init(&p->resumed);
   rn_timer_init(&p->deliver, plugins_deliver);
   rn_share_init(mem + l.memory, &share, &p->memory);
   int err =

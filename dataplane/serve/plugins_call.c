@@ -123,8 +123,8 @@ static void release(struct plugin_call *c) {
 
 static void make_due(struct plugin_call *c) {
   struct plugins *p = c->method->plugins;
-  if (rn_list_empty(&c->due))
-    rn_list_push_back(&p->due, &c->due);
+  rn_list_remove(&c->due);
+  rn_list_push_back(c->rpc != NULL ? &p->resumed : &p->cancelled, &c->due);
   if (!rn_timer_is_set(&p->deliver))
     rn_wheel_set(p->wheel, &p->deliver, rn_wheel_now(p->wheel));
 }
@@ -168,37 +168,55 @@ static void run_event(struct plugin_call *c, void (*event)(struct rpcnet_call *c
   run_leave(c, start);
 }
 
+/* NULL: the list is empty. */
+static struct plugin_call *pop_due(struct rn_list *list) {
+  if (rn_list_empty(list))
+    return NULL;
+  struct plugin_call *c = RN_LIST_ENTRY(list->next, struct plugin_call, due);
+  rn_list_remove(&c->due);
+  return c;
+}
+
+/* Tells a plugin of the oldest cancellation. false: there is none. */
+static bool deliver_cancel(struct plugins *p) {
+  struct plugin_call *c = pop_due(&p->cancelled);
+  if (c != NULL && (c->on_cancel != NULL || is_stream(c)))
+    run_event(c, c->on_cancel != NULL ? c->on_cancel : rpcnet_call_end);
+  return c != NULL;
+}
+
 void plugins_deliver(struct rn_timer *t) {
   struct plugins *p = RN_LIST_ENTRY(t, struct plugins, deliver);
-  for (uint32_t n = 0; n < DELIVER_PER_TURN && !rn_list_empty(&p->due); n++) {
-    struct plugin_call *c = RN_LIST_ENTRY(p->due.next, struct plugin_call, due);
-    rn_list_remove(&c->due);
-    if (c->rpc != NULL)
-      rn_call_resume(c->rpc);
-    else if (c->on_cancel != NULL)
-      run_event(c, c->on_cancel);
-    else if (is_stream(c))
-      run_event(c, rpcnet_call_end);
-  }
-  if (!rn_list_empty(&p->due))
+  struct plugin_call *c;
+  for (uint32_t n = 0; n < DELIVER_PER_TURN && deliver_cancel(p); n++)
+    ;
+  for (uint32_t n = 0; n < DELIVER_PER_TURN && (c = pop_due(&p->resumed)) != NULL; n++)
+    rn_call_resume(c->rpc);
+  if (!rn_list_empty(&p->cancelled) || !rn_list_empty(&p->resumed))
     rn_wheel_set(p->wheel, t, rn_wheel_now(p->wheel));
 }
 
 /* ---- events of the RPC server ---- */
 
+/* A client can start and cancel calls faster than the timer delivers, and so fill all slots. That
+ * is why each new call delivers one cancellation, after its own handler. */
 static void on_request(struct rn_call *rpc, const uint8_t *params, size_t len) {
+  struct plugins *p = method_of(rpc)->plugins;
   struct plugin_call *c = plugin_call_new(rpc);
-  if (c == NULL)
-    return;
-  const uint64_t start = run_enter(c);
-  c->method->decl->unary(handle_of(c), params, len);
-  run_leave(c, start);
+  if (c != NULL) {
+    const uint64_t start = run_enter(c);
+    c->method->decl->unary(handle_of(c), params, len);
+    run_leave(c, start);
+  }
+  deliver_cancel(p);
 }
 
 static void on_open(struct rn_call *rpc) {
+  struct plugins *p = method_of(rpc)->plugins;
   struct plugin_call *c = plugin_call_new(rpc);
   if (c != NULL)
     run_event(c, c->method->decl->events.open);
+  deliver_cancel(p);
 }
 
 static int on_item(struct rn_call *rpc, const uint8_t *data, size_t len) {

@@ -5,7 +5,7 @@
  *   plugins_call.c   the life of a call, and the functions of include/rpcnet/service.h
  *
  * Plugin code never runs within other plugin code. A function of service.h may cancel or resume
- * another call. Such events wait in `due` until a timer delivers them. */
+ * another call. Such events wait in `cancelled` and `resumed` until a timer delivers them. */
 #pragma once
 #include <stdatomic.h>
 
@@ -61,7 +61,7 @@ struct plugin_call {
   size_t room_bytes;
   void (*on_cancel)(struct rpcnet_call *c);
   uint64_t begun_ns;
-  struct rn_list due; /* in plugins.due */
+  struct rn_list due; /* in plugins.cancelled or plugins.resumed */
   uint32_t holder;    /* the client's connection */
   bool is_finished;
   bool is_held_back; /* rpcnet_call_send returned RPCNET_AGAIN */
@@ -75,8 +75,9 @@ struct plugins {
   struct rn_heap *heap;
   struct rn_share *memory;     /* bytes of heap, by connection */
   struct plugin_call *running; /* the call whose handler runs; NULL: none */
-  struct rn_list due;          /* calls that were cancelled or resumed */
-  struct rn_timer deliver;     /* set while due has calls */
+  struct rn_list cancelled;    /* calls whose plugin does not know that yet */
+  struct rn_list resumed;      /* calls whose refused item is to come again */
+  struct rn_timer deliver;     /* set while one of these lists has calls */
   struct rn_stats_plugins stats;
   struct plugin_method methods[PLUGINS_METHODS_MAX];
 };

@@ -34,6 +34,13 @@ static void run_action(struct rpcnet_call *c, const void *params, size_t len) {
 
 static int add_run(struct rpcnet_app *app) { return rpcnet_app_unary(app, "run", run_action); }
 
+static void open_action(struct rpcnet_call *c) { action(c); }
+
+static int add_generate(struct rpcnet_app *app) {
+  const struct rpcnet_stream_events events = { RPCNET_SIZE(events), .open = open_action };
+  return rpcnet_app_stream(app, "Inference.generate", &events);
+}
+
 static int add(int (*set_up)(struct rpcnet_app *app)) {
   const struct rpcnet_plugin p = { sizeof(p), RPCNET_PLUGIN_ABI_MAJOR, RPCNET_PLUGIN_ABI_MINOR,
                                    "trial", set_up };
@@ -49,8 +56,9 @@ static int begin(void **state) {
   void *const shared[RN_MODULES_MAX] = { NULL };
   const int err = setup(state);
   topo.config.limits = (struct rn_config_limits){ .calls = CALLS, .connections = 64 };
-  topo.config.plugins = (struct rn_config_plugins){ .load_count = 1,
+  topo.config.plugins = (struct rn_config_plugins){ .load_count = 2,
                                                     .load[0].budget_ns = BUDGET_NS,
+                                                    .load[1].budget_ns = BUDGET_NS,
                                                     .memory = MEMORY };
   control_mem = zeroed(rn_ring_footprint(&ring));
   control = (struct rn_control_ring){ .slot_count = 64, .bell_fd = -1, .stats = &control_stats };
@@ -61,6 +69,7 @@ static int begin(void **state) {
     .topo = &topo, .quic = w->server.q, .rpc = w->rpc_server, .control = &control
   };
   assert_int_equal(add(add_run), RN_OK);
+  assert_int_equal(add(add_generate), RN_OK);
   assert_int_equal(rn_modules_init(&modules, list, &env, take, shared, why, sizeof(why)), RN_OK);
   return err;
 }
@@ -89,13 +98,19 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
     snprintf(o->text, sizeof(o->text), "%s", r->text);
 }
 
-static struct rn_rpc_client_call *start(void (*what)(struct rpcnet_call *c), struct outcome *o) {
+static struct rn_rpc_client_call *send_call(void (*what)(struct rpcnet_call *c),
+                                            struct outcome *o) {
   struct rn_rpc_client_call *c;
   action = what;
   o->done = 0;
   assert_int_equal(
       rn_rpc_client_call(w->rpc_client, w->client.conn, "run", "", 0, 1000 * MS, on_done, o, &c),
       RN_OK);
+  return c;
+}
+
+static struct rn_rpc_client_call *start(void (*what)(struct rpcnet_call *c), struct outcome *o) {
+  struct rn_rpc_client_call *c = send_call(what, o);
   run_ms(10);
   return c;
 }
@@ -131,10 +146,54 @@ static void a_failed_setup_says_why_and_leaves_no_method(void **state) {
   assert_int_equal(add(add_run), RN_ERR_CONFIG);
   assert_string_equal(why, "plugin a.so: method run: the name is taken by a plugin");
   assert_int_equal(add(add_too_many), RN_ERR_CONFIG);
-  assert_non_null(strstr(why, "method m255: all plugins together serve at most 256"));
-  assert_int_equal(stats().methods, 1);
+  assert_non_null(strstr(why, "method m254: all plugins together serve at most 256"));
+  assert_int_equal(stats().methods, 2);
   assert_int_equal(rpcnet_app_unary(NULL, "late", run_action), RPCNET_ERROR);
   assert_int_equal(stats().misuse, 1);
+}
+
+/* ---- names ---- */
+
+static void say_hello(struct rpcnet_call *c) { rpcnet_call_replyf(c, "hello"); }
+
+static void access_rules_hold_for_a_plugin(void **state) {
+  static const struct rn_config_access nobody = { .method = "ru*" };
+  (void)state;
+  assert_string_equal(answer(say_hello), "hello");
+  rn_rpc_server_access(w->rpc_server, &nobody, 1);
+  assert_non_null(strstr(answer(say_hello), "Permission denied: run"));
+  assert_int_equal(stats().calls, 1);
+}
+
+static void send_one(struct rpcnet_call *c) {
+  assert_int_equal(rpcnet_call_send(c, "plugin", 6), RPCNET_OK);
+  rpcnet_call_end(c);
+}
+
+static void on_item(void *user, struct rn_rpc_client_call *call, const uint8_t *data, size_t len) {
+  (void)call;
+  assert_int_equal(len, 6);
+  assert_memory_equal(data, "plugin", len);
+  ((struct outcome *)user)->items++;
+}
+
+static void on_last(void *user, struct rn_rpc_client_call *call, const struct rn_rpc_result *r) {
+  (void)call;
+  ((struct outcome *)user)->done += r->err == RN_OK;
+}
+
+static void a_plugin_replaces_the_built_in_inference(void **state) {
+  static const struct rn_rpc_stream_events events = { .item = on_item, .done = on_last };
+  static struct outcome o;
+  struct rn_rpc_client_call *c;
+  (void)state;
+  action = send_one;
+  assert_int_equal(
+      rn_rpc_client_stream(w->rpc_client, w->client.conn, "Inference.generate", 0, &events, &o, &c),
+      RN_OK);
+  assert_int_equal(rn_rpc_client_send(c, "prompt", 6), RN_OK);
+  run_ms(10);
+  assert_true(o.items == 1 && o.done == 1);
 }
 
 /* ---- finishing ---- */
@@ -210,6 +269,24 @@ static void forgotten_calls_reach_a_limit(void **state) {
   assert_int_equal(stats().refused, 1);
 }
 
+static void wait_for_cancel(struct rpcnet_call *c) { rpcnet_call_on_cancel(c, say_hello); }
+
+/* All of this arrives before the timer that delivers cancellations can fire. */
+static void a_flood_of_cancelled_calls_leaves_slots_for_others(void **state) {
+  static struct outcome o;
+  (void)state;
+  for (uint32_t i = 0; i < 4 * CALLS; i++) {
+    struct rn_rpc_client_call *c = send_call(wait_for_cancel, &o);
+    net_run(w->net, net_now(w->net) + 1, NULL, NULL);
+    rn_rpc_client_cancel(c);
+    net_run(w->net, net_now(w->net) + 1, NULL, NULL);
+  }
+  run_ms(10);
+  assert_int_equal(stats().refused, 0);
+  assert_int_equal(stats().cancelled, 4 * CALLS);
+  assert_int_equal(stats().in_flight + stats().misuse, 0);
+}
+
 static void take_all(struct rpcnet_call *c) {
   size_t bytes = 0;
   assert_null(rpcnet_call_alloc(c, SIZE_MAX));
@@ -224,6 +301,33 @@ static void memory_is_limited_and_comes_back(void **state) {
   assert_string_equal(answer(take_all), "full");
   assert_string_equal(answer(take_all), "full");
   assert_int_equal(stats().no_memory, 4);
+  assert_int_equal(stats().memory_bytes, 0);
+}
+
+static void hoard(struct rpcnet_call *c) {
+  wait_for_cancel(c);
+  while (rpcnet_call_alloc(c, 1000) != NULL)
+    ;
+}
+
+static void the_connection_with_most_memory_is_ended(void **state) {
+  const struct rn_path path = { .local = w->client_host->addr, .remote = w->server_host->addr };
+  static struct outcome first, second;
+  struct rn_quic_conn *other;
+  (void)state;
+  start(hoard, &first);
+  assert_int_equal(stats().ended, 0);
+  for (int i = 0; i < 8 && stats().ended == 0; i++) {
+    assert_int_equal(rn_quic_connect(w->client.q, net_now(w->net), &path, "localhost", &other),
+                     RN_OK);
+    run_ms(20);
+    w->client.conn = other;
+    start(hoard, &second);
+  }
+  assert_int_equal(stats().ended, 1);
+  assert_int_equal(first.done, 1);
+  assert_int_equal(stats().cancelled, 1);
+  run_ms(1100); /* the other calls time out */
   assert_int_equal(stats().memory_bytes, 0);
 }
 
@@ -258,12 +362,16 @@ int main(void) {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, stop)
   const struct CMUnitTest tests[] = {
     CASE(a_failed_setup_says_why_and_leaves_no_method),
+    CASE(access_rules_hold_for_a_plugin),
+    CASE(a_plugin_replaces_the_built_in_inference),
     CASE(a_later_handler_finishes_a_call),
     CASE(a_finished_call_cannot_reach_the_next_in_its_slot),
     CASE(another_thread_cannot_use_a_call),
     CASE(no_more_than_the_room_is_sent),
     CASE(forgotten_calls_reach_a_limit),
+    CASE(a_flood_of_cancelled_calls_leaves_slots_for_others),
     CASE(memory_is_limited_and_comes_back),
+    CASE(the_connection_with_most_memory_is_ended),
     CASE(each_overrun_is_counted_and_few_are_reported),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
