@@ -81,9 +81,16 @@ def api(path, **arguments):
     return json.loads(get(f"http://127.0.0.1:9090/api/v1/{path}?{urllib.parse.urlencode(arguments)}"))["data"]
 
 
+def is_judged(labels):
+    """The nodes of the cluster share cores with each other and with their clients. So RpcnetCoreTaken
+    may be right about them at any time."""
+    return labels["alertname"] != "RpcnetCoreTaken" or labels["instance"] == "single"
+
+
 def alerts():
     """The alerts that are pending or fire, by their names without the prefix."""
-    return [{**a["labels"], **a["annotations"], "name": a["labels"]["alertname"].removeprefix("Rpcnet"), "fires": a["state"] == "firing"} for a in api("alerts")["alerts"]]
+    return [{**a["labels"], **a["annotations"], "name": a["labels"]["alertname"].removeprefix("Rpcnet"), "fires": a["state"] == "firing"}
+            for a in api("alerts")["alerts"] if is_judged(a["labels"])]  # fmt: skip
 
 
 def names(found):
@@ -92,7 +99,7 @@ def names(found):
 
 def fired_since(begin):
     found = api("query", query=f'count_over_time(ALERTS{{alertstate="firing"}}[{int(time.time() - begin)}s])')["result"]
-    return {(a["metric"]["alertname"].removeprefix("Rpcnet"), a["metric"]["instance"]) for a in found}
+    return {(a["metric"]["alertname"].removeprefix("Rpcnet"), a["metric"]["instance"]) for a in found if is_judged(a["metric"])}
 
 
 # ---- what faults are made of ----
