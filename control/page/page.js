@@ -13,7 +13,7 @@ const count = v => v >= 999500 ? [digits(v / 1e6), 'M'] : v >= 99999.5 ? [digits
   : [Math.round(v).toLocaleString('en'), ''];
 const time = us => !us ? NONE : us >= 999500 ? [digits(us / 1e6), 's']
   : us >= 999.5 ? [digits(us / 1e3), 'ms'] : [digits(us), 'µs'];
-const percent = share => [(100 * share).toFixed(share > 0 && share < 0.0995 ? 1 : 0), '%'];
+const percent = share => [(100 * share).toFixed(share >= 0.0005 && share < 0.0995 ? 1 : 0), '%'];
 const bytes = v => v >= 9995e5 ? [digits(v / 1e9), 'GB'] : [digits(v / 1e6), 'MB'];
 const span = s => s >= 2 * DAY_S ? [Math.floor(s / DAY_S), 'days'] : s >= 7200 ? [Math.floor(s / 3600), 'h']
   : s >= 120 ? [Math.floor(s / 60), 'min'] : [Math.floor(s), 's'];
@@ -148,7 +148,8 @@ function showCalls(s) {
   tile('errors', count(c.errors_per_s), tone(failing(c), 0.001, 0.01),
        [c.per_s ? `${words(succeeded(c))} succeeded` : 'no calls'], h => h.errors_per_s, v => words(count(v)));
   tile('latency', time(c.p99_us), tone(c.p99_us, 1e4, Infinity),
-       [`p50 ${words(time(c.p50_us))}`, `p99.9 ${words(time(c.p999_us))}`], h => h.p99_us, v => words(time(v)));
+       c.p99_us ? [`p50 ${words(time(c.p50_us))}`, `p99.9 ${words(time(c.p999_us))}`] : ['no unary calls'],
+       h => h.p99_us, v => words(time(v)));
   tile('flight', count(c.in_flight), '', [`on ${some(sum(s.dataplane.lcores, 'connections'), 'connection')}`],
        h => h.in_flight, v => words(count(v)));
 }
