@@ -17,6 +17,7 @@ import contextlib
 import fnmatch
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -255,7 +256,7 @@ def report_has_no_secret_and_no_client(scene):
     for text in ("tcp_buffers", "data plane   serving", '"limits.connections"', "cipher suite", "counters after", "rx_datagrams"):
         check(text in plain, f"the report lacks {text}")
     check(f"{scene.clients.ip4}:" in full, "--addresses does not show the client")
-    check(scene.clients.ip4 not in plain, "the report shows the client")
+    check(not re.search(rf"{re.escape(scene.clients.ip4)}\b", plain), "the report shows the client")
     words = [word for file in (secret, f"{scene.world.certs}/node.key") for word in Path(file).read_text(encoding="utf-8").split() if len(word) >= 32]
     check(len(words) >= 3 and not any(word in full for word in words), "the report has a secret")
 

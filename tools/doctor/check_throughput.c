@@ -62,7 +62,7 @@ void rn_doctor_throughput(const struct rn_span *s, struct rn_finding *f) {
   rn_found_more(f, ", and no lcore is more than %.0f %% busy", 100 * busy.value);
   if (per_s > 0 && per_s < ENOUGH_PER_S) /* Little's law */
     rn_found_more(f,
-                  ": clients ask for no more. At %.2f ms a call, %.1f are in the node at a time; "
+                  ": clients ask for no more. At %.2f ms a call, %.2f are in the node at a time; "
                   "for more calls, send more at a time",
                   rn_span_usual(s, "/calls/p50_us") / 1e3,
                   per_s * rn_span_usual(s, "/calls/p50_us") / 1e6);

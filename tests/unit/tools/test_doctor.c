@@ -271,7 +271,7 @@ static const struct row {
   { "latency", NOTE, "40.00 ms*5.0 %*qlog 0.1.2",
     CLIENT("'rtt_ms':40,'tx_packets':2000,'lost_packets':100"), "" },
   { "latency", UNKNOWN, "only 3 calls", L0("rpc/requests=#"), "" },
-  { "throughput", FINE, "1000 calls/s*0.50 ms a call, 0.5 are", "", "" },
+  { "throughput", FINE, "1000 calls/s*0.50 ms a call, 0.50 are", "", "" },
   { "throughput", SLOW, "95 %*only 5 %*UDP ports", FULL, "" },
   { "throughput", SLOW, "more than 2 lcores", FULL LCORE("1/busy_share=0.8"), "" },
   { "throughput", SLOW, "link is 100 %", "/status/port/mbit_per_s=8|" L0("port/tx_bytes=#e6"), "" },
