@@ -3,9 +3,9 @@
  * Each wake-up is a short wait, and an idle lcore lets other processes run first. So the share of
  * the time alone says little. Calls are harmed if the single waits are long, too.
  *
- * Beside a busy process, an lcore with little work mostly gets its core at once. But now and then it
- * waits for a whole time slice, and no average shows that. So for a pinned lcore, the time that other
- * processes use its core is measured as well. */
+ * Beside a busy process, an lcore with little work mostly gets its core at once. But sometimes it
+ * waits for a whole time slice, and no average shows that. So for a pinned lcore, the time that
+ * other processes use its core is measured as well. */
 #include "tools/doctor/check.h"
 
 #include <string.h>

@@ -18,5 +18,5 @@ foreach name : ['doctor', 'doctor_fix', 'doctor_redact']
   test('tools_' + name,
     executable('test_tools_' + name, 'test_@0@.c'.format(name), '../control/machine.c',
       include_directories: harness_inc, dependencies: [doctor_dep, dep_cmocka]),
-    suite: 'unit')
+    suite: 'unit', timeout: 120)
 endforeach

@@ -52,19 +52,18 @@ static const char healthy[] =
 #define UDP(text) "/proc/net/snmp=Udp: NoPorts RcvbufErrors SndbufErrors\nUdp: 1#0 " text
 #define IRQS(text)                                                                                 \
   "/proc/interrupts= CPU0 CPU2 CPU3\n 40: 1#00000 0 7 eth\nLOC: 0 1#0000 0 timer\n" text
-static const char quiet_machine[] = "/proc/net/softnet_stat=00#0 000a 0\n00#0 0001 0|" UDP(
-    "3 4") "|" IRQS("") "|"
-                        "/proc/stat=cpu  1 1 1 1 1 1 1 1\ncpu2 1#00 0 0 0 0 0 0 "
-                        "1#|/proc/meminfo=SwapTotal: 8 kB|"
-                        "/proc/7/status=Name:\trpcnet-control\nVmLck:\t 64 "
-                        "kB|/proc/8/status=Name:\trpcnet-dataplan|"
-                        "/proc/cpuinfo=flags\t: fpu aes avx2|" CPUS "online=0-5|" CPUS
-                        "cpu0" GOVERNOR "=performance|" CPUS "cpu2" GOVERNOR "=performance|" CPUS
-                        "cpu2/topology/thread_siblings_list=2,6|" CORE "rmem_max=212992|" CORE
-                        "wmem_max=212992|" CORE "netdev_max_backlog=1000|"
-                        "/proc/sys/net/netfilter/nf_conntrack_max=1000|/proc/sys/net/netfilter/"
-                        "nf_conntrack_count=800|"
-                        "/sys/devices/system/node/node0/cpu2=";
+/* clang-format off */
+static const char quiet_counters[] =
+    "/proc/net/softnet_stat=00#0 000a 0\n00#0 0001 0|" UDP("3 4") "|" IRQS("") "|"
+    "/proc/stat=cpu  1 1 1 1 1 1 1 1\ncpu2 1#00 0 0 0 0 0 0 1#";
+static const char good_settings[] =
+    "/proc/meminfo=SwapTotal: 8 kB|/proc/cpuinfo=flags\t: fpu aes avx2|"
+    "/proc/7/status=Name:\trpcnet-control\nVmLck:\t 64 kB|/proc/8/status=Name:\trpcnet-dataplan|"
+    CPUS "cpu0" GOVERNOR "=performance|" CPUS "cpu2" GOVERNOR "=performance|"
+    CPUS "online=0-5|" CPUS "cpu2/topology/thread_siblings_list=2,6|"
+    CORE "rmem_max=212992|" CORE "wmem_max=212992|" CORE "netdev_max_backlog=1000|"
+    "/proc/sys/net/netfilter/nf_conntrack_max=1000|/proc/sys/net/netfilter/nf_conntrack_count=800";
+/* clang-format on */
 
 static struct rn_doctor_sample samples[SAMPLES];
 static struct rn_finding answers[RN_DOCTOR_CHECK_COUNT];
@@ -94,7 +93,7 @@ static void make_sample(size_t idx, const char *of_node, const char *of_machine)
   static const char *const names[RN_DOCTOR_ANSWER_COUNT] = { "status",     "stats", "config",
                                                              "routes",     "file",  "traces",
                                                              "connections" };
-  char *texts[] = { expand(healthy, idx), expand(of_node, idx), expand(quiet_machine, idx),
+  char *texts[] = { expand(healthy, idx), expand(of_node, idx), expand(quiet_counters, idx),
                     expand(of_machine, idx) };
   yyjson_doc *base = yyjson_read(texts[0], strlen(texts[0]), 0);
   yyjson_mut_doc *doc = yyjson_doc_mut_copy(base, NULL);
@@ -139,6 +138,7 @@ static const struct rn_finding *answer_of(const char *name) {
 static int begin(void **state) {
   (void)state;
   machine_begin("af_xdp:ens1");
+  machine_set(good_settings);
   return 0;
 }
 
