@@ -39,6 +39,13 @@ pub struct Chain(Option<Box<Chain>>);
 #[derive(Serialize, Deserialize, Debug)]
 pub struct Link(Option<Box<Self>>);
 
+/// A circle of two types. Each is a level of nesting.
+#[derive(Serialize, Deserialize, Debug)]
+pub struct Ping(Option<Box<Pong>>);
+
+#[derive(Serialize, Deserialize, Debug)]
+pub struct Pong(Option<Box<Ping>>);
+
 /// C gets the Boxes before what they point to.
 #[derive(Serialize, Deserialize, Debug)]
 pub struct Boxes(Vec<Box<Box<(u8, bool)>>>);

@@ -149,11 +149,12 @@ static void nesting_has_a_limit(void **state) {
   refused(&rpcnet_json, &zoo_chain_type, BYTES("1"), "nested more than 1,000 deep");
 }
 
-static void nesting_through_self_has_the_limit_too(void **state) {
+static void each_type_of_a_circle_counts_as_nesting(void **state) {
   (void)state;
   static uint8_t somes[1 << 20];
   memset(somes, 1, sizeof(somes));
   refused(&rpcnet_bincode, &zoo_link_type, somes, sizeof(somes), "nested more than 1,000 deep");
+  refused(&rpcnet_bincode, &zoo_ping_type, somes, sizeof(somes), "after 1000 of");
 }
 
 /* Else these 8 bytes cost 4 MB, and a loop over 500,000 items. */
@@ -245,7 +246,7 @@ int main(void) {
     cmocka_unit_test(json_and_msgpack_name_the_place_of_an_error),
     cmocka_unit_test(a_message_may_leave_out_what_serde_allows),
     cmocka_unit_test(nesting_has_a_limit),
-    cmocka_unit_test(nesting_through_self_has_the_limit_too),
+    cmocka_unit_test(each_type_of_a_circle_counts_as_nesting),
     cmocka_unit_test(a_length_of_boxes_is_checked_before_it_costs),
     cmocka_unit_test(memory_has_a_limit),
     cmocka_unit_test(a_value_that_rust_cannot_have_is_not_encoded),

@@ -122,7 +122,7 @@ pub struct Type {
     pub docs: Vec<String>,
     /// Other files can use its description: it is a type of the definition, or of a method.
     pub public: bool,
-    /// Its values can be nested without end. Of each circle of types, one at least is marked.
+    /// A struct or enum of the definition whose values can be nested without end.
     pub recursive: bool,
 }
 

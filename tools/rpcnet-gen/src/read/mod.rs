@@ -74,6 +74,24 @@ fn sort(types: &[Type], places: &[Span]) -> Result<Vec<Id>> {
     Ok(sorter.order)
 }
 
+fn reaches_itself(types: &[Type], start: Id) -> bool {
+    let (mut seen, mut next) = (vec![false; types.len()], types[start].parts());
+    while let Some(id) = next.pop() {
+        if !std::mem::replace(&mut seen[id], true) {
+            next.extend(types[id].parts());
+        }
+    }
+    seen[start]
+}
+
+/// Marks each struct and enum of a circle. With only one, a long circle would overflow C's stack.
+fn mark_circles(types: &mut [Type]) {
+    for id in 0..types.len() {
+        let is_declared = types[id].public && types[id].rust_name.is_some();
+        types[id].recursive = is_declared && reaches_itself(types, id);
+    }
+}
+
 /// Fills in `least_bytes` and `fixed`. A Box may come before its type, so this takes several passes.
 fn measure(s: &mut Service, places: &[Span]) -> Result<()> {
     loop {
@@ -145,7 +163,8 @@ pub fn service(source: &str, file_name: &str, codec: Codec) -> Result<Service> {
     let mut types = Types::new(&file, snake(&name))?;
     let (methods, method_places) = methods::read(definition, &mut types)?;
     types.add_declared()?;
-    let (prefix, types, places) = types.finish()?;
+    let (prefix, mut types, places) = types.finish()?;
+    mark_circles(&mut types);
     let mut s = Service {
         name,
         prefix,

@@ -47,8 +47,6 @@ pub struct Types<'a> {
     places: Vec<Span>,
     /// By name in Rust, and arguments.
     known: HashMap<(String, Vec<Id>), Id>,
-    /// The types whose members are being read.
-    open: Vec<Id>,
     depth: usize,
     /// Types of the file whose Default is derived, and the index of the variant that it chooses.
     derived_default: HashMap<Id, usize>,
@@ -102,8 +100,8 @@ impl<'a> Types<'a> {
         }
         let mut scope = Scope::with_c_library();
         scope.take(&prefix, &["struct *_service", "*_serve", "*_allow_retries"]);
-        let (all, places, known, open, derived_default, defaults) = Default::default();
-        Ok(Types { file, declared, prefix, scope, all, places, known, open, depth: 0, derived_default, defaults })
+        let (all, places, known, derived_default, defaults) = Default::default();
+        Ok(Types { file, declared, prefix, scope, all, places, known, depth: 0, derived_default, defaults })
     }
 
     pub fn take_name(&mut self, name: &str, forms: &[&str]) -> String {
@@ -305,7 +303,7 @@ impl<'a> Types<'a> {
         let (name, given) = (last.ident.to_string(), arguments(last));
         let is_local = self.is_local(path);
         if let Some(&id) = bound.get(&name).filter(|_| is_local) {
-            return Ok(self.used_again(id)); // Self makes a circle too
+            return Ok(id);
         }
         if is_local && self.declared.contains_key(&name) {
             let args = given.iter().map(|arg| self.read(arg, bound)).collect::<Result<_>>()?;
@@ -378,7 +376,7 @@ impl<'a> Types<'a> {
             generics.type_params().map(|param| param.ident.to_string()).zip(args.iter().copied()).collect();
         let (key, rust_name) = ((ident.to_string(), args), ident.unraw().to_string());
         if let Some(&id) = self.known.get(&key) {
-            return Ok(self.used_again(id));
+            return Ok(id);
         }
         if let Item::Type(alias) = item {
             let id = self.read(&alias.ty, &bound)?;
@@ -387,7 +385,6 @@ impl<'a> Types<'a> {
         }
         let id = self.add(&self.name_of(self.short(&snake(&rust_name)), &key.1), Kind::Enum(Vec::new()), ident.span());
         self.known.insert(key, id);
-        self.open.push(id);
         bound.insert("Self".into(), id);
         let serde = Serde::of(attrs)?;
         let (kind, default_idx) = match item {
@@ -398,17 +395,11 @@ impl<'a> Types<'a> {
             Item::Struct(s) => (self.record(&s.fields, &serde, &bound)?, Some(0)),
             _ => unreachable!("aliases have returned"),
         };
-        self.open.pop();
         self.derived_default.extend(default_idx.filter(|_| attributes::derives(attrs, "Default")).map(|idx| (id, idx)));
         self.defaults.extend(serde.default.then_some((id, ident.span())));
         let ty = &mut self.all[id];
         (ty.kind, ty.rust_name, ty.docs, ty.public) = (kind, Some(rust_name), attributes::docs(attrs), true);
         Ok(id)
-    }
-
-    fn used_again(&mut self, id: Id) -> Id {
-        self.all[id].recursive |= self.open.contains(&id);
-        id
     }
 
     fn record(&mut self, given: &Fields, outer: &Serde, bound: &Bound) -> Result<Kind> {
