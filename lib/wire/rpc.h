@@ -35,8 +35,9 @@ struct rn_wire_response {
 #define RN_WIRE_STREAM_NAME_MIN                  3u   /* a shorter name looks like a SWIM message */
 
 /* The error of a node that drains. It says that the call has not run, so a client may make the call
- * again elsewhere. A node does not let handlers answer with exactly this text. */
-#define RN_WIRE_DRAINING "Internal error: server is shutting down"
+ * again elsewhere. A node does not let handlers answer with exactly this text. A published server
+ * does, so the text is one that no handler writes by chance. */
+#define RN_WIRE_DRAINING "Internal error: server is shutting down (rpcnet: call not started)"
 
 static inline bool rn_wire_is_draining(const char *error, size_t len) {
   return len == sizeof(RN_WIRE_DRAINING) - 1 && memcmp(error, RN_WIRE_DRAINING, len) == 0;
