@@ -90,8 +90,10 @@ class CommandLine(unittest.TestCase):
                     function = f'rpcnetctl() {{ "{RPCNETCTL}" --socket "{where}/socket" "$@"; }}'
                     got = run_any(["bash", "-c", f"{function}; {example}"], cwd=where)
                     # --follow asks again, and is refused; call asks a server, and there is none
-                    status = 1 if "--follow" in example or command == "call" else 0
-                    self.assertEqual(node.requests[:1], [] if command in ("help", "call", "port") else ["status" if command in ("doctor", "report") else command])
+                    # top asks twice, too
+                    status = 1 if "--follow" in example or command in ("call", "top") else 0
+                    asks = {"doctor": "status", "report": "status", "top": "status", "methods": "status", "config": "reload", "workers": "route"}
+                    self.assertEqual(node.requests[:1], [] if command in ("help", "call", "port") else [asks.get(command, command)])
                     self.assertEqual(got.returncode, status, got.stderr)
             node.close()
 
