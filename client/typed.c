@@ -11,13 +11,19 @@
 
 #include "codec/block.h"
 
-#define SERVICE_ERROR "Stream error: "           /* before the {:?} of a service's own error */
+#define SERVICE_ERROR "Stream error: " /* before the {:?} of a service's own error */
+#define ERROR_BYTES   1024u
 #define FAILED_ITEM   "Error processing request" /* all that a stream says about an error */
 
 /* ---- answers ---- */
 
+/* A Result may need a stricter alignment than its Ok. */
+static size_t decoded_offset(const struct rpcnet_method *m) {
+  return m->unwraps ? (m->value_offset + 15) & ~(size_t)15 : m->value_offset;
+}
+
 static size_t answer_bytes(const struct rpcnet_method *m) {
-  return (m->value_offset + m->response->size + 15) & ~(size_t)15;
+  return (decoded_offset(m) + m->response->size + 15) & ~(size_t)15;
 }
 
 /* Returns the variant of the method's error that a text names; -1 if there is none. */
@@ -47,20 +53,35 @@ static void *failure(const struct rpcnet_method *m, int32_t status, uint32_t may
   return a;
 }
 
+/* The one response to a stream of requests travels as a Result. Makes of it the answer that a unary
+ * call would have. */
+static void *unwrap(const struct rpcnet_method *m, uint8_t *block) {
+  const uint8_t *result = block + decoded_offset(m);
+  const struct rpcnet_member *side = rn_codec_variant(m->response, result);
+  char text[ERROR_BYTES];
+  if (side == &m->response->members[0]) {
+    memmove(block + m->value_offset, result + side->offset, side->type->size);
+    return block;
+  }
+  rpcnet_format(side->type, result + side->offset, text, sizeof(text));
+  free(block);
+  return failure(m, RPCNET_ANSWER_ERROR, 1, SERVICE_ERROR, rpcnet_text(text));
+}
+
 /* Returns NULL if there is no memory. */
 static void *typed(const struct rpcnet_method *m, const struct rpcnet_answer *raw) {
   struct rpcnet_why why;
   if (raw->status != RPCNET_ANSWER_OK)
     return failure(m, raw->status, raw->may_have_run, "",
                    (struct rpcnet_str){ raw->data, raw->len });
-  const struct rn_block_order order = { m->codec, m->response,     raw->data,
-                                        raw->len, m->value_offset, .copy = true };
+  const struct rn_block_order order = { m->codec, m->response,       raw->data,
+                                        raw->len, decoded_offset(m), .copy = true };
   struct rpcnet_typed_answer *a = rn_block_decode(&order, &why);
   if (a == NULL)
     return failure(m, RPCNET_ANSWER_MALFORMED, 1,
                    "the response cannot be decoded: ", rpcnet_text(why.text));
   *a = (struct rpcnet_typed_answer){ RPCNET_ANSWER_OK, 1, -1, "" };
-  return a;
+  return m->unwraps ? unwrap(m, (uint8_t *)a) : a;
 }
 
 /* ---- unary calls ---- */

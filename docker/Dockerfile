@@ -6,6 +6,7 @@ ARG BASE
 # compiled.
 FROM ${BASE} AS runtime
 ENV LANG=C.UTF-8
+RUN mkdir -p /usr/lib/rpcnet/plugins
 EXPOSE 8080/udp
 ENTRYPOINT ["rpcnetd"]
 CMD ["--config", "/etc/rpcnet/node.yaml"]

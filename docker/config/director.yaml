@@ -13,6 +13,11 @@ tls:
   cert: /etc/rpcnet/tls/node.crt
   key: /etc/rpcnet/tls/node.key
 
+# The status page and the metrics. Only this machine reaches the network of the containers.
+http:
+  enabled: true
+  listen: 0.0.0.0:9464
+
 cluster:
   enabled: true
   tags:

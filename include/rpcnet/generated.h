@@ -72,6 +72,7 @@ struct rpcnet_method {
   const struct rpcnet_codec *codec;
   const struct rpcnet_type *request, *response, *error; /* of a stream: its items */
   size_t value_offset;                                  /* of `value` in the client's answer */
+  bool unwraps; /* the response is a Result, and the client's answer has only one side of it */
 };
 
 /* ---- servers ---- */

@@ -11,7 +11,8 @@
 struct table {
   struct rn_doctor_counters *out;
   uint32_t cores[RN_CONFIG_LCORES_MAX], core_count;
-  char *head; /* a copy of the line with the names of the columns; NULL before it */
+  char *head;         /* a copy of the line with the names of the columns; NULL before it */
+  char cpu_stat[240]; /* the file of the data plane's control group */
 };
 
 /* The lcore that is pinned to this core; t->core_count if there is none. */
@@ -124,6 +125,38 @@ static void read_table(const struct rn_host *h, struct table *t, const char *pat
   fclose(file);
 }
 
+static void cpu_stat_line(struct table *t, const char *line) {
+  uint64_t count;
+  if (sscanf(line, "nr_periods %" SCNu64, &count) == 1)
+    add_to(&t->out->quota_periods, count);
+  if (sscanf(line, "nr_throttled %" SCNu64, &count) == 1)
+    add_to(&t->out->quota_stops, count);
+}
+
+/* "0::/PATH" with version 2 of control groups; "4:cpu,cpuacct:/PATH" with version 1. */
+static void cgroup_line(struct table *t, const char *line) {
+  char group[200];
+  const char *names = strchr(line, ':'), *path = names != NULL ? strchr(names + 1, ':') : NULL;
+  if (path == NULL || sscanf(path, ":%199s", group) != 1)
+    return;
+  if (strncmp(names, ":cpu:", 5) == 0 || strncmp(names, ":cpu,", 5) == 0)
+    snprintf(t->cpu_stat, sizeof(t->cpu_stat), "/sys/fs/cgroup/cpu%s/cpu.stat", group);
+  else if (path == names + 1 && t->cpu_stat[0] == '\0')
+    snprintf(t->cpu_stat, sizeof(t->cpu_stat), "/sys/fs/cgroup%s/cpu.stat", group);
+}
+
+static void read_quota(const struct rn_doctor_sample *s, const struct rn_host *h, struct table *t) {
+  char path[64];
+  yyjson_val *pid = yyjson_ptr_get(rn_doctor_result(s, RN_DOCTOR_STATUS), "/dataplane/pid");
+  snprintf(path, sizeof(path), "/proc/%" PRIu64 "/cgroup", yyjson_get_uint(pid));
+  read_table(h, t, path, cgroup_line);
+  if (t->cpu_stat[0] == '\0')
+    return;
+  read_table(h, t, t->cpu_stat, cpu_stat_line);
+  if (t->out->quota_periods < 0) /* with version 1, a container sees its own group as the root */
+    read_table(h, t, "/sys/fs/cgroup/cpu/cpu.stat", cpu_stat_line);
+}
+
 void rn_doctor_read_counters(struct rn_doctor_sample *s, const struct rn_host *h) {
   struct table t = { .out = &s->counters };
   t.core_count = rn_doctor_cores(s, t.cores);
@@ -132,11 +165,14 @@ void rn_doctor_read_counters(struct rn_doctor_sample *s, const struct rn_host *h
                                              .udp_send_drops = -1,
                                              .ticks = -1,
                                              .stolen_ticks = -1,
+                                             .quota_periods = -1,
+                                             .quota_stops = -1,
                                              .irq_count = -1 };
   read_table(h, &t, "/proc/net/softnet_stat", softnet_line);
   read_table(h, &t, "/proc/net/snmp", snmp_line);
   read_table(h, &t, "/proc/net/snmp6", snmp6_line);
   read_table(h, &t, "/proc/stat", stat_line);
+  read_quota(s, h, &t);
   if (t.core_count > 0) /* slow to read on a large machine */
     read_table(h, &t, "/proc/interrupts", interrupts_line);
 }

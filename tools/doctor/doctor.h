@@ -42,8 +42,9 @@ struct rn_doctor_counters {
   int64_t udp_receive_drops, udp_send_drops;
   int64_t ticks, stolen_ticks; /* of the lcores' cores; of all cores if the lcores are not pinned */
   struct rn_doctor_core {
-    uint64_t ticks, used_ticks;  /* used: by processes that are not niced */
-  } cores[RN_CONFIG_LCORES_MAX]; /* of each pinned lcore */
+    uint64_t ticks, used_ticks;       /* used: by processes that are not niced */
+  } cores[RN_CONFIG_LCORES_MAX];      /* of each pinned lcore */
+  int64_t quota_periods, quota_stops; /* of the data plane's control group */
   int64_t irq_count;
   struct rn_doctor_irq {
     uint32_t number;

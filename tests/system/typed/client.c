@@ -104,9 +104,10 @@ static void sum(uint64_t last) {
   rpcnet_stream_end(s);
   struct zoo_sum_answer *a = zoo_sum_next(s, WAIT_MS);
   const uint64_t wanted = last * (last + 1) / 2;
-  CHECK(a->status == RPCNET_ANSWER_OK);
-  CHECK(wanted > 1000000 ? a->value.tag == ZOO_SUM_ITEM_ERR && a->value.err.too_many == wanted
-                         : a->value.tag == ZOO_SUM_ITEM_OK && a->value.ok == wanted);
+  if (wanted > 1000000)
+    CHECK(a->error_tag == ZOO_ERROR_TOO_MANY && strstr(a->error, "TooMany(2001000)") != NULL);
+  else
+    CHECK(a->status == RPCNET_ANSWER_OK && a->value == wanted);
   free(a);
   rpcnet_stream_close(s);
 }

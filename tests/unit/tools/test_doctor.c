@@ -55,6 +55,7 @@ static const char healthy[] =
 /* clang-format off */
 static const char quiet_counters[] =
     "/proc/net/softnet_stat=00#0 000a 0\n00#0 0001 0|" UDP("3 4") "|" IRQS("") "|"
+    "/proc/8/cgroup=0::/n|/sys/fs/cgroup/n/cpu.stat=nr_periods 0\nnr_throttled 0|"
     "/proc/stat=cpu  1 1 1 1 1 1 1 1\ncpu2 1#00 0 0 0 0 0 0 1#";
 static const char good_settings[] =
     "/proc/meminfo=SwapTotal: 8 kB|/proc/cpuinfo=flags\t: fpu aes avx2|"
@@ -212,6 +213,12 @@ static const struct row {
     "" },
   { "spin", SLOW, "10 % busy*idle: adaptive", SPINS WAITS, "" },
   { "spin", FINE, "own cores", SPINS PINNED, "" },
+  { "quota", SLOW, "in 3 of 30 periods*CPUQuota", "",
+    "/sys/fs/cgroup/n/cpu.stat=nr_periods 1#0\nnr_throttled #" },
+  { "quota", FINE, "3 times", "", "/sys/fs/cgroup/n/cpu.stat=nr_periods 1#00\nnr_throttled #" },
+  { "quota", SLOW, "in 30 of 30", "",
+    "/proc/8/cgroup=2:cpu,cpuacct:/docker/a\n0::/n|"
+    "/sys/fs/cgroup/cpu/cpu.stat=nr_periods 1#0\nnr_throttled 1#0" },
   { "pinning", SLOW, "lcore 1 waits 40 %*lcores.cores", WAITS, "" },
   { "pinning", SLOW, "core 3:*isolcpus=2,3 |", WAITS PINNED, "" },
   { "pinning", SLOW, "use 71 % of the core of lcore 0*core 2:", PINNED LCORE("0/sleep_share=0.72"),

@@ -25,7 +25,8 @@ Options:
   -i, --input FILE   the definition, such as greeting.rpc.rs
   -o, --output DIR   writes to DIR/NAME, where NAME is the trait in small letters
                      (default: src/generated)
-  --codec CODEC      bincode (default), msgpack or json. The crate's own generator has only bincode
+  --codec CODEC      bincode (default), msgpack or json. The crate's own generator has only bincode.
+                     Messages do not name their codec: client and server need the same
   --server-only      write only the server's files
   --client-only      write only the client's files
   --types-only       write only the files of the types, which server and client need

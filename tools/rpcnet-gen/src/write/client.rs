@@ -1,7 +1,7 @@
 //! client.h and client.c: stubs that call the methods.
 
 use super::{declare, quoted, Function, Text};
-use crate::model::{Method, Service};
+use crate::model::{Id, Method, Service};
 
 const ANSWERS: [&str; 12] = [
     "Each method has an answer of its own, with these fields:",
@@ -17,6 +17,11 @@ const ANSWERS: [&str; 12] = [
     "",
     "Requests and items are encoded at once: they need not last.",
 ];
+
+/// The response to a stream of requests. It travels in a Result, which the library takes off.
+fn only_response(m: &Method) -> Option<Id> {
+    m.result.filter(|_| !m.gives_stream).map(|(ok, _)| ok)
+}
 
 fn unary(s: &Service, m: &Method) -> Vec<Function> {
     let (name, request) = (&m.name, s.pointer_to(m.request));
@@ -58,7 +63,8 @@ fn streaming(s: &Service, m: &Method) -> Vec<Function> {
     }
     let more: &[_] = &[
         "Returns the next item; NULL if none came in wait_ms. Read on while the status is",
-        "RPCNET_ANSWER_OK. It is RPCNET_ANSWER_END after the last item.",
+        "RPCNET_ANSWER_OK. It is RPCNET_ANSWER_END after the last item. If the whole call fails, the",
+        "protocol does not say why. An item that is a Result has an error with all its fields.",
     ];
     all.push(Function::new(
         if m.gives_stream { more } else { &["Returns the response; NULL if it did not come in wait_ms."] },
@@ -111,7 +117,7 @@ pub fn header(s: &Service) -> Text {
                 t.line("");
                 t.comment(0, &m.docs);
                 line!(t, "struct {}_answer {{\n  int32_t status;\n  uint32_t may_have_run;\n  int32_t error_tag;\n  const char *error;", m.name);
-                line!(t, "  {};\n}};", declare(&s.c_type(m.response), "value"));
+                line!(t, "  {};\n}};", declare(&s.c_type(only_response(m).unwrap_or(m.response)), "value"));
                 if m.is_unary() {
                     t.line(
                         "\n/* Gets the answer of a started call. The answer is valid until the function returns. */",
@@ -131,7 +137,8 @@ pub fn source(s: &Service) -> Text {
     for m in &s.methods {
         t.section(&m.rust_name);
         t.line("");
-        s.describe(&mut t, m, &format!("  .value_offset = offsetof(struct {}_answer, value),\n", m.name));
+        let unwraps = only_response(m).map_or("", |_| "  .unwraps = true,\n");
+        s.describe(&mut t, m, &format!("  .value_offset = offsetof(struct {}_answer, value),\n{unwraps}", m.name));
         if m.is_unary() {
             line!(t, "\nstatic void {0}_deliver(rpcnet_function *done, void *user, const void *answer) {{\n  (({0}_done *)done)(user, answer);\n}}", m.name);
         }

@@ -1,7 +1,7 @@
 //! What helps to begin: the header that includes all others, a service to fill in, and meson.build.
 
 use super::{quoted, server, Parts, Text};
-use crate::model::Service;
+use crate::model::{Method, Service};
 
 /// A service named Client must not take the name of client.h.
 pub fn header_name(s: &Service) -> String {
@@ -24,6 +24,29 @@ pub fn header(s: &Service, parts: Parts) -> Text {
     t
 }
 
+fn handlers(t: &mut Text, s: &Service, m: &Method) {
+    const REFUSAL: &str = "  rpcnet_call_error(c, \"Internal error: not implemented\");";
+    let (name, request) = (&m.name, s.pointer_to(m.request));
+    let answer = [format!("Answer with {name}_reply, or with {name}_fail.")];
+    let send = [
+        format!("Send items with {name}_send, and look at its result. After RPCNET_AGAIN, go on in"),
+        "the event `writable`. After any other error, stop. rpcnet_call_end finishes the call.".into(),
+    ];
+    t.line("");
+    t.comment(0, &m.docs);
+    if !m.takes_stream {
+        line!(t, "static void on_{}(struct rpcnet_call *c, {request}request) {{\n  (void)request;", m.field);
+        t.comment(2, if m.gives_stream { &send } else { &answer });
+        return line!(t, "{REFUSAL}\n}}");
+    }
+    line!(t, "static int on_{}(struct rpcnet_call *c, {request}item) {{\n  (void)c, (void)item;", m.field);
+    let keep = ["Keep what you need: rpcnet_call_alloc, rpcnet_call_set_state.".to_string()];
+    t.comment(2, if m.gives_stream { &send } else { &keep });
+    line!(t, "  return RPCNET_OK;\n}}\n\n/* The caller has sent all its items. */\nstatic void after_{}(struct rpcnet_call *c) {{", m.field);
+    t.comment(2, if m.gives_stream { &[] } else { &answer[..] });
+    line!(t, "{REFUSAL}\n}}");
+}
+
 pub fn skeleton(s: &Service) -> Text {
     let (mut t, prefix) = (Text::default(), &s.prefix);
     t.comment(
@@ -34,30 +57,14 @@ pub fn skeleton(s: &Service) -> Text {
         ],
     );
     line!(t, "#include \"{}/server.h\"", s.name.to_lowercase());
-    for m in &s.methods {
-        let (returns, value) = if m.takes_stream { ("int", "item") } else { ("void", "request") };
-        t.line("");
-        t.comment(0, &m.docs);
-        line!(
-            t,
-            "static {returns} on_{}(struct rpcnet_call *c, {}{value}) {{\n  (void){value};",
-            m.field,
-            s.pointer_to(m.request)
-        );
-        line!(
-            t,
-            "  /* Answer with {0}_{1}, or with {0}_fail. */",
-            m.name,
-            if m.gives_stream { "send" } else { "reply" }
-        );
-        line!(
-            t,
-            "  rpcnet_call_error(c, \"Internal error: not implemented\");{}\n}}",
-            if m.takes_stream { "\n  return RPCNET_OK;" } else { "" }
-        );
-    }
+    s.methods.iter().for_each(|m| handlers(&mut t, s, m));
     line!(t, "\nstatic int setup(struct rpcnet_app *app) {{\n  static const struct {prefix}_service service = {{");
-    s.methods.iter().for_each(|m| line!(t, "    .{} = on_{},", server::main_handler(m), m.field));
+    for m in &s.methods {
+        line!(t, "    .{} = on_{},", server::main_handler(m), m.field);
+        if m.takes_stream {
+            line!(t, "    .{0}.end = after_{0},", m.field);
+        }
+    }
     line!(t, "  }};\n  return {prefix}_serve(app, &service);\n}}\n\nRPCNET_SERVICE({}, setup);", quoted(prefix));
     t
 }
