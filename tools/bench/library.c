@@ -18,8 +18,6 @@
 #define DRAIN_NS     UINT64_C(5000000000)
 #define IDLE_WAIT_NS UINT64_C(2000000)
 
-const char *const bench_library_names[] = { "none", "blocking", "loop", "thread" };
-
 struct slot {
   struct caller *c;
   struct slot *next;

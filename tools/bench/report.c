@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+const char *const bench_library_names[] = { "none", "blocking", "loop", "thread" };
+
 #define FULL_PCT 90 /* a busier client could not have made many more calls */
 
 static const char *unit(const struct bench_options *o) {
