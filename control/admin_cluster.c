@@ -199,11 +199,7 @@ static const struct rn_directory *directory_of(struct rn_admin_client *c) {
 
 /* Lists the workers of get_worker, or of the first route if get_worker is not served; then all
  * routes. */
-static void on_workers(struct rn_admin_client *c, yyjson_val *request) {
-  (void)request;
-  const struct rn_directory *d = directory_of(c);
-  if (d == NULL)
-    return;
+static void answer_overview(struct rn_admin_client *c, const struct rn_directory *d) {
   uint32_t route = rn_directory_get_worker(d);
   if (route == RN_ROUTE_NONE && rn_registry_routes(rn_directory_registry(d))->count > 0)
     route = 0;
@@ -213,16 +209,16 @@ static void on_workers(struct rn_admin_client *c, yyjson_val *request) {
     answer_workers(c, d, route, true);
 }
 
-static void on_route(struct rn_admin_client *c, yyjson_val *request) {
+static void on_workers(struct rn_admin_client *c, yyjson_val *request) {
   const char *method = yyjson_get_str(yyjson_obj_get(request, "method"));
   const struct rn_directory *d = directory_of(c);
   if (d == NULL)
     return;
-  if (method == NULL || method[0] == '\0') {
-    rn_admin_error(c, "route takes a method");
+  if (method == NULL) {
+    answer_overview(c, d);
     return;
   }
-  uint32_t route = rn_directory_route(d, method);
+  const uint32_t route = method[0] != '\0' ? rn_directory_route(d, method) : RN_ROUTE_NONE;
   if (route == RN_ROUTE_NONE)
     rn_admin_error(c, "no route fits that method: this node answers it itself, or with an error if "
                       "it has no such method");
@@ -334,7 +330,6 @@ static void on_drain(struct rn_admin_client *c, yyjson_val *request) {
 }
 
 const struct rn_admin_request rn_admin_cluster_requests[] = {
-  { "members", on_members }, { "workers", on_workers }, { "route", on_route },
-  { "events", on_events },   { "tag", on_tag },         { "join", on_join },
-  { "leave", on_leave },     { "drain", on_drain },     { NULL, NULL },
+  { "members", on_members }, { "workers", on_workers }, { "events", on_events }, { "tag", on_tag },
+  { "join", on_join },       { "leave", on_leave },     { "drain", on_drain },   { NULL, NULL },
 };

@@ -114,7 +114,7 @@ static void print_workers(FILE *out, yyjson_val *r) {
 int rn_ctl_workers(const struct rn_ctl_args *a) {
   char request[RN_CTL_REQUEST_BYTES];
   yyjson_mut_val *root;
-  yyjson_mut_doc *doc = rn_ctl_begin(a->operand_count > 0 ? "route" : "workers", &root);
+  yyjson_mut_doc *doc = rn_ctl_begin("workers", &root);
   if (a->operand_count > 0)
     yyjson_mut_obj_add_str(doc, root, "method", a->operands[0]);
   rn_ctl_finish(doc, request);

@@ -35,10 +35,12 @@ static void each_command_has_a_request(void **state) {
   (void)state;
   for (size_t i = 0; i < RN_CTL_COMMAND_COUNT; i++) {
     const struct rn_ctl_command *c = &rn_ctl_commands[i];
-    /* `rpcnetctl call` does not use the admin socket: it calls the data plane, like any client.
-     * `rpcnetctl port` needs no node. */
-    const bool asks = c->group != RN_CTL_GROUP_HELP && strcmp(c->name, "call") != 0 &&
-                      strcmp(c->name, "port") != 0;
+    /* call calls the data plane, like any client. port needs no node. The others are made of the
+     * answers to other requests. */
+    static const char *const without[] = { "call", "port", "doctor", "methods", "report", "top" };
+    bool asks = c->group != RN_CTL_GROUP_HELP;
+    for (size_t k = 0; k < sizeof(without) / sizeof(without[0]); k++)
+      asks &= strcmp(c->name, without[k]) != 0;
     if (is_request(c->name) != asks)
       fail_msg("%s is a command in lib/schema/commands.def; control does not fit", c->name);
   }

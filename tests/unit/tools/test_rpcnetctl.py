@@ -92,7 +92,7 @@ class CommandLine(unittest.TestCase):
                     # --follow asks again, and is refused; call asks a server, and there is none
                     # top asks twice, too
                     status = 1 if "--follow" in example or command in ("call", "top") else 0
-                    asks = {"doctor": "status", "report": "status", "top": "status", "methods": "status", "config": "reload", "workers": "route"}
+                    asks = {"doctor": "status", "report": "status", "top": "status", "methods": "status", "config": "reload"}
                     self.assertEqual(node.requests[:1], [] if command in ("help", "call", "port") else [asks.get(command, command)])
                     self.assertEqual(got.returncode, status, got.stderr)
             node.close()
@@ -145,7 +145,7 @@ class CommandLine(unittest.TestCase):
             "help memebrs": "did you mean members?",
             "": "a command is missing",
             "status stats": 'status does not take "stats"; usage: status\n',
-            "route": "an operand of route is missing; usage: route METHOD\n",
+            "join": "an operand of join is missing; usage: join HOST:PORT\n",
             "tag": "usage: tag set KEY VALUE, or tag unset KEY\n",
             "tag set zone": "usage: tag set KEY VALUE, or tag unset KEY\n",
             "tag unset zone a": 'does not take "a"; usage: tag set KEY VALUE, or tag unset KEY\n',
@@ -272,7 +272,7 @@ class Completion(unittest.TestCase):
                 self.assert_options(f"rpcnetctl {command} --", common + own)
 
     def test_nothing_is_offered_where_nothing_is_known(self):
-        for line in ("status ", "join ", "route ", "secrets rotate ", "tag set ", "qlog --client ",
+        for line in ("status ", "join ", "workers ", "secrets rotate ", "tag set ", "qlog --client ",
                      "trace -n "):
             with self.subTest(line=line):
                 self.assertEqual(self.offered("rpcnetctl " + line), [])
