@@ -1,7 +1,7 @@
 /* tools/doctor/check_quota.c: a limit of processor time that stops the data plane.
  *
  * When a control group has used up its quota, the kernel stops it until the next period, mostly
- * 100 ms later. Packets wait in the driver meanwhile, so the node's own latency does not show it. */
+ * 100 ms later. Packets wait in the driver meanwhile, so the node's latency does not show it. */
 #include "tools/doctor/check.h"
 
 #define STOPPED_SHARE 0.05
