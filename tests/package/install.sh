@@ -42,9 +42,9 @@ same 'package and program have one version' "$(on node 'dpkg-query -Wf "rpcnetd 
 sed 's/172.28.80.10:8080/'"$target"'/; s/"greet"/"reverse"/' examples/call.c | docker exec -i "$us-client" tee /tmp/call.c >/dev/null
 on node 'cat /etc/rpcnet/node.crt' | docker exec -i "$us-client" tee /tmp/node.crt >/dev/null
 check 'a client in C compiles with pkg-config' on client 'apt install -y gcc libc6-dev pkgconf && cc /tmp/call.c -o /tmp/call $(pkg-config --cflags --libs rpcnet)'
+same 'and calls the node' "$(on client 'RPCNET_CA=/tmp/node.crt /tmp/call')" adA
 docker exec -i "$us-client" tee /tmp/greeting.rpc.rs <examples/greeting.rpc.rs >/dev/null
 check 'a typed service compiles' on client 'cd /tmp && rpcnet-gen -i greeting.rpc.rs -o . && cc -I. greeting/{types,server,skeleton}.c $(pkg-config --cflags --libs rpcnet-codec rpcnet-app)'
-same 'and calls the node' "$(on client 'RPCNET_CA=/tmp/node.crt /tmp/call')" adA
 
 # ---- the unit ----
 
