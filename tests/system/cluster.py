@@ -394,7 +394,13 @@ def drain_finishes_calls(world):
     until(lambda: health("accepts") == "503", 1, "it accepts no clients")
     node.process.terminate()  # as systemd does after that
     os.kill(node.pids()["control"], signal.SIGKILL)
-    until(lambda: "shutting down" in ask(world, node, "echo", "new").get("error", ""), 5, "it refuses new calls")
+
+    def refusal():
+        """librpcnet tries again until the call's time is over, and then gives the reason."""
+        return from_client(world, "tools/rpcnetctl", "call", "--to", node.addr, "--ca", f"{world.certs}/node.crt", "--server-name", "localhost",
+                           "--seconds", 1, "echo", "new").communicate(timeout=20)[1]
+
+    until(lambda: "shutting down" in refusal(), 4, refusal)
     check(health("ready") == "200", "it is not ready, although it has a call")
     check(begun.poll() is None, "the call has ended before the node refused others")
     answer = end_call(begun)

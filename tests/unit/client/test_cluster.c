@@ -443,7 +443,9 @@ static void a_silent_director_or_server_is_left_in_seconds(void **state) {
   expect(rpcnet_client_call(w->f->cl, "echo", "x", 1, 1500), RPCNET_ANSWER_TIMEOUT, 1, "");
   rpcnet_client_idempotent(w->f->cl, "count");
   expect(rpcnet_client_call(w->f->cl, "count", "x", 1, 8000), RPCNET_ANSWER_OK, 1, "x");
-  assert_in_range(now_ms() - begun_ms, 2900, 4400);
+  /* The 3 s begin with the first call. But that call may read an old ACK of the server: then they
+   * begin with the second. */
+  assert_in_range(now_ms() - begun_ms, 2900, 5900);
   assert_int_equal(server_runs(w->workers[!used]), 1);
 }
 
