@@ -1,4 +1,4 @@
-/* tools/rpcnetctl_doctor.c: the command that says what is wrong. tools/doctor has the checks. */
+/* tools/rpcnetctl_doctor.c: the command doctor. tools/doctor has the checks. */
 #include "tools/rpcnetctl_doctor.h"
 
 #include <stdlib.h>

@@ -81,7 +81,7 @@ enum rpcnet_answer_status {
   RPCNET_ANSWER_MISUSE = 8,     /* the options or the arguments are wrong, or a callback blocks */
   RPCNET_ANSWER_END = 9,        /* a stream: the server has sent all its items */
   RPCNET_ANSWER_NO_WORKER = 10, /* a cluster has no such worker, or does not list its workers */
-  RPCNET_ANSWER_MALFORMED = 11  /* a stub of rpcnet-gen: the result is not of the method's type */
+  RPCNET_ANSWER_MALFORMED = 11  /* a typed call: the result is not of the method's type */
 };
 
 struct rpcnet_worker; /* rpcnet/cluster.h */

@@ -170,13 +170,19 @@ static size_t screen_named(const char *name) {
 int rn_ctl_top(const struct rn_ctl_args *a) {
   static struct rn_top_watch watch;
   struct rn_top_view view = { 0 };
+  const size_t screen = a->operand_count > 0 ? screen_named(a->operands[0]) : 0;
+  if (screen == RN_TOP_SCREENS) {
+    fprintf(stderr, "rpcnetctl: top has no screen %s; there are", a->operands[0]);
+    for (size_t i = 0; i < RN_TOP_SCREENS; i++)
+      fprintf(stderr, " %s%s", rn_top_screens[i].name, i + 1 < RN_TOP_SCREENS ? "," : "\n");
+    return RN_CTL_EXIT_USAGE;
+  }
   if (a->json)
     return print_json(a);
   /* Only for characters: numbers keep their point. */
   setlocale(LC_CTYPE, "");
   watch.socket_path = a->socket;
-  /* The command line has only the forms of commands.def, so the name is known. */
-  rn_top_view_show(&view, a->operand_count > 0 ? screen_named(a->operands[0]) % RN_TOP_SCREENS : 0);
+  rn_top_view_show(&view, screen);
   const bool once = a->once || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO);
   const int status = once ? print_once(&watch, &view) : run_terminal(&watch, &view);
   rn_top_view_fini(&view);

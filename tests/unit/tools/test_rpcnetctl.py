@@ -97,6 +97,11 @@ class CommandLine(unittest.TestCase):
                     self.assertEqual(got.returncode, status, got.stderr)
             node.close()
 
+    def test_top_refuses_a_mistyped_screen(self):
+        got = run("top", "workrs")
+        self.assertEqual(got.returncode, 2)
+        self.assertIn("no screen workrs; there are methods, workers,", got.stderr)
+
     def test_names_from_other_machines_do_not_control_the_terminal(self):
         name = "a\x1b]0;pwned\x07"
         member = {"id": name, "addr": "192.0.2.1:8080", "event": "joined", "tags": {name: name}}
