@@ -253,6 +253,8 @@ static void put_lcores(struct text *t, const struct rn_node *n) {
   char name[RN_METRIC_EXPOSED_BYTES];
   for (size_t i = 0; i < RN_STATS_VALUES; i++) {
     const struct rn_metric_desc *d = &rn_metric_descs[i];
+    if (!rn_node_has_metric(n, i))
+      continue;
     rn_metric_exposed(d->group, d->name, d->kind, name);
     family(t, name, kind_name(d->kind), d->help);
     if (!is_per_lcore(d)) {

@@ -541,6 +541,10 @@ static void sample_shares(struct rn_node *n, uint32_t idx) {
   l->sampled_idle_ns = s->idle_ns;
 }
 
+bool rn_node_has_metric(const struct rn_node *n, size_t i) {
+  return n->state == RN_NODE_NONE || rn_stats_has(rn_topo_stats(&n->view, 0), i);
+}
+
 void rn_node_sample(struct rn_node *n, bool share) {
   for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
     struct rn_node_lcore *l = &n->lcores[i];

@@ -158,6 +158,9 @@ int rn_node_send(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, c
 int rn_node_try(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, const void *fixed,
                 const void *tail, size_t tail_bytes);
 
+/* False if the data plane is an older build that does not have the metric rn_metric_descs[i]. */
+bool rn_node_has_metric(const struct rn_node *n, size_t i);
+
 /* Reads the statistics pages. If share is set, also computes each lcore's shares since the
  * previous call with share set. */
 void rn_node_sample(struct rn_node *n, bool share);

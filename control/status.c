@@ -181,11 +181,13 @@ char *rn_status_json(struct rn_node *n, size_t *len) {
 }
 
 /* One object per group, in the order of the metrics; groups are contiguous. */
-static void add_metrics(yyjson_mut_doc *doc, yyjson_mut_val *obj, const struct rn_lcore_stats *s) {
+static void add_metrics(yyjson_mut_doc *doc, yyjson_mut_val *obj, const struct rn_node *n, const struct rn_lcore_stats *s) {
   yyjson_mut_val *group = NULL;
   const char *group_name = "";
   for (size_t i = 0; i < RN_STATS_VALUES; i++) {
     const struct rn_metric_desc *d = &rn_metric_descs[i];
+    if (!rn_node_has_metric(n, i))
+      continue;
     if (strcmp(d->group, group_name) != 0) {
       group = yyjson_mut_obj_add_obj(doc, obj, d->group);
       group_name = d->group;
@@ -228,11 +230,13 @@ char *rn_stats_json(struct rn_node *n, size_t *len) {
     yyjson_mut_obj_add_uint(doc, o, "lcore", i);
     yyjson_mut_obj_add_uint(doc, o, "age_ms",
                             l->stats_ns != 0 ? (now_ns - l->stats_ns) / RN_NS_PER_MS : 0);
-    add_metrics(doc, yyjson_mut_obj_add_obj(doc, o, "metrics"), &l->stats);
+    add_metrics(doc, yyjson_mut_obj_add_obj(doc, o, "metrics"), n, &l->stats);
   }
   yyjson_mut_val *metrics = yyjson_mut_obj_add_arr(doc, r, "metrics");
   for (size_t i = 0; i < RN_STATS_VALUES; i++) {
     const struct rn_metric_desc *d = &rn_metric_descs[i];
+    if (!rn_node_has_metric(n, i))
+      continue;
     yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, metrics);
     yyjson_mut_obj_add_str(doc, o, "group", d->group);
     yyjson_mut_obj_add_str(doc, o, "name", d->name);

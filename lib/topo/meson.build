@@ -1,15 +1,9 @@
-fs = import('fs')
-metrics = []
-foreach line : fs.read('../schema/metrics/groups.def').split('\n')
-  if line.startswith('#include')
-    metrics += '../' + line.split('"')[1]
-  endif
-endforeach
 # One hash over the text of everything that two processes share: another build's region is refused.
+# Metrics are not in it: a statistics page describes them itself.
 topo_layout = custom_target('topo_layout',
   input: files('block_table.h', 'blocks.h', 'prefix_rate.h', 'xdp_page.h', 'region.h', 'settings.h', 'stats.h', 'topo.h', 'trace.h', 'turns.h', '../ring/ring_layout.h', '../config/config.h', '../quic/cid.h', '../quic/quic.h', '../util/addr.h', '../util/log_level.h',
                '../wire/tags.h', '../schema/choices.def', '../schema/config.def', '../schema/drivers.def', '../schema/strategies.def',
-               'capture.h', '../quic/inspect.h', '../util/tally.h', '../schema/messages.def', '../schema/metrics/hist.def', '../schema/metrics/groups.def', metrics),
+               'capture.h', '../quic/inspect.h', '../util/tally.h', '../schema/messages.def', '../util/meter.h', '../attach/calls.h', '../attach/map.h'),
   output: 'topo_layout.h',
   command: [python, files('layout_hash.py'), '@OUTPUT@', '@INPUT@'])
 # The block list: the parser of frames links it alone.

@@ -3,7 +3,10 @@
  * The lcore adds to its own private counters and copies them to its page in housekeeping, about
  * every 100 us. Readers copy the page. They keep the copy if the page's sequence was even, and the
  * same before and after. Histograms are too large to be copied so often: the lcore counts in the
- * page itself, and a reader sees each cell whole. */
+ * page itself, and a reader sees each cell whole.
+ *
+ * After `rpcnetctl upgrade`, reader and writer may be builds with different metrics. So the page has
+ * a fixed size, and says which metric each value is. */
 #pragma once
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -29,6 +32,8 @@ enum rn_port_state { RN_PORT_STATE_NONE, RN_PORT_UP, RN_PORT_DOWN, RN_PORT_WAITI
 
 #define RN_STATS_VALUES (sizeof(struct rn_lcore_stats) / sizeof(uint64_t))
 
+#define RN_STATS_VALUES_MAX 1024u /* room in a page */
+
 /* RN_HIST_call_ns and so on. */
 enum rn_hist_id {
 #define RN_HISTOGRAM(name, exposed, stage, help) RN_HIST_##name,
@@ -42,7 +47,9 @@ struct rn_stats_page {
   _Atomic uint64_t published_ns; /* monotonic clock; 0: never */
   _Atomic uint64_t tid;          /* of the lcore's thread; 0: it has not started */
   uint8_t pad[40];
-  _Atomic uint64_t values[RN_STATS_VALUES];
+  _Atomic uint64_t values[RN_STATS_VALUES_MAX];
+  /* For each value, a hash of its metric's group, name, kind and unit; 0: no metric. */
+  _Atomic uint64_t ids[RN_STATS_VALUES_MAX];
   struct rn_tally hists[RN_HIST_COUNT]; /* written in place, not protected by seq */
   struct rn_trace_page traces;          /* the same */
   struct rn_turn_page turns;            /* the same */
@@ -80,6 +87,9 @@ struct rn_hist_desc {
 };
 extern const struct rn_hist_desc rn_hist_descs[RN_HIST_COUNT];
 
+/* A hash over the names of the histograms, in their order. */
+uint64_t rn_hist_schema(void);
+
 /* The i-th value of s, as rn_metric_descs[i] describes it; i < RN_STATS_VALUES. */
 uint64_t rn_stats_value(const struct rn_lcore_stats *s, size_t i);
 
@@ -89,9 +99,12 @@ void rn_stats_clear_modules(struct rn_lcore_stats *s);
 /* Called by the page's one writer. */
 void rn_stats_publish(struct rn_stats_page *page, const struct rn_lcore_stats *s, uint64_t now_ns);
 
-/* Copies the counters that were last published. published_ns may be NULL. RN_OK, or RN_ERR_AGAIN
- * with *out unchanged: the writer was busy at each of 100 tries. The writer then died while
- * writing, or is hostile. */
+/* False if the page's writer is a build that does not have the metric rn_metric_descs[i]. */
+bool rn_stats_has(const struct rn_stats_page *page, size_t i);
+
+/* Copies the counters that were last published; a metric that the writer does not have is 0.
+ * published_ns may be NULL. RN_OK, or RN_ERR_AGAIN with *out unchanged: the writer was busy at each
+ * of 100 tries. The writer then died while writing, or is hostile. */
 int rn_stats_read(const struct rn_stats_page *page, struct rn_lcore_stats *out,
                   uint64_t *published_ns);
 

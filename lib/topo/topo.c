@@ -25,7 +25,7 @@ uint64_t rn_topo_layout_hash(void) {
   uint64_t h = RN_TOPO_LAYOUT;
   for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++)
     h = (h ^ sizes[i]) * 1099511628211ull;
-  return h ^ rn_msg_schema();
+  return h ^ rn_msg_schema() ^ rn_hist_schema();
 }
 
 static struct rn_topo_span topo_place(uint64_t *at, uint64_t bytes, uint64_t align) {

@@ -100,8 +100,8 @@ struct rn_topo_blobs {
   struct rn_topo_blob peer_ca; /* empty unless cluster.enabled */
 };
 
-/* Hash over the declarations of everything in a region: structures, messages, metrics. Both sides
- * must have the same. */
+/* Hash over the declarations of everything in a region: structures, messages, histograms. Both
+ * sides must have the same. Their other metrics may differ (topo/stats.h). */
 uint64_t rn_topo_layout_hash(void);
 
 /* Fills in the fields that are computed from the configuration and these PEM texts. Returns the

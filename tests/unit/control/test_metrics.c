@@ -53,6 +53,17 @@ static void expect(const char *series, const char *value) {
     fail_msg("%s is %s, not %s", series, found, value);
 }
 
+static void a_metric_that_the_data_plane_lacks_is_left_out(void **state) {
+  (void)state;
+  fake_node_publish(&f, rn_sys_now_ns());
+  make();
+  assert_non_null(strstr(text, "rpcnet_lcore_busy_turns_total"));
+  f.pages[0].ids[offsetof(struct rn_lcore_stats, lcore.busy_turns) / sizeof(uint64_t)] = 1;
+  make();
+  assert_null(strstr(text, "rpcnet_lcore_busy_turns_total"));
+  assert_non_null(strstr(text, "rpcnet_lcore_turns_total"));
+}
+
 static void every_metric_of_lcores_is_there(void **state) {
   (void)state;
   for (uint32_t l = 0; l < FAKE_LCORES; l++) {
@@ -380,6 +391,7 @@ int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
   const struct CMUnitTest tests[] = {
     TEST(every_metric_of_lcores_is_there),
+    TEST(a_metric_that_the_data_plane_lacks_is_left_out),
     TEST(gauges_are_summed_unless_lcores_count_the_same_thing),
     TEST(names_say_seconds_and_total),
     TEST(counters_of_control_are_exposed),

@@ -49,6 +49,28 @@ static void page_of_a_writer_that_died_is_not_read(void **state) {
   assert_int_equal(rn_stats_read(&page, &out, NULL), RN_OK);
 }
 
+/* The writer's build lacks our second metric, has the others in reverse order, and has one more. */
+static void values_of_another_build_are_found_by_their_names(void **state) {
+  (void)state;
+  static struct rn_stats_page other;
+  uint64_t values[RN_STATS_VALUES];
+  struct rn_lcore_stats s;
+  for (size_t i = 0; i < RN_STATS_VALUES; i++)
+    values[i] = 100 + i;
+  memcpy(&s, values, sizeof(s));
+  memset(&page, 0, sizeof(page));
+  rn_stats_publish(&page, &s, 1);
+  for (size_t i = 0; i < RN_STATS_VALUES; i++) {
+    other.ids[RN_STATS_VALUES - 1 - i] = i == 1 ? 12345 : page.ids[i];
+    other.values[RN_STATS_VALUES - 1 - i] = page.values[i];
+  }
+  assert_int_equal(rn_stats_read(&other, &s, NULL), RN_OK);
+  for (size_t i = 0; i < RN_STATS_VALUES; i++) {
+    assert_int_equal(rn_stats_value(&s, i), i == 1 ? 0 : 100 + i);
+    assert_int_equal(rn_stats_has(&other, i), i != 1);
+  }
+}
+
 static _Atomic int stop;
 
 static void *writer(void *arg) {
@@ -115,6 +137,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(descriptions_are_in_the_order_of_the_values),
     cmocka_unit_test(the_reader_gets_the_published_values),
+    cmocka_unit_test(values_of_another_build_are_found_by_their_names),
     cmocka_unit_test(page_of_a_writer_that_died_is_not_read),
     cmocka_unit_test(histograms_are_read_where_they_are_written),
     cmocka_unit_test(each_histogram_is_described),
