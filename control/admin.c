@@ -361,11 +361,17 @@ static void on_apps(struct rn_admin_client *c, yyjson_val *request) {
 }
 
 static const struct rn_admin_request requests[] = {
-  { "status", on_status }, { "stats", on_stats },
-  { "trace", on_trace },   { "connections", on_connections },
-  { "qlog", on_qlog },     { "secrets", on_secrets },
-  { "apps", on_apps },     { "turns", on_turns },
-  { "reload", on_reload }, { "capture", rn_admin_capture },
+  { "status", on_status },
+  { "stats", on_stats },
+  { "trace", on_trace },
+  { "connections", on_connections },
+  { "qlog", on_qlog },
+  { "secrets", on_secrets },
+  { "apps", on_apps },
+  { "turns", on_turns },
+  { "reload", on_reload },
+  { "capture", rn_admin_capture },
+  { "upgrade", rn_admin_upgrade },
   { NULL, NULL },
 };
 const struct rn_admin_request *const rn_admin_tables[] = { requests, rn_admin_block_requests,

@@ -13,6 +13,8 @@
  *   connections   "lcore": only this lcore; "limit": at most this many connections
  *   apps
  *   reload        "look": true: only says what would change
+ *   upgrade       begins one; "look": true: only tries the programs. With "number" of the answer:
+ *                 says how that one is going
  *   secrets       "action": "rotate" or "reload"; absent: lists the epochs
  *   qlog          "connection": its name, or "client": the next connection from this address
  *                 (absent: from any address); "seconds": how long, 1..3600

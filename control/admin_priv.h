@@ -29,6 +29,8 @@ void rn_admin_stream_end(struct rn_admin_client *c, yyjson_mut_doc *doc);
 size_t rn_admin_backlog(struct rn_admin_client *c);
 /* The one timer for captures, which outlives the client. Its data is the node. */
 uv_timer_t *rn_admin_capture_timer(struct rn_admin_client *c);
+/* admin_upgrade.c */
+void rn_admin_upgrade(struct rn_admin_client *c, yyjson_val *request);
 /* admin_capture.c */
 void rn_admin_capture(struct rn_admin_client *c, yyjson_val *request);
 

@@ -226,7 +226,8 @@ static void on_socket(uv_poll_t *h, int status, int events) {
 
 void rn_app_listen(struct rn_app *app, bool on) {
   if (app->fd >= 0)
-    uv_poll_start(&app->socket, UV_DISCONNECT | (on ? UV_READABLE : 0), on_socket);
+    uv_poll_start(&app->socket, UV_DISCONNECT | (on && !app->apps->paused ? UV_READABLE : 0),
+                  on_socket);
 }
 
 /* The application's process ended. The socket does not always show this: children of the process
@@ -243,7 +244,7 @@ static void on_silence(uv_timer_t *t) {
     rn_app_end(app, true, "it said nothing after it had connected");
 }
 
-static bool set_up(struct rn_app *app) {
+bool rn_app_set_up(struct rn_app *app) {
   uv_loop_t *loop = app->apps->loop;
   socklen_t len = sizeof(app->pidfd);
   if (uv_timer_init(loop, &app->silence) != 0)
@@ -279,35 +280,51 @@ static uint32_t holder_of(struct rn_apps *a, uint32_t uid) {
   return unused;
 }
 
-/* Gives a new connection a place. NULL with *why: no place is left for this user, or memory is
- * out. */
-static struct rn_app *place_for(struct rn_apps *a, const struct ucred *who, const char **why) {
-  uint32_t place = 0;
-  while (place < RN_ATTACH_APPS_MAX && a->of[place] != NULL)
-    place++;
-  *why = "all places for applications on this node are in use";
-  if (place == RN_ATTACH_APPS_MAX)
-    return NULL;
-  const uint32_t holder = holder_of(a, who->uid);
-  *why = "this user has as many applications attached as one user may have";
-  if (!rn_share_may(a->share, holder, 1))
-    return NULL;
+/* NULL: out of memory. */
+static struct rn_app *app_at(struct rn_apps *a, uint32_t place, const struct ucred *who) {
   struct rn_app *app = calloc(1, sizeof(*app));
-  *why = "the node is out of memory";
   if (app == NULL)
     return NULL;
-  rn_share_add(a->share, holder, 1);
+  app->holder = holder_of(a, who->uid);
+  rn_share_add(a->share, app->holder, 1);
   a->node->stats.apps++;
   a->of[place] = app;
   app->apps = a;
   app->place = place;
-  app->holder = holder;
   app->pid = (uint32_t)who->pid;
   app->uid = who->uid;
   app->fd = app->pidfd = -1;
   rn_list_init(&app->methods);
   (void)rn_bucket_init(&app->asks, ASKS_PER_S, ASKS_BURST);
   return app;
+}
+
+/* The kernel says who the application is, not the parcel. */
+struct rn_app *rn_app_inherit(struct rn_apps *a, uint32_t place, int fd) {
+  struct ucred who = { 0 };
+  (void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &(socklen_t){ sizeof(who) });
+  struct rn_app *app = app_at(a, place, &who);
+  /* Without memory this process ends. The lcores end the attachment for the next one. */
+  RN_ASSERT(app != NULL);
+  app->fd = fd;
+  return app;
+}
+
+/* Gives a new connection a place. NULL with *why: no place is left for this user, or memory is
+ * out. */
+static struct rn_app *place_for(struct rn_apps *a, const struct ucred *who, const char **why) {
+  uint32_t place = 0;
+  while (place < RN_ATTACH_APPS_MAX &&
+         (a->of[place] != NULL || (a->node->parcel.places >> place & 1) != 0))
+    place++;
+  *why = "all places for applications on this node are in use";
+  if (place == RN_ATTACH_APPS_MAX)
+    return NULL;
+  *why = "this user has as many applications attached as one user may have";
+  if (!rn_share_may(a->share, holder_of(a, who->uid), 1))
+    return NULL;
+  *why = "the node is out of memory";
+  return app_at(a, place, who);
 }
 
 /* Accepts one connection in each turn of the loop, so that a program that connects again and again
@@ -334,7 +351,7 @@ static void on_listener(uv_poll_t *h, int status, int events) {
     return;
   }
   app->fd = fd;
-  if (!set_up(app))
+  if (!rn_app_set_up(app))
     rn_app_end(app, true, "the node cannot watch one more connection");
 }
 
@@ -364,7 +381,8 @@ void rn_apps_lost(struct rn_apps *a) {
 void rn_apps_second(struct rn_apps *a) {
   if (a == NULL)
     return;
-  uv_poll_start(&a->listener, UV_READABLE, on_listener);
+  if (!a->paused)
+    uv_poll_start(&a->listener, UV_READABLE, on_listener);
   rn_apps_serving(a);
   if (a->ready && a->node->stats.apps > 0)
     (void)rn_apps_ask_lcores(a);
@@ -405,6 +423,7 @@ int rn_apps_new(uv_loop_t *loop, int fd, struct rn_node *n, const uint32_t *user
       uv_poll_start(&a->listener, UV_READABLE, on_listener) != 0)
     return RN_ERR_SYS;
   n->apps = a;
+  rn_apps_unpack_tags(a);
   rn_apps_serving(a);
   return RN_OK;
 }

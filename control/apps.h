@@ -3,10 +3,12 @@
  * maps (attach/map.h). It tells the lcores which application serves which method (APP_* of
  * schema/messages.def). Calls do not pass through control. On the event loop. */
 #pragma once
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include <uv.h>
+#include <yyjson.h>
 
 #include "config/config.h"
 #include "ring/msg.h"
@@ -35,6 +37,13 @@ void rn_apps_withdraw_tags(struct rn_apps *a, const struct rn_config_apps *befor
 /* Call it after rn_apps_withdraw_tags, once the cluster has its new tags. users: as in rn_apps_new.
  * Ends each attachment that serves a method that is no longer allowed. */
 void rn_apps_configure(struct rn_apps *a, const uint32_t *users);
+
+/* Before an upgrade: reads no more requests, and accepts no more connections. True: all attachments
+ * can be packed; else call it again soon. */
+bool rn_apps_pause(struct rn_apps *a);
+/* Describes the attachments in o, for control/parcel.h. fds[RN_ATTACH_APPS_MAX] gets their
+ * connections, which stay a's. Returns their number. */
+size_t rn_apps_pack(const struct rn_apps *a, yyjson_mut_doc *doc, yyjson_mut_val *o, int *fds);
 
 /* Returns the JSON answer that lists the attached applications and those that ended recently. The
  * caller must free() it. NULL: out of memory. */

@@ -191,6 +191,7 @@ static bool open_channel(struct rn_apps *a) {
 
 static void let_in(struct rn_apps *a) {
   a->ready = true;
+  rn_apps_unpack(a);
   for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
     if (a->of[i] != NULL && a->of[i]->state == RN_APP_WAITING)
       rn_app_begin(a->of[i]);
@@ -207,9 +208,9 @@ static void keep_tags(struct rn_apps *a) {
   rn_apps_settle_tags(a);
 }
 
-/* A data plane that is older than this process may still have attachments. Each lcore ends them
- * when it reads our CTL_HELLO. An lcore that has answered APPS has read CTL_HELLO. So when all have
- * answered, the memory of those attachments can be given back. */
+/* A data plane that is older than this process may still have attachments. Each lcore ends those
+ * that are not in the parcel when it reads our CTL_HELLO. An lcore that has answered APPS has read
+ * CTL_HELLO. So when all have answered, the memory of those attachments can be given back. */
 void rn_apps_serving(struct rn_apps *a) {
   if (a == NULL || a->ready || a->node->state != RN_NODE_SERVING || a->node->apps_fd < 0)
     return;

@@ -3,6 +3,7 @@
  *   apps.c         connections, from accept() to the end of the attachment
  *   apps_ask.c     requests of the applications
  *   apps_lcores.c  messages to and from the lcores, and the thread that maps regions
+ *   apps_parcel.c  attachments that outlast an upgrade
  *   apps_watch.c   statistics of each application; the cluster's tags; answers for people
  *
  *   NEW --HELLO--> WAITING --a data plane serves--> MAPPING --MAPPED--> OPENING
@@ -124,6 +125,7 @@ struct rn_apps {
   uv_poll_t *channel; /* NULL: closed */
   uv_timer_t retry;   /* runs while something is unsent or untold */
   bool ready;         /* the data plane takes regions */
+  bool paused;        /* rn_apps_pause was called */
   uint32_t generation;
   struct rn_app *of[RN_ATTACH_APPS_MAX];
   struct rn_share *share;               /* of places, among users */
@@ -145,6 +147,10 @@ struct rn_apps {
 /* Sends an answer to the application. If the application does not read its answers, its connection
  * ends. */
 void rn_app_answer(struct rn_app *app, struct rn_attach_msg *m, const int *fds, uint32_t fd_count);
+/* Gives a free place to the connection of an attachment in the parcel, and returns it. */
+struct rn_app *rn_app_inherit(struct rn_apps *a, uint32_t place, int fd);
+/* Begins to watch app->fd. False: it cannot be watched. */
+bool rn_app_set_up(struct rn_app *app);
 /* Starts or stops reading the application's requests. */
 void rn_app_listen(struct rn_app *app, bool on);
 /* Ends the connection, if it is still open, and then the attachment. tell: sends the reason to the
@@ -186,6 +192,13 @@ void rn_app_unmap(struct rn_app *app);
 uint32_t rn_apps_all_lcores(const struct rn_apps *a);
 /* Asks every lcore to describe its applications (APPS). False: not possible now. */
 bool rn_apps_ask_lcores(struct rn_apps *a);
+
+/* ---- apps_parcel.c ---- */
+
+/* Takes from the node's parcel whether apps.tags are announced. */
+void rn_apps_unpack_tags(struct rn_apps *a);
+/* Takes over the attachments in the node's parcel. Call it when the data plane takes regions. */
+void rn_apps_unpack(struct rn_apps *a);
 
 /* ---- apps_watch.c ---- */
 

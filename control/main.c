@@ -30,6 +30,9 @@
 #include "util/err.h"
 
 #define EXIT_CONFIG 2
+#define OPT_TRY     256
+/* Longest wait for the lcores to settle the attachments, before they go into the parcel. */
+#define SETTLE_NS RN_NS_PER_S
 
 const char *argp_program_version = "rpcnet-control " RN_VERSION;
 static const char doc[] = "The part of a node that holds the private key. rpcnetd starts it.\v"
@@ -40,12 +43,14 @@ static const char doc[] = "The part of a node that holds the private key. rpcnet
 static const struct argp_option options[] = {
   { "config", 'c', "FILE", 0, "Configuration (required)", 0 },
   { "check", 'k', NULL, 0, "Check the configuration, certificate and key, start nothing", 0 },
+  { "try", OPT_TRY, NULL, OPTION_HIDDEN, "Only say whether a start would work", 0 },
   { 0 },
 };
 
 struct args {
   const char *config;
   bool check;
+  bool only_try;
 };
 
 static error_t parse(int key, char *arg, struct argp_state *state) {
@@ -56,6 +61,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return 0;
   case 'k':
     a->check = true;
+    return 0;
+  case OPT_TRY:
+    a->only_try = true;
     return 0;
   case ARGP_KEY_ARG:
     argp_error(state, "unexpected argument: %s", arg);
@@ -72,7 +80,8 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
 static struct rn_startup startup;
 static struct rn_node node;
 static struct rn_admin *admin;
-static uv_timer_t drain_timer;
+static uv_timer_t drain_timer, parcel_timer;
+static uint64_t settled_by_ns;
 
 /* Checks everything that a start checks, without starting: the files, and the description that the
  * data plane would get. */
@@ -123,6 +132,19 @@ static void watch_drain(void) {
     uv_timer_start(&drain_timer, on_drain, RN_DRAIN_TICK_MS, RN_DRAIN_TICK_MS);
 }
 
+/* Ends this process for an upgrade. Without a parcel the next one begins as after a crash. */
+static void on_parcel_timer(uv_timer_t *t) {
+  const struct rn_parent_msg m = { .type = RN_PARENT_PARCEL };
+  int fds[RN_PARENT_PARCEL_FDS];
+  if (!rn_apps_pause(node.apps) && rn_sys_now_ns() < settled_by_ns)
+    return;
+  if (rn_parcel_pack(&node, fds) != RN_OK ||
+      rn_sys_send(node.channel, &m, sizeof(m), fds, RN_PARENT_PARCEL_FDS) != RN_OK)
+    rn_warn("upgrade: the parcel is lost, so applications have to attach again");
+  uv_timer_stop(t);
+  uv_stop(t->loop);
+}
+
 static void on_channel(uv_poll_t *h, int status, int events) {
   (void)status;
   (void)events;
@@ -141,6 +163,11 @@ static void on_channel(uv_poll_t *h, int status, int events) {
     m.text[sizeof(m.text) - 1] = '\0';
     if (m.type == RN_PARENT_OFFER) {
       rn_reload_offer(&node, &m, fds, fd_count);
+      continue;
+    }
+    if (m.type == RN_PARENT_HAND_OVER) {
+      settled_by_ns = rn_sys_now_ns() + SETTLE_NS;
+      uv_timer_start(&parcel_timer, on_parcel_timer, 0, 1);
       continue;
     }
     if (m.type == RN_PARENT_REPLY && m.arg == RN_PARENT_LOOK) {
@@ -202,6 +229,7 @@ static int start_handles(uv_loop_t *loop) {
             uv_poll_start(&channel, UV_READABLE, on_channel) == 0 &&
             uv_signal_init(loop, &term) == 0 && uv_signal_start(&term, on_signal, SIGTERM) == 0 &&
             uv_timer_init(loop, &second) == 0 && uv_timer_init(loop, &drain_timer) == 0 &&
+            uv_timer_init(loop, &parcel_timer) == 0 &&
             uv_timer_start(&second, on_second, 1000, 1000) == 0;
   if (ok)
     watch_drain();
@@ -241,11 +269,37 @@ static int open_blocks(void) {
   return RN_OK;
 }
 
-static int run(const char *config) {
+/* Takes the descriptors of a parcel from the end of those of HELLO. */
+static void take_parcel(const struct rn_parent_msg *hello, const int *fds, size_t *fd_count) {
+  if (hello->attached == 0 || *fd_count < RN_PARENT_PARCEL_FDS)
+    return;
+  *fd_count -= RN_PARENT_PARCEL_FDS;
+  if (rn_parcel_open(fds + *fd_count, &node.parcel) != RN_OK)
+    rn_warn("upgrade: the parcel cannot be read, so applications have to attach again");
+  for (size_t i = 0; i < RN_PARENT_PARCEL_FDS; i++)
+    close(fds[*fd_count + i]);
+}
+
+/* The trial before an upgrade (control/upgrade.h). Another control process serves meanwhile. */
+static int try_adoption(const struct rn_parent_msg *hello, const int *fds, size_t fd_count) {
+  const struct rn_parent_msg ready = { .type = RN_PARENT_READY };
+  char why[256] = "there is none";
+  int err = fd_count > 0 ? rn_node_may_adopt(&node, hello, fds[0], why, sizeof(why)) : RN_ERR_STATE;
+  if (err == RN_OK)
+    err = rn_sys_send(node.channel, &ready, sizeof(ready), NULL, 0);
+  else
+    rn_error("the new rpcnet-control cannot adopt the running data plane: %s", why);
+  rn_secrets_wipe(&node.secrets);
+  rn_certs_free(&node.certs);
+  rn_startup_free(&startup);
+  return err == RN_OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+static int run(const char *config, bool only_try) {
   const struct rn_startup_source src = { .channel = RN_PARENT_FD_CHANNEL, .config_path = config };
   node.config_path = config;
   struct rn_parent_msg hello;
-  int fds[3 + RN_TOPO_LCORES_MAX];
+  int fds[3 + RN_TOPO_LCORES_MAX + RN_PARENT_PARCEL_FDS];
   size_t fd_count = sizeof(fds) / sizeof(fds[0]);
   char why[256] = "";
   uv_loop_t loop;
@@ -275,6 +329,9 @@ static int run(const char *config) {
                       1);
   node.signer.loop = &loop;
   use_secret(&hello);
+  if (only_try)
+    return try_adoption(&hello, fds, fd_count);
+  take_parcel(&hello, fds, &fd_count);
   /* Take the offer before the lcores are asked for anything: they may wait for signatures with the
    * old key or the new one. */
   if (startup.offer.type == RN_PARENT_OFFER)
@@ -328,5 +385,5 @@ int main(int argc, char **argv) {
   if (!rn_keys_init())
     rn_warn("memory for the private key cannot be locked: it might be swapped out (raise "
             "RLIMIT_MEMLOCK)");
-  return args.check ? check(args.config) : run(args.config);
+  return args.check ? check(args.config) : run(args.config, args.only_try);
 }

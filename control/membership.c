@@ -286,14 +286,15 @@ static int make_self(const struct rn_membership *g, const struct rn_addr *addr, 
   /* Start at the wall clock, as published nodes do: that is higher than our earlier incarnations.
    * If the clock was set back, we refute what we hear about ourselves. */
   const uint64_t incarnation = rn_sys_wall_ns() / RN_NS_PER_MS;
+  const struct rn_tags tags = rn_parcel_tags(&g->node->parcel, &cfg->tags);
   size_t used;
   if (cfg->node_id[0] != '\0')
     snprintf(id, sizeof(id), "%s", cfg->node_id);
   else
     snprintf(id, sizeof(id), "node-%s", rn_addr_text(addr, text));
   rn_swim_put_update(&w, (struct rn_bin_str){ id, strlen(id) }, addr, incarnation, RN_SWIM_ALIVE,
-                     cfg->tags.count);
-  rn_tags_put(&w, &cfg->tags);
+                     tags.count);
+  rn_tags_put(&w, &tags);
   return w.err == RN_OK ? rn_swim_update_get(buf, w.len, out, &used) : RN_ERR_LIMIT;
 }
 
@@ -382,7 +383,7 @@ void rn_membership_serving(struct rn_membership *g, const struct rn_addr *addr) 
     rn_info("cluster: taking part as %s at %s", rn_members_self(rn_cluster_members(g->cluster))->id,
             rn_addr_text(ours, text));
     warn_of_strangers(g);
-    if (g->node->stopping)
+    if (g->node->stopping || yyjson_get_bool(rn_parcel_get(&g->node->parcel, "/cluster/left")))
       (void)rn_membership_leave(g);
   }
   g->said_len = UINT32_MAX; /* these lcores were told nothing */
@@ -399,8 +400,9 @@ int rn_membership_new(uv_loop_t *loop, struct rn_node *n, const char *state, siz
   if (g == NULL)
     return RN_ERR_SYS;
   g->node = n;
-  g->state = state;
-  g->state_bytes = state_bytes;
+  yyjson_val *packed = rn_parcel_get(&n->parcel, "/cluster/members");
+  g->state = yyjson_is_str(packed) ? yyjson_get_str(packed) : state;
+  g->state_bytes = yyjson_is_str(packed) ? yyjson_get_len(packed) : state_bytes;
   if (n->cfg->director.enabled)
     g->directory = rn_directory_new(n, &n->cfg->director, NULL);
   rn_list_init(&g->waiting);

@@ -24,8 +24,9 @@ subdir('host')
 
 # rpcnetd: no cryptography, no event library, nothing that reads from the network.
 parent_lib = static_library('rn_parent',
-  'cert_files.c', 'child.c', 'http_listen.c', 'parent.c', 'parent_config.c', 'parent_req.c', 'plugin_files.c', 'port_attach.c', 'program.c', 'udp_guard.c',
-  include_directories: inc, dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
+  'cert_files.c', 'child.c', 'handover.c', 'http_listen.c', 'parent.c', 'parent_config.c', 'parent_req.c', 'plugin_files.c', 'port_attach.c', 'program.c', 'udp_guard.c',
+  'upgrade.c', 'upgrade_trial.c',
+  c_args: version_arg, include_directories: inc, dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
 parent_dep = declare_dependency(link_with: parent_lib, include_directories: inc,
   dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
 rpcnetd = executable('rpcnetd', 'rpcnetd.c', c_args: version_arg, dependencies: parent_dep, install: true)
@@ -37,6 +38,7 @@ control_deps = [attach_dep, blocks_dep, cluster_dep, config_dep, control_keys_de
 control_lib = static_library('rn_control',
   'admin.c', 'admin_block.c', 'admin_cluster.c', 'admin_config.c', 'apps.c', 'apps_ask.c', 'apps_lcores.c', 'apps_watch.c', 'certs.c', 'configure.c', 'conn_ends.c', 'directory.c', 'drain.c', 'event_log.c', 'health.c', 'http.c', 'inspect.c', 'membership.c', 'meters.c', 'metrics.c', 'node.c', 'rates.c', 'reload.c', 'reload_report.c', 'resolver.c', 'secrets.c', 'seeds.c', 'signer.c', 'startup.c', 'state_file.c', 'status.c', 'topo_of.c', 'usage.c', 'worker_list.c',
   'admin_capture.c', 'capture.c', 'pcapng.c',
+  'admin_upgrade.c', 'apps_parcel.c', 'parcel.c',
   'page.c', page_c,
   c_args: version_arg, include_directories: inc, dependencies: control_deps)
 control_dep = declare_dependency(link_with: control_lib, include_directories: inc, dependencies: control_deps)

@@ -105,6 +105,7 @@ int rn_node_start(struct rn_node *n) {
   char why[256];
   int fds[2 + RN_TOPO_LCORES_MAX];
   n->adopted = false;
+  rn_parcel_drop_apps(&n->parcel); /* they were attached to another data plane */
   int err = make_region(n, why, sizeof(why));
   if (err != RN_OK) {
     rn_error("data plane: %s", why);
@@ -148,7 +149,7 @@ static int describe_as(struct rn_node *n, const struct rn_topo *placed, struct r
 }
 
 /* Maps the region that rpcnetd kept. RN_OK when it is what we would start now. */
-static int node_adopt(struct rn_node *n, const struct rn_parent_msg *hello, int region_fd,
+int rn_node_may_adopt(struct rn_node *n, const struct rn_parent_msg *hello, int region_fd,
                       char *why, size_t why_bytes) {
   size_t bytes;
   void *map;
@@ -175,6 +176,15 @@ static int node_adopt(struct rn_node *n, const struct rn_parent_msg *hello, int 
     snprintf(why, why_bytes, "it serves with another configuration");
     return RN_ERR_STATE;
   }
+  return RN_OK;
+}
+
+static int node_adopt(struct rn_node *n, const struct rn_parent_msg *hello, int region_fd,
+                      char *why, size_t why_bytes) {
+  const struct rn_topo *placed = &n->view.topo;
+  const int err = rn_node_may_adopt(n, hello, region_fd, why, why_bytes);
+  if (err != RN_OK)
+    return err;
   memcpy(&n->topo, placed, sizeof(n->topo)); /* control/reload.c brings the lcores up to date */
   n->adopted = true;
   uint64_t age_ns = rn_sys_wall_ns() - placed->start_unix_ns;
@@ -184,7 +194,7 @@ static int node_adopt(struct rn_node *n, const struct rn_parent_msg *hello, int 
 }
 
 void rn_node_say_hello(struct rn_node *n) {
-  const struct rn_msg_ctl_hello hello = { .pid = (uint32_t)getpid() };
+  const struct rn_msg_ctl_hello hello = { .pid = (uint32_t)getpid(), .apps = n->parcel.places };
   for (uint32_t i = 0; n->state == RN_NODE_STARTING && i < n->topo.lcore_count; i++) {
     if (!n->lcores[i].ready)
       rn_node_send(n, i, RN_MSG_CTL_HELLO, &hello, NULL, 0);
@@ -267,6 +277,7 @@ void rn_node_fini(struct rn_node *n) {
   rn_node_take_channel(n, -1);
   rn_membership_free(n->gossip);
   n->gossip = NULL;
+  rn_parcel_close(&n->parcel);
   release_region(n);
   rn_secrets_wipe(&n->secrets);
   rn_reload_fini(n);
@@ -509,7 +520,11 @@ int rn_node_on_parent(struct rn_node *n, const struct rn_parent_msg *m) {
       n->rotation.again = true; /* the file may have changed since it was read */
     return RN_OK;
   case RN_PARENT_REPLACED:
-    n->stats.restart_due = 1;
+    n->replaced = m->arg;
+    n->stats.restart_due = m->arg != 0;
+    return RN_OK;
+  case RN_PARENT_NEWS:
+    n->upgrade = m->news;
     return RN_OK;
   case RN_PARENT_SHUTDOWN:
     n->stopping = true;

@@ -18,6 +18,7 @@
 #include "control/inspect.h"
 #include "control/certs.h"
 #include "control/meters.h"
+#include "control/parcel.h"
 #include "control/parent_msg.h"
 #include "control/rates.h"
 #include "control/reload.h"
@@ -88,7 +89,10 @@ struct rn_node {
   uint32_t pid;
   uint64_t started_ns;
   bool stopping;
-  bool adopted; /* an earlier control process started the data plane */
+  bool adopted;                   /* an earlier control process started the data plane */
+  struct rn_parcel parcel;        /* from the control process before an upgrade; closed by fini */
+  struct rn_upgrade_news upgrade; /* the last one */
+  uint32_t replaced;              /* enum rn_parent_replaced */
   struct rn_drain drain;
   struct rn_blocks *blocks; /* the block list; NULL: there is none */
   bool saving;              /* rpcnetd has not answered SAVE yet */
@@ -118,6 +122,11 @@ struct rn_node {
 int rn_node_init(struct rn_node *n, const struct rn_parent_msg *hello, const int *fds,
                  size_t fd_count, char *why, size_t why_bytes);
 void rn_node_fini(struct rn_node *n);
+
+/* Only looks whether rn_node_init would adopt the data plane of hello. Writes nothing to its
+ * region. RN_OK, or an error with why. */
+int rn_node_may_adopt(struct rn_node *n, const struct rn_parent_msg *hello, int region_fd,
+                      char *why, size_t why_bytes);
 
 /* Puts a configuration into force in control, not in the lcores (configure.c). n then owns
  * config. */

@@ -16,6 +16,21 @@
 #include "sys/process.h"
 #include "util/err.h"
 
+void rn_parent_init(struct rn_parent *p, const char *config_name) {
+  memset(p, 0, sizeof(*p));
+  p->config_name = config_name;
+  p->channel = p->start_fd = p->config_fd = p->next.config_fd = p->next.http_fd = -1;
+  p->signal_fd = p->admin_fd = p->apps_fd = p->http_fd = p->dp_apps = -1;
+  p->blocks_fd = p->blocks_reader_fd = -1;
+  p->programs.rpcnetd.fd = p->programs.control.fd = -1;
+  p->programs.dataplane.fd = p->programs.resolve.fd = -1;
+  rn_child_init(&p->control, "rpcnet-control");
+  rn_child_init(&p->dataplane, "rpcnet-dataplane");
+  rn_child_init(&p->resolve, "rpcnet-resolve");
+  rn_port_attach_init(&p->port);
+  rn_cert_files_init(&p->certs);
+}
+
 void rn_parent_send(struct rn_parent *p, const struct rn_parent_msg *m, const int *fds,
                     size_t fd_count) {
   if (p->channel < 0)
@@ -26,7 +41,13 @@ void rn_parent_send(struct rn_parent *p, const struct rn_parent_msg *m, const in
             rn_err_text(err));
 }
 
+void rn_parent_drop_parcel(struct rn_parent *p) {
+  while (p->parcel_count > 0)
+    close(p->parcel_fds[--p->parcel_count]);
+}
+
 void rn_parent_drop_fds(struct rn_parent *p) {
+  rn_parent_drop_parcel(p);
   for (uint32_t i = 0; i < p->dp_fd_count; i++)
     close(p->dp_fds[i]);
   p->dp_fd_count = 0;
@@ -40,7 +61,7 @@ static void say_hello(struct rn_parent *p) {
   struct rn_parent_msg hello = { .type = RN_PARENT_HELLO,
                                  .starts = p->dataplane.starts,
                                  .dataplane_user = p->users.dataplane };
-  int fds[3 + RN_TOPO_LCORES_MAX];
+  int fds[3 + RN_TOPO_LCORES_MAX + RN_PARENT_PARCEL_FDS];
   const bool running = rn_child_running(&p->dataplane);
   memcpy(hello.seed, p->seed, sizeof(hello.seed));
   if (running) {
@@ -48,8 +69,10 @@ static void say_hello(struct rn_parent *p) {
     hello.pid = (uint32_t)p->dataplane.pid;
     memcpy(fds, p->dp_fds, p->dp_fd_count * sizeof(int));
     fds[p->dp_fd_count] = p->dp_apps;
+    memcpy(fds + p->dp_fd_count + 1, p->parcel_fds, p->parcel_count * sizeof(int));
+    hello.attached = p->parcel_count > 0;
   }
-  rn_parent_send(p, &hello, fds, running ? p->dp_fd_count + 1 : 0);
+  rn_parent_send(p, &hello, fds, running ? p->dp_fd_count + 1 + p->parcel_count : 0);
 }
 
 /* ---- other files to serve with ---- */
@@ -89,18 +112,35 @@ static void look_at_certs(struct rn_parent *p, uint64_t now_ns) {
     rn_parent_send(p, &failed, NULL, 0);
 }
 
-/* Tells control, once, that the node runs other programs than those that are installed. */
-static void look_at_programs(struct rn_parent *p) {
-  const struct rn_parent_msg m = { .type = RN_PARENT_REPLACED };
-  const struct rn_parent_programs *all = p->programs;
-  if (p->restart_due ||
-      !(rn_program_replaced(&all->rpcnetd) || rn_program_replaced(&all->control) ||
-        rn_program_replaced(&all->dataplane) || rn_program_replaced(&all->resolve)))
+static void tell_systemd(const struct rn_parent *p) {
+  if (p->ready_once && !p->stopping)
+    rn_sys_notify(p->replaced != 0 ? "STATUS=serving; a restart is due" : "STATUS=serving");
+}
+
+/* Returns enum rn_parent_replaced. */
+static uint32_t replaced_now(const struct rn_parent *p) {
+  const struct rn_programs *all = &p->programs;
+  const struct rn_program_file next = rn_program_file_of(&all->dataplane);
+  uint32_t replaced = 0;
+  if (rn_program_replaced(&all->rpcnetd) || rn_program_replaced(&all->control) ||
+      rn_program_replaced(&all->dataplane) || rn_program_replaced(&all->resolve))
+    replaced |= RN_PARENT_REPLACED_FILES;
+  if ((rn_child_running(&p->dataplane) && memcmp(&next, &p->dp_file, sizeof(next)) != 0) ||
+      rn_bpf_is_old(&p->port.bpf))
+    replaced |= RN_PARENT_REPLACED_DATAPLANE;
+  return replaced;
+}
+
+void rn_parent_look_at_programs(struct rn_parent *p) {
+  const struct rn_parent_msg m = { .type = RN_PARENT_REPLACED, .arg = replaced_now(p) };
+  if (m.arg == p->replaced || p->channel < 0)
     return;
-  p->restart_due = true;
-  rn_info("the installed programs have changed; this node runs the old ones until its restart");
-  rn_sys_notify("STATUS=serving; a restart is due");
+  if ((m.arg & ~p->replaced & RN_PARENT_REPLACED_FILES) != 0)
+    rn_info("the installed programs have changed; this node runs the old ones until "
+            "\"rpcnetctl upgrade\" or its restart");
+  p->replaced = m.arg;
   rn_parent_send(p, &m, NULL, 0);
+  tell_systemd(p);
 }
 
 /* ---- starts ---- */
@@ -135,16 +175,27 @@ static int start_unprivileged(struct rn_child *c, const struct rn_program *progr
   return err;
 }
 
-static int start_control(struct rn_parent *p, uint64_t now_ns) {
-  const char *argv[] = { "rpcnet-control", "--config", p->config_name, NULL };
+int rn_parent_spawn_control(struct rn_parent *p, const char *option, uint64_t now_ns) {
+  const char *argv[] = { "rpcnet-control", "--config", p->config_name, option, NULL };
   int fds[] = { -1, p->admin_fd, p->apps_fd, p->blocks_fd, p->http_fd };
-  const int err = start_unprivileged(&p->control, &p->programs->control, p->users.control, argv,
-                                     fds, p->http_fd >= 0 ? 5 : 4, now_ns, &p->channel);
-  if (err != RN_OK)
+  const int err = start_unprivileged(&p->control, &p->programs.control, p->users.control, argv, fds,
+                                     p->http_fd >= 0 ? 5 : 4, now_ns, &p->channel);
+  if (err == RN_OK)
+    say_hello(p);
+  return err;
+}
+
+static int start_control(struct rn_parent *p, uint64_t now_ns) {
+  const int err = rn_parent_spawn_control(p, NULL, now_ns);
+  if (err != RN_OK) {
+    rn_upgrade_fail(p, "the new rpcnet-control cannot be started");
     return err;
-  say_hello(p);
-  p->restart_due = false;
-  look_at_programs(p);
+  }
+  p->replaced = 0;
+  rn_parent_look_at_programs(p);
+  if (p->replaced == 0) /* an upgrade may have made it so */
+    tell_systemd(p);
+  rn_upgrade_tell(p);
   if (p->certs.offering) /* the previous control process did not answer the offer */
     (void)rn_parent_offer(p, now_ns);
   else if (p->ready_once)
@@ -167,7 +218,7 @@ int rn_parent_start_resolve(struct rn_parent *p, uint64_t now_ns, int *out_fd) {
     return RN_ERR_AGAIN;
   end_resolve(p, now_ns);
   p->resolve.started_ns = now_ns; /* a start that fails counts too */
-  return start_unprivileged(&p->resolve, &p->programs->resolve, p->users.resolve, argv, fds, 1,
+  return start_unprivileged(&p->resolve, &p->programs.resolve, p->users.resolve, argv, fds, 1,
                             now_ns, out_fd);
 }
 
@@ -240,8 +291,8 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
   /* The data plane opens its port with our privileges, and then gives them up itself (its
    * sandbox.c). The mandate says that it must, and which port. This is not left to the description,
    * because control writes that. */
-  struct rn_sys_spawn s = { .path = p->programs->dataplane.path,
-                            .program_fd = p->programs->dataplane.fd,
+  struct rn_sys_spawn s = { .path = p->programs.dataplane.path,
+                            .program_fd = p->programs.dataplane.fd,
                             .argv = (char *const *)(uintptr_t)argv,
                             .keep_caps = true };
   pid_t pid;
@@ -253,6 +304,7 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
     rn_child_started(&p->dataplane, pid, pidfd, now_ns);
     rn_info("%s started, pid %d", p->dataplane.name, pid);
     r.pid = (uint32_t)pid;
+    p->dp_file = rn_program_file_of(&p->programs.dataplane);
     /* Such a port may wait for its peer for ever. systemd would take that for a failed start. */
     if (p->cfg.port.driver == RN_CONFIG_DRIVER_vhost_user && !p->ready_once &&
         p->cfg.port.role == RN_CONFIG_ROLE_FRONTEND)
@@ -313,6 +365,7 @@ void rn_parent_shutdown(struct rn_parent *p, int exit_status) {
   p->stopping = true;
   p->exit_status = exit_status;
   rn_sys_notify("STOPPING=1\nSTATUS=draining");
+  rn_upgrade_fail(p, "the node is ending");
   if (!rn_child_running(&p->dataplane)) {
     rn_parent_drop_fds(p);
     end_control(p, now_ns);
@@ -348,7 +401,7 @@ static bool final_failure(struct rn_parent *p, const struct rn_child *c, int sta
 static void log_end(const struct rn_parent *p, const struct rn_child *c, pid_t pid, int status) {
   char text[96];
   rn_child_status_text(status, text, sizeof(text));
-  if (p->stopping)
+  if (p->stopping || (c == &p->control && p->upgrade.step == RN_UPGRADE_HANDING))
     rn_info("%s (pid %d) %s", c->name, pid, text);
   else
     rn_warn("%s (pid %d) %s; starting it again", c->name, pid, text);
@@ -371,6 +424,7 @@ static void control_ended(struct rn_parent *p, int status, uint64_t now_ns) {
   if (final_failure(p, &p->control, status))
     return;
   log_end(p, &p->control, pid, status);
+  rn_upgrade_control_ended(p, status);
   if (p->stopping && rn_child_running(&p->dataplane) && !wants_control(p, now_ns)) {
     (void)rn_sys_pidfd_kill(p->dataplane.pidfd, SIGTERM);
     p->dp_term_at_ns = 0;
@@ -390,19 +444,27 @@ static void dataplane_ended(struct rn_parent *p, int status, uint64_t now_ns) {
   if (final_failure(p, &p->dataplane, status))
     return;
   log_end(p, &p->dataplane, pid, status);
+  if (p->upgrade.step == RN_UPGRADE_TRYING)
+    rn_upgrade_fail(p, "the data plane ended meanwhile");
   if (p->stopping)
     end_control(p, now_ns);
   else
     rn_parent_send(p, &m, NULL, 0);
 }
 
+static void on_channel(struct rn_parent *p);
+
 /* As PID 1 of a container we are also the parent of every orphan. */
 static void reap(struct rn_parent *p) {
   int status;
   pid_t pid;
   while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+    if (pid == p->control.pid && p->upgrade.step == RN_UPGRADE_HANDING)
+      on_channel(p); /* PARCEL may have come since the last poll */
     if (pid == p->control.pid)
       control_ended(p, status, rn_sys_now_ns());
+    else if (pid == p->upgrade.trial.pid)
+      rn_upgrade_tried(p, status);
     else if (pid == p->dataplane.pid)
       dataplane_ended(p, status, rn_sys_now_ns());
     else if (pid == p->resolve.pid) /* control asks for the next one */
@@ -467,7 +529,13 @@ static bool due(uint64_t *at_ns, uint64_t now_ns) {
   return true;
 }
 
+static bool looks_at_files(const struct rn_parent *p) {
+  return !p->stopping && p->ready_once && p->channel >= 0 && p->upgrade.step == RN_UPGRADE_IDLE;
+}
+
 static void on_time(struct rn_parent *p, uint64_t now_ns) {
+  if (due(&p->upgrade.until_ns, now_ns))
+    rn_upgrade_late(p);
   if (due(&p->dp_term_at_ns, now_ns) && rn_child_running(&p->dataplane))
     (void)rn_sys_pidfd_kill(p->dataplane.pidfd, SIGTERM);
   if (due(&p->dp_kill_at_ns, now_ns) && rn_child_running(&p->dataplane)) {
@@ -490,9 +558,9 @@ static void on_time(struct rn_parent *p, uint64_t now_ns) {
   if (p->start_wanted && now_ns >= p->dataplane.start_from_ns &&
       rn_parent_start_dataplane(p, now_ns) != RN_OK && !p->ready_once)
     rn_parent_shutdown(p, 1);
-  if (p->ready_once && p->channel >= 0 && now_ns >= p->certs.look_ns) {
+  if (looks_at_files(p) && now_ns >= p->certs.look_ns) {
     look_at_certs(p, now_ns);
-    look_at_programs(p);
+    rn_parent_look_at_programs(p);
   }
 }
 
@@ -505,7 +573,8 @@ static int timeout_ms(const struct rn_parent *p, uint64_t now_ns) {
     p->control_kill_at_ns,
     wants_control(p, now_ns) ? p->control.start_from_ns : 0,
     p->start_wanted ? p->dataplane.start_from_ns + 1 : 0,
-    !p->stopping && p->ready_once && p->channel >= 0 ? p->certs.look_ns : 0,
+    p->upgrade.until_ns,
+    looks_at_files(p) ? p->certs.look_ns + 1 : 0,
   };
   for (size_t i = 0; i < sizeof(set) / sizeof(set[0]); i++) {
     if (set[i] != 0 && set[i] < at_ns)
@@ -517,6 +586,7 @@ static int timeout_ms(const struct rn_parent *p, uint64_t now_ns) {
 }
 
 int rn_parent_run(struct rn_parent *p) {
+  reap(p); /* the rpcnetd before an upgrade may have taken a SIGCHLD with it */
   on_time(p, rn_sys_now_ns());
   while (!p->stopping || rn_child_running(&p->control) || rn_child_running(&p->dataplane)) {
     struct pollfd fds[] = { { .fd = p->signal_fd, .events = POLLIN },

@@ -12,6 +12,7 @@
 #include "control/plugin_files.h"
 #include "control/port_attach.h"
 #include "control/program.h"
+#include "control/upgrade.h"
 #include "control/users.h"
 #include "topo/mandate.h"
 #include "topo/topo.h"
@@ -33,15 +34,13 @@ struct rn_parent_next {
   uint32_t app_users[RN_CONFIG_APP_RULES_MAX];
 };
 
-struct rn_parent_programs {
-  struct rn_program rpcnetd, control, dataplane, resolve;
-};
-
+/* A member that has to outlast an upgrade needs a line in control/handover.c. */
 struct rn_parent {
   struct rn_config cfg;    /* in force; START keys have the values of the start */
   const char *config_name; /* as on the command line */
-  const struct rn_parent_programs *programs;
-  bool restart_due; /* the files of the programs were replaced, and this control process knows it */
+  struct rn_programs programs;
+  uint32_t replaced; /* enum rn_parent_replaced, as this control process knows it */
+  struct rn_upgrade upgrade;
   struct rn_node_users users;
   int start_fd;  /* a copy of the configuration, as the node started */
   int config_fd; /* a copy of the last configuration that control accepted */
@@ -70,8 +69,11 @@ struct rn_parent {
   int dp_fds[2 + RN_TOPO_LCORES_MAX]; /* START's descriptors; they outlive control */
   uint32_t dp_fd_count;               /* 0: none */
   int dp_apps; /* control's end of the data plane's channel for regions of applications; -1: none */
-  bool start_wanted;      /* START came, but the back-off is not over */
-  uint64_t dp_kill_at_ns; /* 0: not set */
+  struct rn_program_file dp_file;       /* what the data plane runs */
+  int parcel_fds[RN_PARENT_PARCEL_FDS]; /* of PARCEL, until the next control process is ready */
+  uint32_t parcel_count;                /* 0: none */
+  bool start_wanted;                    /* START came, but the back-off is not over */
+  uint64_t dp_kill_at_ns;               /* 0: not set */
   uint64_t dp_term_at_ns;
   uint64_t control_kill_at_ns;
   uint64_t drained_by_ns; /* stopping: the latest time that DRAINING may ask for; 0: none */
@@ -83,6 +85,9 @@ struct rn_parent {
   bool signalled; /* SIGTERM or SIGINT has come */
   int exit_status;
 };
+
+/* Makes a parent without descriptors and children. */
+void rn_parent_init(struct rn_parent *p, const char *config_name);
 
 /* Starts control, and then runs until told to end. Returns the exit status: 0 after a signal, 1 or
  * 2 when the node did not come up. */
@@ -105,6 +110,9 @@ bool rn_parent_offer(struct rn_parent *p, uint64_t now_ns);
 
 /* Reads the configuration when the node starts. RN_OK; RN_ERR_CONFIG or RN_ERR_SYS, reported. */
 int rn_parent_load_config(struct rn_parent *p);
+/* After an upgrade: reads the configuration in force from its copies. RN_OK, or an error with
+ * why. */
+int rn_parent_restore_config(struct rn_parent *p, char *why, size_t why_bytes);
 /* Reads the configuration again, and offers it to control. look: only to say what would change.
  * asked: control asked for this, and gets the reasons for a refusal. Otherwise the reasons go to
  * stderr. */
@@ -121,6 +129,13 @@ void rn_parent_send(struct rn_parent *p, const struct rn_parent_msg *m, const in
 /* The user that the data plane becomes, and the port that it opens by this configuration. */
 struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, struct rn_user user);
 
+/* Tells control if the node runs other programs than those that are installed. */
+void rn_parent_look_at_programs(struct rn_parent *p);
+
+/* Starts rpcnet-control, with one more option unless that is NULL, and sends HELLO. RN_OK, or the
+ * errors of rn_sys_spawn, logged. */
+int rn_parent_spawn_control(struct rn_parent *p, const char *option, uint64_t now_ns);
+
 /* Starts rpcnet-resolve, and ends the previous one. *out_fd: the channel to it, which the caller
  * must close. RN_OK; RN_ERR_AGAIN: the last start was less than a second ago; or the errors of
  * rn_sys_spawn, logged. */
@@ -133,7 +148,8 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns);
 /* Handles DRAINING of control: the node may take within_ms longer to end. RN_OK or RN_ERR_STATE. */
 int rn_parent_draining(struct rn_parent *p, uint32_t within_ms);
 
-/* Closes the descriptors of START, and dp_apps. */
+void rn_parent_drop_parcel(struct rn_parent *p);
+/* Closes the descriptors of START, dp_apps, and the parcel. */
 void rn_parent_drop_fds(struct rn_parent *p);
 
 /* Begins to end the node with this status. */

@@ -70,6 +70,29 @@ int rn_parent_load_config(struct rn_parent *p) {
   return err;
 }
 
+/* As control does at its start: START keys come from the first copy, all others from the last. */
+int rn_parent_restore_config(struct rn_parent *p, char *why, size_t why_bytes) {
+  struct rn_config_errors *errs = rn_config_errors_new();
+  struct rn_config_reload *r = malloc(sizeof(*r));
+  int err = errs != NULL && r != NULL && lseek(p->start_fd, 0, SEEK_SET) == 0 ? RN_OK : RN_ERR_SYS;
+  if (err == RN_OK)
+    err = rn_config_load_fd(p->start_fd, p->config_name, &p->cfg, errs);
+  if (err == RN_OK && lseek(p->config_fd, 0, SEEK_SET) != 0)
+    err = RN_ERR_SYS;
+  if (err == RN_OK)
+    err = rn_config_reload_fd(p->config_fd, p->config_name, &p->cfg, r, errs);
+  if (err == RN_OK)
+    memcpy(&p->cfg, &r->now, sizeof(p->cfg));
+  else if (errs != NULL && rn_config_errors_count(errs) > 0)
+    snprintf(why, why_bytes, "the new rpcnetd refuses the running configuration: %s: %s",
+             rn_config_errors_get(errs, 0)->key, rn_config_errors_get(errs, 0)->text);
+  else
+    snprintf(why, why_bytes, "the new rpcnetd cannot read the running configuration");
+  rn_config_errors_free(errs);
+  free(r);
+  return err;
+}
+
 /* ---- again ---- */
 
 static void drop_next(struct rn_parent_next *next) {
@@ -158,9 +181,15 @@ static void send_refusal(struct rn_parent *p, const char *text, size_t len) {
 
 void rn_parent_look(struct rn_parent *p, bool look, bool asked) {
   static const char busy[] = "rpcnet-control does not answer: try again";
+  static const char upgrades[] = "an upgrade is under way: try again";
+  const bool upgrading = p->upgrade.step != RN_UPGRADE_IDLE;
   char *text = NULL;
   size_t len = 0;
-  if (p->certs.offering || p->channel < 0) { /* channel: control is being started again */
+  if (upgrading && asked) {
+    send_refusal(p, upgrades, sizeof(upgrades) - 1);
+    return;
+  }
+  if (p->certs.offering || upgrading || p->channel < 0) { /* channel: control starts again */
     if (asked)
       p->wish = look ? RN_WISH_LOOK : RN_WISH_RELOAD;
     else

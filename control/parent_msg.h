@@ -20,6 +20,8 @@
  *                              <---  TAKEN                (whether they are in use now; no reply)
  *                              <---  RESOLVE              -> REPLY: a channel to rpcnet-resolve
  *   REPLACED                   --->  the status says that a restart is due
+ *                              <---  UPGRADE              -> NEWS, at its end (control/upgrade.h)
+ *   HAND_OVER                  --->  control sends PARCEL, and ends
  *   RELOAD                     --->  control reads node.secret_file again
  *   SHUTDOWN                   --->  control lets calls finish, then tells the lcores to end
  *                              <---  DRAINING (how long)  no reply; rpcnetd waits that long
@@ -67,7 +69,8 @@ enum rn_parent_type {
   RN_PARENT_RESOLVE, /* start rpcnet-resolve, in place of one that runs */
   /* rpcnetd says */
   /* arg: lcore count of the running data plane; 0: none runs. Descriptors: those of its START, then
-   * the descriptor of the REPLY to that START. seed and starts are set too. */
+   * the descriptor of the REPLY to that START, then those of PARCEL if `attached`. seed and starts
+   * are set too. */
   RN_PARENT_HELLO,
   /* Answers the request whose type is arg. status is the result; text explains an error. One
    * descriptor for OPEN: the file. One for ATTACH, if `attached`: the XDP program's copy of the
@@ -82,8 +85,40 @@ enum rn_parent_type {
    * rn_parent_offer. The descriptors are these files, in the order of the bits. arg 0: a file
    * cannot be opened, and text says which and why; rpcnetd expects no answer. */
   RN_PARENT_OFFER,
-  RN_PARENT_REPLACED, /* the installed programs are not the ones that run (control/program.h) */
+  /* The installed programs are not the ones that run, or are so again (control/program.h). arg:
+   * enum rn_parent_replaced. */
+  RN_PARENT_REPLACED,
+  /* the messages of an upgrade */
+  RN_PARENT_UPGRADE,   /* control asks for one. arg 1: only try the installed programs */
+  RN_PARENT_HAND_OVER, /* rpcnetd asks for PARCEL */
+  RN_PARENT_PARCEL,    /* descriptors: those of control/parcel.h. No reply */
+  RN_PARENT_NEWS,      /* rpcnetd says how the last one went: news */
   RN_PARENT_TYPE_COUNT
+};
+
+enum rn_parent_replaced {
+  RN_PARENT_REPLACED_FILES = 1,     /* since the start, or since the last upgrade */
+  RN_PARENT_REPLACED_DATAPLANE = 2, /* it, or its XDP program, is from before the last upgrade */
+};
+
+#define RN_PARENT_PARCEL_FDS 2u
+
+/* The numbers go from one rpcnetd to the next: add new ones at the end. */
+enum rn_upgrade_state {
+  RN_UPGRADE_NONE,
+  RN_UPGRADE_UNDER_WAY,
+  RN_UPGRADE_DONE,
+  RN_UPGRADE_POSSIBLE, /* only a trial was asked for */
+  RN_UPGRADE_NOT_NOW,  /* something else came in between */
+  RN_UPGRADE_REFUSED,  /* the new programs do not fit; nothing has changed */
+  RN_UPGRADE_UNDONE,   /* they failed later; the old programs run again */
+};
+
+struct rn_upgrade_news {
+  uint32_t number;       /* upgrades that were asked for, this one included */
+  uint32_t state;        /* enum rn_upgrade_state */
+  char from[32], to[32]; /* versions */
+  char why[376];         /* of a failure */
 };
 
 #define RN_PARENT_CERT_FILES 4
@@ -120,7 +155,8 @@ struct rn_parent_msg {
   uint32_t pid;    /* of the data plane: HELLO, REPLY to START, ENDED */
   /* SHUTDOWN: time that the lcores get to end. It begins when the calls are over. */
   uint32_t within_ms;
-  uint8_t attached; /* REPLY to ATTACH: 1 when a BPF program of ours sits on the interface */
+  /* REPLY to ATTACH: 1 when a BPF program of ours sits on the interface. HELLO: 1 with a parcel. */
+  uint8_t attached;
   uint8_t zero[7];
   /* HELLO: random, the same as long as rpcnetd runs. Keys are made of it when no secret is
    * configured. */
@@ -128,6 +164,7 @@ struct rn_parent_msg {
   union {
     char text[448];                /* NUL-terminated */
     struct rn_user dataplane_user; /* HELLO: the user that the data plane changes to */
+    struct rn_upgrade_news news;
     /* OFFER with a configuration: the user of each rule in its apps.allow */
     uint32_t app_users[RN_CONFIG_APP_RULES_MAX];
   };
@@ -138,9 +175,9 @@ static_assert(sizeof(struct rn_parent_msg) == 512, "no holes: they would leak me
 /* "OPEN"; "?" for an unknown type. */
 static inline const char *rn_parent_type_name(uint32_t type) {
   static const char *const names[RN_PARENT_TYPE_COUNT] = {
-    "NONE",     "OPEN",   "ATTACH",   "START",  "STOP",  "READY",   "DRAIN",
-    "DRAINING", "ROTATE", "SAVE",     "LOOK",   "TAKEN", "RESOLVE", "HELLO",
-    "REPLY",    "ENDED",  "SHUTDOWN", "RELOAD", "OFFER", "REPLACED"
+    "NONE",     "OPEN",   "ATTACH", "START",    "STOP",    "READY",     "DRAIN",  "DRAINING",
+    "ROTATE",   "SAVE",   "LOOK",   "TAKEN",    "RESOLVE", "HELLO",     "REPLY",  "ENDED",
+    "SHUTDOWN", "RELOAD", "OFFER",  "REPLACED", "UPGRADE", "HAND_OVER", "PARCEL", "NEWS"
   };
   return type < RN_PARENT_TYPE_COUNT ? names[type] : "?";
 }

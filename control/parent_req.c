@@ -168,7 +168,9 @@ static int do_start(struct rn_parent *p, const struct rn_parent_msg *m, const in
 
 static void do_stop(struct rn_parent *p, const struct rn_parent_msg *m) {
   struct rn_parent_msg r = reply_to(m, RN_ERR_STATE);
-  if (rn_child_running(&p->dataplane)) {
+  if (p->upgrade.step == RN_UPGRADE_PROVING) {
+    rn_upgrade_fail(p, "the new rpcnet-control cannot adopt the data plane");
+  } else if (rn_child_running(&p->dataplane)) {
     rn_info("ending %s: rpcnet-control asks for it", p->dataplane.name);
     (void)rn_sys_pidfd_kill(p->dataplane.pidfd, SIGTERM);
     p->dp_kill_at_ns = rn_sys_now_ns() + RN_PARENT_KILL_NS;
@@ -194,6 +196,21 @@ static void do_ready(struct rn_parent *p) {
   }
   p->ready_once = true;
   rn_cert_files_serve(&p->certs);
+  if (p->upgrade.step != RN_UPGRADE_HANDING) /* else this is still the old control */
+    rn_parent_drop_parcel(p);
+  rn_upgrade_ready(p);
+}
+
+/* A parcel is about the running data plane, and ends with it. It may come when the upgrade has just
+ * failed. After an error the caller must close fds. */
+static int do_parcel(struct rn_parent *p, const int *fds, size_t fd_count) {
+  if (fd_count != RN_PARENT_PARCEL_FDS)
+    return RN_ERR_INVAL;
+  if (!rn_child_running(&p->dataplane) || p->parcel_count != 0)
+    return RN_ERR_STATE;
+  memcpy(p->parcel_fds, fds, sizeof(p->parcel_fds));
+  p->parcel_count = RN_PARENT_PARCEL_FDS;
+  return RN_OK;
 }
 
 static void do_rotate(struct rn_parent *p, const struct rn_parent_msg *m) {
@@ -250,7 +267,8 @@ static int do_save(struct rn_parent *p, const struct rn_parent_msg *m, const int
 
 void rn_parent_request(struct rn_parent *p, const struct rn_parent_msg *m, const int *fds,
                        size_t fd_count) {
-  bool wants_fds = m->type == RN_PARENT_START || m->type == RN_PARENT_SAVE;
+  bool wants_fds =
+      m->type == RN_PARENT_START || m->type == RN_PARENT_SAVE || m->type == RN_PARENT_PARCEL;
   int err = RN_OK;
   if (fd_count > 0 && !wants_fds) {
     err = RN_ERR_REFUSED;
@@ -279,6 +297,10 @@ void rn_parent_request(struct rn_parent *p, const struct rn_parent_msg *m, const
     err = do_taken(p, m);
   } else if (m->type == RN_PARENT_LOOK) {
     rn_parent_look(p, m->arg != 0, true);
+  } else if (m->type == RN_PARENT_UPGRADE) {
+    rn_upgrade_ask(p, m->arg != 0);
+  } else if (m->type == RN_PARENT_PARCEL) {
+    err = do_parcel(p, fds, fd_count);
   } else {
     err = RN_ERR_REFUSED;
   }

@@ -15,6 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "control/handover.h"
 #include "control/http_listen.h"
 #include "control/parent.h"
 #include "control/paths.h"
@@ -23,6 +24,7 @@
 #include "sys/log.h"
 #include "sys/memfd.h"
 #include "sys/privs.h"
+#include "sys/process.h"
 #include "topo/blocks.h"
 #include "util/err.h"
 
@@ -36,13 +38,15 @@ static const char doc[] =
     "line or "
     "configuration.\n\nexample: rpcnetd --config /etc/rpcnet/node.yaml";
 
-enum { OPT_CONTROL = 256, OPT_DATAPLANE };
+enum { OPT_CONTROL = 256, OPT_DATAPLANE, OPT_TAKE_OVER, OPT_TRY };
 
 static const struct argp_option options[] = {
   { "config", 'c', "FILE", 0, "Configuration (required)", 0 },
   { "check", 'k', NULL, 0, "Check the configuration, certificate and key, start nothing", 0 },
   { "control", OPT_CONTROL, "PATH", OPTION_HIDDEN, "Use this program as rpcnet-control", 0 },
   { "dataplane", OPT_DATAPLANE, "PATH", OPTION_HIDDEN, "Use this program as rpcnet-dataplane", 0 },
+  { RN_UPGRADE_TAKE_OVER, OPT_TAKE_OVER, "FD", OPTION_HIDDEN, "Go on with this state", 0 },
+  { RN_UPGRADE_TRY, OPT_TRY, "FD", OPTION_HIDDEN, "Only say whether that would work", 0 },
   { 0 },
 };
 
@@ -51,7 +55,11 @@ struct args {
   char *control;
   char *dataplane;
   bool check;
+  int state_fd; /* of an upgrade; -1: none */
+  bool only_try;
 };
+
+static const int signals[] = { SIGTERM, SIGINT, SIGHUP, SIGCHLD, 0 };
 
 static error_t parse(int key, char *arg, struct argp_state *state) {
   struct args *a = state->input;
@@ -67,6 +75,12 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return 0;
   case OPT_DATAPLANE:
     a->dataplane = arg;
+    return 0;
+  case OPT_TAKE_OVER:
+  case OPT_TRY:
+    a->only_try = key == OPT_TRY;
+    if (sscanf(arg, "%d", &a->state_fd) != 1 || a->state_fd < 0)
+      argp_error(state, "%s is no descriptor", arg);
     return 0;
   case ARGP_KEY_ARG:
     argp_error(state, "unexpected argument: %s", arg);
@@ -194,7 +208,6 @@ static int find_users(struct rn_parent *p) {
 }
 
 static int prepare(struct rn_parent *p) {
-  static const int signals[] = { SIGTERM, SIGINT, SIGHUP, SIGCHLD, 0 };
   if (rn_sys_signals(signals, &p->signal_fd) != RN_OK ||
       getrandom(p->seed, sizeof(p->seed), 0) != sizeof(p->seed)) {
     rn_error("cannot start: %s", strerror(errno));
@@ -225,38 +238,63 @@ static int check(const char *control_path, char *config) {
   return EXIT_FAILURE;
 }
 
+/* Returns the exit status. */
+static int serve(struct rn_parent *p) {
+  const int status = rn_parent_run(p);
+  remove_sockets(p);
+  rn_port_attach_release(&p->port);
+  rn_parent_drop_fds(p);
+  rn_cert_files_close(&p->certs);
+  rn_plugin_files_close(&p->plugins);
+  rn_info("node %s: ended", p->cfg.node.name);
+  return status;
+}
+
+/* Goes on with the state of the rpcnetd that has executed this one (control/upgrade.h). Its limits,
+ * and its ban on new code, last through exec. So do signals that have come meanwhile. */
+static int take_over(struct rn_parent *p, const struct args *args) {
+  char why[1024];
+  rn_sys_name_process("rpcnetd");
+  rn_handover_keep_fds();
+  if (rn_handover_read(args->state_fd, p, why, sizeof(why)) != RN_OK) {
+    rn_error("%s", why);
+    return EXIT_FAILURE;
+  }
+  close(args->state_fd);
+  int err = rn_parent_restore_config(p, why, sizeof(why));
+  if (err == RN_OK && (err = rn_sys_signals(signals, &p->signal_fd)) != RN_OK)
+    snprintf(why, sizeof(why), "the new rpcnetd cannot wait for signals: %s", strerror(errno));
+  if (err != RN_OK) {
+    rn_error("%s", why);
+    rn_upgrade_fail(p, why); /* executes the old rpcnetd, if there is one */
+    return EXIT_FAILURE;
+  }
+  rn_log_set_level(p->cfg.node.log_level);
+  if (args->only_try)
+    return rn_upgrade_try(p);
+  rn_upgrade_taken_over(p);
+  return serve(p);
+}
+
 int main(int argc, char **argv) {
   static struct rn_parent p;
-  static struct rn_parent_programs programs;
-  struct args args = { 0 };
+  struct rn_programs *programs = &p.programs;
+  struct args args = { .state_fd = -1 };
   const struct argp argp = { options, parse, NULL, doc, NULL, NULL, NULL };
   argp_err_exit_status = EXIT_CONFIG;
   argp_parse(&argp, argc, argv, 0, NULL, &args);
   rn_log_init("rpcnetd", RN_LOG_INFO);
-  if (!rn_program_open(&programs.control, "rpcnet-control", args.control))
+  rn_parent_init(&p, args.config);
+  if (args.state_fd >= 0)
+    return take_over(&p, &args);
+  if (!rn_program_open(&programs->control, "rpcnet-control", args.control))
     return EXIT_FAILURE;
   if (args.check)
-    return check(programs.control.path, args.config);
-  if (!rn_program_open(&programs.dataplane, "rpcnet-dataplane", args.dataplane) ||
-      !rn_program_open(&programs.resolve, "rpcnet-resolve", NULL) ||
-      !rn_program_open_self(&programs.rpcnetd))
+    return check(programs->control.path, args.config);
+  if (!rn_program_open(&programs->dataplane, "rpcnet-dataplane", args.dataplane) ||
+      !rn_program_open(&programs->resolve, "rpcnet-resolve", NULL) ||
+      !rn_program_open_self(&programs->rpcnetd))
     return EXIT_FAILURE;
-
-  p = (struct rn_parent){ .config_name = args.config,
-                          .programs = &programs,
-                          .channel = -1,
-                          .start_fd = -1,
-                          .config_fd = -1,
-                          .next = { .config_fd = -1, .http_fd = -1 },
-                          .admin_fd = -1,
-                          .apps_fd = -1,
-                          .http_fd = -1,
-                          .dp_apps = -1 };
-  rn_child_init(&p.control, "rpcnet-control");
-  rn_child_init(&p.dataplane, "rpcnet-dataplane");
-  rn_child_init(&p.resolve, "rpcnet-resolve");
-  rn_port_attach_init(&p.port);
-  rn_cert_files_init(&p.certs);
   if (rn_parent_load_config(&p) != RN_OK)
     return EXIT_CONFIG;
   rn_log_set_level(p.cfg.node.log_level);
@@ -271,12 +309,5 @@ int main(int argc, char **argv) {
     return err == RN_ERR_CONFIG ? EXIT_CONFIG : EXIT_FAILURE;
   }
   rn_info("node %s: starting", p.cfg.node.name);
-  int status = rn_parent_run(&p);
-  remove_sockets(&p);
-  rn_port_attach_release(&p.port);
-  rn_parent_drop_fds(&p);
-  rn_cert_files_close(&p.certs);
-  rn_plugin_files_close(&p.plugins);
-  rn_info("node %s: ended", p.cfg.node.name);
-  return status;
+  return serve(&p);
 }

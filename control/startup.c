@@ -47,11 +47,15 @@ int rn_startup_hello(int channel, struct rn_parent_msg *out, int *fds, size_t *f
 /* While we wait for a reply, rpcnetd may have news: for example, the data plane has ended. Keeps
  * these messages for later. True: m was such a message. */
 static bool keep_unasked(struct rn_startup *s, const struct rn_parent_msg *m) {
-  for (size_t i = 0; i < s->unasked_count; i++)
-    if (m->type == RN_PARENT_RELOAD && s->unasked[i].type == RN_PARENT_RELOAD)
-      return true;
-  if ((m->type != RN_PARENT_ENDED && m->type != RN_PARENT_SHUTDOWN && m->type != RN_PARENT_RELOAD &&
-       m->type != RN_PARENT_REPLACED) ||
+  const bool repeats =
+      m->type == RN_PARENT_RELOAD || m->type == RN_PARENT_REPLACED || m->type == RN_PARENT_NEWS;
+  for (size_t i = 0; repeats && i < s->unasked_count; i++) {
+    if (s->unasked[i].type != m->type)
+      continue;
+    s->unasked[i] = *m;
+    return true;
+  }
+  if ((!repeats && m->type != RN_PARENT_ENDED && m->type != RN_PARENT_SHUTDOWN) ||
       s->unasked_count == sizeof(s->unasked) / sizeof(s->unasked[0]))
     return false;
   s->unasked[s->unasked_count++] = *m;

@@ -21,10 +21,10 @@ struct rn_startup {
   uint32_t app_users[RN_CONFIG_APP_RULES_MAX]; /* user IDs of the rules in apps.allow */
   bool bpf_attached;
   struct rn_block_table *xdp_blocks; /* the XDP program's copy of the block list; NULL: none */
-  /* Messages of rpcnetd that were not replies, in the order of arrival. ENDED, SHUTDOWN, RELOAD and
-   * REPLACED occur at most once each. This control process has started no data plane yet, and only
-   * the first RELOAD is kept. */
-  struct rn_parent_msg unasked[4];
+  /* Messages of rpcnetd that were not replies, in the order of arrival. Each type occurs at most
+   * once: this control process has started no data plane yet, and of RELOAD, REPLACED and NEWS only
+   * the last one is kept. */
+  struct rn_parent_msg unasked[5];
   size_t unasked_count;
   /* An OFFER that the previous control process had not finished with, and its descriptors. Type 0:
    * none came. */

@@ -163,6 +163,7 @@ char *rn_status_json(struct rn_node *n, size_t *len) {
   yyjson_mut_obj_add_str(doc, r, "version", RN_VERSION);
   yyjson_mut_obj_add_str(doc, r, "build", BUILD_KIND);
   yyjson_mut_obj_add_bool(doc, r, "restart_due", n->stats.restart_due != 0);
+  yyjson_mut_obj_add_bool(doc, r, "upgraded", n->replaced == RN_PARENT_REPLACED_DATAPLANE);
   add_health(doc, r, n);
   yyjson_mut_val *control = yyjson_mut_obj_add_obj(doc, r, "control");
   add_usage(doc, control, (uint32_t)getpid());
@@ -181,7 +182,8 @@ char *rn_status_json(struct rn_node *n, size_t *len) {
 }
 
 /* One object per group, in the order of the metrics; groups are contiguous. */
-static void add_metrics(yyjson_mut_doc *doc, yyjson_mut_val *obj, const struct rn_node *n, const struct rn_lcore_stats *s) {
+static void add_metrics(yyjson_mut_doc *doc, yyjson_mut_val *obj, const struct rn_node *n,
+                        const struct rn_lcore_stats *s) {
   yyjson_mut_val *group = NULL;
   const char *group_name = "";
   for (size_t i = 0; i < RN_STATS_VALUES; i++) {

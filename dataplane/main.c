@@ -6,6 +6,7 @@
 #include "dataplane/sandbox.h"
 #include "dataplane/serve/plugins.h"
 #include "sys/clock.h"
+#include "sys/event.h"
 #include "sys/log.h"
 #include "sys/memfd.h"
 #include "sys/process.h"
@@ -36,7 +37,8 @@ enum {
   OPT_NO_IOMMU,
   OPT_XDP,
   OPT_ZERO_COPY,
-  OPT_PLUGINS
+  OPT_PLUGINS,
+  OPT_TRY
 };
 
 struct args {
@@ -45,6 +47,7 @@ struct args {
   uint32_t plugin_count;
   int plugin_fd; /* of the first one */
   bool given;
+  bool only_try;
 };
 
 static error_t parse(int key, char *arg, struct argp_state *state) {
@@ -73,6 +76,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   case OPT_PLUGINS:
     if (sscanf(arg, "%d:%u", &a->plugin_fd, &a->plugin_count) != 2)
       argp_error(state, "--plugins %s: not FD:COUNT", arg);
+    return 0;
+  case OPT_TRY:
+    a->only_try = true;
     return 0;
   case ARGP_KEY_END:
     if (!a->given)
@@ -271,6 +277,14 @@ static int run_all(const struct start *start, struct rn_port *port, char *why, s
   return err;
 }
 
+/* The trial before an upgrade (control/upgrade.h). Another data plane serves with this region. */
+static int try_region(const struct args *args, struct rn_topo_view *view) {
+  if (attach(&args->mandate, view) != RN_OK || load_plugins(&view->topo, args) != RN_OK)
+    return EXIT_CONFIG;
+  rn_sys_event_ring(RN_TOPO_FD_CONTROL);
+  return 0;
+}
+
 int main(int argc, char **argv) {
   static const struct argp_option options[] = {
     { "mandate", OPT_MANDATE, "UID:GID:SANDBOX:DRIVER:MODE:PORTS:PLACE", 0,
@@ -281,6 +295,8 @@ int main(int argc, char **argv) {
     { "xdp", OPT_XDP, NULL, 0, "The two descriptors after the block list are XDP maps", 0 },
     { "zero-copy", OPT_ZERO_COPY, NULL, 0, "af_xdp should try zero copy", 0 },
     { "plugins", OPT_PLUGINS, "FD:COUNT", 0, "The descriptors of the plugins' files", 0 },
+    { "try", OPT_TRY, NULL, 0, "Read the region and load the plugins, ring the doorbell, and end",
+      0 },
     { 0 },
   };
   static const struct argp argp = {
@@ -299,6 +315,8 @@ int main(int argc, char **argv) {
   struct start start = { .udp_ports = args.mandate.udp_ports };
   const struct rn_topo_view *view = &start.view;
   char why[512] = "";
+  if (args.only_try)
+    return try_region(&args, &start.view);
   if (attach(&args.mandate, &start.view) != RN_OK ||
       map_blocks(&view->topo, &start.blocks) != RN_OK)
     return EXIT_CONFIG;

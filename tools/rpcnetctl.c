@@ -17,7 +17,11 @@ static void print_json(yyjson_val *v) {
 
 int rn_ctl_show(const struct rn_ctl_args *a, const char *request,
                 void (*print)(FILE *out, yyjson_val *result)) {
-  yyjson_doc *answer = rn_ctl_ask(a->socket, request);
+  return rn_ctl_print(a, rn_ctl_ask(a->socket, request), print);
+}
+
+int rn_ctl_print(const struct rn_ctl_args *a, yyjson_doc *answer,
+                 void (*print)(FILE *out, yyjson_val *result)) {
   if (answer == NULL)
     return EXIT_FAILURE;
   yyjson_val *result = yyjson_obj_get(yyjson_doc_get_root(answer), "result");

@@ -12,6 +12,7 @@
  *   rpcnetctl_doctor.c    the command that says what is wrong
  *   rpcnetctl_report.c    the command that collects all for a request for help
  *   rpcnetctl_port.c      the command that checks and prepares the machine
+ *   rpcnetctl_upgrade.c   the command that replaces rpcnetd and rpcnet-control
  *   rpcnetctl_commands.c  the tables of lib/schema/commands.def
  *   rpcnetctl_line.c      reads the command line
  *   rpcnetctl_help.c      prints help
@@ -66,6 +67,9 @@ void rn_ctl_finish(yyjson_mut_doc *request, char *out);
 /* Sends the request and prints the answer: as JSON, or with print. Returns the exit status. */
 int rn_ctl_show(const struct rn_ctl_args *a, const char *request,
                 void (*print)(FILE *out, yyjson_val *result));
+/* The same for an answer of rn_ctl_ask, which it frees. */
+int rn_ctl_print(const struct rn_ctl_args *a, yyjson_doc *answer,
+                 void (*print)(FILE *out, yyjson_val *result));
 
 /* The commands, rn_ctl_<name>. Each returns the exit status. */
 #define RN_COMMAND(name, ...) int rn_ctl_##name(const struct rn_ctl_args *a);
@@ -81,6 +85,8 @@ yyjson_doc *rn_ctl_ask(const char *socket_path, const char *request);
 yyjson_doc *rn_ctl_ask_quietly(const char *socket_path, const char *request);
 /* The same, and the reason is written to why, unless that is NULL. */
 yyjson_doc *rn_ctl_try(const char *socket_path, const char *request, char *why, size_t why_bytes);
+/* True if that reason says that the node took the connection, but gave no answer. */
+bool rn_ctl_was_cut_off(const char *why);
 
 /* Like rn_ctl_ask, for an answer that has text after its line. The text is copied to out as it
  * arrives. timeout_s: how long the node may be silent. 0, or -1 with the reason printed. */

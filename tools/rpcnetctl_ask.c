@@ -13,6 +13,8 @@
 
 #define ANSWER_MAX (64u << 20)
 #define PIECE      65536u
+#define ENDED      "the node ended the connection without an answer"
+#define SILENT     "the node does not answer"
 
 /* During rn_ctl_try, reasons are not printed. */
 static struct {
@@ -63,7 +65,7 @@ static int ctl_begin(const char *path, const char *request, uint32_t timeout_s) 
   if (send(fd, request, len, MSG_NOSIGNAL) == (ssize_t)len && send(fd, "\n", 1, MSG_NOSIGNAL) == 1)
     return fd;
   close(fd);
-  return rn_ctl_fail(path, "the node ended the connection without an answer");
+  return rn_ctl_fail(path, ENDED);
 }
 
 struct text {
@@ -91,8 +93,8 @@ static ssize_t ctl_receive(int fd, struct text *t) {
 
 static const char *why_none(ssize_t got) {
   if (got >= 0)
-    return "the node ended the connection without an answer";
-  return errno == EAGAIN || errno == EWOULDBLOCK ? "the node does not answer" : strerror(errno);
+    return ENDED;
+  return errno == EAGAIN || errno == EWOULDBLOCK ? SILENT : strerror(errno);
 }
 
 /* Names of members, tags and methods come from other machines. They are masked, so that nothing in
@@ -146,6 +148,11 @@ yyjson_doc *rn_ctl_try(const char *path, const char *request, char *why, size_t 
   yyjson_doc *doc = rn_ctl_ask(path, request);
   quiet.is_on = false;
   return doc;
+}
+
+bool rn_ctl_was_cut_off(const char *why) {
+  return strcmp(why, ENDED) == 0 || strcmp(why, SILENT) == 0 ||
+         strcmp(why, strerror(ECONNRESET)) == 0;
 }
 
 yyjson_doc *rn_ctl_ask_quietly(const char *path, const char *request) {

@@ -22,6 +22,7 @@
 
 #include "sys/log.h"
 #include "util/err.h"
+#include "util/hash.h"
 
 /* libbpf logs many lines. They are shown only at log level debug. */
 static int libbpf_line(enum libbpf_print_level level, const char *fmt, va_list ap) {
@@ -44,6 +45,15 @@ static int bpf_refuse(int error, const char *what, char *why, size_t why_bytes) 
   return RN_ERR_SYS;
 }
 
+static uint64_t our_code(void) {
+  static const uint8_t key[16];
+  size_t bytes;
+  const void *elf = rn_filter__elf_bytes(&bytes);
+  return rn_siphash(key, elf, bytes);
+}
+
+bool rn_bpf_is_old(const struct rn_bpf *b) { return b->inherited && b->code != our_code(); }
+
 int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char *why,
                 size_t why_bytes) {
   libbpf_set_print(libbpf_line);
@@ -58,6 +68,7 @@ int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char 
     return bpf_refuse(-err, "load", why, why_bytes);
   }
   *out = (struct rn_bpf){ .skeleton = s,
+                          .code = our_code(),
                           .program_fd = bpf_program__fd(s->progs.rn_filter),
                           .blocks_fd = bpf_map__fd(s->maps.rn_blocks),
                           .page_fd = bpf_map__fd(s->maps.rn_page),
@@ -103,6 +114,9 @@ int rn_bpf_attach(struct rn_bpf *b, const char *interface, unsigned int modes, c
 }
 
 void rn_bpf_release(struct rn_bpf *b) {
+  const int fds[] = { b->link_fd, b->program_fd, b->blocks_fd, b->page_fd, b->sockets_fd };
+  for (size_t i = 0; b->inherited && i < sizeof(fds) / sizeof(fds[0]); i++)
+    close(fds[i]);
   if (b->skeleton != NULL && b->link_fd >= 0)
     close(b->link_fd);
   rn_filter__destroy(b->skeleton); /* NULL is fine */

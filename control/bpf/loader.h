@@ -17,7 +17,9 @@ enum rn_bpf_mode {
 
 /* A loaded program. All descriptors stay its own. */
 struct rn_bpf {
-  struct rn_filter *skeleton; /* NULL: none is loaded */
+  struct rn_filter *skeleton; /* NULL: none is loaded, or it is inherited */
+  bool inherited;             /* the rpcnetd before an upgrade has loaded it */
+  uint64_t code;              /* a hash of the program */
   int program_fd;
   int blocks_fd;         /* one struct rn_block_table, to be mapped */
   int page_fd;           /* as in struct rn_port_grant */
@@ -36,6 +38,9 @@ int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char 
  * RN_ERR_SYS, with why. */
 int rn_bpf_attach(struct rn_bpf *b, const char *interface, unsigned int modes, char *why,
                   size_t why_bytes);
+
+/* True if the program is inherited, and this build has another one. */
+bool rn_bpf_is_old(const struct rn_bpf *b);
 
 /* The program leaves the interface. A zeroed *b is fine. */
 void rn_bpf_release(struct rn_bpf *b);

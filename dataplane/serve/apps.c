@@ -125,10 +125,9 @@ static bool end_on(struct apps *a, struct attached *app, uint32_t most) {
   return true;
 }
 
-/* A new control process does not know the previous one's attachments: ends them all, and does not
- * report their end. */
-static void forget_all(struct apps *a) {
-  for (uint64_t left = a->used; left != 0; left &= left - 1) {
+/* Ends the attachments that a new control process does not know, and does not report their end. */
+static void forget_others(struct apps *a, uint64_t known) {
+  for (uint64_t left = a->used & ~known; left != 0; left &= left - 1) {
     struct attached *app = &a->apps[__builtin_ctzll(left)];
     apps_end_attached(a, app, RN_OK);
     app->is_asked = false;
@@ -253,7 +252,7 @@ static int take_message(struct apps *a, const struct rn_msg *m) {
   case RN_MSG_APPS:
     return take_apps(a, &m->apps);
   default: /* CTL_HELLO */
-    forget_all(a);
+    forget_others(a, m->ctl_hello.apps);
     return RN_OK;
   }
 }

@@ -81,7 +81,8 @@ static size_t take_fds(struct msghdr *mh, int *out, size_t room) {
   return count;
 }
 
-int rn_sys_recv(int sock, void *buf, size_t cap, size_t *len, int *fds, size_t *fd_count) {
+static int receive(int sock, int flags, void *buf, size_t cap, size_t *len, int *fds,
+                   size_t *fd_count) {
   int got[RN_SYS_CHANNEL_FDS_MAX];
   struct iovec iov = { .iov_base = buf, .iov_len = cap };
   union fd_space space;
@@ -91,7 +92,7 @@ int rn_sys_recv(int sock, void *buf, size_t cap, size_t *len, int *fds, size_t *
                        .msg_controllen = sizeof(space.bytes) };
   ssize_t n;
   do {
-    n = recvmsg(sock, &mh, MSG_CMSG_CLOEXEC | MSG_DONTWAIT);
+    n = recvmsg(sock, &mh, MSG_CMSG_CLOEXEC | MSG_DONTWAIT | flags);
   } while (n < 0 && errno == EINTR);
   if (n < 0)
     return error_of_errno();
@@ -106,6 +107,14 @@ int rn_sys_recv(int sock, void *buf, size_t cap, size_t *len, int *fds, size_t *
   *fd_count = count;
   *len = (size_t)n;
   return RN_OK;
+}
+
+int rn_sys_recv(int sock, void *buf, size_t cap, size_t *len, int *fds, size_t *fd_count) {
+  return receive(sock, 0, buf, cap, len, fds, fd_count);
+}
+
+int rn_sys_peek(int sock, void *buf, size_t cap, size_t *len, int *fds, size_t *fd_count) {
+  return receive(sock, MSG_PEEK, buf, cap, len, fds, fd_count);
 }
 
 /* ---- a peer that is not trusted ---- */

@@ -17,6 +17,9 @@ int rn_sys_send(int sock, const void *msg, size_t len, const int *fds, size_t fd
  * closed: RN_ERR_TOOBIG. RN_OK with *len >= 1, RN_ERR_AGAIN, RN_ERR_CLOSED, RN_ERR_SYS. */
 int rn_sys_recv(int sock, void *buf, size_t cap, size_t *len, int *fds, size_t *fd_count);
 
+/* The same, but the message stays in the socket. The caller gets copies of its descriptors. */
+int rn_sys_peek(int sock, void *buf, size_t cap, size_t *len, int *fds, size_t *fd_count);
+
 /* rn_sys_recv without descriptors, and close, for a socket to a process that is not trusted. Such a
  * process can send along a TCP socket with SO_LINGER and unsent bytes. Dropping that socket would
  * block for as long as the sender likes. These two take about a millisecond at most. Main thread

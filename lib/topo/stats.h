@@ -5,8 +5,8 @@
  * same before and after. Histograms are too large to be copied so often: the lcore counts in the
  * page itself, and a reader sees each cell whole.
  *
- * After `rpcnetctl upgrade`, reader and writer may be builds with different metrics. So the page has
- * a fixed size, and says which metric each value is. */
+ * After `rpcnetctl upgrade`, reader and writer may be builds with different metrics. So the page
+ * has a fixed size, and says which metric each value is. */
 #pragma once
 #include <stdatomic.h>
 #include <stdbool.h>

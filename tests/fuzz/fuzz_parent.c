@@ -4,8 +4,8 @@
  *                 3-5: of which kind each is; and 1 octet that fills the rest
  *
  * Checked: each request gets one answer, which fits the request's type. A file is opened only when
- * the configuration names it. The descriptors of START are kept only if that start is allowed. No
- * descriptor leaks. */
+ * the configuration names it. The descriptors of START are kept only if that start is allowed.
+ * Without a data plane no upgrade begins, and no parcel is kept. No descriptor leaks. */
 #include "fuzz.h"
 
 #include <dirent.h>
@@ -34,7 +34,6 @@ static unsigned int open_fds(void) {
 static void hush(bool on) { CHECK(dup2(on ? null_fd : kept_stderr, STDERR_FILENO) >= 0); }
 
 static void begin(void) {
-  static const struct rn_parent_programs programs = { .resolve.path = "/nowhere/at/all" };
   static int pair[2];
   if (pair[0] == 0) {
     CHECK(rn_sys_channel(pair) == RN_OK && rn_sys_memfd("config", 16, &parent.config_fd) == RN_OK);
@@ -43,25 +42,15 @@ static void begin(void) {
     CHECK(null_fd >= 0 && kept_stderr >= 0);
   }
   int config_fd = parent.config_fd;
-  parent = (struct rn_parent){ .config_name = "/nowhere/at/all/node.yaml",
-                               .programs = &programs,
-                               .start_fd = config_fd,
-                               .config_fd = config_fd,
-                               .next = { .config_fd = -1, .http_fd = -1 },
-                               .signal_fd = -1,
-                               .admin_fd = -1,
-                               .http_fd = -1,
-                               .apps_fd = -1,
-                               .dp_apps = -1 };
+  rn_parent_init(&parent, "/nowhere/at/all/node.yaml");
+  parent.start_fd = parent.config_fd = config_fd;
+  strcpy(parent.programs.resolve.path, "/nowhere/at/all");
   parent.channel = pair[0];
-  parent.control.pidfd = parent.dataplane.pidfd = -1;
   parent.cfg.port.driver = RN_CONFIG_DRIVER_null; /* nothing to attach to */
   strcpy(parent.cfg.tls.cert, "/dev/null");
   strcpy(parent.cfg.tls.key, "/nowhere/at/all");
   parent.cfg.cluster.enabled = true;
   strcpy(parent.cfg.cluster.state_file, "/nowhere/at/all/state");
-  rn_port_attach_init(&parent.port);
-  rn_cert_files_init(&parent.certs);
   control_end = pair[1];
 }
 
@@ -92,7 +81,7 @@ static bool answer(struct rn_parent_msg *m, size_t *fd_count) {
   *fd_count = sizeof(fds) / sizeof(fds[0]);
   if (rn_sys_recv(control_end, m, sizeof(*m), &len, fds, fd_count) != RN_OK)
     return false;
-  CHECK(len == sizeof(*m) && m->type == RN_PARENT_REPLY);
+  CHECK(len == sizeof(*m) && (m->type == RN_PARENT_REPLY || m->type == RN_PARENT_NEWS));
   CHECK(memchr(m->text, 0, sizeof(m->text)) != NULL);
   for (size_t i = 0; i < *fd_count; i++)
     close(fds[i]);
@@ -118,7 +107,10 @@ static void request(struct fuzz_in *in) {
   bool told = answer(&r, &got);
   bool quiet = ((m.type == RN_PARENT_READY || m.type == RN_PARENT_DRAIN) && count == 0) ||
                (m.type == RN_PARENT_START && parent.dp_fd_count != kept);
-  CHECK(told == !quiet && (!told || r.arg == m.type));
+  const bool upgrade = m.type == RN_PARENT_UPGRADE && count == 0;
+  CHECK(told == !quiet && (!told || (r.type == RN_PARENT_NEWS) == upgrade));
+  CHECK(!told || (upgrade ? r.news.state == RN_UPGRADE_NOT_NOW : r.arg == m.type));
+  CHECK(parent.upgrade.step == RN_UPGRADE_IDLE && parent.parcel_count == 0);
   if (m.type == RN_PARENT_OPEN && count == 0)
     CHECK((r.status == RN_OK) == (m.arg == RN_PARENT_FILE_CONFIG || m.arg == RN_PARENT_FILE_START ||
                                   m.arg == RN_PARENT_FILE_CERT) &&

@@ -7,7 +7,14 @@ void rn_doctor_upgrade(const struct rn_span *s, struct rn_finding *f) {
     rn_found(f, RN_CHECK_FINE, "the node runs the installed programs, version %s", version);
     return;
   }
+  if (yyjson_get_bool(rn_span_status(s, "/upgraded"))) {
+    rn_found(f, RN_CHECK_NOTE, "the data plane is from before the upgrade to %s: a restart is due",
+             version);
+    rn_command(f, RN_DOCTOR_RESTART);
+    return;
+  }
   rn_found(f, RN_CHECK_NOTE, "the installed programs have changed, and %s runs: a restart is due",
            version);
+  rn_wanted(f, "a restart; until then, rpcnetctl upgrade replaces all but the data plane");
   rn_command(f, RN_DOCTOR_RESTART);
 }

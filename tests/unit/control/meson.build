@@ -18,7 +18,7 @@ foreach name : ['capture', 'conn_ends', 'node', 'reload', 'secrets', 'seeds', 's
                         link_with: control_pem_files, dependencies: [control_dep, dep_cmocka]),
        suite: 'unit')
 endforeach
-foreach name, dep : { 'cert_files': parent_dep, 'child': parent_dep, 'udp_guard': parent_dep, 'parent_req': parent_dep, 'state_file': control_dep,
+foreach name, dep : { 'cert_files': parent_dep, 'child': parent_dep, 'handover': parent_dep, 'udp_guard': parent_dep, 'parent_req': parent_dep, 'state_file': control_dep,
                      'secret_file': secret_file_dep }
   test('control_' + name, executable('test_control_' + name, 'test_@0@.c'.format(name), include_directories: include_directories('../..'),
                         dependencies: [dep, dep_cmocka]),

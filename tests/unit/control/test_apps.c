@@ -502,6 +502,72 @@ static void a_new_control_process_waits_until_no_lcore_looks_at_old_memory(void 
   close(fd);
 }
 
+/* Replaces control as an upgrade does. The lcores keep the attachments in the parcel. */
+static void upgrade_control(void) {
+  struct rn_msg end = { .type = RN_MSG_APPS_END };
+  int parcel[RN_PARENT_PARCEL_FDS];
+  assert_true(rn_apps_pause(t.apps));
+  assert_int_equal(rn_parcel_pack(&t.f.node, parcel), RN_OK);
+  fake_apps_fini(&t);
+  fake_apps_init(&t);
+  fake_apps_lose(&t);
+  for (int reader = 0; reader < 2; reader++) { /* the first one fails, and takes nothing away */
+    rn_parcel_close(&t.f.node.parcel);
+    assert_int_equal(rn_parcel_open(parcel, &t.f.node.parcel), RN_OK);
+  }
+  close(parcel[0]);
+  close(parcel[1]);
+  t.f.node.adopted = true;
+  fake_apps_serve(&t);
+  rn_apps_serving(t.apps);
+  for (uint32_t i = 0; i < FAKE_LCORES; i++)
+    end.apps_end.job = told(i, RN_MSG_APPS).apps.job;
+  for (uint32_t i = 0; i < FAKE_LCORES; i++)
+    rn_apps_on_message(t.apps, i, &end);
+  (void)mapped(RN_ATTACH_UNMAP_ALL);
+  rn_parcel_close(&t.f.node.parcel);
+}
+
+static void an_attachment_outlasts_an_upgrade(void **state) {
+  (void)state;
+  struct rn_attach_map who;
+  const int fd = attach(&who);
+  serves(fd, &who, 7, "greet");
+  upgrade_control();
+  expect_silence(fd);
+  assert_int_equal(rn_apps_check(t.apps), RN_OK);
+  ask(fd, RN_ATTACH_SERVE, 8, "greet");
+  refused(fd, "served by this application already");
+  ask(fd, RN_ATTACH_LEAVE, 0, "");
+  upgrade_control(); /* the application waits for the answer */
+  struct rn_msg idle = { .type = RN_MSG_APP_IDLE, .app_idle = { who.app, who.generation } };
+  for (uint32_t i = 0; i < FAKE_LCORES; i++) {
+    assert_int_equal(told(i, RN_MSG_APP_LEAVE).app_leave.generation, who.generation);
+    rn_apps_on_message(t.apps, i, &idle);
+  }
+  (void)answered(fd, RN_ATTACH_DONE);
+  close(fd);
+  turn();
+  forget(&who);
+}
+
+static void an_upgrade_waits_for_answers_of_lcores_and_reads_no_request(void **state) {
+  (void)state;
+  struct rn_attach_map who;
+  const int fd = attach(&who);
+  ask(fd, RN_ATTACH_SERVE, 1, "greet");
+  assert_false(rn_apps_pause(t.apps));
+  all_do(&who, RN_MSG_APP_SERVE, 1);
+  (void)answered(fd, RN_ATTACH_DONE);
+  ask(fd, RN_ATTACH_FORGET, 1, "");
+  expect_quiet_lcores();
+  upgrade_control();
+  turn();
+  all_do(&who, RN_MSG_APP_FORGET, 1);
+  (void)answered(fd, RN_ATTACH_DONE);
+  close(fd);
+}
+
 static void a_user_has_its_share_of_places(void **state) {
   (void)state;
   int fds[RN_ATTACH_APPS_MAX / 2];
@@ -566,6 +632,8 @@ int main(void) {
     CASE(an_application_ended_by_an_lcore_learns_why),
     CASE(nothing_is_lost_where_a_ring_is_full),
     CASE(a_lost_data_plane_ends_all_but_waiting_attachments),
+    CASE(an_attachment_outlasts_an_upgrade),
+    CASE(an_upgrade_waits_for_answers_of_lcores_and_reads_no_request),
     CASE(a_new_control_process_waits_until_no_lcore_looks_at_old_memory),
     CASE(a_user_has_its_share_of_places),
     CASE(statistics_are_summed_over_lcores),

@@ -121,7 +121,7 @@ static void unexpected_replies_are_refused(void **state) {
   fix_init(&f);
   say(&f, RN_PARENT_REPLY, RN_PARENT_OPEN); /* the answer to another request */
   assert_int_equal(attach(&f), RN_ERR_CONFIG);
-  for (int i = 0; i < 5; i++) /* more than rpcnetd ever sends */
+  for (int i = 0; i < 6; i++) /* more than rpcnetd ever sends */
     say(&f, RN_PARENT_ENDED, 0);
   say(&f, RN_PARENT_REPLY, RN_PARENT_ATTACH);
   assert_int_equal(attach(&f), RN_ERR_CONFIG);

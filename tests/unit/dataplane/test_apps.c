@@ -265,6 +265,24 @@ static void a_new_control_process_ends_old_attachments(void **state) {
   expect_echo("app.echo", 10, 20);
 }
 
+static void attachments_that_a_new_control_process_knows_go_on(void **state) {
+  (void)state;
+  struct rn_attach_map answer;
+  attach_app(0);
+  attach_app(1);
+  const struct rn_msg hello = { .type = RN_MSG_CTL_HELLO, .ctl_hello.apps = 1u << 1 };
+  assert_int_equal(tell(&hello), RN_OK);
+  assert_int_equal(maps->places[0].users, 0);
+  assert_int_not_equal(maps->places[1].users, 0);
+  assert_false(rn_app_maps_handle(maps, &(struct rn_attach_map){ .type = RN_ATTACH_UNMAP_ALL },
+                                  NULL, 0, &answer));
+  assert_int_not_equal(maps->places[1].generation, 0); /* still mapped */
+  fake_die(&places[0].app);
+  rn_sys_unmap(places[0].map, places[0].bytes);
+  places[0].map = NULL;
+  expect_echo("app.echo", 10, 20);
+}
+
 /* ---- methods ---- */
 
 static void unserved_methods_end_one_per_turn(void **state) {
@@ -460,6 +478,7 @@ int main(void) {
     T(an_application_cannot_delay_its_end),
     T(an_application_that_leaves_finishes_its_calls),
     T(a_new_control_process_ends_old_attachments),
+    T(attachments_that_a_new_control_process_knows_go_on),
     T(unserved_methods_end_one_per_turn),
     T(a_forgotten_method_is_unknown_at_once),
     T(a_call_of_a_forgotten_method_ends_with_its_application),

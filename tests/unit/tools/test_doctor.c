@@ -263,6 +263,8 @@ static const struct row {
   { "config", SLOW, "line 3", "/file='line 3 is wrong'", "" },
   { "config", UNKNOWN, "", "/file='busy: try again'", "" },
   { "upgrade", NOTE, "restart is due", "/status/restart_due=true", "" },
+  { "upgrade", NOTE, "data plane is from before", "/status/restart_due=true|/status/upgraded=true",
+    "" },
   { "build", NOTE, "debug", "/status/build='debug'", "" },
   { "build", NOTE, "AVX2", "", "/proc/cpuinfo=flags\t: fpu aes" },
   { "build", BROKEN, "no AES", "", "/proc/cpuinfo=flags\t: vaes avx2" },
