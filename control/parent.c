@@ -21,7 +21,7 @@ void rn_parent_init(struct rn_parent *p, const char *config_name) {
   p->config_name = config_name;
   p->channel = p->start_fd = p->config_fd = p->next.config_fd = p->next.http_fd = -1;
   p->signal_fd = p->admin_fd = p->apps_fd = p->http_fd = p->dp_apps = -1;
-  p->blocks_fd = p->blocks_reader_fd = -1;
+  p->blocks_fd = p->blocks_reader_fd = p->dp_keeper = -1;
   p->programs.rpcnetd.fd = p->programs.control.fd = -1;
   p->programs.dataplane.fd = p->programs.resolve.fd = -1;
   rn_child_init(&p->control, "rpcnet-control");
@@ -240,13 +240,18 @@ static uint32_t fds_before_plugins(const struct rn_parent *p) {
 }
 
 /* Starts the data plane with the descriptors of START and, after them, its end of a new channel,
- * the block list, the XDP program's maps and the plugins. p->dp_apps is the other end of that
- * channel. Each data plane has its own channel, so that messages that were on their way to the
- * previous one are gone. */
+ * the block list, the XDP program's maps, the plugins and its end of a new p->dp_keeper. p->dp_apps
+ * is the other end of that channel. Each data plane has its own channel, so that messages that were
+ * on their way to the previous one are gone. */
 static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *pid, int *pidfd) {
-  int fds[6 + RN_TOPO_LCORES_MAX + RN_CONFIG_PLUGINS_MAX], pair[2];
-  if (rn_sys_channel(pair) != RN_OK)
+  int fds[7 + RN_TOPO_LCORES_MAX + RN_CONFIG_PLUGINS_MAX], pair[2], keeper[2];
+  if (rn_sys_channel(keeper) != RN_OK)
     return RN_ERR_SYS;
+  p->dp_keeper = keeper[1];
+  if (rn_sys_channel(pair) != RN_OK) {
+    close(keeper[0]);
+    return RN_ERR_SYS;
+  }
   memcpy(fds, p->dp_fds, p->dp_fd_count * sizeof(int));
   fds[p->dp_fd_count] = pair[0];
   fds[p->dp_fd_count + 1] = p->blocks_reader_fd;
@@ -256,7 +261,9 @@ static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *p
   s->fd_count = fds_before_plugins(p);
   for (uint32_t i = 0; i < p->plugins.count; i++)
     fds[s->fd_count++] = p->plugins.fds[i];
+  fds[s->fd_count++] = keeper[0];
   int err = rn_sys_spawn(s, pid, pidfd);
+  close(keeper[0]);
   close(pair[0]);
   p->dp_apps = pair[1];
   return err;
@@ -279,15 +286,19 @@ static void grant_words(const struct rn_port_grant *g, const char *out[GRANT_WOR
 }
 
 int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
-  char mandate[RN_MANDATE_TEXT_BYTES], plugins[40];
+  char mandate[RN_MANDATE_TEXT_BYTES], plugins[40], keeper[24];
+  const int last_keeper = p->dp_keeper;
   struct rn_mandate m = rn_parent_mandate(&p->cfg, p->users.dataplane);
   rn_port_attach_follow(&p->port, &p->cfg.port);
   m.udp_ports &= p->port.udp_ports;
   rn_mandate_text(&m, mandate);
   snprintf(plugins, sizeof(plugins), "--plugins=%u:%u", RN_TOPO_FD_REGION + fds_before_plugins(p),
            p->plugins.count);
-  const char *argv[4 + GRANT_WORDS + 1] = { "rpcnet-dataplane", "--mandate", mandate, plugins };
-  grant_words(&p->port.grant, argv + 4);
+  snprintf(keeper, sizeof(keeper), "--keeper=%u",
+           RN_TOPO_FD_REGION + fds_before_plugins(p) + p->plugins.count);
+  const char *argv[5 + GRANT_WORDS + 1] = { "rpcnet-dataplane", "--mandate", mandate, plugins,
+                                            keeper };
+  grant_words(&p->port.grant, argv + 5);
   /* The data plane opens its port with our privileges, and then gives them up itself (its
    * sandbox.c). The mandate says that it must, and which port. This is not left to the description,
    * because control writes that. */
@@ -298,6 +309,7 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
   pid_t pid;
   int pidfd;
   p->start_wanted = false;
+  p->dp_keeper = -1;
   int err = spawn_dataplane(p, &s, &pid, &pidfd);
   struct rn_parent_msg r = { .type = RN_PARENT_REPLY, .arg = RN_PARENT_START, .status = err };
   if (err == RN_OK) {
@@ -315,6 +327,8 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
   }
   r.starts = p->dataplane.starts;
   rn_parent_send(p, &r, &p->dp_apps, p->dp_apps >= 0 ? 1 : 0);
+  if (last_keeper >= 0)
+    close(last_keeper); /* takes a while, in which the new data plane starts */
   return err;
 }
 

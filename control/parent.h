@@ -69,6 +69,9 @@ struct rn_parent {
   int dp_fds[2 + RN_TOPO_LCORES_MAX]; /* START's descriptors; they outlive control */
   uint32_t dp_fd_count;               /* 0: none */
   int dp_apps; /* control's end of the data plane's channel for regions of applications; -1: none */
+  /* An unread socket, in which the last data plane has left descriptors that close slowly; -1:
+   * none. */
+  int dp_keeper;
   struct rn_program_file dp_file;       /* what the data plane runs */
   int parcel_fds[RN_PARENT_PARCEL_FDS]; /* of PARCEL, until the next control process is ready */
   uint32_t parcel_count;                /* 0: none */

@@ -16,7 +16,7 @@
  *   turns.c    keeps the longest turns, with what took the time
  *   steer.c    datagrams that arrived at the wrong lcore
  *   tsc.c      the lcore's clock
- *   sleep.c    shortens EAL's measurement of the clock rate
+ *   eal_start.c shortens the start of EAL
  *
  * port/link.h deals with frames. */
 #pragma once
@@ -147,9 +147,8 @@ void rn_lcore_handshake_step(void *ctx, bool begins);
  * one of its lcores. */
 int rn_lcore_run(struct rn_lcore *lc);
 
-/* sleep.c: from now on nanosleep() sleeps for the whole time asked for. Call after EAL has
- * started. */
-void rn_sleep_as_asked(void);
+/* eal_start.c: turn them on before EAL starts, and off afterwards. */
+void rn_eal_shortcuts(bool on);
 
 /* inspect.c: answer a message from control. */
 void rn_inspect_conns(struct rn_lcore *lc, const struct rn_msg_conns *m);

@@ -5,6 +5,7 @@
 #include "dataplane/port/eal.h"
 #include "dataplane/sandbox.h"
 #include "dataplane/serve/plugins.h"
+#include "sys/channel.h"
 #include "sys/clock.h"
 #include "sys/event.h"
 #include "sys/log.h"
@@ -38,6 +39,7 @@ enum {
   OPT_XDP,
   OPT_ZERO_COPY,
   OPT_PLUGINS,
+  OPT_KEEPER,
   OPT_TRY
 };
 
@@ -46,6 +48,7 @@ struct args {
   struct rn_port_grant grant;
   uint32_t plugin_count;
   int plugin_fd; /* of the first one */
+  int keeper_fd; /* 0: none */
   bool given;
   bool only_try;
 };
@@ -76,6 +79,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   case OPT_PLUGINS:
     if (sscanf(arg, "%d:%u", &a->plugin_fd, &a->plugin_count) != 2)
       argp_error(state, "--plugins %s: not FD:COUNT", arg);
+    return 0;
+  case OPT_KEEPER:
+    a->keeper_fd = atoi(arg);
     return 0;
   case OPT_TRY:
     a->only_try = true;
@@ -177,6 +183,16 @@ static int open_port(const struct rn_topo_view *view, const struct args *args, s
     close(cfg.grant.sockets_fd);
   }
   return err;
+}
+
+/* A process is not reported dead before its descriptors are closed. So copies of the slow ones wait
+ * in a message that rpcnetd never reads. It drops them when it has started the next data plane. */
+static void leave_with_keeper(const struct rn_port *port, int keeper_fd) {
+  if (keeper_fd == 0)
+    return;
+  if (port->driver->closes_slowly)
+    (void)rn_sys_send(keeper_fd, "", 1, port->fds, port->queues);
+  close(keeper_fd);
 }
 
 static int run(void *arg) { return rn_lcore_run(arg); }
@@ -295,6 +311,7 @@ int main(int argc, char **argv) {
     { "xdp", OPT_XDP, NULL, 0, "The two descriptors after the block list are XDP maps", 0 },
     { "zero-copy", OPT_ZERO_COPY, NULL, 0, "af_xdp should try zero copy", 0 },
     { "plugins", OPT_PLUGINS, "FD:COUNT", 0, "The descriptors of the plugins' files", 0 },
+    { "keeper", OPT_KEEPER, "FD", 0, "A socket that outlives this process", 0 },
     { "try", OPT_TRY, NULL, 0, "Read the region and load the plugins, ring the doorbell, and end",
       0 },
     { 0 },
@@ -329,12 +346,15 @@ int main(int argc, char **argv) {
 
   struct rn_port *port = NULL;
   rn_sys_sleep_exactly();
+  rn_eal_shortcuts(true);
   int err = start_eal(&view->topo, &args.grant, why, sizeof(why));
-  rn_sleep_as_asked();
+  rn_eal_shortcuts(false);
   if (err == RN_OK)
     err = open_port(view, &args, &port, why, sizeof(why));
-  if (err == RN_OK)
+  if (err == RN_OK) {
+    leave_with_keeper(port, args.keeper_fd);
     err = run_all(&start, port, why, sizeof(why));
+  }
   if (err == RN_ERR_CLOSED) {
     rn_info("%s", why);
     return 0;

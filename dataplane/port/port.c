@@ -99,10 +99,12 @@ int rn_port_open(const struct rn_port_config *cfg, struct rn_port **out, char *w
   int err = driver->probe(cfg, &p->info, why, why_bytes);
   if (err == RN_OK && cfg->grant.has_xdp)
     err = map_page(p, cfg, why, why_bytes);
-  if (err == RN_OK)
+  if (err == RN_OK && !driver->opens_first)
     err = make_pools(p, cfg, why, why_bytes);
   if (err == RN_OK)
     err = driver->open(p, cfg, why, why_bytes);
+  if (err == RN_OK && driver->opens_first && (err = make_pools(p, cfg, why, why_bytes)) != RN_OK)
+    driver->close(p);
   if (err != RN_OK) {
     free_port(p);
     return err;

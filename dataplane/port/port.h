@@ -66,6 +66,11 @@ struct rn_port_driver {
   bool flows_stay;     /* frames with the same addresses and ports always come to the same queue */
   bool may_poll;       /* a device without interrupts is fine: its lcores never sleep */
   bool sends_are_dear; /* each tx_burst is a system call: see dataplane/gather.h */
+  /* The kernel takes tens of milliseconds to close the descriptor of a queue. The port can be
+   * opened again before that. */
+  bool closes_slowly;
+  /* open needs no pools, and is called before they are made. Frames that come meanwhile wait. */
+  bool opens_first;
 
   /* Looks at the device. RN_OK; RN_ERR_NOENT or RN_ERR_SYS with the reason in why. */
   int (*probe)(const struct rn_port_config *cfg, struct rn_port_info *out, char *why,

@@ -11,6 +11,8 @@
  *   6 + lcore_count  the block list (topo/blocks.h), readable only
  *   7 + lcore_count  with --xdp, and the next one: the maps of the XDP program (topo/grant.h)
  *
+ * Then come those that its options --plugins and --keeper name.
+ *
  * The data plane maps all of descriptor 3 (rn_sys_memfd_check, rn_sys_map), calls
  *
  *   rn_topo_attach(map, bytes, &v, why, sizeof(why))     not RN_OK: logs why, exit status 2

@@ -78,7 +78,7 @@ same 'control runs under seccomp' "$(proc_field "$control" Seccomp)" 2
 same 'control is not dumpable' "$(stat -c %U "/proc/$control/environ")" root
 same 'control has no descriptor of the key' "$(find "/proc/$control/fd" -lname '*node.key' | wc -l)" 0
 same 'the data plane has its descriptors and no more' \
-  "$(find "/proc/$dataplane/fd" -mindepth 1 | sed 's/.*\///' | sort -n | tr '\n' ' ')" '0 1 2 3 4 5 6 7 8 '
+  "$(find "/proc/$dataplane/fd" -mindepth 1 | sed 's/.*\///' | sort -n | tr '\n' ' ')" '0 1 2 3 4 5 6 7 8 9 '
 check 'one signature of the four schemes was made' within 2 is stats 'r["control"]["sign_done"]' 1
 check 'and seven refused: not a CertificateVerify, or no scheme of the key' is stats 'r["control"]["sign_refused"]' 7
 check 'the data plane got the signature' logged 'job 2027: signed, 7[0-2] bytes'

@@ -1,6 +1,6 @@
 /* tests/system/steady.c: a client that makes one call after another on one connection. When no
  * answer comes for 50 ms, it dials again, every 50 ms, until the node answers. After SIGTERM it
- * reports the outages, as such a client sees them.
+ * reports the outages, as such a client sees them. RN_PATIENCE_MS replaces the 50 ms.
  *
  * With --stay METHOD it calls that method, and keeps its first connection however late an answer
  * is. After SIGTERM it waits for the answer to its last call. */
@@ -14,7 +14,6 @@
 #include "port.h"
 
 #define MS          UINT64_C(1000000)
-#define PATIENCE_NS (50 * MS)
 #define PAUSE_NS    (1 * MS) /* between an answer and the next call */
 #define CALL_NS     (60000 * MS)
 #define CONNS       256
@@ -34,6 +33,7 @@ struct steady {
   struct rn_addr to;
   const char *method;
   bool stays;
+  uint64_t patience_ns;
   struct line lines[CONNS];
   struct line *current;
   bool in_flight;
@@ -65,7 +65,7 @@ static void note_gap(struct steady *s, uint64_t now, bool same_line) {
     if (s->outages < OUTAGES_MAX)
       s->outages_ms[s->outages++] = ms;
     printf("outage %.1f ms\n", ms);
-  } else if (now - s->asked_ns > PATIENCE_NS) {
+  } else if (now - s->asked_ns > s->patience_ns) {
     s->stalls++;
     s->stall_max_ms = fmax(s->stall_max_ms, ms);
   }
@@ -120,7 +120,8 @@ static void dial(struct steady *s, uint64_t now) {
 static void on_ready(void *user, struct rn_quic_conn *quic) {
   struct steady *s = user;
   struct line *l = rn_quic_conn_user(quic);
-  bool wanted = s->current == NULL || (s->in_flight && rn_client_now() - s->asked_ns > PATIENCE_NS);
+  bool wanted =
+      s->current == NULL || (s->in_flight && rn_client_now() - s->asked_ns > s->patience_ns);
   if (!wanted) {
     rn_quic_conn_close(quic, 0);
     return;
@@ -178,6 +179,8 @@ int main(int argc, char **argv) {
   struct rn_client_config cfg;
   const struct rn_client_events ev = { .ready = on_ready, .closed = on_closed };
   char why[256];
+  const char *patience_ms = getenv("RN_PATIENCE_MS");
+  s.patience_ns = (patience_ms != NULL ? strtoull(patience_ms, NULL, 10) : 50) * MS;
   s.stays = argc > 2 && strcmp(argv[1], "--stay") == 0;
   s.method = s.stays ? argv[2] : "echo";
   argc -= 2 * s.stays;
@@ -213,8 +216,8 @@ int main(int argc, char **argv) {
   dial(&s, rn_client_now());
   while (!stop || (s.stays && s.current != NULL && s.in_flight)) {
     uint64_t now = rn_client_now();
-    bool waits = s.current == NULL || (s.in_flight && now - s.asked_ns > PATIENCE_NS);
-    if (waits && !s.stays && now - s.dialled_ns > PATIENCE_NS)
+    bool waits = s.current == NULL || (s.in_flight && now - s.asked_ns > s.patience_ns);
+    if (waits && !s.stays && now - s.dialled_ns > s.patience_ns)
       dial(&s, now);
     if (s.current != NULL && !s.in_flight && now - s.answered_ns > PAUSE_NS)
       ask(&s, now);
