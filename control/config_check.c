@@ -270,6 +270,12 @@ static void check_tls(struct rn_config_load *l) {
         "the same file as tls.ca, which the data plane reads: the key needs a file of its own");
   clash(l, t->require_client_cert && t->ca[0] == 0, RN_CONFIG_tls_require_client_cert,
         RN_CONFIG_tls_ca, "needs tls.ca, which says whose certificates count");
+  clash(l, t->early_data && !t->session_tickets_enabled, RN_CONFIG_tls_early_data,
+        RN_CONFIG_tls_session_tickets_enabled,
+        "needs tls.session_tickets_enabled: early data comes with a ticket");
+  clash(l, t->early_data && l->cfg.quic.address_token_lifetime_ns == 0, RN_CONFIG_tls_early_data,
+        RN_CONFIG_quic_address_token_lifetime,
+        "needs quic.address_token_lifetime: early data is accepted only from a proven address");
   unique(l, RN_CONFIG_tls_cipher_suites, sizeof(t->cipher_suites[0]));
   unique(l, RN_CONFIG_tls_groups, sizeof(t->groups[0]));
 }
@@ -311,6 +317,13 @@ static bool an_app_may_serve(const struct rn_config_apps *a, const char *name) {
   return a->allow_count == 0;
 }
 
+static bool has_access_rule(const struct rn_config_rpc *r, const char *name) {
+  for (uint32_t i = 0; i < r->access_count; i++)
+    if (rn_app_name_fits(r->access[i].method, name))
+      return true;
+  return false;
+}
+
 /* Why the values of a method would have no effect; NULL: they have an effect. */
 static const char *no_effect(const struct rn_config_load *l, const struct rn_routes *routes,
                              const struct rn_config_method *m) {
@@ -319,6 +332,10 @@ static const char *no_effect(const struct rn_config_load *l, const struct rn_rou
   if (idx != RN_ROUTE_NONE && !d->routes[idx].call_all)
     return "its calls are forwarded: set the timeout of its route in director.routes, and "
            "max_request_bytes at the workers";
+  if (idx != RN_ROUTE_NONE && m->early)
+    return "its calls go to every worker, and such calls are never early";
+  if (m->early && has_access_rule(&l->cfg.rpc, m->name))
+    return "it has a rule in rpc.access, and such methods are never early";
   if (idx != RN_ROUTE_NONE)
     return m->request_timeout_ns == rn_config_keys[RN_CONFIG_method_request_timeout].dflt
                ? NULL

@@ -43,6 +43,10 @@ static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, si
   rn_tracer_bytes(&lc->tracer);
   rn_rpc_server_stream_data(lc->rpc, s, data, len, fin);
 }
+static bool on_early(void *app, const struct rn_quic_stream *s, const uint8_t *data, size_t len) {
+  (void)s;
+  return rn_rpc_server_stream_early(((struct rn_lcore *)app)->rpc, data, len);
+}
 static void on_reset(void *app, struct rn_quic_stream *s, uint64_t code) {
   (void)code;
   rn_rpc_server_stream_reset(((struct rn_lcore *)app)->rpc, s);
@@ -106,6 +110,7 @@ const struct rn_quic_events rn_lcore_events = {
   .streams_available = on_available,
   .stream.open = on_open,
   .stream.data = on_data,
+  .stream.early = on_early,
   .stream.reset = on_reset,
   .stream.stop = on_stop,
   .stream.writable = on_writable,

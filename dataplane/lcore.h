@@ -55,6 +55,7 @@ struct rn_lcore {
   struct rn_rpc_server *rpc;
   struct rn_quic_tls *tls;
   struct rn_quic_tls *peer_tls; /* of connections that we dial; NULL: we dial none */
+  struct rn_strike *strike;     /* of all lcores */
   struct rn_modules modules;
   struct rn_link *link;
   struct rn_kernel kernel; /* shared mode: watches the interface's addresses; fd -1: none */
@@ -101,6 +102,7 @@ struct rn_lcore_shared {
   void *rings;                    /* what rn_steer_format made; NULL for a single lcore */
   void *modules[RN_MODULES_MAX];  /* rn_modules_share */
   uint8_t spread_key[16];         /* rn_quic_spread.key */
+  struct rn_strike *strike;       /* rn_quic_tls_config.strike */
   _Atomic bool *stop;             /* SIGTERM */
 };
 

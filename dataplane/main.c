@@ -5,6 +5,7 @@
 #include "dataplane/port/eal.h"
 #include "dataplane/sandbox.h"
 #include "dataplane/serve/plugins.h"
+#include "quic/strike.h"
 #include "sys/channel.h"
 #include "sys/clock.h"
 #include "sys/event.h"
@@ -204,6 +205,20 @@ struct start {
   uint64_t udp_ports; /* rn_mandate.udp_ports */
 };
 
+/* Tickets that stay good for early data, per lcore: 17 minutes at 1,000 handshakes a second. */
+#define STRIKE_CELLS (UINT64_C(1) << 20)
+
+/* NULL: there is no memory, or there are no random bytes. */
+static struct rn_strike *make_strike(uint32_t lcore_count) {
+  static struct rn_strike strike;
+  uint8_t home[RN_STRIKE_HOME_BYTES];
+  rn_strike_cell *cells = rn_lcore_memory(lcore_count * STRIKE_CELLS * sizeof(*cells));
+  if (cells == NULL || getrandom(home, sizeof(home), 0) != (ssize_t)sizeof(home))
+    return NULL;
+  rn_strike_init(&strike, cells, lcore_count * STRIKE_CELLS, home);
+  return &strike;
+}
+
 /* Memory and objects of all lcores. */
 static int set_up_all(const struct start *start, struct rn_port *port, struct rn_lcore **out,
                       char *why, size_t why_bytes) {
@@ -214,10 +229,11 @@ static int set_up_all(const struct start *start, struct rn_port *port, struct rn
                                     .port = port,
                                     .udp_ports = start->udp_ports,
                                     .blocks = start->blocks,
+                                    .strike = make_strike(count),
                                     .stop = &stop };
   if (count > 1)
     shared.rings = rn_lcore_memory(rn_steer_footprint(count));
-  if (lcores == NULL || (count > 1 && shared.rings == NULL) ||
+  if (lcores == NULL || shared.strike == NULL || (count > 1 && shared.rings == NULL) ||
       rn_modules_share(rn_module_list, &view->topo, rn_lcore_memory, shared.modules) != RN_OK) {
     snprintf(why, why_bytes, "out of memory");
     return RN_ERR_SYS;

@@ -48,6 +48,7 @@ void rn_quic_of_config(const struct rn_config *cfg, struct rn_quic_limits *limit
     .max_udp_payload = (cfg->port.mtu != 0 ? cfg->port.mtu : 1500) - IP_UDP_BYTES,
     .pmtud = q->pmtud,
     .address_token_ns = q->address_token_lifetime_ns,
+    .early_data = cfg->tls.early_data,
     .answers_per_s = l->stateless_answers,
     .prefix_handshakes_per_s = l->handshakes_per_prefix,
   };

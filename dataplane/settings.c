@@ -28,6 +28,7 @@ static struct rn_quic_tls_config tls_config(struct rn_lcore *lc, const struct rn
     .cipher_suites = or_null(rn_config_cipher_text(cfg, names->cipher_suites)),
     .groups = or_null(rn_config_group_text(cfg, names->groups)),
     .alpn = "h3", /* what rpcnet peers offer, docs/protocol.md */
+    .session_tickets = cfg->tls.session_tickets_enabled,
     .step = rn_lcore_handshake_step,
     .step_ctx = lc,
   };
@@ -42,7 +43,7 @@ static struct rn_quic_tls_config for_clients(struct rn_lcore *lc, const struct r
   cfg.ca_pem_bytes = s->texts.ca.bytes;
   cfg.role = RN_TLS_SERVER;
   cfg.require_client_cert = s->config->tls.require_client_cert;
-  cfg.session_tickets = s->config->tls.session_tickets_enabled;
+  cfg.strike = lc->strike;
   cfg.ticket_epoch = t->cid.key_epoch;
   if (memcmp(t->ticket_keys, no_keys, sizeof(no_keys)) != 0)
     cfg.ticket_keys = t->ticket_keys;

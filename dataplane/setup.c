@@ -122,10 +122,11 @@ static struct rn_rpc_server_config rpc_config(const struct rn_config_rpc *r) {
                                         .stream_item_timeout_ns = r->stream_item_timeout_ns };
 }
 
-/* The server does not copy the rules: they stay in the lcore's own configuration. */
+/* The server does not copy these lists: they stay in the lcore's own configuration. */
 static void set_access(struct rn_lcore *lc) {
   const struct rn_config_rpc *r = &lc->topo->config.rpc;
   rn_rpc_server_access(lc->rpc, r->access, r->access_count);
+  rn_rpc_server_early(lc->rpc, r->methods, r->methods_count);
 }
 
 static int make_rpc(struct rn_lcore *lc) {
@@ -223,6 +224,7 @@ int rn_lcore_setup(struct rn_lcore *lc, const struct rn_lcore_shared *shared, ui
   lc->idx = idx;
   lc->port = shared->port;
   lc->stop = shared->stop;
+  lc->strike = shared->strike;
   lc->bell_fd = RN_TOPO_FD_LCORE(idx);
   lc->control = (struct rn_control_ring){ .slot_count = view->topo.ring.slot_count,
                                           .bell_fd = RN_TOPO_FD_CONTROL,

@@ -156,8 +156,11 @@ tls:
   # Key exchange groups in order of preference. Empty: X25519, P-256, P-384, P-521. Allowed: a list
   # of at most 5, each one of P-256, X25519, P-384, P-521, X25519MLKEM768.
   # groups: []
-  # Let clients resume TLS sessions. Allowed: true or false.
+  # Let clients resume TLS sessions, and resume sessions with other nodes. Allowed: true or false.
   # session_tickets_enabled: true
+  # Accept calls in the first packets of a resumed connection (0-RTT). Only methods that are marked
+  # early run before the handshake is complete (security.md). Allowed: true or false.
+  # early_data: false
 
 # QUIC transport; sizes and limits are per connection or per stream
 quic:
@@ -221,11 +224,12 @@ rpc:
   # How long a streaming call may wait for the client's next item. Allowed: a duration from 1ms to
   # 24h, or none.
   # stream_item_timeout: none
-  # Methods with limits of their own. Allowed: a list of at most 64, each a mapping.
+  # Methods with settings of their own. Allowed: a list of at most 64, each a mapping.
   # methods:
   #   - name: sleep
-  #     request_timeout: 35s
-  #     max_request_bytes: 64MiB
+  #     request_timeout: none
+  #     max_request_bytes: none
+  #     early: false
   # Methods that only certain clients may call. Needs tls.ca. Empty: every client may call every
   # method. Allowed: a list of at most 32, each a mapping.
   # access:

@@ -247,15 +247,15 @@ static void ready(struct rn_call *c, const uint8_t *params, size_t len) {
 }
 
 static const struct rn_handler unary[] = {
-  { .name = "echo", .request = echo },
-  { .name = "binary_echo", .request = echo },
-  { .name = "reverse", .request = reverse, .timer = reverse_slice },
-  { .name = "compute", .request = compute, .timer = compute_slice },
-  { .name = "add", .request = builtin_add },
+  { .name = "echo", .early = true, .request = echo },
+  { .name = "binary_echo", .early = true, .request = echo },
+  { .name = "reverse", .early = true, .request = reverse, .timer = reverse_slice },
+  { .name = "compute", .early = true, .request = compute, .timer = compute_slice },
+  { .name = "add", .early = true, .request = builtin_add },
   { .name = "sleep", .request = sleep_call, .timer = rn_call_reply_params },
   { .name = "fail", .request = builtin_fail },
-  { .name = "health", .request = health },
-  { .name = "ready", .request = ready },
+  { .name = "health", .early = true, .request = health },
+  { .name = "ready", .early = true, .request = ready },
 };
 #define UNARY_COUNT (sizeof(unary) / sizeof(unary[0]))
 

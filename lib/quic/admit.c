@@ -4,6 +4,8 @@
  *                            --> many open handshakes, or the client's prefix over its rate: Retry
  *                            --> the queue --> admit_timer: a connection
  *
+ * Datagrams with early data wait in the queue behind their Initial.
+ *
  * A client in the queue is not sent a Retry any more. Otherwise, when it repeats its Initial, the
  * Retry would make it start again, and the connection made from the queue would stay unused.
  *
@@ -278,44 +280,60 @@ static struct rn_quic_conn *start_conn(struct rn_quic *q, const struct initial *
 
 /* ---- the queue ---- */
 
-void admit_initial(struct rn_quic *q, const struct rn_dgram *d, bool follows) {
+/* False: there is no room for d. */
+static bool enqueue(struct rn_quic *q, const struct rn_dgram *d, const struct initial *in) {
   struct admit *a = q->admit;
-  struct initial in = { .token = TOKEN_NONE };
-  if (!read_initial(q, d, &in) || (!follows && !may_pass(q, &in, &d->path)))
-    return;
   const uint16_t prefix = admit_prefix(q, &d->path.remote);
-  if (d->len > RN_QUIC_ADMIT_BYTES || !rn_share_take(q->queue_share, prefix, 1)) {
-    q->stats.drop_admit_queue++;
-    return;
-  }
+  if (d->len > RN_QUIC_ADMIT_BYTES || !rn_share_take(q->queue_share, prefix, 1))
+    return false;
   struct admit_entry *e = &a->entries[a->head++ % RN_QUIC_ADMIT_QUEUE];
   e->path = d->path;
-  e->odcid = in.odcid;
-  e->token = in.token;
+  e->odcid = in->odcid;
+  e->token = in->token;
   e->len = d->len;
   e->prefix = prefix;
   e->ecn = d->ecn;
   memcpy(e->bytes, d->data, d->len);
   if (!rn_timer_is_set(&q->admit_timer))
     rn_wheel_set(q->wheel, &q->admit_timer, clock_ns(q));
-  if (!follows) /* if the map is full, the client at worst repeats its Initial */
+  return true;
+}
+
+/* The client sends dropped early data again after the handshake, so it leaves room for Initials. */
+void admit_early(struct rn_quic *q, const struct rn_dgram *d) {
+  if (!q->cfg.early_data || admit_waiting(q) >= RN_QUIC_ADMIT_QUEUE / 2 ||
+      !enqueue(q, d, &(struct initial){ .token = TOKEN_NONE }))
+    q->stats.drop_early_data++;
+}
+
+void admit_initial(struct rn_quic *q, const struct rn_dgram *d, bool follows) {
+  struct initial in = { .token = TOKEN_NONE };
+  if (!read_initial(q, d, &in) || (!follows && !may_pass(q, &in, &d->path)))
+    return;
+  if (!enqueue(q, d, &in))
+    q->stats.drop_admit_queue++;
+  else if (!follows) /* if the map is full, the client at worst repeats its Initial */
     (void)rn_cidmap_put(q->initials, in.hd.dcid.data, in.hd.dcid.datalen, &d->path.remote,
                         INITIAL_QUEUED);
 }
 
-/* Admits one Initial from the queue. It only checks again what may have changed in the meantime. */
+/* Admits one datagram from the queue. It only checks again what may have changed meanwhile. */
 static void admit_one(struct rn_quic *q, const struct admit_entry *e) {
   const struct rn_dgram d = { .data = e->bytes, .len = e->len, .ecn = e->ecn, .path = e->path };
   rn_share_give(q->queue_share, e->prefix, 1);
   struct initial in = { .odcid = e->odcid, .token = e->token };
   uint32_t slot;
-  if (ngtcp2_accept(&in.hd, d.data, d.len) != 0)
-    return; /* it was a valid Initial when it came */
+  if (ngtcp2_pkt_decode_hd_long(&in.hd, d.data, d.len) < 0) {
+    q->stats.drop_malformed++;
+    return;
+  }
   struct rn_quic_conn *c = NULL;
   bool known =
       rn_cidmap_get(q->initials, in.hd.dcid.data, in.hd.dcid.datalen, &d.path.remote, &slot);
   if (known && slot != INITIAL_QUEUED) {
     c = &q->conns[slot]; /* an earlier datagram of the same first flight made the connection */
+  } else if (in.hd.type == NGTCP2_PKT_0RTT) {
+    q->stats.drop_early_data++;
   } else {
     c = start_conn(q, &in, &d.path);
     if (c == NULL)

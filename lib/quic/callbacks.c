@@ -54,7 +54,9 @@ static int on_stream_data(ngtcp2_conn *ng, uint32_t flags, int64_t id, uint64_t 
     (void)id;
     return 0;
   }
-  stream_data(s, data, len, (flags & NGTCP2_STREAM_DATA_FLAG_FIN) != 0);
+  const bool fin = (flags & NGTCP2_STREAM_DATA_FLAG_FIN) != 0;
+  if (!early_is_on(c) || !early_holds(s, data, len, fin))
+    stream_data(s, data, len, fin);
   return 0;
 }
 
@@ -175,8 +177,11 @@ static void on_rand(uint8_t *dest, size_t len, const ngtcp2_rand_ctx *ctx) {
 }
 
 static int on_new_token(ngtcp2_conn *ng, const uint8_t *token, size_t len, void *user) {
+  struct rn_quic_conn *c = user;
   (void)ng;
-  newtoken_keep(user, token, len);
+  if (!c->got_token) /* so that no server can push out the tokens of others */
+    newtoken_keep(c->q, &c->path.remote, token, len);
+  c->got_token = true;
   return 0;
 }
 

@@ -36,6 +36,7 @@ static int check_conn(const struct rn_quic_conn *c, uint64_t *streams) {
   RN_REQUIRE(alive || rn_list_empty(&c->credit_node));
   RN_REQUIRE(c->sign_pending == !rn_list_empty(&c->sign_node));
   RN_REQUIRE(alive || !c->sign_pending);
+  RN_REQUIRE(c->state != CONN_READY || rn_list_empty(&c->early_pieces));
   uint32_t n = 0;
   for (const struct rn_list *l = c->streams.next; l != &c->streams; l = l->next) {
     const struct rn_quic_stream *s = RN_LIST_ENTRY(l, struct rn_quic_stream, conn_node);

@@ -23,6 +23,7 @@
 #define NS_PER_MS         1000000u
 #define CLOSE_REPEAT_MASK 7u /* while closing, answer the 1st, 9th, 17th ... datagram */
 #define DEFAULT_RTT_NS    (333u * NS_PER_MS)
+#define TICKET_WAIT_NS    UINT64_C(1000000000)
 #define CIDS_OF_PEER      6u /* connection IDs that the peer may give us at a time */
 #define DCIDS_IN_USE      5u /* at most: the path in use, two in validation, two just retired */
 
@@ -90,6 +91,7 @@ static struct rn_quic_conn *slot_take(struct rn_quic *q) {
   rn_list_init(&c->stopped);
   rn_list_init(&c->flights);
   rn_list_init(&c->complete);
+  rn_list_init(&c->early_pieces);
   rn_timer_init(&c->timer, on_timer);
   conn_mem_init(c);
   q->stats.conns++;
@@ -221,6 +223,8 @@ int conn_accept(struct rn_quic *q, const ngtcp2_pkt_hd *hd, enum token_verdict t
   err = conn_start(c, path, q->tls, NULL);
   if (err != RN_OK)
     goto fail;
+  if (q->cfg.early_data)
+    rn_tls_early_allow(&c->tls, token == TOKEN_RETRY || token == TOKEN_ADDRESS);
   c->client_dcid = hd->dcid;
   c->client_addr = path->remote;
   err = rn_cidmap_put(q->initials, hd->dcid.data, hd->dcid.datalen, &path->remote, c->slot);
@@ -257,7 +261,12 @@ int rn_quic_connect_tls(struct rn_quic *q, uint64_t now_ns, const struct rn_path
   ngtcp2_transport_params params;
   fill_settings(q, &settings);
   fill_params(&q->cfg, false, &params);
-  newtoken_use(q, &path->remote, &settings);
+  struct kept_token token;
+  if (newtoken_take(q, &path->remote, &token)) {
+    settings.token = token.bytes; /* ngtcp2 copies it */
+    settings.tokenlen = token.len;
+    settings.token_type = NGTCP2_TOKEN_TYPE_NEW_TOKEN;
+  }
   ngtcp2_cid scid, dcid = { .datalen = RN_CID_BYTES };
   conn_new_cid(q, c->slot, c->gen, &scid);
   q->rand(q->rand_ctx, dcid.data, dcid.datalen);
@@ -270,6 +279,7 @@ int rn_quic_connect_tls(struct rn_quic *q, uint64_t now_ns, const struct rn_path
   err = conn_start(c, path, tls != NULL ? tls : q->client_tls, server_name);
   if (err != RN_OK)
     goto fail;
+  rn_tls_resume(&c->tls, &path->remote, server_name);
   q->stats.conns_dialled++;
   *out = c;
   return RN_OK;
@@ -317,30 +327,52 @@ static void forget_reset_tokens(struct rn_quic_conn *c) {
   }
 }
 
-void conn_settle(struct rn_quic_conn *c) {
+static void become_ready(struct rn_quic_conn *c) {
   struct rn_quic *q = c->q;
+  if (c->tls.early == RN_TLS_EARLY_REFUSED)
+    early_take_back(c);
+  c->ready_pending = false;
+  c->ready_ns = clock_ns(q);
+  left_half_open(c);
+  conn_set_state(c, EV_READY);
+  q->stats.conns_ready++;
+  q->stats.conns_resumed += rn_tls_conn_resumed(&c->tls);
+  if (c->server)
+    newtoken_send(c);
+  q->ev->conn_ready(q->app, c);
+  early_release(c);
+}
+
+/* A client needs TLS only until it has a ticket. Many servers never send one. */
+static void await_ticket(struct rn_quic_conn *c) {
+  const uint64_t now_ns = clock_ns(c->q);
+  if (c->ticket_by_ns == 0)
+    c->ticket_by_ns = now_ns + TICKET_WAIT_NS;
+  if (!rn_tls_keep_ticket(&c->tls, now_ns - c->ready_ns) && now_ns < c->ticket_by_ns)
+    return;
+  c->ticket_by_ns = 0;
+  rn_tls_conn_release(&c->tls);
+}
+
+void conn_settle(struct rn_quic_conn *c) {
   if (c->ng == NULL)
     return;
+  if (c->half_open)
+    early_count(c);
   if (c->tls.sign_wanted) {
     signing_begin(c);
     if (c->ng == NULL)
       return;
   }
-  if (c->ready_pending) {
-    c->ready_pending = false;
-    left_half_open(c);
-    conn_set_state(c, EV_READY);
-    q->stats.conns_ready++;
-    q->stats.conns_resumed += rn_tls_conn_resumed(&c->tls);
-    if (c->server)
-      newtoken_send(c);
-    q->ev->conn_ready(q->app, c);
-  }
+  if (c->ready_pending)
+    become_ready(c);
   if (c->confirmed_pending) {
     c->confirmed_pending = false;
     c->confirmed = true;
     rn_tls_conn_confirmed(&c->tls);
   }
+  if (c->tls.wants_ticket && c->confirmed)
+    await_ticket(c);
   if (c->close_wanted) {
     conn_close_now(c, true, c->close_code);
     return;
@@ -456,6 +488,12 @@ void conn_fail(struct rn_quic_conn *c, int liberr) {
   struct rn_quic *q = c->q;
   bool was_ready = c->state == CONN_READY;
   ngtcp2_ccerr ccerr;
+  if (c->tls.early ==
+      RN_TLS_EARLY_REPLAYED) { /* a TLS alert would tell an honest client to give up */
+    early_count(c);
+    conn_refuse(c);
+    return;
+  }
   switch (liberr) {
   case NGTCP2_ERR_DRAINING:
     closed_by_peer(c);
@@ -556,6 +594,8 @@ void conn_arm(struct rn_quic_conn *c, uint64_t late_ns) {
     at = c->pace_at_ns;
   if (c->sign_pending && c->sign_by_ns < at)
     at = c->sign_by_ns;
+  if (c->ticket_by_ns != 0 && c->ticket_by_ns < at)
+    at = c->ticket_by_ns;
   at = pack_watch(c, at);
   if (at == UINT64_MAX)
     rn_wheel_cancel(c->q->wheel, &c->timer);
@@ -620,8 +660,12 @@ uint32_t rn_quic_conn_stream_count(const struct rn_quic_conn *c) {
 struct rn_identity *rn_quic_conn_peer(const struct rn_quic_conn *c) { return c->tls.peer; }
 bool rn_quic_conn_is_server(const struct rn_quic_conn *c) { return c->server; }
 bool rn_quic_conn_is_ready(const struct rn_quic_conn *c) {
-  return c->state == CONN_READY && !c->close_wanted;
+  /* Stream events of the datagram that completes the handshake come before conn_ready. */
+  return (c->state == CONN_READY || (c->state == CONN_HANDSHAKE && c->ready_pending)) &&
+         !c->close_wanted;
 }
+bool rn_quic_conn_awaits_ticket(const struct rn_quic_conn *c) { return c->tls.wants_ticket; }
+bool rn_quic_conn_is_resumed(const struct rn_quic_conn *c) { return rn_tls_conn_resumed(&c->tls); }
 bool rn_quic_conn_is_confirmed(const struct rn_quic_conn *c) { return c->confirmed; }
 void rn_quic_conn_set_user(struct rn_quic_conn *c, void *user) { c->user = user; }
 void *rn_quic_conn_user(const struct rn_quic_conn *c) { return c->user; }

@@ -18,7 +18,7 @@
 struct layout {
   size_t conns, replies, admit, epochs, retry, aead, heap, streams, segs, bulk_segs, initials,
       reset_tokens, stream_share, seg_share, bulk_share, heap_share, conn_share, opening_share,
-      queue_share, sign_share, prefix_of, brief, total;
+      queue_share, sign_share, prefix_of, brief, kept_tokens, total;
 };
 
 static uint32_t aead_count(const struct rn_quic_limits *lim) {
@@ -56,6 +56,7 @@ static void layout_of(const struct rn_quic_limits *lim, struct layout *l) {
   l->sign_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
   l->prefix_of = rn_place(&at, lim->conns * sizeof(uint16_t));
   l->brief = rn_place(&at, brief_footprint(lim->streams));
+  l->kept_tokens = rn_place(&at, newtoken_footprint(lim->conns));
   l->total = (at + 63) & ~(size_t)63;
 }
 
@@ -156,6 +157,7 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
     .conn_free = UINT32_MAX,
     .conns = (struct rn_quic_conn *)(void *)(base + l.conns),
     .replies = (struct reply *)(void *)(base + l.replies),
+    .kept_tokens = (struct kept_token *)(void *)(base + l.kept_tokens),
     .prefix_of = (uint16_t *)(void *)(base + l.prefix_of),
   };
   int err = epochs_init(q, base + l.epochs);
@@ -225,6 +227,14 @@ void rn_quic_close_all(struct rn_quic *q, uint64_t now_ns, uint64_t code) {
     else
       rn_quic_conn_close(c, code);
   }
+}
+
+bool rn_quic_awaits_tickets(const struct rn_quic *q) {
+  for (const struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh; c++) {
+    if (c->state == CONN_READY && c->tls.wants_ticket)
+      return true;
+  }
+  return false;
 }
 
 /* ---- time ---- */

@@ -1,6 +1,6 @@
 /* lib/quic/newtoken.c: address tokens (RFC 9000 section 8.1.3). A server's NEW_TOKEN spares the
- * client a Retry on its next connection. A client keeps one token for each recent server, and uses
- * it once. */
+ * client a Retry on its next connection, and lets it send early data. A client keeps one token of
+ * each recent connection, and uses it once. */
 #include "quic/quic_priv.h"
 
 #include <string.h>
@@ -34,33 +34,38 @@ bool newtoken_check(struct rn_quic *q, const uint8_t *token, size_t len,
 
 /* ---- client ---- */
 
-static struct kept_token *kept_for(struct rn_quic *q, const struct rn_addr *server) {
-  for (struct kept_token *t = q->kept_tokens; t < q->kept_tokens + RN_QUIC_KEPT_TOKENS; t++) {
-    if (t->len > 0 && rn_addr_eq(&t->server, server))
-      return t;
-  }
-  return NULL;
+size_t newtoken_footprint(uint32_t conns) {
+  return (conns < RN_QUIC_KEPT_TOKENS_MIN   ? RN_QUIC_KEPT_TOKENS_MIN
+          : conns > RN_QUIC_KEPT_TOKENS_MAX ? RN_QUIC_KEPT_TOKENS_MAX
+                                            : conns) *
+         sizeof(struct kept_token);
 }
 
-void newtoken_keep(struct rn_quic_conn *c, const uint8_t *token, size_t len) {
-  struct rn_quic *q = c->q;
+static void token_drop(struct rn_quic *q, uint32_t idx) {
+  struct kept_token *t = &q->kept_tokens[idx];
+  memmove(t, t + 1, (--q->kept_count - idx) * sizeof(*t));
+}
+
+void newtoken_keep(struct rn_quic *q, const struct rn_addr *server, const uint8_t *token,
+                   size_t len) {
   if (len == 0 || len > RN_QUIC_KEPT_TOKEN_BYTES)
     return;
-  struct kept_token *t = kept_for(q, &c->path.remote);
-  if (t == NULL)
-    t = &q->kept_tokens[q->kept_next++ % RN_QUIC_KEPT_TOKENS];
-  t->server = c->path.remote;
+  if (q->kept_count * sizeof(struct kept_token) == newtoken_footprint(q->lim.conns))
+    token_drop(q, 0);
+  struct kept_token *t = &q->kept_tokens[q->kept_count++];
+  t->server = *server;
   t->len = (uint16_t)len;
   memcpy(t->bytes, token, len);
 }
 
-void newtoken_use(struct rn_quic *q, const struct rn_addr *server, ngtcp2_settings *s) {
-  struct kept_token *t = kept_for(q, server);
-  if (t == NULL)
-    return;
-  s->token = t->bytes; /* ngtcp2 copies it */
-  s->tokenlen = t->len;
-  s->token_type = NGTCP2_TOKEN_TYPE_NEW_TOKEN;
-  /* Used twice, it would let an observer link both connections (RFC 9000 section 8.1.3). */
-  t->len = 0;
+bool newtoken_take(struct rn_quic *q, const struct rn_addr *server, struct kept_token *out) {
+  for (uint32_t i = q->kept_count; i-- > 0;) {
+    if (!rn_addr_eq(&q->kept_tokens[i].server, server))
+      continue;
+    *out = q->kept_tokens[i];
+    /* Used twice, it would let an observer link both connections (RFC 9000 section 8.1.3). */
+    token_drop(q, i);
+    return true;
+  }
+  return false;
 }

@@ -93,6 +93,10 @@ struct rn_quic_stream_events {
   void (*data)(void *owner, struct rn_quic_stream *s, const uint8_t *data, size_t len, bool fin);
   /* The functions below may be NULL. */
 
+  /* The stream's first bytes have come as early data: the handshake is not complete, and
+   * rn_quic_conn_peer is not known. True: `data` gets them and later ones at once. False, or NULL:
+   * they wait for the end of the handshake. The function only looks; it must not act on s. */
+  bool (*early)(void *owner, const struct rn_quic_stream *s, const uint8_t *data, size_t len);
   void (*reset)(void *owner, struct rn_quic_stream *s, uint64_t code); /* peer gave up sending */
   /* The peer wants no more data from us (STOP_SENDING). The event comes only with the next write:
    * servers of the Rust crate send STOP_SENDING with every complete answer, where it means nothing.
@@ -200,6 +204,8 @@ struct rn_quic_config {
   uint32_t prefix_handshakes_per_s;
   /* How long a client need not prove its address again; 0: we send no NEW_TOKEN and accept none. */
   uint64_t address_token_ns;
+  /* Accept early data (0-RTT) of clients with a proven address. Needs rn_quic_tls_config.strike. */
+  bool early_data;
 };
 
 struct rn_quic_params {
@@ -273,6 +279,9 @@ void rn_quic_sign_again(struct rn_quic *q, uint64_t now_ns);
  * connections. Returns their total bytes. For housekeeping. */
 size_t rn_quic_give_back(struct rn_quic *q, void (*give_back)(void *mem, size_t n));
 
+/* Whether any connection that is ready still waits for its session ticket. */
+bool rn_quic_awaits_tickets(const struct rn_quic *q);
+
 /* The counters so far. The pointer stays valid; each call brings the gauges up to date. */
 const struct rn_quic_stats *rn_quic_stats(const struct rn_quic *q);
 
@@ -304,7 +313,8 @@ uint64_t rn_quic_fail_every(struct rn_quic *q, enum rn_quic_pool pool, uint32_t 
 
 /* Dials. server_name is checked against the certificate and sent as SNI; it is copied. RN_OK,
  * RN_ERR_LIMIT, RN_ERR_INVAL or RN_ERR_CRYPTO. *out is valid at once, but streams can be opened
- * only after conn_ready. */
+ * only after conn_ready, or rn_quic_conn_go_early. If TLS keeps a ticket for the server, the
+ * handshake resumes that session. */
 int rn_quic_connect(struct rn_quic *q, uint64_t now_ns, const struct rn_path *path,
                     const char *server_name, struct rn_quic_conn **out);
 /* The same with other certificates and trust anchors than the endpoint's own. tls outlives the
@@ -312,6 +322,19 @@ int rn_quic_connect(struct rn_quic *q, uint64_t now_ns, const struct rn_path *pa
 int rn_quic_connect_tls(struct rn_quic *q, uint64_t now_ns, const struct rn_path *path,
                         const char *server_name, struct rn_quic_tls *tls,
                         struct rn_quic_conn **out);
+
+/* Client role, before the next rn_quic_tx after the dial: lets streams be opened at once, and their
+ * bytes go with the first flight (0-RTT, RFC 9001 section 4.6). False: there is no unused ticket of
+ * this server that allows it.
+ *
+ * The server may refuse early data. Then all streams are closed just before conn_ready, the newest
+ * first, and rn_quic_stream_was_refused is true for them. */
+bool rn_quic_conn_go_early(struct rn_quic_conn *c);
+/* True from a successful rn_quic_conn_go_early until the handshake is complete, or c is closed. */
+bool rn_quic_conn_is_early(const struct rn_quic_conn *c);
+/* Client role: whether c still waits for a session ticket. It gives up a second after the handshake
+ * is confirmed. */
+bool rn_quic_conn_awaits_ticket(const struct rn_quic_conn *c);
 
 /* Closes c with an application code (RFC 9000 section 10.2). Its events come before the next
  * rn_quic_tx returns, never from within this call. The last one is conn_closed. */
@@ -342,13 +365,15 @@ int rn_quic_conn_update_keys(struct rn_quic_conn *c, uint64_t now_ns);
 bool rn_quic_conn_has_room(const struct rn_quic_conn *c, size_t len);
 
 /* Opens a stream. RN_OK; RN_ERR_AGAIN: the peer allows no more now, streams_available follows;
- * RN_ERR_LIMIT: our pool is empty; RN_ERR_STATE: the connection is not ready. */
+ * RN_ERR_LIMIT: our pool is empty; RN_ERR_STATE: the connection is neither ready nor early. */
 int rn_quic_stream_open(struct rn_quic_conn *c, struct rn_quic_stream **out);
 
 /* How many streams can be opened now without RN_ERR_AGAIN. */
 uint64_t rn_quic_conn_streams_left(const struct rn_quic_conn *c);
 bool rn_quic_conn_is_server(const struct rn_quic_conn *c);
 bool rn_quic_conn_is_ready(const struct rn_quic_conn *c); /* handshake completed, not closing */
+/* In conn_ready: whether the handshake has used a session ticket. */
+bool rn_quic_conn_is_resumed(const struct rn_quic_conn *c);
 uint32_t rn_quic_conn_stream_count(const struct rn_quic_conn *c); /* open, by either side */
 /* Handshake confirmed (RFC 9001 section 4.1.2). Before that, the server loses a client whose
  * address changes. */
@@ -383,6 +408,8 @@ int64_t rn_quic_stream_id(const struct rn_quic_stream *s);
 struct rn_quic_conn *rn_quic_stream_conn(const struct rn_quic_stream *s);
 void rn_quic_stream_set_user(struct rn_quic_stream *s, void *user);
 void *rn_quic_stream_user(const struct rn_quic_stream *s);
+/* In the event `closed`: s was sent as early data, and the server has not read it. */
+bool rn_quic_stream_was_refused(const struct rn_quic_stream *s);
 /* Changes the stream's owner: further events go to ev, with owner, and its user becomes NULL. ev is
  * not copied. May be called at any time, also from within events of the stream. */
 void rn_quic_stream_own(struct rn_quic_stream *s, const struct rn_quic_stream_events *ev,

@@ -11,6 +11,7 @@
  *   check.c      checks all invariants
  *   conn_mem.c   ngtcp2's memory, by connection
  *   contain.c    assertions of ngtcp2 end a connection, not the process
+ *   early.c      streams before the end of the handshake
  *   newtoken.c   address tokens
  *   stream.c     streams and their send queues
  *   pace.c       limits what a stream sends and receives in a second
@@ -52,8 +53,9 @@
 #define RN_QUIC_ADMIT_QUEUE      256   /* Initials waiting for their turn; a power of two */
 #define RN_QUIC_PREFIXES         4096u /* cells for the prefixes of clients; a power of two */
 #define NO_PREFIX                UINT16_MAX
-#define RN_QUIC_EPOCHS           32 /* epochs of the secret whose connection IDs are understood */
-#define RN_QUIC_KEPT_TOKENS      16 /* tokens of servers: how many we keep, how long each may be */
+#define RN_QUIC_EPOCHS           32  /* epochs of the secret whose connection IDs are understood */
+#define RN_QUIC_KEPT_TOKENS_MIN  16u /* tokens of servers: one for each connection, in this range */
+#define RN_QUIC_KEPT_TOKENS_MAX  1024u
 #define RN_QUIC_KEPT_TOKEN_BYTES 256
 #define RN_QUIC_ADMIT_BYTES                                                                        \
   2048 /* Longer Initials are dropped: no client sends them before it knows the path. */
@@ -112,6 +114,8 @@ struct rn_quic_stream {
   bool whole : 1;      /* rn_quic_stream_keep_whole */
   bool brief : 1;      /* ngtcp2 does not know it: brief.c */
   bool owing : 1;      /* pace.c: in conn->owing */
+  bool early : 1;      /* client: it was opened before the handshake was complete */
+  bool held : 1;       /* server: early.c keeps its bytes until the handshake is complete */
   bool heard;          /* bytes of it have come in order */
   bool reset_told;     /* overdue.c: the application was told that the peer has reset it */
   uint8_t still;       /* overdue.c: checks since anything moved */
@@ -192,8 +196,11 @@ struct rn_quic_conn {
    * connection. */
   bool broken : 1;
   bool used : 1; /* the client has opened a stream since admit.c's last check */
-  /* ngtcp2 had no memory to take over a brief stream: conn_settle ends the connection. */
+  /* There was no memory to hand over a brief stream, or to keep early data: conn_settle ends the
+   * connection. */
   bool no_memory : 1;
+  bool early_counted : 1; /* early_count has counted what became of the client's early data */
+  bool got_token : 1;     /* client: the server's NEW_TOKEN is kept */
   uint64_t close_code;
   const char *close_pool;     /* rn_quic_close.pool */
   uint64_t pace_at_ns;        /* when to call pace_wake; UINT64_MAX: never */
@@ -217,6 +224,10 @@ struct rn_quic_conn {
   struct seg *close_pkt; /* CLOSING: the datagram to repeat */
   uint32_t close_rx;     /* datagrams received since */
   bool close_send;
+
+  struct rn_list early_pieces; /* early.c: bytes that wait for the end of the handshake */
+  uint64_t ready_ns;           /* when the handshake was completed */
+  uint64_t ticket_by_ns;       /* client: when to stop waiting for a ticket; 0: it does not wait */
 
   struct rn_list sign_node; /* sign_pending: in rn_quic.signing */
   uint64_t sign_by_ns;      /* sign_pending: refused from then on; UINT64_MAX: never */
@@ -314,8 +325,8 @@ struct rn_quic {
   struct rn_bucket answers;       /* rate of stateless answers */
   struct rn_bucket other_answers; /* rate of those that are not a Retry: half as high */
 
-  struct kept_token kept_tokens[RN_QUIC_KEPT_TOKENS];
-  uint32_t kept_next; /* written next */
+  struct kept_token *kept_tokens; /* the oldest first */
+  uint32_t kept_count;
 
   struct reply *replies;
   uint32_t reply_head, reply_tail; /* written at head, sent from tail */
@@ -396,6 +407,8 @@ struct admit;
 size_t admit_footprint(void);
 /* Makes q->admit, and admit_timer. */
 void admit_init(struct rn_quic *q, void *mem, const uint8_t hash_key[16]);
+/* Takes a datagram that begins with a 0-RTT packet, and whose Initial is queued. */
+void admit_early(struct rn_quic *q, const struct rn_dgram *d);
 /* Takes an Initial of no connection: drops it, answers it without state, or queues it.
  * follows: another datagram of the same first flight is queued already. */
 void admit_initial(struct rn_quic *q, const struct rn_dgram *d, bool follows);
@@ -431,8 +444,25 @@ void newtoken_send(struct rn_quic_conn *c);
  * len > 0. */
 bool newtoken_check(struct rn_quic *q, const uint8_t *token, size_t len,
                     const struct rn_addr *client);
-void newtoken_keep(struct rn_quic_conn *c, const uint8_t *token, size_t len);
-void newtoken_use(struct rn_quic *q, const struct rn_addr *server, ngtcp2_settings *s);
+size_t newtoken_footprint(uint32_t conns); /* of kept_tokens */
+void newtoken_keep(struct rn_quic *q, const struct rn_addr *server, const uint8_t *token,
+                   size_t len);
+/* Takes out the newest token of this server. False: there is none. */
+bool newtoken_take(struct rn_quic *q, const struct rn_addr *server, struct kept_token *out);
+
+/* early.c */
+/* Whether stream data that c gets now may be early data. */
+static inline bool early_is_on(const struct rn_quic_conn *c) {
+  return c->state == CONN_HANDSHAKE && c->server && c->tls.early == RN_TLS_EARLY_ACCEPTED;
+}
+/* While early_is_on: true if these bytes of s wait for the handshake, and must not be delivered. */
+bool early_holds(struct rn_quic_stream *s, const uint8_t *data, size_t len, bool fin);
+/* The handshake is complete: delivers the bytes that wait. */
+void early_release(struct rn_quic_conn *c);
+/* Server: counts what TLS has decided about early data, once it has. */
+void early_count(struct rn_quic_conn *c);
+/* Client: the server has refused early data. Closes all streams. */
+void early_take_back(struct rn_quic_conn *c);
 
 /* conn_mem.c */
 void conn_mem_init(struct rn_quic_conn *c);

@@ -12,7 +12,7 @@
 enum target {
   TO_CONN,
   TO_ENDED,   /* closing or draining */
-  TO_ACCEPT,  /* an Initial of no known connection */
+  TO_ACCEPT,  /* an Initial, or early data, of no known connection */
   TO_VERSION, /* a version we do not speak */
   TO_RESET,   /* a connection ID that we do not know, or know no longer */
   TO_LCORE,
@@ -151,6 +151,9 @@ void conn_read(struct rn_quic_conn *c, const struct rn_dgram *d) {
     conn_abandon(c);
 }
 
+/* For a long header of version 1: RFC 9000 section 17.2.3. */
+static bool is_0rtt(const struct rn_dgram *d) { return (d->data[0] & 0x30) == 0x10; }
+
 static void rx_deliver(struct rn_quic *q, const struct rx_item *it, const struct rn_dgram *d) {
   struct rn_quic_conn *c = it->conn;
   switch (it->to) {
@@ -169,7 +172,10 @@ static void rx_deliver(struct rn_quic *q, const struct rx_item *it, const struct
   case TO_ACCEPT: {
     uint32_t slot;
     bool known = rn_cidmap_get(q->initials, it->vc.dcid, it->vc.dcidlen, &d->path.remote, &slot);
-    admit_initial(q, d, known);
+    if (known && is_0rtt(d))
+      admit_early(q, d);
+    else
+      admit_initial(q, d, known);
     break;
   }
   case TO_VERSION:

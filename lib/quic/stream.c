@@ -468,7 +468,8 @@ static bool open_with_ngtcp2(struct rn_quic_stream *s) {
 }
 
 int rn_quic_stream_open(struct rn_quic_conn *c, struct rn_quic_stream **out) {
-  if (c->state != CONN_READY)
+  const bool early = c->state != CONN_READY;
+  if (early && !rn_quic_conn_is_early(c))
     return RN_ERR_STATE;
   if (!conn_awake(c))
     return RN_ERR_LIMIT;
@@ -479,6 +480,7 @@ int rn_quic_stream_open(struct rn_quic_conn *c, struct rn_quic_stream **out) {
   struct rn_quic_stream *s = stream_new(c, -1, true);
   if (s == NULL)
     return RN_ERR_LIMIT;
+  s->early = early;
   if (!brief_open(s) && !open_with_ngtcp2(s)) {
     stream_give(s);
     return RN_ERR_LIMIT;

@@ -1,4 +1,4 @@
-/* lib/quic/ticket.c: session tickets: who gets one, and under which key.
+/* lib/quic/ticket.c: session tickets: who gets one, under which key, and for how long.
  *
  * Layout and ciphers are those of OpenSSL's own tickets (RFC 5077 section 4): key name, IV,
  * AES-256-CBC, HMAC-SHA-256. OpenSSL writes and checks the tickets; this file chooses the keys. */
@@ -17,6 +17,54 @@
 #define IV_BYTES   16
 
 enum { FAILED = -1, NOT_OURS = 0, FINE = 1, FINE_ONCE = 2 };
+
+/* ---- how long a session lasts ---- */
+
+/* Each resumed handshake brings a new ticket. Without an end that all of them share, a client could
+ * use a certificate for ever. */
+
+/* SSL_CTX_set_session_ticket_cb(3) describes this function and the next one. */
+static SSL_TICKET_RETURN ticket_read(SSL *ssl, SSL_SESSION *session, const unsigned char *name,
+                                     size_t name_bytes, SSL_TICKET_STATUS status, void *arg) {
+  struct rn_tls_conn *tc = rn_tls_conn_of(ssl);
+  (void)name, (void)name_bytes, (void)arg;
+  if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW)
+    return SSL_TICKET_RETURN_IGNORE_RENEW;
+  tc->session_end_s = SSL_SESSION_get_time_ex(session) + SSL_SESSION_get_timeout(session);
+  return rn_tls_early_ticket_came(tc, session) ? SSL_TICKET_RETURN_USE_RENEW
+                                               : SSL_TICKET_RETURN_ABORT;
+}
+
+int64_t rn_ticket_unix_s(const ASN1_TIME *t) {
+  int days = 0, seconds = 0;
+  ASN1_TIME *zero = ASN1_TIME_set(NULL, 0);
+  if (zero != NULL)
+    (void)ASN1_TIME_diff(&days, &seconds, zero, t);
+  ASN1_TIME_free(zero);
+  return (int64_t)days * 86400 + seconds;
+}
+
+/* The earlier one of end_s and the end of cert, if there is one. Unix time. */
+static int64_t end_with(const X509 *cert, int64_t end_s) {
+  const int64_t cert_s = cert != NULL ? rn_ticket_unix_s(X509_get0_notAfter(cert)) : end_s;
+  return cert_s < end_s ? cert_s : end_s;
+}
+
+static int ticket_write(SSL *ssl, void *arg) {
+  struct rn_tls_conn *tc = rn_tls_conn_of(ssl);
+  SSL_SESSION *session = SSL_get0_session(ssl);
+  const int64_t now_s = SSL_SESSION_get_time_ex(session);
+  const int64_t end_s =
+      SSL_session_reused(ssl)
+          ? tc->session_end_s
+          : end_with(SSL_get_certificate(ssl),
+                     end_with(SSL_get0_peer_certificate(ssl), now_s + RN_TLS_SESSION_S));
+  (void)arg;
+  SSL_SESSION_set_timeout(session, end_s > now_s ? end_s - now_s : 0);
+  return rn_tls_early_ticket_goes(tc, session);
+}
+
+/* ---- keys ---- */
 
 static struct rn_ticket_key *ticket_place(struct rn_ticket_keys *k, uint32_t epoch) {
   return &k->of[epoch % RN_TLS_TICKET_KEYS];
@@ -76,6 +124,9 @@ int rn_ticket_init(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg) 
 
 int rn_ticket_install(struct rn_quic_tls *t, SSL_CTX *ctx) {
   SSL_CTX_set_app_data(ctx, t);
+  rn_tls_early_install(ctx);
+  if (SSL_CTX_set_session_ticket_cb(ctx, ticket_write, ticket_read, NULL) != 1)
+    return RN_ERR_CRYPTO;
   return t->keys.cipher == NULL || SSL_CTX_set_tlsext_ticket_key_evp_cb(ctx, ticket_choose) == 1
              ? RN_OK
              : RN_ERR_CRYPTO;
@@ -125,6 +176,7 @@ static int hello_seen(SSL *ssl, int *alert, void *arg) {
   (void)arg;
   if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_psk_kex_modes, &modes, &bytes) != 1)
     SSL_set_num_tickets(ssl, 0);
+  rn_tls_early_hello(rn_tls_conn_of(ssl));
   return SSL_CLIENT_HELLO_SUCCESS;
 }
 

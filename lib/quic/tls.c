@@ -128,25 +128,50 @@ static int select_alpn(SSL *ssl, const uint8_t **out, uint8_t *out_bytes, const 
   return SSL_TLSEXT_ERR_ALERT_FATAL; /* no_application_protocol, RFC 9001 section 8.1 */
 }
 
+struct digest_part {
+  const void *data; /* may be NULL: no bytes */
+  size_t bytes;
+};
+
+/* SHA-256 of the parts, each with its length. */
+static bool digest_of(struct rn_quic_tls *t, const struct digest_part *parts, size_t count,
+                      uint8_t out[32]) {
+  EVP_MD_CTX *md = EVP_MD_CTX_new();
+  EVP_MD *sha256 = EVP_MD_fetch(t->lib, "SHA256", NULL);
+  bool ok = md != NULL && sha256 != NULL && EVP_DigestInit_ex2(md, sha256, NULL) == 1;
+  for (const struct digest_part *p = parts; ok && p < parts + count; p++) {
+    const uint64_t bytes = p->data != NULL ? p->bytes : 0;
+    ok = EVP_DigestUpdate(md, &bytes, sizeof(bytes)) == 1 &&
+         EVP_DigestUpdate(md, p->data, bytes) == 1;
+  }
+  ok = ok && EVP_DigestFinal_ex(md, out, NULL) == 1;
+  EVP_MD_free(sha256);
+  EVP_MD_CTX_free(md);
+  return ok;
+}
+
 /* A ticket of another node must not allow more here than a full handshake would. So the session
  * context covers the ALPN name, whether client certificates are required, and the CAs that may sign
  * them. */
 static int set_session_context(struct rn_quic_tls *t, SSL_CTX *ctx,
                                const struct rn_quic_tls_config *cfg) {
   uint8_t digest[32];
-  unsigned int n = 0;
-  EVP_MD_CTX *md = EVP_MD_CTX_new();
-  EVP_MD *sha256 = EVP_MD_fetch(t->lib, "SHA256", NULL);
   const uint8_t required = cfg->require_client_cert;
-  bool ok = md != NULL && sha256 != NULL && EVP_DigestInit_ex2(md, sha256, NULL) == 1 &&
-            EVP_DigestUpdate(md, &required, 1) == 1 &&
-            EVP_DigestUpdate(md, t->alpn, t->alpn_bytes) == 1 &&
-            (cfg->ca_pem == NULL || EVP_DigestUpdate(md, cfg->ca_pem, cfg->ca_pem_bytes) == 1) &&
-            EVP_DigestFinal_ex(md, digest, &n) == 1 &&
-            SSL_CTX_set_session_id_context(ctx, digest, n) == 1;
-  EVP_MD_free(sha256);
-  EVP_MD_CTX_free(md);
-  return ok ? RN_OK : RN_ERR_CRYPTO;
+  const struct digest_part parts[] = { { &required, 1 },
+                                       { t->alpn, t->alpn_bytes },
+                                       { cfg->ca_pem, cfg->ca_pem_bytes } };
+  return digest_of(t, parts, 3, digest) &&
+                 SSL_CTX_set_session_id_context(ctx, digest, sizeof(digest)) == 1
+             ? RN_OK
+             : RN_ERR_CRYPTO;
+}
+
+static int set_trust(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
+                     struct rn_tls_set *s) {
+  const struct digest_part parts[] = { { cfg->ca_pem, cfg->ca_pem_bytes },
+                                       { cfg->cert_pem, cfg->cert_pem_bytes },
+                                       { cfg->peers, cfg->peer_count * sizeof(cfg->peers[0]) } };
+  return digest_of(t, parts, 3, s->trust) ? RN_OK : RN_ERR_CRYPTO;
 }
 
 static int set_tickets(struct rn_quic_tls *t, SSL_CTX *ctx, const struct rn_quic_tls_config *cfg,
@@ -159,7 +184,7 @@ static int set_tickets(struct rn_quic_tls *t, SSL_CTX *ctx, const struct rn_quic
     return SSL_CTX_set_num_tickets(ctx, 0) == 1 ? RN_OK : RN_ERR_CRYPTO;
   }
   if (!server) {
-    SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL_STORE);
+    rn_resume_install(ctx);
     return RN_OK;
   }
   SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF); /* the ticket has the whole session */
@@ -239,8 +264,8 @@ static int fill_set(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
   s->signs = certs->chain != NULL;
   s->tickets = cfg->session_tickets;
   s->key = cfg->key;
-  int err = RN_OK;
-  if (cfg->role != RN_TLS_SERVER)
+  int err = set_trust(t, cfg, s);
+  if (err == RN_OK && cfg->role != RN_TLS_SERVER)
     err = make_ctx(t, cfg, certs, false, e, &s->client);
   if (err == RN_OK && cfg->role != RN_TLS_CLIENT && s->signs)
     err = make_ctx(t, cfg, certs, true, e, &s->server);
@@ -297,6 +322,8 @@ int rn_quic_tls_new(const struct rn_quic_tls_config *cfg, struct rn_quic_tls **o
     return RN_ERR_CRYPTO;
   t->step = cfg->step;
   t->step_ctx = cfg->step_ctx;
+  t->strike = cfg->strike;
+  rn_list_init(&t->kept.list);
   int err = make_lib(t, cfg, &e);
   if (err == RN_OK)
     err = make_set(t, cfg, &e, &t->now);
@@ -316,6 +343,7 @@ void rn_quic_tls_free(struct rn_quic_tls *t) {
     return;
   set_free(&t->now);
   set_free(&t->next);
+  rn_kept_tickets_clear(&t->kept);
   rn_ticket_fini(&t->keys);
   if (t->prov_kdf != NULL)
     (void)OSSL_PROVIDER_unload(t->prov_kdf);
@@ -339,6 +367,8 @@ int rn_quic_tls_prepare(struct rn_quic_tls *t, const struct rn_quic_tls_config *
 int rn_quic_tls_use(struct rn_quic_tls *t) {
   if (t->next.client == NULL && t->next.server == NULL)
     return RN_ERR_STATE;
+  if (memcmp(t->now.trust, t->next.trust, sizeof(t->now.trust)) != 0)
+    rn_kept_tickets_clear(&t->kept);
   set_free(&t->now); /* connections hold references to it */
   t->now = t->next;
   t->next = (struct rn_tls_set){ 0 };

@@ -13,11 +13,13 @@
 #include <ngtcp2/ngtcp2.h>
 
 #include "quic/aead.h"
+#include "util/addr.h"
 #include "util/identity.h"
 
 /* The TLS settings that the connections of one lcore share. One thread uses it, except for new and
  * free. */
 struct rn_quic_tls;
+struct rn_strike; /* quic/strike.h */
 
 /* Which roles the connections will have. */
 enum rn_tls_role { RN_TLS_BOTH, RN_TLS_SERVER, RN_TLS_CLIENT };
@@ -45,17 +47,24 @@ struct rn_quic_tls_config {
   const char *groups; /* OpenSSL names, ':' between; NULL: "X25519:P-256:P-384:P-521" */
   const char *alpn;   /* one name, at most 255 characters; NULL: "h3" */
   enum rn_tls_role role;
-  bool session_tickets;
+  bool session_tickets; /* a server issues them; a client keeps them, and offers them */
   /* RN_TLS_TICKET_KEY_BYTES, of ticket_epoch. NULL: random ones, which never change. */
   const uint8_t *ticket_keys;
   uint32_t ticket_epoch;
+  /* Server role: the process's strike register, which outlives this object. NULL: early data is
+   * never accepted. */
+  struct rn_strike *strike;
   /* Called before (begins) and after each step of a handshake. A step can take as long as hundreds
    * of calls. May be NULL. */
   void (*step)(void *ctx, bool begins);
   void *step_ctx;
 };
-#define RN_TLS_TICKET_KEY_BYTES 80 /* name 16, HMAC 32, AES 32 */
-#define RN_TLS_TICKET_KEYS      7u /* keys kept, of consecutive epochs */
+#define RN_TLS_TICKET_KEY_BYTES 80    /* name 16, HMAC 32, AES 32 */
+#define RN_TLS_TICKET_KEYS      7u    /* keys kept, of consecutive epochs */
+#define RN_TLS_KEPT_TICKETS     1024u /* by a client; then the oldest one is dropped */
+/* How long after a full handshake its session can be resumed: the most that RFC 8446 section 4.6.1
+ * allows for a ticket. It ends sooner if a certificate of that handshake expires. */
+#define RN_TLS_SESSION_S (7 * 86400)
 
 /* Allocates: called at start and on reload. The texts of cfg are not needed afterwards. RN_OK;
  * RN_ERR_INVAL (a certificate that cannot be read, an unknown suite or group) or RN_ERR_CRYPTO, and
@@ -74,13 +83,13 @@ void rn_quic_tls_rest(const struct rn_quic_tls *t);
 const char *rn_quic_tls_refused(const struct rn_quic_tls *t);
 
 /* Prepares t for another certificate, other trust anchors, servers, suites and groups. Connections
- * use them only after rn_quic_tls_use. A second call replaces the first. alpn, ticket_keys and
- * ticket_epoch are ignored: t keeps its own. Errors as rn_quic_tls_new. */
+ * use them only after rn_quic_tls_use. A second call replaces the first. alpn, ticket_keys,
+ * ticket_epoch and strike are ignored: t keeps its own. Errors as rn_quic_tls_new. */
 int rn_quic_tls_prepare(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg, char *err_text,
                         size_t err_text_bytes);
 /* From now on new connections use the settings of rn_quic_tls_prepare. Existing connections keep
- * the old settings, which are freed with the last of them. RN_OK; RN_ERR_STATE: nothing is
- * ready. */
+ * the old settings, which are freed with the last of them. A client drops its tickets if its
+ * certificate, trust anchors or servers have changed. RN_OK; RN_ERR_STATE: nothing is ready. */
 int rn_quic_tls_use(struct rn_quic_tls *t);
 
 /* Accepts session tickets under this epoch's key, too. Epochs with the same number modulo
@@ -115,6 +124,22 @@ void rn_tls_thread_fini(void);
 
 struct rn_tls_rx_block; /* CRYPTO bytes TLS has not taken yet */
 struct rn_sign_job;
+struct rn_kept_ticket;
+
+/* The state of a client's early data. */
+enum rn_tls_early {
+  RN_TLS_EARLY_NONE,
+  RN_TLS_EARLY_OFFERED,
+  RN_TLS_EARLY_ACCEPTED,
+  RN_TLS_EARLY_REFUSED,  /* client role; a server has one of the reasons below */
+  RN_TLS_EARLY_FIT,      /* we would accept it, if TLS did */
+  RN_TLS_EARLY_FOREIGN,  /* the ticket is from another process */
+  RN_TLS_EARLY_STALE,    /* the ticket is too old, or the settings have changed since */
+  RN_TLS_EARLY_USED,     /* the ticket has come before */
+  RN_TLS_EARLY_UNPROVEN, /* the client has not proved its address */
+  RN_TLS_EARLY_REPLAYED, /* this ClientHello has come before: the handshake fails */
+  RN_TLS_EARLY_COUNT
+};
 
 /* One connection's TLS state; embedded in quic/conn. Stays where it is from init to fini. */
 struct rn_tls_conn {
@@ -128,21 +153,26 @@ struct rn_tls_conn {
   struct rn_sign_job *sign; /* the paused signature, if any */
   struct rn_identity *peer; /* the peer's certificate; NULL: none, or the handshake goes on */
   uint8_t *local_tp;
+  struct rn_kept_ticket *next_ticket; /* client: the place for the ticket that will come */
+  int64_t session_end_s;  /* server: when the session of the client's ticket ends; Unix time */
   uint32_t rx_bytes;      /* in all blocks */
   uint32_t ticket_left;   /* of a NewSessionTicket that is not wanted: bytes still to come */
   uint8_t ticket_head[4]; /* the head of the next one */
   uint8_t ticket_head_bytes;
-  uint16_t group; /* rn_tls_conn_group */
+  uint8_t early;       /* enum rn_tls_early */
+  uint16_t hello_mark; /* server: of the ClientHello, for the strike register */
+  uint16_t group;      /* rn_tls_conn_group */
   int tx_level;
   uint32_t key; /* of the certificate that this connection shows: rn_quic_tls_config.key */
   enum rn_aead_suite suite;
   bool suite_known;
   bool server;
-  bool by_pattern;    /* a client that checks the server's names by patterns, not by server_name */
-  bool wants_tickets; /* a client that resumes sessions */
-  bool hello_seen;    /* server: the whole ClientHello was there once */
-  bool done;          /* handshake completed on the TLS side */
-  bool ending;        /* in fini: callbacks leave conn alone */
+  bool by_pattern;   /* a client that checks the server's names by patterns, not by server_name */
+  bool wants_ticket; /* a client that resumes sessions */
+  bool early_allowed, address_proven; /* server: rn_tls_early_allow */
+  bool hello_seen;                    /* server: the whole ClientHello was there once */
+  bool done;                          /* handshake completed on the TLS side */
+  bool ending;                        /* in fini: callbacks leave conn alone */
   /* Set when TLS needs a signature: the endpoint then calls rn_tls_sign_request. */
   bool sign_wanted;
 };
@@ -159,8 +189,22 @@ int rn_tls_conn_init(struct rn_tls_conn *tc, struct rn_quic_tls *t, struct rn_ae
 void rn_tls_conn_fini(struct rn_tls_conn *tc);
 
 /* The handshake is confirmed (RFC 9001 section 4.1.2): calls rn_tls_conn_release, unless this is a
- * client that wants tickets. Do not call it from within a callback of ngtcp2. */
+ * client that wants a ticket. Do not call it from within a callback of ngtcp2. */
 void rn_tls_conn_confirmed(struct rn_tls_conn *tc);
+
+/* Client role, right after init: offers the best ticket that is kept for this server, if any. Only
+ * after this call can rn_tls_keep_ticket keep a new one. server_name: as in rn_tls_conn_init. */
+void rn_tls_resume(struct rn_tls_conn *tc, const struct rn_addr *server, const char *server_name);
+/* Client role: keeps the server's ticket for later connections. False: none has come yet.
+ * since_ns: time since the handshake was completed. */
+bool rn_tls_keep_ticket(struct rn_tls_conn *tc, uint64_t since_ns);
+
+/* Client role, after rn_tls_resume and before the first packet: says that early data will be sent.
+ * False: there is no ticket that allows it. */
+bool rn_tls_early_offer(struct rn_tls_conn *tc);
+/* Server role, right after init: the client's next ticket will allow early data. Its present one is
+ * accepted for early data only if address_proven. */
+void rn_tls_early_allow(struct rn_tls_conn *tc, bool address_proven);
 
 /* Frees what TLS holds (about 15 KB). ngtcp2 needs no TLS for key updates. Later, a client reads
  * past NewSessionTickets; any other CRYPTO bytes close the connection with unexpected_message. */

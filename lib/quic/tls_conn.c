@@ -245,7 +245,8 @@ static int yield_secret(SSL *ssl, uint32_t level, int direction, const unsigned 
   }
   if (tc->tls->watch != NULL)
     show_secret(tc, level, tx, secret, secret_bytes);
-  if (!tx)
+  /* A second ClientHello, after a HelloRetryRequest, still goes in an Initial packet. */
+  if (!tx || level == OSSL_RECORD_PROTECTION_LEVEL_EARLY)
     return 1;
   tc->tx_level = ngtcp2_level(level);
   /* The server's parameters depend on the client's, and go out next. */
@@ -293,6 +294,7 @@ static const OSSL_DISPATCH callbacks[] = {
 
 static int tls_fail(struct rn_tls_conn *tc) {
   ERR_clear_error();
+  rn_resume_failed(tc);
   int rv = ngtcp2_conn_get_tls_error(tc->conn);
   if (rv != 0)
     return rv;
@@ -332,10 +334,30 @@ static bool server_allowed(const struct rn_tls_conn *tc) {
          rn_identity_fits(tc->peer, (const char(*)[RN_IDENTITY_TEXT_BYTES])t->peers, t->peer_count);
 }
 
+/* A client learns whether its early data was accepted. ngtcp2 does not ask TLS for that. 0 or an
+ * NGTCP2_ERR. */
+static int note_early_data(struct rn_tls_conn *tc) {
+  if (tc->server || tc->early != RN_TLS_EARLY_OFFERED)
+    return 0;
+  const bool accepted = SSL_get_early_data_status(tc->ssl) == SSL_EARLY_DATA_ACCEPTED;
+  tc->early = accepted ? RN_TLS_EARLY_ACCEPTED : RN_TLS_EARLY_REFUSED;
+  return accepted ? 0 : ngtcp2_conn_tls_early_data_rejected(tc->conn);
+}
+
+/* SSL_do_handshake, which returns 1 only when the peer's Finished is verified. A server that allows
+ * early data also reports success after its own Finished, before the client has proved anything. */
+static int do_handshake(SSL *ssl) {
+  int rv;
+  do
+    rv = SSL_do_handshake(ssl);
+  while (rv == 1 && !SSL_is_init_finished(ssl));
+  return rv;
+}
+
 /* One step of the handshake. 1: complete; 0: waits for bytes or a signature; else an NGTCP2_ERR. */
 static int handshake(struct rn_tls_conn *tc) {
   rn_sign_set_slot(tc->tls->sign, &tc->sign);
-  int rv = SSL_do_handshake(tc->ssl);
+  int rv = do_handshake(tc->ssl);
   rn_sign_set_slot(tc->tls->sign, NULL);
   if (rv <= 0) {
     switch (SSL_get_error(tc->ssl, rv)) {
@@ -362,6 +384,8 @@ static int handshake(struct rn_tls_conn *tc) {
     ngtcp2_conn_set_tls_alert(tc->conn, SSL_AD_ACCESS_DENIED);
     return tls_fail(tc);
   }
+  if ((rv = note_early_data(tc)) != 0)
+    return rv;
   SSL_clear_mode(tc->ssl, SSL_MODE_ASYNC);
   tc->done = true;
   ngtcp2_conn_tls_handshake_completed(tc->conn);
@@ -406,8 +430,8 @@ static int drive(struct rn_tls_conn *tc) {
 
 /* ---- after the handshake ---- */
 
-/* NewSessionTicket is the only message that may come (RFC 9001 sections 4.4 and 6). A client that
- * does not want tickets reads the head of each, and skips the rest by its length. */
+/* NewSessionTicket is the only message that may come (RFC 9001 sections 4.4 and 6). A client reads
+ * the head of each, and skips the rest by its length. */
 static int skip_tickets(struct rn_tls_conn *tc, const uint8_t *data, size_t len) {
   while (len > 0) {
     if (tc->ticket_left > 0) {
@@ -461,13 +485,15 @@ int rn_tls_conn_init(struct rn_tls_conn *tc, struct rn_quic_tls *t, struct rn_ae
     .tx_level = NGTCP2_ENCRYPTION_LEVEL_INITIAL,
     .key = t->now.key,
     .server = server,
-    .wants_tickets = !server && t->now.tickets,
+    .wants_ticket = !server && t->now.tickets,
   };
   SSL *ssl = SSL_new(ctx);
   if (ssl == NULL)
     return RN_ERR_LIMIT;
   tc->ssl = ssl;
-  int err = SSL_set_quic_tls_cbs(ssl, callbacks, tc) == 1 ? RN_OK : RN_ERR_CRYPTO;
+  int err = SSL_set_quic_tls_cbs(ssl, callbacks, tc) == 1 && SSL_set_app_data(ssl, tc) == 1
+                ? RN_OK
+                : RN_ERR_CRYPTO;
   if (err == RN_OK && !server && server_name != NULL)
     err = set_server_name(tc, server_name);
   if (err != RN_OK) {
@@ -485,7 +511,7 @@ int rn_tls_conn_init(struct rn_tls_conn *tc, struct rn_quic_tls *t, struct rn_ae
 }
 
 void rn_tls_conn_confirmed(struct rn_tls_conn *tc) {
-  if (!tc->wants_tickets) /* a server has written its tickets by now */
+  if (!tc->wants_ticket) /* a server has written its tickets by now */
     rn_tls_conn_release(tc);
 }
 
@@ -501,6 +527,9 @@ void rn_tls_conn_release(struct rn_tls_conn *tc) {
     rx_pop(tc);
   OPENSSL_free(tc->local_tp);
   tc->local_tp = NULL;
+  rn_kept_ticket_free(tc->next_ticket);
+  tc->next_ticket = NULL;
+  tc->wants_ticket = false;
   ERR_clear_error();
 }
 
@@ -520,7 +549,13 @@ void rn_tls_conn_fini(struct rn_tls_conn *tc) {
 
 int rn_tls_start(struct rn_tls_conn *tc) {
   int rv = set_local_params(tc);
-  return rv == 0 ? drive(tc) : rv;
+  if (rv == 0)
+    rv = drive(tc);
+  /* OpenSSL would offer early data again after a HelloRetryRequest, which RFC 8446 section 4.2.10
+   * forbids. */
+  if (rv == 0 && tc->early == RN_TLS_EARLY_OFFERED)
+    SSL_SESSION_set_max_early_data(SSL_get0_session(tc->ssl), 0);
+  return rv;
 }
 
 int rn_tls_recv_crypto(ngtcp2_conn *conn, ngtcp2_encryption_level level, uint64_t offset,
@@ -528,10 +563,13 @@ int rn_tls_recv_crypto(ngtcp2_conn *conn, ngtcp2_encryption_level level, uint64_
   struct rn_tls_conn *tc = ngtcp2_conn_get_tls_native_handle(conn);
   (void)offset;
   (void)user_data;
-  /* Tickets are skipped from their first byte on, also before rn_tls_conn_release, which may come
-   * in the middle of a ticket. */
-  if (level == NGTCP2_ENCRYPTION_LEVEL_1RTT && !tc->server && !tc->wants_tickets)
-    return skip_tickets(tc, data, len);
+  /* Tickets are followed from their first byte on, also while TLS reads them: rn_tls_conn_release
+   * may come in the middle of a ticket. */
+  if (level == NGTCP2_ENCRYPTION_LEVEL_1RTT && !tc->server) {
+    const int rv = skip_tickets(tc, data, len);
+    if (rv != 0 || !tc->wants_ticket)
+      return rv;
+  }
   if (tc->ssl == NULL) {
     ngtcp2_conn_set_tls_alert(conn, SSL_AD_UNEXPECTED_MESSAGE);
     return NGTCP2_ERR_CRYPTO;

@@ -3,6 +3,7 @@
 #include <openssl/ssl.h>
 
 #include "quic/kdf.h"
+#include "quic/resume.h"
 #include "quic/sign.h"
 #include "quic/tls.h"
 
@@ -22,14 +23,27 @@ struct rn_ticket_keys {
 struct rn_quic_tls;
 /* Takes the keys of cfg. RN_OK or RN_ERR_CRYPTO. */
 int rn_ticket_init(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg);
-/* Makes ctx use t->keys for session tickets. RN_OK or RN_ERR_CRYPTO. */
+/* Makes a server issue and accept session tickets, under t->keys. RN_OK or RN_ERR_CRYPTO. */
 int rn_ticket_install(struct rn_quic_tls *t, SSL_CTX *ctx);
 void rn_ticket_fini(struct rn_ticket_keys *k);
 /* Makes a server send one ticket, and none to clients that cannot use it or want none. RN_OK or
  * RN_ERR_CRYPTO. */
 int rn_ticket_limit(SSL_CTX *server);
+/* t in Unix time; NULL: now, by the clock that OpenSSL has for tickets. 0 after an error. */
+int64_t rn_ticket_unix_s(const ASN1_TIME *t);
 /* Makes a client say that it wants none. RN_OK or RN_ERR_CRYPTO. */
 int rn_ticket_decline(SSL_CTX *client);
+
+/* lib/quic/tls_early.c: makes a server ask that file about early data. */
+void rn_tls_early_install(SSL_CTX *server);
+/* A ClientHello has come. */
+void rn_tls_early_hello(struct rn_tls_conn *tc);
+/* Its ticket was decrypted. False: the handshake has to fail. */
+bool rn_tls_early_ticket_came(struct rn_tls_conn *tc, SSL_SESSION *session);
+/* A new ticket is about to be encrypted. False: no memory. */
+bool rn_tls_early_ticket_goes(struct rn_tls_conn *tc, SSL_SESSION *session);
+
+static inline struct rn_tls_conn *rn_tls_conn_of(const SSL *ssl) { return SSL_get_app_data(ssl); }
 
 /* What new connections begin with. It is replaced as a whole. */
 struct rn_tls_set {
@@ -40,6 +54,8 @@ struct rn_tls_set {
   bool tickets;    /* clients use them */
   char (*peers)[RN_IDENTITY_TEXT_BYTES]; /* of rn_quic_tls_config, copied */
   uint32_t peer_count;
+  /* A digest of all that a resumed handshake of a client does not check or show again. */
+  uint8_t trust[RN_TLS_TRUST_BYTES];
 };
 
 struct rn_quic_tls {
@@ -51,7 +67,9 @@ struct rn_quic_tls {
   struct rn_sign *sign;
   struct rn_tls_set now, next; /* next: for rn_quic_tls_use */
   struct rn_ticket_keys keys;
-  uint8_t alpn[256]; /* length octet, name */
+  struct rn_strike *strike;
+  struct rn_kept_tickets kept; /* all were made with now.trust */
+  uint8_t alpn[256];           /* length octet, name */
   uint32_t alpn_bytes;
   void (*step)(void *ctx, bool begins); /* as in the configuration */
   void *step_ctx;

@@ -36,7 +36,8 @@ static struct rn_quic_stream *next_ready(struct rn_quic_conn *c) {
 }
 
 /* A stream with more to send goes behind the others after each packet: otherwise all answers of a
- * connection would wait until its largest one is sent. */
+ * connection would wait until its largest one is sent. Not after a packet that began with other
+ * streams, or had no room for this one: small messages keep their order. */
 static void take_turns(struct rn_quic_conn *c, struct rn_quic_stream *s) {
   if (s == NULL || !stream_has_output(s))
     return;
@@ -115,7 +116,8 @@ static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
       path_of_packet(c, &ps.path, &path);
       commit(v, &path, (uint8_t)pi.ecn, (size_t)wrote);
       count_tx(q, (size_t)wrote);
-      take_turns(c, s);
+      if (took >= 0 && !begun)
+        take_turns(c, s);
       if (c->logged)
         qlog_datagram(c, "sent", (size_t)wrote, (uint8_t)pi.ecn);
       bool done = rn_list_empty(&c->ready) && c->frames == NULL && !brief_credit_waits(c) &&

@@ -472,7 +472,11 @@ void rn_rpc_client_stream_writable(struct rn_rpc_client *v, struct rn_quic_strea
 void rn_rpc_client_stream_closed(struct rn_rpc_client *v, struct rn_quic_stream *s) {
   (void)v;
   struct rn_rpc_client_call *c = call_of(s);
-  if (c != NULL)
+  if (c == NULL)
+    return;
+  if (rn_quic_stream_was_refused(s))
+    client_fail(c, RN_ERR_AGAIN, "Connection error: Early data was refused");
+  else
     client_fail(c, RN_ERR_CLOSED, "Connection error: The connection was closed");
 }
 

@@ -25,7 +25,8 @@ struct rn_rpc_client_limits {
  * the callback. */
 struct rn_rpc_result {
   /* RN_ERR_REFUSED: the peer answered with an error. Also RN_ERR_TIMEOUT, RN_ERR_CLOSED,
-   * RN_ERR_PROTO, RN_ERR_LIMIT, RN_ERR_TOOBIG and RN_ERR_CANCEL. */
+   * RN_ERR_PROTO, RN_ERR_LIMIT, RN_ERR_TOOBIG and RN_ERR_CANCEL. RN_ERR_AGAIN: the call went as
+   * early data, which the peer has refused; make it again when the connection is ready. */
   int err;
   const uint8_t *data;
   size_t len;
@@ -57,8 +58,8 @@ int rn_rpc_client_init(void *mem, const struct rn_rpc_client_limits *lim, size_t
 void rn_rpc_client_configure(struct rn_rpc_client *v, size_t max_response_bytes);
 
 /* Starts a unary call. Method and params are copied. timeout_ns 0: no timeout. RN_OK: done is
- * called once. RN_ERR_AGAIN (peer's stream limit), RN_ERR_LIMIT, RN_ERR_STATE (connection not
- * ready), RN_ERR_INVAL: nothing was sent and done is not called. out may be NULL. */
+ * called once. RN_ERR_AGAIN (peer's stream limit), RN_ERR_LIMIT, RN_ERR_STATE (connection neither
+ * ready nor early), RN_ERR_INVAL: nothing was sent and done is not called. out may be NULL. */
 int rn_rpc_client_call(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,
                        const void *params, size_t len, uint64_t timeout_ns, rn_rpc_done done,
                        void *user, struct rn_rpc_client_call **out);

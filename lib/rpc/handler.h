@@ -20,6 +20,8 @@ struct rn_handler {
   bool keeps_time;
   /* A handler of the same name that is added later replaces this one, until it is removed. */
   bool stands_in;
+  /* Unary: it has no side effects, so it may run on early data whatever the configuration says. */
+  bool early;
 
   /* Unary: the request. Gossip: the message, which lib/wire/swim.h can read. params are valid
    * during this function. To keep them until the answer, call rn_call_hold before it returns. */

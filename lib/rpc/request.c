@@ -252,6 +252,29 @@ bool request_divert(struct rn_rpc_server *v, struct rn_quic_stream *s, const uin
   return true;
 }
 
+/* ---- early data ---- */
+
+static bool is_early(const struct rn_rpc_server *v, const struct rn_handler *h) {
+  for (uint32_t i = 0; i < v->configured_count; i++) {
+    if (v->configured[i].early && strcmp(v->configured[i].name, h->name) == 0)
+      return true;
+  }
+  return h->early;
+}
+
+bool rn_rpc_server_stream_early(const struct rn_rpc_server *v, const uint8_t *data, size_t len) {
+  /* Only with an id below 2^32 are the bytes sure to be a unary request: classify.c. */
+  if (len < UNARY_NAME_AT || rn_wire_u32(data + 4) != 0 ||
+      rn_wire_u64(data + 8) > len - UNARY_NAME_AT)
+    return false;
+  const struct rn_rpc_method *m = rn_rpc_methods_find(
+      v->methods, RN_HANDLER_UNARY, (const char *)data + UNARY_NAME_AT, rn_wire_u64(data + 8));
+  return m != NULL && is_early(v, m->h) && unary_rule(v, data, len) == 0 &&
+         (v->diversion == NULL || unary_route(v->diversion, data, len) == NULL);
+}
+
+/* ---- reading ---- */
+
 void request_no_room(struct rn_call *c, const uint8_t *data, size_t len) {
   const struct rn_handler *h;
   size_t name_bytes;

@@ -97,6 +97,12 @@ void rn_rpc_server_access(struct rn_rpc_server *v, const struct rn_config_access
   rn_rpc_access_set(&v->access, rules, count);
 }
 
+void rn_rpc_server_early(struct rn_rpc_server *v, const struct rn_config_method *methods,
+                         uint32_t count) {
+  v->configured = methods;
+  v->configured_count = count;
+}
+
 void rn_rpc_server_on_gossip(struct rn_rpc_server *v, const struct rn_handler *h) { v->gossip = h; }
 
 void rn_rpc_server_divert(struct rn_rpc_server *v, const struct rn_rpc_diversion *d) {

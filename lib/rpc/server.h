@@ -15,6 +15,7 @@
 #include "rpc/stats.h"
 
 struct rn_config_access;
+struct rn_config_method;
 struct rn_rpc_server;
 
 struct rn_rpc_server_limits {
@@ -86,6 +87,10 @@ int rn_rpc_server_configure(struct rn_rpc_server *v, const struct rn_rpc_server_
  * when they have changed. */
 void rn_rpc_server_access(struct rn_rpc_server *v, const struct rn_config_access *rules,
                           uint32_t count);
+/* Sets which methods may run on early data, besides those whose handler says so: the entries with
+ * `early`. The list is kept, not copied: call this again when it has changed. */
+void rn_rpc_server_early(struct rn_rpc_server *v, const struct rn_config_method *methods,
+                         uint32_t count);
 /* Sets the handler of SWIM messages, which come on the same port (docs/protocol.md, "Gossip"). h,
  * of kind RN_HANDLER_GOSSIP, is kept, not copied. Its calls have no deadline except those that it
  * sets itself. NULL: SWIM messages are answered with FIN, as by a node without a cluster. */
@@ -133,6 +138,9 @@ struct rn_metering *rn_rpc_server_metering(struct rn_rpc_server *v);
 
 /* Stream events, as in struct rn_quic_stream_events. */
 int rn_rpc_server_stream_open(struct rn_rpc_server *v, struct rn_quic_stream *s);
+/* True for the start of a unary call of an early method that has no access rule, and is not
+ * diverted. The method's name has to be complete. */
+bool rn_rpc_server_stream_early(const struct rn_rpc_server *v, const uint8_t *data, size_t len);
 void rn_rpc_server_stream_data(struct rn_rpc_server *v, struct rn_quic_stream *s,
                                const uint8_t *data, size_t len, bool fin);
 void rn_rpc_server_stream_reset(struct rn_rpc_server *v, struct rn_quic_stream *s);

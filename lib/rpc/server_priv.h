@@ -92,6 +92,8 @@ struct rn_rpc_server {
   bool armed; /* only with a watch */
   struct rn_rpc_stats stats;
   struct rn_rpc_access access;
+  const struct rn_config_method *configured; /* rn_rpc_server_early */
+  uint32_t configured_count;
   struct rn_metering metering;
   struct rn_meter unseen; /* until rn_rpc_server_meter */
 };

@@ -54,6 +54,12 @@ static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, si
     rn_rpc_client_stream_data(p->client, s, data, len, fin);
 }
 
+static bool on_early(void *app, const struct rn_quic_stream *s, const uint8_t *data, size_t len) {
+  struct rpc_peer *p = app;
+  note(p, "early", rn_quic_stream_id(s), len);
+  return rn_rpc_server_stream_early(p->server, data, len);
+}
+
 static void on_reset(void *app, struct rn_quic_stream *s, uint64_t code) {
   struct rpc_peer *p = app;
   note(p, "reset", rn_quic_stream_id(s), code);
@@ -98,6 +104,7 @@ static const struct rn_quic_events events = {
   .streams_available = on_available,
   .stream.open = on_open,
   .stream.data = on_data,
+  .stream.early = on_early,
   .stream.reset = on_reset,
   .stream.stop = on_stop,
   .stream.writable = on_writable,

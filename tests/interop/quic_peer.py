@@ -275,6 +275,38 @@ class Target:
             raise Failed(f"handshake: {peer.closed}") from None
         return peer
 
+    async def session(self):
+        """Makes a connection. Returns the options of connect() that resume its session, with the
+        ticket and the address token that it got."""
+        got = {}
+
+        def before(peer):
+            peer._quic._session_ticket_handler = lambda ticket: got.update(session_ticket=ticket)
+            peer._quic._token_handler = lambda token: got.update(token=token)
+
+        peer = await self.connect(before)
+        await peer.echo(1)
+        await peer.ping()
+        return got
+
+    async def call_early(self, method, params=b"", **session):
+        """Makes a call in the first flight of a new connection, if the ticket allows it. Returns
+        (result, error), and whether the server has accepted early data."""
+        streams = []
+
+        def before(peer):
+            connect = peer._quic.connect
+
+            def connect_and_call(addr, now):
+                connect(addr, now)
+                streams.append(Stream(peer))
+                peer._quic.send_stream_data(streams[0].id, request(1, method, params))
+
+            peer._quic.connect = connect_and_call
+
+        peer = await self.connect(before, **session)
+        return response(await streams[0].rest())[1:], peer._quic.tls.early_data_accepted
+
     def close(self):
         """Closes all connections."""
         for peer in self.peers:

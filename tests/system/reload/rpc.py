@@ -41,6 +41,13 @@ async def stream_item_timeout(look):
     return await look.soon(ended)
 
 
+@probe("rpc.methods[].early", True, {"tls.early_data": True, "rpc.methods": [{"name": "fail"}]})
+async def early(look):
+    ran, target = await look.rise("quic.early_streams"), look.target()
+    await target.call_early("fail", b"on purpose", **await target.session())
+    return await look.soon(ran)
+
+
 @probe("rpc.access", [RULE], CA)
 @probe("rpc.access[].method", "reverse", {**CA, "rpc.access": [{**RULE, "method": "add"}]})
 @probe("rpc.access[].clients", RULE["clients"], {**CA, "rpc.access": [{**RULE, "clients": ["sha256:{sha256}"]}]})

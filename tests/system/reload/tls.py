@@ -67,3 +67,9 @@ async def session_tickets(look):
     tickets = []
     await look.connect(lambda peer: setattr(peer._quic, "_session_ticket_handler", tickets.append))
     return await look.soon(lambda: tickets)
+
+
+@probe("tls.early_data", True)
+async def early_data(look):
+    target = look.target()
+    return (await target.call_early("reverse", b"ab", **await target.session()))[1]

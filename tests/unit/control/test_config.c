@@ -83,7 +83,7 @@ static void every_type_is_read(void **state) {
   assert_int_equal(g->rpc.methods_count, 2);
   assert_string_equal(g->rpc.methods[0].name, "sleep");
   assert_int_equal(g->rpc.methods[0].request_timeout_ns, 120000000000);
-  assert_int_equal(g->rpc.methods[0].max_request_bytes, 64 << 20); /* its default */
+  assert_int_equal(g->rpc.methods[0].max_request_bytes, 0); /* its default: as for all methods */
   assert_int_equal(g->rpc.methods[1].max_request_bytes, 4096);
   char list[RN_CONFIG_NAMES_BYTES];
   assert_string_equal(rn_config_cipher_text(g, list),

@@ -256,6 +256,17 @@ static void the_key_is_in_a_file_of_its_own(void **state) {
                    RN_CONFIG_CONTRADICTION, 2, 25, "tls.key", "the same file as tls.ca");
   config_one_error(CONFIG_PORT "tls: {cert: a.crt, key: a.key, require_client_cert: true}\n",
                    RN_CONFIG_CONTRADICTION, 2, 53, "tls.require_client_cert", "needs tls.ca");
+  config_one_error(
+      CONFIG_PORT
+      "tls: {cert: a.crt, key: a.key, early_data: true, session_tickets_enabled: false}\n",
+      RN_CONFIG_CONTRADICTION, 2, 44, "tls.early_data", "comes with a ticket");
+  config_one_error(
+      CONFIG_PORT
+      "tls: {cert: a.crt, key: a.key, early_data: true}\nquic: {address_token_lifetime: none}\n",
+      RN_CONFIG_CONTRADICTION, 2, 44, "tls.early_data", "from a proven address");
+  config_one_error("rpc: {methods: [{name: fail, early: true}], access: [{method: f*, clients: "
+                   "[]}]}\n" CONFIG_PORT "tls: {cert: a.crt, key: a.key, ca: ca.crt}\n",
+                   RN_CONFIG_CONTRADICTION, 1, 24, "rpc.methods[0]", "never early");
   config_one_error(CONFIG_PORT "tls: {cert: a.crt, key: a.key, groups: [P-256, P-256]}\n",
                    RN_CONFIG_CONTRADICTION, 2, 40, "tls.groups", "[0] and [1] are the same");
   config_one_error(CONFIG_PORT "tls: {cert: a.crt, key: a.key, cipher_suites: "

@@ -1,9 +1,9 @@
 # Each module alone: nothing of the endpoint is linked.
-foreach name, more : { 'aead': [], 'cid': [], 'hkdf': [], 'kdf': ['tls_pair.c'], 'renewal': ['tls_pair.c'], 'retry': [], 'close_text': [], 'ticket': ['tls_pair.c'], 'tls': ['tls_pair.c'], 'token': [] }
+foreach name, more : { 'aead': [], 'cid': [], 'hkdf': [], 'kdf': ['tls_pair.c'], 'renewal': ['tls_pair.c'], 'retry': [], 'close_text': [], 'strike': [], 'ticket': ['tls_pair.c'], 'tls': ['tls_pair.c'], 'token': [] }
   test('quic_' + name,
     executable('test_quic_' + name, ['test_@0@.c'.format(name)] + more,
       include_directories: [inc, include_directories('../..')],
-      dependencies: [quic_dep, dep_cmocka]),
+      dependencies: [quic_dep, dep_cmocka, dependency('threads')]),
     suite: 'unit')
 endforeach
 

@@ -272,6 +272,7 @@ static size_t tickets_after_hello(struct rn_quic_tls *server, const char *extens
   record[4] = (uint8_t)(len - 5);
   record[8] = (uint8_t)(len - 9);
   SSL *ssl = SSL_new(server->now.server);
+  SSL_set_app_data(ssl, (&(struct rn_tls_conn){ .ssl = ssl }));
   BIO *in = BIO_new_mem_buf(record, (int)len);
   SSL_set_bio(ssl, in, BIO_new(BIO_s_null()));
   SSL_set_accept_state(ssl);
