@@ -5,6 +5,7 @@
  *                        +---may repeat--+--connection lost, or the server gave it up--> over
  *
  * A call that a draining server has refused has not run. It is queued again, whatever its method.
+ * So is a call that went as early data, which the server has refused.
  *
  * In any state, a call can also end by its timeout, by rpcnet_client_cancel or by
  * rpcnet_client_close. Every call ends in rn_calls_answer, which frees it. */
@@ -27,9 +28,12 @@
 /* How long after the call's timeout a waiting thread gives up. */
 #define STUCK_NS (1000 * NS_PER_MS)
 
-/* A method of rpcnet_client_idempotent. */
+enum mark { MARK_IDEMPOTENT = 1, MARK_EARLY = 2 };
+
+/* A method of rpcnet_client_idempotent or rpcnet_client_early. */
 struct rn_name {
   struct rn_name *next;
+  enum mark mark;
   char text[];
 };
 
@@ -158,6 +162,10 @@ static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct
                                                 .status = RPCNET_ANSWER_ERROR,
                                                 .may_have_run = 1 });
     break;
+  case RN_ERR_AGAIN: /* these come the newest first, so their order stays */
+    c->tries--;
+    rn_job_unsent(&c->job);
+    break;
   case RN_ERR_CANCEL: /* from call_recall, whose caller ends the call */
     break;
   case RN_ERR_CLOSED:
@@ -187,11 +195,11 @@ void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *con
   char text[RN_QUIC_CLOSE_TEXT_BYTES];
   rn_quic_close_text(why, text, sizeof(text));
   /* A server refuses our certificate only after our side of the handshake is complete. The server
-   * has not read any call then. */
+   * has not read any call then, except early ones. */
   const bool unread = rn_quic_close_is_alert(why) && !rn_quic_conn_is_confirmed(conn);
   while (!rn_list_empty(&cl->lost)) {
     struct rn_client_call *c = RN_LIST_ENTRY(cl->lost.next, struct rn_client_call, job.node);
-    if (unread) {
+    if (unread && !c->went_early) {
       c->tries--;
       call_again(c);
     } else {
@@ -245,6 +253,7 @@ void rn_calls_take_one(struct rn_client_call *c) {
   } else {
     const struct rn_quic *q = rn_client_quic(cl->io);
     c->taken = true;
+    cl->dial.early |= c->job.early;
     cl->active++;
     rn_job_queue(cl, &c->job, false);
     rn_wheel_set(rn_quic_wheel(q), &c->timer, c->until_ns);
@@ -299,6 +308,7 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
                          on_rpc_done, c, &c->rpc) != RN_OK)
     return false;
   c->tries++;
+  c->went_early = job->early && rn_quic_conn_is_early(conn);
   rn_job_sent(job);
   return true;
 }
@@ -323,30 +333,40 @@ void rn_calls_end_all(struct rpcnet_client *cl) {
 
 /* ---- from any thread ---- */
 
-static bool is_idempotent(const struct rpcnet_client *cl, const char *method) {
-  const struct rn_name *n = cl->idempotent;
-  while (n != NULL && strcmp(n->text, method) != 0)
-    n = n->next;
-  return n != NULL;
+/* Bits of enum mark. */
+static unsigned marks_of(const struct rpcnet_client *cl, const char *method) {
+  unsigned marks = 0;
+  for (const struct rn_name *n = cl->marked; n != NULL; n = n->next)
+    marks |= strcmp(n->text, method) == 0 ? n->mark : 0u;
+  return marks;
 }
 
-int rpcnet_client_idempotent(struct rpcnet_client *cl, const char *method) {
+static int mark_method(struct rpcnet_client *cl, const char *method, enum mark mark) {
   const size_t bytes = strlen(method) + 1;
   struct rn_name *n = rn_library_refusal(cl, false) == NULL ? malloc(sizeof(*n) + bytes) : NULL;
   if (n == NULL)
     return RPCNET_ERROR;
   memcpy(n->text, method, bytes);
+  n->mark = mark;
   pthread_mutex_lock(&cl->lock);
-  n->next = cl->idempotent;
-  cl->idempotent = n;
+  n->next = cl->marked;
+  cl->marked = n;
   pthread_mutex_unlock(&cl->lock);
   return RPCNET_OK;
 }
 
+int rpcnet_client_idempotent(struct rpcnet_client *cl, const char *method) {
+  return mark_method(cl, method, MARK_IDEMPOTENT);
+}
+
+int rpcnet_client_early(struct rpcnet_client *cl, const char *method) {
+  return mark_method(cl, method, MARK_EARLY);
+}
+
 void rn_calls_forget_names(struct rpcnet_client *cl) {
-  while (cl->idempotent != NULL) {
-    struct rn_name *n = cl->idempotent;
-    cl->idempotent = n->next;
+  while (cl->marked != NULL) {
+    struct rn_name *n = cl->marked;
+    cl->marked = n->next;
     free(n);
   }
 }
@@ -386,7 +406,9 @@ static uint64_t call_start(struct rn_client_call *c) {
   /* Calls that callbacks start share one look at the clock, in rn_calls_take. */
   if (!rn_turn_is_mine(cl))
     c->until_ns = rn_client_now() + c->timeout_ms * NS_PER_MS;
-  c->idempotent = is_idempotent(cl, c->method);
+  const unsigned marks = marks_of(cl, c->method);
+  c->idempotent = (marks & MARK_IDEMPOTENT) != 0;
+  c->job.early = (marks & MARK_EARLY) != 0;
   rn_list_push_back(&cl->all, &c->all_node);
   rn_list_push_back(&cl->started, &c->job.node);
   rn_turn_poke(cl);

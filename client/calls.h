@@ -16,6 +16,7 @@ struct rn_client_call {
   struct rn_quic_conn *conn;      /* SENT */
   struct rn_gather *gather;       /* a call to all workers, once it has begun; else NULL */
   uint8_t tries;                  /* how often it was sent, and may have run */
+  bool went_early;                /* SENT: as early data */
   bool taken;                     /* counts as active */
 
   /* Not changed once the driver has taken the call. */
@@ -55,5 +56,5 @@ void rn_calls_cancel(struct rn_client_call *c, const char *why);
 void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *c,
                         const struct rn_quic_close *why);
 void rn_calls_end_all(struct rpcnet_client *cl);
-/* Frees what rpcnet_client_idempotent has allocated. */
+/* Frees what rpcnet_client_idempotent and rpcnet_client_early have allocated. */
 void rn_calls_forget_names(struct rpcnet_client *cl);

@@ -230,7 +230,8 @@ int rn_client_new(const struct rn_client_config *cfg, const struct rn_client_eve
                                           .ca_pem = cfg->ca_pem,
                                           .ca_pem_bytes = cfg->ca_pem_bytes,
                                           .cipher_suites = cfg->cipher_suites,
-                                          .groups = cfg->groups };
+                                          .groups = cfg->groups,
+                                          .session_tickets = cfg->resume };
   int err = RN_OK;
   if (cfg->cert_pem != NULL)
     err = rn_client_key(cfg, &c->key, err_text, err_text_bytes);

@@ -31,6 +31,7 @@ struct rn_client_config {
   /* Names for error texts, such as those of the files; may be NULL. */
   const char *cert_name, *key_name;
   const char *cipher_suites, *groups; /* quic/tls.h; NULL: default */
+  bool resume;                        /* keep session tickets, and offer them */
   uint32_t conns;                     /* 1..65,536 */
   uint32_t calls;                     /* outstanding, over all connections */
   uint64_t keep_alive_ns, idle_timeout_ns;

@@ -207,9 +207,12 @@ static void dial_next(struct rn_dialler *d) {
     d->env->probes += refusal >= 0;
     if (d->env->probes > PROBES_MAX)
       end_probe(d, i);
+    const bool alone = !any_try(d);
     if (rn_client_connect(d->env->client, &d->addrs[i].addr, name_at(d, i, name), &d->tries[i]) ==
         RN_OK) {
       rn_quic_conn_set_user(d->tries[i], d);
+      if (alone && d->env->early)
+        (void)rn_quic_conn_go_early(d->tries[i]);
       if (d->next < d->addr_count)
         set_alarm(d, is_loopback(&d->addrs[i].addr) ? NEXT_LOCAL_NS : NEXT_NS);
       return;
@@ -227,7 +230,9 @@ static void look_for_refusals(struct rn_dialler *d) {
   bool any = false;
   for (uint32_t i = 0; i < d->next; i++) {
     struct rn_quic_conn *c = d->tries[i];
-    if (c == NULL || !rn_refusal_came(d->refusals[i]))
+    /* Early calls would be lost with their connection. They wait: the server may be restarting. */
+    if (c == NULL || (rn_quic_conn_stream_count(c) > 0 && d->addr_count == 1) ||
+        !rn_refusal_came(d->refusals[i]))
       continue;
     note_refused(
         d, i,
@@ -300,7 +305,8 @@ static void on_alarm(struct rn_timer *t) {
     dialler_set_state(d, EV_RESUMED);
   else if (d->state == RN_DIALLER_READY && rn_quic_conn_heard_ns(d->conn) == d->heard_ns)
     rn_dialler_suspect(d);
-  else if (d->state == RN_DIALLER_DOUBTED && rn_quic_conn_heard_ns(d->conn) != d->heard_ns)
+  else if (d->state == RN_DIALLER_DOUBTED && !d->expired &&
+           rn_quic_conn_heard_ns(d->conn) != d->heard_ns)
     set_alarm(d, DOUBT_NS); /* the answer has waited in the socket */
   else if (d->state == RN_DIALLER_DOUBTED)
     rn_quic_conn_close(d->conn, 0);
@@ -426,7 +432,9 @@ void rn_dialler_suspect(struct rn_dialler *d) {
   /* Send a PING soon. A datagram that has waited in the socket would delay the usual keep-alive. */
   dialler_set_state(d, EV_DOUBT);
   d->drained = false;
-  set_alarm(d, DOUBT_NS);
+  /* Even an expired connection reads the socket once more: its ticket may wait there. */
+  d->expired = dialler_now(d) - d->heard_ns > RN_DIALLER_IDLE_NS + SILENT_NS;
+  set_alarm(d, d->expired ? 0 : DOUBT_NS);
   rn_quic_conn_keep_alive(d->conn, DOUBT_PING_NS);
 }
 
@@ -437,9 +445,17 @@ struct rn_quic_conn *rn_dialler_get(struct rn_dialler *d) {
   return d->state == RN_DIALLER_READY && rn_quic_conn_is_ready(d->conn) ? d->conn : NULL;
 }
 
+struct rn_quic_conn *rn_dialler_get_early(const struct rn_dialler *d) {
+  for (uint32_t i = 0; d->state == RN_DIALLER_DIALLING && i < d->next; i++) {
+    if (d->tries[i] != NULL && rn_quic_conn_is_early(d->tries[i]))
+      return d->tries[i];
+  }
+  return NULL;
+}
+
 static void look_at_connection(struct rn_dialler *d) {
   const uint64_t heard_ns = rn_quic_conn_heard_ns(d->conn);
-  if (d->state == RN_DIALLER_DOUBTED && d->drained && heard_ns != d->heard_ns) {
+  if (d->state == RN_DIALLER_DOUBTED && !d->expired && d->drained && heard_ns != d->heard_ns) {
     dialler_set_state(d, EV_HEARD);
     clear_alarm(d);
     rn_quic_conn_keep_alive(d->conn, d->busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS);

@@ -17,6 +17,8 @@
  * thread ran the client. New calls wait until the server is heard again. If the server was started
  * again meanwhile, calls on the old connection would be lost.
  *
+ * After a silence longer than the idle timeout there is nothing to doubt: the connection is closed.
+ *
  * A connection to a server that drains is left: it gets no new calls, and is closed when the calls
  * on it are over. */
 #pragma once
@@ -29,6 +31,7 @@
 #include "util/wheel.h"
 
 #define RN_DIALLER_KEEP_ALIVE_NS UINT64_C(10000000000) /* the client's keep_alive_ns */
+#define RN_DIALLER_IDLE_NS       UINT64_C(30000000000) /* and its idle_timeout_ns */
 
 enum rn_dialler_state {
   RN_DIALLER_IDLE,
@@ -46,6 +49,7 @@ struct rn_dial_env {
   const char *trusts; /* the CA file's name, for error texts */
   int bell;           /* rings when a lookup is finished */
   uint32_t probes;    /* sockets in rn_dialler.refusals */
+  bool early;         /* the user makes early calls: dials offer early data */
   bool shook; /* this thread ran a handshake: the owner calls rn_client_rest and clears it */
 };
 
@@ -82,6 +86,7 @@ struct rn_dialler {
   uint64_t begun_ns; /* when the first address was looked up; 0: not yet */
   uint32_t failures;
   bool drained;  /* at the last look, no datagram was left unread in the socket */
+  bool expired;  /* DOUBTED: the server has surely forgotten the connection */
   bool busy;     /* calls wait for answers */
   bool hopeless; /* trying again will not help, unless somebody changes something */
   struct rn_rng rng;
@@ -100,6 +105,9 @@ void rn_dialler_suspect(struct rn_dialler *d);
 /* The connection for a new call. NULL: none can be used now. Ask again when rn_dialler_look returns
  * true. In IDLE this begins a new attempt. Not from within events of the client. */
 struct rn_quic_conn *rn_dialler_get(struct rn_dialler *d);
+
+/* A connection in its handshake that takes early calls; NULL: there is none. */
+struct rn_quic_conn *rn_dialler_get_early(const struct rn_dialler *d);
 
 /* Call this after each step of the client. True if rn_dialler_get may have another answer now. */
 bool rn_dialler_look(struct rn_dialler *d);

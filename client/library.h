@@ -9,6 +9,7 @@
  *   cluster/    what a client of a cluster has besides
  *   answer.c    answers that the user frees
  *   trust.c     files with certificates
+ *   session_file.c  sessions for the program's next run
  *   assert.c    failed assertions of ngtcp2
  *
  * One thread at a time, the "driver", has the turn: it drives the client, and calls the user's
@@ -56,7 +57,8 @@ struct rpcnet_client {
   struct rn_target targets[RN_LOOKUP_ADDRS];
   uint32_t target_count;
   char where[256], server_name[RN_HOST_NAME_BYTES], trusts[256]; /* where: for error texts */
-  int bell; /* eventfd: wakes the thread that has the turn; -1: there is none */
+  char *sessions; /* the option; NULL: none, or it was wrong */
+  int bell;       /* eventfd: wakes the thread that has the turn; -1: there is none */
   struct rn_cluster_client *cluster; /* NULL: not a client of a cluster, or one with an error */
   bool threaded;
   pthread_t thread;
@@ -72,7 +74,7 @@ struct rpcnet_client {
   struct rn_list streams;     /* all that the user has not closed, and closed ones in stream_news */
   struct rn_list stream_news; /* streams that the driver has to look at */
   const struct rpcnet_stream *told; /* the stream whose `ready` is running */
-  struct rn_name *idempotent;       /* names of methods */
+  struct rn_name *marked;           /* methods that are idempotent or early */
   uint64_t next_id;
   uint32_t inside;        /* threads that drive or wait */
   bool driven, asleep;    /* a thread has the turn; it waits for the bell */

@@ -12,17 +12,19 @@
 #include "client/calls.h"
 #include "client/cluster/cluster.h"
 #include "client/io.h"
+#include "client/session_file.h"
 #include "client/udp.h"
 #include "sys/event.h"
 #include "sys/forks.h"
 #include "util/err.h"
 
-#define PORT_DEFAULT  8080u
-#define OPTIONS_MOST  4096u /* upper limit for the bytes of any version's options */
-#define CONNS         32u   /* two rounds of dials, and connections that are being closed */
-#define CALLS_SPARE   64u
-#define ENVELOPE      1024u /* bytes of an answer around its result */
-#define STREAM_WINDOW (UINT64_C(2) << 20)
+#define PORT_DEFAULT   8080u
+#define OPTIONS_MOST   4096u /* upper limit for the bytes of any version's options */
+#define CONNS          32u   /* two rounds of dials, and connections that are being closed */
+#define CALLS_SPARE    64u
+#define ENVELOPE       1024u /* bytes of an answer around its result */
+#define TICKET_WAIT_NS UINT64_C(1000000000)
+#define STREAM_WINDOW  (UINT64_C(2) << 20)
 
 bool rn_library_fail(struct rpcnet_client *cl, const char *format, ...) {
   if (cl->error[0] != '\0')
@@ -152,6 +154,8 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, uint32_t co
   cfg.max_body_bytes = cl->options.max_bytes + ENVELOPE;
   cfg.stream_window = STREAM_WINDOW;
   cfg.huge_pages = false;
+  cfg.resume = true;
+  cfg.idle_timeout_ns = RN_DIALLER_IDLE_NS;
   cfg.keep_alive_ns = RN_DIALLER_KEEP_ALIVE_NS;
   cfg.io = &rn_client_io_udp;
   cfg.io_ctx = cl->udp;
@@ -167,6 +171,23 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, uint32_t co
                &(struct rn_dial_to){ cl->targets, cl->target_count, cl->where,
                                      cl->server_name[0] != '\0' ? cl->server_name : NULL });
   return true;
+}
+
+static void read_sessions(struct rpcnet_client *cl) {
+  char why[RN_CLIENT_ERROR_BYTES];
+  if (rn_session_file_read(cl->io, cl->options.sessions, why, sizeof(why)) != RN_OK)
+    rn_library_fail(cl, "%s", why);
+  else if ((cl->sessions = realpath(cl->options.sessions, NULL)) == NULL) /* chdir may follow */
+    rn_library_fail(cl, "the option sessions, %s: %s", cl->options.sessions, strerror(errno));
+}
+
+/* The answer to an early call comes a round trip before the next ticket. */
+static void write_sessions(struct rpcnet_client *cl) {
+  const uint64_t until_ns = rn_client_now() + TICKET_WAIT_NS;
+  while (rn_quic_awaits_tickets(rn_client_quic(cl->io)) && rn_client_now() < until_ns)
+    (void)rn_client_step(cl->io, TICKET_WAIT_NS / 100);
+  rn_session_file_write(cl->io, cl->sessions);
+  free(cl->sessions);
 }
 
 /* The thread gets no signals: they are the program's. */
@@ -208,6 +229,8 @@ struct rpcnet_client *rn_library_open(const char *server,
     (void)make_io(cl, &files, CONNS + (cluster_options != NULL ? RN_CLUSTER_CLIENT_CONNS : 0));
   if (cl->io != NULL && cluster_options != NULL)
     cl->cluster = rn_cluster_client_new(cl, cluster_options);
+  if (cl->io != NULL && cl->options.sessions != NULL)
+    read_sessions(cl);
   rn_file_free(&files.ca);
   rn_file_free(&files.cert);
   if (files.key.text != NULL)
@@ -249,6 +272,8 @@ void rn_library_free_rest(struct rpcnet_client *cl) {
 }
 
 static void library_free(struct rpcnet_client *cl) {
+  if (cl->sessions != NULL)
+    write_sessions(cl);
   if (cl->io != NULL) {
     rn_cluster_client_free(cl->cluster);
     rn_dialler_fini(&cl->server.dialler);

@@ -13,9 +13,12 @@ void rn_peer_init(struct rn_peer *p, struct rn_dial_env *env, const struct rn_di
 bool rn_peer_send(struct rn_peer *p) {
   bool any = false;
   struct rn_quic_conn *conn = rn_list_empty(&p->queued) ? NULL : rn_dialler_get(&p->dialler);
+  const bool early = conn == NULL && !rn_list_empty(&p->queued);
+  if (early)
+    conn = rn_dialler_get_early(&p->dialler);
   while (conn != NULL && !rn_list_empty(&p->queued)) {
     struct rn_job *job = RN_LIST_ENTRY(p->queued.next, struct rn_job, node);
-    if (!job->ops->send(job, conn))
+    if ((early && !job->early) || !job->ops->send(job, conn))
       break;
     any = true;
   }
@@ -50,6 +53,12 @@ void rn_job_sent(struct rn_job *job) {
   rn_list_remove(&job->node);
   job->sent = true;
   job->peer->sent++;
+}
+
+void rn_job_unsent(struct rn_job *job) {
+  job->sent = false;
+  job->peer->sent--;
+  rn_list_push_front(&job->peer->queued, &job->node);
 }
 
 void rn_job_leave(struct rpcnet_client *cl, struct rn_job *job, enum rn_bal_outcome outcome) {

@@ -35,6 +35,7 @@ struct rn_job {
   struct rn_choice *choice; /* which worker; NULL: the client's server. Freed with the job */
   struct rn_peer *peer;     /* NULL: it has none now */
   bool sent;
+  bool early; /* it may be sent as early data */
 };
 
 void rn_peer_init(struct rn_peer *p, struct rn_dial_env *env, const struct rn_dial_to *to);
@@ -50,5 +51,7 @@ bool rn_peer_fail_all(const struct rn_peer *p, struct rn_list *queue);
 void rn_job_queue(struct rpcnet_client *cl, struct rn_job *job, bool first);
 /* The job is on its peer's connection now. */
 void rn_job_sent(struct rn_job *job);
+/* Undoes rn_job_sent: the job waits for its peer again, before the other jobs. */
+void rn_job_unsent(struct rn_job *job);
 /* The job no longer has a peer, nor waits for one. outcome: what that says about the peer. */
 void rn_job_leave(struct rpcnet_client *cl, struct rn_job *job, enum rn_bal_outcome outcome);

@@ -126,8 +126,9 @@ static bool turn(struct rpcnet_client *cl, const struct rn_waiter *w, bool reads
   /* Callbacks may have started new calls. Take them now, so they share a datagram with the ACK. */
   if (cl->news && !cl->closing)
     busy |= take_jobs(cl);
-  /* After the answer to the only call, just its ACK is left to send. The next call carries it. */
-  if (w == NULL || !w->woken || cl->active > 0 || !is_hurried(cl))
+  /* After the answer to the only call, just its ACK is left to send. The next call carries it.
+   * After an early call, the end of the handshake has to be sent too. */
+  if (w == NULL || !w->woken || cl->active > 0 || cl->dial.shook || !is_hurried(cl))
     busy |= rn_client_send(cl->io);
   busy |= rn_dialler_look(&cl->server.dialler);
   if (cl->cluster != NULL)

@@ -76,6 +76,7 @@ static void start_part(struct part *p, const struct rn_worker *w) {
   }
   call->until_ns = whole->until_ns;
   call->idempotent = whole->idempotent;
+  call->job.early = whole->job.early;
   call->done = on_part;
   call->user = p;
   p->call = call;

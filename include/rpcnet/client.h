@@ -32,6 +32,9 @@
  * Before the first connection it is also so if the name is unknown, or if nothing has listened at
  * the server's port for a second.
  *
+ * Later connections resume the TLS session of an earlier one, also with another node of the same
+ * cluster. See also rpcnet_client_early and the option `sessions`.
+ *
  * A node that is shutting down refuses new calls without running them. The client then connects
  * anew, to the next server if there is one, and makes such calls again. Earlier calls finish on the
  * old connection. A stream that is refused is not opened again.
@@ -139,6 +142,12 @@ struct rpcnet_client_options {
    * one. Other certificates of the chain follow the client's own. Default: none */
   const char *cert;
   const char *key;
+
+  /* A file that keeps TLS sessions for the next run of the program, which can then resume them and
+   * send early calls. It is made if it is missing, and is as secret as a private key.
+   * rpcnet_client_close writes it, and may first wait a round trip for the server's ticket, 1 s at
+   * most. Default: none */
+  const char *sessions;
 };
 
 /* Makes a client for one server: "NAME:PORT", "ADDRESS:PORT" or "[IPV6]:PORT". Without a port it is
@@ -171,6 +180,19 @@ struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *m
  * most 100 calls plus a fifth of all such calls. Calls of other methods are never run twice.
  * Returns RPCNET_OK, or RPCNET_ERROR if there is no memory. */
 int rpcnet_client_idempotent(struct rpcnet_client *cl, const char *method);
+
+/* Lets calls of this method go with the first packets of a new connection (0-RTT). That saves a
+ * round trip if the client has been at this server before, no other call waits before this one, and
+ * the server allows it (a node: tls.early_data). If the server refuses early calls, the client
+ * makes them again, in their order, when the handshake is complete.
+ *
+ * A node never runs a copy of these packets. But if it runs the call and its answer is lost, a
+ * restarted node refuses the copy, and the client repeats the call. An attacker on the path can
+ * bring that about. So use this only for methods that do no harm if they run twice.
+ *
+ * If the connection fails during its handshake, such a call ends with RPCNET_ANSWER_LOST, unless it
+ * is idempotent too. Returns RPCNET_OK, or RPCNET_ERROR if there is no memory. */
+int rpcnet_client_early(struct rpcnet_client *cl, const char *method);
 
 /* Gets the answer of a call. The answer is valid until the function returns; do not free it. */
 typedef void rpcnet_done(void *user, const struct rpcnet_answer *answer);

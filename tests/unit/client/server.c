@@ -11,6 +11,7 @@
 #include "client/client.h"
 #include "client/udp.h"
 #include "harness/rpc_peer.h"
+#include "quic/strike.h"
 #include "sys/event.h"
 #include "util/err.h"
 
@@ -25,13 +26,15 @@ struct item {
 struct server {
   struct rpc_peer peer;
   struct rn_quic_tls *tls;
+  struct rn_strike strike;
+  rn_strike_cell cells[64];
   struct rn_udp *udp;
   struct rn_quic_sink sink;
   struct rn_rng rng;
   pthread_t thread;
   int bell;
   _Atomic bool stopping, draining;
-  _Atomic uint32_t runs, loss, conns;
+  _Atomic uint32_t runs, loss, conns, early, signatures;
   _Atomic uint64_t sent;
   _Atomic uint16_t shift;
   void (*ran)(const uint8_t *params, size_t len);
@@ -51,7 +54,7 @@ static void count(struct rn_call *c, const uint8_t *params, size_t len) {
   rn_call_reply(c, params, len);
 }
 
-static const struct rn_handler counter = { .name = "count", .request = count };
+static const struct rn_handler counter = { .name = "count", .early = true, .request = count };
 
 static void pass_on(struct rn_call *c, const uint8_t *params, size_t len) {
   rn_call_error(c, (const char *)params, len);
@@ -142,6 +145,8 @@ static void *serve(void *arg) {
     const uint64_t now_ns = rn_client_now();
     receive(s, now_ns);
     rn_wheel_fire(&s->peer.base.wheel, now_ns);
+    s->early = (uint32_t)rn_quic_stats(s->peer.base.q)->early_streams;
+    s->signatures = (uint32_t)rn_quic_stats(s->peer.base.q)->sign_requests;
     rn_quic_tx(s->peer.base.q, now_ns, &s->sink);
     rn_udp_flush(s->udp);
     s->conns = (uint32_t)rn_quic_stats(s->peer.base.q)->conns;
@@ -157,8 +162,15 @@ struct server *server_start(const struct server_options *o) {
   struct rn_udp *udp;
   if (rn_udp_open(&at, &udp) != RN_OK)
     return NULL;
-  const struct rn_quic_tls_config tls = { .require_client_cert = o->clients != NULL };
+  static const uint8_t ticket_keys[RN_TLS_TICKET_KEY_BYTES] = { 1 };
+  static uint8_t starts;
   struct server *s = calloc(1, sizeof(*s));
+  const struct rn_quic_tls_config tls = { .require_client_cert = o->clients != NULL,
+                                          .session_tickets = o->early,
+                                          .ticket_keys = ticket_keys,
+                                          .strike = &s->strike };
+  rn_strike_init(&s->strike, s->cells, 64,
+                 (const uint8_t[RN_STRIKE_HOME_BYTES]){ o->early ? ++starts : 0 });
   s->udp = udp;
   s->ran = o->ran;
   rpc_peer_prepare(&s->peer, o->own, SEED + rn_udp_local(udp)->port);
@@ -167,6 +179,8 @@ struct server *server_start(const struct server_options *o) {
   s->peer.server_limits.methods = 32;
   s->peer.server_limits.calls = 512;
   s->peer.base.params.limits.bulk_segs = 8192;
+  s->peer.base.params.config.early_data = o->early;
+  s->peer.base.params.config.address_token_ns = o->early ? UINT64_C(60000000000) : 0;
   s->tls = peer_tls(o->own, o->clients, &tls);
   rpc_peer_start(&s->peer, s->tls, NULL, NULL);
   rn_rng_init(&s->rng, SEED);
@@ -196,6 +210,8 @@ void server_kill(struct server *s) {
 
 uint16_t server_port(const struct server *s) { return rn_udp_local(s->udp)->port; }
 uint32_t server_runs(const struct server *s) { return s->runs; }
+uint32_t server_early(const struct server *s) { return s->early; }
+uint32_t server_signatures(const struct server *s) { return s->signatures; }
 uint64_t server_sent(const struct server *s) { return s->sent; }
 uint32_t server_conns(const struct server *s) { return s->conns; }
 void server_lose(struct server *s, uint32_t percent) { s->loss = percent; }

@@ -14,6 +14,7 @@ struct server_options {
   const struct pki *clients; /* not NULL: clients must show this certificate */
   bool v6;                   /* at ::1, not at 127.0.0.1 */
   uint16_t port;             /* 0: any */
+  bool early;                /* resumes sessions, and runs `count` on early data */
   bool director;             /* see server_tell; get_worker is never answered */
   void (*ran)(const uint8_t *params, size_t len); /* for each call of `count`; may be NULL */
 };
@@ -27,7 +28,9 @@ struct server *server_start(const struct server_options *o);
 void server_kill(struct server *s);
 
 uint16_t server_port(const struct server *s);
-uint32_t server_runs(const struct server *s); /* calls of `count` */
+uint32_t server_runs(const struct server *s);  /* calls of `count` */
+uint32_t server_early(const struct server *s); /* calls that ran on early data */
+uint32_t server_signatures(const struct server *s);
 uint64_t server_sent(const struct server *s); /* datagrams */
 uint32_t server_conns(const struct server *s);
 /* From now on loses this percentage of the datagrams, each way. */
