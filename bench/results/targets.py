@@ -84,6 +84,7 @@ TARGETS = (
     Target("open loop at 70 % of the peak: p99", AT_MOST, 100, time_of, "load", lambda f: f("load", "70 % of peak", "node", "p99_us")),
     Target("open loop at 70 % of the peak: p99.9", AT_MOST, 1000, time_of, "load", lambda f: f("load", "70 % of peak", "node", "p999_us")),
     Target("full handshakes per core and second, all processes", AT_LEAST, 4500, count, "handshakes", lambda f: f("handshakes", "16", "node", "rps_per_core")),
+    Target("resumed handshakes per core and second, against full ones", AT_LEAST, 1.15, times, "resumption", lambda f: f.ratio("resumption", "16", "rps_per_core", "resumed", "full")),
     Target("memory of an idle connection", AT_MOST, 14e3, octets, "memory", lambda f: f("memory", "idle connection", "node", "bytes_each")),
     Target("a call with 1,000 connections, against one connection: busy time", AT_MOST, 3, times, "connections",
            lambda f: f("connections", "1", "node", "rps_per_busy_core") / f("connections", "1000", "node", "rps_per_busy_core")),

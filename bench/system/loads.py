@@ -25,6 +25,7 @@ class Load:
     rate: float = 0
     method: str = "echo"
     kind: str = "calls"  # or stream, or handshakes: connections made and closed
+    resume: bool = False  # handshakes: with a session ticket
     threads: int = 1  # of the client, each with a UDP port of its own
     beside: int = 0  # connections that other clients make at the same time
     spin_us: int = 0  # how long rpcnet-bench waits awake for an answer
@@ -42,7 +43,7 @@ def rpcnet_bench(build, certs, addr, load, seconds):
     threads = ["--cores", str(load.threads), "--spin", str(load.spin_us)]
     more = ["--stream"] if load.kind == "stream" else ["--method", load.method, *(["--rate", str(load.rate)] if load.rate else [])]
     return [f"{build}/tools/bench/rpcnet-bench", mode, addr, "--ca", f"{certs}/node.crt", "--connections", str(load.connections), "--outstanding", str(load.outstanding),
-            "--payload", str(load.payload), *threads, "--warmup", str(load.settle_s()), "--duration", str(seconds), "--quiet", "--json", *more]
+            "--payload", str(load.payload), *threads, "--warmup", str(load.settle_s()), "--duration", str(seconds), "--quiet", "--json", *more, *(["--resume"] if load.resume else [])]
 
 
 def crate_client(_, certs, addr, load, seconds):

@@ -112,6 +112,13 @@ def handshakes(b):
         yield "16", b.calls(servers, Load(connections=16, kind="handshakes"))
 
 
+def resumption(b):
+    """handshakes with and without a session ticket, 16 at a time"""
+    with b.servers(Node) as servers:
+        for node in servers:
+            yield "16", {name: partial(measure, node, Load(connections=16, kind="handshakes", resume=name == "resumed"), b.seconds) for name in ("full", "resumed")}
+
+
 def crate(b):
     """calls of the published crate's client"""
     with b.servers(Node, Published) as servers:

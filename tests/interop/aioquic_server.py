@@ -53,7 +53,9 @@ async def main():
     args = parser.parse_args()
     configuration = QuicConfiguration(is_client=False, alpn_protocols=["h3"], max_data=16 << 20, max_stream_data=8 << 20)
     configuration.load_cert_chain(args.cert, args.key)
-    await serve(args.bind, args.port, configuration=configuration, create_protocol=Echo)
+    tickets = {}  # each is good once, also for early data
+    await serve(args.bind, args.port, configuration=configuration, create_protocol=Echo,
+                session_ticket_handler=lambda t: tickets.update({t.ticket: t}), session_ticket_fetcher=lambda name: tickets.pop(name, None))  # fmt: skip
     print(f"listening on {args.bind}:{args.port}", flush=True)
     await asyncio.Event().wait()
 

@@ -9,9 +9,7 @@ Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 
 example: tests/system/cluster.py faults_idempotent
 """
-import argparse
 import concurrent.futures
-import fnmatch
 import json
 import os
 import signal
@@ -19,7 +17,6 @@ import struct
 import subprocess
 import sys
 import time
-import traceback
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -27,19 +24,8 @@ os.chdir(ROOT)
 if not os.environ.get("RPCNET_IN_ENV"):
     os.execv("tools/in-env", ["tools/in-env", "tests/system/cluster.py", *sys.argv[1:]])
 sys.path.insert(0, "tests/harness")
-from nodes import BUILD, Failed, World, check, until  # noqa: E402
-
-CASES = []
-
-
-def case(function):
-    CASES.append(function)
-    return function
-
-
-def note(text):
-    print(f"# {text}")
-
+from cases import case, main, note  # noqa: E402
+from nodes import BUILD, check, until  # noqa: E402
 
 # ---- nodes ----
 
@@ -619,31 +605,5 @@ def faults_once(world, options):
     check(r["errors"] <= 3 * (20000 if options.long else 2000) // 100, f"{r['errors']} errors of {r['calls']} calls")
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--long", action="store_true")
-    parser.add_argument("--logs", action="store_true", help="the nodes' logs after a failure")
-    parser.add_argument("case", nargs="*", default=["*"])
-    options = parser.parse_args()
-    failed = 0
-    for one in CASES:
-        if not any(fnmatch.fnmatch(one.__name__, c) for c in options.case):
-            continue
-        world = World()
-        try:
-            one(*([world, options] if one.__code__.co_argcount == 2 else [world]))
-            print(f"ok {one.__name__}", flush=True)
-        except Exception as why:  # a case that raises has failed; the others go on
-            failed += 1
-            print(f"not ok {one.__name__}: {why}", flush=True)
-            if not isinstance(why, Failed):
-                traceback.print_exc()
-            if options.logs:
-                print("\n".join(world.logs()))
-        finally:
-            world.close()
-    return 1 if failed else 0
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(__doc__))

@@ -66,6 +66,8 @@ struct bench_options {
   uint64_t timeout_ns;
   uint64_t spin_ns;
   bool stream; /* one streaming call per connection, items instead of calls */
+  /* handshake: offer tickets; make one call on each connection; make it as early data */
+  bool resume, call, early;
   bool json, quiet;
 };
 
@@ -76,6 +78,7 @@ struct bench_result {
   /* late: calls of an open loop that were not sent, because the limit of outstanding calls was
    * reached. */
   uint64_t calls, errors, timeouts, refused, late;
+  uint64_t resumed, early; /* of the handshakes: with a ticket; with early data that was accepted */
   double seconds;
   double client_cpu_s;
   double client_idle_s; /* time in which the client's threads had nothing to do, asleep or not */

@@ -205,6 +205,8 @@ void bench_result_merge(struct bench_result *to, const struct bench_result *from
   to->errors += from->errors;
   to->timeouts += from->timeouts;
   to->refused += from->refused;
+  to->resumed += from->resumed;
+  to->early += from->early;
   to->late += from->late;
   to->due += from->due;
   to->behind += from->behind;

@@ -1,11 +1,12 @@
 /* tools/bench/handshake.c: connections that are made and closed again, a fixed number at a time;
- * with --rate, at that rate. */
+ * with --rate, at that rate. With --call, each makes one call. */
 #include "bench.h"
 #include "schedule.h"
 #include "util/err.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define WAIT_NS      UINT64_C(2000000)
 #define LINGER_SPARE 16384u /* slots of connections that are closed and not yet forgotten */
@@ -13,8 +14,10 @@
 
 struct handshake {
   struct dialler *d;
-  struct rn_quic_conn *quic; /* NULL: to be dialled */
-  uint64_t dialled_ns;
+  struct rn_quic_conn *quic;                  /* NULL: to be dialled */
+  uint64_t dialled_ns, ready_ns, answered_ns; /* 0: not yet */
+  bool calling, failed;
+  bool resumed, early; /* early: the call went as early data, and was not refused */
 };
 
 struct dialler {
@@ -23,12 +26,10 @@ struct dialler {
   struct bench_part *part;  /* NULL: no run yet */
   struct schedule schedule; /* only with --rate */
   uint64_t dialled;         /* in this run */
-  /* The first connection stays open until the server has confirmed it: a client is ready before the
-   * server has checked its certificate. */
-  struct rn_quic_conn *first;
-  bool tried;
-  /* Why the server refused the first connection with a TLS alert, as it would refuse all others;
-   * else empty. */
+  uint8_t *payload;
+  bool any_confirmed;
+  /* Why the server refused one of the first connections with a TLS alert, as it would refuse all
+   * others; else empty. */
   char refusal[RN_QUIC_CLOSE_TEXT_BYTES];
   struct handshake all[];
 };
@@ -37,40 +38,82 @@ static bool measuring(const struct dialler *d, uint64_t now_ns) {
   return d->part != NULL && now_ns >= d->part->measure_ns && now_ns < d->part->end_ns;
 }
 
+static void count_error(struct dialler *d, const char *text, bool timeout) {
+  if (!measuring(d, rn_client_now()))
+    return;
+  struct bench_result *r = d->part->r;
+  r->errors++;
+  r->timeouts += timeout;
+  if (r->first_error[0] == '\0')
+    snprintf(r->first_error, sizeof(r->first_error), "%s", text);
+}
+
+static void on_answer(void *user, struct rn_rpc_client_call *call, const struct rn_rpc_result *r) {
+  struct handshake *h = user;
+  (void)call;
+  h->calling = false;
+  if (r->err == RN_ERR_AGAIN) { /* on_ready makes it again */
+    h->early = false;
+    return;
+  }
+  h->answered_ns = rn_client_now();
+  /* on_closed counts a connection that has failed. */
+  h->failed = r->err != RN_OK;
+  if (h->failed && (r->err != RN_ERR_CLOSED || rn_quic_conn_is_ready(h->quic)))
+    count_error(h->d, r->text, r->err == RN_ERR_TIMEOUT);
+}
+
+static int start_call(struct handshake *h) {
+  const struct bench_options *o = h->d->o;
+  const int err = rn_rpc_client_call(rn_client_rpc(h->d->client), h->quic, o->method, h->d->payload,
+                                     o->payload_bytes, o->timeout_ns, on_answer, h, NULL);
+  h->calling = err == RN_OK;
+  return err;
+}
+
 static void on_ready(void *user, struct rn_quic_conn *quic) {
   (void)user;
   struct handshake *h = rn_quic_conn_user(quic);
-  uint64_t now = rn_client_now();
-  if (measuring(h->d, now)) {
-    struct bench_result *r = h->d->part->r;
-    r->calls++;
-    rn_hist_add(&r->latency, now - h->dialled_ns);
-    rn_hist_add(&r->handshake, now - h->dialled_ns);
-  }
-  if (h->d->tried)
-    rn_quic_conn_close(quic, 0);
-  else
-    h->d->first = quic;
-  h->d->tried = true;
+  h->ready_ns = rn_client_now();
+  h->resumed = rn_quic_conn_is_resumed(quic);
+  if (!h->d->o->call || h->calling || h->answered_ns != 0)
+    return;
+  const int err = start_call(h);
+  h->failed = err != RN_OK;
+  if (h->failed)
+    count_error(h->d, rn_err_text(err), false);
 }
 
 static void on_closed(void *user, struct rn_quic_conn *quic, const struct rn_quic_close *why) {
   (void)user;
   struct handshake *h = rn_quic_conn_user(quic);
-  struct dialler *d = h->d;
+  char text[RN_QUIC_CLOSE_TEXT_BYTES];
   h->quic = NULL;
-  if (quic == d->first) {
-    d->first = NULL;
-    if (rn_quic_close_is_alert(why))
-      rn_quic_close_text(why, d->refusal, sizeof(d->refusal));
-  }
-  if ((why->kind == RN_QUIC_CLOSE_LOCAL && why->app) || !measuring(d, rn_client_now()))
+  if (why->kind == RN_QUIC_CLOSE_LOCAL && why->app)
+    return;
+  rn_quic_close_text(why, text, sizeof(text));
+  if (!h->d->any_confirmed && h->ready_ns != 0 && rn_quic_close_is_alert(why))
+    memcpy(h->d->refusal, text, sizeof(text));
+  count_error(h->d, text, why->kind == RN_QUIC_CLOSE_HANDSHAKE && why->code == 0);
+}
+
+/* A client is ready before the server has read its Finished and checked its certificate. So a
+ * handshake counts only when the server has confirmed it. */
+static void close_if_done(struct handshake *h) {
+  struct dialler *d = h->d;
+  if (h->quic == NULL || !rn_quic_conn_is_ready(h->quic) || !rn_quic_conn_is_confirmed(h->quic) ||
+      h->calling || rn_quic_conn_awaits_ticket(h->quic))
+    return;
+  rn_quic_conn_close(h->quic, 0);
+  d->any_confirmed = true;
+  if (h->failed || !measuring(d, rn_client_now()))
     return;
   struct bench_result *r = d->part->r;
-  r->errors++;
-  r->timeouts += why->kind == RN_QUIC_CLOSE_HANDSHAKE && why->code == 0;
-  if (r->first_error[0] == '\0')
-    rn_quic_close_text(why, r->first_error, sizeof(r->first_error));
+  r->calls++;
+  r->resumed += h->resumed;
+  r->early += h->early;
+  rn_hist_add(&r->latency, (d->o->call ? h->answered_ns : h->ready_ns) - h->dialled_ns);
+  rn_hist_add(&r->handshake, h->ready_ns - h->dialled_ns);
 }
 
 static void dial_idle(struct dialler *d) {
@@ -81,10 +124,11 @@ static void dial_idle(struct dialler *d) {
     struct handshake *h = &d->all[i];
     if (h->quic != NULL)
       continue;
-    h->dialled_ns = rn_client_now();
+    *h = (struct handshake){ .d = d, .dialled_ns = rn_client_now() };
     if (rn_client_connect(d->client, &d->o->target, d->o->server_name, &h->quic) != RN_OK)
       return; /* closed connections have to free their slots first */
     rn_quic_conn_set_user(h->quic, h);
+    h->early = d->o->early && rn_quic_conn_go_early(h->quic) && start_call(h) == RN_OK;
     d->dialled++;
   }
 }
@@ -101,10 +145,8 @@ static void run(void *load, struct bench_part *p) {
       dial_idle(d);
     if (!rn_client_step(d->client, now >= p->start_ns ? WAIT_NS : 0) && now >= p->measure_ns)
       p->r->client_idle_s += (double)(rn_client_now() - now) / 1e9;
-    if (d->first != NULL && rn_quic_conn_is_confirmed(d->first)) {
-      rn_quic_conn_close(d->first, 0);
-      d->first = NULL;
-    }
+    for (uint32_t i = 0; i < d->o->connections; i++)
+      close_if_done(&d->all[i]);
     atomic_store_explicit(&p->calls, p->r->calls, memory_order_relaxed);
     atomic_store_explicit(&p->errors, p->r->errors, memory_order_relaxed);
     if (cpu < 0 && now >= p->measure_ns)
@@ -124,6 +166,7 @@ static void close_all(void *load) {
   struct dialler *d = load;
   d->part = NULL;
   rn_client_free(d->client);
+  free(d->payload);
   free(d);
 }
 
@@ -132,10 +175,9 @@ static int open_client(const struct bench_options *o, void **load, char *why, si
   uint32_t conns = o->connections + LINGER_SPARE;
   struct dialler *d = calloc(1, sizeof(*d) + o->connections * sizeof(d->all[0]));
   d->o = o;
-  for (uint32_t i = 0; i < o->connections; i++)
-    d->all[i].d = d;
-  int err = bench_client_new(o, conns < CONNS_MAX ? conns : CONNS_MAX, 16, &ev, d, &d->client, why,
-                             why_bytes);
+  d->payload = bench_payload_new(o);
+  int err = bench_client_new(o, conns < CONNS_MAX ? conns : CONNS_MAX, o->connections, &ev, d,
+                             &d->client, why, why_bytes);
   if (err == RN_OK)
     *load = d;
   else

@@ -32,7 +32,10 @@ enum {
   OPT_LIBRARY,
   OPT_CLUSTER,
   OPT_STRATEGY,
-  OPT_TAGS
+  OPT_TAGS,
+  OPT_RESUME,
+  OPT_CALL,
+  OPT_EARLY
 };
 
 static const struct argp_option options[] = {
@@ -89,6 +92,12 @@ static const struct argp_option options[] = {
   { "strategy", OPT_STRATEGY, "NAME", 0,
     "--cluster: how a worker is chosen, as in a director's routes (default least_connections)", 0 },
   { "tags", OPT_TAGS, "KEY=VALUE,...", 0, "--cluster: only workers with all of these tags", 0 },
+  { "resume", OPT_RESUME, NULL, 0, "handshake: resume the TLS session of an earlier connection",
+    0 },
+  { "call", OPT_CALL, NULL, 0,
+    "handshake: each connection makes one call; latency counts until its answer", 0 },
+  { "early", OPT_EARLY, NULL, 0,
+    "handshake: --resume and --call, with the call in the first packets (0-RTT)", 0 },
   { "json", OPT_JSON, NULL, 0, "print one JSON object", 0 },
   { "quiet", 'q', NULL, 0, "no progress", 0 },
   { 0 },
@@ -186,6 +195,8 @@ static void check_together(const struct bench_options *o, struct argp_state *sta
     argp_error(state, "load needs --rate");
   if (o->mode != BENCH_LOAD && o->mode != BENCH_HANDSHAKE && o->rate_per_s != 0)
     argp_error(state, "--rate goes with load and handshake");
+  if (o->mode != BENCH_HANDSHAKE && (o->resume || o->call))
+    argp_error(state, "--resume, --call and --early go with handshake");
   if (o->mode != BENCH_CAPACITY && o->p99_ns != 0)
     argp_error(state, "--p99 goes with capacity");
   if (o->mode != BENCH_CAPACITY && o->time_s != 0)
@@ -223,6 +234,13 @@ static void check_library(const struct bench_options *o, struct argp_state *stat
                       "--outstanding");
 }
 
+static error_t parse_handshake(int key, struct bench_options *o) {
+  o->early |= key == OPT_EARLY;
+  o->resume |= o->early || key == OPT_RESUME;
+  o->call |= o->early || key == OPT_CALL;
+  return key == OPT_EARLY || key == OPT_RESUME || key == OPT_CALL ? 0 : ARGP_ERR_UNKNOWN;
+}
+
 static error_t parse_library(int key, const char *arg, struct argp_state *state) {
   struct bench_options *o = state->input;
   switch (key) {
@@ -240,7 +258,7 @@ static error_t parse_library(int key, const char *arg, struct argp_state *state)
     o->tags = arg;
     break;
   default:
-    return ARGP_ERR_UNKNOWN;
+    return parse_handshake(key, o);
   }
   return 0;
 }

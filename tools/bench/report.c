@@ -52,14 +52,16 @@ static void print_json(const struct bench_options *o, const struct bench_result 
          "\"connections\": %u, \"outstanding\": %u, "
          "\"payload_bytes\": %u, \"seconds\": %.3f, \"offered_per_s\": %.0f, \"rps\": %.0f, "
          "\"calls\": %" PRIu64 ", \"errors\": %" PRIu64 ", \"timeouts\": %" PRIu64
-         ", \"refused\": %" PRIu64 ", \"late\": %" PRIu64
+         ", \"refused\": %" PRIu64 ", \"late\": %" PRIu64 ", \"resumed\": %" PRIu64
+         ", \"early\": %" PRIu64
          ", \"p50_us\": %.1f, \"p90_us\": %.1f, \"p99_us\": %.1f, \"p999_us\": %.1f, \"max_us\": "
          "%.1f, \"mean_us\": %.1f, \"refused_p50_us\": %.1f, \"refused_p99_us\": %.1f, "
          "\"handshake_us\": %.0f, \"client_cpu_pct\": %.1f, \"client_busy_pct\": %.1f}\n",
          modes[o->mode], o->target_text, o->method, o->stream ? "true" : "false",
          bench_library_names[o->library], o->connections, o->outstanding, o->payload_bytes,
          r->seconds, o->rate_per_s, rps, r->calls, r->errors, r->timeouts, r->refused, r->late,
-         us(r, 0.5), us(r, 0.9), us(r, 0.99), us(r, 0.999), (double)r->latency.max / 1e3,
+         r->resumed, r->early, us(r, 0.5), us(r, 0.9), us(r, 0.99), us(r, 0.999),
+         (double)r->latency.max / 1e3,
          r->latency.count ? (double)r->latency.sum / (double)r->latency.count / 1e3 : 0,
          refusal_us(r, 0.5), refusal_us(r, 0.99), handshake_us(r), pct(r, r->client_cpu_s),
          busy_pct(o, r));
@@ -67,7 +69,8 @@ static void print_json(const struct bench_options *o, const struct bench_result 
 
 static void print_table(const struct bench_options *o, const struct bench_result *r, double rps) {
   if (o->mode == BENCH_HANDSHAKE)
-    printf("%-22s %u at a time, each closed when it is ready\n", "load", o->connections);
+    printf("%-22s %u at a time, each closed %s\n", "load", o->connections,
+           o->call ? "after one call" : "when its handshake is confirmed");
   else
     printf("%-22s %s, %u connection%s x %u %s, %u B%s\n", "load", o->method, o->connections,
            o->connections == 1 ? "" : "s", o->outstanding,
@@ -78,6 +81,10 @@ static void print_table(const struct bench_options *o, const struct bench_result
   char label[32];
   snprintf(label, sizeof(label), "%s per second", unit(o));
   printf("%-22s %.0f\n", label, rps);
+  if (o->resume)
+    printf("%-22s %" PRIu64 " of %" PRIu64 "\n", "resumed", r->resumed, r->calls);
+  if (o->early)
+    printf("%-22s %" PRIu64 " of %" PRIu64 "\n", "early data accepted", r->early, r->calls);
   printf("%-22s p50 %.1f  p90 %.1f  p99 %.1f  p99.9 %.1f  max %.1f\n", "latency, us", us(r, 0.5),
          us(r, 0.9), us(r, 0.99), us(r, 0.999), (double)r->latency.max / 1e3);
   printf("%-22s %" PRIu64 " (%" PRIu64 " timeouts, %" PRIu64 " answered with an error)\n", "errors",

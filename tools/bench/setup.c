@@ -64,6 +64,7 @@ int bench_client_new(const struct bench_options *o, uint32_t conns, uint32_t cal
   cfg.local.family = o->target.family;
   cfg.conns = conns;
   cfg.calls = calls;
+  cfg.resume = o->resume;
   cfg.spin_ns = o->spin_ns;
   int err = read_file(o->ca_file, &ca, why, why_bytes);
   if (err == RN_OK)
