@@ -103,6 +103,7 @@ ctl reload >/dev/null 2>&1
 check 'status shows the plugin, which a reload does not replace' grep -x "plugin  *$plugin, budget 250000 us" <(ctl status)
 
 echo 'no longer a plugin' >"$plugin"
+check 'an upgrade tries the copy, too' ctl upgrade
 old=$(dataplane)
 kill -KILL "$old"
 within 5 another dataplane "$old" && within 10 serving

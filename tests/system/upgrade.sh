@@ -49,6 +49,7 @@ $common
 node: { run_dir: $work/run, drain_timeout: 1s }
 port: { interface: rn0 }
 cluster: { enabled: true }
+http: { enabled: true }
 apps: { tags: { role: worker } }
 TEXT
 cat >"$work/director.yaml" <<TEXT
@@ -76,6 +77,7 @@ remembered() {
   value members 'sorted((m["state"], sorted(m["tags"].items())) for m in r["members"])'
   ctl block | grep -c 198.51.100.0/24
   ctl config node.drain_timeout
+  in_us curl -s --max-time 5 http://127.0.0.1:9464/health/live
   in_us ip link show dev rn0 | grep 'prog/xdp'
 }
 descriptors() { find "/proc/$node/fd" -mindepth 1 | wc -l; }
@@ -193,7 +195,7 @@ echo "# $(sum_of many calls) more calls of the application, $(sum_of new calls) 
 same 'none of many calls, and no handshake failed' "$(sum_of many errors) $(sum_of new errors) $(($(sum_of many calls) > 0 && $(sum_of new calls) > 0))" '0 0 1'
 same 'the data plane is the same process' "$(dataplane)" "$first_dataplane"
 same 'the application has attached once' "$(grep -c 'application .* attached' "$log")" 1
-same 'members, tags, block list, configuration and XDP program have stayed' "$(remembered)" "$before"
+same 'members, tags, block list, configuration, HTTP socket and XDP program have stayed' "$(remembered)" "$before"
 same 'the director has never seen the worker fail' "$(grep -c 'cluster: .* \(failed\|left\)' "$work/director.log")" 0
 at_director ctl leave >/dev/null
 at_director ctl upgrade >/dev/null
