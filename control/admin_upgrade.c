@@ -37,7 +37,8 @@ static const char *advice(uint32_t state) {
   case RN_UPGRADE_NOT_NOW:
     return "Try again later.";
   case RN_UPGRADE_REFUSED:
-    return "Nothing has changed. Mend this, or restart the node to run the installed programs.";
+    return "Nothing has changed. The node's log may say more. Mend the cause, or restart the node "
+           "to run the installed programs.";
   case RN_UPGRADE_UNDONE:
     return "The node runs its old programs again. Its log may say more.";
   default:

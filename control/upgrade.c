@@ -206,6 +206,13 @@ static void reason_of(const char *report, int status, char why[WHY_BYTES]) {
              rn_child_status_text(status, text, sizeof(text)), len > 0 ? ": " : "", len, line);
 }
 
+/* The reason may be in any line: a missing library, for example, is not in an error of ours. */
+static void log_report(char *report) {
+  char *rest;
+  for (char *line = strtok_r(report, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
+    rn_warn("upgrade: the trial printed: %s", line);
+}
+
 void rn_upgrade_tried(struct rn_parent *p, int status) {
   struct rn_upgrade *u = &p->upgrade;
   char report[REPORT_BYTES] = "", why[WHY_BYTES];
@@ -213,6 +220,7 @@ void rn_upgrade_tried(struct rn_parent *p, int status) {
   const char *fits = len > 0 ? strstr(report, RN_UPGRADE_FITS) : NULL;
   if (status != 0 || fits == NULL) {
     reason_of(report, status, why);
+    log_report(report);
     refuse_upgrade(p, RN_UPGRADE_REFUSED, why);
     return;
   }
