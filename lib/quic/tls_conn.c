@@ -552,7 +552,7 @@ int rn_tls_start(struct rn_tls_conn *tc) {
   if (rv == 0)
     rv = drive(tc);
   /* OpenSSL would offer early data again after a HelloRetryRequest, which RFC 8446 section 4.2.10
-   * forbids. */
+   * forbids. The next ticket would also inherit this value, even if it allows no early data. */
   if (rv == 0 && tc->early == RN_TLS_EARLY_OFFERED)
     SSL_SESSION_set_max_early_data(SSL_get0_session(tc->ssl), 0);
   return rv;

@@ -336,14 +336,14 @@ def without_certificate_or_finished_no_client_is_ready(world):
         def before(peer):
             if certificate:
                 peer._quic._configuration.load_cert_chain(f"{world.certs}/node.crt", f"{world.certs}/node.key")
-            receive = peer.datagram_received
+            send, sent = peer._transport.sendto, []
 
-            def receive_and_fall_silent(data, addr):
-                peer._transport.sendto = lambda *_: None
-                receive(data, addr)
+            def repeat_the_first(data, addr):
+                sent.append(data)
+                send(sent[0], addr)
 
             if not finished:
-                peer.datagram_received = receive_and_fall_silent
+                peer._transport.sendto = repeat_the_first
 
         target = Target((node.place.ip4, PORT), os.environ["RPCNET_CA"], "localhost")
         await target.connect(before)

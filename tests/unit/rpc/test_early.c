@@ -359,6 +359,20 @@ static void without_a_certificate_a_client_is_never_ready(void **state) {
   assert_int_equal(w.servers[HOME].base.ready, 0);
 }
 
+/* OpenSSL reports success once before the certificate has come. */
+static void a_client_is_known_by_its_certificate(void **state) {
+  (void)state;
+  w.client_cert = w.server_tls.require_client_cert = true;
+  world_start();
+  for (int resumed = 0; resumed < 2; resumed++) {
+    dial(HOME);
+    assert_int_equal(rn_quic_conn_go_early(w.conn), resumed);
+    run_ms(100);
+    assert_non_null(rn_quic_conn_peer(w.servers[HOME].base.conn));
+    hang_up();
+  }
+}
+
 static void without_its_finished_a_client_is_never_ready(void **state) {
   (void)state;
   static struct flight f;
@@ -370,8 +384,12 @@ static void without_its_finished_a_client_is_never_ready(void **state) {
   dial_early(HOME);
   call("plain", "a", &a);
   capture(&f);
-  for (int server = 0; server < SERVERS; server++) /* accepted, replayed, refused, not resumed */
+  for (int server = 0; server < SERVERS; server++) { /* accepted, replayed, refused, not resumed */
     inject(&f, server, f.path.local);
+    run_ms(5);
+    if (server != SIBLING) /* ngtcp2 asks whether TLS is complete only after another packet */
+      inject(&f, server, f.path.local);
+  }
   run_ms(11000);
   for (int server = 0; server < SERVERS; server++) {
     assert_int_equal(stats(server)->closed_handshake, 1);
@@ -448,7 +466,7 @@ static void too_little_memory_ends_the_connection_and_cuts_no_call_short(void **
   assert_true(failures > 0);
 }
 
-int main(void) {
+int main(int argc, char **argv) {
   const struct CMUnitTest tests[] = {
     CASE(the_answer_comes_after_one_round_trip_not_two),
     CASE(all_other_calls_wait_for_the_handshake),
@@ -466,9 +484,12 @@ int main(void) {
     CASE(a_refused_flight_stays_refused),
     CASE(a_flight_that_has_run_completes_no_second_handshake),
     OWN_START(without_a_certificate_a_client_is_never_ready),
+    OWN_START(a_client_is_known_by_its_certificate),
     OWN_START(without_its_finished_a_client_is_never_ready),
     cmocka_unit_test(each_call_runs_once_on_a_bad_network),
     cmocka_unit_test(too_little_memory_ends_the_connection_and_cuts_no_call_short),
   };
+  if (argc > 1)
+    cmocka_set_test_filter(argv[1]);
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
