@@ -48,7 +48,7 @@ static const char *advice(uint32_t state) {
 
 static void answer_news(struct rn_admin_client *c, const struct rn_node *n) {
   const struct rn_upgrade_news *u = &n->upgrade;
-  char why[sizeof(u->why) + 128];
+  char why[sizeof(u->why) + 256];
   if (advice(u->state) != NULL) {
     snprintf(why, sizeof(why), "no upgrade: %s\n%s", u->why, advice(u->state));
     rn_admin_error(c, why);
