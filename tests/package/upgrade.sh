@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Three workers behind a director are upgraded one by one, as docs/operate.md says, under 3,000 calls a
-# second. The new version has another layout of the shared memory. No call may fail.
+# second. The new version has one more counter. Each worker first gets rpcnetctl upgrade, and then a
+# restart. No call may fail.
 # Prints "ok NAME" or "not ok NAME: why" lines.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
@@ -54,6 +55,12 @@ for worker in "${workers[@]}"; do
   check "$worker: control is killed and comes back" on "$worker" 'kill -KILL "$(pidof rpcnet-control)" && rpcnetctl status --wait 10'
   same "$worker: it is still the old node" "$(pids "$worker") $(is_next "$worker")" "$before old"
   check "$worker: status says that a restart is due" within 2 on "$worker" 'rpcnetctl status | grep "a restart is due"'
+  check "$worker: rpcnetctl upgrade works" on "$worker" 'rpcnetctl upgrade 2>&1'
+  # shellcheck disable=SC2016 # expands on the machine
+  check "$worker: only the data plane is an old program" on "$worker" \
+    'grep -qa -e --take-over "/proc/$(pidof rpcnetd)/cmdline" && rpcnetctl status | grep "data plane is from before the upgrade"'
+  same "$worker: the old data plane goes on, without the new counter" "$(pids "$worker") $(is_next "$worker") $(unit "$worker" NRestarts StatusText)" \
+    "$before old 0 serving; a restart is due"
   check "$worker: it restarts" on "$worker" 'set -a; . /etc/default/rpcnet; rpcnetd --check --config /etc/rpcnet/node.yaml && systemctl restart rpcnet'
   same "$worker: after a restart it is the new one" "$(is_next "$worker") $(on "$worker" 'rpcnetctl status' | grep -c 'is due')" 'new 0'
   check "$worker: the director has it again" within 10 serve 3
