@@ -90,7 +90,7 @@ declare -A loads
 load() {
   nsenter -n -t "$2" "$build/tests/system/steady" "${@:3}" >"$work/$1" 2>&1 &
   loads[$1]=$!
-  within 5 grep -q '^answered' "$work/$1"
+  within 5 grep -qs '^answered' "$work/$1"
 }
 # again NAME MODE OPTION...: runs rpcnet-bench again and again, until the file stop is there.
 again() {
