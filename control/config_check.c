@@ -329,11 +329,13 @@ static const char *no_effect(const struct rn_config_load *l, const struct rn_rou
                              const struct rn_config_method *m) {
   const struct rn_config_director *d = &l->cfg.director;
   const uint32_t idx = rn_routes_leave(routes, d->get_worker, m->name, strlen(m->name));
+  if (strchr(m->name, '*') != NULL)
+    return "write the name of one method: patterns are not allowed here";
+  if (m->early && (idx != RN_ROUTE_NONE || served_as(d, m->name) == STREAMING))
+    return "forwarded and streaming calls are never early";
   if (idx != RN_ROUTE_NONE && !d->routes[idx].call_all)
     return "its calls are forwarded: set the timeout of its route in director.routes, and "
            "max_request_bytes at the workers";
-  if (idx != RN_ROUTE_NONE && m->early)
-    return "its calls go to every worker, and such calls are never early";
   if (m->early && has_access_rule(&l->cfg.rpc, m->name))
     return "it has a rule in rpc.access, and such methods are never early";
   if (idx != RN_ROUTE_NONE)

@@ -148,13 +148,23 @@ static void consider(struct guess *g, const char *name, size_t len, const char *
   *g = (struct guess){ section, key, d + handicap };
 }
 
+/* Whether one of two names is the other with more words behind it: early, early_data. */
+static bool begins_alike(const char *name, size_t len, const char *word) {
+  const size_t word_len = strlen(word), both = len < word_len ? len : word_len;
+  return len != word_len && memcmp(name, word, both) == 0 &&
+         (len < word_len ? word : name)[both] == '_';
+}
+
 /* The closest known name. here: the section in which the name stands; its keys win over others at
  * the same distance. -1: the name of a section is wanted. */
 static struct guess closest(const char *name, size_t len, int here) {
   struct guess g = { .distance = SIZE_MAX };
+  const char *alike = NULL; /* a key of this section: better than any of another section */
   for (size_t i = 0; i < RN_CONFIG_KEY_COUNT; i++) {
     const struct rn_config_key *k = &rn_config_keys[i];
     bool same = (int)k->section == here;
+    if (same && alike == NULL && begins_alike(name, len, k->name))
+      alike = k->name;
     if (same || !rn_config_sections[k->section].item)
       consider(&g, name, len, k->name, rn_config_sections[k->section].name, k->name, !same);
   }
@@ -162,6 +172,8 @@ static struct guess closest(const char *name, size_t len, int here) {
     if (!rn_config_sections[i].item)
       consider(&g, name, len, rn_config_sections[i].name, rn_config_sections[i].name, NULL,
                here >= 0);
+  if (alike != NULL && (g.key == NULL || strcmp(g.section, rn_config_sections[here].name) != 0))
+    return (struct guess){ rn_config_sections[here].name, alike, 0 };
   return g;
 }
 

@@ -21,17 +21,22 @@ static double most_streams(const struct rn_span *s) {
   return most;
 }
 
-/* The key of a route's strategy that gives a slow worker as many calls as the others, or NULL. */
-static const char *blind_strategy(const struct rn_span *s) {
+/* The first key of the configuration that fits the pattern and has this value, or NULL. */
+static const char *key_with(const struct rn_span *s, const char *pattern, const char *value) {
   yyjson_obj_iter iter =
       yyjson_obj_iter_with(yyjson_obj_get(rn_doctor_result(s->last, RN_DOCTOR_CONFIG), "values"));
   for (yyjson_val *key; (key = yyjson_obj_iter_next(&iter)) != NULL;) {
-    yyjson_val *value = yyjson_obj_iter_get_val(key);
-    if (fnmatch("director.routes*.strategy", yyjson_get_str(key), 0) == 0 &&
-        (yyjson_equals_str(value, "round_robin") || yyjson_equals_str(value, "random")))
+    if (fnmatch(pattern, yyjson_get_str(key), 0) == 0 &&
+        yyjson_equals_str(yyjson_obj_iter_get_val(key), value))
       return yyjson_get_str(key);
   }
   return NULL;
+}
+
+/* The key of a route's strategy that gives a slow worker as many calls as the others, or NULL. */
+static const char *blind_strategy(const struct rn_span *s) {
+  const char *key = key_with(s, "director.routes*.strategy", "round_robin");
+  return key != NULL ? key : key_with(s, "director.routes*.strategy", "random");
 }
 
 void rn_doctor_settings(const struct rn_span *s, struct rn_finding *f) {
@@ -51,6 +56,15 @@ void rn_doctor_settings(const struct rn_span *s, struct rn_finding *f) {
     rn_found(f, RN_CHECK_NOTE, "session tickets are off, so all %.0f handshakes/s need a signature",
              handshakes);
     rn_span_advise(s, f, "tls.session_tickets_enabled", "true");
+  } else if (rn_span_growth(s, "quic.early_streams_held") > 0) {
+    rn_found(f, RN_CHECK_NOTE,
+             "%.0f calls came as early data, but waited for the handshake: their methods are not "
+             "marked early in rpc.methods",
+             rn_span_growth(s, "quic.early_streams_held"));
+  } else if (key_with(s, "rpc.methods*.early", "true") != NULL &&
+             strcmp(rn_span_config(s, "tls.early_data"), "false") == 0) {
+    rn_found(f, RN_CHECK_NOTE, "a method is marked early, but early data is off");
+    rn_span_advise(s, f, "tls.early_data", "true");
   } else {
     rn_found(f, RN_CHECK_FINE, "stream limit, session tickets and strategies suit the load");
   }

@@ -160,6 +160,8 @@ static void unknown_keys_get_the_closest_one_suggested(void **state) {
       "did you mean quic.max_idle_timeout?" },
     { "rpc: {request_timeou: 5s}\n", "rpc.request_timeou", "did you mean request_timeout?" },
     { "rpc: {zzzzzzzz: 5s}\n", "rpc.zzzzzzzz", "no such key" },
+    { "rpc: {methods: [{name: add, early_data: true}]}\n", "rpc.methods[0].early_data",
+      "did you mean early?" },
     { "rpc: {methods: [{name: add, request_timeut: 5s}]}\n", "rpc.methods[0].request_timeut",
       "did you mean request_timeout?" },
   };

@@ -146,6 +146,10 @@ static void values_of_a_method_have_an_effect(void **state) {
     { "Work.do", DIRECTOR, "its calls are forwarded: set the timeout of its route" },
     { "Work.all", DIRECTOR, "its calls go to every worker: set the timeout of its route" },
     { "Work.all, max_request_bytes: 1KiB", DIRECTOR, NULL },
+    { "greet, early: true", "", NULL },
+    { "gr*", "", "patterns are not allowed" },
+    { "echo_stream, early: true", "", "never early" },
+    { "Work.all, early: true", DIRECTOR, "never early" },
   };
   for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
     bool size_only = strchr(cases[i].method, ',') != NULL;
