@@ -77,10 +77,8 @@ static void drop_expired(struct rn_kept_tickets *all) {
   const int64_t now_s = all->count > 0 ? rn_ticket_unix_s(NULL) : 0;
   for (struct rn_list *n = all->list.next, *next; n != &all->list; n = next) {
     struct rn_kept_ticket *k = RN_LIST_ENTRY(n, struct rn_kept_ticket, node);
-    const int64_t life_s = (int64_t)SSL_SESSION_get_ticket_lifetime_hint(k->session);
     next = n->next;
-    if (SSL_SESSION_get_time_ex(k->session) <=
-        now_s + LAST_S - (life_s < RN_TLS_SESSION_S ? life_s : RN_TLS_SESSION_S))
+    if (rn_ticket_end_s(k->session) <= now_s + LAST_S)
       ticket_drop(all, k);
   }
 }
@@ -119,6 +117,7 @@ static bool ticket_offer(struct rn_tls_conn *tc, const struct rn_kept_ticket *k)
   SSL_SESSION *copy = SSL_SESSION_dup(k->session);
   const bool ok = copy != NULL && SSL_set_session(tc->ssl, copy) == 1;
   SSL_SESSION_free(copy);
+  tc->session_end_s = rn_ticket_end_s(k->session);
   return ok;
 }
 
@@ -197,6 +196,10 @@ bool rn_tls_keep_ticket(struct rn_tls_conn *tc, uint64_t since_ns) {
   /* The ticket may have waited in a socket for long. The server checks the age that we tell. */
   SSL_SESSION_set_time_ex(next->session, SSL_SESSION_get_time_ex(next->session) -
                                              (time_t)(since_ns / UINT64_C(1000000000)));
+  rn_ticket_set_end(tc, next->session);
+  const long offered_s = (long)SSL_SESSION_get_ticket_lifetime_hint(next->session);
+  if (offered_s < SSL_SESSION_get_timeout(next->session))
+    SSL_SESSION_set_timeout(next->session, offered_s);
   const ngtcp2_ssize n = ngtcp2_conn_encode_0rtt_transport_params(tc->conn, next->params.data,
                                                                   sizeof(next->params.data));
   next->params.bytes = n > 0 ? (uint8_t)n : 0;

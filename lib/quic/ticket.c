@@ -20,17 +20,25 @@ enum { FAILED = -1, NOT_OURS = 0, FINE = 1, FINE_ONCE = 2 };
 
 /* ---- how long a session lasts ---- */
 
-/* Each resumed handshake brings a new ticket. Without an end that all of them share, a client could
- * use a certificate for ever. */
+/* Each resumed handshake brings a new ticket. Without an end that all of them share, a peer could
+ * use a certificate for ever. Both roles keep that end for themselves. */
 
-/* SSL_CTX_set_session_ticket_cb(3) describes this function and the next one. */
+int64_t rn_ticket_end_s(const SSL_SESSION *session) {
+  int64_t end_s;
+  return __builtin_add_overflow(SSL_SESSION_get_time_ex(session), SSL_SESSION_get_timeout(session),
+                                &end_s)
+             ? 0
+             : end_s;
+}
+
+/* SSL_CTX_set_session_ticket_cb(3) describes this function and ticket_write. */
 static SSL_TICKET_RETURN ticket_read(SSL *ssl, SSL_SESSION *session, const unsigned char *name,
                                      size_t name_bytes, SSL_TICKET_STATUS status, void *arg) {
   struct rn_tls_conn *tc = rn_tls_conn_of(ssl);
   (void)name, (void)name_bytes, (void)arg;
   if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW)
     return SSL_TICKET_RETURN_IGNORE_RENEW;
-  tc->session_end_s = SSL_SESSION_get_time_ex(session) + SSL_SESSION_get_timeout(session);
+  tc->session_end_s = rn_ticket_end_s(session);
   return rn_tls_early_ticket_came(tc, session) ? SSL_TICKET_RETURN_USE_RENEW
                                                : SSL_TICKET_RETURN_ABORT;
 }
@@ -44,24 +52,36 @@ int64_t rn_ticket_unix_s(const ASN1_TIME *t) {
   return (int64_t)days * 86400 + seconds;
 }
 
-/* The earlier one of end_s and the end of cert, if there is one. Unix time. */
+/* The earlier one of end_s and the end of cert. Unix time. */
 static int64_t end_with(const X509 *cert, int64_t end_s) {
-  const int64_t cert_s = cert != NULL ? rn_ticket_unix_s(X509_get0_notAfter(cert)) : end_s;
+  const int64_t cert_s = rn_ticket_unix_s(X509_get0_notAfter(cert));
   return cert_s < end_s ? cert_s : end_s;
+}
+
+static int64_t end_with_all(const STACK_OF(X509) * chain, int64_t end_s) {
+  for (int i = 0; i < sk_X509_num(chain); i++)
+    end_s = end_with(sk_X509_value(chain, i), end_s);
+  return end_s;
+}
+
+void rn_ticket_set_end(struct rn_tls_conn *tc, SSL_SESSION *session) {
+  const int64_t begin_s = SSL_SESSION_get_time_ex(session);
+  int64_t end_s = tc->session_end_s;
+  if (!SSL_session_reused(tc->ssl)) {
+    STACK_OF(X509) *own = NULL;
+    end_s = end_with_all(SSL_get0_verified_chain(tc->ssl), begin_s + RN_TLS_SESSION_S);
+    /* For clients that do not check it themselves. */
+    if (tc->server && SSL_get0_chain_certs(tc->ssl, &own) == 1)
+      end_s = end_with_all(own, end_with(SSL_get_certificate(tc->ssl), end_s));
+  }
+  SSL_SESSION_set_timeout(session, end_s > begin_s ? end_s - begin_s : 0);
 }
 
 static int ticket_write(SSL *ssl, void *arg) {
   struct rn_tls_conn *tc = rn_tls_conn_of(ssl);
-  SSL_SESSION *session = SSL_get0_session(ssl);
-  const int64_t now_s = SSL_SESSION_get_time_ex(session);
-  const int64_t end_s =
-      SSL_session_reused(ssl)
-          ? tc->session_end_s
-          : end_with(SSL_get_certificate(ssl),
-                     end_with(SSL_get0_peer_certificate(ssl), now_s + RN_TLS_SESSION_S));
   (void)arg;
-  SSL_SESSION_set_timeout(session, end_s > now_s ? end_s - now_s : 0);
-  return rn_tls_early_ticket_goes(tc, session);
+  rn_ticket_set_end(tc, SSL_get0_session(ssl));
+  return rn_tls_early_ticket_goes(tc, SSL_get0_session(ssl));
 }
 
 /* ---- keys ---- */

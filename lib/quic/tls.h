@@ -154,8 +154,8 @@ struct rn_tls_conn {
   struct rn_identity *peer; /* the peer's certificate; NULL: none, or the handshake goes on */
   uint8_t *local_tp;
   struct rn_kept_ticket *next_ticket; /* client: the place for the ticket that will come */
-  int64_t session_end_s;  /* server: when the session of the client's ticket ends; Unix time */
-  uint32_t rx_bytes;      /* in all blocks */
+  int64_t session_end_s;              /* of the offered ticket; Unix time */
+  uint32_t rx_bytes;                  /* in all blocks */
   uint32_t ticket_left;   /* of a NewSessionTicket that is not wanted: bytes still to come */
   uint8_t ticket_head[4]; /* the head of the next one */
   uint8_t ticket_head_bytes;

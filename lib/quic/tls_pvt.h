@@ -31,6 +31,10 @@ void rn_ticket_fini(struct rn_ticket_keys *k);
 int rn_ticket_limit(SSL_CTX *server);
 /* t in Unix time; NULL: now, by the clock that OpenSSL has for tickets. 0 after an error. */
 int64_t rn_ticket_unix_s(const ASN1_TIME *t);
+/* Sets when the session of a new ticket of tc ends: with the session that tc has resumed, or else
+ * with the first certificate of its handshake that expires. */
+void rn_ticket_set_end(struct rn_tls_conn *tc, SSL_SESSION *session);
+int64_t rn_ticket_end_s(const SSL_SESSION *session); /* Unix time */
 /* Makes a client say that it wants none. RN_OK or RN_ERR_CRYPTO. */
 int rn_ticket_decline(SSL_CTX *client);
 

@@ -53,20 +53,53 @@ static X509 *make_cert(EVP_PKEY *key, enum pki_type type) {
   return x;
 }
 
+/* Frees bio. */
+static void keep_pem(struct pki *p, BIO *bio) {
+  char *text;
+  p->pem_bytes = (size_t)BIO_get_mem_data(bio, &text);
+  free(p->pem);
+  p->pem = strndup(text, p->pem_bytes);
+  BIO_free(bio);
+}
+
 struct pki *pki_new(enum pki_type type) {
   struct pki *p = calloc(1, sizeof(*p));
   p->key = make_key(type);
   X509 *x = make_cert(p->key, type);
   BIO *bio = BIO_new(BIO_s_mem());
   PEM_write_bio_X509(bio, x);
-  char *text;
-  p->pem_bytes = (size_t)BIO_get_mem_data(bio, &text);
-  p->pem = malloc(p->pem_bytes + 1);
-  memcpy(p->pem, text, p->pem_bytes);
-  p->pem[p->pem_bytes] = '\0';
-  BIO_free(bio);
+  keep_pem(p, bio);
   X509_free(x);
   return p;
+}
+
+static X509 *leaf_of(const struct pki *p) {
+  BIO *bio = BIO_new_mem_buf(p->pem, -1);
+  X509 *x = PEM_read_bio_X509(bio, NULL, NULL, NULL);
+  BIO_free(bio);
+  return x;
+}
+
+void pki_issue(struct pki *p, const struct pki *issuer, bool is_ca, long life_s) {
+  X509 *x = leaf_of(p), *by = leaf_of(issuer);
+  X509_gmtime_adj(X509_getm_notAfter(x), life_s);
+  if (is_ca) {
+    X509_EXTENSION *ca = X509V3_EXT_conf_nid(NULL, NULL, NID_basic_constraints, "CA:TRUE");
+    X509_add_ext(x, ca, -1);
+    X509_EXTENSION_free(ca);
+    X509_NAME_add_entry_by_txt(X509_get_subject_name(x), "O", MBSTRING_ASC,
+                               (const unsigned char *)(p == issuer ? "root" : "intermediate"), -1,
+                               -1, 0);
+  }
+  X509_set_issuer_name(x, X509_get_subject_name(p == issuer ? x : by));
+  X509_sign(x, issuer->key, EVP_sha256());
+  BIO *bio = BIO_new(BIO_s_mem());
+  PEM_write_bio_X509(bio, x);
+  if (p != issuer)
+    BIO_puts(bio, issuer->pem);
+  keep_pem(p, bio);
+  X509_free(x);
+  X509_free(by);
 }
 
 void pki_free(struct pki *p) {

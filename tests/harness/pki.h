@@ -1,6 +1,7 @@
 /* tests/harness/pki.h: a key and a self-signed certificate made at run time, and a signer
  * in place of control's. */
 #pragma once
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -10,6 +11,9 @@ struct pki; /* opaque: an EVP_PKEY and a PEM certificate for CN and SAN "localho
 
 struct pki *pki_new(enum pki_type type);
 void pki_free(struct pki *p);
+/* Replaces p's certificate by one that `issuer` has signed, and that expires in life_s seconds.
+ * is_ca: it may sign others. The issuer's own chain follows it. */
+void pki_issue(struct pki *p, const struct pki *issuer, bool is_ca, long life_s);
 /* NUL-terminated. */
 const char *pki_cert_pem(const struct pki *p, size_t *bytes);
 /* The private key in PEM, NUL-terminated; free it. */

@@ -24,6 +24,7 @@ struct answer {
 static struct world {
   struct net *net;
   struct pki *pki;
+  const struct pki *ca; /* NULL: pki itself is trusted */
   struct rpc_peer client, servers[SERVERS];
   struct rn_quic_tls_config client_tls, server_tls; /* may be changed before world_start */
   bool client_cert;
@@ -71,6 +72,7 @@ static inline void world_prepare(uint64_t seed) {
 }
 
 static inline void world_start(void) {
+  const struct pki *ca = w.ca != NULL ? w.ca : w.pki;
   for (int i = 0; i < SERVERS; i++) {
     const uint8_t keys[RN_TLS_TICKET_KEY_BYTES] = { i == STRANGER };
     const struct rn_addr at = host((uint8_t)(10 + i), 8080);
@@ -79,7 +81,7 @@ static inline void world_start(void) {
                    (const uint8_t[RN_STRIKE_HOME_BYTES]){ (uint8_t)i });
     cfg.strike = &w.strikes[i == SIBLING ? HOME : i];
     cfg.ticket_keys = keys;
-    w.tls[i] = peer_tls(w.pki, cfg.require_client_cert ? w.pki : NULL, &cfg);
+    w.tls[i] = peer_tls(w.pki, cfg.require_client_cert ? ca : NULL, &cfg);
     rpc_peer_start(&w.servers[i], w.tls[i], w.net, &at);
     w.servers[i].host->link.delay_ns = RTT_NS / 2;
     rn_rpc_server_early(w.servers[i].server, &w.marked, 1);
@@ -88,7 +90,7 @@ static inline void world_start(void) {
   }
   const struct rn_addr at = host(1, w.port);
   w.client.base.pki = w.pki;
-  w.tls[SERVERS] = peer_tls(w.client_cert ? w.pki : NULL, w.pki, &w.client_tls);
+  w.tls[SERVERS] = peer_tls(w.client_cert ? w.pki : NULL, ca, &w.client_tls);
   rpc_peer_start(&w.client, w.tls[SERVERS], w.net, &at);
   w.client.host->link.delay_ns = RTT_NS / 2;
 }

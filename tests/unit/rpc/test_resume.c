@@ -120,6 +120,28 @@ static void a_session_ends_with_its_certificate_however_often_it_is_resumed(void
   assert_int_equal(kept()->count, 0);
 }
 
+static void each_side_ends_a_session_with_an_intermediate_certificate(void **state) {
+  (void)state;
+  struct pki *root = pki_new(PKI_P256), *intermediate = pki_new(PKI_P256);
+  pki_issue(root, root, true, 86400);
+  pki_issue(intermediate, root, true, 1000);
+  pki_issue(w.pki, intermediate, false, 86400);
+  w.ca = root;
+  w.client_cert = w.server_tls.require_client_cert = true;
+  world_start();
+  visit(HOME);
+  assert_in_range(SSL_SESSION_get_ticket_lifetime_hint(newest()), 900, 1000);
+  /* A server that lets its sessions last for ever. */
+  SSL_CTX_set_session_ticket_cb(w.tls[STRANGER]->now.server, NULL, NULL, NULL);
+  for (int i = 0; i < 3; i++) {
+    assert_int_equal(visit(STRANGER), i > 0);
+    assert_true(SSL_SESSION_get_ticket_lifetime_hint(newest()) > 1000);
+    assert_in_range(SSL_SESSION_get_timeout(newest()), 900, 1000);
+  }
+  pki_free(root);
+  pki_free(intermediate);
+}
+
 static void tls_is_freed_with_a_ticket_or_without(void **state) {
   (void)state;
   for (int tickets = 1; tickets >= 0; tickets--) {
@@ -202,6 +224,7 @@ int main(void) {
     OWN_START(with_patterns_each_server_shows_its_certificate_once),
     CASE(other_trust_anchors_end_all_sessions),
     CASE(a_session_ends_with_its_certificate_however_often_it_is_resumed),
+    OWN_START(each_side_ends_a_session_with_an_intermediate_certificate),
     CASE(tls_is_freed_with_a_ticket_or_without),
     CASE(no_server_pushes_out_the_tickets_of_others),
     CASE(saved_sessions_serve_the_next_run),
