@@ -123,7 +123,7 @@ static void call_again(struct rn_client_call *c) {
 /* The server may have run the call, but its answer will not come. */
 static void call_lost(struct rn_client_call *c, const char *why) {
   struct rpcnet_client *cl = c->cl;
-  if (!c->idempotent || c->tries >= TRIES_MAX)
+  if (!c->job.idempotent || c->tries >= TRIES_MAX)
     call_fail(c, RPCNET_ANSWER_LOST, "%s: there is no answer: %s", c->method, why);
   else if (rn_budget_take(&cl->budget, rn_quic_now(rn_client_quic(cl->io))) == RN_OK)
     call_again(c);
@@ -257,7 +257,7 @@ void rn_calls_take_one(struct rn_client_call *c) {
     cl->active++;
     rn_job_queue(cl, &c->job, false);
     rn_wheel_set(rn_quic_wheel(q), &c->timer, c->until_ns);
-    if (c->idempotent)
+    if (c->job.idempotent)
       rn_budget_first(&cl->budget, rn_quic_now(q));
   }
 }
@@ -407,7 +407,7 @@ static uint64_t call_start(struct rn_client_call *c) {
   if (!rn_turn_is_mine(cl))
     c->until_ns = rn_client_now() + c->timeout_ms * NS_PER_MS;
   const unsigned marks = marks_of(cl, c->method);
-  c->idempotent = (marks & MARK_IDEMPOTENT) != 0;
+  c->job.idempotent = (marks & MARK_IDEMPOTENT) != 0;
   c->job.early = (marks & MARK_EARLY) != 0;
   rn_list_push_back(&cl->all, &c->all_node);
   rn_list_push_back(&cl->started, &c->job.node);

@@ -23,7 +23,6 @@ struct rn_client_call {
   struct rpcnet_client *cl;
   uint64_t id, until_ns;
   uint32_t timeout_ms;
-  bool idempotent;
   rpcnet_done *done; /* NULL: a thread waits */
   void *user;
   size_t len;

@@ -230,9 +230,7 @@ static void look_for_refusals(struct rn_dialler *d) {
   bool any = false;
   for (uint32_t i = 0; i < d->next; i++) {
     struct rn_quic_conn *c = d->tries[i];
-    /* Early calls would be lost with their connection. They wait: the server may be restarting. */
-    if (c == NULL || (rn_quic_conn_stream_count(c) > 0 && d->addr_count == 1) ||
-        !rn_refusal_came(d->refusals[i]))
+    if (c == NULL || !rn_refusal_came(d->refusals[i]))
       continue;
     note_refused(
         d, i,
@@ -288,7 +286,7 @@ static void read_lookup(struct rn_dialler *d) {
 
 static void begin(struct rn_dialler *d) {
   dialler_set_state(d, EV_WANTED);
-  d->hopeless = false;
+  d->hopeless = d->persists = false;
   if (d->begun_ns == 0)
     d->begun_ns = dialler_now(d);
   if (rn_lookup_new(d->to.targets, d->to.count, d->env->bell, &d->lookup) == RN_OK)
@@ -472,7 +470,7 @@ bool rn_dialler_look(struct rn_dialler *d) {
     read_lookup(d);
   if (d->conn != NULL)
     look_at_connection(d);
-  if (d->state == RN_DIALLER_DIALLING)
+  if (d->state == RN_DIALLER_DIALLING && !d->persists)
     look_for_refusals(d);
   close_left(d, false);
   const bool changed = d->state != d->seen;

@@ -85,7 +85,10 @@ struct rn_dialler {
   uint64_t asked_ns; /* after heard_ns: when calls began to wait for the silent server */
   uint64_t begun_ns; /* when the first address was looked up; 0: not yet */
   uint32_t failures;
-  bool drained;  /* at the last look, no datagram was left unread in the socket */
+  bool drained; /* at the last look, no datagram was left unread in the socket */
+  /* DIALLING, set by the owner: early calls would be lost with the try. It goes on although nothing
+   * listens, because the server may be restarting. */
+  bool persists;
   bool expired;  /* DOUBTED: the server has surely forgotten the connection */
   bool busy;     /* calls wait for answers */
   bool hopeless; /* trying again will not help, unless somebody changes something */

@@ -177,8 +177,8 @@ static void read_sessions(struct rpcnet_client *cl) {
   char why[RN_CLIENT_ERROR_BYTES];
   if (rn_session_file_read(cl->io, cl->options.sessions, why, sizeof(why)) != RN_OK)
     rn_library_fail(cl, "%s", why);
-  else if ((cl->sessions = realpath(cl->options.sessions, NULL)) == NULL) /* chdir may follow */
-    rn_library_fail(cl, "the option sessions, %s: %s", cl->options.sessions, strerror(errno));
+  else
+    cl->sessions = rn_session_file_path(cl->options.sessions);
 }
 
 /* The answer to an early call comes a round trip before the next ticket. */

@@ -10,6 +10,12 @@ void rn_peer_init(struct rn_peer *p, struct rn_dial_env *env, const struct rn_di
   p->sent = 0;
 }
 
+/* If the dial fails, nobody knows whether an early job has run. That must not keep it from another
+ * server that would have answered. */
+static bool may_go_early(const struct rn_peer *p, const struct rn_job *job) {
+  return job->early && (job->idempotent || (job->choice == NULL && p->dialler.addr_count == 1));
+}
+
 bool rn_peer_send(struct rn_peer *p) {
   bool any = false;
   struct rn_quic_conn *conn = rn_list_empty(&p->queued) ? NULL : rn_dialler_get(&p->dialler);
@@ -18,12 +24,29 @@ bool rn_peer_send(struct rn_peer *p) {
     conn = rn_dialler_get_early(&p->dialler);
   while (conn != NULL && !rn_list_empty(&p->queued)) {
     struct rn_job *job = RN_LIST_ENTRY(p->queued.next, struct rn_job, node);
-    if ((early && !job->early) || !job->ops->send(job, conn))
+    if ((early && !may_go_early(p, job)) || !job->ops->send(job, conn))
       break;
+    p->dialler.persists |= early && !job->idempotent;
     any = true;
   }
   rn_dialler_watch(&p->dialler, p->sent > 0);
   return any;
+}
+
+/* NULL: no job is on a connection in its handshake. */
+static struct rn_quic_conn *early_with_jobs(const struct rn_peer *p) {
+  struct rn_quic_conn *conn = p->sent > 0 ? rn_dialler_get_early(&p->dialler) : NULL;
+  return conn != NULL && rn_quic_conn_stream_count(conn) > 0 ? conn : NULL;
+}
+
+bool rn_peer_is_wanted(const struct rn_peer *p) {
+  return !rn_list_empty(&p->queued) || early_with_jobs(p) != NULL;
+}
+
+void rn_peer_recall_early(struct rn_peer *p) {
+  struct rn_quic_conn *conn = early_with_jobs(p);
+  if (conn != NULL)
+    rn_quic_conn_close(conn, 0);
 }
 
 bool rn_peer_is_hopeless(const struct rn_peer *p) {

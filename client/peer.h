@@ -35,12 +35,17 @@ struct rn_job {
   struct rn_choice *choice; /* which worker; NULL: the client's server. Freed with the job */
   struct rn_peer *peer;     /* NULL: it has none now */
   bool sent;
-  bool early; /* it may be sent as early data */
+  bool early;      /* it may be sent as early data */
+  bool idempotent; /* it may be sent again although it may have run */
 };
 
 void rn_peer_init(struct rn_peer *p, struct rn_dial_env *env, const struct rn_dial_to *to);
 /* Sends as many queued jobs as possible. True if any was sent. */
 bool rn_peer_send(struct rn_peer *p);
+/* Whether jobs wait for the handshake, queued or sent as early data. */
+bool rn_peer_is_wanted(const struct rn_peer *p);
+/* Closes a connection in its handshake that has early jobs, so that they can go elsewhere. */
+void rn_peer_recall_early(struct rn_peer *p);
 /* True if waiting for a connection cannot help. */
 bool rn_peer_is_hopeless(const struct rn_peer *p);
 /* Ends all jobs of a queue, with the reason why there is no connection to p. True if there were

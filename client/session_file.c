@@ -22,11 +22,11 @@ static const char *load_from(struct rn_client *c, int fd) {
   struct stat st;
   if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size > FILE_BYTES_MAX)
     return not_sessions;
+  /* A user who can write the file can pass for any server. One who can read it can pass for us. */
+  if (st.st_uid != geteuid() || (st.st_size > 0 && (st.st_mode & 077) != 0))
+    return "a file of sessions has to belong to this user alone (chmod 600)";
   if (st.st_size == 0)
     return NULL;
-  /* A user who can write the file can pass for any server. One who can read it can pass for us. */
-  if (st.st_uid != geteuid() || (st.st_mode & 077) != 0)
-    return "a file of sessions has to belong to this user alone (chmod 600)";
   uint8_t *bytes = malloc((size_t)st.st_size);
   const ssize_t len = bytes != NULL ? read(fd, bytes, (size_t)st.st_size) : -1;
   const char *wrong = len < 0 ? strerror(errno) : NULL;
@@ -38,6 +38,16 @@ static const char *load_from(struct rn_client *c, int fd) {
   free(bytes);
   rn_client_rest(c);
   return wrong;
+}
+
+char *rn_session_file_path(const char *path) {
+  char *directory = path[0] != '/' ? getcwd(NULL, 0) : NULL, *whole = NULL;
+  if (directory == NULL)
+    return strdup(path);
+  if (asprintf(&whole, "%s/%s", directory, path) < 0)
+    whole = NULL;
+  free(directory);
+  return whole;
 }
 
 int rn_session_file_read(struct rn_client *c, const char *path, char *err_text,

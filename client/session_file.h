@@ -4,6 +4,10 @@
 
 #include "client/client.h"
 
+/* The path in a form that stays right after a chdir. Links are not followed. Free it. NULL: no
+ * memory. */
+char *rn_session_file_path(const char *path);
+
 /* Gives the client the sessions in the file. A file that is missing, empty, damaged or out of date
  * is no error. RN_OK; or RN_ERR_SYS with err_text: the file is something else, or other users have
  * access to it. */

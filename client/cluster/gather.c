@@ -75,7 +75,7 @@ static void start_part(struct part *p, const struct rn_worker *w) {
     return;
   }
   call->until_ns = whole->until_ns;
-  call->idempotent = whole->idempotent;
+  call->job.idempotent = whole->job.idempotent;
   call->job.early = whole->job.early;
   call->done = on_part;
   call->user = p;

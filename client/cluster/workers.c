@@ -150,7 +150,7 @@ void rn_worker_mark_down(struct rn_cluster_client *c, struct rn_worker *w, bool 
 /* Dials the worker while it is wanted or down, and judges whether it is down. */
 static void look_at_worker(struct rn_cluster_client *c, struct rn_worker *w) {
   struct rn_dialler *d = &w->peer.dialler;
-  const bool wanted = !rn_list_empty(&w->peer.queued);
+  const bool wanted = rn_peer_is_wanted(&w->peer);
   if (!wanted && !w->down) {
     w->wanted_ns = 0;
   } else if (rn_dialler_get(d) != NULL) {
@@ -172,6 +172,7 @@ static void look_at_worker(struct rn_cluster_client *c, struct rn_worker *w) {
 /* The jobs that wait at this worker are placed again, in their order. True if there were any. */
 static bool give_back(struct rn_cluster_client *c, struct rn_worker *w) {
   const bool any = !rn_list_empty(&w->peer.queued);
+  rn_peer_recall_early(&w->peer);
   while (!rn_list_empty(&w->peer.queued)) {
     struct rn_job *job = RN_LIST_ENTRY(w->peer.queued.prev, struct rn_job, node);
     rn_job_leave(c->cl, job, w->listed ? RN_BAL_BAD : RN_BAL_CANCELLED);

@@ -191,7 +191,8 @@ int rpcnet_client_idempotent(struct rpcnet_client *cl, const char *method);
  * bring that about. So use this only for methods that do no harm if they run twice.
  *
  * If the connection fails during its handshake, such a call ends with RPCNET_ANSWER_LOST, unless it
- * is idempotent too. Returns RPCNET_OK, or RPCNET_ERROR if there is no memory. */
+ * is idempotent too. So where a call has a choice of several addresses, servers or workers, it goes
+ * early only if it is idempotent. Returns RPCNET_OK, or RPCNET_ERROR if there is no memory. */
 int rpcnet_client_early(struct rpcnet_client *cl, const char *method);
 
 /* Gets the answer of a call. The answer is valid until the function returns; do not free it. */

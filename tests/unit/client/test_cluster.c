@@ -77,8 +77,8 @@ static void ran(const uint8_t *params, size_t len) {
 /* The worker dies, if there is one, and another one starts. port 0: any. */
 static void start_worker(uint32_t i, uint16_t port) {
   server_kill(w->workers[i]);
-  w->workers[i] =
-      server_start(&(struct server_options){ .own = w->f->pki, .port = port, .ran = ran });
+  w->workers[i] = server_start(
+      &(struct server_options){ .own = w->f->pki, .port = port, .ran = ran, .early = true });
   assert_non_null(w->workers[i]);
 }
 
@@ -549,6 +549,55 @@ static void eight_threads_lose_no_call_and_run_none_twice(void **state) {
   assert_int_equal(w->wrong, 0);
 }
 
+/* ---- early calls ---- */
+
+/* The program runs again, with the sessions of its last run. at NULL: it calls the cluster. */
+static void run_again(const char *at, const char *sessions, bool idempotent) {
+  const struct rpcnet_client_options o = { RPCNET_SIZE(o), .server_name = "localhost",
+                                           .sessions = sessions };
+  const struct rpcnet_cluster_options in_turn = { RPCNET_SIZE(in_turn), .strategy = "round_robin" };
+  rpcnet_client_close(w->f->cl);
+  w->f->cl = at != NULL ? rpcnet_client_open(at, &o) : rpcnet_cluster_open(w->at, &o, &in_turn);
+  rpcnet_client_early(w->f->cl, "count");
+  if (idempotent)
+    rpcnet_client_idempotent(w->f->cl, "count");
+}
+
+static void call_twice(void) {
+  for (int i = 0; i < 2; i++)
+    expect(rpcnet_client_call(w->f->cl, "count", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
+}
+
+static void early_calls_go_to_a_server_or_worker_that_answers(void **state) {
+  (void)state;
+  char sessions[64], both[64];
+  const uint16_t port = server_port(w->workers[0]);
+  snprintf(sessions, sizeof(sessions), "%s/sessions", w->f->dir);
+  snprintf(both, sizeof(both), "127.0.0.1:%u, 127.0.0.1:%u", port, server_port(w->workers[1]));
+  list(w->directors[0], 2);
+  list(w->directors[1], 2);
+  for (int i = 0; i < 8; i++) {
+    const bool idempotent = (i & 1) != 0, silent = (i & 2) != 0;
+    const char *at = (i & 4) != 0 ? both : NULL;
+    start_worker(0, port);
+    for (int run = 0; run < 2; run++) {
+      run_again(at, sessions, idempotent);
+      call_twice();
+    }
+    run_again(at, sessions, idempotent);
+    assert_int_equal(server_early(w->workers[0]) > 0, idempotent);
+    server_lose(w->workers[0], 100);
+    if (!silent) {
+      server_kill(w->workers[0]);
+      w->workers[0] = NULL;
+    }
+    call_twice();
+  }
+  rpcnet_client_close(w->f->cl);
+  w->f->cl = NULL;
+  unlink(sessions);
+}
+
 #define CLUSTER_CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
 
 int main(int argc, char **argv) {
@@ -569,6 +618,7 @@ int main(int argc, char **argv) {
     CLUSTER_CASE(a_refused_call_waits_for_the_restart),
     CLUSTER_CASE(a_silent_director_or_server_is_left_in_seconds),
     CLUSTER_CASE(a_child_leaves_the_connections_to_director_and_workers_alone),
+    CLUSTER_CASE(early_calls_go_to_a_server_or_worker_that_answers),
     CLUSTER_CASE(repeats_stay_within_the_budget),
     CLUSTER_CASE(eight_threads_lose_no_call_and_run_none_twice),
   };
