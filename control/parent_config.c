@@ -12,6 +12,7 @@
 #include "control/users.h"
 #include "sys/clock.h"
 #include "sys/log.h"
+#include "sys/memfd.h"
 #include "util/err.h"
 
 /* ---- the file ---- */
@@ -74,13 +75,19 @@ int rn_parent_load_config(struct rn_parent *p) {
 int rn_parent_restore_config(struct rn_parent *p, char *why, size_t why_bytes) {
   struct rn_config_errors *errs = rn_config_errors_new();
   struct rn_config_reload *r = malloc(sizeof(*r));
-  int err = errs != NULL && r != NULL && lseek(p->start_fd, 0, SEEK_SET) == 0 ? RN_OK : RN_ERR_SYS;
+  /* Opened anew: control has had our descriptors, and could move their offsets while we read. */
+  int first = -1, last = -1;
+  int err = errs != NULL && r != NULL ? rn_sys_memfd_reader(p->start_fd, &first) : RN_ERR_SYS;
   if (err == RN_OK)
-    err = rn_config_load_fd(p->start_fd, p->config_name, &p->cfg, errs);
-  if (err == RN_OK && lseek(p->config_fd, 0, SEEK_SET) != 0)
-    err = RN_ERR_SYS;
+    err = rn_config_load_fd(first, p->config_name, &p->cfg, errs);
   if (err == RN_OK)
-    err = rn_config_reload_fd(p->config_fd, p->config_name, &p->cfg, r, errs);
+    err = rn_sys_memfd_reader(p->config_fd, &last);
+  if (err == RN_OK)
+    err = rn_config_reload_fd(last, p->config_name, &p->cfg, r, errs);
+  if (first >= 0)
+    close(first);
+  if (last >= 0)
+    close(last);
   if (err == RN_OK)
     memcpy(&p->cfg, &r->now, sizeof(p->cfg));
   else if (errs != NULL && rn_config_errors_count(errs) > 0)
