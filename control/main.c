@@ -330,7 +330,7 @@ static int run(const char *config, bool only_try) {
   node.signer.loop = &loop;
   use_secret(&hello);
   if (only_try)
-    _exit(try_adoption(&hello, fds, fd_count)); /* the sandbox makes a leak check at exit fail */
+    return try_adoption(&hello, fds, fd_count);
   take_parcel(&hello, fds, &fd_count);
   /* Take the offer before the lcores are asked for anything: they may wait for signatures with the
    * old key or the new one. */
