@@ -37,8 +37,9 @@ static const char *advice(uint32_t state) {
   case RN_UPGRADE_NOT_NOW:
     return "Try again later.";
   case RN_UPGRADE_REFUSED:
-    return "Nothing has changed. The node's log may say more. Mend the cause, or restart the node "
-           "to run the installed programs.";
+    return "Nothing has changed. The node's log may say more. If the programs only do not fit the "
+           "running data plane, restart the node. If they are broken, mend them before any "
+           "restart.";
   case RN_UPGRADE_UNDONE:
     return "The node runs its old programs again. Its log may say more.";
   default:
