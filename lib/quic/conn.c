@@ -488,8 +488,8 @@ void conn_fail(struct rn_quic_conn *c, int liberr) {
   struct rn_quic *q = c->q;
   bool was_ready = c->state == CONN_READY;
   ngtcp2_ccerr ccerr;
-  if (c->tls.early ==
-      RN_TLS_EARLY_REPLAYED) { /* a TLS alert would tell an honest client to give up */
+  /* Not a TLS alert: that would tell an honest client to give up. */
+  if (c->tls.early == RN_TLS_EARLY_REPLAYED) {
     early_count(c);
     conn_refuse(c);
     return;
