@@ -129,8 +129,9 @@ memory:
   # true or false.
   # hugepages: false
   # Memory for packet buffers and driver queues. auto: the packet buffers of all lcores, and 64 MiB
-  # more. Huge pages are taken at the start, other pages when they are first used. Allowed: a size
-  # from 16MiB to 1024GiB, or auto.
+  # more. Huge pages are taken at the start, other pages when they are first used. Without
+  # memory.hugepages, driver af_packet keeps its buffers outside of it. Allowed: a size from 16MiB
+  # to 1024GiB, or auto.
   # packet_memory: auto
   # Packet buffers per lcore; at least as many as the lcore's receive and transmit queues hold.
   # Allowed: a whole number from 1024 to 1048576.

@@ -185,6 +185,7 @@ const struct rn_port_driver rn_port_af_packet = {
   .sends_are_dear = true,
   .closes_slowly = true, /* it waits for RCU grace periods */
   .opens_first = true,
+  .copies = true,
   .probe = probe,
   .open = open_port,
   .rx_burst = rx_burst,

@@ -5,10 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
+#include <rte_eal.h>
 #include <rte_errno.h>
 #include <rte_lcore.h>
 #include <rte_mbuf.h>
+#include <rte_mbuf_pool_ops.h>
 
 #include "dataplane/port/drivers.h"
 #include "sys/memfd.h"
@@ -36,16 +39,53 @@ static int node_of(uint16_t idx) {
   return SOCKET_ID_ANY;
 }
 
+static const char *new_pool_name(char name[RTE_MEMPOOL_NAMESIZE]) {
+  static unsigned int pools; /* names are never used twice */
+  snprintf(name, RTE_MEMPOOL_NAMESIZE, "mbufs%u", pools++);
+  return name;
+}
+
+static void unmap_buffers(struct rte_mempool_memhdr *chunk, void *mem) { munmap(mem, chunk->len); }
+
+/* Makes a pool in transparent huge pages. Without reserved huge pages, DPDK's own memory comes in
+ * pages of 4 KiB, and their page faults are a third of the time in which a node does not serve. */
+static struct rte_mempool *make_private_pool(uint32_t mbufs, uint32_t room) {
+  char name[RTE_MEMPOOL_NAMESIZE];
+  struct rte_pktmbuf_pool_private sizes = { .mbuf_data_room_size =
+                                                (uint16_t)(RTE_PKTMBUF_HEADROOM + room) };
+  struct rte_mempool *pool = rte_mempool_create_empty(
+      new_pool_name(name), mbufs, (unsigned int)sizeof(struct rte_mbuf) + sizes.mbuf_data_room_size,
+      CACHE, sizeof(sizes), SOCKET_ID_ANY, RTE_MEMPOOL_F_NO_IOVA_CONTIG);
+  if (pool == NULL)
+    return NULL;
+  const size_t bytes = RTE_ALIGN_CEIL(((size_t)mbufs + 1) *
+                                          (pool->header_size + pool->elt_size + pool->trailer_size),
+                                      RTE_PGSIZE_2M);
+  void *mem = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (mem != MAP_FAILED &&
+      rte_mempool_set_ops_byname(pool, rte_mbuf_best_mempool_ops(), NULL) == 0) {
+    (void)madvise(mem, bytes, MADV_HUGEPAGE);
+    rte_pktmbuf_pool_init(pool, &sizes);
+    if (rte_mempool_populate_iova(pool, mem, RTE_BAD_IOVA, bytes, unmap_buffers, mem) ==
+        (int)mbufs) {
+      rte_mempool_obj_iter(pool, rte_pktmbuf_init, NULL);
+      return pool;
+    }
+  }
+  if (mem != MAP_FAILED && pool->nb_mem_chunks == 0) /* else the pool unmaps it */
+    munmap(mem, bytes);
+  rte_mempool_free(pool);
+  return NULL;
+}
+
 /* Makes the pool on the NUMA node of lcore idx, or on any node if there is no memory there. */
 static struct rte_mempool *make_pool(uint16_t idx, uint32_t mbufs, uint32_t room) {
   char name[RTE_MEMPOOL_NAMESIZE];
-  static unsigned int pools; /* names are never used twice */
   struct rte_mempool *pool = NULL;
   const int nodes[] = { node_of(idx), SOCKET_ID_ANY };
   for (size_t i = 0; i < 2 && pool == NULL; i++) {
-    snprintf(name, sizeof(name), "mbufs%u", pools++);
-    pool = rte_pktmbuf_pool_create(name, mbufs, CACHE, 0, (uint16_t)(RTE_PKTMBUF_HEADROOM + room),
-                                   nodes[i]);
+    pool = rte_pktmbuf_pool_create(new_pool_name(name), mbufs, CACHE, 0,
+                                   (uint16_t)(RTE_PKTMBUF_HEADROOM + room), nodes[i]);
   }
   return pool;
 }
@@ -54,7 +94,9 @@ static int make_pools(struct rn_port *p, const struct rn_port_config *cfg, char 
                       size_t why_bytes) {
   uint32_t room = p->info.frame_bytes > 2048 ? p->info.frame_bytes : 2048;
   for (uint16_t i = 0; i < cfg->queues; i++) {
-    p->pools[i] = make_pool(i, cfg->mbufs, room);
+    p->pools[i] = p->driver->copies && !rte_eal_has_hugepages()
+                      ? make_private_pool(cfg->mbufs, room)
+                      : make_pool(i, cfg->mbufs, room);
     if (p->pools[i] == NULL) {
       snprintf(why, why_bytes,
                "%u packet buffers of %u bytes for queue %u do not fit the packet memory: %s",

@@ -71,6 +71,7 @@ struct rn_port_driver {
   bool closes_slowly;
   /* open needs no pools, and is called before they are made. Frames that come meanwhile wait. */
   bool opens_first;
+  bool copies; /* only this process touches its packet buffers: they need not be DPDK's memory */
 
   /* Looks at the device. RN_OK; RN_ERR_NOENT or RN_ERR_SYS with the reason in why. */
   int (*probe)(const struct rn_port_config *cfg, struct rn_port_info *out, char *why,
