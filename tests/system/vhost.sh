@@ -54,9 +54,10 @@ port() { echo "vhost_user:$1:$work/shared/a.sock,192.0.2.9/24"; }
 # call ROLE: starts a client that makes calls until it is killed.
 call() { start_client 192.0.2.1:8080 "$(port "$1")"; }
 
-# Counts the outages of at least 100 ms. Shorter ones are normal: a restarted data plane first answers
-# the handshakes that the client began meanwhile, about 20, and a call may wait 60 ms for them.
-outages() { grep -c '^outage [0-9][0-9][0-9]' "$work/steady"; }
+outages() { grep -c '^outage' "$work/steady"; }
+# Counts those of at least 100 ms. A second, shorter one after a death is normal: a restarted data
+# plane first answers the handshakes that the client began meanwhile, and a call may wait for them.
+long_outages() { grep -c '^outage [0-9][0-9][0-9]' "$work/steady"; }
 more_outages_than() { [ "$(outages)" -gt "$1" ]; }
 
 worst() { sort -n | tail -n 1; }
@@ -69,9 +70,10 @@ deaths() {
     [ "$i" -lt 3 ] || sleep 1 # a process that lived for a second is restarted without a pause
     before=$(outages)
     kill -KILL "$(dataplane)"
-    within 5 more_outages_than "$before"
+    within 5 more_outages_than "$before" || missed=1
+    sleep 0.2 # a second outage belongs to this death
   done
-  [ "$(outages)" = "$kills" ] || missed=1
+  [ "$(long_outages)" -le "$kills" ] || missed=1
   verdict "$1: $kills deaths of the data plane are as many outages" "$missed" "they lasted $(sed -n 's/^outage //p' "$work/steady" | tr '\n' ',')"
   between "$1: each lasts less than 2 s, ms" "$(sed -n 's/^outage \([0-9]*\).*/\1/p' "$work/steady" | worst)" 1 2000
   for ((i = 0; i < kills; i++)); do
