@@ -345,7 +345,9 @@ def certificates_say_who_may_call(world):
     refused = sum(who not in allowed[method] for _, node, who, method in table if node is alone) * 3 // 2
     for node in (alone, first):
         check(node.total("rpc", "errors_denied") == refused, f"{node.name} counts {node.total('rpc', 'errors_denied')} refused calls, not {refused}")
-        check(node.total("quic", "conns_resumed") == len(clients) * len(allowed), f"{node.name}: {node.total('quic', 'conns_resumed')} connections resumed")
+        # Connections between director and worker may be resumed too.
+        between = sum(n.total("quic", "conns_dialled") for n in (first, worker)) if node is first else 0
+        check(0 <= node.total("quic", "conns_resumed") - len(clients) * len(allowed) <= between, f"{node.name}: {node.total('quic', 'conns_resumed')} connections resumed")
     check(by_ctl(world, worker, billing, "echo") == "rpcnetctl: Permission denied: echo", "the worker answers a client itself")
 
     calls = client(world, first, 6, 50, connections=1, tls=billing)
