@@ -123,7 +123,7 @@ static struct rn_rpc_server_config rpc_config(const struct rn_config_rpc *r) {
 }
 
 /* The server does not copy these lists: they stay in the lcore's own configuration. */
-static void set_access(struct rn_lcore *lc) {
+static void set_method_lists(struct rn_lcore *lc) {
   const struct rn_config_rpc *r = &lc->topo->config.rpc;
   rn_rpc_server_access(lc->rpc, r->access, r->access_count);
   rn_rpc_server_early(lc->rpc, r->methods, r->methods_count);
@@ -143,7 +143,7 @@ static int make_rpc(struct rn_lcore *lc) {
     return err;
   rn_rpc_server_on(lc->rpc, lc->quic);
   rn_rpc_server_meter(lc->rpc, &lc->page->methods);
-  set_access(lc);
+  set_method_lists(lc);
   return RN_OK;
 }
 
@@ -189,7 +189,7 @@ void rn_lcore_configure(struct rn_lcore *lc, const struct rn_config *next) {
   unlimit_methods(lc);
   memcpy(&lc->topo->config, next, sizeof(*next)); /* padding too: versions are compared as bytes */
   quic_config(lc, &limits, &quic);
-  set_access(lc);
+  set_method_lists(lc);
   const struct rn_rpc_server_config rpc = rpc_config(&next->rpc);
   int err = rn_quic_configure(lc->quic, &quic);
   if (err == RN_OK)
