@@ -2,7 +2,8 @@
  * during that time, if its data plane has died (bench/system/restart).
  *
  * nanosleep(): if the CPU does not tell the frequency of its time stamp counter, EAL measures it
- * for 100 ms. 2 ms are enough, because the lcores keep adjusting the value (tsc.h).
+ * for 100 ms. 2 ms are enough for the delays of drivers. The lcores' clocks do not use this figure
+ * (tsc.h).
  *
  * access(): EAL looks for each of the CPUs that it was built for, on each NUMA node that it was
  * built for. These 5,000 system calls take 13 ms. Most ask for CPUs that this machine cannot

@@ -28,12 +28,9 @@ static uint64_t read_clock(void *ctx) {
 
 static uint64_t clock_ns(struct rn_lcore *lc) { return read_clock(lc); }
 
-/* Adjusts the lcore's clock to the kernel's, unless the thread was interrupted between the
- * readings. */
 static void adjust_clock(struct rn_lcore *lc) {
-  uint64_t before = rte_rdtsc(), ns = rn_sys_now_ns(), after = rte_rdtsc();
-  if (after - before < rte_get_tsc_hz() / 500000) /* 2 us */
-    rn_tsc_adjust(&lc->tsc, before, ns);
+  const struct rn_tsc_pair now = rn_tsc_read();
+  rn_tsc_adjust(&lc->tsc, now.tsc, now.ns);
 }
 
 /* ---- housekeeping ---- */
@@ -382,7 +379,8 @@ int rn_lcore_run(struct rn_lcore *lc) {
     return err;
   }
   lc->stats.lcore.tls_jobs_max = rn_tls_thread_jobs();
-  rn_tsc_init(&lc->tsc, rte_get_tsc_hz(), rte_rdtsc(), rn_sys_now_ns());
+  const struct rn_tsc_pair first = rn_tsc_read();
+  rn_tsc_init(&lc->tsc, lc->tsc_hz, first.tsc, first.ns);
   set_now(lc, clock_ns(lc));
   rn_idle_init(&lc->idle, lc->now_ns);
   rn_turns_init(&lc->turns, &lc->page->turns);

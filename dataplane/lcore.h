@@ -49,6 +49,7 @@ struct rn_lcore {
   const struct rn_topo_view *view;
   struct rn_topo *topo; /* this lcore's own copy, whose configuration settings.c changes */
   uint32_t idx;
+  uint64_t tsc_hz;
   struct rn_port *port;
   struct rn_quic *quic;
   size_t quic_bytes; /* its memory */
@@ -98,6 +99,7 @@ struct rn_lcore_shared {
   const struct rn_topo_view *view;
   struct rn_port *port;
   uint64_t udp_ports;             /* rn_mandate.udp_ports */
+  uint64_t tsc_hz;                /* rn_tsc_hz */
   const struct rn_blocks *blocks; /* NULL: none */
   void *rings;                    /* what rn_steer_format made; NULL for a single lcore */
   void *modules[RN_MODULES_MAX];  /* rn_modules_share */

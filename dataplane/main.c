@@ -142,8 +142,10 @@ static int load_plugins(const struct rn_topo *t, const struct args *args) {
   return err;
 }
 
-static int start_eal(const struct rn_topo *t, const struct rn_port_grant *grant, char *why,
-                     size_t why_bytes) {
+/* Meanwhile measures the rate of the time-stamp counter. EAL's own figure is too rough
+ * (eal_start.c). */
+static int start_eal(const struct rn_topo *t, const struct rn_port_grant *grant, uint64_t *tsc_hz,
+                     char *why, size_t why_bytes) {
   struct rn_eal_config cfg = { .lcore_count = t->lcore_count,
                                .memory_mb = t->memory_mb,
                                .hugepages = t->config.memory.hugepages,
@@ -151,7 +153,12 @@ static int start_eal(const struct rn_topo *t, const struct rn_port_grant *grant,
                                .no_iommu = grant->no_iommu };
   for (uint32_t i = 0; i < t->lcore_count; i++)
     cfg.cpus[i] = t->lcores[i].cpu;
-  return rn_eal_init(&cfg, why, why_bytes);
+  const struct rn_tsc_pair before = rn_tsc_read();
+  rn_eal_shortcuts(true);
+  const int err = rn_eal_init(&cfg, why, why_bytes);
+  rn_eal_shortcuts(false);
+  *tsc_hz = rn_tsc_hz(before, rn_tsc_read());
+  return err;
 }
 
 /* Publishes the port's state while it waits for its peer, because no lcore runs yet. */
@@ -203,6 +210,7 @@ struct start {
   struct rn_topo_view view;
   const struct rn_blocks *blocks;
   uint64_t udp_ports; /* rn_mandate.udp_ports */
+  uint64_t tsc_hz;
 };
 
 /* Tickets that stay good for early data, per lcore: 17 minutes at 1,000 handshakes a second. */
@@ -228,6 +236,7 @@ static int set_up_all(const struct start *start, struct rn_port *port, struct rn
   struct rn_lcore_shared shared = { .view = view,
                                     .port = port,
                                     .udp_ports = start->udp_ports,
+                                    .tsc_hz = start->tsc_hz,
                                     .blocks = start->blocks,
                                     .strike = make_strike(count),
                                     .stop = &stop };
@@ -362,9 +371,7 @@ int main(int argc, char **argv) {
 
   struct rn_port *port = NULL;
   rn_sys_sleep_exactly();
-  rn_eal_shortcuts(true);
-  int err = start_eal(&view->topo, &args.grant, why, sizeof(why));
-  rn_eal_shortcuts(false);
+  int err = start_eal(&view->topo, &args.grant, &start.tsc_hz, why, sizeof(why));
   if (err == RN_OK)
     err = open_port(view, &args, &port, why, sizeof(why));
   if (err == RN_OK) {

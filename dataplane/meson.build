@@ -3,7 +3,7 @@ subdir('port')
 subdir('serve')
 
 # Parts of an lcore that need no DPDK, for their tests.
-lcore_parts_deps = [ring_dep, rpc_dep, quic_dep, topo_dep, util_dep]
+lcore_parts_deps = [ring_dep, rpc_dep, quic_dep, topo_dep, sys_dep, util_dep]
 lcore_parts_lib = static_library('rn_lcore_parts', 'gather.c', 'idle.c', 'stack.c', 'steer.c', 'tsc.c', 'turns.c',
   include_directories: inc, dependencies: lcore_parts_deps)
 lcore_parts_dep = declare_dependency(link_with: lcore_parts_lib, include_directories: inc, dependencies: lcore_parts_deps)

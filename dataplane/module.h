@@ -25,6 +25,7 @@ struct rn_tracer;
 struct rn_module_env {
   const struct rn_topo *topo;
   uint32_t lcore_idx;
+  uint64_t tsc_hz; /* ticks a second of the time-stamp counter */
   struct rn_quic *quic;
   struct rn_rpc_server *rpc;
   struct rn_control_ring *control;

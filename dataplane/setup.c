@@ -168,6 +168,7 @@ static int make_modules(struct rn_lcore *lc, const struct rn_lcore_shared *share
                         size_t why_bytes) {
   const struct rn_module_env env = { .topo = lc->topo,
                                      .lcore_idx = lc->idx,
+                                     .tsc_hz = lc->tsc_hz,
                                      .quic = lc->quic,
                                      .rpc = lc->rpc,
                                      .control = &lc->control,
@@ -222,6 +223,7 @@ int rn_lcore_setup(struct rn_lcore *lc, const struct rn_lcore_shared *shared, ui
   lc->view = view;
   lc->topo = rn_lcore_memory(sizeof(*lc->topo));
   lc->idx = idx;
+  lc->tsc_hz = shared->tsc_hz;
   lc->port = shared->port;
   lc->stop = shared->stop;
   lc->strike = shared->strike;

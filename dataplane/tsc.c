@@ -1,9 +1,40 @@
 /* dataplane/tsc.c */
 #include "dataplane/tsc.h"
 
-#define NS_PER_S 1000000000u
-#define PAIR_NS  10000000u
-#define JUMP_NS  50000000u
+#include "sys/clock.h"
+
+#define PAIR_NS  (10 * RN_NS_PER_MS)
+#define JUMP_NS  (50 * RN_NS_PER_MS)
+#define READINGS 8
+
+/* Without the fences, the processor may read the counter before or after its neighbours. */
+static uint64_t counter_in_order(void) {
+  __builtin_ia32_lfence();
+  const uint64_t tsc = __builtin_ia32_rdtsc();
+  __builtin_ia32_lfence();
+  return tsc;
+}
+
+struct rn_tsc_pair rn_tsc_read(void) {
+  struct rn_tsc_pair best = { 0 };
+  uint64_t best_ticks = UINT64_MAX;
+  for (int i = 0; i < READINGS; i++) {
+    const uint64_t before = counter_in_order(), ns = rn_sys_now_ns();
+    const uint64_t ticks = counter_in_order() - before;
+    if (ticks <= best_ticks) {
+      best_ticks = ticks;
+      best = (struct rn_tsc_pair){ .tsc = before + ticks / 2, .ns = ns };
+    }
+  }
+  return best;
+}
+
+uint64_t rn_tsc_hz(struct rn_tsc_pair first, struct rn_tsc_pair last) {
+  /* The thread moved to a core whose counter is behind. rn_tsc_adjust corrects this guess. */
+  if (last.tsc <= first.tsc)
+    return 3 * RN_NS_PER_S;
+  return (uint64_t)((unsigned __int128)(last.tsc - first.tsc) * RN_NS_PER_S / (last.ns - first.ns));
+}
 
 static uint64_t rate_of(uint64_t ns, uint64_t ticks) {
   return (uint64_t)(((unsigned __int128)ns << 32) / ticks);
@@ -12,7 +43,7 @@ static uint64_t rate_of(uint64_t ns, uint64_t ticks) {
 void rn_tsc_init(struct rn_tsc *t, uint64_t hz, uint64_t tsc, uint64_t ns) {
   *t = (struct rn_tsc){ .base_tsc = tsc,
                         .base_ns = ns,
-                        .rate = rate_of(NS_PER_S, hz),
+                        .rate = rate_of(RN_NS_PER_S, hz),
                         .seen_tsc = tsc,
                         .seen_ns = ns,
                         .last_ns = ns };

@@ -3,9 +3,21 @@
  *
  * The kernel's clock is read a few times a second, the counter in every turn. Each pair of readings
  * corrects the rate, so that an lcore's time stays that of the other processes however long it
- * runs. The readings are arguments. One lcore owns each clock. */
+ * runs. Only rn_tsc_read reads a clock. One lcore owns each struct rn_tsc. */
 #pragma once
 #include <stdint.h>
+
+/* The counter and the kernel's monotonic clock at the same moment. */
+struct rn_tsc_pair {
+  uint64_t tsc;
+  uint64_t ns;
+};
+
+/* Reads both several times and returns the closest pair, so an interruption does not spoil it. */
+struct rn_tsc_pair rn_tsc_read(void);
+
+/* Ticks a second between two pairs that are at least 1 ms apart. Never 0. */
+uint64_t rn_tsc_hz(struct rn_tsc_pair first, struct rn_tsc_pair last);
 
 struct rn_tsc {
   uint64_t base_tsc;

@@ -12,6 +12,8 @@
 
 /* ---- slow handlers ---- */
 
+static double ticks_per_ns(const struct plugins *p) { return (double)p->env->tsc_hz / RN_NS_PER_S; }
+
 void plugins_overrun(struct plugin_method *m, uint64_t ticks) {
   struct plugins *p = m->plugins;
   const uint32_t idx = m->decl->plugin_idx;
@@ -21,7 +23,7 @@ void plugins_overrun(struct plugin_method *m, uint64_t ticks) {
   if (now_ns < m->quiet_until_ns || !rn_control_has_room(p->env->control, 1))
     return;
   const struct rn_msg_plugin_slow slow = {
-    .took_ns = (uint64_t)((double)ticks / plugins_table.ticks_per_ns),
+    .took_ns = (uint64_t)((double)ticks / ticks_per_ns(p)),
     .budget_ns = p->env->topo->config.plugins.load[idx].budget_ns,
     .runs = m->unreported,
   };
@@ -62,7 +64,7 @@ static int add_method(struct plugins *p, struct plugin_method *m, const struct p
     .handler = d->unary != NULL ? plugins_unary : plugins_streaming,
     .plugins = p,
     .decl = d,
-    .budget_ticks = (uint64_t)((double)budget_ns * plugins_table.ticks_per_ns),
+    .budget_ticks = (uint64_t)((double)budget_ns * ticks_per_ns(p)),
   };
   m->handler.name = d->name;
   const int err = rn_rpc_server_add(p->env->rpc, &m->handler);

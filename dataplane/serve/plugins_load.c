@@ -7,13 +7,9 @@
 #include <string.h>
 
 #include "dataplane/serve/plugins_priv.h"
-#include "sys/clock.h"
 #include "sys/log.h"
 #include "util/err.h"
 #include "util/text.h"
-
-#define CALIBRATE_NS (2 * RN_NS_PER_MS)
-#define READING_NS   (CALIBRATE_NS / 100) /* a longer reading of the clocks was interrupted */
 
 struct plugin_table plugins_table;
 
@@ -96,27 +92,6 @@ const char *rpcnet_app_error(const struct rpcnet_app *app) {
   return in_setup ? setup_app.error : "a plugin can add methods only in its setup";
 }
 
-/* ---- the rate of the time-stamp counter ---- */
-
-/* Reads the counter and the clock at the same time. Returns the clock. */
-static uint64_t read_both(uint64_t *ticks) {
-  for (;;) {
-    const uint64_t before_ns = rn_sys_now_ns();
-    *ticks = plugins_ticks();
-    if (rn_sys_now_ns() - before_ns < READING_NS)
-      return before_ns;
-  }
-}
-
-static double ticks_per_ns(void) {
-  uint64_t first, last, took_ns;
-  const uint64_t first_ns = read_both(&first);
-  do
-    took_ns = read_both(&last) - first_ns;
-  while (took_ns < CALIBRATE_NS);
-  return (double)(last - first) / (double)took_ns;
-}
-
 /* ---- loading ---- */
 
 static int refuse(const char *path, const char *reason, char *why, size_t why_bytes) {
@@ -149,8 +124,6 @@ int rn_plugins_add(const struct rpcnet_plugin *plugin, const char *path, char *w
     t->decl_count = decls_before;
     return refuse(path, setup_app.error, why, why_bytes);
   }
-  if (t->count == 0)
-    t->ticks_per_ns = ticks_per_ns();
   t->plugins[t->count].name = plugin->name;
   t->plugins[t->count++].path = path;
   rn_info("plugin %s loaded from %s: %u method(s)", plugin->name, path,

@@ -30,7 +30,6 @@ struct plugin_decl {
 /* Written at start. Later only strays changes. */
 extern struct plugin_table {
   uint32_t count, decl_count;
-  double ticks_per_ns; /* of plugins_ticks */
   struct {
     const char *name, *path;
   } plugins[RN_CONFIG_PLUGINS_MAX];

@@ -9,12 +9,17 @@ foreach name : ['answers', 'build', 'joined', 'neigh', 'parse']
 endforeach
 
 # Parts of the lcore that need no DPDK.
-foreach name : ['gather', 'idle', 'steer', 'tsc', 'turns']
+foreach name : ['gather', 'idle', 'steer', 'turns']
   test('dataplane_' + name,
     executable('test_dataplane_' + name, 'test_@0@.c'.format(name),
       include_directories: include_directories('../..'), dependencies: [lcore_parts_dep, dep_cmocka]),
     suite: 'unit')
 endforeach
+
+test('dataplane_tsc',
+  executable('test_dataplane_tsc', 'test_tsc.c', include_directories: include_directories('../..'),
+    dependencies: [lcore_parts_dep, dep_cmocka], link_args: '-Wl,--wrap=rn_sys_now_ns'),
+  suite: 'unit')
 
 test('bpf_filter',
   executable('test_bpf_filter', '../bpf/test_filter.c', include_directories: include_directories('../..'), link_with: dataplane_frames,
@@ -112,5 +117,6 @@ test('dataplane_app_maps',
 
 test('dataplane_plugins',
   executable('test_dataplane_plugins', 'test_plugins.c', include_directories: inc,
-    dependencies: [harness_dep, plugin_host_dep, rpc_dep, dependency('threads')]),
+    dependencies: [harness_dep, lcore_parts_dep, plugin_host_dep, rpc_dep, dependency('threads')],
+    link_args: '-Wl,--wrap=rn_sys_now_ns'),
   suite: 'unit')

@@ -2,6 +2,7 @@
  * functions of this file. tests/system/plugins.sh compares their answers with an application's. */
 #include "dataplane/serve/plugins.h"
 #include "dataplane/serve/plugins_priv.h" /* first, or it would shadow the world's `w` */
+#include "dataplane/tsc.h"
 #include "sys/clock.h"
 #include "util/err.h"
 
@@ -54,6 +55,7 @@ static void *take(size_t bytes) { return module_mem = zeroed(bytes); }
 static int begin(void **state) {
   static const struct rn_module *const list[] = { &rn_module_plugins, NULL };
   void *const shared[RN_MODULES_MAX] = { NULL };
+  const struct rn_tsc_pair before = rn_tsc_read();
   const int err = setup(state);
   topo.config.limits = (struct rn_config_limits){ .calls = CALLS, .connections = 64 };
   topo.config.plugins = (struct rn_config_plugins){ .load_count = 2,
@@ -65,9 +67,11 @@ static int begin(void **state) {
   assert_int_equal(rn_ring_format(control_mem, &ring, rn_msg_schema(), 1), RN_OK);
   assert_int_equal(rn_ring_tx_attach(&control.tx, control_mem, &ring, rn_msg_schema()), RN_OK);
   assert_int_equal(rn_ring_rx_attach(&from_lcore, control_mem, &ring, rn_msg_schema()), RN_OK);
-  const struct rn_module_env env = {
-    .topo = &topo, .quic = w->server.q, .rpc = w->rpc_server, .control = &control
-  };
+  const struct rn_module_env env = { .topo = &topo,
+                                     .tsc_hz = rn_tsc_hz(before, rn_tsc_read()),
+                                     .quic = w->server.q,
+                                     .rpc = w->rpc_server,
+                                     .control = &control };
   assert_int_equal(add(add_run), RN_OK);
   assert_int_equal(add(add_generate), RN_OK);
   assert_int_equal(rn_modules_init(&modules, list, &env, take, shared, why, sizeof(why)), RN_OK);
@@ -331,6 +335,30 @@ static void the_connection_with_most_memory_is_ended(void **state) {
   assert_int_equal(stats().memory_bytes, 0);
 }
 
+/* ---- time ---- */
+
+static uint64_t kernel_ns; /* 0: the real clock */
+
+uint64_t __real_rn_sys_now_ns(void);
+uint64_t __wrap_rn_sys_now_ns(void);
+uint64_t __wrap_rn_sys_now_ns(void) { return kernel_ns != 0 ? kernel_ns : __real_rn_sys_now_ns(); }
+
+static void look_at_the_time(struct rpcnet_call *c) {
+  uint64_t left_ms[3];
+  kernel_ns = net_now(w->net) - 10 * MS;
+  for (int i = 0; i < 3; i++, kernel_ns += 150 * MS)
+    left_ms[i] = rpcnet_call_left_ns(c) / MS;
+  kernel_ns = 0;
+  rpcnet_call_replyf(c, "%u %u %u", (unsigned)left_ms[0], (unsigned)left_ms[1],
+                     (unsigned)left_ms[2]);
+}
+
+static void the_time_left_is_at_most_the_timeout_if_the_lcore_is_ahead(void **state) {
+  (void)state;
+  topo.config.rpc.request_timeout_ns = 200 * MS;
+  assert_string_equal(answer(look_at_the_time), "200 60 0");
+}
+
 static void dawdle(struct rpcnet_call *c) {
   for (const uint64_t end_ns = rn_sys_now_ns() + BUDGET_NS * 3 / 2; rn_sys_now_ns() < end_ns;)
     ;
@@ -372,6 +400,7 @@ int main(void) {
     CASE(a_flood_of_cancelled_calls_leaves_slots_for_others),
     CASE(memory_is_limited_and_comes_back),
     CASE(the_connection_with_most_memory_is_ended),
+    CASE(the_time_left_is_at_most_the_timeout_if_the_lcore_is_ahead),
     CASE(each_overrun_is_counted_and_few_are_reported),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);

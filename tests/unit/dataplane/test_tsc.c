@@ -2,6 +2,8 @@
 #include "dataplane/tsc.h"
 #include "rn_test.h"
 
+#include <unistd.h>
+
 #define MS 1000000ull
 #define S  1000000000ull
 
@@ -100,6 +102,34 @@ static void pairs_too_close_are_ignored(void **state) {
   assert_int_equal(t.rate, rate);
 }
 
+/* The kernel's clock is the counter itself here. The first and the last readings are followed by
+ * an interruption of 2 ms, which is at least 1,000,000 ticks. */
+static unsigned readings;
+
+uint64_t __wrap_rn_sys_now_ns(void);
+uint64_t __wrap_rn_sys_now_ns(void) {
+  const uint64_t tsc = __builtin_ia32_rdtsc();
+  if (++readings < 3 || readings > 6)
+    usleep(2000);
+  return tsc;
+}
+
+static void interruptions_do_not_spoil_a_pair(void **state) {
+  (void)state;
+  const struct rn_tsc_pair pair = rn_tsc_read();
+  assert_in_range(pair.tsc - pair.ns + 100000, 0, 200000);
+}
+
+static void two_pairs_give_the_rate(void **state) {
+  (void)state;
+  const uint64_t hz = 2599123000u;
+  const struct rn_tsc_pair first = { ticks(hz, S), S }, soon = { ticks(hz, S + MS), S + MS };
+  const struct rn_tsc_pair late = { ticks(hz, 86400 * S), 86400 * S };
+  assert_int_equal(rn_tsc_hz(first, soon), hz);
+  assert_int_equal(rn_tsc_hz(first, late), hz);
+  assert_in_range(rn_tsc_hz(first, (struct rn_tsc_pair){ first.tsc - 1, soon.ns }), S, 10 * S);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(right_rate_stays_right_for_days),
@@ -108,6 +138,8 @@ int main(void) {
     cmocka_unit_test(far_ahead_it_goes_on_at_half_the_rate),
     cmocka_unit_test(lost_time_is_made_up_at_once),
     cmocka_unit_test(pairs_too_close_are_ignored),
+    cmocka_unit_test(interruptions_do_not_spoil_a_pair),
+    cmocka_unit_test(two_pairs_give_the_rate),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
