@@ -44,13 +44,20 @@ static void fill_random(void *ctx, uint8_t *out, size_t n) {
 static struct pki *pki;
 static struct rn_quic_tls *tls[DUO_SIDES];
 
-static void make_tls(void) {
+struct rn_quic_tls *duo_tls_new(uint8_t side, const struct rn_quic_tls_config *settings) {
+  struct rn_quic_tls_config cfg = *settings;
+  struct rn_quic_tls *t;
   char why[256];
-  struct rn_quic_tls_config cfg = { 0 };
+  if (side == DUO_SERVER)
+    cfg.cert_pem = pki_cert_pem(pki, &cfg.cert_pem_bytes);
+  CHECK(rn_quic_tls_new(&cfg, &t, why, sizeof(why)) == RN_OK);
+  return t;
+}
+
+static void make_tls(void) {
   pki = pki_new(PKI_P256);
-  CHECK(rn_quic_tls_new(&cfg, &tls[DUO_CLIENT], why, sizeof(why)) == RN_OK);
-  cfg.cert_pem = pki_cert_pem(pki, &cfg.cert_pem_bytes);
-  CHECK(rn_quic_tls_new(&cfg, &tls[DUO_SERVER], why, sizeof(why)) == RN_OK);
+  for (uint8_t i = 0; i < DUO_SIDES; i++)
+    tls[i] = duo_tls_new(i, &(struct rn_quic_tls_config){ 0 });
 }
 
 /* ---- the application ---- */

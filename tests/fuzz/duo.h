@@ -17,6 +17,8 @@
 #define DUO_REFS        64u
 #define DUO_MS          UINT64_C(1000000)
 
+struct rn_quic_tls_config; /* quic/tls.h */
+
 enum { DUO_CLIENT, DUO_SERVER, DUO_SIDES };
 
 /* A datagram that was sent and not yet delivered. */
@@ -81,6 +83,9 @@ struct duo {
  * between prepare and start. */
 void duo_prepare(struct duo *d);
 void duo_start(struct duo *d);
+/* After duo_prepare: other TLS settings for a side's params.tls. The server gets its certificate.
+ * The caller frees the result, after duo_end. */
+struct rn_quic_tls *duo_tls_new(uint8_t side, const struct rn_quic_tls_config *settings);
 /* Ends both endpoints. If `gently`, first closes all connections, waits out all timeouts, and
  * checks that nothing is left. */
 void duo_end(struct duo *d, bool gently);

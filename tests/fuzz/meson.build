@@ -19,6 +19,7 @@ fuzz_targets = {
   'config': config_dep,
   'endpoint': harness_dep,
   'frame': wire_dep,
+  'handover': declare_dependency(dependencies: parent_dep, link_args: '-Wl,--wrap=close'),
   'identity': [],
   'keys': fuzz_keys_dep,
   'net': dep_net,
@@ -29,6 +30,7 @@ fuzz_targets = {
   'response': wire_dep,
   'ring': ring_dep,
   'rpc_server': rpc_dep,
+  'sessions': harness_dep,
   'state': control_dep,
   'swim': wire_dep,
   'topo': topo_dep,
@@ -41,10 +43,11 @@ fuzz_more = {
   'ops': files('duo.c'),
   'control': files('../../tools/rpcnetctl_print.c'),
   'rpc_server': files('quic_model.c'),
+  'sessions': files('duo.c'),
 }
 # Targets that make a handshake for each input, or simulate minutes of a cluster, get a fifth of
 # the changes.
-fuzz_slow = ['clusters', 'endpoint', 'ops']
+fuzz_slow = ['clusters', 'endpoint', 'ops', 'sessions']
 fuzz_inc = [inc, include_directories('..')]
 
 foreach name, dep : fuzz_targets
