@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # rpcnetctl upgrade on a worker and its director, whose program files are really replaced. Calls of a
-# built-in method, of an application and through the director go on, and so do handshakes. Then
-# programs that do not fit, and kills and signals in the middle of an upgrade.
+# built-in method, of an application and through the director go on, and so do handshakes and open
+# streams. Then programs that do not fit, and kills, signals and reloads in the middle of an upgrade.
 # Prints "ok NAME" or "not ok NAME: why" lines.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
@@ -40,7 +40,7 @@ put_edited() { LC_ALL=C sed "s/$2/$3/g" "$built/$1" >"$work/edited" && put "$1" 
 runs() { [ "/proc/$1/exe" -ef "$build/$2" ]; }
 put_all
 
-# ---- a worker with an application, and a director ----
+# ---- a worker with two applications, and a director ----
 
 common="tls: { cert: $work/tls/node.crt, key: $work/tls/node.key }
 limits: { handshakes_per_prefix: 100000 }"
@@ -57,15 +57,21 @@ $common
 node: { run_dir: $work/director }
 port: { interface: rn1 }
 cluster: { enabled: true, seeds: ["10.77.0.2:8080"] }
-director: { enabled: true, routes: [{ method: greet, tags: { role: worker } }] }
+director: { enabled: true, routes: [{ method: greet, tags: { role: worker } }, { method: lines, tags: { role: worker }, timeout: none }] }
 TEXT
 start_node
-"${outside[@]}" "$build/control/rpcnetd" --config "$work/director.yaml" >>"$work/director.log" 2>&1 &
-director=$!
+# The director is PID 1, as in a container.
+"${outside[@]}" unshare --pid --fork --kill-child --mount-proc "$build/control/rpcnetd" --config "$work/director.yaml" >>"$work/director.log" 2>&1 &
+within 5 pgrep -P $! -x rpcnetd >/dev/null
+director=$(pgrep -P $!)
 at_director() { sock=$work/director/control.sock "$@"; }
 RPCNET_APP_SOCKET=$work/run/app.sock "$built/examples/example-hello" 2>"$work/hello.log" &
+RPCNET_APP_SOCKET=$work/run/app.sock "$built/tests/system/plugin-service" 2>"$work/lines.log" &
 forwards() { in_us "$build/tools/rpcnet-call" --ca "$work/tls/node.crt" 10.77.0.1:8080 greet Ada >/dev/null 2>&1; }
-check 'the director finds the application' within 10 forwards
+stream() { in_us "$build/tools/rpcnet-call" --ca "$work/tls/node.crt" --stream 10.77.0.1:8080 lines "$@" 2>/dev/null; }
+streams() { [ -n "$(stream 1)" ]; }
+check 'the director finds the applications' within 10 forwards
+within 10 streams
 
 # What no start of the node would give it.
 ctl tag set zone a >/dev/null
@@ -103,6 +109,9 @@ load application "$peer" --stay greet 10.77.0.2:8080
 load forwarded "$us" --stay greet 10.77.0.1:8080
 again many load -m greet -c 8 -r 10000
 again new handshake -c 4 -r 200
+# One stream stays open, through the director. The answer to each item has one line "0".
+until [ -e "$work/stop" ]; do echo 1 && sleep 0.05; done | tee "$work/items" | stream >"$work/lines" &
+loads[stream]=$!
 
 done_count=0 held=()
 for ((i = 0; i < upgrades; i++)); do
@@ -116,6 +125,7 @@ sed 's/^/# /' "$work/said"
 same "after each of $upgrades upgrades the same processes run the new files" "$done_count" "$upgrades"
 same 'rpcnetd has the same number of descriptors each time' "$(printf '%s\n' "${held[@]}" | sort -u)" "${held[0]}"
 same 'and its name' "$(cat "/proc/$node/comm")" rpcnetd
+check 'the director is still PID 1' grep -P '^NSpid:.*\t1$' "/proc/$director/status"
 check 'the command says that the data plane is the old program' grep -q "(pid $first_dataplane) .* a restart is due" "$work/said"
 check 'so does status' grep -q 'the data plane is from before the upgrade' <(ctl status)
 
@@ -190,11 +200,13 @@ for name in built-in application forwarded; do
   echo "# $name: $(tail -n 1 "$work/$name")"
   same "$name calls: none failed, no connection ended" "$(tail -n 1 "$work/$name" | json 'r["calls"] > 100, r["failed"], r["resets"], r["closed_otherwise"]')" '(True, 0, 0, 0)'
 done
-wait "${loads[many]}" "${loads[new]}"
+wait "${loads[many]}" "${loads[new]}" "${loads[stream]}"
+items=$(wc -l <"$work/items")
+same 'the open stream got an answer to each of its items' "$(grep -cx ' *0' "$work/lines") $((items > 10))" "$items 1"
 echo "# $(sum_of many calls) more calls of the application, $(sum_of new calls) new connections"
 same 'none of many calls, and no handshake failed' "$(sum_of many errors) $(sum_of new errors) $(($(sum_of many calls) > 0 && $(sum_of new calls) > 0))" '0 0 1'
 same 'the data plane is the same process' "$(dataplane)" "$first_dataplane"
-same 'the application has attached once' "$(grep -c 'application .* attached' "$log")" 1
+same 'each application has attached once' "$(grep -c 'application .* attached' "$log")" 2
 same 'members, tags, block list, configuration, HTTP socket and XDP program have stayed' "$(remembered)" "$before"
 same 'the director has never seen the worker fail' "$(grep -c 'cluster: .* \(failed\|left\)' "$work/director.log")" 0
 at_director ctl leave >/dev/null
@@ -208,13 +220,14 @@ within 5 another dataplane "$first_dataplane"
 check 'a data plane that dies comes back as the new program' within 5 runs "$(dataplane)" dataplane/rpcnet-dataplane
 check 'then no restart is due' within 5 is status 'r["restart_due"]' False
 
-# ---- kills and signals at any moment ----
+# ---- kills, signals and reloads at any moment ----
 
 sed -i '$d' "$work/node.yaml"
+pause() { sleep "0.$(printf %03d $((RANDOM % 150)))"; }
 # disturb SIGNAL FUNCTION: sends it to that process, at some moment of an upgrade.
 disturb() {
   ctl upgrade >/dev/null 2>&1 &
-  sleep "0.$(printf %03d $((RANDOM % 150)))"
+  pause
   kill "-$1" "$("$2")" 2>/dev/null
   wait $!
 }
@@ -227,6 +240,20 @@ for ((i = 0; i < disturbed; i++)); do
   within 10 upgrades_well || stuck=$((stuck + 1))
 done
 same "after each of $disturbed disturbed upgrades the next one works" "$stuck" 0
+# A reload that reports success has to be in force afterwards.
+lost=0 reloads=0
+for ((i = 0; i < disturbed; i++)); do
+  sed -i "s/drain_timeout: [0-9m]*s/drain_timeout: $((2001 + i))ms/" "$work/node.yaml"
+  ctl upgrade >/dev/null 2>&1 &
+  pause
+  ctl reload >/dev/null 2>&1
+  reloaded=$(($? == 0)) reloads=$((reloads + reloaded))
+  wait $!
+  within 10 upgrades_well || stuck=$((stuck + 1))
+  [ "$reloaded" = 0 ] || ctl config node.drain_timeout | grep -q "$((2001 + i))" || lost=$((lost + 1))
+done
+echo "# $reloads of $disturbed reloads were done, the others refused"
+same "none of $disturbed reloads during an upgrade is lost, or stops the next upgrade" "$lost $stuck" '0 0'
 holds_as_before() { [ "$(descriptors) $(pgrep -c -P "$node")" = "${held[0]} 2" ]; }
 check 'no descriptor or process is left behind' within 5 holds_as_before
 check 'and the application serves' grep -q greet <(within 5 bench latency -m greet -d 0.1 >/dev/null && ctl apps)
