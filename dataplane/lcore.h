@@ -49,7 +49,7 @@ struct rn_lcore {
   const struct rn_topo_view *view;
   struct rn_topo *topo; /* this lcore's own copy, whose configuration settings.c changes */
   uint32_t idx;
-  uint64_t tsc_hz;
+  uint64_t tsc_hz; /* ticks a second of the time-stamp counter */
   struct rn_port *port;
   struct rn_quic *quic;
   size_t quic_bytes; /* its memory */

@@ -142,8 +142,8 @@ static int load_plugins(const struct rn_topo *t, const struct args *args) {
   return err;
 }
 
-/* Meanwhile measures the rate of the time-stamp counter. EAL's own figure is too rough
- * (eal_start.c). */
+/* Starts EAL, and measures the rate of the time-stamp counter during that time. EAL's own figure is
+ * too rough (eal_start.c). */
 static int start_eal(const struct rn_topo *t, const struct rn_port_grant *grant, uint64_t *tsc_hz,
                      char *why, size_t why_bytes) {
   struct rn_eal_config cfg = { .lcore_count = t->lcore_count,

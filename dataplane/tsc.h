@@ -13,7 +13,7 @@ struct rn_tsc_pair {
   uint64_t ns;
 };
 
-/* Reads both several times and returns the closest pair, so an interruption does not spoil it. */
+/* Reads both several times. Returns the quickest reading, which an interruption has not spoilt. */
 struct rn_tsc_pair rn_tsc_read(void);
 
 /* Ticks a second between two pairs that are at least 1 ms apart. Never 0. */

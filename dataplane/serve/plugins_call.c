@@ -440,7 +440,7 @@ uint64_t rpcnet_call_left_ns(const struct rpcnet_call *handle) {
   const uint64_t timeout_ns = timeout_of(&here->env->topo->config.rpc, c->method->decl->name);
   if (is_stream(c) || timeout_ns == 0)
     return UINT64_MAX;
-  /* begun_ns is of the lcore's clock, which may be a little ahead of the kernel's. */
+  /* begun_ns comes from the lcore's clock. That may be a little ahead of the kernel's clock. */
   const uint64_t now_ns = rn_sys_now_ns();
   const uint64_t used_ns = now_ns > c->begun_ns ? now_ns - c->begun_ns : 0;
   return used_ns < timeout_ns ? timeout_ns - used_ns : 0;
