@@ -10,7 +10,7 @@ from tree import line_of
 
 FENCE = re.compile(r"^( *)```([^\n]*)\n(.*?)^ *```$", re.M | re.S)
 GENERATED = "<!-- Made from "
-BYTES_MAX = 110_000
+PAGE_BYTES_MAX = 30_000
 ROOMS = ("app", "bench", "client", "cluster", "control", "dataplane", "debian", "docker", "docs", "examples", "include", "lib", "subprojects", "tests", "tools")
 
 
@@ -38,10 +38,10 @@ def spans(text):
 
 
 def check_volume(tree):
-    """the documents in docs have at most 110,000 bytes, without those that a program makes"""
-    sizes = {path: len(text.encode()) for path, text in documents(tree) if path.startswith("docs/") and GENERATED not in text}
-    if sum(sizes.values()) > BYTES_MAX:
-        yield max(sizes, key=sizes.get), 1, f"all documents have {sum(sizes.values())} bytes, and this one most of them"
+    """a written page in docs has at most 30,000 bytes: a longer one has more than one topic"""
+    for path, text in documents(tree):
+        if path.startswith("docs/") and GENERATED not in text and len(text.encode()) > PAGE_BYTES_MAX:
+            yield path, 1, f"this page has {len(text.encode())} bytes: move a topic to a page of its own"
 
 
 # ---- links ----

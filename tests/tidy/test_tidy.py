@@ -92,7 +92,7 @@ WRONG = {
         {"control/a.c": "/* docs/b.md */\n"},
         {"control/a.c": '/* docs/b.md, "Two" */\n', "docs/b.md": "# One\n"},
     ],
-    "volume": [{"docs/a.md": "a" * 60_000, "docs/b.md": "b" * 50_001}],
+    "volume": [{"docs/a.md": "a" * 30_001}],
     "names": [
         {"docs/a.md": "set `node.size`\n", "lib/schema/config.def": CONFIG},
         {"docs/a.md": "`quic.conns`\n", "lib/schema/metrics/quic.def": 'RN_METRIC(streams, GAUGE, "streams", "Open")\n'},
