@@ -103,13 +103,16 @@ void *rpcnet_call_room(struct rpcnet_call *handle, size_t bytes) {
   if (c == NULL)
     return NULL;
   c->room = bytes > c->link->answer_max ? NULL : rn_memory_alloc(&c->memory, bytes);
+  c->room_bytes = c->room != NULL ? bytes : 0;
   return c->room;
 }
 
 void rpcnet_call_done(struct rpcnet_call *handle, size_t used) {
   const struct rpcnet_call *c = rn_call_of(handle);
-  if (c != NULL)
-    rpcnet_call_reply(handle, c->room, c->room == NULL ? 0 : used);
+  if (c != NULL && used > c->room_bytes) /* the rest is other memory of the program */
+    rpcnet_call_error(handle, "Internal error: the answer is longer than its room");
+  else if (c != NULL)
+    rpcnet_call_reply(handle, c->room, used);
 }
 
 void rpcnet_call_end(struct rpcnet_call *handle) {
@@ -130,9 +133,12 @@ static int send_item(struct rpcnet_call *c, uint16_t type, const void *data, uin
     return RPCNET_CLOSED;
   int status = RPCNET_OK;
   pthread_mutex_lock(&l->lock);
-  if (c->finished || c->cancelled || l->dead) {
+  const bool full = c->sent >= RN_ATTACH_WINDOW;
+  /* Only a handler that sends for long has to look ahead, and it must not cost each item. */
+  const bool looks = full || (rn_link_in_turn(l) && rn_link_coarse_ns() != l->looked_ns);
+  if (c->finished || c->cancelled || l->dead || (looks && rn_call_is_given_up(c))) {
     status = RPCNET_CLOSED;
-  } else if (c->sent >= RN_ATTACH_WINDOW) {
+  } else if (full) {
     c->held_back = true;
     status = RPCNET_AGAIN;
   } else {
@@ -192,7 +198,12 @@ uint64_t rpcnet_call_left_ns(const struct rpcnet_call *handle) {
 
 int rpcnet_call_is_cancelled(const struct rpcnet_call *handle) {
   const struct rpcnet_call *c = rn_call_of(handle);
-  return c == NULL || c->finished || c->cancelled;
+  if (c == NULL || c->finished || c->cancelled || !is_ours(c))
+    return 1;
+  pthread_mutex_lock(&c->link->lock);
+  const bool given_up = rn_call_is_given_up(c);
+  pthread_mutex_unlock(&c->link->lock);
+  return given_up;
 }
 
 void rpcnet_call_on_cancel(struct rpcnet_call *handle, void (*fn)(struct rpcnet_call *c)) {

@@ -46,7 +46,7 @@ static bool attach_lcores(struct rn_link *l, const struct rn_attach_size *size) 
 }
 
 struct rn_link *rn_link_new(const struct rn_attach_msg *welcome, const int *fds, size_t fd_count,
-                            int poke, void *user) {
+                            int sock, int poke, void *user) {
   const struct rn_attach_size size = { .lcore_count = welcome->lcore_count,
                                        .ring = { welcome->slot_count, welcome->bytes_cap } };
   const size_t bytes = rn_attach_bytes(&size);
@@ -73,6 +73,7 @@ struct rn_link *rn_link_new(const struct rn_attach_msg *welcome, const int *fds,
   l->calls_max = size.lcore_count * size.ring.slot_count;
   l->user = user;
   l->map_bytes = bytes;
+  l->sock = sock;
   l->poke = poke;
   l->bell = fds[1];
   for (uint32_t i = 0; i < size.lcore_count; i++)

@@ -80,6 +80,7 @@ struct rpcnet_call {
   struct rn_served *served; /* NULL: the node asked for a method that is not served */
   void *state;
   void *room; /* the buffer that rpcnet_call_room returned */
+  size_t room_bytes;
   void (*on_cancel)(struct rpcnet_call *c);
   bool streaming;
 
@@ -187,6 +188,9 @@ struct rn_link {
   /* lock */
   struct rpcnet_call *freed;             /* free calls that the worker's thread has not collected */
   _Atomic(struct rpcnet_call *) resumed; /* by rpcnet_call_resume; head is read without lock */
+  int sock;           /* the worker's connection to the node; not to be used once `dead` */
+  uint64_t looked_ns; /* coarse time at which rn_call_is_given_up last looked at sock */
+  bool hung_up;       /* it saw that the node had closed sock */
   bool dead;
   bool orphan;      /* the worker has left the link: the last call frees it */
   uint32_t orphans; /* calls that an orphan still has */
@@ -201,9 +205,10 @@ struct rn_link {
 void rn_link_watch_forks(void);
 
 /* Makes a link from the message WELCOME and its descriptors, and takes over the descriptors. NULL:
- * they are not as attach/hello.h says, or there is no memory. The caller then keeps them. */
+ * they are not as attach/hello.h says, or there is no memory. The caller then keeps them. sock
+ * stays the caller's, and stays open until rn_link_orphan. */
 struct rn_link *rn_link_new(const struct rn_attach_msg *welcome, const int *fds, size_t fd_count,
-                            int poke, void *user);
+                            int sock, int poke, void *user);
 
 /* The connection to the node has ended: cancels all calls. The link is freed now, or when its last
  * call is finished. Only on the worker's thread, not in a handler. */
@@ -241,7 +246,14 @@ void rn_call_recycle(struct rpcnet_call *c);
 /* The caller is gone: tells the handler. Call rn_call_visit first. */
 void rn_call_cancel(struct rpcnet_call *c);
 
+/* The coarse clock. It lags by up to one step (1 to 10 ms), but is four times cheaper to read. */
+uint64_t rn_link_coarse_ns(void);
+
 /* Hold the lock when you call the functions from here to rn_say_nothing. */
+
+/* Whether the node has given up the call, even if the worker's thread has not read that yet: it may
+ * be in a handler that blocks. Changes nothing, so the events of the call still follow. */
+bool rn_call_is_given_up(const struct rpcnet_call *c);
 void rn_call_visit(struct rpcnet_call *c); /* marks it busy until the next flush. Worker only */
 /* Visits all calls in link->resumed. */
 void rn_call_take_resumed(struct rn_link *l);

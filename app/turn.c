@@ -1,6 +1,7 @@
 /* app/turn.c: receives messages from the lcores, and runs the handlers. */
 #include "app/link.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -11,8 +12,7 @@
 #define IN_ROW_MAX 16u                 /* messages of one lcore before we look at the next */
 #define TICK_NS    (10 * RN_NS_PER_MS) /* more than a step of the coarse clock */
 
-/* The coarse clock. It lags by up to one step (1 to 10 ms), but is four times cheaper to read. */
-static uint64_t coarse_ns(void) {
+uint64_t rn_link_coarse_ns(void) {
   struct timespec ts;
   clock_gettime(CLOCK_MONOTONIC_COARSE, &ts);
   return (uint64_t)ts.tv_sec * RN_NS_PER_S + (uint64_t)ts.tv_nsec;
@@ -210,6 +210,23 @@ void rn_call_cancel(struct rpcnet_call *c) {
     rpcnet_call_end(rn_call_handle(c));
 }
 
+/* A system call, so only once for each step of the coarse clock. */
+static bool has_hung_up(struct rn_link *l) {
+  const uint64_t now_ns = rn_link_coarse_ns();
+  struct pollfd p = { .fd = l->sock, .events = POLLRDHUP };
+  if (!l->hung_up && now_ns != l->looked_ns)
+    l->hung_up = poll(&p, 1, 0) > 0;
+  l->looked_ns = now_ns;
+  return l->hung_up;
+}
+
+bool rn_call_is_given_up(const struct rpcnet_call *c) {
+  static_assert(offsetof(struct rn_attach_head, call) == 0, "rn_ring_holds compares it");
+  return c->link->dead || rn_ring_holds(&c->lcore->down, RN_DOWN_CANCEL, c->number) ||
+         (c->deadline_ns != 0 && rn_sys_now_ns() >= c->deadline_ns) || has_hung_up(c->link) ||
+         c->cancelled;
+}
+
 /* --- the other messages of a call --- */
 
 static bool more_down(struct rpcnet_call *c, const uint8_t *data, uint32_t len) {
@@ -331,7 +348,7 @@ static void resume(struct rn_link *l) {
 uint32_t rn_link_turn(struct rn_link *l, uint32_t max) {
   uint32_t done = 0, empty = 0, in_row = 0;
   l->in_turn = true;
-  l->tick_ns = coarse_ns();
+  l->tick_ns = rn_link_coarse_ns();
   resume(l);
   while (done < max && empty < l->lcore_count && !l->broken) {
     const bool found = next_message(l, &l->lcores[l->next]);
@@ -347,7 +364,7 @@ uint32_t rn_link_turn(struct rn_link *l, uint32_t max) {
     done++;
     /* If a handler took long, flush now: answers and ring space should not wait for the end of the
      * burst. */
-    const uint64_t now_ns = coarse_ns();
+    const uint64_t now_ns = rn_link_coarse_ns();
     if (now_ns != l->tick_ns)
       rn_link_flush(l);
     l->tick_ns = now_ns;

@@ -76,13 +76,15 @@ static void set_alarm(struct rn_app_thread *w, uint32_t ms) {
 static void disconnect(struct rn_app_thread *w) {
   unwatch(w, w->sock);
   unwatch(w, w->link != NULL ? w->link->bell : -1);
-  close_fd(&w->sock);
+  int sock = w->sock;
+  w->sock = -1;
   w->state = RN_WORKER_AWAY;
   w->asked = 0;
   w->over = false;
   if (w->link != NULL)
     rn_link_orphan(w->link); /* tells handlers, which may call us */
   w->link = NULL;
+  close_fd(&sock);
   set_alarm(w, w->pause_ms);
   w->pause_ms = w->pause_ms * 2 < PAUSE_MOST_MS ? w->pause_ms * 2 : PAUSE_MOST_MS;
 }
@@ -151,7 +153,7 @@ int rn_app_thread_connect(struct rn_app_thread *w) {
 static bool welcomed(struct rn_app_thread *w, const struct rn_attach_msg *m, const int *fds,
                      size_t fd_count) {
   if (m->version == RN_ATTACH_VERSION)
-    w->link = rn_link_new(m, fds, fd_count, w->poke, w->app->options.user);
+    w->link = rn_link_new(m, fds, fd_count, w->sock, w->poke, w->app->options.user);
   if (w->link == NULL) {
     for (size_t i = 0; i < fd_count; i++)
       close(fds[i]);

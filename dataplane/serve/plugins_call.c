@@ -335,7 +335,7 @@ void *rpcnet_call_room(struct rpcnet_call *handle, size_t bytes) {
   if (c == NULL)
     return NULL;
   c->room = is_too_long(bytes) ? NULL : rpcnet_call_alloc(handle, bytes);
-  c->room_bytes = bytes;
+  c->room_bytes = c->room != NULL ? bytes : 0;
   return c->room;
 }
 
@@ -343,12 +343,12 @@ void rpcnet_call_done(struct rpcnet_call *handle, size_t used) {
   const struct plugin_call *c = call_of(handle);
   if (c == NULL)
     return;
-  if (c->room != NULL && used > c->room_bytes) { /* the rest is memory of other calls */
+  if (used > c->room_bytes) { /* the rest is memory of other calls */
     here->stats.misuse++;
     rpcnet_call_error(handle, "Internal error: the answer is longer than its room");
     return;
   }
-  rpcnet_call_reply(handle, c->room, c->room == NULL ? 0 : used);
+  rpcnet_call_reply(handle, c->room, used);
 }
 
 void rpcnet_call_end(struct rpcnet_call *handle) {

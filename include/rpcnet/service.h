@@ -59,7 +59,8 @@ void rpcnet_call_replyf(struct rpcnet_call *c, const char *format, ...) RPCNET_P
  * rpcnet_call_error. */
 void *rpcnet_call_room(struct rpcnet_call *c, size_t bytes);
 
-/* Finishes the call with the first `used` bytes of the memory from rpcnet_call_room. */
+/* Finishes the call with the first `used` bytes of the memory from rpcnet_call_room. If that memory
+ * has fewer bytes, or there is none, the caller gets an error. */
 void rpcnet_call_done(struct rpcnet_call *c, size_t used);
 
 /* ---- answer with an error ---- */
@@ -73,7 +74,8 @@ void rpcnet_call_errorf(struct rpcnet_call *c, const char *format, ...) RPCNET_P
 
 /* Sends one item of len bytes, 1 or more.
  *   RPCNET_OK      sent
- *   RPCNET_AGAIN   not sent: the caller reads too slowly. The event `writable` follows
+ *   RPCNET_AGAIN   not sent: the caller reads too slowly. The event `writable` follows, but only
+ *                  after the handler has returned: do not wait for room in a handler
  *   RPCNET_CLOSED  not sent: the call was cancelled, or is finished. Finish it if you have not
  *   RPCNET_TOOBIG  not sent: longer than the node allows
  *   RPCNET_ERROR   not sent: an empty item, or a unary call */
@@ -95,7 +97,9 @@ void rpcnet_call_resume(struct rpcnet_call *c);
  * is never run. */
 uint64_t rpcnet_call_left_ns(const struct rpcnet_call *c);
 
-/* Returns 1 if the caller does not wait for the answer any more, else 0. */
+/* Returns 1 if the caller does not wait for the answer any more, else 0. A handler that blocks can
+ * poll this: it sees a cancellation, the deadline and the end of the node. A plugin's handler must
+ * not block, and sees them only after it has returned. */
 int rpcnet_call_is_cancelled(const struct rpcnet_call *c);
 
 /* Sets the function that the library calls when the call is cancelled, on the thread that serves

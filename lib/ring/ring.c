@@ -241,6 +241,22 @@ int rn_ring_pop(struct rn_ring_rx *rx, struct rn_ring_msg *msg, void *buf, uint3
   return RN_OK;
 }
 
+bool rn_ring_holds(const struct rn_ring_rx *rx, uint16_t type, uint64_t first) {
+  const uint64_t from = ring_taken(rx->hdr);
+  for (uint64_t pos = from; pos - from <= rx->mask; pos++) {
+    const struct rn_ring_slot *slot = &rx->slots[pos & rx->mask];
+    if (!ring_published(slot, pos))
+      return false;
+    if (*(const volatile uint16_t *)&slot->type != type ||
+        *(const volatile uint64_t *)(const void *)slot->data != first)
+      continue;
+    /* Another thread may have given the slot back meanwhile, and the producer may be writing it. */
+    atomic_thread_fence(memory_order_acquire);
+    return (int64_t)(pos - ring_taken(rx->hdr)) >= 0;
+  }
+  return false;
+}
+
 void rn_ring_release(struct rn_ring_rx *rx) { ring_give_back(rx->hdr, rx->tail, rx->bytes_tail); }
 
 bool rn_ring_sleep(struct rn_ring_rx *rx) {

@@ -119,6 +119,11 @@ int rn_ring_pop(struct rn_ring_rx *rx, struct rn_ring_msg *msg, void *buf, uint3
  * once. RN_OK, RN_ERR_AGAIN or RN_ERR_CORRUPT as rn_ring_pop. */
 int rn_ring_look(struct rn_ring_rx *rx, struct rn_ring_msg *msg, const uint8_t **payload);
 
+/* Whether a message of this type, whose payload lies in its slot and begins with these 8 bytes, is
+ * among those that were not given back yet. Takes nothing. Unlike the other functions, any thread
+ * of the consumer may call it. It looks at each of these messages. */
+bool rn_ring_holds(const struct rn_ring_rx *rx, uint16_t type, uint64_t first);
+
 /* Gives the room of all messages taken so far back to the producer: once per burst. */
 void rn_ring_release(struct rn_ring_rx *rx);
 
