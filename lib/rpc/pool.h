@@ -42,8 +42,8 @@ struct rn_pool_config {
   uint64_t dial_timeout_ns; /* > 0 */
   uint64_t idle_timeout_ns; /* close after this time without a stream; 0: never */
   uint64_t keep_alive_ns;   /* QUIC PING after this much silence; 0: none */
-  /* Close when the peer was silent for this time; 0: never. Needs a keep_alive_ns of at most half
-   * this time. */
+  /* Close when the peer was silent for this time, not counting a pause of our own; 0: never. Needs
+   * a keep_alive_ns of at most half this time. */
   uint64_t silence_ns;
   /* Back-off after a failed dial; > 0. It doubles with each further failure, until a connection has
    * lasted for a second. */

@@ -232,13 +232,18 @@ struct rn_pool *rn_pool_of(const struct rn_quic_conn *c) {
   return l != NULL ? l->pool : NULL;
 }
 
+/* While we stood still we sent no PING, so the peer had no reason to say anything. */
+static uint64_t silent_since_ns(const struct pool_link *l) {
+  return rn_wheel_since(l->pool->wheel, rn_quic_conn_heard_ns(l->c));
+}
+
 static uint64_t look_at_ns(const struct pool_link *l) {
   const struct rn_pool_config *cfg = &l->pool->cfg;
   uint64_t at = pool_now(l->pool) + cfg->dial_timeout_ns; /* limits may change while it runs */
   if (cfg->idle_timeout_ns != 0 && l->used_ns + cfg->idle_timeout_ns < at)
     at = l->used_ns + cfg->idle_timeout_ns;
-  if (cfg->silence_ns != 0 && rn_quic_conn_heard_ns(l->c) + cfg->silence_ns < at)
-    at = rn_quic_conn_heard_ns(l->c) + cfg->silence_ns;
+  if (cfg->silence_ns != 0 && silent_since_ns(l) + cfg->silence_ns < at)
+    at = silent_since_ns(l) + cfg->silence_ns;
   return at;
 }
 
@@ -327,8 +332,7 @@ static bool is_spare(const struct rn_pool *p, const struct pool_link *l) {
 static void look_at(struct rn_pool *p, struct pool_link *l) {
   const struct rn_pool_config *cfg = &p->cfg;
   struct pool_peer *peer = l->peer;
-  bool silent =
-      cfg->silence_ns != 0 && pool_now(p) - rn_quic_conn_heard_ns(l->c) >= cfg->silence_ns;
+  bool silent = cfg->silence_ns != 0 && pool_now(p) - silent_since_ns(l) >= cfg->silence_ns;
   if (silent || is_spare(p, l)) {
     if (silent)
       p->stats.silent_closed++;
@@ -348,10 +352,10 @@ static void look_at(struct rn_pool *p, struct pool_link *l) {
 
 static void link_on_timer(struct rn_timer *t) {
   struct pool_link *l = RN_LIST_ENTRY(t, struct pool_link, timer);
-  if (l->state == LINK_DIALLING)
-    dial_too_late(l->pool, l);
-  else
+  if (l->state != LINK_DIALLING)
     look_at(l->pool, l);
+  else if (!rn_wheel_excuse(l->pool->wheel, t, l->pool->cfg.dial_timeout_ns))
+    dial_too_late(l->pool, l);
 }
 
 void peer_on_timer(struct rn_timer *t) {

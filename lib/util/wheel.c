@@ -14,6 +14,7 @@ static uint64_t tick_of(uint64_t now_ns) {
 
 void rn_wheel_init(struct rn_wheel *w, uint64_t now_ns) {
   w->now_ns = now_ns;
+  w->resumed_ns = 0;
   w->tick = w->passed = tick_of(now_ns);
   for (uint32_t l = 0; l < RN_WHEEL_LEVELS; l++)
     w->used[l] = 0;
@@ -69,12 +70,21 @@ uint32_t rn_wheel_fire(struct rn_wheel *w, uint64_t now_ns) {
         rn_wheel_place(w, t);
         continue;
       }
+      if (target - tick >= RN_WHEEL_PAUSE_NS >> RN_WHEEL_TICK_BITS)
+        w->resumed_ns = now_ns;
       t->fire(t);
       fired++;
     }
   }
   w->tick = target;
   return fired;
+}
+
+bool rn_wheel_excuse(struct rn_wheel *w, struct rn_timer *t, uint64_t timeout_ns) {
+  if (w->resumed_ns == 0 || w->resumed_ns + timeout_ns <= w->now_ns)
+    return false;
+  rn_wheel_set(w, t, w->resumed_ns + timeout_ns);
+  return true;
 }
 
 /* Whether t lies where rn_wheel_place would put it now. */

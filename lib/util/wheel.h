@@ -13,7 +13,11 @@
  *
  * A timer for at_ns is due at the first tick that begins at or after at_ns and that begins after
  * the last fire. rn_wheel_fire fires it when now_ns has reached that tick: never early, and the
- * wheel itself adds less than one tick of delay. */
+ * wheel itself adds less than one tick of delay.
+ *
+ * A timer that fires RN_WHEEL_PAUSE_NS late shows that the owner itself stood still: its process
+ * was stopped or starved, or its virtual machine was moved. No peer could be heard in that time, so
+ * timeouts that judge a peer count from rn_wheel_since. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,6 +33,7 @@
 #define RN_WHEEL_TICK_MAX   ((UINT64_C(1) << (RN_WHEEL_DIGIT_BITS * RN_WHEEL_LEVELS)) - 1)
 /* A timer for this time or a later one never fires. The wheel's own time stops one tick earlier. */
 #define RN_WHEEL_NEVER_NS (RN_WHEEL_TICK_MAX << RN_WHEEL_TICK_BITS)
+#define RN_WHEEL_PAUSE_NS UINT64_C(500000000)
 
 struct rn_timer {
   struct rn_list node;
@@ -40,8 +45,9 @@ struct rn_timer {
 /* The fields belong to the functions below. */
 struct rn_wheel {
   uint64_t now_ns;
-  uint64_t tick;   /* all timers up to this tick have fired; slots are relative to it */
-  uint64_t passed; /* timers are set to later ticks: tick, or that of now_ns during a fire */
+  uint64_t tick;       /* all timers up to this tick have fired; slots are relative to it */
+  uint64_t passed;     /* timers are set to later ticks: tick, or that of now_ns during a fire */
+  uint64_t resumed_ns; /* when the owner's last pause ended; 0: it had none */
   uint64_t used[RN_WHEEL_LEVELS]; /* slots with timers, a bit each */
   struct rn_list slots[RN_WHEEL_LEVELS * RN_WHEEL_SLOTS];
 };
@@ -52,6 +58,16 @@ void rn_wheel_init(struct rn_wheel *w, uint64_t now_ns);
 /* The time that the owner set last, here or with rn_wheel_fire. */
 static inline uint64_t rn_wheel_now(const struct rn_wheel *w) { return w->now_ns; }
 static inline void rn_wheel_set_now(struct rn_wheel *w, uint64_t now_ns) { w->now_ns = now_ns; }
+
+/* The time from which a peer's silence counts, if the peer was last heard at heard_ns: that time,
+ * or the end of the owner's last pause if that is later. For use when a timer fires. */
+static inline uint64_t rn_wheel_since(const struct rn_wheel *w, uint64_t heard_ns) {
+  return heard_ns > w->resumed_ns ? heard_ns : w->resumed_ns;
+}
+
+/* For a timeout of timeout_ns whose timer t has just fired. If the owner has paused within that
+ * time, sets t again so that the peer gets the whole time, and returns true. */
+bool rn_wheel_excuse(struct rn_wheel *w, struct rn_timer *t, uint64_t timeout_ns);
 
 /* fire is called when the timer is due. */
 static inline void rn_timer_init(struct rn_timer *t, void (*fire)(struct rn_timer *t)) {

@@ -224,7 +224,8 @@ static void send_all(struct net *n) {
   const struct rn_quic_sink sink = { .reserve = sink_reserve, .commit = sink_commit, .ctx = n };
   for (uint32_t i = 0; i < n->host_count; i++) {
     n->at_work = n->sender = &n->hosts[i];
-    rn_quic_tx(n->sender->q, n->now_ns, &sink);
+    if (n->sender->still_until_ns <= n->now_ns)
+      rn_quic_tx(n->sender->q, n->now_ns, &sink);
   }
   n->at_work = NULL;
 }
@@ -235,7 +236,8 @@ static uint64_t next_event(const struct net *n) {
   uint64_t at = n->heap_count > 0 ? n->heap[0]->at_ns : UINT64_MAX;
   for (uint32_t i = 0; i < n->host_count; i++) {
     const struct net_host *h = &n->hosts[i];
-    at = earlier(at, rn_wheel_next_expiry(rn_quic_wheel(h->q)));
+    at = earlier(at, h->still_until_ns > n->now_ns ? h->still_until_ns
+                                                   : rn_wheel_next_expiry(rn_quic_wheel(h->q)));
     if (h->rebind_every_ns != 0)
       at = earlier(at, h->rebind_at_ns);
   }
@@ -258,7 +260,8 @@ static void receive_due(struct net *n) {
     struct flying *f = heap_pop(n);
     struct rn_dgram d = { .data = f->bytes, .len = f->len, .ecn = f->ecn, .path = f->path };
     n->at_work = f->to;
-    rn_quic_rx(f->to->q, n->now_ns, &d, 1);
+    if (f->to->still_until_ns <= n->now_ns)
+      rn_quic_rx(f->to->q, n->now_ns, &d, 1);
     n->at_work = NULL;
     free(f);
   }
@@ -266,7 +269,8 @@ static void receive_due(struct net *n) {
 
 static void fire_due(struct net *n, struct net_host *h) {
   n->at_work = h;
-  rn_wheel_fire(rn_quic_wheel(h->q), n->now_ns);
+  if (h->still_until_ns <= n->now_ns)
+    rn_wheel_fire(rn_quic_wheel(h->q), n->now_ns);
   n->at_work = NULL;
   if (h->rebind_every_ns != 0 && h->rebind_at_ns <= n->now_ns) {
     net_rebind(n, h, h->rebind_ip);

@@ -32,8 +32,9 @@ struct net_host {
   uint64_t rebind_every_ns; /* not 0: interval of net_rebind, from rebind_at_ns on */
   uint64_t rebind_at_ns;
   bool rebind_ip;
-  uint32_t rebindings; /* kept by net.c, like own_port */
-  uint16_t own_port;   /* the port that it sent from last */
+  uint64_t still_until_ns; /* until then the host stands still, and datagrams for it are lost */
+  uint32_t rebindings;     /* kept by net.c, like own_port */
+  uint16_t own_port;       /* the port that it sent from last */
 };
 
 struct net; /* opaque */
