@@ -14,8 +14,8 @@
 /* How long an lcore may take to say that it refuses new calls. */
 #define HEED_NS UINT64_C(1000000000)
 
-/* How long the node waits for acknowledgements after the last call. The last answers may be lost,
- * and must then be sent again. */
+/* How long the node waits for the next acknowledgement after the last call. The last answers may be
+ * lost, and must then be sent again. */
 #define ACKED_NS UINT64_C(500000000)
 
 static void drain_enter(struct rn_node *n, enum rn_drain_phase phase) {
@@ -49,9 +49,9 @@ static void finish_calls(struct rn_node *n) {
 
 /* Calls that have not finished. Once the statistics page of an lcore says that it refuses new
  * calls, its count includes all calls that it took before. An lcore that hangs, or does not obey,
- * will finish nothing: it is not waited for. Sets *unacked if a peer has not acknowledged all that
- * was sent. */
-static uint64_t calls_left(struct rn_node *n, bool *unacked) {
+ * will finish nothing: it is not waited for. Adds to *unacked the send buffers that peers have not
+ * acknowledged. */
+static uint64_t calls_left(struct rn_node *n, uint64_t *unacked) {
   const uint64_t now_ns = rn_sys_now_ns();
   const bool told_just_now = now_ns - n->drain.since_ns < HEED_NS;
   uint64_t left = 0;
@@ -60,9 +60,9 @@ static uint64_t calls_left(struct rn_node *n, bool *unacked) {
     const struct rn_node_lcore *l = &n->lcores[i];
     if (now_ns > l->stats_ns + RN_HEALTH_SILENT_NS)
       continue;
-    *unacked |= l->stats.quic.segs > 0;
+    *unacked += l->stats.quic.segs;
     if (l->stats.rpc.draining != 0)
-      left += l->stats.rpc.calls + l->stats.forward.in_flight;
+      left += l->stats.rpc.calls + l->stats.forward.in_flight + l->stats.quic.answers_unsent;
     else
       left += told_just_now;
   }
@@ -98,11 +98,14 @@ void rn_drain_tick(struct rn_node *n) {
     finish_calls(n);
   } else if (d->phase == RN_DRAIN_FINISHING) {
     tell_lcores(n);
-    bool unacked = false;
+    uint64_t unacked = 0;
     const uint64_t left = n->cfg->node.drain_timeout_ns > 0 ? calls_left(n, &unacked) : 0;
-    if (left == 0 && n->drain.answered_ns == 0)
+    if (left == 0 && (d->answered_ns == 0 || unacked < d->unacked)) {
       n->drain.answered_ns = rn_sys_now_ns();
-    const bool waits = left > 0 || (unacked && rn_sys_now_ns() < n->drain.answered_ns + ACKED_NS);
+      n->drain.unacked = unacked;
+    }
+    const bool waits =
+        left > 0 || (unacked > 0 && rn_sys_now_ns() < n->drain.answered_ns + ACKED_NS);
     if (!waits || took_ns >= n->cfg->node.drain_timeout_ns)
       drain_end(n, left);
   }

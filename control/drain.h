@@ -19,7 +19,8 @@ struct rn_drain {
   uint8_t phase; /* enum rn_drain_phase */
   uint32_t within_ms;
   uint64_t since_ns;    /* of the phase */
-  uint64_t answered_ns; /* when the last open call ended; 0: not yet */
+  uint64_t answered_ns; /* when the last open call ended, or `unacked` fell; 0: not yet */
+  uint64_t unacked;     /* send buffers in use at that time */
   uint32_t untold;      /* FINISHING: lcores that have not been told yet, as bits */
 };
 

@@ -185,9 +185,9 @@ quic:
   # Silence on a connection after which this node sends a PING. Allowed: a duration from 100ms to
   # 1h, or none.
   # keep_alive_interval: none
-  # How long a client may hold up a stream: it opened the stream and sent nothing, or it reads
-  # nothing of the answer. Allowed: a duration from 100ms to 24h, or none.
-  # stream_timeout: 1m
+  # How long a client may hold up a stream: it opened the stream and sent nothing, or it shows no
+  # progress in reading the answer (timeouts.md). Allowed: a duration from 100ms to 24h, or none.
+  # stream_timeout: 10m
   # How long a handshake may take. Allowed: a duration from 100ms to 5m.
   # handshake_timeout: 10s
   # How long a handshake may wait for rpcnet-control to sign before it is refused
@@ -218,7 +218,8 @@ rpc:
   # max_response_bytes: 64MiB
   # Largest item of a streaming call. Allowed: a size from 1KiB to 1GiB.
   # max_item_bytes: 64MiB
-  # How long a unary call may take. The published client gives up by itself after 30 s and reports a
+  # How long a unary call may take once its request is complete, and before that how long each KiB
+  # of the request may take. The published client gives up by itself after 30 s and reports a
   # timeout; with a shorter time here, it gets an error answer instead. Allowed: a duration from 1ms
   # to 24h, or none.
   # request_timeout: 35s

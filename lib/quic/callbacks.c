@@ -104,6 +104,16 @@ static int on_stream_reset(ngtcp2_conn *ng, int64_t id, uint64_t final_size, uin
   return 0;
 }
 
+/* A request that comes behind its STOP_SENDING is still read: its sender only wants no answer. */
+static int on_stop_sending(ngtcp2_conn *ng, int64_t id, uint64_t code, void *user,
+                           void *stream_user) {
+  (void)ng, (void)id, (void)code, (void)user;
+  struct rn_quic_stream *s = stream_user;
+  if (s != NULL && !s->local && s->heard && !s->fin_sent)
+    stream_stopped(s);
+  return 0;
+}
+
 static int on_more_stream_data(ngtcp2_conn *ng, int64_t id, uint64_t max_data, void *user,
                                void *stream_user) {
   (void)ng, (void)id, (void)max_data;
@@ -212,6 +222,7 @@ void callbacks_init(struct rn_quic *q) {
     .stream_open = on_stream_open,
     .stream_close = on_stream_close,
     .stream_reset = on_stream_reset,
+    .recv_stop_sending = on_stop_sending,
     .extend_max_local_streams_bidi = on_more_streams,
     .extend_max_stream_data = on_more_stream_data,
     .rand = on_rand,

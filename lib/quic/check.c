@@ -20,6 +20,7 @@ static int check_stream(const struct rn_quic_stream *s) {
   RN_REQUIRE(s->head == NULL || at == s->queued_end);
   RN_REQUIRE(s->write_closed || !stream_has_output(s) || !rn_list_empty(&s->ready_node));
   RN_REQUIRE(!s->write_closed || s->fin_queued || rn_list_empty(&s->wait_node));
+  RN_REQUIRE(!s->unsent || (s->fin_queued && !s->write_closed && stream_has_output(s)));
   RN_REQUIRE(s->brief || s->owing == (s->own_credit > 0));
   RN_REQUIRE(!s->owing || s->conn->pace_at_ns != UINT64_MAX);
   RN_REQUIRE(conn_streams(s->conn) > 0);
@@ -101,6 +102,7 @@ int rn_quic_check(const struct rn_quic *q) {
   RN_REQUIRE(jobs == q->stats.sign_jobs);
   RN_REQUIRE(packed == q->stats.packed);
   RN_REQUIRE(streams == rn_slab_in_use(q->streams));
+  RN_REQUIRE(q->stats.answers_unsent <= streams);
   RN_REQUIRE(conns > 0 || rn_heap_in_use(q->heap) == 0);
   RN_REQUIRE(conns > 0 || rn_aead_pool_in_use(q->aead) == 0);
   return rn_heap_check(q->heap);

@@ -98,9 +98,10 @@ struct rn_quic_stream_events {
    * they wait for the end of the handshake. The function only looks; it must not act on s. */
   bool (*early)(void *owner, const struct rn_quic_stream *s, const uint8_t *data, size_t len);
   void (*reset)(void *owner, struct rn_quic_stream *s, uint64_t code); /* peer gave up sending */
-  /* The peer wants no more data from us (STOP_SENDING). The event comes only with the next write:
-   * servers of the Rust crate send STOP_SENDING with every complete answer, where it means nothing.
-   * A stream that has nothing to write and has received everything is closed instead. */
+  /* The peer wants no more data from us (STOP_SENDING). The event comes at once for a stream of the
+   * peer on which bytes have come. Otherwise it comes only with the next write: servers of the Rust
+   * crate send STOP_SENDING with every complete answer, where it means nothing. A stream that has
+   * nothing to write and has received everything is closed instead. */
   void (*stop)(void *owner, struct rn_quic_stream *s);
   /* Comes after a write returned RN_ERR_AGAIN: at least half of the send limit is free again, or
    * there are send segments again for the refused bytes. Other streams may take those segments
@@ -456,6 +457,8 @@ void rn_quic_stream_paid_by(struct rn_quic_stream *s, const struct rn_quic_conn 
 
 /* Bytes queued and not acknowledged. */
 uint64_t rn_quic_stream_queued(const struct rn_quic_stream *s);
+/* Bytes from the start of the stream that the peer has acknowledged. */
+uint64_t rn_quic_stream_acked(const struct rn_quic_stream *s);
 
 /* Gives the peer credit for n received bytes, of the connection's window and of the stream's. */
 void rn_quic_stream_consume(struct rn_quic_stream *s, size_t n);
@@ -464,7 +467,14 @@ void rn_quic_stream_consume(struct rn_quic_stream *s, size_t n);
 void rn_quic_stream_consume_conn(struct rn_quic_stream *s, size_t n);
 void rn_quic_stream_consume_own(struct rn_quic_stream *s, size_t n);
 
+/* For a slow reader that gives credit in large steps: shows a peer that waits for credit that its
+ * bytes are still being read. The peer gets the credit that is due at once, or one extra byte. Call
+ * it a few times a second at most. */
+void rn_quic_stream_nudge(struct rn_quic_stream *s);
+
 /* Gives up sending (RESET_STREAM), or asks the peer to stop sending (STOP_SENDING); RFC 9000
  * sections 3.3 and 3.5. Idempotent. */
 void rn_quic_stream_reset(struct rn_quic_stream *s, uint64_t code);
 void rn_quic_stream_stop(struct rn_quic_stream *s, uint64_t code);
+/* Takes no more writes, and resets s with code 0 once the peer has all that is queued. */
+void rn_quic_stream_break_off(struct rn_quic_stream *s);

@@ -25,6 +25,7 @@
  *   ack.c
  *       ngtcp2 cannot be told to acknowledge now. A program that makes one call and then does other
  *       things has to: the server would send its answer again and again. Ends with a function.
+ *       Nor can it be told to send a stream's credit before a quarter of the window is free.
  *   conn.c, GLITCHES
  *       Ends when ngtcp2 counts packets, and not frames, that say nothing new. */
 #pragma once

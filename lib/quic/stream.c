@@ -70,8 +70,17 @@ void stream_give(struct rn_quic_stream *s) {
     end_credit_queue(q);
 }
 
+/* s has no bytes left that were never sent. */
+static void leave_unsent(struct rn_quic_stream *s) {
+  if (!s->unsent)
+    return;
+  s->unsent = false;
+  s->conn->q->stats.answers_unsent--;
+}
+
 static void drop_queue(struct rn_quic_stream *s) {
   struct seg *g = s->head;
+  leave_unsent(s);
   s->head = s->tail = s->cur = NULL;
   s->cur_off = 0;
   if (!rn_list_empty(&s->ready_node))
@@ -100,6 +109,10 @@ bool stream_has_output(const struct rn_quic_stream *s) {
 }
 
 static void mark_ready(struct rn_quic_stream *s) {
+  if (s->fin_queued && !s->local) {
+    s->unsent = true;
+    s->conn->q->stats.answers_unsent++;
+  }
   if (!s->blocked && rn_list_empty(&s->ready_node)) {
     rn_list_push_back(&s->conn->ready, &s->ready_node);
   }
@@ -121,7 +134,7 @@ static void stream_append(struct rn_quic_stream *s, struct seg *g) {
 /* Whether len more bytes may be queued. A few bytes that end the stream are accepted even when the
  * queue is full, because the queue has to end. */
 static int writable(struct rn_quic_stream *s, size_t len, bool fin) {
-  if (s->write_closed || s->fin_queued || s->conn->ng == NULL)
+  if (s->write_closed || s->fin_queued || s->breaks_off || s->conn->ng == NULL)
     return RN_ERR_CLOSED;
   uint64_t queued = s->queued_end - s->acked;
   if (queued != 0 && queued + len > s->conn->q->cfg.send_bytes && !(fin && len <= SMALL_ROOM)) {
@@ -345,6 +358,7 @@ void stream_sent(struct rn_quic_stream *s, size_t bytes, bool fin) {
   RN_ASSERT(bytes == 0);
   if (fin && s->cur == NULL) {
     s->fin_sent = true;
+    leave_unsent(s);
     if (!s->rx_done && !s->local)
       overdue_answered(s);
   }
@@ -358,6 +372,7 @@ void stream_sent_whole(struct rn_quic_stream *s) {
   s->head = s->tail = s->cur = NULL;
   s->acked = s->queued_end;
   s->fin_sent = true;
+  leave_unsent(s);
   rn_list_remove(&s->ready_node);
   if (!s->rx_done && !s->local)
     overdue_answered(s);
@@ -395,7 +410,10 @@ void stream_acked(struct rn_quic_stream *s, uint64_t upto) {
       s->tail = NULL;
     seg_give(s->conn->q, s->payer, g);
   }
-  look_if_writable(s);
+  if (!s->breaks_off)
+    look_if_writable(s);
+  else if (upto == s->queued_end)
+    rn_quic_stream_reset(s, 0);
 }
 
 void stream_stopped(struct rn_quic_stream *s) {
@@ -510,6 +528,7 @@ void rn_quic_stream_paid_by(struct rn_quic_stream *s, const struct rn_quic_conn 
 }
 void rn_quic_stream_keep_whole(struct rn_quic_stream *s) { s->whole = true; }
 uint64_t rn_quic_stream_queued(const struct rn_quic_stream *s) { return s->queued_end - s->acked; }
+uint64_t rn_quic_stream_acked(const struct rn_quic_stream *s) { return s->acked; }
 
 void rn_quic_stream_consume_conn(struct rn_quic_stream *s, size_t n) {
   struct rn_quic_conn *c = s->conn;
@@ -566,6 +585,12 @@ void rn_quic_stream_reset(struct rn_quic_stream *s, uint64_t code) {
   contain_call(s->conn, shut_write, &(struct shutdown){ s->id, code });
   drop_queue(s);
   conn_mark_dirty(s->conn);
+}
+
+void rn_quic_stream_break_off(struct rn_quic_stream *s) {
+  s->breaks_off = true;
+  if (s->head == NULL)
+    rn_quic_stream_reset(s, 0);
 }
 
 void rn_quic_stream_stop(struct rn_quic_stream *s, uint64_t code) {

@@ -1,6 +1,7 @@
 /* lib/rpc/classify.c */
 #include "rpc/classify.h"
 #include "rpc/methods.h"
+#include "wire/msgpack.h"
 #include "wire/rpc.h"
 
 #define UNARY_LENGTHS_AT 16 /* the name's offset: after the id and the name's length */
@@ -24,6 +25,14 @@ static enum rn_rpc_class as_streaming(const struct rn_rpc_methods *m, const uint
   return RN_RPC_STREAM;
 }
 
+/* The id of a request in bincode may be any eight bytes, so a method's name behind them wins. */
+static bool is_msgpack(const uint8_t *buf, size_t len) {
+  uint64_t id;
+  const bool has_name = len > UNARY_LENGTHS_AT && buf[UNARY_LENGTHS_AT] >= 0x20 &&
+                        rn_wire_u64(buf + 8) - 1 < RN_WIRE_NAME_BYTES_MAX;
+  return !has_name && rn_msgpack_begins(buf, len, &id);
+}
+
 enum rn_rpc_class rn_rpc_classify(const struct rn_rpc_methods *m, const uint8_t *buf, size_t len,
                                   const struct rn_handler **handler, size_t *name_bytes) {
   if (len < 4)
@@ -36,6 +45,8 @@ enum rn_rpc_class rn_rpc_classify(const struct rn_rpc_methods *m, const uint8_t 
     if (k != RN_RPC_BAD)
       return k;
   }
+  if (!name_possible && is_msgpack(buf, len))
+    return RN_RPC_MSGPACK;
   if (len < UNARY_LENGTHS_AT)
     return RN_RPC_MORE;
   uint64_t from_bytes = rn_wire_u64(buf + 4), method_bytes = rn_wire_u64(buf + 8);

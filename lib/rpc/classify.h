@@ -12,6 +12,7 @@ enum rn_rpc_class {
   RN_RPC_STREAM,         /* a registered streaming method: *handler, *name_bytes */
   RN_RPC_STREAM_UNKNOWN, /* reads like a streaming method, but none has that name: *name_bytes */
   RN_RPC_SWIM,
+  RN_RPC_MSGPACK, /* a request or gossip of a later release of the crate: wire/msgpack.h */
   RN_RPC_BAD,
 };
 

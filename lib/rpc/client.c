@@ -26,16 +26,18 @@ struct rn_rpc_client_call {
   /* streaming: the events of struct rn_rpc_stream_events */
   void (*item)(void *user, struct rn_rpc_client_call *call, const uint8_t *data, size_t len);
   void (*writable)(void *user, struct rn_rpc_client_call *call);
+  /* No more bytes will come: how the call ends if those that are kept do not end it. NULL: more
+   * may come. */
+  const struct rn_rpc_result *last;
   bool streaming : 1;
   bool ended : 1; /* our end marker is queued */
   bool paused : 1;
-  bool fin : 1;     /* FIN came during a pause */
   bool busy : 1;    /* stream_data is working on it, and frees it */
   bool over : 1;    /* done was called */
   bool is_paid : 1; /* rn_rpc_client_paid_by */
 
   struct rn_rpc_client *v;
-  struct rn_quic_stream *s;
+  struct rn_quic_stream *s; /* NULL: it was closed during a pause */
   uint64_t id;
   rn_rpc_done done;
   void *user;
@@ -56,6 +58,18 @@ struct rn_rpc_client {
 static char answered;
 
 static const struct rn_rpc_result stream_ended = { .err = RN_OK, .text = "" };
+static const struct rn_rpc_result cut_short = {
+  .err = RN_ERR_CLOSED, .text = "Connection error: Stream closed unexpectedly"
+};
+static const struct rn_rpc_result was_reset = {
+  .err = RN_ERR_CLOSED, .text = "Connection error: The stream was reset by the peer"
+};
+static const struct rn_rpc_result was_closed = {
+  .err = RN_ERR_CLOSED, .text = "Connection error: The connection was closed"
+};
+static const struct rn_rpc_result was_refused = { .err = RN_ERR_AGAIN,
+                                                  .text =
+                                                      "Connection error: Early data was refused" };
 
 /* ---- memory ---- */
 
@@ -113,8 +127,9 @@ static void client_finish(struct rn_rpc_client_call *c, const struct rn_rpc_resu
   if (c->over)
     return;
   c->over = true;
-  rn_quic_stream_set_user(c->s, &answered);
-  if (c->is_paid) /* the payer may end now */
+  if (c->s != NULL)
+    rn_quic_stream_set_user(c->s, &answered);
+  if (c->is_paid && c->s != NULL) /* the payer may end now */
     rn_quic_stream_paid_by(c->s, rn_quic_stream_conn(c->s));
   c->done(c->user, c, r);
   if (!c->busy)
@@ -125,10 +140,20 @@ static void client_fail(struct rn_rpc_client_call *c, int err, const char *text)
   client_finish(c, &(struct rn_rpc_result){ .err = err, .text = text, .id = c->id });
 }
 
+static void send_fin(struct rn_rpc_client_call *c) {
+  if (c->s != NULL)
+    rn_quic_stream_write(c->s, NULL, 0, true);
+}
+
 /* Closes the stream as a published client does when it drops a call: FIN, and STOP_SENDING if the
- * peer has not finished. */
+ * peer has not finished. Items that were cut short must not look complete, so they get no FIN. */
 static void drop_stream(struct rn_rpc_client_call *c) {
-  rn_quic_stream_write(c->s, NULL, 0, true);
+  if (c->s == NULL)
+    return;
+  if (c->streaming && !c->ended)
+    rn_quic_stream_reset(c->s, 0);
+  else
+    send_fin(c);
   rn_quic_stream_stop(c->s, 0);
 }
 
@@ -138,9 +163,9 @@ void rn_rpc_client_cancel(struct rn_rpc_client_call *call) {
 }
 
 void rn_rpc_client_abandon(struct rn_rpc_client_call *call) {
-  rn_quic_stream_reset(call->s, 0);
-  rn_quic_stream_stop(call->s, 0);
-  client_fail(call, RN_ERR_CANCEL, "Connection error: cancelled");
+  if (call->s != NULL)
+    rn_quic_stream_reset(call->s, 0);
+  rn_rpc_client_cancel(call);
 }
 
 void rn_rpc_client_paid_by(struct rn_rpc_client *v, const struct rn_quic_conn *c) { v->payer = c; }
@@ -260,14 +285,14 @@ int rn_rpc_client_stream(struct rn_rpc_client *v, struct rn_quic_conn *conn, con
 int rn_rpc_client_send(struct rn_rpc_client_call *call, const void *data, size_t len) {
   if (len == 0 || len > UINT32_MAX)
     return RN_ERR_INVAL;
-  if (call->ended)
+  if (call->ended || call->s == NULL)
     return RN_ERR_CLOSED;
   return rn_rpc_item_write(call->s, data, len);
 }
 
 int rn_rpc_client_send_end(struct rn_rpc_client_call *call) {
   static const uint8_t marker[4];
-  if (call->ended)
+  if (call->ended || call->s == NULL)
     return RN_OK;
   int err = rn_quic_stream_write(call->s, marker, sizeof(marker), false);
   call->ended = err == RN_OK;
@@ -350,7 +375,7 @@ static size_t read_items(struct rn_rpc_client_call *c, const uint8_t *buf, size_
       c->item(c->user, c, item, item_bytes);
       continue;
     }
-    rn_quic_stream_write(c->s, NULL, 0, true);
+    send_fin(c);
     client_finish(c, &stream_ended);
   }
   return at;
@@ -387,14 +412,25 @@ static void client_feed(struct rn_rpc_client_call *c, const uint8_t *data, size_
   }
 }
 
-static void read_fin(struct rn_rpc_client_call *c) {
-  if (!c->fin || c->over || c->paused)
+/* Ends the call if all its bytes were read, and no more can come. Every server ends a good answer
+ * with a whole response or an end marker. FIN alone comes from a handler that has panicked. */
+static void read_last(struct rn_rpc_client_call *c) {
+  if (c->last == NULL || c->over || c->paused)
     return;
-  rn_quic_stream_write(c->s, NULL, 0, true);
-  if (c->streaming)
-    client_finish(c, &stream_ended);
-  else
-    client_fail(c, RN_ERR_CLOSED, "Connection error: Stream closed unexpectedly");
+  send_fin(c);
+  client_fail(c, c->last->err, c->last->text);
+}
+
+/* No more bytes will come. The first reason counts. */
+static void no_more(struct rn_rpc_client_call *c, const struct rn_rpc_result *why) {
+  if (c->last == NULL)
+    c->last = why;
+  read_last(c);
+}
+
+void rn_rpc_client_nudge(struct rn_rpc_client_call *call) {
+  if (call->s != NULL)
+    rn_quic_stream_nudge(call->s);
 }
 
 void rn_rpc_client_pause(struct rn_rpc_client_call *call) {
@@ -408,15 +444,17 @@ void rn_rpc_client_resume(struct rn_rpc_client_call *call) {
   restart_timer(c);
   c->busy = true;
   const size_t used = read_items(c, c->body, c->body_len);
-  if (!c->over) {
+  if (!c->over && used > 0) {
     memmove(c->body, c->body + used, c->body_len - used);
     c->body_len -= used;
   }
-  if (!c->over && !c->paused) {
-    rn_quic_stream_consume_own(c->s, c->owed);
-    c->owed = 0;
+  if (!c->over && c->s != NULL) {
+    /* Bytes that are still kept get no credit, unless they are the start of one incomplete item. */
+    const size_t kept = !c->paused ? 0 : c->body_len < c->owed ? c->body_len : c->owed;
+    rn_quic_stream_consume_own(c->s, c->owed - kept);
+    c->owed = kept;
   }
-  read_fin(c);
+  read_last(c);
   c->busy = false;
   if (c->over)
     call_free(c);
@@ -441,8 +479,8 @@ void rn_rpc_client_stream_data(struct rn_rpc_client *v, struct rn_quic_stream *s
       restart_timer(c);
     client_feed(c, data, len);
   }
-  c->fin |= fin;
-  read_fin(c);
+  if (fin && !c->over)
+    no_more(c, &cut_short);
   c->busy = false;
   if (c->over)
     call_free(c);
@@ -456,10 +494,8 @@ static struct rn_rpc_client_call *call_of(const struct rn_quic_stream *s) {
 void rn_rpc_client_stream_reset(struct rn_rpc_client *v, struct rn_quic_stream *s) {
   (void)v;
   struct rn_rpc_client_call *c = call_of(s);
-  if (c == NULL)
-    return;
-  rn_quic_stream_write(s, NULL, 0, true);
-  client_fail(c, RN_ERR_CLOSED, "Connection error: The stream was reset by the peer");
+  if (c != NULL)
+    no_more(c, &was_reset);
 }
 
 void rn_rpc_client_stream_writable(struct rn_rpc_client *v, struct rn_quic_stream *s) {
@@ -474,10 +510,8 @@ void rn_rpc_client_stream_closed(struct rn_rpc_client *v, struct rn_quic_stream 
   struct rn_rpc_client_call *c = call_of(s);
   if (c == NULL)
     return;
-  if (rn_quic_stream_was_refused(s))
-    client_fail(c, RN_ERR_AGAIN, "Connection error: Early data was refused");
-  else
-    client_fail(c, RN_ERR_CLOSED, "Connection error: The connection was closed");
+  c->s = NULL;
+  no_more(c, rn_quic_stream_was_refused(s) ? &was_refused : &was_closed);
 }
 
 /* ---- time ---- */

@@ -44,7 +44,8 @@ struct rn_rpc_stream_events {
   void (*item)(void *user, struct rn_rpc_client_call *call, const uint8_t *data, size_t len);
   /* rn_rpc_client_send may succeed again. May be NULL. */
   void (*writable)(void *user, struct rn_rpc_client_call *call);
-  /* The peer's end marker or FIN (err RN_OK), or what went wrong. Last event. */
+  /* The peer's end marker (err RN_OK), or what went wrong. Last event: every item that has arrived
+   * whole comes before it. */
   rn_rpc_done done;
 };
 
@@ -77,14 +78,19 @@ int rn_rpc_client_send(struct rn_rpc_client_call *call, const void *data, size_t
 int rn_rpc_client_send_end(struct rn_rpc_client_call *call);
 
 /* Streaming: delivers no more items, and no end, until rn_rpc_client_resume. The peer may send one
- * more window and then has to wait. May be called from within `item`. */
+ * more window and then has to wait. May be called from within `item`. A paused call outlives its
+ * stream and its connection, until it is resumed or cancelled. */
 void rn_rpc_client_pause(struct rn_rpc_client_call *call);
+/* While paused: tells the peer that the reader is making progress with the items that it has, so
+ * that the peer does not give the call up. Call it a few times a second at most. */
+void rn_rpc_client_nudge(struct rn_rpc_client_call *call);
 /* Delivers what has come meanwhile; the call may be over when this returns. Not from within events
  * of the call. */
 void rn_rpc_client_resume(struct rn_rpc_client_call *call);
 
-/* Cancels the call: sends FIN and STOP_SENDING(0), as a published client does. Calls done with
- * RN_ERR_CANCEL before it returns. */
+/* Cancels the call: sends FIN and STOP_SENDING(0), as a published client does. A streaming call
+ * that has not sent its end marker is reset instead, because a server takes FIN for that marker.
+ * Calls done with RN_ERR_CANCEL before it returns. */
 void rn_rpc_client_cancel(struct rn_rpc_client_call *call);
 
 /* Cancels the call, and resets both directions. Bytes that the peer has not received yet are

@@ -1,4 +1,4 @@
-/* lib/rpc/forward.c: memory, new calls, stream events and timeouts. */
+/* lib/rpc/forward.c: memory, new calls and stream events. */
 #include "config/config.h"
 #include "rpc/forward_priv.h"
 #include "util/err.h"
@@ -94,8 +94,6 @@ const struct rn_rpc_diversion *rn_forward_diversion(const struct rn_forward *f) 
 
 /* ---- new calls ---- */
 
-static void on_timer(struct rn_timer *t);
-
 static struct fwd_call *call_new(struct rn_forward *f, uint32_t holder) {
   struct fwd_call *k = rn_share_may(f->call_share, holder, 1) ? rn_slab_take(f->slab) : NULL;
   f->stats.call_limit += k == NULL;
@@ -117,9 +115,11 @@ static void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forwar
   k->id = k->length_at = k->params_bytes = 0;
   k->length_bytes = 0;
   k->begun_ns = k->asked_ns = k->moved_ns = forward_now(f);
+  k->up_seen = k->down_seen = 0;
   k->tried_count = k->watched = 0;
   k->kind = (uint8_t)kind;
   k->req_fin = k->resp_fin = k->counted = k->alone = k->is_error = k->resp_done = false;
+  k->broke = k->stopped = k->up_waited = false;
   k->keep = route->cfg->idempotent && route->tries > 1;
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     k->tries[i].state = TRY_NONE;
@@ -127,7 +127,7 @@ static void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forwar
     k->tries[i].call = k;
   }
   k->small.bytes = k->small_bytes;
-  rn_timer_init(&k->timer, on_timer);
+  rn_timer_init(&k->timer, call_on_timer);
   rn_list_push_back(&f->calls, &k->node);
   rn_quic_stream_own(s, &fwd_client_streams, k);
   route->calls++;
@@ -162,6 +162,14 @@ bool call_is_whole(const struct fwd_call *k) {
   return k->kind == RN_HANDLER_STREAMING ? k->req_fin : is_whole_at(k, k->req.end);
 }
 
+uint64_t call_request_bytes(const struct fwd_call *k) {
+  return k->kind == RN_HANDLER_STREAMING ? k->req.end : k->length_at + 8 + k->params_bytes;
+}
+
+bool call_is_asked(const struct fwd_call *k) {
+  return k->kind == RN_HANDLER_STREAMING || call_is_whole(k);
+}
+
 bool call_waits_for_worker(const struct fwd_call *k) {
   return call_is_whole(k) && buf_empty(&k->resp);
 }
@@ -176,9 +184,13 @@ static bool count_in_flight(struct fwd_call *k) {
 
 bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
   const bool unary = k->kind == RN_HANDLER_UNARY;
+  const bool was_whole = unary && is_whole_at(k, k->req.end);
   if (unary)
     learn_length(k, k->req.end, data, len);
   const bool whole = !unary || is_whole_at(k, k->req.end + len);
+  /* Bytes after a complete request do not give the worker more time to answer. */
+  if (!was_whole && (whole || rn_wire_is_progress(k->req.end, len)))
+    k->asked_ns = k->moved_ns = forward_now(k->f);
   if (whole && count_in_flight(k))
     return true;
   if (whole || fin)
@@ -251,8 +263,10 @@ static void client_stop(void *owner, struct rn_quic_stream *s) {
   end_cancelled(owner);
 }
 static void client_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
+  const struct fwd_call *k = owner;
   (void)code;
-  client_stop(owner, s);
+  if (!k->stopped)
+    client_stop(owner, s);
 }
 static void client_writable(void *owner, struct rn_quic_stream *s) {
   (void)s;
@@ -321,8 +335,10 @@ static void worker_stop(void *owner, struct rn_quic_stream *s) {
     return;
   struct fwd_call *k = t->call;
   t->closed = true;
-  if (k->from == t && k->client != NULL)
+  if (k->from == t && k->client != NULL) {
+    k->stopped = true;
     rn_quic_stream_stop(k->client, 0);
+  }
   pump_settle(k);
 }
 
@@ -352,41 +368,7 @@ const struct rn_quic_stream_events fwd_worker_streams = { .data = worker_data,
                                                           .writable = worker_writable,
                                                           .closed = worker_closed };
 
-/* ---- time ---- */
-
-bool call_is_asked(const struct fwd_call *k) {
-  return k->kind == RN_HANDLER_STREAMING || call_is_whole(k);
-}
-
-static uint64_t deadline_ns(const struct fwd_call *k) {
-  uint64_t timeout_ns = k->route->cfg->timeout_ns;
-  if (timeout_ns == 0)
-    return UINT64_MAX;
-  if (k->from != NULL)
-    return k->moved_ns + timeout_ns;
-  return (call_is_asked(k) ? k->asked_ns : k->begun_ns) + timeout_ns;
-}
-
-void call_arm(struct fwd_call *k) {
-  uint64_t at = deadline_ns(k), look = try_look_ns(k);
-  at = look < at ? look : at;
-  if (at == UINT64_MAX)
-    rn_wheel_cancel(k->f->wheel, &k->timer);
-  else
-    rn_wheel_set(k->f->wheel, &k->timer, at);
-}
-
-static void on_timer(struct rn_timer *t) {
-  struct fwd_call *k = RN_LIST_ENTRY(t, struct fwd_call, timer);
-  const uint64_t now_ns = forward_now(k->f);
-  if (deadline_ns(k) <= now_ns) {
-    end_failed(k, call_is_asked(k) ? WHY_LATE : WHY_UNREAD);
-    return;
-  }
-  if (try_look_ns(k) <= now_ns)
-    try_look(k);
-  call_arm(k);
-}
+/* ---- counters ---- */
 
 const struct rn_forward_stats *rn_forward_stats(const struct rn_forward *f) {
   struct rn_forward_stats *st = (struct rn_forward_stats *)(uintptr_t)&f->stats;

@@ -8,7 +8,8 @@
  * that a slow reader has not taken stay with the forwarder, and their sender gets no more credit
  * for that stream. So a call keeps at most one stream window: rn_quic_config.stream_window of the
  * request, own_stream_window of the answer. The connection's credit is given back at once, so that
- * no other stream waits.
+ * no other stream waits. If a worker fails in the middle of a streaming answer, the client gets
+ * all bytes that have come, and then a reset.
  *
  * If there is no connection to the first worker, the call goes to another worker. If the
  * route is idempotent, it also does so when a worker fails or is late before the first byte of its
@@ -41,8 +42,7 @@ struct rn_forward_route {
   /* The route's configuration; stays in place as long as the route. The forwarder uses:
    *   idempotent       a call may be made again although a worker may have started on it. The value
    *                    at the start of the call counts
-   *   timeout_ns       unary: for the request, then for the first byte of the answer. After that,
-   *                    and for streaming calls from the start: the longest time without a byte
+   *   timeout_ns       the longest time in which nothing moves: forward_time.c says what counts
    *   try_timeout_ns   idempotent: another worker is tried if no byte of an answer has come this
    *                    long after the last byte of the request */
   const struct rn_config_route *cfg;

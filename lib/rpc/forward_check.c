@@ -48,7 +48,7 @@ static int check_call(const struct rn_forward *f, const struct fwd_call *k, uint
       return err;
     live |= try_is_live(&k->tries[i]);
   }
-  RN_REQUIRE(live);
+  RN_REQUIRE(k->broke ? !live && !buf_empty(&k->resp) : live);
   int err = check_buf(&k->req, &k->small, chunks);
   return err == RN_OK ? check_buf(&k->resp, NULL, chunks) : err;
 }

@@ -161,7 +161,19 @@ void end_failed(struct fwd_call *k, enum fwd_why why) {
   tell_outcome(k, RN_RPC_ERROR);
   bool begun = k->resp.end > 0;
   k->f->stats.errors_begun += begun && (why == WHY_BROKEN || why == WHY_RESET);
-  if (k->client != NULL)
+  if (k->client != NULL && k->broke && why == WHY_BROKEN) {
+    rn_quic_stream_stop(k->client, 0);
+    rn_quic_stream_break_off(k->client);
+  } else if (k->client != NULL) {
     forward_answer(k->client, k->kind, k->id, begun ? NULL : texts[why], k->req_fin);
+  }
   end(k, why == WHY_LATE && call_waits_for_worker(k) ? RN_FORWARD_LATE : RN_FORWARD_DROPPED);
+}
+
+void end_by_worker(struct fwd_call *k, enum fwd_why why) {
+  k->broke = k->kind == RN_HANDLER_STREAMING && k->resp.end > 0;
+  if (!k->broke)
+    end_failed(k, why);
+  else if (buf_empty(&k->resp))
+    end_failed(k, WHY_BROKEN);
 }

@@ -1,6 +1,7 @@
 /* lib/rpc/forward_priv.h: declarations for the files of the forwarder only.
  *
- *   forward.c        memory, new calls, stream events, timeouts
+ *   forward.c        memory, new calls, stream events
+ *   forward_time.c   the route's timeout, and what counts as progress
  *   forward_try.c    tries: workers are chosen, reached, replaced
  *   forward_pump.c   passes on bytes, and gives credit for them
  *   forward_end.c    ends calls, with errors of our own
@@ -66,7 +67,10 @@ struct fwd_call {
   uint64_t params_bytes;                /* unary: that length, as far as it has come */
   uint64_t begun_ns;
   uint64_t asked_ns; /* when bytes of the request came last */
-  uint64_t moved_ns; /* when bytes came last, in either direction */
+  uint64_t moved_ns; /* when the call last made progress */
+  /* Acknowledged bytes at the last look of forward_time.c, modulo 2^32: of workers, of the
+   * client. */
+  uint32_t up_seen, down_seen;
   struct rn_timer timer;
   struct rn_list node; /* in rn_forward.calls */
   uint32_t tried[RN_FORWARD_TRIES_MAX];
@@ -81,6 +85,9 @@ struct fwd_call {
   bool alone : 1;     /* begin no second try, however slow the first one is */
   bool is_error : 1;  /* unary: the answer begins as an error */
   bool resp_done : 1; /* FIN was queued for the client */
+  bool broke : 1;     /* the answer broke off: the call ends when the client has the kept bytes */
+  bool stopped : 1;   /* the client was asked to send no more: its reset cancels nothing */
+  bool up_waited : 1; /* at the last look, bytes of the request were on their way to a worker */
   struct fwd_try tries[TRIES_AT_ONCE];
   struct fwd_chunk small; /* its bytes are small_bytes */
   uint8_t small_bytes[SMALL_BYTES];
@@ -124,8 +131,8 @@ static inline uint64_t forward_now(const struct rn_forward *f) { return rn_wheel
 /* Events of clients' streams (their owner is the fwd_call) and of streams to workers (their owner
  * is the rn_forward). */
 extern const struct rn_quic_stream_events fwd_client_streams, fwd_worker_streams;
-/* Sets the call's timer to its deadline, or to the next try_look if that is earlier. */
-void call_arm(struct fwd_call *k);
+/* The length of the request, without bytes that came behind it. Only if call_is_asked. */
+uint64_t call_request_bytes(const struct fwd_call *k);
 /* Whether the client's request is complete. */
 bool call_is_whole(const struct fwd_call *k);
 /* Whether the worker has what it needs to answer. A streaming call needs no complete request: it
@@ -137,6 +144,11 @@ bool call_waits_for_worker(const struct fwd_call *k);
 /* Accounts for len new bytes of the request; call it before they are passed on. False: k has ended,
  * because its route has too many calls, or because fin came too soon. */
 bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin);
+
+/* forward_time.c */
+/* Sets the call's timer to its next look, or to the next try_look if that is earlier. */
+void call_arm(struct fwd_call *k);
+void call_on_timer(struct rn_timer *t);
 
 /* forward_buf.c: appends len bytes to b. small: a chunk to use first, may be NULL. RN_OK or
  * RN_ERR_LIMIT. */
@@ -196,6 +208,9 @@ void end_cancelled(struct fwd_call *k);
 /* The call failed: the client gets an error text, or a reset if part of an answer was already
  * passed on. */
 void end_failed(struct fwd_call *k, enum fwd_why why);
+/* The same after the last try has failed. A streaming call lasts until its client has the bytes
+ * that are kept for it. */
+void end_by_worker(struct fwd_call *k, enum fwd_why why);
 /* The same for a call that is refused at once and has no fwd_call. */
 void end_refused(struct rn_forward *f, const struct rn_forward_route *route,
                  struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id, enum fwd_why why,

@@ -109,9 +109,6 @@ void pump_request(struct fwd_call *k, const uint8_t *data, size_t len, bool fin)
   /* The worker's time runs from when it has the whole request. */
   const bool arms = k->keep && !call_is_asked(k);
   k->req_fin |= fin;
-  /* Bytes after a complete request do not give the worker more time to answer. */
-  if (k->kind == RN_HANDLER_STREAMING || !call_is_whole(k))
-    k->asked_ns = k->moved_ns = forward_now(f);
   if (k->keep && k->req.end + len > f->cfg.replay_bytes)
     keep_no_more(k);
   if (pass_to_worker(k, data, len, fin)) {
@@ -150,6 +147,8 @@ static void answer_passed(struct fwd_call *k) {
     give_credit(t->s, k->resp.base, &k->resp_credited);
   if (k->resp_done)
     end_answered(k);
+  else if (k->broke && buf_empty(&k->resp))
+    end_failed(k, WHY_BROKEN);
 }
 
 /* Handles a write that the client's stream did not take. True: k is gone. */

@@ -213,7 +213,7 @@ void try_failed(struct fwd_try *t, enum rn_forward_outcome how, enum fwd_why why
   if (k->from == NULL && try_is_live(other_of(t)))
     return;
   if (!may_repeat(k, was_sent)) {
-    end_failed(k, why);
+    end_by_worker(k, why);
     return;
   }
   f->stats.retries++;
@@ -230,13 +230,13 @@ void try_rejected(struct fwd_try *t) {
   struct fwd_call *k = t->call;
   try_end(t, RN_FORWARD_DROPPED);
   if (k->from == t || (k->from == NULL && !try_is_live(other_of(t))))
-    end_failed(k, WHY_RESET);
+    end_by_worker(k, WHY_RESET);
 }
 
 /* ---- slow workers ---- */
 
 static uint64_t waited_from_ns(const struct fwd_call *k, const struct fwd_try *t) {
-  return t->begun_ns > k->asked_ns ? t->begun_ns : k->asked_ns;
+  return rn_wheel_since(k->f->wheel, t->begun_ns > k->asked_ns ? t->begun_ns : k->asked_ns);
 }
 
 /* The only live try, which may get a hedge; NULL: there are two, or none. */

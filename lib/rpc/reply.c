@@ -3,8 +3,10 @@
 #include "rpc/item.h"
 #include "rpc/server_priv.h"
 #include "util/err.h"
+#include "wire/msgpack.h"
 #include "wire/rpc.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* An answer up to this size is copied to the stream's segments; a longer one is kept in a body. */
@@ -95,8 +97,26 @@ static void write_error_about(struct rn_call *c, const char *text, const char *m
 }
 
 void reply_unknown_method(struct rn_call *c, const char *method, size_t len) {
+  char text[RN_WIRE_NAME_BYTES_MAX + 64];
   c->v->stats.errors_unknown++;
-  write_error_about(c, "Unknown method: ", method, len);
+  if (rn_rpc_methods_find(c->v->methods, RN_HANDLER_STREAMING, method, len) == NULL) {
+    write_error_about(c, "Unknown method: ", method, len);
+    return;
+  }
+  const int bytes = snprintf(text, sizeof(text), "Unknown method: %.*s (it is a streaming method)",
+                             (int)len, method);
+  write_error(c, text, (size_t)bytes, NULL, 0);
+}
+
+void reply_msgpack(struct rn_call *c, const uint8_t *buf, size_t len) {
+  uint8_t refusal[RN_MSGPACK_REFUSAL_BYTES];
+  uint64_t id;
+  (void)rn_msgpack_begins(buf, len, &id);
+  c->v->stats.msgpack++;
+  if (rn_quic_stream_write(c->s, refusal, rn_msgpack_refusal(refusal, id), true) == RN_OK)
+    call_done(c);
+  else
+    call_refuse(c, NULL);
 }
 
 void reply_denied(struct rn_call *c, const char *method, size_t len) {

@@ -101,7 +101,10 @@ static int read_unary(struct rn_call *c, const uint8_t *buf, size_t len, uint64_
                       size_t *need) {
   struct rn_wire_request r;
   size_t used;
-  int err = rn_wire_request_get(buf, len, c->v->cfg.max_request_bytes, &r, &used, need);
+  const uint64_t name_bytes = rn_wire_u64(buf + 8);
+  const size_t head = RN_WIRE_REQUEST_HEAD_BYTES(
+      name_bytes < RN_WIRE_NAME_BYTES_MAX ? name_bytes : RN_WIRE_NAME_BYTES_MAX);
+  int err = rn_wire_request_get(buf, len, head + c->v->cfg.max_request_bytes, &r, &used, need);
   if (err == RN_OK) {
     dispatch(c, &r, find_method(c->v, &r, rule));
   } else if (err == RN_ERR_TOOBIG) {
@@ -374,6 +377,9 @@ void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin) 
       return;
     c->need = need;
     break;
+  case RN_RPC_MSGPACK:
+    reply_msgpack(c, buf, n);
+    return;
   case RN_RPC_BAD:
     call_refuse(c, &c->v->stats.bad_requests);
     return;
@@ -389,5 +395,7 @@ keep:
     request_no_room(c, data, len);
     return;
   }
+  if (rn_wire_is_progress(n - len, len))
+    rn_wheel_cancel(c->v->wheel, &c->deadline);
   call_start_deadline(c, 0);
 }

@@ -212,6 +212,17 @@ void call_free(struct rn_call *c) {
   rn_slab_give(v->calls, c);
 }
 
+/* Gives credit for all but the last `kept` bytes of c's stream, and all but the last `withheld` of
+ * its connection. */
+static void give_credit(struct rn_call *c, size_t kept, size_t withheld) {
+  const size_t conn_owed = c->uncredited - c->advanced;
+  withheld = withheld < conn_owed ? withheld : conn_owed;
+  rn_quic_stream_consume_conn(c->s, conn_owed - withheld);
+  rn_quic_stream_consume_own(c->s, c->uncredited - kept);
+  c->uncredited = kept;
+  c->advanced = kept - withheld;
+}
+
 void call_credit(struct rn_call *c) {
   /* Until the method is known, the call may still go to the diversion, which then gives the credit
    * for all bytes. */
@@ -219,11 +230,12 @@ void call_credit(struct rn_call *c) {
       c->body->len < RN_WIRE_REQUEST_HEAD_BYTES(RN_WIRE_NAME_BYTES_MAX))
     return;
   size_t kept = (c->stalled || c->paused) && c->body != NULL ? c->body->len - c->body->used : 0;
-  if (c->uncredited <= kept)
-    return;
-  size_t n = c->uncredited - kept;
-  c->uncredited = kept;
-  rn_quic_stream_consume(c->s, n);
+  kept = kept < c->uncredited ? kept : c->uncredited;
+  /* Items that wait for a slow handler hold up only their own stream, while memory is plentiful.
+   * Beyond that they hold up their connection, which is better than to end calls. */
+  const struct rn_share *bodies = c->v->body_share;
+  const bool plenty = bodies->used <= bodies->free && bodies->held[c->holder] <= bodies->total / 8;
+  give_credit(c, kept, plenty ? 0 : kept);
 }
 
 /* The time of a stream is its whole length. A caller that gives up is no error. */
@@ -242,8 +254,9 @@ void call_done(struct rn_call *c) {
     count_stream(c);
   call_set_state(c, CALL_EV_DONE);
   rn_quic_stream_own(c->s, &rn_quic_stream_ignored, NULL);
-  rn_quic_stream_consume(c->s, c->uncredited);
-  c->uncredited = 0;
+  rn_quic_stream_consume_conn(c->s, c->uncredited - c->advanced);
+  rn_quic_stream_consume_own(c->s, c->uncredited);
+  c->uncredited = c->advanced = 0;
   if (!c->busy)
     call_free(c);
 }
@@ -305,6 +318,8 @@ static void end_late(struct rn_call *c) {
     return;
   }
   if (c->state == CALL_STREAMING) {
+    if (c->stalled) /* we hold its items back; the endpoint watches whether the peer reads */
+      return;
     c->v->stats.item_timeouts++;
     c->outcome = RN_RPC_UNANSWERED;
     call_cancel(c);
@@ -345,6 +360,13 @@ static void on_handler_timer(struct rn_timer *t) {
 
 static void on_deadline(struct rn_timer *t) {
   struct rn_call *c = RN_LIST_ENTRY(t, struct rn_call, deadline);
+  const struct rn_rpc_server_config *cfg = &c->v->cfg;
+  /* The time of a handler is a deadline. The other two wait for the peer. */
+  if (c->state != CALL_RUNNING &&
+      rn_wheel_excuse(c->v->wheel, t,
+                      c->state == CALL_READING ? cfg->request_timeout_ns
+                                               : cfg->stream_item_timeout_ns))
+    return;
   server_enter(c);
   end_late(c);
   leave(c);

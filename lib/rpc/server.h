@@ -28,7 +28,7 @@ struct rn_rpc_server_limits {
 };
 
 struct rn_rpc_server_config {
-  size_t max_request_bytes; /* a whole unary request, 32..1 GiB */
+  size_t max_request_bytes; /* the params of a unary request, 32..1 GiB */
   size_t max_item_bytes;    /* one streaming item, 1..1 GiB */
   /* From the first byte to the last, and from the last byte to the answer; 0: no limit. */
   uint64_t request_timeout_ns;

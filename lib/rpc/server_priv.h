@@ -61,6 +61,7 @@ struct rn_call {
   size_t params_bytes;
   size_t need;       /* parse again only with this many bytes */
   size_t uncredited; /* received bytes the peer got no credit for yet */
+  size_t advanced;   /* of these: the connection has its credit already, only the stream has not */
   uint64_t begun_ns; /* when the request was complete */
   uint64_t id;
   struct rn_rpc_server *v;
@@ -144,6 +145,8 @@ void streaming_go_on(struct rn_call *c);
 
 /* reply.c */
 void reply_unknown_method(struct rn_call *c, const char *method, size_t len);
+/* The stream begins with these bytes of MessagePack. */
+void reply_msgpack(struct rn_call *c, const uint8_t *buf, size_t len);
 void reply_denied(struct rn_call *c, const char *method, size_t len);
 void reply_refused_stream(struct rn_call *c, uint64_t *counter);
 void reply_text(struct rn_call *c, const char *text, uint64_t *counter);

@@ -9,8 +9,7 @@
 
 #include <string.h>
 
-/* Starts the timeout for the peer's next item. A call that is stalled because its peer reads too
- * slowly waits for the peer, too, and has the same time. */
+/* Starts the timeout for the peer's next item. */
 static void await_item(struct rn_call *c) {
   if (c->v->cfg.stream_item_timeout_ns != 0 && c->state == CALL_STREAMING && !c->peer_ended &&
       !c->paused)
@@ -44,11 +43,18 @@ static void peer_end(struct rn_call *c) {
     c->h->end(c);
 }
 
-/* FIN without the end marker is an end as well. Any bytes that are left then are an
- * incomplete item. */
+/* FIN without the end marker is an end as well. Any bytes that are left then are an incomplete
+ * item: the handler must not take the items before it for all. */
 static void end_at_fin(struct rn_call *c) {
-  if (c->state == CALL_STREAMING && c->peer_fin && !c->stalled && !c->paused)
+  if (c->state != CALL_STREAMING || !c->peer_fin || c->stalled || c->paused || c->peer_ended)
+    return;
+  if (c->body == NULL || c->body->len == c->body->used) {
     peer_end(c);
+    return;
+  }
+  c->v->stats.bad_requests++;
+  c->outcome = RN_RPC_UNANSWERED;
+  call_cancel(c);
 }
 
 /* Gives an item to the handler. False: the handler did not take it. The timeout stops then: a peer
@@ -141,6 +147,7 @@ void streaming_resume(struct rn_call *c) {
   if (err != RN_OK || c->state != CALL_STREAMING)
     return;
   c->stalled = false;
+  await_item(c);
   if (c->h->writable != NULL)
     c->h->writable(c);
   if (c->state == CALL_STREAMING && !c->stalled && c->body != NULL)

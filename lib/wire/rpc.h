@@ -43,6 +43,12 @@ static inline bool rn_wire_is_draining(const char *error, size_t len) {
   return len == sizeof(RN_WIRE_DRAINING) - 1 && memcmp(error, RN_WIRE_DRAINING, len) == 0;
 }
 
+/* Whether len more bytes behind the first `had` are progress of an incomplete request: they
+ * complete a KiB. Every packet of an honest client does, however slow its link is. */
+static inline bool rn_wire_is_progress(uint64_t had, uint64_t len) {
+  return (had + len) >> 10 != had >> 10;
+}
+
 /* Any bytes are safe; bytes after the message are left alone. max_bytes: the largest message
  * accepted. RN_OK with *used; RN_ERR_SHORT with *need, a lower bound of the message's length, exact
  * once the lengths are there; RN_ERR_TOOBIG; RN_ERR_PROTO (method is not UTF-8). Other outputs are

@@ -35,6 +35,11 @@ sim_forward = executable('test_forward', 'test_forward.c', 'calls.c', 'seeds.c',
 foreach name : ['loss', 'hedged', 'unreachable', 'blackhole', 'blackhole_once', 'resets', 'resets_once', 'hedged_resets', 'gone', 'starved']
   test('sim_forward_' + name, sim_forward, args: ['--scenario', name], suite: 'sim', timeout: 300)
 endforeach
+# Streams whose readers and writers have random speeds.
+sim_streams = executable('test_streams', 'test_streams.c', 'paced_stream.c', 'seeds.c', include_directories: inc, dependencies: rpc_harness_dep, c_args: sim_args)
+foreach name : ['direct', 'forwarded']
+  test('sim_streams_' + name, sim_streams, args: ['--scenario', name], suite: 'sim', timeout: 300)
+endforeach
 # Calls through a director to every worker: a test for each scenario.
 sim_fanout = executable('test_fanout', 'test_fanout.c', 'seeds.c', include_directories: inc, dependencies: rpc_harness_dep, c_args: sim_args)
 foreach name : ['loss', 'lost', 'given_up', 'starved']

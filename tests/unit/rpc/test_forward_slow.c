@@ -98,11 +98,15 @@ static void a_slow_client_holds_one_window_and_delays_no_other(void **state) {
 
 static void worker_is_not_late_while_its_client_does_not_read(void **state) {
   (void)state;
-  world->dir.routes[0].cfg.timeout_ns = 1000 * MS;
+  struct rn_quic_config config = world->dir.base.params.config;
+  config.stream_timeout_ns = 1000 * MS;
+  assert_int_equal(rn_quic_configure(world->dir.base.q, &config), RN_OK);
+  world->dir.routes[0].cfg.timeout_ns = 200 * MS;
   slow_client_start();
   ask_for_much(big, 400u << 10);
   run_ms(2000);
-  assert_int_equal(stats()->errors_timeout, 1);
+  assert_int_equal(rn_quic_stats(world->dir.base.q)->streams_unread, 1);
+  assert_int_equal(stats()->errors_timeout, 0);
   assert_int_equal(kept_bytes(), 0);
   assert_int_equal(world->dir.workers[0].ended[RN_FORWARD_DROPPED], 1);
   rn_quic_close_all(slow.q, net_now(world->net), 0);

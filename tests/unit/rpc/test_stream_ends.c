@@ -1,0 +1,227 @@
+/* How streaming calls end. What has arrived whole is delivered, whatever happens to the stream or
+ * the connection afterwards, and a stream that was cut short never looks complete. */
+#include "forward_world.h"
+#include "rpc/server_priv.h"
+
+#define ITEMS 20000u /* of count_stream: 300 KB */
+
+static struct rn_call *served; /* the call of the method "held"; NULL: it is over */
+static unsigned int items, ends, cancels;
+static bool refuses; /* that method takes no item */
+
+static void held_open(struct rn_call *c) { served = c; }
+static int held_item(struct rn_call *c, const uint8_t *data, size_t len) {
+  (void)c, (void)data, (void)len;
+  items += !refuses;
+  return refuses ? RN_ERR_AGAIN : RN_OK;
+}
+static void held_end(struct rn_call *c) { (void)c, ends++; }
+static void held_cancel(struct rn_call *c) { (void)c, served = NULL, cancels++; }
+
+static int setup(void **state) {
+  static const struct rn_handler held = { .name = "held.stream",
+                                          .kind = RN_HANDLER_STREAMING,
+                                          .open = held_open,
+                                          .item = held_item,
+                                          .end = held_end,
+                                          .cancel = held_cancel };
+  (void)state;
+  served = NULL;
+  items = ends = cancels = 0;
+  refuses = false;
+  world_prepare();
+  world->client.base.params.config.stream_window = 512u << 10;
+  world->dir.base.params.config.send_bytes = 64u << 10;
+  world->workers[0].base.params.config.conn_window = 256u << 10;
+  world->workers[0].base.params.config.stream_window = 256u << 10;
+  world_start();
+  return rn_rpc_server_add(world->workers[0].server, &held);
+}
+
+/* A call of count_stream whose reader has not begun. It sends no end marker. */
+static struct rn_rpc_client_call *count_unread(struct outcome *o, uint32_t count) {
+  uint8_t n[4];
+  rn_wire_put_u32(n, count);
+  struct rn_rpc_client_call *c = stream(o, "count_stream");
+  assert_int_equal(rn_rpc_client_send(c, n, sizeof(n)), RN_OK);
+  rn_rpc_client_pause(c);
+  run_ms(500);
+  assert_int_equal(o->done, 0);
+  return c;
+}
+
+static void expect_end(struct outcome *o, size_t count, int err) {
+  assert_int_equal(o->items, count);
+  assert_int_equal(o->done, 1);
+  assert_int_equal(o->err, err);
+  forget(o);
+}
+
+static void items_outlive_their_stream(void **state) {
+  (void)state;
+  struct outcome o = { 0 };
+  struct rn_rpc_client_call *c = count_unread(&o, ITEMS);
+  assert_int_equal(rn_quic_stats(world->client.base.q)->streams, 0);
+  rn_rpc_client_resume(c);
+  expect_end(&o, ITEMS, RN_OK);
+}
+
+static void items_outlive_their_connection(void **state) {
+  (void)state;
+  struct outcome o = { 0 }, dropped = { 0 };
+  struct rn_rpc_client_call *c = stream(&o, "echo_stream"), *d = stream(&dropped, "echo_stream");
+  rn_rpc_client_pause(c);
+  rn_rpc_client_pause(d);
+  for (int i = 0; i < 3; i++)
+    assert_int_equal(rn_rpc_client_send(c, "abc", 3), RN_OK);
+  run_ms(100);
+  rn_quic_close_all(world->dir.base.q, net_now(world->net), 0);
+  run_ms(100);
+  assert_int_equal(rn_rpc_client_send(c, "abc", 3), RN_ERR_CLOSED);
+  rn_rpc_client_resume(c);
+  expect_end(&o, 3, RN_ERR_CLOSED);
+  rn_rpc_client_cancel(d);
+  expect_end(&dropped, 0, RN_ERR_CANCEL);
+}
+
+/* The worker has asked the client to stop. That reaches the client with its next item, while the
+ * director still keeps the end of the answer. */
+static void a_client_that_still_sends_gets_the_whole_answer(void **state) {
+  (void)state;
+  struct outcome o = { 0 };
+  struct rn_rpc_client_call *c = count_unread(&o, 4 * ITEMS);
+  assert_true(stats()->buffers > 0);
+  assert_int_equal(worker_stats(0)->calls, 0);
+  (void)rn_rpc_client_send(c, "more", 4);
+  run_ms(100);
+  rn_rpc_client_resume(c);
+  run_ms(1000);
+  expect_end(&o, (size_t)4 * ITEMS, RN_OK);
+}
+
+static void items_that_reached_the_director_outlive_their_worker(void **state) {
+  (void)state;
+  static const uint8_t item[10000];
+  struct outcome o = { 0 };
+  struct rn_rpc_client_call *c = stream(&o, "held.stream");
+  rn_rpc_client_pause(c);
+  run_ms(100);
+  for (int i = 0; i < 80; i++)
+    assert_int_equal(rn_call_item(served, item, sizeof(item)), RN_OK);
+  run_ms(500);
+  assert_true(stats()->buffers > 0);
+  rn_quic_close_all(world->workers[0].base.q, net_now(world->net), 0);
+  run_ms(100);
+  rn_rpc_client_resume(c);
+  run_ms(500);
+  expect_end(&o, 80, RN_ERR_CLOSED);
+  assert_int_equal(stats()->errors_begun, 1);
+}
+
+/* As a server of the crate does when its handler panics. */
+static void fin_without_the_end_marker_is_a_failure(void **state) {
+  (void)state;
+  static const struct {
+    const char *bytes;
+    size_t len, items;
+  } answers[] = { { "", 0, 0 }, { "\1\0\0\0a", 5, 1 }, { "\1\0\0\0a\5\0\0\0ab", 11, 1 } };
+  for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++) {
+    struct outcome o = { 0 };
+    stream(&o, "held.stream");
+    run_ms(100);
+    assert_int_equal(rn_quic_stream_write(served->s, answers[i].bytes, answers[i].len, true),
+                     RN_OK);
+    run_ms(100);
+    expect_end(&o, answers[i].items, RN_ERR_CLOSED);
+  }
+}
+
+static void an_upload_that_is_given_up_has_no_end(void **state) {
+  (void)state;
+  struct outcome o = { 0 };
+  struct rn_rpc_client_call *c = stream(&o, "held.stream");
+  assert_int_equal(rn_rpc_client_send(c, "abc", 3), RN_OK);
+  run_ms(100);
+  rn_rpc_client_cancel(c);
+  run_ms(100);
+  assert_int_equal(items, 1);
+  assert_int_equal(ends, 0);
+  assert_int_equal(cancels, 1);
+}
+
+static void an_upload_that_stops_within_an_item_has_no_end(void **state) {
+  (void)state;
+  static const char bytes[] = "\x0b\0\0\0held.stream\1\0\0\0a\5\0\0\0ab";
+  struct rn_quic_stream *s;
+  assert_int_equal(rn_quic_stream_open(world->conn, &s), RN_OK);
+  assert_int_equal(rn_quic_stream_write(s, bytes, sizeof(bytes) - 1, true), RN_OK);
+  run_ms(100);
+  assert_int_equal(items, 1);
+  assert_int_equal(ends, 0);
+  assert_int_equal(cancels, 1);
+  assert_int_equal(worker_stats(0)->bad_requests, 1);
+}
+
+/* A blocking program sends one packet and then does other work: it acknowledges nothing. */
+static void one_packet_cancels_a_call(void **state) {
+  (void)state;
+  uint8_t ms[8];
+  rn_wire_put_u64(ms, 4000);
+  struct outcome o = { 0 };
+  struct rn_rpc_client_call *c = call(&o, "sleep", ms, sizeof(ms));
+  run_ms(100);
+  rn_rpc_client_cancel(c);
+  run_ms(1);
+  world->client.host->still_until_ns = net_now(world->net) + 500 * MS;
+  run_ms(10);
+  assert_int_equal(worker_stats(0)->cancelled, 1);
+  run_ms(500);
+}
+
+/* The connection from a director carries the calls of all its clients. */
+static void items_that_wait_for_their_handler_hold_up_no_other_call(void **state) {
+  (void)state;
+  static const uint8_t item[10000];
+  struct outcome o = { 0 };
+  refuses = true;
+  struct rn_rpc_client_call *c = stream(&o, "held.stream");
+  for (int i = 0; i < 40; i++)
+    assert_int_equal(rn_rpc_client_send(c, item, sizeof(item)), RN_OK);
+  run_ms(500);
+  echoes(item, sizeof(item));
+  refuses = false;
+  rn_call_resume(served);
+  run_ms(500);
+  assert_int_equal(items, 40);
+  rn_rpc_client_cancel(c);
+}
+
+static void an_answer_counts_as_unsent_until_its_last_byte_has_left(void **state) {
+  (void)state;
+  struct outcome o = { 0 };
+  struct rn_rpc_client_call *c = count_unread(&o, 6 * ITEMS);
+  assert_int_equal(worker_stats(0)->calls, 0);
+  assert_int_equal(rn_quic_stats(world->workers[0].base.q)->answers_unsent, 1);
+  rn_rpc_client_resume(c);
+  run_ms(1000);
+  assert_int_equal(rn_quic_stats(world->workers[0].base.q)->answers_unsent, 0);
+  expect_end(&o, (size_t)6 * ITEMS, RN_OK);
+}
+
+#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+
+int main(void) {
+  const struct CMUnitTest tests[] = {
+    CASE(items_outlive_their_stream),
+    CASE(items_outlive_their_connection),
+    CASE(a_client_that_still_sends_gets_the_whole_answer),
+    CASE(items_that_reached_the_director_outlive_their_worker),
+    CASE(fin_without_the_end_marker_is_a_failure),
+    CASE(an_upload_that_is_given_up_has_no_end),
+    CASE(an_upload_that_stops_within_an_item_has_no_end),
+    CASE(one_packet_cancels_a_call),
+    CASE(items_that_wait_for_their_handler_hold_up_no_other_call),
+    CASE(an_answer_counts_as_unsent_until_its_last_byte_has_left),
+  };
+  return cmocka_run_group_tests(tests, NULL, NULL);
+}
