@@ -95,11 +95,38 @@ struct rn_topo_blobs rn_certs_texts(const struct rn_certs *c) {
                                  .peer_ca = { c->peer_ca_pem, c->peer_ca_bytes } };
 }
 
-const char *rn_certs_fault(const struct rn_certs *c, int64_t now_s) {
-  if (now_s > rn_keys_not_after(c->keys))
-    return "expired";
-  if (now_s < rn_keys_not_before(c->keys))
-    return "not valid yet";
-  return rn_keys_chain_fits(c->keys) ? NULL
-                                     : "none of its further certificates has issued the first one";
+static struct rn_chain_pem chain_of(const struct rn_certs *c) {
+  struct rn_chain_pem pem = { 0 };
+  if (c != NULL)
+    pem.text = rn_keys_cert_pem(c->keys, &pem.bytes);
+  return pem;
+}
+
+void rn_certs_judge(struct rn_certs *c, const struct rn_config *cfg, const struct rn_certs *before,
+                    int64_t now_s) {
+  struct rn_chain_case of = { .chain = chain_of(c),
+                              .before = chain_of(before),
+                              .anchors = { { c->ca_pem, c->ca_bytes } },
+                              .as_client = cfg->cluster.enabled && c->ca_pem != NULL,
+                              .now_s = now_s };
+  if (cfg->cluster.ca[0] != '\0') /* else these anchors are a copy of tls.ca or of the chain */
+    of.anchors[1] = (struct rn_chain_pem){ c->peer_ca_pem, c->peer_ca_bytes };
+  rn_chain_judge(&of, &c->verdict);
+}
+
+const struct rn_chain_verdict *rn_certs_verdict(struct rn_certs *c, const struct rn_config *cfg,
+                                                int64_t now_s) {
+  if (now_s >= c->verdict.changes_s)
+    rn_certs_judge(c, cfg, NULL, now_s);
+  return &c->verdict;
+}
+
+bool rn_certs_warning(const struct rn_certs *c, const struct rn_config *cfg,
+                      char out[RN_CERTS_WARNING_BYTES]) {
+  out[0] = '\0';
+  if (c->verdict.level != RN_CHAIN_FINE)
+    snprintf(out, RN_CERTS_WARNING_BYTES, "tls.cert %s: %s; %s", cfg->tls.cert, c->verdict.text,
+             c->verdict.level == RN_CHAIN_FAULT ? "clients that check it will not connect"
+                                                : "some clients may not connect");
+  return out[0] != '\0';
 }

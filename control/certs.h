@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "control/cert_chain.h"
 #include "control/config.h"
 #include "control/keys.h"
 #include "control/parent_msg.h"
@@ -16,6 +17,7 @@ struct rn_certs {
   size_t ca_bytes;
   char *peer_ca_pem; /* with cluster.enabled: trust anchors for peers that are dialled; else NULL */
   size_t peer_ca_bytes;
+  struct rn_chain_verdict verdict; /* the last one; all zero: none yet */
 };
 
 /* Reads the open files. fds is indexed by enum rn_parent_file, minus RN_PARENT_FILE_CERT; -1: no
@@ -28,6 +30,15 @@ void rn_certs_free(struct rn_certs *c); /* wipes the key, and empties c */
 /* The texts that the data plane gets. They stay c's. */
 struct rn_topo_blobs rn_certs_texts(const struct rn_certs *c);
 
-/* Returns why clients would refuse the certificate at the time now_s (seconds since 1970); NULL: no
- * reason is known. Static text. */
-const char *rn_certs_fault(const struct rn_certs *c, int64_t now_s);
+/* Verifies the chain as a client would at the time now_s (seconds since 1970), and sets
+ * c->verdict. before: the certificates that c is to replace, or NULL. */
+void rn_certs_judge(struct rn_certs *c, const struct rn_config *cfg, const struct rn_certs *before,
+                    int64_t now_s);
+/* c->verdict, made anew if time has changed it. */
+const struct rn_chain_verdict *rn_certs_verdict(struct rn_certs *c, const struct rn_config *cfg,
+                                                int64_t now_s);
+
+/* Writes c->verdict as a warning for the operator. False: it is fine, and out is empty. */
+#define RN_CERTS_WARNING_BYTES 768u
+bool rn_certs_warning(const struct rn_certs *c, const struct rn_config *cfg,
+                      char out[RN_CERTS_WARNING_BYTES]);

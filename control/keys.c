@@ -13,10 +13,9 @@
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
-#include <openssl/pem.h>
 #include <openssl/x509.h>
-#include <openssl/x509v3.h>
 
+#include "control/cert_pem.h"
 #include "util/err.h"
 
 #define SECURE_HEAP_BYTES                                                                          \
@@ -34,12 +33,11 @@ enum key_kind { KEY_P256, KEY_P384, KEY_RSA, KEY_ED25519 };
 struct rn_keys {
   uint32_t holders;
   EVP_PKEY *pkey;
-  X509 *leaf;
+  STACK_OF(X509) * chain;
   char *cert_pem;
   size_t cert_bytes;
   enum key_kind kind;
   bool dials;
-  bool chain_fits;
   char type[16];
   char subject[256];
 };
@@ -110,117 +108,66 @@ static int read_all(int fd, const char *name, void *buf, size_t cap, size_t *len
   return RN_OK;
 }
 
-static bool has_issued(X509 *issuer, X509 *cert) {
-  return X509_check_issued(issuer, cert) == X509_V_OK &&
-         X509_verify(cert, X509_get0_pubkey(issuer)) == 1;
-}
-
-/* Reads the certificates after the first one, so that a file that was cut off is noticed. *fits:
- * the first is self-signed, or one of the others has issued it, or there are no others. */
-static int read_others(BIO *bio, const char *name, X509 *first, bool *fits, const struct why *w) {
-  unsigned int count = 1;
-  *fits = has_issued(first, first);
-  for (;; count++) {
-    ERR_clear_error();
-    X509 *next = PEM_read_bio_X509(bio, NULL, NULL, NULL);
-    if (next == NULL)
-      break;
-    *fits = *fits || has_issued(next, first);
-    X509_free(next);
-  }
-  *fits = *fits || count == 1;
-  if (ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE)
-    return RN_OK;
-  snprintf(w->text, w->bytes, "%s: certificate %u in it cannot be read", name, count + 1);
+static int wrong_file(const char *name, const char *what, const struct why *w) {
+  snprintf(w->text, w->bytes, "%s: %s", name, what);
   return RN_ERR_CONFIG;
 }
 
-/* PEM text of fd, NUL-terminated, checked to consist of certificates; *leaf is the first one.
- * *fits: as in read_others. */
-static int read_certs(int fd, const char *name, char **out, size_t *bytes, X509 **leaf, bool *fits,
+/* The certificates of fd, and their text for the data plane. The text is written anew, because the
+ * file may hold a private key too. */
+static int read_certs(int fd, const char *name, STACK_OF(X509) * *certs, char **text, size_t *bytes,
                       const struct why *w) {
-  char *text = malloc(RN_KEYS_FILE_MAX + 1);
-  BIO *bio = NULL;
+  char *file = malloc(RN_KEYS_FILE_MAX), what[256];
   size_t len = 0;
-  if (text == NULL) {
+  if (file == NULL) {
     snprintf(w->text, w->bytes, "%s: out of memory", name);
     return RN_ERR_SYS;
   }
-  int err = read_all(fd, name, text, RN_KEYS_FILE_MAX, &len, w);
-  if (err != RN_OK)
-    goto fail;
-  text[len] = '\0';
-  err = RN_ERR_CONFIG;
-  if (strstr(text, "PRIVATE KEY-----") != NULL) { /* the data plane gets this text */
-    explicit_bzero(text, len);
-    snprintf(w->text, w->bytes, "%s: also holds a private key: put it into a file of its own",
-             name);
-    goto fail;
+  int err = read_all(fd, name, file, RN_KEYS_FILE_MAX, &len, w);
+  if (err == RN_OK && rn_pem_certs(file, len, certs, what, sizeof(what)) != RN_OK)
+    err = wrong_file(name, what, w);
+  explicit_bzero(file, len > 0 ? len : RN_KEYS_FILE_MAX);
+  free(file);
+  if (err == RN_OK && (*text = rn_pem_text(*certs, bytes)) == NULL) {
+    snprintf(w->text, w->bytes, "%s: out of memory", name);
+    return RN_ERR_SYS;
   }
-  bio = BIO_new_mem_buf(text, (int)len);
-  X509 *first = bio != NULL ? PEM_read_bio_X509(bio, NULL, NULL, NULL) : NULL;
-  if (first == NULL) {
-    snprintf(w->text, w->bytes, "%s: holds no PEM certificate that can be read", name);
-    goto fail;
-  }
-  err = read_others(bio, name, first, fits, w);
-  if (err != RN_OK) {
-    X509_free(first);
-    goto fail;
-  }
-  ERR_clear_error();
-  BIO_free(bio);
-  *out = text;
-  *bytes = len;
-  *leaf = first;
-  return RN_OK;
-fail:
-  ERR_clear_error();
-  BIO_free(bio);
-  free(text);
   return err;
-}
-
-/* Keys with a passphrase are not for servers that start unattended. */
-static int no_passphrase(char *buf, int size, int rwflag, void *arg) {
-  (void)buf;
-  (void)size;
-  (void)rwflag;
-  *(bool *)arg = true;
-  return -1;
 }
 
 /* The file's text is only ever in the secure heap. */
 static int read_key(int fd, const char *name, EVP_PKEY **out, const struct why *w) {
-  char *text = OPENSSL_secure_malloc(KEY_FILE_MAX);
-  BIO *bio = NULL;
-  bool encrypted = false;
+  char *file = OPENSSL_secure_malloc(KEY_FILE_MAX), what[256];
   size_t len = 0;
-  if (text == NULL) {
+  if (file == NULL) {
     snprintf(w->text, w->bytes, "%s: out of locked memory", name);
     return RN_ERR_SYS;
   }
-  int err = read_all(fd, name, text, KEY_FILE_MAX, &len, w);
-  if (err != RN_OK)
-    goto done;
-  bio = BIO_new_mem_buf(text, (int)len);
-  EVP_PKEY *pkey =
-      bio != NULL ? PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, &encrypted) : NULL;
-  if (pkey == NULL) {
-    snprintf(w->text, w->bytes,
-             encrypted ? "%s: the private key is encrypted; store it without a passphrase, "
-                         "readable by root alone"
-                       : "%s: holds no PEM private key that can be read",
-             name);
-    err = RN_ERR_CONFIG;
-    goto done;
-  }
-  *out = pkey;
-done:
-  ERR_clear_error();
-  BIO_free(bio);
-  OPENSSL_secure_clear_free(text, KEY_FILE_MAX);
+  int err = read_all(fd, name, file, KEY_FILE_MAX, &len, w);
+  if (err == RN_OK && rn_pem_key(file, len, out, what, sizeof(what)) != RN_OK)
+    err = wrong_file(name, what, w);
+  OPENSSL_secure_clear_free(file, KEY_FILE_MAX);
   return err;
+}
+
+/* RN_ERR_CONFIG unless the key is that of the first certificate. */
+static int match(const struct rn_keys *k, const char *cert_name, const char *key_name,
+                 const struct why *w) {
+  int i = 0;
+  while (i < sk_X509_num(k->chain) &&
+         X509_check_private_key(sk_X509_value(k->chain, i), k->pkey) != 1)
+    i++;
+  if (i == 0)
+    return RN_OK;
+  if (i == sk_X509_num(k->chain))
+    snprintf(w->text, w->bytes, "%s: is not the key of the first certificate in %s", key_name,
+             cert_name);
+  else
+    snprintf(w->text, w->bytes,
+             "%s: the chain is in the wrong order: %s is the key of certificate %d, which has to "
+             "come first, followed by its issuer",
+             cert_name, key_name, i + 1);
+  return RN_ERR_CONFIG;
 }
 
 /* Finds the kind of the key; RN_ERR_CONFIG for a kind that we do not serve with. */
@@ -259,11 +206,13 @@ static int classify(struct rn_keys *k, const char *name, const struct why *w) {
   return RN_ERR_CONFIG;
 }
 
+static const X509 *leaf_of(const struct rn_keys *k) { return sk_X509_value(k->chain, 0); }
+
 static void describe_subject(struct rn_keys *k) {
   BIO *bio = BIO_new(BIO_s_mem());
   if (bio == NULL)
     return;
-  X509_NAME_print_ex(bio, X509_get_subject_name(k->leaf), 0, XN_FLAG_ONELINE & ~XN_FLAG_SPC_EQ);
+  X509_NAME_print_ex(bio, X509_get_subject_name(leaf_of(k)), 0, XN_FLAG_ONELINE & ~XN_FLAG_SPC_EQ);
   int n = BIO_read(bio, k->subject, (int)sizeof(k->subject) - 1);
   k->subject[n > 0 ? n : 0] = '\0';
   BIO_free(bio);
@@ -278,20 +227,15 @@ int rn_keys_load(int cert_fd, const char *cert_name, int key_fd, const char *key
     return RN_ERR_SYS;
   }
   k->holders = 1;
-  int err =
-      read_certs(cert_fd, cert_name, &k->cert_pem, &k->cert_bytes, &k->leaf, &k->chain_fits, &w);
+  int err = read_certs(cert_fd, cert_name, &k->chain, &k->cert_pem, &k->cert_bytes, &w);
   if (err == RN_OK)
     err = read_key(key_fd, key_name, &k->pkey, &w);
   if (err == RN_OK)
     err = classify(k, key_name, &w);
+  if (err == RN_OK)
+    err = match(k, cert_name, key_name, &w);
   if (err != RN_OK)
     goto fail;
-  if (X509_check_private_key(k->leaf, k->pkey) != 1) {
-    snprintf(why, why_bytes, "%s: is not the key of the first certificate in %s", key_name,
-             cert_name);
-    err = RN_ERR_CONFIG;
-    goto fail;
-  }
   describe_subject(k);
   *out = k;
   return RN_OK;
@@ -313,7 +257,7 @@ void rn_keys_free(struct rn_keys *k) {
   if (k == NULL || --k->holders > 0)
     return;
   EVP_PKEY_free(k->pkey); /* wipes private numbers */
-  X509_free(k->leaf);
+  rn_pem_free(k->chain);
   free(k->cert_pem);
   free(k);
 }
@@ -335,14 +279,12 @@ static int64_t seconds_of(const ASN1_TIME *t) {
 }
 
 int64_t rn_keys_not_after(const struct rn_keys *k) {
-  return seconds_of(X509_get0_notAfter(k->leaf));
+  return seconds_of(X509_get0_notAfter(leaf_of(k)));
 }
 
 int64_t rn_keys_not_before(const struct rn_keys *k) {
-  return seconds_of(X509_get0_notBefore(k->leaf));
+  return seconds_of(X509_get0_notBefore(leaf_of(k)));
 }
-
-bool rn_keys_chain_fits(const struct rn_keys *k) { return k->chain_fits; }
 
 bool rn_keys_can(const struct rn_keys *k, uint16_t scheme) {
   switch (k->kind) {
@@ -365,9 +307,8 @@ EVP_PKEY *rn_keys_pkey(const struct rn_keys *k) { return k->pkey; }
 int rn_keys_read_ca(int fd, const char *name, char **out, size_t *bytes, char *why,
                     size_t why_bytes) {
   const struct why w = { why, why_bytes };
-  X509 *first = NULL;
-  bool fits;
-  int err = read_certs(fd, name, out, bytes, &first, &fits, &w);
-  X509_free(first);
+  STACK_OF(X509) *certs = NULL;
+  const int err = read_certs(fd, name, &certs, out, bytes, &w);
+  rn_pem_free(certs);
   return err;
 }

@@ -9,7 +9,7 @@ config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
 
 
 # The private key and what it signs. Only rpcnet-control links this.
-control_keys_lib = static_library('rn_control_keys', 'keys.c', 'sign.c',
+control_keys_lib = static_library('rn_control_keys', 'cert_chain.c', 'cert_pem.c', 'keys.c', 'sign.c',
   include_directories: inc, dependencies: [dep_crypto, quic_dep])
 control_keys_dep = declare_dependency(link_with: control_keys_lib, include_directories: inc,
   dependencies: [dep_crypto, quic_dep])

@@ -303,7 +303,8 @@ static void put_node(struct text *t, struct rn_node *n) {
   if (n->certs.keys == NULL) /* tests */
     return;
   put_family(t, "rpcnet_certificate_expires_seconds");
-  put(t, "rpcnet_certificate_expires_seconds %" PRId64 "\n", rn_keys_not_after(n->certs.keys));
+  put(t, "rpcnet_certificate_expires_seconds %" PRId64 "\n",
+      rn_certs_verdict(&n->certs, n->cfg, (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S))->ends_s);
 }
 
 static void put_cluster(struct text *t, struct rn_node *n) {

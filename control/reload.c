@@ -192,6 +192,11 @@ static bool same_text(const struct rn_topo_blob *a, const struct rn_topo_blob *b
   return a->bytes == b->bytes && (a->bytes == 0 || memcmp(a->p, b->p, a->bytes) == 0);
 }
 
+static bool same_texts(const struct rn_topo_blobs *a, const struct rn_topo_blobs *b) {
+  return same_text(&a->cert, &b->cert) && same_text(&a->ca, &b->ca) &&
+         same_text(&a->peer_ca, &b->peer_ca);
+}
+
 /* True if handshakes may have begun with another key. */
 static bool has_old_key(const struct rn_node *n) {
   const struct rn_topo_blobs old = rn_certs_texts(&n->reload.old), now = rn_certs_texts(&n->certs);
@@ -203,15 +208,17 @@ static void say_renewed(struct rn_node *n) {
   const struct rn_topo_blobs old = rn_certs_texts(&r->old), now = rn_certs_texts(&n->certs);
   const int64_t left_s =
       rn_keys_not_after(n->certs.keys) - (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S);
-  const bool same_key = same_text(&old.cert, &now.cert);
-  if (same_key && same_text(&old.ca, &now.ca) && same_text(&old.peer_ca, &now.peer_ca))
+  char warning[RN_CERTS_WARNING_BYTES];
+  if (same_texts(&old, &now))
     return; /* only the configuration is new */
   n->stats.certs_renewed++;
-  if (same_key)
+  if (same_text(&old.cert, &now.cert))
     rn_info("new trust anchors are in use");
   else
     rn_info("a new certificate is in use: %s, of %s, for %" PRId64 " days",
             rn_keys_type(n->certs.keys), rn_keys_subject(n->certs.keys), left_s / DAY_S);
+  if (rn_certs_warning(&n->certs, n->cfg, warning))
+    rn_warn("%s", warning);
 }
 
 static void reload_finish(struct rn_node *n) {
@@ -408,31 +415,36 @@ static int load_new_config(const struct rn_node *n, const struct rn_parent_msg *
   memcpy(c->app_users, m->app_users, sizeof(c->app_users));
   c->http_fd = *http_fd;
   *http_fd = -1;
-  c->report =
-      rn_reload_report(n->cfg, &c->of, (m->arg & RN_PARENT_OFFER_LOOK) != 0, &c->report_bytes);
   *out = c;
   return RN_OK;
 }
 
 /* Reads and checks the certificates. RN_OK with *out, or an error with why. */
-static int load_certs(const struct rn_node *n, const struct rn_config *cfg,
+static int load_certs(struct rn_node *n, const struct rn_config *cfg,
                       const int fds[RN_PARENT_CERT_FILES], struct rn_certs *out, char *why,
                       size_t why_bytes) {
+  const int64_t now_s = (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S);
   int err = rn_certs_load(cfg, fds, out, why, why_bytes);
   if (err != RN_OK)
     return err;
   const struct rn_topo_blobs now = rn_certs_texts(&n->certs), then = rn_certs_texts(out);
-  const char *fault = rn_certs_fault(out, (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S));
-  /* A fault of the certificate that is already in use must not block other changes. */
-  if (fault == NULL || same_text(&now.cert, &then.cert))
+  const struct rn_chain_verdict *in_use = rn_certs_verdict(&n->certs, n->cfg, now_s);
+  const bool same_chain = same_text(&now.cert, &then.cert);
+  if (same_texts(&now, &then))
+    out->verdict = *in_use;
+  else
+    rn_certs_judge(out, cfg, same_chain ? NULL : &n->certs, now_s);
+  /* A fault that the certificate in use has too must not block a renewal, nor other changes. */
+  if (out->verdict.level != RN_CHAIN_FAULT || same_chain ||
+      strcmp(out->verdict.text, in_use->text) == 0)
     return RN_OK;
-  snprintf(why, why_bytes, "%s: %s", cfg->tls.cert, fault);
+  snprintf(why, why_bytes, "%s: %s", cfg->tls.cert, out->verdict.text);
   rn_certs_free(out);
   return RN_ERR_CONFIG;
 }
 
 /* Reads all that is offered. */
-static int load_offer(const struct rn_node *n, const struct rn_parent_msg *m, const int *fds,
+static int load_offer(struct rn_node *n, const struct rn_parent_msg *m, const int *fds,
                       size_t fd_count, struct rn_new_config **config, struct rn_certs *certs,
                       char *why, size_t why_bytes) {
   int sorted[RN_PARENT_OFFER_FDS], *http_fd = &sorted[RN_PARENT_CERT_FILES + 1], err = RN_OK;
@@ -444,6 +456,10 @@ static int load_offer(const struct rn_node *n, const struct rn_parent_msg *m, co
   if (err == RN_OK)
     err =
         load_certs(n, *config != NULL ? &(*config)->of.now : n->cfg, sorted, certs, why, why_bytes);
+  if (err == RN_OK && *config != NULL)
+    (*config)->report =
+        rn_reload_report(n->cfg, &(*config)->of, certs, (m->arg & RN_PARENT_OFFER_LOOK) != 0,
+                         &(*config)->report_bytes);
   for (uint32_t i = 0; i < RN_PARENT_OFFER_FDS; i++) {
     if (sorted[i] >= 0)
       close(sorted[i]);

@@ -66,7 +66,7 @@ struct rn_reload {
   bool answer_owed;             /* the answer is still to be sent: the channel was full */
   enum rn_parent_taken taken;   /* the answer */
   bool silence_logged;          /* a silent lcore has been logged */
-  char reported[512];           /* the last reason for a refusal: it is logged once */
+  char reported[768];           /* the last reason for a refusal: it is logged once */
   struct rn_log_limit log_limit;
   struct rn_reload_client client;
   uint64_t asked_ns; /* when rpcnetd was asked to read the configuration; 0: it has answered */
@@ -104,9 +104,9 @@ void rn_reload_fini(struct rn_node *n);
 
 /* ---- reload_report.c ---- */
 
-/* The answer for rpcnetctl reload: what changes from `before`, and when. The caller must free it.
- * NULL: out of memory. */
+/* The answer for rpcnetctl reload: what changes from `before`, and when; and the warnings. certs:
+ * those of next. The caller must free it. NULL: out of memory. */
 char *rn_reload_report(const struct rn_config *before, const struct rn_config_reload *next,
-                       bool look, size_t *len);
+                       const struct rn_certs *certs, bool look, size_t *len);
 /* Logs the same, and returns how many keys wait for the next start of the node. */
 uint32_t rn_reload_log(const struct rn_config *before, const struct rn_config_reload *next);

@@ -32,7 +32,8 @@ static void add_change(void *ctx, const struct rn_config_change *c) {
 }
 
 char *rn_reload_report(const struct rn_config *before, const struct rn_config_reload *next,
-                       bool look, size_t *len) {
+                       const struct rn_certs *certs, bool look, size_t *len) {
+  char warning[RN_CERTS_WARNING_BYTES];
   yyjson_mut_val *result;
   struct report r = { .doc = rn_status_answer(&result) };
   if (r.doc == NULL)
@@ -40,6 +41,9 @@ char *rn_reload_report(const struct rn_config *before, const struct rn_config_re
   yyjson_mut_obj_add_bool(r.doc, result, "in_force", !look);
   r.changes = yyjson_mut_obj_add_arr(r.doc, result, "changes");
   rn_config_diff(before, &next->file, add_change, &r);
+  yyjson_mut_val *warnings = yyjson_mut_obj_add_arr(r.doc, result, "warnings");
+  if (rn_certs_warning(certs, &next->now, warning))
+    yyjson_mut_arr_add_strcpy(r.doc, warnings, warning);
   char *text = yyjson_mut_write(r.doc, 0, len);
   yyjson_mut_doc_free(r.doc);
   return text;

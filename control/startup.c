@@ -148,15 +148,15 @@ static int load_config(const struct rn_startup_source *src, struct rn_startup *s
   return err;
 }
 
-/* Only warns about a certificate that is not valid now: the clock may be wrong. */
-static void check_validity(const struct rn_certs *c, const char *name) {
-  const int64_t now_s = (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S),
-                left_s = rn_keys_not_after(c->keys) - now_s;
-  const char *fault = rn_certs_fault(c, now_s);
-  if (fault != NULL)
-    rn_warn("tls.cert %s: %s; clients that check it will not connect", name, fault);
-  else if (left_s < 7 * 86400)
-    rn_warn("tls.cert %s: expires in %" PRId64 " hours", name, left_s / 3600);
+/* Only warns: the clock may be wrong, and there is no other certificate to serve with. */
+static void check_validity(struct rn_certs *c, const struct rn_config *cfg) {
+  const int64_t now_s = (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S);
+  const int64_t left_s = rn_certs_verdict(c, cfg, now_s)->ends_s - now_s;
+  char warning[RN_CERTS_WARNING_BYTES];
+  if (rn_certs_warning(c, cfg, warning))
+    rn_warn("%s", warning);
+  if (left_s > 0 && left_s < 7 * 86400)
+    rn_warn("tls.cert %s: expires in %" PRId64 " hours", cfg->tls.cert, left_s / 3600);
 }
 
 /* All files are tried, so that all mistakes are reported. */
@@ -185,7 +185,7 @@ static int load_certs(const struct rn_startup_source *src, struct rn_startup *s)
   if (why[0] != '\0')
     rn_error("%s", why);
   else if (one == RN_OK)
-    check_validity(&s->certs, c->tls.cert);
+    check_validity(&s->certs, c);
   for (uint32_t i = 0; i < RN_PARENT_CERT_FILES; i++) {
     if (fds[i] >= 0)
       close(fds[i]);

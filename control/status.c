@@ -153,6 +153,22 @@ static void add_plugins(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_
   }
 }
 
+static void add_certificate(yyjson_mut_doc *doc, yyjson_mut_val *r, struct rn_node *n) {
+  static const char *const levels[] = {
+    [RN_CHAIN_FINE] = "fine", [RN_CHAIN_DOUBT] = "doubt", [RN_CHAIN_FAULT] = "fault"
+  };
+  const struct rn_chain_verdict *v =
+      rn_certs_verdict(&n->certs, n->cfg, (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S));
+  yyjson_mut_val *cert = yyjson_mut_obj_add_obj(doc, r, "certificate");
+  yyjson_mut_obj_add_str(doc, cert, "key", rn_keys_type(n->certs.keys));
+  yyjson_mut_obj_add_str(doc, cert, "subject", rn_keys_subject(n->certs.keys));
+  yyjson_mut_obj_add_int(doc, cert, "not_after_unix_s", rn_keys_not_after(n->certs.keys));
+  yyjson_mut_val *chain = yyjson_mut_obj_add_obj(doc, cert, "chain");
+  yyjson_mut_obj_add_str(doc, chain, "verdict", levels[v->level]);
+  yyjson_mut_obj_add_str(doc, chain, "why", v->text);
+  yyjson_mut_obj_add_int(doc, chain, "not_after_unix_s", v->ends_s);
+}
+
 char *rn_status_json(struct rn_node *n, size_t *len) {
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
@@ -174,10 +190,7 @@ char *rn_status_json(struct rn_node *n, size_t *len) {
   rn_meters_json(n, doc, r);
   rn_admin_add_cluster(n, doc, r);
   add_plugins(doc, r, &n->cfg->plugins);
-  yyjson_mut_val *cert = yyjson_mut_obj_add_obj(doc, r, "certificate");
-  yyjson_mut_obj_add_str(doc, cert, "key", rn_keys_type(n->certs.keys));
-  yyjson_mut_obj_add_str(doc, cert, "subject", rn_keys_subject(n->certs.keys));
-  yyjson_mut_obj_add_int(doc, cert, "not_after_unix_s", rn_keys_not_after(n->certs.keys));
+  add_certificate(doc, r, n);
   return status_finish(doc, len);
 }
 

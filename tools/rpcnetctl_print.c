@@ -264,4 +264,6 @@ void rn_ctl_print_reload(FILE *out, yyjson_val *r) {
   else
     fprintf(out, "%zu of %zu changes need a start of the node; nothing was changed\n", waiting,
             count);
+  yyjson_val *warnings = yyjson_obj_get(r, "warnings");
+  yyjson_arr_foreach(warnings, i, count, c) fprintf(out, "warning: %s\n", yyjson_get_str(c));
 }

@@ -6,17 +6,19 @@
  *   changes     2 octets position, 1 octet: 0: the file ends there; 1: the certificate is inserted
  *               there; else: that octet is written there
  *
- * Checked: an accepted key is of an allowed kind and belongs to the certificate, and the
- * certificate is the file's text. A refusal says why. Nothing is left over. An accepted secret
- * file has ascending epochs. */
+ * Checked: an accepted key is of an allowed kind and belongs to the certificate, and the text for
+ * the data plane has certificates and nothing else. A refusal says why. Nothing is left over. An
+ * accepted secret file has ascending epochs. */
 #include "fuzz.h"
 
 #include <unistd.h>
 
+#include "control/cert_chain.h"
 #include "control/keys.h"
 #include "control/secret_file.h"
 #include "unit/control/pem_files.h"
 #include "util/err.h"
+#include "util/text.h"
 
 #define FILE_MAX 8192u
 
@@ -72,13 +74,29 @@ static void secret(const struct file *f) {
     CHECK(out.of[i - 1].epoch < out.of[i].epoch);
 }
 
+static bool has_only_certificates(const char *text, size_t bytes) {
+  static const char begin[] = "-----BEGIN CERTIFICATE-----\n",
+                    end[] = "-----END CERTIFICATE-----\n";
+  const char *at = text;
+  do {
+    if (strncmp(at, begin, strlen(begin)) != 0)
+      return false;
+    at += strlen(begin);
+    at += strspn(at, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=\n");
+    if (strncmp(at, end, strlen(end)) != 0)
+      return false;
+    at += strlen(end);
+  } while (at < text + bytes);
+  return true;
+}
+
 static void anchors(const struct file *f) {
   char why[256] = "", *text = NULL;
   size_t bytes = 0;
   int fd = pem_file(f->bytes, f->len);
   int err = rn_keys_read_ca(fd, "ca", &text, &bytes, why, sizeof(why));
   close(fd);
-  CHECK(err == RN_OK ? bytes == f->len && memcmp(text, f->bytes, bytes) == 0 : why[0] != 0);
+  CHECK(err == RN_OK ? has_only_certificates(text, bytes) : why[0] != 0);
   if (err == RN_OK)
     free(text);
 }
@@ -98,7 +116,12 @@ static void load(const struct file files[2]) {
   }
   size_t n;
   const char *pem = rn_keys_cert_pem(k, &n);
-  CHECK(n == files[0].len && memcmp(pem, files[0].bytes, n) == 0);
+  CHECK(has_only_certificates(pem, n));
+  struct rn_chain_verdict v;
+  const struct rn_chain_pem before = { (const char *)sound[0].bytes, sound[0].len };
+  rn_chain_judge(&(struct rn_chain_case){ .chain = { pem, n }, .before = before }, &v);
+  CHECK((v.level == RN_CHAIN_FINE) == (v.text[0] == 0) &&
+        rn_text_printable(v.text, strlen(v.text)));
   CHECK(strcmp(rn_keys_type(k), "P-256") == 0 && rn_keys_can(k, 0x0403) && !rn_keys_can(k, 0x0804));
   CHECK(strlen(rn_keys_subject(k)) < 512);
   (void)(rn_keys_not_after(k) - rn_keys_not_before(k));

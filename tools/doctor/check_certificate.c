@@ -1,4 +1,4 @@
-/* tools/doctor/check_certificate.c: the end of the certificate, its name, and its files. */
+/* tools/doctor/check_certificate.c: the end of the certificate, its chain, its name, and its files. */
 #include "tools/doctor/check.h"
 
 #include <libgen.h>
@@ -42,13 +42,20 @@ static bool is_public(const struct rn_span *s, const char *key) {
 }
 
 void rn_doctor_certificate(const struct rn_span *s, struct rn_finding *f) {
-  const double end_s = yyjson_get_num(rn_span_status(s, "/certificate/not_after_unix_s"));
+  yyjson_val *chain = rn_span_status(s, "/certificate/chain");
+  const double own_end_s = yyjson_get_num(rn_span_status(s, "/certificate/not_after_unix_s"));
+  const double end_s = chain != NULL ? rn_json_number(chain, "not_after_unix_s") : own_end_s;
   const double days = (end_s - (double)s->last->unix_s) / DAY_S;
   const char *name = rn_span_config(s, "cluster.server_name"), *key = rn_span_config(s, "tls.key");
-  if (days < SLOW_DAYS) {
+  if (rn_json_is(chain, "verdict", "fault") && own_end_s > (double)s->last->unix_s) {
+    rn_found(f, RN_CHECK_BROKEN, "clients refuse it: %s", rn_json_text(chain, "why"));
+    rn_wanted(f, "a new certificate in %s", rn_span_config(s, "tls.cert"));
+    rn_command(f, RN_DOCTOR_RELOAD);
+  } else if (days < SLOW_DAYS) {
     rn_found(f, days < BROKEN_DAYS ? RN_CHECK_BROKEN : RN_CHECK_SLOW,
-             days < 0 ? "the certificate ended %.1f days ago" : "the certificate ends in %.1f days",
-             days < 0 ? -days : days);
+             days < 0 ? "the %scertificate ended %.1f days ago"
+                      : "the %scertificate ends in %.1f days",
+             end_s < own_end_s ? "intermediate " : "", days < 0 ? -days : days);
     rn_wanted(f, "a new certificate in %s", rn_span_config(s, "tls.cert"));
     rn_command(f, RN_DOCTOR_RELOAD);
   } else if (rn_doctor_metric(s->last, "control.certs_wrong") > 0) {
@@ -56,6 +63,8 @@ void rn_doctor_certificate(const struct rn_span *s, struct rn_finding *f) {
         f, RN_CHECK_SLOW,
         "the node has refused the new files of tls.cert or tls.key, and cannot start with them");
     rn_command(f, RN_DOCTOR_RELOAD " --dry-run");
+  } else if (rn_json_is(chain, "verdict", "doubt")) {
+    rn_found(f, RN_CHECK_NOTE, "some clients may refuse it: %s", rn_json_text(chain, "why"));
   } else if (is_name_checked(s) && lacks_name(s, name)) {
     rn_found(
         f, RN_CHECK_NOTE,

@@ -1,7 +1,7 @@
 
 control_pem_files = static_library('test_control_pem_files', 'pem_files.c',
   include_directories: include_directories('../..'), dependencies: [dep_crypto, dep_cmocka])
-foreach name : ['keys', 'sign']
+foreach name : ['cert_chain', 'cert_pem', 'keys', 'sign']
   test('control_' + name, executable('test_control_' + name, 'test_@0@.c'.format(name), include_directories: include_directories('../..'),
                         link_with: control_pem_files, dependencies: [control_keys_dep, dep_cmocka]),
        suite: 'unit')

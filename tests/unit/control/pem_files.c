@@ -9,7 +9,7 @@
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
-#include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 int pem_file(const void *bytes, size_t len) {
   int fd = memfd_create("pem", MFD_CLOEXEC);
@@ -80,4 +80,60 @@ void pem_encrypted_key(int *key_fd) {
                    1);
   EVP_PKEY_free(key);
   *key_fd = file_of_bio(bio);
+}
+
+static void add_extensions(X509 *cert, X509 *issuer, const char *extensions) {
+  char *all = strdup(extensions), *rest = all;
+  X509V3_CTX ctx;
+  X509V3_set_ctx(&ctx, issuer, cert, NULL, NULL, 0);
+  for (char *value; (value = strsep(&rest, "|")) != NULL && value[0] != '\0';) {
+    const char *name = strsep(&value, "=");
+    X509_EXTENSION *e = X509V3_EXT_nconf(NULL, &ctx, name, value);
+    assert_non_null(e);
+    assert_int_equal(X509_add_ext(cert, e, -1), 1);
+    X509_EXTENSION_free(e);
+  }
+  free(all);
+}
+
+struct pem_cert pem_cert_make(const char *name, const struct pem_cert *issuer, int from_days,
+                              int to_days, const char *extensions) {
+  const struct pem_cert c = { X509_new(), make_key("EC", 0, "P-256") };
+  const struct pem_cert *by = issuer != NULL ? issuer : &c;
+  X509_set_version(c.cert, X509_VERSION_3);
+  X509_NAME_add_entry_by_txt(X509_get_subject_name(c.cert), "CN", MBSTRING_UTF8,
+                             (const unsigned char *)name, -1, -1, 0);
+  X509_set_issuer_name(c.cert, X509_get_subject_name(by->cert));
+  X509_time_adj_ex(X509_getm_notBefore(c.cert), from_days, 0, NULL);
+  X509_time_adj_ex(X509_getm_notAfter(c.cert), to_days, 0, NULL);
+  assert_int_equal(X509_set_pubkey(c.cert, c.key), 1);
+  add_extensions(c.cert, by->cert, "subjectKeyIdentifier=hash|authorityKeyIdentifier=keyid");
+  add_extensions(c.cert, by->cert, extensions);
+  assert_true(X509_sign(c.cert, by->key, EVP_sha256()) > 0);
+  return c;
+}
+
+void pem_cert_free(struct pem_cert *c) {
+  X509_free(c->cert);
+  EVP_PKEY_free(c->key);
+}
+
+char *pem_chain_text(const struct pem_cert *const chain[]) {
+  BIO *bio = BIO_new(BIO_s_mem());
+  char *data;
+  for (size_t i = 0; chain[i] != NULL; i++)
+    assert_int_equal(PEM_write_bio_X509(bio, chain[i]->cert), 1);
+  const long len = BIO_get_mem_data(bio, &data);
+  char *text = len > 0 ? strndup(data, (size_t)len) : NULL;
+  BIO_free(bio);
+  return text;
+}
+
+struct pem_pair pem_chain_pair(const struct pem_cert *const chain[]) {
+  char *text = pem_chain_text(chain);
+  BIO *key = BIO_new(BIO_s_mem());
+  assert_int_equal(PEM_write_bio_PrivateKey(key, chain[0]->key, NULL, NULL, 0, NULL, NULL), 1);
+  const struct pem_pair p = { pem_file(text, text != NULL ? strlen(text) : 0), file_of_bio(key) };
+  free(text);
+  return p;
 }

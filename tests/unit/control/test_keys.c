@@ -115,18 +115,6 @@ static void says_what_is_wrong_with_a_file(void **state) {
   assert_int_equal(load(&p, &k), RN_ERR_SYS);
   assert_null(k);
 
-  /* The data plane gets the whole text of this file. */
-  char both[8192];
-  const ssize_t n = pread(good.cert_fd, both, sizeof(both), 0);
-  assert_true(n > 0);
-  const ssize_t m = pread(good.key_fd, both + n, sizeof(both) - (size_t)n, 0);
-  assert_true(m > 0);
-  int combined = pem_file(both, (size_t)(n + m));
-  p = (struct pem_pair){ combined, good.key_fd };
-  assert_int_equal(load(&p, &k), RN_ERR_CONFIG);
-  assert_non_null(strstr(why, "also holds a private key"));
-  close(combined);
-
   char *big = calloc(1, RN_KEYS_FILE_MAX + 1);
   int too_long = pem_file(big, RN_KEYS_FILE_MAX + 1);
   p = (struct pem_pair){ too_long, good.key_fd };
@@ -138,6 +126,48 @@ static void says_what_is_wrong_with_a_file(void **state) {
   close(nothing);
   close(encrypted);
   pem_pair_close(&good);
+}
+
+/* The data plane gets the text of the chain, and that of the trust anchors. */
+static void the_key_in_a_file_of_certificates_is_not_passed_on(void **state) {
+  (void)state;
+  char cert[4096] = "", key[4096] = "", both[sizeof(cert) + sizeof(key) + 16], *ca;
+  struct pem_pair own;
+  pem_pair_make(&own, "EC", 0, "P-256");
+  assert_true(read(own.cert_fd, cert, sizeof(cert) - 1) > 0);
+  assert_true(read(own.key_fd, key, sizeof(key) - 1) > 0);
+  for (int key_first = 0; key_first < 2; key_first++) {
+    struct rn_keys *k;
+    size_t bytes;
+    snprintf(both, sizeof(both), "%spriv: 01:02\n%s", key_first ? key : cert,
+             key_first ? cert : key);
+    struct pem_pair p = { pem_file(both, strlen(both)), pem_file(both, strlen(both)) };
+    assert_int_equal(load(&p, &k), RN_OK);
+    assert_string_equal(rn_keys_cert_pem(k, &bytes), cert);
+    assert_int_equal(bytes, strlen(cert));
+    assert_int_equal(lseek(p.cert_fd, 0, SEEK_SET), 0);
+    assert_int_equal(rn_keys_read_ca(p.cert_fd, "ca", &ca, &bytes, why, sizeof(why)), RN_OK);
+    assert_string_equal(ca, cert);
+    assert_int_equal(bytes, strlen(cert));
+    free(ca);
+    rn_keys_free(k);
+    pem_pair_close(&p);
+  }
+  pem_pair_close(&own);
+}
+
+static void names_a_chain_that_does_not_begin_with_the_leaf(void **state) {
+  (void)state;
+  struct pem_cert ca = pem_cert_make("ca", NULL, -1, 9, PEM_CA);
+  struct pem_cert leaf = pem_cert_make("node", &ca, -1, 9, PEM_LEAF);
+  struct pem_pair a = pem_chain_pair(PEM_CHAIN(&ca, &leaf)), b = pem_chain_pair(PEM_CHAIN(&leaf));
+  struct rn_keys *k = NULL;
+  assert_int_equal(load(&(struct pem_pair){ a.cert_fd, b.key_fd }, &k), RN_ERR_CONFIG);
+  assert_non_null(strstr(why, "wrong order: node.key is the key of certificate 2"));
+  pem_pair_close(&a);
+  pem_pair_close(&b);
+  pem_cert_free(&ca);
+  pem_cert_free(&leaf);
 }
 
 static int setup(void **state) {
@@ -152,6 +182,8 @@ int main(void) {
     cmocka_unit_test(refuses_other_kinds_by_name),
     cmocka_unit_test(refuses_a_key_that_is_not_the_certificates),
     cmocka_unit_test(says_what_is_wrong_with_a_file),
+    cmocka_unit_test(the_key_in_a_file_of_certificates_is_not_passed_on),
+    cmocka_unit_test(names_a_chain_that_does_not_begin_with_the_leaf),
   };
   return cmocka_run_group_tests(tests, setup, NULL);
 }

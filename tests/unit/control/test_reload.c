@@ -484,6 +484,50 @@ static void ask(struct fix *f, struct answer *a, bool look) {
   assert_int_equal(hear(f, RN_PARENT_LOOK).arg, look);
 }
 
+/* Offers the chain as rpcnetctl reload does, and plays all steps. Returns whether it is taken. */
+static bool renews(struct fix *f, const struct pem_cert *const chain[], struct answer *a) {
+  struct pem_pair files = pem_chain_pair(chain);
+  struct lcores p = all_well;
+  ask(f, a, false);
+  offer_config(f, &files, NODE, 0);
+  play(f, &p);
+  rn_reload_tick(&f->node, after_s(16));
+  pem_pair_close(&files);
+  return hear(f, RN_PARENT_TAKEN).arg == RN_PARENT_IN_USE;
+}
+
+static void a_chain_with_a_fault_does_not_replace_a_good_one(void **state) {
+  (void)state;
+  struct fix *f = serving("EC", 0, "P-256");
+  struct pem_cert c[7];
+  struct answer a = { 0 };
+  c[0] = pem_cert_make("root", NULL, -9, 900, PEM_CA);
+  c[1] = pem_cert_make("mid", &c[0], -9, 900, PEM_CA);
+  c[2] = pem_cert_make("old", &c[0], -9, -1, PEM_CA);
+  c[3] = pem_cert_make("good", &c[1], -1, 90, PEM_LEAF);
+  c[4] = pem_cert_make("of-old", &c[2], -1, 90, PEM_LEAF);
+  c[5] = pem_cert_make("client", &c[1], -1, 90, PEM_LEAF "|extendedKeyUsage=clientAuth");
+  c[6] = pem_cert_make("renamed", &c[1], -1, 90, "subjectAltName=DNS:elsewhere");
+  assert_true(renews(f, PEM_CHAIN(&c[3], &c[1]), &a));
+  assert_false(renews(f, PEM_CHAIN(&c[4], &c[2]), &a));
+  assert_non_null(strstr(a.error, "a: the intermediate certificate CN=old expired"));
+  assert_false(renews(f, PEM_CHAIN(&c[5], &c[1]), &a));
+  assert_non_null(strstr(a.error, "lacks serverAuth"));
+  assert_false(renews(f, PEM_CHAIN(&c[3]), &a));
+  assert_non_null(strstr(a.error, "fullchain.pem"));
+  assert_string_equal(rn_keys_subject(f->node.certs.keys), "CN=good");
+  assert_int_equal(f->node.stats.certs_refused, 3);
+  for (int again = 0; again < 2; again++) { /* a doubt is a warning, also for a later reload */
+    assert_true(renews(f, PEM_CHAIN(&c[6], &c[1]), &a));
+    assert_non_null(
+        strstr(a.report, "\"warnings\":[\"tls.cert a: it lacks the name DNS:localhost"));
+  }
+  assert_string_equal(rn_keys_subject(f->node.certs.keys), "CN=renamed");
+  for (size_t i = 0; i < sizeof(c) / sizeof(c[0]); i++)
+    pem_cert_free(&c[i]);
+  fix_free(f);
+}
+
 static void lcores_and_control_take_another_configuration(void **state) {
   (void)state;
   struct pem_pair own = pair_make("EC", 0, "P-256");
@@ -579,6 +623,7 @@ int main(void) {
     cmocka_unit_test(a_silent_lcore_is_not_waited_for),
     cmocka_unit_test(an_offer_ends_a_correction_that_fails),
     cmocka_unit_test(a_file_that_cannot_be_opened_is_named_once),
+    cmocka_unit_test(a_chain_with_a_fault_does_not_replace_a_good_one),
     cmocka_unit_test(lcores_and_control_take_another_configuration),
     cmocka_unit_test(a_configuration_that_an_lcore_refuses_changes_nothing),
     cmocka_unit_test(a_slow_signature_keeps_its_key),
