@@ -263,11 +263,6 @@ static void check_dial_ports(struct rn_config_load *l) {
 
 static void check_tls(struct rn_config_load *l) {
   const struct rn_config_tls *t = &l->cfg.tls;
-  bool named = t->key[0] != 0;
-  clash(l, named && strcmp(t->cert, t->key) == 0, RN_CONFIG_tls_key, RN_CONFIG_tls_cert,
-        "the same file as tls.cert, which the data plane reads: the key needs a file of its own");
-  clash(l, named && strcmp(t->ca, t->key) == 0, RN_CONFIG_tls_key, RN_CONFIG_tls_ca,
-        "the same file as tls.ca, which the data plane reads: the key needs a file of its own");
   clash(l, t->require_client_cert && t->ca[0] == 0, RN_CONFIG_tls_require_client_cert,
         RN_CONFIG_tls_ca, "needs tls.ca, which says whose certificates count");
   clash(l, t->early_data && !t->session_tickets_enabled, RN_CONFIG_tls_early_data,

@@ -141,8 +141,8 @@ memory:
 tls:
   # Certificate chain, PEM, leaf first. Allowed: a text of 1 to 255 bytes.
   cert: /etc/rpcnet/node.crt
-  # Private key of tls.cert, PEM, in a file of its own: only rpcnet-control ever holds it. Allowed:
-  # a text of 1 to 255 bytes.
+  # Private key of tls.cert, PEM. It may be the same file: only rpcnet-control ever holds it.
+  # Allowed: a text of 1 to 255 bytes.
   key: /etc/rpcnet/node.key
   # Trust anchors for client certificates, PEM. Not set: clients are not asked for a certificate.
   # Allowed: a text of at most 255 bytes.

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # After handshakes and calls the node's private key is in the memory of control, but in no other
-# process: with keys of every kind, and after a thousand handshakes with P-256 and RSA-2048. To show
-# that the search works, it is also run on a process that holds the key in every form.
+# process: with keys of every kind, and after a thousand handshakes with P-256 and RSA-2048. That
+# also holds if the key is in the file of the certificate. To show that the search works, it is also
+# run on a process that holds the key in every form.
 # Prints "ok NAME" or "not ok NAME: why" lines.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
@@ -17,11 +18,14 @@ source tests/system/lib/pair.sh
 many=${RN_HANDSHAKES:-1000}
 at_once=50
 
-cat >"$work/node.yaml" <<TEXT
+# configure CERT KEY: the node gets these files of $work/tls.
+configure() {
+  cat >"$work/node.yaml" <<TEXT
 node: { run_dir: $work/run }
 port: { interface: rn0 }
-tls: { cert: $work/tls/node.crt, key: $work/tls/node.key }
+tls: { cert: $work/tls/$1, key: $work/tls/$2 }
 TEXT
+}
 
 # connect COUNT: makes that many handshakes, some in parallel, each followed by calls. The certificate
 # is verified.
@@ -55,6 +59,7 @@ try_key() {
   local type=$1 count=$2 dataplane
   rm -r "$work/tls"
   tools/certs --type "$type" "$work/tls" >/dev/null 2>&1
+  cat "$work/tls/node.crt" "$work/tls/node.key" >"$work/tls/both.pem"
   hold
   check "$type: the search finds every form in a process that holds them" within 5 all_forms "$3"
   kill "$holder"
@@ -72,9 +77,12 @@ try_key() {
 }
 
 d='d big-endian, d little-endian'
+configure node.crt node.key
 try_key ed25519 $at_once "$d" 'd .*'
-try_key p384 $at_once "$d" 'd .*'
 try_key p256 "$many" "$d" 'd .*'
 try_key rsa2048 "$many" "$d, p big-endian, p little-endian, q big-endian, q little-endian" 'd .*p .*q .*'
+echo '# key and certificate in one file'
+configure both.pem both.pem
+try_key p384 $at_once "$d" 'd .*'
 
 [ "$failures" = 0 ]

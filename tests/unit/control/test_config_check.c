@@ -252,12 +252,8 @@ static void a_director_dials_from_ports_of_each_lcore(void **state) {
   }
 }
 
-static void the_key_is_in_a_file_of_its_own(void **state) {
+static void keys_of_tls_need_each_other(void **state) {
   (void)state;
-  config_one_error(CONFIG_PORT "tls: {cert: a.pem, key: a.pem}\n", RN_CONFIG_CONTRADICTION, 2, 25,
-                   "tls.key", "the same file as tls.cert");
-  config_one_error(CONFIG_PORT "tls: {cert: a.crt, key: a.pem, ca: a.pem}\n",
-                   RN_CONFIG_CONTRADICTION, 2, 25, "tls.key", "the same file as tls.ca");
   config_one_error(CONFIG_PORT "tls: {cert: a.crt, key: a.key, require_client_cert: true}\n",
                    RN_CONFIG_CONTRADICTION, 2, 53, "tls.require_client_cert", "needs tls.ca");
   config_one_error(
@@ -359,7 +355,7 @@ int main(void) {
     cmocka_unit_test(rules_for_clients_make_sense),
     cmocka_unit_test(ports_are_whole),
     cmocka_unit_test(a_director_dials_from_ports_of_each_lcore),
-    cmocka_unit_test(the_key_is_in_a_file_of_its_own),
+    cmocka_unit_test(keys_of_tls_need_each_other),
     cmocka_unit_test(a_socket_path_has_to_fit),
     cmocka_unit_test(a_bad_value_contradicts_nothing),
     cmocka_unit_test(fewer_connections_need_no_other_key),
