@@ -25,6 +25,7 @@
 #include "rpc/classify.h"
 #include "rpc/methods.h"
 #include "rpc/server.h"
+#include "wire/msgpack.h"
 #include "wire/rpc.h"
 #include "wire/swim.h"
 
@@ -538,6 +539,22 @@ static bool refused(const struct rn_rpc_stats *st) {
          0;
 }
 
+/* Whether the items of a streaming call stop within an item, before any end marker. */
+static bool is_cut(const struct rn_quic_stream *s, size_t name_bytes) {
+  size_t at = 4 + name_bytes, bytes = 1;
+  const uint8_t *item;
+  while (bytes > 0 && next_frame(&s->in, &at, &item, &bytes))
+    ;
+  return bytes > 0 && at < s->in.len;
+}
+
+static bool got_msgpack(const struct rn_quic_stream *s) {
+  uint8_t want[RN_MSGPACK_REFUSAL_BYTES];
+  uint64_t id;
+  return rn_msgpack_begins(s->in.p, s->in.len, &id) && s->out.len == rn_msgpack_refusal(want, id) &&
+         memcmp(s->out.p, want, s->out.len) == 0;
+}
+
 static void check_answer(const struct rn_quic_stream *s, bool gossip, bool complete) {
   const struct rn_handler *h = NULL;
   size_t name_bytes = 0;
@@ -547,13 +564,13 @@ static void check_answer(const struct rn_quic_stream *s, bool gossip, bool compl
   struct rn_swim_msg m;
   bool asked = (k == RN_RPC_SWIM && rn_swim_get(s->in.p, s->in.len, &m, &used) == RN_OK &&
                 used <= RN_RPC_GOSSIP_MAX) ||
-               k == RN_RPC_STREAM || k == RN_RPC_STREAM_UNKNOWN ||
+               (k == RN_RPC_STREAM && !is_cut(s, name_bytes)) || k == RN_RPC_STREAM_UNKNOWN ||
                (k == RN_RPC_UNARY &&
                 rn_wire_request_get(s->in.p, s->in.len, SIZE_MAX, &r, &used, &need) == RN_OK);
   CHECK(s->fin_said || s->reset_said || s->peer_stopped);
   if (complete && asked && !s->peer_stopped && !s->rx_reset)
     CHECK(s->fin_said && !s->reset_said);
-  if (!s->fin_said || s->reset_said)
+  if (!s->fin_said || s->reset_said || got_msgpack(s))
     return;
   switch (k) {
   case RN_RPC_UNARY:
@@ -619,6 +636,7 @@ static void check_at_once(uint8_t flags, struct outcome before[STREAMS],
   finish_all(flags);
   const struct rn_rpc_stats *now = rn_rpc_server_stats(server);
   bool full = st->call_limit + st->body_limit + now->call_limit + now->body_limit > 0;
+  full |= st->msgpack != now->msgpack; /* an id in pieces may read as MessagePack */
   for (size_t i = 0; i < STREAMS && !full; i++) {
     const struct rn_quic_stream *s = &streams[i];
     CHECK(s->fin_said == before[i].fin && s->reset_said == before[i].reset);

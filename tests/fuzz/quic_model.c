@@ -93,9 +93,19 @@ int rn_quic_stream_write_ref(struct rn_quic_stream *s, const void *data, size_t 
 
 void rn_quic_stream_keep_whole(struct rn_quic_stream *s) { (void)s; }
 
-void rn_quic_stream_consume(struct rn_quic_stream *s, size_t n) {
-  CHECK(s->open && n <= s->in.len - s->credited);
+void rn_quic_stream_consume_conn(struct rn_quic_stream *s, size_t n) {
+  CHECK(s->open && n <= s->in.len - s->conn_credited);
+  s->conn_credited += n;
+}
+
+void rn_quic_stream_consume_own(struct rn_quic_stream *s, size_t n) {
+  CHECK(s->open && n <= s->conn_credited - s->credited);
   s->credited += n;
+}
+
+void rn_quic_stream_consume(struct rn_quic_stream *s, size_t n) {
+  rn_quic_stream_consume_conn(s, n);
+  rn_quic_stream_consume_own(s, n);
 }
 
 void rn_quic_stream_reset(struct rn_quic_stream *s, uint64_t code) {

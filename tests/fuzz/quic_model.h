@@ -32,7 +32,7 @@ struct rn_quic_stream {
   void *owner, *user;
   struct bytes in;  /* given to the server */
   struct bytes out; /* written by the server */
-  size_t credited, queued;
+  size_t credited, conn_credited, queued;
   bool open, rx_done, rx_reset, stop_sent, fin_said, reset_said, peer_stopped, want_writable;
   size_t ref_count;
   struct ref {
