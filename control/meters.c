@@ -18,10 +18,28 @@ static struct rn_meter_row *find(struct rn_meter_rows *rows, const struct rn_met
                                  uint32_t guess) {
   for (uint32_t i = 0; rows != NULL && i < rows->count; i++) {
     struct rn_meter_row *row = &rows->of[(guess + i) % rows->count];
-    if (row->total.label.kind == label->kind && strcmp(row->total.label.name, label->name) == 0)
+    if (row->total.label.kind == label->kind &&
+        (label->kind == RN_METER_REST || strcmp(row->total.label.name, label->name) == 0))
       return row;
   }
   return NULL;
+}
+
+static bool shares_name(const struct rn_meter_rows *rows, const struct rn_meter_label *label) {
+  for (const struct rn_meter_row *r = rows->of; r < rows->of + rows->count; r++) {
+    if (&r->total.label != label && strcmp(r->total.label.name, label->name) == 0)
+      return true;
+  }
+  return false;
+}
+
+static void name_the_rest(struct rn_meter_rows *rows) {
+  struct rn_meter_row *rest = find(rows, &(struct rn_meter_label){ .kind = RN_METER_REST }, 0);
+  if (rest == NULL)
+    return;
+  struct rn_meter_label *label = &rest->total.label;
+  for (size_t n = strlen(label->name); n + 1 < sizeof(label->name) && shares_name(rows, label); n++)
+    memcpy(label->name + n, "+", 2);
 }
 
 struct rn_meter_rows *rn_meters_read(const struct rn_node *n, enum rn_meter_table table) {
@@ -46,6 +64,7 @@ struct rn_meter_rows *rn_meters_read(const struct rn_node *n, enum rn_meter_tabl
         rows->of[rows->count++] = (struct rn_meter_row){ .total = copy };
     }
   }
+  name_the_rest(rows);
   return rows;
 }
 

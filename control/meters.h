@@ -27,8 +27,9 @@ struct rn_meter_samples {
   uint32_t generation;
 };
 
-/* Reads the lcores' meters now, and adds up those of one name. The caller must free() the result.
- * NULL: out of memory. */
+/* Reads the lcores' meters now, and adds up those of one name. The row of the rest is "other", with
+ * as many "+" after it as it takes to differ from every method or worker. The caller must free()
+ * the result. NULL: out of memory. */
 struct rn_meter_rows *rn_meters_read(const struct rn_node *n, enum rn_meter_table table);
 
 /* Takes a sample, and computes the rates since the last one. */

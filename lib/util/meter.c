@@ -4,18 +4,38 @@
 #include <assert.h>
 #include <string.h>
 
+#include "util/hash.h"
 #include "util/record.h"
 #include "util/text.h"
 
-#define READ_TRIES 100u
+#define READ_TRIES     100u
+#define NAME_MAX_BYTES (RN_METER_NAME_BYTES - 1)
+#define HASH_DIGITS    16u
+#define TILDE_AT       (NAME_MAX_BYTES - HASH_DIGITS - 1)
 
 static_assert(sizeof(struct rn_meter_label) % sizeof(uint64_t) == 0, "read and written as words");
+
+static void shorten(char out[RN_METER_NAME_BYTES], const char *name, size_t len) {
+  static const uint8_t no_secret[16]; /* every node gives a name the same label */
+  uint64_t hash = rn_siphash(no_secret, name, len);
+  size_t kept = TILDE_AT;
+  while (kept > 0 && ((uint8_t)name[kept] & 0xc0) == 0x80) /* within a character of UTF-8 */
+    kept--;
+  memcpy(out, name, kept);
+  memset(out + kept, '~', TILDE_AT + 1 - kept);
+  for (size_t i = NAME_MAX_BYTES - 1; i > TILDE_AT; i--, hash >>= 4)
+    out[i] = "0123456789abcdef"[hash & 15];
+}
 
 struct rn_meter_label rn_meter_label(enum rn_meter_kind kind, const char *name, size_t len) {
   struct rn_meter_label label;
   memset(&label, 0, sizeof(label));
   label.kind = kind;
-  memcpy(label.name, name, len < sizeof(label.name) ? len : sizeof(label.name) - 1);
+  /* A name that looks shortened is shortened too: it could be the label of a longer name. */
+  if (len > NAME_MAX_BYTES || (len == NAME_MAX_BYTES && name[TILDE_AT] == '~'))
+    shorten(label.name, name, len);
+  else
+    memcpy(label.name, name, len);
   return label;
 }
 

@@ -12,7 +12,7 @@
 
 #define RN_METERS           257u /* of a table: "other", and 256 with a name of their own */
 #define RN_METER_OTHER      0u   /* counts the calls that have no meter of their own */
-#define RN_METER_NAME_BYTES 96u
+#define RN_METER_NAME_BYTES 256u /* the id of any member fits */
 
 enum rn_meter_kind {
   RN_METER_UNUSED,
@@ -31,7 +31,7 @@ struct rn_meter_label {
   uint16_t ejected, connections;
   uint64_t ejections;
   struct rn_addr addr;
-  char name[RN_METER_NAME_BYTES]; /* a longer name is cut */
+  char name[RN_METER_NAME_BYTES]; /* a longer name is shortened: rn_meter_label */
 };
 #define RN_METER_LABEL_WORDS (sizeof(struct rn_meter_label) / sizeof(uint64_t))
 
@@ -55,7 +55,8 @@ struct rn_meter_copy {
 
 /* ---- for the writer ---- */
 
-/* Returns a label. name[0..len) need not end with a NUL. */
+/* Returns a label. name[0..len) need not end with a NUL. A name that does not fit becomes its
+ * beginning, "~" and a hash of all of it, so that two names have two labels. */
 struct rn_meter_label rn_meter_label(enum rn_meter_kind kind, const char *name, size_t len);
 /* Sets the label, and keeps the counts. */
 void rn_meter_set(struct rn_meter *m, const struct rn_meter_label *label);
