@@ -163,8 +163,7 @@ void rn_admin_answer(struct rn_admin_client *c, char *json, size_t len) {
 
 void rn_admin_answer_doc(struct rn_admin_client *c, yyjson_mut_doc *doc) {
   size_t len = 0;
-  char *json = doc != NULL ? yyjson_mut_write(doc, 0, &len) : NULL;
-  yyjson_mut_doc_free(doc);
+  char *json = doc != NULL ? rn_status_finish(doc, &len) : NULL;
   rn_admin_answer(c, json, len);
 }
 

@@ -10,6 +10,7 @@
 #include "control/health.h"
 #include "control/membership.h"
 #include "sys/clock.h"
+#include "topo/old_metrics.h"
 
 /* ---- text that grows ---- */
 
@@ -293,6 +294,42 @@ static void put_control(struct text *t, const struct rn_node *n) {
 #undef RN_METRIC
 }
 
+/* ---- deprecated names ---- */
+
+static uint64_t control_value(const struct rn_node *n, const char *wanted) {
+#define RN_METRIC(name, ...)                                                                       \
+  if (strcmp(wanted, #name) == 0)                                                                  \
+    return n->stats.name;
+#include "schema/metrics/control.def"
+#undef RN_METRIC
+  return 0;
+}
+
+struct old_names {
+  struct text *t;
+  const struct rn_node *n;
+};
+
+static void put_old(void *ctx, const struct rn_old_metric *m) {
+  const struct old_names *o = ctx;
+  const struct rn_metric_desc *d = &m->desc;
+  const bool is_zero = m->idx == RN_OLD_METRIC_ZERO;
+  char name[RN_METRIC_EXPOSED_BYTES];
+  if (m->of_control != NULL) {
+    put_control_metric(o->t, d->name, d->kind, d->help, control_value(o->n, m->of_control));
+    return;
+  }
+  if (o->n->state == RN_NODE_NONE || (!is_zero && !rn_node_has_metric(o->n, m->idx)))
+    return;
+  family(o->t, rn_metric_exposed(d->group, d->name, d->kind, name), kind_name(d->kind), d->help);
+  for (uint32_t l = 0; l < o->n->topo.lcore_count; l++) {
+    put(o->t, "%s{lcore=\"%u\"}", name, l);
+    put_value(o->t, d->name, is_zero ? 0 : rn_stats_value(&o->n->lcores[l].stats, m->idx));
+  }
+}
+
+/* ---- the node ---- */
+
 static void put_node(struct text *t, struct rn_node *n) {
   char why[128];
   bool ready = rn_health_ready(n, rn_sys_now_ns(), why, sizeof(why));
@@ -335,6 +372,7 @@ char *rn_metrics_text(struct rn_node *n, size_t *len) {
     put_lcores(&t, n);
     put_waits(&t, n);
   }
+  rn_old_metrics(put_old, &(struct old_names){ &t, n });
   *len = t.len;
   return t.at;
 }

@@ -13,6 +13,8 @@
 #include "control/health.h"
 #include "control/usage.h"
 #include "sys/clock.h"
+#include "topo/old_metrics.h"
+#include "util/text.h"
 #include "util/addr.h"
 #include "util/err.h"
 
@@ -22,9 +24,11 @@
 #define BUILD_KIND "debug"
 #endif
 
-static char *status_finish(yyjson_mut_doc *doc, size_t *len) {
-  char *text = yyjson_mut_write(doc, 0, len);
+char *rn_status_finish(yyjson_mut_doc *doc, size_t *len) {
+  char *text = yyjson_mut_write(doc, YYJSON_WRITE_ALLOW_INVALID_UNICODE, len);
   yyjson_mut_doc_free(doc);
+  if (text != NULL)
+    rn_text_mask(text, *len, '?');
   return text;
 }
 
@@ -53,7 +57,7 @@ char *rn_status_error_json(const char *text, size_t *len) {
       more = yyjson_mut_obj_add_arr(doc, root, "more");
     yyjson_mut_arr_add_strn(doc, more, text, strcspn(text, "\n"));
   }
-  return status_finish(doc, len);
+  return rn_status_finish(doc, len);
 }
 
 static void add_usage(yyjson_mut_doc *doc, yyjson_mut_val *obj, uint32_t pid) {
@@ -105,6 +109,7 @@ static void add_port(yyjson_mut_doc *doc, yyjson_mut_val *result, const struct r
   yyjson_mut_val *o = yyjson_mut_obj_add_obj(doc, result, "port");
   yyjson_mut_obj_add_str(doc, o, "driver", rn_config_choice_word(RN_CONFIG_SET_DRIVER, p->driver));
   yyjson_mut_obj_add_strcpy(doc, o, "device", rn_config_port_place(p, place));
+  yyjson_mut_obj_add_str(doc, o, "interface", p->interface); /* deprecated: device says more */
   yyjson_mut_obj_add_str(doc, o, "state", states[state <= RN_PORT_LOST ? state : 0]);
   yyjson_mut_obj_add_str(doc, o, "mode", rn_config_choice_word(RN_CONFIG_SET_MODE, p->mode));
   yyjson_mut_obj_add_uint(doc, o, "udp_port", p->listen_port);
@@ -191,7 +196,7 @@ char *rn_status_json(struct rn_node *n, size_t *len) {
   rn_admin_add_cluster(n, doc, r);
   add_plugins(doc, r, &n->cfg->plugins);
   add_certificate(doc, r, n);
-  return status_finish(doc, len);
+  return rn_status_finish(doc, len);
 }
 
 /* One object per group, in the order of the metrics; groups are contiguous. */
@@ -224,6 +229,47 @@ static void add_rates(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_ra
 #include "schema/metrics/exposed.def"
 }
 
+static yyjson_mut_val *add_description(yyjson_mut_doc *doc, yyjson_mut_val *list,
+                                       const struct rn_metric_desc *d) {
+  yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
+  yyjson_mut_obj_add_str(doc, o, "group", d->group);
+  yyjson_mut_obj_add_str(doc, o, "name", d->name);
+  yyjson_mut_obj_add_str(doc, o, "kind", d->kind == RN_METRIC_GAUGE ? "gauge" : "counter");
+  yyjson_mut_obj_add_str(doc, o, "unit", d->unit);
+  yyjson_mut_obj_add_strcpy(doc, o, "help", d->help);
+  return o;
+}
+
+/* The parts of the answer to which deprecated names are added. */
+struct old_names {
+  const struct rn_node *n;
+  yyjson_mut_doc *doc;
+  yyjson_mut_val *control, *lcores, *descriptions;
+};
+
+static void add_old(void *ctx, const struct rn_old_metric *m) {
+  const struct old_names *o = ctx;
+  const bool is_zero = m->idx == RN_OLD_METRIC_ZERO;
+  yyjson_mut_val *lcore;
+  size_t i, count;
+  if (m->of_control != NULL) {
+    yyjson_mut_obj_add_uint(o->doc, o->control, m->desc.name,
+                            yyjson_mut_get_uint(yyjson_mut_obj_get(o->control, m->of_control)));
+    return;
+  }
+  if (!is_zero && !rn_node_has_metric(o->n, m->idx))
+    return;
+  yyjson_mut_obj_add_true(o->doc, add_description(o->doc, o->descriptions, &m->desc), "deprecated");
+  yyjson_mut_arr_foreach(o->lcores, i, count, lcore) {
+    yyjson_mut_val *groups = yyjson_mut_obj_get(lcore, "metrics");
+    yyjson_mut_val *group = yyjson_mut_obj_get(groups, m->desc.group);
+    if (group == NULL)
+      group = yyjson_mut_obj_add_obj(o->doc, groups, m->desc.group);
+    yyjson_mut_obj_add_uint(o->doc, group, m->desc.name,
+                            is_zero ? 0 : rn_stats_value(&o->n->lcores[i].stats, m->idx));
+  }
+}
+
 char *rn_stats_json(struct rn_node *n, size_t *len) {
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
@@ -249,15 +295,9 @@ char *rn_stats_json(struct rn_node *n, size_t *len) {
   }
   yyjson_mut_val *metrics = yyjson_mut_obj_add_arr(doc, r, "metrics");
   for (size_t i = 0; i < RN_STATS_VALUES; i++) {
-    const struct rn_metric_desc *d = &rn_metric_descs[i];
-    if (!rn_node_has_metric(n, i))
-      continue;
-    yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, metrics);
-    yyjson_mut_obj_add_str(doc, o, "group", d->group);
-    yyjson_mut_obj_add_str(doc, o, "name", d->name);
-    yyjson_mut_obj_add_str(doc, o, "kind", d->kind == RN_METRIC_GAUGE ? "gauge" : "counter");
-    yyjson_mut_obj_add_str(doc, o, "unit", d->unit);
-    yyjson_mut_obj_add_str(doc, o, "help", d->help);
+    if (rn_node_has_metric(n, i))
+      add_description(doc, metrics, &rn_metric_descs[i]);
   }
-  return status_finish(doc, len);
+  rn_old_metrics(add_old, &(struct old_names){ n, doc, control, lcores, metrics });
+  return rn_status_finish(doc, len);
 }

@@ -33,6 +33,23 @@ __attribute__((noreturn, format(printf, 2, 3))) static void refuse(const struct 
   exit(usage_status);
 }
 
+/* The present name of a command or an option. Warns if that is not `word`. */
+static const char *present_name(const char *word) {
+  static const struct {
+    const char *old, *now;
+  } names[] = {
+#define RN_DEPRECATED(old, now) { old, now },
+#include "schema/commands.def"
+  };
+  for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+    if (strcmp(word, names[i].old) != 0)
+      continue;
+    fprintf(stderr, "rpcnetctl: warning: %s is deprecated: use %s\n", word, names[i].now);
+    return names[i].now;
+  }
+  return word;
+}
+
 /* ---- command and operands ---- */
 
 /* The command that begins with word, or else the most similar one. NULL: none is similar. */
@@ -54,6 +71,7 @@ static const struct rn_ctl_command *nearest(const char *word) {
 }
 
 const struct rn_ctl_command *rn_ctl_find(const char *word) {
+  word = present_name(word);
   for (size_t i = 0; i < RN_CTL_COMMAND_COUNT; i++) {
     if (strcmp(word, rn_ctl_commands[i].name) == 0)
       return &rn_ctl_commands[i];
@@ -215,6 +233,10 @@ void rn_ctl_parse(int argc, char **argv, struct rn_ctl_args *a) {
   int got;
   line_describe(longs, letters);
   argv[0] = name;
+  for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++) {
+    if (argv[i][0] == '-')
+      argv[i] = (char *)(uintptr_t)present_name(argv[i]);
+  }
   if (is_for_doctor(argc, argv))
     usage_status = RN_CTL_EXIT_NOT_KNOWN;
   while ((got = getopt_long(argc, argv, letters, longs, NULL)) != -1) {

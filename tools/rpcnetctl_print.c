@@ -2,8 +2,11 @@
 #include "tools/rpcnetctl.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
+
+#include "util/text.h"
 
 static const char *text(yyjson_val *obj, const char *key) {
   const char *s = yyjson_get_str(yyjson_obj_get(obj, key));
@@ -42,11 +45,15 @@ static void print_waiting(FILE *out, yyjson_val *keys) {
       fprintf(out, "%s %s", i > 0 ? "," : "", yyjson_get_str(key));
 }
 
+/* A finding may end within a character of a peer's name, so the text is masked. */
 void rn_ctl_print_json(yyjson_mut_val *root) {
-  yyjson_mut_val_write_fp(stdout, root,
-                          YYJSON_WRITE_PRETTY_TWO_SPACES | YYJSON_WRITE_NEWLINE_AT_END |
-                              YYJSON_WRITE_ALLOW_INVALID_UNICODE,
-                          NULL, NULL);
+  char *json = yyjson_mut_val_write(
+      root, YYJSON_WRITE_PRETTY_TWO_SPACES | YYJSON_WRITE_ALLOW_INVALID_UNICODE, NULL);
+  for (char *rest = json, *line; (line = strsep(&rest, "\n")) != NULL;) {
+    rn_text_mask(line, strlen(line), '?');
+    puts(line);
+  }
+  free(json);
 }
 
 void rn_ctl_print_nothing(FILE *out, yyjson_val *result) { (void)out, (void)result; }
@@ -142,6 +149,8 @@ void rn_ctl_print_stats(FILE *out, yyjson_val *r, bool all) {
   size_t i, count, shown = 0;
   print_rates(out, r);
   yyjson_arr_foreach(yyjson_obj_get(r, "metrics"), i, count, m) {
+    if (yyjson_get_bool(yyjson_obj_get(m, "deprecated")))
+      continue;
     if (strcmp(group, text(m, "group")) != 0) {
       group = text(m, "group");
       fprintf(out, "%s%s\n", shown++ > 0 ? "\n" : "", group);

@@ -115,9 +115,10 @@ static inline void rounds_print(const struct rounds *r, int nth, double *ns,
            ns[r->rounds - 1], calls_per_datagram);
   } else {
     printf("%s  {\"outstanding\": %u, \"ns_per_call\": %.1f, \"min\": %.1f, \"max\": %.1f, "
-           "\"calls_per_datagram\": %.1f}%s\n",
+           "\"calls_per_datagram\": %.1f, \"server_ns_per_call\": %.1f}%s\n",
            nth == 0 ? "[\n" : "", r->outstanding[nth], median, ns[0], ns[r->rounds - 1],
-           calls_per_datagram, nth + 1 < r->count ? "," : "\n]");
+           calls_per_datagram, median /* by its deprecated name */,
+           nth + 1 < r->count ? "," : "\n]");
   }
   fflush(stdout);
 }

@@ -20,6 +20,7 @@ static const int journal_priority[RN_LOG_LEVEL_COUNT] = { 3, 4, 6, 7 }; /* sd-da
 static const char *log_program = "rpcnet";
 static _Atomic int log_level = RN_LOG_INFO; /* relaxed: it orders nothing */
 static bool log_journal;
+static _Atomic uint64_t held_back; /* relaxed too */
 
 /* JOURNAL_STREAM is "device:inode" of the journal's socket; it counts only when that is our
  * standard error. */
@@ -91,6 +92,7 @@ bool rn_log_may(struct rn_log_limit *l, uint64_t now_ns, uint64_t interval_ns, u
   uint64_t full_ns = l->full_ns > now_ns ? l->full_ns : now_ns;
   if (full_ns - now_ns + interval_ns > interval_ns * burst) {
     l->suppressed++;
+    atomic_fetch_add_explicit(&held_back, 1, memory_order_relaxed);
     return false;
   }
   l->full_ns = full_ns + interval_ns;
@@ -98,3 +100,5 @@ bool rn_log_may(struct rn_log_limit *l, uint64_t now_ns, uint64_t interval_ns, u
   l->suppressed = 0;
   return true;
 }
+
+uint64_t rn_log_held_back(void) { return atomic_load_explicit(&held_back, memory_order_relaxed); }

@@ -37,6 +37,9 @@ struct rn_log_limit {
 bool rn_log_may(struct rn_log_limit *l, uint64_t now_ns, uint64_t interval_ns, uint32_t burst,
                 uint64_t *suppressed);
 
+/* How many lines rn_log_may has refused in this process. */
+uint64_t rn_log_held_back(void);
+
 /* Formats into out as rn_log writes it (for tests): prefix "<3>" and so on for the journal, else
  * time, program and level. Returns the length; out always ends in a newline. */
 int rn_log_format(char *out, int cap, bool journal, uint64_t wall_ns, const char *program,

@@ -12,6 +12,6 @@ blocks_dep = declare_dependency(link_with: blocks_lib, include_directories: inc,
 # The mandate: rpcnetd links this, and nothing that reads a region.
 mandate_lib = static_library('rn_mandate', 'mandate.c', include_directories: inc, dependencies: [config_values_dep, util_dep])
 mandate_dep = declare_dependency(link_with: mandate_lib, include_directories: inc, dependencies: [config_values_dep, util_dep])
-topo_lib = static_library('rn_topo', 'settings.c', 'stats.c', 'topo.c', 'trace.c', 'turns.c', topo_layout,
+topo_lib = static_library('rn_topo', 'settings.c', 'old_metrics.c', 'stats.c', 'topo.c', 'trace.c', 'turns.c', topo_layout,
   include_directories: inc, dependencies: [config_values_dep, ring_dep, util_dep])
 topo_dep = declare_dependency(link_with: topo_lib, include_directories: inc, dependencies: [config_values_dep, ring_dep, util_dep])

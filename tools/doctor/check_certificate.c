@@ -1,4 +1,4 @@
-/* tools/doctor/check_certificate.c: the end of the certificate, its chain, its name, and its files. */
+/* tools/doctor/check_certificate.c: the certificate's end, chain, name and files. */
 #include "tools/doctor/check.h"
 
 #include <libgen.h>

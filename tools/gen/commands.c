@@ -67,6 +67,10 @@ void gen_commands(FILE *out) {
 #include "schema/checks.def"
   fprintf(out, "\n## Options of every command\n");
   md_options(out, RN_CTL_COMMAND_COUNT, true);
+  fprintf(out, "\n## Deprecated names\n\nThey work, with a warning.\n\n| deprecated | use |\n"
+               "|---|---|\n");
+#define RN_DEPRECATED(old, now) fprintf(out, "| `%s` | `%s` |\n", old, now);
+#include "schema/commands.def"
   fprintf(out, "\n## Exit status\n\n| status | meaning |\n|---|---|\n");
   for (const struct rn_ctl_exit *e = rn_ctl_exits; e->meaning != NULL; e++)
     fprintf(out, "| %d | %s |\n", e->status, e->meaning);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/gen/gen.h"
+#include "topo/old_metrics.h"
 #include "topo/stats.h"
 
 static const char intro[] =
@@ -79,6 +80,13 @@ static void write_lcore_labels(FILE *out) {
 #include "schema/metrics/exposed.def"
 }
 
+static void write_old(void *out, const struct rn_old_metric *m) {
+  const struct rn_metric_desc *d = &m->desc;
+  char prometheus[RN_METRIC_EXPOSED_BYTES];
+  fprintf(out, "| `%s.%s` | `%s` | %s |\n", d->group, d->name,
+          rn_metric_exposed(d->group, d->name, d->kind, prometheus), d->help);
+}
+
 void gen_metrics(FILE *out) {
   fputs(intro, out);
   write_exposed(out);
@@ -103,6 +111,11 @@ void gen_metrics(FILE *out) {
     fprintf(out, "| `%s` | `%s%s%s%s` | %s |\n", d->name, d->exposed, stage ? "{stage=\"" : "",
             d->stage, stage ? "\"}" : "", d->help);
   }
+  fputs(
+      "\n## Deprecated names\n\nThey keep working. Those of the lcores have the label `lcore`.\n\n"
+      "| rpcnetctl stats --json | for Prometheus | what it says |\n|---|---|---|\n",
+      out);
+  rn_old_metrics(write_old, out);
   fprintf(out, "\n## Errors\n\nWhat functions return and logs name.\n\n| name | value | meaning "
                "|\n|---|---|---|\n");
 #define RN_ERR(name, value, text) fprintf(out, "| `RN_ERR_%s` | %d | %s |\n", #name, value, text);

@@ -2,6 +2,7 @@
 
 #include "control/health.h"
 #include "control/metrics.h"
+#include "control/status.h"
 #include "sys/clock.h"
 #include "util/err.h"
 
@@ -197,13 +198,19 @@ static void families_stand_together_and_are_described_once(void **state) {
   assert_true(families > RN_STATS_VALUES);
 }
 
+/* Deprecated names cannot be left out, so they have a limit of their own. */
 static uint32_t series_with(uint32_t lcores) {
-  uint32_t series = 0;
+  uint32_t series = 0, deprecated = 0;
+  bool is_deprecated = false;
   /* The further lcores have the offset 0: they share the first page. */
   f.node.topo.lcore_count = f.node.view.topo.lcore_count = lcores;
   make();
-  for (const char *line = text; *line != '\0'; line = strchr(line, '\n') + 1)
-    series += *line != '#';
+  for (const char *line = text; *line != '\0'; line = strchr(line, '\n') + 1) {
+    if (strncmp(line, "# HELP ", 7) == 0)
+      is_deprecated = strncmp(strchr(line + 7, ' '), " Deprecated", 11) == 0;
+    *(is_deprecated ? &deprecated : &series) += *line != '#';
+  }
+  assert_in_range(deprecated, 1, 25 * lcores);
   print_message("%u lcores: %u series\n", lcores, series);
   return series;
 }
@@ -221,6 +228,84 @@ static void twenty_methods_make_few_series(void **state) {
   assert_in_range(series_with(1), 1, 900);
   expect("rpcnet_method_calls_total{method=\"t\",kind=\"unary\"}", "1");
   assert_in_range(series_with(16), 1, 1600);
+}
+
+static void deprecated_names_have_the_values_of_the_new_ones(void **state) {
+  struct rn_log_limit limit = { 0 };
+  uint64_t held_back;
+  (void)state;
+  for (int i = 0; i < 3; i++)
+    (void)rn_log_may(&limit, 1, RN_NS_PER_S, 1, &held_back);
+  f.stats[1].call_all = (struct rn_stats_call_all){ .calls = 7, .in_flight = 2 };
+  fake_node_publish(&f, 1);
+  make();
+  expect("rpcnet_fanout_calls_total{lcore=\"0\"}", "0");
+  expect("rpcnet_fanout_calls_total{lcore=\"1\"}", "7");
+  expect("rpcnet_fanout_in_flight{lcore=\"1\"}", "2");
+  expect("rpcnet_quic_path_unstuck_total{lcore=\"1\"}", "0");
+  expect("rpcnet_control_log_held_back_total", "2");
+  expect("rpcnet_control_log_suppressed_total", "2");
+  assert_non_null(strstr(
+      text, "# HELP rpcnet_fanout_calls_total Deprecated: use rpcnet_call_all_calls_total\n"));
+  size_t len;
+  char *json = rn_stats_json(&f.node, &len);
+  assert_non_null(strstr(json, "\"fanout\":{\"calls\":7,"));
+  assert_non_null(strstr(json, "\"log_suppressed\":2"));
+  free(json);
+}
+
+/* Gives the meter a label and a number of calls. */
+static void meter(struct rn_meter *m, enum rn_meter_kind kind, const char *name, uint32_t calls) {
+  const struct rn_meter_label label = rn_meter_label(kind, name, strlen(name));
+  rn_meter_set(m, &label);
+  while (calls-- > 0)
+    rn_meter_begin(m);
+}
+
+static void no_two_names_share_a_series_or_a_row(void **state) {
+  static const struct rn_config director = { .director.enabled = true };
+  char a[RN_METER_NAME_BYTES + 8] = "x", b[sizeof(a)], id[RN_METER_NAME_BYTES], series[400];
+  char like_a[RN_METER_NAME_BYTES], id_2[sizeof(id)];
+  (void)state;
+  for (size_t i = 1; i < RN_METER_NAME_BYTES; i += 2)
+    memcpy(a + i, "\xc3\xa9", 2); /* the cut falls into a character */
+  snprintf(b, sizeof(b), "%.260sb", a);
+  memcpy(like_a, rn_meter_label(RN_METER_UNARY, a, strlen(a)).name, sizeof(like_a));
+  snprintf(id, sizeof(id), "%0255d", 1); /* as long as the id of a member can be */
+  snprintf(id_2, sizeof(id_2), "%0255d", 2);
+  const char *const names[] = { "other", "other+", a, id, id_2, b, like_a };
+  f.node.cfg = &director;
+  meter(&f.pages[0].workers.of[0], RN_METER_REST, "other", 9);
+  meter(&f.pages[0].methods.of[0], RN_METER_REST, "other", 9);
+  for (uint32_t i = 0; i < 7; i++) {
+    meter(&f.pages[0].workers.of[i + 1], RN_METER_WORKER, names[i], i + 1);
+    meter(&f.pages[0].methods.of[i + 1], RN_METER_UNARY, names[i], i + 1);
+  }
+  make();
+  expect("rpcnet_worker_calls_total{worker=\"other\"}", "1");
+  expect("rpcnet_worker_calls_total{worker=\"other++\"}", "9");
+  expect("rpcnet_method_calls_total{method=\"other++\",kind=\"other\"}", "9");
+  snprintf(series, sizeof(series), "rpcnet_worker_calls_total{worker=\"%s\"}", like_a);
+  expect(series, "3");
+  snprintf(series, sizeof(series), "rpcnet_worker_calls_total{worker=\"%s\"}", id_2);
+  expect(series, "5");
+  for (enum rn_meter_table t = 0; t < RN_METER_TABLES; t++) {
+    struct rn_meter_rows *rows = rn_meters_read(&f.node, t);
+    assert_int_equal(rows->count, 8);
+    for (uint32_t i = 0; i < 8; i++)
+      for (uint32_t j = 0; j < i; j++)
+        assert_string_not_equal(rows->of[i].total.label.name, rows->of[j].total.label.name);
+    free(rows);
+  }
+}
+
+static void a_text_that_was_cut_within_a_character_leaves_the_answer_whole(void **state) {
+  size_t len;
+  (void)state;
+  char *json = rn_status_error_json("Z\xc3\xbc\xc3", &len);
+  assert_non_null(json);
+  assert_string_equal(json, "{\"ok\":false,\"error\":\"Z\xc3\xbc?\"}");
+  free(json);
 }
 
 static void without_a_data_plane_only_control_speaks(void **state) {
@@ -400,6 +485,9 @@ int main(void) {
     TEST(histograms_are_of_all_lcores_and_name_their_stage),
     TEST(families_stand_together_and_are_described_once),
     TEST(twenty_methods_make_few_series),
+    TEST(deprecated_names_have_the_values_of_the_new_ones),
+    TEST(no_two_names_share_a_series_or_a_row),
+    TEST(a_text_that_was_cut_within_a_character_leaves_the_answer_whole),
     TEST(without_a_data_plane_only_control_speaks),
     TEST(another_data_plane_counts_from_zero),
     TEST(rates_are_of_the_time_between_two_samples),

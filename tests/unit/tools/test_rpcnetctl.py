@@ -97,6 +97,15 @@ class CommandLine(unittest.TestCase):
                     self.assertEqual(got.returncode, status, got.stderr)
             node.close()
 
+    def test_a_deprecated_name_works_with_a_warning(self):
+        with tempfile.TemporaryDirectory() as where:
+            node = Node(f"{where}/socket", {"route": "echo"})
+            got = run("--socket", f"{where}/socket", "route", "echo", "--json")
+            node.close()
+        self.assertEqual((got.returncode, node.requests, json.loads(got.stdout)), (0, ["workers"], {"route": "echo"}))
+        self.assertEqual(got.stderr, "rpcnetctl: warning: route is deprecated: use workers\n")
+        self.assertEqual(run("--usage").stdout, run("--help").stdout)
+
     def test_top_refuses_a_mistyped_screen(self):
         got = run("top", "workrs")
         self.assertEqual(got.returncode, 2)
@@ -104,10 +113,11 @@ class CommandLine(unittest.TestCase):
 
     def test_names_from_other_machines_do_not_control_the_terminal(self):
         name = "a\x1b]0;pwned\x07"
-        member = {"id": name, "addr": "192.0.2.1:8080", "event": "joined", "tags": {name: name}}
+        member = {"id": name, "addr": "192.0.2.1:8080", "event": "joined", "tags": {name: name}, "name": name, "method": name,
+                  "cipher_suite": name, "calls": 1, "state": "alive"}
         with tempfile.TemporaryDirectory() as where:
-            commands = ("members", "events", "workers")
-            node = Node(f"{where}/socket", {command: [member] for command in commands})
+            commands = ("members", "events", "workers", "methods", "trace", "connections", "apps")
+            node = Node(f"{where}/socket", {table: [member] for table in (*commands, "calls", "applications")})
             for command in commands:
                 with self.subTest(command=command):
                     got = run("--socket", f"{where}/socket", command)
