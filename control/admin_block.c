@@ -25,7 +25,7 @@ static const char *read_prefix(const char *text, struct rn_config_prefix *out) {
   }
   if (strchr(text, '/') == NULL)
     return "neither an address nor a prefix, such as 192.0.2.0/24";
-  return rn_config_value_parse(&prefix_key, text, strlen(text), false, out);
+  return rn_config_value_parse(&prefix_key, text, strlen(text), out);
 }
 
 /* ---- what must not be blocked ---- */

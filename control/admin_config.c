@@ -6,6 +6,7 @@
 
 #include "control/config_diff.h"
 #include "control/status.h"
+#include "control/warnings.h"
 #include "sys/clock.h"
 
 #define LOG_SECONDS     600u
@@ -32,6 +33,7 @@ static void on_config(struct rn_admin_client *c, yyjson_val *request) {
     yyjson_mut_obj_add_str(doc, r, "path", n->config_path != NULL ? n->config_path : "");
     rn_config_list(n->cfg, add_value,
                    &(struct values){ doc, yyjson_mut_obj_add_obj(doc, r, "values") });
+    rn_warnings_add(doc, r, n->warnings);
   }
   rn_admin_answer_doc(c, doc);
 }

@@ -39,28 +39,38 @@ static void check_with(struct rn_config_load *l, const struct rn_config *running
 }
 
 /* running: NULL for a start. *file has the values of the text alone. */
-static int load(const char *text, size_t len, const struct rn_config *running,
+static int load(const char *bytes, size_t len, const struct rn_config *running,
                 struct rn_config *file, struct rn_config *out, struct rn_config_errors *errs) {
   struct rn_config_load *l = calloc(1, sizeof(*l));
   if (l == NULL)
     return unreadable(errs, ENOMEM);
+  char *text = NULL;
   l->errs = errs;
   rn_config_defaults(&l->cfg);
-  if (len > RN_CONFIG_BYTES_MAX) {
+  if (len > RN_CONFIG_BYTES_MAX)
     rn_config_report(errs, RN_CONFIG_UNREADABLE, (struct rn_config_place){ 0 }, "",
                      "larger than %u bytes", RN_CONFIG_BYTES_MAX);
-  } else if (rn_config_scan(l, text, len) && rn_config_read(l, text, len)) {
+  else
+    text = rn_config_scan(errs, bytes, len);
+  if (text != NULL && rn_config_read(l, text)) {
+    rn_config_take_old_keys(l);
     check_required(l);
     rn_config_check_keys(l);
+    rn_config_doubt_keys(l);
+    rn_config_doubt_access(l);
   }
   if (running != NULL && rn_config_errors_count(errs) == 0) {
     *file = l->cfg;
+    rn_config_close_access(file);
     check_with(l, running);
   }
-  rn_config_errors_sort(errs);
+  rn_config_errors_finish(errs, text);
   int err = rn_config_errors_count(errs) == 0 ? RN_OK : RN_ERR_CONFIG;
-  if (err == RN_OK)
+  if (err == RN_OK) {
+    rn_config_close_access(&l->cfg);
     *out = l->cfg;
+  }
+  free(text);
   free(l);
   return err;
 }
@@ -103,7 +113,10 @@ int rn_config_load_fd(int fd, const char *name, struct rn_config *out,
 
 int rn_config_reload_fd(int fd, const char *name, const struct rn_config *running,
                         struct rn_config_reload *out, struct rn_config_errors *errs) {
-  return load_fd(fd, name, running, &out->file, &out->now, errs);
+  const int err = load_fd(fd, name, running, &out->file, &out->now, errs);
+  if (err == RN_OK)
+    out->warnings = *rn_config_errors_warnings(errs);
+  return err;
 }
 
 int rn_config_load_file(const char *path, struct rn_config *out, struct rn_config_errors *errs) {

@@ -2,7 +2,7 @@
  *
  * The keys, their types, ranges and defaults are declared once, in lib/schema/config.def. The whole
  * file is always read: every mistake is reported, with its place, what was found and what is
- * allowed. A file with a mistake has no effect.
+ * allowed. A file with a mistake has no effect. A file with only warnings is used.
  *
  *   struct rn_config cfg;
  *   struct rn_config_errors *errs = rn_config_errors_new();
@@ -34,18 +34,6 @@ int rn_config_load_fd(int fd, const char *name, struct rn_config *out,
 int rn_config_load_text(const char *name, const char *text, size_t len, struct rn_config *out,
                         struct rn_config_errors *errs);
 
-/* The result of reloading a file on a running node. */
-struct rn_config_reload {
-  struct rn_config file; /* as at a start of the node */
-  struct rn_config now;  /* the same, but START keys keep the values of the running node */
-};
-
-/* As rn_config_load_fd, for a node whose configuration is `running`. START keys are those that
- * change only at a start. The file must be valid by itself, and also with the START keys of
- * `running`. */
-int rn_config_reload_fd(int fd, const char *name, const struct rn_config *running,
-                        struct rn_config_reload *out, struct rn_config_errors *errs);
-
 /* ---- errors ---- */
 
 enum rn_config_error_kind {
@@ -57,6 +45,9 @@ enum rn_config_error_kind {
   RN_CONFIG_MISSING,       /* required and not given */
   RN_CONFIG_CONTRADICTION, /* each value is fine, together they are not */
   RN_CONFIG_UNREADABLE,    /* the file cannot be read */
+  /* Only of warnings: */
+  RN_CONFIG_DEPRECATED, /* it works, but has a successor */
+  RN_CONFIG_DOUBTFUL,   /* valid, but it cannot do what it evidently should */
 };
 
 struct rn_config_error {
@@ -64,7 +55,7 @@ struct rn_config_error {
   uint32_t line;   /* from 1; 0: about the file as a whole */
   uint32_t column; /* from 1, in characters */
   char key[96];    /* "quic.max_idle_timeout", "port.addresses[2]"; empty: none */
-  char text[416];  /* what is wrong, what was found, what is allowed; one line of printable text */
+  char text[560];  /* what is wrong, what was found, what is allowed; one line of printable text */
 };
 
 /* An empty list of errors; NULL: out of memory. rn_config_errors_free takes NULL. */
@@ -79,6 +70,34 @@ const struct rn_config_error *rn_config_errors_get(const struct rn_config_errors
 size_t rn_config_errors_dropped(const struct rn_config_errors *errs);
 #define RN_CONFIG_ERRORS_MAX 100u
 
-/* Prints one line for each error, "node.yaml:12:3: quic.max_idle_timeout: ...", and their
- * number. */
+/* Prints one line for each error, "node.yaml:12:3: quic.max_idle_timeout: ...", then the warnings,
+ * which may show an error's cause, and the number of errors. */
 void rn_config_errors_print(const struct rn_config_errors *errs, FILE *out);
+
+/* ---- warnings ---- */
+
+#define RN_CONFIG_WARNINGS_MAX 32u
+
+/* In the order of the file. Further warnings are counted as dropped. */
+struct rn_config_warnings {
+  size_t count, dropped;
+  struct rn_config_error list[RN_CONFIG_WARNINGS_MAX];
+};
+
+/* The warnings of the last load; valid until errs is used for another load. */
+const struct rn_config_warnings *rn_config_errors_warnings(const struct rn_config_errors *errs);
+
+/* ---- reload ---- */
+
+/* The result of reloading a file on a running node. */
+struct rn_config_reload {
+  struct rn_config file; /* as at a start of the node */
+  struct rn_config now;  /* the same, but START keys keep the values of the running node */
+  struct rn_config_warnings warnings;
+};
+
+/* As rn_config_load_fd, for a node whose configuration is `running`. START keys are those that
+ * change only at a start. The file must be valid by itself, and also with the START keys of
+ * `running`. */
+int rn_config_reload_fd(int fd, const char *name, const struct rn_config *running,
+                        struct rn_config_reload *out, struct rn_config_errors *errs);

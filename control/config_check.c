@@ -504,8 +504,11 @@ static void check_cluster(struct rn_config_load *l) {
         "the same file as tls.key, and the data plane reads it: the key needs a file of its own");
   clash(l, c->peers_count > 0 && t->ca[0] == 0, RN_CONFIG_cluster_peers, RN_CONFIG_tls_ca,
         "needs tls.ca: without it clients are not asked for a certificate");
-  clash(l, c->enabled && t->ca[0] != 0 && c->ca[0] == 0 && c->peers_count == 0,
-        RN_CONFIG_cluster_ca, RN_CONFIG_tls_ca,
+  /* cluster.allowed_certs turns dial_only_peers off too, and needs no cluster.ca. */
+  const bool any_peer =
+      c->peers_count == 0 || (!c->dial_only_peers && given(l, RN_CONFIG_cluster_dial_only_peers));
+  clash(l, c->enabled && t->ca[0] != 0 && c->ca[0] == 0 && any_peer, RN_CONFIG_cluster_ca,
+        RN_CONFIG_tls_ca,
         "required, because tls.ca is set: a client with a certificate of tls.ca could pass for a "
         "node. Set cluster.ca to the trust anchors of your nodes, or list their certificates in "
         "cluster.peers");

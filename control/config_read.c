@@ -1,556 +1,481 @@
-/* control/config_read.c: YAML into struct rn_config, one event after the other.
- *
- * It reads events, not a whole document, for three reasons. Keys that precede a YAML syntax error
- * are still checked. Anchors and aliases cannot multiply. Memory use does not depend on the file.
- * The recursion follows the schema (section, list, item). Any other nesting is skipped by
- * counting. */
-#include <stdlib.h>
+/* control/config_read.c: the tree of a YAML file into struct rn_config. The recursion follows the
+ * schema (section, list, item), so any other nesting is never entered. */
 #include <string.h>
-
-#include <libfyaml.h>
 
 #include "control/config_expand.h"
 #include "control/config_load.h"
+#include "control/config_number.h"
 #include "control/config_value.h"
-#include "util/text.h"
+#include "control/config_yaml.h"
+#include "util/err.h"
 
 #define FOUND_BYTES 72 /* of a value that is quoted in an error */
-#define PATH_BYTES  96
+#define PATH_BYTES  RN_CONFIG_PATH_BYTES
+#define BLANKS      " \t\r\n"
 
-struct reader {
+/* A node that is read as the value of a key, or as one element of its list. */
+struct value {
   struct rn_config_load *l;
-  struct fy_parser *fyp;
-  struct fy_event *ev; /* the current one; NULL: the YAML ended or is broken */
-  bool formless;       /* no mapping of sections at all */
+  const struct rn_config_key *k;
+  const char *path;
+  const struct rn_yaml *node;
+  bool element;
 };
 
-/* ---- events ---- */
-
-static void next(struct reader *r) {
-  fy_parser_event_free(r->fyp, r->ev);
-  r->ev = fy_parser_parse(r->fyp);
-}
-
-static bool at(const struct reader *r, enum fy_event_type type) {
-  return r->ev != NULL && r->ev->type == type;
-}
-
-static struct rn_config_place config_place(const struct reader *r) {
-  const struct fy_mark *m = fy_event_start_mark(r->ev);
-  if (m == NULL || m->line < 0 || m->column < 0)
-    return (struct rn_config_place){ 1, 1 };
-  /* libfyaml's mark is after the opening quote, or after the asterisk of an alias. */
-  enum fy_scalar_style style =
-      at(r, FYET_SCALAR) ? fy_token_scalar_style(r->ev->scalar.value) : FYSS_PLAIN;
-  bool behind = at(r, FYET_ALIAS) || style == FYSS_SINGLE_QUOTED || style == FYSS_DOUBLE_QUOTED;
-  uint32_t back = behind && m->column > 0 ? 1 : 0;
-  return (struct rn_config_place){ (uint32_t)m->line + 1, (uint32_t)m->column + 1 - back };
-}
-
-/* Moves past the value that begins here, whatever it is. */
-static void skip(struct reader *r) {
-  size_t depth = 0;
-  do {
-    if (at(r, FYET_MAPPING_START) || at(r, FYET_SEQUENCE_START))
-      depth++;
-    else if (at(r, FYET_MAPPING_END) || at(r, FYET_SEQUENCE_END))
-      depth--;
-    if (r->ev != NULL)
-      next(r);
-  } while (depth > 0 && r->ev != NULL);
-}
-
-/* A scalar's text; stays valid until next(). */
-struct scalar {
-  const char *text;
+/* Bytes of a text, without a NUL. */
+struct span {
+  const char *at;
   size_t len;
-  bool quoted;
-  bool null; /* nothing, ~ or null, without quotes */
 };
 
-/* YAML 1.2, 10.3.2 */
-static bool is_null(const char *text, size_t len) {
-  static const char *const words[] = { "", "~", "null", "Null", "NULL" };
-  for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-    if (strlen(words[i]) == len && memcmp(words[i], text, len) == 0)
-      return true;
-  return false;
-}
+/* ---- errors ---- */
 
-static struct scalar scalar(const struct reader *r) {
-  struct scalar s = { .text = "" };
-  struct fy_token *t = r->ev->scalar.value;
-  if (t == NULL)
-    return (struct scalar){ .text = "", .null = true };
-  const char *text = fy_token_get_text(t, &s.len);
-  if (text != NULL)
-    s.text = text;
-  else
-    s.len = 0;
-  s.quoted = fy_token_scalar_style(t) != FYSS_PLAIN;
-  s.null = !s.quoted && is_null(s.text, s.len);
-  return s;
-}
-
-/* ---- what was found, in words ---- */
-
-static const char *found(const struct reader *r, char out[FOUND_BYTES]) {
-  if (at(r, FYET_MAPPING_START) || at(r, FYET_SEQUENCE_START) || at(r, FYET_ALIAS)) {
-    snprintf(out, FOUND_BYTES, "%s",
-             at(r, FYET_MAPPING_START)    ? "a mapping"
-             : at(r, FYET_SEQUENCE_START) ? "a list"
-                                          : "an alias");
-    return out;
-  }
-  struct scalar s = scalar(r);
-  bool whole = s.len < FOUND_BYTES - 8;
-  if (s.null)
-    snprintf(out, FOUND_BYTES, "nothing");
-  else
-    snprintf(out, FOUND_BYTES, "\"%.*s%s\"", whole ? (int)s.len : FOUND_BYTES - 8, s.text,
-             whole ? "" : "...");
+static const char *found(const struct rn_yaml *n, char out[FOUND_BYTES]) {
+  const bool whole = n->len < FOUND_BYTES - 8;
+  if (n->kind != RN_YAML_SCALAR)
+    return n->kind == RN_YAML_LIST ? "a list" : "a mapping";
+  if (n->null)
+    return "nothing";
+  snprintf(out, FOUND_BYTES, "\"%.*s%s\"", FOUND_BYTES - 8, n->text, whole ? "" : "...");
   return out;
 }
 
-static void report_value(const struct reader *r, enum rn_config_error_kind kind, const char *path,
-                         const struct rn_config_key *k, bool one, const char *what) {
-  char allowed[RN_CONFIG_ALLOWED_BYTES], text[FOUND_BYTES];
-  rn_config_report(r->l->errs, kind, config_place(r), path, "%s; found %s; allowed: %s", what,
-                   found(r, text), rn_config_allowed(k, one, allowed));
+/* part: what was read, if that is not the node's text; NULL: it is. Returns RN_CONFIG_BAD. */
+static enum rn_config_seen refuse(const struct value *v, enum rn_config_error_kind kind,
+                                  const char *what, const struct span *part) {
+  char allowed[RN_CONFIG_ALLOWED_BYTES], text[FOUND_BYTES], which[FOUND_BYTES + 16] = "";
+  if (part != NULL &&
+      (part->len != v->node->len || memcmp(part->at, v->node->text, part->len) != 0))
+    snprintf(which, sizeof(which), ", which %s \"%.*s\"", v->k->count_max > 0 ? "has" : "is",
+             (int)(part->len < FOUND_BYTES ? part->len : FOUND_BYTES), part->at);
+  rn_config_report(v->l->errs, kind, v->node->at, v->path, "%s; found %s%s; allowed: %s", what,
+                   found(v->node, text), which, rn_config_allowed(v->k, v->element, allowed));
+  return RN_CONFIG_BAD;
 }
 
-/* Refuses YAML aliases and tags, which a configuration does not need. True: an error was
- * reported. */
-static bool refuse_extras(const struct reader *r, const char *path) {
-  bool tagged = (at(r, FYET_SCALAR) && r->ev->scalar.tag != NULL) ||
-                (at(r, FYET_MAPPING_START) && r->ev->mapping_start.tag != NULL) ||
-                (at(r, FYET_SEQUENCE_START) && r->ev->sequence_start.tag != NULL);
-  if (!tagged && !at(r, FYET_ALIAS))
+/* True: the node is of no use to any key, and that was reported. */
+static bool is_faulty(struct rn_config_load *l, const struct rn_yaml *n, const char *path) {
+  if (n->fault != NULL)
+    rn_config_report(l->errs, RN_CONFIG_SYNTAX, n->at, path, "%s", n->fault);
+  return n->fault != NULL;
+}
+
+/* ---- scalars ---- */
+
+static bool is_one_of(char c, const char *set) { return c != '\0' && strchr(set, c) != NULL; }
+
+static bool is(struct span s, const char *word) {
+  return s.len == strlen(word) && memcmp(s.at, word, s.len) == 0;
+}
+
+static struct span trim(struct span s, const char *front, const char *back) {
+  while (s.len > 0 && is_one_of(s.at[0], front))
+    s = (struct span){ s.at + 1, s.len - 1 };
+  while (s.len > 0 && is_one_of(s.at[s.len - 1], back))
+    s.len--;
+  return s;
+}
+
+/* Takes away what no value of this key can have: the line end that a variable or a block brings
+ * along, and, unless it is a text, blanks and a second pair of quotes, as in Python's u'a'. */
+static struct span bare(const struct rn_config_key *k, struct span s) {
+  if (k->type == RN_CONFIG_TEXT)
+    return trim(s, "", "\r\n");
+  s = trim(s, BLANKS, BLANKS);
+  const size_t open = s.len > 0 && s.at[0] == 'u' ? 1 : 0;
+  if (s.len >= open + 2 && is_one_of(s.at[open], "'\"") && s.at[s.len - 1] == s.at[open])
+    return (struct span){ s.at + open + 1, s.len - open - 2 };
+  return s;
+}
+
+static bool has_variable(const struct rn_yaml *n) {
+  return rn_config_has_variable(n->text, n->len);
+}
+
+/* The bare text of a scalar, with its variables replaced in buf. False: an error was reported. */
+static bool text_of(const struct value *v, char buf[RN_CONFIG_EXPANDED_BYTES], struct span *out) {
+  const struct rn_yaml *n = v->node;
+  struct span s = { has_variable(n) ? buf : n->text, n->len };
+  char text[FOUND_BYTES];
+  if (has_variable(n) && !rn_config_expand(n->text, n->len, buf, &s.len)) {
+    rn_config_report(v->l->errs, RN_CONFIG_VALUE, n->at, v->path, "%s; found %s", buf,
+                     found(n, text));
     return false;
-  rn_config_report(r->l->errs, RN_CONFIG_SYNTAX, config_place(r), path,
-                   "%s have no place in a configuration", tagged ? "tags" : "aliases");
+  }
+  *out = bare(v->k, s);
   return true;
 }
 
-/* ---- suggestions ---- */
-
-struct guess {
-  const char *section; /* NULL: none */
-  const char *key;     /* NULL: the section itself */
-  size_t distance;
-};
-
-static void consider(struct guess *g, const char *name, size_t len, const char *word,
-                     const char *section, const char *key, size_t handicap) {
-  size_t d = rn_text_distance(name, len, word);
-  if (d > len / 3 || d + handicap >= g->distance)
-    return;
-  *g = (struct guess){ section, key, d + handicap };
-}
-
-/* Whether one of two names is the other with more words behind it: early, early_data. */
-static bool begins_alike(const char *name, size_t len, const char *word) {
-  const size_t word_len = strlen(word), both = len < word_len ? len : word_len;
-  return len != word_len && memcmp(name, word, both) == 0 &&
-         (len < word_len ? word : name)[both] == '_';
-}
-
-/* The closest known name. here: the section in which the name stands; its keys win over others at
- * the same distance. -1: the name of a section is wanted. */
-static struct guess closest(const char *name, size_t len, int here) {
-  struct guess g = { .distance = SIZE_MAX };
-  const char *alike = NULL; /* a key of this section: better than any of another section */
-  for (size_t i = 0; i < RN_CONFIG_KEY_COUNT; i++) {
-    const struct rn_config_key *k = &rn_config_keys[i];
-    bool same = (int)k->section == here;
-    if (same && alike == NULL && begins_alike(name, len, k->name))
-      alike = k->name;
-    if (same || !rn_config_sections[k->section].item)
-      consider(&g, name, len, k->name, rn_config_sections[k->section].name, k->name, !same);
+static enum rn_config_seen parse(const struct value *v, struct span s, void *out) {
+  const char *wrong = rn_config_value_parse(v->k, s.at, s.len, out);
+  const struct rn_config_old_range *old =
+      wrong != NULL ? rn_config_old_range_find(v->k, s.at, s.len) : NULL;
+  char found_text[FOUND_BYTES], text[RN_CONFIG_VALUE_BYTES];
+  if (old != NULL) {
+    memcpy(out, &old->value, v->k->bytes); /* 4 or 8, little endian */
+    rn_config_warn(v->l->errs, RN_CONFIG_DEPRECATED, v->node->at, v->path,
+                   "%s is deprecated; write %s, which it stands for", found(v->node, found_text),
+                   rn_config_value_text(v->k, out, text));
+  } else if (wrong != NULL) {
+    return refuse(v, RN_CONFIG_VALUE, wrong, &s);
+  } else if (v->k->name != NULL && (v->k->type == RN_CONFIG_TEXT || v->k->type == RN_CONFIG_NAME)) {
+    rn_config_doubt_text(v->l->errs, v->k, v->node->at, v->path, out);
   }
-  for (size_t i = 0; i < RN_CONFIG_SECTION_COUNT; i++)
-    if (!rn_config_sections[i].item)
-      consider(&g, name, len, rn_config_sections[i].name, rn_config_sections[i].name, NULL,
-               here >= 0);
-  if (alike != NULL && (g.key == NULL || strcmp(g.section, rn_config_sections[here].name) != 0))
-    return (struct guess){ rn_config_sections[here].name, alike, 0 };
-  return g;
+  return RN_CONFIG_GIVEN;
 }
 
-/* What to write in place of a key of earlier versions; NULL: there was no such key. */
-static const char *successor(const char *path) {
-  static const char *const keys[][2] = {
-    { "cluster.allowed_certs", "cluster.peers, with sha256: before each certificate's digits" },
-    { "node.control_uid", "node.control_user" },
-    { "node.control_gid", "node.control_user" },
-    { "node.dataplane_uid", "node.dataplane_user" },
-    { "node.dataplane_gid", "node.dataplane_user" },
-    { "apps.gid", "apps.group" },
-  };
-  for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-    if (strcmp(keys[i][0], path) == 0)
-      return keys[i][1];
-  return NULL;
+/* Python, and so Ansible, prints a missing value as None. That may also be our word none. */
+static enum rn_config_seen read_none(const struct value *v) {
+  if (v->k->type == RN_CONFIG_ENUM || (strcmp(v->k->word, "none") == 0 && v->k->dflt != 0))
+    return refuse(v, RN_CONFIG_VALUE,
+                  "ambiguous, because Python writes None for a missing value: leave the key out "
+                  "for its default, or write the value in lower case",
+                  NULL);
+  return RN_CONFIG_ABSENT;
 }
 
-static void report_unknown(const struct reader *r, const char *path, const char *name, size_t len,
-                           int here) {
-  if (successor(path) != NULL) {
-    rn_config_report(r->l->errs, RN_CONFIG_UNKNOWN, config_place(r), path, "no such key; write %s",
-                     successor(path));
-    return;
+/* Reads the value of a key that is neither a list nor a mapping. */
+static enum rn_config_seen read_scalar(const struct value *v, void *out) {
+  const struct rn_config_key *k = v->k;
+  char buf[RN_CONFIG_EXPANDED_BYTES];
+  struct span s;
+  if (v->node->kind != RN_YAML_SCALAR)
+    return refuse(v, RN_CONFIG_TYPE, "wrong type", NULL);
+  if (!text_of(v, buf, &s))
+    return RN_CONFIG_BAD;
+  if (v->node->null) /* the word of a choice comes first: port.driver null */
+    return k->type == RN_CONFIG_ENUM && rn_config_value_parse(k, s.at, s.len, out) == NULL
+               ? RN_CONFIG_GIVEN
+               : RN_CONFIG_ABSENT;
+  if (k->type != RN_CONFIG_TEXT && s.len == 0)
+    return RN_CONFIG_ABSENT;
+  if (k->type != RN_CONFIG_TEXT && k->type != RN_CONFIG_NAME && is(s, "None"))
+    return read_none(v);
+  return parse(v, s, out);
+}
+
+/* Whether a node is one of the ways in which templates write a list or a mapping that is missing.
+ * Tools that do not know the key's type write {} for [], and the other way round. */
+static bool is_missing(const struct rn_yaml *n, enum rn_yaml_kind wanted) {
+  if (n->kind != RN_YAML_SCALAR)
+    return n->kind != wanted && n->first == NULL;
+  return n->null || n->len == 0 || strcmp(n->text, "None") == 0;
+}
+
+/* ---- mappings ---- */
+
+/* Loops over the keys of a mapping. The value of each is key->next. */
+#define FOR_PAIRS(key, mapping)                                                                    \
+  for (const struct rn_yaml *key = (mapping)->first; (key) != NULL && (key)->next != NULL;         \
+       (key) = (key)->next->next)
+
+/* Sets path to "prefix.key". False: the key is not a text, which was reported. */
+static bool path_of(struct rn_config_load *l, const char *prefix, const struct rn_yaml *key,
+                    char path[PATH_BYTES]) {
+  if (key->kind != RN_YAML_SCALAR || key->fault != NULL) {
+    rn_config_report(l->errs, RN_CONFIG_SYNTAX, key->at, prefix, "a key has to be a plain text");
+    return false;
   }
-  struct guess g = closest(name, len, here);
-  const char *what = here < 0 ? "no such section" : "no such key";
-  bool same = g.key != NULL && here >= 0 && strcmp(g.section, rn_config_sections[here].name) == 0;
-  if (g.section == NULL)
-    rn_config_report(r->l->errs, RN_CONFIG_UNKNOWN, config_place(r), path, "%s", what);
+  if (snprintf(path, PATH_BYTES, "%s%s%s", prefix, prefix[0] != 0 ? "." : "", key->text) < 0)
+    path[0] = '\0';
+  return true;
+}
+
+/* A tag without a value is left out of the node's own tags. Left out of those that workers must
+ * have, it would let more members pass for workers. */
+static bool skip_empty_tag(const struct value *v, const char *name, bool own) {
+  if (strpbrk(name, ":=") != NULL) {
+    refuse(v, RN_CONFIG_TYPE, "write a colon and a blank between a tag and its value", NULL);
+    return false;
+  }
+  if (own)
+    rn_config_warn(v->l->errs, RN_CONFIG_DOUBTFUL, v->node->at, v->path,
+                   "found nothing, so this node does not have the tag; write its value, or remove "
+                   "the line");
   else
-    rn_config_report(r->l->errs, RN_CONFIG_UNKNOWN, config_place(r), path,
-                     "%s; did you mean %s%s%s?", what, same ? "" : g.section,
-                     same || g.key == NULL ? "" : ".", g.key != NULL ? g.key : "");
-}
-
-/* ---- keys ---- */
-
-/* Reads a key, and sets path to "prefix.key". False: the key is not text, or the YAML is broken;
- * key and value have been skipped. */
-static bool read_key(struct reader *r, const char *prefix, char path[PATH_BYTES],
-                     size_t *name_len) {
-  if (!at(r, FYET_SCALAR) || r->ev->scalar.tag != NULL) {
-    if (r->ev != NULL)
-      rn_config_report(r->l->errs, RN_CONFIG_SYNTAX, config_place(r), prefix,
-                       "a key has to be a plain text");
-    skip(r);
-    skip(r);
-    return false;
-  }
-  struct scalar s = scalar(r);
-  *name_len = s.len;
-  snprintf(path, PATH_BYTES, "%s%s%.*s", prefix, prefix[0] != 0 ? "." : "",
-           s.len < PATH_BYTES ? (int)s.len : PATH_BYTES, s.text);
-  return true;
-}
-
-static void read_mapping(struct reader *r, enum rn_config_section_id section, const char *path,
-                         uint8_t *base, struct rn_config_given *given);
-
-/* Reads a scalar that has variables. Quotes do not make it a text: within [] or {}, YAML needs them
- * around any variable. False: an error was reported. */
-static bool read_expanded(struct reader *r, const struct rn_config_key *k, const char *path,
-                          bool one, void *out) {
-  char value[RN_CONFIG_EXPANDED_BYTES], allowed[RN_CONFIG_ALLOWED_BYTES], text[FOUND_BYTES];
-  size_t len;
-  if (!rn_config_expand(scalar(r).text, scalar(r).len, value, &len)) {
-    rn_config_report(r->l->errs, RN_CONFIG_VALUE, config_place(r), path, "%s; found %s", value,
-                     found(r, text));
-    return false;
-  }
-  const char *wrong = rn_config_value_parse(k, value, len, false, out);
-  if (wrong != NULL)
-    rn_config_report(r->l->errs, RN_CONFIG_VALUE, config_place(r), path,
-                     "%s; found %s, which is \"%.*s\"; allowed: %s", wrong, found(r, text),
-                     FOUND_BYTES, value, rn_config_allowed(k, one, allowed));
-  return wrong == NULL;
-}
-
-/* Reads one scalar into out. False: an error was reported. */
-static bool read_one(struct reader *r, const struct rn_config_key *k, const char *path, bool one,
-                     void *out) {
-  bool ok = false;
-  if (refuse_extras(r, path)) {
-    ok = false;
-  } else if (!at(r, FYET_SCALAR) || scalar(r).null) {
-    report_value(r, RN_CONFIG_TYPE, path, k, one, "wrong type");
-  } else if (rn_config_has_variable(scalar(r).text, scalar(r).len)) {
-    ok = read_expanded(r, k, path, one, out);
-  } else {
-    struct scalar s = scalar(r);
-    const char *wrong = rn_config_value_parse(k, s.text, s.len, s.quoted, out);
-    if (wrong != NULL)
-      report_value(r, RN_CONFIG_VALUE, path, k, one, wrong);
-    ok = wrong == NULL;
-  }
-  skip(r);
-  return ok;
-}
-
-/* Refuses a value that stands where a list or a mapping belongs. True: it was reported and
- * skipped. */
-static bool refuse_other(struct reader *r, const struct rn_config_key *k, const char *path,
-                         bool one, enum fy_event_type wanted) {
-  bool refused = refuse_extras(r, path);
-  if (!refused && at(r, wanted))
-    return false;
-  if (!refused)
-    report_value(r, RN_CONFIG_TYPE, path, k, one, "wrong type");
-  skip(r);
-  return true;
+    refuse(v, RN_CONFIG_TYPE, "wrong type", NULL);
+  return own;
 }
 
 /* Reads one tag and its value into *tags. False: an error was reported. */
-static bool read_tag(struct reader *r, const struct rn_config_key *k, const char *path,
-                     struct rn_tags *tags) {
-  static const struct rn_config_key tag = { .bytes = RN_TAG_MAX + 1, .need = REQUIRED },
-                                    value = { .bytes = RN_TAG_MAX + 1 };
-  char name[RN_TAG_MAX + 1] = "", text[RN_TAG_MAX + 1] = "", tag_path[PATH_BYTES];
+static bool read_tag(const struct value *all, const struct rn_yaml *key, struct rn_tags *tags) {
+  static const struct rn_config_key name_key = { .bytes = RN_TAG_MAX + 1, .need = REQUIRED },
+                                    value_key = { .bytes = RN_TAG_MAX + 1 };
+  char name[RN_TAG_MAX + 1] = "", text[RN_TAG_MAX + 1] = "", path[PATH_BYTES];
+  struct rn_config_errors *errs = all->l->errs;
   struct rn_bin_str old;
-  size_t len;
-  if (!read_key(r, path, tag_path, &len))
+  if (!path_of(all->l, all->path, key, path) ||
+      parse(&(struct value){ all->l, &name_key, path, key, true },
+            (struct span){ key->text, key->len }, name) == RN_CONFIG_BAD)
     return false;
-  const char *wrong = rn_config_value_parse(&tag, scalar(r).text, len, true, name);
-  struct rn_bin_str key = { name, strlen(name) };
-  bool again = wrong == NULL && rn_tags_get(tags, key, &old);
-  if (wrong != NULL)
-    report_value(r, RN_CONFIG_VALUE, tag_path, &tag, true, wrong);
-  else if (again)
-    rn_config_report(r->l->errs, RN_CONFIG_DUPLICATE, config_place(r), tag_path, "given twice");
-  else if (tags->count == k->of)
-    report_value(r, RN_CONFIG_VALUE, tag_path, k, false, "too many");
-  bool ok = wrong == NULL && !again && tags->count < k->of;
-  struct rn_config_place where = config_place(r);
-  next(r);
-  if (!ok) {
-    skip(r);
+  const struct rn_bin_str tag = { name, strlen(name) };
+  const struct value v = { all->l, &value_key, path, key->next, true };
+  if (rn_tags_get(tags, tag, &old)) {
+    rn_config_report(errs, RN_CONFIG_DUPLICATE, key->at, path, "given twice");
     return false;
   }
-  if (r->ev == NULL || !read_one(r, &value, tag_path, true, text))
+  if (tags->count == all->k->of) {
+    refuse(&(struct value){ all->l, all->k, path, key, false }, RN_CONFIG_VALUE, "too many", NULL);
     return false;
-  ok = rn_tags_set(tags, key, (struct rn_bin_str){ text, strlen(text) }) == RN_OK;
-  if (!ok)
-    rn_config_report(r->l->errs, RN_CONFIG_VALUE, where, tag_path,
+  }
+  if (v.node->null)
+    return skip_empty_tag(&v, name, all->k->word[0] == '\0');
+  if (is_faulty(all->l, v.node, path) || read_scalar(&v, text) == RN_CONFIG_BAD)
+    return false;
+  rn_config_doubt_tag(errs, all->k, key->at, path, name, text);
+  const int err = rn_tags_set(tags, tag, (struct rn_bin_str){ text, strlen(text) });
+  if (err == RN_ERR_INVAL)
+    refuse(&v, RN_CONFIG_VALUE, "a character that cannot be printed", NULL);
+  else if (err != RN_OK)
+    rn_config_report(errs, RN_CONFIG_VALUE, key->at, path,
                      "no room; allowed: %u bytes of tags and values together, 2 for each tag",
                      RN_TAGS_BYTES);
-  return ok;
+  return err == RN_OK;
 }
 
 /* Reads all tags; they replace the default's. */
-static bool read_tags(struct reader *r, const struct rn_config_key *k, const char *path,
-                      struct rn_tags *out) {
-  if (refuse_other(r, k, path, false, FYET_MAPPING_START))
-    return false;
+static enum rn_config_seen read_tags(const struct value *v, struct rn_tags *out) {
   struct rn_tags tags = { 0 };
   bool ok = true;
-  for (next(r); r->ev != NULL && !at(r, FYET_MAPPING_END);)
-    ok &= read_tag(r, k, path, &tags);
-  if (r->ev != NULL)
-    next(r);
+  if (is_missing(v->node, RN_YAML_MAPPING))
+    return RN_CONFIG_ABSENT;
+  if (v->node->kind != RN_YAML_MAPPING)
+    return refuse(v, RN_CONFIG_TYPE, "wrong type", NULL);
+  FOR_PAIRS(key, v->node) { ok &= read_tag(v, key, &tags); }
   *out = tags;
-  return ok;
+  return ok ? RN_CONFIG_GIVEN : RN_CONFIG_BAD;
 }
 
+static void read_mapping(struct rn_config_load *l, enum rn_config_section_id section,
+                         const char *path, const struct rn_yaml *mapping, uint8_t *base,
+                         struct rn_config_given *given);
+
 /* One element of a list of items: a mapping, whose required keys are checked here. */
-static bool read_item(struct reader *r, const struct rn_config_key *k, const char *path, void *out,
-                      struct rn_config_place *name_at) {
+static enum rn_config_seen read_item(const struct value *v, void *out, uint32_t idx) {
   struct rn_config_given given[RN_CONFIG_KEY_COUNT] = { 0 };
-  struct rn_config_place start = config_place(r);
-  rn_config_section_defaults(k->of, out);
-  if (refuse_other(r, k, path, true, FYET_MAPPING_START))
-    return false;
-  read_mapping(r, k->of, path, out, given);
-  bool ok = r->ev != NULL;
+  struct rn_config_place *name_at = &v->l->name_at[v->k->of][idx];
+  rn_config_section_defaults(v->k->of, out);
+  if (v->node->kind != RN_YAML_MAPPING)
+    return refuse(v, RN_CONFIG_TYPE, "wrong type", NULL);
+  read_mapping(v->l, v->k->of, v->path, v->node, out, given);
+  bool ok = !v->node->cut;
   for (size_t i = 0; i < RN_CONFIG_KEY_COUNT && ok; i++) {
     const struct rn_config_key *f = &rn_config_keys[i];
-    if (f->section != k->of)
+    if (f->section != v->k->of)
       continue;
     if (f->need == REQUIRED && given[i].seen == RN_CONFIG_ABSENT)
-      rn_config_report(r->l->errs, RN_CONFIG_MISSING, start, path, "%s is required", f->name);
+      rn_config_report(v->l->errs, RN_CONFIG_MISSING, v->node->at, v->path, "%s is required",
+                       f->name);
     if (f->need == REQUIRED)
+      v->l->item_at[v->k->of][idx] = given[i].at;
+    if (name_at->line == 0)
       *name_at = given[i].at;
     ok =
         given[i].seen != RN_CONFIG_BAD && (f->need != REQUIRED || given[i].seen == RN_CONFIG_GIVEN);
   }
-  return ok;
+  return ok ? RN_CONFIG_GIVEN : RN_CONFIG_BAD;
 }
 
-static bool read_list(struct reader *r, const struct rn_config_key *k, const char *path,
-                      uint8_t *base) {
-  if (refuse_other(r, k, path, false, FYET_SEQUENCE_START))
+/* ---- lists ---- */
+
+struct list {
+  struct value of; /* the whole list */
+  uint8_t *first;
+  uint32_t count;
+  bool full; /* an element had no room, which was reported */
+};
+
+/* Gives node the next place in the list, and describes it in *out. NULL: there is no room. */
+static void *next_element(struct list *list, const struct rn_yaml *node, char path[PATH_BYTES],
+                          struct value *out) {
+  const struct rn_config_key *k = list->of.k;
+  snprintf(path, PATH_BYTES, "%.80s[%u]", list->of.path, list->count);
+  list->full = list->count == k->count_max;
+  *out = (struct value){ list->of.l, k, path, node, !list->full };
+  if (!list->full)
+    return list->first + (size_t)list->count++ * k->bytes;
+  refuse(out, RN_CONFIG_VALUE, "too many", NULL);
+  return NULL;
+}
+
+static bool add_text(struct list *list, const struct rn_yaml *node, struct span s) {
+  char path[PATH_BYTES];
+  struct value v;
+  void *out = next_element(list, node, path, &v);
+  return out != NULL && parse(&v, s, out) != RN_CONFIG_BAD;
+}
+
+/* Adds one value, or the numbers of a range such as 2-5, as Linux lists cores. */
+static bool add_piece(struct list *list, const struct rn_yaml *node, struct span s) {
+  const char *dash = list->of.k->type == RN_CONFIG_UINT ? memchr(s.at, '-', s.len) : NULL;
+  const size_t before = dash != NULL ? (size_t)(dash - s.at) : 0;
+  uint64_t from, to;
+  if (dash == NULL || rn_config_number_parse(RN_CONFIG_UINT, s.at, before, &from) != NULL ||
+      rn_config_number_parse(RN_CONFIG_UINT, dash + 1, s.len - before - 1, &to) != NULL ||
+      from > to)
+    return add_text(list, node, s);
+  for (char text[24]; from <= to; from++) { /* ends at the latest when the list is full */
+    rn_config_number_text(RN_CONFIG_UINT, from, text, sizeof(text));
+    if (!add_text(list, node, (struct span){ text, strlen(text) }))
+      return false;
+  }
+  return true;
+}
+
+/* Adds the values of a text that may have several: "a,b" of a variable, Go's [a b], or Python's
+ * ['a', 'b'] in quotes. An empty variable adds nothing, except where an empty list lets all in. */
+static bool add_pieces(struct list *list, const struct rn_yaml *node, struct span s) {
+  static const char separators[] = ",;" BLANKS;
+  const bool brackets = s.len >= 2 && s.at[0] == '[' && s.at[s.len - 1] == ']';
+  struct span rest = trim(brackets ? (struct span){ s.at + 1, s.len - 2 } : s, separators, "");
+  if (rest.len == 0)
+    return (list->of.k->type != RN_CONFIG_IDENTITY && (brackets || has_variable(node))) ||
+           add_text(list, node, s);
+  while (rest.len > 0) {
+    struct span piece = { rest.at, 0 };
+    while (piece.len < rest.len && !is_one_of(rest.at[piece.len], separators))
+      piece.len++;
+    if (!add_piece(list, node, bare(&(struct rn_config_key){ .type = RN_CONFIG_NAME }, piece)))
+      return false;
+    rest = trim((struct span){ rest.at + piece.len, rest.len - piece.len }, separators, "");
+  }
+  return true;
+}
+
+/* node: an element of the list, or a scalar in the place of the list. */
+static bool add_node(struct list *list, const struct rn_yaml *node) {
+  const struct rn_config_key *k = list->of.k;
+  char buf[RN_CONFIG_EXPANDED_BYTES], path[PATH_BYTES];
+  struct value v = list->of;
+  struct span s;
+  if (node->fault == NULL && node->kind == RN_YAML_SCALAR && !node->null &&
+      k->type != RN_CONFIG_ITEM) {
+    v.node = node;
+    if (!text_of(&v, buf, &s))
+      return false;
+    /* An element of a list of texts may have any character. */
+    return k->type == RN_CONFIG_TEXT && node != list->of.node ? add_text(list, node, s)
+                                                              : add_pieces(list, node, s);
+  }
+  void *out = next_element(list, node, path, &v);
+  if (out == NULL || is_faulty(v.l, node, path))
     return false;
-  uint32_t count = 0;
+  return (k->type == RN_CONFIG_ITEM
+              ? read_item(&v, out, list->count - 1)
+              : refuse(&v, RN_CONFIG_TYPE, "wrong type", NULL)) != RN_CONFIG_BAD;
+}
+
+/* One number in the place of a list may also be meant as a count: lcores.cores: 4. */
+static bool stands_for_list(const struct value *v) {
+  const struct rn_yaml *n = v->node;
+  return n->kind == RN_YAML_SCALAR && v->k->type != RN_CONFIG_ITEM &&
+         (v->k->type != RN_CONFIG_UINT || strspn(n->text, "0123456789") < n->len);
+}
+
+static enum rn_config_seen read_list(const struct value *v, uint8_t *base) {
+  struct list list = { .of = *v, .first = base + v->k->offset };
   bool ok = true;
-  for (next(r); r->ev != NULL && !at(r, FYET_SEQUENCE_END);) {
-    char element[PATH_BYTES + 16];
-    snprintf(element, sizeof(element), "%s[%u]", path, count);
-    void *out = base + k->offset + (size_t)count * k->bytes;
-    if (count == k->count_max) {
-      report_value(r, RN_CONFIG_VALUE, element, k, false, "too many");
-      while (r->ev != NULL && !at(r, FYET_SEQUENCE_END))
-        skip(r);
-      ok = false;
-      break;
-    }
-    ok &= k->type == RN_CONFIG_ITEM ? read_item(r, k, element, out, &r->l->item_at[k->of][count])
-                                    : read_one(r, k, element, true, out);
-    count++;
-  }
-  if (r->ev != NULL)
-    next(r);
-  memcpy(base + k->count_offset, &count, sizeof(count));
-  return ok;
+  if (is_missing(v->node, RN_YAML_LIST))
+    return v->k->need == REQUIRED ? RN_CONFIG_GIVEN : RN_CONFIG_ABSENT;
+  if (stands_for_list(v))
+    ok = add_node(&list, v->node);
+  else if (v->node->kind != RN_YAML_LIST)
+    return refuse(v, RN_CONFIG_TYPE, "wrong type", NULL);
+  for (const struct rn_yaml *n = v->node->first; n != NULL && !list.full; n = n->next)
+    ok &= add_node(&list, n);
+  memcpy(base + v->k->count_offset, &list.count, sizeof(list.count));
+  return ok ? RN_CONFIG_GIVEN : RN_CONFIG_BAD;
 }
 
-/* Reads keys and values up to the end of a mapping into base, the structure of a section or an
- * item. */
-static void read_mapping(struct reader *r, enum rn_config_section_id section, const char *path,
-                         uint8_t *base, struct rn_config_given *given) {
-  for (next(r); r->ev != NULL && !at(r, FYET_MAPPING_END);) {
+/* ---- sections ---- */
+
+/* base: the structure in which the key has its offset. */
+static enum rn_config_seen read_value(const struct value *v, uint8_t *base) {
+  void *out = base + v->k->offset;
+  if (is_faulty(v->l, v->node, v->path))
+    return RN_CONFIG_BAD;
+  if (v->k->count_max > 0)
+    return read_list(v, base);
+  return v->k->type == RN_CONFIG_TAGS ? read_tags(v, out) : read_scalar(v, out);
+}
+
+/* Reads the keys of a mapping into base, the structure of a section or an item. */
+static void read_mapping(struct rn_config_load *l, enum rn_config_section_id section,
+                         const char *path, const struct rn_yaml *mapping, uint8_t *base,
+                         struct rn_config_given *given) {
+  FOR_PAIRS(key, mapping) {
     char key_path[PATH_BYTES];
-    size_t len;
-    if (!read_key(r, path, key_path, &len))
+    if (!path_of(l, path, key, key_path))
       continue;
-    const struct rn_config_key *k = rn_config_key_find(section, scalar(r).text, len);
-    struct rn_config_given *g = k == NULL ? NULL : &given[k - rn_config_keys];
-    if (k == NULL)
-      report_unknown(r, key_path, scalar(r).text, len, (int)section);
-    else if (g->seen != RN_CONFIG_ABSENT)
-      rn_config_report(r->l->errs, RN_CONFIG_DUPLICATE, config_place(r), key_path,
-                       "given twice; first in line %u", g->at.line);
-    bool wanted = k != NULL && g->seen == RN_CONFIG_ABSENT;
-    next(r);
-    if (r->ev == NULL)
-      return;
-    if (!wanted) {
-      skip(r);
+    const struct rn_config_old_key *old = rn_config_old_key_find(section, key->text, key->len);
+    const struct rn_config_key *k =
+        old != NULL ? &old->key : rn_config_key_find(section, key->text, key->len);
+    if (k == NULL) {
+      rn_config_report_unknown(l->errs, key->at, key_path, key->text, key->len, (int)section);
       continue;
     }
-    g->at = config_place(r);
-    bool ok = k->count_max > 0 ? read_list(r, k, key_path, base)
-              : k->type == RN_CONFIG_TAGS
-                  ? read_tags(r, k, key_path, (struct rn_tags *)(void *)(base + k->offset))
-                  : read_one(r, k, key_path, false, base + k->offset);
-    g->seen = ok ? RN_CONFIG_GIVEN : RN_CONFIG_BAD;
-  }
-  if (r->ev != NULL)
-    next(r);
-}
-
-static void read_section(struct reader *r, const struct rn_config_section *s) {
-  char text[FOUND_BYTES];
-  if (at(r, FYET_SCALAR) && scalar(r).null) /* an empty section, or only comments */
-    next(r);
-  else if (refuse_extras(r, s->name))
-    skip(r);
-  else if (at(r, FYET_MAPPING_START))
-    read_mapping(r, (enum rn_config_section_id)(s - rn_config_sections), s->name,
-                 (uint8_t *)&r->l->cfg + s->offset, r->l->given);
-  else {
-    rn_config_report(r->l->errs, RN_CONFIG_TYPE, config_place(r), s->name,
-                     "wrong type; found %s; allowed: a mapping", found(r, text));
-    skip(r);
-  }
-}
-
-static void read_sections(struct reader *r) {
-  for (next(r); r->ev != NULL && !at(r, FYET_MAPPING_END);) {
-    char path[PATH_BYTES];
-    size_t len;
-    if (!read_key(r, "", path, &len))
+    struct rn_config_given *g =
+        old != NULL ? &l->old_given[old - rn_config_old_keys] : &given[k - rn_config_keys];
+    if (g->at.line != 0) {
+      rn_config_report(l->errs, RN_CONFIG_DUPLICATE, key->at, key_path,
+                       "given twice; first in line %u", g->at.line);
       continue;
-    const struct rn_config_section *s = rn_config_section_find(scalar(r).text, len);
-    struct rn_config_place *first = s == NULL ? NULL : &r->l->section_at[s - rn_config_sections];
-    bool wanted = s != NULL && first->line == 0;
-    if (s == NULL)
-      report_unknown(r, path, scalar(r).text, len, -1);
-    else if (!wanted)
-      rn_config_report(r->l->errs, RN_CONFIG_DUPLICATE, config_place(r), path,
-                       "given twice; first in line %u", first->line);
-    else
-      *first = config_place(r);
-    next(r);
-    if (r->ev == NULL)
-      return;
-    if (wanted)
-      read_section(r, s);
-    else
-      skip(r);
+    }
+    g->at = key->next->at;
+    g->seen = read_value(&(struct value){ l, k, key_path, key->next, false },
+                         old != NULL && k->count_max == 0
+                             ? (uint8_t *)&l->old_numbers[old - rn_config_old_keys]
+                             : base);
   }
-  if (r->ev != NULL)
-    next(r);
 }
 
-static void read_stream(struct reader *r) {
+static void read_section(struct rn_config_load *l, const struct rn_config_section *s,
+                         const struct rn_yaml *n) {
   char text[FOUND_BYTES];
-  next(r);
-  if (at(r, FYET_STREAM_START))
-    next(r);
-  if (!at(r, FYET_DOCUMENT_START))
-    return; /* empty: required keys are missing */
-  next(r);
-  if (at(r, FYET_MAPPING_START) && !refuse_extras(r, ""))
-    read_sections(r);
-  else if (at(r, FYET_SCALAR) && scalar(r).null)
-    next(r);
-  else if (r->ev != NULL) {
-    rn_config_report(r->l->errs, RN_CONFIG_TYPE, config_place(r), "",
-                     "wrong type; found %s; allowed: a mapping of sections", found(r, text));
-    skip(r);
-    r->formless = true;
+  if (is_faulty(l, n, s->name) || (n->kind == RN_YAML_SCALAR && is_missing(n, RN_YAML_MAPPING)))
+    return;
+  if (n->kind == RN_YAML_MAPPING)
+    read_mapping(l, (enum rn_config_section_id)(s - rn_config_sections), s->name, n,
+                 (uint8_t *)&l->cfg + s->offset, l->given);
+  else
+    rn_config_report(l->errs, RN_CONFIG_TYPE, n->at, s->name,
+                     "wrong type; found %s; allowed: a mapping", found(n, text));
+}
+
+static void read_sections(struct rn_config_load *l, const struct rn_yaml *root) {
+  FOR_PAIRS(key, root) {
+    char path[PATH_BYTES];
+    /* As in Compose and GitLab, such sections only hold anchors. */
+    if (!path_of(l, "", key, path) || path[0] == '.' || strncmp(path, "x-", 2) == 0)
+      continue;
+    const struct rn_config_section *s = rn_config_section_find(key->text, key->len);
+    struct rn_config_place *first = s == NULL ? NULL : &l->section_at[s - rn_config_sections];
+    if (s == NULL && key->next->anchored) {
+      rn_config_report(l->errs, RN_CONFIG_UNKNOWN, key->at, path,
+                       "no such section; if it only holds an anchor, begin its name with x-");
+    } else if (s == NULL) {
+      rn_config_report_unknown(l->errs, key->at, path, key->text, key->len, -1);
+    } else if (first->line != 0) {
+      rn_config_report(l->errs, RN_CONFIG_DUPLICATE, key->at, path, "given twice; first in line %u",
+                       first->line);
+    } else {
+      *first = key->at;
+      read_section(l, s, key->next);
+    }
   }
-  if (at(r, FYET_DOCUMENT_END))
-    next(r);
-  if (at(r, FYET_DOCUMENT_START))
-    rn_config_report(r->l->errs, RN_CONFIG_SYNTAX, config_place(r), "",
-                     "a second document begins here");
 }
 
-/* True if this line of the text, counted from 1, has a variable. */
-static bool line_has_variable(const char *text, size_t len, uint32_t line) {
-  const char *end = text + len, *next;
-  for (; (next = memchr(text, '\n', (size_t)(end - text))) != NULL && line > 1; line--)
-    text = next + 1;
-  return line == 1 && rn_config_has_variable(text, (size_t)((next != NULL ? next : end) - text));
-}
-
-/* Reports the errors that libfyaml found in the YAML itself. */
-static void report_syntax(struct rn_config_load *l, struct fy_diag *diag, const char *text,
-                          size_t len) {
-  struct fy_diag_error *e;
-  void *it = NULL;
-  size_t n = 0;
-  while (diag != NULL && (e = fy_diag_errors_iterate(diag, &it)) != NULL) {
-    struct rn_config_place p = { e->line > 0 ? (uint32_t)e->line : 1,
-                                 e->column > 0 ? (uint32_t)e->column : 1 };
-    rn_config_report(l->errs, RN_CONFIG_SYNTAX, p, "", "not YAML: %s%s",
-                     e->msg != NULL ? e->msg : "unreadable",
-                     line_has_variable(text, len, p.line)
-                         ? "; within [] or {}, put a value with ${...} in quotes"
-                         : "");
-    n++;
-  }
-  if (n == 0)
-    rn_config_report(l->errs, RN_CONFIG_SYNTAX, (struct rn_config_place){ 0 }, "", "not YAML");
-}
-
-/* fyp and diag are NULL if there was no memory. libfyaml may also refuse the bytes immediately. */
-static bool read_with(struct rn_config_load *l, struct fy_parser *fyp, struct fy_diag *diag,
-                      const char *text, size_t len) {
-  struct reader r = { .l = l, .fyp = fyp };
-  bool ok = false;
-  if (diag != NULL && fyp != NULL && fy_parser_set_string(fyp, text, len) == 0) {
-    read_stream(&r);
-    ok = !fy_parser_get_stream_error(fyp);
-    fy_parser_event_free(fyp, r.ev);
-  }
-  if (!ok)
-    report_syntax(l, diag, text, len);
-  return ok && !r.formless;
-}
-
-bool rn_config_read(struct rn_config_load *l, const char *text, size_t len) {
-  struct fy_diag_cfg dc;
-  fy_diag_cfg_default(&dc);
-  dc.fp = NULL;
-  dc.colorize = false;
-  struct fy_diag *diag = fy_diag_create(&dc);
-  if (diag != NULL)
-    fy_diag_set_collect_errors(diag, true);
-  const struct fy_parse_cfg pc = { .flags =
-                                       FYPCF_QUIET | FYPCF_DEFAULT_VERSION_1_2 | FYPCF_JSON_NONE,
-                                   .diag = diag };
-  struct fy_parser *fyp = fy_parser_create(&pc);
-  bool ok = read_with(l, fyp, diag, text, len);
-  fy_parser_destroy(fyp);
-  fy_diag_destroy(diag);
-  return ok;
+bool rn_config_read(struct rn_config_load *l, const char *text) {
+  struct rn_yaml_file file = rn_yaml_read(l->errs, text);
+  const struct rn_yaml *root = file.root;
+  char found_text[FOUND_BYTES];
+  const bool formless = root != NULL && (root->kind != RN_YAML_MAPPING || root->fault != NULL);
+  if (root != NULL && !formless)
+    read_sections(l, root);
+  else if (root != NULL && !is_faulty(l, root, ""))
+    rn_config_report(l->errs, RN_CONFIG_TYPE, root->at, "",
+                     "wrong type; found %s; allowed: a mapping of sections",
+                     found(root, found_text));
+  rn_yaml_free(&file);
+  return file.whole && !formless;
 }

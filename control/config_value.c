@@ -2,118 +2,47 @@
 #include "control/config_value.h"
 
 #include <arpa/inet.h>
-#include <inttypes.h>
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
-#include "control/config.h"
+#include "control/config_load.h"
+#include "control/config_number.h"
 #include "util/addr.h"
 #include "util/err.h"
 
-/* ---- units ---- */
-
-struct unit {
-  const char *name;
-  uint64_t factor;
-};
-
-/* A value is shown in the first unit that divides it. */
-static const struct unit duration_units[] = {
-  { "h", UINT64_C(3600000000000) },
-  { "m", UINT64_C(60000000000) },
-  { "s", 1000000000 },
-  { "ms", 1000000 },
-  { "us", 1000 },
-  { "ns", 1 },
-  { NULL, 0 },
-};
-static const struct unit size_units[] = {
-  { "GiB", 1u << 30 }, { "MiB", 1u << 20 },  { "KiB", 1u << 10 }, { "", 1 },         { "B", 1 },
-  { "k", 1u << 10 },   { "K", 1u << 10 },    { "M", 1u << 20 },   { "G", 1u << 30 }, { "kB", 1000 },
-  { "MB", 1000000 },   { "GB", 1000000000 }, { NULL, 0 },
-};
-static const struct unit rate_units[] = {
-  { "GiB/s", 1u << 30 },
-  { "MiB/s", 1u << 20 },
-  { "KiB/s", 1u << 10 },
-  { "B/s", 1 },
-  { "kB/s", 1000 },
-  { "MB/s", 1000000 },
-  { "GB/s", 1000000000 },
-  { "kbit/s", 125 },
-  { "Mbit/s", 125000 },
-  { "Gbit/s", 125000000 },
-  { NULL, 0 },
-};
-
-static const struct unit *units_of(enum rn_config_type type) {
-  static const struct unit none[] = { { "", 1 }, { NULL, 0 } };
-  switch (type) {
-  case RN_CONFIG_DURATION:
-  case RN_CONFIG_DELAY:
-    return duration_units;
-  case RN_CONFIG_SIZE:
-    return size_units;
-  case RN_CONFIG_RATE:
-    return rate_units;
-  default:
-    return none;
-  }
-}
-
-static const char *unit_fault(enum rn_config_type type, bool missing) {
-  switch (type) {
-  case RN_CONFIG_DURATION:
-  case RN_CONFIG_DELAY:
-    return missing ? "a unit is missing (ns, us, ms, s, m, h)"
-                   : "unknown unit (known: ns, us, ms, s, m, h)";
-  case RN_CONFIG_SIZE:
-    return "unknown unit (known: B, k, M, G, KiB, MiB, GiB, kB, MB, GB)";
-  case RN_CONFIG_RATE:
-    return missing ? "a unit is missing (B/s, KiB/s, MiB/s, GiB/s, kB/s, MB/s, GB/s, kbit/s, "
-                     "Mbit/s, Gbit/s)"
-                   : "unknown unit (known: B/s, KiB/s, MiB/s, GiB/s, kB/s, MB/s, GB/s, kbit/s, "
-                     "Mbit/s, Gbit/s)";
-  default:
-    return "not a whole number";
-  }
-}
-
+/* Whether text is this word, in any letter case. */
 static bool is(const char *text, size_t len, const char *word) {
-  return strlen(word) == len && memcmp(text, word, len) == 0;
+  return strlen(word) == len && strncasecmp(text, word, len) == 0;
 }
 
 /* ---- from text ---- */
 
-/* Digits, at most one blank, a unit. */
 static const char *parse_number(const struct rn_config_key *k, const char *text, size_t len,
                                 uint64_t *out) {
-  size_t i = 0;
   uint64_t n = 0;
-  bool huge = false;
-  for (; i < len && text[i] >= '0' && text[i] <= '9'; i++) {
-    huge |= __builtin_mul_overflow(n, 10u, &n);
-    huge |= __builtin_add_overflow(n, (uint64_t)(text[i] - '0'), &n);
+  const char *wrong = rn_config_number_parse(k->type, text, len, &n);
+  if (wrong == NULL)
+    wrong = n > k->max ? "too large" : n < k->min ? "too small" : NULL;
+  if (wrong == NULL)
+    *out = n;
+  return wrong;
+}
+
+/* The words of YAML 1.1, and the digits that environment variables have. */
+static const char *parse_bool(const char *text, size_t len, bool *out) {
+  static const char *const words[] = {
+    "false", "true", "no", "yes", "off", "on", "n", "y", "0", "1"
+  };
+  for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+    if (is(text, len, words[i])) {
+      *out = i % 2 == 1;
+      return NULL;
+    }
   }
-  if (i == 0 && len > 0 && text[0] == '-')
-    return "negative";
-  if (i == 0)
-    return "not a number";
-  if (i + 1 < len && text[i] == ' ')
-    i++;
-  const struct unit *u = units_of(k->type);
-  while (u->name != NULL && !is(text + i, len - i, u->name))
-    u++;
-  if (u->name == NULL)
-    return i < len && text[i] == '.' ? "not a whole number" : unit_fault(k->type, i == len);
-  huge |= __builtin_mul_overflow(n, u->factor, &n);
-  if (huge || n > k->max)
-    return "too large";
-  if (n < k->min)
-    return "too small";
-  *out = n;
-  return NULL;
+  return "not true or false";
 }
 
 static const char *parse_text(const struct rn_config_key *k, const char *text, size_t len,
@@ -126,9 +55,30 @@ static const char *parse_text(const struct rn_config_key *k, const char *text, s
   return NULL;
 }
 
+/* Whether text is this word but for letter case, - and _: RoundRobin is round_robin. */
+static bool spells(const char *text, size_t len, const char *word) {
+  for (size_t i = 0; i < len; i++) {
+    if (text[i] == '-' || text[i] == '_')
+      continue;
+    word += strspn(word, "-_");
+    if (*word == '\0' || strncasecmp(&text[i], word++, 1) != 0)
+      return false;
+  }
+  return *word == '\0';
+}
+
 static const char *parse_choice(const struct rn_config_key *k, const char *text, size_t len,
                                 void *out) {
-  return rn_config_choice_value(k->of, text, len, out) ? NULL : "not one of the words";
+  bool on = true; /* programs that read YAML 1.1 and write it again turn off into false */
+  parse_bool(text, len, &on);
+  for (size_t i = 0; i < rn_config_choice_count; i++) {
+    const struct rn_config_choice *c = &rn_config_choices[i];
+    if (c->set == k->of && (spells(text, len, c->word) || (!on && strcmp(c->word, "off") == 0))) {
+      memcpy(out, &c->value, sizeof(c->value));
+      return NULL;
+    }
+  }
+  return "not one of the words";
 }
 
 /* Reads an address that a node can have, with or without a port. */
@@ -186,12 +136,21 @@ static const char *parse_target(const char *text, size_t len, struct rn_target *
   return wrong;
 }
 
-static const char *parse_identity(const char *text, size_t len, char *out) {
-  char pattern[RN_IDENTITY_TEXT_BYTES];
-  const char *wrong = rn_identity_pattern(text, len, pattern);
+/* openssl prints names as DNS:a.example.org and URI:spiffe://example.org/a. */
+static const char *parse_identity(const struct rn_config_key *k, const char *text, size_t len,
+                                  char *out) {
+  char pattern[RN_IDENTITY_TEXT_BYTES], copy[sizeof(pattern) + 16];
+  if (len >= sizeof(pattern) || memchr(text, '\0', len) != NULL)
+    return len >= sizeof(pattern) ? "too long" : "control characters in it";
+  const bool digits = k->of == RN_CONFIG_DIGITS_ONLY;
+  snprintf(copy, sizeof(copy), "%s%.*s", digits ? "sha256:" : "", (int)len, text);
+  for (char *c = copy; *c != '\0' && *c != ':'; c++)
+    *c = (char)tolower((unsigned char)*c);
+  const char *name = strncmp(copy, "uri:", 4) == 0 ? copy + 4 : copy;
+  const char *wrong = rn_identity_pattern(name, strlen(name), pattern);
   if (wrong == NULL)
     memcpy(out, pattern, sizeof(pattern));
-  return wrong;
+  return wrong != NULL && digits ? "not 64 hexadecimal digits" : wrong;
 }
 
 static const char *parse_prefix(const char *text, size_t len, struct rn_config_prefix *out) {
@@ -210,13 +169,6 @@ static const char *parse_prefix(const char *text, size_t len, struct rn_config_p
     return p.addr.family == 4 ? "the prefix is not 1 to 32" : "the prefix is not 1 to 128";
   p.prefix_bits = (uint32_t)n;
   *out = p;
-  return NULL;
-}
-
-static const char *parse_bool(const char *text, size_t len, bool *out) {
-  if (!is(text, len, "true") && !is(text, len, "false"))
-    return "not true or false";
-  *out = text[0] == 't';
   return NULL;
 }
 
@@ -253,7 +205,7 @@ static const char *parse_delay(const struct rn_config_key *k, const char *text, 
   struct rn_config_delay d = { 0 };
   uint64_t n = 0;
   const char *wrong = NULL;
-  if (len > 0 && text[0] == 'p')
+  if (len > 0 && (text[0] == 'p' || text[0] == 'P'))
     wrong = parse_number(&percent, text + 1, len - 1, &n) != NULL ? "not p50 to p99" : NULL;
   else if (k->word[0] == 0 || !is(text, len, k->word))
     wrong = parse_number(k, text, len, &d.ns);
@@ -265,9 +217,7 @@ static const char *parse_delay(const struct rn_config_key *k, const char *text, 
 }
 
 const char *rn_config_value_parse(const struct rn_config_key *k, const char *text, size_t len,
-                                  bool quoted, void *out) {
-  if (quoted && (k->type == RN_CONFIG_BOOL || k->type == RN_CONFIG_UINT))
-    return "a text: take the quotes away";
+                                  void *out) {
   switch (k->type) {
   case RN_CONFIG_TEXT:
   case RN_CONFIG_NAME:
@@ -285,7 +235,7 @@ const char *rn_config_value_parse(const struct rn_config_key *k, const char *tex
   case RN_CONFIG_TARGET:
     return parse_target(text, len, out);
   case RN_CONFIG_IDENTITY:
-    return parse_identity(text, len, out);
+    return parse_identity(k, text, len, out);
   case RN_CONFIG_UINT:
   case RN_CONFIG_SIZE:
   case RN_CONFIG_RATE:
@@ -321,18 +271,11 @@ __attribute__((format(printf, 2, 3))) static void put(struct writer *w, const ch
   w->left -= used;
 }
 
-static void number_text(enum rn_config_type type, uint64_t n, char *out, size_t cap) {
-  const struct unit *u = units_of(type);
-  while (n % u->factor != 0)
-    u++;
-  snprintf(out, cap, "%" PRIu64 "%s", n / u->factor, n == 0 ? "" : u->name);
-}
-
 static const char *number_or_word(const struct rn_config_key *k, uint64_t n, char *out) {
   if (n == 0 && k->word[0] != 0)
     snprintf(out, RN_CONFIG_VALUE_BYTES, "%s", k->word);
   else
-    number_text(k->type, n, out, RN_CONFIG_VALUE_BYTES);
+    rn_config_number_text(k->type, n, out, RN_CONFIG_VALUE_BYTES);
   return out;
 }
 
@@ -424,8 +367,8 @@ static void put_range(struct writer *w, const struct rn_config_key *k) {
                                        [RN_CONFIG_DURATION] = "a duration",
                                        [RN_CONFIG_DELAY] = "a duration" };
   char min[32], max[32];
-  number_text(k->type, k->min, min, sizeof(min));
-  number_text(k->type, k->max, max, sizeof(max));
+  rn_config_number_text(k->type, k->min, min, sizeof(min));
+  rn_config_number_text(k->type, k->max, max, sizeof(max));
   put(w, "%s from %s to %s", names[k->type], min, max);
   if (k->type == RN_CONFIG_DELAY)
     put(w, ", p50 to p99");
@@ -470,7 +413,9 @@ static void put_one(struct writer *w, const struct rn_config_key *k) {
     put(w, "a host and a port, as in node-1:8080, 192.0.2.7:8080 or [2001:db8::7]:8080");
     break;
   case RN_CONFIG_IDENTITY:
-    put(w, "spiffe://DOMAIN/PATH, dns:NAME or sha256:DIGITS (security.md)");
+    put(w, k->of == RN_CONFIG_DIGITS_ONLY
+               ? "the SHA-256 fingerprint of a certificate"
+               : "spiffe://DOMAIN/PATH, dns:NAME or sha256:DIGITS (security.md)");
     break;
   case RN_CONFIG_TAGS:
     put(w, "a mapping of at most %u tags to values, texts of at most %u bytes", k->of, RN_TAG_MAX);

@@ -10,11 +10,10 @@
 #define RN_CONFIG_VALUE_BYTES   264 /* the same for rn_config_value_text */
 
 /* Reads text[0..len) as a value of k's type, or as one element of its list, into *out (k->bytes).
- * quoted: the text was in quotes, which is wrong for numbers without a unit and for booleans.
  * k must not be a list of items or a mapping of tags. Returns NULL on success. Otherwise returns a
  * static error message and leaves *out unchanged. */
 const char *rn_config_value_parse(const struct rn_config_key *k, const char *text, size_t len,
-                                  bool quoted, void *out);
+                                  void *out);
 
 /* Writes the allowed values of k, such as "a duration from 100ms to 24h, or none", into
  * out[RN_CONFIG_ALLOWED_BYTES]; returns out. one: an element of a list rather than the list. */

@@ -3,6 +3,7 @@
 #include "control/http.h"
 #include "control/membership.h"
 #include "control/node.h"
+#include "control/warnings.h"
 #include "sys/log.h"
 
 static void configure_http(struct rn_node *n, const struct rn_config *before, int *fd) {
@@ -20,6 +21,8 @@ void rn_node_configure(struct rn_node *n, struct rn_new_config *config) {
   n->stats.config_reloads++;
   n->config = config;
   n->cfg = &config->of.now;
+  n->warnings = &config->of.warnings;
+  rn_warnings_log(n->config_path != NULL ? n->config_path : "configuration", n->warnings);
   if (n->log_until_ns == 0)
     rn_log_set_level(n->cfg->node.log_level);
   configure_http(n, before, &config->http_fd);

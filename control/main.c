@@ -106,7 +106,10 @@ static int check(const char *config) {
       err = RN_ERR_CONFIG;
     }
   }
-  if (err == RN_OK)
+  const size_t warnings = startup.config.warnings.count + startup.config.warnings.dropped;
+  if (err == RN_OK && warnings > 0)
+    printf("%s: usable, with %zu warning%s\n", config, warnings, warnings == 1 ? "" : "s");
+  else if (err == RN_OK)
     printf("%s: fine\n", config);
   rn_startup_free(&startup);
   return err == RN_OK ? EXIT_SUCCESS : EXIT_CONFIG;
@@ -319,6 +322,7 @@ static int run(const char *config, bool only_try) {
     return EXIT_FAILURE;
   loop.data = NULL;
   node.cfg = &startup.config.now;
+  node.warnings = &startup.config.warnings;
   node.certs = startup.certs;
   startup.certs = (struct rn_certs){ 0 };
   node.bpf_attached = startup.bpf_attached;

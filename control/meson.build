@@ -2,7 +2,8 @@ subdir('bpf')
 
 # The configuration, for the processes, their tests and the generator of its documents.
 config_lib = static_library('rn_config',
-  'app_names.c', 'config.c', 'config_check.c', 'config_diff.c', 'config_errors.c', 'config_expand.c', 'config_read.c', 'config_scan.c', 'config_value.c', 'paths.c', 'users.c',
+  'app_names.c', 'config.c', 'config_access.c', 'config_check.c', 'config_deprecated.c', 'config_diff.c', 'config_doubt.c', 'config_errors.c', 'config_expand.c',
+  'config_hint.c', 'config_number.c', 'config_oddity.c', 'config_read.c', 'config_scan.c', 'config_value.c', 'config_yaml.c', 'paths.c', 'users.c',
   include_directories: inc, dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep])
 config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
   dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep])
@@ -40,6 +41,7 @@ control_lib = static_library('rn_control',
   'admin_capture.c', 'capture.c', 'pcapng.c',
   'admin_upgrade.c', 'apps_parcel.c', 'parcel.c',
   'page.c', page_c,
+  'warnings.c',
   c_args: version_arg, include_directories: inc, dependencies: control_deps)
 control_dep = declare_dependency(link_with: control_lib, include_directories: inc, dependencies: control_deps)
 rpcnet_control = executable('rpcnet-control', 'main.c', 'sandbox.c', c_args: version_arg, dependencies: control_dep,

@@ -100,8 +100,9 @@ struct rn_node {
   struct rn_control_stats stats;
   struct rn_rates rates;
   struct rn_meter_samples meters;
-  const char *config_path; /* NULL: not known */
-  uint64_t log_until_ns;   /* when node.log_level holds again after `rpcnetctl log`; 0: it holds */
+  const char *config_path;                   /* NULL: not known */
+  const struct rn_config_warnings *warnings; /* about cfg; NULL: none */
+  uint64_t log_until_ns; /* when node.log_level holds again after `rpcnetctl log`; 0: it holds */
   /* Workers of all routes: rn_registry_stats.chosen. Set by control/directory.c. */
   uint32_t healthy_workers;
   uint64_t workers_changed_ns; /* when that number last changed */

@@ -2,6 +2,7 @@
 #include "control/config_diff.h"
 #include "control/reload.h"
 #include "control/status.h"
+#include "control/warnings.h"
 
 /* At most this many changed keys are logged one by one. */
 #define LOGGED_MAX 50u
@@ -44,6 +45,7 @@ char *rn_reload_report(const struct rn_config *before, const struct rn_config_re
   yyjson_mut_val *warnings = yyjson_mut_obj_add_arr(r.doc, result, "warnings");
   if (rn_certs_warning(certs, &next->now, warning))
     yyjson_mut_arr_add_strcpy(r.doc, warnings, warning);
+  rn_warnings_add(r.doc, result, &next->warnings);
   char *text = yyjson_mut_write(r.doc, 0, len);
   yyjson_mut_doc_free(r.doc);
   return text;

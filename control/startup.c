@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "control/users.h"
+#include "control/warnings.h"
 #include "sys/channel.h"
 #include "sys/clock.h"
 #include "sys/log.h"
@@ -144,6 +145,10 @@ static int load_config(const struct rn_startup_source *src, struct rn_startup *s
   }
   if (errs != NULL && rn_config_errors_count(errs) > 0)
     rn_config_errors_print(errs, stderr);
+  if (err == RN_OK) {
+    s->config.warnings = *rn_config_errors_warnings(errs);
+    rn_warnings_log(src->config_path, &s->config.warnings);
+  }
   rn_config_errors_free(errs);
   return err;
 }

@@ -59,7 +59,7 @@ static struct rn_quic_tls_config for_peers(struct rn_lcore *lc, const struct rn_
   cfg.ca_pem_bytes = s->texts.peer_ca.bytes;
   cfg.role = RN_TLS_CLIENT;
   cfg.peers = c->peers;
-  cfg.peer_count = c->peers_count;
+  cfg.peer_count = c->dial_only_peers ? c->peers_count : 0;
   return cfg;
 }
 

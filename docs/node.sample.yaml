@@ -332,6 +332,10 @@ cluster:
   # node knows of members. Allowed: a list of at most 64, each spiffe://DOMAIN/PATH, dns:NAME or
   # sha256:DIGITS (security.md).
   # peers: []
+  # Whether cluster.peers also limits the nodes that this one connects to. false: it limits only who
+  # may gossip, and this node connects to each node that cluster.ca and cluster.server_name vouch
+  # for. Allowed: true or false.
+  # dial_only_peers: true
 
 # A director sends clients to workers, or forwards their calls to workers. Needs cluster.enabled
 director:

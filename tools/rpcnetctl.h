@@ -111,6 +111,8 @@ void rn_ctl_print_status(FILE *out, yyjson_val *result);
 void rn_ctl_print_stats(FILE *out, yyjson_val *result, bool all);
 void rn_ctl_print_secrets(FILE *out, yyjson_val *result);
 void rn_ctl_print_reload(FILE *out, yyjson_val *result);
+/* Prints the warnings of an answer about keys that begin with prefix. */
+void rn_ctl_print_warnings(FILE *out, yyjson_val *r, const char *prefix);
 void rn_ctl_print_connections(FILE *out, yyjson_val *result);
 /* head: with the names of the columns. */
 void rn_ctl_print_traces(FILE *out, yyjson_val *result, bool head);

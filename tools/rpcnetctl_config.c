@@ -24,6 +24,7 @@ static void print_diff(FILE *out, yyjson_val *r) {
             text_of(c, "after", "-"),
             strcmp(when, "next start") == 0 ? "at the next start" : "with rpcnetctl reload");
   }
+  rn_ctl_print_warnings(out, r, "");
 }
 
 int rn_ctl_config(const struct rn_ctl_args *a) {
@@ -52,6 +53,11 @@ int rn_ctl_config(const struct rn_ctl_args *a) {
       printf("%-44s %s\n", name, value);
   }
   const bool found = *prefix == '\0' || yyjson_mut_obj_size(shown) > 0;
+  yyjson_mut_obj_add_val(doc, root, "config_warnings",
+                         yyjson_val_mut_copy(doc, yyjson_obj_get(result, "config_warnings")));
+  fflush(stdout);
+  if (!a->json) /* not between the values, which scripts read */
+    rn_ctl_print_warnings(stderr, result, prefix);
   if (!found)
     fprintf(stderr, "rpcnetctl: no key begins with %s\n", prefix);
   else if (a->json)

@@ -249,6 +249,19 @@ void rn_ctl_print_secrets(FILE *out, yyjson_val *r) {
   print_numbers(out, "lcores use", yyjson_obj_get(r, "lcores"));
 }
 
+void rn_ctl_print_warnings(FILE *out, yyjson_val *r, const char *prefix) {
+  yyjson_val *w;
+  size_t i, count;
+  yyjson_arr_foreach(yyjson_obj_get(r, "config_warnings"), i, count, w) {
+    if (strncmp(text(w, "key"), prefix, strlen(prefix)) == 0)
+      fprintf(out, "warning: line %" PRIu64 ": %s: %s\n", print_number(w, "line"), text(w, "key"),
+              text(w, "text"));
+  }
+  const uint64_t more = print_number(r, "config_warnings_not_shown");
+  if (more > 0)
+    fprintf(out, "warning: %" PRIu64 " more warnings are not shown\n", more);
+}
+
 void rn_ctl_print_reload(FILE *out, yyjson_val *r) {
   yyjson_val *changes = yyjson_obj_get(r, "changes"), *c;
   const bool in_force = yyjson_get_bool(yyjson_obj_get(r, "in_force"));
@@ -265,6 +278,7 @@ void rn_ctl_print_reload(FILE *out, yyjson_val *r) {
       snprintf(change, sizeof(change), "%s -> %s", before, after);
     fprintf(out, "%-34s %-28s %s\n", text(c, "key"), change, when);
   }
+  rn_ctl_print_warnings(out, r, "");
   if (count == 0)
     fprintf(out, "nothing has changed\n");
   else if (in_force)

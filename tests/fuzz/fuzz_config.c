@@ -13,17 +13,22 @@ const char *__lsan_default_suppressions(void);
 /* libfyaml 0.8 leaks the text of some quoted keys, at most a few KiB per file. */
 const char *__lsan_default_suppressions(void) { return "leak:libfyaml.so"; }
 
+/* line: that of the message before. */
+static void check_message(const struct rn_config_error *e, uint32_t line) {
+  RN_ASSERT(e->line >= line && e->text[0] != 0);
+  RN_ASSERT(memchr(e->key, 0, sizeof(e->key)) != NULL &&
+            memchr(e->text, 0, sizeof(e->text)) != NULL);
+  for (const char *p = e->text; *p != 0; p++)
+    RN_ASSERT(*p >= ' ' && *p <= '~');
+}
+
 static void check_errors(const struct rn_config_errors *errs) {
-  uint32_t line = 0;
-  for (size_t i = 0; i < rn_config_errors_count(errs); i++) {
-    const struct rn_config_error *e = rn_config_errors_get(errs, i);
-    RN_ASSERT(e->line >= line && e->text[0] != 0);
-    line = e->line;
-    RN_ASSERT(memchr(e->key, 0, sizeof(e->key)) != NULL &&
-              memchr(e->text, 0, sizeof(e->text)) != NULL);
-    for (const char *p = e->text; *p != 0; p++)
-      RN_ASSERT(*p >= ' ' && *p <= '~');
-  }
+  const struct rn_config_warnings *w = rn_config_errors_warnings(errs);
+  for (size_t i = 0; i < rn_config_errors_count(errs); i++)
+    check_message(rn_config_errors_get(errs, i),
+                  i > 0 ? rn_config_errors_get(errs, i - 1)->line : 0);
+  for (size_t i = 0; i < w->count; i++)
+    check_message(&w->list[i], i > 0 ? w->list[i - 1].line : 0);
 }
 
 /* Checks the properties that the users of a configuration rely on. */

@@ -95,6 +95,9 @@ class Schema:
         for section, key, item in re.findall(r"^RN_ITEM_LIST\((\w+),\s*(\w+),\s*\w+,\s*\w+,\s*(\w+)", config, re.M):
             self.items[section, key] = item
         self.names = {section: set(keys) for section, keys in self.keys.items()}
+        old = tree.read("lib/schema/deprecated_keys.def") if "lib/schema/deprecated_keys.def" in paths else ""
+        for section, key in re.findall(r"^RN_OLD_\w+\((\w+), (\w+)", old, re.M):
+            self.names.setdefault(section, set()).add(key)
         for path in tree.files(".def"):
             if not path.startswith("lib/schema/metrics/"):
                 continue

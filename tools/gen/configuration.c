@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "config/table.h"
+#include "control/config_deprecated.h"
+#include "control/config_number.h"
 #include "control/config_value.h"
 #include "tools/gen/gen.h"
 
@@ -57,17 +59,30 @@ static const char intro[] =
     "\n"
     "Unknown keys, keys given twice, values of another type or unit, and keys that contradict each "
     "other are mistakes.\n"
-    "Aliases, tags, directives and a second document are not accepted; files are UTF-8 and have at "
-    "most 256 KiB.\n"
+    "A file has at most 256 KiB, in UTF-8 or UTF-16, and one document that is not empty.\n"
     "\n"
     "| value | is written as |\n"
     "|---|---|\n"
-    "| duration | a whole number with `ns`, `us`, `ms`, `s`, `m` or `h`: `500ms`, `30s` |\n"
-    "| size | bytes, or with `k`, `M`, `G` (the same as `KiB`, `MiB`, `GiB`), or with `kB`, `MB`, "
-    "`GB` (powers of 1000): `64k`, `16MiB` |\n"
+    "| number | `10000`, `10_000`, `1e+04` or `0x2710`, with or without quotes |\n"
+    "| duration | with `ns`, `us`, `ms`, `s`, `m`, `h` or `d`, as in Go: `500ms`, `1.5s`, `1m30s` "
+    "|\n"
+    "| size | bytes, or with `k`, `M`, `G` (the same as `Ki`, `Mi`, `Gi` and `KiB`, `MiB`, `GiB`), "
+    "or with `kB`, `MB`, `GB` (powers of 1000): `64k`, `1.5Gi` |\n"
     "| rate | bytes a second, `B/s`, `KiB/s`, `MiB/s`, `GiB/s`, `kB/s`, `MB/s`, `GB/s`, or bits, "
     "`kbit/s`, `Mbit/s`, `Gbit/s` |\n"
-    "| list | `[a, b]`, or one `- a` a line |\n"
+    "| true or false | also `yes` and `no`, `on` and `off`, `1` and `0`, in any letter case |\n"
+    "| one of some words | in any letter case, with `_`, `-` or neither: `round_robin`, "
+    "`RoundRobin` |\n"
+    "| list | `[a, b]`, one `- a` a line, or one text such as a variable has: `a,b`. Cores may be "
+    "ranges: `2-5` |\n"
+    "\n"
+    "A key without a value counts as not given. So does one with `null` or `~`, or with `\"\"` "
+    "unless it takes any text. The\n"
+    "exceptions are `driver: null`, which names a driver, and the lists that a rule requires, "
+    "which are then empty.\n"
+    "\n"
+    "Anchors, aliases and merge keys (`<<`) work. A section whose name begins with `x-` or `.` is "
+    "ignored, and can hold anchors.\n"
     "\n"
     "Any value may name environment variables of `rpcnetd`: `${POD_IP}`, or `${ZONE:-a}` with a "
     "default for a variable that\n"
@@ -77,6 +92,28 @@ static const char intro[] =
     "Under systemd they are in `/etc/default/rpcnet`. For `rpcnetd --check` and `rpcnetctl port`, "
     "give them to your shell\n"
     "too: `set -a; . /etc/default/rpcnet`.\n"
+    "\n"
+    "## Warnings\n"
+    "\n"
+    "A node starts in spite of a warning. `rpcnetd --check`, the log, `rpcnetctl reload`, "
+    "`rpcnetctl config` and `rpcnetctl doctor`\n"
+    "show it. A [deprecated key](#deprecated-keys) gets one, and so does a value that cannot do "
+    "what it evidently should:\n"
+    "\n"
+    "- a template or a variable that was not filled in: `{{ name }}`, `<no value>`, "
+    "`$(POD_NAME)`;\n"
+    "- typographic quotes, invisible characters, or blanks around a text;\n"
+    "- several methods or tags in one text, or a wildcard other than the `*` at the end of a "
+    "method;\n"
+    "- a tag `weight` that is no whole number;\n"
+    "- routes or seeds in a file that does not mention `enabled`.\n"
+    "\n"
+    "Such a value is used as it is written. But a method without a rule in `rpc.access` is open to "
+    "all clients. So a rule such as\n"
+    "`method: echo, reverse` also closes the methods that it evidently names: only its clients may "
+    "call them, and only if the\n"
+    "rule that would count otherwise allows it too. `rpcnetctl config rpc.access` shows the "
+    "result.\n"
     "\n"
     "## When a change takes effect\n"
     "\n"
@@ -152,9 +189,42 @@ static void each_section(FILE *out,
   }
 }
 
+/* Writes each deprecated key or range of values, and what to write instead. */
+static void each_deprecated(FILE *out, void (*write)(FILE *, const char *, const char *)) {
+  char old[128], advice[256], min[RN_CONFIG_VALUE_BYTES], max[RN_CONFIG_VALUE_BYTES];
+  for (size_t i = 0; i < RN_CONFIG_OLD_COUNT; i++) {
+    const struct rn_config_key *k = &rn_config_old_keys[i].key;
+    snprintf(old, sizeof(old), "%s.%s", rn_config_sections[k->section].name, k->name);
+    write(out, old, rn_config_old_keys[i].advice);
+  }
+  for (size_t i = 0; i < rn_config_old_range_count; i++) {
+    const struct rn_config_old_range *r = &rn_config_old_ranges[i];
+    const struct rn_config_key *k = &rn_config_keys[r->id];
+    const struct rn_config_key *list = rn_config_keys;
+    const bool item = rn_config_sections[k->section].item;
+    while (item && (list->type != RN_CONFIG_ITEM || list->of != k->section))
+      list++;
+    snprintf(old, sizeof(old), "%s.%s%s%s", rn_config_sections[(item ? list : k)->section].name,
+             item ? list->name : "", item ? "[]." : "", k->name);
+    rn_config_number_text(k->type, r->max, max, sizeof(max));
+    snprintf(advice, sizeof(advice), "%.32s in place of %s%.32s, which counts as that",
+             rn_config_value_text(k, &r->value, min),
+             r->min < r->max ? "a larger value up to " : "", max);
+    write(out, old, advice);
+  }
+}
+
+static void write_deprecated(FILE *out, const char *key, const char *advice) {
+  fprintf(out, "| `%s` | %s |\n", key, advice);
+}
+
 void gen_configuration(FILE *out) {
   fputs(intro, out);
   each_section(out, write_section);
+  fputs("\n## Deprecated keys\n\nThese keys and values work, with a warning.\n\n"
+        "| key | write instead |\n|---|---|\n",
+        out);
+  each_deprecated(out, write_deprecated);
 }
 
 /* ---- rpcnet.yaml(5) ---- */
@@ -183,6 +253,10 @@ static void man_section(FILE *out, enum rn_config_section_id id, const char *tit
   man_key(out, k, title);
 }
 
+static void man_deprecated(FILE *out, const char *key, const char *advice) {
+  fprintf(out, ".TP\n.B %s\nWrite %s.\n", key, advice);
+}
+
 void gen_config_man(FILE *out) {
   fputs(".\\\" Made from lib/schema/config.def.\n"
         ".TH RPCNET.YAML 5 \"\" \"rpcnet " RN_VERSION "\"\n"
@@ -196,6 +270,8 @@ void gen_config_man(FILE *out) {
         ".SH KEYS\n",
         out);
   each_section(out, man_section);
+  fputs(".SH DEPRECATED KEYS\nThese keys and values work, with a warning.\n", out);
+  each_deprecated(out, man_deprecated);
   fputs(".SH SEE ALSO\n.BR rpcnetctl (1),\n.BR rpcnetd (8)\n", out);
 }
 

@@ -105,6 +105,11 @@ async def ping_interval(look):
     return await look.soon(lambda: any(map(keep_coming, member.pings)))
 
 
+@probe("cluster.dial_only_peers", False, {**QUICK, "tls.ca": "{certs}/node.crt", "cluster.ca": "{certs}/node.crt", "cluster.peers": ["dns:other.example.org"]}, alone=True)
+async def dial_only_peers(look):
+    return await reaches(look, await Played(look).listen())
+
+
 @probe("cluster.peers", ["sha256:{sha256}"], {**QUIET, "tls.ca": "{certs}/node.crt", "cluster.ca": "{certs}/node.crt"}, alone=True)
 async def peers(look):
     forbidden = await look.rise("gossip.forbidden")

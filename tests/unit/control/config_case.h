@@ -47,6 +47,19 @@ static inline void config_expect(const struct config_case *c, enum rn_config_err
   fail_msg("no error of kind %d at %u:%u about %s with \"%s\"", (int)kind, line, column, key, part);
 }
 
+/* Expects a warning about key in this line, with part in its text. */
+static inline void config_expect_warning(const struct config_case *c,
+                                         enum rn_config_error_kind kind, uint32_t line,
+                                         const char *key, const char *part) {
+  const struct rn_config_warnings *w = rn_config_errors_warnings(c->errs);
+  for (const struct rn_config_error *e = w->list; e < w->list + w->count; e++)
+    if (e->kind == kind && e->line == line && strcmp(e->key, key) == 0 &&
+        strstr(e->text, part) != NULL)
+      return;
+  rn_config_errors_print(c->errs, stderr);
+  fail_msg("no warning in line %u about %s with \"%s\"", line, key, part);
+}
+
 /* Loads text, which must give exactly this one error. */
 static inline void config_one_error(const char *text, enum rn_config_error_kind kind, uint32_t line,
                                     uint32_t column, const char *key, const char *part) {

@@ -7,7 +7,7 @@ foreach name : ['cert_chain', 'cert_pem', 'keys', 'sign']
        suite: 'unit')
 endforeach
 
-foreach name : ['config', 'config_check', 'config_cluster', 'config_expand', 'config_reload', 'config_value', 'config_sample', 'users']
+foreach name : ['config', 'config_check', 'config_cluster', 'config_deprecated', 'config_doubt', 'config_expand', 'config_reload', 'config_value', 'config_sample', 'config_yaml', 'users']
   test('control_' + name, executable('test_control_' + name, 'test_@0@.c'.format(name), include_directories: [inc, include_directories('../..')],
                         dependencies: [config_dep, dep_cmocka]),
        suite: 'unit', env: {'RN_SOURCE_ROOT': meson.project_source_root()})

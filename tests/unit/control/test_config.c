@@ -194,10 +194,8 @@ static void wrong_types_say_what_was_found(void **state) {
                    "found \"7\"; allowed: a mapping");
   config_one_error("node: {name: {a: b}}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 14,
                    "node.name", "found a mapping");
-  config_one_error("node: {name: }\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 12, "node.name",
-                   "found nothing");
-  config_one_error("node: {sandbox: 'true'}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_VALUE, 1, 17,
-                   "node.sandbox", "take the quotes away");
+  config_one_error("lcores: {cores: [~]}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 18,
+                   "lcores.cores[0]", "found nothing");
   config_one_error("lcores: {cores: 3}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 17,
                    "lcores.cores", "found \"3\"; allowed: a list of at most 32");
   config_one_error("lcores: {cores: [0, [1]]}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 21,
@@ -246,11 +244,11 @@ static void required_keys_of_items_are_required(void **state) {
 
 static void yaml_beyond_configuration_is_refused(void **state) {
   (void)state;
-  config_one_error("node: &a {}\nquic: *a\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_SYNTAX, 2, 7, "quic",
-                   "aliases have no place");
-  config_one_error("node: !!map {}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_SYNTAX, 1, 13, "node",
+  config_one_error("node: &a {}\nquic: *b\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_SYNTAX, 2, 7, "quic",
+                   "aliases need a complete anchor");
+  config_one_error("node: !!set {}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_SYNTAX, 1, 13, "node",
                    "tags have no place");
-  config_one_error("node: {name: !!str a}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_SYNTAX, 1, 20,
+  config_one_error("node: {name: !vault a}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_SYNTAX, 1, 21,
                    "node.name", "tags have no place");
   config_one_error(CONFIG_PORT CONFIG_TLS "---\nnode: {}\n", RN_CONFIG_SYNTAX, 3, 1, "",
                    "second document");
@@ -260,7 +258,7 @@ static void yaml_beyond_configuration_is_refused(void **state) {
 
 static void bytes_that_are_no_text_are_refused(void **state) {
   (void)state;
-  config_one_error("%YAML 1.2\n---\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_SYNTAX, 1, 1, "",
+  config_one_error("%TAG ! a\n---\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_SYNTAX, 1, 1, "",
                    "directives have no place");
   config_one_error(CONFIG_PORT "%YAM\xaf 1.2\n", RN_CONFIG_SYNTAX, 2, 1, "",
                    "directives have no place");
@@ -270,7 +268,7 @@ static void bytes_that_are_no_text_are_refused(void **state) {
                               "\x80",     "\xff\xfe",     "\xf4\x90\x80\x80" };
   for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
     config_one_error(bad[i], RN_CONFIG_SYNTAX, 1, 1, "", "not UTF-8");
-  const char *const control[] = { "\x01", "\x7f", "\xc2\x85", "\xe2\x80\xa8", "\xef\xbb\xbf" };
+  const char *const control[] = { "\x01", "\x7f", "\xc2\x85", "\xe2\x80\xa8", "\xef\xbf\xb9" };
   for (size_t i = 0; i < sizeof(control) / sizeof(control[0]); i++)
     config_one_error(control[i], RN_CONFIG_SYNTAX, 1, 1, "", "a control character");
   struct config_case c;
@@ -351,18 +349,18 @@ static void files_and_descriptors_are_read(void **state) {
 static void errors_are_printed_a_line_each(void **state) {
   (void)state;
   struct config_case c;
-  config_load(&c, "node: {name: ''}\n" CONFIG_PORT);
+  config_load(&c, "node: {name: a/b}\n" CONFIG_PORT);
   char *out = NULL;
   size_t n;
   FILE *f = open_memstream(&out, &n);
   rn_config_errors_print(c.errs, f);
   fclose(f);
   assert_string_equal(
-      out,
-      "node.yaml: tls.cert: required and not given; as in cert: /etc/rpcnet/node.crt\n"
-      "node.yaml: tls.key: required and not given; as in key: /etc/rpcnet/node.key\n"
-      "node.yaml:1:14: node.name: empty; found \"\"; allowed: 1 to 63 letters, digits and . _ : -\n"
-      "node.yaml: 3 errors, nothing was started\n");
+      out, "node.yaml: tls.cert: required and not given; as in cert: /etc/rpcnet/node.crt\n"
+           "node.yaml: tls.key: required and not given; as in key: /etc/rpcnet/node.key\n"
+           "node.yaml:1:14: node.name: a character that a name cannot have; found \"a/b\"; "
+           "allowed: 1 to 63 letters, digits and . _ : -\n"
+           "node.yaml: 3 errors, nothing was started\n");
   free(out);
   config_done(&c);
 }

@@ -288,7 +288,7 @@ static void a_bad_value_contradicts_nothing(void **state) {
   (void)state;
   /* connections has no valid value, so half_open is not compared with the default of connections,
    * which is lower. */
-  config_one_error("limits: {connections: 1e4, half_open: 5000}\n" CONFIG_PORT CONFIG_TLS,
+  config_one_error("limits: {connections: 10k, half_open: 5000}\n" CONFIG_PORT CONFIG_TLS,
                    RN_CONFIG_VALUE, 1, 23, "limits.connections", "not a whole number");
 }
 

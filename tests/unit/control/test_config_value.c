@@ -28,7 +28,7 @@ static const struct rn_config_key gateway = {
 };
 
 static const char *parse(const struct rn_config_key *k, const char *text, void *out) {
-  return rn_config_value_parse(k, text, strlen(text), false, out);
+  return rn_config_value_parse(k, text, strlen(text), out);
 }
 
 static void numbers_with_units_are_read_exactly(void **state) {
@@ -46,6 +46,26 @@ static void numbers_with_units_are_read_exactly(void **state) {
     { &duration, "24h", 86400000000000 },
     { &duration, "30 s", 30000000000 },
     { &duration, "none", 0 },
+    { &duration, "NONE", 0 },
+    { &duration, "1.5s", 1500000000 },
+    { &duration, ".5s", 500000000 },
+    { &duration, "1h0m0s", 3600000000000 },
+    { &duration, "1m30.25s", 90250000000 },
+    { &duration, "1min 30s", 90000000000 },
+    { &duration, "1500\u00b5s", 1500000 },
+    { &duration, "1d", 86400000000000 },
+    { &duration, "500MS", 500000000 },
+    { &size, "64Mi", 67108864 },
+    { &size, "1.5Gi", 1610612736 },
+    { &size, "0.1Ki", 103 },
+    { &size, "64mb", 64000000 },
+    { &size, "1e+06", 1000000 },
+    { &size, "6.7108864e+07", 67108864 },
+    { &size, "4096.0", 4096 },
+    { &size, "65_536", 65536 },
+    { &size, "0x1B", 27 },
+    { &size, "010", 10 },
+    { &rate, "2.5Gbps", 312500000 },
     { &size, "1", 1 },
     { &size, "64k", 65536 },
     { &size, "64K", 65536 },
@@ -79,8 +99,11 @@ static void malformed_numbers_leave_the_value_alone(void **state) {
     const char *text, *what;
   } cases[] = {
     { &duration, "30", "a unit is missing" },
-    { &duration, "30d", "unknown unit" },
-    { &duration, "1.5s", "not a whole number" },
+    { &duration, "30w", "unknown unit" },
+    { &duration, "1M", "unknown unit" },
+    { &duration, "1m30", "a unit is missing" },
+    { &duration, "1,5s", "a separator" },
+    { &duration, "1000000.5ns", "not a whole number" },
     { &duration, "s", "not a number" },
     { &duration, "", "not a number" },
     { &duration, "-1s", "negative" },
@@ -93,19 +116,26 @@ static void malformed_numbers_leave_the_value_alone(void **state) {
     { &duration, "2021498936738380h", "too large" }, /* cut to 64 bits: 1015808 ns */
     { &duration, "30s ", "unknown unit" },
     { &duration, "30  s", "unknown unit" },
-    { &duration, "NONE", "not a number" },
+    { &duration, "never", "not a number" },
     { &size, "64m", "unknown unit" },
-    { &size, "0x10", "unknown unit" },
+    { &size, "0o10", "unknown unit" },
+    { &size, "1e99", "too large" },
+    { &size, "1e99999999999999999999", "too large" },
+    { &size, "65.536", "a point that may separate" },
     { &size, "0", "too small" },
     { &size, "2000G", "too large" },
     { &rate, "5", "a unit is missing" },
     { &rate, "5MB", "unknown unit" },
+    { &rate, "5mb/s", "unknown unit" },
     { &number, "9", "too small" },
     { &number, "4294967296", "too large" },
     { &number, "10s", "not a whole number" },
     { &number, "18446744073709551626", "too large" }, /* cut to 64 bits: 10 */
-    { &number, "1_0", "not a whole number" },
-    { &number, "10.0", "not a whole number" },
+    { &number, "1__0", "not a whole number" },
+    { &number, "10.000", "a point that may separate" },
+    { &number, "10,000", "a separator" },
+    { &number, "10 000", "a separator" },
+    { &number, "10.5", "not a whole number" },
   };
   for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
     uint64_t v = 99;
@@ -133,7 +163,7 @@ static void a_delay_is_a_duration_or_a_percentile(void **state) {
     assert_int_equal(d.percentile, cases[i].value.percentile);
     assert_string_equal(rn_config_value_text(&delay, &d, text), cases[i].text);
   }
-  const char *const percentiles[] = { "p49", "p100", "p", "p95%", "p99.9", "P95", "95" };
+  const char *const percentiles[] = { "p49", "p100", "p", "p95%", "p99.9", "q95", "95" };
   for (size_t i = 0; i < sizeof(percentiles) / sizeof(percentiles[0]); i++)
     assert_non_null(parse(&delay, percentiles[i], &d));
   assert_string_equal(parse(&delay, "p49", &d), "not p50 to p99");

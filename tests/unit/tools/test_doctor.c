@@ -260,6 +260,12 @@ static const struct row {
   { "config", NOTE, "runs: a |*reload", "/file/changes=[{'key':'a','takes_effect':'now'}]", "" },
   { "config", NOTE, "a, , c and 1 more*restart",
     "/file/changes=[{'key':'a'},{},{'key':'c'},{'takes_effect':'next start'}]", "" },
+  { "config", NOTE, "line 2 of the configuration: a: old",
+    "/file/config_warnings=[{'kind':'deprecated','line':2,'key':'a','text':'old'}]", "" },
+  { "config", SLOW, "line 7 * one of 2 warnings: b: odd",
+    "/file/"
+    "config_warnings=[{'kind':'deprecated'},{'kind':'doubtful','line':7,'key':'b','text':'odd'}]",
+    "" },
   { "config", SLOW, "line 3", "/file='line 3 is wrong'", "" },
   { "config", UNKNOWN, "", "/file='busy: try again'", "" },
   { "upgrade", NOTE, "restart is due", "/status/restart_due=true", "" },

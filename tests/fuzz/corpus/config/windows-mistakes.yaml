@@ -1,0 +1,5 @@
+ï»¿# Grüße
+port:
+Â  interface:eth0
+	tls: {{ x }}
+
