@@ -13,7 +13,7 @@
 #include "util/err.h"
 
 #define MS          UINT64_C(1000000)
-#define SEEDS       (120u / sim_part())
+#define SEEDS       (sim_part() == 1 ? 1000u : 150u / sim_part())
 #define STREAMS_MAX 4u
 #define CHECK_EVERY 10u /* seeds: the invariants take most of a run's time */
 #define STALL_NS    (4 * PACED_PAUSE_MAX_NS)
@@ -127,9 +127,9 @@ static uint64_t run(const char *name, bool direct, uint64_t seed) {
 
 static const char usage[] =
     "usage: test_streams [--scenario direct|forwarded] [--seed N | --seeds COUNT]\n\n"
-    "Simulates streams between readers and writers of random speeds: seeds 1 to 120 unless told\n"
+    "Simulates streams between readers and writers of random speeds: seeds 1 to 1000 unless told\n"
     "otherwise. Fails with the transcript.\n\n"
-    "example: test_streams --seeds 1000\n";
+    "example: test_streams --scenario forwarded --seed 7\n";
 
 int main(int argc, char **argv) {
   static const char *const names[] = { "direct", "forwarded" };

@@ -89,14 +89,14 @@ static void items_outlive_their_connection(void **state) {
 static void a_client_that_still_sends_gets_the_whole_answer(void **state) {
   (void)state;
   struct outcome o = { 0 };
-  struct rn_rpc_client_call *c = count_unread(&o, 4 * ITEMS);
+  struct rn_rpc_client_call *c = count_unread(&o, 6 * ITEMS);
   assert_true(stats()->buffers > 0);
   assert_int_equal(worker_stats(0)->calls, 0);
   (void)rn_rpc_client_send(c, "more", 4);
   run_ms(100);
   rn_rpc_client_resume(c);
   run_ms(1000);
-  expect_end(&o, (size_t)4 * ITEMS, RN_OK);
+  expect_end(&o, (size_t)6 * ITEMS, RN_OK);
 }
 
 static void items_that_reached_the_director_outlive_their_worker(void **state) {
