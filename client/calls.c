@@ -63,6 +63,8 @@ static enum rn_bal_outcome outcome_of(int32_t status) {
 void rn_calls_answer(struct rn_client_call *c, struct rpcnet_answer *a) {
   struct rpcnet_client *cl = c->cl;
   struct rn_peer *worker = c->job.choice != NULL ? c->job.peer : NULL;
+  if (worker != NULL)
+    rn_place_replied(cl->cluster, c->job.choice, a);
   rn_job_leave(cl, &c->job, outcome_of(a->status));
   if (worker != NULL)
     a->worker = rn_worker_show(rn_worker_of(worker));

@@ -165,7 +165,7 @@ static void on_item(void *user, struct rn_rpc_client_call *rpc, const uint8_t *d
   struct rpcnet_stream *s = user;
   struct piece *p = piece_new(data, len);
   if (s->job.choice != NULL)
-    rn_place_answered(s->cl->cluster, s->job.choice);
+    rn_place_answered(s->cl->cluster, s->job.choice, data, len);
   if (p == NULL) {
     give_up(s);
     stream_finish(s, RPCNET_ANSWER_LIMIT, "%s: there is no memory for an item", s->method);
@@ -251,6 +251,8 @@ static void begin(struct rpcnet_stream *s) {
                   "%s: %u calls are in progress, and the option calls allows no more", s->method,
                   cl->active);
   } else {
+    if (s->job.choice != NULL)
+      s->job.choice->streaming = true;
     rn_job_queue(cl, &s->job, false);
     s->taken = true;
     cl->active++;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "cluster/balance/offer.h"
 #include "util/err.h"
 #include "util/require.h"
 
@@ -232,15 +233,24 @@ static bool is_marker(struct rn_bin_str key) {
   return key.len == sizeof(RN_CLUSTER_TAG) - 1 && memcmp(key.p, RN_CLUSTER_TAG, key.len) == 0;
 }
 
+static int set_within_limit(struct rn_member *member, struct rn_bin_str key,
+                            struct rn_bin_str value) {
+  const int err = rn_tags_set(&member->tags, key, value);
+  return err == RN_OK && rn_member_bytes(member) > RN_CLUSTER_SELF_MAX ? RN_ERR_LIMIT : err;
+}
+
 int rn_cluster_tag_set(struct rn_cluster *c, struct rn_bin_str key, struct rn_bin_str value) {
+  static const struct rn_bin_str offer = { RN_OFFER_TAG, sizeof(RN_OFFER_TAG) - 1 };
   struct rn_member *me = rn_members_self(c->members), after = *me;
   if (is_marker(key))
     return RN_ERR_INVAL;
-  int err = rn_tags_set(&after.tags, key, value);
+  (void)rn_tags_unset(&after.tags, offer);
+  int err = set_within_limit(&after, key, value);
   if (err != RN_OK)
     return err;
-  if (rn_member_bytes(&after) > RN_CLUSTER_SELF_MAX)
-    return RN_ERR_LIMIT;
+  after = *me;
+  if (set_within_limit(&after, key, value) != RN_OK) /* directors can do without the offer */
+    rn_members_tag_unset(c->members, offer);
   err = rn_members_tag_set(c->members, key, value);
   if (err == RN_OK)
     rn_cluster_changed(c, me, RN_MEMBER_TAGS);

@@ -259,7 +259,8 @@ static uint32_t collect(struct rn_registry *r, uint32_t route, const struct rn_m
                   .zone = rn_worker_zone(&member->tags),
                   .addr = member->addr,
                   .weight = r->candidates[i].weight,
-                  .slot = k->slot },
+                  .slot = k->slot,
+                  .offer = rn_worker_offer(&member->tags) },
       .id = member->id,
       .id_len = member->id_len,
     };

@@ -8,7 +8,9 @@
  *   weight     1..10000, its share of calls compared with others, "weighted" only; default 1;
  *              0: no calls
  *   zone       any text; workers with the same zone as this node are "near"
- *   draining   no new calls, unless "", "0", "no" or "false" */
+ *   draining   no new calls, unless "", "0", "no" or "false"
+ *
+ * The tag of balance/offer.h says which methods the worker has. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>

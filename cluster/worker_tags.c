@@ -36,6 +36,12 @@ uint32_t rn_worker_weight(const struct rn_tags *t, bool *bad) {
   return !*bad ? weight : v.len > 0 ? RN_BAL_WEIGHT_MAX : 1;
 }
 
+struct rn_offer rn_worker_offer(const struct rn_tags *t) {
+  struct rn_bin_str v = { "", 0 };
+  (void)get(t, RN_OFFER_TAG, &v);
+  return rn_offer_read(v.p, v.len);
+}
+
 uint64_t rn_worker_zone(const struct rn_tags *t) {
   struct rn_bin_str v;
   return get(t, "zone", &v) && v.len > 0 ? rn_bal_key(v.p, v.len) : 0;

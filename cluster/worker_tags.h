@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cluster/balance/offer.h"
 #include "wire/tags.h"
 
 /* True if the tag "draining" is there, and not "", "0", "no" or "false". */
@@ -12,6 +13,9 @@ bool rn_worker_draining(const struct rn_tags *t);
 /* The tag "weight", 0..RN_BAL_WEIGHT_MAX; 1 without it. *bad: it is no number, and counts as 1, or
  * it is too high, and counts as RN_BAL_WEIGHT_MAX. */
 uint32_t rn_worker_weight(const struct rn_tags *t, bool *bad);
+
+/* What the tag RN_OFFER_TAG says; all zeros without it. */
+struct rn_offer rn_worker_offer(const struct rn_tags *t);
 
 /* A number for the tag "zone"; 0 without it. */
 uint64_t rn_worker_zone(const struct rn_tags *t);

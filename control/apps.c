@@ -387,6 +387,7 @@ void rn_apps_second(struct rn_apps *a) {
   if (a->ready && a->node->stats.apps > 0)
     (void)rn_apps_ask_lcores(a);
   rn_apps_settle_tags(a);
+  rn_apps_settle_offer(a);
 }
 
 void rn_apps_configure(struct rn_apps *a, const uint32_t *users) {

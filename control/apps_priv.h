@@ -208,5 +208,8 @@ void rn_apps_counted(struct rn_apps *a);
 /* Announces apps.tags in the cluster while applications serve methods, and withdraws them later.
  * Directors choose the node by these tags. */
 void rn_apps_settle_tags(struct rn_apps *a);
+/* Announces which methods this node has (cluster/balance/offer.h), once an application has served
+ * one. A node with plugins or routes does not: control does not know their methods. */
+void rn_apps_settle_offer(struct rn_apps *a);
 /* Checks places, shares and the bit masks of lcores, for tests. RN_OK or RN_ERR_STATE. */
 int rn_apps_check(const struct rn_apps *a);

@@ -1,6 +1,8 @@
 /* control/apps_watch.c: statistics of applications for people, and tags for the cluster. */
 #include <string.h>
 
+#include "cluster/worker_tags.h"
+#include "cluster/balance/worker_set.h"
 #include "control/apps_priv.h"
 #include "control/membership.h"
 #include "control/status.h"
@@ -83,6 +85,40 @@ void rn_apps_settle_tags(struct rn_apps *a) {
       rn_warn("apps.tags: %s is not announced: %s", key, rn_err_text(err));
   }
   a->tagged = wanted;
+}
+
+static void offer_method(struct rn_offer *o, const char *name) {
+  rn_offer_add(o, rn_bal_key(name, strlen(name)));
+}
+
+static struct rn_offer offer_of(const struct rn_apps *a) {
+  struct rn_offer o = { 0 };
+#define RN_METHOD(name, kind, about_node) offer_method(&o, name);
+#include "schema/methods.def"
+  for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
+    const struct rn_app *app = a->of[i];
+    if (app == NULL || app->state != RN_APP_ATTACHED)
+      continue;
+    for (const struct rn_list *n = app->methods.next; n != &app->methods; n = n->next)
+      offer_method(&o, RN_LIST_ENTRY(n, const struct rn_app_method, node)->name);
+  }
+  return o;
+}
+
+void rn_apps_settle_offer(struct rn_apps *a) {
+  const struct rn_config *cfg = a->node->cfg;
+  const struct rn_cluster *cluster = rn_membership_cluster(a->node->gossip);
+  if (cluster == NULL || cfg->director.enabled || cfg->plugins.load_count > 0)
+    return;
+  const struct rn_offer now = offer_of(a), none = { 0 };
+  const struct rn_offer said = rn_worker_offer(&rn_members_self(rn_cluster_members(cluster))->tags);
+  char text[RN_OFFER_TEXT_BYTES + 1];
+  if (memcmp(&said, &now, sizeof(now)) == 0 ||
+      (a->served_ns == 0 && memcmp(&said, &none, sizeof(none)) == 0))
+    return;
+  rn_offer_write(&now, text);
+  /* Without room for the tag, directors learn from this node's answers. */
+  (void)rn_membership_tag_set(a->node->gossip, RN_OFFER_TAG, text);
 }
 
 void rn_apps_withdraw_tags(struct rn_apps *a, const struct rn_config_apps *before) {

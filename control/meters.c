@@ -1,6 +1,8 @@
 /* control/meters.c */
 #include "control/meters.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -129,11 +131,31 @@ static void add_counts(yyjson_mut_doc *doc, yyjson_mut_val *o, const struct rn_m
   yyjson_mut_obj_add_real(doc, o, "p99_us", (double)row->p99_ns / 1e3);
 }
 
+/* Adds why the worker gets no calls, or none of some methods. */
+static void add_why(yyjson_mut_doc *doc, yyjson_mut_val *o, const struct rn_meter_label *label) {
+  const uint32_t count = label->methods_failed > 0 ? label->methods_failed : label->methods_lacked;
+  char more[40] = "", why[200];
+  if (count > 1)
+    snprintf(more, sizeof(more), " and %" PRIu32 " more", count - 1);
+  if (label->methods_failed > 0)
+    snprintf(why, sizeof(why), "answers %s%s with far more errors than the other workers",
+             label->method, more);
+  else if (label->ejected != 0)
+    snprintf(why, sizeof(why), "was not reached, lost calls, or answered too late");
+  else
+    snprintf(why, sizeof(why), "lacks the method %s%s", label->method, more);
+  if (count > 0 || label->ejected != 0)
+    yyjson_mut_obj_add_strcpy(doc, o, "why", why);
+  yyjson_mut_obj_add_uint(doc, o, "methods_failed", label->methods_failed);
+  yyjson_mut_obj_add_uint(doc, o, "methods_lacked", label->methods_lacked);
+}
+
 static void add_worker_counts(yyjson_mut_doc *doc, yyjson_mut_val *o,
                               const struct rn_meter_row *row) {
   yyjson_mut_obj_add_bool(doc, o, "ejected", row->total.label.ejected != 0);
   yyjson_mut_obj_add_uint(doc, o, "ejections", row->total.label.ejections);
   yyjson_mut_obj_add_uint(doc, o, "connections", row->total.label.connections);
+  add_why(doc, o, &row->total.label);
   add_counts(doc, o, row);
 }
 

@@ -375,7 +375,7 @@ director:
   #     idempotent: false
   #     timeout: 30s
   #     try_timeout: none
-  #     max_in_flight: 10000
+  #     max_in_flight: 12000
   #     hedge: none
   #     call_all: false
 
@@ -393,9 +393,10 @@ apps:
   # How long an application may read nothing while calls wait in its ring. After that it gets no new
   # calls until it reads again. Allowed: a duration from 10ms to 1h, or none.
   # stall: 1s
-  # Calls per lcore that may wait for an application to be free or to come back. Further calls are
-  # answered with an error at once. Allowed: a whole number from 1 to 1048576.
-  # waiting: 4096
+  # Calls per lcore that may wait for an application to be free or to come back. One connection may
+  # have half of them. Further calls are answered with an error at once. Allowed: a whole number
+  # from 1 to 1048576.
+  # waiting: 20480
   # Tags that this node has in its cluster, besides cluster.tags, while an application serves a
   # method here, and for apps.grace after that. Directors find the node by them. Allowed: a mapping
   # of at most 16 tags to values, texts of at most 255 bytes.

@@ -93,6 +93,9 @@ static void print_worker(FILE *out, yyjson_val *w) {
   for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++)
     if (yyjson_get_bool(yyjson_obj_get(w, marks[i])))
       fprintf(out, "  %s", marks[i]);
+  if (yyjson_obj_get(w, "why") != NULL)
+    fprintf(out, "%s %s", yyjson_get_bool(yyjson_obj_get(w, "ejected")) ? ":" : " ",
+            text(w, "why"));
   fprintf(out, "\n");
 }
 

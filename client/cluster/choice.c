@@ -42,12 +42,14 @@ bool rn_choice_new(const struct rpcnet_client *cl, const struct rn_request *r,
   const char *tags = known && given.tags != NULL ? given.tags : "",
              *worker = known && given.worker != NULL ? given.worker : "";
   const size_t tags_bytes = strlen(tags) + 1, worker_bytes = strlen(worker) + 1;
-  struct rn_choice *c = malloc(sizeof(*c) + tags_bytes + worker_bytes);
+  const size_t method_bytes = strlen(r->method) + 1;
+  struct rn_choice *c = malloc(sizeof(*c) + tags_bytes + worker_bytes + method_bytes);
   if (c == NULL)
     return false;
   *c = (struct rn_choice){ .to = r->to };
   memcpy(c->tags, tags, tags_bytes);
   c->worker = memcpy(c->tags + tags_bytes, worker, worker_bytes);
+  c->method = memcpy(c->tags + tags_bytes + worker_bytes, r->method, method_bytes);
   c->worker_key = given.worker != NULL ? key_of(worker) : 0;
   if (cl->cluster == NULL)
     c->wrong = "this client knows no workers: open it with rpcnet_cluster_open";

@@ -84,6 +84,9 @@ struct rn_choice {
   uint64_t worker_key; /* only this worker; 0: any */
   const char *worker;  /* its id */
   uint64_t affinity;
+  const char *method;
+  bool streaming;
+  bool good_item, failed_item;  /* the stream has had a good item; its last item has failed */
   struct rn_pool_of_tags *pool; /* that has given the ticket; NULL: there is no ticket */
   struct rn_bal_ticket ticket;
   char tags[]; /* as the user wrote them */
@@ -160,7 +163,11 @@ bool rn_choice_read_tags(const char *text, struct rn_tags *out);
 /* Gives each job that has no worker one, or ends it, or lets it wait. True if a job has moved. */
 bool rn_place_jobs(struct rn_cluster_client *c);
 /* A stream's worker has sent an item. */
-void rn_place_answered(struct rn_cluster_client *c, struct rn_choice *choice);
+void rn_place_answered(struct rn_cluster_client *c, struct rn_choice *choice, const void *item,
+                       size_t len);
+/* The worker of a unary call has answered; before rn_place_undo. */
+void rn_place_replied(struct rn_cluster_client *c, struct rn_choice *choice,
+                      const struct rpcnet_answer *a);
 /* The job leaves its worker. */
 void rn_place_undo(struct rn_cluster_client *c, struct rn_job *job, enum rn_bal_outcome outcome);
 /* Writes why a job has no worker into out[RN_CLIENT_ERROR_BYTES]; returns out. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/handler.h"
 #include "util/err.h"
 
 #define POOLS_KEPT 32u /* further pools are freed when they have no calls */
@@ -81,11 +82,14 @@ static int pool_for(struct rn_cluster_client *c, const char *text, struct rn_poo
 
 static struct rn_bal_spec spec_of(const struct rn_worker *w) {
   const uint32_t weight = w->is.weight < RN_BAL_WEIGHT_MAX ? w->is.weight : RN_BAL_WEIGHT_MAX;
+  struct rn_bin_str offer = { "", 0 };
+  (void)rn_tags_get(&w->is.tags, (struct rn_bin_str){ RN_OFFER_TAG, strlen(RN_OFFER_TAG) }, &offer);
   return (struct rn_bal_spec){
     .worker = { .key = w->key,
                 .addr = w->is.addr,
                 .weight = weight > 0 ? weight : 1,
-                .slot = w->slot },
+                .slot = w->slot,
+                .offer = rn_offer_read(offer.p, offer.len) },
     .id = "",
   };
 }
@@ -203,7 +207,10 @@ static void wait_or_fail(struct rn_cluster_client *c, struct rn_job *job) {
 static struct rn_worker *pick(struct rn_cluster_client *c, struct rn_pool_of_tags *p,
                               struct rn_choice *choice) {
   const struct rn_bal_ask ask = { .now_ns = rn_cluster_client_now(c),
-                                  .affinity = choice->affinity };
+                                  .affinity = choice->affinity,
+                                  .method = choice->method,
+                                  .method_bytes = (uint16_t)strlen(choice->method),
+                                  .streaming = choice->streaming };
   if (choice->worker_key != 0) {
     struct rn_worker *w = rn_workers_find(c, choice->worker_key);
     return w != NULL && !w->down && rn_place_allows(choice, &p->tags, w) ? w : NULL;
@@ -257,14 +264,51 @@ bool rn_place_jobs(struct rn_cluster_client *c) {
   return any;
 }
 
-void rn_place_answered(struct rn_cluster_client *c, struct rn_choice *choice) {
-  if (choice->pool != NULL)
-    rn_bal_answered(choice->pool->bal, &choice->ticket, rn_cluster_client_now(c));
+/* ---- answers ---- */
+
+static void tell_reply(struct rn_cluster_client *c, struct rn_choice *choice,
+                       enum rn_bal_reply reply) {
+  rn_bal_replied(choice->pool->bal, &choice->ticket, reply, rn_cluster_client_now(c));
+}
+
+void rn_place_answered(struct rn_cluster_client *c, struct rn_choice *choice, const void *item,
+                       size_t len) {
+  static const char failed[] = RN_CALL_ITEM_ERROR;
+  if (choice->pool == NULL)
+    return;
+  rn_bal_answered(choice->pool->bal, &choice->ticket, rn_cluster_client_now(c));
+  choice->failed_item = len == sizeof(failed) - 1 && memcmp(item, failed, len) == 0;
+  if (!choice->failed_item && !choice->good_item)
+    tell_reply(c, choice, RN_BAL_RESULT);
+  choice->good_item |= !choice->failed_item;
+}
+
+void rn_place_replied(struct rn_cluster_client *c, struct rn_choice *choice,
+                      const struct rpcnet_answer *a) {
+  if (choice->pool != NULL && a->status == RPCNET_ANSWER_OK)
+    tell_reply(c, choice, RN_BAL_RESULT);
+  else if (choice->pool != NULL && a->status == RPCNET_ANSWER_ERROR)
+    tell_reply(c, choice,
+               rn_bal_reply_of_error(choice->pool->bal, &choice->ticket, a->data, a->len));
+}
+
+/* Says what the end of a stream means, as a director does (dataplane/serve/proxy.c). */
+static void judge_stream(struct rn_cluster_client *c, const struct rn_job *job,
+                         enum rn_bal_outcome outcome) {
+  struct rn_choice *choice = job->choice;
+  const bool mute = job->sent && outcome == RN_BAL_CANCELLED && !choice->ticket.answered &&
+                    rn_cluster_client_now(c) >= choice->ticket.begin_ns + RN_BAL_MUTE_STREAM_NS;
+  if (choice->failed_item || mute)
+    tell_reply(c, choice, RN_BAL_ERROR);
+  else if (outcome == RN_BAL_GOOD && !choice->good_item)
+    tell_reply(c, choice, RN_BAL_RESULT);
 }
 
 void rn_place_undo(struct rn_cluster_client *c, struct rn_job *job, enum rn_bal_outcome outcome) {
   struct rn_worker *w = rn_worker_of(job->peer);
   struct rn_choice *choice = job->choice;
+  if (choice->pool != NULL && choice->streaming)
+    judge_stream(c, job, outcome);
   if (choice->pool != NULL)
     rn_bal_done(choice->pool->bal, &choice->ticket, outcome, rn_cluster_client_now(c));
   choice->pool = NULL;

@@ -4,10 +4,11 @@
 
 #include <string.h>
 
-#include "cluster/balance/balance_priv.h"
+#include "cluster/balance/methods_priv.h"
 #include "util/err.h"
 
-#define NEVER_NS UINT64_MAX
+#define NEVER_NS         UINT64_MAX
+#define SUSPECTS_SKIPPED 4u /* by one pick */
 
 const struct rn_bal_strategy *const rn_bal_strategies[RN_STRATEGY_COUNT] = {
 #define RN_STRATEGY(name, help) [RN_STRATEGY_##name] = &rn_bal_##name,
@@ -53,9 +54,11 @@ static size_t lay_out(struct rn_bal *b, void *mem, uint32_t workers) {
   b->slots = carve(&at, sizeof(uint16_t), workers);
   b->set.at = carve(&at, sizeof(uint16_t), workers);
   b->rest.at = carve(&at, sizeof(uint16_t), workers);
+  b->narrow.at = carve(&at, sizeof(uint16_t), workers);
   b->turns = carve(&at, sizeof(struct turn), workers);
   b->ring = carve(&at, sizeof(uint64_t), workers * RN_BAL_POINTS);
   b->ring_first = carve(&at, sizeof(uint16_t), arcs);
+  b->methods = carve(&at, sizeof(struct methods), 1);
   return at.used;
 }
 
@@ -85,6 +88,8 @@ int rn_bal_init(void *mem, uint32_t workers, const struct rn_bal_config *cfg, st
   b->wake_ns = NEVER_NS;
   rn_rng_init(&b->rng, seed);
   b->turn_now = rn_rng_next(&b->rng);
+  /* Not from rng: clients can see which workers it chooses. */
+  b->method_seed = rn_bal_key((const char *)&seed, sizeof(seed));
   *out = b;
   return RN_OK;
 }
@@ -106,6 +111,7 @@ static void carry_over(struct rn_bal *b, const struct rn_worker_set *snapshot) {
   struct item *old = b->items, *items = b->spare;
   uint32_t old_count = b->snapshot != NULL ? b->snapshot->count : 0;
   b->open_count = 0;
+  b->offers_differ = false;
   for (uint32_t i = 0, from = 0; i < snapshot->count; i++) {
     while (from < old_count && old[from].key < w[i].key)
       from++;
@@ -115,6 +121,10 @@ static void carry_over(struct rn_bal *b, const struct rn_worker_set *snapshot) {
       items[i] =
           (struct item){ .key = w[i].key, .since = snapshot->version, .turn = b->turn_now - 1 };
     items[i].weight = w[i].weight;
+    for (uint32_t word = 0; word < RN_OFFER_WORDS; word++)
+      items[i].offered.bits[word] |= w[i].offer.bits[word];
+    b->offers_differ |= memcmp(&w[i].offer, &w[0].offer, sizeof(w[i].offer)) != 0 ||
+                        memcmp(&items[i].offered, &items[0].offered, sizeof(w[i].offer)) != 0;
     b->slots[i] = w[i].slot;
     b->open_count += items[i].open_count;
     rn_load_claim(b->load, w[i].slot, w[i].key);
@@ -164,6 +174,14 @@ static void set_clear(struct rn_bal_set *s) {
 static void set_add(struct rn_bal_set *s, uint32_t idx) {
   s->bits[idx / 64] |= (uint64_t)1 << (idx % 64);
   s->at[s->count++] = (uint16_t)idx;
+}
+
+/* Fills s->at from s->bits. */
+static void set_list(const struct rn_bal *b, struct rn_bal_set *s) {
+  s->count = 0;
+  for (uint32_t w = 0; w <= (b->snapshot->count - 1) / 64; w++)
+    for (uint64_t bits = s->bits[w]; bits != 0; bits &= bits - 1)
+      s->at[s->count++] = (uint16_t)(w * 64 + (uint32_t)__builtin_ctzll(bits));
 }
 
 static bool let_in(const struct rn_bal *b, const struct rn_bal_worker *w, uint32_t idx) {
@@ -229,10 +247,7 @@ static void leave_out(const struct rn_bal *b, struct rn_bal_set *s,
     if (idx < b->snapshot->count)
       s->bits[idx / 64] &= ~((uint64_t)1 << (idx % 64));
   }
-  s->count = 0;
-  for (uint32_t w = 0; w <= (b->snapshot->count - 1) / 64; w++)
-    for (uint64_t bits = s->bits[w]; bits != 0; bits &= bits - 1)
-      s->at[s->count++] = (uint16_t)(w * 64 + (uint32_t)__builtin_ctzll(bits));
+  set_list(b, s);
 }
 
 /* The usual set without the tried workers. If none is left, workers of all zones without the tried
@@ -255,14 +270,83 @@ static const struct rn_bal_set *without(struct rn_bal *b, const struct rn_bal_tr
   return &b->rest;
 }
 
+/* ---- which workers a method can go to ---- */
+
+/* Makes b->narrow the workers of `from` that are not in `out`. False: there are none. */
+static bool narrow(struct rn_bal *b, const struct rn_bal_set *from, const uint64_t *out) {
+  for (uint32_t w = 0; w < SET_WORDS; w++)
+    b->narrow.bits[w] = from->bits[w] & ~out[w];
+  set_list(b, &b->narrow);
+  return b->narrow.count > 0;
+}
+
+/* The same for the workers of all zones that the call has not tried. any: also ejected ones. */
+static bool narrow_all(struct rn_bal *b, const struct rn_bal_ask *ask, bool any,
+                       const uint64_t *out) {
+  const struct rn_bal_worker *w = rn_worker_set_workers(b->snapshot);
+  set_clear(&b->narrow);
+  for (uint32_t i = 0; i < b->snapshot->count; i++)
+    if (any ? (w[i].flags & RN_BAL_DRAINING) == 0 : let_in(b, &w[i], i))
+      set_add(&b->narrow, i);
+  if (ask->tried != NULL)
+    leave_out(b, &b->narrow, ask->tried);
+  return narrow(b, &b->narrow, out);
+}
+
+/* Rule 4 of balance.h. The set is empty if the call has no worker left. */
+static const struct rn_bal_set *set_of_method(struct rn_bal *b, struct method *m,
+                                              const struct rn_bal_set *set,
+                                              const struct rn_bal_ask *ask) {
+  method_survey(b, m, ask->now_ns);
+  if (m->lacking_count + m->failing_count == 0)
+    return set;
+  if (narrow(b, set, m->barred) || narrow_all(b, ask, false, m->barred) ||
+      narrow_all(b, ask, false, m->lacking) || narrow_all(b, ask, true, m->lacking))
+    return &b->narrow;
+  /* A worker's own answer tells the client that the method is unknown, or us that it is back. A
+   * worker that has had the method keeps the call while its application restarts. */
+  if (ask->tried != NULL && ask->tried->count > 0)
+    return &b->narrow;
+  return narrow_all(b, ask, false, m->never) ? &b->narrow : set;
+}
+
+static uint32_t choose(struct rn_bal *b, const struct rn_bal_set *set,
+                       const struct rn_bal_ask *ask) {
+  return set->count == 1 ? set->at[0] : b->cfg.strategy->pick(b, set, ask);
+}
+
+/* Rule 5 of balance.h. The method takes turns by itself: calls of two methods that alternate could
+ * else miss a worker for ever. */
+static uint32_t choose_for_method(struct rn_bal *b, struct method *m, const struct rn_bal_set *set,
+                                  const struct rn_bal_ask *ask) {
+  const uint32_t cursor = b->cursor;
+  b->cursor = m->cursor;
+  uint32_t idx = choose(b, set, ask);
+  for (uint32_t i = 0; i < SUSPECTS_SKIPPED && set->count > 1 && !rn_bal_uses_affinity(b) &&
+                       method_has_had_share(b, m, set, idx);
+       i++) {
+    uint64_t out[SET_WORDS] = { 0 };
+    out[idx / 64] = (uint64_t)1 << (idx % 64);
+    narrow(b, set, out);
+    set = &b->narrow;
+    idx = choose(b, set, ask);
+  }
+  m->cursor = b->cursor;
+  b->cursor = cursor;
+  return idx;
+}
+
 /* ---- calls ---- */
 
-static void balance_begin(struct rn_bal *b, uint32_t idx, uint64_t now_ns,
-                          struct rn_bal_ticket *t) {
+static void balance_begin(struct rn_bal *b, uint32_t idx, const struct rn_bal_ask *ask,
+                          uint64_t method, struct rn_bal_ticket *t) {
   struct item *it = &b->items[idx];
   *t = (struct rn_bal_ticket){ .key = it->key,
                                .version = b->version,
-                               .begin_ns = now_ns,
+                               .begin_ns = ask->now_ns,
+                               .method = method,
+                               .method_bytes = ask->method_bytes,
+                               .affinity = (uint16_t)(ask->affinity % UINT16_MAX + 1),
                                .idx = (uint16_t)idx,
                                .slot = b->slots[idx] };
   t->counted = rn_load_begin(b->load, t->slot, it->key, &t->generation);
@@ -294,34 +378,33 @@ int rn_bal_pick(struct rn_bal *b, const struct rn_bal_ask *ask, struct rn_bal_ti
   const struct rn_bal_set *set = &b->set;
   if (ask->tried != NULL && ask->tried->count > 0)
     set = without(b, ask->tried);
+  if (set->count == 0 && ask->or_tried)
+    set = &b->set;
+  const uint64_t key = ask->method != NULL ? method_key(b->method_seed, ask->method,
+                                                        ask->method_bytes, ask->streaming)
+                                           : 0;
+  struct method *m = b->watching || b->offers_differ ? method_of_call(b, key, ask) : NULL;
+  if (m != NULL)
+    set = set_of_method(b, m, set, ask);
   if (set->count == 0) {
     b->stats.none++;
     return RN_ERR_NOENT;
   }
-  uint32_t idx = set->count == 1 ? set->at[0] : b->cfg.strategy->pick(b, set, ask);
+  const uint32_t idx = m != NULL ? choose_for_method(b, m, set, ask) : choose(b, set, ask);
   b->stats.picks++;
   b->stats.panic += b->panic;
   /* Without b->away, the usual set holds the near workers, if the snapshot has any. */
   if (b->cfg.near_first)
     b->stats.spilled += b->away || (set != &b->set && !set_has(&b->set, idx));
-  balance_begin(b, idx, ask->now_ns, out);
+  balance_begin(b, idx, ask, key, out);
+  if (m != NULL)
+    method_begin(b, m, out);
   return RN_OK;
 }
 
 const struct rn_bal_worker *rn_bal_worker_of(const struct rn_bal *b,
                                              const struct rn_bal_ticket *t) {
   return &rn_worker_set_workers(b->snapshot)[t->idx];
-}
-
-/* What we know of the worker. NULL: it is no longer in the snapshot, or it left and came back after
- * the call began. */
-static struct item *item_of(struct rn_bal *b, const struct rn_bal_ticket *t) {
-  uint32_t idx = t->idx;
-  if (t->version != b->version)
-    idx = rn_worker_set_find(b->snapshot, t->key);
-  if (idx >= b->snapshot->count || b->items[idx].since > t->version)
-    return NULL;
-  return &b->items[idx];
 }
 
 static void result(struct rn_bal *b, struct item *it, const struct rn_bal_ticket *t, bool good,
@@ -359,6 +442,12 @@ void rn_bal_answered(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t now_ns)
   t->probe = false; /* the probe has its result */
 }
 
+void rn_bal_replied(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_reply reply,
+                    uint64_t now_ns) {
+  if (b->watching || reply != RN_BAL_RESULT)
+    method_replied(b, t, reply, now_ns);
+}
+
 void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome outcome,
                  uint64_t now_ns) {
   if (t->counted)
@@ -372,6 +461,8 @@ void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome 
   }
   uint32_t idx = (uint32_t)(it - b->items);
   RN_ASSERT(it->open_count > 0);
+  if (t->method_probe)
+    method_probe_lost(b, it, t, now_ns);
   if (outcome == RN_BAL_GOOD)
     rn_bal_answered(b, t, now_ns);
   it->open_count--;

@@ -7,12 +7,17 @@
  *   counts it as open                latency, success        no longer counts it as open;
  *                                                            a failure counts against the worker
  *
+ * Between these, rn_bal_replied says what the answer is. That counts for the call's method alone.
+ *
  * The workers that can be chosen, in this order:
  *
  *   1  never a draining worker, nor one that this call has tried
  *   2  no ejected worker, whether control or outlier.h ejected it. But when more than half are
  *      ejected, the fault is more likely ours than theirs, and ejection is ignored
- *   3  with near_first: the workers of our own zone, while there are any */
+ *   3  with near_first: the workers of our own zone, while there are any
+ *   4  no worker that lacks the call's method, or was ejected for its errors in it (errors.h). If
+ *      that leaves none, rules 3 and 2 give way, then the errors, and for a first try the lack
+ *   5  no worker that is suspected of such errors, and has had its share of the method's calls */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -23,7 +28,13 @@
 #include "cluster/balance/worker_set.h"
 #include "schema/strategy.h"
 
-#define RN_BAL_TRIED_MAX 8u
+#define RN_BAL_TRIED_MAX  8u
+#define RN_BAL_METHODS    256u  /* methods with errors that a balancer keeps track of */
+#define RN_BAL_RECORDS    2048u /* pairs of such a method and a worker */
+#define RN_BAL_NAME_BYTES 64u   /* of a method's name in rn_bal_troubles, with the NUL */
+/* A published worker never answers a streaming method that it lacks. So a stream that is given up
+ * after this long without an item counts as RN_BAL_ERROR. */
+#define RN_BAL_MUTE_STREAM_NS UINT64_C(500000000)
 
 struct rn_bal; /* opaque; balance_priv.h */
 struct rn_bal_set;
@@ -38,6 +49,10 @@ struct rn_bal_ask {
   uint64_t now_ns;
   uint64_t affinity; /* calls with the same value go to one worker, consistent_hash only */
   const struct rn_bal_tried *tried; /* NULL: none yet */
+  bool or_tried;                    /* if it has tried all workers, one of those will do */
+  const char *method;               /* not NUL-terminated; NULL: the call has none */
+  uint16_t method_bytes;
+  bool streaming; /* a unary and a streaming method of one name are two methods */
 };
 
 struct rn_bal_strategy {
@@ -68,17 +83,26 @@ struct rn_bal_ticket {
   uint64_t key;
   uint64_t version; /* of the snapshot when the worker was picked */
   uint64_t begin_ns;
+  uint64_t method;     /* a hash of its name; 0: none */
   uint32_t generation; /* of the slot */
   uint16_t idx;        /* in that snapshot */
   uint16_t slot;
-  bool counted; /* in struct rn_load */
-  bool probe;
+  uint16_t method_bytes;
+  uint16_t affinity; /* a part of rn_bal_ask.affinity, never 0 */
+  bool counted;      /* in struct rn_load */
+  bool probe, method_probe;
   bool answered;
+};
+
+enum rn_bal_reply {
+  RN_BAL_RESULT,
+  RN_BAL_ERROR,          /* may be the right answer, or a sign that the worker is not well */
+  RN_BAL_UNKNOWN_METHOD, /* the worker says that it lacks the call's method */
 };
 
 enum rn_bal_outcome {
   RN_BAL_GOOD,
-  RN_BAL_BAD, /* no connection, a reset, or an error that says the worker is not well */
+  RN_BAL_BAD, /* no connection, or a reset */
   /* No answer in time. Bad, unless the worker has answered another call that began later: then the
    * call was slow, not the worker. */
   RN_BAL_LATE,
@@ -97,6 +121,8 @@ struct rn_bal_stats {
   uint64_t spared; /* ejections skipped because half of the snapshot was already ejected */
   uint64_t probes;
   uint64_t readmitted;
+  uint64_t lacking;   /* times that a worker was left out of a method because it lacks it */
+  uint64_t forgotten; /* errors not tracked, or counts dropped: RN_BAL_METHODS, RN_BAL_RECORDS */
   uint64_t gone;      /* calls that ended after their worker had left the snapshot */
   uint64_t uncounted; /* calls whose slot already belonged to another worker */
 };
@@ -133,6 +159,14 @@ const struct rn_bal_worker *rn_bal_worker_of(const struct rn_bal *b, const struc
 /* The first bytes of an answer have come. Use this for calls whose end says little about the
  * worker. Optional; only the first use for a ticket counts. */
 void rn_bal_answered(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t now_ns);
+/* Says what the answer is. Optional; before rn_bal_done. A stream may have a result first, and an
+ * error at its end. */
+void rn_bal_replied(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_reply reply,
+                    uint64_t now_ns);
+/* What the error text[0..len) of a unary call is; any bytes are safe. RN_BAL_UNKNOWN_METHOD does
+ * not prove that the call has not run: a handler may pass on the error of a call of its own. */
+enum rn_bal_reply rn_bal_reply_of_error(const struct rn_bal *b, const struct rn_bal_ticket *t,
+                                        const char *text, size_t len);
 /* The call is over. Call this once for each ticket. A good call counts as answered now, unless
  * rn_bal_answered was called for it. */
 void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome outcome,
@@ -149,6 +183,13 @@ const struct rn_bal_stats *rn_bal_stats(const struct rn_bal *b);
  * output may be NULL. */
 bool rn_bal_look(const struct rn_bal *b, uint64_t key, uint32_t *open_count, double *latency_ns,
                  struct rn_outlier *outlier);
+
+/* Gets a worker that is left out of a method: it lacks it, or else it was ejected for its errors.
+ * The name may be cut, and is "" until the method is called again. */
+typedef void rn_bal_trouble(void *ctx, const struct rn_bal_worker *w, const char *method,
+                            bool lacks);
+/* Calls tell for each such pair. Methods that no worker has are skipped. */
+void rn_bal_troubles(struct rn_bal *b, uint64_t now_ns, rn_bal_trouble *tell, void *ctx);
 
 /* Checks every worker, the sets, and the strategy's own state. RN_OK or RN_ERR_STATE. Slow. */
 int rn_bal_check(const struct rn_bal *b);

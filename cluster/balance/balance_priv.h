@@ -23,6 +23,7 @@ struct item {
   uint32_t open_count;
   uint32_t weight;
   struct rn_outlier outlier;
+  struct rn_offer offered; /* all that the worker has offered since it was added */
 };
 
 /* weighted.c: a binary heap by turn. */
@@ -36,12 +37,15 @@ struct rn_bal {
   struct rn_bal_config cfg;
   const struct rn_worker_set *snapshot; /* NULL at first */
   struct rn_load *load;
-  struct item *items;  /* by index in the snapshot */
-  uint16_t *slots;     /* of the snapshot's workers, close together in memory */
-  uint64_t wake_ns;    /* when the next ejection ends */
-  bool dirty;          /* set must be computed again */
-  bool panic;          /* ejection is ignored */
-  bool away;           /* near_first, but no near worker can be used */
+  struct item *items; /* by index in the snapshot */
+  uint16_t *slots;    /* of the snapshot's workers, close together in memory */
+  uint64_t wake_ns;   /* when the next ejection ends */
+  bool dirty;         /* set must be computed again */
+  bool panic;         /* ejection is ignored */
+  bool away;          /* near_first, but no near worker can be used */
+  bool watching;      /* `methods` is in use */
+  bool offers_differ; /* not all workers have, and have had, the same offer */
+  uint64_t method_seed;
   uint32_t open_count; /* calls of the workers in the snapshot */
   uint32_t set_open;   /* calls of the workers in set */
   uint32_t in_flight;  /* all calls, also of workers that have left */
@@ -57,7 +61,11 @@ struct rn_bal {
   double typical_ns; /* an average answer of this route; 0: there was none */
   struct rn_bal_stats stats;
 
-  struct rn_bal_set rest; /* for a pick that leaves out workers */
+  struct rn_bal_set rest;   /* for a pick that leaves out workers */
+  struct rn_bal_set narrow; /* for a pick that leaves out workers because of its method */
+  struct methods *methods;  /* methods_priv.h */
+  uint64_t method_serial;   /* of the newest entry */
+  uint64_t trouble_ns;      /* of the last answer that was no result */
   uint64_t version;
   struct turn *turns; /* weighted.c: the heap of the workers in set */
   uint64_t *ring;     /* consistent_hash.c: the snapshot's ring with the points of set alone */
@@ -72,6 +80,17 @@ static inline uint32_t load_of(const struct rn_bal *b, uint32_t idx) {
 
 static inline bool set_has(const struct rn_bal_set *s, uint32_t idx) {
   return (s->bits[idx / 64] >> (idx % 64) & 1) != 0;
+}
+
+/* What we know of the worker. NULL: it is no longer in the snapshot, or it left and came back after
+ * the call began. */
+static inline struct item *item_of(struct rn_bal *b, const struct rn_bal_ticket *t) {
+  uint32_t idx = t->idx;
+  if (t->version != b->version)
+    idx = rn_worker_set_find(b->snapshot, t->key);
+  if (idx >= b->snapshot->count || b->items[idx].since > t->version)
+    return NULL;
+  return &b->items[idx];
 }
 
 /* Adds a sample to the worker's latency, as p2c_ewma.c sees it. */

@@ -5,14 +5,15 @@
 
 #define SECOND_NS 1000000000u
 
-enum event { EV_EJECT, EV_DUE, EV_PROBE_BAD, EV_PROBES_GOOD, EV_COUNT };
+enum event { EV_EJECT, EV_DUE, EV_STILL_BAD, EV_WELL, EV_COUNT };
 
 #define GO(state) ((state) + 1) /* 0: not allowed */
 static const uint8_t next_state[RN_OUTLIER_STATE_COUNT][EV_COUNT] = {
-  [RN_OUTLIER_IN] = { [EV_EJECT] = GO(RN_OUTLIER_OUT) },
-  [RN_OUTLIER_OUT] = { [EV_DUE] = GO(RN_OUTLIER_PROBING) },
-  [RN_OUTLIER_PROBING] = { [EV_PROBE_BAD] = GO(RN_OUTLIER_OUT),
-                           [EV_PROBES_GOOD] = GO(RN_OUTLIER_IN) },
+  [RN_OUTLIER_IN] = { [EV_EJECT] = GO(RN_OUTLIER_OUT), [EV_WELL] = GO(RN_OUTLIER_IN) },
+  [RN_OUTLIER_OUT] = { [EV_DUE] = GO(RN_OUTLIER_PROBING),
+                       [EV_STILL_BAD] = GO(RN_OUTLIER_OUT),
+                       [EV_WELL] = GO(RN_OUTLIER_IN) },
+  [RN_OUTLIER_PROBING] = { [EV_STILL_BAD] = GO(RN_OUTLIER_OUT), [EV_WELL] = GO(RN_OUTLIER_IN) },
 };
 
 static void move(struct rn_outlier *o, enum event ev) {
@@ -100,15 +101,23 @@ enum rn_outlier_change rn_outlier_result(struct rn_outlier *o, const struct rn_o
   if (o->state != RN_OUTLIER_PROBING || !probe)
     return RN_OUTLIER_NOTHING;
   if (!good) {
-    eject(o, cfg, EV_PROBE_BAD, now_ns);
+    eject(o, cfg, EV_STILL_BAD, now_ns);
     return RN_OUTLIER_EJECTED;
   }
   o->probe_out = false;
   if (++o->probed < cfg->probes)
     return RN_OUTLIER_PROBED;
-  move(o, EV_PROBES_GOOD);
-  o->until_ns = now_ns;
+  rn_outlier_readmit(o, now_ns);
   return RN_OUTLIER_READMITTED;
+}
+
+void rn_outlier_eject(struct rn_outlier *o, const struct rn_outlier_config *cfg, uint64_t now_ns) {
+  eject(o, cfg, o->state == RN_OUTLIER_IN ? EV_EJECT : EV_STILL_BAD, now_ns);
+}
+
+void rn_outlier_readmit(struct rn_outlier *o, uint64_t now_ns) {
+  move(o, EV_WELL);
+  o->until_ns = now_ns;
 }
 
 void rn_outlier_probe_lost(struct rn_outlier *o) { o->probe_out = false; }

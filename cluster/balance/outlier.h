@@ -58,6 +58,9 @@ int rn_outlier_config_check(const struct rn_outlier_config *cfg);
  * ejected, should this be one failure too many. */
 enum rn_outlier_change rn_outlier_result(struct rn_outlier *o, const struct rn_outlier_config *cfg,
                                          bool good, bool probe, bool allowed, uint64_t now_ns);
+/* For a caller with a rule of its own: the worker goes OUT, or comes IN, from any state. */
+void rn_outlier_eject(struct rn_outlier *o, const struct rn_outlier_config *cfg, uint64_t now_ns);
+void rn_outlier_readmit(struct rn_outlier *o, uint64_t now_ns);
 /* A probe ended without a result: the caller gave it up. */
 void rn_outlier_probe_lost(struct rn_outlier *o);
 

@@ -66,8 +66,22 @@ static uint32_t pick_of_rest(struct rn_bal *b, const struct rn_bal_set *set) {
   return best;
 }
 
+/* A method that leaves out workers takes no turns. Else the workers that it leaves out would fall
+ * behind, and get all calls of the other methods. */
+static uint32_t pick_by_lot(struct rn_bal *b, const struct rn_bal_set *set) {
+  uint64_t sum = 0;
+  for (uint32_t i = 0; i < set->count; i++)
+    sum += b->items[set->at[i]].weight;
+  uint32_t at = 0;
+  for (uint64_t lot = rn_rng_below(&b->rng, sum); lot >= b->items[set->at[at]].weight; at++)
+    lot -= b->items[set->at[at]].weight;
+  return set->at[at];
+}
+
 static uint32_t pick(struct rn_bal *b, const struct rn_bal_set *set, const struct rn_bal_ask *ask) {
   (void)ask;
+  if (set == &b->narrow)
+    return pick_by_lot(b, set);
   if (set != &b->set)
     return pick_of_rest(b, set);
   struct turn *first = b->turns;

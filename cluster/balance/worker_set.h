@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cluster/balance/offer.h"
 #include "util/addr.h"
 
 #define RN_BAL_WORKERS_MAX 1024u
@@ -39,8 +40,9 @@ struct rn_bal_worker {
   uint8_t text_len;
   uint8_t flags; /* enum rn_bal_flag */
   uint8_t zero[4];
+  struct rn_offer offer;
 };
-_Static_assert(sizeof(struct rn_bal_worker) == 56, "two processes share it");
+_Static_assert(sizeof(struct rn_bal_worker) == 88, "two processes share it");
 
 struct rn_worker_set {
   uint64_t version;

@@ -138,6 +138,8 @@ void add_balancer(struct rn_director_stats *s, const struct rn_bal *b) {
   s->ejected += from->ejected;
   s->spared += from->spared;
   s->readmitted += from->readmitted;
+  s->lacking += from->lacking;
+  s->errors_forgotten += from->forgotten;
 }
 
 const struct rn_director_stats *rn_director_stats(struct rn_director *d) {
@@ -147,6 +149,8 @@ const struct rn_director_stats *rn_director_stats(struct rn_director *d) {
   s->ejected = d->past.ejected;
   s->spared = d->past.spared;
   s->readmitted = d->past.readmitted;
+  s->lacking = d->past.lacking;
+  s->errors_forgotten = d->past.errors_forgotten;
   for (uint32_t i = 0; i < d->opened; i++)
     add_balancer(s, d->places[i].bal);
   const struct rn_worker_set *snapshot =

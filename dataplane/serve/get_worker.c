@@ -2,7 +2,8 @@
  * it to ask for a worker to call (docs/protocol.md, "Redirects").
  *
  * Such a client does not tell the director when it is done. So it counts as a connection of its
- * worker for director.lease, or until it asks again. It asks again when the worker failed. */
+ * worker for director.lease, or until it asks again. It asks again when the worker failed, so it
+ * then gets another worker if there is one. With consistent hashing it keeps its worker. */
 #include "dataplane/serve/director_priv.h"
 #include "util/err.h"
 #include "util/hash.h"
@@ -76,10 +77,13 @@ static void end_oldest(struct rn_director *d, uint64_t now_ns) {
   d->lease_tail++;
 }
 
-static void worker_renew(struct rn_director *d, uint64_t client, uint64_t now_ns) {
+/* Ends the client's lease, if it has one, and adds the worker of that lease to `had`. */
+static void worker_renew(struct rn_director *d, uint64_t client, struct rn_bal_tried *had,
+                         uint64_t now_ns) {
   for (uint32_t at = *head_of(d, client); at != LEASE_NONE; at = d->leases[at].next) {
     if (d->leases[at].client == client) {
       d->stats.leases_renewed++;
+      rn_bal_tried_add(had, d->leases[at].ticket.key);
       give_back(d, &d->leases[at], now_ns);
       return;
     }
@@ -208,8 +212,12 @@ static void on_get_worker(struct rn_call *c, const uint8_t *params, size_t len) 
   if (q.id.len == 0)
     make_id(d, &q);
   const uint64_t client = rn_bal_key(q.id.p, q.id.len);
-  worker_renew(d, client, now_ns);
-  const struct rn_bal_ask ask = { .now_ns = now_ns, .affinity = client };
+  struct rn_bal_tried had = { 0 };
+  worker_renew(d, client, &had, now_ns);
+  const struct rn_bal_ask ask = { .now_ns = now_ns,
+                                  .affinity = client,
+                                  .tried = rn_bal_uses_affinity(workers_of(d)) ? NULL : &had,
+                                  .or_tried = true };
   struct rn_bal_ticket t;
   if (rn_bal_pick(workers_of(d), &ask, &t) != RN_OK) {
     d->stats.redirects_none++;

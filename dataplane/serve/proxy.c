@@ -12,11 +12,13 @@
 #include <assert.h>
 #include <string.h>
 
-#define CALLS_MAX      65536u
-#define BUFFERS        16384u /* of 4 KiB */
+#define CALLS_MAX 65536u
+/* One connection may have half of the buffers and of the waiters. That is enough for the calls that
+ * the default of quic.max_concurrent_streams grants it, also while no worker is connected. */
+#define BUFFERS        20480u /* of 4 KiB */
+#define WAITERS        20480u
 #define REPLAY_BYTES   65536u
 #define TRIES          3u
-#define WAITERS        4096u
 #define WARM_WORKERS   1024u /* with more workers, none is dialled before there is a call */
 #define AFFINITY_BYTES 64u   /* first bytes of the parameters that go into the affinity key */
 #define REFRESH_NS     UINT64_C(250000000) /* of the workers' meters */
@@ -34,6 +36,7 @@ struct slot {
   uint16_t route;
   uint16_t meter_idx; /* of the worker */
   bool first;         /* the call's first worker */
+  bool mute;          /* a streaming call whose worker has sent no item */
 };
 
 struct route {
@@ -151,7 +154,10 @@ static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_
   }
   const struct rn_bal_ask ask = { .now_ns = now_ns,
                                   .affinity = rn_bal_uses_affinity(b) ? affinity_of(q) : 0,
-                                  .tried = &tried };
+                                  .tried = &tried,
+                                  .method = q->method,
+                                  .method_bytes = q->method_bytes,
+                                  .streaming = q->kind == RN_HANDLER_STREAMING };
   struct rn_bal_ticket t;
   int err = rn_bal_pick(b, &ask, &t);
   if (err != RN_OK)
@@ -164,6 +170,7 @@ static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_
   s->ticket = t;
   s->route = (uint16_t)(r - f->routes);
   s->first = q->tried_count == 0;
+  s->mute = ask.streaming;
   const struct rn_bal_worker *w = rn_bal_worker_of(b, &t);
   s->meter_idx = rn_worker_meters_begin(&f->meters, w);
   *addr = w->addr;
@@ -205,6 +212,29 @@ static void learn_delay(struct rn_proxy *f, const struct slot *s, enum rn_forwar
   f->routes[s->route].to.hedge_ns = delay_ns != RN_HEDGE_NEVER ? delay_ns : 0;
 }
 
+static void count_error(struct rn_proxy *f, struct slot *s, enum rn_bal_reply reply) {
+  struct rn_bal *b = f->routes[s->route].bal;
+  const uint64_t ejections = rn_bal_stats(b)->ejected;
+  rn_bal_replied(b, &s->ticket, reply, rn_wheel_now(f->wheel));
+  rn_meter_error(&f->meters.of[s->meter_idx]);
+  if (rn_bal_stats(b)->ejected != ejections)
+    rn_worker_meters_ejected(&f->meters, s->meter_idx);
+}
+
+static bool on_replied(void *ctx, uint32_t worker, const char *error, size_t error_bytes) {
+  struct rn_proxy *f = ctx;
+  struct slot *s = &f->slots[worker & SLOT_MASK];
+  struct rn_bal *b = f->routes[s->route].bal;
+  s->mute = false;
+  if (error == NULL) {
+    rn_bal_replied(b, &s->ticket, RN_BAL_RESULT, rn_wheel_now(f->wheel));
+    return false;
+  }
+  const enum rn_bal_reply reply = rn_bal_reply_of_error(b, &s->ticket, error, error_bytes);
+  count_error(f, s, reply);
+  return reply == RN_BAL_UNKNOWN_METHOD;
+}
+
 static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, uint64_t latency_ns) {
   static const enum rn_bal_outcome outcomes[] = {
     [RN_FORWARD_ANSWERED] = RN_BAL_GOOD,     [RN_FORWARD_UNREACHED] = RN_BAL_BAD,
@@ -216,6 +246,8 @@ static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, ui
   struct rn_bal *b = f->routes[s->route].bal;
   const uint64_t now_ns = rn_wheel_now(f->wheel);
   RN_ASSERT(slot_of(f, worker) == s);
+  if (s->mute && how == RN_FORWARD_DROPPED && now_ns - s->ticket.begin_ns >= RN_BAL_MUTE_STREAM_NS)
+    count_error(f, s, RN_BAL_ERROR);
   if (latency_ns != 0)
     rn_bal_answered(b, &s->ticket, s->ticket.begin_ns + latency_ns);
   const bool failed = how != RN_FORWARD_ANSWERED && how != RN_FORWARD_DROPPED;
@@ -241,8 +273,6 @@ static bool on_retry(void *ctx, struct rn_forward_route *route) {
 static void on_answered(void *ctx, const struct rn_forward_times *t) {
   struct rn_proxy *f = ctx;
   struct rn_stats_page *page = f->env->page;
-  if (t->is_error)
-    rn_meter_error(&f->meters.of[f->slots[t->worker & SLOT_MASK].meter_idx]);
   if (t->watched != 0)
     rn_tracer_forwarded(f->env->tracer, t->watched, t->connect_ns, t->worker_ns);
   rn_stats_hist_add(page, RN_HIST_forward_connect_ns, t->connect_ns, 1);
@@ -257,6 +287,7 @@ static const struct rn_forward_ops ops = { .route = on_route,
                                            .begun = on_begun,
                                            .ended = on_ended,
                                            .may_retry = on_retry,
+                                           .replied = on_replied,
                                            .answered = on_answered,
                                            .watch = on_watch };
 
@@ -473,7 +504,7 @@ static void publish(void *self, struct rn_lcore_stats *out) {
     return;
   if (rn_wheel_now(f->wheel) - f->refreshed_ns >= REFRESH_NS) {
     f->refreshed_ns = rn_wheel_now(f->wheel);
-    rn_worker_meters_refresh(&f->meters, f->in_use, f->in_use_count, f->pool);
+    rn_worker_meters_refresh(&f->meters, f->in_use, f->in_use_count, f->pool, f->refreshed_ns);
   }
   const struct rn_forward_stats *s = rn_forward_stats(f->forward);
   static_assert(sizeof(*s) == sizeof(out->forward), "made from the same list");

@@ -1,6 +1,7 @@
 /* dataplane/serve/worker_meters.c */
 #include "dataplane/serve/worker_meters.h"
 
+#include <stdio.h>
 #include <string.h>
 
 void rn_worker_meters_init(struct rn_worker_meters *m, struct rn_meters *table) {
@@ -79,15 +80,32 @@ static bool is_ejected(struct rn_bal *const *routes, size_t count, uint64_t key)
   return false;
 }
 
+/* The label names one method: an ejection comes before a lack. */
+static void on_trouble(void *ctx, const struct rn_bal_worker *w, const char *method, bool lacks) {
+  struct rn_worker_meters *m = ctx;
+  struct rn_meter_label *label = &m->workers[find(m, w)].label;
+  if (label->kind != RN_METER_WORKER)
+    return;
+  if (label->methods_failed == 0 && (!lacks || label->methods_lacked == 0))
+    snprintf(label->method, sizeof(label->method), "%s", method);
+  label->methods_lacked += lacks;
+  label->methods_failed += !lacks;
+}
+
 void rn_worker_meters_refresh(struct rn_worker_meters *m, struct rn_bal *const *routes,
-                              size_t count, const struct rn_pool *pool) {
+                              size_t count, const struct rn_pool *pool, uint64_t now_ns) {
   static const struct rn_meter_label hidden = { .kind = RN_METER_UNUSED };
+  for (size_t i = 0; i < RN_METERS; i++)
+    m->workers[i].label.methods_lacked = m->workers[i].label.methods_failed = 0;
+  for (size_t r = 0; r < count; r++)
+    rn_bal_troubles(routes[r], now_ns, on_trouble, m);
   for (size_t i = 0; i < RN_METERS; i++) {
     struct rn_metered_worker *w = &m->workers[i];
     const bool shown = w->present || w->in_flight > 0;
     if (shown && i != RN_METER_OTHER) {
       /* Looking costs a search in each route, and most workers were never ejected. */
-      w->label.ejected = w->label.ejections > 0 && is_ejected(routes, count, w->key);
+      w->label.ejected = w->label.methods_failed > 0 ||
+                         (w->label.ejections > 0 && is_ejected(routes, count, w->key));
       w->label.connections = (uint16_t)rn_pool_ready(pool, &w->label.addr);
     }
     if (shown || w->shown)

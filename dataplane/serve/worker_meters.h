@@ -26,9 +26,10 @@ void rn_worker_meters_init(struct rn_worker_meters *m, struct rn_meters *table);
 void rn_worker_meters_assign(struct rn_worker_meters *m, struct rn_bal *const *routes,
                              size_t count);
 
-/* Publishes what calls do not change: whether a worker is there, is ejected, has connections. */
+/* Publishes what calls do not change: whether a worker is there, is ejected, lacks methods, has
+ * connections. */
 void rn_worker_meters_refresh(struct rn_worker_meters *m, struct rn_bal *const *routes,
-                              size_t count, const struct rn_pool *pool);
+                              size_t count, const struct rn_pool *pool, uint64_t now_ns);
 
 /* Counts a try at a worker. Returns the index of its meter, for rn_worker_meters_end. */
 static inline uint16_t rn_worker_meters_begin(struct rn_worker_meters *m,

@@ -27,6 +27,9 @@
  * to another worker instead. A worker that leaves the cluster gets no new calls, and finishes those
  * that it has.
  *
+ * A worker that answers a method with far more errors than the others do, or says that it lacks the
+ * method, gets no calls of that method for 5 to 30 s. The call that got the error is not repeated.
+ *
  * Workers may be nodes, or programs that use the Rust crate. A director that uses the crate has no
  * list of workers. With such a director only rpcnet_cluster_get_worker works; all other calls end
  * as RPCNET_ANSWER_NO_WORKER after a second, with a text that says so. */
@@ -92,7 +95,7 @@ struct rpcnet_cluster_options {
 };
 
 /* Makes a client for the cluster of these directors, as rpcnet_client_open does for a server. It
- * asks the first director that answers, and another one if that one fails. Both options may be
+ * asks the first director that answers, and the next if that director fails. Both options may be
  * NULL. End it with rpcnet_client_close. */
 struct rpcnet_client *rpcnet_cluster_open(const char *directors,
                                           const struct rpcnet_client_options *options,

@@ -114,6 +114,7 @@ static void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forwar
   k->req_credited = k->resp_credited = 0;
   k->id = k->length_at = k->params_bytes = 0;
   k->length_bytes = 0;
+  k->reading = (struct fwd_reading){ 0 };
   k->begun_ns = k->asked_ns = k->moved_ns = forward_now(f);
   k->up_seen = k->down_seen = 0;
   k->tried_count = k->watched = 0;
@@ -306,11 +307,10 @@ static void worker_data(void *owner, struct rn_quic_stream *s, const uint8_t *da
     unary_failed(t, WHY_BROKEN); /* a published worker's handler panicked */
     return;
   }
-  if (t->call->from == NULL) {
-    /* After the call's id comes the tag of the Option that has the result. */
-    t->call->is_error = t->call->kind == RN_HANDLER_UNARY && len > 8 && data[8] == 0;
+  if (answer_read(t, data, len, fin) && try_elsewhere(t))
+    return;
+  if (t->call->from == NULL)
     try_wins(t);
-  }
   pump_response(t->call, data, len, fin);
 }
 

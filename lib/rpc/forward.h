@@ -13,7 +13,8 @@
  *
  * If there is no connection to the first worker, the call goes to another worker. If the
  * route is idempotent, it also does so when a worker fails or is late before the first byte of its
- * answer. The owner chooses the workers, through struct rn_forward_ops. */
+ * answer, or says that it lacks the method. The owner chooses the workers, through struct
+ * rn_forward_ops. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -32,7 +33,8 @@ struct rn_forward_stats {
 #undef RN_METRIC
 };
 
-#define RN_FORWARD_TRIES_MAX 8u
+#define RN_FORWARD_TRIES_MAX  8u
+#define RN_FORWARD_TEXT_BYTES 192u
 
 struct rn_config_route;
 
@@ -65,6 +67,9 @@ struct rn_forward_question {
    * NULL if they are not kept. */
   const uint8_t *head;
   size_t head_bytes;
+  enum rn_handler_kind kind;
+  const char *method; /* not NUL-terminated; NULL if it is not kept */
+  uint16_t method_bytes;
   const uint32_t *tried; /* workers that must not be chosen again */
   uint32_t tried_count;
   uint8_t watched; /* the number that rn_forward_ops.watch gave the call, or 0 */
@@ -86,7 +91,7 @@ struct rn_forward_times {
   enum rn_handler_kind kind;
   uint32_t worker;
   uint8_t watched; /* as in struct rn_forward_question */
-  bool is_error;   /* unary: the worker's answer is an error text */
+  bool is_error;   /* the answer is an error text, or its last item is a failed one */
   /* From the call's first bytes until a stream to the answering worker was open; includes earlier
    * tries. */
   uint64_t connect_ns;
@@ -110,6 +115,10 @@ struct rn_forward_ops {
   /* Whether another worker may be tried because the first one, which was reached, failed or is
    * slow. Returning true uses up retry budget. */
   bool (*may_retry)(void *ctx, struct rn_forward_route *route);
+  /* Tells what a worker answers, between begun and ended. error NULL: a result, or the first good
+   * item of a stream. Else the text of an error, cut at RN_FORWARD_TEXT_BYTES; it is empty for a
+   * stream whose last item has failed. Returns true if the worker lacks the method. May be NULL. */
+  bool (*replied)(void *ctx, uint32_t worker, const char *error, size_t error_bytes);
   /* The end of an answer was passed on. May be NULL. */
   void (*answered)(void *ctx, const struct rn_forward_times *t);
   /* Returns the observer for a call that begins now; NULL: nobody follows it. The observer's

@@ -137,6 +137,7 @@ static void tell_times(const struct fwd_call *k) {
 
 void end_answered(struct fwd_call *k) {
   k->f->stats.answered++;
+  k->f->stats.answered_errors += k->is_error;
   tell_times(k);
   tell_outcome(k, k->is_error ? RN_RPC_ERROR : RN_RPC_RESULT);
   /* Asks the client to stop if it still sends: it could go on for ever. The published server does

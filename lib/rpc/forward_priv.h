@@ -4,6 +4,7 @@
  *   forward_time.c   the route's timeout, and what counts as progress
  *   forward_try.c    tries: workers are chosen, reached, replaced
  *   forward_pump.c   passes on bytes, and gives credit for them
+ *   forward_answer.c tells results from errors while an answer passes
  *   forward_end.c    ends calls, with errors of our own
  *   forward_buf.c    keeps bytes
  *   forward_check.c  verifies the invariants */
@@ -55,6 +56,16 @@ struct fwd_try {
   bool closed : 1; /* the worker takes no more of the request */
 };
 
+/* How far forward_answer.c has read the answer. */
+struct fwd_reading {
+  uint32_t item_bytes; /* streaming: of the present item, those that are still to come */
+  uint8_t length_at;   /* streaming: how many bytes of that item's length have come */
+  uint8_t text_bytes;  /* unary: in fwd_call.text */
+  bool differs : 1;    /* streaming: the present item is not the failed item */
+  bool good : 1;       /* streaming: a good item was reported */
+  bool done : 1;
+};
+
 struct fwd_call {
   struct rn_forward *f;
   struct rn_quic_stream *client; /* NULL: closed */
@@ -65,6 +76,7 @@ struct fwd_call {
   uint64_t id;                          /* unary */
   uint64_t length_at;                   /* unary: offset of the 8-byte length of the parameters */
   uint64_t params_bytes;                /* unary: that length, as far as it has come */
+  struct fwd_reading reading;
   uint64_t begun_ns;
   uint64_t asked_ns; /* when bytes of the request came last */
   uint64_t moved_ns; /* when the call last made progress */
@@ -83,7 +95,7 @@ struct fwd_call {
   bool keep : 1;      /* the request is kept, so that another worker can get it */
   bool counted : 1;   /* in route->in_flight */
   bool alone : 1;     /* begin no second try, however slow the first one is */
-  bool is_error : 1;  /* unary: the answer begins as an error */
+  bool is_error : 1;  /* the answer is an error, or its last item so far has failed */
   bool resp_done : 1; /* FIN was queued for the client */
   bool broke : 1;     /* the answer broke off: the call ends when the client has the kept bytes */
   bool stopped : 1;   /* the client was asked to send no more: its reset cancels nothing */
@@ -91,6 +103,7 @@ struct fwd_call {
   struct fwd_try tries[TRIES_AT_ONCE];
   struct fwd_chunk small; /* its bytes are small_bytes */
   uint8_t small_bytes[SMALL_BYTES];
+  char text[RN_FORWARD_TEXT_BYTES]; /* unary: the beginning of the answer's error */
 };
 
 struct rn_forward {
@@ -182,11 +195,18 @@ void try_spent(struct fwd_try *t);
 void try_lost(struct fwd_try *t);
 /* t is the first to answer: ends the other try. No more tries will begin. */
 void try_wins(struct fwd_try *t);
+/* t's worker lacks the method, and no byte of its answer was passed on. True: t has ended, and
+ * another worker has the call. */
+bool try_elsewhere(struct fwd_try *t);
 /* No byte of an answer has come for long: begins a hedge, or replaces a worker that is late. */
 void try_look(struct fwd_call *k);
 /* When to call try_look; UINT64_MAX: never. */
 uint64_t try_look_ns(const struct fwd_call *k);
 bool try_is_live(const struct fwd_try *t);
+
+/* forward_answer.c: reads the next bytes of t's answer, before they are passed on, and calls
+ * ops->replied. True: they are a whole answer, which says that the worker lacks the method. */
+bool answer_read(struct fwd_try *t, const uint8_t *data, size_t len, bool fin);
 
 /* forward_pump.c */
 /* Passes on bytes of the request. k may be gone then. */

@@ -85,7 +85,14 @@ static bool pass_to_worker(struct fwd_call *k, const uint8_t *data, size_t len, 
   return true;
 }
 
-/* The request is too long to be kept for a retry. If there are two tries, ends the slower one:
+/* A retry is not worth the last buffers of the client's share: the call would fail without them. */
+static bool has_room_to_keep(const struct fwd_call *k, size_t len) {
+  const struct rn_share *s = k->f->chunk_share;
+  return k->req.end + len <= SMALL_BYTES ||
+         rn_share_room(s, k->holder) > len / (RN_FORWARD_BUFFER_BYTES / 2);
+}
+
+/* The request cannot be kept for a retry. If there are two tries, ends the slower one:
  * otherwise the request would still have to be kept for it. */
 static void keep_no_more(struct fwd_call *k) {
   struct fwd_try *a = &k->tries[0], *b = &k->tries[1];
@@ -109,7 +116,7 @@ void pump_request(struct fwd_call *k, const uint8_t *data, size_t len, bool fin)
   /* The worker's time runs from when it has the whole request. */
   const bool arms = k->keep && !call_is_asked(k);
   k->req_fin |= fin;
-  if (k->keep && k->req.end + len > f->cfg.replay_bytes)
+  if (k->keep && (k->req.end + len > f->cfg.replay_bytes || !has_room_to_keep(k, len)))
     keep_no_more(k);
   if (pass_to_worker(k, data, len, fin)) {
     give_credit(k->client, k->req.end, &k->req_credited);

@@ -2,6 +2,7 @@
 #include "config/config.h"
 #include "rpc/forward_priv.h"
 #include "util/err.h"
+#include "wire/rpc.h"
 
 /* ---- state ---- */
 
@@ -71,11 +72,19 @@ static int pick(struct fwd_call *k, struct fwd_try *t, const uint8_t *head, size
                                    .client = k->client,
                                    .head = head,
                                    .head_bytes = head_bytes,
+                                   .kind = (enum rn_handler_kind)k->kind,
                                    .tried = k->tried,
                                    .tried_count = k->tried_count,
                                    .watched = k->watched };
   if (head == NULL && !buf_empty(&k->req))
     q.head = buf_at(&k->req, k->req.base, &q.head_bytes);
+  const bool unary = k->kind == RN_HANDLER_UNARY;
+  const size_t name_at = unary ? 16 : 4;
+  const size_t name_bytes = q.head_bytes >= name_at ? rn_wire_u32(q.head + (unary ? 8 : 0)) : 0;
+  if (name_bytes > 0 && name_bytes <= q.head_bytes - name_at) {
+    q.method = (const char *)q.head + name_at;
+    q.method_bytes = (uint16_t)name_bytes;
+  }
   return f->ops->pick(f->ctx, &q, &t->worker, addr);
 }
 
@@ -231,6 +240,24 @@ void try_rejected(struct fwd_try *t) {
   try_end(t, RN_FORWARD_DROPPED);
   if (k->from == t || (k->from == NULL && !try_is_live(other_of(t))))
     end_by_worker(k, WHY_RESET);
+}
+
+/* Needs no budget: the worker did next to nothing, and made-up names must not use the budget up. */
+bool try_elsewhere(struct fwd_try *t) {
+  struct fwd_call *k = t->call;
+  struct fwd_try *other = other_of(t);
+  if (!try_is_live(other)) {
+    if (!k->keep || !can_repeat(k) || try_begin(k, other, NULL, 0) != RN_OK)
+      return false;
+    k->f->stats.retries++;
+    pump_to_worker(other);
+  }
+  k->reading = (struct fwd_reading){ 0 };
+  k->is_error = false;
+  try_end(t, RN_FORWARD_ANSWERED);
+  pump_settle(k);
+  call_arm(k);
+  return true;
 }
 
 /* ---- slow workers ---- */

@@ -64,6 +64,8 @@ bool rn_meter_read(const struct rn_meter *m, struct rn_meter_copy *out) {
     return false;
   label->name[sizeof(label->name) - 1] = '\0';
   rn_text_mask(label->name, strlen(label->name), '?');
+  label->method[sizeof(label->method) - 1] = '\0';
+  rn_text_mask(label->method, strlen(label->method), '?');
   rn_tally_read(&m->latency, &out->latency);
   out->errors = atomic_load_explicit(&m->errors, memory_order_relaxed);
   out->calls = atomic_load_explicit(&m->begun, memory_order_relaxed);
@@ -72,7 +74,18 @@ bool rn_meter_read(const struct rn_meter *m, struct rn_meter_copy *out) {
   return true;
 }
 
+/* Each lcore finds out for itself which methods a worker fails or lacks. */
+static void merge_methods(struct rn_meter_label *to, const struct rn_meter_label *from) {
+  if (to->methods_failed == 0 && (from->methods_failed > 0 || to->methods_lacked == 0))
+    memcpy(to->method, from->method, sizeof(to->method));
+  if (from->methods_failed > to->methods_failed)
+    to->methods_failed = from->methods_failed;
+  if (from->methods_lacked > to->methods_lacked)
+    to->methods_lacked = from->methods_lacked;
+}
+
 void rn_meter_merge(struct rn_meter_copy *to, const struct rn_meter_copy *from) {
+  merge_methods(&to->label, &from->label);
   to->label.ejected |= from->label.ejected;
   to->label.connections = (uint16_t)(to->label.connections + from->label.connections);
   to->label.ejections += from->label.ejections;

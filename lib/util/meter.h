@@ -30,6 +30,8 @@ struct rn_meter_label {
   /* Of a worker: */
   uint16_t ejected, connections;
   uint64_t ejections;
+  uint32_t methods_failed, methods_lacked; /* that it gets no calls of, for these two reasons */
+  char method[64];                         /* one of them: one that it fails, if there is any */
   struct rn_addr addr;
   char name[RN_METER_NAME_BYTES]; /* a longer name is shortened: rn_meter_label */
 };

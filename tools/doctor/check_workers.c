@@ -1,5 +1,5 @@
-/* tools/doctor/check_workers.c: one worker that is slower than the others. Only workers of
- * the same routes are compared: another route may have slower methods. */
+/* tools/doctor/check_workers.c: a worker that is ejected, lacks a method, or is slower than the
+ * others. Only workers of the same routes are compared: another route may have slower methods. */
 #include "tools/doctor/check.h"
 
 #define WORKERS_MAX 256u
@@ -63,20 +63,49 @@ static void advise_worker(const struct rn_span *s, struct rn_finding *f, const c
   rn_command(f, "rpcnetctl doctor");
 }
 
+static bool is_ejected(yyjson_val *row) { return yyjson_get_bool(yyjson_obj_get(row, "ejected")); }
+
+/* Finds a worker that gets no calls, or none of a method. False: there is none. */
+static bool found_left_out(const struct rn_span *s, struct rn_finding *f) {
+  yyjson_val *rows = rn_span_status(s, "/workers"), *row, *worst = NULL;
+  size_t i, row_count, count = 0;
+  char more[64] = "";
+  yyjson_arr_foreach(rows, i, row_count, row) {
+    if (!is_ejected(row) && rn_json_number(row, "methods_lacked") == 0)
+      continue;
+    count++;
+    if (worst == NULL || (is_ejected(row) && !is_ejected(worst)))
+      worst = row;
+  }
+  if (worst == NULL)
+    return false;
+  const char *name = rn_json_text(worst, "name"), *why = rn_json_text(worst, "why");
+  if (count > 1)
+    snprintf(more, sizeof(more), "; workers that are left out too: %zu", count - 1);
+  if (is_ejected(worst)) {
+    rn_found(f, RN_CHECK_SLOW, "the worker %s is ejected: %.0f of its %.0f calls have failed%s%s%s",
+             name, rn_json_number(worst, "errors"), rn_json_number(worst, "calls"),
+             why[0] != '\0' ? "; it " : "", why, more);
+    advise_worker(s, f, name);
+  } else {
+    rn_found(f, RN_CHECK_SLOW, "the worker %s %s%s", name, why, more);
+    rn_wanted(f, "the service on the worker at %s, or a route whose tags leave that worker out",
+              rn_json_text(worst, "addr"));
+    rn_command(f, "rpcnetctl apps");
+  }
+  return true;
+}
+
 void rn_doctor_workers(const struct rn_span *s, struct rn_finding *f) {
   struct compared all[WORKERS_MAX];
   const struct compared *worst = NULL;
   yyjson_val *rows = rn_span_status(s, "/workers"), *row;
   size_t i, row_count, count = 0;
+  if (found_left_out(s, f))
+    return;
   yyjson_arr_foreach(rows, i, row_count, row) {
     const char *name = rn_json_text(row, "name");
     const struct compared w = { name, routes_of(s, name), usual_mean_ms(s, name) };
-    if (yyjson_get_bool(yyjson_obj_get(row, "ejected"))) {
-      rn_found(f, RN_CHECK_SLOW, "the worker %s is ejected: %.0f of its %.0f calls have failed",
-               name, rn_json_number(row, "errors"), rn_json_number(row, "calls"));
-      advise_worker(s, f, name);
-      return;
-    }
     if (w.routes != 0 && w.mean_ms > 0 && count < WORKERS_MAX)
       all[count++] = w;
   }

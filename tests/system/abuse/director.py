@@ -38,18 +38,18 @@ def begun_case(name, shows, streams):
             await asyncio.sleep(0.05)
 
 
-begun_case("half_idempotent", "17,200 requests for two idempotent routes, of which 140 bytes came", [HALF, OTHER_HALF] * 8_600)
-begun_case("half_of_a_route", "10,500 requests for one route, of which 40 bytes came", [HALF[:40]] * 10_500)
-begun_case("slow_calls", "10,500 calls that last 25 s, for the route that streaming calls take too", [request(1, "sleep", SLEEP)] * 10_500)
+begun_case("half_idempotent", "21,200 requests for two idempotent routes, of which 140 bytes came", [HALF, OTHER_HALF] * 10_600)
+begun_case("half_of_a_route", "12,500 requests for one route, of which 40 bytes came", [HALF[:40]] * 12_500)
+begun_case("slow_calls", "12,500 calls that last 25 s, for the route that streaming calls take too", [request(1, "sleep", SLEEP)] * 12_500)
 
 
-@case("a route full of calls: 9,375 that last 25 s on one connection, and 2 on each of 320 others", on="director", forward_ended_route=1)
+@case("a route full of calls: 10,000 that last 25 s on one connection, and 6 on each of 320 others", on="director", forward_ended_route=1)
 async def full_route(a):
     b = await connect(a)
-    await b.send(packed(stream_frame(i, request(1, "sleep", SLEEP)) for i in range(9_375)))
-    async with Crowd(a, a.place.attacker_address, 320, 2) as crowd:
+    await b.send(packed(stream_frame(i, request(1, "sleep", SLEEP)) for i in range(10_000)))
+    async with Crowd(a, a.place.attacker_address, 320, 6) as crowd:
         await crowd.holds()
-        a.sent = 9_375 + 640
+        a.sent = 10_000 + 1_920
         await rest(a)
 
 

@@ -250,6 +250,23 @@ static void a_client_that_asks_again_ends_its_lease(void **state) {
   assert_int_equal(rn_director_stats(director)->leases, 0);
 }
 
+/* The failing worker has lost its other clients, so it has the fewest. */
+static void a_client_that_asks_again_gets_another_worker(void **state) {
+  (void)state;
+  workers(2);
+  const char first = ask("first").label[1];
+  assert_int_not_equal(ask("second").label[1], first);
+  assert_int_not_equal(ask("first").label[1], first);
+}
+
+static void a_client_that_asks_again_gets_the_only_worker(void **state) {
+  (void)state;
+  workers(1);
+  assert_true(ask("first").success);
+  assert_true(ask("first").success);
+  assert_int_equal(rn_director_stats(director)->picks_none, 0);
+}
+
 static uint32_t longest_list(void) {
   uint32_t longest = 0;
   for (uint32_t i = 0; i < LEASE_HEADS; i++) {
@@ -445,6 +462,8 @@ int main(void) {
     T(unreadable_parameters_get_an_error),
     T(clients_are_spread_and_count_for_their_lease),
     T(a_client_that_asks_again_ends_its_lease),
+    T(a_client_that_asks_again_gets_another_worker),
+    T(a_client_that_asks_again_gets_the_only_worker),
     T(chosen_ids_do_not_share_a_list),
     T(a_worker_that_is_gone_is_not_named),
     T(a_snapshot_counts_when_all_of_it_is_there_and_sound),

@@ -12,6 +12,7 @@ static void *memory[3];
 static size_t bytes[3];
 static uint32_t most = 64; /* the route's max_in_flight; there are 16 connections */
 static enum rn_strategy strategy;
+static bool idempotent = true;
 
 static void *part(uint32_t i, size_t n) {
   bytes[i] = n;
@@ -64,7 +65,7 @@ static int start(void **state) {
                          .routes_count = 1,
                          .routes = { { .method = "*",
                                        .strategy = strategy,
-                                       .idempotent = true,
+                                       .idempotent = idempotent,
                                        .max_in_flight = most,
                                        .hedge.percentile = 95 } } },
   };
@@ -221,6 +222,144 @@ static void consistent_hash_chooses_the_worker_by_the_params(void **state) {
   assert_int_equal(__builtin_popcountll(used), world->worker_count);
 }
 
+/* ---- workers that fail a method, or lack it ---- */
+
+static uint32_t runs; /* of the handlers below */
+
+static void works(struct rn_call *c, const uint8_t *params, size_t len) {
+  runs++;
+  rn_call_reply(c, params, len);
+}
+
+static void fails(struct rn_call *c, const uint8_t *params, size_t len) {
+  runs++;
+  rn_call_error(c, (const char *)params, len);
+}
+
+static void stream_works(struct rn_call *c) {
+  assert_int_equal(rn_call_item(c, "item", 4), RN_OK);
+  rn_call_end(c);
+}
+
+static void stream_breaks_off(struct rn_call *c) {
+  assert_int_equal(rn_call_item(c, "item", 4), RN_OK);
+  rn_call_error(c, "", 0);
+}
+
+static const struct rn_handler
+    good = { .name = "Shop.buy", .kind = RN_HANDLER_UNARY, .request = works },
+    bad = { .name = "Shop.buy", .kind = RN_HANDLER_UNARY, .request = fails },
+    good_stream = { .name = "Shop.scan", .kind = RN_HANDLER_STREAMING, .open = stream_works },
+    bad_stream = { .name = "Shop.scan", .kind = RN_HANDLER_STREAMING, .open = stream_breaks_off },
+    mute_stream = { .name = "Shop.scan", .kind = RN_HANDLER_STREAMING };
+
+/* first: the handler of the first worker; NULL: it has none. */
+static void serve(const struct rn_handler *first, const struct rn_handler *others) {
+  runs = 0;
+  for (uint32_t i = first == NULL; i < world->worker_count; i++)
+    assert_int_equal(rn_rpc_server_add(world->workers[i].server, i == 0 ? first : others), RN_OK);
+}
+
+static int start_once(void **state) {
+  idempotent = false;
+  const int err = start(state);
+  idempotent = true;
+  return err;
+}
+
+/* Makes calls, one after the other. Returns how many have failed. */
+static uint32_t failures_of(uint32_t calls, const char *method, const char *params) {
+  uint32_t failed = 0;
+  for (uint32_t i = 0; i < calls; i++) {
+    struct outcome o = { 0 };
+    call(&o, method, params, strlen(params));
+    run_ms(25);
+    failed += count_good(&o, 1) == 0;
+  }
+  return failed;
+}
+
+static void a_failing_worker_is_ejected_from_that_method(void **state) {
+  (void)state;
+  serve(&bad, &good);
+  assert_in_range(failures_of(40, "Shop.buy", "no disk"), 5, 8);
+  assert_int_equal(rn_director_stats(director)->ejected, 1);
+  assert_int_equal(stats()->answered_errors, worker_stats(0)->errors);
+  const uint64_t before = worker_stats(0)->requests;
+  assert_int_equal(failures_of(6, "echo", "x"), 0);
+  assert_int_equal(worker_stats(0)->requests, before + 2);
+}
+
+static void streams_count_too(uint64_t wait_ms) {
+  for (uint32_t i = 0; i < 150 && rn_director_stats(director)->ejected == 0; i++) {
+    struct outcome o = { 0 };
+    struct rn_rpc_client_call *c = stream(&o, "Shop.scan");
+    run_ms(wait_ms);
+    if (o.done == 0)
+      rn_rpc_client_cancel(c);
+    forget(&o);
+  }
+  assert_int_equal(rn_director_stats(director)->ejected, 1);
+  const uint64_t before = worker_stats(0)->streams;
+  struct outcome o[6] = { 0 };
+  for (uint32_t i = 0; i < 6; i++)
+    stream(&o[i], "Shop.scan");
+  run_ms(25);
+  assert_int_equal(count_good(o, 6), 6);
+  assert_int_equal(worker_stats(0)->streams, before);
+}
+
+static void a_worker_whose_streams_end_with_a_failed_item_is_ejected(void **state) {
+  (void)state;
+  serve(&bad_stream, &good_stream);
+  streams_count_too(25);
+}
+
+/* As a published worker that lacks the method. */
+static void a_worker_that_never_answers_a_stream_is_ejected(void **state) {
+  (void)state;
+  serve(&mute_stream, &good_stream);
+  streams_count_too(600);
+}
+
+static void a_worker_that_lacks_a_method_is_asked_once(void **state) {
+  (void)state;
+  serve(NULL, &good);
+  assert_int_equal(failures_of(30, "Shop.buy", "x"), 1);
+  assert_int_equal(rn_rpc_server_add(world->workers[0].server, &good), RN_OK);
+  run_ms(5000);
+  assert_int_equal(failures_of(6, "Shop.buy", "x"), 0);
+  assert_int_equal(worker_stats(0)->replies, 2);
+}
+
+static void an_idempotent_call_goes_on_to_a_worker_that_has_the_method(void **state) {
+  (void)state;
+  serve(NULL, &good);
+  assert_int_equal(failures_of(9, "Shop.buy", "x"), 0);
+  assert_int_equal(worker_stats(0)->errors_unknown, 1);
+  assert_int_equal(runs, 9);
+}
+
+/* The handler has done its work, and passes on the error of a call of its own. */
+static void another_call_is_not_repeated_after_unknown_method(void **state) {
+  (void)state;
+  serve(&bad, &good);
+  assert_int_equal(failures_of(6, "Shop.buy", "Unknown method: Shop.buy"), 1);
+  assert_int_equal(runs, 6);
+}
+
+static void a_method_that_no_worker_has_stays_unknown(void **state) {
+  (void)state;
+  for (uint32_t i = 0; i < 30; i++) {
+    struct outcome o = { 0 };
+    call(&o, "Shop.sell", "", 0);
+    run_ms(100);
+    assert_non_null(strstr(o.text, "Unknown method: Shop.sell"));
+    forget(&o);
+  }
+  assert_int_equal(rn_director_stats(director)->ejected, 0);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(a_second_worker_is_asked_after_the_routes_own_percentile, start,
@@ -229,6 +368,17 @@ int main(void) {
     cmocka_unit_test_setup_teardown(a_low_limit_ends_no_connection, start_low, stop),
     cmocka_unit_test_setup_teardown(consistent_hash_chooses_the_worker_by_the_params, start_hashing,
                                     stop),
+    cmocka_unit_test_setup_teardown(a_failing_worker_is_ejected_from_that_method, start_once, stop),
+    cmocka_unit_test_setup_teardown(a_worker_whose_streams_end_with_a_failed_item_is_ejected,
+                                    start_once, stop),
+    cmocka_unit_test_setup_teardown(a_worker_that_never_answers_a_stream_is_ejected, start_once,
+                                    stop),
+    cmocka_unit_test_setup_teardown(a_worker_that_lacks_a_method_is_asked_once, start_once, stop),
+    cmocka_unit_test_setup_teardown(an_idempotent_call_goes_on_to_a_worker_that_has_the_method,
+                                    start, stop),
+    cmocka_unit_test_setup_teardown(another_call_is_not_repeated_after_unknown_method, start_once,
+                                    stop),
+    cmocka_unit_test_setup_teardown(a_method_that_no_worker_has_stays_unknown, start, stop),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

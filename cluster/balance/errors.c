@@ -1,0 +1,53 @@
+/* cluster/balance/errors.c */
+#include "cluster/balance/errors.h"
+
+/* A worker does much worse if its rate of results is at most this part of the others' rate. */
+#define WORSE 0.75
+#define ALIKE 0.875 /* above this part, it does about as well */
+
+#define ALIKE_ANSWERS  8u
+#define SUSPECT_ERRORS 3u
+#define SUSPECT_ODDS   8.0
+#define OUTLIER_ERRORS 5u
+#define OUTLIER_ODDS   1e4 /* for each test */
+
+/* With more answers of the others, a likelihood could be too small for a double. */
+#define OTHERS_MAX (2 * (uint64_t)RN_ERRORS_ANSWERS_MAX)
+
+static double power(double x, uint64_t n) {
+  double product = 1;
+  for (; n > 1; n /= 2) {
+    product *= n % 2 != 0 ? x : 1;
+    x *= x;
+  }
+  return n == 1 ? product * x : product;
+}
+
+/* The probability of these answers, in one order, at their own rate of errors. */
+static double likelihood(struct rn_answers a) {
+  const double rate = rn_answers_error_rate(a);
+  return power(rate, a.errors) * power(1 - rate, a.results);
+}
+
+/* How many times better two rates explain the answers than one rate does. */
+static double odds_of(struct rn_answers own, struct rn_answers others) {
+  while (rn_answers_count(others) > OTHERS_MAX)
+    others = (struct rn_answers){ others.results / 2, (others.errors + 1) / 2 };
+  const struct rn_answers all = { own.results + others.results, own.errors + others.errors };
+  return likelihood(own) * likelihood(others) / likelihood(all);
+}
+
+enum rn_errors_verdict rn_errors_judge(struct rn_answers own, struct rn_answers others,
+                                       uint64_t tests) {
+  const double ours = 1 - rn_answers_error_rate(own), theirs = 1 - rn_answers_error_rate(others);
+  if (ours > ALIKE * theirs && rn_answers_count(own) >= ALIKE_ANSWERS)
+    return RN_ERRORS_ALIKE;
+  if (ours > WORSE * theirs || own.errors < SUSPECT_ERRORS)
+    return RN_ERRORS_UNDECIDED;
+  if (rn_answers_count(others) == 0) /* errors are often much quicker than results */
+    return RN_ERRORS_SUSPECT;
+  const double odds = odds_of(own, others);
+  if (own.errors >= OUTLIER_ERRORS && odds >= OUTLIER_ODDS * (double)tests)
+    return RN_ERRORS_OUTLIER;
+  return odds >= SUSPECT_ODDS ? RN_ERRORS_SUSPECT : RN_ERRORS_UNDECIDED;
+}

@@ -1,0 +1,104 @@
+/* cluster/balance/methods_priv.h: what a balancer knows of single methods: which workers lack a
+ * method, and which fail it far more often than the others.
+ *
+ *   methods.c         the two tables, and the workers that a method may go to
+ *   methods_answer.c  what an answer changes
+ *
+ * Nothing is kept while all answers are results, and all workers offer the same (offer.h). A method
+ * gets its entry with its first error, or with its first call if the offers differ. A worker gets a
+ * record for that method with its own first error. Clients choose the names, so both tables have a
+ * fixed size, and a name that no worker serves is the first to lose its place. */
+#pragma once
+#include "cluster/balance/balance_priv.h"
+#include "cluster/balance/errors.h"
+
+#define WAYS        8u /* places at which one key can be */
+#define FAILED_KEYS 8u
+
+#define SECOND_NS UINT64_C(1000000000)
+/* A method is forgotten after this time without an error. */
+#define METHOD_KEPT_NS (300 * SECOND_NS)
+
+struct method {
+  uint64_t serial; /* different for each method that had this place */
+  uint64_t trouble_ns, used_ns;
+  uint64_t picks;
+  struct rn_answers answers; /* of all workers */
+  uint32_t cursor;           /* takes the place of rn_bal.cursor */
+  bool served;               /* a worker has the method */
+  uint64_t offer_key;        /* 0 until the next call brings the name: an answer does not have it */
+  char name[RN_BAL_NAME_BYTES];
+
+  /* Computed from the records by method_survey. */
+  uint64_t version; /* of the snapshot; 0: they have to be computed again */
+  uint64_t wake_ns; /* and so at this time */
+  uint32_t lacking_count, failing_count;
+  uint64_t lacking[SET_WORDS], failing[SET_WORDS];
+  uint64_t barred[SET_WORDS]; /* the workers of these two that may not get a probe now */
+  uint64_t never[SET_WORDS];  /* the lacking workers that have never offered the method */
+};
+
+/* One worker's part in one method. */
+struct record {
+  uint64_t serial; /* of the method */
+  uint64_t used_ns;
+  /* Since the comparison with the other workers began: the worker's own counts, and what the
+   * method's counts were then. */
+  struct rn_answers answers, method_answers;
+  uint64_t picks, method_picks;
+  struct rn_outlier outlier;
+  double by_chance; /* PROBING: how likely the last errors in a row are for a worker that is well */
+  uint16_t failed_keys[FAILED_KEYS]; /* rn_bal_ticket.affinity of the last errors, or 0 */
+  uint16_t method_idx;
+  uint8_t probe_errors;
+  bool lacks; /* why the worker is out */
+  bool suspect;
+};
+
+/* A key of 0 marks a free place. The keys are cleared when rn_bal.watching begins. */
+struct methods {
+  uint64_t method_keys[RN_BAL_METHODS], record_keys[RN_BAL_RECORDS];
+  struct method methods[RN_BAL_METHODS];
+  struct record records[RN_BAL_RECORDS];
+};
+
+/* The functions that find return NULL if there is none; those that add, if there is no room. */
+struct method *method_find(struct rn_bal *b, uint64_t key, uint64_t now_ns);
+struct method *method_add(struct rn_bal *b, uint64_t key, uint64_t now_ns);
+/* The entry for a pick. */
+struct method *method_of_call(struct rn_bal *b, uint64_t key, const struct rn_bal_ask *ask);
+struct record *record_find(struct rn_bal *b, const struct method *m, const struct item *it);
+struct record *record_add(struct rn_bal *b, const struct method *m, const struct item *it);
+void record_remove(struct rn_bal *b, const struct record *r);
+
+/* Brings the method's sets up to date, and ends ejections whose time is over. */
+void method_survey(struct rn_bal *b, struct method *m, uint64_t now_ns);
+/* Whether the worker is a suspect that has had its share of the method's calls. */
+bool method_has_had_share(struct rn_bal *b, const struct method *m, const struct rn_bal_set *set,
+                          uint32_t idx);
+/* Counts the call of t, which may be a probe. */
+void method_begin(struct rn_bal *b, struct method *m, struct rn_bal_ticket *t);
+/* rn_bal_replied, for an answer that may change something. */
+void method_replied(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_reply reply,
+                    uint64_t now_ns);
+/* The probe of t ended without an answer. */
+void method_probe_lost(struct rn_bal *b, const struct item *it, const struct rn_bal_ticket *t,
+                       uint64_t now_ns);
+
+/* The name's key, never 0. Every pick needs it, so it is a plain multiplicative hash. The seed is
+ * secret, so that a client cannot make one name count for another. */
+static inline uint64_t method_key(uint64_t seed, const char *name, size_t len, bool streaming) {
+  uint64_t h = seed + 2 * len + streaming;
+  for (;; name += 8, len -= 8) {
+    uint64_t word = 0;
+    if (len >= 8)
+      __builtin_memcpy(&word, name, 8);
+    else
+      for (size_t i = 0; i < len; i++)
+        word = word << 8 | (uint8_t)name[i];
+    __extension__ const unsigned __int128 wide = (unsigned __int128)(h ^ word) * (seed | 1);
+    h = (uint64_t)wide ^ (uint64_t)(wide >> 64);
+    if (len <= 8)
+      return h != 0 ? h : 1;
+  }
+}

@@ -1,0 +1,200 @@
+#!/usr/bin/env python3
+"""usage: tests/system/bad_workers.py [--long] [--logs] [CASE...]
+
+A director with three workers, all with default settings. One worker fails at once, or lacks a
+service. The director has a route for each strategy that may choose freely, and a client of the
+cluster calls with each of them too.
+
+--long also loads each route for 5 s, and counts the calls of the 5 s after that.
+
+Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
+
+example: tests/system/bad_workers.py one_worker_fails_or_lacks_a_service
+"""
+
+import asyncio
+import contextlib
+import json
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from with_library import rpcnet  # noqa: I001 (it starts this program again in the build environment)
+from cases import case, long_case, main, note
+from nodes import BUILD, check, until
+
+STRATEGIES = ("least_connections", "p2c_ewma", "round_robin", "random", "weighted")
+PATIENCE_S = 60
+CALLERS = 6  # at a time, for each route and each client of the cluster
+
+
+class Farm(contextlib.ExitStack):
+    """This process is in a place beside the nodes."""
+
+    def __init__(self, world, routes):
+        super().__init__()
+        self.director = world.add("director", limits=None, cluster={"enabled": True}, director={"enabled": True, "routes": routes})
+        member = {"enabled": True, "seeds": [self.director.addr], "tags": {"role": "worker"}}
+        self.workers = [world.add(f"w{i}", limits=None, cluster={**member, "node_id": f"w{i}"}) for i in range(3)]
+        for node in world.nodes:
+            node.launch()
+        for node in world.nodes:
+            node.wait_ready(PATIENCE_S)
+        with open(world.place().path, "rb") as namespace:
+            os.setns(namespace)
+        os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
+
+    def serve(self, worker, how, methods):
+        process = subprocess.Popen([sys.executable, "tests/system/lib/worker_service.py", f"{worker.directory}/run/app.sock", how, *methods])
+        self.callback(process.wait)
+        self.callback(process.kill)
+        until(lambda: all(m in json.dumps(worker.ask("apps")) for m in methods), PATIENCE_S, f"{worker.name} serves {methods}")
+        return process
+
+    def settle(self):
+        until(lambda: len(self.director.ask("workers")["workers"]) == 3, PATIENCE_S, "the director has its workers")
+
+    def client(self, **options):
+        return rpcnet.AsyncClient(self.director.addr, server_name="localhost", **options)
+
+    def row(self, worker):
+        return next(w for w in self.director.ask("workers", "random.x")["workers"] if w["id"] == worker.id)
+
+    def doctor(self, name):
+        command = [f"{BUILD}/tools/rpcnetctl", "--socket", self.director.socket, "doctor", name, "--json", "--seconds", "1"]
+        answer = json.loads(subprocess.run(command, capture_output=True, check=False).stdout)
+        return " ".join(f["found"] for f in answer["findings"])
+
+
+def each(service):
+    return [f"{strategy}.{service}" for strategy in STRATEGIES]
+
+
+async def failed_share(client, method, calls, seconds):
+    """Makes at least so many calls, for at least so long."""
+    outcomes, loop = [], asyncio.get_running_loop()
+    end = loop.time() + seconds
+
+    async def caller():
+        while len(outcomes) < calls or loop.time() < end:
+            try:
+                outcomes.append(await client.call(method) != b"done")
+            except rpcnet.Error:
+                outcomes.append(True)
+
+    await asyncio.gather(*(caller() for _ in range(CALLERS)))
+    return sum(outcomes) / len(outcomes)
+
+
+async def few_fail(farm, service, seconds):
+    async def one(method, **options):
+        with farm.client(**options) as client:
+            await failed_share(client, method, 150, seconds)
+            return await failed_share(client, method, 100, seconds)
+
+    for through in ("the director", "a client of the cluster"):
+        options = [{} if through == "the director" else {"cluster": True, "strategy": s} for s in STRATEGIES]
+        shares = await asyncio.gather(*(one(method, **o) for method, o in zip(each(service), options)))
+        said = ", ".join(f"{s} {100 * share:.1f} %" for s, share in zip(STRATEGIES, shares))
+        note(f"failed calls of {service} through {through}: {said}")
+        check(max(shares) < 0.05, said)
+
+
+def three_workers(world, seconds):
+    with Farm(world, [{"method": f"{s}.*", "strategy": s} for s in STRATEGIES]) as farm:
+        bad = farm.workers[0]
+        for worker in farm.workers[1:]:
+            farm.serve(worker, "works", each("shop") + each("mail"))
+        farm.serve(bad, "fails", each("shop"))
+        farm.settle()
+
+        def named(why):
+            until(lambda: why in farm.row(bad).get("why", ""), PATIENCE_S, lambda: farm.row(bad))
+            found = farm.doctor("workers")
+            note(found)
+            check("the worker w0" in found and why in found, found)
+            check(why in farm.director.ctl("workers", "random.x"), "rpcnetctl workers does not say why")
+
+        asyncio.run(few_fail(farm, "mail", seconds))
+        named("lacks the method")
+        asyncio.run(few_fail(farm, "shop", seconds))
+        named("with far more errors")
+
+
+@case
+def one_worker_fails_or_lacks_a_service(world):
+    three_workers(world, 0)
+
+
+@long_case
+def the_same_after_five_seconds(world):
+    three_workers(world, 5)
+
+
+@long_case
+def a_service_stops_and_comes_back(world):
+    """The worker tells the director, so no call has to find it out."""
+    with Farm(world, [{"method": "random.*", "strategy": "random"}]) as farm:
+        first = farm.workers[0]
+        mail = [farm.serve(worker, "works", ["random.mail"]) for worker in farm.workers]
+        farm.serve(first, "works", ["random.shop"])
+        farm.settle()
+
+        def offer():
+            return farm.director.members()[first.id]["tags"].get("rpcnet.methods")
+
+        async def calls_at_first():
+            def count():
+                return first.total("rpc", "requests")
+
+            before = count()
+            with farm.client() as client:
+                check(await failed_share(client, "random.mail", 100, 0) == 0, "calls failed")
+            await asyncio.sleep(1.5)  # counters are published once a second
+            return count() - before
+
+        until(offer, PATIENCE_S, "the worker says what it has")
+        asyncio.run(calls_at_first())
+        both = offer()
+        mail[0].terminate()
+        until(lambda: offer() != both, PATIENCE_S, "the offer has changed")
+        asyncio.run(asyncio.sleep(0.5))  # the lcores get the new workers
+        check(asyncio.run(calls_at_first()) == 0, "the worker got calls of a method that it lacks")
+        farm.serve(first, "works", ["random.mail"])
+        until(lambda: offer() == both, PATIENCE_S, "the offer is as before")
+        check(asyncio.run(calls_at_first()) > 0, "the worker is not used again")
+
+
+@long_case
+def ten_thousand_calls_on_one_connection(world):
+    """As many as quic.max_concurrent_streams grants. Their requests are too long to be kept without
+    a buffer."""
+    routes = [{"method": "sleep"}, {"method": "late", "idempotent": True}]
+    with Farm(world, routes) as farm:
+        farm.settle()
+        service = farm.serve(farm.workers[0], "works", ["late"])
+
+        async def all_pass(method, params, while_open):
+            with farm.client(calls=10_000) as client:
+                calls = asyncio.gather(*(client.call(method, params) for _ in range(10_000)), return_exceptions=True)
+                while not calls.done() and await asyncio.to_thread(farm.director.total, "forward", "in_flight") < 10_000:
+                    await asyncio.sleep(0.1)
+                full = not calls.done()
+                while_open()
+                errors = [e for e in await calls if isinstance(e, Exception)]
+            check(not errors, f"{len(errors)} calls of {method} failed: {errors[:1]}")
+            check(full, "the calls were never all open at once")
+
+        asyncio.run(all_pass("sleep", (10_000).to_bytes(8, "little"), lambda: None))
+        for worker in farm.workers[1:]:
+            worker.ctl("leave")
+        until(lambda: len(farm.director.ask("workers")["workers"]) == 1, PATIENCE_S, "one worker is left")
+        service.send_signal(signal.SIGSTOP)
+        asyncio.run(all_pass("late", bytes(300), lambda: service.send_signal(signal.SIGCONT)))
+
+
+if __name__ == "__main__":
+    sys.exit(main(__doc__))
