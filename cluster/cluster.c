@@ -199,7 +199,7 @@ void rn_cluster_remember(struct rn_cluster *c, const struct rn_swim_update *know
                          uint64_t now_ns) {
   struct rn_swim_update u = *known;
   struct rn_member *member = rn_members_by_id(c->members, u.node_id);
-  if (member == rn_members_self(c->members))
+  if (member == rn_members_self(c->members) || rn_name_refuses(c, &u))
     return;
   if (u.state == RN_SWIM_SUSPECT)
     u.state = RN_SWIM_ALIVE;
@@ -229,8 +229,12 @@ bool rn_cluster_own(const struct rn_member *member) {
 
 /* ---- ourselves ---- */
 
+static bool is_key(struct rn_bin_str key, const char *text) {
+  return key.len == strlen(text) && memcmp(key.p, text, key.len) == 0;
+}
+
 static bool is_marker(struct rn_bin_str key) {
-  return key.len == sizeof(RN_CLUSTER_TAG) - 1 && memcmp(key.p, RN_CLUSTER_TAG, key.len) == 0;
+  return is_key(key, RN_CLUSTER_TAG) || is_key(key, RN_CLUSTER_NAME_TAG);
 }
 
 static int set_within_limit(struct rn_member *member, struct rn_bin_str key,
@@ -382,6 +386,10 @@ int rn_cluster_heard(struct rn_cluster *c, const struct rn_addr *from, uint64_t 
     c->io->answer(c->app, request, NULL, 0);
     return err;
   }
+  if (rn_name_refuses_sender(c, &m, from, NULL, now_ns)) {
+    rn_msg_ack_alone(c, request, &m); /* our own update tells the sender why */
+    return RN_OK;
+  }
   struct rn_member *sender = rn_msg_updates(c, &m, from, NULL, now_ns);
   if (sender != NULL)
     rn_verdict_asked(c, sender, now_ns);
@@ -416,7 +424,8 @@ void rn_cluster_answered(struct rn_cluster *c, uint32_t id, const uint8_t *msg, 
   }
   c->stats.answers++;
   const struct rn_addr at = a->to;
-  struct rn_member *from = rn_msg_updates(c, &m, &at, a, now_ns);
+  struct rn_member *from =
+      rn_name_refuses_sender(c, &m, &at, a, now_ns) ? NULL : rn_msg_updates(c, &m, &at, a, now_ns);
   if (from != NULL && rn_addr_eq(&from->addr, &at))
     rn_members_met(c->members, from);
   rn_verdict_answer(c, a, from, now_ns);

@@ -30,6 +30,8 @@
  * refutes, and reads the updates in an Ack. The other nodes, those of the published crate, are
  * called "published nodes". */
 #define RN_CLUSTER_TAG "rpcnet.swim"
+/* The name of the node's cluster, if it has one. A node with a name refuses nodes with another. */
+#define RN_CLUSTER_NAME_TAG "rpcnet.cluster"
 
 struct rn_cluster; /* opaque; cluster_priv.h */
 
@@ -102,7 +104,14 @@ struct rn_cluster_stats {
   uint64_t lost_time;
   uint64_t bad_messages; /* messages that do not decode, or do not fit the request */
   uint64_t strangers;    /* updates ignored: a stranger sent them */
+  uint64_t foreign;      /* updates refused: their node has another RN_CLUSTER_NAME_TAG */
   uint64_t meets_limit;  /* strangers not pinged: too many in one round */
+};
+
+/* A node of another cluster. The texts are printable, and may be cut. */
+struct rn_cluster_foreigner {
+  char id[RN_MEMBER_ID_MAX + 1], name[64];
+  struct rn_addr addr;
 };
 
 /* Bytes needed, 64-byte aligned; 0 if a value of cfg is out of range. */
@@ -153,8 +162,8 @@ void rn_cluster_answered(struct rn_cluster *c, uint32_t id, const uint8_t *msg, 
 void rn_cluster_failed(struct rn_cluster *c, uint32_t id, uint64_t now_ns);
 
 /* Changes a tag of this node; the other members are told. RN_OK; RN_ERR_LIMIT (rn_tags_set,
- * RN_CLUSTER_SELF_MAX); RN_ERR_INVAL: RN_CLUSTER_TAG cannot be changed, or a text is not
- * printable. RN_OFFER_TAG is removed if another tag needs its room. */
+ * RN_CLUSTER_SELF_MAX); RN_ERR_INVAL: RN_CLUSTER_TAG and RN_CLUSTER_NAME_TAG cannot be changed, or
+ * a text is not printable. RN_OFFER_TAG is removed if another tag needs its room. */
 int rn_cluster_tag_set(struct rn_cluster *c, struct rn_bin_str key, struct rn_bin_str value);
 int rn_cluster_tag_unset(struct rn_cluster *c, struct rn_bin_str key);
 /* Makes this node Left. The members that it watches are told at once. The rounds go on, and tell
@@ -165,6 +174,8 @@ void rn_cluster_leave(struct rn_cluster *c, uint64_t now_ns);
 const struct rn_members *rn_cluster_members(const struct rn_cluster *c);
 /* Counters since rn_cluster_init; valid as long as c. */
 const struct rn_cluster_stats *rn_cluster_stats(const struct rn_cluster *c);
+/* The node that was refused last, if stats.foreign is above 0; valid as long as c. */
+const struct rn_cluster_foreigner *rn_cluster_foreigner(const struct rn_cluster *c);
 /* Health score: 0 is healthy, up to RN_HEALTH_MAX (cluster/suspicion.h). */
 uint32_t rn_cluster_health(const struct rn_cluster *c);
 /* Whether many members are unreachable, as of the last round; valid as long as c. */

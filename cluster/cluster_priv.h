@@ -1,6 +1,6 @@
 /* cluster/cluster_priv.h: what the parts of the protocol share: cluster.c (the object, incoming
  * messages), round.c (which members to ping), verdict.c (what answers and silence mean), message.c
- * (the bytes). */
+ * (the bytes), name.c (nodes of other clusters). */
 #pragma once
 #include "cluster/cluster.h"
 #include "cluster/kring.h"
@@ -108,6 +108,7 @@ struct rn_cluster {
   uint64_t round_ns, rounds, seq;
   uint64_t quarter_ns; /* next extra Ping to published nodes; UINT64_MAX: none */
   struct rn_cluster_stats stats;
+  struct rn_cluster_foreigner foreigner;
 };
 
 /* ---- cluster.c ---- */
@@ -135,6 +136,8 @@ void rn_msg_sync(struct rn_cluster *c, struct ask *a);
 uint64_t rn_msg_last_ns(const struct rn_cluster *c);
 /* Answers a request with an Ack. The sender may be a stranger. */
 void rn_msg_ack(struct rn_cluster *c, uint64_t request, const struct rn_swim_msg *msg);
+/* The same with our own update and no other. */
+void rn_msg_ack_alone(struct rn_cluster *c, uint64_t request, const struct rn_swim_msg *msg);
 /* Answers a PingReq with an Ack: the member has answered us. */
 void rn_msg_relayed(struct rn_cluster *c, const struct relay *r, const struct rn_member *member);
 /* Applies the updates of a message that came from address `at`. The message is the answer to `a`,
@@ -144,6 +147,19 @@ struct rn_member *rn_msg_updates(struct rn_cluster *c, const struct rn_swim_msg 
 /* Returns `from`, with the host of `at` if `from` has none: a node that is bound to all addresses
  * does not know its own. */
 struct rn_addr rn_msg_complete(const struct rn_addr *from, const struct rn_addr *at);
+
+/* ---- name.c ---- */
+
+/* Whether the update is about a node of another cluster. Counts it if so. */
+bool rn_name_refuses(struct rn_cluster *c, const struct rn_swim_update *u);
+/* Whether a message says that its sender is such a node: then nothing in it counts. A member at
+ * whose address that node has answered fails at once. at, a: as in rn_msg_updates. */
+bool rn_name_refuses_sender(struct rn_cluster *c, const struct rn_swim_msg *msg,
+                            const struct rn_addr *at, const struct ask *a, uint64_t now_ns);
+/* Whether an update that is not about its sender may be about a node of another cluster. */
+bool rn_name_refuses_hearsay(struct rn_cluster *c, const struct rn_swim_update *u,
+                             struct rn_bin_str sender, const struct rn_addr *at,
+                             const struct ask *a, uint64_t now_ns);
 
 /* ---- round.c ---- */
 

@@ -208,6 +208,14 @@ void rn_msg_ack(struct rn_cluster *c, uint64_t request, const struct rn_swim_msg
   c->io->answer(c->app, request, buf, len);
 }
 
+void rn_msg_ack_alone(struct rn_cluster *c, uint64_t request, const struct rn_swim_msg *msg) {
+  uint8_t buf[RN_CLUSTER_MSG_MAX];
+  const struct rn_bin_str to = short_id(msg->from);
+  struct draft d = draft_new(c, to.len);
+  message_add(&d, rn_members_self(c->members));
+  c->io->answer(c->app, request, buf, message_put(c, buf, &d, RN_SWIM_ACK, NULL, to, msg->seq));
+}
+
 void rn_msg_relayed(struct rn_cluster *c, const struct relay *r, const struct rn_member *member) {
   uint8_t buf[RN_CLUSTER_MSG_MAX];
   struct rn_bin_writer w = { .buf = buf, .cap = sizeof(buf) };
@@ -263,6 +271,8 @@ static void message_take(struct rn_cluster *c, struct rn_swim_update *u, struct 
   enum rn_member_source source = RN_MEMBER_HEARSAY;
   if (about_sender)
     u->addr = rn_msg_complete(&u->addr, at);
+  else if (rn_name_refuses_hearsay(c, u, sender, at, a, now_ns))
+    return;
   /* We refute a wrong update about this node, no matter which node sent it. */
   const bool about_us = !about_sender && before == rn_members_self(c->members);
   const bool counts = about_sender ? shows_addr(c, u, before, at, a)

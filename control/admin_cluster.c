@@ -289,7 +289,8 @@ static void on_tag(struct rn_admin_client *c, yyjson_val *request) {
   }
   int err = set ? rn_membership_tag_set(g, key, value) : rn_membership_tag_unset(g, key);
   if (err == RN_ERR_INVAL)
-    rn_admin_error(c, "the tag " RN_CLUSTER_TAG
+    rn_admin_error(c, "the tag " RN_CLUSTER_NAME_TAG
+                      " comes from cluster.name, the tag " RN_CLUSTER_TAG
                       " cannot be changed, and no tag can have control characters");
   else
     answer_or_say(c, err,

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "control/cluster_warnings.h"
 #include "control/node.h"
 #include "control/resolver.h"
 #include "control/state_file.h"
@@ -63,8 +64,8 @@ struct rn_membership {
   uint32_t heard;    /* requests among the waiting messages */
   uint32_t came;     /* answers among them */
   uint64_t alone_ns; /* since when we know no other member; 0: we know some */
-  struct rn_log_limit alone_limit, twin_limit;
-  uint64_t twins_said;        /* rn_members_stats.twins at the last warning */
+  struct rn_log_limit alone_limit;
+  struct rn_cluster_warnings warnings;
   uint64_t turn_ms, spent_ns; /* in this turn of the loop */
   struct rn_seeds seeds;
   struct rn_resolver resolver;
@@ -72,6 +73,7 @@ struct rn_membership {
 };
 
 static uint64_t now_ns(void) { return rn_sys_now_ns(); }
+static struct rn_bin_str str(const char *text) { return (struct rn_bin_str){ text, strlen(text) }; }
 
 /* ---- messages that wait ---- */
 
@@ -151,6 +153,7 @@ static void settle(struct rn_membership *g) {
   const struct rn_members_stats *st = rn_members_stats(rn_cluster_members(g->cluster));
   g->node->stats.gossip_refused = st->limit + st->bad_ids + st->bad_incarnations + st->bad_addrs;
   g->node->stats.gossip_strangers = rn_cluster_stats(g->cluster)->strangers;
+  g->node->stats.gossip_foreign = rn_cluster_stats(g->cluster)->foreign;
   rn_cluster_clock(g->cluster, rn_sys_wall_ns() / RN_NS_PER_MS);
   publish_self(g);
   uint64_t next = rn_cluster_next_ns(g->cluster);
@@ -286,8 +289,10 @@ static int make_self(const struct rn_membership *g, const struct rn_addr *addr, 
   /* Start at the wall clock, as published nodes do: that is higher than our earlier incarnations.
    * If the clock was set back, we refute what we hear about ourselves. */
   const uint64_t incarnation = rn_sys_wall_ns() / RN_NS_PER_MS;
-  const struct rn_tags tags = rn_parcel_tags(&g->node->parcel, &cfg->tags);
+  struct rn_tags tags = rn_parcel_tags(&g->node->parcel, &cfg->tags);
   size_t used;
+  if (cfg->name[0] != '\0' && rn_tags_set(&tags, str(RN_CLUSTER_NAME_TAG), str(cfg->name)) != RN_OK)
+    return RN_ERR_LIMIT;
   if (cfg->node_id[0] != '\0')
     snprintf(id, sizeof(id), "%s", cfg->node_id);
   else
@@ -583,21 +588,8 @@ static void warn_of_silence(struct rn_membership *g) {
       rn_log_may(&g->alone_limit, now, ALONE_EVERY_NS, 1, &held_back))
     rn_warn("cluster: none of cluster.seeds answers. Look at their addresses, whether their "
             "certificates are trusted here (cluster.ca) and valid for \"%s\" "
-            "(cluster.server_name), and at cluster.peers on both sides",
+            "(cluster.server_name), and at cluster.peers and cluster.name on both sides",
             cfg->server_name);
-}
-
-/* Once is no proof: this node may have moved, with a clock that is behind. */
-static void warn_of_twin(struct rn_membership *g) {
-  const struct rn_members *m = rn_cluster_members(g->cluster);
-  uint64_t held_back;
-  if (rn_members_stats(m)->twins < g->twins_said + 3 ||
-      !rn_log_may(&g->twin_limit, now_ns(), ALONE_EVERY_NS, 1, &held_back))
-    return;
-  g->twins_said = rn_members_stats(m)->twins;
-  rn_warn("cluster: a node at another address has the id %s too. Give each node a "
-          "cluster.node_id of its own",
-          rn_members_self(m)->id);
 }
 
 void rn_membership_second(struct rn_membership *g) {
@@ -606,7 +598,7 @@ void rn_membership_second(struct rn_membership *g) {
   if (is_serving(g)) {
     settle(g);
     warn_of_silence(g);
-    warn_of_twin(g);
+    rn_cluster_warn(&g->warnings, g->cluster, now_ns());
   }
   save(g);
 }
@@ -622,7 +614,6 @@ struct rn_cluster *rn_membership_cluster(struct rn_membership *g) {
 const struct rn_event_log *rn_membership_events(const struct rn_membership *g) {
   return &g->events;
 }
-static struct rn_bin_str str(const char *text) { return (struct rn_bin_str){ text, strlen(text) }; }
 
 int rn_membership_tag_set(struct rn_membership *g, const char *key, const char *value) {
   if (g->cluster == NULL || g->left_ns != 0)

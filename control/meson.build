@@ -37,7 +37,7 @@ page_c = custom_target('page_text.c', input: ['page/embed.py', 'page/page.html',
 
 control_deps = [attach_dep, blocks_dep, cluster_dep, config_dep, control_keys_dep, secret_file_dep, ring_dep, sys_dep, topo_dep, quic_dep, util_dep, dep_microhttpd, dep_uv, dep_yyjson, dep_crypto]
 control_lib = static_library('rn_control',
-  'admin.c', 'admin_block.c', 'admin_cluster.c', 'admin_config.c', 'apps.c', 'apps_ask.c', 'apps_lcores.c', 'apps_watch.c', 'certs.c', 'configure.c', 'conn_ends.c', 'directory.c', 'drain.c', 'event_log.c', 'health.c', 'http.c', 'inspect.c', 'membership.c', 'meters.c', 'metrics.c', 'node.c', 'rates.c', 'reload.c', 'reload_report.c', 'resolver.c', 'secrets.c', 'seeds.c', 'signer.c', 'startup.c', 'state_file.c', 'status.c', 'topo_of.c', 'usage.c', 'worker_list.c',
+  'admin.c', 'admin_block.c', 'admin_cluster.c', 'admin_config.c', 'apps.c', 'apps_ask.c', 'apps_lcores.c', 'apps_watch.c', 'certs.c', 'configure.c', 'conn_ends.c', 'directory.c', 'drain.c', 'event_log.c', 'health.c', 'http.c', 'inspect.c', 'cluster_warnings.c', 'membership.c', 'meters.c', 'metrics.c', 'node.c', 'rates.c', 'reload.c', 'reload_report.c', 'resolver.c', 'secrets.c', 'seeds.c', 'signer.c', 'startup.c', 'state_file.c', 'status.c', 'topo_of.c', 'usage.c', 'worker_list.c',
   'admin_capture.c', 'capture.c', 'pcapng.c',
   'admin_upgrade.c', 'apps_parcel.c', 'parcel.c',
   'page.c', page_c,

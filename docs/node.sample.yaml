@@ -277,6 +277,10 @@ limits:
 cluster:
   # Take part in the cluster's gossip. Allowed: true or false.
   # enabled: false
+  # Name of the cluster. Nodes with another name are refused, even with the same certificate. Nodes
+  # without a name are accepted. It counts as one of the tags. Not set: this node refuses no name.
+  # Allowed: a text of at most 63 bytes.
+  # name: ""
   # Name that identifies this node in the cluster, also after a restart. Not set: node- followed by
   # the advertised address. Allowed: a text of at most 255 bytes.
   # node_id: ""

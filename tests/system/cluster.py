@@ -593,6 +593,21 @@ def faults(world, options, **route):
 
 
 @case
+def another_cluster_takes_an_address(world):
+    """Both clusters have one certificate. The worker's id comes from its address, so that stays too."""
+    shop = start(world, "shop", role="director", cluster={"name": "shop"}, director={"enabled": True, "routes": [{"method": "echo"}]})
+    moved, unnamed = start(world, "moved", [shop], cluster={"name": "shop"}), start(world, "unnamed", [shop])
+    until(lambda: len(workers_of(shop)) == 2, 30, "the director has its workers")
+    moved.kill()
+    moved.configure(cluster={"name": "mail", "seeds": []})
+    moved.start()
+    until(lambda: f'{moved.id} ({moved.addr}) is refused: its cluster.name is "mail"' in shop.log(), 30, shop.log)
+    until(lambda: shop.sees(moved, "failed") and workers_of(shop) == [unnamed.id], 30, lambda: workers_of(shop))
+    check(shop.id not in moved.members(), "the other cluster has taken the director in")
+    check(shop.ask("stats")["control"]["gossip_foreign"] > 0, "nothing was counted")
+
+
+@case
 def faults_idempotent(world, options):
     """No error reaches the client."""
     r = faults(world, options, idempotent=True, try_timeout="250ms")

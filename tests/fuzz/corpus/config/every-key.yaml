@@ -86,6 +86,7 @@ limits:
 
 cluster:
   enabled: true
+  name: shop
   node_id: node-7
   advertise_addr: 192.0.2.7:8080
   seeds: [192.0.2.8:8080, "[2001:db8::9]:8080"]

@@ -1,0 +1,159 @@
+/* Nodes of other clusters. This node's cluster is "shop". */
+#include "one_node.h"
+
+/* An update about "n<host>". name NULL: it has none. The last few results stay valid. */
+static struct rn_swim_update named(uint32_t host, uint64_t incarnation, const char *name) {
+  static uint8_t bufs[8][256];
+  static uint32_t next;
+  struct rn_bin_writer w = { .buf = bufs[next++ % 8], .cap = sizeof(bufs[0]) };
+  const struct rn_addr addr = addr_of(host);
+  struct rn_swim_update u;
+  char id[16];
+  size_t used;
+  snprintf(id, sizeof(id), "n%u", host);
+  rn_swim_put_update(&w, text(host == 1 ? "me" : id), &addr, incarnation, RN_SWIM_ALIVE,
+                     1 + (name != NULL));
+  rn_swim_put_tag(&w, text(RN_CLUSTER_TAG), text("1"));
+  if (name != NULL)
+    rn_swim_put_tag(&w, text(RN_CLUSTER_NAME_TAG), text(name));
+  assert_int_equal(rn_swim_update_get(w.buf, w.len, &u, &used), RN_OK);
+  return u;
+}
+
+static void begin_as(const char *name) {
+  const struct rn_cluster_config cfg = config();
+  const struct rn_swim_update self = named(1, 100, name);
+  begin(&cfg);
+  assert_int_equal(rn_cluster_init(c, &cfg, &self, 1, hash_key, &io, NULL, now, &c), RN_OK);
+}
+
+static int start(void **state) {
+  (void)state;
+  begin_as("shop");
+  return 0;
+}
+
+/* A Ping from "n<host>", or its Ack for `to`. */
+static void sends(uint32_t host, const struct asked *to, const struct rn_swim_update *updates,
+                  uint32_t count) {
+  uint8_t buf[RN_CLUSTER_MSG_MAX];
+  struct rn_bin_writer w = { .buf = buf, .cap = sizeof(buf) };
+  const struct rn_addr addr = addr_of(host);
+  struct rn_swim_msg ping = { 0 };
+  char id[16];
+  snprintf(id, sizeof(id), "n%u", host);
+  if (to != NULL)
+    parse(to->msg, to->len, &ping);
+  rn_swim_put_head(&w, to != NULL ? RN_SWIM_ACK : RN_SWIM_PING, text(id), &addr, text("me"), count);
+  for (const struct rn_swim_update *u = updates; u < updates + count; u++) {
+    struct rn_tags tags;
+    assert_int_equal(rn_tags_of_wire(&tags, u->tags), 0);
+    rn_swim_put_update(&w, u->node_id, &u->addr, u->incarnation, u->state, tags.count);
+    rn_tags_put(&w, &tags);
+  }
+  rn_swim_put_seq(&w, ping.seq);
+  if (to != NULL)
+    rn_cluster_answered(c, to->id, buf, w.len, now);
+  else
+    assert_int_equal(rn_cluster_heard(c, &addr, 1, buf, w.len, now), RN_OK);
+}
+
+static void joins(uint32_t host, const char *name) {
+  const struct rn_swim_update u = named(host, 5, name);
+  sends(host, NULL, &u, 1);
+}
+
+static uint64_t refused(void) { return rn_cluster_stats(c)->foreign; }
+
+static void only_another_name_is_refused(void **state) {
+  (void)state;
+  struct rn_swim_update told;
+  joins(2, "shop");
+  joins(3, NULL);
+  joins(4, "shop2");
+  assert_non_null(member(2));
+  assert_non_null(member(3));
+  assert_null(member(4));
+  assert_int_equal(refused(), 1);
+  assert_string_equal(rn_cluster_foreigner(c)->id, "n4");
+  assert_string_equal(rn_cluster_foreigner(c)->name, "shop2");
+  assert_true(tells(answer_msg, answer_len, "me", &told));
+  assert_false(tells(answer_msg, answer_len, "n3", &told));
+  assert_null(last_to(4, RN_SWIM_PING));
+}
+
+static void a_node_without_a_name_accepts_all(void **state) {
+  (void)state;
+  begin_as(NULL);
+  joins(2, "shop");
+  joins(3, "mail");
+  assert_non_null(member(2));
+  assert_non_null(member(3));
+}
+
+static void hearsay_and_the_state_file_bring_no_foreign_node(void **state) {
+  (void)state;
+  const struct rn_swim_update heard[] = { named(3, 5, "mail"), named(4, 5, "shop"),
+                                          named(5, 5, NULL), named(1, 900, "mail") };
+  joins(2, NULL);
+  sends(2, NULL, heard, 4);
+  const struct rn_swim_update saved = named(6, 5, "mail\x1b");
+  rn_cluster_remember(c, &saved, now);
+  assert_null(member(3));
+  assert_non_null(member(4));
+  assert_non_null(member(5));
+  assert_null(member(6));
+  assert_string_equal(rn_cluster_foreigner(c)->name, "mail?");
+  assert_int_equal(events[RN_CLUSTER_REFUTED], 0);
+  assert_int_equal(refused(), 3);
+}
+
+static void a_foreign_node_brings_no_unnamed_member(void **state) {
+  (void)state;
+  const struct rn_swim_update heard[] = { named(3, 5, NULL), named(2, 5, "mail") };
+  sends(2, NULL, heard, 2);
+  sends(2, NULL, heard, 1); /* as to a node that it takes for a member */
+  assert_null(member(3));
+}
+
+/* A default id is made of the address, so the foreign node has the member's id too. */
+static void a_member_fails_when_a_foreign_node_answers_at_its_address(void **state) {
+  (void)state;
+  joins(2, "shop");
+  joins(3, NULL);
+  const struct rn_swim_update foreign = named(2, 50, "mail");
+  asked_count = 0;
+  sends(3, NULL, &foreign, 1);
+  assert_int_equal(member(2)->state, RN_SWIM_ALIVE);
+  const struct asked *probe = last_to(2, RN_SWIM_PING);
+  assert_non_null(probe);
+  sends(2, probe, &foreign, 1);
+  assert_int_equal(member(2)->state, RN_SWIM_FAILED);
+  assert_int_equal(events[RN_CLUSTER_FAILED], 1);
+  sends(2, NULL, &foreign, 1);
+  sends(3, NULL, &foreign, 1);
+  assert_int_equal(member(2)->state, RN_SWIM_FAILED);
+  const struct rn_swim_update back = named(2, 60, "shop");
+  sends(2, NULL, &back, 1);
+  assert_int_equal(member(2)->state, RN_SWIM_ALIVE);
+}
+
+static void the_name_stays(void **state) {
+  (void)state;
+  assert_int_equal(rn_cluster_tag_set(c, text(RN_CLUSTER_NAME_TAG), text("mail")), RN_ERR_INVAL);
+  assert_int_equal(rn_cluster_tag_unset(c, text(RN_CLUSTER_NAME_TAG)), RN_ERR_INVAL);
+}
+
+int main(void) {
+  const struct CMUnitTest tests[] = {
+    cmocka_unit_test_setup_teardown(only_another_name_is_refused, start, teardown),
+    cmocka_unit_test_setup_teardown(a_node_without_a_name_accepts_all, start, teardown),
+    cmocka_unit_test_setup_teardown(hearsay_and_the_state_file_bring_no_foreign_node, start,
+                                    teardown),
+    cmocka_unit_test_setup_teardown(a_foreign_node_brings_no_unnamed_member, start, teardown),
+    cmocka_unit_test_setup_teardown(a_member_fails_when_a_foreign_node_answers_at_its_address,
+                                    start, teardown),
+    cmocka_unit_test_setup_teardown(the_name_stays, start, teardown),
+  };
+  return cmocka_run_group_tests(tests, NULL, NULL);
+}
