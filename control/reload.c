@@ -236,8 +236,10 @@ static void begin_fade(struct rn_node *n) {
   r->faded_ns = rn_sys_now_ns();
   if (has_old_key(n))
     r->faded_ns += q->handshake_timeout_ns + q->signature_timeout_ns;
-  if (!r->refused && r->old.keys != NULL)
+  if (!r->refused && r->old.keys != NULL) {
+    n->stats.certs_wrong = 0; /* the files are in use, though rpcnetd hears it later */
     say_renewed(n);
+  }
   if (n->config != NULL && n->config->report != NULL) {
     tell_client(n, NULL, n->config->report, n->config->report_bytes);
     n->config->report = NULL;

@@ -34,7 +34,7 @@ try latency --cert "$work/client.crt" --key "$work/client.key" --server-name els
 check "a wrong name" says 'not accepted for the name elsewhere'
 try latency --library none --cert "$work/client.crt" --key "$work/client.key" --server-name elsewhere
 check "the same without the library" says 'bad_certificate (42)'
-stop_node
+stop_node 30
 
 # ---- the node's own chain ----
 
@@ -70,7 +70,7 @@ check 'so does reload' within 10 reload_says "warning: tls.cert $work/served.pem
 ctl doctor --quick certificate >"$work/said" 2>&1
 same 'doctor calls it broken' $? 2
 check 'and names it' says 'CN=old expired'
-stop_node
+stop_node 30
 
 serve good mid.crt
 checked
