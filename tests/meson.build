@@ -1,5 +1,6 @@
 subdir('harness')
 subdir('unit')
+subdir('released')
 subdir('sim')
 subdir('fuzz')
 subdir('system')

@@ -65,9 +65,9 @@ static const struct {
 struct row {
   const struct pem_cert *chain[5];
   enum rn_chain_level level;
+  bool as_client;
   const char *says; /* a pattern of the shell */
   const struct pem_cert *before[3], *anchors[3];
-  bool as_client;
 };
 
 static struct rn_chain_pem pem_of(char *text) {

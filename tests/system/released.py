@@ -1,0 +1,75 @@
+#!/usr/bin/env python3
+"""usage: tests/system/released.py [--add] [KIND...]
+
+Every name that a release has offered still works. tests/released/names has a list for each KIND: keys,
+commands, scripts, symbols, variables, macros, json, metrics, routes. The lists only grow. A name that
+is to go becomes a deprecated alias with a warning.
+
+  --add  for a release: adds the names of this build to the lists
+
+example: RPCNET_BUILD=build/clang tests/system/released.py keys metrics
+"""
+import os
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / "tests/harness"), str(ROOT / "tests/released")]
+from accepted import KINDS  # noqa: E402
+from nodes import Failed, World, check  # noqa: E402
+from printed import Scene  # noqa: E402
+
+PRINTED = ("json", "metrics", "routes")
+
+
+def compare(kind, offered, add):
+    """offered: a function that gets the released names, and returns names that work."""
+    path = ROOT / "tests/released/names" / f"{kind}.txt"
+    released = set(path.read_text().splitlines())
+    try:
+        check(released or add, "the list is empty")
+        found = offered(released)
+        if add:
+            path.write_text("".join(f"{name}\n" for name in sorted(released | found)))
+        check(released <= found, "released, but gone: " + "; ".join(sorted(released - found)))
+    except Failed as why:
+        print(f"not ok {kind}: {why}", flush=True)
+        return False
+    print(f"ok {kind}: {len(released)} released names work", flush=True)
+    return True
+
+
+def compare_accepted(kind, add):
+    declared, accepted = KINDS[kind]
+    return compare(kind, lambda released: accepted(released | set(declared() if add else ())), add)
+
+
+def compare_printed(kinds, add):
+    world = World()
+    scene = Scene(world)
+    try:
+        scene.fill()
+        offered = {"json": lambda _: scene.json(), "metrics": lambda _: scene.metrics(), "routes": scene.routes}
+        return [compare(kind, offered[kind], add) for kind in kinds]
+    finally:
+        scene.end()
+        world.close()
+
+
+def main(args):
+    add = "--add" in args
+    kinds = [arg for arg in args if arg != "--add"] or [*KINDS, *PRINTED]
+    if not set(kinds) <= {*KINDS, *PRINTED}:
+        asked = bool({"-h", "--help"} & set(args))
+        print(__doc__, file=sys.stdout if asked else sys.stderr)
+        return 0 if asked else 2
+    os.chdir(ROOT)
+    if not os.environ.get("RPCNET_IN_ENV"):
+        os.execv("tools/in-env", ["tools/in-env", "tests/system/released.py", *args])
+    results = [compare_accepted(kind, add) for kind in kinds if kind in KINDS]
+    printed = [kind for kind in kinds if kind in PRINTED]
+    results += compare_printed(printed, add) if printed else []
+    return 0 if all(results) else 1
+
+
+sys.exit(main(sys.argv[1:]))
