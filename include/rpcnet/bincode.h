@@ -34,6 +34,11 @@ size_t rpcnet_char_size(uint32_t c, bool *wrong);
 uint8_t *rpcnet_put_char(uint8_t *p, uint32_t c);
 uint32_t rpcnet_get_char(struct rpcnet_reader *r);
 
+/* For the types of RPCNET_KIND_FORM. */
+size_t rpcnet_form_size(const struct rpcnet_type *type, const void *value, bool *wrong);
+uint8_t *rpcnet_form_put(uint8_t *p, const struct rpcnet_type *type, const void *value);
+void rpcnet_form_get(struct rpcnet_reader *r, const struct rpcnet_type *type, void *value);
+
 /* ---- encode ---- */
 
 static inline uint8_t *rpcnet_put_raw(uint8_t *p, const void *data, size_t len) {
@@ -137,6 +142,12 @@ static inline struct rpcnet_str rpcnet_get_string(struct rpcnet_reader *r) {
   if (!rpcnet_is_utf8(b.data, b.len))
     rpcnet_reader_fail(r, "a string is not UTF-8");
   return (struct rpcnet_str){ (const char *)b.data, b.len };
+}
+
+/* Reads the length before a fixed number of bytes. */
+static inline void rpcnet_get_length(struct rpcnet_reader *r, size_t wanted) {
+  if (rpcnet_get_u64(r) != wanted)
+    rpcnet_reader_fail(r, "a Uuid or an array of bytes has a wrong length");
 }
 
 /* Reads a length, and returns memory for that many items. An item takes `least` bytes of the data,

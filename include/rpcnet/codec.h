@@ -16,6 +16,7 @@
  *   Box<T>                     const T *, never NULL
  *   tuples                     struct { A _0; B _1; }; struct Name(T) has the field `value`
  *   enums, Result<T, E>        struct { enum { ... } tag; union { ... }; }
+ *   times, addresses, Uuid     the structs below, such as struct rpcnet_duration
  *
  * A value owns no memory: it only points to its texts and arrays. So you never free a field. A
  * decoded value is one block of memory. Maps and sets keep the order of their bytes, and equal keys
@@ -69,10 +70,92 @@ struct rpcnet_call;
 struct rpcnet_str rpcnet_call_strf(struct rpcnet_call *c, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* ---- times, addresses and Uuid ---- */
+
+/* std's Duration; and its SystemTime, as the time since 1970 in UTC. nanos is below 10^9. */
+struct rpcnet_duration {
+  uint64_t secs;
+  uint32_t nanos;
+};
+
+/* chrono's TimeDelta. nanos is 0 to 999,999,999, so -0.25 s is { -1, 750000000 }. */
+struct rpcnet_time_delta {
+  int64_t secs;
+  int32_t nanos;
+};
+
+/* chrono's DateTime and NaiveDateTime. secs counts from 1970 in UTC, as time_t does. nanos is below
+ * 10^9; in a leap second it is 10^9 more, and secs is that of second 59. Only DateTime<FixedOffset>
+ * and DateTime<Local> use offset_minutes: east of UTC, -1439 to 1439. */
+struct rpcnet_date_time {
+  int64_t secs;
+  uint32_t nanos;
+  int32_t offset_minutes;
+};
+
+/* chrono's NaiveDate. month and day count from 1. */
+struct rpcnet_naive_date {
+  int32_t year;
+  uint8_t month, day;
+};
+
+/* chrono's NaiveTime. second is 60 in a leap second. */
+struct rpcnet_naive_time {
+  uint8_t hour, minute, second;
+  uint32_t nanos;
+};
+
+/* The octets are in the order of the network, as in struct in_addr. A port is a plain number. */
+struct rpcnet_ipv4_addr {
+  uint8_t octets[4];
+};
+
+struct rpcnet_ipv6_addr {
+  uint8_t octets[16];
+};
+
+enum rpcnet_ip_tag { RPCNET_IP_V4, RPCNET_IP_V6 };
+
+struct rpcnet_ip_addr {
+  enum rpcnet_ip_tag tag;
+  union {
+    struct rpcnet_ipv4_addr v4;
+    struct rpcnet_ipv6_addr v6;
+  };
+};
+
+struct rpcnet_socket_addr_v4 {
+  struct rpcnet_ipv4_addr ip;
+  uint16_t port;
+};
+
+struct rpcnet_socket_addr_v6 {
+  struct rpcnet_ipv6_addr ip;
+  uint16_t port;
+  uint32_t scope_id; /* as in serde, only JSON carries it */
+};
+
+struct rpcnet_socket_addr {
+  enum rpcnet_ip_tag tag;
+  union {
+    struct rpcnet_socket_addr_v4 v4;
+    struct rpcnet_socket_addr_v6 v6;
+  };
+};
+
+struct rpcnet_uuid {
+  uint8_t bytes[16];
+};
+
 /* ---- codecs ---- */
 
 /* Describes a type. rpcnet-gen makes NAME_type for each struct NAME of the definition. */
 struct rpcnet_type;
+extern const struct rpcnet_type rpcnet_duration_type, rpcnet_system_time_type,
+    rpcnet_time_delta_type, rpcnet_date_time_utc_type, rpcnet_date_time_offset_type,
+    rpcnet_naive_date_time_type, rpcnet_naive_date_type, rpcnet_naive_time_type,
+    rpcnet_ipv4_addr_type, rpcnet_ipv6_addr_type, rpcnet_ip_addr_type, rpcnet_socket_addr_v4_type,
+    rpcnet_socket_addr_v6_type, rpcnet_socket_addr_type, rpcnet_uuid_type;
 
 /* Each codec writes the same bytes as a Rust crate, and reads what that crate writes. */
 struct rpcnet_codec;
@@ -90,7 +173,8 @@ struct rpcnet_why {
  *   RPCNET_OK
  *   RPCNET_TOOBIG  cap is less than *len. With a cap of 0, buf may be NULL
  *   RPCNET_ERROR   a tag that its enum does not have, a Box that is NULL, a char that Unicode does
- *                  not have, or a key that JSON cannot write */
+ *                  not have, another value that Rust cannot have (a NonZero of 0, a month 13), or
+ *                  a key that JSON cannot write */
 int rpcnet_encode(const struct rpcnet_codec *codec, const struct rpcnet_type *type,
                   const void *value, void *buf, size_t cap, size_t *len, struct rpcnet_why *why);
 
@@ -107,7 +191,11 @@ int rpcnet_decode_into(const struct rpcnet_codec *codec, const struct rpcnet_typ
                        const void *data, size_t len, void *memory, size_t bytes,
                        struct rpcnet_why *why);
 
-/* ---- print ---- */
+/* ---- parse and print ---- */
+
+/* Reads an address, a Uuid, a date or a time of day from its text, as Rust's parse() does. Returns
+ * RPCNET_OK, or RPCNET_ERROR with *value unchanged: also for a type that has no text. */
+int rpcnet_parse(const struct rpcnet_type *type, struct rpcnet_str text, void *value);
 
 /* Writes a value as Rust's {:?} does. Uses buf and cap, and returns the length, as snprintf. */
 size_t rpcnet_format(const struct rpcnet_type *type, const void *value, char *buf, size_t cap);

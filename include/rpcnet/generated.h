@@ -1,7 +1,8 @@
 /* include/rpcnet/generated.h: what the code that rpcnet-gen writes needs of librpcnet-codec.
  *
  * Do not use this header yourself: it changes with rpcnet-gen. That is why the library is static
- * only, and why generated code checks RPCNET_GENERATED_VERSION. */
+ * only, and why generated code checks RPCNET_GENERATED_VERSION. Code of every rpcnet-gen with this
+ * version has to work, compiled too. So a struct here keeps its size and its layout. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -31,7 +32,8 @@ enum rpcnet_kind {
   RPCNET_KIND_UNIT_STRUCT,
   RPCNET_KIND_TUPLE,  /* `count` members */
   RPCNET_KIND_STRUCT, /* `count` members with names */
-  RPCNET_KIND_ENUM    /* a tag of 32 bits, which chooses one of `count` members */
+  RPCNET_KIND_ENUM,   /* a tag of 32 bits, which chooses one of `count` members */
+  RPCNET_KIND_FORM    /* a type of the library, with rules of its own in `form` */
 };
 
 /* A field, or a variant of an enum. */
@@ -46,17 +48,23 @@ struct rpcnet_member {
 };
 
 struct rpcnet_reader; /* rpcnet/bincode.h */
+struct rpcnet_form;
 
 struct rpcnet_type {
   enum rpcnet_kind kind;
   bool transparent; /* has the bytes of its only member */
   bool strict;      /* a field with an unknown name is an error */
+  bool binary;      /* BYTES or an ARRAY of u8 that serde writes as bytes, not as a list */
   size_t size;      /* in C */
   const char *name; /* in Rust; NULL: a type without a name */
   size_t count;
   const struct rpcnet_member *members;
   const struct rpcnet_type *item;
-  size_t item_offset;
+  union {
+    size_t item_offset;
+    const char *pattern; /* how {:?} prints the members, with "$" for each; NULL: as derived */
+    const struct rpcnet_form *form;
+  };
 
   /* bincode is compiled, because it is the one that has to be fast. Only in types that have an
    * external name. */
@@ -64,6 +72,13 @@ struct rpcnet_type {
   void (*bincode_put)(uint8_t *p, const void *value);
   void (*bincode_get)(struct rpcnet_reader *r, void *value);
 };
+
+/* The library's types that have no struct of their own. rpcnet/codec.h has the others. */
+extern const struct rpcnet_type rpcnet_shared_bytes_type, rpcnet_c_string_type,
+    rpcnet_non_zero_u8_type, rpcnet_non_zero_u16_type, rpcnet_non_zero_u32_type,
+    rpcnet_non_zero_u64_type, rpcnet_non_zero_u128_type, rpcnet_non_zero_i8_type,
+    rpcnet_non_zero_i16_type, rpcnet_non_zero_i32_type, rpcnet_non_zero_i64_type,
+    rpcnet_non_zero_i128_type;
 
 /* ---- methods ---- */
 

@@ -1,11 +1,16 @@
 /* lib/codec/bincode.c: the codec rpcnet_bincode. include/rpcnet/bincode.h has the format. */
-#include "codec/codec.h"
+#include "codec/form.h"
 
 static void encode(struct rn_out *out, const struct rpcnet_type *type, const void *value) {
   bool wrong = false;
+  if (type->kind == RPCNET_KIND_FORM) {
+    rn_form_bincode(out, type, value);
+    return;
+  }
   out->len = type->bincode_size(value, &wrong);
   if (wrong)
-    out->wrong = "the value has an unknown tag, a Box that is NULL, or a char that is not Unicode";
+    out->wrong = "the value has an unknown tag, a Box that is NULL, a char that is not Unicode, a "
+                 "NonZero that is 0, a CString with a NUL, or a time that is out of range";
   else if (out->len > 0 && out->len <= out->cap)
     type->bincode_put(out->buf, value);
 }
@@ -14,7 +19,10 @@ static void encode(struct rn_out *out, const struct rpcnet_type *type, const voi
 static void decode(struct rpcnet_reader *r, const struct rpcnet_type *type, void *value,
                    struct rpcnet_why *why) {
   const size_t len = (size_t)(r->end - r->at);
-  type->bincode_get(r, value);
+  if (type->kind == RPCNET_KIND_FORM)
+    rpcnet_form_get(r, type, value);
+  else
+    type->bincode_get(r, value);
   if (r->status == RPCNET_ERROR)
     rn_codec_why(why, "after %zu of %zu bytes: %s", len - r->left_bytes, len, r->wrong);
 }

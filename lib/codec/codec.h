@@ -5,6 +5,7 @@
  *   bincode.c            calls the functions that rpcnet-gen has made for the type
  *   json.c, msgpack.c    the syntax of these two. They share serde's data model:
  *   model.h                  a value as a tree of nodes, and the events that write one
+ *   form.h               types that serde does not derive, such as Duration: form_*.c has them
  *   debug.c              Rust's {:?}
  *   decimal.c, utf8.c    numbers and characters
  *

@@ -5,6 +5,7 @@
 
 #include "codec/codec.h"
 #include "codec/decimal.h"
+#include "codec/form.h"
 #include "codec/utf8.h"
 
 static const struct {
@@ -81,6 +82,31 @@ static void put_items(struct rn_out *out, const struct rpcnet_type *type, const 
     put(out, item->members[1].type, at + item->members[1].offset, depth);
   }
   rn_out_char(out, braces ? '}' : ']');
+}
+
+static void put_pattern(struct rn_out *out, const struct rpcnet_type *type, const uint8_t *value,
+                        uint32_t depth) {
+  const struct rpcnet_member *m = type->members;
+  for (const char *c = type->pattern; *c != '\0'; c++) {
+    if (*c != '$') {
+      rn_out_char(out, *c);
+      continue;
+    }
+    put(out, m->type, value + m->offset, depth);
+    m++;
+  }
+}
+
+static void put_form(struct rn_out *out, const struct rpcnet_form *form, const uint8_t *value,
+                     uint32_t depth) {
+  if (rn_form_wrong(form, value) != NULL)
+    rn_out_text(out, "<not valid>");
+  else if (form->debug != NULL)
+    form->debug(out, value);
+  else if (form->write != NULL)
+    form->write(out, value);
+  else
+    put(out, form->shape, value, depth);
 }
 
 static void put_fields(struct rn_out *out, const struct rpcnet_type *type, const uint8_t *value,
@@ -170,7 +196,10 @@ static void put(struct rn_out *out, const struct rpcnet_type *type, const uint8_
   case RPCNET_KIND_UNIT_STRUCT:
   case RPCNET_KIND_TUPLE:
   case RPCNET_KIND_STRUCT:
-    put_fields(out, type, value, depth);
+    (type->pattern != NULL ? put_pattern : put_fields)(out, type, value, depth);
+    break;
+  case RPCNET_KIND_FORM:
+    put_form(out, type->form, value, depth);
     break;
   case RPCNET_KIND_ENUM:
     put_variant(out, rn_codec_variant(type, value), value, depth);

@@ -91,6 +91,7 @@ static void put_open(struct rn_writer *w, bool map, size_t count) {
 static void encode(struct rn_out *out, const struct rpcnet_type *type, const void *value) {
   static const struct rn_syntax syntax = {
     .names_fields = true,
+    .readable = true,
     .nil = put_nil,
     .boolean = put_boolean,
     .integer = put_integer,
@@ -163,7 +164,7 @@ static void decode(struct rpcnet_reader *r, const struct rpcnet_type *type, void
   }
   to_node(r, yyjson_doc_get_root(doc), &root);
   if (r->status == RPCNET_OK)
-    rn_model_read(r, &root, type, value, why);
+    rn_model_read(r, &root, true, type, value, why);
   else if (r->status == RPCNET_ERROR)
     rn_codec_why(why, "%s", r->wrong);
 }

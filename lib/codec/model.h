@@ -39,8 +39,9 @@ struct rn_node {
 };
 
 /* Makes a value of the tree, whose depth is at most RPCNET_DEPTH_MAX. Takes memory from r. Reports
- * as the function `decode` of a codec does. Texts of the value point to those of the tree. */
-void rn_model_read(struct rpcnet_reader *r, const struct rn_node *root,
+ * as the function `decode` of a codec does. Texts of the value point to those of the tree.
+ * readable: as in struct rn_syntax. */
+void rn_model_read(struct rpcnet_reader *r, const struct rn_node *root, bool readable,
                    const struct rpcnet_type *type, void *value, struct rpcnet_why *why);
 
 /* ---- write ---- */
@@ -55,11 +56,13 @@ struct rn_writer {
 struct rn_syntax {
   bool names_fields;         /* a struct is a map; else an array */
   bool unit_struct_is_array; /* an empty one; else nil */
+  bool readable;             /* serde's is_human_readable: addresses and Uuids are texts */
   void (*nil)(struct rn_writer *w);
   void (*boolean)(struct rn_writer *w, bool v);
   void (*integer)(struct rn_writer *w, struct rn_integer v, bool has_128_bits);
   void (*real)(struct rn_writer *w, double v, bool single);
   void (*string)(struct rn_writer *w, const char *data, size_t len);
+  void (*binary)(struct rn_writer *w, const uint8_t *data, size_t len); /* NULL: as an array */
   void (*open)(struct rn_writer *w, bool map, size_t count);
   /* Characters between two items, and after a key, and at the end of an array and of a map. A
    * format has all four or none. */

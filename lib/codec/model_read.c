@@ -3,6 +3,7 @@
  * Each function returns false after an error. On the way back, each level adds its place to the
  * front of a path, such as "orders[3].price". So a good message pays nothing for the path. */
 #include "codec/decimal.h"
+#include "codec/form.h"
 #include "codec/model.h"
 #include "codec/utf8.h"
 
@@ -10,6 +11,7 @@
 
 struct reading {
   struct rpcnet_reader *r;
+  bool readable;
   struct rpcnet_why wrong;
   char path[80];
 };
@@ -133,6 +135,8 @@ static struct rn_node unquoted(const struct rn_node *key, const struct rpcnet_ty
       type = type->members[0].type;
     else if (type->kind == RPCNET_KIND_BOX || type->kind == RPCNET_KIND_OPTION)
       type = type->item;
+    else if (type->kind == RPCNET_KIND_FORM && type->form->shape != NULL)
+      type = type->form->shape;
     else
       break;
   }
@@ -154,15 +158,25 @@ static bool get_entry(struct reading *g, const struct rn_node *pair, const struc
          get(g, pair + 1, m[1].type, entry + m[1].offset);
 }
 
+static bool get_binary(struct reading *g, const struct rn_node *n, const struct rpcnet_type *type,
+                       uint8_t *value) {
+  if (type->kind == RPCNET_KIND_BYTES)
+    *(struct rpcnet_bytes *)value = (struct rpcnet_bytes){ (const uint8_t *)n->data, n->len };
+  else if (n->len == type->count)
+    memcpy(value, n->data, n->len);
+  else
+    return FAIL(g, "expected %zu bytes, found %u", type->count, n->len);
+  return true;
+}
+
 static bool get_items(struct reading *g, const struct rn_node *n, const struct rpcnet_type *type,
                       uint8_t *value) {
   static const struct rpcnet_type byte = { .kind = RPCNET_KIND_UINT, .size = 1 };
   const struct rpcnet_type *item = type->kind == RPCNET_KIND_BYTES ? &byte : type->item;
   const bool map = type->kind == RPCNET_KIND_MAP;
-  if (item == &byte && n->kind == RN_NODE_BINARY) {
-    *(struct rpcnet_bytes *)value = (struct rpcnet_bytes){ (const uint8_t *)n->data, n->len };
-    return true;
-  }
+  if (n->kind == RN_NODE_BINARY ? item == &byte || type->binary
+                                : n->kind == RN_NODE_STRING && type->binary)
+    return get_binary(g, n, type, value);
   if (n->kind != (map ? RN_NODE_MAP : RN_NODE_ARRAY))
     return expected(g, n, map ? "a map" : "an array");
   const size_t count = map ? n->len / 2 : n->len;
@@ -283,6 +297,21 @@ static bool get_enum(struct reading *g, const struct rn_node *n, const struct rp
 
 /* ---- any value ---- */
 
+static bool get_form(struct reading *g, const struct rn_node *n, const struct rpcnet_type *type,
+                     uint8_t *value) {
+  const struct rpcnet_form *form = type->form;
+  if (rn_form_is_text(form, g->readable))
+    return n->kind != RN_NODE_STRING
+               ? expected(g, n, "a string")
+               : rpcnet_parse(type, (struct rpcnet_str){ n->data, n->len }, value) == RPCNET_OK ||
+                     FAIL(g, "%s", form->bad_text);
+  memset(value, 0, type->size);
+  if (!get(g, n, form->shape, value))
+    return false;
+  const char *wrong = rn_form_settle(form, value);
+  return wrong == NULL || FAIL(g, "%s", wrong);
+}
+
 static bool get_kind(struct reading *g, const struct rn_node *n, const struct rpcnet_type *type,
                      uint8_t *value) {
   switch (type->kind) {
@@ -320,6 +349,8 @@ static bool get_kind(struct reading *g, const struct rn_node *n, const struct rp
     return get_fields(g, n, type, value);
   case RPCNET_KIND_ENUM:
     return get_enum(g, n, type, value);
+  case RPCNET_KIND_FORM:
+    return get_form(g, n, type, value);
   }
   return false;
 }
@@ -335,10 +366,11 @@ static bool get(struct reading *g, const struct rn_node *n, const struct rpcnet_
   return good;
 }
 
-void rn_model_read(struct rpcnet_reader *r, const struct rn_node *root,
+void rn_model_read(struct rpcnet_reader *r, const struct rn_node *root, bool readable,
                    const struct rpcnet_type *type, void *value, struct rpcnet_why *why) {
   struct reading g;
   g.r = r;
+  g.readable = readable;
   g.path[0] = '\0';
   if (get(&g, root, type, value) || r->status == RPCNET_TOOBIG)
     return;

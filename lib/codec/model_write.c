@@ -1,4 +1,5 @@
 /* lib/codec/model_write.c */
+#include "codec/form.h"
 #include "codec/model.h"
 
 static void put(struct rn_writer *w, const struct rpcnet_type *type, const uint8_t *value);
@@ -25,6 +26,10 @@ static void put_entry(struct rn_writer *w, const struct rpcnet_member *m, const 
 static void put_items(struct rn_writer *w, const struct rpcnet_type *type, const uint8_t *value) {
   const struct rn_items all = rn_codec_items(type, value);
   const bool map = type->kind == RPCNET_KIND_MAP;
+  if (type->binary && w->syntax->binary != NULL) {
+    w->syntax->binary(w, all.items, all.len);
+    return;
+  }
   w->syntax->open(w, map, all.len);
   for (size_t i = 0; i < all.len; i++) {
     mark(w, i > 0 ? w->syntax->comma : '\0');
@@ -73,6 +78,15 @@ static void put_char(struct rn_writer *w, uint32_t c) {
   if (len == 0)
     w->out->wrong = "the value has a char that is not Unicode";
   w->syntax->string(w, (const char *)text, len);
+}
+
+static void put_form(struct rn_writer *w, const struct rpcnet_form *form, const uint8_t *value) {
+  char text[RN_FORM_TEXT_BYTES];
+  w->out->wrong = rn_form_wrong(form, value);
+  if (w->out->wrong == NULL && rn_form_is_text(form, w->syntax->readable))
+    w->syntax->string(w, text, rn_form_text(form, value, text));
+  else if (w->out->wrong == NULL)
+    put(w, form->shape, value);
 }
 
 static void put_kind(struct rn_writer *w, const struct rpcnet_type *type, const uint8_t *value) {
@@ -131,6 +145,9 @@ static void put_kind(struct rn_writer *w, const struct rpcnet_type *type, const 
     break;
   case RPCNET_KIND_ENUM:
     put_variant(w, rn_codec_variant(type, value), value);
+    break;
+  case RPCNET_KIND_FORM:
+    put_form(w, type->form, value);
     break;
   }
 }

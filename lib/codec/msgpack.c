@@ -50,6 +50,11 @@ static void put_string(struct rn_writer *w, const char *data, size_t len) {
   msgpack_pack_str_with_body(PACKER(w), data, len);
 }
 
+static void put_binary(struct rn_writer *w, const uint8_t *data, size_t len) {
+  check_len(w, len);
+  msgpack_pack_bin_with_body(PACKER(w), data, len);
+}
+
 static void put_open(struct rn_writer *w, bool map, size_t count) {
   check_len(w, count);
   (void)(map ? msgpack_pack_map(PACKER(w), count) : msgpack_pack_array(PACKER(w), count));
@@ -63,6 +68,7 @@ static void encode(struct rn_out *out, const struct rpcnet_type *type, const voi
     .integer = put_integer,
     .real = put_real,
     .string = put_string,
+    .binary = put_binary,
     .open = put_open,
   };
   rn_model_write(out, &syntax, type, value);
@@ -173,7 +179,7 @@ static void decode(struct rpcnet_reader *r, const struct rpcnet_type *type, void
   const int result = parser_execute(&parser, (const char *)r->at, len, &at);
   if (result > 0) {
     const struct rn_node root = parser_data(&parser);
-    rn_model_read(r, &root, type, value, why);
+    rn_model_read(r, &root, false, type, value, why);
     return;
   }
   rpcnet_reader_fail(r, result == 0 ? "the data ends too early"
