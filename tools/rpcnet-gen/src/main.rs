@@ -1,11 +1,12 @@
 //! rpcnet-gen: makes C of a service that is defined in Rust.
 //!
-//! `read` turns the file into a `model::Service`, and finds every error. `write` turns that into
-//! files, and cannot fail. So a wrong definition changes no file.
+//! `source` turns the file into tokens, and `read` these into a `model::Service`. The two find every
+//! error. `write` turns the service into files, and cannot fail. So a wrong definition changes no file.
 
 mod model;
 mod names;
 mod read;
+mod source;
 mod write;
 
 use std::fs;
@@ -13,7 +14,11 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use model::Codec;
+use model::{Codec, Service};
+use source::{Note, Source};
+
+/// More warnings than these are only counted.
+const WARNINGS_MAX: usize = 20;
 
 const HELP: &str = "\
 usage: rpcnet-gen --input FILE [OPTION...]
@@ -48,10 +53,18 @@ REQUEST, RESPONSE or both may be Pin<Box<dyn Stream<Item = T> + Send>>. A method
 #[rpcnet::idempotent] may run again if its server dies.
 
 Types:
-Numbers, bool, char, String, tuples, arrays, Option, Result, Box, Rc, Arc, the collections of std,
-and the structs, enums and aliases of the file, also with type parameters. rpcnet/codec.h shows what
-they are in C. Of serde's attributes, these are followed: rename, rename_all, rename_all_fields,
-alias, default, skip, transparent, deny_unknown_fields.
+  of Rust            numbers, bool, char, tuples, arrays, String, Option, Result, Box
+  of std             the collections, Rc, Arc, Cow, Duration, SystemTime, IpAddr, SocketAddr and
+                     their V4 and V6, PathBuf, CString, NonZero, Wrapping, Saturating, Reverse,
+                     the ranges, Bound, Cell, RefCell, Mutex, RwLock, the atomics, PhantomData
+  of other crates    uuid: Uuid. bytes: Bytes, BytesMut. serde_bytes: ByteBuf, ByteArray. chrono:
+                     DateTime, NaiveDateTime, NaiveDate, NaiveTime, TimeDelta. indexmap, hashbrown
+  of the file        structs, enums and aliases, also in modules, and with type parameters
+
+Paths and imports mean what they mean in Rust, but no other file is read. rpcnet/codec.h shows what
+the types are in C. Of serde's attributes, these are followed: rename, rename_all,
+rename_all_fields, alias, default, skip, transparent, deny_unknown_fields; and with, for serde_bytes
+and for chrono's ts_seconds and its like.
 
 Example:
   rpcnet-gen --input greeting.rpc.rs --output generated
@@ -94,13 +107,20 @@ fn parse_args(mut args: impl Iterator<Item = String>) -> Result<Wanted, String> 
     Ok(Wanted::Files(Options { input: input.ok_or("--input is missing")?, output, codec, parts }))
 }
 
-/// Shows an error as compilers do: its place, the reason, the line, and a mark below the place.
-fn show(error: &syn::Error, path: &Path, source: &str) -> String {
-    let (start, end) = (error.span().start(), error.span().end());
-    let line = source.lines().nth(start.line - 1).unwrap_or_default().replace('\t', " ");
-    let last = if end.line == start.line { end.column } else { line.chars().count() };
-    let mark = " ".repeat(start.column) + &"^".repeat(last.saturating_sub(start.column).max(1));
-    format!("{}:{}:{}: error: {error}\n  {line}\n  {mark}", path.display(), start.line, start.column + 1)
+/// Prints the warnings.
+fn read(o: &Options) -> Result<Service, String> {
+    let source = Source::read(&o.input).map_err(|why| format!("rpcnet-gen: {}: {why}", o.input.display()))?;
+    let (file_name, mut warnings) = (o.input.file_name().unwrap_or_default().to_string_lossy(), Vec::new());
+    let service = source.tokens(&mut warnings).and_then(|tokens| {
+        syn::parse2(tokens)
+            .and_then(|file| read::service(&file, &file_name, o.codec, &mut warnings))
+            .map_err(Note::from)
+    });
+    warnings.iter().take(WARNINGS_MAX).for_each(|warning| eprintln!("{}", source.show("warning", warning)));
+    if warnings.len() > WARNINGS_MAX {
+        eprintln!("rpcnet-gen: {} more warnings", warnings.len() - WARNINGS_MAX);
+    }
+    service.map_err(|error| source.show("error", &error))
 }
 
 /// A file that stays the same keeps its time, so make does not compile it again.
@@ -115,9 +135,7 @@ fn put(path: &Path, text: &str) -> std::io::Result<()> {
 /// Returns what to print.
 fn generate(o: &Options) -> Result<String, String> {
     let failed = |path: &Path, e| format!("rpcnet-gen: {}: {e}", path.display());
-    let source = fs::read_to_string(&o.input).map_err(|e| failed(&o.input, e))?;
-    let file_name = o.input.file_name().unwrap_or_default().to_string_lossy();
-    let service = read::service(&source, &file_name, o.codec).map_err(|e| show(&e, &o.input, &source))?;
+    let service = read(o)?;
     let dir = o.output.join(service.name.to_lowercase());
     let files = write::files(&service, o.parts);
     for (name, text) in &files {
@@ -127,11 +145,16 @@ fn generate(o: &Options) -> Result<String, String> {
     Ok(format!("{}: {}\n", dir.display(), names.join(" ")))
 }
 
+fn on_large_stack(job: impl FnOnce() -> Result<String, String> + Send + 'static) -> Result<String, String> {
+    let thread = std::thread::Builder::new().stack_size(source::STACK_BYTES).spawn(job);
+    thread.map_err(|e| format!("rpcnet-gen: cannot start a thread: {e}"))?.join().expect("a panic ends the process")
+}
+
 fn main() -> ExitCode {
     let args = std::env::args_os().skip(1).map(|arg| arg.to_string_lossy().into_owned());
     let (result, failure) = match parse_args(args) {
         Ok(Wanted::Text(text)) => (Ok(text), 0),
-        Ok(Wanted::Files(options)) => (generate(&options), 1),
+        Ok(Wanted::Files(options)) => (on_large_stack(move || generate(&options)), 1),
         Err(why) => (Err(format!("rpcnet-gen: {why}; see rpcnet-gen --help")), 2),
     };
     match result {

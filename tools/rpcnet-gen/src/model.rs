@@ -70,6 +70,56 @@ pub static SCALARS: [Scalar; 17] = [
     scalar("bytes", "struct rpcnet_bytes", "BYTES", 8),
 ];
 
+/// A type that librpcnet-codec describes, as rpcnet_NAME_type: lib/codec/form.h.
+pub struct Form {
+    pub name: &'static str,
+    pub c_type: &'static str,
+    /// In bincode.
+    pub least_bytes: usize,
+    /// Of a map in JSON.
+    pub can_be_key: bool,
+    /// Its Default in Rust is all zero in C.
+    pub default_is_zero: bool,
+}
+
+const fn row(name: &'static str, c_type: &'static str, least_bytes: usize, can_be_key: bool, zero: bool) -> Form {
+    Form { name, c_type, least_bytes, can_be_key, default_is_zero: zero }
+}
+
+static FORMS: [Form; 27] = [
+    row("duration", "struct rpcnet_duration", 12, false, true),
+    row("system_time", "struct rpcnet_duration", 12, false, false),
+    row("time_delta", "struct rpcnet_time_delta", 12, false, true),
+    row("date_time_utc", "struct rpcnet_date_time", 8, true, true),
+    row("date_time_offset", "struct rpcnet_date_time", 8, true, true),
+    row("naive_date_time", "struct rpcnet_date_time", 8, true, true),
+    row("naive_date", "struct rpcnet_naive_date", 8, true, false),
+    row("naive_time", "struct rpcnet_naive_time", 8, true, true),
+    row("ipv4_addr", "struct rpcnet_ipv4_addr", 4, true, false),
+    row("ipv6_addr", "struct rpcnet_ipv6_addr", 16, true, false),
+    row("ip_addr", "struct rpcnet_ip_addr", 8, true, false),
+    row("socket_addr_v4", "struct rpcnet_socket_addr_v4", 6, true, false),
+    row("socket_addr_v6", "struct rpcnet_socket_addr_v6", 18, true, false),
+    row("socket_addr", "struct rpcnet_socket_addr", 10, true, false),
+    row("uuid", "struct rpcnet_uuid", 24, true, true),
+    row("shared_bytes", "struct rpcnet_bytes", 8, false, true),
+    row("c_string", "struct rpcnet_bytes", 8, false, true),
+    row("non_zero_u8", "uint8_t", 1, true, false),
+    row("non_zero_u16", "uint16_t", 2, true, false),
+    row("non_zero_u32", "uint32_t", 4, true, false),
+    row("non_zero_u64", "uint64_t", 8, true, false),
+    row("non_zero_u128", "rpcnet_u128", 16, true, false),
+    row("non_zero_i8", "int8_t", 1, true, false),
+    row("non_zero_i16", "int16_t", 2, true, false),
+    row("non_zero_i32", "int32_t", 4, true, false),
+    row("non_zero_i64", "int64_t", 8, true, false),
+    row("non_zero_i128", "rpcnet_i128", 16, true, false),
+];
+
+pub fn form(name: &str) -> Option<&'static Form> {
+    FORMS.iter().find(|form| form.name == name)
+}
+
 /// A field, or a variant of an enum.
 #[derive(Default)]
 pub struct Member {
@@ -105,6 +155,7 @@ pub enum Collection {
 
 pub enum Kind {
     Scalar(&'static Scalar),
+    Form(&'static Form),
     Items(Collection, Id),
     Array(Id, usize),
     Option(Id),
@@ -124,9 +175,18 @@ pub struct Type {
     pub public: bool,
     /// A struct or enum of the definition whose values can be nested without end.
     pub recursive: bool,
+    /// Bytes, or an array of u8, that serde writes as one piece.
+    pub binary: bool,
+    /// What `{:?}` prints for a struct of std, with "$" for each field.
+    pub pattern: Option<&'static str>,
 }
 
 impl Type {
+    pub fn new(kind: Kind, name: String) -> Type {
+        let (rust_name, docs, pattern) = Default::default();
+        Type { kind, name, rust_name, docs, public: false, recursive: false, binary: false, pattern }
+    }
+
     pub fn members(&self) -> &[Member] {
         match &self.kind {
             Kind::Record { fields: members, .. } | Kind::Enum(members) => members,

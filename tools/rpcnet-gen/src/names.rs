@@ -1,6 +1,6 @@
 //! Names in C.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 /// Words of C and C++, and macros of the C library that have small letters.
 const RESERVED: &str = "alignas alignof and and_eq asm assert auto bitand bitor bool break case catch char \
@@ -36,11 +36,30 @@ pub fn snake(name: &str) -> String {
 
 /// The names that are taken in one scope of C.
 #[derive(Default)]
-pub struct Scope(HashSet<String>);
+pub struct Scope {
+    taken: HashSet<String>,
+    /// What `take` has added, in its order.
+    history: Vec<String>,
+    /// For a name and its first form: the last number that it got.
+    numbers: HashMap<(String, String), usize>,
+}
 
 impl Scope {
     pub fn with_c_library() -> Scope {
-        Scope(C_LIBRARY.split(' ').map(String::from).collect())
+        Scope { taken: C_LIBRARY.split(' ').map(String::from).collect(), ..Scope::default() }
+    }
+
+    /// For `go_back`.
+    pub fn mark(&self) -> usize {
+        self.history.len()
+    }
+
+    /// Frees the names that were taken since the mark.
+    pub fn go_back(&mut self, mark: usize) {
+        for name in self.history.drain(mark..) {
+            self.taken.remove(&name);
+        }
+        self.numbers.clear();
     }
 
     /// Returns `wanted`, or that with a number if it is taken. In each of `forms`, "*" stands for the
@@ -48,13 +67,13 @@ impl Scope {
     pub fn take(&mut self, wanted: &str, forms: &[&str]) -> String {
         let all = |name: &str| forms.iter().map(|form| form.replace('*', name)).collect::<Vec<_>>();
         let mut name = wanted.to_string();
-        for n in 2.. {
-            if !all(&name).iter().any(|form| self.0.contains(form)) {
-                break;
-            }
-            name = format!("{wanted}_{n}");
+        while all(&name).iter().any(|form| self.taken.contains(form)) {
+            let number = self.numbers.entry((wanted.into(), forms[0].into())).or_insert(1);
+            *number += 1;
+            name = format!("{wanted}_{number}");
         }
-        self.0.extend(all(&name));
+        self.taken.extend(all(&name));
+        self.history.extend(all(&name));
         name
     }
 

@@ -1,7 +1,9 @@
 //! Attributes: serde's, and comments.
 
+use proc_macro2::Span;
 use syn::meta::ParseNestedMeta;
-use syn::{Attribute, Expr, ExprLit, Lit, LitStr, Meta, Result, Token};
+use syn::spanned::Spanned;
+use syn::{Attribute, Error, Expr, ExprLit, Lit, LitStr, Meta, Path, Result, Token};
 
 const RULES: [&str; 8] = [
     "lowercase",
@@ -14,8 +16,20 @@ const RULES: [&str; 8] = [
     "SCREAMING-KEBAB-CASE",
 ];
 
+/// `with = "module"`.
+pub struct With {
+    pub module: Path,
+    pub place: Span,
+}
+
+pub fn refuse_with(place: Span) -> Error {
+    let followed = "on a field, only serde_bytes and chrono's modules such as ts_seconds are followed";
+    Error::new(place, format!("serde's with is not supported: {}; {followed}", why_not("with")))
+}
+
 #[derive(Default)]
 pub struct Serde {
+    pub with: Option<With>,
     pub rename: Option<String>,
     pub rename_all: Option<String>,
     pub rename_all_fields: Option<String>,
@@ -89,6 +103,15 @@ impl Serde {
             "rename_all_fields" => self.rename_all_fields = Some(rule(meta)?),
             "alias" => self.aliases.push(text(meta)?),
             "default" if !meta.input.peek(Token![=]) => self.default = true,
+            "with" => {
+                // The parser recurses, and the file's limit on nesting has not looked into strings.
+                let (place, module) = (meta.path.span(), text(meta)?);
+                let is_plain = module.chars().all(|c| c.is_alphanumeric() || "_:".contains(c));
+                let module =
+                    is_plain.then(|| LitStr::new(&module, place).parse().ok()).flatten().ok_or(refuse_with(place))?;
+                self.with = Some(With { module, place });
+            }
+            "borrow" => drop(meta.input.peek(Token![=]).then(|| text(meta)).transpose()?),
             "skip" => self.skip = true,
             "transparent" => self.transparent = true,
             "deny_unknown_fields" => self.strict = true,

@@ -1,5 +1,7 @@
 //! The methods of the trait.
 
+use std::collections::HashSet;
+
 use proc_macro2::Span;
 use syn::ext::IdentExt;
 use syn::punctuated::Punctuated;
@@ -9,7 +11,9 @@ use syn::{
     TypeParamBound,
 };
 
-use super::types::{arguments, Types};
+use super::known::Known;
+use super::paths::{ModuleId, Target};
+use super::types::{Types, Written};
 use super::{attributes, refuse};
 use crate::model::{Codec, Method, Service};
 use crate::names::{snake, Scope};
@@ -36,67 +40,64 @@ const FORMS: [&str; 16] = [
     "*_cancelled",
 ];
 
-fn item_of(bounds: &Punctuated<TypeParamBound, Token![+]>) -> Option<&Type> {
+/// The item of the bound that is a Stream.
+fn item_of<'a>(bounds: &'a Punctuated<TypeParamBound, Token![+]>, at: &Written<'a>) -> Option<Written<'a>> {
     bounds.iter().find_map(|bound| {
         let TypeParamBound::Trait(bound) = bound else { return None };
         let stream = bound.path.segments.last().filter(|last| last.ident == "Stream")?;
         let PathArguments::AngleBracketed(given) = &stream.arguments else { return None };
         match given.args.first()? {
-            GenericArgument::AssocType(item) => Some(&item.ty),
+            GenericArgument::AssocType(item) => Some(at.inner(&item.ty)),
             _ => None,
         }
     })
 }
 
-/// The name and the arguments of a type such as std::pin::Pin<T>.
-fn outer(ty: &Type) -> Option<(String, Vec<&Type>)> {
-    let Type::Path(path) = ty else { return None };
-    path.path.segments.last().map(|last| (last.ident.to_string(), arguments(last)))
-}
-
-/// Whether a type is the first parameter of an alias.
-fn is_parameter(ty: &Type, alias: &syn::ItemType) -> bool {
-    alias.generics.type_params().next().zip(outer(ty)).is_some_and(|(param, (name, _))| param.ident == name)
+/// The first argument of a type of another crate that has this name. Several crates offer each of them.
+fn inside<'a>(name: &str, ty: &Written<'a>, types: &Types<'a>) -> Option<Written<'a>> {
+    let (at, Some(Target::Foreign(path))) = types.expand(ty).ok()? else { return None };
+    at.arguments().into_iter().next().filter(|_| path.last().is_some_and(|last| last == name))
 }
 
 /// The item of a stream, in any of the usual spellings. None: this is no stream.
-fn stream_item<'a>(ty: &'a Type, types: &Types<'a>) -> Option<&'a Type> {
-    match types.unaliased(ty) {
-        Type::ImplTrait(opaque) => item_of(&opaque.bounds),
-        other => match outer(other)? {
-            (name, inner) if name == "Pin" => match outer(inner.first()?)?.1.first()? {
-                Type::TraitObject(object) => item_of(&object.bounds),
-                _ => None,
-            },
-            (name, inner) if name == "BoxStream" => inner.first().copied(),
-            // type Items<T> = Pin<Box<dyn Stream<Item = T>>>
-            (name, inner) => {
-                let alias = types
-                    .alias(&name)
-                    .filter(|alias| outer(&alias.ty).is_none_or(|(next, _)| types.alias(&next).is_none()))?;
-                let item = stream_item(&alias.ty, types)?;
-                inner.first().copied().filter(|_| is_parameter(item, alias))
-            }
-        },
+fn stream_item<'a>(ty: &Written<'a>, types: &Types<'a>) -> Option<Written<'a>> {
+    let boxed = inside("Pin", ty, types).and_then(|pointer| inside("Box", &pointer, types));
+    let (at, _) = types.expand(boxed.as_ref().unwrap_or(ty)).ok()?;
+    match at.ty {
+        Type::ImplTrait(opaque) => item_of(&opaque.bounds, &at),
+        Type::TraitObject(object) if boxed.is_some() => item_of(&object.bounds, &at),
+        _ => inside("BoxStream", ty, types),
     }
 }
 
 /// The two sides of a Result. An alias such as `type Result<T> = std::result::Result<T, E>` is followed.
-fn result_sides<'a>(ty: &'a Type, types: &Types<'a>) -> Option<(&'a Type, &'a Type)> {
-    let (name, given) = outer(types.unaliased(ty))?;
-    match (&given[..], types.alias(&name)) {
-        (&[ok, error], _) if name == "Result" => Some((ok, error)),
-        (&[ok], Some(alias)) => match outer(&alias.ty)? {
-            (name, sides) if name == "Result" && sides.len() == 2 && is_parameter(sides[0], alias) => {
-                Some((ok, sides[1]))
-            }
-            _ => None,
-        },
-        _ => None,
+fn result_sides<'a>(ty: &Written<'a>, types: &Types<'a>) -> Option<[Written<'a>; 2]> {
+    let (at, known) = types.known(ty).ok()??;
+    at.arguments().try_into().ok().filter(|_| known == Known::Result)
+}
+
+/// The same for what a method returns. That is always a Result, so the name is enough, wherever it is from.
+fn returned_sides<'a>(ty: &Written<'a>, types: &Types<'a>) -> Result<[Written<'a>; 2]> {
+    let is_result = ty.path().and_then(|path| path.segments.last()).is_some_and(|last| last.ident == "Result");
+    if let Some(sides) = result_sides(ty, types).or_else(|| ty.arguments().try_into().ok().filter(|_| is_result)) {
+        return Ok(sides);
+    }
+    match types.expand(ty)? {
+        (_, Some(target @ (Target::Foreign(_) | Target::Elsewhere(_)))) if is_result => {
+            let path = types.paths.describe(&target);
+            refuse(ty.ty, format!("the error of this {path} is not in the file: write Result<RESPONSE, ERROR>"))
+        }
+        _ => refuse(ty.ty, "a method returns Result<RESPONSE, ERROR>"),
     }
 }
 
-fn method<'a>(f: &'a TraitItemFn, name: String, field: String, types: &mut Types<'a>) -> Result<Method> {
+fn method<'a>(
+    f: &'a TraitItemFn,
+    module: ModuleId,
+    name: String,
+    field: String,
+    types: &mut Types<'a>,
+) -> Result<Method> {
     let sig = &f.sig;
     if sig.asyncness.is_none() || sig.receiver().is_none() || !sig.generics.params.is_empty() {
         return refuse(sig, format!("a method has the form {FORM}"));
@@ -107,22 +108,22 @@ fn method<'a>(f: &'a TraitItemFn, name: String, field: String, types: &mut Types
     let ReturnType::Type(_, returned) = &sig.output else {
         return refuse(sig, "a method returns Result<RESPONSE, ERROR>");
     };
-    let Some((ok, error)) = result_sides(returned, types) else {
-        return refuse(returned, "a method returns Result<RESPONSE, ERROR>");
-    };
+    let [ok, error] = returned_sides(&Written::new(returned, module), types)?;
     let (takes_stream, request) = match sig.inputs.iter().nth(1) {
         Some(FnArg::Typed(given)) => {
-            let item = stream_item(&given.ty, types);
-            (item.is_some(), types.public(item.unwrap_or(&given.ty))?)
+            let given = Written::new(&given.ty, module);
+            let item = stream_item(&given, types);
+            (item.is_some(), types.public(&item.unwrap_or(given))?)
         }
         _ => (false, types.public_unit(sig.span())),
     };
-    let (item, error_id) = (stream_item(ok, types), types.public(error)?);
-    let sides = item.map_or(takes_stream.then_some((ok, error)), |item| result_sides(item, types));
-    let result = sides.map(|(ok, error)| Ok::<_, syn::Error>((types.public(ok)?, types.public(error)?))).transpose()?;
+    let (item, error_id) = (stream_item(&ok, types), types.public(&error)?);
+    let sides = item.as_ref().map_or(takes_stream.then(|| [ok.clone(), error]), |item| result_sides(item, types));
+    let result =
+        sides.map(|[ok, error]| Ok::<_, syn::Error>((types.public(&ok)?, types.public(&error)?))).transpose()?;
     let response = match result {
         Some((ok, error)) => types.item(&name, ok, error, returned.span()),
-        None => types.public(item.unwrap_or(ok))?,
+        None => types.public(item.as_ref().unwrap_or(&ok))?,
     };
     let idempotent = attributes::has(&f.attrs, "idempotent");
     if idempotent && (takes_stream || item.is_some()) {
@@ -143,11 +144,16 @@ fn method<'a>(f: &'a TraitItemFn, name: String, field: String, types: &mut Types
     })
 }
 
-pub fn read<'a>(definition: &'a ItemTrait, types: &mut Types<'a>) -> Result<(Vec<Method>, Vec<Span>)> {
+pub fn read<'a>(
+    definition: &'a ItemTrait,
+    module: ModuleId,
+    types: &mut Types<'a>,
+) -> Result<(Vec<Method>, Vec<Span>)> {
     let mut functions: Vec<&TraitItemFn> = Vec::new();
+    let mut taken = HashSet::new();
     for item in &definition.items {
         let TraitItem::Fn(f) = item else { return refuse(item, "a service has only methods") };
-        if functions.iter().any(|earlier| earlier.sig.ident == f.sig.ident) {
+        if !taken.insert(f.sig.ident.to_string()) {
             return refuse(&f.sig.ident, "the service has this method already");
         }
         functions.push(f);
@@ -159,7 +165,7 @@ pub fn read<'a>(definition: &'a ItemTrait, types: &mut Types<'a>) -> Result<(Vec
     let mut fields = Scope::default();
     let plain = functions.iter().map(|f| f.sig.ident.unraw().to_string());
     let names: Vec<_> = plain.map(|name| (types.take_name(&snake(&name), &FORMS), fields.field(&name))).collect();
-    let methods = functions.iter().zip(names).map(|(f, (name, field))| method(f, name, field, types));
+    let methods = functions.iter().zip(names).map(|(f, (name, field))| method(f, module, name, field, types));
     Ok((methods.collect::<Result<_>>()?, functions.iter().map(|f| f.sig.ident.span()).collect()))
 }
 

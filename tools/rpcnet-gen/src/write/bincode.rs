@@ -37,6 +37,7 @@ fn size(s: &Service, id: Id, place: &str) -> String {
         Kind::Scalar(scalar) if scalar.name == "char" => format!("rpcnet_char_size({place}, wrong)"),
         Kind::Scalar(_) if place.starts_with('*') => format!("8 + ({place}).len"),
         Kind::Scalar(_) => format!("8 + {place}.len"),
+        Kind::Form(_) => format!("rpcnet_form_size(&{}_type, {}, wrong)", s.types[id].name, address(place)),
         _ => format!("{}_size({}, wrong)", s.types[id].name, address(place)),
     }
 }
@@ -45,7 +46,7 @@ fn size_body(s: &Service, id: Id) -> String {
     let sum = |first: usize, additions: String| format!("size_t size = {first};\n{additions}\nreturn size;");
     match &s.types[id].kind {
         _ if s.fixed[id] => format!("return {};", s.least_bytes[id]),
-        Kind::Scalar(_) => format!("return {};", size(s, id, "*v")),
+        Kind::Scalar(_) | Kind::Form(_) => format!("return {};", size(s, id, "*v")),
         Kind::Items(_, item) if s.fixed[*item] => format!("return 8 + v->len * {};", s.least_bytes[*item]),
         Kind::Items(_, item) => sum(8, each("v->len", format!("size += {};", size(s, *item, "v->items[i]")))),
         Kind::Array(item, count) => sum(0, each(count, format!("size += {};", size(s, *item, "v->items[i]")))),
@@ -73,6 +74,7 @@ fn put(s: &Service, id: Id, place: &str) -> String {
     match s.types[id].kind {
         Kind::Scalar(scalar) if scalar.name == "unit" => "p".into(),
         Kind::Scalar(scalar) => format!("rpcnet_put_{}(p, {place})", scalar.name),
+        Kind::Form(_) => format!("rpcnet_form_put(p, &{}_type, {})", s.types[id].name, address(place)),
         _ => format!("{}_put(p, {})", s.types[id].name, address(place)),
     }
 }
@@ -92,8 +94,11 @@ fn put_items(s: &Service, item: Id, count: &str) -> String {
 
 fn put_body(s: &Service, id: Id) -> String {
     match &s.types[id].kind {
-        Kind::Scalar(_) => format!("return {};", put(s, id, "*v")),
+        Kind::Scalar(_) | Kind::Form(_) => format!("return {};", put(s, id, "*v")),
         Kind::Items(_, item) => format!("p = rpcnet_put_u64(p, v->len);\n{}", put_items(s, *item, "v->len")),
+        Kind::Array(item, count) if s.types[id].binary => {
+            format!("p = rpcnet_put_u64(p, {count});\n{}", put_items(s, *item, &count.to_string()))
+        }
         Kind::Array(item, count) => put_items(s, *item, &count.to_string()),
         Kind::Option(item) => {
             format!("p = rpcnet_put_bool(p, v->some);\nreturn v->some ? {} : p;", put(s, *item, "v->value"))
@@ -118,6 +123,7 @@ fn get(s: &Service, id: Id, place: &str) -> String {
     match s.types[id].kind {
         Kind::Scalar(scalar) if scalar.name == "unit" => format!("{place} = (struct rpcnet_unit){{ 0 }};"),
         Kind::Scalar(scalar) => format!("{place} = rpcnet_get_{}(r);", scalar.name),
+        Kind::Form(_) => format!("rpcnet_form_get(r, &{}_type, {});", s.types[id].name, address(place)),
         _ => format!("{}_get(r, {});", s.types[id].name, address(place)),
     }
 }
@@ -148,13 +154,16 @@ fn get_enum(s: &Service, id: Id, variants: &[Member]) -> String {
 fn get_body(s: &Service, id: Id) -> String {
     let pointer = |item: Id, name: &str| declare(&declare(&s.c_type(item), "*"), name);
     let body = match &s.types[id].kind {
-        Kind::Scalar(_) => get(s, id, "*v"),
+        Kind::Scalar(_) | Kind::Form(_) => get(s, id, "*v"),
         Kind::Items(_, item) => format!(
             "size_t len;\n{} = rpcnet_get_items(r, &len, {}, sizeof(*items));\n{}\nv->items = items;\nv->len = len;",
             pointer(*item, "items"),
             s.least_bytes[*item],
             get_items(s, *item, "items", "len")
         ),
+        Kind::Array(item, count) if s.types[id].binary => {
+            format!("rpcnet_get_length(r, {count});\n{}", get_items(s, *item, "v->items", &count.to_string()))
+        }
         Kind::Array(item, count) if *count > 0 => get_items(s, *item, "v->items", &count.to_string()),
         Kind::Option(item) => format!(
             "v->some = rpcnet_get_bool(r);\nif (v->some)\n  {}\nelse\n  memset(&v->value, 0, sizeof(v->value));",
@@ -209,13 +218,17 @@ fn functions_of(s: &Service, id: Id) -> Vec<Function> {
 pub fn functions(t: &mut Text, s: &Service) {
     t.section("bincode");
     // Only a pointer can lead to a type that comes later.
-    let comes_later =
-        |(i, id): &(usize, &Id)| s.order[..*i].iter().any(|&earlier| s.types[earlier].parts().contains(id));
-    for (_, &id) in s.order.iter().enumerate().filter(comes_later) {
+    let mut needed = vec![false; s.types.len()];
+    for id in s.own_types() {
+        let comes_later = needed[id];
+        s.types[id].parts().into_iter().for_each(|part| needed[part] = true);
+        if !comes_later {
+            continue;
+        }
         let heads: String = functions_of(s, id).iter().map(|f| format!("\n{};", f.head)).collect();
         if !heads.is_empty() {
             t.line(&heads);
         }
     }
-    s.order.iter().flat_map(|&id| functions_of(s, id)).for_each(|f| f.define(t));
+    s.own_types().flat_map(|id| functions_of(s, id)).for_each(|f| f.define(t));
 }

@@ -154,9 +154,15 @@ fn declare(c_type: &str, name: &str) -> String {
 }
 
 impl Service {
+    /// The types of `order` that the generated code describes. The library describes the others.
+    fn own_types(&self) -> impl Iterator<Item = Id> + '_ {
+        self.order.iter().copied().filter(|&id| !matches!(self.types[id].kind, Kind::Form(_)))
+    }
+
     fn c_type(&self, id: Id) -> String {
         match self.types[id].kind {
             Kind::Scalar(scalar) => scalar.c_type.into(),
+            Kind::Form(form) => form.c_type.into(),
             Kind::Box(inner) => self.pointer_to(inner),
             _ => format!("struct {}", self.types[id].name),
         }

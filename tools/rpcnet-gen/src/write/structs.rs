@@ -56,10 +56,10 @@ pub fn header(s: &Service) -> Text {
         |t| {
             let is_struct = |id: &Id| !matches!(s.types[*id].kind, Kind::Scalar(_) | Kind::Box(_));
             // C takes "const struct NAME *" in a struct as a declaration, so no list of names comes first.
-            for id in s.order.iter().copied().filter(is_struct) {
+            for id in s.own_types().filter(is_struct) {
                 definition(t, s, id);
             }
-            let public = || s.order.iter().copied().filter(|&id| s.types[id].public);
+            let public = || s.own_types().filter(|&id| s.types[id].public);
             t.line("\n/* Print a value as Rust's {:?} does, and a newline. Return RPCNET_OK or RPCNET_ERROR. */");
             for id in public() {
                 line!(t, "int {}_print(FILE *file, {}value);", s.types[id].name, s.pointer_to(id));

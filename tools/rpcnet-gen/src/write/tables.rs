@@ -33,6 +33,7 @@ fn member(s: &Service, owner: Id, m: &Member) -> String {
 fn kind(kind: &Kind) -> &'static str {
     match kind {
         Kind::Scalar(scalar) => scalar.kind,
+        Kind::Form(_) => "FORM",
         Kind::Items(Collection::Seq, _) => "SEQ",
         Kind::Items(Collection::Set, _) => "SET",
         Kind::Items(Collection::Map, _) => "MAP",
@@ -75,6 +76,12 @@ fn description(t: &mut Text, s: &Service, id: Id) {
         Kind::Record { strict: true, .. } => t.line("  .strict = true,"),
         _ => {}
     }
+    if ty.binary {
+        t.line("  .binary = true,");
+    }
+    if let Some(pattern) = ty.pattern {
+        line!(t, "  .pattern = {},", quoted(pattern));
+    }
     if ty.public {
         line!(t, "  RPCNET_BINCODE({name}),\n}};\n");
         line!(
@@ -90,8 +97,8 @@ fn description(t: &mut Text, s: &Service, id: Id) {
 pub fn descriptions(t: &mut Text, s: &Service) {
     t.section("descriptions");
     t.line("");
-    for &id in s.order.iter().filter(|&&id| !s.types[id].public) {
+    for id in s.own_types().filter(|&id| !s.types[id].public) {
         line!(t, "static const struct rpcnet_type {}_type;", s.types[id].name);
     }
-    s.order.iter().for_each(|&id| description(t, s, id));
+    s.own_types().for_each(|id| description(t, s, id));
 }
