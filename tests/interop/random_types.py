@@ -3,7 +3,9 @@
 
 Makes random type definitions. Rust gives them random values, and writes those with the crates bincode,
 rmp-serde and serde_json, and with {:?}. The C that rpcnet-gen makes of the same file has to write the
-same bytes and text, and to read the same values. It runs under ASan and UBSan.
+same bytes and text, and to read the same values. It runs under ASan and UBSan. The definitions of
+serde/src/known.rs are always among them: the types of std and of other crates, and modules. The first run
+builds the crates of tests/interop/serde, which takes about a minute.
 
   --types N         definitions (default 20)
   --values N        of each (default 200)
@@ -13,6 +15,7 @@ same bytes and text, and to read the same values. It runs under ASan and UBSan.
 example: tests/interop/random_types.py --types 200 --seed 7
 """
 import argparse
+import json
 import random
 import sys
 import tempfile
@@ -21,11 +24,17 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from nodes import run  # noqa: E402
-from toolchain import ROOT, Crate, cc, enter, generate, install, report, side_by_side  # noqa: E402
+from toolchain import ROOT, cc, enter, generate, install, report, side_by_side  # noqa: E402
 
 HERE = ROOT / "tests/interop/typed"
+SERDE = ROOT / "tests/interop/serde"
+CRATES = "bincode bytes chrono rmp_serde serde serde_bytes serde_json uuid".split()
 KEYS = "u8 u16 u32 u64 u128 usize i8 i16 i32 i64 i128 isize bool char String String".split()
 SCALARS = [*KEYS, "f32", "f64", "f32", "f64", "()", "Vec<u8>"]
+TEXTS = "IpAddr Ipv4Addr Ipv6Addr SocketAddr SocketAddrV4 SocketAddrV6 Uuid DateTime<Utc> DateTime<FixedOffset> NaiveDateTime NaiveDate NaiveTime".split()
+FOREIGN_KEYS = [*TEXTS, "PathBuf", "NonZeroU64"]
+FOREIGN = [*FOREIGN_KEYS, *"Duration SystemTime Delta Bytes ByteBuf CString Range<u8> Bound<Duration>".split()]
+KNOWN = "Times Addresses Keys Ranges Wrappers Blobs<'static> Odd Paths Duration".split()
 RULES = "lowercase UPPERCASE PascalCase camelCase snake_case SCREAMING_SNAKE_CASE kebab-case SCREAMING-KEBAB-CASE".split()
 FIELDS = "id name user_id http_2_port x default r#type created_at_ms int value tag len".split()
 VARIANTS = "None Ok NotFound HTTPError V2 Default TooManyItems Tag X".split()
@@ -38,10 +47,12 @@ class Definitions:
         self.r, self.usable, self.keys, self.text, self.impls = random.Random(seed), [], [], [], []
 
     def key(self):
-        return self.r.choice(KEYS + self.keys[-6:] + ["(u8, bool)"])  # JSON refuses the tuple
+        return self.r.choice(KEYS + self.keys[-6:] + self.r.sample(FOREIGN_KEYS, 3) + ["(u8, bool)"])  # JSON refuses the tuple
 
     def type(self, depth, own):
         r = self.r
+        if r.random() < 0.1:
+            return r.choice(FOREIGN)
         if depth == 0 or r.random() < 0.45:
             return r.choice(own) if own and r.random() < 0.15 else r.choice(self.usable) if self.usable and r.random() < 0.2 else r.choice(SCALARS)
         form = r.choice(["Vec<@>", "Vec<@>", "Option<@>", "Option<@>", "Box<@>", "Box<[@]>", "VecDeque<@>", "LinkedList<@>", "[@; 0]", "[@; 1]", "[@; 3]",
@@ -99,26 +110,38 @@ def write_sources(work, o):
     for i in range(o.types):
         d.add(f"Type{i}")
     # A method for each type says under which name C has its description.
-    methods = "".join(f"  async fn m{i}(&self, request: {name}) -> Result<(), ()>;\n" for i, name in enumerate(d.usable))
-    (work / "random.rpc.rs").write_text("\n".join(d.text) + f"\n#[rpcnet::service]\ntrait Random {{\n{methods}}}\n", encoding="utf-8")
-    calls = "".join(f"  lines::<{name}>({i}, {o.seed}, {o.values});\n" for i, name in enumerate(d.usable))
-    (work / "main.rs").write_text("\n".join([(HERE / "random.rs").read_text(encoding="utf-8"), *d.text, *d.impls, f"fn main() {{\n{calls}}}"]), encoding="utf-8")
+    methods = "".join(f"  async fn m{i}(&self, request: {name}) -> Result<(), ()>;\n" for i, name in enumerate(d.usable + KNOWN + TEXTS))
+    values, known, known_values = (path.read_text(encoding="utf-8") for path in (HERE / "random.rs", SERDE / "src/known.rs", SERDE / "src/known_values.rs"))
+    (work / "random.rpc.rs").write_text("\n".join([known, *d.text]) + f"\n#[rpcnet::service]\ntrait Random {{\n{methods}}}\n", encoding="utf-8")
+    functions = [f"lines::<{name}>" for name in d.usable + KNOWN] + [f"texts::<{name}>" for name in TEXTS]
+    calls = "".join(f"  {function}({i}, {o.seed}, {o.values});\n" for i, function in enumerate(functions))
+    (work / "main.rs").write_text("\n".join([values, known, known_values, *d.text, *d.impls, f"fn main() {{\n{calls}}}"]), encoding="utf-8")
     service = generate(work / "random.rpc.rs", work)
     described = [line.split("= ")[1] for line in (service / "client.c").read_text(encoding="utf-8").splitlines() if ".request = " in line]
     (work / "all.c").write_text(f'#include "random/types.h"\nconst struct rpcnet_type *const all_types[] = {{ {" ".join(described)} }};\n', encoding="utf-8")
+
+
+def rustc(output, source):
+    """Links a program with the crates of tests/interop/serde. Returns output."""
+    target = ROOT / "build/serde-target"
+    lines = run("cargo", "build", "--manifest-path", SERDE / "Cargo.toml", "--target-dir", target, "--message-format", "json-render-diagnostics")
+    made = [json.loads(line) for line in lines.splitlines() if line.startswith("{")]
+    crates = [f"--extern={m['target']['name']}={m['filenames'][0]}" for m in made if m["reason"] == "compiler-artifact" and m["target"]["name"] in CRATES]
+    run("rustc", "--edition=2021", "--cap-lints=allow", "-Cstrip=debuginfo", f"-Ldependency={target}/debug/deps", *crates, source, "-o", output)
+    return output
 
 
 def compare(work, o):
     install(work)
     write_sources(work, o)
     theirs, ours = side_by_side(
-        lambda: Crate().rustc(work / "theirs", work / "main.rs"),
+        lambda: rustc(work / "theirs", work / "main.rs"),
         lambda: cc(work / "ours", [], "-D_DEFAULT_SOURCE", "-fsanitize=address,undefined", "-fno-sanitize-recover", HERE / "compare.c", work / "all.c", work / "random/types.c"))
     print("#", run("bash", "-o", "pipefail", "-c", f"{theirs} | {ours}", errors="replace").strip())
 
 
 def main():
-    enter(crate=True)
+    enter()
     parser = argparse.ArgumentParser()
     for name, default in (("--types", 20), ("--values", 200), ("--seed", 1)):
         parser.add_argument(name, type=int, default=default)

@@ -1,7 +1,8 @@
 /* tests/interop/typed/compare.c: reads the lines of random.rs, and compares our codecs with them.
  *
  * The value that we read from bincode has to give Rust's bytes in each codec, and Rust's {:?}. What
- * Rust reads back from its own bytes, we have to read too, with the same result. Prints the first
+ * Rust reads back from its own bytes, we have to read too, with the same result. A line that
+ * begins with "?" has a text that we have to read or refuse as Rust does. Prints the first
  * differences, and then the sums. */
 #include <stdbool.h>
 #include <stdlib.h>
@@ -28,7 +29,7 @@ struct message {
   size_t len;
 };
 
-static unsigned type_idx, values, written, read_again, differences;
+static unsigned type_idx, values, texts, written, read_again, differences;
 static char ours[BYTES_MAX];
 
 static void differs(const char *form, const char *what, const char *detail, const char *debug) {
@@ -74,13 +75,30 @@ static void compare(size_t form, const void *value, const struct message *m, con
   free(again);
 }
 
+static void compare_text(char *line) {
+  const size_t json = 3;
+  type_idx = (unsigned)atoi(strsep(&line, " "));
+  const struct message text = take(&line), again = take(&line);
+  void *value = rpcnet_decode(&rpcnet_json, all_types[type_idx], text.data, text.len, NULL);
+  text.data[text.len] = '\0';
+  if (value == NULL ? again.mark != '-' : !encodes_as(json, value, &again))
+    differs("text", "read in another way", value == NULL ? "refused" : ours, (char *)text.data);
+  texts++;
+  free(value);
+}
+
 int main(void) {
   char *line = NULL;
-  for (size_t cap = 0; getline(&line, &cap, stdin) > 0; values++) {
+  for (size_t cap = 0; getline(&line, &cap, stdin) > 0;) {
     char *rest = line;
     struct rpcnet_why why;
     struct message m[4];
     line[strcspn(line, "\n")] = '\0';
+    if (line[0] == '?') {
+      compare_text(line + 1);
+      continue;
+    }
+    values++;
     type_idx = (unsigned)atoi(strsep(&rest, " "));
     for (size_t form = 0; form < 4; form++)
       m[form] = take(&rest);
@@ -97,7 +115,7 @@ int main(void) {
     free(value);
   }
   free(line);
-  printf("%u values, %u messages written, %u read, %u differences\n", values, written, read_again,
-         differences);
-  return values == 0 || differences > 0;
+  printf("%u values, %u messages written, %u read, %u texts, %u differences\n", values, written,
+         read_again, texts, differences);
+  return values == 0 || texts == 0 || differences > 0;
 }

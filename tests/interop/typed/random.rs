@@ -1,5 +1,5 @@
-//! Random values of std's types, and a line for each value: for tests/interop/random_types.py, which adds
-//! its own types and a main.
+// Random values of std's types, and a line for each value: for tests/interop/random_types.py, which adds
+// its own types and a main.
 use serde::{de::DeserializeOwned, Deserialize, Serialize};
 use std::collections::*;
 use std::fmt::Debug;
