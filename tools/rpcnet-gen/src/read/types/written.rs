@@ -133,7 +133,7 @@ impl<'a> Types<'a> {
             Target::Module(_) => return Error::new_spanned(path, "this is a module, not a type"),
             Target::Item(..) => return Error::new_spanned(path, "only structs, enums and aliases can be in a message"),
             Target::Foreign(names) if names.len() == 1 => "this module neither defines nor imports it",
-            Target::Foreign(_) => "it is not in this file, and is none of the types that rpcnet-gen --help lists",
+            Target::Foreign(_) => "it is not in this file, and rpcnet-gen --help does not list it",
             Target::Elsewhere(_) => "it is not in this file, and rpcnet-gen reads no other file",
         };
         let other = match (own.first(), usual.is_empty()) {
