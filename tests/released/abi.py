@@ -3,7 +3,8 @@
 
 Compares the public headers, and the symbols of the shared libraries, with those of the last release
 (tests/released/abi), by abidiff. New functions, types and values of enums pass. So do new fields at
-the end of the structures that may grow. Every other change fails.
+the end of the structures that may grow, and fields that share the place of a released one.
+Every other change fails.
 
   --record  for a release: if the comparison passes, this tree becomes the last release
 
@@ -21,8 +22,8 @@ HERE = Path(__file__).resolve().parent
 # Only the library makes these, and programs get pointers to them. A structure that begins with the
 # field `size` may grow too.
 MADE_BY_THE_LIBRARY = {"rpcnet_answer", "rpcnet_worker"}
-# Generated code fills these by the names of their fields, and is compiled for its static library.
-FILLED_BY_NAME = {"rpcnet_type", "rpcnet_member", "rpcnet_method"}
+# Generated code has these as constants, whose padding is zero. So padding may become a field.
+CONSTANTS = {"rpcnet_type", "rpcnet_member", "rpcnet_method"}
 ABIDW = ["abidw", "--no-corpus-path", "--no-comp-dir-path", "--no-show-locs", "--no-architecture", "--no-parameter-names",
          "--no-elf-needed", "--no-load-undefined-interfaces", "--short-locs", "--type-id-style", "hash"]
 
@@ -65,18 +66,35 @@ def definitions(root, tag):
     return {e.get("name"): e for e in root.iter(tag) if e.get("is-declaration-only") != "yes"}
 
 
-def drop_new_fields(old, new):
-    had, has = old.findall("data-member"), new.findall("data-member")
-    is_sized = had[0].find("var-decl").get("name") == "size"
-    # In a released program the padding at the end counts for `size`, and may hold anything.
-    room = int(old.get("size-in-bits")) if is_sized else 0
-    added = has[len(had):]
-    if not is_sized and old.get("name") not in MADE_BY_THE_LIBRARY | FILLED_BY_NAME:
+def name_of(member):
+    return member.find("var-decl").get("name")
+
+
+def unwrap_fields(new, released, unions):
+    """A field that has moved into an anonymous union is still the same field."""
+    for member in new.findall("data-member"):
+        field = member.find("var-decl")
+        inner = unions.get(field.get("type-id"), []) if not field.get("name") else []
+        for kept in [one for one in inner if name_of(one) in released][:1]:
+            field.attrib.update(kept.find("var-decl").attrib)
+
+
+def drop_new_fields(old, new, unions):
+    had = old.findall("data-member")
+    released = {name_of(member) for member in had}
+    unwrap_fields(new, released, unions)
+    if name_of(had[0]) == "size":  # a released program counts its last padding too, which may hold anything
+        first_free = int(old.get("size-in-bits"))
+    elif old.get("name") in MADE_BY_THE_LIBRARY | CONSTANTS:
+        first_free = 0  # abidiff still sees every released field that has moved
+    else:
         return
-    if added and all(int(member.get("layout-offset-in-bits")) >= room for member in added):
+    added = [member for member in new.findall("data-member") if name_of(member) not in released]
+    if added and all(int(member.get("layout-offset-in-bits")) >= first_free for member in added):
         for member in added:
             new.remove(member)
-        new.set("size-in-bits", old.get("size-in-bits"))
+        if old.get("name") not in CONSTANTS:
+            new.set("size-in-bits", old.get("size-in-bits"))
 
 
 def without_additions(released, now):
@@ -84,9 +102,10 @@ def without_additions(released, now):
     other changes of their types."""
     old_root, root = ElementTree.fromstring(released), ElementTree.fromstring(now)
     structures, enums = definitions(root, "class-decl"), definitions(root, "enum-decl")
+    unions = {union.get("id"): union.findall("data-member") for union in root.iter("union-decl")}
     for name, old in definitions(old_root, "class-decl").items():
         if name in structures:
-            drop_new_fields(old, structures[name])
+            drop_new_fields(old, structures[name], unions)
     for name, old in definitions(old_root, "enum-decl").items():
         known = {value.get("name") for value in old.iter("enumerator")}
         for value in enums[name].findall("enumerator") if name in enums else []:
@@ -109,13 +128,15 @@ SAMPLE = """enum rpcnet_e { RPCNET_A, RPCNET_B };
 struct rpcnet_sized { unsigned size; long a; int b; };
 struct rpcnet_answer { long c; };
 struct rpcnet_plain { long d; };
+struct rpcnet_type { char g; long h; };
 int rpcnet_f(const struct rpcnet_sized *s, int n);
 """
 EDITS = [
     ("RPCNET_B }", "RPCNET_B, RPCNET_C }", True), ("int b;", "int b; long e;", True), ("long c;", "long c; int e;", True),
     ("int n);", "int n); void rpcnet_g(void);", True), ("RPCNET_A,", "RPCNET_A, RPCNET_C,", False), ("int b;", "int b, e;", False),
     ("long a; int b;", "double a; int b; long e;", False), ("long c;", "long renamed;", False), ("long d;", "long d, e;", False),
-    ("int n)", "long n)", False), ("rpcnet_f", "rpcnet_g", False),
+    ("int n)", "long n)", False), ("rpcnet_f", "rpcnet_g", False), ("long c;", "long e, c;", False), ("char g;", "char g, e;", True),
+    ("long h;", "long h, e;", False), ("long d;", "union { long d; void *e; };", True), ("long d;", "union { long d, e[2]; };", False),
 ]
 
 
