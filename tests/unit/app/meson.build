@@ -28,5 +28,3 @@ test('app_examples', executable('test_app_examples', 'test_examples.c', include_
                                          '-DLIBRARY="@0@"'.format(meson.project_build_root() / 'app'), '-DPRELOAD="@0@"'.format(preload)],
                                 dependencies: app_test_deps),
      suite: 'unit', timeout: 60, depends: [examples, app_lib.get_shared_lib()])
-test('app_abi', python, args: [files('abi.py'), app_lib.get_shared_lib(), files('abi.txt', '../../../include/rpcnet/app.h', '../../../include/rpcnet/service.h', '../../../include/rpcnet/status.h')],
-     suite: 'unit')

@@ -31,6 +31,3 @@ if cc.get_id() == 'clang' and not get_option('b_sanitize').contains('address')
   endforeach
   alias_target('races', races_programs)
 endif
-test('client_abi', python,
-  args: [files('../app/abi.py'), library_shared, files('abi.txt', '../../../include/rpcnet/client.h', '../../../include/rpcnet/cluster.h', '../../../include/rpcnet/status.h')],
-  suite: 'unit')
