@@ -55,6 +55,11 @@ int rn_cid_codec_init(void *mem, const struct rn_cid_config *cfg, struct rn_cid_
 void rn_cid_make(const struct rn_cid_codec *k, uint32_t slot, uint32_t gen, const uint8_t rnd[6],
                  uint8_t out[RN_CID_BYTES]);
 
+/* Whether some node may have made this CID, with any key. Any bytes are safe. */
+static inline bool rn_cid_has_our_shape(const uint8_t *cid, size_t len) {
+  return len == RN_CID_BYTES && (cid[0] & 0x1f) == RN_CID_BYTES - 1;
+}
+
 enum rn_cid_verdict {
   RN_CID_OURS,    /* this lcore; *out says slot and generation (they may be stale: compare) */
   RN_CID_LCORE,   /* another lcore of this process */

@@ -80,7 +80,9 @@ static uint32_t meeting_lcore(const struct rn_quic *q, const ngtcp2_version_cid 
 static struct rx_item classify_long(struct rn_quic *q, const struct rn_dgram *d) {
   struct rx_item item = { .to = TO_ACCEPT };
   int rv = ngtcp2_pkt_decode_version_cid(&item.vc, d->data, d->len, RN_CID_BYTES);
-  if (rv == NGTCP2_ERR_VERSION_NEGOTIATION) {
+  /* ngtcp2 also knows version 2, for which we have no keys. */
+  if (rv == NGTCP2_ERR_VERSION_NEGOTIATION ||
+      (rv == 0 && item.vc.version != 0 && item.vc.version != NGTCP2_PROTO_VER_V1)) {
     item.to = TO_VERSION;
     return item;
   }

@@ -98,13 +98,21 @@ void stateless_retry(struct rn_quic *q, const ngtcp2_pkt_hd *hd, const struct rn
               &q->stats.retry_sent);
 }
 
+/* Whether the Initial answers a Retry of ours, of any node and key. Another server's token may
+ * begin like ours, and may have that length. But after our Retry the DCID is one of ours, too. */
+static bool follows_our_retry(const ngtcp2_pkt_hd *hd) {
+  return hd->tokenlen == RN_TOKEN_RETRY_BYTES &&
+         (hd->token[0] & RN_TOKEN_KIND_MASK) == RN_TOKEN_RETRY &&
+         rn_cid_has_our_shape(hd->dcid.data, hd->dcid.datalen);
+}
+
 enum token_verdict stateless_check_token(struct rn_quic *q, const ngtcp2_pkt_hd *hd,
                                          const struct rn_path *path, ngtcp2_cid *odcid) {
   if (hd->tokenlen == 0)
     return TOKEN_NONE;
   /* Any other token may be from a NEW_TOKEN frame, of ours or of another server. An invalid one is
    * treated as no token (RFC 9000 section 8.1.3). */
-  if ((hd->token[0] & RN_TOKEN_KIND_MASK) != RN_TOKEN_RETRY) {
+  if (!follows_our_retry(hd)) {
     if (q->cfg.address_token_ns == 0)
       return TOKEN_NONE;
     return newtoken_check(q, hd->token, hd->tokenlen, &path->remote) ? TOKEN_ADDRESS : TOKEN_NONE;

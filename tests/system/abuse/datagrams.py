@@ -14,7 +14,8 @@ RETRY_TOKEN = 0x52  # the first byte of a Retry token, lib/quic/token.h
 
 
 def long_header(version=1, size=1200, dcid=None, token=b"", first=0xC3):
-    head = bytes([first]) + struct.pack(">I", version) + b"\x08" + (dcid or RNG.randbytes(8)) + b"\x08abcdefgh"
+    dcid = dcid or RNG.randbytes(8)
+    head = bytes([first]) + struct.pack(">I", version) + bytes([len(dcid)]) + dcid + b"\x08abcdefgh"
     head += bytes([len(token)]) + token + struct.pack(">H", 0x4000 | (size - len(head) - 3 - len(token)))
     return head + RNG.randbytes(max(0, size - len(head)))
 
@@ -47,7 +48,7 @@ spray_case("cut_header", "long headers that end in the middle", lambda: long_hea
 spray_case("wrong_version", "a version that nobody speaks", lambda: long_header(version=0xBABABABA), quic_vn_sent=0.1)
 spray_case("small_wrong_version", "the same, too small for an answer", lambda: long_header(version=0xBABABABA, size=300), quic_drop_malformed=0.1)
 spray_case("undecryptable", "Initials of random bytes", long_header, quic_retry_sent=0.01, quic_closed_handshake=50)
-spray_case("forged_token", "Initials with a forged Retry token", lambda: long_header(token=bytes([RETRY_TOKEN]) + RNG.randbytes(60)), quic_drop_bad_token=0.01)
+spray_case("forged_token", "Initials with a forged Retry token", lambda: long_header(dcid=b"\x10" + RNG.randbytes(16), token=bytes([RETRY_TOKEN]) + RNG.randbytes(53)), quic_drop_bad_token=0.01)
 spray_case("unknown_cid", "short headers for no connection", lambda: b"\x41" + RNG.randbytes(70), quic_reset_sent=0.02)
 spray_case("tiny_short_header", "the same, too small for a reset", lambda: b"\x41" + RNG.randbytes(20), quic_drop_unknown_cid=0.05)
 spray_case("handshake_first", "Handshake packets for no connection", lambda: long_header(first=0xE3), quic_drop_unknown_cid=0.1)
