@@ -104,6 +104,12 @@ static int on_sign(void *app, const struct rn_quic_sign_req *req) {
   return rn_control_sign(app, req);
 }
 
+/* A driver joins only the frames of one flush. */
+static void on_mtu_probe(void *app) {
+  struct rn_lcore *lc = app;
+  rn_link_flush(lc->link, lc->now_ns);
+}
+
 const struct rn_quic_events rn_lcore_events = {
   .conn_ready = on_conn_ready,
   .conn_closed = on_conn_closed,
@@ -118,4 +124,5 @@ const struct rn_quic_events rn_lcore_events = {
   .sign = on_sign,
   .foreign = on_foreign,
   .versions = rn_lcore_versions,
+  .mtu_probe = on_mtu_probe,
 };

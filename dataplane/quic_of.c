@@ -10,6 +10,15 @@
 /* Longer than most pauses between the calls of an active client. */
 #define PACK_AFTER_NS UINT64_C(3000000000)
 
+#define ETHERNET_MTU  1500u
+#define PORT_MTU_MOST 9216u
+
+/* The buffers of driver nic lose long frames on some cards. */
+static uint32_t largest_mtu(const struct rn_config_port *port) {
+  const uint32_t most = port->driver == RN_CONFIG_DRIVER_nic ? ETHERNET_MTU : PORT_MTU_MOST;
+  return port->mtu != 0 && port->mtu < most ? port->mtu : most;
+}
+
 static uint64_t own_stream_window(const struct rn_config *cfg) {
   const bool less = cfg->director.enabled && cfg->quic.stream_window > FORWARDED_WINDOW;
   return less ? FORWARDED_WINDOW : 0;
@@ -45,7 +54,7 @@ void rn_quic_of_config(const struct rn_config *cfg, struct rn_quic_limits *limit
     .max_streams_bidi = q->max_concurrent_streams,
     .max_stream_bandwidth = q->max_stream_bandwidth,
     .send_bytes = (uint32_t)q->send_buffer,
-    .max_udp_payload = (cfg->port.mtu != 0 ? cfg->port.mtu : 1500) - IP_UDP_BYTES,
+    .max_udp_payload = largest_mtu(&cfg->port) - IP_UDP_BYTES,
     .pmtud = q->pmtud,
     .address_token_ns = q->address_token_lifetime_ns,
     .early_data = cfg->tls.early_data,

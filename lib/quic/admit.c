@@ -26,6 +26,9 @@
 #define LOOKED_AT    512u /* most slots checked in one search for a connection to end */
 #define FEW          256u /* a prefix has "few" connections if it has at most 1/FEW of all */
 #define PREFIX_CELLS RN_QUIC_PREFIXES /* in each row */
+#define USUAL_BYTES  2048u /* few clients send longer datagrams before they know the path */
+#define LONG_BYTES   9216u /* the largest MTU of a port */
+#define LONG_PLACES  8u    /* for such datagrams; a power of two */
 
 struct admit_entry {
   struct rn_path path;
@@ -34,7 +37,7 @@ struct admit_entry {
   uint32_t len;
   uint16_t prefix;
   uint8_t ecn;
-  uint8_t bytes[RN_QUIC_ADMIT_BYTES];
+  uint8_t bytes[USUAL_BYTES]; /* a longer datagram is in admit.long_bytes */
 };
 
 struct admit {
@@ -45,6 +48,8 @@ struct admit {
   uint64_t suspicious_until_ns;
   struct rn_bucket prefixes[PREFIX_ROWS][PREFIX_CELLS];
   struct admit_entry entries[RN_QUIC_ADMIT_QUEUE];
+  uint32_t long_head, long_tail; /* in the order of the entries */
+  uint8_t long_bytes[LONG_PLACES][LONG_BYTES];
 };
 
 size_t admit_footprint(void) { return sizeof(struct admit); }
@@ -280,11 +285,15 @@ static struct rn_quic_conn *start_conn(struct rn_quic *q, const struct initial *
 
 /* ---- the queue ---- */
 
+static bool is_too_long(const struct admit *a, const struct rn_dgram *d) {
+  return d->len > (a->long_head - a->long_tail < LONG_PLACES ? LONG_BYTES : USUAL_BYTES);
+}
+
 /* False: there is no room for d. */
 static bool enqueue(struct rn_quic *q, const struct rn_dgram *d, const struct initial *in) {
   struct admit *a = q->admit;
   const uint16_t prefix = admit_prefix(q, &d->path.remote);
-  if (d->len > RN_QUIC_ADMIT_BYTES || !rn_share_take(q->queue_share, prefix, 1))
+  if (is_too_long(a, d) || !rn_share_take(q->queue_share, prefix, 1))
     return false;
   struct admit_entry *e = &a->entries[a->head++ % RN_QUIC_ADMIT_QUEUE];
   e->path = d->path;
@@ -293,7 +302,8 @@ static bool enqueue(struct rn_quic *q, const struct rn_dgram *d, const struct in
   e->len = d->len;
   e->prefix = prefix;
   e->ecn = d->ecn;
-  memcpy(e->bytes, d->data, d->len);
+  memcpy(d->len > USUAL_BYTES ? a->long_bytes[a->long_head++ % LONG_PLACES] : e->bytes, d->data,
+         d->len);
   if (!rn_timer_is_set(&q->admit_timer))
     rn_wheel_set(q->wheel, &q->admit_timer, clock_ns(q));
   return true;
@@ -310,7 +320,9 @@ void admit_initial(struct rn_quic *q, const struct rn_dgram *d, bool follows) {
   struct initial in = { .token = TOKEN_NONE };
   if (!read_initial(q, d, &in) || (!follows && !may_pass(q, &in, &d->path)))
     return;
-  if (!enqueue(q, d, &in))
+  if (is_too_long(q->admit, d))
+    q->stats.drop_long_initial++;
+  else if (!enqueue(q, d, &in))
     q->stats.drop_admit_queue++;
   else if (!follows) /* if the map is full, the client at worst repeats its Initial */
     (void)rn_cidmap_put(q->initials, in.hd.dcid.data, in.hd.dcid.datalen, &d->path.remote,
@@ -319,7 +331,10 @@ void admit_initial(struct rn_quic *q, const struct rn_dgram *d, bool follows) {
 
 /* Admits one datagram from the queue. It only checks again what may have changed meanwhile. */
 static void admit_one(struct rn_quic *q, const struct admit_entry *e) {
-  const struct rn_dgram d = { .data = e->bytes, .len = e->len, .ecn = e->ecn, .path = e->path };
+  struct admit *a = q->admit;
+  const uint8_t *bytes =
+      e->len > USUAL_BYTES ? a->long_bytes[a->long_tail++ % LONG_PLACES] : e->bytes;
+  const struct rn_dgram d = { .data = bytes, .len = e->len, .ecn = e->ecn, .path = e->path };
   rn_share_give(q->queue_share, e->prefix, 1);
   struct initial in = { .odcid = e->odcid, .token = e->token };
   uint32_t slot;

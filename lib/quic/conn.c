@@ -140,7 +140,8 @@ static void fill_settings(struct rn_quic *q, ngtcp2_settings *s) {
   s->rand_ctx.native_handle = q;
 }
 
-static void fill_params(const struct rn_quic_config *cfg, bool server, ngtcp2_transport_params *p) {
+static void fill_params(const struct rn_quic_config *cfg, bool server, const struct rn_path *path,
+                        ngtcp2_transport_params *p) {
   ngtcp2_transport_params_default(p);
   p->initial_max_data = cfg->conn_window;
   p->initial_max_stream_data_bidi_local =
@@ -151,7 +152,7 @@ static void fill_params(const struct rn_quic_config *cfg, bool server, ngtcp2_tr
   p->max_idle_timeout = cfg->idle_timeout_ns;
   p->max_ack_delay = cfg->max_ack_delay_ns;
   p->active_connection_id_limit = CIDS_OF_PEER;
-  p->max_udp_payload_size = 65527;
+  p->max_udp_payload_size = mtu_receivable(cfg, path);
 }
 
 /* TLS, keep-alive, timer and lists: the same for both roles. */
@@ -191,7 +192,7 @@ int conn_accept(struct rn_quic *q, const ngtcp2_pkt_hd *hd, enum token_verdict t
   ngtcp2_settings settings;
   ngtcp2_transport_params params;
   fill_settings(q, &settings);
-  fill_params(&q->cfg, true, &params);
+  fill_params(&q->cfg, true, path, &params);
   ngtcp2_cid scid;
   conn_new_cid(q, c->slot, c->gen, &scid);
   params.stateless_reset_token_present = 1;
@@ -260,7 +261,7 @@ int rn_quic_connect_tls(struct rn_quic *q, uint64_t now_ns, const struct rn_path
   ngtcp2_settings settings;
   ngtcp2_transport_params params;
   fill_settings(q, &settings);
-  fill_params(&q->cfg, false, &params);
+  fill_params(&q->cfg, false, path, &params);
   struct kept_token token;
   if (newtoken_take(q, &path->remote, &token)) {
     settings.token = token.bytes; /* ngtcp2 copies it */
@@ -450,8 +451,7 @@ static void conn_end(struct rn_quic_conn *c, enum conn_event ev, const struct rn
   conn_mem_release(c);
   qlog_ended(c, why);
   if (c->state == CONN_FREE) {
-    rn_list_remove(&c->dirty_node);
-    rn_list_init(&c->dirty_node);
+    conn_leave_queue(c);
     rn_wheel_cancel(q->wheel, &c->timer);
     slot_give(c);
     return;
@@ -557,8 +557,7 @@ void conn_free(struct rn_quic_conn *c) {
     seg_give(q, c->slot, c->close_pkt);
   c->close_pkt = NULL;
   rn_list_remove(&c->linger_node);
-  rn_list_remove(&c->dirty_node);
-  rn_list_init(&c->dirty_node);
+  conn_leave_queue(c);
   rn_wheel_cancel(q->wheel, &c->timer);
   conn_set_state(c, EV_FREE);
   slot_give(c);
@@ -616,6 +615,7 @@ static void handle_expiry(struct rn_quic_conn *c, void *arg) {
     return;
   }
   pace_wake(c);
+  mtu_expired(c);
   conn_mark_dirty(c);
   conn_settle(c);
 }

@@ -134,6 +134,9 @@ struct rn_quic_events {
   /* A Version Negotiation packet for an empty connection ID, which no connection of ours has: the
    * answer to rn_version_ask_write. May be NULL: it is dropped. */
   void (*versions)(void *app, const struct rn_dgram *d);
+  /* The datagram that was just committed probes the path's MTU. A sink that joins datagrams must
+   * join no further one to it: a path that is too small would drop them all. May be NULL. */
+  void (*mtu_probe)(void *app);
 };
 
 /* Spreads Initials over the lcores, by the connection ID that the client chose. All datagrams of a
@@ -198,7 +201,7 @@ struct rn_quic_config {
   uint64_t stream_timeout_ns;
   uint32_t send_bytes; /* a stream's bytes queued and not yet acknowledged; above: RN_ERR_AGAIN */
   uint32_t max_udp_payload; /* largest datagram the path's first link carries, 1200..65,527 */
-  bool pmtud;               /* probe for a larger path MTU, RFC 8899 */
+  bool pmtud;               /* follow the path's MTU, RFC 8899; false: at most 1,200 bytes */
   /* Version Negotiation, Retry and stateless resets; 0: no limit; <= 1,000,000. */
   uint32_t answers_per_s;
   /* New connections of one IPv4 /24 or IPv6 /56; 0: no limit; <= 1,000,000. */

@@ -23,6 +23,7 @@
  *   pack.c       idle connections take little memory
  *   tx.c         ready streams -> packets
  *   path.c       addresses, migration
+ *   mtu.c        the size of datagrams follows the path
  *   inspect.c    describes connections
  *   qlog.c       logs one connection
  *   stateless.c  the queue of Version Negotiation, Retry and reset datagrams */
@@ -57,8 +58,8 @@
 #define RN_QUIC_KEPT_TOKENS_MIN  16u /* tokens of servers: one for each connection, in this range */
 #define RN_QUIC_KEPT_TOKENS_MAX  1024u
 #define RN_QUIC_KEPT_TOKEN_BYTES 256
-#define RN_QUIC_ADMIT_BYTES                                                                        \
-  2048 /* Longer Initials are dropped: no client sends them before it knows the path. */
+#define RN_QUIC_MTU_PROBES       16u /* sizes that one search may try */
+#define RN_QUIC_MTU_HINTS        128u
 
 /* A connection's sockaddr form of a path, as ngtcp2 wants it. */
 union sockaddr_any {
@@ -162,6 +163,30 @@ enum conn_state {
   CONN_STATE_COUNT
 };
 
+/* mtu.c */
+struct conn_mtu {
+  uint64_t search_ns;   /* from then on, traffic begins a search for a larger size */
+  uint64_t wary_ns;     /* until then, the path may well be a black hole */
+  int64_t round_from;   /* the loss of this packet, or of a later one, begins a round trip */
+  uint16_t lost_bytes;  /* the shortest of `losses` */
+  uint8_t losses;       /* of long packets, since one of lost_bytes was acknowledged */
+  uint8_t round_losses; /* those that counted in this round trip */
+  uint8_t pause_s;      /* between searches */
+  bool shortest;        /* for the search that begins: as in struct mtu_hint */
+  uint16_t too_long;    /* the same; 0: no size is known to fail */
+  uint16_t probes[RN_QUIC_MTU_PROBES];
+};
+
+/* What quic/mtu.h was last told of a peer. */
+struct mtu_hint {
+  struct rn_addr remote;
+  uint64_t at_ns;
+  uint16_t too_long; /* payloads from this length on do not get through */
+  bool shortest;     /* one byte less is said to get through */
+  bool quoted;       /* by ICMP: dcid has the quoted bytes that begin with the DCID */
+  uint8_t dcid[NGTCP2_MAX_CIDLEN];
+};
+
 #define CONN_GEN_MASK 0xffffffu /* of rn_quic_conn.gen: what a connection ID has room for */
 
 struct rn_quic_conn {
@@ -217,6 +242,7 @@ struct rn_quic_conn {
   uint64_t heard_ns;   /* when the last datagram was read */
   struct rn_path path; /* the one in use; sockaddr form beside it to compare quickly */
   union sockaddr_any path_local, path_remote;
+  struct conn_mtu mtu;
 
   ngtcp2_cid client_dcid; /* DCID of the Initial that made the connection */
   struct rn_addr client_addr;
@@ -343,6 +369,7 @@ struct rn_quic {
   void *secret_ctx;
 
   struct rn_quic_stats stats;
+  struct mtu_hint mtu_hints[RN_QUIC_MTU_HINTS]; /* by a hash of the peer's address */
 };
 
 /* The time of the call in progress. */
@@ -390,6 +417,12 @@ static inline uint64_t conn_streams(const struct rn_quic_conn *c) {
 static inline void conn_mark_dirty(struct rn_quic_conn *c) {
   if (rn_list_empty(&c->dirty_node))
     rn_list_push_back(&c->q->dirty, &c->dirty_node);
+}
+
+/* Undoes conn_mark_dirty. */
+static inline void conn_leave_queue(struct rn_quic_conn *c) {
+  rn_list_remove(&c->dirty_node);
+  rn_list_init(&c->dirty_node);
 }
 
 /* signing.c */
@@ -587,6 +620,14 @@ rn_share_make_room room_of_segs;
 void path_to_native(const struct rn_path *p, struct native_path *out);
 void path_of_packet(const struct rn_quic_conn *c, const ngtcp2_path *np, struct rn_path *out);
 void path_adopt(struct rn_quic_conn *c, const ngtcp2_path *np);
+
+/* mtu.c */
+/* Call this after ngtcp2 has handled its timers. */
+void mtu_expired(struct rn_quic_conn *c);
+/* The most bytes of the next datagram: after a PTO, and before c->mtu.wary_ns. */
+size_t mtu_wary(const struct rn_quic_conn *c);
+/* The longest payload that our interface takes on this path, for the peer's search. */
+uint64_t mtu_receivable(const struct rn_quic_config *cfg, const struct rn_path *path);
 
 /* qlog.c. Call qlog_datagram, qlog_moved and qlog_metrics only if c->logged. */
 /* c is about to be made for a client at path->remote. */

@@ -13,6 +13,9 @@
  *   pack.c
  *       ngtcp2 keeps 30 KB for a connection on which nothing happens. We pack that, with private
  *       headers. Ends with functions that write a connection to a buffer and read it back.
+ *   mtu.c
+ *       ngtcp2 searches for the path's MTU once, and never lowers the size. Ends when it detects
+ *       black holes, takes hints, and searches again.
  *   overdue.c, rn_quic_conn.forgotten
  *       ngtcp2 keeps a stream until its connection ends if the peer ignores STOP_SENDING. We free
  *       our part of it and count it. Ends with a function that drops a stream.

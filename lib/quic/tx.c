@@ -73,9 +73,27 @@ static void commit(struct visit *v, const struct rn_path *path, uint8_t ecn, siz
   v->sink->commit(v->sink->ctx, path, ecn, len);
 }
 
+/* Commits the datagram that ngtcp2 has written. */
+static void send_datagram(struct rn_quic_conn *c, struct visit *v, const ngtcp2_path *np,
+                          uint8_t ecn, size_t len) {
+  struct rn_quic *q = c->q;
+  struct rn_path path;
+  path_of_packet(c, np, &path);
+  commit(v, &path, ecn, len);
+  count_tx(q, len);
+  if (c->logged)
+    qlog_datagram(c, "sent", len, ecn);
+  if (len <= c->ng->dcid.current.max_udp_payload_size)
+    return;
+  q->stats.mtu_probes++;
+  if (q->ev->mtu_probe != NULL)
+    q->ev->mtu_probe(q->app);
+}
+
 static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
   struct rn_quic *q = c->q;
-  size_t cap = q->cfg.max_udp_payload;
+  const bool wary = c->ng->cstat.pto_count > 0 || clock_ns(q) < c->mtu.wary_ns;
+  const size_t cap = wary ? mtu_wary(c) : q->cfg.max_udp_payload;
   uint8_t *buf = reserve(v, cap);
   if (buf == NULL)
     return SINK_FULL;
@@ -112,17 +130,13 @@ static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
       stream_sent(s, (size_t)took, fin && (size_t)took == all);
     }
     if (wrote > 0) {
-      struct rn_path path;
-      path_of_packet(c, &ps.path, &path);
-      commit(v, &path, (uint8_t)pi.ecn, (size_t)wrote);
-      count_tx(q, (size_t)wrote);
+      send_datagram(c, v, &ps.path, (uint8_t)pi.ecn, (size_t)wrote);
       if (took >= 0 && !begun)
         take_turns(c, s);
-      if (c->logged)
-        qlog_datagram(c, "sent", (size_t)wrote, (uint8_t)pi.ecn);
       bool done = rn_list_empty(&c->ready) && c->frames == NULL && !brief_credit_waits(c) &&
                   ngtcp2_pq_empty(&c->ng->tx.strmq) && c->state == CONN_READY &&
-                  (size_t)wrote + 64 < cap;
+                  (size_t)wrote + 64 < cap &&
+                  (size_t)wrote + 64 < c->ng->dcid.current.max_udp_payload_size;
       return !done ? WROTE_PACKET : brief ? WROTE_ALL : WROTE_LAST;
     }
     if (wrote == NGTCP2_ERR_WRITE_MORE) {
@@ -159,15 +173,10 @@ static enum written write_close_pkt(struct rn_quic_conn *c, struct visit *v) {
   return WROTE_LAST;
 }
 
-static void leave_queue(struct rn_quic_conn *c) {
-  rn_list_remove(&c->dirty_node);
-  rn_list_init(&c->dirty_node);
-}
-
 static void visit_conn(struct rn_quic_conn *c, void *arg) {
   struct visit *v = arg;
   if (c->packed != NULL && !conn_unpack(c)) {
-    leave_queue(c);
+    conn_leave_queue(c);
     return;
   }
   if (c->close_wanted && c->ng != NULL)
@@ -186,7 +195,7 @@ static void visit_conn(struct rn_quic_conn *c, void *arg) {
     if (v->sink_full)
       return;
     if (w != WROTE_PACKET) {
-      leave_queue(c);
+      conn_leave_queue(c);
       break;
     }
   }
@@ -221,7 +230,7 @@ size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink 
     if (v.sink_full)
       break;
     if (!rn_list_empty(&c->dirty_node)) { /* more to send: behind the others */
-      leave_queue(c);
+      conn_leave_queue(c);
       rn_list_push_back(&q->dirty, &c->dirty_node);
     }
   }

@@ -82,6 +82,8 @@ struct link_fate link_send(struct net_link *l, struct rn_rng *rng, uint64_t now_
   l->bytes += *len;
   if (in_hole(l, now_ns))
     f.verdict = LINK_HOLE;
+  else if (l->most_bytes != 0 && *len > l->most_bytes)
+    f.verdict = LINK_TOO_LONG;
   else if (lost)
     f.verdict = LINK_LOST;
   else if ((f.at_ns = arrival(l, rng, now_ns, *len)) == UINT64_MAX)

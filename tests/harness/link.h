@@ -32,6 +32,8 @@ struct net_link {
   uint64_t rate_bytes_s;             /* 0: no limit */
   uint64_t queue_ns;                 /* with a rate: datagrams that would wait longer are lost */
   struct net_bottleneck *bottleneck; /* the caller's; NULL: there is none */
+  uint32_t most_bytes;               /* longer datagrams are lost; 0: no limit */
+  bool icmp;                         /* net.c tells their sender so */
   double loss, duplicate;
   double corrupt; /* some bits flipped, the end cut off, or bytes added: each as likely */
   double late;    /* held back by late_ns */
@@ -49,6 +51,7 @@ enum verdict {
   LINK_LOST = 'x',
   LINK_QUEUE_FULL = 'q',
   LINK_HOLE = 'b',
+  LINK_TOO_LONG = 'm',
   LINK_NOWHERE = 'u', /* no host has this address, or not any more; set by net.c */
   LINK_FLIPPED = '~',
   LINK_CUT = '<',

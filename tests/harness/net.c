@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "harness/transcript.h"
+#include "quic/mtu.h"
 
 #define QUEUE_MAX      65536
 #define NAT_PORT_FIRST 20000
@@ -156,6 +157,10 @@ static void fly(struct net *n, struct flying *f) {
   line.at_ns = fate.at_ns * fate.arrives;
   line.len = f->len;
   transcript_sent(n->log, &line, f->bytes);
+  if (fate.verdict == LINK_TOO_LONG && n->sender->link.icmp) {
+    const struct rn_dgram quoted = { .data = f->bytes, .len = 520, .path.remote = f->path.local };
+    rn_quic_mtu_reported(n->sender->q, &quoted, n->sender->link.most_bytes);
+  }
   if (!fate.arrives) {
     free(f);
     return;

@@ -10,7 +10,7 @@
 #include "util/rng.h"
 
 #define NET_HOSTS_MAX 72
-#define NET_DGRAM_MAX 2048
+#define NET_DGRAM_MAX 9216
 
 /* A module on top of an endpoint, such as RPC, with invariants of its own. Its timers are on
  * the endpoint's wheel. */

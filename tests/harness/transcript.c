@@ -154,7 +154,8 @@ static void print_line(const struct line *l, FILE *f) {
 
 void transcript_print(const struct transcript *t, FILE *f) {
   uint64_t from = t->count > LINES ? t->count - LINES : 0;
-  fputs("> on time, x lost, q queue full, b blackhole, u nobody there, ~ flipped, < cut, + grown, "
+  fputs("> on time, x lost, q queue full, b blackhole, m above the MTU, u nobody there, ~ flipped, "
+        "< cut, + grown, "
         "l late, 2 twice\n",
         f);
   if (from > 0)

@@ -123,6 +123,48 @@ EDITS = [
         " needed a packet of its own.",
         upstream="Add the acknowledgement to each packet with application data.",
     ),
+    Edit(
+        "ngtcp2_cc.c", "ngtcp2_cc_cubic_cc_on_ack_recv",
+        r"\(target - cstat->cwnd\) \* cstat->max_tx_udp_payload_size",
+        "(target - cstat->cwnd) * ngtcp2_min(ack->bytes_delivered, cstat->cwnd)",
+        why="CUBIC grew as if each ACK covered one packet. Most cover more, so the window came back"
+        " slowly after a loss on a long path.",
+        upstream="Nothing: later versions count the acknowledged bytes.",
+    ),
+    # The next edits call lib/quic/mtu.c. Its functions are weak symbols, like those of brief.c.
+    Edit(
+        "ngtcp2_conn.c", "conn_start_pmtud", r"rv =\s+ngtcp2_pmtud_new\(",
+        """extern void mtu_plan(ngtcp2_conn *, size_t) __attribute__((weak));
+  if (mtu_plan) {
+    mtu_plan(conn, hard_max_udp_payload_size);
+  }
+
+  rv = ngtcp2_pmtud_new(""",
+        why="The sizes to probe were fixed before the peer had said what it takes.",
+        upstream="A callback that names the sizes of each search.",
+    ),
+    Edit(
+        "ngtcp2_rtb.c", "process_acked_pkt", r"for \(frc = ent->frc; frc; frc = frc->next\)",
+        """extern void mtu_acked(ngtcp2_conn *, size_t) __attribute__((weak));
+  if (ent->pktlen > 1000 && mtu_acked) {
+    mtu_acked(conn, ent->pktlen);
+  }
+
+  for (frc = ent->frc; frc; frc = frc->next)""",
+        why="When a path's MTU fell, long packets were lost for ever. When it rose, nothing noticed.",
+        upstream="Detect black holes, and search again: RFC 8899, 4.3 and 5.2.",
+    ),
+    Edit(
+        "ngtcp2_rtb.c", "rtb_on_pkt_lost", r"ent->lost_ts = ts;",
+        """ent->lost_ts = ts;
+
+  extern void mtu_lost(ngtcp2_conn *, const ngtcp2_rtb_entry *) __attribute__((weak));
+  if (mtu_lost) {
+    mtu_lost(conn, ent);
+  }""",
+        why="The same.",
+        upstream="The same.",
+    ),
     # The next edits are for lib/quic/brief.c, which handles the frames of small calls. Its
     # functions are weak symbols, because some programs link ngtcp2 without brief.c.
     Edit(

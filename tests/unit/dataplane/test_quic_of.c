@@ -21,9 +21,29 @@ static void a_director_keeps_little_of_an_answer(void **state) {
   assert_int_equal(own_window(false, 1u << 20), 0);
 }
 
+static uint32_t largest_payload(enum rn_config_driver driver, uint32_t mtu) {
+  static struct rn_config cfg;
+  struct rn_quic_limits limits;
+  struct rn_quic_config quic;
+  cfg.port.driver = driver;
+  cfg.port.mtu = mtu;
+  rn_quic_of_config(&cfg, &limits, &quic);
+  return quic.max_udp_payload;
+}
+
+static void only_cards_send_no_jumbo_frames(void **state) {
+  (void)state;
+  assert_int_equal(largest_payload(RN_CONFIG_DRIVER_af_packet, 0), 9168);
+  assert_int_equal(largest_payload(RN_CONFIG_DRIVER_af_packet, 9000), 8952);
+  assert_int_equal(largest_payload(RN_CONFIG_DRIVER_nic, 0), 1452);
+  assert_int_equal(largest_payload(RN_CONFIG_DRIVER_nic, 9000), 1452);
+  assert_int_equal(largest_payload(RN_CONFIG_DRIVER_nic, 1400), 1352);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_director_keeps_little_of_an_answer),
+    cmocka_unit_test(only_cards_send_no_jumbo_frames),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

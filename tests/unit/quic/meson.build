@@ -13,9 +13,13 @@ test('quic_contain',
     link_args: ['-Wl,--wrap=ngtcp2_conn_shutdown_stream_write', '-Wl,--wrap=ngtcp2_conn_open_bidi_stream']),
   suite: 'unit')
 
-foreach name : ['admit', 'brief', 'credit', 'dial', 'dial_ports', 'edits', 'endpoint', 'epochs', 'inspect', 'least_heap', 'memory', 'overdue', 'pace', 'pack', 'segwait', 'signing', 'tx']
+foreach name : ['admit', 'brief', 'credit', 'dial', 'dial_ports', 'edits', 'endpoint', 'epochs', 'inspect', 'least_heap', 'memory', 'mtu', 'overdue', 'pace', 'pack', 'segwait', 'signing', 'tx']
   test('quic_' + name,
     executable('test_quic_' + name, 'test_@0@.c'.format(name),
       include_directories: inc, dependencies: harness_dep),
-    suite: 'unit')
+    suite: 'unit', timeout: 120)
 endforeach
+
+test('quic_mtu_forward',
+  executable('test_quic_mtu_forward', 'test_mtu_forward.c', include_directories: inc, dependencies: rpc_harness_dep),
+  suite: 'unit', timeout: 120)

@@ -2,6 +2,7 @@
 #include "rn_test.h"
 
 #include "harness/peer.h"
+#include "quic/quic_priv.h"
 
 #define MS     UINT64_C(1000000)
 #define FIRSTS 300
@@ -150,19 +151,76 @@ static void the_line_has_an_end(void **state) {
   finish(&w);
 }
 
-static void an_initial_too_long_for_the_line_is_dropped(void **state) {
+/* Bytes after the packet pad the datagram to len. */
+static void deliver_padded(struct world *w, size_t i, uint32_t len) {
+  static uint8_t padded[10000];
+  memcpy(padded, w->firsts[i].bytes, w->firsts[i].len);
+  const struct rn_dgram d = { .data = padded, .len = len, .path = w->firsts[i].path };
+  rn_quic_rx(w->server.q, w->now_ns, &d, 1);
+}
+
+static void long_initials_have_a_few_places_in_the_line(void **state) {
   (void)state;
   struct world w;
   prepare(&w);
   start(&w);
-  knock(&w, 1, 1);
-  static uint8_t padded[3000]; /* the bytes after the packet pad the datagram */
-  memcpy(padded, w.firsts[0].bytes, w.firsts[0].len);
-  const struct rn_dgram d = { .data = padded, .len = sizeof(padded), .path = w.firsts[0].path };
-  rn_quic_rx(w.server.q, w.now_ns, &d, 1);
+  knock(&w, 1, 12);
+  deliver_padded(&w, 0, 9217);
+  for (uint32_t i = 1; i <= 9; i++)
+    deliver_padded(&w, i, i % 2 == 0 ? 2049 : 9216);
+  deliver_padded(&w, 10, 2048);
+  assert_int_equal(stats(&w)->drop_long_initial, 2);
   turns(&w, 1);
-  assert_int_equal(stats(&w)->drop_admit_queue, 1);
+  deliver_padded(&w, 11, 3000);
+  turns(&w, 12);
+  assert_int_equal(stats(&w)->drop_long_initial, 2);
+  assert_int_equal(stats(&w)->drop_admit_queue, 0);
+  assert_int_equal(stats(&w)->conns_accepted, 10);
+  assert_int_equal(stats(&w)->half_open, 10); /* each was decrypted */
+  finish(&w);
+}
+
+/* RFC 9000 section 6.1. Version 2 (RFC 9369) has other types of packets and other keys. */
+static void version_2_is_answered_with_version_negotiation(void **state) {
+  (void)state;
+  static const uint8_t version_2[] = { 0x6b, 0x33, 0x43, 0xcf };
+  struct world w;
+  prepare(&w);
+  start(&w);
+  knock(&w, 1, 2);
+  for (size_t i = 0; i < 2; i++) {
+    w.firsts[i].bytes[0] |= 0x10;
+    memcpy(w.firsts[i].bytes + 1, version_2, 4);
+  }
+  w.firsts[1].len = 1199; /* too short for an answer */
+  deliver(&w, w.server.q);
+  turns(&w, 2);
+  collect(&w, w.server.q);
+  assert_int_equal(w.count, 1);
+  assert_memory_equal(w.firsts[0].bytes + 1, "\0\0\0\0", 4);
+  assert_memory_equal(w.firsts[0].bytes + 7 + 2 * RN_CID_BYTES, "\0\0\0\1", 4);
   assert_int_equal(stats(&w)->conns_accepted, 0);
+  finish(&w);
+}
+
+/* RFC 9000 section 8.1.3. */
+static void another_servers_token_counts_as_no_token(void **state) {
+  (void)state;
+  static const size_t lens[] = { 1, 40, RN_TOKEN_RETRY_BYTES, 61 };
+  struct world w;
+  uint8_t token[64];
+  prepare(&w);
+  start(&w);
+  for (uint8_t i = 0; i < 8; i++) {
+    memset(token, RN_TOKEN_RETRY + i, sizeof(token));
+    newtoken_keep(w.client.q, &server_addr, token, lens[i % 4]);
+    knock(&w, i, 1);
+    assert_int_equal(w.firsts[0].bytes[7 + 2 * RN_CID_BYTES], lens[i % 4]);
+    deliver(&w, w.server.q);
+    turns(&w, 1);
+  }
+  assert_int_equal(stats(&w)->drop_bad_token, 0);
+  assert_int_equal(stats(&w)->half_open, 8);
   finish(&w);
 }
 
@@ -413,7 +471,9 @@ int main(void) {
     cmocka_unit_test(one_connection_starts_per_turn),
     cmocka_unit_test(a_repeated_initial_finds_its_connection),
     cmocka_unit_test(the_line_has_an_end),
-    cmocka_unit_test(an_initial_too_long_for_the_line_is_dropped),
+    cmocka_unit_test(long_initials_have_a_few_places_in_the_line),
+    cmocka_unit_test(version_2_is_answered_with_version_negotiation),
+    cmocka_unit_test(another_servers_token_counts_as_no_token),
     cmocka_unit_test(retry_starts_by_itself_and_stops),
     cmocka_unit_test(a_prefix_over_its_rate_has_to_prove_its_address),
     cmocka_unit_test(without_retry_a_prefix_over_its_rate_is_dropped),

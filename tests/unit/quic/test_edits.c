@@ -6,6 +6,7 @@
 #include "quic/quic_priv.h"
 
 #include "endpoint_world.h"
+#include "ngtcp2_conn.h"
 #include "ngtcp2_idtr.h"
 
 #define WINDOW 8000u
@@ -189,6 +190,36 @@ static void each_stream_id_can_be_opened_once_in_any_order(void **state) {
   }
 }
 
+/* ---- congestion ---- */
+
+/* CUBIC's window, two seconds after a loss on a path with a round trip of 100 ms. */
+static uint64_t window_after_a_loss(uint64_t packets_in_an_ack) {
+  enum { PACKET = 1200 };
+  ngtcp2_log log = { 0 };
+  ngtcp2_rst rst = { .rs.delivered = 5000 * PACKET };
+  ngtcp2_conn_stat path = { .cwnd = 5000 * PACKET,
+                            .smoothed_rtt = 100 * MS,
+                            .congestion_recovery_start_ts = UINT64_MAX,
+                            .max_tx_udp_payload_size = PACKET };
+  ngtcp2_cc_cubic cubic;
+  ngtcp2_cc_cubic_init(&cubic, &log, &path, &rst);
+  ngtcp2_cc_ack ack = { .bytes_delivered = packets_in_an_ack * PACKET };
+  cubic.cc.congestion_event(&cubic.cc, &path, 0, &ack, MS);
+  for (uint64_t now_ns = 2 * MS; now_ns < 2000 * MS;
+       now_ns += path.smoothed_rtt * ack.bytes_delivered / path.cwnd) {
+    ack.largest_pkt_sent_ts = now_ns;
+    cubic.cc.on_ack_recv(&cubic.cc, &path, &ack, now_ns);
+  }
+  return path.cwnd / PACKET;
+}
+
+/* RFC 9438 section 4.2: W(2 s) = 0.4 * (2 - 15.5)^3 + 5000 = 4008. */
+static void cubic_grows_as_fast_with_few_acks(void **state) {
+  (void)state;
+  assert_in_range(window_after_a_loss(1), 3980, 4030);
+  assert_in_range(window_after_a_loss(16), 3980, 4030);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(final_size_beyond_a_stopped_streams_credit_ends_no_connection),
@@ -196,6 +227,7 @@ int main(void) {
     cmocka_unit_test(client_that_acknowledges_no_retired_id_is_closed),
     cmocka_unit_test(stream_that_is_reset_before_our_finished_ends),
     cmocka_unit_test(each_stream_id_can_be_opened_once_in_any_order),
+    cmocka_unit_test(cubic_grows_as_fast_with_few_acks),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,6 +13,7 @@ struct variant {
   enum rn_quic_cc cc;
   enum rn_quic_retry retry;
   bool pmtud, large_hello; /* a ClientHello of two datagrams */
+  bool jumbo;
   double loss;
 };
 
@@ -38,6 +39,8 @@ static struct net_host *start(struct world *w, struct peer *p, const struct vari
   p->params.config.cc = v->cc;
   p->params.config.retry = v->retry;
   p->params.config.pmtud = v->pmtud;
+  if (v->jumbo)
+    p->params.config.max_udp_payload = 9168;
   peer_start(p, p->pki != NULL ? NULL : w->pki, v->large_hello ? &large_hello : NULL);
   struct net_host *h = net_add(w->net, p->q, at);
   h->link.delay_ns = 5 * MS;
@@ -79,6 +82,7 @@ static void the_least_is_enough(void **state) {
     { .cc = RN_QUIC_CC_NEWRENO, .loss = 0.05 },
     { .cc = RN_QUIC_CC_BBR, .pmtud = true, .large_hello = true, .loss = 0.02 },
     { .cc = RN_QUIC_CC_CUBIC, .retry = RN_QUIC_RETRY_ALWAYS, .large_hello = true, .pmtud = true },
+    { .cc = RN_QUIC_CC_CUBIC, .pmtud = true, .jumbo = true, .loss = 0.02 },
   };
   for (uint64_t seed = 1; seed <= 3; seed++) {
     for (size_t i = 0; i < sizeof(variants) / sizeof(variants[0]); i++)
