@@ -66,11 +66,28 @@ static const char *tag_oddity(const char *text, bool own) {
   return NULL;
 }
 
+/* Whether text is the word but for letter case or a dot at its end. */
+static bool nearly(const char *text, const char *word) {
+  const size_t len = strlen(word);
+  return strncasecmp(text, word, len) == 0 && (text[len] == '\0' || strcmp(text + len, ".") == 0);
+}
+
+static const char *role_oddity(const char *name, const char *value) {
+  const struct rn_config_key *dflt = &rn_config_keys[RN_CONFIG_director_worker_tags];
+  const bool same = strcmp(name, dflt->word) == 0 && strcmp(value, dflt->text) == 0;
+  return !same && nearly(name, dflt->word) && nearly(value, dflt->text)
+             ? "another spelling than role: worker, by which directors know workers unless they "
+               "are told otherwise: write that"
+             : NULL;
+}
+
 void rn_config_doubt_tag(struct rn_config_errors *errs, const struct rn_config_key *k,
                          struct rn_config_place at, const char *path, const char *name,
                          const char *value) {
   const bool own = k->word[0] == '\0'; /* not the tags that workers must have */
   const char *oddity = own ? own_tag_oddity(name, value) : NULL;
+  if (oddity == NULL)
+    oddity = role_oddity(name, value);
   doubt(errs, at, path, name, tag_oddity(name, false));
   doubt(errs, at, path, value, oddity != NULL ? oddity : tag_oddity(value, own));
 }

@@ -164,10 +164,10 @@ static bool is_missing(const struct rn_yaml *n, enum rn_yaml_kind wanted) {
 
 /* ---- mappings ---- */
 
-/* Loops over the keys of a mapping. The value of each is key->next. */
-#define FOR_PAIRS(key, mapping)                                                                    \
-  for (const struct rn_yaml *key = (mapping)->first; (key) != NULL && (key)->next != NULL;         \
-       (key) = (key)->next->next)
+/* Loops with `key` over the keys of a mapping. The value of each is key->next. */
+#define FOR_KEYS_IN(mapping)                                                                       \
+  for (const struct rn_yaml *key = (mapping)->first; key != NULL && key->next != NULL;             \
+       key = key->next->next)
 
 /* Sets path to "prefix.key". False: the key is not a text, which was reported. */
 static bool path_of(struct rn_config_load *l, const char *prefix, const struct rn_yaml *key,
@@ -241,7 +241,7 @@ static enum rn_config_seen read_tags(const struct value *v, struct rn_tags *out)
     return RN_CONFIG_ABSENT;
   if (v->node->kind != RN_YAML_MAPPING)
     return refuse(v, RN_CONFIG_TYPE, "wrong type", NULL);
-  FOR_PAIRS(key, v->node) { ok &= read_tag(v, key, &tags); }
+  FOR_KEYS_IN(v->node) { ok &= read_tag(v, key, &tags); }
   *out = tags;
   return ok ? RN_CONFIG_GIVEN : RN_CONFIG_BAD;
 }
@@ -403,7 +403,7 @@ static enum rn_config_seen read_value(const struct value *v, uint8_t *base) {
 static void read_mapping(struct rn_config_load *l, enum rn_config_section_id section,
                          const char *path, const struct rn_yaml *mapping, uint8_t *base,
                          struct rn_config_given *given) {
-  FOR_PAIRS(key, mapping) {
+  FOR_KEYS_IN(mapping) {
     char key_path[PATH_BYTES];
     if (!path_of(l, path, key, key_path))
       continue;
@@ -434,16 +434,20 @@ static void read_section(struct rn_config_load *l, const struct rn_config_sectio
   char text[FOUND_BYTES];
   if (is_faulty(l, n, s->name) || (n->kind == RN_YAML_SCALAR && is_missing(n, RN_YAML_MAPPING)))
     return;
-  if (n->kind == RN_YAML_MAPPING)
-    read_mapping(l, (enum rn_config_section_id)(s - rn_config_sections), s->name, n,
-                 (uint8_t *)&l->cfg + s->offset, l->given);
-  else
-    rn_config_report(l->errs, RN_CONFIG_TYPE, n->at, s->name,
-                     "wrong type; found %s; allowed: a mapping", found(n, text));
+  const enum rn_config_section_id id = (enum rn_config_section_id)(s - rn_config_sections);
+  if (n->kind == RN_YAML_MAPPING) {
+    read_mapping(l, id, s->name, n, (uint8_t *)&l->cfg + s->offset, l->given);
+    return;
+  }
+  rn_config_report(l->errs, RN_CONFIG_TYPE, n->at, s->name,
+                   "wrong type; found %s; allowed: a mapping", found(n, text));
+  for (size_t i = 0; i < RN_CONFIG_KEY_COUNT; i++) /* none of its keys counts as missing */
+    if (rn_config_keys[i].section == id)
+      l->given[i].seen = RN_CONFIG_BAD;
 }
 
 static void read_sections(struct rn_config_load *l, const struct rn_yaml *root) {
-  FOR_PAIRS(key, root) {
+  FOR_KEYS_IN(root) {
     char path[PATH_BYTES];
     /* As in Compose and GitLab, such sections only hold anchors. */
     if (!path_of(l, "", key, path) || path[0] == '.' || strncmp(path, "x-", 2) == 0)

@@ -100,6 +100,7 @@ struct scan {
   struct rn_config_place at;
   const char *closing; /* the next bracket to hide */
   bool quotes;         /* the line has had a quote */
+  bool in_word;        /* the last character of the line was no blank */
   bool comment;        /* the rest of the line is a comment */
 };
 
@@ -118,7 +119,8 @@ static uint32_t replacement(struct scan *s, const char *p, uint32_t c) {
 
 static void advance(struct scan *s, const char *p, size_t bytes) {
   s->quotes |= *p == '"' || *p == '\'';
-  s->comment |= *p == '#' && !s->quotes && (s->at.column == 1 || p[-1] == ' ' || p[-1] == '\t');
+  s->comment |= *p == '#' && !s->quotes && !s->in_word;
+  s->in_word = *p != ' ' && *p != '\t';
   s->at.column++;
   if (*p == '\n' || (*p == '\r' && p[bytes] != '\n'))
     *s = (struct scan){ .at = { s->at.line + 1, 1 } };

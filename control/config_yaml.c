@@ -297,9 +297,8 @@ struct rn_yaml_file rn_yaml_read(struct rn_config_errors *errs, const char *text
   struct fy_diag *diag = fy_diag_create(&dc);
   if (diag != NULL)
     fy_diag_set_collect_errors(diag, true);
-  const struct fy_parse_cfg pc = { .flags =
-                                       FYPCF_QUIET | FYPCF_DEFAULT_VERSION_1_2 | FYPCF_JSON_NONE,
-                                   .diag = diag };
+  struct fy_parse_cfg pc = { .flags = FYPCF_QUIET, .diag = diag };
+  pc.flags |= FYPCF_DEFAULT_VERSION_1_2 | FYPCF_JSON_NONE;
   struct fy_parser *fyp = fy_parser_create(&pc);
   const bool began =
       diag != NULL && fyp != NULL && fy_parser_set_string(fyp, text, strlen(text)) == 0;

@@ -169,7 +169,7 @@ def compare(world, sections):
     node.configure(node=sections.get("node", {}))
     node.ctl("reload")
     plain, faults = node.ask("config"), []
-    check(plain["config_warnings"] == [], f"the plain file has warnings: {plain['config_warnings']}")
+    check(not plain.get("config_warnings"), f"the plain file has warnings: {plain}")
     good, bad = spellings(node.sections), misspellings(node.sections)
     for name, text in good.items():
         write(node, text)

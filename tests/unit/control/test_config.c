@@ -190,6 +190,8 @@ static void wrong_types_say_what_was_found(void **state) {
   (void)state;
   config_one_error("node: []\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 7, "node",
                    "found a list; allowed: a mapping");
+  config_one_error("port:\n  interface:eth0\n" CONFIG_TLS, RN_CONFIG_TYPE, 2, 3, "port",
+                   "no blank after the colon");
   config_one_error("node: 7\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 7, "node",
                    "found \"7\"; allowed: a mapping");
   config_one_error("node: {name: {a: b}}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 14,
