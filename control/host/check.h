@@ -73,7 +73,7 @@ size_t rn_host_check(struct rn_host *h, struct rn_finding out[RN_CHECK_COUNT]);
 
 /* Runs the checks on this machine for a process that is about to open the port, and logs what is
  * not fine. RN_OK; RN_ERR_CONFIG: the configuration does not fit the machine; RN_ERR_SYS: something
- * else is broken. */
+ * else is broken, or systemd has started the node and its interface or card is missing. */
 int rn_host_allows(const struct rn_config *cfg, struct rn_card *card);
 
 /* setup.c: mends what can be mended, and keeps the old values in node.run_dir/port. RN_OK, also if

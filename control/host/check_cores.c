@@ -1,6 +1,8 @@
 /* control/host/check_cores.c: the cores that the lcores are pinned to. */
 #include "control/host/check.h"
 
+#include "control/host/cgroup.h"
+
 #define CORES "/sys/devices/system/cpu/"
 
 static bool applies(const struct rn_host *h) {
@@ -15,6 +17,19 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
       continue;
     rn_found(f, RN_CHECK_BROKEN, "there is no core %u", l->cores[i]);
     rn_wanted(f, "lcores.cores from %s", rn_host_read(h, CORES "online").text);
+    return;
+  }
+  /* Not the affinity of this process: an lcore may be pinned outside of that, to an isolated core. */
+  const struct rn_word cpuset = rn_cgroup_cores(h);
+  for (uint32_t i = 0; cpuset.text[0] != '\0' && i < l->cores_count; i++) {
+    if (rn_host_list_has(cpuset.text, l->cores[i]))
+      continue;
+    rn_found(f, RN_CHECK_BROKEN, "core %u is outside the cpuset of this container or unit, %s",
+             l->cores[i], cpuset.text);
+    rn_wanted(f,
+              "lcores.cores from %s, or none; or a cpuset with core %u (docker run "
+              "--cpuset-cpus, AllowedCPUs)",
+              cpuset.text, l->cores[i]);
     return;
   }
 }

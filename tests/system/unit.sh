@@ -43,4 +43,10 @@ for capability in $granted; do
   same "without $capability it does not start, and names it" "$? $(grep -o 'missing: [^;]*' "$log")" "1 missing: $capability"
 done
 
+# shellcheck disable=SC2086
+only $granted
+sed -i 's/interface: rn0/interface: late0/' "$work/node.yaml"
+NOTIFY_SOCKET=$work/notify timeout 10 "${inside[@]}" "$build/control/rpcnetd" --config "$work/node.yaml" 2>"$log"
+same 'without its interface it ends so that the unit starts it again' "$? $(grep -o 'no network interface late0' "$log")" '1 no network interface late0'
+
 [ "$failures" = 0 ]

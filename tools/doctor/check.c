@@ -1,7 +1,6 @@
 /* tools/doctor/check.c */
 #include "tools/doctor/check.h"
 
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -181,16 +180,6 @@ double rn_span_row_mean_ms(const struct rn_span *s, const char *list, const char
 FILE *rn_doctor_open(const struct rn_host *h, const char *path) {
   char full[RN_HOST_PATH_BYTES];
   return fopen(rn_host_path(h, full, "%s", path), "re");
-}
-
-bool rn_doctor_list_has(const char *list, uint32_t core) {
-  for (char *end; isdigit((unsigned char)*list); list = end + (*end == ',')) {
-    const unsigned long from = strtoul(list, &end, 10);
-    const unsigned long to = *end == '-' ? strtoul(end + 1, &end, 10) : from;
-    if (core >= from && core <= to)
-      return true;
-  }
-  return false;
 }
 
 struct rn_word rn_doctor_braces(const uint32_t *numbers, size_t count) {

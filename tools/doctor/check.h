@@ -4,6 +4,7 @@
  * something to do, it also calls rn_wanted and rn_command (control/host/check.h). It changes
  * nothing. What does no harm that can be measured is a note at most. */
 #pragma once
+#include "control/host/cgroup.h"
 #include "tools/doctor/doctor.h"
 
 #define RN_DOCTOR_CPUS    "/sys/devices/system/cpu/"
@@ -76,8 +77,6 @@ double rn_span_row_mean_ms(const struct rn_span *s, const char *list, const char
 
 /* Opens a file of the machine for reading. NULL if that fails. */
 FILE *rn_doctor_open(const struct rn_host *h, const char *path);
-/* Whether a list of the kernel, such as "0-3,8", has this core. */
-bool rn_doctor_list_has(const char *list, uint32_t core);
 /* Numbers as a pattern of the shell: "2", or "{2,3}". Numbers that do not fit are left out. */
 struct rn_word rn_doctor_braces(const uint32_t *numbers, size_t count);
 

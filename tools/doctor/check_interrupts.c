@@ -22,7 +22,7 @@ static struct rn_word other_cores(const struct rn_span *s, const uint32_t *cores
   bool is_free[CORES_MAX + 1] = { false };
   size_t len = 0;
   for (uint32_t core = 0; core < CORES_MAX; core++)
-    is_free[core] = rn_doctor_list_has(online.text, core);
+    is_free[core] = rn_host_list_has(online.text, core);
   for (uint32_t i = 0; i < pinned; i++)
     is_free[cores[i] < CORES_MAX ? cores[i] : CORES_MAX] = false;
   for (uint32_t from = 0, to; from < CORES_MAX && len < sizeof(list.text) / 4; from = to + 1) {

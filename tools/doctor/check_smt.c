@@ -12,7 +12,7 @@ void rn_doctor_smt(const struct rn_span *s, struct rn_finding *f) {
       return;
     }
     for (uint32_t k = i + 1; k < pinned; k++) {
-      if (!rn_doctor_list_has(siblings.text, cores[k]))
+      if (!rn_host_list_has(siblings.text, cores[k]))
         continue;
       rn_found(f, RN_CHECK_NOTE, "lcores %u and %u are on hyperthreads of one core: %s", i, k,
                siblings.text);

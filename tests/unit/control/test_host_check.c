@@ -26,6 +26,8 @@
 #define FREE_PORTS   "/proc/sys/net/ipv4/ip_unprivileged_port_start="
 #define CPU          "/sys/devices/system/cpu/"
 #define CORES        CPU "online=8|" CPU "cpu8/topology/core_id=0"
+#define GROUP        "/sys/fs/cgroup/"
+#define V1           "/proc/self/cgroup=4:memory:/b\n3:cpuset:/b\n0::/|"
 #define INET6(scope) "/proc/net/if_inet6=20010db8 02 40 " scope " 80 ens1"
 
 enum { FINE, NOTE, SLOW, BROKEN, UNKNOWN, NONE };
@@ -52,6 +54,7 @@ static void lro(void) { m.offloads = ETH_FLAG_LRO; }
 static void down(void) { m.flags = 0; }
 static void no_cable(void) { m.flags = IFF_UP; }
 static void core_8(void) { m.cfg.lcores.cores[0] = 8, m.cfg.lcores.cores_count = 1; }
+static void core_8_for_operator(void) { core_8(), m.host.is_node = false; }
 static void cores_8_and_2(void) {
   core_8(), m.cfg.lcores.cores[1] = 2, m.cfg.lcores.cores_count = 2;
 }
@@ -83,6 +86,22 @@ static const struct row {
 
   { "cores", NIC, CORES, core_8, FINE, "" },
   { "cores", NIC, CORES, cores_8_and_2, BROKEN, "no core 2 | lcores.cores from 8" },
+  { "cores", NIC, CORES "|" GROUP "pods/cpuset.cpus.effective=2,7-9", core_8, FINE, "" },
+  { "cores", NIC,
+    CORES "|" GROUP "cpuset.cpus.effective=0-15|" GROUP "pods/a/cpuset.cpus.effective=1-3,9",
+    core_8, BROKEN, "core 8 is outside the cpuset of this container or unit, 1-3,9" },
+  { "cores", NIC, CORES "|" V1 GROUP "cpuset/cpuset.effective_cpus=1", core_8, BROKEN,
+    "lcores.cores from 1," },
+  { "cores", NIC, CORES "|" GROUP "pods/a/cpuset.cpus.effective=1", core_8_for_operator, FINE, "" },
+
+  { "memory", NIC, GROUP "pods/a/memory.max=max", NULL, NONE, "" },
+  { "memory", NIC, V1 GROUP "memory/memory.limit_in_bytes=9223372036854771712", NULL, NONE, "" },
+  { "memory", NIC, GROUP "memory.max=1073741824", NULL, FINE,
+    "1024 MiB; the node's pools hold about 704" },
+  { "memory", NIC, GROUP "pods/memory.max=268435456|" GROUP "pods/a/memory.max=1073741824", NULL,
+    NOTE, "may use 256 MiB" },
+  { "memory", NIC, V1 GROUP "memory/b/memory.limit_in_bytes=25165824", NULL, SLOW,
+    "kill it at its start" },
 
   { "iommu", NIC, "", NULL, FINE, "group 12" },
   { "iommu", NIC, DEV "iommu_group", NULL, BROKEN, "VT-d or AMD-Vi" },
