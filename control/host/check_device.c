@@ -1,6 +1,13 @@
 /* control/host/check_device.c: the card or interface exists, and the data plane can drive it. */
 #include "control/host/check.h"
 
+#include <net/if_arp.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "sys/netlink.h"
+
 #define CLASS_NETWORK 0x02 /* the first of a PCI class's three bytes */
 
 /* Makers of the cards whose DPDK drivers are linked (dataplane/port/meson.build). */
@@ -39,6 +46,51 @@ static void check_card(const struct rn_host *h, struct rn_finding *f) {
   }
 }
 
+/* Asks the kernel: /sys may be that of another network namespace. The outputs stay unchanged if
+ * that fails, and for a machine that a test has made up. */
+static void describe(const struct rn_host *h, struct rn_netlink_interface *it,
+                     struct rn_netlink_interface *master) {
+  const int fd =
+      h->root[0] == '\0' ? socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE) : -1;
+  if (fd < 0)
+    return;
+  if (rn_netlink_interface(fd, if_nametoindex(h->card.interface), it) == 0 && it->master != 0)
+    (void)rn_netlink_interface(fd, it->master, master);
+  close(fd);
+}
+
+static void check_interface(const struct rn_host *h, struct rn_finding *f) {
+  const char *name = h->card.interface;
+  struct rn_netlink_interface it = { .type = ARPHRD_ETHER }, master = { 0 };
+  describe(h, &it, &master);
+  /* A VRF only chooses a routing table: its interfaces keep their addresses. */
+  const bool is_part = master.name[0] != '\0' && strcmp(master.kind, "vrf") != 0;
+  if (it.type == ARPHRD_LOOPBACK) {
+    rn_found(f, RN_CHECK_BROKEN,
+             "%s is the loopback interface, on which the kernel does not take the node's frames",
+             name);
+    rn_wanted(f, "an Ethernet interface. For clients on this machine: one end of a veth pair, with "
+                 "the node in a network namespace or container");
+    rn_command(f, "ip -brief link");
+  } else if (it.type != ARPHRD_ETHER) {
+    rn_found(f, RN_CHECK_BROKEN, "%s is a %s device, which carries no Ethernet frames", name,
+             strcmp(it.kind, "wireguard") == 0 ? "WireGuard"
+             : it.kind[0] != '\0'              ? it.kind
+                                               : "special");
+    rn_wanted(f,
+              "an Ethernet interface: a card, a tap device, or a veth into a container, to which "
+              "the machine routes from %s",
+              name);
+    rn_command(f, "ip -details link show dev %s", name);
+  } else if (is_part && h->cfg->port.mode == RN_CONFIG_MODE_SHARED) {
+    rn_found(f, RN_CHECK_BROKEN, "%s is a port of the %s %s, which has the addresses and routes",
+             name, master.kind, master.name);
+    rn_wanted(f, "port.interface: %s", master.name);
+  } else {
+    rn_found(f, RN_CHECK_FINE, "%s", name);
+  }
+}
+
 static void check(const struct rn_host *h, struct rn_finding *f) {
   const struct rn_card *c = &h->card;
   if (c->kind == RN_CARD_MISSING) {
@@ -46,7 +98,7 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
     rn_command(f, h->cfg->port.driver == RN_CONFIG_DRIVER_nic ? "ip link; lspci -D -d ::0200"
                                                               : "ip link");
   } else if (c->kind == RN_CARD_INTERFACE) {
-    rn_found(f, RN_CHECK_FINE, "%s", c->interface);
+    check_interface(h, f);
   } else if (c->kind != RN_CARD_TAP) {
     check_card(h, f);
   } else if (h->cfg->port.mode == RN_CONFIG_MODE_SHARED && c->interface[0] == '\0') {
