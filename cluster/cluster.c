@@ -273,6 +273,13 @@ int rn_cluster_tag_unset(struct rn_cluster *c, struct rn_bin_str key) {
   return RN_OK;
 }
 
+void rn_cluster_move(struct rn_cluster *c, const struct rn_addr *addr, uint64_t now_ns) {
+  struct rn_member *me = rn_members_self(c->members), after = *me;
+  after.addr = *addr;
+  if (rn_member_bytes(&after) <= RN_CLUSTER_SELF_MAX && rn_members_move(c->members, addr, now_ns))
+    rn_cluster_changed(c, me, RN_MEMBER_ADDR);
+}
+
 void rn_cluster_leave(struct rn_cluster *c, uint64_t now_ns) {
   if (c->left)
     return;

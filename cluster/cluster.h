@@ -166,6 +166,9 @@ void rn_cluster_failed(struct rn_cluster *c, uint32_t id, uint64_t now_ns);
  * a text is not printable. RN_OFFER_TAG is removed if another tag needs its room. */
 int rn_cluster_tag_set(struct rn_cluster *c, struct rn_bin_str key, struct rn_bin_str value);
 int rn_cluster_tag_unset(struct rn_cluster *c, struct rn_bin_str key);
+/* Gives this node another address, with a higher incarnation; the other members are told. Does
+ * nothing if the node has that address or has left, or if the address is not usable. */
+void rn_cluster_move(struct rn_cluster *c, const struct rn_addr *addr, uint64_t now_ns);
 /* Makes this node Left. The members that it watches are told at once. The rounds go on, and tell
  * the other members. */
 void rn_cluster_leave(struct rn_cluster *c, uint64_t now_ns);

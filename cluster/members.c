@@ -483,6 +483,20 @@ void rn_members_tag_unset(struct rn_members *m, struct rn_bin_str key) {
     raise_own_incarnation(m, m->self->incarnation);
 }
 
+bool rn_members_move(struct rn_members *m, const struct rn_addr *addr, uint64_t now_ns) {
+  if (m->left || !addr_usable(addr) || rn_addr_eq(addr, &m->self->addr))
+    return false;
+  /* Peers give the address to the member with the higher incarnation. */
+  const struct rn_member *before = rn_members_by_addr(m, addr);
+  const bool is_newer = before != NULL && before->incarnation > m->self->incarnation;
+  raise_own_incarnation(m, is_newer ? before->incarnation : m->self->incarnation);
+  (void)claim_addr(m, m->self, false, UINT64_MAX, addr, now_ns);
+  forget_addr(m, m->self);
+  m->self->addr = *addr;
+  index_addr(m, m->self);
+  return true;
+}
+
 void rn_members_rise(struct rn_members *m, uint64_t by) {
   if (!m->left && m->self->incarnation + by + RISE_ROOM_MS <= m->highest)
     raise_own_incarnation(m, m->self->incarnation + by - 1);

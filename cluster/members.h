@@ -151,6 +151,9 @@ bool rn_members_vouch(struct rn_members *m, struct rn_member *member, uint64_t n
  * the error of rn_tags_set. */
 int rn_members_tag_set(struct rn_members *m, struct rn_bin_str key, struct rn_bin_str value);
 void rn_members_tag_unset(struct rn_members *m, struct rn_bin_str key);
+/* Gives this node another address, at a higher incarnation. A member that had it becomes Failed.
+ * False: nothing has changed, see rn_cluster_move. */
+bool rn_members_move(struct rn_members *m, const struct rn_addr *addr, uint64_t now_ns);
 /* Raises this node's incarnation by `by`. Peers need not be told. Does nothing after
  * rn_members_leave, or close to the highest incarnation. */
 void rn_members_rise(struct rn_members *m, uint64_t by);

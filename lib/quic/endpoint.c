@@ -229,6 +229,14 @@ void rn_quic_close_all(struct rn_quic *q, uint64_t now_ns, uint64_t code) {
   }
 }
 
+void rn_quic_close_those(struct rn_quic *q, bool (*which)(void *ctx, const struct rn_quic_conn *c),
+                         void *ctx) {
+  for (struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh; c++) {
+    if (conn_is_alive(c) && which(ctx, c))
+      rn_quic_conn_close(c, 0);
+  }
+}
+
 bool rn_quic_awaits_tickets(const struct rn_quic *q) {
   for (const struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh; c++) {
     if (c->state == CONN_READY && c->tls.wants_ticket)

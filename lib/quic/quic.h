@@ -356,6 +356,9 @@ rn_share_make_room rn_quic_make_room;
 /* Closes every connection with an application code; the datagrams go out with the next
  * rn_quic_tx. */
 void rn_quic_close_all(struct rn_quic *q, uint64_t now_ns, uint64_t code);
+/* rn_quic_conn_close with code 0, for each open connection for which `which` returns true. */
+void rn_quic_close_those(struct rn_quic *q, bool (*which)(void *ctx, const struct rn_quic_conn *c),
+                         void *ctx);
 
 /* Client role: from now on c sends from this local address (RFC 9000 section 9). RN_OK, or
  * RN_ERR_STATE before the handshake is confirmed or when the peer has no spare connection ID. */

@@ -348,6 +348,20 @@ static void a_member_may_move(void **state) {
   assert_ptr_equal(rn_members_by_addr(m, &addr), rn_members_by_id(m, text("b")));
 }
 
+static void this_node_may_move_to_the_address_of_another_member(void **state) {
+  (void)state;
+  const struct rn_addr old = rn_members_self(m)->addr, taken = addr_of(2), none = { 0 };
+  hear("a", 2, 500, RN_SWIM_ALIVE);
+  assert_false(rn_members_move(m, &old, now_ns));
+  assert_false(rn_members_move(m, &none, now_ns));
+  assert_true(rn_members_move(m, &taken, now_ns));
+  expect("me", RN_SWIM_ALIVE, 501);
+  expect("a", RN_SWIM_FAILED, 500);
+  assert_null(rn_members_by_addr(m, &old));
+  assert_ptr_equal(rn_members_by_addr(m, &taken), rn_members_self(m));
+  assert_int_equal(rn_members_check(m), RN_OK);
+}
+
 /* ---- limits ---- */
 
 static void tombstones_make_room_the_oldest_first(void **state) {
@@ -519,6 +533,7 @@ int main(void) {
     CASE(a_member_below_its_known_incarnation_is_behind),
     CASE(our_address_is_ours),
     CASE(a_member_may_move),
+    CASE(this_node_may_move_to_the_address_of_another_member),
     CASE(tombstones_make_room_the_oldest_first),
     CASE(tombstones_are_buried_in_time),
     CASE(invalid_updates_are_refused_and_counted),
