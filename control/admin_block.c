@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster/cluster.h"
+#include "config/routes.h"
 #include "control/config_value.h"
 #include "control/membership.h"
 #include "control/status.h"
@@ -69,6 +70,14 @@ static bool is_refused(const struct rn_node *n, const struct rn_config_prefix *p
     if (what != NULL && rn_addr_parse(yyjson_get_str(key), &addr) == RN_OK &&
         holds(p, &addr, what, why, why_bytes))
       return true;
+  }
+  for (uint32_t r = 0; r < port->routes_count; r++) {
+    struct rn_config_gateways route = { 0 };
+    (void)rn_config_port_route(port, r, &route);
+    for (uint32_t g = 0; g < route.count; g++) {
+      if (holds(p, &route.gateways[g], "a gateway", why, why_bytes))
+        return true;
+    }
   }
   return holds(p, &port->gateway4, "the gateway", why, why_bytes) ||
          holds(p, &port->gateway6, "the gateway", why, why_bytes) ||

@@ -146,14 +146,17 @@ static void check_gateway(struct rn_config_load *l, const struct rn_addr *gatewa
     return;
   for (uint32_t i = 0; i < p->addresses_count; i++) {
     ours |= rn_addr_eq(gateway, &p->addresses[i].addr);
-    reachable |= on_link(gateway, &p->addresses[i]);
+    /* An address without a prefix of its own has its router outside. */
+    reachable |= on_link(gateway, &p->addresses[i]) ||
+                 (gateway->family == p->addresses[i].addr.family &&
+                  p->addresses[i].prefix_bits == (gateway->family == 4 ? 32 : 128));
   }
   enum rn_config_key_id addresses = RN_CONFIG_port_addresses;
   clash(l, p->mode == RN_CONFIG_MODE_SHARED, id, RN_CONFIG_port_mode,
         "has no meaning in shared mode, in which the kernel chooses the route");
   clash(l, p->mode == RN_CONFIG_MODE_OWNED && ours, id, addresses, "one of port.addresses itself");
   clash(l, p->mode == RN_CONFIG_MODE_OWNED && !reachable, id, addresses,
-        "on no link of port.addresses: it could never be reached");
+        "on no link of port.addresses; if that is right, name it in port.routes");
 }
 
 /* Writes the drivers that use this key to find their device, as in "nic or dpdk". Returns out. */
@@ -225,6 +228,7 @@ static void check_port(struct rn_config_load *l) {
   unique(l, RN_CONFIG_port_addresses, sizeof(struct rn_addr));
   check_gateway(l, &p->gateway4, RN_CONFIG_port_gateway4);
   check_gateway(l, &p->gateway6, RN_CONFIG_port_gateway6);
+  rn_config_check_port_lists(l);
 }
 
 static void check_lcores(struct rn_config_load *l) {

@@ -67,6 +67,9 @@ void rn_config_take_old_keys(struct rn_config_load *l);
 /* Reports contradictions between keys. Replaces auto by the number that it stands for. */
 void rn_config_check_keys(struct rn_config_load *l);
 
+/* A part of that: port.routes and port.service_addresses. */
+void rn_config_check_port_lists(struct rn_config_load *l);
+
 /* Warn if the valid value of a text, or a tag, cannot be meant. */
 void rn_config_doubt_text(struct rn_config_errors *errs, const struct rn_config_key *k,
                           struct rn_config_place at, const char *path, const char *text);

@@ -45,6 +45,10 @@ bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_b
     snprintf(why, why_bytes, "the data plane %s", states[n->state]);
     return false;
   }
+  if (n->lacks_address) {
+    snprintf(why, why_bytes, "the port has no IP address");
+    return false;
+  }
   for (uint32_t i = 0; i < n->topo.lcore_count; i++) {
     uint64_t at_ns = n->lcores[i].stats_ns, age_ns = now_ns > at_ns ? now_ns - at_ns : 0;
     uint64_t age_ms = age_ns / RN_NS_PER_MS;

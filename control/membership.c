@@ -391,6 +391,7 @@ void rn_membership_serving(struct rn_membership *g, const struct rn_addr *addr) 
     if (g->node->stopping || yyjson_get_bool(rn_parcel_get(&g->node->parcel, "/cluster/left")))
       (void)rn_membership_leave(g);
   }
+  rn_cluster_move(g->cluster, ours, now_ns());
   g->said_len = UINT32_MAX; /* these lcores were told nothing */
   forget_waiting(g);        /* the messages came from lcores that are gone */
   if (g->directory != NULL)
@@ -398,6 +399,15 @@ void rn_membership_serving(struct rn_membership *g, const struct rn_addr *addr) 
                          g->node->adopted ? HOLD_ROUNDS * g->node->cfg->cluster.gossip_interval_ns
                                           : 0);
   settle(g);
+}
+
+void rn_membership_moved(struct rn_membership *g, const struct rn_addr *addr) {
+  if (g->cluster == NULL) {
+    rn_membership_serving(g, addr);
+  } else if (g->node->cfg->cluster.advertise_addr.family == 0) {
+    rn_cluster_move(g->cluster, addr, now_ns());
+    settle(g);
+  }
 }
 
 int rn_membership_new(uv_loop_t *loop, struct rn_node *n, const char *state, size_t state_bytes) {

@@ -31,6 +31,8 @@ void rn_membership_free(struct rn_membership *g);
 
 /* Call it when every lcore serves. addr: the port's address; family 0: it has none. */
 void rn_membership_serving(struct rn_membership *g, const struct rn_addr *addr);
+/* The port of a data plane that serves has got this address. */
+void rn_membership_moved(struct rn_membership *g, const struct rn_addr *addr);
 /* Sends the lcores the workers for the routes of `next`. Call it when the lcores are ready for that
  * configuration. True: all lcores have the workers; else call it again. next is valid until
  * rn_membership_configure or rn_membership_unprepare. */

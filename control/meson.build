@@ -3,7 +3,7 @@ subdir('bpf')
 # The configuration, for the processes, their tests and the generator of its documents.
 config_lib = static_library('rn_config',
   'app_names.c', 'config.c', 'config_access.c', 'config_check.c', 'config_deprecated.c', 'config_diff.c', 'config_doubt.c', 'config_errors.c', 'config_expand.c',
-  'config_hint.c', 'config_number.c', 'config_oddity.c', 'config_read.c', 'config_scan.c', 'config_value.c', 'config_yaml.c', 'paths.c', 'users.c',
+  'config_hint.c', 'config_number.c', 'config_oddity.c', 'config_port.c', 'config_read.c', 'config_scan.c', 'config_value.c', 'config_yaml.c', 'paths.c', 'users.c',
   include_directories: inc, dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep])
 config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
   dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep])

@@ -306,6 +306,30 @@ int rn_node_try(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, co
   return RN_OK;
 }
 
+static void say_ready(struct rn_node *n) {
+  const struct rn_parent_msg ready = { .type = RN_PARENT_READY };
+  (void)rn_sys_send(n->channel, &ready, sizeof(ready), NULL, 0);
+  n->owes_ready = false;
+}
+
+static void on_address(struct rn_node *n, const struct rn_addr *addr) {
+  char text[RN_ADDR_TEXT_BYTES], place[RN_CONFIG_PLACE_BYTES];
+  if (rn_addr_eq(addr, &n->lcores[0].addr) && n->lacks_address == (addr->family == 0))
+    return;
+  n->lcores[0].addr = *addr;
+  n->lacks_address = addr->family == 0;
+  rn_config_port_place(&n->cfg->port, place);
+  if (n->lacks_address)
+    rn_warn("%s has no IP address, or only a link-local one: the node waits for one", place);
+  if (n->lacks_address || n->state != RN_NODE_SERVING)
+    return;
+  rn_info("the address of %s is %s", place, rn_addr_text(addr, text));
+  if (n->owes_ready)
+    say_ready(n);
+  if (n->gossip != NULL)
+    rn_membership_moved(n->gossip, addr);
+}
+
 static void on_ready(struct rn_node *n, uint32_t idx, const struct rn_msg_ready *m) {
   n->lcores[idx].ready = true;
   n->lcores[idx].mtu = m->mtu;
@@ -325,8 +349,10 @@ static void on_ready(struct rn_node *n, uint32_t idx, const struct rn_msg_ready 
   rn_info("serving on UDP port %u of %s with %u lcores, MTU %u, %s certificate of %s",
           n->cfg->port.listen_port, place[0] != '\0' ? place : "no interface", n->topo.lcore_count,
           m->mtu, rn_keys_type(n->certs.keys), rn_keys_subject(n->certs.keys));
-  const struct rn_parent_msg ready = { .type = RN_PARENT_READY };
-  (void)rn_sys_send(n->channel, &ready, sizeof(ready), NULL, 0);
+  /* Only the first start waits for an address: an upgrade would be taken back. */
+  n->owes_ready |= n->lacks_address && !n->adopted && n->starts <= 1;
+  if (!n->owes_ready || !n->lacks_address)
+    say_ready(n);
   rn_secrets_publish(n);
   rn_reload_serving(n);
   if (n->gossip != NULL)
@@ -361,6 +387,9 @@ static void on_message(struct rn_node *n, uint32_t idx, const struct rn_msg *m) 
   switch (m->type) {
   case RN_MSG_READY:
     on_ready(n, idx, &m->ready);
+    break;
+  case RN_MSG_ADDRESS:
+    on_address(n, &m->address.addr);
     break;
   case RN_MSG_SIGN_REQ:
     on_sign_request(n, idx, m);

@@ -48,7 +48,7 @@ struct rn_node_lcore {
   uint64_t settings_ready;     /* the version that it is ready to use */
   uint32_t settings_got;       /* bytes that it has of rn_reload.version */
   uint16_t mtu;                /* bytes, from READY */
-  struct rn_addr addr;         /* the port's first one, from READY */
+  struct rn_addr addr;         /* the port's first one, from READY and ADDRESS */
   struct rn_lcore_stats stats; /* the last statistics that could be read */
   uint64_t stats_ns;
   uint64_t sampled_busy_ns; /* at the last sample */
@@ -89,6 +89,8 @@ struct rn_node {
   uint32_t pid;
   uint64_t started_ns;
   bool stopping;
+  bool lacks_address;             /* the port has none that peers could call */
+  bool owes_ready;                /* rpcnetd is told when the port has an address */
   bool adopted;                   /* an earlier control process started the data plane */
   struct rn_parcel parcel;        /* from the control process before an upgrade; closed by fini */
   struct rn_upgrade_news upgrade; /* the last one */

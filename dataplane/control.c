@@ -48,12 +48,36 @@ static struct rn_addr first_addr(const struct rn_net_if *nif) {
   return addr;
 }
 
+/* An address is kept while the port has it, unless IPv4 comes to a port that had only IPv6. */
+static struct rn_addr current_addr(struct rn_lcore *lc) {
+  const struct rn_net_if *nif = rn_link_if(lc->link);
+  const struct rn_addr first = first_addr(nif), *known = &lc->addr;
+  const bool stays = known->family == first.family &&
+                     rn_net_is_ours(nif, known->family, known->ip) &&
+                     !rn_net_is_service(nif, known);
+  return stays ? *known : first;
+}
+
+static void tell_addr(struct rn_lcore *lc, const struct rn_addr *addr) {
+  const struct rn_msg_address m = { .addr = *addr };
+  if (lc->idx != 0 || rn_control_push(&lc->control, RN_MSG_ADDRESS, &m, NULL, 0) == RN_OK)
+    lc->addr = *addr;
+}
+
+void rn_control_address(struct rn_lcore *lc) {
+  const struct rn_addr addr = current_addr(lc);
+  if (!rn_addr_eq(&addr, &lc->addr))
+    tell_addr(lc, &addr);
+}
+
 void rn_control_ready(struct rn_lcore *lc) {
+  const struct rn_addr addr = current_addr(lc);
+  tell_addr(lc, &addr);
   const struct rn_msg_ready m = { .settings = lc->settings.version,
                                   .pid = (uint32_t)getpid(),
                                   .lcore_idx = (uint16_t)lc->idx,
                                   .mtu = lc->port->info.mtu,
-                                  .addr = first_addr(rn_link_if(lc->link)) };
+                                  .addr = addr };
   rn_control_push(&lc->control, RN_MSG_READY, &m, NULL, 0);
 }
 

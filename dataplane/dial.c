@@ -9,14 +9,27 @@
 
 int rn_lcore_source(void *ctx, const struct rn_addr *peer, uint32_t nth, bool urgent,
                     struct rn_addr *out) {
-  const struct rn_net_if *nif = rn_link_if(((struct rn_lcore *)ctx)->link);
-  const struct rn_addr *source = rn_net_source(nif, peer);
+  struct rn_link *link = ((struct rn_lcore *)ctx)->link;
+  const int err = rn_link_source(link, peer, out);
   (void)nth, (void)urgent;
-  if (source == NULL)
-    return RN_ERR_NOENT;
-  *out = *source;
-  out->port = nif->udp_port;
-  return RN_OK;
+  if (err == RN_OK)
+    out->port = rn_link_if(link)->udp_port;
+  return err;
+}
+
+/* With no other address to dial from, the connection stays: its own may come back. */
+static bool is_stranded(void *ctx, const struct rn_quic_conn *c) {
+  const struct rn_net_if *nif = ctx;
+  struct rn_path path;
+  if (rn_quic_conn_is_server(c))
+    return false;
+  rn_quic_conn_path(c, &path);
+  return !rn_net_is_ours(nif, path.local.family, path.local.ip) &&
+         rn_net_source(nif, &path.remote) != NULL;
+}
+
+void rn_lcore_redial(struct rn_lcore *lc) {
+  rn_quic_close_those(lc->quic, is_stranded, rn_link_if(lc->link));
 }
 
 int rn_lcore_dial(void *ctx, const struct rn_addr *peer, uint32_t nth, bool urgent,

@@ -79,10 +79,10 @@ static void give_back_memory(struct rn_lcore *lc) {
   lc->small_pages = true;
 }
 
-/* Housekeeping that needs system calls: of the driver, and for changes of the kernel's
- * addresses. */
+/* Housekeeping that needs system calls: of the driver, and for the kernel's changes. */
 static void tidy(struct rn_lcore *lc) {
   const uint64_t state = lc->stats.port.state;
+  const uint32_t reads = lc->kernel.reads;
   lc->tidied_ns = lc->now_ns;
   adjust_clock(lc);
   lc->taken = rn_sys_core_taken();
@@ -95,8 +95,9 @@ static void tidy(struct rn_lcore *lc) {
   if (lc->idx == 0 && state == RN_PORT_DOWN && lc->stats.port.state == RN_PORT_UP)
     rn_link_announce(lc->link, lc->now_ns);
   give_back_memory(lc);
-  if (lc->kernel.fd >= 0 && rn_kernel_changed(&lc->kernel))
-    rn_kernel_addrs(&lc->kernel, rn_link_if(lc->link));
+  if (lc->kernel.reads != reads)
+    rn_lcore_redial(lc);
+  rn_control_address(lc);
 }
 
 static void housekeeping(struct rn_lcore *lc) {

@@ -59,7 +59,7 @@ struct rn_lcore {
   struct rn_strike *strike;     /* of all lcores */
   struct rn_modules modules;
   struct rn_link *link;
-  struct rn_kernel kernel; /* shared mode: watches the interface's addresses; fd -1: none */
+  struct rn_kernel kernel; /* shared mode: the link's watch on the interface; fd -1: none */
   struct rn_stats_page *page;
   int bell_fd;            /* control rings it */
   struct rn_steer *steer; /* rings to and from the other lcores; NULL: there are none */
@@ -82,6 +82,7 @@ struct rn_lcore {
   uint64_t now_ns;
   uint64_t published_ns; /* when the statistics were last published */
   uint64_t tidied_ns;    /* when the link was last tidied */
+  struct rn_addr addr;   /* of the port, as control knows it */
   bool small_pages;      /* quic's memory gets no more huge pages */
   uint64_t scattered;    /* datagrams looked at for lcores.scatter */
   struct rn_quic_qlog qlog;
@@ -124,6 +125,8 @@ int rn_lcore_source(void *ctx, const struct rn_addr *peer, uint32_t nth, bool ur
                     struct rn_addr *out);
 int rn_lcore_dial(void *ctx, const struct rn_addr *peer, uint32_t nth, bool urgent,
                   struct rn_addr *out);
+/* Closes the connections that were dialled from an address that is gone. Their pools dial anew. */
+void rn_lcore_redial(struct rn_lcore *lc);
 /* Sets up lc->dial for rn_lcore_dial, if the node is a director. RN_OK or RN_ERR_SYS. */
 int rn_lcore_dial_setup(struct rn_lcore *lc);
 /* Event of the endpoint: a peer answered a probe for a good source port (rpc/dial_port.h). */
@@ -163,6 +166,8 @@ void rn_inspect_stop(struct rn_lcore *lc);
 /* control.c */
 int rn_control_sign(struct rn_lcore *lc, const struct rn_quic_sign_req *req);
 void rn_control_ready(struct rn_lcore *lc);
+/* Tells control the port's address, if it has changed. */
+void rn_control_address(struct rn_lcore *lc);
 /* Tells control about a connection's end, if an operator should know (CONN_ENDED in
  * lib/schema/messages.def). Call from within conn_closed. */
 void rn_control_conn_ended(struct rn_lcore *lc, const struct rn_quic_conn *c,

@@ -57,7 +57,8 @@ static int make_link(struct rn_lcore *lc, const struct rn_lcore_shared *shared, 
     snprintf(why, why_bytes, "the addresses of interface %s cannot be read", lc->port->interface);
     return RN_ERR_SYS;
   }
-  int err = rn_kernel_if(lc->port, profile, by_kernel ? &lc->kernel : NULL, flow_key, &cfg.nif);
+  cfg.kernel = by_kernel ? &lc->kernel : NULL;
+  int err = rn_kernel_if(lc->port, profile, cfg.kernel, flow_key, &cfg.nif);
   if (err != RN_OK) {
     char place[RN_CONFIG_PLACE_BYTES];
     snprintf(why, why_bytes, "the addresses of port %s: %s", rn_config_port_place(profile, place),

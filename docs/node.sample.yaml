@@ -83,6 +83,13 @@ port:
   # gateway4: none
   # In owned mode, the router for IPv6 destinations off the link. Allowed: an IPv6 address, or none.
   # gateway6: none
+  # In owned mode, routers for destinations that port.gateway4 and port.gateway6 do not reach, or
+  # several routers for the same destinations. Allowed: a list of at most 32, each a mapping.
+  # routes: []
+  # In shared mode, addresses of other interfaces that the node serves too while the machine has
+  # them, such as an anycast address on lo. The machine's firewall does not see these datagrams.
+  # Allowed: a list of at most 16, each a text of at most 47 bytes.
+  # service_addresses: []
   # UDP port at which the node listens. Allowed: a whole number from 1 to 65535.
   # listen_port: 8080
   # Number of UDP ports that the node uses, from port.listen_port on. A director dials its workers

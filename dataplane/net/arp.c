@@ -59,12 +59,11 @@ size_t rn_arp_rx(const struct rn_net_if *nif, struct rn_neigh *t, struct rn_stat
   }
   struct rn_addr sender;
   rn_net_addr_set(&sender, 4, sender_ip, 0);
-  if (!probe && rn_net_on_link(nif, &sender)) {
-    if (for_us)
-      rn_neigh_learn(t, now_ns, &sender, sender_mac);
-    else
-      rn_neigh_update(t, now_ns, &sender, sender_mac);
-  }
+  /* A router may be outside our prefixes. It has an entry if we asked for it. */
+  if (!probe && for_us && rn_net_on_link(nif, &sender))
+    rn_neigh_learn(t, now_ns, &sender, sender_mac);
+  else if (!probe)
+    rn_neigh_update(t, now_ns, &sender, sender_mac);
   if (!for_us)
     st->drop_arp++;
   if (!for_us || b[7] != OP_REQUEST || !nif->owned)

@@ -106,6 +106,8 @@ static size_t solicited(const struct rn_net_if *nif, struct rn_neigh *t, struct 
   bool no_source = memcmp(from->ip, unspecified, 16) == 0;
   if (mac != NULL && rn_net_on_link(nif, from))
     rn_neigh_learn(t, now_ns, from, mac);
+  else if (mac != NULL)
+    rn_neigh_update(t, now_ns, from, mac);
   if (!nif->owned)
     return 0; /* the kernel answers */
   struct rn_addr source;

@@ -19,7 +19,10 @@ struct entry {
   uint8_t state;
   uint64_t confirmed_ns;
   uint64_t asked_ns;
-  uint64_t asked; /* requests since the last confirmation */
+  uint32_t asked; /* requests since the last confirmation */
+  bool doubted;   /* mac is used, but asked for, and any answer replaces it */
+  bool fixed;     /* RN_NEIGH_FIXED */
+  bool told;
 };
 
 struct rn_neigh {
@@ -95,7 +98,9 @@ static void neigh_forget(struct rn_neigh *t, struct entry *e) {
 static void neigh_confirm(struct rn_neigh *t, struct entry *e, uint64_t now_ns,
                           const uint8_t mac[6]) {
   bool same = memcmp(e->mac, mac, 6) == 0;
-  if (e->state == KNOWN && !same && now_ns - e->confirmed_ns < HOLD_NS) {
+  if (e->fixed)
+    return;
+  if (e->state == KNOWN && !same && !e->doubted && now_ns - e->confirmed_ns < HOLD_NS) {
     t->st->neigh_move_held++;
     return;
   }
@@ -107,6 +112,7 @@ static void neigh_confirm(struct rn_neigh *t, struct entry *e, uint64_t now_ns,
   e->state = KNOWN;
   e->confirmed_ns = now_ns;
   e->asked = 0;
+  e->doubted = false;
 }
 
 void rn_neigh_learn(struct rn_neigh *t, uint64_t now_ns, const struct rn_addr *addr,
@@ -120,6 +126,58 @@ void rn_neigh_update(struct rn_neigh *t, uint64_t now_ns, const struct rn_addr *
   struct entry *e = neigh_find(t, addr);
   if (e != NULL)
     neigh_confirm(t, e, now_ns, mac);
+}
+
+void rn_neigh_compare(struct rn_neigh *t, uint64_t now_ns, const struct rn_addr *addr,
+                      const uint8_t mac[6]) {
+  struct entry *e = neigh_find(t, addr);
+  if (e == NULL || e->state != KNOWN || e->fixed)
+    return;
+  if (memcmp(e->mac, mac, 6) == 0)
+    neigh_confirm(t, e, now_ns, mac);
+  else if (now_ns - e->confirmed_ns >= HOLD_NS)
+    e->doubted = true;
+}
+
+void rn_neigh_tell(struct rn_neigh *t, uint64_t now_ns, const struct rn_addr *addr,
+                   enum rn_neigh_trust trust, const uint8_t mac[6]) {
+  struct entry *e = neigh_find(t, addr);
+  if (e == NULL)
+    return;
+  const bool has_own = e->state == KNOWN && !e->fixed;
+  const bool same = trust != RN_NEIGH_NOTHING && memcmp(e->mac, mac, 6) == 0;
+  e->told = true;
+  if (trust == RN_NEIGH_NOTHING) {
+    if (e->fixed)
+      neigh_forget(t, e);
+  } else if (has_own && trust == RN_NEIGH_STALE) {
+    e->doubted |= !same;
+  } else if (has_own && trust == RN_NEIGH_REACHABLE && same && e->doubted) {
+    return; /* the kernel has not seen the datagram that raised the doubt */
+  } else {
+    const uint32_t asked = e->asked;
+    e->fixed = false;
+    e->doubted = true;
+    neigh_confirm(t, e, now_ns, mac);
+    e->fixed = trust == RN_NEIGH_FIXED;
+    e->doubted = trust == RN_NEIGH_STALE;
+    e->asked = e->doubted ? asked : 0;
+  }
+}
+
+bool rn_neigh_is_sure(struct rn_neigh *t, const struct rn_addr *addr) {
+  const struct entry *e = neigh_find(t, addr);
+  return e != NULL && e->state == KNOWN && e->asked == 0 && !e->doubted;
+}
+
+bool rn_neigh_was_told(struct rn_neigh *t, const struct rn_addr *addr) {
+  const struct entry *e = neigh_find(t, addr);
+  return e != NULL && e->told;
+}
+
+void rn_neigh_untell(struct rn_neigh *t) {
+  for (uint32_t i = 0; i < (t->set_mask + 1) * WAYS; i++)
+    t->entries[i].told = false;
 }
 
 enum rn_neigh_verdict rn_neigh_peek(struct rn_neigh *t, const struct rn_addr *addr,
@@ -140,8 +198,10 @@ static bool neigh_ask(struct entry *e, uint64_t now_ns) {
   return true;
 }
 
-enum rn_neigh_verdict rn_neigh_lookup(struct rn_neigh *t, uint64_t now_ns,
-                                      const struct rn_addr *addr, uint8_t mac[6]) {
+/* reachable_ns: how long a confirmation lasts. */
+static enum rn_neigh_verdict neigh_look_up(struct rn_neigh *t, uint64_t now_ns,
+                                           const struct rn_addr *addr, uint64_t reachable_ns,
+                                           uint8_t mac[6]) {
   struct entry *e = neigh_find(t, addr);
   if (e != NULL && e->asked >= ASK_MAX && now_ns - e->asked_ns >= RETRANS_NS) {
     neigh_forget(t, e); /* no answer */
@@ -155,8 +215,27 @@ enum rn_neigh_verdict rn_neigh_lookup(struct rn_neigh *t, uint64_t now_ns,
   if (e->state == ASKED)
     return neigh_ask(e, now_ns) ? RN_NEIGH_ASK : RN_NEIGH_WAIT;
   memcpy(mac, e->mac, 6);
-  return now_ns - e->confirmed_ns >= REACHABLE_NS && neigh_ask(e, now_ns) ? RN_NEIGH_KNOWN_ASK
-                                                                          : RN_NEIGH_KNOWN;
+  const bool old = e->doubted || now_ns - e->confirmed_ns >= reachable_ns;
+  return old && neigh_ask(e, now_ns) ? RN_NEIGH_KNOWN_ASK : RN_NEIGH_KNOWN;
+}
+
+enum rn_neigh_verdict rn_neigh_lookup(struct rn_neigh *t, uint64_t now_ns,
+                                      const struct rn_addr *addr, uint8_t mac[6]) {
+  return neigh_look_up(t, now_ns, addr, REACHABLE_NS, mac);
+}
+
+bool rn_neigh_probe(struct rn_neigh *t, uint64_t now_ns, const struct rn_addr *addr) {
+  uint8_t mac[6];
+  const enum rn_neigh_verdict v = neigh_look_up(t, now_ns, addr, RETRANS_NS, mac);
+  return v == RN_NEIGH_ASK || v == RN_NEIGH_KNOWN_ASK;
+}
+
+bool rn_neigh_answers(struct rn_neigh *t, const struct rn_addr *addr, uint8_t mac[6]) {
+  const struct entry *e = neigh_find(t, addr);
+  if (e == NULL || e->state != KNOWN || e->asked > 1)
+    return false;
+  memcpy(mac, e->mac, 6);
+  return true;
 }
 
 int rn_neigh_check(const struct rn_neigh *t) {

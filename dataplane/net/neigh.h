@@ -2,7 +2,7 @@
  *
  * The cache has a fixed size, in sets of four entries. A new entry replaces the least recently
  * confirmed one of its set. Entries come from received frames (the answer goes back to where the
- * question came from), from ARP and from neighbour discovery:
+ * question came from), from ARP, from neighbour discovery and from the kernel:
  *
  *      lookup          learn                    30 s without a frame
  *   -----------> ASKED -----> KNOWN (confirmed) --------------------> KNOWN (used on; asked again
@@ -33,6 +33,34 @@ void rn_neigh_learn(struct rn_neigh *t, uint64_t now_ns, const struct rn_addr *a
 /* The same, but only if the address is in the table: for unsolicited announcements. */
 void rn_neigh_update(struct rn_neigh *t, uint64_t now_ns, const struct rn_addr *addr,
                      const uint8_t mac[6]);
+
+/* A datagram of addr came from mac, which may be a router's or a balancer's. Confirms an entry that
+ * has the same; one that has another is asked for again. */
+void rn_neigh_compare(struct rn_neigh *t, uint64_t now_ns, const struct rn_addr *addr,
+                      const uint8_t mac[6]);
+
+/* What the kernel's table has for a neighbour. */
+enum rn_neigh_trust {
+  RN_NEIGH_NOTHING,
+  RN_NEIGH_STALE, /* used, but asked for: the kernel checks only what it uses itself */
+  RN_NEIGH_REACHABLE,
+  RN_NEIGH_FIXED, /* set by the operator: no frame changes it */
+};
+
+/* Takes over the kernel's entry, if addr is in the table. mac is not read for RN_NEIGH_NOTHING. */
+void rn_neigh_tell(struct rn_neigh *t, uint64_t now_ns, const struct rn_addr *addr,
+                   enum rn_neigh_trust trust, const uint8_t mac[6]);
+/* Whether the entry of addr is good without a request. */
+bool rn_neigh_is_sure(struct rn_neigh *t, const struct rn_addr *addr);
+/* Whether addr has had rn_neigh_tell, since it was added and since the last rn_neigh_untell. */
+bool rn_neigh_was_told(struct rn_neigh *t, const struct rn_addr *addr);
+void rn_neigh_untell(struct rn_neigh *t);
+
+/* For a router that is watched all the time. True: send a request now, which is the case after each
+ * second of silence. */
+bool rn_neigh_probe(struct rn_neigh *t, uint64_t now_ns, const struct rn_addr *addr);
+/* True, with mac written, if addr is known and has not left a request unanswered for a second. */
+bool rn_neigh_answers(struct rn_neigh *t, const struct rn_addr *addr, uint8_t mac[6]);
 
 enum rn_neigh_verdict {
   RN_NEIGH_NONE,      /* nothing known; nothing changed */

@@ -5,7 +5,7 @@
  *                  -> ARP:  arp    -> a frame to send back, or none; neigh learns
  *                  -> NDP:  ndp    -> the same
  *                  -> ECHO: icmp   -> the same
- *   datagram -> neigh (which MAC address?) -> build -> frame
+ *   datagram -> hop (which MAC address? route and neigh remember) -> build -> frame
  *
  * One lcore owns each object. Frames come from any sender, and any bytes are safe. */
 #pragma once
@@ -15,6 +15,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "config/routes.h"
 #include "topo/stats.h"
 #include "util/addr.h"
 
@@ -26,7 +27,9 @@
 #define RN_NET_HDR_MAX    (RN_ETH_BYTES + RN_VLAN_BYTES + RN_IP6_BYTES + RN_UDP_BYTES)
 #define RN_NET_FRAME_MIN  60u  /* IEEE 802.3, without FCS: shorter frames are padded */
 #define RN_NET_ANSWER_MAX 128u /* the longest ARP or NDP frame we send */
-#define RN_NET_ADDRS_MAX  16u
+#define RN_NET_ADDRS_MAX  256u /* of the interface; service addresses have room beyond that */
+#define RN_NET_ADDRS_ROOM (RN_NET_ADDRS_MAX + RN_CONFIG_SERVICES_MAX)
+#define RN_NET_SLOTS      1024u
 
 #define RN_ETHERTYPE_IP4  0x0800u
 #define RN_ETHERTYPE_ARP  0x0806u
@@ -41,6 +44,7 @@
 struct rn_net_addr {
   struct rn_addr addr; /* port 0 */
   uint8_t prefix_bits; /* 0..32 or 0..128 */
+  bool service;        /* of port.service_addresses, and not the interface's own */
 };
 
 /* The addresses of a port. Plain data; may change between two calls (the kernel's addresses do, in
@@ -52,21 +56,50 @@ struct rn_net_if {
   uint16_t udp_port;  /* our first UDP port: the node listens on it */
   uint64_t udp_ports; /* bit i: udp_port + i is ours; bit 0 always is */
   bool owned; /* the addresses are ours alone: we answer ARP, NDP and echo. Else the kernel does */
-  uint8_t addr_count;
-  uint32_t flow_key; /* random: IPv6 flow labels derive from it, RFC 6437 */
-  struct rn_net_addr addrs[RN_NET_ADDRS_MAX];
+  bool indexed; /* rn_net_index has filled in the last three fields */
+  uint16_t addr_count;
+  uint32_t flow_key;              /* random: IPv6 flow labels derive from it, RFC 6437 */
   const struct rn_blocks *blocks; /* sources whose packets are dropped; NULL: none */
   struct rn_addr gateway4;        /* family 0: none */
   struct rn_addr gateway6;
+  uint32_t route_count;
+  uint32_t service_count;
+  struct rn_net_addr addrs[RN_NET_ADDRS_ROOM];                 /* service addresses come last */
+  struct rn_config_gateways routes[RN_CONFIG_PORT_ROUTES_MAX]; /* port.routes */
+  struct rn_addr
+      services[RN_CONFIG_SERVICES_MAX]; /* as listed; in addrs while the machine has them */
+
+  uint16_t slots[RN_NET_SLOTS];      /* hash table of addrs: the index plus 1; 0: free */
+  uint16_t links[RN_NET_ADDRS_ROOM]; /* the first address of each prefix that has room for peers */
+  uint16_t link_count;
 };
+
+/* Call after a change of many addresses, so that a frame costs no more than with few. From then on,
+ * call it after each change. */
+void rn_net_index(struct rn_net_if *nif);
 
 /* True when ip (4 or 16 bytes by family) is one of the port's addresses. */
 bool rn_net_is_ours(const struct rn_net_if *nif, uint8_t family, const uint8_t *ip);
 
+/* True when a is in addrs as a service address. */
+bool rn_net_is_service(const struct rn_net_if *nif, const struct rn_addr *a);
+
+/* fe80::/10. */
+static inline bool rn_net_is_link_local(const struct rn_addr *a) {
+  return a->family == 6 && a->ip[0] == 0xfe && (a->ip[1] & 0xc0) == 0x80;
+}
+
+/* As rn_addr_text, but without port and brackets. The result points into out. */
+const char *rn_net_ip_text(const struct rn_addr *a, char out[RN_ADDR_TEXT_BYTES]);
+
+/* The element of nif->routes for dst. NULL: none fits, or the prefix of a link is longer. */
+const struct rn_config_gateways *rn_net_route(const struct rn_net_if *nif,
+                                              const struct rn_addr *dst);
+
 /* True when dst can be reached without a router. */
 bool rn_net_on_link(const struct rn_net_if *nif, const struct rn_addr *dst);
 
-/* Where frames for dst go: dst itself or a gateway; NULL: there is no route. */
+/* Where frames for dst go: dst itself or a default gateway; NULL: there is no route. */
 const struct rn_addr *rn_net_next_hop(const struct rn_net_if *nif, const struct rn_addr *dst);
 
 /* The address to send from when the caller has none: the first one on dst's link, else the first of

@@ -2,6 +2,7 @@
  * frame, and ends with drop() or the function for the next header. */
 #include "dataplane/net/parse.h"
 
+#include "dataplane/net/joined.h"
 #include "dataplane/net/sum.h"
 #include "topo/blocks.h"
 
@@ -29,14 +30,18 @@ static bool is_blocked(const struct parse *p, uint8_t family, const uint8_t *src
   return p->nif->blocks != NULL && rn_blocks_has(p->nif->blocks, family, src_ip);
 }
 
+static bool is_our_port(const struct rn_net_if *nif, uint16_t port) {
+  const uint16_t at = (uint16_t)(port - nif->udp_port);
+  return at < 64 && (nif->udp_ports >> at & 1) != 0;
+}
+
 /* RFC 768. ip_len: bytes that IP carries for UDP. */
 static enum rn_net_kind udp(struct parse *p, uint8_t family, const uint8_t *src_ip,
                             const uint8_t *dst_ip, const uint8_t *b, uint32_t ip_len) {
   if (ip_len < RN_UDP_BYTES)
     return drop(&p->st->drop_udp_length);
   uint16_t src = rn_get16(b), dst = rn_get16(b + 2), udp_len = rn_get16(b + 4);
-  const uint16_t at = (uint16_t)(dst - p->nif->udp_port);
-  if (at >= 64 || (p->nif->udp_ports >> at & 1) == 0 || src == 0)
+  if (!is_our_port(p->nif, dst) || src == 0)
     return drop(&p->st->drop_udp_port);
   if (udp_len < RN_UDP_BYTES || udp_len > ip_len)
     return drop(&p->st->drop_udp_length);
@@ -233,4 +238,20 @@ enum rn_net_kind rn_net_parse(const struct rn_net_if *nif, struct rn_stats_net *
   default:
     return drop(&st->drop_ethertype);
   }
+}
+
+bool rn_net_stray(const struct rn_net_if *nif, struct rn_stats_net *st, const uint8_t *frame,
+                  uint32_t len, struct rn_addr *dst) {
+  const size_t hdr_bytes = rn_joined_hdr_bytes(frame, len);
+  if (hdr_bytes == 0 || !is_our_port(nif, rn_get16(frame + hdr_bytes - RN_UDP_BYTES + 2)))
+    return false;
+  const uint8_t family = rn_get16(frame + 12) == RN_ETHERTYPE_IP4 ? 4 : 6;
+  const uint8_t *ip = frame + hdr_bytes - RN_UDP_BYTES - (family == 4 ? 4 : 16);
+  const bool our_mac = memcmp(frame, nif->mac, 6) == 0, our_ip = rn_net_is_ours(nif, family, ip);
+  st->stray_mac += our_ip && !our_mac;
+  if (our_ip || !our_mac)
+    return false;
+  st->stray_address++;
+  rn_net_addr_set(dst, family, ip, 0);
+  return true;
 }

@@ -25,3 +25,9 @@ struct rn_net_meta {
 enum rn_net_kind rn_net_parse(const struct rn_net_if *nif, struct rn_stats_net *st,
                               const uint8_t *frame, uint32_t len, struct rn_dgram *d,
                               struct rn_net_meta *m);
+
+/* For a frame that rn_net_parse dropped: counts a plain datagram for our UDP port that has only its
+ * MAC address or only its IP address wrong. True in the second case, with that address in *dst. Any
+ * bytes are safe. */
+bool rn_net_stray(const struct rn_net_if *nif, struct rn_stats_net *st, const uint8_t *frame,
+                  uint32_t len, struct rn_addr *dst);

@@ -10,10 +10,11 @@
 
 #include "dataplane/net/arp.h"
 #include "dataplane/net/build.h"
+#include "dataplane/net/hop.h"
 #include "dataplane/net/icmp.h"
 #include "dataplane/net/ndp.h"
-#include "dataplane/net/neigh.h"
 #include "dataplane/net/parse.h"
+#include "dataplane/port/kernel.h"
 #include "sys/log.h"
 #include "topo/xdp_page.h"
 
@@ -23,7 +24,7 @@
 /* A finished frame that lacks only its destination MAC address. */
 struct parked {
   struct rte_mbuf *m;
-  struct rn_addr hop;
+  struct rn_path path;
   uint64_t since_ns;
 };
 
@@ -33,7 +34,7 @@ struct rn_link {
   struct rte_mempool *pool;
   struct rn_stats_port *ps;
   struct rn_stats_net *ns;
-  struct rn_neigh *neigh;
+  struct rn_kernel *kernel;
   void (*overhear)(void *ctx, enum rn_net_kind kind, const struct rn_dgram *d,
                    const struct rn_net_meta *m);
   void *overhear_ctx;
@@ -54,16 +55,11 @@ struct rn_link {
   struct rn_xdp_page *xdp; /* NULL: there is none, or the link of queue 0 looks after it */
   struct rn_xdp_drops xdp_counted;
 
-  /* Cache of the last lookups: most frames of a burst belong to one peer. */
-  struct rn_addr rx_peer;
-  uint8_t rx_peer_mac[6];
-  uint64_t rx_peer_ns;
-  struct rn_addr tx_peer;
-  uint8_t tx_peer_mac[6];
-  uint64_t tx_peer_ns;
+  struct rn_addr stray; /* of a datagram that was dropped, for the log; family 0: none */
 
+  struct rn_hops hops;
   struct rn_net_if nif;
-  struct parked parked[RN_LINK_PARKED_MAX];
+  struct parked parked[RN_LINK_PARKED_ALL]; /* the oldest first */
   /* Received buffers that the next frames are written into. That costs less than the pool, and they
    * are still in the processor's cache. */
   struct rte_mbuf *stock[RN_LINK_BURST];
@@ -77,7 +73,7 @@ struct rn_link {
 static size_t head_bytes(void) { return (sizeof(struct rn_link) + 63) / 64 * 64; }
 
 size_t rn_link_footprint(uint32_t neighbours) {
-  size_t table = rn_neigh_footprint(neighbours);
+  size_t table = rn_hops_footprint(neighbours);
   return table == 0 ? 0 : head_bytes() + table;
 }
 
@@ -156,63 +152,52 @@ static void send_bytes(struct rn_link *l, const uint8_t *buf, size_t len) {
   queue_frame(l, m);
 }
 
-static void ask_for(struct rn_link *l, const struct rn_addr *hop) {
+static void ask_for(void *ctx, const struct rn_addr *source, const struct rn_addr *hop) {
+  struct rn_link *l = ctx;
   uint8_t frame[RN_NET_ANSWER_MAX];
-  const struct rn_addr *source = rn_net_source(&l->nif, hop);
-  if (source != NULL)
-    send_bytes(l, frame,
-               hop->family == 4 ? rn_arp_request(&l->nif, l->ns, source, hop, frame)
-                                : rn_ndp_solicit(&l->nif, l->ns, source, hop, frame));
+  send_bytes(l, frame,
+             hop->family == 4 ? rn_arp_request(&l->nif, l->ns, source, hop, frame)
+                              : rn_ndp_solicit(&l->nif, l->ns, source, hop, frame));
 }
 
-/* The MAC address for a datagram to remote. RN_OK; RN_ERR_AGAIN with *hop: it has been asked for;
- * RN_ERR_NOENT: no route. */
-static int resolve(struct rn_link *l, const struct rn_addr *remote, uint8_t mac[6],
-                   struct rn_addr *hop) {
-  if (rn_addr_same_ip(remote, &l->tx_peer) && l->now_ns - l->tx_peer_ns < STUCK_NS) {
-    memcpy(mac, l->tx_peer_mac, 6);
-    return RN_OK;
-  }
-  struct rn_addr ip = *remote;
-  ip.port = 0;
-  if (!rn_net_on_link(&l->nif, &ip) && rn_neigh_peek(l->neigh, &ip, mac) == RN_NEIGH_KNOWN)
-    return RN_OK; /* the peer came through another router: answer through that */
-  const struct rn_addr *next = rn_net_next_hop(&l->nif, &ip);
-  if (next == NULL)
-    return RN_ERR_NOENT;
-  *hop = *next;
-  enum rn_neigh_verdict v = rn_neigh_lookup(l->neigh, l->now_ns, hop, mac);
-  if (v == RN_NEIGH_ASK || v == RN_NEIGH_KNOWN_ASK)
-    ask_for(l, hop);
-  if (v != RN_NEIGH_KNOWN && v != RN_NEIGH_KNOWN_ASK)
-    return RN_ERR_AGAIN;
-  l->tx_peer = ip;
-  l->tx_peer_ns = l->now_ns;
-  memcpy(l->tx_peer_mac, mac, 6);
-  return RN_OK;
+int rn_link_source(struct rn_link *l, const struct rn_addr *peer, struct rn_addr *out) {
+  return rn_hops_source(&l->hops, l->now_ns, peer, out);
 }
 
-static void park(struct rn_link *l, struct rte_mbuf *m, const struct rn_addr *hop) {
-  if (l->parked_count == RN_LINK_PARKED_MAX) {
+/* The oldest frame makes room: its neighbour is the least likely to answer. */
+__attribute__((noinline)) static void park(struct rn_link *l, struct rte_mbuf *m,
+                                           const struct rn_path *path) {
+  uint32_t same = 0;
+  for (uint16_t i = 0; i < l->parked_count; i++)
+    same += rn_addr_same_ip(&l->parked[i].path.remote, &path->remote);
+  if (same == RN_LINK_PARKED_MAX) {
     l->ns->drop_no_neigh++;
     rte_pktmbuf_free(m);
     return;
   }
-  l->parked[l->parked_count++] = (struct parked){ .m = m, .hop = *hop, .since_ns = l->now_ns };
+  if (l->parked_count == RN_LINK_PARKED_ALL) {
+    l->ns->drop_no_neigh++;
+    rte_pktmbuf_free(l->parked[0].m);
+    memmove(l->parked, l->parked + 1, --l->parked_count * sizeof(l->parked[0]));
+  }
+  l->parked[l->parked_count++] = (struct parked){ .m = m, .path = *path, .since_ns = l->now_ns };
 }
 
-/* Sends the parked frames whose neighbour is known now, and drops those that waited too long. */
+/* Sends the parked frames whose neighbour is known now, and drops those that waited too long. The
+ * others' neighbours are asked again if that is due. Their routes may have changed meanwhile. */
 static void unpark(struct rn_link *l) {
   uint16_t kept = 0;
   for (uint16_t i = 0; i < l->parked_count; i++) {
     struct parked *p = &l->parked[i];
     uint8_t mac[6];
-    bool known = rn_neigh_peek(l->neigh, &p->hop, mac) == RN_NEIGH_KNOWN;
-    if (known && l->tx_count < RN_LINK_BURST) {
+    const int err = rn_hops_find(&l->hops, l->now_ns, &p->path, mac);
+    if (err == RN_OK && l->tx_count >= RN_LINK_BURST)
+      (void)rn_link_flush(l, l->now_ns);
+    if (err == RN_OK && l->tx_count < RN_LINK_BURST) {
       memcpy(rte_pktmbuf_mtod(p->m, uint8_t *), mac, 6);
       queue_frame(l, p->m);
-    } else if (l->now_ns - p->since_ns > PARKED_NS) {
-      l->ns->drop_no_neigh++;
+    } else if (err == RN_ERR_NOENT || l->now_ns - p->since_ns > PARKED_NS) {
+      ++*(err == RN_ERR_NOENT ? &l->ns->drop_no_route : &l->ns->drop_no_neigh);
       rte_pktmbuf_free(p->m);
     } else {
       l->parked[kept++] = *p;
@@ -232,7 +217,7 @@ static uint8_t *reserve(void *ctx, size_t cap) {
   return cap <= rte_pktmbuf_tailroom(m) ? rte_pktmbuf_mtod(m, uint8_t *) : NULL;
 }
 
-/* The reserved buffer is the last one in stock. Take it out before resolve(), which may need
+/* The reserved buffer is the last one in stock. Take it out before rn_hops_find, which may need
  * another buffer for a request to a neighbour. */
 static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len) {
   struct rn_link *l = ctx;
@@ -241,13 +226,13 @@ static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t le
   struct rte_mbuf *m = l->stock[l->stock_count - 1];
   uint8_t family = path->remote.family, mac[6] = { 0 };
   size_t hdr_bytes = rn_net_udp_hdr_bytes(&l->nif, family);
-  struct rn_addr hop;
   if (len + hdr_bytes - RN_ETH_BYTES - (l->nif.vlan != 0 ? RN_VLAN_BYTES : 0) > l->nif.mtu) {
     l->ns->drop_too_long++;
     return;
   }
   l->stock_count--;
-  int err = path->local.family == family ? resolve(l, &path->remote, mac, &hop) : RN_ERR_NOENT;
+  int err =
+      path->local.family == family ? rn_hops_find(&l->hops, l->now_ns, path, mac) : RN_ERR_NOENT;
   if (err == RN_ERR_NOENT) {
     l->ns->drop_no_route++;
     give_back(l, m);
@@ -259,7 +244,7 @@ static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t le
   m->pkt_len = m->data_len;
   l->ns->tx_udp++;
   if (err == RN_ERR_AGAIN)
-    park(l, m, &hop);
+    park(l, m, path);
   else
     queue_frame(l, m);
 }
@@ -268,49 +253,22 @@ const struct rn_quic_sink *rn_link_sink(struct rn_link *l) { return &l->sink; }
 
 /* ---- receive ---- */
 
-/* Notes the sender's MAC address. A peer behind our own router needs no entry. */
-static void learn(struct rn_link *l, const struct rn_addr *remote, const uint8_t mac[6]) {
-  if (rn_addr_same_ip(remote, &l->rx_peer) && memcmp(mac, l->rx_peer_mac, 6) == 0 &&
-      l->now_ns - l->rx_peer_ns < STUCK_NS)
-    return;
-  struct rn_addr ip = *remote;
-  ip.port = 0;
-  l->rx_peer = ip;
-  l->rx_peer_ns = l->now_ns;
-  memcpy(l->rx_peer_mac, mac, 6);
-  if (!rn_net_on_link(&l->nif, &ip)) {
-    const struct rn_addr *gw = rn_net_next_hop(&l->nif, &ip);
-    uint8_t gw_mac[6];
-    if (gw != NULL && rn_neigh_peek(l->neigh, gw, gw_mac) == RN_NEIGH_KNOWN &&
-        memcmp(gw_mac, mac, 6) == 0)
-      return;
-  }
-  rn_neigh_learn(l->neigh, l->now_ns, &ip, mac);
-}
-
 void rn_link_learn(struct rn_link *l, const struct rn_addr *remote, const uint8_t mac[6]) {
-  learn(l, remote, mac);
+  rn_hops_heard(&l->hops, l->now_ns, remote, mac);
 }
 
 bool rn_link_mac(struct rn_link *l, const struct rn_addr *remote, uint8_t mac[6]) {
-  struct rn_addr ip = *remote;
-  ip.port = 0;
-  if (rn_neigh_peek(l->neigh, &ip, mac) == RN_NEIGH_KNOWN)
-    return true;
-  const struct rn_addr *hop = rn_net_next_hop(&l->nif, &ip);
-  return hop != NULL && rn_neigh_peek(l->neigh, hop, mac) == RN_NEIGH_KNOWN;
+  return rn_hops_sender(&l->hops, remote, mac);
 }
 
 void rn_link_overheard(struct rn_link *l, enum rn_net_kind kind, const struct rn_dgram *d,
                        const struct rn_net_meta *m) {
-  uint8_t unused[RN_NET_ANSWER_MAX];
+  uint8_t unsent[RN_NET_ANSWER_MAX];
   struct rn_stats_net counted = { 0 }; /* by the lcore that received it */
-  struct rn_net_if silent = l->nif;
-  silent.owned = false;
   if (kind == RN_NET_ARP)
-    (void)rn_arp_rx(&silent, l->neigh, &counted, l->now_ns, d->data, d->len, unused);
+    (void)rn_arp_rx(&l->nif, l->hops.neigh, &counted, l->now_ns, d->data, d->len, unsent);
   else if (kind == RN_NET_NDP)
-    (void)rn_ndp_rx(&silent, l->neigh, &counted, l->now_ns, d, m, unused);
+    (void)rn_ndp_rx(&l->nif, l->hops.neigh, &counted, l->now_ns, d, m, unsent);
   unpark(l);
 }
 
@@ -323,11 +281,12 @@ static void link_answer(struct rn_link *l, enum rn_net_kind kind, const struct r
     l->overhear(l->overhear_ctx, kind, d, m);
   switch (kind) {
   case RN_NET_ARP:
-    send_bytes(l, frame, rn_arp_rx(&l->nif, l->neigh, l->ns, l->now_ns, d->data, d->len, frame));
+    send_bytes(l, frame,
+               rn_arp_rx(&l->nif, l->hops.neigh, l->ns, l->now_ns, d->data, d->len, frame));
     unpark(l);
     break;
   case RN_NET_NDP:
-    send_bytes(l, frame, rn_ndp_rx(&l->nif, l->neigh, l->ns, l->now_ns, d, m, frame));
+    send_bytes(l, frame, rn_ndp_rx(&l->nif, l->hops.neigh, l->ns, l->now_ns, d, m, frame));
     unpark(l);
     break;
   case RN_NET_ECHO:
@@ -381,9 +340,12 @@ size_t rn_link_rx(struct rn_link *l, uint64_t now_ns, const struct rn_dgram **ou
     if (kind == RN_NET_UDP && is_flood(l, &l->dgrams[n]))
       continue;
     if (kind == RN_NET_UDP)
-      learn(l, &l->dgrams[n++].path.remote, m.src_mac);
+      rn_link_learn(l, &l->dgrams[n++].path.remote, m.src_mac);
     else if (kind != RN_NET_DROP)
       link_answer(l, kind, &l->dgrams[n], &m);
+    else
+      (void)rn_net_stray(&l->nif, l->ns, rte_pktmbuf_mtod(b, const uint8_t *), b->data_len,
+                         &l->stray);
   }
   *out = l->dgrams;
   *frames = l->rx_count;
@@ -406,15 +368,18 @@ void rn_link_rx_done(struct rn_link *l) {
 
 /* ---- the XDP program ---- */
 
-/* Tells the program our addresses, and adds what it has dropped to the parser's counters. */
+/* Tells the program our addresses, and adds what it has dropped to the parser's counters. Frames
+ * for addresses beyond its page pass the program, and come through a packet socket. So service
+ * addresses, which are the last ones, go first. */
 static void tidy_xdp(struct rn_link *l) {
-  static_assert(RN_NET_ADDRS_MAX <= RN_XDP_ADDRS_MAX, "the page has room for all");
+  const uint32_t all = l->nif.addr_count, count = all < RN_XDP_ADDRS_MAX ? all : RN_XDP_ADDRS_MAX;
   struct rn_xdp_drops sum = { 0 };
-  for (uint8_t i = 0; i < l->nif.addr_count; i++) {
-    const struct rn_addr *a = &l->nif.addrs[i].addr;
+  for (uint32_t i = 0; i < count; i++) {
+    const struct rn_net_addr *last = &l->nif.addrs[all - count + i];
+    const struct rn_addr *a = last->service ? &last->addr : &l->nif.addrs[i].addr;
     l->xdp->addrs[i] = (struct rn_xdp_addr){ rn_ip_number(a->family, a->ip), a->family };
   }
-  l->xdp->addr_count = l->nif.addr_count;
+  l->xdp->addr_count = count;
   for (const struct rn_xdp_drops *d = l->xdp->drops; d < l->xdp->drops + RN_XDP_CORES; d++) {
     sum.blocked += __atomic_load_n(&d->blocked, __ATOMIC_RELAXED);
     sum.prefix_rate += __atomic_load_n(&d->prefix_rate, __ATOMIC_RELAXED);
@@ -439,6 +404,42 @@ void rn_link_limit(struct rn_link *l, uint32_t handshakes_per_s) {
     rn_prefix_rate_set(&l->xdp->rate, handshakes_per_s * l->port->queues);
 }
 
+/* ---- the kernel ---- */
+
+/* Without this, neighbours send to the old MAC address until their entries time out. IPv6 has no
+ * such message for us: an advertisement would also say whether the machine is a router. */
+static void announce_mac(struct rn_link *l) {
+  for (const struct rn_net_addr *a = l->nif.addrs; a < l->nif.addrs + l->nif.addr_count; a++) {
+    if (a->addr.family == 4 && !a->service)
+      ask_for(l, &a->addr, &a->addr);
+  }
+}
+
+static void follow_kernel(struct rn_link *l) {
+  struct rn_kernel *k = l->kernel;
+  uint8_t mac[6];
+  memcpy(mac, l->nif.mac, 6);
+  if (rn_kernel_follow(k, l->now_ns, &l->nif, l->hops.neigh)) {
+    l->ns->host_changes++;
+    rn_hops_outdate(&l->hops);
+  }
+  if (l->stray.family != 0 && !rn_net_is_ours(&l->nif, l->stray.family, l->stray.ip))
+    rn_kernel_stray(k, &l->stray);
+  l->stray.family = 0;
+  if (l->queue != 0) /* the rest is the same for all queues */
+    return;
+  if (memcmp(mac, l->nif.mac, 6) != 0) {
+    rn_info("%s has a new MAC address", k->name);
+    announce_mac(l);
+  }
+  if (k->left_out > 0 && l->ns->addrs_left_out == 0)
+    rn_warn(
+        "%s has more than %u addresses: the node does not serve the last %u. List those that it "
+        "needs in port.service_addresses",
+        k->name, RN_NET_ADDRS_MAX, k->left_out);
+  l->ns->addrs_left_out = k->left_out;
+}
+
 /* ---- the rest ---- */
 
 void rn_link_tidy(struct rn_link *l, uint64_t now_ns) {
@@ -449,24 +450,21 @@ void rn_link_tidy(struct rn_link *l, uint64_t now_ns) {
   l->ps->state = l->driver->state(l->port);
   l->ps->speed = l->port->mbit_per_s;
   l->ps->zero_copy = l->port->zero_copy;
+  if (l->kernel != NULL)
+    follow_kernel(l);
   if (l->xdp != NULL)
     tidy_xdp(l);
   if (l->ns->drop_cut > 0 && !l->cut_said)
     rn_warn("dropped a frame that is longer than the port's MTU of %u: the peer's MTU is larger",
             l->nif.mtu);
   l->cut_said = l->ns->drop_cut > 0;
+  rn_hops_tidy(&l->hops, now_ns);
   unpark(l);
-  /* An answer to the last request may be overdue: ask again for the neighbours of parked frames. */
-  for (uint16_t i = 0; i < l->parked_count; i++) {
-    uint8_t mac[6];
-    if (rn_neigh_lookup(l->neigh, now_ns, &l->parked[i].hop, mac) == RN_NEIGH_ASK)
-      ask_for(l, &l->parked[i].hop);
-  }
 }
 
 void rn_link_announce(struct rn_link *l, uint64_t now_ns) {
   l->now_ns = now_ns;
-  for (uint8_t i = 0; i < l->nif.addr_count && l->nif.owned; i++) {
+  for (uint16_t i = 0; i < l->nif.addr_count && l->nif.owned; i++) {
     const struct rn_addr *a = &l->nif.addrs[i].addr;
     uint8_t frame[RN_NET_ANSWER_MAX];
     send_bytes(l, frame,
@@ -510,6 +508,7 @@ int rn_link_init(void *mem, const struct rn_link_config *cfg, struct rn_link **o
                          .pool = cfg->port->pools[cfg->queue],
                          .ps = cfg->port_stats,
                          .ns = cfg->net_stats,
+                         .kernel = cfg->kernel,
                          .overhear = cfg->overhear,
                          .overhear_ctx = cfg->overhear_ctx,
                          .sink = { .reserve = reserve, .commit = commit, .ctx = l },
@@ -519,8 +518,15 @@ int rn_link_init(void *mem, const struct rn_link_config *cfg, struct rn_link **o
   l->initials.key[1] = cfg->nif.flow_key ^ cfg->seed;
   if (cfg->queue == 0 && cfg->port->xdp != NULL)
     adopt_xdp(l);
-  int err = rn_neigh_init((uint8_t *)mem + head_bytes(), cfg->neighbours, cfg->seed, cfg->net_stats,
-                          &l->neigh);
+  const struct rn_hops_config hops = { .nif = &l->nif,
+                                       .st = l->ns,
+                                       .neighbours = cfg->neighbours,
+                                       .seed = cfg->seed,
+                                       .kernel = cfg->kernel != NULL ? &rn_kernel_hops : NULL,
+                                       .kernel_ctx = cfg->kernel,
+                                       .solicit = ask_for,
+                                       .solicit_ctx = l };
+  int err = rn_hops_init(&l->hops, (uint8_t *)mem + head_bytes(), &hops);
   if (err == RN_OK)
     *out = l;
   return err;

@@ -6,7 +6,10 @@
  *   the endpoint -> rn_link_sink -> frames         rn_link_flush hands them to the driver
  *
  * If the MAC address of a neighbour is not known, the link asks for it, and the datagram waits. At
- * most RN_LINK_PARKED_MAX datagrams wait. One lcore owns each link and calls everything here. */
+ * most RN_LINK_PARKED_MAX datagrams wait for each peer, and RN_LINK_PARKED_ALL in all: beyond that
+ * the oldest is dropped. dataplane/net/hop.h chooses the neighbour.
+ *
+ * One lcore owns each link and calls everything here. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -20,13 +23,18 @@
 
 #define RN_LINK_BURST      64u
 #define RN_LINK_PARKED_MAX 8u
+#define RN_LINK_PARKED_ALL 64u
 
+struct rn_kernel;
 struct rn_link;
 
 struct rn_link_config {
   struct rn_port *port; /* outlives the link */
   uint16_t queue;
   struct rn_net_if nif;
+  /* Shared mode: the link follows this watch, and asks it for routes. It outlives the link, and
+   * serves no other one. NULL: nif decides. */
+  struct rn_kernel *kernel;
   uint32_t neighbours;              /* capacity: a power of two, 4..65,536 */
   uint64_t seed;                    /* random */
   struct rn_stats_port *port_stats; /* the link's counters */
@@ -52,6 +60,9 @@ size_t rn_link_rx(struct rn_link *l, uint64_t now_ns, const struct rn_dgram **ou
 /* Call after each rn_link_rx. */
 void rn_link_rx_done(struct rn_link *l);
 
+/* The address to dial peer from: rn_hops_source. */
+int rn_link_source(struct rn_link *l, const struct rn_addr *peer, struct rn_addr *out);
+
 /* For rn_quic_tx. now_ns is that of the last rn_link_rx. */
 const struct rn_quic_sink *rn_link_sink(struct rn_link *l);
 
@@ -69,8 +80,8 @@ void rn_link_learn(struct rn_link *l, const struct rn_addr *remote, const uint8_
 void rn_link_overheard(struct rn_link *l, enum rn_net_kind kind, const struct rn_dgram *d,
                        const struct rn_net_meta *m);
 
-/* Housekeeping, a few times a second: reads the driver's counter, drops frames that waited too long
- * for a neighbour. */
+/* Housekeeping, a few times a second: reads the driver's counter, follows the kernel's changes,
+ * drops frames that waited too long for a neighbour. */
 void rn_link_tidy(struct rn_link *l, uint64_t now_ns);
 
 /* From now on drops floods of Initials, here and in the XDP program (topo/prefix_rate.h).

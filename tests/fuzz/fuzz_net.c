@@ -115,8 +115,11 @@ static void one(const struct rn_net_if *nif, struct rn_neigh *t, struct rn_icmp 
     rn_neigh_learn(t, now_ns, &d.path.remote, m.src_mac);
     return;
   }
-  if (kind == RN_NET_DROP)
+  if (kind == RN_NET_DROP) {
+    struct rn_addr dst;
+    CHECK(!rn_net_stray(nif, st, frame, len, &dst) || !rn_net_is_ours(nif, dst.family, dst.ip));
     return;
+  }
   /* Copy only the message, so that the sanitizer sees a read of the rest of the frame. */
   uint8_t *exact = exact_copy(d.data, d.len);
   d.data = exact;

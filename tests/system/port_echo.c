@@ -179,8 +179,6 @@ static void loop(struct rn_link *l, struct rn_kernel *k, bool spin, struct rn_lc
     if (now_ns - tidied_ns > TIDY_NS) {
       tidied_ns = now_ns;
       rn_link_tidy(l, now_ns);
-      if (k->fd >= 0 && rn_kernel_changed(k))
-        (void)rn_kernel_addrs(k, rn_link_if(l));
       rn_link_flush(l, now_ns);
     }
     if (asked) {
@@ -244,6 +242,7 @@ int main(int argc, char **argv) {
   struct rn_link_config lcfg = {
     .port = port, .neighbours = 1024, .seed = 1, .port_stats = &st.port, .net_stats = &st.net
   };
+  lcfg.kernel = kernel.fd >= 0 ? &kernel : NULL;
   must(rn_kernel_if(port, &a.profile, &kernel, 1, &lcfg.nif) == RN_OK, "the port has no addresses");
   struct rn_link *link = NULL;
   void *mem = aligned_alloc(64, rn_link_footprint(1024));

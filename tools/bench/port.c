@@ -32,7 +32,8 @@
 struct bench_port {
   struct device *device;
   struct rn_link *link;
-  struct rn_addr local; /* port 0: not known yet */
+  struct rn_kernel kernel; /* in shared mode; else ifindex is 0 */
+  struct rn_addr local;    /* port 0: not known yet */
   uint64_t tidied_ns;
   struct rn_stats_port port_stats;
   struct rn_stats_net net_stats;
@@ -41,7 +42,6 @@ struct bench_port {
 struct device {
   struct rn_config config; /* of a node on this port */
   struct rn_port *port;
-  struct rn_kernel kernel;
   struct rn_port_attach attached;
   bool apart;            /* each queue is used by its own thread */
   _Atomic uint32_t open; /* queues that are not closed */
@@ -91,7 +91,7 @@ static int parse_spec(const char *spec, struct rn_config_port *profile, char *wh
 }
 
 static int own_address(const struct rn_net_if *nif, uint8_t family, struct rn_addr *out) {
-  for (uint8_t i = 0; i < nif->addr_count; i++) {
+  for (uint16_t i = 0; i < nif->addr_count; i++) {
     const struct rn_addr *a = &nif->addrs[i].addr;
     bool link_local = a->family == 6 && a->ip[0] == 0xfe && (a->ip[1] & 0xc0) == 0x80;
     if (a->family == family && !link_local) {
@@ -124,10 +124,12 @@ static int make_link(struct device *dev, uint16_t queue, uint8_t family) {
                                 .overhear_ctx = p };
   const bool shared = dev->config.port.mode == RN_CONFIG_MODE_SHARED;
   uint32_t flow_key = 0;
+  if (shared && rn_kernel_open(dev->port->interface, &p->kernel) != RN_OK)
+    return RN_ERR_SYS;
+  cfg.kernel = shared ? &p->kernel : NULL;
   if (getrandom(&cfg.seed, sizeof(cfg.seed), 0) < 0 ||
       getrandom(&flow_key, sizeof(flow_key), 0) < 0 ||
-      rn_kernel_if(dev->port, &dev->config.port, shared ? &dev->kernel : NULL, flow_key,
-                   &cfg.nif) != RN_OK ||
+      rn_kernel_if(dev->port, &dev->config.port, cfg.kernel, flow_key, &cfg.nif) != RN_OK ||
       own_address(&cfg.nif, family, &p->local) != RN_OK)
     return RN_ERR_NOENT;
   cfg.nif.udp_ports = dev->attached.udp_ports;
@@ -217,9 +219,8 @@ static void wait_for_link(struct rn_port *port) {
 
 static int open_queues(struct device *dev, const struct rn_addr *to, char *why, size_t why_bytes) {
   const struct rn_config_port *profile = &dev->config.port;
-  const bool shared = profile->mode == RN_CONFIG_MODE_SHARED;
   char place[RN_CONFIG_PLACE_BYTES];
-  int err = shared ? rn_kernel_open(dev->port->interface, &dev->kernel) : RN_OK;
+  int err = RN_OK;
   for (uint16_t i = 0; i < dev->count && err == RN_OK; i++)
     err = make_link(dev, i, to->family);
   if (err != RN_OK) {
@@ -253,7 +254,6 @@ int bench_port_open(const char *spec, const struct rn_addr *to, uint16_t udp_por
   dev->config.port.listen_port = udp_port;
   dev->config.port.dial_ports = count > 1 ? UDP_PORTS : 1;
   rn_port_attach_init(&dev->attached);
-  dev->kernel.fd = -1;
   dev->count = count;
   dev->open = count;
   for (uint32_t i = 0; i < count; i++) {
@@ -319,11 +319,11 @@ static void io_close(void *ctx) {
   struct device *dev = p->device;
   rn_link_fini(p->link);
   free(p->link);
+  if (p->kernel.ifindex != 0)
+    rn_kernel_close(&p->kernel);
   if (atomic_fetch_sub(&dev->open, 1) > 1)
     return;
   rn_port_close(dev->port);
-  if (dev->kernel.fd >= 0)
-    rn_kernel_close(&dev->kernel);
   rn_port_attach_release(&dev->attached);
   free(dev);
 }

@@ -316,6 +316,8 @@ static void write_key(FILE *out, const struct rn_config_key *k) {
     fprintf(out, "  # %s: %s\n", k->name, dflt);
   else if (k->type != RN_CONFIG_ITEM)
     fprintf(out, "  %s: %s\n", k->name, k->text);
+  else if (k == &rn_config_keys[RN_CONFIG_port_routes]) /* the sample's mode refuses an example */
+    fprintf(out, "  # %s: []\n", k->name);
   else {
     fprintf(out, "  # %s:\n", k->name);
     write_item_example(out, k);

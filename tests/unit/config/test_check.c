@@ -27,6 +27,9 @@ static struct rn_config sound(void) {
   c.apps.allow[0].methods_count = 1;
   strcpy(c.apps.allow[0].methods[0], "Billing.*");
   strcpy(c.director.routes[0].method, "A.*");
+  c.port.routes_count = c.port.routes[0].gateways_count = 1;
+  strcpy(c.port.routes[0].prefix, "10.0.0.0/8");
+  strcpy(c.port.routes[0].gateways[0], "192.0.2.1");
   c.plugins.load_count = 1;
   rn_config_section_defaults(RN_CONFIG_SECTION_plugin, &c.plugins.load[0]);
   strcpy(c.plugins.load[0].path, "a.so");
@@ -42,6 +45,8 @@ static uint8_t *section_at(struct rn_config *c, enum rn_config_section_id id) {
     return (uint8_t *)&c->director.routes[0];
   if (id == RN_CONFIG_SECTION_app_rule)
     return (uint8_t *)&c->apps.allow[0];
+  if (id == RN_CONFIG_SECTION_port_route)
+    return (uint8_t *)&c->port.routes[0];
   if (id == RN_CONFIG_SECTION_plugin)
     return (uint8_t *)&c->plugins.load[0];
   return (uint8_t *)c + rn_config_sections[id].offset;

@@ -3,7 +3,8 @@
 
 #include "util/err.h"
 
-#define OWNED "port: {interface: e, mode: owned, addresses: [192.0.2.7/24]"
+#define OWNED                   "port: {interface: e, mode: owned, addresses: [192.0.2.7/24]"
+#define ROUTE(prefix, gateways) OWNED ", routes: [{prefix: " prefix ", gateways: [" gateways "]}]}"
 
 #define VHOST "port: {driver: vhost_user, mode: owned, addresses: [192.0.2.7/24], "
 
@@ -205,6 +206,26 @@ static void ports_are_whole(void **state) {
     { OWNED ", gateway4: 192.0.3.1}", 72, "port.gateway4", "on no link" },
     { OWNED ", gateway6: 2001:db8::1}", 72, "port.gateway6", "on no link" },
     { OWNED ", gateway6: fec0::1}", 72, "port.gateway6", "on no link" }, /* not link-local */
+    { "port: {interface: e, routes: [{prefix: 10.0.0.0/8, gateways: [192.0.2.1]}]}", 30,
+      "port.routes", "no meaning in shared mode" },
+    { ROUTE("10.0.0.0", "192.0.2.1"), 100, "port.routes[0]", "not an address with a length" },
+    { ROUTE("10.0.0.0/33", "192.0.2.1"), 103, "port.routes[0]", "not 0 to 32" },
+    { ROUTE("10.0.0.1/8", "192.0.2.1"), 102, "port.routes[0]", "bits set beyond" },
+    { ROUTE("10.0.0.0/8", ""), 102, "port.routes[0]", "gateways is empty" },
+    { ROUTE("10.0.0.0/8", "router"), 102, "port.routes[0]", "not the address of a router" },
+    { ROUTE("10.0.0.0/8", "224.0.0.1"), 102, "port.routes[0]", "not the address of a router" },
+    { ROUTE("10.0.0.0/8", "fe80::1"), 102, "port.routes[0]", "another address family" },
+    { ROUTE("10.0.0.0/8", "192.0.2.7"), 102, "port.routes[0]", "one of port.addresses itself" },
+    { ROUTE("10.0.0.0/8", "10.0.0.1, 10.0.0.1"), 102, "port.routes[0]", "listed twice" },
+    { ROUTE("'::/0'", "fe80::1"), 98, "port.routes[0]", "no address of the family" },
+    { OWNED ", service_addresses: [203.0.113.7]}", 81, "port.service_addresses",
+      "needs port.mode: shared" },
+    { "port: {interface: e, service_addresses: [127.0.0.1]}", 41, "port.service_addresses[0]",
+      "loopback" },
+    { "port: {interface: e, service_addresses: ['::1']}", 41, "port.service_addresses[0]",
+      "loopback" },
+    { "port: {interface: e, service_addresses: [10.0.0.1/32]}", 41, "port.service_addresses[0]",
+      "without prefix and port" },
     { "port: {interface: e, mode: owned, addresses: [192.0.2.7/24, 192.0.2.7/25]}", 46,
       "port.addresses", "[0] and [1] are the same" },
     { "port: {interface: e, rx_descriptors: 1000}", 38, "port.rx_descriptors",

@@ -1,6 +1,6 @@
 dataplane_frames = static_library('rn_test_frames', 'frames.c',
   include_directories: include_directories('../..'), dependencies: [dep_net, util_dep, dep_cmocka])
-foreach name : ['answers', 'build', 'joined', 'neigh', 'parse']
+foreach name : ['answers', 'build', 'hop', 'joined', 'neigh', 'parse']
   test('dataplane_' + name,
     executable('test_dataplane_' + name, 'test_@0@.c'.format(name),
       include_directories: include_directories('../..'), link_with: dataplane_frames,

@@ -27,19 +27,17 @@ static void say(uint16_t type, uint32_t number, uint32_t seq) {
   assert_int_equal(send(kernel, &msg, sizeof(msg), 0), sizeof(msg));
 }
 
-/* An address changes while we read the routes. We have read the addresses already. */
+/* An address changes while we read the addresses. */
 static void a_change_while_we_read_is_not_lost(void **state) {
   (void)state;
   int pair[2];
   assert_int_equal(socketpair(AF_UNIX, SOCK_DGRAM, 0, pair), 0);
   kernel = pair[1];
-  struct rn_kernel k = { .fd = pair[0], .ifindex = IFINDEX, .number = OURS };
+  struct rn_kernel k = { .fd = pair[0], .ask_fd = -1, .ifindex = IFINDEX, .number = OURS };
   struct rn_net_if nif = { 0 };
   say(RTM_NEWADDR, OURS, 1);
+  say(RTM_NEWADDR, 9, 1); /* for another program, whose requests also count from 1 */
   say(NLMSG_DONE, OURS, 1);
-  say(RTM_NEWADDR, 9, 2); /* for another program, whose requests also count from 1 */
-  say(NLMSG_DONE, OURS, 2);
-  say(NLMSG_DONE, OURS, 3);
   assert_int_equal(rn_kernel_addrs(&k, &nif), RN_OK);
   assert_int_equal(nif.addr_count, 1);
   assert_int_equal(nif.addrs[0].addr.ip[3], OURS);

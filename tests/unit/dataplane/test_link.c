@@ -323,6 +323,36 @@ static void more_than_a_few_do_not_wait(void **state) {
   assert_int_equal(st.net.arp_requests, 1);
 }
 
+static void silent_neighbours_make_room_for_a_new_one(void **state) {
+  (void)state;
+  const struct rn_dgram *d;
+  struct rn_path p = path("10.0.0.2:8080", "10.0.0.100:40000");
+  for (unsigned int i = 0; i < RN_LINK_PARKED_ALL; i++, p.remote.ip[3]++)
+    assert_true(send_bytes(&p, 100));
+  assert_int_equal(st.net.drop_no_neigh, 0);
+  p.remote.ip[3] = 9;
+  assert_true(send_bytes(&p, 100));
+  assert_int_equal(st.net.drop_no_neigh, 1);
+  give_hex(NINE_SAYS);
+  assert_int_equal(turn(&d), 0);
+  rn_link_flush(l, now);
+  assert_int_equal(wire.tx_len[wire.tx_count - 1], 142);
+  assert_int_equal(wire.tx[wire.tx_count - 1][5], 9);
+}
+
+static void a_gateway_outside_the_prefix_is_reached(void **state) {
+  (void)state;
+  const struct rn_dgram *d;
+  struct rn_path p = path("10.0.0.2:8080", "192.0.2.9:40000");
+  rn_link_if(l)->addrs[0].prefix_bits = 32;
+  rn_link_if(l)->gateway4.ip[3] = 9;
+  assert_true(send_bytes(&p, 100));
+  give_hex(NINE_SAYS);
+  assert_int_equal(turn(&d), 0);
+  assert_int_equal(rn_link_flush(l, now), 2);
+  assert_int_equal(wire.tx[1][5], 9);
+}
+
 static void frames_that_cannot_be_sent_are_counted(void **state) {
   (void)state;
   struct rn_path long_one = path("10.0.0.2:8080", "10.0.0.9:40000"),
@@ -498,6 +528,8 @@ int main(void) {
     CASE(an_unknown_neighbour_is_asked_for_and_the_datagram_waits),
     CASE(waiting_datagrams_repeat_the_request_and_are_dropped_in_the_end),
     CASE(more_than_a_few_do_not_wait),
+    CASE(silent_neighbours_make_room_for_a_new_one),
+    CASE(a_gateway_outside_the_prefix_is_reached),
     CASE(frames_that_cannot_be_sent_are_counted),
     CASE(a_reserved_buffer_that_is_given_back_is_used_again),
     CASE(a_full_driver_holds_the_sender_back),
