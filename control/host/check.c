@@ -101,7 +101,7 @@ int rn_host_allows(const struct rn_config *cfg, struct rn_card *card) {
     if (f->verdict == RN_CHECK_BROKEN && err == RN_OK)
       err = f->check->privileges == NULL ? RN_ERR_CONFIG : RN_ERR_SYS;
   }
-  /* An interface may still appear, and systemd does not repeat a start with a wrong configuration. */
+  /* An interface may still appear, but systemd repeats no start with a wrong configuration. */
   if (h.card.kind == RN_CARD_MISSING && getenv("NOTIFY_SOCKET") != NULL)
     err = RN_ERR_SYS;
   *card = h.card;

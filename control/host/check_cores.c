@@ -19,7 +19,7 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
     rn_wanted(f, "lcores.cores from %s", rn_host_read(h, CORES "online").text);
     return;
   }
-  /* Not the affinity of this process: an lcore may be pinned outside of that, to an isolated core. */
+  /* Not the affinity of this process: an lcore may be pinned to an isolated core outside of it. */
   const struct rn_word cpuset = rn_cgroup_cores(h);
   for (uint32_t i = 0; cpuset.text[0] != '\0' && i < l->cores_count; i++) {
     if (rn_host_list_has(cpuset.text, l->cores[i]))
