@@ -318,6 +318,8 @@ static size_t receive_handed_over(struct rn_lcore *lc) {
 
 /* Returns how many datagrams QUIC has written. */
 static size_t lcore_send(struct rn_lcore *lc, size_t work) {
+  if (lc->closing) /* a client whose handshake began just now would send its calls to nobody */
+    rn_quic_close_all(lc->quic, lc->now_ns, SHUTDOWN_CODE);
   const size_t n =
       rn_quic_tx_pending(lc->quic) ? rn_quic_tx(lc->quic, lc->now_ns, rn_link_sink(lc->link)) : 0;
   rn_link_flush(lc->link, lc->now_ns);

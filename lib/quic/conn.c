@@ -467,6 +467,7 @@ void conn_close_now(struct rn_quic_conn *c, bool app, uint64_t code) {
     ngtcp2_ccerr_set_application_error(&ccerr, code, NULL, 0);
   else
     ngtcp2_ccerr_set_transport_error(&ccerr, code, NULL, 0);
+  liveness_close_reason(c, &ccerr);
   write_close(c, &ccerr);
   struct rn_quic_close why = {
     .kind = RN_QUIC_CLOSE_LOCAL, .app = app, .code = code, .pool = c->close_pool
@@ -481,6 +482,7 @@ static void closed_by_peer(struct rn_quic_conn *c) {
     .app = e->type == NGTCP2_CCERR_TYPE_APPLICATION,
     .code = e->error_code,
   };
+  liveness_read_close(c, e, &why);
   conn_end(c, EV_DRAIN, &why);
 }
 
@@ -503,11 +505,9 @@ void conn_fail(struct rn_quic_conn *c, int liberr) {
     conn_end(c, EV_FREE, &why);
     return;
   }
-  case NGTCP2_ERR_DROP_CONN: {
-    struct rn_quic_close why = { .kind = RN_QUIC_CLOSE_HANDSHAKE };
-    conn_end(c, EV_FREE, &why);
+  case NGTCP2_ERR_DROP_CONN:
+    conn_end(c, EV_FREE, &(struct rn_quic_close){ .kind = RN_QUIC_CLOSE_HANDSHAKE });
     return;
-  }
   case NGTCP2_ERR_CRYPTO:
     ngtcp2_ccerr_set_tls_alert(&ccerr, ngtcp2_conn_get_tls_alert(c->ng), NULL, 0);
     break;

@@ -21,6 +21,7 @@ quic_sources = files(
   'inspect.c',
   'kdf.c',
   'keys.c',
+  'liveness.c',
   'mtu.c',
   'newtoken.c',
   'overdue.c',

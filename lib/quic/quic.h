@@ -66,6 +66,10 @@ struct rn_quic_close {
   } kind;
   bool app;      /* code is an application code (frame 0x1d), else a transport code (0x1c) */
   uint64_t code; /* RFC 9000 section 20 */
+  /* The server says that it has done nothing for the streams from untaken_id on, as the GOAWAY of
+   * HTTP does. This says nothing about early data. */
+  bool names_untaken;
+  uint64_t untaken_id;
   /* If we closed it because a pool ran short and its client held the most: the name of that pool
    * (rn_share_config.name). Else NULL. */
   const char *pool;

@@ -228,6 +228,7 @@ struct rn_quic_conn {
   bool no_memory : 1;
   bool early_counted : 1; /* early_count has counted what became of the client's early data */
   bool got_token : 1;     /* client: the server's NEW_TOKEN is kept */
+  int64_t untaken_id;     /* server: rn_quic_close.untaken_id */
   uint64_t close_code;
   const char *close_pool;     /* rn_quic_close.pool */
   uint64_t pace_at_ns;        /* when to call pace_wake; UINT64_MAX: never */
@@ -301,6 +302,8 @@ struct rn_quic {
   uint64_t wall_ahead_ns; /* wall clock minus the wheel's clock, modulo 2^64 */
   struct rn_quic_limits lim;
   struct rn_quic_config cfg;
+  bool takes_none;       /* rn_quic_take_no_streams */
+  char close_reason[48]; /* of the close that is being written */
   const struct rn_quic_events *ev;
   void *app;
   void (*rand)(void *ctx, uint8_t *out, size_t n);
@@ -412,6 +415,11 @@ void conn_rx_closed(struct rn_quic_conn *c);
 static inline uint64_t conn_streams(const struct rn_quic_conn *c) {
   return c->q->stream_share->held[c->slot];
 }
+
+/* liveness.c: writes and reads rn_quic_close.untaken_id, as the reason phrase of a close. */
+void liveness_close_reason(const struct rn_quic_conn *c, ngtcp2_ccerr *out);
+void liveness_read_close(const struct rn_quic_conn *c, const ngtcp2_ccerr *e,
+                         struct rn_quic_close *why);
 
 /* Has rn_quic_tx visit c. */
 static inline void conn_mark_dirty(struct rn_quic_conn *c) {

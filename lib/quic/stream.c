@@ -35,6 +35,8 @@ struct rn_quic_stream *stream_new(struct rn_quic_conn *c, int64_t id, bool local
     s->local = true;
   else
     s->shares = c->used = true;
+  if (!local && id >= c->untaken_id && !c->q->takes_none)
+    c->untaken_id = id + 4;
   s->ev = c->stream_ev;
   s->owner = c->stream_owner;
   s->id = id;

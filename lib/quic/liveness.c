@@ -1,0 +1,72 @@
+/* lib/quic/liveness.c */
+#include "quic/liveness.h"
+#include "quic/quic_priv.h"
+
+#include <stdio.h>
+
+#include "ngtcp2_conn.h"
+
+uint64_t rn_quic_conn_idle_ns(struct rn_quic_conn *c) {
+  const uint64_t ours = c->q->cfg.idle_timeout_ns;
+  if (!conn_is_alive(c) || !conn_awake(c))
+    return ours;
+  const ngtcp2_transport_params *peer = ngtcp2_conn_get_remote_transport_params(c->ng);
+  const uint64_t theirs = peer != NULL ? peer->max_idle_timeout : 0;
+  return theirs != 0 && (ours == 0 || theirs < ours) ? theirs : ours;
+}
+
+void rn_quic_conn_probe(struct rn_quic_conn *c) {
+  if (c->state != CONN_READY || !conn_awake(c))
+    return;
+  if (c->ng->pktns.rtb.probe_pkt_left == 0)
+    c->ng->pktns.rtb.probe_pkt_left = 1;
+  conn_mark_dirty(c);
+}
+
+bool rn_quic_has_unsent(const struct rn_quic *q) {
+  for (uint32_t i = 0; i < q->conn_fresh; i++) {
+    const struct rn_quic_conn *c = &q->conns[i];
+    if (c->state == CONN_READY && c->ng != NULL &&
+        (!rn_list_empty(&c->ready) || c->frames != NULL || c->ng->pktns.tx.frq != NULL ||
+         !ngtcp2_pq_empty(&c->ng->tx.strmq)))
+      return true;
+  }
+  return false;
+}
+
+/* ---- a close that names the streams that were not taken ---- */
+
+#define UNTAKEN "not taken from stream "
+
+void rn_quic_take_no_streams(struct rn_quic *q) { q->takes_none = true; }
+
+void liveness_close_reason(const struct rn_quic_conn *c, ngtcp2_ccerr *out) {
+  char *text = c->q->close_reason;
+  if (!c->server || out->type != NGTCP2_CCERR_TYPE_APPLICATION)
+    return;
+  out->reason = (const uint8_t *)text;
+  out->reasonlen =
+      (size_t)snprintf(text, sizeof(c->q->close_reason), UNTAKEN "%lld", (long long)c->untaken_id);
+}
+
+void liveness_read_close(const struct rn_quic_conn *c, const ngtcp2_ccerr *e,
+                         struct rn_quic_close *why) {
+  const size_t head_bytes = sizeof(UNTAKEN) - 1;
+  uint64_t id = 0;
+  /* A server that closes within its handshake can give no reason (RFC 9000 section 10.2.3). */
+  if (!why->app) {
+    why->names_untaken =
+        !c->confirmed && !c->got_reset && e->error_code == NGTCP2_APPLICATION_ERROR;
+    return;
+  }
+  if (e->reasonlen <= head_bytes || e->reasonlen > head_bytes + 19 ||
+      memcmp(e->reason, UNTAKEN, head_bytes) != 0)
+    return;
+  for (size_t i = head_bytes; i < e->reasonlen; i++) {
+    if (e->reason[i] < '0' || e->reason[i] > '9')
+      return;
+    id = id * 10 + (uint64_t)(e->reason[i] - '0');
+  }
+  why->names_untaken = true;
+  why->untaken_id = id;
+}

@@ -1,0 +1,23 @@
+/* lib/quic/liveness.h: for an owner that does not run all the time, doubts a peer, or is about to
+ * end. Call it on the endpoint's thread. */
+#pragma once
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "quic/quic.h"
+
+/* The idle timeout of a connection that is ready: the shorter one of both sides (RFC 9000 section
+ * 10.1). 0: there is none. */
+uint64_t rn_quic_conn_idle_ns(struct rn_quic_conn *c);
+
+/* The next rn_quic_tx sends one packet that the peer has to acknowledge, even if the congestion
+ * window is full (RFC 9002 section 7.5). Does nothing unless c is ready. */
+void rn_quic_conn_probe(struct rn_quic_conn *c);
+
+/* The owner promises to refuse the work of each stream that a client opens from now on. The closes
+ * of its connections pass that promise on: rn_quic_close.untaken_id. */
+void rn_quic_take_no_streams(struct rn_quic *q);
+
+/* Whether any connection has frames that wait only for pacing or for the congestion window. Bytes
+ * that wait for the peer's credit do not count. Looks at each connection. */
+bool rn_quic_has_unsent(const struct rn_quic *q);
