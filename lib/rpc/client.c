@@ -282,6 +282,10 @@ int rn_rpc_client_stream(struct rn_rpc_client *v, struct rn_quic_conn *conn, con
   return call_begin(c, rn_rpc_item_write(c->s, method, method_bytes), out);
 }
 
+int64_t rn_rpc_client_stream_id(const struct rn_rpc_client_call *call) {
+  return rn_quic_stream_id(call->s);
+}
+
 int rn_rpc_client_send(struct rn_rpc_client_call *call, const void *data, size_t len) {
   if (len == 0 || len > UINT32_MAX)
     return RN_ERR_INVAL;
@@ -319,7 +323,8 @@ static int gather(struct rn_rpc_client_call *c, const uint8_t *data, size_t len)
   return RN_OK;
 }
 
-static void finish_response(struct rn_rpc_client_call *c, const struct rn_wire_response *w) {
+static void finish_response(struct rn_rpc_client_call *c, const struct rn_wire_response *w,
+                            bool unstarted) {
   struct rn_rpc_result r = { .text = "", .id = c->id };
   if (w->id != c->id) {
     client_fail(c, RN_ERR_PROTO, "Connection error: Stream closed unexpectedly");
@@ -332,6 +337,7 @@ static void finish_response(struct rn_rpc_client_call *c, const struct rn_wire_r
     r.err = RN_ERR_REFUSED;
     r.text = text;
     r.error = w->error;
+    r.unstarted = unstarted;
     r.error_bytes = w->error_bytes;
     snprintf(text, sizeof(text), "Stream error: %.*s",
              (int)(w->error_bytes < 230 ? w->error_bytes : 230), w->error);
@@ -346,7 +352,7 @@ static void read_response(struct rn_rpc_client_call *c, const uint8_t *buf, size
   size_t used;
   int err = rn_wire_response_get(buf, len, c->v->max_response_bytes, &w, &used, &c->need);
   if (err == RN_OK) {
-    finish_response(c, &w);
+    finish_response(c, &w, used < len && buf[used] == RN_WIRE_UNSTARTED);
   } else if (err != RN_ERR_SHORT) {
     drop_stream(c);
     client_fail(c, err == RN_ERR_TOOBIG ? RN_ERR_TOOBIG : RN_ERR_PROTO,

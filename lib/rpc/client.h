@@ -34,6 +34,7 @@ struct rn_rpc_result {
   /* RN_ERR_REFUSED: the peer's own text, UTF-8, whole and without a final NUL. */
   const char *error;
   size_t error_bytes;
+  bool unstarted; /* RN_ERR_REFUSED: RN_WIRE_UNSTARTED has come with the error */
   uint64_t id;
 };
 
@@ -76,6 +77,9 @@ int rn_rpc_client_send(struct rn_rpc_client_call *call, const void *data, size_t
 /* Sends the end marker: no more items from us. Idempotent. RN_OK or RN_ERR_AGAIN (writable
  * follows). */
 int rn_rpc_client_send_end(struct rn_rpc_client_call *call);
+
+/* The ID of the call's stream. Only while the call is not paused. */
+int64_t rn_rpc_client_stream_id(const struct rn_rpc_client_call *call);
 
 /* Streaming: delivers no more items, and no end, until rn_rpc_client_resume. The peer may send one
  * more window and then has to wait. May be called from within `item`. A paused call outlives its

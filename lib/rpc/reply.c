@@ -312,6 +312,8 @@ void rn_call_error(struct rn_call *c, const char *text, size_t len) {
   RN_ASSERT(c->state == CALL_RUNNING);
   /* A handler may pass on the error of a call that it made itself. But this call has run. */
   static const char ran[] = " (said by the handler)";
+  const bool denies_run =
+      rn_wire_is_draining(text, len) || rn_wire_is_unknown_method(text, len, c->h->name);
   write_error(c, text, text_bytes(text, len, ERROR_TEXT_MAX), ran,
-              rn_wire_is_draining(text, len) ? sizeof(ran) - 1 : 0);
+              denies_run ? sizeof(ran) - 1 : 0);
 }

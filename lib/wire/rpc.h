@@ -49,6 +49,23 @@ static inline bool rn_wire_is_progress(uint64_t had, uint64_t len) {
   return (had + len) >> 10 != had >> 10;
 }
 
+/* A byte behind the response with a director's own error: no worker has got the call. No handler
+ * can put it there, whatever text it passes on. Published clients ignore bytes behind a
+ * response. */
+#define RN_WIRE_UNSTARTED 0x55
+
+/* Whether an error says that the server lacks this very method, so that the call has not run. A
+ * node does not let the method's handler answer with such a text. A published server puts "Stream
+ * error: " before an error that a handler passes on. */
+static inline bool rn_wire_is_unknown_method(const char *error, size_t len, const char *method) {
+  static const char head[] = "Unknown method: ", tail[] = " (it is a streaming method)";
+  const size_t name_bytes = strlen(method), end = sizeof(head) - 1 + name_bytes;
+  return len >= end && memcmp(error, head, sizeof(head) - 1) == 0 &&
+         memcmp(error + sizeof(head) - 1, method, name_bytes) == 0 &&
+         (len == end ||
+          (len - end == sizeof(tail) - 1 && memcmp(error + end, tail, len - end) == 0));
+}
+
 /* Any bytes are safe; bytes after the message are left alone. max_bytes: the largest message
  * accepted. RN_OK with *used; RN_ERR_SHORT with *need, a lower bound of the message's length, exact
  * once the lengths are there; RN_ERR_TOOBIG; RN_ERR_PROTO (method is not UTF-8). Other outputs are
