@@ -5,7 +5,8 @@
  *                        +---may repeat--+--connection lost, or the server gave it up--> over
  *
  * A call that a draining server has refused has not run. It is queued again, whatever its method.
- * So is a call that went as early data, which the server has refused.
+ * So is a call that went as early data, which the server has refused, and one that the server's
+ * close names as not taken.
  *
  * In any state, a call can also end by its timeout, by rpcnet_client_cancel or by
  * rpcnet_client_close. Every call ends in rn_calls_answer, which frees it. */
@@ -25,8 +26,10 @@
 #define TIMEOUT_DEFAULT_MS 30000u
 #define TIMEOUT_MOST_MS    86400000u
 #define TRIES_MAX          4u
-/* How long after the call's timeout a waiting thread gives up. */
-#define STUCK_NS (1000 * NS_PER_MS)
+#define OVERDUE_NS         (1000 * NS_PER_MS) /* a later timeout names the program */
+/* After the call's timeout, a waiting thread waits this long twice, and then gives up. The whole
+ * program may have been stopped during the first wait. */
+#define STUCK_NS (500 * NS_PER_MS)
 
 enum mark { MARK_IDEMPOTENT = 1, MARK_EARLY = 2 };
 
@@ -145,6 +148,12 @@ static void call_refused(struct rn_client_call *c) {
     call_fail(c, RPCNET_ANSWER_UNREACHED, "%s: the server is shutting down", c->method);
 }
 
+/* For an error of the server. An earlier try may have run, whatever the last one says. */
+static bool may_have_run(const struct rn_client_call *c, const struct rn_rpc_result *r) {
+  return c->tries > 1 ||
+         !(r->unstarted || rn_wire_is_unknown_method(r->error, r->error_bytes, c->method));
+}
+
 static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_rpc_result *r) {
   struct rn_client_call *c = user;
   (void)rpc;
@@ -162,7 +171,7 @@ static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct
     rn_calls_answer(c, &(struct rpcnet_answer){ .data = r->error,
                                                 .len = r->error_bytes,
                                                 .status = RPCNET_ANSWER_ERROR,
-                                                .may_have_run = 1 });
+                                                .may_have_run = may_have_run(c, r) });
     break;
   case RN_ERR_AGAIN: /* these come the newest first, so their order stays */
     c->tries--;
@@ -195,17 +204,23 @@ static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct
 void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *conn,
                         const struct rn_quic_close *why) {
   char text[RN_QUIC_CLOSE_TEXT_BYTES];
-  rn_quic_close_text(why, text, sizeof(text));
+  char neglect[RN_CLIENT_NEGLECT_BYTES];
+  if (why->kind == RN_QUIC_CLOSE_LOCAL && why->app)
+    snprintf(text, sizeof(text), "the server has fallen silent: it may have been started again");
+  else
+    rn_quic_close_text(why, text, sizeof(text));
   /* A server refuses our certificate only after our side of the handshake is complete. The server
    * has not read any call then, except early ones. */
   const bool unread = rn_quic_close_is_alert(why) && !rn_quic_conn_is_confirmed(conn);
   while (!rn_list_empty(&cl->lost)) {
     struct rn_client_call *c = RN_LIST_ENTRY(cl->lost.next, struct rn_client_call, job.node);
-    if (unread && !c->went_early) {
+    const bool untaken = why->names_untaken && c->stream_id >= why->untaken_id;
+    if ((unread || untaken) && !c->went_early) {
       c->tries--;
       call_again(c);
     } else {
-      call_lost(c, text);
+      const bool idled = why->kind == RN_QUIC_CLOSE_IDLE || why->kind == RN_QUIC_CLOSE_RESET;
+      call_lost(c, idled && rn_library_neglect(cl, c->sent_ns, neglect) ? neglect : text);
     }
   }
 }
@@ -216,8 +231,14 @@ static void on_late(struct rn_timer *t) {
   struct rn_client_call *c = RN_LIST_ENTRY(t, struct rn_client_call, timer);
   const struct rn_dialler *d = &(c->job.peer != NULL ? c->job.peer : &c->cl->server)->dialler;
   char why[RN_CLIENT_ERROR_BYTES];
+  const uint64_t overdue_ns = rn_quic_now(rn_client_quic(c->cl->io)) - c->until_ns;
   call_recall(c);
-  if (c->tries > 0)
+  if (overdue_ns > OVERDUE_NS)
+    call_fail(c, c->tries > 0 ? RPCNET_ANSWER_TIMEOUT : RPCNET_ANSWER_UNREACHED,
+              "%s: there was no answer within %u ms, but the program did not run the client until "
+              "%llu ms later",
+              c->method, c->timeout_ms, (unsigned long long)(overdue_ns / NS_PER_MS));
+  else if (c->tries > 0)
     call_fail(c, RPCNET_ANSWER_TIMEOUT, "%s: there was no answer within %u ms", c->method,
               c->timeout_ms);
   else if (c->job.peer == NULL)
@@ -310,6 +331,8 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
                          on_rpc_done, c, &c->rpc) != RN_OK)
     return false;
   c->tries++;
+  c->stream_id = (uint64_t)rn_rpc_client_stream_id(c->rpc);
+  c->sent_ns = rn_quic_now(rn_client_quic(c->cl->io));
   c->went_early = job->early && rn_quic_conn_is_early(conn);
   rn_job_sent(job);
   return true;
@@ -455,6 +478,8 @@ struct rpcnet_answer *rn_calls_await(struct rpcnet_client *cl, const struct rn_r
   if (!cl->closing) {
     (void)call_start(c);
     rn_turn_await(cl, &ask.waiter, c->until_ns + STUCK_NS);
+    if (ask.call != NULL)
+      rn_turn_await(cl, &ask.waiter, rn_client_now() + STUCK_NS);
     if (ask.call != NULL) /* the thread that has the turn is stuck in a user's function */
       ask.call->ask = NULL;
   } else {
@@ -487,7 +512,7 @@ struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *m
 int rpcnet_client_cancel(struct rpcnet_client *cl, uint64_t call) {
   if (rn_library_refusal(cl, false) != NULL)
     return RPCNET_CLOSED;
-  pthread_mutex_lock(&cl->lock);
+  rn_library_enter(cl);
   /* Linear search, the newest first. An index would also cost time for calls that are never
    * cancelled. */
   struct rn_list *n = cl->all.prev;
@@ -498,7 +523,8 @@ int rpcnet_client_cancel(struct rpcnet_client *cl, uint64_t call) {
   if (found && rn_list_empty(&c->cancel_node)) {
     rn_list_push_back(&cl->cancelled, &c->cancel_node);
     rn_turn_poke(cl);
+    rn_turn_visit(cl, 0);
   }
-  pthread_mutex_unlock(&cl->lock);
+  rn_library_leave(cl);
   return found ? RPCNET_OK : RPCNET_CLOSED;
 }

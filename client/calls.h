@@ -15,6 +15,8 @@ struct rn_client_call {
   struct rn_rpc_client_call *rpc; /* NULL: not SENT */
   struct rn_quic_conn *conn;      /* SENT */
   struct rn_gather *gather;       /* a call to all workers, once it has begun; else NULL */
+  uint64_t sent_ns;               /* SENT */
+  uint64_t stream_id;             /* SENT */
   uint8_t tries;                  /* how often it was sent, and may have run */
   bool went_early;                /* SENT: as early data */
   bool taken;                     /* counts as active */

@@ -22,6 +22,10 @@
 #define RX_MORE         16u   /* fewer datagrams in one read: the queue is empty now */
 #define STREAM_SLACK    1024u /* streams whose call is over and whose last packet is on its way */
 #define MAX_UDP_PAYLOAD 1452u
+#define CATCH_UP_BURSTS 1024u /* more than a socket's buffer holds */
+/* The first flight has a key share only for the first group, so it stays one datagram. A server
+ * that wants another group asks for it. "?": unless OpenSSL lacks it. */
+#define GROUPS "X25519:P-256:P-384:P-521:?X25519MLKEM768"
 
 struct rn_client {
   const struct rn_client_io *io;
@@ -131,6 +135,7 @@ static void fill_random(void *ctx, uint8_t *out, size_t n) {
 void rn_client_defaults(struct rn_client_config *cfg) {
   *cfg = (struct rn_client_config){
     .local = { .family = 4 },
+    .groups = GROUPS,
     .conns = 16,
     .calls = 16384,
     .keep_alive_ns = 10 * NS_PER_S,
@@ -282,7 +287,13 @@ void rn_client_free(struct rn_client *c) {
 
 int rn_client_connect(struct rn_client *c, const struct rn_addr *to, const char *server_name,
                       struct rn_quic_conn **out) {
-  struct rn_path path = { .local = *c->io->local(c->io_ctx), .remote = *to };
+  return rn_client_connect_from(c, c->io->local(c->io_ctx), to, server_name, out);
+}
+
+int rn_client_connect_from(struct rn_client *c, const struct rn_addr *local,
+                           const struct rn_addr *to, const char *server_name,
+                           struct rn_quic_conn **out) {
+  struct rn_path path = { .local = *local, .remote = *to };
   if (path.local.family == 0)
     path.local.family = to->family;
   /* Within a step (from a timer), use the step's time: ngtcp2 does not allow time to go back. */
@@ -342,6 +353,41 @@ static bool send_at(struct rn_client *c, uint64_t now_ns) {
 
 bool rn_client_receive(struct rn_client *c) { return receive_at(c, rn_client_now()); }
 bool rn_client_send(struct rn_client *c) { return send_at(c, rn_quic_now(c->quic)); }
+
+/* Reads one burst. Time never goes back, and not beyond now_ns. Returns the number of datagrams. */
+static size_t receive_waiting(struct rn_client *c, uint64_t now_ns) {
+  const struct rn_dgram *d;
+  const size_t n = c->io->rx(c->io_ctx, now_ns, &d);
+  for (size_t i = 0, end; i < n; i = end) {
+    const uint64_t at_ns = c->io->arrived_ns(c->io_ctx, i), last_ns = rn_quic_now(c->quic);
+    for (end = i + 1; end < n && c->io->arrived_ns(c->io_ctx, end) == at_ns;)
+      end++;
+    rn_quic_rx(c->quic,
+               at_ns < last_ns  ? last_ns
+               : at_ns < now_ns ? at_ns
+                                : now_ns,
+               d + i, end - i);
+  }
+  c->io->rx_done(c->io_ctx);
+  return n;
+}
+
+bool rn_client_catch_up(struct rn_client *c) {
+  const uint64_t now_ns = rn_client_now();
+  bool any = false;
+  c->io->compare_clocks(c->io_ctx, now_ns);
+  c->stepping = c->behind = true;
+  for (uint32_t i = 0; i < CATCH_UP_BURSTS && c->behind; i++) {
+    const size_t n = receive_waiting(c, now_ns);
+    any |= n > 0;
+    c->behind = n >= RX_MORE;
+    if (rn_quic_now(c->quic) == now_ns) /* the others have come after the pause */
+      break;
+  }
+  rn_wheel_fire(&c->wheel, now_ns);
+  c->stepping = false;
+  return any;
+}
 
 bool rn_client_step(struct rn_client *c, uint64_t wait_ns) {
   const uint64_t now_ns = rn_client_now();

@@ -30,7 +30,7 @@ struct rn_client_config {
   size_t cert_pem_bytes, key_pem_bytes;
   /* Names for error texts, such as those of the files; may be NULL. */
   const char *cert_name, *key_name;
-  const char *cipher_suites, *groups; /* quic/tls.h; NULL: default */
+  const char *cipher_suites, *groups; /* quic/tls.h; NULL: its default */
   bool resume;                        /* keep session tickets, and offer them */
   uint32_t conns;                     /* 1..65,536 */
   uint32_t calls;                     /* outstanding, over all connections */
@@ -61,6 +61,11 @@ void rn_client_free(struct rn_client *c);
 int rn_client_connect(struct rn_client *c, const struct rn_addr *to, const char *server_name,
                       struct rn_quic_conn **out);
 
+/* The same from a socket of rn_udp_take. */
+int rn_client_connect_from(struct rn_client *c, const struct rn_addr *local,
+                           const struct rn_addr *to, const char *server_name,
+                           struct rn_quic_conn **out);
+
 /* One turn: receives, fires timers, sends. Sleeps at most wait_ns if there was nothing to do for
  * spin_ns. Returns true if there was something to do. */
 bool rn_client_step(struct rn_client *c, uint64_t wait_ns);
@@ -68,6 +73,10 @@ bool rn_client_step(struct rn_client *c, uint64_t wait_ns);
  * the wheel. True if there were datagrams. */
 bool rn_client_receive(struct rn_client *c);
 bool rn_client_send(struct rn_client *c);
+/* rn_client_receive for a client that has not run for a while. It reads all datagrams that wait
+ * before any timer fires, each with the time of its arrival. So the client's own pause counts
+ * neither as a round trip, nor as a sign of life. Do not set the wheel's time before this. */
+bool rn_client_catch_up(struct rn_client *c);
 /* Returns when the next step is due even if no datagram arrives: CLOCK_MONOTONIC; 0: now. */
 uint64_t rn_client_next_ns(const struct rn_client *c);
 /* Whether the last step left datagrams unread: they arrive faster than this thread handles them. */

@@ -3,12 +3,14 @@
 
 #include <arpa/inet.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
 
 #include "client/refusal.h"
 #include "quic/close_text.h"
+#include "quic/liveness.h"
 #include "util/err.h"
 
 #define NS_PER_MS          UINT64_C(1000000)
@@ -20,10 +22,13 @@
 #define SILENT_NS          (1000 * NS_PER_MS) /* after a PING was due */
 #define STARTING_NS        (1000 * NS_PER_MS) /* a server may start together with its clients */
 #define BUSY_KEEP_ALIVE_NS (1000 * NS_PER_MS)
-#define DOUBT_NS           (1000 * NS_PER_MS) /* for the answer to a PING */
-#define DOUBT_PING_NS      (20 * NS_PER_MS)
+#define STALE_NS           (1000 * NS_PER_MS) /* rn_dialler_verify */
+#define STALE_TRIPS        100u
+#define DOUBT_PING_NS      (100 * NS_PER_MS)  /* between PINGs; at least half a round trip */
+#define GONE_NS            (3000 * NS_PER_MS) /* the shortest silence that ends doubt badly */
+#define DOUBT_PINGS        10u
 /* Probe sockets of a client. A call to 1,000 workers must not take all descriptors of a program. */
-#define PROBES_MAX 64u
+#define PROBES_MAX 32u
 
 /* ---- state ---- */
 
@@ -85,29 +90,19 @@ static void pause_dialling(struct rn_dialler *d) {
   set_alarm(d, ns - rn_rng_below(&d->rng, ns / 2));
 }
 
-/* The name that the certificate at address i must have. buf[RN_ADDR_TEXT_BYTES] may hold it. */
-static const char *name_at(const struct rn_dialler *d, uint32_t i, char *buf) {
-  const struct rn_target *t = &d->to.targets[d->addrs[i].target_idx];
+/* The name that the certificate at an address must have. buf[RN_ADDR_TEXT_BYTES] may hold it. */
+static const char *name_at(const struct rn_dialler *d, const struct rn_found *at, char *buf) {
+  const struct rn_target *t = &d->to.targets[at->target_idx];
   if (d->to.server_name != NULL || t->name[0] != '\0')
     return d->to.server_name != NULL ? d->to.server_name : t->name;
   return inet_ntop(t->addr.family == 4 ? AF_INET : AF_INET6, t->addr.ip, buf, RN_ADDR_TEXT_BYTES);
 }
 
-/* The index of an address of this round; addr_count: it is none of them. */
-static uint32_t index_of(const struct rn_dialler *d, const struct rn_addr *a) {
-  uint32_t i = 0;
-  while (i < d->addr_count && !rn_addr_eq(&d->addrs[i].addr, a))
-    i++;
-  return i;
-}
-
-static void note_closed(struct rn_dialler *d, const struct rn_quic_conn *c,
+static void note_closed(struct rn_dialler *d, const struct rn_found *to,
                         const struct rn_quic_close *why) {
   char at[RN_ADDR_TEXT_BYTES], name[RN_ADDR_TEXT_BYTES], text[RN_QUIC_CLOSE_TEXT_BYTES];
-  struct rn_path path;
   if (d->hopeless) /* another address of the server: keep the better reason */
     return;
-  rn_quic_conn_path(c, &path);
   const char *refused = rn_client_refused(d->env->client);
   const bool by_us = why->kind == RN_QUIC_CLOSE_HANDSHAKE && refused[0] != '\0';
   rn_quic_close_text(why, text, sizeof(text));
@@ -118,54 +113,63 @@ static void note_closed(struct rn_dialler *d, const struct rn_quic_conn *c,
              "certificates in %s. If the name is wrong, dial one that the certificate has, or set "
              "the option server_name. Else set RPCNET_CA, or the option ca, to a file with the "
              "server's CA",
-             rn_addr_text(&path.remote, at),
-             name_at(d, index_of(d, &path.remote) % d->addr_count, name), refused, d->env->trusts);
+             rn_addr_text(&to->addr, at), name_at(d, to, name), refused, d->env->trusts);
   else
-    snprintf(d->trouble, sizeof(d->trouble), "%s: %s", rn_addr_text(&path.remote, at), text);
+    snprintf(d->trouble, sizeof(d->trouble), "%s: %s", rn_addr_text(&to->addr, at), text);
 }
 
 /* ---- dials ---- */
 
+#define FOR_TRIES(t, d)                                                                            \
+  for (struct rn_try *t = (d)->tries; (t) < (d)->tries + RN_DIALLER_TRIES; (t)++)
+
 static bool any_try(const struct rn_dialler *d) {
-  for (uint32_t i = 0; i < RN_LOOKUP_ADDRS; i++) {
-    if (d->tries[i] != NULL)
+  for (uint32_t i = 0; i < RN_DIALLER_TRIES; i++) {
+    if (d->tries[i].conn != NULL)
       return true;
   }
   return false;
 }
 
-static void end_probe(struct rn_dialler *d, uint32_t i) {
-  if (d->refusals[i] < 0)
+static void end_probe(struct rn_dialler *d, struct rn_try *t) {
+  if (t->refusal < 0)
     return;
-  close(d->refusals[i]);
-  d->refusals[i] = -1;
+  close(t->refusal);
+  t->refusal = -1;
   d->env->probes--;
 }
 
-static void end_try(struct rn_dialler *d, uint32_t i) {
-  end_probe(d, i);
-  if (d->tries[i] != NULL)
-    rn_quic_conn_set_user(d->tries[i], NULL);
-  d->tries[i] = NULL;
+static void close_try(struct rn_dialler *d, struct rn_try *t) {
+  end_probe(d, t);
+  if (t->conn == NULL)
+    return;
+  rn_quic_conn_set_user(t->conn, NULL);
+  rn_quic_conn_close(t->conn, 0);
+  t->conn = NULL;
 }
 
-static void close_tries(struct rn_dialler *d) {
-  for (uint32_t i = 0; i < RN_LOOKUP_ADDRS; i++) {
-    if (d->tries[i] != NULL)
-      rn_quic_conn_close(d->tries[i], 0);
-    end_try(d, i);
-  }
-}
-
-/* True if c was one of the tries. */
-static bool take_try(struct rn_dialler *d, const struct rn_quic_conn *c) {
-  for (uint32_t i = 0; i < RN_LOOKUP_ADDRS; i++) {
-    if (d->tries[i] == c) {
-      end_try(d, i);
-      return true;
+/* Takes c out of the tries, and returns where it leads. c is one of them, or was. */
+static struct rn_found take_try(struct rn_dialler *d, const struct rn_quic_conn *c) {
+  FOR_TRIES(t, d) {
+    if (t->conn == c) {
+      end_probe(d, t);
+      t->conn = NULL;
+      return t->to;
     }
   }
-  return false;
+  return d->used;
+}
+
+/* A free place for a try; else that of the oldest one, which is closed. */
+static struct rn_try *make_room(struct rn_dialler *d) {
+  struct rn_try *oldest = d->tries;
+  FOR_TRIES(t, d) {
+    if (t->conn == NULL)
+      return t;
+    oldest = t->number < oldest->number ? t : oldest;
+  }
+  close_try(d, oldest);
+  return oldest;
 }
 
 static bool is_loopback(const struct rn_addr *a) {
@@ -173,164 +177,157 @@ static bool is_loopback(const struct rn_addr *a) {
   return a->family == 4 ? a->ip[0] == 127 : memcmp(a->ip, v6, sizeof(v6)) == 0;
 }
 
-/* Notes that address i cannot be reached. weak: `why` does not replace the reason of another
+/* Notes that an address cannot be reached. weak: `why` does not replace the reason of another
  * address. */
-static void note_refused(struct rn_dialler *d, uint32_t i, const char *why, bool weak) {
+static void note_refused(struct rn_dialler *d, const struct rn_found *to, const char *why,
+                         bool weak) {
   char at[RN_ADDR_TEXT_BYTES];
   if (!d->hopeless && !(weak && d->refused > 0))
-    snprintf(d->trouble, sizeof(d->trouble), "%s: %s", rn_addr_text(&d->addrs[i].addr, at), why);
+    snprintf(d->trouble, sizeof(d->trouble), "%s: %s", rn_addr_text(&to->addr, at), why);
   d->refused++;
 }
 
-/* All addresses have failed. If the server was reached earlier, it may be restarting: that is not
- * hopeless. */
+/* All addresses have failed, or there is none. If the server was reached earlier, it may be
+ * restarting: that is not hopeless. */
 static void end_round(struct rn_dialler *d) {
-  if (d->refused == d->addr_count && d->ready_ns == 0 &&
-      dialler_now(d) - d->begun_ns >= STARTING_NS)
+  const uint64_t now_ns = dialler_now(d);
+  const char *why = "";
+  if (d->tried == 0) {
+    d->hopeless = rn_lookup_failure(&d->lookup, &why) == RN_ERR_NOENT && d->ready_ns == 0;
+    snprintf(d->trouble, sizeof(d->trouble), "%s: %s", d->to.where, why);
+  } else if (d->refused == d->addr_count && d->ready_ns == 0 &&
+             now_ns - d->begun_ns >= STARTING_NS) {
     d->hopeless = true;
-  clear_alarm(d);
+  }
+  d->awaits_name = false;
   pause_dialling(d);
 }
 
-static void dial_next(struct rn_dialler *d) {
-  d->env->shook = true;
-  while (d->next < d->addr_count) {
-    const uint32_t i = d->next++;
-    char name[RN_ADDR_TEXT_BYTES];
-    bool no_route;
-    const int refusal = rn_refusal_ask(&d->addrs[i].addr, &no_route);
-    if (no_route) {
-      note_refused(d, i, "this machine has no route to it", true);
-      continue;
-    }
-    d->refusals[i] = refusal;
-    d->env->probes += refusal >= 0;
-    if (d->env->probes > PROBES_MAX)
-      end_probe(d, i);
-    const bool alone = !any_try(d);
-    if (rn_client_connect(d->env->client, &d->addrs[i].addr, name_at(d, i, name), &d->tries[i]) ==
-        RN_OK) {
-      rn_quic_conn_set_user(d->tries[i], d);
-      if (alone && d->env->early)
-        (void)rn_quic_conn_go_early(d->tries[i]);
-      if (d->next < d->addr_count)
-        set_alarm(d, is_loopback(&d->addrs[i].addr) ? NEXT_LOCAL_NS : NEXT_NS);
-      return;
-    }
-    end_try(d, i);
+static bool connect_try(struct rn_dialler *d, struct rn_try *t, uint32_t scope) {
+  struct rn_dial_env *env = d->env;
+  char name[RN_ADDR_TEXT_BYTES];
+  struct rn_addr local;
+  const bool own = d->own_socket || d->ready_ns != 0 || d->failures > 0, alone = !any_try(d);
+  if (rn_udp_take(env->udp, own ? &t->to.addr : NULL, scope, &local) != RN_OK) {
+    snprintf(d->trouble, sizeof(d->trouble), "%s: there is no UDP socket for it", d->to.where);
+    return false;
+  }
+  env->shook = true;
+  if (rn_client_connect_from(env->client, &local, &t->to.addr, name_at(d, &t->to, name),
+                             &t->conn) != RN_OK) {
+    rn_udp_give(env->udp, &local);
     snprintf(d->trouble, sizeof(d->trouble), "%s: there is no room for another connection",
              d->to.where);
+    return false;
   }
-  if (!any_try(d))
+  rn_quic_conn_set_user(t->conn, d);
+  if (alone && env->early)
+    (void)rn_quic_conn_go_early(t->conn);
+  return true;
+}
+
+/* The index of an interface that is given by its name or its index; 0: there is none. */
+static uint32_t zone_index(const char *zone) {
+  char name[IF_NAMESIZE], *end;
+  const uint32_t named = if_nametoindex(zone), number = (uint32_t)strtoul(zone, &end, 10);
+  return named != 0 || *end != '\0' || if_indextoname(number, name) == NULL ? named : number;
+}
+
+/* False: this address has failed at once. */
+static bool dial(struct rn_dialler *d, const struct rn_found *to) {
+  const char *zone = d->zones != NULL ? d->zones[to->target_idx] : "";
+  const uint32_t scope = zone[0] != '\0' ? zone_index(zone) : 0;
+  bool no_route;
+  d->tried++;
+  if (zone[0] != '\0' && scope == 0) {
+    char why[64];
+    snprintf(why, sizeof(why), "this machine has no interface %s", zone);
+    note_refused(d, to, why, false);
+    return false;
+  }
+  const int refusal = rn_refusal_ask(&to->addr, scope, &no_route);
+  if (no_route) {
+    note_refused(d, to, "this machine has no route to it", true);
+    return false;
+  }
+  struct rn_try *t = make_room(d);
+  *t = (struct rn_try){ .to = *to, .refusal = refusal, .number = d->tried };
+  d->env->probes += refusal >= 0;
+  const bool dialled = connect_try(d, t, scope);
+  if (!dialled || d->env->probes > PROBES_MAX)
+    end_probe(d, t);
+  return dialled;
+}
+
+/* A name that is slow has its turn as an address that is silent: others wait NEXT_NS for it. */
+static void dial_next(struct rn_dialler *d) {
+  const uint64_t waited_ns = dialler_now(d) - d->round_ns;
+  const struct rn_lookup_order order = { d->used.addr, d->used_first, waited_ns >= NEXT_NS };
+  struct rn_found to;
+  int err;
+  d->awaits_name = false;
+  while ((err = rn_lookup_next(&d->lookup, &order, &to)) == RN_OK) {
+    d->addr_count = rn_lookup_count(&d->lookup);
+    if (d->state == RN_DIALLER_LOOKUP)
+      dialler_set_state(d, EV_FOUND);
+    if (dial(d, &to)) {
+      set_alarm(d, is_loopback(&to.addr) ? NEXT_LOCAL_NS : NEXT_NS);
+      return;
+    }
+  }
+  if (d->tried > 0)
+    d->addr_count = rn_lookup_count(&d->lookup);
+  d->awaits_name = err == RN_ERR_AGAIN;
+  if (d->awaits_name && !order.hurried)
+    set_alarm(d, NEXT_NS - waited_ns);
+  else if (!any_try(d) && (d->tried > 0 || !d->awaits_name))
     end_round(d);
 }
 
 /* Ends tries where nothing listens. Without this, their handshakes would go on for seconds. */
 static void look_for_refusals(struct rn_dialler *d) {
   bool any = false;
-  for (uint32_t i = 0; i < d->next; i++) {
-    struct rn_quic_conn *c = d->tries[i];
-    if (c == NULL || !rn_refusal_came(d->refusals[i]))
+  FOR_TRIES(t, d) {
+    if (t->conn == NULL || !rn_refusal_came(t->refusal))
       continue;
     note_refused(
-        d, i,
-        rn_refusal_is_own(d->refusals[i])
+        d, &t->to,
+        rn_refusal_is_own(t->refusal)
             ? "nothing listens there. A node on this machine can only be called from other "
               "machines and containers"
             : "nothing listens there",
         false);
-    end_try(d, i);
-    rn_quic_conn_close(c, 0);
+    close_try(d, t);
     any = true;
   }
-  if (!any || any_try(d))
-    return;
-  if (d->next < d->addr_count)
+  if (any && !any_try(d))
     dial_next(d);
-  else
-    end_round(d);
-}
-
-static void lookup_failed(struct rn_dialler *d, const char *why, bool hopeless) {
-  snprintf(d->trouble, sizeof(d->trouble), "%s: %s", d->to.where, why);
-  d->hopeless = hopeless;
-  pause_dialling(d);
-}
-
-static void try_used_last(struct rn_dialler *d) {
-  for (uint32_t i = index_of(d, &d->used); i + 1 < d->addr_count; i++) {
-    const struct rn_found used = d->addrs[i];
-    d->addrs[i] = d->addrs[i + 1];
-    d->addrs[i + 1] = used;
-  }
-}
-
-/* Goes on if the lookup is finished. */
-static void read_lookup(struct rn_dialler *d) {
-  const char *why = "";
-  const int err = rn_lookup_result(d->lookup, d->addrs, &d->addr_count, &why);
-  if (err == RN_ERR_AGAIN)
-    return;
-  if (err == RN_OK) {
-    dialler_set_state(d, EV_FOUND);
-    d->next = d->refused = 0;
-    try_used_last(d);
-    dial_next(d);
-  } else {
-    /* If the server was reached earlier, its name may be missing just for a restart. */
-    lookup_failed(d, why, err == RN_ERR_NOENT && d->ready_ns == 0);
-  }
-  rn_lookup_free(d->lookup);
-  d->lookup = NULL;
 }
 
 static void begin(struct rn_dialler *d) {
   dialler_set_state(d, EV_WANTED);
   d->hopeless = d->persists = false;
+  d->tried = d->refused = 0;
+  d->round_ns = dialler_now(d);
   if (d->begun_ns == 0)
-    d->begun_ns = dialler_now(d);
-  if (rn_lookup_new(d->to.targets, d->to.count, d->env->bell, &d->lookup) == RN_OK)
-    read_lookup(d);
-  else
-    lookup_failed(d, "no thread or descriptor is left to look the name up", false);
+    d->begun_ns = d->round_ns;
+  rn_lookup_begin(&d->lookup, d->to.targets, d->to.count, d->env->bell);
+  dial_next(d);
 }
 
-static void on_alarm(struct rn_timer *t) {
-  struct rn_dialler *d = RN_LIST_ENTRY(t, struct rn_dialler, alarm);
-  if (d->state == RN_DIALLER_DIALLING)
-    dial_next(d);
-  else if (d->state == RN_DIALLER_PAUSED)
-    dialler_set_state(d, EV_RESUMED);
-  else if (d->state == RN_DIALLER_READY && rn_quic_conn_heard_ns(d->conn) == d->heard_ns)
-    rn_dialler_suspect(d);
-  else if (d->state == RN_DIALLER_DOUBTED && !d->expired &&
-           rn_quic_conn_heard_ns(d->conn) != d->heard_ns)
-    set_alarm(d, DOUBT_NS); /* the answer has waited in the socket */
-  else if (d->state == RN_DIALLER_DOUBTED)
-    rn_quic_conn_close(d->conn, 0);
+/* ---- the connection ---- */
+
+/* Several PINGs fit into the idle timeout, which the server may have made short. */
+static uint64_t keep_alive_ns(const struct rn_dialler *d, bool busy) {
+  const uint64_t ns = busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS;
+  return ns < d->idle_ns / 3 ? ns : d->idle_ns / 3;
 }
 
-/* ---- the client's events ---- */
-
-void rn_dialler_on_ready(struct rn_dialler *d, struct rn_quic_conn *c) {
-  struct rn_path path;
-  (void)take_try(d, c);
-  close_tries(d);
-  rn_quic_conn_set_user(c, d);
-  rn_quic_conn_path(c, &path);
-  d->used = path.remote;
-  clear_alarm(d);
-  d->env->shook = true;
-  dialler_set_state(d, EV_READY);
-  d->conn = c;
-  d->hopeless = d->busy = false;
-  d->ready_ns = d->heard_ns = dialler_now(d);
-}
-
-static void connection_lost(struct rn_dialler *d) {
+/* blames: a connection that lived only for a moment counts as a failure. */
+static void connection_lost(struct rn_dialler *d, bool blames) {
   d->conn = NULL;
   clear_alarm(d);
-  if (dialler_now(d) - d->ready_ns < SHORT_LIFE_NS) {
+  if (blames && dialler_now(d) - d->ready_ns < SHORT_LIFE_NS) {
     pause_dialling(d);
     return;
   }
@@ -338,102 +335,156 @@ static void connection_lost(struct rn_dialler *d) {
   dialler_set_state(d, EV_LOST);
 }
 
-void rn_dialler_on_closed(struct rn_dialler *d, struct rn_quic_conn *c,
-                          const struct rn_quic_close *why) {
-  for (uint32_t i = 0; i < d->left_count; i++) {
-    if (d->left[i] == c) {
-      d->left[i] = d->left[--d->left_count];
-      return;
-    }
-  }
-  (void)take_try(d, c);
-  note_closed(d, c, why);
-  if (c == d->conn)
-    connection_lost(d);
-  else if (d->next < d->addr_count)
-    set_alarm(d, 0); /* the client cannot dial within its events */
-  else if (!any_try(d))
-    pause_dialling(d);
-}
-
-/* ---- connections to servers that drain ---- */
-
-bool rn_dialler_leave(struct rn_dialler *d, struct rn_quic_conn *c) {
-  char at[RN_ADDR_TEXT_BYTES];
-  if (c != d->conn)
-    return true; /* an earlier answer has said the same */
-  if (d->left_count == RN_LOOKUP_ADDRS)
+/* False: too many connections were left. */
+static bool leave(struct rn_dialler *d) {
+  if (!rn_left_add(&d->left, d->conn))
     return false;
-  snprintf(d->trouble, sizeof(d->trouble), "%s: the server is shutting down",
-           rn_addr_text(&d->used, at));
-  d->left[d->left_count++] = c;
-  rn_quic_conn_keep_alive(c, BUSY_KEEP_ALIVE_NS);
-  connection_lost(d);
+  rn_quic_conn_keep_alive(d->conn, keep_alive_ns(d, true));
+  connection_lost(d, true);
   return true;
 }
 
-/* all: also those that still have calls. */
-static void close_left(struct rn_dialler *d, bool all) {
-  for (uint32_t i = d->left_count; i-- > 0;) {
-    struct rn_quic_conn *c = d->left[i];
-    if (!all && rn_quic_conn_stream_count(c) > 0)
-      continue;
-    d->left[i] = d->left[--d->left_count];
-    rn_quic_conn_set_user(c, NULL);
-    rn_quic_conn_close(c, 0);
-  }
+static void note_trouble(struct rn_dialler *d, const char *why) {
+  char at[RN_ADDR_TEXT_BYTES];
+  snprintf(d->trouble, sizeof(d->trouble), "%s: %s", rn_addr_text(&d->used.addr, at), why);
+}
+
+bool rn_dialler_leave(struct rn_dialler *d, struct rn_quic_conn *c) {
+  if (c != d->conn)
+    return true; /* an earlier answer has said the same */
+  note_trouble(d, "the server is shutting down");
+  return leave(d);
+}
+
+/* ---- silence ---- */
+
+/* When doubt begins, unless the server is heard before. */
+static uint64_t doubt_ns(const struct rn_dialler *d) {
+  const uint64_t heard_ns = rn_quic_conn_heard_ns(d->conn);
+  const uint64_t since_ns = d->busy && d->asked_ns > heard_ns ? d->asked_ns : heard_ns;
+  return since_ns + keep_alive_ns(d, d->busy) + SILENT_NS;
+}
+
+static void ping(struct rn_dialler *d) {
+  const uint64_t half_trip_ns = rn_quic_conn_rtt_ns(d->conn) / 2;
+  struct rn_path path;
+  rn_quic_conn_path(d->conn, &path);
+  if (++d->pings == 2) /* the first one was not answered: the fault may be on this machine */
+    rn_udp_follow_host(d->env->udp, &path.local);
+  rn_quic_conn_probe(d->conn);
+  set_alarm(d, half_trip_ns > DOUBT_PING_NS ? half_trip_ns : DOUBT_PING_NS);
+}
+
+static void doubt(struct rn_dialler *d) {
+  dialler_set_state(d, EV_DOUBT);
+  note_trouble(d, "the server has fallen silent");
+  d->heard_ns = rn_quic_conn_heard_ns(d->conn);
+  d->pings = 0;
+  ping(d);
+}
+
+static bool may_doubt(const struct rn_dialler *d) {
+  return d->state == RN_DIALLER_READY && !d->awaited && rn_quic_conn_is_ready(d->conn);
+}
+
+void rn_dialler_suspect(struct rn_dialler *d) {
+  if (may_doubt(d) && dialler_now(d) >= doubt_ns(d))
+    doubt(d);
+}
+
+void rn_dialler_verify(struct rn_dialler *d) {
+  if (!may_doubt(d) || d->busy)
+    return;
+  const uint64_t silent_ns = dialler_now(d) - rn_quic_conn_heard_ns(d->conn);
+  if (silent_ns > d->idle_ns / 2 ||
+      (silent_ns > STALE_NS && silent_ns > STALE_TRIPS * rn_quic_conn_rtt_ns(d->conn)))
+    doubt(d);
+}
+
+static void go_on_doubting(struct rn_dialler *d) {
+  if (rn_quic_conn_heard_ns(d->conn) != d->heard_ns)
+    return; /* rn_dialler_look ends the doubt */
+  const uint64_t since_ns = d->asked_ns > d->heard_ns ? d->asked_ns : d->heard_ns;
+  if (d->pings < DOUBT_PINGS || dialler_now(d) - since_ns < GONE_NS)
+    ping(d);
+  else if (!d->impatient && leave(d))
+    d->used_first = true;
+  else
+    rn_quic_conn_close(d->conn, 0);
+}
+
+static void on_alarm(struct rn_timer *t) {
+  struct rn_dialler *d = RN_LIST_ENTRY(t, struct rn_dialler, alarm);
+  if (d->state == RN_DIALLER_LOOKUP || d->state == RN_DIALLER_DIALLING)
+    dial_next(d);
+  else if (d->state == RN_DIALLER_PAUSED)
+    dialler_set_state(d, EV_RESUMED);
+  else if (d->state == RN_DIALLER_READY && d->busy)
+    rn_dialler_suspect(d);
+  else if (d->state == RN_DIALLER_DOUBTED)
+    go_on_doubting(d);
+}
+
+/* ---- the client's events ---- */
+
+void rn_dialler_on_ready(struct rn_dialler *d, struct rn_quic_conn *c) {
+  d->used = take_try(d, c);
+  FOR_TRIES(t, d) { close_try(d, t); }
+  rn_lookup_end(&d->lookup);
+  clear_alarm(d);
+  d->env->shook = true;
+  dialler_set_state(d, EV_READY);
+  d->conn = c;
+  d->hopeless = d->busy = d->used_first = d->awaits_name = false;
+  d->ready_ns = d->heard_ns = dialler_now(d);
+  d->env->idle_ns = d->idle_ns = rn_quic_conn_idle_ns(c);
+  rn_quic_conn_keep_alive(c, keep_alive_ns(d, false));
+}
+
+void rn_dialler_on_closed(struct rn_dialler *d, struct rn_quic_conn *c,
+                          const struct rn_quic_close *why) {
+  if (rn_left_remove(&d->left, c))
+    return;
+  const struct rn_found to = take_try(d, c);
+  note_closed(d, &to, why);
+  if (c == d->conn)
+    connection_lost(d, why->kind != RN_QUIC_CLOSE_IDLE);
+  else if (d->tried >= d->addr_count && !any_try(d))
+    end_round(d);
+  else
+    set_alarm(d, 0); /* the client cannot dial within its events */
 }
 
 /* ---- for the owner ---- */
 
 void rn_dialler_watch(struct rn_dialler *d, bool busy) {
-  if (busy == d->busy || d->conn == NULL || d->state == RN_DIALLER_DOUBTED)
+  if (busy == d->busy || d->conn == NULL)
     return;
   d->busy = busy;
   if (busy && d->asked_ns <= d->heard_ns)
     d->asked_ns = dialler_now(d);
-  rn_quic_conn_keep_alive(d->conn, busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS);
+  rn_quic_conn_keep_alive(d->conn, keep_alive_ns(d, busy));
 }
 
 void rn_dialler_init(struct rn_dialler *d, struct rn_dial_env *env, const struct rn_dial_to *to) {
   uint64_t seed = 0;
   *d = (struct rn_dialler){ .env = env, .to = *to, .impatient = to->count > 1 };
-  memset(d->refusals, 0xff, sizeof(d->refusals)); /* -1 */
+  FOR_TRIES(t, d) { t->refusal = -1; }
+  rn_left_init(&d->left, rn_quic_wheel(rn_client_quic(env->client)));
   (void)!getrandom(&seed, sizeof(seed), GRND_NONBLOCK);
   rn_rng_init(&d->rng, seed);
   rn_timer_init(&d->alarm, on_alarm);
 }
 
 void rn_dialler_fini(struct rn_dialler *d) {
-  rn_lookup_free(d->lookup);
-  d->lookup = NULL;
+  rn_lookup_end(&d->lookup);
   clear_alarm(d);
-  close_tries(d);
-  close_left(d, true);
+  FOR_TRIES(t, d) { close_try(d, t); }
+  rn_left_fini(&d->left);
   if (d->conn != NULL) {
     rn_quic_conn_set_user(d->conn, NULL);
     rn_quic_conn_close(d->conn, 0);
   }
-}
-
-/* When doubt begins, unless the server is heard before. */
-static uint64_t doubt_ns(const struct rn_dialler *d) {
-  if (!d->impatient || !d->busy)
-    return d->heard_ns + RN_DIALLER_KEEP_ALIVE_NS + SILENT_NS;
-  return (d->asked_ns > d->heard_ns ? d->asked_ns : d->heard_ns) + BUSY_KEEP_ALIVE_NS + SILENT_NS;
-}
-
-void rn_dialler_suspect(struct rn_dialler *d) {
-  if (d->state != RN_DIALLER_READY || dialler_now(d) < doubt_ns(d) ||
-      !rn_quic_conn_is_ready(d->conn))
-    return;
-  /* Send a PING soon. A datagram that has waited in the socket would delay the usual keep-alive. */
-  dialler_set_state(d, EV_DOUBT);
-  d->drained = false;
-  /* Even an expired connection reads the socket once more: its ticket may wait there. */
-  d->expired = dialler_now(d) - d->heard_ns > RN_DIALLER_IDLE_NS + SILENT_NS;
-  set_alarm(d, d->expired ? 0 : DOUBT_NS);
-  rn_quic_conn_keep_alive(d->conn, DOUBT_PING_NS);
 }
 
 struct rn_quic_conn *rn_dialler_get(struct rn_dialler *d) {
@@ -444,35 +495,33 @@ struct rn_quic_conn *rn_dialler_get(struct rn_dialler *d) {
 }
 
 struct rn_quic_conn *rn_dialler_get_early(const struct rn_dialler *d) {
-  for (uint32_t i = 0; d->state == RN_DIALLER_DIALLING && i < d->next; i++) {
-    if (d->tries[i] != NULL && rn_quic_conn_is_early(d->tries[i]))
-      return d->tries[i];
+  for (uint32_t i = 0; d->state == RN_DIALLER_DIALLING && i < RN_DIALLER_TRIES; i++) {
+    if (d->tries[i].conn != NULL && rn_quic_conn_is_early(d->tries[i].conn))
+      return d->tries[i].conn;
   }
   return NULL;
 }
 
 static void look_at_connection(struct rn_dialler *d) {
   const uint64_t heard_ns = rn_quic_conn_heard_ns(d->conn);
-  if (d->state == RN_DIALLER_DOUBTED && !d->expired && d->drained && heard_ns != d->heard_ns) {
+  if (d->state == RN_DIALLER_DOUBTED && heard_ns != d->heard_ns) {
     dialler_set_state(d, EV_HEARD);
     clear_alarm(d);
-    rn_quic_conn_keep_alive(d->conn, d->busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS);
   }
-  /* Datagrams that have waited in the socket do not prove that the server is still there. */
-  d->drained = !rn_client_behind(d->env->client);
   d->heard_ns = heard_ns;
-  if (d->state == RN_DIALLER_READY && d->impatient && d->busy && !rn_timer_is_set(&d->alarm))
+  if (d->state == RN_DIALLER_READY && d->busy && !rn_timer_is_set(&d->alarm))
     rn_wheel_set(rn_quic_wheel(rn_client_quic(d->env->client)), &d->alarm, doubt_ns(d));
 }
 
 bool rn_dialler_look(struct rn_dialler *d) {
-  if (d->lookup != NULL)
-    read_lookup(d);
+  if (d->awaits_name)
+    dial_next(d);
   if (d->conn != NULL)
     look_at_connection(d);
   if (d->state == RN_DIALLER_DIALLING && !d->persists)
     look_for_refusals(d);
-  close_left(d, false);
+  if (rn_left_look(&d->left, d->conn, d->impatient) && d->state == RN_DIALLER_IDLE)
+    begin(d);
   const bool changed = d->state != d->seen;
   d->seen = d->state;
   return changed;

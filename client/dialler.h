@@ -4,34 +4,39 @@
  *   IDLE             get -> LOOKUP
  *   LOOKUP           addresses found -> DIALLING; none -> PAUSED
  *   DIALLING         handshake done -> READY; no address left -> PAUSED
- *   READY            get after 11 s of silence -> DOUBTED
+ *   READY            silence -> DOUBTED
  *   DOUBTED          server heard -> READY
  *   READY, DOUBTED   connection lost or left -> IDLE; within 1 s of the handshake -> PAUSED
  *   PAUSED           pause over -> IDLE
  *
  * DIALLING tries the addresses one after another, without waiting for the earlier ones to fail (RFC
  * 8305). The first connection that is ready is kept. An address whose connection was lost comes
- * last the next time.
+ * last the next time. Each try has a new UDP port: a NAT or a balancer may still send the old port
+ * to a server that is gone.
  *
- * DOUBTED: nothing was heard for 11 s, although a PING is due after 10 s. The server is gone, or no
- * thread ran the client. New calls wait until the server is heard again. If the server was started
- * again meanwhile, calls on the old connection would be lost.
+ * DOUBTED: the server may be gone, or no thread ran the client. New calls wait until the server is
+ * heard again: if it was started again meanwhile, they would be lost on the old connection. Doubt
+ * begins a second after a PING was due, and sooner before a new call (rn_dialler_verify). It ends
+ * badly after 3 s of silence and ten PINGs without an answer. So a pause of the program is not
+ * enough.
  *
- * After a silence longer than the idle timeout there is nothing to doubt: the connection is closed.
- *
- * A connection to a server that drains is left: it gets no new calls, and is closed when the calls
- * on it are over. */
+ * The connection is closed then if the dialler is impatient. Otherwise it is left (client/left.h),
+ * and its calls go on. So is a connection to a server that drains. */
 #pragma once
+#include <net/if.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "client/client.h"
+#include "client/left.h"
 #include "client/lookup.h"
+#include "client/udp.h"
 #include "util/rng.h"
 #include "util/wheel.h"
 
 #define RN_DIALLER_KEEP_ALIVE_NS UINT64_C(10000000000) /* the client's keep_alive_ns */
 #define RN_DIALLER_IDLE_NS       UINT64_C(30000000000) /* and its idle_timeout_ns */
+#define RN_DIALLER_TRIES         16u /* at a time; a further one replaces the oldest */
 
 enum rn_dialler_state {
   RN_DIALLER_IDLE,
@@ -46,50 +51,66 @@ enum rn_dialler_state {
 /* What the diallers of one client share. */
 struct rn_dial_env {
   struct rn_client *client;
+  struct rn_udp *udp; /* the owner calls rn_udp_give for each connection that ends */
+  uint64_t idle_ns;   /* the idle timeout of the newest connection; 0: there was none */
   const char *trusts; /* the CA file's name, for error texts */
   int bell;           /* rings when a lookup is finished */
-  uint32_t probes;    /* sockets in rn_dialler.refusals */
+  uint32_t probes;    /* sockets in rn_try.refusal */
   bool early;         /* the user makes early calls: dials offer early data */
   bool shook; /* this thread ran a handshake: the owner calls rn_client_rest and clears it */
 };
 
 struct rn_dial_to {
   const struct rn_target *targets;
-  uint32_t count;          /* 1..RN_LOOKUP_ADDRS */
+  uint32_t count;          /* 1..RN_LOOKUP_HOSTS */
   const char *where;       /* the targets as a text, for errors */
   const char *server_name; /* for the certificate; NULL: the name or address of the target */
+};
+
+/* A handshake with one address. */
+struct rn_try {
+  struct rn_quic_conn *conn; /* NULL: none */
+  struct rn_found to;
+  int refusal;     /* probe socket (client/refusal.h); -1: none */
+  uint32_t number; /* in its round */
 };
 
 /* The user pointer of a connection is its dialler, for as long as that cares about it. */
 struct rn_dialler {
   struct rn_dial_env *env;
   struct rn_dial_to to;
-  /* While calls wait, doubt begins after 2 s of silence. So it is with several targets, or if the
-   * owner sets it. */
-  bool impatient;
+  /* These three may be set by the owner. */
+  bool impatient;  /* gives up a silent server with its calls; so it is with several targets */
+  bool own_socket; /* also for the first dial; else only later ones get a socket of their own */
+  char (*zones)[IF_NAMESIZE]; /* the interface of each link-local target, or ""; may be NULL */
+
   enum rn_dialler_state state;
   enum rn_dialler_state seen; /* the state at the last rn_dialler_look */
-  struct rn_lookup *lookup;
-  struct rn_found addrs[RN_LOOKUP_ADDRS];
-  struct rn_addr used;                         /* by the last connection that was ready */
-  uint32_t addr_count, next;                   /* next: the address to try next */
-  struct rn_quic_conn *tries[RN_LOOKUP_ADDRS]; /* NULL: not tried, or it has failed */
-  int refusals[RN_LOOKUP_ADDRS]; /* probe socket of each try (client/refusal.h); -1: none */
-  uint32_t refused;              /* addresses of this round without a listener or a route */
-  struct rn_quic_conn *conn;     /* READY and DOUBTED */
-  struct rn_quic_conn *left[RN_LOOKUP_ADDRS]; /* were left, and still have calls */
-  uint32_t left_count;
-  struct rn_timer alarm; /* the next address, the start or end of doubt, or the end of a pause */
+  struct rn_lookup lookup;
+  struct rn_found used; /* by the last connection that was ready */
+  bool used_first;      /* that connection is silent: ask the same address about it */
+  bool awaits_name;     /* the next address is dialled as soon as it is known */
+  uint32_t addr_count;  /* rn_lookup_count of the last round */
+  uint32_t tried;       /* addresses of this round */
+  uint32_t refused;     /* of these: those without a listener or a route */
+  struct rn_try tries[RN_DIALLER_TRIES];
+  struct rn_quic_conn *conn; /* READY and DOUBTED */
+  struct rn_left left;
+  struct rn_timer alarm; /* the next address, doubt and its PINGs, or the end of a pause */
   /* since when the connection is ready; when the server was last heard */
   uint64_t ready_ns, heard_ns;
   uint64_t asked_ns; /* after heard_ns: when calls began to wait for the silent server */
   uint64_t begun_ns; /* when the first address was looked up; 0: not yet */
+  uint64_t round_ns; /* when this round began */
+  uint64_t idle_ns;  /* the connection's idle timeout */
   uint32_t failures;
-  bool drained; /* at the last look, no datagram was left unread in the socket */
+  uint32_t pings; /* DOUBTED: sent so far */
+  /* Set by the owner: calls have waited for a handshake, or for the end of doubt. The server's
+   * answer is good enough for them, however late the program reads it. */
+  bool awaited;
   /* DIALLING, set by the owner: early calls would be lost with the try. It goes on although nothing
    * listens, because the server may be restarting. */
   bool persists;
-  bool expired;  /* DOUBTED: the server has surely forgotten the connection */
   bool busy;     /* calls wait for answers */
   bool hopeless; /* trying again will not help, unless somebody changes something */
   struct rn_rng rng;
@@ -101,9 +122,13 @@ void rn_dialler_init(struct rn_dialler *d, struct rn_dial_env *env, const struct
 /* Closes the dialler's connections. */
 void rn_dialler_fini(struct rn_dialler *d);
 
-/* Begins to doubt a connection that was silent for too long. rn_dialler_get does this too. Call it
- * before a step of the client: old datagrams in the socket do not prove that the server lives. */
+/* Begins to doubt a connection that was silent for too long. rn_dialler_get does this too. */
 void rn_dialler_suspect(struct rn_dialler *d);
+
+/* Call this before a new call. Begins to doubt an idle connection after a second of silence: the
+ * server may have crashed. That delays the call by a round trip. So on long paths it takes the
+ * silence of 100 round trips. */
+void rn_dialler_verify(struct rn_dialler *d);
 
 /* The connection for a new call. NULL: none can be used now. Ask again when rn_dialler_look returns
  * true. In IDLE this begins a new attempt. Not from within events of the client. */

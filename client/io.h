@@ -21,6 +21,10 @@ struct rn_client_io {
   void (*wait)(void *ctx, uint64_t wait_ns);
   /* Another source port; may be NULL. RN_OK or RN_ERR_SYS. */
   int (*rebind)(void *ctx);
+  /* For rn_client_catch_up, else they may be NULL. After compare_clocks, arrived_ns says when
+   * datagram idx of the last rx arrived, on the clock of now_ns; 0: unknown. */
+  void (*compare_clocks)(void *ctx, uint64_t now_ns);
+  uint64_t (*arrived_ns)(void *ctx, size_t idx);
   void (*close)(void *ctx);
 };
 

@@ -6,6 +6,7 @@
  *   turn.c      which thread drives the client, and how the others wait
  *   peer.c      a server, and the calls and streams that wait for it
  *   dialler.c   the connection to a server; lookup.c finds its addresses
+ *   left.c      connections that get no new calls
  *   cluster/    what a client of a cluster has besides
  *   answer.c    answers that the user frees
  *   trust.c     files with certificates
@@ -54,7 +55,8 @@ struct rpcnet_client {
   struct rpcnet_client_options options; /* all defaults filled in; its texts are not used */
   uint32_t forks;
   char error[RN_CLIENT_ERROR_BYTES]; /* "": all is well */
-  struct rn_target targets[RN_LOOKUP_ADDRS];
+  struct rn_target targets[RN_LOOKUP_HOSTS];
+  char zones[RN_LOOKUP_HOSTS][IF_NAMESIZE]; /* what follows % in each target; "": nothing */
   uint32_t target_count;
   char where[256], server_name[RN_HOST_NAME_BYTES], trusts[256]; /* where: for error texts */
   char *sessions; /* the option; NULL: none, or it was wrong */
@@ -96,8 +98,14 @@ struct rpcnet_client {
   uint32_t active;     /* calls and streams that count for the option `calls` */
   uint64_t busy_ns;    /* when there last was something to do */
   uint64_t left_ns;    /* when a thread last gave back the turn */
-  int timer;           /* timerfd of the event loop */
-  uint64_t timer_ns;   /* when the timer expires; 0: not set */
+  uint64_t read_ns;    /* when the sockets were last read */
+  /* The last time that no thread ran the client for most of the idle timeout: its end and
+   * length. */
+  uint64_t neglected_at_ns, neglected_ns;
+  uint32_t streams_unsent;  /* streams that wait for a connection, or for their turn on it */
+  uint64_t stream_begun_ns; /* when the newest of them began */
+  int timer;                /* timerfd of the event loop */
+  uint64_t timer_ns;        /* when the timer expires; 0: not set */
 };
 
 /* A call or a stream, as the user asks for it. */
@@ -138,6 +146,12 @@ const char *rn_library_refusal(struct rpcnet_client *cl, bool blocks);
 void rn_library_enter(struct rpcnet_client *cl);
 void rn_library_leave(struct rpcnet_client *cl);
 
+/* For a call that was sent at sent_ns, and whose connection has ended. If the program has left the
+ * client alone for too long since then, writes that to out[RN_CLIENT_NEGLECT_BYTES] and returns
+ * true. */
+#define RN_CLIENT_NEGLECT_BYTES 256u
+bool rn_library_neglect(const struct rpcnet_client *cl, uint64_t sent_ns, char *out);
+
 /* Frees what is left of the client when the user has closed its last stream. */
 void rn_library_free_rest(struct rpcnet_client *cl);
 
@@ -163,7 +177,11 @@ void rn_turn_poke(struct rpcnet_client *cl);
 bool rn_turn_is_mine(const struct rpcnet_client *cl);
 /* Call this while closing. Waits for the turn and keeps it: no other thread gets it any more. */
 void rn_turn_take_last(struct rpcnet_client *cl);
-/* Without the lock: one turn, if no other thread drives the client or will do so. */
-void rn_turn_once(struct rpcnet_client *cl);
+/* For a function that does not wait for an answer; call rn_library_enter first. Does nothing if
+ * another thread drives the client, or will do so. Else reads, and sends what is due. Waits
+ * linger_ms at most for a connection, and for the congestion window; with 0, only for a moment. */
+void rn_turn_visit(struct rpcnet_client *cl, uint32_t linger_ms);
+/* rn_turn_visit, unless the client has just run and has no news. */
+void rn_turn_keep_up(struct rpcnet_client *cl);
 /* The client's own thread; without the lock. */
 void *rn_turn_thread(void *cl);

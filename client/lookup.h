@@ -1,29 +1,54 @@
-/* client/lookup.h: finds the addresses of hosts without making the caller wait. Names are looked up
- * by a thread that lives until the system has answered. */
+/* client/lookup.h: finds the addresses of hosts without making the caller wait, and hands them out
+ * in the order in which to dial them. Each name is looked up by a thread of its own, which lives
+ * until the system has answered. So a silent name server delays only its own names.
+ *
+ * The families of a host alternate (RFC 8305 section 4). The hosts take turns, in their order, with
+ * two addresses each. */
 #pragma once
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "util/target.h"
 
-#define RN_LOOKUP_ADDRS 8u /* of all hosts, which get equal parts; others are left out */
+#define RN_LOOKUP_HOSTS 8u
+#define RN_LOOKUP_ADDRS 64u /* of each host; others are left out */
 
-struct rn_lookup;
+struct rn_query;
+
+/* Begins as zero. The fields belong to the functions below. */
+struct rn_lookup {
+  struct rn_query *queries[RN_LOOKUP_HOSTS]; /* NULL: it could not be started */
+  uint64_t taken[RN_LOOKUP_HOSTS];           /* a bit for each address that was handed out */
+  uint32_t count;
+};
 
 struct rn_found {
   struct rn_addr addr;
   uint32_t target_idx;
 };
 
-/* Starts a lookup of 1..RN_LOOKUP_ADDRS targets, which are copied. bell: an eventfd that rings when
- * the result is there; it is duplicated. RN_OK, or RN_ERR_SYS. */
-int rn_lookup_new(const struct rn_target *targets, uint32_t count, int bell,
-                  struct rn_lookup **out);
+struct rn_lookup_order {
+  struct rn_addr special; /* comes last, if a host has it */
+  bool special_first;     /* it comes first instead */
+  bool hurried;           /* do not wait for a name whose turn it is */
+};
 
-/* RN_OK: out[0..*count) has the addresses, the preferred one first. RN_ERR_AGAIN: not finished.
- * RN_ERR_NOENT: none of the hosts exists. RN_ERR_SYS: the lookup failed, but may succeed later.
- * After these two, *why is a static text. */
-int rn_lookup_result(const struct rn_lookup *l, struct rn_found out[RN_LOOKUP_ADDRS],
-                     uint32_t *count, const char **why);
+/* Begins a round with 1..RN_LOOKUP_HOSTS targets, the same each time. They are copied. A name that
+ * was too slow for the last round is not looked up again: its result serves this one. bell: an
+ * eventfd that rings with each result; it is duplicated. */
+void rn_lookup_begin(struct rn_lookup *l, const struct rn_target *targets, uint32_t count,
+                     int bell);
 
-/* May be called at any time. NULL is fine. */
-void rn_lookup_free(struct rn_lookup *l);
+/* RN_OK: *out is the next address. RN_ERR_AGAIN: a name is being looked up. RN_ERR_NOENT: all
+ * addresses were handed out. */
+int rn_lookup_next(struct rn_lookup *l, const struct rn_lookup_order *order, struct rn_found *out);
+
+/* How many addresses there are. A name that is being looked up counts as one. */
+uint32_t rn_lookup_count(const struct rn_lookup *l);
+
+/* For a round without any address. RN_ERR_NOENT: none of the hosts exists. RN_ERR_SYS: a later
+ * lookup may succeed. *why is a static text. */
+int rn_lookup_failure(const struct rn_lookup *l, const char **why);
+
+/* Forgets all results. May be called at any time; l may begin again. */
+void rn_lookup_end(struct rn_lookup *l);

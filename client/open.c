@@ -20,7 +20,8 @@
 
 #define PORT_DEFAULT   8080u
 #define OPTIONS_MOST   4096u /* upper limit for the bytes of any version's options */
-#define CONNS          32u   /* two rounds of dials, and connections that are being closed */
+#define CONNS          48u   /* two rounds of dials, and connections that were left */
+#define GROUPS_BYTES   256u
 #define CALLS_SPARE    64u
 #define ENVELOPE       1024u /* bytes of an answer around its result */
 #define TICKET_WAIT_NS UINT64_C(1000000000)
@@ -77,6 +78,29 @@ static bool take_options(struct rpcnet_client *cl, const struct rpcnet_client_op
   return ok && known;
 }
 
+/* Reads a server that may have a zone, as in "[fe80::1%eth0]:8080" (RFC 4007 section 11). Returns
+ * NULL, or what is wrong. */
+static const char *take_target(const char *text, size_t len, struct rn_target *t,
+                               char zone[IF_NAMESIZE]) {
+  char rest[RN_TARGET_TEXT_BYTES];
+  const char *sign = memchr(text, '%', len);
+  if (sign == NULL || len >= sizeof(rest))
+    return rn_target_parse(text, len, PORT_DEFAULT, t);
+  const size_t before = (size_t)(sign - text), zone_bytes = strcspn(sign + 1, "],"),
+               after = len - before - 1 - zone_bytes;
+  memcpy(rest, text, before);
+  memcpy(rest + before, sign + 1 + zone_bytes, after);
+  const char *wrong = rn_target_parse(rest, before + after, PORT_DEFAULT, t);
+  if (wrong != NULL)
+    return wrong;
+  if (t->addr.family != 6 || t->addr.ip[0] != 0xfe || (t->addr.ip[1] & 0xc0) != 0x80)
+    return "only a link-local IPv6 address has an interface after %";
+  if (zone_bytes == 0 || zone_bytes >= IF_NAMESIZE)
+    return "the name of an interface has 1 to 15 bytes";
+  memcpy(zone, sign + 1, zone_bytes);
+  return NULL;
+}
+
 /* Reads one server, or several with commas between them. */
 static bool take_server(struct rpcnet_client *cl, const char *server) {
   const char *name = cl->options.server_name != NULL ? cl->options.server_name : "";
@@ -85,10 +109,10 @@ static bool take_server(struct rpcnet_client *cl, const char *server) {
     char text[RN_TARGET_TEXT_BYTES];
     at += strspn(at, " ");
     const size_t len = strcspn(at, ","), used = strlen(cl->where);
-    if (cl->target_count == RN_LOOKUP_ADDRS)
-      return rn_library_fail(cl, "%s: these are more than %u servers", server, RN_LOOKUP_ADDRS);
-    struct rn_target *t = &cl->targets[cl->target_count++];
-    const char *wrong = rn_target_parse(at, len, PORT_DEFAULT, t);
+    if (cl->target_count == RN_LOOKUP_HOSTS)
+      return rn_library_fail(cl, "%s: these are more than %u servers", server, RN_LOOKUP_HOSTS);
+    struct rn_target *t = &cl->targets[cl->target_count];
+    const char *wrong = take_target(at, len, t, cl->zones[cl->target_count++]);
     if (wrong != NULL)
       return rn_library_fail(cl, "%.*s: %s", (int)len, at, wrong);
     if (snprintf(cl->where + used, sizeof(cl->where) - used, "%s%s", used > 0 ? "," : "",
@@ -112,9 +136,23 @@ static void on_ready(void *user, struct rn_quic_conn *c) {
 }
 
 static void on_closed(void *user, struct rn_quic_conn *c, const struct rn_quic_close *why) {
+  struct rpcnet_client *cl = user;
+  struct rn_path path;
+  rn_quic_conn_path(c, &path);
+  rn_udp_give(cl->udp, &path.local);
   if (rn_quic_conn_user(c) != NULL)
     rn_dialler_on_closed(rn_quic_conn_user(c), c, why);
-  rn_calls_on_closed(user, c, why);
+  rn_calls_on_closed(cl, c, why);
+}
+
+bool rn_library_neglect(const struct rpcnet_client *cl, uint64_t sent_ns, char *out) {
+  if (cl->neglected_at_ns <= sent_ns + cl->neglected_ns / 2)
+    return false;
+  snprintf(out, RN_CLIENT_NEGLECT_BYTES,
+           "the program did not run the client for %.1f s, and an idle connection ends after %.1f "
+           "s. Call rpcnet_client_process meanwhile, or set the option thread",
+           (double)cl->neglected_ns / 1e9, (double)cl->dial.idle_ns / 1e9);
+  return true;
 }
 
 /* The files that the client needs to connect. */
@@ -133,11 +171,26 @@ static bool read_files(struct rpcnet_client *cl, struct files *f) {
   return err == RN_OK || rn_library_fail(cl, "%s", why);
 }
 
+/* Writes the option `groups` as OpenSSL reads it. */
+static bool take_groups(struct rpcnet_client *cl, char out[GROUPS_BYTES]) {
+  size_t len = 0;
+  for (const char *at = cl->options.groups; *at != '\0'; at++) {
+    if (len + 1 == GROUPS_BYTES)
+      return rn_library_fail(cl, "the option groups has at most %u bytes", GROUPS_BYTES - 1);
+    if (*at != ' ')
+      out[len++] = (char)(*at == ',' ? ':' : *at);
+  }
+  out[len] = '\0';
+  return true;
+}
+
 static bool make_io(struct rpcnet_client *cl, const struct files *f, uint32_t conns) {
   static const struct rn_client_events events = { .ready = on_ready, .closed = on_closed };
   const struct rn_addr any = { 0 };
   struct rn_client_config cfg;
-  char why[RN_CLIENT_ERROR_BYTES] = "";
+  char why[RN_CLIENT_ERROR_BYTES] = "", groups[GROUPS_BYTES] = "";
+  if (cl->options.groups != NULL && !take_groups(cl, groups))
+    return false;
   if (rn_udp_open(&any, &cl->udp) != RN_OK)
     return rn_library_fail(cl, "there is no UDP socket: %s", strerror(errno));
   rn_client_defaults(&cfg);
@@ -149,6 +202,8 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, uint32_t co
   cfg.key_pem = f->key.text;
   cfg.key_pem_bytes = f->key.bytes;
   cfg.key_name = f->key.name;
+  if (groups[0] != '\0')
+    cfg.groups = groups;
   cfg.conns = conns;
   cfg.calls = cl->options.calls + CALLS_SPARE;
   cfg.max_body_bytes = cl->options.max_bytes + ENVELOPE;
@@ -166,10 +221,14 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, uint32_t co
     return rn_library_fail(cl, "%s", why[0] != '\0' ? why : "there is no memory for a client");
   }
   snprintf(cl->trusts, sizeof(cl->trusts), "%s", f->ca.name);
-  cl->dial = (struct rn_dial_env){ .client = cl->io, .trusts = cl->trusts, .bell = cl->bell };
+  cl->dial = (struct rn_dial_env){
+    .client = cl->io, .udp = cl->udp, .trusts = cl->trusts, .bell = cl->bell
+  };
   rn_peer_init(&cl->server, &cl->dial,
                &(struct rn_dial_to){ cl->targets, cl->target_count, cl->where,
                                      cl->server_name[0] != '\0' ? cl->server_name : NULL });
+  cl->server.dialler.own_socket = true;
+  cl->server.dialler.zones = cl->zones;
   return true;
 }
 
@@ -309,7 +368,9 @@ void rn_library_leave(struct rpcnet_client *cl) {
 /* A child process only closes its descriptors: at the fork, another thread of the parent may have
  * been changing the rest of the client. */
 static void abandon(struct rpcnet_client *cl) {
-  const int fds[] = { cl->bell, cl->epoll, cl->timer, cl->udp != NULL ? rn_udp_fd(cl->udp) : -1 };
+  const int fds[] = { cl->bell, cl->epoll, cl->timer };
+  if (cl->udp != NULL)
+    rn_udp_abandon(cl->udp);
   for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++) {
     if (fds[i] >= 0)
       close(fds[i]);

@@ -18,7 +18,11 @@ static bool may_go_early(const struct rn_peer *p, const struct rn_job *job) {
 
 bool rn_peer_send(struct rn_peer *p) {
   bool any = false;
-  struct rn_quic_conn *conn = rn_list_empty(&p->queued) ? NULL : rn_dialler_get(&p->dialler);
+  struct rn_quic_conn *conn = NULL;
+  if (!rn_list_empty(&p->queued)) {
+    rn_dialler_verify(&p->dialler);
+    conn = rn_dialler_get(&p->dialler);
+  }
   const bool early = conn == NULL && !rn_list_empty(&p->queued);
   if (early)
     conn = rn_dialler_get_early(&p->dialler);
@@ -29,6 +33,7 @@ bool rn_peer_send(struct rn_peer *p) {
     p->dialler.persists |= early && !job->idempotent;
     any = true;
   }
+  p->dialler.awaited = early && !rn_list_empty(&p->queued);
   rn_dialler_watch(&p->dialler, p->sent > 0);
   return any;
 }
@@ -89,6 +94,8 @@ void rn_job_leave(struct rpcnet_client *cl, struct rn_job *job, enum rn_bal_outc
   if (job->peer == NULL)
     return;
   job->peer->sent -= job->sent;
+  job->peer->dialler.awaited &= !rn_list_empty(&job->peer->queued);
+  rn_dialler_watch(&job->peer->dialler, job->peer->sent > 0);
   if (job->choice != NULL)
     rn_place_undo(cl->cluster, job, outcome);
   job->peer = NULL;

@@ -13,14 +13,16 @@ union native {
   struct sockaddr_in6 v6;
 };
 
-int rn_refusal_ask(const struct rn_addr *to, bool *no_route) {
+int rn_refusal_ask(const struct rn_addr *to, uint32_t scope, bool *no_route) {
   union native a = { 0 };
   socklen_t len = sizeof(a.v4);
   if (to->family == 4) {
     a.v4 = (struct sockaddr_in){ .sin_family = AF_INET, .sin_port = htons(to->port) };
     memcpy(&a.v4.sin_addr, to->ip, 4);
   } else {
-    a.v6 = (struct sockaddr_in6){ .sin6_family = AF_INET6, .sin6_port = htons(to->port) };
+    a.v6 = (struct sockaddr_in6){ .sin6_family = AF_INET6,
+                                  .sin6_port = htons(to->port),
+                                  .sin6_scope_id = scope };
     memcpy(&a.v6.sin6_addr, to->ip, 16);
     len = sizeof(a.v6);
   }

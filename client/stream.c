@@ -3,7 +3,10 @@
  *   rpcnet_stream_send --out--> driver --rpc--> server --rpc--> driver --in--> rpcnet_stream_next
  *
  * Each queue holds up to KEEP_BYTES, or one longer item. When `out` is full its writer waits. When
- * `in` is full the driver takes no more items, and QUIC's flow control makes the server wait. */
+ * `in` is full the driver takes no more items, and QUIC's flow control makes the server wait.
+ *
+ * An item that failed is held back for a moment. If the end follows, the stream has failed, and the
+ * user gets only that error. */
 #include "client/library.h"
 
 #include <stdarg.h>
@@ -16,8 +19,12 @@
 #include "util/err.h"
 #include "wire/rpc.h"
 
-#define NS_PER_MS  UINT64_C(1000000)
-#define KEEP_BYTES ((size_t)1 << 20)
+#define NS_PER_MS     UINT64_C(1000000)
+#define KEEP_BYTES    ((size_t)1 << 20)
+#define HOLD_NS       (20 * NS_PER_MS)
+#define NUDGE_NS      (250 * NS_PER_MS)
+#define END_LINGER_MS 1000u
+#define FAILED_ITEM   "Error processing request" /* all that a stream says about an error */
 
 /* An item, or how the stream ended. The answer comes first: rpcnet_answer_free frees the piece. */
 struct piece {
@@ -36,17 +43,25 @@ struct rpcnet_stream {
   struct rn_list news_node; /* in rpcnet_client.stream_news, or linked to itself */
   struct queue in, out;
   struct rn_waiter *reader, *writer;
+  uint32_t inside; /* threads that send or take items: `ready` may close the stream under them */
   struct rpcnet_answer *end; /* how it ended; NULL: it has not */
   bool ending;               /* rpcnet_stream_end was called */
+  bool unheard;              /* the server takes no more items */
   bool closed;               /* by the user */
   bool paused;               /* `in` was full */
-  bool refused;              /* an item was refused, because `out` was full */
+  bool nudge; /* the user has taken items during a pause: the server has to hear of it */
+  uint64_t nudged_ns;
+  bool refused; /* an item was refused, because `out` was full */
 
   /* Used by the thread that has the turn. */
   struct rn_job job;
   struct rn_rpc_client_call *rpc;
+  struct piece *held; /* an item that failed; NULL: none */
+  struct rn_timer hold;
+  uint64_t sent_ns;
   bool begun, sent;
-  bool taken; /* counts as active */
+  bool failed; /* the last item has failed */
+  bool taken;  /* counts as active */
 
   /* Never changed. */
   struct rpcnet_client *cl;
@@ -118,12 +133,30 @@ static void wake(struct rn_waiter *w) {
 static void stream_free(struct rpcnet_stream *s) {
   queue_clear(&s->in);
   queue_clear(&s->out);
+  free(s->held);
   rpcnet_answer_free(s->end);
   free(s->job.choice);
   free(s);
 }
 
+static struct rn_wheel *wheel_of(const struct rpcnet_stream *s) {
+  return rn_quic_wheel(rn_client_quic(s->cl->io));
+}
+
+/* With the lock held. */
+static void release_held(struct rpcnet_stream *s) {
+  if (s->held == NULL)
+    return;
+  rn_wheel_cancel(wheel_of(s), &s->hold);
+  queue_put(&s->in, s->held);
+  s->held = NULL;
+  wake(s->reader);
+}
+
 static void leave_peer(struct rpcnet_stream *s, enum rn_bal_outcome outcome) {
+  if (s->held != NULL)
+    rn_wheel_cancel(wheel_of(s), &s->hold);
+  s->cl->streams_unsent -= s->taken && !s->sent;
   s->cl->active -= s->taken;
   s->taken = false;
   s->rpc = NULL;
@@ -138,12 +171,18 @@ stream_finish(struct rpcnet_stream *s, int32_t status, const char *format, ...) 
   va_start(args, format);
   (void)vsnprintf(text, sizeof(text), format, args);
   va_end(args);
-  struct rpcnet_answer *end = rn_answer_copy(&(struct rpcnet_answer){
-      .data = text, .len = strlen(text), .status = status, .may_have_run = s->sent });
-  leave_peer(s, status == RPCNET_ANSWER_END    ? RN_BAL_GOOD
-                : status == RPCNET_ANSWER_LOST ? RN_BAL_BAD
-                                               : RN_BAL_CANCELLED);
+  const bool replaces = status == RPCNET_ANSWER_ERROR && s->held != NULL;
+  struct rpcnet_answer *end = rn_answer_copy(&(struct rpcnet_answer){ .data = text,
+                                                                      .len = strlen(text),
+                                                                      .status = status,
+                                                                      .may_have_run = s->sent,
+                                                                      .failed_item = replaces });
+  leave_peer(s, status == RPCNET_ANSWER_END || status == RPCNET_ANSWER_ERROR ? RN_BAL_GOOD
+                : status == RPCNET_ANSWER_LOST                               ? RN_BAL_BAD
+                                                                             : RN_BAL_CANCELLED);
   pthread_mutex_lock(&s->cl->lock);
+  if (!replaces)
+    release_held(s);
   s->end = end;
   queue_clear(&s->out);
   wake(s->reader);
@@ -171,15 +210,49 @@ static void on_item(void *user, struct rn_rpc_client_call *rpc, const uint8_t *d
     stream_finish(s, RPCNET_ANSWER_LIMIT, "%s: there is no memory for an item", s->method);
     return;
   }
+  s->failed = len == sizeof(FAILED_ITEM) - 1 && memcmp(data, FAILED_ITEM, len) == 0;
+  p->a.failed_item = s->failed;
   pthread_mutex_lock(&s->cl->lock);
-  queue_put(&s->in, p);
-  s->paused = s->in.bytes >= KEEP_BYTES;
-  const bool paused = s->paused;
-  wake(s->reader);
+  /* The first of several items that failed does not pause the call: the end may follow. */
+  const bool news = !s->failed || s->held != NULL;
+  release_held(s);
+  if (!s->failed)
+    queue_put(&s->in, p);
+  const bool paused = news && s->in.bytes >= KEEP_BYTES;
+  s->paused = paused;
+  if (news)
+    wake(s->reader);
   pthread_mutex_unlock(&s->cl->lock);
+  if (s->failed) {
+    s->held = p;
+    rn_wheel_set(wheel_of(s), &s->hold, rn_wheel_now(wheel_of(s)) + HOLD_NS);
+  }
   if (paused)
     rn_rpc_client_pause(rpc);
+  if (news)
+    tell(s);
+}
+
+static void on_held_long_enough(struct rn_timer *t) {
+  struct rpcnet_stream *s = RN_LIST_ENTRY(t, struct rpcnet_stream, hold);
+  pthread_mutex_lock(&s->cl->lock);
+  release_held(s);
+  pthread_mutex_unlock(&s->cl->lock);
   tell(s);
+}
+
+/* The server takes no more items. The user may still have to take many, before the end gives the
+ * reason. */
+static void stop_sending(struct rpcnet_stream *s) {
+  pthread_mutex_lock(&s->cl->lock);
+  const bool wanted = s->refused;
+  s->unheard = true;
+  s->refused = false;
+  queue_clear(&s->out);
+  wake(s->writer);
+  pthread_mutex_unlock(&s->cl->lock);
+  if (wanted)
+    tell(s);
 }
 
 /* Sends what is queued, as far as the server takes it. */
@@ -195,7 +268,10 @@ static void flush(struct rpcnet_stream *s) {
         (void)rn_rpc_client_send_end(s->rpc);
       return;
     }
-    if (rn_rpc_client_send(s->rpc, next->a.data, next->a.len) != RN_OK)
+    const int err = rn_rpc_client_send(s->rpc, next->a.data, next->a.len);
+    if (err == RN_ERR_CLOSED)
+      stop_sending(s);
+    if (err != RN_OK)
       return; /* on_writable follows, or the end */
     pthread_mutex_lock(&cl->lock);
     struct piece *sent = queue_get(&s->out);
@@ -220,9 +296,12 @@ static void on_writable(void *user, struct rn_rpc_client_call *rpc) {
 
 static void on_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_rpc_result *r) {
   struct rpcnet_stream *s = user;
+  char neglect[RN_CLIENT_NEGLECT_BYTES];
   if (s->rpc != rpc) /* it was given up */
     return;
-  if (r->err == RN_OK)
+  if (r->err == RN_OK && s->failed)
+    stream_finish(s, RPCNET_ANSWER_ERROR, "%s", FAILED_ITEM);
+  else if (r->err == RN_OK)
     stream_finish(s, RPCNET_ANSWER_END, "%s: the server has sent all items", s->method);
   else if (r->err == RN_ERR_LIMIT)
     stream_finish(s, RPCNET_ANSWER_LIMIT, "%s: there is no memory left for an item", s->method);
@@ -230,7 +309,10 @@ static void on_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_
     stream_finish(s, RPCNET_ANSWER_TOOBIG, "%s: an item is longer than the option max_bytes allows",
                   s->method);
   else
-    stream_finish(s, RPCNET_ANSWER_LOST, "%s: the stream broke off: %s", s->method, r->text);
+    stream_finish(s, RPCNET_ANSWER_LOST, "%s: the stream broke off: %s", s->method,
+                  r->err == RN_ERR_CLOSED && rn_library_neglect(s->cl, s->sent_ns, neglect)
+                      ? neglect
+                      : r->text);
 }
 
 /* ---- the driver's work ---- */
@@ -256,16 +338,20 @@ static void begin(struct rpcnet_stream *s) {
     rn_job_queue(cl, &s->job, false);
     s->taken = true;
     cl->active++;
+    cl->streams_unsent++;
+    cl->stream_begun_ns = rn_wheel_now(wheel_of(s));
   }
 }
 
-static void serve(struct rpcnet_stream *s, bool resume) {
+static void serve(struct rpcnet_stream *s, bool resume, bool nudge) {
   if (!s->begun && s->end == NULL)
     begin(s);
   if (s->rpc != NULL)
     flush(s);
   if (s->rpc != NULL && resume)
     rn_rpc_client_resume(s->rpc);
+  if (s->rpc != NULL && nudge)
+    rn_rpc_client_nudge(s->rpc);
 }
 
 void rn_streams_take(struct rpcnet_client *cl) {
@@ -276,19 +362,23 @@ void rn_streams_take(struct rpcnet_client *cl) {
     const bool none = n == &cl->stream_news, closed = !none && s->closed,
                resume = !none && s->paused && s->in.bytes <= KEEP_BYTES / 2;
     rn_list_remove(n);
+    const bool nudge = !none && s->nudge;
+    if (nudge)
+      s->nudge = false;
     if (resume)
       s->paused = false;
-    if (closed)
+    const bool unused = closed && s->inside == 0;
+    if (unused)
       rn_list_remove(&s->all_node);
     pthread_mutex_unlock(&cl->lock);
     if (none)
       return;
-    if (closed) {
+    if (closed)
       give_up(s);
+    else
+      serve(s, resume, nudge);
+    if (unused)
       stream_free(s);
-    } else {
-      serve(s, resume);
-    }
   }
 }
 
@@ -302,6 +392,8 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
     return false;
   rn_job_sent(job);
   s->sent = true;
+  s->sent_ns = rn_wheel_now(wheel_of(s));
+  s->cl->streams_unsent--;
   flush(s);
   return true;
 }
@@ -370,13 +462,17 @@ struct rpcnet_stream *rn_streams_open(struct rpcnet_client *cl, const struct rn_
   rn_list_init(&s->all_node);
   rn_list_init(&s->news_node);
   rn_list_init(&s->job.node);
-  pthread_mutex_lock(&cl->lock);
+  rn_timer_init(&s->hold, on_held_long_enough);
+  rn_library_enter(cl);
   const bool closing = cl->closing;
   if (!closing) {
     rn_list_push_back(&cl->streams, &s->all_node);
     poke(s);
   }
-  pthread_mutex_unlock(&cl->lock);
+  if (ready ==
+      NULL) /* else the user's function could close a stream that the user has not got yet */
+    rn_turn_keep_up(cl);
+  rn_library_leave(cl);
   if (closing)
     stream_free(s);
   return closing ? NULL : s;
@@ -388,7 +484,18 @@ struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *m
                          user);
 }
 
-/* Waits until *slot is woken. Call rn_library_enter first. False: wait_ms have passed since
+static void stream_enter(struct rpcnet_stream *s) {
+  rn_library_enter(s->cl);
+  s->inside++;
+}
+
+static void stream_leave(struct rpcnet_stream *s) {
+  if (--s->inside == 0 && s->closed)
+    poke(s); /* the driver frees it */
+  rn_library_leave(s->cl);
+}
+
+/* Waits until *slot is woken. Call stream_enter first. False: wait_ms have passed since
  * began_ns, or this thread must not wait. */
 static bool await(struct rpcnet_client *cl, struct rn_waiter **slot, uint64_t began_ns,
                   uint32_t wait_ms) {
@@ -403,6 +510,11 @@ static bool await(struct rpcnet_client *cl, struct rn_waiter **slot, uint64_t be
   return true;
 }
 
+/* With the lock held. */
+static bool has_room(const struct rpcnet_stream *s, size_t len) {
+  return s->out.bytes == 0 || s->out.bytes + len <= KEEP_BYTES;
+}
+
 int rpcnet_stream_send(struct rpcnet_stream *s, const void *data, size_t len, uint32_t wait_ms) {
   if (s == NULL || rn_library_refusal(s->cl, false) != NULL)
     return RPCNET_CLOSED;
@@ -414,11 +526,15 @@ int rpcnet_stream_send(struct rpcnet_stream *s, const void *data, size_t len, ui
   struct rpcnet_client *cl = s->cl;
   const uint64_t began_ns = rn_client_now();
   int result = RPCNET_OK;
-  rn_library_enter(cl);
+  stream_enter(s);
+  if (has_room(s, len))
+    rn_turn_keep_up(cl); /* the stream may have ended meanwhile */
+  else
+    rn_turn_visit(cl, 0);
   while (result == RPCNET_OK) {
-    if (s->end != NULL || s->ending) {
+    if (s->end != NULL || s->ending || s->unheard || s->closed) {
       result = RPCNET_CLOSED;
-    } else if (s->out.bytes == 0 || s->out.bytes + len <= KEEP_BYTES) {
+    } else if (has_room(s, len)) {
       queue_put(&s->out, p);
       poke(s);
       break;
@@ -427,23 +543,27 @@ int rpcnet_stream_send(struct rpcnet_stream *s, const void *data, size_t len, ui
       result = RPCNET_AGAIN;
     }
   }
-  rn_library_leave(cl);
+  const uint64_t waited_ms = (rn_client_now() - began_ns) / NS_PER_MS;
+  if (result == RPCNET_OK)
+    rn_turn_visit(cl, waited_ms < wait_ms ? wait_ms - (uint32_t)waited_ms : 0);
+  stream_leave(s);
   if (result != RPCNET_OK)
     free(p);
-  else
-    rn_turn_once(cl);
   return result;
 }
 
 int rpcnet_stream_end(struct rpcnet_stream *s) {
   if (s == NULL || rn_library_refusal(s->cl, false) != NULL)
     return RPCNET_CLOSED;
-  pthread_mutex_lock(&s->cl->lock);
+  struct rpcnet_client *cl = s->cl;
+  rn_library_enter(cl);
   const bool over = s->end != NULL;
   s->ending = true;
-  if (!over)
+  if (!over) {
     poke(s);
-  pthread_mutex_unlock(&s->cl->lock);
+    rn_turn_visit(cl, END_LINGER_MS);
+  }
+  rn_library_leave(cl);
   return over ? RPCNET_CLOSED : RPCNET_OK;
 }
 
@@ -455,19 +575,27 @@ struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_
   struct rpcnet_client *cl = s->cl;
   const uint64_t began_ns = rn_client_now();
   struct rpcnet_answer *a = NULL;
+  stream_enter(s);
   if (wait_ms == 0)
-    rn_turn_once(cl);
-  rn_library_enter(cl);
+    rn_turn_visit(cl, 0);
   do {
     struct piece *p = queue_get(&s->in);
-    if (p != NULL)
+    if (p != NULL) {
       a = &p->a;
-    else if (s->end != NULL)
+    } else if (s->end != NULL) {
       a = rn_answer_copy(s->end);
-  } while (a == NULL && await(cl, &s->reader, began_ns, wait_ms));
-  if (s->paused && s->in.bytes <= KEEP_BYTES / 2 && !cl->parted)
+      if (s->end->failed_item != 0) /* the item is reported once */
+        s->end->failed_item = 0;
+    }
+  } while (a == NULL && !s->closed && await(cl, &s->reader, began_ns, wait_ms));
+  if (s->paused && began_ns - s->nudged_ns >= NUDGE_NS) {
+    s->nudge = true;
+    s->nudged_ns = began_ns;
+  }
+  if (s->paused && (s->nudge || s->in.bytes <= KEEP_BYTES / 2) && !cl->parted)
     poke(s);
-  rn_library_leave(cl);
+  rn_turn_keep_up(cl); /* a slow reader may find items for a long time */
+  stream_leave(s);
   return a;
 }
 
@@ -490,8 +618,6 @@ void rpcnet_stream_close(struct rpcnet_stream *s) {
     return;
   }
   poke(s); /* the driver frees it */
-  pthread_mutex_unlock(&cl->lock);
-  rn_turn_once(cl);
-  pthread_mutex_lock(&cl->lock);
+  rn_turn_visit(cl, 0);
   rn_library_leave(cl);
 }

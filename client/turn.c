@@ -15,12 +15,16 @@
 #include "client/calls.h"
 #include "client/cluster/cluster.h"
 #include "client/udp.h"
+#include "quic/liveness.h"
 #include "sys/event.h"
 
 #define NS_PER_S     UINT64_C(1000000000)
-#define NAP_LEAST_NS UINT64_C(20000)   /* a shorter sleep is not worth a system call */
-#define SELDOM_NS    UINT64_C(1000000) /* ACK at once if calls are further apart than this */
-#define TURNS_MAX    64u               /* of one rpcnet_client_process */
+#define NAP_LEAST_NS UINT64_C(20000)    /* a shorter sleep is not worth a system call */
+#define SELDOM_NS    UINT64_C(1000000)  /* ACK at once if calls are further apart than this */
+#define BEHIND_NS    UINT64_C(20000000) /* under load a turn may take this long, and is no pause */
+#define LINGER_NS    UINT64_C(2000000)  /* for pacing, before a function returns */
+#define CONNECT_NS   NS_PER_S /* the longest wait of rn_turn_visit for a stream's connection */
+#define TURNS_MAX    64u      /* of one rpcnet_client_process */
 
 /* ---- waiting threads ---- */
 
@@ -53,18 +57,10 @@ static bool may_take(const struct rpcnet_client *cl) {
          (cl->epoll < 0 || pthread_equal(cl->loop, pthread_self()));
 }
 
-/* Updates the wheel's time, which is that of the last turn. Work before the next step needs the
- * current time. */
-static void look_at_clock(struct rpcnet_client *cl) {
-  if (cl->io != NULL)
-    rn_wheel_set_now(rn_quic_wheel(rn_client_quic(cl->io)), rn_client_now());
-}
-
 static void take_turn(struct rpcnet_client *cl) {
   cl->driven = true;
   cl->driver = pthread_self();
   cl->asleep = false;
-  look_at_clock(cl);
 }
 
 /* Another waiting thread takes over, if there is one. */
@@ -113,16 +109,44 @@ static bool is_hurried(const struct rpcnet_client *cl) {
   return rn_quic_now(rn_client_quic(cl->io)) - cl->left_ns < SELDOM_NS;
 }
 
+static bool look(struct rpcnet_client *cl) {
+  const bool changed = rn_dialler_look(&cl->server.dialler);
+  return (cl->cluster != NULL && rn_cluster_client_look(cl->cluster)) || changed;
+}
+
+/* After a pause, the client reads before it puts a call on a connection: the server may have closed
+ * it, or the idle timeout may have passed. */
+static bool catch_up(struct rpcnet_client *cl, uint64_t now_ns) {
+  const uint64_t away_ns = now_ns - cl->read_ns;
+  if (away_ns > cl->dial.idle_ns / 3 * 2 && rn_quic_stats(rn_client_quic(cl->io))->conns > 0) {
+    cl->neglected_at_ns = now_ns;
+    cl->neglected_ns = away_ns;
+  }
+  cl->read_ns = now_ns;
+  const bool any = rn_client_catch_up(cl->io);
+  return look(cl) || any;
+}
+
 /* Returns whether there was something to do. w: the waiter of this thread, or NULL. reads false:
- * the socket and the timers wait for a later turn. */
+ * the socket and the timers may wait for a later turn. */
 static bool turn(struct rpcnet_client *cl, const struct rn_waiter *w, bool reads) {
-  bool busy = take_jobs(cl);
   if (cl->io == NULL)
-    return busy;
+    return take_jobs(cl);
+  const uint64_t now_ns = rn_client_now();
+  const bool paused = now_ns - cl->read_ns >= (rn_client_behind(cl->io) ? BEHIND_NS : SELDOM_NS);
+  bool busy = false;
+  if (paused)
+    busy = catch_up(cl, now_ns);
+  else
+    rn_wheel_set_now(rn_quic_wheel(rn_client_quic(cl->io)), now_ns);
+  if (!cl->closing)
+    busy |= take_jobs(cl);
   if (busy && is_hurried(cl)) /* send the call first, and then read the socket */
     (void)rn_client_send(cl->io);
-  if (reads)
+  if (reads && !paused) {
+    cl->read_ns = now_ns;
     busy |= rn_client_receive(cl->io);
+  }
   /* Callbacks may have started new calls. Take them now, so they share a datagram with the ACK. */
   if (cl->news && !cl->closing)
     busy |= take_jobs(cl);
@@ -130,10 +154,7 @@ static bool turn(struct rpcnet_client *cl, const struct rn_waiter *w, bool reads
    * After an early call, the end of the handshake has to be sent too. */
   if (w == NULL || !w->woken || cl->active > 0 || cl->dial.shook || !is_hurried(cl))
     busy |= rn_client_send(cl->io);
-  busy |= rn_dialler_look(&cl->server.dialler);
-  if (cl->cluster != NULL)
-    busy |= rn_cluster_client_look(cl->cluster);
-  return busy;
+  return look(cl) || busy;
 }
 
 static uint64_t turn_now(const struct rpcnet_client *cl) {
@@ -153,16 +174,16 @@ static void nap(struct rpcnet_client *cl, uint64_t until_ns) {
   pthread_mutex_unlock(&cl->lock);
   if (!may_sleep)
     return;
-  struct pollfd fds[] = { { .fd = cl->bell, .events = POLLIN },
-                          { .fd = cl->udp != NULL ? rn_udp_fd(cl->udp) : -1, .events = POLLIN } };
+  struct pollfd fds[1 + RN_UDP_SOCKETS];
+  fds[0] = (struct pollfd){ .fd = cl->bell, .events = POLLIN };
+  const size_t count = 1 + (cl->udp != NULL ? rn_udp_poll_fds(cl->udp, fds + 1) : 0);
   const struct timespec left = { .tv_sec = (time_t)((at_ns - now_ns) / NS_PER_S),
                                  .tv_nsec = (long)((at_ns - now_ns) % NS_PER_S) };
-  if (ppoll(fds, 2, at_ns != UINT64_MAX ? &left : NULL, NULL) > 0 && fds[0].revents != 0)
+  if (ppoll(fds, count, at_ns != UINT64_MAX ? &left : NULL, NULL) > 0 && fds[0].revents != 0)
     (void)rn_sys_event_clear(cl->bell);
   pthread_mutex_lock(&cl->lock);
   cl->asleep = false;
   pthread_mutex_unlock(&cl->lock);
-  look_at_clock(cl);
 }
 
 /* w: the waiter of this thread, or NULL. A timer may wake it in a turn that is not busy. */
@@ -178,6 +199,8 @@ static void drive(struct rpcnet_client *cl, const struct rn_waiter *w, uint64_t 
 /* Makes the event loop's descriptor readable when the next timer is due; at once if `more`. */
 static void set_timer(struct rpcnet_client *cl, bool more) {
   const uint64_t next_ns = cl->io != NULL ? rn_client_next_ns(cl->io) : UINT64_MAX;
+  if (cl->udp != NULL && cl->epoll >= 0)
+    rn_udp_watch(cl->udp, cl->epoll);
   if (more || next_ns == 0)
     rn_sys_event_ring(cl->bell);
   /* Keep a timer that expires too early: that costs less than setting it each time. */
@@ -193,14 +216,14 @@ static void set_timer(struct rpcnet_client *cl, bool more) {
 /* Sends an ACK now, because it may be long until a thread drives the client again. Otherwise the
  * server would send the answer again. A thread that calls often skips this: its next call carries
  * the ACK. */
-static void acknowledge(struct rpcnet_client *cl, uint64_t taken_ns) {
-  if (cl->io == NULL || taken_ns - cl->left_ns < SELDOM_NS)
+static void acknowledge(struct rpcnet_client *cl) {
+  if (cl->io == NULL)
     return;
   if (cl->server.dialler.conn != NULL)
     rn_quic_conn_ack(cl->server.dialler.conn);
   if (cl->cluster != NULL)
     rn_cluster_client_ack(cl->cluster);
-  (void)rn_client_step(cl->io, 0);
+  (void)rn_client_send(cl->io);
 }
 
 /* Releases this thread's TLS state, because another thread may have the next turn. */
@@ -208,6 +231,32 @@ static void rest(struct rpcnet_client *cl) {
   if (cl->io != NULL && cl->dial.shook)
     rn_client_rest(cl->io);
   cl->dial.shook = false;
+}
+
+/* Until when a thread that leaves should go on driving; 0: nothing is due. */
+static uint64_t due_until(const struct rpcnet_client *cl, uint64_t until_ns) {
+  if (cl->news || (cl->io != NULL && rn_quic_has_unsent(rn_client_quic(cl->io))))
+    return until_ns;
+  if (cl->streams_unsent == 0 ||
+      (cl->cluster == NULL && cl->server.dialler.state == RN_DIALLER_READY))
+    return 0;
+  return cl->stream_begun_ns + CONNECT_NS < until_ns ? cl->stream_begun_ns + CONNECT_NS : until_ns;
+}
+
+/* Gives the turn back; with the lock held. If no other thread will drive the client, first sends
+ * what is due, for linger_ns at most. */
+static void wind_up(struct rpcnet_client *cl, uint64_t linger_ns) {
+  const uint64_t until_ns = turn_now(cl) + linger_ns;
+  uint64_t due_ns;
+  while (!cl->closing && cl->epoll < 0 && rn_list_empty(&cl->waiters) &&
+         (due_ns = due_until(cl, until_ns)) > turn_now(cl)) {
+    pthread_mutex_unlock(&cl->lock);
+    drive(cl, NULL, due_ns);
+    rest(cl);
+    pthread_mutex_lock(&cl->lock);
+  }
+  cl->left_ns = turn_now(cl);
+  leave_turn(cl);
 }
 
 void rn_turn_await(struct rpcnet_client *cl, struct rn_waiter *w, uint64_t until_ns) {
@@ -222,35 +271,42 @@ void rn_turn_await(struct rpcnet_client *cl, struct rn_waiter *w, uint64_t until
     }
     take_turn(cl);
     pthread_mutex_unlock(&cl->lock);
-    const uint64_t taken_ns = turn_now(cl);
+    const bool seldom = rn_client_now() - cl->left_ns >= SELDOM_NS;
     while (!w->woken && !late && !cl->closing) {
       drive(cl, w, until_ns);
       late = turn_now(cl) >= until_ns;
     }
     if (!cl->closing && cl->epoll >= 0)
       set_timer(cl, true); /* the last turn may have left work for the next one */
-    else if (!cl->closing)
-      acknowledge(cl, taken_ns);
+    else if (!cl->closing && seldom)
+      acknowledge(cl);
     rest(cl);
-    cl->left_ns = turn_now(cl);
     pthread_mutex_lock(&cl->lock);
-    leave_turn(cl);
+    rn_list_remove(&w->node);
+    wind_up(cl, LINGER_NS);
+    if (!w->woken && !late) /* the client is being closed */
+      rn_list_push_back(&cl->waiters, &w->node);
   }
   rn_list_remove(&w->node);
   pass_on(cl); /* this thread may have been asked to take over */
 }
 
-void rn_turn_once(struct rpcnet_client *cl) {
-  rn_library_enter(cl);
-  if (may_take(cl) && cl->epoll < 0) {
-    take_turn(cl);
-    pthread_mutex_unlock(&cl->lock);
-    (void)turn(cl, NULL, true);
-    rest(cl);
-    pthread_mutex_lock(&cl->lock);
-    leave_turn(cl);
-  }
-  rn_library_leave(cl);
+void rn_turn_visit(struct rpcnet_client *cl, uint32_t linger_ms) {
+  if (!may_take(cl) || cl->epoll >= 0)
+    return;
+  take_turn(cl);
+  pthread_mutex_unlock(&cl->lock);
+  (void)turn(cl, NULL, true);
+  if (!cl->closing && cl->io != NULL && !is_hurried(cl))
+    acknowledge(cl);
+  rest(cl);
+  pthread_mutex_lock(&cl->lock);
+  wind_up(cl, LINGER_NS + linger_ms * UINT64_C(1000000));
+}
+
+void rn_turn_keep_up(struct rpcnet_client *cl) {
+  if (may_take(cl) && (cl->news || rn_client_now() - cl->read_ns >= SELDOM_NS))
+    rn_turn_visit(cl, 0);
 }
 
 void *rn_turn_thread(void *arg) {
@@ -277,11 +333,11 @@ static bool watch(int epoll, int fd) {
 static void begin_loop(struct rpcnet_client *cl) {
   const int epoll = epoll_create1(EPOLL_CLOEXEC),
             timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-  if (epoll >= 0 && timer >= 0 && watch(epoll, cl->bell) && watch(epoll, timer) &&
-      (cl->udp == NULL || watch(epoll, rn_udp_fd(cl->udp)))) {
+  if (epoll >= 0 && timer >= 0 && watch(epoll, cl->bell) && watch(epoll, timer)) {
     cl->timer = timer;
     cl->epoll = epoll;
-    rn_sys_event_ring(cl->bell); /* the first rpcnet_client_process sets the timer */
+    rn_sys_event_ring(
+        cl->bell); /* the first rpcnet_client_process sets the timer, and adds the sockets */
     return;
   }
   if (epoll >= 0)

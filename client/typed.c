@@ -165,9 +165,15 @@ void *rpcnet_typed_next(struct rpcnet_stream *s, const struct rpcnet_method *m, 
   if (raw == NULL)
     return NULL;
   const struct rpcnet_str item = { raw->data, raw->len };
-  void *answer = raw->status == RPCNET_ANSWER_OK && rpcnet_str_is(item, FAILED_ITEM)
-                     ? failure(m, RPCNET_ANSWER_ERROR, 1, "", item)
-                     : typed(m, raw);
+  void *answer;
+  /* Each item that failed is one error, the last item too. The end follows it. */
+  if (raw->status == RPCNET_ANSWER_OK && rpcnet_str_is(item, FAILED_ITEM))
+    answer = failure(m, RPCNET_ANSWER_ERROR, 1, "", item);
+  else if (raw->status == RPCNET_ANSWER_ERROR && raw->failed_item == 0)
+    answer =
+        failure(m, RPCNET_ANSWER_END, 1, m->name, rpcnet_text(": the server has sent all items"));
+  else
+    answer = typed(m, raw);
   rpcnet_answer_free(raw);
   return answer;
 }

@@ -1,6 +1,7 @@
 /* client/udp.c */
 #include "client/udp.h"
 #include "client/io.h"
+#include "client/socket.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -8,8 +9,9 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
-#include <unistd.h>
+#include <time.h>
 
 #define RX_MSGS       16
 #define RX_MSG_BYTES  65536
@@ -18,12 +20,14 @@
 #define TX_BATCHES    64
 #define GSO_SEGS_MAX  64
 #define GSO_BYTES_MAX 65000u
-#define SOCKET_BUFFER (4 << 20)
+#define NS_PER_S      INT64_C(1000000000)
+#define SHARED        0u /* index of the socket that is not connected */
 #define ECN_MASK      3
 
 /* Datagrams of one size and path; the last may be shorter. */
 struct batch {
   struct rn_path path;
+  const struct rn_socket *socket;
   uint8_t *data;
   uint32_t bytes, seg_bytes, segs;
   uint8_t ecn;
@@ -32,13 +36,16 @@ struct batch {
 
 union cmsg_room {
   struct cmsghdr align;
-  uint8_t bytes[CMSG_SPACE(sizeof(uint16_t)) + CMSG_SPACE(sizeof(int))];
+  uint8_t bytes[3 * CMSG_SPACE(sizeof(int)) + CMSG_SPACE(sizeof(struct timespec))];
 };
 
 struct rn_udp {
-  int fd;
-  struct rn_addr local;
-  bool mapped; /* an IPv6 socket that also reaches IPv4, as ::ffff:0:0/96 */
+  struct rn_socket sockets[RN_UDP_SOCKETS];
+  uint32_t users[RN_UDP_SOCKETS]; /* rn_udp_take minus rn_udp_give */
+  uint32_t socket_end;            /* no socket from this index on is open */
+  uint32_t rx_first;              /* where the next read begins, so that sockets take turns */
+  int epoll;                      /* rn_udp_watch; -1: none */
+  bool sweep;                     /* a socket may have lost its last user */
   bool gso;
   struct rn_udp_stats stats;
   struct rn_quic_sink sink;
@@ -54,106 +61,11 @@ struct rn_udp {
   struct sockaddr_storage rx_names[RX_MSGS];
   union cmsg_room rx_rooms[RX_MSGS];
   struct rn_dgram dgrams[RX_DGRAMS_MAX];
+  int64_t stamps_ns[RX_DGRAMS_MAX]; /* when each arrived, by the wall clock; 0: unknown */
+  int64_t wall_ahead_ns[2];         /* wall clock minus monotonic clock: now, and the time before */
 };
 
-/* ---- addresses ---- */
-
-static const uint8_t v4_mapped[12] = { [10] = 0xff, [11] = 0xff }; /* RFC 4291 section 2.5.5.2 */
-
-static socklen_t to_native(const struct rn_addr *a, bool mapped, struct sockaddr_storage *ss) {
-  memset(ss, 0, sizeof(*ss));
-  if (a->family == 6 || mapped) {
-    struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)(void *)ss;
-    in6->sin6_family = AF_INET6;
-    in6->sin6_port = htons(a->port);
-    memcpy(&in6->sin6_addr, a->ip, 16);
-    if (a->family == 4) {
-      memcpy(&in6->sin6_addr, v4_mapped, 12);
-      memcpy((uint8_t *)&in6->sin6_addr + 12, a->ip, 4);
-    }
-    return sizeof(*in6);
-  }
-  struct sockaddr_in *in = (struct sockaddr_in *)(void *)ss;
-  in->sin_family = AF_INET;
-  in->sin_port = htons(a->port);
-  memcpy(&in->sin_addr, a->ip, 4);
-  return sizeof(*in);
-}
-
-static void from_native(const struct sockaddr_storage *ss, bool mapped, struct rn_addr *a) {
-  memset(a, 0, sizeof(*a));
-  if (ss->ss_family == AF_INET6) {
-    const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)(const void *)ss;
-    const bool is_v4 = mapped && memcmp(&in6->sin6_addr, v4_mapped, 12) == 0;
-    a->family = is_v4 ? 4 : 6;
-    a->port = ntohs(in6->sin6_port);
-    memcpy(a->ip, (const uint8_t *)&in6->sin6_addr + (is_v4 ? 12 : 0), is_v4 ? 4 : 16);
-  } else {
-    const struct sockaddr_in *in = (const struct sockaddr_in *)(const void *)ss;
-    a->family = 4;
-    a->port = ntohs(in->sin_port);
-    memcpy(a->ip, &in->sin_addr, 4);
-  }
-}
-
 /* ---- life ---- */
-
-static void set_options(struct rn_udp *u) {
-  int on = 1, size = SOCKET_BUFFER, probe = IP_PMTUDISC_PROBE, probe6 = IPV6_PMTUDISC_PROBE,
-      zero = 0;
-  setsockopt(u->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
-  setsockopt(u->fd, SOL_SOCKET, SO_SNDBUF, &size, sizeof(size));
-  setsockopt(u->fd, SOL_UDP, UDP_GRO, &on, sizeof(on));
-  u->gso = setsockopt(u->fd, SOL_UDP, UDP_SEGMENT, &zero, sizeof(zero)) == 0;
-  if (u->local.family != 4) {
-    setsockopt(u->fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, &probe6, sizeof(probe6));
-    setsockopt(u->fd, IPPROTO_IPV6, IPV6_RECVTCLASS, &on, sizeof(on));
-  }
-  if (u->local.family != 6) {
-    setsockopt(u->fd, IPPROTO_IP, IP_MTU_DISCOVER, &probe, sizeof(probe));
-    setsockopt(u->fd, IPPROTO_IP, IP_RECVTOS, &on, sizeof(on));
-  }
-}
-
-/* Makes a socket and binds it; *ss becomes the address that it has. Returns -1 with errno set if
- * that fails. */
-static int bound_socket(struct sockaddr_storage *ss, socklen_t len, bool mapped) {
-  const int only_v6 = !mapped;
-  const int fd = socket(ss->ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (fd < 0)
-    return -1;
-  if (ss->ss_family == AF_INET6)
-    setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only_v6, sizeof(only_v6));
-  if (bind(fd, (struct sockaddr *)ss, len) == 0 &&
-      getsockname(fd, (struct sockaddr *)ss, &len) == 0)
-    return fd;
-  const int saved = errno;
-  close(fd);
-  errno = saved;
-  return -1;
-}
-
-static int bind_socket(struct rn_udp *u, const struct rn_addr *local) {
-  struct sockaddr_storage ss;
-  const bool both = local->family == 0;
-  socklen_t len = to_native(local, both, &ss);
-  int fd = bound_socket(&ss, len, both);
-  u->mapped = both && fd >= 0;
-  if (both && fd < 0) { /* a kernel without IPv6 */
-    len = to_native(local, false, &ss);
-    fd = bound_socket(&ss, len, false);
-  }
-  if (fd < 0)
-    return RN_ERR_SYS;
-  if (u->fd >= 0)
-    close(u->fd);
-  u->fd = fd;
-  from_native(&ss, false, &u->local);
-  if (both)
-    u->local = (struct rn_addr){ .port = u->local.port };
-  set_options(u);
-  return RN_OK;
-}
 
 static uint8_t *reserve(void *ctx, size_t cap);
 static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len);
@@ -173,25 +85,34 @@ int rn_udp_open(const struct rn_addr *local, struct rn_udp **out) {
   struct rn_udp *u = calloc(1, sizeof(*u));
   if (u == NULL)
     return RN_ERR_SYS;
-  u->fd = -1;
+  u->epoll = -1;
+  u->socket_end = 1;
+  for (size_t i = 0; i < RN_UDP_SOCKETS; i++)
+    u->sockets[i].fd = -1;
   u->arena = malloc(TX_ARENA);
   u->rx_bytes = malloc((size_t)RX_MSGS * RX_MSG_BYTES);
   u->sink = (struct rn_quic_sink){ .reserve = reserve, .commit = commit, .ctx = u };
-  if (u->arena == NULL || u->rx_bytes == NULL || bind_socket(u, local) != RN_OK) {
+  if (u->arena == NULL || u->rx_bytes == NULL ||
+      rn_socket_open(&u->sockets[SHARED], local) != RN_OK) {
     rn_udp_close(u);
     return RN_ERR_SYS;
   }
+  u->gso = u->sockets[SHARED].gso;
   for (size_t i = 0; i < RX_MSGS; i++)
     offer(u, i);
   *out = u;
   return RN_OK;
 }
 
+void rn_udp_abandon(struct rn_udp *u) {
+  for (size_t i = 0; i < RN_UDP_SOCKETS; i++)
+    rn_socket_close(&u->sockets[i]);
+}
+
 void rn_udp_close(struct rn_udp *u) {
   if (u == NULL)
     return;
-  if (u->fd >= 0)
-    close(u->fd);
+  rn_udp_abandon(u);
   free(u->arena);
   free(u->rx_bytes);
   free(u);
@@ -200,18 +121,115 @@ void rn_udp_close(struct rn_udp *u) {
 int rn_udp_rebind(struct rn_udp *u) {
   /* As if a NAT had changed the port: peers see a new port, but the connections here keep their
    * local address. */
-  const struct rn_addr inside = u->local;
-  struct rn_addr any_port = inside;
+  struct rn_socket *s = &u->sockets[SHARED], next;
+  struct rn_addr any_port = s->local;
   any_port.port = 0;
-  int err = bind_socket(u, &any_port);
-  u->local = inside;
-  return err;
+  if (rn_socket_open(&next, &any_port) != RN_OK)
+    return RN_ERR_SYS;
+  next.local = s->local;
+  rn_socket_close(s);
+  *s = next;
+  return RN_OK;
 }
 
-const struct rn_addr *rn_udp_local(const struct rn_udp *u) { return &u->local; }
-int rn_udp_fd(const struct rn_udp *u) { return u->fd; }
+const struct rn_addr *rn_udp_local(const struct rn_udp *u) { return &u->sockets[SHARED].local; }
+int rn_udp_fd(const struct rn_udp *u) { return u->sockets[SHARED].fd; }
 const struct rn_udp_stats *rn_udp_stats(const struct rn_udp *u) { return &u->stats; }
 const struct rn_quic_sink *rn_udp_sink(struct rn_udp *u) { return &u->sink; }
+
+/* ---- sockets of connections ---- */
+
+/* The index of the open socket with this port; RN_UDP_SOCKETS: there is none. */
+static uint32_t socket_at(const struct rn_udp *u, uint16_t port) {
+  for (uint32_t i = 0; i < u->socket_end; i++) {
+    if (u->sockets[i].fd >= 0 && u->sockets[i].local.port == port)
+      return i;
+  }
+  return RN_UDP_SOCKETS;
+}
+
+static bool watch_socket(int epoll, int fd) {
+  struct epoll_event ev = { .events = EPOLLIN };
+  return epoll < 0 || epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &ev) == 0;
+}
+
+/* Opens socket i. peer NULL: it is not connected. */
+static bool open_socket(struct rn_udp *u, uint32_t i, const struct rn_addr *peer, uint32_t scope) {
+  struct rn_socket s;
+  if (rn_socket_open(&s, &(struct rn_addr){ 0 }) != RN_OK)
+    return false;
+  /* A port is the name of a socket here, and rn_socket_follow_host gives ports back to the
+   * kernel. */
+  if (socket_at(u, s.local.port) < RN_UDP_SOCKETS ||
+      (peer != NULL && rn_socket_connect(&s, peer, scope) != RN_OK) ||
+      !watch_socket(u->epoll, s.fd)) {
+    rn_socket_close(&s);
+    return false;
+  }
+  u->sockets[i] = s;
+  if (i >= u->socket_end)
+    u->socket_end = i + 1;
+  return true;
+}
+
+int rn_udp_take(struct rn_udp *u, const struct rn_addr *peer, uint32_t scope,
+                struct rn_addr *local) {
+  const int on = 1;
+  uint32_t i = SHARED + 1;
+  while (i < RN_UDP_SOCKETS && u->sockets[i].fd >= 0)
+    i++;
+  if (peer == NULL || i == RN_UDP_SOCKETS || !open_socket(u, i, peer, scope))
+    i = SHARED;
+  if (i == SHARED && (scope != 0 || (u->sockets[i].fd < 0 && !open_socket(u, i, NULL, 0))))
+    return RN_ERR_SYS;
+  if (u->users[i]++ == 0)
+    setsockopt(u->sockets[i].fd, SOL_SOCKET, SO_TIMESTAMPNS, &on, sizeof(on));
+  u->sweep = true;
+  *local = u->sockets[i].local;
+  return RN_OK;
+}
+
+void rn_udp_give(struct rn_udp *u, const struct rn_addr *local) {
+  const uint32_t i = socket_at(u, local->port);
+  RN_ASSERT(i < RN_UDP_SOCKETS && u->users[i] > 0);
+  u->users[i]--;
+  u->sweep = true;
+}
+
+static void close_unused(struct rn_udp *u) {
+  u->sweep = false;
+  for (uint32_t i = 0; i < u->socket_end; i++) {
+    if (u->users[i] > 0 || u->sockets[i].fd < 0)
+      continue;
+    if (u->epoll >= 0) /* close alone is not enough while a child process has the socket */
+      (void)epoll_ctl(u->epoll, EPOLL_CTL_DEL, u->sockets[i].fd, NULL);
+    rn_socket_close(&u->sockets[i]);
+  }
+  while (u->socket_end > 1 && u->sockets[u->socket_end - 1].fd < 0)
+    u->socket_end--;
+}
+
+void rn_udp_follow_host(struct rn_udp *u, const struct rn_addr *local) {
+  const uint32_t i = socket_at(u, local->port);
+  if (i < RN_UDP_SOCKETS)
+    rn_socket_follow_host(&u->sockets[i]);
+}
+
+void rn_udp_watch(struct rn_udp *u, int epoll) {
+  if (u->epoll == epoll)
+    return;
+  u->epoll = epoll;
+  for (uint32_t i = 0; i < u->socket_end; i++) {
+    if (u->sockets[i].fd >= 0)
+      (void)watch_socket(epoll, u->sockets[i].fd);
+  }
+}
+
+size_t rn_udp_poll_fds(const struct rn_udp *u, struct pollfd out[RN_UDP_SOCKETS]) {
+  for (uint32_t i = 0; i < u->socket_end; i++)
+    out[i] = (struct pollfd){ .fd = u->sockets[i].fd, .events = POLLIN };
+  return u->socket_end;
+}
 
 /* ---- sending ---- */
 
@@ -225,7 +243,8 @@ static uint8_t *reserve(void *ctx, size_t cap) {
 static bool fits(const struct rn_udp *u, const struct batch *b, const struct rn_path *path,
                  uint8_t ecn, size_t len) {
   return u->gso && !b->closed && b->ecn == ecn && len <= b->seg_bytes && b->segs < GSO_SEGS_MAX &&
-         b->bytes + len <= GSO_BYTES_MAX && rn_addr_eq(&b->path.remote, &path->remote);
+         b->bytes + len <= GSO_BYTES_MAX && rn_addr_eq(&b->path.remote, &path->remote) &&
+         b->path.local.port == path->local.port;
 }
 
 static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len) {
@@ -238,12 +257,15 @@ static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t le
     last->bytes += (uint32_t)len;
     last->segs++;
   } else {
-    u->batches[u->batch_count++] = (struct batch){ .path = *path,
-                                                   .data = u->arena + u->arena_used,
-                                                   .bytes = (uint32_t)len,
-                                                   .seg_bytes = (uint32_t)len,
-                                                   .segs = 1,
-                                                   .ecn = ecn };
+    const uint32_t i = socket_at(u, path->local.port);
+    u->batches[u->batch_count++] =
+        (struct batch){ .path = *path,
+                        .socket = &u->sockets[i < RN_UDP_SOCKETS ? i : SHARED],
+                        .data = u->arena + u->arena_used,
+                        .bytes = (uint32_t)len,
+                        .seg_bytes = (uint32_t)len,
+                        .segs = 1,
+                        .ecn = ecn };
   }
   u->arena_used += (uint32_t)len;
 }
@@ -257,7 +279,7 @@ static void put_cmsg(struct msghdr *m, struct cmsghdr **at, int level, int type,
   memcpy(CMSG_DATA(*at), data, len);
 }
 
-static void fill_msg(struct batch *b, bool mapped, struct mmsghdr *mm, struct iovec *iov,
+static void fill_msg(const struct batch *b, struct mmsghdr *mm, struct iovec *iov,
                      struct sockaddr_storage *ss, union cmsg_room *room) {
   memset(mm, 0, sizeof(*mm));
   memset(room, 0, sizeof(*room));
@@ -265,8 +287,10 @@ static void fill_msg(struct batch *b, bool mapped, struct mmsghdr *mm, struct io
   *iov = (struct iovec){ .iov_base = b->data, .iov_len = b->bytes };
   m->msg_iov = iov;
   m->msg_iovlen = 1;
-  m->msg_namelen = to_native(&b->path.remote, mapped, ss);
-  m->msg_name = ss;
+  if (b->socket->peer.family == 0) {
+    m->msg_namelen = rn_socket_to_native(&b->path.remote, b->socket->mapped, ss);
+    m->msg_name = ss;
+  }
   m->msg_control = room->bytes;
   m->msg_controllen = sizeof(room->bytes);
   struct cmsghdr *at = NULL;
@@ -287,27 +311,49 @@ static void fill_msg(struct batch *b, bool mapped, struct mmsghdr *mm, struct io
     m->msg_control = NULL;
 }
 
+/* The kernel has refused a batch as a whole. Its first datagram may be a probe that is too large
+ * for the interface. Or a connected socket has reported an ICMP error of an earlier datagram. What
+ * the kernel refuses again is lost, as on any network: QUIC sends it again. */
+static void send_one_by_one(struct rn_udp *u, const struct batch *b) {
+  struct batch one = *b;
+  one.segs = 1;
+  for (uint32_t at = 0; at < b->bytes; at += b->seg_bytes) {
+    struct mmsghdr msg;
+    struct iovec iov;
+    struct sockaddr_storage name;
+    union cmsg_room room;
+    one.data = b->data + at;
+    one.bytes = b->bytes - at < b->seg_bytes ? b->bytes - at : b->seg_bytes;
+    fill_msg(&one, &msg, &iov, &name, &room);
+    u->stats.tx_calls++;
+    u->stats.tx_errors += sendmmsg(b->socket->fd, &msg, 1, 0) != 1;
+  }
+}
+
 void rn_udp_flush(struct rn_udp *u) {
   struct mmsghdr msgs[TX_BATCHES];
   struct iovec iovs[TX_BATCHES];
   struct sockaddr_storage names[TX_BATCHES];
   union cmsg_room rooms[TX_BATCHES];
   for (uint32_t i = 0; i < u->batch_count; i++) {
-    fill_msg(&u->batches[i], u->mapped, &msgs[i], &iovs[i], &names[i], &rooms[i]);
+    fill_msg(&u->batches[i], &msgs[i], &iovs[i], &names[i], &rooms[i]);
     u->stats.tx_datagrams += u->batches[i].segs;
   }
-  /* Datagrams that the kernel refuses are lost, as on any network: QUIC sends them again. */
-  for (uint32_t done = 0; done < u->batch_count;) {
-    int n = sendmmsg(u->fd, msgs + done, u->batch_count - done, 0);
+  for (uint32_t done = 0, end = 0; done < u->batch_count;) {
+    const struct batch *b = &u->batches[done];
+    while (end < u->batch_count && u->batches[end].socket == b->socket)
+      end++;
+    const int n = sendmmsg(b->socket->fd, msgs + done, end - done, 0);
     u->stats.tx_calls++;
-    if (n > 0) {
-      done += (uint32_t)n;
-    } else {
-      if (errno == EIO) /* UDP_SEGMENT needs a device that makes checksums */
-        u->gso = false;
+    done += n > 0 ? (uint32_t)n : 1;
+    if (n > 0)
+      continue;
+    if (errno == EIO) /* UDP_SEGMENT needs a device that makes checksums */
+      u->gso = false;
+    if (errno == EAGAIN || errno == ENOBUFS)
       u->stats.tx_errors++;
-      done++;
-    }
+    else
+      send_one_by_one(u, b);
   }
   u->batch_count = 0;
   u->arena_used = 0;
@@ -315,7 +361,7 @@ void rn_udp_flush(struct rn_udp *u) {
 
 /* ---- receiving ---- */
 
-static void read_cmsgs(struct msghdr *m, uint32_t *seg_bytes, uint8_t *ecn) {
+static void read_cmsgs(struct msghdr *m, uint32_t *seg_bytes, uint8_t *ecn, int64_t *stamp_ns) {
   for (struct cmsghdr *c = CMSG_FIRSTHDR(m); c != NULL; c = CMSG_NXTHDR(m, c)) {
     if (c->cmsg_level == SOL_UDP && c->cmsg_type == UDP_GRO) {
       int seg;
@@ -327,41 +373,85 @@ static void read_cmsgs(struct msghdr *m, uint32_t *seg_bytes, uint8_t *ecn) {
       int tc;
       memcpy(&tc, CMSG_DATA(c), sizeof(tc));
       *ecn = (uint8_t)(tc & ECN_MASK);
+    } else if (c->cmsg_level == SOL_SOCKET && c->cmsg_type == SCM_TIMESTAMPNS) {
+      struct timespec ts;
+      memcpy(&ts, CMSG_DATA(c), sizeof(ts));
+      *stamp_ns = ts.tv_sec * NS_PER_S + ts.tv_nsec;
     }
   }
 }
 
 /* Splits what GRO has joined into datagrams. Returns the new number of datagrams. */
-static size_t split(struct rn_udp *u, const struct mmsghdr *mm, struct msghdr *m, uint8_t *data,
-                    size_t n) {
+static size_t split(struct rn_udp *u, const struct rn_socket *s, struct mmsghdr *mm, size_t n) {
+  struct msghdr *m = &mm->msg_hdr;
   uint32_t left = mm->msg_len, seg = left;
-  struct rn_dgram d = { .path.local = u->local };
-  from_native(m->msg_name, u->mapped, &d.path.remote);
+  int64_t stamp_ns = 0;
+  struct rn_dgram d = { .data = m->msg_iov->iov_base, .path.local = s->local };
+  rn_socket_from_native(m->msg_name, s->mapped, &d.path.remote);
   if (d.path.local.family == 0)
     d.path.local.family = d.path.remote.family;
-  read_cmsgs(m, &seg, &d.ecn);
+  read_cmsgs(m, &seg, &d.ecn, &stamp_ns);
   if (seg == 0 || (m->msg_flags & MSG_TRUNC) != 0) {
     u->stats.rx_truncated++;
     return n;
   }
   while (left > 0 && n < RX_DGRAMS_MAX) {
-    d.data = data;
     d.len = left < seg ? left : seg;
+    u->stamps_ns[n] = stamp_ns;
     u->dgrams[n++] = d;
-    data += d.len;
+    d.data += d.len;
     left -= d.len;
   }
   return n;
 }
 
-size_t rn_udp_rx(struct rn_udp *u, struct rn_dgram **out) {
-  const int got = recvmmsg(u->fd, u->rx_msgs, RX_MSGS, 0, NULL);
+/* Reads into the messages from *used on. Returns the new number of datagrams. */
+static size_t read_socket(struct rn_udp *u, const struct rn_socket *s, uint32_t *used, size_t n) {
+  int got = recvmmsg(s->fd, u->rx_msgs + *used, RX_MSGS - *used, 0, NULL);
+  if (got < 0 && errno != EAGAIN) /* an ICMP error comes before the datagrams that wait */
+    got = recvmmsg(s->fd, u->rx_msgs + *used, RX_MSGS - *used, 0, NULL);
   u->stats.rx_calls++;
-  size_t n = 0;
   for (int i = 0; i < got; i++) {
-    n = split(u, &u->rx_msgs[i], &u->rx_msgs[i].msg_hdr, u->rx_iovs[i].iov_base, n);
-    offer(u, (size_t)i);
+    n = split(u, s, &u->rx_msgs[*used], n);
+    offer(u, (*used)++);
   }
+  return n;
+}
+
+/* Puts the datagrams of several sockets into the order of their arrival. */
+static void sort_by_arrival(struct rn_udp *u, size_t n) {
+  for (size_t i = 1; i < n; i++) {
+    const struct rn_dgram d = u->dgrams[i];
+    const int64_t stamp_ns = u->stamps_ns[i];
+    size_t at = i;
+    for (; at > 0 && u->stamps_ns[at - 1] > stamp_ns; at--) {
+      u->dgrams[at] = u->dgrams[at - 1];
+      u->stamps_ns[at] = u->stamps_ns[at - 1];
+    }
+    u->dgrams[at] = d;
+    u->stamps_ns[at] = stamp_ns;
+  }
+}
+
+size_t rn_udp_rx(struct rn_udp *u, struct rn_dgram **out) {
+  struct pollfd fds[RN_UDP_SOCKETS];
+  const size_t count = rn_udp_poll_fds(u, fds);
+  uint32_t open = 0, used = 0, heard = 0;
+  size_t n = 0;
+  for (size_t i = 0; i < count; i++)
+    open += fds[i].fd >= 0;
+  if (open > 1)
+    (void)poll(fds, count, 0);
+  u->rx_first++;
+  for (size_t k = 0; k < count && used < RX_MSGS; k++) {
+    const size_t i = (u->rx_first + k) % count;
+    if (fds[i].fd < 0 || (open > 1 && fds[i].revents == 0))
+      continue;
+    n = read_socket(u, &u->sockets[i], &used, n);
+    heard++;
+  }
+  if (heard > 1)
+    sort_by_arrival(u, n);
   u->stats.rx_datagrams += n;
   *out = u->dgrams;
   return n;
@@ -385,14 +475,34 @@ static size_t io_rx(void *ctx, uint64_t now_ns, const struct rn_dgram **out) {
 
 static void io_flush(void *ctx, uint64_t now_ns) {
   (void)now_ns;
-  rn_udp_flush(ctx);
+  struct rn_udp *u = ctx;
+  rn_udp_flush(u);
+  if (u->sweep)
+    close_unused(u);
 }
 
 static void io_wait(void *ctx, uint64_t wait_ns) {
   const struct timespec ts = { .tv_sec = (time_t)(wait_ns / 1000000000u),
                                .tv_nsec = (long)(wait_ns % 1000000000u) };
-  struct pollfd p = { .fd = rn_udp_fd(ctx), .events = POLLIN };
-  ppoll(&p, 1, &ts, NULL);
+  struct pollfd fds[RN_UDP_SOCKETS];
+  ppoll(fds, rn_udp_poll_fds(ctx, fds), &ts, NULL);
+}
+
+static void io_compare_clocks(void *ctx, uint64_t now_ns) {
+  struct rn_udp *u = ctx;
+  struct timespec wall;
+  clock_gettime(CLOCK_REALTIME, &wall);
+  const int64_t ahead_ns = wall.tv_sec * NS_PER_S + wall.tv_nsec - (int64_t)now_ns;
+  u->wall_ahead_ns[1] = u->wall_ahead_ns[0] != 0 ? u->wall_ahead_ns[0] : ahead_ns;
+  u->wall_ahead_ns[0] = ahead_ns;
+}
+
+/* The wall clock may have been set while the datagram waited. Then the earlier time counts. */
+static uint64_t io_arrived_ns(void *ctx, size_t idx) {
+  const struct rn_udp *u = ctx;
+  const int64_t *ahead_ns = u->wall_ahead_ns;
+  const int64_t at_ns = u->stamps_ns[idx] - ahead_ns[ahead_ns[1] > ahead_ns[0]];
+  return at_ns > 0 && u->stamps_ns[idx] != 0 ? (uint64_t)at_ns : 0;
 }
 
 const struct rn_client_io rn_client_io_udp = {
@@ -403,5 +513,7 @@ const struct rn_client_io rn_client_io_udp = {
   .flush = io_flush,
   .wait = io_wait,
   .rebind = io_rebind,
+  .compare_clocks = io_compare_clocks,
+  .arrived_ns = io_arrived_ns,
   .close = io_close,
 };

@@ -39,7 +39,7 @@ class _Answer(ctypes.Structure):
 
 
 _Answer._fields_ = [("data", c_void_p), ("len", c_size_t), ("status", c_int32), ("may_have_run", c_uint32),
-                    ("worker", POINTER(_Worker)), ("count", c_size_t), ("each", POINTER(POINTER(_Answer)))]
+                    ("worker", POINTER(_Worker)), ("count", c_size_t), ("each", POINTER(POINTER(_Answer))), ("failed_item", c_uint32)]
 _DONE = CFUNCTYPE(None, c_void_p, POINTER(_Answer))
 _CHANGED = CFUNCTYPE(None, c_void_p, c_int32, POINTER(_Worker))
 
@@ -54,7 +54,7 @@ class _Sized(ctypes.Structure):
 
 
 class _Options(_Sized):
-    _fields_ = _fields(c_uint32, "size thread calls max_bytes spin_us unverified") + _fields(c_char_p, "ca server_name cert key")
+    _fields_ = _fields(c_uint32, "size thread calls max_bytes spin_us unverified") + _fields(c_char_p, "ca server_name cert key sessions groups")
 
 
 class _ClusterOptions(_Sized):
@@ -120,7 +120,7 @@ def _workers(answer):
 
 
 def _ms(timeout):
-    return max(1, int(timeout * 1000))
+    return max(1, int(min(timeout, 86400) * 1000))  # ctypes would cut a larger number without a word
 
 
 class _Base:
@@ -137,7 +137,8 @@ class _Base:
 
     def idempotent(self, method):
         """The server may run calls of this method more than once."""
-        _lib.rpcnet_client_idempotent(self._client, method.encode())
+        if _lib.rpcnet_client_idempotent(self._client, method.encode()) != 0:
+            raise Error("the client is closed, or there is no memory", 8, False)
 
     def call(self, method, params=b"", timeout=30.0, **choice):
         """Returns the result, or raises Error. choice, for a cluster: tags, worker, key."""
@@ -225,7 +226,14 @@ class AsyncClient(_Base):
 if __name__ == "__main__":
     if len(sys.argv) not in (3, 4):
         sys.exit("usage: rpcnet.py SERVER METHOD [TEXT]    example: rpcnet.py 172.28.80.10:8080 greet Ada")
+
+    def _shown(text):
+        """A terminal must not obey the server's escape sequences."""
+        return "".join(c if c.isprintable() or c in "\n\t" else ascii(c)[1:-1] for c in text)
+
     try:
-        print(Client(sys.argv[1]).call(sys.argv[2], "".join(sys.argv[3:]).encode()).decode())
+        with Client(sys.argv[1]) as _client:
+            _data = _client.call(sys.argv[2], "".join(sys.argv[3:]).encode())
     except Error as error:
-        sys.exit(f"rpcnet.py: {error}")
+        sys.exit(f"rpcnet.py: {_shown(str(error))}")
+    sys.stdout.buffer.write((_shown(_data.decode(errors="replace")).encode() if sys.stdout.isatty() else _data) + b"\n")

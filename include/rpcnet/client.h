@@ -32,24 +32,41 @@
  * Before the first connection it is also so if the name is unknown, or if nothing has listened at
  * the server's port for a second.
  *
+ * Silence: after a second without a word from the server, a new call first waits for the answer to
+ * a PING, because the server may have crashed. On long paths the silence must last 100 round trips.
+ * If calls wait and the server is silent for 3 s, the client connects anew, from a new UDP port. It
+ * gives the calls up only when the server answers there and not on the old connection, or after the
+ * idle timeout. That is 30 s, unless the server's is shorter. So a server that is slow or paused
+ * fails no call.
+ *
  * Later connections resume the TLS session of an earlier one, also with another node of the same
  * cluster. See also rpcnet_client_early and the option `sessions`.
  *
  * A node that is shutting down refuses new calls without running them. The client then connects
  * anew, to the next server if there is one, and makes such calls again. Earlier calls finish on the
- * old connection. A stream that is refused is not opened again.
+ * old connection. A call that crosses the node's close is made again too. A stream that is refused
+ * is not opened again.
  *
  * Three ways to use a client:
  *   blocking       rpcnet_client_call, from any number of threads. Nothing else is needed.
  *   event loop     rpcnet_client_start, rpcnet_client_fd and rpcnet_client_process.
  *   own thread     The option `thread`, then rpcnet_client_start from any thread.
  *
+ * A blocking client runs only while a thread is in one of its functions. Each function that waits,
+ * rpcnet_client_cancel and the functions of streams first read what has come, keep the connection
+ * alive, and send what is due before they return. Between calls the program may pause for as long
+ * as it likes. But without a thread, these things cannot be done:
+ *   - A stream is lost if the program leaves the client alone for longer than the idle timeout. Its
+ *     error names that cause. rpcnet_client_process now and then prevents that.
+ *   - What the network has lost, or has had no room for, is sent with the next function.
+ *   - A call of rpcnet_client_start begins with the next function.
+ *
  * Threads: all functions may be used by several threads at the same time. Functions that you give
  * to the library are called on the thread that drives the client: that of rpcnet_client_process,
- * the client's own thread, or one that waits in a blocking function. Your functions may use every
- * function of the library that does not block. The library starts threads only with the option
- * `thread`, and for a moment to look up a name. Close a client that has a thread before the program
- * ends.
+ * the client's own thread, or one that runs a blocking client as described above. Your functions
+ * may use every function of the library that does not block. The library starts threads only with
+ * the option `thread`, and for a moment to look up a name. Close a client that has a thread before
+ * the program ends.
  *
  * To call the workers of a cluster directly, open the client with rpcnet/cluster.h.
  *
@@ -99,10 +116,13 @@ struct rpcnet_answer {
    * may have. */
   uint32_t may_have_run;
 
-  /* The rest is for clients of a cluster (rpcnet/cluster.h); else it is NULL and 0. */
+  /* These three are for clients of a cluster (rpcnet/cluster.h); else they are NULL and 0. */
   const struct rpcnet_worker *worker;      /* the worker that was called; NULL: none was chosen */
   size_t count;                            /* of `each` */
   const struct rpcnet_answer *const *each; /* an answer about several workers: one for each */
+
+  /* Streams: 1 if the answer stands for an item that failed. See rpcnet_stream_next. */
+  uint32_t failed_item;
 };
 
 /* Frees an answer that a function returned. NULL is fine. */
@@ -148,13 +168,19 @@ struct rpcnet_client_options {
    * rpcnet_client_close writes it, and may first wait a round trip for the server's ticket, 1 s at
    * most. Default: none */
   const char *sessions;
+
+  /* The groups for the key exchange of TLS, with commas between them. The first one is sent at
+   * once; a server that wants a different group costs a round trip. "X25519MLKEM768" alone insists
+   * on post-quantum keys. Default: "X25519,P-256,P-384,P-521,X25519MLKEM768" */
+  const char *groups;
 };
 
 /* Makes a client for one server: "NAME:PORT", "ADDRESS:PORT" or "[IPV6]:PORT". Without a port it is
  * 8080. NULL means "localhost". Up to 8 servers that stand in for each other, such as directors,
  * may be named with commas between them: the client uses the first that answers. It gives that one
  * up if calls wait and it is silent for 3 s. options may be NULL. All of it is copied, and files
- * are read now.
+ * are read now. A link-local address needs its interface, as in "[fe80::1%eth0]:8080". Up to 64
+ * addresses of each name are tried, IPv6 and IPv4 in turn.
  * Returns NULL only if there is no memory. All functions accept a NULL client. */
 struct rpcnet_client *rpcnet_client_open(const char *server,
                                          const struct rpcnet_client_options *options);
@@ -207,7 +233,8 @@ uint64_t rpcnet_client_start(struct rpcnet_client *cl, const char *method, const
                              size_t len, uint32_t timeout_ms, rpcnet_done *done, void *user);
 
 /* Ends a call that was started. Its answer is RPCNET_ANSWER_CANCELLED, unless it has one
- * already. Returns RPCNET_OK, or RPCNET_CLOSED if the call is over already. */
+ * already. A blocking client calls `done` within this function. Returns RPCNET_OK, or RPCNET_CLOSED
+ * if the call is over already. */
 int rpcnet_client_cancel(struct rpcnet_client *cl, uint64_t call);
 
 /* ---- streams ---- */
@@ -226,22 +253,30 @@ struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *m
                                          rpcnet_ready *ready, void *user);
 
 /* Sends one item of len bytes, 1 or more. Data is copied. If the server reads too slowly, waits for
- * room, wait_ms at most; not at all within functions that the client calls.
+ * room, wait_ms at most; not at all within functions that the client calls. A blocking client also
+ * uses that time to connect and to get the item on its way.
  *   RPCNET_OK      it will be sent
  *   RPCNET_AGAIN   not sent: there is no room. `ready` is called when there is some
- *   RPCNET_CLOSED  not sent: the stream is over. rpcnet_stream_next says why
+ *   RPCNET_CLOSED  not sent: the server takes no more items. rpcnet_stream_next says why
  *   RPCNET_TOOBIG  not sent: longer than `max_bytes`
  *   RPCNET_ERROR   not sent: an empty item, or no memory */
 int rpcnet_stream_send(struct rpcnet_stream *s, const void *data, size_t len, uint32_t wait_ms);
 
-/* Says that no more items follow. The server may still send some. Returns RPCNET_OK or
+/* Says that no more items follow. The server may still send some. A blocking client waits until
+ * its items are on their way, a second at most. Returns RPCNET_OK or
  * RPCNET_CLOSED. */
 int rpcnet_stream_end(struct rpcnet_stream *s);
 
 /* Returns the next item, as an answer with RPCNET_ANSWER_OK. Any other status means that the stream
  * is over: RPCNET_ANSWER_END if all went well. Waits wait_ms at most, and then returns NULL; does
  * not wait within functions that the client calls. Give the answer to rpcnet_answer_free. If you do
- * not take items, the server has to stop sending. */
+ * not take items, the server has to stop sending. Items that have arrived are returned
+ * whatever happens to the connection afterwards.
+ *
+ * An item that failed has the text "Error processing request", and the server says no more. If it
+ * is the last item, the stream ends with RPCNET_ANSWER_ERROR and that text. An unknown method ends
+ * that way, and so does a director without workers. If the stream goes on, the item comes with
+ * RPCNET_ANSWER_OK and failed_item 1. */
 struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_ms);
 
 /* Frees the stream, and gives up the call if it is not over. `ready` is not called after this has

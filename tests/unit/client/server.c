@@ -11,6 +11,7 @@
 #include "client/client.h"
 #include "client/udp.h"
 #include "harness/rpc_peer.h"
+#include "quic/liveness.h"
 #include "quic/strike.h"
 #include "sys/event.h"
 #include "util/err.h"
@@ -33,10 +34,10 @@ struct server {
   struct rn_rng rng;
   pthread_t thread;
   int bell;
-  _Atomic bool stopping, draining;
-  _Atomic uint32_t runs, loss, conns, early, signatures;
+  _Atomic bool stopping, draining, closes, pausing, paused, flushed, mute;
+  _Atomic uint32_t runs, loss, conns, early, signatures, calls, sunk;
   _Atomic uint64_t sent;
-  _Atomic uint16_t shift;
+  _Atomic uint16_t shift, shunned, client_port;
   void (*ran)(const uint8_t *params, size_t len);
   _Atomic uint32_t watches, script_begin, script_end;
   struct item script[SCRIPT_ITEMS];
@@ -61,6 +62,16 @@ static void pass_on(struct rn_call *c, const uint8_t *params, size_t len) {
 }
 
 static const struct rn_handler passer = { .name = "pass_on", .request = pass_on };
+
+static int sink_item(struct rn_call *c, const uint8_t *data, size_t len) {
+  (void)data;
+  server_of(c)->sunk += (uint32_t)len;
+  return RN_OK;
+}
+
+static const struct rn_handler sinker = {
+  .name = "sink", .kind = RN_HANDLER_STREAMING, .item = sink_item, .end = rn_call_end
+};
 
 static void play_script(struct rn_call *c) {
   const struct server *s = server_of(c);
@@ -122,18 +133,22 @@ static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t le
   struct rn_path real = *path;
   real.remote.port ^= s->shift;
   s->sent += len > 0;
-  to->commit(to->ctx, &real, ecn, len > 0 && lost(s) ? 0 : len);
+  to->commit(to->ctx, &real, ecn, len > 0 && (s->mute || lost(s)) ? 0 : len);
 }
 
 static void receive(struct server *s, uint64_t now_ns) {
   struct rn_dgram *d;
   const size_t n = rn_udp_rx(s->udp, &d);
-  if (s->draining)
+  if (s->draining) {
     rn_rpc_server_drain(s->peer.server);
+    rn_quic_take_no_streams(s->peer.base.q);
+  }
   for (size_t i = 0; i < n; i++) {
     d[i].path.remote.port ^= s->shift;
-    if (!lost(s))
-      rn_quic_rx(s->peer.base.q, now_ns, &d[i], 1);
+    if (d[i].path.remote.port == s->shunned || lost(s))
+      continue;
+    s->client_port = d[i].path.remote.port;
+    rn_quic_rx(s->peer.base.q, now_ns, &d[i], 1);
   }
 }
 
@@ -141,7 +156,13 @@ static void *serve(void *arg) {
   struct server *s = arg;
   struct pollfd fds[] = { { .fd = rn_udp_fd(s->udp), .events = POLLIN },
                           { .fd = s->bell, .events = POLLIN } };
+  bool called = false;
   while (!s->stopping) {
+    s->paused = s->pausing;
+    if (s->paused) {
+      poll(NULL, 0, 1);
+      continue;
+    }
     const uint64_t now_ns = rn_client_now();
     receive(s, now_ns);
     rn_wheel_fire(&s->peer.base.wheel, now_ns);
@@ -150,7 +171,16 @@ static void *serve(void *arg) {
     rn_quic_tx(s->peer.base.q, now_ns, &s->sink);
     rn_udp_flush(s->udp);
     s->conns = (uint32_t)rn_quic_stats(s->peer.base.q)->conns;
+    s->calls = (uint32_t)rn_rpc_server_stats(s->peer.server)->calls;
+    const struct rn_quic_stats *quic = rn_quic_stats(s->peer.base.q);
+    called |= s->calls > 0;
+    s->flushed = called && s->calls == 0 && quic->segs == 0;
     poll(fds, 2, 1);
+  }
+  if (s->closes) {
+    rn_quic_close_all(s->peer.base.q, rn_client_now(), 0);
+    rn_quic_tx(s->peer.base.q, rn_client_now(), &s->sink);
+    rn_udp_flush(s->udp);
   }
   return NULL;
 }
@@ -166,6 +196,7 @@ struct server *server_start(const struct server_options *o) {
   static uint8_t starts;
   struct server *s = calloc(1, sizeof(*s));
   const struct rn_quic_tls_config tls = { .require_client_cert = o->clients != NULL,
+                                          .groups = o->groups,
                                           .session_tickets = o->early,
                                           .ticket_keys = ticket_keys,
                                           .strike = &s->strike };
@@ -173,7 +204,9 @@ struct server *server_start(const struct server_options *o) {
                  (const uint8_t[RN_STRIKE_HOME_BYTES]){ o->early ? ++starts : 0 });
   s->udp = udp;
   s->ran = o->ran;
-  rpc_peer_prepare(&s->peer, o->own, SEED + rn_udp_local(udp)->port);
+  rpc_peer_prepare(&s->peer, o->own, SEED + rn_udp_local(udp)->port + ((uint64_t)o->secret << 20));
+  if (o->idle_ms != 0)
+    s->peer.base.params.config.idle_timeout_ns = o->idle_ms * UINT64_C(1000000);
   s->peer.server_config.max_request_bytes = 4u << 20;
   s->peer.server_limits.body_bytes = 64u << 20;
   s->peer.server_limits.methods = 32;
@@ -189,6 +222,7 @@ struct server *server_start(const struct server_options *o) {
                       rn_rpc_server_add(s->peer.server, &silent) != RN_OK))
     abort();
   if (rn_rpc_server_add(s->peer.server, &counter) != RN_OK ||
+      rn_rpc_server_add(s->peer.server, &sinker) != RN_OK ||
       rn_rpc_server_add(s->peer.server, &passer) != RN_OK || rn_sys_event(&s->bell) != RN_OK ||
       pthread_create(&s->thread, NULL, serve, s) != 0)
     abort();
@@ -208,6 +242,23 @@ void server_kill(struct server *s) {
   free(s);
 }
 
+void server_stop(struct server *s) {
+  s->closes = true;
+  server_kill(s);
+}
+
+void server_pause(struct server *s, bool paused) {
+  s->pausing = paused;
+  while (s->paused != paused)
+    poll(NULL, 0, 1);
+}
+
+bool server_flushed(const struct server *s) { return s->flushed; }
+uint32_t server_calls(const struct server *s) { return s->calls; }
+uint32_t server_sunk(const struct server *s) { return s->sunk; }
+uint16_t server_client_port(const struct server *s) { return s->client_port; }
+void server_mute(struct server *s, bool mute) { s->mute = mute; }
+void server_shun(struct server *s, uint16_t port) { s->shunned = port; }
 uint16_t server_port(const struct server *s) { return rn_udp_local(s->udp)->port; }
 uint32_t server_runs(const struct server *s) { return s->runs; }
 uint32_t server_early(const struct server *s) { return s->early; }

@@ -16,16 +16,21 @@ struct server_options {
   uint16_t port;             /* 0: any */
   bool early;                /* resumes sessions, and runs `count` on early data */
   bool director;             /* see server_tell; get_worker is never answered */
+  uint32_t secret;    /* servers with different secrets cannot reset each other's connections */
+  uint32_t idle_ms;   /* 0: 30 s */
+  const char *groups; /* of TLS; NULL: the default */
   void (*ran)(const uint8_t *params, size_t len); /* for each call of `count`; may be NULL */
 };
 
 /* Starts a server with the built-in methods and the method `count`, which counts its calls and
- * echoes its parameters. `pass_on` answers with its parameters as an error. Servers at one port
- * have the same secrets, so a new server can reset the connections of an old one. NULL: the address
- * cannot be used here. */
+ * echoes its parameters. `pass_on` answers with its parameters as an error. The stream `sink` takes
+ * all items. Servers at one port have the same secrets, so a new server can reset the connections
+ * of an old one. NULL: the address cannot be used here. */
 struct server *server_start(const struct server_options *o);
 /* Ends the server without telling its clients. */
 void server_kill(struct server *s);
+/* Ends the server in good order: it closes its connections. */
+void server_stop(struct server *s);
 
 uint16_t server_port(const struct server *s);
 uint32_t server_runs(const struct server *s);  /* calls of `count` */
@@ -33,6 +38,17 @@ uint32_t server_early(const struct server *s); /* calls that ran on early data *
 uint32_t server_signatures(const struct server *s);
 uint64_t server_sent(const struct server *s); /* datagrams */
 uint32_t server_conns(const struct server *s);
+uint32_t server_calls(const struct server *s);       /* in progress */
+uint32_t server_sunk(const struct server *s);        /* bytes of items of `sink` */
+uint16_t server_client_port(const struct server *s); /* of the last datagram that it took */
+/* Whether a call has come, and all calls are over, and all their bytes are acknowledged. */
+bool server_flushed(const struct server *s);
+/* While paused, the server does nothing, and datagrams wait in its socket. */
+void server_pause(struct server *s, bool paused);
+/* While mute, the server loses all datagrams that it sends. */
+void server_mute(struct server *s, bool mute);
+/* From now on loses all datagrams from this port. */
+void server_shun(struct server *s, uint16_t port);
 /* From now on loses this percentage of the datagrams, each way. */
 void server_lose(struct server *s, uint32_t percent);
 /* From now on refuses new calls, as a node that drains. */

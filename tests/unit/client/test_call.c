@@ -68,9 +68,24 @@ static void results_come_back(void **state) {
   expect(a, RPCNET_ANSWER_OK, 1, "");
   expect(rpcnet_client_call(f->cl, "fail", "out of paper", 12, 5000), RPCNET_ANSWER_ERROR, 1,
          "out of paper");
-  expect(rpcnet_client_call(f->cl, "nothing", "", 0, 5000), RPCNET_ANSWER_ERROR, 1,
+  expect(rpcnet_client_call(f->cl, "nothing", "", 0, 5000), RPCNET_ANSWER_ERROR, 0,
          "Unknown method: nothing");
   expect(rpcnet_client_call(f->cl, "", "", 0, 5000), RPCNET_ANSWER_MISUSE, 0, "name");
+}
+
+/* A handler may pass on the error of a call that it has made itself, after doing its work. */
+static void only_the_server_can_say_that_a_call_has_not_run(void **state) {
+  struct fix *f = *state;
+  const char *const texts[] = { "Unknown method: other", "Unknown method: pass_on",
+                                "Unknown method: pass_on2",
+                                "Unknown method: pass_on (it is a streaming method)",
+                                "Stream error: No workers available" };
+  f->cl = rpcnet_client_open(f->at, NULL);
+  for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+    expect(rpcnet_client_call(f->cl, "pass_on", texts[i], strlen(texts[i]), 5000),
+           RPCNET_ANSWER_ERROR, 1, texts[i]);
+  expect(rpcnet_client_call(f->cl, "echo_stream", "", 0, 5000), RPCNET_ANSWER_ERROR, 0,
+         "Unknown method: echo_stream");
 }
 
 #define LARGE 3000000u
@@ -383,6 +398,7 @@ static void no_call_is_lost_or_run_twice(void **state) {
 int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(results_come_back),
+    CASE(only_the_server_can_say_that_a_call_has_not_run),
     CASE(large_ones_too),
     CASE(ipv6_and_addresses),
     CASE(tries_all_addresses),

@@ -57,6 +57,43 @@ static void streams_that_cannot_be(void **state) {
   rpcnet_stream_close(s);
 }
 
+#define FAILED "Error processing request"
+
+static void expect_item(struct rpcnet_stream *s, int status, uint32_t failed, const char *words) {
+  struct rpcnet_answer *a = rpcnet_stream_next(s, 10000);
+  assert_non_null(a);
+  assert_int_equal(a->failed_item, failed);
+  expect(a, status, 1, words);
+}
+
+static void a_stream_that_fails_ends_with_an_error(void **state) {
+  struct rpcnet_stream *s = rpcnet_stream_open(open_client(*state, 0), "no_such", NULL, NULL);
+  (void)rpcnet_stream_send(s, "x", 1, 0);
+  expect_item(s, RPCNET_ANSWER_ERROR, 1, FAILED);
+  expect_item(s, RPCNET_ANSWER_ERROR, 0, FAILED);
+  rpcnet_stream_close(s);
+}
+
+/* The server waits for us after each item. So the client cannot wait to see what follows. */
+static void an_item_that_fails_has_a_flag(void **state) {
+  open_client(*state, 0);
+  for (int last = 0; last < 2; last++) {
+    struct rpcnet_stream *s =
+        rpcnet_stream_open(((struct fix *)*state)->cl, "err_stream", NULL, NULL);
+    assert_int_equal(rpcnet_stream_send(s, "ERR", 3, 0), RPCNET_OK);
+    assert_int_equal(rpcnet_stream_send(s, "ERR", 3, 0), RPCNET_OK);
+    expect_item(s, RPCNET_ANSWER_OK, 1, FAILED);
+    expect_item(s, RPCNET_ANSWER_OK, 1, FAILED);
+    if (!last) {
+      assert_int_equal(rpcnet_stream_send(s, "good", 4, 0), RPCNET_OK);
+      expect_item(s, RPCNET_ANSWER_OK, 0, "good");
+    }
+    rpcnet_stream_end(s);
+    expect_item(s, last ? RPCNET_ANSWER_ERROR : RPCNET_ANSWER_END, 0, "");
+    rpcnet_stream_close(s);
+  }
+}
+
 #define ITEM  50000u
 #define ITEMS 600u /* 30 MB: more than all queues and windows hold */
 
@@ -168,6 +205,39 @@ static void streams_that_wait_count_as_calls(void **state) {
   rpcnet_stream_close(s[1]);
 }
 
+/* The client holds more than its queue takes, and the connection is gone. */
+static void items_outlive_their_connection(void **state) {
+  struct fix *f = *state;
+  static const uint8_t item[ITEM];
+  struct rpcnet_stream *s = rpcnet_stream_open(open_client(f, 1), "echo_stream", NULL, NULL);
+  for (uint32_t i = 0; i < 40; i++)
+    assert_int_equal(rpcnet_stream_send(s, item, ITEM, 60000), RPCNET_OK);
+  rpcnet_stream_end(s);
+  for (int ms = 0; ms < 60000 && !server_flushed(f->server); ms++)
+    poll(NULL, 0, 1);
+  server_stop(f->server);
+  f->server = NULL;
+  expect(rpcnet_client_call(f->cl, "echo", "", 0, 50), RPCNET_ANSWER_UNREACHED, 0, "");
+  for (uint32_t i = 0; i < 40; i++)
+    expect_next(s, RPCNET_ANSWER_OK, "");
+  expect_next(s, RPCNET_ANSWER_END, "");
+  rpcnet_stream_close(s);
+}
+
+static void close_at_the_end(void *user, struct rpcnet_stream *s) {
+  rpcnet_stream_close(s);
+  *(bool *)user = true;
+}
+
+static void ready_may_close_the_stream_under_a_sender(void **state) {
+  bool closed = false;
+  struct rpcnet_stream *s =
+      rpcnet_stream_open(open_client(*state, 0), "echo_stream", close_at_the_end, &closed);
+  while (!closed && rpcnet_stream_send(s, "x", 1, 0) == RPCNET_OK)
+    poll(NULL, 0, 2);
+  assert_true(closed);
+}
+
 static void lost_connections_end_streams(void **state) {
   struct fix *f = *state;
   struct rpcnet_stream *s = rpcnet_stream_open(open_client(f, 0), "echo_stream", NULL, NULL);
@@ -185,6 +255,10 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(items_go_both_ways),
     CASE(streams_that_cannot_be),
+    CASE(a_stream_that_fails_ends_with_an_error),
+    CASE(an_item_that_fails_has_a_flag),
+    CASE(items_outlive_their_connection),
+    CASE(ready_may_close_the_stream_under_a_sender),
     CASE(slow_readers_stop_the_sender),
     CASE(an_event_loop_does_the_same),
     CASE(streams_that_wait_count_as_calls),

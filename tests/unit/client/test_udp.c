@@ -1,4 +1,5 @@
-/* A client's socket on a device without checksum offload: the kernel refuses joined datagrams. */
+/* A client's socket when the kernel refuses joined datagrams: on a device without checksum offload,
+ * or because the first one is too large. */
 #include "rn_test.h"
 
 #include <errno.h>
@@ -21,50 +22,84 @@ static bool joined(struct msghdr *m) {
   return false;
 }
 
-/* Sends one message at a time, as the kernel does for such a device: EIO for a joined one. */
+static int refusal; /* errno for joined datagrams */
+
+#define MTU 1300u
+
+/* Sends one message at a time, as the kernel does after an error. */
 int __wrap_sendmmsg(int fd, struct mmsghdr *msgs, unsigned int count, int flags) {
   (void)count;
-  if (joined(&msgs[0].msg_hdr)) {
-    errno = EIO;
+  if (joined(&msgs[0].msg_hdr) || msgs[0].msg_hdr.msg_iov->iov_len > MTU) {
+    errno = joined(&msgs[0].msg_hdr) ? refusal : EMSGSIZE;
     return -1;
   }
   return __real_sendmmsg(fd, msgs, 1, flags);
 }
 
-#define DGRAMS 4u
+struct pair {
+  struct rn_udp *from, *to;
+};
 
-static void send_some(struct rn_udp *u, const struct rn_path *path) {
-  const struct rn_quic_sink *sink = rn_udp_sink(u);
-  for (uint32_t i = 0; i < DGRAMS; i++) {
-    uint8_t *at = sink->reserve(sink->ctx, 1200);
-    assert_non_null(at);
-    memset(at, (int)i, 1200);
-    sink->commit(sink->ctx, path, 0, 1200);
+static struct pair pair_open(void) {
+  const struct rn_addr any = { .family = 4, .ip = { 127, 0, 0, 1 } };
+  struct pair p;
+  assert_int_equal(rn_udp_open(&any, &p.from), RN_OK);
+  assert_int_equal(rn_udp_open(&any, &p.to), RN_OK);
+  return p;
+}
+
+static void put(struct pair p, size_t len) {
+  const struct rn_path path = { .local = *rn_udp_local(p.from), .remote = *rn_udp_local(p.to) };
+  const struct rn_quic_sink *sink = rn_udp_sink(p.from);
+  uint8_t *at = sink->reserve(sink->ctx, len);
+  assert_non_null(at);
+  memset(at, 1, len);
+  sink->commit(sink->ctx, &path, 0, len);
+}
+
+/* Waits for this many datagrams of len bytes, and closes both sockets. */
+static void expect_and_close(struct pair p, size_t count, size_t len) {
+  struct pollfd fd = { .fd = rn_udp_fd(p.to), .events = POLLIN };
+  struct rn_dgram *got;
+  for (size_t n = 0; n < count;) {
+    assert_int_equal(poll(&fd, 1, 5000), 1);
+    n += rn_udp_rx(p.to, &got);
+    assert_int_equal(got[0].len, len);
   }
-  rn_udp_flush(u);
+  rn_udp_close(p.from);
+  rn_udp_close(p.to);
 }
 
 static void datagrams_are_not_joined_where_that_fails(void **state) {
+  const struct pair p = pair_open();
   (void)state;
-  const struct rn_addr any = { .family = 4, .ip = { 127, 0, 0, 1 } };
-  struct rn_udp *from, *to;
-  struct rn_dgram *got;
-  assert_int_equal(rn_udp_open(&any, &from), RN_OK);
-  assert_int_equal(rn_udp_open(&any, &to), RN_OK);
-  const struct rn_path path = { .local = *rn_udp_local(from), .remote = *rn_udp_local(to) };
-  send_some(from, &path); /* lost, as on any network */
-  send_some(from, &path);
-  assert_int_equal(rn_udp_stats(from)->tx_errors, 1);
-  struct pollfd p = { .fd = rn_udp_fd(to), .events = POLLIN };
-  for (size_t n = 0; n < DGRAMS;) {
-    assert_int_equal(poll(&p, 1, 5000), 1);
-    n += rn_udp_rx(to, &got);
+  refusal = EIO;
+  for (int i = 1; i <= 8; i++) {
+    put(p, 1200);
+    if (i % 4 == 0)
+      rn_udp_flush(p.from);
   }
-  rn_udp_close(from);
-  rn_udp_close(to);
+  assert_int_equal(rn_udp_stats(p.from)->tx_calls, 1 + 8); /* only the first four were joined */
+  expect_and_close(p, 8, 1200);
+}
+
+static void a_probe_that_is_too_large_takes_no_call_with_it(void **state) {
+  (void)state;
+  for (int i = 0; i < 2; i++) {
+    const struct pair p = pair_open();
+    refusal = i == 0 ? EINVAL : EMSGSIZE; /* kernels differ */
+    put(p, MTU + 100);
+    put(p, 60);
+    rn_udp_flush(p.from);
+    assert_int_equal(rn_udp_stats(p.from)->tx_errors, 1);
+    expect_and_close(p, 1, 60);
+  }
 }
 
 int main(void) {
-  const struct CMUnitTest tests[] = { cmocka_unit_test(datagrams_are_not_joined_where_that_fails) };
+  const struct CMUnitTest tests[] = {
+    cmocka_unit_test(datagrams_are_not_joined_where_that_fails),
+    cmocka_unit_test(a_probe_that_is_too_large_takes_no_call_with_it),
+  };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
