@@ -1,15 +1,19 @@
 /* tools/rpcnet_call.c: rpcnet-call, which makes one call for a person. The answer goes to stdout
- * unchanged. */
+ * unchanged, unless that is a terminal. */
 #include <argp.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <rpcnet/client.h>
+
+#include "tools/terminal.h"
 
 #define ITEM_MAX ((size_t)1 << 20)
 
@@ -30,7 +34,8 @@ static const char doc[] =
     "Calls a method and prints what it answers.\vTEXT is sent as the parameters; "
     "without it they are empty. "
     "With --stream, each TEXT is an item; without any, each line of standard input is one. The "
-    "items that come back are printed a line each. Exit status: 1 for an error, which is on "
+    "items that come back are printed a line each. A terminal gets control characters as \\xNN. "
+    "Exit status: 1 for an error or an item that failed, which is on "
     "stderr; 2 for a wrong command line.\n\n"
     "Examples: rpcnet-call 172.28.80.10:8080 reverse hello\n"
     "          rpcnet-call --stream 172.28.80.10:8080 echo_stream one two three";
@@ -44,7 +49,8 @@ struct call {
   uint32_t text_count, next_text;
   bool is_stream;
   uint32_t timeout_s;
-  time_t heard_s;       /* when the last item came, or the call began */
+  uint32_t still_s;     /* seconds of waiting since an item came or went */
+  int bell;             /* eventfd: the stream has news */
   char input[ITEM_MAX]; /* bytes of stdin that have not been sent yet */
   size_t input_bytes;
   bool input_over;
@@ -99,17 +105,30 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   }
 }
 
+/* Ends the call with an error. */
+static void fail(struct call *c, const char *what, const char *why) {
+  fprintf(stderr, "rpcnet-call: %s: %s\n", what, why);
+  c->status = EXIT_FAILURE;
+  c->done = true;
+}
+
 /* Prints a result or an item as a line, or why there is none. */
 static void print_answer(struct call *c, const struct rpcnet_answer *a) {
-  const bool good = a->status == RPCNET_ANSWER_OK;
-  FILE *to = good ? stdout : stderr;
-  if (!good) {
-    fputs("rpcnet-call: ", to);
-    c->status = EXIT_FAILURE;
+  if (a->status == RPCNET_ANSWER_OK && a->failed_item == 0) {
+    if (!rn_terminal_result("rpcnet-call", a->data, a->len, true)) {
+      c->status = EXIT_FAILURE;
+      c->done = true;
+    }
+    return;
   }
-  fwrite(a->data, 1, a->len, to);
-  putc('\n', to);
-  fflush(to);
+  fputs("rpcnet-call: ", stderr);
+  rn_terminal_put(stderr, a->data, a->len, false);
+  if (c->is_stream && a->status == RPCNET_ANSWER_ERROR)
+    fputs(" (a stream does not say why: the method may be unknown, not a streaming one, denied or "
+          "without workers, or its handler has failed)",
+          stderr);
+  putc('\n', stderr);
+  c->status = EXIT_FAILURE;
 }
 
 static void call_once(struct call *c, struct rpcnet_client *cl) {
@@ -122,23 +141,20 @@ static void call_once(struct call *c, struct rpcnet_client *cl) {
 
 /* ---- a streaming call ---- */
 
-static time_t now_s(void) {
-  struct timespec ts;
-  clock_gettime(CLOCK_MONOTONIC, &ts);
-  return ts.tv_sec;
+static void on_ready(void *user, struct rpcnet_stream *s) {
+  (void)s;
+  (void)eventfd_write(((struct call *)user)->bell, 1);
 }
 
-static void on_ready(void *user, struct rpcnet_stream *s) {
-  struct call *c = user;
+static void print_items(struct call *c, struct rpcnet_stream *s) {
   struct rpcnet_answer *a;
   while (!c->done && (a = rpcnet_stream_next(s, 0)) != NULL) {
     c->done = a->status != RPCNET_ANSWER_OK;
     if (a->status != RPCNET_ANSWER_END)
       print_answer(c, a);
     rpcnet_answer_free(a);
-    c->heard_s = now_s();
+    c->still_s = 0;
   }
-  c->blocked = false;
 }
 
 /* The length of the next line of standard input, without its end. The caller then removes *used
@@ -148,7 +164,9 @@ static bool next_line(struct call *c, size_t *len, size_t *used) {
   const char *end = memchr(c->input, '\n', c->input_bytes);
   if (end == NULL && !c->input_over && c->input_bytes < ITEM_MAX && poll(&p, 1, 0) > 0) {
     const ssize_t n = read(STDIN_FILENO, c->input + c->input_bytes, ITEM_MAX - c->input_bytes);
-    c->input_over = n <= 0;
+    if (n < 0 && errno != EAGAIN && errno != EINTR)
+      fail(c, "standard input", strerror(errno));
+    c->input_over = n == 0;
     c->input_bytes += n > 0 ? (size_t)n : 0;
     end = memchr(c->input, '\n', c->input_bytes);
   }
@@ -159,7 +177,12 @@ static bool next_line(struct call *c, size_t *len, size_t *used) {
 
 /* False: flow control allows no more yet. Empty items are left out: they would end the stream. */
 static bool send_item(struct call *c, struct rpcnet_stream *s, const char *data, size_t len) {
-  c->blocked = len > 0 && rpcnet_stream_send(s, data, len, 0) == RPCNET_AGAIN;
+  const int status = len > 0 ? rpcnet_stream_send(s, data, len, 0) : RPCNET_OK;
+  if (status == RPCNET_OK)
+    c->still_s = 0;
+  else if (status != RPCNET_AGAIN && status != RPCNET_CLOSED) /* a closed stream says why itself */
+    fail(c, c->method, "there is no memory for an item");
+  c->blocked = status != RPCNET_OK;
   return !c->blocked;
 }
 
@@ -183,16 +206,18 @@ static void send_items(struct call *c, struct rpcnet_stream *s) {
     (void)rpcnet_stream_end(s);
 }
 
+/* The library's thread keeps the connection alive while this one waits for a slow stdout. Only
+ * waits for the server count for the timeout. */
 static void talk(struct call *c, struct rpcnet_client *cl) {
-  struct pollfd fds[] = { { .fd = rpcnet_client_fd(cl), .events = POLLIN }, { .events = POLLIN } };
+  struct pollfd fds[] = { { .fd = c->bell, .events = POLLIN }, { .events = POLLIN } };
   struct rpcnet_stream *s = rpcnet_stream_open(cl, c->method, on_ready, c);
-  c->heard_s = now_s();
-  while (!c->done && now_s() - c->heard_s <= c->timeout_s) {
-    if (!c->blocked)
-      send_items(c, s);
+  while (!c->done && c->still_s < c->timeout_s) {
+    eventfd_t rings;
+    send_items(c, s);
     fds[1].fd = c->input_over || c->blocked ? -1 : STDIN_FILENO;
-    (void)poll(fds, 2, 1000);
-    (void)rpcnet_client_process(cl);
+    c->still_s += !c->done && poll(fds, 2, 1000) == 0;
+    (void)eventfd_read(c->bell, &rings);
+    print_items(c, s);
   }
   if (!c->done) {
     fprintf(stderr, "rpcnet-call: nothing came for %u seconds\n", c->timeout_s);
@@ -213,11 +238,16 @@ int main(int argc, char **argv) {
   if (c.texts == NULL)
     return EXIT_FAILURE;
   argp_parse(&argp, argc, argv, 0, NULL, &c);
-  struct rpcnet_client *cl = rpcnet_client_open(c.server, &c.options);
-  if (c.is_stream)
-    talk(&c, cl);
-  else
-    call_once(&c, cl);
+  if (fcntl(STDOUT_FILENO, F_GETFD) < 0) /* a descriptor of the client would get its number */
+    fail(&c, "standard output", strerror(errno));
+  else if (c.is_stream && c.text_count == 0 && fcntl(STDIN_FILENO, F_GETFD) < 0)
+    fail(&c, "standard input", strerror(errno));
+  else if (c.is_stream && (c.bell = eventfd(0, EFD_NONBLOCK)) < 0)
+    fail(&c, "eventfd", strerror(errno));
+  c.options.thread = c.is_stream;
+  struct rpcnet_client *cl = !c.done ? rpcnet_client_open(c.server, &c.options) : NULL;
+  if (!c.done)
+    (c.is_stream ? talk : call_once)(&c, cl);
   rpcnet_client_close(cl);
   free(c.texts);
   return c.status;

@@ -6,6 +6,7 @@
 #include <rpcnet/client.h>
 
 #include "tools/rpcnetctl.h"
+#include "tools/terminal.h"
 
 #define PARAMS_MAX ((size_t)64 << 20)
 
@@ -40,22 +41,24 @@ static int print_json(const struct rpcnet_answer *a) {
   /* With both flags, bytes that are not UTF-8 become U+FFFD. */
   char *text =
       yyjson_mut_write(doc, YYJSON_WRITE_ALLOW_INVALID_UNICODE | YYJSON_WRITE_ESCAPE_UNICODE, NULL);
-  printf("%s\n", text != NULL ? text : "{}");
+  const bool written = text != NULL && rn_terminal_result("rpcnetctl", text, strlen(text), true);
+  if (text == NULL)
+    fputs("rpcnetctl: there is no memory for the answer as JSON\n", stderr);
   free(text);
   yyjson_mut_doc_free(doc);
-  return a->status == RPCNET_ANSWER_OK ? EXIT_SUCCESS : EXIT_FAILURE;
+  return written && a->status == RPCNET_ANSWER_OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-/* Prints the result unchanged. On a terminal it adds a newline. */
+/* Prints the result. On a terminal it adds a newline. */
 static int print_answer(const struct rpcnet_answer *a) {
   if (a->status != RPCNET_ANSWER_OK) {
-    fprintf(stderr, "rpcnetctl: %.*s\n", (int)a->len, (const char *)a->data);
+    fputs("rpcnetctl: ", stderr);
+    rn_terminal_put(stderr, a->data, a->len, false);
+    putc('\n', stderr);
     return EXIT_FAILURE;
   }
-  fwrite(a->data, 1, a->len, stdout);
-  if (isatty(STDOUT_FILENO))
-    putchar('\n');
-  return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+  return rn_terminal_result("rpcnetctl", a->data, a->len, isatty(STDOUT_FILENO)) ? EXIT_SUCCESS
+                                                                                 : EXIT_FAILURE;
 }
 
 int rn_ctl_call(const struct rn_ctl_args *a) {
