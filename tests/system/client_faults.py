@@ -3,7 +3,8 @@
 
 Clients of librpcnet (through examples/rpcnet.py) call real nodes while packets are lost, the node is
 killed, and its name gets another address. Each call has a number, and a service on the nodes counts
-how often it runs. After each case:
+how often it runs. The nodes have default settings, as in the quickstart. Each case has clients of all
+three ways of use side by side: blocking, in an event loop, and with their own thread. After each case:
 
   - every call has got exactly one answer
   - a call that is not marked as idempotent has run once at most; a marked one four times at most
@@ -17,6 +18,7 @@ example: tests/system/client_faults.py storm
 """
 import asyncio
 import collections
+import concurrent.futures
 import contextlib
 import ctypes
 import itertools
@@ -37,7 +39,7 @@ APP.rpcnet_app_open.restype = ctypes.c_void_p
 HANDLER = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t)
 OK, LOST = 0, 4
 METHODS = ("once", "again")  # clients mark the second as idempotent
-APPS = 4  # on each node: one application gets only 128 calls at a time
+APPS = 7  # on each node: one application gets only 128 calls at a time
 NAME = "service.test"
 
 
@@ -52,8 +54,8 @@ class Service:
 
     def __init__(self, world, name):
         self.runs, self.held, self.loop = collections.Counter(), None, asyncio.get_running_loop()
-        # With the same secret after a restart, the node can reset the connections that it has lost.
-        self.node = world.add(name, node={"secret_file": f"{world.work}/{name}/secret"})
+        # Without node.secret_file, a node that starts again cannot reset the connections that it has lost.
+        self.node = world.add(name, limits=None)
         self.node.start()
         self.handler = HANDLER(self.handle)
         for _ in range(APPS):
@@ -94,17 +96,60 @@ class Service:
         await self.start()
 
 
-class Client(rpcnet.AsyncClient):
-    """Counts the answers of each call."""
+OPTIONS = {"server_name": "localhost", "calls": 512, "max_bytes": 4096}
+
+
+class LoopClient(rpcnet.AsyncClient):
+    """Each of these classes counts the answers of each call."""
 
     def __init__(self, server):
-        super().__init__(server, server_name="localhost", calls=512, max_bytes=4096)
-        self.answers, self.started, self.results = collections.Counter(), 0, 0
-        self.idempotent("again")
+        super().__init__(server, **OPTIONS)
+        self.answers = collections.Counter()
 
     def _answered(self, key, answer):
         self.answers[key] += 1
         super()._answered(key, answer)
+
+
+class BlockingClient(rpcnet.Client):
+    """A thread waits for each call. Between calls nothing runs the client."""
+
+    def __init__(self, server):
+        super().__init__(server, **OPTIONS)
+        self.answers, self.threads = collections.Counter(), concurrent.futures.ThreadPoolExecutor(OPTIONS["calls"])
+
+    async def call(self, *arguments):
+        try:
+            return await asyncio.wrap_future(self.threads.submit(super().call, *arguments))
+        finally:
+            self.answers[len(self.answers)] += 1
+
+    def close(self):
+        super().close()
+        self.threads.shutdown()
+
+
+class ThreadClient(rpcnet.Client):
+    """The library's own thread brings the answers."""
+
+    def __init__(self, server):
+        super().__init__(server, thread=1, **OPTIONS)
+        self.answers, self.futures, self.done = collections.Counter(), [None], rpcnet._DONE(self.answered)
+
+    def answered(self, key, answer):
+        self.answers[key] += 1
+        self.futures[key].set_result(rpcnet._result(answer.contents))
+
+    async def _ask(self, _read, _call, start, *arguments):
+        self.futures.append(concurrent.futures.Future())
+        check(start(self._client, *arguments, self.done, len(self.futures) - 1) != 0, "the call was not started")
+        result = await asyncio.wrap_future(self.futures[-1])
+        if isinstance(result, rpcnet.Error):
+            raise result
+        return result
+
+
+WAYS = (BlockingClient, LoopClient, ThreadClient)
 
 
 class Rig:
@@ -133,12 +178,17 @@ class Rig:
         return next(s for s in self.services if s is not self.named)
 
     def client(self):
-        self.clients.append(Client(f"{NAME}:{PORT}"))
-        return self.clients[-1]
+        """The ways of use take turns."""
+        client = WAYS[len(self.clients) % len(WAYS)](f"{NAME}:{PORT}")
+        client.started, client.results, client.numbers = 0, 0, []
+        client.idempotent("again")
+        self.clients.append(client)
+        return client
 
     async def call(self, client, method, timeout_s=60):
         number = b"%d" % next(self.numbers)
         client.started += 1
+        client.numbers.append(number)
         try:
             result = await asyncio.wait_for(client.call(method, number, timeout_s), timeout_s + 5)
             check(result == number, f"call {number} got the result of {result}")
@@ -162,16 +212,8 @@ class Rig:
                 await self.call(client, method)
                 await asyncio.sleep(count / 1000)
 
-        async def nudge(client):
-            """A client that only waits learns of a restart with its next PING, after 10 s."""
-            while not over:
-                await asyncio.sleep(0.5)
-                client.started += 1
-                with contextlib.suppress(rpcnet.Error):
-                    await client.call("echo", timeout=60)
-
         over, clients = False, [self.client() for _ in range(count)]
-        tasks = asyncio.gather(*(lane(c, m) for c in clients for m in METHODS), *map(nudge, clients))
+        tasks = asyncio.gather(*(lane(c, m) for c in clients for m in METHODS))
         try:
             await self.all_get_results()
             yield
@@ -227,20 +269,22 @@ async def storm(rig, count=200):
     """The node dies with two calls of each client. The marked call is repeated, and the other fails."""
     async with rig.load(count):
         await rig.named.crash(2 * count)
-        took = await rig.all_get_results()
+        took = await rig.all_get_results(60)
     check(rig.failures() == {("once", LOST): count} and rig.repeated() == count, f"{rig.failures()}, {rig.repeated()} repeated")
     return f"{count} clients are back after {took:.1f} s"
 
 
 async def budget(rig, count=250):
-    """The node dies with many marked calls of one client. It repeats 100 and a fifth, and no more."""
-    client, allowed = rig.client(), 100 + count // 5
-    calls = asyncio.gather(*(rig.call(client, "again") for _ in range(count)))
-    await rig.named.crash(count)
-    await rig.call(client, "once")  # the node answers it with a reset
+    """The node dies with many marked calls of each client. Each repeats 100 and a fifth, and no more."""
+    clients, allowed = [rig.client() for _ in WAYS], 100 + count // 5
+    calls = asyncio.gather(*(rig.call(client, "again") for client in clients for _ in range(count)))
+    await rig.named.crash(count * len(clients))
     await calls
-    refused = sum("too many calls were repeated" in text for *_, text in rig.outcomes.values())
-    check(allowed - 5 <= rig.repeated() <= allowed and refused == count - rig.repeated(), f"{rig.repeated()} repeated, {refused} not")
+    runs = rig.runs()
+    for client in clients:
+        repeated = sum(runs[number] - 1 for number in client.numbers)
+        refused = sum("too many calls were repeated" in rig.outcomes[number][-1] for number in client.numbers)
+        check(allowed - 5 <= repeated <= allowed and refused == count - repeated, f"{type(client).__name__}: {repeated} repeated, {refused} not")
     return f"{allowed} may be repeated"
 
 
