@@ -2,8 +2,6 @@
  * tests/sim/test_cluster.c tests many nodes together. */
 #include "one_node.h"
 
-#include "cluster/balance/offer.h"
-
 /* ---- limits of the input ---- */
 
 static void a_configuration_out_of_range_is_refused(void **state) {
@@ -650,23 +648,6 @@ static void the_incarnation_does_not_outrun_the_clock(void **state) {
   }
 }
 
-static void the_offer_gives_its_room_to_other_tags(void **state) {
-  (void)state;
-  const struct rn_tags *tags = &rn_members_self(rn_cluster_members(c))->tags;
-  char filler[255];
-  struct rn_bin_str value;
-  memset(filler, 'x', sizeof(filler));
-  const struct rn_bin_str offer = { filler, RN_OFFER_TEXT_BYTES };
-  assert_int_equal(rn_cluster_tag_set(c, text(RN_OFFER_TAG), offer), RN_OK);
-  assert_int_equal(rn_cluster_tag_set(c, text("a"), (struct rn_bin_str){ filler, 255 }), RN_OK);
-  assert_int_equal(rn_cluster_tag_set(c, text("b"), (struct rn_bin_str){ filler, 255 }),
-                   RN_ERR_LIMIT);
-  assert_true(rn_tags_get(tags, text(RN_OFFER_TAG), &value));
-  assert_int_equal(rn_cluster_tag_set(c, text("b"), (struct rn_bin_str){ filler, 100 }), RN_OK);
-  assert_false(rn_tags_get(tags, text(RN_OFFER_TAG), &value));
-  assert_int_equal(rn_cluster_tag_set(c, text(RN_OFFER_TAG), offer), RN_ERR_LIMIT);
-}
-
 int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(a_configuration_out_of_range_is_refused),
@@ -698,7 +679,6 @@ int main(void) {
     CASE(more_news_than_messages_carry_is_told_to_more),
     CASE(telling_all_is_bounded),
     CASE(open_requests_are_limited),
-    CASE(the_offer_gives_its_room_to_other_tags),
     CASE(a_leave_is_told_at_once_and_not_refuted),
     CASE(the_incarnation_does_not_outrun_the_clock),
   };

@@ -1,5 +1,7 @@
-/* Nodes of other clusters. This node's cluster is "shop". */
+/* Nodes of other clusters, and the tags that a node sets itself. This node's cluster is "shop". */
 #include "one_node.h"
+
+#include "cluster/balance/offer.h"
 
 /* An update about "n<host>". name NULL: it has none. The last few results stay valid. */
 static struct rn_swim_update named(uint32_t host, uint64_t incarnation, const char *name) {
@@ -144,6 +146,23 @@ static void the_name_stays(void **state) {
   assert_int_equal(rn_cluster_tag_unset(c, text(RN_CLUSTER_NAME_TAG)), RN_ERR_INVAL);
 }
 
+static void the_offer_gives_its_room_to_other_tags(void **state) {
+  (void)state;
+  const struct rn_tags *tags = &rn_members_self(rn_cluster_members(c))->tags;
+  char filler[255];
+  struct rn_bin_str value;
+  memset(filler, 'x', sizeof(filler));
+  const struct rn_bin_str offer = { filler, RN_OFFER_TEXT_BYTES };
+  assert_int_equal(rn_cluster_tag_set(c, text(RN_OFFER_TAG), offer), RN_OK);
+  assert_int_equal(rn_cluster_tag_set(c, text("a"), (struct rn_bin_str){ filler, 255 }), RN_OK);
+  assert_int_equal(rn_cluster_tag_set(c, text("b"), (struct rn_bin_str){ filler, 255 }),
+                   RN_ERR_LIMIT);
+  assert_true(rn_tags_get(tags, text(RN_OFFER_TAG), &value));
+  assert_int_equal(rn_cluster_tag_set(c, text("b"), (struct rn_bin_str){ filler, 100 }), RN_OK);
+  assert_false(rn_tags_get(tags, text(RN_OFFER_TAG), &value));
+  assert_int_equal(rn_cluster_tag_set(c, text(RN_OFFER_TAG), offer), RN_ERR_LIMIT);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(only_another_name_is_refused, start, teardown),
@@ -154,6 +173,7 @@ int main(void) {
     cmocka_unit_test_setup_teardown(a_member_fails_when_a_foreign_node_answers_at_its_address,
                                     start, teardown),
     cmocka_unit_test_setup_teardown(the_name_stays, start, teardown),
+    cmocka_unit_test_setup_teardown(the_offer_gives_its_room_to_other_tags, start, teardown),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
