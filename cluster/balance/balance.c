@@ -121,8 +121,11 @@ static void carry_over(struct rn_bal *b, const struct rn_worker_set *snapshot) {
       items[i] =
           (struct item){ .key = w[i].key, .since = snapshot->version, .turn = b->turn_now - 1 };
     items[i].weight = w[i].weight;
-    for (uint32_t word = 0; word < RN_OFFER_WORDS; word++)
+    items[i].life = hash_step(b->method_seed, w[i].key + items[i].since);
+    for (uint32_t word = 0; word < RN_OFFER_WORDS; word++) {
       items[i].offered.bits[word] |= w[i].offer.bits[word];
+      items[i].life = hash_step(b->method_seed, items[i].life ^ w[i].offer.bits[word]);
+    }
     b->offers_differ |= memcmp(&w[i].offer, &w[0].offer, sizeof(w[i].offer)) != 0 ||
                         memcmp(&items[i].offered, &items[0].offered, sizeof(w[i].offer)) != 0;
     b->slots[i] = w[i].slot;
@@ -294,9 +297,9 @@ static bool narrow_all(struct rn_bal *b, const struct rn_bal_ask *ask, bool any,
 }
 
 /* Rule 4 of balance.h. The set is empty if the call has no worker left. */
-static const struct rn_bal_set *set_of_method(struct rn_bal *b, struct method *m,
-                                              const struct rn_bal_set *set,
-                                              const struct rn_bal_ask *ask) {
+__attribute__((noinline)) static const struct rn_bal_set *
+set_of_method(struct rn_bal *b, struct method *m, const struct rn_bal_set *set,
+              const struct rn_bal_ask *ask) {
   method_survey(b, m, ask->now_ns);
   if (m->lacking_count + m->failing_count == 0)
     return set;
@@ -317,8 +320,9 @@ static uint32_t choose(struct rn_bal *b, const struct rn_bal_set *set,
 
 /* Rule 5 of balance.h. The method takes turns by itself: calls of two methods that alternate could
  * else miss a worker for ever. */
-static uint32_t choose_for_method(struct rn_bal *b, struct method *m, const struct rn_bal_set *set,
-                                  const struct rn_bal_ask *ask) {
+__attribute__((noinline)) static uint32_t choose_for_method(struct rn_bal *b, struct method *m,
+                                                            const struct rn_bal_set *set,
+                                                            const struct rn_bal_ask *ask) {
   const uint32_t cursor = b->cursor;
   b->cursor = m->cursor;
   uint32_t idx = choose(b, set, ask);
@@ -346,7 +350,7 @@ static void balance_begin(struct rn_bal *b, uint32_t idx, const struct rn_bal_as
                                .begin_ns = ask->now_ns,
                                .method = method,
                                .method_bytes = ask->method_bytes,
-                               .affinity = (uint16_t)(ask->affinity % UINT16_MAX + 1),
+                               .affinity = (uint16_t)(ask->affinity >> 48 ^ ask->affinity),
                                .idx = (uint16_t)idx,
                                .slot = b->slots[idx] };
   t->counted = rn_load_begin(b->load, t->slot, it->key, &t->generation);

@@ -88,7 +88,7 @@ struct rn_bal_ticket {
   uint16_t idx;        /* in that snapshot */
   uint16_t slot;
   uint16_t method_bytes;
-  uint16_t affinity; /* a part of rn_bal_ask.affinity, never 0 */
+  uint16_t affinity; /* a part of rn_bal_ask.affinity */
   bool counted;      /* in struct rn_load */
   bool probe, method_probe;
   bool answered;

@@ -23,6 +23,8 @@ struct item {
   uint32_t open_count;
   uint32_t weight;
   struct rn_outlier outlier;
+  /* Differs when the worker has come back, or has another offer: it runs other programs then. */
+  uint64_t life;
   struct rn_offer offered; /* all that the worker has offered since it was added */
 };
 

@@ -102,12 +102,8 @@ static const struct rn_offer *offer_of(const struct rn_bal *b, const struct item
   return &rn_worker_set_workers(b->snapshot)[it - b->items].offer;
 }
 
-/* A worker that has come back, or has another offer, has other keys: it runs other programs now. */
 static uint64_t record_key(const struct rn_bal *b, const struct method *m, const struct item *it) {
-  uint64_t parts[] = { m->serial, it->key, it->since };
-  for (uint32_t word = 0; word < RN_OFFER_WORDS; word++)
-    parts[1] += offer_of(b, it)->bits[word];
-  return method_key(b->method_seed, (const char *)parts, sizeof(parts), false);
+  return hash_step(b->method_seed, m->serial ^ it->life) | 1;
 }
 
 struct record *record_find(struct rn_bal *b, const struct method *m, const struct item *it) {

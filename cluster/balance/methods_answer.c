@@ -138,7 +138,8 @@ static void has_run(const struct answer *a, const struct rn_bal_ticket *t, bool 
   /* A call from before the worker lost the method proves nothing. */
   if (r->lacks && t->begin_ns >= r->used_ns)
     readmit(a);
-  const bool counts = !(error && a->b->cfg.strategy->uses_affinity && is_repeated(r, t->affinity));
+  const bool counts =
+      !(error && a->b->cfg.strategy->uses_affinity && is_repeated(r, t->affinity | 1));
   const struct rn_answers one = { !error, error && counts };
   a->m->answers.results += one.results;
   a->m->answers.errors += one.errors;
