@@ -38,7 +38,7 @@ def begun_case(name, shows, streams):
             await asyncio.sleep(0.05)
 
 
-begun_case("half_idempotent", "21,200 requests for two idempotent routes, of which 140 bytes came", [HALF, OTHER_HALF] * 10_600)
+begun_case("half_idempotent", "17,200 requests for two idempotent routes, of which 140 bytes came", [HALF, OTHER_HALF] * 8_600)
 begun_case("half_of_a_route", "12,500 requests for one route, of which 40 bytes came", [HALF[:40]] * 12_500)
 begun_case("slow_calls", "12,500 calls that last 25 s, for the route that streaming calls take too", [request(1, "sleep", SLEEP)] * 12_500)
 

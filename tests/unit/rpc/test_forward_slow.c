@@ -310,8 +310,30 @@ static void a_request_that_begins_again_is_credited_once(void **state) {
 
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup_slow, teardown_slow)
 
+/* One connection may have 8 of the 16 buffers. */
+static void a_call_without_a_buffer_for_a_retry_is_still_forwarded(void **state) {
+  (void)state;
+  struct outcome o[20] = { 0 };
+  uint8_t params[300] = { 100 }; /* milliseconds */
+  world_prepare();
+  world->dir.forward_params.limits.buffers = 16;
+  world->dir.routes[0].cfg.idempotent = true;
+  world_start();
+  echoes("a connection to the worker", 26);
+  for (uint32_t i = 0; i < 20; i++)
+    call(&o[i], "sleep", params, sizeof(params));
+  run_ms(300);
+  for (uint32_t i = 0; i < 20; i++) {
+    assert_int_equal(o[i].done, 1);
+    assert_string_equal(o[i].text, "");
+    forget(&o[i]);
+  }
+  assert_int_equal(stats()->replay_lost, 12);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
+    cmocka_unit_test_teardown(a_call_without_a_buffer_for_a_retry_is_still_forwarded, teardown),
     CASE(a_slow_client_holds_one_window_and_delays_no_other),
     CASE(worker_is_not_late_while_its_client_does_not_read),
     CASE(worker_that_refuses_an_item_has_not_failed),
