@@ -43,13 +43,13 @@ begun_case("half_of_a_route", "12,500 requests for one route, of which 40 bytes 
 begun_case("slow_calls", "12,500 calls that last 25 s, for the route that streaming calls take too", [request(1, "sleep", SLEEP)] * 12_500)
 
 
-@case("a route full of calls: 10,000 that last 25 s on one connection, and 6 on each of 320 others", on="director", forward_ended_route=1)
+@case("a route full of calls: 10,000 that last 25 s on one connection, and 11 on each of 170 others", on="director", forward_ended_route=1)
 async def full_route(a):
     b = await connect(a)
     await b.send(packed(stream_frame(i, request(1, "sleep", SLEEP)) for i in range(10_000)))
-    async with Crowd(a, a.place.attacker_address, 320, 6) as crowd:
+    async with Crowd(a, a.place.attacker_address, 170, 11) as crowd:
         await crowd.holds()
-        a.sent = 10_000 + 1_920
+        a.sent = 10_000 + 1_870
         await rest(a)
 
 
