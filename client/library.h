@@ -179,9 +179,9 @@ bool rn_turn_is_mine(const struct rpcnet_client *cl);
 void rn_turn_take_last(struct rpcnet_client *cl);
 /* For a function that does not wait for an answer; call rn_library_enter first. Does nothing if
  * another thread drives the client, or will do so. Else reads, and sends what is due. Waits
- * linger_ms at most for a connection, and for the congestion window; with 0, only for a moment. */
+ * linger_ms at most for a connection, and for the congestion window; with 0, only for pacing. */
 void rn_turn_visit(struct rpcnet_client *cl, uint32_t linger_ms);
-/* rn_turn_visit, unless the client has just run and has no news. */
+/* rn_turn_visit, unless the client has just run and has no news, or was never connected. */
 void rn_turn_keep_up(struct rpcnet_client *cl);
 /* The client's own thread; without the lock. */
 void *rn_turn_thread(void *cl);

@@ -233,11 +233,12 @@ static void rest(struct rpcnet_client *cl) {
   cl->dial.shook = false;
 }
 
-/* Until when a thread that leaves should go on driving; 0: nothing is due. */
-static uint64_t due_until(const struct rpcnet_client *cl, uint64_t until_ns) {
+/* Until when a thread that leaves should go on driving; 0: nothing is due. connects: also until
+ * streams have a connection. */
+static uint64_t due_until(const struct rpcnet_client *cl, uint64_t until_ns, bool connects) {
   if (cl->news || (cl->io != NULL && rn_quic_has_unsent(rn_client_quic(cl->io))))
     return until_ns;
-  if (cl->streams_unsent == 0 ||
+  if (!connects || cl->streams_unsent == 0 ||
       (cl->cluster == NULL && cl->server.dialler.state == RN_DIALLER_READY))
     return 0;
   return cl->stream_begun_ns + CONNECT_NS < until_ns ? cl->stream_begun_ns + CONNECT_NS : until_ns;
@@ -249,7 +250,7 @@ static void wind_up(struct rpcnet_client *cl, uint64_t linger_ns) {
   const uint64_t until_ns = turn_now(cl) + linger_ns;
   uint64_t due_ns;
   while (!cl->closing && cl->epoll < 0 && rn_list_empty(&cl->waiters) &&
-         (due_ns = due_until(cl, until_ns)) > turn_now(cl)) {
+         (due_ns = due_until(cl, until_ns, linger_ns > LINGER_NS)) > turn_now(cl)) {
     pthread_mutex_unlock(&cl->lock);
     drive(cl, NULL, due_ns);
     rest(cl);
@@ -305,7 +306,8 @@ void rn_turn_visit(struct rpcnet_client *cl, uint32_t linger_ms) {
 }
 
 void rn_turn_keep_up(struct rpcnet_client *cl) {
-  if (may_take(cl) && (cl->news || rn_client_now() - cl->read_ns >= SELDOM_NS))
+  if (may_take(cl) && cl->dial.idle_ns != 0 &&
+      (cl->news || rn_client_now() - cl->read_ns >= SELDOM_NS))
     rn_turn_visit(cl, 0);
 }
 
