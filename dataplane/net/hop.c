@@ -180,7 +180,7 @@ static void explain(const struct rn_hops *h, uint64_t now_ns, struct rn_route_en
 
 /* For a path without a route: whether the way that the peer's datagrams came may be used. */
 static bool goes_back(struct rn_hops *h, const struct rn_route_entry *e, uint8_t mac[6]) {
-  return e->route.verdict < RN_ROUTE_FORBIDDEN && came_from(h, &e->path.remote, mac);
+  return e->route.verdict != RN_ROUTE_FORBIDDEN && came_from(h, &e->path.remote, mac);
 }
 
 static int by_entry(struct rn_hops *h, uint64_t now_ns, const struct rn_path *path,

@@ -11,10 +11,11 @@ enum rn_route_verdict {
   RN_ROUTE_NONE,      /* the kernel has no route */
   RN_ROUTE_ELSEWHERE, /* only over another interface */
   RN_ROUTE_NO_SOURCE, /* the port has no address to send from */
-  /* With these three, not even an answer goes back the way that its question came. */
-  RN_ROUTE_FORBIDDEN, /* a route or rule of type blackhole, prohibit or unreachable */
   RN_ROUTE_WRAPPED,   /* the kernel would put more headers in front, as for MPLS */
   RN_ROUTE_LOCAL,     /* the destination is this machine */
+  /* A route or rule of type blackhole, prohibit or unreachable. Not even an answer goes back the
+   * way that its question came. */
+  RN_ROUTE_FORBIDDEN,
 };
 
 struct rn_route {

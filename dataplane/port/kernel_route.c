@@ -10,7 +10,8 @@
 #include "sys/clock.h"
 #include "sys/netlink.h"
 
-#define LOG_BURST 32u /* lines; then one in 10 s */
+#define LOG_BURST      32u /* lines; then one in 10 s */
+#define LOOPBACK_INDEX 1u  /* in every network namespace */
 
 static unsigned char af_of(const struct rn_addr *a) { return a->family == 4 ? AF_INET : AF_INET6; }
 
@@ -64,7 +65,7 @@ static struct rn_route look_up(const struct rn_kernel *k, const struct rn_path *
   if (error == EINVAL || error == EACCES || error == EHOSTUNREACH)
     return (struct rn_route){ .verdict = RN_ROUTE_FORBIDDEN };
   if (error == 0 && m != NULL && m->rtm_type == RTN_LOCAL)
-    return (struct rn_route){ .verdict = RN_ROUTE_LOCAL };
+    return (struct rn_route){ .verdict = RN_ROUTE_LOCAL, .elsewhere = LOOPBACK_INDEX };
   if (error != 0 || m == NULL || m->rtm_type != RTN_UNICAST)
     return (struct rn_route){ .verdict = RN_ROUTE_NONE };
   const uint32_t ifindex = rn_netlink_number(&a.h, sizeof(*m), RTA_OIF);
@@ -115,9 +116,9 @@ static void route(void *ctx, const struct rn_net_if *nif, const struct rn_path *
   *out = look_up(k, &path, link_local ? BOUND : PLAIN);
   const struct rn_route first = *out;
   struct rn_route next = first;
-  if (dials && first.verdict != RN_ROUTE_FOUND && first.verdict <= RN_ROUTE_FORBIDDEN)
+  if (dials && first.verdict != RN_ROUTE_FOUND)
     next = from_ours(k, nif, path);
-  if (next.verdict != RN_ROUTE_FOUND && first.verdict < RN_ROUTE_FORBIDDEN)
+  if (next.verdict != RN_ROUTE_FOUND && first.verdict != RN_ROUTE_FORBIDDEN)
     next = over_ours(k, path);
   if (next.verdict == RN_ROUTE_FOUND)
     *out = next;

@@ -158,6 +158,15 @@ def a_service_address_is_answered_through_the_router(world):
         check(len(warnings) == 1 and unlisted in warnings[0], f"warnings: {warnings}")
 
 
+@case
+def a_peer_on_another_interface_of_the_machine_is_reached(world):
+    """As when a load generator has a second card, and a cable joins the two."""
+    with alone(world, ["10.0.0.3"], add_address("10.0.0.2/24"), "link add eth1 up type veth peer name far", add_address("10.0.0.3", "eth1")) as (node, wire):
+        node.start()
+        until_sent(wire, "10.0.0.3", "10.0.0.2", "10.0.0.3")
+        until_logs(node, "10.0.0.3", "leaves by lo")
+
+
 @long_case
 def calls_go_on_while_routes_change(world):
     node, client = world.add("n"), world.place()
