@@ -164,7 +164,9 @@ void method_replied(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_reply
   t->method_probe = false;
   if (it == NULL || t->method == 0)
     return;
-  if (a.m == NULL && (!trouble || (a.m = method_add(b, t->method, now_ns)) == NULL))
+  if (a.m == NULL && trouble)
+    a.m = method_add(b, t->method, now_ns);
+  if (a.m == NULL)
     return;
   if (trouble)
     b->trouble_ns = a.m->trouble_ns = now_ns;

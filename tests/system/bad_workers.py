@@ -97,8 +97,8 @@ async def few_fail(farm, service, seconds):
 
     for through in ("the director", "a client of the cluster"):
         options = [{} if through == "the director" else {"cluster": True, "strategy": s} for s in STRATEGIES]
-        shares = await asyncio.gather(*(one(method, **o) for method, o in zip(each(service), options)))
-        said = ", ".join(f"{s} {100 * share:.1f} %" for s, share in zip(STRATEGIES, shares))
+        shares = await asyncio.gather(*(one(method, **o) for method, o in zip(each(service), options, strict=True)))
+        said = ", ".join(f"{s} {100 * share:.1f} %" for s, share in zip(STRATEGIES, shares, strict=True))
         note(f"failed calls of {service} through {through}: {said}")
         check(max(shares) < 0.05, said)
 
