@@ -1,6 +1,7 @@
 /* dataplane/setup.c: memory and objects of an lcore, from the description of the node. */
 #include "dataplane/lcore.h"
 #include "dataplane/quic_of.h"
+#include "quic/mtu.h"
 #include "sys/clock.h"
 #include "sys/log.h"
 #include "util/err.h"
@@ -36,6 +37,10 @@ void *rn_lcore_memory(size_t bytes) {
   return p;
 }
 
+static void on_too_big(void *ctx, const struct rn_dgram *quoted, uint32_t most_bytes) {
+  rn_quic_mtu_reported(((struct rn_lcore *)ctx)->quic, quoted, most_bytes);
+}
+
 static int make_link(struct rn_lcore *lc, const struct rn_lcore_shared *shared, char *why,
                      size_t why_bytes) {
   const struct rn_config_port *profile = &lc->topo->config.port;
@@ -43,7 +48,9 @@ static int make_link(struct rn_lcore *lc, const struct rn_lcore_shared *shared, 
                                 .queue = (uint16_t)lc->idx,
                                 .neighbours = NEIGHBOURS,
                                 .port_stats = &lc->stats.port,
-                                .net_stats = &lc->stats.net };
+                                .net_stats = &lc->stats.net,
+                                .too_big = on_too_big,
+                                .too_big_ctx = lc };
   if (lc->steer != NULL) {
     cfg.overhear = rn_lcore_overhear;
     cfg.overhear_ctx = lc;

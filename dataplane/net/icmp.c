@@ -10,7 +10,7 @@
 
 enum { ECHO4 = 8, ECHO4_REPLY = 0, ECHO6 = 128, ECHO6_REPLY = 129 };
 
-static bool may_answer(struct rn_icmp *ic, uint64_t now_ns) {
+bool rn_icmp_allows(struct rn_icmp *ic, uint64_t now_ns) {
   uint64_t full_ns = (ic->full_ns > now_ns ? ic->full_ns : now_ns) + COST_NS;
   if (full_ns - now_ns > (uint64_t)COST_NS * RN_ICMP_BURST)
     return false;
@@ -37,7 +37,7 @@ size_t rn_icmp_rx(const struct rn_net_if *nif, struct rn_icmp *ic, struct rn_sta
     st->drop_icmp++;
     return 0;
   }
-  if (!may_answer(ic, now_ns)) {
+  if (!rn_icmp_allows(ic, now_ns)) {
     st->drop_icmp_rate++;
     return 0;
   }
@@ -56,4 +56,27 @@ size_t rn_icmp_rx(const struct rn_net_if *nif, struct rn_icmp *ic, struct rn_sta
     len = RN_NET_FRAME_MIN;
   }
   return len;
+}
+
+bool rn_icmp_too_big(const struct rn_net_if *nif, const struct rn_dgram *d, struct rn_dgram *quoted,
+                     uint32_t *most_bytes) {
+  const uint8_t family = d->path.local.family;
+  const bool v4 = family == 4;
+  const uint32_t ip_bytes = v4 ? RN_IP4_BYTES : RN_IP6_BYTES, headers = ip_bytes + RN_UDP_BYTES;
+  if (d->len < HDR_BYTES + headers ||
+      rn_net_sum_fold(rn_net_sum(d->data, d->len, sum_start(&d->path, d->len))) != 0)
+    return false;
+  /* We send neither options nor extension headers. */
+  const uint8_t *ip = d->data + HDR_BYTES, *udp = ip + ip_bytes;
+  const uint8_t *from = ip + (v4 ? 12 : 8), *to = ip + (v4 ? 16 : 24);
+  const bool is_udp =
+      v4 ? ip[0] == 0x45 && ip[9] == RN_IPPROTO_UDP : ip[0] >> 4 == 6 && ip[6] == RN_IPPROTO_UDP;
+  const uint32_t mtu = (v4 ? 0 : (uint32_t)rn_get16(d->data + 4) << 16) | rn_get16(d->data + 6);
+  if (!is_udp || !rn_net_is_ours(nif, family, from) || mtu < headers)
+    return false;
+  *quoted = (struct rn_dgram){ .data = udp + RN_UDP_BYTES, .len = d->len - HDR_BYTES - headers };
+  rn_net_addr_set(&quoted->path.local, family, from, rn_get16(udp));
+  rn_net_addr_set(&quoted->path.remote, family, to, rn_get16(udp + 2));
+  *most_bytes = mtu - headers;
+  return true;
 }

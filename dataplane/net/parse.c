@@ -57,7 +57,7 @@ static enum rn_net_kind udp(struct parse *p, uint8_t family, const uint8_t *src_
 static enum rn_net_kind message(struct parse *p, enum rn_net_kind kind, const uint8_t *b,
                                 uint32_t len) {
   const struct rn_addr *from = &p->d->path.remote;
-  if (kind == RN_NET_ECHO && is_blocked(p, from->family, from->ip))
+  if (kind != RN_NET_ARP && kind != RN_NET_NDP && is_blocked(p, from->family, from->ip))
     return drop(&p->st->drop_blocked);
   p->d->data = b;
   p->d->len = len;
@@ -98,6 +98,9 @@ static enum rn_net_kind ip4(struct parse *p, const uint8_t *b, uint32_t len) {
   if (b[9] == RN_IPPROTO_UDP)
     return udp(p, 4, src, dst, b + hdr_bytes, total - hdr_bytes);
   set_path(p, 4, src, 0, dst, 0);
+  if (b[9] == RN_IPPROTO_ICMP && total - hdr_bytes >= 2 &&
+      rn_get16(b + hdr_bytes) == RN_ICMP_TOO_BIG)
+    return message(p, RN_NET_TOO_BIG, b + hdr_bytes, total - hdr_bytes);
   if (b[9] == RN_IPPROTO_ICMP && p->nif->owned)
     return message(p, RN_NET_ECHO, b + hdr_bytes, total - hdr_bytes);
   return drop(&p->st->drop_ip_proto);
@@ -155,6 +158,8 @@ static bool group6_ours(const struct rn_net_if *nif, const uint8_t *ip) {
 static enum rn_net_kind icmp6(struct parse *p, const uint8_t *b, uint32_t len) {
   if (len >= 8 && (b[0] == 135 || b[0] == 136))
     return message(p, RN_NET_NDP, b, len);
+  if (len >= 8 && b[0] == RN_ICMP6_TOO_BIG && !p->m->dst_multicast)
+    return message(p, RN_NET_TOO_BIG, b, len);
   return p->nif->owned && !p->m->dst_multicast ? message(p, RN_NET_ECHO, b, len)
                                                : drop(&p->st->drop_ip_proto);
 }

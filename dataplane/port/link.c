@@ -38,6 +38,8 @@ struct rn_link {
   void (*overhear)(void *ctx, enum rn_net_kind kind, const struct rn_dgram *d,
                    const struct rn_net_meta *m);
   void *overhear_ctx;
+  void (*too_big)(void *ctx, const struct rn_dgram *quoted, uint32_t most_bytes);
+  void *too_big_ctx;
   struct rn_quic_sink sink;
   rn_link_watch_fn *watch;
   void *watch_ctx;
@@ -261,6 +263,16 @@ bool rn_link_mac(struct rn_link *l, const struct rn_addr *remote, uint8_t mac[6]
   return rn_hops_sender(&l->hops, remote, mac);
 }
 
+/* False: the message is not about a datagram of ours. */
+static bool tell_too_big(struct rn_link *l, const struct rn_dgram *d) {
+  struct rn_dgram quoted;
+  uint32_t most_bytes;
+  if (l->too_big == NULL || !rn_icmp_too_big(&l->nif, d, &quoted, &most_bytes))
+    return false;
+  l->too_big(l->too_big_ctx, &quoted, most_bytes);
+  return true;
+}
+
 void rn_link_overheard(struct rn_link *l, enum rn_net_kind kind, const struct rn_dgram *d,
                        const struct rn_net_meta *m) {
   uint8_t unsent[RN_NET_ANSWER_MAX];
@@ -269,6 +281,8 @@ void rn_link_overheard(struct rn_link *l, enum rn_net_kind kind, const struct rn
     (void)rn_arp_rx(&l->nif, l->hops.neigh, &counted, l->now_ns, d->data, d->len, unsent);
   else if (kind == RN_NET_NDP)
     (void)rn_ndp_rx(&l->nif, l->hops.neigh, &counted, l->now_ns, d, m, unsent);
+  else if (kind == RN_NET_TOO_BIG)
+    (void)tell_too_big(l, d);
   unpark(l);
 }
 
@@ -277,7 +291,13 @@ static void link_answer(struct rn_link *l, enum rn_net_kind kind, const struct r
                         const struct rn_net_meta *m) {
   uint8_t frame[RN_NET_ANSWER_MAX];
   struct rte_mbuf *out;
-  if (l->overhear != NULL && kind != RN_NET_ECHO)
+  if (kind == RN_NET_TOO_BIG && !tell_too_big(l, d)) {
+    l->ns->drop_icmp++;
+    return;
+  }
+  /* A flood of ICMP messages must not fill the rings between the lcores. */
+  if (l->overhear != NULL && kind != RN_NET_ECHO &&
+      (kind != RN_NET_TOO_BIG || rn_icmp_allows(&l->icmp, l->now_ns)))
     l->overhear(l->overhear_ctx, kind, d, m);
   switch (kind) {
   case RN_NET_ARP:
@@ -511,6 +531,8 @@ int rn_link_init(void *mem, const struct rn_link_config *cfg, struct rn_link **o
                          .kernel = cfg->kernel,
                          .overhear = cfg->overhear,
                          .overhear_ctx = cfg->overhear_ctx,
+                         .too_big = cfg->too_big,
+                         .too_big_ctx = cfg->too_big_ctx,
                          .sink = { .reserve = reserve, .commit = commit, .ctx = l },
                          .queue = cfg->queue,
                          .nif = cfg->nif };

@@ -44,6 +44,9 @@ struct rn_link_config {
   void (*overhear)(void *ctx, enum rn_net_kind kind, const struct rn_dgram *d,
                    const struct rn_net_meta *m);
   void *overhear_ctx;
+  /* Called with what rn_icmp_too_big reads from a message, which `overhear` gets too. May be NULL. */
+  void (*too_big)(void *ctx, const struct rn_dgram *quoted, uint32_t most_bytes);
+  void *too_big_ctx;
 };
 
 /* Bytes needed, 64-byte aligned; 0 if neighbours is out of range. */
@@ -76,7 +79,7 @@ bool rn_link_waiting(const struct rn_link *l);
  * the datagram learns the address with rn_link_learn. False: it is not known. */
 bool rn_link_mac(struct rn_link *l, const struct rn_addr *remote, uint8_t mac[6]);
 void rn_link_learn(struct rn_link *l, const struct rn_addr *remote, const uint8_t mac[6]);
-/* Learns from an ARP or NDP message that another lcore received; answers nothing. */
+/* Learns from an ARP, NDP or ICMP message that another lcore received; answers nothing. */
 void rn_link_overheard(struct rn_link *l, enum rn_net_kind kind, const struct rn_dgram *d,
                        const struct rn_net_meta *m);
 

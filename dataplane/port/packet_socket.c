@@ -14,7 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "dataplane/net/net.h"
+#include "dataplane/net/parse.h"
 #include "sys/log.h"
 
 #define BUFFER_BYTES (4 << 20) /* the kernel gives at most net.core.wmem_max and rmem_max */
@@ -62,8 +62,8 @@ enum rn_port_state rn_interface_state(const struct rn_port *p, int fd) {
 }
 
 /* Lets only those frames into the ring that the parser can use: ARP, UDP, ICMPv6, IPv6 with
- * extension headers, and in owned mode ICMP. In shared mode other UDP ports are the kernel's
- * business. The parser does not rely on this filter. VLAN tags are not in the bytes here.
+ * extension headers, and ICMP. In shared mode other UDP ports are the kernel's business, and so is all
+ * ICMP but "packet too big". The parser does not rely on this filter. VLAN tags are not in the bytes here.
  *
  * It also protects the ring: some kernels never fill it again after a joined frame of a protocol
  * that struct virtio_net_hdr does not know, such as SCTP. */
@@ -71,32 +71,36 @@ static int filter(int fd, const struct rn_config_port *profile) {
   const bool owned = profile->mode == RN_CONFIG_MODE_OWNED;
   const uint32_t first_port = owned ? 0 : profile->listen_port;
   const uint32_t ports = owned ? 65536 : profile->dial_ports > 0 ? profile->dial_ports : 1;
-  const uint32_t icmp = owned ? RN_IPPROTO_ICMP : UINT32_MAX; /* no protocol has this number */
+  const uint32_t icmp_mask = owned ? 0 : UINT16_MAX; /* of type and code */
   const struct sock_filter code[] = {
     /* 0 */ BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PKTTYPE)),
-    /* 1 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_OUTGOING, 21, 0), /* drop */
+    /* 1 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_OUTGOING, 24, 0), /* drop */
     /* 2 */ BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 12),
-    /* 3 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_ARP, 18, 0), /* accept */
-    /* 4 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_IP6, 7, 0),  /* to 12 */
-    /* 5 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_IP4, 0, 17), /* others: drop */
+    /* 3 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_ARP, 21, 0), /* accept */
+    /* 4 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_IP6, 10, 0), /* to 15 */
+    /* 5 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_IP4, 0, 20), /* others: drop */
     /* 6: IPv4 */ BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 23),
-    /* 7 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_UDP, 1, 0),
-    /* 8 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, icmp, 13, 14), /* accept, others: drop */
-    /* 9 */ BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 14),
-    /* 10 */ BPF_STMT(BPF_LD | BPF_H | BPF_IND, 16),
-    /* 11 */ BPF_STMT(BPF_JMP | BPF_JA, 8), /* to 20 */
-    /* 12: IPv6 */ BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 20),
-    /* 13 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_UDP, 5, 0),   /* to 19 */
-    /* 14 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_ICMP6, 7, 0), /* accept */
-    /* 15 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_HOPOPTS, 6, 0),  /* accept */
-    /* 16 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_ROUTING, 5, 0),  /* accept */
-    /* 17 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_FRAGMENT, 4, 0), /* accept */
-    /* 18 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_DSTOPTS, 3, 4),  /* accept, others: drop */
-    /* 19 */ BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 56),
-    /* 20: the UDP port */ BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, first_port),
-    /* 21 */ BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, ports, 1, 0),
-    /* 22: accept */ BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
-    /* 23: drop */ BPF_STMT(BPF_RET | BPF_K, 0),
+    /* 7 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_UDP, 4, 0),   /* to 12 */
+    /* 8 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_ICMP, 0, 17), /* others: drop */
+    /* 9 */ BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 34),
+    /* 10 */ BPF_STMT(BPF_ALU | BPF_AND | BPF_K, icmp_mask),
+    /* 11: accept, others: drop */
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ICMP_TOO_BIG & icmp_mask, 13, 14),
+    /* 12 */ BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 14),
+    /* 13 */ BPF_STMT(BPF_LD | BPF_H | BPF_IND, 16),
+    /* 14 */ BPF_STMT(BPF_JMP | BPF_JA, 8), /* to 23 */
+    /* 15: IPv6 */ BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 20),
+    /* 16 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_UDP, 5, 0),   /* to 22 */
+    /* 17 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_ICMP6, 7, 0), /* accept */
+    /* 18 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_HOPOPTS, 6, 0),  /* accept */
+    /* 19 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_ROUTING, 5, 0),  /* accept */
+    /* 20 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_FRAGMENT, 4, 0), /* accept */
+    /* 21 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_DSTOPTS, 3, 4),  /* accept, others: drop */
+    /* 22 */ BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 56),
+    /* 23: the UDP port */ BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, first_port),
+    /* 24 */ BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, ports, 1, 0),
+    /* 25: accept */ BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+    /* 26: drop */ BPF_STMT(BPF_RET | BPF_K, 0),
   };
   const struct sock_fprog prog = { .len = sizeof(code) / sizeof(code[0]),
                                    .filter = (struct sock_filter *)code };

@@ -129,6 +129,10 @@ static void one(const struct rn_net_if *nif, struct rn_neigh *t, struct rn_icmp 
     n = rn_ndp_rx(nif, t, st, now_ns, &d, &m, out);
   else if (kind == RN_NET_ECHO)
     n = rn_icmp_rx(nif, ic, st, now_ns, &d, &m, out, sizeof(out));
+  struct rn_dgram quoted;
+  uint32_t most_bytes;
+  if (kind == RN_NET_TOO_BIG && rn_icmp_too_big(nif, &d, &quoted, &most_bytes))
+    CHECK(quoted.data > exact && quoted.data + quoted.len == exact + d.len);
   free(exact);
   check_answer(nif, out, n, len);
 }

@@ -421,6 +421,50 @@ static void owned_mode_answers_echo6(void **state) {
   assert_true(frames_sums_ok(out));
 }
 
+/* The longest payload that the frame allows for 10.9.9.9 or 2001:db8:9::9. 0: it is not believed. */
+static uint32_t too_big(bool owned, const uint8_t *frame, uint32_t len) {
+  const struct rn_net_if nif = frames_port(owned);
+  struct rn_dgram d, quoted;
+  struct rn_net_meta m;
+  uint32_t most_bytes;
+  char text[RN_ADDR_TEXT_BYTES];
+  if (rn_net_parse(&nif, &st, frame, len, &d, &m) != RN_NET_TOO_BIG ||
+      !rn_icmp_too_big(&nif, &d, &quoted, &most_bytes))
+    return 0;
+  assert_string_equal(rn_addr_text(&quoted.path.remote, text),
+                      d.path.local.family == 4 ? "10.9.9.9:40000" : "[2001:db8:9::9]:40000");
+  assert_int_equal(quoted.len, 2);
+  assert_memory_equal(quoted.data, "hi", 2);
+  return most_bytes;
+}
+
+/* clang-format off */
+#define QUOTED_UDP "1f909c4005c80000" "6869"
+#define QUOTED4(proto, from) "450005dc0000400040" proto "0000" from "0a090909" QUOTED_UDP
+#define QUOTED6(from) "6000000005b41140" "20010db800000000000000000000" from \
+                      "20010db8000900000000000000000009" QUOTED_UDP
+
+static void packet_too_big_is_read_in_both_modes(void **state) {
+  (void)state;
+  uint8_t f[FRAMES_MAX];
+  for (int owned = 0; owned < 2; owned++) {
+    const uint32_t len = echo4(f, "0304000000000578" QUOTED4("11", "0a000002"));
+    assert_int_equal(too_big(owned, f, len), 1400 - 28);
+    f[len - 1] ^= 1; /* the checksum is wrong */
+    assert_int_equal(too_big(owned, f, len), 0);
+    assert_int_equal(too_big(owned, f, echo4(f, "0304000000000578" QUOTED4("06", "0a000002"))), 0);
+    assert_int_equal(too_big(owned, f, echo4(f, "0304000000000578" QUOTED4("11", "0a000003"))), 0);
+    assert_int_equal(too_big(owned, f, echo4(f, "0304000000000000" QUOTED4("11", "0a000002"))), 0);
+    assert_int_equal(too_big(owned, f, echo4(f, "0303000000000578" QUOTED4("11", "0a000002"))), 0);
+    assert_int_equal(too_big(owned, f, echo4(f, "0304000000000578" "450005dc")), 0);
+    assert_int_equal(too_big(owned, f, icmp6(f, "2001:db8::9", "2001:db8::2", 64,
+                                             "0200000000000578" QUOTED6("0002"))), 1400 - 48);
+    assert_int_equal(too_big(owned, f, icmp6(f, "2001:db8::9", "2001:db8::2", 64,
+                                             "0200000000000578" QUOTED6("0003"))), 0);
+  }
+}
+/* clang-format on */
+
 static void other_icmp_is_dropped(void **state) {
   (void)state;
   struct rn_net_if nif = frames_port(true);
@@ -492,6 +536,7 @@ int main(void) {
     CASE(announcements_read_well),
     CASE(owned_mode_answers_echo4),
     CASE(owned_mode_answers_echo6),
+    CASE(packet_too_big_is_read_in_both_modes),
     CASE(other_icmp_is_dropped),
     CASE(shared_mode_leaves_echo_to_the_kernel),
     CASE(echo_is_limited),
