@@ -21,7 +21,7 @@
 #define SPIN_NS         UINT64_C(50000)
 #define RX_MORE         16u   /* fewer datagrams in one read: the queue is empty now */
 #define STREAM_SLACK    1024u /* streams whose call is over and whose last packet is on its way */
-#define MAX_UDP_PAYLOAD 1452u
+#define MAX_UDP_PAYLOAD 9168u /* at a node's largest MTU; probes find what the path carries */
 #define CATCH_UP_BURSTS 1024u /* more than a socket's buffer holds */
 /* The first flight has a key share only for the first group, so it stays one datagram. A server
  * that wants another group asks for it. "?": unless OpenSSL lacks it. */
@@ -106,6 +106,15 @@ static int on_sign(void *app, const struct rn_quic_sign_req *req) {
   return RN_OK;
 }
 
+/* Only datagrams of one flush are joined. The io's own flush would also close sockets. */
+static void on_mtu_probe(void *app) {
+  struct rn_client *c = app;
+  if (c->io == &rn_client_io_udp)
+    rn_udp_flush(c->io_ctx);
+  else
+    c->io->flush(c->io_ctx, rn_quic_now(c->quic));
+}
+
 static const struct rn_quic_events events = {
   .conn_ready = on_ready,
   .conn_closed = on_closed,
@@ -117,6 +126,7 @@ static const struct rn_quic_events events = {
   .stream.writable = on_writable,
   .stream.closed = on_stream_closed,
   .sign = on_sign,
+  .mtu_probe = on_mtu_probe,
 };
 
 /* ---- life ---- */
@@ -258,6 +268,8 @@ int rn_client_new(const struct rn_client_config *cfg, const struct rn_client_eve
     snprintf(err_text, err_text_bytes, "endpoint: %s", rn_err_text(err));
     goto fail;
   }
+  if (c->io == &rn_client_io_udp)
+    rn_udp_tell_mtu(c->io_ctx, c->quic);
   *out = c;
   return RN_OK;
 fail:

@@ -150,3 +150,14 @@ void rn_socket_follow_host(struct rn_socket *s) {
   }
   rn_socket_close(&trial);
 }
+
+uint32_t rn_socket_path_payload(const struct rn_socket *s) {
+  const bool v4 = s->peer.family == 4;
+  const int headers = v4 ? 28 : 48; /* of IP and UDP */
+  int mtu = 0;
+  socklen_t len = sizeof(mtu);
+  if (s->peer.family == 0 ||
+      getsockopt(s->fd, v4 ? IPPROTO_IP : IPPROTO_IPV6, v4 ? IP_MTU : IPV6_MTU, &mtu, &len) != 0)
+    return 0;
+  return mtu > headers ? (uint32_t)(mtu - headers) : 0;
+}

@@ -28,5 +28,9 @@ int rn_socket_connect(struct rn_socket *s, const struct rn_addr *peer, uint32_t 
  * the kernel would choose another source address now. s->local stays as it is. */
 void rn_socket_follow_host(struct rn_socket *s);
 
+/* The longest payload that the kernel believes the path to the peer carries. 0: the socket is not
+ * connected, or the kernel does not say. */
+uint32_t rn_socket_path_payload(const struct rn_socket *s);
+
 socklen_t rn_socket_to_native(const struct rn_addr *a, bool mapped, struct sockaddr_storage *ss);
 void rn_socket_from_native(const struct sockaddr_storage *ss, bool mapped, struct rn_addr *a);

@@ -2,6 +2,7 @@
 #include "client/udp.h"
 #include "client/io.h"
 #include "client/socket.h"
+#include "quic/mtu.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -49,6 +50,7 @@ struct rn_udp {
   bool gso;
   struct rn_udp_stats stats;
   struct rn_quic_sink sink;
+  struct rn_quic *quic; /* rn_udp_tell_mtu; may be NULL */
   /* tx */
   uint8_t *arena;
   uint32_t arena_used;
@@ -231,6 +233,19 @@ size_t rn_udp_poll_fds(const struct rn_udp *u, struct pollfd out[RN_UDP_SOCKETS]
   return u->socket_end;
 }
 
+/* ---- datagrams that are too long ---- */
+
+void rn_udp_tell_mtu(struct rn_udp *u, struct rn_quic *q) { u->quic = q; }
+
+/* Call after a read or send has failed. A connected socket has EMSGSIZE also after an ICMP message,
+ * and knows the path's MTU. False: nothing was told. */
+static bool tell_path_mtu(const struct rn_udp *u, const struct rn_socket *s, int err) {
+  const uint32_t most = err == EMSGSIZE && u->quic != NULL ? rn_socket_path_payload(s) : 0;
+  if (most != 0)
+    rn_quic_mtu_refused(u->quic, &s->peer, most + 1, true);
+  return most != 0;
+}
+
 /* ---- sending ---- */
 
 static uint8_t *reserve(void *ctx, size_t cap) {
@@ -326,7 +341,11 @@ static void send_one_by_one(struct rn_udp *u, const struct batch *b) {
     one.bytes = b->bytes - at < b->seg_bytes ? b->bytes - at : b->seg_bytes;
     fill_msg(&one, &msg, &iov, &name, &room);
     u->stats.tx_calls++;
-    u->stats.tx_errors += sendmmsg(b->socket->fd, &msg, 1, 0) != 1;
+    if (sendmmsg(b->socket->fd, &msg, 1, 0) == 1)
+      continue;
+    u->stats.tx_errors++;
+    if (errno == EMSGSIZE && u->quic != NULL && !tell_path_mtu(u, b->socket, EMSGSIZE))
+      rn_quic_mtu_refused(u->quic, &b->path.remote, one.bytes, false);
   }
 }
 
@@ -348,9 +367,11 @@ void rn_udp_flush(struct rn_udp *u) {
     done += n > 0 ? (uint32_t)n : 1;
     if (n > 0)
       continue;
-    if (errno == EIO) /* UDP_SEGMENT needs a device that makes checksums */
+    const int err = errno;
+    (void)tell_path_mtu(u, b->socket, err);
+    if (err == EIO) /* UDP_SEGMENT needs a device that makes checksums */
       u->gso = false;
-    if (errno == EAGAIN || errno == ENOBUFS)
+    if (err == EAGAIN || err == ENOBUFS)
       u->stats.tx_errors++;
     else
       send_one_by_one(u, b);
@@ -408,8 +429,10 @@ static size_t split(struct rn_udp *u, const struct rn_socket *s, struct mmsghdr 
 /* Reads into the messages from *used on. Returns the new number of datagrams. */
 static size_t read_socket(struct rn_udp *u, const struct rn_socket *s, uint32_t *used, size_t n) {
   int got = recvmmsg(s->fd, u->rx_msgs + *used, RX_MSGS - *used, 0, NULL);
-  if (got < 0 && errno != EAGAIN) /* an ICMP error comes before the datagrams that wait */
+  if (got < 0 && errno != EAGAIN) { /* an ICMP error comes before the datagrams that wait */
+    (void)tell_path_mtu(u, s, errno);
     got = recvmmsg(s->fd, u->rx_msgs + *used, RX_MSGS - *used, 0, NULL);
+  }
   u->stats.rx_calls++;
   for (int i = 0; i < got; i++) {
     n = split(u, s, &u->rx_msgs[*used], n);

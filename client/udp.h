@@ -62,6 +62,9 @@ size_t rn_udp_poll_fds(const struct rn_udp *u, struct pollfd out[RN_UDP_SOCKETS]
  * when there are none. */
 size_t rn_udp_rx(struct rn_udp *u, struct rn_dgram **out);
 
+/* From now on tells q when datagrams are too long (quic/mtu.h). q outlives all reads and sends. */
+void rn_udp_tell_mtu(struct rn_udp *u, struct rn_quic *q);
+
 /* For rn_quic_tx; rn_udp_flush afterwards sends what was committed. */
 const struct rn_quic_sink *rn_udp_sink(struct rn_udp *u);
 void rn_udp_flush(struct rn_udp *u);
