@@ -44,7 +44,7 @@ struct rn_link_config {
   void (*overhear)(void *ctx, enum rn_net_kind kind, const struct rn_dgram *d,
                    const struct rn_net_meta *m);
   void *overhear_ctx;
-  /* Called with what rn_icmp_too_big reads from a message, which `overhear` gets too. May be NULL. */
+  /* Gets what rn_icmp_too_big reads from a message, which `overhear` gets too. May be NULL. */
   void (*too_big)(void *ctx, const struct rn_dgram *quoted, uint32_t most_bytes);
   void *too_big_ctx;
 };

@@ -62,8 +62,9 @@ enum rn_port_state rn_interface_state(const struct rn_port *p, int fd) {
 }
 
 /* Lets only those frames into the ring that the parser can use: ARP, UDP, ICMPv6, IPv6 with
- * extension headers, and ICMP. In shared mode other UDP ports are the kernel's business, and so is all
- * ICMP but "packet too big". The parser does not rely on this filter. VLAN tags are not in the bytes here.
+ * extension headers, and ICMP. In shared mode other UDP ports are the kernel's business, and so is
+ * all ICMP but "packet too big". The parser does not rely on this filter. VLAN tags are not in the
+ * bytes here.
  *
  * It also protects the ring: some kernels never fill it again after a joined frame of a protocol
  * that struct virtio_net_hdr does not know, such as SCTP. */

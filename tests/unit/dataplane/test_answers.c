@@ -421,7 +421,7 @@ static void owned_mode_answers_echo6(void **state) {
   assert_true(frames_sums_ok(out));
 }
 
-/* The longest payload that the frame allows for 10.9.9.9 or 2001:db8:9::9. 0: it is not believed. */
+/* The longest payload that the frame allows for 10.9.9.9 or 2001:db8:9::9. 0: not believed. */
 static uint32_t too_big(bool owned, const uint8_t *frame, uint32_t len) {
   const struct rn_net_if nif = frames_port(owned);
   struct rn_dgram d, quoted;
