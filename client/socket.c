@@ -18,7 +18,7 @@ static const uint8_t v4_mapped[12] = { [10] = 0xff, [11] = 0xff }; /* RFC 4291 s
 socklen_t rn_socket_to_native(const struct rn_addr *a, bool mapped, struct sockaddr_storage *ss) {
   memset(ss, 0, sizeof(*ss));
   if (a->family == 6 || mapped) {
-    struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)(void *)ss;
+    struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)ss;
     in6->sin6_family = AF_INET6;
     in6->sin6_port = htons(a->port);
     memcpy(&in6->sin6_addr, a->ip, 16);
@@ -28,7 +28,7 @@ socklen_t rn_socket_to_native(const struct rn_addr *a, bool mapped, struct socka
     }
     return sizeof(*in6);
   }
-  struct sockaddr_in *in = (struct sockaddr_in *)(void *)ss;
+  struct sockaddr_in *in = (struct sockaddr_in *)ss;
   in->sin_family = AF_INET;
   in->sin_port = htons(a->port);
   memcpy(&in->sin_addr, a->ip, 4);
@@ -38,13 +38,13 @@ socklen_t rn_socket_to_native(const struct rn_addr *a, bool mapped, struct socka
 void rn_socket_from_native(const struct sockaddr_storage *ss, bool mapped, struct rn_addr *a) {
   memset(a, 0, sizeof(*a));
   if (ss->ss_family == AF_INET6) {
-    const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)(const void *)ss;
+    const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)ss;
     const bool is_v4 = mapped && memcmp(&in6->sin6_addr, v4_mapped, 12) == 0;
     a->family = is_v4 ? 4 : 6;
     a->port = ntohs(in6->sin6_port);
     memcpy(a->ip, (const uint8_t *)&in6->sin6_addr + (is_v4 ? 12 : 0), is_v4 ? 4 : 16);
   } else {
-    const struct sockaddr_in *in = (const struct sockaddr_in *)(const void *)ss;
+    const struct sockaddr_in *in = (const struct sockaddr_in *)ss;
     a->family = 4;
     a->port = ntohs(in->sin_port);
     memcpy(a->ip, &in->sin_addr, 4);
@@ -121,7 +121,7 @@ int rn_socket_connect(struct rn_socket *s, const struct rn_addr *peer, uint32_t 
   struct sockaddr_storage ss;
   const socklen_t len = rn_socket_to_native(peer, s->mapped, &ss);
   if (peer->family == 6)
-    ((struct sockaddr_in6 *)(void *)&ss)->sin6_scope_id = scope;
+    ((struct sockaddr_in6 *)&ss)->sin6_scope_id = scope;
   if (connect(s->fd, (struct sockaddr *)&ss, len) != 0)
     return RN_ERR_SYS;
   s->peer = *peer;
