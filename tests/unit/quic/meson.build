@@ -13,12 +13,12 @@ test('quic_contain',
     link_args: ['-Wl,--wrap=ngtcp2_conn_shutdown_stream_write', '-Wl,--wrap=ngtcp2_conn_open_bidi_stream']),
   suite: 'unit')
 
+quic_tests = {}
 foreach name : ['admit', 'brief', 'credit', 'dial', 'dial_ports', 'edits', 'endpoint', 'epochs', 'inspect', 'least_heap', 'memory', 'mtu', 'overdue', 'pace', 'pack', 'segwait', 'signing', 'tx']
-  test('quic_' + name,
-    executable('test_quic_' + name, 'test_@0@.c'.format(name),
-      include_directories: inc, dependencies: harness_dep),
-    suite: 'unit', timeout: 120)
+  quic_tests += { name: executable('test_quic_' + name, 'test_@0@.c'.format(name), include_directories: inc, dependencies: harness_dep) }
+  test('quic_' + name, quic_tests[name], suite: 'unit', timeout: 120)
 endforeach
+test('quic_mtu_long', quic_tests['mtu'], args: '--long', suite: 'long', timeout: 600)
 
 test('quic_mtu_forward',
   executable('test_quic_mtu_forward', 'test_mtu_forward.c', include_directories: inc, dependencies: rpc_harness_dep),
