@@ -3,12 +3,15 @@
 #include <stdio.h>
 #include <string.h>
 
+static int failed; /* an item has failed, although the stream went on */
+
 /* Prints items until none comes for wait_ms. Returns the status of the last answer. */
 static int print_items(struct rpcnet_stream *s, uint32_t wait_ms) {
   int status = RPCNET_ANSWER_OK;
   struct rpcnet_answer *a;
   while (status == RPCNET_ANSWER_OK && (a = rpcnet_stream_next(s, wait_ms)) != NULL) {
     status = a->status;
+    failed |= a->failed_item != 0;
     if (status != RPCNET_ANSWER_END)
       printf("%.*s\n", (int)a->len, (const char *)a->data); /* an item, or the error's text */
     rpcnet_answer_free(a);
@@ -38,5 +41,5 @@ int main(int argc, char **argv) {
     status = print_items(s, 10000);
   rpcnet_stream_close(s);
   rpcnet_client_close(cl);
-  return status == RPCNET_ANSWER_END ? 0 : 1;
+  return status == RPCNET_ANSWER_END && !failed ? 0 : 1;
 }
