@@ -397,7 +397,7 @@ void rn_dialler_verify(struct rn_dialler *d) {
     return;
   const uint64_t silent_ns = dialler_now(d) - rn_quic_conn_heard_ns(d->conn);
   if (silent_ns > d->idle_ns / 2 ||
-      (silent_ns > STALE_NS && silent_ns > STALE_TRIPS * rn_quic_conn_rtt_ns(d->conn)))
+      (silent_ns > STALE_NS && silent_ns > STALE_TRIPS * rn_quic_conn_min_rtt_ns(d->conn)))
     doubt(d);
 }
 

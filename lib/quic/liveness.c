@@ -15,6 +15,17 @@ uint64_t rn_quic_conn_idle_ns(struct rn_quic_conn *c) {
   return theirs != 0 && (ours == 0 || theirs < ours) ? theirs : ours;
 }
 
+uint64_t rn_quic_conn_min_rtt_ns(const struct rn_quic_conn *c) {
+  ngtcp2_conn_info info;
+  return conn_info(c, &info) && info.min_rtt != UINT64_MAX ? info.min_rtt : 0;
+}
+
+uint64_t rn_quic_stream_credit_end(const struct rn_quic_stream *s) {
+  const ngtcp2_strm *strm =
+      s->conn->ng != NULL && !s->brief ? ngtcp2_conn_find_stream(s->conn->ng, s->id) : NULL;
+  return strm != NULL ? strm->tx.max_offset : 0;
+}
+
 void rn_quic_conn_probe(struct rn_quic_conn *c) {
   if (c->state != CONN_READY || !conn_awake(c))
     return;

@@ -10,6 +10,13 @@
  * 10.1). 0: there is none. */
 uint64_t rn_quic_conn_idle_ns(struct rn_quic_conn *c);
 
+/* The shortest round trip so far, which no pause of the peer inflates; 0 before the first one. */
+uint64_t rn_quic_conn_min_rtt_ns(const struct rn_quic_conn *c);
+
+/* The limit that the peer's credit sets to the bytes of s; 0: not known. It grows while the peer
+ * reads, and with each rn_quic_stream_nudge of the peer. */
+uint64_t rn_quic_stream_credit_end(const struct rn_quic_stream *s);
+
 /* The next rn_quic_tx sends one packet that the peer has to acknowledge, even if the congestion
  * window is full (RFC 9002 section 7.5). Does nothing unless c is ready. */
 void rn_quic_conn_probe(struct rn_quic_conn *c);
