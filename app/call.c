@@ -18,6 +18,12 @@ static bool is_ours(const struct rpcnet_call *c) { return c->link->forks == rn_f
 
 /* --- finishing --- */
 
+static void say_given_up(struct rpcnet_call *c) {
+  const char *text =
+      c->link->hung_up ? "Internal error: the application has lost its node" : "Request timeout";
+  rn_say(c, RN_UP_ERROR, 0, text, (uint32_t)strlen(text), false);
+}
+
 static void finish(struct rpcnet_call *c, uint16_t type, const void *data, size_t len) {
   struct rn_link *l = c->link;
   if (!is_ours(c))
@@ -31,6 +37,8 @@ static void finish(struct rpcnet_call *c, uint16_t type, const void *data, size_
     rn_call_leave(c);
     if (c->cancelled && !l->dead) /* the caller is gone, but the node waits for an end */
       rn_say(c, c->streaming ? RN_UP_END : RN_UP_ERROR, 0, NULL, 0, false);
+    else if (c->given_up && !l->dead) /* the lcore may not know yet, and would pass an answer on */
+      say_given_up(c);
     else if (!l->dead)
       rn_say(c, type, 0, data, (uint32_t)len, lasts);
     if (rn_link_in_turn(l))
@@ -136,7 +144,7 @@ static int send_item(struct rpcnet_call *c, uint16_t type, const void *data, uin
   const bool full = c->sent >= RN_ATTACH_WINDOW;
   /* Only a handler that sends for long has to look ahead, and it must not cost each item. */
   const bool looks = full || (rn_link_in_turn(l) && rn_link_coarse_ns() != l->looked_ns);
-  if (c->finished || c->cancelled || l->dead || (looks && rn_call_is_given_up(c))) {
+  if (c->finished || c->cancelled || c->given_up || l->dead || (looks && rn_call_is_given_up(c))) {
     status = RPCNET_CLOSED;
   } else if (full) {
     c->held_back = true;
@@ -197,7 +205,7 @@ uint64_t rpcnet_call_left_ns(const struct rpcnet_call *handle) {
 }
 
 int rpcnet_call_is_cancelled(const struct rpcnet_call *handle) {
-  const struct rpcnet_call *c = rn_call_of(handle);
+  struct rpcnet_call *c = rn_call_of(handle);
   if (c == NULL || c->finished || c->cancelled || !is_ours(c))
     return 1;
   pthread_mutex_lock(&c->link->lock);

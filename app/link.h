@@ -91,9 +91,11 @@ struct rpcnet_call {
   bool over;        /* finished in its handler, and everything is sent */
   uint64_t untaken; /* bytes of received items that the handler has not taken yet */
   uint64_t taken;   /* bytes that the handler took, not yet reported to the node */
+  uint64_t told_ns; /* coarse time of the last report, or of the first item */
 
   /* lock */
   uint64_t sent;          /* bytes of items that the node has not reported as taken */
+  bool given_up;          /* the program was told so: its answer may be incomplete */
   bool held_back;         /* rpcnet_call_send said RPCNET_AGAIN: `writable` is due */
   bool busy;              /* the worker's thread uses the call: do not free it */
   _Atomic bool finished;  /* read by all */
@@ -225,7 +227,8 @@ bool rn_link_sleep(struct rn_link *l);
 void rn_link_awake(struct rn_link *l);
 
 /* Ends a burst: clears `busy` of the visited calls, gives back the room in the rings and wakes the
- * lcores. Reports a call's `taken` bytes to the node once they reach half a window. */
+ * lcores. Reports a call's `taken` bytes to the node once they reach half a window, or sooner if
+ * the handler is slow. */
 void rn_link_flush(struct rn_link *l);
 
 /* Takes back the calls that other threads have finished. */
@@ -252,8 +255,8 @@ uint64_t rn_link_coarse_ns(void);
 /* Hold the lock when you call the functions from here to rn_say_nothing. */
 
 /* Whether the node has given up the call, even if the worker's thread has not read that yet: it may
- * be in a handler that blocks. Changes nothing, so the events of the call still follow. */
-bool rn_call_is_given_up(const struct rpcnet_call *c);
+ * be in a handler that blocks. Sets only c->given_up, so the events of the call still follow. */
+bool rn_call_is_given_up(struct rpcnet_call *c);
 void rn_call_visit(struct rpcnet_call *c); /* marks it busy until the next flush. Worker only */
 /* Visits all calls in link->resumed. */
 void rn_call_take_resumed(struct rn_link *l);

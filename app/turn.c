@@ -10,6 +10,7 @@
 #include "util/err.h"
 
 #define IN_ROW_MAX 16u                 /* messages of one lcore before we look at the next */
+#define SLOW_NS    RN_NS_PER_S         /* a slow handler reports its progress this often */
 #define TICK_NS    (10 * RN_NS_PER_MS) /* more than a step of the coarse clock */
 
 uint64_t rn_link_coarse_ns(void) {
@@ -56,8 +57,12 @@ static void let_go(struct rn_link *l) {
     struct rpcnet_call *c = l->visited;
     l->visited = c->next_visited;
     c->busy = false;
-    if (c->taken >= RN_ATTACH_WINDOW / 2 && !is_over(c)) {
+    if (c->told_ns == 0)
+      c->told_ns = l->tick_ns;
+    const bool slow = c->taken > 0 && l->tick_ns - c->told_ns >= SLOW_NS;
+    if ((c->taken >= RN_ATTACH_WINDOW / 2 || slow) && !is_over(c)) {
       rn_say(c, RN_UP_TAKEN, c->taken, NULL, 0, false);
+      c->told_ns = l->tick_ns;
       c->taken = 0;
     }
     rn_call_settle(c);
@@ -220,11 +225,13 @@ static bool has_hung_up(struct rn_link *l) {
   return l->hung_up;
 }
 
-bool rn_call_is_given_up(const struct rpcnet_call *c) {
+bool rn_call_is_given_up(struct rpcnet_call *c) {
   static_assert(offsetof(struct rn_attach_head, call) == 0, "rn_ring_holds compares it");
-  return c->link->dead || rn_ring_holds(&c->lcore->down, RN_DOWN_CANCEL, c->number) ||
-         (c->deadline_ns != 0 && rn_sys_now_ns() >= c->deadline_ns) || has_hung_up(c->link) ||
-         c->cancelled;
+  c->given_up = c->given_up || c->link->dead ||
+                rn_ring_holds(&c->lcore->down, RN_DOWN_CANCEL, c->number) ||
+                (c->deadline_ns != 0 && rn_sys_now_ns() >= c->deadline_ns) ||
+                has_hung_up(c->link) || c->cancelled;
+  return c->given_up;
 }
 
 /* --- the other messages of a call --- */

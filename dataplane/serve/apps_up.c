@@ -204,6 +204,8 @@ static int on_taken(struct app_call *c, const struct up_msg *m) {
   if (!c->is_stream || m->len > 0 || m->head.value > c->down_open)
     return RN_ERR_CORRUPT;
   c->down_open -= m->head.value;
+  if (c->rpc != NULL)
+    rn_call_nudge(c->rpc);
   if (c->is_refused && c->down_open < RN_ATTACH_WINDOW)
     apps_due(c);
   return RN_OK;

@@ -17,8 +17,7 @@ void rn_quic_stream_nudge(struct rn_quic_stream *s) {
     return;
   ngtcp2_strm *strm = ngtcp2_conn_find_stream(ng, s->id);
   ngtcp2_frame_chain *frame;
-  if (strm == NULL || strm->rx.last_offset < strm->rx.max_offset ||
-      ngtcp2_frame_chain_objalloc_new(&frame, &ng->frc_objalloc) != 0)
+  if (strm == NULL || ngtcp2_frame_chain_objalloc_new(&frame, &ng->frc_objalloc) != 0)
     return;
   if (strm->rx.unsent_max_offset == strm->rx.max_offset)
     strm->rx.unsent_max_offset++;

@@ -3,13 +3,15 @@
  *
  *   a unary request that is incomplete    each KiB that comes from the client
  *   a whole unary request                 each byte that the worker acknowledges
- *   the items of a streaming call         each byte that comes from the client
+ *   the items of a streaming call         each byte that comes from the client, and new credit
+ *                                         from the worker: its handler is taking them
  *   an answer                             each byte that comes from the worker
  *
  * The time does not run while a reader holds the call back: the client the answer, or the worker
  * the items. Without a director that is no reason to end a call either. A client that reads nothing
  * at all meets the endpoint's stream_timeout_ns, and a dead worker the pool's silence_ns. */
 #include "config/config.h"
+#include "quic/liveness.h"
 #include "rpc/forward_priv.h"
 
 #define LOOK_NS UINT64_C(1000000000) /* between two looks at a call, at most */
@@ -33,20 +35,21 @@ static bool request_moves(struct fwd_call *k) {
   if (!call_is_asked(k))
     return false;
   const uint64_t bytes = call_request_bytes(k);
-  uint32_t acked = 0;
+  const bool streaming = k->kind == RN_HANDLER_STREAMING;
+  uint32_t mark = 0; /* changes when a worker makes progress */
   bool waits = false;
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     const struct fwd_try *t = &k->tries[i];
     if (t->state != TRY_OPEN || t->closed)
       continue;
     const uint64_t has = rn_quic_stream_acked(t->s);
-    acked += (uint32_t)(has < bytes ? has : bytes);
+    mark += (uint32_t)(streaming ? rn_quic_stream_credit_end(t->s) : has < bytes ? has : bytes);
     waits |= has < bytes;
   }
-  const bool moved = acked != k->up_seen && (waits || k->up_waited);
-  k->up_seen = acked;
+  const bool moved = mark != k->up_seen && (streaming ? k->up_seen != 0 : waits || k->up_waited);
+  k->up_seen = mark;
   k->up_waited = waits;
-  return k->kind == RN_HANDLER_STREAMING ? waits : moved;
+  return moved || (streaming && waits);
 }
 
 /* Whether the answer waits for the client. A worker that is held back learns that the client still

@@ -98,6 +98,10 @@ void rn_call_end(struct rn_call *c);
  * own. Not from within a function of the handler. c may be over when this returns. */
 void rn_call_resume(struct rn_call *c);
 
+/* Streaming: says that a slow handler has taken items. A director in front then lets the call go
+ * on. The server does this by itself for items that it has kept. Cheap, and limited in rate. */
+void rn_call_nudge(struct rn_call *c);
+
 /* Answers and items in pieces. The pieces are kept in the server's memory for bodies, within the
  * share of the call's connection, until the answer or item is complete. An item also stays there
  * while the peer reads too slowly. So a handler that cannot wait for `writable` can use this,

@@ -12,6 +12,10 @@
 #define UNARY_NAME_AT  16u /* after the id and the name's length */
 #define STREAM_NAME_AT 4u
 
+/* A unary request could begin with the same bytes as a short name, but its rest would follow at
+ * once. */
+#define SHORT_NAME_NS UINT64_C(500000000)
+
 static const char too_large[] = "Internal error: request is larger than the server allows";
 
 /* The request is complete. r NULL: it is too large to be read to its end. */
@@ -278,6 +282,29 @@ bool rn_rpc_server_stream_early(const struct rn_rpc_server *v, const uint8_t *da
 
 /* ---- reading ---- */
 
+/* Whether c's bytes are too few to classify, but read as the name of a streaming method. */
+static bool is_short_name(const struct rn_call *c) {
+  const struct body *b = c->body;
+  const struct rn_handler *h;
+  size_t name_bytes;
+  if (b == NULL || b->len <= STREAM_NAME_AT || b->len >= UNARY_NAME_AT)
+    return false;
+  const uint32_t n = rn_wire_u32(b->bytes);
+  return n >= RN_WIRE_STREAM_NAME_MIN && n <= b->len - STREAM_NAME_AT &&
+         is_name(b->bytes + STREAM_NAME_AT, n) &&
+         rn_rpc_classify(c->v->methods, b->bytes, b->len, &h, &name_bytes) == RN_RPC_MORE;
+}
+
+/* c is incomplete, and len more of its bytes have come. */
+static void await_rest(struct rn_call *c, size_t len) {
+  const size_t had = c->body->len - len;
+  const bool is_short = is_short_name(c);
+  if (is_short || c->short_name || rn_wire_is_progress(had, len))
+    rn_wheel_cancel(c->v->wheel, &c->deadline);
+  c->short_name = is_short;
+  call_start_deadline(c, is_short ? SHORT_NAME_NS : 0);
+}
+
 void request_no_room(struct rn_call *c, const uint8_t *data, size_t len) {
   const struct rn_handler *h;
   size_t name_bytes;
@@ -395,7 +422,5 @@ keep:
     request_no_room(c, data, len);
     return;
   }
-  if (rn_wire_is_progress(n - len, len))
-    rn_wheel_cancel(c->v->wheel, &c->deadline);
-  call_start_deadline(c, 0);
+  await_rest(c, len);
 }

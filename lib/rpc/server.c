@@ -313,6 +313,10 @@ void call_start_deadline(struct rn_call *c, uint64_t own_ns) {
 }
 
 static void end_late(struct rn_call *c) {
+  if (c->state == CALL_READING && c->short_name) {
+    reply_refused_stream(c, &c->v->stats.errors_unknown);
+    return;
+  }
   if (c->state == CALL_READING) {
     call_refuse(c, &c->v->stats.read_timeouts);
     return;

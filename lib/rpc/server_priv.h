@@ -53,7 +53,8 @@ struct rn_call {
   bool ending : 1;     /* streaming: over for the handler; `answer` holds the last bytes */
   bool peer_ended : 1; /* the handler was told of the end marker or FIN */
   bool peer_fin : 1;
-  bool is_large : 1; /* in rn_rpc_server.large */
+  bool short_name : 1; /* reading: its few bytes name a streaming method that nobody serves */
+  bool is_large : 1;   /* in rn_rpc_server.large */
   const struct rn_handler *h;
   struct body *body;   /* bytes that have come and were not used up */
   struct body *answer; /* an answer in pieces, or one that waits for the peer */
@@ -63,7 +64,10 @@ struct rn_call {
   size_t uncredited; /* received bytes the peer got no credit for yet */
   size_t advanced;   /* of these: the connection has its credit already, only the stream has not */
   uint64_t begun_ns; /* when the request was complete */
-  uint64_t id;
+  union {
+    uint64_t id;        /* unary */
+    uint64_t nudged_ns; /* streaming: rn_call_nudge */
+  };
   struct rn_rpc_server *v;
   struct rn_quic_stream *s;
   uint32_t holder; /* index of the connection in the server's shares */

@@ -9,6 +9,15 @@
 
 #include <string.h>
 
+#define NUDGE_NS UINT64_C(250000000)
+
+void rn_call_nudge(struct rn_call *c) {
+  if (c->state != CALL_STREAMING || server_now(c->v) - c->nudged_ns < NUDGE_NS)
+    return;
+  c->nudged_ns = server_now(c->v);
+  rn_quic_stream_nudge(c->s);
+}
+
 /* Starts the timeout for the peer's next item. */
 static void await_item(struct rn_call *c) {
   if (c->v->cfg.stream_item_timeout_ns != 0 && c->state == CALL_STREAMING && !c->peer_ended &&
@@ -23,6 +32,7 @@ void streaming_open(struct rn_call *c, const struct rn_handler *h) {
   };
   c->h = h;
   c->need = 0;
+  c->nudged_ns = server_now(v);
   rn_wheel_cancel(v->wheel, &c->deadline);
   call_begin(c, CALL_EV_STREAM,
              rn_rpc_methods_find(v->methods, h->kind, b.method, b.method_bytes)->meter_idx);
@@ -105,9 +115,12 @@ static size_t streaming_deliver(struct rn_call *c, const uint8_t *buf, size_t le
 static void deliver_kept(struct rn_call *c) {
   struct body *b = c->body;
   size_t need = 0;
-  b->used += streaming_deliver(c, b->bytes + b->used, b->len - b->used, &need);
+  const size_t used = streaming_deliver(c, b->bytes + b->used, b->len - b->used, &need);
+  b->used += used;
   if (c->state != CALL_STREAMING)
     return;
+  if (used > 0 && (c->paused || c->stalled))
+    rn_call_nudge(c);
   c->need = need;
   if (b->used == b->len) {
     body_free(b);

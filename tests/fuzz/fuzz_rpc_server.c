@@ -555,6 +555,13 @@ static bool got_msgpack(const struct rn_quic_stream *s) {
          memcmp(s->out.p, want, s->out.len) == 0;
 }
 
+/* A short name was refused after a wait. Bytes that came later may make it read as anything. */
+static bool got_short_name(const struct rn_quic_stream *s) {
+  return s->in.len > 4 && rn_wire_u32(s->in.p) < 12 &&
+         s->out.len == sizeof(RN_CALL_ITEM_ERROR) + 7 &&
+         memcmp(s->out.p + 4, RN_CALL_ITEM_ERROR, sizeof(RN_CALL_ITEM_ERROR)) == 0;
+}
+
 static void check_answer(const struct rn_quic_stream *s, bool gossip, bool complete) {
   const struct rn_handler *h = NULL;
   size_t name_bytes = 0;
@@ -570,7 +577,7 @@ static void check_answer(const struct rn_quic_stream *s, bool gossip, bool compl
   CHECK(s->fin_said || s->reset_said || s->peer_stopped);
   if (complete && asked && !s->peer_stopped && !s->rx_reset)
     CHECK(s->fin_said && !s->reset_said);
-  if (!s->fin_said || s->reset_said || got_msgpack(s))
+  if (!s->fin_said || s->reset_said || got_msgpack(s) || got_short_name(s))
     return;
   switch (k) {
   case RN_RPC_UNARY:

@@ -91,6 +91,7 @@ int rn_quic_stream_write_ref(struct rn_quic_stream *s, const void *data, size_t 
   return RN_OK;
 }
 
+void rn_quic_stream_nudge(struct rn_quic_stream *s) { CHECK(s->open); }
 void rn_quic_stream_keep_whole(struct rn_quic_stream *s) { (void)s; }
 
 void rn_quic_stream_consume_conn(struct rn_quic_stream *s, size_t n) {

@@ -57,8 +57,14 @@ static void sees_that_the_node_has_ended(void **state) {
   expect_it_is_noticed(state, node_ends, 0);
 }
 
+/* The node has not cancelled the call yet. It must not get the answer of a handler that gave up. */
 static void sees_its_deadline(void **state) {
+  struct node_said said;
   expect_it_is_noticed(state, time_passes, 500 * RN_NS_PER_MS);
+  assert_true(node_hear(fix->node, 0, &said));
+  assert_int_equal(said.type, RN_UP_ERROR);
+  assert_string_equal((char *)said.data, "Request timeout");
+  free(said.data);
 }
 
 static void produces(struct rpcnet_call *c) {

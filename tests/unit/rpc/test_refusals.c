@@ -23,6 +23,22 @@ static void a_unary_call_of_a_streaming_method_is_told_so(void **state) {
                "Stream error: Unknown method: echo_stream (it is a streaming method)");
 }
 
+/* With or without its end marker, the call has fewer bytes than tell it from a unary one. */
+static void a_short_unknown_stream_without_items_fails(void **state) {
+  (void)state;
+  for (int ends = 0; ends < 2; ends++) {
+    struct outcome o = { 0 };
+    struct rn_rpc_client_call *c = stream("S.nope", &o);
+    if (ends)
+      assert_int_equal(rn_rpc_client_send_end(c), RN_OK);
+    run_ms(600);
+    assert_int_equal(o.done, 1);
+    assert_int_equal(o.len, strlen(RN_CALL_ITEM_ERROR));
+    assert_memory_equal(o.data, RN_CALL_ITEM_ERROR, o.len);
+    clear(&o);
+  }
+}
+
 /* Sends the bytes one by one or at once, without FIN. The answer is in raw. */
 static void send_raw(const char *bytes, size_t len, size_t step) {
   raw = (struct raw){ 0 };
@@ -84,6 +100,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(the_limit_of_a_request_counts_only_its_params),
     CASE(a_unary_call_of_a_streaming_method_is_told_so),
+    CASE(a_short_unknown_stream_without_items_fails),
     CASE(messagepack_gets_an_error_in_messagepack),
     CASE(an_id_that_begins_like_messagepack_is_still_bincode),
   };

@@ -118,6 +118,42 @@ static void a_large_call_reaches_its_worker_and_returns_over_a_slow_link(void **
   expect_result(&o, sizeof(large));
 }
 
+static struct rn_call *sink_call;
+static unsigned int sink_allowed;
+
+static int sink_item(struct rn_call *c, const uint8_t *data, size_t len) {
+  (void)data, (void)len;
+  sink_call = c;
+  if (sink_allowed == 0)
+    return RN_ERR_AGAIN;
+  sink_allowed--;
+  return RN_OK;
+}
+
+/* All items have reached the worker long before its handler takes them. */
+static void a_stream_goes_on_while_its_handler_takes_items(void **state) {
+  (void)state;
+  static const struct rn_handler sink = { .name = "slow.sink",
+                                          .kind = RN_HANDLER_STREAMING,
+                                          .item = sink_item };
+  struct outcome o = { 0 };
+  assert_int_equal(rn_rpc_server_add(world->workers[0].server, &sink), RN_OK);
+  struct rn_rpc_client_call *c = stream(&o, "slow.sink");
+  for (int i = 0; i < 20; i++)
+    assert_int_equal(rn_rpc_client_send(c, large, 100), RN_OK);
+  assert_int_equal(rn_rpc_client_send_end(c), RN_OK);
+  for (int i = 0; i < 12; i++) {
+    run_ms(1000);
+    assert_int_equal(o.done, 0);
+    sink_allowed = 1;
+    rn_call_resume(sink_call);
+  }
+  run_ms(5000); /* it takes no more */
+  assert_int_equal(o.done, 1);
+  assert_int_equal(stats()->errors_timeout, 1);
+  forget(&o);
+}
+
 /* ---- our own pause ---- */
 
 static void a_stream_outlives_a_pause_of_its_director(void **state) {
@@ -178,6 +214,7 @@ int main(void) {
     CASE(a_stream_ends_when_its_reader_shows_none),
     CASE(a_large_request_comes_over_a_slow_link),
     CASE(a_large_call_reaches_its_worker_and_returns_over_a_slow_link),
+    CASE(a_stream_goes_on_while_its_handler_takes_items),
     CASE(a_stream_outlives_a_pause_of_its_director),
     CASE(a_dead_worker_is_found_after_the_pause),
     CASE(a_dial_outlives_a_pause),
