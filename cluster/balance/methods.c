@@ -253,7 +253,8 @@ void rn_bal_troubles(struct rn_bal *b, uint64_t now_ns, rn_bal_trouble *tell, vo
     if (!is_kept(b->methods, at, now_ns) || !m->served)
       continue;
     method_survey(b, m, now_ns);
-    tell_each(b, m, true, tell, ctx);
+    if (m->lacking_count < b->eligible) /* else the name is mistyped: no worker is to blame */
+      tell_each(b, m, true, tell, ctx);
     tell_each(b, m, false, tell, ctx);
   }
 }

@@ -2,6 +2,8 @@
  * others. Only workers of the same routes are compared: another route may have slower methods. */
 #include "tools/doctor/check.h"
 
+#include <string.h>
+
 #define WORKERS_MAX 256u
 #define TIMES       2 /* as slow as the others */
 #define LEAST_MS    2 /* and slower by this much */
@@ -96,6 +98,27 @@ static bool found_left_out(const struct rn_span *s, struct rn_finding *f) {
   return true;
 }
 
+/* A node loses its apps.tags when its service ends, and then is in no route. Directors are in none
+ * either, so only a node without any role counts. */
+static bool found_without_role(const struct rn_span *s, struct rn_finding *f) {
+  yyjson_val *routes = yyjson_obj_get(rn_doctor_result(s->last, RN_DOCTOR_ROUTES), "routes"), *m;
+  yyjson_val *members = rn_span_status(s, "/cluster/members");
+  size_t i, count;
+  yyjson_arr_foreach(members, i, count, m) {
+    const char *id = rn_json_text(m, "id");
+    if (yyjson_arr_size(routes) == 0 || strcmp(rn_json_text(m, "state"), "alive") != 0 ||
+        yyjson_equals_str(rn_span_status(s, "/cluster/self"), id) ||
+        yyjson_obj_get(yyjson_obj_get(m, "tags"), "role") != NULL || routes_of(s, id) != 0)
+      continue;
+    rn_found(f, RN_CHECK_NOTE, "the member %s is in no route, and has no tag role", id);
+    rn_wanted(f, "its service running at %s, if it is a worker with apps.tags",
+              rn_json_text(m, "addr"));
+    rn_command(f, "rpcnetctl apps");
+    return true;
+  }
+  return false;
+}
+
 void rn_doctor_workers(const struct rn_span *s, struct rn_finding *f) {
   struct compared all[WORKERS_MAX];
   const struct compared *worst = NULL;
@@ -115,6 +138,8 @@ void rn_doctor_workers(const struct rn_span *s, struct rn_finding *f) {
         (worst == NULL || w->mean_ms > worst->mean_ms))
       worst = w;
   }
+  if (worst == NULL && found_without_role(s, f))
+    return;
   if (worst == NULL) {
     rn_found(f, RN_CHECK_FINE, "%zu workers had calls, and none is much slower than the others",
              count);

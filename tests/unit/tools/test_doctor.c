@@ -233,6 +233,8 @@ static const struct row {
   { "workers", FINE, "", "?/status/workers/1/seconds=90", "" },
   { "workers", FINE, "",
     SLOW_B "/routes/routes/1/tags={'gpu':'y'}|/status/cluster/members/1/tags/gpu='y'", "" },
+  { "workers", NOTE, "member c is in no route*at-c*rpcnetctl apps",
+    "/status/cluster/members/2/tags={}", "" },
   { "workers", SLOW, "c is ejected", "/status/workers/2/ejected=true", "" },
   { "workers", SLOW, "b lacks the method get*at-b*rpcnetctl apps",
     "/status/workers/1/methods_lacked=1|/status/workers/1/why='lacks the method get'", "" },

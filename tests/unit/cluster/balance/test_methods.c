@@ -340,6 +340,17 @@ static void the_only_worker_of_a_method_keeps_it_through_a_restart(void **state)
   stop();
 }
 
+/* A stream to an unknown method fails like any other stream: its answer names no cause. */
+static void no_worker_is_blamed_for_a_method_that_none_offers(void **state) {
+  (void)state;
+  start(RN_STRATEGY_round_robin, 3, 1);
+  let_offer(0);
+  all_fail(100);
+  run(1, 30);
+  assert_int_equal(troubles(), 0);
+  stop();
+}
+
 static void a_new_offer_ends_what_was_learned(void **state) {
   (void)state;
   start(RN_STRATEGY_round_robin, 3, 1);
@@ -418,6 +429,7 @@ int main(void) {
     cmocka_unit_test(a_worker_gets_only_what_it_offers),
     cmocka_unit_test(the_only_worker_of_a_method_keeps_it_through_a_restart),
     cmocka_unit_test(a_new_offer_ends_what_was_learned),
+    cmocka_unit_test(no_worker_is_blamed_for_a_method_that_none_offers),
     cmocka_unit_test(a_text_that_is_no_offer_says_nothing),
     cmocka_unit_test(a_probe_that_is_given_up_is_made_again),
     cmocka_unit_test(only_the_calls_own_name_counts_as_unknown),
