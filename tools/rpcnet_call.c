@@ -33,7 +33,8 @@ static const struct argp_option options[] = {
 static const char doc[] =
     "Calls a method and prints what it answers.\vTEXT is sent as the parameters; "
     "without it they are empty. "
-    "With --stream, each TEXT is an item; without any, each line of standard input is one. The "
+    "With --stream, each TEXT is an item; without any, each line of standard input is one. "
+    "An item cannot be empty, so empty lines are left out. The "
     "items that come back are printed a line each. A terminal gets control characters as \\xNN. "
     "Exit status: 1 for an error or an item that failed, which is on "
     "stderr; 2 for a wrong command line.\n\n"
@@ -97,6 +98,10 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   case ARGP_KEY_END:
     if (c->text_count > 1 && !c->is_stream)
       argp_error(state, "a unary method has one TEXT: put it in quotes, or use --stream");
+    for (uint32_t i = 0; c->is_stream && c->text_count > 1 && i < c->text_count; i++) {
+      if (c->texts[i][0] == '\0')
+        argp_error(state, "an item cannot be empty: that would end the stream");
+    }
     if (state->arg_num < 2)
       argp_error(state, "the server's ADDRESS:PORT and a method are needed");
     return 0;
@@ -215,7 +220,7 @@ static void talk(struct call *c, struct rpcnet_client *cl) {
     eventfd_t rings;
     send_items(c, s);
     fds[1].fd = c->input_over || c->blocked ? -1 : STDIN_FILENO;
-    c->still_s += !c->done && poll(fds, 2, 1000) == 0;
+    c->still_s += !c->done && poll(fds, 2, 1000) == 0 && fds[1].fd < 0;
     (void)eventfd_read(c->bell, &rings);
     print_items(c, s);
   }
