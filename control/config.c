@@ -22,6 +22,15 @@ static void check_required(struct rn_config_load *l) {
   }
 }
 
+/* Workers look for a director that has left only every few seconds. Without its members a director
+ * would have no workers for that long after each restart. */
+static void default_state_file(struct rn_config_load *l) {
+  struct rn_config *c = &l->cfg;
+  if (c->cluster.enabled && c->director.enabled &&
+      l->given[RN_CONFIG_cluster_state_file].seen == RN_CONFIG_ABSENT)
+    snprintf(c->cluster.state_file, sizeof(c->cluster.state_file), "%s/members", c->node.run_dir);
+}
+
 static int unreadable(struct rn_config_errors *errs, int sys_err) {
   rn_config_report(errs, RN_CONFIG_UNREADABLE, (struct rn_config_place){ 0 }, "",
                    "cannot be read: %s", strerror(sys_err));
@@ -54,6 +63,7 @@ static int load(const char *bytes, size_t len, const struct rn_config *running,
     text = rn_config_scan(errs, bytes, len);
   if (text != NULL && rn_config_read(l, text)) {
     rn_config_take_old_keys(l);
+    default_state_file(l);
     check_required(l);
     rn_config_check_keys(l);
     rn_config_doubt_keys(l);

@@ -331,8 +331,8 @@ cluster:
   # : -.
   # server_name: localhost
   # File in which rpcnetd keeps the members for the next start. It is replaced as a whole, and
-  # ignored if it is damaged. Not set: only the seeds are known after a start. Allowed: a text of at
-  # most 255 bytes.
+  # ignored if it is damaged. Not set: a director uses the file members in node.run_dir, and other
+  # nodes know only their seeds after a start. Allowed: a text of at most 255 bytes.
   # state_file: ""
   # Silence on a gossip connection after which this node sends a PING, so that the peer's idle
   # timeout (30s in the published crate) does not end the connection. Allowed: a duration from 100ms

@@ -76,6 +76,17 @@ def a_drain_waits_for_an_answer_on_its_way(world):
     check(node.process.wait(20) == 0, "the node ends with an error")
 
 
+@case
+def a_director_has_its_workers_as_soon_as_it_is_back(world):
+    director, worker = director_and_worker(world)
+    state = Path(director.directory, "run/members")
+    until(lambda: state.exists() and worker.id in state.read_text(), 20, "the director has saved its members")
+    check(director.stop() == 0, "the director ends with an error")
+    director.start()
+    said, why = call(world.place(), director.addr, "echo", "back").communicate()
+    check(said == b"back\n", why.decode())
+
+
 @long_case
 def a_stream_outlives_a_pause_of_its_director(world):
     director, _ = director_and_worker(world)
