@@ -28,8 +28,11 @@ say(struct rn_chain_verdict *v, enum rn_chain_level level, const char *format, .
     return;
   const size_t used = level == v->level ? strlen(v->text) : 0;
   v->level = level;
-  if (used == 0 || used + 2 + strlen(reason) < sizeof(v->text))
-    snprintf(v->text + used, sizeof(v->text) - used, "%s%s", used > 0 ? "; " : "", reason);
+  const size_t joint = used > 0 ? 2 : 0, len = strlen(reason);
+  if (used + joint + len >= sizeof(v->text))
+    return;
+  memcpy(v->text + used, "; ", joint);
+  memcpy(v->text + used + joint, reason, len + 1);
 }
 
 struct words {
