@@ -20,7 +20,8 @@ endforeach
 # Configurations that documents show, and those of docker/.
 test('docs_configurations', python, args: [files('configurations.py'), rpcnet_control], suite: 'tidy')
 
-# The usual linters, on the files that old_files.txt does not name. What they download and compile is shared by all builds.
+# The usual linters (tests/tidy/lint.py), on the files that old_files.txt does not name. What they
+# download and compile is shared by all builds.
 lint_cache = meson.project_source_root() / 'build'
 foreach check : ['old_files', 'clang_tidy', 'ruff', 'mypy', 'clippy', 'rustfmt']
   test('lint_' + check, python, args: [files('lint.py'), '--build', meson.project_build_root(), '--cache', lint_cache, check], suite: 'tidy', timeout: 600)
