@@ -133,6 +133,17 @@ void rpcnet_call_end(struct rpcnet_call *handle) {
 
 /* --- items --- */
 
+/* The status for an item of a call whose event `cancel` is still to come. A handler that sends
+ * until RPCNET_AGAIN must return too, so it hears that after each window of refused bytes. */
+static int refuse_item(struct rpcnet_call *c, uint32_t counted) {
+  if (c->refused < RN_ATTACH_WINDOW) {
+    c->refused += counted;
+    return RPCNET_CLOSED;
+  }
+  c->refused = 0;
+  return RPCNET_AGAIN;
+}
+
 /* Sends an item that uses `counted` bytes of the window. */
 static int send_item(struct rpcnet_call *c, uint16_t type, const void *data, uint32_t len,
                      uint32_t counted) {
@@ -144,8 +155,10 @@ static int send_item(struct rpcnet_call *c, uint16_t type, const void *data, uin
   const bool full = c->sent >= RN_ATTACH_WINDOW;
   /* Only a handler that sends for long has to look ahead, and it must not cost each item. */
   const bool looks = full || (rn_link_in_turn(l) && rn_link_coarse_ns() != l->looked_ns);
-  if (c->finished || c->cancelled || c->given_up || l->dead || (looks && rn_call_is_given_up(c))) {
+  if (c->finished || c->cancelled || l->dead) {
     status = RPCNET_CLOSED;
+  } else if (c->given_up || (looks && rn_call_is_given_up(c))) {
+    status = refuse_item(c, counted);
   } else if (full) {
     c->held_back = true;
     status = RPCNET_AGAIN;

@@ -95,6 +95,7 @@ struct rpcnet_call {
 
   /* lock */
   uint64_t sent;          /* bytes of items that the node has not reported as taken */
+  uint64_t refused;       /* bytes of items that were not sent because of given_up */
   bool given_up;          /* the program was told so: its answer may be incomplete */
   bool held_back;         /* rpcnet_call_send said RPCNET_AGAIN: `writable` is due */
   bool busy;              /* the worker's thread uses the call: do not free it */
