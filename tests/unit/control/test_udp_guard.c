@@ -1,10 +1,12 @@
-/* tests/unit/control/test_udp_guard.c: the guard for UDP ports, on the loopback interface. */
+/* tests/unit/control/test_udp_guard.c: the guard for UDP ports, on loopback and on a veth. */
 #include "rn_test.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <sched.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -23,11 +25,13 @@ static uint16_t free_port(void) {
   return ntohs(a.sin_port);
 }
 
+static uint32_t own_address = INADDR_LOOPBACK;
+
 /* True if a datagram to the port is answered with ICMP port unreachable. */
 static bool unreachable(uint16_t port) {
   struct sockaddr_in a = { .sin_family = AF_INET,
                            .sin_port = htons(port),
-                           .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+                           .sin_addr.s_addr = htonl(own_address) };
   int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   assert_int_equal(connect(fd, (struct sockaddr *)&a, sizeof(a)), 0);
   assert_int_equal(send(fd, "x", 1, 0), 1);
@@ -69,18 +73,25 @@ static void says_when_the_port_is_taken(void **state) {
   assert_non_null(strstr(why, "No such device"));
 }
 
-/* Eight ports; another program has the third. */
+/* Eight ports; another program has the third. A node needs an Ethernet interface. */
 static void of_the_further_ports_the_free_ones_are_taken(void **state) {
   (void)state;
   struct rn_port_attach a;
-  static struct rn_config cfg = { .port = { .interface = "lo",
+  static struct rn_config cfg = { .port = { .interface = "rnt0",
                                             .mode = RN_CONFIG_MODE_SHARED,
                                             .bpf = RN_CONFIG_BPF_OFF,
                                             .dial_ports = 8 } };
   char why[256] = "";
   int other[2];
+  if (unshare(CLONE_NEWNET) != 0)
+    skip();
+  assert_int_equal(system("ip link add rnt0 type veth peer name rnt1 && ip link set lo up && "
+                          "ip address add 192.0.2.1/24 dev rnt0 && ip link set rnt0 up && "
+                          "ip link set rnt1 up"),
+                   0);
+  own_address = 0xc0000201;
   cfg.port.listen_port = free_port() & 0xfff0u;
-  assert_int_equal(rn_udp_guard_open("lo", (uint16_t)(cfg.port.listen_port + 2), other, why, 256),
+  assert_int_equal(rn_udp_guard_open("rnt0", (uint16_t)(cfg.port.listen_port + 2), other, why, 256),
                    RN_OK);
   rn_port_attach_init(&a);
   assert_int_equal(rn_port_attach(&a, &cfg), RN_OK);
@@ -93,7 +104,8 @@ static void of_the_further_ports_the_free_ones_are_taken(void **state) {
   assert_true(unreachable((uint16_t)(cfg.port.listen_port + 7)));
 
   /* Other nodes reach us at the first port. If that port is taken, attaching fails. */
-  assert_int_equal(rn_udp_guard_open("lo", (uint16_t)cfg.port.listen_port, other, why, 256), RN_OK);
+  assert_int_equal(rn_udp_guard_open("rnt0", (uint16_t)cfg.port.listen_port, other, why, 256),
+                   RN_OK);
   assert_int_equal(rn_port_attach(&a, &cfg), RN_ERR_CONFIG);
   rn_udp_guard_close(other);
 }
