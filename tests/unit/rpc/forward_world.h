@@ -13,7 +13,7 @@ struct outcome {
   int done, err;
   char text[256];
   uint8_t *data; /* the result, or all items one after the other */
-  size_t len, items;
+  size_t len, cap, items;
 };
 
 static struct world_keys world_keys;
@@ -83,7 +83,10 @@ static inline int teardown(void **state) {
 /* ---- calls ---- */
 
 static inline void keep(struct outcome *o, const void *data, size_t len) {
-  o->data = realloc(o->data, o->len + len + 1);
+  if (o->len + len >= o->cap) { /* under ASan each realloc copies everything */
+    o->cap = 2 * (o->len + len) + 1;
+    o->data = realloc(o->data, o->cap);
+  }
   memcpy(o->data + o->len, data, len);
   o->len += len;
 }
