@@ -88,6 +88,8 @@ static uint32_t descriptors(void) {
   uint32_t count = 0;
   DIR *dir = opendir("/proc/self/fd");
   assert_non_null(dir);
+  if (dir == NULL) /* clang-tidy does not know that a failed assertion does not return */
+    return 0;
   while (readdir(dir) != NULL)
     count++;
   closedir(dir);
