@@ -150,8 +150,8 @@ static void call_refused(struct rn_client_call *c) {
 
 /* For an error of the server. An earlier try may have run, whatever the last one says. */
 static bool may_have_run(const struct rn_client_call *c, const struct rn_rpc_result *r) {
-  return c->tries > 1 ||
-         !(r->unstarted || rn_wire_is_unknown_method(r->error, r->error_bytes, c->method));
+  return c->tries > 1 || !(rn_wire_is_no_workers(r->error, r->error_bytes) ||
+                           rn_wire_is_unknown_method(r->error, r->error_bytes, c->method));
 }
 
 static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_rpc_result *r) {

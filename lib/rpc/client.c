@@ -323,8 +323,7 @@ static int gather(struct rn_rpc_client_call *c, const uint8_t *data, size_t len)
   return RN_OK;
 }
 
-static void finish_response(struct rn_rpc_client_call *c, const struct rn_wire_response *w,
-                            bool unstarted) {
+static void finish_response(struct rn_rpc_client_call *c, const struct rn_wire_response *w) {
   struct rn_rpc_result r = { .text = "", .id = c->id };
   if (w->id != c->id) {
     client_fail(c, RN_ERR_PROTO, "Connection error: Stream closed unexpectedly");
@@ -337,7 +336,6 @@ static void finish_response(struct rn_rpc_client_call *c, const struct rn_wire_r
     r.err = RN_ERR_REFUSED;
     r.text = text;
     r.error = w->error;
-    r.unstarted = unstarted;
     r.error_bytes = w->error_bytes;
     snprintf(text, sizeof(text), "Stream error: %.*s",
              (int)(w->error_bytes < 230 ? w->error_bytes : 230), w->error);
@@ -352,7 +350,7 @@ static void read_response(struct rn_rpc_client_call *c, const uint8_t *buf, size
   size_t used;
   int err = rn_wire_response_get(buf, len, c->v->max_response_bytes, &w, &used, &c->need);
   if (err == RN_OK) {
-    finish_response(c, &w, used < len && buf[used] == RN_WIRE_UNSTARTED);
+    finish_response(c, &w);
   } else if (err != RN_ERR_SHORT) {
     drop_stream(c);
     client_fail(c, err == RN_ERR_TOOBIG ? RN_ERR_TOOBIG : RN_ERR_PROTO,

@@ -34,7 +34,6 @@ struct rn_rpc_result {
   /* RN_ERR_REFUSED: the peer's own text, UTF-8, whole and without a final NUL. */
   const char *error;
   size_t error_bytes;
-  bool unstarted; /* RN_ERR_REFUSED: RN_WIRE_UNSTARTED has come with the error */
   uint64_t id;
 };
 

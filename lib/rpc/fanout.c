@@ -4,6 +4,7 @@
 #include "util/err.h"
 #include "util/layout.h"
 #include "wire/bincode.h"
+#include "wire/rpc.h"
 
 #include <string.h>
 
@@ -128,7 +129,7 @@ static void fanout_refuse(struct rn_fanout *f, struct rn_call *c, const char *te
                           uint64_t *counter) {
   ++*counter;
   f->stats.errors++;
-  rn_call_error(c, text, strlen(text));
+  rn_call_refuse(c, text);
 }
 
 static void refuse_overloaded(struct rn_fanout *f, struct rn_call *c) {
@@ -263,7 +264,7 @@ static void on_request(struct rn_call *c, const uint8_t *params, size_t len) {
   (void)params; /* rn_call_hold returns them */
   f->stats.calls++;
   if (count == 0) {
-    fanout_refuse(f, c, "Stream error: No workers available", &f->stats.errors_no_worker);
+    fanout_refuse(f, c, RN_WIRE_NO_WORKERS, &f->stats.errors_no_worker);
   } else if (r->in_flight != NULL && !rn_share_may(r->in_flight, holder, 1)) {
     fanout_refuse(f, c, "Internal error: server overloaded", &f->stats.errors_route);
   } else if (count > rn_slab_free_count(f->asks) || !rn_share_may(f->ask_share, holder, count)) {

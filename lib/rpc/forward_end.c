@@ -9,7 +9,7 @@
 /* ---- error answers ---- */
 
 static const char *const texts[WHY_COUNT] = {
-  [WHY_NO_WORKER] = "Stream error: No workers available",
+  [WHY_NO_WORKER] = RN_WIRE_NO_WORKERS,
   [WHY_LATE] = "Request timeout",
   [WHY_BROKEN] = "Connection error: Stream closed unexpectedly",
   [WHY_ROUTE] = "Internal error: server overloaded",
@@ -33,13 +33,12 @@ static void forward_count(struct rn_forward *f, enum fwd_why why) {
   ++*by_why[why];
 }
 
-static int write_text(struct rn_quic_stream *s, uint64_t id, const char *text, bool unstarted) {
-  static const uint8_t mark = RN_WIRE_UNSTARTED;
+static int write_text(struct rn_quic_stream *s, uint64_t id, const char *text) {
   uint8_t head[RN_WIRE_ERROR_HEAD_BYTES];
   size_t len = strlen(text);
   rn_wire_error_head(head, id, len);
-  const struct rn_quic_part parts[] = { { head, sizeof(head) }, { text, len }, { &mark, 1 } };
-  return rn_quic_stream_writev(s, parts, unstarted ? 3 : 2, true);
+  const struct rn_quic_part parts[] = { { head, sizeof(head) }, { text, len } };
+  return rn_quic_stream_writev(s, parts, 2, true);
 }
 
 /* A streaming answer cannot carry an error text. So the client gets an item that failed and the end
@@ -55,10 +54,10 @@ static int write_failed_item(struct rn_quic_stream *s) {
 
 /* text NULL: a reset. fin: the client has ended its half. */
 static void forward_answer(struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id,
-                           const char *text, bool unstarted, bool fin) {
+                           const char *text, bool fin) {
   int err = RN_ERR_CLOSED;
   if (text != NULL)
-    err = kind == RN_HANDLER_UNARY ? write_text(s, id, text, unstarted) : write_failed_item(s);
+    err = kind == RN_HANDLER_UNARY ? write_text(s, id, text) : write_failed_item(s);
   if (!fin && (err != RN_OK || kind == RN_HANDLER_STREAMING))
     rn_quic_stream_stop(s, 0);
   if (err != RN_OK)
@@ -73,7 +72,7 @@ void end_refused(struct rn_forward *f, const struct rn_forward_route *route,
     rn_meter_end(route->meter);
   }
   forward_count(f, why);
-  forward_answer(s, kind, id, texts[why], false, fin);
+  forward_answer(s, kind, id, texts[why], fin);
 }
 
 /* ---- ends ---- */
@@ -164,14 +163,14 @@ void end_failed(struct fwd_call *k, enum fwd_why why) {
   tell_outcome(k, RN_RPC_ERROR);
   bool begun = k->resp.end > 0;
   /* Only a call that may run twice looks for a worker after one has got it. */
-  const bool unstarted =
-      why == WHY_NO_WORKER && (k->tried_count == 0 || !k->route->cfg->idempotent);
+  const bool may_have_run = why == WHY_NO_WORKER && k->tried_count > 0 && k->route->cfg->idempotent;
+  const char *text = may_have_run ? RN_WIRE_NO_WORKERS " (after a try that failed)" : texts[why];
   k->f->stats.errors_begun += begun && (why == WHY_BROKEN || why == WHY_RESET);
   if (k->client != NULL && k->broke && why == WHY_BROKEN) {
     rn_quic_stream_stop(k->client, 0);
     rn_quic_stream_break_off(k->client);
   } else if (k->client != NULL) {
-    forward_answer(k->client, k->kind, k->id, begun ? NULL : texts[why], unstarted, k->req_fin);
+    forward_answer(k->client, k->kind, k->id, begun ? NULL : text, k->req_fin);
   }
   end(k, why == WHY_LATE && call_waits_for_worker(k) ? RN_FORWARD_LATE : RN_FORWARD_DROPPED);
 }

@@ -74,8 +74,11 @@ void rn_call_reply_params(struct rn_call *c);
 /* Ends the call with an error. Unary: text is what the peer gets, UTF-8; above 1,000 bytes it is
  * cut after the last character that fits. Streaming: the peer gets one error item (without the
  * text) and the end. A text that says that the call has not run gets a few words added:
- * RN_WIRE_DRAINING, and that of rn_wire_is_unknown_method. */
+ * RN_WIRE_DRAINING, RN_WIRE_NO_WORKERS and that of rn_wire_is_unknown_method. */
 void rn_call_error(struct rn_call *c, const char *text, size_t len);
+/* Unary, for the node's own handlers: ends a call for which nothing was done, with exactly this
+ * short text. */
+void rn_call_refuse(struct rn_call *c, const char *text);
 
 /* Gossip: the answer, in one frame of one packet if it fits, and FIN; len 0: FIN alone. The call is
  * over. */

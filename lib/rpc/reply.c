@@ -287,6 +287,12 @@ void reply_refused_stream(struct rn_call *c, uint64_t *counter) {
   error_item_and_end(c);
 }
 
+void rn_call_refuse(struct rn_call *c, const char *text) {
+  RN_ASSERT(c->state == CALL_RUNNING);
+  c->v->stats.errors_handler++;
+  write_error(c, text, strlen(text), "", 0);
+}
+
 /* ---- gossip ---- */
 
 struct rn_quic_conn *rn_call_conn(const struct rn_call *c) { return rn_quic_stream_conn(c->s); }
@@ -312,8 +318,8 @@ void rn_call_error(struct rn_call *c, const char *text, size_t len) {
   RN_ASSERT(c->state == CALL_RUNNING);
   /* A handler may pass on the error of a call that it made itself. But this call has run. */
   static const char ran[] = " (said by the handler)";
-  const bool denies_run =
-      rn_wire_is_draining(text, len) || rn_wire_is_unknown_method(text, len, c->h->name);
+  const bool denies_run = rn_wire_is_draining(text, len) || rn_wire_is_no_workers(text, len) ||
+                          rn_wire_is_unknown_method(text, len, c->h->name);
   write_error(c, text, text_bytes(text, len, ERROR_TEXT_MAX), ran,
               denies_run ? sizeof(ran) - 1 : 0);
 }

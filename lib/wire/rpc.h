@@ -49,10 +49,13 @@ static inline bool rn_wire_is_progress(uint64_t had, uint64_t len) {
   return (had + len) >> 10 != had >> 10;
 }
 
-/* A byte behind the response with a director's own error: no worker has got the call. No handler
- * can put it there, whatever text it passes on. Published clients ignore bytes behind a
- * response. */
-#define RN_WIRE_UNSTARTED 0x55
+/* A director's error for a call that no worker has got. A node does not let a handler answer with
+ * exactly this text. */
+#define RN_WIRE_NO_WORKERS "Stream error: No workers available"
+
+static inline bool rn_wire_is_no_workers(const char *error, size_t len) {
+  return len == sizeof(RN_WIRE_NO_WORKERS) - 1 && memcmp(error, RN_WIRE_NO_WORKERS, len) == 0;
+}
 
 /* Whether an error says that the server lacks this very method, so that the call has not run. A
  * node does not let the method's handler answer with such a text. A published server puts "Stream

@@ -115,7 +115,7 @@ def refusals_have_not_run(rig):
     """The method `fail` is a handler that answers with a director's words."""
     for node, method, params, words, ran in ((rig.directors[0], "lonely", b"", "No workers available", False),
                                              (rig.workers[0], "no_such", b"", "Unknown method: no_such", False),
-                                             (rig.workers[0], "fail", b"No workers available", "No workers available", True)):
+                                             (rig.workers[0], "fail", b"No workers available", "available (said by the handler)", True)):
         with rpcnet.Client(node.addr, server_name="localhost") as client:
             try:
                 raise Failed(f"{method} has the result {client.call(method, params)}")
