@@ -547,13 +547,19 @@ def workers_restart_in_turn(world, options):
 @case
 def control_that_knows_nobody_takes_nothing_away(world):
     """The director's control is killed while the control processes of all workers are stopped. So
-    the new control hears of no worker. The lcore keeps using the workers that it knew before."""
+    the new control hears of no worker, and its state file is gone. The lcore keeps using
+    the workers that it knew before."""
     first, nodes = director(world, 2)
+    state = f"{first.directory}/run/members"
     for n in nodes:
         os.kill(n.pids()["control"], signal.SIGSTOP)
     load = client(world, first, 9, 100)
     time.sleep(1)
-    os.kill(first.pids()["control"], signal.SIGKILL)
+    control = first.pids()["control"]
+    until(lambda: os.path.exists(state), 5, "the director has written its state file")
+    os.kill(control, signal.SIGSTOP)
+    os.remove(state)
+    os.kill(control, signal.SIGKILL)
     until(lambda: first.try_ask("members"), 5, "control is there again")
     r = result(load)
     check(workers_of(first) == [], f"it knows {workers_of(first)}")
