@@ -507,7 +507,11 @@ void rn_membership_configure(struct rn_membership *g, const struct rn_config *be
     change_tags(g, &before->cluster.tags, &now->tags);
   rn_seeds_configure(&g->seeds, now);
   seeds_changed(g);
-  g->unsaved |= strcmp(before->cluster.state_file, now->state_file) != 0;
+  if (strcmp(before->cluster.state_file, now->state_file) != 0) {
+    g->unsaved = true;
+    /* Not in this turn: rpcnetd writes to the old file until it has heard TAKEN. */
+    g->pace = (struct rn_state_pace){ .written_ns = now_ns(), .pause_ns = RN_STATE_PAUSE_MIN_NS };
+  }
   g->warned &= (before->cluster.peers_count == 0) == (now->peers_count == 0);
   warn_of_strangers(g);
   settle(g);
