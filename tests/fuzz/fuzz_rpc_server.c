@@ -293,8 +293,8 @@ static void start(uint8_t flags) {
                                       .max_response_bytes = flags & 16 ? 100 : 0,
                                       .request_timeout_ns = flags & 32 ? 20 * MS : 500 * MS,
                                       .stream_item_timeout_ns = flags & 32 ? 10 * MS : 1000 * MS };
-  if (mem == NULL)
-    mem = aligned_alloc(64, rn_rpc_server_footprint(&lim));
+  if (mem == NULL && (mem = aligned_alloc(64, rn_rpc_server_footprint(&lim))) != NULL)
+    memset(mem, 0, rn_rpc_server_footprint(&lim));
   CHECK(mem != NULL && rn_rpc_methods_footprint(METHODS_MAX) <= sizeof(names_mem));
   rn_wheel_init(&quic.wheel, 1000 * MS);
   CHECK(rn_rpc_server_init(mem, &lim, &cfg, &quic.wheel, &server) == RN_OK);
