@@ -87,7 +87,10 @@ remembered() {
   in_us ip link show dev rn0 | grep 'prog/xdp'
 }
 descriptors() { find "/proc/$node/fd" -mindepth 1 | wc -l; }
-before=$(remembered) first_dataplane=$(dataplane)
+# The node announces the methods of its applications once a second.
+settled() { before=$(remembered) && sleep 1.1 && [[ $before == *rpcnet.methods* && $before == "$(remembered)" ]]; }
+check 'the worker announces its methods' within 10 settled
+first_dataplane=$(dataplane)
 
 # ---- upgrades under load ----
 
