@@ -219,6 +219,16 @@ static void the_servers_idle_timeout_counts(void **state) {
   assert_int_equal(server_signatures(f->server), 4);
 }
 
+/* The paused server reads what has come, and acknowledges it. The clock never jumps while the
+ * server is in the middle of that. */
+static void let_server_answer(struct fix *f) {
+  for (int turn = 0; turn < 2; turn++) {
+    server_pause(f->server, false);
+    server_pause(f->server, true);
+    ahead_ms += 100; /* longer than an acknowledgement may be delayed */
+  }
+}
+
 static void a_slow_reader_keeps_the_connection(void **state) {
   struct fix *f = *state;
   connect_client(f);
@@ -226,12 +236,15 @@ static void a_slow_reader_keeps_the_connection(void **state) {
   for (int i = 0; i < 20; i++)
     assert_int_equal(rpcnet_stream_send(s, "item", 4, 0), RPCNET_OK);
   count(f); /* all items have come back now */
+  server_pause(f->server, true);
+  const uint64_t sent = server_sent(f->server);
   for (int i = 0; i < 20; i++) {
-    const uint64_t sent = server_sent(f->server);
+    let_server_answer(f);
     ahead_ms += 4000;
     expect(rpcnet_stream_next(s, 20000), RPCNET_ANSWER_OK, 1, "item");
-    AWAIT(server_sent(f->server) > sent);
   }
+  assert_true(server_sent(f->server) >= sent + 8); /* a PING at least every 10 s */
+  server_pause(f->server, false);
   rpcnet_stream_end(s);
   expect(rpcnet_stream_next(s, 20000), RPCNET_ANSWER_END, 1, "");
   rpcnet_stream_close(s);
