@@ -295,6 +295,15 @@ class Generator(unittest.TestCase):
             self.assertNotIn("user_name", files["types.h"])
         self.assertIn("has an accent as a character of its own", self.generated(SPELLED.replace("wait", "cafe\u0301"))[0])
 
+    def test_a_misspelt_attribute_gets_a_warning(self):
+        def warnings(attribute):
+            return self.generated(f"#[service] trait FileStore {{ #[{attribute}] async fn a(&self) -> Result<u8, u8>; }}")[0]
+
+        for attribute in "rpcnet::idempotnet", "rpcnet::retry", "Idempotent", "idempotant", "cfg_attr(all(), rpcnet::idempotent)":
+            self.assertIn("a.rpc.rs:1:32: warning: this attribute has no effect", warnings(attribute), attribute)
+        for attribute in "rpcnet::idempotent", "idempotent", "allow(unused)", "tracing::instrument":
+            self.assertEqual(warnings(attribute), "")
+
     def test_a_type_that_doubles_on_each_level_is_read_in_time(self):
         aliases = "".join(f"type T{i} = (T{i + 1}, T{i + 1});" for i in range(60)) + "type T60 = u8; struct A(T0);"
         structs = "".join(f"#[derive(Default)] struct T{i}(T{i + 1}, T{i + 1});" for i in range(60)) + "type T60 = u8; struct A(u8, #[serde(default)] T0);"

@@ -135,6 +135,21 @@ pub fn has(attrs: &[Attribute], name: &str) -> bool {
     attrs.iter().any(|attr| attr.path().segments.last().is_some_and(|last| last.ident == name))
 }
 
+/// Finds attributes of a method that are evidently meant for rpcnet-gen, and that it does not follow.
+pub fn without_effect(attrs: &[Attribute]) -> impl Iterator<Item = Error> + '_ {
+    let is_meant = |attr: &&Attribute| {
+        let names: Vec<String> = attr.path().segments.iter().map(|s| s.ident.to_string()).collect();
+        match &names[..] {
+            [.., last] if last == "idempotent" => false,
+            [only] if only == "cfg_attr" => mentions(attr, "idempotent"),
+            [only] => only.to_ascii_lowercase().starts_with("idem"),
+            _ => names.first().is_some_and(|first| first == "rpcnet"),
+        }
+    };
+    let why = "this attribute has no effect: the only one for a method is #[rpcnet::idempotent]";
+    attrs.iter().filter(is_meant).map(move |attr| Error::new(attr.path().span(), why))
+}
+
 pub fn docs(attrs: &[Attribute]) -> Vec<String> {
     let texts = attrs.iter().filter(|attr| attr.path().is_ident("doc")).filter_map(|attr| {
         match &attr.meta.require_name_value().ok()?.value {

@@ -51,6 +51,11 @@ pub fn service(file: &File, file_name: &str, codec: Codec, warnings: &mut Vec<No
     let name = definition.ident.unraw().to_string();
     let mut types = Types::new(&paths, snake(&name), codec);
     let (methods, method_places) = methods::read(definition, module, &mut types)?;
+    for item in &definition.items {
+        if let syn::TraitItem::Fn(method) = item {
+            warnings.extend(attributes::without_effect(&method.attrs).map(Note::from));
+        }
+    }
     types.settle()?;
     let left_out = types.add_declared();
     warnings.extend(paths.take_assumption().into_iter().chain(left_out).map(Note::from));
