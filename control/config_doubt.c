@@ -115,6 +115,8 @@ void rn_config_doubt_keys(struct rn_config_load *l) {
             RN_CONFIG_director_routes, "nothing is forwarded; write director.enabled: true");
   doubt_key(l, c->cluster.seeds_count > 0 && absent(l, RN_CONFIG_cluster_enabled),
             RN_CONFIG_cluster_seeds, "no seed is contacted; write cluster.enabled: true");
+  doubt_key(l, !absent(l, RN_CONFIG_http_listen) && absent(l, RN_CONFIG_http_enabled),
+            RN_CONFIG_http_listen, "nothing listens there; write http.enabled: true");
   doubt_key(l, absent(l, require) && l->given[require].at.line != 0 && c->tls.ca[0] != '\0',
             require,
             "found nothing, so clients without a certificate are let in; write true or false");

@@ -132,6 +132,7 @@ static void texts_that_never_match_get_a_warning(void **state) {
     { "cluster: {tags: {role: \u201cworker\u201d}}", "cluster.tags.role", "<U+201C>worker" },
     { "cluster: {tags: {role\u200b: a}}", "cluster.tags.role<U+200B>", "invisible" },
     { "cluster: {tags: {zone: }}", "cluster.tags.zone", "does not have the tag" },
+    { "http: {listen: '0.0.0.0:9464'}", "http.listen", "http.enabled: true" },
     { "cluster: {seeds: [a:1]}", "cluster.seeds", "cluster.enabled: true" },
     { "director: {worker_tags: {zone: eu-*}}", "director.worker_tags.zone", "wildcard" },
     { ROUTE("method: 'A.a, A.b'"), "director.routes[0].method", "several words" },
