@@ -292,25 +292,26 @@ void rn_place_replied(struct rn_cluster_client *c, struct rn_choice *choice,
                rn_bal_reply_of_error(choice->pool->bal, &choice->ticket, a->data, a->len));
 }
 
-/* Says what the end of a stream means, as a director does (dataplane/serve/proxy.c). */
-static void judge_stream(struct rn_cluster_client *c, const struct rn_job *job,
-                         enum rn_bal_outcome outcome) {
+/* Says what the end of a call means, as a director does (dataplane/serve/proxy.c). */
+static void judge_end(struct rn_cluster_client *c, const struct rn_job *job,
+                      enum rn_bal_outcome outcome) {
   struct rn_choice *choice = job->choice;
+  const uint64_t patience_ns = choice->streaming ? RN_BAL_MUTE_STREAM_NS : RN_BAL_MUTE_CALL_NS;
   const bool mute = job->sent && outcome == RN_BAL_CANCELLED && !choice->ticket.answered &&
-                    rn_cluster_client_now(c) >= choice->ticket.begin_ns + RN_BAL_MUTE_STREAM_NS;
+                    rn_cluster_client_now(c) >= choice->ticket.begin_ns + patience_ns;
   if (choice->failed_item || mute)
     tell_reply(c, choice, RN_BAL_ERROR);
-  else if (outcome == RN_BAL_GOOD && !choice->good_item)
+  else if (choice->streaming && outcome == RN_BAL_GOOD && !choice->good_item)
     tell_reply(c, choice, RN_BAL_RESULT);
 }
 
 void rn_place_undo(struct rn_cluster_client *c, struct rn_job *job, enum rn_bal_outcome outcome) {
   struct rn_worker *w = rn_worker_of(job->peer);
   struct rn_choice *choice = job->choice;
-  if (choice->pool != NULL && choice->streaming)
-    judge_stream(c, job, outcome);
-  if (choice->pool != NULL)
+  if (choice->pool != NULL) {
+    judge_end(c, job, outcome);
     rn_bal_done(choice->pool->bal, &choice->ticket, outcome, rn_cluster_client_now(c));
+  }
   choice->pool = NULL;
   w->shown.failures += outcome == RN_BAL_BAD || outcome == RN_BAL_LATE;
   /* The connection was lost with the job on it. A call that is made again should go elsewhere. */

@@ -465,6 +465,11 @@ void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome 
   }
   uint32_t idx = (uint32_t)(it - b->items);
   RN_ASSERT(it->open_count > 0);
+  const bool bad = outcome == RN_BAL_BAD ||
+                   (outcome == RN_BAL_LATE && (t->probe || it->answered_ns <= t->begin_ns));
+  /* The worker has answered later calls, so the timeout counts for the method alone. */
+  if (outcome == RN_BAL_LATE && !bad && !t->answered)
+    method_replied(b, t, RN_BAL_ERROR, now_ns);
   if (t->method_probe)
     method_probe_lost(b, it, t, now_ns);
   if (outcome == RN_BAL_GOOD)
@@ -472,8 +477,6 @@ void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome 
   it->open_count--;
   b->open_count--;
   b->set_open -= set_has(&b->set, idx) && !b->dirty;
-  const bool bad = outcome == RN_BAL_BAD ||
-                   (outcome == RN_BAL_LATE && (t->probe || it->answered_ns <= t->begin_ns));
   if (bad || outcome == RN_BAL_LATE) {
     uint64_t took_ns = now_ns > t->begin_ns ? now_ns - t->begin_ns : 0;
     /* A timeout counts as slow, but a quick refusal does not count as a quick answer. */

@@ -35,6 +35,8 @@
 /* A published worker never answers a streaming method that it lacks. So a stream that is given up
  * after this long without an item counts as RN_BAL_ERROR. */
 #define RN_BAL_MUTE_STREAM_NS UINT64_C(500000000)
+/* The same for a unary call: a service that hangs shows only in callers that stop waiting. */
+#define RN_BAL_MUTE_CALL_NS UINT64_C(50000000)
 
 struct rn_bal; /* opaque; balance_priv.h */
 struct rn_bal_set;

@@ -36,7 +36,8 @@ struct slot {
   uint16_t route;
   uint16_t meter_idx; /* of the worker */
   bool first;         /* the call's first worker */
-  bool mute;          /* a streaming call whose worker has sent no item */
+  bool mute;          /* the worker has sent no answer and no item */
+  bool streaming;
 };
 
 struct route {
@@ -170,7 +171,8 @@ static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_
   s->ticket = t;
   s->route = (uint16_t)(r - f->routes);
   s->first = q->tried_count == 0;
-  s->mute = ask.streaming;
+  s->mute = true;
+  s->streaming = ask.streaming;
   const struct rn_bal_worker *w = rn_bal_worker_of(b, &t);
   s->meter_idx = rn_worker_meters_begin(&f->meters, w);
   *addr = w->addr;
@@ -235,6 +237,14 @@ static bool on_replied(void *ctx, uint32_t worker, const char *error, size_t err
   return reply == RN_BAL_UNKNOWN_METHOD;
 }
 
+/* Whether a call that was given up has waited so long that this says something about its worker.
+ * A route that hedges gives up the slower of two tries, however well that worker is. */
+static bool waited_in_vain(const struct rn_proxy *f, const struct slot *s, uint64_t now_ns) {
+  const bool patient = s->streaming || f->routes[s->route].to.hedge_ns != 0;
+  return s->mute &&
+         now_ns - s->ticket.begin_ns >= (patient ? RN_BAL_MUTE_STREAM_NS : RN_BAL_MUTE_CALL_NS);
+}
+
 static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, uint64_t latency_ns) {
   static const enum rn_bal_outcome outcomes[] = {
     [RN_FORWARD_ANSWERED] = RN_BAL_GOOD,     [RN_FORWARD_UNREACHED] = RN_BAL_BAD,
@@ -246,7 +256,7 @@ static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, ui
   struct rn_bal *b = f->routes[s->route].bal;
   const uint64_t now_ns = rn_wheel_now(f->wheel);
   RN_ASSERT(slot_of(f, worker) == s);
-  if (s->mute && how == RN_FORWARD_DROPPED && now_ns - s->ticket.begin_ns >= RN_BAL_MUTE_STREAM_NS)
+  if (how == RN_FORWARD_DROPPED && waited_in_vain(f, s, now_ns))
     count_error(f, s, RN_BAL_ERROR);
   if (latency_ns != 0)
     rn_bal_answered(b, &s->ticket, s->ticket.begin_ns + latency_ns);

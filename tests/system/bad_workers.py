@@ -73,7 +73,7 @@ def each(service):
     return [f"{strategy}.{service}" for strategy in STRATEGIES]
 
 
-async def failed_share(client, method, calls, seconds):
+async def failed_share(client, method, calls, seconds, timeout=30):
     """Makes at least so many calls, for at least so long."""
     outcomes, loop = [], asyncio.get_running_loop()
     end = loop.time() + seconds
@@ -81,7 +81,7 @@ async def failed_share(client, method, calls, seconds):
     async def caller():
         while len(outcomes) < calls or loop.time() < end:
             try:
-                outcomes.append(await client.call(method) != b"done")
+                outcomes.append(await client.call(method, timeout=timeout) != b"done")
             except rpcnet.Error:
                 outcomes.append(True)
 
@@ -132,6 +132,29 @@ def one_worker_fails_or_lacks_a_service(world):
 @long_case
 def the_same_after_five_seconds(world):
     three_workers(world, 5)
+
+
+@long_case
+def a_service_hangs(world):
+    """The callers give up long before the route's timeout, and the worker's other service goes on."""
+    with Farm(world, [{"method": "random.*", "strategy": "random"}]) as farm:
+        shops = [farm.serve(worker, "works", ["random.shop"]) for worker in farm.workers]
+        for worker in farm.workers:
+            farm.serve(worker, "works", ["random.mail"])
+        farm.settle()
+
+        async def share(**options):
+            with farm.client(**options) as client:
+                mail = asyncio.create_task(failed_share(client, "random.mail", 0, 10))
+                await failed_share(client, "random.shop", 0, 5, timeout=0.3)
+                return await failed_share(client, "random.shop", 100, 5, timeout=0.3), await mail
+
+        shops[0].send_signal(signal.SIGSTOP)
+        for through, options in (("a client of the cluster", {"cluster": True, "strategy": "random"}), ("the director", {})):
+            shop, mail = asyncio.run(share(**options))
+            note(f"failed calls through {through}: {100 * shop:.1f} % of the service that hangs, {100 * mail:.1f} % of the other")
+            check(shop < 0.05 and mail < 0.05, f"{shop:.3f} and {mail:.3f} of the calls failed")
+        until(lambda: "the worker w0" in farm.doctor("workers"), PATIENCE_S, "doctor names the worker")
 
 
 @long_case

@@ -236,6 +236,10 @@ static void fails(struct rn_call *c, const uint8_t *params, size_t len) {
   rn_call_error(c, (const char *)params, len);
 }
 
+static void hangs(struct rn_call *c, const uint8_t *params, size_t len) {
+  (void)c, (void)params, (void)len;
+}
+
 static void stream_works(struct rn_call *c) {
   assert_int_equal(rn_call_item(c, "item", 4), RN_OK);
   rn_call_end(c);
@@ -249,6 +253,7 @@ static void stream_breaks_off(struct rn_call *c) {
 static const struct rn_handler
     good = { .name = "Shop.buy", .kind = RN_HANDLER_UNARY, .request = works },
     bad = { .name = "Shop.buy", .kind = RN_HANDLER_UNARY, .request = fails },
+    hung = { .name = "Shop.buy", .kind = RN_HANDLER_UNARY, .request = hangs },
     good_stream = { .name = "Shop.scan", .kind = RN_HANDLER_STREAMING, .open = stream_works },
     bad_stream = { .name = "Shop.scan", .kind = RN_HANDLER_STREAMING, .open = stream_breaks_off },
     mute_stream = { .name = "Shop.scan", .kind = RN_HANDLER_STREAMING };
@@ -288,6 +293,36 @@ static void a_failing_worker_is_ejected_from_that_method(void **state) {
   const uint64_t before = worker_stats(0)->requests;
   assert_int_equal(failures_of(6, "echo", "x"), 0);
   assert_int_equal(worker_stats(0)->requests, before + 2);
+}
+
+/* Makes calls, one after the other, and gives each up after 100 ms. Returns how many that hit. */
+static uint32_t given_up_of(uint32_t calls) {
+  uint32_t given_up = 0;
+  for (uint32_t i = 0; i < calls; i++) {
+    struct outcome o = { 0 };
+    struct rn_rpc_client_call *c = call(&o, "Shop.buy", "x", 1);
+    run_ms(100);
+    given_up += o.done == 0;
+    if (o.done == 0)
+      rn_rpc_client_cancel(c);
+    forget(&o);
+  }
+  return given_up;
+}
+
+/* The callers' timeout is shorter than the route's, so the director never sees a call time out. */
+static void a_worker_whose_callers_give_up_is_ejected(void **state) {
+  (void)state;
+  serve(&hung, &good);
+  assert_in_range(given_up_of(40), 5, 8);
+  assert_int_equal(rn_director_stats(director)->ejected, 1);
+}
+
+static void callers_that_give_up_everywhere_eject_nobody(void **state) {
+  (void)state;
+  serve(&hung, &hung);
+  assert_int_equal(given_up_of(40), 40);
+  assert_int_equal(rn_director_stats(director)->ejected, 0);
 }
 
 static void streams_count_too(uint64_t wait_ms) {
@@ -369,6 +404,8 @@ int main(void) {
     cmocka_unit_test_setup_teardown(consistent_hash_chooses_the_worker_by_the_params, start_hashing,
                                     stop),
     cmocka_unit_test_setup_teardown(a_failing_worker_is_ejected_from_that_method, start_once, stop),
+    cmocka_unit_test_setup_teardown(a_worker_whose_callers_give_up_is_ejected, start_once, stop),
+    cmocka_unit_test_setup_teardown(callers_that_give_up_everywhere_eject_nobody, start_once, stop),
     cmocka_unit_test_setup_teardown(a_worker_whose_streams_end_with_a_failed_item_is_ejected,
                                     start_once, stop),
     cmocka_unit_test_setup_teardown(a_worker_that_never_answers_a_stream_is_ejected, start_once,

@@ -121,6 +121,30 @@ static void a_failing_worker_is_ejected_and_comes_back(void **state) {
   }
 }
 
+/* The worker answers its other method meanwhile, so it is not late as a whole. */
+static void a_worker_at_which_one_method_times_out_is_ejected_from_it(void **state) {
+  (void)state;
+  start(RN_STRATEGY_round_robin, 3, 1);
+  uint32_t late = 0;
+  for (uint32_t i = 0; i < 60; i++) {
+    struct rn_bal_ticket t, other;
+    const uint32_t worker = pick(names[0], 0, &t);
+    for (uint32_t n = 0; n < 3; n++) {
+      f.now_ns += MS;
+      pick(names[1], 0, &other);
+      answer(&other, RN_BAL_RESULT, f.now_ns);
+    }
+    late += worker == 0;
+    if (worker == 0)
+      rn_bal_done(f.s.b, &t, RN_BAL_LATE, f.now_ns);
+    else
+      answer(&t, RN_BAL_RESULT, f.now_ns);
+  }
+  assert_in_range(late, 5, 8);
+  assert_int_equal(stats()->ejected, 1);
+  stop();
+}
+
 static void a_few_calls_are_enough(void **state) {
   (void)state;
   EACH_STRATEGY(s) {
@@ -416,6 +440,7 @@ static void only_the_calls_own_name_counts_as_unknown(void **state) {
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_failing_worker_is_ejected_and_comes_back),
+    cmocka_unit_test(a_worker_at_which_one_method_times_out_is_ejected_from_it),
     cmocka_unit_test(a_few_calls_are_enough),
     cmocka_unit_test(errors_that_all_give_alike_eject_nobody),
     cmocka_unit_test(a_worker_stands_out_among_common_errors),
