@@ -82,6 +82,12 @@ static void check_interface(const struct rn_host *h, struct rn_finding *f) {
               "the machine routes from %s",
               name);
     rn_command(f, "ip -details link show dev %s", name);
+  } else if (it.is_l3s) {
+    rn_found(f, RN_CHECK_BROKEN,
+             "%s is an %s interface in mode l3s, in which the node gets none of its frames", name,
+             it.kind);
+    rn_wanted(f, "an ipvlan interface in mode l2 or l3");
+    rn_command(f, "ip -details link show dev %s", name);
   } else if (is_part && h->cfg->port.mode == RN_CONFIG_MODE_SHARED) {
     rn_found(f, RN_CHECK_BROKEN, "%s is a port of the %s %s, which has the addresses and routes",
              name, master.kind, master.name);

@@ -78,6 +78,11 @@ static void copy_value(void *to, size_t bytes, const struct rtattr *a) {
     memcpy(to, RTA_DATA(a), RTA_PAYLOAD(a) < bytes ? RTA_PAYLOAD(a) : bytes);
 }
 
+/* The attribute of this type inside outer. outer may be NULL. */
+static const struct rtattr *find_inside(const struct rtattr *outer, uint16_t type) {
+  return outer != NULL ? find_among(RTA_DATA(outer), RTA_PAYLOAD(outer), type) : NULL;
+}
+
 int rn_netlink_interface(int fd, uint32_t ifindex, struct rn_netlink_interface *out) {
   const struct ifinfomsg which = { .ifi_index = (int)ifindex };
   union rn_netlink_request r;
@@ -93,8 +98,12 @@ int rn_netlink_interface(int fd, uint32_t ifindex, struct rn_netlink_interface *
   copy_value(out->name, sizeof(out->name) - 1, find_attr(&a.h, sizeof(*m), IFLA_IFNAME));
   copy_value(out->mac, sizeof(out->mac), find_attr(&a.h, sizeof(*m), IFLA_ADDRESS));
   const struct rtattr *info = find_attr(&a.h, sizeof(*m), IFLA_LINKINFO);
-  if (info != NULL)
-    copy_value(out->kind, sizeof(out->kind) - 1,
-               find_among(RTA_DATA(info), RTA_PAYLOAD(info), IFLA_INFO_KIND));
+  copy_value(out->kind, sizeof(out->kind) - 1, find_inside(info, IFLA_INFO_KIND));
+  if (strcmp(out->kind, "ipvlan") == 0 || strcmp(out->kind, "ipvtap") == 0) {
+    uint16_t mode = IPVLAN_MODE_L2;
+    copy_value(&mode, sizeof(mode),
+               find_inside(find_inside(info, IFLA_INFO_DATA), IFLA_IPVLAN_MODE));
+    out->is_l3s = mode == IPVLAN_MODE_L3S;
+  }
   return 0;
 }

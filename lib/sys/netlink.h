@@ -2,6 +2,7 @@
  * The kernel writes the answer during the request, so nothing here waits for it. */
 #pragma once
 #include <linux/rtnetlink.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -40,6 +41,7 @@ struct rn_netlink_interface {
   uint32_t master; /* index of the interface that this one is part of; 0: none */
   uint16_t type;   /* ARPHRD_... */
   uint8_t mac[6];  /* zeros if it has none */
+  bool is_l3s;     /* ipvlan or ipvtap in mode l3s: its packets bypass packet sockets */
 };
 
 /* Describes an interface. fd and the result are as for rn_netlink_ask; after an error *out is

@@ -7,3 +7,6 @@ test('sys_process', executable('test_sys_process', 'test_process.c', include_dir
                                 c_args: '-DCHILD="@0@"'.format(sys_child.full_path()),
                                 dependencies: [sys_dep, dep_cmocka]),
      suite: 'unit', depends: sys_child)
+test('sys_netlink', executable('test_sys_netlink', 'test_netlink.c', include_directories: test_inc,
+                                dependencies: [sys_dep, dep_cmocka]),
+     suite: 'unit')
