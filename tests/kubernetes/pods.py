@@ -1,27 +1,63 @@
-"""Runs the pods of rendered manifests as Docker containers, and does to them what a kubelet would.
-
-There is one machine and no kube-proxy. Docker's DNS stands for the headless Services.
-"""
+"""Runs the pods of rendered manifests as Docker containers, and does to them what a kubelet would."""
 import http.client
 import itertools
+import json
 import subprocess
 import time
 
 from nodes import check, run
+from wiring import endpoint
 
 SUBNET = "172.28.87"
 
 
-class Cluster:
-    """objects: the manifests. secrets: the files of each Secret. Containers and network are named after `name`."""
+def remove_containers(name):
+    """Removes the containers that are named after `name`."""
+    containers = run("docker", "ps", "-aq", "--filter", f"name=^{name}-").split()
+    subprocess.run(["docker", "rm", "-f", *containers], capture_output=True, check=False)
 
-    def __init__(self, name, image, objects, secrets, work):
-        self.name, self.image, self.objects, self.secrets, self.work = name, image, objects, secrets, work
+
+class DockerBridge:
+    """A pod network without kube-proxy. Docker's DNS stands for the headless Services. machine.py has other networks."""
+
+    def __init__(self, name):
+        self.name = name
+        run("docker", "network", "create", "--subnet", f"{SUBNET}.0/24", "--ip-range", f"{SUBNET}.128/25", name)
+
+    def join(self, number, hostname, dns_names):
+        """Returns the address of a new pod, and the arguments of docker run for its container."""
+        ip = f"{SUBNET}.{number}"
+        return ip, ["--hostname", hostname, "--network", self.name, "--ip", ip, *(f"--network-alias={name}" for name in dns_names)]
+
+    def get(self, ip, port, path):
+        """The status of an HTTP request; None if there is no answer."""
+        connection = http.client.HTTPConnection(ip, port, timeout=1)
+        try:
+            connection.request("GET", path)
+            return connection.getresponse().status
+        except OSError:
+            return None
+        finally:
+            connection.close()
+
+    def end(self):
+        remove_containers(self.name)
+        run("docker", "network", "rm", self.name)
+
+
+class Cluster:
+    """objects: the manifests. The containers are named after the network, whose end() removes them. work: a directory
+    for the volumes, and for the certificate node.crt."""
+
+    def __init__(self, network, image, objects, work):
+        self.network, self.name, self.image, self.objects, self.work = network, network.name, image, objects, work
+        run("tools/certs", "--name", "rpcnet", "--name", "rpcnet.rpcnet", work)
+        crt, key = (work / "node.crt").read_text(), (work / "node.key").read_text()
+        self.secrets = {"rpcnet-tls": {"tls.crt": crt, "tls.key": key, "ca.crt": crt}}
         self.numbers = itertools.count(10)  # no address is used twice
         knows_bpf = subprocess.run(["docker", "run", "--rm", "--network", "none", "--cap-add", "BPF", image, "--version"],
                                    capture_output=True, check=False).returncode == 0
         self.instead = {} if knows_bpf else {"BPF": "SYS_ADMIN"}
-        run("docker", "network", "create", "--subnet", f"{SUBNET}.0/24", "--ip-range", f"{SUBNET}.128/25", name)
 
     def all(self, kind):
         return [o for o in self.objects if o["kind"] == kind]
@@ -36,11 +72,6 @@ class Cluster:
             return self.secrets[volume["secret"]["secretName"]], volume["secret"].get("defaultMode", 0o644)
         return next(m["data"] for m in self.all("ConfigMap") if m["metadata"]["name"] == volume["configMap"]["name"]), 0o644
 
-    def end(self):
-        containers = run("docker", "ps", "-aq", "--filter", f"name=^{self.name}-").split()
-        subprocess.run(["docker", "rm", "-f", *containers], capture_output=True, check=False)
-        run("docker", "network", "rm", self.name)
-
 
 class Pod:
     """A pod of a StatefulSet or DaemonSet, started at once. without: a capability that it does not get."""
@@ -50,10 +81,10 @@ class Pod:
         self.cluster, self.spec = cluster, template["spec"]
         (self.container,) = self.spec["containers"]
         self.name = f"{workload['metadata']['name']}-{suffix}"
-        self.box, self.ip = f"{cluster.name}-{number}", f"{SUBNET}.{number}"
+        self.box = f"{cluster.name}-{number}"
+        self.ip, network = cluster.network.join(number, self.name, cluster.dns_names(template["metadata"]["labels"]))
         fields = {"metadata.name": self.name, "status.podIP": self.ip}
-        run("docker", "run", "-d", "--name", self.box, "--hostname", self.name, "--network", cluster.name, "--ip", self.ip,
-            *(f"--network-alias={name}" for name in cluster.dns_names(template["metadata"]["labels"])),
+        run("docker", "run", "-d", "--name", self.box, *network,
             *(f"--env={e['name']}={e.get('value') or fields[e['valueFrom']['fieldRef']['fieldPath']]}" for e in self.container["env"]),
             *self.limits(without), *map(self.mount, self.container["volumeMounts"]), cluster.image, *self.container.get("args", []))
 
@@ -83,14 +114,18 @@ class Pod:
 
     def get(self, path, port="http"):
         """The status of an HTTP request to the pod's address; None if there is no answer."""
-        connection = http.client.HTTPConnection(self.ip, self.port(port), timeout=1)
-        try:
-            connection.request("GET", path)
-            return connection.getresponse().status
-        except OSError:
-            return None
-        finally:
-            connection.close()
+        return self.cluster.network.get(self.ip, self.port(port), path)
+
+    def address(self):
+        return endpoint(self.ip, self.port("rpc"))
+
+    def workers(self):
+        """What a director says about its workers."""
+        return json.loads(run("docker", "exec", self.box, "rpcnetctl", "workers", "echo", "--json"))["workers"]
+
+    def knows(self, workers):
+        """Whether a director has these workers, and no others."""
+        return sorted(w["addr"] for w in self.workers()) == sorted(pod.address() for pod in workers)
 
     def passes(self, probe):
         return self.get(**self.container[probe]["httpGet"]) == 200
