@@ -109,6 +109,7 @@ struct rn_cluster {
   uint64_t quarter_ns; /* next extra Ping to published nodes; UINT64_MAX: none */
   struct rn_cluster_stats stats;
   struct rn_cluster_foreigner foreigner;
+  struct rn_cluster_unmet unmet;
 };
 
 /* ---- cluster.c ---- */

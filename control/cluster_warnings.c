@@ -32,7 +32,20 @@ static void warn_of_foreigner(struct rn_cluster_warnings *w, const struct rn_clu
   w->foreign_said = refused;
 }
 
+static void warn_of_unmet(struct rn_cluster_warnings *w, const struct rn_cluster *c,
+                          uint64_t now_ns) {
+  const struct rn_cluster_unmet *u = rn_cluster_unmet(c, now_ns);
+  char at[RN_ADDR_TEXT_BYTES], by[RN_ADDR_TEXT_BYTES];
+  uint64_t held_back;
+  if (u != NULL && rn_log_may(&w->unmet_limit, now_ns, EVERY_NS, 1, &held_back))
+    rn_warn(
+        "cluster: a node gossips from %s, but does not answer at %s, which it advertises. So it "
+        "is no member. Let UDP pass to that address, or set cluster.advertise_addr on that node",
+        rn_addr_text(&u->by, by), rn_addr_text(&u->at, at));
+}
+
 void rn_cluster_warn(struct rn_cluster_warnings *w, const struct rn_cluster *c, uint64_t now_ns) {
   warn_of_twin(w, rn_cluster_members(c), now_ns);
   warn_of_foreigner(w, c, now_ns);
+  warn_of_unmet(w, c, now_ns);
 }

@@ -5,9 +5,10 @@
 
 /* All zeros at first. */
 struct rn_cluster_warnings {
-  struct rn_log_limit twin_limit, foreign_limit;
+  struct rn_log_limit twin_limit, foreign_limit, unmet_limit;
   uint64_t twins_said, foreign_said; /* the cluster's counters at the last warning */
 };
 
-/* Call it once a second. Warns of a node with our id, and of nodes of another cluster. */
+/* Call it once a second. Warns of a node with our id, of nodes of another cluster, and of a node that
+ * cannot be reached at the address that it advertises. */
 void rn_cluster_warn(struct rn_cluster_warnings *w, const struct rn_cluster *c, uint64_t now_ns);

@@ -1,6 +1,8 @@
 /* tools/doctor/check_cluster.c: partitions, routes without a worker, and lost members. */
 #include "tools/doctor/check.h"
 
+#include <string.h>
+
 static bool is_split(yyjson_val *cluster, struct rn_finding *f) {
   if (!rn_json_is(cluster, "partition", "partitioned"))
     return false;
@@ -51,6 +53,17 @@ static bool has_lost_member(yyjson_val *cluster, struct rn_finding *f) {
   return true;
 }
 
+static bool is_alone(const struct rn_span *s, yyjson_val *cluster, struct rn_finding *f) {
+  const char *seeds = rn_span_config(s, "cluster.seeds");
+  if (rn_json_number(cluster, "alive") != 1 || strlen(seeds) <= strlen("[]"))
+    return false;
+  rn_found(f, RN_CHECK_SLOW, "this node has found no other member at its seeds");
+  rn_wanted(f, "a node of the same cluster.name at one of %s, and UDP that passes both ways",
+            seeds);
+  rn_command(f, "journalctl -u rpcnet -n 50");
+  return true;
+}
+
 void rn_doctor_cluster(const struct rn_span *s, struct rn_finding *f) {
   yyjson_val *cluster = rn_span_status(s, "/cluster");
   const double health = rn_span_usual(s, "/cluster/health");
@@ -58,7 +71,8 @@ void rn_doctor_cluster(const struct rn_span *s, struct rn_finding *f) {
     rn_found(f, RN_CHECK_FINE, "the node is in no cluster");
     return;
   }
-  if (is_split(cluster, f) || has_empty_route(s, f) || has_lost_member(cluster, f))
+  if (is_split(cluster, f) || has_empty_route(s, f) || has_lost_member(cluster, f) ||
+      is_alone(s, cluster, f))
     return;
   if (health > 0 && s->seconds > 0) {
     rn_found(f, RN_CHECK_NOTE,
