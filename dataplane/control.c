@@ -30,33 +30,24 @@ void rn_control_conn_ended(struct rn_lcore *lc, const struct rn_quic_conn *c,
   rn_control_push(&lc->control, RN_MSG_CONN_ENDED, &m, why->pool, bytes);
 }
 
-/* The address at which peers reach us if cluster.advertise_addr is not set. */
-static struct rn_addr first_addr(const struct rn_net_if *nif) {
-  /* Documentation addresses (RFC 5737, RFC 3849). They only serve to find our source address
-   * towards peers that are not on the link. */
-  static const struct rn_addr somebody[] = {
-    { .family = 4, .ip = { 192, 0, 2, 1 } },
-    { .family = 6, .ip = { 0x20, 0x01, 0x0d, 0xb8, [15] = 1 } },
-  };
-  struct rn_addr addr = { 0 };
-  for (size_t i = 0; i < 2 && addr.family == 0; i++) {
-    const struct rn_addr *source = rn_net_source(nif, &somebody[i]);
-    if (source != NULL)
-      addr = *source;
-  }
-  if (addr.family != 0)
-    addr.port = nif->udp_port;
-  return addr;
-}
-
-/* An address is kept while the port has it, unless IPv4 comes to a port that had only IPv6. */
+/* The address at which peers reach us if cluster.advertise_addr is not set: the port's first one of
+ * the cluster's family that is not deprecated, or else the nearest to that. An address is kept
+ * until the port has a better one. */
 static struct rn_addr current_addr(struct rn_lcore *lc) {
   const struct rn_net_if *nif = rn_link_if(lc->link);
-  const struct rn_addr first = first_addr(nif), *known = &lc->addr;
-  const bool stays = known->family == first.family &&
-                     rn_net_is_ours(nif, known->family, known->ip) &&
-                     !rn_net_is_service(nif, known);
-  return stays ? *known : first;
+  const uint32_t family = lc->topo->cluster_family == 6 ? 6 : 4;
+  struct rn_addr best = { 0 };
+  unsigned int best_rank = 0;
+  for (const struct rn_net_addr *a = nif->addrs; a < nif->addrs + nif->addr_count; a++) {
+    const unsigned int rank = 1u + 8u * !a->service + 4u * (a->addr.family == family) +
+                              2u * !a->deprecated + rn_addr_same_ip(&a->addr, &lc->addr);
+    if (rank > best_rank && !rn_net_is_link_local(&a->addr)) {
+      best = a->addr;
+      best.port = nif->udp_port;
+      best_rank = rank;
+    }
+  }
+  return best;
 }
 
 static void tell_addr(struct rn_lcore *lc, const struct rn_addr *addr) {

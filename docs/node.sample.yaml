@@ -291,9 +291,9 @@ cluster:
   # Name that identifies this node in the cluster, also after a restart. Not set: node- followed by
   # the advertised address. Allowed: a text of at most 255 bytes.
   # node_id: ""
-  # Address and port at which other nodes reach this one. Not set: the first address of the port,
-  # and port.listen_port. Allowed: an address and a port, as in 192.0.2.7:8080 or
-  # [2001:db8::7]:8080.
+  # Address and port at which other nodes reach this one. Not set: port.listen_port at the first
+  # address of the port that is not deprecated; IPv4 comes first, unless all of cluster.seeds are
+  # IPv6 addresses. Allowed: an address and a port, as in 192.0.2.7:8080 or [2001:db8::7]:8080.
   # advertise_addr: ""
   # Nodes to contact while no other member is known. All addresses of a name count; a name is looked
   # up every 5 s while the node is alone, else every minute. Empty: this node waits until others

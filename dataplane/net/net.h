@@ -45,6 +45,7 @@ struct rn_net_addr {
   struct rn_addr addr; /* port 0 */
   uint8_t prefix_bits; /* 0..32 or 0..128 */
   bool service;        /* of port.service_addresses, and not the interface's own */
+  bool deprecated;     /* its preferred lifetime is over (RFC 4862, 5.5.4) */
 };
 
 /* The addresses of a port. Plain data; may change between two calls (the kernel's addresses do, in

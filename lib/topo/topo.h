@@ -71,6 +71,7 @@ struct rn_topo {
   uint32_t uid, gid;
   struct rn_cid_config cid; /* lcore_idx is to be set by each lcore */
   uint8_t ticket_keys[80];  /* rn_quic_tls_config.ticket_keys */
+  uint32_t cluster_family;  /* 4 or 6: the node prefers to advertise an address of this family */
   /* rn_topo_place computes these from the configuration and the PEM texts. */
   uint32_t lcore_count;     /* 1..RN_TOPO_LCORES_MAX */
   uint32_t memory_mb;       /* of EAL */
