@@ -22,6 +22,22 @@ static bool is_finding_workers(struct rn_node *n, uint64_t now_ns) {
   return !n->has_found_workers;
 }
 
+bool rn_health_port(const struct rn_node *n, char *why, size_t why_bytes) {
+  const uint64_t mtu = n->lcores[0].stats.port.kernel_mtu;
+  char place[RN_CONFIG_PLACE_BYTES];
+  rn_config_port_place(&n->cfg->port, place);
+  if (n->lcores[0].stats.port.state == RN_PORT_DOWN)
+    snprintf(why, why_bytes, "the link of %s is down", place);
+  else if (mtu != 0 && mtu < RN_PORT_MTU_MIN)
+    snprintf(why, why_bytes, "the MTU of %s is %" PRIu64 ", which is too small for QUIC", place,
+             mtu);
+  else if (n->lacks_address)
+    snprintf(why, why_bytes, "the port has no IP address");
+  else
+    return true;
+  return false;
+}
+
 bool rn_health_accepts(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes) {
   return n->stopping ? shutting_down(why, why_bytes) : rn_health_ready(n, now_ns, why, why_bytes);
 }
@@ -35,20 +51,12 @@ bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_b
     snprintf(why, why_bytes, "the port waits for its peer at %s", n->cfg->port.socket);
     return false;
   }
-  if (n->state == RN_NODE_SERVING && n->cfg->port.driver == RN_CONFIG_DRIVER_nic &&
-      n->lcores[0].stats.port.state == RN_PORT_DOWN) {
-    /* Probes come over another interface, so they would not notice. */
-    snprintf(why, why_bytes, "the link of %s is down", n->cfg->port.device);
-    return false;
-  }
   if (n->state != RN_NODE_SERVING) {
     snprintf(why, why_bytes, "the data plane %s", states[n->state]);
     return false;
   }
-  if (n->lacks_address) {
-    snprintf(why, why_bytes, "the port has no IP address");
+  if (!rn_health_port(n, why, why_bytes))
     return false;
-  }
   for (uint32_t i = 0; i < n->topo.lcore_count; i++) {
     uint64_t at_ns = n->lcores[i].stats_ns, age_ns = now_ns > at_ns ? now_ns - at_ns : 0;
     uint64_t age_ms = age_ns / RN_NS_PER_MS;

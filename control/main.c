@@ -207,6 +207,7 @@ static void on_second(uv_timer_t *h) {
   (void)h;
   rn_node_sample(&node, true);
   rn_node_say_hello(&node);
+  rn_node_settle_ready(&node);
   rn_secrets_tick(&node);
   rn_reload_tick(&node, rn_sys_now_ns());
   rn_membership_second(node.gossip);

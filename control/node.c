@@ -7,6 +7,7 @@
 
 #include "control/apps.h"
 #include "control/drain.h"
+#include "control/health.h"
 #include "control/membership.h"
 #include "control/topo_of.h"
 #include "control/usage.h"
@@ -312,6 +313,11 @@ static void say_ready(struct rn_node *n) {
   n->owes_ready = false;
 }
 
+void rn_node_settle_ready(struct rn_node *n) {
+  if (n->owes_ready && n->state == RN_NODE_SERVING && rn_health_port(n, NULL, 0))
+    say_ready(n);
+}
+
 static void on_address(struct rn_node *n, const struct rn_addr *addr) {
   char text[RN_ADDR_TEXT_BYTES], place[RN_CONFIG_PLACE_BYTES];
   if (rn_addr_eq(addr, &n->lcores[0].addr) && n->lacks_address == (addr->family == 0))
@@ -324,8 +330,7 @@ static void on_address(struct rn_node *n, const struct rn_addr *addr) {
   if (n->lacks_address || n->state != RN_NODE_SERVING)
     return;
   rn_info("the address of %s is %s", place, rn_addr_text(addr, text));
-  if (n->owes_ready)
-    say_ready(n);
+  rn_node_settle_ready(n);
   if (n->gossip != NULL)
     rn_membership_moved(n->gossip, addr);
 }
@@ -349,9 +354,10 @@ static void on_ready(struct rn_node *n, uint32_t idx, const struct rn_msg_ready 
   rn_info("serving on UDP port %u of %s with %u lcores, MTU %u, %s certificate of %s",
           n->cfg->port.listen_port, place[0] != '\0' ? place : "no interface", n->topo.lcore_count,
           m->mtu, rn_keys_type(n->certs.keys), rn_keys_subject(n->certs.keys));
-  /* Only the first start waits for an address: an upgrade would be taken back. */
-  n->owes_ready |= n->lacks_address && !n->adopted && n->starts <= 1;
-  if (!n->owes_ready || !n->lacks_address)
+  /* Only the first start waits for the port: an upgrade would be taken back. */
+  const bool works = rn_health_port(n, NULL, 0);
+  n->owes_ready |= !works && !n->adopted && n->starts <= 1;
+  if (!n->owes_ready || works)
     say_ready(n);
   rn_secrets_publish(n);
   rn_reload_serving(n);

@@ -90,7 +90,7 @@ struct rn_node {
   uint64_t started_ns;
   bool stopping;
   bool lacks_address;             /* the port has none that peers could call */
-  bool owes_ready;                /* rpcnetd is told when the port has an address */
+  bool owes_ready;                /* rpcnetd is told when the port can carry calls */
   bool adopted;                   /* an earlier control process started the data plane */
   struct rn_parcel parcel;        /* from the control process before an upgrade; closed by fini */
   struct rn_upgrade_news upgrade; /* the last one */
@@ -142,6 +142,8 @@ int rn_node_start(struct rn_node *n);
 /* Asks every lcore that has not sent READY whether it serves. Call it once a second while starting:
  * an answer is lost if the ring was full, because no control process read it. */
 void rn_node_say_hello(struct rn_node *n);
+/* Tells rpcnetd that the node is ready, if that has waited for the port. Call it once a second. */
+void rn_node_settle_ready(struct rn_node *n);
 
 /* Call it when the doorbell rings. Reads every lcore's ring and announces our sleep. If a ring is
  * still not empty, it rings the doorbell again. */

@@ -105,6 +105,7 @@ static void add_port(yyjson_mut_doc *doc, yyjson_mut_val *result, const struct r
                                         "lost" };
   const struct rn_config_port *p = &n->cfg->port;
   const uint64_t state = n->state != RN_NODE_NONE ? n->lcores[0].stats.port.state : 0;
+  const uint64_t now_mtu = n->lcores[0].stats.port.kernel_mtu;
   char place[RN_CONFIG_PLACE_BYTES];
   yyjson_mut_val *o = yyjson_mut_obj_add_obj(doc, result, "port");
   yyjson_mut_obj_add_str(doc, o, "driver", rn_config_choice_word(RN_CONFIG_SET_DRIVER, p->driver));
@@ -113,7 +114,8 @@ static void add_port(yyjson_mut_doc *doc, yyjson_mut_val *result, const struct r
   yyjson_mut_obj_add_str(doc, o, "state", states[state <= RN_PORT_LOST ? state : 0]);
   yyjson_mut_obj_add_str(doc, o, "mode", rn_config_choice_word(RN_CONFIG_SET_MODE, p->mode));
   yyjson_mut_obj_add_uint(doc, o, "udp_port", p->listen_port);
-  yyjson_mut_obj_add_uint(doc, o, "mtu", n->lcores[0].mtu);
+  yyjson_mut_obj_add_uint(doc, o, "mtu",
+                          now_mtu != 0 && now_mtu < n->lcores[0].mtu ? now_mtu : n->lcores[0].mtu);
   yyjson_mut_obj_add_bool(doc, o, "bpf", n->bpf_attached);
   if (state == RN_PORT_UP && n->lcores[0].stats.port.speed != 0)
     yyjson_mut_obj_add_uint(doc, o, "mbit_per_s", n->lcores[0].stats.port.speed);

@@ -397,6 +397,10 @@ int rn_lcore_run(struct rn_lcore *lc) {
   if (rn_link_if(lc->link)->owned)
     rn_link_announce(lc->link, lc->now_ns);
   rn_quic_set_wall(lc->quic, lc->now_ns, rn_sys_wall_ns());
+  /* Control decides by the port's state whether the node is ready. */
+  rn_link_tidy(lc->link, lc->now_ns);
+  say_state(lc, RN_PORT_STATE_NONE);
+  publish(lc);
   rn_control_ready(lc);
   while (!is_finished(lc)) {
     bool busy = lcore_turn(lc);

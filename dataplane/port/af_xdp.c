@@ -150,6 +150,7 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(recvfrom, "tells the kernel that it has chunks to fill again"),
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFFLAGS, "whether the interface is up"),
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFINDEX, "whether it is still the same"),
+  RN_SYS_CALL_IF(ioctl, 1, SIOCGIFNAME, "its new name, if it was renamed"),
   RN_SYS_CALL(getsockopt, "frames the kernel lost; the error of an interface that went down"),
 };
 

@@ -129,7 +129,8 @@ static void take_addr(struct rn_kernel *k, struct rn_net_if *nif, const struct n
     return;
   }
   struct rn_net_addr *to = &nif->addrs[nif->addr_count++];
-  *to = (struct rn_net_addr){ .prefix_bits = m->ifa_prefixlen };
+  *to = (struct rn_net_addr){ .prefix_bits = m->ifa_prefixlen,
+                              .deprecated = (m->ifa_flags & IFA_F_DEPRECATED) != 0 };
   rn_net_addr_set(&to->addr, family, ip, 0);
 }
 
@@ -215,6 +216,7 @@ int rn_kernel_addrs(struct rn_kernel *k, struct rn_net_if *nif) {
     if (memcmp(it.mac, k->mac, 6) != 0) /* else a card keeps its own address */
       memcpy(fresh.mac, it.mac, 6);
     memcpy(k->mac, it.mac, 6);
+    k->mtu = it.mtu;
     k->no_arp = (it.flags & IFF_NOARP) != 0;
   }
   take_routes(k, &fresh);

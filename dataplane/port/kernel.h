@@ -23,7 +23,8 @@ struct rn_kernel {
   uint32_t seq;
   uint32_t reads;         /* how often the addresses were read */
   uint32_t left_out;      /* addresses beyond RN_NET_ADDRS_MAX */
-  uint8_t mac[6];         /* of the interface, when it was last read */
+  uint32_t mtu;           /* of the interface, when it was last read */
+  uint8_t mac[6];         /* the same */
   bool no_arp;            /* the interface sends all frames to its own MAC address */
   bool changed;           /* an announcement came that rn_kernel_changed has not reported */
   bool interface_changed; /* one about this interface or its addresses, since they were read */

@@ -446,8 +446,16 @@ static void follow_kernel(struct rn_link *l) {
   if (l->stray.family != 0 && !rn_net_is_ours(&l->nif, l->stray.family, l->stray.ip))
     rn_kernel_stray(k, &l->stray);
   l->stray.family = 0;
+  const uint64_t mtu = l->ps->kernel_mtu;
+  l->ps->kernel_mtu = k->mtu;
   if (l->queue != 0) /* the rest is the same for all queues */
     return;
+  if (mtu != 0 && k->mtu != mtu)
+    rn_log(k->mtu < RN_PORT_MTU_MIN ? RN_LOG_WARN : RN_LOG_INFO, "the MTU of %s is %u now%s",
+           k->name, k->mtu,
+           k->mtu < RN_PORT_MTU_MIN ? ", which is too small for QUIC"
+           : k->mtu > l->nif.mtu    ? "; the node uses no longer frames until it is started again"
+                                    : "");
   if (memcmp(mac, l->nif.mac, 6) != 0) {
     rn_info("%s has a new MAC address", k->name);
     announce_mac(l);

@@ -277,6 +277,7 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(sched_setaffinity, "the same"),
   /* mlx5 and net_tap */
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFINDEX, "whether the interface is still the same"),
+  RN_SYS_CALL_IF(ioctl, 1, SIOCGIFNAME, "its new name, if it was renamed"),
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFFLAGS, "the link state, from the kernel's interface"),
   RN_SYS_CALL_IF(ioctl, 1, RDMA_VERBS_IOCTL, "mlx5 asks its kernel driver for counters"),
   RN_SYS_CALL(getsockopt, "frames that the packet socket lost"),

@@ -54,8 +54,12 @@ void rn_interface_use(struct rn_port *p, const char *interface) {
 enum rn_port_state rn_interface_state(const struct rn_port *p, int fd) {
   struct ifreq ifr = { 0 };
   memcpy(ifr.ifr_name, p->interface, sizeof(ifr.ifr_name));
-  if (ioctl(fd, SIOCGIFINDEX, &ifr) == 0 && (unsigned int)ifr.ifr_ifindex != p->ifindex)
+  if (ioctl(fd, SIOCGIFINDEX, &ifr) != 0) { /* renamed or removed */
+    ifr.ifr_ifindex = (int)p->ifindex;
+    (void)ioctl(fd, SIOCGIFNAME, &ifr);
+  } else if ((unsigned int)ifr.ifr_ifindex != p->ifindex) {
     return RN_PORT_LOST;
+  }
   const short running = IFF_UP | IFF_RUNNING;
   return ioctl(fd, SIOCGIFFLAGS, &ifr) == 0 && (ifr.ifr_flags & running) == running ? RN_PORT_UP
                                                                                     : RN_PORT_DOWN;

@@ -14,7 +14,7 @@ int rn_interface_probe(const char *interface, uint32_t most_mtu, struct rn_port_
 /* For a driver's open: sets p->interface and p->ifindex. */
 void rn_interface_use(struct rn_port *p, const char *interface);
 /* Whether p->interface is up and has a carrier. LOST: it was removed, and another one has its name
- * now, as after its driver was loaded anew. fd: any socket. Two system calls. */
+ * now, as after its driver was loaded anew. fd: any socket. Up to three system calls. */
 enum rn_port_state rn_interface_state(const struct rn_port *p, int fd);
 
 /* Opens a socket on p->interface, with its ring. group: NULL, or the fanout group that the sockets

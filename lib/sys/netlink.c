@@ -92,7 +92,8 @@ int rn_netlink_interface(int fd, uint32_t ifindex, struct rn_netlink_interface *
   const struct ifinfomsg *m = rn_netlink_head(&a.h, sizeof(*m));
   if (error != 0 || m == NULL)
     return error != 0 ? error : EPROTO;
-  *out = (struct rn_netlink_interface){ .flags = m->ifi_flags,
+  *out = (struct rn_netlink_interface){ .mtu = rn_netlink_number(&a.h, sizeof(*m), IFLA_MTU),
+                                        .flags = m->ifi_flags,
                                         .master = rn_netlink_number(&a.h, sizeof(*m), IFLA_MASTER),
                                         .type = m->ifi_type };
   copy_value(out->name, sizeof(out->name) - 1, find_attr(&a.h, sizeof(*m), IFLA_IFNAME));

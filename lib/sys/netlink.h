@@ -37,6 +37,7 @@ uint32_t rn_netlink_number(const struct nlmsghdr *h, size_t head_bytes, uint16_t
 struct rn_netlink_interface {
   char name[16];
   char kind[16];   /* "bridge", "tun", "wireguard" and so on; "" for a card */
+  uint32_t mtu;    /* in bytes */
   uint32_t flags;  /* IFF_... */
   uint32_t master; /* index of the interface that this one is part of; 0: none */
   uint16_t type;   /* ARPHRD_... */

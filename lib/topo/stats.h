@@ -27,6 +27,9 @@ struct rn_lcore_stats {
   /* clang-format on */
 };
 
+/* QUIC needs datagrams of 1,200 bytes (RFC 9000, 14); IPv4 and UDP add 28. */
+#define RN_PORT_MTU_MIN 1228u
+
 /* Values of port.state. */
 enum rn_port_state { RN_PORT_STATE_NONE, RN_PORT_UP, RN_PORT_DOWN, RN_PORT_WAITING, RN_PORT_LOST };
 

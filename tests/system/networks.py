@@ -263,6 +263,56 @@ def a_late_address_and_a_new_one_are_advertised(world):
     until(lambda: answers(world, client, "10.88.1.3"), 10, "the director forwards from its new address, before its connections time out")
 
 
+@long_case
+def the_advertised_address_is_of_the_seeds_family_and_not_deprecated(world):
+    director = world.add("director", cluster=member("director"), director=DIRECTOR)
+    worker = world.add("worker", cluster=member(seeds=[director.place.ip6]))
+    director.place.ip(f"address del {director.place.ip4}/16 dev eth0")
+    director.launch()
+    worker.launch()
+    old = worker.place.ip6
+    until(lambda: workers_of(director) == [endpoint(old)], WAIT_S, lambda: f"the worker joins: {director.members()}")
+    new = f"{old.split('::')[0]}::77:77"
+    worker.place.ip(add_address(f"{new}/64"), f"address change {old}/64 dev eth0 nodad preferred_lft 0")
+    until(lambda: workers_of(director) == [endpoint(new)], WAIT_S, lambda: f"the worker moves: {director.members()}")
+
+
+@long_case
+def a_node_that_cannot_be_dialled_is_named(world):
+    director = world.add("director", cluster=member("director"), director=DIRECTOR)
+    worker = world.add("worker", cluster={**member(seeds=[director.place.ip4]), "advertise_addr": "10.88.7.7:8080"})
+    director.launch()
+    worker.launch()
+    until_logs(director, f"gossips from {worker.place.ip4}", "10.88.7.7:8080", "cluster.advertise_addr")
+
+
+@case
+def a_port_that_carries_no_calls_is_not_ready(world):
+    node, client = world.add("n"), world.place()
+
+    def health():
+        return node.ask("status")["health"]
+
+    def until_refuses(reason):
+        until(lambda: reason in (health().get("reason") or ""), WAIT_S, lambda: f"{reason}: {health()}")
+
+    world.bridge.ip(f"link set {node.place.port} down")
+    node.launch()
+    until_logs(node, "serving on UDP")
+    until_refuses("the link of eth0 is down")
+    check("is ready" not in node.log(), "ready without a link")
+    world.bridge.ip(f"link set {node.place.port} up")
+    node.wait_ready(WAIT_S)
+    node.place.ip("link set eth0 mtu 1200")
+    until_refuses("the MTU of eth0 is 1200")
+    check(node.ask("status")["port"]["mtu"] == 1200, "the status has the MTU of the start")
+    node.place.ip("link set eth0 mtu 1500", "link set eth0 down")
+    until_refuses("the link of eth0 is down")
+    node.place.ip("link set eth0 name lan0", "link set lan0 up")
+    until(lambda: health()["accepts"], WAIT_S, lambda: f"the renamed interface is up: {health()}")
+    until_answers(world, client, node.place.ip4)
+
+
 @case
 def many_addresses_are_served(world):
     node, client = world.add("n"), world.place()
