@@ -20,8 +20,8 @@ class Farm:
     """workers: the core of each worker's lcore. behind: the workers that the director forwards to;
     the others can only be called directly."""
 
-    def __init__(self, workers, behind, client_core=1, director_core=0, idle="adaptive", **route):
-        self.world, self.client_core = World(), client_core
+    def __init__(self, workers, behind, client_core=1, director_core=0, idle="adaptive", build=BUILD, **route):
+        self.world, self.client_core = World(build=build), client_core
         routes = [{"method": m, "tags": {"role": "worker"}, "timeout": "10s", **route} for m in ("echo", "echo_stream", "sleep")]
         cluster = {"enabled": True, "tags": {"role": "director"}}
         try:
