@@ -46,14 +46,10 @@ class DockerBridge:
 
 
 class Cluster:
-    """objects: the manifests. The containers are named after the network, whose end() removes them. work: a directory
-    for the volumes, and for the certificate node.crt."""
+    """objects: the manifests. secrets: the files of each Secret. The containers are named after the network, whose end() removes them."""
 
-    def __init__(self, network, image, objects, work):
-        self.network, self.name, self.image, self.objects, self.work = network, network.name, image, objects, work
-        run("tools/certs", "--name", "rpcnet", "--name", "rpcnet.rpcnet", work)
-        crt, key = (work / "node.crt").read_text(), (work / "node.key").read_text()
-        self.secrets = {"rpcnet-tls": {"tls.crt": crt, "tls.key": key, "ca.crt": crt}}
+    def __init__(self, network, image, objects, secrets, work):
+        self.network, self.name, self.image, self.objects, self.secrets, self.work = network, network.name, image, objects, secrets, work
         self.numbers = itertools.count(10)  # no address is used twice
         knows_bpf = subprocess.run(["docker", "run", "--rm", "--network", "none", "--cap-add", "BPF", image, "--version"],
                                    capture_output=True, check=False).returncode == 0
