@@ -9,6 +9,6 @@ struct rn_cluster_warnings {
   uint64_t twins_said, foreign_said; /* the cluster's counters at the last warning */
 };
 
-/* Call it once a second. Warns of a node with our id, of nodes of another cluster, and of a node that
- * cannot be reached at the address that it advertises. */
+/* Call it once a second. Warns of a node with our id, of nodes of another cluster, and of a node
+ * that cannot be reached at the address that it advertises. */
 void rn_cluster_warn(struct rn_cluster_warnings *w, const struct rn_cluster *c, uint64_t now_ns);
