@@ -72,6 +72,13 @@ same 'doctor calls it broken' $? 2
 check 'and names it' says 'CN=old expired'
 stop_node 30
 
+openssl x509 -in "$work/good.crt" -outform DER -out "$work/served.pem"
+checked
+check 'the format DER is named' says 'format DER'
+openssl pkcs12 -export -in "$work/good.crt" -inkey "$work/good.key" -passout pass: -out "$work/served.pem"
+checked
+check 'and so is PKCS#12' says 'format PKCS#12'
+
 serve good mid.crt
 checked
 same 'a good chain gets no warning' "$(grep -c tls.cert "$work/said")" 0

@@ -239,6 +239,22 @@ def an_odd_access_rule_warns_and_fails_closed(world):
 
 
 @case
+def texts_that_never_match_get_a_warning(world):
+    node, missed = world.add("node"), []
+    good = Path(node.directory, "node.yaml").read_text(encoding="utf-8")
+    for key, sections in {
+        "director.routes[0].method": {"cluster": {"enabled": True}, "director": {"enabled": True, "routes": [{"method": "echo, reverse"}]}},
+        "cluster.tags": {"cluster": {"tags": {"weight": "0.5"}}},
+        "cluster.node_id": {"cluster": {"node_id": "$(POD_NAME)"}},
+    }.items():
+        write(node, json.dumps(json.loads(good) | sections))
+        status, said = attempt(f"{BUILD}/control/rpcnetd", "--check", "--config", f"{node.directory}/node.yaml")
+        if status != 0 or not any("warning" in line and key in line for line in said.splitlines()):
+            missed.append(f"{key}: {said.strip()}")
+    check(not missed, missed)
+
+
+@case
 def deprecated_keys_choose_the_users(world):
     node = world.add("node", node={"control_uid": 59811, "control_gid": 59812, "dataplane_uid": 59813})
     node.start()

@@ -96,6 +96,22 @@ static uint32_t descriptors(void) {
   return count;
 }
 
+/* A balancer in the socket layer, such as Cilium's, chooses once for a connected socket. */
+static void the_socket_for_one_server_is_connected(void **state) {
+  struct fix *f = *state;
+  uint32_t connected = 0;
+  expect(call_at(f, "127.0.0.1:#", NULL), RPCNET_ANSWER_OK, 1, "x");
+  for (int fd = 0; fd < 256; fd++) {
+    struct sockaddr_in6 own = { 0 }, peer = { 0 }; /* IPv4 has the port at the same place */
+    socklen_t own_bytes = sizeof(own), peer_bytes = sizeof(peer);
+    if (getsockname(fd, (struct sockaddr *)&own, &own_bytes) == 0 &&
+        getpeername(fd, (struct sockaddr *)&peer, &peer_bytes) == 0)
+      connected += ntohs(own.sin6_port) == server_client_port(f->server) &&
+                   ntohs(peer.sin6_port) == server_port(f->server);
+  }
+  assert_int_equal(connected, 1);
+}
+
 static void each_dial_has_a_new_port_and_old_sockets_are_closed(void **state) {
   struct fix *f = *state;
   uint32_t changes = 0;
@@ -129,6 +145,7 @@ int main(void) {
     CASE(every_address_of_every_server_is_tried),
     CASE(a_silent_name_holds_up_no_other_server),
     CASE(a_link_local_address_names_its_interface),
+    CASE(the_socket_for_one_server_is_connected),
     CASE(each_dial_has_a_new_port_and_old_sockets_are_closed),
     CASE(post_quantum_keys_are_offered_and_can_be_required),
   };

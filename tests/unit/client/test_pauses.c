@@ -68,6 +68,16 @@ static void hasten(struct fix *f, const struct outcome *o, int64_t most_ms) {
   }
 }
 
+/* The paused server reads what has come, and acknowledges it. The clock never jumps while the
+ * server is in the middle of that. */
+static void let_server_answer(struct fix *f) {
+  for (int turn = 0; turn < 2; turn++) {
+    server_pause(f->server, false);
+    server_pause(f->server, true);
+    ahead_ms += 100; /* longer than an acknowledgement may be delayed */
+  }
+}
+
 static void expect_outcome(const struct outcome *o, int32_t status, const char *words) {
   if (!o->known || o->status != status || strstr(o->text, words) == NULL)
     fail_msg("known: %d, status %d, \"%s\"; expected %d, \"%s\"", o->known, o->status, o->text,
@@ -219,16 +229,6 @@ static void the_servers_idle_timeout_counts(void **state) {
   assert_int_equal(server_signatures(f->server), 4);
 }
 
-/* The paused server reads what has come, and acknowledges it. The clock never jumps while the
- * server is in the middle of that. */
-static void let_server_answer(struct fix *f) {
-  for (int turn = 0; turn < 2; turn++) {
-    server_pause(f->server, false);
-    server_pause(f->server, true);
-    ahead_ms += 100; /* longer than an acknowledgement may be delayed */
-  }
-}
-
 static void a_slow_reader_keeps_the_connection(void **state) {
   struct fix *f = *state;
   connect_client(f);
@@ -280,6 +280,19 @@ static void a_program_that_seldom_runs_the_client_gets_its_answer(void **state) 
 }
 
 /* ---- what is due is sent at once ---- */
+
+/* The program does not enter the library again. */
+static void the_server_hears_of_a_timeout(void **state) {
+  struct fix *f = *state;
+  connect_client(f);
+  struct rpcnet_answer *a = rpcnet_client_call(f->cl, "sleep", &hour_ms, 8, 300);
+  assert_int_equal(a->status, RPCNET_ANSWER_TIMEOUT);
+  rpcnet_answer_free(a);
+  server_pause(f->server, true); /* after two turns its count is of all that has arrived */
+  let_server_answer(f);
+  server_pause(f->server, false);
+  AWAIT(server_calls(f->server) == 0);
+}
 
 static void the_server_hears_of_each_end_of_a_call(void **state) {
   struct fix *f = *state;
@@ -335,6 +348,7 @@ int main(void) {
     CASE(a_slow_reader_keeps_the_connection),
     CASE(a_stream_that_was_left_alone_names_the_program),
     CASE(a_program_that_seldom_runs_the_client_gets_its_answer),
+    CASE(the_server_hears_of_a_timeout),
     CASE(the_server_hears_of_each_end_of_a_call),
     CASE(items_leave_without_another_function),
     CASE(a_sender_that_never_waits_gets_on),
