@@ -186,13 +186,13 @@ def many_new_peers_cost_no_memory_and_few_questions(world):
     with alone(world, [], add_address("10.0.0.2/24"), "route add default via 10.0.0.1") as (node, wire):
         node.start()
         mac, status = bytes.fromhex(mac_of(node.place, "eth0").replace(":", "")), Path(f"/proc/{node.pids()['dataplane']}/status")
-        frames = [udp_frame(mac, mac_for("10.0.0.1"), f"11.{i >> 8}.{i & 255}.1", "10.0.0.2", ANY_VERSION) for i in range(60000)]
+        frames = [udp_frame(mac, mac_for("10.0.0.1"), f"11.{i >> 16}.{i >> 8 & 255}.{i & 255}", "10.0.0.2", ANY_VERSION) for i in range(120000)]
         kib, start = [], time.monotonic()
         for i, frame in enumerate(frames):
             wire.socket.send(frame)
             if i % 50 == 0:
                 time.sleep(max(0, start + i / 10000 - time.monotonic()))
-            if i in (10000, len(frames) - 1):
+            if i in (60000, len(frames) - 1):  # by the first, the fixed tables have been touched
                 kib.append(int(status.read_text().split("RssAnon:")[1].split()[0]))
         questions, seconds = node.total("net", "route_questions"), time.monotonic() - start
         note(f"{len(frames)} peers in {seconds:.1f} s: {node.total('net', 'tx_udp')} datagrams sent, {questions} questions, memory {kib} KiB, "
