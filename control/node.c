@@ -313,8 +313,15 @@ static void say_ready(struct rn_node *n) {
   n->owes_ready = false;
 }
 
+/* A virtual device of DPDK gets its link from a peer, which may start only when this node is
+ * ready. */
+static bool may_say_ready(const struct rn_node *n) {
+  return n->cfg->port.driver == RN_CONFIG_DRIVER_dpdk ? !n->lacks_address
+                                                      : rn_health_port(n, NULL, 0);
+}
+
 void rn_node_settle_ready(struct rn_node *n) {
-  if (n->owes_ready && n->state == RN_NODE_SERVING && rn_health_port(n, NULL, 0))
+  if (n->owes_ready && n->state == RN_NODE_SERVING && may_say_ready(n))
     say_ready(n);
 }
 
@@ -355,7 +362,7 @@ static void on_ready(struct rn_node *n, uint32_t idx, const struct rn_msg_ready 
           n->cfg->port.listen_port, place[0] != '\0' ? place : "no interface", n->topo.lcore_count,
           m->mtu, rn_keys_type(n->certs.keys), rn_keys_subject(n->certs.keys));
   /* Only the first start waits for the port: an upgrade would be taken back. */
-  const bool works = rn_health_port(n, NULL, 0);
+  const bool works = may_say_ready(n);
   n->owes_ready |= !works && !n->adopted && n->starts <= 1;
   if (!n->owes_ready || works)
     say_ready(n);

@@ -454,7 +454,7 @@ static void follow_kernel(struct rn_link *l) {
     rn_log(k->mtu < RN_PORT_MTU_MIN ? RN_LOG_WARN : RN_LOG_INFO, "the MTU of %s is %u now%s",
            k->name, k->mtu,
            k->mtu < RN_PORT_MTU_MIN ? ", which is too small for QUIC"
-           : k->mtu > l->nif.mtu    ? "; the node uses no longer frames until it is started again"
+           : k->mtu > l->nif.mtu    ? "; restart the node to use larger frames"
                                     : "");
   if (memcmp(mac, l->nif.mac, 6) != 0) {
     rn_info("%s has a new MAC address", k->name);
