@@ -27,10 +27,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "client/client.h"
+#include "client/socket/client.h"
 #include "client/left.h"
 #include "client/lookup.h"
-#include "client/udp.h"
+#include "client/socket/udp.h"
 #include "util/rng.h"
 #include "util/wheel.h"
 

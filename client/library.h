@@ -25,7 +25,7 @@
 #include <stdint.h>
 
 #include "client/answer.h"
-#include "client/client.h"
+#include "client/socket/client.h"
 #include "client/peer.h"
 #include "client/trust.h"
 #include "cluster/balance/budget.h"

@@ -11,9 +11,9 @@
 
 #include "client/calls.h"
 #include "client/cluster/cluster.h"
-#include "client/io.h"
+#include "client/socket/io.h"
 #include "client/session_file.h"
-#include "client/udp.h"
+#include "client/socket/udp.h"
 #include "sys/event.h"
 #include "sys/forks.h"
 #include "util/err.h"

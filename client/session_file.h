@@ -2,7 +2,7 @@
 #pragma once
 #include <stddef.h>
 
-#include "client/client.h"
+#include "client/socket/client.h"
 
 /* The path in a form that stays right after a chdir. Links are not followed. Free it. NULL: no
  * memory. */

@@ -14,7 +14,7 @@
 
 #include "client/calls.h"
 #include "client/cluster/cluster.h"
-#include "client/udp.h"
+#include "client/socket/udp.h"
 #include "quic/liveness.h"
 #include "sys/event.h"
 

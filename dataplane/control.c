@@ -3,7 +3,7 @@
 #include "dataplane/lcore.h"
 #include "quic/close_text.h"
 #include "quic/liveness.h"
-#include "quic/secret.h"
+#include "quic/crypto/secret.h"
 #include "util/err.h"
 
 #include <string.h>

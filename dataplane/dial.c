@@ -1,7 +1,7 @@
 /* dataplane/dial.c: the source address and port of connections that an lcore dials. */
 #include "dataplane/lcore.h"
-#include "quic/retry.h"
-#include "rpc/dial_port.h"
+#include "quic/packet/retry.h"
+#include "rpc/forward/dial_port.h"
 #include "util/err.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
  * connection that we dialled belongs to a pool, which names the owner of its streams. Streams of
  * clients start at the RPC server. */
 #include "dataplane/lcore.h"
-#include "rpc/pool.h"
+#include "rpc/forward/pool.h"
 #include "sys/event.h"
 #include "util/err.h"
 

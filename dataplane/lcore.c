@@ -1,6 +1,6 @@
 /* dataplane/lcore.c: the loop. */
 #include "dataplane/lcore.h"
-#include "rpc/dial_port.h"
+#include "rpc/forward/dial_port.h"
 #include "sys/clock.h"
 #include "sys/event.h"
 #include "sys/log.h"

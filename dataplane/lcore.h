@@ -38,7 +38,7 @@
 #include "dataplane/turns.h"
 #include "quic/inspect.h"
 #include "quic/quic.h"
-#include "quic/tls.h"
+#include "quic/tls/tls.h"
 #include "rpc/server.h"
 #include "topo/topo.h"
 
@@ -129,7 +129,8 @@ int rn_lcore_dial(void *ctx, const struct rn_addr *peer, uint32_t nth, bool urge
 void rn_lcore_redial(struct rn_lcore *lc);
 /* Sets up lc->dial for rn_lcore_dial, if the node is a director. RN_OK or RN_ERR_SYS. */
 int rn_lcore_dial_setup(struct rn_lcore *lc);
-/* Event of the endpoint: a peer answered a probe for a good source port (rpc/dial_port.h). */
+/* Event of the endpoint: a peer answered a probe for a good source port
+ * (rpc/forward/dial_port.h). */
 void rn_lcore_versions(void *app, const struct rn_dgram *d);
 
 /* events.c: passes the endpoint's events to their owners; the events' app is the lcore. */

@@ -5,7 +5,7 @@
 #include "dataplane/port/eal.h"
 #include "dataplane/sandbox.h"
 #include "dataplane/serve/plugins.h"
-#include "quic/strike.h"
+#include "quic/tls/strike.h"
 #include "sys/channel.h"
 #include "sys/clock.h"
 #include "sys/event.h"
@@ -318,7 +318,8 @@ static int run_all(const struct start *start, struct rn_port *port, char *why, s
   return err;
 }
 
-/* The trial before an upgrade (control/upgrade.h). Another data plane serves with this region. */
+/* The trial before an upgrade (control/supervisor/upgrade.h). Another data plane serves with this
+ * region. */
 static int try_region(const struct args *args, struct rn_topo_view *view) {
   if (attach(&args->mandate, view) != RN_OK || load_plugins(&view->topo, args) != RN_OK)
     return EXIT_CONFIG;

@@ -155,8 +155,8 @@ static int make_rpc(struct rn_lcore *lc) {
   return RN_OK;
 }
 
-/* Call when every handler is registered. control/config_check.c refuses names that the node does
- * not serve. */
+/* Call when every handler is registered. control/config/config_check.c refuses names that the node
+ * does not serve. */
 static void limit_methods(struct rn_lcore *lc) {
   const struct rn_config_rpc *r = &lc->topo->config.rpc;
   for (uint32_t i = 0; i < r->methods_count; i++)

@@ -13,7 +13,7 @@
 #include <stdint.h>
 #include <sys/mman.h>
 
-#include "quic/tls.h"
+#include "quic/tls/tls.h"
 
 /* As much as OpenSSL takes by itself. Long chains of certificates need a quarter of it
  * (tests/unit/dataplane/test_stack.c). */

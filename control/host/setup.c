@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "control/file_put.h"
+#include "control/shared/file_put.h"
 #include "control/host/addresses.h"
 #include "util/err.h"
 

@@ -1,10 +1,10 @@
 /* dataplane/serve/call_all.h: serves the routes with call_all on an lcore. Each call goes to every
- * worker of its route (lib/rpc/fanout.h). The director module knows the workers. */
+ * worker of its route (lib/rpc/forward/fanout.h). The director module knows the workers. */
 #pragma once
 #include "dataplane/module.h"
 #include "dataplane/serve/director.h"
-#include "rpc/fanout.h"
-#include "rpc/pool.h"
+#include "rpc/forward/fanout.h"
+#include "rpc/forward/pool.h"
 #include "topo/topo.h"
 
 struct rn_call_all; /* opaque; call_all.c */

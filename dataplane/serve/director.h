@@ -10,7 +10,7 @@
 #include "dataplane/module.h"
 #include "util/share.h"
 
-#define RN_DIRECTOR_WORKERS 1024u /* of one route: control/directory.h */
+#define RN_DIRECTOR_WORKERS 1024u /* of one route: control/members/directory.h */
 #define RN_DIRECTOR_SLOTS   4096u
 /* Places for the routes of two configurations, each with one more for get_worker. A route keeps its
  * place while the configuration changes. */

@@ -1,10 +1,10 @@
-/* dataplane/serve/proxy.h: forwards an lcore's calls (lib/rpc/forward.h). cluster/balance chooses
- * the worker among those that the director knows. */
+/* dataplane/serve/proxy.h: forwards an lcore's calls (lib/rpc/forward/forward.h). cluster/balance
+ * chooses the worker among those that the director knows. */
 #pragma once
 #include "dataplane/module.h"
 #include "dataplane/serve/director.h"
-#include "rpc/forward.h"
-#include "rpc/pool.h"
+#include "rpc/forward/forward.h"
+#include "rpc/forward/pool.h"
 
 struct rn_proxy; /* opaque; proxy.c */
 

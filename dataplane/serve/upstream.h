@@ -1,10 +1,10 @@
 /* dataplane/serve/upstream.h: an lcore's connections to the workers to which a director sends
- * calls: lib/rpc/pool.h with the settings of the configuration. There is one pool for forwarded
- * calls, and one for calls to every worker. */
+ * calls: lib/rpc/forward/pool.h with the settings of the configuration. There is one pool for
+ * forwarded calls, and one for calls to every worker. */
 #pragma once
 #include "cluster/balance/worker_set.h"
 #include "dataplane/module.h"
-#include "rpc/pool.h"
+#include "rpc/forward/pool.h"
 
 /* Whether the configuration has a route with this value of call_all. */
 bool rn_upstream_is_needed(const struct rn_config *c, bool call_all);

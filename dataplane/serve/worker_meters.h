@@ -4,7 +4,7 @@
  * to a new worker only when no other is free. Without one, a worker counts as "other". */
 #pragma once
 #include "dataplane/serve/director.h"
-#include "rpc/pool.h"
+#include "rpc/forward/pool.h"
 #include "util/meter.h"
 
 struct rn_worker_meters {

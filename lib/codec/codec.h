@@ -9,7 +9,8 @@
  *   debug.c              Rust's {:?}
  *   decimal.c, utf8.c    numbers and characters
  *
- * The functions of a service that use these are in app/typed.c and client/typed.c. */
+ * The functions of a service that use these are in lib/codec/typed_server.c and
+ * lib/codec/typed_client.c. */
 #pragma once
 #include <rpcnet/bincode.h>
 

@@ -4,7 +4,7 @@ escaped = custom_target('escaped.inc', input: 'escaped.rs', output: 'escaped.inc
 codec_sources = [escaped, files('bincode.c', 'block.c', 'codec.c', 'debug.c', 'decimal.c', 'form.c', 'form_bytes.c', 'form_chrono.c', 'form_net.c', 'form_std.c',
   'json.c', 'model_read.c', 'model_write.c', 'msgpack.c', 'utf8.c')]
 codec_needs = [dependency('yyjson'), dependency('msgpack-c').partial_dependency(compile_args: true)] # we use only its headers
-codec_lib = static_library('rpcnet-codec', codec_sources, files('../../app/typed.c', '../../client/typed.c'),
+codec_lib = static_library('rpcnet-codec', codec_sources, files('typed_server.c', 'typed_client.c'),
   include_directories: inc, dependencies: codec_needs, gnu_symbol_visibility: 'hidden', pic: true,
   override_options: 'b_lto=false', # so that each compiler can use the archive
   install: true)

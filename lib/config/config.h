@@ -1,8 +1,9 @@
 /* lib/config/config.h: a node's configuration as plain structures, without pointers.
  *
- * Control reads it from YAML (control/config.h) and copies it unchanged into the shared region
- * (lib/topo/topo.h), where the data plane finds the same structures. The keys are declared once, in
- * lib/schema/config.def. lib/config/table.h has their ranges, which both processes check. */
+ * Control reads it from YAML (control/config/config.h) and copies it unchanged into the shared
+ * region (lib/topo/topo.h), where the data plane finds the same structures. The keys are declared
+ * once, in lib/schema/config.def. lib/config/table.h has their ranges, which both processes
+ * check. */
 #pragma once
 #include <assert.h>
 #include <stdbool.h>
@@ -125,9 +126,9 @@ void rn_config_defaults(struct rn_config *out);
 /* Sets all keys that only control uses back to their defaults (CONTROL in config.def). */
 void rn_config_drop_control(struct rn_config *cfg);
 
-/* Checks that cfg is a configuration that control/config.h could have read, as far as the data
- * plane relies on it. Any bytes are safe. It checks each value by itself, and the relations between
- * keys. RN_OK, or RN_ERR_INVAL with the key and what is wrong with it in why. */
+/* Checks that cfg is a configuration that control/config/config.h could have read, as far as the
+ * data plane relies on it. Any bytes are safe. It checks each value by itself, and the relations
+ * between keys. RN_OK, or RN_ERR_INVAL with the key and what is wrong with it in why. */
 int rn_config_check(const struct rn_config *cfg, char *why, size_t why_bytes);
 
 #define RN_CONFIG_PLACE_BYTES 256u

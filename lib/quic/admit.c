@@ -16,7 +16,7 @@
  * Beginning a handshake costs as much as a hundred calls. So only one Initial is admitted per turn
  * of the lcore: a crowd of new clients slows only its own handshakes, not the calls of connected
  * clients. */
-#include "quic/brief.h"
+#include "quic/quirks/brief.h"
 #include "quic/quic_priv.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* lib/quic/check.c: rn_quic_check: checks every invariant. For simulations and fuzzers. */
-#include "quic/brief.h"
+#include "quic/quirks/brief.h"
 #include "quic/quic_priv.h"
 #include "util/require.h"
 

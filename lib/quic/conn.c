@@ -10,10 +10,10 @@
  * 10.2), LINGER_MAX_NS at most: its slot, so that late packets find it, and the CONNECTION_CLOSE
  * that answers them. When no slot is free, a new connection takes the slot of the connection that
  * ended first. */
-#include "quic/brief.h"
-#include "quic/contain.h"
+#include "quic/quirks/brief.h"
+#include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
-#include "quic/quirks.h"
+#include "quic/quirks/quirks.h"
 #include "quic/seg.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* lib/quic/endpoint.c: an endpoint's memory, configuration and time. */
-#include "quic/brief.h"
+#include "quic/quirks/brief.h"
 #include "quic/quic_priv.h"
 #include "util/layout.h"
 

@@ -1,12 +1,12 @@
 /* lib/quic/glue.c: ngtcp2's callbacks about keys: Initial and Retry keys (RFC 9001 sections 5.2 and
  * 5.8), key updates (section 6), and the deletion of keys. */
-#include "quic/aead.h"
+#include "quic/crypto/aead.h"
 
 #include <stdbool.h>
 
-#include "quic/keys.h"
-#include "quic/retry.h"
-#include "quic/tls.h"
+#include "quic/crypto/keys.h"
+#include "quic/packet/retry.h"
+#include "quic/tls/tls.h"
 #include "util/err.h"
 
 /* The packet protection of one connection's Initial packets. */

@@ -22,7 +22,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "quic/cid.h"
+#include "quic/packet/cid.h"
 #include "quic/stats.h"
 #include "util/addr.h"
 #include "util/err.h"
@@ -32,8 +32,8 @@
 struct rn_quic;
 struct rn_quic_conn;
 struct rn_quic_stream;
-struct rn_quic_tls;    /* quic/tls.h: certificates, trust anchors, cipher suites */
-struct rn_secret_keys; /* quic/secret.h */
+struct rn_quic_tls;    /* quic/tls/tls.h: certificates, trust anchors, cipher suites */
+struct rn_secret_keys; /* quic/crypto/secret.h */
 struct rn_identity;
 
 /* One UDP datagram's payload. The bytes stay the caller's and are read only during the call. */
@@ -219,7 +219,7 @@ struct rn_quic_config {
 struct rn_quic_params {
   struct rn_quic_limits limits;
   struct rn_quic_config config;
-  struct rn_cid_config cid; /* which CIDs are ours, quic/cid.h */
+  struct rn_cid_config cid; /* which CIDs are ours, quic/packet/cid.h */
   struct rn_quic_spread spread;
   struct rn_wheel *wheel;  /* for its timers; outlives the endpoint */
   struct rn_quic_tls *tls; /* stays the caller's; outlives the endpoint */

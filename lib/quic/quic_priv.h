@@ -30,13 +30,13 @@
 #pragma once
 #include <ngtcp2/ngtcp2.h>
 
-#include "quic/aead.h"
+#include "quic/crypto/aead.h"
 #include "quic/inspect.h"
 #include "quic/quic.h"
-#include "quic/retry.h"
-#include "quic/secret.h"
-#include "quic/tls.h"
-#include "quic/token.h"
+#include "quic/packet/retry.h"
+#include "quic/crypto/secret.h"
+#include "quic/tls/tls.h"
+#include "quic/packet/token.h"
 #include "util/bucket.h"
 #include "util/hash.h"
 #include "util/heap.h"

@@ -2,7 +2,7 @@
  *
  * A batch is classified first, which prefetches the connections that it names, and read afterwards.
  * Consecutive datagrams of one connection then find it in the cache. */
-#include "quic/contain.h"
+#include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
 
 #include <string.h>

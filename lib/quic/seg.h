@@ -1,7 +1,7 @@
 /* lib/quic/seg.h: takes send segments from the two pools, within each connection's share, and gives
  * them back. Private to lib/quic. */
 #pragma once
-#include "quic/brief.h"
+#include "quic/quirks/brief.h"
 #include "quic/quic_priv.h"
 
 #define HEAD_BYTES ((uint32_t)sizeof(struct seg) + BRIEF_HEAD_BYTES)

@@ -9,7 +9,7 @@
  *   seg_seen --segments came back--> seg_queue --none of its streams can go on--> seg_seen
  *
  * In each connection, streams that were not checked since then come first. */
-#include "quic/contain.h"
+#include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
 #include "quic/seg.h"
 

@@ -11,7 +11,7 @@
 #include <openssl/err.h>
 
 #include "quic/quic_priv.h"
-#include "quic/tls_pvt.h"
+#include "quic/tls/tls_pvt.h"
 
 static const char magic[] = "rpcnet sessions 1\n";
 #define MAGIC_BYTES (sizeof(magic) - 1)

@@ -4,7 +4,7 @@
  *                                    |   no answer: the signer died with the request
  *                                    +-> rn_quic_sign_again asks once more
  *                                    +-> sign_timeout_ns later: CONNECTION_REFUSED */
-#include "quic/contain.h"
+#include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
 
 void signing_end(struct rn_quic_conn *c) {

@@ -3,10 +3,10 @@
  *
  * They wait in a small ring for rn_quic_tx. When the ring is full, an answer is dropped and
  * counted: the peer will ask again. */
-#include "quic/close.h"
+#include "quic/packet/close.h"
 #include "quic/quic_priv.h"
-#include "quic/reset.h"
-#include "quic/retry.h"
+#include "quic/packet/reset.h"
+#include "quic/packet/retry.h"
 
 #include <string.h>
 

@@ -7,8 +7,8 @@
  *      [ seg ] -> [ seg ] -> [ seg ] -> [ seg ] -> [ seg ]
  *
  * A small answer takes one segment of RN_QUIC_SEG_BYTES; small writes that follow fill it up. */
-#include "quic/brief.h"
-#include "quic/contain.h"
+#include "quic/quirks/brief.h"
+#include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
 #include "quic/seg.h"
 

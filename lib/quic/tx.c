@@ -3,10 +3,10 @@
  * One datagram is filled from as many streams as fit (NGTCP2_WRITE_STREAM_FLAG_MORE): with small
  * RPCs this decides the cost of a call. The last pending stream goes without the flag, which saves
  * ngtcp2 a round to find that nothing follows. */
-#include "quic/brief.h"
-#include "quic/contain.h"
+#include "quic/quirks/brief.h"
+#include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
-#include "quic/quirks.h"
+#include "quic/quirks/quirks.h"
 
 #include <string.h>
 

@@ -14,7 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "rpc/pool.h"
+#include "rpc/forward/pool.h"
 #include "rpc/server.h"
 #include "util/identity.h"
 

@@ -1,6 +1,6 @@
 /* lib/topo/grant.h: what has been prepared for a port before its driver opens it
- * (control/port_attach.h). The data plane gets it from rpcnetd on its command line, because
- * control, which writes the description, must not choose a card. */
+ * (control/supervisor/port_attach.h). The data plane gets it from rpcnetd on its command line,
+ * because control, which writes the description, must not choose a card. */
 #pragma once
 #include <stdbool.h>
 

@@ -32,7 +32,7 @@
 #include <stdint.h>
 
 #include "config/config.h"
-#include "quic/cid.h"
+#include "quic/packet/cid.h"
 #include "ring/ring.h"
 #include "topo/region.h"
 #include "topo/stats.h"

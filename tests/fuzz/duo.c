@@ -9,7 +9,7 @@
 
 #include "fuzz.h"
 #include "harness/pki.h"
-#include "quic/tls.h"
+#include "quic/tls/tls.h"
 
 #define START_NS  UINT64_C(1000000000)
 #define WRITE_MAX 32768u

@@ -17,7 +17,7 @@
 #define DUO_REFS        64u
 #define DUO_MS          UINT64_C(1000000)
 
-struct rn_quic_tls_config; /* quic/tls.h */
+struct rn_quic_tls_config; /* quic/tls/tls.h */
 
 enum { DUO_CLIENT, DUO_SERVER, DUO_SIDES };
 

@@ -1,7 +1,7 @@
 /* tests/fuzz/forge.c */
 #include "forge.h"
 
-#include "quic/keys.h"
+#include "quic/crypto/keys.h"
 #include "quic/quic_priv.h"
 
 #define PN_BYTES      4u

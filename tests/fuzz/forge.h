@@ -6,7 +6,7 @@
 
 #include "duo.h"
 #include "fuzz.h"
-#include "quic/aead.h"
+#include "quic/crypto/aead.h"
 
 enum { FORGE_INITIAL, FORGE_HANDSHAKE, FORGE_1RTT, FORGE_LEVELS };
 

@@ -15,13 +15,13 @@
  * room; if it does not fit, nothing is written. */
 #include "fuzz.h"
 
-#include "quic/aead.h"
-#include "quic/cid.h"
-#include "quic/close.h"
-#include "quic/keys.h"
-#include "quic/reset.h"
-#include "quic/retry.h"
-#include "quic/token.h"
+#include "quic/crypto/aead.h"
+#include "quic/packet/cid.h"
+#include "quic/packet/close.h"
+#include "quic/crypto/keys.h"
+#include "quic/packet/reset.h"
+#include "quic/packet/retry.h"
+#include "quic/packet/token.h"
 #include "util/err.h"
 
 #define NOW_NS      UINT64_C(100000000000)

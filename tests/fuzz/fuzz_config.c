@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "control/config.h"
+#include "control/config/config.h"
 #include "util/err.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);

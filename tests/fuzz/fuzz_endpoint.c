@@ -27,9 +27,9 @@
 
 #include "duo.h"
 #include "forge.h"
-#include "quic/cid.h"
+#include "quic/packet/cid.h"
 #include "quic/quic_priv.h"
-#include "quic/reset.h"
+#include "quic/packet/reset.h"
 
 #define STEPS_MAX 150u
 

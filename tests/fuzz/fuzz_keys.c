@@ -13,9 +13,9 @@
 
 #include <unistd.h>
 
-#include "control/cert_chain.h"
-#include "control/keys.h"
-#include "control/secret_file.h"
+#include "control/keys/cert_chain.h"
+#include "control/keys/keys.h"
+#include "control/shared/secret_file.h"
 #include "unit/control/pem_files.h"
 #include "util/err.h"
 #include "util/text.h"

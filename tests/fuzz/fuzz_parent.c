@@ -13,7 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "control/parent.h"
+#include "control/supervisor/parent.h"
 #include "sys/channel.h"
 #include "sys/memfd.h"
 #include "util/err.h"

@@ -11,8 +11,8 @@
 
 #include "duo.h"
 #include "quic/sessions.h"
-#include "quic/strike.h"
-#include "quic/tls.h"
+#include "quic/tls/strike.h"
+#include "quic/tls/tls.h"
 #include "util/err.h"
 
 #define STRIKE_CELLS 64u

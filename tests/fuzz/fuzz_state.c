@@ -10,7 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "control/state_file.h"
+#include "control/members/state_file.h"
 #include "util/err.h"
 #include "util/hash.h"
 

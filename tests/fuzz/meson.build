@@ -41,7 +41,7 @@ fuzz_more = {
   'app': files('quic_model.c'),
   'endpoint': files('duo.c', 'forge.c'),
   'ops': files('duo.c'),
-  'control': files('../../tools/rpcnetctl_print.c'),
+  'control': files('../../tools/ctl/rpcnetctl_print.c'),
   'rpc_server': files('quic_model.c'),
   'sessions': files('duo.c'),
 }

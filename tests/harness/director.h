@@ -4,9 +4,9 @@
 #pragma once
 #include "config/config.h"
 #include "harness/peer.h"
-#include "rpc/fanout.h"
-#include "rpc/forward.h"
-#include "rpc/pool.h"
+#include "rpc/forward/fanout.h"
+#include "rpc/forward/forward.h"
+#include "rpc/forward/pool.h"
 #include "rpc/server.h"
 
 #define DIRECTOR_WORKERS 64

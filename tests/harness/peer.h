@@ -7,7 +7,7 @@
 #include "harness/net.h"
 #include "harness/pki.h"
 #include "quic/quic.h"
-#include "quic/tls.h"
+#include "quic/tls/tls.h"
 
 struct peer {
   struct rn_quic *q;

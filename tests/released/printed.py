@@ -122,5 +122,5 @@ class Scene:
 
     def routes(self, released):
         check(self.get("/madeupname")[0] == 404, "the probe of routes misses a made-up one")
-        declared = re.findall(r'\{ "(/[^"]*)", answer_', Path("control/http.c").read_text())
+        declared = re.findall(r'\{ "(/[^"]*)", answer_', Path("control/monitor/http.c").read_text())
         return {path for path in {*released, *declared} if self.get(path)[0] in (200, 503)}

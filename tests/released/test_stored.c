@@ -5,13 +5,13 @@
 
 #include <inttypes.h>
 
-#include "control/secret_file.h"
-#include "control/state_file.h"
+#include "control/shared/secret_file.h"
+#include "control/members/state_file.h"
 #include "harness/peer.h"
 #include "quic/quic_priv.h"
 #include "quic/sessions.h"
-#include "quic/tls_pvt.h"
-#include "tools/doctor/doctor.h"
+#include "quic/tls/tls_pvt.h"
+#include "tools/ctl/doctor/doctor.h"
 #include "unit/control/machine.h"
 #include "util/err.h"
 

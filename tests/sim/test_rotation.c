@@ -3,7 +3,7 @@
 #include "rn_test.h"
 
 #include "harness/peer.h"
-#include "quic/secret.h"
+#include "quic/crypto/secret.h"
 
 #define MS     UINT64_C(1000000)
 #define S      (1000 * MS)

@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/client.h"
+#include "client/socket/client.h"
 #include "util/addr.h"
 #include "util/err.h"
 #include "util/hist.h"

@@ -18,7 +18,7 @@
 #include "dataplane/net/build.h"
 #include "dataplane/net/sum.h"
 #include "harness/peer.h"
-#include "quic/token.h"
+#include "quic/packet/token.h"
 #include "sys/clock.h"
 
 #define FRAMES      1024

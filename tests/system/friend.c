@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/client.h"
+#include "client/socket/client.h"
 #include "util/addr.h"
 #include "util/err.h"
 

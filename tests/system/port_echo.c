@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control/port_attach.h"
-#include "control/udp_guard.h"
+#include "control/supervisor/port_attach.h"
+#include "control/supervisor/udp_guard.h"
 #include "dataplane/port/eal.h"
 #include "dataplane/port/kernel.h"
 #include "dataplane/port/link.h"

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/client.h"
+#include "client/socket/client.h"
 #include "port.h"
 
 #define MS          UINT64_C(1000000)

@@ -3,7 +3,7 @@ import os
 import re
 
 # Programs of this project, each with the file that declares its options.
-PROGRAMS = {"rpcnetd": "control/rpcnetd.c", "rpcnet-bench": "tools/bench/main.c", "rpcnet-call": "tools/rpcnet_call.c"}
+PROGRAMS = {"rpcnetd": "control/supervisor/rpcnetd.c", "rpcnet-bench": "tools/bench/main.c", "rpcnet-call": "tools/call/rpcnet_call.c"}
 # Programs of others. Their options are not checked.
 OTHERS = set("""apt apt-get bash cargo cat cc cd clang-format coredumpctl cp curl dmesg docker dpkg echo git grep kill kubectl ls meson ninja nstat openssl perf pgrep pmap
                 mv pkg-config python3 sed sleep sort source ssh sysctl systemctl tail valgrind""".split())

@@ -110,7 +110,7 @@ class Schema:
 def names_of_doctor(tree, schema):
     """The checks of rpcnetctl doctor read keys and counters by name. A wrong name would read as 0."""
     for path in tree.files(".c", ".def"):
-        text = tree.read(path) if path.startswith(("tools/doctor/", "lib/schema/findings.def")) else ""
+        text = tree.read(path) if path.startswith(("tools/ctl/doctor/", "lib/schema/findings.def")) else ""
         for m in re.finditer(r'["`]([a-z_]+)\.([a-z0-9_]+)["`]', text):
             if m[2] not in schema.names.get(m[1], ()):
                 yield path, line_of(text, m.start()), f"{m[1]}.{m[2]}: no such key or counter"

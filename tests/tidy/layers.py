@@ -78,12 +78,19 @@ CALLS = re.compile(
 HEADER_EXCEPTIONS = {
     ("lib/quic/path.c", "arpa/inet.h"): "ngtcp2 takes addresses as struct sockaddr",
     ("lib/quic/path.c", "netinet/in.h"): "the same",
-    ("lib/quic/contain.c", "setjmp.h"): "the way back from a failed assertion of a library",
-    ("lib/quic/imb.c", "threads.h"): "call_once: the table of functions for this CPU is the same for all threads",
+    ("lib/quic/quirks/contain.c", "setjmp.h"): "the way back from a failed assertion of a library",
+    ("lib/quic/crypto/imb.c", "threads.h"): "call_once: the table of functions for this CPU is the same for all threads",
+    ("lib/codec/typed_client.c", "rpcnet/client.h"): "generated code calls through the public interface; the archive links neither library",
+    ("lib/codec/typed_client.c", "rpcnet/generated.h"): "the same",
+    ("lib/codec/typed_server.c", "rpcnet/service.h"): "the same",
+    ("lib/codec/typed_server.c", "rpcnet/generated.h"): "the same",
 }
 CALL_EXCEPTIONS = {
     ("lib/codec/block.c", "malloc"): "users' programs get a decoded value as one block; the other files take memory as an argument",
     ("lib/codec/block.c", "free"): "the same",
+    ("lib/codec/typed_client.c", "calloc"): "the state of a typed call, in the user's program",
+    ("lib/codec/typed_client.c", "free"): "the same",
+    ("lib/codec/typed_server.c", "free"): "the encoded answer, a block of block.c",
 }
 
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*(["<])([^">]+)[">]', re.M)

@@ -107,7 +107,7 @@ WRONG = {
         {"docs/a.md": "```\ntools/x\n```\n", "tools/x": SCRIPT},
         {"docs/a.md": "```sh\ndocker exec node rpcnetctl secrets revolve\n```\n", "lib/schema/commands.def": COMMANDS},
         {"docs/a.md": "```sh\nrpcnetctl secrets --dry-run\n```\n", "lib/schema/commands.def": COMMANDS},
-        {"docs/a.md": "```sh\ndocker run --rm rpcnet --chek\n```\n", "control/rpcnetd.c": '{ "check", \'k\', NULL },\n'},
+        {"docs/a.md": "```sh\ndocker run --rm rpcnet --chek\n```\n", "control/supervisor/rpcnetd.c": '{ "check", \'k\', NULL },\n'},
         {"docs/a.md": "try `rpcnetctl secret`\n", "lib/schema/commands.def": COMMANDS},
         {"docs/a.md": "```sh\ntools/in-env build/clang/bench/micro/a\n```\n", "tools/in-env": SCRIPT, "bench/micro/b.c": ""},
         {"docs/a.md": "```bash\ntools/x\n```\n", "tools/x": SCRIPT},

@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "client/client.h"
+#include "client/socket/client.h"
 #include "quic/close_text.h"
 #include "util/hist.h"
 

@@ -1,11 +1,11 @@
 /* tools/bench/port.c */
 #include "port.h"
 #include "config/table.h"
-#include "control/port_attach.h"
+#include "control/supervisor/port_attach.h"
 #include "dataplane/port/eal.h"
 #include "dataplane/port/kernel.h"
 #include "dataplane/port/link.h"
-#include "quic/retry.h"
+#include "quic/packet/retry.h"
 #include "sys/clock.h"
 #include "util/err.h"
 

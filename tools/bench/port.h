@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "client/io.h"
+#include "client/socket/io.h"
 #include "config/config.h"
 
 #define BENCH_QUEUES_MAX RN_CONFIG_LCORES_MAX

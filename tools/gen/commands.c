@@ -1,7 +1,7 @@
 /* tools/gen/commands.c: docs/rpcnetctl.md and the manual page rpcnetctl(1) from
  * lib/schema/commands.def. */
 #include "tools/gen/gen.h"
-#include "tools/rpcnetctl_commands.h"
+#include "tools/ctl/rpcnetctl_commands.h"
 
 /* ---- docs/rpcnetctl.md ---- */
 

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "tools/gen/gen.h"
-#include "tools/rpcnetctl_commands.h"
+#include "tools/ctl/rpcnetctl_commands.h"
 
 #define FOR_COMMANDS(id) for (enum rn_ctl_command_id id = 0; id < RN_CTL_COMMAND_COUNT; id++)
 #define FOR_OPTIONS(id)  for (enum rn_ctl_option_id id = 0; id < RN_CTL_OPTION_COUNT; id++)

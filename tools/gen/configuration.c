@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "config/table.h"
-#include "control/config_deprecated.h"
-#include "control/config_number.h"
-#include "control/config_value.h"
+#include "control/config/config_deprecated.h"
+#include "control/config/config_number.h"
+#include "control/config/config_value.h"
 #include "tools/gen/gen.h"
 
 /* Loops over the keys k of the section with this id. */

@@ -165,7 +165,7 @@ EDITS = [
         why="The same.",
         upstream="The same.",
     ),
-    # The next edits are for lib/quic/brief.c, which handles the frames of small calls. Its
+    # The next edits are for lib/quic/quirks/brief.c, which handles the frames of small calls. Its
     # functions are weak symbols, because some programs link ngtcp2 without brief.c.
     Edit(
         "ngtcp2_conn.c", "conn_recv_stream",

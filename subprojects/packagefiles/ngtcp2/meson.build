@@ -25,6 +25,6 @@ ngtcp2_lib = static_library('ngtcp2', compiled, include_directories: ngtcp2_inc,
   '-w', '-DBUILDING_NGTCP2', '-DNGTCP2_STATICLIB', '-DHAVE_ARPA_INET_H', '-DHAVE_NETINET_IN_H', '-DHAVE_UNISTD_H', '-DHAVE_BYTESWAP_H',
   '-DHAVE_ENDIAN_H', '-DHAVE_DECL_BE64TOH=1', '-DHAVE_DECL_BSWAP_64=1', '-DHAVE_EXPLICIT_BZERO=1',
 ])
-# With ngtcp2's own headers, for lib/quic/brief.c.
+# With ngtcp2's own headers, for lib/quic/quirks/brief.c.
 ngtcp2_dep = declare_dependency(link_with: ngtcp2_lib, include_directories: include_directories('lib', 'lib/includes', is_system: true),
   compile_args: '-DNGTCP2_STATICLIB')

@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "client/client.h"
+#include "client/socket/client.h"
 
 #define PEER_CONNS 4
 #define S_NS       UINT64_C(1000000000)

@@ -10,7 +10,7 @@ from .table import case
 
 RNG = random.Random(5)
 BATCH = 32
-RETRY_TOKEN = 0x52  # the first byte of a Retry token, lib/quic/token.h
+RETRY_TOKEN = 0x52  # the first byte of a Retry token, lib/quic/packet/token.h
 
 
 def long_header(version=1, size=1200, dcid=None, token=b"", first=0xC3):

@@ -8,11 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/client.h"
-#include "client/udp.h"
+#include "client/socket/client.h"
+#include "client/socket/udp.h"
 #include "harness/rpc_peer.h"
 #include "quic/liveness.h"
-#include "quic/strike.h"
+#include "quic/tls/strike.h"
 #include "sys/event.h"
 #include "util/err.h"
 

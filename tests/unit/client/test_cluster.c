@@ -10,7 +10,7 @@
 
 #include <rpcnet/cluster.h>
 
-#include "client/client.h"
+#include "client/socket/client.h"
 #include "wire/rpc.h"
 #include "wire/worker_list.h"
 

@@ -8,7 +8,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "client/udp.h"
+#include "client/socket/udp.h"
 #include "util/err.h"
 
 int __real_sendmmsg(int fd, struct mmsghdr *msgs, unsigned int count, int flags);

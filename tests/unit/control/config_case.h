@@ -3,7 +3,7 @@
 #pragma once
 #include "rn_test.h"
 
-#include "control/config.h"
+#include "control/config/config.h"
 
 /* The required sections, for texts that test something else. */
 #define CONFIG_TLS  "tls: {cert: a.crt, key: a.key}\n"

@@ -7,7 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "control/apps_priv.h"
+#include "control/apps/apps_priv.h"
 #include "sys/channel.h"
 #include "util/err.h"
 

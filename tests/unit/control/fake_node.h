@@ -2,7 +2,7 @@
 #pragma once
 #include "rn_test.h"
 
-#include "control/node.h"
+#include "control/node/node.h"
 
 #define FAKE_LCORES 2
 

@@ -25,7 +25,7 @@ foreach name, dep : { 'cert_files': parent_dep, 'child': parent_dep, 'handover':
        suite: 'unit')
 endforeach
 test('control_sandbox',
-  executable('test_control_sandbox', 'test_sandbox.c', files('../../../control/sandbox.c'),
+  executable('test_control_sandbox', 'test_sandbox.c', files('../../../control/node/sandbox.c'),
     include_directories: include_directories('../..'), dependencies: [sys_dep, dep_cmocka]),
   suite: 'unit')
 foreach name : ['apps', 'directory', 'http', 'inspect', 'membership', 'metrics', 'pcapng', 'topo_of', 'worker_list']

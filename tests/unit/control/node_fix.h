@@ -7,7 +7,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "control/node.h"
+#include "control/node/node.h"
 #include "pem_files.h"
 #include "sys/channel.h"
 #include "sys/clock.h"

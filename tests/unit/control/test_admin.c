@@ -7,10 +7,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "control/admin.h"
-#include "control/admin_priv.h"
+#include "control/admin/admin.h"
+#include "control/admin/admin_priv.h"
 #include "fake_node.h"
-#include "tools/rpcnetctl_commands.h"
+#include "tools/ctl/rpcnetctl_commands.h"
 #include "util/err.h"
 
 static bool is_request(const char *name) {

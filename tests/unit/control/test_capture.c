@@ -2,7 +2,7 @@
  * or hostile, and the client. */
 #include "node_fix.h"
 
-#include "control/pcapng.h"
+#include "control/shared/pcapng.h"
 #include "topo/capture.h"
 
 #define MARK "0123456789abcdef0123456789abcdef" /* the bytes of each secret */

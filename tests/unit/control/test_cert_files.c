@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "control/cert_files.h"
+#include "control/supervisor/cert_files.h"
 #include "util/err.h"
 
 #define S 1000000000ull

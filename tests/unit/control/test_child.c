@@ -4,7 +4,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "control/child.h"
+#include "control/supervisor/child.h"
 
 #define MS 1000000ull
 #define S  1000000000ull

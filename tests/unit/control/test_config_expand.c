@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "control/config_expand.h"
+#include "control/config/config_expand.h"
 #include "util/err.h"
 
 static void variables_are_replaced_once(void **state) {

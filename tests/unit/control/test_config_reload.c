@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "config_case.h"
-#include "control/config_diff.h"
+#include "control/config/config_diff.h"
 
 #define NODE "port: {interface: eth0}\ntls: {cert: a, key: b}\n"
 

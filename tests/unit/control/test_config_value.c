@@ -1,7 +1,7 @@
 #include "rn_test.h"
 
-#include "control/config.h"
-#include "control/config_value.h"
+#include "control/config/config.h"
+#include "control/config/config_value.h"
 
 static const struct rn_config_key duration = {
   .type = RN_CONFIG_DURATION, .word = "none", .bytes = 8, .min = 1000000, .max = 86400000000000

@@ -4,7 +4,7 @@
 
 #include <unistd.h>
 
-#include "control/conn_ends.h"
+#include "control/monitor/conn_ends.h"
 #include "quic/quic.h"
 
 #define SECOND UINT64_C(1000000000)

@@ -3,7 +3,7 @@
 #include "fake_node.h"
 
 #include "../cluster/table.h"
-#include "control/directory.h"
+#include "control/members/directory.h"
 #include "util/err.h"
 
 #define MS UINT64_C(1000000)

@@ -5,8 +5,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "control/handover.h"
-#include "control/parent.h"
+#include "control/supervisor/handover.h"
+#include "control/supervisor/parent.h"
 #include "util/err.h"
 
 static struct rn_parent before, after;

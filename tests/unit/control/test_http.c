@@ -7,9 +7,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "control/http.h"
-#include "control/http_listen.h"
-#include "control/page.h"
+#include "control/monitor/http.h"
+#include "control/supervisor/http_listen.h"
+#include "control/monitor/page.h"
 #include "sys/clock.h"
 #include "util/err.h"
 

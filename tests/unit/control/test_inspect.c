@@ -4,7 +4,7 @@
 
 #include <unistd.h>
 
-#include "control/inspect.h"
+#include "control/admin/inspect.h"
 
 static struct fake_node f;
 

@@ -4,7 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "control/keys.h"
+#include "control/keys/keys.h"
 #include "pem_files.h"
 #include "util/err.h"
 

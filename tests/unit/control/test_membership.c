@@ -2,8 +2,8 @@
  * which may send anything, and rpcnetd, which writes the state file. */
 #include "fake_apps.h"
 
-#include "control/membership.h"
-#include "control/state_file.h"
+#include "control/members/membership.h"
+#include "control/members/state_file.h"
 #include "sys/clock.h"
 
 static struct fake_apps t;

@@ -1,8 +1,8 @@
 #include "fake_node.h"
 
-#include "control/health.h"
-#include "control/metrics.h"
-#include "control/status.h"
+#include "control/monitor/health.h"
+#include "control/monitor/metrics.h"
+#include "control/monitor/status.h"
 #include "sys/clock.h"
 #include "util/err.h"
 

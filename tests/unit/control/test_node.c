@@ -1,7 +1,7 @@
 /* tests/unit/control/test_node.c: how control starts, adopts, watches and ends a data plane. */
 #include "node_fix.h"
 
-#include "control/membership.h"
+#include "control/members/membership.h"
 
 static void ask_signature(struct fix *f, uint32_t lcore, uint64_t job, uint16_t scheme) {
   const struct rn_topo_blobs texts = rn_topo_texts(&f->view);

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "control/parent.h"
+#include "control/supervisor/parent.h"
 #include "sys/channel.h"
 #include "sys/memfd.h"
 #include "util/err.h"

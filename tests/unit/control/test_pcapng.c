@@ -2,7 +2,7 @@
  * figures of draft-ietf-opsawg-pcapng, section 4, for a little-endian machine. */
 #include "rn_test.h"
 
-#include "control/pcapng.h"
+#include "control/shared/pcapng.h"
 
 static uint8_t out[256];
 

@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "control/sandbox.h"
+#include "control/node/sandbox.h"
 #include "util/err.h"
 
 /* AddressSanitizer gives each thread a signal stack, which the filter does not allow. */

@@ -4,9 +4,9 @@
 
 #include <unistd.h>
 
-#include "control/parent_msg.h"
-#include "control/resolve_msg.h"
-#include "control/resolver.h"
+#include "control/shared/parent_msg.h"
+#include "control/shared/resolve_msg.h"
+#include "control/members/resolver.h"
 #include "sys/channel.h"
 #include "util/err.h"
 

@@ -8,7 +8,7 @@
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 
-#include "control/sign.h"
+#include "control/keys/sign.h"
 #include "pem_files.h"
 #include "util/err.h"
 

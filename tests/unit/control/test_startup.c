@@ -5,7 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "control/startup.h"
+#include "control/node/startup.h"
 #include "pem_files.h"
 #include "sys/channel.h"
 #include "util/err.h"

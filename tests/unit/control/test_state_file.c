@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "control/state_file.h"
+#include "control/members/state_file.h"
 #include "util/err.h"
 #include "util/hash.h"
 

@@ -1,8 +1,8 @@
 /* tests/unit/control/test_topo_of.c: every accepted configuration gives a valid topology. */
 #include "rn_test.h"
 
-#include "control/parent.h"
-#include "control/topo_of.h"
+#include "control/supervisor/parent.h"
+#include "control/node/topo_of.h"
 #include "util/err.h"
 
 static const uint8_t secret[32] = { 1, 2, 3 };

@@ -10,8 +10,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "control/port_attach.h"
-#include "control/udp_guard.h"
+#include "control/supervisor/port_attach.h"
+#include "control/supervisor/udp_guard.h"
 #include "util/err.h"
 
 /* A UDP port that is free now. */

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "control/users.h"
+#include "control/config/users.h"
 #include "util/err.h"
 
 static struct rn_node_users users;

@@ -2,7 +2,7 @@
 #include "fake_node.h"
 
 #include "../cluster/table.h"
-#include "control/directory.h"
+#include "control/members/directory.h"
 #include "wire/worker_list.h"
 
 #define MS UINT64_C(1000000)

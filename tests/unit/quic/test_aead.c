@@ -4,8 +4,8 @@
 #include <openssl/evp.h>
 #include <openssl/params.h>
 
-#include "quic/aead.h"
-#include "quic/keys.h"
+#include "quic/crypto/aead.h"
+#include "quic/crypto/keys.h"
 #include "util/err.h"
 
 #define CTX_COUNT 4

@@ -1,9 +1,9 @@
-/* Small calls, whose frames lib/quic/brief.c reads and writes itself. */
+/* Small calls, whose frames lib/quic/quirks/brief.c reads and writes itself. */
 #include "rn_test.h"
 
 #include "ngtcp2_conn.h"
 
-#include "quic/aead.h"
+#include "quic/crypto/aead.h"
 #include "quic/quic_priv.h"
 
 #include "endpoint_world.h"

@@ -3,8 +3,8 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include "quic/cid.h"
-#include "quic/secret.h"
+#include "quic/packet/cid.h"
+#include "quic/crypto/secret.h"
 #include "util/err.h"
 
 static struct rn_cid_config config(void) {

@@ -3,7 +3,7 @@
 #include "rn_test.h"
 
 #include "endpoint_world.h"
-#include "quic/retry.h"
+#include "quic/packet/retry.h"
 
 static void clients_are_accepted_at_one_port(void **state) {
   (void)state;

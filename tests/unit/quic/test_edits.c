@@ -2,7 +2,7 @@
  * of clients that change their address test the other edits. */
 #include "rn_test.h"
 
-#include "quic/aead.h"
+#include "quic/crypto/aead.h"
 #include "quic/quic_priv.h"
 
 #include "endpoint_world.h"

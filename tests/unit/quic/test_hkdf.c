@@ -5,8 +5,8 @@
 #include <openssl/kdf.h>
 #include <openssl/params.h>
 
-#include "quic/hkdf.h"
-#include "quic/keys.h"
+#include "quic/crypto/hkdf.h"
+#include "quic/crypto/keys.h"
 #include "util/err.h"
 
 struct vector {

@@ -7,7 +7,7 @@
 #include <openssl/params.h>
 #include <openssl/ssl.h>
 
-#include "quic/tls_pvt.h"
+#include "quic/tls/tls_pvt.h"
 #include "tls_pair.h"
 #include "util/err.h"
 

@@ -97,7 +97,7 @@ static void the_least_is_enough(void **state) {
 /* Keys of packets and headers, with the next ones for a key update. */
 #define KEY_BYTES (4 * 64u + 2 * 256u)
 
-/* The configuration's check relies on these figures (control/config_check.c). */
+/* The configuration's check relies on these figures (control/config/config_check.c). */
 static void idle_connections_fit_their_documented_size(void **state) {
   (void)state;
   struct rn_path path = { .remote = { .ip = { 10, 0, 0, 2 }, .port = 2, .family = 4 } };

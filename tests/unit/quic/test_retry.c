@@ -2,8 +2,8 @@
 
 #include <ngtcp2/ngtcp2.h>
 
-#include "quic/reset.h"
-#include "quic/retry.h"
+#include "quic/packet/reset.h"
+#include "quic/packet/retry.h"
 #include "util/err.h"
 
 static struct rn_retry_codec *codec(void) {

@@ -3,7 +3,7 @@
 
 #include <pthread.h>
 
-#include "quic/strike.h"
+#include "quic/tls/strike.h"
 
 #define CELLS 8u
 

@@ -3,7 +3,7 @@
 
 #include <openssl/ssl.h>
 
-#include "quic/tls_pvt.h"
+#include "quic/tls/tls_pvt.h"
 #include "tls_pair.h"
 #include "util/err.h"
 

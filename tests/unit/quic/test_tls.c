@@ -4,7 +4,7 @@
 
 #include <openssl/ssl.h>
 
-#include "quic/close.h"
+#include "quic/packet/close.h"
 #include "tls_pair.h"
 #include "util/err.h"
 

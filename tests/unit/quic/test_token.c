@@ -2,7 +2,7 @@
 
 #include <openssl/evp.h>
 
-#include "quic/token.h"
+#include "quic/packet/token.h"
 #include "util/err.h"
 
 #define S UINT64_C(1000000000)

@@ -7,7 +7,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
-#include "quic/certverify.h"
+#include "quic/tls/certverify.h"
 #include "rn_test.h"
 #include "util/err.h"
 

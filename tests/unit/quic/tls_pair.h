@@ -7,8 +7,8 @@
 
 #include <openssl/evp.h>
 
-#include "quic/aead.h"
-#include "quic/tls.h"
+#include "quic/crypto/aead.h"
+#include "quic/tls/tls.h"
 
 struct pair_end {
   ngtcp2_conn *conn;

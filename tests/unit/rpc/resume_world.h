@@ -5,7 +5,7 @@
 
 #include "config/config.h"
 #include "harness/rpc_peer.h"
-#include "quic/strike.h"
+#include "quic/tls/strike.h"
 
 #define MS     UINT64_C(1000000)
 #define RTT_NS (20 * MS)

@@ -2,7 +2,7 @@
  * dials from a port whose answer reached this lcore. */
 #include "rn_test.h"
 
-#include "rpc/dial_port.h"
+#include "rpc/forward/dial_port.h"
 #include "util/err.h"
 
 #define MS    UINT64_C(1000000)

@@ -2,7 +2,7 @@
 #include "resume_world.h"
 
 #include "quic/quic_priv.h"
-#include "quic/tls_pvt.h"
+#include "quic/tls/tls_pvt.h"
 
 /* ---- a first flight in an attacker's hands ---- */
 

@@ -1,6 +1,6 @@
 /* Calls that a director forwards: what gets through, how calls fail, and which worker is tried
  * next. */
-#include "rpc/forward_priv.h"
+#include "rpc/forward/forward_priv.h"
 #include "forward_world.h"
 #include "util/refuse.h"
 

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "rpc/forward_priv.h"
+#include "rpc/forward/forward_priv.h"
 #include "wire/rpc.h"
 
 #define FAILED "\x18\0\0\0" RN_CALL_ITEM_ERROR

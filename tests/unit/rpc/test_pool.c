@@ -3,7 +3,7 @@
 #include "rn_test.h"
 
 #include "harness/peer.h"
-#include "rpc/pool.h"
+#include "rpc/forward/pool.h"
 #include "util/err.h"
 #include "util/refuse.h"
 

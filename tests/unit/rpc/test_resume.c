@@ -3,7 +3,7 @@
 
 #include "quic/quic_priv.h"
 #include "quic/sessions.h"
-#include "quic/tls_pvt.h"
+#include "quic/tls/tls_pvt.h"
 
 static struct rn_kept_tickets *kept(void) { return &w.tls[SERVERS]->kept; }
 

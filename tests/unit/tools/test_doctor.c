@@ -1,5 +1,5 @@
-/* The checks of tools/doctor, each on made-up nodes and machines. */
-#include "tools/doctor/check.h"
+/* The checks of tools/ctl/doctor, each on made-up nodes and machines. */
+#include "tools/ctl/doctor/check.h"
 
 #include <fnmatch.h>
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
-/* --fix, --keep and --undo of tools/doctor, on made-up machines. */
-#include "tools/doctor/check.h"
+/* --fix, --keep and --undo of tools/ctl/doctor, on made-up machines. */
+#include "tools/ctl/doctor/check.h"
 
 #include <sys/stat.h>
 #include <sys/wait.h>

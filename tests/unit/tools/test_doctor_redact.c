@@ -1,4 +1,4 @@
-#include "tools/doctor/redact.h"
+#include "tools/ctl/doctor/redact.h"
 
 #include "rn_test.h"
 

@@ -1,0 +1,542 @@
+/* client/socket/udp.c */
+#include "client/socket/udp.h"
+#include "client/socket/io.h"
+#include "client/socket/socket.h"
+#include "quic/mtu.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/udp.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <time.h>
+
+#define RX_MSGS       16
+#define RX_MSG_BYTES  65536
+#define RX_DGRAMS_MAX 1024
+#define TX_ARENA      (512u * 1024)
+#define TX_BATCHES    64
+#define GSO_SEGS_MAX  64
+#define GSO_BYTES_MAX 65000u
+#define NS_PER_S      INT64_C(1000000000)
+#define SHARED        0u /* index of the socket that is not connected */
+#define ECN_MASK      3
+
+/* Datagrams of one size and path; the last may be shorter. */
+struct batch {
+  struct rn_path path;
+  const struct rn_socket *socket;
+  uint8_t *data;
+  uint32_t bytes, seg_bytes, segs;
+  uint8_t ecn;
+  bool closed; /* its last datagram was shorter */
+};
+
+union cmsg_room {
+  struct cmsghdr align;
+  uint8_t bytes[3 * CMSG_SPACE(sizeof(int)) + CMSG_SPACE(sizeof(struct timespec))];
+};
+
+struct rn_udp {
+  struct rn_socket sockets[RN_UDP_SOCKETS];
+  uint32_t users[RN_UDP_SOCKETS]; /* rn_udp_take minus rn_udp_give */
+  uint32_t socket_end;            /* no socket from this index on is open */
+  uint32_t rx_first;              /* where the next read begins, so that sockets take turns */
+  int epoll;                      /* rn_udp_watch; -1: none */
+  bool sweep;                     /* a socket may have lost its last user */
+  bool gso;
+  struct rn_udp_stats stats;
+  struct rn_quic_sink sink;
+  struct rn_quic *quic; /* rn_udp_tell_mtu; may be NULL */
+  /* tx */
+  uint8_t *arena;
+  uint32_t arena_used;
+  struct batch batches[TX_BATCHES];
+  uint32_t batch_count;
+  /* rx */
+  uint8_t *rx_bytes;
+  struct mmsghdr rx_msgs[RX_MSGS]; /* ready for the next recvmmsg */
+  struct iovec rx_iovs[RX_MSGS];
+  struct sockaddr_storage rx_names[RX_MSGS];
+  union cmsg_room rx_rooms[RX_MSGS];
+  struct rn_dgram dgrams[RX_DGRAMS_MAX];
+  int64_t stamps_ns[RX_DGRAMS_MAX]; /* when each arrived, by the wall clock; 0: unknown */
+  int64_t wall_ahead_ns[2];         /* wall clock minus monotonic clock: now, and the time before */
+};
+
+/* ---- life ---- */
+
+static uint8_t *reserve(void *ctx, size_t cap);
+static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len);
+
+/* Sets up message i for recvmmsg. The kernel changes only the messages that it fills. */
+static void offer(struct rn_udp *u, size_t i) {
+  u->rx_iovs[i] = (struct iovec){ u->rx_bytes + i * RX_MSG_BYTES, RX_MSG_BYTES };
+  u->rx_msgs[i].msg_hdr = (struct msghdr){ .msg_name = &u->rx_names[i],
+                                           .msg_namelen = sizeof(u->rx_names[i]),
+                                           .msg_iov = &u->rx_iovs[i],
+                                           .msg_iovlen = 1,
+                                           .msg_control = u->rx_rooms[i].bytes,
+                                           .msg_controllen = sizeof(u->rx_rooms[i].bytes) };
+}
+
+int rn_udp_open(const struct rn_addr *local, struct rn_udp **out) {
+  struct rn_udp *u = calloc(1, sizeof(*u));
+  if (u == NULL)
+    return RN_ERR_SYS;
+  u->epoll = -1;
+  u->socket_end = 1;
+  for (size_t i = 0; i < RN_UDP_SOCKETS; i++)
+    u->sockets[i].fd = -1;
+  u->arena = malloc(TX_ARENA);
+  u->rx_bytes = malloc((size_t)RX_MSGS * RX_MSG_BYTES);
+  u->sink = (struct rn_quic_sink){ .reserve = reserve, .commit = commit, .ctx = u };
+  if (u->arena == NULL || u->rx_bytes == NULL ||
+      rn_socket_open(&u->sockets[SHARED], local) != RN_OK) {
+    rn_udp_close(u);
+    return RN_ERR_SYS;
+  }
+  u->gso = u->sockets[SHARED].gso;
+  for (size_t i = 0; i < RX_MSGS; i++)
+    offer(u, i);
+  *out = u;
+  return RN_OK;
+}
+
+void rn_udp_abandon(struct rn_udp *u) {
+  for (size_t i = 0; i < RN_UDP_SOCKETS; i++)
+    rn_socket_close(&u->sockets[i]);
+}
+
+void rn_udp_close(struct rn_udp *u) {
+  if (u == NULL)
+    return;
+  rn_udp_abandon(u);
+  free(u->arena);
+  free(u->rx_bytes);
+  free(u);
+}
+
+int rn_udp_rebind(struct rn_udp *u) {
+  /* As if a NAT had changed the port: peers see a new port, but the connections here keep their
+   * local address. */
+  struct rn_socket *s = &u->sockets[SHARED], next;
+  struct rn_addr any_port = s->local;
+  any_port.port = 0;
+  if (rn_socket_open(&next, &any_port) != RN_OK)
+    return RN_ERR_SYS;
+  next.local = s->local;
+  rn_socket_close(s);
+  *s = next;
+  return RN_OK;
+}
+
+const struct rn_addr *rn_udp_local(const struct rn_udp *u) { return &u->sockets[SHARED].local; }
+int rn_udp_fd(const struct rn_udp *u) { return u->sockets[SHARED].fd; }
+const struct rn_udp_stats *rn_udp_stats(const struct rn_udp *u) { return &u->stats; }
+const struct rn_quic_sink *rn_udp_sink(struct rn_udp *u) { return &u->sink; }
+
+/* ---- sockets of connections ---- */
+
+/* The index of the open socket with this port; RN_UDP_SOCKETS: there is none. */
+static uint32_t socket_at(const struct rn_udp *u, uint16_t port) {
+  for (uint32_t i = 0; i < u->socket_end; i++) {
+    if (u->sockets[i].fd >= 0 && u->sockets[i].local.port == port)
+      return i;
+  }
+  return RN_UDP_SOCKETS;
+}
+
+static bool watch_socket(int epoll, int fd) {
+  struct epoll_event ev = { .events = EPOLLIN };
+  return epoll < 0 || epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &ev) == 0;
+}
+
+/* Opens socket i. peer NULL: it is not connected. */
+static bool open_socket(struct rn_udp *u, uint32_t i, const struct rn_addr *peer, uint32_t scope) {
+  struct rn_socket s;
+  if (rn_socket_open(&s, &(struct rn_addr){ 0 }) != RN_OK)
+    return false;
+  /* A port is the name of a socket here, and rn_socket_follow_host gives ports back to the
+   * kernel. */
+  if (socket_at(u, s.local.port) < RN_UDP_SOCKETS ||
+      (peer != NULL && rn_socket_connect(&s, peer, scope) != RN_OK) ||
+      !watch_socket(u->epoll, s.fd)) {
+    rn_socket_close(&s);
+    return false;
+  }
+  u->sockets[i] = s;
+  if (i >= u->socket_end)
+    u->socket_end = i + 1;
+  return true;
+}
+
+int rn_udp_take(struct rn_udp *u, const struct rn_addr *peer, uint32_t scope,
+                struct rn_addr *local) {
+  const int on = 1;
+  uint32_t i = SHARED + 1;
+  while (i < RN_UDP_SOCKETS && u->sockets[i].fd >= 0)
+    i++;
+  if (peer == NULL || i == RN_UDP_SOCKETS || !open_socket(u, i, peer, scope))
+    i = SHARED;
+  if (i == SHARED && (scope != 0 || (u->sockets[i].fd < 0 && !open_socket(u, i, NULL, 0))))
+    return RN_ERR_SYS;
+  if (u->users[i]++ == 0)
+    setsockopt(u->sockets[i].fd, SOL_SOCKET, SO_TIMESTAMPNS, &on, sizeof(on));
+  u->sweep = true;
+  *local = u->sockets[i].local;
+  return RN_OK;
+}
+
+void rn_udp_give(struct rn_udp *u, const struct rn_addr *local) {
+  const uint32_t i = socket_at(u, local->port);
+  RN_ASSERT(i < RN_UDP_SOCKETS && u->users[i] > 0);
+  u->users[i]--;
+  u->sweep = true;
+}
+
+static void close_unused(struct rn_udp *u) {
+  u->sweep = false;
+  for (uint32_t i = 0; i < u->socket_end; i++) {
+    if (u->users[i] > 0 || u->sockets[i].fd < 0)
+      continue;
+    if (u->epoll >= 0) /* close alone is not enough while a child process has the socket */
+      (void)epoll_ctl(u->epoll, EPOLL_CTL_DEL, u->sockets[i].fd, NULL);
+    rn_socket_close(&u->sockets[i]);
+  }
+  while (u->socket_end > 1 && u->sockets[u->socket_end - 1].fd < 0)
+    u->socket_end--;
+}
+
+void rn_udp_follow_host(struct rn_udp *u, const struct rn_addr *local) {
+  const uint32_t i = socket_at(u, local->port);
+  if (i < RN_UDP_SOCKETS)
+    rn_socket_follow_host(&u->sockets[i]);
+}
+
+void rn_udp_watch(struct rn_udp *u, int epoll) {
+  if (u->epoll == epoll)
+    return;
+  u->epoll = epoll;
+  for (uint32_t i = 0; i < u->socket_end; i++) {
+    if (u->sockets[i].fd >= 0)
+      (void)watch_socket(epoll, u->sockets[i].fd);
+  }
+}
+
+size_t rn_udp_poll_fds(const struct rn_udp *u, struct pollfd out[RN_UDP_SOCKETS]) {
+  for (uint32_t i = 0; i < u->socket_end; i++)
+    out[i] = (struct pollfd){ .fd = u->sockets[i].fd, .events = POLLIN };
+  return u->socket_end;
+}
+
+/* ---- datagrams that are too long ---- */
+
+void rn_udp_tell_mtu(struct rn_udp *u, struct rn_quic *q) { u->quic = q; }
+
+/* Call after a read or send has failed. A connected socket has EMSGSIZE also after an ICMP message,
+ * and knows the path's MTU. False: nothing was told. */
+static bool tell_path_mtu(const struct rn_udp *u, const struct rn_socket *s, int err) {
+  const uint32_t most = err == EMSGSIZE && u->quic != NULL ? rn_socket_path_payload(s) : 0;
+  if (most != 0)
+    rn_quic_mtu_refused(u->quic, &s->peer, most + 1, true);
+  return most != 0;
+}
+
+/* ---- sending ---- */
+
+static uint8_t *reserve(void *ctx, size_t cap) {
+  struct rn_udp *u = ctx;
+  if (u->arena_used + cap > TX_ARENA || u->batch_count == TX_BATCHES)
+    rn_udp_flush(u);
+  return cap <= TX_ARENA ? u->arena + u->arena_used : NULL;
+}
+
+static bool fits(const struct rn_udp *u, const struct batch *b, const struct rn_path *path,
+                 uint8_t ecn, size_t len) {
+  return u->gso && !b->closed && b->ecn == ecn && len <= b->seg_bytes && b->segs < GSO_SEGS_MAX &&
+         b->bytes + len <= GSO_BYTES_MAX && rn_addr_eq(&b->path.remote, &path->remote) &&
+         b->path.local.port == path->local.port;
+}
+
+static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len) {
+  struct rn_udp *u = ctx;
+  if (len == 0)
+    return;
+  struct batch *last = u->batch_count > 0 ? &u->batches[u->batch_count - 1] : NULL;
+  if (last != NULL && fits(u, last, path, ecn, len)) {
+    last->closed = len < last->seg_bytes;
+    last->bytes += (uint32_t)len;
+    last->segs++;
+  } else {
+    const uint32_t i = socket_at(u, path->local.port);
+    u->batches[u->batch_count++] =
+        (struct batch){ .path = *path,
+                        .socket = &u->sockets[i < RN_UDP_SOCKETS ? i : SHARED],
+                        .data = u->arena + u->arena_used,
+                        .bytes = (uint32_t)len,
+                        .seg_bytes = (uint32_t)len,
+                        .segs = 1,
+                        .ecn = ecn };
+  }
+  u->arena_used += (uint32_t)len;
+}
+
+static void put_cmsg(struct msghdr *m, struct cmsghdr **at, int level, int type, const void *data,
+                     size_t len) {
+  *at = *at == NULL ? CMSG_FIRSTHDR(m) : CMSG_NXTHDR(m, *at);
+  (*at)->cmsg_level = level;
+  (*at)->cmsg_type = type;
+  (*at)->cmsg_len = CMSG_LEN(len);
+  memcpy(CMSG_DATA(*at), data, len);
+}
+
+static void fill_msg(const struct batch *b, struct mmsghdr *mm, struct iovec *iov,
+                     struct sockaddr_storage *ss, union cmsg_room *room) {
+  memset(mm, 0, sizeof(*mm));
+  memset(room, 0, sizeof(*room));
+  struct msghdr *m = &mm->msg_hdr;
+  *iov = (struct iovec){ .iov_base = b->data, .iov_len = b->bytes };
+  m->msg_iov = iov;
+  m->msg_iovlen = 1;
+  if (b->socket->peer.family == 0) {
+    m->msg_namelen = rn_socket_to_native(&b->path.remote, b->socket->mapped, ss);
+    m->msg_name = ss;
+  }
+  m->msg_control = room->bytes;
+  m->msg_controllen = sizeof(room->bytes);
+  struct cmsghdr *at = NULL;
+  size_t used = 0;
+  if (b->segs > 1) {
+    uint16_t seg = (uint16_t)b->seg_bytes;
+    put_cmsg(m, &at, SOL_UDP, UDP_SEGMENT, &seg, sizeof(seg));
+    used += CMSG_SPACE(sizeof(seg));
+  }
+  if (b->ecn != 0) {
+    int tos = b->ecn;
+    bool v6 = b->path.remote.family == 6;
+    put_cmsg(m, &at, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_TCLASS : IP_TOS, &tos, sizeof(tos));
+    used += CMSG_SPACE(sizeof(tos));
+  }
+  m->msg_controllen = used;
+  if (used == 0)
+    m->msg_control = NULL;
+}
+
+/* The kernel has refused a batch as a whole. Its first datagram may be a probe that is too large
+ * for the interface. Or a connected socket has reported an ICMP error of an earlier datagram. What
+ * the kernel refuses again is lost, as on any network: QUIC sends it again. */
+static void send_one_by_one(struct rn_udp *u, const struct batch *b) {
+  struct batch one = *b;
+  one.segs = 1;
+  for (uint32_t at = 0; at < b->bytes; at += b->seg_bytes) {
+    struct mmsghdr msg;
+    struct iovec iov;
+    struct sockaddr_storage name;
+    union cmsg_room room;
+    one.data = b->data + at;
+    one.bytes = b->bytes - at < b->seg_bytes ? b->bytes - at : b->seg_bytes;
+    fill_msg(&one, &msg, &iov, &name, &room);
+    u->stats.tx_calls++;
+    if (sendmmsg(b->socket->fd, &msg, 1, 0) == 1)
+      continue;
+    u->stats.tx_errors++;
+    if (errno == EMSGSIZE && u->quic != NULL && !tell_path_mtu(u, b->socket, EMSGSIZE))
+      rn_quic_mtu_refused(u->quic, &b->path.remote, one.bytes, false);
+  }
+}
+
+void rn_udp_flush(struct rn_udp *u) {
+  struct mmsghdr msgs[TX_BATCHES];
+  struct iovec iovs[TX_BATCHES];
+  struct sockaddr_storage names[TX_BATCHES];
+  union cmsg_room rooms[TX_BATCHES];
+  for (uint32_t i = 0; i < u->batch_count; i++) {
+    fill_msg(&u->batches[i], &msgs[i], &iovs[i], &names[i], &rooms[i]);
+    u->stats.tx_datagrams += u->batches[i].segs;
+  }
+  for (uint32_t done = 0, end = 0; done < u->batch_count;) {
+    const struct batch *b = &u->batches[done];
+    while (end < u->batch_count && u->batches[end].socket == b->socket)
+      end++;
+    const int n = sendmmsg(b->socket->fd, msgs + done, end - done, 0);
+    u->stats.tx_calls++;
+    done += n > 0 ? (uint32_t)n : 1;
+    if (n > 0)
+      continue;
+    const int err = errno;
+    (void)tell_path_mtu(u, b->socket, err);
+    if (err == EIO) /* UDP_SEGMENT needs a device that makes checksums */
+      u->gso = false;
+    if (err == EAGAIN || err == ENOBUFS)
+      u->stats.tx_errors++;
+    else
+      send_one_by_one(u, b);
+  }
+  u->batch_count = 0;
+  u->arena_used = 0;
+}
+
+/* ---- receiving ---- */
+
+static void read_cmsgs(struct msghdr *m, uint32_t *seg_bytes, uint8_t *ecn, int64_t *stamp_ns) {
+  for (struct cmsghdr *c = CMSG_FIRSTHDR(m); c != NULL; c = CMSG_NXTHDR(m, c)) {
+    if (c->cmsg_level == SOL_UDP && c->cmsg_type == UDP_GRO) {
+      int seg;
+      memcpy(&seg, CMSG_DATA(c), sizeof(seg));
+      *seg_bytes = (uint32_t)seg;
+    } else if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_TOS) {
+      *ecn = *CMSG_DATA(c) & ECN_MASK;
+    } else if (c->cmsg_level == IPPROTO_IPV6 && c->cmsg_type == IPV6_TCLASS) {
+      int tc;
+      memcpy(&tc, CMSG_DATA(c), sizeof(tc));
+      *ecn = (uint8_t)(tc & ECN_MASK);
+    } else if (c->cmsg_level == SOL_SOCKET && c->cmsg_type == SCM_TIMESTAMPNS) {
+      struct timespec ts;
+      memcpy(&ts, CMSG_DATA(c), sizeof(ts));
+      *stamp_ns = ts.tv_sec * NS_PER_S + ts.tv_nsec;
+    }
+  }
+}
+
+/* Splits what GRO has joined into datagrams. Returns the new number of datagrams. */
+static size_t split(struct rn_udp *u, const struct rn_socket *s, struct mmsghdr *mm, size_t n) {
+  struct msghdr *m = &mm->msg_hdr;
+  uint32_t left = mm->msg_len, seg = left;
+  int64_t stamp_ns = 0;
+  struct rn_dgram d = { .data = m->msg_iov->iov_base, .path.local = s->local };
+  rn_socket_from_native(m->msg_name, s->mapped, &d.path.remote);
+  if (d.path.local.family == 0)
+    d.path.local.family = d.path.remote.family;
+  read_cmsgs(m, &seg, &d.ecn, &stamp_ns);
+  if (seg == 0 || (m->msg_flags & MSG_TRUNC) != 0) {
+    u->stats.rx_truncated++;
+    return n;
+  }
+  while (left > 0 && n < RX_DGRAMS_MAX) {
+    d.len = left < seg ? left : seg;
+    u->stamps_ns[n] = stamp_ns;
+    u->dgrams[n++] = d;
+    d.data += d.len;
+    left -= d.len;
+  }
+  return n;
+}
+
+/* Reads into the messages from *used on. Returns the new number of datagrams. */
+static size_t read_socket(struct rn_udp *u, const struct rn_socket *s, uint32_t *used, size_t n) {
+  int got = recvmmsg(s->fd, u->rx_msgs + *used, RX_MSGS - *used, 0, NULL);
+  if (got < 0 && errno != EAGAIN) { /* an ICMP error comes before the datagrams that wait */
+    (void)tell_path_mtu(u, s, errno);
+    got = recvmmsg(s->fd, u->rx_msgs + *used, RX_MSGS - *used, 0, NULL);
+  }
+  u->stats.rx_calls++;
+  for (int i = 0; i < got; i++) {
+    n = split(u, s, &u->rx_msgs[*used], n);
+    offer(u, (*used)++);
+  }
+  return n;
+}
+
+/* Puts the datagrams of several sockets into the order of their arrival. */
+static void sort_by_arrival(struct rn_udp *u, size_t n) {
+  for (size_t i = 1; i < n; i++) {
+    const struct rn_dgram d = u->dgrams[i];
+    const int64_t stamp_ns = u->stamps_ns[i];
+    size_t at = i;
+    for (; at > 0 && u->stamps_ns[at - 1] > stamp_ns; at--) {
+      u->dgrams[at] = u->dgrams[at - 1];
+      u->stamps_ns[at] = u->stamps_ns[at - 1];
+    }
+    u->dgrams[at] = d;
+    u->stamps_ns[at] = stamp_ns;
+  }
+}
+
+size_t rn_udp_rx(struct rn_udp *u, struct rn_dgram **out) {
+  struct pollfd fds[RN_UDP_SOCKETS];
+  const size_t count = rn_udp_poll_fds(u, fds);
+  uint32_t open = 0, used = 0, heard = 0;
+  size_t n = 0;
+  for (size_t i = 0; i < count; i++)
+    open += fds[i].fd >= 0;
+  if (open > 1)
+    (void)poll(fds, count, 0);
+  u->rx_first++;
+  for (size_t k = 0; k < count && used < RX_MSGS; k++) {
+    const size_t i = (u->rx_first + k) % count;
+    if (fds[i].fd < 0 || (open > 1 && fds[i].revents == 0))
+      continue;
+    n = read_socket(u, &u->sockets[i], &used, n);
+    heard++;
+  }
+  if (heard > 1)
+    sort_by_arrival(u, n);
+  u->stats.rx_datagrams += n;
+  *out = u->dgrams;
+  return n;
+}
+
+/* ---- as a client's io ---- */
+
+static const struct rn_addr *io_local(void *ctx) { return rn_udp_local(ctx); }
+static const struct rn_quic_sink *io_sink(void *ctx) { return rn_udp_sink(ctx); }
+static int io_rebind(void *ctx) { return rn_udp_rebind(ctx); }
+static void io_close(void *ctx) { rn_udp_close(ctx); }
+static void io_rx_done(void *ctx) { (void)ctx; }
+
+static size_t io_rx(void *ctx, uint64_t now_ns, const struct rn_dgram **out) {
+  struct rn_dgram *d;
+  (void)now_ns;
+  size_t n = rn_udp_rx(ctx, &d);
+  *out = d;
+  return n;
+}
+
+static void io_flush(void *ctx, uint64_t now_ns) {
+  (void)now_ns;
+  struct rn_udp *u = ctx;
+  rn_udp_flush(u);
+  if (u->sweep)
+    close_unused(u);
+}
+
+static void io_wait(void *ctx, uint64_t wait_ns) {
+  const struct timespec ts = { .tv_sec = (time_t)(wait_ns / 1000000000u),
+                               .tv_nsec = (long)(wait_ns % 1000000000u) };
+  struct pollfd fds[RN_UDP_SOCKETS];
+  ppoll(fds, rn_udp_poll_fds(ctx, fds), &ts, NULL);
+}
+
+static void io_compare_clocks(void *ctx, uint64_t now_ns) {
+  struct rn_udp *u = ctx;
+  struct timespec wall;
+  clock_gettime(CLOCK_REALTIME, &wall);
+  const int64_t ahead_ns = wall.tv_sec * NS_PER_S + wall.tv_nsec - (int64_t)now_ns;
+  u->wall_ahead_ns[1] = u->wall_ahead_ns[0] != 0 ? u->wall_ahead_ns[0] : ahead_ns;
+  u->wall_ahead_ns[0] = ahead_ns;
+}
+
+/* The wall clock may have been set while the datagram waited. Then the earlier time counts. */
+static uint64_t io_arrived_ns(void *ctx, size_t idx) {
+  const struct rn_udp *u = ctx;
+  const int64_t *ahead_ns = u->wall_ahead_ns;
+  const int64_t at_ns = u->stamps_ns[idx] - ahead_ns[ahead_ns[1] > ahead_ns[0]];
+  return at_ns > 0 && u->stamps_ns[idx] != 0 ? (uint64_t)at_ns : 0;
+}
+
+const struct rn_client_io rn_client_io_udp = {
+  .local = io_local,
+  .rx = io_rx,
+  .rx_done = io_rx_done,
+  .sink = io_sink,
+  .flush = io_flush,
+  .wait = io_wait,
+  .rebind = io_rebind,
+  .compare_clocks = io_compare_clocks,
+  .arrived_ns = io_arrived_ns,
+  .close = io_close,
+};

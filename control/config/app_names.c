@@ -1,0 +1,48 @@
+/* control/config/app_names.c */
+#include "control/config/app_names.h"
+
+#include <string.h>
+
+#include "cluster/balance/routes.h"
+
+/* Length of the pattern without the "*" at its end, if there is one. */
+static size_t fixed_bytes(const char *pattern) {
+  const size_t len = strlen(pattern);
+  return len > 0 && pattern[len - 1] == '*' ? len - 1 : len;
+}
+
+bool rn_app_name_fits(const char *pattern, const char *method) {
+  const size_t fixed = fixed_bytes(pattern);
+  return strncmp(pattern, method, fixed) == 0 && (pattern[fixed] == '*' || method[fixed] == '\0');
+}
+
+static bool built_in(const struct rn_config_director *d, const char *name) {
+  static const char *const names[] = {
+#define RN_METHOD(name, kind, about_node) name,
+#include "schema/methods.def"
+  };
+  for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+    if (strcmp(names[i], name) == 0)
+      return strcmp(name, RN_METHOD_STAND_IN) != 0;
+  }
+  return d->enabled && (strcmp(name, RN_ROUTE_WORKER_LIST) == 0 ||
+                        (d->get_worker && strcmp(name, RN_ROUTE_GET_WORKER) == 0));
+}
+
+/* A pattern is forwarded if a single route covers all of it. */
+static bool forwarded(const struct rn_config_director *d, const char *name) {
+  for (uint32_t i = 0; d->enabled && i < d->routes_count; i++) {
+    const char *route = d->routes[i].method;
+    const bool same = strcmp(route, name) == 0;
+    if (same || (route[fixed_bytes(route)] == '*' && rn_app_name_fits(route, name)))
+      return true;
+  }
+  return false;
+}
+
+const char *rn_app_name_taken(const struct rn_config *cfg, const char *name) {
+  if (built_in(&cfg->director, name))
+    return "is a method that every node serves itself";
+  return forwarded(&cfg->director, name) ? "is forwarded by a route of this node (director.routes)"
+                                         : NULL;
+}

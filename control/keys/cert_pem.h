@@ -1,0 +1,26 @@
+/* control/keys/cert_pem.h: certificates and private keys in the bytes of a file. Any bytes are
+ * safe.
+ *
+ * A file may have byte order marks, any line ends, UTF-16, and text between its blocks. It may have
+ * both certificates and a key. */
+#pragma once
+#include <stddef.h>
+
+#include <openssl/x509.h>
+
+/* Both read bytes[0..len), and overwrite them meanwhile. The caller frees *out. RN_OK; or
+ * RN_ERR_CONFIG, and why says what the file is instead, without its name. */
+
+/* All certificates, at least one, in the order of the file. */
+int rn_pem_certs(char *bytes, size_t len, STACK_OF(X509) * *out, char *why, size_t why_bytes);
+/* The first private key. */
+int rn_pem_key(char *bytes, size_t len, EVP_PKEY **out, char *why, size_t why_bytes);
+
+/* The certificates as PEM, and nothing else; ends with a NUL, which *len does not count. The caller
+ * must free() it. NULL: out of memory. */
+char *rn_pem_text(const STACK_OF(X509) * certs, size_t *len);
+
+/* The certificates of such a text. NULL if there are none. */
+STACK_OF(X509) * rn_pem_of_text(const char *text, size_t len);
+
+void rn_pem_free(STACK_OF(X509) * certs); /* NULL is fine */

@@ -1,0 +1,105 @@
+/* control/keys/signer.c */
+#include "control/keys/signer.h"
+
+#include <stdlib.h>
+
+#include "control/keys/sign.h"
+#include "topo/settings.h"
+#include "util/err.h"
+
+/* A slow signature, on its way through a worker thread. */
+struct slow {
+  uv_work_t work;
+  struct rn_signer *signer;
+  struct rn_keys *keys; /* held */
+  struct rn_sign_job j;
+};
+
+static struct rn_signer_key named(struct rn_keys *keys) {
+  struct rn_topo_blob cert = { 0 };
+  if (keys != NULL)
+    cert.p = rn_keys_cert_pem(keys, &cert.bytes);
+  return (struct rn_signer_key){ .keys = keys, .name = rn_settings_key(&cert) };
+}
+
+void rn_signer_use(struct rn_signer *s, struct rn_keys *keys, struct rn_keys *other) {
+  s->of[0] = named(keys);
+  s->of[1] = named(other);
+}
+
+/* Returns NULL when the key has been replaced and no handshake can need it. */
+static struct rn_keys *keys_of(const struct rn_signer *s, uint32_t name) {
+  for (size_t i = 0; i < sizeof(s->of) / sizeof(s->of[0]); i++) {
+    if (s->of[i].keys != NULL && s->of[i].name == name)
+      return s->of[i].keys;
+  }
+  return NULL;
+}
+
+static void sign(const struct rn_keys *keys, struct rn_sign_job *j) {
+  size_t n = sizeof(j->sig);
+  j->status = rn_sign(keys, j->scheme, j->tbs, j->tbs_bytes, j->sig, &n);
+  j->sig_bytes = j->status == RN_OK ? (uint16_t)n : 0;
+}
+
+static void signer_finish(struct rn_signer *s, const struct rn_sign_job *j) {
+  struct rn_control_stats *st = s->stats;
+  uint64_t *counter = j->status == RN_OK            ? &st->sign_done
+                      : j->status == RN_ERR_REFUSED ? &st->sign_refused
+                      : j->status == RN_ERR_LIMIT   ? &st->sign_limit
+                                                    : &st->sign_failed;
+  (*counter)++;
+  s->done(s->arg, j);
+}
+
+static void on_worker(uv_work_t *work) {
+  struct slow *slow = work->data;
+  sign(slow->keys, &slow->j);
+}
+
+static void on_loop(uv_work_t *work, int status) {
+  struct slow *slow = work->data;
+  struct rn_signer *s = slow->signer;
+  if (status != 0) /* cancelled: the loop is closing */
+    slow->j.status = RN_ERR_CANCEL;
+  s->stats->sign_queue = --s->queued;
+  signer_finish(s, &slow->j);
+  rn_keys_free(slow->keys);
+  free(slow);
+}
+
+void rn_signer_submit(struct rn_signer *s, const struct rn_sign_job *j) {
+  struct rn_sign_job now = *j;
+  struct slow *slow = NULL;
+  struct rn_keys *keys = keys_of(s, j->key);
+  now.sig_bytes = 0;
+  if (keys == NULL) {
+    now.status = RN_ERR_REFUSED;
+    signer_finish(s, &now);
+    return;
+  }
+  /* A request that will be refused needs no thread. */
+  bool wait = rn_keys_slow(keys) && rn_keys_can(keys, j->scheme) &&
+              rn_sign_is_certificate_verify(keys, j->tbs, j->tbs_bytes);
+  if (!wait) {
+    sign(keys, &now);
+    signer_finish(s, &now);
+    return;
+  }
+  if (s->queued < s->queued_max)
+    slow = malloc(sizeof(*slow));
+  if (slow != NULL) {
+    slow->work.data = slow;
+    slow->signer = s;
+    slow->keys = rn_keys_hold(keys);
+    slow->j = now;
+    if (uv_queue_work(s->loop, &slow->work, on_worker, on_loop) == 0) {
+      s->stats->sign_queue = ++s->queued;
+      return;
+    }
+    rn_keys_free(keys);
+    free(slow);
+  }
+  now.status = RN_ERR_LIMIT;
+  signer_finish(s, &now);
+}

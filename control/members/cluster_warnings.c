@@ -1,0 +1,51 @@
+/* control/members/cluster_warnings.c */
+#include "control/members/cluster_warnings.h"
+
+#include <inttypes.h>
+
+#define EVERY_NS UINT64_C(60000000000)
+
+/* Once is no proof: this node may have moved, with a clock that is behind. */
+static void warn_of_twin(struct rn_cluster_warnings *w, const struct rn_members *m,
+                         uint64_t now_ns) {
+  uint64_t held_back;
+  if (rn_members_stats(m)->twins < w->twins_said + 3 ||
+      !rn_log_may(&w->twin_limit, now_ns, EVERY_NS, 1, &held_back))
+    return;
+  w->twins_said = rn_members_stats(m)->twins;
+  rn_warn("cluster: a node at another address has the id %s too. Give each node a "
+          "cluster.node_id of its own",
+          rn_members_self(m)->id);
+}
+
+static void warn_of_foreigner(struct rn_cluster_warnings *w, const struct rn_cluster *c,
+                              uint64_t now_ns) {
+  const struct rn_cluster_foreigner *f = rn_cluster_foreigner(c);
+  const uint64_t refused = rn_cluster_stats(c)->foreign;
+  char addr[RN_ADDR_TEXT_BYTES];
+  uint64_t held_back;
+  if (refused == w->foreign_said || !rn_log_may(&w->foreign_limit, now_ns, EVERY_NS, 3, &held_back))
+    return;
+  rn_warn("cluster: %s (%s) is refused: its cluster.name is \"%s\", and this node has another. "
+          "Updates refused since the last such line: %" PRIu64,
+          f->id, rn_addr_text(&f->addr, addr), f->name, refused - w->foreign_said);
+  w->foreign_said = refused;
+}
+
+static void warn_of_unmet(struct rn_cluster_warnings *w, const struct rn_cluster *c,
+                          uint64_t now_ns) {
+  const struct rn_cluster_unmet *u = rn_cluster_unmet(c, now_ns);
+  char at[RN_ADDR_TEXT_BYTES], by[RN_ADDR_TEXT_BYTES];
+  uint64_t held_back;
+  if (u != NULL && rn_log_may(&w->unmet_limit, now_ns, EVERY_NS, 1, &held_back))
+    rn_warn(
+        "cluster: a node gossips from %s, but does not answer at %s, which it advertises. So it "
+        "is no member. Let UDP pass to that address, or set cluster.advertise_addr on that node",
+        rn_addr_text(&u->by, by), rn_addr_text(&u->at, at));
+}
+
+void rn_cluster_warn(struct rn_cluster_warnings *w, const struct rn_cluster *c, uint64_t now_ns) {
+  warn_of_twin(w, rn_cluster_members(c), now_ns);
+  warn_of_foreigner(w, c, now_ns);
+  warn_of_unmet(w, c, now_ns);
+}

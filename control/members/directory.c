@@ -1,0 +1,295 @@
+/* control/members/directory.c */
+#include "control/members/directory.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/balance/balance.h"
+#include "control/node/node.h"
+#include "control/members/worker_list.h"
+#include "sys/clock.h"
+#include "sys/log.h"
+#include "util/err.h"
+
+/* Shortest time between refreshes: when hundreds of members join, there are many changes. */
+#define REFRESH_NS UINT64_C(10000000)
+#define RETRY_NS   UINT64_C(50000000)
+/* Where no worker of a route is known, the lcores keep the old ones for this many times hold_ns. */
+#define KEEP_HOLDS 10u
+/* A route that had no worker for this long is reported in the log. */
+#define EMPTY_NS UINT64_C(5000000000)
+
+_Static_assert(RN_CONFIG_ROUTES_MAX < RN_ROUTES_MAX, "one more for get_worker");
+
+struct rn_directory {
+  struct rn_node *node;
+  const struct rn_config_director *cfg;
+  bool next; /* true: the lcores do not use this directory's configuration yet */
+  struct rn_registry *registry;
+  uint32_t route_count;
+  uint32_t get_worker; /* RN_ROUTE_NONE: is not served */
+  bool changed;
+  uint64_t hold_until_ns; /* until then we learn the members, and make no snapshots */
+  uint64_t not_before_ns; /* of the next refresh by a tick; at least hold_until_ns */
+  /* Until then, an lcore is not told that a route has no workers: we may not know them yet. */
+  uint64_t keep_until_ns;
+  uint64_t retry_ns; /* when lcores whose ring was full are told again; UINT64_MAX: none was */
+  bool unsent[RN_TOPO_LCORES_MAX][RN_ROUTES_MAX];
+  /* When to log that a route has no worker. 0: the route has a worker. UINT64_MAX: already
+   * logged. */
+  uint64_t report_ns[RN_ROUTES_MAX];
+  struct rn_worker_list list;
+};
+
+/* ---- routes ---- */
+
+static int set_routes(struct rn_directory *d) {
+  const struct rn_config_director *cfg = d->cfg;
+  struct rn_registry_route routes[RN_ROUTES_MAX];
+  uint32_t count = 0;
+  for (; count < cfg->routes_count; count++)
+    routes[count] =
+        (struct rn_registry_route){ cfg->routes[count].method, &cfg->routes[count].tags };
+  d->get_worker = RN_ROUTE_NONE;
+  if (cfg->get_worker) {
+    d->get_worker = count;
+    routes[count++] = (struct rn_registry_route){ RN_ROUTE_GET_WORKER, &cfg->worker_tags };
+  }
+  d->route_count = count;
+  return rn_registry_set_routes(d->registry, routes, count);
+}
+
+struct rn_directory *rn_directory_new(struct rn_node *n, const struct rn_config_director *cfg,
+                                      const struct rn_directory *before) {
+  static const struct rn_registry_limits lim = { .routes = RN_ROUTES_MAX,
+                                                 .workers = RN_DIRECTORY_WORKERS,
+                                                 .slots = RN_DIRECTORY_SLOTS };
+  struct rn_directory *d = calloc(1, sizeof(*d));
+  void *mem = aligned_alloc(64, rn_registry_footprint(&lim));
+  int err = d != NULL && mem != NULL ? RN_OK : RN_ERR_SYS;
+  /* The wall clock makes our versions higher than those of earlier control processes. */
+  if (err == RN_OK)
+    err = rn_registry_init(mem, &lim, rn_sys_wall_ns(), &d->registry);
+  if (err == RN_OK) {
+    d->node = n;
+    d->cfg = cfg;
+    if (before != NULL) {
+      rn_registry_follow(d->registry, before->registry);
+      d->keep_until_ns = before->keep_until_ns;
+      /* The pause between refreshes is not taken over: this directory has no snapshots yet. */
+      d->not_before_ns = d->hold_until_ns = before->hold_until_ns;
+    }
+    d->retry_ns = UINT64_MAX;
+    err = set_routes(d);
+  }
+  if (err == RN_OK)
+    return d;
+  rn_error("director: %s", rn_err_text(err));
+  free(mem);
+  free(d);
+  return NULL;
+}
+
+void rn_directory_free(struct rn_directory *d) {
+  if (d == NULL)
+    return;
+  rn_worker_list_fini(&d->list);
+  free(d->registry);
+  free(d);
+}
+
+/* ---- to the lcores ---- */
+
+/* Sends a snapshot in parts. False: the ring is full, or the lcore has the routes of another
+ * configuration. An lcore that has a part of a snapshot drops it when another snapshot begins. */
+static bool publish(struct rn_directory *d, uint32_t lcore_idx, uint32_t route) {
+  const struct rn_worker_set *snapshot = rn_registry_snapshot(d->registry, route);
+  struct rn_msg_workers m = {
+    .version = snapshot->version, .route = route, .bytes = snapshot->bytes, .next = d->next
+  };
+  if (!d->next && !rn_reload_is_current(d->node, lcore_idx))
+    return false;
+  for (; m.offset < snapshot->bytes; m.offset += RN_MSG_WORKERS_TAIL_MAX) {
+    const uint32_t left = snapshot->bytes - m.offset;
+    const uint32_t n = left < RN_MSG_WORKERS_TAIL_MAX ? left : RN_MSG_WORKERS_TAIL_MAX;
+    if (rn_node_send(d->node, lcore_idx, RN_MSG_WORKERS, &m, (const uint8_t *)snapshot + m.offset,
+                     n) != RN_OK)
+      return false;
+  }
+  return true;
+}
+
+/* True while the lcores keep the old snapshot of a route, because no worker for it is known yet. */
+static bool kept(const struct rn_directory *d, uint32_t route, uint64_t now_ns) {
+  return now_ns < d->keep_until_ns && rn_registry_snapshot(d->registry, route)->count == 0;
+}
+
+static void send_unsent(struct rn_directory *d, uint64_t now_ns) {
+  d->retry_ns = UINT64_MAX;
+  for (uint32_t i = 0; i < d->node->topo.lcore_count; i++) {
+    for (uint32_t r = 0; r < d->route_count; r++) {
+      if (!d->unsent[i][r] || rn_registry_snapshot(d->registry, r) == NULL)
+        continue;
+      if (kept(d, r, now_ns)) {
+        d->retry_ns = d->retry_ns < d->keep_until_ns ? d->retry_ns : d->keep_until_ns;
+        continue;
+      }
+      if (!publish(d, i, r)) {
+        d->retry_ns = now_ns + RETRY_NS;
+        break;
+      }
+      d->unsent[i][r] = false;
+    }
+  }
+}
+
+/* Call it after send_unsent. Like the snapshot of get_worker, an empty list may have to wait. */
+static void send_list(struct rn_directory *d, uint64_t now_ns) {
+  if (d->list.bytes == NULL || (d->list.len == 0 && now_ns < d->keep_until_ns))
+    return;
+  if (!rn_worker_list_send(&d->list, d->node))
+    d->retry_ns = now_ns + RETRY_NS;
+}
+
+static void mark(struct rn_directory *d, uint32_t route) {
+  for (uint32_t i = 0; i < RN_TOPO_LCORES_MAX; i++)
+    d->unsent[i][route] = true;
+}
+
+void rn_directory_changed(struct rn_directory *d) { d->changed = true; }
+
+void rn_directory_serving(struct rn_directory *d, uint64_t now_ns, uint64_t hold_ns) {
+  for (uint32_t r = 0; r < d->route_count; r++)
+    mark(d, r);
+  rn_worker_list_resend(&d->list);
+  d->changed = true;
+  d->retry_ns = 0;
+  d->keep_until_ns = now_ns + KEEP_HOLDS * hold_ns;
+  if (d->hold_until_ns < now_ns + hold_ns)
+    d->hold_until_ns = now_ns + hold_ns;
+  if (d->not_before_ns < d->hold_until_ns)
+    d->not_before_ns = d->hold_until_ns;
+}
+
+/* ---- routes without workers ---- */
+
+static uint32_t workers_of(const struct rn_directory *d, uint32_t route) {
+  const struct rn_worker_set *snapshot = rn_registry_snapshot(d->registry, route);
+  return snapshot != NULL ? snapshot->count : 0;
+}
+
+static void look_for_empty(struct rn_directory *d, uint64_t now_ns) {
+  for (uint32_t r = 0; r < d->route_count; r++) {
+    uint64_t *at = &d->report_ns[r];
+    const bool is_empty = workers_of(d, r) == 0;
+    if (!is_empty && *at == UINT64_MAX)
+      rn_info("director: route %s has workers", rn_registry_routes(d->registry)->of[r].text);
+    if (!is_empty)
+      *at = 0;
+    else if (*at == 0) /* no report while the lcores still keep the old workers */
+      *at = (now_ns > d->keep_until_ns ? now_ns : d->keep_until_ns) + EMPTY_NS;
+  }
+}
+
+static void report_empty(struct rn_directory *d, const struct rn_members *m, uint64_t now_ns) {
+  for (uint32_t r = 0; r < d->route_count; r++) {
+    char why[600];
+    if (d->report_ns[r] == 0 || d->report_ns[r] > now_ns)
+      continue;
+    d->report_ns[r] = UINT64_MAX;
+    rn_registry_why_empty(rn_directory_tags(d, r), m, why, sizeof(why));
+    rn_warn("director: route %s has no worker: %s", rn_registry_routes(d->registry)->of[r].text,
+            why);
+  }
+}
+
+static uint64_t next_report_ns(const struct rn_directory *d) {
+  uint64_t next = UINT64_MAX;
+  for (uint32_t r = 0; r < d->route_count; r++) {
+    if (d->report_ns[r] != 0 && d->report_ns[r] < next)
+      next = d->report_ns[r];
+  }
+  return next;
+}
+
+/* ---- time ---- */
+
+void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint64_t now_ns) {
+  if (now_ns < d->not_before_ns || d->node->state != RN_NODE_SERVING)
+    return;
+  if (d->changed) {
+    d->changed = false;
+    d->not_before_ns = now_ns + REFRESH_NS;
+    if (rn_registry_refresh(d->registry, m) > 0)
+      d->retry_ns = 0;
+    const uint32_t workers = (uint32_t)rn_registry_stats(d->registry)->chosen;
+    if (workers != d->node->healthy_workers)
+      d->node->workers_changed_ns = now_ns;
+    d->node->healthy_workers = workers;
+    for (uint32_t r; (r = rn_registry_next_changed(d->registry)) != RN_ROUTE_NONE;)
+      mark(d, r);
+    look_for_empty(d, now_ns);
+    if (d->get_worker != RN_ROUTE_NONE) { /* also if only tags have changed */
+      d->changed =
+          !rn_worker_list_make(&d->list, rn_registry_snapshot(d->registry, d->get_worker), m);
+      d->retry_ns = 0;
+    }
+  }
+  report_empty(d, m, now_ns);
+  if (now_ns >= d->retry_ns) {
+    send_unsent(d, now_ns);
+    send_list(d, now_ns);
+  }
+}
+
+uint64_t rn_directory_next_ns(const struct rn_directory *d) {
+  const uint64_t report_ns = next_report_ns(d);
+  uint64_t at = d->changed ? 0 : d->retry_ns;
+  at = at < report_ns ? at : report_ns;
+  return at < d->not_before_ns ? d->not_before_ns : at;
+}
+
+/* ---- another configuration ---- */
+
+bool rn_directory_prepare(struct rn_directory *d, const struct rn_members *m, uint64_t now_ns) {
+  if (!d->next) {
+    d->next = d->changed = true;
+    for (uint32_t r = 0; r < d->route_count; r++)
+      mark(d, r);
+  }
+  /* While we learn the members, the lcores keep the workers that they have. */
+  if (now_ns < d->hold_until_ns)
+    return true;
+  if (d->changed)
+    (void)rn_registry_refresh(d->registry, m);
+  d->changed = false;
+  send_unsent(d, now_ns);
+  /* Routes whose workers we do not know yet are no reason to wait. */
+  return d->retry_ns == UINT64_MAX || d->retry_ns == d->keep_until_ns;
+}
+
+void rn_directory_use(struct rn_directory *d) {
+  d->next = false;
+  d->changed = true;
+}
+
+/* ---- for people ---- */
+
+const struct rn_registry *rn_directory_registry(const struct rn_directory *d) {
+  return d->registry;
+}
+
+uint32_t rn_directory_route(const struct rn_directory *d, const char *method) {
+  uint32_t r = rn_routes_leave(rn_registry_routes(d->registry), d->get_worker != RN_ROUTE_NONE,
+                               method, strlen(method));
+  return r == d->get_worker ? RN_ROUTE_NONE : r;
+}
+
+uint32_t rn_directory_route_count(const struct rn_directory *d) { return d->route_count; }
+
+const struct rn_tags *rn_directory_tags(const struct rn_directory *d, uint32_t route) {
+  const struct rn_config_director *cfg = d->cfg;
+  return route == d->get_worker ? &cfg->worker_tags : &cfg->routes[route].tags;
+}
+
+uint32_t rn_directory_get_worker(const struct rn_directory *d) { return d->get_worker; }

@@ -1,0 +1,76 @@
+/* control/monitor/health.c */
+#include "control/monitor/health.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "sys/clock.h"
+
+static bool shutting_down(char *why, size_t why_bytes) {
+  snprintf(why, why_bytes, "the node is shutting down");
+  return false;
+}
+
+/* A new director that is ready too early fails calls, or sends all of them to its first worker. So
+ * it waits until it has workers, and gossip has brought no more for two rounds. */
+static bool is_finding_workers(struct rn_node *n, uint64_t now_ns) {
+  const struct rn_config_cluster *c = &n->cfg->cluster;
+  n->has_found_workers |=
+      !n->cfg->director.enabled || c->seeds_count == 0 || n->adopted ||
+      now_ns >= n->started_ns + RN_HEALTH_FINDING_NS ||
+      (n->healthy_workers > 0 && now_ns >= n->workers_changed_ns + 2 * c->gossip_interval_ns);
+  return !n->has_found_workers;
+}
+
+bool rn_health_port(const struct rn_node *n, char *why, size_t why_bytes) {
+  const uint64_t mtu = n->lcores[0].stats.port.kernel_mtu;
+  char place[RN_CONFIG_PLACE_BYTES];
+  rn_config_port_place(&n->cfg->port, place);
+  if (n->lcores[0].stats.port.state == RN_PORT_DOWN)
+    snprintf(why, why_bytes, "the link of %s is down", place);
+  else if (mtu != 0 && mtu < RN_PORT_MTU_MIN)
+    snprintf(why, why_bytes, "the MTU of %s is %" PRIu64 ", which is too small for QUIC", place,
+             mtu);
+  else if (n->lacks_address)
+    snprintf(why, why_bytes, "the port has no IP address");
+  else
+    return true;
+  return false;
+}
+
+bool rn_health_accepts(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes) {
+  return n->stopping ? shutting_down(why, why_bytes) : rn_health_ready(n, now_ns, why, why_bytes);
+}
+
+bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes) {
+  static const char *const states[RN_NODE_STATE_COUNT] = { "is not running", "is starting", "" };
+  if (n->drain.phase == RN_DRAIN_OVER)
+    return shutting_down(why, why_bytes);
+  rn_node_sample(n, false);
+  if (n->state != RN_NODE_NONE && n->lcores[0].stats.port.state == RN_PORT_WAITING) {
+    snprintf(why, why_bytes, "the port waits for its peer at %s", n->cfg->port.socket);
+    return false;
+  }
+  if (n->state != RN_NODE_SERVING) {
+    snprintf(why, why_bytes, "the data plane %s", states[n->state]);
+    return false;
+  }
+  if (!rn_health_port(n, why, why_bytes))
+    return false;
+  for (uint32_t i = 0; i < n->topo.lcore_count; i++) {
+    uint64_t at_ns = n->lcores[i].stats_ns, age_ns = now_ns > at_ns ? now_ns - at_ns : 0;
+    uint64_t age_ms = age_ns / RN_NS_PER_MS;
+    if (age_ns <= RN_HEALTH_SILENT_NS)
+      continue;
+    if (at_ns == 0)
+      snprintf(why, why_bytes, "lcore %u has not started", i);
+    else
+      snprintf(why, why_bytes, "lcore %u has not responded for %" PRIu64 " ms", i, age_ms);
+    return false;
+  }
+  if (is_finding_workers(n, now_ns)) {
+    snprintf(why, why_bytes, "the director is finding its workers");
+    return false;
+  }
+  return true;
+}

@@ -1,0 +1,28 @@
+/* control/monitor/health.h: whether a node may be sent calls. */
+#pragma once
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "control/node/node.h"
+
+/* Longest silence of a healthy lcore. It publishes every 100 us, and every 100 ms while it
+ * sleeps. */
+#define RN_HEALTH_SILENT_NS 1000000000ull
+
+/* Longest time for which a new director with seeds is not ready because it looks for workers. */
+#define RN_HEALTH_FINDING_NS 15000000000ull
+
+/* True when every lcore serves and has published within the last second; else why says what is
+ * wrong, without quotes or backslashes. Reads the statistics pages. The event loop's thread.
+ *
+ * A node that drains is ready until its last call is done. Kubernetes cuts the UDP flows of a pod
+ * that is not ready, and those calls would be lost. */
+bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes);
+
+/* The same, but false as soon as a drain begins: whether new clients should come. */
+bool rn_health_accepts(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes);
+
+/* Whether the port of a data plane that serves can carry calls, by the last sample: it has a
+ * link, an address and enough MTU. If not, `why` says what it lacks; why_bytes may be 0. */
+bool rn_health_port(const struct rn_node *n, char *why, size_t why_bytes);

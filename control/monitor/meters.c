@@ -1,0 +1,215 @@
+/* control/monitor/meters.c */
+#include "control/monitor/meters.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "control/node/node.h"
+#include "sys/clock.h"
+
+/* ---- read ---- */
+
+static bool has_table(const struct rn_node *n, enum rn_meter_table table) {
+  return table == RN_METERS_OF_METHODS || n->cfg->director.enabled;
+}
+
+/* Lcores mostly have a name at the same place, so the search begins at a guess. */
+static struct rn_meter_row *find(struct rn_meter_rows *rows, const struct rn_meter_label *label,
+                                 uint32_t guess) {
+  for (uint32_t i = 0; rows != NULL && i < rows->count; i++) {
+    struct rn_meter_row *row = &rows->of[(guess + i) % rows->count];
+    if (row->total.label.kind == label->kind &&
+        (label->kind == RN_METER_REST || strcmp(row->total.label.name, label->name) == 0))
+      return row;
+  }
+  return NULL;
+}
+
+static bool shares_name(const struct rn_meter_rows *rows, const struct rn_meter_label *label) {
+  for (const struct rn_meter_row *r = rows->of; r < rows->of + rows->count; r++) {
+    if (&r->total.label != label && strcmp(r->total.label.name, label->name) == 0)
+      return true;
+  }
+  return false;
+}
+
+static void name_the_rest(struct rn_meter_rows *rows) {
+  struct rn_meter_row *rest = find(rows, &(struct rn_meter_label){ .kind = RN_METER_REST }, 0);
+  if (rest == NULL)
+    return;
+  struct rn_meter_label *label = &rest->total.label;
+  for (size_t n = strlen(label->name); n + 1 < sizeof(label->name) && shares_name(rows, label); n++)
+    memcpy(label->name + n, "+", 2);
+}
+
+struct rn_meter_rows *rn_meters_read(const struct rn_node *n, enum rn_meter_table table) {
+  struct rn_meter_rows *rows = malloc(sizeof(*rows) + RN_METERS * sizeof(rows->of[0]));
+  if (rows == NULL)
+    return NULL;
+  rows->count = 0;
+  for (uint32_t l = 0; has_table(n, table) && n->state != RN_NODE_NONE && l < n->topo.lcore_count;
+       l++) {
+    const struct rn_stats_page *page = rn_topo_stats(&n->view, l);
+    const struct rn_meter *meters =
+        table == RN_METERS_OF_METHODS ? page->methods.of : page->workers.of;
+    struct rn_meter_copy copy;
+    for (uint32_t i = 0, seen = 0; i < RN_METERS; i++) {
+      const bool used = rn_meter_read(&meters[i], &copy);
+      if (!used && table == RN_METERS_OF_METHODS)
+        break; /* it has no gaps, and a look at the rest would give them memory */
+      struct rn_meter_row *row = used ? find(rows, &copy.label, seen++) : NULL;
+      if (row != NULL)
+        rn_meter_merge(&row->total, &copy);
+      else if (used && rows->count < RN_METERS)
+        rows->of[rows->count++] = (struct rn_meter_row){ .total = copy };
+    }
+  }
+  name_the_rest(rows);
+  return rows;
+}
+
+/* ---- rates ---- */
+
+/* before: NULL if the row is new. */
+static void compute_rates(struct rn_meter_row *row, const struct rn_meter_row *before,
+                          double seconds) {
+  const struct rn_meter_copy *now = &row->total;
+  const bool goes_on =
+      before != NULL && now->calls >= before->total.calls && now->errors >= before->total.errors;
+  struct rn_tally_copy recent = now->latency;
+  if (goes_on)
+    rn_tally_since(&recent, &before->total.latency);
+  row->per_s = (double)(now->calls - (goes_on ? before->total.calls : 0)) / seconds;
+  row->errors_per_s = (double)(now->errors - (goes_on ? before->total.errors : 0)) / seconds;
+  row->p50_ns = rn_tally_quantile(&recent, 0.5);
+  row->p99_ns = rn_tally_quantile(&recent, 0.99);
+}
+
+void rn_meters_sample(struct rn_node *n, uint64_t now_ns) {
+  struct rn_meter_samples *s = &n->meters;
+  const bool same_plane = s->generation == n->generation;
+  for (enum rn_meter_table t = 0; t < RN_METER_TABLES; t++) {
+    struct rn_meter_rows *rows = rn_meters_read(n, t), *before = s->tables[t];
+    for (uint32_t i = 0; rows != NULL && before != NULL && now_ns > s->at_ns && i < rows->count;
+         i++) {
+      struct rn_meter_row *row = &rows->of[i];
+      const struct rn_meter_row *earlier = same_plane ? find(before, &row->total.label, i) : NULL;
+      /* A worker that comes back brings its old counts along. They are not of this second. */
+      if (earlier != NULL || !same_plane || t == RN_METERS_OF_METHODS)
+        compute_rates(row, earlier, (double)(now_ns - s->at_ns) / (double)RN_NS_PER_S);
+      if (row->errors_per_s > 0)
+        rn_debug("%s %s: %.0f errors a second in %.0f calls",
+                 t == RN_METERS_OF_METHODS ? "method" : "worker", row->total.label.name,
+                 row->errors_per_s, row->per_s);
+    }
+    free(before);
+    s->tables[t] = rows;
+  }
+  s->at_ns = now_ns;
+  s->wall_ns = rn_sys_wall_ns();
+  s->generation = n->generation;
+}
+
+void rn_meters_fini(struct rn_meter_samples *s) {
+  for (enum rn_meter_table t = 0; t < RN_METER_TABLES; t++)
+    free(s->tables[t]);
+  *s = (struct rn_meter_samples){ 0 };
+}
+
+/* ---- JSON ---- */
+
+static void add_counts(yyjson_mut_doc *doc, yyjson_mut_val *o, const struct rn_meter_row *row) {
+  yyjson_mut_obj_add_uint(doc, o, "calls", row->total.calls);
+  yyjson_mut_obj_add_uint(doc, o, "errors", row->total.errors);
+  yyjson_mut_obj_add_real(doc, o, "seconds", (double)row->total.latency.sum_ns / 1e9);
+  yyjson_mut_obj_add_uint(doc, o, "in_flight", row->total.in_flight);
+  yyjson_mut_obj_add_real(doc, o, "per_s", row->per_s);
+  yyjson_mut_obj_add_real(doc, o, "errors_per_s", row->errors_per_s);
+  yyjson_mut_obj_add_real(doc, o, "p50_us", (double)row->p50_ns / 1e3);
+  yyjson_mut_obj_add_real(doc, o, "p99_us", (double)row->p99_ns / 1e3);
+}
+
+/* Adds why the worker gets no calls, or none of some methods. */
+static void add_why(yyjson_mut_doc *doc, yyjson_mut_val *o, const struct rn_meter_label *label) {
+  const uint32_t count = label->methods_failed > 0 ? label->methods_failed : label->methods_lacked;
+  char more[40] = "", why[200];
+  if (count > 1)
+    snprintf(more, sizeof(more), " and %" PRIu32 " more", count - 1);
+  if (label->methods_failed > 0)
+    snprintf(why, sizeof(why), "answers %s%s with far more errors than the other workers",
+             label->method, more);
+  else if (label->ejected != 0)
+    snprintf(why, sizeof(why), "was not reached, lost calls, or answered too late");
+  else
+    snprintf(why, sizeof(why), "lacks the method %s%s", label->method, more);
+  if (count > 0 || label->ejected != 0)
+    yyjson_mut_obj_add_strcpy(doc, o, "why", why);
+  yyjson_mut_obj_add_uint(doc, o, "methods_failed", label->methods_failed);
+  yyjson_mut_obj_add_uint(doc, o, "methods_lacked", label->methods_lacked);
+}
+
+static void add_worker_counts(yyjson_mut_doc *doc, yyjson_mut_val *o,
+                              const struct rn_meter_row *row) {
+  yyjson_mut_obj_add_bool(doc, o, "ejected", row->total.label.ejected != 0);
+  yyjson_mut_obj_add_uint(doc, o, "ejections", row->total.label.ejections);
+  yyjson_mut_obj_add_uint(doc, o, "connections", row->total.label.connections);
+  add_why(doc, o, &row->total.label);
+  add_counts(doc, o, row);
+}
+
+static void add_row(yyjson_mut_doc *doc, yyjson_mut_val *o, const struct rn_meter_row *row,
+                    enum rn_meter_table table) {
+  const struct rn_meter_label *label = &row->total.label;
+  const bool has_addr = label->addr.family == 4 || label->addr.family == 6;
+  char addr[RN_ADDR_TEXT_BYTES];
+  yyjson_mut_obj_add_strcpy(doc, o, "name", label->name);
+  if (table == RN_METERS_OF_METHODS) {
+    yyjson_mut_obj_add_str(doc, o, "kind", rn_meter_kind_name(label->kind));
+    add_counts(doc, o, row);
+  } else {
+    yyjson_mut_obj_add_strcpy(doc, o, "addr", has_addr ? rn_addr_text(&label->addr, addr) : "");
+    add_worker_counts(doc, o, row);
+  }
+}
+
+void rn_meters_worker_json(const struct rn_node *n, const char *id, size_t len, yyjson_mut_doc *doc,
+                           yyjson_mut_val *o) {
+  const struct rn_meter_label label = rn_meter_label(RN_METER_WORKER, id, len);
+  const struct rn_meter_row *row = find(n->meters.tables[RN_METERS_OF_WORKERS], &label, 0);
+  if (row != NULL)
+    add_worker_counts(doc, o, row);
+}
+
+/* The quantiles are those of unary calls: the length of a stream is no latency. */
+static void add_sums(const struct rn_node *n, yyjson_mut_doc *doc, yyjson_mut_val *o) {
+  const struct rn_meter_rows *rows = n->meters.tables[RN_METERS_OF_METHODS];
+  double per_s = 0, errors_per_s = 0;
+  uint64_t in_flight = 0;
+  for (uint32_t i = 0; rows != NULL && i < rows->count; i++) {
+    per_s += rows->of[i].per_s;
+    errors_per_s += rows->of[i].errors_per_s;
+    in_flight += rows->of[i].total.in_flight;
+  }
+  yyjson_mut_obj_add_real(doc, o, "per_s", per_s);
+  yyjson_mut_obj_add_real(doc, o, "errors_per_s", errors_per_s);
+  yyjson_mut_obj_add_real(doc, o, "p50_us", n->rates.latency_p50_us);
+  yyjson_mut_obj_add_real(doc, o, "p99_us", n->rates.latency_p99_us);
+  yyjson_mut_obj_add_real(doc, o, "p999_us", n->rates.latency_p999_us);
+  yyjson_mut_obj_add_uint(doc, o, "in_flight", in_flight);
+}
+
+void rn_meters_json(const struct rn_node *n, yyjson_mut_doc *doc, yyjson_mut_val *result) {
+  yyjson_mut_obj_add_uint(doc, result, "sampled_unix_ms", n->meters.wall_ns / RN_NS_PER_MS);
+  add_sums(n, doc, yyjson_mut_obj_add_obj(doc, result, "calls"));
+  for (enum rn_meter_table t = 0; t < RN_METER_TABLES; t++) {
+    const struct rn_meter_rows *rows = n->meters.tables[t];
+    if (!has_table(n, t))
+      continue;
+    yyjson_mut_val *list =
+        yyjson_mut_obj_add_arr(doc, result, t == RN_METERS_OF_METHODS ? "methods" : "workers");
+    for (uint32_t i = 0; rows != NULL && i < rows->count; i++)
+      add_row(doc, yyjson_mut_arr_add_obj(doc, list), &rows->of[i], t);
+  }
+}

@@ -1,0 +1,112 @@
+/* control/node/drain.c */
+#include "control/node/drain.h"
+
+#include <stdbool.h>
+
+#include "control/members/membership.h"
+#include "control/monitor/health.h"
+#include "control/node/node.h"
+#include "control/supervisor/parent.h"
+#include "sys/channel.h"
+#include "sys/clock.h"
+#include "sys/log.h"
+
+/* How long an lcore may take to say that it refuses new calls. */
+#define HEED_NS UINT64_C(1000000000)
+
+/* How long the node waits for the next acknowledgement after the last call. The last answers may be
+ * lost, and must then be sent again. */
+#define ACKED_NS UINT64_C(500000000)
+
+static void drain_enter(struct rn_node *n, enum rn_drain_phase phase) {
+  n->drain.phase = (uint8_t)phase;
+  n->drain.since_ns = rn_sys_now_ns();
+}
+
+/* Tells rpcnetd how long to wait for the calls. If control hangs, it tells nothing, and rpcnetd
+ * does not wait. */
+static void tell_parent(const struct rn_node *n, uint64_t within_ns) {
+  const struct rn_parent_msg m = { .type = RN_PARENT_DRAINING,
+                                   .arg = (uint32_t)(within_ns / RN_NS_PER_MS) };
+  (void)rn_sys_send(n->channel, &m, sizeof(m), NULL, 0);
+}
+
+/* Tells the lcores to refuse new calls. An lcore whose ring is full is told in a later tick. */
+static void tell_lcores(struct rn_node *n) {
+  const struct rn_msg_ctl_drain m = { 0 };
+  for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
+    const uint32_t bit = 1u << i;
+    if ((n->drain.untold & bit) != 0 && rn_node_try(n, i, RN_MSG_CTL_DRAIN, &m, NULL, 0) == RN_OK)
+      n->drain.untold &= ~bit;
+  }
+}
+
+static void finish_calls(struct rn_node *n) {
+  n->drain.untold = UINT32_MAX;
+  tell_lcores(n);
+  drain_enter(n, RN_DRAIN_FINISHING);
+}
+
+/* Calls that have not finished. Once the statistics page of an lcore says that it refuses new
+ * calls, its count includes all calls that it took before. An lcore that hangs, or does not obey,
+ * will finish nothing: it is not waited for. Adds to *unacked the send buffers that peers have not
+ * acknowledged. */
+static uint64_t calls_left(struct rn_node *n, uint64_t *unacked) {
+  const uint64_t now_ns = rn_sys_now_ns();
+  const bool told_just_now = now_ns - n->drain.since_ns < HEED_NS;
+  uint64_t left = 0;
+  rn_node_sample(n, false);
+  for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
+    const struct rn_node_lcore *l = &n->lcores[i];
+    if (now_ns > l->stats_ns + RN_HEALTH_SILENT_NS)
+      continue;
+    *unacked += l->stats.quic.segs;
+    if (l->stats.rpc.draining != 0)
+      left += l->stats.rpc.calls + l->stats.forward.in_flight + l->stats.quic.answers_unsent;
+    else
+      left += told_just_now;
+  }
+  return left;
+}
+
+static void drain_end(struct rn_node *n, uint64_t left) {
+  if (left > 0)
+    rn_warn("draining: %llu calls have not finished in time", (unsigned long long)left);
+  drain_enter(n, RN_DRAIN_OVER);
+  tell_parent(n, 0);
+  rn_node_shut_down(n, n->drain.within_ms);
+}
+
+void rn_drain_begin(struct rn_node *n, uint32_t within_ms) {
+  if (n->drain.phase != RN_DRAIN_NONE)
+    return;
+  n->drain.within_ms = within_ms;
+  tell_parent(n, n->cfg->node.drain_timeout_ns + (n->gossip != NULL ? RN_DRAIN_ANNOUNCE_NS : 0));
+  /* A control process that was started for this drain leaves as soon as its gossip begins. */
+  const bool later = n->gossip != NULL && n->adopted && rn_membership_cluster(n->gossip) == NULL;
+  if (later || (n->gossip != NULL && rn_membership_leave(n->gossip) == RN_OK))
+    drain_enter(n, RN_DRAIN_ANNOUNCING);
+  else
+    finish_calls(n);
+  rn_drain_tick(n);
+}
+
+void rn_drain_tick(struct rn_node *n) {
+  const struct rn_drain *d = &n->drain;
+  const uint64_t took_ns = rn_sys_now_ns() - d->since_ns;
+  if (d->phase == RN_DRAIN_ANNOUNCING && took_ns >= RN_DRAIN_ANNOUNCE_NS) {
+    finish_calls(n);
+  } else if (d->phase == RN_DRAIN_FINISHING) {
+    tell_lcores(n);
+    uint64_t unacked = 0;
+    const uint64_t left = n->cfg->node.drain_timeout_ns > 0 ? calls_left(n, &unacked) : 0;
+    if (left == 0 && (d->answered_ns == 0 || unacked < d->unacked)) {
+      n->drain.answered_ns = rn_sys_now_ns();
+      n->drain.unacked = unacked;
+    }
+    const bool waits =
+        left > 0 || (unacked > 0 && rn_sys_now_ns() < n->drain.answered_ns + ACKED_NS);
+    if (!waits || took_ns >= n->cfg->node.drain_timeout_ns)
+      drain_end(n, left);
+  }
+}

@@ -1,0 +1,33 @@
+/* control/node/drain.h: drains the node, so that it ends without losing a call. The node leaves the
+ * cluster, refuses new calls, and lets the calls in progress finish.
+ *
+ *   SHUTDOWN of rpcnetd --> ANNOUNCING --RN_DRAIN_ANNOUNCE_NS--> FINISHING --> OVER
+ *                     \---- not in a cluster --------------------^
+ *
+ * FINISHING lasts until no calls are left, or for node.drain_timeout. At OVER the lcores are told
+ * to end.
+ *
+ * SIGTERM and rpcnetctl drain both arrive as this SHUTDOWN. On the event loop. */
+#pragma once
+#include <stdint.h>
+
+struct rn_node;
+
+enum rn_drain_phase { RN_DRAIN_NONE, RN_DRAIN_ANNOUNCING, RN_DRAIN_FINISHING, RN_DRAIN_OVER };
+
+struct rn_drain {
+  uint8_t phase; /* enum rn_drain_phase */
+  uint32_t within_ms;
+  uint64_t since_ns;    /* of the phase */
+  uint64_t answered_ns; /* when the last open call ended, or `unacked` fell; 0: not yet */
+  uint64_t unacked;     /* send buffers in use at that time */
+  uint32_t untold;      /* FINISHING: lcores that have not been told yet, as bits */
+};
+
+#define RN_DRAIN_TICK_MS 20u
+
+/* Begins the drain; n->gossip leaves the cluster. within_ms: time for the lcores to close their
+ * connections, once the calls are over. Later calls do nothing. */
+void rn_drain_begin(struct rn_node *n, uint32_t within_ms);
+/* Call it every RN_DRAIN_TICK_MS during a drain. Without a drain it does nothing. */
+void rn_drain_tick(struct rn_node *n);

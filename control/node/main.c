@@ -1,0 +1,395 @@
+/* control/node/main.c: rpcnet-control. Holds the private key, signs for the data plane, answers
+ * rpcnetctl; one event loop. */
+#include <argp.h>
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include <uv.h>
+
+#include "control/admin/admin.h"
+#include "control/apps/apps.h"
+#include "control/members/membership.h"
+#include "control/monitor/http.h"
+#include "control/node/node.h"
+#include "control/node/sandbox.h"
+#include "control/node/startup.h"
+#include "control/node/topo_of.h"
+#include "quic/crypto/secret.h"
+#include "sys/channel.h"
+#include "sys/clock.h"
+#include "sys/log.h"
+#include "sys/memfd.h"
+#include "sys/privs.h"
+#include "sys/process.h"
+#include "topo/blocks.h"
+#include "util/err.h"
+
+#define EXIT_CONFIG 2
+#define OPT_TRY     256
+/* Longest wait for the lcores to settle the attachments, before they go into the parcel. */
+#define SETTLE_NS RN_NS_PER_S
+
+const char *argp_program_version = "rpcnet-control " RN_VERSION;
+static const char doc[] = "The part of a node that holds the private key. rpcnetd starts it.\v"
+                          "Exit status: 0 after SIGTERM, 1 for a failure, 2 for a wrong command "
+                          "line or configuration.\n\n"
+                          "example: rpcnet-control --check --config /etc/rpcnet/node.yaml";
+
+static const struct argp_option options[] = {
+  { "config", 'c', "FILE", 0, "Configuration (required)", 0 },
+  { "check", 'k', NULL, 0, "Check the configuration, certificate and key, start nothing", 0 },
+  { "try", OPT_TRY, NULL, OPTION_HIDDEN, "Only say whether a start would work", 0 },
+  { 0 },
+};
+
+struct args {
+  const char *config;
+  bool check;
+  bool only_try;
+};
+
+static error_t parse(int key, char *arg, struct argp_state *state) {
+  struct args *a = state->input;
+  switch (key) {
+  case 'c':
+    a->config = arg;
+    return 0;
+  case 'k':
+    a->check = true;
+    return 0;
+  case OPT_TRY:
+    a->only_try = true;
+    return 0;
+  case ARGP_KEY_ARG:
+    argp_error(state, "unexpected argument: %s", arg);
+    return EINVAL;
+  case ARGP_KEY_END:
+    if (a->config == NULL)
+      argp_error(state, "--config FILE is required");
+    return 0;
+  default:
+    return ARGP_ERR_UNKNOWN;
+  }
+}
+
+static struct rn_startup startup;
+static struct rn_node node;
+static struct rn_admin *admin;
+static uv_timer_t drain_timer, parcel_timer;
+static uint64_t settled_by_ns;
+
+/* Checks everything that a start checks, without starting: the files, and the description that the
+ * data plane would get. */
+static int check(const char *config) {
+  const struct rn_startup_source src = { .channel = -1, .config_path = config };
+  static const uint8_t any_secret[32];
+  static struct rn_topo t;
+  char why[256] = "";
+  struct rn_node_users users;
+  int err = rn_startup_load(&src, &startup);
+  if (err == RN_OK &&
+      (err = rn_users_of_node(&startup.config.now, true, &users, why, sizeof(why))) != RN_OK)
+    rn_error("%s", why);
+  if (err == RN_OK) {
+    const struct rn_topo_inputs in = { .secret = any_secret, .secret_bytes = sizeof(any_secret) };
+    err = rn_topo_of_config(&startup.config.now, &in, &t);
+    t.cert.bytes = 1;
+    t.ca.bytes = startup.certs.ca_bytes;
+    t.peer_ca.bytes = startup.certs.peer_ca_bytes;
+    if (err == RN_OK && rn_topo_check(&t, why, sizeof(why)) != RN_OK) {
+      rn_error("%s: %s", config, why);
+      err = RN_ERR_CONFIG;
+    }
+  }
+  const size_t warnings = startup.config.warnings.count + startup.config.warnings.dropped;
+  if (err == RN_OK && warnings > 0)
+    printf("%s: usable, with %zu warning%s\n", config, warnings, warnings == 1 ? "" : "s");
+  else if (err == RN_OK)
+    printf("%s: fine\n", config);
+  rn_startup_free(&startup);
+  return err == RN_OK ? EXIT_SUCCESS : EXIT_CONFIG;
+}
+
+/* ---- the loop ---- */
+
+static void on_bell(uv_poll_t *h, int status, int events) {
+  (void)h;
+  (void)status;
+  (void)events;
+  rn_node_drain(&node);
+}
+
+static void on_drain(uv_timer_t *t) {
+  (void)t;
+  rn_drain_tick(&node);
+}
+
+/* Starts the timer of the drain, once rpcnetd wants the node to end. */
+static void watch_drain(void) {
+  if (node.drain.phase != RN_DRAIN_NONE && !uv_is_active((uv_handle_t *)&drain_timer))
+    uv_timer_start(&drain_timer, on_drain, RN_DRAIN_TICK_MS, RN_DRAIN_TICK_MS);
+}
+
+/* Ends this process for an upgrade. Without a parcel the next one begins as after a crash. */
+static void on_parcel_timer(uv_timer_t *t) {
+  const struct rn_parent_msg m = { .type = RN_PARENT_PARCEL };
+  int fds[RN_PARENT_PARCEL_FDS];
+  if (!rn_apps_pause(node.apps) && rn_sys_now_ns() < settled_by_ns)
+    return;
+  if (rn_parcel_pack(&node, fds) != RN_OK ||
+      rn_sys_send(node.channel, &m, sizeof(m), fds, RN_PARENT_PARCEL_FDS) != RN_OK)
+    rn_warn("upgrade: the parcel is lost, so applications have to attach again");
+  uv_timer_stop(t);
+  uv_stop(t->loop);
+}
+
+static void on_channel(uv_poll_t *h, int status, int events) {
+  (void)status;
+  (void)events;
+  for (;;) {
+    struct rn_parent_msg m;
+    int fds[RN_PARENT_OFFER_FDS];
+    size_t len, fd_count = sizeof(fds) / sizeof(fds[0]);
+    int err = rn_sys_recv(node.channel, &m, sizeof(m), &len, fds, &fd_count);
+    if (err == RN_ERR_AGAIN)
+      return;
+    if (err != RN_OK || len != sizeof(m)) {
+      rn_error("rpcnetd is gone");
+      uv_stop(h->loop);
+      return;
+    }
+    m.text[sizeof(m.text) - 1] = '\0';
+    if (m.type == RN_PARENT_OFFER) {
+      rn_reload_offer(&node, &m, fds, fd_count);
+      continue;
+    }
+    if (m.type == RN_PARENT_HAND_OVER) {
+      settled_by_ns = rn_sys_now_ns() + SETTLE_NS;
+      uv_timer_start(&parcel_timer, on_parcel_timer, 0, 1);
+      continue;
+    }
+    if (m.type == RN_PARENT_REPLY && m.arg == RN_PARENT_LOOK) {
+      rn_reload_on_reply(&node, &m, fd_count > 0 ? fds[0] : -1);
+      continue;
+    }
+    if (m.type == RN_PARENT_REPLY && (m.arg == RN_PARENT_OPEN || m.arg == RN_PARENT_ROTATE)) {
+      rn_secrets_on_reply(&node, &m, fd_count > 0 ? fds[0] : -1);
+      continue;
+    }
+    if (m.type == RN_PARENT_REPLY && m.arg == RN_PARENT_RESOLVE) {
+      rn_membership_resolver_started(node.gossip, fd_count > 0 ? fds[0] : -1);
+      continue;
+    }
+    if (m.type == RN_PARENT_REPLY && m.arg == RN_PARENT_START && fd_count > 0) {
+      rn_node_take_channel(&node, fds[0]);
+      rn_apps_serving(node.apps);
+    }
+    if (rn_node_on_parent(&node, &m) != RN_OK) {
+      h->loop->data = &node; /* marks a failure */
+      uv_stop(h->loop);
+      return;
+    }
+    watch_drain();
+  }
+}
+
+static void on_signal(uv_signal_t *h, int sig) {
+  (void)sig;
+  uv_stop(h->loop);
+}
+
+static void on_second(uv_timer_t *h) {
+  (void)h;
+  rn_node_sample(&node, true);
+  rn_node_say_hello(&node);
+  rn_node_settle_ready(&node);
+  rn_secrets_tick(&node);
+  rn_reload_tick(&node, rn_sys_now_ns());
+  rn_membership_second(node.gossip);
+  rn_apps_second(node.apps);
+  rn_rates_sample(&node.rates, &node, rn_sys_now_ns());
+  rn_meters_sample(&node, rn_sys_now_ns());
+  rn_admin_log_second(&node, rn_sys_now_ns());
+}
+
+static int start_handles(uv_loop_t *loop) {
+  static uv_poll_t bell, channel;
+  static uv_signal_t term;
+  static uv_timer_t second;
+  if (rn_admin_new(loop, RN_PARENT_FD_ADMIN, &node, &admin) != RN_OK ||
+      rn_apps_new(loop, RN_PARENT_FD_APPS, &node,
+                  node.config != NULL ? node.config->app_users : startup.app_users) != RN_OK ||
+      (startup.config.now.http.enabled && node.http == NULL &&
+       rn_http_serve(&node, RN_PARENT_FD_HTTP) != RN_OK))
+    return RN_ERR_SYS;
+  bool ok = uv_poll_init(loop, &bell, node.bell_fd) == 0 &&
+            uv_poll_start(&bell, UV_READABLE, on_bell) == 0 &&
+            uv_poll_init(loop, &channel, node.channel) == 0 &&
+            uv_poll_start(&channel, UV_READABLE, on_channel) == 0 &&
+            uv_signal_init(loop, &term) == 0 && uv_signal_start(&term, on_signal, SIGTERM) == 0 &&
+            uv_timer_init(loop, &second) == 0 && uv_timer_init(loop, &drain_timer) == 0 &&
+            uv_timer_init(loop, &parcel_timer) == 0 &&
+            uv_timer_start(&second, on_second, 1000, 1000) == 0;
+  if (ok)
+    watch_drain();
+  /* Ctrl-C in a terminal reaches all processes of the node; rpcnetd acts on it. */
+  signal(SIGINT, SIG_IGN);
+  signal(SIGPIPE, SIG_IGN);
+  return ok ? RN_OK : RN_ERR_SYS;
+}
+
+/* Without a secret file, the secret is the seed of rpcnetd: it lasts as long as rpcnetd runs. */
+static void use_secret(const struct rn_parent_msg *hello) {
+  node.secrets = startup.secrets;
+  if (node.secrets.count == 0) {
+    node.secrets.count = 1;
+    node.secrets.of[0].epoch = 1;
+    memcpy(node.secrets.of[0].bytes, hello->seed, sizeof(hello->seed));
+  }
+  rn_secrets_wipe(&startup.secrets);
+}
+
+/* Maps the block list. rpcnetd keeps its memory, so the list outlives each control process. */
+static int open_blocks(void) {
+  uint64_t key[2];
+  size_t bytes;
+  void *map;
+  if (rn_sys_memfd_check(RN_PARENT_FD_BLOCKS, &bytes) != RN_OK ||
+      bytes < sizeof(struct rn_blocks) || getrandom(key, sizeof(key), 0) != sizeof(key) ||
+      rn_sys_map(RN_PARENT_FD_BLOCKS, sizeof(struct rn_blocks), &map) != RN_OK)
+    return RN_ERR_SYS;
+  close(RN_PARENT_FD_BLOCKS);
+  key[0] |= 1;
+  node.blocks = map;
+  rn_blocks_open(node.blocks, key);
+  node.xdp_blocks = startup.xdp_blocks;
+  if (node.xdp_blocks != NULL) /* the previous control process may have died within a change */
+    rn_blocks_mirror(node.blocks, NULL, node.xdp_blocks);
+  return RN_OK;
+}
+
+/* Takes the descriptors of a parcel from the end of those of HELLO. */
+static void take_parcel(const struct rn_parent_msg *hello, const int *fds, size_t *fd_count) {
+  if (hello->attached == 0 || *fd_count < RN_PARENT_PARCEL_FDS)
+    return;
+  *fd_count -= RN_PARENT_PARCEL_FDS;
+  if (rn_parcel_open(fds + *fd_count, &node.parcel) != RN_OK)
+    rn_warn("upgrade: the parcel cannot be read, so applications have to attach again");
+  for (size_t i = 0; i < RN_PARENT_PARCEL_FDS; i++)
+    close(fds[*fd_count + i]);
+}
+
+/* The trial before an upgrade (control/supervisor/upgrade.h). Another control process serves
+ * meanwhile. */
+static int try_adoption(const struct rn_parent_msg *hello, const int *fds, size_t fd_count) {
+  const struct rn_parent_msg ready = { .type = RN_PARENT_READY };
+  char why[256] = "there is none";
+  int err = fd_count > 0 ? rn_node_may_adopt(&node, hello, fds[0], why, sizeof(why)) : RN_ERR_STATE;
+  if (err == RN_OK)
+    err = rn_sys_send(node.channel, &ready, sizeof(ready), NULL, 0);
+  else
+    rn_error("the new rpcnet-control cannot adopt the running data plane: %s", why);
+  rn_secrets_wipe(&node.secrets);
+  rn_certs_free(&node.certs);
+  rn_startup_free(&startup);
+  return err == RN_OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+static int run(const char *config, bool only_try) {
+  const struct rn_startup_source src = { .channel = RN_PARENT_FD_CHANNEL, .config_path = config };
+  node.config_path = config;
+  struct rn_parent_msg hello;
+  int fds[3 + RN_TOPO_LCORES_MAX + RN_PARENT_PARCEL_FDS];
+  size_t fd_count = sizeof(fds) / sizeof(fds[0]);
+  char why[256] = "";
+  uv_loop_t loop;
+  if (rn_startup_hello(RN_PARENT_FD_CHANNEL, &hello, fds, &fd_count) != RN_OK)
+    return EXIT_CONFIG;
+  if (rn_startup_load(&src, &startup) != RN_OK || rn_startup_attach(&src, &startup) != RN_OK)
+    return EXIT_CONFIG;
+  /* All files are open now. The filter must be there before the event loop could set up an
+   * io_uring. It does not see operations that go through an io_uring. */
+  if (startup.config.now.node.sandbox && rn_control_sandbox() != RN_OK)
+    rn_warn("system calls are not filtered: %s", strerror(errno));
+  /* Slow signatures use these threads; they must not crowd the lcores out of a small machine. */
+  setenv("UV_THREADPOOL_SIZE", "2", 0);
+  setenv("UV_USE_IO_URING", "0",
+         1); /* a filter of system calls does not see what goes through io_uring */
+  if (uv_loop_init(&loop) != 0)
+    return EXIT_FAILURE;
+  loop.data = NULL;
+  node.cfg = &startup.config.now;
+  node.warnings = &startup.config.warnings;
+  node.certs = startup.certs;
+  startup.certs = (struct rn_certs){ 0 };
+  node.bpf_attached = startup.bpf_attached;
+  node.channel = RN_PARENT_FD_CHANNEL;
+  node.dataplane_user = hello.dataplane_user;
+  /* Derived from the seed, not a part of it, because the data plane gets to know epoch_base. */
+  (void)rn_secret_key(hello.seed, sizeof(hello.seed), RN_SECRET_RESET, UINT32_MAX, &node.epoch_base,
+                      1);
+  node.signer.loop = &loop;
+  use_secret(&hello);
+  if (only_try)
+    return try_adoption(&hello, fds, fd_count);
+  take_parcel(&hello, fds, &fd_count);
+  /* Take the offer before the lcores are asked for anything: they may wait for signatures with the
+   * old key or the new one. */
+  if (startup.offer.type == RN_PARENT_OFFER)
+    rn_reload_offer(&node, &startup.offer, startup.offer_fds, startup.offer_fd_count);
+  rn_startup_correct(&startup, &hello, fds, &fd_count);
+  int err = startup.config.now.cluster.enabled
+                ? rn_membership_new(&loop, &node, startup.state, startup.state_bytes)
+                : RN_OK;
+  if (err == RN_OK && open_blocks() != RN_OK) {
+    snprintf(why, sizeof(why), "the block list cannot be read");
+    err = RN_ERR_SYS;
+  }
+  if (err == RN_OK)
+    err = rn_node_init(&node, &hello, fds, fd_count, why, sizeof(why));
+  for (size_t i = 0; i < startup.unasked_count && err == RN_OK; i++) {
+    if (startup.unasked[i].type != RN_PARENT_ENDED) /* rn_startup_correct has handled ENDED */
+      err = rn_node_on_parent(&node, &startup.unasked[i]);
+  }
+  if (err == RN_OK && start_handles(&loop) != RN_OK) {
+    snprintf(why, sizeof(why), "the event loop cannot be set up");
+    err = RN_ERR_SYS;
+  }
+  if (err != RN_OK) {
+    if (why[0] != '\0')
+      rn_error("%s", why);
+    return err == RN_ERR_CONFIG ? EXIT_CONFIG : EXIT_FAILURE;
+  }
+  uv_run(&loop, UV_RUN_DEFAULT);
+  while (node.signer.queued >
+         0) /* worker threads still use the key; a signature takes milliseconds */
+    uv_run(&loop, UV_RUN_ONCE);
+  int status = loop.data == NULL ? EXIT_SUCCESS : EXIT_FAILURE;
+  rn_node_fini(&node);
+  rn_startup_free(&startup);
+  return status;
+}
+
+int main(int argc, char **argv) {
+  struct args args = { 0 };
+  const struct argp argp = { options, parse, NULL, doc, NULL, NULL, NULL };
+  argp_err_exit_status = EXIT_CONFIG;
+  argp_parse(&argp, argc, argv, 0, NULL, &args);
+  rn_log_init("rpcnet-control", RN_LOG_INFO);
+  rn_sys_name_process("rpcnet-control");
+  /* This must happen before the key is read. rpcnetd started us as another user and without
+   * capabilities. No other process of that user may read our memory. */
+  if (rn_sys_not_dumpable() != RN_OK) {
+    rn_error("cannot protect this process from others of its user");
+    return EXIT_FAILURE;
+  }
+  if (!rn_keys_init())
+    rn_warn("memory for the private key cannot be locked: it might be swapped out (raise "
+            "RLIMIT_MEMLOCK)");
+  return args.check ? check(args.config) : run(args.config, args.only_try);
+}

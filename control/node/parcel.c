@@ -1,0 +1,145 @@
+/* control/node/parcel.c */
+#include "control/node/parcel.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "control/apps/apps.h"
+#include "control/members/membership.h"
+#include "control/node/node.h"
+#include "control/members/state_file.h"
+#include "sys/channel.h"
+#include "sys/memfd.h"
+#include "util/err.h"
+
+#define PARCEL_VERSION 1u
+
+static_assert(RN_ATTACH_APPS_MAX <= RN_SYS_CHANNEL_FDS_MAX, "one message holds all connections");
+
+static int put_json(const yyjson_mut_doc *doc, int *out_fd) {
+  size_t len;
+  int fd = -1;
+  char *json = yyjson_mut_write(doc, YYJSON_WRITE_ALLOW_INVALID_UNICODE, &len);
+  const bool ok = json != NULL && rn_sys_memfd("rpcnet-parcel", len, &fd) == RN_OK &&
+                  write(fd, json, len) == (ssize_t)len;
+  free(json);
+  if (ok)
+    *out_fd = fd;
+  else if (fd >= 0)
+    close(fd);
+  return ok ? RN_OK : RN_ERR_SYS;
+}
+
+/* The members as in cluster.state_file, our tags, and whether we have left. */
+static void pack_cluster(const struct rn_members *m, yyjson_mut_doc *doc, yyjson_mut_val *o) {
+  const struct rn_member *self = rn_members_self(m);
+  struct rn_bin_str key, value;
+  uint32_t left_out;
+  char *members;
+  size_t len;
+  yyjson_mut_val *tags = yyjson_mut_obj_add_obj(doc, o, "tags");
+  for (uint16_t pos = 0; rn_tags_next(&self->tags, &pos, &key, &value);)
+    yyjson_mut_obj_put(tags, yyjson_mut_strncpy(doc, key.p, key.len),
+                       yyjson_mut_strncpy(doc, value.p, value.len));
+  yyjson_mut_obj_add_bool(doc, o, "left", self->state == RN_SWIM_LEFT);
+  if (rn_state_write(m, &members, &len, &left_out) != RN_OK)
+    return;
+  yyjson_mut_obj_add_strncpy(doc, o, "members", members, len);
+  free(members);
+}
+
+int rn_parcel_pack(const struct rn_node *n, int out[RN_PARENT_PARCEL_FDS]) {
+  int app_fds[RN_ATTACH_APPS_MAX], pair[2];
+  yyjson_mut_doc *doc = yyjson_mut_doc_new(NULL);
+  if (doc == NULL || rn_sys_channel(pair) != RN_OK) {
+    yyjson_mut_doc_free(doc);
+    return RN_ERR_SYS;
+  }
+  yyjson_mut_val *root = yyjson_mut_obj(doc);
+  yyjson_mut_doc_set_root(doc, root);
+  yyjson_mut_obj_add_uint(doc, root, "version", PARCEL_VERSION);
+  const size_t count =
+      rn_apps_pack(n->apps, doc, yyjson_mut_obj_add_obj(doc, root, "apps"), app_fds);
+  struct rn_cluster *cluster = rn_membership_cluster(n->gossip);
+  if (cluster != NULL)
+    pack_cluster(rn_cluster_members(cluster), doc, yyjson_mut_obj_add_obj(doc, root, "cluster"));
+  int err = rn_sys_send(pair[0], "", 1, app_fds, count);
+  if (err == RN_OK)
+    err = put_json(doc, &out[0]);
+  yyjson_mut_doc_free(doc);
+  close(pair[0]);
+  if (err == RN_OK)
+    out[1] = pair[1];
+  else
+    close(pair[1]);
+  return err == RN_OK ? RN_OK : RN_ERR_SYS;
+}
+
+static yyjson_doc *get_json(int fd) {
+  const void *map;
+  size_t bytes;
+  if (rn_sys_memfd_check(fd, &bytes) != RN_OK || rn_sys_map_read(fd, bytes, &map) != RN_OK)
+    return NULL;
+  yyjson_doc *doc = yyjson_read(map, bytes, YYJSON_READ_ALLOW_INVALID_UNICODE);
+  rn_sys_unmap((void *)(uintptr_t)map, bytes);
+  return doc;
+}
+
+yyjson_val *rn_parcel_get(const struct rn_parcel *p, const char *pointer) {
+  return yyjson_doc_ptr_get(p->doc, pointer);
+}
+
+static struct rn_bin_str str_of(yyjson_val *v) {
+  return (struct rn_bin_str){ yyjson_get_str(v), yyjson_get_len(v) };
+}
+
+struct rn_tags rn_parcel_tags(const struct rn_parcel *p, const struct rn_tags *otherwise) {
+  yyjson_val *packed = rn_parcel_get(p, "/cluster/tags"), *key, *value;
+  struct rn_tags tags = { 0 };
+  size_t i, count;
+  if (!yyjson_is_obj(packed))
+    return *otherwise;
+  yyjson_obj_foreach(packed, i, count, key, value) {
+    if (yyjson_is_str(value))
+      (void)rn_tags_set(&tags, str_of(key), str_of(value));
+  }
+  return tags;
+}
+
+/* True if each connection has a place of its own. */
+static bool find_places(struct rn_parcel *p) {
+  yyjson_val *attached = rn_parcel_get(p, "/apps/attached"), *app;
+  size_t i, count;
+  yyjson_arr_foreach(attached, i, count, app) {
+    const uint64_t place = yyjson_get_uint(yyjson_obj_get(app, "place"));
+    p->places |= place < RN_ATTACH_APPS_MAX ? UINT64_C(1) << place : 0;
+  }
+  return count == p->app_count && count == (size_t)__builtin_popcountll(p->places);
+}
+
+int rn_parcel_open(const int fds[RN_PARENT_PARCEL_FDS], struct rn_parcel *out) {
+  struct rn_parcel p = { .doc = get_json(fds[0]), .app_count = RN_ATTACH_APPS_MAX };
+  size_t len;
+  char byte;
+  if (rn_sys_peek(fds[1], &byte, 1, &len, p.app_fds, &p.app_count) != RN_OK)
+    p.app_count = 0;
+  if (yyjson_get_uint(rn_parcel_get(&p, "/version")) != PARCEL_VERSION || !find_places(&p)) {
+    rn_parcel_close(&p);
+    return RN_ERR_CORRUPT;
+  }
+  *out = p;
+  return RN_OK;
+}
+
+void rn_parcel_drop_apps(struct rn_parcel *p) {
+  while (p->app_count > 0)
+    rn_sys_close_untrusted(p->app_fds[--p->app_count]);
+  p->places = 0;
+}
+
+void rn_parcel_close(struct rn_parcel *p) {
+  rn_parcel_drop_apps(p);
+  yyjson_doc_free(p->doc);
+  p->doc = NULL;
+}

@@ -1,0 +1,44 @@
+/* control/node/parcel.h: what rpcnet-control leaves to its successor in an upgrade
+ * (control/supervisor/upgrade.h). With it, applications stay attached, and the node keeps its place
+ * in the cluster.
+ *
+ * A parcel is two descriptors, which rpcnetd keeps and does not read:
+ *
+ *   a memfd with JSON   {"version": 1, "apps": {...}, "cluster": {...}}; unknown keys are skipped
+ *   a socket            one unread message with the connections of the applications
+ *
+ * Opening a parcel does not empty it. So if the new control fails, the old program gets the same
+ * parcel. On the event loop. */
+#pragma once
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <yyjson.h>
+
+#include "attach/map.h"
+#include "control/shared/parent_msg.h"
+#include "wire/tags.h"
+
+struct rn_node;
+
+/* All zero: there is none. */
+struct rn_parcel {
+  yyjson_doc *doc;
+  int app_fds[RN_ATTACH_APPS_MAX]; /* in the order of /apps/attached */
+  size_t app_count;
+  uint64_t places; /* bit i: the attachment at place i is in the parcel */
+};
+
+/* Packs the node's parcel. The caller must close out. RN_OK or RN_ERR_SYS. */
+int rn_parcel_pack(const struct rn_node *n, int out[RN_PARENT_PARCEL_FDS]);
+
+/* Reads a parcel; fds stay the caller's. Any bytes are safe. RN_OK, or RN_ERR_CORRUPT. */
+int rn_parcel_open(const int fds[RN_PARENT_PARCEL_FDS], struct rn_parcel *out);
+/* A value by its JSON pointer; NULL: there is none. */
+yyjson_val *rn_parcel_get(const struct rn_parcel *p, const char *pointer);
+/* The tags that the node had in its cluster, or `otherwise` if the parcel does not say. */
+struct rn_tags rn_parcel_tags(const struct rn_parcel *p, const struct rn_tags *otherwise);
+/* Closes the connections of the applications, and so ends their attachments. */
+void rn_parcel_drop_apps(struct rn_parcel *p);
+void rn_parcel_close(struct rn_parcel *p);

@@ -1,6 +1,0 @@
-/* control/sandbox.h: the system calls that rpcnet-control may make once it runs. */
-#pragma once
-
-/* Applies to all threads, also those of the thread pool. A call that is not in the table fails with
- * EPERM. RN_OK or RN_ERR_SYS. */
-int rn_control_sandbox(void);

@@ -1,0 +1,119 @@
+/* control/supervisor/port_attach.c */
+#include "control/supervisor/port_attach.h"
+
+#include <net/if.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "control/host/check.h"
+#include "control/supervisor/udp_guard.h"
+#include "sys/log.h"
+#include "util/err.h"
+
+void rn_port_attach_init(struct rn_port_attach *a) {
+  *a = (struct rn_port_attach){ .udp_ports = 1 };
+  memset(a->guard_fds, -1, sizeof(a->guard_fds));
+}
+
+/* The first port is required. Of the others, the node uses those that are free. */
+static int guard_ports(struct rn_port_attach *a, const struct rn_config_port *port) {
+  char why[256];
+  for (uint32_t i = 0; i < port->dial_ports; i++) {
+    if (rn_udp_guard_open(a->grant.interface, (uint16_t)(port->listen_port + i), a->guard_fds[i],
+                          why, sizeof(why)) == RN_OK)
+      continue;
+    if (i == 0) {
+      rn_error("port: %s", why);
+      return RN_ERR_CONFIG;
+    }
+    a->udp_ports &= ~(UINT64_C(1) << i);
+    rn_warn("%s: workers are not dialled from there", why);
+  }
+  return RN_OK;
+}
+
+/* A driver's word that it can do zero copy is not enough: several corrupted memory or reset their
+ * card with it. */
+static bool wants_zero_copy(const struct rn_config_port *port, const struct rn_card *card) {
+  return port->xdp == RN_CONFIG_XDP_ZERO_COPY ||
+         (port->xdp == RN_CONFIG_XDP_AUTO && strcmp(card->driver, "mlx5_core") == 0);
+}
+
+/* af_packet works without the program, unless port.bpf requires it. */
+static int attach_bpf(struct rn_port_attach *a, const struct rn_config_port *port,
+                      const struct rn_card *card) {
+  const unsigned int modes = port->xdp == RN_CONFIG_XDP_AUTO      ? RN_BPF_NATIVE | RN_BPF_GENERIC
+                             : port->xdp == RN_CONFIG_XDP_GENERIC ? RN_BPF_GENERIC
+                                                                  : RN_BPF_NATIVE;
+  char why[256];
+  int err = rn_bpf_load((uint16_t)port->listen_port, a->udp_ports, &a->bpf, why, sizeof(why));
+  if (err == RN_OK)
+    err = rn_bpf_attach(&a->bpf, port->interface, modes, why, sizeof(why));
+  if (err != RN_OK &&
+      (port->bpf == RN_CONFIG_BPF_REQUIRED || port->driver == RN_CONFIG_DRIVER_af_xdp)) {
+    rn_error("port: %s%s", why,
+             err == RN_ERR_SYS && modes == RN_BPF_NATIVE ? "; try port.xdp: auto" : "");
+    return RN_ERR_CONFIG;
+  }
+  if (err != RN_OK) {
+    rn_bpf_release(&a->bpf);
+    rn_warn("port: %s: the lcores drop floods themselves; large sends from the other end of a veth "
+            "take them more time, and a kernel before 6.2 loses those",
+            why);
+    return RN_OK;
+  }
+  if (a->bpf.mode == RN_BPF_GENERIC && modes != RN_BPF_GENERIC)
+    rn_warn("port: the driver of %s does not run XDP programs, or not at this MTU: the kernel runs "
+            "it, which is slower",
+            port->interface);
+  a->grant.has_xdp = true;
+  a->grant.zero_copy = a->bpf.mode == RN_BPF_NATIVE && wants_zero_copy(port, card);
+  a->grant.page_fd = a->bpf.page_fd;
+  a->grant.sockets_fd = a->bpf.sockets_fd;
+  return RN_OK;
+}
+
+int rn_port_attach(struct rn_port_attach *a, const struct rn_config *cfg) {
+  const struct rn_config_port *port = &cfg->port;
+  struct rn_card card;
+  int err = rn_host_allows(cfg, &card);
+  memcpy(a->grant.pci, card.pci, sizeof(card.pci));
+  memcpy(a->grant.interface, card.interface, sizeof(card.interface));
+  a->ifindex = if_nametoindex(card.interface);
+  a->grant.no_iommu = card.kind == RN_CARD_VFIO && card.no_iommu;
+  a->udp_ports = port->dial_ports > 1 ? UINT64_MAX >> (64 - port->dial_ports) : 1;
+  if (err == RN_OK && port->mode == RN_CONFIG_MODE_SHARED && card.interface[0] != '\0')
+    err = guard_ports(a, port);
+  if (err == RN_OK && card.kind == RN_CARD_INTERFACE && port->bpf != RN_CONFIG_BPF_OFF)
+    err = attach_bpf(a, port, &card);
+  if (err != RN_OK)
+    rn_port_attach_release(a);
+  return err;
+}
+
+static void close_guards(struct rn_port_attach *a) {
+  for (uint32_t i = 0; i < RN_PORT_GUARDS_MAX; i++)
+    rn_udp_guard_close(a->guard_fds[i]);
+}
+
+void rn_port_attach_follow(struct rn_port_attach *a, const struct rn_config_port *port) {
+  const unsigned int ifindex = if_nametoindex(a->grant.interface);
+  char why[256];
+  if (ifindex == 0 || ifindex == a->ifindex)
+    return;
+  rn_info("port: %s was made anew", a->grant.interface);
+  close_guards(a);
+  if (port->mode == RN_CONFIG_MODE_SHARED && guard_ports(a, port) != RN_OK)
+    return;
+  if (a->grant.has_xdp && rn_bpf_attach(&a->bpf, a->grant.interface, a->bpf.mode | RN_BPF_GENERIC,
+                                        why, sizeof(why)) != RN_OK)
+    rn_error("port: %s", why);
+  else
+    a->ifindex = ifindex;
+}
+
+void rn_port_attach_release(struct rn_port_attach *a) {
+  rn_bpf_release(&a->bpf);
+  close_guards(a);
+  rn_port_attach_init(a);
+}

@@ -1,0 +1,29 @@
+/* control/supervisor/port_attach.h: prepares a port for its driver: checks the machine, and keeps
+ * the XDP program and the UDP guards on the interface. rpcnetd does this for a node, so that all of
+ * it outlives the data plane. */
+#pragma once
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "config/config.h"
+#include "control/bpf/loader.h"
+#include "topo/grant.h"
+
+#define RN_PORT_GUARDS_MAX 64u /* port.dial_ports */
+
+struct rn_port_attach {
+  struct rn_port_grant grant; /* its descriptors are those of bpf */
+  struct rn_bpf bpf;
+  unsigned int ifindex;                 /* of the interface that has the program and the guards */
+  int guard_fds[RN_PORT_GUARDS_MAX][2]; /* of each port from port.listen_port on; -1: none */
+  uint64_t udp_ports;                   /* bit i: port.listen_port + i is ours */
+};
+
+void rn_port_attach_init(struct rn_port_attach *a);
+/* Logs what is not as it should be. RN_OK; RN_ERR_CONFIG: the configuration asks for something that
+ * is not possible; RN_ERR_SYS: the machine is not ready. After an error nothing is attached. */
+int rn_port_attach(struct rn_port_attach *a, const struct rn_config *cfg);
+/* If the interface was made anew, moves the program and the guards to it. The program keeps its
+ * maps. Logs what fails, and tries again at the next call. */
+void rn_port_attach_follow(struct rn_port_attach *a, const struct rn_config_port *port);
+void rn_port_attach_release(struct rn_port_attach *a);

@@ -1,0 +1,102 @@
+/* control/supervisor/program.c */
+#include "control/supervisor/program.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "sys/log.h"
+
+#define SELF "/proc/self/exe"
+
+bool rn_program_open_self(struct rn_program *p) {
+  const ssize_t len = readlink(SELF, p->path, sizeof(p->path) - 1);
+  p->path[len > 0 ? len : 0] = '\0';
+  p->fd = len > 0 ? open(SELF, O_PATH | O_CLOEXEC) : -1;
+  if (p->fd < 0)
+    rn_error("%s: %s; is /proc mounted?", SELF, strerror(errno));
+  return p->fd >= 0;
+}
+
+bool rn_program_open(struct rn_program *p, const char *name, const char *given) {
+  static const char *const places[] = { "", "../libexec/rpcnet/", "../control/", "../dataplane/" };
+  struct rn_program self;
+  p->fd = -1;
+  if (given != NULL) {
+    snprintf(p->path, sizeof(p->path), "%s", given);
+    if (access(p->path, X_OK) == 0)
+      return true;
+    rn_error("%s: %s", given, strerror(errno));
+    return false;
+  }
+  if (!rn_program_open_self(&self))
+    return false;
+  close(self.fd);
+  strrchr(self.path, '/')[1] = '\0';
+  for (size_t i = 0; i < sizeof(places) / sizeof(places[0]) && p->fd < 0; i++) {
+    const int len = snprintf(p->path, sizeof(p->path), "%s%s%s", self.path, places[i], name);
+    if (len > 0 && (size_t)len < sizeof(p->path) && access(p->path, X_OK) == 0)
+      p->fd = open(p->path, O_PATH | O_CLOEXEC);
+  }
+  if (p->fd < 0)
+    rn_error("%s is not installed beside this program (%s) nor in ../libexec/rpcnet", name,
+             self.path);
+  return p->fd >= 0;
+}
+
+bool rn_program_replaced(const struct rn_program *p) {
+  struct stat opened, now;
+  if (p->fd < 0 || fstat(p->fd, &opened) != 0)
+    return false;
+  return stat(p->path, &now) != 0 || now.st_dev != opened.st_dev || now.st_ino != opened.st_ino;
+}
+
+struct rn_program_file rn_program_file_of(const struct rn_program *p) {
+  struct stat st;
+  if (p->fd < 0 || fstat(p->fd, &st) != 0)
+    return (struct rn_program_file){ 0 };
+  return (struct rn_program_file){ st.st_dev, st.st_ino };
+}
+
+/* Returns why the file cannot take the place of the running one; NULL: it can. */
+static const char *open_again(const struct rn_program *running, struct rn_program *next) {
+  struct stat before, st;
+  if (running->fd < 0)
+    return NULL;
+  next->fd = open(next->path, O_PATH | O_CLOEXEC);
+  if (next->fd < 0 || fstat(next->fd, &st) != 0 || fstat(running->fd, &before) != 0)
+    return strerror(errno);
+  if (st.st_uid != 0 && st.st_uid != before.st_uid)
+    return "it belongs to another user than the running program";
+  return (st.st_mode & S_IWOTH) != 0 ? "everybody can write it" : NULL;
+}
+
+bool rn_programs_open_again(const struct rn_programs *running, struct rn_programs *out, char *why,
+                            size_t why_bytes) {
+  const struct rn_program *from[] = { &running->rpcnetd, &running->control, &running->dataplane,
+                                      &running->resolve };
+  struct rn_program *to[] = { &out->rpcnetd, &out->control, &out->dataplane, &out->resolve };
+  *out = *running;
+  out->rpcnetd.fd = out->control.fd = out->dataplane.fd = out->resolve.fd = -1;
+  for (size_t i = 0; i < sizeof(to) / sizeof(to[0]); i++) {
+    const char *fault = open_again(from[i], to[i]);
+    if (fault != NULL) {
+      snprintf(why, why_bytes, "%s: %s", to[i]->path, fault);
+      rn_programs_close(out);
+      return false;
+    }
+  }
+  return true;
+}
+
+void rn_programs_close(struct rn_programs *all) {
+  int *fds[] = { &all->rpcnetd.fd, &all->control.fd, &all->dataplane.fd, &all->resolve.fd };
+  for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++) {
+    if (*fds[i] >= 0)
+      close(*fds[i]);
+    *fds[i] = -1;
+  }
+}

@@ -1,0 +1,403 @@
+#include "quic/crypto/aead.h"
+
+#include <assert.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "quic/crypto/imb.h"
+#include "util/err.h"
+#include "util/refuse.h"
+#include "util/require.h"
+
+#define ALIGN64(n) (((n) + 63) & ~(size_t)63)
+
+struct suite {
+  enum rn_aead_suite id;
+  enum rn_hash hash;
+  uint8_t key_bytes;
+  uint8_t aes_idx; /* into rn_imb's pairs */
+};
+
+static const struct suite suites[RN_AEAD_SUITE_COUNT] = {
+  [RN_AEAD_AES128_GCM] = { RN_AEAD_AES128_GCM, RN_HASH_SHA256, 16, 0 },
+  [RN_AEAD_AES256_GCM] = { RN_AEAD_AES256_GCM, RN_HASH_SHA384, 32, 1 },
+  [RN_AEAD_CHACHA20] = { RN_AEAD_CHACHA20, RN_HASH_SHA256, 32, 0 },
+};
+
+/* ngtcp2 only ever compares native handles with NULL; ours is the row of the table. */
+#define SUITE_CTX(row, encryptions, failures)                                                      \
+  { .aead = { .native_handle = (void *)(uintptr_t)&suites[row],                                    \
+              .max_overhead = RN_AEAD_TAG_BYTES },                                                 \
+    .md = { .native_handle = (void *)(uintptr_t)&suites[row] },                                    \
+    .hp = { .native_handle = (void *)(uintptr_t)&suites[row] },                                    \
+    .max_encryption = (encryptions),                                                               \
+    .max_decryption_failure = (failures) }
+
+/* The part of an AEAD context that is always kept. Its expanded key is ten times as large. */
+struct aead_ctx {
+  const struct suite *suite;
+  struct rn_aead_pool *pool;
+  union {
+    struct expanded *expanded; /* NULL: not used yet, or another context took its entry */
+    struct aead_ctx *next_free;
+  };
+  uint8_t key[RN_AEAD_KEY_BYTES_MAX];
+} __attribute__((aligned(64)));
+
+/* A key of AES-GCM in the form that packets need. */
+struct expanded {
+  struct aead_ctx *owner;
+  struct expanded *next_free;
+  struct gcm_key_data gcm __attribute__((aligned(64))); /* as much of it as this machine needs */
+};
+
+struct hp_ctx {
+  const struct suite *suite;
+  union {
+    const struct rn_imb *imb;
+    struct hp_ctx *next_free;
+  };
+  union {
+    uint8_t aes[15 * 16];
+    uint8_t chacha[32];
+  } key;
+};
+static_assert(sizeof(struct hp_ctx) == 256, "four cache lines");
+
+struct rn_aead_pool {
+  const struct rn_imb *imb;
+  struct aead_ctx *aead_free;
+  struct hp_ctx *hp_free;
+  struct expanded *expanded_free;
+  struct aead_ctx *aead_mem;
+  struct hp_ctx *hp_mem;
+  uint8_t *expanded_mem;
+  size_t expanded_stride;
+  uint32_t ctx_count, expanded_count;
+  /* Entries from these indices on were never used, and their memory is untouched. */
+  uint32_t aead_fresh, hp_fresh, expanded_fresh;
+  uint32_t expanded_hand; /* clock hand: the next entry to reuse */
+  uint32_t aead_used;
+  uint32_t hp_used;
+  uint64_t failures;
+  struct rn_refusals refusals;
+};
+
+static size_t expanded_stride(const struct rn_imb *imb) {
+  return ALIGN64(offsetof(struct expanded, gcm) + imb->gcm_key_bytes);
+}
+
+static uint32_t expanded_count(uint32_t ctx_count) {
+  return ctx_count < RN_AEAD_EXPANDED_MOST ? ctx_count : RN_AEAD_EXPANDED_MOST;
+}
+
+size_t rn_aead_pool_footprint(uint32_t ctx_count) {
+  const struct rn_imb *imb = rn_imb();
+  if (imb == NULL)
+    return 0;
+  return ALIGN64(sizeof(struct rn_aead_pool)) +
+         ctx_count * (sizeof(struct aead_ctx) + sizeof(struct hp_ctx)) +
+         expanded_count(ctx_count) * expanded_stride(imb);
+}
+
+int rn_aead_pool_init(void *mem, uint32_t ctx_count, struct rn_aead_pool **out) {
+  const struct rn_imb *imb = rn_imb();
+  if (imb == NULL)
+    return RN_ERR_CRYPTO;
+  struct rn_aead_pool *p = mem;
+  *p = (struct rn_aead_pool){
+    .imb = imb,
+    .aead_mem = (struct aead_ctx *)(void *)((uint8_t *)mem + ALIGN64(sizeof(*p))),
+    .expanded_stride = expanded_stride(imb),
+    .ctx_count = ctx_count,
+    .expanded_count = expanded_count(ctx_count),
+  };
+  p->hp_mem = (struct hp_ctx *)(void *)(p->aead_mem + ctx_count);
+  p->expanded_mem = (uint8_t *)(p->hp_mem + ctx_count);
+  *out = p;
+  return RN_OK;
+}
+
+void rn_aead_pool_fini(struct rn_aead_pool *p) {
+  if (p == NULL)
+    return;
+  explicit_bzero(p->aead_mem, p->aead_fresh * sizeof(struct aead_ctx));
+  explicit_bzero(p->hp_mem, p->hp_fresh * sizeof(struct hp_ctx));
+  explicit_bzero(p->expanded_mem, p->expanded_fresh * p->expanded_stride);
+  explicit_bzero(p, sizeof(*p));
+}
+
+uint32_t rn_aead_pool_in_use(const struct rn_aead_pool *p) { return p->aead_used + p->hp_used; }
+
+uint64_t rn_aead_pool_failures(const struct rn_aead_pool *p) { return p->failures; }
+
+uint64_t rn_aead_pool_fail_every(struct rn_aead_pool *p, uint32_t n) {
+  return rn_refuse_every(&p->refusals, n);
+}
+
+static struct expanded *expanded_at(const struct rn_aead_pool *p, uint32_t i) {
+  return (struct expanded *)(void *)(p->expanded_mem + i * p->expanded_stride);
+}
+
+static int check_expanded(const struct rn_aead_pool *p) {
+  uint32_t used = 0, listed = 0;
+  for (uint32_t i = 0; i < p->expanded_fresh; i++) {
+    const struct expanded *e = expanded_at(p, i);
+    RN_REQUIRE(e->owner == NULL || e->owner->expanded == e);
+    used += e->owner != NULL;
+  }
+  for (const struct expanded *e = p->expanded_free; e != NULL && listed <= p->expanded_count;
+       e = e->next_free)
+    listed++;
+  RN_REQUIRE(used + listed == p->expanded_fresh);
+  return RN_OK;
+}
+
+int rn_aead_pool_check(const struct rn_aead_pool *p) {
+  uint32_t aead = 0, hp = 0;
+  for (const struct aead_ctx *a = p->aead_free; a != NULL && aead <= p->ctx_count; a = a->next_free)
+    aead++;
+  for (const struct hp_ctx *h = p->hp_free; h != NULL && hp <= p->ctx_count; h = h->next_free)
+    hp++;
+  RN_REQUIRE(aead + p->aead_used == p->aead_fresh && p->aead_fresh <= p->ctx_count);
+  RN_REQUIRE(hp + p->hp_used == p->hp_fresh && p->hp_fresh <= p->ctx_count);
+  return check_expanded(p);
+}
+
+const ngtcp2_crypto_ctx *rn_aead_crypto_ctx(enum rn_aead_suite suite) {
+  static const ngtcp2_crypto_ctx ctx[RN_AEAD_SUITE_COUNT] = {
+    [RN_AEAD_AES128_GCM] = SUITE_CTX(RN_AEAD_AES128_GCM, 1ull << 23, 1ull << 52),
+    [RN_AEAD_AES256_GCM] = SUITE_CTX(RN_AEAD_AES256_GCM, 1ull << 23, 1ull << 52),
+    /* More packets than there are packet numbers. */
+    [RN_AEAD_CHACHA20] = SUITE_CTX(RN_AEAD_CHACHA20, 1ull << 62, 1ull << 36),
+  };
+  return &ctx[suite];
+}
+
+const ngtcp2_crypto_ctx *rn_aead_initial_ctx(void) {
+  static const ngtcp2_crypto_ctx ctx = SUITE_CTX(RN_AEAD_AES128_GCM, 0, 0);
+  return &ctx;
+}
+
+enum rn_aead_suite rn_aead_suite_of(const ngtcp2_crypto_aead *aead) {
+  return ((const struct suite *)aead->native_handle)->id;
+}
+
+enum rn_hash rn_aead_hash(enum rn_aead_suite suite) { return suites[suite].hash; }
+
+static struct aead_ctx *aead_alloc(struct rn_aead_pool *p) {
+  struct aead_ctx *c = p->aead_free;
+  if (c != NULL)
+    p->aead_free = c->next_free;
+  else if (p->aead_fresh < p->ctx_count)
+    c = &p->aead_mem[p->aead_fresh++];
+  else
+    return NULL;
+  p->aead_used++;
+  return c;
+}
+
+static struct hp_ctx *hp_alloc(struct rn_aead_pool *p) {
+  struct hp_ctx *c = p->hp_free;
+  if (c != NULL)
+    p->hp_free = c->next_free;
+  else if (p->hp_fresh < p->ctx_count)
+    c = &p->hp_mem[p->hp_fresh++];
+  else
+    return NULL;
+  p->hp_used++;
+  return c;
+}
+
+int rn_aead_ctx_take(struct rn_aead_pool *p, enum rn_aead_suite suite, const uint8_t *key,
+                     ngtcp2_crypto_aead_ctx *out) {
+  struct aead_ctx *c = rn_refused(&p->refusals) ? NULL : aead_alloc(p);
+  if (c == NULL) {
+    p->failures++;
+    return RN_ERR_LIMIT;
+  }
+  c->suite = &suites[suite];
+  c->pool = p;
+  c->expanded = NULL;
+  memcpy(c->key, key, suites[suite].key_bytes);
+  out->native_handle = c;
+  return RN_OK;
+}
+
+int rn_aead_hp_take(struct rn_aead_pool *p, enum rn_aead_suite suite, const uint8_t *key,
+                    ngtcp2_crypto_cipher_ctx *out) {
+  struct hp_ctx *c = rn_refused(&p->refusals) ? NULL : hp_alloc(p);
+  if (c == NULL) {
+    p->failures++;
+    return RN_ERR_LIMIT;
+  }
+  c->suite = &suites[suite];
+  c->imb = p->imb;
+  if (suite == RN_AEAD_CHACHA20) {
+    memcpy(c->key.chacha, key, 32);
+  } else {
+    uint8_t dec[15 * 16]; /* comes with the expansion; header protection only encrypts */
+    p->imb->aes_keyexp[suites[suite].aes_idx](key, c->key.aes, dec);
+    explicit_bzero(dec, sizeof(dec));
+  }
+  out->native_handle = c;
+  return RN_OK;
+}
+
+void rn_aead_ctx_put(struct rn_aead_pool *p, ngtcp2_crypto_aead_ctx *ctx) {
+  struct aead_ctx *c = ctx->native_handle;
+  if (c == NULL)
+    return;
+  ctx->native_handle = NULL;
+  struct expanded *e = c->expanded;
+  if (e != NULL) {
+    explicit_bzero(e, p->expanded_stride);
+    e->next_free = p->expanded_free;
+    p->expanded_free = e;
+  }
+  explicit_bzero(c, sizeof(*c));
+  c->next_free = p->aead_free;
+  p->aead_free = c;
+  p->aead_used--;
+}
+
+void rn_aead_hp_put(struct rn_aead_pool *p, ngtcp2_crypto_cipher_ctx *ctx) {
+  struct hp_ctx *c = ctx->native_handle;
+  if (c == NULL)
+    return;
+  ctx->native_handle = NULL;
+  explicit_bzero(c, sizeof(*c));
+  c->next_free = p->hp_free;
+  p->hp_free = c;
+  p->hp_used--;
+}
+
+/* ---- expanded keys ---- */
+
+/* Never fails: when all entries are in use, takes the entry of another context. That context
+ * expands its key again for its next packet. */
+static struct expanded *expanded_alloc(struct rn_aead_pool *p) {
+  struct expanded *e = p->expanded_free;
+  if (e != NULL) {
+    p->expanded_free = e->next_free;
+    return e;
+  }
+  if (p->expanded_fresh < p->expanded_count)
+    return expanded_at(p, p->expanded_fresh++);
+  e = expanded_at(p, p->expanded_hand);
+  p->expanded_hand = (p->expanded_hand + 1) % p->expanded_count;
+  e->owner->expanded = NULL;
+  explicit_bzero(e, p->expanded_stride);
+  return e;
+}
+
+static __attribute__((noinline)) void expand(struct aead_ctx *c) {
+  struct expanded *e = expanded_alloc(c->pool);
+  c->pool->imb->gcm_pre[c->suite->aes_idx](c->key, &e->gcm);
+  e->owner = c;
+  c->expanded = e;
+}
+
+static inline const struct gcm_key_data *gcm_key(struct aead_ctx *c) {
+  if (__builtin_expect(c->expanded == NULL, 0))
+    expand(c);
+  return &c->expanded->gcm;
+}
+
+/* ---- keys from secrets ---- */
+
+int rn_aead_keys(struct rn_aead_pool *p, enum rn_aead_suite suite, const uint8_t *secret,
+                 size_t secret_bytes, ngtcp2_crypto_aead_ctx *aead, ngtcp2_crypto_cipher_ctx *hp,
+                 uint8_t iv[RN_AEAD_IV_BYTES]) {
+  const struct suite *s = &suites[suite];
+  struct rn_hmac prk;
+  uint8_t key[RN_AEAD_KEY_BYTES_MAX];
+  ngtcp2_crypto_aead_ctx a = { 0 };
+  rn_hmac_init(&prk, s->hash, secret, secret_bytes);
+  rn_hkdf_label(&prk, "quic key", key, s->key_bytes);
+  int err = rn_aead_ctx_take(p, suite, key, &a);
+  if (err == RN_OK && hp != NULL) {
+    rn_hkdf_label(&prk, "quic hp", key, s->key_bytes);
+    err = rn_aead_hp_take(p, suite, key, hp);
+  }
+  if (err == RN_OK) {
+    rn_hkdf_label(&prk, "quic iv", iv, RN_AEAD_IV_BYTES);
+    *aead = a;
+  } else {
+    rn_aead_ctx_put(p, &a);
+  }
+  rn_hmac_wipe(&prk);
+  explicit_bzero(key, sizeof(key));
+  return err;
+}
+
+int rn_aead_encrypt(uint8_t *dest, const ngtcp2_crypto_aead *aead,
+                    const ngtcp2_crypto_aead_ctx *ctx, const uint8_t *plain, size_t plain_bytes,
+                    const uint8_t *nonce, size_t nonce_bytes, const uint8_t *aad,
+                    size_t aad_bytes) {
+  (void)aead;
+  (void)nonce_bytes; /* 12 in every suite */
+  struct aead_ctx *c = ctx->native_handle;
+  const struct rn_imb *imb = c->pool->imb;
+  if (c->suite->id != RN_AEAD_CHACHA20) {
+    struct gcm_context_data g;
+    imb->gcm_enc[c->suite->aes_idx](gcm_key(c), &g, dest, plain, plain_bytes, nonce, aad, aad_bytes,
+                                    dest + plain_bytes, RN_AEAD_TAG_BYTES);
+    return 0;
+  }
+  struct chacha20_poly1305_context_data x;
+  imb->chacha_init(c->key, &x, nonce, aad, aad_bytes);
+  imb->chacha_enc(c->key, &x, dest, plain, plain_bytes);
+  imb->chacha_final(&x, dest + plain_bytes, RN_AEAD_TAG_BYTES);
+  return 0;
+}
+
+/* Time does not depend on where the tags differ. */
+static bool tag_equal(const uint8_t *a, const uint8_t *b) {
+  uint64_t x[2], y[2];
+  memcpy(x, a, sizeof(x));
+  memcpy(y, b, sizeof(y));
+  return ((x[0] ^ y[0]) | (x[1] ^ y[1])) == 0;
+}
+
+int rn_aead_decrypt(uint8_t *dest, const ngtcp2_crypto_aead *aead,
+                    const ngtcp2_crypto_aead_ctx *ctx, const uint8_t *cipher, size_t cipher_bytes,
+                    const uint8_t *nonce, size_t nonce_bytes, const uint8_t *aad,
+                    size_t aad_bytes) {
+  (void)aead;
+  (void)nonce_bytes;
+  struct aead_ctx *c = ctx->native_handle;
+  const struct rn_imb *imb = c->pool->imb;
+  if (cipher_bytes < RN_AEAD_TAG_BYTES)
+    return NGTCP2_ERR_DECRYPT;
+  size_t n = cipher_bytes - RN_AEAD_TAG_BYTES;
+  uint8_t tag[RN_AEAD_TAG_BYTES];
+  if (c->suite->id != RN_AEAD_CHACHA20) {
+    struct gcm_context_data g;
+    imb->gcm_dec[c->suite->aes_idx](gcm_key(c), &g, dest, cipher, n, nonce, aad, aad_bytes, tag,
+                                    RN_AEAD_TAG_BYTES);
+  } else {
+    struct chacha20_poly1305_context_data x;
+    imb->chacha_init(c->key, &x, nonce, aad, aad_bytes);
+    imb->chacha_dec(c->key, &x, dest, cipher, n);
+    imb->chacha_final(&x, tag, RN_AEAD_TAG_BYTES);
+  }
+  return tag_equal(tag, cipher + n) ? 0 : NGTCP2_ERR_DECRYPT;
+}
+
+int rn_aead_hp_mask(uint8_t *dest, const ngtcp2_crypto_cipher *hp,
+                    const ngtcp2_crypto_cipher_ctx *ctx, const uint8_t *sample) {
+  static const uint8_t zero[16];
+  (void)hp;
+  const struct hp_ctx *c = ctx->native_handle;
+  uint8_t mask[16];
+  if (c->suite->id != RN_AEAD_CHACHA20) {
+    c->imb->aes_cfb_one[c->suite->aes_idx](mask, zero, sample, c->key.aes, sizeof(mask));
+  } else {
+    const void *src = sample;
+    void *dst = mask;
+    c->imb->chacha_hp(c->key.chacha, &src, &dst, 1);
+  }
+  memcpy(dest, mask, 5);
+  return 0;
+}

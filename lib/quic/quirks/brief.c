@@ -1,0 +1,552 @@
+/* lib/quic/quirks/brief.c */
+#include "quic/quirks/brief.h"
+#include "quic/seg.h"
+
+#include "ngtcp2_conn.h"
+#include "ngtcp2_conv.h"
+#include "ngtcp2_frame_chain.h"
+
+#include "util/require.h"
+
+/* The type of STREAM frames and its flags, RFC 9000 section 19.8. */
+#define STREAM     0x08u
+#define STREAM_OFF 0x04u
+#define STREAM_LEN 0x02u
+#define STREAM_FIN 0x01u
+
+#define DATA_MOST    1100u /* bytes that we send in one frame: they fit a packet on any path */
+#define HELD_MOST    1000u /* A larger first frame without FIN is a part of a large message. */
+#define PADDING_MOST 200u  /* bytes that a packet of frames may be filled up with */
+#define VECS         64u
+#define ACK_BYTES    32u /* room for the frames that ngtcp2 puts ahead of ours */
+#define SHORT_HEAD   5u  /* of a packet, without the connection ID: first byte, packet number */
+
+/* ---- streams by ID ---- */
+
+static struct rn_quic_stream **cell_of(const struct rn_quic_conn *c, int64_t id) {
+  /* Calls of one connection are neighbours, and share cache lines. */
+  const uint32_t at = c->slot * 0x9e3779b1u + (uint32_t)((uint64_t)id >> 2);
+  return &c->q->brief[at & c->q->brief_mask];
+}
+
+static struct rn_quic_stream *find(const struct rn_quic_conn *c, int64_t id) {
+  if (c->brief_count == 0)
+    return NULL;
+  struct rn_quic_stream *s = *cell_of(c, id);
+  while (s != NULL && (s->id != id || s->conn != c))
+    s = s->brief_next;
+  return s;
+}
+
+static void join(struct rn_quic_stream *s) {
+  struct rn_quic_stream **cell = cell_of(s->conn, s->id);
+  s->brief_next = *cell;
+  *cell = s;
+  s->brief = true;
+  s->conn->brief_count++;
+}
+
+void brief_leave(struct rn_quic_stream *s) {
+  struct rn_quic_stream **link = cell_of(s->conn, s->id);
+  while (*link != s)
+    link = &(*link)->brief_next;
+  *link = s->brief_next;
+  s->brief = false;
+  s->conn->brief_count--;
+}
+
+static uint32_t cells_for(uint32_t streams) {
+  uint32_t n = 1;
+  while (n < streams)
+    n *= 2;
+  return n;
+}
+
+size_t brief_footprint(uint32_t streams) {
+  return cells_for(streams) * sizeof(struct rn_quic_stream *);
+}
+
+void brief_init(struct rn_quic *q, void *mem, uint32_t streams) {
+  q->brief = mem;
+  q->brief_mask = cells_for(streams) - 1;
+}
+
+bool brief_open(struct rn_quic_stream *s) {
+  struct rn_quic_conn *c = s->conn;
+  /* If the heap is short, let ngtcp2 open the stream, so that only this call fails. A later
+   * hand-over that finds no memory would end the connection. */
+  if (!c->confirmed || c->q->brief_off || c->q->heap_share->used > c->q->heap_share->open)
+    return false;
+  s->id = c->ng->local.bidi.next_stream_id;
+  c->ng->local.bidi.next_stream_id += 4;
+  join(s);
+  return true;
+}
+
+/* ---- streams that ngtcp2 takes over ---- */
+
+static ngtcp2_strm *make_stream(ngtcp2_conn *ng, int64_t id, struct rn_quic_stream *s) {
+  ngtcp2_strm *strm = ngtcp2_objalloc_strm_get(&ng->strm_objalloc);
+  if (strm == NULL)
+    return NULL;
+  if (ngtcp2_conn_init_stream(ng, strm, id, s) != 0) {
+    ngtcp2_objalloc_strm_release(&ng->strm_objalloc, strm);
+    return NULL;
+  }
+  return strm;
+}
+
+static bool is_complete(const struct rn_quic_stream *s) { return s->rx_done && s->fin_sent; }
+
+/* ngtcp2 calls this when it looks for a stream that it does not have. */
+ngtcp2_strm *brief_hand_over(ngtcp2_conn *ng, int64_t id);
+ngtcp2_strm *brief_hand_over(ngtcp2_conn *ng, int64_t id) {
+  struct rn_quic_conn *c = ng->user_data;
+  struct rn_quic_stream *s = find(c, id);
+  if (s == NULL || is_complete(s))
+    return NULL;
+  ngtcp2_strm *strm = make_stream(ng, id, s);
+  if (strm == NULL) {
+    c->no_memory = true;
+    conn_mark_dirty(c);
+    return NULL;
+  }
+  brief_leave(s);
+  strm->rx.cont_offset = strm->rx.last_offset = s->rx_bytes;
+  if (s->rx_done)
+    strm->flags |= NGTCP2_STRM_FLAG_SHUT_RD;
+  if (s->fin_sent) {
+    /* Our flight delivers the message, so ngtcp2 treats it as acknowledged. */
+    strm->tx.offset = strm->tx.cont_acked_offset = s->queued_end;
+    strm->flags |= NGTCP2_STRM_FLAG_SHUT_WR | NGTCP2_STRM_FLAG_ANY_SENT;
+    if (!s->reset_sent) /* else RESET_STREAM must go out: the flight may be lost */
+      strm->flags |= NGTCP2_STRM_FLAG_FIN_ACKED;
+  }
+  ngtcp2_conn_extend_max_stream_offset(ng, id, s->own_credit);
+  s->own_credit = 0;
+  return strm;
+}
+
+/* ---- receiving ---- */
+
+/* The last event of s. The peer gets credit for a new stream only when all waiting answers have
+ * been sent. So a client that does not read cannot keep sending requests. */
+static void close_stream(struct rn_quic_stream *s) {
+  struct rn_quic_conn *c = s->conn;
+  const bool local = s->local;
+  stream_free(s);
+  if (local)
+    return;
+  if (c->frames_end != NULL) {
+    c->frames_end->streams++;
+    return;
+  }
+  c->streams_withheld++;
+  stream_give_back_credit(c);
+}
+
+/* A new stream of the client. NULL: it was refused, and ngtcp2 has a stream for it now; or *err is
+ * set, because there was no memory for that. */
+static struct rn_quic_stream *accept_stream(struct rn_quic_conn *c, int64_t id, int *err) {
+  struct rn_quic_stream *s = stream_new(c, id, false);
+  if (s != NULL) {
+    join(s);
+    if (s->ev->open != NULL && s->ev->open(s->owner, s) == RN_OK)
+      return s;
+    ngtcp2_conn_set_stream_user_data(c->ng, id, NULL);
+    stream_give(s);
+  } else if (make_stream(c->ng, id, NULL) == NULL) {
+    *err = NGTCP2_ERR_NOMEM;
+    return NULL;
+  }
+  c->q->stats.streams_refused++;
+  ngtcp2_conn_shutdown_stream(c->ng, 0, id, 0);
+  return NULL;
+}
+
+/* A STREAM frame of a bidirectional stream. */
+struct frame {
+  int64_t id;
+  uint64_t offset, len;
+  const uint8_t *data;
+  bool fin;
+};
+
+/* Whether the frame brings a whole message, or the FIN that its sender held back. had: bytes that
+ * came before. */
+static bool is_usual(const struct frame *f, uint64_t had) {
+  if (f->offset != had)
+    return false;
+  if (had > 0)
+    return f->len == 0 && f->fin;
+  return f->fin || (f->len > 0 && f->len <= HELD_MOST);
+}
+
+static bool is_local(const ngtcp2_conn *ng, int64_t id) { return (id & 1) == ng->server; }
+
+/* Whether a client may begin a brief stream with this frame. */
+static bool may_begin(const struct rn_quic_conn *c, const struct frame *f) {
+  /* ngtcp2 logs the frames that it reads and writes itself. */
+  const bool logs = c->q->qlog.conn == c && !c->logged;
+  return c->server && c->confirmed && !c->q->brief_off && !logs && !is_local(c->ng, f->id) &&
+         ngtcp2_ord_stream_id(f->id) <= c->ng->remote.bidi.max_streams && is_usual(f, 0);
+}
+
+static bool has_credit(const ngtcp2_conn *ng, const struct frame *f) {
+  const ngtcp2_transport_params *ours = &ng->local.transport_params;
+  const uint64_t most = is_local(ng, f->id) ? ours->initial_max_stream_data_bidi_local
+                                            : ours->initial_max_stream_data_bidi_remote;
+  return f->offset + f->len <= most && f->len <= ng->rx.max_offset - ng->rx.offset;
+}
+
+/* Answers, and FINs that were held back, mostly come in the order of their streams. The streams
+ * were last used a round trip ago, and may have left the cache. */
+static inline void prefetch_next(const struct rn_quic_conn *c, int64_t id) {
+  const uintptr_t next = (uintptr_t)*cell_of(c, id + 2 * 4);
+  for (size_t at = 0; at < sizeof(struct rn_quic_stream); at += 64)
+    __builtin_prefetch((const void *)(next + at));
+}
+
+/* 1: the frame was handled here; 0: ngtcp2 has to handle it; else an error of ngtcp2. */
+static inline int take_frame(ngtcp2_conn *ng, const struct frame *f) {
+  struct rn_quic_conn *c = ng->user_data;
+  struct rn_quic_stream *s = find(c, f->id);
+  if (!(s != NULL ? !s->rx_done && is_usual(f, s->rx_bytes) : may_begin(c, f)) ||
+      !has_credit(ng, f))
+    return 0;
+  if (s == NULL) {
+    int err = ngtcp2_idtr_open(&ng->remote.bidi.idtr, f->id);
+    if (err != 0)
+      return err == NGTCP2_ERR_STREAM_IN_USE ? 0 : err;
+    s = accept_stream(c, f->id, &err);
+    if (s == NULL || !s->brief)
+      return err;
+  }
+  if (is_local(ng, f->id) || f->offset > 0)
+    prefetch_next(c, f->id);
+  ng->rx.offset += f->len;
+  s->rx_bytes += (uint32_t)f->len;
+  stream_data(s, f->data, f->len, f->fin);
+  if (s->brief && is_complete(s))
+    close_stream(s);
+  return 1;
+}
+
+/* ngtcp2 calls this with each STREAM frame of a bidirectional stream, if its ID is allowed. Returns
+ * what take_frame does. */
+int brief_recv(ngtcp2_conn *ng, const ngtcp2_stream *fr, uint64_t len);
+int brief_recv(ngtcp2_conn *ng, const ngtcp2_stream *fr, uint64_t len) {
+  return take_frame(ng, &(struct frame){ .id = fr->stream_id,
+                                         .offset = fr->offset,
+                                         .len = len,
+                                         .data = len > 0 ? fr->data[0].base : NULL,
+                                         .fin = fr->fin });
+}
+
+/* Reads a variable-length integer, and moves *at past it. False: it is not complete. */
+static bool read_varint(const uint8_t **at, const uint8_t *end, uint64_t *out) {
+  if (*at == end || (size_t)(end - *at) < ngtcp2_get_uvarintlen(*at))
+    return false;
+  *at = ngtcp2_get_uvarint(out, *at);
+  return true;
+}
+
+/* ngtcp2 calls this before it decodes the frame at `from` of a 1-RTT packet. STREAM frames are read
+ * here, which takes a fraction of the time of ngtcp2's decoder. Returns the frame's bytes if it is
+ * done with; 0: it is ngtcp2's; else an error of ngtcp2. */
+ngtcp2_ssize brief_read(ngtcp2_conn *ng, const uint8_t *from, size_t len);
+ngtcp2_ssize brief_read(ngtcp2_conn *ng, const uint8_t *from, size_t len) {
+  const uint8_t type = from[0], *at = from + 1, *end = from + len;
+  uint64_t id;
+  struct frame f = { .fin = (type & STREAM_FIN) != 0 };
+  if ((type & ~(STREAM_OFF | STREAM_LEN | STREAM_FIN)) != STREAM || !read_varint(&at, end, &id) ||
+      ((type & STREAM_OFF) != 0 && !read_varint(&at, end, &f.offset)))
+    return 0;
+  if ((type & STREAM_LEN) == 0)
+    f.len = (size_t)(end - at);
+  else if (!read_varint(&at, end, &f.len) || f.len > (size_t)(end - at))
+    return 0;
+  if ((id & 2) != 0 || ((struct rn_quic_conn *)ng->user_data)->logged)
+    return 0;
+  f.id = (int64_t)id;
+  f.data = at;
+  const int taken = take_frame(ng, &f);
+  return taken == 1 ? at + f.len - from : taken;
+}
+
+/* ---- sending ---- */
+
+static bool has_plenty(const struct rn_share *pool, uint32_t slot) {
+  return pool->used <= pool->free && pool->held[slot] <= pool->total / 16;
+}
+
+/* Whether s's segments may count against its own connection, as those of brief frames do until they
+ * are acknowledged. Workers that acknowledge nothing must not use up a director's pools this way.
+ * So the answer is no when a pool runs short, or this connection holds a sixteenth of it. Requests
+ * then still count against the clients that made them, as on ngtcp2's streams. */
+static bool may_take_over(const struct rn_quic_stream *s) {
+  const struct rn_quic *q = s->conn->q;
+  const uint32_t slot = s->conn->slot;
+  return s->payer == slot || (has_plenty(q->seg_share, slot) && has_plenty(q->bulk_share, slot));
+}
+
+/* Whether all that s will ever send is queued, and may go out in one frame now. */
+static bool is_one_frame(const struct rn_quic_stream *s) {
+  const ngtcp2_conn *ng = s->conn->ng;
+  const uint64_t bytes = s->queued_end;
+  if (!s->brief || !s->fin_queued || s->head == NULL || bytes > DATA_MOST ||
+      bytes > ng->tx.max_offset - ng->tx.offset || !may_take_over(s))
+    return false;
+  for (const struct seg *g = s->head; g != NULL; g = g->next) {
+    if (g->cap == 0)
+      return false; /* a reference has no room for the frame's head */
+  }
+  const ngtcp2_transport_params *peers = ng->remote.transport_params;
+  return bytes <= (s->local ? peers->initial_max_stream_data_bidi_remote
+                            : peers->initial_max_stream_data_bidi_local);
+}
+
+/* Writes the frame's head in front of the first segment's data, where there is room for it. */
+static void write_head(struct seg *g, int64_t id, uint32_t bytes) {
+  uint8_t *const end = (uint8_t *)(uintptr_t)g->base;
+  uint8_t *at = end - 1 - ngtcp2_put_uvarintlen((uint64_t)id) - ngtcp2_put_uvarintlen(bytes);
+  const uint32_t head = (uint32_t)(end - at);
+  g->base = at;
+  g->len += head;
+  g->frame_bytes = head + bytes;
+  *at = STREAM | STREAM_LEN | STREAM_FIN;
+  ngtcp2_put_uvarint(ngtcp2_put_uvarint(at + 1, (uint64_t)id), bytes);
+}
+
+bool brief_finish(struct rn_quic_stream *s) {
+  if (!is_one_frame(s))
+    return false;
+  struct rn_quic_conn *c = s->conn;
+  if (s->payer != c->slot)
+    rn_quic_stream_paid_by(s, c);
+  for (struct seg *g = s->head; g != NULL; g = g->next)
+    g->frame_bytes = g->streams = 0;
+  write_head(s->head, s->id, (uint32_t)s->queued_end);
+  if (c->frames_end != NULL)
+    c->frames_end->next = s->head;
+  else
+    c->frames = s->head;
+  c->frames_end = s->tail;
+  c->ng->tx.offset += s->queued_end;
+  stream_sent_whole(s);
+  if (s->rx_done)
+    rn_list_push_back(&c->complete, &s->wait_node);
+  conn_mark_dirty(c);
+  return true;
+}
+
+static size_t room_in_packet(const struct rn_quic_conn *c, size_t cap, bool begun) {
+  const ngtcp2_conn *ng = c->ng;
+  if (begun)
+    return ngtcp2_ppe_left(&ng->pkt.ppe);
+  const ngtcp2_dcid *d = &ng->dcid.current;
+  const size_t path = ngtcp2_conn_get_path_max_tx_udp_payload_size(c->ng);
+  const size_t head = SHORT_HEAD + d->cid.datalen + RN_AEAD_TAG_BYTES + ACK_BYTES;
+  size_t most = path < cap ? path : cap;
+  if (ng->server && (d->flags & NGTCP2_DCID_FLAG_PATH_VALIDATED) == 0) {
+    /* RFC 9000 section 8: three times what came from the client's new address. */
+    const uint64_t left = 3 * d->bytes_recv > d->bytes_sent ? 3 * d->bytes_recv - d->bytes_sent : 0;
+    most = left < most ? (size_t)left : most;
+  }
+  return most > head ? most - head : 0;
+}
+
+/* The frames of one packet: the first ones that wait. */
+struct batch {
+  ngtcp2_vec vec[VECS];
+  size_t count;
+  struct seg *last; /* NULL: no frame */
+  size_t room;      /* bytes that the packet has left behind them */
+};
+
+/* Takes as many frames as fit, and releases the credit for new streams that waited for these
+ * frames. */
+static void fill(struct rn_quic_conn *c, struct batch *b, size_t room) {
+  struct seg *g = c->frames;
+  b->count = 0;
+  b->last = NULL;
+  b->room = room;
+  while (g != NULL && g->frame_bytes <= room) {
+    struct seg *last;
+    size_t n = b->count;
+    room -= g->frame_bytes;
+    do {
+      if (n == VECS)
+        return;
+      b->vec[n++] = (ngtcp2_vec){ .base = (uint8_t *)(uintptr_t)g->base, .len = g->len };
+      c->streams_withheld += g->streams;
+      g->streams = 0;
+      last = g;
+      g = g->next;
+    } while (g != NULL && g->frame_bytes == 0); /* the frame's other segments */
+    b->count = n;
+    b->last = last;
+    b->room = room;
+  }
+}
+
+/* The packet with these frames was written. */
+static void batch_sent(struct rn_quic_conn *c, const struct batch *b) {
+  rn_list_push_back(&c->flights, &c->frames->flight);
+  c->frames = b->last->next;
+  b->last->next = NULL;
+  if (c->frames == NULL)
+    c->frames_end = NULL;
+}
+
+ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_info *pi,
+                         uint8_t *buf, size_t cap, bool begun) {
+  ngtcp2_conn *ng = c->ng;
+  const uint64_t now_ns = clock_ns(c->q);
+  while (!rn_list_empty(&c->complete))
+    close_stream(RN_LIST_ENTRY(c->complete.next, struct rn_quic_stream, wait_node));
+  const size_t room = room_in_packet(c, cap, begun);
+  struct batch b;
+  fill(c, &b, room < 2 ? 0 : room - 2); /* ngtcp2 leaves room for the length of a DATAGRAM */
+  if (b.last == NULL)                   /* finish the packet without our frames */
+    return ngtcp2_conn_writev_stream(ng, path, pi, buf, cap, NULL, 0, -1, NULL, 0, now_ns);
+  stream_give_back_credit(c);
+  b.vec[0].base++; /* ngtcp2 writes the first frame's type */
+  b.vec[0].len--;
+  const bool more = b.last->next == NULL && !rn_list_empty(&c->ready);
+  /* The kernel takes the datagrams of a connection in one piece (GSO) only if all but the last have
+   * the same length. That saves far more than a little padding costs. */
+  const uint8_t flags = b.last->next != NULL && b.room <= PADDING_MOST
+                            ? NGTCP2_WRITE_PKT_FLAG_PADDING_IF_NOT_EMPTY
+                            : NGTCP2_WRITE_PKT_FLAG_NONE;
+  int taken = 0;
+  ngtcp2_vmsg msg = {
+    .type = NGTCP2_VMSG_TYPE_DATAGRAM,
+    .datagram = { .data = b.vec,
+                  .datacnt = b.count,
+                  .dgram_id = (uint64_t)(uintptr_t)c->frames,
+                  .paccepted = &taken,
+                  .flags = more ? NGTCP2_WRITE_DATAGRAM_FLAG_MORE : 0 },
+  };
+  const ngtcp2_ssize wrote =
+      ngtcp2_conn_write_vmsg(ng, path, NGTCP2_PKT_INFO_VERSION, pi, buf, cap, flags, &msg, now_ns);
+  if (taken) {
+    ng->frame_counts.stream++;
+    batch_sent(c, &b);
+  }
+  /* As ngtcp2 does for streams: congestion control wants to know what limits us. */
+  if (wrote >= 0 && ng->cstat.bytes_in_flight >= ng->cstat.cwnd)
+    ng->rst.is_cwnd_limited = 1;
+  return wrote;
+}
+
+bool brief_credit_waits(const struct rn_quic_conn *c) {
+  return c->ng->remote.bidi.unsent_max_streams > c->ng->remote.bidi.max_streams;
+}
+
+/* ---- flights ---- */
+
+static void give_frames(struct rn_quic_conn *c, struct seg *g) {
+  while (g != NULL) {
+    struct seg *next = g->next;
+    c->read_bytes += g->len;
+    g->release = NULL; /* `flight` shares its memory */
+    seg_give(c->q, c->slot, g);
+    g = next;
+  }
+}
+
+int brief_acked(ngtcp2_conn *ng, uint64_t id, void *user) {
+  (void)ng;
+  if (id == 0) /* brief_probe has sent these frames again */
+    return 0;
+  struct seg *g = (struct seg *)(uintptr_t)id;
+  rn_list_remove(&g->flight);
+  give_frames(user, g);
+  return 0;
+}
+
+int brief_lost(ngtcp2_conn *ng, uint64_t id, void *user) {
+  (void)ng;
+  if (id == 0) /* brief_probe has sent them again */
+    return 0;
+  struct rn_quic_conn *c = user;
+  struct seg *first = (struct seg *)(uintptr_t)id, *last = first;
+  rn_list_remove(&first->flight);
+  /* At the front, because all packets of a window may be lost at the same time. ngtcp2 reports the
+   * oldest packet last. */
+  while (last->next != NULL)
+    last = last->next;
+  last->next = c->frames;
+  c->frames = first;
+  if (c->frames_end == NULL)
+    c->frames_end = last;
+  conn_mark_dirty(c);
+  return 0;
+}
+
+/* Takes our frames back from a sent packet; ngtcp2 sees it as empty from now on. False: it has
+ * none. */
+static bool take_back(struct rn_quic_conn *c, const ngtcp2_rtb_entry *packet) {
+  for (ngtcp2_frame_chain *f = packet->frc; f != NULL; f = f->next) {
+    const uint64_t id = f->fr.hd.type == NGTCP2_FRAME_DATAGRAM ? f->fr.datagram.dgram_id : 0;
+    if (id == 0)
+      continue;
+    f->fr.datagram.dgram_id = 0;
+    brief_lost(c->ng, id, c);
+    return true;
+  }
+  return false;
+}
+
+void brief_probe(struct rn_quic_conn *c) {
+  const ngtcp2_rtb *sent = &c->ng->pktns.rtb;
+  if (sent->probe_pkt_left == 0 || rn_list_empty(&c->flights) || c->frames != NULL ||
+      !rn_list_empty(&c->ready))
+    return;
+  ngtcp2_ksl_it it = ngtcp2_ksl_end(&sent->ents); /* one past the oldest packet */
+  while (!ngtcp2_ksl_it_begin(&it)) {
+    ngtcp2_ksl_it_prev(&it);
+    if (take_back(c, ngtcp2_ksl_it_get(&it)))
+      return;
+  }
+}
+
+void brief_end(struct rn_quic_conn *c) {
+  while (!rn_list_empty(&c->flights)) {
+    struct seg *g = RN_LIST_ENTRY(c->flights.next, struct seg, flight);
+    rn_list_remove(&g->flight);
+    give_frames(c, g);
+  }
+  give_frames(c, c->frames);
+  c->frames = c->frames_end = NULL;
+}
+
+static int check_frames(const struct rn_quic_conn *c) {
+  const struct seg *last = NULL;
+  uint32_t left = 0; /* bytes of the current frame that later segments hold */
+  for (const struct seg *g = c->frames; g != NULL; g = g->next) {
+    RN_REQUIRE((g->frame_bytes == 0) == (left > 0));
+    left += g->frame_bytes - g->len;
+    last = g;
+  }
+  RN_REQUIRE(left == 0);
+  RN_REQUIRE(c->frames_end == last);
+  return RN_OK;
+}
+
+int brief_check(const struct rn_quic_conn *c) {
+  uint32_t n = 0;
+  for (const struct rn_list *l = c->streams.next; l != &c->streams; l = l->next) {
+    const struct rn_quic_stream *s = RN_LIST_ENTRY(l, struct rn_quic_stream, conn_node);
+    if (!s->brief)
+      continue;
+    n++;
+    RN_REQUIRE(find(c, s->id) == s);
+    RN_REQUIRE(!is_complete(s) || !rn_list_empty(&s->wait_node)); /* in c->complete */
+    RN_REQUIRE(ngtcp2_map_find(&c->ng->strms, (uint64_t)s->id) == NULL);
+  }
+  RN_REQUIRE(n == c->brief_count);
+  RN_REQUIRE(rn_list_empty(&c->complete) || c->frames != NULL);
+  return check_frames(c);
+}

@@ -1,0 +1,60 @@
+/* lib/quic/quirks/brief.h: calls whose request and answer each fit one packet, without a stream of
+ * ngtcp2.
+ *
+ * Most calls are one small STREAM frame in each direction. ngtcp2 keeps an object, two maps and a
+ * send queue for each stream, which costs more than the rest of such a call. So the streams of
+ * calls begin as ours alone ("brief"): we read and write their frames. ngtcp2 keeps all that
+ * belongs to packets: keys, acknowledgements, loss, congestion, paths.
+ *
+ *   brief --any other frame, write or reset--> handed over: ngtcp2 has a stream for it, as for
+ *         --all is sent and received--> closed                                    all others
+ *
+ * We read the first frame, and an empty one with FIN that comes later: some clients hold FIN back.
+ * We write a whole message with FIN in one frame. Everything else is ngtcp2's: it looks for the
+ * stream, finds none, and gets one from brief_hand_over. So the rules of RFC 9000 for odd frames
+ * are checked in one place.
+ *
+ * A message becomes a frame as soon as it is written. The frames wait in one queue, and each packet
+ * takes as many as fit: a "flight", which waits for its acknowledgement. If the packet is lost, its
+ * frames go back to the head of the queue. */
+#pragma once
+#include <ngtcp2/ngtcp2.h>
+
+#include "quic/quic_priv.h"
+
+/* Room in front of each segment's data, for a frame's type, stream ID and length. */
+#define BRIEF_HEAD_BYTES 11u
+
+size_t brief_footprint(uint32_t streams);
+/* mem: zeroed. */
+void brief_init(struct rn_quic *q, void *mem, uint32_t streams);
+
+/* Opens s as a brief stream and sets s->id. False: ngtcp2 has to open it. */
+bool brief_open(struct rn_quic_stream *s);
+/* s ends, or ngtcp2 takes it over. */
+void brief_leave(struct rn_quic_stream *s);
+
+/* If s is brief and has a whole message with FIN queued, makes it a frame in c->frames. False: s
+ * has to wait, or ngtcp2 has to send its bytes. */
+bool brief_finish(struct rn_quic_stream *s);
+/* Writes as many of c->frames as fit. Returns what ngtcp2_conn_writev_stream would. begun: the
+ * packet has frames of streams already. */
+ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_info *pi,
+                         uint8_t *buf, size_t cap, bool begun);
+/* After a PTO: if there is nothing else to send, frames that were sent already go out again. They
+ * are a better probe than a PING (RFC 9002 section 6.2.4). */
+void brief_probe(struct rn_quic_conn *c);
+/* Whether frames of brief streams still wait to be sent or acknowledged. */
+static inline bool brief_waits(const struct rn_quic_conn *c) {
+  return !rn_list_empty(&c->flights) || c->frames != NULL;
+}
+/* True while ngtcp2 has credit for new streams to send. */
+bool brief_credit_waits(const struct rn_quic_conn *c);
+
+/* c has ended: gives back its flights. */
+void brief_end(struct rn_quic_conn *c);
+int brief_check(const struct rn_quic_conn *c);
+
+/* Callbacks of ngtcp2: the flight `id` was acknowledged, or lost. */
+int brief_acked(ngtcp2_conn *ng, uint64_t id, void *user);
+int brief_lost(ngtcp2_conn *ng, uint64_t id, void *user);

@@ -1,0 +1,403 @@
+#include "quic/tls/tls.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <openssl/async.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509.h>
+
+#include "quic/tls/tls_pvt.h"
+#include "util/err.h"
+
+#define DEFAULT_SUITES "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
+/* A key exchange with X25519 takes two thirds of the time of one with P-256. Clients that offer
+ * only P-256 get that, without another round trip. */
+#define DEFAULT_GROUPS "X25519:P-256:P-384:P-521"
+#define CHAIN_MAX      16
+/* property(7). Of several implementations, OpenSSL takes the one for which most of these hold. */
+#define PROPERTIES "?" RN_SIGN_AVOID ",?" RN_KDF_PROPS
+
+/* Where rn_quic_tls_new writes the text of an error. */
+struct err_out {
+  char *text;
+  size_t bytes;
+};
+
+__attribute__((format(printf, 2, 3))) static int invalid(const struct err_out *e, const char *fmt,
+                                                         ...) {
+  if (e->bytes > 0) {
+    va_list args;
+    va_start(args, fmt);
+    (void)vsnprintf(e->text, e->bytes, fmt, args);
+    va_end(args);
+  }
+  return RN_ERR_INVAL;
+}
+
+static const char *openssl_reason(void) {
+  const char *reason = ERR_reason_error_string(ERR_peek_last_error());
+  return reason != NULL ? reason : "unknown reason";
+}
+
+/* Reads every certificate of a PEM text. Returns NULL when there is none, or one cannot be read. */
+static STACK_OF(X509) * read_certs(OSSL_LIB_CTX *lib, const char *pem, size_t n) {
+  STACK_OF(X509) *certs = sk_X509_new_null();
+  BIO *bio = n <= INT32_MAX ? BIO_new_mem_buf(pem, (int)n) : NULL;
+  bool ok = certs != NULL && bio != NULL;
+  ERR_clear_error();
+  while (ok && sk_X509_num(certs) < 1024) {
+    X509 *x = X509_new_ex(lib, NULL);
+    ok = x != NULL;
+    if (ok && PEM_read_bio_X509(bio, &x, NULL, NULL) == NULL) {
+      X509_free(x);
+      /* Only the end of the text is a good reason to stop. */
+      ok = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE && sk_X509_num(certs) > 0;
+      break;
+    }
+    ok = ok && sk_X509_push(certs, x) > 0;
+  }
+  BIO_free(bio);
+  if (ok) {
+    ERR_clear_error();
+    return certs;
+  }
+  sk_X509_pop_free(certs, X509_free);
+  return NULL;
+}
+
+static int set_certificate(struct rn_quic_tls *t, SSL_CTX *ctx, STACK_OF(X509) * chain,
+                           const struct err_out *e) {
+  X509 *leaf = sk_X509_value(chain, 0);
+  EVP_PKEY *key = rn_sign_key(t->sign, X509_get0_pubkey(leaf));
+  if (key == NULL)
+    return invalid(e, "certificate: its key is not EC, RSA or Ed25519");
+  bool ok = SSL_CTX_use_certificate(ctx, leaf) == 1;
+  for (int i = 1; ok && i < sk_X509_num(chain); i++)
+    ok = SSL_CTX_add1_chain_cert(ctx, sk_X509_value(chain, i)) == 1;
+  ok = ok && SSL_CTX_use_PrivateKey(ctx, key) == 1;
+  EVP_PKEY_free(key);
+  return ok ? RN_OK : invalid(e, "certificate: %s", openssl_reason());
+}
+
+static int set_anchors(SSL_CTX *ctx, STACK_OF(X509) * anchors, bool server) {
+  X509_STORE *store = SSL_CTX_get_cert_store(ctx);
+  for (int i = 0; i < sk_X509_num(anchors); i++) {
+    X509 *x = sk_X509_value(anchors, i);
+    if (X509_STORE_add_cert(store, x) != 1 || (server && SSL_CTX_add_client_CA(ctx, x) != 1))
+      return RN_ERR_CRYPTO;
+  }
+  /* A certificate in the store is trusted as it is, also one that no CA signed. */
+  return X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN) == 1 ? RN_OK : RN_ERR_CRYPTO;
+}
+
+/* Checks the names first, because OpenSSL skips those that it does not know. */
+static int set_suites(SSL_CTX *ctx, const char *names, const struct err_out *e) {
+  for (const char *p = names;;) {
+    size_t n = strcspn(p, ":");
+    const char *hit = NULL;
+    for (const char *q = DEFAULT_SUITES; hit == NULL && *q != '\0';) {
+      size_t m = strcspn(q, ":");
+      if (m == n && memcmp(p, q, n) == 0)
+        hit = q;
+      q += m + (q[m] == ':');
+    }
+    if (hit == NULL)
+      return invalid(e, "cipher suite \"%.*s\" is unknown; known are " DEFAULT_SUITES, (int)n, p);
+    if (p[n] == '\0')
+      break;
+    p += n + 1;
+  }
+  return SSL_CTX_set_ciphersuites(ctx, names) == 1 ? RN_OK
+                                                   : invalid(e, "cipher suites \"%s\"", names);
+}
+
+static int select_alpn(SSL *ssl, const uint8_t **out, uint8_t *out_bytes, const uint8_t *in,
+                       unsigned int in_bytes, void *arg) {
+  const struct rn_quic_tls *t = arg;
+  (void)ssl;
+  for (unsigned int i = 0; i < in_bytes && in[i] < in_bytes - i; i += 1u + in[i]) {
+    if (in[i] == t->alpn[0] && memcmp(in + i + 1, t->alpn + 1, in[i]) == 0) {
+      *out = in + i + 1;
+      *out_bytes = in[i];
+      return SSL_TLSEXT_ERR_OK;
+    }
+  }
+  return SSL_TLSEXT_ERR_ALERT_FATAL; /* no_application_protocol, RFC 9001 section 8.1 */
+}
+
+struct digest_part {
+  const void *data; /* may be NULL: no bytes */
+  size_t bytes;
+};
+
+/* SHA-256 of the parts, each with its length. */
+static bool digest_of(struct rn_quic_tls *t, const struct digest_part *parts, size_t count,
+                      uint8_t out[32]) {
+  EVP_MD_CTX *md = EVP_MD_CTX_new();
+  EVP_MD *sha256 = EVP_MD_fetch(t->lib, "SHA256", NULL);
+  bool ok = md != NULL && sha256 != NULL && EVP_DigestInit_ex2(md, sha256, NULL) == 1;
+  for (const struct digest_part *p = parts; ok && p < parts + count; p++) {
+    const uint64_t bytes = p->data != NULL ? p->bytes : 0;
+    ok = EVP_DigestUpdate(md, &bytes, sizeof(bytes)) == 1 &&
+         EVP_DigestUpdate(md, p->data, bytes) == 1;
+  }
+  ok = ok && EVP_DigestFinal_ex(md, out, NULL) == 1;
+  EVP_MD_free(sha256);
+  EVP_MD_CTX_free(md);
+  return ok;
+}
+
+/* A ticket of another node must not allow more here than a full handshake would. So the session
+ * context covers the ALPN name, whether client certificates are required, and the CAs that may sign
+ * them. */
+static int set_session_context(struct rn_quic_tls *t, SSL_CTX *ctx,
+                               const struct rn_quic_tls_config *cfg) {
+  uint8_t digest[32];
+  const uint8_t required = cfg->require_client_cert;
+  const struct digest_part parts[] = { { &required, 1 },
+                                       { t->alpn, t->alpn_bytes },
+                                       { cfg->ca_pem, cfg->ca_pem_bytes } };
+  return digest_of(t, parts, 3, digest) &&
+                 SSL_CTX_set_session_id_context(ctx, digest, sizeof(digest)) == 1
+             ? RN_OK
+             : RN_ERR_CRYPTO;
+}
+
+static int set_trust(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
+                     struct rn_tls_set *s) {
+  const struct digest_part parts[] = { { cfg->ca_pem, cfg->ca_pem_bytes },
+                                       { cfg->cert_pem, cfg->cert_pem_bytes },
+                                       { cfg->peers, cfg->peer_count * sizeof(cfg->peers[0]) } };
+  return digest_of(t, parts, 3, s->trust) ? RN_OK : RN_ERR_CRYPTO;
+}
+
+static int set_tickets(struct rn_quic_tls *t, SSL_CTX *ctx, const struct rn_quic_tls_config *cfg,
+                       bool server) {
+  if (!cfg->session_tickets) {
+    SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET);
+    SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
+    if (!server)
+      return rn_ticket_decline(ctx);
+    return SSL_CTX_set_num_tickets(ctx, 0) == 1 ? RN_OK : RN_ERR_CRYPTO;
+  }
+  if (!server) {
+    rn_resume_install(ctx);
+    return RN_OK;
+  }
+  SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF); /* the ticket has the whole session */
+  int err = set_session_context(t, ctx, cfg);
+  if (err == RN_OK)
+    err = rn_ticket_limit(ctx);
+  return err == RN_OK ? rn_ticket_install(t, ctx) : err;
+}
+
+struct certs {
+  STACK_OF(X509) * chain;
+  STACK_OF(X509) * anchors;
+};
+
+static int make_ctx(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
+                    const struct certs *certs, bool server, const struct err_out *e,
+                    SSL_CTX **out) {
+  const char *groups = cfg->groups != NULL ? cfg->groups : DEFAULT_GROUPS;
+  SSL_CTX *ctx = SSL_CTX_new_ex(t->lib, NULL, TLS_method());
+  *out = ctx;
+  if (ctx == NULL || SSL_CTX_set_min_proto_version(ctx, TLS1_3_VERSION) != 1 ||
+      SSL_CTX_set_max_proto_version(ctx, TLS1_3_VERSION) != 1)
+    return RN_ERR_CRYPTO;
+  /* Certificate compression (RFC 8879) is not worth its work, and is one more way to attack us. */
+  SSL_CTX_set_options(ctx, SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_NO_TX_CERTIFICATE_COMPRESSION |
+                               SSL_OP_NO_RX_CERTIFICATE_COMPRESSION);
+  /* The chain is sent as configured; otherwise each handshake would build and verify it. */
+  SSL_CTX_set_mode(ctx, SSL_MODE_NO_AUTO_CHAIN);
+  int err = set_suites(ctx, cfg->cipher_suites != NULL ? cfg->cipher_suites : DEFAULT_SUITES, e);
+  if (err != RN_OK)
+    return err;
+  if (SSL_CTX_set1_groups_list(ctx, groups) != 1)
+    return invalid(e, "groups \"%s\": one of them is unknown", groups);
+  if (server)
+    SSL_CTX_set_alpn_select_cb(ctx, select_alpn, t);
+  else if (SSL_CTX_set_alpn_protos(ctx, t->alpn, t->alpn_bytes) != 0)
+    return RN_ERR_CRYPTO;
+
+  err = set_tickets(t, ctx, cfg, server);
+  if (err == RN_OK && certs->chain != NULL)
+    err = set_certificate(t, ctx, certs->chain, e);
+  if (err == RN_OK && certs->anchors != NULL)
+    err = set_anchors(ctx, certs->anchors, server);
+  const int required = server && cfg->require_client_cert ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
+  if (err == RN_OK && certs->anchors != NULL)
+    SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | required, NULL);
+  return err;
+}
+
+static void set_free(struct rn_tls_set *s) {
+  SSL_CTX_free(s->server);
+  SSL_CTX_free(s->client);
+  OPENSSL_free(s->peers);
+  *s = (struct rn_tls_set){ 0 };
+}
+
+static int fill_set(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
+                    struct certs *certs, const struct err_out *e, struct rn_tls_set *s) {
+  if (cfg->require_client_cert && cfg->ca_pem == NULL)
+    return invalid(e, "client certificates are required, but there is no CA to check them");
+  if (cfg->peer_count > 0 && cfg->ca_pem == NULL)
+    return invalid(e, "only certain servers are allowed, but there is no CA to check them");
+  if (cfg->peer_count > 0 &&
+      (s->peers = OPENSSL_memdup(cfg->peers, cfg->peer_count * sizeof(s->peers[0]))) == NULL)
+    return RN_ERR_CRYPTO;
+  s->peer_count = cfg->peer_count;
+  if (cfg->cert_pem != NULL) {
+    certs->chain = read_certs(t->lib, cfg->cert_pem, cfg->cert_pem_bytes);
+    if (certs->chain == NULL || sk_X509_num(certs->chain) > CHAIN_MAX)
+      return invalid(e, "certificate: no PEM chain of 1 to %d certificates", CHAIN_MAX);
+  }
+  if (cfg->ca_pem != NULL) {
+    certs->anchors = read_certs(t->lib, cfg->ca_pem, cfg->ca_pem_bytes);
+    if (certs->anchors == NULL)
+      return invalid(e, "CA: no certificate in PEM, or one that cannot be read");
+  }
+  s->signs = certs->chain != NULL;
+  s->tickets = cfg->session_tickets;
+  s->key = cfg->key;
+  int err = set_trust(t, cfg, s);
+  if (err == RN_OK && cfg->role != RN_TLS_SERVER)
+    err = make_ctx(t, cfg, certs, false, e, &s->client);
+  if (err == RN_OK && cfg->role != RN_TLS_CLIENT && s->signs)
+    err = make_ctx(t, cfg, certs, true, e, &s->server);
+  return err;
+}
+
+/* After an error s is empty. */
+static int make_set(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
+                    const struct err_out *e, struct rn_tls_set *s) {
+  struct certs certs = { 0 };
+  int err = fill_set(t, cfg, &certs, e, s);
+  sk_X509_pop_free(certs.chain, X509_free);
+  sk_X509_pop_free(certs.anchors, X509_free);
+  if (err != RN_OK)
+    set_free(s);
+  return err;
+}
+
+/* Sets up the parts of t that never change. */
+static int make_lib(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
+                    const struct err_out *e) {
+  const char *alpn = cfg->alpn != NULL ? cfg->alpn : "h3";
+  size_t alpn_bytes = strlen(alpn);
+  if (alpn_bytes == 0 || alpn_bytes > 255)
+    return invalid(e, "alpn: 1 to 255 characters");
+  t->alpn[0] = (uint8_t)alpn_bytes;
+  memcpy(t->alpn + 1, alpn, alpn_bytes);
+  t->alpn_bytes = (uint32_t)alpn_bytes + 1;
+  t->lib = OSSL_LIB_CTX_new();
+  if (t->lib == NULL || (t->prov_default = OSSL_PROVIDER_load(t->lib, "default")) == NULL)
+    return RN_ERR_CRYPTO;
+  int err = rn_sign_load(t->lib, &t->prov_sign, &t->sign);
+  if (err == RN_OK)
+    err = rn_kdf_load(t->lib, &t->prov_kdf);
+  if (err == RN_OK && EVP_set_default_properties(t->lib, PROPERTIES) != 1)
+    err = RN_ERR_CRYPTO;
+  return err == RN_OK ? rn_ticket_init(t, cfg) : err;
+}
+
+/* Ends a call that may have failed in OpenSSL. */
+static int explain(int err, const struct err_out *e) {
+  if (err == RN_ERR_CRYPTO)
+    (void)invalid(e, "TLS set-up: %s", openssl_reason());
+  ERR_clear_error();
+  return err;
+}
+
+int rn_quic_tls_new(const struct rn_quic_tls_config *cfg, struct rn_quic_tls **out, char *err_text,
+                    size_t err_text_bytes) {
+  struct err_out e = { err_text, err_text_bytes };
+  (void)invalid(&e, "%s", "");
+  struct rn_quic_tls *t = OPENSSL_zalloc(sizeof(*t));
+  if (t == NULL)
+    return RN_ERR_CRYPTO;
+  t->step = cfg->step;
+  t->step_ctx = cfg->step_ctx;
+  t->strike = cfg->strike;
+  rn_list_init(&t->kept.list);
+  int err = make_lib(t, cfg, &e);
+  if (err == RN_OK)
+    err = make_set(t, cfg, &e, &t->now);
+  if (explain(err, &e) != RN_OK) {
+    rn_quic_tls_free(t);
+    return err;
+  }
+  rn_quic_tls_rest(t);
+  *out = t;
+  return RN_OK;
+}
+
+void rn_quic_tls_rest(const struct rn_quic_tls *t) { OPENSSL_thread_stop_ex(t->lib); }
+
+void rn_quic_tls_free(struct rn_quic_tls *t) {
+  if (t == NULL)
+    return;
+  set_free(&t->now);
+  set_free(&t->next);
+  rn_kept_tickets_clear(&t->kept);
+  rn_ticket_fini(&t->keys);
+  if (t->prov_kdf != NULL)
+    (void)OSSL_PROVIDER_unload(t->prov_kdf);
+  if (t->prov_sign != NULL)
+    (void)OSSL_PROVIDER_unload(t->prov_sign);
+  if (t->prov_default != NULL)
+    (void)OSSL_PROVIDER_unload(t->prov_default);
+  OSSL_LIB_CTX_free(t->lib);
+  OPENSSL_free(t);
+}
+
+int rn_quic_tls_prepare(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg, char *err_text,
+                        size_t err_text_bytes) {
+  struct err_out e = { err_text, err_text_bytes };
+  (void)invalid(&e, "%s", "");
+  set_free(&t->next);
+  ERR_clear_error();
+  return explain(make_set(t, cfg, &e, &t->next), &e);
+}
+
+int rn_quic_tls_use(struct rn_quic_tls *t) {
+  if (t->next.client == NULL && t->next.server == NULL)
+    return RN_ERR_STATE;
+  if (memcmp(t->now.trust, t->next.trust, sizeof(t->now.trust)) != 0)
+    rn_kept_tickets_clear(&t->kept);
+  set_free(&t->now); /* connections hold references to it */
+  t->now = t->next;
+  t->next = (struct rn_tls_set){ 0 };
+  return RN_OK;
+}
+
+void rn_quic_tls_watch(struct rn_quic_tls *t,
+                       void (*fn)(struct rn_tls_conn *tc, const struct rn_quic_secret *s)) {
+  t->watch = fn;
+}
+
+static _Thread_local uint32_t thread_jobs;
+
+int rn_tls_stacks(void *(*take)(size_t *bytes), void (*give)(void *stack)) {
+  return ASYNC_set_mem_functions(take, give) == 1 ? RN_OK : RN_ERR_CRYPTO;
+}
+
+int rn_tls_thread_init(uint32_t sign_jobs) {
+  rn_tls_thread_fini(); /* a pool that OpenSSL made by itself would be lost */
+  /* One job more: it runs while all others wait. */
+  if (ASYNC_init_thread((size_t)sign_jobs + 1, 0) != 1)
+    return RN_ERR_CRYPTO;
+  thread_jobs = sign_jobs;
+  return RN_OK;
+}
+
+uint32_t rn_tls_thread_jobs(void) { return thread_jobs; }
+
+void rn_tls_thread_fini(void) {
+  ASYNC_cleanup_thread();
+  thread_jobs = 0;
+}

@@ -1,0 +1,186 @@
+/* lib/rpc/forward/dial_port.c: the state of a peer is in a table entry ("place") that the hash of
+ * its address selects. Another peer that hashes to the same place replaces it; the lost state can
+ * be probed again. */
+#include "rpc/forward/dial_port.h"
+#include "util/err.h"
+#include "util/hash.h"
+
+#define PLACES 4096u /* a power of two */
+/* Ports probed at a time. That many datagrams can wait for the MAC address of a neighbour. */
+#define BATCH 8u
+/* How long a connection waits for answers after the last probe. SILENT: no answer has come. SLOW:
+ * only its intended lcore has not answered. URGENT: the same while calls wait. */
+#define SILENT_NS UINT64_C(100000000)
+#define SLOW_NS   UINT64_C(1000000000)
+#define URGENT_NS UINT64_C(20000000)
+/* After this time, probe again: the peer may have restarted with another number of lcores. */
+#define FRESH_NS UINT64_C(60000000000)
+
+struct place {
+  struct rn_path path; /* local.port 0; remote.family 0: unused */
+  uint64_t ports;      /* ports that may be good */
+  uint64_t good;       /* ports whose answers came to us */
+  uint64_t begun_ns;
+  uint64_t asked_ns; /* time of the last probe */
+  uint32_t next;     /* next port to probe, counted from the first one probed */
+  bool asking;       /* rn_dial_port has not returned a port yet */
+  struct rn_dial_lcores lcores;
+};
+
+struct rn_dial_port {
+  struct rn_dial_port_config cfg;
+  uint64_t blind;
+  struct place places[PLACES];
+};
+
+size_t rn_dial_port_footprint(void) { return (sizeof(struct rn_dial_port) + 63) & ~(size_t)63; }
+
+int rn_dial_port_init(void *mem, const struct rn_dial_port_config *cfg, struct rn_dial_port **out) {
+  if (cfg->ports == 0 || cfg->ask == NULL)
+    return RN_ERR_INVAL;
+  struct rn_dial_port *d = mem;
+  d->cfg = *cfg;
+  *out = d;
+  return RN_OK;
+}
+
+uint64_t rn_dial_port_blind(const struct rn_dial_port *d) { return d->blind; }
+
+/* ---- the choice ---- */
+
+/* The index of the nth set bit, n from 0. More than n bits must be set. */
+static uint32_t nth_bit(uint64_t bits, uint32_t n) {
+  while (n-- > 0)
+    bits &= bits - 1;
+  return (uint32_t)__builtin_ctzll(bits);
+}
+
+static uint32_t count_of(uint64_t bits) { return (uint32_t)__builtin_popcountll(bits); }
+
+uint64_t rn_dial_port_good(const struct rn_rss *rss, uint16_t queue, uint16_t first_port,
+                           uint64_t ports, const struct rn_path *path) {
+  struct rn_path p = *path;
+  uint64_t good = 0;
+  for (uint64_t left = ports; left != 0; left &= left - 1) {
+    const uint32_t port = nth_bit(left, 0);
+    p.local.port = (uint16_t)(first_port + port);
+    if (rn_rss_queue(rss, &p) == queue)
+      good |= UINT64_C(1) << port;
+  }
+  return good;
+}
+
+/* The ports in good that reach this lcore of the peer. */
+static uint64_t ports_to(uint64_t good, const struct rn_dial_lcores *peer, uint32_t lcore) {
+  uint64_t ports = 0;
+  for (uint64_t left = good; left != 0; left &= left - 1) {
+    if (peer->reached[nth_bit(left, 0)] == lcore)
+      ports |= left & -left;
+  }
+  return ports;
+}
+
+uint32_t rn_dial_port_choose(uint64_t good, const struct rn_dial_lcores *peer, uint32_t turn) {
+  const uint32_t wanted = turn % peer->count, round = turn / peer->count;
+  uint64_t ports = ports_to(good, peer, wanted), reached[RN_DIAL_PORTS_MAX];
+  uint32_t count = 0, missing_before = 0; /* lcores reached; unreached ones below `wanted` */
+  for (uint32_t i = 0; i < peer->count; i++) {
+    reached[count] = ports_to(good, peer, i);
+    missing_before += i < wanted && reached[count] == 0;
+    count += reached[count] != 0;
+  }
+  if (ports == 0)
+    ports = reached[(round * (peer->count - count) + missing_before) % count];
+  return nth_bit(ports, round % count_of(ports));
+}
+
+/* ---- peers ---- */
+
+static struct place *place_of(struct rn_dial_port *d, const struct rn_addr *remote) {
+  return &d->places[rn_siphash(d->cfg.hash_key, remote, sizeof(*remote)) & (PLACES - 1)];
+}
+
+static struct rn_path without_port(const struct rn_path *path) {
+  struct rn_path p = *path;
+  p.local.port = 0;
+  return p;
+}
+
+/* Each lcore begins with different ports. The answer to one lcore's probe may arrive at another
+ * lcore, which then knows a good port, too. */
+static void ask_some(struct rn_dial_port *d, struct place *p, uint64_t now_ns) {
+  const uint32_t count = count_of(p->ports);
+  struct rn_path path = p->path;
+  p->asked_ns = now_ns;
+  for (uint32_t i = 0; i < BATCH && p->next < count; i++) {
+    const uint32_t port = nth_bit(p->ports, (d->cfg.lcore_idx * BATCH + p->next++) % count);
+    path.local.port = (uint16_t)(d->cfg.first_port + port);
+    d->cfg.ask(d->cfg.ctx, &path);
+  }
+}
+
+static int dial_port_take(const struct rn_dial_port *d, uint32_t port, struct rn_path *path) {
+  path->local.port = (uint16_t)(d->cfg.first_port + port);
+  return RN_OK;
+}
+
+/* The ports that may be good, as far as that is known without probing. */
+static uint64_t maybe_good(const struct rn_dial_port *d, const struct rn_path *path) {
+  const uint64_t good = d->cfg.rss != NULL
+                            ? rn_dial_port_good(d->cfg.rss, (uint16_t)d->cfg.lcore_idx,
+                                                d->cfg.first_port, d->cfg.ports, path)
+                            : 0;
+  return good != 0 ? good : d->cfg.ports;
+}
+
+uint64_t rn_dial_port_id(const struct rn_dial_port *d, const struct rn_path *path) {
+  return rn_siphash(d->cfg.hash_key, path, sizeof(*path));
+}
+
+int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urgent,
+                 struct rn_path *path) {
+  const uint32_t turn = d->cfg.lcore_idx + nth;
+  if (count_of(d->cfg.ports) == 1)
+    return dial_port_take(d, nth_bit(d->cfg.ports, 0), path);
+  struct place *p = place_of(d, &path->remote);
+  const struct rn_path of = without_port(path);
+  const bool same = rn_path_eq(&p->path, &of);
+  if (!same && p->asking && now_ns - p->asked_ns < SILENT_NS)
+    return RN_ERR_AGAIN; /* another peer is using the place, but not for long */
+  if (!same || (!p->asking && now_ns - p->begun_ns >= FRESH_NS))
+    *p = (struct place){
+      .path = of, .ports = maybe_good(d, &of), .begun_ns = now_ns, .asking = true, .lcores.count = 1
+    };
+  const uint32_t count = count_of(p->ports);
+  const bool known = ports_to(p->good, &p->lcores, turn % p->lcores.count) != 0;
+  if (p->next < count && !(known && urgent)) {
+    ask_some(d, p, now_ns);
+    return RN_ERR_AGAIN;
+  }
+  const uint64_t patience_ns = p->good == 0 ? SILENT_NS : urgent ? URGENT_NS : SLOW_NS;
+  if (!known && now_ns - p->asked_ns < patience_ns)
+    return RN_ERR_AGAIN;
+  if (p->good != 0) {
+    p->asking = false;
+    return dial_port_take(d, rn_dial_port_choose(p->good, &p->lcores, turn), path);
+  }
+  const uint32_t port = nth_bit(p->ports, turn % count);
+  d->blind += p->ports == d->cfg.ports;
+  *p = (struct place){ 0 }; /* the next dial probes again */
+  return dial_port_take(d, port, path);
+}
+
+void rn_dial_port_heard(struct rn_dial_port *d, const struct rn_path *path,
+                        struct rn_vneg_lcore from) {
+  struct place *p = place_of(d, &path->remote);
+  const struct rn_path of = without_port(path);
+  const uint32_t port = (uint16_t)(path->local.port - d->cfg.first_port);
+  if (!rn_path_eq(&p->path, &of) || port >= RN_DIAL_PORTS_MAX || (d->cfg.ports >> port & 1) == 0)
+    return;
+  const uint8_t idx = from.idx % RN_DIAL_PORTS_MAX;
+  const uint8_t count = from.count > idx ? from.count : idx + 1;
+  if (p->lcores.count < count)
+    p->lcores.count = count < RN_DIAL_PORTS_MAX ? count : RN_DIAL_PORTS_MAX;
+  p->good |= UINT64_C(1) << port;
+  p->lcores.reached[port] = idx;
+}

@@ -1,0 +1,385 @@
+/* lib/rpc/forward/forward.c: memory, new calls and stream events. */
+#include "config/config.h"
+#include "rpc/forward/forward_priv.h"
+#include "util/err.h"
+#include "util/layout.h"
+#include "wire/rpc.h"
+
+#include <assert.h>
+
+#define CALLS_MAX   (1u << 24)
+#define BUFFERS_MIN 16u
+#define BUFFERS_MAX (1u << 24)
+
+static_assert(RN_FORWARD_BUFFER_BYTES > sizeof(struct fwd_chunk), "room for bytes");
+
+/* ---- memory ---- */
+
+struct layout {
+  size_t calls, chunks, call_share, chunk_share, wait_share, total;
+};
+
+static bool limits_ok(const struct rn_forward_limits *lim) {
+  return lim->calls >= 1 && lim->calls <= CALLS_MAX && lim->buffers >= BUFFERS_MIN &&
+         lim->buffers <= BUFFERS_MAX && lim->waits >= 1 && lim->conns >= 1;
+}
+
+static void layout_of(const struct rn_forward_limits *lim, struct layout *l) {
+  size_t at = sizeof(struct rn_forward);
+  l->calls = rn_place(&at, rn_slab_footprint(sizeof(struct fwd_call), lim->calls));
+  l->chunks = rn_place(&at, rn_slab_footprint(RN_FORWARD_BUFFER_BYTES, lim->buffers));
+  l->call_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l->chunk_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l->wait_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l->total = (at + 63) & ~(size_t)63;
+}
+
+size_t rn_forward_footprint(const struct rn_forward_limits *lim) {
+  if (!limits_ok(lim))
+    return 0;
+  struct layout l;
+  layout_of(lim, &l);
+  return l.total;
+}
+
+static void *route_of(void *ctx, enum rn_handler_kind kind, const char *name, size_t len) {
+  const struct rn_forward *f = ctx;
+  return f->ops->route(f->ctx, kind, name, len);
+}
+static void forward_take(void *ctx, void *route, enum rn_handler_kind kind,
+                         struct rn_quic_stream *s, const uint8_t *bytes, size_t len, bool fin);
+
+int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forward **out) {
+  if (!limits_ok(&p->limits) || p->quic == NULL || p->pool == NULL || p->ops == NULL)
+    return RN_ERR_INVAL;
+  struct layout l;
+  layout_of(&p->limits, &l);
+  uint8_t *base = mem;
+  struct rn_forward *f = mem;
+  *f = (struct rn_forward){ .quic = p->quic,
+                            .wheel = rn_quic_wheel(p->quic),
+                            .pool = p->pool,
+                            .ops = p->ops,
+                            .ctx = p->ctx,
+                            .cfg = p->config,
+                            .lim = p->limits,
+                            .diversion = { .route = route_of, .take = forward_take, .ctx = f } };
+  rn_slab_init(base + l.calls, sizeof(struct fwd_call), p->limits.calls, &f->slab);
+  rn_slab_init(base + l.chunks, RN_FORWARD_BUFFER_BYTES, p->limits.buffers, &f->chunks);
+  rn_list_init(&f->calls);
+  const struct rn_share_config calls = { .total = p->limits.calls,
+                                         .holders = p->limits.conns,
+                                         .make_room = rn_quic_make_room,
+                                         .ctx = p->quic,
+                                         .name = "limits.calls (forwarded ones)" };
+  struct rn_share_config chunks = calls;
+  chunks.total = p->limits.buffers;
+  chunks.name = "the buffers for forwarded bytes";
+  const struct rn_share_config waits = { .total = p->limits.waits, .holders = p->limits.conns };
+  rn_share_init(base + l.wait_share, &waits, &f->wait_share);
+  rn_share_init(base + l.call_share, &calls, &f->call_share);
+  rn_share_init(base + l.chunk_share, &chunks, &f->chunk_share);
+  rn_pool_own(p->pool, &fwd_worker_streams, f);
+  *out = f;
+  return RN_OK;
+}
+
+void rn_forward_configure(struct rn_forward *f, const struct rn_forward_config *cfg) {
+  f->cfg = *cfg;
+}
+
+const struct rn_rpc_diversion *rn_forward_diversion(const struct rn_forward *f) {
+  return &f->diversion;
+}
+
+/* ---- new calls ---- */
+
+static struct fwd_call *call_new(struct rn_forward *f, uint32_t holder) {
+  struct fwd_call *k = rn_share_may(f->call_share, holder, 1) ? rn_slab_take(f->slab) : NULL;
+  f->stats.call_limit += k == NULL;
+  if (k != NULL)
+    rn_share_add(f->call_share, holder, 1);
+  rn_slab_prefetch(f->slab, offsetof(struct fwd_call, small_bytes));
+  return k;
+}
+
+static void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forward_route *route,
+                      enum rn_handler_kind kind, struct rn_quic_stream *s, uint32_t holder) {
+  k->f = f;
+  k->client = s;
+  k->route = route;
+  k->from = NULL;
+  k->holder = holder;
+  k->req = k->resp = (struct fwd_buf){ .holder = holder };
+  k->req_credited = k->resp_credited = 0;
+  k->id = k->length_at = k->params_bytes = 0;
+  k->length_bytes = 0;
+  k->reading = (struct fwd_reading){ 0 };
+  k->begun_ns = k->asked_ns = k->moved_ns = forward_now(f);
+  k->up_seen = k->down_seen = 0;
+  k->tried_count = k->watched = 0;
+  k->kind = (uint8_t)kind;
+  k->req_fin = k->resp_fin = k->counted = k->alone = k->is_error = k->resp_done = false;
+  k->broke = k->stopped = k->up_waited = false;
+  k->keep = route->cfg->idempotent && route->tries > 1;
+  for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
+    k->tries[i].state = TRY_NONE;
+    k->tries[i].s = NULL;
+    k->tries[i].call = k;
+  }
+  k->small.bytes = k->small_bytes;
+  rn_timer_init(&k->timer, call_on_timer);
+  rn_list_push_back(&f->calls, &k->node);
+  rn_quic_stream_own(s, &fwd_client_streams, k);
+  route->calls++;
+  f->stats.in_flight++;
+}
+
+/* ---- how long a request is ---- */
+
+/* Gathers the length of the parameters from data, whose first byte is at offset `at` of the
+ * request. */
+static void learn_length(struct fwd_call *k, uint64_t at, const uint8_t *data, size_t len) {
+  if (at == 0 && len >= k->length_at + 8) { /* most requests come whole */
+    k->params_bytes = rn_wire_u64(data + k->length_at);
+    k->length_bytes = 8;
+    return;
+  }
+  for (; k->length_bytes < 8; k->length_bytes++) {
+    const uint64_t next = k->length_at + k->length_bytes;
+    if (next < at || next - at >= len)
+      return;
+    k->params_bytes |= (uint64_t)data[next - at] << (8 * k->length_bytes);
+  }
+}
+
+/* Whether the request is whole once `end` bytes of it have come. */
+static bool is_whole_at(const struct fwd_call *k, uint64_t end) {
+  const uint64_t params_at = k->length_at + 8;
+  return k->length_bytes == 8 && end >= params_at && end - params_at >= k->params_bytes;
+}
+
+bool call_is_whole(const struct fwd_call *k) {
+  return k->kind == RN_HANDLER_STREAMING ? k->req_fin : is_whole_at(k, k->req.end);
+}
+
+uint64_t call_request_bytes(const struct fwd_call *k) {
+  return k->kind == RN_HANDLER_STREAMING ? k->req.end : k->length_at + 8 + k->params_bytes;
+}
+
+bool call_is_asked(const struct fwd_call *k) {
+  return k->kind == RN_HANDLER_STREAMING || call_is_whole(k);
+}
+
+bool call_waits_for_worker(const struct fwd_call *k) {
+  return call_is_whole(k) && buf_empty(&k->resp);
+}
+
+static bool count_in_flight(struct fwd_call *k) {
+  struct rn_share *s = k->route->in_flight;
+  if (s == NULL || k->counted)
+    return true;
+  k->counted = rn_share_take(s, k->holder, 1);
+  return k->counted;
+}
+
+bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
+  const bool unary = k->kind == RN_HANDLER_UNARY;
+  const bool was_whole = unary && is_whole_at(k, k->req.end);
+  if (unary)
+    learn_length(k, k->req.end, data, len);
+  const bool whole = !unary || is_whole_at(k, k->req.end + len);
+  /* Bytes after a complete request do not give the worker more time to answer. */
+  if (!was_whole && (whole || rn_wire_is_progress(k->req.end, len)))
+    k->asked_ns = k->moved_ns = forward_now(k->f);
+  if (whole && count_in_flight(k))
+    return true;
+  if (whole || fin)
+    end_failed(k, whole ? WHY_ROUTE : WHY_CUT);
+  return !whole && !fin;
+}
+
+/* bytes: the first ones of the call, with the whole name of its method. */
+static void offer_to_watch(struct fwd_call *k, const uint8_t *bytes) {
+  struct rn_forward *f = k->f;
+  const struct rn_rpc_watch *watch = f->ops->watch != NULL ? f->ops->watch(f->ctx) : NULL;
+  if (watch == NULL)
+    return;
+  const bool unary = k->kind == RN_HANDLER_UNARY;
+  const struct rn_rpc_begun b = { .kind = k->kind,
+                                  .forwarded = true,
+                                  .s = k->client,
+                                  .method = (const char *)bytes + (unary ? 16 : 4),
+                                  .method_bytes = rn_wire_u32(bytes + (unary ? 8 : 0)),
+                                  .params_bytes = k->params_bytes };
+  f->watch = watch;
+  k->watched = watch->begun(watch->ctx, &b);
+}
+
+static void forward_take(void *ctx, void *route, enum rn_handler_kind kind,
+                         struct rn_quic_stream *s, const uint8_t *bytes, size_t len, bool fin) {
+  struct rn_forward *f = ctx;
+  struct rn_forward_route *r = route;
+  const bool unary = kind == RN_HANDLER_UNARY;
+  const uint64_t id = unary ? rn_wire_u64(bytes) : 0;
+  const uint32_t holder = rn_quic_conn_idx(rn_quic_stream_conn(s));
+  f->stats.calls++;
+  if (r->meter != NULL)
+    rn_meter_begin(r->meter);
+  rn_quic_stream_consume_conn(s, len);
+  if (r->in_flight != NULL && !rn_share_may(r->in_flight, holder, 1)) {
+    end_refused(f, r, s, kind, id, WHY_ROUTE, fin);
+    return;
+  }
+  struct fwd_call *k = call_new(f, holder);
+  if (k == NULL) {
+    end_refused(f, r, s, kind, id, WHY_OVERLOAD, fin);
+    return;
+  }
+  call_init(k, f, r, kind, s, holder);
+  k->id = id;
+  k->length_at = unary ? RN_WIRE_REQUEST_HEAD_BYTES(rn_wire_u64(bytes + 8)) - 8 : 0;
+  k->req_fin = fin;
+  if (!call_hears(k, bytes, len, fin))
+    return;
+  offer_to_watch(k, bytes);
+  int err = try_begin(k, &k->tries[0], bytes, len);
+  if (err != RN_OK)
+    end_failed(k, err == RN_ERR_LIMIT ? WHY_OVERLOAD : WHY_NO_WORKER);
+  else
+    pump_request(k, bytes, len, fin);
+}
+
+/* ---- events of clients' streams ---- */
+
+static void client_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, size_t len,
+                        bool fin) {
+  rn_quic_stream_consume_conn(s, len);
+  struct fwd_call *k = owner;
+  if (call_hears(k, data, len, fin))
+    pump_request(k, data, len, fin);
+}
+static void client_stop(void *owner, struct rn_quic_stream *s) {
+  (void)s;
+  end_cancelled(owner);
+}
+static void client_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
+  const struct fwd_call *k = owner;
+  (void)code;
+  if (!k->stopped)
+    client_stop(owner, s);
+}
+static void client_writable(void *owner, struct rn_quic_stream *s) {
+  (void)s;
+  pump_to_client(owner);
+}
+static void client_closed(void *owner, struct rn_quic_stream *s) {
+  struct fwd_call *k = owner;
+  (void)s;
+  k->client = NULL;
+  end_cancelled(k);
+}
+
+const struct rn_quic_stream_events fwd_client_streams = { .data = client_data,
+                                                          .reset = client_reset,
+                                                          .stop = client_stop,
+                                                          .writable = client_writable,
+                                                          .closed = client_closed };
+
+/* ---- events of workers' streams ---- */
+
+/* A worker gave up a unary call. It is to blame only if it had the whole request. */
+static void unary_failed(struct fwd_try *t, enum fwd_why why) {
+  if (call_waits_for_worker(t->call))
+    try_failed(t, RN_FORWARD_BROKEN, why);
+  else
+    try_rejected(t);
+}
+
+static void worker_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, size_t len,
+                        bool fin) {
+  struct fwd_try *t = rn_quic_stream_user(s);
+  (void)owner;
+  rn_quic_stream_consume_conn(s, len);
+  if (t == NULL || (len == 0 && !fin))
+    return;
+  if (t->call->from == NULL && len == 0 && t->call->kind == RN_HANDLER_UNARY) {
+    unary_failed(t, WHY_BROKEN); /* a published worker's handler panicked */
+    return;
+  }
+  if (answer_read(t, data, len, fin) && try_elsewhere(t))
+    return;
+  if (t->call->from == NULL)
+    try_wins(t);
+  pump_response(t->call, data, len, fin);
+}
+
+/* Workers reset a streaming call when an item is invalid or too large, and we do not read items. So
+ * only the reset of a unary call says that the worker has failed. */
+static void worker_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
+  struct fwd_try *t = rn_quic_stream_user(s);
+  (void)owner, (void)code;
+  if (t == NULL)
+    return;
+  if (t->call->kind == RN_HANDLER_UNARY)
+    unary_failed(t, WHY_RESET);
+  else
+    try_rejected(t);
+}
+
+/* Does not cancel the call: a published worker sends STOP_SENDING along with its answer, too. */
+static void worker_stop(void *owner, struct rn_quic_stream *s) {
+  struct fwd_try *t = rn_quic_stream_user(s);
+  (void)owner;
+  if (t == NULL)
+    return;
+  struct fwd_call *k = t->call;
+  t->closed = true;
+  if (k->from == t && k->client != NULL) {
+    k->stopped = true;
+    rn_quic_stream_stop(k->client, 0);
+  }
+  pump_settle(k);
+}
+
+static void worker_writable(void *owner, struct rn_quic_stream *s) {
+  struct fwd_try *t = rn_quic_stream_user(s);
+  (void)owner;
+  if (t == NULL)
+    return;
+  pump_to_worker(t);
+  pump_settle(t->call);
+}
+
+static void worker_closed(void *owner, struct rn_quic_stream *s) {
+  struct fwd_try *t = rn_quic_stream_user(s);
+  (void)owner;
+  if (t == NULL)
+    return;
+  if (t->call->from == t && t->call->resp_fin)
+    try_spent(t);
+  else
+    try_lost(t);
+}
+
+const struct rn_quic_stream_events fwd_worker_streams = { .data = worker_data,
+                                                          .reset = worker_reset,
+                                                          .stop = worker_stop,
+                                                          .writable = worker_writable,
+                                                          .closed = worker_closed };
+
+/* ---- counters ---- */
+
+const struct rn_forward_stats *rn_forward_stats(const struct rn_forward *f) {
+  struct rn_forward_stats *st = (struct rn_forward_stats *)(uintptr_t)&f->stats;
+  st->ended_calls = f->call_share->ended;
+  st->ended_buffers = f->chunk_share->ended;
+  return st;
+}
+
+uint64_t rn_forward_fail_calls(struct rn_forward *f, uint32_t n) {
+  return rn_slab_fail_every(f->slab, n);
+}
+uint64_t rn_forward_fail_buffers(struct rn_forward *f, uint32_t n) {
+  return rn_slab_fail_every(f->chunks, n);
+}

@@ -1,0 +1,168 @@
+/* lib/rpc/forward/forward.h: forwards clients' calls to workers, cut-through: bytes are passed on
+ * as they arrive, unchanged, in both directions. Sans-IO; one lcore owns each forwarder.
+ *
+ *   client ==server-role stream==> forwarder ==client-role stream of a pooled connection==> worker
+ *          <=====================           <============================================
+ *
+ * The endpoint, the server whose calls are forwarded and the pool belong to the same lcore. Bytes
+ * that a slow reader has not taken stay with the forwarder, and their sender gets no more credit
+ * for that stream. So a call keeps at most one stream window: rn_quic_config.stream_window of the
+ * request, own_stream_window of the answer. The connection's credit is given back at once, so that
+ * no other stream waits. If a worker fails in the middle of a streaming answer, the client gets
+ * all bytes that have come, and then a reset.
+ *
+ * If there is no connection to the first worker, the call goes to another worker. If the
+ * route is idempotent, it also does so when a worker fails or is late before the first byte of its
+ * answer, or says that it lacks the method. The owner chooses the workers, through struct
+ * rn_forward_ops. */
+#pragma once
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "rpc/divert.h"
+#include "rpc/forward/pool.h"
+#include "rpc/server.h"
+
+struct rn_forward;
+
+/* The counters of lib/schema/metrics/forward.def. */
+struct rn_forward_stats {
+#define RN_METRIC(name, kind, unit, help) uint64_t name;
+#include "schema/metrics/forward.def"
+#undef RN_METRIC
+};
+
+#define RN_FORWARD_TRIES_MAX  8u
+#define RN_FORWARD_TEXT_BYTES 192u
+
+struct rn_config_route;
+
+/* The settings for the calls of a route. Owned by the caller; stays in place while calls > 0.
+ * hedge_ns and the content of *cfg may change at any time. */
+struct rn_forward_route {
+  /* The route's configuration; stays in place as long as the route. The forwarder uses:
+   *   idempotent       a call may be made again although a worker may have started on it. The value
+   *                    at the start of the call counts
+   *   timeout_ns       the longest time in which nothing moves: forward_time.c says what counts
+   *   try_timeout_ns   idempotent: another worker is tried if no byte of an answer has come this
+   *                    long after the last byte of the request */
+  const struct rn_config_route *cfg;
+  uint8_t tries; /* workers that a call may be given to, 1..RN_FORWARD_TRIES_MAX */
+  /* Hedge, if idempotent: after this time a second worker is tried in parallel; 0: never. */
+  uint64_t hedge_ns;
+  /* Limit of calls in progress per client connection (rn_quic_conn_idx). Calls above it are
+   * answered with an error. A unary call counts from its last byte. NULL: no limit. */
+  struct rn_share *in_flight;
+  struct rn_meter *meter; /* counts the route's calls; may be NULL */
+  void *user;             /* the owner's */
+  uint32_t calls;         /* being forwarded; written by the forwarder; 0 at first */
+};
+
+/* The call for which a worker is to be chosen. */
+struct rn_forward_question {
+  const struct rn_forward_route *route;
+  const struct rn_quic_stream *client;
+  /* The call's first bytes, from which a hash key may be made: the method and what came with it.
+   * NULL if they are not kept. */
+  const uint8_t *head;
+  size_t head_bytes;
+  enum rn_handler_kind kind;
+  const char *method; /* not NUL-terminated; NULL if it is not kept */
+  uint16_t method_bytes;
+  const uint32_t *tried; /* workers that must not be chosen again */
+  uint32_t tried_count;
+  uint8_t watched; /* the number that rn_forward_ops.watch gave the call, or 0 */
+};
+
+/* How a try ended, for the worker's statistics. */
+enum rn_forward_outcome {
+  RN_FORWARD_ANSWERED,
+  RN_FORWARD_UNREACHED, /* no connection */
+  RN_FORWARD_BROKEN,    /* a whole unary request was reset, or the connection was lost */
+  RN_FORWARD_LATE,      /* try_timeout_ns or timeout_ns */
+  /* Says nothing about the worker. The client gave up, never finished its request or did not read
+   * the answer. Or a streaming call was reset, another worker was faster, or we had no room. */
+  RN_FORWARD_DROPPED,
+};
+
+/* Durations of an answered call, in ns, by the time of the endpoint's wheel. */
+struct rn_forward_times {
+  enum rn_handler_kind kind;
+  uint32_t worker;
+  uint8_t watched; /* as in struct rn_forward_question */
+  bool is_error;   /* the answer is an error text, or its last item is a failed one */
+  /* From the call's first bytes until a stream to the answering worker was open; includes earlier
+   * tries. */
+  uint64_t connect_ns;
+  uint64_t worker_ns; /* from then until the first byte of the answer */
+  uint64_t answer_ns; /* from then until the answer's end was passed on */
+  uint64_t asked_ns;  /* from the request's last byte until the answer's end was passed on */
+};
+
+struct rn_forward_ops {
+  /* Returns the route of a method, or NULL: the call is not forwarded. As in struct
+   * rn_rpc_diversion. */
+  struct rn_forward_route *(*route)(void *ctx, enum rn_handler_kind kind, const char *name,
+                                    size_t len);
+  /* Chooses a worker. RN_OK with the worker and its address, or an error: there is none. */
+  int (*pick)(void *ctx, const struct rn_forward_question *q, uint32_t *worker,
+              struct rn_addr *addr);
+  /* begun: the worker is given a call. ended: called once for each begun. latency_ns: from the
+   * stream's opening to the first byte of the answer; 0: none came. */
+  void (*begun)(void *ctx, uint32_t worker);
+  void (*ended)(void *ctx, uint32_t worker, enum rn_forward_outcome how, uint64_t latency_ns);
+  /* Whether another worker may be tried because the first one, which was reached, failed or is
+   * slow. Returning true uses up retry budget. */
+  bool (*may_retry)(void *ctx, struct rn_forward_route *route);
+  /* Tells what a worker answers, between begun and ended. error NULL: a result, or the first good
+   * item of a stream. Else the text of an error, cut at RN_FORWARD_TEXT_BYTES; it is empty for a
+   * stream whose last item has failed. Returns true if the worker lacks the method. May be NULL. */
+  bool (*replied)(void *ctx, uint32_t worker, const char *error, size_t error_bytes);
+  /* The end of an answer was passed on. May be NULL. */
+  void (*answered)(void *ctx, const struct rn_forward_times *t);
+  /* Returns the observer for a call that begins now; NULL: nobody follows it. The observer's
+   * answered_late is not used. May be NULL. */
+  const struct rn_rpc_watch *(*watch)(void *ctx);
+};
+
+struct rn_forward_limits {
+  uint32_t calls;   /* being forwarded at a time, 1..16,777,216 */
+  uint32_t buffers; /* of RN_FORWARD_BUFFER_BYTES each, for kept bytes, 16..16,777,216 */
+  uint32_t waits;   /* calls that wait for a connection to a worker: rn_pool_config.waiters; >= 1 */
+  /* The endpoint's rn_quic_limits.conns: each connection has its share of all three. */
+  uint32_t conns;
+};
+#define RN_FORWARD_BUFFER_BYTES 4096u
+
+struct rn_forward_config {
+  uint32_t replay_bytes; /* of a request, kept for a retry; a longer request is not retried */
+};
+
+struct rn_forward_params {
+  struct rn_forward_limits limits;
+  struct rn_forward_config config;
+  struct rn_quic *quic; /* must outlive the forwarder, as must the pool */
+  struct rn_pool *pool;
+  const struct rn_forward_ops *ops;
+  void *ctx; /* first argument of every function in ops */
+};
+
+/* Bytes needed, 64-byte aligned; 0 if a limit is out of range. */
+size_t rn_forward_footprint(const struct rn_forward_limits *lim);
+/* Formats mem, which stays the caller's. RN_OK or RN_ERR_INVAL. Nothing to release. */
+int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forward **out);
+/* New values hold from now on. */
+void rn_forward_configure(struct rn_forward *f, const struct rn_forward_config *cfg);
+/* For rn_rpc_server_divert. */
+const struct rn_rpc_diversion *rn_forward_diversion(const struct rn_forward *f);
+
+/* The counters so far; the pointer stays valid. */
+const struct rn_forward_stats *rn_forward_stats(const struct rn_forward *f);
+/* For tests: from now on, refuses every n-th call object (or buffer) as if the limit were reached;
+ * 0: none. Returns how many were refused since the last call. Only in builds with RN_REFUSALS, see
+ * util/refuse.h. */
+uint64_t rn_forward_fail_calls(struct rn_forward *f, uint32_t n);
+uint64_t rn_forward_fail_buffers(struct rn_forward *f, uint32_t n);
+/* Checks all invariants, for simulations and fuzzers: slow. RN_OK or RN_ERR_STATE. */
+int rn_forward_check(const struct rn_forward *f);

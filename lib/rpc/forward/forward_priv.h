@@ -1,0 +1,237 @@
+/* lib/rpc/forward/forward_priv.h: declarations for the files of the forwarder only.
+ *
+ *   forward.c        memory, new calls, stream events
+ *   forward_time.c   the route's timeout, and what counts as progress
+ *   forward_try.c    tries: workers are chosen, reached, replaced
+ *   forward_pump.c   passes on bytes, and gives credit for them
+ *   forward_answer.c tells results from errors while an answer passes
+ *   forward_end.c    ends calls, with errors of our own
+ *   forward_buf.c    keeps bytes
+ *   forward_check.c  verifies the invariants */
+#pragma once
+#include "rpc/forward/forward.h"
+#include "util/list.h"
+#include "util/share.h"
+#include "util/slab.h"
+#include "util/wheel.h"
+
+#define TRIES_AT_ONCE 2u   /* the first try and its hedge */
+#define SMALL_BYTES   128u /* of a request, kept without a buffer */
+
+/* ---- bytes that are kept, in the order in which they came ---- */
+
+struct fwd_chunk {
+  struct fwd_chunk *next;
+  uint64_t at; /* offset of its first byte */
+  uint32_t len, cap;
+  uint8_t *bytes;
+};
+
+/* Offsets count all bytes of a direction. The bytes from base to end are kept. */
+struct fwd_buf {
+  struct fwd_chunk *head, *tail;
+  uint64_t base, end;
+  uint32_t holder; /* in rn_forward.chunk_share */
+};
+
+/* ---- one worker's part in a call ---- */
+
+/*   NONE --picked--> WAITING --connection--> OPEN --its stream closed after the answer---> SPENT
+ *     ^                 |                     |                                              |
+ *     +-----ended-------+---------------------+----------------------------------------------+ */
+enum try_state { TRY_NONE, TRY_WAITING, TRY_OPEN, TRY_SPENT, TRY_STATE_COUNT };
+enum try_event { TRY_EV_PICKED, TRY_EV_OPENED, TRY_EV_SPENT, TRY_EV_ENDED, TRY_EV_COUNT };
+
+struct fwd_try {
+  struct fwd_call *call;
+  struct rn_quic_stream *s; /* OPEN; its user is the try */
+  struct rn_pool_waiter w;  /* WAITING */
+  uint64_t begun_ns;        /* when it was opened, or began to wait */
+  uint64_t latency_ns;
+  uint64_t sent;   /* offset of the next byte to write to it */
+  uint32_t worker; /* the owner's number for it */
+  uint8_t state;   /* enum try_state; written by try_set_state only */
+  bool fin_sent : 1;
+  bool waits : 1;  /* counted in rn_forward.wait_share */
+  bool closed : 1; /* the worker takes no more of the request */
+};
+
+/* How far forward_answer.c has read the answer. */
+struct fwd_reading {
+  uint32_t item_bytes; /* streaming: of the present item, those that are still to come */
+  uint8_t length_at;   /* streaming: how many bytes of that item's length have come */
+  uint8_t text_bytes;  /* unary: in fwd_call.text */
+  bool differs : 1;    /* streaming: the present item is not the failed item */
+  bool good : 1;       /* streaming: a good item was reported */
+  bool done : 1;
+};
+
+struct fwd_call {
+  struct rn_forward *f;
+  struct rn_quic_stream *client; /* NULL: closed */
+  struct rn_forward_route *route;
+  struct fwd_try *from; /* the try whose answer is passed on; NULL: no answer yet */
+  struct fwd_buf req, resp;
+  uint64_t req_credited, resp_credited; /* up to these offsets the stream got credit */
+  uint64_t id;                          /* unary */
+  uint64_t length_at;                   /* unary: offset of the 8-byte length of the parameters */
+  uint64_t params_bytes;                /* unary: that length, as far as it has come */
+  struct fwd_reading reading;
+  uint64_t begun_ns;
+  uint64_t asked_ns; /* when bytes of the request came last */
+  uint64_t moved_ns; /* when the call last made progress */
+  /* Acknowledged bytes at the last look of forward_time.c, modulo 2^32: of workers, of the
+   * client. */
+  uint32_t up_seen, down_seen;
+  struct rn_timer timer;
+  struct rn_list node; /* in rn_forward.calls */
+  uint32_t tried[RN_FORWARD_TRIES_MAX];
+  uint32_t holder; /* index of the client's connection, in all shares */
+  uint8_t tried_count;
+  uint8_t watched;      /* rn_rpc_watch.begun's number for it, or 0 */
+  uint8_t length_bytes; /* unary: how many of the eight have come */
+  uint8_t kind;         /* enum rn_handler_kind */
+  bool req_fin : 1, resp_fin : 1;
+  bool keep : 1;      /* the request is kept, so that another worker can get it */
+  bool counted : 1;   /* in route->in_flight */
+  bool alone : 1;     /* begin no second try, however slow the first one is */
+  bool is_error : 1;  /* the answer is an error, or its last item so far has failed */
+  bool resp_done : 1; /* FIN was queued for the client */
+  bool broke : 1;     /* the answer broke off: the call ends when the client has the kept bytes */
+  bool stopped : 1;   /* the client was asked to send no more: its reset cancels nothing */
+  bool up_waited : 1; /* at the last look, bytes of the request were on their way to a worker */
+  struct fwd_try tries[TRIES_AT_ONCE];
+  struct fwd_chunk small; /* its bytes are small_bytes */
+  uint8_t small_bytes[SMALL_BYTES];
+  char text[RN_FORWARD_TEXT_BYTES]; /* unary: the beginning of the answer's error */
+};
+
+struct rn_forward {
+  struct rn_quic *quic;
+  struct rn_pool *pool;
+  const struct rn_forward_ops *ops;
+  void *ctx;
+  const struct rn_rpc_watch *watch; /* the last one that ops->watch gave */
+  struct rn_forward_config cfg;
+  struct rn_forward_limits lim;
+  struct rn_rpc_diversion diversion;
+  struct rn_slab *slab; /* calls */
+  struct rn_slab *chunks;
+  struct rn_share *call_share, *chunk_share, *wait_share; /* by client's connection */
+  struct rn_wheel *wheel;                                 /* the endpoint's */
+  struct rn_list calls;
+  struct rn_forward_stats stats;
+};
+
+/* Why the client gets an answer from us and not from a worker. ROUTE: too many calls of the route;
+ * RESET: the worker's reset is passed on; UNREAD: the client did not finish its request in time;
+ * CUT: the client sent FIN before the request was complete. */
+enum fwd_why {
+  WHY_NO_WORKER,
+  WHY_LATE,
+  WHY_BROKEN,
+  WHY_ROUTE,
+  WHY_OVERLOAD,
+  WHY_RESET,
+  WHY_UNREAD,
+  WHY_CUT,
+  WHY_COUNT
+};
+
+static inline uint64_t forward_now(const struct rn_forward *f) { return rn_wheel_now(f->wheel); }
+
+/* forward.c */
+/* Events of clients' streams (their owner is the fwd_call) and of streams to workers (their owner
+ * is the rn_forward). */
+extern const struct rn_quic_stream_events fwd_client_streams, fwd_worker_streams;
+/* The length of the request, without bytes that came behind it. Only if call_is_asked. */
+uint64_t call_request_bytes(const struct fwd_call *k);
+/* Whether the client's request is complete. */
+bool call_is_whole(const struct fwd_call *k);
+/* Whether the worker has what it needs to answer. A streaming call needs no complete request: it
+ * ends when neither side has sent a byte for the route's timeout. */
+bool call_is_asked(const struct fwd_call *k);
+/* Whether the next bytes have to come from the worker. If not, a failure is not the worker's fault:
+ * the request is not complete, or the client does not read the answer. */
+bool call_waits_for_worker(const struct fwd_call *k);
+/* Accounts for len new bytes of the request; call it before they are passed on. False: k has ended,
+ * because its route has too many calls, or because fin came too soon. */
+bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin);
+
+/* forward_time.c */
+/* Sets the call's timer to its next look, or to the next try_look if that is earlier. */
+void call_arm(struct fwd_call *k);
+void call_on_timer(struct rn_timer *t);
+
+/* forward_buf.c: appends len bytes to b. small: a chunk to use first, may be NULL. RN_OK or
+ * RN_ERR_LIMIT. */
+int buf_append(struct rn_forward *f, struct fwd_buf *b, struct fwd_chunk *small,
+               const uint8_t *data, size_t len);
+/* The bytes at offset `at`, base <= at < end; *len: how many, at least 1. */
+const uint8_t *buf_at(const struct fwd_buf *b, uint64_t at, size_t *len);
+/* Frees everything before offset upto. */
+void buf_trim(struct rn_forward *f, struct fwd_buf *b, const struct fwd_chunk *small,
+              uint64_t upto);
+/* Counts bytes that were passed on without being kept; b is empty. */
+static inline void buf_pass(struct fwd_buf *b, size_t len) { b->base = b->end += len; }
+static inline bool buf_empty(const struct fwd_buf *b) { return b->base == b->end; }
+
+/* forward_try.c */
+/* Picks a worker for try t: the call has none, or t is its hedge. head: the first bytes of the
+ * call; NULL: use those that are kept. RN_OK: a worker is being asked. Else the reason, and nothing
+ * has changed but the list of workers tried. */
+int try_begin(struct fwd_call *k, struct fwd_try *t, const uint8_t *head, size_t head_bytes);
+/* Ends a try that failed, and tries another worker or ends the call with `why`. The call may be
+ * gone then. */
+void try_failed(struct fwd_try *t, enum rn_forward_outcome how, enum fwd_why why);
+/* The worker reset the stream, perhaps through the client's fault. The client gets a reset, because
+ * another worker would do the same. The call may be gone then. */
+void try_rejected(struct fwd_try *t);
+/* Ends t in any state. Its stream, if still open, is given up unless its answer is complete. */
+void try_end(struct fwd_try *t, enum rn_forward_outcome how);
+/* t's stream was closed: try_spent after the end of the answer, try_lost before it. After try_lost
+ * the call may be gone. */
+void try_spent(struct fwd_try *t);
+void try_lost(struct fwd_try *t);
+/* t is the first to answer: ends the other try. No more tries will begin. */
+void try_wins(struct fwd_try *t);
+/* t's worker lacks the method, and no byte of its answer was passed on. True: t has ended, and
+ * another worker has the call. */
+bool try_elsewhere(struct fwd_try *t);
+/* No byte of an answer has come for long: begins a hedge, or replaces a worker that is late. */
+void try_look(struct fwd_call *k);
+/* When to call try_look; UINT64_MAX: never. */
+uint64_t try_look_ns(const struct fwd_call *k);
+bool try_is_live(const struct fwd_try *t);
+
+/* forward_answer.c: reads the next bytes of t's answer, before they are passed on, and calls
+ * ops->replied. True: they are a whole answer, which says that the worker lacks the method. */
+bool answer_read(struct fwd_try *t, const uint8_t *data, size_t len, bool fin);
+
+/* forward_pump.c */
+/* Passes on bytes of the request. k may be gone then. */
+void pump_request(struct fwd_call *k, const uint8_t *data, size_t len, bool fin);
+/* Passes on bytes of the answer, from k->from. k may be gone then. */
+void pump_response(struct fwd_call *k, const uint8_t *data, size_t len, bool fin);
+/* Writes the kept part of the request that t has not got yet, as far as its stream takes it. */
+void pump_to_worker(struct fwd_try *t);
+/* Writes the kept part of the answer. k may be gone then. */
+void pump_to_client(struct fwd_call *k);
+/* Frees the part of the request that no try needs any more, and gives the client credit. */
+void pump_settle(struct fwd_call *k);
+
+/* forward_end.c */
+/* The answer is complete and queued for the client. */
+void end_answered(struct fwd_call *k);
+/* The client gave up. */
+void end_cancelled(struct fwd_call *k);
+/* The call failed: the client gets an error text, or a reset if part of an answer was already
+ * passed on. */
+void end_failed(struct fwd_call *k, enum fwd_why why);
+/* The same after the last try has failed. A streaming call lasts until its client has the bytes
+ * that are kept for it. */
+void end_by_worker(struct fwd_call *k, enum fwd_why why);
+/* The same for a call that is refused at once and has no fwd_call. */
+void end_refused(struct rn_forward *f, const struct rn_forward_route *route,
+                 struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id, enum fwd_why why,
+                 bool fin);

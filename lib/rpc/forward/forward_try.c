@@ -1,0 +1,338 @@
+/* lib/rpc/forward/forward_try.c: tries workers, one after another or two at a time, until one
+ * answers. */
+#include "config/config.h"
+#include "rpc/forward/forward_priv.h"
+#include "util/err.h"
+#include "wire/rpc.h"
+
+/* ---- state ---- */
+
+#define NOT_ALLOWED 0xff
+static const uint8_t try_next[TRY_STATE_COUNT][TRY_EV_COUNT] = {
+  /* PICKED, OPENED, SPENT, ENDED */
+  [TRY_NONE] = { TRY_WAITING, NOT_ALLOWED, NOT_ALLOWED, NOT_ALLOWED },
+  [TRY_WAITING] = { NOT_ALLOWED, TRY_OPEN, NOT_ALLOWED, TRY_NONE },
+  [TRY_OPEN] = { NOT_ALLOWED, NOT_ALLOWED, TRY_SPENT, TRY_NONE },
+  [TRY_SPENT] = { NOT_ALLOWED, NOT_ALLOWED, NOT_ALLOWED, TRY_NONE },
+};
+
+static void try_set_state(struct fwd_try *t, enum try_event ev) {
+  uint8_t next = try_next[t->state][ev];
+  RN_ASSERT(next != NOT_ALLOWED);
+  t->state = next;
+}
+
+bool try_is_live(const struct fwd_try *t) { return t->state != TRY_NONE; }
+
+static struct fwd_try *other_of(struct fwd_try *t) {
+  struct fwd_call *k = t->call;
+  return t == &k->tries[0] ? &k->tries[1] : &k->tries[0];
+}
+
+/* ---- begin ---- */
+
+static void waits_no_longer(struct fwd_try *t) {
+  if (t->waits)
+    rn_share_give(t->call->f->wait_share, t->call->holder, 1);
+  t->waits = false;
+}
+
+static int open_stream(struct fwd_try *t, struct rn_quic_conn *c) {
+  int err = rn_quic_stream_open(c, &t->s);
+  if (err != RN_OK)
+    return err;
+  rn_quic_stream_set_user(t->s, t);
+  rn_quic_stream_paid_by(t->s, rn_quic_stream_conn(t->call->client));
+  rn_pool_stream_opened(c);
+  try_set_state(t, TRY_EV_OPENED);
+  t->begun_ns = forward_now(t->call->f);
+  return RN_OK;
+}
+
+static void connected(struct rn_pool_waiter *w, int err, struct rn_quic_conn *c) {
+  struct fwd_try *t = RN_LIST_ENTRY(w, struct fwd_try, w);
+  struct fwd_call *k = t->call;
+  waits_no_longer(t);
+  if (err == RN_OK)
+    err = open_stream(t, c);
+  if (err == RN_ERR_LIMIT)
+    try_failed(t, RN_FORWARD_DROPPED, WHY_OVERLOAD);
+  else if (err != RN_OK)
+    try_failed(t, RN_FORWARD_UNREACHED, WHY_NO_WORKER);
+  if (err != RN_OK)
+    return;
+  pump_to_worker(t);
+  pump_settle(k);
+  call_arm(k);
+}
+
+static int pick(struct fwd_call *k, struct fwd_try *t, const uint8_t *head, size_t head_bytes,
+                struct rn_addr *addr) {
+  const struct rn_forward *f = k->f;
+  struct rn_forward_question q = { .route = k->route,
+                                   .client = k->client,
+                                   .head = head,
+                                   .head_bytes = head_bytes,
+                                   .kind = (enum rn_handler_kind)k->kind,
+                                   .tried = k->tried,
+                                   .tried_count = k->tried_count,
+                                   .watched = k->watched };
+  if (head == NULL && !buf_empty(&k->req))
+    q.head = buf_at(&k->req, k->req.base, &q.head_bytes);
+  const bool unary = k->kind == RN_HANDLER_UNARY;
+  const size_t name_at = unary ? 16 : 4;
+  const size_t name_bytes = q.head_bytes >= name_at ? rn_wire_u32(q.head + (unary ? 8 : 0)) : 0;
+  if (name_bytes > 0 && name_bytes <= q.head_bytes - name_at) {
+    q.method = (const char *)q.head + name_at;
+    q.method_bytes = (uint16_t)name_bytes;
+  }
+  return f->ops->pick(f->ctx, &q, &t->worker, addr);
+}
+
+/* Opens a stream to the worker, or waits for a connection. */
+static int reach(struct fwd_try *t, const struct rn_addr *addr) {
+  struct rn_forward *f = t->call->f;
+  struct rn_quic_conn *c;
+  int err = rn_pool_get(f->pool, addr, &t->w, &c);
+  if (err == RN_ERR_AGAIN) {
+    f->stats.waits++;
+    t->waits = rn_share_take(f->wait_share, t->call->holder, 1);
+    return t->waits ? RN_OK : RN_ERR_LIMIT; /* try_end ends the wait */
+  }
+  return err == RN_OK ? open_stream(t, c) : err;
+}
+
+int try_begin(struct fwd_call *k, struct fwd_try *t, const uint8_t *head, size_t head_bytes) {
+  struct rn_forward *f = k->f;
+  int err = RN_ERR_NOENT;
+  while (k->tried_count < k->route->tries) {
+    struct rn_addr addr;
+    if (pick(k, t, head, head_bytes, &addr) != RN_OK)
+      break;
+    k->tried[k->tried_count++] = t->worker;
+    *t = (struct fwd_try){ .call = k, .worker = t->worker, .begun_ns = forward_now(f) };
+    rn_pool_waiter_init(&t->w, connected);
+    try_set_state(t, TRY_EV_PICKED);
+    f->ops->begun(f->ctx, t->worker);
+    err = reach(t, &addr);
+    if (err == RN_OK) {
+      call_arm(k);
+      return RN_OK;
+    }
+    f->stats.unreached++;
+    try_end(t, err == RN_ERR_LIMIT ? RN_FORWARD_DROPPED : RN_FORWARD_UNREACHED);
+  }
+  return err;
+}
+
+/* ---- end ---- */
+
+/* Detaches the stream. The call may be gone before the stream has ended: later bytes are dropped,
+ * and for the pool the stream is no longer in use. The client may be gone, too: bytes that the
+ * worker has not acknowledged count against the worker's connection from now on. */
+static void detach_stream(struct fwd_try *t) {
+  if (t->s == NULL)
+    return;
+  rn_quic_stream_paid_by(t->s, rn_quic_stream_conn(t->s));
+  rn_quic_stream_set_user(t->s, NULL);
+  rn_pool_stream_closed(rn_quic_stream_conn(t->s));
+  t->s = NULL;
+}
+
+static void give_up_stream(struct fwd_try *t, enum rn_forward_outcome how) {
+  if (how != RN_FORWARD_ANSWERED) {
+    rn_quic_stream_reset(t->s, 0);
+    rn_quic_stream_stop(t->s, 0);
+    return;
+  }
+  /* As the published client does once it has read the answer. */
+  bool all = t->sent == t->call->req.end;
+  if (!t->fin_sent && (!all || rn_quic_stream_write(t->s, NULL, 0, true) != RN_OK))
+    rn_quic_stream_reset(t->s, 0);
+}
+
+void try_end(struct fwd_try *t, enum rn_forward_outcome how) {
+  struct rn_forward *f = t->call->f;
+  if (t->state == TRY_WAITING)
+    rn_pool_unwait(f->pool, &t->w);
+  waits_no_longer(t);
+  if (t->s != NULL)
+    give_up_stream(t, how);
+  detach_stream(t);
+  try_set_state(t, TRY_EV_ENDED);
+  f->stats.broken += how == RN_FORWARD_BROKEN;
+  f->stats.late += how == RN_FORWARD_LATE;
+  f->ops->ended(f->ctx, t->worker, how, t->latency_ns);
+}
+
+void try_spent(struct fwd_try *t) {
+  detach_stream(t);
+  try_set_state(t, TRY_EV_SPENT);
+}
+
+void try_lost(struct fwd_try *t) {
+  detach_stream(t);
+  try_failed(t, RN_FORWARD_BROKEN, WHY_BROKEN);
+}
+
+void try_wins(struct fwd_try *t) {
+  struct fwd_call *k = t->call;
+  struct rn_forward *f = k->f;
+  struct fwd_try *other = other_of(t);
+  k->from = t;
+  k->keep = false;
+  t->latency_ns = forward_now(f) - t->begun_ns;
+  if (try_is_live(other)) {
+    f->stats.hedge_wins += t->begun_ns > other->begun_ns;
+    try_end(other, RN_FORWARD_DROPPED);
+  }
+  if (!buf_empty(&k->req))
+    pump_settle(k);
+}
+
+/* ---- retries ---- */
+
+/* Whether another worker can be tried: the request is kept from its start, no answer has begun, and
+ * the route allows more tries. */
+static bool can_repeat(const struct fwd_call *k) {
+  return k->from == NULL && k->req.base == 0 && k->tried_count < k->route->tries;
+}
+
+static bool allowed(const struct fwd_call *k) {
+  struct rn_forward *f = k->f;
+  if (f->ops->may_retry(f->ctx, k->route))
+    return true;
+  f->stats.retry_refused++;
+  return false;
+}
+
+/* If nothing was sent, no worker has started on the call, and another try adds no load: no budget
+ * needed. */
+static bool may_repeat(const struct fwd_call *k, bool was_sent) {
+  return can_repeat(k) && (!was_sent || (k->keep && allowed(k)));
+}
+
+void try_failed(struct fwd_try *t, enum rn_forward_outcome how, enum fwd_why why) {
+  struct fwd_call *k = t->call;
+  struct rn_forward *f = k->f;
+  bool was_sent = t->state != TRY_WAITING;
+  f->stats.unreached += !was_sent;
+  try_end(t, how);
+  if (k->from != NULL && k->from != t) /* the other try is answering */
+    return;
+  if (k->from == NULL && try_is_live(other_of(t)))
+    return;
+  if (!may_repeat(k, was_sent)) {
+    end_by_worker(k, why);
+    return;
+  }
+  f->stats.retries++;
+  int err = try_begin(k, t, NULL, 0);
+  if (err != RN_OK) {
+    end_failed(k, err == RN_ERR_LIMIT ? WHY_OVERLOAD : why);
+    return;
+  }
+  pump_to_worker(t);
+  pump_settle(k);
+}
+
+void try_rejected(struct fwd_try *t) {
+  struct fwd_call *k = t->call;
+  try_end(t, RN_FORWARD_DROPPED);
+  if (k->from == t || (k->from == NULL && !try_is_live(other_of(t))))
+    end_by_worker(k, WHY_RESET);
+}
+
+/* Needs no budget: the worker did next to nothing, and made-up names must not use the budget up. */
+bool try_elsewhere(struct fwd_try *t) {
+  struct fwd_call *k = t->call;
+  struct fwd_try *other = other_of(t);
+  if (!try_is_live(other)) {
+    if (!k->keep || !can_repeat(k) || try_begin(k, other, NULL, 0) != RN_OK)
+      return false;
+    k->f->stats.retries++;
+    pump_to_worker(other);
+  }
+  k->reading = (struct fwd_reading){ 0 };
+  k->is_error = false;
+  try_end(t, RN_FORWARD_ANSWERED);
+  pump_settle(k);
+  call_arm(k);
+  return true;
+}
+
+/* ---- slow workers ---- */
+
+static uint64_t waited_from_ns(const struct fwd_call *k, const struct fwd_try *t) {
+  return rn_wheel_since(k->f->wheel, t->begun_ns > k->asked_ns ? t->begun_ns : k->asked_ns);
+}
+
+/* The only live try, which may get a hedge; NULL: there are two, or none. */
+static const struct fwd_try *alone(const struct fwd_call *k) {
+  const struct fwd_try *a = &k->tries[0], *b = &k->tries[1];
+  if (try_is_live(a) == try_is_live(b))
+    return NULL;
+  return try_is_live(a) ? a : b;
+}
+
+/* While the client is still sending its request, the worker is not late. */
+static bool may_look(const struct fwd_call *k) {
+  return !k->alone && k->keep && can_repeat(k) && call_is_asked(k);
+}
+
+static uint64_t hedge_at_ns(const struct fwd_call *k) {
+  const struct fwd_try *t = alone(k);
+  if (k->route->hedge_ns == 0 || t == NULL || !may_look(k))
+    return UINT64_MAX;
+  return waited_from_ns(k, t) + k->route->hedge_ns;
+}
+
+static uint64_t late_at_ns(const struct fwd_call *k, const struct fwd_try *t) {
+  if (k->route->cfg->try_timeout_ns == 0 || !try_is_live(t) || !may_look(k))
+    return UINT64_MAX;
+  return waited_from_ns(k, t) + k->route->cfg->try_timeout_ns;
+}
+
+uint64_t try_look_ns(const struct fwd_call *k) {
+  uint64_t at = hedge_at_ns(k);
+  for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
+    uint64_t late = late_at_ns(k, &k->tries[i]);
+    at = late < at ? late : at;
+  }
+  return at;
+}
+
+/* Begins a second try beside `slow`. False: that is not possible, and is not attempted again. */
+static bool begin_hedge(struct fwd_call *k, struct fwd_try *slow) {
+  struct fwd_try *t = other_of(slow);
+  k->alone = (slow->state != TRY_WAITING && !allowed(k)) || try_begin(k, t, NULL, 0) != RN_OK;
+  if (k->alone)
+    return false;
+  pump_to_worker(t);
+  pump_settle(k);
+  return true;
+}
+
+/* Replaces a late try with a try at another worker. If there is no other worker, the late try goes
+ * on. */
+static void replace_late(struct fwd_try *t) {
+  struct fwd_call *k = t->call;
+  bool other = try_is_live(other_of(t));
+  if (!other && !begin_hedge(k, t))
+    return;
+  k->f->stats.retries += !other;
+  try_end(t, RN_FORWARD_LATE);
+  pump_settle(k);
+}
+
+void try_look(struct fwd_call *k) {
+  struct rn_forward *f = k->f;
+  for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
+    if (late_at_ns(k, &k->tries[i]) <= forward_now(f)) {
+      replace_late(&k->tries[i]);
+      return;
+    }
+  }
+  if (hedge_at_ns(k) <= forward_now(f))
+    f->stats.hedges += begin_hedge(k, &k->tries[alone(k) != &k->tries[0]]);
+}

@@ -1,0 +1,364 @@
+/* lib/rpc/forward/pool_conn.c: the life of a pooled connection. */
+#include "rpc/forward/pool_priv.h"
+#include "util/err.h"
+
+#define DEFAULT_NAME  "localhost"
+#define CLOSE_CODE    0 /* NO_ERROR */
+#define DIAL_EVERY_NS UINT64_C(1000000)
+/* A peer that ends connections sooner gets a back-off, like one that cannot be dialled. */
+#define SHORT_LIFE_NS UINT64_C(1000000000)
+
+/* ---- state ---- */
+
+#define NOT_ALLOWED 0xff
+static const uint8_t link_next[LINK_STATE_COUNT][LINK_EV_COUNT] = {
+  [LINK_DIALLING] = { LINK_READY, LINK_CLOSING },
+  [LINK_READY] = { NOT_ALLOWED, LINK_CLOSING },
+  [LINK_CLOSING] = { NOT_ALLOWED, NOT_ALLOWED },
+};
+
+static void link_set_state(struct pool_link *l, enum link_event ev) {
+  uint8_t next = link_next[l->state][ev];
+  RN_ASSERT(next != NOT_ALLOWED);
+  l->state = next;
+}
+
+bool link_is_usable(const struct pool_link *l) {
+  return l->state == LINK_READY && rn_quic_conn_is_ready(l->c) &&
+         rn_quic_conn_streams_left(l->c) > 0;
+}
+
+static void set_idle(struct pool_link *l, bool idle) {
+  struct rn_pool *p = l->pool;
+  if (idle == !rn_list_empty(&l->idle_node))
+    return;
+  if (idle) {
+    rn_list_push_back(&p->idle, &l->idle_node);
+    p->stats.conns_idle++;
+  } else {
+    rn_list_remove(&l->idle_node);
+    p->stats.conns_idle--;
+  }
+}
+
+/* Detaches l from its peer, and from the counts of connections in use. A connection that has
+ * lasted ends the peer's series of failures. */
+static void link_detach(struct pool_link *l) {
+  struct rn_pool *p = l->pool;
+  struct pool_peer *peer = l->peer;
+  if (peer == NULL)
+    return;
+  set_idle(l, false);
+  if (l->state == LINK_DIALLING) {
+    peer->dialling--;
+    p->stats.conns_dialling--;
+  } else {
+    p->stats.conns_ready--;
+    if (pool_now(p) - l->ready_ns >= SHORT_LIFE_NS)
+      peer->failures = 0;
+  }
+  peer->link_count--;
+  if (peer->last == l)
+    peer->last = NULL;
+  rn_list_remove(&l->peer_node);
+  rn_wheel_cancel(p->wheel, &l->timer);
+  l->peer = NULL;
+}
+
+void link_close(struct pool_link *l) {
+  link_detach(l);
+  link_set_state(l, LINK_EV_CLOSE);
+  rn_quic_conn_close(l->c, CLOSE_CODE);
+}
+
+/* ---- failures ---- */
+
+static void back_off(struct rn_pool *p, struct pool_peer *peer) {
+  uint64_t wait_ns = p->cfg.backoff_first_ns;
+  for (uint32_t i = 0; i < peer->failures && wait_ns < p->cfg.backoff_most_ns; i++)
+    wait_ns *= 2;
+  if (wait_ns > p->cfg.backoff_most_ns)
+    wait_ns = p->cfg.backoff_most_ns;
+  peer->failures++;
+  peer->retry_ns = pool_now(p) + wait_ns;
+}
+
+/* Whether the peer has a connection, ready or being dialled, that can still serve its waiters. */
+static bool has_links(const struct pool_peer *peer) { return peer->link_count > 0; }
+
+static void dial_failed(struct rn_pool *p, struct pool_peer *peer, int err) {
+  p->stats.dial_failures++;
+  back_off(p, peer);
+  if (!has_links(peer))
+    peer_fail(p, peer, err);
+  else
+    peer_settle(p, peer);
+}
+
+/* ---- numbers ---- */
+
+/* The number of a lost connection is used again. So its successor reaches the same lcore of the
+ * peer, and not the lcore that another connection reaches already. The peer must have fewer than 64
+ * links. */
+static uint8_t free_number(const struct pool_peer *peer) {
+  uint64_t used = 0;
+  for (const struct rn_list *n = peer->links.next; n != &peer->links; n = n->next)
+    used |= UINT64_C(1) << RN_LIST_ENTRY(n, struct pool_link, peer_node)->nth;
+  return (uint8_t)__builtin_ctzll(~used);
+}
+
+/* The connections with the lowest numbers are kept warm, because they reach different lcores. */
+static bool lacks_warm(const struct rn_pool *p, const struct pool_peer *peer) {
+  return peer->warm > 0 && peer->link_count < p->cfg.conns_per_peer &&
+         free_number(peer) < peer->warm;
+}
+
+/* ---- dials ---- */
+
+/* Warm peers and peers with waiters are dialled again. */
+static void dial_again(struct rn_pool *p, struct pool_peer *peer) {
+  peer->more |= !rn_list_empty(&peer->waiters);
+  if (peer->more || lacks_warm(p, peer))
+    peer_wants_dial(p, peer);
+  peer_settle(p, peer);
+}
+
+static void link_on_timer(struct rn_timer *t);
+
+static bool wants_dial(const struct rn_pool *p, const struct pool_peer *peer) {
+  return lacks_warm(p, peer) ||
+         (peer->more && peer->dialling == 0 && peer->link_count < p->cfg.conns_per_peer);
+}
+
+/* Takes an object for one more connection. If there is none, closes an idle connection.
+ * RN_ERR_AGAIN: try again when that connection is gone; RN_ERR_LIMIT. */
+static int take_room(struct rn_pool *p, struct pool_link **out) {
+  bool full = rn_slab_free_count(p->links) == 0;
+  if (full && p->stats.conns > p->stats.conns_ready + p->stats.conns_dialling)
+    return RN_ERR_AGAIN; /* one is being closed */
+  if (full && !rn_list_empty(&p->idle)) {
+    struct pool_link *oldest = RN_LIST_ENTRY(p->idle.next, struct pool_link, idle_node);
+    struct pool_peer *owner = oldest->peer;
+    p->stats.evicted++;
+    link_close(oldest);
+    peer_settle(p, owner);
+    return RN_ERR_AGAIN;
+  }
+  *out = rn_slab_take(p->links);
+  if (*out != NULL)
+    return RN_OK;
+  p->stats.conn_limit++;
+  return RN_ERR_LIMIT;
+}
+
+static int pool_dial(struct rn_pool *p, struct pool_peer *peer) {
+  struct rn_path path = { .remote = peer->addr };
+  struct pool_link *l;
+  const uint8_t nth = free_number(peer);
+  const bool urgent = !rn_list_empty(&peer->waiters);
+  int err = p->local != NULL ? p->local(p->ctx, &peer->addr, nth, urgent, &path.local) : RN_OK;
+  if (err != RN_OK)
+    return err == RN_ERR_AGAIN ? RN_ERR_AGAIN : RN_ERR_REFUSED;
+  err = take_room(p, &l);
+  if (err != RN_OK)
+    return err;
+  *l = (struct pool_link){ .pool = p, .peer = peer, .nth = nth };
+  const char *name = p->cfg.server_name != NULL ? p->cfg.server_name : DEFAULT_NAME;
+  err = rn_quic_connect_tls(p->quic, pool_now(p), &path, name, p->cfg.tls, &l->c);
+  if (err != RN_OK) {
+    rn_slab_give(p->links, l);
+    return err == RN_ERR_LIMIT ? RN_ERR_LIMIT : RN_ERR_REFUSED;
+  }
+  rn_list_init(&l->idle_node);
+  rn_timer_init(&l->timer, link_on_timer);
+  rn_list_push_back(&peer->links, &l->peer_node);
+  rn_quic_conn_set_user(l->c, l);
+  if (p->stream_ev != NULL)
+    rn_quic_conn_own(l->c, p->stream_ev, p->stream_owner);
+  rn_quic_conn_keep_alive(l->c, p->cfg.keep_alive_ns);
+  rn_wheel_set(p->wheel, &l->timer, pool_now(p) + p->cfg.dial_timeout_ns);
+  peer->link_count++;
+  peer->dialling++;
+  p->stats.conns++;
+  p->stats.conns_dialling++;
+  p->stats.dials++;
+  return RN_OK;
+}
+
+static void dial_as_wanted(struct rn_pool *p, struct pool_peer *peer) {
+  while (wants_dial(p, peer)) {
+    if (peer_in_backoff(p, peer)) {
+      if (peer->warm > 0)
+        rn_wheel_set(p->wheel, &peer->timer, peer->retry_ns);
+      if (!has_links(peer))
+        peer_fail(p, peer, RN_ERR_REFUSED);
+      return;
+    }
+    peer->more = false;
+    int err = pool_dial(p, peer);
+    if (err == RN_ERR_AGAIN) {
+      /* To the end of the queue, so that a peer that does not answer delays no other peer. */
+      peer->more = true;
+      rn_list_push_back(&p->to_dial, &peer->dial_node);
+      return;
+    }
+    if (err != RN_OK) {
+      dial_failed(p, peer, err);
+      dial_again(p, peer);
+      return;
+    }
+  }
+  peer->more = false;
+}
+
+/* One peer at a time: a dial costs as much as a hundred calls, and remote peers may cause many
+ * dials. */
+void pool_on_dial_timer(struct rn_timer *t) {
+  struct rn_pool *p = RN_LIST_ENTRY(t, struct rn_pool, dial_timer);
+  if (rn_list_empty(&p->to_dial))
+    return;
+  struct pool_peer *peer = RN_LIST_ENTRY(p->to_dial.next, struct pool_peer, dial_node);
+  rn_list_remove(&peer->dial_node);
+  dial_as_wanted(p, peer);
+  peer_settle(p, peer);
+  if (!rn_list_empty(&p->to_dial))
+    rn_wheel_set(p->wheel, t, pool_now(p) + DIAL_EVERY_NS);
+}
+
+/* ---- events ---- */
+
+struct rn_pool *rn_pool_of(const struct rn_quic_conn *c) {
+  const struct pool_link *l = rn_quic_conn_user(c);
+  return l != NULL ? l->pool : NULL;
+}
+
+/* While we stood still we sent no PING, so the peer had no reason to say anything. */
+static uint64_t silent_since_ns(const struct pool_link *l) {
+  return rn_wheel_since(l->pool->wheel, rn_quic_conn_heard_ns(l->c));
+}
+
+static uint64_t look_at_ns(const struct pool_link *l) {
+  const struct rn_pool_config *cfg = &l->pool->cfg;
+  uint64_t at = pool_now(l->pool) + cfg->dial_timeout_ns; /* limits may change while it runs */
+  if (cfg->idle_timeout_ns != 0 && l->used_ns + cfg->idle_timeout_ns < at)
+    at = l->used_ns + cfg->idle_timeout_ns;
+  if (cfg->silence_ns != 0 && silent_since_ns(l) + cfg->silence_ns < at)
+    at = silent_since_ns(l) + cfg->silence_ns;
+  return at;
+}
+
+void rn_pool_conn_ready(struct rn_pool *p, struct rn_quic_conn *c) {
+  struct pool_link *l = rn_quic_conn_user(c);
+  if (l->state != LINK_DIALLING)
+    return;
+  struct pool_peer *peer = l->peer;
+  link_set_state(l, LINK_EV_READY);
+  peer->dialling--;
+  p->stats.conns_dialling--;
+  p->stats.conns_ready++;
+  l->ready_ns = l->used_ns = pool_now(p);
+  set_idle(l, true);
+  rn_wheel_set(p->wheel, &l->timer, look_at_ns(l));
+  peer_serve(p, peer);
+}
+
+void rn_pool_conn_closed(struct rn_pool *p, struct rn_quic_conn *c) {
+  struct pool_link *l = rn_quic_conn_user(c);
+  struct pool_peer *peer = l->peer;
+  bool was_ready = l->state == LINK_READY;
+  uint64_t ready_ns = l->ready_ns;
+  link_detach(l);
+  RN_ASSERT(l->streams == 0);
+  rn_slab_give(p->links, l);
+  p->stats.conns--;
+  rn_quic_conn_set_user(c, NULL);
+  if (peer == NULL) /* we closed it */
+    return;
+  if (!was_ready) {
+    dial_failed(p, peer, RN_ERR_REFUSED);
+  } else {
+    p->stats.lost++;
+    if (pool_now(p) - ready_ns < SHORT_LIFE_NS)
+      back_off(p, peer);
+  }
+  dial_again(p, peer);
+}
+
+void rn_pool_streams_available(struct rn_pool *p, struct rn_quic_conn *c) {
+  struct pool_link *l = rn_quic_conn_user(c);
+  if (l->peer != NULL)
+    peer_serve(p, l->peer);
+}
+
+void rn_pool_stream_opened(struct rn_quic_conn *c) {
+  struct pool_link *l = rn_quic_conn_user(c);
+  if (l->streams++ == 0)
+    set_idle(l, false);
+  l->pool->stats.streams++;
+}
+
+void rn_pool_stream_closed(struct rn_quic_conn *c) {
+  struct pool_link *l = rn_quic_conn_user(c);
+  struct rn_pool *p = l->pool;
+  RN_ASSERT(l->streams > 0);
+  p->stats.streams--;
+  if (--l->streams > 0)
+    return;
+  l->used_ns = pool_now(p);
+  set_idle(l, l->state == LINK_READY);
+}
+
+/* ---- time ---- */
+
+static void dial_too_late(struct rn_pool *p, struct pool_link *l) {
+  struct pool_peer *peer = l->peer;
+  p->stats.dial_timeouts++;
+  link_close(l);
+  dial_failed(p, peer, RN_ERR_TIMEOUT);
+  dial_again(p, peer);
+}
+
+/* Whether l can go because it has no streams. */
+static bool is_spare(const struct rn_pool *p, const struct pool_link *l) {
+  const struct pool_peer *peer = l->peer;
+  if (l->streams > 0)
+    return false;
+  if (l->nth >= p->cfg.conns_per_peer) /* the limit was higher when l was dialled */
+    return true;
+  return p->cfg.idle_timeout_ns != 0 && pool_now(p) - l->used_ns >= p->cfg.idle_timeout_ns &&
+         l->nth >= peer->warm && peer->link_count - peer->dialling > peer->warm;
+}
+
+static void look_at(struct rn_pool *p, struct pool_link *l) {
+  const struct rn_pool_config *cfg = &p->cfg;
+  struct pool_peer *peer = l->peer;
+  bool silent = cfg->silence_ns != 0 && pool_now(p) - silent_since_ns(l) >= cfg->silence_ns;
+  if (silent || is_spare(p, l)) {
+    if (silent)
+      p->stats.silent_closed++;
+    else
+      p->stats.idle_closed++;
+    link_close(l);
+    if (silent)
+      back_off(p, peer);
+    dial_again(p, peer);
+    return;
+  }
+  if (l->streams > 0 || cfg->idle_timeout_ns == 0 ||
+      pool_now(p) - l->used_ns >= cfg->idle_timeout_ns)
+    l->used_ns = pool_now(p); /* in use, or kept warm: check again a timeout later */
+  rn_wheel_set(p->wheel, &l->timer, look_at_ns(l));
+}
+
+static void link_on_timer(struct rn_timer *t) {
+  struct pool_link *l = RN_LIST_ENTRY(t, struct pool_link, timer);
+  if (l->state != LINK_DIALLING)
+    look_at(l->pool, l);
+  else if (!rn_wheel_excuse(l->pool->wheel, t, l->pool->cfg.dial_timeout_ns))
+    dial_too_late(l->pool, l);
+}
+
+void peer_on_timer(struct rn_timer *t) {
+  struct pool_peer *peer = RN_LIST_ENTRY(t, struct pool_peer, timer);
+  peer_wants_dial(peer->pool, peer);
+}

@@ -1,0 +1,40 @@
+/* tools/call/terminal.c */
+#include "tools/call/terminal.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "util/text.h"
+
+void rn_terminal_put(FILE *to, const void *text, size_t len, bool lines) {
+  const char *p = text;
+  size_t begin = 0; /* of the bytes that are fine, and not written yet */
+  for (size_t at = 0; at < len;) {
+    uint32_t c = 0;
+    const size_t bytes = rn_text_char(p + at, len - at, &c);
+    if (bytes > 0 && (rn_text_printable(p + at, bytes) || (lines && (c == '\n' || c == '\t')))) {
+      at += bytes;
+      continue;
+    }
+    fwrite(p + begin, 1, at - begin, to);
+    fprintf(to, "\\x%02x", (unsigned char)p[at]);
+    begin = ++at;
+  }
+  if (begin < len)
+    fwrite(p + begin, 1, len - begin, to);
+}
+
+bool rn_terminal_result(const char *program, const void *data, size_t len, bool newline) {
+  if (isatty(STDOUT_FILENO))
+    rn_terminal_put(stdout, data, len, true);
+  else if (len > 0)
+    fwrite(data, 1, len, stdout);
+  if (newline)
+    putchar('\n');
+  if (fflush(stdout) == 0 && !ferror(stdout))
+    return true;
+  fprintf(stderr, "%s: the answer cannot be written to standard output: %s\n", program,
+          strerror(errno));
+  return false;
+}

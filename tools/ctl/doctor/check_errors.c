@@ -1,0 +1,65 @@
+/* tools/ctl/doctor/check_errors.c: calls that fail. */
+#include "tools/ctl/doctor/check.h"
+
+#define ERROR_SHARE  0.01
+#define ERRORS_LEAST 5
+#define MOST         0.8
+
+static const struct reason {
+  const char *counter, *why, *command;
+} reasons[] = {
+  { "rpc.errors_handler", "the method itself returned an error", "rpcnetctl methods" },
+  { "forward.answered_errors", "a worker answered with an error", "rpcnetctl workers" },
+  { "rpc.errors_unknown", "nobody serves the method", "rpcnetctl apps" },
+  { "rpc.errors_denied", "rpc.access does not allow the client", "rpcnetctl trace" },
+  { "rpc.errors_timeout", "they took longer than rpc.request_timeout", "rpcnetctl methods" },
+  { "rpc.errors_response", "the result was above rpc.max_response_bytes", "rpcnetctl methods" },
+  { "rpc.errors_overload", "the node had no room for them", "rpcnetctl doctor limits" },
+  { "rpc.too_large", "the request was above rpc.max_request_bytes", "rpcnetctl connections" },
+  { "forward.errors_no_worker", "their route had no worker", "rpcnetctl workers" },
+  { "forward.errors_timeout", "the worker did not answer in time", "rpcnetctl workers" },
+  { "forward.errors_broken", "the worker was lost with the call", "rpcnetctl workers" },
+  { "forward.errors_route", "their route had max_in_flight calls", "rpcnetctl doctor limits" },
+  { "forward.errors_overload", "the director had no room for them", "rpcnetctl doctor limits" },
+};
+#define OF_METHODS 2 /* the first reasons: such an error can be the right answer */
+
+/* The worker that gave most of these errors without getting most of the calls; NULL: none did. */
+static const char *worst_worker(const struct rn_span *s, double errors) {
+  yyjson_val *rows = rn_span_status(s, "/workers"), *row;
+  const char *worst = NULL;
+  double all_calls = 0, its_calls = 0;
+  size_t i, count;
+  yyjson_arr_foreach(rows, i, count, row) {
+    const char *name = rn_json_text(row, "name");
+    const double calls = rn_span_row_growth(s, "workers", name, "calls");
+    all_calls += calls;
+    if (rn_span_row_growth(s, "workers", name, "errors") > MOST * errors) {
+      worst = name;
+      its_calls = calls;
+    }
+  }
+  return its_calls < MOST * all_calls ? worst : NULL;
+}
+
+void rn_doctor_errors(const struct rn_span *s, struct rn_finding *f) {
+  const double calls = rn_span_calls(s);
+  const struct reason *most = reasons;
+  double errors = 0;
+  for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++) {
+    errors += rn_span_growth(s, reasons[i].counter);
+    if (rn_span_growth(s, reasons[i].counter) > rn_span_growth(s, most->counter))
+      most = &reasons[i];
+  }
+  if (errors < ERRORS_LEAST || errors <= ERROR_SHARE * calls) {
+    rn_found(f, RN_CHECK_FINE, "%.0f of %.0f calls failed", errors, calls);
+    return;
+  }
+  const double of_most = rn_span_growth(s, most->counter);
+  const char *worker = most == &reasons[1] ? worst_worker(s, of_most) : NULL;
+  rn_found(f, most < reasons + OF_METHODS && worker == NULL ? RN_CHECK_NOTE : RN_CHECK_SLOW,
+           "%.0f of %.0f calls failed, %.0f of them because %s%s%s", errors,
+           calls > errors ? calls : errors, of_most, most->why, worker != NULL ? ", mostly " : "",
+           worker != NULL ? worker : "");
+  rn_command(f, "%s", most->command);
+}

@@ -1,0 +1,69 @@
+/* tools/ctl/doctor/check_throughput.c: the symptom "fewer than 100,000 calls a second". Mostly
+ * the clients do not ask for more, and that is no finding. */
+#include "tools/ctl/doctor/check.h"
+
+#define ENOUGH_PER_S 100000
+#define HAS_TIME     0.5 /* busy share */
+
+static double least_busy(const struct rn_span *s) {
+  double least = 1;
+  for (uint32_t i = 0; i < rn_span_lcore_count(s); i++) {
+    const double busy = rn_span_usual(s, "/dataplane/lcores/%u/busy_share", i);
+    least = busy < least ? busy : least;
+  }
+  return least;
+}
+
+/* Of the fuller direction; 0 if the speed is not known. */
+static double link_share(const struct rn_span *s) {
+  const double speed = 1e6 * yyjson_get_num(rn_span_status(s, "/port/mbit_per_s"));
+  const double in = rn_span_growth(s, "port.rx_bytes"), out = rn_span_growth(s, "port.tx_bytes");
+  return speed > 0 ? 8 * (in > out ? in : out) / s->seconds / speed : 0;
+}
+
+static void explain_busy(const struct rn_span *s, struct rn_finding *f, struct rn_span_peak busy) {
+  rn_found_more(f, ": lcore %u is %.0f %% busy", busy.lcore_idx, 100 * busy.value);
+  if (rn_span_found(s, RN_DOCTOR_handshakes)) {
+    rn_span_blame(s, f, RN_DOCTOR_handshakes);
+  } else if (least_busy(s) < HAS_TIME) {
+    rn_found_more(f, ", and another lcore only %.0f %%", 100 * least_busy(s));
+    rn_wanted(f, "clients on more UDP ports: one lcore serves all that comes from one port");
+    rn_command(f, "rpcnetctl connections --lcore %u", busy.lcore_idx);
+  } else {
+    rn_wanted(f, "more than %u lcores (lcores.count), or more nodes", rn_span_lcore_count(s));
+    rn_command(f, RN_DOCTOR_RESTART);
+  }
+}
+
+void rn_doctor_throughput(const struct rn_span *s, struct rn_finding *f) {
+  static const enum rn_doctor_check causes[] = { RN_DOCTOR_limits, RN_DOCTOR_pool,
+                                                 RN_DOCTOR_workers, RN_DOCTOR_frames };
+  const double per_s = rn_span_calls(s) / s->seconds;
+  const struct rn_span_peak busy = rn_span_peak(s, "busy_share");
+  rn_found(f, RN_CHECK_SLOW, "%.0f calls/s", per_s);
+  if (busy.value > RN_DOCTOR_FULL) {
+    explain_busy(s, f, busy);
+    return;
+  }
+  if (link_share(s) > RN_DOCTOR_FULL) {
+    rn_found_more(f, ": the link is %.0f %% full", 100 * link_share(s));
+    rn_wanted(f, "a faster link, more nodes, or smaller requests and answers");
+    return;
+  }
+  for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]) && per_s < ENOUGH_PER_S; i++) {
+    if (rn_span_found(s, causes[i])) {
+      f->verdict = RN_CHECK_NOTE;
+      rn_found_more(f, ", perhaps fewer than clients want");
+      rn_span_blame(s, f, causes[i]);
+      return;
+    }
+  }
+  f->verdict = RN_CHECK_FINE;
+  rn_found_more(f, ", and no lcore is more than %.0f %% busy", 100 * busy.value);
+  if (per_s > 0 && per_s < ENOUGH_PER_S) /* Little's law */
+    rn_found_more(f,
+                  ": clients ask for no more. At %.2f ms a call, %.2f are in the node at a time; "
+                  "for more calls, send more at a time",
+                  rn_span_usual(s, "/calls/p50_us") / 1e3,
+                  per_s * rn_span_usual(s, "/calls/p50_us") / 1e6);
+}

@@ -1,0 +1,83 @@
+/* tools/ctl/rpcnetctl_call.c: the command that calls a method. */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <rpcnet/client.h>
+
+#include "tools/ctl/rpcnetctl.h"
+#include "tools/call/terminal.h"
+
+#define PARAMS_MAX ((size_t)64 << 20)
+
+/* Reads all of a file, or standard input. NULL: that failed, and the reason is printed. */
+static char *read_params(const char *name, size_t *bytes) {
+  FILE *f = strcmp(name, "-") == 0 ? stdin : fopen(name, "rb");
+  char *data = malloc(PARAMS_MAX + 1);
+  if (f != NULL && data != NULL)
+    *bytes = fread(data, 1, PARAMS_MAX + 1, f);
+  if (f != NULL && data != NULL && !ferror(f) && *bytes <= PARAMS_MAX) {
+    if (f != stdin)
+      fclose(f);
+    return data;
+  }
+  if (f != NULL && data != NULL && !ferror(f))
+    fprintf(stderr, "rpcnetctl: %s: is longer than %zu bytes\n", name, PARAMS_MAX);
+  else
+    perror(name);
+  if (f != NULL && f != stdin)
+    fclose(f);
+  free(data);
+  return NULL;
+}
+
+static int print_json(const struct rpcnet_answer *a) {
+  yyjson_mut_doc *doc = yyjson_mut_doc_new(NULL);
+  yyjson_mut_val *root = yyjson_mut_obj(doc);
+  yyjson_mut_doc_set_root(doc, root);
+  yyjson_mut_obj_add_bool(doc, root, "ok", a->status == RPCNET_ANSWER_OK);
+  yyjson_mut_obj_add_bool(doc, root, "may_have_run", a->may_have_run != 0);
+  yyjson_mut_obj_add_strn(doc, root, "text", a->data, a->len);
+  /* With both flags, bytes that are not UTF-8 become U+FFFD. */
+  char *text =
+      yyjson_mut_write(doc, YYJSON_WRITE_ALLOW_INVALID_UNICODE | YYJSON_WRITE_ESCAPE_UNICODE, NULL);
+  const bool written = text != NULL && rn_terminal_result("rpcnetctl", text, strlen(text), true);
+  if (text == NULL)
+    fputs("rpcnetctl: there is no memory for the answer as JSON\n", stderr);
+  free(text);
+  yyjson_mut_doc_free(doc);
+  return written && a->status == RPCNET_ANSWER_OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+/* Prints the result. On a terminal it adds a newline. */
+static int print_answer(const struct rpcnet_answer *a) {
+  if (a->status != RPCNET_ANSWER_OK) {
+    fputs("rpcnetctl: ", stderr);
+    rn_terminal_put(stderr, a->data, a->len, false);
+    putc('\n', stderr);
+    return EXIT_FAILURE;
+  }
+  return rn_terminal_result("rpcnetctl", a->data, a->len, isatty(STDOUT_FILENO)) ? EXIT_SUCCESS
+                                                                                 : EXIT_FAILURE;
+}
+
+int rn_ctl_call(const struct rn_ctl_args *a) {
+  const struct rpcnet_client_options o = { RPCNET_SIZE(o), .ca = a->ca, .cert = a->cert,
+                                           .key = a->key, .server_name = a->server_name };
+  const char *given = a->operand_count > 1 ? a->operands[1] : "";
+  const bool is_file = given[0] == '@' || strcmp(given, "-") == 0;
+  const uint32_t seconds = a->seconds != UINT32_MAX ? a->seconds : 30;
+  size_t bytes = strlen(given);
+  char *file = is_file ? read_params(given + (given[0] == '@'), &bytes) : NULL;
+  if (is_file && file == NULL)
+    return EXIT_FAILURE;
+  struct rpcnet_client *cl = rpcnet_client_open(a->to, &o);
+  struct rpcnet_answer *answer =
+      rpcnet_client_call(cl, a->operands[0], is_file ? file : given, bytes,
+                         seconds < UINT32_MAX / 1000 ? seconds * 1000 : UINT32_MAX);
+  const int status = a->json ? print_json(answer) : print_answer(answer);
+  rpcnet_answer_free(answer);
+  rpcnet_client_close(cl);
+  free(file);
+  return status;
+}
