@@ -1,5 +1,5 @@
 /* control/apps/apps.h: applications that attach to this node and serve methods (attach/hello.h,
- * docs/quickstart.md). Control accepts them and gives each attachment a region that the data plane
+ * docs/services.md). Control accepts them and gives each attachment a region that the data plane
  * maps (attach/map.h). It tells the lcores which application serves which method (APP_* of
  * schema/messages.def). Calls do not pass through control. On the event loop. */
 #pragma once

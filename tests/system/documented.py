@@ -31,12 +31,13 @@ from documents import FENCE, documents  # noqa: E402
 from tree import Tree, line_of  # noqa: E402
 
 ON_MACHINE = "RPCNET_IN_ENV" in os.environ
-WITH_DOCKER = re.compile(r"\b(docker|cargo)\b|tools/(topology|image)\b")
+WITH_DOCKER = re.compile(r"\b(docker|cargo)\b|tools/(demo|topology|image)\b")
 # Commands that run until Ctrl-C, or for minutes. They get three seconds.
 ENDLESS = re.compile(r"--watch|valgrind|rpcnet-bench capacity|openssl speed")
 # Pairs of a pattern in a document and the text that runs instead.
 INSTEAD = (
     (r"(--duration |--seconds |--rounds |-max_total_time=|-- sleep )\d+", r"\g<1>1"),  # results do not matter here
+    (r"(?m)^tools/demo$", r"\g<0> --seconds 1"),
     (r"tidy\.py all\b", "tidy.py text commands"),  # the suite tidy runs all
     (r"(?m)^rpcnetctl drain$", r"\g<0>; systemctl restart rpcnet"),  # later blocks need the node
     (r"(\$PWD/)?\.\./|/path/to/", "$READER/"),  # files beside the clone
@@ -205,7 +206,7 @@ docker network create --subnet 192.0.2.0/24 --gateway 192.0.2.254 rpcnet-host
 docker run -d --name my-host --network rpcnet-host --ip 192.0.2.1 --entrypoint sleep rpcnet infinity
 tools/certs --name node-1 "$READER/etc"
 """
-# tests/interop/run has built the worker of docs/cluster.md, and the crates for the client of README.md.
+# tests/interop/run has built the worker of docs/cluster.md, and the crates for the client of docs/clients.md.
 FOR_DOCKER = r"""
 attached() { timeout 60 sh -c 'until docker exec rpcnet-node rpcnetctl apps | grep greet; do sleep 0.2; done' || { cat "$READER/log"; return 1; }; }
 cargo() {

@@ -65,7 +65,7 @@ class Scene:
 
     def quickstart(self):
         """Runs rpcnet-gen, cc, ./server, sleep, export and ./client as written. The installed build stands for docker, apt-get and meson."""
-        chapter = (ROOT / "docs/quickstart.md").read_text(encoding="utf-8").split("## A typed service")[1].split("\n## ")[0]
+        chapter = (ROOT / "docs/services.md").read_text(encoding="utf-8").split("## A typed service")[1].split("\n## ")[0]
         blocks = re.findall(r"^```sh run by tests/system/typed.py\n(.*?)^```", chapter, re.M | re.S)
         commands = re.sub(r"^(docker|apt-get|meson) .*\n|^export RPCNET_CA=.*\n", "", "".join(blocks), flags=re.M)
         commands = commands.replace("/rpcnet/", f"{ROOT}/").replace("172.28.80.10", self.node.place.ip4)
