@@ -97,6 +97,7 @@ struct message {
 struct ring {
   uint32_t size; /* 0: not told yet */
   struct vhost_vring_addr place;
+  bool placed; /* DPDK may still have an earlier place, so a place of zeros proves nothing */
   bool runs;
 };
 
@@ -181,7 +182,7 @@ static const char *take_memory(const struct message *m, const int *fds, size_t f
 static const char *start_ring(struct ring *q) {
   if (q->size < RING_MIN)
     return "a ring starts without a size, or with one below 32";
-  if (q->place.desc_user_addr % 16 != 0 || q->place.avail_user_addr % 2 != 0 ||
+  if (!q->placed || q->place.desc_user_addr % 16 != 0 || q->place.avail_user_addr % 2 != 0 ||
       q->place.used_user_addr % 4 != 0 || !ring_is_shared(q, gate.regions, gate.region_count))
     return "a ring is not in the shared memory";
   q->runs = true;
@@ -205,6 +206,7 @@ static const char *take_ring(const struct message *m, uint64_t idx) {
     if (q->runs)
       return "a ring that runs cannot move";
     q->place = m->place;
+    q->placed = true;
     return NULL;
   case GET_VRING_BASE: /* stops the ring, and DPDK forgets what it was told */
     *q = (struct ring){ 0 };

@@ -35,6 +35,9 @@ fuzz_targets = {
   'swim': wire_dep,
   'topo': topo_dep,
   'typed': zoo_dep,
+  # The gate is compiled into the target, which stands in for DPDK and takes out the gate's pauses.
+  'vhost_gate': declare_dependency(link_args: '-Wl,--wrap=nanosleep',
+    dependencies: [dep_dpdk_static.partial_dependency(compile_args: true, includes: true), sys_dep, topo_dep]),
   'worker_list': wire_dep,
 }
 fuzz_more = {
@@ -44,6 +47,7 @@ fuzz_more = {
   'control': files('../../tools/ctl/rpcnetctl_print.c'),
   'rpc_server': files('quic_model.c'),
   'sessions': files('duo.c'),
+  'vhost_gate': files('../../dataplane/port/vhost_gate.c'),
 }
 # Targets that make a handshake for each input, or simulate minutes of a cluster, get a fifth of
 # the changes.
