@@ -108,11 +108,16 @@ static void file_that_others_may_use_is_refused(void **state) {
   assert_int_equal(rn_secret_file_check(fd, why, sizeof(why)), RN_ERR_CONFIG);
   assert_string_equal(why, "is no regular file");
   close(fd);
-  if (geteuid() == 0) {
-    assert_int_equal(chown(path, 4711, 4711), 0);
-    assert_int_equal(load(), RN_ERR_CONFIG);
-    assert_non_null(strstr(why, "belongs to user 4711"));
-  }
+}
+
+static void a_file_of_another_user_is_refused(void **state) {
+  (void)state;
+  if (geteuid() != 0)
+    skip(); /* only root can give a file away */
+  write_file("1 " HEX, 0400);
+  assert_int_equal(chown(path, 4711, 4711), 0);
+  assert_int_equal(load(), RN_ERR_CONFIG);
+  assert_non_null(strstr(why, "belongs to user 4711"));
 }
 
 static void too_large_a_file_is_refused(void **state) {
@@ -181,6 +186,7 @@ int main(void) {
     cmocka_unit_test(sound_text_is_read),
     cmocka_unit_test(errors_name_the_line),
     cmocka_unit_test_setup_teardown(file_that_others_may_use_is_refused, setup, teardown),
+    cmocka_unit_test_setup_teardown(a_file_of_another_user_is_refused, setup, teardown),
     cmocka_unit_test_setup_teardown(too_large_a_file_is_refused, setup, teardown),
     cmocka_unit_test_setup_teardown(absent_file_is_made_once, setup, teardown),
     cmocka_unit_test_setup_teardown(rotation_adds_an_epoch_and_keeps_the_others, setup, teardown),

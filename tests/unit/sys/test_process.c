@@ -177,8 +177,9 @@ static void child_ends_when_its_parent_does(void **state) {
 
 static void child_that_became_another_user_does_too(void **state) {
   (void)state;
-  if (geteuid() == 0)
-    parent_dies("become");
+  if (geteuid() != 0)
+    skip(); /* only root can become another user */
+  parent_dies("become");
 }
 
 /* Runs body in a forked process; returns its wait status. */
