@@ -14,7 +14,7 @@ example: tools/in-env tests/tidy/lint.py --build build/debug clang_tidy ruff
 """
 import argparse
 import fcntl
-import hashlib
+import inspect
 import json
 import os
 import re
@@ -28,6 +28,7 @@ from pathlib import Path
 
 import old_files
 from old_files import new_files
+from passed import Passed
 from tree import Tree
 
 HERE = Path(__file__).resolve().parent
@@ -97,24 +98,30 @@ def flags_of(tree, flags, path):
 
 def check_clang_tidy(tree, o):
     """clang-tidy has nothing to say about new C files"""
-    setting = tool("clang-tidy", "--version").stdout + tree.read(".clang-tidy")
-    flags, paths, passed = compile_flags(tree, o.build), new_files(tree, "c"), o.cache / "lint/clang-tidy"
-    passed.mkdir(parents=True, exist_ok=True)
+    version = tool("clang-tidy", "--version").stdout
+    passed = Passed(tree, o.cache / "lint/clang-tidy", version, tree.read(".clang-tidy"), inspect.getsource(check_clang_tidy))
+    flags, paths = compile_flags(tree, o.build), new_files(tree, "c")
+    old = {path for _, path, _ in old_files.entries(tree)}
 
     def lint(path):
         directory, words = flags_of(tree, flags, path)
         file, words = f"{tree.root}/{path}", [*words, "-w", "-xc", "-D__clang_analyzer__"]
-        # The analyzer takes seconds for a file, so a text that has passed is not analysed again.
-        text = tool("clang", "-E", "-C", "-dD", *words, file, cwd=directory, good=None)
-        stamp = passed / hashlib.sha256((setting + text.stdout).encode()).hexdigest()
-        if text.returncode == 0 and stamp.exists():
+        # The analyzer takes seconds for a file, so a file that has passed is not analysed again.
+        options = [directory, *words]
+        if passed.holds(path, options):
             return []
+        rule = tool("clang", "-M", *words, file, cwd=directory, good=None)
+        record = passed.record([os.path.join(directory, name) for name in shlex.split(rule.stdout.replace("\\\n", " "))[1:]], options)
         got = tool("clang-tidy", "--quiet", f"--config-file={tree.root}/.clang-tidy", file, "--", *words, cwd=directory, good=None)
         # The analyzer follows calls into old headers. A file that does not compile was not checked at all.
-        found = [(where, line, why.replace(",-warnings-as-errors", "")) for where, line, why in findings(got, directory, tree)
+        every = findings(got, directory, tree)
+        found = [(where, line, why.replace(",-warnings-as-errors", "")) for where, line, why in every
                  if where in paths or "clang-diagnostic-error" in why]
-        if not found:
-            stamp.touch()
+        if not found and rule.returncode == 0:
+            # A finding in an old header counts as soon as that header leaves the list.
+            if any(where in old for where, _, _ in every):
+                record = passed.record([*record["inputs"], old_files.LIST], options)
+            passed.keep(path, record)
         return found
 
     return side_by_side(lint, paths)
@@ -145,13 +152,17 @@ def check_ruff(tree, o):
 
 def check_mypy(tree, o):
     """new Python files outside tests have type annotations, and mypy finds no error in them"""
-    tool("mypy", "--version")
-    found = []
+    # mypy itself takes a second to find out that nothing has changed. Any Python file may be imported.
+    inputs = [path for path in tree.paths if old_files.language(tree, path) == "python"]
+    passed, found = Passed(tree, o.cache / "lint/mypy-passed", tool("mypy", "--version").stdout, inspect.getsource(check_mypy), inputs), []
+    record = passed.record(inputs)
     # One at a time: scripts of different folders may have the same name.
-    for path in (path for path in new_files(tree, "python") if not path.startswith("tests/")):
+    for path in (path for path in new_files(tree, "python") if not path.startswith("tests/") and not passed.holds(path)):
         got = tool("mypy", "--disallow-untyped-defs", "--follow-imports=silent", "--ignore-missing-imports", "--scripts-are-modules",
                    "--config-file=", f"--cache-dir={o.cache}/lint/mypy", path, cwd=tree.root, good=None)
         found += findings(got, tree.root, tree)
+        if got.returncode == 0:
+            passed.keep(path, record)
     return found
 
 

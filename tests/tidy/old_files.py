@@ -39,10 +39,17 @@ def git(tree, *words):
     return got.stdout.splitlines() if got.returncode == 0 else None
 
 
+def always_listed(tree):
+    """The files that each committed version of the list had, by their paths in the commit. None without a history."""
+    versions = [git(tree, "show", f"{commit}:{LIST}") for commit in git(tree, "log", "--format=%H", "--", LIST) or []]
+    origins = [{line.split()[-1] for line in lines if line.strip() and not line.startswith("#")} for lines in versions if lines is not None]
+    return set.intersection(*origins) if origins else None
+
+
 def faults(tree):
     """Yields the line number and the text of each fault of the list."""
     had = git(tree, "ls-tree", "-r", "--name-only", COMMIT)
-    present, seen = set(tree.paths), set()
+    present, seen, listed = set(tree.paths), set(), always_listed(tree)
     for number, path, origin in entries(tree):
         if path not in present:
             yield number, f"{path} is gone: tests/tidy/lint.py --follow-moves updates the list"
@@ -52,6 +59,8 @@ def faults(tree):
             yield number, f"{COMMIT} did not have {origin}: a new file has to pass the linters"
         elif path != origin and origin in present:
             yield number, f"{origin} has not moved: it is still there"
+        elif listed is not None and origin not in listed:
+            yield number, f"{origin} has left the list before, and the list only shrinks"
         seen.add(origin)
     if len(seen) > FILES_MAX:
         yield 1, f"the list has {len(seen)} files, and {COMMIT} had {FILES_MAX}: a new file has to pass the linters"

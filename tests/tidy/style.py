@@ -1,8 +1,10 @@
 """The shape of files: their length, their first comment, functions, layout and help texts."""
+import inspect
 import os
 import re
 import subprocess
 
+from passed import Passed
 from tree import code_only, line_of
 
 FILE_LINES_MAX = 700
@@ -82,12 +84,20 @@ def check_markers(tree):
             yield path, line_of(text, m.start()), f"{m.group()}: finish it or leave it out"
 
 
+def passed_of(tree, check, tool, *settings):
+    """What has passed this check, with this version of its tool and these files of settings."""
+    version = subprocess.run([tool, "--version"], capture_output=True, text=True, check=True).stdout
+    return Passed(tree, os.path.join(tree.root, "build/lint", tool), version, inspect.getsource(check),
+                  [(path, tree.read(path)) for path in tree.files(*settings)])
+
+
 def check_format(tree):
     """clang-format has nothing to change"""
-    paths = tree.files(".c", ".h")
-    if not paths:
+    passed = passed_of(tree, check_format, "clang-format", ".clang-format", ".clang-format-ignore")
+    records = {path: passed.record([path]) for path in tree.files(".c", ".h") if not passed.holds(path)}
+    if not records:
         return
-    got = subprocess.run(["clang-format", "--dry-run", "-Werror", *paths], cwd=tree.root, capture_output=True, text=True, check=False)
+    got = subprocess.run(["clang-format", "--dry-run", "-Werror", *records], cwd=tree.root, capture_output=True, text=True, check=False)
     first = {}
     for m in re.finditer(r"^([^\s:]+):(\d+):\d+: error:", got.stderr, re.M):
         first.setdefault(m.group(1), int(m.group(2)))
@@ -95,17 +105,43 @@ def check_format(tree):
         yield path, line, "is not as clang-format would have it: clang-format -i " + path
     if got.returncode != 0 and not first:
         yield ".clang-format", 1, got.stderr.strip()[:300]
+    if got.returncode == 0:
+        for path, record in records.items():
+            passed.keep(path, record)
+
+
+def shell_texts(tree):
+    """The text of each shell file, executable or not."""
+    texts = {path: tree.read(path) for path in tree.paths if "/corpus/" not in path}
+    return {path: text for path, text in texts.items()
+            if path.endswith((".sh", ".bash")) or re.match(r"#!.*\b(ba|da)?sh\b|(#.*\n)*# shellcheck shell=", text)}
+
+
+def sourced(texts, path):
+    """The file, and all that it may source: the shell files whose names it has on a line with "source" or ". ", and theirs."""
+    found = [path]
+    for name in found:
+        lines = "\n".join(re.findall(r"^.*(?:\bsource\b|(?<!\S)\. ).*$", texts[name], re.M))
+        found += [other for other in texts if other not in found and os.path.basename(other) in lines]
+    return found
 
 
 def check_shell(tree):
     """shellcheck has nothing to say"""
-    paths = [p for p in tree.scripts() if re.match(r"#!.*\b(ba)?sh\b", tree.read(p))] + tree.files(".sh")
-    if not paths:
-        return
-    got = subprocess.run(["shellcheck", "-x", "-S", "warning", "-f", "gcc", *sorted(set(paths))], cwd=tree.root, capture_output=True, text=True, check=False)
-    for line in got.stdout.splitlines():
-        path, number, rest = line.split(":", 2)
-        yield path, int(number), rest
+    passed, texts = passed_of(tree, check_shell, "shellcheck", "shellcheckrc"), shell_texts(tree)
+    for path in texts:
+        inputs = sourced(texts, path)
+        if passed.holds(path, inputs):
+            continue
+        record = passed.record(inputs, inputs)
+        got = subprocess.run(["shellcheck", "-x", "-S", "warning", "-f", "gcc", path], cwd=tree.root, capture_output=True, text=True, check=False)
+        for line in got.stdout.splitlines():
+            where, number, rest = line.split(":", 2)
+            yield where, int(number), rest
+        if got.returncode == 0:
+            passed.keep(path, record)
+        elif not got.stdout:
+            yield path, 1, f"shellcheck ended with {got.returncode}: {got.stderr.strip()[:300]}"
 
 
 def check_help(tree):

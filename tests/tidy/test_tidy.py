@@ -62,7 +62,7 @@ WRONG = {
     "width": [{"control/a.c": "/* " + "a" * 95 + " */\n"}, {"lib/util/a.h": "\n" + "a" * 101 + "\n"}],
     "markers": [{"control/a.c": "/* TO" + "DO: later */\n"}, {"docs/a.md": "FIX" + "ME\n"}, {"tools/x": "#!/bin/sh\n# X" + "XX\n"}],
     "format": [{"control/a.c": "int  f (void){return 1;}\n", ".clang-format": "BasedOnStyle: LLVM\n"}],
-    "shell": [{"tools/x": "#!/bin/sh\nunused=1\n"}],
+    "shell": [{"tools/x": "#!/bin/sh\nunused=1\n"}, {"debian/a.prerm": "#!/bin/sh\nunused=1\n"}, {"docker/a": "# shellcheck shell=sh\nunused=1\n"}],
     "help": [{"tools/x": "#!/bin/sh\nexit 1\n"}, {"tools/x": "#!/bin/sh\necho 'usage: x'\n"}],
     "metric_help": [{"lib/schema/metrics/a.def": line} for line in (
         'RN_METRIC(calls, COUNTER, "calls", "calls that were answered")\n',
@@ -158,7 +158,7 @@ def objections(name, files):
             os.makedirs(os.path.dirname(full), exist_ok=True)
             with open(full, "w", encoding="utf-8") as f:
                 f.write(text)
-            if text.startswith("#!"):
+            if text.startswith("#!") and not path.startswith("debian/"):
                 os.chmod(full, 0o755)
         with contextlib.redirect_stdout(io.StringIO()):
             return list(tidy.CHECKS[name](Tree(root)))
