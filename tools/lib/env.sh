@@ -148,12 +148,12 @@ rn_extended() {
 }
 
 # rn_env STAGE: prints the name of the stage's image. Makes it, unless an image of a larger stage
-# exists. Each of the stages peers, guest, kubernetes, monitoring and package serves one script: tools/in-env --help.
+# exists. Each of the stages peers, guest, kubernetes, monitoring, coverage and package serves one script: tools/in-env --help.
 rn_env() {
   local tag stage stages=(build test interop)
   case $1 in
   peers) rn_extended interop peers; return ;;
-  guest | kubernetes | monitoring) rn_extended test "$1"; return ;;
+  guest | kubernetes | monitoring | coverage) rn_extended test "$1"; return ;;
   package) rn_extended build package; return ;;
   esac
   [ "$1" = build ] || stages=("${stages[@]:1}")
@@ -178,7 +178,7 @@ rn_is_native() {
   case ${RPCNET_NATIVE:-} in 1) return 0 ;; 0) return 1 ;; esac
   [ -n "${RPCNET_IN_ENV:-}" ] && return 0
   rn_is_trixie || return
-  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; package) tools+=(dh help2man lintian) ;; monitoring) tools+=(chromium prometheus promtool) ;; guest | kubernetes) return 1 ;; esac
+  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; package) tools+=(dh help2man lintian) ;; monitoring) tools+=(chromium prometheus promtool) ;; coverage) tools+=(gcovr) ;; guest | kubernetes) return 1 ;; esac
   for tool in "${tools[@]}"; do
     PATH=$PATH:/usr/sbin command -v "$tool" >/dev/null || return
   done
@@ -188,7 +188,7 @@ rn_is_native() {
 # rn_build NAME [TARGET]: builds build/NAME, or only TARGET, and sets the directory up if it does
 # not exist. NAME: debug (gcc, ASan and UBSan for all but ngtcp2), clang, or release (LTO, symbols
 # kept); for tools/pgo also train (programs that count what runs) and pgo (release, optimised by these
-# counts). Prints the errors and returns non-zero if the build fails.
+# counts); for tools/coverage also coverage. Prints the errors and returns non-zero if the build fails.
 rn_build() {
   local cc=gcc env=(--build) start=$SECONDS options
   local release=(-Ddebug=true -Doptimization=3 -Db_lto=true -Db_lto_threads=2 --prefix=/usr --libdir=lib/x86_64-linux-gnu)
@@ -201,6 +201,8 @@ rn_build() {
   # Code that the training did not reach is compiled as in the release build, not for size. With a
   # profile gcc warns of cases that cannot happen.
   pgo) options=("${release[@]}" -Dwerror=false -Db_pgo=use "-Dc_args=-Wno-missing-profile -fprofile-partial-training") ;;
+  # Some tests have threads, so the counters are atomic.
+  coverage) options=(-Ddebug=false -Doptimization=0 -Db_coverage=true -Dc_args=-fprofile-update=atomic -Dwerror=false -Dngtcp2:optimization=2 -Dngtcp2:b_coverage=false) ;;
   *) rn_die "there is no build $1" ;;
   esac
   "$RN_ROOT/tools/ngtcp2" || return
