@@ -63,12 +63,13 @@ class Axis:
         return self.start + self.length * (scale(value) - low) / (high - low or 1)
 
 
-def lines(title, x_title, series, x_text=short, y_text=short, how=str, linear=False):
+def lines(title, x_title, series, x_text=short, y_text=short, how=str, linear=False, linear_y=False):
     """A plot. series: [(class of the colour, name, is dashed, [(x, Figure)])]. A vertical line at
-    each point shows the spread. how: formats a value for the point's title."""
+    each point shows the spread. how: formats a value for the point's title. linear: both axes
+    are linear; linear_y: only the y axis is."""
     points = [(x, f) for _, _, _, all_points in series for x, f in all_points]
     x_axis = Axis.of_points({x for x, _ in points}, LEFT, WIDTH - LEFT - RIGHT, linear)
-    y_axis = Axis([v for _, f in points for v in (f.min, f.max)], HEIGHT - BOTTOM, TOP + BOTTOM - HEIGHT, linear)
+    y_axis = Axis([v for _, f in points for v in (f.min, f.max)], HEIGHT - BOTTOM, TOP + BOTTOM - HEIGHT, linear or linear_y)
     out = [f'<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{escape(title)}">']
     for t in y_axis.ticks:
         y = y_axis.at(t)

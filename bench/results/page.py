@@ -6,7 +6,7 @@ from charts import lines, short, short_time
 from figures import Figure, count, spread, time_of
 from targets import claims, octets, percent, targets
 
-NAMES = {"node": "this node", "published": "published crate", "s2n-quic": "s2n-quic alone", "grpc": "gRPC C++, TLS", "forwarded": "through our director", "quic": "QUIC and TLS",
+NAMES = {"node": "this node", "published": "Rust crate", "s2n-quic": "s2n-quic alone", "grpc": "gRPC C++, TLS", "forwarded": "through our director", "quic": "QUIC and TLS",
          "calls": "with RPC", "straight": "worker alone", "beside": "worker beside its client"}
 BUSY = "this node, busy time"
 
@@ -23,7 +23,7 @@ PLOTS = (
     ("Calls per core and second, by connections", "connections, 16 calls in flight on each", "connections", PER_CORE, short, short, count, False),
     ("Calls per core and second, by size", "bytes of the request, and of the answer", "payloads", PER_CORE, short, short, count, False),
     ("Calls a second, by workers", "workers of one director, all on the same cores", "guide",
-     [("forwarded", "rps", "this node, through its director"), ("node", "rps", "this node, called directly"), ("published", "rps", "published, called directly")], short, short, count, True),
+     [("forwarded", "rps", "this node, through its director"), ("node", "rps", "this node, called directly"), ("published", "rps", "Rust crate, called directly")], short, short, count, True),
 )
 
 
@@ -140,8 +140,8 @@ def page(found):
 <section class="plots">{"".join(bars(medians))}{"".join(plots(medians))}</section>
 <h2>Targets</h2>
 {table(["what", "measured", "target", ""], aims(medians), "stack")}
-<h2>What the published crate's guide claims</h2>
-{table(["what", "the guide", "published cluster here", "ours, called directly", "through our director"], [[escape(what), escape(claim), *ways] for what, claim, ways in claims(medians)], "stack")}
+<h2>What the Rust crate's guide claims</h2>
+{table(["what", "the guide", "Rust cluster here", "ours, called directly", "through our director"], [[escape(what), escape(claim), *ways] for what, claim, ways in claims(medians)], "stack")}
 <h2>What this leaves out</h2>
 <ul>{"".join(f"<li>{text}</li>" for text in left_out)}</ul>
 <h2>All figures</h2>

@@ -1,5 +1,4 @@
 """Checks that documents are true: their links, names, commands, examples and results."""
-import functools
 import os
 import re
 import subprocess
@@ -245,16 +244,18 @@ def check_examples(tree):
 # ---- results ----
 
 
-@functools.cache
-def results_table(root):
-    got = subprocess.run([os.path.join(root, "bench/results/table")], capture_output=True, text=True, check=False)
-    return got.stdout if got.returncode == 0 else None
+TABLE = "bench/results/table"
 
 
 def check_results(tree):
-    """the table of results in a document is what bench/results/table prints"""
-    for path, text in documents(tree):
-        for m in re.finditer(r"^<!-- results -->\n(.*?)^<!-- /results -->\n", text, re.M | re.S):
-            table = results_table(tree.root) if "bench/results/table" in tree.paths else None
-            if table is None or m[1].strip() != table.strip():
-                yield path, line_of(text, m.start()), "out of date: bench/results/table --write"
+    """the README's figures, the page of benchmarks and its plot are what bench/results/table makes"""
+    if TABLE not in tree.paths:
+        for path, text in documents(tree):
+            if "<!-- results -->" in text or f"by {TABLE}" in text:
+                yield path, 1, f"it has results, but {TABLE} is not there"
+        return
+    got = subprocess.run([os.path.join(tree.root, TABLE), "--check"], capture_output=True, text=True, check=False)
+    for path in got.stdout.splitlines():
+        yield path, 1, f"out of date: {TABLE} --write"
+    if got.returncode != 0 and not got.stdout:
+        yield TABLE, 1, f"it fails: {got.stderr.strip()[-300:]}"

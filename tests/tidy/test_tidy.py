@@ -122,7 +122,8 @@ WRONG = {
         {"docs/a.md": "```sh\ncat >a.yaml <<'TEXT'\nnode: { size: 3 }\nTEXT\n```\n", "lib/schema/config.def": CONFIG},
     ],
     "results": [
-        {"docs/a.md": "<!-- results -->\nold\n<!-- /results -->\n", "bench/results/table": "#!/bin/sh\necho new\n"},
+        {"docs/a.md": "<!-- results -->\nold\n<!-- /results -->\n", "bench/results/table": "#!/bin/sh\necho docs/a.md\nexit 1\n"},
+        {"bench/results/table": "#!/bin/sh\nexit 1\n"},
         {"docs/a.md": "<!-- results -->\nold\n<!-- /results -->\n"},
     ],
 }
@@ -143,7 +144,7 @@ RIGHT = {
     "docs/b.md": "# B, `c`\n",
     "docs/c.md": "<!-- Made from a by b -->\n" + "c\n" * 60_000,
     "examples/a.c": "/* docs/b.md, \"B, c\" */\nint f(void);\n",
-    "bench/results/table": "#!/bin/sh\necho new\n",
+    "bench/results/table": "#!/bin/sh\n[ \"$1\" = --check ]\n",
     "lib/schema/config.def": CONFIG,
     "lib/schema/commands.def": COMMANDS,
     "lib/schema/metrics/a.def": 'RN_METRIC(calls, GAUGE,  "calls", "1 while a call waits; a.calls is below 2")\n',

@@ -1,0 +1,211 @@
+"""The stored results of this folder as tables, each with the method that made it."""
+import hashlib
+import json
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from figures import count, medians, time_of
+
+HERE = Path(__file__).resolve().parent
+# By case, then by who was measured, then by figure: its median, lowest and highest value.
+Cases = dict[str, dict[str, dict[str, Any]]]
+
+# The simulators write no commit into their files. These are the commits that stored them, by the
+# start of each file's SHA-256.
+STORED_BY = {"b091ba02c0c7": "d9f5934aee79", "ffdebbb4d519": "5b862b9389af"}
+
+
+@dataclass(frozen=True)
+class Quantity:
+    key: str
+    name: str
+    show: Callable[[float], str]
+    more_is_better: bool = False
+    compared: bool = True  # False: a peer's better value is not listed as a loss
+
+
+@dataclass(frozen=True)
+class Table:
+    title: str
+    command: str
+    method: str
+    case_title: str
+    cases: Cases
+    ours: dict[str, str]  # the key and the title of each column
+    peers: dict[str, str]
+    quantities: tuple[Quantity, ...]
+
+
+def octets(x: float) -> str:
+    for unit, size in (("MB", 1e6), ("KB", 1e3)):
+        if x >= size:
+            return f"{x / size:.3g} {unit}"
+    return f"{x:.0f} B"
+
+
+def nanoseconds(x: float) -> str:
+    return f"{x:,.0f} ns"
+
+
+def seconds(x: float) -> str:
+    return f"{x:.1f} s"
+
+
+RATE = Quantity("rps", "per second", count, True)
+# Where the client limits the rate, the rate says little about the server.
+WALL_RATE = Quantity("rps", "per second", count, True, compared=False)
+PER_CPU = Quantity("rps_per_core", "per CPU second", count, True)
+PER_BUSY = Quantity("rps_per_busy_core", "per busy second", count, True, compared=False)
+P50 = Quantity("p50_us", "p50", time_of)
+P99 = Quantity("p99_us", "p99", time_of, compared=False)
+BUSY_NS = Quantity("busy_ns", "busy time for each", nanoseconds)
+CLOSED_LOOP = (PER_CPU, WALL_RATE, P50, P99)
+
+NODE = {"node": "rpcnet"}
+CRATE = {"published": "Rust crate"}
+PEERS = {**CRATE, "s2n-quic": "s2n-quic", "grpc": "gRPC"}
+
+
+def read(name: str) -> Any:
+    """The content of a results file. A .jsonl file has one object on each line."""
+    text = (HERE / name).read_text(encoding="utf-8")
+    return [json.loads(line) for line in text.splitlines()] if name.endswith(".jsonl") else json.loads(text)
+
+
+def stored_by(name: str) -> str:
+    """The commit that stored the results of a simulator."""
+    return STORED_BY.get(hashlib.sha256((HERE / name).read_bytes()).hexdigest()[:12], "not recorded")
+
+
+def of_run() -> dict[str, Cases]:
+    """The medians of bench/run by part, without the tail latencies under open load. Those measure
+    the bench's own sampling, and not the server."""
+    parts: dict[str, Cases] = read("run.json")["medians"]
+    open_loop = [ways for case, ways in parts["load"].items() if case != "peak"]
+    open_loop += [ways for case, ways in parts["guide"].items() if case.endswith("calls/s")]
+    for ways in open_loop:
+        for figures in ways.values():
+            del figures["p99_us"], figures["p999_us"]
+    return parts
+
+
+def exact(**values: float) -> dict[str, Any]:
+    """Figures that have no spread."""
+    return dict(medians([values]))
+
+
+def server_tables() -> list[Table]:
+    parts = of_run()
+
+    def table(part: str, title: str, method: str, case_title: str, quantities: tuple[Quantity, ...],
+              ours: dict[str, str] = NODE, peers: dict[str, str] = PEERS) -> Table:
+        return Table(title, f"bench/run --only {part}", method, case_title, parts[part], ours, peers, quantities)
+
+    parts["payloads"] = {octets(int(size)): ways for size, ways in parts["payloads"].items()}
+    parts["load"] = {f"{int(case):,}" if case.isdigit() else case: ways for case, ways in parts["load"].items()}
+    forwarded = {"forwarded": "rpcnet, forwarded"}
+    direct = {"published": "Rust crate, direct"}
+    return [
+        table("outstanding", "Calls in flight", "One connection keeps a fixed number of calls in flight.", "in flight",
+              (PER_CPU, PER_BUSY, WALL_RATE, P50, P99)),
+        table("payloads", "Payload size", "One connection keeps 16 calls in flight. Request and response each have the given size.",
+              "payload", CLOSED_LOOP),
+        table("connections", "Connections", "Each connection keeps 16 calls in flight. The connections of `rpcnet-bench` share one UDP port, "
+              "so the node can send its responses to several of them in one system call. This favours rpcnet: clients with "
+              "ports of their own cost it more.", "connections", CLOSED_LOOP),
+        table("load", "Open load", "Four connections offer calls at a fixed rate, and latency counts from the time at which a call was due. "
+              "`peak` is a closed loop with 64 calls in flight on each connection. A server is not offered more than its own peak.",
+              "offered per second", (WALL_RATE, P50)),
+        table("crate", "The Rust crate's client", "The client is the Rust crate's, in place of `rpcnet-bench`.",
+              "connections x in flight", CLOSED_LOOP, peers=CRATE),
+        table("streams", "Streams", "One stream echoes items, and the figures count items.", "items in flight",
+              (PER_CPU, PER_BUSY, WALL_RATE, P50, P99), peers=CRATE),
+        table("handshakes", "Handshakes", "The client opens and closes connections, each with a full TLS handshake.", "at a time", CLOSED_LOOP, peers=CRATE),
+        table("resumption", "Resumed handshakes", "The same load, without and with a session ticket.", "at a time", CLOSED_LOOP,
+              {"full": "full", "resumed": "resumed"}, {}),
+        table("memory", "Memory", "The proportional set size of all server processes, sampled once: after the start, for each of 3,000 idle "
+              "connections, and for each of 100,000 calls in flight.", "state", (Quantity("bytes_each", "memory", octets),), peers=CRATE),
+        table("application", "Applications", "An application serves the echo, in place of the built-in method. It shares the client's core.",
+              "connections x in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99), {"built-in": "built-in method", "application": "application"}, {}),
+        table("vhost_user", "Shared memory", "The driver is `vhost_user`, so no packet passes through the kernel. There is one connection.",
+              "in flight", (PER_BUSY, WALL_RATE, P50, P99), peers={}),
+        table("limits", "Without a network", "Client and server exchange datagrams in memory, and only the server's time counts.", "in flight",
+              (BUSY_NS, Quantity("by_application_ns", "the same, served by an application", nanoseconds)),
+              {"quic": "QUIC and TLS alone", "calls": "with RPC", "forwarded": "forwarded by a director"}, {}),
+        table("director", "Director", "The director has one core, and its worker shares the other with the client. CPU and busy time are those of "
+              "the node that the client calls.", "connections x in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99),
+              {"straight": "direct, worker on its own core", "beside": "direct, worker on the client's core", "forwarded": "through the director"}, {}),
+        table("guide", "Clusters", "A director, its workers and the clients all share the two cores. Direct clients ask the director for a worker, and call "
+              "that worker themselves, which is all that the Rust crate offers. There are four connections for each worker, with 16 calls in flight "
+              "on each. The 1,000 clients have one call in flight each, and the 172,000 calls/s are an open load.", "cluster",
+              (RATE, P50, P99), {"node": "rpcnet, direct", **forwarded}, direct),
+        table("strategies", "One slow worker", "One of three Rust workers takes 5 ms for a call. Twelve connections keep four calls in flight each. "
+              "Our director spreads each connection's calls over all workers, while a direct client stays with one worker.", "strategy",
+              (RATE, P50, P99), forwarded, direct),
+    ]
+
+
+def overload_table() -> Table:
+    cases = {f"{times}x": {"node": medians(rounds)} for times, rounds in read("overload.json")["rounds_of"]["route"].items()}
+    return Table("Overload", "bench/system/forward_overload --case route",
+                 "A route has `max_in_flight: 200`, and each call takes 10 ms, so its capacity is 20,000 calls a second. "
+                 "An open load offers a multiple of that, over `af_packet`.", "load", cases, NODE, {},
+                 (Quantity("goodput", "goodput per second", count), Quantity("refused", "refused per second", count),
+                  Quantity("refused_p50_us", "p50 of a refusal", time_of)))
+
+
+def port_tables() -> list[Table]:
+    drivers = read("ports.json")["medians"]
+    echoes = {f"{driver}, {size}": {who: loads[f"{who}, {size}"] for who in ("ours", "testpmd")}
+              for driver, loads in drivers.items() for size in ("64 B", "1,200 B")}
+    calls = {load: {driver: loads[load] for driver, loads in drivers.items()} for load in ("calls, 1 at a time", "calls, 64 at a time", "idle")}
+    rate = Quantity("per_s", "per second", count, True)
+    return [
+        Table("Port drivers: UDP echo", "bench/ports", "Our port layer returns each datagram without QUIC, and DPDK's testpmd does the same on the same "
+              "device. 64 B is the size of the frame, and 1,200 B that of the UDP payload.", "driver, size", echoes,
+              {"ours": "rpcnet"}, {"testpmd": "testpmd"}, (rate, BUSY_NS)),
+        Table("Port drivers: calls", "bench/ports", "A node answers calls on one connection. The idle node gets one call a second.", "load", calls,
+              {driver: driver for driver in drivers}, {}, (rate, BUSY_NS, P50, P99, Quantity("cpu_pct", "use of a core", "{:.1f} %".format))),
+    ]
+
+
+def library_tables() -> list[Table]:
+    clients, codecs = read("client.json")["medians"], read("codecs.json")["medians"]
+    return [
+        Table("Client library", "bench/client", "Each client calls the same node over `af_packet`, and CPU time is the client's. With one call in flight, "
+              "the blocking client and `rpcnet-bench` busy-poll, and the others sleep.", "in flight", dict(sorted(clients.items(), key=lambda c: int(c[0]))),
+              {"loop": "librpcnet, event loop", "thread": "librpcnet, own thread", "blocking": "librpcnet, blocking", "internal": "rpcnet-bench"}, CRATE,
+              (Quantity("rps_per_cpu", "per CPU second", count, True), WALL_RATE, P50, P99)),
+        Table("Serialization", "bench/serialization", "The code of `rpcnet-gen` and the crates `bincode`, `rmp-serde` and `serde_json` encode and decode "
+              "a struct of 10 KB with 590 fields.", "format", codecs, {"ours": "rpcnet"}, {"crates": "Rust crates"},
+              (Quantity("encode_us", "encode", time_of), Quantity("decode_us", "decode", time_of))),
+    ]
+
+
+def simulated_tables() -> list[Table]:
+    farm: Cases = {}
+    for row in read("farm.json"):
+        farm.setdefault(row["strategy"], {})[str(row["load_percent"])] = exact(p99_us=1e3 * row["p99_ms"])
+    loads = {load: f"{load} % load" for load in next(iter(farm.values()))}
+    gossip: Cases = {}
+    for row in sorted(read("cluster.jsonl"), key=lambda r: int(r["nodes"])):
+        figures = gossip.setdefault(f"{row['nodes']:,}", {}).setdefault(row["variant"], {})
+        if row["scenario"] == "steady":
+            figures.update(exact(sent=row["cost"]["message_bytes_per_s"]))
+        elif row["scenario"] in ("crash", "slow", "loss10") and not row["everyone"]["missed"]:
+            figures.update(exact(**{row["scenario"]: row["everyone"]["p99"]}))
+    return [
+        Table("Balancing strategies, simulated", "bench/micro/balance_farm", "One of five workers is five times slower than the others. "
+              "The load is a share of the workers' total capacity, for 20 simulated seconds.", "strategy", farm, loads, {}, (P99,)),
+        Table("Failure detection, simulated", "bench/cluster/run", "The p99 of the time from a node's crash until every member knows of it, "
+              "with a gossip interval of 1 s. Traffic is that of one node in a quiet cluster, without QUIC's own packets.", "nodes", gossip,
+              {"ours": "rpcnet"}, {"plain": "plain SWIM"},
+              (Quantity("crash", "detection", seconds), Quantity("loss10", "detection with 10 % packet loss", seconds),
+               Quantity("slow", "detection with a fifth of the nodes slow", seconds), Quantity("sent", "gossip per second", octets))),
+    ]
+
+
+def tables() -> list[Table]:
+    return [*server_tables(), overload_table(), *port_tables(), *library_tables(), *simulated_tables()]
