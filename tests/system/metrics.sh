@@ -110,6 +110,10 @@ grep -o '^# TYPE [a-z0-9_]*' "$work/metrics" | cut -d ' ' -f 3 | sort >"$work/ex
 grep '^|' docs/metrics.md | grep -Eo '`(rpc[a-z0-9]*|pool|cluster)_[a-z0-9_]*[`{]' | tr -d '`{' | sort -u >"$work/documented"
 same 'no name comes twice' "$(uniq -d "$work/exposed")" ''
 check 'docs/metrics.md has these and no others' diff "$work/documented" "$work/exposed"
+# shellcheck disable=SC2016 # backquotes of Markdown
+sed -En 's/^\| (`[a-z0-9_]+` \| )?`([a-z0-9_]+)` \|( `[a-z0-9_.]+` \|| \|)? (counter|gauge|histogram) \|.*/# TYPE \2 \4/p' docs/metrics.md >"$work/kinds"
+between 'docs/metrics.md gives their kinds' "$(wc -l <"$work/kinds")" 300 1000
+same 'each kind is the one that Prometheus gets' "$(grep -vxFf "$work/metrics" "$work/kinds")" ''
 
 # ---- the status page; tests/monitoring/page.py has it in a browser ----
 

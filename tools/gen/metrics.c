@@ -43,7 +43,10 @@ static void write_head(FILE *out, const char *name, const char *help) {
 }
 
 static const char *kind_name(enum rn_metric_kind kind) {
-  return kind == RN_METRIC_COUNTER ? "counter" : "gauge";
+  static const char *const names[] = { [RN_METRIC_COUNTER] = "counter",
+                                       [RN_METRIC_GAUGE] = "gauge",
+                                       [RN_METRIC_HISTOGRAM] = "histogram" };
+  return names[kind];
 }
 
 static void write_metric(FILE *out, const char *group, const char *name, enum rn_metric_kind kind,
