@@ -24,11 +24,11 @@ node:
   # started rpcnetd. Where the default does not exist, it stands for 59802:59802. Allowed: 1 to 63
   # letters, digits and . _ : -.
   # dataplane_user: rpcnet-dataplane
-  # How long calls in progress may take to finish when the node ends (rpcnetctl drain, SIGTERM); a
-  # second SIGTERM ends it at once. Allowed: a duration from 100ms to 1h, or none.
+  # How long calls in progress may take to finish when the node shuts down (rpcnetctl drain,
+  # SIGTERM); a second SIGTERM stops it at once. Allowed: a duration from 100ms to 1h, or none.
   # drain_timeout: 30s
-  # Filter the system calls of the processes by seccomp, and let them make no memory executable.
-  # Allowed: true or false.
+  # Filter the system calls of the node's processes with seccomp, and forbid them to make memory
+  # executable. Allowed: true or false.
   # sandbox: true
   # Which messages are logged. Allowed: error, warn, info, debug.
   # log_level: info
@@ -39,8 +39,8 @@ admin:
   # text of at most 95 bytes.
   # socket: control.sock
 
-# Metrics and health over HTTP, without encryption or authentication: only for a network of the
-# operator's own
+# Metrics and health over HTTP, without encryption or authentication: expose them only on a trusted
+# network
 http:
   # Serve the status page at /, and /status.json, /metrics, /health/live, /health/ready and
   # /health/accepts. Off by default, so that a node opens no TCP port unless it is told to. Allowed:
@@ -48,14 +48,14 @@ http:
   # enabled: false
   # Address and TCP port of the HTTP server. Allowed: a text of at most 55 bytes.
   # listen: 127.0.0.1:9464
-  # HTTP connections at a time, each for one exchange. When all are in use, the oldest is ended to
-  # make room, and counted. Allowed: a whole number from 1 to 1024.
+  # Maximum number of concurrent HTTP connections; each serves one request. When all are in use, the
+  # oldest is closed to make room, and counted. Allowed: a whole number from 1 to 1024.
   # connections: 16
   # How long an HTTP exchange may take, from the connection to the last byte of the answer. Allowed:
   # a duration from 100ms to 5m.
   # timeout: 5s
 
-# The port: where packets come from and go to
+# The network port through which the node receives and sends packets
 port:
   # Driver that receives and sends the packets. Allowed: af_packet, af_xdp, nic, vhost_user, dpdk,
   # null.
@@ -83,8 +83,8 @@ port:
   # gateway4: none
   # In owned mode, the router for IPv6 destinations off the link. Allowed: an IPv6 address, or none.
   # gateway6: none
-  # In owned mode, routers for destinations that port.gateway4 and port.gateway6 do not reach, or
-  # several routers for the same destinations. Allowed: a list of at most 32, each a mapping.
+  # In owned mode, static routes for destinations that port.gateway4 and port.gateway6 do not reach,
+  # or several routers for the same destinations. Allowed: a list of at most 32, each a mapping.
   # routes: []
   # In shared mode, addresses of other interfaces that the node serves too while the machine has
   # them, such as an anycast address on lo. The machine's firewall does not see these datagrams.
@@ -92,9 +92,9 @@ port:
   # service_addresses: []
   # UDP port at which the node listens. Allowed: a whole number from 1 to 65535.
   # listen_port: 8080
-  # Number of UDP ports that the node uses, from port.listen_port on. A director dials its workers
-  # from all of them, to spread calls over lcores. auto: 16 for each lcore of a director, at most
-  # 64; 1 for other nodes. Allowed: a whole number from 1 to 64, or auto.
+  # Number of consecutive UDP ports that the node uses, starting at port.listen_port. A director
+  # dials its workers from all of them, to spread calls over lcores. auto: 16 for each lcore of a
+  # director, at most 64; 1 for other nodes. Allowed: a whole number from 1 to 64, or auto.
   # dial_ports: auto
   # Largest IP packet in bytes; auto: the MTU that the interface reports, or 1500 if the port has no
   # interface. af_xdp takes at most 3498. Allowed: a whole number from 1280 to 9216, or auto.
@@ -106,7 +106,7 @@ port:
   # number from 64 to 8192.
   # tx_descriptors: 1024
   # Whether driver af_packet attaches the XDP program to the interface. It drops blocked sources and
-  # floods before they cost the node any time, and makes the other end of a veth send no frames
+  # floods before they cost the node any time, and keeps the other end of a veth from sending frames
   # above the MTU (install.md). Allowed: auto, off, required.
   # bpf: auto
   # How frames get from the card to the node with driver af_xdp. Allowed: auto, copy, zero_copy,
@@ -126,8 +126,8 @@ lcores:
   # For tests of the hand-off between lcores: treat every other datagram as if it had arrived at the
   # next lcore. Allowed: true or false.
   # scatter: false
-  # How often an lcore follows a call through its stages, for rpcnetctl trace and the histogram of
-  # stages; none: never. Allowed: a duration from 100us to 1h, or none.
+  # How often an lcore samples a call and times its stages, for rpcnetctl trace and
+  # rpcnet_stage_seconds; none: never. Allowed: a duration from 100us to 1h, or none.
   # trace_interval: 10ms
 
 # Packet memory of the data plane
@@ -154,8 +154,8 @@ tls:
   # Trust anchors for client certificates, PEM. Not set: clients are not asked for a certificate.
   # Allowed: a text of at most 255 bytes.
   # ca: ""
-  # Refuse clients without a certificate. If tls.ca is set, a client certificate that tls.ca does
-  # not vouch for is refused in any case. Allowed: true or false.
+  # Refuse clients without a certificate. If tls.ca is set, a client certificate that fails
+  # verification is always refused. Allowed: true or false.
   # require_client_cert: false
   # Cipher suites in order of preference. Empty: all, AES-128-GCM first. Allowed: a list of at most
   # 3, each one of TLS13_AES_128_GCM_SHA256, TLS13_AES_256_GCM_SHA384,
@@ -175,25 +175,25 @@ quic:
   # Calls that a client may have open on one connection. Allowed: a whole number from 1 to 1048576.
   # max_concurrent_streams: 10000
   # Flow control window of a connection: bytes that a client may send beyond those that this node
-  # has taken. Allowed: a size from 64KiB to 1GiB.
+  # has consumed. Allowed: a size from 64KiB to 1GiB.
   # connection_window: 16MiB
-  # Flow control window of a stream: bytes that a client may send beyond those that the method has
-  # taken. Allowed: a size from 16KiB to 1GiB.
+  # Flow control window of a stream: bytes that a client may send beyond those that the method's
+  # handler has consumed. Allowed: a size from 16KiB to 1GiB.
   # stream_window: 8MiB
   # Bytes of one stream that may be queued or not yet acknowledged before its handler has to wait.
   # Allowed: a size from 4KiB to 1GiB.
   # send_buffer: 2MiB
-  # Most bytes per second on one stream, in each direction. A client may send a burst of a quarter
-  # of a second at this rate, or of 16 KiB if that is more. Allowed: a rate from 1KiB/s to 100GiB/s,
-  # or unlimited.
+  # Rate limit of one stream, in each direction. A client may send a burst of a quarter of a second
+  # at this rate, or of 16 KiB if that is more. Allowed: a rate from 1KiB/s to 100GiB/s, or
+  # unlimited.
   # max_stream_bandwidth: unlimited
-  # Silence after which a connection ends. Allowed: a duration from 100ms to 24h, or none.
+  # Idle time after which a connection is closed. Allowed: a duration from 100ms to 24h, or none.
   # max_idle_timeout: 30s
-  # Silence on a connection after which this node sends a PING. Allowed: a duration from 100ms to
+  # Idle time on a connection after which this node sends a PING. Allowed: a duration from 100ms to
   # 1h, or none.
   # keep_alive_interval: none
-  # How long a client may hold up a stream: it opened the stream and sent nothing, or it shows no
-  # progress in reading the answer (timeouts.md). Allowed: a duration from 100ms to 24h, or none.
+  # How long a client may stall a stream, by sending nothing after it opened the stream, or by not
+  # reading the answer (timeouts.md). Allowed: a duration from 100ms to 24h, or none.
   # stream_timeout: 10m
   # How long a handshake may take. Allowed: a duration from 100ms to 5m.
   # handshake_timeout: 10s
@@ -202,11 +202,11 @@ quic:
   # signature_timeout: 5s
   # Congestion control algorithm; tune.md compares them. Allowed: cubic, newreno, bbr.
   # congestion_control: cubic
-  # When a client has to prove its address (Retry) before this node spends memory on it. Allowed:
-  # never, auto, always.
+  # When this node validates a client's address with a Retry packet before it allocates a
+  # connection. Allowed: never, auto, always.
   # retry: auto
-  # How long a known client need not prove its address again: it gets a token for its next
-  # connection; none: no tokens. Allowed: a duration from 1s to 168h, or none.
+  # Lifetime of the address validation token (NEW_TOKEN) with which a returning client avoids a
+  # Retry; none: no tokens. Allowed: a duration from 1s to 168h, or none.
   # address_token_lifetime: 24h
   # Probe for datagrams larger than 1200 bytes (RFC 8899). Allowed: true or false.
   # pmtud: true
@@ -217,18 +217,18 @@ quic:
   # duration from 1ms to 16383ms.
   # max_ack_delay: 25ms
 
-# Who may call what; sizes and timeouts of calls
+# Access control, size limits and timeouts of calls
 rpc:
-  # Largest parameters of a unary call. Allowed: a size from 1KiB to 1GiB.
+  # Maximum size of the parameters of a unary call. Allowed: a size from 1KiB to 1GiB.
   # max_request_bytes: 64MiB
-  # Largest result of a unary call. Allowed: a size from 1KiB to 2GiB.
+  # Maximum size of the result of a unary call. Allowed: a size from 1KiB to 2GiB.
   # max_response_bytes: 64MiB
-  # Largest item of a streaming call. Allowed: a size from 1KiB to 1GiB.
+  # Maximum size of an item of a streaming call. Allowed: a size from 1KiB to 1GiB.
   # max_item_bytes: 64MiB
-  # How long a unary call may take once its request is complete, and before that how long each KiB
-  # of the request may take. The published client gives up by itself after 30 s and reports a
-  # timeout; with a shorter time here, it gets an error answer instead. Allowed: a duration from 1ms
-  # to 24h, or none.
+  # How long a unary call may take once its request is complete. While the request arrives, the same
+  # timeout applies to each KiB of it. The client of the Rust crate times out by itself after 30 s;
+  # with a shorter timeout here, it gets an error answer instead. Allowed: a duration from 1ms to
+  # 24h, or none.
   # request_timeout: 35s
   # How long a streaming call may wait for the client's next item. Allowed: a duration from 1ms to
   # 24h, or none.
@@ -246,9 +246,9 @@ rpc:
   #     clients: ["spiffe://example.org/billing/*"]
 
 # Limits per lcore; their memory is reserved at the start. What exceeds a limit is refused and
-# counted, and each client has a share of each limit (troubleshoot.md)
+# counted, and per-client quotas keep one client from using up a limit (troubleshoot.md)
 limits:
-  # Connections at a time. Allowed: a whole number from 1 to 65536.
+  # Maximum number of concurrent connections. Allowed: a whole number from 1 to 65536.
   # connections: 4096
   # Handshakes in progress; auto: 1024, or limits.connections if that is less. Allowed: a whole
   # number from 1 to 65536, or auto.
@@ -256,13 +256,13 @@ limits:
   # Handshakes that wait for a signature, each with a stack of 32 KiB; auto: 256, or
   # limits.half_open if that is less. Allowed: a whole number from 1 to 65536, or auto.
   # signing_queue: auto
-  # New connections per second from one IPv4 /24 or IPv6 /56. Above this rate, a client has to prove
-  # its address first; if the address is proven already, its new connection is dropped. Of a flood
-  # far above this rate, most is dropped without an answer: by the XDP program if there is one
-  # (security.md). Allowed: a whole number from 1 to 1000000, or unlimited.
+  # New connections per second from one IPv4 /24 or IPv6 /56. Above this rate, a client gets a
+  # Retry; if its address is already validated, its Initial is dropped. Most of a flood far above
+  # this rate is dropped without an answer, by the XDP program if it is attached (security.md).
+  # Allowed: a whole number from 1 to 1000000, or unlimited.
   # handshakes_per_prefix: unlimited
-  # Version Negotiation, Retry and stateless reset packets per second; half of them are for Retry
-  # alone. Allowed: a whole number from 1 to 1000000, or unlimited.
+  # Version Negotiation, Retry and stateless reset packets per second; half of the rate is reserved
+  # for Retry. Allowed: a whole number from 1 to 1000000, or unlimited.
   # stateless_answers: 50000
   # Open streams of all connections together. Allowed: a whole number from 1 to 16777216.
   # streams: 262144
@@ -295,9 +295,9 @@ cluster:
   # address of the port that is not deprecated; IPv4 comes first, unless all of cluster.seeds are
   # IPv6 addresses. Allowed: an address and a port, as in 192.0.2.7:8080 or [2001:db8::7]:8080.
   # advertise_addr: ""
-  # Nodes to contact while no other member is known. All addresses of a name count; a name is looked
-  # up every 5 s while the node is alone, else every minute. Empty: this node waits until others
-  # find it. Allowed: a list of at most 16, each a host and a port, as in node-1:8080,
+  # Nodes to contact while no other member is known. All addresses of a name are used; a name is
+  # looked up every 5 s while the node is alone, else every minute. Empty: this node waits until
+  # others find it. Allowed: a list of at most 16, each a host and a port, as in node-1:8080,
   # 192.0.2.7:8080 or [2001:db8::7]:8080.
   # seeds: []
   # Tags that this node gives itself, such as its role and its zone. The tag rpcnet.swim is
@@ -312,19 +312,19 @@ cluster:
   # Number of other members asked to ping a member that did not answer. Allowed: a whole number from
   # 0 to 8.
   # indirect_probes: 3
-  # Least time that a suspected member gets to refute the suspicion, in multiples of
+  # Minimum time that a suspected member gets to refute the suspicion, in multiples of
   # gossip_interval; larger clusters give it more time. Allowed: a whole number from 1 to 100.
   # suspicion_multiplier: 4
-  # Members that are remembered, failed and left ones included. Further members are refused and
-  # counted. Allowed: a whole number from 1 to 1048576.
+  # Size of the member table, which also holds members that have failed or left. Further members are
+  # refused and counted. Allowed: a whole number from 1 to 1048576.
   # members: 8192
-  # How long failed and left members are remembered, so that an old message does not bring them
-  # back. Allowed: a duration from 1s to 24h.
+  # How long members that have failed or left are remembered, so that an old message does not bring
+  # them back. Allowed: a duration from 1s to 24h.
   # tombstone: 10m
   # Trust anchors for the nodes that this one connects to, PEM. If tls.ca is set, cluster.ca or
-  # cluster.peers is required: otherwise clients could pass for nodes. Not set: the trust anchors of
-  # tls.ca, or else tls.cert itself, for nodes that share a certificate. Allowed: a text of at most
-  # 255 bytes.
+  # cluster.peers is required: otherwise clients could impersonate nodes. Not set: the trust anchors
+  # of tls.ca, or else tls.cert itself, for nodes that share a certificate. Allowed: a text of at
+  # most 255 bytes.
   # ca: ""
   # When this node connects to another node, that node's certificate has to be valid for this name.
   # With cluster.peers the name is sent, but not checked. Allowed: 1 to 255 letters, digits and . _
@@ -334,9 +334,9 @@ cluster:
   # ignored if it is damaged. Not set: a director uses the file members in node.run_dir, and other
   # nodes know only their seeds after a start. Allowed: a text of at most 255 bytes.
   # state_file: ""
-  # Silence on a gossip connection after which this node sends a PING, so that the peer's idle
-  # timeout (30s in the published crate) does not end the connection. Allowed: a duration from 100ms
-  # to 1h.
+  # Idle time on a gossip connection after which this node sends a PING, so that the peer's idle
+  # timeout (30s in the Rust crate) does not end the connection. Allowed: a duration from 100ms to
+  # 1h.
   # ping_interval: 10s
   # Certificates of the nodes of the cluster. Only these nodes may gossip, and this node connects to
   # no others. Needs tls.ca. Empty: any client that can connect may gossip, and so change what this
@@ -344,8 +344,8 @@ cluster:
   # sha256:DIGITS (security.md).
   # peers: []
   # Whether cluster.peers also limits the nodes that this one connects to. false: it limits only who
-  # may gossip, and this node connects to each node that cluster.ca and cluster.server_name vouch
-  # for. Allowed: true or false.
+  # may gossip, and this node connects to any node whose certificate is valid for cluster.ca and
+  # cluster.server_name. Allowed: true or false.
   # dial_only_peers: true
 
 # A director sends clients to workers, or forwards their calls to workers. Needs cluster.enabled
@@ -364,12 +364,12 @@ director:
   # How get_worker chooses a worker. Allowed: round_robin, random, least_connections, p2c_ewma,
   # weighted, consistent_hash, consistent_hash_bounded.
   # strategy: least_connections
-  # Most connections of one lcore to each worker, for forwarded calls. Allowed: a whole number from
-  # 1 to 64.
+  # Maximum number of connections from one lcore to each worker, for forwarded calls. Allowed: a
+  # whole number from 1 to 64.
   # connections_per_worker: 4
   # Connections to each worker that an lcore opens before there is a call, and again when they are
-  # lost. Only if the routes have at most 1,024 workers in all. Allowed: a whole number from 0 to
-  # 64.
+  # lost. Applies only if the routes have at most 1,024 workers in total. Allowed: a whole number
+  # from 0 to 64.
   # warm_connections: 1
   # How long a connection to a worker is kept without calls. Allowed: a duration from 1s to 24h.
   # idle_timeout: 1m
@@ -398,8 +398,8 @@ apps:
   # Group whose members may attach applications, besides the user that started rpcnetd: a name or a
   # number. Not set: the group that rpcnetd was started with. Allowed: a text of at most 63 bytes.
   # group: ""
-  # How long calls wait for an application to come back after it has gone. Allowed: a duration from
-  # 10ms to 1h, or none.
+  # How long calls wait for an application to attach again after it has exited. Allowed: a duration
+  # from 10ms to 1h, or none.
   # grace: 5s
   # How long an application may read nothing while calls wait in its ring. After that it gets no new
   # calls until it reads again. Allowed: a duration from 10ms to 1h, or none.

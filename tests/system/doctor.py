@@ -164,7 +164,7 @@ def clients_reconnect(scene):
     scene.load(node)
     scene.bench("handshake", node, "--rate", 100, "--connections", 16)
     until(lambda: node.total("quic", "conns_closed") > 20, PATIENCE_S, "connections come and go")
-    scene.names_first(node, "handshakes", "clients connect anew")
+    scene.names_first(node, "handshakes", "clients keep reconnecting")
 
 
 @case()
@@ -190,8 +190,8 @@ def certificate_ends(scene):
     run("tools/certs", "--days", 2, certs)
     node = scene.node(tls={"cert": f"{certs}/node.crt", "key": f"{certs}/node.key"})
     scene.load(node)
-    scene.names_first(node, "certificate", "broken", "ends in 2.0 days", f"{certs}/node.crt")
-    check("\nbroken certificate: the certificate ends in 2.0 days\n" in node.ctl("status"), "status lacks the finding")
+    scene.names_first(node, "certificate", "broken", "expires in 2.0 days", f"{certs}/node.crt")
+    check("\nbroken certificate: the certificate expires in 2.0 days\n" in node.ctl("status"), "status lacks the finding")
 
 
 @case()

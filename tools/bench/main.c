@@ -49,7 +49,9 @@ static const struct argp_option options[] = {
     0 },
   { "payload", 'p', "BYTES", 0, "size of the params (default 32)", 0 },
   { "duration", 'd', "SECONDS", 0,
-    "measured time (default 10; capacity: of a trial, 0.1, or up to 1 for 1,000 calls)", 0 },
+    "measured time (default 10). With capacity it is the time of one trial (default 0.1, or up to "
+    "1 to fit 1,000 calls)",
+    0 },
   { "warmup", OPT_WARMUP, "SECONDS", 0,
     "warm-up before the measured time (default 1; capacity 0.05)", 0 },
   { "method", 'm', "NAME", 0, "method to call (default echo; with --stream echo_stream)", 0 },
@@ -59,17 +61,15 @@ static const struct argp_option options[] = {
     0 },
   { "p99", OPT_P99, "MS", 0, "capacity: highest p99 of the latency that is allowed (default 1)",
     0 },
-  { "time", OPT_TIME, "SECONDS", 0,
-    "capacity: ends after this time with what it has found (default 20)", 0 },
+  { "time", OPT_TIME, "SECONDS", 0, "capacity: time limit of the search (default 20)", 0 },
   { "stream", OPT_STREAM, NULL, 0, "one streaming call per connection; items are counted", 0 },
   { "timeout", OPT_TIMEOUT, "SECONDS", 0, "how long a call may take, or the next item (default 30)",
     0 },
-  { "spin", OPT_SPIN, "US", 0, "look for further answers this long before sleeping (default 50)",
-    0 },
+  { "spin", OPT_SPIN, "US", 0, "busy-poll for answers this long before sleeping (default 50)", 0 },
   { "ca", OPT_CA, "FILE", 0, "verify the server with this PEM certificate (default: not verified)",
     0 },
   { "cert", OPT_CERT, "FILE", 0,
-    "show this PEM certificate to a server that asks for one (tls.ca); needs --key", 0 },
+    "present this PEM certificate to a server that asks for one (tls.ca); needs --key", 0 },
   { "key", OPT_KEY, "FILE", 0, "private key of --cert, PEM", 0 },
   { "server-name", OPT_NAME, "NAME", 0,
     "name the certificate must carry (default: HOST; for an address, localhost)", 0 },
@@ -104,8 +104,8 @@ static const struct argp_option options[] = {
 };
 
 static const char doc[] =
-    "Puts load on an rpcnet server.\v"
-    "throughput  as many calls as go, each connection keeping --outstanding in flight\n"
+    "Puts load on an rpcnet server.\vthroughput  as many calls as possible; each connection keeps "
+    "--outstanding in flight\n"
     "latency     one call at a time\n"
     "load        calls on a schedule (--rate)\n"
     "handshake   --connections at a time are made and closed again, at most --rate a second\n"

@@ -24,20 +24,18 @@ static const struct argp_option options[] = {
   { "ca", OPT_CA, "FILE", 0, "Verify the server with this PEM certificate (default: not verified)",
     0 },
   { "cert", OPT_CERT, "FILE", 0,
-    "Show this PEM certificate to a server that asks for one; needs --key", 0 },
+    "Present this PEM certificate to a server that asks for one; needs --key", 0 },
   { "key", OPT_KEY, "FILE", 0, "Private key of --cert, PEM", 0 },
   { "server-name", OPT_NAME, "NAME", 0, "Name the certificate must carry (default localhost)", 0 },
   { "timeout", OPT_TIMEOUT, "SECONDS", 0, "How long the answer may take (default 30)", 0 },
   { 0 },
 };
 static const char doc[] =
-    "Calls a method and prints what it answers.\vTEXT is sent as the parameters; "
-    "without it they are empty. "
-    "With --stream, each TEXT is an item; without any, each line of standard input is one. "
-    "An item cannot be empty, so empty lines are left out. The "
-    "items that come back are printed a line each. A terminal gets control characters as \\xNN. "
-    "Exit status: 1 for an error or an item that failed, which is on "
-    "stderr; 2 for a wrong command line.\n\n"
+    "Calls a method and prints what it answers.\vTEXT is sent as the parameters; without it they "
+    "are empty. With --stream, each TEXT is an item; without any, each line of standard input is "
+    "one. An item cannot be empty, so empty lines are left out. The items that come back are "
+    "printed a line each. A terminal gets control characters as \\xNN. Exit status: 1 if the call "
+    "or an item failed, with the reason on stderr; 2 for a wrong command line.\n\n"
     "Examples: rpcnet-call 172.28.80.10:8080 reverse hello\n"
     "          rpcnet-call --stream 172.28.80.10:8080 echo_stream one two three";
 

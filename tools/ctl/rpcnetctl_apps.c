@@ -51,7 +51,7 @@ static void print_ended(FILE *out, yyjson_val *e) {
   fprintf(out, "%s  %s, pid %s, user %s, after %.1f s and %" PRIu64 " calls", buf, text(e, "name"),
           pid(e, number), text(e, "user"), real(e, "attached_seconds"), apps_number(e, "calls"));
   if (apps_number(e, "failed") > 0)
-    fprintf(out, ", and its end failed %" PRIu64 " more", apps_number(e, "failed"));
+    fprintf(out, ", and its exit aborted %" PRIu64 " more", apps_number(e, "failed"));
   fprintf(out, ": %s\n", text(e, "why"));
 }
 

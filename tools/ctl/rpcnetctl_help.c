@@ -67,7 +67,7 @@ static void write_end(FILE *out, const char *example) {
 static void write_all(FILE *out) {
   char text[64];
   fprintf(out, "Usage: rpcnetctl COMMAND [OPTION...]\n\n"
-               "Looks into a running rpcnet node and controls it.\n");
+               "Inspects and controls a running rpcnet node.\n");
   for (size_t g = 0; g < RN_CTL_GROUP_COUNT; g++) {
     fprintf(out, "\n%s:\n", rn_ctl_groups[g]);
     for (const struct rn_ctl_form *f = rn_ctl_forms; f->operands != NULL; f++) {

@@ -19,7 +19,7 @@ static bool read_file(const char *path, struct rn_config *cfg) {
   const bool ok = errs != NULL && rn_config_load_file(path, cfg, errs) == RN_OK;
   if (errs != NULL && !ok) {
     rn_config_errors_print(errs, stderr);
-    fprintf(stderr, "rpcnetctl: name a right configuration with --config, or a port such as "
+    fprintf(stderr, "rpcnetctl: name a valid configuration with --config, or a port such as "
                     "nic:ens1f0 or af_xdp:eth0\n");
   }
   rn_config_errors_free(errs);
@@ -73,7 +73,7 @@ static void print_findings(const struct rn_finding *findings, size_t count) {
       print_more("needs:", f->check->privileges);
   }
   if (count == 0)
-    printf("this port needs nothing of the machine\n");
+    printf("this port needs no change to the machine\n");
 }
 
 static void print_findings_json(const struct rn_finding *findings, size_t count) {

@@ -285,7 +285,7 @@ void rn_ctl_print_reload(FILE *out, yyjson_val *r) {
     fprintf(out, "%zu of %zu changes are in force%s\n", count - waiting, count,
             waiting > 0 ? "; the others wait for the next start of the node" : "");
   else
-    fprintf(out, "%zu of %zu changes need a start of the node; nothing was changed\n", waiting,
+    fprintf(out, "%zu of %zu changes need a restart of the node; nothing was changed\n", waiting,
             count);
   yyjson_val *warnings = yyjson_obj_get(r, "warnings");
   yyjson_arr_foreach(warnings, i, count, c) fprintf(out, "warning: %s\n", yyjson_get_str(c));

@@ -60,6 +60,6 @@ int rn_ctl_upgrade(const struct rn_ctl_args *a) {
   if (!is_under_way(answer))
     return rn_ctl_print(a, answer, print_upgrade);
   yyjson_doc_free(answer);
-  rn_ctl_fail(a->socket, "the upgrade does not end: look at the node's log");
+  rn_ctl_fail(a->socket, "the upgrade has not finished: look at the node's log");
   return EXIT_FAILURE;
 }

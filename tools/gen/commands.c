@@ -10,12 +10,10 @@ static const char intro[] =
     "\n"
     "<!-- Made from lib/schema/commands.def by tools/gen-docs: do not edit. -->\n"
     "\n"
-    "`rpcnetctl` looks into a running node and controls it, through the node's admin socket. It "
-    "runs on the same\n"
+    "`rpcnetctl` inspects and controls a running node through the node's admin socket. It runs on "
+    "the same\n"
     "machine, or in the same container, as the node. `call` is different: it cannot reach a node "
-    "on its own machine. "
-    "`rpcnetctl help` lists the commands, "
-    "`rpcnetctl help COMMAND`\n"
+    "on its own machine. `rpcnetctl help` lists the commands, `rpcnetctl help COMMAND`\n"
     "explains one.\n"
     "\n"
     "`meson install` also installs the manual page and the completion for bash and zsh. From a "
@@ -62,7 +60,7 @@ void gen_commands(FILE *out) {
   fputs(intro, out);
   for (enum rn_ctl_group_id g = 0; g < RN_CTL_GROUP_COUNT; g++)
     md_group(out, g);
-  fprintf(out, "\n## Checks of rpcnetctl port\n\n| check | what has to be so |\n|---|---|\n");
+  fprintf(out, "\n## Checks of rpcnetctl port\n\n| check | requirement |\n|---|---|\n");
 #define RN_CHECK(name, help) fprintf(out, "| `%s` | %s |\n", #name, help);
 #include "schema/checks.def"
   fprintf(out, "\n## Options of every command\n");
@@ -116,7 +114,7 @@ static void man_command(FILE *out, enum rn_ctl_command_id id) {
 void gen_man(FILE *out) {
   fprintf(out, ".\\\" Made from lib/schema/commands.def.\n"
                ".TH RPCNETCTL 1 \"\" \"rpcnet " RN_VERSION "\"\n"
-               ".SH NAME\nrpcnetctl \\- look into a running rpcnet node and control it\n"
+               ".SH NAME\nrpcnetctl \\- inspect and control a running rpcnet node\n"
                ".SH SYNOPSIS\n\\fBrpcnetctl\\fR \\fICOMMAND\\fR [\\fIOPTION\\fR...]\n"
                ".SH DESCRIPTION\n\\fBrpcnetctl\\fR asks a node through its admin socket.\n"
                "It runs on the same machine, or in the same container, as the node.\n"

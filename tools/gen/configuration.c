@@ -42,12 +42,12 @@ static const char intro[] =
     "<!-- Made from lib/schema/config.def by tools/gen-docs: do not edit. -->\n"
     "\n"
     "`rpcnetd --config node.yaml` reads one YAML file; `rpcnetd --check --config node.yaml` only "
-    "says whether it is\n"
-    "right. [node.sample.yaml](node.sample.yaml) has every key as a comment, with its default.\n"
+    "validates it. [node.sample.yaml](node.sample.yaml) has every key as a comment, with its "
+    "default.\n"
     "\n"
     "All mistakes in the file are reported, not only the first. Each is one line with file, line, "
     "column, key, what was\n"
-    "found and what is allowed. A node does not start with a mistake:\n"
+    "found and what is allowed. A node does not start if its file has a mistake:\n"
     "\n"
     "```\n"
     "node.yaml:7:21: quic.max_idle_timeout: a unit is missing (ns, us, ms, s, m, h); found \"30\"; "
@@ -113,7 +113,7 @@ static const char intro[] =
     "all clients. So a rule such as\n"
     "`method: echo, reverse` also closes the methods that it evidently names: only its clients may "
     "call them, and only if the\n"
-    "rule that would count otherwise allows it too. `rpcnetctl config rpc.access` shows the "
+    "rule that would otherwise apply allows it too. `rpcnetctl config rpc.access` shows the "
     "result.\n"
     "\n"
     "## When a change takes effect\n"
@@ -142,6 +142,10 @@ static void write_choices(FILE *out, enum rn_config_section_id id) {
   FOR_KEYS(k, id) {
     if (k->type != RN_CONFIG_ENUM)
       continue;
+    if (k->of == rn_config_keys[RN_CONFIG_director_strategy].of) {
+      fputs("\n[cluster.md](cluster.md#choose-a-strategy) explains each `strategy`.\n", out);
+      continue;
+    }
     bool first = true;
     for (size_t i = 0; i < rn_config_choice_count; i++) {
       const struct rn_config_choice *c = &rn_config_choices[i];

@@ -9,23 +9,23 @@
 static const char intro[] =
     "# Metrics\n"
     "\n"
-    "<!-- Made from lib/schema/metrics and lib/schema/errors.def by "
-    "tools/gen-docs: do not edit. -->\n"
+    "<!-- Made from lib/schema/metrics and lib/schema/errors.def by tools/gen-docs: do not edit. "
+    "-->\n"
     "\n"
-    "`rpcnetctl stats` shows them, `rpcnetctl stats --json` gives them to "
-    "programs, and [Prometheus](operate.md) gets them\n"
-    "by the name in the second column. A counter only grows, from the start of the\n"
-    "process that counts; a gauge says how much there is now.\n";
+    "`rpcnetctl stats` shows these metrics, also as JSON with `--json`. [Prometheus](operate.md) "
+    "scrapes them under the names in the column \"for Prometheus\". A counter resets when its "
+    "process restarts.\n\nAn lcore is a thread of the data plane, and a turn is one iteration of "
+    "its loop. A quota is the part of a limit that one client may use. A try is one attempt to "
+    "forward a call to a worker.\n";
 
 static const char exposed[] =
-    "\n## For users of the node\n\nOf all lcores together.\n\n"
+    "\n## For users of the node\n\nThese metrics cover the whole node.\n\n"
     "| for Prometheus | rpcnetctl stats | kind | what it says |\n|---|---|---|---|\n";
 
 static const char histograms[] =
-    "\n## Histograms\n\nTimes that each lcore counts in steps of an eighth of a doubling, from 64 "
-    "ns to "
-    "17 s. Prometheus gets the sum of all lcores, in fewer buckets.\n\n| name | for Prometheus | "
-    "what it counts |\n|---|---|---|\n";
+    "\n## Histograms\n\nEach lcore records durations from 64 ns to 17 s, in eight buckets for each "
+    "power of two. Prometheus gets the sum of all lcores, in fewer buckets.\n\n| name | for "
+    "Prometheus | what it counts |\n|---|---|---|\n";
 
 static const struct {
   const char *name;
@@ -63,8 +63,8 @@ static void write_exposed(FILE *out) {
 #define RN_EXPOSED(group, name, help)                                                              \
   fprintf(out, "| `%s_%s` | `%s.%s` | gauge | %s |\n", #group, #name, #group, #name, help);
 #include "schema/metrics/exposed.def"
-  fputs("\nThe gauges are over the last second. `rpc_errors_total` has these values of the label "
-        "`type`:\n\n| type | counter |\n|---|---|\n",
+  fputs("\nThe gauges of rates, latencies and CPU use cover the last second. `rpc_errors_total` "
+        "has these values of the label `type`:\n\n| type | counter |\n|---|---|\n",
         out);
 #define RN_EXPOSED_ERROR(type, group, counter)                                                     \
   fprintf(out, "| `%s` | `%s.%s` |\n", #type, #group, #counter);
@@ -102,7 +102,7 @@ void gen_metrics(FILE *out) {
         write_metric(out, d->group, d->name, d->kind, d->unit, d->help);
     }
   }
-  write_head(out, "control", "The process that holds the private key");
+  write_head(out, "control", "Metrics of rpcnet-control, the process that holds the private key");
 #define RN_METRIC(name, kind, unit, help)                                                          \
   write_metric(out, "control", #name, RN_METRIC_##kind, unit, help);
 #include "schema/metrics/control.def"
@@ -119,8 +119,8 @@ void gen_metrics(FILE *out) {
       "| rpcnetctl stats --json | for Prometheus | what it says |\n|---|---|---|\n",
       out);
   rn_old_metrics(write_old, out);
-  fprintf(out, "\n## Errors\n\nWhat functions return and logs name.\n\n| name | value | meaning "
-               "|\n|---|---|---|\n");
+  fprintf(out, "\n## Errors\n\nThese error codes are returned by functions and appear in "
+               "logs.\n\n| name | value | meaning |\n|---|---|---|\n");
 #define RN_ERR(name, value, text) fprintf(out, "| `RN_ERR_%s` | %d | %s |\n", #name, value, text);
 #include "schema/errors.def"
 #undef RN_ERR

@@ -21,7 +21,7 @@ void rn_doctor_backlog(const struct rn_span *s, struct rn_finding *f) {
   rn_found(f, RN_CHECK_SLOW, "the kernel's backlog dropped %" PRId64 " frames in %.0f s", drops,
            s->seconds);
   if (length <= 0 || length > INT32_MAX / 2) { /* a container does not see it */
-    rn_wanted(f, "twice as much in net.core.netdev_max_backlog, on the host");
+    rn_wanted(f, "net.core.netdev_max_backlog doubled, on the host");
     return;
   }
   snprintf(twice, sizeof(twice), "%" PRId64, 2 * length);

@@ -53,8 +53,8 @@ void rn_doctor_certificate(const struct rn_span *s, struct rn_finding *f) {
     rn_command(f, RN_DOCTOR_RELOAD);
   } else if (days < SLOW_DAYS) {
     rn_found(f, days < BROKEN_DAYS ? RN_CHECK_BROKEN : RN_CHECK_SLOW,
-             days < 0 ? "the %scertificate ended %.1f days ago"
-                      : "the %scertificate ends in %.1f days",
+             days < 0 ? "the %scertificate expired %.1f days ago"
+                      : "the %scertificate expires in %.1f days",
              end_s < own_end_s ? "intermediate " : "", days < 0 ? -days : days);
     rn_wanted(f, "a new certificate in %s", rn_span_config(s, "tls.cert"));
     rn_command(f, RN_DOCTOR_RELOAD);
@@ -75,6 +75,6 @@ void rn_doctor_certificate(const struct rn_span *s, struct rn_finding *f) {
     rn_found(f, RN_CHECK_NOTE, "every user can read the private key");
     rn_command(f, "chmod o-rwx %s", key);
   } else {
-    rn_found(f, RN_CHECK_FINE, "the certificate ends in %.0f days", days);
+    rn_found(f, RN_CHECK_FINE, "the certificate expires in %.0f days", days);
   }
 }

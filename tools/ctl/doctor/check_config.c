@@ -43,10 +43,10 @@ void rn_doctor_config(const struct rn_span *s, struct rn_finding *f) {
   if (found_warning(f, file, yyjson_arr_size(changes) == 0))
     return;
   if (yyjson_arr_size(changes) == 0) {
-    rn_found(f, RN_CHECK_FINE, "the configuration file is what runs");
+    rn_found(f, RN_CHECK_FINE, "the running configuration matches the file");
     return;
   }
-  rn_found(f, RN_CHECK_NOTE, "the configuration file differs from what runs:");
+  rn_found(f, RN_CHECK_NOTE, "the file differs from the running configuration:");
   yyjson_arr_foreach(changes, i, count, c) {
     if (i < NAMED_MAX)
       rn_found_more(f, "%s %s", i > 0 ? "," : "", rn_json_text(c, "key"));

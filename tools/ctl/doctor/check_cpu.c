@@ -46,7 +46,7 @@ static void explain_cpu(const struct rn_span *s, struct rn_finding *f, double me
     rn_span_blame(s, f, RN_DOCTOR_build);
   } else if (rn_doctor_metric(s->last, "lcore.capturing") > 0) {
     rn_found_more(f, ": a capture copies the frames");
-    rn_wanted(f, "the end of rpcnetctl capture");
+    rn_wanted(f, "no running rpcnetctl capture");
   } else if (traces_often(s)) {
     rn_found_more(f, ": nearly every call is traced");
     rn_span_advise(s, f, "lcores.trace_interval", "10ms");

@@ -10,7 +10,7 @@ static const struct reason {
 } reasons[] = {
   { "rpc.errors_handler", "the method itself returned an error", "rpcnetctl methods" },
   { "forward.answered_errors", "a worker answered with an error", "rpcnetctl workers" },
-  { "rpc.errors_unknown", "nobody serves the method", "rpcnetctl apps" },
+  { "rpc.errors_unknown", "no handler serves the method", "rpcnetctl apps" },
   { "rpc.errors_denied", "rpc.access does not allow the client", "rpcnetctl trace" },
   { "rpc.errors_timeout", "they took longer than rpc.request_timeout", "rpcnetctl methods" },
   { "rpc.errors_response", "the result was above rpc.max_response_bytes", "rpcnetctl methods" },
@@ -18,7 +18,7 @@ static const struct reason {
   { "rpc.too_large", "the request was above rpc.max_request_bytes", "rpcnetctl connections" },
   { "forward.errors_no_worker", "their route had no worker", "rpcnetctl workers" },
   { "forward.errors_timeout", "the worker did not answer in time", "rpcnetctl workers" },
-  { "forward.errors_broken", "the worker was lost with the call", "rpcnetctl workers" },
+  { "forward.errors_broken", "the worker was lost during the call", "rpcnetctl workers" },
   { "forward.errors_route", "their route had max_in_flight calls", "rpcnetctl doctor limits" },
   { "forward.errors_overload", "the director had no room for them", "rpcnetctl doctor limits" },
 };

@@ -14,7 +14,7 @@ void rn_doctor_governor(const struct rn_span *s, struct rn_finding *f) {
     const uint32_t core = pinned > 0 ? cores[i] : i;
     const struct rn_word governor = rn_host_read(s->host, RN_DOCTOR_CPUS "cpu%u" GOVERNOR, core);
     if (governor.text[0] == '\0' && i == 0) {
-      rn_found(f, RN_CHECK_UNKNOWN, "the speed of the cores is not visible, as in most VMs");
+      rn_found(f, RN_CHECK_UNKNOWN, "the CPU frequency governor is not visible, as in most VMs");
       return;
     }
     if (governor.text[0] == '\0')
@@ -25,7 +25,8 @@ void rn_doctor_governor(const struct rn_span *s, struct rn_finding *f) {
     const bool matters =
         pinned > 0 || rn_span_lcore_count(s) == 0 || rn_span_peak(s, "busy_share").value > BUSY;
     rn_found(f, matters ? RN_CHECK_NOTE : RN_CHECK_FINE, "core %u has the governor %s, %s", core,
-             governor.text, matters ? "so it is slow after a pause" : "but the node has time");
+             governor.text,
+             matters ? "so it is slow after an idle period" : "but the node is lightly loaded");
     if (matters) {
       rn_wanted(f, "the governor performance");
       rn_doctor_setting(f, "performance", RN_DOCTOR_CPUS "cpu%s" GOVERNOR,

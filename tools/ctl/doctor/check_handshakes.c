@@ -18,11 +18,12 @@ void rn_doctor_handshakes(const struct rn_span *s, struct rn_finding *f) {
     rn_command(f, "rpcnetctl qlog next");
   } else if (passing >= LEAST_PER_S * s->seconds && passing > CALLS_SHARE * calls) {
     rn_found(f, RN_CHECK_SLOW,
-             "clients connect anew: %.0f handshakes/s for %.0f calls/s, and each handshake costs "
-             "as much as a hundred calls",
+             "clients keep reconnecting: %.0f handshakes/s for %.0f calls/s, and each handshake "
+             "costs as much as hundreds of calls",
              accepted / s->seconds, calls / s->seconds);
-    rn_wanted(f,
-              "clients that keep their connections; the young ones in the list show who does not");
+    rn_wanted(
+        f,
+        "clients that reuse their connections; the newest connections show which clients do not");
     rn_command(f, "rpcnetctl connections");
   } else {
     rn_found(f, RN_CHECK_FINE, "%.0f handshakes for %.0f calls", accepted, calls);

@@ -48,7 +48,7 @@ static void explain_own(const struct rn_span *s, struct rn_finding *f, const cha
   } else if (rn_span_found(s, RN_DOCTOR_pinning)) {
     rn_span_blame(s, f, RN_DOCTOR_pinning);
   } else if (rn_span_peak(s, "busy_share").value > RN_DOCTOR_FULL) {
-    rn_found_more(f, ", and an lcore has no time left");
+    rn_found_more(f, ", and an lcore is saturated");
     rn_wanted(f, "more lcores (lcores.count), or more nodes");
     rn_command(f, "rpcnetctl doctor throughput");
   } else {

@@ -55,7 +55,9 @@ static void name_limit(const struct rn_span *s, struct rn_finding *f, const stru
   if (strchr(l->key, ' ') == NULL) {
     rn_span_advise_twice(s, f, l->key);
   } else {
-    rn_wanted(f, "more lcores or nodes, unless one client takes it all: this limit is fixed");
+    rn_wanted(
+        f,
+        "more lcores or nodes, unless a single client uses it up: this limit is not configurable");
     rn_command(f, "rpcnetctl connections");
   }
 }

@@ -30,6 +30,6 @@ void rn_doctor_memory(const struct rn_span *s, struct rn_finding *f) {
     rn_wanted(f, "LimitMEMLOCK=infinity in the unit");
     rn_command(f, "systemctl edit rpcnet && " RN_DOCTOR_RESTART);
   } else {
-    rn_found(f, RN_CHECK_FINE, "nothing is swapped out, and the private key cannot be");
+    rn_found(f, RN_CHECK_FINE, "nothing is swapped out, and the private key is safe from swapping");
   }
 }

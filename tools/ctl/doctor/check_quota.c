@@ -14,12 +14,12 @@ void rn_doctor_quota(const struct rn_span *s, struct rn_finding *f) {
   if (before->quota_periods < 0 || after->quota_periods < 0) {
     rn_found(f, RN_CHECK_UNKNOWN, "the data plane's control group shows no cpu.stat");
   } else if (stops >= STOPS_LEAST && stops > STOPPED_SHARE * periods) {
-    rn_found(f, RN_CHECK_SLOW, "a CPU quota stopped the node in %.0f of %.0f periods", stops,
+    rn_found(f, RN_CHECK_SLOW, "a CPU quota throttled the node in %.0f of %.0f periods", stops,
              periods);
     rn_wanted(f, "no quota: Docker's --cpus, a CPU limit of Kubernetes, or systemd's CPUQuota");
     rn_command(
         f, "docker update --cpu-quota -1 CONTAINER, or: systemctl set-property rpcnet CPUQuota=");
   } else {
-    rn_found(f, RN_CHECK_FINE, "a CPU quota stopped the node %.0f times", stops);
+    rn_found(f, RN_CHECK_FINE, "a CPU quota throttled the node %.0f times", stops);
   }
 }

@@ -16,7 +16,7 @@ void rn_doctor_smt(const struct rn_span *s, struct rn_finding *f) {
         continue;
       rn_found(f, RN_CHECK_NOTE, "lcores %u and %u are on hyperthreads of one core: %s", i, k,
                siblings.text);
-      rn_wanted(f, "lcores.cores whose numbers in the column CORE differ");
+      rn_wanted(f, "lcores.cores on different physical cores (the column CORE)");
       rn_command(f, "lscpu -e");
       return;
     }

@@ -27,7 +27,7 @@ static void explain_busy(const struct rn_span *s, struct rn_finding *f, struct r
     rn_span_blame(s, f, RN_DOCTOR_handshakes);
   } else if (least_busy(s) < HAS_TIME) {
     rn_found_more(f, ", and another lcore only %.0f %%", 100 * least_busy(s));
-    rn_wanted(f, "clients on more UDP ports: one lcore serves all that comes from one port");
+    rn_wanted(f, "clients on more UDP ports: one lcore serves all traffic from one source port");
     rn_command(f, "rpcnetctl connections --lcore %u", busy.lcore_idx);
   } else {
     rn_wanted(f, "more than %u lcores (lcores.count), or more nodes", rn_span_lcore_count(s));
@@ -62,8 +62,8 @@ void rn_doctor_throughput(const struct rn_span *s, struct rn_finding *f) {
   rn_found_more(f, ", and no lcore is more than %.0f %% busy", 100 * busy.value);
   if (per_s > 0 && per_s < ENOUGH_PER_S) /* Little's law */
     rn_found_more(f,
-                  ": clients ask for no more. At %.2f ms a call, %.2f are in the node at a time; "
-                  "for more calls, send more at a time",
+                  ": the clients set the rate. At %.2f ms a call, %.2f calls are in flight; for a "
+                  "higher rate, send more concurrently",
                   rn_span_usual(s, "/calls/p50_us") / 1e3,
                   per_s * rn_span_usual(s, "/calls/p50_us") / 1e6);
 }

@@ -30,7 +30,7 @@ void rn_doctor_udp_buffers(const struct rn_span *s, struct rn_finding *f) {
            " sent datagrams in %.0f s",
            in, out, s->seconds);
   if (reads || writes) {
-    rn_wanted(f, "buffers of 4 MiB; then start the programs again that have these sockets");
+    rn_wanted(f, "buffers of 4 MiB; then restart the programs that own these sockets");
     rn_doctor_setting(f, ENOUGH_TEXT, "/proc/sys/net/core/%smem_max",
                       !writes  ? "r"
                       : !reads ? "w"

@@ -61,7 +61,7 @@ static double others_ms(const struct compared *all, size_t count, const struct c
 
 static void advise_worker(const struct rn_span *s, struct rn_finding *f, const char *name) {
   yyjson_val *row = rn_json_find(rn_span_status(s, "/workers"), "name", name);
-  rn_wanted(f, "the cause on the worker at %s: run the command there", rn_json_text(row, "addr"));
+  rn_wanted(f, "a diagnosis of the worker at %s: run the command there", rn_json_text(row, "addr"));
   rn_command(f, "rpcnetctl doctor");
 }
 
@@ -83,7 +83,7 @@ static bool found_left_out(const struct rn_span *s, struct rn_finding *f) {
     return false;
   const char *name = rn_json_text(worst, "name"), *why = rn_json_text(worst, "why");
   if (count > 1)
-    snprintf(more, sizeof(more), "; workers that are left out too: %zu", count - 1);
+    snprintf(more, sizeof(more), "; other workers that are left out: %zu", count - 1);
   if (is_ejected(worst)) {
     rn_found(f, RN_CHECK_SLOW, "the worker %s is ejected: %.0f of its %.0f calls have failed%s%s%s",
              name, rn_json_number(worst, "errors"), rn_json_number(worst, "calls"),
@@ -110,7 +110,7 @@ static bool found_without_role(const struct rn_span *s, struct rn_finding *f) {
         yyjson_equals_str(rn_span_status(s, "/cluster/self"), id) ||
         yyjson_obj_get(yyjson_obj_get(m, "tags"), "role") != NULL || routes_of(s, id) != 0)
       continue;
-    rn_found(f, RN_CHECK_NOTE, "the member %s is in no route, and has no tag role", id);
+    rn_found(f, RN_CHECK_NOTE, "the member %s is in no route, and has no role tag", id);
     rn_wanted(f, "its service running at %s, if it is a worker with apps.tags",
               rn_json_text(m, "addr"));
     rn_command(f, "rpcnetctl apps");

@@ -234,20 +234,20 @@ static void draw_detail(struct rn_top_canvas *c, yyjson_val *row, int lines) {
 
 static void draw_help(struct rn_top_canvas *c) {
   static const char *const lines[][2] = {
-    { "1-5, Tab", "screen; d: the findings" },
+    { "1-5, Tab", "switch the screen; d: the findings" },
     { "up, down", "choose a row; also Page Up, Page Down, Home, End" },
     { "Enter", "all figures of that row" },
     { "< >, r", "sort by another column; reverse the order" },
-    { "/", "show only the rows that have a text; Esc: all rows again" },
+    { "/", "filter the rows by a text; Esc clears the filter" },
     { "space", "pause" },
     { "q", "quit. No key changes the node" },
     { "", "" },
     { "ok", "share of the last second's calls that had no error" },
-    { "p50, p99", "latency inside the node; of a worker, until its first byte" },
-    { "open", "calls that have not ended" },
+    { "p50, p99", "latency inside the node; for a worker, the time to its first byte" },
+    { "open", "calls in flight" },
     { "mostly", "the stage in which sampled calls spend most of their time" },
-    { "core taken", "time in which an lcore had work, and another thread had its core" },
-    { "lost/s", "frames that the node had no room or no time for" },
+    { "core taken", "time an lcore was runnable while another thread had its core" },
+    { "lost/s", "frames dropped because a queue or a buffer pool was exhausted" },
   };
   for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
     rn_top_put(c, RN_TOP_BOLD, "%-12s", lines[i][0]);

@@ -240,7 +240,7 @@ static const char *fill_lcores(const struct rn_top_watch *w, yyjson_mut_doc *doc
     add_known(doc, row, "handed_over_per_s", rn_top_rate(w, i, "lcore", "handoff_tx"));
     add_turn(doc, row, extra(w, "/result/turns"), i);
   }
-  return "taken: another thread had the core. longest: turn of the last hour.";
+  return "taken: another thread had the core. longest: loop iteration in the last hour.";
 }
 
 /* ---- findings and events ---- */

@@ -23,12 +23,12 @@ const WARNINGS_MAX: usize = 20;
 const HELP: &str = "\
 usage: rpcnet-gen --input FILE [OPTION...]
 
-Makes C of a service that is defined in Rust: one trait with #[rpcnet::service], and the structs and
-enums of its methods. The C speaks to Rust programs that were made from the same file.
+Generates C for a service defined in Rust: one trait with #[rpcnet::service], and the structs and
+enums of its methods. The C code interoperates with Rust programs built from the same file.
 
 Options:
   -i, --input FILE   the definition, such as greeting.rpc.rs
-  -o, --output DIR   writes to DIR/NAME, where NAME is the trait in small letters
+  -o, --output DIR   writes to DIR/NAME, where NAME is the trait's name in lower case
                      (default: src/generated)
   --codec CODEC      bincode (default), msgpack or json. The crate's own generator has only bincode.
                      Messages do not name their codec: client and server need the same
@@ -43,7 +43,7 @@ Files:
   types.h, types.c   a struct for each type; functions that print them
   server.h, server.c to serve the methods, in an application or a plugin
   client.h, client.c to call the methods, blocking or not
-  skeleton.c         a whole service without content: copy it, and fill it in
+  skeleton.c         a service with empty handlers: copy it, and fill it in
   meson.build        for subdir()
 
 Methods:
