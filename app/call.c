@@ -1,20 +1,23 @@
-/* app/call.c: the functions of include/rpcnet/service.h. */
+/* app/call.c: the functions of include/rpcnet/service.h, with lib/attach/service_impl.h. */
 #include <rpcnet/service.h>
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "app/link.h"
 #include "sys/clock.h"
 #include "sys/event.h"
 
-#define TEXT_BYTES 512u
-
 _Atomic uint32_t rn_stale_uses;
 
 /* False in a child process after fork: there are no rings, and the lock may be held for ever. */
 static bool is_ours(const struct rpcnet_call *c) { return c->link->forks == rn_forks(); }
+
+static struct rpcnet_call *call_of(const struct rpcnet_call *handle) { return rn_call_of(handle); }
+static bool is_stream(const struct rpcnet_call *c) { return c->streaming; }
+static bool is_too_long(const struct rpcnet_call *c, size_t len) {
+  return len > c->link->answer_max;
+}
+static void count_misuse(void) {} /* an application has no counter for it */
 
 /* --- finishing --- */
 
@@ -48,88 +51,15 @@ static void finish(struct rpcnet_call *c, uint16_t type, const void *data, size_
   rn_link_unlock(l);
 }
 
-/* Returns how many bytes of text fit into an error, without cutting a UTF-8 character. */
-static size_t cut(const char *text, size_t len) {
-  if (len <= RN_ATTACH_ERROR_MAX)
-    return len;
-  len = RN_ATTACH_ERROR_MAX;
-  while (len > 0 && ((uint8_t)text[len] & 0xc0) == 0x80)
-    len--;
-  return len;
+static void finish_error(struct rpcnet_call *c, const char *text, size_t len) {
+  finish(c, RN_UP_ERROR, text, len);
 }
 
-void rpcnet_call_error(struct rpcnet_call *handle, const char *text) {
-  struct rpcnet_call *c = rn_call_of(handle);
-  if (c != NULL)
-    finish(c, RN_UP_ERROR, text, cut(text, strlen(text)));
+static void finish_reply(struct rpcnet_call *c, const void *data, size_t len) {
+  finish(c, RN_UP_REPLY, data, len);
 }
 
-void rpcnet_call_errorf(struct rpcnet_call *c, const char *format, ...) {
-  char text[RN_ATTACH_ERROR_MAX + 8];
-  va_list args;
-  va_start(args, format);
-  (void)vsnprintf(text, sizeof(text), format, args);
-  va_end(args);
-  rpcnet_call_error(c, text);
-}
-
-void rpcnet_call_reply(struct rpcnet_call *handle, const void *data, size_t len) {
-  struct rpcnet_call *c = rn_call_of(handle);
-  if (c == NULL)
-    return;
-  if (c->streaming)
-    rpcnet_call_error(handle, "Internal error: an answer to a streaming call");
-  else if (len > c->link->answer_max)
-    rpcnet_call_error(handle, "Internal error: response is larger than the server allows");
-  else
-    finish(c, RN_UP_REPLY, data, len);
-}
-
-void rpcnet_call_replyf(struct rpcnet_call *c, const char *format, ...) {
-  char text[TEXT_BYTES];
-  va_list args, again;
-  va_start(args, format);
-  va_copy(again, args);
-  const int len = vsnprintf(text, sizeof(text), format, args);
-  va_end(args);
-  char *room = NULL;
-  if (len < 0) {
-    rpcnet_call_error(c, "Internal error: the answer's format is wrong");
-  } else if ((size_t)len < sizeof(text)) {
-    rpcnet_call_reply(c, text, (size_t)len);
-  } else if ((room = rpcnet_call_alloc(c, (size_t)len + 1)) != NULL) {
-    (void)vsnprintf(room, (size_t)len + 1, format, again);
-    rpcnet_call_reply(c, room, (size_t)len);
-  } else {
-    rpcnet_call_error(c, "Internal error: the application has no memory for the answer");
-  }
-  va_end(again);
-}
-
-void *rpcnet_call_room(struct rpcnet_call *handle, size_t bytes) {
-  struct rpcnet_call *c = rn_call_of(handle);
-  if (c == NULL)
-    return NULL;
-  c->room = bytes > c->link->answer_max ? NULL : rn_memory_alloc(&c->memory, bytes);
-  c->room_bytes = c->room != NULL ? bytes : 0;
-  return c->room;
-}
-
-void rpcnet_call_done(struct rpcnet_call *handle, size_t used) {
-  const struct rpcnet_call *c = rn_call_of(handle);
-  if (c != NULL && used > c->room_bytes) /* the rest is other memory of the program */
-    rpcnet_call_error(handle, "Internal error: the answer is longer than its room");
-  else if (c != NULL)
-    rpcnet_call_reply(handle, c->room, used);
-}
-
-void rpcnet_call_end(struct rpcnet_call *handle) {
-  struct rpcnet_call *c = rn_call_of(handle);
-  if (c != NULL && c->streaming)
-    finish(c, RN_UP_END, NULL, 0);
-  else if (c != NULL)
-    rpcnet_call_error(handle, "Internal error: the service ended the call without an answer");
-}
+static void finish_end(struct rpcnet_call *c) { finish(c, RN_UP_END, NULL, 0); }
 
 /* --- items --- */
 
@@ -170,23 +100,12 @@ static int send_item(struct rpcnet_call *c, uint16_t type, const void *data, uin
   return status;
 }
 
-int rpcnet_call_send(struct rpcnet_call *handle, const void *data, size_t len) {
-  struct rpcnet_call *c = rn_call_of(handle);
-  if (c == NULL)
-    return RPCNET_CLOSED;
-  if (!c->streaming || len == 0)
-    return RPCNET_ERROR;
-  if (len > c->link->answer_max)
-    return RPCNET_TOOBIG;
+static int send_data(struct rpcnet_call *c, const void *data, size_t len) {
   return send_item(c, RN_UP_ITEM, data, (uint32_t)len, (uint32_t)len);
 }
 
-int rpcnet_call_send_error(struct rpcnet_call *handle) {
-  struct rpcnet_call *c = rn_call_of(handle);
-  if (c == NULL)
-    return RPCNET_CLOSED;
-  return c->streaming ? send_item(c, RN_UP_ITEM_ERROR, NULL, 0, RN_ATTACH_FAILED_ITEM)
-                      : RPCNET_ERROR;
+static int send_failure(struct rpcnet_call *c) {
+  return send_item(c, RN_UP_ITEM_ERROR, NULL, 0, RN_ATTACH_FAILED_ITEM);
 }
 
 void rpcnet_call_resume(struct rpcnet_call *handle) {
@@ -227,15 +146,8 @@ int rpcnet_call_is_cancelled(const struct rpcnet_call *handle) {
   return given_up;
 }
 
-void rpcnet_call_on_cancel(struct rpcnet_call *handle, void (*fn)(struct rpcnet_call *c)) {
-  struct rpcnet_call *c = rn_call_of(handle);
-  if (c != NULL)
-    c->on_cancel = fn;
-}
-
-void *rpcnet_call_alloc(struct rpcnet_call *handle, size_t bytes) {
-  struct rpcnet_call *c = rn_call_of(handle);
-  return c != NULL ? rn_memory_alloc(&c->memory, bytes) : NULL;
+static void *call_alloc(struct rpcnet_call *c, size_t bytes) {
+  return rn_memory_alloc(&c->memory, bytes);
 }
 
 const void *rpcnet_call_keep(struct rpcnet_call *handle, const void *data, size_t len) {
@@ -250,17 +162,6 @@ const void *rpcnet_call_keep(struct rpcnet_call *handle, const void *data, size_
   return kept;
 }
 
-void rpcnet_call_set_state(struct rpcnet_call *handle, void *state) {
-  struct rpcnet_call *c = rn_call_of(handle);
-  if (c != NULL)
-    c->state = state;
-}
-
-void *rpcnet_call_state(const struct rpcnet_call *handle) {
-  const struct rpcnet_call *c = rn_call_of(handle);
-  return c != NULL ? c->state : NULL;
-}
-
 void *rpcnet_call_user(const struct rpcnet_call *handle) {
   const struct rpcnet_call *c = rn_call_of(handle);
   return c != NULL ? c->link->user : NULL;
@@ -270,3 +171,6 @@ const char *rpcnet_call_method(const struct rpcnet_call *handle) {
   const struct rpcnet_call *c = rn_call_of(handle);
   return c != NULL ? c->served->method->name : "";
 }
+
+#define SERVICE_CALL struct rpcnet_call
+#include "attach/service_impl.h"

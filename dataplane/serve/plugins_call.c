@@ -1,9 +1,7 @@
 /* dataplane/serve/plugins_call.c: the life of a plugin's call, and the functions of
- * include/rpcnet/service.h. Callers must get the same answers as from app/call.c. */
+ * include/rpcnet/service.h, with lib/attach/service_impl.h. */
 #include <rpcnet/service.h>
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "attach/calls.h"
@@ -19,7 +17,6 @@
 #define GENERATION (UINT64_C(1) << 32)
 static_assert(RN_CONFIG_LCORES_MAX <= GENERATION >> SLOT_BITS, "a handle names its lcore");
 
-#define TEXT_BYTES       512u
 #define COPIED_ITEM_MAX  16384u /* a longer item goes to the server's memory for bodies */
 #define DELIVER_PER_TURN 64u
 
@@ -57,6 +54,8 @@ static struct plugin_call *call_of(const struct rpcnet_call *handle) {
   here->stats.misuse += c == NULL;
   return c;
 }
+
+static void count_misuse(void) { here->stats.misuse++; }
 
 static bool is_stream(const struct plugin_call *c) { return c->method->decl->unary == NULL; }
 
@@ -262,19 +261,14 @@ const struct rn_handler plugins_streaming = { .kind = RN_HANDLER_STREAMING,
 
 /* ---- service.h: finishing ---- */
 
-static bool is_too_long(size_t len) {
+static bool is_too_long(const struct plugin_call *c, size_t len) {
+  (void)c;
   const uint64_t most = here->env->topo->config.rpc.max_response_bytes;
   return len > UINT32_MAX || (most != 0 && len > most);
 }
 
-void rpcnet_call_error(struct rpcnet_call *handle, const char *text) {
-  struct plugin_call *c = call_of(handle);
+static void finish_error(struct plugin_call *c, const char *text, size_t len) {
   char copy[RN_ATTACH_ERROR_MAX];
-  if (c == NULL)
-    return;
-  size_t len = strnlen(text, sizeof(copy));
-  while (len > 0 && ((uint8_t)text[len] & 0xc0) == 0x80) /* do not cut a UTF-8 character */
-    len--;
   memcpy(copy, text, len);
   if (!rn_wire_utf8_ok(copy, len)) /* the client could not decode the answer */
     rn_text_mask(copy, len, '?');
@@ -286,79 +280,14 @@ void rpcnet_call_error(struct rpcnet_call *handle, const char *text) {
   release(c);
 }
 
-void rpcnet_call_errorf(struct rpcnet_call *c, const char *format, ...) {
-  char text[RN_ATTACH_ERROR_MAX + 8];
-  va_list args;
-  va_start(args, format);
-  (void)vsnprintf(text, sizeof(text), format, args);
-  va_end(args);
-  rpcnet_call_error(c, text);
+static void finish_reply(struct plugin_call *c, const void *data, size_t len) {
+  struct rn_call *rpc = finish(c);
+  if (rpc != NULL)
+    rn_call_reply(rpc, data, len);
+  release(c);
 }
 
-void rpcnet_call_reply(struct rpcnet_call *handle, const void *data, size_t len) {
-  struct plugin_call *c = call_of(handle);
-  if (c == NULL)
-    return;
-  if (is_stream(c)) {
-    rpcnet_call_error(handle, "Internal error: an answer to a streaming call");
-  } else if (is_too_long(len)) {
-    rpcnet_call_error(handle, "Internal error: response is larger than the server allows");
-  } else {
-    struct rn_call *rpc = finish(c);
-    if (rpc != NULL)
-      rn_call_reply(rpc, data, len);
-    release(c);
-  }
-}
-
-void rpcnet_call_replyf(struct rpcnet_call *c, const char *format, ...) {
-  char text[TEXT_BYTES], *whole = text;
-  va_list args;
-  va_start(args, format);
-  const int len = vsnprintf(text, sizeof(text), format, args);
-  va_end(args);
-  if (len >= (int)sizeof(text) && (whole = rpcnet_call_alloc(c, (size_t)len + 1)) != NULL) {
-    va_start(args, format);
-    (void)vsnprintf(whole, (size_t)len + 1, format, args);
-    va_end(args);
-  }
-  if (len < 0)
-    rpcnet_call_error(c, "Internal error: the answer's format is wrong");
-  else if (whole == NULL)
-    rpcnet_call_error(c, "Internal error: the application has no memory for the answer");
-  else
-    rpcnet_call_reply(c, whole, (size_t)len);
-}
-
-void *rpcnet_call_room(struct rpcnet_call *handle, size_t bytes) {
-  struct plugin_call *c = call_of(handle);
-  if (c == NULL)
-    return NULL;
-  c->room = is_too_long(bytes) ? NULL : rpcnet_call_alloc(handle, bytes);
-  c->room_bytes = c->room != NULL ? bytes : 0;
-  return c->room;
-}
-
-void rpcnet_call_done(struct rpcnet_call *handle, size_t used) {
-  const struct plugin_call *c = call_of(handle);
-  if (c == NULL)
-    return;
-  if (used > c->room_bytes) { /* the rest is memory of other calls */
-    here->stats.misuse++;
-    rpcnet_call_error(handle, "Internal error: the answer is longer than its room");
-    return;
-  }
-  rpcnet_call_reply(handle, c->room, used);
-}
-
-void rpcnet_call_end(struct rpcnet_call *handle) {
-  struct plugin_call *c = call_of(handle);
-  if (c == NULL)
-    return;
-  if (!is_stream(c)) {
-    rpcnet_call_error(handle, "Internal error: the service ended the call without an answer");
-    return;
-  }
+static void finish_end(struct plugin_call *c) {
   struct rn_call *rpc = finish(c);
   if (rpc != NULL)
     rn_call_end(rpc);
@@ -381,7 +310,7 @@ static int keep_item(struct plugin_call *c, const void *data, size_t len) {
 }
 
 /* As for an application, a window of items is taken even if the client does not read. */
-static int send_item(struct plugin_call *c, const void *data, size_t len) {
+static int send_data(struct plugin_call *c, const void *data, size_t len) {
   if (c->rpc == NULL)
     return RPCNET_CLOSED;
   const size_t kept = rn_call_kept(c->rpc);
@@ -399,21 +328,9 @@ static int send_item(struct plugin_call *c, const void *data, size_t len) {
   return RPCNET_CLOSED;
 }
 
-int rpcnet_call_send(struct rpcnet_call *handle, const void *data, size_t len) {
-  struct plugin_call *c = call_of(handle);
-  if (c == NULL)
-    return RPCNET_CLOSED;
-  if (!is_stream(c) || len == 0)
-    return RPCNET_ERROR;
-  return is_too_long(len) ? RPCNET_TOOBIG : send_item(c, data, len);
-}
-
-int rpcnet_call_send_error(struct rpcnet_call *handle) {
+static int send_failure(struct plugin_call *c) {
   static const char text[] = RN_CALL_ITEM_ERROR;
-  struct plugin_call *c = call_of(handle);
-  if (c == NULL)
-    return RPCNET_CLOSED;
-  return is_stream(c) ? send_item(c, text, sizeof(text) - 1) : RPCNET_ERROR;
+  return send_data(c, text, sizeof(text) - 1);
 }
 
 void rpcnet_call_resume(struct rpcnet_call *handle) {
@@ -451,16 +368,7 @@ int rpcnet_call_is_cancelled(const struct rpcnet_call *handle) {
   return c == NULL || c->rpc == NULL;
 }
 
-void rpcnet_call_on_cancel(struct rpcnet_call *handle, void (*fn)(struct rpcnet_call *c)) {
-  struct plugin_call *c = call_of(handle);
-  if (c != NULL)
-    c->on_cancel = fn;
-}
-
-void *rpcnet_call_alloc(struct rpcnet_call *handle, size_t bytes) {
-  struct plugin_call *c = call_of(handle);
-  if (c == NULL)
-    return NULL;
+static void *call_alloc(struct plugin_call *c, size_t bytes) {
   struct plugins *p = here;
   struct plugin_block *b = NULL;
   const size_t whole = sizeof(*b) + bytes;
@@ -481,17 +389,6 @@ const void *rpcnet_call_keep(struct rpcnet_call *handle, const void *data, size_
   return kept != NULL && len > 0 ? memcpy(kept, data, len) : kept;
 }
 
-void rpcnet_call_set_state(struct rpcnet_call *handle, void *state) {
-  struct plugin_call *c = call_of(handle);
-  if (c != NULL)
-    c->state = state;
-}
-
-void *rpcnet_call_state(const struct rpcnet_call *handle) {
-  const struct plugin_call *c = call_of(handle);
-  return c != NULL ? c->state : NULL;
-}
-
 void *rpcnet_call_user(const struct rpcnet_call *handle) {
   (void)handle;
   return NULL;
@@ -501,3 +398,6 @@ const char *rpcnet_call_method(const struct rpcnet_call *handle) {
   const struct plugin_call *c = call_of(handle);
   return c != NULL ? c->method->decl->name : "";
 }
+
+#define SERVICE_CALL struct plugin_call
+#include "attach/service_impl.h"

@@ -3,6 +3,7 @@
 #include "rpc/item.h"
 #include "rpc/server_priv.h"
 #include "util/err.h"
+#include "util/text.h"
 #include "wire/msgpack.h"
 #include "wire/rpc.h"
 
@@ -64,17 +65,7 @@ void reply_give_up(struct rn_call *c) {
     call_done(c);
 }
 
-/* How many bytes of a text to send: at most `most`, and only whole characters, else the peer cannot
- * decode the answer. */
-static size_t text_bytes(const char *text, size_t len, size_t most) {
-  if (len <= most)
-    return len;
-  size_t n = most;
-  while (n > 0 && ((uint8_t)text[n] & 0xc0) == 0x80)
-    n--;
-  return n;
-}
-
+/* The texts end with whole characters, else the peer cannot decode the answer. */
 static void write_error(struct rn_call *c, const char *text, size_t len, const char *more,
                         size_t more_len) {
   uint8_t head[RN_WIRE_ERROR_HEAD_BYTES];
@@ -93,7 +84,7 @@ void reply_text(struct rn_call *c, const char *text, uint64_t *counter) {
 }
 
 static void write_error_about(struct rn_call *c, const char *text, const char *method, size_t len) {
-  write_error(c, text, strlen(text), method, text_bytes(method, len, COPY_MAX));
+  write_error(c, text, strlen(text), method, rn_text_cut(method, len, COPY_MAX));
 }
 
 void reply_unknown_method(struct rn_call *c, const char *method, size_t len) {
@@ -320,6 +311,6 @@ void rn_call_error(struct rn_call *c, const char *text, size_t len) {
   static const char ran[] = " (said by the handler)";
   const bool denies_run = rn_wire_is_draining(text, len) || rn_wire_is_no_workers(text, len) ||
                           rn_wire_is_unknown_method(text, len, c->h->name);
-  write_error(c, text, text_bytes(text, len, ERROR_TEXT_MAX), ran,
+  write_error(c, text, rn_text_cut(text, len, ERROR_TEXT_MAX), ran,
               denies_run ? sizeof(ran) - 1 : 0);
 }

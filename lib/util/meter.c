@@ -18,9 +18,7 @@ static_assert(sizeof(struct rn_meter_label) % sizeof(uint64_t) == 0, "read and w
 static void shorten(char out[RN_METER_NAME_BYTES], const char *name, size_t len) {
   static const uint8_t no_secret[16]; /* every node gives a name the same label */
   uint64_t hash = rn_siphash(no_secret, name, len);
-  size_t kept = TILDE_AT;
-  while (kept > 0 && ((uint8_t)name[kept] & 0xc0) == 0x80) /* within a character of UTF-8 */
-    kept--;
+  const size_t kept = rn_text_cut(name, len, TILDE_AT);
   memcpy(out, name, kept);
   memset(out + kept, '~', TILDE_AT + 1 - kept);
   for (size_t i = NAME_MAX_BYTES - 1; i > TILDE_AT; i--, hash >>= 4)

@@ -16,6 +16,15 @@ bool rn_text_printable(const char *text, size_t len);
 /* Replaces each byte of text that is not part of such a printable character by `by`. */
 void rn_text_mask(char *text, size_t len, char by);
 
+/* How many bytes of text[0..len) fit into `most`, without cutting a UTF-8 character. */
+static inline size_t rn_text_cut(const char *text, size_t len, size_t most) {
+  if (len <= most)
+    return len;
+  while (most > 0 && ((uint8_t)text[most] & 0xc0) == 0x80)
+    most--;
+  return most;
+}
+
 #define RN_TEXT_WORD_MAX 48u
 
 /* The fewest changes that turn a[0..a_len) into b. A change adds, removes or replaces a byte, or

@@ -1,0 +1,141 @@
+/* lib/attach/service_impl.h: the functions of include/rpcnet/service.h that are the same for an
+ * attached application and for a plugin. So callers get the same answers from both.
+ *
+ * app/call.c and dataplane/serve/plugins_call.c each include this file once, at their end. They
+ * define SERVICE_CALL as their call structure, which has the fields state, room, room_bytes and
+ * on_cancel. They also define these static functions, which the compiler can inline:
+ *
+ *   call_of                                 the call of a handle; NULL if the handle is not valid
+ *   is_stream, is_too_long                  check the method's kind, and an answer's length
+ *   finish_reply, finish_error, finish_end  finish a call, after these checks
+ *   send_data, send_failure                 send an item, and return as rpcnet_call_send does
+ *   call_alloc                              as rpcnet_call_alloc
+ *   count_misuse                            counts a mistake of the handler */
+#pragma once
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "attach/calls.h"
+#include "util/text.h"
+
+#define TEXT_BYTES 512u /* a longer formatted answer needs memory of the call */
+
+/* ---- finishing ---- */
+
+void rpcnet_call_error(struct rpcnet_call *handle, const char *text) {
+  SERVICE_CALL *c = call_of(handle);
+  if (c != NULL)
+    finish_error(c, text, rn_text_cut(text, strlen(text), RN_ATTACH_ERROR_MAX));
+}
+
+void rpcnet_call_errorf(struct rpcnet_call *c, const char *format, ...) {
+  char text[RN_ATTACH_ERROR_MAX + 8];
+  va_list args;
+  va_start(args, format);
+  (void)vsnprintf(text, sizeof(text), format, args);
+  va_end(args);
+  rpcnet_call_error(c, text);
+}
+
+void rpcnet_call_reply(struct rpcnet_call *handle, const void *data, size_t len) {
+  SERVICE_CALL *c = call_of(handle);
+  if (c == NULL)
+    return;
+  if (is_stream(c))
+    rpcnet_call_error(handle, "Internal error: an answer to a streaming call");
+  else if (is_too_long(c, len))
+    rpcnet_call_error(handle, "Internal error: response is larger than the server allows");
+  else
+    finish_reply(c, data, len);
+}
+
+void rpcnet_call_replyf(struct rpcnet_call *c, const char *format, ...) {
+  char text[TEXT_BYTES];
+  va_list args, again;
+  va_start(args, format);
+  va_copy(again, args);
+  const int len = vsnprintf(text, sizeof(text), format, args);
+  va_end(args);
+  char *room = NULL;
+  if (len < 0) {
+    rpcnet_call_error(c, "Internal error: the answer's format is wrong");
+  } else if ((size_t)len < sizeof(text)) {
+    rpcnet_call_reply(c, text, (size_t)len);
+  } else if ((room = rpcnet_call_alloc(c, (size_t)len + 1)) != NULL) {
+    (void)vsnprintf(room, (size_t)len + 1, format, again);
+    rpcnet_call_reply(c, room, (size_t)len);
+  } else {
+    rpcnet_call_error(c, "Internal error: the application has no memory for the answer");
+  }
+  va_end(again);
+}
+
+void *rpcnet_call_room(struct rpcnet_call *handle, size_t bytes) {
+  SERVICE_CALL *c = call_of(handle);
+  if (c == NULL)
+    return NULL;
+  c->room = is_too_long(c, bytes) ? NULL : call_alloc(c, bytes);
+  c->room_bytes = c->room != NULL ? bytes : 0;
+  return c->room;
+}
+
+void rpcnet_call_done(struct rpcnet_call *handle, size_t used) {
+  const SERVICE_CALL *c = call_of(handle);
+  if (c != NULL && used > c->room_bytes) { /* the rest is memory that is not the call's */
+    count_misuse();
+    rpcnet_call_error(handle, "Internal error: the answer is longer than its room");
+  } else if (c != NULL) {
+    rpcnet_call_reply(handle, c->room, used);
+  }
+}
+
+void rpcnet_call_end(struct rpcnet_call *handle) {
+  SERVICE_CALL *c = call_of(handle);
+  if (c != NULL && is_stream(c))
+    finish_end(c);
+  else if (c != NULL)
+    rpcnet_call_error(handle, "Internal error: the service ended the call without an answer");
+}
+
+/* ---- items ---- */
+
+int rpcnet_call_send(struct rpcnet_call *handle, const void *data, size_t len) {
+  SERVICE_CALL *c = call_of(handle);
+  if (c == NULL)
+    return RPCNET_CLOSED;
+  if (!is_stream(c) || len == 0)
+    return RPCNET_ERROR;
+  return is_too_long(c, len) ? RPCNET_TOOBIG : send_data(c, data, len);
+}
+
+int rpcnet_call_send_error(struct rpcnet_call *handle) {
+  SERVICE_CALL *c = call_of(handle);
+  if (c == NULL)
+    return RPCNET_CLOSED;
+  return is_stream(c) ? send_failure(c) : RPCNET_ERROR;
+}
+
+/* ---- what the handler keeps ---- */
+
+void rpcnet_call_on_cancel(struct rpcnet_call *handle, void (*fn)(struct rpcnet_call *c)) {
+  SERVICE_CALL *c = call_of(handle);
+  if (c != NULL)
+    c->on_cancel = fn;
+}
+
+void *rpcnet_call_alloc(struct rpcnet_call *handle, size_t bytes) {
+  SERVICE_CALL *c = call_of(handle);
+  return c != NULL ? call_alloc(c, bytes) : NULL;
+}
+
+void rpcnet_call_set_state(struct rpcnet_call *handle, void *state) {
+  SERVICE_CALL *c = call_of(handle);
+  if (c != NULL)
+    c->state = state;
+}
+
+void *rpcnet_call_state(const struct rpcnet_call *handle) {
+  const SERVICE_CALL *c = call_of(handle);
+  return c != NULL ? c->state : NULL;
+}
