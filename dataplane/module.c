@@ -23,15 +23,16 @@ static void report(const struct rn_module *module, int err, char *why, size_t wh
   snprintf(why, why_bytes, "%s: %s", module->name, rn_err_text(err));
 }
 
-static int make(struct rn_modules *m, size_t i, void *(*memory)(size_t bytes), void *shared) {
+/* Makes the object of module i, if it has memory for one and c is the first to need it. */
+static int make(struct rn_modules *m, size_t i, const struct rn_config *c) {
   const struct rn_module *module = m->list[i];
-  const size_t bytes = module->footprint(m->env.topo);
-  if (bytes == 0)
+  if (m->unmade[i] == NULL || (module->is_needed != NULL && !module->is_needed(c)))
     return RN_OK;
-  void *self = memory(bytes);
-  int err = self != NULL ? module->init(self, &m->env, shared) : RN_ERR_SYS;
-  if (err == RN_OK)
-    m->self[i] = self;
+  int err = module->init(m->unmade[i], &m->env, m->shared[i]);
+  if (err == RN_OK) {
+    m->self[i] = m->unmade[i];
+    m->unmade[i] = NULL;
+  }
   return err;
 }
 
@@ -42,7 +43,10 @@ int rn_modules_init(struct rn_modules *m, const struct rn_module *const *list,
   m->env.modules = m;
   for (size_t i = 0; list[i] != NULL; i++) {
     RN_ASSERT(i < RN_MODULES_MAX);
-    int err = make(m, i, memory, shared[i]);
+    const size_t bytes = list[i]->footprint(env->topo);
+    m->unmade[i] = bytes > 0 ? memory(bytes) : NULL;
+    m->shared[i] = shared[i];
+    int err = bytes > 0 && m->unmade[i] == NULL ? RN_ERR_SYS : make(m, i, &env->topo->config);
     if (err != RN_OK) {
       report(list[i], err, why, why_bytes);
       return err;
@@ -69,10 +73,10 @@ int rn_modules_start(const struct rn_module *const *list, const struct rn_topo *
 int rn_modules_prepare(struct rn_modules *m, const struct rn_config *next, char *why,
                        size_t why_bytes) {
   for (size_t i = 0; m->list[i] != NULL; i++) {
-    if (m->self[i] == NULL || m->list[i]->prepare == NULL)
-      continue;
     why[0] = '\0';
-    int err = m->list[i]->prepare(m->self[i], &m->env, next, why, why_bytes);
+    int err = make(m, i, next);
+    if (m->self[i] != NULL && m->list[i]->prepare != NULL)
+      err = m->list[i]->prepare(m->self[i], &m->env, next, why, why_bytes);
     if (err != RN_OK && why[0] == '\0')
       report(m->list[i], err, why, why_bytes);
     if (err != RN_OK)

@@ -53,6 +53,9 @@ struct rn_module {
   /* Bytes of zeroed memory for the object of one lcore, a multiple of 64. 0: the configuration does
    * not ask for the module. */
   size_t (*footprint)(const struct rn_topo *t);
+  /* Whether c needs the object. The object is made when the first such configuration is prepared,
+   * so that its memory stays untouched until then. NULL: it is made at start. */
+  bool (*is_needed)(const struct rn_config *c);
   /* Makes the object in self. RN_OK, or an error: then the data plane does not start. */
   int (*init)(void *self, const struct rn_module_env *env, void *shared);
   /* The configuration is about to change to next. Keys that are START in lib/schema/config.def are
@@ -112,7 +115,8 @@ extern const struct rn_module *const rn_module_list[];
 struct rn_modules {
   const struct rn_module *const *list;
   struct rn_module_env env;
-  void *self[RN_MODULES_MAX]; /* by place in list; NULL: not configured */
+  void *self[RN_MODULES_MAX]; /* by place in list; NULL: not configured, or not made yet */
+  void *unmade[RN_MODULES_MAX], *shared[RN_MODULES_MAX]; /* for init, while it is not needed */
   uint32_t watched; /* modules whose turn, sleep and awake are called, a bit for each place */
   const struct rn_module *last; /* the last one that had work in its turn, or got a message */
 };

@@ -16,7 +16,6 @@
 static_assert(RN_BAL_ID_MAX <= RN_FANOUT_ID_MAX, "names of workers fit");
 static_assert(ASKS_MAX >= RN_DIRECTOR_WORKERS, "each of them can be asked");
 
-/* All zeros until there is a route with call_all. */
 struct rn_call_all {
   const struct rn_module_env *env;
   struct rn_director *director;
@@ -132,12 +131,6 @@ int rn_call_all_init(void *mem, const struct rn_module_env *env, struct rn_direc
   return RN_OK;
 }
 
-void rn_call_all_configure(struct rn_call_all *a) {
-  rn_upstream_configure(a->pool, a->env, ASKS_MAX);
-  limit_answers(a);
-  take_routes(a);
-}
-
 struct rn_fanout *rn_call_all_fanout(struct rn_call_all *a) { return a->fanout; }
 
 void rn_call_all_changed(struct rn_call_all *a, uint32_t place) {
@@ -151,37 +144,26 @@ int rn_call_all_check(const struct rn_call_all *a) {
 
 /* ---- the module ---- */
 
-/* Makes the object only when the first route needs it, so that its memory stays untouched until
- * then. */
-static int make(struct rn_call_all *a, const struct rn_module_env *env,
-                const struct rn_config *config) {
-  if (a->fanout != NULL || !rn_upstream_is_needed(config, true))
-    return RN_OK;
-  return rn_call_all_init(a, env, rn_modules_find(env->modules, &rn_module_director), &a);
-}
+static bool is_needed(const struct rn_config *c) { return rn_upstream_is_needed(c, true); }
 
 static int init(void *self, const struct rn_module_env *env, void *shared) {
+  struct rn_call_all *a;
   (void)shared;
-  return make(self, env, &env->topo->config);
+  return rn_call_all_init(self, env, rn_modules_find(env->modules, &rn_module_director), &a);
 }
 
-static int prepare(void *self, const struct rn_module_env *env, const struct rn_config *next,
-                   char *why, size_t why_bytes) {
-  (void)why, (void)why_bytes;
-  return make(self, env, next);
-}
-
+/* Takes the configuration that the director has taken, with its routes. */
 static void configure(void *self, const struct rn_module_env *env) {
-  const struct rn_call_all *a = self;
-  (void)env;
-  if (a->fanout != NULL)
-    rn_call_all_configure(self);
+  struct rn_call_all *a = self;
+  rn_upstream_configure(a->pool, env, ASKS_MAX);
+  limit_answers(a);
+  take_routes(a);
 }
 
 /* WORKERS: the director module has handled the message already. */
 static int message(void *self, const struct rn_msg *m) {
   const struct rn_call_all *a = self;
-  const uint32_t place = a->fanout != NULL ? rn_director_changed(a->director, m) : RN_ROUTE_NONE;
+  const uint32_t place = rn_director_changed(a->director, m);
   if (place != RN_ROUTE_NONE)
     rn_call_all_changed(self, place);
   return RN_OK;
@@ -189,8 +171,6 @@ static int message(void *self, const struct rn_msg *m) {
 
 static void publish(void *self, struct rn_lcore_stats *out) {
   const struct rn_call_all *a = self;
-  if (a->fanout == NULL)
-    return;
   const struct rn_fanout_stats *s = rn_fanout_stats(a->fanout);
   static_assert(sizeof(*s) == sizeof(out->call_all), "made from the same list");
   memcpy(&out->call_all, s, sizeof(*s));
@@ -200,10 +180,10 @@ static void publish(void *self, struct rn_lcore_stats *out) {
 const struct rn_module rn_module_call_all = {
   .name = "calls to every worker",
   .footprint = rn_call_all_footprint,
+  .is_needed = is_needed,
   .init = init,
   .messages = RN_MODULE_WANTS(WORKERS),
   .message = message,
-  .prepare = prepare,
   .configure = configure,
   .publish = publish,
 };

@@ -21,8 +21,6 @@ struct rn_fanout *rn_call_all_fanout(struct rn_call_all *a);
 /* Call when the workers of the route at this place have changed: the new ones may be dialled at
  * once, even if earlier dials failed. A route without call_all is ignored. */
 void rn_call_all_changed(struct rn_call_all *a, uint32_t place);
-/* Takes the configuration that the director has taken, with its routes. */
-void rn_call_all_configure(struct rn_call_all *a);
 
 /* Checks all invariants, for tests: slow. RN_OK or RN_ERR_STATE. */
 int rn_call_all_check(const struct rn_call_all *a);

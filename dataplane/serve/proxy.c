@@ -48,7 +48,6 @@ struct route {
   bool is_used;        /* by the configuration */
 };
 
-/* All zeros until there is a route that forwards calls. */
 struct rn_proxy {
   const struct rn_module_env *env;
   struct rn_director *director;
@@ -414,14 +413,6 @@ static void take_routes(struct rn_proxy *f) {
   rn_rpc_server_divert(f->env->rpc, f->in_use_count > 0 ? rn_forward_diversion(f->forward) : NULL);
 }
 
-void rn_proxy_configure(struct rn_proxy *f) {
-  rn_upstream_configure(f->pool, f->env, WAITERS);
-  take_routes(f);
-  for (uint32_t i = 0; i < RN_DIRECTOR_PLACES; i++)
-    rn_upstream_revive(f->pool, workers_of(f, i));
-  keep_warm(f);
-}
-
 /* ---- the object ---- */
 
 int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director *director,
@@ -472,37 +463,28 @@ int rn_proxy_check(const struct rn_proxy *f) {
 
 /* ---- the module ---- */
 
-/* Makes the object only when the first route needs it, so that its memory stays untouched until
- * then. */
-static int make(struct rn_proxy *f, const struct rn_module_env *env,
-                const struct rn_config *config) {
-  if (f->forward != NULL || !rn_upstream_is_needed(config, false))
-    return RN_OK;
-  return rn_proxy_init(f, env, rn_modules_find(env->modules, &rn_module_director), &f);
-}
+static bool is_needed(const struct rn_config *c) { return rn_upstream_is_needed(c, false); }
 
 static int init(void *self, const struct rn_module_env *env, void *shared) {
+  struct rn_proxy *f;
   (void)shared;
-  return make(self, env, &env->topo->config);
+  return rn_proxy_init(self, env, rn_modules_find(env->modules, &rn_module_director), &f);
 }
 
-static int prepare(void *self, const struct rn_module_env *env, const struct rn_config *next,
-                   char *why, size_t why_bytes) {
-  (void)why, (void)why_bytes;
-  return make(self, env, next);
-}
-
+/* Takes the configuration that the director has taken, with its routes. */
 static void configure(void *self, const struct rn_module_env *env) {
-  const struct rn_proxy *f = self;
-  (void)env;
-  if (f->forward != NULL)
-    rn_proxy_configure(self);
+  struct rn_proxy *f = self;
+  rn_upstream_configure(f->pool, env, WAITERS);
+  take_routes(f);
+  for (uint32_t i = 0; i < RN_DIRECTOR_PLACES; i++)
+    rn_upstream_revive(f->pool, workers_of(f, i));
+  keep_warm(f);
 }
 
 /* WORKERS: the director module has handled the message already. */
 static int message(void *self, const struct rn_msg *m) {
   const struct rn_proxy *f = self;
-  const uint32_t place = f->forward != NULL ? rn_director_changed(f->director, m) : RN_ROUTE_NONE;
+  const uint32_t place = rn_director_changed(f->director, m);
   if (place != RN_ROUTE_NONE)
     rn_proxy_changed(self, place);
   return RN_OK;
@@ -510,8 +492,6 @@ static int message(void *self, const struct rn_msg *m) {
 
 static void publish(void *self, struct rn_lcore_stats *out) {
   struct rn_proxy *f = self;
-  if (f->forward == NULL)
-    return;
   if (rn_wheel_now(f->wheel) - f->refreshed_ns >= REFRESH_NS) {
     f->refreshed_ns = rn_wheel_now(f->wheel);
     rn_worker_meters_refresh(&f->meters, f->in_use, f->in_use_count, f->pool, f->refreshed_ns);
@@ -526,10 +506,10 @@ static void publish(void *self, struct rn_lcore_stats *out) {
 const struct rn_module rn_module_proxy = {
   .name = "forwarding",
   .footprint = rn_proxy_footprint,
+  .is_needed = is_needed,
   .init = init,
   .messages = RN_MODULE_WANTS(WORKERS),
   .message = message,
-  .prepare = prepare,
   .configure = configure,
   .publish = publish,
 };

@@ -23,8 +23,6 @@ struct rn_forward *rn_proxy_forward(struct rn_proxy *f);
  * once, even if earlier dials failed. Some connections to each worker are made before there are
  * calls. */
 void rn_proxy_changed(struct rn_proxy *f, uint32_t place);
-/* Takes the configuration that the director has taken, with its routes. */
-void rn_proxy_configure(struct rn_proxy *f);
 
 /* Checks all invariants, for tests: slow. RN_OK or RN_ERR_STATE. */
 int rn_proxy_check(const struct rn_proxy *f);

@@ -105,9 +105,9 @@ static void check_modules(void) {
   struct rn_proxy *f = rn_modules_find(&modules, &rn_module_proxy);
   struct rn_call_all *a = rn_modules_find(&modules, &rn_module_call_all);
   assert_int_equal(rn_director_check(rn_modules_find(&modules, &rn_module_director)), RN_OK);
-  if (rn_proxy_forward(f) != NULL)
+  if (f != NULL)
     assert_int_equal(rn_proxy_check(f), RN_OK);
-  if (rn_call_all_fanout(a) != NULL)
+  if (a != NULL)
     assert_int_equal(rn_call_all_check(a), RN_OK);
 }
 
@@ -117,7 +117,7 @@ static void use(void) {
   topo.config = next;
   rn_modules_configure(&modules);
   struct rn_proxy *f = rn_modules_find(&modules, &rn_module_proxy);
-  if (rn_proxy_forward(f) != NULL) {
+  if (f != NULL) {
     world->dir.pool = rn_proxy_pool(f);
     world->dir.forward = rn_proxy_forward(f);
   }
