@@ -6,6 +6,7 @@
 #include "cluster/balance/load.h"
 #include "cluster/worker_tags.h"
 #include "util/err.h"
+#include "util/layout.h"
 
 /* A worker keeps its slot while it is a member, whatever its state: it may be back soon, with calls
  * still open. sweep() makes an exception when few slots are left. */
@@ -45,20 +46,18 @@ struct rn_registry {
   struct candidate *candidates;
 };
 
-static size_t round_line(size_t bytes) { return (bytes + 63) & ~(size_t)63; }
-
 static size_t pool_cap(const struct rn_registry_limits *lim) {
-  return round_line(rn_worker_set_bytes(lim->workers, (size_t)lim->workers * RN_BAL_ID_MAX));
+  return rn_round64(rn_worker_set_bytes(lim->workers, (size_t)lim->workers * RN_BAL_ID_MAX));
 }
 
 size_t rn_registry_footprint(const struct rn_registry_limits *lim) {
   if (lim->routes < 1 || lim->routes > RN_ROUTES_MAX || lim->workers < 1 ||
       lim->workers > RN_BAL_WORKERS_MAX || lim->slots < 1 || lim->slots > RN_LOAD_SLOTS_MAX)
     return 0;
-  return round_line(sizeof(struct rn_registry)) + round_line(lim->slots * sizeof(struct known)) +
-         round_line(lim->slots * sizeof(uint16_t)) +
-         round_line(lim->workers * sizeof(struct rn_bal_spec)) +
-         round_line(lim->workers * sizeof(struct candidate)) + (lim->routes + 1) * pool_cap(lim);
+  return rn_round64(sizeof(struct rn_registry)) + rn_round64(lim->slots * sizeof(struct known)) +
+         rn_round64(lim->slots * sizeof(uint16_t)) +
+         rn_round64(lim->workers * sizeof(struct rn_bal_spec)) +
+         rn_round64(lim->workers * sizeof(struct candidate)) + (lim->routes + 1) * pool_cap(lim);
 }
 
 int rn_registry_init(void *mem, const struct rn_registry_limits *lim, uint64_t version,
@@ -66,18 +65,18 @@ int rn_registry_init(void *mem, const struct rn_registry_limits *lim, uint64_t v
   if (rn_registry_footprint(lim) == 0)
     return RN_ERR_INVAL;
   struct rn_registry *r = mem;
-  char *at = (char *)mem + round_line(sizeof(*r));
+  char *at = (char *)mem + rn_round64(sizeof(*r));
   memset(r, 0, sizeof(*r));
   r->lim = *lim;
   r->version = version;
   r->known = (struct known *)(void *)at;
-  at += round_line(lim->slots * sizeof(struct known));
+  at += rn_round64(lim->slots * sizeof(struct known));
   r->unused = (uint16_t *)(void *)at;
-  at += round_line(lim->slots * sizeof(uint16_t));
+  at += rn_round64(lim->slots * sizeof(uint16_t));
   r->specs = (struct rn_bal_spec *)(void *)at;
-  at += round_line(lim->workers * sizeof(struct rn_bal_spec));
+  at += rn_round64(lim->workers * sizeof(struct rn_bal_spec));
   r->candidates = (struct candidate *)(void *)at;
-  at += round_line(lim->workers * sizeof(struct candidate));
+  at += rn_round64(lim->workers * sizeof(struct candidate));
   r->pool_cap = pool_cap(lim);
   for (uint32_t i = 0; i <= lim->routes; i++)
     r->pool_mem[i] = at + i * r->pool_cap;

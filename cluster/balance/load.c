@@ -4,17 +4,16 @@
 #include <string.h>
 
 #include "util/err.h"
+#include "util/layout.h"
 
 #define LINE_COUNTS (64u / sizeof(uint32_t))
-
-static size_t round_line(size_t bytes) { return (bytes + 63) & ~(size_t)63; }
 
 static bool slots_fit(uint32_t slots) { return slots >= 1 && slots <= RN_LOAD_SLOTS_MAX; }
 
 /* One cache line more than needed, so that the prefetcher does not fetch counts of another
  * lcore. */
 static uint32_t stride_of(uint32_t slots) {
-  return (uint32_t)(round_line(slots * sizeof(uint32_t)) / sizeof(uint32_t) + LINE_COUNTS);
+  return (uint32_t)(rn_round64(slots * sizeof(uint32_t)) / sizeof(uint32_t) + LINE_COUNTS);
 }
 
 size_t rn_load_shared_bytes(uint32_t lcores, uint32_t slots) {
@@ -26,7 +25,7 @@ size_t rn_load_shared_bytes(uint32_t lcores, uint32_t slots) {
 size_t rn_load_footprint(uint32_t slots) {
   if (!slots_fit(slots))
     return 0;
-  return round_line(sizeof(struct rn_load) + slots * sizeof(struct rn_load_slot));
+  return rn_round64(sizeof(struct rn_load) + slots * sizeof(struct rn_load_slot));
 }
 
 int rn_load_init(void *mem, void *shared, uint32_t lcores, uint32_t slots, uint32_t lcore_idx,

@@ -418,13 +418,15 @@ static uint32_t call_count(const struct rn_topo *t) {
   return t->config.limits.calls + RN_ATTACH_APPS_MAX * APPS_CALLS_MAX;
 }
 
-static void layout_of(const struct rn_topo *t, struct layout *l) {
+static struct layout layout_of(const struct rn_topo *t) {
+  struct layout l;
   size_t at = sizeof(struct apps);
-  l->calls = rn_place(&at, rn_slab_footprint(sizeof(struct app_call), call_count(t)));
-  l->waiting = rn_place(&at, rn_share_footprint(t->config.limits.connections));
-  l->streams =
+  l.calls = rn_place(&at, rn_slab_footprint(sizeof(struct app_call), call_count(t)));
+  l.waiting = rn_place(&at, rn_share_footprint(t->config.limits.connections));
+  l.streams =
       rn_place(&at, (size_t)RN_ATTACH_APPS_MAX * t->config.limits.connections * sizeof(uint16_t));
-  l->total = (at + 63) & ~(size_t)63;
+  l.total = rn_round64(at);
+  return l;
 }
 
 static size_t shared_bytes(const struct rn_topo *t) {
@@ -432,17 +434,12 @@ static size_t shared_bytes(const struct rn_topo *t) {
   return (sizeof(struct rn_app_maps) + 63) & ~(size_t)63;
 }
 
-static size_t footprint(const struct rn_topo *t) {
-  struct layout l;
-  layout_of(t, &l);
-  return l.total;
-}
+static size_t footprint(const struct rn_topo *t) { return layout_of(t).total; }
 
 static int init(void *self, const struct rn_module_env *env, void *shared) {
   const struct rn_config *cfg = &env->topo->config;
   struct apps *a = self;
-  struct layout l;
-  layout_of(env->topo, &l);
+  const struct layout l = layout_of(env->topo);
   a->env = env;
   a->maps = shared;
   a->wheel = rn_quic_wheel(env->quic);

@@ -64,19 +64,17 @@ struct layout {
   size_t pool, fanout, total;
 };
 
-static void layout_of(const struct rn_topo *t, struct layout *l) {
+static struct layout layout_of(const struct rn_topo *t) {
+  struct layout l;
   const struct rn_fanout_limits fl = fanout_limits(t);
-  l->pool = (sizeof(struct rn_call_all) + 63) & ~(size_t)63;
-  l->fanout = l->pool + rn_upstream_footprint(t);
-  l->total = l->fanout + rn_fanout_footprint(&fl);
+  l.pool = (sizeof(struct rn_call_all) + 63) & ~(size_t)63;
+  l.fanout = l.pool + rn_upstream_footprint(t);
+  l.total = l.fanout + rn_fanout_footprint(&fl);
+  return l;
 }
 
 size_t rn_call_all_footprint(const struct rn_topo *t) {
-  if (!t->config.director.enabled)
-    return 0;
-  struct layout l;
-  layout_of(t, &l);
-  return l.total;
+  return t->config.director.enabled ? layout_of(t).total : 0;
 }
 
 /* The RPC server refuses an answer above its own limit, so the fan-out keeps to that limit. */
@@ -112,8 +110,7 @@ int rn_call_all_init(void *mem, const struct rn_module_env *env, struct rn_direc
                      struct rn_call_all **out) {
   if (rn_call_all_footprint(env->topo) == 0)
     return RN_ERR_INVAL;
-  struct layout l;
-  layout_of(env->topo, &l);
+  const struct layout l = layout_of(env->topo);
   uint8_t *base = mem;
   struct rn_call_all *a = mem;
   *a = (struct rn_call_all){ .env = env, .director = director };

@@ -18,22 +18,20 @@ struct layout {
   size_t load, by_client, share, places, memory, leases, total;
 };
 
-static void layout_of(const struct rn_topo *t, struct layout *l) {
-  l->load = (sizeof(struct rn_director) + 63) & ~(size_t)63;
-  l->by_client = l->load + rn_load_footprint(RN_DIRECTOR_SLOTS);
-  l->share = l->by_client + LEASE_HEADS * sizeof(uint32_t);
-  l->places = l->share + rn_share_footprint(LEASE_CELLS);
-  l->memory = l->places + ((RN_DIRECTOR_PLACES * sizeof(struct place) + 63) & ~(size_t)63);
-  l->leases = l->memory + places_bytes(t);
-  l->total = l->leases + ((LEASES_MAX * sizeof(struct lease) + 63) & ~(size_t)63);
+static struct layout layout_of(const struct rn_topo *t) {
+  struct layout l;
+  l.load = (sizeof(struct rn_director) + 63) & ~(size_t)63;
+  l.by_client = l.load + rn_load_footprint(RN_DIRECTOR_SLOTS);
+  l.share = l.by_client + LEASE_HEADS * sizeof(uint32_t);
+  l.places = l.share + rn_share_footprint(LEASE_CELLS);
+  l.memory = l.places + ((RN_DIRECTOR_PLACES * sizeof(struct place) + 63) & ~(size_t)63);
+  l.leases = l.memory + places_bytes(t);
+  l.total = l.leases + ((LEASES_MAX * sizeof(struct lease) + 63) & ~(size_t)63);
+  return l;
 }
 
 size_t rn_director_footprint(const struct rn_topo *t) {
-  if (!t->config.director.enabled)
-    return 0;
-  struct layout l;
-  layout_of(t, &l);
-  return l.total;
+  return t->config.director.enabled ? layout_of(t).total : 0;
 }
 
 size_t rn_director_shared_bytes(const struct rn_topo *t) {
@@ -45,9 +43,8 @@ int rn_director_init(void *mem, const struct rn_module_env *env, void *shared,
   const struct rn_config_director *cfg = &env->topo->config.director;
   if (!cfg->enabled)
     return RN_ERR_INVAL;
-  struct layout l;
+  const struct layout l = layout_of(env->topo);
   char why[80];
-  layout_of(env->topo, &l);
   uint8_t *base = mem;
   struct rn_director *d = mem;
   *d = (struct rn_director){ .env = env,

@@ -61,17 +61,14 @@ struct parts {
   size_t snapshots, share, total;
 };
 
-static void parts_of(const struct rn_topo *t, struct parts *p) {
-  p->snapshots = rn_bal_footprint(RN_DIRECTOR_WORKERS);
-  p->share = p->snapshots + 2 * snapshot_bytes();
-  p->total = p->share + rn_share_footprint(t->config.limits.connections);
+static struct parts parts_of(const struct rn_topo *t) {
+  struct parts p = { .snapshots = rn_bal_footprint(RN_DIRECTOR_WORKERS) };
+  p.share = p.snapshots + 2 * snapshot_bytes();
+  p.total = p.share + rn_share_footprint(t->config.limits.connections);
+  return p;
 }
 
-size_t places_bytes(const struct rn_topo *t) {
-  struct parts p;
-  parts_of(t, &p);
-  return RN_DIRECTOR_PLACES * p.total;
-}
+size_t places_bytes(const struct rn_topo *t) { return RN_DIRECTOR_PLACES * parts_of(t).total; }
 
 /* A place without calls, which neither configuration uses. NULL: there is none. */
 static struct place *free_place(struct rn_director *d) {
@@ -87,8 +84,7 @@ static struct place *free_place(struct rn_director *d) {
 static void open_place(struct rn_director *d, struct place *p, const struct rn_config_route *r) {
   const struct rn_bal_config balance = bal_config(r);
   const struct rn_share_config share = share_config(d, r);
-  struct parts at;
-  parts_of(d->env->topo, &at);
+  const struct parts at = parts_of(d->env->topo);
   uint8_t *mem = d->memory + (size_t)(p - d->places) * at.total;
   if (p->bal != NULL) {
     add_balancer(&d->past, p->bal);

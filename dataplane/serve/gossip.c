@@ -95,17 +95,17 @@ struct layout {
   size_t pool, gossip, total;
 };
 
-static void layout_of(const struct rn_topo *t, struct layout *l) {
+static struct layout layout_of(const struct rn_topo *t) {
+  struct layout l;
   const struct rn_gossip_limits lim = gossip_limits(t);
-  l->pool = (sizeof(struct relay) + 63) & ~(size_t)63;
-  l->gossip = l->pool + rn_pool_footprint(&pool_limits);
-  l->total = l->gossip + rn_gossip_footprint(&lim);
+  l.pool = (sizeof(struct relay) + 63) & ~(size_t)63;
+  l.gossip = l.pool + rn_pool_footprint(&pool_limits);
+  l.total = l.gossip + rn_gossip_footprint(&lim);
+  return l;
 }
 
 static size_t footprint(const struct rn_topo *t) {
-  struct layout l;
-  layout_of(t, &l);
-  return t->config.cluster.enabled ? l.total : 0;
+  return t->config.cluster.enabled ? layout_of(t).total : 0;
 }
 
 static struct rn_pool_config pool_config(const struct rn_config_cluster *c) {
@@ -139,9 +139,8 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
                                  .ctx = env->source_ctx };
   uint8_t *base = self;
   struct relay *r = self;
-  struct layout l;
+  const struct layout l = layout_of(env->topo);
   (void)shared;
-  layout_of(env->topo, &l);
   r->env = env;
   r->info = rn_modules_find(env->modules, &rn_module_builtin);
   env->rand(NULL, pool.hash_key, sizeof(pool.hash_key));

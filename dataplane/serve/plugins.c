@@ -50,7 +50,7 @@ static struct layout layout_of(const struct rn_topo *t) {
   l.calls = rn_place(&at, rn_slab_footprint(sizeof(struct plugin_call), call_count(t)));
   l.memory = rn_place(&at, rn_share_footprint(t->config.limits.connections));
   l.heap = rn_place(&at, rn_heap_footprint(t->config.plugins.memory));
-  l.total = (at + 63) & ~(size_t)63;
+  l.total = rn_round64(at);
   return l;
 }
 

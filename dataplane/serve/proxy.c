@@ -314,21 +314,19 @@ struct layout {
   size_t hedges, pool, forward, slots, total;
 };
 
-static void layout_of(const struct rn_topo *t, struct layout *l) {
+static struct layout layout_of(const struct rn_topo *t) {
+  struct layout l;
   const struct rn_forward_limits fl = forward_limits(t);
-  l->hedges = (sizeof(struct rn_proxy) + 63) & ~(size_t)63;
-  l->pool = (l->hedges + RN_DIRECTOR_PLACES * sizeof(struct rn_hedge) + 63) & ~(size_t)63;
-  l->forward = l->pool + rn_upstream_footprint(t);
-  l->slots = l->forward + rn_forward_footprint(&fl);
-  l->total = (l->slots + SLOTS * sizeof(struct slot) + 63) & ~(size_t)63;
+  l.hedges = (sizeof(struct rn_proxy) + 63) & ~(size_t)63;
+  l.pool = (l.hedges + RN_DIRECTOR_PLACES * sizeof(struct rn_hedge) + 63) & ~(size_t)63;
+  l.forward = l.pool + rn_upstream_footprint(t);
+  l.slots = l.forward + rn_forward_footprint(&fl);
+  l.total = (l.slots + SLOTS * sizeof(struct slot) + 63) & ~(size_t)63;
+  return l;
 }
 
 size_t rn_proxy_footprint(const struct rn_topo *t) {
-  if (!t->config.director.enabled)
-    return 0;
-  struct layout l;
-  layout_of(t, &l);
-  return l.total;
+  return t->config.director.enabled ? layout_of(t).total : 0;
 }
 
 /* ---- routes ---- */
@@ -419,8 +417,7 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
                   struct rn_proxy **out) {
   if (rn_proxy_footprint(env->topo) == 0)
     return RN_ERR_INVAL;
-  struct layout l;
-  layout_of(env->topo, &l);
+  const struct layout l = layout_of(env->topo);
   uint8_t *base = mem;
   struct rn_proxy *f = mem;
   *f = (struct rn_proxy){ .env = env,

@@ -32,40 +32,38 @@ static bool limits_ok(const struct rn_quic_limits *lim) {
          lim->heap_bytes >= RN_QUIC_HEAP_BYTES_MIN;
 }
 
-static void layout_of(const struct rn_quic_limits *lim, struct layout *l) {
+static struct layout layout_of(const struct rn_quic_limits *lim) {
+  struct layout l;
   size_t at = sizeof(struct rn_quic);
-  l->epochs = rn_place(&at, epochs_footprint());
-  l->retry = rn_place(&at, rn_retry_codec_footprint());
-  l->replies = rn_place(&at, RN_QUIC_REPLIES * sizeof(struct reply));
-  l->admit = rn_place(&at, admit_footprint());
-  l->initials = rn_place(&at, rn_cidmap_footprint(lim->conns + RN_QUIC_ADMIT_QUEUE));
-  l->reset_tokens = rn_place(&at, rn_cidmap_footprint(lim->conns * RESET_TOKENS_PER_CONN));
-  l->conns = rn_place(&at, lim->conns * sizeof(struct rn_quic_conn));
-  l->aead = rn_place(&at, rn_aead_pool_footprint(aead_count(lim)));
-  l->streams = rn_place(&at, rn_slab_footprint(sizeof(struct rn_quic_stream), lim->streams));
-  l->segs = rn_place(&at, rn_slab_footprint(RN_QUIC_SEG_BYTES, lim->segs));
-  l->bulk_segs = rn_place(&at, rn_slab_footprint(RN_QUIC_BULK_SEG_BYTES, lim->bulk_segs));
-  l->heap = rn_place(&at, rn_heap_footprint(lim->heap_bytes));
-  l->stream_share = rn_place(&at, rn_share_footprint(lim->conns));
-  l->seg_share = rn_place(&at, rn_share_footprint(lim->conns));
-  l->bulk_share = rn_place(&at, rn_share_footprint(lim->conns));
-  l->heap_share = rn_place(&at, rn_share_footprint(lim->conns));
-  l->conn_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
-  l->opening_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
-  l->queue_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
-  l->sign_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
-  l->prefix_of = rn_place(&at, lim->conns * sizeof(uint16_t));
-  l->brief = rn_place(&at, brief_footprint(lim->streams));
-  l->kept_tokens = rn_place(&at, newtoken_footprint(lim->conns));
-  l->total = (at + 63) & ~(size_t)63;
+  l.epochs = rn_place(&at, epochs_footprint());
+  l.retry = rn_place(&at, rn_retry_codec_footprint());
+  l.replies = rn_place(&at, RN_QUIC_REPLIES * sizeof(struct reply));
+  l.admit = rn_place(&at, admit_footprint());
+  l.initials = rn_place(&at, rn_cidmap_footprint(lim->conns + RN_QUIC_ADMIT_QUEUE));
+  l.reset_tokens = rn_place(&at, rn_cidmap_footprint(lim->conns * RESET_TOKENS_PER_CONN));
+  l.conns = rn_place(&at, lim->conns * sizeof(struct rn_quic_conn));
+  l.aead = rn_place(&at, rn_aead_pool_footprint(aead_count(lim)));
+  l.streams = rn_place(&at, rn_slab_footprint(sizeof(struct rn_quic_stream), lim->streams));
+  l.segs = rn_place(&at, rn_slab_footprint(RN_QUIC_SEG_BYTES, lim->segs));
+  l.bulk_segs = rn_place(&at, rn_slab_footprint(RN_QUIC_BULK_SEG_BYTES, lim->bulk_segs));
+  l.heap = rn_place(&at, rn_heap_footprint(lim->heap_bytes));
+  l.stream_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l.seg_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l.bulk_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l.heap_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l.conn_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
+  l.opening_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
+  l.queue_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
+  l.sign_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
+  l.prefix_of = rn_place(&at, lim->conns * sizeof(uint16_t));
+  l.brief = rn_place(&at, brief_footprint(lim->streams));
+  l.kept_tokens = rn_place(&at, newtoken_footprint(lim->conns));
+  l.total = rn_round64(at);
+  return l;
 }
 
 size_t rn_quic_footprint(const struct rn_quic_limits *lim) {
-  if (!limits_ok(lim))
-    return 0;
-  struct layout l;
-  layout_of(lim, &l);
-  return l.total;
+  return limits_ok(lim) ? layout_of(lim).total : 0;
 }
 
 /* ---- life ---- */
@@ -138,8 +136,7 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
       p->tls == NULL || p->wheel == NULL ||
       (p->spread.lcores > 1 && p->cid.lcore_idx >= p->spread.lcores))
     return RN_ERR_INVAL;
-  struct layout l;
-  layout_of(&p->limits, &l);
+  const struct layout l = layout_of(&p->limits);
   uint8_t *base = mem;
   struct rn_quic *q = mem;
   *q = (struct rn_quic){

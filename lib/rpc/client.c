@@ -77,27 +77,26 @@ struct layout {
   size_t calls, bodies, total, region;
 };
 
-static void layout_of(const struct rn_rpc_client_limits *lim, struct layout *l) {
-  l->region = (lim->body_bytes + BODY_BLOCK_BYTES - 1) / BODY_BLOCK_BYTES * BODY_BLOCK_BYTES;
-  l->calls = (sizeof(struct rn_rpc_client) + 63) & ~(size_t)63;
-  l->bodies = l->calls + rn_slab_footprint(sizeof(struct rn_rpc_client_call), lim->calls);
-  l->total = (l->bodies + rn_buddy_footprint(l->region, BODY_BLOCK_BYTES) + 63) & ~(size_t)63;
+static struct layout layout_of(const struct rn_rpc_client_limits *lim) {
+  struct layout l;
+  l.region = (lim->body_bytes + BODY_BLOCK_BYTES - 1) / BODY_BLOCK_BYTES * BODY_BLOCK_BYTES;
+  l.calls = (sizeof(struct rn_rpc_client) + 63) & ~(size_t)63;
+  l.bodies = l.calls + rn_slab_footprint(sizeof(struct rn_rpc_client_call), lim->calls);
+  l.total = (l.bodies + rn_buddy_footprint(l.region, BODY_BLOCK_BYTES) + 63) & ~(size_t)63;
+  return l;
 }
 
 size_t rn_rpc_client_footprint(const struct rn_rpc_client_limits *lim) {
   if (lim->calls < 1 || lim->calls > 1u << 24 || lim->body_bytes < 65536)
     return 0;
-  struct layout l;
-  layout_of(lim, &l);
-  return l.total;
+  return layout_of(lim).total;
 }
 
 int rn_rpc_client_init(void *mem, const struct rn_rpc_client_limits *lim, size_t max_response_bytes,
                        struct rn_wheel *wheel, struct rn_rpc_client **out) {
   if (rn_rpc_client_footprint(lim) == 0 || max_response_bytes < 32 || max_response_bytes > SIZE_CAP)
     return RN_ERR_INVAL;
-  struct layout l;
-  layout_of(lim, &l);
+  const struct layout l = layout_of(lim);
   uint8_t *base = mem;
   struct rn_rpc_client *v = mem;
   *v = (struct rn_rpc_client){ .wheel = wheel,

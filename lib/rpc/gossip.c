@@ -11,19 +11,19 @@ struct layout {
   size_t heard, asks, share, total;
 };
 
-static void layout_of(const struct rn_gossip_limits *lim, struct layout *l) {
-  l->heard = (sizeof(struct rn_gossip) + 63) & ~(size_t)63;
-  l->asks = (l->heard + lim->heard * sizeof(struct heard) + 63) & ~(size_t)63;
-  l->share = (l->asks + rn_slab_footprint(sizeof(struct ask), lim->asks) + 63) & ~(size_t)63;
-  l->total = l->share + rn_share_footprint(lim->conns);
+static struct layout layout_of(const struct rn_gossip_limits *lim) {
+  struct layout l;
+  l.heard = (sizeof(struct rn_gossip) + 63) & ~(size_t)63;
+  l.asks = (l.heard + lim->heard * sizeof(struct heard) + 63) & ~(size_t)63;
+  l.share = (l.asks + rn_slab_footprint(sizeof(struct ask), lim->asks) + 63) & ~(size_t)63;
+  l.total = l.share + rn_share_footprint(lim->conns);
+  return l;
 }
 
 size_t rn_gossip_footprint(const struct rn_gossip_limits *lim) {
   if (lim->heard < 1 || lim->heard > 65536 || lim->asks < 1 || lim->asks > 65536 || lim->conns < 1)
     return 0;
-  struct layout l;
-  layout_of(lim, &l);
-  return l.total;
+  return layout_of(lim).total;
 }
 
 /* ---- requests of peers ---- */
@@ -185,8 +185,7 @@ int rn_gossip_init(void *mem, const struct rn_gossip_limits *lim,
                    struct rn_rpc_server *v, struct rn_pool *pool, struct rn_gossip **out) {
   if (rn_gossip_footprint(lim) == 0)
     return RN_ERR_INVAL;
-  struct layout l;
-  layout_of(lim, &l);
+  const struct layout l = layout_of(lim);
   uint8_t *base = mem;
   struct rn_gossip *g = mem;
   *g = (struct rn_gossip){ .handler = { .name = "gossip",

@@ -1,6 +1,7 @@
 /* lib/rpc/server.c: memory, methods, and the events of streams. */
 #include "rpc/server_priv.h"
 #include "util/err.h"
+#include "util/layout.h"
 #include "wire/rpc.h"
 
 #include <string.h>
@@ -28,28 +29,20 @@ struct layout {
   size_t methods, calls, bodies, call_share, body_share, total;
 };
 
-static void layout_of(const struct rn_rpc_server_limits *lim, struct layout *l) {
-  size_t at = (sizeof(struct rn_rpc_server) + 63) & ~(size_t)63;
-  l->methods = at;
-  at += rn_rpc_methods_footprint(lim->methods);
-  l->calls = at;
-  at += rn_slab_footprint(sizeof(struct rn_call), lim->calls);
-  l->bodies = at;
-  at += rn_buddy_footprint(body_region(lim), BODY_BLOCK_BYTES);
-  at = (at + 63) & ~(size_t)63;
-  l->call_share = at;
-  at += rn_share_footprint(lim->conns);
-  l->body_share = at;
-  at += rn_share_footprint(lim->conns);
-  l->total = (at + 63) & ~(size_t)63;
+static struct layout layout_of(const struct rn_rpc_server_limits *lim) {
+  struct layout l;
+  size_t at = sizeof(struct rn_rpc_server);
+  l.methods = rn_place(&at, rn_rpc_methods_footprint(lim->methods));
+  l.calls = rn_place(&at, rn_slab_footprint(sizeof(struct rn_call), lim->calls));
+  l.bodies = rn_place(&at, rn_buddy_footprint(body_region(lim), BODY_BLOCK_BYTES));
+  l.call_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l.body_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l.total = rn_round64(at);
+  return l;
 }
 
 size_t rn_rpc_server_footprint(const struct rn_rpc_server_limits *lim) {
-  if (!limits_ok(lim))
-    return 0;
-  struct layout l;
-  layout_of(lim, &l);
-  return l.total;
+  return limits_ok(lim) ? layout_of(lim).total : 0;
 }
 
 int rn_rpc_server_init(void *mem, const struct rn_rpc_server_limits *lim,
@@ -57,8 +50,7 @@ int rn_rpc_server_init(void *mem, const struct rn_rpc_server_limits *lim,
                        struct rn_rpc_server **out) {
   if (!limits_ok(lim) || !config_ok(cfg))
     return RN_ERR_INVAL;
-  struct layout l;
-  layout_of(lim, &l);
+  const struct layout l = layout_of(lim);
   uint8_t *base = mem;
   struct rn_rpc_server *v = mem;
   *v = (struct rn_rpc_server){ .lim = *lim, .cfg = *cfg, .wheel = wheel };

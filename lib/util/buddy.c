@@ -7,6 +7,7 @@
  * in front of bare blocks in the lists, and are used first. */
 #include "util/buddy.h"
 #include "util/err.h"
+#include "util/layout.h"
 #include "util/list.h"
 #include "util/refuse.h"
 
@@ -33,8 +34,6 @@ struct rn_buddy {
   struct rn_list free[ORDERS];
 };
 
-static size_t round64(size_t n) { return (n + 63) & ~(size_t)63; }
-
 static bool sizes_ok(size_t region, size_t block) {
   return block >= 64 && block <= (1u << 20) && (block & (block - 1)) == 0 && region >= block &&
          region % block == 0 && region / block <= (size_t)1 << 31;
@@ -43,7 +42,7 @@ static bool sizes_ok(size_t region, size_t block) {
 size_t rn_buddy_footprint(size_t region_bytes, size_t min_block) {
   if (!sizes_ok(region_bytes, min_block))
     return 0;
-  return round64(sizeof(struct rn_buddy)) + round64(region_bytes / min_block) + region_bytes;
+  return rn_round64(sizeof(struct rn_buddy)) + rn_round64(region_bytes / min_block) + region_bytes;
 }
 
 static struct rn_list *node_of(const struct rn_buddy *b, size_t idx) {
@@ -77,8 +76,8 @@ int rn_buddy_init(void *mem, size_t region_bytes, size_t min_block, struct rn_bu
   struct rn_buddy *b = mem;
   size_t blocks = region_bytes / min_block;
   *b = (struct rn_buddy){ .block = min_block, .blocks = blocks };
-  b->tags = (uint8_t *)mem + round64(sizeof(*b));
-  b->base = b->tags + round64(blocks);
+  b->tags = (uint8_t *)mem + rn_round64(sizeof(*b));
+  b->base = b->tags + rn_round64(blocks);
   memset(b->tags, TAG_INSIDE, blocks);
   for (unsigned int i = 0; i < ORDERS; i++)
     rn_list_init(&b->free[i]);

@@ -1,6 +1,7 @@
 /* lib/util/hash.c */
 #include "util/hash.h"
 #include "util/err.h"
+#include "util/layout.h"
 #include "util/refuse.h"
 
 #include <assert.h>
@@ -77,12 +78,11 @@ static uint32_t table_size(uint32_t capacity) {
   return n;
 }
 
-static size_t round64(size_t n) { return (n + 63) & ~(size_t)63; }
-
 size_t rn_cidmap_footprint(uint32_t capacity) {
   if (capacity == 0 || capacity > 1u << 28)
     return 0;
-  return round64(sizeof(struct rn_cidmap)) + round64(table_size(capacity) * sizeof(struct entry));
+  return rn_round64(sizeof(struct rn_cidmap)) +
+         rn_round64(table_size(capacity) * sizeof(struct entry));
 }
 
 int rn_cidmap_init(void *mem, uint32_t capacity, const uint8_t hash_key[16],
@@ -92,7 +92,7 @@ int rn_cidmap_init(void *mem, uint32_t capacity, const uint8_t hash_key[16],
   struct rn_cidmap *m = mem;
   *m = (struct rn_cidmap){ .mask = table_size(capacity) - 1, .capacity = capacity };
   memcpy(m->hash_key, hash_key, 16);
-  m->entries = (struct entry *)(void *)((uint8_t *)mem + round64(sizeof(*m)));
+  m->entries = (struct entry *)(void *)((uint8_t *)mem + rn_round64(sizeof(*m)));
   memset(m->entries, 0, ((size_t)m->mask + 1) * sizeof(struct entry));
   *out = m;
   return RN_OK;

@@ -6,6 +6,7 @@
 #include "util/heap.h"
 #include "util/buddy.h"
 #include "util/err.h"
+#include "util/layout.h"
 #include "util/list.h"
 #include "util/refuse.h"
 
@@ -46,14 +47,14 @@ struct rn_heap {
   struct rn_list partial[CLASS_COUNT];
 };
 
-static size_t round64(size_t n) { return (n + 63) & ~(size_t)63; }
 static size_t region_of(size_t bytes) { return (bytes + SPAN_BYTES - 1) / SPAN_BYTES * SPAN_BYTES; }
 
 size_t rn_heap_footprint(size_t region_bytes) {
   if (region_bytes == 0 || region_bytes > REGION_MAX)
     return 0;
   size_t region = region_of(region_bytes);
-  return round64(sizeof(struct rn_heap)) + round64(region / SPAN_BYTES * sizeof(struct span)) +
+  return rn_round64(sizeof(struct rn_heap)) +
+         rn_round64(region / SPAN_BYTES * sizeof(struct span)) +
          rn_buddy_footprint(region, SPAN_BYTES);
 }
 
@@ -63,13 +64,13 @@ int rn_heap_init(void *mem, size_t region_bytes, struct rn_heap **out) {
   size_t region = region_of(region_bytes);
   struct rn_heap *h = mem;
   *h = (struct rn_heap){ .span_count = region / SPAN_BYTES };
-  uint8_t *at = (uint8_t *)mem + round64(sizeof(*h));
+  uint8_t *at = (uint8_t *)mem + rn_round64(sizeof(*h));
   h->spans = (struct span *)(void *)at;
   memset(h->spans, 0, h->span_count * sizeof(struct span));
   for (size_t i = 0; i < CLASS_COUNT; i++)
     rn_list_init(&h->partial[i]);
   *out = h;
-  return rn_buddy_init(at + round64(h->span_count * sizeof(struct span)), region, SPAN_BYTES,
+  return rn_buddy_init(at + rn_round64(h->span_count * sizeof(struct span)), region, SPAN_BYTES,
                        &h->buddy);
 }
 

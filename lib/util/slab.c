@@ -1,16 +1,15 @@
 /* lib/util/slab.c */
 #include "util/slab.h"
 #include "util/err.h"
+#include "util/layout.h"
 
 #define OBJ_BYTES_MAX (1u << 20)
 #define HEAD_BYTES    ((sizeof(struct rn_slab) + 63) & ~(size_t)63)
 
-static size_t round64(size_t n) { return (n + 63) & ~(size_t)63; }
-
 size_t rn_slab_footprint(size_t obj_bytes, uint32_t count) {
   if (obj_bytes == 0 || obj_bytes > OBJ_BYTES_MAX || count == 0)
     return 0;
-  return HEAD_BYTES + round64(obj_bytes) * count;
+  return HEAD_BYTES + rn_round64(obj_bytes) * count;
 }
 
 int rn_slab_init(void *mem, size_t obj_bytes, uint32_t count, struct rn_slab **out) {
@@ -18,7 +17,7 @@ int rn_slab_init(void *mem, size_t obj_bytes, uint32_t count, struct rn_slab **o
     return RN_ERR_INVAL;
   struct rn_slab *s = mem;
   *s = (struct rn_slab){ .objs = (uint8_t *)mem + HEAD_BYTES,
-                         .obj_bytes = round64(obj_bytes),
+                         .obj_bytes = rn_round64(obj_bytes),
                          .count = count };
   *out = s;
   return RN_OK;

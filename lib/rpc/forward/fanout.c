@@ -31,26 +31,24 @@ static struct rn_rpc_client_limits client_limits(const struct rn_fanout_limits *
   return (struct rn_rpc_client_limits){ .calls = lim->asks, .body_bytes = lim->body_bytes };
 }
 
-static void layout_of(const struct rn_fanout_limits *lim, struct layout *l) {
+static struct layout layout_of(const struct rn_fanout_limits *lim) {
+  struct layout l;
   const struct rn_rpc_client_limits cl = client_limits(lim);
   size_t at = sizeof(struct rn_fanout);
-  l->region = (lim->body_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
-  l->client = rn_place(&at, rn_rpc_client_footprint(&cl));
-  l->calls = rn_place(&at, rn_slab_footprint(sizeof(struct fan), lim->calls));
-  l->asks = rn_place(&at, rn_slab_footprint(sizeof(struct fan_ask), lim->asks));
-  l->bodies = rn_place(&at, rn_buddy_footprint(l->region, BLOCK_BYTES));
-  l->out = rn_place(&at, lim->answer_bytes);
+  l.region = (lim->body_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
+  l.client = rn_place(&at, rn_rpc_client_footprint(&cl));
+  l.calls = rn_place(&at, rn_slab_footprint(sizeof(struct fan), lim->calls));
+  l.asks = rn_place(&at, rn_slab_footprint(sizeof(struct fan_ask), lim->asks));
+  l.bodies = rn_place(&at, rn_buddy_footprint(l.region, BLOCK_BYTES));
+  l.out = rn_place(&at, lim->answer_bytes);
   for (size_t i = 0; i < 3; i++)
-    l->shares[i] = rn_place(&at, rn_share_footprint(lim->conns));
-  l->total = (at + 63) & ~(size_t)63;
+    l.shares[i] = rn_place(&at, rn_share_footprint(lim->conns));
+  l.total = rn_round64(at);
+  return l;
 }
 
 size_t rn_fanout_footprint(const struct rn_fanout_limits *lim) {
-  if (!limits_ok(lim))
-    return 0;
-  struct layout l;
-  layout_of(lim, &l);
-  return l.total;
+  return limits_ok(lim) ? layout_of(lim).total : 0;
 }
 
 /* ---- events of workers' streams ---- */
@@ -80,8 +78,7 @@ int rn_fanout_init(void *mem, const struct rn_fanout_params *p, struct rn_fanout
   if (!limits_ok(&p->limits) || p->quic == NULL || p->pool == NULL || p->ops == NULL)
     return RN_ERR_INVAL;
   const struct rn_rpc_client_limits cl = client_limits(&p->limits);
-  struct layout l;
-  layout_of(&p->limits, &l);
+  const struct layout l = layout_of(&p->limits);
   uint8_t *base = mem;
   struct rn_fanout *f = mem;
   *f = (struct rn_fanout){ .quic = p->quic,

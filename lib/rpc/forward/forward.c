@@ -24,22 +24,20 @@ static bool limits_ok(const struct rn_forward_limits *lim) {
          lim->buffers <= BUFFERS_MAX && lim->waits >= 1 && lim->conns >= 1;
 }
 
-static void layout_of(const struct rn_forward_limits *lim, struct layout *l) {
+static struct layout layout_of(const struct rn_forward_limits *lim) {
+  struct layout l;
   size_t at = sizeof(struct rn_forward);
-  l->calls = rn_place(&at, rn_slab_footprint(sizeof(struct fwd_call), lim->calls));
-  l->chunks = rn_place(&at, rn_slab_footprint(RN_FORWARD_BUFFER_BYTES, lim->buffers));
-  l->call_share = rn_place(&at, rn_share_footprint(lim->conns));
-  l->chunk_share = rn_place(&at, rn_share_footprint(lim->conns));
-  l->wait_share = rn_place(&at, rn_share_footprint(lim->conns));
-  l->total = (at + 63) & ~(size_t)63;
+  l.calls = rn_place(&at, rn_slab_footprint(sizeof(struct fwd_call), lim->calls));
+  l.chunks = rn_place(&at, rn_slab_footprint(RN_FORWARD_BUFFER_BYTES, lim->buffers));
+  l.call_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l.chunk_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l.wait_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l.total = rn_round64(at);
+  return l;
 }
 
 size_t rn_forward_footprint(const struct rn_forward_limits *lim) {
-  if (!limits_ok(lim))
-    return 0;
-  struct layout l;
-  layout_of(lim, &l);
-  return l.total;
+  return limits_ok(lim) ? layout_of(lim).total : 0;
 }
 
 static void *route_of(void *ctx, enum rn_handler_kind kind, const char *name, size_t len) {
@@ -52,8 +50,7 @@ static void forward_take(void *ctx, void *route, enum rn_handler_kind kind,
 int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forward **out) {
   if (!limits_ok(&p->limits) || p->quic == NULL || p->pool == NULL || p->ops == NULL)
     return RN_ERR_INVAL;
-  struct layout l;
-  layout_of(&p->limits, &l);
+  const struct layout l = layout_of(&p->limits);
   uint8_t *base = mem;
   struct rn_forward *f = mem;
   *f = (struct rn_forward){ .quic = p->quic,

@@ -28,27 +28,24 @@ static bool config_ok(const struct rn_pool_config *cfg) {
           (cfg->keep_alive_ns != 0 && cfg->keep_alive_ns <= cfg->silence_ns / 2));
 }
 
-static void layout_of(const struct rn_pool_limits *lim, struct layout *l) {
+static struct layout layout_of(const struct rn_pool_limits *lim) {
+  struct layout l;
   size_t at = sizeof(struct rn_pool);
-  l->by_addr = rn_place(&at, rn_cidmap_footprint(lim->peers));
-  l->peers = rn_place(&at, rn_slab_footprint(sizeof(struct pool_peer), lim->peers));
-  l->links = rn_place(&at, rn_slab_footprint(sizeof(struct pool_link), lim->conns));
-  l->total = (at + 63) & ~(size_t)63;
+  l.by_addr = rn_place(&at, rn_cidmap_footprint(lim->peers));
+  l.peers = rn_place(&at, rn_slab_footprint(sizeof(struct pool_peer), lim->peers));
+  l.links = rn_place(&at, rn_slab_footprint(sizeof(struct pool_link), lim->conns));
+  l.total = rn_round64(at);
+  return l;
 }
 
 size_t rn_pool_footprint(const struct rn_pool_limits *lim) {
-  if (!limits_ok(lim))
-    return 0;
-  struct layout l;
-  layout_of(lim, &l);
-  return l.total;
+  return limits_ok(lim) ? layout_of(lim).total : 0;
 }
 
 int rn_pool_init(void *mem, const struct rn_pool_params *params, struct rn_pool **out) {
   if (!limits_ok(&params->limits) || !config_ok(&params->config) || params->quic == NULL)
     return RN_ERR_INVAL;
-  struct layout l;
-  layout_of(&params->limits, &l);
+  const struct layout l = layout_of(&params->limits);
   uint8_t *base = mem;
   struct rn_pool *p = mem;
   *p = (struct rn_pool){ .quic = params->quic,
