@@ -11,7 +11,8 @@ static void writes_and_reads_canonical_text(void **state) {
   static const char *const canonical[] = {
     "192.0.2.1:8080",      "0.0.0.0:0",         "255.255.255.255:65535",    "[::]:0",
     "[::1]:8000",          "[2001:db8::1]:443", "[2001:db8:0:1:1:1:1:1]:1", "[2001:0:0:1::1]:1",
-    "[1:2:3:4:5:6:7:8]:9", "[fe80::]:5",        "[::ffff:192.0.2.1]:80",
+    "[1:2:3:4:5:6:7:8]:9", "[fe80::]:5",        "[::ffff:192.0.2.1]:80",    "[::102:304]:1",
+    "[::1:0]:1",           "[::304]:1",
   };
   for (size_t i = 0; i < sizeof(canonical) / sizeof(canonical[0]); i++) {
     struct rn_addr a;
@@ -60,6 +61,9 @@ static void refuses_text_that_is_no_address(void **state) {
     "[1.2.3.4]:80",
     "[::1]80",
     "[::1]:",
+    "1.2.3.4:080",
+    "1.2.3.4:4294967376",
+    "[::1]]",
   };
   for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
     struct rn_addr a = { .port = 77 };
