@@ -6,10 +6,10 @@
 
 #include "quic/crypto/imb.h"
 #include "util/err.h"
+#include "util/layout.h"
 #include "util/refuse.h"
 #include "util/require.h"
-
-#define ALIGN64(n) (((n) + 63) & ~(size_t)63)
+#include "util/slab.h"
 
 struct suite {
   enum rn_aead_suite id;
@@ -37,10 +37,7 @@ static const struct suite suites[RN_AEAD_SUITE_COUNT] = {
 struct aead_ctx {
   const struct suite *suite;
   struct rn_aead_pool *pool;
-  union {
-    struct expanded *expanded; /* NULL: not used yet, or another context took its entry */
-    struct aead_ctx *next_free;
-  };
+  struct expanded *expanded; /* NULL: not used yet, or another context took its entry */
   uint8_t key[RN_AEAD_KEY_BYTES_MAX];
 } __attribute__((aligned(64)));
 
@@ -53,10 +50,7 @@ struct expanded {
 
 struct hp_ctx {
   const struct suite *suite;
-  union {
-    const struct rn_imb *imb;
-    struct hp_ctx *next_free;
-  };
+  const struct rn_imb *imb;
   union {
     uint8_t aes[15 * 16];
     uint8_t chacha[32];
@@ -66,25 +60,19 @@ static_assert(sizeof(struct hp_ctx) == 256, "four cache lines");
 
 struct rn_aead_pool {
   const struct rn_imb *imb;
-  struct aead_ctx *aead_free;
-  struct hp_ctx *hp_free;
+  struct rn_slab *aeads, *hps;
   struct expanded *expanded_free;
-  struct aead_ctx *aead_mem;
-  struct hp_ctx *hp_mem;
   uint8_t *expanded_mem;
   size_t expanded_stride;
-  uint32_t ctx_count, expanded_count;
-  /* Entries from these indices on were never used, and their memory is untouched. */
-  uint32_t aead_fresh, hp_fresh, expanded_fresh;
-  uint32_t expanded_hand; /* clock hand: the next entry to reuse */
-  uint32_t aead_used;
-  uint32_t hp_used;
+  uint32_t expanded_count;
+  uint32_t expanded_fresh; /* entries from here on were never used, and their memory is untouched */
+  uint32_t expanded_hand;  /* clock hand: the next entry to reuse */
   uint64_t failures;
   struct rn_refusals refusals;
 };
 
 static size_t expanded_stride(const struct rn_imb *imb) {
-  return ALIGN64(offsetof(struct expanded, gcm) + imb->gcm_key_bytes);
+  return rn_round64(offsetof(struct expanded, gcm) + imb->gcm_key_bytes);
 }
 
 static uint32_t expanded_count(uint32_t ctx_count) {
@@ -95,8 +83,9 @@ size_t rn_aead_pool_footprint(uint32_t ctx_count) {
   const struct rn_imb *imb = rn_imb();
   if (imb == NULL)
     return 0;
-  return ALIGN64(sizeof(struct rn_aead_pool)) +
-         ctx_count * (sizeof(struct aead_ctx) + sizeof(struct hp_ctx)) +
+  return rn_round64(sizeof(struct rn_aead_pool)) +
+         rn_slab_footprint(sizeof(struct aead_ctx), ctx_count) +
+         rn_slab_footprint(sizeof(struct hp_ctx), ctx_count) +
          expanded_count(ctx_count) * expanded_stride(imb);
 }
 
@@ -105,15 +94,16 @@ int rn_aead_pool_init(void *mem, uint32_t ctx_count, struct rn_aead_pool **out) 
   if (imb == NULL)
     return RN_ERR_CRYPTO;
   struct rn_aead_pool *p = mem;
+  uint8_t *aeads = (uint8_t *)mem + rn_round64(sizeof(*p));
+  uint8_t *hps = aeads + rn_slab_footprint(sizeof(struct aead_ctx), ctx_count);
   *p = (struct rn_aead_pool){
     .imb = imb,
-    .aead_mem = (struct aead_ctx *)(void *)((uint8_t *)mem + ALIGN64(sizeof(*p))),
+    .expanded_mem = hps + rn_slab_footprint(sizeof(struct hp_ctx), ctx_count),
     .expanded_stride = expanded_stride(imb),
-    .ctx_count = ctx_count,
     .expanded_count = expanded_count(ctx_count),
   };
-  p->hp_mem = (struct hp_ctx *)(void *)(p->aead_mem + ctx_count);
-  p->expanded_mem = (uint8_t *)(p->hp_mem + ctx_count);
+  rn_slab_init(aeads, sizeof(struct aead_ctx), ctx_count, &p->aeads);
+  rn_slab_init(hps, sizeof(struct hp_ctx), ctx_count, &p->hps);
   *out = p;
   return RN_OK;
 }
@@ -121,13 +111,15 @@ int rn_aead_pool_init(void *mem, uint32_t ctx_count, struct rn_aead_pool **out) 
 void rn_aead_pool_fini(struct rn_aead_pool *p) {
   if (p == NULL)
     return;
-  explicit_bzero(p->aead_mem, p->aead_fresh * sizeof(struct aead_ctx));
-  explicit_bzero(p->hp_mem, p->hp_fresh * sizeof(struct hp_ctx));
+  explicit_bzero(p->aeads->objs, p->aeads->fresh * sizeof(struct aead_ctx));
+  explicit_bzero(p->hps->objs, p->hps->fresh * sizeof(struct hp_ctx));
   explicit_bzero(p->expanded_mem, p->expanded_fresh * p->expanded_stride);
   explicit_bzero(p, sizeof(*p));
 }
 
-uint32_t rn_aead_pool_in_use(const struct rn_aead_pool *p) { return p->aead_used + p->hp_used; }
+uint32_t rn_aead_pool_in_use(const struct rn_aead_pool *p) {
+  return rn_slab_in_use(p->aeads) + rn_slab_in_use(p->hps);
+}
 
 uint64_t rn_aead_pool_failures(const struct rn_aead_pool *p) { return p->failures; }
 
@@ -153,14 +145,15 @@ static int check_expanded(const struct rn_aead_pool *p) {
   return RN_OK;
 }
 
+static bool slab_adds_up(const struct rn_slab *s) {
+  uint32_t listed = 0;
+  for (void *const *obj = s->free; obj != NULL && listed <= s->count; obj = *obj)
+    listed++;
+  return listed + s->in_use == s->fresh && s->fresh <= s->count;
+}
+
 int rn_aead_pool_check(const struct rn_aead_pool *p) {
-  uint32_t aead = 0, hp = 0;
-  for (const struct aead_ctx *a = p->aead_free; a != NULL && aead <= p->ctx_count; a = a->next_free)
-    aead++;
-  for (const struct hp_ctx *h = p->hp_free; h != NULL && hp <= p->ctx_count; h = h->next_free)
-    hp++;
-  RN_REQUIRE(aead + p->aead_used == p->aead_fresh && p->aead_fresh <= p->ctx_count);
-  RN_REQUIRE(hp + p->hp_used == p->hp_fresh && p->hp_fresh <= p->ctx_count);
+  RN_REQUIRE(slab_adds_up(p->aeads) && slab_adds_up(p->hps));
   return check_expanded(p);
 }
 
@@ -185,33 +178,9 @@ enum rn_aead_suite rn_aead_suite_of(const ngtcp2_crypto_aead *aead) {
 
 enum rn_hash rn_aead_hash(enum rn_aead_suite suite) { return suites[suite].hash; }
 
-static struct aead_ctx *aead_alloc(struct rn_aead_pool *p) {
-  struct aead_ctx *c = p->aead_free;
-  if (c != NULL)
-    p->aead_free = c->next_free;
-  else if (p->aead_fresh < p->ctx_count)
-    c = &p->aead_mem[p->aead_fresh++];
-  else
-    return NULL;
-  p->aead_used++;
-  return c;
-}
-
-static struct hp_ctx *hp_alloc(struct rn_aead_pool *p) {
-  struct hp_ctx *c = p->hp_free;
-  if (c != NULL)
-    p->hp_free = c->next_free;
-  else if (p->hp_fresh < p->ctx_count)
-    c = &p->hp_mem[p->hp_fresh++];
-  else
-    return NULL;
-  p->hp_used++;
-  return c;
-}
-
 int rn_aead_ctx_take(struct rn_aead_pool *p, enum rn_aead_suite suite, const uint8_t *key,
                      ngtcp2_crypto_aead_ctx *out) {
-  struct aead_ctx *c = rn_refused(&p->refusals) ? NULL : aead_alloc(p);
+  struct aead_ctx *c = rn_refused(&p->refusals) ? NULL : rn_slab_take(p->aeads);
   if (c == NULL) {
     p->failures++;
     return RN_ERR_LIMIT;
@@ -226,7 +195,7 @@ int rn_aead_ctx_take(struct rn_aead_pool *p, enum rn_aead_suite suite, const uin
 
 int rn_aead_hp_take(struct rn_aead_pool *p, enum rn_aead_suite suite, const uint8_t *key,
                     ngtcp2_crypto_cipher_ctx *out) {
-  struct hp_ctx *c = rn_refused(&p->refusals) ? NULL : hp_alloc(p);
+  struct hp_ctx *c = rn_refused(&p->refusals) ? NULL : rn_slab_take(p->hps);
   if (c == NULL) {
     p->failures++;
     return RN_ERR_LIMIT;
@@ -256,9 +225,7 @@ void rn_aead_ctx_put(struct rn_aead_pool *p, ngtcp2_crypto_aead_ctx *ctx) {
     p->expanded_free = e;
   }
   explicit_bzero(c, sizeof(*c));
-  c->next_free = p->aead_free;
-  p->aead_free = c;
-  p->aead_used--;
+  rn_slab_give(p->aeads, c);
 }
 
 void rn_aead_hp_put(struct rn_aead_pool *p, ngtcp2_crypto_cipher_ctx *ctx) {
@@ -267,9 +234,7 @@ void rn_aead_hp_put(struct rn_aead_pool *p, ngtcp2_crypto_cipher_ctx *ctx) {
     return;
   ctx->native_handle = NULL;
   explicit_bzero(c, sizeof(*c));
-  c->next_free = p->hp_free;
-  p->hp_free = c;
-  p->hp_used--;
+  rn_slab_give(p->hps, c);
 }
 
 /* ---- expanded keys ---- */
