@@ -27,8 +27,3 @@ foreach name, v : scale_variants
   endforeach
   executable(name + '_lean', scale_files + v[1] + lean_files, include_directories: [inc, harness_inc], dependencies: deps, c_args: lean_args + args)
 endforeach
-# Runs in place of a data plane, for bench/cluster/control_load. Members have less text, so that the
-# tables of all other nodes fit.
-control_load_region = static_library('control_load_region', 'control_load_region.c', include_directories: inc, dependencies: [sys_dep, topo_dep])
-executable('control-load-plane', files('control_load_plane.c') + lean_files + swarm_files + cluster_files, include_directories: [inc, harness_inc],
-  link_with: control_load_region, dependencies: [ring_dep, sys_dep, topo_dep, wire_dep, util_dep, dep_m], c_args: lean_args)
