@@ -355,7 +355,6 @@ static int on_ping_req(struct rn_cluster *c, const struct rn_swim_msg *msg, uint
                        struct rn_member *sender, uint64_t now_ns) {
   struct rn_member *member = rn_members_by_id(c->members, msg->to);
   struct relay *r = NULL;
-  c->stats.ping_reqs++;
   if (sender != NULL && member == sender && member != rn_members_self(c->members)) {
     on_pull(c, msg, request, sender, now_ns);
     return RN_OK;

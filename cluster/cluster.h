@@ -91,7 +91,6 @@ struct rn_cluster_stats {
   uint64_t failed;        /* requests without a connection, or without an answer in time */
   uint64_t asks_limit;    /* requests not sent: RN_CLUSTER_ASKS_MAX were open */
   uint64_t pings;         /* received */
-  uint64_t ping_reqs;     /* received */
   uint64_t relays_limit;  /* PingReqs not tried: RN_CLUSTER_RELAY_MAX were open */
   uint64_t syncs;         /* members to which we began to send our whole table */
   uint64_t syncs_limit;   /* whole tables not sent: too many at a time */

@@ -96,15 +96,6 @@ void rn_registry_follow(struct rn_registry *r, const struct rn_registry *before)
   r->unused_count = before->unused_count;
 }
 
-int rn_registry_want(struct rn_tags *want, const char *text, size_t len) {
-  const char *eq = len > 0 ? memchr(text, '=', len) : NULL;
-  if (eq == NULL || eq == text)
-    return RN_ERR_INVAL;
-  size_t key_len = (size_t)(eq - text);
-  return rn_tags_set(want, (struct rn_bin_str){ text, key_len },
-                     (struct rn_bin_str){ eq + 1, len - key_len - 1 });
-}
-
 int rn_registry_set_routes(struct rn_registry *r, const struct rn_registry_route *routes,
                            uint32_t count) {
   if (count > r->lim.routes)

@@ -47,10 +47,6 @@ struct rn_registry_stats {
   uint64_t collisions; /* workers whose id has the same key as another id */
 };
 
-/* Adds "key=value" to the tags that a route wants. RN_OK; RN_ERR_INVAL without "=" or key;
- * RN_ERR_LIMIT. */
-int rn_registry_want(struct rn_tags *want, const char *text, size_t len);
-
 /* Bytes needed, 64-byte aligned; 0 when a limit is out of range. */
 size_t rn_registry_footprint(const struct rn_registry_limits *lim);
 /* Formats mem, which stays the caller's, without routes. Versions of snapshots begin above

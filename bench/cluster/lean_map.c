@@ -11,7 +11,7 @@
 
 struct rn_cidmap {
   uint8_t hash_key[16];
-  uint32_t mask, capacity, count, high_water;
+  uint32_t mask, capacity, count;
   uint64_t *entries; /* hash and value; 0: empty */
 };
 
@@ -70,7 +70,7 @@ int rn_cidmap_put(struct rn_cidmap *m, const uint8_t *key, size_t len, const str
   if (m->entries[i] == 0) {
     if (m->count == m->capacity)
       return RN_ERR_LIMIT;
-    m->high_water += ++m->count > m->high_water;
+    m->count++;
   }
   m->entries[i] = hash << VALUE_BITS | value;
   return RN_OK;

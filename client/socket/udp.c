@@ -433,7 +433,6 @@ static size_t read_socket(struct rn_udp *u, const struct rn_socket *s, uint32_t 
     (void)tell_path_mtu(u, s, errno);
     got = recvmmsg(s->fd, u->rx_msgs + *used, RX_MSGS - *used, 0, NULL);
   }
-  u->stats.rx_calls++;
   for (int i = 0; i < got; i++) {
     n = split(u, s, &u->rx_msgs[*used], n);
     offer(u, (*used)++);

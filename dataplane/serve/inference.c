@@ -91,10 +91,8 @@ static int on_item(struct rn_call *c, const uint8_t *data, size_t len) {
   return say_token(c, prompt);
 }
 
-static void on_end(struct rn_call *c) { rn_call_end(c); }
-
 const struct rn_handler rn_builtin_inference = { .name = "Inference.generate",
                                                  .kind = RN_HANDLER_STREAMING,
                                                  .stands_in = true,
                                                  .item = on_item,
-                                                 .end = on_end };
+                                                 .end = rn_call_end };

@@ -15,7 +15,6 @@
 #undef RN_FIELD
 
 struct msg_desc {
-  const char *name;
   const char *declaration; /* text that rn_msg_schema hashes */
   uint16_t fixed_bytes;
   uint16_t tail_max;
@@ -24,8 +23,8 @@ struct msg_desc {
 
 static const struct msg_desc descs[RN_MSG_TYPE_COUNT] = {
 #define RN_MSG(NAME, name, dir, tail_max, help, fields)                                            \
-  [RN_MSG_##NAME] = { #NAME, #NAME #dir #tail_max #fields, sizeof(struct rn_msg_##name),           \
-                      (tail_max), RN_MSG_##dir },
+  [RN_MSG_##NAME] = { #NAME #dir #tail_max #fields, sizeof(struct rn_msg_##name), (tail_max),      \
+                      RN_MSG_##dir },
 #include "schema/messages.def"
 #undef RN_MSG
 };
@@ -45,10 +44,6 @@ uint32_t rn_msg_schema(void) {
     h = (h ^ descs[t].fixed_bytes) * 16777619u;
   }
   return h;
-}
-
-const char *rn_msg_name(unsigned int type) {
-  return type > RN_MSG_NONE && type < RN_MSG_TYPE_COUNT ? descs[type].name : "?";
 }
 
 int rn_msg_push(struct rn_ring_tx *tx, enum rn_msg_type type, const void *fixed, const void *tail,

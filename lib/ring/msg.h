@@ -69,9 +69,6 @@ struct rn_msg {
 /* The hash over all declarations: the ring's schema, and part of the region's layout hash. */
 uint32_t rn_msg_schema(void);
 
-/* "SIGN_REQ"; "?" for an unknown type. Static text. */
-const char *rn_msg_name(unsigned int type);
-
 /* Appends one message; fixed is the struct of its type. RN_OK, RN_ERR_AGAIN or RN_ERR_CORRUPT as
  * rn_ring_push; RN_ERR_INVAL for an unknown type or a tail longer than declared. */
 int rn_msg_push(struct rn_ring_tx *tx, enum rn_msg_type type, const void *fixed, const void *tail,

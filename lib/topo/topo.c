@@ -243,5 +243,3 @@ struct rn_topo_blobs rn_topo_texts(const struct rn_topo_view *v) {
                                  .ca = blob(v, &v->topo.ca),
                                  .peer_ca = blob(v, &v->topo.peer_ca) };
 }
-
-unsigned int rn_topo_fd_count(const struct rn_topo *t) { return 4 + t->lcore_count; }

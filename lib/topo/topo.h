@@ -143,6 +143,3 @@ struct rn_stats_page *rn_topo_stats(const struct rn_topo_view *v, uint32_t idx);
 /* The PEM texts in the region, with which the data plane starts. p is NULL where there is none.
  * Later texts come in messages: topo/settings.h. */
 struct rn_topo_blobs rn_topo_texts(const struct rn_topo_view *v);
-
-/* Number of descriptors the data plane inherits above 2. */
-unsigned int rn_topo_fd_count(const struct rn_topo *t);

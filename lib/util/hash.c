@@ -65,7 +65,7 @@ struct entry {
 
 struct rn_cidmap {
   uint8_t hash_key[16];
-  uint32_t mask, capacity, count, high_water;
+  uint32_t mask, capacity, count;
   struct rn_refusals refusals;
   uint64_t failures;
   struct entry *entries;
@@ -131,8 +131,7 @@ int rn_cidmap_put(struct rn_cidmap *m, const uint8_t *key, size_t len, const str
       m->failures++;
       return RN_ERR_LIMIT;
     }
-    if (++m->count > m->high_water)
-      m->high_water = m->count;
+    m->count++;
   }
   m->entries[i] = e;
   return RN_OK;
@@ -172,7 +171,6 @@ void rn_cidmap_del(struct rn_cidmap *m, const uint8_t *key, size_t len,
 }
 
 uint32_t rn_cidmap_count(const struct rn_cidmap *m) { return m->count; }
-uint32_t rn_cidmap_high_water(const struct rn_cidmap *m) { return m->high_water; }
 uint64_t rn_cidmap_failures(const struct rn_cidmap *m) { return m->failures; }
 
 uint64_t rn_cidmap_fail_every(struct rn_cidmap *m, uint32_t n) {
@@ -191,6 +189,5 @@ int rn_cidmap_check(const struct rn_cidmap *m) {
     if (e->len > RN_CIDMAP_KEY_MAX || e->hash != hash || hash_find(m, e) != i)
       return RN_ERR_STATE;
   }
-  return used == m->count && used <= m->high_water && m->high_water <= m->capacity ? RN_OK
-                                                                                   : RN_ERR_STATE;
+  return used == m->count && used <= m->capacity ? RN_OK : RN_ERR_STATE;
 }

@@ -32,8 +32,7 @@ bool rn_cidmap_get(const struct rn_cidmap *m, const uint8_t *key, size_t len,
 /* A key that is not there is fine. */
 void rn_cidmap_del(struct rn_cidmap *m, const uint8_t *key, size_t len, const struct rn_addr *addr);
 uint32_t rn_cidmap_count(const struct rn_cidmap *m);
-uint32_t rn_cidmap_high_water(const struct rn_cidmap *m); /* the most entries there ever were */
-uint64_t rn_cidmap_failures(const struct rn_cidmap *m);   /* puts that got RN_ERR_LIMIT */
+uint64_t rn_cidmap_failures(const struct rn_cidmap *m); /* puts that got RN_ERR_LIMIT */
 /* For tests: refuses every n-th put of a new key, as if the map were full; 0: none. Returns how
  * many were refused since the last call. */
 uint64_t rn_cidmap_fail_every(struct rn_cidmap *m, uint32_t n);

@@ -149,18 +149,6 @@ void *rn_heap_alloc(struct rn_heap *h, size_t bytes) {
   return p;
 }
 
-void *rn_heap_calloc(struct rn_heap *h, size_t count, size_t bytes) {
-  size_t total;
-  if (__builtin_mul_overflow(count, bytes, &total)) {
-    h->failures++;
-    return NULL;
-  }
-  void *p = rn_heap_alloc(h, total);
-  if (p != NULL)
-    memset(p, 0, total);
-  return p;
-}
-
 static size_t room_of(const struct span *s) {
   return s->class == CLASS_LARGE ? s->large_bytes : class_bytes[s->class];
 }
@@ -201,11 +189,6 @@ void rn_heap_free(struct rn_heap *h, void *ptr) {
     s->class = CLASS_NONE;
     rn_buddy_free(h->buddy, span_base(h, s));
   }
-}
-
-bool rn_heap_owns(const struct rn_heap *h, const void *ptr) {
-  const uint8_t *base = rn_buddy_base(h->buddy), *p = ptr;
-  return p >= base && p < base + h->span_count * SPAN_BYTES;
 }
 
 size_t rn_heap_give_back(struct rn_heap *h, void (*give_back)(void *mem, size_t n)) {

@@ -17,16 +17,13 @@ size_t rn_heap_footprint(size_t region_bytes);
 /* Formats mem, which stays the caller's. RN_OK or RN_ERR_INVAL. Nothing to release. */
 int rn_heap_init(void *mem, size_t region_bytes, struct rn_heap **out);
 
-/* As malloc, calloc, realloc and free, but NULL when the region is used up. Aligned to 16. */
+/* As malloc, realloc and free, but NULL when the region is used up. Aligned to 16. */
 void *rn_heap_alloc(struct rn_heap *h, size_t bytes);
-void *rn_heap_calloc(struct rn_heap *h, size_t count, size_t bytes);
 void *rn_heap_realloc(struct rn_heap *h, void *ptr, size_t bytes);
 void rn_heap_free(struct rn_heap *h, void *ptr);
 
 /* How many bytes the allocation at ptr has room for. */
 size_t rn_heap_room(const struct rn_heap *h, const void *ptr);
-/* Whether ptr lies in the region. */
-bool rn_heap_owns(const struct rn_heap *h, const void *ptr);
 /* Calls give_back for whole pages that are not in use, as rn_buddy_give_back does. Keeps 1 MiB plus
  * an eighth of the bytes in use. Keeps everything if less than 16 MiB were ever in use. */
 size_t rn_heap_give_back(struct rn_heap *h, void (*give_back)(void *mem, size_t n));

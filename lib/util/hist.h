@@ -9,6 +9,7 @@
 #define RN_HIST_SUB      (1u << RN_HIST_SUB_BITS)
 #define RN_HIST_BUCKETS  ((64 - RN_HIST_SUB_BITS + 1) * RN_HIST_SUB)
 
+/* All zeros is an empty histogram. */
 struct rn_hist {
   uint64_t count, sum, max; /* sum is modulo 2^64: 584 years of ns */
   uint64_t buckets[RN_HIST_BUCKETS];
@@ -29,14 +30,6 @@ static inline void rn_hist_add(struct rn_hist *h, uint64_t v) {
   if (v > h->max)
     h->max = v;
   h->buckets[rn_hist_bucket(v)]++;
-}
-
-/* Forgets everything; all zeros is an empty histogram. */
-static inline void rn_hist_reset(struct rn_hist *h) { memset(h, 0, sizeof(*h)); }
-
-/* 0 when there are no values. */
-static inline double rn_hist_mean(const struct rn_hist *h) {
-  return h->count == 0 ? 0 : (double)h->sum / (double)h->count;
 }
 
 /* The largest value that falls into a bucket. */

@@ -51,7 +51,6 @@ static void check_attached(const struct rn_topo_view *v) {
   CHECK(rn_topo_check(&v->topo, why, sizeof(why)) == RN_OK);
   const struct rn_topo_blobs texts = rn_topo_texts(v);
   check_texts(&texts, mem, region_bytes);
-  CHECK(rn_topo_fd_count(&v->topo) == 4 + v->topo.lcore_count);
   for (uint32_t i = 0; i < v->topo.lcore_count; i++) {
     struct rn_ring_tx tx;
     struct rn_ring_rx rx;

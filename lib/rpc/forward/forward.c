@@ -81,10 +81,6 @@ int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forw
   return RN_OK;
 }
 
-void rn_forward_configure(struct rn_forward *f, const struct rn_forward_config *cfg) {
-  f->cfg = *cfg;
-}
-
 const struct rn_rpc_diversion *rn_forward_diversion(const struct rn_forward *f) {
   return &f->diversion;
 }

@@ -152,8 +152,6 @@ struct rn_forward_params {
 size_t rn_forward_footprint(const struct rn_forward_limits *lim);
 /* Formats mem, which stays the caller's. RN_OK or RN_ERR_INVAL. Nothing to release. */
 int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forward **out);
-/* New values hold from now on. */
-void rn_forward_configure(struct rn_forward *f, const struct rn_forward_config *cfg);
 /* For rn_rpc_server_divert. */
 const struct rn_rpc_diversion *rn_forward_diversion(const struct rn_forward *f);
 

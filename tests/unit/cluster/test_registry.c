@@ -32,6 +32,12 @@ static int stop(void **state) {
   return 0;
 }
 
+/* pair: "key=value". */
+static int set_tag(struct rn_tags *t, const char *pair) {
+  const char *eq = strchr(pair, '=');
+  return rn_tags_set(t, (struct rn_bin_str){ pair, (size_t)(eq - pair) }, text(eq + 1));
+}
+
 /* Puts "n<host>" into the table, with the tags "key=value ...". */
 static struct rn_member *put(uint32_t host, enum rn_swim_state state, const char *tags) {
   uint8_t buf[1000];
@@ -44,7 +50,7 @@ static struct rn_member *put(uint32_t host, enum rn_swim_state state, const char
   snprintf(id, sizeof(id), "n%u", host);
   snprintf(text_buf, sizeof(text_buf), "%s", tags);
   for (char *s = strtok_r(text_buf, " ", &save); s != NULL; s = strtok_r(NULL, " ", &save))
-    assert_int_equal(rn_registry_want(&t, s, strlen(s)), RN_OK);
+    assert_int_equal(set_tag(&t, s), RN_OK);
   struct rn_addr addr = addr_of(host);
   rn_swim_put_update(&w, text(id), &addr, ++incarnation, state, t.count);
   rn_tags_put(&w, &t);
@@ -60,7 +66,7 @@ static struct rn_registry_route route(const char *pattern, const char *want) {
   struct rn_tags *tags = &wants[wants_next++ % 16];
   *tags = (struct rn_tags){ 0 };
   if (want != NULL)
-    assert_int_equal(rn_registry_want(tags, want, strlen(want)), RN_OK);
+    assert_int_equal(set_tag(tags, want), RN_OK);
   return (struct rn_registry_route){ pattern, tags };
 }
 
@@ -108,22 +114,6 @@ static void limits_out_of_range_are_refused(void **state) {
   assert_int_equal(rn_registry_routes(reg)->count, 8);
 }
 
-static void wants_are_pairs(void **state) {
-  (void)state;
-  struct rn_tags t = { 0 };
-  struct rn_bin_str v;
-  char big[300];
-  memset(big, 'a', sizeof(big));
-  big[1] = '=';
-  assert_int_equal(rn_registry_want(&t, "role", 4), RN_ERR_INVAL);
-  assert_int_equal(rn_registry_want(&t, "=worker", 7), RN_ERR_INVAL);
-  assert_int_equal(rn_registry_want(&t, "", 0), RN_ERR_INVAL);
-  assert_int_equal(rn_registry_want(&t, big, sizeof(big)), RN_ERR_LIMIT);
-  assert_int_equal(rn_registry_want(&t, "a=b=c", 5), RN_OK);
-  assert_true(rn_tags_get(&t, text("a"), &v));
-  assert_int_equal(v.len, 3);
-}
-
 static void only_the_alive_others_with_the_tags_are_workers(void **state) {
   (void)state;
   one_route("role=worker");
@@ -166,8 +156,8 @@ static void without_a_filter_all_others_are_workers(void **state) {
 static void each_route_has_its_own_workers(void **state) {
   (void)state;
   struct rn_tags two = { 0 };
-  assert_int_equal(rn_registry_want(&two, "model=e5", 8), RN_OK);
-  assert_int_equal(rn_registry_want(&two, "role=worker", 11), RN_OK);
+  assert_int_equal(set_tag(&two, "model=e5"), RN_OK);
+  assert_int_equal(set_tag(&two, "role=worker"), RN_OK);
   struct rn_registry_route r[3] = { route("Inference.*", "role=worker"),
                                     { "Embed.*", &two },
                                     route("*", "zone=b") };
@@ -235,7 +225,7 @@ static void expect_why(const char *want, const char *why) {
   char text_buf[200], out[300], *save = NULL;
   snprintf(text_buf, sizeof(text_buf), "%s", want);
   for (char *s = strtok_r(text_buf, " ", &save); s != NULL; s = strtok_r(NULL, " ", &save))
-    assert_int_equal(rn_registry_want(&tags, s, strlen(s)), RN_OK);
+    assert_int_equal(set_tag(&tags, s), RN_OK);
   rn_registry_why_empty(&tags, members, out, sizeof(out));
   assert_string_equal(out, why);
 }
@@ -267,8 +257,8 @@ static void a_member_without_calls_has_a_reason(void **state) {
                 { RN_SWIM_FAILED, "role=worker tier=fast", "has failed" },
                 { RN_SWIM_LEFT, "role=worker", NULL } };
   struct rn_tags want = { 0 };
-  assert_int_equal(rn_registry_want(&want, "role=worker", 11), RN_OK);
-  assert_int_equal(rn_registry_want(&want, "tier=fast", 9), RN_OK);
+  assert_int_equal(set_tag(&want, "role=worker"), RN_OK);
+  assert_int_equal(set_tag(&want, "tier=fast"), RN_OK);
   for (uint32_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
     char out[100] = "";
     put(2 + i, RN_SWIM_ALIVE, cases[i].tags);
@@ -463,7 +453,6 @@ int main(void) {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
   const struct CMUnitTest tests[] = {
     CASE(limits_out_of_range_are_refused),
-    CASE(wants_are_pairs),
     CASE(only_the_alive_others_with_the_tags_are_workers),
     CASE(without_a_filter_all_others_are_workers),
     CASE(each_route_has_its_own_workers),

@@ -98,7 +98,7 @@ static struct rn_msg told(uint32_t lcore, enum rn_msg_type type) {
   struct rn_msg m;
   assert_int_equal(rn_msg_pop(&t.lcores[lcore], RN_MSG_TO_LCORE, &m), RN_OK);
   rn_ring_release(&t.lcores[lcore]);
-  assert_string_equal(rn_msg_name(m.type), rn_msg_name(type));
+  assert_int_equal(m.type, type);
   return m;
 }
 

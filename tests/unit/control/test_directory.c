@@ -30,7 +30,9 @@ static int setup(void **state) {
   c->routes_count = 2;
   snprintf(c->routes[0].method, sizeof(c->routes[0].method), "*");
   snprintf(c->routes[1].method, sizeof(c->routes[1].method), "nobody.*");
-  assert_int_equal(rn_registry_want(&c->routes[1].tags, "role=nobody", 11), RN_OK);
+  assert_int_equal(rn_tags_set(&c->routes[1].tags, (struct rn_bin_str){ "role", 4 },
+                               (struct rn_bin_str){ "nobody", 6 }),
+                   RN_OK);
   members = table_new(16, NULL, NULL, 0);
   table_add(members, 2, RN_SWIM_ALIVE);
   directory = rn_directory_new(&f.node, &f.node.cfg->director, NULL);

@@ -98,13 +98,6 @@ static void every_wrong_length_and_type_is_refused(void **state) {
   }
 }
 
-static void names_are_those_of_the_declaration(void **state) {
-  (void)state;
-  assert_string_equal(rn_msg_name(RN_MSG_SIGN_REQ), "SIGN_REQ");
-  assert_string_equal(rn_msg_name(0), "?");
-  assert_string_equal(rn_msg_name(999), "?");
-}
-
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(sign_request_fits_a_slot_and_comes_back_whole, setup, teardown),
@@ -112,7 +105,6 @@ int main(void) {
     cmocka_unit_test_setup_teardown(sender_cannot_exceed_the_declaration, setup, teardown),
     cmocka_unit_test_setup_teardown(message_of_the_other_direction_is_refused, setup, teardown),
     cmocka_unit_test_setup_teardown(every_wrong_length_and_type_is_refused, setup, teardown),
-    cmocka_unit_test(names_are_those_of_the_declaration),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

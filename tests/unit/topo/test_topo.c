@@ -49,7 +49,6 @@ static void the_data_plane_reads_the_region_of_control(void **state) {
   assert_int_equal(texts.ca.bytes, 0);
   assert_null(texts.peer_ca.p);
   assert_int_equal(texts.peer_ca.bytes, 0);
-  assert_int_equal(rn_topo_fd_count(&v.topo), 7);
   free(r.mem);
 }
 

@@ -62,7 +62,7 @@ static void map_behaves_like_a_map(void **state) {
     struct rn_cidmap *m = make(40);
     struct rn_rng rng;
     rn_rng_init(&rng, seed);
-    uint32_t model[KEYS] = { 0 }, count = 0, most = 0; /* 0: not in the map */
+    uint32_t model[KEYS] = { 0 }, count = 0; /* 0: not in the map */
     uint64_t refused = 0;
     for (int step = 0; step < 10000; step++) {
       uint32_t k = (uint32_t)rn_rng_below(&rng, KEYS), v = (uint32_t)rn_rng_next(&rng) | 1;
@@ -75,7 +75,6 @@ static void map_behaves_like_a_map(void **state) {
                          room ? RN_OK : RN_ERR_LIMIT);
         refused += !room;
         count += room && model[k] == 0;
-        most = count > most ? count : most;
         model[k] = room ? v : 0;
         break;
       }
@@ -94,7 +93,6 @@ static void map_behaves_like_a_map(void **state) {
     }
     assert_true(refused > 0);
     assert_int_equal(rn_cidmap_failures(m), refused);
-    assert_int_equal(rn_cidmap_high_water(m), most);
     free(m);
   }
 }

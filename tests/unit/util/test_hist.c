@@ -29,10 +29,10 @@ static void empty_has_no_quantiles(void **state) {
   (void)state;
   static struct rn_hist h;
   assert_int_equal(rn_hist_quantile(&h, 0.5), 0);
-  assert_true(rn_hist_mean(&h) == 0);
+  assert_int_equal(h.sum, 0);
   rn_hist_add(&h, 1000);
   assert_int_equal(rn_hist_quantile(&h, 0), 1000);
-  rn_hist_reset(&h);
+  h = (struct rn_hist){ 0 };
   assert_int_equal(rn_hist_quantile(&h, 1), 0);
   assert_int_equal(h.max, 0);
   assert_int_equal(h.count, 0);
@@ -51,7 +51,7 @@ static void shares_of_small_values_are_exact(void **state) {
     assert_int_equal(rn_hist_quantile(&h, percent * 0.01), (percent + 1) / 2);
   assert_int_equal(rn_hist_quantile(&h, -1), 1);
   assert_int_equal(rn_hist_quantile(&h, 2), 50);
-  assert_true(rn_hist_mean(&h) == 25.5);
+  assert_true((double)h.sum / (double)h.count == 25.5);
 }
 
 static int by_value(const void *a, const void *b) {
@@ -68,8 +68,8 @@ static void quantiles_agree_with_sorting(void **state) {
   for (uint64_t seed = 1; seed <= 10; seed++) {
     struct rn_rng rng;
     rn_rng_init(&rng, seed);
-    rn_hist_reset(&part[0]);
-    rn_hist_reset(&part[1]);
+    part[0] = (struct rn_hist){ 0 };
+    part[1] = (struct rn_hist){ 0 };
     double sum = 0;
     for (int i = 0; i < 3000; i++) {
       all[i] = rn_rng_next(&rng) >> (16 + rn_rng_below(&rng, 48));
@@ -80,7 +80,7 @@ static void quantiles_agree_with_sorting(void **state) {
     qsort(all, 3000, sizeof(all[0]), by_value);
     assert_int_equal(part[0].count, 3000);
     assert_true(part[0].max == all[2999]);
-    double off = rn_hist_mean(&part[0]) / (sum / 3000);
+    double off = (double)part[0].sum / sum;
     assert_true(off > 0.999999 && off < 1.000001);
     for (size_t i = 0; i < sizeof(shares) / sizeof(shares[0]); i++) {
       int rank = (int)(shares[i] * 3000 + 0.5);
