@@ -3,34 +3,21 @@
 
 #include <errno.h>
 #include <netinet/in.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-union native {
-  struct sockaddr any;
-  struct sockaddr_in v4;
-  struct sockaddr_in6 v6;
-};
+#include "client/socket/socket.h"
 
 int rn_refusal_ask(const struct rn_addr *to, uint32_t scope, bool *no_route) {
-  union native a = { 0 };
-  socklen_t len = sizeof(a.v4);
-  if (to->family == 4) {
-    a.v4 = (struct sockaddr_in){ .sin_family = AF_INET, .sin_port = htons(to->port) };
-    memcpy(&a.v4.sin_addr, to->ip, 4);
-  } else {
-    a.v6 = (struct sockaddr_in6){ .sin6_family = AF_INET6,
-                                  .sin6_port = htons(to->port),
-                                  .sin6_scope_id = scope };
-    memcpy(&a.v6.sin6_addr, to->ip, 16);
-    len = sizeof(a.v6);
-  }
-  const int fd = socket(a.any.sa_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  struct sockaddr_storage a;
+  const socklen_t len = rn_socket_to_native(to, false, &a);
+  if (to->family == 6)
+    ((struct sockaddr_in6 *)&a)->sin6_scope_id = scope;
+  const int fd = socket(a.ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   *no_route = fd < 0 && errno == EAFNOSUPPORT;
   if (fd < 0)
     return -1;
-  if (connect(fd, &a.any, len) == 0) {
+  if (connect(fd, (struct sockaddr *)&a, len) == 0) {
     (void)!send(fd, "", 0, 0); /* an error comes again with the next call */
     return fd;
   }
@@ -45,10 +32,13 @@ bool rn_refusal_came(int fd) {
 }
 
 bool rn_refusal_is_own(int fd) {
-  union native here = { 0 }, there = { 0 };
+  struct sockaddr_storage here = { 0 }, there = { 0 };
   socklen_t here_len = sizeof(here), there_len = sizeof(there);
-  if (getsockname(fd, &here.any, &here_len) != 0 || getpeername(fd, &there.any, &there_len) != 0)
+  struct rn_addr a, b;
+  if (getsockname(fd, (struct sockaddr *)&here, &here_len) != 0 ||
+      getpeername(fd, (struct sockaddr *)&there, &there_len) != 0)
     return false;
-  return here.any.sa_family == AF_INET6 ? memcmp(&here.v6.sin6_addr, &there.v6.sin6_addr, 16) == 0
-                                        : here.v4.sin_addr.s_addr == there.v4.sin_addr.s_addr;
+  rn_socket_from_native(&here, false, &a);
+  rn_socket_from_native(&there, false, &b);
+  return rn_addr_same_ip(&a, &b);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "util/err.h"
+#include "util/text.h"
 
 /* Bytes of a message without its updates: tag, from, an address, the count, seq. An Ack and a
  * PingReq have a second id. */
@@ -183,12 +184,7 @@ static void add_some(struct rn_cluster *c, struct draft *d) {
 /* Cuts an id to RN_MEMBER_ID_MAX, between two UTF-8 characters. That does no harm: the sender does
  * not compare the id in our Ack with its own. */
 static struct rn_bin_str short_id(struct rn_bin_str id) {
-  if (id.len <= RN_MEMBER_ID_MAX)
-    return id;
-  id.len = RN_MEMBER_ID_MAX;
-  while (id.len > 0 && ((uint8_t)id.p[id.len] & 0xc0) == 0x80)
-    id.len--;
-  return id;
+  return (struct rn_bin_str){ id.p, rn_text_cut(id.p, id.len, RN_MEMBER_ID_MAX) };
 }
 
 void rn_msg_ack(struct rn_cluster *c, uint64_t request, const struct rn_swim_msg *msg) {

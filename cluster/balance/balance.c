@@ -6,6 +6,7 @@
 
 #include "cluster/balance/methods_priv.h"
 #include "util/err.h"
+#include "util/layout.h"
 
 #define NEVER_NS         UINT64_MAX
 #define SUSPECTS_SKIPPED 4u /* by one pick */
@@ -45,9 +46,7 @@ static void *carve(struct room *r, size_t bytes, uint32_t n) {
 
 static size_t lay_out(struct rn_bal *b, void *mem, uint32_t workers) {
   struct room at = { mem, 0 };
-  uint32_t arcs = 2;
-  while (arcs < 2 * RN_BAL_POINTS * workers)
-    arcs *= 2;
+  const uint32_t arcs = (uint32_t)rn_double_to(2, 2 * RN_BAL_POINTS * workers);
   carve(&at, sizeof(*b), 1);
   b->items = carve(&at, sizeof(struct item), workers);
   b->spare = carve(&at, sizeof(struct item), workers);

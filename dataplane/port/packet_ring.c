@@ -14,6 +14,7 @@
 
 #include "dataplane/net/joined.h"
 #include "util/err.h"
+#include "util/layout.h"
 
 /* Bytes that the kernel puts in front of a frame: headers and address, rounded up, see
  * tpacket_rcv(). */
@@ -26,10 +27,7 @@
 #endif
 
 uint32_t rn_packet_ring_slot_bytes(uint16_t mtu) {
-  uint32_t need = SLOT_HDR_BYTES + RN_ETH_BYTES + RN_VLAN_BYTES + mtu, bytes = 2048;
-  while (bytes < need)
-    bytes *= 2;
-  return bytes;
+  return (uint32_t)rn_double_to(2048, SLOT_HDR_BYTES + RN_ETH_BYTES + RN_VLAN_BYTES + mtu);
 }
 
 static bool kernel_is_since_6_2(void) {

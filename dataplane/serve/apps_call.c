@@ -18,10 +18,14 @@ static struct app_call *call_of(struct rn_call *rpc) {
 
 /* ---- life ---- */
 
+/* NULL: there is no slot, and the client got an error. */
 static struct app_call *app_call_new(struct apps *a, struct rn_call *rpc) {
   struct app_call *c = rn_slab_take(a->calls);
-  if (c == NULL)
+  if (c == NULL) {
+    a->stats.refused++;
+    rn_call_error(rpc, overloaded, sizeof(overloaded) - 1);
     return NULL;
+  }
   memset(&c->rpc, 0, offsetof(struct app_call, small) - offsetof(struct app_call, rpc));
   c->number = ((c->number >> 32) + 1) << 32 | rn_slab_idx(a->calls, c);
   c->rpc = rpc;
@@ -112,11 +116,6 @@ void apps_call_orphan(struct apps *a, struct app_call *c) {
 
 /* ---- handlers ---- */
 
-static void refuse_new(struct apps *a, struct rn_call *rpc) {
-  a->stats.refused++;
-  rn_call_error(rpc, overloaded, sizeof(overloaded) - 1);
-}
-
 /* Gives c to an attachment. c waits if other calls wait already, or if there is no place for it. */
 static void begin(struct apps *a, struct app_call *c) {
   if (apps_queue_skip(a, c) == RN_OK)
@@ -132,10 +131,8 @@ static void begin(struct apps *a, struct app_call *c) {
 static void on_request(struct rn_call *rpc, const uint8_t *params, size_t len) {
   struct apps *a = method_of(rpc)->apps;
   struct app_call *c = app_call_new(a, rpc);
-  if (c == NULL) {
-    refuse_new(a, rpc);
+  if (c == NULL)
     return;
-  }
   if (c->method->timeout_ns != 0)
     c->deadline_ns = apps_now(a) + c->method->timeout_ns;
   c->params = params;
@@ -146,10 +143,8 @@ static void on_request(struct rn_call *rpc, const uint8_t *params, size_t len) {
 static void on_open(struct rn_call *rpc) {
   struct apps *a = method_of(rpc)->apps;
   struct app_call *c = app_call_new(a, rpc);
-  if (c == NULL) {
-    refuse_new(a, rpc);
+  if (c == NULL)
     return;
-  }
   c->is_stream = true;
   begin(a, c);
 }

@@ -1,6 +1,7 @@
 /* lib/rpc/methods.c */
 #include "rpc/methods.h"
 #include "util/err.h"
+#include "util/layout.h"
 #include "wire/rpc.h"
 
 #include <string.h>
@@ -21,12 +22,7 @@ struct rn_rpc_methods {
   struct method table[];
 };
 
-static uint32_t table_size(uint32_t capacity) {
-  uint32_t n = 8;
-  while (n < 2 * capacity)
-    n *= 2;
-  return n;
-}
+static uint32_t table_size(uint32_t count) { return (uint32_t)rn_double_to(8, 2 * count); }
 
 size_t rn_rpc_methods_footprint(uint32_t capacity) {
   if (capacity == 0 || capacity > CAPACITY_MAX)

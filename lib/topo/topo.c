@@ -10,6 +10,7 @@
 #include "topo/settings.h"
 #include "topo_layout.h"
 #include "util/err.h"
+#include "util/layout.h"
 
 #define LINE 64u
 #define PAGE 4096u
@@ -35,10 +36,7 @@ static struct rn_topo_span topo_place(uint64_t *at, uint64_t bytes, uint64_t ali
 }
 
 static uint32_t pow2_at_least(uint32_t v, uint32_t min, uint32_t max) {
-  uint32_t p = min;
-  while (p < v && p < max)
-    p *= 2;
-  return p;
+  return (uint32_t)rn_double_to(min, v < max ? v : max);
 }
 
 /* Each signature that may be requested has a slot for the request and room for the bytes of its

@@ -71,12 +71,7 @@ struct rn_cidmap {
   struct entry *entries;
 };
 
-static uint32_t table_size(uint32_t capacity) {
-  uint32_t n = 4;
-  while (n < 2 * (uint64_t)capacity)
-    n *= 2;
-  return n;
-}
+static uint32_t table_size(uint32_t count) { return (uint32_t)rn_double_to(4, 2 * (size_t)count); }
 
 size_t rn_cidmap_footprint(uint32_t capacity) {
   if (capacity == 0 || capacity > 1u << 28)

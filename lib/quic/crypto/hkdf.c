@@ -37,23 +37,17 @@ void rn_hmac_init(struct rn_hmac *k, enum rn_hash hash, const uint8_t *key, size
     memcpy(pad, key, key_bytes);
 
   k->hash = hash;
-  for (size_t i = 0; i < block; i++)
-    pad[i] ^= 0x36;
-  if (hash == RN_HASH_SHA256) {
-    SHA256_Init(&k->inner.s256);
-    SHA256_Update(&k->inner.s256, pad, block);
-  } else {
-    SHA384_Init(&k->inner.s512);
-    SHA384_Update(&k->inner.s512, pad, block);
-  }
-  for (size_t i = 0; i < block; i++)
-    pad[i] ^= 0x36 ^ 0x5c;
-  if (hash == RN_HASH_SHA256) {
-    SHA256_Init(&k->outer.s256);
-    SHA256_Update(&k->outer.s256, pad, block);
-  } else {
-    SHA384_Init(&k->outer.s512);
-    SHA384_Update(&k->outer.s512, pad, block);
+  for (int outer = 0; outer < 2; outer++) {
+    union rn_hash_state *s = outer ? &k->outer : &k->inner;
+    for (size_t i = 0; i < block; i++)
+      pad[i] ^= outer ? 0x36 ^ 0x5c : 0x36;
+    if (hash == RN_HASH_SHA256) {
+      SHA256_Init(&s->s256);
+      SHA256_Update(&s->s256, pad, block);
+    } else {
+      SHA384_Init(&s->s512);
+      SHA384_Update(&s->s512, pad, block);
+    }
   }
   explicit_bzero(pad, sizeof(pad));
 }

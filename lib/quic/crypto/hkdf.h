@@ -15,7 +15,7 @@ static inline size_t rn_hash_bytes(enum rn_hash h) { return h == RN_HASH_SHA256 
 /* A key with its two padded blocks hashed already. A secret: wipe it when done. */
 struct rn_hmac {
   enum rn_hash hash;
-  union {
+  union rn_hash_state {
     SHA256_CTX s256;
     SHA512_CTX s512;
   } inner, outer;

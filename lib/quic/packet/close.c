@@ -16,13 +16,6 @@ static_assert(1 + 4 + 1 + 20 + 1 + 20 + 1 + 1 + PN_BYTES + FRAME_BYTES + RN_AEAD
                   RN_CLOSE_BYTES_MAX,
               "room");
 
-static uint8_t *put_cid(uint8_t *p, const struct rn_retry_cid *cid) {
-  *p++ = (uint8_t)cid->len;
-  if (cid->len > 0)
-    memcpy(p, cid->data, cid->len);
-  return p + cid->len;
-}
-
 size_t rn_close_write(struct rn_aead_pool *pool, const struct rn_retry_cid *dcid,
                       const struct rn_retry_cid *scid, uint8_t code, uint8_t *out, size_t cap) {
   const uint8_t frame[FRAME_BYTES] = { 0x1c, code, 0, 0 };
@@ -41,8 +34,8 @@ size_t rn_close_write(struct rn_aead_pool *pool, const struct rn_retry_cid *dcid
   uint8_t *p = out;
   *p++ = 0xc0; /* long header, fixed bit, Initial, packet number of one byte */
   memcpy(p, (const uint8_t[4]){ 0, 0, 0, 1 }, 4);
-  p = put_cid(p + 4, dcid);
-  p = put_cid(p, scid);
+  p = rn_retry_cid_put(p + 4, dcid);
+  p = rn_retry_cid_put(p, scid);
   *p++ = 0; /* no token */
   *p++ = (uint8_t)body;
   uint8_t *pn = p;

@@ -33,7 +33,7 @@ int rn_retry_codec_init(void *mem, struct rn_retry_codec **out) {
   return RN_OK;
 }
 
-static uint8_t *put_cid(uint8_t *p, const struct rn_retry_cid *cid) {
+uint8_t *rn_retry_cid_put(uint8_t *p, const struct rn_retry_cid *cid) {
   *p++ = (uint8_t)cid->len;
   if (cid->len > 0) /* data may be NULL then */
     memcpy(p, cid->data, cid->len);
@@ -57,11 +57,11 @@ size_t rn_retry_write(const struct rn_retry_codec *k, const struct rn_retry_cid 
 
   /* The tag covers the packet with the original DCID in front of it, RFC 9001 section 5.8. */
   uint8_t pseudo[ODCID_ROOM + RETRY_BYTES_MAX];
-  uint8_t *packet = put_cid(pseudo, odcid), *p = packet;
+  uint8_t *packet = rn_retry_cid_put(pseudo, odcid), *p = packet;
   *p++ = 0xff; /* long header, fixed bit, type Retry; the low four bits say nothing */
   p = put_version(p, QUIC_V1);
-  p = put_cid(p, dcid);
-  p = put_cid(p, scid);
+  p = rn_retry_cid_put(p, dcid);
+  p = rn_retry_cid_put(p, scid);
   memcpy(p, token, token_bytes);
   p += token_bytes;
 
@@ -89,8 +89,8 @@ size_t rn_vneg_write(const struct rn_retry_cid *dcid, const struct rn_retry_cid 
   uint8_t *p = out;
   *p++ = (uint8_t)(0xc0 | (rnd & 0x3f));
   p = put_version(p, 0);
-  p = put_cid(p, dcid);
-  p = put_cid(p, scid);
+  p = rn_retry_cid_put(p, dcid);
+  p = rn_retry_cid_put(p, scid);
   p = put_version(p, QUIC_V1);
   p = put_version(p, RESERVED | (uint32_t)(rnd & 0xf0) << 24 | (count - 1) << 20 |
                          (uint32_t)(from.idx & 0xf0) << 8 | (uint32_t)(from.idx & 0x0f) << 4);
@@ -133,8 +133,8 @@ void rn_version_ask_write(uint64_t id, uint8_t out[RN_VERSION_ASK_BYTES]) {
   uint8_t *p = out;
   *p++ = 0xc3; /* an Initial with a packet number of four bytes, as version 1 has it */
   p = put_version(p, RESERVED);
-  p = put_cid(p, &to);
-  p = put_cid(p, &from);
+  p = rn_retry_cid_put(p, &to);
+  p = rn_retry_cid_put(p, &from);
   *p++ = 0; /* no token */
   const size_t left = RN_VERSION_ASK_BYTES - (size_t)(p + 2 - out);
   *p++ = (uint8_t)(0x40 | left >> 8);

@@ -11,6 +11,9 @@ struct rn_retry_cid {
   size_t len;
 };
 
+/* Writes the length and the bytes at p, as a long header has them. Returns their end. */
+uint8_t *rn_retry_cid_put(uint8_t *p, const struct rn_retry_cid *cid);
+
 /* RFC 9001 section 5.8, for the Retry a client receives. */
 extern const uint8_t rn_retry_key_v1[16];
 

@@ -6,6 +6,7 @@
 #include "ngtcp2_conv.h"
 #include "ngtcp2_frame_chain.h"
 
+#include "util/layout.h"
 #include "util/require.h"
 
 /* The type of STREAM frames and its flags, RFC 9000 section 19.8. */
@@ -55,12 +56,7 @@ void brief_leave(struct rn_quic_stream *s) {
   s->conn->brief_count--;
 }
 
-static uint32_t cells_for(uint32_t streams) {
-  uint32_t n = 1;
-  while (n < streams)
-    n *= 2;
-  return n;
-}
+static uint32_t cells_for(uint32_t streams) { return (uint32_t)rn_double_to(1, streams); }
 
 size_t brief_footprint(uint32_t streams) {
   return cells_for(streams) * sizeof(struct rn_quic_stream *);

@@ -233,8 +233,6 @@ int rn_tls_sign_done(struct rn_tls_conn *tc, int err, const uint8_t *sig, size_t
 /* True if the handshake is complete and used a session ticket. False after rn_tls_conn_release. */
 bool rn_tls_conn_resumed(const struct rn_tls_conn *tc);
 
-/* The suite in use, once known. RN_OK or RN_ERR_STATE. */
-int rn_tls_suite(const struct rn_tls_conn *tc, enum rn_aead_suite *out);
 /* The cipher suite and the group of the key exchange, by their numbers in TLS (IANA). 0 before the
  * handshake is complete. */
 uint16_t rn_tls_conn_suite(const struct rn_tls_conn *tc);

@@ -611,10 +611,3 @@ uint16_t rn_tls_conn_suite(const struct rn_tls_conn *tc) {
 }
 
 uint16_t rn_tls_conn_group(const struct rn_tls_conn *tc) { return tc->group; }
-
-int rn_tls_suite(const struct rn_tls_conn *tc, enum rn_aead_suite *out) {
-  if (!tc->suite_known)
-    return RN_ERR_STATE;
-  *out = tc->suite;
-  return RN_OK;
-}

@@ -34,12 +34,9 @@ static void every_suite_carries_data_through_key_updates(void **state) {
     struct rn_quic_tls_config cfg = { .cipher_suites = suites[i] };
     struct node n = node_new("P-256", &localhost, &cfg, NULL);
     struct pair p;
-    enum rn_aead_suite got;
     handshake_ok(&n, "localhost", &p);
-    assert_int_equal(rn_tls_suite(&p.server.tls, &got), RN_OK);
-    assert_int_equal(got, i);
-    assert_int_equal(rn_tls_suite(&p.client.tls, &got), RN_OK);
-    assert_int_equal(got, i);
+    assert_int_equal(rn_tls_conn_suite(&p.server.tls), 0x1301 + i);
+    assert_int_equal(rn_tls_conn_suite(&p.client.tls), 0x1301 + i);
     pair_exchange(&p, 5);
     for (int update = 0; update < 3; update++) {
       p.now_ns += 3000000000; /* RFC 9001 section 6.5: not before 3 PTO */
@@ -84,10 +81,8 @@ static void server_prefers_suites_in_its_order(void **state) {
                                         "TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256" };
   struct node n = node_new("P-256", &localhost, &cfg, NULL);
   struct pair p;
-  enum rn_aead_suite got;
   handshake_ok(&n, "localhost", &p);
-  assert_int_equal(rn_tls_suite(&p.server.tls, &got), RN_OK);
-  assert_int_equal(got, RN_AEAD_CHACHA20);
+  assert_int_equal(rn_tls_conn_suite(&p.server.tls), 0x1303); /* ChaCha20 */
   pair_end(&p);
   node_free(&n);
 }
