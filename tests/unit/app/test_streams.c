@@ -2,6 +2,7 @@
  * control, and ends. */
 #include "rn_test.h"
 
+#include <poll.h>
 #include <pthread.h>
 
 #include <rpcnet/app.h>
@@ -234,8 +235,11 @@ static void a_call_is_resumed_while_the_node_ends(void **state) {
   say(f, RN_DOWN_ITEM, 0, "one", 3);
   rpcnet_call_resume(held);
   node_restart(f->node, false);
-  for (int i = 0; i < 1000 && strstr(rpcnet_app_error(f->app), "ended") == NULL; i++)
+  /* The connection ends only when the node's thread has left its poll. */
+  for (int i = 0; i < 1000 && strstr(rpcnet_app_error(f->app), "ended") == NULL; i++) {
+    poll(&(struct pollfd){ .fd = rpcnet_app_fd(f->app), .events = POLLIN }, 1, 10);
     rpcnet_app_process(f->app, 0);
+  }
   assert_non_null(strstr(rpcnet_app_error(f->app), "ended"));
 }
 
