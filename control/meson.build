@@ -12,7 +12,6 @@ config_lib = static_library('rn_config',
 config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
   dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep])
 
-
 # The private key and what it signs. Only rpcnet-control links this.
 control_keys_lib = static_library('rn_control_keys', 'keys/cert_chain.c', 'keys/cert_pem.c', 'keys/keys.c', 'keys/sign.c',
   include_directories: inc, dependencies: [dep_crypto, quic_dep],
@@ -44,12 +43,19 @@ page_c = custom_target('page_text.c', input: ['monitor/page/embed.py', 'monitor/
   capture: true, command: [python, '@INPUT@'])
 
 control_deps = [attach_dep, blocks_dep, cluster_dep, config_dep, control_keys_dep, secret_file_dep, ring_dep, sys_dep, topo_dep, quic_dep, util_dep, dep_microhttpd, dep_uv, dep_yyjson, dep_crypto]
-control_lib = static_library('rn_control',
-  'admin/admin.c', 'admin/admin_block.c', 'admin/admin_cluster.c', 'admin/admin_config.c', 'apps/apps.c', 'apps/apps_ask.c', 'apps/apps_lcores.c', 'apps/apps_watch.c', 'keys/certs.c', 'node/configure.c', 'monitor/conn_ends.c', 'members/directory.c', 'node/drain.c', 'members/event_log.c', 'monitor/health.c', 'monitor/http.c', 'admin/inspect.c', 'members/cluster_warnings.c', 'members/membership.c', 'monitor/meters.c', 'monitor/metrics.c', 'node/node.c', 'monitor/rates.c', 'node/reload.c', 'node/reload_report.c', 'members/resolver.c', 'keys/secrets.c', 'members/seeds.c', 'keys/signer.c', 'node/startup.c', 'members/state_file.c', 'monitor/status.c', 'node/topo_of.c', 'monitor/usage.c', 'members/worker_list.c',
-  'admin/admin_capture.c', 'admin/capture.c', 'shared/pcapng.c',
-  'admin/admin_upgrade.c', 'apps/apps_parcel.c', 'node/parcel.c',
-  'monitor/page.c', page_c,
-  'node/warnings.c',
+# Each line of features.def names a file.
+control_features = []
+foreach line : import('fs').read('node/features.def').split('\n')
+  if line.startswith('RN_FEATURE(')
+    control_features += line.split('(')[1].split(')')[0].replace(', ', '/') + '.c'
+  endif
+endforeach
+control_lib = static_library('rn_control', control_features,
+  'node/configure.c', 'node/feature.c', 'node/node.c', 'node/parcel.c', 'node/reload_report.c', 'node/startup.c', 'node/topo_of.c', 'node/usage.c', 'node/warnings.c',
+  'admin/admin_capture.c', 'admin/admin_cluster.c', 'keys/certs.c', 'shared/pcapng.c',
+  'apps/apps_ask.c', 'apps/apps_lcores.c', 'apps/apps_parcel.c', 'apps/apps_watch.c',
+  'members/cluster_warnings.c', 'members/directory.c', 'members/event_log.c', 'members/membership.c', 'members/resolver.c', 'members/seeds.c', 'members/state_file.c', 'members/worker_list.c',
+  'monitor/metrics.c', 'monitor/page.c', page_c, 'monitor/status.c',
   c_args: version_arg, include_directories: inc, dependencies: control_deps,
   kwargs: from_root)
 control_dep = declare_dependency(link_with: control_lib, include_directories: inc, dependencies: control_deps)

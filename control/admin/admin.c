@@ -506,3 +506,11 @@ int rn_admin_new(uv_loop_t *loop, int fd, struct rn_node *n, struct rn_admin **o
   *out = a;
   return RN_OK;
 }
+
+static int admin_start(struct rn_node *n, const struct rn_startup *s) {
+  static struct rn_admin *admin; /* lasts as long as the process */
+  (void)s;
+  return rn_admin_new(n->loop, RN_PARENT_FD_ADMIN, n, &admin);
+}
+
+const struct rn_feature rn_feature_admin = { .start = admin_start };

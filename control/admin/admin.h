@@ -36,7 +36,3 @@ struct rn_admin;
 /* Serves the listening socket fd, and closes it at the end. RN_OK or RN_ERR_SYS. n must outlive
  * *out. */
 int rn_admin_new(uv_loop_t *loop, int fd, struct rn_node *n, struct rn_admin **out);
-
-/* Call it once a second. Ends the level of `rpcnetctl log` when its time is over. At the level
- * debug, logs the counters of losses and limits that have grown. */
-void rn_admin_log_second(struct rn_node *n, uint64_t now_ns);

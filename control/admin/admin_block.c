@@ -3,12 +3,16 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
 
 #include "cluster/cluster.h"
 #include "config/routes.h"
 #include "control/config/config_value.h"
 #include "control/members/membership.h"
 #include "control/monitor/status.h"
+#include "control/node/startup.h"
+#include "sys/memfd.h"
 #include "topo/blocks.h"
 #include "util/err.h"
 
@@ -159,3 +163,26 @@ static void on_block(struct rn_admin_client *c, yyjson_val *request) {
 }
 
 const struct rn_admin_request rn_admin_block_requests[] = { { "block", on_block }, { NULL, NULL } };
+
+/* Maps the block list. rpcnetd keeps its memory, so the list outlives each control process. */
+static int open_blocks(struct rn_node *n, struct rn_startup *s) {
+  uint64_t key[2];
+  size_t bytes;
+  void *map;
+  if (rn_sys_memfd_check(RN_PARENT_FD_BLOCKS, &bytes) != RN_OK ||
+      bytes < sizeof(struct rn_blocks) || getrandom(key, sizeof(key), 0) != sizeof(key) ||
+      rn_sys_map(RN_PARENT_FD_BLOCKS, sizeof(struct rn_blocks), &map) != RN_OK) {
+    rn_error("the block list cannot be read");
+    return RN_ERR_SYS;
+  }
+  close(RN_PARENT_FD_BLOCKS);
+  key[0] |= 1;
+  n->blocks = map;
+  rn_blocks_open(n->blocks, key);
+  n->xdp_blocks = s->xdp_blocks;
+  if (n->xdp_blocks != NULL) /* the previous control process may have died within a change */
+    rn_blocks_mirror(n->blocks, NULL, n->xdp_blocks);
+  return RN_OK;
+}
+
+const struct rn_feature rn_feature_admin_block = { .load = open_blocks };

@@ -7,7 +7,6 @@
 #include "cluster/balance/balance.h"
 #include "control/members/membership.h"
 #include "control/monitor/status.h"
-#include "sys/channel.h"
 #include "sys/clock.h"
 #include "util/addr.h"
 #include "util/err.h"
@@ -319,12 +318,11 @@ static void on_leave(struct rn_admin_client *c, yyjson_val *request) {
 /* Has the same effect as SIGTERM to rpcnetd. */
 static void on_drain(struct rn_admin_client *c, yyjson_val *request) {
   (void)request;
-  const struct rn_parent_msg m = { .type = RN_PARENT_DRAIN };
   struct rn_node *n = rn_admin_node(c);
   yyjson_mut_val *r;
   if (n->drain.phase != RN_DRAIN_NONE)
     rn_admin_error(c, "the node is being drained");
-  else if (rn_sys_send(n->channel, &m, sizeof(m), NULL, 0) != RN_OK)
+  else if (rn_node_tell(n, RN_PARENT_DRAIN, 0) != RN_OK)
     rn_admin_error(c, "rpcnetd does not answer");
   else
     rn_admin_answer_doc(c, rn_status_answer(&r));

@@ -1,6 +1,5 @@
 /* control/admin/admin_config.c: requests about the configuration in force, and the level of the
  * log. */
-#include "control/admin/admin.h"
 #include "control/admin/admin_priv.h"
 
 #include <string.h>
@@ -113,7 +112,8 @@ static void log_losses(const struct rn_node *n) {
   }
 }
 
-void rn_admin_log_second(struct rn_node *n, uint64_t now_ns) {
+/* Ends the level of `rpcnetctl log` when its time is over. */
+static void rn_admin_log_second(struct rn_node *n, uint64_t now_ns) {
   log_losses(n);
   if (n->log_until_ns == 0 || now_ns < n->log_until_ns)
     return;
@@ -127,3 +127,5 @@ const struct rn_admin_request rn_admin_config_requests[] = {
   { "log", on_log },
   { NULL, NULL },
 };
+
+const struct rn_feature rn_feature_admin_config = { .tick = rn_admin_log_second };

@@ -4,7 +4,6 @@
 #include "control/admin/admin_priv.h"
 
 #include "control/monitor/status.h"
-#include "sys/channel.h"
 #include "util/err.h"
 
 /* Why no upgrade can begin now; NULL: rpcnetd can be asked. */
@@ -21,10 +20,9 @@ static const char *busy_with(const struct rn_node *n) {
 }
 
 static const char *begin_upgrade(struct rn_node *n, bool only_try) {
-  const struct rn_parent_msg m = { .type = RN_PARENT_UPGRADE, .arg = only_try };
   if (busy_with(n) != NULL)
     return busy_with(n);
-  if (rn_sys_send(n->channel, &m, sizeof(m), NULL, 0) != RN_OK)
+  if (rn_node_tell(n, RN_PARENT_UPGRADE, only_try) != RN_OK)
     return "rpcnetd does not answer: try again";
   n->upgrade =
       (struct rn_upgrade_news){ .number = n->upgrade.number + 1, .state = RN_UPGRADE_UNDER_WAY };
@@ -38,7 +36,7 @@ static const char *advice(uint32_t state) {
     return "Try again later.";
   case RN_UPGRADE_REFUSED:
     return "Nothing has changed. The node's log may say more. If the programs only do not fit the "
-           "running data plane, restart the node. If they are broken, mend them before any "
+           "running data plane, restart the node. If they are broken, fix them before any "
            "restart.";
   case RN_UPGRADE_UNDONE:
     return "The node runs its old programs again. Its log may say more.";
@@ -85,3 +83,20 @@ void rn_admin_upgrade(struct rn_admin_client *c, yyjson_val *request) {
   else
     answer_news(c, n);
 }
+
+static void on_news(struct rn_node *n, const struct rn_parent_msg *m, const int *fds,
+                    size_t fd_count) {
+  (void)fds;
+  (void)fd_count;
+  if (m->type == RN_PARENT_NEWS) {
+    n->upgrade = m->news;
+  } else {
+    n->replaced = m->arg;
+    n->stats.restart_due = m->arg != 0;
+  }
+}
+
+const struct rn_feature rn_feature_admin_upgrade = {
+  .parent_messages = RN_FEATURE_WANTS_PARENT(NEWS) | RN_FEATURE_WANTS_PARENT(REPLACED),
+  .parent = on_news,
+};

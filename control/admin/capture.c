@@ -351,8 +351,10 @@ void rn_capture_forget(struct rn_node *n, const void *arg) {
     n->capture.client.arg = NULL;
 }
 
-void rn_capture_on_ready(struct rn_node *n, uint32_t lcore_idx) {
+/* Wipes the records that a previous control process left. */
+static void rn_capture_on_ready(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m) {
   struct record r;
+  (void)m;
   if (n->capture.state != RN_CAPTURE_IDLE)
     return;
   for (uint32_t i = 0; i < RN_CAPTURE_SLOTS && take_record(n, lcore_idx, &r); i++)
@@ -361,7 +363,7 @@ void rn_capture_on_ready(struct rn_node *n, uint32_t lcore_idx) {
   explicit_bzero(&r, sizeof(r));
 }
 
-void rn_capture_lost(struct rn_node *n) {
+static void rn_capture_lost(struct rn_node *n) {
   struct rn_capture *c = &n->capture;
   begin_stop(c, RN_CAPTURE_BY_DATAPLANE);
   if (c->state == RN_CAPTURE_STOPPING) {
@@ -373,3 +375,7 @@ void rn_capture_lost(struct rn_node *n) {
   }
   c->state = RN_CAPTURE_IDLE;
 }
+
+const struct rn_feature rn_feature_capture = { .lost = rn_capture_lost,
+                                               .messages = RN_FEATURE_WANTS(READY),
+                                               .message = rn_capture_on_ready };

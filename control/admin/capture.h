@@ -82,9 +82,3 @@ bool rn_capture_turn(struct rn_node *n, uint64_t now_ns);
  * rest, and `done`. After forget none of its functions is called. */
 void rn_capture_stop(struct rn_node *n, const void *arg);
 void rn_capture_forget(struct rn_node *n, const void *arg);
-
-/* Call when an lcore has sent READY. Wipes the records that a previous control process left. */
-void rn_capture_on_ready(struct rn_node *n, uint32_t lcore_idx);
-
-/* The data plane is gone. Call it while the region is still mapped. */
-void rn_capture_lost(struct rn_node *n);

@@ -107,17 +107,20 @@ void rn_inspect_cancel(struct rn_inspect *in, uint32_t job) {
   job_free(j);
 }
 
-void rn_inspect_lost(struct rn_inspect *in) {
+static void rn_inspect_lost(struct rn_node *n) {
+  struct rn_inspect *in = n->inspect;
   for (size_t i = 0; in != NULL && i < RN_INSPECT_JOBS; i++) {
     if (in->jobs[i].kind != JOB_FREE)
       job_fail(&in->jobs[i], "the data plane ended");
   }
 }
 
-void rn_inspect_free(struct rn_inspect *in) {
+static void rn_inspect_free(struct rn_node *n) {
+  struct rn_inspect *in = n->inspect;
   for (size_t i = 0; in != NULL && i < RN_INSPECT_JOBS; i++)
     job_free(&in->jobs[i]);
   free(in);
+  n->inspect = NULL;
 }
 
 /* ---- connections ---- */
@@ -279,7 +282,8 @@ static void on_qlog_text(struct rn_inspect *in, struct job *j, uint32_t idx,
 
 /* ---- either ---- */
 
-void rn_inspect_on_message(struct rn_inspect *in, uint32_t lcore_idx, const struct rn_msg *m) {
+static void rn_inspect_on_message(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m) {
+  struct rn_inspect *in = n->inspect;
   uint32_t id = m->type == RN_MSG_CONN        ? m->conn.job
                 : m->type == RN_MSG_CONNS_END ? m->conns_end.job
                                               : m->qlog_text.job;
@@ -421,3 +425,10 @@ char *rn_inspect_turns_json(struct rn_node *n, size_t *len) {
   yyjson_mut_doc_free(doc);
   return text;
 }
+
+const struct rn_feature rn_feature_inspect = {
+  .fini = rn_inspect_free,
+  .lost = rn_inspect_lost,
+  .messages = RN_FEATURE_WANTS(CONN) | RN_FEATURE_WANTS(CONNS_END) | RN_FEATURE_WANTS(QLOG_TEXT),
+  .message = rn_inspect_on_message,
+};

@@ -8,7 +8,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "ring/msg.h"
 #include "util/addr.h"
 
 struct rn_node;
@@ -28,8 +27,6 @@ struct rn_inspect_client {
 
 /* n must outlive the result. NULL: out of memory. */
 struct rn_inspect *rn_inspect_new(struct rn_node *n);
-/* Cancels all jobs. NULL is fine. */
-void rn_inspect_free(struct rn_inspect *in);
 
 /* Lists at most `most` connections of the lcore `only`, or of all lcores when it is UINT32_MAX.
  * Returns the job, or 0 when there are RN_INSPECT_JOBS already. done may be called before it
@@ -45,12 +42,6 @@ uint32_t rn_inspect_qlog(struct rn_inspect *in, const char *name, const struct r
 
 /* Ends the job without calling done. Does nothing if the job is over or in is NULL. */
 void rn_inspect_cancel(struct rn_inspect *in, uint32_t job);
-
-/* Handles CONN, CONNS_END and QLOG_TEXT of an lcore. */
-void rn_inspect_on_message(struct rn_inspect *in, uint32_t lcore_idx, const struct rn_msg *m);
-
-/* The data plane is gone: all jobs end with an error. */
-void rn_inspect_lost(struct rn_inspect *in);
 
 /* The text of an answer with the newest traces of each lcore: at most `most`, with numbers above
  * after[lcore]. The caller must free() it. NULL: out of memory. */

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "control/config/users.h"
+#include "control/node/startup.h"
 #include "sys/channel.h"
 #include "sys/clock.h"
 #include "util/err.h"
@@ -359,7 +360,8 @@ static void on_listener(uv_poll_t *h, int status, int events) {
 
 static void on_channel_closed(uv_handle_t *h) { free(h); }
 
-void rn_apps_lost(struct rn_apps *a) {
+static void rn_apps_lost(struct rn_node *n) {
+  struct rn_apps *a = n->apps;
   if (a == NULL)
     return;
   a->ready = false;
@@ -378,22 +380,26 @@ void rn_apps_lost(struct rn_apps *a) {
   }
 }
 
-void rn_apps_second(struct rn_apps *a) {
+static void rn_apps_second(struct rn_node *n, uint64_t now_ns) {
+  struct rn_apps *a = n->apps;
+  (void)now_ns;
   if (a == NULL)
     return;
   if (!a->paused)
     uv_poll_start(&a->listener, UV_READABLE, on_listener);
-  rn_apps_serving(a);
+  rn_apps_serving(n);
   if (a->ready && a->node->stats.apps > 0)
     (void)rn_apps_ask_lcores(a);
   rn_apps_settle_tags(a);
   rn_apps_settle_offer(a);
 }
 
-void rn_apps_configure(struct rn_apps *a, const uint32_t *users) {
+static void rn_apps_configure(struct rn_node *n, const struct rn_config *before) {
+  struct rn_apps *a = n->apps;
+  (void)before;
   if (a == NULL)
     return;
-  a->users = users;
+  a->users = n->config->app_users;
   for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
     if (a->of[i] != NULL && a->of[i]->fd >= 0)
       rn_app_check_rights(a->of[i]);
@@ -425,11 +431,12 @@ int rn_apps_new(uv_loop_t *loop, int fd, struct rn_node *n, const uint32_t *user
     return RN_ERR_SYS;
   n->apps = a;
   rn_apps_unpack_tags(a);
-  rn_apps_serving(a);
+  rn_apps_serving(n);
   return RN_OK;
 }
 
-void rn_apps_free(struct rn_apps *a) {
+static void rn_apps_free(struct rn_node *n) {
+  struct rn_apps *a = n->apps;
   if (a == NULL)
     return;
   for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
@@ -448,4 +455,33 @@ void rn_apps_free(struct rn_apps *a) {
   free(a->channel);
   free(a->share);
   free(a);
+  n->apps = NULL;
 }
+
+static int apps_start(struct rn_node *n, const struct rn_startup *s) {
+  return rn_apps_new(n->loop, RN_PARENT_FD_APPS, n,
+                     n->config != NULL ? n->config->app_users : s->app_users);
+}
+
+static void on_started(struct rn_node *n, const struct rn_parent_msg *m, int fd) {
+  (void)m;
+  if (fd >= 0)
+    rn_apps_serving(n);
+}
+
+const struct rn_feature rn_feature_apps = {
+  .start = apps_start,
+  .fini = rn_apps_free,
+  .serving = rn_apps_serving,
+  .lost = rn_apps_lost,
+  .messages = RN_FEATURE_WANTS(APP_DONE) | RN_FEATURE_WANTS(APP_IDLE) |
+              RN_FEATURE_WANTS(APP_CLOSED) | RN_FEATURE_WANTS(APP) | RN_FEATURE_WANTS(APPS_END),
+  .message = rn_apps_on_message,
+  .replies = RN_FEATURE_WANTS_PARENT(START),
+  .reply = on_started,
+  .withdraw = rn_apps_withdraw_tags,
+  .configure = rn_apps_configure,
+  .tick = rn_apps_second,
+  .pause = rn_apps_pause,
+  .pack = rn_apps_pack,
+};

@@ -211,7 +211,8 @@ static void keep_tags(struct rn_apps *a) {
 /* A data plane that is older than this process may still have attachments. Each lcore ends those
  * that are not in the parcel when it reads our CTL_HELLO. An lcore that has answered APPS has read
  * CTL_HELLO. So when all have answered, the memory of those attachments can be given back. */
-void rn_apps_serving(struct rn_apps *a) {
+void rn_apps_serving(struct rn_node *n) {
+  struct rn_apps *a = n->apps;
   if (a == NULL || a->ready || a->node->state != RN_NODE_SERVING || a->node->apps_fd < 0)
     return;
   if (a->channel == NULL && !open_channel(a))
@@ -284,7 +285,8 @@ static void on_apps_end(struct rn_apps *a, uint32_t bit, const struct rn_msg_app
     on_taken_over(a);
 }
 
-void rn_apps_on_message(struct rn_apps *a, uint32_t lcore_idx, const struct rn_msg *m) {
+void rn_apps_on_message(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m) {
+  struct rn_apps *a = n->apps;
   const uint32_t bit = 1u << lcore_idx;
   struct rn_app *app;
   if (a == NULL)

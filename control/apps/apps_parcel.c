@@ -19,7 +19,8 @@ static bool is_attached(const struct rn_app *app) {
   return app != NULL && (app->state == RN_APP_ATTACHED || app->state == RN_APP_LEFT);
 }
 
-bool rn_apps_pause(struct rn_apps *a) {
+bool rn_apps_pause(struct rn_node *n) {
+  struct rn_apps *a = n->apps;
   bool settled = true;
   a->paused = true;
   uv_poll_stop(&a->listener);
@@ -51,9 +52,11 @@ static void pack_app(const struct rn_app *app, yyjson_mut_doc *doc, yyjson_mut_v
   }
 }
 
-size_t rn_apps_pack(const struct rn_apps *a, yyjson_mut_doc *doc, yyjson_mut_val *o, int *fds) {
+void rn_apps_pack(const struct rn_node *n, struct rn_packing *p) {
+  const struct rn_apps *a = n->apps;
+  yyjson_mut_doc *doc = p->doc;
+  yyjson_mut_val *o = yyjson_mut_obj_add_obj(doc, p->root, "apps");
   yyjson_mut_val *attached = yyjson_mut_obj_add_arr(doc, o, "attached");
-  size_t count = 0;
   yyjson_mut_obj_add_bool(doc, o, "tagged", a->tagged);
   yyjson_mut_obj_add_uint(doc, o, "served_ns", a->served_ns);
   yyjson_mut_obj_add_uint(doc, o, "counted_ns", a->counted_ns);
@@ -61,9 +64,8 @@ size_t rn_apps_pack(const struct rn_apps *a, yyjson_mut_doc *doc, yyjson_mut_val
     if (!is_attached(a->of[i]) || !is_settled(a->of[i]))
       continue;
     pack_app(a->of[i], doc, yyjson_mut_arr_add_obj(doc, attached));
-    fds[count++] = a->of[i]->fd;
+    p->app_fds[p->app_count++] = a->of[i]->fd;
   }
-  return count;
 }
 
 /* ---- the new process ---- */

@@ -213,3 +213,11 @@ void rn_apps_settle_tags(struct rn_apps *a);
 void rn_apps_settle_offer(struct rn_apps *a);
 /* Checks places, shares and the bit masks of lcores, for tests. RN_OK or RN_ERR_STATE. */
 int rn_apps_check(const struct rn_apps *a);
+
+/* Hooks of rn_feature_apps (control/node/feature.h). Applications can attach once the data plane
+ * serves and its channel has arrived. */
+void rn_apps_serving(struct rn_node *n);
+void rn_apps_on_message(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m);
+void rn_apps_withdraw_tags(struct rn_node *n, const struct rn_config *before);
+bool rn_apps_pause(struct rn_node *n);
+void rn_apps_pack(const struct rn_node *n, struct rn_packing *p);

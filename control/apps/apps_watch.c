@@ -121,14 +121,15 @@ void rn_apps_settle_offer(struct rn_apps *a) {
   (void)rn_membership_tag_set(a->node->gossip, RN_OFFER_TAG, text);
 }
 
-void rn_apps_withdraw_tags(struct rn_apps *a, const struct rn_config_apps *before) {
+void rn_apps_withdraw_tags(struct rn_node *n, const struct rn_config *before) {
+  struct rn_apps *a = n->apps;
   if (a == NULL || !a->tagged)
     return;
   const struct rn_tags *now = &a->node->cfg->apps.tags;
   char key[RN_TAG_MAX + 1];
   struct rn_bin_str k, v, other;
   uint16_t pos = 0;
-  while (rn_tags_next(&before->tags, &pos, &k, &v)) {
+  while (rn_tags_next(&before->apps.tags, &pos, &k, &v)) {
     const bool stays =
         rn_tags_get(now, k, &other) && other.len == v.len && memcmp(other.p, v.p, v.len) == 0;
     snprintf(key, sizeof(key), "%.*s", (int)k.len, (const char *)k.p);

@@ -11,7 +11,6 @@
 #include "control/node/node.h"
 #include "control/monitor/status.h"
 #include "quic/crypto/secret.h"
-#include "sys/channel.h"
 #include "sys/log.h"
 #include "util/err.h"
 
@@ -73,7 +72,7 @@ static void secrets_finish(struct rn_node *n, const char *error) {
   reload_again(n);
 }
 
-void rn_secrets_publish(struct rn_node *n) {
+static void rn_secrets_publish(struct rn_node *n) {
   if (n->state == RN_NODE_SERVING)
     begin_step(n, RN_SECRETS_ADD);
 }
@@ -86,7 +85,8 @@ static bool all_done(const struct rn_node *n) {
   return true;
 }
 
-void rn_secrets_on_done(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg_keys_done *m) {
+static void rn_secrets_on_done(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *msg) {
+  const struct rn_msg_keys_done *m = &msg->keys_done;
   struct rn_node_lcore *l = &n->lcores[lcore_idx];
   if (m->step != (uint32_t)n->rotation.step || l->keys_owed == 0) /* a repeated answer */
     return;
@@ -114,7 +114,8 @@ void rn_secrets_on_done(struct rn_node *n, uint32_t lcore_idx, const struct rn_m
   secrets_finish(n, NULL);
 }
 
-void rn_secrets_tick(struct rn_node *n) {
+static void rn_secrets_tick(struct rn_node *n, uint64_t now_ns) {
+  (void)now_ns;
   reload_again(n);
   if (n->state != RN_NODE_SERVING || n->rotation.step == RN_SECRETS_IDLE)
     return;
@@ -126,18 +127,13 @@ void rn_secrets_tick(struct rn_node *n) {
 
 /* ---- from the file ---- */
 
-static int ask_parent(struct rn_node *n, enum rn_parent_type type, uint32_t arg) {
-  const struct rn_parent_msg m = { .type = type, .arg = arg };
-  return rn_sys_send(n->channel, &m, sizeof(m), NULL, 0);
-}
-
 int rn_secrets_reload(struct rn_node *n, bool rotate, const struct rn_secrets_client *client) {
   if (n->cfg->node.secret_file[0] == '\0')
     return RN_ERR_NOENT;
   if (n->rotation.asked)
     return RN_ERR_AGAIN;
-  int err = rotate ? ask_parent(n, RN_PARENT_ROTATE, 0)
-                   : ask_parent(n, RN_PARENT_OPEN, RN_PARENT_FILE_SECRET);
+  int err = rotate ? rn_node_tell(n, RN_PARENT_ROTATE, 0)
+                   : rn_node_tell(n, RN_PARENT_OPEN, RN_PARENT_FILE_SECRET);
   if (err != RN_OK)
     return RN_ERR_AGAIN;
   n->rotation.asked = true;
@@ -191,7 +187,7 @@ static void secrets_take(struct rn_node *n, int fd) {
     secrets_finish(n, NULL);
 }
 
-void rn_secrets_on_reply(struct rn_node *n, const struct rn_parent_msg *m, int fd) {
+static void rn_secrets_on_reply(struct rn_node *n, const struct rn_parent_msg *m, int fd) {
   char why[sizeof(m->text)];
   snprintf(why, sizeof(why), "%.*s", (int)sizeof(m->text) - 1, m->text);
   if (!n->rotation.asked)
@@ -199,7 +195,7 @@ void rn_secrets_on_reply(struct rn_node *n, const struct rn_parent_msg *m, int f
   else if (m->status != RN_OK)
     secrets_finish(n, why);
   else if (m->arg == RN_PARENT_ROTATE &&
-           ask_parent(n, RN_PARENT_OPEN, RN_PARENT_FILE_SECRET) != RN_OK)
+           rn_node_tell(n, RN_PARENT_OPEN, RN_PARENT_FILE_SECRET) != RN_OK)
     secrets_finish(n, "rpcnetd does not answer");
   else if (m->arg == RN_PARENT_OPEN && fd < 0)
     secrets_finish(n, "rpcnetd sent no descriptor");
@@ -231,3 +227,35 @@ char *rn_secrets_json(struct rn_node *n, size_t *len) {
   yyjson_mut_doc_free(doc);
   return text;
 }
+
+static void secrets_attach(struct rn_node *n) {
+  n->rotation.step = RN_SECRETS_IDLE;
+  for (uint32_t i = 0; i < n->topo.lcore_count; i++) {
+    n->lcores[i].keys_owed = 0;
+    n->lcores[i].key_epoch = n->topo.cid.key_epoch;
+  }
+}
+
+static void on_reload(struct rn_node *n, const struct rn_parent_msg *m, const int *fds,
+                      size_t fd_count) {
+  (void)m;
+  (void)fds;
+  (void)fd_count;
+  if (rn_secrets_reload(n, false, NULL) == RN_ERR_AGAIN)
+    n->rotation.again = true; /* the file may have changed since it was read */
+}
+
+static void secrets_fini(struct rn_node *n) { rn_secrets_wipe(&n->secrets); }
+
+const struct rn_feature rn_feature_secrets = {
+  .fini = secrets_fini,
+  .attach = secrets_attach,
+  .serving = rn_secrets_publish,
+  .messages = RN_FEATURE_WANTS(KEYS_DONE),
+  .message = rn_secrets_on_done,
+  .parent_messages = RN_FEATURE_WANTS_PARENT(RELOAD),
+  .parent = on_reload,
+  .replies = RN_FEATURE_WANTS_PARENT(OPEN) | RN_FEATURE_WANTS_PARENT(ROTATE),
+  .reply = rn_secrets_on_reply,
+  .tick = rn_secrets_tick,
+};

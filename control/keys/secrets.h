@@ -13,7 +13,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "control/shared/parent_msg.h"
 #include "ring/msg.h"
 
 struct rn_node;
@@ -30,10 +29,6 @@ struct rn_secrets_client {
   void *arg;
 };
 
-/* Sends all epochs to the lcores again, from the first step. Call it also when they begin to
- * serve. */
-void rn_secrets_publish(struct rn_node *n);
-
 /* Reads the file again; rotate: after rpcnetd has added an epoch. client: called once at the end,
  * or NULL. RN_OK; RN_ERR_NOENT: no file is configured; RN_ERR_AGAIN: a rotation or reload is under
  * way, or rpcnetd cannot be asked. */
@@ -41,15 +36,6 @@ int rn_secrets_reload(struct rn_node *n, bool rotate, const struct rn_secrets_cl
 
 /* The client with this arg is gone: it is not called any more. */
 void rn_secrets_forget(struct rn_node *n, const void *arg);
-
-/* Handles rpcnetd's REPLY to OPEN or ROTATE. Closes fd; -1: none. */
-void rn_secrets_on_reply(struct rn_node *n, const struct rn_parent_msg *m, int fd);
-
-/* Handles KEYS_DONE of an lcore. */
-void rn_secrets_on_done(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg_keys_done *m);
-
-/* Call it once a second: sends again what may have been lost. */
-void rn_secrets_tick(struct rn_node *n);
 
 /* The answer to "rpcnetctl secrets": the numbers of the epochs, never their bytes. The caller must
  * free() it. NULL: out of memory. */

@@ -2,8 +2,10 @@
 #include "control/keys/signer.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "control/keys/sign.h"
+#include "control/node/node.h"
 #include "topo/settings.h"
 #include "util/err.h"
 
@@ -103,3 +105,45 @@ void rn_signer_submit(struct rn_signer *s, const struct rn_sign_job *j) {
   now.status = RN_ERR_LIMIT;
   signer_finish(s, &now);
 }
+
+static void on_signed(void *arg, const struct rn_sign_job *j) {
+  struct rn_node *n = arg;
+  const struct rn_msg_sign_rsp rsp = { .job = j->job, .status = j->status };
+  if (j->generation != n->generation || n->state == RN_NODE_NONE) {
+    n->stats.sign_late++;
+    return;
+  }
+  rn_node_send(n, j->lcore_idx, RN_MSG_SIGN_RSP, &rsp, j->sig, j->sig_bytes);
+}
+
+static void on_sign_request(struct rn_node *n, uint32_t idx, const struct rn_msg *m) {
+  struct rn_sign_job j = { .job = m->sign_req.job,
+                           .generation = n->generation,
+                           .key = m->sign_req.key,
+                           .lcore_idx = (uint16_t)idx,
+                           .scheme = m->sign_req.scheme,
+                           .tbs_bytes = m->tail_bytes };
+  memcpy(j.tbs, m->tail, m->tail_bytes); /* at most 146: rn_msg_pop checked */
+  rn_signer_submit(&n->signer, &j);
+}
+
+static void signer_init(struct rn_node *n) {
+  n->signer.loop = n->loop;
+  n->signer.stats = &n->stats;
+  n->signer.done = on_signed;
+  n->signer.arg = n;
+  n->signer.queued_max = n->cfg->limits.signing_queue * 2;
+}
+
+static void signer_fini(struct rn_node *n) {
+  while (n->signer.queued >
+         0) /* worker threads still use the key; a signature takes milliseconds */
+    uv_run(n->loop, UV_RUN_ONCE);
+}
+
+const struct rn_feature rn_feature_signer = {
+  .init = signer_init,
+  .fini = signer_fini,
+  .messages = RN_FEATURE_WANTS(SIGN_REQ),
+  .message = on_sign_request,
+};

@@ -362,7 +362,7 @@ static void warn_of_strangers(struct rn_membership *g) {
   if (!g->warned && g->node->cfg->cluster.peers_count == 0)
     rn_warn("cluster: any client that can connect can take part in gossip. To allow only your "
             "nodes, set tls.ca and list their certificates in cluster.peers; with "
-            "published nodes, which show none, let a firewall decide who reaches the port");
+            "Rust nodes, which show none, let a firewall decide who reaches the port");
   g->warned = true;
 }
 
@@ -482,7 +482,8 @@ static void change_tags(struct rn_membership *g, const struct rn_tags *before,
   }
 }
 
-void rn_membership_configure(struct rn_membership *g, const struct rn_config *before) {
+void rn_membership_configure(struct rn_node *n, const struct rn_config *before) {
+  struct rn_membership *g = n->gossip;
   if (g == NULL)
     return;
   const struct rn_config_cluster *now = &g->node->cfg->cluster;
@@ -578,7 +579,8 @@ static void wait_for_turn(struct rn_membership *g, uint32_t lcore_idx, const str
   uv_idle_start(&g->idle, on_idle);
 }
 
-void rn_membership_on_message(struct rn_membership *g, uint32_t lcore_idx, const struct rn_msg *m) {
+void rn_membership_on_message(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m) {
+  struct rn_membership *g = n->gossip;
   if (g == NULL || g->cluster == NULL)
     return; /* the lcore answers by itself */
   if (rn_list_empty(&g->waiting) && has_time(g))
@@ -606,13 +608,14 @@ static void warn_of_silence(struct rn_membership *g) {
             cfg->server_name);
 }
 
-void rn_membership_second(struct rn_membership *g) {
+void rn_membership_second(struct rn_node *n, uint64_t at_ns) {
+  struct rn_membership *g = n->gossip;
   if (g == NULL || g->cluster == NULL)
     return;
   if (is_serving(g)) {
     settle(g);
     warn_of_silence(g);
-    rn_cluster_warn(&g->warnings, g->cluster, now_ns());
+    rn_cluster_warn(&g->warnings, g->cluster, at_ns);
   }
   save(g);
 }

@@ -39,17 +39,17 @@ void rn_membership_moved(struct rn_membership *g, const struct rn_addr *addr);
 bool rn_membership_prepare(struct rn_membership *g, const struct rn_config *next);
 /* Undoes rn_membership_prepare: the lcores will not use `next`, or must get the workers again. */
 void rn_membership_unprepare(struct rn_membership *g);
-/* Applies the node's new configuration, which has replaced `before`. g may be NULL. */
-void rn_membership_configure(struct rn_membership *g, const struct rn_config *before);
+/* Applies the node's new configuration, which has replaced `before`. */
+void rn_membership_configure(struct rn_node *n, const struct rn_config *before);
 
 /* Handles GOSSIP_HEARD and GOSSIP_CAME of an lcore. */
-void rn_membership_on_message(struct rn_membership *g, uint32_t lcore_idx, const struct rn_msg *m);
+void rn_membership_on_message(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m);
 /* Call it when cluster.state_file could not be written. The write is tried again later. */
 void rn_membership_not_saved(struct rn_membership *g);
 /* Takes rpcnetd's reply to RESOLVE. g then owns fd; -1: the reply has no descriptor. */
 void rn_membership_resolver_started(struct rn_membership *g, int fd);
 /* Call it once a second. */
-void rn_membership_second(struct rn_membership *g);
+void rn_membership_second(struct rn_node *n, uint64_t at_ns);
 
 /* The cluster; NULL until it begins. Change it only by the functions below. */
 struct rn_cluster *rn_membership_cluster(struct rn_membership *g);

@@ -24,6 +24,13 @@
  * which has a NUL after *len bytes. RN_OK or RN_ERR_SYS (out of memory). */
 int rn_state_write(const struct rn_members *m, char **out, size_t *len, uint32_t *left_out);
 
+struct rn_node;
+
+/* Asks rpcnetd to replace cluster.state_file by this text. RN_OK: on its way; a later failure is
+ * logged. RN_ERR_AGAIN: the last text is still on its way; RN_ERR_NOENT: no file is configured;
+ * RN_ERR_TOOBIG: above RN_PARENT_SAVE_MAX, or empty; RN_ERR_SYS. */
+int rn_node_save(struct rn_node *n, const char *text, size_t len);
+
 /* When the file may be written: soon after a change, but up to RN_STATE_PAUSE_MAX_NS apart while
  * changes go on, because rpcnetd waits for the disk. Zeroed at start. */
 struct rn_state_pace {

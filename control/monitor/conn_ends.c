@@ -1,7 +1,9 @@
 /* control/monitor/conn_ends.c */
 #include "control/monitor/conn_ends.h"
 
+#include "control/node/node.h"
 #include "quic/close_text.h"
+#include "sys/clock.h"
 
 #define EVERY_NS UINT64_C(1000000000)
 #define BURST    10
@@ -34,3 +36,10 @@ void rn_conn_ends_log(struct rn_conn_ends *e, uint32_t lcore_idx, const struct r
   else
     log_refused(&m->conn_ended);
 }
+
+static void on_conn_ended(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m) {
+  rn_conn_ends_log(&n->conn_ends, lcore_idx, m, rn_sys_now_ns());
+}
+
+const struct rn_feature rn_feature_conn_ends = { .messages = RN_FEATURE_WANTS(CONN_ENDED),
+                                                 .message = on_conn_ended };

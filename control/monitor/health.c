@@ -22,7 +22,9 @@ static bool is_finding_workers(struct rn_node *n, uint64_t now_ns) {
   return !n->has_found_workers;
 }
 
-bool rn_health_port(const struct rn_node *n, char *why, size_t why_bytes) {
+/* Whether the port of a data plane that serves can carry calls, by the last sample: it has a
+ * link, an address and enough MTU. If not, `why` says what it lacks; why_bytes may be 0. */
+static bool rn_health_port(const struct rn_node *n, char *why, size_t why_bytes) {
   const uint64_t mtu = n->lcores[0].stats.port.kernel_mtu;
   char place[RN_CONFIG_PLACE_BYTES];
   rn_config_port_place(&n->cfg->port, place);
@@ -74,3 +76,42 @@ bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_b
   }
   return true;
 }
+
+/* ---- READY for rpcnetd ---- */
+
+/* A virtual device of DPDK gets its link from a peer, which may start only when this node is
+ * ready. */
+static bool may_say_ready(const struct rn_node *n) {
+  return n->cfg->port.driver == RN_CONFIG_DRIVER_dpdk ? !n->lacks_address
+                                                      : rn_health_port(n, NULL, 0);
+}
+
+static void rn_node_settle_ready(struct rn_node *n) {
+  if (!n->owes_ready || n->state != RN_NODE_SERVING || !may_say_ready(n))
+    return;
+  (void)rn_node_tell(n, RN_PARENT_READY, 0);
+  n->owes_ready = false;
+}
+
+static void health_serving(struct rn_node *n) {
+  char place[RN_CONFIG_PLACE_BYTES];
+  rn_config_port_place(&n->cfg->port, place);
+  rn_info("serving on UDP port %u of %s with %u lcores, MTU %u, %s certificate of %s",
+          n->cfg->port.listen_port, place[0] != '\0' ? place : "no interface", n->topo.lcore_count,
+          n->lcores[0].mtu, rn_keys_type(n->certs.keys), rn_keys_subject(n->certs.keys));
+  /* Only the first start waits for the port: an upgrade would be taken back. */
+  n->owes_ready = !may_say_ready(n) && (n->owes_ready || (!n->adopted && n->starts <= 1));
+  if (!n->owes_ready)
+    (void)rn_node_tell(n, RN_PARENT_READY, 0);
+}
+
+static void health_tick(struct rn_node *n, uint64_t now_ns) {
+  (void)now_ns;
+  rn_node_settle_ready(n);
+}
+
+const struct rn_feature rn_feature_health = {
+  .serving = health_serving,
+  .moved = rn_node_settle_ready,
+  .tick = health_tick,
+};

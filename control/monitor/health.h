@@ -22,7 +22,3 @@ bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_b
 
 /* The same, but false as soon as a drain begins: whether new clients should come. */
 bool rn_health_accepts(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes);
-
-/* Whether the port of a data plane that serves can carry calls, by the last sample: it has a
- * link, an address and enough MTU. If not, `why` says what it lacks; why_bytes may be 0. */
-bool rn_health_port(const struct rn_node *n, char *why, size_t why_bytes);

@@ -13,6 +13,7 @@
 #include "control/monitor/health.h"
 #include "control/monitor/metrics.h"
 #include "control/monitor/page.h"
+#include "control/node/startup.h"
 #include "sys/clock.h"
 #include "sys/log.h"
 #include "util/err.h"
@@ -377,11 +378,27 @@ int rn_http_new(uv_loop_t *loop, int fd, const struct rn_http_limits *limits, st
   return RN_OK;
 }
 
-int rn_http_serve(struct rn_node *n, int fd) {
+/* Closes n's server, and starts a new one on fd, unless that is -1. RN_OK or RN_ERR_SYS. */
+static int rn_http_serve(struct rn_node *n, int fd) {
   const struct rn_config_http *c = &n->cfg->http;
   const struct rn_http_limits limits = { .connections = c->connections,
                                          .timeout_ms = (uint32_t)(c->timeout_ns / RN_NS_PER_MS) };
   rn_http_close(n->http);
   n->http = NULL;
-  return fd >= 0 ? rn_http_new(n->signer.loop, fd, &limits, n, &n->http) : RN_OK;
+  return fd >= 0 ? rn_http_new(n->loop, fd, &limits, n, &n->http) : RN_OK;
 }
+
+static int http_start(struct rn_node *n, const struct rn_startup *s) {
+  return s->config.now.http.enabled && n->http == NULL ? rn_http_serve(n, RN_PARENT_FD_HTTP)
+                                                       : RN_OK;
+}
+
+static void configure_http(struct rn_node *n, const struct rn_config *before) {
+  if (memcmp(&before->http, &n->cfg->http, sizeof(before->http)) == 0)
+    return;
+  if (rn_http_serve(n, n->config->http_fd) != RN_OK)
+    rn_error("http.listen %s: the server cannot be started", n->cfg->http.listen);
+  n->config->http_fd = -1;
+}
+
+const struct rn_feature rn_feature_http = { .start = http_start, .configure = configure_http };

@@ -32,9 +32,5 @@ struct rn_http;
 int rn_http_new(uv_loop_t *loop, int fd, const struct rn_http_limits *limits, struct rn_node *n,
                 struct rn_http **out);
 
-/* Closes n's server, and starts a new one on fd with n's configuration. With fd -1 it starts none.
- * RN_OK or RN_ERR_SYS. */
-int rn_http_serve(struct rn_node *n, int fd);
-
 /* Ends every connection. The memory is freed in the next turns of the loop. NULL is fine. */
 void rn_http_close(struct rn_http *h);

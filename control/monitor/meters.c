@@ -87,7 +87,7 @@ static void compute_rates(struct rn_meter_row *row, const struct rn_meter_row *b
   row->p99_ns = rn_tally_quantile(&recent, 0.99);
 }
 
-void rn_meters_sample(struct rn_node *n, uint64_t now_ns) {
+static void rn_meters_sample(struct rn_node *n, uint64_t now_ns) {
   struct rn_meter_samples *s = &n->meters;
   const bool same_plane = s->generation == n->generation;
   for (enum rn_meter_table t = 0; t < RN_METER_TABLES; t++) {
@@ -112,10 +112,9 @@ void rn_meters_sample(struct rn_node *n, uint64_t now_ns) {
   s->generation = n->generation;
 }
 
-void rn_meters_fini(struct rn_meter_samples *s) {
+static void rn_meters_fini(struct rn_node *n) {
   for (enum rn_meter_table t = 0; t < RN_METER_TABLES; t++)
-    free(s->tables[t]);
-  *s = (struct rn_meter_samples){ 0 };
+    free(n->meters.tables[t]);
 }
 
 /* ---- JSON ---- */
@@ -213,3 +212,5 @@ void rn_meters_json(const struct rn_node *n, yyjson_mut_doc *doc, yyjson_mut_val
       add_row(doc, yyjson_mut_arr_add_obj(doc, list), &rows->of[i], t);
   }
 }
+
+const struct rn_feature rn_feature_meters = { .fini = rn_meters_fini, .tick = rn_meters_sample };

@@ -32,10 +32,6 @@ struct rn_meter_samples {
  * the result. NULL: out of memory. */
 struct rn_meter_rows *rn_meters_read(const struct rn_node *n, enum rn_meter_table table);
 
-/* Takes a sample, and computes the rates since the last one. */
-void rn_meters_sample(struct rn_node *n, uint64_t now_ns);
-void rn_meters_fini(struct rn_meter_samples *s);
-
 /* Adds "sampled_unix_ms", "calls", "methods" and a director's "workers", of the last sample. */
 void rn_meters_json(const struct rn_node *n, yyjson_mut_doc *doc, yyjson_mut_val *result);
 /* Adds the counts of the worker id[0..len) to its object in an answer, if it has a meter. */

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "control/node/node.h"
-#include "control/monitor/usage.h"
+#include "control/node/usage.h"
 #include "sys/clock.h"
 
 void rn_rates_hist(const struct rn_node *n, uint32_t hist_id, struct rn_tally_copy *out) {
@@ -39,7 +39,9 @@ static double hit_rate(uint64_t hits, uint64_t misses) {
 /* Never below zero: a process that ends between two samples takes its CPU time with it. */
 static double growth(double now, double before) { return now > before ? now - before : 0; }
 
-void rn_rates_sample(struct rn_rates *r, const struct rn_node *n, uint64_t now_ns) {
+/* Samples of different data planes are never compared with each other. */
+static void rn_rates_sample(struct rn_node *n, uint64_t now_ns) {
+  struct rn_rates *r = &n->rates;
   const uint32_t pids[] = { n->pid, (uint32_t)getpid(), (uint32_t)getppid() };
   struct rn_rates next = { .at_ns = now_ns, .generation = n->generation };
   next.calls = rn_rates_calls(n);
@@ -70,3 +72,5 @@ void rn_rates_sample(struct rn_rates *r, const struct rn_node *n, uint64_t now_n
   }
   *r = next;
 }
+
+const struct rn_feature rn_feature_rates = { .tick = rn_rates_sample };

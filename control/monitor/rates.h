@@ -22,10 +22,6 @@ struct rn_rates {
 #include "schema/metrics/exposed.def"
 };
 
-/* Takes a sample. n->lcores[] must hold fresh statistics. Samples of different data planes are
- * never compared with each other. */
-void rn_rates_sample(struct rn_rates *r, const struct rn_node *n, uint64_t now_ns);
-
 /* Sums over all lcores of the running data plane; zeros when none runs. */
 void rn_rates_hist(const struct rn_node *n, uint32_t hist_id, struct rn_tally_copy *out);
 uint64_t rn_rates_calls(const struct rn_node *n);

@@ -11,7 +11,7 @@
 #include "control/admin/admin_priv.h"
 #include "control/config/config_diff.h"
 #include "control/monitor/health.h"
-#include "control/monitor/usage.h"
+#include "control/node/usage.h"
 #include "sys/clock.h"
 #include "topo/old_metrics.h"
 #include "util/text.h"

@@ -6,10 +6,11 @@
 #include "control/members/membership.h"
 #include "control/monitor/health.h"
 #include "control/node/node.h"
-#include "control/supervisor/parent.h"
-#include "sys/channel.h"
 #include "sys/clock.h"
 #include "sys/log.h"
+#include "util/err.h"
+
+#define RN_DRAIN_TICK_MS 20u
 
 /* How long an lcore may take to say that it refuses new calls. */
 #define HEED_NS UINT64_C(1000000000)
@@ -26,9 +27,7 @@ static void drain_enter(struct rn_node *n, enum rn_drain_phase phase) {
 /* Tells rpcnetd how long to wait for the calls. If control hangs, it tells nothing, and rpcnetd
  * does not wait. */
 static void tell_parent(const struct rn_node *n, uint64_t within_ns) {
-  const struct rn_parent_msg m = { .type = RN_PARENT_DRAINING,
-                                   .arg = (uint32_t)(within_ns / RN_NS_PER_MS) };
-  (void)rn_sys_send(n->channel, &m, sizeof(m), NULL, 0);
+  (void)rn_node_tell(n, RN_PARENT_DRAINING, (uint32_t)(within_ns / RN_NS_PER_MS));
 }
 
 /* Tells the lcores to refuse new calls. An lcore whose ring is full is told in a later tick. */
@@ -77,10 +76,25 @@ static void drain_end(struct rn_node *n, uint64_t left) {
   rn_node_shut_down(n, n->drain.within_ms);
 }
 
-void rn_drain_begin(struct rn_node *n, uint32_t within_ms) {
+static uv_timer_t timer; /* data: the node, once the loop is set up */
+
+static void on_drain(uv_timer_t *t) { rn_drain_tick(t->data); }
+
+static void watch_drain(void) {
+  const struct rn_node *n = timer.data;
+  if (n != NULL && n->drain.phase != RN_DRAIN_NONE)
+    uv_timer_start(&timer, on_drain, RN_DRAIN_TICK_MS, RN_DRAIN_TICK_MS);
+}
+
+/* Handles SHUTDOWN. Only the first one counts. */
+static void rn_drain_begin(struct rn_node *n, const struct rn_parent_msg *m, const int *fds,
+                           size_t fd_count) {
+  (void)fds;
+  (void)fd_count;
+  n->stopping = true;
   if (n->drain.phase != RN_DRAIN_NONE)
     return;
-  n->drain.within_ms = within_ms;
+  n->drain.within_ms = m->within_ms;
   tell_parent(n, n->cfg->node.drain_timeout_ns + (n->gossip != NULL ? RN_DRAIN_ANNOUNCE_NS : 0));
   /* A control process that was started for this drain leaves as soon as its gossip begins. */
   const bool later = n->gossip != NULL && n->adopted && rn_membership_cluster(n->gossip) == NULL;
@@ -89,6 +103,7 @@ void rn_drain_begin(struct rn_node *n, uint32_t within_ms) {
   else
     finish_calls(n);
   rn_drain_tick(n);
+  watch_drain();
 }
 
 void rn_drain_tick(struct rn_node *n) {
@@ -110,3 +125,17 @@ void rn_drain_tick(struct rn_node *n) {
       drain_end(n, left);
   }
 }
+
+static int drain_start(struct rn_node *n, const struct rn_startup *s) {
+  (void)s;
+  uv_timer_init(n->loop, &timer);
+  timer.data = n;
+  watch_drain();
+  return RN_OK;
+}
+
+const struct rn_feature rn_feature_drain = {
+  .start = drain_start,
+  .parent_messages = RN_FEATURE_WANTS_PARENT(SHUTDOWN),
+  .parent = rn_drain_begin,
+};

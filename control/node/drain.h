@@ -24,10 +24,5 @@ struct rn_drain {
   uint32_t untold;      /* FINISHING: lcores that have not been told yet, as bits */
 };
 
-#define RN_DRAIN_TICK_MS 20u
-
-/* Begins the drain; n->gossip leaves the cluster. within_ms: time for the lcores to close their
- * connections, once the calls are over. Later calls do nothing. */
-void rn_drain_begin(struct rn_node *n, uint32_t within_ms);
-/* Call it every RN_DRAIN_TICK_MS during a drain. Without a drain it does nothing. */
+/* Moves a drain on; its timer calls this. Without a drain it does nothing. */
 void rn_drain_tick(struct rn_node *n);

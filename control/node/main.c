@@ -6,15 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include <uv.h>
 
-#include "control/admin/admin.h"
-#include "control/apps/apps.h"
-#include "control/members/membership.h"
-#include "control/monitor/http.h"
 #include "control/node/node.h"
 #include "control/node/sandbox.h"
 #include "control/node/startup.h"
@@ -23,10 +18,7 @@
 #include "sys/channel.h"
 #include "sys/clock.h"
 #include "sys/log.h"
-#include "sys/memfd.h"
-#include "sys/privs.h"
 #include "sys/process.h"
-#include "topo/blocks.h"
 #include "util/err.h"
 
 #define EXIT_CONFIG 2
@@ -79,8 +71,7 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
 
 static struct rn_startup startup;
 static struct rn_node node;
-static struct rn_admin *admin;
-static uv_timer_t drain_timer, parcel_timer;
+static uv_timer_t parcel_timer;
 static uint64_t settled_by_ns;
 
 /* Checks everything that a start checks, without starting: the files, and the description that the
@@ -124,22 +115,14 @@ static void on_bell(uv_poll_t *h, int status, int events) {
   rn_node_drain(&node);
 }
 
-static void on_drain(uv_timer_t *t) {
-  (void)t;
-  rn_drain_tick(&node);
-}
-
-/* Starts the timer of the drain, once rpcnetd wants the node to end. */
-static void watch_drain(void) {
-  if (node.drain.phase != RN_DRAIN_NONE && !uv_is_active((uv_handle_t *)&drain_timer))
-    uv_timer_start(&drain_timer, on_drain, RN_DRAIN_TICK_MS, RN_DRAIN_TICK_MS);
-}
-
 /* Ends this process for an upgrade. Without a parcel the next one begins as after a crash. */
 static void on_parcel_timer(uv_timer_t *t) {
   const struct rn_parent_msg m = { .type = RN_PARENT_PARCEL };
   int fds[RN_PARENT_PARCEL_FDS];
-  if (!rn_apps_pause(node.apps) && rn_sys_now_ns() < settled_by_ns)
+  bool settled = true;
+  RN_FEATURES_WITH (&node, pause)
+    settled &= (*f)->pause(&node);
+  if (!settled && rn_sys_now_ns() < settled_by_ns)
     return;
   if (rn_parcel_pack(&node, fds) != RN_OK ||
       rn_sys_send(node.channel, &m, sizeof(m), fds, RN_PARENT_PARCEL_FDS) != RN_OK)
@@ -164,37 +147,14 @@ static void on_channel(uv_poll_t *h, int status, int events) {
       return;
     }
     m.text[sizeof(m.text) - 1] = '\0';
-    if (m.type == RN_PARENT_OFFER) {
-      rn_reload_offer(&node, &m, fds, fd_count);
-      continue;
-    }
     if (m.type == RN_PARENT_HAND_OVER) {
       settled_by_ns = rn_sys_now_ns() + SETTLE_NS;
       uv_timer_start(&parcel_timer, on_parcel_timer, 0, 1);
-      continue;
-    }
-    if (m.type == RN_PARENT_REPLY && m.arg == RN_PARENT_LOOK) {
-      rn_reload_on_reply(&node, &m, fd_count > 0 ? fds[0] : -1);
-      continue;
-    }
-    if (m.type == RN_PARENT_REPLY && (m.arg == RN_PARENT_OPEN || m.arg == RN_PARENT_ROTATE)) {
-      rn_secrets_on_reply(&node, &m, fd_count > 0 ? fds[0] : -1);
-      continue;
-    }
-    if (m.type == RN_PARENT_REPLY && m.arg == RN_PARENT_RESOLVE) {
-      rn_membership_resolver_started(node.gossip, fd_count > 0 ? fds[0] : -1);
-      continue;
-    }
-    if (m.type == RN_PARENT_REPLY && m.arg == RN_PARENT_START && fd_count > 0) {
-      rn_node_take_channel(&node, fds[0]);
-      rn_apps_serving(node.apps);
-    }
-    if (rn_node_on_parent(&node, &m) != RN_OK) {
+    } else if (rn_node_on_parent(&node, &m, fds, fd_count) != RN_OK) {
       h->loop->data = &node; /* marks a failure */
       uv_stop(h->loop);
       return;
     }
-    watch_drain();
   }
 }
 
@@ -207,36 +167,25 @@ static void on_second(uv_timer_t *h) {
   (void)h;
   rn_node_sample(&node, true);
   rn_node_say_hello(&node);
-  rn_node_settle_ready(&node);
-  rn_secrets_tick(&node);
-  rn_reload_tick(&node, rn_sys_now_ns());
-  rn_membership_second(node.gossip);
-  rn_apps_second(node.apps);
-  rn_rates_sample(&node.rates, &node, rn_sys_now_ns());
-  rn_meters_sample(&node, rn_sys_now_ns());
-  rn_admin_log_second(&node, rn_sys_now_ns());
+  RN_FEATURES_WITH (&node, tick)
+    (*f)->tick(&node, rn_sys_now_ns());
 }
 
 static int start_handles(uv_loop_t *loop) {
   static uv_poll_t bell, channel;
   static uv_signal_t term;
   static uv_timer_t second;
-  if (rn_admin_new(loop, RN_PARENT_FD_ADMIN, &node, &admin) != RN_OK ||
-      rn_apps_new(loop, RN_PARENT_FD_APPS, &node,
-                  node.config != NULL ? node.config->app_users : startup.app_users) != RN_OK ||
-      (startup.config.now.http.enabled && node.http == NULL &&
-       rn_http_serve(&node, RN_PARENT_FD_HTTP) != RN_OK))
-    return RN_ERR_SYS;
+  RN_FEATURES_WITH (&node, start) {
+    if ((*f)->start(&node, &startup) != RN_OK)
+      return RN_ERR_SYS;
+  }
   bool ok = uv_poll_init(loop, &bell, node.bell_fd) == 0 &&
             uv_poll_start(&bell, UV_READABLE, on_bell) == 0 &&
             uv_poll_init(loop, &channel, node.channel) == 0 &&
             uv_poll_start(&channel, UV_READABLE, on_channel) == 0 &&
             uv_signal_init(loop, &term) == 0 && uv_signal_start(&term, on_signal, SIGTERM) == 0 &&
-            uv_timer_init(loop, &second) == 0 && uv_timer_init(loop, &drain_timer) == 0 &&
-            uv_timer_init(loop, &parcel_timer) == 0 &&
+            uv_timer_init(loop, &second) == 0 && uv_timer_init(loop, &parcel_timer) == 0 &&
             uv_timer_start(&second, on_second, 1000, 1000) == 0;
-  if (ok)
-    watch_drain();
   /* Ctrl-C in a terminal reaches all processes of the node; rpcnetd acts on it. */
   signal(SIGINT, SIG_IGN);
   signal(SIGPIPE, SIG_IGN);
@@ -254,25 +203,6 @@ static void use_secret(const struct rn_parent_msg *hello) {
   rn_secrets_wipe(&startup.secrets);
 }
 
-/* Maps the block list. rpcnetd keeps its memory, so the list outlives each control process. */
-static int open_blocks(void) {
-  uint64_t key[2];
-  size_t bytes;
-  void *map;
-  if (rn_sys_memfd_check(RN_PARENT_FD_BLOCKS, &bytes) != RN_OK ||
-      bytes < sizeof(struct rn_blocks) || getrandom(key, sizeof(key), 0) != sizeof(key) ||
-      rn_sys_map(RN_PARENT_FD_BLOCKS, sizeof(struct rn_blocks), &map) != RN_OK)
-    return RN_ERR_SYS;
-  close(RN_PARENT_FD_BLOCKS);
-  key[0] |= 1;
-  node.blocks = map;
-  rn_blocks_open(node.blocks, key);
-  node.xdp_blocks = startup.xdp_blocks;
-  if (node.xdp_blocks != NULL) /* the previous control process may have died within a change */
-    rn_blocks_mirror(node.blocks, NULL, node.xdp_blocks);
-  return RN_OK;
-}
-
 /* Takes the descriptors of a parcel from the end of those of HELLO. */
 static void take_parcel(const struct rn_parent_msg *hello, const int *fds, size_t *fd_count) {
   if (hello->attached == 0 || *fd_count < RN_PARENT_PARCEL_FDS)
@@ -287,15 +217,13 @@ static void take_parcel(const struct rn_parent_msg *hello, const int *fds, size_
 /* The trial before an upgrade (control/supervisor/upgrade.h). Another control process serves
  * meanwhile. */
 static int try_adoption(const struct rn_parent_msg *hello, const int *fds, size_t fd_count) {
-  const struct rn_parent_msg ready = { .type = RN_PARENT_READY };
   char why[256] = "there is none";
   int err = fd_count > 0 ? rn_node_may_adopt(&node, hello, fds[0], why, sizeof(why)) : RN_ERR_STATE;
   if (err == RN_OK)
-    err = rn_sys_send(node.channel, &ready, sizeof(ready), NULL, 0);
+    err = rn_node_tell(&node, RN_PARENT_READY, 0);
   else
     rn_error("the new rpcnet-control cannot adopt the running data plane: %s", why);
   rn_secrets_wipe(&node.secrets);
-  rn_certs_free(&node.certs);
   rn_startup_free(&startup);
   return err == RN_OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }
@@ -325,36 +253,27 @@ static int run(const char *config, bool only_try) {
   loop.data = NULL;
   node.cfg = &startup.config.now;
   node.warnings = &startup.config.warnings;
-  node.certs = startup.certs;
-  startup.certs = (struct rn_certs){ 0 };
   node.bpf_attached = startup.bpf_attached;
   node.channel = RN_PARENT_FD_CHANNEL;
   node.dataplane_user = hello.dataplane_user;
   /* Derived from the seed, not a part of it, because the data plane gets to know epoch_base. */
   (void)rn_secret_key(hello.seed, sizeof(hello.seed), RN_SECRET_RESET, UINT32_MAX, &node.epoch_base,
                       1);
-  node.signer.loop = &loop;
+  node.loop = &loop;
+  node.features = rn_feature_list;
   use_secret(&hello);
   if (only_try)
     return try_adoption(&hello, fds, fd_count);
   take_parcel(&hello, fds, &fd_count);
-  /* Take the offer before the lcores are asked for anything: they may wait for signatures with the
-   * old key or the new one. */
-  if (startup.offer.type == RN_PARENT_OFFER)
-    rn_reload_offer(&node, &startup.offer, startup.offer_fds, startup.offer_fd_count);
   rn_startup_correct(&startup, &hello, fds, &fd_count);
-  int err = startup.config.now.cluster.enabled
-                ? rn_membership_new(&loop, &node, startup.state, startup.state_bytes)
-                : RN_OK;
-  if (err == RN_OK && open_blocks() != RN_OK) {
-    snprintf(why, sizeof(why), "the block list cannot be read");
-    err = RN_ERR_SYS;
-  }
+  int err = RN_OK;
+  RN_FEATURES_WITH (&node, load)
+    err = err == RN_OK ? (*f)->load(&node, &startup) : err;
   if (err == RN_OK)
     err = rn_node_init(&node, &hello, fds, fd_count, why, sizeof(why));
   for (size_t i = 0; i < startup.unasked_count && err == RN_OK; i++) {
     if (startup.unasked[i].type != RN_PARENT_ENDED) /* rn_startup_correct has handled ENDED */
-      err = rn_node_on_parent(&node, &startup.unasked[i]);
+      err = rn_node_on_parent(&node, &startup.unasked[i], NULL, 0);
   }
   if (err == RN_OK && start_handles(&loop) != RN_OK) {
     snprintf(why, sizeof(why), "the event loop cannot be set up");
@@ -366,13 +285,9 @@ static int run(const char *config, bool only_try) {
     return err == RN_ERR_CONFIG ? EXIT_CONFIG : EXIT_FAILURE;
   }
   uv_run(&loop, UV_RUN_DEFAULT);
-  while (node.signer.queued >
-         0) /* worker threads still use the key; a signature takes milliseconds */
-    uv_run(&loop, UV_RUN_ONCE);
-  int status = loop.data == NULL ? EXIT_SUCCESS : EXIT_FAILURE;
   rn_node_fini(&node);
   rn_startup_free(&startup);
-  return status;
+  return loop.data == NULL ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 int main(int argc, char **argv) {
@@ -382,14 +297,7 @@ int main(int argc, char **argv) {
   argp_parse(&argp, argc, argv, 0, NULL, &args);
   rn_log_init("rpcnet-control", RN_LOG_INFO);
   rn_sys_name_process("rpcnet-control");
-  /* This must happen before the key is read. rpcnetd started us as another user and without
-   * capabilities. No other process of that user may read our memory. */
-  if (rn_sys_not_dumpable() != RN_OK) {
-    rn_error("cannot protect this process from others of its user");
+  if (!rn_startup_protect())
     return EXIT_FAILURE;
-  }
-  if (!rn_keys_init())
-    rn_warn("memory for the private key cannot be locked: it might be swapped out (raise "
-            "RLIMIT_MEMLOCK)");
   return args.check ? check(args.config) : run(args.config, args.only_try);
 }

@@ -5,12 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "control/apps/apps.h"
-#include "control/node/drain.h"
-#include "control/monitor/health.h"
-#include "control/members/membership.h"
 #include "control/node/topo_of.h"
-#include "control/monitor/usage.h"
+#include "control/node/usage.h"
 #include "sys/channel.h"
 #include "sys/clock.h"
 #include "sys/event.h"
@@ -46,7 +42,6 @@ static void release_region(struct rn_node *n) {
 /* Attaches our ends of all rings, and resets what we know of the lcores. */
 static int attach_rings(struct rn_node *n) {
   n->generation++;
-  n->rotation.step = RN_SECRETS_IDLE;
   for (uint32_t i = 0; i < n->topo.lcore_count; i++) {
     struct rn_node_lcore *l = &n->lcores[i];
     int err = rn_topo_control_rings(&n->view, i, &l->from, &l->to);
@@ -55,13 +50,13 @@ static int attach_rings(struct rn_node *n) {
     if (err != RN_OK)
       return err;
     l->ready = false;
-    l->keys_owed = 0;
-    l->key_epoch = n->topo.cid.key_epoch;
     l->settings = l->settings_ready = l->settings_got = 0;
     l->stats = (struct rn_lcore_stats){ 0 };
     l->sampled_busy_ns = l->sampled_idle_ns = l->stats_ns = 0;
     l->busy_share = 0;
   }
+  RN_FEATURES_WITH (n, attach)
+    (*f)->attach(n);
   return RN_OK;
 }
 
@@ -77,8 +72,10 @@ static int node_describe(struct rn_node *n, const struct rn_secret_epoch *e, str
 
 /* Makes a new region with a new description in it, and maps it as n->view. */
 static int make_region(struct rn_node *n, char *why, size_t why_bytes) {
-  const struct rn_topo_blobs blobs = rn_certs_texts(&n->certs);
+  struct rn_topo_blobs blobs = { 0 };
   void *map = NULL;
+  RN_FEATURES_WITH (n, describe)
+    (*f)->describe(n, &blobs);
   if (node_describe(n, rn_secrets_newest(&n->secrets), &n->topo) != RN_OK) {
     snprintf(why, why_bytes, "the secret is too short");
     return RN_ERR_CONFIG;
@@ -219,26 +216,13 @@ static void take_bells(struct rn_node *n, const int *fds, size_t fd_count) {
   }
 }
 
-static void on_signed(void *arg, const struct rn_sign_job *j) {
-  struct rn_node *n = arg;
-  const struct rn_msg_sign_rsp rsp = { .job = j->job, .status = j->status };
-  if (j->generation != n->generation || n->state == RN_NODE_NONE) {
-    n->stats.sign_late++;
-    return;
-  }
-  rn_node_send(n, j->lcore_idx, RN_MSG_SIGN_RSP, &rsp, j->sig, j->sig_bytes);
-}
-
 int rn_node_init(struct rn_node *n, const struct rn_parent_msg *hello, const int *fds,
                  size_t fd_count, char *why, size_t why_bytes) {
   n->region_fd = n->bell_fd = n->apps_fd = -1;
   n->starts = hello->starts;
   n->stats.dataplane_starts = hello->starts;
-  rn_reload_init(n);
-  n->signer.stats = &n->stats;
-  n->signer.done = on_signed;
-  n->signer.arg = n;
-  n->signer.queued_max = n->cfg->limits.signing_queue * 2;
+  RN_FEATURES_WITH (n, init)
+    (*f)->init(n);
   if (make_bells(n) != RN_OK) {
     snprintf(why, why_bytes, "no file descriptors are left");
     return RN_ERR_SYS;
@@ -260,8 +244,7 @@ int rn_node_init(struct rn_node *n, const struct rn_parent_msg *hello, const int
   if (node_adopt(n, hello, fds[0], reason, sizeof(reason)) != RN_OK) {
     rn_warn("the data plane has to be started again: %s", reason);
     release_region(n);
-    const struct rn_parent_msg stop = { .type = RN_PARENT_STOP };
-    return rn_sys_send(n->channel, &stop, sizeof(stop), NULL, 0) == RN_OK ? RN_OK : RN_ERR_SYS;
+    return rn_node_tell(n, RN_PARENT_STOP, 0) == RN_OK ? RN_OK : RN_ERR_SYS;
   }
   set_state(n, RN_NODE_STARTING);
   rn_node_say_hello(n);
@@ -270,20 +253,17 @@ int rn_node_init(struct rn_node *n, const struct rn_parent_msg *hello, const int
 }
 
 void rn_node_fini(struct rn_node *n) {
-  rn_meters_fini(&n->meters);
-  rn_inspect_free(n->inspect);
-  n->inspect = NULL;
-  rn_apps_free(n->apps);
-  n->apps = NULL;
+  const struct rn_feature *const *f = n->features;
+  while (*f != NULL)
+    f++;
+  while (f != n->features) {
+    if ((*--f)->fini != NULL)
+      (*f)->fini(n);
+  }
   rn_node_take_channel(n, -1);
-  rn_membership_free(n->gossip);
-  n->gossip = NULL;
   rn_parcel_close(&n->parcel);
   release_region(n);
-  rn_secrets_wipe(&n->secrets);
-  rn_reload_fini(n);
   rn_new_config_free(n->config);
-  rn_certs_free(&n->certs);
 }
 
 /* ---- messages ---- */
@@ -307,24 +287,6 @@ int rn_node_try(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, co
   return RN_OK;
 }
 
-static void say_ready(struct rn_node *n) {
-  const struct rn_parent_msg ready = { .type = RN_PARENT_READY };
-  (void)rn_sys_send(n->channel, &ready, sizeof(ready), NULL, 0);
-  n->owes_ready = false;
-}
-
-/* A virtual device of DPDK gets its link from a peer, which may start only when this node is
- * ready. */
-static bool may_say_ready(const struct rn_node *n) {
-  return n->cfg->port.driver == RN_CONFIG_DRIVER_dpdk ? !n->lacks_address
-                                                      : rn_health_port(n, NULL, 0);
-}
-
-void rn_node_settle_ready(struct rn_node *n) {
-  if (n->owes_ready && n->state == RN_NODE_SERVING && may_say_ready(n))
-    say_ready(n);
-}
-
 static void on_address(struct rn_node *n, const struct rn_addr *addr) {
   char text[RN_ADDR_TEXT_BYTES], place[RN_CONFIG_PLACE_BYTES];
   if (rn_addr_eq(addr, &n->lcores[0].addr) && n->lacks_address == (addr->family == 0))
@@ -337,9 +299,8 @@ static void on_address(struct rn_node *n, const struct rn_addr *addr) {
   if (n->lacks_address || n->state != RN_NODE_SERVING)
     return;
   rn_info("the address of %s is %s", place, rn_addr_text(addr, text));
-  rn_node_settle_ready(n);
-  if (n->gossip != NULL)
-    rn_membership_moved(n->gossip, addr);
+  RN_FEATURES_WITH (n, moved)
+    (*f)->moved(n);
 }
 
 static void on_ready(struct rn_node *n, uint32_t idx, const struct rn_msg_ready *m) {
@@ -347,107 +308,42 @@ static void on_ready(struct rn_node *n, uint32_t idx, const struct rn_msg_ready 
   n->lcores[idx].mtu = m->mtu;
   n->lcores[idx].addr = m->addr;
   n->lcores[idx].settings = m->settings;
-  rn_capture_on_ready(n, idx);
   if (n->state != RN_NODE_STARTING)
     return;
   for (uint32_t i = 0; i < n->topo.lcore_count; i++) {
     if (!n->lcores[i].ready)
       return;
   }
-  char place[RN_CONFIG_PLACE_BYTES];
-  rn_config_port_place(&n->cfg->port, place);
   set_state(n, RN_NODE_SERVING);
   rn_node_sample(n, false);
-  rn_info("serving on UDP port %u of %s with %u lcores, MTU %u, %s certificate of %s",
-          n->cfg->port.listen_port, place[0] != '\0' ? place : "no interface", n->topo.lcore_count,
-          m->mtu, rn_keys_type(n->certs.keys), rn_keys_subject(n->certs.keys));
-  /* Only the first start waits for the port: an upgrade would be taken back. */
-  const bool works = may_say_ready(n);
-  n->owes_ready |= !works && !n->adopted && n->starts <= 1;
-  if (!n->owes_ready || works)
-    say_ready(n);
-  rn_secrets_publish(n);
-  rn_reload_serving(n);
-  if (n->gossip != NULL)
-    rn_membership_serving(n->gossip, &n->lcores[0].addr);
-  rn_apps_serving(n->apps);
+  RN_FEATURES_WITH (n, serving)
+    (*f)->serving(n);
 }
 
-static void on_sign_request(struct rn_node *n, uint32_t idx, const struct rn_msg *m) {
-  struct rn_sign_job j = { .job = m->sign_req.job,
-                           .generation = n->generation,
-                           .key = m->sign_req.key,
-                           .lcore_idx = (uint16_t)idx,
-                           .scheme = m->sign_req.scheme,
-                           .tbs_bytes = m->tail_bytes };
-  memcpy(j.tbs, m->tail, m->tail_bytes); /* at most 146: rn_msg_pop checked */
-  rn_signer_submit(&n->signer, &j);
-}
-
-static void log_slow_plugin(struct rn_node *n, uint32_t idx, const struct rn_msg *m) {
-  const struct rn_msg_plugin_slow *slow = &m->plugin_slow;
-  uint64_t suppressed;
-  if (rn_log_may(&n->slow_plugins, rn_sys_now_ns(), RN_NS_PER_S, 10, &suppressed))
-    rn_warn("%.*s ran for %llu us, its budget is %llu us; %llu such run(s) on lcore %u since its "
-            "last report",
-            (int)m->tail_bytes, (const char *)m->tail, (unsigned long long)(slow->took_ns / 1000),
-            (unsigned long long)(slow->budget_ns / 1000), (unsigned long long)slow->runs, idx);
-}
+static bool has_bit(uint64_t mask, uint32_t bit) { return bit < 64 && (mask >> bit & 1) != 0; }
 
 /* idx is the lcore whose ring the message came over. An lcore_idx inside a message is only for
  * people who read dumps. */
 static void on_message(struct rn_node *n, uint32_t idx, const struct rn_msg *m) {
-  switch (m->type) {
-  case RN_MSG_READY:
-    on_ready(n, idx, &m->ready);
-    break;
-  case RN_MSG_ADDRESS:
-    on_address(n, &m->address.addr);
-    break;
-  case RN_MSG_SIGN_REQ:
-    on_sign_request(n, idx, m);
-    break;
-  case RN_MSG_KEYS_DONE:
-    rn_secrets_on_done(n, idx, &m->keys_done);
-    break;
-  case RN_MSG_SETTINGS_DONE:
-    rn_reload_on_done(n, idx, m);
-    break;
-  case RN_MSG_CONN:
-  case RN_MSG_CONNS_END:
-  case RN_MSG_QLOG_TEXT:
-    rn_inspect_on_message(n->inspect, idx, m);
-    break;
-  case RN_MSG_CONN_ENDED:
-    rn_conn_ends_log(&n->conn_ends, idx, m, rn_sys_now_ns());
-    break;
-  case RN_MSG_PLUGIN_SLOW:
-    log_slow_plugin(n, idx, m);
-    break;
-  case RN_MSG_APP_DONE:
-  case RN_MSG_APP_IDLE:
-  case RN_MSG_APP_CLOSED:
-  case RN_MSG_APP:
-  case RN_MSG_APPS_END:
-    rn_apps_on_message(n->apps, idx, m);
-    break;
-  case RN_MSG_GOSSIP_HEARD:
-  case RN_MSG_GOSSIP_CAME:
-    rn_membership_on_message(n->gossip, idx, m);
-    break;
-  default:
-    n->stats.ring_corrupt++;
-    break;
+  uint64_t wanted = 0;
+  RN_FEATURES_WITH (n, message) {
+    wanted |= (*f)->messages;
+    if (has_bit((*f)->messages, m->type))
+      (*f)->message(n, idx, m);
   }
+  if (m->type == RN_MSG_READY)
+    on_ready(n, idx, &m->ready);
+  else if (m->type == RN_MSG_ADDRESS)
+    on_address(n, &m->address.addr);
+  else if (!has_bit(wanted, m->type))
+    n->stats.ring_corrupt++;
 }
 
-/* Reads at most one full ring, so that an lcore that writes without end does not block the loop.
- * True when there was a message. */
-static bool drain_lcore(struct rn_node *n, uint32_t idx) {
+/* Reads at most one full ring, so that an lcore that writes without end does not block the loop. */
+static void drain_lcore(struct rn_node *n, uint32_t idx) {
   struct rn_node_lcore *l = &n->lcores[idx];
   struct rn_msg m;
-  uint32_t count;
-  for (count = 0; count < n->topo.ring.slot_count; count++) {
+  for (uint32_t count = 0; count < n->topo.ring.slot_count; count++) {
     int err = rn_msg_pop(&l->from, RN_MSG_TO_CONTROL, &m);
     if (err == RN_ERR_AGAIN)
       break;
@@ -458,7 +354,6 @@ static bool drain_lcore(struct rn_node *n, uint32_t idx) {
       n->stats.ring_corrupt++;
   }
   rn_ring_release(&l->from);
-  return count > 0;
 }
 
 void rn_node_drain(struct rn_node *n) {
@@ -467,7 +362,7 @@ void rn_node_drain(struct rn_node *n) {
     return;
   bool again = false;
   for (uint32_t i = 0; i < n->topo.lcore_count; i++) {
-    (void)drain_lcore(n, i);
+    drain_lcore(n, i);
     if (!rn_ring_sleep(&n->lcores[i].from))
       again = true;
   }
@@ -484,51 +379,25 @@ void rn_node_shut_down(struct rn_node *n, uint32_t within_ms) {
     return;
   /* While the data plane starts, its lcores read no messages, perhaps for long: the port may wait
    * for its peer. So rpcnetd ends the data plane. */
-  if (n->state == RN_NODE_STARTING) {
-    const struct rn_parent_msg stop = { .type = RN_PARENT_STOP };
-    (void)rn_sys_send(n->channel, &stop, sizeof(stop), NULL, 0);
-  }
+  if (n->state == RN_NODE_STARTING)
+    (void)rn_node_tell(n, RN_PARENT_STOP, 0);
   rn_info("telling %u lcores to close their connections", n->topo.lcore_count);
   for (uint32_t i = 0; i < n->topo.lcore_count; i++)
     rn_node_send(n, i, RN_MSG_CTL_SHUTDOWN, &m, NULL, 0);
 }
 
-int rn_node_save(struct rn_node *n, const char *text, size_t len) {
-  const struct rn_parent_msg m = { .type = RN_PARENT_SAVE };
-  const struct rn_config_cluster *c = &n->cfg->cluster;
-  void *map;
-  int fd;
-  if (!c->enabled || c->state_file[0] == '\0')
-    return RN_ERR_NOENT;
-  if (n->saving)
-    return RN_ERR_AGAIN;
-  if (len == 0 || len > RN_PARENT_SAVE_MAX)
-    return RN_ERR_TOOBIG;
-  if (rn_sys_memfd("rpcnet-state", len, &fd) != RN_OK)
-    return RN_ERR_SYS;
-  int err = rn_sys_map(fd, len, &map);
-  if (err == RN_OK) {
-    memcpy(map, text, len);
-    rn_sys_unmap(map, len);
-    err = rn_sys_send(n->channel, &m, sizeof(m), &fd, 1);
+int rn_node_tell(const struct rn_node *n, enum rn_parent_type type, uint32_t arg) {
+  const struct rn_parent_msg m = { .type = type, .arg = arg };
+  return rn_sys_send(n->channel, &m, sizeof(m), NULL, 0);
+}
+
+static int on_reply(struct rn_node *n, const struct rn_parent_msg *m, int fd) {
+  if (m->arg == RN_PARENT_START && fd >= 0)
+    rn_node_take_channel(n, fd);
+  RN_FEATURES_WITH (n, reply) {
+    if (has_bit((*f)->replies, m->arg))
+      (*f)->reply(n, m, fd);
   }
-  close(fd);
-  n->saving = err == RN_OK;
-  return err == RN_OK || err == RN_ERR_AGAIN ? err : RN_ERR_SYS;
-}
-
-static void on_saved(struct rn_node *n, const struct rn_parent_msg *m) {
-  n->saving = false;
-  if (m->status == RN_OK)
-    return;
-  rn_warn("cluster.state_file: not written: %.*s", (int)sizeof(m->text), m->text);
-  if (n->gossip != NULL)
-    rn_membership_not_saved(n->gossip);
-}
-
-static int on_reply(struct rn_node *n, const struct rn_parent_msg *m) {
-  if (m->arg == RN_PARENT_SAVE)
-    on_saved(n, m);
   if (m->arg != RN_PARENT_START)
     return RN_OK;
   if (m->status != RN_OK) {
@@ -542,40 +411,33 @@ static int on_reply(struct rn_node *n, const struct rn_parent_msg *m) {
   return RN_OK;
 }
 
-int rn_node_on_parent(struct rn_node *n, const struct rn_parent_msg *m) {
-  switch (m->type) {
-  case RN_PARENT_REPLY:
-    return on_reply(n, m);
-  case RN_PARENT_ENDED:
-    rn_node_drain(n); /* its last messages */
-    set_state(n, RN_NODE_NONE);
-    rn_inspect_lost(n->inspect);
-    rn_capture_lost(n);
-    rn_apps_lost(n->apps);
-    rn_node_take_channel(n, -1);
-    release_region(n);
-    n->pid = 0;
-    n->starts = m->starts;
-    return n->stopping ? RN_OK : rn_node_start(n);
-  case RN_PARENT_RELOAD:
-    if (rn_secrets_reload(n, false, NULL) == RN_ERR_AGAIN)
-      n->rotation.again = true; /* the file may have changed since it was read */
-    return RN_OK;
-  case RN_PARENT_REPLACED:
-    n->replaced = m->arg;
-    n->stats.restart_due = m->arg != 0;
-    return RN_OK;
-  case RN_PARENT_NEWS:
-    n->upgrade = m->news;
-    return RN_OK;
-  case RN_PARENT_SHUTDOWN:
-    n->stopping = true;
-    rn_drain_begin(n, m->within_ms);
-    return RN_OK;
-  default:
-    rn_warn("rpcnetd sent %s, which means nothing here", rn_parent_type_name(m->type));
-    return RN_OK;
+static int on_ended(struct rn_node *n, const struct rn_parent_msg *m) {
+  rn_node_drain(n); /* its last messages */
+  set_state(n, RN_NODE_NONE);
+  RN_FEATURES_WITH (n, lost)
+    (*f)->lost(n);
+  rn_node_take_channel(n, -1);
+  release_region(n);
+  n->pid = 0;
+  n->starts = m->starts;
+  return n->stopping ? RN_OK : rn_node_start(n);
+}
+
+int rn_node_on_parent(struct rn_node *n, const struct rn_parent_msg *m, const int *fds,
+                      size_t fd_count) {
+  uint64_t wanted = 0;
+  RN_FEATURES_WITH (n, parent) {
+    wanted |= (*f)->parent_messages;
+    if (has_bit((*f)->parent_messages, m->type))
+      (*f)->parent(n, m, fds, fd_count);
   }
+  if (m->type == RN_PARENT_REPLY)
+    return on_reply(n, m, fd_count > 0 ? fds[0] : -1);
+  if (m->type == RN_PARENT_ENDED)
+    return on_ended(n, m);
+  if (!has_bit(wanted, m->type))
+    rn_warn("rpcnetd sent %s, which means nothing here", rn_parent_type_name(m->type));
+  return RN_OK;
 }
 
 /* ---- statistics ---- */

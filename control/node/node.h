@@ -15,6 +15,7 @@
 #include "control/config/config.h"
 #include "control/monitor/conn_ends.h"
 #include "control/node/drain.h"
+#include "control/node/feature.h"
 #include "control/admin/inspect.h"
 #include "control/keys/certs.h"
 #include "control/monitor/meters.h"
@@ -59,22 +60,30 @@ struct rn_node_lcore {
   double busy_share, sleep_share, wait_share; /* between the last two samples, 0..1 */
 };
 
+/* A configuration that was read while the node runs. */
+struct rn_new_config {
+  struct rn_config_reload of;
+  struct rn_config lcores; /* of.now without the keys that only control uses */
+  uint32_t app_users[RN_CONFIG_APP_RULES_MAX];
+  int http_fd;  /* the listening socket; -1: none */
+  char *report; /* rn_reload_report */
+  size_t report_bytes;
+};
+
+void rn_new_config_free(struct rn_new_config *c); /* NULL is fine */
+
 struct rn_node {
+  const struct rn_feature *const *features; /* NULL-terminated */
+  uv_loop_t *loop;
   const struct rn_config *cfg;  /* in force */
   struct rn_new_config *config; /* owns cfg; NULL: cfg is from the start of this process */
-  struct rn_certs certs;        /* in use; freed by fini */
-  struct rn_secrets secrets;    /* wiped by fini */
-  struct rn_rotation {
-    enum rn_secrets_step step;
-    bool asked; /* a rotation or reload is under way */
-    bool again; /* another reload is to follow it */
-    struct rn_secrets_client client;
-  } rotation;
-  struct rn_reload reload;
+  const char *config_path;      /* NULL: not known */
+  const struct rn_config_warnings *warnings; /* about cfg; NULL: none */
+  uint64_t log_until_ns; /* when node.log_level holds again after `rpcnetctl log`; 0: it holds */
+  struct rn_secrets secrets; /* wiped by fini */
   uint8_t epoch_base;
   struct rn_user dataplane_user;
   bool bpf_attached;
-  struct rn_block_table *xdp_blocks; /* as in struct rn_startup */
   int channel;
 
   enum rn_node_state state;
@@ -89,28 +98,35 @@ struct rn_node {
   uint32_t pid;
   uint64_t started_ns;
   bool stopping;
-  bool lacks_address;             /* the port has none that peers could call */
+  bool lacks_address;      /* the port has none that peers could call */
+  bool adopted;            /* an earlier control process started the data plane */
+  struct rn_parcel parcel; /* from the control process before an upgrade; closed by fini */
+  struct rn_control_stats stats;
+
+  /* ---- the state of features: the core uses none of it ---- */
+  struct rn_certs certs; /* in use; freed by fini */
+  struct rn_rotation {
+    enum rn_secrets_step step;
+    bool asked; /* a rotation or reload is under way */
+    bool again; /* another reload is to follow it */
+    struct rn_secrets_client client;
+  } rotation;
+  struct rn_reload reload;
   bool owes_ready;                /* rpcnetd is told when the port can carry calls */
-  bool adopted;                   /* an earlier control process started the data plane */
-  struct rn_parcel parcel;        /* from the control process before an upgrade; closed by fini */
   struct rn_upgrade_news upgrade; /* the last one */
   uint32_t replaced;              /* enum rn_parent_replaced */
   struct rn_drain drain;
-  struct rn_blocks *blocks; /* the block list; NULL: there is none */
-  bool saving;              /* rpcnetd has not answered SAVE yet */
+  struct rn_blocks *blocks;          /* the block list; NULL: there is none */
+  struct rn_block_table *xdp_blocks; /* as in struct rn_startup */
+  bool saving;                       /* rpcnetd has not answered SAVE yet */
   struct rn_signer signer;
-  struct rn_control_stats stats;
   struct rn_rates rates;
   struct rn_meter_samples meters;
-  const char *config_path;                   /* NULL: not known */
-  const struct rn_config_warnings *warnings; /* about cfg; NULL: none */
-  uint64_t log_until_ns; /* when node.log_level holds again after `rpcnetctl log`; 0: it holds */
   /* Workers of all routes: rn_registry_stats.chosen. Set by control/members/directory.c. */
   uint32_t healthy_workers;
   uint64_t workers_changed_ns; /* when that number last changed */
   bool has_found_workers;      /* control/monitor/health.c: the director is past its start */
   struct rn_conn_ends conn_ends;
-  struct rn_log_limit slow_plugins;
   struct rn_capture capture;
   struct rn_inspect *inspect;   /* NULL: before rn_admin_new */
   struct rn_membership *gossip; /* NULL: without cluster.enabled */
@@ -118,7 +134,7 @@ struct rn_node {
   struct rn_http *http;         /* NULL: not enabled */
 };
 
-/* First set cfg, certs, secrets, epoch_base, dataplane_user, bpf_attached, channel, signer.loop.
+/* First set features, loop, cfg, certs, secrets, epoch_base, dataplane_user, bpf_attached, channel.
  * hello and its descriptors, which n then owns, say whether a data plane runs. A running data plane
  * is adopted if its description is the one that we would start it with; else it is ended. RN_OK;
  * RN_ERR_CONFIG or RN_ERR_SYS with why. */
@@ -142,8 +158,6 @@ int rn_node_start(struct rn_node *n);
 /* Asks every lcore that has not sent READY whether it serves. Call it once a second while starting:
  * an answer is lost if the ring was full, because no control process read it. */
 void rn_node_say_hello(struct rn_node *n);
-/* Tells rpcnetd that the node is ready, if that has waited for the port. Call it once a second. */
-void rn_node_settle_ready(struct rn_node *n);
 
 /* Call it when the doorbell rings. Reads every lcore's ring and announces our sleep. If a ring is
  * still not empty, it rings the doorbell again. */
@@ -152,16 +166,13 @@ void rn_node_drain(struct rn_node *n);
 /* Tells every lcore to close its connections and end. */
 void rn_node_shut_down(struct rn_node *n, uint32_t within_ms);
 
-/* Handles a message of rpcnetd. RN_OK; any error: this control process cannot go on. */
-int rn_node_on_parent(struct rn_node *n, const struct rn_parent_msg *m);
-/* Gives n the descriptor that came with rpcnetd's REPLY to START. Call it before
- * rn_node_on_parent. */
+/* Sends rpcnetd a message without descriptors. Results as rn_sys_send. */
+int rn_node_tell(const struct rn_node *n, enum rn_parent_type type, uint32_t arg);
+/* Handles a message of rpcnetd and its descriptors. RN_OK; any error: this process cannot go on. */
+int rn_node_on_parent(struct rn_node *n, const struct rn_parent_msg *m, const int *fds,
+                      size_t fd_count);
+/* Replaces n->apps_fd, and closes the old descriptor. */
 void rn_node_take_channel(struct rn_node *n, int fd);
-
-/* Asks rpcnetd to replace cluster.state_file by this text. RN_OK: on its way; a later failure is
- * logged. RN_ERR_AGAIN: the last text is still on its way; RN_ERR_NOENT: no file is configured;
- * RN_ERR_TOOBIG: above RN_PARENT_SAVE_MAX, or empty; RN_ERR_SYS. */
-int rn_node_save(struct rn_node *n, const char *text, size_t len);
 
 /* Sends one message to an lcore. RN_OK; RN_ERR_AGAIN: its ring is full, and the message is lost and
  * counted; or as rn_msg_push. */

@@ -5,10 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "control/apps/apps.h"
-#include "control/members/membership.h"
 #include "control/node/node.h"
-#include "control/members/state_file.h"
 #include "sys/channel.h"
 #include "sys/memfd.h"
 #include "util/err.h"
@@ -31,40 +28,19 @@ static int put_json(const yyjson_mut_doc *doc, int *out_fd) {
   return ok ? RN_OK : RN_ERR_SYS;
 }
 
-/* The members as in cluster.state_file, our tags, and whether we have left. */
-static void pack_cluster(const struct rn_members *m, yyjson_mut_doc *doc, yyjson_mut_val *o) {
-  const struct rn_member *self = rn_members_self(m);
-  struct rn_bin_str key, value;
-  uint32_t left_out;
-  char *members;
-  size_t len;
-  yyjson_mut_val *tags = yyjson_mut_obj_add_obj(doc, o, "tags");
-  for (uint16_t pos = 0; rn_tags_next(&self->tags, &pos, &key, &value);)
-    yyjson_mut_obj_put(tags, yyjson_mut_strncpy(doc, key.p, key.len),
-                       yyjson_mut_strncpy(doc, value.p, value.len));
-  yyjson_mut_obj_add_bool(doc, o, "left", self->state == RN_SWIM_LEFT);
-  if (rn_state_write(m, &members, &len, &left_out) != RN_OK)
-    return;
-  yyjson_mut_obj_add_strncpy(doc, o, "members", members, len);
-  free(members);
-}
-
 int rn_parcel_pack(const struct rn_node *n, int out[RN_PARENT_PARCEL_FDS]) {
-  int app_fds[RN_ATTACH_APPS_MAX], pair[2];
+  int pair[2];
   yyjson_mut_doc *doc = yyjson_mut_doc_new(NULL);
   if (doc == NULL || rn_sys_channel(pair) != RN_OK) {
     yyjson_mut_doc_free(doc);
     return RN_ERR_SYS;
   }
-  yyjson_mut_val *root = yyjson_mut_obj(doc);
-  yyjson_mut_doc_set_root(doc, root);
-  yyjson_mut_obj_add_uint(doc, root, "version", PARCEL_VERSION);
-  const size_t count =
-      rn_apps_pack(n->apps, doc, yyjson_mut_obj_add_obj(doc, root, "apps"), app_fds);
-  struct rn_cluster *cluster = rn_membership_cluster(n->gossip);
-  if (cluster != NULL)
-    pack_cluster(rn_cluster_members(cluster), doc, yyjson_mut_obj_add_obj(doc, root, "cluster"));
-  int err = rn_sys_send(pair[0], "", 1, app_fds, count);
+  struct rn_packing p = { .doc = doc, .root = yyjson_mut_obj(doc) };
+  yyjson_mut_doc_set_root(doc, p.root);
+  yyjson_mut_obj_add_uint(doc, p.root, "version", PARCEL_VERSION);
+  RN_FEATURES_WITH (n, pack)
+    (*f)->pack(n, &p);
+  int err = rn_sys_send(pair[0], "", 1, p.app_fds, p.app_count);
   if (err == RN_OK)
     err = put_json(doc, &out[0]);
   yyjson_mut_doc_free(doc);

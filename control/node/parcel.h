@@ -30,6 +30,14 @@ struct rn_parcel {
   uint64_t places; /* bit i: the attachment at place i is in the parcel */
 };
 
+/* A parcel while the features fill it. */
+struct rn_packing {
+  yyjson_mut_doc *doc;
+  yyjson_mut_val *root;
+  int app_fds[RN_ATTACH_APPS_MAX]; /* not closed by rn_parcel_pack */
+  size_t app_count;
+};
+
 /* Packs the node's parcel. The caller must close out. RN_OK or RN_ERR_SYS. */
 int rn_parcel_pack(const struct rn_node *n, int out[RN_PARENT_PARCEL_FDS]);
 

@@ -9,7 +9,7 @@
 
 #include "control/members/membership.h"
 #include "control/node/node.h"
-#include "sys/channel.h"
+#include "control/node/startup.h"
 #include "sys/clock.h"
 #include "sys/log.h"
 #include "topo/settings.h"
@@ -24,21 +24,11 @@
 /* Longest wait for rpcnetd's answer to LOOK. It normally comes much sooner. */
 #define ANSWER_NS (10 * RN_NS_PER_S)
 
-void rn_new_config_free(struct rn_new_config *c) {
-  if (c == NULL)
-    return;
-  if (c->http_fd >= 0)
-    close(c->http_fd);
-  free(c->report);
-  free(c);
-}
-
 /* ---- to rpcnetd ---- */
 
 static void answer_offer(struct rn_node *n) {
   struct rn_reload *r = &n->reload;
-  const struct rn_parent_msg m = { .type = RN_PARENT_TAKEN, .arg = r->taken };
-  r->answer_owed = rn_sys_send(n->channel, &m, sizeof(m), NULL, 0) == RN_ERR_AGAIN;
+  r->answer_owed = rn_node_tell(n, RN_PARENT_TAKEN, r->taken) == RN_ERR_AGAIN;
 }
 
 static void end_offer(struct rn_node *n, enum rn_parent_taken taken) {
@@ -67,6 +57,11 @@ static void tell_client(struct rn_node *n, const char *error, char *report, size
     client.done(client.arg, error, report, report_bytes);
   else
     free(report);
+}
+
+static void tell_report(struct rn_node *n, struct rn_new_config *c) {
+  tell_client(n, NULL, c->report, c->report_bytes);
+  c->report = NULL;
 }
 
 /* Reports a refusal. Logs the same reason only once, because rpcnetd offers refused files again. */
@@ -168,6 +163,13 @@ static uint32_t awaited(const struct rn_node *n) {
   return i;
 }
 
+static void apply_config(struct rn_node *n) {
+  struct rn_new_config *config = n->reload.config;
+  n->reload.config = NULL;
+  n->stats.config_waiting = rn_reload_log(n->cfg, &config->of);
+  rn_node_configure(n, config);
+}
+
 /* Switches to the new settings. From now on, a new data plane starts with them too. */
 static void begin_use(struct rn_node *n) {
   struct rn_reload *r = &n->reload;
@@ -181,11 +183,8 @@ static void begin_use(struct rn_node *n) {
   }
   tell_use(n); /* before control sends what belongs to the new configuration */
   r->in_use = r->version;
-  if (r->config == NULL)
-    return;
-  struct rn_new_config *config = r->config;
-  r->config = NULL;
-  rn_node_configure(n, config);
+  if (r->config != NULL)
+    apply_config(n);
 }
 
 static bool same_text(const struct rn_topo_blob *a, const struct rn_topo_blob *b) {
@@ -240,10 +239,8 @@ static void begin_fade(struct rn_node *n) {
     n->stats.certs_wrong = 0; /* the files are in use, though rpcnetd hears it later */
     say_renewed(n);
   }
-  if (n->config != NULL && n->config->report != NULL) {
-    tell_client(n, NULL, n->config->report, n->config->report_bytes);
-    n->config->report = NULL;
-  }
+  if (n->config != NULL && n->config->report != NULL)
+    tell_report(n, n->config);
   if (!has_old_key(n))
     reload_finish(n);
 }
@@ -328,7 +325,7 @@ static void stop_waiting(struct rn_node *n) {
   }
 }
 
-void rn_reload_on_done(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m) {
+static void rn_reload_on_done(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m) {
   const struct rn_msg_settings_done *d = &m->settings_done;
   struct rn_node_lcore *l = &n->lcores[lcore_idx];
   const bool expected = n->reload.step == RN_RELOAD_READ ||
@@ -349,7 +346,7 @@ void rn_reload_on_done(struct rn_node *n, uint32_t lcore_idx, const struct rn_ms
   reload_go_on(n);
 }
 
-void rn_reload_serving(struct rn_node *n) {
+static void rn_reload_serving(struct rn_node *n) {
   struct rn_reload *r = &n->reload;
   r->moved_ns = rn_sys_now_ns();
   r->in_use = version_in_use(n);
@@ -368,7 +365,7 @@ bool rn_reload_is_current(const struct rn_node *n, uint32_t lcore_idx) {
   return n->lcores[lcore_idx].settings == n->reload.in_use;
 }
 
-void rn_reload_tick(struct rn_node *n, uint64_t now_ns) {
+static void rn_reload_tick(struct rn_node *n, uint64_t now_ns) {
   struct rn_reload *r = &n->reload;
   if (r->answer_owed)
     answer_offer(n);
@@ -477,17 +474,13 @@ static void consider(struct rn_node *n, bool look) {
   const bool same = rn_settings_version(&next) == version_in_use(n);
   r->refused = false;
   if (look) {
-    tell_client(n, NULL, r->config->report, r->config->report_bytes);
-    r->config->report = NULL;
+    tell_report(n, r->config);
   } else if (!same) {
     begin_read(n);
     return;
   } else if (r->config != NULL) { /* nothing new for the lcores */
-    struct rn_new_config *config = r->config;
-    r->config = NULL;
-    rn_node_configure(n, config);
-    tell_client(n, NULL, config->report, config->report_bytes);
-    config->report = NULL;
+    apply_config(n);
+    tell_report(n, n->config);
   }
   rn_new_config_free(r->config);
   r->config = NULL;
@@ -495,8 +488,8 @@ static void consider(struct rn_node *n, bool look) {
   end_offer(n, look ? RN_PARENT_LOOKED_AT : RN_PARENT_IN_USE);
 }
 
-void rn_reload_offer(struct rn_node *n, const struct rn_parent_msg *m, const int *fds,
-                     size_t fd_count) {
+static void rn_reload_offer(struct rn_node *n, const struct rn_parent_msg *m, const int *fds,
+                            size_t fd_count) {
   struct rn_reload *r = &n->reload;
   struct rn_new_config *config;
   struct rn_certs next;
@@ -529,13 +522,12 @@ void rn_reload_offer(struct rn_node *n, const struct rn_parent_msg *m, const int
 /* ---- rpcnetctl reload ---- */
 
 int rn_reload_ask(struct rn_node *n, bool look, const struct rn_reload_client *client) {
-  const struct rn_parent_msg m = { .type = RN_PARENT_LOOK, .arg = look };
   struct rn_reload *r = &n->reload;
   const uint64_t now_ns = rn_sys_now_ns();
   /* Refuse while another reload is under way: this client would get the wrong answer. */
   if (r->client.done != NULL || r->offered || r->step != RN_RELOAD_IDLE ||
       (r->asked_ns != 0 && now_ns - r->asked_ns < ANSWER_NS) ||
-      rn_sys_send(n->channel, &m, sizeof(m), NULL, 0) != RN_OK)
+      rn_node_tell(n, RN_PARENT_LOOK, look) != RN_OK)
     return RN_ERR_AGAIN;
   r->client = *client;
   r->asked_ns = now_ns;
@@ -547,7 +539,7 @@ void rn_reload_forget(struct rn_node *n, const void *arg) {
     n->reload.client = (struct rn_reload_client){ 0 };
 }
 
-void rn_reload_on_reply(struct rn_node *n, const struct rn_parent_msg *m, int fd) {
+static void rn_reload_on_reply(struct rn_node *n, const struct rn_parent_msg *m, int fd) {
   char text[16384];
   ssize_t len = fd >= 0 ? read(fd, text, sizeof(text) - 1) : -1;
   if (fd >= 0)
@@ -560,11 +552,39 @@ void rn_reload_on_reply(struct rn_node *n, const struct rn_parent_msg *m, int fd
   tell_client(n, len > 0 ? text : rn_err_text(m->status), NULL, 0);
 }
 
-void rn_reload_init(struct rn_node *n) { use_keys(n); }
+static int reload_load(struct rn_node *n, struct rn_startup *s) {
+  n->certs = s->certs;
+  s->certs = (struct rn_certs){ 0 };
+  /* Take the offer before the lcores are asked for anything: they may wait for signatures with the
+   * old key or the new one. */
+  if (s->offer.type == RN_PARENT_OFFER)
+    rn_reload_offer(n, &s->offer, s->offer_fds, s->offer_fd_count);
+  return RN_OK;
+}
 
-void rn_reload_fini(struct rn_node *n) {
+static void reload_describe(const struct rn_node *n, struct rn_topo_blobs *texts) {
+  *texts = rn_certs_texts(&n->certs);
+}
+
+static void rn_reload_fini(struct rn_node *n) {
   rn_certs_free(&n->reload.next);
   rn_certs_free(&n->reload.old);
   rn_new_config_free(n->reload.config);
   free(n->reload.lcores);
+  rn_certs_free(&n->certs);
 }
+
+const struct rn_feature rn_feature_reload = {
+  .load = reload_load,
+  .init = use_keys,
+  .fini = rn_reload_fini,
+  .describe = reload_describe,
+  .serving = rn_reload_serving,
+  .messages = RN_FEATURE_WANTS(SETTINGS_DONE),
+  .message = rn_reload_on_done,
+  .parent_messages = RN_FEATURE_WANTS_PARENT(OFFER),
+  .parent = rn_reload_offer,
+  .replies = RN_FEATURE_WANTS_PARENT(LOOK),
+  .reply = rn_reload_on_reply,
+  .tick = rn_reload_tick,
+};

@@ -27,21 +27,10 @@
 #include "ring/msg.h"
 #include "sys/log.h"
 
+struct rn_new_config;
 struct rn_node;
 
 enum rn_reload_step { RN_RELOAD_IDLE, RN_RELOAD_READ, RN_RELOAD_USE, RN_RELOAD_FADE };
-
-/* A configuration that was read while the node runs. */
-struct rn_new_config {
-  struct rn_config_reload of;
-  struct rn_config lcores; /* of.now without the keys that only control uses */
-  uint32_t app_users[RN_CONFIG_APP_RULES_MAX];
-  int http_fd;  /* the listening socket; -1: none */
-  char *report; /* rn_reload_report */
-  size_t report_bytes;
-};
-
-void rn_new_config_free(struct rn_new_config *c); /* NULL is fine */
 
 /* The client that waits for the result of rpcnetctl reload. */
 struct rn_reload_client {
@@ -72,35 +61,15 @@ struct rn_reload {
   uint64_t asked_ns; /* when rpcnetd was asked to read the configuration; 0: it has answered */
 };
 
-/* Call it when n->certs is set: n->signer signs with its key. */
-void rn_reload_init(struct rn_node *n);
-
 /* Asks rpcnetd to read the configuration again. look: only to say what would change. RN_OK, and
  * client is called later; RN_ERR_AGAIN: another client waits, or rpcnetd cannot be asked. */
 int rn_reload_ask(struct rn_node *n, bool look, const struct rn_reload_client *client);
 /* The client with this arg is gone: it is not called any more. */
 void rn_reload_forget(struct rn_node *n, const void *arg);
-/* Handles rpcnetd's REPLY to LOOK: a refusal. Closes fd; -1: none. */
-void rn_reload_on_reply(struct rn_node *n, const struct rn_parent_msg *m, int fd);
 
-/* Handles OFFER of rpcnetd, at any time after rn_reload_init. Closes fds. */
-void rn_reload_offer(struct rn_node *n, const struct rn_parent_msg *m, const int *fds,
-                     size_t fd_count);
-
-/* Call it when all lcores serve, and n->lcores[].settings is known. */
-void rn_reload_serving(struct rn_node *n);
 /* Whether the lcore serves with the node's configuration. If not, the numbers of its routes mean
  * something else. */
 bool rn_reload_is_current(const struct rn_node *n, uint32_t lcore_idx);
-
-/* Handles SETTINGS_DONE of an lcore. */
-void rn_reload_on_done(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m);
-
-/* Call it once a second: repeats what may have been lost, and ends FADE. */
-void rn_reload_tick(struct rn_node *n, uint64_t now_ns);
-
-/* Wipes all keys but that of n->certs. */
-void rn_reload_fini(struct rn_node *n);
 
 /* ---- reload_report.c ---- */
 

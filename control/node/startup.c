@@ -18,6 +18,7 @@
 #include "sys/clock.h"
 #include "sys/log.h"
 #include "sys/memfd.h"
+#include "sys/privs.h"
 #include "topo/block_table.h"
 #include "util/err.h"
 
@@ -320,6 +321,17 @@ void rn_startup_correct(const struct rn_startup *s, struct rn_parent_msg *hello,
       close(fds[j]);
     *fd_count = 0;
   }
+}
+
+bool rn_startup_protect(void) {
+  if (rn_sys_not_dumpable() != RN_OK) {
+    rn_error("cannot protect this process from others of its user");
+    return false;
+  }
+  if (!rn_keys_init())
+    rn_warn("memory for the private key cannot be locked: it might be swapped out (raise "
+            "RLIMIT_MEMLOCK)");
+  return true;
 }
 
 void rn_startup_free(struct rn_startup *s) {

@@ -39,6 +39,10 @@ struct rn_startup_source {
   const char *config_path; /* also the configuration's name in errors */
 };
 
+/* Protects the memory of this process from others of its user, and from being swapped out. Call it
+ * before the private key is read. False: the process must end; the reason is logged. */
+bool rn_startup_protect(void);
+
 /* Blocks until it has everything. Logs each error. RN_OK, RN_ERR_CONFIG or RN_ERR_SYS. */
 int rn_startup_load(const struct rn_startup_source *src, struct rn_startup *out);
 

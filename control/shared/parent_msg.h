@@ -38,6 +38,10 @@
 
 #define RN_PARENT_SAVE_MAX (4u << 20)
 
+/* The drain of a node in a cluster begins with this time. During it, the other members learn that
+ * the node leaves (control/node/drain.h). */
+#define RN_DRAIN_ANNOUNCE_NS 3000000000ull
+
 #define RN_PARENT_FD_CHANNEL 3
 #define RN_PARENT_FD_ADMIN   4
 #define RN_PARENT_FD_APPS    5

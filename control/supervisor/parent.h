@@ -21,9 +21,6 @@
  * data plane gets SIGTERM, after KILL_NS it gets SIGKILL. */
 #define RN_PARENT_TERM_NS 3000000000ull
 #define RN_PARENT_KILL_NS 5000000000ull
-/* If the node is in a cluster, this time comes first. During it, the other members learn that the
- * node leaves (control/node/drain.h). */
-#define RN_DRAIN_ANNOUNCE_NS 3000000000ull
 
 /* A configuration that was read while the node runs, until control has answered OFFER. */
 struct rn_parent_next {

@@ -124,7 +124,7 @@ static void answer(uint32_t lcore, int status) {
     r.apps_end = (struct rn_msg_apps_end){ m.apps.job, 1 };
   else
     r.app_closed = (struct rn_msg_app_closed){ who->app, who->generation, status, 1 };
-  rn_apps_on_message(t.apps, lcore, &r);
+  rn_feature_apps.message(&t.f.node, lcore, &r);
 }
 
 static void lie(uint32_t lcore, struct fuzz_in *in) {
@@ -138,14 +138,14 @@ static void lie(uint32_t lcore, struct fuzz_in *in) {
     m.app = (struct rn_msg_app){ .job = t.apps->job, .app = place, .generation = generation };
   else
     m.app_done = (struct rn_msg_app_done){ place, generation, fuzz_u8(in), (int8_t)fuzz_u8(in) };
-  rn_apps_on_message(t.apps, lcore, &m);
+  rn_feature_apps.message(&t.f.node, lcore, &m);
 }
 
 static void start_again(bool adopted) {
   fake_apps_lose(&t);
   fake_apps_serve(&t);
   t.f.node.adopted = adopted;
-  rn_apps_serving(t.apps);
+  rn_feature_apps.serving(&t.f.node);
 }
 
 static void step(struct fuzz_in *in) {
@@ -177,7 +177,7 @@ static void step(struct fuzz_in *in) {
     start_again(which & 1);
     break;
   case 10:
-    rn_apps_second(t.apps);
+    rn_feature_apps.tick(&t.f.node, 0);
     break;
   default: /* the data plane behaves well for a while */
     for (uint32_t i = 0; i < 8; i++) {

@@ -154,8 +154,9 @@ static void begin_node(uint8_t *mem) {
   node.region_fd = -1;
   node.secrets.count = 1;
   node.bell_fd = bells[0];
-  rn_reload_init(&node);
-  node.signer.loop = &loop;
+  rn_feature_reload.init(&node);
+  node.features = rn_feature_list;
+  node.loop = node.signer.loop = &loop;
   node.signer.stats = &node.stats;
   node.signer.queued_max = 4;
   for (uint32_t i = 0; i < LCORES; i++) {
@@ -169,7 +170,7 @@ static void begin_node(uint8_t *mem) {
   }
 }
 
-/* A copy of the callback that rn_node_init sets, which is static in node.c. */
+/* A copy of the callback that the signer sets, which is static in signer.c. */
 static uint64_t answered;
 static void on_signed(void *arg, const struct rn_sign_job *j) {
   const struct rn_msg_sign_rsp rsp = { .job = j->job, .status = j->status };
@@ -307,10 +308,10 @@ static void hear_parent(struct fuzz_in *in) {
   struct rn_parent_msg m = { .type = fuzz_u8(in),
                              .arg = fuzz_u8(in),
                              .status = (int8_t)fuzz_u8(in) };
-  memset(m.text, fuzz_u8(in), sizeof(m.text));
+  memset(m.text, fuzz_u8(in), sizeof(m.text) - 1); /* main.c ends each text with a NUL */
   hush(true);
   if (m.type != RN_PARENT_ENDED)
-    (void)rn_node_on_parent(&node, &m);
+    (void)rn_node_on_parent(&node, &m, NULL, 0);
   hush(false);
 }
 
@@ -509,9 +510,9 @@ static void run(struct fuzz_in *in) {
   for (unsigned int i = 0; i < STEPS_MAX && fuzz_more(in); i++)
     step(in);
   drain();
-  rn_inspect_lost(node.inspect);
+  rn_feature_inspect.lost(&node);
   hush(true);
-  rn_capture_lost(&node);
+  rn_feature_capture.lost(&node);
   hush(false);
   CHECK(jobs_open == 0);
   while (recv(channel[1], byte, sizeof(byte), MSG_DONTWAIT) > 0)

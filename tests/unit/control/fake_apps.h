@@ -41,7 +41,7 @@ static inline void fake_apps_serve(struct fake_apps *t) {
 
 static inline void fake_apps_lose(struct fake_apps *t) {
   t->f.node.state = RN_NODE_NONE;
-  rn_apps_lost(t->apps);
+  rn_feature_apps.lost(&t->f.node);
   rn_node_take_channel(&t->f.node, -1);
   close(t->maps);
   for (uint32_t i = 0; i < FAKE_LCORES; i++)
@@ -78,7 +78,7 @@ static inline void fake_apps_fini(struct fake_apps *t) {
   }
   uv_walk(&t->loop, fake_apps_close, NULL);
   uv_run(&t->loop, UV_RUN_DEFAULT);
-  rn_apps_free(t->apps);
+  rn_feature_apps.fini(&t->f.node);
   RN_ASSERT(uv_loop_close(&t->loop) == 0);
 }
 

@@ -81,7 +81,8 @@ static inline void node_make(struct fix *f) {
                               .secrets.count = 1,
                               .epoch_base = 250 };
   f->node.secrets.of[0].epoch = f->epoch;
-  f->node.signer.loop = &f->loop;
+  f->node.loop = &f->loop;
+  f->node.features = rn_feature_list;
 }
 
 static inline int node_init(struct fix *f, const struct rn_parent_msg *hello, const int *fds,
@@ -148,7 +149,7 @@ static inline void started(struct fix *f, uint32_t starts) {
   const struct rn_parent_msg m = {
     .type = RN_PARENT_REPLY, .arg = RN_PARENT_START, .pid = 4000 + starts, .starts = starts
   };
-  assert_int_equal(rn_node_on_parent(&f->node, &m), RN_OK);
+  assert_int_equal(rn_node_on_parent(&f->node, &m, NULL, 0), RN_OK);
 }
 
 static inline void ready(struct fix *f, uint32_t lcore) {

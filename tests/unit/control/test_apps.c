@@ -111,14 +111,14 @@ static void expect_quiet_lcores(void) {
 static void say_done(uint32_t lcore, const struct rn_attach_map *who, uint32_t number, int status) {
   struct rn_msg m = { .type = RN_MSG_APP_DONE };
   m.app_done = (struct rn_msg_app_done){ who->app, who->generation, number, status };
-  rn_apps_on_message(t.apps, lcore, &m);
+  rn_feature_apps.message(&t.f.node, lcore, &m);
   turn();
 }
 
 static void say_closed(uint32_t lcore, const struct rn_attach_map *who, int status) {
   struct rn_msg m = { .type = RN_MSG_APP_CLOSED };
   m.app_closed = (struct rn_msg_app_closed){ who->app, who->generation, status, 3 };
-  rn_apps_on_message(t.apps, lcore, &m);
+  rn_feature_apps.message(&t.f.node, lcore, &m);
   turn();
 }
 
@@ -344,7 +344,7 @@ static void it_leaves_when_its_calls_have_ended(void **state) {
     (void)told(i, RN_MSG_APP_LEAVE);
     expect_silence(fd);
     idle.app_idle = (struct rn_msg_app_idle){ who.app, who.generation };
-    rn_apps_on_message(t.apps, i, &idle);
+    rn_feature_apps.message(&t.f.node, i, &idle);
   }
   (void)answered(fd, RN_ATTACH_DONE);
   close(fd);
@@ -471,7 +471,7 @@ static void a_lost_data_plane_ends_all_but_waiting_attachments(void **state) {
   ask(fd, RN_ATTACH_HELLO, 0, "hello");
   expect_silence(fd);
   fake_apps_serve(&t);
-  rn_apps_serving(t.apps);
+  rn_feature_apps.serving(&t.f.node);
   who = mapped(RN_ATTACH_MAP);
   say_map(who, RN_ATTACH_MAPPED, RN_OK);
   all_do(&who, RN_MSG_APP_OPEN, RN_APP_OPENED);
@@ -487,7 +487,7 @@ static void a_new_control_process_waits_until_no_lcore_looks_at_old_memory(void 
   fake_apps_lose(&t);
   t.f.node.adopted = true;
   fake_apps_serve(&t);
-  rn_apps_serving(t.apps);
+  rn_feature_apps.serving(&t.f.node);
   int fd = dial();
   ask(fd, RN_ATTACH_HELLO, 0, "hello");
   for (uint32_t i = 0; i < FAKE_LCORES; i++) {
@@ -495,7 +495,7 @@ static void a_new_control_process_waits_until_no_lcore_looks_at_old_memory(void 
     size_t len, no_fds = 0;
     assert_int_equal(rn_sys_recv(t.maps, &none, sizeof(none), &len, NULL, &no_fds), RN_ERR_AGAIN);
     end.apps_end.job = told(i, RN_MSG_APPS).apps.job;
-    rn_apps_on_message(t.apps, i, &end);
+    rn_feature_apps.message(&t.f.node, i, &end);
   }
   (void)mapped(RN_ATTACH_UNMAP_ALL);
   (void)mapped(RN_ATTACH_MAP);
@@ -506,7 +506,7 @@ static void a_new_control_process_waits_until_no_lcore_looks_at_old_memory(void 
 static void upgrade_control(void) {
   struct rn_msg end = { .type = RN_MSG_APPS_END };
   int parcel[RN_PARENT_PARCEL_FDS];
-  assert_true(rn_apps_pause(t.apps));
+  assert_true(rn_feature_apps.pause(&t.f.node));
   assert_int_equal(rn_parcel_pack(&t.f.node, parcel), RN_OK);
   fake_apps_fini(&t);
   fake_apps_init(&t);
@@ -519,11 +519,11 @@ static void upgrade_control(void) {
   close(parcel[1]);
   t.f.node.adopted = true;
   fake_apps_serve(&t);
-  rn_apps_serving(t.apps);
+  rn_feature_apps.serving(&t.f.node);
   for (uint32_t i = 0; i < FAKE_LCORES; i++)
     end.apps_end.job = told(i, RN_MSG_APPS).apps.job;
   for (uint32_t i = 0; i < FAKE_LCORES; i++)
-    rn_apps_on_message(t.apps, i, &end);
+    rn_feature_apps.message(&t.f.node, i, &end);
   (void)mapped(RN_ATTACH_UNMAP_ALL);
   rn_parcel_close(&t.f.node.parcel);
 }
@@ -543,7 +543,7 @@ static void an_attachment_outlasts_an_upgrade(void **state) {
   struct rn_msg idle = { .type = RN_MSG_APP_IDLE, .app_idle = { who.app, who.generation } };
   for (uint32_t i = 0; i < FAKE_LCORES; i++) {
     assert_int_equal(told(i, RN_MSG_APP_LEAVE).app_leave.generation, who.generation);
-    rn_apps_on_message(t.apps, i, &idle);
+    rn_feature_apps.message(&t.f.node, i, &idle);
   }
   (void)answered(fd, RN_ATTACH_DONE);
   close(fd);
@@ -556,7 +556,7 @@ static void an_upgrade_waits_for_answers_of_lcores_and_reads_no_request(void **s
   struct rn_attach_map who;
   const int fd = attach(&who);
   ask(fd, RN_ATTACH_SERVE, 1, "greet");
-  assert_false(rn_apps_pause(t.apps));
+  assert_false(rn_feature_apps.pause(&t.f.node));
   all_do(&who, RN_MSG_APP_SERVE, 1);
   (void)answered(fd, RN_ATTACH_DONE);
   ask(fd, RN_ATTACH_FORGET, 1, "");
@@ -591,7 +591,7 @@ static void statistics_are_summed_over_lcores(void **state) {
   struct rn_msg m = { .type = RN_MSG_APP }, end = { .type = RN_MSG_APPS_END };
   int fd = attach(&who);
   serves(fd, &who, 0, "greet");
-  rn_apps_second(t.apps);
+  rn_feature_apps.tick(&t.f.node, 0);
   for (uint32_t i = 0; i < FAKE_LCORES; i++) {
     const uint32_t job = told(i, RN_MSG_APPS).apps.job;
     m.app = (struct rn_msg_app){ .job = job,
@@ -602,9 +602,9 @@ static void statistics_are_summed_over_lcores(void **state) {
                                  .full = 1,
                                  .p50_ns = 1000 * (i + 1),
                                  .p99_ns = 9000 - 1000 * i };
-    rn_apps_on_message(t.apps, i, &m);
+    rn_feature_apps.message(&t.f.node, i, &m);
     end.apps_end = (struct rn_msg_apps_end){ job, 4 };
-    rn_apps_on_message(t.apps, i, &end);
+    rn_feature_apps.message(&t.f.node, i, &end);
   }
   listed("\"calls\":30,");
   listed("\"in_flight\":4,");

@@ -190,7 +190,7 @@ static void a_turn_does_not_read_a_whole_ring_of_large_frames(void **state) {
     push_frame(0, 2000);
   rn_capture_turn(n, 1);
   assert_in_range(reader.len, 1u << 20, 1100000);
-  rn_capture_lost(n);
+  rn_feature_capture.lost(n);
   assert_int_equal(reader.result.end, RN_CAPTURE_BY_DATAPLANE);
   assert_int_equal(reader.result.frames, 1800);
   assert_false(rn_capture_turn(n, 1));

@@ -48,11 +48,11 @@ static void answers_without_end_are_not_kept(void **state) {
                             .gossip_came = { .id = 12345, .status = RN_ERR_TIMEOUT } };
   const uint64_t *late = &t.f.node.stats.gossip_late;
   for (uint32_t i = 0; i < 20000 && *late == 0; i++)
-    rn_membership_on_message(t.f.node.gossip, 0, &m);
+    rn_membership_on_message(&t.f.node, 0, &m);
   assert_int_equal(*late, 1);
   for (uint32_t i = 0; i < 100; i++) /* handles some answers, so there is room again */
     uv_run(&t.loop, UV_RUN_NOWAIT);
-  rn_membership_on_message(t.f.node.gossip, 0, &m);
+  rn_membership_on_message(&t.f.node, 0, &m);
   assert_int_equal(*late, 1);
 }
 
@@ -74,9 +74,9 @@ static void the_state_file_is_written_again_after_an_error(void **state) {
   };
   assert_int_equal(rn_membership_tag_set(t.f.node.gossip, "zone", "z1"), RN_OK);
   assert_true(is_saved());
-  assert_int_equal(rn_node_on_parent(&t.f.node, &failed), RN_OK);
+  assert_int_equal(rn_node_on_parent(&t.f.node, &failed, NULL, 0), RN_OK);
   usleep(RN_STATE_PAUSE_MIN_NS / 1000 + 10000);
-  rn_membership_second(t.f.node.gossip);
+  rn_membership_second(&t.f.node, rn_sys_now_ns());
   assert_true(is_saved());
   assert_false(is_saved());
 }

@@ -336,7 +336,7 @@ static void another_data_plane_counts_from_zero(void **state) {
 static void sample(uint64_t now_ns) {
   fake_node_publish(&f, now_ns);
   rn_node_sample(&f.node, false);
-  rn_rates_sample(&f.node.rates, &f.node, now_ns);
+  rn_feature_rates.tick(&f.node, now_ns);
 }
 
 static void rates_are_of_the_time_between_two_samples(void **state) {

@@ -2,6 +2,7 @@
 #include "node_fix.h"
 
 #include "control/members/membership.h"
+#include "control/members/state_file.h"
 
 static void ask_signature(struct fix *f, uint32_t lcore, uint64_t job, uint16_t scheme) {
   const struct rn_topo_blobs texts = rn_topo_texts(&f->view);
@@ -83,7 +84,7 @@ static void signature_for_a_data_plane_that_ended_is_dropped(void **state) {
   ask_signature(f, 0, 5, 0x0804);
   rn_node_drain(&f->node);
   const struct rn_parent_msg ended = { .type = RN_PARENT_ENDED, .status = 9, .starts = 1 };
-  assert_int_equal(rn_node_on_parent(&f->node, &ended), RN_OK);
+  assert_int_equal(rn_node_on_parent(&f->node, &ended, NULL, 0), RN_OK);
   drop_dataplane(f);
   (void)expect(f, RN_PARENT_START);
   attach(f);
@@ -213,7 +214,7 @@ static void ends_a_data_plane_that_serves_something_else(void **state) {
   (void)expect(f, RN_PARENT_STOP);
   assert_int_equal(f->node.state, RN_NODE_NONE);
   const struct rn_parent_msg ended = { .type = RN_PARENT_ENDED, .starts = 1 };
-  assert_int_equal(rn_node_on_parent(&f->node, &ended), RN_OK);
+  assert_int_equal(rn_node_on_parent(&f->node, &ended, NULL, 0), RN_OK);
   (void)expect(f, RN_PARENT_START);
   for (int i = 0; i < 4; i++)
     close(fds[i]);
@@ -247,7 +248,7 @@ static void shutdown_reaches_every_lcore_and_nothing_is_started_again(void **sta
   const struct rn_parent_msg shutdown = { .type = RN_PARENT_SHUTDOWN, .within_ms = 1500 };
   const struct rn_parent_msg ended = { .type = RN_PARENT_ENDED, .starts = 1 };
   publish_calls(f, 0, 0); /* from before the drain: does not count */
-  assert_int_equal(rn_node_on_parent(&f->node, &shutdown), RN_OK);
+  assert_int_equal(rn_node_on_parent(&f->node, &shutdown, NULL, 0), RN_OK);
   for (uint32_t i = 0; i < 2; i++) {
     assert_int_equal(rn_msg_pop(&f->rx[i], RN_MSG_TO_LCORE, &m), RN_OK);
     assert_int_equal(m.type, RN_MSG_CTL_DRAIN);
@@ -264,7 +265,7 @@ static void shutdown_reaches_every_lcore_and_nothing_is_started_again(void **sta
   }
   assert_int_equal(expect(f, RN_PARENT_DRAINING).arg, 30000);
   assert_int_equal(expect(f, RN_PARENT_DRAINING).arg, 0);
-  assert_int_equal(rn_node_on_parent(&f->node, &ended), RN_OK);
+  assert_int_equal(rn_node_on_parent(&f->node, &ended, NULL, 0), RN_OK);
   expect_nothing(f);
   fix_free(f);
 }
@@ -291,7 +292,7 @@ static void an_lcore_with_a_full_ring_is_told_of_the_drain_later(void **state) {
   const struct rn_parent_msg shutdown = { .type = RN_PARENT_SHUTDOWN, .within_ms = 1500 };
   publish_calls(f, 0, 1);
   fill_ring(f, 0);
-  assert_int_equal(rn_node_on_parent(&f->node, &shutdown), RN_OK);
+  assert_int_equal(rn_node_on_parent(&f->node, &shutdown, NULL, 0), RN_OK);
   assert_int_equal(read_ring(f, 0, RN_MSG_CTL_DRAIN), 0);
   assert_int_equal(read_ring(f, 1, RN_MSG_CTL_DRAIN), 1);
   for (int i = 0; i < 2; i++)
@@ -316,7 +317,7 @@ static void an_lcore_with_a_full_ring_gets_our_entry_later(void **state) {
   assert_int_equal(read_ring(f, 0, RN_MSG_GOSSIP_SELF), 0);
   assert_int_equal(read_ring(f, 1, RN_MSG_GOSSIP_SELF), 1);
   for (int i = 0; i < 2; i++)
-    rn_membership_second(f->node.gossip);
+    rn_membership_second(&f->node, rn_sys_now_ns());
   assert_int_equal(read_ring(f, 0, RN_MSG_GOSSIP_SELF), 1);
   assert_int_equal(read_ring(f, 1, RN_MSG_GOSSIP_SELF), 0);
   uv_walk(&f->loop, close_handle, NULL);
@@ -333,9 +334,9 @@ static void unfinished_calls_get_the_drain_timeout(void **state) {
   f->node.cfg = &cfg;
   const struct rn_parent_msg shutdown = { .type = RN_PARENT_SHUTDOWN, .within_ms = 1500 };
   publish_calls(f, 0, 1);
-  assert_int_equal(rn_node_on_parent(&f->node, &shutdown), RN_OK);
+  assert_int_equal(rn_node_on_parent(&f->node, &shutdown, NULL, 0), RN_OK);
   /* a repeated request changes nothing */
-  assert_int_equal(rn_node_on_parent(&f->node, &shutdown), RN_OK);
+  assert_int_equal(rn_node_on_parent(&f->node, &shutdown, NULL, 0), RN_OK);
   publish_calls(f, 1, 1);
   assert_int_equal(rn_msg_pop(&f->rx[0], RN_MSG_TO_LCORE, &m), RN_OK);
   rn_drain_tick(&f->node);
@@ -357,7 +358,7 @@ static void lcores_that_stand_still_are_not_waited_for(void **state) {
   const struct rn_parent_msg shutdown = { .type = RN_PARENT_SHUTDOWN, .within_ms = 1500 };
   for (uint32_t i = 0; i < 2; i++)
     rn_stats_publish(rn_topo_stats(&f->view, i), &s, rn_sys_now_ns() - 2 * RN_NS_PER_S);
-  assert_int_equal(rn_node_on_parent(&f->node, &shutdown), RN_OK);
+  assert_int_equal(rn_node_on_parent(&f->node, &shutdown, NULL, 0), RN_OK);
   assert_int_equal(rn_msg_pop(&f->rx[0], RN_MSG_TO_LCORE, &m), RN_OK);
   assert_int_equal(m.type, RN_MSG_CTL_DRAIN);
   assert_int_equal(rn_msg_pop(&f->rx[0], RN_MSG_TO_LCORE, &m), RN_OK);
@@ -375,7 +376,7 @@ static void gives_up_when_rpcnetd_cannot_start_it(void **state) {
   node_make(f);
   assert_int_equal(node_init(f, &hello, NULL, 0), RN_OK);
   (void)expect(f, RN_PARENT_START);
-  assert_int_equal(rn_node_on_parent(&f->node, &no), RN_ERR_SYS);
+  assert_int_equal(rn_node_on_parent(&f->node, &no, NULL, 0), RN_ERR_SYS);
   fix_free(f);
 }
 
@@ -404,7 +405,7 @@ static void state_is_saved_one_at_a_time(void **state) {
     assert_memory_equal(text, "abc", 3);
     assert_int_equal(rn_node_save(&f->node, "abc", 3), RN_ERR_AGAIN);
     expect_nothing(f);
-    assert_int_equal(rn_node_on_parent(&f->node, &saved), RN_OK);
+    assert_int_equal(rn_node_on_parent(&f->node, &saved, NULL, 0), RN_OK);
     saved.status = RN_ERR_SYS; /* a failure is logged; then control may save again */
     snprintf(saved.text, sizeof(saved.text), "no space left");
     drop_dataplane(f);
@@ -412,8 +413,58 @@ static void state_is_saved_one_at_a_time(void **state) {
   fix_free(f);
 }
 
+static char heard[128];
+
+static void hear(const char *word) { strcat(heard, word); }
+static void hear_lost(struct rn_node *n) { hear(n->view.base != NULL ? "lost " : "unmapped "); }
+static void hear_first_end(struct rn_node *n) {
+  hear(n->view.base != NULL ? "first " : "unmapped ");
+}
+static void hear_last_end(struct rn_node *n) { hear(n->view.base != NULL ? "last " : "unmapped "); }
+
+static void hear_lcore(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m) {
+  (void)n;
+  hear(lcore_idx == 1 && m->type == RN_MSG_APPS_END ? "message " : "unwanted ");
+}
+
+static void hear_reply(struct rn_node *n, const struct rn_parent_msg *m, int fd) {
+  (void)n;
+  hear(m->arg == RN_PARENT_SAVE && fd == -1 ? "reply " : "unwanted ");
+}
+
+static void features_get_what_they_want_and_end_in_reverse_order(void **state) {
+  (void)state;
+  static const struct rn_feature first = { .fini = hear_first_end,
+                                           .lost = hear_lost,
+                                           .messages = RN_FEATURE_WANTS(APPS_END),
+                                           .message = hear_lcore };
+  static const struct rn_feature last = { .fini = hear_last_end,
+                                          .replies = RN_FEATURE_WANTS_PARENT(SAVE),
+                                          .reply = hear_reply };
+  static const struct rn_feature *const list[] = { &first, &rn_feature_reload, &last, NULL };
+  struct fix *f = serving("EC", 0, "P-256");
+  f->node.features = list;
+  assert_int_equal(rn_msg_push(&f->tx[1], RN_MSG_APPS_END, &(struct rn_msg_apps_end){ 0 }, NULL, 0),
+                   RN_OK);
+  assert_int_equal(
+      rn_msg_push(&f->tx[1], RN_MSG_KEYS_DONE, &(struct rn_msg_keys_done){ 0 }, NULL, 0), RN_OK);
+  rn_node_drain(&f->node);
+  assert_int_equal(f->node.stats.ring_corrupt, 1); /* no feature wants KEYS_DONE */
+  const struct rn_parent_msg said[] = {
+    { .type = RN_PARENT_REPLY, .arg = RN_PARENT_ROTATE },
+    { .type = RN_PARENT_REPLY, .arg = RN_PARENT_SAVE + 64 },
+    { .type = RN_PARENT_REPLY, .arg = RN_PARENT_SAVE },
+    { .type = RN_PARENT_ENDED },
+  };
+  for (size_t i = 0; i < sizeof(said) / sizeof(said[0]); i++)
+    assert_int_equal(rn_node_on_parent(&f->node, &said[i], NULL, 0), RN_OK);
+  fix_free(f);
+  assert_string_equal(heard, "message reply lost last first ");
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
+    cmocka_unit_test(features_get_what_they_want_and_end_in_reverse_order),
     cmocka_unit_test(serves_once_every_lcore_is_ready),
     cmocka_unit_test(signature_returns_to_the_lcore_that_asked),
     cmocka_unit_test(queue_of_slow_signatures_is_bounded),

@@ -52,7 +52,7 @@ static void offer(struct fix *f, const struct pem_pair *p) {
   const struct rn_parent_msg m = { .type = RN_PARENT_OFFER, .arg = 3 };
   assert_int_equal(lseek(p->cert_fd, 0, SEEK_SET) | lseek(p->key_fd, 0, SEEK_SET), 0);
   const int fds[] = { dup(p->cert_fd), dup(p->key_fd) };
-  rn_reload_offer(&f->node, &m, fds, 2);
+  rn_feature_reload.parent(&f->node, &m, fds, 2);
   assert_int_equal(fcntl(fds[0], F_GETFD), -1);
 }
 
@@ -166,10 +166,10 @@ static void every_lcore_is_ready_before_one_uses_it(void **state) {
 
   /* Handshakes that have shown the old certificate still get their signatures, for a while. */
   assert_true(signs(f, &p, f->keys) && signs(f, &p, keys));
-  rn_reload_tick(&f->node, after_s(14));
+  rn_feature_reload.tick(&f->node, after_s(14));
   expect_nothing(f);
   assert_true(signs(f, &p, f->keys));
-  rn_reload_tick(&f->node, after_s(16));
+  rn_feature_reload.tick(&f->node, after_s(16));
   assert_int_equal(hear(f, RN_PARENT_TAKEN).arg, 1);
   assert_false(signs(f, &p, f->keys));
   assert_true(signs(f, &p, keys));
@@ -193,7 +193,7 @@ static void no_lcore_changes_if_one_cannot(void **state) {
   assert_int_equal(f->node.stats.certs_renewed, 0);
   assert_string_equal(f->node.reload.reported, "lcore 1: not this one");
   assert_true(signs(f, &p, f->keys));
-  rn_reload_tick(&f->node, after_s(16));
+  rn_feature_reload.tick(&f->node, after_s(16));
   assert_int_equal(hear(f, RN_PARENT_TAKEN).arg, 0);
   assert_null(f->node.reload.old.keys);
   /* Next time the lcore accepts the files. */
@@ -241,7 +241,7 @@ static void control_may_be_killed_at_each_step(void **state) {
     assert_int_equal(f->settings[0], new);
     assert_int_equal(f->settings[1], new);
     (void)hear(f, RN_PARENT_READY);
-    rn_reload_tick(&f->node, after_s(16));
+    rn_feature_reload.tick(&f->node, after_s(16));
     assert_int_equal(hear(f, RN_PARENT_TAKEN).arg, 1);
     fix_free(f);
   }
@@ -261,7 +261,7 @@ static void a_data_plane_that_dies_comes_back_with_them(void **state) {
     offer(f, &next);
     p.left = died;
     play(f, &p);
-    assert_int_equal(rn_node_on_parent(&f->node, &ended), RN_OK);
+    assert_int_equal(rn_node_on_parent(&f->node, &ended, NULL, 0), RN_OK);
     drop_dataplane(f);
     (void)expect(f, RN_PARENT_START);
     attach(f);
@@ -305,7 +305,7 @@ static void lcores_get_the_certificates_of_control(void **state) {
   assert_int_equal(f->settings[0], version_of(f, f->keys));
   assert_int_equal(f->settings[1], f->settings[0]);
   (void)hear(f, RN_PARENT_READY);
-  rn_reload_tick(&f->node, after_s(1));
+  rn_feature_reload.tick(&f->node, after_s(1));
   expect_nothing(f); /* nothing was offered */
   assert_int_equal(f->node.reload.step, RN_RELOAD_IDLE);
   fix_free(f);
@@ -341,7 +341,7 @@ static void files_with_the_same_content_are_no_news(void **state) {
   struct lcores p = all_well;
   offer(f, &next);
   play(f, &p);
-  rn_reload_tick(&f->node, after_s(16));
+  rn_feature_reload.tick(&f->node, after_s(16));
   assert_int_equal(hear(f, RN_PARENT_TAKEN).arg, 1);
   offer(f, &next);
   assert_int_equal(hear(f, RN_PARENT_TAKEN).arg, 1);
@@ -364,13 +364,13 @@ static void a_lost_message_is_repeated(void **state) {
     if (i == 1)
       assert_int_equal(rn_msg_pop(&f->rx[1], RN_MSG_TO_LCORE, &m), RN_OK);
     rn_ring_release(&f->rx[i]);
-    rn_reload_tick(&f->node, after_s(0));
+    rn_feature_reload.tick(&f->node, after_s(0));
     p.left = 1;
     play(f, &p);
   }
   p.left = UINT32_MAX;
   for (int i = 0; i < 3; i++) {
-    rn_reload_tick(&f->node, after_s(0));
+    rn_feature_reload.tick(&f->node, after_s(0));
     play(f, &p);
   }
   assert_int_equal(f->node.reload.step, RN_RELOAD_FADE);
@@ -391,18 +391,18 @@ static void a_silent_lcore_is_not_waited_for(void **state) {
     p.left = heard; /* all pieces, and one USE */
     offer(f, &next);
     play(f, &p);
-    rn_reload_tick(&f->node, after_s(4));
+    rn_feature_reload.tick(&f->node, after_s(4));
     play(f, &p);
     expect_nothing(f);
-    rn_reload_tick(&f->node, after_s(6));
-    rn_reload_tick(&f->node, after_s(60));
+    rn_feature_reload.tick(&f->node, after_s(6));
+    rn_feature_reload.tick(&f->node, after_s(60));
     assert_int_equal(hear(f, RN_PARENT_TAKEN).arg, heard >= 2 * pieces);
     assert_null(f->node.reload.old.keys);
     assert_int_equal(f->node.stats.certs_wrong, heard < 2 * pieces);
     /* The lcore answers again. */
     p.left = UINT32_MAX;
     for (int i = 0; i < 3; i++) {
-      rn_reload_tick(&f->node, after_s(0));
+      rn_feature_reload.tick(&f->node, after_s(0));
       play(f, &p);
     }
     assert_int_equal(f->settings[0], f->settings[1]);
@@ -421,7 +421,7 @@ static void an_offer_ends_a_correction_that_fails(void **state) {
   p.refusing = 1;
   f->node.lcores[1].settings = 1;
   for (int i = 0; i < 3; i++) {
-    rn_reload_tick(&f->node, after_s(0));
+    rn_feature_reload.tick(&f->node, after_s(0));
     play(f, &p);
   }
   assert_int_equal(f->node.reload.step, RN_RELOAD_READ);
@@ -439,7 +439,7 @@ static void a_file_that_cannot_be_opened_is_named_once(void **state) {
   struct fix *f = serving("EC", 0, "P-256");
   const struct rn_parent_msg m = { .type = RN_PARENT_OFFER, .text = "a: no permission" };
   for (int i = 0; i < 3; i++) {
-    rn_reload_offer(&f->node, &m, NULL, 0);
+    rn_feature_reload.parent(&f->node, &m, NULL, 0);
     assert_int_equal(f->node.stats.certs_refused, 1);
     assert_int_equal(f->node.stats.certs_wrong, 1);
   }
@@ -460,7 +460,7 @@ static void offer_config(struct fix *f, const struct pem_pair *p, const char *te
   const int config_fd = pem_file(text, strlen(text));
   assert_int_equal(lseek(p->cert_fd, 0, SEEK_SET) | lseek(p->key_fd, 0, SEEK_SET), 0);
   const int fds[] = { dup(p->cert_fd), dup(p->key_fd), config_fd };
-  rn_reload_offer(&f->node, &m, fds, 3);
+  rn_feature_reload.parent(&f->node, &m, fds, 3);
   assert_int_equal(fcntl(config_fd, F_GETFD), -1);
 }
 
@@ -491,7 +491,7 @@ static bool renews(struct fix *f, const struct pem_cert *const chain[], struct a
   ask(f, a, false);
   offer_config(f, &files, NODE, 0);
   play(f, &p);
-  rn_reload_tick(&f->node, after_s(16));
+  rn_feature_reload.tick(&f->node, after_s(16));
   pem_pair_close(&files);
   return hear(f, RN_PARENT_TAKEN).arg == RN_PARENT_IN_USE;
 }
@@ -537,7 +537,7 @@ static void lcores_and_control_take_another_configuration(void **state) {
   struct answer a = { 0 };
   offer(f, &own); /* so that later offers have the certificate in use */
   play(f, &p);
-  rn_reload_tick(&f->node, after_s(16));
+  rn_feature_reload.tick(&f->node, after_s(16));
   assert_int_equal(hear(f, RN_PARENT_TAKEN).arg, RN_PARENT_IN_USE);
   ask(f, &a, true);
   offer_config(f, &own, NODE "quic: {max_idle_timeout: 1m}\n", RN_PARENT_OFFER_LOOK);
@@ -582,7 +582,7 @@ static void a_configuration_that_an_lcore_refuses_changes_nothing(void **state) 
   assert_int_equal(f->settings[1], old);
   assert_int_equal(f->node.cfg->quic.max_idle_timeout_ns, timeout_ns);
   assert_int_equal(f->node.stats.config_refused, 1);
-  rn_reload_tick(&f->node, after_s(16));
+  rn_feature_reload.tick(&f->node, after_s(16));
   assert_int_equal(hear(f, RN_PARENT_TAKEN).arg, RN_PARENT_REFUSED);
   pem_pair_close(&next);
   fix_free(f);
@@ -599,7 +599,7 @@ static void a_slow_signature_keeps_its_key(void **state) {
   assert_int_equal(f->node.signer.queued, 1);
   offer(f, &next);
   play(f, &p);
-  rn_reload_tick(&f->node, after_s(16));
+  rn_feature_reload.tick(&f->node, after_s(16));
   rn_keys_free(f->keys); /* now only the signing job holds the key */
   f->keys = rn_keys_hold(f->node.certs.keys);
   while (f->node.signer.queued > 0)

@@ -6,7 +6,7 @@ static void newest_epoch_is_used_once_all_know_it(void **state) {
   struct fix *f = serving("EC", 0, "P-256");
   struct rn_secrets *s = &f->node.secrets;
   s->of[s->count++] = (struct rn_secret_epoch){ .epoch = 9, .bytes = { 1 } };
-  rn_secrets_publish(&f->node);
+  rn_feature_secrets.serving(&f->node);
   (void)answer_keys(f, 0, RN_OK);
   (void)answer_keys(f, 0, RN_OK);
   (void)answer_keys(f, 1, RN_OK);
@@ -18,13 +18,13 @@ static void newest_epoch_is_used_once_all_know_it(void **state) {
   /* A lost message is repeated, but only to lcores that have not answered. */
   assert_int_equal(answer_keys(f, 0, RN_OK).step, RN_MSG_KEYS_USE);
   assert_int_equal(rn_msg_pop(&f->rx[1], RN_MSG_TO_LCORE, &m), RN_OK);
-  rn_secrets_tick(&f->node);
+  rn_feature_secrets.tick(&f->node, 0);
   const struct rn_msg_keys use = answer_keys(f, 1, RN_OK);
   assert_int_equal(use.epoch, 9);
   assert_int_equal(use.oldest, 3); /* only seven epochs can be told apart */
   assert_int_equal(f->node.lcores[1].key_epoch, 9);
   expect_silence(f);
-  rn_secrets_tick(&f->node);
+  rn_feature_secrets.tick(&f->node, 0);
   expect_silence(f);
   drop_dataplane(f);
   fix_free(f);
@@ -48,7 +48,7 @@ static void the_client_of_a_rotation_learns_its_end(void **state) {
   struct rn_parent_msg reply = {
     .type = RN_PARENT_REPLY, .arg = RN_PARENT_ROTATE, .status = RN_ERR_SYS, .text = "no room"
   };
-  rn_secrets_on_reply(&f->node, &reply, -1);
+  rn_feature_secrets.reply(&f->node, &reply, -1);
   assert_string_equal(told, "no room");
   /* The next rotation gets further, until an lcore refuses. */
   assert_int_equal(rn_secrets_reload(&f->node, false, &who), RN_OK);
@@ -58,7 +58,7 @@ static void the_client_of_a_rotation_learns_its_end(void **state) {
   fprintf(file, "3 %064d\n", 0);
   rewind(file);
   reply = (struct rn_parent_msg){ .type = RN_PARENT_REPLY, .arg = RN_PARENT_OPEN };
-  rn_secrets_on_reply(&f->node, &reply, dup(fileno(file)));
+  rn_feature_secrets.reply(&f->node, &reply, dup(fileno(file)));
   assert_int_equal(answer_keys(f, 0, RN_ERR_LIMIT).epoch, 3);
   assert_non_null(strstr(told, "lcore 0 does not take epoch 3"));
   fclose(file);
@@ -76,7 +76,7 @@ static void refuse_secret(struct fix *f) {
   assert_int_equal(expect(f, RN_PARENT_OPEN).arg, RN_PARENT_FILE_SECRET);
   memcpy(f->fds, keep.fds, sizeof(f->fds));
   f->fd_count = keep.fd_count;
-  rn_secrets_on_reply(&f->node, &reply, -1);
+  rn_feature_secrets.reply(&f->node, &reply, -1);
 }
 
 /* The file may have changed after rpcnetd opened it. */
@@ -86,7 +86,7 @@ static void a_reload_during_a_reload_follows_it(void **state) {
   struct fix *f = serving("EC", 0, "P-256");
   snprintf(f->cfg.node.secret_file, sizeof(f->cfg.node.secret_file), "file");
   for (int i = 0; i < 3; i++)
-    assert_int_equal(rn_node_on_parent(&f->node, &reload), RN_OK);
+    assert_int_equal(rn_node_on_parent(&f->node, &reload, NULL, 0), RN_OK);
   refuse_secret(f);
   refuse_secret(f);
   expect_nothing(f);
@@ -102,12 +102,12 @@ static void a_reload_waits_for_room_in_the_channel(void **state) {
   snprintf(f->cfg.node.secret_file, sizeof(f->cfg.node.secret_file), "file");
   while (rn_sys_send(f->node.channel, &filler, sizeof(filler), NULL, 0) == RN_OK)
     ;
-  assert_int_equal(rn_node_on_parent(&f->node, &reload), RN_OK);
+  assert_int_equal(rn_node_on_parent(&f->node, &reload, NULL, 0), RN_OK);
   while (rn_sys_recv(f->parent, &m, sizeof(m), &len, NULL, &no_fds) == RN_OK)
     assert_int_equal(m.type, filler.type);
-  rn_secrets_tick(&f->node);
+  rn_feature_secrets.tick(&f->node, 0);
   refuse_secret(f);
-  rn_secrets_tick(&f->node);
+  rn_feature_secrets.tick(&f->node, 0);
   expect_nothing(f);
   fix_free(f);
 }

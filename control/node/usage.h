@@ -1,4 +1,4 @@
-/* control/monitor/usage.h: CPU time and memory of a process. */
+/* control/node/usage.h: CPU time and memory of a process. */
 #pragma once
 #include <stdint.h>
 

@@ -1,5 +1,5 @@
-/* control/monitor/usage.c */
-#include "control/monitor/usage.h"
+/* control/node/usage.c */
+#include "control/node/usage.h"
 
 #include <stdbool.h>
 #include <stdio.h>
