@@ -1,8 +1,10 @@
 """Which layer may see which: the #include lines and the calls of each."""
 import os
 import re
+from collections import Counter
+from collections.abc import Iterator
 
-from tree import code_only, line_of
+from tree import Tree, code_only, line_of
 
 # For each layer: the layers whose headers it may include, besides its own. A file's layer is the
 # longest key here that is a prefix of its path.
@@ -31,6 +33,25 @@ EDGES = {
 # These folders may include every layer, because they test the internals. Every layer may include
 # lib/schema, which has declarations only.
 FREE = {"tests", "bench"}
+
+# For each folder of control and of tools: the folders or headers of control that it may include,
+# besides its own. A folder that is not named may include none. The supervisor runs as root, so it
+# shares no code with rpcnet-control but that of config and shared.
+FEATURE_FOLDERS = {"admin", "apps", "keys", "members", "monitor"}
+OF_CONTROL = {
+    "control/supervisor": {"config", "shared", "host", "bpf"},
+    "control/resolve": {"shared"},
+    "control/host": {"config", "shared"},
+    "control/shared": {"config"},
+    **{f"control/{folder}": FEATURE_FOLDERS | {"node", "config", "shared"} for folder in FEATURE_FOLDERS | {"node"}},
+    "tools/ctl": {"config", "shared", "host"},
+    "tools/gen": {"config"},
+    "tools/bench": {"supervisor/port_attach.h"},
+}
+# The core of rpcnet-control. In struct rn_node, the members after FEATURE_STATE are not its own.
+CORE = ("control/node/node.c", "control/node/main.c", "control/node/configure.c")
+FEATURE_STATE = "the state of features"
+FOLDER_FILES_MAX = 45
 
 # Headers that sans-IO layers may include: those of the compiler and of libc that do no I/O. In such
 # layers bytes, time and randomness are arguments.
@@ -132,6 +153,64 @@ def check_includes(tree):
             if there in (None, layer, "lib/schema") or there in EDGES.get(layer, set()):
                 continue
             yield path, line_of(text, m.start()), f"{layer} may not include {target}: {there} is not below it"
+
+
+def control_includes(tree: Tree, path: str) -> Iterator[tuple[int, str]]:
+    """The line and the path of each header of control that the file includes."""
+    text = tree.read(path)
+    for m in INCLUDE.finditer(text):
+        target = resolve(tree, path, m.group(2))
+        if target is not None and target.startswith("control/"):
+            yield line_of(text, m.start()), target
+
+
+def check_programs(tree: Tree) -> Iterator[tuple[str, int, str]]:
+    """each program includes only its own part of control"""
+    for path in c_files(tree):
+        if layer_of(path) not in ("control", "tools"):
+            continue
+        folder = "/".join(os.path.dirname(path).split("/")[:2])
+        for line, target in control_includes(tree, path):
+            inner = target.removeprefix("control/")
+            if not target.startswith(folder + "/") and not {inner, inner.split("/")[0]} & OF_CONTROL.get(folder, set()):
+                yield path, line, f"{folder} may not include {target}"
+
+
+def check_features(tree: Tree) -> Iterator[tuple[str, int, str]]:
+    """the core of rpcnet-control names no feature"""
+    if not any(path.startswith("control/node/") for path in tree.paths):
+        return
+    missing = [path for path in (*CORE, "control/node/node.h", "control/node/features.def") if path not in tree.paths]
+    if missing:
+        yield missing[0], 1, "this file of the core is missing"
+        return
+    features = re.findall(r"^RN_FEATURE\((\w+), (\w+)\)", tree.read("control/node/features.def"), re.M)
+    headers = {f"control/{folder}/{name}.h" for folder, name in features} & set(tree.paths)
+    headers |= {path for path in tree.files(".h") if path.startswith("control/") and path.split("/")[1] in FEATURE_FOLDERS}
+    # node.h includes headers of features for their structures, so the core could call them without an #include.
+    names = {f"rn_feature_{name}" for _, name in features}
+    for header in headers:
+        names.update(re.findall(r"\b(rn_\w+)\(", code_only(tree.read(header))))
+    state = re.search(FEATURE_STATE + r".*?\*/(.*?)^};", tree.read("control/node/node.h"), re.M | re.S)
+    if state is None:
+        yield "control/node/node.h", 1, f'struct rn_node has no comment "{FEATURE_STATE}"'
+        return
+    members = set(re.findall(r"(\w+)(?:\[\w*\])?[;,]", code_only(state.group(1))))
+    for path in CORE:
+        for line, target in control_includes(tree, path):
+            if target in headers:
+                yield path, line, f"{target} is the header of a feature: use a hook of control/node/feature.h"
+        text = code_only(tree.read(path))
+        for m in re.finditer(r"\b(n->|node\.)?(\w+)", text):
+            if m.group(2) in (members if m.group(1) else names):
+                yield path, line_of(text, m.start()), f"{m.group()} belongs to a feature: use a hook of control/node/feature.h"
+
+
+def check_folders(tree: Tree) -> Iterator[tuple[str, int, str]]:
+    """no folder of the product has more than 45 files"""
+    for folder, count in Counter(os.path.dirname(path) for path in tree.paths if layer_of(path) not in (None, *FREE)).items():
+        if count > FOLDER_FILES_MAX:
+            yield folder, 1, f"{count} files: give a concern a folder of its own"
 
 
 def check_third_parties(tree):

@@ -1,6 +1,7 @@
 # Style and layering, one test per check, and a test of the checks themselves.
 tidy = files('tidy.py')
-foreach check : ['includes', 'third_parties', 'sans_io', 'headers', 'length', 'functions', 'text', 'markers', 'format', 'shell',
+foreach check : ['includes', 'programs', 'features', 'folders',
+                 'third_parties', 'sans_io', 'headers', 'length', 'functions', 'text', 'markers', 'format', 'shell',
                  'help', 'idioms', 'contracts', 'hosts', 'places', 'keys', 'links', 'names', 'commands', 'examples', 'results',
                  'width', 'metric_help', 'volume']
   test('tidy_' + check, python, args: [tidy, check], suite: 'tidy', timeout: 120)

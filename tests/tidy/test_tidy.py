@@ -19,6 +19,16 @@ RN_TAKES(reload, dry_run, "Only print")
 """
 HEADER = "/* {0}: for a test. */\n#pragma once\n"
 SCRIPT = "#!/usr/bin/env bash\necho 'usage: x'\necho 'example: x'\n"
+CORE = {
+    "control/node/node.c": '#include "control/node/node.h"\n\nint f(struct rn_node *n) { return n->pid; } /* rn_a_tick(n->a) */\n',
+    "control/node/main.c": "int main(void) { return rn_feature_list[0] == 0; }\n",
+    "control/node/configure.c": "int g;\n",
+    "control/node/node.h": HEADER.format("control/node/node.h") + '#include "control/apps/a.h"\n\nstruct rn_node {\n  int pid;\n'
+                           "  /* the state of features */\n  struct rn_a *a;\n};\n",
+    "control/node/features.def": "RN_FEATURE(apps, a)\nRN_FEATURE(node, b)\n",
+    "control/apps/a.h": HEADER.format("control/apps/a.h") + "\n/* Says what. */\nvoid rn_a_tick(void);\n",
+    "control/node/b.h": HEADER.format("control/node/b.h"),
+}
 
 # For each check: trees of files that the check must reject.
 WRONG = {
@@ -34,6 +44,22 @@ WRONG = {
         {"client/a.c": '#include "control/x.h"\n', "control/x.h": ""},
         {"lib/quic/a.h": '#include "tests/rn_test.h"\n', "tests/rn_test.h": ""},
     ],
+    "programs": [{f"{folder}/a.c": f'#include "control/{other}/x.h"\n', f"control/{other}/x.h": ""} for folder, other in (
+        *(("control/supervisor", part) for part in ("node", "keys", "members", "apps", "admin", "monitor", "resolve")),
+        *((f"control/{part}", "supervisor") for part in ("node", "keys", "members", "apps", "admin", "monitor", "host", "new")),
+        *((f"control/{part}", program) for part in ("config", "shared") for program in ("node", "supervisor", "resolve")),
+        ("control/resolve", "config"), ("tools/ctl/doctor", "node"), ("tools/gen", "host"), ("tools/bench", "supervisor"), ("tools/call", "config"),
+    )],
+    "features": [CORE | change for change in (
+        {"control/node/node.c": '#include "control/apps/a.h"\n'},
+        {"control/node/main.c": '#include "control/node/b.h"\n'},
+        {"control/node/configure.c": "void f(void) { rn_a_tick(); }\n"},
+        {"control/node/main.c": "void f(void) { rn_feature_b.tick(); }\n"},
+        {"control/node/node.c": "void f(struct rn_node *n) { n->a = 0; }\n"},
+        {"control/node/main.c": "void f(void) { node.a = 0; }\n"},
+        {"control/node/node.h": "struct rn_node {\n  int pid;\n};\n"},
+    )] + [{"control/node/node.c": ""}],
+    "folders": [{f"{folder}/{i}.c": "" for i in range(46)} for folder in ("control/node", "lib/util", "tools")],
     "third_parties": [
         {"control/a.c": "#include <rte_mbuf.h>\n"},
         {"lib/quic/a.c": "#include <rte_cycles.h>\n"},
@@ -129,6 +155,10 @@ WRONG = {
 }
 
 RIGHT = {
+    **CORE,
+    **{f"{folder}/{i}.txt": "a\n" for folder, count in (("control/config", 45), ("tests/unit", 46)) for i in range(count)},
+    "control/shared/s.h": HEADER.format("control/shared/s.h"),
+    "control/supervisor/s.c": '#include "control/shared/s.h"\n',
     "lib/util/a.h": HEADER.format("lib/util/a.h") + '#include <stdint.h>\n\n/* Says what. */\nint rn_a(int b);\nint rn_b(int b);\n\n'
                     "int rn_c(void); /* beside it */\n",
     "lib/util/a.c": '#include "util/a.h"\n\n/* malloc(3) in a comment, "free(" in a text */\nint rn_a(int b) { return rn_c("open("); }\n',
