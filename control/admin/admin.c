@@ -121,9 +121,7 @@ static void on_written(uv_write_t *req, int status) {
   free_text(c, w->text, w->len);
   free(w);
   c->writes--;
-  if (status != 0)
-    close_client(c);
-  else if (c->ending && c->writes == 0)
+  if (status != 0 || (c->ending && c->writes == 0))
     close_client(c);
 }
 
@@ -198,17 +196,10 @@ struct rn_node *rn_admin_node(struct rn_admin_client *c) { return c->admin->node
 
 /* ---- requests ---- */
 
-static void on_status(struct rn_admin_client *c, yyjson_val *request) {
-  (void)request;
+/* Answers with the text that `json_of` makes. */
+static void answer_with(struct rn_admin_client *c, char *(*json_of)(struct rn_node *, size_t *)) {
   size_t len = 0;
-  char *json = rn_status_json(c->admin->node, &len);
-  rn_admin_answer(c, json, len);
-}
-
-static void on_stats(struct rn_admin_client *c, yyjson_val *request) {
-  (void)request;
-  size_t len = 0;
-  char *json = rn_stats_json(c->admin->node, &len);
+  char *json = json_of(c->admin->node, &len);
   rn_admin_answer(c, json, len);
 }
 
@@ -229,13 +220,6 @@ static void on_trace(struct rn_admin_client *c, yyjson_val *request) {
   }
   char *json = rn_inspect_traces_json(c->admin->node, after, count,
                                       rn_admin_number(request, "count", TRACES_DEFAULT), &len);
-  rn_admin_answer(c, json, len);
-}
-
-static void on_turns(struct rn_admin_client *c, yyjson_val *request) {
-  (void)request;
-  size_t len = 0;
-  char *json = rn_inspect_turns_json(c->admin->node, &len);
   rn_admin_answer(c, json, len);
 }
 
@@ -305,14 +289,10 @@ static void on_qlog(struct rn_admin_client *c, yyjson_val *request) {
 /* ---- the secret ---- */
 
 static void on_secrets_done(void *arg, const char *error) {
-  struct rn_admin_client *c = arg;
-  size_t len = 0;
-  if (error != NULL) {
-    rn_admin_error(c, error);
-    return;
-  }
-  char *json = rn_secrets_json(c->admin->node, &len);
-  rn_admin_answer(c, json, len);
+  if (error != NULL)
+    rn_admin_error(arg, error);
+  else
+    answer_with(arg, rn_secrets_json);
 }
 
 static void on_secrets(struct rn_admin_client *c, yyjson_val *request) {
@@ -352,26 +332,19 @@ static void on_reload(struct rn_admin_client *c, yyjson_val *request) {
     rn_admin_error(c, "another reload is under way, or a certificate is being renewed: try again");
 }
 
-static void on_apps(struct rn_admin_client *c, yyjson_val *request) {
-  (void)request;
-  size_t len = 0;
-  char *json = rn_apps_json(c->admin->node->apps, &len);
-  rn_admin_answer(c, json, len);
-}
-
 static const struct rn_admin_request requests[] = {
-  { "status", on_status },
-  { "stats", on_stats },
-  { "trace", on_trace },
-  { "connections", on_connections },
-  { "qlog", on_qlog },
-  { "secrets", on_secrets },
-  { "apps", on_apps },
-  { "turns", on_turns },
-  { "reload", on_reload },
-  { "capture", rn_admin_capture },
-  { "upgrade", rn_admin_upgrade },
-  { NULL, NULL },
+  { "status", .json_of = rn_status_json },
+  { "stats", .json_of = rn_stats_json },
+  { "trace", .run = on_trace },
+  { "connections", .run = on_connections },
+  { "qlog", .run = on_qlog },
+  { "secrets", .run = on_secrets },
+  { "apps", .json_of = rn_apps_json },
+  { "turns", .json_of = rn_inspect_turns_json },
+  { "reload", .run = on_reload },
+  { "capture", .run = rn_admin_capture },
+  { "upgrade", .run = rn_admin_upgrade },
+  { 0 },
 };
 const struct rn_admin_request *const rn_admin_tables[] = { requests, rn_admin_block_requests,
                                                            rn_admin_cluster_requests,
@@ -408,7 +381,9 @@ static void respond(struct rn_admin_client *c, size_t line_len) {
   const char *name = yyjson_get_str(yyjson_obj_get(root, "request"));
   const struct rn_admin_request *found = name != NULL ? admin_find(name) : NULL;
   c->admin->node->stats.admin_requests++;
-  if (found != NULL)
+  if (found != NULL && found->json_of != NULL)
+    answer_with(c, found->json_of);
+  else if (found != NULL)
     found->run(c, root);
   else
     unknown(c, name != NULL);

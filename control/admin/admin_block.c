@@ -162,7 +162,7 @@ static void on_block(struct rn_admin_client *c, yyjson_val *request) {
     rn_admin_error(c, "block: action must be add or del");
 }
 
-const struct rn_admin_request rn_admin_block_requests[] = { { "block", on_block }, { NULL, NULL } };
+const struct rn_admin_request rn_admin_block_requests[] = { { "block", .run = on_block }, { 0 } };
 
 /* Maps the block list. rpcnetd keeps its memory, so the list outlives each control process. */
 static int open_blocks(struct rn_node *n, struct rn_startup *s) {

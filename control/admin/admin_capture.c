@@ -32,13 +32,11 @@ static void capture_done(void *arg, const struct rn_capture_result *r) {
   static const uint8_t no_block[8];
   yyjson_mut_val *o;
   yyjson_mut_doc *doc = rn_status_answer(&o);
-  if (doc != NULL) {
-    yyjson_mut_obj_add_str(doc, o, "ended_by", ends[r->end]);
-    yyjson_mut_obj_add_uint(doc, o, "frames", r->frames);
-    yyjson_mut_obj_add_uint(doc, o, "frames_lost", r->frames_lost);
-    yyjson_mut_obj_add_uint(doc, o, "secrets", r->secrets);
-    yyjson_mut_obj_add_uint(doc, o, "secrets_lost", r->secrets_lost);
-  }
+  yyjson_mut_obj_add_str(doc, o, "ended_by", ends[r->end]);
+  yyjson_mut_obj_add_uint(doc, o, "frames", r->frames);
+  yyjson_mut_obj_add_uint(doc, o, "frames_lost", r->frames_lost);
+  yyjson_mut_obj_add_uint(doc, o, "secrets", r->secrets);
+  yyjson_mut_obj_add_uint(doc, o, "secrets_lost", r->secrets_lost);
   rn_admin_stream(arg, no_block, sizeof(no_block));
   rn_admin_stream_end(arg, doc);
 }

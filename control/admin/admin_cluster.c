@@ -30,36 +30,17 @@ static struct rn_cluster *cluster_of(struct rn_admin_client *c) {
   return cluster;
 }
 
-static void add_text(yyjson_mut_doc *doc, yyjson_mut_val *obj, struct rn_bin_str key,
-                     struct rn_bin_str value) {
-  yyjson_mut_obj_add(obj, yyjson_mut_strncpy(doc, (const char *)key.p, key.len),
-                     yyjson_mut_strncpy(doc, (const char *)value.p, value.len));
-}
-
-static void add_tags(yyjson_mut_doc *doc, yyjson_mut_val *obj, const struct rn_tags *t) {
-  yyjson_mut_val *tags = yyjson_mut_obj_add_obj(doc, obj, "tags");
-  struct rn_bin_str key, value;
-  uint16_t pos = 0;
-  while (rn_tags_next(t, &pos, &key, &value))
-    add_text(doc, tags, key, value);
-}
-
-static void add_addr(yyjson_mut_doc *doc, yyjson_mut_val *obj, const struct rn_addr *addr) {
-  char text[RN_ADDR_TEXT_BYTES];
-  yyjson_mut_obj_add_strcpy(doc, obj, "addr", rn_addr_text(addr, text));
-}
-
 static void add_member(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn_member *member) {
   yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
   const uint64_t now = rn_sys_now_ns();
   yyjson_mut_obj_add_strcpy(doc, o, "id", member->id);
-  add_addr(doc, o, &member->addr);
+  rn_status_add_addr(doc, o, "addr", &member->addr);
   yyjson_mut_obj_add_str(doc, o, "state", state_names[member->state]);
   yyjson_mut_obj_add_uint(doc, o, "incarnation", member->incarnation);
   yyjson_mut_obj_add_real(doc, o, "since_seconds",
                           now > member->since_ns ? (double)(now - member->since_ns) / 1e9 : 0);
   yyjson_mut_obj_add_bool(doc, o, "alias", member->alias);
-  add_tags(doc, o, &member->tags);
+  rn_status_add_tags(doc, o, &member->tags);
 }
 
 /* If there are more than `most` members, those that are not alive come first. */
@@ -93,8 +74,7 @@ static void on_members(struct rn_admin_client *c, yyjson_val *request) {
     return;
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc != NULL)
-    add_members(doc, r, cluster, UINT32_MAX);
+  add_members(doc, r, cluster, UINT32_MAX);
   rn_admin_answer_doc(c, doc);
 }
 
@@ -104,7 +84,7 @@ static void add_worker(const struct rn_node *n, yyjson_mut_doc *doc, yyjson_mut_
                        const struct rn_worker_set *snapshot, const struct rn_bal_worker *w) {
   yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
   yyjson_mut_obj_add_strncpy(doc, o, "id", rn_worker_set_text(snapshot, w), w->text_len);
-  add_addr(doc, o, &w->addr);
+  rn_status_add_addr(doc, o, "addr", &w->addr);
   yyjson_mut_obj_add_uint(doc, o, "weight", w->weight);
   yyjson_mut_obj_add_bool(doc, o, "near", w->flags & RN_BAL_NEAR);
   yyjson_mut_obj_add_bool(doc, o, "draining", w->flags & RN_BAL_DRAINING);
@@ -136,7 +116,7 @@ static void add_others(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_t
         continue;
       yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
       yyjson_mut_obj_add_strcpy(doc, o, "id", member->id);
-      add_addr(doc, o, &member->addr);
+      rn_status_add_addr(doc, o, "addr", &member->addr);
       yyjson_mut_obj_add_strcpy(doc, o, "why", why);
     }
   }
@@ -152,7 +132,7 @@ static void add_routes(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_d
     yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
     yyjson_mut_obj_add_strcpy(doc, o, "route", rn_registry_routes(registry)->of[i].text);
     yyjson_mut_obj_add_uint(doc, o, "workers", snapshot != NULL ? snapshot->count : 0);
-    add_tags(doc, o, rn_directory_tags(d, i));
+    rn_status_add_tags(doc, o, rn_directory_tags(d, i));
   }
 }
 
@@ -164,10 +144,6 @@ static void answer_workers(struct rn_admin_client *c, const struct rn_directory 
   const struct rn_config_director *cfg = &rn_admin_node(c)->cfg->director;
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc == NULL) {
-    rn_admin_answer(c, NULL, 0);
-    return;
-  }
   const struct rn_config_route *how = route < cfg->routes_count ? &cfg->routes[route] : NULL;
   const enum rn_strategy strategy = how != NULL ? how->strategy : cfg->strategy;
   yyjson_mut_obj_add_strcpy(doc, r, "route", routes->of[route].text);
@@ -175,7 +151,7 @@ static void answer_workers(struct rn_admin_client *c, const struct rn_directory 
                          how != NULL && how->call_all
                              ? "call_all"
                              : rn_bal_strategy_name(rn_bal_strategies[strategy]));
-  add_tags(doc, r, rn_directory_tags(d, route));
+  rn_status_add_tags(doc, r, rn_directory_tags(d, route));
   yyjson_mut_val *list = yyjson_mut_obj_add_arr(doc, r, "workers");
   for (uint32_t i = 0; snapshot != NULL && i < snapshot->count; i++)
     add_worker(rn_admin_node(c), doc, list, snapshot, &rn_worker_set_workers(snapshot)[i]);
@@ -240,10 +216,6 @@ static void on_events(struct rn_admin_client *c, yyjson_val *request) {
     after = 0;
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc == NULL) {
-    rn_admin_answer(c, NULL, 0);
-    return;
-  }
   const struct rn_event *first = rn_event_log_after(log, after), *e = first;
   yyjson_mut_obj_add_uint(doc, r, "lost", first != NULL ? first->number - after - 1 : 0);
   yyjson_mut_val *list = yyjson_mut_obj_add_arr(doc, r, "events");
@@ -253,7 +225,7 @@ static void on_events(struct rn_admin_client *c, yyjson_val *request) {
     yyjson_mut_obj_add_uint(doc, o, "unix_ms", e->wall_ns / RN_NS_PER_MS);
     yyjson_mut_obj_add_str(doc, o, "event", rn_event_name(e->type));
     yyjson_mut_obj_add_strcpy(doc, o, "id", e->id);
-    add_addr(doc, o, &e->addr);
+    rn_status_add_addr(doc, o, "addr", &e->addr);
     yyjson_mut_obj_add_str(doc, o, "state", state_names[e->state]);
     yyjson_mut_obj_add_uint(doc, o, "incarnation", e->incarnation);
     after = e->number;
@@ -329,6 +301,8 @@ static void on_drain(struct rn_admin_client *c, yyjson_val *request) {
 }
 
 const struct rn_admin_request rn_admin_cluster_requests[] = {
-  { "members", on_members }, { "workers", on_workers }, { "events", on_events }, { "tag", on_tag },
-  { "join", on_join },       { "leave", on_leave },     { "drain", on_drain },   { NULL, NULL },
+  { "members", .run = on_members }, { "workers", .run = on_workers },
+  { "events", .run = on_events },   { "tag", .run = on_tag },
+  { "join", .run = on_join },       { "leave", .run = on_leave },
+  { "drain", .run = on_drain },     { 0 },
 };

@@ -29,12 +29,10 @@ static void on_config(struct rn_admin_client *c, yyjson_val *request) {
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
   (void)request;
-  if (doc != NULL) {
-    yyjson_mut_obj_add_str(doc, r, "path", n->config_path != NULL ? n->config_path : "");
-    rn_config_list(n->cfg, add_value,
-                   &(struct values){ doc, yyjson_mut_obj_add_obj(doc, r, "values") });
-    rn_warnings_add(doc, r, n->warnings);
-  }
+  yyjson_mut_obj_add_str(doc, r, "path", n->config_path != NULL ? n->config_path : "");
+  rn_config_list(n->cfg, add_value,
+                 &(struct values){ doc, yyjson_mut_obj_add_obj(doc, r, "values") });
+  rn_warnings_add(doc, r, n->warnings);
   rn_admin_answer_doc(c, doc);
 }
 
@@ -77,13 +75,11 @@ static void on_log(struct rn_admin_client *c, yyjson_val *request) {
   const uint64_t now_ns = rn_sys_now_ns();
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc != NULL) {
-    yyjson_mut_obj_add_str(doc, r, "level", level_name(level_now()));
-    yyjson_mut_obj_add_str(doc, r, "configured", level_name(n->cfg->node.log_level));
-    yyjson_mut_obj_add_uint(doc, r, "seconds_left",
-                            n->log_until_ns > now_ns ? (n->log_until_ns - now_ns) / RN_NS_PER_S + 1
-                                                     : 0);
-  }
+  yyjson_mut_obj_add_str(doc, r, "level", level_name(level_now()));
+  yyjson_mut_obj_add_str(doc, r, "configured", level_name(n->cfg->node.log_level));
+  yyjson_mut_obj_add_uint(doc, r, "seconds_left",
+                          n->log_until_ns > now_ns ? (n->log_until_ns - now_ns) / RN_NS_PER_S + 1
+                                                   : 0);
   rn_admin_answer_doc(c, doc);
 }
 
@@ -123,9 +119,9 @@ static void rn_admin_log_second(struct rn_node *n, uint64_t now_ns) {
 }
 
 const struct rn_admin_request rn_admin_config_requests[] = {
-  { "config", on_config },
-  { "log", on_log },
-  { NULL, NULL },
+  { "config", .run = on_config },
+  { "log", .run = on_log },
+  { 0 },
 };
 
 const struct rn_feature rn_feature_admin_config = { .tick = rn_admin_log_second };

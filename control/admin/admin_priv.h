@@ -40,6 +40,7 @@ void rn_admin_add_cluster(const struct rn_node *n, yyjson_mut_doc *doc, yyjson_m
 struct rn_admin_request {
   const char *name;
   void (*run)(struct rn_admin_client *c, yyjson_val *request);
+  char *(*json_of)(struct rn_node *n, size_t *len); /* in place of run: it makes the answer */
 };
 
 /* Each table ends with a name of NULL, the list of tables with NULL. */

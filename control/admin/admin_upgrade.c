@@ -56,17 +56,15 @@ static void answer_news(struct rn_admin_client *c, const struct rn_node *n) {
   const bool done = u->state == RN_UPGRADE_DONE && n->parcel.places == 0;
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc != NULL) {
-    yyjson_mut_obj_add_uint(doc, r, "number", u->number);
-    yyjson_mut_obj_add_str(doc, r, "state",
-                           done                              ? "done"
-                           : u->state == RN_UPGRADE_POSSIBLE ? "possible"
-                                                             : "under way");
-    yyjson_mut_obj_add_str(doc, r, "from", u->from);
-    yyjson_mut_obj_add_str(doc, r, "to", u->to);
-    yyjson_mut_obj_add_uint(doc, r, "dataplane_pid", n->pid);
-    yyjson_mut_obj_add_bool(doc, r, "restart_due", n->replaced != 0);
-  }
+  yyjson_mut_obj_add_uint(doc, r, "number", u->number);
+  yyjson_mut_obj_add_str(doc, r, "state",
+                         done                              ? "done"
+                         : u->state == RN_UPGRADE_POSSIBLE ? "possible"
+                                                           : "under way");
+  yyjson_mut_obj_add_str(doc, r, "from", u->from);
+  yyjson_mut_obj_add_str(doc, r, "to", u->to);
+  yyjson_mut_obj_add_uint(doc, r, "dataplane_pid", n->pid);
+  yyjson_mut_obj_add_bool(doc, r, "restart_due", n->replaced != 0);
   rn_admin_answer_doc(c, doc);
 }
 

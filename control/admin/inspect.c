@@ -149,7 +149,7 @@ uint32_t rn_inspect_connections(struct rn_inspect *in, uint32_t only, uint32_t m
   }
   yyjson_mut_val *r;
   j->doc = rn_status_answer(&r);
-  j->list = j->doc != NULL ? yyjson_mut_obj_add_arr(j->doc, r, "connections") : NULL;
+  j->list = yyjson_mut_obj_add_arr(j->doc, r, "connections");
   if (j->list == NULL) {
     job_done(j, NULL, 0);
     return id;
@@ -159,12 +159,6 @@ uint32_t rn_inspect_connections(struct rn_inspect *in, uint32_t only, uint32_t m
   j->left = most;
   inspect_ask(in, j, 0);
   return id;
-}
-
-static void add_addr(yyjson_mut_doc *doc, yyjson_mut_val *o, const char *key,
-                     const struct rn_addr *a) {
-  char text[RN_ADDR_TEXT_BYTES];
-  yyjson_mut_obj_add_strcpy(doc, o, key, rn_addr_text(a, text));
 }
 
 /* Adds the value by its name in the configuration. Adds null if TLS has not agreed on a value yet,
@@ -192,8 +186,8 @@ static void on_conn(struct job *j, uint32_t idx, const struct rn_msg *m) {
   yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, j->list);
   yyjson_mut_obj_add_strcpy(doc, o, "connection", name);
   yyjson_mut_obj_add_uint(doc, o, "lcore", idx);
-  add_addr(doc, o, "peer", &i.path.remote);
-  add_addr(doc, o, "local", &i.path.local);
+  rn_status_add_addr(doc, o, "peer", &i.path.remote);
+  rn_status_add_addr(doc, o, "local", &i.path.local);
   yyjson_mut_obj_add_str(doc, o, "phase", phases[i.phase < RN_QUIC_PHASE_COUNT ? i.phase : 0]);
   yyjson_mut_obj_add_str(doc, o, "role", i.server != 0 ? "server" : "client");
   yyjson_mut_obj_add_real(doc, o, "age_ms", ms(i.age_ns));
@@ -318,12 +312,12 @@ static void add_trace(yyjson_mut_doc *doc, yyjson_mut_val *list, uint32_t idx,
   yyjson_mut_obj_add_real(doc, o, "at_ms", ms(t->at_ns));
   yyjson_mut_obj_add_strcpy(doc, o, "connection", conn);
   yyjson_mut_obj_add_uint(doc, o, "stream", t->stream_id);
-  add_addr(doc, o, "peer", &t->peer);
+  rn_status_add_addr(doc, o, "peer", &t->peer);
   yyjson_mut_obj_add_strncpy(doc, o, "method", method, t->method_bytes);
   yyjson_mut_obj_add_bool(doc, o, "streaming", t->streaming != 0);
   yyjson_mut_obj_add_bool(doc, o, "forwarded", t->forwarded != 0);
   if (t->worker.family != 0)
-    add_addr(doc, o, "worker", &t->worker);
+    rn_status_add_addr(doc, o, "worker", &t->worker);
   yyjson_mut_obj_add_str(doc, o, "outcome", rn_trace_outcome_name(t->outcome));
   yyjson_mut_obj_add_uint(doc, o, "request_bytes", t->request_bytes);
   yyjson_mut_obj_add_uint(doc, o, "answer_bytes", t->answer_bytes);
@@ -341,8 +335,6 @@ char *rn_inspect_traces_json(struct rn_node *n, const uint64_t *after, size_t af
                              uint32_t most, size_t *len) {
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc == NULL)
-    return NULL;
   yyjson_mut_val *written = yyjson_mut_obj_add_arr(doc, r, "written");
   yyjson_mut_val *list = yyjson_mut_obj_add_arr(doc, r, "calls");
   for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
@@ -361,9 +353,7 @@ char *rn_inspect_traces_json(struct rn_node *n, const uint64_t *after, size_t af
         add_trace(doc, list, i, &t);
     }
   }
-  char *text = yyjson_mut_write(doc, 0, len);
-  yyjson_mut_doc_free(doc);
-  return text;
+  return rn_status_finish(doc, len);
 }
 
 /* ---- turns ---- */
@@ -409,8 +399,6 @@ char *rn_inspect_turns_json(struct rn_node *n, size_t *len) {
   size_t count = 0;
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc == NULL)
-    return NULL;
   for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
     for (uint32_t k = 0; k < RN_TURNS_KEPT; k++) {
       all[count].lcore_idx = i;
@@ -421,9 +409,7 @@ char *rn_inspect_turns_json(struct rn_node *n, size_t *len) {
   yyjson_mut_val *list = yyjson_mut_obj_add_arr(doc, r, "turns");
   for (size_t i = 0; i < count; i++)
     add_turn(doc, list, &all[i], now_ns);
-  char *text = yyjson_mut_write(doc, 0, len);
-  yyjson_mut_doc_free(doc);
-  return text;
+  return rn_status_finish(doc, len);
 }
 
 const struct rn_feature rn_feature_inspect = {

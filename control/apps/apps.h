@@ -17,4 +17,4 @@ int rn_apps_new(uv_loop_t *loop, int fd, struct rn_node *n, const uint32_t *user
 
 /* Returns the JSON answer that lists the attached applications and those that ended recently. The
  * caller must free() it. NULL: out of memory. */
-char *rn_apps_json(const struct rn_apps *a, size_t *len);
+char *rn_apps_json(struct rn_node *n, size_t *len);

@@ -217,11 +217,10 @@ static void add_ended(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn
   yyjson_mut_obj_add_strcpy(doc, o, "why", e->why);
 }
 
-char *rn_apps_json(const struct rn_apps *a, size_t *len) {
+char *rn_apps_json(struct rn_node *n, size_t *len) {
+  const struct rn_apps *a = n->apps;
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc == NULL)
-    return NULL;
   yyjson_mut_val *list = yyjson_mut_obj_add_arr(doc, r, "applications");
   for (uint32_t i = 0; a != NULL && i < RN_ATTACH_APPS_MAX; i++) {
     if (a->of[i] != NULL)

@@ -211,8 +211,6 @@ char *rn_secrets_json(struct rn_node *n, size_t *len) {
   static const char *const steps[] = { "idle", "adding", "switching" };
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc == NULL)
-    return NULL;
   yyjson_mut_obj_add_str(doc, r, "file", n->cfg->node.secret_file);
   yyjson_mut_obj_add_uint(doc, r, "newest", rn_secrets_newest(&n->secrets)->epoch);
   yyjson_mut_obj_add_uint(doc, r, "oldest", oldest_of(&n->secrets));

@@ -3,6 +3,7 @@
 
 #include "control/members/membership.h"
 #include "control/members/state_file.h"
+#include "control/monitor/status.h"
 #include "control/node/node.h"
 #include "control/node/startup.h"
 #include "util/err.h"
@@ -48,14 +49,10 @@ static void pack_cluster(const struct rn_node *n, struct rn_packing *p) {
   yyjson_mut_doc *doc = p->doc;
   yyjson_mut_val *o = yyjson_mut_obj_add_obj(doc, p->root, "cluster");
   const struct rn_member *self = rn_members_self(m);
-  struct rn_bin_str key, value;
   uint32_t left_out;
   char *members;
   size_t len;
-  yyjson_mut_val *tags = yyjson_mut_obj_add_obj(doc, o, "tags");
-  for (uint16_t pos = 0; rn_tags_next(&self->tags, &pos, &key, &value);)
-    yyjson_mut_obj_put(tags, yyjson_mut_strncpy(doc, key.p, key.len),
-                       yyjson_mut_strncpy(doc, value.p, value.len));
+  rn_status_add_tags(doc, o, &self->tags);
   yyjson_mut_obj_add_bool(doc, o, "left", self->state == RN_SWIM_LEFT);
   if (rn_state_write(m, &members, &len, &left_out) != RN_OK)
     return;

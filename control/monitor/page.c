@@ -15,20 +15,15 @@ static const char *const public_parts[] = {
 };
 
 static char *write_public_parts(const struct rn_node *n, yyjson_val *status, size_t *len) {
-  yyjson_mut_doc *doc = yyjson_mut_doc_new(NULL);
-  if (doc == NULL)
-    return NULL;
-  yyjson_mut_val *root = yyjson_mut_obj(doc);
-  yyjson_mut_doc_set_root(doc, root);
+  yyjson_mut_val *root;
+  yyjson_mut_doc *doc = rn_status_object(&root);
   for (size_t i = 0; i < sizeof(public_parts) / sizeof(public_parts[0]); i++) {
     yyjson_val *part = yyjson_obj_get(status, public_parts[i]);
     if (part != NULL)
       yyjson_mut_obj_add_val(doc, root, public_parts[i], yyjson_val_mut_copy(doc, part));
   }
   yyjson_mut_obj_add_bool(doc, root, "director", n->cfg->director.enabled);
-  char *text = yyjson_mut_write(doc, 0, len);
-  yyjson_mut_doc_free(doc);
-  return text;
+  return rn_status_finish(doc, len);
 }
 
 char *rn_page_json(struct rn_node *n, size_t *len) {

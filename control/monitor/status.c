@@ -32,23 +32,38 @@ char *rn_status_finish(yyjson_mut_doc *doc, size_t *len) {
   return text;
 }
 
-yyjson_mut_doc *rn_status_answer(yyjson_mut_val **result) {
+yyjson_mut_doc *rn_status_object(yyjson_mut_val **root) {
   yyjson_mut_doc *doc = yyjson_mut_doc_new(NULL);
-  if (doc == NULL)
-    return NULL;
-  yyjson_mut_val *root = yyjson_mut_obj(doc);
-  yyjson_mut_doc_set_root(doc, root);
+  *root = yyjson_mut_obj(doc);
+  yyjson_mut_doc_set_root(doc, *root);
+  return doc;
+}
+
+yyjson_mut_doc *rn_status_answer(yyjson_mut_val **result) {
+  yyjson_mut_val *root;
+  yyjson_mut_doc *doc = rn_status_object(&root);
   yyjson_mut_obj_add_bool(doc, root, "ok", true);
   *result = yyjson_mut_obj_add_obj(doc, root, "result");
   return doc;
 }
 
+void rn_status_add_addr(yyjson_mut_doc *doc, yyjson_mut_val *o, const char *key,
+                        const struct rn_addr *addr) {
+  char text[RN_ADDR_TEXT_BYTES];
+  yyjson_mut_obj_add_strcpy(doc, o, key, rn_addr_text(addr, text));
+}
+
+void rn_status_add_tags(yyjson_mut_doc *doc, yyjson_mut_val *o, const struct rn_tags *t) {
+  yyjson_mut_val *tags = yyjson_mut_obj_add_obj(doc, o, "tags");
+  struct rn_bin_str key, value;
+  for (uint16_t pos = 0; rn_tags_next(t, &pos, &key, &value);)
+    yyjson_mut_obj_add(tags, yyjson_mut_strncpy(doc, key.p, key.len),
+                       yyjson_mut_strncpy(doc, value.p, value.len));
+}
+
 char *rn_status_error_json(const char *text, size_t *len) {
-  yyjson_mut_doc *doc = yyjson_mut_doc_new(NULL);
-  if (doc == NULL)
-    return NULL;
-  yyjson_mut_val *root = yyjson_mut_obj(doc), *more = NULL;
-  yyjson_mut_doc_set_root(doc, root);
+  yyjson_mut_val *root, *more = NULL;
+  yyjson_mut_doc *doc = rn_status_object(&root);
   yyjson_mut_obj_add_bool(doc, root, "ok", false);
   yyjson_mut_obj_add_strn(doc, root, "error", text, strcspn(text, "\n"));
   for (const char *end; (end = strchr(text, '\n')) != NULL;) {
@@ -179,8 +194,6 @@ static void add_certificate(yyjson_mut_doc *doc, yyjson_mut_val *r, struct rn_no
 char *rn_status_json(struct rn_node *n, size_t *len) {
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc == NULL)
-    return NULL;
   rn_node_sample(n, false);
   yyjson_mut_obj_add_str(doc, r, "node", n->cfg->node.name);
   yyjson_mut_obj_add_str(doc, r, "version", RN_VERSION);
@@ -275,8 +288,6 @@ static void add_old(void *ctx, const struct rn_old_metric *m) {
 char *rn_stats_json(struct rn_node *n, size_t *len) {
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
-  if (doc == NULL)
-    return NULL;
   rn_node_sample(n, false);
   yyjson_mut_obj_add_str(doc, r, "node", n->cfg->node.name);
   add_rates(doc, r, &n->rates);

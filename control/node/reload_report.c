@@ -37,8 +37,6 @@ char *rn_reload_report(const struct rn_config *before, const struct rn_config_re
   char warning[RN_CERTS_WARNING_BYTES];
   yyjson_mut_val *result;
   struct report r = { .doc = rn_status_answer(&result) };
-  if (r.doc == NULL)
-    return NULL;
   yyjson_mut_obj_add_bool(r.doc, result, "in_force", !look);
   r.changes = yyjson_mut_obj_add_arr(r.doc, result, "changes");
   rn_config_diff(before, &next->file, add_change, &r);

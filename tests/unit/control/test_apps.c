@@ -358,7 +358,7 @@ static void it_leaves_when_its_calls_have_ended(void **state) {
 /* The answer to `rpcnetctl apps` has to contain this part. */
 static void listed(const char *part) {
   size_t len = 0;
-  char *json = rn_apps_json(t.apps, &len);
+  char *json = rn_apps_json(&t.f.node, &len);
   assert_non_null(json);
   if (strstr(json, part) == NULL)
     fail_msg("%s has no %s", json, part);
