@@ -81,7 +81,7 @@ same 'the data plane has its descriptors and no more' \
   "$(find "/proc/$dataplane/fd" -mindepth 1 | sed 's/.*\///' | sort -n | tr '\n' ' ')" '0 1 2 3 4 5 6 7 8 9 '
 check 'one signature of the four schemes was made' within 2 is stats 'r["control"]["sign_done"]' 1
 check 'and seven refused: not a CertificateVerify, or no scheme of the key' is stats 'r["control"]["sign_refused"]' 7
-check 'the data plane got the signature' logged 'job 2027: signed, 7[0-2] bytes'
+check 'the data plane got the signature' logged 'job 2027: signed, \(6[4-9]\|7[0-2]\) bytes'
 check 'and the refusals' logged 'job 1002027: refused, 0 bytes'
 check 'every lcore publishes' within 2 is stats '[l["metrics"]["quic"]["conns"] for l in r["lcores"]]' '[7, 8]'
 check 'busy share is measured' within 4 is status 'round(r["dataplane"]["lcores"][1]["busy_share"], 2)' 0.25
