@@ -34,9 +34,6 @@ static void on_available(void *app, struct rn_quic_conn *c) {
 
 /* ---- streams of clients ---- */
 
-static int on_open(void *app, struct rn_quic_stream *s) {
-  return rn_rpc_server_stream_open(((struct rn_lcore *)app)->rpc, s);
-}
 static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, size_t len,
                     bool fin) {
   struct rn_lcore *lc = app;
@@ -46,19 +43,6 @@ static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, si
 static bool on_early(void *app, const struct rn_quic_stream *s, const uint8_t *data, size_t len) {
   (void)s;
   return rn_rpc_server_stream_early(((struct rn_lcore *)app)->rpc, data, len);
-}
-static void on_reset(void *app, struct rn_quic_stream *s, uint64_t code) {
-  (void)code;
-  rn_rpc_server_stream_reset(((struct rn_lcore *)app)->rpc, s);
-}
-static void on_stop(void *app, struct rn_quic_stream *s) {
-  rn_rpc_server_stream_stop(((struct rn_lcore *)app)->rpc, s);
-}
-static void on_writable(void *app, struct rn_quic_stream *s) {
-  rn_rpc_server_stream_writable(((struct rn_lcore *)app)->rpc, s);
-}
-static void on_stream_closed(void *app, struct rn_quic_stream *s) {
-  rn_rpc_server_stream_closed(((struct rn_lcore *)app)->rpc, s);
 }
 
 /* ---- datagrams for other lcores ---- */
@@ -114,13 +98,13 @@ const struct rn_quic_events rn_lcore_events = {
   .conn_ready = on_conn_ready,
   .conn_closed = on_conn_closed,
   .streams_available = on_available,
-  .stream.open = on_open,
+  .stream.open = rn_rpc_server_stream_open,
   .stream.data = on_data,
   .stream.early = on_early,
-  .stream.reset = on_reset,
-  .stream.stop = on_stop,
-  .stream.writable = on_writable,
-  .stream.closed = on_stream_closed,
+  .stream.reset = rn_rpc_server_stream_reset,
+  .stream.stop = rn_rpc_server_stream_stop,
+  .stream.writable = rn_rpc_server_stream_writable,
+  .stream.closed = rn_rpc_server_stream_closed,
   .sign = on_sign,
   .foreign = on_foreign,
   .versions = rn_lcore_versions,

@@ -71,32 +71,6 @@ static void on_streams(void *app, struct rn_quic_conn *conn) {
     c->ev.streams_available(c->user, conn);
 }
 
-static int on_open(void *app, struct rn_quic_stream *s) {
-  return (void)app, (void)s, RN_ERR_REFUSED;
-}
-
-static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, size_t len,
-                    bool fin) {
-  rn_rpc_client_stream_data(((struct rn_client *)app)->rpc, s, data, len, fin);
-}
-
-static void on_reset(void *app, struct rn_quic_stream *s, uint64_t code) {
-  (void)code;
-  rn_rpc_client_stream_reset(((struct rn_client *)app)->rpc, s);
-}
-
-static void on_stop(void *app, struct rn_quic_stream *s) {
-  (void)app, (void)s;
-} /* the answer may still come */
-
-static void on_writable(void *app, struct rn_quic_stream *s) {
-  rn_rpc_client_stream_writable(((struct rn_client *)app)->rpc, s);
-}
-
-static void on_stream_closed(void *app, struct rn_quic_stream *s) {
-  rn_rpc_client_stream_closed(((struct rn_client *)app)->rpc, s);
-}
-
 static int on_sign(void *app, const struct rn_quic_sign_req *req) {
   struct rn_client *c = app;
   uint8_t sig[RN_QUIC_SIG_BYTES_MAX];
@@ -119,12 +93,10 @@ static const struct rn_quic_events events = {
   .conn_ready = on_ready,
   .conn_closed = on_closed,
   .streams_available = on_streams,
-  .stream.open = on_open,
-  .stream.data = on_data,
-  .stream.reset = on_reset,
-  .stream.stop = on_stop,
-  .stream.writable = on_writable,
-  .stream.closed = on_stream_closed,
+  .stream.data = rn_rpc_client_stream_data,
+  .stream.reset = rn_rpc_client_stream_reset,
+  .stream.writable = rn_rpc_client_stream_writable,
+  .stream.closed = rn_rpc_client_stream_closed,
   .sign = on_sign,
   .mtu_probe = on_mtu_probe,
 };

@@ -463,9 +463,9 @@ void rn_rpc_client_resume(struct rn_rpc_client_call *call) {
     call_free(c);
 }
 
-void rn_rpc_client_stream_data(struct rn_rpc_client *v, struct rn_quic_stream *s,
-                               const uint8_t *data, size_t len, bool fin) {
-  (void)v;
+void rn_rpc_client_stream_data(void *owner, struct rn_quic_stream *s, const uint8_t *data,
+                               size_t len, bool fin) {
+  (void)owner;
   struct rn_rpc_client_call *c = rn_quic_stream_user(s);
   if (c == (void *)&answered || c == NULL) {
     rn_quic_stream_consume(s, len);
@@ -494,22 +494,22 @@ static struct rn_rpc_client_call *call_of(const struct rn_quic_stream *s) {
   return c == (void *)&answered ? NULL : c;
 }
 
-void rn_rpc_client_stream_reset(struct rn_rpc_client *v, struct rn_quic_stream *s) {
-  (void)v;
+void rn_rpc_client_stream_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
+  (void)owner, (void)code;
   struct rn_rpc_client_call *c = call_of(s);
   if (c != NULL)
     no_more(c, &was_reset);
 }
 
-void rn_rpc_client_stream_writable(struct rn_rpc_client *v, struct rn_quic_stream *s) {
-  (void)v;
+void rn_rpc_client_stream_writable(void *owner, struct rn_quic_stream *s) {
+  (void)owner;
   struct rn_rpc_client_call *c = call_of(s);
   if (c != NULL && c->writable != NULL)
     c->writable(c->user, c);
 }
 
-void rn_rpc_client_stream_closed(struct rn_rpc_client *v, struct rn_quic_stream *s) {
-  (void)v;
+void rn_rpc_client_stream_closed(void *owner, struct rn_quic_stream *s) {
+  (void)owner;
   struct rn_rpc_client_call *c = call_of(s);
   if (c == NULL)
     return;

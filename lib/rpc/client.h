@@ -104,12 +104,13 @@ void rn_rpc_client_abandon(struct rn_rpc_client_call *call);
  * rn_quic_stream_paid_by), until they end. c must not end before them. NULL: against none. */
 void rn_rpc_client_paid_by(struct rn_rpc_client *v, const struct rn_quic_conn *c);
 
-/* Stream events, as in struct rn_quic_stream_events. */
-void rn_rpc_client_stream_data(struct rn_rpc_client *v, struct rn_quic_stream *s,
-                               const uint8_t *data, size_t len, bool fin);
-void rn_rpc_client_stream_reset(struct rn_rpc_client *v, struct rn_quic_stream *s);
-void rn_rpc_client_stream_writable(struct rn_rpc_client *v, struct rn_quic_stream *s);
-void rn_rpc_client_stream_closed(struct rn_rpc_client *v, struct rn_quic_stream *s);
+/* For struct rn_quic_stream_events. They find their call through the stream and ignore owner. There
+ * is no `stop`: the answer may still come, and it tells what became of the request. */
+void rn_rpc_client_stream_data(void *owner, struct rn_quic_stream *s, const uint8_t *data,
+                               size_t len, bool fin);
+void rn_rpc_client_stream_reset(void *owner, struct rn_quic_stream *s, uint64_t code);
+void rn_rpc_client_stream_writable(void *owner, struct rn_quic_stream *s);
+void rn_rpc_client_stream_closed(void *owner, struct rn_quic_stream *s);
 
 uint32_t rn_rpc_client_calls(const struct rn_rpc_client *v); /* outstanding */
 /* How often a limit was hit. */

@@ -387,8 +387,8 @@ const struct rn_rpc_stats *rn_rpc_server_stats(const struct rn_rpc_server *v) {
 
 /* ---- stream events ---- */
 
-int rn_rpc_server_stream_open(struct rn_rpc_server *v, struct rn_quic_stream *s) {
-  (void)v, (void)s; /* a call starts with its first byte */
+int rn_rpc_server_stream_open(void *owner, struct rn_quic_stream *s) {
+  (void)owner, (void)s; /* a call starts with its first byte */
   return RN_OK;
 }
 
@@ -430,9 +430,9 @@ static void cancel_stream(struct rn_quic_stream *s) {
 
 /* A stream that is reset before its first byte has no call. End our half here, else the stream
  * stays. */
-void rn_rpc_server_stream_reset(struct rn_rpc_server *v, struct rn_quic_stream *s) {
+void rn_rpc_server_stream_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
   const struct rn_call *c = rn_quic_stream_user(s);
-  (void)v;
+  (void)owner, (void)code;
   if (c == NULL) {
     rn_quic_stream_own(s, &rn_quic_stream_ignored, NULL);
     rn_quic_stream_reset(s, 0);
@@ -440,17 +440,17 @@ void rn_rpc_server_stream_reset(struct rn_rpc_server *v, struct rn_quic_stream *
     cancel_stream(s);
   }
 }
-void rn_rpc_server_stream_stop(struct rn_rpc_server *v, struct rn_quic_stream *s) {
-  (void)v;
+void rn_rpc_server_stream_stop(void *owner, struct rn_quic_stream *s) {
+  (void)owner;
   cancel_stream(s);
 }
-void rn_rpc_server_stream_closed(struct rn_rpc_server *v, struct rn_quic_stream *s) {
-  (void)v;
+void rn_rpc_server_stream_closed(void *owner, struct rn_quic_stream *s) {
+  (void)owner;
   cancel_stream(s);
 }
 
-void rn_rpc_server_stream_writable(struct rn_rpc_server *v, struct rn_quic_stream *s) {
-  (void)v;
+void rn_rpc_server_stream_writable(void *owner, struct rn_quic_stream *s) {
+  (void)owner;
   struct rn_call *c = rn_quic_stream_user(s);
   if (c == NULL || c->state != CALL_STREAMING || (!c->stalled && c->answer == NULL))
     return;

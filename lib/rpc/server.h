@@ -1,7 +1,7 @@
 /* lib/rpc/server.h: the server side of RPC over the streams of lib/quic. Sans-IO; one lcore owns
  * each server.
  *
- * The owner of the endpoint passes stream events of server-role connections on to the functions
+ * The owner of the endpoint gives the stream events of server-role connections to the functions
  * below. */
 #pragma once
 #include <stdbool.h>
@@ -136,17 +136,18 @@ void rn_rpc_server_meter(struct rn_rpc_server *v, struct rn_meters *table);
 /* The server's meters. After each turn the owner gives the turn's time to rn_metering_sent. */
 struct rn_metering *rn_rpc_server_metering(struct rn_rpc_server *v);
 
-/* Stream events, as in struct rn_quic_stream_events. */
-int rn_rpc_server_stream_open(struct rn_rpc_server *v, struct rn_quic_stream *s);
+/* Stream events, as in struct rn_quic_stream_events. `early` and `data` need the server. The others
+ * find their call through the stream and ignore owner, so any table of events can name them. */
+int rn_rpc_server_stream_open(void *owner, struct rn_quic_stream *s);
 /* True for the start of a unary call of an early method that has no access rule, and is not
  * diverted. The method's name has to be complete. */
 bool rn_rpc_server_stream_early(const struct rn_rpc_server *v, const uint8_t *data, size_t len);
 void rn_rpc_server_stream_data(struct rn_rpc_server *v, struct rn_quic_stream *s,
                                const uint8_t *data, size_t len, bool fin);
-void rn_rpc_server_stream_reset(struct rn_rpc_server *v, struct rn_quic_stream *s);
-void rn_rpc_server_stream_stop(struct rn_rpc_server *v, struct rn_quic_stream *s);
-void rn_rpc_server_stream_writable(struct rn_rpc_server *v, struct rn_quic_stream *s);
-void rn_rpc_server_stream_closed(struct rn_rpc_server *v, struct rn_quic_stream *s);
+void rn_rpc_server_stream_reset(void *owner, struct rn_quic_stream *s, uint64_t code);
+void rn_rpc_server_stream_stop(void *owner, struct rn_quic_stream *s);
+void rn_rpc_server_stream_writable(void *owner, struct rn_quic_stream *s);
+void rn_rpc_server_stream_closed(void *owner, struct rn_quic_stream *s);
 
 /* The counters so far; the pointer stays valid. */
 const struct rn_rpc_stats *rn_rpc_server_stats(const struct rn_rpc_server *v);

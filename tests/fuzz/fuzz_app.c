@@ -236,15 +236,9 @@ static void on_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, 
                     bool fin) {
   rn_rpc_server_stream_data(owner, s, data, len, fin);
 }
-static void on_writable(void *owner, struct rn_quic_stream *s) {
-  rn_rpc_server_stream_writable(owner, s);
-}
-static void on_closed(void *owner, struct rn_quic_stream *s) {
-  rn_rpc_server_stream_closed(owner, s);
-}
-static const struct rn_quic_stream_events server_streams = { .data = on_data,
-                                                             .writable = on_writable,
-                                                             .closed = on_closed };
+static const struct rn_quic_stream_events server_streams = {
+  .data = on_data, .writable = rn_rpc_server_stream_writable, .closed = rn_rpc_server_stream_closed
+};
 
 static void close_stream(struct rn_quic_stream *s) {
   if (!s->open)

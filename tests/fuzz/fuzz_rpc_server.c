@@ -320,20 +320,13 @@ static void on_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, 
                     bool fin) {
   rn_rpc_server_stream_data(owner, s, data, len, fin);
 }
-static void on_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
-  (void)code;
-  rn_rpc_server_stream_reset(owner, s);
-}
-static void on_stop(void *owner, struct rn_quic_stream *s) { rn_rpc_server_stream_stop(owner, s); }
-static void on_writable(void *owner, struct rn_quic_stream *s) {
-  rn_rpc_server_stream_writable(owner, s);
-}
-static void on_closed(void *owner, struct rn_quic_stream *s) {
-  rn_rpc_server_stream_closed(owner, s);
-}
-static const struct rn_quic_stream_events server_streams = {
-  .data = on_data, .reset = on_reset, .stop = on_stop, .writable = on_writable, .closed = on_closed
-};
+static const struct rn_quic_stream_events server_streams = { .data = on_data,
+                                                             .reset = rn_rpc_server_stream_reset,
+                                                             .stop = rn_rpc_server_stream_stop,
+                                                             .writable =
+                                                                 rn_rpc_server_stream_writable,
+                                                             .closed =
+                                                                 rn_rpc_server_stream_closed };
 
 static void open_stream(struct rn_quic_stream *s) {
   if (s->open)

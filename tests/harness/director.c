@@ -34,10 +34,6 @@ static void on_available(void *app, struct rn_quic_conn *c) {
     rn_pool_streams_available(rn_pool_of(c), c);
 }
 
-static int on_open(void *app, struct rn_quic_stream *s) {
-  return rn_rpc_server_stream_open(((struct director *)app)->server, s);
-}
-
 static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, size_t len,
                     bool fin) {
   struct director *d = app;
@@ -48,17 +44,13 @@ static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, si
 static void on_reset(void *app, struct rn_quic_stream *s, uint64_t code) {
   struct director *d = app;
   note(d, "reset", rn_quic_stream_id(s), code);
-  rn_rpc_server_stream_reset(d->server, s);
+  rn_rpc_server_stream_reset(d->server, s, code);
 }
 
 static void on_stop(void *app, struct rn_quic_stream *s) {
   struct director *d = app;
   note(d, "stop", rn_quic_stream_id(s), 0);
   rn_rpc_server_stream_stop(d->server, s);
-}
-
-static void on_writable(void *app, struct rn_quic_stream *s) {
-  rn_rpc_server_stream_writable(((struct director *)app)->server, s);
 }
 
 static void on_stream_closed(void *app, struct rn_quic_stream *s) {
@@ -75,11 +67,11 @@ static const struct rn_quic_events events = {
   .conn_ready = on_ready,
   .conn_closed = on_closed,
   .streams_available = on_available,
-  .stream.open = on_open,
+  .stream.open = rn_rpc_server_stream_open,
   .stream.data = on_data,
   .stream.reset = on_reset,
   .stream.stop = on_stop,
-  .stream.writable = on_writable,
+  .stream.writable = rn_rpc_server_stream_writable,
   .stream.closed = on_stream_closed,
   .sign = on_sign,
 };

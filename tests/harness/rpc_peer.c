@@ -64,9 +64,9 @@ static void on_reset(void *app, struct rn_quic_stream *s, uint64_t code) {
   struct rpc_peer *p = app;
   note(p, "reset", rn_quic_stream_id(s), code);
   if (p->server != NULL)
-    rn_rpc_server_stream_reset(p->server, s);
+    rn_rpc_server_stream_reset(p->server, s, code);
   else
-    rn_rpc_client_stream_reset(p->client, s);
+    rn_rpc_client_stream_reset(p->client, s, code);
 }
 
 static void on_stop(void *app, struct rn_quic_stream *s) {

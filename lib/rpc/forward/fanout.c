@@ -53,26 +53,17 @@ size_t rn_fanout_footprint(const struct rn_fanout_limits *lim) {
 
 /* ---- events of workers' streams ---- */
 
-static void on_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, size_t len,
-                    bool fin) {
-  rn_rpc_client_stream_data(((struct rn_fanout *)owner)->client, s, data, len, fin);
-}
-static void on_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
-  (void)code;
-  rn_rpc_client_stream_reset(((struct rn_fanout *)owner)->client, s);
-}
-static void on_writable(void *owner, struct rn_quic_stream *s) {
-  rn_rpc_client_stream_writable(((struct rn_fanout *)owner)->client, s);
-}
 static void on_closed(void *owner, struct rn_quic_stream *s) {
   rn_pool_stream_closed(rn_quic_stream_conn(s));
-  rn_rpc_client_stream_closed(((struct rn_fanout *)owner)->client, s);
+  rn_rpc_client_stream_closed(owner, s);
 }
 
 /* No stop event: the worker's answer tells what became of the request. */
-static const struct rn_quic_stream_events worker_streams = {
-  .data = on_data, .reset = on_reset, .writable = on_writable, .closed = on_closed
-};
+static const struct rn_quic_stream_events worker_streams = { .data = rn_rpc_client_stream_data,
+                                                             .reset = rn_rpc_client_stream_reset,
+                                                             .writable =
+                                                                 rn_rpc_client_stream_writable,
+                                                             .closed = on_closed };
 
 int rn_fanout_init(void *mem, const struct rn_fanout_params *p, struct rn_fanout **out) {
   if (!limits_ok(&p->limits) || p->quic == NULL || p->pool == NULL || p->ops == NULL)

@@ -52,25 +52,9 @@ static void on_conn_closed(void *app, struct rn_quic_conn *c, const struct rn_qu
   if (p != NULL)
     rn_pool_conn_closed(p, c);
 }
-static int on_open(void *app, struct rn_quic_stream *s) {
-  return rn_rpc_server_stream_open(node_of(app)->rpc, s);
-}
 static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, size_t len,
                     bool fin) {
   rn_rpc_server_stream_data(node_of(app)->rpc, s, data, len, fin);
-}
-static void on_reset(void *app, struct rn_quic_stream *s, uint64_t code) {
-  (void)code;
-  rn_rpc_server_stream_reset(node_of(app)->rpc, s);
-}
-static void on_stop(void *app, struct rn_quic_stream *s) {
-  rn_rpc_server_stream_stop(node_of(app)->rpc, s);
-}
-static void on_writable(void *app, struct rn_quic_stream *s) {
-  rn_rpc_server_stream_writable(node_of(app)->rpc, s);
-}
-static void on_closed(void *app, struct rn_quic_stream *s) {
-  rn_rpc_server_stream_closed(node_of(app)->rpc, s);
 }
 
 /* Counts the pieces, then hands them to gossip. */
@@ -136,9 +120,11 @@ static void start(struct node *n, uint8_t last, struct rn_quic_events *events,
   peer_prepare(&n->peer, pki, last);
   *events = *n->peer.params.events;
   events->conn_ready = on_ready, events->conn_closed = on_conn_closed;
-  events->stream.open = on_open, events->stream.data = on_data, events->stream.reset = on_reset;
-  events->stream.stop = on_stop, events->stream.writable = on_writable;
-  events->stream.closed = on_closed;
+  events->stream.open = rn_rpc_server_stream_open, events->stream.data = on_data,
+  events->stream.reset = rn_rpc_server_stream_reset;
+  events->stream.stop = rn_rpc_server_stream_stop,
+  events->stream.writable = rn_rpc_server_stream_writable;
+  events->stream.closed = rn_rpc_server_stream_closed;
   n->peer.params.events = events;
   peer_start(&n->peer, pki, NULL);
   const struct rn_rpc_server_limits sl = {

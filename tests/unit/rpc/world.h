@@ -44,22 +44,6 @@ static void server_data(void *app, struct rn_quic_stream *s, const uint8_t *d, s
   (void)app;
   rn_rpc_server_stream_data(w->rpc_server, s, d, n, fin);
 }
-static int server_open(void *app, struct rn_quic_stream *s) {
-  return (void)app, rn_rpc_server_stream_open(w->rpc_server, s);
-}
-static void server_reset(void *app, struct rn_quic_stream *s, uint64_t code) {
-  (void)app, (void)code;
-  rn_rpc_server_stream_reset(w->rpc_server, s);
-}
-static void server_stop(void *app, struct rn_quic_stream *s) {
-  (void)app, rn_rpc_server_stream_stop(w->rpc_server, s);
-}
-static void server_writable(void *app, struct rn_quic_stream *s) {
-  (void)app, rn_rpc_server_stream_writable(w->rpc_server, s);
-}
-static void server_closed(void *app, struct rn_quic_stream *s) {
-  (void)app, rn_rpc_server_stream_closed(w->rpc_server, s);
-}
 /* Bytes that a test's own stream received. The client library does not know that stream. */
 static struct raw {
   struct rn_quic_stream *s;
@@ -91,20 +75,6 @@ static void client_data(void *app, struct rn_quic_stream *s, const uint8_t *d, s
     return;
   }
   rn_rpc_client_stream_data(w->rpc_client, s, d, n, fin);
-}
-static int client_open(void *app, struct rn_quic_stream *s) {
-  return (void)app, (void)s, RN_ERR_REFUSED;
-}
-static void client_reset(void *app, struct rn_quic_stream *s, uint64_t code) {
-  (void)app, (void)code;
-  rn_rpc_client_stream_reset(w->rpc_client, s);
-}
-static void client_stop(void *app, struct rn_quic_stream *s) { (void)app, (void)s; }
-static void client_writable(void *app, struct rn_quic_stream *s) {
-  (void)app, rn_rpc_client_stream_writable(w->rpc_client, s);
-}
-static void client_closed(void *app, struct rn_quic_stream *s) {
-  (void)app, rn_rpc_client_stream_closed(w->rpc_client, s);
 }
 
 static struct rn_quic_events server_events, client_events;
@@ -143,15 +113,16 @@ static int setup_with(uint32_t server_segs, uint32_t calls) {
   if (calls != 0)
     w->server.params.limits.conns = 32;
   server_events = *w->server.params.events;
-  server_events.stream.open = server_open, server_events.stream.data = server_data,
-  server_events.stream.reset = server_reset;
-  server_events.stream.stop = server_stop, server_events.stream.writable = server_writable;
-  server_events.stream.closed = server_closed;
+  server_events.stream.open = rn_rpc_server_stream_open, server_events.stream.data = server_data,
+  server_events.stream.reset = rn_rpc_server_stream_reset;
+  server_events.stream.stop = rn_rpc_server_stream_stop,
+  server_events.stream.writable = rn_rpc_server_stream_writable;
+  server_events.stream.closed = rn_rpc_server_stream_closed;
   client_events = *w->client.params.events;
-  client_events.stream.open = client_open, client_events.stream.data = client_data,
-  client_events.stream.reset = client_reset;
-  client_events.stream.stop = client_stop, client_events.stream.writable = client_writable;
-  client_events.stream.closed = client_closed;
+  client_events.stream.open = NULL, client_events.stream.data = client_data,
+  client_events.stream.reset = rn_rpc_client_stream_reset;
+  client_events.stream.stop = NULL, client_events.stream.writable = rn_rpc_client_stream_writable;
+  client_events.stream.closed = rn_rpc_client_stream_closed;
   w->server.params.events = &server_events;
   w->client.params.events = &client_events;
   peer_start(&w->server, NULL, NULL);
