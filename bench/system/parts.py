@@ -130,7 +130,7 @@ def crate(b):
 def application(b):
     """the built-in echo, and that of an application on the client's core"""
     with b.servers(Node) as (node,):
-        env = {**os.environ, "RPCNET_APP_SOCKET": str(b.work / node.netns / "app.sock")}
+        env = {**os.environ, "RPCNET_APP_SOCKET": f"{node.node.directory}/run/app.sock"}
         with subprocess.Popen(["taskset", "-c", "1", f"{b.build}/bench/echo-app"], env=env) as app:
             try:
                 node.wait_for(lambda: "app.echo" in json.dumps(node.ask("apps")))
@@ -142,7 +142,7 @@ def application(b):
 
 
 class TwoLcores(Node):
-    name, lcores = "two lcores", "cores: [0, 1]"
+    name, cores = "two lcores", [0, 1]
 
 
 def lcores(b):

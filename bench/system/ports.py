@@ -28,14 +28,14 @@ class Link:
         self.driver, self.socket = driver, socket if driver in ("vhost_user", "memif") else None
         ring = "blocksz=4096,framesz=2048,framecnt=512,qdisc_bypass=1"  # like our driver's ring
         memif = f"net_memif0,socket={socket},socket-abstract=no,role="
-        owned, client = f"mode: owned, addresses: [{ADDRESS}/24]", ADDRESS[:-1] + "9/24"
+        owned, client = {"mode": "owned", "addresses": [f"{ADDRESS}/24"]}, ADDRESS[:-1] + "9/24"
         self.generator, self.testpmd, self.ours, self.keys, self.client = {
-            "af_packet": (f"net_af_packet0,iface={near},{ring}", f"net_af_packet0,iface={far},{ring}", f"af_packet:{far}", f"interface: {far}", f"af_packet:{near}"),
-            "af_xdp": (f"net_af_packet0,iface={near},{ring}", f"net_af_packet0,iface={far},{ring}", f"af_xdp:{far}", f"driver: af_xdp, interface: {far}", f"af_packet:{near}"),
-            "nic": (near, far, f"nic:{far}", f'driver: nic, device: "{far}", {owned}', f"nic:{near},{client}"),
+            "af_packet": (f"net_af_packet0,iface={near},{ring}", f"net_af_packet0,iface={far},{ring}", f"af_packet:{far}", {"interface": far}, f"af_packet:{near}"),
+            "af_xdp": (f"net_af_packet0,iface={near},{ring}", f"net_af_packet0,iface={far},{ring}", f"af_xdp:{far}", {"driver": "af_xdp", "interface": far}, f"af_packet:{near}"),
+            "nic": (near, far, f"nic:{far}", {"driver": "nic", "device": far, **owned}, f"nic:{near},{client}"),
             "vhost_user": (f"net_virtio_user0,path={socket},server=1,queue_size=1024", f"net_vhost0,iface={socket},client=1", f"vhost_user:backend:{socket}",
-                           f"driver: vhost_user, socket: {socket}, {owned}", f"vhost_user:frontend:{socket},{client}"),
-            "memif": (memif + "server", memif + "client", f"dpdk:{memif}client", f'driver: dpdk, device: "{memif}server", {owned}', f"dpdk:{memif}client,{client}"),
+                           {"driver": "vhost_user", "socket": str(socket), **owned}, f"vhost_user:frontend:{socket},{client}"),
+            "memif": (memif + "server", memif + "client", f"dpdk:{memif}client", {"driver": "dpdk", "device": f"{memif}server", **owned}, f"dpdk:{memif}client,{client}"),
         }[driver]
 
     def is_there(self):
@@ -117,7 +117,7 @@ class Receiver(Node):
 
     def begin(self, name):
         if name == "node":
-            self.limits = "memory: {hugepages: true}\n" if self.link.driver == "nic" else ""
+            self.sections = {"memory": {"hugepages": True} if self.link.driver == "nic" else None}
             self.start()
             return
         self.program = (Testpmd(self.netns, 0, self.link.testpmd, "--forward-mode=5tswap") if name == "testpmd" else Echo(self.netns, 0, self.build, self.link.ours))

@@ -9,8 +9,12 @@ import sys
 import threading
 import time
 from pathlib import Path
+from types import SimpleNamespace
 
 ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/harness"))
+import nodes  # noqa: E402
+
 PUBLISHED = "build/interop-target/release/interop-server"
 GRPC = "build/peers/grpc-echo"
 ALLOCATOR = "libjemalloc.so.2"  # as in the crate's own benchmarks
@@ -77,9 +81,12 @@ class Server:
         run("ip", "-n", "rnvsc", "address", "add", f"198.51.{100 + index}.2/24", "dev", f"rncli{index}")
         run("ip", "-n", "rnvsc", "link", "set", f"rncli{index}", "up")
 
+    def popen(self, *args, **options):
+        return subprocess.Popen(["ip", "netns", "exec", self.netns, *args], **options)
+
     def spawn(self, *args):
         log = open(self.work / f"{self.netns}.log", "w", encoding="utf-8")
-        self.process = subprocess.Popen(["ip", "netns", "exec", self.netns, *args], stdout=log, stderr=log)
+        self.process = self.popen(*args, stdout=log, stderr=log)
 
     def wait_for(self, ready):
         for _ in range(600):
@@ -138,41 +145,39 @@ class Grpc(Published):
 
 
 class Node(Server):
+    """A node of tests/harness/nodes.py in this server's namespace. It has the product's default limits."""
     name, program = "node", None
-    lcores = "cores: [0]"
-    limits = ""
+    cores = [0]
+    sections = {}  # further sections of the configuration
+
+    def __init__(self, work, build, index, device=None):
+        super().__init__(work, build, index, device)
+        place = SimpleNamespace(ip4=self.addr, popen=self.popen)
+        world = SimpleNamespace(work=work, certs=work, build=build, place=lambda: place)
+        self.node = nodes.Node(world, self.netns)
 
     def port(self):
         """Keys of the configuration's section port."""
-        return f"interface: {self.dev}"
+        return {"interface": self.dev}
 
     def start(self):
-        path = self.work / f"{self.netns}.yaml"
-        path.write_text(f"""node:
-  run_dir: {self.work}/{self.netns}
-port: {{{self.port()}, listen_port: 8080}}
-lcores:
-  {self.lcores}
-tls:
-  cert: {self.work}/node.crt
-  key: {self.work}/node.key
-{self.limits}""", encoding="utf-8")
-        self.spawn(f"{self.build}/control/rpcnetd", "--config", str(path))
+        self.node.configure(port=None, limits=None)
+        self.node.configure(port={**self.port(), "listen_port": nodes.PORT}, lcores={"cores": self.cores}, **self.sections)
+        self.node.launch()
+        self.process = self.node.process
         self.wait_for(lambda: self.ask("status").get("dataplane", {}).get("state") == "serving")
 
     def ask(self, what):
-        answer = subprocess.run([f"{self.build}/tools/rpcnetctl", "--socket", str(self.work / self.netns / "control.sock"), what, "--json"],
-                                capture_output=True, text=True, check=False)
-        return json.loads(answer.stdout) if answer.returncode == 0 else {}
+        return self.node.try_ask(what)
 
     def pids(self):
         """PIDs of the data plane, of control, which signs, and of rpcnetd."""
-        status = self.ask("status")
-        return [status[part]["pid"] for part in ("dataplane", "control", "rpcnetd")]
+        pids = self.node.pids()
+        return [pids[part] for part in ("dataplane", "control", "rpcnetd")]
 
     def busy_s(self):
         """Time that the lcores have spent in turns that found work."""
-        return sum(lcore["metrics"]["lcore"]["busy_ns"] for lcore in self.ask("stats")["lcores"]) / 1e9
+        return self.node.total("lcore", "busy_ns") / 1e9
 
 
 def cpu_model():
