@@ -2,24 +2,38 @@
  * attached application and for a plugin. So callers get the same answers from both.
  *
  * app/call.c and dataplane/serve/plugins_call.c each include this file once, at their end. They
- * define SERVICE_CALL as their call structure, which has the fields state, room, room_bytes and
- * on_cancel. They also define these static functions, which the compiler can inline:
- *
- *   call_of                                 the call of a handle; NULL if the handle is not valid
- *   is_stream, is_too_long                  check the method's kind, and an answer's length
- *   finish_reply, finish_error, finish_end  finish a call, after these checks
- *   send_data, send_failure                 send an item, and return as rpcnet_call_send does
- *   call_alloc                              as rpcnet_call_alloc
- *   count_misuse                            counts a mistake of the handler */
+ * define SERVICE_CALL as their call structure, and the static functions declared below. */
 #pragma once
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
+#include <rpcnet/service.h>
+
 #include "attach/calls.h"
 #include "util/text.h"
 
 #define TEXT_BYTES 512u /* a longer formatted answer needs memory of the call */
+
+#ifndef SERVICE_CALL /* the fields that this file needs, so that a linter can read it alone */
+#define SERVICE_CALL struct rpcnet_call
+struct rpcnet_call {
+  void *state, *room;
+  void (*on_cancel)(struct rpcnet_call *c);
+  size_t room_bytes;
+};
+#endif
+
+static SERVICE_CALL *call_of(const struct rpcnet_call *handle); /* NULL: it is not valid */
+static bool is_stream(const SERVICE_CALL *c);
+static bool is_too_long(const SERVICE_CALL *c, size_t len); /* for an answer or an item */
+static void finish_reply(SERVICE_CALL *c, const void *data, size_t len);
+static void finish_error(SERVICE_CALL *c, const char *text, size_t len);
+static void finish_end(SERVICE_CALL *c);
+static int send_data(SERVICE_CALL *c, const void *data, size_t len); /* as rpcnet_call_send */
+static int send_failure(SERVICE_CALL *c);
+static void *call_alloc(SERVICE_CALL *c, size_t bytes);
+static void count_misuse(void); /* a mistake of the handler */
 
 /* ---- finishing ---- */
 
@@ -57,12 +71,12 @@ void rpcnet_call_replyf(struct rpcnet_call *c, const char *format, ...) {
   va_copy(again, args);
   const int len = vsnprintf(text, sizeof(text), format, args);
   va_end(args);
-  char *room = NULL;
+  char *room = len >= (int)sizeof(text) ? rpcnet_call_alloc(c, (size_t)len + 1) : NULL;
   if (len < 0) {
     rpcnet_call_error(c, "Internal error: the answer's format is wrong");
   } else if ((size_t)len < sizeof(text)) {
     rpcnet_call_reply(c, text, (size_t)len);
-  } else if ((room = rpcnet_call_alloc(c, (size_t)len + 1)) != NULL) {
+  } else if (room != NULL) {
     (void)vsnprintf(room, (size_t)len + 1, format, again);
     rpcnet_call_reply(c, room, (size_t)len);
   } else {

@@ -98,6 +98,7 @@ CALLS = re.compile(
 # Exceptions, each with its reason.
 HEADER_EXCEPTIONS = {
     ("lib/util/addr.c", "arpa/inet.h"): "inet_pton and inet_ntop only convert text",
+    ("lib/attach/service_impl.h", "rpcnet/service.h"): "it implements that header for applications and plugins",
     ("lib/quic/path.c", "arpa/inet.h"): "ngtcp2 takes addresses as struct sockaddr",
     ("lib/quic/path.c", "netinet/in.h"): "the same",
     ("lib/quic/quirks/contain.c", "setjmp.h"): "the way back from a failed assertion of a library",
