@@ -211,6 +211,9 @@ static bool is_last_place(const struct rn_share *s) {
 static struct rn_quic_conn *find_conn_to_end(struct rn_quic *q, uint32_t from, bool in_use) {
   struct rn_quic_conn *found = NULL;
   bool found_busy = false;
+  /* Connections of one prefix often lie side by side, so a search elsewhere would miss them all. */
+  for (uint32_t i = 0; in_use && i < q->lim.conns && q->prefix_of[q->hand] != from; i++)
+    q->hand = q->hand + 1 < q->lim.conns ? q->hand + 1 : 0;
   for (uint32_t i = 0; i < LOOKED_AT; i++) {
     struct rn_quic_conn *c = &q->conns[q->hand];
     q->hand = (q->hand + 1) % q->lim.conns;

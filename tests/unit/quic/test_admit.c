@@ -466,6 +466,25 @@ static void networks_with_many_connections_make_room(void **state) {
   finish(&w);
 }
 
+/* The connections of one network lie side by side in the table, and one search covers only a part
+ * of it. Each new client has to make room all the same, or the last places run out. */
+static void room_is_made_wherever_the_largest_network_lies(void **state) {
+  (void)state;
+  struct world w;
+  prepare(&w);
+  w.server.params.limits.conns = 1024; /* 992 places, and 32 last places */
+  w.client.params.limits.conns = 1100;
+  w.server.params.limits.heap_bytes = w.client.params.limits.heap_bytes = 256u << 20;
+  start(&w);
+  assert_int_equal(call_without_end(&w, 1, 224), 224);
+  for (uint8_t net = 2; net <= 5; net++)
+    assert_int_equal(call_without_end(&w, net, 192), 192);
+  assert_int_equal(stats(&w)->ended_in_use, 0);
+  assert_int_equal(call_without_end(&w, 9, 10), 10);
+  assert_int_equal(stats(&w)->ended_in_use, 10);
+  finish(&w);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(one_connection_starts_per_turn),
@@ -483,6 +502,7 @@ int main(void) {
     cmocka_unit_test(retry_starts_when_many_handshakes_fail),
     cmocka_unit_test(the_dead_make_room),
     cmocka_unit_test(networks_with_many_connections_make_room),
+    cmocka_unit_test(room_is_made_wherever_the_largest_network_lies),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
