@@ -10,7 +10,8 @@ case ${1:-} in
   cat <<'TEXT'
 usage: tests/system/container.sh
 
-Makes an image of the release build and runs nodes of it with docker. Skipped where there is no docker.
+Makes an image of the release build, or takes the one that RPCNET_IMAGE names, and runs nodes of it with
+docker. Skipped where there is no docker.
 
 example: tests/system/container.sh
 TEXT
@@ -29,7 +30,11 @@ fi
 box=rpcnet-pid1-$$
 trap '{ docker rm -f "$box" "$box-client"; docker rmi "$box"; } >/dev/null 2>&1; cleanup' EXIT
 
-RPCNET_BUILD=${RPCNET_BUILD:-build/release} tools/image "$box" >"$log" 2>&1
+if [ -n "${RPCNET_IMAGE:-}" ]; then
+  docker tag "$RPCNET_IMAGE" "$box" >"$log" 2>&1
+else
+  RPCNET_BUILD=${RPCNET_BUILD:-build/release} tools/image "$box" >"$log" 2>&1
+fi
 verdict 'the image is made' $? 'tools/image fails'
 
 # Prints the libraries of section runtime in docker/packages.txt that no program loads. tools/image
@@ -110,10 +115,10 @@ inside "kill -KILL $control $dataplane"
 check 'both killed inside come back' within 5 another dataplane "$dataplane"
 check 'and the client is served again' handshakes
 # Twenty orphans: their parent ends before they do, and PID 1 inherits them.
-inherited=$(inside 'for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do (sleep 1 &) ; done
-  grep -l "^Name:.sleep" /proc/[0-9]*/status 2>/dev/null | xargs grep -l "^PPid:.1$" | wc -l')
-between 'orphans are given to rpcnetd' "$inherited" 20 20
-orphans_ended() { [ "$(inside 'grep -l "^Name:.sleep" /proc/[0-9]*/status 2>/dev/null | wc -l')" = 0 ]; }
+orphans=$(inside 'for i in $(seq 20); do (sleep 600 >/dev/null 2>&1 & echo $!); done' | xargs)
+same 'orphans are given to rpcnetd' "$(inside "for p in $orphans; do grep '^PPid:.1\$' /proc/\$p/status; done | wc -l")" 20
+inside "kill -KILL $orphans"
+orphans_ended() { inside "for p in $orphans; do [ ! -e /proc/\$p ] || exit 1; done"; }
 check 'which reaps them' within 5 orphans_ended
 check 'nobody is a zombie' within 2 no_zombies
 inside 'kill -HUP 1; kill -USR1 1; kill -KILL 1'
