@@ -213,7 +213,7 @@ cargo() {
   if [ "$*" != "run --release" ]; then
     sed -n -e "s,\"unused/,\"$PWD/tests/interop/rust/unused/," -e '/^\[patch/,$p' tests/interop/rust/Cargo.toml >"$READER/config.toml"
     RPCNET_DOCKER_ARGS="--network host -v $READER:$READER -e CARGO_NET_OFFLINE=true -e CARGO_TARGET_DIR=$PWD/build/interop-target" \
-      tools/in-env --interop cargo --config "$READER/config.toml" "$@"
+      tools/in-env --interop cargo --config "$READER/config.toml" --config tests/interop/rust/for-tests.toml "$@"
     return
   fi
   docker run -d --name my-worker --network host -e WORKER_ADDR -e DIRECTOR_ADDR -e CERT -e KEY -v "$READER:$READER:ro" \
@@ -254,8 +254,9 @@ def main(args):
         return 0
     if args:
         return 0 if with_docker("sh interop") else 1
-    subprocess.run(["tools/image"], env={"RPCNET_BUILD": "build/release", **os.environ}, check=True, stdout=subprocess.DEVNULL)
-    subprocess.run(["bash", "-c", "source tools/lib/env.sh; rn_build clang"], check=True)
+    if os.environ.get("RPCNET_IMAGE") != "rpcnet":  # otherwise tools/test has made both
+        subprocess.run(["tools/image"], env={"RPCNET_BUILD": "build/release", **os.environ}, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(["bash", "-c", "source tools/lib/env.sh; rn_build clang"], check=True)
     machine = subprocess.Popen(["tools/in-env", "tests/system/documented.py"], env={**os.environ, "RPCNET_NATIVE": "0"})
     good = with_docker("sh")
     return 0 if machine.wait() == 0 and good else 1
