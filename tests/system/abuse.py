@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""usage: tests/system/abuse.py [--seconds S] [--slow N] [--list] [CASE...]
+"""usage: tests/system/abuse.py [--seconds S] [--slow N] [--only light|heavy] [--list] [CASE...]
 
 Sends bad input to nodes over the network, and checks that honest clients still get answers.
 
@@ -20,6 +20,8 @@ The cases calm and director_calm attack nothing. If they fail, the machine is to
 other results mean nothing. If a case fails while the virtual machine's host kept more than
 5 percent of the CPU time for itself, it is repeated, at most twice, and this is printed. --slow N:
 the honest clients make N times fewer calls and wait N times longer.
+
+--only light: the cases that may run beside other tests. --only heavy: all others.
 
 Prints "ok NAME" or "not ok NAME: why" lines, then the table.
 
@@ -244,6 +246,7 @@ def main():
     parser.add_argument("-h", "--help", action="store_true")
     parser.add_argument("--seconds", type=float, default=2)
     parser.add_argument("--slow", type=int, default=1)
+    parser.add_argument("--only", choices=("light", "heavy"))
     parser.add_argument("--list", action="store_true")
     parser.add_argument("cases", nargs="*")
     options = parser.parse_args()
@@ -256,7 +259,8 @@ def main():
     from abuse import datagrams, quic, rpc, shares, turns, handshakes, http, costly, crowds, director, peers, gossip, apps  # noqa: F401 they fill the table, in this order
     from abuse.table import CASES, PLACES
 
-    cases = [c for c in CASES if any(fnmatch.fnmatch(c.name, w) for w in options.cases) or (not options.cases and (options.seconds >= 10 or not c.fails))]
+    cases = [c for c in CASES if any(fnmatch.fnmatch(c.name, w) for w in options.cases) or not options.cases]
+    cases = [c for c in cases if options.only in (None, "light" if c.light else "heavy")]
     if options.list or not cases:
         for c in cases if options.cases and cases else CASES:
             print(f"{c.name:<24} {c.on:<9} {c.shows} ({', '.join(c.counters)})")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""usage: tests/system/cluster.py [--long] [CASE...]
+"""usage: tests/system/cluster.py [--long] [--jobs N] [CASE...]
 
 Clusters of real nodes, each in a network namespace of its own. Checks how members see each other,
 and how a node ends. Also what a director does while its workers die, freeze, are cut off, drained

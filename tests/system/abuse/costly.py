@@ -24,10 +24,10 @@ async def steadily(a, write, per_s):
         await asyncio.sleep(0.001)
 
 
-def calls_case(name, shows, method, params, per_s, fails=""):
+def calls_case(name, shows, method, params, per_s):
     """One call in each packet. The client allows new streams as old ones end."""
 
-    @case(shows, name, "alone", fails=fails)
+    @case(shows, name, "alone")
     async def attack(a):
         conns = [await connect(a, **MUCH) for _ in range(8)]
         a.in_place()

@@ -81,7 +81,7 @@ async def frames(a, make):
 
 
 def frame_case(name, shows, counter, **how):
-    @case(shows, name, **{f"net_{counter}": 0.2})
+    @case(shows, name, light=True, **{f"net_{counter}": 0.2})
     async def attack(a):
         await frames(a, lambda: ip_packet(a, **how))
 
@@ -110,7 +110,7 @@ flood_case("reset", "short headers from forged sources, as many as go", quic_res
 flood_case("junk", "junk from forged sources, as many as go", quic_vn_sent=1, quic_drop_answer_rate=1)
 
 
-@case("a client's datagrams, each sent eight times more", quic_rx_datagrams=100)
+@case("a client's datagrams, each sent eight times more", light=True, quic_rx_datagrams=100)
 async def replayed(a):
     class Again:
         def __init__(self, transport):

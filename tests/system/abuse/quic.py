@@ -38,7 +38,7 @@ async def again_and_again(a, once, at_a_time=4):
 
 
 def refused_case(name, shows, counter, **how):
-    @case(shows, name, **{counter: 5})
+    @case(shows, name, light=True, **{counter: 5})
     async def attack(a):
         async def once(a):
             try:
@@ -76,7 +76,7 @@ async def connection_limit(a):
 def violation_case(name, shows, *made):
     """Sends these frames of (type, body); the node then has to end the connection."""
 
-    @case(shows, name, quic_protocol_errors=3)
+    @case(shows, name, light=True, quic_protocol_errors=3)
     async def attack(a):
         async def once(a):
             peer = await a.connect()
@@ -118,27 +118,27 @@ async def storm(a, make):
             await asyncio.sleep(0.01)
 
 
-@case("a connection ID with each packet, retiring all before", quic_protocol_errors=1)
+@case("a connection ID with each packet, retiring all before", light=True, quic_protocol_errors=1)
 async def cid_storm(a):
     await storm(a, lambda n: (0x18, varint(20 + n) + varint(20 + n) + b"\x08" + struct.pack(">Q", n) + struct.pack(">QQ", n, 7)))
 
 
-@case("PATH_CHALLENGE without end", quic_rx_datagrams=100)
+@case("PATH_CHALLENGE without end", light=True, quic_rx_datagrams=100)
 async def path_challenges(a):
     await storm(a, lambda n: (0x1A, struct.pack(">Q", n)))
 
 
-@case("PING without end", quic_rx_datagrams=100)
+@case("PING without end", light=True, quic_rx_datagrams=100)
 async def ping_storm(a):
     await storm(a, lambda n: (0x01, b""))
 
 
-@case("MAX_DATA and MAX_STREAMS without end", quic_rx_datagrams=100)
+@case("MAX_DATA and MAX_STREAMS without end", light=True, quic_rx_datagrams=100)
 async def credit_storm(a):
     await storm(a, lambda n: (0x10, varint((1 << 30) + n)))
 
 
-@case("a key update with each packet", quic_rx_datagrams=20)
+@case("a key update with each packet", light=True, quic_rx_datagrams=20)
 async def key_updates(a):
     async def once(a):
         peer = await a.connect()
@@ -149,7 +149,7 @@ async def key_updates(a):
     await again_and_again(a, once, at_a_time=2)
 
 
-@case("a new source port with each call", quic_rx_datagrams=20)
+@case("a new source port with each call", light=True, quic_rx_datagrams=20)
 async def port_hopping(a):
     async def once(a):
         peer = await a.connect()
@@ -160,7 +160,7 @@ async def port_hopping(a):
     await again_and_again(a, once, at_a_time=2)
 
 
-@case("a migration to a new connection ID and port with each call", quic_rx_datagrams=20)
+@case("a migration to a new connection ID and port with each call", light=True, quic_rx_datagrams=20)
 async def migrations(a):
     async def once(a):
         peer = await a.connect()
@@ -172,7 +172,7 @@ async def migrations(a):
     await again_and_again(a, once, at_a_time=2)
 
 
-@case("connections that are opened and closed", quic_closed_peer=5)
+@case("connections that are opened and closed", light=True, quic_closed_peer=5)
 async def open_and_close(a):
     async def once(a):
         peer = await a.connect()

@@ -14,7 +14,7 @@ FOREVER = struct.pack("<Q", 1 << 40)  # milliseconds of sleep
 def said_case(name, shows, data, fin=False, **counters):
     """Sends the same bytes on one stream after another."""
 
-    @case(shows, name, **counters)
+    @case(shows, name, light=True, **counters)
     async def attack(a):
         async def once(a):
             peer = await a.connect()
@@ -66,7 +66,7 @@ async def slow_senders(a):
     await again_and_again(a, once, at_a_time=2)
 
 
-@case("requests in pieces of one byte", rpc_requests=1)
+@case("requests in pieces of one byte", light=True, rpc_requests=1)
 async def one_byte_pieces(a):
     async def once(a):
         peer = await a.connect()
@@ -81,7 +81,7 @@ async def one_byte_pieces(a):
 
 
 def reset_case(name, shows, data, wait_s, **counters):
-    @case(shows, name, **counters)
+    @case(shows, name, light=True, **counters)
     async def attack(a):
         async def once(a):
             peer = await a.connect()
@@ -152,7 +152,7 @@ async def slow_readers(a):
     await again_and_again(a, once, at_a_time=2)
 
 
-@case("streaming calls whose items never come", rpc_streams=5)
+@case("streaming calls whose items never come", light=True, rpc_streams=5)
 async def silent_streaming(a):
     async def once(a):
         peer = await a.connect()
@@ -164,7 +164,7 @@ async def silent_streaming(a):
     await again_and_again(a, once, at_a_time=2)
 
 
-@case("streaming items of 2^32 - 1 bytes", rpc_too_large=5)
+@case("streaming items of 2^32 - 1 bytes", light=True, rpc_too_large=5)
 async def huge_items(a):
     async def once(a):
         peer = await a.connect()

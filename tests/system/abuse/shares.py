@@ -106,8 +106,8 @@ async def fill_heap(a):
     return held
 
 
-def gap_case(name, on, fails=""):
-    @case("streams with a gap until no connection finds memory, and then nothing but PINGs", name, on, fails=fails, quic_heap_limit=1)
+def gap_case(name, on):
+    @case("streams with a gap until no connection finds memory, and then nothing but PINGs", name, on, quic_heap_limit=1)
     async def attack(a):
         await hold(a, *await fill_heap(a))
 
