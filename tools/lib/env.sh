@@ -212,6 +212,8 @@ rn_build() {
   (cd "$RN_ROOT" && tools/in-env "${env[@]}" flock "build/$1.lock" bash -euc '
     dir=build/$1 target=$2 cc=$3
     shift 3
+    # On a miss ccache then runs the compiler once, and not the preprocessor before it.
+    export CCACHE_DEPEND=1
     [ -e "$dir/build.ninja" ] || CC="ccache $cc" meson setup "$dir" "$@" >"$dir.log" 2>&1 || { tail -n 30 "$dir.log"; exit 1; }
     ninja -C "$dir" "$target" >"$dir.log" 2>&1 || { grep -E -A 6 "^FAILED|error:|ERROR" "$dir.log" | head -n 60; exit 1; }
   ' build "$1" "${2:-all}" "$cc" "${options[@]}" </dev/null >&2) || return
