@@ -7,6 +7,7 @@ foreach check : ['includes', 'programs', 'features', 'folders',
   test('tidy_' + check, python, args: [tidy, check], suite: 'tidy', timeout: 120)
 endforeach
 test('tidy_itself', python, args: files('test_tidy.py'), suite: 'tidy')
+test('runner', python, args: files('test_runner.py'), suite: 'tidy')
 
 # Documents that are made from lib/schema; tools/gen-docs writes them.
 foreach name, file : {'configuration': 'configuration.md', 'sample': 'node.sample.yaml', 'metrics': 'metrics.md',

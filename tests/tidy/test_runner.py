@@ -1,0 +1,167 @@
+#!/usr/bin/env python3
+"""Checks that tools/test sees each kind of failure, and which jobs it runs side by side."""
+import contextlib
+import io
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from dataclasses import replace
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(ROOT / "tools/lib/runner"))
+import main  # noqa: E402
+import plan  # noqa: E402
+from jobs import Job, Output, Pace, Result, Run  # noqa: E402
+from schedule import in_order, may_start, run_all, with_needs  # noqa: E402
+
+
+def job(name, script="echo ok a", pace=Pace.WAITS, suite="system", seconds=0, **more):
+    return Job(name, suite, ("bash", "-c", script), pace, seconds, **more)
+
+
+def set_up(name, script="true", **more):
+    return job(name, script, Pace.FIRST, "", output=Output.STATUS, **more)
+
+
+class InDirectory(unittest.TestCase):
+    def setUp(self):
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(contextlib.chdir(self.work))
+
+    def results(self, *jobs):
+        return {r.job.name: r for r in run_all(jobs, 4, lambda one: Run(one, self.work))}
+
+
+class Verdicts(InDirectory):
+    def judged(self, one):
+        result = self.results(one)[one.name]
+        return result.passed, result.failed, result.skipped, result.failures
+
+    def test_lines_are_counted(self):
+        self.assertEqual(self.judged(job("a", "printf 'ok a\\n# ok\\nskip b: no\\nok c'")), (2, 0, 1, []))
+
+    def test_a_failed_case_fails_whatever_the_status(self):
+        self.assertEqual(self.judged(job("a", "echo ok a; echo not ok b: why")), (1, 1, 0, ["not ok b: why"]))
+
+    def test_a_crash_after_good_cases_fails(self):
+        self.assertEqual(self.judged(job("a", "echo ok a; kill -KILL $$")), (1, 1, 0, ["not ok a: ended with -9"]))
+
+    def test_silence_fails(self):
+        for output in Output.LINES, Output.SUMS:
+            self.assertEqual(self.judged(job("a", "true", output=output))[3], ["not ok a: reported nothing"])
+
+    def test_a_missing_program_fails(self):
+        missing = replace(job("a"), command=("tests/gone.sh",))
+        self.assertEqual(self.judged(missing)[3], ["not ok a: cannot run tests/gone.sh: No such file or directory"])
+
+    def test_a_program_that_is_not_executable_fails(self):
+        Path("plain.sh").write_text("#!/bin/sh\necho ok a\n")
+        self.assertEqual(self.judged(replace(job("a"), command=("./plain.sh",)))[3], ["not ok a: cannot run ./plain.sh: Permission denied"])
+
+    def test_a_program_that_hangs_fails_even_if_it_ends_well(self):
+        failures = self.judged(job("a", "trap 'exit 0' TERM; echo ok a; sleep 600", limit_s=0.5))[3]
+        self.assertIn("not ok a: did not end within 0.5 s", failures)
+
+    def test_the_sums_of_meson_count(self):
+        self.assertEqual(self.judged(job("a", "echo not ok t: x, y; echo 5 2 1", output=Output.SUMS)), (5, 2, 1, ["not ok t: x, y"]))
+
+    def test_bytes_that_are_no_text_do_no_harm(self):
+        self.assertEqual(self.judged(job("a", "printf 'ok \\377\\n'")), (1, 0, 0, []))
+
+    def test_failed_set_up_fails_all_that_needs_it(self):
+        got = self.results(set_up("build", "exit 3"), set_up("image", needs=("build",)), job("a", "touch ran", needs=("image",)), job("b"))
+        self.assertEqual({name: r.failures for name, r in got.items()}, {
+            "build": ["not ok build: ended with 3"], "image": ["not ok image: not run: it needs build"],
+            "a": ["not ok a: not run: it needs image"], "b": []})
+        self.assertFalse(Path("ran").exists())
+
+    def test_the_run_fails_with_one_failure_and_without_tests(self):
+        good = Result(job("a"), passed=1)
+        with contextlib.redirect_stdout(io.StringIO()) as out:
+            self.assertEqual([main.summarise(rs, 0) for rs in ([good], [], [good, Result(job("b")).fail("why")])], [True, False, False])
+        self.assertTrue(out.getvalue().endswith("not ok b: why\n1 passed, 1 failed, 0 skipped\n"))
+
+
+class Order(InDirectory):
+    def test_waiting_jobs_run_side_by_side(self):
+        meet = "touch {}; until [ -e {} ]; do sleep 0.01; done; echo ok met"
+        got = self.results(job("a", meet.format("a", "b"), limit_s=120), job("b", meet.format("b", "a"), limit_s=120))
+        self.assertEqual([(r.passed, r.failed) for r in got.values()], [(1, 0), (1, 0)])
+
+    def test_lanes_are_limited_but_one_job_always_fits(self):
+        wide, narrow = job("wide", lanes=3), job("narrow")
+        self.assertEqual([may_start(narrow, [wide], [], lanes) for lanes in (3, 4)], [False, True])
+        self.assertTrue(may_start(wide, [], [], 1))
+
+    def test_only_computing_runs_beside_a_quiet_job(self):
+        quiet = job("quiet", pace=Pace.QUIET)
+        self.assertEqual([p for p in Pace if may_start(quiet, [job("a", pace=p)], [], 9)], [Pace.COMPUTES])
+        self.assertFalse(may_start(job("a"), [quiet], [], 9))
+        self.assertFalse(may_start(job("a"), [], [quiet], 9))
+        self.assertTrue(may_start(job("a", pace=Pace.COMPUTES), [quiet], [], 9))
+
+    def test_jobs_that_hold_the_same_run_in_turn(self):
+        self.assertEqual([may_start(job("a", holds="x"), [job("b", holds=h)], [], 9) for h in ("x", "y")], [False, True])
+
+    def test_the_longest_start_first(self):
+        jobs = [job("a", seconds=5), job("b", seconds=4, holds="x"), job("c", seconds=3, holds="x"), job("d", seconds=1), set_up("e")]
+        self.assertEqual("".join(j.name for j in in_order(jobs, {"d": 6})), "ebcda")
+
+    def test_only_needed_set_up_runs(self):
+        jobs = with_needs([job("a", needs=("image",))], [set_up("build"), set_up("crate"), set_up("image", needs=("build",))])
+        self.assertEqual([j.name for j in jobs], ["build", "image", "a"])
+
+    def test_seconds_are_kept_for_each_job_and_case(self):
+        main.LOGS.mkdir(parents=True)
+        main.SECONDS.write_text("9.0\tother\t\n8.0\ta\t\ndamaged\n")
+        with contextlib.redirect_stdout(io.StringIO()):
+            main.run_jobs([job("a", "echo ok one")], [], 1, [])
+        self.assertEqual([row[1:] for row in main.read_seconds()], [["other", ""], ["a", ""], ["a", "ok one"]])
+
+
+class Plan(InDirectory):
+    def test_each_program_exists_and_each_need_is_set_up(self):
+        names = [j.name for j in plan.SET_UP + plan.TESTS]
+        self.assertEqual(len(names), len(set(names)))
+        for one in plan.TESTS:
+            self.assertTrue(os.access(ROOT / one.command[0], os.X_OK), one.name)
+            self.assertLessEqual(set(one.needs), {j.name for j in plan.SET_UP})
+
+    def test_a_program_without_a_line_is_found(self):
+        Path("tests/system").mkdir(parents=True)
+        for name in "node.sh", "new.py", "helper.c":
+            Path("tests/system", name).touch()
+        self.assertEqual(plan.unplanned(self.work), ["tests/system/new.py"])
+        self.assertEqual(plan.unplanned(ROOT), [])
+
+
+class Peers(unittest.TestCase):
+    """tests/interop/tell.sh"""
+
+    def told(self, script, name="rust"):
+        caller = f'set -euo pipefail; results=/dev/null; source tests/interop/tell.sh; told {name} bash -c "$0"'
+        return subprocess.run(["bash", "-c", caller, script], cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines()
+
+    def test_results_get_the_name_of_their_list(self):
+        self.assertEqual(self.told("echo ok a; echo not ok b: why; exit 1"), ["ok rust/a", "not ok rust/b: why"])
+
+    def test_a_peer_that_crashes_fails(self):
+        for status in 1, 101, 139:
+            self.assertEqual(self.told(f"echo ok a; exit {status}"), ["ok rust/a", f"not ok rust/program: it ended with {status}: ok a"])
+
+    def test_a_known_limit_does_not_hide_a_crash(self):
+        known = next(line.split()[0] for line in (ROOT / "tests/interop/known-limits").read_text().splitlines() if line.startswith("client/"))
+        fails = f"echo not ok {known.removeprefix('client/')}: why"
+        for end, lines in ("exit 1", ["skip"]), ("exit 134", ["skip", "not"]), ("echo Traceback; exit 1", ["skip", "not"]):
+            self.assertEqual([line.split()[0] for line in self.told(f"{fails}; {end}", "client")], lines)
+
+    def test_a_silent_peer_fails(self):
+        self.assertEqual(self.told("true"), ["not ok rust/program: it reported nothing"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,154 @@
+"""One job of tools/test: a command, how it shares the machine, and how its output is judged."""
+
+from __future__ import annotations
+
+import contextlib
+import enum
+import os
+import re
+import signal
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+
+GRACE_S = 20  # between SIGTERM and SIGKILL, for a program to remove its containers
+RESULT = re.compile(r"(ok|not ok|skip) ")
+
+
+class Pace(enum.Enum):
+    """What a job needs of the processors."""
+
+    FIRST = "sets up what most others wait for; starts at once"
+    WAITS = "mostly waits for real processes; runs beside others of its kind"
+    QUIET = "judges response times under load; only jobs that compute run beside it"
+    COMPUTES = "reads no clock; gets the processor time that no other job wants"
+
+
+class Output(enum.Enum):
+    """How a job reports."""
+
+    STATUS = "set-up: only its exit status counts, and only when it fails"
+    LINES = 'a line "ok NAME", "not ok NAME: why" or "skip NAME: why" for each test'
+    SUMS = 'such lines for failures and skips, and "PASSED FAILED SKIPPED" as the last line'
+
+
+@dataclass(frozen=True)
+class Job:
+    name: str
+    suite: str  # empty for set-up, which runs when a job needs it
+    command: tuple[str, ...]
+    pace: Pace
+    seconds: float  # how long it usually takes; long jobs start first
+    needs: tuple[str, ...] = ()  # names of set-up jobs
+    output: Output = Output.LINES
+    lanes: int = 1  # of a job that waits: how many cases it runs at a time
+    holds: str = ""  # jobs that hold the same thing run in turn
+    limit_s: float | None = None
+    env: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass
+class Result:
+    job: Job
+    text: str = ""
+    seconds: float = 0
+    passed: int = 0
+    failed: int = 0
+    skipped: int = 0
+    failures: list[str] = field(default_factory=list)  # the "not ok" lines
+    cases: list[tuple[float, str]] = field(default_factory=list)  # seconds since the result line before
+
+    def fail(self, why: str) -> Result:
+        """Records a failure that the job did not report itself."""
+        line = f"not ok {self.job.name}: {why}"
+        self.text += line + "\n"
+        self.failures.append(line)
+        self.failed += 1
+        return self
+
+
+def judge(result: Result, status: int) -> Result:
+    """Counts the tests in the output. A job that ends badly, or that reports nothing, has failed."""
+    lines = result.text.splitlines()
+    output = result.job.output
+    if output is not Output.STATUS:
+        result.failures = [line for line in lines if line.startswith("not ok ")]
+        result.failed = len(result.failures)
+    if output is Output.LINES:
+        result.passed = sum(line.startswith("ok ") for line in lines)
+        result.skipped = sum(line.startswith("skip ") for line in lines)
+    elif output is Output.SUMS and lines and re.fullmatch(r"\d+ \d+ \d+", lines[-1]):
+        result.passed, failed, result.skipped = map(int, lines[-1].split())
+        result.failed = max(result.failed, failed)
+        result.text = "".join(line + "\n" for line in lines[:-1])
+    if status != 0 and not result.failed:
+        return result.fail(f"ended with {status}")
+    if output is not Output.STATUS and result.passed + result.failed + result.skipped == 0:
+        return result.fail("reported nothing")
+    return result
+
+
+class Run:
+    """A job while it runs. Its output goes to a log file at once, and to `show` if that is given."""
+
+    def __init__(self, job: Job, logs: Path, show: Callable[[str], object] | None = None) -> None:
+        self.job, self.show = job, show
+        self.log = logs / (re.sub(r"[^\w.-]+", "_", job.name) + ".log")
+        self.ended = threading.Event()
+        self.stopped = threading.Event()
+
+    def stop(self) -> None:
+        """Makes result() return soon. Any thread."""
+        self.stopped.set()
+
+    def result(self) -> Result:
+        """Runs the job to its end."""
+        result, start = Result(self.job), time.monotonic()
+        idle = {"RPCNET_IDLE": "1"} if self.job.pace is Pace.COMPUTES else {}
+        with self.log.open("wb") as log:
+            try:
+                process = subprocess.Popen(self.job.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
+                                           env={**os.environ, **idle, **self.job.env})
+            except OSError as why:
+                return result.fail(f"cannot run {self.job.command[0]}: {why.strerror}")
+        reader = threading.Thread(target=self.follow, args=(result,))
+        reader.start()
+        late = self.wait(process, start)
+        self.ended.set()
+        reader.join()
+        result.seconds = time.monotonic() - start
+        judge(result, 0 if late and self.job.output is Output.STATUS else process.returncode)
+        return result.fail(f"did not end within {self.job.limit_s:g} s") if late and self.job.limit_s else result
+
+    def wait(self, process: subprocess.Popen[bytes], start: float) -> bool:
+        """Waits for the process. True if it was ended because its time was up."""
+        late = False
+        while process.poll() is None and not late and not self.stopped.wait(0.05):
+            late = self.job.limit_s is not None and time.monotonic() - start > self.job.limit_s
+        for sig in (signal.SIGTERM, signal.SIGKILL):
+            if process.poll() is None:
+                os.killpg(process.pid, sig)
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    process.wait(GRACE_S)
+        return late
+
+    def follow(self, result: Result) -> None:
+        """Reads the log as it grows. A pipe would not end while a process that the job left behind holds it."""
+        last, rest, lines = time.monotonic(), b"", []
+        with self.log.open("rb") as log:
+            while True:
+                ended = self.ended.wait(0.1)
+                *whole, rest = (rest + log.read()).split(b"\n")
+                for line in (raw.decode(errors="replace") + "\n" for raw in whole + ([rest] if ended and rest else [])):
+                    lines.append(line)
+                    if self.show:
+                        self.show(line)
+                    if RESULT.match(line):
+                        result.cases.append((time.monotonic() - last, line.strip()))
+                        last = time.monotonic()
+                if ended:
+                    break
+        result.text = "".join(lines)

@@ -1,0 +1,170 @@
+"""Every job of tools/test. A new program of tests/system gets a line in SYSTEM."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from jobs import Job, Output, Pace
+
+LIMIT_S = float(os.environ.get("RPCNET_TEST_TIMEOUT", 1800))
+LONG_LIMIT_S = float(os.environ.get("RPCNET_TEST_TIMEOUT", 7200))
+IMAGE = "rpcnet"
+BUILT = {"RPCNET_BUILD": "build/release"}
+TOPOLOGIES = "the containers of docker/*.yml, which have fixed names"
+
+
+def set_up(name: str, pace: Pace, script: str, *needs: str) -> Job:
+    return Job(name, "", ("bash", "-euc", f"source tools/lib/env.sh; {script}"), pace, 0, needs, Output.STATUS)
+
+
+SET_UP = [
+    set_up("ngtcp2", Pace.FIRST, "tools/ngtcp2"),
+    set_up("build/release", Pace.FIRST, "rn_build release suites", "ngtcp2"),
+    set_up("benchmarks", Pace.FIRST, "rn_build release", "build/release"),
+    # Without Docker there is no image, and the programs that need it skip.
+    set_up("runtime", Pace.FIRST, "! docker info >/dev/null 2>&1 || rn_system runtime >/dev/null"),
+    set_up("image", Pace.FIRST, f"! docker info >/dev/null 2>&1 || RPCNET_BUILD=build/release tools/image {IMAGE}", "build/release", "runtime"),
+    set_up("crate sources", Pace.FIRST, "tests/interop/run --fetch || true"),  # the build tries again, and reports
+    set_up("crate", Pace.COMPUTES, "tests/interop/run --build", "crate sources"),
+    set_up("build/debug", Pace.COMPUTES, "rn_build debug", "ngtcp2"),
+    set_up("build/clang", Pace.COMPUTES, "rn_build clang", "ngtcp2"),
+]
+
+
+def meson(suite: str, of_meson: str, build: str, pace: Pace, seconds: float, **more: Any) -> Job:
+    """A suite of meson. Its time limits are for a quiet machine, so they are multiplied."""
+    factor = 40 if pace is Pace.COMPUTES else 4
+    log = f"build/{build}/meson-logs/{of_meson}"
+    script = (f"rm -f {log}.*; meson test -C build/{build} --no-rebuild --suite {of_meson} --logbase {of_meson} --print-errorlogs "
+              f"--timeout-multiplier {factor}; python3 tools/lib/meson_counts.py {log}.json $?")
+    return Job(f"{of_meson} in build/{build}", suite, ("tools/in-env", "bash", "-c", script), pace, seconds, (f"build/{build}",), Output.SUMS, **more)
+
+
+def program(suite: str, line: str, seconds: float, *needs: str, pace: Pace = Pace.WAITS, **more: Any) -> Job:
+    """A program that runs on this machine, and enters the build environment by itself."""
+    env = {**BUILT, **({"RPCNET_IMAGE": IMAGE} if "image" in needs else {}), **({"RPCNET_CRATE_BUILT": "build/interop-target"} if "crate" in needs else {})}
+    return Job(line, suite, tuple(shlex.split(line)), pace, seconds, ("build/release", *needs), env=env, **{"limit_s": LIMIT_S, **more})
+
+
+def system(name: str, seconds: float, *needs: str, **more: Any) -> Job:
+    return program("system", f"tests/system/{name}", seconds, *needs, **more)
+
+
+def interop(line: str, seconds: float, *needs: str, **more: Any) -> Job:
+    return program("interop", line, seconds, "crate", *needs, **more)
+
+
+MESON = [
+    meson("unit", "unit", "debug", Pace.WAITS, 140, lanes=2),
+    meson("unit", "races", "clang", Pace.WAITS, 25),
+    meson("sim", "sim", "clang", Pace.COMPUTES, 60, env={"RPCNET_SIM_PART": "3"}),
+    meson("sim", "sim", "debug", Pace.COMPUTES, 60),
+    meson("fuzz", "fuzz", "debug", Pace.COMPUTES, 50),
+    meson("tidy", "tidy", "clang", Pace.COMPUTES, 40),
+]
+
+SYSTEM = [
+    system("abuse.py --only heavy", 280, pace=Pace.QUIET),
+    system("abuse.py --only light", 120),
+    system("apps.sh", 120),
+    system("bad_workers.py", 10),
+    system("block.sh", 10),
+    system("capture.sh", 10),
+    system("certificates.sh", 10),
+    system("client_faults.py", 25),
+    system("client_routine.py", 10),
+    system("cluster.py --jobs 2", 110, lanes=2),
+    system("cluster_client.py", 30),
+    system("container.sh", 40, "image"),
+    system("doctor.py", 20, pace=Pace.QUIET),
+    system("documented.py", 100, "image", "build/clang", holds=TOPOLOGIES),
+    system("dpdk.sh", 10),
+    system("guard.sh", 55, pace=Pace.COMPUTES),
+    system("inspect.sh", 25),
+    system("kills.sh", 95),
+    system("metrics.sh", 20),
+    system("networks.py", 10),
+    system("node.sh", 10),
+    system("path_mtu.py", 10),
+    system("plugins.sh", 10),
+    system("port.sh", 15),
+    system("port_lcores.sh", 25),
+    system("processes.sh", 40),
+    system("random_routes.py", 10),
+    system("released.py", 15),
+    system("reload.py", 70),
+    system("renewal.sh", 90),
+    system("resume.py", 25),
+    system("rotation.sh", 20),
+    system("secrets.sh", 35),
+    system("service.sh", 10),
+    system("slow_links.py", 10),
+    system("spellings.py", 10),
+    system("topology.sh", 30, "image", "crate", holds=TOPOLOGIES),
+    system("typed.py", 15),
+    system("unit.sh", 10),
+    system("upgrade.sh", 25),
+    system("vhost.sh", 50),
+    system("watching.py", 15),
+    system("xdp.sh", 15),
+]
+
+INTEROP = [
+    interop("tests/interop/run --usual rust aioquic retry lcores", 130, "image", holds=TOPOLOGIES, lanes=2),
+    interop("tests/interop/run --usual cluster", 80),
+    interop("tests/interop/run --usual forwarded", 60),
+    interop("tests/interop/run --usual client", 60),
+    interop("tests/interop/ports.sh", 15),
+    interop("tests/interop/typed.py", 40),
+    interop("tests/interop/random_types.py", 40, pace=Pace.COMPUTES),
+    interop("tests/system/documented.py interop", 30, "image", holds=TOPOLOGIES),
+]
+
+# These run one at a time, in this order.
+LONG_PROGRAMS = [
+    *(f"tests/guest/{name}.sh" for name in ("nic", "no_iommu", "shared", "interfaces", "container", "line_rate")),
+    "tests/package/install.sh",
+    "tests/package/upgrade.sh",
+    "tests/kubernetes/run",
+    "tests/monitoring/page.py",
+    "tests/monitoring/alerts.py",
+    "tests/fuzz/seeded_bugs",
+    "tests/system/kills.sh 200 200 50",
+    "tests/system/upgrade.sh 20 100",
+    "tests/system/renewal.sh 100",
+    "tests/system/vhost.sh 20",
+    "tests/system/apps.sh 1000",
+    "tests/system/abuse.py --seconds 10",
+    *(f"tests/system/{name}.py --long" for name in ("slow_links", "client_routine", "bad_workers", "networks", "random_routes", "path_mtu",
+                                                     "reload", "resume", "doctor", "client_faults")),
+    "tests/system/cluster.py --long faults_idempotent faults_once",
+    "tests/interop/run --long cluster forwarded",
+    "tests/interop/random_types.py --types 200",
+    "bench/cluster/run --sizes 1000 --variants ours --scenarios steady,crash,crash10,tags,restart,join --samples 20 --aims",
+]
+LONG = [
+    replace(meson("long", "sim", "clang", Pace.QUIET, 0), name="all seeds of sim in build/clang"),
+    meson("long", "long", "clang", Pace.QUIET, 0),
+    *(program("long", line, 0, "benchmarks", "build/clang", "crate", pace=Pace.QUIET, limit_s=LONG_LIMIT_S) for line in LONG_PROGRAMS),
+]
+
+TESTS = MESON + SYSTEM + INTEROP + LONG
+USUAL = ("unit", "sim", "fuzz", "tidy", "system", "interop")
+
+
+def unplanned(root: Path) -> list[str]:
+    """The programs in tests/system that no job runs."""
+    planned = {job.command[0] for job in SYSTEM}
+    found = (str(path.relative_to(root)) for path in (root / "tests/system").iterdir() if path.suffix in (".sh", ".py"))
+    return sorted(set(found) - planned)
+
+
+def chosen(words: list[str]) -> list[Job]:
+    """The jobs of these suites and programs. A program that has no job yet gets a plain one."""
+    jobs = [job for job in TESTS if job.suite in words or (job.suite == "system" and job.command[0] in words)]
+    known = {job.suite for job in TESTS} | {job.command[0] for job in SYSTEM}
+    return jobs + [program("system", word, 0) for word in dict.fromkeys(words) if word not in known]
