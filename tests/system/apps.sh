@@ -122,13 +122,15 @@ kill -TERM "$app"
 wait "$app"
 sleep 0.5
 start
+within 5 serves divided_by
 sleep 1
 for _ in 1 2 3; do
   kill -KILL "$app"
   wait "$app" 2>/dev/null
   sleep 0.2
   start
-  sleep 0.5
+  within 5 serves divided_by
+  sleep 0.3
 done
 wait "$loader"
 check 'the load was there' test "$(fields calls <"$work/bench")" -gt 5000

@@ -56,7 +56,8 @@ cp -p "$work/first" "$secret"
 start_node
 bench load --connections 20 --rate 4000 --duration 8 >"$work/bench.json" 2>"$work/bench.err" &
 loader=$!
-sleep 0.7
+all_call() { [ "$(total quic.conns_ready)" -ge 20 ] && [ "$(total rpc.requests)" -ge 100 ]; } 2>/dev/null
+check 'the clients are connected, and call' within 10 all_call
 before=$(total quic.conns_accepted)
 for epoch in 2 3 4 5; do
   same "rotated to epoch $epoch" "$(ctl secrets rotate | awk '/^lcores use/ { print $3, $4 }')" "$epoch $epoch"

@@ -45,6 +45,7 @@ class Job:
     needs: tuple[str, ...] = ()  # names of set-up jobs
     output: Output = Output.LINES
     lanes: int = 1  # of a job that waits: how many cases it runs at a time
+    timed: bool = False  # of a job that waits: it checks how long something takes, so it gets the processor first
     holds: str = ""  # jobs that hold the same thing run in turn
     limit_s: float | None = None
     env: Mapping[str, str] = field(default_factory=dict)
@@ -107,11 +108,11 @@ class Run:
     def result(self) -> Result:
         """Runs the job to its end."""
         result, start = Result(self.job), time.monotonic()
-        idle = {"RPCNET_IDLE": "1"} if self.job.pace is Pace.COMPUTES else {}
+        priority = {"RPCNET_IDLE": "1"} if self.job.pace is Pace.COMPUTES else {"RPCNET_URGENT": "1"} if self.job.timed else {}
         with self.log.open("wb") as log:
             try:
                 process = subprocess.Popen(self.job.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
-                                           env={**os.environ, **idle, **self.job.env})
+                                           env={**os.environ, **priority, **self.job.env})
             except OSError as why:
                 return result.fail(f"cannot run {self.job.command[0]}: {why.strerror}")
         reader = threading.Thread(target=self.follow, args=(result,))
