@@ -102,9 +102,10 @@ class Attack:
         self.target.close()
 
 
-async def until_released(place, limit_s=16):
-    """Waits up to limit_s until the node has released everything. Returns what it still holds."""
-    end = time.monotonic() + limit_s
+async def until_released(place):
+    """Waits until the node has released everything. Returns what it still holds. A connection whose
+    CONNECTION_CLOSE was lost stays until the node's idle timeout."""
+    end = time.monotonic() + place.idle_timeout_s + 13
     while (held := place.held()) and time.monotonic() < end:
         await asyncio.sleep(0.25)
     return held

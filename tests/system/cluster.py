@@ -334,7 +334,7 @@ def certificates_say_who_may_call(world):
     answers = {"echo": "hello", "reverse": "olleh", "binary_echo": "hello", "fail": "Stream error: hello"}
     table = [(how, node, who, method) for how in (by_ctl, resumed) for node in (alone, first) for who in clients for method in allowed]
     world.clients = world.place()
-    with concurrent.futures.ThreadPoolExecutor(20) as pool:
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
         found = list(pool.map(lambda row: row[0](world, row[1], clients[row[2]], row[3]), table))
     for (how, node, who, method), got in zip(table, found):
         may = who in allowed[method]
@@ -453,7 +453,8 @@ def calls_reach_every_lcore(world):
     for node in [first, *nodes]:
         calls, handed, datagrams, forwarded = [[b - a for a, b in zip(*both)] for both in zip(before[node], after[node])]
         note(f"{node.name}: calls by lcore {forwarded if node is first else calls}, {sum(handed)} of {sum(datagrams)} datagrams handed over")
-        check(sum(datagrams) > 500 and sum(handed) < 0.02 * sum(datagrams), f"{node.name}: {handed} of {datagrams} datagrams were handed over")
+        # Gossip is handed over at a fixed rate, while a busy machine packs more calls into a datagram.
+        check(sum(datagrams) > 500 and sum(handed) < min(0.02 * max(sum(datagrams), sum(calls)), 0.1 * sum(datagrams)), f"{node.name}: {handed} of {datagrams} datagrams were handed over")
         check(node is first or 0.35 < calls[0] / sum(calls) < 0.65, f"{node.name}: calls {calls}")
 
 
@@ -624,8 +625,8 @@ def faults_idempotent(world, options):
 def faults_once(world, options):
     """The only calls that fail were in flight on a worker that was killed, frozen or cut off."""
     r = faults(world, options)
-    # For each of the three workers, at most the calls of 10 ms.
-    check(r["errors"] <= 3 * (20000 if options.long else 2000) // 100, f"{r['errors']} errors of {r['calls']} calls")
+    # For each of the three workers, at most the calls of 10 ms, or of the time that calls take here.
+    check(r["errors"] <= 3 * (20000 if options.long else 2000) * min(max(0.01, r["p99_us"] / 1e6), 0.1), f"{r['errors']} errors of {r['calls']} calls")
 
 
 if __name__ == "__main__":

@@ -104,6 +104,10 @@ class Order(InDirectory):
         self.assertFalse(may_start(job("a"), [], [quiet], 9))
         self.assertTrue(may_start(job("a", pace=Pace.COMPUTES), [quiet], [], 9))
 
+    def test_computing_starts_after_the_downloads(self):
+        beside = set_up("download"), set_up("build", needs=("download",))
+        self.assertEqual([may_start(job("a", pace=Pace.COMPUTES), [other], [], 9) for other in beside], [False, True])
+
     def test_jobs_that_hold_the_same_run_in_turn(self):
         self.assertEqual([may_start(job("a", holds="x"), [job("b", holds=h)], [], 9) for h in ("x", "y")], [False, True])
 

@@ -81,7 +81,7 @@ async def frames(a, make):
 
 
 def frame_case(name, shows, counter, **how):
-    @case(shows, name, light=True, **{f"net_{counter}": 0.2})
+    @case(shows, name, **{f"net_{counter}": 0.2})
     async def attack(a):
         await frames(a, lambda: ip_packet(a, **how))
 

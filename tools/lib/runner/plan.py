@@ -69,7 +69,7 @@ MESON = [
 
 SYSTEM = [
     system("abuse.py --only heavy", 280, pace=Pace.QUIET),
-    system("abuse.py --only light", 120),
+    system("abuse.py --only light", 120, timed=True),
     system("apps.sh", 120),
     system("bad_workers.py", 10),
     system("block.sh", 10),
@@ -77,7 +77,7 @@ SYSTEM = [
     system("certificates.sh", 10),
     system("client_faults.py", 25),
     system("client_routine.py", 10),
-    system("cluster.py --jobs 2", 110, lanes=2),
+    system("cluster.py --jobs 2", 110, lanes=2, timed=True),
     system("cluster_client.py", 30),
     system("container.sh", 40, "image"),
     system("doctor.py", 20, pace=Pace.QUIET),
@@ -98,7 +98,7 @@ SYSTEM = [
     system("released.py", 15),
     system("reload.py", 70),
     system("renewal.sh", 90),
-    system("resume.py", 25, timed=True),
+    system("resume.py", 25, pace=Pace.QUIET),
     system("rotation.sh", 20),
     system("secrets.sh", 35),
     system("service.sh", 10),
@@ -108,9 +108,9 @@ SYSTEM = [
     system("typed.py", 15),
     system("unit.sh", 10),
     system("upgrade.sh", 25, timed=True),
-    system("vhost.sh", 50, timed=True),
+    system("vhost.sh", 50, pace=Pace.QUIET),
     system("watching.py", 15),
-    system("xdp.sh", 15),
+    system("xdp.sh", 15, pace=Pace.QUIET),
 ]
 
 INTEROP = [

@@ -42,7 +42,8 @@ def may_start(job: Job, running: Sequence[Job], ready: Sequence[Job], lanes: int
     if job.pace is Pace.FIRST:
         return True
     if job.pace is Pace.COMPUTES:
-        return paces.count(Pace.COMPUTES) < COMPUTING
+        # After the downloads, so that a build which needs one keeps its place in the order.
+        return paces.count(Pace.COMPUTES) < COMPUTING and not any(other.pace is Pace.FIRST and not other.needs for other in running)
     if job.pace is Pace.QUIET:
         return all(pace is Pace.COMPUTES for pace in paces)
     # Quiet jobs come first, while there is still computing to fill the time that they leave.
