@@ -532,7 +532,8 @@ def workers_restart_in_turn(world, options):
         worker = nodes[restarts % len(nodes)]
         check(worker.stop() == 0, f"{worker.name} did not end by itself")
         worker.start()
-        until(lambda: worker.total("rpc", "requests") > 0 or calls.poll() is not None, 15, f"{worker.name} gets calls again")
+        until(lambda: worker.total("rpc", "requests") > 0 or calls.poll() is not None, 15,
+              lambda: f"{worker.name} gets calls again:\n{first.ctl('members')}{first.ctl('workers', 'echo')}{first.log()[-1500:]}")
         restarts += 1
     load, opened = result(calls), result(handshakes)
     steady.terminate()
