@@ -15,7 +15,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/harness"))
 import nodes  # noqa: E402
 
-PUBLISHED = "build/peers-target/release/interop-server"
+PUBLISHED = "build/interop-target/release/interop-server"
 GRPC = "build/peers/grpc-echo"
 ALLOCATOR = "libjemalloc.so.2"  # as in the crate's own benchmarks
 

@@ -213,7 +213,7 @@ cargo() {
   if [ "$*" != "run --release" ]; then
     sed -n -e "s,\"unused/,\"$PWD/tests/interop/rust/unused/," -e '/^\[patch/,$p' tests/interop/rust/Cargo.toml >"$READER/config.toml"
     RPCNET_DOCKER_ARGS="--network host -v $READER:$READER -e CARGO_NET_OFFLINE=true -e CARGO_TARGET_DIR=$PWD/build/interop-target" \
-      tools/in-env --interop cargo --config "$READER/config.toml" --config tests/interop/rust/for-tests.toml "$@"
+      tools/in-env --interop cargo --config "$READER/config.toml" "$@"
     return
   fi
   docker run -d --name my-worker --network host -e WORKER_ADDR -e DIRECTOR_ADDR -e CERT -e KEY -v "$READER:$READER:ro" \

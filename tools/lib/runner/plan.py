@@ -46,7 +46,7 @@ def meson(suite: str, of_meson: str, build: str, pace: Pace, seconds: float, **m
 
 def program(suite: str, line: str, seconds: float, *needs: str, pace: Pace = Pace.WAITS, **more: Any) -> Job:
     """A program that runs on this machine, and enters the build environment by itself."""
-    env = {**BUILT, **({"RPCNET_IMAGE": IMAGE} if "image" in needs else {}), **({"RPCNET_CRATE_BUILT": "build/interop-target"} if "crate" in needs else {})}
+    env = {**BUILT, **({"RPCNET_IMAGE": IMAGE} if "image" in needs else {}), **({"RPCNET_CRATE_BUILT": "1"} if "crate" in needs else {})}
     return Job(line, suite, tuple(shlex.split(line)), pace, seconds, ("build/release", *needs), env=env, **{"limit_s": LIMIT_S, **more})
 
 
