@@ -141,6 +141,7 @@ def worker_slow(world):
     director, workers = cluster(world, {}, [0, 0, 300])
     callers = Callers(world, director, 6)
     time.sleep(3)
+    until(lambda: len(callers.took_s) >= 200, 60, "the callers have made 200 calls")
     count, _ = callers.end()
     calls = [w.calls() for w in workers]
     world.report(f"{count} calls: {calls}")

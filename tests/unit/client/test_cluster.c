@@ -580,7 +580,8 @@ static void early_calls_go_to_a_server_or_worker_that_answers(void **state) {
     const bool idempotent = (i & 1) != 0, silent = (i & 2) != 0;
     const char *at = (i & 4) != 0 ? both : NULL;
     start_worker(0, port);
-    for (int run = 0; run < 2; run++) {
+    /* A call is early only if it comes before the handshake ends, which the scheduler decides. */
+    for (int run = 0; run < 2 || (idempotent && run < 20 && !server_early(w->workers[0])); run++) {
       run_again(at, sessions, idempotent);
       call_twice();
     }
