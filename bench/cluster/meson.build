@@ -19,6 +19,7 @@ foreach name, v : scale_variants
   deps = [wire_dep, util_dep, dep_m]
   args = '-DSCALE_VARIANT="@0@"'.format(v[0])
   scale = executable(name, scale_files + v[1], include_directories: [inc, harness_inc], dependencies: deps, c_args: args)
+  set_variable('bench_' + name, scale)
   # Each test run checks the aims for sizes that take seconds; `tools/test long` has larger ones.
   # With sanitizers 100 nodes take minutes.
   sizes = get_option('b_sanitize').contains('address') ? ['5'] : ['5', '100']
