@@ -190,6 +190,8 @@ static const struct row {
   { "cluster", BROKEN, "smaller part",
     "/status/cluster={'partition':'partitioned','minority':true}", "" },
   { "cluster", BROKEN, "route get has no", "/routes/routes/0/workers=0", "" },
+  { "cluster", BROKEN, "route get has no worker; other routes without one: 1",
+    "/routes/routes/0/workers=0|/routes/routes/1/route='put'", "" },
   { "cluster", BROKEN, "get_worker has no", L0("director/redirects_none=#"), "" },
   { "cluster", SLOW, "member c failed*at-c", "/status/cluster/members/2/state='failed'", "" },
   { "cluster", FINE, "", "/status/cluster/members/2/state='left'|?/status/cluster/health=1", "" },

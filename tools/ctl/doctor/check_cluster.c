@@ -18,18 +18,25 @@ static bool is_split(yyjson_val *cluster, struct rn_finding *f) {
 /* Every director has a route for get_worker, even if no client uses it. */
 static bool has_empty_route(const struct rn_span *s, struct rn_finding *f) {
   yyjson_val *routes = yyjson_obj_get(rn_doctor_result(s->last, RN_DOCTOR_ROUTES), "routes"), *r;
-  size_t i, count;
+  const char *first = NULL;
+  size_t i, count, empty = 0;
+  char more[80] = "";
   yyjson_arr_foreach(routes, i, count, r) {
     const bool redirects = rn_json_is(r, "route", "DirectorRegistry.get_worker");
     if (rn_json_number(r, "workers") > 0 ||
         (redirects && rn_span_growth(s, "director.redirects_none") == 0))
       continue;
-    rn_found(f, RN_CHECK_BROKEN, "the route %s has no worker", rn_json_text(r, "route"));
-    rn_wanted(f, "a member that is alive and has the route's tags");
-    rn_command(f, "rpcnetctl workers '%s'", rn_json_text(r, "route"));
-    return true;
+    if (empty++ == 0)
+      first = rn_json_text(r, "route");
   }
-  return false;
+  if (empty == 0)
+    return false;
+  if (empty > 1)
+    snprintf(more, sizeof(more), "; other routes without one: %zu (rpcnetctl workers)", empty - 1);
+  rn_found(f, RN_CHECK_BROKEN, "the route %s has no worker%s", first, more);
+  rn_wanted(f, "a member that is alive and has the route's tags");
+  rn_command(f, "rpcnetctl workers '%s'", first);
+  return true;
 }
 
 static bool has_lost_member(yyjson_val *cluster, struct rn_finding *f) {
