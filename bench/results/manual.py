@@ -96,8 +96,8 @@ def missed_targets() -> Iterator[tuple[str, str, str, str]]:
     for row in read("cluster.jsonl"):
         known = row.get("everyone", {})
         if row["variant"] == "ours" and known.get("missed"):
-            yield ("bench/cluster/run", f"{row['nodes']:,} nodes, scenario `{row['scenario']}`: events that not every member learned of in time",
-                   f"{known['missed']} of {known['missed'] + known['n']}", "none")
+            yield ("bench/cluster/run", f"{row['nodes']:,} nodes, scenario `{row['scenario']}`: membership changes that did not reach every member in time",
+                   f"{known['missed']} of {known['missed'] + known['n']}", "0")
 
 
 def target_rows() -> Iterator[list[str]]:
@@ -163,7 +163,7 @@ This page has the current measurements of rpcnet, beside its peers. [What falls 
 
 ### Where a peer is better
 
-These rows are computed from the tables below. They are the comparisons of throughput, median latency, time, memory and traffic that rpcnet loses. The factor is the peer's lead, by medians. `(~)` marks a lead within the spread of the rounds. gRPC is called by its own client, so its factors compare whole stacks.
+These rows are computed from the tables below. They are the comparisons of throughput, median latency, time, memory and traffic that rpcnet loses. The factor is the peer's lead, by medians. `(~)` marks a lead within the spread of the rounds. gRPC is called by its own client, so its factors compare whole stacks. Large calls lose because rpcnet pays for the driver, for QUIC and for encryption once for each datagram, and copies each body on its way; TCP hands the kernel far larger pieces.
 
 {markdown(["benchmark", "case", "figure", "who leads, and by how much"], (row for table in tables for row in losses(table)))}
 
@@ -196,7 +196,7 @@ For the two simulations, the commit is the one that stored their results.
 
 ### What the figures leave out
 
-- **Tail latency under open load is not shown**, because the stored values are an error of the bench. It runs `rpcnetctl stats` twice within each measured second, for rpcnet alone, on the cores that the node and the client need. That delays more than 1 % of the calls, and so sets the p99. Targets that depend on these values are not judged.
+- **Tail latency under open load is not shown**, because the benchmark distorts it. It runs `rpcnetctl stats` twice within each measured second, for rpcnet alone, on the cores that the node and the client need. That delays more than 1 % of the calls, and so sets the p99. Targets that depend on these values are not judged.
 - No figure comes from a real network card, a lossy link, or a node with more than one lcore.
 - The kernel delivers a packet over a veth pair in the sender's CPU time. So no server is charged for that part of receiving.
 - Where clients call several workers, a latency is the mean of the workers' values, weighted by calls.

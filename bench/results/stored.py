@@ -135,7 +135,8 @@ def server_tables() -> list[Table]:
               (BUSY_NS, Quantity("by_application_ns", "the same, served by an application", nanoseconds)),
               {"quic": "QUIC and TLS alone", "calls": "with RPC", "forwarded": "forwarded by a director"}, {}),
         table("director", "Director", "The director has one core, and its worker shares the other with the client. CPU and busy time are those of "
-              "the node that the client calls.", "connections x in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99),
+              "the node that the client calls. Busy time is elapsed time, so it exceeds the CPU time of a node that the client preempts. The "
+              "direct call was measured again in this part, and the machine's speed differs between parts: compare only within one table.", "connections x in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99),
               {"straight": "direct, worker on its own core", "beside": "direct, worker on the client's core", "forwarded": "through the director"}, {}),
         table("guide", "Clusters", "A director, its workers and the clients all share the two cores. Direct clients ask the director for a worker, and call "
               "that worker themselves, which is all that the Rust crate offers. There are four connections for each worker, with 16 calls in flight "

@@ -44,7 +44,9 @@ class Target:
 
 
 def times(x):
-    return f"{x:.1f}".removesuffix(".0") + "x" if x >= 1 else f"{x:.2f}x"
+    if x < 1 or round(x, 1) == round(x) > x:  # a near miss must not read as the target
+        return f"{x:.2f}x"
+    return f"{x:.1f}".removesuffix(".0") + "x"
 
 
 def percent(x):
