@@ -80,9 +80,9 @@ class Targets(unittest.TestCase):
     def test_each_is_met_missed_or_not_measured(self):
         rows = self.rows()
         self.assertEqual(len(rows), len(targets.TARGETS))
-        busy = rows["64 calls at a time: calls per busy core, against the published server"]
+        busy = rows["64 calls at a time: calls per busy second, against the Rust server"]
         self.assertEqual((busy["found"], busy["met"]), ("12.5x (9.4x-16.7x)", "met"))
-        self.assertEqual(rows["64 calls at a time: calls per core by processor time, against the published server"]["met"], "missed")
+        self.assertEqual(rows["64 calls at a time: calls per CPU second, against the Rust server"]["met"], "missed")
         self.assertEqual(rows["memory of an idle connection"]["found"], "46.1 KB")
         self.assertEqual((rows["two lcores: calls a second, against one"]["found"], rows["two lcores: calls a second, against one"]["met"]), (None, None))
 
