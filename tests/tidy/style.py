@@ -149,7 +149,7 @@ def check_help(tree):
     for path in tree.scripts():
         if not re.fullmatch(r"tools/[^/]+", path):
             continue
-        got = subprocess.run([os.path.join(tree.root, path), "--help"], cwd=tree.root, capture_output=True, text=True, timeout=20,
+        got = subprocess.run([os.path.join(tree.root, path), "--help"], cwd=tree.root, capture_output=True, text=True, timeout=3600,
                              check=False, stdin=subprocess.DEVNULL)
         if got.returncode != 0 or not got.stdout.lower().startswith("usage:") or "example" not in got.stdout.lower():
             yield path, 1, f"--help ended with {got.returncode} and shows no usage: with an example"

@@ -36,8 +36,9 @@ SET_UP = [
 
 
 def meson(suite: str, of_meson: str, build: str, pace: Pace, seconds: float, **more: Any) -> Job:
-    """A suite of meson. Its time limits are for a quiet machine, so they are multiplied."""
-    factor = 40 if pace is Pace.COMPUTES else 4
+    """A suite of meson. Its time limits are for a quiet machine, so they are multiplied: a job that
+    computes may get no processor time until all others have ended."""
+    factor = 200 if pace is Pace.COMPUTES else 4
     log = f"build/{build}/meson-logs/{of_meson}"
     script = (f"rm -f {log}.*; meson test -C build/{build} --no-rebuild --suite {of_meson} --logbase {of_meson} --print-errorlogs "
               f"--timeout-multiplier {factor}; python3 tools/lib/meson_counts.py {log}.json $?")
@@ -47,7 +48,8 @@ def meson(suite: str, of_meson: str, build: str, pace: Pace, seconds: float, **m
 def program(suite: str, line: str, seconds: float, *needs: str, pace: Pace = Pace.WAITS, **more: Any) -> Job:
     """A program that runs on this machine, and enters the build environment by itself."""
     env = {**BUILT, **({"RPCNET_IMAGE": IMAGE} if "image" in needs else {}), **({"RPCNET_CRATE_BUILT": "1"} if "crate" in needs else {})}
-    return Job(line, suite, tuple(shlex.split(line)), pace, seconds, ("build/release", *needs), env=env, **{"limit_s": LIMIT_S, **more})
+    more.setdefault("limit_s", 3 * LIMIT_S if pace is Pace.COMPUTES else LIMIT_S)  # such a job may wait for all others
+    return Job(line, suite, tuple(shlex.split(line)), pace, seconds, ("build/release", *needs), env=env, **more)
 
 
 def system(name: str, seconds: float, *needs: str, **more: Any) -> Job:
