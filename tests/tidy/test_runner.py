@@ -68,6 +68,7 @@ class Verdicts(InDirectory):
 
     def test_the_sums_of_meson_count(self):
         self.assertEqual(self.judged(job("a", "echo not ok t: x, y; echo 5 2 1", output=Output.SUMS)), (5, 2, 1, ["not ok t: x, y"]))
+        self.assertEqual(self.judged(job("a", "echo not ok inner; echo not ok t: x; echo 5 1 0", output=Output.SUMS))[:3], (5, 1, 0))
 
     def test_bytes_that_are_no_text_do_no_harm(self):
         self.assertEqual(self.judged(job("a", "printf 'ok \\377\\n'")), (1, 0, 0, []))

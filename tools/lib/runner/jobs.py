@@ -83,7 +83,7 @@ def judge(result: Result, status: int) -> Result:
         result.skipped = sum(line.startswith("skip ") for line in lines)
     elif output is Output.SUMS and lines and re.fullmatch(r"\d+ \d+ \d+", lines[-1]):
         result.passed, failed, result.skipped = map(int, lines[-1].split())
-        result.failed = max(result.failed, failed)
+        result.failed = failed or result.failed  # the log of a failed test may have such lines too
         result.text = "".join(line + "\n" for line in lines[:-1])
     if status != 0 and not result.failed:
         return result.fail(f"ended with {status}")
