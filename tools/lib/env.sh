@@ -193,7 +193,8 @@ rn_build() {
   local cc=gcc env=(--build) start=$SECONDS options
   local release=(-Ddebug=true -Doptimization=3 -Db_lto=true -Db_lto_threads=2 --prefix=/usr --libdir=lib/x86_64-linux-gnu)
   case $1 in
-  debug) options=(-Ddebug=true -Doptimization=1 '-Db_sanitize=address,undefined' -Dngtcp2:optimization=2 -Dngtcp2:b_sanitize=none) ;;
+  # The sanitizers' reports and abidiff need lines and types, not where variables lie. Use build/clang with a debugger.
+  debug) options=(-Ddebug=true -Dc_args=-fno-var-tracking -Doptimization=1 '-Db_sanitize=address,undefined' -Dngtcp2:optimization=2 -Dngtcp2:b_sanitize=none) ;;
   clang) cc=clang env=() options=(--buildtype=debugoptimized) ;;
   release) options=("${release[@]}") ;;
   # With a fixed seed, the files with the counts do not depend on the time of compiling.
