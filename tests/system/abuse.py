@@ -11,10 +11,11 @@ During each case two honest clients make small calls, calls of 10 kB, streaming 
 connections. They share their core with the attacker, so their load is far below what the node can
 do. One has an address of its own, the other has the attacker's. At least 90 percent of each kind of
 call have to be answered within a second. The counters that the case's table entry names have to
-grow. Afterwards the node must hold no more than before.
+grow. Afterwards the node must hold no more than before. Except for the director, two equal nodes
+take turns, so that one releases what it holds while the other is tested.
 
-At the end the cases that hold the most memory run once more. The data plane's memory may then be at
-most 1 percent above its size before that.
+At the end the cases that hold the most memory run once more, each on the same node. The data plane's
+memory may then be at most 1 percent above its size before that.
 
 The cases calm and director_calm attack nothing. If they fail, the machine is too busy, and the
 other results mean nothing. If a case fails while the virtual machine's host kept more than
@@ -35,6 +36,7 @@ import socket
 import sys
 import time
 from pathlib import Path
+from types import SimpleNamespace
 
 ATTACK_S = 75  # for an attacker's start and end: some make thousands of connections
 TAKEN_MOST = 0.05
@@ -102,10 +104,10 @@ class Attack:
         self.target.close()
 
 
-async def until_released(place):
+async def until_released(place, since):
     """Waits until the node has released everything. Returns what it still holds. A connection whose
     CONNECTION_CLOSE was lost stays until the node's idle timeout."""
-    end = time.monotonic() + place.idle_timeout_s + 13
+    end = since + place.idle_timeout_s + 13
     while (held := place.held()) and time.monotonic() < end:
         await asyncio.sleep(0.25)
     return held
@@ -137,24 +139,36 @@ async def attack(a, entry):
     return []
 
 
-async def one(place, entry, seconds, slow):
+async def begin(place, entry, seconds, slow):
+    """Runs the attack beside the honest clients. Returns what verdict() needs."""
     from abuse import friends
 
+    place.enter()
+    if place.spoilt:
+        place.renew()
     place.await_ready()
-    before, starts = place.counters(), place.starts()
+    before, starts, ticks = place.counters(), place.starts(), cpu_ticks()
     beside = await friends.Friends.start(place, slow)
     a = Attack(place, beside, seconds, slow)
     why = await attack(a, entry)
     kept = await beside.result()
-    why += friends.complaints(kept)
-    if place.starts() != starts:
+    ticks, taken = (after - b for after, b in zip(cpu_ticks(), ticks, strict=True))
+    return SimpleNamespace(place=place, entry=entry, before=before, starts=starts, sent=a.sent, kept=kept, why=why + list(friends.complaints(kept)),
+                           taken=taken / max(ticks, 1), ended=time.monotonic())  # fmt: skip
+
+
+async def verdict(t):
+    """Judges a case that begin() has run, once the node has released what it held."""
+    place, entry, why = t.place, t.entry, t.why
+    held = {} if entry.lasts else await until_released(place, t.ended)
+    if place.starts() != t.starts:
         why.insert(0, "the data plane died")
-    held = {} if entry.lasts else await until_released(place)
     if held:
         why.append(f"still held: {held}")
-    grown = {k: v - before[k] for k, v in place.counters().items() if v > before[k]}
-    why += complaints(entry, grown, a.sent)
-    return {"name": entry.name, "sent": a.sent, "kept": kept, "grown": grown, "counted": entry.counters, "rss": place.rss_kib(), "why": why, "held": entry.lasts or bool(held)}
+    place.spoilt = entry.lasts or bool(held)
+    grown = {k: v - t.before[k] for k, v in place.counters().items() if v > t.before[k]}
+    why += complaints(entry, grown, t.sent)
+    return {"name": entry.name, "sent": t.sent, "kept": t.kept, "grown": grown, "counted": entry.counters, "rss": place.rss_kib(), "why": why}
 
 
 def cpu_ticks():
@@ -164,18 +178,17 @@ def cpu_ticks():
     return sum(ticks), ticks[7]
 
 
-async def judged(place, entry, seconds, slow):
-    """Runs the case. Repeats a failed one, at most twice, while the host takes too much CPU
+async def judged(t, seconds, slow):
+    """Judges and prints the case. Repeats a failed one, at most twice, while the host takes too much CPU
     time."""
     for left in (2, 1, 0):
-        before = cpu_ticks()
-        result = await one(place, entry, seconds, slow)
-        ticks, taken = (after - b for after, b in zip(cpu_ticks(), before, strict=True))
-        if not left or not result["why"] or taken < ticks * TAKEN_MOST:
-            return result
-        print(f"# {entry.name} again, as the host took {taken / ticks:.0%} of the time: {'; '.join(result['why'])}", flush=True)
-        if result["held"]:
-            place.renew()
+        result = await verdict(t)
+        if not left or not result["why"] or t.taken < TAKEN_MOST:
+            break
+        print(f"# {t.entry.name} again, as the host took {t.taken:.0%} of the time: {'; '.join(result['why'])}", flush=True)
+        t = await begin(t.place, t.entry, seconds, slow)
+    say(result)
+    return result
 
 
 def say(result):
@@ -198,48 +211,48 @@ def print_table(found):
         print(f"{r['name']:<24}{r['sent']:>9}{kinds}{worst:>10.0f}{r['rss']:>9}  " + ", ".join(f"{k} {r['grown'].get(k, 0)}" for k in r["counted"]))
 
 
-async def run_all(place, cases, seconds, slow):
-    """Runs the cases in turn. A node that still holds something after a case is restarted, so that
-    the next case finds it clean."""
-    found = []
-    for entry in cases:
-        if found and found[-1]["held"]:
-            place.renew()
-        found.append(await judged(place, entry, seconds, slow))
-        say(found[-1])
-    return found
+async def run_all(turns, seconds, slow):
+    """Runs each case of turns at its place. A case is judged when its place is needed again."""
+    found, waiting = [], []
+    for place, entry in turns:
+        while any(t.place is place for t in waiting):
+            found.append(await judged(waiting.pop(0), seconds, slow))
+        waiting.append(await begin(place, entry, seconds, slow))
+    return found + [await judged(t, seconds, slow) for t in waiting]
 
 
-async def run_again(place, cases, seconds, slow):
+async def run_again(turns, seconds, slow):
     """Checks for memory leaks. All memory has been touched by now, so running the cases that hold
     the most again must not add any."""
-    again = [c for c in cases if c.name in ("connection_limit", "call_limit", "request_memory", "slow_readers", "silent_streams", "flood_initial")]
-    if not len(cases) > len(again) > 0:
+    again = [(p, c) for p, c in turns if c.name in ("connection_limit", "call_limit", "request_memory", "slow_readers", "silent_streams", "flood_initial")]
+    if not len(turns) > len(again) > 0:
         return True
-    before = place.rss_kib()
-    good = not any(r["why"] for r in await run_all(place, again, seconds, slow))
-    after = place.rss_kib()
-    print(("ok" if after <= before * 1.01 else "not ok") + f" abuse memory: {after} KiB, {before} before the last {len(again)} cases once more")
-    return good and after <= before * 1.01
+    before = {place: place.rss_kib() for place, _ in again}
+    good = not any(r["why"] for r in await run_all(again, seconds, slow))
+    sizes = [(place.rss_kib(), kib) for place, kib in before.items()]
+    kept = all(after <= kib * 1.01 for after, kib in sizes)
+    print(("ok" if kept else "not ok") + " abuse memory: " + "; ".join(f"{after} KiB, {kib}" for after, kib in sizes) + f" before the last {len(again)} cases once more")
+    return good and kept
 
 
 def at(name, cases, seconds, slow):
-    """Runs the cases of one place. Returns their results, and whether all passed."""
+    """Runs the cases of one kind of place. Returns their results, and whether all passed."""
     from abuse import places
 
     os.sched_setaffinity(0, range(os.cpu_count()))
-    place = places.OPEN[name](slow)
+    # Some cases leave a director busy, which would disturb a second one.
+    opened = [places.OPEN[name](slow) for _ in cases[: 1 if name == "director" else 2]]
+    turns = [(opened[i % len(opened)], entry) for i, entry in enumerate(cases)]
     # Half the time is enough: these cases first take all that they can get, and only then does
     # their time start.
     if name != "small":
         seconds /= 2
-    place.enter()
     os.sched_setaffinity(0, {1 % os.cpu_count()})
-    found = asyncio.run(run_all(place, cases, seconds, slow))
-    good = asyncio.run(run_again(place, cases, seconds, slow)) if name == "small" else True
-    status = place.close()
-    print(f"ok abuse end of {name}" if status == 0 else f"not ok abuse end of {name}: status {status}", flush=True)
-    return found, good and status == 0 and not any(r["why"] for r in found)
+    found = asyncio.run(run_all(turns, seconds, slow))
+    good = asyncio.run(run_again(turns, seconds, slow)) if name == "small" else True
+    bad = [status for status in [place.close() for place in opened] if status != 0]
+    print(f"not ok abuse end of {name}: status {bad[0]}" if bad else f"ok abuse end of {name}", flush=True)
+    return found, good and not bad and not any(r["why"] for r in found)
 
 
 def main():

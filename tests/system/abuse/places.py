@@ -35,6 +35,7 @@ class Place:
 
     def __init__(self, world, node, workers=0, idle=(), direct=False):
         self.world, self.node, self.workers, self.idle = world, node, workers, dict(idle)
+        self.spoilt = False  # the node still holds something, so it is restarted before the next case
         self.addr, self.certs, self.build = (node.place.ip4, 8080), world.certs, world.build
         self.idle_timeout_s = int(node.sections.get("quic", {}).get("max_idle_timeout", "30s").removesuffix("s"))
         self.mac = bytes.fromhex(json.loads(node.place.run("ip", "-j", "link", "show", "eth0"))[0]["address"].replace(":", ""))
