@@ -9,6 +9,10 @@
 #define TAKEN_NS UINT64_C(100000)
 /* For this long the core then counts as shared. */
 #define SHARED_NS UINT64_C(10000000)
+/* A yield that takes longer than this has lost a time slice to a program that never waits. */
+#define SLICE_NS UINT64_C(500000)
+/* For this long the lcore then does not yield. */
+#define CROWDED_NS UINT64_C(1000000000)
 
 #define MEMORY     32u /* gaps after which a cost has faded to a third */
 #define LOST_WAKES 8u  /* learning may cost this many wakes more than the safe patience */
@@ -31,7 +35,7 @@ void rn_idle_init(struct rn_idle *s, uint64_t now_ns) {
 
 /* Time awake costs double on a shared core: another process waits as well. */
 static uint64_t price(const struct rn_idle *s, uint64_t now_ns) {
-  return now_ns < s->shared_until_ns ? 2 : 1;
+  return now_ns < s->shared_until_ns || now_ns < s->crowded_until_ns ? 2 : 1;
 }
 
 /* Patience number i, from 0 ns up to the safe one. After the safe patience, waiting awake has cost
@@ -76,10 +80,14 @@ enum rn_idle_way rn_idle_choose(const struct rn_idle *s, uint64_t now_ns) {
   const uint64_t idle_ns = now_ns - s->since_ns;
   if (idle_ns >= s->patience_ns)
     return RN_IDLE_SLEEP;
+  if (!rn_idle_may_yield(s, now_ns))
+    return RN_IDLE_POLL;
   return idle_ns < POLL_NS && now_ns >= s->shared_until_ns ? RN_IDLE_POLL : RN_IDLE_YIELD;
 }
 
 void rn_idle_waited(struct rn_idle *s, enum rn_idle_way how, uint64_t now_ns, uint64_t took_ns) {
+  if (how == RN_IDLE_YIELD && took_ns > SLICE_NS)
+    s->crowded_until_ns = now_ns + CROWDED_NS;
   if (how == RN_IDLE_SLEEP)
     s->slept = true;
   else if (took_ns > (how == RN_IDLE_YIELD ? ALONE_NS : TAKEN_NS))

@@ -14,6 +14,10 @@
  * last gaps, and takes the cheapest one. It goes back to the safe patience whenever the others have
  * cost too much. So its cost stays below 2.2 times that of the better rule, plus 10 wakes.
  *
+ * While it waits awake on a shared core, the lcore yields. But a packet cannot wake a thread that
+ * has yielded, and a busy program keeps the core for a whole time slice. After such a yield the
+ * lcore only polls or sleeps for a second.
+ *
  * Time is an argument. One lcore owns each object. */
 #pragma once
 #include <stdbool.h>
@@ -31,8 +35,9 @@ enum rn_idle_way {
 };
 
 struct rn_idle {
-  uint64_t since_ns;        /* when the last work ended */
-  uint64_t shared_until_ns; /* until this time the core counts as shared with other processes */
+  uint64_t since_ns;         /* when the last work ended */
+  uint64_t shared_until_ns;  /* until this time the core counts as shared with other processes */
+  uint64_t crowded_until_ns; /* until this time a yield would lose a time slice */
   uint64_t patience_ns;
   uint64_t costs_ns[RN_IDLE_PATIENCES]; /* of each patience over recent gaps; old gaps fade */
   uint64_t lost_ns; /* the extra cost of learning, compared with the safe patience */
@@ -53,6 +58,11 @@ void rn_idle_worked(struct rn_idle *s, uint64_t found_ns, uint64_t done_ns);
 /* There is no work at now_ns. Returns what to do until the next look. A caller that cannot sleep
  * yields instead. */
 enum rn_idle_way rn_idle_choose(const struct rn_idle *s, uint64_t now_ns);
+
+/* False while a program that never waits shares the core. */
+static inline bool rn_idle_may_yield(const struct rn_idle *s, uint64_t now_ns) {
+  return now_ns >= s->crowded_until_ns;
+}
 
 /* Call after each look that found no work, with how long it took (RN_IDLE_POLL), and after each
  * yield or sleep, with how long that took. */

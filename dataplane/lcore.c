@@ -170,7 +170,8 @@ static void sleep_lcore(struct rn_lcore *lc) {
   if (left > most)
     left = most;
   if (left < rn_idle_wake_ns(&lc->idle)) {
-    yield(lc);
+    if (rn_idle_may_yield(&lc->idle, lc->now_ns))
+      yield(lc);
     return;
   }
   if (!rn_link_sleep(lc->link))

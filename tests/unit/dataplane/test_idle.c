@@ -246,6 +246,25 @@ static void core_that_was_taken_is_shared(void **state) {
   assert_true(s.idle.patience_ns <= wake_ns(&s) / 2);
 }
 
+/* Each yield gives a whole time slice to a program that never waits. */
+static void busy_program_gets_one_yield_a_second(void **state) {
+  (void)state;
+  struct sim s;
+  sim_init(&s, 12 * US, 15 * US);
+  s.yield_ns = 3 * MS;
+  const uint64_t start_ns = s.now_ns;
+  while (s.now_ns - start_ns < 5000 * MS)
+    run(&s, 12 * US);
+  assert_in_range(s.yields, 1, 5);
+  /* The program has ended. Shorter yields cost nothing, so the lcore offers its core again. */
+  s.yield_ns = US;
+  s.now_ns += 1000 * MS;
+  rn_idle_worked(&s.idle, s.now_ns, s.now_ns);
+  s.yields = 0;
+  run_many(&s, 12 * US, 1000);
+  assert_true(s.yields > 500);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(steady_fast_traffic_finds_the_lcore_awake),
@@ -260,6 +279,7 @@ int main(void) {
     cmocka_unit_test(measures_often_at_first_then_seldom),
     cmocka_unit_test(shared_core_is_offered_to_others),
     cmocka_unit_test(core_that_was_taken_is_shared),
+    cmocka_unit_test(busy_program_gets_one_yield_a_second),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
