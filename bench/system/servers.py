@@ -14,6 +14,7 @@ from types import SimpleNamespace
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/harness"))
 import nodes  # noqa: E402
+from command_line import RESULT_FILES  # noqa: E402
 
 PUBLISHED = "build/interop-target/release/interop-server"
 GRPC = "build/peers/grpc-echo"
@@ -200,7 +201,7 @@ def outside(program, args, stage=()):
         run("bash", "-euc", "source tools/lib/env.sh; rn_build release suites")
     commit = run("git", "describe", "--always", "--dirty", "--abbrev=12", "--exclude=*", stdout=subprocess.PIPE).stdout.strip()
     os.environ["RN_COMMIT"] = commit
-    os.execv("tools/in-env", ["tools/in-env", *stage, program, *args])
+    os.execv("tools/in-env", ["tools/in-env", *stage, *(word for path in RESULT_FILES for word in ("--file", path)), program, *args])
 
 
 def inside(program, args):

@@ -157,6 +157,22 @@ class Page(unittest.TestCase):
         self.assertNotRegex(self.html, r"<script|<link|src=|url\(|https?:")
 
 
+class ResultFiles(unittest.TestCase):
+    def test_a_path_counts_from_where_the_program_was_started(self):
+        with tempfile.TemporaryDirectory() as work:
+            with open(f"{work}/run.json", "w", encoding="utf-8") as file:
+                json.dump(stored(), file)
+            subprocess.run([RUN, "--from", f"{work}/run.json", "--html", "new/my page.html"], cwd=TOP, env={**os.environ, "RN_STARTED_IN": work},
+                           stdout=subprocess.DEVNULL, check=True)
+            self.assertGreater(os.path.getsize(f"{work}/new/my page.html"), 1000)
+
+    def test_one_that_cannot_be_written_is_refused_before_the_measurement(self):
+        for path, why in (("/proc/none/run.json", "cannot make the directory /proc/none"), (TOP, "it is a directory")):
+            done = subprocess.run([RUN, "--json", path], capture_output=True, text=True, timeout=60, check=False)
+            self.assertEqual(done.returncode, 2)
+            self.assertIn(why, done.stderr)
+
+
 class Parts(unittest.TestCase):
     def test_each_part_has_a_function(self):
         loader = SourceFileLoader("bench_run", RUN)
