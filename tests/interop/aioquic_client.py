@@ -50,7 +50,8 @@ for short, size in [("0", 0), ("1", 1), ("15", 15), ("100", 100), ("1k", 1000), 
 @case("1,000 calls outstanding at once on one connection")
 async def concurrent_1000(target):
     peer = await target.connect()
-    await asyncio.gather(*(peer.echo(i % 300) for i in range(1000)))
+    peer.gathers = True
+    await asyncio.gather(*(peer.echo(i % 300, wait_s=30) for i in range(1000)))
 
 
 @case("30 connections at once, 10 calls each")

@@ -74,11 +74,14 @@ def cluster(world, route, delays_ms=(0, 0, 0)):
 
 class Callers:
     """Published clients that make one echo after another through the director, each up to 200 a
-    second."""
+    second. The first call of each also waits for the program's start, so it is not timed."""
 
     def __init__(self, world, director, count):
         self.took_s, self.errors, self.going = [], [], True
-        self.threads = [threading.Thread(target=self._run, args=(world.client("ask", director),)) for _ in range(count)]
+        clients = [world.client("ask", director) for _ in range(count)]
+        for client in clients:
+            check(client.ask("call", "echo", "hello") == "hello", "another answer")
+        self.threads = [threading.Thread(target=self._run, args=(client,)) for client in clients]
         for thread in self.threads:
             thread.start()
 
@@ -99,7 +102,7 @@ class Callers:
         for thread in self.threads:
             thread.join()
         check(not self.errors, f"{len(self.errors)} of {len(self.took_s)} calls failed: {self.errors[:1]}")
-        return len(self.took_s), max(self.took_s)
+        return len(self.threads) + len(self.took_s), max(self.took_s)
 
 
 @case("a worker is killed under calls that may be made twice: none fails, and once it is back it gets calls again")

@@ -75,7 +75,10 @@ class Stream:
             self.peer._quic.send_stream_data(self.id, data, fin)
         except AssertionError:  # the peer has stopped this direction
             check(self.stopped, "the stream takes no more data")
-        self.peer.transmit()
+        if self.peer.gathers:
+            self.peer._transmit_soon()
+        else:
+            self.peer.transmit()
 
     def abort(self):
         """Gives the stream up in both directions: RESET_STREAM and STOP_SENDING."""
@@ -114,10 +117,12 @@ class Stream:
 
 class Peer(QuicConnectionProtocol):
     """A connection. `drop`: share of datagrams lost in each direction; `twice`: share of datagrams
-    sent twice."""
+    sent twice. `gathers`: streams are sent once in each turn of the event loop. aioquic looks at all
+    streams for each datagram, so a datagram for each of many streams keeps it busy for seconds."""
 
     def __init__(self, quic):
         super().__init__(quic)
+        self.gathers = False
         self.streams, self.closed, self.next_id = {}, None, 1
         self.drop, self.twice, self.rng = 0.0, 0.0, random.Random(7)
         self.raw_frames = []

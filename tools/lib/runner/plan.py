@@ -118,7 +118,7 @@ SYSTEM = [
 INTEROP = [
     interop("tests/interop/run --usual rust aioquic retry lcores", 130, "image", holds=TOPOLOGIES, lanes=2),
     interop("tests/interop/run --usual cluster", 80, lanes=2, timed=True),
-    interop("tests/interop/run --usual forwarded", 60, lanes=2),
+    interop("tests/interop/run --usual forwarded", 60, lanes=2, timed=True),
     interop("tests/interop/run --usual client", 60),
     interop("tests/interop/ports.sh", 15),
     interop("tests/interop/typed.py", 40),
