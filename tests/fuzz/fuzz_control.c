@@ -121,8 +121,11 @@ static void once(void) {
     __sanitizer_set_report_fd((void *)(intptr_t)kept_stderr);
 }
 
+/* All runs use the same memory: new pages would take most of the time. */
 static uint8_t *copy_of_region(void) {
-  uint8_t *mem = aligned_alloc(4096, region_bytes);
+  static uint8_t *mem;
+  if (mem == NULL)
+    mem = aligned_alloc(4096, region_bytes);
   CHECK(mem != NULL);
   memcpy(mem, region, region_bytes);
   return mem;
@@ -517,7 +520,6 @@ static void run(struct fuzz_in *in) {
   CHECK(jobs_open == 0);
   while (recv(channel[1], byte, sizeof(byte), MSG_DONTWAIT) > 0)
     ;
-  free(mem);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len) {
