@@ -212,6 +212,8 @@ attached() { timeout 60 sh -c 'until docker exec rpcnet-node rpcnetctl apps | gr
 cargo() {
   if [ "$*" != "run --release" ]; then
     sed -n -e "s,\"unused/,\"$PWD/tests/interop/rust/unused/," -e '/^\[patch/,$p' tests/interop/rust/Cargo.toml >"$READER/config.toml"
+    # The client is compiled in each run, with much generic code of the crates. Optimising that takes minutes.
+    echo 'my-client = { opt-level = 0 }' >>"$READER/config.toml"
     RPCNET_DOCKER_ARGS="--network host -v $READER:$READER -e CARGO_NET_OFFLINE=true -e CARGO_TARGET_DIR=$PWD/build/interop-target" \
       tools/in-env --interop cargo --config "$READER/config.toml" "$@"
     return
