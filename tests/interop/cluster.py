@@ -71,7 +71,7 @@ def run(one, options):
         world.close()
     if options.verbose:
         lines.insert(-1, f"# {one.name}: {time.monotonic() - start:.0f} s")
-    print("\n".join(lines), flush=True)
+    print("\n".join(lines) + "\n", end="", flush=True)  # one write, because other threads print too
     return lines[-1].startswith("ok")
 
 

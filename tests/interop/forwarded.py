@@ -246,21 +246,26 @@ def run_clients(options, chosen):
         world.close()
 
 
+def say(text):
+    """Prints with one write, because other threads print too."""
+    print(text + "\n", end="", flush=True)
+
+
 def run_case(one, options):
     """Runs a case of CASES and prints its lines. True if it passed."""
     start, why = time.monotonic(), None
-    world = World(SimpleNamespace(**vars(options), report=lambda text: print(f"# {one.name}: {text}", flush=True)))
+    world = World(SimpleNamespace(**vars(options), report=lambda text: say(f"# {one.name}: {text}")))
     try:
         one.run(world)
     except Exception as e:  # a case that raises has failed
         why = str(e) if isinstance(e, Failed) else f"{type(e).__name__} {e}"
         if options.verbose:
-            print("\n".join(f"# {one.name}: {text}" for text in world.logs()))
+            say("\n".join(f"# {one.name}: {text}" for text in world.logs()))
     finally:
         world.close()
     if options.verbose:
-        print(f"# {one.name}: {time.monotonic() - start:.1f} s")
-    print(f"not ok {one.name}: {why}" if why else f"ok {one.name}", flush=True)
+        say(f"# {one.name}: {time.monotonic() - start:.1f} s")
+    say(f"not ok {one.name}: {why}" if why else f"ok {one.name}")
     return not why
 
 
