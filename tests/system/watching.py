@@ -185,6 +185,7 @@ class Scene:
 
     def keys(self, t):
         t.shows(r"Rows 1 to \d+ of \d+", "3")
+        t.shows(r"paused \d\d:\d\d:\d\d$", "Space")  # the cursor follows its row, which the next sample may sort to the top
         t.shows(r"Rows [1-9]\d+ to (\d+) of \1", "End")
         t.shows('No row has "q1"', "1", "/q1")  # neither quits nor changes the screen
         check("ech*" not in t.shows("/rev_", "BSpace", "BSpace", "rev"), "the filter")
