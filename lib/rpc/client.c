@@ -407,7 +407,8 @@ static void client_feed(struct rn_rpc_client_call *c, const uint8_t *data, size_
   if (c->over)
     return;
   if (kept) {
-    memmove(c->body, c->body + used, n - used);
+    if (used > 0)
+      memmove(c->body, c->body + used, n - used);
     c->body_len = n - used;
   } else if (n > used && gather(c, buf + used, n - used) != RN_OK) {
     drop_stream(c);

@@ -19,7 +19,7 @@ static uint64_t load64(const uint8_t *p) {
 
 static inline uint64_t rotl(uint64_t v, unsigned int n) { return v << n | v >> (64 - n); }
 
-static inline void sip_round(uint64_t v[4]) {
+__attribute__((always_inline)) static inline void sip_round(uint64_t v[4]) {
   v[0] += v[1], v[2] += v[3];
   v[1] = rotl(v[1], 13) ^ v[0], v[3] = rotl(v[3], 16) ^ v[2];
   v[0] = rotl(v[0], 32);

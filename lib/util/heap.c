@@ -214,9 +214,10 @@ int rn_heap_check(const struct rn_heap *h) {
       bytes += s->large_bytes;
       continue;
     }
+    const uintptr_t base = (uintptr_t)span_base(h, s);
     size_t on_list = 0;
     for (const void *f = s->free; f != NULL; f = *(void *const *)f) {
-      if (span_of(h, f) != s || ++on_list > s->fresh)
+      if ((uintptr_t)f - base >= SPAN_BYTES || ++on_list > s->fresh)
         return RN_ERR_STATE;
     }
     if (s->fresh > span_room(s->class) || s->used != s->fresh - on_list)
