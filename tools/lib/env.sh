@@ -190,12 +190,13 @@ rn_is_native() {
 # kept); for tools/pgo also train (programs that count what runs) and pgo (release, optimised by these
 # counts); for tools/coverage also coverage. Prints the errors and returns non-zero if the build fails.
 rn_build() {
-  local cc=gcc env=(--build) start=$SECONDS options
+  local cc=gcc ld='' env=(--build) start=$SECONDS options
   local release=(-Ddebug=true -Doptimization=3 -Db_lto=true -Db_lto_threads=2 --prefix=/usr --libdir=lib/x86_64-linux-gnu)
   case $1 in
   # The sanitizers' reports and abidiff need lines and types, not where variables lie. Use build/clang with a debugger.
-  debug) options=(-Ddebug=true -Dc_args=-fno-var-tracking -Doptimization=1 '-Db_sanitize=address,undefined' -Dngtcp2:optimization=2 -Dngtcp2:b_sanitize=none) ;;
-  clang) cc=clang env=() options=(--buildtype=debugoptimized) ;;
+  # It and build/clang have hundreds of test programs, which mold links several times as fast as ld.
+  debug) ld=mold env=() options=(-Ddebug=true -Dc_args=-fno-var-tracking -Doptimization=1 '-Db_sanitize=address,undefined' -Dngtcp2:optimization=2 -Dngtcp2:b_sanitize=none) ;;
+  clang) cc=clang ld=mold env=() options=(--buildtype=debugoptimized) ;;
   release) options=("${release[@]}") ;;
   # With a fixed seed, the files with the counts do not depend on the time of compiling.
   train) options=(-Ddebug=false -Doptimization=3 -Db_pgo=generate -Dc_args=-frandom-seed=0) ;;
@@ -212,12 +213,13 @@ rn_build() {
   # shellcheck disable=SC2016 # expands in the environment
   (cd "$RN_ROOT" && tools/in-env "${env[@]}" flock "build/$1.lock" bash -euc '
     dir=build/$1 target=$2 cc=$3
-    shift 3
+    [ -z "$4" ] || export CC_LD=$4
+    shift 4
     # On a miss ccache then runs the compiler once, and not the preprocessor before it.
     export CCACHE_DEPEND=1
     [ -e "$dir/build.ninja" ] || CC="ccache $cc" meson setup "$dir" "$@" >"$dir.log" 2>&1 || { tail -n 30 "$dir.log"; exit 1; }
     ninja -C "$dir" "$target" >"$dir.log" 2>&1 || { grep -E -A 6 "^FAILED|error:|ERROR" "$dir.log" | head -n 60; exit 1; }
-  ' build "$1" "${2:-all}" "$cc" "${options[@]}" </dev/null >&2) || return
+  ' build "$1" "${2:-all}" "$cc" "$ld" "${options[@]}" </dev/null >&2) || return
   rn_say "built build/$1 in $((SECONDS - start)) s"
 }
 
