@@ -47,6 +47,8 @@ static int on_stream_data(ngtcp2_conn *ng, uint32_t flags, int64_t id, uint64_t 
   (void)offset;
   struct rn_quic_conn *c = user;
   struct rn_quic_stream *s = stream_user;
+  if (s != NULL && s->stops && s->blocked) /* the peer may read only once its send has failed */
+    rn_quic_stream_stop(s, 0);
   if (s == NULL || s->stop_sent) {
     c->q->stats.stream_rx_bytes += len;
     /* Refused or stopped: drop the bytes, and give their credit back to the connection's window. */

@@ -87,8 +87,7 @@ static struct rn_quic_conn *slot_take(struct rn_quic *q) {
   rn_list_init(&c->seg_waiting);
   rn_list_init(&c->queue_node);
   rn_list_init(&c->opening_node);
-  rn_list_init(&c->unfinished);
-  rn_list_init(&c->stopped);
+  overdue_init(c);
   rn_list_init(&c->flights);
   rn_list_init(&c->complete);
   rn_list_init(&c->early_pieces);

@@ -3,17 +3,26 @@
  *   opened, but no byte came in order     --stream_timeout_ns--> as if the peer had reset it
  *   nothing of the answer is acknowledged --stream_timeout_ns--> as if the peer had stopped it
  *   answered, but not ended by the peer   --UNFINISHED_NS--> STOP_SENDING --IGNORED_NS--> forgotten
+ *   the same, and the peer still sends    --READ_NS--------> STOP_SENDING --IGNORED_NS--> forgotten
  *
- * The last case is a peer that never sends FIN. It has to end its half when it gets STOP_SENDING
+ * The third case is a peer that never sends FIN. It has to end its half when it gets STOP_SENDING
  * (RFC 9000 section 3.5). If it does not, ngtcp2 keeps the stream until the connection ends. That
  * memory counts against the connection's share of the heap; nothing else of the stream stays. */
+#include "quic/overdue.h"
 #include "quic/quic_priv.h"
 
 #define UNFINISHED_NS UINT64_C(2000000000)
+#define READ_NS       UINT64_C(50000000) /* plus two round trips */
 #define IGNORED_NS    UINT64_C(1000000000)
 #define LOOKS         4u /* checks of each stream within stream_timeout_ns */
 
 /* ---- streams that were answered ---- */
+
+void overdue_init(struct rn_quic_conn *c) {
+  rn_list_init(&c->unfinished);
+  rn_list_init(&c->stopping);
+  rn_list_init(&c->stopped);
+}
 
 static struct rn_quic_stream *first(const struct rn_list *l) {
   return RN_LIST_ENTRY(l->next, struct rn_quic_stream, wait_node);
@@ -32,7 +41,20 @@ static void ask_to_end(struct rn_quic_stream *s) {
 void overdue_answered(struct rn_quic_stream *s) {
   struct rn_quic_conn *c = s->conn;
   s->end_ns = clock_ns(c->q);
-  rn_list_push_back(&c->unfinished, &s->wait_node);
+  rn_list_push_back(s->stops ? &c->stopping : &c->unfinished, &s->wait_node);
+}
+
+void rn_quic_stream_stop_after_answer(struct rn_quic_stream *s) {
+  if (s->rx_done || s->stop_sent || s->stops)
+    return;
+  s->stops = true;
+  if (s->write_closed) {
+    rn_quic_stream_stop(s, 0);
+  } else if (s->fin_sent) {
+    rn_list_remove(&s->wait_node);
+    overdue_answered(s);
+    conn_mark_dirty(s->conn);
+  }
 }
 
 /* When to send the next STOP_SENDING. Clients get time, because they end their half once they have
@@ -62,21 +84,32 @@ static uint64_t due_ns(const struct rn_list *l, uint64_t after_ns) {
   return rn_list_empty(l) ? UINT64_MAX : first(l)->end_ns + after_ns;
 }
 
-static void end_answered(struct rn_quic_conn *c) {
+static uint64_t read_ns(const struct rn_quic_conn *c) {
+  return rn_list_empty(&c->stopping) ? 0 : READ_NS + 2 * rn_quic_conn_rtt_ns(c);
+}
+
+/* Calls `then` for each stream that has been in the list for after_ns, and whose answer is sent. */
+static void end_due(struct rn_quic_conn *c, struct rn_list *l, uint64_t after_ns,
+                    void (*then)(struct rn_quic_stream *)) {
   const uint64_t now_ns = clock_ns(c->q);
-  while (ask_at_ns(c) <= now_ns)
-    ask_to_end(first(&c->unfinished));
-  while (due_ns(&c->stopped, IGNORED_NS) <= now_ns) {
-    struct rn_quic_stream *s = first(&c->stopped);
+  while (due_ns(l, after_ns) <= now_ns) {
+    struct rn_quic_stream *s = first(l);
     if (is_sent(s)) {
-      overdue_forget(s);
+      then(s);
       continue;
     }
     /* The peer reads slowly: look again when it may have read all. */
     rn_list_remove(&s->wait_node);
     s->end_ns = now_ns;
-    rn_list_push_back(&c->stopped, &s->wait_node);
+    rn_list_push_back(l, &s->wait_node);
   }
+}
+
+static void end_answered(struct rn_quic_conn *c) {
+  while (ask_at_ns(c) <= clock_ns(c->q))
+    ask_to_end(first(&c->unfinished));
+  end_due(c, &c->stopping, read_ns(c), ask_to_end);
+  end_due(c, &c->stopped, IGNORED_NS, overdue_forget);
   stream_give_back_credit(c);
 }
 
@@ -126,9 +159,12 @@ uint64_t overdue_watch(struct rn_quic_conn *c, uint64_t at_ns) {
     look_at_all(c);
     c->look_ns = now_ns + every_ns;
   }
-  if (!rn_list_empty(&c->unfinished) || !rn_list_empty(&c->stopped))
-    end_answered(c);
-  const uint64_t due[] = { c->look_ns != 0 ? c->look_ns : UINT64_MAX, ask_at_ns(c),
+  if (c->look_ns != 0 && c->look_ns < at_ns)
+    at_ns = c->look_ns;
+  if (rn_list_empty(&c->unfinished) && rn_list_empty(&c->stopping) && rn_list_empty(&c->stopped))
+    return at_ns;
+  end_answered(c);
+  const uint64_t due[] = { ask_at_ns(c), due_ns(&c->stopping, read_ns(c)),
                            due_ns(&c->stopped, IGNORED_NS) };
   for (size_t i = 0; i < sizeof(due) / sizeof(due[0]); i++)
     at_ns = due[i] < at_ns ? due[i] : at_ns;

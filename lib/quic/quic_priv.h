@@ -121,6 +121,7 @@ struct rn_quic_stream {
   bool heard : 1;      /* bytes of it have come in order */
   bool reset_told : 1; /* overdue.c: the application was told that the peer has reset it */
   bool unsent : 1;     /* counted in the gauge answers_unsent */
+  bool stops : 1;      /* rn_quic_stream_stop_after_answer */
   uint8_t still;       /* overdue.c: checks since anything moved */
   uint16_t payer;      /* slot of the connection whose share its segments count against */
   uint32_t seen_acked; /* overdue.c: `acked` at the last check, modulo 2^32 */
@@ -142,15 +143,15 @@ struct rn_quic_stream {
     struct rn_quic_stream *brief_next; /* brief: the next stream in its cell of rn_quic.brief */
     struct rn_list credit_node;        /* owing: in conn->owing */
   };
-  /* In conn->seg_waiting; after FIN is queued, in conn->unfinished, stopped or complete; or linked
-   * to itself. */
+  /* In conn->seg_waiting; after FIN is queued, in conn->unfinished, stopping, stopped or complete;
+   * or linked to itself. */
   struct rn_list wait_node;
   union {
     struct {               /* seg_waiting */
       uint32_t wait_bytes; /* of the refused write */
       uint32_t seg_look;   /* rn_quic.seg_look when segwait.c last checked it */
     };
-    uint64_t end_ns; /* unfinished, stopped: since when */
+    uint64_t end_ns; /* unfinished, stopping, stopped: since when */
   };
 };
 
@@ -271,6 +272,7 @@ struct rn_quic_conn {
   uint64_t read_seen;  /* room.c: read_bytes then */
 
   struct rn_list unfinished; /* the peer's streams that we answered and it did not end */
+  struct rn_list stopping;   /* the same, if the peer is to be stopped soon */
   struct rn_list stopped;    /* the same, after STOP_SENDING */
   uint32_t forgotten; /* the same, if the peer ignored that: only ngtcp2 still has these streams */
   uint64_t look_ns;   /* overdue.c: when to look at all streams next; 0: there are none */
@@ -590,6 +592,7 @@ static inline bool segwait_due(const struct rn_quic *q) {
 void segwait_tell(struct rn_quic *q);
 
 /* overdue.c */
+void overdue_init(struct rn_quic_conn *c);
 /* The last byte of s was sent, and the peer has not ended its half. */
 void overdue_answered(struct rn_quic_stream *s);
 /* Call this after c has written all that it may. at_ns: its next expiry. Returns when to call it

@@ -422,6 +422,8 @@ void stream_stopped(struct rn_quic_stream *s) {
   bool told = s->write_closed;
   s->write_closed = true;
   drop_queue(s);
+  if (s->stops)
+    rn_quic_stream_stop(s, 0);
   if (!told && s->ev->stop != NULL)
     s->ev->stop(s->owner, s);
 }
@@ -586,6 +588,8 @@ void rn_quic_stream_reset(struct rn_quic_stream *s, uint64_t code) {
   s->write_closed = true;
   contain_call(s->conn, shut_write, &(struct shutdown){ s->id, code });
   drop_queue(s);
+  if (s->stops)
+    rn_quic_stream_stop(s, 0);
   conn_mark_dirty(s->conn);
 }
 

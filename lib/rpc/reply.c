@@ -1,5 +1,6 @@
 /* lib/rpc/reply.c: turns a handler's answers into bytes. FIN goes on the answer's last STREAM
  * frame: a client that gets it separately sends a STOP_SENDING as well. */
+#include "quic/overdue.h"
 #include "rpc/item.h"
 #include "rpc/server_priv.h"
 #include "util/err.h"
@@ -245,7 +246,7 @@ static void end_stream(struct rn_call *c, const void *bytes, size_t len) {
   /* Asks the client to stop if it still sends: it could go on for ever. The published server does
    * the same. */
   if (c->state == CALL_STREAMING && !c->peer_ended && !c->peer_fin)
-    rn_quic_stream_stop(c->s, 0);
+    rn_quic_stream_stop_after_answer(c->s);
   if (c->answer != NULL)
     pieces_end(c, bytes, len);
   else if (rn_quic_stream_write(c->s, bytes, len, true) == RN_OK)

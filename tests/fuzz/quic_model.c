@@ -1,6 +1,7 @@
 /* tests/fuzz/quic_model.c */
 #include "quic_model.h"
 #include "fuzz.h"
+#include "quic/overdue.h"
 
 #define SMALL_LAST 224u /* a full queue still accepts this many bytes with FIN */
 
@@ -121,6 +122,9 @@ void rn_quic_stream_stop(struct rn_quic_stream *s, uint64_t code) {
   CHECK(s->open);
   s->stop_sent |= !s->rx_done;
 }
+
+/* The delay never ends here, so the peer may send anything behind the answer. */
+void rn_quic_stream_stop_after_answer(struct rn_quic_stream *s) { CHECK(s->open); }
 
 void rn_quic_stream_set_user(struct rn_quic_stream *s, void *user) { s->user = user; }
 void *rn_quic_stream_user(const struct rn_quic_stream *s) { return s->user; }

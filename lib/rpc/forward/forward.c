@@ -1,5 +1,6 @@
 /* lib/rpc/forward/forward.c: memory, new calls and stream events. */
 #include "config/config.h"
+#include "quic/overdue.h"
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
 #include "util/layout.h"
@@ -330,7 +331,7 @@ static void worker_stop(void *owner, struct rn_quic_stream *s) {
   t->closed = true;
   if (k->from == t && k->client != NULL) {
     k->stopped = true;
-    rn_quic_stream_stop(k->client, 0);
+    rn_quic_stream_stop_after_answer(k->client);
   }
   pump_settle(k);
 }

@@ -1,5 +1,6 @@
 /* lib/rpc/forward/forward_end.c: ends calls, and answers clients when no worker does. */
 #include "config/config.h"
+#include "quic/overdue.h"
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -59,7 +60,7 @@ static void forward_answer(struct rn_quic_stream *s, enum rn_handler_kind kind, 
   if (text != NULL)
     err = kind == RN_HANDLER_UNARY ? write_text(s, id, text) : write_failed_item(s);
   if (!fin && (err != RN_OK || kind == RN_HANDLER_STREAMING))
-    rn_quic_stream_stop(s, 0);
+    rn_quic_stream_stop_after_answer(s);
   if (err != RN_OK)
     rn_quic_stream_reset(s, 0);
 }
@@ -144,7 +145,7 @@ void end_answered(struct fwd_call *k) {
   /* Asks the client to stop if it still sends: it could go on for ever. The published server does
    * the same. */
   if (k->kind == RN_HANDLER_STREAMING && !k->req_fin)
-    rn_quic_stream_stop(k->client, 0);
+    rn_quic_stream_stop_after_answer(k->client);
   end(k, RN_FORWARD_ANSWERED);
 }
 

@@ -99,6 +99,41 @@ static void a_client_that_still_sends_gets_the_whole_answer(void **state) {
   expect_end(&o, (size_t)6 * ITEMS, RN_OK);
 }
 
+/* The crate's client drops the items that it has not read when one of its sends fails. */
+static void a_client_is_stopped_only_after_it_could_read_the_answer(void **state) {
+  (void)state;
+  const struct rn_quic *client = world->client.base.q;
+  struct outcome o = { 0 };
+  struct rn_rpc_client_call *c = stream(&o, "held.stream");
+  rn_rpc_client_pause(c);
+  run_ms(100);
+  assert_int_equal(rn_call_item(served, "last", 4), RN_OK);
+  rn_call_end(served);
+  for (int ms = 0; ms < 45; ms++) {
+    assert_int_equal(rn_rpc_client_send(c, "more", 4), RN_OK);
+    run_ms(1);
+  }
+  assert_int_equal(rn_quic_stats(client)->streams, 1);
+  run_ms(200);
+  assert_int_equal(rn_quic_stats(client)->streams, 0);
+  rn_rpc_client_resume(c);
+  expect_end(&o, 1, RN_OK);
+}
+
+/* Such a program waits for a send to fail before it reads. */
+static void a_client_that_sends_and_does_not_read_is_stopped(void **state) {
+  (void)state;
+  struct outcome o = { 0 };
+  struct rn_rpc_client_call *c = count_unread(&o, 6 * ITEMS);
+  int sent = 0;
+  for (; sent < 100 && rn_rpc_client_send(c, "more", 4) == RN_OK; sent++)
+    run_ms(10);
+  assert_in_range(sent, 0, 99);
+  rn_rpc_client_resume(c);
+  run_ms(1000);
+  expect_end(&o, (size_t)6 * ITEMS, RN_OK);
+}
+
 static void items_that_reached_the_director_outlive_their_worker(void **state) {
   (void)state;
   static const uint8_t item[10000];
@@ -215,6 +250,8 @@ int main(void) {
     CASE(items_outlive_their_stream),
     CASE(items_outlive_their_connection),
     CASE(a_client_that_still_sends_gets_the_whole_answer),
+    CASE(a_client_is_stopped_only_after_it_could_read_the_answer),
+    CASE(a_client_that_sends_and_does_not_read_is_stopped),
     CASE(items_that_reached_the_director_outlive_their_worker),
     CASE(fin_without_the_end_marker_is_a_failure),
     CASE(an_upload_that_is_given_up_has_no_end),

@@ -156,19 +156,15 @@ async fn tick_duplex(t: T) -> Outcome {
     let c = t.client().await?;
     let sent = Arc::new(AtomicUsize::new(0));
     let sent_too = sent.clone();
-    let seen = Arc::new(AtomicUsize::new(0));
-    let seen_too = seen.clone();
     let send = async_stream::stream! {
         // Sends until the stream ends: there are items for much longer than the 20 ticks take.
         for i in 0..2_000 {
-            // The crate drops unread items if a send meets the STOP_SENDING that comes with the last tick.
-            let near_end = seen_too.load(Ordering::SeqCst) >= 16;
-            sleep(Duration::from_millis(if near_end { 150 } else { 5 })).await;
+            sleep(Duration::from_millis(5)).await;
             sent_too.store(i, Ordering::SeqCst);
             yield pattern(200, i as u64);
         }
     };
-    ticks(&c, send, seen).await?;
+    ticks(&c, send, Arc::default()).await?;
     let sent = sent.load(Ordering::SeqCst);
     check((15..1_999).contains(&sent), || format!("the client had sent {sent} items by the last tick"))
 }
