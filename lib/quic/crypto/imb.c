@@ -26,6 +26,29 @@ static size_t gcm_key_used(aes_gcm_pre_t pre) {
   return n;
 }
 
+/* The library has these functions, but its header does not declare them. */
+typedef void gcm_pre_fn(const void *key, struct gcm_key_data *out);
+typedef void gcm_fn(const struct gcm_key_data *key, struct gcm_context_data *ctx, uint8_t *out,
+                    const uint8_t *in, uint64_t len, const uint8_t *iv, const uint8_t *aad,
+                    uint64_t aad_len, uint8_t *tag, uint64_t tag_len);
+gcm_pre_fn aes_gcm_pre_128_vaes_avx2, aes_gcm_pre_256_vaes_avx2;
+gcm_fn aes_gcm_enc_128_vaes_avx2, aes_gcm_enc_256_vaes_avx2;
+gcm_fn aes_gcm_dec_128_vaes_avx2, aes_gcm_dec_256_vaes_avx2;
+
+/* The library chooses its 256-bit GCM only on processors with GFNI, which that code does not use.
+ * AMD's Zen 3 has everything else. */
+static void prefer_wide_gcm(IMB_MGR *m, IMB_ARCH arch) {
+  const uint64_t needed = IMB_FEATURE_VAES | IMB_FEATURE_VPCLMULQDQ;
+  if (arch != IMB_ARCH_AVX2 || (m->features & needed) != needed)
+    return;
+  m->gcm128_pre = aes_gcm_pre_128_vaes_avx2;
+  m->gcm256_pre = aes_gcm_pre_256_vaes_avx2;
+  m->gcm128_enc = aes_gcm_enc_128_vaes_avx2;
+  m->gcm256_enc = aes_gcm_enc_256_vaes_avx2;
+  m->gcm128_dec = aes_gcm_dec_128_vaes_avx2;
+  m->gcm256_dec = aes_gcm_dec_256_vaes_avx2;
+}
+
 static void imb_choose(void) {
   IMB_MGR *m = alloc_mb_mgr(0);
   if (m == NULL)
@@ -33,6 +56,7 @@ static void imb_choose(void) {
   IMB_ARCH arch;
   init_mb_mgr_auto(m, &arch);
   if (arch != IMB_ARCH_NONE && imb_get_errno(m) == 0) {
+    prefer_wide_gcm(m, arch);
     chosen = (struct rn_imb){
       .gcm_pre = { m->gcm128_pre, m->gcm256_pre },
       .gcm_enc = { m->gcm128_enc, m->gcm256_enc },

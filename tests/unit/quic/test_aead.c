@@ -217,6 +217,31 @@ static void agrees_with_openssl_and_sees_every_changed_bit(void **state) {
   }
 }
 
+/* The GCM functions have separate code for each number of blocks that is left over. */
+static void gcm_agrees_with_openssl_at_every_length(void **state) {
+  (void)state;
+  enum { MOST = 9216 };
+  static uint8_t plain[MOST], got[MOST + 16], want[MOST + 16], back[MOST + 16];
+  uint8_t key[32], iv[12], aad[25];
+  fill(plain, sizeof(plain));
+  for (enum rn_aead_suite suite = RN_AEAD_AES128_GCM; suite <= RN_AEAD_AES256_GCM; suite++) {
+    ngtcp2_crypto_aead_ctx ctx;
+    fill(key, sizeof(key));
+    assert_int_equal(rn_aead_ctx_take(pool, suite, key, &ctx), RN_OK);
+    for (size_t n = 0; n <= MOST; n++) {
+      const size_t aad_n = 1 + n % sizeof(aad);
+      fill(iv, sizeof(iv));
+      fill(aad, aad_n);
+      assert_int_equal(rn_aead_encrypt(got, NULL, &ctx, plain, n, iv, 12, aad, aad_n), 0);
+      evp_seal(evp_names[suite], key, iv, aad, aad_n, plain, n, want);
+      assert_int_equal(memcmp(got, want, n + 16), 0);
+      assert_int_equal(rn_aead_decrypt(back, NULL, &ctx, got, n + 16, iv, 12, aad, aad_n), 0);
+      assert_int_equal(memcmp(back, plain, n), 0);
+    }
+    rn_aead_ctx_put(pool, &ctx);
+  }
+}
+
 static void hp_mask_agrees_with_openssl(void **state) {
   (void)state;
   static const char *const names[] = { "AES-128-ECB", "AES-256-ECB", "ChaCha20" };
@@ -348,6 +373,7 @@ int main(void) {
     CASE(protects_chacha_packet_of_rfc9001),
     CASE(matches_aes256_gcm_vector),
     CASE(agrees_with_openssl_and_sees_every_changed_bit),
+    CASE(gcm_agrees_with_openssl_at_every_length),
     CASE(hp_mask_agrees_with_openssl),
     CASE(a_full_pool_refuses_and_takes_nothing),
     CASE(keys_are_expanded_again_when_others_took_their_place),
