@@ -23,7 +23,7 @@
 #include "dataplane/port/packet_socket.h"
 #include "sys/log.h"
 
-#define JOINED_MAX 16u /* datagrams in a frame: what QUIC sends for a connection in a row */
+#define JOINED_MAX 44u /* datagrams in a frame: the longest burst of a connection */
 
 static int probe(const struct rn_port_config *cfg, struct rn_port_info *out, char *why,
                  size_t why_bytes) {
@@ -50,7 +50,7 @@ static uint16_t count_joined(struct rte_mbuf **m, uint16_t n, size_t *hdr_bytes)
     return 1;
   while (count < n && count < JOINED_MAX && m[count - 1]->data_len == len) {
     const struct rte_mbuf *next = m[count];
-    total += next->data_len;
+    total += next->data_len - *hdr_bytes;
     if (next->data_len > len || next->data_len <= *hdr_bytes || total > UINT16_MAX ||
         !rn_joined_same(first, rte_pktmbuf_mtod(next, const uint8_t *), *hdr_bytes))
       break;

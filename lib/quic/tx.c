@@ -12,9 +12,10 @@
 
 #include "ngtcp2_conn.h"
 
-/* The most datagrams of one connection in a row, before others get their turn. It is about ngtcp2's
- * send quantum. */
-#define TX_BURST 16
+/* Datagrams of one connection in a row, before others get their turn. On a fast path there may be
+ * more, up to what fits 64 KiB at MTU 1500: see may_go_on. */
+#define TX_BURST     16
+#define TX_BURST_MAX 44
 
 enum written {
   WROTE_PACKET,
@@ -173,6 +174,16 @@ static enum written write_close_pkt(struct rn_quic_conn *c, struct visit *v) {
   return WROTE_LAST;
 }
 
+/* The kernel takes a burst in one piece, so long bursts save time. But they overflow the queues of
+ * slow paths. The send quantum is what pacing allows in a millisecond, and at most 64 KiB. */
+static bool may_go_on(const struct rn_quic_conn *c, unsigned burst) {
+  if (burst < TX_BURST)
+    return true;
+  const ngtcp2_conn *ng = c->ng;
+  return burst < TX_BURST_MAX && ng != NULL &&
+         ng->tx.pacing.pktlen + ng->dcid.current.max_udp_payload_size <= ng->cstat.send_quantum;
+}
+
 static void visit_conn(struct rn_quic_conn *c, void *arg) {
   struct visit *v = arg;
   if (c->packed != NULL && !conn_unpack(c)) {
@@ -185,7 +196,7 @@ static void visit_conn(struct rn_quic_conn *c, void *arg) {
   if (c->ng != NULL)
     brief_probe(c);
   enum written w = WROTE_NOTHING;
-  for (unsigned burst = 0; burst < TX_BURST; burst++) {
+  for (unsigned burst = 0; may_go_on(c, burst); burst++) {
     w = c->ng != NULL ? write_datagram(c, v) : write_close_pkt(c, v);
     if (w == WROTE_PACKET || w == WROTE_LAST || w == WROTE_ALL)
       v->count++;

@@ -148,6 +148,18 @@ static void sends_datagrams_of_a_path_as_one_frame(void **state) {
   }
 }
 
+static void a_frame_holds_a_whole_burst_of_full_datagrams(void **state) {
+  (void)state;
+  struct rte_mbuf *m[45];
+  for (uint8_t i = 0; i < 45; i++)
+    m[i] = datagram(6, 40000, i, 1452);
+  assert_int_equal(port->driver->tx_burst(port, 0, m, 45), 45);
+  assert_int_equal(next_frame(), 62 + 44 * 1452);
+  assert_int_equal(seen.frame[62 + 44 * 1452 - 1], 43);
+  assert_int_equal(next_frame(), 62 + 1452);
+  assert_int_equal(seen.frame[62], 44);
+}
+
 /* Frames that the driver joined are sent back to it. Some fit a slot of its ring, some are
  * longer. */
 static void receives_joined_frames(void **state) {
@@ -295,6 +307,7 @@ int main(void) {
   }
   const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(sends_datagrams_of_a_path_as_one_frame, nothing_is_left),
+    cmocka_unit_test_teardown(a_frame_holds_a_whole_burst_of_full_datagrams, nothing_is_left),
     cmocka_unit_test_teardown(receives_joined_frames, nothing_is_left),
     cmocka_unit_test_teardown(gives_out_too_long_frames_cut, nothing_is_left),
     cmocka_unit_test_teardown(receives_joined_frames_after_the_interface_was_down, nothing_is_left),

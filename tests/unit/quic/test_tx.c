@@ -198,6 +198,30 @@ static void a_long_ack_that_leaves_no_room_for_calls_is_not_padded(void **state)
   world_end(&w);
 }
 
+/* How many datagrams of a large call leave before pacing holds up the next one. */
+static size_t burst_with_quantum(size_t quantum_bytes) {
+  static const uint8_t params[200000];
+  struct lengths l = { .count = 0 };
+  const struct rn_quic_sink sink = { .reserve = give_room, .commit = note_length, .ctx = &l };
+  struct world w;
+  begin(&w);
+  run_ms(&w, 1000, NULL);
+  call(&w, params, sizeof(params));
+  ngtcp2_conn_stat *path = &w.client.conn->ng->cstat;
+  path->cwnd = 1u << 20;
+  path->send_quantum = quantum_bytes;
+  rn_quic_tx(w.client.q, net_now(w.net), &sink);
+  world_end(&w);
+  return l.count;
+}
+
+static void bursts_are_long_on_fast_paths_only(void **state) {
+  (void)state;
+  assert_int_equal(burst_with_quantum(65536), 44);
+  assert_in_range(burst_with_quantum(40000), 27, 33);
+  assert_int_equal(burst_with_quantum(14520), 16);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_whole_stream_is_not_split_over_packets),
@@ -205,6 +229,7 @@ int main(void) {
     cmocka_unit_test(pieces_in_place_keep_to_the_limit_of_the_queue),
     cmocka_unit_test(datagrams_of_small_calls_have_one_length_but_the_last),
     cmocka_unit_test(a_long_ack_that_leaves_no_room_for_calls_is_not_padded),
+    cmocka_unit_test(bursts_are_long_on_fast_paths_only),
     cmocka_unit_test(small_messages_do_not_wait_for_large_ones),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
