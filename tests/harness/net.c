@@ -24,6 +24,7 @@ struct net {
   uint64_t now_ns, order;
   struct rn_rng rng;
   struct net_host hosts[NET_HOSTS_MAX];
+  bool acted[NET_HOSTS_MAX]; /* by host: since its invariants were checked last */
   uint32_t host_count;
   struct flying **heap; /* binary heap by (at_ns, order) */
   uint32_t heap_count;
@@ -229,6 +230,7 @@ static void send_all(struct net *n) {
   const struct rn_quic_sink sink = { .reserve = sink_reserve, .commit = sink_commit, .ctx = n };
   for (uint32_t i = 0; i < n->host_count; i++) {
     n->at_work = n->sender = &n->hosts[i];
+    n->acted[i] |= rn_quic_tx_pending(n->sender->q);
     if (n->sender->still_until_ns <= n->now_ns)
       rn_quic_tx(n->sender->q, n->now_ns, &sink);
   }
@@ -249,9 +251,13 @@ static uint64_t next_event(const struct net *n) {
   return at < n->now_ns ? n->now_ns : at;
 }
 
-static void check_all(const struct net *n) {
+/* Checks the hosts whose state has changed since their last check. */
+static void check_all(struct net *n) {
   for (uint32_t i = 0; i < n->host_count && !n->unchecked; i++) {
     const struct net_host *h = &n->hosts[i];
+    if (!n->acted[i])
+      continue;
+    n->acted[i] = false;
     if (rn_quic_check(h->q) == RN_OK && (h->layer.check == NULL || h->layer.check(h->layer.ctx)))
       continue;
     net_transcript(n);
@@ -265,6 +271,7 @@ static void receive_due(struct net *n) {
     struct flying *f = heap_pop(n);
     struct rn_dgram d = { .data = f->bytes, .len = f->len, .ecn = f->ecn, .path = f->path };
     n->at_work = f->to;
+    n->acted[f->to - n->hosts] = true;
     if (f->to->still_until_ns <= n->now_ns)
       rn_quic_rx(f->to->q, n->now_ns, &d, 1);
     n->at_work = NULL;
@@ -274,6 +281,7 @@ static void receive_due(struct net *n) {
 
 static void fire_due(struct net *n, struct net_host *h) {
   n->at_work = h;
+  n->acted[h - n->hosts] |= rn_wheel_next_expiry(rn_quic_wheel(h->q)) <= n->now_ns;
   if (h->still_until_ns <= n->now_ns)
     rn_wheel_fire(rn_quic_wheel(h->q), n->now_ns);
   n->at_work = NULL;
@@ -284,6 +292,8 @@ static void fire_due(struct net *n, struct net_host *h) {
 }
 
 static bool run(struct net *n, uint64_t until_ns, bool (*done)(void *arg), void *arg) {
+  for (uint32_t i = 0; i < n->host_count; i++)
+    n->acted[i] = true; /* the test may have called any function of it */
   for (;;) {
     send_all(n);
     check_all(n);
