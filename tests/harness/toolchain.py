@@ -1,8 +1,10 @@
 """Compiles typed services as their users do: C with the installed rpcnet-gen and pkg-config, and Rust with
 the published crate. For tests and benches that run in the build environment."""
 
+import hashlib
 import json
 import os
+import shutil
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -12,6 +14,7 @@ from nodes import BUILD, Failed, run
 
 ROOT = Path(__file__).resolve().parents[2]
 WARNINGS = ["-std=c17", "-Wall", "-Wextra", "-Wpedantic", "-Wconversion", "-Wshadow", "-Wmissing-prototypes", "-Werror"]
+RUST_OPTIONS = ["--edition=2021", "--cap-lints=allow", "-Cstrip=debuginfo"]
 
 
 def enter(crate=False):
@@ -62,6 +65,22 @@ def cc(output, packages, *words, compiler="gcc"):
     return output
 
 
+def cached_rustc(output, source, options, texts=()):
+    """A compiler cache for Rust programs that hold nothing of the product. It keeps one program of each name.
+    texts: all that the program is made from, beside source and the crates that options name. Returns output."""
+    crates = [os.stat(word.rpartition("=")[2]).st_mtime_ns for word in options if word.startswith("--extern=")]
+    made_from = [run("rustc", "--version"), Path(source).read_text(encoding="utf-8"), options, crates, list(texts)]
+    kept = ROOT / "build/rustc-cache" / output.name / hashlib.sha256(json.dumps(made_from).encode()).hexdigest()
+    if kept.exists():
+        shutil.copy(kept, output)
+        return output
+    run("rustc", *RUST_OPTIONS, *options, source, "-o", output)
+    shutil.rmtree(kept.parent, ignore_errors=True)
+    kept.parent.mkdir(parents=True)
+    Path(shutil.copy(output, kept.with_suffix(".part"))).rename(kept)
+    return output
+
+
 class Crate:
     """The libraries that `tests/interop/run --build` has made. A program is linked with them in seconds."""
 
@@ -76,5 +95,5 @@ class Crate:
         self.generator = target / "release/interop-gen"
 
     def rustc(self, output, source, *options):
-        run("rustc", "--edition=2021", "--cap-lints=allow", "-Cstrip=debuginfo", *self.options, *options, source, "-o", output)
+        run("rustc", *RUST_OPTIONS, *self.options, *options, source, "-o", output)
         return output

@@ -24,7 +24,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from nodes import run  # noqa: E402
-from toolchain import ROOT, cc, enter, generate, install, report, side_by_side  # noqa: E402
+from toolchain import ROOT, cached_rustc, cc, enter, generate, install, report, side_by_side  # noqa: E402
 
 HERE = ROOT / "tests/interop/typed"
 SERDE = ROOT / "tests/interop/serde"
@@ -127,8 +127,7 @@ def rustc(output, source):
     lines = run("cargo", "build", "--manifest-path", SERDE / "Cargo.toml", "--target-dir", target, "--message-format", "json-render-diagnostics")
     made = [json.loads(line) for line in lines.splitlines() if line.startswith("{")]
     crates = [f"--extern={m['target']['name']}={m['filenames'][0]}" for m in made if m["reason"] == "compiler-artifact" and m["target"]["name"] in CRATES]
-    run("rustc", "--edition=2021", "--cap-lints=allow", "-Cstrip=debuginfo", f"-Ldependency={target}/debug/deps", *crates, source, "-o", output)
-    return output
+    return cached_rustc(output, source, [f"-Ldependency={target}/debug/deps", *sorted(crates)])
 
 
 def compare(work, o):

@@ -17,7 +17,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from nodes import World, check, run, until  # noqa: E402
-from toolchain import ROOT, WARNINGS, Crate, cc, enter, generate, install, report, side_by_side  # noqa: E402
+from toolchain import ROOT, WARNINGS, Crate, cached_rustc, cc, enter, generate, install, report, side_by_side  # noqa: E402
 
 HERE = ROOT / "tests/interop/typed"
 ODD = "\"Zoë\" 'n'\t\\ \u0301\u200b\x7f 🦀"
@@ -71,7 +71,9 @@ def rust_peer(work, crate, unary, inference):
     services = "\n".join(f'{d.module} {d.name}Handler {d.name}Server {d.name}Client "{d.name}" [{" ".join(" ".join(m) for m in d.methods)}]' for d in unary)
     modules = "".join(f"mod {d.module};\n" for d in [*unary, inference])
     (work / "main.rs").write_text(f"{(HERE / 'peer.rs').read_text(encoding='utf-8')}{modules}services! {{\n{services}\n}}\n", encoding="utf-8")
-    return crate.rustc(work / "peer", work / "main.rs")
+    # The crate's generator writes its items in a random order, so the definitions stand for the modules.
+    definitions = [d.path.read_text(encoding="utf-8") for d in [*unary, inference]]
+    return cached_rustc(work / "peer", work / "main.rs", sorted(crate.options), definitions)
 
 
 def c_peer(work, unary, inference):
