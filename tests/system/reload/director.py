@@ -1,6 +1,8 @@
 """Probes of the section director. Most keys of routes change in a second route: their values would
 make calls of the load fail."""
 
+import asyncio
+
 from quic_peer import blob
 
 from .cluster import QUIET
@@ -11,7 +13,8 @@ from .table import NEVER, probe
 GET_WORKER = "DirectorRegistry.get_worker"
 LARGE = b"x" * 2000  # the worker `far` answers it with an error
 # A director whose only worker is played by this process.
-OWN = {**QUIET, "director.enabled": True, "director.routes": [{"method": "sleep", "timeout": NEVER}], "quic.handshake_timeout": NEVER}
+OWN = {**QUIET, "director.enabled": True, "director.routes": [{"method": "sleep", "timeout": NEVER}], "quic.handshake_timeout": NEVER,
+       "director.connect_timeout": "1m"}
 COLD = {**OWN, "director.warm_connections": 0}
 
 
@@ -156,16 +159,15 @@ async def has_connections(look, count):
 
 @probe("director.connections_per_worker", 2, {**OWN, "director.connections_per_worker": 1}, alone=True)
 async def connections_per_worker(look):
-    """The director wants another connection when each has 256 calls."""
+    """The director wants another connection when each has 256 calls. Many more would slow down this
+    process, which is also the worker, until its handshakes time out."""
     await own_worker(look)
+    await must(lambda: has_connections(look, 1), "the director connects to the worker")
     peer = await look.connect()
-
-    def more_calls():
-        for _ in range(100 if len(peer.streams) < 1000 else 0):
-            begin(peer, "sleep", AN_HOUR)
-        return has_connections(look, 2)
-
-    return await look.soon(more_calls)
+    for _ in range(260):
+        begin(peer, "sleep", AN_HOUR)
+        await asyncio.sleep(0)  # the worker has to answer the director's PINGs meanwhile
+    return await look.soon(lambda: has_connections(look, 2))
 
 
 @probe("director.warm_connections", 3, OWN, alone=True)
