@@ -17,6 +17,7 @@
 #include <string.h>
 
 #define CALL_BYTES 32
+#define BULK_BYTES 100000
 #define TURN_NS    UINT64_C(10000)
 #define MS         UINT64_C(1000000)
 
@@ -24,7 +25,7 @@ struct world {
   struct pair pair;
   struct rn_rpc_client_call *stream;
   uint64_t now_ns, done;
-  uint32_t outstanding, in_flight;
+  uint32_t outstanding, in_flight, call_bytes;
   bool counting, count_server;
 };
 
@@ -40,12 +41,12 @@ static void must(int err, const char *what) {
 
 /* ---- calls ---- */
 
-static const uint8_t payload[CALL_BYTES] = { 1, 2, 3 };
+static const uint8_t payload[BULK_BYTES] = { 1, 2, 3 };
 
 static void call_done(void *user, struct rn_rpc_client_call *call, const struct rn_rpc_result *r) {
   struct world *w = user;
   (void)call;
-  if (r->err != RN_OK || r->len != CALL_BYTES)
+  if (r->err != RN_OK || r->len != w->call_bytes)
     fail(r->text);
   w->done++;
   w->in_flight--;
@@ -70,7 +71,7 @@ static void stream_done(void *user, struct rn_rpc_client_call *call,
 static void top_up_calls(struct world *w) {
   for (; w->in_flight < w->outstanding; w->in_flight++)
     must(rn_rpc_client_call(w->pair.client.client, w->pair.client.base.conn, "echo", payload,
-                            sizeof(payload), 30000 * MS, call_done, w, NULL),
+                            w->call_bytes, 30000 * MS, call_done, w, NULL),
          "a call was refused");
 }
 
@@ -81,7 +82,7 @@ static void top_up_stream(struct world *w) {
                               30000 * MS, &events, w, &w->stream),
          "the stream was refused");
   for (; w->in_flight < w->outstanding; w->in_flight++) {
-    if (rn_rpc_client_send(w->stream, payload, sizeof(payload)) != RN_OK)
+    if (rn_rpc_client_send(w->stream, payload, CALL_BYTES) != RN_OK)
       break;
   }
 }
@@ -188,7 +189,8 @@ int main(int argc, char **argv) {
   const uint64_t times = argc == 4 ? strtoull(argv[3], NULL, 10) : 1;
   if (argc < 3 || argc > 4 || times == 0 ||
       (strcmp(argv[2], "server") != 0 && strcmp(argv[2], "client") != 0)) {
-    fprintf(stderr, "usage: script unary_1|unary_64|stream_256|handshake server|client [TIMES]\n");
+    fprintf(stderr, "usage: script unary_1|unary_64|bulk_16|stream_256|handshake server|client "
+                    "[TIMES]\n");
     return 2;
   }
   struct pki *pki = pki_new(PKI_P256); /* freed by the exit of the process */
@@ -198,11 +200,14 @@ int main(int argc, char **argv) {
   w->pair.server.base.defer_sign = true; /* in a node another process signs */
   pair_start(&w->pair, pki);
   w->count_server = argv[2][0] == 's';
+  w->call_bytes = strcmp(argv[1], "bulk_16") == 0 ? BULK_BYTES : CALL_BYTES;
   uint64_t counted = 0;
   if (strcmp(argv[1], "unary_1") == 0)
     w->outstanding = 1, counted = run_calls(w, top_up_calls, 500, times * 2000);
   else if (strcmp(argv[1], "unary_64") == 0)
     w->outstanding = 64, counted = run_calls(w, top_up_calls, 6400, times * 12800);
+  else if (strcmp(argv[1], "bulk_16") == 0)
+    w->outstanding = 16, counted = run_calls(w, top_up_calls, 64, times * 160);
   else if (strcmp(argv[1], "stream_256") == 0)
     w->outstanding = 256, counted = run_calls(w, top_up_stream, 25600, times * 51200);
   else if (strcmp(argv[1], "handshake") == 0)

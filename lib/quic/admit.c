@@ -358,7 +358,7 @@ static void admit_one(struct rn_quic *q, const struct admit_entry *e) {
       rn_cidmap_del(q->initials, in.hd.dcid.data, in.hd.dcid.datalen, &d.path.remote);
   }
   if (c != NULL && c->ng != NULL)
-    conn_read(c, &d);
+    conn_read(c, &d, 1);
 }
 
 /* A timer fires once per turn of the lcore at most. */

@@ -3,6 +3,7 @@ quic_sources = files(
   'admit.c',
   'crypto/aead.c',
   'quirks/brief.c',
+  'quirks/bulk.c',
   'callbacks.c',
   'tls/certverify.c',
   'check.c',

@@ -7,6 +7,7 @@
  *   conn.c       life of one connection; the only place that writes conn->state
  *   ack.c        acknowledgements that may not wait
  *   brief.c      small calls, whose frames ngtcp2 does not see
+ *   bulk.c       short paths for the packets of large messages
  *   callbacks.c  callbacks that ngtcp2 calls
  *   check.c      checks all invariants
  *   conn_mem.c   ngtcp2's memory, by connection
@@ -229,6 +230,7 @@ struct rn_quic_conn {
   bool no_memory : 1;
   bool early_counted : 1; /* early_count has counted what became of the client's early data */
   bool got_token : 1;     /* client: the server's NEW_TOKEN is kept */
+  bool in_run : 1;        /* rx.c: ngtcp2 has just taken a packet with the same path and DCID */
   int64_t untaken_id;     /* server: rn_quic_close.untaken_id */
   uint64_t close_code;
   const char *close_pool;     /* rn_quic_close.pool */
@@ -337,7 +339,9 @@ struct rn_quic {
   struct rn_slab *streams;
   struct rn_quic_stream **brief; /* brief.c: its streams by ID; a power of two cells */
   uint32_t brief_mask;
-  bool brief_off; /* tests: all streams are ngtcp2's */
+  bool brief_off;                   /* tests: all streams are ngtcp2's */
+  bool bulk_off;                    /* tests: all packets are ngtcp2's */
+  uint64_t bulk_written, bulk_read; /* tests: packets that took the short paths */
   struct rn_slab *segs;
   struct rn_slab *bulk_segs;
   /* How much of each pool a connection may have; the holder is its slot. */
@@ -443,8 +447,10 @@ void signing_begin(struct rn_quic_conn *c);
 void signing_end(struct rn_quic_conn *c);
 bool signing_overdue(const struct rn_quic_conn *c);
 
-/* rx.c: gives c a datagram. */
-void conn_read(struct rn_quic_conn *c, const struct rn_dgram *d);
+/* rx.c: gives c the datagrams d[0..n). If there are several, they have short headers, one path and
+ * one DCID. Returns how many it took: at least one, and fewer than n only if c has ended or cannot
+ * be unpacked. */
+size_t conn_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n);
 
 /* admit.c */
 #define INITIAL_QUEUED UINT32_MAX /* a datagram of this first flight waits for its turn */

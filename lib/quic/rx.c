@@ -1,11 +1,14 @@
 /* lib/quic/rx.c: hands each datagram to its connection, to admit.c, or to stateless.c.
  *
  * A batch is classified first, which prefetches the connections that it names, and read afterwards.
- * Consecutive datagrams of one connection then find it in the cache. */
+ * Consecutive datagrams with one path and connection ID are a run: they are classified once, and
+ * read in one go. */
 #include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
 
 #include <string.h>
+
+#include "ngtcp2_conn.h"
 
 #define MIN_RESET_BYTES 21 /* RFC 9000 section 10.3 */
 
@@ -24,6 +27,8 @@ struct rx_item {
   enum target to;
   struct rn_quic_conn *conn;
   uint32_t lcore_idx;
+  bool by_id;      /* conn is that of a short header's connection ID */
+  uint8_t follows; /* by_id: how many datagrams come next that have the same path and ID */
   ngtcp2_version_cid vc;
 };
 
@@ -61,8 +66,11 @@ static struct rx_item classify_short(struct rn_quic *q, const struct rn_dgram *d
     return rx_drop(&q->stats.drop_malformed);
   struct rn_quic_conn *c;
   switch (epochs_read(q, d->data + 1, RN_CID_BYTES, &id, &c)) {
-  case RN_CID_OURS:
-    return c != NULL ? to_conn(c) : unknown_short(q, d);
+  case RN_CID_OURS: {
+    struct rx_item item = c != NULL ? to_conn(c) : unknown_short(q, d);
+    item.by_id = c != NULL;
+    return item;
+  }
   case RN_CID_LCORE:
     return (struct rx_item){ .to = TO_LCORE, .lcore_idx = id.lcore_idx };
   default:
@@ -118,53 +126,100 @@ static struct rx_item classify_long(struct rn_quic *q, const struct rn_dgram *d)
   return item;
 }
 
-/* ---- reading ---- */
-
-static void read_guarded(struct rn_quic_conn *c, void *arg) {
-  const struct rn_dgram *d = arg;
-  struct rn_quic *q = c->q;
-  /* RFC 9000 section 9: no migration before the handshake is confirmed. ngtcp2 would ignore it,
-   * too, but count nothing. */
-  if (c->server && c->state == CONN_HANDSHAKE && !rn_path_eq(&d->path, &c->path)) {
-    q->stats.drop_early_move++;
-    return;
-  }
-  struct native_path np;
-  path_to_native(&d->path, &np);
-  const ngtcp2_pkt_info pi = { .ecn = d->ecn };
-  if (c->logged)
-    qlog_datagram(c, "received", d->len, d->ecn);
-  int rv = ngtcp2_conn_read_pkt(c->ng, &np.path, &pi, d->data, d->len, clock_ns(q));
-  if (rv == 0) {
-    c->heard_ns = clock_ns(q);
-    conn_settle(c);
-    conn_mark_dirty(c);
-    return;
-  }
-  conn_fail(c, rv);
+/* Whether d has the path and the connection ID of `first`, and a short header like it. */
+static bool belongs_to(const struct rn_dgram *d, const struct rn_dgram *first) {
+  return d->len > RN_CID_BYTES && (d->data[0] & 0x80) == 0 &&
+         memcmp(d->data + 1, first->data + 1, RN_CID_BYTES) == 0 &&
+         rn_path_eq(&d->path, &first->path);
 }
 
-void conn_read(struct rn_quic_conn *c, const struct rn_dgram *d) {
+/* Writes an item for each run of datagrams, at the index of its first. */
+static void classify(struct rn_quic *q, const struct rn_dgram *d, size_t n, struct rx_item *items) {
+  for (size_t i = 0, first = 0; i < n; i++) {
+    q->stats.rx_datagrams++;
+    q->stats.rx_bytes += d[i].len;
+    if (i > 0 && items[first].by_id && belongs_to(&d[i], &d[first]) && !q->bulk_off) {
+      items[first].follows++;
+      continue;
+    }
+    first = i;
+    if (d[i].len == 0)
+      items[i] = rx_drop(&q->stats.drop_malformed);
+    else
+      items[i] = (d[i].data[0] & 0x80) != 0 ? classify_long(q, &d[i]) : classify_short(q, &d[i]);
+  }
+}
+
+/* ---- reading ---- */
+
+/* Datagrams for one connection: see conn_read. */
+struct run {
+  const struct rn_dgram *d;
+  size_t count;
+  volatile size_t taken; /* it is read after a longjmp */
+};
+
+/* Whether ngtcp2 has taken a packet since its count was `before`, and on the connection's path. */
+static bool has_taken(const struct rn_quic_conn *c, uint64_t before, const ngtcp2_path *path) {
+  return c->state == CONN_READY && c->ng->cstat.pkt_recv > before &&
+         ngtcp2_path_eq(&c->ng->dcid.current.ps.path, path);
+}
+
+static void read_guarded(struct rn_quic_conn *c, void *arg) {
+  struct run *r = arg;
+  struct rn_quic *q = c->q;
+  struct native_path np;
+  path_to_native(&r->d->path, &np);
+  do {
+    const struct rn_dgram *d = &r->d[r->taken++];
+    /* RFC 9000 section 9: no migration before the handshake is confirmed. ngtcp2 would ignore it,
+     * too, but count nothing. */
+    if (c->server && c->state == CONN_HANDSHAKE && !rn_path_eq(&d->path, &c->path)) {
+      q->stats.drop_early_move++;
+      continue;
+    }
+    const ngtcp2_pkt_info pi = { .ecn = d->ecn };
+    const uint64_t before = c->ng->cstat.pkt_recv;
+    if (c->logged)
+      qlog_datagram(c, "received", d->len, d->ecn);
+    const int rv = ngtcp2_conn_read_pkt(c->ng, &np.path, &pi, d->data, d->len, clock_ns(q));
+    if (rv != 0) {
+      conn_fail(c, rv);
+      return;
+    }
+    c->heard_ns = clock_ns(q);
+    c->in_run = r->taken < r->count && has_taken(c, before, &np.path);
+    conn_settle(c);
+    conn_mark_dirty(c);
+  } while (r->taken < r->count && c->ng != NULL);
+}
+
+size_t conn_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n) {
   if (!conn_awake(c)) {
     c->q->stats.drop_packed++;
-    return;
+    return 1;
   }
-  if (!contain_run(c, read_guarded, (void *)(uintptr_t)d))
+  struct run r = { .d = d, .count = n };
+  if (!contain_run(c, read_guarded, &r))
     conn_abandon(c);
+  c->in_run = false;
+  return r.taken;
 }
 
 /* For a long header of version 1: RFC 9000 section 17.2.3. */
 static bool is_0rtt(const struct rn_dgram *d) { return (d->data[0] & 0x30) == 0x10; }
 
-static void rx_deliver(struct rn_quic *q, const struct rx_item *it, const struct rn_dgram *d) {
+/* Delivers the first of the n datagrams of a run, or more. Returns how many. */
+static size_t rx_deliver(struct rn_quic *q, const struct rx_item *it, const struct rn_dgram *d,
+                         size_t n) {
   struct rn_quic_conn *c = it->conn;
   switch (it->to) {
   case TO_CONN:
     /* An earlier datagram of the batch may have ended the connection, and its slot may have been
      * reused. */
     if (conn_is_alive(c))
-      conn_read(c, d);
-    else if (c->state != CONN_FREE)
+      return conn_read(c, d, n);
+    if (c->state != CONN_FREE)
       conn_rx_closed(c);
     break;
   case TO_ENDED:
@@ -198,6 +253,7 @@ static void rx_deliver(struct rn_quic *q, const struct rx_item *it, const struct
   case TO_DROP:
     break;
   }
+  return 1;
 }
 
 void rn_quic_rx(struct rn_quic *q, uint64_t now_ns, const struct rn_dgram *d, size_t n) {
@@ -205,16 +261,12 @@ void rn_quic_rx(struct rn_quic *q, uint64_t now_ns, const struct rn_dgram *d, si
   struct rx_item items[RN_QUIC_RX_BATCH];
   while (n > 0) {
     size_t batch = n < RN_QUIC_RX_BATCH ? n : RN_QUIC_RX_BATCH;
-    for (size_t i = 0; i < batch; i++) {
-      q->stats.rx_datagrams++;
-      q->stats.rx_bytes += d[i].len;
-      if (d[i].len == 0)
-        items[i] = rx_drop(&q->stats.drop_malformed);
-      else
-        items[i] = (d[i].data[0] & 0x80) != 0 ? classify_long(q, &d[i]) : classify_short(q, &d[i]);
+    classify(q, d, batch, items);
+    for (size_t i = 0; i < batch;) {
+      const struct rx_item *item = &items[i];
+      for (const size_t end = i + 1 + item->follows; i < end;)
+        i += rx_deliver(q, item, &d[i], end - i);
     }
-    for (size_t i = 0; i < batch; i++)
-      rx_deliver(q, &items[i], &d[i]);
     d += batch;
     n -= batch;
   }

@@ -4,6 +4,7 @@
  * RPCs this decides the cost of a call. The last pending stream goes without the flag, which saves
  * ngtcp2 a round to find that nothing follows. */
 #include "quic/quirks/brief.h"
+#include "quic/quirks/bulk.h"
 #include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
 #include "quic/quirks/quirks.h"
@@ -58,9 +59,11 @@ static void count_tx(struct rn_quic *q, size_t len) {
 /* One visit of a connection. */
 struct visit {
   const struct rn_quic_sink *sink;
-  size_t count;   /* datagrams written */
-  bool reserved;  /* the sink waits for a commit */
-  bool sink_full; /* the connection stays first in q->dirty */
+  size_t count;         /* datagrams written */
+  bool reserved;        /* the sink waits for a commit */
+  bool sink_full;       /* the connection stays first in q->dirty */
+  bool streaming;       /* the last datagram had a STREAM frame, so bulk.c may write the next one */
+  struct rn_path *path; /* of the last datagram */
 };
 
 static uint8_t *reserve(struct visit *v, size_t cap) {
@@ -78,9 +81,8 @@ static void commit(struct visit *v, const struct rn_path *path, uint8_t ecn, siz
 static void send_datagram(struct rn_quic_conn *c, struct visit *v, const ngtcp2_path *np,
                           uint8_t ecn, size_t len) {
   struct rn_quic *q = c->q;
-  struct rn_path path;
-  path_of_packet(c, np, &path);
-  commit(v, &path, ecn, len);
+  path_of_packet(c, np, v->path);
+  commit(v, v->path, ecn, len);
   count_tx(q, len);
   if (c->logged)
     qlog_datagram(c, "sent", len, ecn);
@@ -91,13 +93,18 @@ static void send_datagram(struct rn_quic_conn *c, struct visit *v, const ngtcp2_
     q->ev->mtu_probe(q->app);
 }
 
-static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
+/* Nothing is written: there is nothing to send (err is 0), or the connection ends. */
+static enum written write_nothing(struct rn_quic_conn *c, struct visit *v, ngtcp2_ssize err) {
+  commit(v, &c->path, 0, 0);
+  if (err == 0)
+    return WROTE_NOTHING;
+  conn_fail(c, (int)err);
+  return CONN_ENDED;
+}
+
+static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uint8_t *buf,
+                                    size_t cap) {
   struct rn_quic *q = c->q;
-  const bool wary = c->ng->cstat.pto_count > 0 || clock_ns(q) < c->mtu.wary_ns;
-  const size_t cap = wary ? mtu_wary(c) : q->cfg.max_udp_payload;
-  uint8_t *buf = reserve(v, cap);
-  if (buf == NULL)
-    return SINK_FULL;
   ngtcp2_path_storage ps;
   ngtcp2_path_storage_zero(&ps);
   ngtcp2_pkt_info pi;
@@ -132,6 +139,7 @@ static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
     }
     if (wrote > 0) {
       send_datagram(c, v, &ps.path, (uint8_t)pi.ecn, (size_t)wrote);
+      v->streaming = (took > 0 || begun) && !q->bulk_off;
       if (took >= 0 && !begun)
         take_turns(c, s);
       bool done = rn_list_empty(&c->ready) && c->frames == NULL && !brief_credit_waits(c) &&
@@ -152,12 +160,27 @@ static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
       stream_stopped(s);
       continue;
     }
-    commit(v, &c->path, 0, 0);
-    if (wrote == 0)
-      return WROTE_NOTHING;
-    conn_fail(c, (int)wrote);
-    return CONN_ENDED;
+    return write_nothing(c, v, wrote);
   }
+}
+
+static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
+  struct rn_quic *q = c->q;
+  const bool wary = c->ng->cstat.pto_count > 0 || clock_ns(q) < c->mtu.wary_ns;
+  const size_t cap = wary ? mtu_wary(c) : q->cfg.max_udp_payload;
+  uint8_t *buf = reserve(v, cap), ecn = 0;
+  if (buf == NULL)
+    return SINK_FULL;
+  struct rn_quic_stream *s = v->streaming ? next_ready(c) : NULL;
+  const ngtcp2_ssize wrote = s != NULL && c->frames == NULL ? bulk_write(s, buf, cap, &ecn) : 0;
+  if (wrote == 0)
+    return write_by_ngtcp2(c, v, buf, cap);
+  if (wrote < 0)
+    return write_nothing(c, v, wrote);
+  commit(v, v->path, ecn, (size_t)wrote);
+  count_tx(q, (size_t)wrote);
+  take_turns(c, s);
+  return WROTE_PACKET;
 }
 
 /* Sends the CONNECTION_CLOSE of a connection that has ended. */
@@ -227,7 +250,8 @@ size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink 
   pack_sooner(q);
   while (!rn_list_empty(&q->dirty)) {
     struct rn_quic_conn *c = RN_LIST_ENTRY(q->dirty.next, struct rn_quic_conn, dirty_node);
-    struct visit v = { .sink = sink };
+    struct rn_path path;
+    struct visit v = { .sink = sink, .path = &path };
     if (c->broken && c->ng != NULL) {
       conn_abandon(c);
       continue;

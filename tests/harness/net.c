@@ -11,6 +11,8 @@
 #define QUEUE_MAX      65536
 #define NAT_PORT_FIRST 20000
 
+#define BURST_MAX 32u
+
 struct flying {
   uint64_t at_ns, order;
   struct rn_path path; /* as the receiver sees it */
@@ -266,16 +268,32 @@ static void check_all(struct net *n) {
   }
 }
 
+static bool is_due(const struct net *n) {
+  return n->heap_count > 0 && n->heap[0]->at_ns <= n->now_ns;
+}
+
+static bool has_short_header(const struct flying *f) { return f->len > 0 && f->bytes[0] < 0x80; }
+
+/* Datagrams with short headers that reach a host at one instant come as a burst, as from a ring. */
 static void receive_due(struct net *n) {
-  while (n->heap_count > 0 && n->heap[0]->at_ns <= n->now_ns) {
-    struct flying *f = heap_pop(n);
-    struct rn_dgram d = { .data = f->bytes, .len = f->len, .ecn = f->ecn, .path = f->path };
-    n->at_work = f->to;
-    n->acted[f->to - n->hosts] = true;
-    if (f->to->still_until_ns <= n->now_ns)
-      rn_quic_rx(f->to->q, n->now_ns, &d, 1);
+  while (is_due(n)) {
+    struct net_host *to = n->heap[0]->to;
+    struct flying *burst[BURST_MAX];
+    struct rn_dgram d[BURST_MAX];
+    size_t count = 0;
+    do {
+      struct flying *f = burst[count] = heap_pop(n);
+      d[count++] =
+          (struct rn_dgram){ .data = f->bytes, .len = f->len, .ecn = f->ecn, .path = f->path };
+    } while (count < BURST_MAX && is_due(n) && n->heap[0]->to == to && has_short_header(burst[0]) &&
+             has_short_header(n->heap[0]));
+    n->at_work = to;
+    n->acted[to - n->hosts] = true;
+    if (to->still_until_ns <= n->now_ns)
+      rn_quic_rx(to->q, n->now_ns, d, count);
     n->at_work = NULL;
-    free(f);
+    while (count > 0)
+      free(burst[--count]);
   }
 }
 

@@ -1,5 +1,6 @@
 /* lib/quic/quirks/brief.c */
 #include "quic/quirks/brief.h"
+#include "quic/quirks/frame.h"
 #include "quic/seg.h"
 
 #include "ngtcp2_conn.h"
@@ -8,12 +9,6 @@
 
 #include "util/layout.h"
 #include "util/require.h"
-
-/* The type of STREAM frames and its flags, RFC 9000 section 19.8. */
-#define STREAM     0x08u
-#define STREAM_OFF 0x04u
-#define STREAM_LEN 0x02u
-#define STREAM_FIN 0x01u
 
 #define DATA_MOST    1100u /* bytes that we send in one frame: they fit a packet on any path */
 #define HELD_MOST    1000u /* A larger first frame without FIN is a part of a large message. */
@@ -160,14 +155,6 @@ static struct rn_quic_stream *accept_stream(struct rn_quic_conn *c, int64_t id, 
   return NULL;
 }
 
-/* A STREAM frame of a bidirectional stream. */
-struct frame {
-  int64_t id;
-  uint64_t offset, len;
-  const uint8_t *data;
-  bool fin;
-};
-
 /* Whether the frame brings a whole message, or the FIN that its sender held back. had: bytes that
  * came before. */
 static bool is_usual(const struct frame *f, uint64_t had) {
@@ -239,35 +226,16 @@ int brief_recv(ngtcp2_conn *ng, const ngtcp2_stream *fr, uint64_t len) {
                                          .fin = fr->fin });
 }
 
-/* Reads a variable-length integer, and moves *at past it. False: it is not complete. */
-static bool read_varint(const uint8_t **at, const uint8_t *end, uint64_t *out) {
-  if (*at == end || (size_t)(end - *at) < ngtcp2_get_uvarintlen(*at))
-    return false;
-  *at = ngtcp2_get_uvarint(out, *at);
-  return true;
-}
-
 /* ngtcp2 calls this before it decodes the frame at `from` of a 1-RTT packet. STREAM frames are read
  * here, which takes a fraction of the time of ngtcp2's decoder. Returns the frame's bytes if it is
  * done with; 0: it is ngtcp2's; else an error of ngtcp2. */
 ngtcp2_ssize brief_read(ngtcp2_conn *ng, const uint8_t *from, size_t len);
 ngtcp2_ssize brief_read(ngtcp2_conn *ng, const uint8_t *from, size_t len) {
-  const uint8_t type = from[0], *at = from + 1, *end = from + len;
-  uint64_t id;
-  struct frame f = { .fin = (type & STREAM_FIN) != 0 };
-  if ((type & ~(STREAM_OFF | STREAM_LEN | STREAM_FIN)) != STREAM || !read_varint(&at, end, &id) ||
-      ((type & STREAM_OFF) != 0 && !read_varint(&at, end, &f.offset)))
+  struct frame f;
+  if (!frame_read(from, len, &f) || ((struct rn_quic_conn *)ng->user_data)->logged)
     return 0;
-  if ((type & STREAM_LEN) == 0)
-    f.len = (size_t)(end - at);
-  else if (!read_varint(&at, end, &f.len) || f.len > (size_t)(end - at))
-    return 0;
-  if ((id & 2) != 0 || ((struct rn_quic_conn *)ng->user_data)->logged)
-    return 0;
-  f.id = (int64_t)id;
-  f.data = at;
   const int taken = take_frame(ng, &f);
-  return taken == 1 ? at + f.len - from : taken;
+  return taken == 1 ? f.data + f.len - from : taken;
 }
 
 /* ---- sending ---- */

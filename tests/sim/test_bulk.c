@@ -1,0 +1,57 @@
+/* The short paths of lib/quic/quirks/bulk.h change no byte on the wire, whatever happens to the
+ * network and the connection. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "harness/bulk_play.h"
+#include "part.h"
+#include "seeds.h"
+#include "util/rng.h"
+
+#define SEEDS 300u
+
+static const char usage[] =
+    "usage: test_bulk [--scenario honest|forged] [--seed N | --seeds COUNT]\n\n"
+    "Plays random scripts of large calls and troubles with and without the short paths, and\n"
+    "compares each byte of each datagram. In \"forged\", peers also break the rules.\n\n"
+    "example: test_bulk --scenario honest --seed 7\n";
+
+static bool play_all(const char *name, bool forge, const struct seeds *seeds) {
+  struct bulk_counts n = { 0 };
+  for (uint64_t seed = seeds->from; seed <= seeds->to; seed++) {
+    uint8_t script[BULK_PLAY_HEAD_BYTES + BULK_PLAY_STEPS_MAX * BULK_PLAY_STEP_BYTES];
+    struct rn_rng rng;
+    rn_rng_init(&rng, seed);
+    for (size_t i = 0; i < sizeof(script); i++)
+      script[i] = (uint8_t)rn_rng_next(&rng);
+    const char *wrong = bulk_play(script, sizeof(script), forge, &n);
+    if (wrong != NULL) {
+      fprintf(stderr, "not ok %s, seed=%" PRIu64 ": %s\n", name, seed, wrong);
+      return false;
+    }
+  }
+  printf("%s: %" PRIu64 " datagrams are the same; short paths wrote %" PRIu64 " and read %" PRIu64
+         "; %" PRIu64 " answers, %" PRIu64 " cancelled, %" PRIu64 " key updates, %" PRIu64
+         " moves, %" PRIu64 " changes of MTU, %" PRIu64 " forgeries\n",
+         name, n.datagrams, n.written, n.read, n.answers, n.cancelled, n.key_updates, n.moves,
+         n.mtu_changes, n.forgeries);
+  const bool few_seeds = seeds->to - seeds->from < 10;
+  const bool used = n.written > n.datagrams / 10 && n.read > n.datagrams / 20 && n.cancelled > 0 &&
+                    n.key_updates > 0 && n.moves > 0 && (n.forgeries > 0) == forge;
+  if (!used && !few_seeds)
+    fprintf(stderr, "not ok %s: the scripts hardly reach the short paths\n", name);
+  return used || few_seeds;
+}
+
+int main(int argc, char **argv) {
+  struct seeds seeds;
+  if (!seeds_asked_for(argc, argv, usage, SEEDS / sim_part(), &seeds))
+    return 2;
+  const bool honest = seeds_wanted(&seeds, "honest"), forged = seeds_wanted(&seeds, "forged");
+  if (!honest && !forged) {
+    fputs(usage, stderr);
+    return 2;
+  }
+  return (honest && !play_all("honest", false, &seeds)) ||
+         (forged && !play_all("forged", true, &seeds));
+}
