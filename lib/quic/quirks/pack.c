@@ -27,6 +27,7 @@
 #define PACKED_MOST      12288u /* bytes of codes */
 #define RETRY_NS         UINT64_C(50000000)
 #define SHORT_NS         UINT64_C(200000000)
+#define TRIM_BYTES       (512u << 10) /* a connection that holds more has had a burst of calls */
 #define LOOKED_AT        8u
 #define AWAKE_BYTES      12288u /* buffers and pools that the next packets need */
 #define BLOCK_HEAD_BYTES 16u    /* of conn_mem.c */
@@ -394,10 +395,21 @@ uint64_t packed_streams_left(const struct rn_quic_conn *c) { return c->packed->s
 
 static bool is_short(const struct rn_quic *q) { return q->heap_share->used > q->heap_share->free; }
 
+/* ngtcp2's pools keep the size of their busiest moment. A connection with keep-alive, or with a few
+ * calls a second, is never silent for long enough to be packed, and would keep them for ever. */
+static void trim(struct rn_quic_conn *c) {
+  const struct rn_quic *q = c->q;
+  if (q->heap_share->held[c->slot] <= TRIM_BYTES || clock_ns(q) < c->trim_at_ns || !is_quiet(c))
+    return;
+  empty_pools(c->ng);
+  c->trim_at_ns = clock_ns(q) + q->cfg.pack_after_ns;
+}
+
 uint64_t pack_watch(struct rn_quic_conn *c, uint64_t at_ns) {
   const struct rn_quic *q = c->q;
   if (q->cfg.pack_after_ns == 0 || !c->confirmed || conn_streams(c) != 0 || q->qlog.conn == c)
     return at_ns;
+  trim(c);
   const uint64_t now_ns = clock_ns(q), after_ns = is_short(q) && SHORT_NS < q->cfg.pack_after_ns
                                                       ? SHORT_NS
                                                       : q->cfg.pack_after_ns;

@@ -114,6 +114,29 @@ static void packets_every_moment_keep_it_unpacked(void **state) {
   world_end(&w);
 }
 
+/* As a director's connection to a worker. */
+static void one_that_is_never_silent_gives_back_the_memory_of_a_burst(void **state) {
+  (void)state;
+  struct world w;
+  world_prepare(&w, PKI_P256);
+  w.client.params.config.pack_after_ns = w.server.params.config.pack_after_ns = PACK_MS * MS;
+  w.client.params.config.keep_alive_ns = PACK_MS * MS / 4;
+  w.server.params.config.max_streams_bidi = 4000;
+  world_start(&w);
+  w.client.q->brief_off = true;
+  connect_world(&w);
+  for (int round = 0; round < 2; round++) {
+    for (int i = 0; i < 3000; i++)
+      call(&w, "call", 4);
+    assert_true(rn_heap_in_use(w.client.q->heap) > 512u << 10);
+    run_ms(&w, 3 * PACK_MS, NULL);
+    assert_int_equal(w.client.bytes, (round + 1) * 3000 * 4);
+    assert_int_equal(packed(&w.client), 0);
+    assert_in_range(rn_heap_in_use(w.client.q->heap), 1, 200u << 10);
+  }
+  world_end(&w);
+}
+
 static void it_can_be_described_and_closed(void **state) {
   (void)state;
   struct world w;
@@ -196,6 +219,7 @@ int main(void) {
     cmocka_unit_test(the_idle_timeout_ends_both_ends),
     cmocka_unit_test(keep_alive_goes_on),
     cmocka_unit_test(packets_every_moment_keep_it_unpacked),
+    cmocka_unit_test(one_that_is_never_silent_gives_back_the_memory_of_a_burst),
     cmocka_unit_test(it_can_be_described_and_closed),
     cmocka_unit_test(all_can_be_closed),
     cmocka_unit_test(without_memory_the_peer_has_to_repeat),
