@@ -28,6 +28,8 @@ class Answerer(Member):
             self._loop.call_later(self.probe.delay_s, self.answer, event)
 
     def answer(self, event):
+        if self.probe.delay_s is None:  # it fell silent meanwhile, and an answer would revive it
+            return
         self.probe.incarnation = time.time_ns() // 1_000_000  # refutes any suspicion
         try:
             super().quic_event_received(event)
