@@ -97,7 +97,7 @@ static int check(const char *config) {
       err = RN_ERR_CONFIG;
     }
   }
-  const size_t warnings = startup.config.warnings.count + startup.config.warnings.dropped;
+  const size_t warnings = startup.warning_count;
   if (err == RN_OK && warnings > 0)
     printf("%s: usable, with %zu warning%s\n", config, warnings, warnings == 1 ? "" : "s");
   else if (err == RN_OK)

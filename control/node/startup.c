@@ -149,20 +149,25 @@ static int load_config(const struct rn_startup_source *src, struct rn_startup *s
   if (err == RN_OK) {
     s->config.warnings = *rn_config_errors_warnings(errs);
     rn_warnings_log(src->config_path, &s->config.warnings);
+    s->warning_count = s->config.warnings.count + s->config.warnings.dropped;
   }
   rn_config_errors_free(errs);
   return err;
 }
 
-/* Only warns: the clock may be wrong, and there is no other certificate to serve with. */
-static void check_validity(struct rn_certs *c, const struct rn_config *cfg) {
+/* Only warns: the clock may be wrong, and there is no other certificate to serve with. Returns
+ * the number of warnings. */
+static size_t check_validity(struct rn_certs *c, const struct rn_config *cfg) {
   const int64_t now_s = (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S);
   const int64_t left_s = rn_certs_verdict(c, cfg, now_s)->ends_s - now_s;
   char warning[RN_CERTS_WARNING_BYTES];
-  if (rn_certs_warning(c, cfg, warning))
+  const bool doubtful = rn_certs_warning(c, cfg, warning);
+  const bool expires = left_s > 0 && left_s < 7 * 86400;
+  if (doubtful)
     rn_warn("%s", warning);
-  if (left_s > 0 && left_s < 7 * 86400)
+  if (expires)
     rn_warn("tls.cert %s: expires in %" PRId64 " hours", cfg->tls.cert, left_s / 3600);
+  return (size_t)doubtful + expires;
 }
 
 /* All files are tried, so that all mistakes are reported. */
@@ -191,7 +196,7 @@ static int load_certs(const struct rn_startup_source *src, struct rn_startup *s)
   if (why[0] != '\0')
     rn_error("%s", why);
   else if (one == RN_OK)
-    check_validity(&s->certs, c);
+    s->warning_count += check_validity(&s->certs, c);
   for (uint32_t i = 0; i < RN_PARENT_CERT_FILES; i++) {
     if (fds[i] >= 0)
       close(fds[i]);
@@ -277,8 +282,10 @@ int rn_startup_load(const struct rn_startup_source *src, struct rn_startup *out)
   if (err != RN_OK)
     return err;
   rn_log_set_level(out->config.now.node.log_level);
-  if (out->config.now.cluster.seeds_count > 0 && !out->config.now.cluster.enabled)
+  if (out->config.now.cluster.seeds_count > 0 && !out->config.now.cluster.enabled) {
     rn_warn("cluster.seeds is set, but cluster.enabled is not: this node joins no cluster");
+    out->warning_count++;
+  }
   /* All are called, so that all mistakes are reported. */
   int (*const loads[])(const struct rn_startup_source *,
                        struct rn_startup *) = { load_certs, load_secret, load_state, find_users };

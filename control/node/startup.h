@@ -13,6 +13,7 @@
 struct rn_startup {
   struct rn_config_reload config;
   struct rn_certs certs;
+  size_t warning_count; /* about the configuration and the certificates, for --check */
   /* Text of cluster.state_file, to be checked (control/members/state_file.h). NULL: there is none,
    * or it cannot be read. */
   char *state;

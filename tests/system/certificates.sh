@@ -64,6 +64,7 @@ leaf for-clients mid -addext extendedKeyUsage=clientAuth
 serve of-old old.crt
 check 'an expired intermediate passes --check' checked
 check 'with a warning' says 'CN=old expired at 2021-01-01 00:00:00 UTC; clients that check it will not connect'
+check 'which the last line counts' says 'usable, with 1 warning'
 check 'the node starts with it' start_node
 check 'and warns' grep -q 'warning: tls.cert .*CN=old expired' "$log"
 check 'so does reload' within 10 reload_says "warning: tls.cert $work/served.pem: the intermediate certificate CN=old expired"
