@@ -390,7 +390,7 @@ director:
   #     hedge: none
   #     call_all: false
 
-# Applications on this machine that serve methods of their own (quickstart.md)
+# Applications on this machine that serve methods of their own (services.md)
 apps:
   # Unix socket at which applications attach; below node.run_dir unless it starts with /. Allowed: a
   # text of at most 95 bytes.
@@ -398,8 +398,8 @@ apps:
   # Group whose members may attach applications, besides the user that started rpcnetd: a name or a
   # number. Not set: the group that rpcnetd was started with. Allowed: a text of at most 63 bytes.
   # group: ""
-  # How long calls wait for an application to attach again after it has exited. Allowed: a duration
-  # from 10ms to 1h, or none.
+  # How long calls wait for an application to attach again after it has exited, or after a restart
+  # of the node. Allowed: a duration from 10ms to 1h, or none.
   # grace: 5s
   # How long an application may read nothing while calls wait in its ring. After that it gets no new
   # calls until it reads again. Allowed: a duration from 10ms to 1h, or none.
@@ -419,7 +419,7 @@ apps:
   #   - user: billing
   #     methods: ["Billing.*"]
 
-# Services that run inside the data plane, and are as trusted as the node itself (quickstart.md)
+# Services that run inside the data plane, and are as trusted as the node itself (services.md)
 plugins:
   # Plugins that the node loads at its start. Empty: none. Allowed: a list of at most 8, each a
   # mapping.

@@ -121,7 +121,7 @@ static struct rn_app_method *find_number(struct rn_app *app, uint32_t number) {
   return NULL;
 }
 
-static const struct rn_app_method *find_name(const struct rn_app *app, const char *name) {
+const struct rn_app_method *rn_app_method(const struct rn_app *app, const char *name) {
   for (const struct rn_list *n = app->methods.next; n != &app->methods; n = n->next) {
     const struct rn_app_method *m = RN_LIST_ENTRY(n, const struct rn_app_method, node);
     if (strcmp(m->name, name) == 0)
@@ -159,7 +159,7 @@ static const struct rn_app *rival(const struct rn_app *app, const struct rn_atta
   for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
     const struct rn_app *other = app->apps->of[i];
     const struct rn_app_method *same =
-        other != NULL && other != app && other->fd >= 0 ? find_name(other, m->text) : NULL;
+        other != NULL && other != app && other->fd >= 0 ? rn_app_method(other, m->text) : NULL;
     if (same != NULL && (other->uid != app->uid || same->kind != m->kind))
       return other;
   }
@@ -182,7 +182,7 @@ static bool may_serve(struct rn_app *app, const struct rn_attach_msg *m) {
   else if (other != NULL)
     refuse(app, m->number, "%.*s is served %s application %s", most, m->text,
            other->uid != app->uid ? "by" : "as another kind of method by", rn_app_who(other, who));
-  else if (find_name(app, m->text) != NULL)
+  else if (rn_app_method(app, m->text) != NULL)
     refuse(app, m->number, "%.*s is served by this application already", most, m->text);
   else
     return true;
@@ -241,6 +241,7 @@ static void served(struct rn_app *app) {
   }
   if (rn_log_enabled(RN_LOG_DEBUG))
     rn_debug("application %s serves %s", rn_app_who(app, who), app->method->name);
+  rn_apps_remember(app->apps->node, app->method);
   app->method = NULL;
   rn_apps_settle_tags(app->apps);
   say_done(app, number);

@@ -5,6 +5,7 @@
  *   apps_lcores.c  messages to and from the lcores, and the thread that maps regions
  *   apps_parcel.c  attachments that outlast an upgrade
  *   apps_watch.c   statistics of each application; the cluster's tags; answers for people
+ *   expected.c     their methods, remembered over a restart
  *
  *   NEW --HELLO--> WAITING --a data plane serves--> MAPPING --MAPPED--> OPENING
  *   OPENING --each lcore's APP_DONE--> ATTACHED --LEAVE--> LEFT
@@ -169,6 +170,8 @@ bool rn_apps_may_log(struct rn_apps *a);
 
 /* ---- apps_ask.c ---- */
 
+/* The application's method of this name, or NULL. */
+const struct rn_app_method *rn_app_method(const struct rn_app *app, const char *name);
 /* Handles one message of the application. */
 void rn_app_asked(struct rn_app *app, const struct rn_attach_msg *m);
 /* Ends the attachment if the configuration does not allow one of its methods any more. app may be
@@ -199,6 +202,11 @@ bool rn_apps_ask_lcores(struct rn_apps *a);
 void rn_apps_unpack_tags(struct rn_apps *a);
 /* Takes over the attachments in the node's parcel. Call it when the data plane takes regions. */
 void rn_apps_unpack(struct rn_apps *a);
+
+/* ---- expected.c ---- */
+
+/* Call it when an application begins to serve a method. */
+void rn_apps_remember(struct rn_node *n, const struct rn_app_method *m);
 
 /* ---- apps_watch.c ---- */
 

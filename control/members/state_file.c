@@ -5,13 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include <yyjson.h>
 
 #include "control/node/node.h"
-#include "sys/channel.h"
-#include "sys/memfd.h"
 #include "util/err.h"
 #include "util/hash.h"
 
@@ -271,25 +268,14 @@ int rn_state_read(const char *text, size_t len,
 }
 
 int rn_node_save(struct rn_node *n, const char *text, size_t len) {
-  const struct rn_parent_msg m = { .type = RN_PARENT_SAVE };
   const struct rn_config_cluster *c = &n->cfg->cluster;
-  void *map;
-  int fd;
   if (!c->enabled || c->state_file[0] == '\0')
     return RN_ERR_NOENT;
   if (n->saving)
     return RN_ERR_AGAIN;
   if (len == 0 || len > RN_PARENT_SAVE_MAX)
     return RN_ERR_TOOBIG;
-  if (rn_sys_memfd("rpcnet-state", len, &fd) != RN_OK)
-    return RN_ERR_SYS;
-  int err = rn_sys_map(fd, len, &map);
-  if (err == RN_OK) {
-    memcpy(map, text, len);
-    rn_sys_unmap(map, len);
-    err = rn_sys_send(n->channel, &m, sizeof(m), &fd, 1);
-  }
-  close(fd);
+  const int err = rn_node_tell_text(n, RN_PARENT_SAVE, text, len);
   n->saving = err == RN_OK;
   return err == RN_OK || err == RN_ERR_AGAIN ? err : RN_ERR_SYS;
 }

@@ -391,6 +391,23 @@ int rn_node_tell(const struct rn_node *n, enum rn_parent_type type, uint32_t arg
   return rn_sys_send(n->channel, &m, sizeof(m), NULL, 0);
 }
 
+int rn_node_tell_text(const struct rn_node *n, enum rn_parent_type type, const char *text,
+                      size_t len) {
+  const struct rn_parent_msg m = { .type = type };
+  void *map;
+  int fd;
+  if (rn_sys_memfd("rpcnet-state", len, &fd) != RN_OK)
+    return RN_ERR_SYS;
+  int err = rn_sys_map(fd, len, &map);
+  if (err == RN_OK) {
+    memcpy(map, text, len);
+    rn_sys_unmap(map, len);
+    err = rn_sys_send(n->channel, &m, sizeof(m), &fd, 1);
+  }
+  close(fd);
+  return err;
+}
+
 static int on_reply(struct rn_node *n, const struct rn_parent_msg *m, int fd) {
   if (m->arg == RN_PARENT_START && fd >= 0)
     rn_node_take_channel(n, fd);

@@ -168,6 +168,9 @@ void rn_node_shut_down(struct rn_node *n, uint32_t within_ms);
 
 /* Sends rpcnetd a message without descriptors. Results as rn_sys_send. */
 int rn_node_tell(const struct rn_node *n, enum rn_parent_type type, uint32_t arg);
+/* The same with one descriptor: a memfd that has a copy of the text. len > 0. */
+int rn_node_tell_text(const struct rn_node *n, enum rn_parent_type type, const char *text,
+                      size_t len);
 /* Handles a message of rpcnetd and its descriptors. RN_OK; any error: this process cannot go on. */
 int rn_node_on_parent(struct rn_node *n, const struct rn_parent_msg *m, const int *fds,
                       size_t fd_count);

@@ -317,6 +317,18 @@ int rn_startup_attach(const struct rn_startup_source *src, struct rn_startup *s)
   return RN_OK;
 }
 
+void rn_startup_methods(const struct rn_startup_source *src, struct rn_startup *s) {
+  struct rn_parent_msg reply;
+  int fd;
+  const int err = startup_ask(src->channel, s, RN_PARENT_OPEN, RN_PARENT_FILE_METHODS, &reply, &fd);
+  if (err == RN_OK && fd >= 0)
+    s->methods = read_all(fd, RN_PARENT_SAVE_MAX, &s->methods_bytes);
+  else if (err != RN_ERR_NOENT)
+    rn_warn("the list of methods beside apps.socket is ignored: %s", reply.text);
+  if (fd >= 0)
+    close(fd);
+}
+
 void rn_startup_correct(const struct rn_startup *s, struct rn_parent_msg *hello, const int *fds,
                         size_t *fd_count) {
   for (size_t i = 0; i < s->unasked_count; i++) {
@@ -344,5 +356,6 @@ bool rn_startup_protect(void) {
 void rn_startup_free(struct rn_startup *s) {
   rn_certs_free(&s->certs);
   free(s->state);
+  free(s->methods);
   rn_secrets_wipe(&s->secrets);
 }

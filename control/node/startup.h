@@ -18,6 +18,8 @@ struct rn_startup {
    * or it cannot be read. */
   char *state;
   size_t state_bytes;
+  char *methods; /* the same for the list of control/apps/expected.c */
+  size_t methods_bytes;
   struct rn_secrets secrets;                   /* count 0: no file is configured */
   uint32_t app_users[RN_CONFIG_APP_RULES_MAX]; /* user IDs of the rules in apps.allow */
   bool bpf_attached;
@@ -49,6 +51,9 @@ int rn_startup_load(const struct rn_startup_source *src, struct rn_startup *out)
 
 /* Asks rpcnetd what it has attached to the port. The same errors. */
 int rn_startup_attach(const struct rn_startup_source *src, struct rn_startup *s);
+
+/* Asks rpcnetd for the methods that applications served before this start. Never fails. */
+void rn_startup_methods(const struct rn_startup_source *src, struct rn_startup *s);
 
 /* Waits for rpcnetd's first message. *fd_count: room in, received out. RN_OK or RN_ERR_SYS. */
 int rn_startup_hello(int channel, struct rn_parent_msg *out, int *fds, size_t *fd_count);

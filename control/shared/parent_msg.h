@@ -16,6 +16,7 @@
  *                              <---  DRAIN                (end the node: SHUTDOWN follows)
  *                              <---  ROTATE               -> REPLY: a new epoch is in the file
  *                              <---  SAVE + content       -> REPLY: cluster.state_file is replaced
+ *                              <---  METHODS + content    -> REPLY: their file is replaced
  *                              <---  LOOK                 -> OFFER, or REPLY: what is wrong
  *   OFFER + files              --->  control checks them, and gives them to the lcores
  *                              <---  TAKEN                (whether they are in use now; no reply)
@@ -98,6 +99,8 @@ enum rn_parent_type {
   RN_PARENT_HAND_OVER, /* rpcnetd asks for PARCEL */
   RN_PARENT_PARCEL,    /* descriptors: those of control/node/parcel.h. No reply */
   RN_PARENT_NEWS,      /* rpcnetd says how the last one went: news */
+  /* Control asks: as SAVE, for the methods of applications (control/apps/expected.c). */
+  RN_PARENT_METHODS,
   RN_PARENT_TYPE_COUNT
 };
 
@@ -148,7 +151,8 @@ enum rn_parent_file {
   RN_PARENT_FILE_CA,
   RN_PARENT_FILE_PEER_CA,
   RN_PARENT_FILE_SECRET,
-  RN_PARENT_FILE_STATE, /* RN_ERR_NOENT where there is none */
+  RN_PARENT_FILE_STATE,   /* RN_ERR_NOENT where there is none */
+  RN_PARENT_FILE_METHODS, /* the same */
   RN_PARENT_FILE_COUNT
 };
 
@@ -180,9 +184,9 @@ static_assert(sizeof(struct rn_parent_msg) == 512, "no holes: they would leak me
 /* "OPEN"; "?" for an unknown type. */
 static inline const char *rn_parent_type_name(uint32_t type) {
   static const char *const names[RN_PARENT_TYPE_COUNT] = {
-    "NONE",     "OPEN",   "ATTACH", "START",    "STOP",    "READY",     "DRAIN",  "DRAINING",
-    "ROTATE",   "SAVE",   "LOOK",   "TAKEN",    "RESOLVE", "HELLO",     "REPLY",  "ENDED",
-    "SHUTDOWN", "RELOAD", "OFFER",  "REPLACED", "UPGRADE", "HAND_OVER", "PARCEL", "NEWS"
+    "NONE",  "OPEN",     "ATTACH",  "START",     "STOP",   "READY", "DRAIN",  "DRAINING", "ROTATE",
+    "SAVE",  "LOOK",     "TAKEN",   "RESOLVE",   "HELLO",  "REPLY", "ENDED",  "SHUTDOWN", "RELOAD",
+    "OFFER", "REPLACED", "UPGRADE", "HAND_OVER", "PARCEL", "NEWS",  "METHODS"
   };
   return type < RN_PARENT_TYPE_COUNT ? names[type] : "?";
 }

@@ -54,6 +54,15 @@ const char *rn_parent_path(const struct rn_config *cfg, uint32_t file) {
   }
 }
 
+/* As rn_parent_path, with the list of methods. The text is valid until the next call. */
+static const char *path_of(const struct rn_parent *p, uint32_t file) {
+  static char methods[sizeof(p->apps_path) + sizeof(".methods")];
+  if (file != RN_PARENT_FILE_METHODS || p->apps_path[0] == '\0')
+    return rn_parent_path(&p->cfg, file);
+  snprintf(methods, sizeof(methods), "%s.methods", p->apps_path);
+  return methods;
+}
+
 void rn_parent_cert_paths(const struct rn_config *cfg, const char *out[RN_PARENT_CERT_FILES]) {
   for (uint32_t i = 0; i < RN_PARENT_CERT_FILES; i++)
     out[i] = rn_parent_path(cfg, RN_PARENT_FILE_CERT + i);
@@ -61,9 +70,9 @@ void rn_parent_cert_paths(const struct rn_config *cfg, const char *out[RN_PARENT
 
 /* Opens the state file. Another process may have put a pipe or a device in its place, so the open
  * must not block, and only a regular file is accepted. */
-static int open_state(const char *path, struct rn_parent_msg *r) {
+static int open_state(const char *path, int flags, struct rn_parent_msg *r) {
   struct stat st;
-  int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+  int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | flags);
   if (fd < 0 && errno == ENOENT)
     r->status = RN_ERR_NOENT;
   if (fd >= 0 && (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode))) {
@@ -95,8 +104,10 @@ static int open_cert(struct rn_parent *p, uint32_t file, const char *path,
 
 /* -1: r says why. */
 static int open_named(const char *path, enum rn_parent_file file, struct rn_parent_msg *r) {
-  int fd = file == RN_PARENT_FILE_STATE ? open_state(path, r)
-                                        : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+  /* Applications may be able to put a link into the directory of their socket. */
+  int fd = file == RN_PARENT_FILE_METHODS ? open_state(path, O_NOFOLLOW, r)
+           : file == RN_PARENT_FILE_STATE ? open_state(path, 0, r)
+                                          : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
   if (fd < 0) {
     const int status = r->status;
     say_errno(r);
@@ -120,7 +131,7 @@ static int open_config(int config_fd, struct rn_parent_msg *r) {
 
 static void do_open(struct rn_parent *p, const struct rn_parent_msg *m) {
   struct rn_parent_msg r = reply_to(m, RN_OK);
-  const char *path = rn_parent_path(&p->cfg, m->arg);
+  const char *path = path_of(p, m->arg);
   int fd = -1;
   if (m->arg == RN_PARENT_FILE_CONFIG || m->arg == RN_PARENT_FILE_START) {
     fd = open_config(m->arg == RN_PARENT_FILE_START ? p->start_fd : p->config_fd, &r);
@@ -247,7 +258,8 @@ static char *copy_of(int fd, size_t bytes) {
 static int do_save(struct rn_parent *p, const struct rn_parent_msg *m, const int *fds,
                    size_t fd_count) {
   struct rn_parent_msg r = reply_to(m, RN_OK);
-  const char *path = rn_parent_path(&p->cfg, RN_PARENT_FILE_STATE);
+  const char *path =
+      path_of(p, m->type == RN_PARENT_SAVE ? RN_PARENT_FILE_STATE : RN_PARENT_FILE_METHODS);
   size_t bytes;
   if (path[0] == '\0')
     return RN_ERR_REFUSED;
@@ -267,8 +279,8 @@ static int do_save(struct rn_parent *p, const struct rn_parent_msg *m, const int
 
 void rn_parent_request(struct rn_parent *p, const struct rn_parent_msg *m, const int *fds,
                        size_t fd_count) {
-  bool wants_fds =
-      m->type == RN_PARENT_START || m->type == RN_PARENT_SAVE || m->type == RN_PARENT_PARCEL;
+  const bool saves = m->type == RN_PARENT_SAVE || m->type == RN_PARENT_METHODS;
+  bool wants_fds = m->type == RN_PARENT_START || saves || m->type == RN_PARENT_PARCEL;
   int err = RN_OK;
   if (fd_count > 0 && !wants_fds) {
     err = RN_ERR_REFUSED;
@@ -289,7 +301,7 @@ void rn_parent_request(struct rn_parent *p, const struct rn_parent_msg *m, const
     err = rn_parent_draining(p, m->arg);
   } else if (m->type == RN_PARENT_ROTATE) {
     do_rotate(p, m);
-  } else if (m->type == RN_PARENT_SAVE) {
+  } else if (saves) {
     err = do_save(p, m, fds, fd_count);
   } else if (m->type == RN_PARENT_RESOLVE) {
     do_resolve(p, m);

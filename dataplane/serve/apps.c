@@ -243,6 +243,8 @@ static int take_message(struct apps *a, const struct rn_msg *m) {
     return take_open(a, &m->app_open);
   case RN_MSG_APP_SERVE:
     return take_serve(a, m);
+  case RN_MSG_APP_EXPECT:
+    return apps_method_expect(a, m);
   case RN_MSG_APP_FORGET:
     return take_forget(a, &m->app_forget);
   case RN_MSG_APP_LEAVE:
@@ -499,7 +501,7 @@ const struct rn_module rn_module_apps = {
   .start = start,
   .messages = RN_MODULE_WANTS(APP_OPEN) | RN_MODULE_WANTS(APP_SERVE) | RN_MODULE_WANTS(APP_FORGET) |
               RN_MODULE_WANTS(APP_LEAVE) | RN_MODULE_WANTS(APP_CLOSE) | RN_MODULE_WANTS(APPS) |
-              RN_MODULE_WANTS(CTL_HELLO),
+              RN_MODULE_WANTS(APP_EXPECT) | RN_MODULE_WANTS(CTL_HELLO),
   .message = message,
   .configure = configure,
   .publish = publish,

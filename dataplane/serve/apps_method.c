@@ -135,6 +135,31 @@ static bool name_ok(enum rn_handler_kind kind, const char *name, size_t len) {
          strlen(name) == len && rn_text_printable(name, len);
 }
 
+/* If all places are taken, ends a method that no application serves and no call waits for. */
+static void make_room(struct apps *a) {
+  for (uint32_t i = 0; i < APPS_METHODS && rn_list_empty(&a->free_methods); i++) {
+    struct app_method *m = &a->all_methods[i];
+    if (m->servers == 0 && m->calls == 0 && apps_queue_first(m) == NULL)
+      end_method(m);
+  }
+}
+
+int apps_method_expect(struct apps *a, const struct rn_msg *msg) {
+  const enum rn_handler_kind kind =
+      msg->app_expect.kind == RN_ATTACH_STREAMING ? RN_HANDLER_STREAMING : RN_HANDLER_UNARY;
+  const char *name = (const char *)msg->tail, *end = name + msg->tail_bytes;
+  if (msg->app_expect.kind > RN_ATTACH_STREAMING || name == end || end[-1] != '\0')
+    return RN_ERR_INVAL;
+  for (size_t len; name < end; name += len + 1) {
+    struct app_method *m;
+    len = strlen(name);
+    if (len <= RN_MSG_APP_SERVE_TAIL_MAX && name_ok(kind, name, len) &&
+        make(a, kind, name, &m) == RN_OK)
+      rn_wheel_set(a->wheel, &m->gone, apps_now(a) + a->env->topo->config.apps.grace_ns);
+  }
+  return RN_OK;
+}
+
 int apps_method_serve(struct apps *a, const struct attached *app, const struct rn_msg *msg) {
   const struct rn_msg_app_serve *s = &msg->app_serve;
   const enum rn_handler_kind kind =
@@ -146,7 +171,10 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
   if (s->kind > RN_ATTACH_STREAMING || s->number >= RN_ATTACH_METHODS_MAX ||
       !name_ok(kind, name, msg->tail_bytes))
     return RN_ERR_INVAL;
-  int err = (m = find(a, kind, name)) != NULL ? RN_OK : make(a, kind, name, &m);
+  m = find(a, kind, name);
+  if (m == NULL)
+    make_room(a);
+  int err = m != NULL ? RN_OK : make(a, kind, name, &m);
   if (err == RN_OK && (m->servers & app_bit(app)) != 0)
     err = RN_ERR_EXIST;
   if (err != RN_OK)

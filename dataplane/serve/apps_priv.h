@@ -209,6 +209,9 @@ void apps_methods_configure(struct apps *a);
 /* The attachment serves a method from now on. RN_OK; RN_ERR_INVAL: the name, kind or number is not
  * allowed; RN_ERR_EXIST: it serves the method already; RN_ERR_LIMIT: no room for another method. */
 int apps_method_serve(struct apps *a, const struct attached *app, const struct rn_msg *m);
+/* Lets calls of the methods of APP_EXPECT wait for apps.grace. Names that are taken or not allowed
+ * are skipped. RN_OK, or RN_ERR_INVAL: the message is malformed. */
+int apps_method_expect(struct apps *a, const struct rn_msg *m);
 /* The attachment no longer serves its method `number`. RN_OK or RN_ERR_NOENT. */
 int apps_method_forget(struct apps *a, const struct attached *app, uint32_t number);
 /* The attachment no longer serves any method. Methods that only this attachment served end after

@@ -104,6 +104,7 @@ SYSTEM = [
     system("rotation.sh", 20),
     system("secrets.sh", 35),
     system("service.sh", 10),
+    system("service_restarts.py", 10),
     system("slow_links.py", 10),
     system("spellings.py", 10),
     system("topology.sh", 30, "image", "crate", holds=TOPOLOGIES),

@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+"""usage: tests/system/service_restarts.py [CASE...]
+
+A node restarts under a service that keeps running, and is called before the service has attached again.
+
+Prints "ok NAME" or "not ok NAME: why" lines.
+
+example: tests/system/service_restarts.py calls_wait_for_the_service
+"""
+
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+os.chdir(Path(__file__).resolve().parents[2])
+if not os.environ.get("RPCNET_IN_ENV"):
+    os.execv("tools/in-env", ["tools/in-env", "tests/system/service_restarts.py", *sys.argv[1:]])
+sys.path.insert(0, "tests/harness")
+from cases import case, main  # noqa: E402
+from nodes import BUILD, check, until  # noqa: E402
+
+PATIENCE_S = 30
+HEAD = b"rpcnet methods 1\n"
+
+
+def file_of(node):
+    path = Path(node.directory, "run/app.sock.methods")
+    path.parent.mkdir(exist_ok=True)
+    return path
+
+
+def call(place, *words):
+    return place.popen(f"{BUILD}/tools/rpcnet-call", *words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+
+def expect(client, text):
+    said = client.communicate()[0]
+    check(text in said, f"wanted {text!r}, got {said!r}")
+
+
+@contextlib.contextmanager
+def greeter(node):
+    with subprocess.Popen([f"{BUILD}/examples/example-hello"], env={"RPCNET_APP_SOCKET": f"{node.directory}/run/app.sock"}) as service:
+        try:
+            yield service
+        finally:
+            service.kill()
+
+
+def kill_data_plane(node):
+    starts = node.ask("status")["dataplane"]["starts"]
+    os.kill(node.pids()["dataplane"], signal.SIGKILL)
+    until(lambda: node.ask("status")["dataplane"]["starts"] > starts, PATIENCE_S, "the data plane starts again")
+    node.ctl("status", "--wait", str(PATIENCE_S))
+
+
+def call_after(restart, node, service, place):
+    """The service stands still until the call has reached the node."""
+    service.send_signal(signal.SIGSTOP)
+    restart()
+    client = call(place, node.addr, "greet", "Ada")
+    until(lambda: client.poll() is not None or node.total("apps", "waiting"), PATIENCE_S, "the call arrives")
+    service.send_signal(signal.SIGCONT)
+    expect(client, "Hello, Ada!")
+
+
+@case
+def calls_wait_for_the_service(world):
+    node, place = world.add("node", limits=None), world.place()
+    node.start()
+    with greeter(node) as service:
+        until(lambda: "Hello" in call(place, node.addr, "greet", "Ada").communicate()[0], PATIENCE_S, "the service answers")
+        for restart in (lambda: kill_data_plane(node), lambda: (node.stop(), node.start()), lambda: (node.kill(), node.start())):
+            call_after(restart, node, service, place)
+    check(file_of(node).read_bytes() == HEAD + b"u greet\n", f"the file has {file_of(node).read_bytes()}")
+
+
+@case
+def a_service_that_stays_away_is_forgotten(world):
+    node = world.add("node", apps={"grace": "100ms"})
+    file_of(node).write_bytes(HEAD + b"u greet\ns chat_room\n")
+    node.start()
+    until(lambda: file_of(node).read_bytes() == HEAD, PATIENCE_S, "the file is emptied")
+    expect(call(world.place(), node.addr, "greet", "Ada"), "Unknown method")
+
+
+@case
+def only_good_lines_count(world):
+    node, place = world.add("node", lcores={"count": 2}, apps={"grace": "10m"}), world.place()
+    lines = [b"s chat_room", b"u echo", b"", b"u ", b"x kind", b"u a\0b", b"u " + b"n" * 1024, b"u " + b"n" * 1023, b"s chat_room", b"u cut"]
+    file_of(node).write_bytes(HEAD + b"\n".join(lines))
+    node.start()
+    until(lambda: node.total("apps", "methods") == 4, PATIENCE_S, "each lcore expects two methods")
+    expect(call(place, node.addr, "echo", "built in"), "built in")
+    expect(call(place, node.addr, "cut", "x"), "Unknown method")
+    with call(place, "--stream", node.addr, "chat_room", "x") as stream:
+        try:
+            until(lambda: node.total("apps", "waiting"), PATIENCE_S, "the stream waits")
+        finally:
+            stream.kill()
+
+
+@case
+def a_link_in_place_of_the_file_is_not_followed(world):
+    node, target = world.add("node"), Path(world.work, "private")
+    target.write_bytes(HEAD + b"u greet\n")
+    file_of(node).symlink_to(target)
+    node.start()
+    expect(call(world.place(), node.addr, "greet", "Ada"), "Unknown method")
+    check("the list of methods beside apps.socket is ignored" in node.log(), node.log())
+
+
+@case
+def a_full_list_is_counted_and_keeps_no_service_out(world):
+    for width, kept in ((8, 512), (1000, 24)):
+        node, place = world.add(f"node{width}", apps={"grace": "10m"}), world.place()
+        file_of(node).write_bytes(HEAD + b"".join(b"u %0*d\n" % (width, i) for i in range(600)))
+        node.start()
+        until(lambda node=node, kept=kept: node.total("apps", "methods") == kept, PATIENCE_S, f"{kept} methods are expected")
+        check(node.ask("stats")["control"]["apps_unremembered"] == 600 - kept, "the others are not counted")
+        with greeter(node):
+            until(lambda node=node, place=place: "Hello" in call(place, node.addr, "greet", "Ada").communicate()[0], PATIENCE_S, "a new service answers")
+
+
+sys.exit(main(__doc__))
