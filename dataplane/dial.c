@@ -44,6 +44,13 @@ int rn_lcore_dial(void *ctx, const struct rn_addr *peer, uint32_t nth, bool urge
   return err;
 }
 
+void rn_lcore_dial_closed(struct rn_lcore *lc, const struct rn_quic_conn *c) {
+  struct rn_path path;
+  rn_quic_conn_path(c, &path);
+  if (lc->dial != NULL)
+    rn_dial_port_closed(lc->dial, &path.remote);
+}
+
 static void dial_ask(void *ctx, const struct rn_path *path) {
   struct rn_lcore *lc = ctx;
   const struct rn_quic_sink *sink = rn_link_sink(lc->link);

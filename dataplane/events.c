@@ -22,8 +22,10 @@ static void on_conn_ready(void *app, struct rn_quic_conn *c) {
 static void on_conn_closed(void *app, struct rn_quic_conn *c, const struct rn_quic_close *why) {
   struct rn_pool *pool = pool_of(c);
   rn_control_conn_ended(app, c, why);
-  if (pool != NULL)
-    rn_pool_conn_closed(pool, c);
+  if (pool == NULL)
+    return;
+  rn_lcore_dial_closed(app, c);
+  rn_pool_conn_closed(pool, c);
 }
 static void on_available(void *app, struct rn_quic_conn *c) {
   struct rn_pool *pool = pool_of(c);

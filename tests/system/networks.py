@@ -228,6 +228,31 @@ def owned_routes_skip_a_silent_gateway(world):
 
 
 @case
+def a_link_local_address_is_called_with_its_zone(world):
+    """Without the zone, the client's kernel would choose the other interface."""
+    node, client = world.add("n"), world.place()
+    node.place.ip(add_address("fe80::88/64"))
+    client.ip(add_address("fe80::89/64"), "link add eth1 type veth peer name eth2", "link set eth1 up", "link set eth2 up", "route add fe80::88 dev eth1")
+    node.start()
+    until_answers(world, client, "fe80::88%eth0")
+
+
+@case
+def a_director_dials_from_another_port_when_its_flow_is_dead(world):
+    """As behind a NAT with a stale entry. The director gossips so rarely that the worker stays a member."""
+    director = world.add("director", cluster={"enabled": True, "gossip_interval": "3600s"}, director=DIRECTOR)
+    worker, client = world.add("worker", cluster={**member(seeds=[director.place.ip4]), "suspicion_multiplier": 100}), world.place()
+    director.start()
+    worker.start()
+    until_answers(world, client, director.place.ip4)
+    ports = ",".join({c["peer"].rpartition(":")[2] for c in worker.ask("connections")["connections"]})
+    world.bridge.run("nft", "-f", "-", input=f"""table bridge nat {{ chain stale {{
+        type filter hook forward priority 0; ip saddr {director.place.ip4} ip daddr {worker.place.ip4} udp sport {{ {ports} }} drop; }}; }}""")
+    until(lambda: director.total("pool", "silent_closed"), WAIT_S, "the director gives its connection up")
+    until_answers(world, client, director.place.ip4)
+
+
+@case
 def a_new_mac_address_is_followed(world):
     node, client = world.add("n"), world.place()
     node.start()

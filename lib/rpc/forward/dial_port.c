@@ -23,6 +23,7 @@ struct place {
   uint64_t begun_ns;
   uint64_t asked_ns; /* time of the last probe */
   uint32_t next;     /* next port to probe, counted from the first one probed */
+  uint16_t closed;   /* connections to the peer that have ended */
   bool asking;       /* rn_dial_port has not returned a port yet */
   struct rn_dial_lcores lcores;
 };
@@ -162,12 +163,19 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
     return RN_ERR_AGAIN;
   if (p->good != 0) {
     p->asking = false;
-    return dial_port_take(d, rn_dial_port_choose(p->good, &p->lcores, turn), path);
+    const uint32_t later = turn + (uint32_t)p->closed * p->lcores.count; /* the same lcore */
+    return dial_port_take(d, rn_dial_port_choose(p->good, &p->lcores, later), path);
   }
   const uint32_t port = nth_bit(p->ports, turn % count);
   d->blind += p->ports == d->cfg.ports;
   *p = (struct place){ 0 }; /* the next dial probes again */
   return dial_port_take(d, port, path);
+}
+
+void rn_dial_port_closed(struct rn_dial_port *d, const struct rn_addr *remote) {
+  struct place *p = place_of(d, remote);
+  if (rn_addr_eq(&p->path.remote, remote))
+    p->closed++;
 }
 
 void rn_dial_port_heard(struct rn_dial_port *d, const struct rn_path *path,

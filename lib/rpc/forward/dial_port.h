@@ -59,6 +59,10 @@ int rn_dial_port_init(void *mem, const struct rn_dial_port_config *cfg, struct r
 int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urgent,
                  struct rn_path *path);
 
+/* Call when a connection to this peer has ended, or its dial has failed. The next dial takes the
+ * next port that reaches its lcore: a NAT or a firewall may have a stale entry for the last one. */
+void rn_dial_port_closed(struct rn_dial_port *d, const struct rn_addr *remote);
+
 /* The connection ID in the probe that goes along path. Answers repeat it, and nobody else can know
  * it. */
 uint64_t rn_dial_port_id(const struct rn_dial_port *d, const struct rn_path *path);
