@@ -43,8 +43,9 @@ same 'no call was counted' "$(metric rpc_requests_total)" 0
 
 load echo 1000 2 &
 loader=$!
-sleep 1.8
-between 'calls per second while they come' "$(metric rpc_throughput_rps)" 500 1500
+rate_has_risen() { rate=$(metric rpc_throughput_rps) && [ "${rate:-0}" -ge 500 ]; }
+within 10 rate_has_risen
+between 'calls per second while they come' "$rate" 500 1500
 wait "$loader"
 sleep 0.3 # the server caches its answer for 100 ms
 calls=$(fields calls <"$work/bench")
