@@ -21,7 +21,7 @@ if not os.environ.get("RPCNET_IN_ENV"):
     os.execv("tools/in-env", ["tools/in-env", "tests/system/slow_links.py", *sys.argv[1:]])
 sys.path.insert(0, "tests/harness")
 from cases import case, long_case, main  # noqa: E402
-from nodes import BUILD, check, until  # noqa: E402
+from nodes import BUILD, check, run, until  # noqa: E402
 
 
 def start(world, name, **sections):
@@ -64,6 +64,39 @@ def expect_rest(client, count):
     items = client.stdout.read().splitlines()
     check(client.wait() == 0, f"after {len(items) + 1} of {count} items: {client.stderr.read().decode()}")
     check(items == [b"token-%d" % i for i in range(1, count)], f"{len(items) + 1} of {count} items")
+
+
+@case
+def a_late_reader_gets_the_whole_stream_of_an_application_and_of_a_plugin(world):
+    """Each handler has to pause in its first item, while the second item and the end wait behind it."""
+    plugin, counts = f"{world.work}/trial.so", (20000, 3)
+    flags = run("pkg-config", "--cflags", "--libs", f"{BUILD}/meson-private/rpcnet-plugin.pc").split()
+    run("cc", "-Iinclude", "tests/system/plugin_service.c", *flags, "-o", plugin)
+    os.chmod(plugin, 0o755)
+    director, worker = director_and_worker(world)
+    place = world.place()
+
+    def read_late(kind):
+        until(lambda: call(place, director.addr, "cancelled", "x").wait() == 0, 30, f"the {kind} answers")
+        client = call(place, "--stream", director.addr, "lines", *map(str, counts))
+        numbers = []
+        for line in client.stdout:
+            numbers.append(int(line))
+            if len(numbers) % 2000 == 1:
+                time.sleep(0.05)
+        said = client.stderr.read()
+        check(numbers == [i for count in counts for i in range(count)], f"{len(numbers)} items of the {kind}: {said}")
+        check(said.count(b"Error processing request") == len(counts), f"the failed items of the {kind}: {said}")
+
+    with subprocess.Popen([f"{BUILD}/tests/system/plugin-service"], env={"RPCNET_APP_SOCKET": f"{worker.directory}/run/app.sock"}) as service:
+        try:
+            read_late("application")
+        finally:
+            service.kill()
+    worker.kill()
+    worker.configure(plugins={"load": [{"path": plugin}]})
+    worker.start()
+    read_late("plugin")
 
 
 @case

@@ -48,5 +48,6 @@ only $granted
 sed -i 's/interface: rn0/interface: late0/' "$work/node.yaml"
 NOTIFY_SOCKET=$work/notify timeout 10 "${inside[@]}" "$build/control/rpcnetd" --config "$work/node.yaml" 2>"$log"
 same 'without its interface it ends so that the unit starts it again' "$? $(grep -o 'no network interface late0' "$log")" '1 no network interface late0'
+same 'however often, and with growing pauses' "$(grep -cxE 'Restart=on-failure|StartLimitIntervalSec=0|RestartSteps=[1-9]|RestartMaxDelaySec=[1-9]' debian/rpcnet.service)" 4
 
 [ "$failures" = 0 ]
