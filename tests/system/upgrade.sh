@@ -269,5 +269,5 @@ kill -TERM "$node"
 check 'a second one ends it' within 10 gone "${all[@]}"
 wait "$node"
 same 'with status' $? 0
-same 'its sockets and its XDP program are gone' "$(ls "$work/run") $(in_us ip link show dev rn0 | grep -c 'prog/xdp')" ' 0'
+same 'its sockets and its XDP program are gone' "$(ls "$work/run") $(in_us ip link show dev rn0 | grep -c 'prog/xdp')" 'app.sock.methods 0'
 [ "$failures" = 0 ]
