@@ -195,7 +195,7 @@ def say(result):
     name, why = result["name"], "; ".join(result["why"])
     print(f"not ok abuse {name}: {why}" if why else f"ok abuse {name}", flush=True)
     if why:
-        groups = ("quic", "rpc", "net", "forward", "director", "pool")
+        groups = ("port", "quic", "rpc", "net", "forward", "director", "pool")
         print("# grew: " + ", ".join(f"{k} {v}" for k, v in result["grown"].items() if k.startswith(groups)), flush=True)
 
 
