@@ -13,6 +13,7 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <time.h>
+#include <unistd.h>
 
 #define RX_MSGS       16
 #define RX_MSG_BYTES  65536
@@ -24,6 +25,7 @@
 #define NS_PER_S      INT64_C(1000000000)
 #define SHARED        0u /* index of the socket that is not connected */
 #define ECN_MASK      3
+#define CROWD_READY   64
 
 /* Datagrams of one size and path; the last may be shorter. */
 struct batch {
@@ -40,7 +42,16 @@ union cmsg_room {
   uint8_t bytes[3 * CMSG_SPACE(sizeof(int)) + CMSG_SPACE(sizeof(struct timespec))];
 };
 
+/* The sockets of rn_udp_crowd_add. */
+struct crowd {
+  int epoll;
+  int ready_idx, ready_count; /* ready[ready_idx..ready_count) are still to be read */
+  struct epoll_event ready[CROWD_READY];
+  struct rn_socket by_port[UINT16_MAX + 1]; /* local.port 0: there is none */
+};
+
 struct rn_udp {
+  struct crowd *crowd; /* may be NULL */
   struct rn_socket sockets[RN_UDP_SOCKETS];
   uint32_t users[RN_UDP_SOCKETS]; /* rn_udp_take minus rn_udp_give */
   uint32_t socket_end;            /* no socket from this index on is open */
@@ -109,12 +120,21 @@ int rn_udp_open(const struct rn_addr *local, struct rn_udp **out) {
 void rn_udp_abandon(struct rn_udp *u) {
   for (size_t i = 0; i < RN_UDP_SOCKETS; i++)
     rn_socket_close(&u->sockets[i]);
+  if (u->crowd == NULL || u->crowd->epoll < 0)
+    return;
+  close(u->crowd->epoll);
+  u->crowd->epoll = -1;
+  for (size_t port = 0; port <= UINT16_MAX; port++) {
+    if (u->crowd->by_port[port].local.port != 0)
+      rn_socket_close(&u->crowd->by_port[port]);
+  }
 }
 
 void rn_udp_close(struct rn_udp *u) {
   if (u == NULL)
     return;
   rn_udp_abandon(u);
+  free(u->crowd);
   free(u->arena);
   free(u->rx_bytes);
   free(u);
@@ -217,6 +237,38 @@ void rn_udp_follow_host(struct rn_udp *u, const struct rn_addr *local) {
     rn_socket_follow_host(&u->sockets[i]);
 }
 
+static struct crowd *crowd_new(void) {
+  struct crowd *c = calloc(1, sizeof(*c));
+  if (c != NULL && (c->epoll = epoll_create1(EPOLL_CLOEXEC)) >= 0)
+    return c;
+  free(c);
+  return NULL;
+}
+
+int rn_udp_crowd_add(struct rn_udp *u, const struct rn_addr *peer, struct rn_addr *local) {
+  struct rn_socket s;
+  if (u->crowd == NULL)
+    u->crowd = crowd_new();
+  if (u->crowd == NULL || rn_socket_open(&s, &(struct rn_addr){ .family = peer->family }) != RN_OK)
+    return RN_ERR_SYS;
+  struct epoll_event ev = { .events = EPOLLIN, .data.u32 = s.local.port };
+  if (rn_socket_connect(&s, peer, 0) != RN_OK ||
+      epoll_ctl(u->crowd->epoll, EPOLL_CTL_ADD, s.fd, &ev) != 0) {
+    rn_socket_close(&s);
+    return RN_ERR_SYS;
+  }
+  u->crowd->by_port[s.local.port] = s;
+  *local = s.local;
+  return RN_OK;
+}
+
+static const struct rn_socket *socket_to_send_from(const struct rn_udp *u, uint16_t port) {
+  if (u->crowd != NULL && u->crowd->by_port[port].local.port != 0)
+    return &u->crowd->by_port[port];
+  const uint32_t i = socket_at(u, port);
+  return &u->sockets[i < RN_UDP_SOCKETS ? i : SHARED];
+}
+
 void rn_udp_watch(struct rn_udp *u, int epoll) {
   if (u->epoll == epoll)
     return;
@@ -228,6 +280,10 @@ void rn_udp_watch(struct rn_udp *u, int epoll) {
 }
 
 size_t rn_udp_poll_fds(const struct rn_udp *u, struct pollfd out[RN_UDP_SOCKETS]) {
+  if (u->crowd != NULL) {
+    out[0] = (struct pollfd){ .fd = u->crowd->epoll, .events = POLLIN };
+    return 1;
+  }
   for (uint32_t i = 0; i < u->socket_end; i++)
     out[i] = (struct pollfd){ .fd = u->sockets[i].fd, .events = POLLIN };
   return u->socket_end;
@@ -272,10 +328,9 @@ static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t le
     last->bytes += (uint32_t)len;
     last->segs++;
   } else {
-    const uint32_t i = socket_at(u, path->local.port);
     u->batches[u->batch_count++] =
         (struct batch){ .path = *path,
-                        .socket = &u->sockets[i < RN_UDP_SOCKETS ? i : SHARED],
+                        .socket = socket_to_send_from(u, path->local.port),
                         .data = u->arena + u->arena_used,
                         .bytes = (uint32_t)len,
                         .seg_bytes = (uint32_t)len,
@@ -455,7 +510,26 @@ static void sort_by_arrival(struct rn_udp *u, size_t n) {
   }
 }
 
-size_t rn_udp_rx(struct rn_udp *u, struct rn_dgram **out) {
+/* Reads sockets in the order in which they became ready. Calls epoll_wait at most once. */
+static size_t read_crowd(struct rn_udp *u) {
+  struct crowd *c = u->crowd;
+  size_t n = 0;
+  bool asked = false;
+  for (uint32_t used = 0; used < RX_MSGS;) {
+    if (c->ready_idx < c->ready_count) {
+      n = read_socket(u, &c->by_port[c->ready[c->ready_idx++].data.u32], &used, n);
+      continue;
+    }
+    if (asked)
+      break;
+    asked = true;
+    c->ready_idx = 0;
+    c->ready_count = epoll_wait(c->epoll, c->ready, CROWD_READY, 0);
+  }
+  return n;
+}
+
+static size_t read_sockets(struct rn_udp *u) {
   struct pollfd fds[RN_UDP_SOCKETS];
   const size_t count = rn_udp_poll_fds(u, fds);
   uint32_t open = 0, used = 0, heard = 0;
@@ -474,6 +548,11 @@ size_t rn_udp_rx(struct rn_udp *u, struct rn_dgram **out) {
   }
   if (heard > 1)
     sort_by_arrival(u, n);
+  return n;
+}
+
+size_t rn_udp_rx(struct rn_udp *u, struct rn_dgram **out) {
+  const size_t n = u->crowd != NULL ? read_crowd(u) : read_sockets(u);
   u->stats.rx_datagrams += n;
   *out = u->dgrams;
   return n;

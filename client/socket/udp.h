@@ -53,6 +53,12 @@ void rn_udp_give(struct rn_udp *u, const struct rn_addr *local);
 /* rn_socket_follow_host (client/socket/socket.h), for the socket with this address. */
 void rn_udp_follow_host(struct rn_udp *u, const struct rn_addr *local);
 
+/* For a load generator, whose connections stand for thousands of machines. Opens one more socket,
+ * connected to the peer, and writes its address to *local. The socket stays until rn_udp_close, and
+ * costs nothing while it is idle. From the first call on, only such sockets are read, so this does
+ * not go with rn_udp_take or rn_udp_watch. RN_OK, or RN_ERR_SYS with errno set. */
+int rn_udp_crowd_add(struct rn_udp *u, const struct rn_addr *peer, struct rn_addr *local);
+
 /* Adds all sockets to this epoll instance, later ones too. The same instance again is fine. */
 void rn_udp_watch(struct rn_udp *u, int epoll);
 /* For poll: writes an entry for each socket, and returns their number. Some may have fd -1. */

@@ -200,7 +200,7 @@ int main(int argc, char **argv) {
   cfg.spin_ns = 0;
   if (argc == 3) {
     struct bench_port *port = NULL;
-    if (bench_port_open(argv[2], &s.to, 40000, 1, &port, why, sizeof(why)) != RN_OK) {
+    if (bench_port_open(argv[2], 0, &s.to, 40000, 1, &port, why, sizeof(why)) != RN_OK) {
       fprintf(stderr, "steady: %s\n", why);
       return 1;
     }

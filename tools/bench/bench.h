@@ -55,10 +55,13 @@ struct bench_options {
   const char *method;
   const char *port;         /* DRIVER:DEVICE; NULL: a UDP socket */
   struct bench_port *queue; /* this thread's queue of the port */
+  uint32_t mtu;             /* of the port; 0: its default */
+  bool own_ports;           /* each connection has a UDP port of its own */
   uint32_t cores;
   uint32_t connections; /* over all cores */
   uint32_t outstanding; /* per connection; stream: items sent ahead of the answers */
   uint32_t payload_bytes;
+  uint32_t beside_bytes; /* size of the calls that run beside the measured ones; 0: none */
   double duration_s, warmup_s;
   double time_s;     /* capacity: time limit for the whole search */
   double rate_per_s; /* open loop: calls offered, over all connections; 0: closed loop */
@@ -68,7 +71,7 @@ struct bench_options {
   bool stream; /* one streaming call per connection, items instead of calls */
   /* handshake: offer tickets; make one call on each connection; make it as early data */
   bool resume, call, early;
-  bool json, quiet;
+  bool json, quiet, cue;
 };
 
 struct bench_result {
@@ -79,6 +82,7 @@ struct bench_result {
    * reached. */
   uint64_t calls, errors, timeouts, refused, late;
   uint64_t resumed, early; /* of the handshakes: with a ticket; with early data that was accepted */
+  uint64_t beside_calls;   /* answered calls of --beside */
   double seconds;
   double client_cpu_s;
   double client_idle_s; /* time in which the client's threads had nothing to do, asleep or not */
@@ -121,13 +125,14 @@ extern const struct bench_load bench_handshakes;    /* calls and latency count h
 /* User and system time of this thread. */
 double bench_cpu_seconds(void);
 
-/* The params of each call, for free(). NULL if there is no memory. */
+/* The params of each call, also of --beside, for free(). NULL if there is no memory. */
 uint8_t *bench_payload_new(const struct bench_options *o);
 
-/* A client with room for this many connections and calls. RN_OK, or an error with why. */
+/* A client with room for this many connections and calls. *from becomes an array, for free(), with
+ * the address that each of o->connections dials from. RN_OK, or an error with why. */
 int bench_client_new(const struct bench_options *o, uint32_t conns, uint32_t calls,
                      const struct rn_client_events *ev, void *user, struct rn_client **out,
-                     char *why, size_t why_bytes);
+                     struct rn_addr **from, char *why, size_t why_bytes);
 
 void report_progress(const struct bench_options *o, double at_s, uint64_t calls, uint64_t errors);
 void report_result(const struct bench_options *o, const struct bench_result *r);

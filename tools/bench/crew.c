@@ -109,9 +109,9 @@ static void give_order(struct bench_crew *c) {
 static int open_port(const struct bench_options *o, struct bench_port *queues[], char *why,
                      size_t why_bytes) {
   uint16_t udp_port = (uint16_t)(40000 + rn_client_now() / 1000 % 20000);
-  return o->port == NULL
-             ? RN_OK
-             : bench_port_open(o->port, &o->target, udp_port, o->cores, queues, why, why_bytes);
+  return o->port == NULL ? RN_OK
+                         : bench_port_open(o->port, o->mtu, &o->target, udp_port, o->cores, queues,
+                                           why, why_bytes);
 }
 
 int bench_crew_open(const struct bench_options *o, const struct bench_load *load,
@@ -164,6 +164,8 @@ int bench_crew_open(const struct bench_options *o, const struct bench_load *load
 void bench_crew_run(struct bench_crew *c, const struct bench_run *run, struct bench_result *r) {
   uint64_t start_ns = rn_client_now() + LEAD_NS;
   uint64_t measure_ns = start_ns + (uint64_t)(run->warmup_s * 1e9);
+  if (run->cue_ns != 0)
+    measure_ns = run->cue_ns > start_ns ? run->cue_ns : start_ns;
   for (uint32_t i = 0; i < c->count; i++) {
     struct member *m = &c->members[i];
     memset(&m->result, 0, sizeof(m->result));
@@ -207,6 +209,7 @@ void bench_result_merge(struct bench_result *to, const struct bench_result *from
   to->refused += from->refused;
   to->resumed += from->resumed;
   to->early += from->early;
+  to->beside_calls += from->beside_calls;
   to->late += from->late;
   to->due += from->due;
   to->behind += from->behind;

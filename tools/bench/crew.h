@@ -7,6 +7,7 @@ struct bench_crew;
 
 struct bench_run {
   double warmup_s, duration_s;
+  uint64_t cue_ns;   /* when the measured time begins; 0: after warmup_s */
   double rate_per_s; /* over all threads; 0: closed loop */
   bool every_call;   /* as in struct bench_part */
 };

@@ -14,13 +14,14 @@
 /* With more handshakes at a time, this thread would read answers so late that it repeats its first
  * packets. The server would then hold connections for them that nobody completes. */
 #define DIALS_AT_ONCE 64u
+#define BESIDE_CALLS  4u /* of --beside, in flight on each connection */
 
 struct call;
 
 struct conn {
   struct engine *e;
   struct rn_quic_conn *quic;
-  uint32_t in_flight;
+  uint32_t in_flight, beside_in_flight;
   uint64_t dialled_ns, ready_ns;
   struct call *idle; /* calls not in flight, linked */
   /* streaming: items come back in order, so a ring of send times is enough */
@@ -39,6 +40,7 @@ struct call {
 struct engine {
   const struct bench_options *o;
   struct rn_client *client;
+  struct rn_addr *from; /* of each connection */
   struct conn *conns;
   struct call *calls;
   uint8_t *payload;
@@ -49,6 +51,7 @@ struct engine {
   struct bench_result *r;
   uint64_t now_ns;
   bool stopping;
+  bool all_in_flight; /* closed loop: top_up need not look at the connections */
   uint32_t next_conn; /* open loop: round robin */
   struct schedule schedule;
   uint64_t scheduled; /* open loop: calls that were due, and were sent or given up */
@@ -111,8 +114,9 @@ static void on_done(void *user, struct rn_rpc_client_call *handle,
   k->next = c->idle;
   c->idle = k;
   c->in_flight--;
-  if (closed_loop && !e->stopping && res->err == RN_OK)
-    send_call(c, e->now_ns); /* record has just read the clock */
+  /* record has just read the clock */
+  if (closed_loop && (e->stopping || res->err != RN_OK || !send_call(c, e->now_ns)))
+    e->all_in_flight = false;
 }
 
 static bool send_call(struct conn *c, uint64_t start_ns) {
@@ -131,9 +135,35 @@ static bool send_call(struct conn *c, uint64_t start_ns) {
 }
 
 static void top_up(struct engine *e) {
+  if (e->all_in_flight)
+    return;
+  e->all_in_flight = true;
   for (uint32_t i = 0; i < e->o->connections; i++) {
     while (e->conns[i].in_flight < e->o->outstanding && send_call(&e->conns[i], e->now_ns)) {
     }
+    e->all_in_flight &= e->conns[i].in_flight == e->o->outstanding;
+  }
+}
+
+static void on_beside_done(void *user, struct rn_rpc_client_call *handle,
+                           const struct rn_rpc_result *res) {
+  (void)handle;
+  struct conn *c = user;
+  struct engine *e = c->e;
+  c->beside_in_flight--;
+  if (res->err != RN_OK)
+    record_error(e, e->now_ns, res);
+  else if (measuring(e, e->now_ns))
+    e->r->beside_calls++;
+}
+
+static void top_up_beside(struct engine *e) {
+  const struct bench_options *o = e->o;
+  for (struct conn *c = e->conns; c < e->conns + o->connections; c++) {
+    while (c->beside_in_flight < BESIDE_CALLS && c->quic != NULL &&
+           rn_rpc_client_call(rn_client_rpc(e->client), c->quic, o->method, e->payload,
+                              o->beside_bytes, o->timeout_ns, on_beside_done, c, NULL) == RN_OK)
+      c->beside_in_flight++;
   }
 }
 
@@ -259,7 +289,8 @@ static int dial(struct engine *e, char *why, size_t why_bytes) {
     if (c->quic != NULL)
       continue;
     c->dialled_ns = rn_client_now();
-    int err = rn_client_connect(e->client, &e->o->target, e->o->server_name, &c->quic);
+    int err =
+        rn_client_connect_from(e->client, &e->from[i], &e->o->target, e->o->server_name, &c->quic);
     if (err != RN_OK) {
       snprintf(why, why_bytes, "connect: %s", rn_err_text(err));
       return err;
@@ -269,6 +300,8 @@ static int dial(struct engine *e, char *why, size_t why_bytes) {
     while (i >= DIALS_AT_ONCE && is_dialling(&e->conns[i - DIALS_AT_ONCE]) &&
            rn_client_now() < give_up)
       rn_client_step(e->client, IDLE_WAIT_NS);
+    if (e->lost == 0 && rn_client_now() < give_up) /* thousands of connections may take longer */
+      give_up = c->dialled_ns + CONNECT_NS;
   }
   while (!all_confirmed(e) && e->lost == 0 && rn_client_now() < give_up)
     rn_client_step(e->client, IDLE_WAIT_NS);
@@ -312,6 +345,8 @@ static void one_turn(struct engine *e) {
   } else {
     top_up(e);
   }
+  if (e->o->beside_bytes > 0)
+    top_up_beside(e);
   /* A turn with nothing to do lasts until something comes. Only the time beyond that is the
    * client's own. */
   if (!rn_client_step(e->client, wait)) {
@@ -391,7 +426,7 @@ static void run(void *load, struct bench_part *p) {
   for (uint32_t i = 0; i < e->o->connections; i++)
     rn_hist_add(&e->r->handshake, e->conns[i].ready_ns - e->conns[i].dialled_ns);
   e->looked_ns = e->now_ns;
-  e->stopping = false;
+  e->stopping = e->all_in_flight = false;
   run_load(e);
   drain(e);
   if (e->lost == 0)
@@ -437,6 +472,7 @@ static void close_all(void *load) {
   rn_client_free(e->client);
   for (uint32_t i = 0; e->conns != NULL && i < e->o->connections; i++)
     free(e->conns[i].sent_ns);
+  free(e->from);
   free(e->conns);
   free(e->calls);
   free(e->payload);
@@ -464,7 +500,7 @@ static int open_all(const struct bench_options *o, void **load, char *why, size_
     return RN_ERR_SYS;
   }
   int err = bench_client_new(o, conns, o->connections * (o->outstanding + 16), &ev, e, &e->client,
-                             why, why_bytes);
+                             &e->from, why, why_bytes);
   if (err == RN_OK)
     err = dial(e, why, why_bytes);
   if (err == RN_OK)

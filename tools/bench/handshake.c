@@ -23,6 +23,7 @@ struct handshake {
 struct dialler {
   const struct bench_options *o;
   struct rn_client *client;
+  struct rn_addr *from;     /* of each handshake */
   struct bench_part *part;  /* NULL: no run yet */
   struct schedule schedule; /* only with --rate */
   uint64_t dialled;         /* in this run */
@@ -125,7 +126,8 @@ static void dial_idle(struct dialler *d) {
     if (h->quic != NULL)
       continue;
     *h = (struct handshake){ .d = d, .dialled_ns = rn_client_now() };
-    if (rn_client_connect(d->client, &d->o->target, d->o->server_name, &h->quic) != RN_OK)
+    if (rn_client_connect_from(d->client, &d->from[i], &d->o->target, d->o->server_name,
+                               &h->quic) != RN_OK)
       return; /* closed connections have to free their slots first */
     rn_quic_conn_set_user(h->quic, h);
     h->early = d->o->early && rn_quic_conn_go_early(h->quic) && start_call(h) == RN_OK;
@@ -166,6 +168,7 @@ static void close_all(void *load) {
   struct dialler *d = load;
   d->part = NULL;
   rn_client_free(d->client);
+  free(d->from);
   free(d->payload);
   free(d);
 }
@@ -177,7 +180,7 @@ static int open_client(const struct bench_options *o, void **load, char *why, si
   d->o = o;
   d->payload = bench_payload_new(o);
   int err = bench_client_new(o, conns < CONNS_MAX ? conns : CONNS_MAX, o->connections, &ev, d,
-                             &d->client, why, why_bytes);
+                             &d->client, &d->from, why, why_bytes);
   if (err == RN_OK)
     *load = d;
   else

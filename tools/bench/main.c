@@ -9,9 +9,13 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <time.h>
 
 #define EXIT_RUNTIME 1
 #define EXIT_USAGE   2
+#define SPARE_FILES  16u /* for each thread, besides the sockets of connections */
+#define CUE_MAX_S    3600
 
 const char *argp_program_version = "rpcnet-bench " RN_VERSION;
 
@@ -35,25 +39,43 @@ enum {
   OPT_TAGS,
   OPT_RESUME,
   OPT_CALL,
-  OPT_EARLY
+  OPT_EARLY,
+  OPT_SHARED_PORT,
+  OPT_MTU,
+  OPT_BESIDE,
+  OPT_CUE
 };
 
 static const struct argp_option options[] = {
-  { "connections", 'c', "N", 0, "connections over all cores (default 1 for each)", 0 },
-  { "cores", OPT_CORES, "N", 0, "threads, each with its own connections and UDP port (default 1)",
+  { "connections", 'c', "N", 0,
+    "connections over all cores (default 1 for each). Each has a UDP port of its own, except with "
+    "--port",
     0 },
+  { "shared-port", OPT_SHARED_PORT, NULL, 0,
+    "the connections of a thread share one UDP port, which costs both ends less than real clients "
+    "do",
+    0 },
+  { "cores", OPT_CORES, "N", 0, "threads, each with its own connections (default 1)", 0 },
   { "outstanding", 'o', "N", 0,
     "calls in flight on each connection; with --stream, items sent ahead of the answers "
     "(throughput 64, latency 1, load and "
     "capacity 1024)",
     0 },
   { "payload", 'p', "BYTES", 0, "size of the params (default 32)", 0 },
+  { "beside", OPT_BESIDE, "BYTES", 0,
+    "each connection also keeps 4 calls of this size in flight, which count in neither rate nor "
+    "latency",
+    0 },
   { "duration", 'd', "SECONDS", 0,
     "measured time (default 10). With capacity it is the time of one trial (default 0.1, or up to "
     "1 to fit 1,000 calls)",
     0 },
   { "warmup", OPT_WARMUP, "SECONDS", 0,
     "warm-up before the measured time (default 1; capacity 0.05)", 0 },
+  { "cue", OPT_CUE, NULL, 0,
+    "for scripts that start several clients together: print \"connected\", read a Unix time in "
+    "seconds from standard input, and warm up until then",
+    0 },
   { "method", 'm', "NAME", 0, "method to call (default echo; with --stream echo_stream)", 0 },
   { "rate", 'r', "PER_SECOND", 0,
     "open loop: calls offered per second, whose latency counts from the intended time; with "
@@ -78,6 +100,7 @@ static const struct argp_option options[] = {
     "its own nic:ens1f0,192.0.2.9/24 or "
     "vhost_user:/run/vhost/a.sock,192.0.2.9/24, which is the frontend of a node's backend",
     0 },
+  { "mtu", OPT_MTU, "BYTES", 0, "MTU of --port (default: that of its interface, or 1500)", 0 },
   { "library", OPT_LIBRARY, "WAY", 0,
     "throughput, latency, load: call with librpcnet, as a program does. WAY: blocking (one call at "
     "a time), loop (an event loop, which never spins) or thread. There is one client for each of "
@@ -138,8 +161,8 @@ static enum bench_library library_of(const char *arg, struct argp_state *state) 
 static enum bench_library default_library(const struct bench_options *o) {
   if (o->cluster)
     return BENCH_LOOP;
-  const bool can_block =
-      !o->stream && o->port == NULL && o->connections <= o->cores && o->outstanding <= 1;
+  const bool can_block = !o->stream && o->beside_bytes == 0 && o->port == NULL &&
+                         o->connections <= o->cores && o->outstanding <= 1;
   return o->mode == BENCH_LATENCY && can_block ? BENCH_BLOCKING : BENCH_NO_LIBRARY;
 }
 
@@ -208,6 +231,14 @@ static void check_together(const struct bench_options *o, struct argp_state *sta
                o->cores);
   if (o->port != NULL && o->cores > BENCH_QUEUES_MAX)
     argp_error(state, "--port has %u queues at most, one for each of --cores", BENCH_QUEUES_MAX);
+  if (o->mtu != 0 && o->port == NULL)
+    argp_error(state, "--mtu goes with --port; a UDP socket finds the MTU by itself");
+  if (o->cue && o->mode == BENCH_CAPACITY)
+    argp_error(state, "--cue does not go with capacity");
+  if (o->beside_bytes != 0 && (o->mode == BENCH_HANDSHAKE || o->mode == BENCH_CAPACITY ||
+                               o->stream || o->library != BENCH_NO_LIBRARY))
+    argp_error(state, "--beside goes with throughput, latency and load, without --stream, "
+                      "--library or --cluster");
   if (o->stream && o->rate_per_s != 0)
     argp_error(state, "--stream has no schedule: it does not go with load");
   if (o->stream && o->payload_bytes == 0)
@@ -241,6 +272,27 @@ static error_t parse_handshake(int key, struct bench_options *o) {
   return key == OPT_EARLY || key == OPT_RESUME || key == OPT_CALL ? 0 : ARGP_ERR_UNKNOWN;
 }
 
+static error_t parse_setting(int key, const char *arg, struct argp_state *state) {
+  struct bench_options *o = state->input;
+  switch (key) {
+  case OPT_SHARED_PORT:
+    o->own_ports = false;
+    break;
+  case OPT_MTU:
+    o->mtu = (uint32_t)number(state, "--mtu", arg, 1280, 9216);
+    break;
+  case OPT_BESIDE:
+    o->beside_bytes = (uint32_t)number(state, "--beside", arg, 1, 16u << 20);
+    break;
+  case OPT_CUE:
+    o->cue = true;
+    break;
+  default:
+    return parse_handshake(key, o);
+  }
+  return 0;
+}
+
 static error_t parse_library(int key, const char *arg, struct argp_state *state) {
   struct bench_options *o = state->input;
   switch (key) {
@@ -258,7 +310,7 @@ static error_t parse_library(int key, const char *arg, struct argp_state *state)
     o->tags = arg;
     break;
   default:
-    return parse_handshake(key, o);
+    return parse_setting(key, arg, state);
   }
   return 0;
 }
@@ -362,10 +414,41 @@ static void fill_defaults(struct bench_options *o) {
     o->p99_ns = UINT64_C(1000000);
 }
 
+/* Raises the limit of open files for a socket per connection. Warns if that fails. */
+static bool allow_own_ports(const struct bench_options *o) {
+  const uint32_t needed = o->connections + SPARE_FILES * o->cores;
+  struct rlimit files;
+  if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_max >= needed) {
+    files.rlim_cur = files.rlim_max;
+    if (setrlimit(RLIMIT_NOFILE, &files) == 0)
+      return true;
+  }
+  fprintf(stderr,
+          "rpcnet-bench: warning: the connections share a UDP port, because ports of their own "
+          "need %u open files (ulimit -Hn)\n",
+          needed);
+  return false;
+}
+
+/* Asks when the measured time begins. Returns that on the client's clock; 0: no valid answer. */
+static uint64_t read_cue_ns(void) {
+  char line[64], *end;
+  struct timespec wall;
+  puts("connected");
+  fflush(stdout);
+  if (fgets(line, sizeof(line), stdin) == NULL)
+    return 0;
+  clock_gettime(CLOCK_REALTIME, &wall);
+  const double left_s = strtod(line, &end) - (double)wall.tv_sec - (double)wall.tv_nsec / 1e9;
+  if (end == line || !(left_s <= CUE_MAX_S))
+    return 0;
+  return rn_client_now() + (left_s > 0 ? (uint64_t)(left_s * 1e9) : 0);
+}
+
 static int run(const struct bench_options *o, struct bench_result *r, char *why, size_t why_bytes) {
-  const struct bench_run all = { .warmup_s = o->warmup_s,
-                                 .duration_s = o->duration_s,
-                                 .rate_per_s = o->rate_per_s };
+  struct bench_run all = { .warmup_s = o->warmup_s,
+                           .duration_s = o->duration_s,
+                           .rate_per_s = o->rate_per_s };
   struct bench_crew *crew;
   const struct bench_load *calls =
       o->library != BENCH_NO_LIBRARY ? &bench_library_calls : &bench_calls;
@@ -373,6 +456,11 @@ static int run(const struct bench_options *o, struct bench_result *r, char *why,
                             why_bytes);
   if (err != RN_OK)
     return err;
+  if (o->cue && (all.cue_ns = read_cue_ns()) == 0) {
+    bench_crew_close(crew);
+    snprintf(why, why_bytes, "--cue: the input has no Unix time within the next hour");
+    return RN_ERR_INVAL;
+  }
   bench_crew_run(crew, &all, r);
   bench_crew_close(crew);
   if (r->lost) {
@@ -387,6 +475,7 @@ int main(int argc, char **argv) {
   static const struct argp argp = { options, parse, "MODE HOST:PORT", doc, NULL, NULL, NULL };
   static struct bench_result result; /* its histograms are too large for the stack */
   struct bench_options o = { .cores = 1,
+                             .own_ports = true,
                              .payload_bytes = 32,
                              .duration_s = -1,
                              .warmup_s = -1,
@@ -396,6 +485,7 @@ int main(int argc, char **argv) {
   argp_err_exit_status = EXIT_USAGE;
   argp_parse(&argp, argc, argv, 0, NULL, &o);
   fill_defaults(&o);
+  o.own_ports = o.connections == o.cores || (o.own_ports && o.port == NULL && allow_own_ports(&o));
   int err = o.mode == BENCH_CAPACITY ? bench_capacity(&o, why, sizeof(why))
                                      : run(&o, &result, why, sizeof(why));
   if (err != RN_OK) {

@@ -185,15 +185,20 @@ static int find_udp_ports(struct device *dev, const struct rn_addr *to) {
 static int open_device(struct device *dev, char *why, size_t why_bytes) {
   struct rn_config *c = &dev->config;
   c->lcores.count = dev->count;
-  c->memory.packet_memory = (uint64_t)MEMORY_MB * dev->count << 20;
+  c->memory.packet_buffers = MBUFS;
   c->memory.hugepages = rn_config_port_is_card(&c->port);
+  /* A node's size has room for jumbo frames. In huge pages, only --mtu asks for that room. */
+  const uint32_t memory_mb = c->memory.hugepages && c->port.mtu == 0
+                                 ? MEMORY_MB * dev->count
+                                 : rn_config_packet_memory_mb(c);
+  c->memory.packet_memory = (uint64_t)memory_mb << 20;
   if (rn_port_attach(&dev->attached, c) != RN_OK) {
     snprintf(why, why_bytes, "the port cannot be opened");
     return RN_ERR_SYS;
   }
   const struct rn_eal_config eal = { .lcore_count = 1,
                                      .cpus = { -1 },
-                                     .memory_mb = MEMORY_MB * dev->count,
+                                     .memory_mb = memory_mb,
                                      .hugepages = c->memory.hugepages,
                                      .nic = c->memory.hugepages,
                                      .no_iommu = dev->attached.grant.no_iommu };
@@ -241,8 +246,8 @@ static int open_queues(struct device *dev, const struct rn_addr *to, char *why, 
   return err;
 }
 
-int bench_port_open(const char *spec, const struct rn_addr *to, uint16_t udp_port, uint32_t count,
-                    struct bench_port *out[], char *why, size_t why_bytes) {
+int bench_port_open(const char *spec, uint32_t mtu, const struct rn_addr *to, uint16_t udp_port,
+                    uint32_t count, struct bench_port *out[], char *why, size_t why_bytes) {
   struct device *dev = calloc(1, sizeof(*dev) + count * sizeof(dev->queues[0]));
   if (dev == NULL)
     return RN_ERR_SYS;
@@ -251,6 +256,7 @@ int bench_port_open(const char *spec, const struct rn_addr *to, uint16_t udp_por
   strcpy(dev->config.node.control_user, "keep");
   strcpy(dev->config.node.dataplane_user, "keep");
   dev->config.port.role = RN_CONFIG_ROLE_FRONTEND;
+  dev->config.port.mtu = mtu;
   dev->config.port.listen_port = udp_port;
   dev->config.port.dial_ports = count > 1 ? UDP_PORTS : 1;
   rn_port_attach_init(&dev->attached);

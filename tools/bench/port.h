@@ -20,9 +20,9 @@ extern const struct rn_client_io bench_port_io; /* its ctx is a struct bench_por
 /* Once per process. Opens a queue for each of count threads, to out[0..count). Answers to a queue's
  * client come back to that queue. spec: DRIVER:DEVICE[,ADDRESS/BITS], such as af_packet:eth0 or
  * vhost_user:/run/vhost/a.sock,192.0.2.9/24. to: the server, which has to run if count is above 1.
- * udp_port: the first port to send from. RN_OK, or an error with why. */
-int bench_port_open(const char *spec, const struct rn_addr *to, uint16_t udp_port, uint32_t count,
-                    struct bench_port *out[], char *why, size_t why_bytes);
+ * mtu: as the key port.mtu. udp_port: the first port to send from. RN_OK, or an error with why. */
+int bench_port_open(const char *spec, uint32_t mtu, const struct rn_addr *to, uint16_t udp_port,
+                    uint32_t count, struct bench_port *out[], char *why, size_t why_bytes);
 /* Called by the thread that uses the queue from now on, if another thread opened it. */
 void bench_port_adopt(void);
 /* Largest UDP payload that fits the port's MTU. */

@@ -56,6 +56,7 @@ static void print_json(const struct bench_options *o, const struct bench_result 
          ", \"early\": %" PRIu64
          ", \"p50_us\": %.1f, \"p90_us\": %.1f, \"p99_us\": %.1f, \"p999_us\": %.1f, \"max_us\": "
          "%.1f, \"mean_us\": %.1f, \"refused_p50_us\": %.1f, \"refused_p99_us\": %.1f, "
+         "\"own_ports\": %s, \"beside_calls\": %" PRIu64 ", "
          "\"handshake_us\": %.0f, \"client_cpu_pct\": %.1f, \"client_busy_pct\": %.1f}\n",
          modes[o->mode], o->target_text, o->method, o->stream ? "true" : "false",
          bench_library_names[o->library], o->connections, o->outstanding, o->payload_bytes,
@@ -63,8 +64,8 @@ static void print_json(const struct bench_options *o, const struct bench_result 
          r->resumed, r->early, us(r, 0.5), us(r, 0.9), us(r, 0.99), us(r, 0.999),
          (double)r->latency.max / 1e3,
          r->latency.count ? (double)r->latency.sum / (double)r->latency.count / 1e3 : 0,
-         refusal_us(r, 0.5), refusal_us(r, 0.99), handshake_us(r), pct(r, r->client_cpu_s),
-         busy_pct(o, r));
+         refusal_us(r, 0.5), refusal_us(r, 0.99), o->own_ports ? "true" : "false", r->beside_calls,
+         handshake_us(r), pct(r, r->client_cpu_s), busy_pct(o, r));
 }
 
 static void print_table(const struct bench_options *o, const struct bench_result *r, double rps) {
@@ -81,6 +82,8 @@ static void print_table(const struct bench_options *o, const struct bench_result
   char label[32];
   snprintf(label, sizeof(label), "%s per second", unit(o));
   printf("%-22s %.0f\n", label, rps);
+  if (o->beside_bytes > 0)
+    printf("%-22s %" PRIu64 " of %u B\n", "calls beside them", r->beside_calls, o->beside_bytes);
   if (o->resume)
     printf("%-22s %" PRIu64 " of %" PRIu64 "\n", "resumed", r->resumed, r->calls);
   if (o->early)

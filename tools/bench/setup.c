@@ -1,5 +1,6 @@
 /* tools/bench/setup.c: a client and the params from the options. */
 #include "bench.h"
+#include "client/socket/udp.h"
 #include "port.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -43,10 +44,11 @@ static void forget(struct file *f) {
 }
 
 uint8_t *bench_payload_new(const struct bench_options *o) {
-  uint8_t *payload = calloc(1, o->payload_bytes + 1);
+  const uint32_t bytes = o->payload_bytes > o->beside_bytes ? o->payload_bytes : o->beside_bytes;
+  uint8_t *payload = calloc(1, bytes + 1);
   if (payload == NULL)
     return NULL;
-  for (uint32_t i = 0; i < o->payload_bytes; i++)
+  for (uint32_t i = 0; i < bytes; i++)
     payload[i] = (uint8_t)(i * 31 + 1);
   if (strcmp(o->method, "compute") == 0 && o->payload_bytes >= 4)
     rn_wire_put_u32(payload, 1000);
@@ -55,9 +57,35 @@ uint8_t *bench_payload_new(const struct bench_options *o) {
   return payload;
 }
 
+/* Sets the io of cfg, and the address of each connection. RN_OK, or RN_ERR_SYS with errno set. */
+static int open_io(const struct bench_options *o, struct rn_client_config *cfg,
+                   struct rn_addr *from) {
+  struct rn_udp *udp = NULL;
+  if (o->queue != NULL) {
+    bench_port_adopt();
+    cfg->io = &bench_port_io;
+    cfg->io_ctx = o->queue;
+    cfg->max_udp_payload = bench_port_payload(o->queue);
+  } else {
+    if (rn_udp_open(&cfg->local, &udp) != RN_OK)
+      return RN_ERR_SYS;
+    cfg->io = &rn_client_io_udp;
+    cfg->io_ctx = udp;
+  }
+  const bool crowd = udp != NULL && o->own_ports && o->connections > 1;
+  for (uint32_t i = 0; i < o->connections; i++) {
+    from[i] = *cfg->io->local(cfg->io_ctx);
+    if (crowd && rn_udp_crowd_add(udp, &o->target, &from[i]) != RN_OK) {
+      rn_udp_close(udp);
+      return RN_ERR_SYS;
+    }
+  }
+  return RN_OK;
+}
+
 int bench_client_new(const struct bench_options *o, uint32_t conns, uint32_t calls,
                      const struct rn_client_events *ev, void *user, struct rn_client **out,
-                     char *why, size_t why_bytes) {
+                     struct rn_addr **from, char *why, size_t why_bytes) {
   struct rn_client_config cfg;
   struct file ca = { 0 }, cert = { 0 }, key = { 0 };
   rn_client_defaults(&cfg);
@@ -79,11 +107,10 @@ int bench_client_new(const struct bench_options *o, uint32_t conns, uint32_t cal
   cfg.key_pem = key.text;
   cfg.key_pem_bytes = key.bytes;
   cfg.key_name = o->key_file;
-  if (o->queue != NULL) {
-    bench_port_adopt();
-    cfg.io = &bench_port_io;
-    cfg.io_ctx = o->queue;
-    cfg.max_udp_payload = bench_port_payload(o->queue);
+  *from = calloc(o->connections, sizeof(**from));
+  if (err == RN_OK && (*from == NULL || open_io(o, &cfg, *from) != RN_OK)) {
+    snprintf(why, why_bytes, "UDP socket: %s", strerror(errno));
+    err = RN_ERR_SYS;
   }
   if (err == RN_OK)
     err = rn_client_new(&cfg, ev, user, out, why, why_bytes);

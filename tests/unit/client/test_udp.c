@@ -1,5 +1,5 @@
 /* A client's socket when the kernel refuses joined datagrams: on a device without checksum offload,
- * or because the first one is too large. */
+ * or because the first one is too large. And the many sockets of a load generator. */
 #include "rn_test.h"
 
 #include <errno.h>
@@ -96,10 +96,47 @@ static void a_probe_that_is_too_large_takes_no_call_with_it(void **state) {
   }
 }
 
+/* Sends one datagram that contains a port's number. */
+static void send_port(struct rn_udp *u, const struct rn_path *path, uint16_t port) {
+  const struct rn_quic_sink *sink = rn_udp_sink(u);
+  memcpy(sink->reserve(sink->ctx, sizeof(port)), &port, sizeof(port));
+  sink->commit(sink->ctx, path, 0, sizeof(port));
+  rn_udp_flush(u);
+}
+
+static size_t wait_and_read(struct rn_udp *u, struct rn_dgram **got) {
+  struct pollfd fds[RN_UDP_SOCKETS];
+  assert_int_equal(poll(fds, rn_udp_poll_fds(u, fds), 5000), 1);
+  return rn_udp_rx(u, got);
+}
+
+static void each_socket_of_a_crowd_sends_and_receives_at_its_own_port(void **state) {
+  const size_t count = 200; /* more than one read takes */
+  const struct pair p = pair_open();
+  struct rn_dgram *got;
+  (void)state;
+  for (size_t i = 0; i < count; i++) {
+    struct rn_path path = { .remote = *rn_udp_local(p.to) };
+    assert_int_equal(rn_udp_crowd_add(p.from, &path.remote, &path.local), RN_OK);
+    send_port(p.from, &path, path.local.port);
+    assert_int_equal(wait_and_read(p.to, &got), 1);
+    assert_int_equal(got->path.remote.port, path.local.port);
+    send_port(p.to, &got->path, path.local.port);
+  }
+  for (size_t answers = 0; answers < count;) {
+    const size_t n = wait_and_read(p.from, &got);
+    for (size_t i = 0; i < n; i++, answers++)
+      assert_memory_equal(got[i].data, &got[i].path.local.port, sizeof(uint16_t));
+  }
+  assert_int_equal(rn_udp_rx(p.from, &got), 0);
+  expect_and_close(p, 0, 0);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(datagrams_are_not_joined_where_that_fails),
     cmocka_unit_test(a_probe_that_is_too_large_takes_no_call_with_it),
+    cmocka_unit_test(each_socket_of_a_crowd_sends_and_receives_at_its_own_port),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
