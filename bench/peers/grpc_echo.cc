@@ -1,11 +1,11 @@
 /* bench/peers/grpc_echo.cc: echo over gRPC C++ with TLS, server and client, for bench/run.
  *
  *   grpc-echo server ADDRESS:PORT CERT KEY
- *   grpc-echo client ADDRESS:PORT CERT CONNECTIONS OUTSTANDING PAYLOAD RATE WARMUP_S SECONDS
+ *   grpc-echo client ADDRESS:PORT CERT CONNECTIONS OUTSTANDING PAYLOAD RATE WARMUP_S SECONDS [--cue]
  *
  * Both use one thread and one completion queue, which is gRPC's quickest way on one core. RATE: calls
  * offered a second; 0: a call is made as soon as another has its answer. The client prints the same
- * figures as rpcnet-bench --json. */
+ * figures as rpcnet-bench --json, and has the same option --cue. */
 #include "echo.grpc.pb.h"
 
 #include <grpcpp/grpcpp.h>
@@ -128,7 +128,18 @@ std::unique_ptr<peers::Echo::Stub> connect(const char *address, const std::strin
   return peers::Echo::NewStub(channel);
 }
 
-int call(char **args) {
+/* Asks for the Unix time at which the measured time begins. Returns the time until then. */
+Seconds until_cue() {
+  double at_s;
+  std::cout << "connected" << std::endl;
+  if (!(std::cin >> at_s)) {
+    std::cerr << "grpc-echo: --cue: the input has no Unix time\n";
+    exit(1);
+  }
+  return Seconds(at_s) - std::chrono::system_clock::now().time_since_epoch();
+}
+
+int call(char **args, bool cue) {
   const std::string cert = read_file(args[1]);
   const int connections = atoi(args[2]), outstanding = atoi(args[3]), payload = atoi(args[4]);
   const double rate = atof(args[5]);
@@ -145,8 +156,9 @@ int call(char **args) {
     idle.push_back(&calls[i]);
   }
   const auto gap = std::chrono::duration_cast<Clock::duration>(Seconds(rate > 0 ? 1 / rate : 0));
+  const Seconds warmup = cue ? until_cue() : Seconds(atof(args[6]));
   const auto start = Clock::now();
-  const auto from = start + std::chrono::duration_cast<Clock::duration>(Seconds(atof(args[6])));
+  const auto from = start + std::chrono::duration_cast<Clock::duration>(warmup);
   const auto until = from + std::chrono::duration_cast<Clock::duration>(Seconds(atof(args[7])));
   std::vector<double> took_us;
   uint64_t errors = 0;
@@ -189,9 +201,10 @@ int call(char **args) {
 int main(int argc, char **argv) {
   if (argc == 5 && std::string(argv[1]) == "server")
     return serve(argv[2], argv[3], argv[4]);
-  if (argc == 10 && std::string(argv[1]) == "client")
-    return call(argv + 2);
+  const bool cue = argc == 11 && std::string(argv[10]) == "--cue";
+  if ((argc == 10 || cue) && std::string(argv[1]) == "client")
+    return call(argv + 2, cue);
   std::cerr << "usage: grpc-echo server ADDRESS:PORT CERT KEY\n"
-               "       grpc-echo client ADDRESS:PORT CERT CONNECTIONS OUTSTANDING PAYLOAD RATE WARMUP_S SECONDS\n";
+               "       grpc-echo client ADDRESS:PORT CERT CONNECTIONS OUTSTANDING PAYLOAD RATE WARMUP_S SECONDS [--cue]\n";
   return 2;
 }

@@ -6,14 +6,13 @@ import subprocess
 import sys
 import time
 
-from servers import ROOT, cpu_s, sampled
+from servers import ROOT, counters, cue, sampled
 
 sys.path.insert(0, str(ROOT / "tests/harness"))
 from nodes import BUILD, World, until  # noqa: E402
 
-WARMUP_S = 0.5
-# Left out at both ends of the measured time when nodes are sampled.
-EDGE_S = 0.1
+WARMUP_S = 0.25
+CLIENT = f"{BUILD}/tools/bench/rpcnet-bench"
 
 
 class Farm:
@@ -25,13 +24,13 @@ class Farm:
         routes = [{"method": m, "tags": {"role": "worker"}, "timeout": "10s", **route} for m in ("echo", "echo_stream", "sleep")]
         cluster = {"enabled": True, "tags": {"role": "director"}}
         try:
-            self.director = self.world.add("director", cluster=cluster, lcores={"cores": [director_core], "idle": idle}, director={"enabled": True, "routes": routes})
+            self.director = self.world.add("director", limits=None, cluster=cluster, lcores={"cores": [director_core], "idle": idle}, director={"enabled": True, "routes": routes})
             self.director.start()
             seeds = [self.director.addr]
             self.workers = []
             for i, core in enumerate(workers):
                 tags = {"role": "worker" if i in behind else "apart"}
-                self.workers.append(self.world.add(f"worker{i}", cluster={"enabled": True, "tags": tags, "seeds": seeds}, lcores={"cores": [core], "idle": idle}))
+                self.workers.append(self.world.add(f"worker{i}", limits=None, cluster={"enabled": True, "tags": tags, "seeds": seeds}, lcores={"cores": [core], "idle": idle}))
                 self.workers[-1].start()
             self.client = self.world.place()
             until(lambda: len(self.chosen()) == len(behind), 15, lambda: f"the director knows its workers:\n{self.director.log()}")
@@ -50,20 +49,16 @@ class Farm:
         its result, and for each node in `watched` its share of a core, and its share of time in
         turns that found work."""
         all_pids = [list(n.pids().values()) for n in watched]
-
-        def sample():
-            return [(time.monotonic(), cpu_s(pids), stats(n)) for n, pids in zip(watched, all_pids)]
-
-        command = [*self.client.enter, "taskset", "-c", str(self.client_core), f"{BUILD}/tools/bench/rpcnet-bench", args[0],
+        command = [*self.client.enter, "taskset", "-c", str(self.client_core), CLIENT, *cue(CLIENT), args[0],
                    to.addr, *args[1:], "--ca", f"{self.world.certs}/node.crt", "--quiet", "--json", "--duration", str(seconds), "--warmup", str(warmup_s)]
-        (result,), ((_, before), (_, after)) = sampled([command], sample, warmup_s + EDGE_S, warmup_s + seconds - EDGE_S)
-        return result, [used(a, b) for a, b in zip(before, after)]
+        (result,), cpu, (before, after, took) = sampled([command], warmup_s, seconds, all_pids, lambda: [counters(n)[0] for n in watched])
+        return result, [used(*of_node, took) for of_node in zip(cpu, before, after)]
 
     def called(self, way, seconds, *args):
         """Measures one round of a farm with the workers [0, 1]. The director knows only the second
         worker, which shares the client's core. way: the client calls the first worker (straight),
         the second worker (beside), or the second worker through the director (forwarded)."""
-        alone, beside = self.workers
+        alone, beside, *_ = self.workers
         watched = {"straight": [alone], "beside": [beside], "forwarded": [self.director, beside]}[way]
         result, nodes = self.measure(watched[0], watched, WARMUP_S, seconds, *args)
         called, rps = nodes[0], result["rps"]
@@ -112,13 +107,7 @@ def datagrams(capture, names):
             yield s * 10**9 + ns, *(names.get(".".join(map(str, ip[o:o + 4])), "?") for o in (12, 16))
 
 
-def stats(node):
-    return node.counters()[0]
-
-
-def used(before, after):
-    (t0, cpu0, stats0), (t1, cpu1, stats1) = before, after
-    took = t1 - t0
-    return {"cpu": (cpu1 - cpu0) / took, "busy": (stats1["lcore"]["busy_ns"] - stats0["lcore"]["busy_ns"]) / 1e9 / took,
+def used(cpu, stats0, stats1, took):
+    return {"cpu": cpu, "busy": (stats1["lcore"]["busy_ns"] - stats0["lcore"]["busy_ns"]) / 1e9 / took,
             "sleeps_per_s": (stats1["lcore"]["sleeps"] - stats0["lcore"]["sleeps"]) / took,
             "forward": {k: stats1["forward"][k] - v for k, v in stats0.get("forward", {}).items() if k in stats1.get("forward", {})}}

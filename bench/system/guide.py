@@ -11,12 +11,11 @@ from functools import partial
 from types import SimpleNamespace
 
 from loads import Load, of_client, rpcnet_bench
-from servers import PUBLISHED, ROOT, cpu_s, memory_bytes, sampled
+from servers import PUBLISHED, ROOT, memory_bytes, sampled
 
 sys.path.insert(0, str(ROOT / "tests/interop"))
 from clusters.world import World, until  # noqa: E402
 
-EDGE_S = 0.1
 SLOW_MS = 5  # time of an echo at a slow worker
 EVERYBODY = {"director", *(f"worker{i}" for i in range(10))}
 
@@ -62,14 +61,11 @@ class Cluster:
         together; latencies are means over the workers, weighted by calls. Also returns the busiest
         node's share of a core, and the memory of a worker."""
         to = {self.director.addr: load.connections} if forwarded else self.named(load.connections)
-        shares = [(addr, replace(load, connections=n, rate=load.rate * n / load.connections, beside=load.connections - n)) for addr, n in to.items()]
+        shares = [(addr, replace(load, connections=n, rate=load.rate * n / load.connections)) for addr, n in to.items()]
         nodes = [self.pids(n) for n in (self.director, *self.workers)]
-        first_s = load.settle_s() + EDGE_S
-        results, ((t0, before), (t1, after)) = sampled(
-            [self.place.enter + rpcnet_bench(self.b.build, self.b.work, addr, share, self.b.seconds) for addr, share in shares],
-            lambda: [cpu_s(pids) for pids in nodes], first_s, first_s + self.b.seconds - 2 * EDGE_S)
-        return {**together([of_client(r) for r in results]), "cpu_pct": max(100 * (b - a) / (t1 - t0) for a, b in zip(before, after)),
-                "worker_mb": memory_bytes(nodes[1]) / 1e6}
+        results, cpu, _ = sampled([self.place.enter + rpcnet_bench(self.b.build, self.b.work, addr, share, self.b.seconds) for addr, share in shares],
+                                  load.settle_s(), self.b.seconds, nodes)
+        return {**together([of_client(r) for r in results]), "cpu_pct": 100 * max(cpu), "worker_mb": memory_bytes(nodes[1]) / 1e6}
 
 
 def together(results):

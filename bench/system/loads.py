@@ -2,13 +2,12 @@
 bench/run."""
 import os
 import sys
+import time
 from dataclasses import dataclass, replace
 
-from servers import ALLOCATOR, GRPC, PUBLISHED, sampled
+from servers import ALLOCATOR, GRPC, PUBLISHED, cpu_s, cue, sampled
 
-WARMUP_S = 0.3
-HANDSHAKES_PER_S = 1500  # fewer than any server here can make
-EDGE_S = 0.05  # left out at both ends of the measured time
+WARMUP_S = 0.15
 # A client with a core of its own waits awake. Asleep, it would measure how long this machine takes
 # to wake it.
 OWN_CORE_SPIN_US = 100_000
@@ -26,13 +25,14 @@ class Load:
     method: str = "echo"
     kind: str = "calls"  # or stream, or handshakes: connections made and closed
     resume: bool = False  # handshakes: with a session ticket
-    threads: int = 1  # of the client, each with a UDP port of its own
-    beside: int = 0  # connections that other clients make at the same time
+    threads: int = 1  # of the client
+    beside: int = 0  # bytes of the calls that run on each connection beside the measured ones
     spin_us: int = 0  # how long rpcnet-bench waits awake for an answer
 
     def settle_s(self):
-        """Time until all connections are there and calls go at their rate."""
-        return WARMUP_S + (self.connections + self.beside) / HANDSHAKES_PER_S
+        """Time from the last handshake until calls go at their rate. It grows with what is in flight."""
+        calls = self.connections * (1 if self.rate else self.outstanding)
+        return WARMUP_S + min(calls / 10_000 + (calls * self.payload + 4 * self.beside) / 100e6, 0.7)
 
 
 # ---- clients: the commands that put a load on an address for some seconds ----
@@ -42,41 +42,55 @@ def rpcnet_bench(build, certs, addr, load, seconds):
     mode = "handshake" if load.kind == "handshakes" else "load" if load.rate else "throughput"
     threads = ["--cores", str(load.threads), "--spin", str(load.spin_us)]
     more = ["--stream"] if load.kind == "stream" else ["--method", load.method, *(["--rate", str(load.rate)] if load.rate else [])]
-    return [f"{build}/tools/bench/rpcnet-bench", mode, addr, "--ca", f"{certs}/node.crt", "--connections", str(load.connections), "--outstanding", str(load.outstanding),
+    more += ["--beside", str(load.beside)] if load.beside else []
+    program = f"{build}/tools/bench/rpcnet-bench"
+    return [program, mode, addr, *cue(program), "--ca", f"{certs}/node.crt", "--connections", str(load.connections), "--outstanding", str(load.outstanding),
             "--payload", str(load.payload), *threads, "--warmup", str(load.settle_s()), "--duration", str(seconds), "--quiet", "--json", *more, *(["--resume"] if load.resume else [])]
 
 
 def crate_client(_, certs, addr, load, seconds):
     """The published crate's client."""
-    return ["env", f"LD_PRELOAD={ALLOCATOR}", CRATE_CLIENT, "--addr", addr, "--cert", f"{certs}/node.crt", "--connections", str(load.connections),
+    return ["env", f"LD_PRELOAD={ALLOCATOR}", CRATE_CLIENT, *cue(CRATE_CLIENT), "--addr", addr, "--cert", f"{certs}/node.crt", "--connections", str(load.connections),
             "--outstanding", str(load.outstanding), "--payload", str(load.payload), "--warmup", str(load.settle_s()), "--duration", str(seconds)]
 
 
 def grpc_client(_, certs, addr, load, seconds):
-    return [GRPC, "client", addr, f"{certs}/node.crt", *map(str, (load.connections, load.outstanding, load.payload, load.rate, load.settle_s(), seconds))]
+    return [GRPC, "client", addr, f"{certs}/node.crt", *map(str, (load.connections, load.outstanding, load.payload, load.rate, load.settle_s(), seconds)), *cue(GRPC)]
 
 
 # ---- a measurement ----
 
 
-def measure(server, load, seconds, client=None, shares_core=False):
+def measure(server, load, seconds, client=None, shares_core=False, at_edge=lambda: None):
     """Calls a server from the machine's last cores. Returns the client's figures, and the calls per
     second of the server's CPU time and of its busy time. The two differ because a node polls while
     it waits: only turns that found work are busy. shares_core: another program needs
-    the client's core."""
+    the client's core. at_edge is called before and after the measured time."""
+    def busy_s():
+        at_edge()
+        return server.busy_s()
+
     client = client or (grpc_client if server.name == "grpc" else rpcnet_bench)
     cores, pids = sorted(os.sched_getaffinity(0)), server.pids()
     cores = cores[-min(load.threads, max(len(cores) // 2, 1)):]
     if len(cores) >= load.threads and not shares_core:
         load = replace(load, spin_us=OWN_CORE_SPIN_US)
     command = ["ip", "netns", "exec", "rnvsc", "taskset", "-c", ",".join(map(str, cores)), *client(server.build, server.work, f"{server.addr}:8080", load, seconds)]
-    first_s = load.settle_s() + EDGE_S
-    (result,), ((t0, (cpu0, busy0)), (t1, (cpu1, busy1))) = sampled([command], lambda: server.used_s(pids), first_s, first_s + seconds - 2 * EDGE_S)
+    (result,), (cpu,), (busy0, busy1, took_s) = sampled([command + server.client_args()], load.settle_s(), seconds, [pids], busy_s)
+    wait_until_idle(pids)
     if result["rps"] == 0:
-        sys.exit(f"no call was answered within {load.settle_s() + seconds:.1f} s")
-    if cpu1 == cpu0 or busy1 == busy0:
-        sys.exit("the server did nothing during the measurement: its connections came too late")
-    return {**of_client(result), **of_server(result["rps"], (cpu1 - cpu0) / (t1 - t0), (busy1 - busy0) / (t1 - t0))}
+        sys.exit(f"no call was answered within {seconds:.1f} s" + (f", and {result['errors']} failed" if result["errors"] else ""))
+    beside = {"beside_per_s": result["beside_calls"] / seconds} if load.beside else {}
+    return {**of_client(result), **beside, **of_server(result["rps"], cpu, cpu if busy0 is None else (busy1 - busy0) / took_s)}
+
+
+def wait_until_idle(pids):
+    """A server that still works for its last client would take the core from the next server."""
+    for _ in range(300):
+        before = cpu_s(pids)
+        time.sleep(0.01)
+        if cpu_s(pids) - before < 0.002:
+            return
 
 
 def of_client(result):

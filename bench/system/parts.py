@@ -16,6 +16,7 @@ from ports import Generator, Link, Receiver
 from servers import Grpc, Node, Plain, Published, memory_bytes, run
 
 IDLE_S = 12  # until an idle connection has freed the memory that it does not need
+BUSY_S = 3  # until all calls are in flight
 RECEIVER = 9  # number of the namespace of the node that vhost_user calls
 
 
@@ -173,9 +174,12 @@ def under(b, servers, load):
         clients = {}
         for s in servers:
             command = ["ip", "netns", "exec", "rnvsc", *rpcnet_bench(b.build, b.work, f"{s.addr}:8080", load, 60)]
-            clients[s.name] = stack.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True))
+            clients[s.name] = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
             stack.callback(clients[s.name].kill)
-        time.sleep(load.settle_s() + IDLE_S)
+        for client in clients.values():
+            if "--cue" in client.args and client.stdout.readline():
+                print(time.time(), file=client.stdin, flush=True)
+        time.sleep(IDLE_S if load.rate else BUSY_S)
         found = {s.name: settled_bytes(s) for s in servers}
         for name, client in clients.items():
             if client.poll() is not None:  # its connections are gone, so the memory says nothing

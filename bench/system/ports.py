@@ -8,7 +8,7 @@ import sys
 import threading
 import time
 
-from servers import Node
+from servers import Node, counters
 
 CLIENT = "rnvsc"  # the generator's network namespace
 ADDRESS = "198.51.100.1"  # the receiver's
@@ -129,8 +129,7 @@ class Receiver(Node):
         if self.program is not None:
             return self.program.counted()
         found = {"busy_ns": 0, "frames": 0, "bytes": 0, "calls": 0}
-        for lcore in self.ask("stats")["lcores"]:
-            m = lcore["metrics"]
+        for m in counters(self.node):
             for k, n in zip(found, (m["lcore"]["busy_ns"], m["port"]["tx_frames"], m["port"]["tx_bytes"], m["rpc"]["requests"])):
                 found[k] += n
         return found

@@ -1,9 +1,12 @@
 """Servers to be measured: ours and others, each in a network namespace of its own. The client's
 namespace rnvsc is joined to each. Shared by the programs of bench."""
+import contextlib
+import functools
 import json
 import os
 import platform
 import shutil
+import socket
 import subprocess
 import sys
 import threading
@@ -19,6 +22,9 @@ from command_line import RESULT_FILES  # noqa: E402
 PUBLISHED = "build/interop-target/release/interop-server"
 GRPC = "build/peers/grpc-echo"
 ALLOCATOR = "libjemalloc.so.2"  # as in the crate's own benchmarks
+PATIENCE_S = 60  # for a client to connect and to end
+# How long before the measured time a server is sampled, so that the sampling is over by then.
+COUNTERS_AHEAD_S, CPU_AHEAD_S = 0.02, 0.003
 
 
 def run(*args, **kwargs):
@@ -28,27 +34,75 @@ def run(*args, **kwargs):
 def cpu_s(pids):
     """Processor time of all threads of these processes. /proc/PID/stat would count only in
     hundredths of a second."""
-    tasks = [task for pid in pids for task in Path(f"/proc/{pid}/task").glob("*/schedstat")]
-    return sum(int(task.read_text(encoding="ascii").split()[0]) for task in tasks) / 1e9
+    total = 0
+    for pid in pids:
+        for task in os.listdir(f"/proc/{pid}/task"):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{pid}/task/{task}/schedstat", "rb", buffering=0) as file:
+                total += int(file.read().split()[0])
+    return total / 1e9
 
 
-def sampled(commands, sample, *at_s):
-    """Runs clients side by side. Calls sample() at each time of at_s, counted from their start.
-    Returns the JSON object that each client prints, and a list of (time, sample)."""
-    samples = []
-    timers = [threading.Timer(s, lambda: samples.append((time.monotonic(), sample()))) for s in at_s]
-    clients = [subprocess.Popen(c, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) for c in commands]
-    for t in timers:
-        t.start()
-    results = [(c, *c.communicate()) for c in clients]
-    for t in timers:
-        t.join()
-    for client, out, err in results:
-        if not out.startswith("{"):
-            sys.exit(f"{' '.join(client.args)}: ended with {client.returncode}: {err.strip()}")
-    if len(samples) < len(at_s):
-        sys.exit("a server ended during its measurement")
-    return [json.loads(out) for _, out, _ in results], samples
+def counters(node):
+    """The counters of each lcore of a node of tests/harness. rpcnetctl would take milliseconds to start."""
+    with socket.socket(socket.AF_UNIX) as s:
+        s.settimeout(PATIENCE_S)
+        s.connect(node.socket)
+        s.sendall(b'{"request": "stats"}\n')
+        with s.makefile("rb") as answer:
+            return [lcore["metrics"] for lcore in json.loads(answer.readline())["result"]["lcores"]]
+
+
+@functools.cache
+def cue(program):
+    """The option --cue, unless this client is of a build that lacks it."""
+    said = subprocess.run([program, "--help"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False).stdout
+    return ("--cue",) if "--cue" in said else ()
+
+
+def sampled(commands, warmup_s, seconds, servers, count=lambda: None):
+    """Runs clients side by side. Once all are connected, they are told when the measured time begins.
+    This process samples just before and just after that time, and sleeps in between. servers: the
+    PIDs of each. Returns the JSON object that each client prints, each server's share of a core, and
+    (count() before, count() after, the seconds between them)."""
+    def at(when, sample):
+        time.sleep(max(0, when - time.time()))
+        return sample(), time.monotonic()
+
+    def cpu():
+        return [cpu_s(pids) for pids in servers]
+
+    def fail(client, err):
+        sys.exit(f"the client ended with {client.returncode}: {err.strip() or 'it did not finish in time'}")
+
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(subprocess.Popen(c, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)) for c in commands]
+        watchdog = threading.Timer(warmup_s + seconds + PATIENCE_S, lambda: [c.kill() for c in clients])
+        watchdog.start()
+        stack.callback(watchdog.function)
+        stack.callback(watchdog.cancel)
+        cued = [c for c in clients if "--cue" in c.args]
+        for client in cued:
+            if "connected\n" not in client.stdout:
+                fail(client, client.communicate()[1])
+        begin = time.time() + warmup_s
+        for client in cued:
+            print(begin, file=client.stdin, flush=True)
+        try:
+            (count0, c0), (cpu0, t0) = at(begin - COUNTERS_AHEAD_S, count), at(begin - CPU_AHEAD_S, cpu)
+            (cpu1, t1), (count1, c1) = at(begin + seconds, cpu), at(0, count)
+        except OSError as why:
+            sys.exit(f"a server ended during its measurement: {why}")
+        results = []
+        for client in clients:
+            out, err = client.communicate()
+            if "{" not in out:
+                fail(client, err)
+            results.append(json.loads(out[out.index("{"):]))
+            if results[-1]["seconds"] < 0.99 * seconds:
+                sys.exit("the client lost a connection")
+            if "share a UDP port" in err:
+                sys.exit(err.strip())
+    return results, [(b - a) / (t1 - t0) for a, b in zip(cpu0, cpu1)], (count0, count1, c1 - c0)
 
 
 def memory_bytes(pids):
@@ -64,6 +118,7 @@ def memory_bytes(pids):
 class Server:
     """A server in a network namespace of its own, joined to the client's by a veth, unless it gets
     another device."""
+    mtu = 1500
 
     def __init__(self, work, build, index, device=None):
         self.work, self.build = work, build
@@ -78,9 +133,9 @@ class Server:
     def join(self, index):
         run("ip", "link", "add", self.dev, "netns", self.netns, "type", "veth", "peer", "name", f"rncli{index}", "netns", "rnvsc")
         run("ip", "-n", self.netns, "address", "add", f"{self.addr}/24", "dev", self.dev)
-        run("ip", "-n", self.netns, "link", "set", self.dev, "up")
+        run("ip", "-n", self.netns, "link", "set", self.dev, "mtu", str(self.mtu), "up")
         run("ip", "-n", "rnvsc", "address", "add", f"198.51.{100 + index}.2/24", "dev", f"rncli{index}")
-        run("ip", "-n", "rnvsc", "link", "set", f"rncli{index}", "up")
+        run("ip", "-n", "rnvsc", "link", "set", f"rncli{index}", "mtu", str(self.mtu), "up")
 
     def popen(self, *args, **options):
         return subprocess.Popen(["ip", "netns", "exec", self.netns, *args], **options)
@@ -90,18 +145,17 @@ class Server:
         self.process = self.popen(*args, stdout=log, stderr=log)
 
     def wait_for(self, ready):
-        for _ in range(600):
+        for _ in range(1200):
             if self.process.poll() is not None:
                 break
             if ready():
                 return
-            time.sleep(0.1)
+            time.sleep(0.05)
         sys.exit(f"{self.netns} does not serve:\n" + (self.work / f"{self.netns}.log").read_text(encoding="utf-8"))
 
-    def used_s(self, pids):
-        """Processor time of these processes, and how much of it was busy."""
-        cpu, busy = cpu_s(pids), self.busy_s()
-        return cpu, cpu if busy is None else busy
+    def client_args(self):
+        """What rpcnet-bench needs besides the address."""
+        return []
 
     def stop(self):
         if self.process is not None:
@@ -166,7 +220,7 @@ class Node(Server):
         self.node.configure(port={**self.port(), "listen_port": nodes.PORT}, lcores={"cores": self.cores}, **self.sections)
         self.node.launch()
         self.process = self.node.process
-        self.wait_for(lambda: self.ask("status").get("dataplane", {}).get("state") == "serving")
+        self.wait_for(lambda: os.path.exists(self.node.socket) and self.ask("status").get("dataplane", {}).get("state") == "serving")
 
     def ask(self, what):
         return self.node.try_ask(what)
@@ -178,7 +232,26 @@ class Node(Server):
 
     def busy_s(self):
         """Time that the lcores have spent in turns that found work."""
-        return self.node.total("lcore", "busy_ns") / 1e9
+        return sum(m["lcore"]["busy_ns"] for m in counters(self.node)) / 1e9
+
+
+class VhostNode(Node):
+    """A node on shared memory, as between virtual machines. Only rpcnet-bench can call it."""
+
+    def port(self):
+        return {"driver": "vhost_user", "socket": f"{self.work}/{self.netns}.sock", "mode": "owned", "addresses": [f"{self.addr}/24"], "mtu": self.mtu}
+
+    def client_args(self):
+        return ["--port", f"vhost_user:frontend:{self.port()['socket']},{self.addr[:-1]}9/24", *(["--mtu", str(self.mtu)] if self.mtu != Server.mtu else [])]
+
+
+def variant(kind, **changes):
+    """A kind of server with other values of its class's attributes."""
+    return type(kind.__name__, (kind,), changes)
+
+
+# The default limits are for 4,096 connections, of which a fifth are busy.
+CROWD_LIMITS = {"limits": {"connections": 32768, "connection_heap": "1GiB"}}
 
 
 def cpu_model():

@@ -8,12 +8,12 @@ use std::{
     path::PathBuf,
     process::exit,
     sync::Arc,
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
 const USAGE: &str = "\
 usage: interop-bench --addr HOST:PORT --cert FILE [--connections N] [--outstanding N] [--payload BYTES]
-                     [--warmup S] [--duration S]
+                     [--warmup S] [--duration S] [--cue]
 
 Calls echo with the published rpcnet crate's client, on one thread, and prints one JSON object. The next call is made as
 soon as the last one has its answer.
@@ -23,6 +23,7 @@ soon as the last one has its answer.
   --payload BYTES    size of the parameters (32)
   --warmup S         time before the measured one (1)
   --duration S       measured time (10)
+  --cue              as in rpcnet-bench: the input says when the measured time begins
 
 example: interop-bench --addr 172.28.80.10:8080 --cert docker/tls/node.crt --connections 4";
 
@@ -33,6 +34,7 @@ struct Options {
     payload: usize,
     warmup: Duration,
     duration: Duration,
+    cue: bool,
 }
 
 fn usage(why: &str) -> ! {
@@ -43,11 +45,16 @@ fn usage(why: &str) -> ! {
 fn options() -> Options {
     let (mut addr, mut cert) = (None, PathBuf::new());
     let (mut connections, mut outstanding, mut payload, mut warmup, mut duration) = (1.0, 64.0, 32.0, 1.0, 10.0);
+    let mut cue = false;
     let mut args = std::env::args().skip(1);
     while let Some(name) = args.next() {
         if name == "-h" || name == "--help" {
             println!("{USAGE}");
             exit(0)
+        }
+        if name == "--cue" {
+            cue = true;
+            continue;
         }
         let value = args.next().unwrap_or_else(|| usage(&format!("{name} needs a value")));
         let wrong = |what: &str| -> ! { usage(&format!("{name} {value}: not {what}")) };
@@ -72,6 +79,7 @@ fn options() -> Options {
         payload: payload as usize,
         warmup: Duration::from_secs_f64(warmup),
         duration: Duration::from_secs_f64(duration),
+        cue,
     }
 }
 
@@ -106,12 +114,22 @@ async fn calls(client: Arc<RpcClient>, payload: usize, from: Instant, until: Ins
     }
 }
 
+/// Asks for the Unix time at which the measured time begins. Returns the time until then.
+fn until_cue() -> Option<Duration> {
+    println!("connected");
+    let mut line = String::new();
+    std::io::stdin().read_line(&mut line).ok()?;
+    let at = UNIX_EPOCH + Duration::try_from_secs_f64(line.trim().parse::<f64>().ok()?).ok()?;
+    Some(at.duration_since(SystemTime::now()).unwrap_or_default())
+}
+
 async fn run(o: Options) -> Result<(), String> {
     let mut clients = Vec::new();
     for _ in 0..o.connections {
         clients.push(Arc::new(o.target.client().await?));
     }
-    let from = Instant::now() + o.warmup;
+    let warmup = if o.cue { until_cue().ok_or("--cue: the input has no Unix time")? } else { o.warmup };
+    let from = Instant::now() + warmup;
     let until = from + o.duration;
     let lanes: Vec<_> = clients
         .iter()
