@@ -92,7 +92,7 @@ alias_target('programs', programs)
 installed = [programs, rpcnet_gen, codec_lib, codec_manual, app_lib.get_static_lib(), app_manual, library_static, library_manual, cluster_manual, gen_files['man'], gen_files['config-man'], gen_files['bash'], gen_files['zsh']]
 alias_target('installed', installed)
 # What bench/run measures.
-alias_target('benches', programs, quic_limit, forward_limit, app_limit, echo_app)
+alias_target('benches', programs, quic_limit, forward_limit, app_limit, aead_limit, echo_app)
 # All that is installed, and what the suites system and interop run besides.
 alias_target('suites', installed, system_programs, interop_programs, guard_script, forward_limit, balance_farm, congestion, bench_scale, examples)
 # What tools/pgo runs to learn how often each line runs.

@@ -1,5 +1,6 @@
 quic_limit = executable('quic_limit', 'quic_limit.c', include_directories: inc, dependencies: harness_dep)
 congestion = executable('congestion', 'congestion.c', include_directories: inc, dependencies: [shared_client, harness_dep])
+aead_limit = executable('aead_limit', 'aead_limit.c', include_directories: inc, dependencies: quic_dep)
 balance_farm = executable('balance_farm', 'balance_farm.c', include_directories: inc, dependencies: farm_dep)
 forward_limit = executable('forward_limit', 'forward_limit.c', include_directories: inc, dependencies: rpc_harness_dep)
 app_limit = executable('app_limit', 'app_limit.c', include_directories: inc, dependencies: [rpc_harness_dep, app_dep])

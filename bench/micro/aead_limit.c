@@ -1,0 +1,57 @@
+/* bench/micro/aead_limit.c: how much payload one core could move if it did nothing but AES-128-GCM.
+ * It calls the cipher's functions that a node uses, on one datagram that stays in the cache. */
+#include "quic/crypto/imb.h"
+
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#define PAYLOAD_BYTES 1400
+#define HEADER_BYTES  20
+#define BATCH         1000 /* datagrams between two readings of the clock */
+#define MEASURE_NS    3e7
+
+static double cpu_ns(void) {
+  struct timespec ts;
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &ts);
+  return (double)ts.tv_sec * 1e9 + (double)ts.tv_nsec;
+}
+
+static double ns_per_datagram(aes_gcm_enc_dec_t cipher, const struct gcm_key_data *key) {
+  _Alignas(64) uint8_t in[PAYLOAD_BYTES] = { 0 }, out[PAYLOAD_BYTES];
+  const uint8_t nonce[16] = { 0 }, header[HEADER_BYTES] = { 0 };
+  uint8_t tag[16];
+  struct gcm_context_data ctx;
+  const double start_ns = cpu_ns();
+  for (uint32_t count = BATCH;; count += BATCH) {
+    for (int i = 0; i < BATCH; i++)
+      cipher(key, &ctx, out, in, sizeof(in), nonce, header, sizeof(header), tag, sizeof(tag));
+    const double took_ns = cpu_ns() - start_ns;
+    if (took_ns >= MEASURE_NS)
+      return took_ns / count;
+  }
+}
+
+int main(int argc, char **argv) {
+  if (argc > 1) {
+    puts("usage: aead_limit\n\n"
+         "Prints as JSON the Gbit/s that AES-128-GCM alone allows on one core, in datagrams\n"
+         "of 1,400 bytes: for receiving, and for an echo, which also encrypts each byte.\n\n"
+         "example: taskset -c 0 build/release/bench/micro/aead_limit");
+    return strcmp(argv[1], "--help") == 0 ? 0 : 2;
+  }
+  const struct rn_imb *imb = rn_imb();
+  if (imb == NULL) {
+    (void)fputs("aead_limit: this processor lacks AES-NI\n", stderr);
+    return 1;
+  }
+  const uint8_t secret[16] = { 1 };
+  _Alignas(64) struct gcm_key_data key;
+  imb->gcm_pre[0](secret, &key);
+  const double encrypt_ns = ns_per_datagram(imb->gcm_enc[0], &key);
+  const double decrypt_ns = ns_per_datagram(imb->gcm_dec[0], &key);
+  printf("{\"receive_gbit_per_s\": %.2f, \"echo_gbit_per_s\": %.2f}\n",
+         8 * PAYLOAD_BYTES / decrypt_ns, 8 * PAYLOAD_BYTES / (decrypt_ns + encrypt_ns));
+  return 0;
+}
