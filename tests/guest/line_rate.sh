@@ -21,6 +21,6 @@ echo 256 >/proc/sys/vm/nr_hugepages
 bench/line-rate --device nic:far --peer-device nic:near --rounds 1 --seconds 3 >"$work/table" 2>"$log"
 same 'bench/line-rate ends' $? 0
 sed 's/^/# /' "$work/table"
-same 'it has all layers' "$(grep -cE '^\| [^|]* frames \| (wire|testpmd|our port|calls)' "$work/table")" 8
+same 'it has all layers' "$(grep -cE '^\| [^|]* frames \| (wire|testpmd|our port|calls)' "$work/table")" 11
 check 'and the speed of the wire' grep -q '| 64 B frames | wire | | 1.49 M' "$work/table"
 [ "$failures" = 0 ]
