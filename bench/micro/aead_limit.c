@@ -2,6 +2,7 @@
  * It calls the cipher's functions that a node uses, on one datagram that stays in the cache. */
 #include "quic/crypto/imb.h"
 
+#include <math.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,27 +11,29 @@
 #define PAYLOAD_BYTES 1400
 #define HEADER_BYTES  20
 #define BATCH         1000 /* datagrams between two readings of the clock */
-#define MEASURE_NS    3e7
+#define BATCHES       60
 
-static double cpu_ns(void) {
+static double now_ns(void) {
   struct timespec ts;
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &ts);
+  clock_gettime(CLOCK_MONOTONIC, &ts);
   return (double)ts.tv_sec * 1e9 + (double)ts.tv_nsec;
 }
 
+/* Of the fastest batch: other work on the machine must not lower the limit. */
 static double ns_per_datagram(aes_gcm_enc_dec_t cipher, const struct gcm_key_data *key) {
   _Alignas(64) uint8_t in[PAYLOAD_BYTES] = { 0 }, out[PAYLOAD_BYTES];
   const uint8_t nonce[16] = { 0 }, header[HEADER_BYTES] = { 0 };
   uint8_t tag[16];
   struct gcm_context_data ctx;
-  const double start_ns = cpu_ns();
-  for (uint32_t count = BATCH;; count += BATCH) {
+  double least_ns = INFINITY;
+  for (int batch = 0; batch < BATCHES; batch++) {
+    const double start_ns = now_ns();
     for (int i = 0; i < BATCH; i++)
       cipher(key, &ctx, out, in, sizeof(in), nonce, header, sizeof(header), tag, sizeof(tag));
-    const double took_ns = cpu_ns() - start_ns;
-    if (took_ns >= MEASURE_NS)
-      return took_ns / count;
+    const double took_ns = now_ns() - start_ns;
+    least_ns = took_ns < least_ns ? took_ns : least_ns;
   }
+  return least_ns / BATCH;
 }
 
 int main(int argc, char **argv) {

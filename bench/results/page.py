@@ -7,8 +7,10 @@ from figures import Figure, count, spread, time_of
 from targets import claims, octets, percent, targets
 
 NAMES = {"node": "this node", "published": "Rust crate", "s2n-quic": "s2n-quic alone", "grpc": "gRPC C++, TLS", "forwarded": "through our director", "quic": "QUIC and TLS",
-         "calls": "with RPC", "straight": "worker alone", "beside": "worker beside its client"}
+         "calls": "with RPC", "straight": "worker alone", "beside": "worker beside its client", "jumbo": "this node, MTU 9000", "earlier": "earlier build",
+         "aead": "AES-GCM alone"}
 BUSY = "this node, busy time"
+DASHED = ("forwarded", "jumbo")  # in the colour of the node
 
 # ---- plots ----
 
@@ -22,6 +24,7 @@ PLOTS = (
     ("Calls per core and second, by calls in flight", "calls in flight on one connection", "outstanding", PER_CORE, short, short, count, False),
     ("Calls per core and second, by connections", "connections, 16 calls in flight on each", "connections", PER_CORE, short, short, count, False),
     ("Calls per core and second, by size", "bytes of the request, and of the answer", "payloads", PER_CORE, short, short, count, False),
+    ("Gbit/s of payload per core, by size", "bytes of the request, and of the answer", "payloads", [(who, "gbit_per_core", NAMES[who]) for who in ("jumbo", *PEERS)], short, short, count, False),
     ("Calls a second, by workers", "workers of one director, all on the same cores", "guide",
      [("forwarded", "rps", "this node, through its director"), ("node", "rps", "this node, called directly"), ("published", "rps", "Rust crate, called directly")], short, short, count, True),
 )
@@ -31,9 +34,9 @@ def series(cases, wanted):
     """Yields the series for charts.lines. The name of a case gives its x value: "16", or
     "4 workers"."""
     for who, figure, name in wanted:
-        places = [(float(case.removesuffix(" workers")), ways[who]) for case, ways in cases.items() if case.removesuffix(" workers").isdigit() and who in ways]
+        places = [(float(case.removesuffix(" workers")), ways[who]) for case, ways in cases.items() if case.removesuffix(" workers").isdigit() and ways.get(who, {}).get(figure, {}).get("min")]
         if places:
-            yield "node" if who == "forwarded" else who, name, name == BUSY or who == "forwarded", sorted((x, Figure(**m[figure])) for x, m in places)
+            yield "node" if who in DASHED else who, name, name == BUSY or who in DASHED, sorted((x, Figure(**m[figure])) for x, m in places)
 
 
 def legend(all_series):
@@ -50,7 +53,7 @@ def plots(medians):
 
 # title, part, case
 BARS = (("Calls per core and second, 64 at a time", "outstanding", "64"), ("Items of a stream per core and second", "streams", "256"),
-        ("Handshakes per core and second", "handshakes", "16"))
+        ("Handshakes per core and second", "handshakes", "16"), ("Calls per core and second, 1,000 clients", "clients", "1000"))
 
 
 def bars(medians):
@@ -68,9 +71,10 @@ def bars(medians):
 
 # For each figure: the title of its column, and the function that formats a value.
 COLUMNS = {
+    "gbit_per_s": ("Gbit/s", count), "gbit_per_core": ("Gbit/s per core", count), "aead_pct": ("of AES-GCM alone", percent), "beside_per_s": ("large calls a second", count),
     "rps": ("per second", count), "rps_per_core": ("per core", count), "rps_per_busy_core": ("per busy core", count), "p50_us": ("p50", time_of), "p99_us": ("p99", time_of),
     "p999_us": ("p99.9", time_of), "errors": ("errors", "{:.0f}".format), "cpu_pct": ("server's core", percent), "busy_pct": ("busy", percent), "client_cpu_pct": ("client's core", percent),
-    "busy_ns": ("busy time", "{:.0f} ns".format), "by_application_ns": ("by an application", "{:.0f} ns".format), "application_pct": ("against built-in", percent),
+    "client_busy_pct": ("client busy", percent), "busy_ns": ("busy time", "{:.0f} ns".format), "by_application_ns": ("by an application", "{:.0f} ns".format), "application_pct": ("against built-in", percent),
     "added_p50_us": ("it adds, p50", time_of), "added_p99_us": ("it adds, p99", time_of),
     "bytes_each": ("memory", octets), "worker_mb": ("a worker's memory", "{:.0f} MB".format),
 }
@@ -89,8 +93,8 @@ def figures(cases):
     return table(["load", "server", *(COLUMNS[k][0] for k in shown)], rows)
 
 
-def aims(medians):
-    for row in targets(medians):
+def aims(found):
+    for row in targets(found["medians"], found["left_out"]):
         yield [escape(row["what"]), row["found"] or f'<small>bench/run --only {row["part"]}</small>', row["aim"], f'<b class="{row["met"] or "open"}">{row["met"] or "not measured"}</b>']
 
 
@@ -100,7 +104,8 @@ LEFT_OUT = (
     "Network cards, wires and lost packets: client and server are on one machine, joined by a virtual link, each with a core of its own. Clusters share all cores with their clients.",
     "How calls are spread over time within a cluster: where clients call several workers, latencies are the means of the workers', weighted by calls.",
     "What the kernel does for a server while its client's process runs, such as delivery over the virtual link. It is in no server's processor time.",
-    "gRPC has its own client. So its figures stand beside the others, and no ratio is made of them. All others are called by the same client, rpcnet-bench.",
+    "gRPC has its own client. So a ratio to it compares whole stacks. All others are called by the same client, rpcnet-bench, with a UDP port for each connection.",
+    "Headers: Gbit/s count the payload, in one direction. The limit of AES-GCM alone is the median of its rounds in the whole run, on datagrams of 1,400 bytes.",
     "A node polls while it waits, which counts as processor time. Busy time counts only the turns that found work: it shows what a core can do when its clients are fast enough.",
 )
 
@@ -125,7 +130,7 @@ def failures(medians):
 
 def page(found):
     medians = found["medians"]
-    left_out = [escape(text) for text in LEFT_OUT] + [f'<b>{escape(one["what"])}</b>: {escape(one["why"])}' for one in found["left_out"]] + list(failures(medians))
+    left_out = [escape(text) for text in LEFT_OUT] + [f'<b>{escape(one["what"])}</b>: {"failed: " if one.get("failed") else ""}{escape(one["why"])}' for one in found["left_out"]] + list(failures(medians))
     parts = "".join(f"<details><summary>{escape(part)}</summary>{figures(cases)}</details>" for part, cases in medians.items())
     style = (Path(__file__).parent / "page.css").read_text(encoding="utf-8")
     return f"""<!doctype html>
@@ -139,7 +144,7 @@ def page(found):
 <main>
 <section class="plots">{"".join(bars(medians))}{"".join(plots(medians))}</section>
 <h2>Targets</h2>
-{table(["what", "measured", "target", ""], aims(medians), "stack")}
+{table(["what", "measured", "target", ""], aims(found), "stack")}
 <h2>What the Rust crate's guide claims</h2>
 {table(["what", "the guide", "Rust cluster here", "ours, called directly", "through our director"], [[escape(what), escape(claim), *ways] for what, claim, ways in claims(medians)], "stack")}
 <h2>What this leaves out</h2>

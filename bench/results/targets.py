@@ -5,19 +5,37 @@ from typing import Callable
 
 from figures import Figure, count, spread, time_of
 
+PEERS = {"published": "the Rust crate", "s2n-quic": "s2n-quic", "grpc": "gRPC"}
+SIZES = {"32": "32 B", "1000": "1 KB", "10000": "10 KB", "100000": "100 KB", "1000000": "1 MB"}
+
 
 class Found:
     """The medians of a run of bench/run."""
 
     def __init__(self, medians):
         self.medians = medians
+        self.asked = []  # (part, case, who) of each figure so far
 
     def __call__(self, part, case, who, figure):
         """KeyError: it was not measured."""
+        self.asked.append((part, case, who))
         return Figure(**self.medians[part][case][who][figure])
 
     def ratio(self, part, case, figure, ours="node", theirs="published"):
         return self(part, case, ours, figure) / self(part, case, theirs, figure)
+
+    def against_best(self, size):
+        """Calls per CPU second, as a multiple of the fastest peer's. Only the Rust crate may be missing:
+        it answers no large call within a round."""
+        peers = [who for who in PEERS if who != "published" or who in self.medians["payloads"][size]]
+        return min((replace(self.ratio("payloads", size, "rps_per_core", theirs=who), of=PEERS[who]) for who in peers), key=lambda f: f.median)
+
+    def slowest_size(self, theirs):
+        """The lowest rate of the published client by the wall clock, as a multiple of that with another server."""
+        return min((replace(self.ratio("crate_sizes", size, "rps", theirs=theirs), of=name) for size, name in SIZES.items()), key=lambda f: f.median)
+
+    def between(self, part, case, other, figure):
+        return self(part, case, "node", figure) / self(part, other, "node", figure)
 
     def worst(self, *parts):
         """The highest latency, as a multiple of the published server's at the same load."""
@@ -41,16 +59,16 @@ class Target:
     show: Callable  # formats a value
     part: str  # of bench/run
     value: Callable  # Found -> Figure
+    stretch: float = 0  # a harder bound that is hoped for; 0: none
 
 
 def times(x):
-    if x < 1 or round(x, 1) == round(x) > x:  # a near miss must not read as the target
-        return f"{x:.2f}x"
-    return f"{x:.1f}".removesuffix(".0") + "x"
+    digits = 2 if x < 4 or round(x, 1) == round(x) > x else 1  # a near miss must not read as the target
+    return f"{x:.{digits}f}".rstrip("0").removesuffix(".") + "x"
 
 
 def percent(x):
-    return f"{x:.0f} %"
+    return f"{x:.1f}".removesuffix(".0") + " %"
 
 
 def nanoseconds(x):
@@ -64,10 +82,32 @@ def octets(x):
 AT_MOST, AT_LEAST = "at most", "at least"
 FULL = ("guide", "3 workers", "forwarded")
 OFFERED = ("guide", "3 workers, 172,000 calls/s", "forwarded")
+RIVALS = {"earlier": "the earlier build", "published": "the Rust server"}
 
 TARGETS = (
+    Target("64 calls at a time: calls per CPU second, against the Rust server", AT_LEAST, 8, times, "outstanding", lambda f: f.ratio("outstanding", "64", "rps_per_core"), 12),
+    *(Target(f"{SIZES[size]}: calls per CPU second, against the best peer", AT_LEAST, bound, times, "payloads", lambda f, size=size: f.against_best(size), stretch)
+      for size, bound, stretch in (("1000", 2.2, 4), ("10000", 1.8, 3), ("100000", 1.4, 2), ("1000000", 1.3, 2))),
+    Target("100 KB at MTU 9000: calls per CPU second, against s2n-quic at MTU 1500", AT_LEAST, 3.5, times, "payloads",
+           lambda f: f.ratio("payloads", "100000", "rps_per_core", "jumbo", "s2n-quic"), 5),
+    Target("100 KB over vhost_user at MTU 1500: share of the AES-GCM limit", AT_LEAST, 25, percent, "vhost_user", lambda f: f("vhost_user", "16, 100 KB", "node", "aead_pct"), 40),
+    Target("100 KB over vhost_user at MTU 9000: share of the AES-GCM limit", AT_LEAST, 45, percent, "vhost_user", lambda f: f("vhost_user", "16, 100 KB", "jumbo", "aead_pct"), 65),
+    Target("1,000 clients with one call each: calls per CPU second, against s2n-quic", AT_LEAST, 2.2, times, "clients",
+           lambda f: f.ratio("clients", "1000", "rps_per_core", theirs="s2n-quic"), 4),
+    Target("1,000 clients forwarded to 10 workers: calls per CPU second of the director, against the earlier build", AT_LEAST, 1.6, times, "forwarding",
+           lambda f: f.ratio("forwarding", "1000", "rps_per_core", theirs="earlier"), 2.5),
+    *(Target(f"open loop at {rate:,} calls a second: p99, against the Rust server", AT_MOST, 1, times, "load", lambda f, rate=rate: f.ratio("load", str(rate), "p99_us"), 0.5)
+      for rate in (1000, 10_000)),
+    Target("10,000 calls a second beside a busy program: p50, against the Rust server", AT_MOST, 1.5, times, "neighbour", lambda f: f.ratio("neighbour", "10000", "p50_us"), 1),
+    Target("full handshakes per CPU second, against the Rust server", AT_LEAST, 0.7, times, "handshakes", lambda f: f.ratio("handshakes", "16", "rps_per_core"), 1),
+    Target("calls of 10 MB: CPU time for each byte, against calls of 1 MB", AT_MOST, 1.3, times, "growth", lambda f: f.between("growth", "1000000", "10000000", "gbit_per_core")),
+    Target("10,000 clients: CPU time for each call, against 1,000 clients", AT_MOST, 1.3, times, "clients", lambda f: f.between("clients", "1000", "10000", "rps_per_core")),
+    Target("10,000 clients: memory for each connection, against 1,000 clients", AT_MOST, 1.3, times, "clients", lambda f: f.between("clients", "10000", "1000", "bytes_each")),
+    Target("32 B beside calls of 1 MB on one connection: p99, against the earlier build", AT_MOST, 1, times, "mixed", lambda f: f.ratio("mixed", "1000000", "p99_us", theirs="earlier")),
+    *(Target(f"Rust client, {name}: calls per CPU second, against {rival}", AT_LEAST, 1, times, "crate_sizes",
+             lambda f, size=size, who=who: f.ratio("crate_sizes", size, "rps_per_core", theirs=who)) for who, rival in RIVALS.items() for size, name in SIZES.items()),
+    *(Target(f"Rust client, the worst size: calls a second, against {rival}", AT_LEAST, 1, times, "crate_sizes", lambda f, who=who: f.slowest_size(who)) for who, rival in RIVALS.items()),
     Target("64 calls at a time: calls per busy second, against the Rust server", AT_LEAST, 10, times, "outstanding", lambda f: f.ratio("outstanding", "64", "rps_per_busy_core")),
-    Target("64 calls at a time: calls per CPU second, against the Rust server", AT_LEAST, 8, times, "outstanding", lambda f: f.ratio("outstanding", "64", "rps_per_core")),
     Target("64 calls at a time over vhost_user: calls per busy second, against the Rust server", AT_LEAST, 15, times, "vhost_user",
            lambda f: f("vhost_user", "64", "node", "rps_per_busy_core") / f("outstanding", "64", "published", "rps_per_core")),
     Target("worst p50 or p99 of all loads, against the Rust server", AT_MOST, 1, times, "outstanding", lambda f: f.worst("outstanding", "connections", "payloads", "load", "streams")),
@@ -100,19 +140,24 @@ TARGETS = (
 )
 
 
-def targets(medians):
-    """Yields for each target its aim and the measured value, as text, and whether it is met. found
-    and met are None if the target was not measured."""
-    found = Found(medians)
+def targets(medians, left_out=()):
+    """Yields for each target its aim and the measured value, as text, and its verdict: met, missed, or
+    failed if a load that it needs gave no figure. found and met are None if the target was not measured.
+    from: the (part, case, who) of the figures behind a value."""
+    failed = {one["what"] for one in left_out if one.get("failed")}
     for t in TARGETS:
-        row = {"what": t.what, "aim": f"{t.order} {t.show(t.bound)}", "part": t.part, "found": None, "met": None}
+        found = Found(medians)
+        row = {"what": t.what, "aim": f"{t.order} {t.show(t.bound)}" + (f", stretch {t.show(t.stretch)}" if t.stretch else ""), "part": t.part, "found": None, "met": None}
         try:
             value = t.value(found)
         except (KeyError, ValueError):  # ValueError: max() of no values
-            yield row
+            causes = {t.part, *(name for key in found.asked[-1:] for name in (", ".join(key), key[2]))}
+            yield {**row, "met": "failed" if causes & failed else None}
             continue
         good = value.median >= t.bound if t.order == AT_LEAST else value.median <= t.bound
-        yield {**row, "found": spread(vars(value), t.show) + (f", {value.of}" if value.of else ""), "met": "met" if good else "missed"}
+        flawed = any(f"{part}, {case}, {who}" in failed or medians[part][case][who].get("errors", {}).get("max") for part, case, who in found.asked)
+        texts = (spread(vars(value), t.show), value.of, "some calls or rounds failed" if flawed else "")
+        yield {**row, "found": ", ".join(filter(None, texts)), "met": "met" if good else "missed", "from": found.asked}
 
 
 # ---- the published crate's guide ----

@@ -31,9 +31,11 @@ class Farm:
             for i, core in enumerate(workers):
                 tags = {"role": "worker" if i in behind else "apart"}
                 self.workers.append(self.world.add(f"worker{i}", limits=None, cluster={"enabled": True, "tags": tags, "seeds": seeds}, lcores={"cores": [core], "idle": idle}))
-                self.workers[-1].start()
+                self.workers[-1].launch()
+            for worker in self.workers:
+                worker.wait_ready(30)
             self.client = self.world.place()
-            until(lambda: len(self.chosen()) == len(behind), 15, lambda: f"the director knows its workers:\n{self.director.log()}")
+            until(lambda: len(self.chosen()) == len(behind), 30, lambda: f"the director knows its workers:\n{self.director.log()}")
         except BaseException:
             self.world.close()
             raise
@@ -54,14 +56,16 @@ class Farm:
         (result,), cpu, (before, after, took) = sampled([command], warmup_s, seconds, all_pids, lambda: [counters(n)[0] for n in watched])
         return result, [used(*of_node, took) for of_node in zip(cpu, before, after)]
 
-    def called(self, way, seconds, *args):
+    def called(self, way, seconds, *args, warmup_s=WARMUP_S):
         """Measures one round of a farm with the workers [0, 1]. The director knows only the second
         worker, which shares the client's core. way: the client calls the first worker (straight),
         the second worker (beside), or the second worker through the director (forwarded)."""
         alone, beside, *_ = self.workers
         watched = {"straight": [alone], "beside": [beside], "forwarded": [self.director, beside]}[way]
-        result, nodes = self.measure(watched[0], watched, WARMUP_S, seconds, *args)
+        result, nodes = self.measure(watched[0], watched, warmup_s, seconds, *args)
         called, rps = nodes[0], result["rps"]
+        if rps == 0:
+            sys.exit(f"no call was answered within {seconds:.1f} s, and {result['errors']} failed")
         return {
             "rps": rps, "p50_us": result["p50_us"], "p99_us": result["p99_us"], "errors": result["errors"], "client_cpu_pct": result["client_cpu_pct"],
             "cpu_pct": round(called["cpu"] * 100, 1), "rps_per_core": round(rps / called["cpu"]), "busy_pct": round(called["busy"] * 100, 1),

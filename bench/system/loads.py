@@ -32,7 +32,7 @@ class Load:
     def settle_s(self):
         """Time from the last handshake until calls go at their rate. It grows with what is in flight."""
         calls = self.connections * (1 if self.rate else self.outstanding)
-        return WARMUP_S + min(calls / 10_000 + (calls * self.payload + 4 * self.beside) / 100e6, 0.7)
+        return WARMUP_S + self.connections / 10_000 + min(calls / 20_000 + (calls * self.payload + 4 * self.beside) / 100e6, 0.5)
 
 
 # ---- clients: the commands that put a load on an address for some seconds ----
@@ -78,6 +78,7 @@ def measure(server, load, seconds, client=None, shares_core=False, at_edge=lambd
     command = ["ip", "netns", "exec", "rnvsc", "taskset", "-c", ",".join(map(str, cores)), *client(server.build, server.work, f"{server.addr}:8080", load, seconds)]
     (result,), (cpu,), (busy0, busy1, took_s) = sampled([command + server.client_args()], load.settle_s(), seconds, [pids], busy_s)
     wait_until_idle(pids)
+    result["rps"] = result["calls"] / seconds  # the client rounds it, and large calls are few
     if result["rps"] == 0:
         sys.exit(f"no call was answered within {seconds:.1f} s" + (f", and {result['errors']} failed" if result["errors"] else ""))
     beside = {"beside_per_s": result["beside_calls"] / seconds} if load.beside else {}
@@ -94,7 +95,7 @@ def wait_until_idle(pids):
 
 
 def of_client(result):
-    return {k: result[k] for k in ("rps", "p50_us", "p99_us", "p999_us", "errors", "client_cpu_pct")}
+    return {k: result[k] for k in ("rps", "p50_us", "p99_us", "p999_us", "errors", "client_cpu_pct", "client_busy_pct") if k in result}
 
 
 def of_server(rps, cpu, busy):

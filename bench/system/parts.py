@@ -1,6 +1,7 @@
 """What bench/run measures. A part is a generator: it sets up servers, and yields for each case
 (its name, {name: a function that measures one round}). The functions of a case are called in turn,
-and each returns figures by name. When the generator ends, its servers end."""
+and each returns figures by name. Cases that must take turns with each other are yielded together, as
+(None, {(case, name): function}). When the generator ends, its servers end."""
 import contextlib
 import json
 import os
@@ -11,30 +12,35 @@ from functools import partial
 from pathlib import Path
 
 from figures import medians
-from loads import Load, crate_client, measure, rpcnet_bench
-from ports import Generator, Link, Receiver
-from servers import Grpc, Node, Plain, Published, memory_bytes, run
+from loads import CRATE_CLIENT, Load, crate_client, measure, rpcnet_bench
+from servers import CROWD_LIMITS, Grpc, Node, Plain, Published, VhostNode, memory_bytes, resident_bytes, run, variant
 
 IDLE_S = 12  # until an idle connection has freed the memory that it does not need
 BUSY_S = 3  # until all calls are in flight
-RECEIVER = 9  # number of the namespace of the node that vhost_user calls
+SIZES = (32, 1000, 10_000, 100_000, 1_000_000)
+
+Earlier = variant(Node, name="earlier")  # of the build that --earlier names
+Jumbo = variant(Node, name="jumbo", mtu=9000)
+VhostJumbo = variant(VhostNode, name="jumbo", mtu=9000)
+Roomy = variant(Node, sections=CROWD_LIMITS)
 
 
 class Bench:
     """What the parts share. found: the rounds so far, by part, case and name. left_out: what could
     not be measured, and why."""
 
-    def __init__(self, build, work, quick, seconds):
+    def __init__(self, build, work, quick, seconds, earlier):
         self.build, self.work, self.quick, self.seconds = build, Path(work), quick, seconds
+        self.earlier, self.cipher_rounds, self.bit_rounds = earlier, [], []
         self.found, self.left_out, self.made = {}, [], {}
         run("ip", "netns", "add", "rnvsc")
 
     def some(self, usual, quick):
         return quick if self.quick else usual
 
-    def leave_out(self, what, why):
-        self.left_out.append({"what": what, "why": str(why)})
-        print(f"bench/run: left out: {what}: {why}", file=sys.stderr, flush=True)
+    def leave_out(self, what, why, failed=True):
+        self.left_out.append({"what": what, "why": " ".join(str(why).split()), "failed": failed})
+        print(f"bench/run: {'failed' if failed else 'left out'}: {what}: {why}", file=sys.stderr, flush=True)
 
     @contextlib.contextmanager
     def servers(self, *kinds):
@@ -42,10 +48,10 @@ class Bench:
         started = []
         try:
             for kind in kinds:
-                if kind.program and not os.access(kind.program, os.X_OK):
+                if (kind.program and not os.access(kind.program, os.X_OK)) or (kind is Earlier and not self.earlier):
                     continue  # bench/run has said why
                 if kind not in self.made:
-                    self.made[kind] = kind(self.work, self.build, len(self.made))
+                    self.made[kind] = kind(self.work, self.earlier if kind is Earlier else self.build, len(self.made))
                 try:
                     self.made[kind].start()
                     started.append(self.made[kind])
@@ -57,8 +63,54 @@ class Bench:
             for server in started:
                 server.stop()
 
-    def calls(self, servers, load, client=None):
-        return {s.name: partial(measure, s, load, self.seconds, client) for s in servers}
+    def call(self, server, load, client=None, longer=1, **more):
+        """One round. longer: its length, as a multiple of the usual one. A server is started again after a
+        failure, so that the next load finds it sound."""
+        try:
+            return measure(server, load, longer * self.seconds, client or (self.our_client if server.name == "earlier" else None), **more)
+        except (Exception, SystemExit):
+            server.restart()
+            raise
+
+    def our_client(self, _, *args):
+        return rpcnet_bench(self.build, *args)
+
+    def calls(self, servers, load, client=None, longer=1):
+        return {s.name: partial(self.call, s, load, client, longer) for s in servers}
+
+    def in_bits(self, payload, ways, limit="echo"):
+        """Adds the payload's Gbit/s to the figures of each way. AES-GCM alone takes the first turn of each
+        round, on the server's core."""
+        def cipher():
+            self.cipher_rounds.append(json.loads(run("taskset", "-c", "0", f"{self.build}/bench/micro/aead_limit", stdout=subprocess.PIPE).stdout))
+            return {"gbit_per_core": self.cipher_rounds[-1][f"{limit}_gbit_per_s"]}
+
+        def one(way):
+            figures = way()
+            figures["gbit_per_s"], figures["gbit_per_core"] = (figures[k] * payload * 8 / 1e9 for k in ("rps", "rps_per_core"))
+            self.bit_rounds.append((figures, f"{limit}_gbit_per_s"))
+            return figures
+
+        return {"aead": cipher, **{name: partial(one, way) for name, way in ways.items()}}
+
+    def share_cipher_limit(self):
+        """Gives each round of in_bits its share of the AES-GCM limit, and returns that limit. It is the
+        median of the whole run: on a virtual machine a single round of the cipher can be half as fast."""
+        if not self.cipher_rounds:
+            return {}
+        limits = medians(self.cipher_rounds)
+        for figures, limit in self.bit_rounds:
+            figures["aead_pct"] = 100 * figures["gbit_per_core"] / limits[limit]["median"]
+        return limits
+
+
+def in_turn(cases):
+    """What a part yields for cases that take turns with each other."""
+    return None, {(case, name): way for case, ways in cases.items() for name, way in ways.items()}
+
+
+def without(servers, *names):
+    return [s for s in servers if s.name not in names]
 
 
 # ---- one server, called by a client on another core ----
@@ -67,22 +119,73 @@ class Bench:
 def outstanding(b):
     """calls in flight on one connection"""
     with b.servers(Node, Published, Plain, Grpc) as servers:
-        for n in b.some((1, 4, 16, 64, 256), (1, 16, 64)):
+        for n in b.some((1, 8, 64, 256), (1, 64)):
             yield str(n), b.calls(servers, Load(outstanding=n))
 
 
 def connections(b):
     """connections, 16 calls in flight on each"""
-    with b.servers(Node, Published, Plain, Grpc) as servers:
-        for n in b.some((1, 4, 16, 100, 1000), (1, 100, 1000)):
-            yield str(n), b.calls(servers, Load(connections=n, outstanding=16))
+    with b.servers(Node, Published) as servers:
+        yield in_turn({str(n): b.calls(servers, Load(connections=n, outstanding=16)) for n in b.some((1, 16, 1000), (1, 16))})
+
+
+def clients(b):
+    """many clients with one call each, and the memory that each takes"""
+    def one(server, count):
+        # A new server has no memory of earlier rounds. A few calls then touch what it needs only once.
+        server.restart()
+        measure(server, Load(), 0.1)
+        pids = server.pids()
+        held = [resident_bytes(pids)]
+        try:
+            figures = measure(server, Load(connections=count, outstanding=1), b.seconds * (2 if count <= 1000 else 4), at_edge=lambda: held.append(resident_bytes(pids)))
+        finally:
+            server.stop()  # connections whose close was lost would keep it busy
+        return {**figures, "bytes_each": (held[-1] - held[0]) / count}
+
+    with b.servers(Roomy, Plain, Published) as servers:
+        called = {1000: servers, 10_000: b.some(without(servers, "published"), [])}
+        yield in_turn({str(n): {s.name: partial(one, s, n) for s in some} for n, some in called.items()})
 
 
 def payloads(b):
-    """bytes of a call, 16 calls in flight"""
-    with b.servers(Node, Published, Plain, Grpc) as servers:
-        for n in b.some((32, 1000, 10_000, 100_000, 1_000_000), (32, 1000, 100_000)):
-            yield str(n), b.calls(servers, Load(payload=n, outstanding=16))
+    """bytes of a call, 16 calls in flight; large calls also at an MTU of 9000"""
+    with b.servers(Node, Jumbo, Plain, Grpc, Published) as servers:
+        for n in b.some(SIZES, (1000, 100_000)):
+            called = servers if n >= 100_000 else without(servers, "jumbo")
+            # Large calls tend to end together, so a short round would count them badly.
+            yield str(n), b.in_bits(n, b.calls(called, Load(payload=n, outstanding=16), longer=3 if n > 100_000 else 1))
+
+
+def upload(b):
+    """large requests with answers of 8 bytes, 16 in flight"""
+    with b.servers(Node, Jumbo, Published) as servers:
+        yield "100000", b.in_bits(100_000, b.calls(servers, Load(payload=100_000, outstanding=16, method="compute")), "receive")
+
+
+def growth(b):
+    """calls of 1 MB and of 10 MB, two in flight"""
+    with b.servers(Node) as servers:
+        yield in_turn({str(n): b.in_bits(n, b.calls(servers, Load(payload=n, outstanding=2), longer=longer)) for n, longer in ((1_000_000, 2), (10_000_000, 4))})
+
+
+def mixed(b):
+    """1,000 small calls a second, beside calls of 1 MB on the same connection"""
+    with b.servers(Node, Earlier) as servers:
+        yield "1000000", b.calls(servers, Load(outstanding=1024, rate=1000, beside=1_000_000), longer=2)
+
+
+def open_load(rate):
+    return Load(connections=4, outstanding=1024, rate=rate)
+
+
+def neighbour(b):
+    """an open loop, while a program that never sleeps shares the server's core"""
+    with b.servers(Node, Published) as servers, subprocess.Popen(["taskset", "-c", "0", "sh", "-c", "while kill -0 $PPID; do :; done"]) as busy:
+        try:
+            yield "10000", b.calls(servers, open_load(10_000), longer=2)
+        finally:
+            busy.kill()
 
 
 def load(b):
@@ -92,10 +195,11 @@ def load(b):
         peak = {name: medians(rounds)["rps"]["median"] for name, rounds in b.found["load"]["peak"].items()}
 
         def offered(rates):
-            return {s.name: partial(measure, s, Load(connections=4, outstanding=1024, rate=rates[s.name]), b.seconds) for s in servers if s.name in rates}
+            # A p99 needs at least 1,000 calls.
+            return {s.name: partial(b.call, s, open_load(rates[s.name]), longer=2 if rates[s.name] <= 1000 else 1) for s in servers if s.name in rates}
 
-        yield "70 % of peak", offered({name: round(0.7 * most) for name, most in peak.items()})
-        for rate in b.some((1000, 10_000, 50_000, 100_000, 200_000, 400_000, 800_000), (2000, 10_000, 50_000, 200_000)):
+        yield "70 % of peak", offered({name: round(0.7 * most) for name, most in peak.items() if name in ("node", "published")})
+        for rate in b.some((1000, 10_000, 50_000, 200_000), (1000, 10_000)):
             able = {name: rate for name, most in peak.items() if rate < most}
             if able:
                 yield str(rate), offered(able)
@@ -117,7 +221,7 @@ def resumption(b):
     """handshakes with and without a session ticket, 16 at a time"""
     with b.servers(Node) as servers:
         for node in servers:
-            yield "16", {name: partial(measure, node, Load(connections=16, kind="handshakes", resume=name == "resumed"), b.seconds) for name in ("full", "resumed")}
+            yield "16", {name: partial(b.call, node, Load(connections=16, kind="handshakes", resume=name == "resumed")) for name in ("full", "resumed")}
 
 
 def crate(b):
@@ -128,16 +232,29 @@ def crate(b):
                 yield f"{c}x{n}", b.calls(servers, Load(connections=c, outstanding=n), crate_client)
 
 
+def crate_sizes(b):
+    """calls of the published crate's client, by size"""
+    if not os.access(CRATE_CLIENT, os.X_OK):
+        return
+    with b.servers(Node, Earlier, Published) as servers:
+        for n in b.some(SIZES, (32, 100_000)):
+            # The crate's time grows faster than the size: more large calls would not end within a round.
+            in_flight, longer = {100_000: (4, 1), 1_000_000: (1, 4)}.get(n, (16, 1))
+            yield str(n), b.in_bits(n, b.calls(servers, Load(payload=n, outstanding=in_flight), crate_client, longer))
+
+
 def application(b):
     """the built-in echo, and that of an application on the client's core"""
+    def ways(node, **load):
+        return {who: partial(measure, node, Load(method=method, **load), b.seconds, shares_core=True) for who, method in (("built-in", "echo"), ("application", "app.echo"))}
+
     with b.servers(Node) as (node,):
         env = {**os.environ, "RPCNET_APP_SOCKET": f"{node.node.directory}/run/app.sock"}
         with subprocess.Popen(["taskset", "-c", "1", f"{b.build}/bench/echo-app"], env=env) as app:
             try:
                 node.wait_for(lambda: "app.echo" in json.dumps(node.ask("apps")))
-                for c in (1, 16):
-                    yield f"{c}x64", {who: partial(measure, node, Load(connections=c, method=method), b.seconds, shares_core=True)
-                                      for who, method in (("built-in", "echo"), ("application", "app.echo"))}
+                yield "1x64", ways(node)
+                yield "1x16, 100 KB", b.in_bits(100_000, ways(node, outstanding=16, payload=100_000))
             finally:
                 app.kill()
 
@@ -149,10 +266,10 @@ class TwoLcores(Node):
 def lcores(b):
     """one lcore and two, 16 connections"""
     if os.cpu_count() < 4:
-        b.leave_out("two lcores", f"they and their client need 4 cores, and there are {os.cpu_count()}")
+        b.leave_out("two lcores", f"they and their client need 4 cores, and there are {os.cpu_count()}", failed=False)
         return
     with b.servers(Node, TwoLcores) as servers:
-        # The kernel chooses an lcore by the client's port, and each thread has its own port.
+        # The kernel chooses an lcore by the client's port.
         yield "16x64", b.calls(servers, Load(connections=16, threads=8))
 
 
@@ -210,27 +327,17 @@ def memory(b):
 
 def vhost_user(b):
     """calls over shared memory, as between virtual machines"""
-    receiver = Receiver(b.work, b.build, RECEIVER)
-    generator = Generator(b.build, receiver, 1)
-    generator.link = receiver.link = Link("vhost_user", b.work / "port.sock")
-    receiver.begin("node")
-
-    def one(n):
-        client, node = generator.calls(b.seconds, "throughput", "--outstanding", str(n))
-        return {**{k: client[k] for k in ("rps", "p50_us", "p99_us", "errors")}, "rps_per_busy_core": 1e9 * node["calls"] / node["busy_ns"]}
-
-    try:
+    with b.servers(VhostNode, VhostJumbo) as servers:
         for n in (1, 64):
-            yield str(n), {"node": partial(one, n)}
-    finally:
-        receiver.stop()
+            yield str(n), b.calls(without(servers, "jumbo"), Load(outstanding=n))
+        yield "16, 100 KB", b.in_bits(100_000, b.calls(servers, Load(payload=100_000, outstanding=16), longer=2))
 
 
 def limits(b):
     """our own code without a network, in memory"""
     def said(name, n, *more):
-        command = ["taskset", "-c", "0,1" if name == "app_limit" else "0", f"{b.build}/bench/micro/{name}", "--json", "--rounds", "1", "--seconds", str(b.seconds), *more, str(n)]
-        return json.loads(subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout)
+        command = ["taskset", "-c", "0,1" if name == "app_limit" else "0", f"{b.build}/bench/micro/{name}", "--json", "--rounds", "1", "--seconds", str(b.seconds / 2), *more, str(n)]
+        return json.loads(subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=60 + 10 * b.seconds).stdout)
 
     def busy(name, n):
         return {"busy_ns": said(name, n)[0]["ns_per_call"]}
@@ -240,20 +347,31 @@ def limits(b):
         return {"busy_ns": found["builtin_ns"], "by_application_ns": found["app_ns"], "application_pct": found["share_pct"],
                 "added_p50_us": found["added_p50_ns"] / 1e3, "added_p99_us": found["added_p99_ns"] / 1e3}
 
-    for n in b.some((1, 16, 64, 256), (1, 64)):
+    for n in (1, 64):
         yield str(n), {"quic": partial(busy, "quic_limit", n), "calls": partial(served, n), "forwarded": partial(busy, "forward_limit", n)}
 
 
 # ---- a director ----
 
 
+def through(farm, way, seconds, connections, outstanding, payload=32):
+    return partial(farm.called, way, seconds, "throughput", "--connections", str(connections), "--outstanding", str(outstanding), "--payload", str(payload), "--spin", "0",
+                   warmup_s=2 * Load(connections, outstanding, payload).settle_s())
+
+
 def director(b):
     """a worker called through a director"""
     from farm import Farm
-    farm = Farm([0, 1], [1], strategy="least_connections")
-    try:
-        for c, n in ((1, 1), (16, 64)):
-            args = ["throughput", "--connections", str(c), "--outstanding", str(n), "--payload", "32", "--spin", "0"]
-            yield f"{c}x{n}", {way: partial(farm.called, way, b.seconds, *args) for way in ("straight", "beside", "forwarded")}
-    finally:
-        farm.close()
+    with contextlib.closing(Farm([0, 1], [1], strategy="least_connections")) as farm:
+        yield "1x1", {way: through(farm, way, b.seconds, 1, 1) for way in ("straight", "beside", "forwarded")}
+        yield "16x64", {way: through(farm, way, b.seconds, 16, 64) for way in ("straight", "forwarded")}
+        yield "1x16, 100 KB", b.in_bits(100_000, {way: through(farm, way, b.seconds, 1, 16, 100_000) for way in ("straight", "forwarded")})
+
+
+def forwarding(b):
+    """1,000 clients with one call each, forwarded to 10 workers on the clients' core"""
+    from farm import Farm
+    with contextlib.ExitStack() as stack:
+        farms = {who: stack.enter_context(contextlib.closing(Farm([1] * 10, range(10), build=build, strategy="least_connections")))
+                 for who, build in (("node", b.build), ("earlier", b.earlier)) if build}
+        yield "1000", {who: through(farm, "forwarded", 2 * b.seconds, 1000, 1) for who, farm in farms.items()}

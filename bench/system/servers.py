@@ -22,7 +22,7 @@ from command_line import RESULT_FILES  # noqa: E402
 PUBLISHED = "build/interop-target/release/interop-server"
 GRPC = "build/peers/grpc-echo"
 ALLOCATOR = "libjemalloc.so.2"  # as in the crate's own benchmarks
-PATIENCE_S = 60  # for a client to connect and to end
+PATIENCE_S = 90  # for a client to connect and to end
 # How long before the measured time a server is sampled, so that the sampling is over by then.
 COUNTERS_AHEAD_S, CPU_AHEAD_S = 0.02, 0.003
 
@@ -115,6 +115,11 @@ def memory_bytes(pids):
     return total
 
 
+def resident_bytes(pids):
+    """Quicker than memory_bytes, but pages that the processes share count for each of them."""
+    return sum(int(Path(f"/proc/{pid}/statm").read_text(encoding="ascii").split()[1]) for pid in pids) * os.sysconf("SC_PAGE_SIZE")
+
+
 class Server:
     """A server in a network namespace of its own, joined to the client's by a veth, unless it gets
     another device."""
@@ -152,6 +157,10 @@ class Server:
                 return
             time.sleep(0.05)
         sys.exit(f"{self.netns} does not serve:\n" + (self.work / f"{self.netns}.log").read_text(encoding="utf-8"))
+
+    def restart(self):
+        self.stop()
+        self.start()
 
     def client_args(self):
         """What rpcnet-bench needs besides the address."""
@@ -221,6 +230,11 @@ class Node(Server):
         self.node.launch()
         self.process = self.node.process
         self.wait_for(lambda: os.path.exists(self.node.socket) and self.ask("status").get("dataplane", {}).get("state") == "serving")
+
+    def stop(self):
+        if self.process is not None:
+            self.node.stop(0.3)  # the next signal ends a drain that waits for clients that are gone
+        super().stop()
 
     def ask(self, what):
         return self.node.try_ask(what)

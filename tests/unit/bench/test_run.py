@@ -11,6 +11,7 @@ import tempfile
 import unittest
 from html import unescape
 from importlib.machinery import SourceFileLoader
+from types import SimpleNamespace
 
 TOP = os.path.realpath(os.path.join(os.path.dirname(__file__), "../../.."))
 RUN = f"{TOP}/bench/run"
@@ -91,6 +92,25 @@ class Targets(unittest.TestCase):
         worst = targets.Found(stored()["medians"]).worst("outstanding", "load")
         self.assertAlmostEqual(worst.median, 1 / 6)
         self.assertEqual(worst.of, "load 10000: p50")
+
+    def verdict(self, ways, left_out=()):
+        found = {"payloads": {"1000": {who: medians(rounds(rps)) for who, rps in ways.items()}}}
+        row = next(row for row in targets.targets(found, left_out) if row["what"].startswith("1 KB"))
+        return row["met"], row["found"]
+
+    def test_the_best_peer_is_the_fastest(self):
+        self.assertEqual(self.verdict({"node": 600, "published": 100, "s2n-quic": 200, "grpc": 300}), ("missed", "2x (1.5x-2.67x), gRPC"))
+
+    def test_a_peer_that_failed_gives_no_win(self):
+        ways, failed = {"node": 600, "s2n-quic": 200}, [{"what": "payloads, 1000, grpc", "failed": True}]
+        self.assertEqual(self.verdict(ways), (None, None))
+        self.assertEqual(self.verdict(ways, failed), ("failed", None))
+        self.assertIn("some calls or rounds failed", self.verdict({**ways, "grpc": 100}, failed)[1])
+
+    def test_growth_is_a_cost_above_one(self):
+        found = {"growth": {"1000000": {"node": medians([{"gbit_per_core": 4}])}, "10000000": {"node": medians([{"gbit_per_core": 2}])}},
+                 "clients": {"1000": {"node": medians([{"rps_per_core": 4, "bytes_each": 1}])}, "10000": {"node": medians([{"rps_per_core": 2, "bytes_each": 2}])}}}
+        self.assertEqual([(row["met"], row["found"]) for row in targets.targets(found) if row["met"]], [("missed", "2x")] * 3)
 
     def test_the_guide_has_a_row_for_each_claim(self):
         rows = list(targets.claims(stored()["medians"]))
@@ -173,11 +193,34 @@ class ResultFiles(unittest.TestCase):
             self.assertIn(why, done.stderr)
 
 
+def program(name):
+    loader = SourceFileLoader(name, f"{TOP}/bench/{name}")
+    module = importlib.util.module_from_spec(importlib.util.spec_from_loader(name, loader))
+    loader.exec_module(module)
+    return module
+
+
+class LineRate(unittest.TestCase):
+    def test_cores_are_rounded_up_and_the_slowest_round_needs_most(self):
+        found = {("1,518 B frames", "calls of 1 MB"): medians([{"wire_gbit_per_core": gbit} for gbit in (2, 4, 5)])}
+        self.assertEqual(program("line-rate").cores_to_fill(found)["calls of 1 MB"][25], {"median": 7, "min": 5, "max": 13})
+
+
 class Parts(unittest.TestCase):
+    def test_a_load_that_fails_takes_no_other_with_it(self):
+        def part(_):
+            yield "large", {"node": lambda: sys.exit("no answer"), "grpc": dict}
+            yield parts.in_turn({"small": {"node": dict}})
+
+        run, failed = program("run"), []
+        run.say = lambda _: None
+        bench = SimpleNamespace(found={}, leave_out=lambda what, _: failed.append(what))
+        run.measure(bench, "sizes", part, 3, float("inf"))
+        self.assertEqual(bench.found["sizes"], {"large": {"grpc": [{}] * 3}, "small": {"node": [{}] * 3}})
+        self.assertEqual(failed, ["sizes, large, node"] * run.FAILURES_MOST)
+
     def test_each_part_has_a_function(self):
-        loader = SourceFileLoader("bench_run", RUN)
-        run = importlib.util.module_from_spec(importlib.util.spec_from_loader("bench_run", loader))
-        loader.exec_module(run)
+        run = program("run")
         for name in run.PARTS:
             self.assertTrue(callable(getattr(parts, name, None) or getattr(guide, name)), name)
         self.assertLessEqual({t.part for t in targets.TARGETS}, run.PARTS.keys())
