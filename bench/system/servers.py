@@ -232,7 +232,7 @@ class Node(Server):
         self.wait_for(lambda: os.path.exists(self.node.socket) and self.ask("status").get("dataplane", {}).get("state") == "serving")
 
     def stop(self):
-        if self.process is not None:
+        if self.process is not None and self.process is self.node.process:
             self.node.stop(0.3)  # the next signal ends a drain that waits for clients that are gone
         super().stop()
 
