@@ -16,6 +16,7 @@
 #include <openssl/x509.h>
 
 #include "control/keys/cert_pem.h"
+#include "quic/tls/certverify.h"
 #include "util/err.h"
 
 #define SECURE_HEAP_BYTES                                                                          \
@@ -30,9 +31,22 @@
 
 enum key_kind { KEY_P256, KEY_P384, KEY_RSA, KEY_ED25519 };
 
+#define SCHEMES_MAX (SCHEME_RSA_PSS_LAST - SCHEME_RSA_PSS_FIRST + 1)
+
+/* The schemes with which each kind of key signs. */
+static const struct {
+  uint16_t first, last;
+} schemes[] = {
+  [KEY_P256] = { SCHEME_ECDSA_P256, SCHEME_ECDSA_P256 },
+  [KEY_P384] = { SCHEME_ECDSA_P384, SCHEME_ECDSA_P384 },
+  [KEY_RSA] = { SCHEME_RSA_PSS_FIRST, SCHEME_RSA_PSS_LAST },
+  [KEY_ED25519] = { SCHEME_ED25519, SCHEME_ED25519 },
+};
+
 struct rn_keys {
   uint32_t holders;
   EVP_PKEY *pkey;
+  EVP_MD_CTX *prepared[SCHEMES_MAX]; /* for each scheme of its kind */
   STACK_OF(X509) * chain;
   char *cert_pem;
   size_t cert_bytes;
@@ -206,6 +220,16 @@ static int classify(struct rn_keys *k, const char *name, const struct why *w) {
   return RN_ERR_CONFIG;
 }
 
+static int prepare_schemes(struct rn_keys *k, const char *name, const struct why *w) {
+  const uint16_t first = schemes[k->kind].first;
+  for (uint16_t scheme = first; rn_keys_can(k, scheme); scheme++) {
+    k->prepared[scheme - first] = rn_certverify_prepare(k->pkey, scheme);
+    if (k->prepared[scheme - first] == NULL)
+      return wrong_file(name, "OpenSSL cannot sign with this key", w);
+  }
+  return RN_OK;
+}
+
 static const X509 *leaf_of(const struct rn_keys *k) { return sk_X509_value(k->chain, 0); }
 
 static void describe_subject(struct rn_keys *k) {
@@ -234,6 +258,8 @@ int rn_keys_load(int cert_fd, const char *cert_name, int key_fd, const char *key
     err = classify(k, key_name, &w);
   if (err == RN_OK)
     err = match(k, cert_name, key_name, &w);
+  if (err == RN_OK)
+    err = prepare_schemes(k, key_name, &w);
   if (err != RN_OK)
     goto fail;
   describe_subject(k);
@@ -256,6 +282,8 @@ struct rn_keys *rn_keys_hold(struct rn_keys *k) {
 void rn_keys_free(struct rn_keys *k) {
   if (k == NULL || --k->holders > 0)
     return;
+  for (size_t i = 0; i < SCHEMES_MAX; i++)
+    EVP_MD_CTX_free(k->prepared[i]);
   EVP_PKEY_free(k->pkey); /* wipes private numbers */
   rn_pem_free(k->chain);
   free(k->cert_pem);
@@ -287,22 +315,14 @@ int64_t rn_keys_not_before(const struct rn_keys *k) {
 }
 
 bool rn_keys_can(const struct rn_keys *k, uint16_t scheme) {
-  switch (k->kind) {
-  case KEY_P256:
-    return scheme == SCHEME_ECDSA_P256;
-  case KEY_P384:
-    return scheme == SCHEME_ECDSA_P384;
-  case KEY_RSA:
-    return scheme >= SCHEME_RSA_PSS_FIRST && scheme <= SCHEME_RSA_PSS_LAST;
-  case KEY_ED25519:
-    return scheme == SCHEME_ED25519;
-  }
-  return false;
+  return scheme >= schemes[k->kind].first && scheme <= schemes[k->kind].last;
 }
 
 bool rn_keys_slow(const struct rn_keys *k) { return k->kind == KEY_RSA; }
 
-EVP_PKEY *rn_keys_pkey(const struct rn_keys *k) { return k->pkey; }
+const EVP_MD_CTX *rn_keys_prepared(const struct rn_keys *k, uint16_t scheme) {
+  return k->prepared[scheme - schemes[k->kind].first];
+}
 
 int rn_keys_read_ca(int fd, const char *name, char **out, size_t *bytes, char *why,
                     size_t why_bytes) {

@@ -49,8 +49,8 @@ bool rn_keys_can(const struct rn_keys *k, uint16_t scheme);
 /* True when a signature takes too long for an event loop (RSA). */
 bool rn_keys_slow(const struct rn_keys *k);
 
-/* For control/keys/sign.c alone. */
-EVP_PKEY *rn_keys_pkey(const struct rn_keys *k);
+/* For control/keys/sign.c alone: the signing context of a scheme for which rn_keys_can is true. */
+const EVP_MD_CTX *rn_keys_prepared(const struct rn_keys *k, uint16_t scheme);
 
 /* Reads a PEM file of trust anchors, at least one certificate, each readable. The caller must
  * free() the text, which has only the certificates. Same errors as rn_keys_load. */

@@ -29,5 +29,5 @@ int rn_sign(const struct rn_keys *k, uint16_t scheme, const uint8_t *tbs, size_t
             size_t *sig_bytes) {
   if (!rn_sign_is_certificate_verify(k, tbs, len) || !rn_keys_can(k, scheme))
     return RN_ERR_REFUSED;
-  return rn_certverify_sign(rn_keys_pkey(k), scheme, tbs, len, sig, sig_bytes);
+  return rn_certverify_sign_prepared(rn_keys_prepared(k, scheme), tbs, len, sig, sig_bytes);
 }

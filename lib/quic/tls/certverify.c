@@ -26,8 +26,7 @@ static const EVP_MD *digest_of(uint16_t scheme) {
   }
 }
 
-int rn_certverify_sign(EVP_PKEY *key, uint16_t scheme, const uint8_t *tbs, size_t tbs_bytes,
-                       uint8_t *sig, size_t *sig_bytes) {
+EVP_MD_CTX *rn_certverify_prepare(EVP_PKEY *key, uint16_t scheme) {
   bool pss = scheme >= 0x0804 && scheme <= 0x0806;
   EVP_PKEY_CTX *pctx = NULL; /* ctx owns it */
   EVP_MD_CTX *ctx = EVP_MD_CTX_new();
@@ -35,8 +34,32 @@ int rn_certverify_sign(EVP_PKEY *key, uint16_t scheme, const uint8_t *tbs, size_
   if (ok && pss)
     ok = EVP_PKEY_CTX_set_rsa_padding(pctx, RSA_PKCS1_PSS_PADDING) == 1 &&
          EVP_PKEY_CTX_set_rsa_pss_saltlen(pctx, RSA_PSS_SALTLEN_DIGEST) == 1; /* RFC 8446, 4.2.3 */
-  ok = ok && EVP_DigestSign(ctx, sig, sig_bytes, tbs, tbs_bytes) == 1;
-  EVP_MD_CTX_free(ctx);
   ERR_clear_error();
+  if (!ok) {
+    EVP_MD_CTX_free(ctx);
+    return NULL;
+  }
+  /* Each copy signs once, so OpenSSL need not make a further copy. */
+  EVP_MD_CTX_set_flags(ctx, EVP_MD_CTX_FLAG_FINALISE);
+  return ctx;
+}
+
+/* Frees ctx, which may be NULL. */
+static int sign_once(EVP_MD_CTX *ctx, const uint8_t *tbs, size_t tbs_bytes, uint8_t *sig,
+                     size_t *sig_bytes) {
+  const bool ok = ctx != NULL && EVP_DigestSign(ctx, sig, sig_bytes, tbs, tbs_bytes) == 1;
+  EVP_MD_CTX_free(ctx);
+  if (!ok)
+    ERR_clear_error();
   return ok ? RN_OK : RN_ERR_CRYPTO;
+}
+
+int rn_certverify_sign(EVP_PKEY *key, uint16_t scheme, const uint8_t *tbs, size_t tbs_bytes,
+                       uint8_t *sig, size_t *sig_bytes) {
+  return sign_once(rn_certverify_prepare(key, scheme), tbs, tbs_bytes, sig, sig_bytes);
+}
+
+int rn_certverify_sign_prepared(const EVP_MD_CTX *prepared, const uint8_t *tbs, size_t tbs_bytes,
+                                uint8_t *sig, size_t *sig_bytes) {
+  return sign_once(EVP_MD_CTX_dup(prepared), tbs, tbs_bytes, sig, sig_bytes);
 }

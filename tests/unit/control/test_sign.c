@@ -2,6 +2,7 @@
  * of a server, or that of a client if the node dials other nodes. */
 #include "rn_test.h"
 
+#include <pthread.h>
 #include <unistd.h>
 
 #include <openssl/evp.h>
@@ -139,11 +140,57 @@ static void schemes_of_other_keys_are_refused(void **state) {
   fix_free(&f);
 }
 
+struct signer {
+  const struct fix *f;
+  uint16_t scheme;
+  const EVP_MD *md;
+  bool failed;
+};
+
+static void *sign_often(void *arg) {
+  struct signer *s = arg;
+  for (uint8_t i = 0; i < 10; i++) {
+    uint8_t tbs[160], sig[RN_SIGN_BYTES_MAX];
+    size_t len = input(tbs, 32), n = sizeof(sig), too_few = 8;
+    tbs[len - 1] = i;
+    s->failed |= rn_sign(s->f->keys, s->scheme, tbs, len, sig, &too_few) != RN_ERR_CRYPTO ||
+                 rn_sign(s->f->keys, s->scheme, tbs, len, sig, &n) != RN_OK ||
+                 !verifies(s->f->public_key, s->md, rn_keys_slow(s->f->keys), tbs, len, sig, n);
+  }
+  return NULL;
+}
+
+/* During a reload two keys sign side by side, and RSA signs on several threads. */
+static void no_signature_or_failure_affects_another(void **state) {
+  (void)state;
+  struct fix f[4];
+  fix_make(&f[0], "EC", 0, "P-256");
+  fix_make(&f[1], "EC", 0, "P-256");
+  fix_make(&f[2], "ED25519", 0, NULL);
+  fix_make(&f[3], "RSA", 2048, NULL);
+  struct signer signers[] = {
+    { &f[0], 0x0403, EVP_sha256(), false }, { &f[1], 0x0403, EVP_sha256(), false },
+    { &f[2], 0x0807, NULL, false },         { &f[3], 0x0804, EVP_sha256(), false },
+    { &f[3], 0x0804, EVP_sha256(), false }, { &f[3], 0x0806, EVP_sha512(), false },
+  };
+  enum { COUNT = sizeof(signers) / sizeof(signers[0]) };
+  pthread_t threads[COUNT];
+  for (size_t i = 0; i < COUNT; i++)
+    assert_int_equal(pthread_create(&threads[i], NULL, sign_often, &signers[i]), 0);
+  for (size_t i = 0; i < COUNT; i++)
+    assert_int_equal(pthread_join(threads[i], NULL), 0);
+  for (size_t i = 0; i < COUNT; i++)
+    assert_false(signers[i].failed);
+  for (size_t i = 0; i < sizeof(f) / sizeof(f[0]); i++)
+    fix_free(&f[i]);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(signatures_verify_with_the_certificate),
     cmocka_unit_test(anything_else_is_refused),
     cmocka_unit_test(schemes_of_other_keys_are_refused),
+    cmocka_unit_test(no_signature_or_failure_affects_another),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
