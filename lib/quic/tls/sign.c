@@ -27,6 +27,7 @@ struct key {
   struct rn_sign *sign;
   enum key_type type;
   EVP_PKEY *pub;
+  char group[32]; /* the curve of an EC key; else empty */
 };
 
 struct sig_ctx {
@@ -81,6 +82,8 @@ static int key_import(void *key, int selection, const OSSL_PARAM params[]) {
     return 0;
   EVP_PKEY_free(k->pub);
   k->pub = pub;
+  if (k->type != KEY_EC || EVP_PKEY_get_group_name(pub, k->group, sizeof(k->group), NULL) != 1)
+    k->group[0] = '\0';
   return 1;
 }
 
@@ -111,7 +114,12 @@ static const OSSL_PARAM *key_transfer_types(int selection) {
 }
 
 static int key_get_params(void *key, OSSL_PARAM params[]) {
-  return EVP_PKEY_get_params(((struct key *)key)->pub, params);
+  const struct key *k = key;
+  /* libssl asks for the curve twice in each handshake, and OpenSSL's own answer is slow. */
+  if (k->group[0] != '\0' && params != NULL && params[0].key != NULL && params[1].key == NULL &&
+      strcmp(params[0].key, OSSL_PKEY_PARAM_GROUP_NAME) == 0)
+    return OSSL_PARAM_set_utf8_string(params, k->group);
+  return EVP_PKEY_get_params(k->pub, params);
 }
 
 static const OSSL_PARAM *key_gettable(void *provctx) {
