@@ -49,6 +49,8 @@ dep_ssl = dependency('libssl', version: '>=3.5')
 dep_crypto = dependency('libcrypto', version: '>=3.5')
 dep_ngtcp2 = subproject('ngtcp2').get_variable('ngtcp2_dep')
 dep_ipsec_mb = cc.find_library('IPSec_MB', static: true)
+s2n_bignum = subproject('s2n-bignum', required: false)
+summary('X25519', s2n_bignum.found() ? 's2n-bignum' : 'OpenSSL; run tools/s2n-bignum for faster handshakes')
 
 if get_option('parts') != 'all'
   subdir('lib')

@@ -30,6 +30,7 @@ quic_sources = files(
   'quirks/pack.c',
   'path.c',
   'tls/peer.c',
+  'tls/provider.c',
   'qlog.c',
   'tls/refused.c',
   'packet/reset.c',
@@ -56,9 +57,15 @@ quic_sources = files(
 
 quic_deps = [dep_ngtcp2, dep_ssl, dep_crypto, dep_ipsec_mb, util_dep]
 
+x25519_dep = declare_dependency()
+if s2n_bignum.found()
+  x25519_dep = declare_dependency(sources: files('tls/x25519.c'), compile_args: '-DRN_S2N_BIGNUM',
+    include_directories: s2n_bignum.get_variable('s2n_bignum_inc'), link_whole: s2n_bignum.get_variable('s2n_bignum_lib'))
+endif
+
 quic_lib = static_library('rn_quic', quic_sources,
   include_directories: inc,
-  dependencies: quic_deps)
+  dependencies: [quic_deps, x25519_dep])
 
 quic_dep = declare_dependency(
   link_with: quic_lib,

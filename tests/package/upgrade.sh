@@ -20,7 +20,7 @@ load_s=60
 make_next() (
   set -e
   mkdir -p build/next
-  git ls-files -co --exclude-standard | tar -cT - subprojects/ngtcp2 | tar -xC build/next
+  git ls-files -co --exclude-standard ':!subprojects' | tar -cT - subprojects | tar -xC build/next
   cd build/next
   echo 'RN_METRIC(of_next_version, COUNTER, "calls", "Exists only in the next version")' >>lib/schema/metrics/lcore.def
   sed -i '1s/)/+next)/' debian/changelog

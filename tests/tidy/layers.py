@@ -77,6 +77,7 @@ THIRD = {
     "openssl/": {"lib/quic", "control", "tests", "bench", "client", "tools"},
     "ngtcp2/": {"lib/quic", "tests", "bench"},
     "intel-ipsec-mb.h": {"lib/quic", "tests", "bench"},
+    "s2n-bignum.h": {"lib/quic", "tests"},
     "rte_": {"dataplane", "bench", "tools", "tests/unit/dataplane"},
     "uv.h": {"control"},
     "microhttpd.h": {"control"},

@@ -208,6 +208,7 @@ rn_build() {
   *) rn_die "there is no build $1" ;;
   esac
   "$RN_ROOT/tools/ngtcp2" || return
+  "$RN_ROOT/tools/s2n-bignum" || rn_say 'warning: building without s2n-bignum, so handshakes will be slower'
   rn_say "building build/$1 with $cc"
   mkdir -p "$RN_ROOT/build"
   # shellcheck disable=SC2016 # expands in the environment

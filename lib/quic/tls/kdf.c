@@ -11,9 +11,7 @@
 #include <openssl/params.h>
 
 #include "quic/crypto/hkdf.h"
-#include "util/err.h"
-
-#define PROVIDER_NAME "rpcnet-kdf"
+#include "quic/tls/provider.h"
 
 /* One derivation. libssl makes a context for each, and hands over everything with it. */
 struct kdf {
@@ -181,48 +179,8 @@ static int kdf_derive(void *ctx, unsigned char *out, size_t out_bytes, const OSS
   return o != NULL && EVP_KDF_derive(o, out, out_bytes, params) == 1;
 }
 
-/* ---- provider(7) ---- */
-
-#define FN(id, f) { (id), (void (*)(void))(f) }
-
-static const OSSL_DISPATCH kdf[] = {
-  FN(OSSL_FUNC_KDF_NEWCTX, kdf_new),    FN(OSSL_FUNC_KDF_FREECTX, kdf_free),
-  FN(OSSL_FUNC_KDF_RESET, kdf_reset),   FN(OSSL_FUNC_KDF_SET_CTX_PARAMS, kdf_set_params),
-  FN(OSSL_FUNC_KDF_DERIVE, kdf_derive), OSSL_DISPATCH_END,
+const OSSL_DISPATCH rn_kdf_functions[] = {
+  RN_PROVIDER_FN(KDF_NEWCTX, kdf_new),    RN_PROVIDER_FN(KDF_FREECTX, kdf_free),
+  RN_PROVIDER_FN(KDF_RESET, kdf_reset),   RN_PROVIDER_FN(KDF_SET_CTX_PARAMS, kdf_set_params),
+  RN_PROVIDER_FN(KDF_DERIVE, kdf_derive), OSSL_DISPATCH_END,
 };
-
-static const OSSL_ALGORITHM *provider_query(void *lib, int operation, int *no_cache) {
-  static const OSSL_ALGORITHM kdfs[] = {
-    { OSSL_KDF_NAME_TLS1_3_KDF, "provider=" PROVIDER_NAME "," RN_KDF_PROPS, kdf, "TLS 1.3" },
-    { NULL, NULL, NULL, NULL },
-  };
-  (void)lib;
-  *no_cache = 0;
-  return operation == OSSL_OP_KDF ? kdfs : NULL;
-}
-
-static int provider_init(const OSSL_CORE_HANDLE *handle, const OSSL_DISPATCH *in,
-                         const OSSL_DISPATCH **out, void **lib) {
-  static const OSSL_DISPATCH provider[] = {
-    FN(OSSL_FUNC_PROVIDER_QUERY_OPERATION, provider_query),
-    OSSL_DISPATCH_END,
-  };
-  *lib = NULL;
-  for (; in->function_id != 0; in++) {
-    /* provider-base(7): in a built-in provider this is the library context. */
-    if (in->function_id == OSSL_FUNC_CORE_GET_LIBCTX)
-      *lib = (void *)OSSL_FUNC_core_get_libctx(in)(handle);
-  }
-  *out = provider;
-  return *lib != NULL;
-}
-
-int rn_kdf_load(OSSL_LIB_CTX *lib, OSSL_PROVIDER **out) {
-  if (OSSL_PROVIDER_add_builtin(lib, PROVIDER_NAME, provider_init) != 1)
-    return RN_ERR_CRYPTO;
-  OSSL_PROVIDER *p = OSSL_PROVIDER_load(lib, PROVIDER_NAME);
-  if (p == NULL)
-    return RN_ERR_CRYPTO;
-  *out = p;
-  return RN_OK;
-}

@@ -1,15 +1,9 @@
 /* lib/quic/tls/kdf.h: the key derivation of TLS 1.3 (RFC 8446 section 7.1) by quic/crypto/hkdf.h,
- * as an OpenSSL provider. A handshake derives about twenty secrets, and OpenSSL's own code
+ * for quic/tls/provider.h. A handshake derives about twenty secrets, and OpenSSL's own code
  * allocates a dozen objects for each.
  *
- * Private to quic/tls/tls.c. */
+ * OpenSSL's default provider handles the unusual cases (other hashes, long labels). */
 #pragma once
-#include <openssl/provider.h>
+#include <openssl/core.h>
 
-/* The property that a library context has to prefer by default, so that TLS derives its keys with
- * this provider. */
-#define RN_KDF_PROPS "rpcnet.kdf=yes"
-
-/* Loads the provider into lib, which needs OpenSSL's default provider, too: that provider handles
- * the unusual cases (other hashes, long labels). RN_OK or RN_ERR_CRYPTO. */
-int rn_kdf_load(OSSL_LIB_CTX *lib, OSSL_PROVIDER **out);
+extern const OSSL_DISPATCH rn_kdf_functions[]; /* provider-kdf(7) */

@@ -13,12 +13,12 @@
 #include "util/err.h"
 
 #define DEFAULT_SUITES "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
-/* A key exchange with X25519 takes two thirds of the time of one with P-256. Clients that offer
+/* A key exchange with X25519 takes less time than one with P-256. Clients that offer
  * only P-256 get that, without another round trip. */
 #define DEFAULT_GROUPS "X25519:P-256:P-384:P-521"
 #define CHAIN_MAX      16
 /* property(7). Of several implementations, OpenSSL takes the one for which most of these hold. */
-#define PROPERTIES "?" RN_SIGN_AVOID ",?" RN_KDF_PROPS
+#define PROPERTIES "?" RN_SIGN_AVOID ",?" RN_PROVIDER_PROPS
 
 /* Where rn_quic_tls_new writes the text of an error. */
 struct err_out {
@@ -299,7 +299,7 @@ static int make_lib(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
     return RN_ERR_CRYPTO;
   int err = rn_sign_load(t->lib, &t->prov_sign, &t->sign);
   if (err == RN_OK)
-    err = rn_kdf_load(t->lib, &t->prov_kdf);
+    err = rn_provider_load(t->lib, &t->prov_fast);
   if (err == RN_OK && EVP_set_default_properties(t->lib, PROPERTIES) != 1)
     err = RN_ERR_CRYPTO;
   return err == RN_OK ? rn_ticket_init(t, cfg) : err;
@@ -345,8 +345,8 @@ void rn_quic_tls_free(struct rn_quic_tls *t) {
   set_free(&t->next);
   rn_kept_tickets_clear(&t->kept);
   rn_ticket_fini(&t->keys);
-  if (t->prov_kdf != NULL)
-    (void)OSSL_PROVIDER_unload(t->prov_kdf);
+  if (t->prov_fast != NULL)
+    (void)OSSL_PROVIDER_unload(t->prov_fast);
   if (t->prov_sign != NULL)
     (void)OSSL_PROVIDER_unload(t->prov_sign);
   if (t->prov_default != NULL)

@@ -2,7 +2,7 @@
 #pragma once
 #include <openssl/ssl.h>
 
-#include "quic/tls/kdf.h"
+#include "quic/tls/provider.h"
 #include "quic/tls/resume.h"
 #include "quic/tls/sign.h"
 #include "quic/tls/tls.h"
@@ -67,7 +67,7 @@ struct rn_quic_tls {
   OSSL_LIB_CTX *lib;
   OSSL_PROVIDER *prov_default;
   OSSL_PROVIDER *prov_sign;
-  OSSL_PROVIDER *prov_kdf;
+  OSSL_PROVIDER *prov_fast;
   struct rn_sign *sign;
   struct rn_tls_set now, next; /* next: for rn_quic_tls_use */
   struct rn_ticket_keys keys;

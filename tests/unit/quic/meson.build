@@ -7,6 +7,17 @@ foreach name, more : { 'aead': [], 'cid': [], 'hkdf': [], 'kdf': ['tls_pair.c'],
     suite: 'unit')
 endforeach
 
+if s2n_bignum.found()
+  wraps = []
+  foreach name : ['x25519_byte', 'x25519_byte_alt', 'x25519base_byte', 'x25519base_byte_alt']
+    wraps += '-Wl,--wrap=curve25519_' + name
+  endforeach
+  test('quic_x25519',
+    executable('test_quic_x25519', 'test_x25519.c', 'tls_pair.c', link_args: wraps,
+      include_directories: [inc, include_directories('../..')], dependencies: [quic_dep, dep_cmocka]),
+    suite: 'unit')
+endif
+
 test('quic_contain',
   executable('test_quic_contain', 'test_contain.c', '../../../dataplane/assert.c',
     include_directories: inc, dependencies: [harness_dep, sys_dep],

@@ -61,7 +61,7 @@ static void assert_same(OSSL_LIB_CTX *lib, const struct ask *a, bool early) {
   uint8_t ours[600] = { 0 }, theirs[600] = { 0 };
   assert_true(a->out_bytes <= sizeof(ours));
   bool ok = derive(lib, "provider=default", a, false, theirs);
-  assert_int_equal(derive(lib, "provider=rpcnet-kdf", a, early, ours), ok);
+  assert_int_equal(derive(lib, "provider=rpcnet-fast", a, early, ours), ok);
   assert_memory_equal(ours, theirs, sizeof(ours));
 }
 
@@ -158,7 +158,7 @@ static void gives_the_secrets_of_rfc8448(void **state) {
     a.salt = expand ? NULL : from, a.salt_bytes = 32;
     a.data = expand ? in : NULL, a.data_bytes = n;
     uint8_t out[32];
-    assert_true(derive(t->lib, "provider=rpcnet-kdf", &a, false, out));
+    assert_true(derive(t->lib, "provider=rpcnet-fast", &a, false, out));
     memcpy(secrets[steps[i].to], out, 32);
     rn_test_unhex(steps[i].want, want, 32);
     assert_memory_equal(out, want, 32);
@@ -177,7 +177,7 @@ static const char *kdf_of(OSSL_LIB_CTX *lib) {
 static void only_our_tls_uses_it(void **state) {
   (void)state;
   struct rn_quic_tls *t = tls_new(&(struct rn_quic_tls_config){ 0 });
-  assert_string_equal(kdf_of(t->lib), "rpcnet-kdf");
+  assert_string_equal(kdf_of(t->lib), "rpcnet-fast");
   assert_string_equal(kdf_of(NULL), "default");
   EVP_KEYMGMT *ec = EVP_KEYMGMT_fetch(t->lib, "EC", NULL);
   assert_string_equal(OSSL_PROVIDER_get0_name(EVP_KEYMGMT_get0_provider(ec)), "default");
