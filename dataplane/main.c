@@ -38,6 +38,7 @@ enum {
   OPT_INTERFACE,
   OPT_NO_IOMMU,
   OPT_XDP,
+  OPT_FILTER,
   OPT_ZERO_COPY,
   OPT_PLUGINS,
   OPT_KEEPER,
@@ -73,6 +74,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return 0;
   case OPT_XDP:
     a->grant.has_xdp = true;
+    return 0;
+  case OPT_FILTER:
+    a->grant.has_filter = true;
     return 0;
   case OPT_ZERO_COPY:
     a->grant.zero_copy = true;
@@ -184,7 +188,7 @@ static int open_port(const struct rn_topo_view *view, const struct args *args, s
                                 .go_on = go_on_waiting,
                                 .go_on_ctx = (void *)(uintptr_t)view };
   cfg.grant.page_fd = RN_TOPO_FD_XDP(t->lcore_count);
-  cfg.grant.sockets_fd = cfg.grant.page_fd + 1;
+  cfg.grant.sockets_fd = cfg.grant.filter_fd = cfg.grant.page_fd + 1;
   const int err = rn_port_open(&cfg, out, why, why_bytes);
   if (cfg.grant.has_xdp) {
     close(cfg.grant.page_fd);
@@ -335,6 +339,7 @@ int main(int argc, char **argv) {
     { "interface", OPT_INTERFACE, "NAME", 0, "The kernel's interface of that card", 0 },
     { "no-iommu", OPT_NO_IOMMU, NULL, 0, "The card uses physical addresses", 0 },
     { "xdp", OPT_XDP, NULL, 0, "The two descriptors after the block list are XDP maps", 0 },
+    { "filter", OPT_FILTER, NULL, 0, "The second of these is a socket filter instead", 0 },
     { "zero-copy", OPT_ZERO_COPY, NULL, 0, "af_xdp should try zero copy", 0 },
     { "plugins", OPT_PLUGINS, "FD:COUNT", 0, "The descriptors of the plugins' files", 0 },
     { "keeper", OPT_KEEPER, "FD", 0, "A socket that outlives this process", 0 },

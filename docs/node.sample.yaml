@@ -105,9 +105,9 @@ port:
   # Packets that the driver's transmit queue holds, per lcore; a power of two. Allowed: a whole
   # number from 64 to 8192.
   # tx_descriptors: 1024
-  # Whether driver af_packet attaches the XDP program to the interface. It drops blocked sources and
-  # floods before they cost the node any time, and keeps the other end of a veth from sending frames
-  # above the MTU (install.md). Allowed: auto, off, required.
+  # Whether driver af_packet attaches its BPF program: an XDP program, or on a veth a socket filter.
+  # It drops blocked sources and floods before they cost the node any time (install.md). Allowed:
+  # auto, off, required.
   # bpf: auto
   # How frames get from the card to the node with driver af_xdp. Allowed: auto, copy, zero_copy,
   # generic.

@@ -7,10 +7,16 @@
  * It looks only at plain headers. A frame with a VLAN tag, IP options or extension headers passes.
  * The lcore's parser makes the same checks for all frames that reach it.
  *
- * The program also has a side effect. While it is on one end of a veth, the kernel switches off the
- * segmentation offloads of the other end. So the kernel cuts a peer's large sends into single
- * datagrams, and the node need not do it. */
+ * While an XDP program is on one end of a veth, the kernel cuts the joined frames of the other end
+ * (dataplane/net/joined.h), which is slow. So for af_packet on a veth, two other programs do the
+ * same work with the same maps:
+ *
+ *   frame --> rn_socket, on each packet socket: makes the checks above for each datagram
+ *         --> rn_ingress, after the packet sockets: keeps our datagrams from the kernel's IP stack
+ */
 #include <linux/bpf.h>
+#include <linux/if_packet.h>
+#include <linux/in6.h>
 
 #include <bpf/bpf_helpers.h>
 
@@ -20,11 +26,13 @@
 #define IP4_BYTES  20
 #define IP6_BYTES  40
 #define UDP_BYTES  8
+#define PROTO_ICMP 1
 #define PROTO_UDP  17
 #define QUEUES_MAX 32 /* RN_CONFIG_LCORES_MAX */
 
 /* Set by the loader. Bit i of udp_ports: udp_port + i is ours. */
 const volatile __u64 udp_port, udp_ports;
+const volatile __u64 owned; /* port.mode is owned */
 
 /* Control keeps this copy of the block list up to date. */
 struct {
@@ -110,14 +118,23 @@ static __always_inline struct rn_xdp_drops *drops_of(struct rn_xdp_page *page) {
   return &page->drops[bpf_get_smp_processor_id() % RN_XDP_CORES];
 }
 
+static __always_inline bool is_our_port(const __u8 *udp) {
+  const __u64 at = (__u64)(udp[2] << 8 | udp[3]) - udp_port;
+  return at < 64 && (udp_ports >> at & 1) != 0;
+}
+
+static __always_inline bool is_plain_udp4(const __u8 *ip) {
+  const bool fragment = ((ip[6] & 0x3f) | ip[7]) != 0;
+  return ip[0] == 0x45 && ip[9] == PROTO_UDP && !fragment;
+}
+
 /* udp[0..UDP_BYTES) lies within the frame, which ends at end. */
 static __always_inline int datagram(struct xdp_md *ctx, uint8_t family, const __u8 *from,
                                     const __u8 *to, const __u8 *udp, const __u8 *end) {
-  const __u64 at = (__u64)(udp[2] << 8 | udp[3]) - udp_port;
   const struct rn_ip_number source = rn_ip_number(family, from), dest = rn_ip_number(family, to);
   const bool initial =
       udp + UDP_BYTES + RN_PREFIX_RATE_BYTES <= end && rn_prefix_rate_counts(udp + UDP_BYTES);
-  if (at >= 64 || (udp_ports >> at & 1) == 0 || !is_our_address(family, dest.hi, dest.lo))
+  if (!is_our_port(udp) || !is_our_address(family, dest.hi, dest.lo))
     return XDP_PASS;
   struct rn_xdp_page *page = value_of(&rn_page);
   if (page == NULL)
@@ -141,12 +158,121 @@ __attribute__((flatten)) int rn_filter(struct xdp_md *ctx) {
   if (ip + IP4_BYTES + UDP_BYTES > end)
     return XDP_PASS;
   const int type = frame[12] << 8 | frame[13];
-  const bool fragment = ((ip[6] & 0x3f) | ip[7]) != 0;
-  if (type == 0x0800 && ip[0] == 0x45 && ip[9] == PROTO_UDP && !fragment)
+  if (type == 0x0800 && is_plain_udp4(ip))
     return datagram(ctx, 4, ip + 12, ip + 16, ip + IP4_BYTES, end);
   if (type == 0x86dd && ip + IP6_BYTES + UDP_BYTES <= end && ip[6] == PROTO_UDP)
     return datagram(ctx, 6, ip + 8, ip + 24, ip + IP6_BYTES, end);
   return XDP_PASS;
+}
+
+/* ---- a frame that may be joined ---- */
+
+#define WHOLE         0x7fffffff /* a socket filter returns how many bytes the socket gets */
+#define GSO_SIZE_SCTP 0xffff     /* the kernel's GSO_BY_FRAGS */
+#define INITIALS_MAX  55         /* datagrams of RN_PREFIX_RATE_BYTES in 64 KiB, rounded up */
+
+/* A copy of a frame's headers: a socket filter may not read the frame itself. */
+struct headers {
+  _Alignas(8) __u8 ip[IP6_BYTES + UDP_BYTES];
+};
+
+/* Returns the family; 0: the frame is not IP, or too short for UDP or ICMP. */
+static __always_inline uint8_t load_headers(struct __sk_buff *skb, struct headers *h) {
+  const __u32 type = skb->protocol;
+  if (type == __builtin_bswap16(0x0800))
+    return bpf_skb_load_bytes(skb, ETH_BYTES, h->ip, IP4_BYTES + UDP_BYTES) == 0 ? 4 : 0;
+  if (type == __builtin_bswap16(0x86dd))
+    return bpf_skb_load_bytes(skb, ETH_BYTES, h->ip, IP6_BYTES + UDP_BYTES) == 0 ? 6 : 0;
+  return 0;
+}
+
+/* True for the frames that the XDP program would check. */
+static __always_inline bool is_ours(struct __sk_buff *skb, uint8_t family, const __u8 *ip) {
+  struct rn_ip_number dest;
+  if (family == 4 && is_plain_udp4(ip) && is_our_port(ip + IP4_BYTES))
+    dest = rn_ip_number(4, ip + 16);
+  else if (family == 6 && ip[6] == PROTO_UDP && is_our_port(ip + IP6_BYTES))
+    dest = rn_ip_number(6, ip + 24);
+  else
+    return false;
+  return !skb->vlan_present && is_our_address(family, dest.hi, dest.lo);
+}
+
+/* A socket has only one filter, so this repeats the one of dataplane/port/packet_socket.c. */
+static __always_inline bool parser_can_use(struct __sk_buff *skb, uint8_t family, const __u8 *ip) {
+  __u8 ports[4];
+  if (family == 4 && ip[9] == PROTO_UDP)
+    return owned || (bpf_skb_load_bytes(skb, ETH_BYTES + (ip[0] & 0x0f) * 4, ports, 4) == 0 &&
+                     is_our_port(ports));
+  if (family == 4) /* type 3, code 4: the packet was too big */
+    return ip[9] == PROTO_ICMP && (owned || (ip[IP4_BYTES] == 3 && ip[IP4_BYTES + 1] == 4));
+  if (family == 6 && ip[6] == PROTO_UDP)
+    return owned || is_our_port(ip + IP6_BYTES);
+  if (family == 6)
+    return ip[6] == IPPROTO_ICMPV6 || ip[6] == IPPROTO_HOPOPTS || ip[6] == IPPROTO_ROUTING ||
+           ip[6] == IPPROTO_FRAGMENT || ip[6] == IPPROTO_DSTOPTS;
+  return skb->protocol == __builtin_bswap16(0x0806); /* ARP */
+}
+
+__noinline __attribute__((flatten)) int initial_passes(__u64 family, __u64 hi, __u64 lo) {
+  struct rn_xdp_page *page = value_of(&rn_page);
+  return page == NULL || rn_prefix_rate_passes(&page->rate, (uint8_t)family,
+                                               (struct rn_ip_number){ hi, lo }, bpf_ktime_get_ns());
+}
+
+/* Charges each Initial of the frame. Its payloads start at `at`, and have `each` bytes. If these
+ * are too short for Initials, the frame counts as one datagram: `each` may be a lie. */
+static __always_inline bool is_flood(struct __sk_buff *skb, uint8_t family,
+                                     struct rn_ip_number source, __u32 at, __u32 each) {
+  if (each < RN_PREFIX_RATE_BYTES)
+    each = skb->len;
+  for (int i = 0; i < INITIALS_MAX && at + RN_PREFIX_RATE_BYTES <= skb->len; i++, at += each) {
+    __u8 head[8];
+    if (bpf_skb_load_bytes(skb, at, head, sizeof(head)) == 0 && rn_prefix_rate_counts(head) &&
+        !initial_passes(family, source.hi, source.lo))
+      return true;
+  }
+  return false;
+}
+
+/* A filter cannot take datagrams out of a frame. So one Initial above the limit drops them all. */
+static __always_inline int datagrams(struct __sk_buff *skb, uint8_t family,
+                                     struct rn_ip_number source, __u32 hdr_bytes) {
+  struct rn_xdp_page *page = value_of(&rn_page);
+  if (page == NULL)
+    return WHOLE;
+  const __u32 bytes = skb->len - hdr_bytes, gso_size = skb->gso_size;
+  const __u32 each = gso_size != 0 ? gso_size : bytes;
+  uint64_t *reason;
+  if (is_blocked(family, source))
+    reason = &drops_of(page)->blocked;
+  else if (page->rate.cost_ns != 0 && is_flood(skb, family, source, hdr_bytes, each))
+    reason = &drops_of(page)->prefix_rate;
+  else
+    return WHOLE;
+  __sync_fetch_and_add(reason, bytes > each ? (bytes + each - 1) / each : 1);
+  return 0;
+}
+
+SEC("socket")
+__attribute__((flatten)) int rn_socket(struct __sk_buff *skb) {
+  struct headers h = { 0 };
+  /* A joined frame of SCTP, even inside a tunnel, stops the ring of some kernels for good. */
+  if (skb->pkt_type == PACKET_OUTGOING || skb->gso_size == GSO_SIZE_SCTP)
+    return 0;
+  const uint8_t family = load_headers(skb, &h);
+  if (!is_ours(skb, family, h.ip))
+    return parser_can_use(skb, family, h.ip) ? WHOLE : 0;
+  if (family == 4)
+    return datagrams(skb, 4, rn_ip_number(4, h.ip + 12), ETH_BYTES + IP4_BYTES + UDP_BYTES);
+  return datagrams(skb, 6, rn_ip_number(6, h.ip + 8), ETH_BYTES + IP6_BYTES + UDP_BYTES);
+}
+
+/* Without this, a flood that rn_socket drops would still fill the kernel's connection tracking. */
+SEC("tc")
+__attribute__((flatten)) int rn_ingress(struct __sk_buff *skb) {
+  struct headers h = { 0 };
+  return is_ours(skb, load_headers(skb, &h), h.ip) ? TCX_DROP : TCX_NEXT;
 }
 
 /* No helper that the program calls is reserved for the GPL. */

@@ -40,7 +40,7 @@ static int bpf_refuse(int error, const char *what, char *why, size_t why_bytes) 
              "BPF may not be loaded (it takes CAP_BPF and CAP_NET_ADMIN, or CAP_SYS_ADMIN)");
     return RN_ERR_REFUSED;
   }
-  snprintf(why, why_bytes, "the kernel does not %s the XDP program (%s)%s", what, strerror(error),
+  snprintf(why, why_bytes, "the kernel does not %s the BPF program (%s)%s", what, strerror(error),
            error == EACCES ? ": some kernels want CAP_PERFMON beside CAP_BPF" : "");
   return RN_ERR_SYS;
 }
@@ -54,14 +54,18 @@ static uint64_t our_code(void) {
 
 bool rn_bpf_is_old(const struct rn_bpf *b) { return b->inherited && b->code != our_code(); }
 
-int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char *why,
-                size_t why_bytes) {
+static int load_programs(uint16_t udp_port, uint64_t udp_ports, bool for_socket, bool owned,
+                         struct rn_bpf *out, char *why, size_t why_bytes) {
   libbpf_set_print(libbpf_line);
   struct rn_filter *s = rn_filter__open();
   if (s == NULL)
     return bpf_refuse(errno, "load", why, why_bytes);
   s->rodata->udp_port = udp_port;
   s->rodata->udp_ports = udp_ports;
+  s->rodata->owned = owned;
+  (void)bpf_program__set_autoload(s->progs.rn_filter, !for_socket);
+  (void)bpf_program__set_autoload(s->progs.rn_socket, for_socket);
+  (void)bpf_program__set_autoload(s->progs.rn_ingress, for_socket);
   const int err = rn_filter__load(s);
   if (err != 0) {
     rn_filter__destroy(s);
@@ -69,12 +73,25 @@ int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char 
   }
   *out = (struct rn_bpf){ .skeleton = s,
                           .code = our_code(),
-                          .program_fd = bpf_program__fd(s->progs.rn_filter),
+                          .for_socket = for_socket,
+                          .filter_fd = for_socket ? bpf_program__fd(s->progs.rn_socket) : -1,
+                          .program_fd = bpf_program__fd(for_socket ? s->progs.rn_ingress
+                                                                   : s->progs.rn_filter),
                           .blocks_fd = bpf_map__fd(s->maps.rn_blocks),
                           .page_fd = bpf_map__fd(s->maps.rn_page),
                           .sockets_fd = bpf_map__fd(s->maps.rn_sockets),
                           .link_fd = -1 };
   return RN_OK;
+}
+
+int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char *why,
+                size_t why_bytes) {
+  return load_programs(udp_port, udp_ports, false, false, out, why, why_bytes);
+}
+
+int rn_bpf_load_for_socket(uint16_t udp_port, uint64_t udp_ports, bool owned, struct rn_bpf *out,
+                           char *why, size_t why_bytes) {
+  return load_programs(udp_port, udp_ports, true, owned, out, why, why_bytes);
 }
 
 static int refuse_other(unsigned int ifindex, const char *interface, char *why, size_t why_bytes) {
@@ -98,7 +115,9 @@ int rn_bpf_attach(struct rn_bpf *b, const char *interface, unsigned int modes, c
                 .flags = mode == RN_BPF_NATIVE ? XDP_FLAGS_DRV_MODE : XDP_FLAGS_SKB_MODE);
     if ((modes & mode) == 0)
       continue;
-    const int fd = bpf_link_create(b->program_fd, (int)ifindex, BPF_XDP, &opts);
+    const int fd = b->for_socket
+                       ? bpf_link_create(b->program_fd, (int)ifindex, BPF_TCX_INGRESS, NULL)
+                       : bpf_link_create(b->program_fd, (int)ifindex, BPF_XDP, &opts);
     if (fd >= 0) {
       if (b->link_fd >= 0)
         close(b->link_fd);
@@ -117,6 +136,8 @@ void rn_bpf_release(struct rn_bpf *b) {
   const int fds[] = { b->link_fd, b->program_fd, b->blocks_fd, b->page_fd, b->sockets_fd };
   for (size_t i = 0; b->inherited && i < sizeof(fds) / sizeof(fds[0]); i++)
     close(fds[i]);
+  if (b->inherited && b->for_socket)
+    close(b->filter_fd);
   if (b->skeleton != NULL && b->link_fd >= 0)
     close(b->link_fd);
   rn_filter__destroy(b->skeleton); /* NULL is fine */

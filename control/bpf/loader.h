@@ -20,6 +20,8 @@ struct rn_bpf {
   struct rn_filter *skeleton; /* NULL: none is loaded, or it is inherited */
   bool inherited;             /* the rpcnetd before an upgrade has loaded it */
   uint64_t code;              /* a hash of the program */
+  bool for_socket;            /* from rn_bpf_load_for_socket */
+  int filter_fd;              /* if for_socket: as in struct rn_port_grant */
   int program_fd;
   int blocks_fd;         /* one struct rn_block_table, to be mapped */
   int page_fd;           /* as in struct rn_port_grant */
@@ -32,6 +34,12 @@ struct rn_bpf {
  * *out is to be released; RN_ERR_REFUSED (BPF may not be loaded here) or RN_ERR_SYS, with why. */
 int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char *why,
                 size_t why_bytes);
+
+/* The same for the two programs that leave joined frames whole: a filter for packet sockets, and a
+ * program for the interface's ingress. rn_bpf_attach attaches the second one, whatever the modes;
+ * that needs Linux 6.6. owned: port.mode is owned. */
+int rn_bpf_load_for_socket(uint16_t udp_port, uint64_t udp_ports, bool owned, struct rn_bpf *out,
+                           char *why, size_t why_bytes);
 
 /* Attaches it in the best of `modes` that works, in place of an earlier attachment. RN_OK;
  * RN_ERR_NOENT (no such interface), RN_ERR_REFUSED, RN_ERR_EXIST (another XDP program is there) or

@@ -50,6 +50,7 @@ static bool find_interface(struct rn_host *h, const char *name) {
   }
   if (rn_host_ethtool(h, &info) == 0)
     (void)read_pci(&h->card, info.bus_info);
+  h->card.is_veth = strcmp(info.driver, "veth") == 0;
   return true;
 }
 

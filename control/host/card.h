@@ -22,9 +22,10 @@ struct rn_card {
   char driver[32];    /* of the kernel */
   char group[16];     /* number of the IOMMU group */
   bool no_iommu;      /* vfio works without an IOMMU here */
-  int64_t vendor;     /* PCI vendor ID */
-  int64_t numa_node;  /* -1: not known, or the machine has only one */
-  char missing[320];  /* why it was not found */
+  bool is_veth;
+  int64_t vendor;    /* PCI vendor ID */
+  int64_t numa_node; /* -1: not known, or the machine has only one */
+  char missing[320]; /* why it was not found */
 };
 
 /* Sets h->card from h->cfg. Call again after the card got another driver. */

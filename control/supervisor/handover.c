@@ -182,9 +182,14 @@ static void walk_bpf(struct walk *w, struct rn_port_attach *a) {
   walk_needed_fd(at(w, "fd.bpf.link"), &b->link_fd);
   b->mode = (enum rn_bpf_mode)number(at(w, "bpf.mode"), b->mode, RN_BPF_GENERIC);
   walk_u64(at(w, "bpf.code"), &b->code);
+  walk_bool(at(w, "bpf.for_socket"), &b->for_socket);
+  if (b->for_socket)
+    walk_needed_fd(at(w, "fd.bpf.filter"), &b->filter_fd);
   b->inherited |= w->does == WALK_READ;
   a->grant.page_fd = b->page_fd;
   a->grant.sockets_fd = b->sockets_fd;
+  a->grant.has_filter = b->for_socket;
+  a->grant.filter_fd = b->filter_fd;
 }
 
 static void walk_port(struct walk *w, struct rn_port_attach *a) {

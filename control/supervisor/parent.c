@@ -256,7 +256,8 @@ static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *p
   fds[p->dp_fd_count] = pair[0];
   fds[p->dp_fd_count + 1] = p->blocks_reader_fd;
   fds[p->dp_fd_count + 2] = p->port.grant.page_fd;
-  fds[p->dp_fd_count + 3] = p->port.grant.sockets_fd;
+  fds[p->dp_fd_count + 3] =
+      p->port.grant.has_filter ? p->port.grant.filter_fd : p->port.grant.sockets_fd;
   s->fds = fds;
   s->fd_count = fds_before_plugins(p);
   for (uint32_t i = 0; i < p->plugins.count; i++)
@@ -269,7 +270,7 @@ static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *p
   return err;
 }
 
-#define GRANT_WORDS 7
+#define GRANT_WORDS 8
 
 /* Writes the options by which the data plane gets the grant. */
 static void grant_words(const struct rn_port_grant *g, const char *out[GRANT_WORDS]) {
@@ -281,6 +282,8 @@ static void grant_words(const struct rn_port_grant *g, const char *out[GRANT_WOR
     *out++ = "--no-iommu";
   if (g->has_xdp)
     *out++ = "--xdp";
+  if (g->has_filter)
+    *out++ = "--filter";
   if (g->zero_copy)
     *out = "--zero-copy";
 }

@@ -7,6 +7,7 @@
 
 #include "control/host/check.h"
 #include "control/supervisor/udp_guard.h"
+#include "sys/linux.h"
 #include "sys/log.h"
 #include "util/err.h"
 
@@ -39,6 +40,21 @@ static bool wants_zero_copy(const struct rn_config_port *port, const struct rn_c
          (port->xdp == RN_CONFIG_XDP_AUTO && strcmp(card->driver, "mlx5_core") == 0);
 }
 
+/* On a veth, the XDP program would make the kernel cut joined frames. False: the kernel lacks what
+ * the socket filter needs, and nothing is attached. */
+static bool attach_for_socket(struct rn_port_attach *a, const struct rn_config_port *port) {
+  char why[256] = "it is older than 6.2";
+  if (rn_sys_joins_datagrams() &&
+      rn_bpf_load_for_socket((uint16_t)port->listen_port, a->udp_ports,
+                             port->mode == RN_CONFIG_MODE_OWNED, &a->bpf, why,
+                             sizeof(why)) == RN_OK &&
+      rn_bpf_attach(&a->bpf, port->interface, RN_BPF_NATIVE, why, sizeof(why)) == RN_OK)
+    return true;
+  rn_debug("port: no socket filter on this kernel: %s", why);
+  rn_bpf_release(&a->bpf);
+  return false;
+}
+
 /* af_packet works without the program, unless port.bpf requires it. */
 static int attach_bpf(struct rn_port_attach *a, const struct rn_config_port *port,
                       const struct rn_card *card) {
@@ -46,9 +62,12 @@ static int attach_bpf(struct rn_port_attach *a, const struct rn_config_port *por
                              : port->xdp == RN_CONFIG_XDP_GENERIC ? RN_BPF_GENERIC
                                                                   : RN_BPF_NATIVE;
   char why[256];
-  int err = rn_bpf_load((uint16_t)port->listen_port, a->udp_ports, &a->bpf, why, sizeof(why));
-  if (err == RN_OK)
-    err = rn_bpf_attach(&a->bpf, port->interface, modes, why, sizeof(why));
+  int err = RN_OK;
+  if (port->driver != RN_CONFIG_DRIVER_af_packet || !card->is_veth || !attach_for_socket(a, port)) {
+    err = rn_bpf_load((uint16_t)port->listen_port, a->udp_ports, &a->bpf, why, sizeof(why));
+    if (err == RN_OK)
+      err = rn_bpf_attach(&a->bpf, port->interface, modes, why, sizeof(why));
+  }
   if (err != RN_OK &&
       (port->bpf == RN_CONFIG_BPF_REQUIRED || port->driver == RN_CONFIG_DRIVER_af_xdp)) {
     rn_error("port: %s%s", why,
@@ -57,8 +76,8 @@ static int attach_bpf(struct rn_port_attach *a, const struct rn_config_port *por
   }
   if (err != RN_OK) {
     rn_bpf_release(&a->bpf);
-    rn_warn("port: %s: the lcores drop floods themselves; large sends from the other end of a veth "
-            "take them more time, and a kernel before 6.2 loses those",
+    rn_warn("port: %s: the lcores drop floods themselves, and a kernel before 6.2 loses large "
+            "sends from the other end of a veth",
             why);
     return RN_OK;
   }
@@ -70,6 +89,8 @@ static int attach_bpf(struct rn_port_attach *a, const struct rn_config_port *por
   a->grant.zero_copy = a->bpf.mode == RN_BPF_NATIVE && wants_zero_copy(port, card);
   a->grant.page_fd = a->bpf.page_fd;
   a->grant.sockets_fd = a->bpf.sockets_fd;
+  a->grant.has_filter = a->bpf.for_socket;
+  a->grant.filter_fd = a->bpf.filter_fd;
   return RN_OK;
 }
 

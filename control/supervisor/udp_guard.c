@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <linux/filter.h>
 #include <netinet/in.h>
+#include <netinet/udp.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -23,6 +24,8 @@ static int guard_socket(int family, const char *interface, uint16_t port, int *o
   int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0)
     return errno == EAFNOSUPPORT ? RN_ERR_NOENT : RN_ERR_SYS;
+  /* Otherwise the kernel cuts a joined frame into datagrams before the filter drops them. */
+  (void)setsockopt(fd, SOL_UDP, UDP_GRO, &one, sizeof(one));
   bool ok =
       setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &prog, sizeof(prog)) == 0 &&
       setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof(small)) == 0 &&

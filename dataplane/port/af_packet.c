@@ -126,6 +126,11 @@ static uint16_t rx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m,
   return rn_packet_ring_read(&rings[queue], p->pools[queue], m, n);
 }
 
+static uint16_t rx_joined(struct rn_port *p, uint16_t queue, struct rte_mbuf **m,
+                          struct rn_port_rest *rest, uint16_t n) {
+  return rn_packet_ring_read_joined(&rings[queue], p->pools[queue], m, rest, n);
+}
+
 /* ---- open and close ---- */
 
 static void close_port(struct rn_port *p) {
@@ -166,7 +171,7 @@ static uint64_t missed(struct rn_port *p, uint16_t queue) {
              "joined frames (GSO) that newer kernels do not have: restart the node",
              p->interface, queue);
   was_empty[queue] = rn_packet_ring_is_empty(&rings[queue]);
-  return st.tp_drops;
+  return st.tp_drops + rn_packet_ring_missed(&rings[queue]);
 }
 
 static enum rn_port_state state(struct rn_port *p) { return rn_interface_state(p, p->fds[0]); }
@@ -190,6 +195,7 @@ const struct rn_port_driver rn_port_af_packet = {
   .probe = probe,
   .open = open_port,
   .rx_burst = rx_burst,
+  .rx_joined = rx_joined,
   .tx_burst = tx_burst,
   .missed = missed,
   .state = state,

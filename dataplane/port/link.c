@@ -66,6 +66,7 @@ struct rn_link {
    * are still in the processor's cache. */
   struct rte_mbuf *stock[RN_LINK_BURST];
   struct rte_mbuf *rx[RN_LINK_BURST];
+  struct rn_port_rest rest[RN_LINK_BURST];
   struct rte_mbuf *tx[RN_LINK_BURST + 2]; /* a datagram may also need a request for its neighbour */
   struct rn_dgram
       dgrams[RN_LINK_BURST + 1]; /* one more: the parser may write to it for a frame it drops */
@@ -339,12 +340,56 @@ static bool is_flood(struct rn_link *l, const struct rn_dgram *d) {
   return true;
 }
 
+/* True if the frame has a datagram for us, which is in *d then. Deals with all other frames. */
+static inline bool parse_frame(struct rn_link *l, const struct rte_mbuf *b, struct rn_dgram *d,
+                               struct rn_net_meta *m) {
+  const uint8_t *frame = rte_pktmbuf_mtod(b, const uint8_t *);
+  const enum rn_net_kind kind = rn_net_parse(&l->nif, l->ns, frame, b->data_len, d, m);
+  if (kind == RN_NET_DROP)
+    (void)rn_net_stray(&l->nif, l->ns, frame, b->data_len, &l->stray);
+  else if (kind != RN_NET_UDP)
+    link_answer(l, kind, d, m);
+  return kind == RN_NET_UDP;
+}
+
+/* Writes the datagrams that came joined with frame b to out, and returns how many. Their headers
+ * are parsed once. If they are not for us, the parser counts each under its reason. */
+__attribute__((noinline)) static size_t take_rest(struct rn_link *l, const struct rte_mbuf *b,
+                                                  const struct rn_port_rest *rest,
+                                                  struct rn_dgram *out) {
+  struct rn_dgram first;
+  struct rn_net_meta m;
+  bool ours = false;
+  size_t n = 0;
+  l->ps->rx_bytes += rest->bytes;
+  for (uint32_t at = 0; at < rest->bytes; at += rest->each_bytes) {
+    l->ps->rx_frames++;
+    l->ps->rx_bytes += b->data_len - rest->each_bytes; /* the headers */
+    if (ours)
+      l->ns->rx_udp++;
+    else
+      ours = parse_frame(l, b, &first, &m);
+    if (!ours)
+      continue;
+    out[n] = first;
+    out[n].data = rest->data + at;
+    out[n].len = RTE_MIN(rest->bytes - at, rest->each_bytes);
+    n += !is_flood(l, &out[n]);
+  }
+  return n;
+}
+
 size_t rn_link_rx(struct rn_link *l, uint64_t now_ns, const struct rn_dgram **out, size_t *frames) {
+  /* A watcher gets each datagram as a frame, as it would be on a wire. */
+  const bool joined = l->driver->rx_joined != NULL && l->watch == NULL && l->rx_early == 0;
+  const uint64_t frames_before = l->ps->rx_frames;
   size_t n = 0;
   l->now_ns = now_ns;
   l->rx_count = l->rx_early;
   l->rx_early = 0;
-  if (l->rx_count == 0)
+  if (joined)
+    l->rx_count = l->driver->rx_joined(l->port, l->queue, l->rx, l->rest, RN_LINK_BURST);
+  else if (l->rx_count == 0)
     l->rx_count = l->driver->rx_burst(l->port, l->queue, l->rx, RN_LINK_BURST);
   l->ps->rx_frames += l->rx_count;
   if (l->watch != NULL)
@@ -355,20 +400,13 @@ size_t rn_link_rx(struct rn_link *l, uint64_t now_ns, const struct rn_dgram **ou
     struct rn_net_meta m;
     const struct rte_mbuf *b = l->rx[i];
     l->ps->rx_bytes += b->pkt_len;
-    enum rn_net_kind kind = rn_net_parse(&l->nif, l->ns, rte_pktmbuf_mtod(b, const uint8_t *),
-                                         b->data_len, &l->dgrams[n], &m);
-    if (kind == RN_NET_UDP && is_flood(l, &l->dgrams[n]))
-      continue;
-    if (kind == RN_NET_UDP)
+    if (parse_frame(l, b, &l->dgrams[n], &m) && !is_flood(l, &l->dgrams[n]))
       rn_link_learn(l, &l->dgrams[n++].path.remote, m.src_mac);
-    else if (kind != RN_NET_DROP)
-      link_answer(l, kind, &l->dgrams[n], &m);
-    else
-      (void)rn_net_stray(&l->nif, l->ns, rte_pktmbuf_mtod(b, const uint8_t *), b->data_len,
-                         &l->stray);
+    if (joined && l->rest[i].bytes > 0)
+      n += take_rest(l, b, &l->rest[i], &l->dgrams[n]);
   }
   *out = l->dgrams;
-  *frames = l->rx_count;
+  *frames = l->ps->rx_frames - frames_before;
   return n;
 }
 

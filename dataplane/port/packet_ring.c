@@ -2,17 +2,17 @@
 #include "dataplane/port/packet_ring.h"
 
 #include <linux/if_packet.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <rte_ether.h>
 #include <rte_mbuf.h>
 
 #include "dataplane/net/joined.h"
+#include "dataplane/port/port.h"
+#include "sys/linux.h"
 #include "util/err.h"
 #include "util/layout.h"
 
@@ -30,11 +30,13 @@ uint32_t rn_packet_ring_slot_bytes(uint16_t mtu) {
   return (uint32_t)rn_double_to(2048, SLOT_HDR_BYTES + RN_ETH_BYTES + RN_VLAN_BYTES + mtu);
 }
 
-static bool kernel_is_since_6_2(void) {
-  struct utsname u;
-  int major = 0, minor = 0;
-  return uname(&u) == 0 && sscanf(u.release, "%d.%d", &major, &minor) == 2 &&
-         (major > 6 || (major == 6 && minor >= 2));
+/* Joined frames wait in the socket's buffer, so it has to hold at least what the ring holds. Only
+ * CAP_NET_ADMIN gets more than net.core.rmem_max. */
+static void size_buffer(struct rn_packet_ring *r, int fd, uint32_t ring_bytes) {
+  const int bytes = (int)(2 * ring_bytes);
+  r->has_full_buffer = setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof(bytes)) == 0;
+  if (!r->has_full_buffer)
+    (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
 }
 
 int rn_packet_ring_open(struct rn_packet_ring *r, int fd, uint32_t slot_count, uint16_t mtu) {
@@ -45,7 +47,7 @@ int rn_packet_ring_open(struct rn_packet_ring *r, int fd, uint32_t slot_count, u
                                    .tp_frame_size = slot,
                                    .tp_frame_nr = slot_count };
   const int version = TPACKET_V2, on = 1;
-  r->has_vnet_hdr = kernel_is_since_6_2();
+  r->has_vnet_hdr = rn_sys_joins_datagrams();
   if (setsockopt(fd, SOL_PACKET, PACKET_VERSION, &version, sizeof(version)) != 0 ||
       (r->has_vnet_hdr && (setsockopt(fd, SOL_PACKET, PACKET_VNET_HDR, &on, sizeof(on)) != 0 ||
                            /* Keep frames that are longer than a slot. */
@@ -55,6 +57,8 @@ int rn_packet_ring_open(struct rn_packet_ring *r, int fd, uint32_t slot_count, u
   void *slots = mmap(NULL, (size_t)slot_count * slot, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
   if (slots == MAP_FAILED)
     return RN_ERR_SYS;
+  size_buffer(r, fd, slot_count * slot);
+  r->missed = 0;
   r->fd = fd;
   r->slots = slots;
   r->slot_bytes = slot;
@@ -71,57 +75,82 @@ void rn_packet_ring_close(struct rn_packet_ring *r) {
 
 /* ---- joined frames ---- */
 
+enum taken {
+  TAKEN_NOT,   /* the slot's bytes are given out as one frame */
+  TAKEN,       /* the slot is done with */
+  TAKEN_LATER, /* joined[] has no room in this burst */
+};
+
 /* Takes the frame of slot h for cut(), if it is a joined one. A frame that the kernel kept beside
  * the ring is always read. Otherwise it would be mistaken for the next such frame. */
-static bool take_joined(struct rn_packet_ring *r, const struct tpacket2_hdr *h, uint32_t status) {
+static enum taken take_joined(struct rn_packet_ring *r, const struct tpacket2_hdr *h,
+                              uint32_t status) {
   if (!r->has_vnet_hdr)
-    return false;
-  const uint8_t *slot = (const uint8_t *)h + h->tp_mac - sizeof(r->joined.how);
+    return TAKEN_NOT;
   struct virtio_net_hdr how;
+  const uint8_t *slot = (const uint8_t *)h + h->tp_mac - sizeof(how);
   memcpy(&how, slot, sizeof(how));
-  const bool udp =
-      how.gso_type == VIRTIO_NET_HDR_GSO_UDP_L4 && (status & TP_STATUS_VLAN_VALID) == 0;
+  const bool udp = how.gso_type == VIRTIO_NET_HDR_GSO_UDP_L4 && how.gso_size > 0 &&
+                   (status & TP_STATUS_VLAN_VALID) == 0;
+  if (!udp && (status & TP_STATUS_COPY) == 0)
+    return TAKEN_NOT;
+  uint8_t *to = r->joined + r->used;
+  const size_t room = sizeof(r->joined) - r->used;
+  if (r->used > 0 && sizeof(how) + h->tp_len > room)
+    return TAKEN_LATER;
   ssize_t bytes = 0;
   if (status & TP_STATUS_COPY) {
-    const size_t most = udp ? sizeof(r->joined) : sizeof(how);
-    bytes = read(r->fd, &r->joined, most);
+    const size_t most = udp ? room : sizeof(how);
+    bytes = read(r->fd, to, most);
     if (bytes < 0) /* the kernel reports once that the interface was down: read again */
-      bytes = read(r->fd, &r->joined, most);
-  } else if (udp && h->tp_len == h->tp_snaplen) { /* else the socket's buffer was full */
+      bytes = read(r->fd, to, most);
+  } else if (h->tp_len == h->tp_snaplen) {
     bytes = (ssize_t)(sizeof(how) + h->tp_snaplen);
-    memcpy(&r->joined, slot, (size_t)bytes);
+    memcpy(to, slot, (size_t)bytes);
+  } else if (r->has_full_buffer) { /* else the parser counts it, which points to rmem_max */
+    const size_t payload = h->tp_len - rn_joined_hdr_bytes(slot + sizeof(how), h->tp_snaplen);
+    r->missed += (payload + how.gso_size - 1) / how.gso_size;
+    return TAKEN;
   }
   if (!udp || bytes <= (ssize_t)sizeof(how))
-    return false;
-  const uint32_t len = (uint32_t)((size_t)bytes - sizeof(how)), most = r->joined.how.gso_size;
-  const uint32_t hdr = (uint32_t)rn_joined_hdr_bytes(r->joined.frame, len);
-  if (hdr == 0 || most == 0 || hdr + most > r->slot_bytes || len > hdr + most * SEGMENTS_MAX)
-    return false;
+    return TAKEN_NOT;
+  const uint32_t len = (uint32_t)((size_t)bytes - sizeof(how)), most = how.gso_size;
+  const uint32_t hdr = (uint32_t)rn_joined_hdr_bytes(to + sizeof(how), len);
+  if (hdr == 0 || hdr + most > r->slot_bytes || len > hdr + most * SEGMENTS_MAX)
+    return TAKEN_NOT;
+  r->frame = to + sizeof(how);
   r->hdr_bytes = r->at = hdr;
+  r->each_bytes = most;
   r->len = len;
-  return true;
+  r->used += RTE_ALIGN_CEIL((uint32_t)bytes, 64u);
+  return TAKEN;
 }
 
-/* Gives out single frames of the joined one. */
-static uint16_t cut(struct rn_packet_ring *r, struct rte_mempool *pool, struct rte_mbuf **m,
-                    uint16_t n) {
-  uint16_t got = 0;
-  while (got < n && r->at < r->len) {
-    struct rte_mbuf *b = rte_pktmbuf_alloc(pool);
-    if (b == NULL)
-      break;
-    const uint32_t left = r->len - r->at, most = r->joined.how.gso_size;
-    const uint32_t payload = left < most ? left : most;
-    uint8_t *to = rte_pktmbuf_mtod(b, uint8_t *);
-    memcpy(to, r->joined.frame, r->hdr_bytes);
-    rn_joined_set_len(to, r->hdr_bytes, payload);
-    memcpy(to + r->hdr_bytes, r->joined.frame + r->at, payload);
-    b->data_len = (uint16_t)(r->hdr_bytes + payload);
-    b->pkt_len = b->data_len;
-    r->at += payload;
-    m[got++] = b;
-  }
-  return got;
+/* The next datagram of the joined frame, as a frame of its own; NULL: no buffer is free. */
+static struct rte_mbuf *cut(struct rn_packet_ring *r, struct rte_mempool *pool) {
+  struct rte_mbuf *b = rte_pktmbuf_alloc(pool);
+  if (b == NULL)
+    return NULL;
+  const uint32_t payload = RTE_MIN(r->len - r->at, r->each_bytes);
+  uint8_t *to = rte_pktmbuf_mtod(b, uint8_t *);
+  memcpy(to, r->frame, r->hdr_bytes);
+  rn_joined_set_len(to, r->hdr_bytes, payload);
+  memcpy(to + r->hdr_bytes, r->frame + r->at, payload);
+  b->data_len = (uint16_t)(r->hdr_bytes + payload);
+  b->pkt_len = b->data_len;
+  r->at += payload;
+  return b;
+}
+
+/* Gives out at most `most` more datagrams of the joined frame, without a copy. Returns how many. */
+static uint32_t lend(struct rn_packet_ring *r, struct rn_port_rest *rest, uint32_t most) {
+  rest->bytes = RTE_MIN(r->len - r->at, most * r->each_bytes);
+  if (rest->bytes == 0)
+    return 0;
+  rest->data = r->frame + r->at;
+  rest->each_bytes = r->each_bytes;
+  r->at += rest->bytes;
+  return (rest->bytes + r->each_bytes - 1) / r->each_bytes;
 }
 
 /* ---- the ring ---- */
@@ -150,25 +179,39 @@ bool rn_packet_ring_is_empty(const struct rn_packet_ring *r) {
   return (__atomic_load_n(&next_slot(r)->tp_status, __ATOMIC_ACQUIRE) & TP_STATUS_USER) == 0;
 }
 
-uint16_t rn_packet_ring_read(struct rn_packet_ring *r, struct rte_mempool *pool,
-                             struct rte_mbuf **m, uint16_t n) {
-  uint16_t got = cut(r, pool, m, n);
-  while (got < n && r->at == r->len) {
-    struct tpacket2_hdr *h = next_slot(r);
-    const uint32_t status = __atomic_load_n(&h->tp_status, __ATOMIC_ACQUIRE);
-    if ((status & TP_STATUS_USER) == 0)
-      break;
-    if (take_joined(r, h, status)) {
-      got = (uint16_t)(got + cut(r, pool, m + got, (uint16_t)(n - got)));
-    } else {
-      m[got] = copy(pool, h, status);
-      if (m[got] != NULL)
-        got++;
-      else if ((status & TP_STATUS_COPY) == 0)
-        break; /* it waits in its slot */
-    }
-    __atomic_store_n(&h->tp_status, TP_STATUS_KERNEL, __ATOMIC_RELEASE);
-    r->next = r->next + 1 < r->slot_count ? r->next + 1 : 0;
+/* NULL: there is none for this burst. */
+static struct rte_mbuf *next_frame(struct rn_packet_ring *r, struct rte_mempool *pool) {
+  if (r->at < r->len)
+    return cut(r, pool);
+  struct tpacket2_hdr *h = next_slot(r);
+  const uint32_t status = __atomic_load_n(&h->tp_status, __ATOMIC_ACQUIRE);
+  if ((status & TP_STATUS_USER) == 0)
+    return NULL;
+  const enum taken taken = take_joined(r, h, status);
+  if (taken == TAKEN_LATER)
+    return NULL;
+  struct rte_mbuf *b = taken == TAKEN_NOT ? copy(pool, h, status) : NULL;
+  if (taken == TAKEN_NOT && b == NULL && (status & TP_STATUS_COPY) == 0)
+    return NULL; /* it waits in its slot */
+  __atomic_store_n(&h->tp_status, TP_STATUS_KERNEL, __ATOMIC_RELEASE);
+  r->next = r->next + 1 < r->slot_count ? r->next + 1 : 0;
+  return r->at < r->len ? cut(r, pool) : b;
+}
+
+uint16_t rn_packet_ring_read_joined(struct rn_packet_ring *r, struct rte_mempool *pool,
+                                    struct rte_mbuf **m, struct rn_port_rest *rest, uint16_t n) {
+  uint16_t got = 0;
+  if (r->at == r->len)
+    r->used = 0;
+  for (uint32_t left = n; left > 0 && (m[got] = next_frame(r, pool)) != NULL; got++) {
+    left--;
+    if (rest != NULL)
+      left -= lend(r, &rest[got], left);
   }
   return got;
+}
+
+uint16_t rn_packet_ring_read(struct rn_packet_ring *r, struct rte_mempool *pool,
+                             struct rte_mbuf **m, uint16_t n) {
+  return rn_packet_ring_read_joined(r, pool, m, NULL, n);
 }

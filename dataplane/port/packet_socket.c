@@ -17,7 +17,7 @@
 #include "dataplane/net/parse.h"
 #include "sys/log.h"
 
-#define BUFFER_BYTES (4 << 20) /* the kernel gives at most net.core.wmem_max and rmem_max */
+#define BUFFER_BYTES (4 << 20) /* the kernel gives at most net.core.wmem_max */
 
 int rn_interface_probe(const char *interface, uint32_t most_mtu, struct rn_port_info *out,
                        char *why, size_t why_bytes) {
@@ -113,6 +113,24 @@ static int filter(int fd, const struct rn_config_port *profile) {
                                                                                 : RN_ERR_SYS;
 }
 
+/* rpcnetd's filter does the same, and also drops blocked sources and floods. False, with errno: the
+ * kernel refuses that filter, and port.bpf requires it. */
+static bool attach_filter(int fd, const struct rn_port *p, const struct rn_port_config *cfg) {
+  if (cfg->grant.has_filter) {
+    if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_BPF, &cfg->grant.filter_fd, sizeof(int)) == 0)
+      return true;
+    if (cfg->profile->bpf == RN_CONFIG_BPF_REQUIRED)
+      return false;
+    rn_warn("%s: the kernel refuses the BPF program (%s): the lcores drop floods themselves",
+            p->interface, strerror(errno));
+  }
+  if (filter(fd, cfg->profile) != RN_OK)
+    rn_warn("%s: the kernel refuses a socket filter (%s): the node has to read every frame of the "
+            "interface, which takes more processor time",
+            p->interface, strerror(errno));
+  return true;
+}
+
 /* In owned mode we use multicast groups, and perhaps a MAC address, that the kernel does not know
  * of. Promiscuous mode is requested through the socket, so it ends with the socket. A flag on the
  * interface would stay set. */
@@ -134,8 +152,9 @@ static int join_group(int fd, int *group) {
 }
 
 /* The socket receives nothing until it is bound, which happens last. */
-static int start_socket(int fd, const struct rn_port *p, const struct rn_config_port *profile,
+static int start_socket(int fd, const struct rn_port *p, const struct rn_port_config *cfg,
                         int *group) {
+  const struct rn_config_port *profile = cfg->profile;
   const unsigned int ifindex = p->ifindex;
   const struct sockaddr_ll at = { .sll_family = AF_PACKET,
                                   .sll_ifindex = (int)ifindex,
@@ -143,13 +162,8 @@ static int start_socket(int fd, const struct rn_port *p, const struct rn_config_
   const int on = 1, bytes = BUFFER_BYTES;
   /* Saves time. Where the kernel does not know it, the filter drops these frames. */
   (void)setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof(on));
-  if (filter(fd, profile) != RN_OK)
-    rn_warn("%s: the kernel refuses a socket filter (%s): the node has to read every frame of the "
-            "interface, which takes more processor time",
-            p->interface, strerror(errno));
-  const bool ok = ifindex != 0 &&
+  const bool ok = ifindex != 0 && attach_filter(fd, p, cfg) &&
                   setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes)) == 0 &&
-                  setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes)) == 0 &&
                   bind(fd, (const struct sockaddr *)&at, sizeof(at)) == 0 &&
                   (group == NULL || join_group(fd, group) == RN_OK) &&
                   (profile->mode != RN_CONFIG_MODE_OWNED || take_all_frames(fd, ifindex) == RN_OK);
@@ -161,7 +175,7 @@ int rn_packet_socket_open(struct rn_packet_ring *r, const struct rn_port *p,
                           size_t why_bytes) {
   const int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   const bool has_ring = fd >= 0 && rn_packet_ring_open(r, fd, cfg->rx_descs, p->info.mtu) == RN_OK;
-  if (has_ring && start_socket(fd, p, cfg->profile, group) == RN_OK)
+  if (has_ring && start_socket(fd, p, cfg, group) == RN_OK)
     return RN_OK;
   const int err = errno;
   if (has_ring)
@@ -199,5 +213,5 @@ uint64_t rn_side_socket_tidy(struct rn_packet_ring *r) {
   (void)getsockopt(r->fd, SOL_SOCKET, SO_ERROR, &error, &len);
   len = sizeof(st);
   (void)getsockopt(r->fd, SOL_PACKET, PACKET_STATISTICS, &st, &len);
-  return st.tp_drops;
+  return st.tp_drops + rn_packet_ring_missed(r);
 }

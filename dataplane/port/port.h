@@ -62,6 +62,14 @@ struct rn_port {
   struct rte_mempool *pools[RN_TOPO_LCORES_MAX];
 };
 
+/* Datagrams that came joined with a frame's own one (dataplane/net/joined.h), and have its headers.
+ * Each payload is as long as the frame's; the last one may be shorter. */
+struct rn_port_rest {
+  const uint8_t *data; /* the payloads, one after the other */
+  uint32_t bytes;      /* 0: the frame came alone, and the other fields are not set */
+  uint32_t each_bytes;
+};
+
 struct rn_port_driver {
   bool flows_stay;     /* frames with the same addresses and ports always come to the same queue */
   bool may_poll;       /* a device without interrupts is fine: its lcores never sleep */
@@ -83,6 +91,10 @@ struct rn_port_driver {
 
   /* At most n frames, the buffers are then the caller's; returns how many. */
   uint16_t (*rx_burst)(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n);
+  /* The same, but leaves joined datagrams where they are: rest[i] follows m[i], and is valid until
+   * the queue receives again. Frames and rests hold at most n datagrams together. May be NULL. */
+  uint16_t (*rx_joined)(struct rn_port *p, uint16_t queue, struct rte_mbuf **m,
+                        struct rn_port_rest *rest, uint16_t n);
   /* Returns how many of n were taken, from the first on; the others stay the caller's. */
   uint16_t (*tx_burst)(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n);
   /* Frames lost since the last call because the receive queue was full. A system call at most: for

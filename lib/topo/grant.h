@@ -12,4 +12,7 @@ struct rn_port_grant {
   bool has_xdp;       /* the XDP program is on the interface, and these are its maps: */
   int page_fd;        /* one struct rn_xdp_page (xdp_page.h), to be mapped */
   int sockets_fd;     /* the AF_XDP socket of each queue; a queue without one stays the kernel's */
+  /* With has_xdp: this filter for af_packet's sockets takes the place of the XDP program. */
+  bool has_filter;
+  int filter_fd;
 };

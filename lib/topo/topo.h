@@ -10,6 +10,7 @@
  *   5 + lcore_count  its end of the channel for regions of applications (attach/map.h)
  *   6 + lcore_count  the block list (topo/blocks.h), readable only
  *   7 + lcore_count  with --xdp, and the next one: the maps of the XDP program (topo/grant.h)
+ *   8 + lcore_count  with --filter: the socket filter, in place of the second map
  *
  * Then come those that its options --plugins and --keeper name.
  *

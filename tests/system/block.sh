@@ -41,11 +41,19 @@ check 'those of the other address do' answers '[fd77::2]'
 lost() { [ "$(total net.drop_blocked)" -gt 0 ]; }
 check 'and are counted' within 2 lost
 kill_client
-frames=$(total port.rx_frames) blocked=$(total net.drop_blocked)
+saw=$(kernel_saw) frames=$(total port.rx_frames) blocked=$(total net.drop_blocked)
 in_peer bash -c 'for ((i = 0; i < 100; i++)); do echo >/dev/udp/10.77.0.2/8080; done'
 counted() { [ "$(total net.drop_blocked)" -ge $((blocked + 100)) ]; }
 check 'each of 100 datagrams is counted' within 2 counted
-between 'the XDP program dropped them before the lcores' "$(total port.rx_frames)" "$frames" $((frames + 20))
+between 'the kernel dropped them before the lcores' "$(total port.rx_frames)" "$frames" $((frames + 20))
+blocked=$(total net.drop_blocked)
+in_peer python3 -c 'import socket
+s = socket.socket(type=socket.SOCK_DGRAM)
+s.setsockopt(socket.SOL_UDP, 103, 100)  # UDP_SEGMENT
+for _ in range(2): s.sendto(bytes(5000), ("10.77.0.2", 8080))'
+check 'so is each datagram of joined frames' within 2 counted
+between 'before the lcores, too' "$(total port.rx_frames)" "$frames" $((frames + 40))
+same "none reached the kernel's UDP code" "$(kernel_saw)" "$saw"
 
 kill -KILL "$(control)"
 listed() { [ "$(ctl block list 2>/dev/null)" = 10.77.0.1/32 ]; }

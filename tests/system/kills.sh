@@ -43,8 +43,8 @@ held() {
   for p in "$node" "$(control)" "$(dataplane)"; do
     printf '%s descriptors %s, threads %s; ' "$(cat "/proc/$p/comm")" "$(find "/proc/$p/fd" -mindepth 1 | wc -l)" "$(find "/proc/$p/task" -mindepth 1 -maxdepth 1 | wc -l)"
   done
-  printf 'children %s, zombies %s, files %s, XDP programs %s' "$(pgrep -c -P "$node")" "$(pgrep -c -r Z -P "$node")" \
-    "$(find "$work/run" | wc -l)" "$(in_us ip link show dev rn0 | grep -c 'prog/xdp')"
+  printf 'children %s, zombies %s, files %s, BPF programs %s' "$(pgrep -c -P "$node")" "$(pgrep -c -r Z -P "$node")" \
+    "$(find "$work/run" | wc -l)" "$(bpf_programs | wc -l)"
 }
 # rss PID: resident memory in KiB.
 rss() { awk '/^VmRSS/ { print $2 }' "/proc/$1/status"; }
@@ -186,5 +186,5 @@ for victims in control dataplane 'control dataplane'; do
   check "and nobody stays" gone "${all[@]}"
 done
 
-same "no XDP program stays" "$(in_us ip link show dev rn0 | grep -c 'prog/xdp')" 0
+same "no BPF program stays" "$(bpf_programs | wc -l)" 0
 [ "$failures" = 0 ]

@@ -137,10 +137,10 @@ stop
 same "joined answers are counted" "$(counter port tx_joined)" 30
 same "nothing was cut off" "$(counter net drop_cut)" 0
 start --guard --bpf
-same "with the XDP program ten datagrams arrive" "$(peer_udp gso 10.77.0.2 8080 10)" 10
-check "the program sits on the interface" sh -c "nsenter -n -t $us ip link show rn0 | grep -q xdp"
+same "with the BPF program ten datagrams arrive" "$(peer_udp gso 10.77.0.2 8080 10)" 10
+check "the program sits on the interface" bpf_programs
 stop
-check "and left with its process" sh -c "! nsenter -n -t $us ip link show rn0 | grep -q xdp"
+same "and left with its process" "$(bpf_programs)" ''
 
 echo "# without capabilities"
 setpriv --bounding-set=-all --inh-caps=-all "$build/tests/system/port-echo" --interface lo >"$log" 2>&1

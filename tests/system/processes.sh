@@ -271,7 +271,7 @@ ip link add rntest0 type veth peer name rntest1
 ip address add 192.0.2.1/24 dev rntest0
 ip link set rntest0 up
 ip link set rntest1 up
-has_program() { ip link show rntest0 | grep -q 'xdp'; }
+has_program() { bpftool net show dev rntest0 | grep -E 'rn_ingress|(driver|generic) id' >/dev/null; }
 has_no_program() { ! has_program; }
 guarded() { ss -Hlun "sport = :8080" | grep -q 'rntest0:8080'; }
 not_guarded() { ! guarded; }

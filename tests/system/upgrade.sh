@@ -84,7 +84,7 @@ remembered() {
   ctl block | grep -c 198.51.100.0/24
   ctl config node.drain_timeout
   in_us curl -s --max-time 5 http://127.0.0.1:9464/health/live
-  in_us ip link show dev rn0 | grep 'prog/xdp'
+  bpf_programs
 }
 descriptors() { find "/proc/$node/fd" -mindepth 1 | wc -l; }
 # The node announces the methods of its applications once a second.
@@ -210,7 +210,7 @@ echo "# $(sum_of many calls) more calls of the application, $(sum_of new calls) 
 same 'none of many calls, and no handshake failed' "$(sum_of many errors) $(sum_of new errors) $(($(sum_of many calls) > 0 && $(sum_of new calls) > 0))" '0 0 1'
 same 'the data plane is the same process' "$(dataplane)" "$first_dataplane"
 same 'each application has attached once' "$(grep -c 'application .* attached' "$log")" 2
-same 'members, tags, block list, configuration, HTTP socket and XDP program have stayed' "$(remembered)" "$before"
+same 'members, tags, block list, configuration, HTTP socket and BPF program have stayed' "$(remembered)" "$before"
 same 'the director has never seen the worker fail' "$(grep -c 'cluster: .* \(failed\|left\)' "$work/director.log")" 0
 at_director ctl leave >/dev/null
 at_director ctl upgrade >/dev/null
@@ -269,5 +269,5 @@ kill -TERM "$node"
 check 'a second one ends it' within 10 gone "${all[@]}"
 wait "$node"
 same 'with status' $? 0
-same 'its sockets and its XDP program are gone' "$(ls "$work/run") $(in_us ip link show dev rn0 | grep -c 'prog/xdp')" 'app.sock.methods 0'
+same 'its sockets and its BPF program are gone' "$(ls "$work/run") $(bpf_programs | wc -l)" 'app.sock.methods 0'
 [ "$failures" = 0 ]

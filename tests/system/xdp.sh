@@ -23,8 +23,6 @@ port() { in_us "$build/tools/rpcnetctl" port "$@" --config "$work/node.yaml" >"$
 queues() { in_us ethtool -l rn0 | awk '$1 == "RX:" { n = $2 } END { print n }'; }
 # shellcheck disable=SC2120 # check passes the address
 answers() { [ "$(in_peer "$build/tools/rpcnet-call" --ca "$work/tls/node.crt" --timeout 2 "${1:-10.77.0.2}:8080" echo hello 2>&1)" = hello ]; }
-# Datagrams for the node that reached the kernel's UDP code, where the guard socket drops them.
-kernel_saw() { in_us nstat -asz UdpInErrors | awk '/^Udp/ { print $2 }'; }
 
 # ---- port check, init and fini ----
 
@@ -82,15 +80,20 @@ check "mode owned: the same UDP port at the kernel's address is the kernel's" wi
 kill $echo
 stop_node
 
-configure 'driver: af_xdp'
-start_node
-in_us ip link del rn0
-in_us ip link add rn0 type veth peer name rn1 netns "/proc/$peer/ns/net"
-join in_us rn0 2
-join in_peer rn1 1
-check 'an interface that is made anew is served' within 3 answers
-check 'and has the program' sh -c "nsenter -n -t $us ip link show rn0 | grep -q xdp"
-stop_node
+for driver in af_xdp af_packet; do
+  configure "driver: $driver"
+  start_node
+  in_us ip link del rn0
+  in_us ip link add rn0 type veth peer name rn1 netns "/proc/$peer/ns/net"
+  join in_us rn0 2
+  join in_peer rn1 1
+  check "$driver: an interface that is made anew is served" within 3 answers
+  check "$driver: and has the program" bpf_programs
+  if [ $driver = af_packet ] && printf '6.6\n%s\n' "$(uname -r)" | sort -CV; then
+    same 'af_packet: which is no XDP program on a veth' "$(bpf_programs | grep -c rn_ingress)" 1
+  fi
+  stop_node
+done
 
 in_us ip link set rn0 mtu 9000
 configure 'driver: af_packet' 'lcores: { count: 2 }'
@@ -108,7 +111,7 @@ mac=$(in_us ip -br link show rn0 | awk '{ print $3 }')
 # 6,000 Initials from one network. Its rate and the spare budget of a second let about 2,600 pass.
 flood() { in_peer "$build/tests/system/flood" -i rn1 -m "$mac" --hosts 254 --rate 20000 -d 0.3 10.77.0.2:8080 >/dev/null; }
 dropped() { [ "$(total net.drop_prefix_rate)" -gt "$1" ]; }
-for where in 'XDP:driver: af_packet' 'lcore:bpf: off'; do
+for where in 'XDP:driver: af_xdp' 'filter:driver: af_packet' 'lcore:bpf: off'; do
   name=${where%%:*}
   configure "${where#*:}" 'limits: { handshakes_per_prefix: 10 }'
   start_node
@@ -116,14 +119,14 @@ for where in 'XDP:driver: af_packet' 'lcore:bpf: off'; do
   check "$name: a flood is dropped" within 2 dropped 100
   check "$name: a client of another network is answered" answers
   seen=$(value stats '(lambda m: m["net"]["rx_udp"] - m["quic"]["rx_datagrams"])(r["lcores"][0]["metrics"])')
-  if [ "$name" = XDP ]; then between 'XDP: before the lcore' "$seen" 0 99; else between 'lcore: before QUIC' "$seen" 100 9000; fi
-  if [ "$name" = XDP ]; then
+  if [ "$name" != lcore ]; then between "$name: before the lcore" "$seen" 0 99; else between 'lcore: before QUIC' "$seen" 100 9000; fi
+  if [ "$name" != lcore ]; then
     before=$(total net.drop_prefix_rate) pid=$(dataplane)
     kill -STOP "$(control)" # so that no new data plane starts
     kill -KILL "$pid"
     flood
     kill -KILL "$(control)"
-    check 'XDP: also while neither process runs' within 3 dropped $((before + 100)) 2>/dev/null
+    check "$name: also while neither process runs" within 3 dropped $((before + 100)) 2>/dev/null
   fi
   stop_node
 done

@@ -31,8 +31,7 @@ spec:
       containers:
         - name: node
           securityContext:
-            # NET_ADMIN and BPF load the XDP program. It drops floods, and makes the kernel cut the
-            # joined datagrams that clients send over a veth.
+            # NET_ADMIN and BPF load the program that drops floods in the kernel.
             capabilities: { add: [SETUID, SETGID, KILL, NET_RAW, NET_ADMIN, BPF] }
       volumes:
         - name: config

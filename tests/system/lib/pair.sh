@@ -39,3 +39,8 @@ handshake() {
   in_peer timeout 8 openssl s_client -quic -alpn h3 -connect "${1:-10.77.0.2}:8080" -servername localhost \
     -CAfile "$work/tls/node.crt" -verify_return_error </dev/null >/dev/null 2>&1
 }
+
+# Prints a line for each BPF program on the node's interface, and fails if there is none.
+bpf_programs() { in_us bpftool net show dev rn0 | grep -E 'rn_ingress|(driver|generic) id'; }
+# Datagrams for the node that reached the kernel's UDP code, where the guard socket drops them.
+kernel_saw() { in_us nstat -asz UdpInErrors | awk '/^Udp/ { print $2 }'; }

@@ -186,6 +186,22 @@ static void drops_initials_of_a_network_above_its_rate(void **state) {
   assert_int_equal(passing(1, "\xc0\0\0\0\1", 1200), 20);
 }
 
+/* tests/unit/dataplane/test_af_packet.c tests the rest of the socket filter, on a real socket. */
+static void the_socket_filter_drops_joined_sctp(void **state) {
+  const uint8_t arp[60] = { [12] = 0x08, 0x06 };
+  struct __sk_buff skb = { 0 };
+  struct rn_bpf b;
+  LIBBPF_OPTS(bpf_test_run_opts, opts, .data_in = arp, .data_size_in = sizeof(arp), .ctx_in = &skb,
+              .ctx_size_in = sizeof(skb));
+  (void)state;
+  assert_int_equal(rn_bpf_load_for_socket(1, 1, false, &b, why, sizeof(why)), RN_OK);
+  for (; skb.gso_size <= 0xffff; skb.gso_size += 0xffff) {
+    assert_int_equal(bpf_prog_test_run_opts(b.filter_fd, &opts), 0);
+    assert_int_equal(opts.retval > 0, skb.gso_size == 0);
+  }
+  rn_bpf_release(&b);
+}
+
 /* ---- the loader ---- */
 
 /* The id of the interface's XDP program; 0: none. */
@@ -261,6 +277,7 @@ int main(void) {
     CASE(only_our_datagrams_are_touched),
     CASE(blocks_what_the_parser_blocks),
     CASE(drops_initials_of_a_network_above_its_rate),
+    cmocka_unit_test(the_socket_filter_drops_joined_sctp),
     CASE(stays_while_its_descriptor_is_open),
     CASE(a_driver_without_xdp_gets_the_generic_mode),
     CASE(another_program_is_named),

@@ -19,6 +19,8 @@ static void fill_port(struct rn_port_attach *a) {
   a->bpf.program_fd = a->bpf.blocks_fd = a->bpf.link_fd = any_fd();
   a->grant.page_fd = a->bpf.page_fd = any_fd();
   a->grant.sockets_fd = a->bpf.sockets_fd = any_fd();
+  a->grant.filter_fd = a->bpf.filter_fd = any_fd();
+  a->grant.has_filter = a->bpf.for_socket = true;
   a->grant.has_xdp = true;
   strcpy(a->grant.interface, "eth0");
   a->guard_fds[63][1] = any_fd();

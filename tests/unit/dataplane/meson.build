@@ -35,7 +35,7 @@ test('dataplane_link',
 test('dataplane_af_packet',
   executable('test_dataplane_af_packet', 'test_af_packet.c',
     include_directories: include_directories('../..'), link_with: dataplane_frames,
-    dependencies: [port_dep, dep_net, util_dep, dep_cmocka], link_args: '-Wl,--wrap=writev'),
+    dependencies: [port_dep, bpf_dep, dep_net, util_dep, dep_cmocka], link_args: '-Wl,--wrap=writev'),
   suite: 'unit')
 
 foreach name : ['kernel', 'rss']

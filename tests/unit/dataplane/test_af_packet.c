@@ -13,11 +13,14 @@
 
 #include <rte_mbuf.h>
 
+#include "control/bpf/loader.h"
 #include "dataplane/net/build.h"
 #include "dataplane/port/eal.h"
+#include "dataplane/port/link.h"
 #include "dataplane/port/port.h"
 #include "frames.h"
 #include "rn_test.h"
+#include "topo/xdp_page.h"
 
 #define SKIPPED 77
 #define MBUFS   1024u
@@ -51,7 +54,7 @@ static struct rn_config_port profile = { .driver = RN_CONFIG_DRIVER_af_packet,
                                          .interface = "rn0",
                                          .listen_port = 40000,
                                          .mtu = 1500 };
-static const struct rn_port_config cfg = {
+static struct rn_port_config cfg = {
   .profile = &profile, .queues = 1, .rx_descs = 64, .tx_descs = 64, .mbufs = MBUFS
 };
 
@@ -59,6 +62,24 @@ static void reopen(void) {
   char why[256];
   rn_port_close(port);
   assert_int_equal(rn_port_open(&cfg, &port, why, sizeof(why)), RN_OK);
+}
+
+/* The sockets keep the filter, and the port keeps its page. False: BPF may not be loaded here. */
+static bool reopen_with_bpf(void) {
+  struct rn_bpf bpf;
+  char why[256];
+  const int err = rn_bpf_load_for_socket(40000, 1, profile.mode == RN_CONFIG_MODE_OWNED, &bpf, why,
+                                         sizeof(why));
+  if (err == RN_ERR_REFUSED)
+    return false;
+  assert_int_equal(err, RN_OK);
+  cfg.grant = (struct rn_port_grant){
+    .has_xdp = true, .page_fd = bpf.page_fd, .has_filter = true, .filter_fd = bpf.filter_fd
+  };
+  reopen();
+  cfg.grant = (struct rn_port_grant){ 0 };
+  rn_bpf_release(&bpf);
+  return true;
 }
 
 /* A datagram to this UDP port of 10.0.0.9 or 2001:db8::9. Its len bytes all have the value
@@ -91,17 +112,22 @@ static void give(size_t len) {
   assert_int_equal(send(wire, &seen, sizeof(seen.how) + len, 0), sizeof(seen.how) + len);
 }
 
-/* Checks that the frame's payload is len bytes of the value `fill`. */
-static void expect(struct rte_mbuf *m, uint8_t fill, size_t len) {
-  const struct rn_net_if nif = frames_port(false);
-  struct rn_stats_net st = { 0 };
-  struct rn_net_meta meta;
-  struct rn_dgram d;
-  struct rn_net_if peer = nif; /* parses frames sent to the test's end */
+/* Takes the frames that are sent to the test's end. */
+static struct rn_net_if peer_if(void) {
+  struct rn_net_if peer = frames_port(false);
   memcpy(peer.mac, peer_mac, 6);
   peer.udp_port = 40000;
   peer.addrs[0].addr.ip[3] = 9;
   peer.addrs[1].addr.ip[15] = 9;
+  return peer;
+}
+
+/* Checks that the frame's payload is len bytes of the value `fill`. */
+static void expect(struct rte_mbuf *m, uint8_t fill, size_t len) {
+  const struct rn_net_if peer = peer_if();
+  struct rn_stats_net st = { 0 };
+  struct rn_net_meta meta;
+  struct rn_dgram d;
   assert_int_equal(
       rn_net_parse(&peer, &st, rte_pktmbuf_mtod(m, const uint8_t *), m->data_len, &d, &meta),
       RN_NET_UDP);
@@ -226,9 +252,11 @@ static void filters_other_protocols_and_ports(void **state) {
     { 6, 0, 1, 1, 1 },      { 6, 43, 1, 1, 1 },     { 6, 44, 1, 1, 1 },
     { 6, 60, 1, 1, 1 },     { 6, 6, 40000, 0, 0 },  { 6, 132, 40000, 0, 0 },
   };
-  for (int owned = 0; owned < 2; owned++) {
+  for (int round = 0; round < 4; round++) {
+    const bool owned = round % 2 != 0;
     profile.mode = owned ? RN_CONFIG_MODE_OWNED : RN_CONFIG_MODE_SHARED;
-    reopen();
+    if (round >= 2 || !reopen_with_bpf())
+      reopen();
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
       struct rte_mbuf *m = datagram(cases[i].family, cases[i].port, 1, 100);
       const size_t len = m->data_len;
@@ -244,6 +272,132 @@ static void filters_other_protocols_and_ports(void **state) {
     }
   }
 }
+
+/* ---- with a link ---- */
+
+static struct rn_lcore_stats stats;
+
+static struct rn_link *new_link(void) {
+  const struct rn_link_config c = { .port = port,
+                                    .nif = peer_if(),
+                                    .neighbours = 4,
+                                    .port_stats = &stats.port,
+                                    .net_stats = &stats.net };
+  struct rn_link *l;
+  memset(&stats, 0, sizeof(stats));
+  assert_int_equal(rn_link_init(aligned_alloc(64, rn_link_footprint(4)), &c, &l), RN_OK);
+  return l;
+}
+
+static void free_link(struct rn_link *l) {
+  rn_link_fini(l);
+  free(l);
+}
+
+/* Puts a joined frame into seen, and returns its length. Datagram i is filled with first + i. */
+static size_t join(uint8_t family, uint16_t to, uint8_t first, uint8_t count, size_t len) {
+  struct rte_mbuf *m[44];
+  for (uint8_t i = 0; i < count; i++)
+    m[i] = datagram(family, to, (uint8_t)(first + i), i + 1 < count ? len : len - 1);
+  assert_int_equal(port->driver->tx_burst(port, 0, m, count), count);
+  return next_frame();
+}
+
+/* Returns how many datagrams the link had. */
+static size_t drain(struct rn_link *l) {
+  const struct rn_dgram *d;
+  size_t n = 0;
+  for (size_t frames = 1; frames > 0; rn_link_rx_done(l))
+    n += rn_link_rx(l, 1, &d, &frames);
+  rn_link_tidy(l, 1);
+  return n;
+}
+
+/* Short frames fill a burst first, and long ones the memory for joined frames. */
+static void a_link_gets_each_joined_datagram(void **state) {
+  (void)state;
+  for (size_t len = 20; len <= 1420; len += 700) {
+    struct rn_link *l = new_link();
+    for (uint8_t i = 0; i < 3; i++)
+      give(join(6, 40000, (uint8_t)(40 * i), 40, len));
+    for (size_t got = 0; got < 120; rn_link_rx_done(l)) {
+      const struct rn_dgram *d;
+      size_t frames, n = rn_link_rx(l, 1, &d, &frames);
+      assert_in_range(n, 1, RN_LINK_BURST);
+      assert_int_equal(frames, n);
+      for (; n > 0; n--, d++, got++) {
+        assert_int_equal(d->len, got % 40 < 39 ? len : len - 1);
+        assert_int_equal(d->data[0], got);
+        assert_int_equal(d->data[d->len - 1], got);
+        assert_int_equal(d->path.remote.port, 8080);
+      }
+    }
+    assert_int_equal(stats.net.rx_udp, 120);
+    assert_int_equal(stats.port.rx_bytes, 120 * (62 + len) - 3);
+    give(join(4, 50000, 0, 7, len));
+    assert_int_equal(drain(l), 0);
+    assert_int_equal(stats.net.drop_udp_port, 7);
+    free_link(l);
+  }
+}
+
+static void counts_joined_datagrams_that_find_the_buffer_full(void **state) {
+  (void)state;
+  const int bytes = 1 << 20;
+  if (setsockopt(wire, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof(bytes)) != 0)
+    skip();
+  struct rn_link *l = new_link();
+  const size_t len = join(4, 40000, 0, 44, 1400);
+  for (int i = 0; i < 30; i++)
+    give(len);
+  size_t n = 0;
+  for (int i = 0; i < 30; i++)
+    n += drain(l);
+  assert_in_range(n, cfg.rx_descs, 29 * 44);
+  assert_int_equal(n + stats.port.rx_missed, 30 * 44);
+  free_link(l);
+}
+
+/* A fill from 0x80 on is a long header of an unknown version, which counts as an Initial. */
+static void the_filter_charges_each_initial_of_a_joined_frame(void **state) {
+  (void)state;
+  if (!reopen_with_bpf())
+    skip();
+  struct rn_link *l = new_link();
+  port->xdp->rate.cost_ns = RN_PREFIX_RATE_SECOND / 4;
+  port->xdp->rate.spare_full_ns = UINT64_MAX / 2; /* used up */
+  for (uint8_t family = 4; family <= 6; family += 2) {
+    give(join(family, 40000, 0x80, 3, 1300));
+    assert_int_equal(drain(l), 3);
+    give(join(family, 40000, 0x80 - 30, 44, 1300)); /* behind 30 short headers */
+    assert_int_equal(drain(l), 0);
+    give(join(family, 40000, 0, 44, 1300));
+    give(join(family, 40000, 0x7f, 44, 1199));
+    assert_int_equal(drain(l), 88);
+  }
+  assert_int_equal(stats.net.drop_prefix_rate, 88);
+  port->xdp->rate.cost_ns = 2 * RN_PREFIX_RATE_SECOND; /* none passes */
+  give(join(4, 40000, 0x80, 2, 700));
+  assert_int_equal(drain(l), 0);
+  free_link(l);
+  reopen();
+}
+
+static void so_does_a_link_without_the_filter(void **state) {
+  (void)state;
+  struct rn_link *l = new_link();
+  const size_t len = join(4, 40000, 0x80, 44, 1300);
+  size_t n = 0;
+  rn_link_limit(l, 1);
+  for (int i = 0; i < 50; i++) {
+    give(len);
+    n += drain(l);
+  }
+  assert_int_equal(n, RN_PREFIX_RATE_DATAGRAMS + RN_PREFIX_RATE_SPARE_PER_S);
+  free_link(l);
+}
+
+/* ---- old kernels ---- */
 
 /* From here on the driver never joins again. */
 static void sends_alone_where_the_kernel_refuses_joined_frames(void **state) {
@@ -312,6 +466,10 @@ int main(void) {
     cmocka_unit_test_teardown(gives_out_too_long_frames_cut, nothing_is_left),
     cmocka_unit_test_teardown(receives_joined_frames_after_the_interface_was_down, nothing_is_left),
     cmocka_unit_test_teardown(filters_other_protocols_and_ports, nothing_is_left),
+    cmocka_unit_test_teardown(a_link_gets_each_joined_datagram, nothing_is_left),
+    cmocka_unit_test_teardown(counts_joined_datagrams_that_find_the_buffer_full, nothing_is_left),
+    cmocka_unit_test_teardown(the_filter_charges_each_initial_of_a_joined_frame, nothing_is_left),
+    cmocka_unit_test_teardown(so_does_a_link_without_the_filter, nothing_is_left),
     cmocka_unit_test_teardown(sends_alone_where_the_kernel_refuses_joined_frames, nothing_is_left),
     cmocka_unit_test_teardown(needs_no_vnet_header, nothing_is_left),
   };

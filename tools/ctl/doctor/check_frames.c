@@ -25,7 +25,7 @@ static const struct loss {
     .wanted = "a link, or a peer, that takes frames" },
   { .counter = "net.drop_cut",
     .why = "they were longer than the MTU",
-    .wanted = "the same MTU on both sides; without the XDP program, a higher net.core.rmem_max" },
+    .wanted = "the same MTU on both sides; without CAP_NET_ADMIN, a higher net.core.rmem_max" },
   { .counter = "net.drop_no_route",
     .why = "no route to their peer leads over the port",
     .wanted = "a route of the kernel over the port's interface; the node's log names the peer and "

@@ -10,7 +10,7 @@ tls:
   ca: /etc/rpcnet-tls/ca.crt
 port:
   interface: eth0
-  bpf: "off" # only nodes call a worker; directors.yaml says what clients need the XDP program for
+  bpf: "off" # only nodes call a worker; directors.yaml says what the program is for
 cluster:
   enabled: true
   node_id: ${POD_NAME}
