@@ -80,17 +80,25 @@ static uint32_t flow_label(uint32_t key, const struct rn_path *path) {
   return (uint32_t)(h >> 44);
 }
 
-uint8_t *rn_net_build_udp(const struct rn_net_if *nif, const uint8_t dst_mac[6],
-                          const struct rn_path *path, uint8_t ecn, uint8_t *payload, size_t len) {
+/* 0 would say: no checksum. */
+static uint16_t udp_sum(const uint8_t *p, size_t len, uint64_t acc) {
+  const uint16_t sum = rn_net_sum_fold(rn_net_sum(p, len, acc));
+  return sum == 0 ? 0xffff : sum;
+}
+
+__attribute__((always_inline)) static inline uint8_t *
+build_udp(const struct rn_net_if *nif, const uint8_t dst_mac[6], const struct rn_path *path,
+          uint8_t ecn, uint8_t *payload, size_t len, bool partial) {
   const uint8_t *src = path->local.ip, *dst = path->remote.ip;
   uint8_t family = path->local.family;
   uint8_t *u = payload - RN_UDP_BYTES;
   size_t total = RN_UDP_BYTES + len;
   uint64_t hdr = fields(path->local.port, path->remote.port, (uint16_t)total, 0);
-  const uint64_t acc = rn_net_sum_add(
-      rn_net_sum_pseudo(src, dst, family == 4 ? 4 : 16, RN_IPPROTO_UDP, (uint32_t)total), hdr);
-  const uint64_t sum = rn_net_sum_fold(rn_net_sum(payload, len, acc));
-  hdr |= (sum == 0 ? 0xffff : sum) << 48; /* 0 would say: no checksum */
+  const uint64_t pseudo =
+      rn_net_sum_pseudo(src, dst, family == 4 ? 4 : 16, RN_IPPROTO_UDP, (uint32_t)total);
+  const uint16_t sum = partial ? (uint16_t)~rn_net_sum_fold(pseudo)
+                               : udp_sum(payload, len, rn_net_sum_add(pseudo, hdr));
+  hdr |= (uint64_t)sum << 48;
   memcpy(u, &hdr, 8);
   if (family == 4)
     return rn_net_build_eth(nif, dst_mac, RN_ETHERTYPE_IP4,
@@ -98,6 +106,22 @@ uint8_t *rn_net_build_udp(const struct rn_net_if *nif, const uint8_t dst_mac[6],
   uint32_t flow = flow_label(nif->flow_key, path);
   return rn_net_build_eth(nif, dst_mac, RN_ETHERTYPE_IP6,
                           ip6(src, dst, RN_IPPROTO_UDP, HOP_LIMIT, ecn, flow, u, total));
+}
+
+uint8_t *rn_net_build_udp(const struct rn_net_if *nif, const uint8_t dst_mac[6],
+                          const struct rn_path *path, uint8_t ecn, uint8_t *payload, size_t len) {
+  return build_udp(nif, dst_mac, path, ecn, payload, len, false);
+}
+
+uint8_t *rn_net_build_udp_partial(const struct rn_net_if *nif, const uint8_t dst_mac[6],
+                                  const struct rn_path *path, uint8_t ecn, uint8_t *payload,
+                                  size_t len) {
+  return build_udp(nif, dst_mac, path, ecn, payload, len, true);
+}
+
+void rn_net_finish_udp(uint8_t *udp, size_t len) {
+  const uint16_t sum = udp_sum(udp, len, 0);
+  memcpy(udp + 6, &sum, sizeof(sum));
 }
 
 uint8_t *rn_net_build_ip(const struct rn_net_if *nif, const uint8_t dst_mac[6],

@@ -13,8 +13,16 @@ size_t rn_net_udp_hdr_bytes(const struct rn_net_if *nif, uint8_t family);
 uint8_t *rn_net_build_udp(const struct rn_net_if *nif, const uint8_t dst_mac[6],
                           const struct rn_path *path, uint8_t ecn, uint8_t *payload, size_t len);
 
-/* The same without UDP, for ICMP messages, whose checksum is filled in already. local and remote
- * have no ports. */
+/* The same, but the UDP checksum covers only the pseudo-header, and the payload is not read. The
+ * kernel or the device adds the rest. */
+uint8_t *rn_net_build_udp_partial(const struct rn_net_if *nif, const uint8_t dst_mac[6],
+                                  const struct rn_path *path, uint8_t ecn, uint8_t *payload,
+                                  size_t len);
+/* Completes such a checksum. udp[0..len): the UDP header and the payload. */
+void rn_net_finish_udp(uint8_t *udp, size_t len);
+
+/* As rn_net_build_udp without UDP, for ICMP messages, whose checksum is filled in already. local
+ * and remote have no ports. */
 uint8_t *rn_net_build_ip(const struct rn_net_if *nif, const uint8_t dst_mac[6],
                          const struct rn_addr *local, const struct rn_addr *remote, uint8_t proto,
                          uint8_t hop_limit, uint8_t *payload, size_t len);

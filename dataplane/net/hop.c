@@ -127,8 +127,8 @@ void rn_hops_tidy(struct rn_hops *h, uint64_t now_ns) {
   }
 }
 
-static int by_config(struct rn_hops *h, uint64_t now_ns, const struct rn_path *path,
-                     uint8_t mac[6]) {
+__attribute__((noinline)) static int by_config(struct rn_hops *h, uint64_t now_ns,
+                                               const struct rn_path *path, uint8_t mac[6]) {
   if (rn_addr_same_ip(&path->remote, &h->tx.peer) && now_ns - h->tx.at_ns < LAST_NS) {
     memcpy(mac, h->tx.mac, 6);
     return RN_OK;
@@ -226,7 +226,9 @@ __attribute__((noinline)) static int by_kernel(struct rn_hops *h, uint64_t now_n
 int rn_hops_find(struct rn_hops *h, uint64_t now_ns, const struct rn_path *path, uint8_t mac[6]) {
   if (h->cfg.kernel == NULL)
     return by_config(h, now_ns, path, mac);
-  struct rn_route_entry *e = rn_route_cache_find(&h->routes, path);
+  struct rn_route_entry *e = h->last_route;
+  if (e == NULL || !rn_route_same_path(&e->path, path))
+    e = h->last_route = rn_route_cache_find(&h->routes, path);
   if (e == NULL || now_ns >= e->good_ns)
     return by_kernel(h, now_ns, path, e, mac);
   memcpy(mac, e->mac, 6);
@@ -265,11 +267,8 @@ void rn_hops_outdate(struct rn_hops *h) { h->generation++; }
 
 /* ---- senders ---- */
 
-void rn_hops_heard(struct rn_hops *h, uint64_t now_ns, const struct rn_addr *peer,
-                   const uint8_t mac[6]) {
-  if (rn_addr_same_ip(peer, &h->rx.peer) && memcmp(mac, h->rx.mac, 6) == 0 &&
-      now_ns - h->rx.at_ns < LAST_NS)
-    return;
+__attribute__((noinline)) static void
+learn_sender(struct rn_hops *h, uint64_t now_ns, const struct rn_addr *peer, const uint8_t mac[6]) {
   h->rx.peer = *peer;
   h->rx.at_ns = now_ns;
   memcpy(h->rx.mac, mac, 6);
@@ -285,6 +284,13 @@ void rn_hops_heard(struct rn_hops *h, uint64_t now_ns, const struct rn_addr *pee
            memcmp(known, mac, 6) == 0)
     return; /* a peer behind the default gateway needs no entry */
   rn_neigh_learn(h->senders, now_ns, peer, mac);
+}
+
+void rn_hops_heard(struct rn_hops *h, uint64_t now_ns, const struct rn_addr *peer,
+                   const uint8_t mac[6]) {
+  if (!rn_addr_same_ip(peer, &h->rx.peer) || memcmp(mac, h->rx.mac, 6) != 0 ||
+      now_ns - h->rx.at_ns >= LAST_NS)
+    learn_sender(h, now_ns, peer, mac);
 }
 
 bool rn_hops_sender(struct rn_hops *h, const struct rn_addr *peer, uint8_t mac[6]) {

@@ -51,6 +51,8 @@ struct rn_hops {
   struct rn_neigh *neigh;   /* next hops: what ARP, NDP and the kernel say */
   struct rn_neigh *senders; /* peers, with the MAC address that their datagrams came from */
   struct rn_route_cache routes;
+  struct rn_route_entry
+      *last_route; /* of the last lookup, or NULL; it may have a new path by now */
   uint64_t generation;
   struct rn_bucket questions[2]; /* by rn_route_entry.dialled */
   /* The last lookups: most frames of a burst belong to one peer. */

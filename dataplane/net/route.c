@@ -23,16 +23,11 @@ static struct rn_route_entry *set_of_path(const struct rn_route_cache *c, const 
   return &c->entries[(size_t)((uint32_t)(h >> 40) & c->set_mask) * RN_ROUTE_WAYS];
 }
 
-/* As rn_addr_eq, which compiles to a call of memcmp. */
-static inline bool same_end(const struct rn_addr *a, const struct rn_addr *b) {
-  return a->port == b->port && rn_addr_same_ip(a, b);
-}
-
 struct rn_route_entry *rn_route_cache_find(const struct rn_route_cache *c,
                                            const struct rn_path *path) {
   struct rn_route_entry *set = set_of_path(c, path);
   for (struct rn_route_entry *e = set; e < set + RN_ROUTE_WAYS; e++) {
-    if (same_end(&e->path.remote, &path->remote) && same_end(&e->path.local, &path->local))
+    if (rn_route_same_path(&e->path, path))
       return e;
   }
   return NULL;

@@ -41,6 +41,12 @@ struct rn_route_entry {
   uint64_t generation; /* of the kernel's tables, when it was asked */
 };
 
+/* As rn_path_eq, which compiles to a call of memcmp. */
+static inline bool rn_route_same_path(const struct rn_path *a, const struct rn_path *b) {
+  return a->remote.port == b->remote.port && rn_addr_same_ip(&a->remote, &b->remote) &&
+         a->local.port == b->local.port && rn_addr_same_ip(&a->local, &b->local);
+}
+
 #define RN_ROUTE_WAYS 4u
 
 struct rn_route_cache {

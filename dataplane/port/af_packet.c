@@ -59,6 +59,16 @@ static uint16_t count_joined(struct rte_mbuf **m, uint16_t n, size_t *hdr_bytes)
   return count;
 }
 
+/* What the kernel has to do for a frame that is not joined. */
+static struct virtio_net_hdr how_to_send(const struct rte_mbuf *m) {
+  if ((m->ol_flags & RTE_MBUF_F_TX_UDP_CKSUM) == 0)
+    return (struct virtio_net_hdr){ .hdr_len = m->data_len };
+  return (struct virtio_net_hdr){ .flags = VIRTIO_NET_HDR_F_NEEDS_CSUM,
+                                  .hdr_len = m->data_len, /* it copies these bytes into one piece */
+                                  .csum_start = (uint16_t)(m->l2_len + m->l3_len),
+                                  .csum_offset = 6 };
+}
+
 /* Sends m[0..count) as one frame. Their headers are hdr_bytes long if count is above 1. False, with
  * errno: not sent. */
 static bool write_frame(const struct rn_packet_ring *r, struct rte_mbuf **m, uint16_t count,
@@ -66,7 +76,7 @@ static bool write_frame(const struct rn_packet_ring *r, struct rte_mbuf **m, uin
   struct {
     struct virtio_net_hdr how;
     uint8_t hdr[RN_JOINED_HDR_MAX];
-  } head = { .how = { .gso_type = VIRTIO_NET_HDR_GSO_NONE } };
+  } head = { .how = how_to_send(m[0]) };
   static_assert(sizeof(head) == sizeof(head.how) + RN_JOINED_HDR_MAX, "sent as one piece");
   struct iovec parts[1 + JOINED_MAX];
   const size_t skip = count > 1 ? hdr_bytes : 0;
@@ -152,6 +162,7 @@ static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *
     if (!rings[i].has_vnet_hdr)
       atomic_store(&joins, false);
   }
+  p->makes_sums = rings[0].has_vnet_hdr;
   return RN_OK;
 }
 

@@ -57,6 +57,13 @@ int rn_ethdev_make(struct rn_port *p, const char *name, const char *args, char *
   return ethdev_refuse(why, why_bytes, name, "it is no Ethernet device", -ENODEV);
 }
 
+/* These drivers keep their fast code with the offload, and need no rte_eth_tx_prepare. Others would
+ * leave their vector code. */
+static bool card_makes_sums(const struct rte_eth_dev_info *info) {
+  return (info->tx_offload_capa & RTE_ETH_TX_OFFLOAD_UDP_CKSUM) != 0 &&
+         (strcmp(info->driver_name, "mlx5_pci") == 0 || strcmp(info->driver_name, "net_ice") == 0);
+}
+
 static int queues(struct rn_port *p, const struct rn_port_config *cfg, bool interrupts) {
   struct rte_eth_conf conf = { .rxmode = { .mq_mode = RTE_ETH_MQ_RX_NONE, .mtu = p->info.mtu } };
   struct rte_eth_dev_info info;
@@ -68,8 +75,14 @@ static int queues(struct rn_port *p, const struct rn_port_config *cfg, bool inte
     conf.intr_conf.lsc = (*info.dev_flags & RTE_ETH_DEV_INTR_LSC) != 0;
     conf.intr_conf.rmv = (*info.dev_flags & RTE_ETH_DEV_INTR_RMV) != 0;
   }
-  /* The only offload: others would take a driver off its vector code. Each queue has one pool. */
+  /* Each queue has one pool. */
   conf.txmode.offloads = info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_MBUF_FAST_FREE;
+  if (card_makes_sums(&info)) {
+    conf.txmode.offloads |= RTE_ETH_TX_OFFLOAD_UDP_CKSUM;
+    p->makes_sums = true;
+  }
+  if (p->driver->takes_partial_sums)
+    conf.rxmode.offloads = info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_UDP_CKSUM;
   rn_ethdev_spread(p, cfg->queues, &conf);
   err = rte_eth_dev_configure(p->ethdev, cfg->queues, cfg->queues, &conf);
   uint16_t rx_descs = cfg->rx_descs, tx_descs = cfg->tx_descs;

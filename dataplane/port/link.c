@@ -1,6 +1,7 @@
 /* dataplane/port/link.c */
 #include "dataplane/port/link.h"
 
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -20,6 +21,8 @@
 
 #define STUCK_NS  10000000u   /* frames are dropped once the driver took none for this long */
 #define PARKED_NS 3000000000u /* as long as a neighbour is asked for */
+
+#define FULL_BYTES 1000u /* a shorter datagram is rarely followed by an equal one */
 
 /* A finished frame that lacks only its destination MAC address. */
 struct parked {
@@ -59,6 +62,15 @@ struct rn_link {
 
   struct rn_addr stray; /* of a datagram that was dropped, for the log; family 0: none */
 
+  /* The last full datagram in tx, if the port makes its checksum. The next one of a burst mostly
+   * has the same headers. */
+  struct {
+    size_t len; /* of the payload; 0: there is none */
+    const struct rte_mbuf *m;
+    struct rn_path path;
+    uint8_t ecn;
+  } last;
+
   struct rn_hops hops;
   struct rn_net_if nif;
   struct parked parked[RN_LINK_PARKED_ALL]; /* the oldest first */
@@ -85,11 +97,22 @@ void rn_link_watch(struct rn_link *l, rn_link_watch_fn *fn, void *ctx) {
   l->watch_ctx = ctx;
 }
 
+/* Completes the UDP checksum, if that was left to the port. */
+static void finish_sum(struct rte_mbuf *m) {
+  const size_t at = (size_t)m->l2_len + m->l3_len;
+  if ((m->ol_flags & RTE_MBUF_F_TX_UDP_CKSUM) != 0)
+    rn_net_finish_udp(rte_pktmbuf_mtod(m, uint8_t *) + at, m->data_len - at);
+  m->ol_flags = 0;
+}
+
 __attribute__((noinline, cold)) static void show_frames(const struct rn_link *l, bool sent,
                                                         struct rte_mbuf *const *m, size_t n) {
-  for (size_t i = 0; i < n; i++)
+  for (size_t i = 0; i < n; i++) {
+    if (sent)
+      finish_sum(m[i]);
     l->watch(l->watch_ctx, sent, rte_pktmbuf_mtod(m[i], const uint8_t *), m[i]->data_len,
              m[i]->pkt_len);
+  }
 }
 
 /* ---- transmit ---- */
@@ -102,6 +125,7 @@ static void queue_frame(struct rn_link *l, struct rte_mbuf *m) {
 size_t rn_link_flush(struct rn_link *l, uint64_t now_ns) {
   if (l->tx_count == 0)
     return 0;
+  l->last.len = 0;
   if (l->watch != NULL) /* now, because the driver frees the frames that it takes */
     show_frames(l, true, l->tx + l->tx_offered, (size_t)(l->tx_count - l->tx_offered));
   uint16_t sent = l->driver->tx_burst(l->port, l->queue, l->tx, l->tx_count);
@@ -220,12 +244,49 @@ static uint8_t *reserve(void *ctx, size_t cap) {
   return cap <= rte_pktmbuf_tailroom(m) ? rte_pktmbuf_mtod(m, uint8_t *) : NULL;
 }
 
+/* Makes a frame of the len bytes in m, whose headers are written already. */
+static void add_headers(struct rn_link *l, struct rte_mbuf *m, size_t hdr_bytes, size_t len) {
+  m->data_off = (uint16_t)(m->data_off - hdr_bytes);
+  m->data_len = (uint16_t)(len + hdr_bytes);
+  m->pkt_len = m->data_len;
+  l->ns->tx_udp++;
+}
+
+/* Sends the reserved buffer with the headers of l->last. */
+static void commit_like_last(struct rn_link *l, size_t len) {
+  struct rte_mbuf *m = l->stock[--l->stock_count];
+  const struct rte_mbuf *last = l->last.m;
+  const size_t hdr_bytes = last->data_len - len;
+  uint8_t *payload = rte_pktmbuf_mtod(m, uint8_t *);
+  const uint8_t *last_payload = rte_pktmbuf_mtod(last, const uint8_t *) + hdr_bytes;
+  /* A fixed length is the faster copy. Only IPv6 in a VLAN needs a second cache line. */
+  if (hdr_bytes <= 64)
+    memcpy(payload - 64, last_payload - 64, 64);
+  else
+    memcpy(payload - RN_NET_HDR_MAX, last_payload - RN_NET_HDR_MAX, RN_NET_HDR_MAX);
+  m->ol_flags = last->ol_flags;
+  m->tx_offload = last->tx_offload;
+  add_headers(l, m, hdr_bytes, len);
+  queue_frame(l, m);
+}
+
+static void leave_sum_to_port(struct rte_mbuf *m, uint8_t family, size_t hdr_bytes) {
+  const size_t ip_bytes = family == 4 ? RN_IP4_BYTES : RN_IP6_BYTES;
+  m->ol_flags = RTE_MBUF_F_TX_UDP_CKSUM | (family == 4 ? RTE_MBUF_F_TX_IPV4 : RTE_MBUF_F_TX_IPV6);
+  m->tx_offload =
+      rte_mbuf_tx_offload(hdr_bytes - ip_bytes - RN_UDP_BYTES, ip_bytes, RN_UDP_BYTES, 0, 0, 0, 0);
+}
+
 /* The reserved buffer is the last one in stock. Take it out before rn_hops_find, which may need
  * another buffer for a request to a neighbour. */
 static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len) {
   struct rn_link *l = ctx;
   if (len == 0)
     return;
+  if (len == l->last.len && ecn == l->last.ecn && rn_route_same_path(path, &l->last.path)) {
+    commit_like_last(l, len);
+    return;
+  }
   struct rte_mbuf *m = l->stock[l->stock_count - 1];
   uint8_t family = path->remote.family, mac[6] = { 0 };
   size_t hdr_bytes = rn_net_udp_hdr_bytes(&l->nif, family);
@@ -241,11 +302,20 @@ static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t le
     give_back(l, m);
     return;
   }
-  rn_net_build_udp(&l->nif, mac, path, ecn, rte_pktmbuf_mtod(m, uint8_t *), len);
-  m->data_off = (uint16_t)(m->data_off - hdr_bytes);
-  m->data_len = (uint16_t)(len + hdr_bytes);
-  m->pkt_len = m->data_len;
-  l->ns->tx_udp++;
+  /* A parked frame may leave after the port got another peer. */
+  if (err == RN_OK && atomic_load_explicit(&l->port->makes_sums, memory_order_relaxed)) {
+    rn_net_build_udp_partial(&l->nif, mac, path, ecn, rte_pktmbuf_mtod(m, uint8_t *), len);
+    leave_sum_to_port(m, family, hdr_bytes);
+    if (len >= FULL_BYTES) {
+      l->last.len = len;
+      l->last.m = m;
+      l->last.path = *path;
+      l->last.ecn = ecn;
+    }
+  } else {
+    rn_net_build_udp(&l->nif, mac, path, ecn, rte_pktmbuf_mtod(m, uint8_t *), len);
+  }
+  add_headers(l, m, hdr_bytes, len);
   if (err == RN_ERR_AGAIN)
     park(l, m, path);
   else

@@ -49,7 +49,9 @@ struct rn_port {
   char interface[16];   /* the kernel's device; empty: there is none */
   unsigned int ifindex; /* of that device */
   uint16_t queues;
-  bool zero_copy;              /* of af_xdp */
+  bool zero_copy; /* of af_xdp */
+  /* The kernel or the device completes the UDP checksum of frames with RTE_MBUF_F_TX_UDP_CKSUM. */
+  _Atomic bool makes_sums;
   _Atomic uint32_t mbit_per_s; /* of the link; 0: not known */
   struct rn_xdp_page *xdp;     /* shared with the XDP program; NULL: there is none */
   uint16_t ethdev;             /* DPDK's number of the device */
@@ -79,6 +81,7 @@ struct rn_port_driver {
   bool closes_slowly;
   /* open needs no pools, and is called before they are made. Frames that come meanwhile wait. */
   bool opens_first;
+  bool takes_partial_sums; /* tells the device that received UDP checksums need not be complete */
   bool copies; /* only this process touches its packet buffers: they need not be DPDK's memory */
 
   /* Looks at the device. RN_OK; RN_ERR_NOENT or RN_ERR_SYS with the reason in why. */

@@ -109,7 +109,6 @@ static struct gate {
   uint32_t region_count;
   struct region regions[REGIONS];
   struct ring rings[RINGS];
-  bool has_peer; /* it has sent a message */
   void (*on_peer)(bool is_there);
 } gate;
 
@@ -216,6 +215,10 @@ static const char *take_ring(const struct message *m, uint64_t idx) {
   default:
     return NULL;
   }
+}
+
+bool rn_vhost_gate_peer_makes_sums(void) {
+  return (gate.features & 1ull << VIRTIO_NET_F_GUEST_CSUM) != 0;
 }
 
 /* QEMU sends the features again for each pair of rings. */
@@ -349,8 +352,8 @@ int rn_vhost_gate_pass(int vid, int socket) {
     pause_ms(REFUSED_MS);
   }
   const int err = why == NULL ? vhost_gate_dpdk(vid, socket) : -1;
-  if (err >= 0 && !gate.has_peer)
-    gate.on_peer(gate.has_peer = true);
+  if (err >= 0)
+    gate.on_peer(true);
   if (err < 0) { /* the next message is of another connection */
     drop_unread(socket);
     gate.on_peer(false);

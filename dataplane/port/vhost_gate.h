@@ -11,9 +11,12 @@
 #include <stdint.h>
 
 /* For the one backend port of this process. Call before its device is configured. path: the port's
- * socket; kept, not copied. on_peer is called by DPDK's thread: true when a peer has sent its first
- * message; false when its connection has ended, just before DPDK unmaps the peer's memory. */
+ * socket; kept, not copied. on_peer is called by DPDK's thread: true after each message of a
+ * peer; false when its connection has ended, just before DPDK unmaps the peer's memory. */
 void rn_vhost_gate_open(const char *path, void (*on_peer)(bool is_there));
+
+/* Whether the present peer takes frames with unfinished checksums. For DPDK's thread. */
+bool rn_vhost_gate_peer_makes_sums(void);
 
 /* How often DPDK's thread began or ended work on a message: odd while it works. A peer can block
  * that work, for example by not reading answers. Any thread. */

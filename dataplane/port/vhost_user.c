@@ -176,8 +176,13 @@ static void cross(uint16_t queue) {
  * using it, but not the function that arm() calls. */
 static _Atomic bool has_peer = true;
 
+/* Only a backend leaves checksums to its peer. DPDK does not tell a frontend when a peer comes back
+ * with fewer features. */
+static struct rn_port *backend;
+
 /* See rn_vhost_gate_open. */
 static void on_peer(bool is_there) {
+  backend->makes_sums = is_there && rn_vhost_gate_peer_makes_sums();
   atomic_store(&has_peer, is_there);
   atomic_thread_fence(memory_order_seq_cst); /* pairs with arm: one of the two sees the other */
   for (size_t i = 0; i < RN_TOPO_LCORES_MAX && !is_there; i++) {
@@ -290,6 +295,7 @@ static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *
     char name[32], args[256];
     snprintf(name, sizeof(name), "net_vhost%u", made++);
     snprintf(args, sizeof(args), "iface=%s,client=1,queues=%u", profile->socket, cfg->queues);
+    backend = p;
     rn_vhost_gate_open(place, on_peer);
     err = rn_ethdev_make(p, name, args, why, why_bytes);
   }
@@ -367,6 +373,7 @@ static const struct rn_sys_call calls[] = {
 
 const struct rn_port_driver rn_port_vhost_user = {
   .flows_stay = true, /* as long as the peer sends a flow from one of its threads */
+  .takes_partial_sums = true,
   .probe = rn_ethdev_probe,
   .open = open_port,
   .rx_burst = rx_burst,

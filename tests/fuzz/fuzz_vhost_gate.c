@@ -262,7 +262,6 @@ int rte_vhost_driver_set_protocol_features(const char *path, uint64_t features) 
 }
 
 static void on_peer(bool is_there) {
-  CHECK(!is_there || !library.has_peer);
   library.has_peer = is_there;
   library.ends += !is_there;
 }

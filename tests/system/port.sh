@@ -136,6 +136,12 @@ sleep 0.2 # counters are read every 100 ms
 stop
 same "joined answers are counted" "$(counter port tx_joined)" 30
 same "nothing was cut off" "$(counter net drop_cut)" 0
+start --guard
+in_us ethtool -K rn0 tx off >/dev/null # so the peer's kernel verifies them
+check "the kernel completes the checksums" peer_udp echo 10.77.0.2 8080 1 500 1372
+check "those of IPv6, too" peer_udp echo fd77::2 8080 1 500 1372
+in_us ethtool -K rn0 tx on >/dev/null
+stop
 start --guard --bpf
 same "with the BPF program ten datagrams arrive" "$(peer_udp gso 10.77.0.2 8080 10)" 10
 check "the program sits on the interface" bpf_programs

@@ -3,6 +3,7 @@
  * buffers only. */
 #include <rte_mbuf.h>
 
+#include "dataplane/net/build.h"
 #include "dataplane/port/eal.h"
 #include "dataplane/port/link.h"
 #include "frames.h"
@@ -22,6 +23,7 @@ static struct {
   uint8_t tx[HELD_MAX][FRAMES_MAX];
   uint32_t tx_len[HELD_MAX];
   uint32_t tx_count;
+  uint32_t sums_made;
   uint64_t missed;
   bool armed;
   bool split; /* each received frame has a second buffer */
@@ -45,6 +47,11 @@ static uint16_t fake_tx(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, 
   (void)queue;
   uint16_t count = wire.take_max < n ? wire.take_max : n;
   for (uint16_t i = 0; i < count; i++) {
+    if ((m[i]->ol_flags & RTE_MBUF_F_TX_UDP_CKSUM) != 0) {
+      const size_t at = (size_t)m[i]->l2_len + m[i]->l3_len;
+      rn_net_finish_udp(rte_pktmbuf_mtod(m[i], uint8_t *) + at, m[i]->data_len - at);
+      wire.sums_made++;
+    }
     if (wire.tx_count < HELD_MAX) {
       wire.tx_len[wire.tx_count] = m[i]->pkt_len;
       memcpy(wire.tx[wire.tx_count++], rte_pktmbuf_mtod(m[i], void *), m[i]->data_len);
@@ -88,6 +95,7 @@ static int setup(void **state) {
   memset(&wire, 0, sizeof(wire));
   memset(&st, 0, sizeof(st));
   wire.take_max = UINT16_MAX;
+  port.makes_sums = false;
   now = 1000 * MS;
   struct rn_link_config cfg = { .port = &port,
                                 .nif = frames_port(true),
@@ -508,6 +516,51 @@ static void looks_once_more_before_it_sleeps(void **state) {
   assert_false(rn_link_sleep(l)); /* teardown checks that its buffer is not lost either */
 }
 
+/* Each row differs from the one before in one thing, and is sent twice. */
+static void send_bursts(void) {
+  static const struct {
+    const char *local, *remote;
+    uint16_t len;
+    uint8_t ecn;
+  } rows[] = {
+    { "10.0.0.2:8080", "10.0.0.9:1", 1200, 0 },
+    { "10.0.0.2:8080", "10.0.0.9:1", 1200, 2 },
+    { "10.0.0.2:8080", "10.0.0.9:2", 1200, 2 },
+    { "10.0.0.2:8081", "10.0.0.9:2", 1200, 2 },
+    { "10.0.0.2:8081", "10.0.0.9:2", 1201, 2 },
+    { "[2001:db8::2]:8081", "[2001:db8::9]:2", 1201, 2 },
+  };
+  const struct rn_quic_sink *sink = rn_link_sink(l);
+  for (size_t i = 0; i < 2 * sizeof(rows) / sizeof(rows[0]); i++) {
+    const struct rn_path p = path(rows[i / 2].local, rows[i / 2].remote);
+    rn_link_learn(l, &p.remote, (const uint8_t[]){ 2, 0, 0, 0, 0, 9 });
+    memset(sink->reserve(sink->ctx, 1300), (int)i, 1300);
+    sink->commit(sink->ctx, &p, rows[i / 2].ecn, rows[i / 2].len);
+  }
+  assert_int_equal(rn_link_flush(l, now), 12);
+}
+
+static void frames_are_the_same_if_the_port_makes_the_checksums(void **state) {
+  (void)state;
+  for (uint16_t vlan = 0; vlan < 2; vlan++) {
+    char seen[256] = "";
+    rn_link_if(l)->vlan = vlan;
+    wire.tx_count = wire.sums_made = 0;
+    port.makes_sums = false;
+    send_bursts();
+    port.makes_sums = true;
+    send_bursts();
+    rn_link_watch(l, on_watched, seen); /* a watcher gets complete checksums */
+    send_bursts();
+    rn_link_watch(l, NULL, NULL);
+    assert_int_equal(wire.sums_made, 12);
+    for (size_t i = 12; i < 36; i++) {
+      assert_int_equal(wire.tx_len[i], wire.tx_len[i % 12]);
+      assert_memory_equal(wire.tx[i], wire.tx[i % 12], wire.tx_len[i]);
+    }
+  }
+}
+
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void) {
@@ -521,6 +574,7 @@ int main(void) {
       rte_pktmbuf_pool_create("test", MBUFS, 0, 0, RTE_PKTMBUF_HEADROOM + 2048, SOCKET_ID_ANY);
   const struct CMUnitTest tests[] = {
     CASE(a_datagram_is_answered_to_where_it_came_from),
+    CASE(frames_are_the_same_if_the_port_makes_the_checksums),
     CASE(a_watcher_sees_each_frame_once),
     CASE(a_peer_behind_another_router_is_answered_through_it),
     CASE(an_answer_that_another_link_receives_is_learned),
