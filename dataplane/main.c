@@ -204,6 +204,8 @@ static void leave_with_keeper(const struct rn_port *port, int keeper_fd) {
     return;
   if (port->driver->closes_slowly)
     (void)rn_sys_send(keeper_fd, "", 1, port->fds, port->queues);
+  if (port->send_fd_count > 0)
+    (void)rn_sys_send(keeper_fd, "", 1, port->send_fds, port->send_fd_count);
   close(keeper_fd);
 }
 

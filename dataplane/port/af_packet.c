@@ -1,13 +1,13 @@
 /* dataplane/port/af_packet.c: any network interface of Linux, by a packet socket for each queue.
  *
- * Frames are received from the socket's ring (packet_ring.h), and sent by writev(). That takes a
- * quarter less time than a transmit ring. writev() copies a frame into one piece, whereas a ring's
- * frames are pages that the kernel has to copy again later.
+ * Frames are received from the socket's ring (packet_ring.h), and sent by writev().
  *
  * Consecutive datagrams for one peer are sent as one joined frame (dataplane/net/joined.h). A
- * passage through the kernel costs nearly the same for one datagram as for ten. */
+ * passage through the kernel costs nearly the same for one datagram as for ten. Short frames for
+ * different peers share one system call through a transmit ring (send_ring.h). */
 #include <errno.h>
 #include <linux/if_packet.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,6 +21,7 @@
 #include "dataplane/net/joined.h"
 #include "dataplane/port/drivers.h"
 #include "dataplane/port/packet_socket.h"
+#include "dataplane/port/send_ring.h"
 #include "sys/log.h"
 
 #define JOINED_MAX 44u /* datagrams in a frame: the longest burst of a connection */
@@ -31,6 +32,7 @@ static int probe(const struct rn_port_config *cfg, struct rn_port_info *out, cha
 }
 
 static struct rn_packet_ring rings[RN_TOPO_LCORES_MAX]; /* one for each queue */
+static struct rn_send_ring send_rings[RN_TOPO_LCORES_MAX];
 
 /* ---- transmit ---- */
 
@@ -101,12 +103,45 @@ static bool write_frame(const struct rn_packet_ring *r, struct rte_mbuf **m, uin
   return writev(r->fd, parts, 1 + count) >= 0;
 }
 
+/* How many of m[0..n), from the first on, fit the transmit ring and cannot be joined. */
+static uint16_t count_single(struct rte_mbuf **m, uint16_t n) {
+  uint16_t count = 0;
+  size_t hdr_bytes;
+  while (count < n && m[count]->data_len <= RN_SEND_RING_FRAME_MAX &&
+         count_joined(m + count, count + 1 < n ? 2 : 1, &hdr_bytes) == 1)
+    count++;
+  return count;
+}
+
+/* Returns how many of m[0..n) were sent, from the first on. */
+static uint16_t write_batch(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
+  struct rn_send_ring *r = &send_rings[queue];
+  for (uint16_t i = 0; i < n; i++) {
+    if (!rn_send_ring_add(r, how_to_send(m[i]), rte_pktmbuf_mtod(m[i], const uint8_t *),
+                          m[i]->data_len)) {
+      p->ring_full[queue]++;
+      break;
+    }
+  }
+  const uint32_t sent = rn_send_ring_flush(r);
+  p->batched[queue] += sent;
+  return (uint16_t)sent;
+}
+
 /* A frame that can never go must not hold up the others. */
 static bool is_hopeless(int err) { return err == EMSGSIZE || err == EINVAL; }
 
 static uint16_t tx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
   uint16_t sent = 0;
+  bool batches = n > 1 && send_rings[queue].slots != NULL;
   while (sent < n) {
+    const uint16_t single = batches ? count_single(m + sent, (uint16_t)(n - sent)) : 0;
+    if (single > 1) {
+      const uint16_t taken = write_batch(p, queue, m + sent, single);
+      sent = (uint16_t)(sent + taken);
+      batches = taken == single; /* else writev() sends the next frame, or says why it cannot */
+      continue;
+    }
     size_t hdr_bytes = 0;
     const uint16_t count = count_joined(m + sent, (uint16_t)(n - sent), &hdr_bytes);
     if (!write_frame(&rings[queue], m + sent, count, hdr_bytes)) {
@@ -146,24 +181,55 @@ static uint16_t rx_joined(struct rn_port *p, uint16_t queue, struct rte_mbuf **m
 static void close_port(struct rn_port *p) {
   for (uint16_t i = 0; i < p->queues && p->fds[i] >= 0; i++)
     rn_packet_socket_close(&rings[i]);
+  for (uint16_t i = 0; i < p->queues; i++)
+    rn_send_ring_close(&send_rings[i]);
 }
 
-static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *why,
-                     size_t why_bytes) {
+/* The port also works without them. */
+static void *open_send_rings(void *port) {
+  struct rn_port *p = port;
+  for (uint16_t i = 0; i < p->queues; i++) {
+    if (rn_send_ring_open(&send_rings[i], p->ifindex) != RN_OK) {
+      if (errno != EPERM) /* else the port does not open, and says why */
+        rn_info("%s has no transmit ring (%s): answers to many clients take more processor time",
+                p->interface, strerror(errno));
+      break;
+    }
+    p->send_fds[p->send_fd_count++] = send_rings[i].fd;
+  }
+  return NULL;
+}
+
+static int open_sockets(struct rn_port *p, const struct rn_port_config *cfg, char *why,
+                        size_t why_bytes) {
   int group = 0;
-  rn_interface_use(p, cfg->profile->interface);
   for (uint16_t i = 0; i < p->queues; i++) {
     if (rn_packet_socket_open(&rings[i], p, cfg, p->queues > 1 ? &group : NULL, why, why_bytes) !=
-        RN_OK) {
-      close_port(p);
+        RN_OK)
       return RN_ERR_SYS;
-    }
     p->fds[i] = rings[i].fd;
     if (!rings[i].has_vnet_hdr)
       atomic_store(&joins, false);
   }
   p->makes_sums = rings[0].has_vnet_hdr;
   return RN_OK;
+}
+
+/* The kernel waits for an RCU grace period for each ring. With a second thread, the transmit rings
+ * add nothing to the outage of a restart. */
+static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *why,
+                     size_t why_bytes) {
+  pthread_t thread;
+  rn_interface_use(p, cfg->profile->interface);
+  const bool beside = pthread_create(&thread, NULL, open_send_rings, p) == 0;
+  const int err = open_sockets(p, cfg, why, why_bytes);
+  if (beside)
+    pthread_join(thread, NULL);
+  else
+    (void)open_send_rings(p);
+  if (err != RN_OK)
+    close_port(p);
+  return err;
 }
 
 /* The kernel's counter starts again with each reading; tp_packets counts the lost ones, too. */

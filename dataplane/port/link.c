@@ -583,6 +583,8 @@ void rn_link_tidy(struct rn_link *l, uint64_t now_ns) {
   l->ps->rx_missed += l->driver->missed(l->port, l->queue);
   l->ps->tx_refused = l->port->refused[l->queue];
   l->ps->tx_joined = l->port->joined[l->queue];
+  l->ps->tx_batched = l->port->batched[l->queue];
+  l->ps->tx_ring_full = l->port->ring_full[l->queue];
   l->ps->state = l->driver->state(l->port);
   l->ps->speed = l->port->mbit_per_s;
   l->ps->zero_copy = l->port->zero_copy;

@@ -61,6 +61,10 @@ struct rn_port {
    * ones. joined: frames that were sent together with others, see dataplane/net/joined.h. */
   uint64_t refused[RN_TOPO_LCORES_MAX];
   uint64_t joined[RN_TOPO_LCORES_MAX];
+  uint64_t batched[RN_TOPO_LCORES_MAX];   /* port.tx_batched */
+  uint64_t ring_full[RN_TOPO_LCORES_MAX]; /* port.tx_ring_full */
+  int send_fds[RN_TOPO_LCORES_MAX];       /* further descriptors that close slowly */
+  uint16_t send_fd_count;
   struct rte_mempool *pools[RN_TOPO_LCORES_MAX];
 };
 

@@ -18,6 +18,7 @@
 #include "dataplane/port/eal.h"
 #include "dataplane/port/link.h"
 #include "dataplane/port/port.h"
+#include "dataplane/port/send_ring.h"
 #include "frames.h"
 #include "rn_test.h"
 #include "topo/xdp_page.h"
@@ -273,6 +274,75 @@ static void filters_other_protocols_and_ports(void **state) {
   }
 }
 
+/* ---- the transmit ring ---- */
+
+/* Offers datagrams of these lengths, each for another port. Returns how many were taken. */
+static uint16_t offer(const uint16_t *lens, uint8_t n) {
+  struct rte_mbuf *m[8];
+  for (uint8_t i = 0; i < n; i++)
+    m[i] = datagram(4, (uint16_t)(40000 + i), i, lens[i]);
+  const uint16_t taken = port->driver->tx_burst(port, 0, m, n);
+  rte_pktmbuf_free_bulk(m + taken, (unsigned int)(n - taken));
+  return taken;
+}
+
+static void expect_sent(const uint16_t *lens, uint8_t n) {
+  for (uint8_t i = 0; i < n; i++) {
+    assert_int_equal(next_frame(), 42 + lens[i]);
+    assert_true(frames_sums_ok(seen.frame));
+  }
+  assert_int_equal(next_frame(), 0);
+}
+
+static const uint16_t mixed[] = { 30, 1252, 50, 1400, 60, 70, 1253, 80 };
+
+static void frames_for_many_peers_share_a_call_and_keep_their_order(void **state) {
+  (void)state;
+  const uint64_t before = port->batched[0];
+  for (int i = 0; i < 100; i++) {
+    assert_int_equal(offer(mixed, 8), 8);
+    expect_sent(mixed, 8);
+  }
+  assert_int_equal(port->batched[0] - before, 500);
+}
+
+static void no_frame_stays_in_the_ring_while_the_link_is_down(void **state) {
+  (void)state;
+  assert_int_equal(system("ip link set rn0 down"), 0);
+  assert_int_equal(offer(mixed, 3), 0);
+  assert_int_equal(system("ip link set rn0 up"), 0);
+  assert_int_equal(offer(mixed + 4, 2), 2);
+  expect_sent(mixed + 4, 2);
+  reopen(); /* the receiving socket has an error pending */
+}
+
+static void a_frame_that_can_never_go_does_not_stop_the_ring(void **state) {
+  (void)state;
+  const uint64_t batched = port->batched[0];
+  struct rte_mbuf *m[] = { datagram(4, 1, 0, mixed[0]), datagram(4, 2, 0, 9),
+                           datagram(4, 3, 0, mixed[1]) };
+  m[1]->ol_flags = RTE_MBUF_F_TX_UDP_CKSUM;
+  m[1]->l3_len = 500; /* the checksum lies outside the frame */
+  assert_int_equal(port->driver->tx_burst(port, 0, m, 3), 3);
+  assert_int_equal(port->refused[0], 1);
+  expect_sent(mixed, 2);
+  assert_int_equal(offer(mixed, 3), 3);
+  expect_sent(mixed, 3);
+  assert_int_equal(port->batched[0] - batched, 4);
+  port->refused[0] = 0;
+}
+
+/* The queueing discipline holds the frames, and so their slots. */
+static void frames_pass_a_full_ring(void **state) {
+  (void)state;
+  if (system("tc qdisc add dev rn0 root tbf rate 8bit burst 200 limit 1m") != 0)
+    skip();
+  for (uint32_t i = 0; i < RN_SEND_RING_SLOTS / 2 + 10; i++)
+    assert_int_equal(offer(mixed + 4, 2), 2);
+  assert_in_range(port->ring_full[0], 1, 10);
+  assert_int_equal(system("tc qdisc del dev rn0 root"), 0);
+}
+
 /* ---- with a link ---- */
 
 static struct rn_lcore_stats stats;
@@ -466,6 +536,11 @@ int main(void) {
     cmocka_unit_test_teardown(gives_out_too_long_frames_cut, nothing_is_left),
     cmocka_unit_test_teardown(receives_joined_frames_after_the_interface_was_down, nothing_is_left),
     cmocka_unit_test_teardown(filters_other_protocols_and_ports, nothing_is_left),
+    cmocka_unit_test_teardown(frames_for_many_peers_share_a_call_and_keep_their_order,
+                              nothing_is_left),
+    cmocka_unit_test_teardown(no_frame_stays_in_the_ring_while_the_link_is_down, nothing_is_left),
+    cmocka_unit_test_teardown(a_frame_that_can_never_go_does_not_stop_the_ring, nothing_is_left),
+    cmocka_unit_test_teardown(frames_pass_a_full_ring, nothing_is_left),
     cmocka_unit_test_teardown(a_link_gets_each_joined_datagram, nothing_is_left),
     cmocka_unit_test_teardown(counts_joined_datagrams_that_find_the_buffer_full, nothing_is_left),
     cmocka_unit_test_teardown(the_filter_charges_each_initial_of_a_joined_frame, nothing_is_left),

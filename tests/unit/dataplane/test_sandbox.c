@@ -29,6 +29,8 @@ static int within(int fd, const struct sockaddr_in *to) {
     return 3;
   if (send(fd, "x", 1, 0) != 1) /* rn_kernel_calls allows it */
     return 4;
+  if (sendmmsg(fd, &(struct mmsghdr){ 0 }, 1, 0) != -1 || errno != EPERM)
+    return 5;
   return 0;
 }
 
