@@ -22,6 +22,7 @@
 #define STUCK_NS  10000000u   /* frames are dropped once the driver took none for this long */
 #define PARKED_NS 3000000000u /* as long as a neighbour is asked for */
 
+#define RESTOCK    16u   /* buffers that are taken from the pool at once */
 #define FULL_BYTES 1000u /* a shorter datagram is rarely followed by an equal one */
 
 /* A finished frame that lacks only its destination MAC address. */
@@ -68,6 +69,7 @@ struct rn_link {
     size_t len; /* of the payload; 0: there is none */
     const struct rte_mbuf *m;
     struct rn_path path;
+    uint16_t idx; /* of m in tx */
     uint8_t ecn;
   } last;
 
@@ -150,14 +152,40 @@ size_t rn_link_flush(struct rn_link *l, uint64_t now_ns) {
 
 bool rn_link_waiting(const struct rn_link *l) { return l->tx_count > 0; }
 
+/* Makes room in tx. Equal datagrams at its end wait for the rest of their burst, so that the driver
+ * can join them all. */
+__attribute__((noinline)) static void make_room(struct rn_link *l) {
+  const uint16_t idx = l->last.len > 0 && l->last.idx > 0 ? l->last.idx : l->tx_count;
+  const uint16_t kept = (uint16_t)(l->tx_count - idx);
+  l->tx_count = idx;
+  (void)rn_link_flush(l, l->now_ns);
+  memmove(l->tx + l->tx_count, l->tx + idx, kept * sizeof(l->tx[0]));
+  l->tx_count = (uint16_t)(l->tx_count + kept);
+}
+
+/* Fills the empty stock. The buffer that was freed last, and is still cached, is used first. */
+__attribute__((noinline)) static void restock(struct rn_link *l) {
+  void *got[RESTOCK];
+  uint16_t n = RESTOCK;
+  if (rte_mempool_get_bulk(l->pool, got, RESTOCK) != 0)
+    n = rte_mempool_get(l->pool, got) == 0 ? 1 : 0;
+  while (n > 0) {
+    struct rte_mbuf *m = got[--n];
+    rte_mbuf_prefetch_part1(m);
+    rte_mbuf_prefetch_part2(m);
+    l->stock[l->stock_count++] = m;
+  }
+}
+
 /* A buffer, or NULL with the reason counted. */
-static struct rte_mbuf *take_buffer(struct rn_link *l) {
+static inline struct rte_mbuf *take_buffer(struct rn_link *l) {
   if (l->tx_count >= RN_LINK_BURST)
-    (void)rn_link_flush(l, l->now_ns);
+    make_room(l);
   if (l->tx_count >= RN_LINK_BURST)
     return NULL; /* the driver is full: counted by flush */
-  struct rte_mbuf *m =
-      l->stock_count > 0 ? l->stock[--l->stock_count] : rte_mbuf_raw_alloc(l->pool);
+  if (l->stock_count == 0)
+    restock(l);
+  struct rte_mbuf *m = l->stock_count > 0 ? l->stock[--l->stock_count] : NULL;
   if (m == NULL)
     l->ps->no_mbuf++;
   else
@@ -309,6 +337,7 @@ static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t le
     if (len >= FULL_BYTES) {
       l->last.len = len;
       l->last.m = m;
+      l->last.idx = l->tx_count;
       l->last.path = *path;
       l->last.ecn = ecn;
     }

@@ -19,8 +19,9 @@
 /* Bytes that the kernel puts in front of a frame: headers and address, rounded up, see
  * tpacket_rcv(). */
 #define SLOT_HDR_BYTES 96u
-#define PAGE_BYTES     4096u
-#define SEGMENTS_MAX   128u /* in a joined frame, as the kernel has it */
+#define BLOCK_BYTES    16384u /* no slot crosses the end of a block */
+#define PAIR_BYTES     3264u  /* a slot for two joined datagrams at MTU 1500: they need no read() */
+#define SEGMENTS_MAX   128u   /* in a joined frame, as the kernel has it */
 
 #ifndef VIRTIO_NET_HDR_GSO_UDP_L4
 #define VIRTIO_NET_HDR_GSO_UDP_L4 5
@@ -40,12 +41,14 @@ static void size_buffer(struct rn_packet_ring *r, int fd, uint32_t ring_bytes) {
 }
 
 int rn_packet_ring_open(struct rn_packet_ring *r, int fd, uint32_t slot_count, uint16_t mtu) {
-  const uint32_t slot = rn_packet_ring_slot_bytes(mtu);
-  const uint32_t block = slot > PAGE_BYTES ? slot : PAGE_BYTES;
-  const struct tpacket_req req = { .tp_block_size = block,
-                                   .tp_block_nr = slot_count * slot / block,
+  r->frame_bytes = rn_packet_ring_slot_bytes(mtu);
+  const uint32_t slot = RTE_MAX(r->frame_bytes, PAIR_BYTES), per_block = BLOCK_BYTES / slot;
+  const uint32_t blocks = (slot_count + per_block - 1) / per_block;
+  const struct tpacket_req req = { .tp_block_size = BLOCK_BYTES,
+                                   .tp_block_nr = blocks,
                                    .tp_frame_size = slot,
-                                   .tp_frame_nr = slot_count };
+                                   .tp_frame_nr = blocks * per_block };
+  r->ring_bytes = blocks * BLOCK_BYTES;
   const int version = TPACKET_V2, on = 1;
   r->has_vnet_hdr = rn_sys_joins_datagrams();
   if (setsockopt(fd, SOL_PACKET, PACKET_VERSION, &version, sizeof(version)) != 0 ||
@@ -54,22 +57,21 @@ int rn_packet_ring_open(struct rn_packet_ring *r, int fd, uint32_t slot_count, u
                            setsockopt(fd, SOL_PACKET, PACKET_COPY_THRESH, &on, sizeof(on)) != 0)) ||
       setsockopt(fd, SOL_PACKET, PACKET_RX_RING, &req, sizeof(req)) != 0)
     return RN_ERR_SYS;
-  void *slots = mmap(NULL, (size_t)slot_count * slot, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+  void *slots = mmap(NULL, r->ring_bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
   if (slots == MAP_FAILED)
     return RN_ERR_SYS;
-  size_buffer(r, fd, slot_count * slot);
+  size_buffer(r, fd, slot_count * r->frame_bytes);
   r->missed = 0;
   r->fd = fd;
   r->slots = slots;
   r->slot_bytes = slot;
-  r->slot_count = slot_count;
   r->next = r->len = r->at = 0;
   return RN_OK;
 }
 
 void rn_packet_ring_close(struct rn_packet_ring *r) {
   if (r->slots != NULL)
-    munmap(r->slots, (size_t)r->slot_count * r->slot_bytes);
+    munmap(r->slots, r->ring_bytes);
   r->slots = NULL;
 }
 
@@ -116,7 +118,7 @@ static enum taken take_joined(struct rn_packet_ring *r, const struct tpacket2_hd
     return TAKEN_NOT;
   const uint32_t len = (uint32_t)((size_t)bytes - sizeof(how)), most = how.gso_size;
   const uint32_t hdr = (uint32_t)rn_joined_hdr_bytes(to + sizeof(how), len);
-  if (hdr == 0 || hdr + most > r->slot_bytes || len > hdr + most * SEGMENTS_MAX)
+  if (hdr == 0 || hdr + most > r->frame_bytes || len > hdr + most * SEGMENTS_MAX)
     return TAKEN_NOT;
   r->frame = to + sizeof(how);
   r->hdr_bytes = r->at = hdr;
@@ -157,14 +159,14 @@ static uint32_t lend(struct rn_packet_ring *r, struct rn_port_rest *rest, uint32
 
 /* A copy of slot h; NULL: no buffer is free. The kernel has taken the VLAN tag out of the frame:
  * put it back. */
-static struct rte_mbuf *copy(struct rte_mempool *pool, const struct tpacket2_hdr *h,
-                             uint32_t status) {
+static struct rte_mbuf *copy(const struct rn_packet_ring *r, struct rte_mempool *pool,
+                             const struct tpacket2_hdr *h, uint32_t status) {
   struct rte_mbuf *b = rte_pktmbuf_alloc(pool);
   if (b == NULL)
     return NULL;
-  memcpy(rte_pktmbuf_mtod(b, void *), (const uint8_t *)h + h->tp_mac, h->tp_snaplen);
-  b->data_len = (uint16_t)h->tp_snaplen;
-  b->pkt_len = h->tp_snaplen;
+  b->pkt_len = RTE_MIN(h->tp_snaplen, r->frame_bytes);
+  b->data_len = (uint16_t)b->pkt_len;
+  memcpy(rte_pktmbuf_mtod(b, void *), (const uint8_t *)h + h->tp_mac, b->pkt_len);
   b->vlan_tci = h->tp_vlan_tci;
   if (status & TP_STATUS_VLAN_VALID)
     (void)rte_vlan_insert(&b);
@@ -172,7 +174,15 @@ static struct rte_mbuf *copy(struct rte_mempool *pool, const struct tpacket2_hdr
 }
 
 static struct tpacket2_hdr *next_slot(const struct rn_packet_ring *r) {
-  return (void *)(r->slots + (size_t)r->next * r->slot_bytes);
+  return (void *)(r->slots + r->next);
+}
+
+static void advance(struct rn_packet_ring *r) {
+  r->next += r->slot_bytes;
+  if (r->next % BLOCK_BYTES + r->slot_bytes > BLOCK_BYTES)
+    r->next = RTE_ALIGN_CEIL(r->next, BLOCK_BYTES);
+  if (r->next == r->ring_bytes)
+    r->next = 0;
 }
 
 bool rn_packet_ring_is_empty(const struct rn_packet_ring *r) {
@@ -190,11 +200,11 @@ static struct rte_mbuf *next_frame(struct rn_packet_ring *r, struct rte_mempool 
   const enum taken taken = take_joined(r, h, status);
   if (taken == TAKEN_LATER)
     return NULL;
-  struct rte_mbuf *b = taken == TAKEN_NOT ? copy(pool, h, status) : NULL;
+  struct rte_mbuf *b = taken == TAKEN_NOT ? copy(r, pool, h, status) : NULL;
   if (taken == TAKEN_NOT && b == NULL && (status & TP_STATUS_COPY) == 0)
     return NULL; /* it waits in its slot */
   __atomic_store_n(&h->tp_status, TP_STATUS_KERNEL, __ATOMIC_RELEASE);
-  r->next = r->next + 1 < r->slot_count ? r->next + 1 : 0;
+  advance(r);
   return r->at < r->len ? cut(r, pool) : b;
 }
 

@@ -21,8 +21,9 @@ struct rn_packet_ring {
    * the ring. */
   bool has_vnet_hdr;
   uint8_t *slots;
-  uint32_t slot_bytes, slot_count;
-  uint32_t next;        /* the slot that the kernel fills next */
+  uint32_t ring_bytes, slot_bytes;
+  uint32_t frame_bytes; /* no frame that is given out is longer */
+  uint32_t next;        /* offset of the slot that the kernel fills next */
   bool has_full_buffer; /* net.core.rmem_max has not limited the socket's buffer */
   uint64_t missed;      /* datagrams that found that buffer full */
   /* A joined frame in joined[]: the payloads in frame[at..len) are not given out yet. */
@@ -33,18 +34,18 @@ struct rn_packet_ring {
   _Alignas(64) uint8_t joined[65536 + 128];
 };
 
-/* Sets up the ring of a socket that is not bound yet: slot_count slots for frames of an interface
- * with this MTU. RN_OK, or RN_ERR_SYS with errno. */
+/* Sets up the ring of a socket that is not bound yet: at least slot_count slots for frames of an
+ * interface with this MTU. RN_OK, or RN_ERR_SYS with errno. */
 int rn_packet_ring_open(struct rn_packet_ring *r, int fd, uint32_t slot_count, uint16_t mtu);
 void rn_packet_ring_close(struct rn_packet_ring *r);
 
 /* True if the kernel has put no frame into the ring that is still to be read. */
 bool rn_packet_ring_is_empty(const struct rn_packet_ring *r);
 
-/* Size of a slot for this MTU. No frame that is given out is longer. */
+/* Least size of a slot for this MTU. No frame that is given out is longer. */
 uint32_t rn_packet_ring_slot_bytes(uint16_t mtu);
 
-/* At most n frames, in buffers of the pool, which have room for a slot. Returns how many. */
+/* At most n frames, in buffers of the pool, which have that size. Returns how many. */
 uint16_t rn_packet_ring_read(struct rn_packet_ring *r, struct rte_mempool *pool,
                              struct rte_mbuf **m, uint16_t n);
 /* The same as rx_joined of struct rn_port_driver. With rest NULL, all frames are cut. */

@@ -94,7 +94,7 @@ static int make_pools(struct rn_port *p, const struct rn_port_config *cfg, char 
                       size_t why_bytes) {
   uint32_t room = p->info.frame_bytes > 2048 ? p->info.frame_bytes : 2048;
   for (uint16_t i = 0; i < cfg->queues; i++) {
-    p->pools[i] = p->driver->copies && !rte_eal_has_hugepages()
+    p->pools[i] = (p->driver->copies || p->info.copies) && !rte_eal_has_hugepages()
                       ? make_private_pool(cfg->mbufs, room)
                       : make_pool(i, cfg->mbufs, room);
     if (p->pools[i] == NULL) {

@@ -40,6 +40,7 @@ struct rn_port_info {
   uint16_t mtu; /* longest IP packet */
   uint8_t mac[6];
   uint32_t frame_bytes; /* what one receive buffer has to hold */
+  bool copies;          /* as in struct rn_port_driver, where that depends on the configuration */
 };
 
 struct rn_port {

@@ -275,6 +275,14 @@ static int begin_watch(const struct rn_config_port *profile, char *why, size_t w
 
 /* ---- the driver ---- */
 
+static int probe(const struct rn_port_config *cfg, struct rn_port_info *out, char *why,
+                 size_t why_bytes) {
+  const int err = rn_ethdev_probe(cfg, out, why, why_bytes);
+  if (err == RN_OK)
+    out->copies = cfg->profile->role == RN_CONFIG_ROLE_BACKEND;
+  return err;
+}
+
 static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                      size_t why_bytes) {
   const struct rn_config_port *profile = cfg->profile;
@@ -374,7 +382,7 @@ static const struct rn_sys_call calls[] = {
 const struct rn_port_driver rn_port_vhost_user = {
   .flows_stay = true, /* as long as the peer sends a flow from one of its threads */
   .takes_partial_sums = true,
-  .probe = rn_ethdev_probe,
+  .probe = probe,
   .open = open_port,
   .rx_burst = rx_burst,
   .tx_burst = tx_burst,

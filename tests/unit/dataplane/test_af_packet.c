@@ -214,7 +214,7 @@ static void receives_joined_frames(void **state) {
  * drops it. */
 static void gives_out_too_long_frames_cut(void **state) {
   (void)state;
-  struct rte_mbuf *m[3] = { datagram(4, 40000, 1, 1200), datagram(4, 40000, 2, 1200) };
+  struct rte_mbuf *m[3] = { datagram(4, 40000, 1, 1900), datagram(4, 40000, 2, 1900) };
   assert_int_equal(port->driver->tx_burst(port, 0, m, 2), 2);
   const size_t len = next_frame();
   seen.how = (struct virtio_net_hdr){ 0 };
@@ -222,7 +222,7 @@ static void gives_out_too_long_frames_cut(void **state) {
   seen.how.gso_type = VIRTIO_NET_HDR_GSO_NONE;
   give(1000);
   assert_int_equal(port->driver->rx_burst(port, 0, m, 3), 2);
-  assert_true(m[0]->data_len < len);
+  assert_true(m[0]->data_len <= port->info.frame_bytes);
   assert_int_equal(m[1]->data_len, 1000);
   rte_pktmbuf_free_bulk(m, 2);
 }
@@ -230,14 +230,14 @@ static void gives_out_too_long_frames_cut(void **state) {
 /* The first read after the interface was down gives an error, not the frame. */
 static void receives_joined_frames_after_the_interface_was_down(void **state) {
   (void)state;
-  struct rte_mbuf *m[] = { datagram(4, 40000, 1, 1200), datagram(4, 40000, 2, 1200) };
+  struct rte_mbuf *m[] = { datagram(4, 40000, 1, 1900), datagram(4, 40000, 2, 1900) };
   assert_int_equal(port->driver->tx_burst(port, 0, m, 2), 2);
   const size_t len = next_frame();
   assert_int_equal(system("ip link set rn0 down && ip link set rn0 up"), 0);
   give(len);
   assert_int_equal(port->driver->rx_burst(port, 0, m, 2), 2);
-  expect(m[0], 1, 1200);
-  expect(m[1], 2, 1200);
+  expect(m[0], 1, 1900);
+  expect(m[1], 2, 1900);
 }
 
 /* Only frames that the parser can use come into the ring. */

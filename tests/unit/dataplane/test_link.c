@@ -561,6 +561,20 @@ static void frames_are_the_same_if_the_port_makes_the_checksums(void **state) {
   }
 }
 
+static void a_full_queue_does_not_split_a_burst(void **state) {
+  (void)state;
+  const struct rn_path p = path("10.0.0.2:8080", "10.0.0.9:40000");
+  port.makes_sums = true;
+  learn_nine();
+  for (size_t i = 0; i < 132; i++) {
+    assert_true(send_bytes(&p, 1200 + i / 44));
+    assert_int_equal(wire.tx_count % 44, 0);
+  }
+  assert_int_equal(rn_link_flush(l, now), 44);
+  for (size_t i = 0; i < 132; i++)
+    assert_int_equal(wire.tx_len[i], 1242 + i / 44);
+}
+
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void) {
@@ -575,6 +589,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(a_datagram_is_answered_to_where_it_came_from),
     CASE(frames_are_the_same_if_the_port_makes_the_checksums),
+    CASE(a_full_queue_does_not_split_a_burst),
     CASE(a_watcher_sees_each_frame_once),
     CASE(a_peer_behind_another_router_is_answered_through_it),
     CASE(an_answer_that_another_link_receives_is_learned),
