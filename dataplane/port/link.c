@@ -16,6 +16,7 @@
 #include "dataplane/net/ndp.h"
 #include "dataplane/net/parse.h"
 #include "dataplane/port/kernel.h"
+#include "dataplane/port/offload.h"
 #include "sys/log.h"
 #include "topo/xdp_page.h"
 
@@ -99,19 +100,11 @@ void rn_link_watch(struct rn_link *l, rn_link_watch_fn *fn, void *ctx) {
   l->watch_ctx = ctx;
 }
 
-/* Completes the UDP checksum, if that was left to the port. */
-static void finish_sum(struct rte_mbuf *m) {
-  const size_t at = (size_t)m->l2_len + m->l3_len;
-  if ((m->ol_flags & RTE_MBUF_F_TX_UDP_CKSUM) != 0)
-    rn_net_finish_udp(rte_pktmbuf_mtod(m, uint8_t *) + at, m->data_len - at);
-  m->ol_flags = 0;
-}
-
 __attribute__((noinline, cold)) static void show_frames(const struct rn_link *l, bool sent,
                                                         struct rte_mbuf *const *m, size_t n) {
   for (size_t i = 0; i < n; i++) {
     if (sent)
-      finish_sum(m[i]);
+      rn_offload_finish(m[i]);
     l->watch(l->watch_ctx, sent, rte_pktmbuf_mtod(m[i], const uint8_t *), m[i]->data_len,
              m[i]->pkt_len);
   }
@@ -285,24 +278,9 @@ static void commit_like_last(struct rn_link *l, size_t len) {
   struct rte_mbuf *m = l->stock[--l->stock_count];
   const struct rte_mbuf *last = l->last.m;
   const size_t hdr_bytes = last->data_len - len;
-  uint8_t *payload = rte_pktmbuf_mtod(m, uint8_t *);
-  const uint8_t *last_payload = rte_pktmbuf_mtod(last, const uint8_t *) + hdr_bytes;
-  /* A fixed length is the faster copy. Only IPv6 in a VLAN needs a second cache line. */
-  if (hdr_bytes <= 64)
-    memcpy(payload - 64, last_payload - 64, 64);
-  else
-    memcpy(payload - RN_NET_HDR_MAX, last_payload - RN_NET_HDR_MAX, RN_NET_HDR_MAX);
-  m->ol_flags = last->ol_flags;
-  m->tx_offload = last->tx_offload;
+  rn_offload_copy_headers(m, last, hdr_bytes);
   add_headers(l, m, hdr_bytes, len);
   queue_frame(l, m);
-}
-
-static void leave_sum_to_port(struct rte_mbuf *m, uint8_t family, size_t hdr_bytes) {
-  const size_t ip_bytes = family == 4 ? RN_IP4_BYTES : RN_IP6_BYTES;
-  m->ol_flags = RTE_MBUF_F_TX_UDP_CKSUM | (family == 4 ? RTE_MBUF_F_TX_IPV4 : RTE_MBUF_F_TX_IPV6);
-  m->tx_offload =
-      rte_mbuf_tx_offload(hdr_bytes - ip_bytes - RN_UDP_BYTES, ip_bytes, RN_UDP_BYTES, 0, 0, 0, 0);
 }
 
 /* The reserved buffer is the last one in stock. Take it out before rn_hops_find, which may need
@@ -333,7 +311,7 @@ static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t le
   /* A parked frame may leave after the port got another peer. */
   if (err == RN_OK && atomic_load_explicit(&l->port->makes_sums, memory_order_relaxed)) {
     rn_net_build_udp_partial(&l->nif, mac, path, ecn, rte_pktmbuf_mtod(m, uint8_t *), len);
-    leave_sum_to_port(m, family, hdr_bytes);
+    rn_offload_ask(m, family, hdr_bytes);
     if (len >= FULL_BYTES) {
       l->last.len = len;
       l->last.m = m;
