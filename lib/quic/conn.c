@@ -114,6 +114,7 @@ struct rn_quic_conn *conn_find(struct rn_quic *q, uint32_t slot, uint32_t gen) {
 void conn_new_cid(struct rn_quic *q, uint32_t slot, uint32_t gen, ngtcp2_cid *out) {
   uint8_t rnd[6];
   q->rand(q->rand_ctx, rnd, sizeof(rnd));
+  memset(out, 0, sizeof(*out)); /* pack.c would take old bytes of the stack for a pointer */
   out->datalen = RN_CID_BYTES;
   rn_cid_make(q->cid, slot, gen, rnd, out->data);
 }

@@ -131,6 +131,14 @@ EDITS = [
         " slowly after a loss on a long path.",
         upstream="Nothing: later versions count the acknowledged bytes.",
     ),
+    Edit(
+        "ngtcp2_cid.c", "ngtcp2_cid_init", r"cid->datalen = datalen;",
+        """memset(cid, 0, sizeof(*cid));
+  cid->datalen = datalen;""",
+        why="What lay on the stack behind a connection ID was copied with it. If that looked like a"
+        " pointer, lib/quic/quirks/pack.c could never pack the connection.",
+        upstream="The same line.",
+    ),
     # The next edits call lib/quic/mtu.c. Its functions are weak symbols, like those of brief.c.
     Edit(
         "ngtcp2_conn.c", "conn_start_pmtud", r"rv =\s+ngtcp2_pmtud_new\(",

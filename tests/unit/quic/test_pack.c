@@ -161,6 +161,19 @@ static void it_can_be_described_and_closed(void **state) {
   world_end(&w);
 }
 
+static void connection_ids_carry_no_old_bytes_that_could_look_like_pointers(void **state) {
+  (void)state;
+  struct world w;
+  ngtcp2_cid ids[2];
+  begin(&w);
+  memset(ids, 0x7f, sizeof(ids));
+  conn_new_cid(w.server.q, 0, 1, &ids[0]);
+  ngtcp2_cid_init(&ids[1], ids[0].data, ids[0].datalen);
+  for (size_t at = offsetof(ngtcp2_cid, data) + RN_CID_BYTES; at < sizeof(ids[0]); at++)
+    assert_int_equal(((const uint8_t *)&ids[0])[at] | ((const uint8_t *)&ids[1])[at], 0);
+  world_end(&w);
+}
+
 static void all_can_be_closed(void **state) {
   (void)state;
   struct world w;
@@ -221,6 +234,7 @@ int main(void) {
     cmocka_unit_test(packets_every_moment_keep_it_unpacked),
     cmocka_unit_test(one_that_is_never_silent_gives_back_the_memory_of_a_burst),
     cmocka_unit_test(it_can_be_described_and_closed),
+    cmocka_unit_test(connection_ids_carry_no_old_bytes_that_could_look_like_pointers),
     cmocka_unit_test(all_can_be_closed),
     cmocka_unit_test(without_memory_the_peer_has_to_repeat),
     cmocka_unit_test(an_address_in_a_peers_number_is_noticed),
