@@ -578,7 +578,10 @@ void conn_rx_closed(struct rn_quic_conn *c) {
  * Otherwise a timer would wake the lcore after each answer, for nothing. */
 static uint64_t expiry(const struct rn_quic_conn *c, uint64_t late_ns) {
   uint64_t *const pace_ns = &c->ng->tx.pacing.next_ts, next_ns = *pace_ns;
-  if (next_ns != UINT64_MAX)
+  if (late_ns == PACE_ALL_SENT_NS && c->ng->pmtud == NULL && c->ng->pv == NULL &&
+      c->ng->pktns.rtb.probe_pkt_left == 0)
+    *pace_ns = UINT64_MAX;
+  else if (next_ns != UINT64_MAX)
     *pace_ns += late_ns;
   const uint64_t at = ngtcp2_conn_get_expiry(c->ng);
   *pace_ns = next_ns;

@@ -283,6 +283,7 @@ struct rn_quic_conn {
   struct seg *frames, *frames_end; /* brief.c: frames to send; the last segment of them */
   struct rn_list flights;          /* brief.c: sent frames, by packet, that are not acknowledged */
   struct rn_list complete;         /* brief.c: streams that end before the next frame is sent */
+  uint64_t brief_ns;               /* brief.c: when it last took a frame */
   uint32_t brief_count;            /* streams that only brief.c knows */
 
   struct rn_list linger_node; /* CLOSING, DRAINING: in rn_quic.lingering */

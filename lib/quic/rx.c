@@ -203,6 +203,8 @@ size_t conn_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n) {
   if (!contain_run(c, read_guarded, &r))
     conn_abandon(c);
   c->in_run = false;
+  if (d->len >= RN_QUIC_MIN_INITIAL) /* its sender has more, and may wait for the ACK */
+    c->brief_ns = 0;
   return r.taken;
 }
 

@@ -13,6 +13,7 @@
 #define DATA_MOST    1100u /* bytes that we send in one frame: they fit a packet on any path */
 #define HELD_MOST    1000u /* A larger first frame without FIN is a part of a large message. */
 #define PADDING_MOST 200u  /* bytes that a packet of frames may be filled up with */
+#define ACK_WAIT_NS  UINT64_C(20000000) /* at most, whatever max_ack_delay allows */
 #define VECS         64u
 #define ACK_BYTES    32u /* room for the frames that ngtcp2 puts ahead of ours */
 #define SHORT_HEAD   5u  /* of a packet, without the connection ID: first byte, packet number */
@@ -207,6 +208,7 @@ static inline int take_frame(ngtcp2_conn *ng, const struct frame *f) {
   }
   if (is_local(ng, f->id) || f->offset > 0)
     prefetch_next(c, f->id);
+  c->brief_ns = clock_ns(c->q);
   ng->rx.offset += f->len;
   s->rx_bytes += (uint32_t)f->len;
   stream_data(s, f->data, f->len, f->fin);
@@ -236,6 +238,18 @@ ngtcp2_ssize brief_read(ngtcp2_conn *ng, const uint8_t *from, size_t len) {
     return 0;
   const int taken = take_frame(ng, &f);
   return taken == 1 ? f.data + f.len - from : taken;
+}
+
+/* ngtcp2 calls this for the time that an acknowledgement may wait for other frames; 0: as usual.
+ * The sender of a small message does not wait for it, unlike that of a large one. A second packet
+ * is still acknowledged at once. The last quarter of max_ack_delay is left for late timers. */
+ngtcp2_duration brief_ack_delay(const ngtcp2_conn *ng);
+ngtcp2_duration brief_ack_delay(const ngtcp2_conn *ng) {
+  const struct rn_quic_conn *c = ng->user_data;
+  const uint64_t since_ns = ng->pktns.acktr.first_unacked_ts;
+  if (ng->callbacks.ack_datagram != brief_acked || since_ns != c->brief_ns)
+    return 0;
+  return ngtcp2_min(ng->local.transport_params.max_ack_delay / 4 * 3, ACK_WAIT_NS);
 }
 
 /* ---- sending ---- */

@@ -39,7 +39,7 @@
 
 /* ngtcp2 wants to be called as soon as pacing allows another packet. We call it this much later
  * when we have nothing to send (SENT), or when ngtcp2 has no frames of its own left either
- * (ALL_SENT). Only its probes of the path's MTU wait for that call. */
+ * (ALL_SENT). Only its probes wait for that call, so without any there is none. */
 #define PACE_SENT_NS     250000u
 #define PACE_ALL_SENT_NS 10000000u
 

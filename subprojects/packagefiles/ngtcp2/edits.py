@@ -117,6 +117,14 @@ EDITS = [
         upstream="A setting for the least time that an acknowledgement waits for other frames.",
     ),
     Edit(
+        "ngtcp2_conn.c", "conn_compute_ack_delay", r"return ngtcp2_min\(",
+        """extern ngtcp2_duration brief_ack_delay(const ngtcp2_conn *) __attribute__((weak));
+  const ngtcp2_duration longer = brief_ack_delay ? brief_ack_delay(conn) : 0;
+  return longer != 0 ? longer : ngtcp2_min(""",
+        why="The acknowledgement of a small message can wait for the answer, or for the next call.",
+        upstream="A function that says that the last packet's acknowledgement is not urgent.",
+    ),
+    Edit(
         "ngtcp2_conn.c", "conn_write_pkt", r"conn_compute_ack_delay\(conn\)",
         "vmsg ? 0 : conn_compute_ack_delay(conn)",
         why="An acknowledgement that was not due yet was left out of a packet with data. It then"

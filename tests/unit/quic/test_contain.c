@@ -175,7 +175,7 @@ static void in_a_call_of_the_application_ends_one_connection(void **state) {
   begin(&w);
   w.server.echo = false;
   send_on(&w, 0, "x", 1);
-  net_run(w.net, net_now(w.net) + 20 * MS, NULL, NULL);
+  net_run(w.net, net_now(w.net) + 50 * MS, NULL, NULL);
   armed = true;
   rn_quic_stream_reset(heard, 0);
   assert_false(armed);
