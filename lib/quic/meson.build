@@ -25,6 +25,7 @@ quic_sources = files(
   'liveness.c',
   'mtu.c',
   'newtoken.c',
+  'order.c',
   'overdue.c',
   'pace.c',
   'quirks/pack.c',

@@ -15,6 +15,7 @@
  *   early.c      streams before the end of the handshake
  *   newtoken.c   address tokens
  *   stream.c     streams and their send queues
+ *   order.c      which stream of a connection sends next
  *   pace.c       limits what a stream sends and receives in a second
  *   seg.c        send segments
  *   segwait.c    streams that wait for send segments
@@ -123,6 +124,7 @@ struct rn_quic_stream {
   bool reset_told : 1; /* overdue.c: the application was told that the peer has reset it */
   bool unsent : 1;     /* counted in the gauge answers_unsent */
   bool stops : 1;      /* rn_quic_stream_stop_after_answer */
+  bool overtook : 1;   /* order.c: it went ahead of a stream with much more to send */
   uint8_t still;       /* overdue.c: checks since anything moved */
   uint16_t payer;      /* slot of the connection whose share its segments count against */
   uint32_t seen_acked; /* overdue.c: `acked` at the last check, modulo 2^32 */
@@ -197,6 +199,7 @@ struct rn_quic_conn {
   uint64_t pack_at_ns;   /* after packing failed: the time of the next try */
   uint64_t trim_at_ns;   /* pack.c: ngtcp2's pools are not emptied again before this time */
   uint32_t granted;      /* bytes of memory that conn_unpack has asked for already */
+  uint32_t lead_bytes;   /* order.c: what overtaking streams have sent more than the others */
   struct rn_quic *q;
   struct rn_list dirty_node;
   struct rn_list ready;   /* streams with bytes to send */

@@ -7,6 +7,7 @@
  *      [ seg ] -> [ seg ] -> [ seg ] -> [ seg ] -> [ seg ]
  *
  * A small answer takes one segment of RN_QUIC_SEG_BYTES; small writes that follow fill it up. */
+#include "quic/order.h"
 #include "quic/quirks/brief.h"
 #include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
@@ -110,15 +111,20 @@ bool stream_has_output(const struct rn_quic_stream *s) {
   return s->cur != NULL || (s->fin_queued && !s->fin_sent);
 }
 
+/* A small message becomes a frame at once if no stream is ahead of it. */
 static void mark_ready(struct rn_quic_stream *s) {
+  struct rn_quic_conn *c = s->conn;
+  if (!s->blocked && rn_list_empty(&s->ready_node)) {
+    struct rn_list *place = order_place(s);
+    if (s->overtook && place == c->ready.next && brief_finish(s))
+      return;
+    rn_list_push_back(place, &s->ready_node);
+  }
   if (s->fin_queued && !s->local) {
     s->unsent = true;
-    s->conn->q->stats.answers_unsent++;
+    c->q->stats.answers_unsent++;
   }
-  if (!s->blocked && rn_list_empty(&s->ready_node)) {
-    rn_list_push_back(&s->conn->ready, &s->ready_node);
-  }
-  conn_mark_dirty(s->conn);
+  conn_mark_dirty(c);
 }
 
 static void stream_append(struct rn_quic_stream *s, struct seg *g) {
@@ -230,7 +236,6 @@ static inline void queued(struct rn_quic_stream *s, size_t len, bool fin) {
   s->fin_queued = fin;
   if (fin)
     segwait_leave(s); /* it has nothing more to write */
-  /* Streams that were ready before go first. */
   if (stream_has_output(s) && (!rn_list_empty(&s->conn->ready) || !brief_finish(s)))
     mark_ready(s);
 }
@@ -346,6 +351,7 @@ size_t stream_gather(const struct rn_quic_stream *s, ngtcp2_vec vec[RN_QUIC_VEC_
 
 void stream_sent(struct rn_quic_stream *s, size_t bytes, bool fin) {
   pace_sent(s, bytes);
+  order_sent(s, bytes);
   while (s->cur != NULL) {
     size_t left = s->cur->len - s->cur_off;
     if (bytes < left) {
@@ -371,6 +377,8 @@ void stream_sent(struct rn_quic_stream *s, size_t bytes, bool fin) {
 void stream_sent_whole(struct rn_quic_stream *s) {
   if (s->conn->logged)
     qlog_moved(s, "transport", "network", s->queued_end, true);
+  if (s->overtook)
+    order_sent(s, s->queued_end);
   s->head = s->tail = s->cur = NULL;
   s->acked = s->queued_end;
   s->fin_sent = true;

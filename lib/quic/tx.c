@@ -3,6 +3,7 @@
  * One datagram is filled from as many streams as fit (NGTCP2_WRITE_STREAM_FLAG_MORE): with small
  * RPCs this decides the cost of a call. The last pending stream goes without the flag, which saves
  * ngtcp2 a round to find that nothing follows. */
+#include "quic/order.h"
 #include "quic/quirks/brief.h"
 #include "quic/quirks/bulk.h"
 #include "quic/quirks/contain.h"
@@ -37,18 +38,16 @@ static struct rn_quic_stream *next_ready(struct rn_quic_conn *c) {
   return NULL;
 }
 
-/* A stream with more to send goes behind the others after each packet: otherwise all answers of a
- * connection would wait until its largest one is sent. Not after a packet that began with other
- * streams, or had no room for this one: small messages keep their order. */
-static void take_turns(struct rn_quic_conn *c, struct rn_quic_stream *s) {
-  if (s == NULL || !stream_has_output(s))
-    return;
-  rn_list_remove(&s->ready_node);
-  rn_list_push_back(&c->ready, &s->ready_node);
-}
-
 static bool is_last(const struct rn_quic_conn *c, const struct rn_quic_stream *s) {
   return c->ready.next == &s->ready_node && c->ready.prev == &s->ready_node;
+}
+
+/* ngtcp2 begins no large stream in the last bytes of a packet. They are padded then, because the
+ * kernel takes a burst in one piece only if its datagrams have one length. */
+static uint32_t stream_flags(const struct rn_quic_stream *s, bool fin, bool last, bool begun) {
+  const bool pads = begun && order_unsent(s) > NGTCP2_MIN_STREAM_DATALEN;
+  return (fin ? NGTCP2_WRITE_STREAM_FLAG_FIN : 0u) | (last ? 0u : NGTCP2_WRITE_STREAM_FLAG_MORE) |
+         (pads ? NGTCP2_WRITE_STREAM_FLAG_PADDING : 0u);
 }
 
 static void count_tx(struct rn_quic *q, size_t len) {
@@ -63,6 +62,8 @@ struct visit {
   bool reserved;        /* the sink waits for a commit */
   bool sink_full;       /* the connection stays first in q->dirty */
   bool streaming;       /* the last datagram had a STREAM frame, so bulk.c may write the next one */
+  size_t brief_bytes;   /* the last datagram's length, if it had frames of brief.c; else 0 */
+  int64_t sender;       /* ID of the stream whose bytes ended a packet last; -1: none */
   struct rn_path *path; /* of the last datagram */
 };
 
@@ -112,7 +113,8 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
   bool begun = false; /* there are frames of streams in the packet */
   for (;;) {
     struct rn_quic_stream *s = next_ready(c);
-    const bool brief = c->frames != NULL;
+    const struct seg *first = c->frames;
+    const bool brief = first != NULL;
     if (brief || (s != NULL && s->whole && begun))
       s = NULL; /* whole: finish this packet, so that s begins in the next one */
     bool fin = false, last = true;
@@ -121,12 +123,11 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
     if (s != NULL) {
       n = stream_gather(s, vec, &fin);
       last = is_last(c, s) && n < RN_QUIC_VEC_MAX;
-      flags =
-          (fin ? NGTCP2_WRITE_STREAM_FLAG_FIN : 0u) | (last ? 0u : NGTCP2_WRITE_STREAM_FLAG_MORE);
+      flags = stream_flags(s, fin, last, begun);
     }
     ngtcp2_ssize took = -1;
     ngtcp2_ssize wrote =
-        brief ? brief_write(c, &ps.path, &pi, buf, cap, begun)
+        brief ? brief_write(c, &ps.path, &pi, buf, cap, begun, v->brief_bytes)
               : ngtcp2_conn_writev_stream(c->ng, &ps.path, &pi, buf, cap, &took, flags,
                                           s != NULL ? s->id : -1, vec, n, clock_ns(q));
     if (took >= 0 && s != NULL) {
@@ -140,8 +141,8 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
     if (wrote > 0) {
       send_datagram(c, v, &ps.path, (uint8_t)pi.ecn, (size_t)wrote);
       v->streaming = (took > 0 || begun) && !q->bulk_off;
-      if (took >= 0 && !begun)
-        take_turns(c, s);
+      v->brief_bytes = brief && c->frames != first ? (size_t)wrote : 0;
+      v->sender = took > 0 && s != NULL ? s->id : v->sender;
       bool done = rn_list_empty(&c->ready) && c->frames == NULL && !brief_credit_waits(c) &&
                   ngtcp2_pq_empty(&c->ng->tx.strmq) && c->state == CONN_READY &&
                   (size_t)wrote + 64 < cap &&
@@ -179,7 +180,7 @@ static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
     return write_nothing(c, v, wrote);
   commit(v, v->path, ecn, (size_t)wrote);
   count_tx(q, (size_t)wrote);
-  take_turns(c, s);
+  v->sender = s->id;
   return WROTE_PACKET;
 }
 
@@ -226,14 +227,17 @@ static void visit_conn(struct rn_quic_conn *c, void *arg) {
     if (w == CONN_ENDED)
       continue; /* its CONNECTION_CLOSE is next */
     v->sink_full = w == SINK_FULL;
-    if (v->sink_full)
+    if (v->sink_full) {
+      order_turn(c, v->sender, 0);
       return;
+    }
     if (w != WROTE_PACKET) {
       conn_leave_queue(c);
       break;
     }
   }
   if (c->ng != NULL) {
+    order_turn(c, v->sender, c->ng->tx.pacing.pktlen);
     ngtcp2_conn_update_pkt_tx_time(c->ng, clock_ns(c->q));
     if (c->logged)
       qlog_metrics(c);
@@ -251,7 +255,7 @@ size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink 
   while (!rn_list_empty(&q->dirty)) {
     struct rn_quic_conn *c = RN_LIST_ENTRY(q->dirty.next, struct rn_quic_conn, dirty_node);
     struct rn_path path;
-    struct visit v = { .sink = sink, .path = &path };
+    struct visit v = { .sink = sink, .sender = -1, .path = &path };
     if (c->broken && c->ng != NULL) {
       conn_abandon(c);
       continue;

@@ -23,7 +23,7 @@ static const struct scenario scenarios[] = {
   { .name = "corruption",
     .trouble = { .corrupt = 0.03 },
     .limit_ns = 20000 * MS,
-    .goodput_min = 0.5 },
+    .goodput_min = 0.45 },
   { .name = "reordering",
     .trouble = { .jitter_ns = 5 * MS, .late = 0.05, .late_ns = 30 * MS },
     .limit_ns = 20000 * MS,

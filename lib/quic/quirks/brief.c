@@ -339,6 +339,7 @@ struct batch {
   ngtcp2_vec vec[VECS];
   size_t count;
   struct seg *last; /* NULL: no frame */
+  size_t bytes;     /* of the frames */
   size_t room;      /* bytes that the packet has left behind them */
 };
 
@@ -346,7 +347,7 @@ struct batch {
  * frames. */
 static void fill(struct rn_quic_conn *c, struct batch *b, size_t room) {
   struct seg *g = c->frames;
-  b->count = 0;
+  b->count = b->bytes = 0;
   b->last = NULL;
   b->room = room;
   while (g != NULL && g->frame_bytes <= room) {
@@ -364,8 +365,24 @@ static void fill(struct rn_quic_conn *c, struct batch *b, size_t room) {
     } while (g != NULL && g->frame_bytes == 0); /* the frame's other segments */
     b->count = n;
     b->last = last;
+    b->bytes += b->room - room;
     b->room = room;
   }
+}
+
+/* The kernel takes the datagrams of a connection in one piece (GSO) only if all but the last have
+ * the same length. That saves far more than a little padding costs. Returns the length to fill the
+ * packet up to, if the path allows it; 0: it gets no padding. */
+static size_t padded_bytes(const struct rn_quic_conn *c, const struct batch *b, size_t cap,
+                           size_t before_bytes) {
+  if (b->last->next == NULL)
+    return 0;
+  if (b->room <= PADDING_MOST)
+    return cap;
+  const size_t most =
+      SHORT_HEAD + c->ng->dcid.current.cid.datalen + b->bytes + 2 + RN_AEAD_TAG_BYTES;
+  return most <= before_bytes && before_bytes <= ngtcp2_min(cap, most + PADDING_MOST) ? before_bytes
+                                                                                      : 0;
 }
 
 /* The packet with these frames was written. */
@@ -378,7 +395,7 @@ static void batch_sent(struct rn_quic_conn *c, const struct batch *b) {
 }
 
 ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_info *pi,
-                         uint8_t *buf, size_t cap, bool begun) {
+                         uint8_t *buf, size_t cap, bool begun, size_t before_bytes) {
   ngtcp2_conn *ng = c->ng;
   const uint64_t now_ns = clock_ns(c->q);
   while (!rn_list_empty(&c->complete))
@@ -392,11 +409,10 @@ ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_i
   b.vec[0].base++; /* ngtcp2 writes the first frame's type */
   b.vec[0].len--;
   const bool more = b.last->next == NULL && !rn_list_empty(&c->ready);
-  /* The kernel takes the datagrams of a connection in one piece (GSO) only if all but the last have
-   * the same length. That saves far more than a little padding costs. */
-  const uint8_t flags = b.last->next != NULL && b.room <= PADDING_MOST
-                            ? NGTCP2_WRITE_PKT_FLAG_PADDING_IF_NOT_EMPTY
-                            : NGTCP2_WRITE_PKT_FLAG_NONE;
+  const size_t padded = padded_bytes(c, &b, cap, begun ? 0 : before_bytes);
+  const uint8_t flags =
+      padded != 0 ? NGTCP2_WRITE_PKT_FLAG_PADDING_IF_NOT_EMPTY : NGTCP2_WRITE_PKT_FLAG_NONE;
+  cap = padded != 0 ? padded : cap;
   int taken = 0;
   ngtcp2_vmsg msg = {
     .type = NGTCP2_VMSG_TYPE_DATAGRAM,

@@ -256,9 +256,11 @@ EDITS = [
         "ngtcp2_conn.c", "conn_write_pkt",
         r"PADDING_IF_NOT_EMPTY\)\) &&\s+\(rtb_entry_flags & NGTCP2_RTB_ENTRY_FLAG_ACK_ELICITING\)",
         """PADDING_IF_NOT_EMPTY)) &&
-      (rtb_entry_flags & NGTCP2_RTB_ENTRY_FLAG_DATAGRAM)""",
-        why="When a long ACK left no room for our frames, the packet was filled with padding instead.",
-        upstream="Pad for NGTCP2_WRITE_DATAGRAM_FLAG_PADDING only if the DATAGRAM was written.",
+      (send_datagram || (ppe_pending && !send_stream &&
+                         ngtcp2_ppe_left(ppe) < NGTCP2_MIN_STREAM_DATALEN + 32))""",
+        why="When a long ACK left no room for our frames, the packet was filled with padding instead."
+        " We want it only behind our frames, or where too little room is left for the next stream.",
+        upstream="A limit for the padding of NGTCP2_WRITE_DATAGRAM_FLAG_PADDING and its twin for streams.",
     ),
     Edit(
         "ngtcp2_pkt.c", "ngtcp2_pkt_encode_datagram_frame", r"\*p\+\+ = \(uint8_t\)fr->type;",

@@ -153,7 +153,7 @@ static void note_length(void *ctx, const struct rn_path *path, uint8_t ecn, size
 
 /* The lengths of the datagrams that carry `count` calls of about `bytes` bytes. */
 static void send_calls(uint32_t count, size_t bytes, struct lengths *l) {
-  static const uint8_t params[1000];
+  static const uint8_t params[3000];
   const struct rn_quic_sink sink = { .reserve = give_room, .commit = note_length, .ctx = l };
   struct world w;
   begin(&w);
@@ -176,6 +176,33 @@ static void datagrams_of_small_calls_have_one_length_but_the_last(void **state) 
   send_calls(3, 800, &l); /* too much would be padding */
   assert_int_equal(l.count, 3);
   assert_in_range(l.of[0], 800, 900);
+}
+
+static void a_burst_has_one_length_wherever_its_messages_end(void **state) {
+  (void)state;
+  struct lengths l;
+  for (size_t bytes = 1500; bytes < 2900; bytes += 170) {
+    send_calls(3, bytes, &l);
+    for (size_t i = 1; i + 1 < l.count; i++)
+      assert_int_equal(l.of[i], l.of[0]);
+  }
+}
+
+static void a_packet_is_padded_to_the_slightly_longer_one_before_it(void **state) {
+  (void)state;
+  static const uint8_t params[850];
+  struct lengths l = { .count = 0 };
+  const struct rn_quic_sink sink = { .reserve = give_room, .commit = note_length, .ctx = &l };
+  struct world w;
+  begin(&w);
+  run_ms(&w, 1000, NULL);
+  for (size_t i = 0; i < 4; i++)
+    call(&w, params, sizeof(params) - 20 * i);
+  assert_int_equal(rn_quic_tx(w.client.q, net_now(w.net), &sink), 4);
+  assert_int_equal(l.of[1], l.of[0]);
+  assert_int_equal(l.of[2], l.of[0]);
+  assert_true(l.of[3] < l.of[0]);
+  world_end(&w);
 }
 
 static void a_long_ack_that_leaves_no_room_for_calls_is_not_padded(void **state) {
@@ -228,6 +255,8 @@ int main(void) {
     cmocka_unit_test(small_pieces_are_written_in_place_into_few_segments),
     cmocka_unit_test(pieces_in_place_keep_to_the_limit_of_the_queue),
     cmocka_unit_test(datagrams_of_small_calls_have_one_length_but_the_last),
+    cmocka_unit_test(a_burst_has_one_length_wherever_its_messages_end),
+    cmocka_unit_test(a_packet_is_padded_to_the_slightly_longer_one_before_it),
     cmocka_unit_test(a_long_ack_that_leaves_no_room_for_calls_is_not_padded),
     cmocka_unit_test(bursts_are_long_on_fast_paths_only),
     cmocka_unit_test(small_messages_do_not_wait_for_large_ones),

@@ -1,0 +1,33 @@
+/* lib/quic/order.h: the order in which the streams of a connection send. Private to lib/quic.
+ *
+ * Streams wait in rn_quic_conn.ready, and the first one sends. It keeps its turn for one burst,
+ * because both ends handle a run of one stream's packets much faster. Bursts are short on slow
+ * paths, so turns are short there too.
+ *
+ * A message would then wait for a burst of each stream ahead of it. So it overtakes the streams
+ * that have much more to send. Messages of similar sizes keep their order. Those that overtake may
+ * send only a burst more than the others, so they cannot starve a large one. */
+#pragma once
+#include "quic/quic_priv.h"
+
+#define ORDER_LARGE_BYTES 4096u /* a stream with less to send is never overtaken */
+
+/* Bytes of s that are queued, and were never sent. */
+static inline uint64_t order_unsent(const struct rn_quic_stream *s) {
+  return s->cur != NULL ? s->queued_end - s->cur->end + s->cur->len - s->cur_off : 0;
+}
+
+/* Returns the node of conn->ready in front of which s belongs, which is not in that list. */
+struct rn_list *order_place(struct rn_quic_stream *s);
+
+/* Notes that s has sent so many bytes. */
+static inline void order_sent(const struct rn_quic_stream *s, size_t bytes) {
+  uint32_t *lead = &s->conn->lead_bytes;
+  if (s->overtook)
+    *lead += (uint32_t)bytes;
+  else if (*lead > 0 && order_unsent(s) > ORDER_LARGE_BYTES)
+    *lead -= *lead < bytes ? *lead : (uint32_t)bytes;
+}
+
+/* Ends a burst of burst_bytes, whose last packet had bytes of the stream with this ID. */
+void order_turn(struct rn_quic_conn *c, int64_t id, size_t burst_bytes);
