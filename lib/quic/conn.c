@@ -14,6 +14,7 @@
 #include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
 #include "quic/quirks/quirks.h"
+#include "quic/quirks/steady.h"
 #include "quic/seg.h"
 
 #include <string.h>
@@ -583,7 +584,7 @@ static uint64_t expiry(const struct rn_quic_conn *c, uint64_t late_ns) {
     *pace_ns = UINT64_MAX;
   else if (next_ns != UINT64_MAX)
     *pace_ns += late_ns;
-  const uint64_t at = ngtcp2_conn_get_expiry(c->ng);
+  const uint64_t at = c->steady ? steady_expiry(c->ng) : ngtcp2_conn_get_expiry(c->ng);
   *pace_ns = next_ns;
   return at;
 }
@@ -612,6 +613,9 @@ static void handle_expiry(struct rn_quic_conn *c, void *arg) {
     conn_refuse(c);
     return;
   }
+  c->steady = false;
+  if (c->ng->scid.num_retired != 0) /* ngtcp2 may forget that ID now */
+    c->cid_known = false;
   int rv = ngtcp2_conn_handle_expiry(c->ng, clock_ns(c->q));
   if (rv != 0) {
     conn_fail(c, rv);
@@ -645,6 +649,7 @@ int rn_quic_conn_update_keys(struct rn_quic_conn *c, uint64_t now_ns) {
   if (c->state != CONN_READY || !c->confirmed || !conn_awake(c) ||
       ngtcp2_conn_initiate_key_update(c->ng, now_ns) != 0)
     return RN_ERR_STATE;
+  c->steady = false;
   conn_mark_dirty(c);
   return RN_OK;
 }

@@ -69,6 +69,7 @@ int rn_quic_conn_migrate(struct rn_quic_conn *c, uint64_t now_ns, const struct r
   struct rn_path to = { .local = *local, .remote = c->path.remote };
   struct native_path np;
   path_to_native(&to, &np);
+  c->steady = false;
   if (ngtcp2_conn_initiate_immediate_migration(c->ng, &np.path, now_ns) != 0)
     return RN_ERR_STATE;
   path_adopt(c, &np.path);

@@ -7,7 +7,7 @@
  *   conn.c       life of one connection; the only place that writes conn->state
  *   ack.c        acknowledgements that may not wait
  *   brief.c      small calls, whose frames ngtcp2 does not see
- *   bulk.c       short paths for the packets of large messages
+ *   steady*.c    short paths for the usual packets
  *   callbacks.c  callbacks that ngtcp2 calls
  *   check.c      checks all invariants
  *   conn_mem.c   ngtcp2's memory, by connection
@@ -234,8 +234,10 @@ struct rn_quic_conn {
   bool no_memory : 1;
   bool early_counted : 1; /* early_count has counted what became of the client's early data */
   bool got_token : 1;     /* client: the server's NEW_TOKEN is kept */
-  bool in_run : 1;        /* rx.c: ngtcp2 has just taken a packet with the same path and DCID */
-  int64_t untaken_id;     /* server: rn_quic_close.untaken_id */
+  bool steady : 1;        /* steady.h: found to be so, and nothing has happened since */
+  bool cid_known : 1;     /* ngtcp2 has taken a packet for `cid`, and still has that ID */
+  uint8_t cid[RN_CID_BYTES];
+  int64_t untaken_id; /* server: rn_quic_close.untaken_id */
   uint64_t close_code;
   const char *close_pool;     /* rn_quic_close.pool */
   uint64_t pace_at_ns;        /* when to call pace_wake; UINT64_MAX: never */
@@ -344,9 +346,11 @@ struct rn_quic {
   struct rn_slab *streams;
   struct rn_quic_stream **brief; /* brief.c: its streams by ID; a power of two cells */
   uint32_t brief_mask;
-  bool brief_off;                   /* tests: all streams are ngtcp2's */
-  bool bulk_off;                    /* tests: all packets are ngtcp2's */
-  uint64_t bulk_written, bulk_read; /* tests: packets that took the short paths */
+  bool brief_off;  /* tests: all streams are ngtcp2's */
+  bool steady_off; /* tests: all packets are ngtcp2's */
+  struct {
+    uint64_t small, large, read, in_place;
+  } steady; /* tests: packets that took each of the short paths */
   struct rn_slab *segs;
   struct rn_slab *bulk_segs;
   /* How much of each pool a connection may have; the holder is its slot. */

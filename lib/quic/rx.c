@@ -5,6 +5,7 @@
  * read in one go. */
 #include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
+#include "quic/quirks/steady.h"
 
 #include <string.h>
 
@@ -138,7 +139,7 @@ static void classify(struct rn_quic *q, const struct rn_dgram *d, size_t n, stru
   for (size_t i = 0, first = 0; i < n; i++) {
     q->stats.rx_datagrams++;
     q->stats.rx_bytes += d[i].len;
-    if (i > 0 && items[first].by_id && belongs_to(&d[i], &d[first]) && !q->bulk_off) {
+    if (i > 0 && items[first].by_id && belongs_to(&d[i], &d[first]) && !q->steady_off) {
       items[first].follows++;
       continue;
     }
@@ -159,36 +160,45 @@ struct run {
   volatile size_t taken; /* it is read after a longjmp */
 };
 
-/* Whether ngtcp2 has taken a packet since its count was `before`, and on the connection's path. */
-static bool has_taken(const struct rn_quic_conn *c, uint64_t before, const ngtcp2_path *path) {
-  return c->state == CONN_READY && c->ng->cstat.pkt_recv > before &&
-         ngtcp2_path_eq(&c->ng->dcid.current.ps.path, path);
+static int read_by_ngtcp2(struct rn_quic_conn *c, const struct rn_dgram *d) {
+  const ngtcp2_pkt_info pi = { .ecn = d->ecn };
+  const uint64_t before = c->ng->cstat.pkt_recv;
+  struct native_path np;
+  path_to_native(&d->path, &np);
+  if (c->logged)
+    qlog_datagram(c, "received", d->len, d->ecn);
+  const int err = ngtcp2_conn_read_pkt(c->ng, &np.path, &pi, d->data, d->len, clock_ns(c->q));
+  c->steady = false;
+  if (c->confirmed && (d->data[0] & 0x80) == 0 && c->ng->cstat.pkt_recv > before) {
+    memcpy(c->cid, d->data + 1, RN_CID_BYTES);
+    c->cid_known = true;
+  }
+  return err;
 }
 
 static void read_guarded(struct rn_quic_conn *c, void *arg) {
   struct run *r = arg;
   struct rn_quic *q = c->q;
-  struct native_path np;
-  path_to_native(&r->d->path, &np);
   do {
-    const struct rn_dgram *d = &r->d[r->taken++];
+    const size_t first = r->taken++;
+    const struct rn_dgram *d = &r->d[first];
     /* RFC 9000 section 9: no migration before the handshake is confirmed. ngtcp2 would ignore it,
      * too, but count nothing. */
     if (c->server && c->state == CONN_HANDSHAKE && !rn_path_eq(&d->path, &c->path)) {
       q->stats.drop_early_move++;
       continue;
     }
-    const ngtcp2_pkt_info pi = { .ecn = d->ecn };
-    const uint64_t before = c->ng->cstat.pkt_recv;
-    if (c->logged)
-      qlog_datagram(c, "received", d->len, d->ecn);
-    const int rv = ngtcp2_conn_read_pkt(c->ng, &np.path, &pi, d->data, d->len, clock_ns(q));
-    if (rv != 0) {
-      conn_fail(c, rv);
+    int err;
+    const size_t taken = steady_read(c, d, r->count - first, &err);
+    if (taken > 0)
+      r->taken = first + taken;
+    else
+      err = read_by_ngtcp2(c, d);
+    if (err != 0) {
+      conn_fail(c, err);
       return;
     }
     c->heard_ns = clock_ns(q);
-    c->in_run = r->taken < r->count && has_taken(c, before, &np.path);
     conn_settle(c);
     conn_mark_dirty(c);
   } while (r->taken < r->count && c->ng != NULL);
@@ -202,7 +212,6 @@ size_t conn_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n) {
   struct run r = { .d = d, .count = n };
   if (!contain_run(c, read_guarded, &r))
     conn_abandon(c);
-  c->in_run = false;
   if (d->len >= RN_QUIC_MIN_INITIAL) /* its sender has more, and may wait for the ACK */
     c->brief_ns = 0;
   return r.taken;

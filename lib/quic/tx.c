@@ -5,10 +5,10 @@
  * ngtcp2 a round to find that nothing follows. */
 #include "quic/order.h"
 #include "quic/quirks/brief.h"
-#include "quic/quirks/bulk.h"
 #include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
 #include "quic/quirks/quirks.h"
+#include "quic/quirks/steady.h"
 
 #include <string.h>
 
@@ -58,13 +58,12 @@ static void count_tx(struct rn_quic *q, size_t len) {
 /* One visit of a connection. */
 struct visit {
   const struct rn_quic_sink *sink;
-  size_t count;         /* datagrams written */
-  bool reserved;        /* the sink waits for a commit */
-  bool sink_full;       /* the connection stays first in q->dirty */
-  bool streaming;       /* the last datagram had a STREAM frame, so bulk.c may write the next one */
-  size_t brief_bytes;   /* the last datagram's length, if it had frames of brief.c; else 0 */
-  int64_t sender;       /* ID of the stream whose bytes ended a packet last; -1: none */
-  struct rn_path *path; /* of the last datagram */
+  size_t count;       /* datagrams written */
+  bool reserved;      /* the sink waits for a commit */
+  bool sink_full;     /* the connection stays first in q->dirty */
+  bool streaming;     /* the last datagram had a STREAM frame, so a short path may follow */
+  size_t brief_bytes; /* the last datagram's length, if it had frames of brief.c; else 0 */
+  int64_t sender;     /* ID of the stream whose bytes ended a packet last; -1: none */
 };
 
 static uint8_t *reserve(struct visit *v, size_t cap) {
@@ -82,8 +81,14 @@ static void commit(struct visit *v, const struct rn_path *path, uint8_t ecn, siz
 static void send_datagram(struct rn_quic_conn *c, struct visit *v, const ngtcp2_path *np,
                           uint8_t ecn, size_t len) {
   struct rn_quic *q = c->q;
-  path_of_packet(c, np, v->path);
-  commit(v, v->path, ecn, len);
+  struct rn_path path;
+  const bool by_ngtcp2 = np->remote.addrlen != 0;
+  if (by_ngtcp2) {
+    path_of_packet(c, np, &path);
+    if (c->steady && steady_key_is_spent(c->ng))
+      c->steady = false;
+  }
+  commit(v, by_ngtcp2 ? &path : &c->path, ecn, len);
   count_tx(q, len);
   if (c->logged)
     qlog_datagram(c, "sent", len, ecn);
@@ -140,7 +145,7 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
     }
     if (wrote > 0) {
       send_datagram(c, v, &ps.path, (uint8_t)pi.ecn, (size_t)wrote);
-      v->streaming = (took > 0 || begun) && !q->bulk_off;
+      v->streaming = took > 0 || begun;
       v->brief_bytes = brief && c->frames != first ? (size_t)wrote : 0;
       v->sender = took > 0 && s != NULL ? s->id : v->sender;
       bool done = rn_list_empty(&c->ready) && c->frames == NULL && !brief_credit_waits(c) &&
@@ -169,16 +174,19 @@ static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
   struct rn_quic *q = c->q;
   const bool wary = c->ng->cstat.pto_count > 0 || clock_ns(q) < c->mtu.wary_ns;
   const size_t cap = wary ? mtu_wary(c) : q->cfg.max_udp_payload;
+  if (c->frames == NULL && rn_list_empty(&c->ready) && steady_write_nothing(c))
+    return WROTE_NOTHING;
   uint8_t *buf = reserve(v, cap), ecn = 0;
   if (buf == NULL)
     return SINK_FULL;
   struct rn_quic_stream *s = v->streaming ? next_ready(c) : NULL;
-  const ngtcp2_ssize wrote = s != NULL && c->frames == NULL ? bulk_write(s, buf, cap, &ecn) : 0;
+  const ngtcp2_ssize wrote =
+      s != NULL && c->frames == NULL ? steady_write_stream(s, buf, cap, &ecn) : 0;
   if (wrote == 0)
     return write_by_ngtcp2(c, v, buf, cap);
   if (wrote < 0)
     return write_nothing(c, v, wrote);
-  commit(v, v->path, ecn, (size_t)wrote);
+  commit(v, &c->path, ecn, (size_t)wrote);
   count_tx(q, (size_t)wrote);
   v->sender = s->id;
   return WROTE_PACKET;
@@ -254,8 +262,7 @@ size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink 
   pack_sooner(q);
   while (!rn_list_empty(&q->dirty)) {
     struct rn_quic_conn *c = RN_LIST_ENTRY(q->dirty.next, struct rn_quic_conn, dirty_node);
-    struct rn_path path;
-    struct visit v = { .sink = sink, .sender = -1, .path = &path };
+    struct visit v = { .sink = sink, .sender = -1 };
     if (c->broken && c->ng != NULL) {
       conn_abandon(c);
       continue;

@@ -13,7 +13,7 @@ fuzz_targets = {
   'apps': fuzz_apps_dep,
   'app': serve_dep,
   'balance': balance_dep,
-  'bulk': rpc_harness_dep,
+  'steady': rpc_harness_dep,
   'cluster': cluster_dep,
   'clusters': cluster_dep,
   'codec': quic_dep,
@@ -52,7 +52,7 @@ fuzz_more = {
 }
 # Targets that make a handshake for each input, or simulate minutes of a cluster, get a fifth of
 # the changes.
-fuzz_slow = ['bulk', 'clusters', 'endpoint', 'ops', 'sessions']
+fuzz_slow = ['steady', 'clusters', 'endpoint', 'ops', 'sessions']
 fuzz_inc = [inc, include_directories('..')]
 
 foreach name, dep : fuzz_targets

@@ -8,7 +8,7 @@ harness_dep = declare_dependency(
   dependencies: [quic_dep, util_dep, dep_cmocka])
 
 rpc_harness_dep = declare_dependency(
-  link_with: static_library('rn_rpc_harness', files('bulk_play.c', 'director.c', 'director_world.c', 'rpc_peer.c', 'scarce.c'),
+  link_with: static_library('rn_rpc_harness', files('steady_play.c', 'director.c', 'director_world.c', 'rpc_peer.c', 'scarce.c'),
     include_directories: [inc, harness_inc], dependencies: [harness_dep, serve_dep]),
   dependencies: [harness_dep, serve_dep])
 

@@ -40,10 +40,10 @@ sim_streams = executable('test_streams', 'test_streams.c', 'paced_stream.c', 'se
 foreach name : ['direct', 'forwarded']
   test('sim_streams_' + name, sim_streams, args: ['--scenario', name], suite: 'sim', timeout: 300)
 endforeach
-# The short paths for large messages against the general path.
-sim_bulk = executable('test_bulk', 'test_bulk.c', 'seeds.c', include_directories: inc, dependencies: rpc_harness_dep, c_args: sim_args)
+# The short paths against the general path.
+sim_steady = executable('test_steady', 'test_steady.c', 'seeds.c', include_directories: inc, dependencies: rpc_harness_dep, c_args: sim_args)
 foreach name : ['honest', 'forged']
-  test('sim_bulk_' + name, sim_bulk, args: ['--scenario', name], suite: 'sim', timeout: 300)
+  test('sim_steady_' + name, sim_steady, args: ['--scenario', name], suite: 'sim', timeout: 300)
 endforeach
 # Calls through a director to every worker: a test for each scenario.
 sim_fanout = executable('test_fanout', 'test_fanout.c', 'seeds.c', include_directories: inc, dependencies: rpc_harness_dep, c_args: sim_args)

@@ -1,6 +1,7 @@
 /* lib/quic/quirks/brief.c */
 #include "quic/quirks/brief.h"
 #include "quic/quirks/frame.h"
+#include "quic/quirks/steady.h"
 #include "quic/seg.h"
 
 #include "ngtcp2_conn.h"
@@ -217,6 +218,8 @@ static inline int take_frame(ngtcp2_conn *ng, const struct frame *f) {
   return 1;
 }
 
+int brief_take(ngtcp2_conn *ng, const struct frame *f) { return take_frame(ng, f); }
+
 /* ngtcp2 calls this with each STREAM frame of a bidirectional stream, if its ID is allowed. Returns
  * what take_frame does. */
 int brief_recv(ngtcp2_conn *ng, const ngtcp2_stream *fr, uint64_t len);
@@ -406,13 +409,20 @@ ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_i
   if (b.last == NULL)                   /* finish the packet without our frames */
     return ngtcp2_conn_writev_stream(ng, path, pi, buf, cap, NULL, 0, -1, NULL, 0, now_ns);
   stream_give_back_credit(c);
-  b.vec[0].base++; /* ngtcp2 writes the first frame's type */
-  b.vec[0].len--;
   const bool more = b.last->next == NULL && !rn_list_empty(&c->ready);
   const size_t padded = padded_bytes(c, &b, cap, begun ? 0 : before_bytes);
   const uint8_t flags =
       padded != 0 ? NGTCP2_WRITE_PKT_FLAG_PADDING_IF_NOT_EMPTY : NGTCP2_WRITE_PKT_FLAG_NONE;
   cap = padded != 0 ? padded : cap;
+  const struct steady_frames frames = { b.vec, b.count, b.bytes, (uintptr_t)c->frames,
+                                        padded != 0 };
+  const ngtcp2_ssize own = begun || more ? 0 : steady_write_frames(c, &frames, buf, cap, &pi->ecn);
+  if (own > 0)
+    batch_sent(c, &b);
+  if (own != 0)
+    return own;
+  b.vec[0].base++; /* ngtcp2 writes the first frame's type */
+  b.vec[0].len--;
   int taken = 0;
   ngtcp2_vmsg msg = {
     .type = NGTCP2_VMSG_TYPE_DATAGRAM,

@@ -34,12 +34,16 @@ bool brief_open(struct rn_quic_stream *s);
 /* s ends, or ngtcp2 takes it over. */
 void brief_leave(struct rn_quic_stream *s);
 
+struct frame;
+/* Offers a STREAM frame. 1: it is done with; 0: it is ngtcp2's; else an error of ngtcp2. */
+int brief_take(ngtcp2_conn *ng, const struct frame *f);
+
 /* If s is brief and has a whole message with FIN queued, makes it a frame in c->frames. False: s
  * has to wait, or ngtcp2 has to send its bytes. */
 bool brief_finish(struct rn_quic_stream *s);
 /* Writes as many of c->frames as fit. Returns what ngtcp2_conn_writev_stream would. begun: the
  * packet has frames of streams already. before_bytes: the length of the packet before it in this burst,
- * if that had such frames too; else 0. */
+ * if that had such frames too; else 0. *path may stay empty, which stands for c->path. */
 ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_info *pi,
                          uint8_t *buf, size_t cap, bool begun, size_t before_bytes);
 /* After a PTO: if there is nothing else to send, frames that were sent already go out again. They

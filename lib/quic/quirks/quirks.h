@@ -11,9 +11,9 @@
  *       A stream of ngtcp2 costs more than all else in a small call. So we keep the streams of
  *       such calls ourselves, and read and write their frames, with private headers of ngtcp2.
  *       Ends with a callback that takes STREAM frames, and a function that writes them.
- *   bulk.c
- *       ngtcp2 checks keys, paths, timers and its queues of frames for each packet of a burst. We
- *       write and read all but the first, with private headers. Ends with functions for bursts.
+ *   steady.c, steady_rx.c, steady_tx.c
+ *       ngtcp2 checks keys, paths, timers and its queues of frames for each packet. We write and
+ *       read the usual packets, with private headers. Ends with such short paths in ngtcp2.
  *   pack.c
  *       ngtcp2 keeps 30 KB for a connection on which nothing happens. We pack that, with private
  *       headers. Ends with functions that write a connection to a buffer and read it back.

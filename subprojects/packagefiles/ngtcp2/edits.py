@@ -181,20 +181,13 @@ EDITS = [
         why="The same.",
         upstream="The same.",
     ),
-    # For lib/quic/quirks/bulk.c. Its function is a weak symbol, like those of brief.c.
-    Edit(
-        "ngtcp2_conn.c", "conn_recv_pkt", r"if \(pktns_pkt_num_is_duplicate\(pktns, hd\.pkt_num\)\)",
-        """extern int bulk_read(ngtcp2_conn *, int64_t, const ngtcp2_pkt_info *, size_t) __attribute__((weak));
-  if (bulk_read && hd.type == NGTCP2_PKT_1RTT && !key_phase_bit_changed) {
-    rv = bulk_read(conn, hd.pkt_num, pi, (size_t)nwrite);
-    if (rv != 0) {
-      return rv < 0 ? rv : (ngtcp2_ssize)pktlen;
-    }
-  }
-
-  if (pktns_pkt_num_is_duplicate(pktns, hd.pkt_num))""",
-        why="Each packet of a large message took five searches in trees, and a general decoder.",
-        upstream="A function that reads a burst of datagrams from one path.",
+    *(
+        Edit(
+            "ngtcp2_conn.c", function, r"\Astatic ", "",
+            why="lib/quic/quirks/steady_rx.c calls it for the packets that it reads itself.",
+            upstream="A function that reads a burst of datagrams from one path.",
+        )
+        for function in ("conn_recv_ack", "conn_recv_stream", "pktns_commit_recv_pkt_num", "assign_recved_ack_delay_unscaled")
     ),
     # The next edits are for lib/quic/quirks/brief.c, which handles the frames of small calls. Its
     # functions are weak symbols, because some programs link ngtcp2 without brief.c.

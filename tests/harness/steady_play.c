@@ -1,5 +1,5 @@
-/* tests/harness/bulk_play.c */
-#include "harness/bulk_play.h"
+/* tests/harness/steady_play.c */
+#include "harness/steady_play.h"
 
 #include <string.h>
 
@@ -11,11 +11,12 @@
 
 #define MS         UINT64_C(1000000)
 #define CALL_MAX   (256u * 1000u)
+#define CALLERS    4u
 #define ITEMS      40u
 #define PATIENCE_S 120u
 
 enum side { CLIENT, SERVER, SIDES };
-enum step { CALL, CALL_TOO, STREAM, CANCEL, KEYS, MOVE, MTU, FORGE, PAUSE, STEP_KINDS };
+enum step { CALL, SERIES, STREAM, CANCEL, KEYS, MOVE, MTU, FORGE, PAUSE, STEP_KINDS };
 
 struct play;
 
@@ -23,16 +24,18 @@ struct exchange {
   struct play *play;
   struct rn_rpc_client_call *call; /* NULL: it is over */
   size_t from, len, items;         /* it sends pattern[from..from + len), as each of its items */
+  unsigned int again;              /* calls that follow this one */
   bool cancelled, streaming;
 };
 
 struct play {
   struct net *net;
   struct rpc_peer peers[SIDES];
-  struct exchange exchanges[BULK_PLAY_STEPS_MAX];
+  struct exchange exchanges[STEADY_PLAY_STEPS_MAX * CALLERS];
   size_t count, open;
-  struct bulk_counts counts;
+  struct steady_counts counts;
   const char *wrong;
+  bool worn; /* a key is about to be spent, which is fatal soon after another update */
 };
 
 static uint8_t pattern[CALL_MAX + 256];
@@ -41,7 +44,7 @@ static struct rn_quic_tls *tls[SIDES];
 
 /* The change that waits for a packet. ngtcp2 gives its callback for encryption no context. */
 static struct {
-  unsigned int after; /* long packets; 0: none waits */
+  unsigned int after; /* packets; 0: none waits */
   uint8_t at, bits;
 } forgery;
 
@@ -72,6 +75,8 @@ static void on_item(void *user, struct rn_rpc_client_call *call, const uint8_t *
   x->items--;
 }
 
+static void start_call(struct exchange *x);
+
 static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn_rpc_result *r) {
   struct exchange *x = user;
   struct play *p = x->play;
@@ -86,6 +91,10 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
   else if (!x->streaming)
     compare(x, r->data, r->len);
   p->counts.answers++;
+  if (r->err == RN_OK && x->again > 0) {
+    x->again--;
+    start_call(x);
+  }
 }
 
 static struct exchange *new_exchange(struct play *p, size_t from, size_t len) {
@@ -94,12 +103,20 @@ static struct exchange *new_exchange(struct play *p, size_t from, size_t len) {
   return x;
 }
 
-static void start_call(struct play *p, uint8_t a, uint8_t b) {
-  struct rpc_peer *client = &p->peers[CLIENT];
-  struct exchange *x = new_exchange(p, b, a % 4 == 0 ? a + 1u : (size_t)a * 1000 + b);
+static void start_call(struct exchange *x) {
+  struct rpc_peer *client = &x->play->peers[CLIENT];
   if (rn_rpc_client_call(client->client, client->base.conn, "echo", pattern + x->from, x->len, 0,
                          on_done, x, &x->call) == RN_OK)
-    p->open++;
+    x->play->open++;
+}
+
+/* A few callers, each of which makes its next call when it has an answer. */
+static void start_series(struct play *p, uint8_t a, uint8_t b) {
+  for (size_t i = 0; i <= b % CALLERS; i++) {
+    struct exchange *x = new_exchange(p, b, a % 2 == 0 ? a / 2u + i : (size_t)a * 5);
+    x->again = b / CALLERS / 2;
+    start_call(x);
+  }
 }
 
 /* Small items make packets of many segments. */
@@ -139,7 +156,7 @@ static int encrypt_forged(uint8_t *out, const ngtcp2_crypto_aead *aead,
                           const uint8_t *nonce, size_t nonce_len, const uint8_t *aad,
                           size_t aad_len) {
   memmove(out, plain, len);
-  if (len > 1000 && forgery.after > 0) {
+  if (len > forgery.at && forgery.after > 0) {
     forgery.after--;
     if (forgery.after == 0)
       out[forgery.at] ^= forgery.bits;
@@ -147,10 +164,10 @@ static int encrypt_forged(uint8_t *out, const ngtcp2_crypto_aead *aead,
   return rn_aead_encrypt(out, aead, ctx, out, len, nonce, nonce_len, aad, aad_len);
 }
 
-/* Changes the type, the stream, the offset or the length of a frame. */
+/* Changes the type or a field of a packet's first frames. */
 static void forge(struct play *p, uint8_t a, uint8_t b) {
-  forgery.after = 2 + a / 8;
-  forgery.at = a % 8;
+  forgery.after = 2 + a / 16 * 3u;
+  forgery.at = a % 16;
   forgery.bits = (uint8_t)(b % 2 == 0 ? 1 << b / 2 % 8 : b);
   p->counts.forgeries++;
 }
@@ -166,6 +183,15 @@ static void overdraw(struct play *p, struct rn_quic_conn *c, bool of_streams) {
   else
     c->ng->tx.max_offset = 1 << 30;
   p->counts.forgeries++;
+}
+
+/* Leaves the key only a few more packets. */
+static void wear_key(struct play *p, struct rn_quic_conn *c, unsigned int left) {
+  if (!conn_awake(c))
+    return;
+  c->ng->pktns.crypto.tx.ckm->use_count = c->ng->pktns.crypto.ctx.max_encryption - left;
+  p->worn = true;
+  p->counts.key_updates++;
 }
 
 static void move(struct play *p, uint8_t a) {
@@ -185,14 +211,19 @@ static void move(struct play *p, uint8_t a) {
 static void take_step(struct play *p, enum step kind, uint8_t a, uint8_t b) {
   static const uint32_t mtus[] = { 1200, 1252, 1400, 1452, 4000, 0 };
   struct rpc_peer *one = &p->peers[b % SIDES];
-  if (kind == CALL || kind == CALL_TOO) {
-    start_call(p, a, b);
+  if (kind == CALL) {
+    start_call(new_exchange(p, b, (size_t)a * 1000 + b));
+  } else if (kind == SERIES) {
+    start_series(p, a, b);
   } else if (kind == STREAM) {
     start_stream(p, a, b);
   } else if (kind == CANCEL) {
     cancel(p, a, b);
+  } else if (kind == KEYS && a >= 192 && p->counts.key_updates == 0) {
+    wear_key(p, one->base.conn, a - 191u);
   } else if (kind == KEYS) {
-    p->counts.key_updates += rn_quic_conn_update_keys(one->base.conn, net_now(p->net)) == RN_OK;
+    p->counts.key_updates +=
+        !p->worn && rn_quic_conn_update_keys(one->base.conn, net_now(p->net)) == RN_OK;
   } else if (kind == MOVE) {
     move(p, a);
   } else if (kind == MTU) {
@@ -228,7 +259,7 @@ static bool is_confirmed(void *arg) {
 
 static bool is_over(void *arg) { return ((const struct play *)arg)->open == 0; }
 
-static void begin(struct play *p, const uint8_t head[BULK_PLAY_HEAD_BYTES], bool short_paths) {
+static void begin(struct play *p, const uint8_t head[STEADY_PLAY_HEAD_BYTES], bool short_paths) {
   static const struct rn_addr addrs[SIDES] = {
     { .ip = { 10, 0, 0, 1 }, .port = 4000, .family = 4 },
     { .ip = { 10, 0, 0, 2 }, .port = 8080, .family = 4 },
@@ -251,7 +282,7 @@ static void begin(struct play *p, const uint8_t head[BULK_PLAY_HEAD_BYTES], bool
     cfg->pmtud = true;
     cfg->keep_alive_ns = side == CLIENT ? 100 * MS : 0; /* so that a server learns a new address */
     rpc_peer_start(peer, tls[side], p->net, &addrs[side]);
-    peer->base.q->bulk_off = !short_paths;
+    peer->base.q->steady_off = !short_paths;
     peer->base.q->cb_client.encrypt = peer->base.q->cb_server.encrypt = encrypt_forged;
     peer->host->link = link_of(head[4 + side]);
   }
@@ -266,9 +297,9 @@ static uint64_t run(struct play *p, const uint8_t *script, size_t len, bool may_
                     bool short_paths) {
   forgery.after = 0;
   begin(p, script, short_paths);
-  const size_t steps = (len - BULK_PLAY_HEAD_BYTES) / BULK_PLAY_STEP_BYTES;
-  for (size_t i = 0; i < steps && i < BULK_PLAY_STEPS_MAX && is_confirmed(p); i++) {
-    const uint8_t *step = script + BULK_PLAY_HEAD_BYTES + i * BULK_PLAY_STEP_BYTES;
+  const size_t steps = (len - STEADY_PLAY_HEAD_BYTES) / STEADY_PLAY_STEP_BYTES;
+  for (size_t i = 0; i < steps && i < STEADY_PLAY_STEPS_MAX && is_confirmed(p); i++) {
+    const uint8_t *step = script + STEADY_PLAY_HEAD_BYTES + i * STEADY_PLAY_STEP_BYTES;
     const enum step kind = (enum step)(step[0] % STEP_KINDS);
     take_step(p, kind == FORGE && !may_forge ? PAUSE : kind, step[1], step[2]);
     net_run(p->net, net_now(p->net) + step[0] / STEP_KINDS * MS / 4, NULL, NULL);
@@ -280,8 +311,10 @@ static uint64_t run(struct play *p, const uint8_t *script, size_t len, bool may_
   const char *wrong = p->wrong;
   for (enum side side = 0; side < SIDES; side++) {
     p->counts.datagrams += p->peers[side].host->link.sent;
-    p->counts.written += p->peers[side].base.q->bulk_written;
-    p->counts.read += p->peers[side].base.q->bulk_read;
+    p->counts.small += p->peers[side].base.q->steady.small;
+    p->counts.large += p->peers[side].base.q->steady.large;
+    p->counts.read += p->peers[side].base.q->steady.read;
+    p->counts.in_place += p->peers[side].base.q->steady.in_place;
     rpc_peer_stop(&p->peers[side]);
   }
   p->wrong = p->counts.forgeries > 0 ? NULL : wrong;
@@ -289,9 +322,11 @@ static uint64_t run(struct play *p, const uint8_t *script, size_t len, bool may_
   return digest;
 }
 
-static void add(struct bulk_counts *sums, const struct bulk_counts *one) {
+static void add(struct steady_counts *sums, const struct steady_counts *one) {
   sums->datagrams += one->datagrams;
-  sums->written += one->written;
+  sums->small += one->small;
+  sums->large += one->large;
+  sums->in_place += one->in_place;
   sums->read += one->read;
   sums->answers += one->answers;
   sums->cancelled += one->cancelled;
@@ -301,9 +336,10 @@ static void add(struct bulk_counts *sums, const struct bulk_counts *one) {
   sums->forgeries += one->forgeries;
 }
 
-const char *bulk_play(const uint8_t *script, size_t len, bool forge_too, struct bulk_counts *sums) {
+const char *steady_play(const uint8_t *script, size_t len, bool forge_too,
+                        struct steady_counts *sums) {
   static struct play with, without;
-  if (len < BULK_PLAY_HEAD_BYTES)
+  if (len < STEADY_PLAY_HEAD_BYTES)
     return NULL;
   if (pki == NULL)
     set_up();
@@ -311,7 +347,7 @@ const char *bulk_play(const uint8_t *script, size_t len, bool forge_too, struct 
   memset(&without, 0, sizeof(without));
   if (run(&with, script, len, forge_too, true) != run(&without, script, len, forge_too, false))
     return "the transcripts with and without the short paths differ";
-  if (without.counts.written + without.counts.read > 0)
+  if (without.counts.small + without.counts.large + without.counts.read > 0)
     return "the short paths were not switched off";
   add(sums, &with.counts);
   return with.wrong;

@@ -1,9 +1,9 @@
-/* The short paths of lib/quic/quirks/bulk.h change no byte on the wire, whatever happens to the
+/* The short paths of lib/quic/quirks/steady.h change no byte on the wire, whatever happens to the
  * network and the connection. */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "harness/bulk_play.h"
+#include "harness/steady_play.h"
 #include "part.h"
 #include "seeds.h"
 #include "util/rng.h"
@@ -11,33 +11,35 @@
 #define SEEDS 300u
 
 static const char usage[] =
-    "usage: test_bulk [--scenario honest|forged] [--seed N | --seeds COUNT]\n\n"
-    "Plays random scripts of large calls and troubles with and without the short paths, and\n"
+    "usage: test_steady [--scenario honest|forged] [--seed N | --seeds COUNT]\n\n"
+    "Plays random scripts of calls and troubles with and without the short paths, and\n"
     "compares each byte of each datagram. In \"forged\", peers also break the rules.\n\n"
-    "example: test_bulk --scenario honest --seed 7\n";
+    "example: test_steady --scenario honest --seed 7\n";
 
 static bool play_all(const char *name, bool forge, const struct seeds *seeds) {
-  struct bulk_counts n = { 0 };
+  struct steady_counts n = { 0 };
   for (uint64_t seed = seeds->from; seed <= seeds->to; seed++) {
-    uint8_t script[BULK_PLAY_HEAD_BYTES + BULK_PLAY_STEPS_MAX * BULK_PLAY_STEP_BYTES];
+    uint8_t script[STEADY_PLAY_HEAD_BYTES + STEADY_PLAY_STEPS_MAX * STEADY_PLAY_STEP_BYTES];
     struct rn_rng rng;
     rn_rng_init(&rng, seed);
     for (size_t i = 0; i < sizeof(script); i++)
       script[i] = (uint8_t)rn_rng_next(&rng);
-    const char *wrong = bulk_play(script, sizeof(script), forge, &n);
+    const char *wrong = steady_play(script, sizeof(script), forge, &n);
     if (wrong != NULL) {
       fprintf(stderr, "not ok %s, seed=%" PRIu64 ": %s\n", name, seed, wrong);
       return false;
     }
   }
-  printf("%s: %" PRIu64 " datagrams are the same; short paths wrote %" PRIu64 " and read %" PRIu64
-         "; %" PRIu64 " answers, %" PRIu64 " cancelled, %" PRIu64 " key updates, %" PRIu64
+  printf("%s: %" PRIu64 " datagrams are the same; short paths wrote %" PRIu64
+         " of small and %" PRIu64 " of large messages, and read %" PRIu64 " (%" PRIu64
+         " in place); %" PRIu64 " answers, %" PRIu64 " cancelled, %" PRIu64 " key updates, %" PRIu64
          " moves, %" PRIu64 " changes of MTU, %" PRIu64 " forgeries\n",
-         name, n.datagrams, n.written, n.read, n.answers, n.cancelled, n.key_updates, n.moves,
-         n.mtu_changes, n.forgeries);
+         name, n.datagrams, n.small, n.large, n.read, n.in_place, n.answers, n.cancelled,
+         n.key_updates, n.moves, n.mtu_changes, n.forgeries);
   const bool few_seeds = seeds->to - seeds->from < 10;
-  const bool used = n.written > n.datagrams / 10 && n.read > n.datagrams / 20 && n.cancelled > 0 &&
-                    n.key_updates > 0 && n.moves > 0 && (n.forgeries > 0) == forge;
+  const bool used = n.small > n.datagrams / 100 && n.large > n.datagrams / 10 &&
+                    n.read > n.datagrams / 5 && n.cancelled > 0 && n.key_updates > 0 &&
+                    n.moves > 0 && (n.forgeries > 0) == forge;
   if (!used && !few_seeds)
     fprintf(stderr, "not ok %s: the scripts hardly reach the short paths\n", name);
   return used || few_seeds;
