@@ -42,7 +42,16 @@ struct rn_name {
 
 static void call_free(struct rn_client_call *c) {
   free(c->job.choice);
-  free(c);
+  c->over = true;
+  if (c->loans == 0)
+    free(c);
+}
+
+/* A stream keeps the params until they are acknowledged, which may be after the call's end. */
+static void on_params_released(void *call) {
+  struct rn_client_call *c = call;
+  if (--c->loans == 0 && c->over)
+    free(c);
 }
 
 /* ---- answers ---- */
@@ -327,8 +336,10 @@ bool rn_calls_take(struct rpcnet_client *cl) {
 static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
   struct rn_client_call *c = RN_LIST_ENTRY(job, struct rn_client_call, job);
   c->conn = conn;
-  if (rn_rpc_client_call(rn_client_rpc(c->cl->io), conn, c->method, c->params, c->len, 0,
-                         on_rpc_done, c, &c->rpc) != RN_OK)
+  c->loans++;
+  const struct rn_quic_loan params = { c->params, c->len, on_params_released, c };
+  if (rn_rpc_client_call_lent(rn_client_rpc(c->cl->io), conn, c->method, &params, 0, on_rpc_done, c,
+                              &c->rpc) != RN_OK)
     return false;
   c->tries++;
   c->stream_id = (uint64_t)rn_rpc_client_stream_id(c->rpc);
@@ -412,7 +423,7 @@ struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method
                                 .cl = cl,
                                 .timeout_ms = timeout_ms,
                                 .len = len,
-                                .params = (const uint8_t *)c->method + name_bytes };
+                                .params = (uint8_t *)c->method + name_bytes };
   rn_list_init(&c->job.node);
   rn_list_init(&c->all_node);
   rn_list_init(&c->cancel_node);

@@ -17,6 +17,8 @@ struct rn_client_call {
   struct rn_gather *gather;       /* a call to all workers, once it has begun; else NULL */
   uint64_t sent_ns;               /* SENT */
   uint64_t stream_id;             /* SENT */
+  uint32_t loans;                 /* streams that still send its params */
+  bool over;                      /* only the loans keep it */
   uint8_t tries;                  /* how often it was sent, and may have run */
   bool went_early;                /* SENT: as early data */
   bool taken;                     /* counts as active */
@@ -28,7 +30,7 @@ struct rn_client_call {
   rpcnet_done *done; /* NULL: a thread waits */
   void *user;
   size_t len;
-  const uint8_t *params;
+  uint8_t *params;
   char method[];
 };
 

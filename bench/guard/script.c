@@ -41,7 +41,7 @@ static void must(int err, const char *what) {
 
 /* ---- calls ---- */
 
-static const uint8_t payload[BULK_BYTES] = { 1, 2, 3 };
+static uint8_t payload[BULK_BYTES] = { 1, 2, 3 };
 
 static void call_done(void *user, struct rn_rpc_client_call *call, const struct rn_rpc_result *r) {
   struct world *w = user;
@@ -69,9 +69,10 @@ static void stream_done(void *user, struct rn_rpc_client_call *call,
 }
 
 static void top_up_calls(struct world *w) {
+  const struct rn_quic_loan params = { .data = payload, .len = w->call_bytes };
   for (; w->in_flight < w->outstanding; w->in_flight++)
-    must(rn_rpc_client_call(w->pair.client.client, w->pair.client.base.conn, "echo", payload,
-                            w->call_bytes, 30000 * MS, call_done, w, NULL),
+    must(rn_rpc_client_call_lent(w->pair.client.client, w->pair.client.base.conn, "echo", &params,
+                                 30000 * MS, call_done, w, NULL),
          "a call was refused");
 }
 

@@ -71,7 +71,7 @@ static void kept(void *arg) { (void)arg; }
 
 /* Writes as much of an endless transfer as the stream accepts now. */
 static void pump(void *app, struct rn_quic_stream *s) {
-  static const uint8_t zeros[CHUNK_BYTES];
+  static uint8_t zeros[CHUNK_BYTES];
   (void)app;
   while (rn_quic_stream_write_ref(s, zeros, sizeof(zeros), false, kept, NULL) == RN_OK)
     ;

@@ -31,6 +31,7 @@ static int on_stream_open(ngtcp2_conn *ng, int64_t id, void *user) {
 void stream_data(struct rn_quic_stream *s, const uint8_t *data, size_t len, bool fin) {
   struct rn_quic_conn *c = s->conn;
   c->q->stats.stream_rx_bytes += len;
+  c->q->expected.room = 0;
   if (len > 0 || fin)
     s->heard = true;
   if (fin) {

@@ -452,9 +452,33 @@ int rn_quic_stream_message(struct rn_quic_stream *s, size_t len, uint8_t **out);
 uint8_t *rn_quic_stream_more(struct rn_quic_stream *s, size_t len);
 
 /* The same without a copy: data stays unchanged until release(arg) is called, which happens exactly
- * once, also when the stream ends early. After an error release is not called. */
-int rn_quic_stream_write_ref(struct rn_quic_stream *s, const void *data, size_t len, bool fin,
+ * once, also when the stream ends early. After an error release is not called. rn_quic_tx may
+ * overwrite some of the bytes for a moment, so no other thread may read them. */
+int rn_quic_stream_write_ref(struct rn_quic_stream *s, void *data, size_t len, bool fin,
                              void (*release)(void *arg), void *arg);
+
+/* Bytes that are sent from where they are, on the terms of rn_quic_stream_write_ref. */
+struct rn_quic_loan {
+  void *data;
+  size_t len;
+  void (*release)(void *arg); /* may be NULL */
+  void *arg;
+};
+
+/* Queues the whole message of a new stream: a copy of `head`, the loan, and FIN. Until its release,
+ * the loan counts for rn_quic_conn_has_room as if it were copied. Errors as for a write; the stream
+ * has to be reset then. */
+int rn_quic_stream_lend(struct rn_quic_stream *s, const struct rn_quic_part *head,
+                        const struct rn_quic_loan *loan);
+
+#define RN_QUIC_BORROWED_BYTES 32u
+
+/* Saves a copy of the stream's next bytes. Call it last in the event `data`, with the place where
+ * they belong. Those that have come in the same burst may then be decrypted to at[0..room), and
+ * come as one event with data == at. The offer ends before any other event. The room may be filled
+ * with other bytes instead, and the RN_QUIC_BORROWED_BYTES in front of it are changed for a
+ * moment. */
+void rn_quic_stream_expect(struct rn_quic_stream *s, uint8_t *at, size_t room);
 
 /* From now on queued bytes begin in a packet of their own, so that as much as fits a packet goes
  * out in one STREAM frame. For readers that mistake the first piece for the whole message

@@ -94,8 +94,9 @@ struct seg {
     struct rn_list flight; /* in conn->flights, if this is a packet's first segment */
   };
   uint32_t len;
-  uint32_t cap; /* of bytes[]; 0 for a reference */
-  uint8_t bytes[];
+  uint16_t cap; /* of bytes[]; 0 for a reference */
+  bool counted; /* a reference that is a part of rn_quic.lent_bytes */
+  _Alignas(8) uint8_t bytes[];
 };
 
 struct rn_quic_stream {
@@ -350,7 +351,13 @@ struct rn_quic {
   bool steady_off; /* tests: all packets are ngtcp2's */
   struct {
     uint64_t small, large, read, in_place;
-  } steady; /* tests: packets that took each of the short paths */
+  } steady;         /* tests: packets that took each of the short paths */
+  struct expected { /* rn_quic_stream_expect */
+    int64_t id;
+    uint8_t *at;
+    size_t room; /* 0: there is no offer */
+  } expected;
+  uint64_t lent_bytes; /* rn_quic_stream_lend */
   struct rn_slab *segs;
   struct rn_slab *bulk_segs;
   /* How much of each pool a connection may have; the holder is its slot. */

@@ -26,7 +26,10 @@ static bool suffice(uint64_t bulk, uint64_t small, size_t len) {
 }
 
 bool rn_quic_conn_has_room(const struct rn_quic_conn *c, size_t len) {
-  return suffice(rn_slab_free_count(c->q->bulk_segs), rn_slab_free_count(c->q->segs), len);
+  const uint64_t bulk = rn_slab_free_count(c->q->bulk_segs), lent = c->q->lent_bytes / BULK_ROOM;
+  if (lent > bulk && len > 2 * SMALL_ROOM)
+    return false;
+  return suffice(bulk > lent ? bulk - lent : 0, rn_slab_free_count(c->q->segs), len);
 }
 
 static uint64_t free_for(const struct rn_quic_stream *s, const struct rn_slab *pool,
@@ -51,6 +54,8 @@ bool seg_can_ever_suffice(const struct rn_quic_stream *s, size_t len) {
 }
 
 void seg_give(struct rn_quic *q, uint32_t payer, struct seg *g) {
+  if (g->counted)
+    q->lent_bytes -= g->len;
   if (g->release != NULL)
     g->release(g->arg);
   rn_share_give(share_of(q, g), payer, 1);

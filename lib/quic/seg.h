@@ -37,7 +37,8 @@ static inline struct seg *seg_init(struct seg *g, uint32_t cap) {
   g->release = NULL;
   g->arg = NULL;
   g->len = 0;
-  g->cap = cap;
+  g->cap = (uint16_t)cap;
+  g->counted = false;
   return g;
 }
 

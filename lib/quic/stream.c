@@ -317,23 +317,44 @@ int rn_quic_stream_write(struct rn_quic_stream *s, const void *data, size_t len,
   return rn_quic_stream_writev(s, &part, 1, fin);
 }
 
-int rn_quic_stream_write_ref(struct rn_quic_stream *s, const void *data, size_t len, bool fin,
-                             void (*release)(void *arg), void *arg) {
-  int err = len > UINT32_MAX ? RN_ERR_INVAL : writable(s, len, fin);
-  if (err != RN_OK)
-    return err;
+static int append_ref(struct rn_quic_stream *s, const struct rn_quic_loan *loan, bool fin,
+                      bool counted) {
   struct seg *g = seg_take_small(s);
   if (g == NULL)
     return no_segs(s, 0);
   g->cap = 0;
-  g->base = data;
-  g->len = (uint32_t)len;
-  g->end = s->queued_end + len;
-  g->release = release;
-  g->arg = arg;
+  g->counted = counted;
+  g->base = loan->data;
+  g->len = (uint32_t)loan->len;
+  g->end = s->queued_end + loan->len;
+  g->release = loan->release;
+  g->arg = loan->arg;
+  s->conn->q->lent_bytes += counted ? loan->len : 0;
   stream_append(s, g);
-  queued(s, len, fin);
+  queued(s, loan->len, fin);
   return RN_OK;
+}
+
+int rn_quic_stream_write_ref(struct rn_quic_stream *s, void *data, size_t len, bool fin,
+                             void (*release)(void *arg), void *arg) {
+  const struct rn_quic_loan loan = { data, len, release, arg };
+  const int err = len > UINT32_MAX ? RN_ERR_INVAL : writable(s, len, fin);
+  return err != RN_OK ? err : append_ref(s, &loan, fin, false);
+}
+
+int rn_quic_stream_lend(struct rn_quic_stream *s, const struct rn_quic_part *head,
+                        const struct rn_quic_loan *loan) {
+  if (s->queued_end != 0 || loan->len > UINT32_MAX)
+    return RN_ERR_INVAL;
+  const int err = rn_quic_stream_writev(s, head, 1, false);
+  if (err != RN_OK)
+    return err;
+  rn_list_remove(&s->ready_node); /* its place depends on the whole length */
+  return append_ref(s, loan, true, true);
+}
+
+void rn_quic_stream_expect(struct rn_quic_stream *s, uint8_t *at, size_t room) {
+  s->conn->q->expected = (struct expected){ .id = s->id, .at = at, .room = room };
 }
 
 size_t stream_gather(const struct rn_quic_stream *s, ngtcp2_vec vec[RN_QUIC_VEC_MAX], bool *fin) {

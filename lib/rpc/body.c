@@ -1,4 +1,5 @@
 /* lib/rpc/body.c: memory for requests and answers that do not fit one datagram. */
+#include "rpc/growth.h"
 #include "rpc/server_priv.h"
 #include "util/err.h"
 
@@ -83,15 +84,14 @@ void body_free(void *body) {
   v->stats.body_bytes = rn_buddy_in_use(v->bodies);
 }
 
-/* `need` comes from the peer and may be a lie. So the buffer is at most twice as large as the bytes
- * that have really come. One byte is always left for the zero that ends an answer made in place. */
+/* One byte is always left for the zero that ends an answer made in place. */
 int body_append(struct rn_call *c, const uint8_t *data, size_t len, size_t need) {
   struct body *b = c->body;
   size_t have = b != NULL ? b->len : 0, total = have + len;
   if (b == NULL || total + 1 > b->cap) {
-    size_t cap = 2 * total < need ? 2 * total : need;
-    if (cap < total)
-      cap = total;
+    const struct rn_share *pool = c->v->body_share;
+    const size_t more = sizeof(*b) + 1;
+    const size_t cap = rn_growth_next(total + more, need + more, pool->used, pool->total) - more;
     struct body *bigger = body_new(c, (cap < FIRST_CAP ? FIRST_CAP : cap) + 1);
     if (bigger == NULL)
       return RN_ERR_LIMIT;
@@ -106,7 +106,15 @@ int body_append(struct rn_call *c, const uint8_t *data, size_t len, size_t need)
       rn_list_push_back(&c->v->large, &c->large);
     }
   }
-  memcpy(b->bytes + have, data, len);
+  if (data != b->bytes + have) /* see body_expect */
+    memcpy(b->bytes + have, data, len);
   b->len = total;
   return RN_OK;
+}
+
+void body_expect(struct rn_call *c) {
+  struct body *b = c->body;
+  const size_t whole = b->used + c->need, end = whole < b->cap ? whole : b->cap - 1;
+  if (c->state != CALL_RUNNING && b->len >= RN_QUIC_BORROWED_BYTES && b->len < end)
+    rn_quic_stream_expect(c->s, b->bytes + b->len, end - b->len);
 }

@@ -4,6 +4,7 @@
  * sends FIN when the answer has ended. An answer that comes in one piece is parsed in place;
  * otherwise its pieces are gathered in a buffer. */
 #include "rpc/client.h"
+#include "rpc/growth.h"
 #include "rpc/item.h"
 #include "util/buddy.h"
 #include "util/err.h"
@@ -16,6 +17,7 @@
 #include <string.h>
 
 #define BODY_BLOCK_BYTES 4096u
+#define COPIED_MOST      2048u /* of lent params: a copy of these costs less than a segment more */
 #define SIZE_CAP         ((size_t)1 << 30)
 
 struct rn_rpc_client_call {
@@ -49,7 +51,7 @@ struct rn_rpc_client {
   struct rn_slab *calls;
   struct rn_buddy *bodies;
   struct rn_wheel *wheel;
-  size_t max_response_bytes;
+  size_t max_response_bytes, body_bytes;
   uint64_t next_id;
   const struct rn_quic_conn *payer; /* NULL: none */
 };
@@ -99,9 +101,9 @@ int rn_rpc_client_init(void *mem, const struct rn_rpc_client_limits *lim, size_t
   const struct layout l = layout_of(lim);
   uint8_t *base = mem;
   struct rn_rpc_client *v = mem;
-  *v = (struct rn_rpc_client){ .wheel = wheel,
-                               .max_response_bytes = max_response_bytes,
-                               .next_id = 1 };
+  *v = (struct rn_rpc_client){
+    .wheel = wheel, .max_response_bytes = max_response_bytes, .body_bytes = l.region, .next_id = 1
+  };
   rn_slab_init(base + l.calls, sizeof(struct rn_rpc_client_call), lim->calls, &v->calls);
   rn_buddy_init(base + l.bodies, l.region, BODY_BLOCK_BYTES, &v->bodies);
   *out = v;
@@ -220,9 +222,9 @@ static inline int call_begin(struct rn_rpc_client_call *c, int write_err,
   return RN_OK;
 }
 
-/* A small request is written in place. */
+/* A small request is written in place. loan: NULL, or the same params. */
 static int write_request(struct rn_rpc_client_call *c, const char *method, size_t method_bytes,
-                         const void *params, size_t len) {
+                         const void *params, size_t len, const struct rn_quic_loan *loan) {
   const size_t head_bytes = RN_WIRE_REQUEST_HEAD_BYTES(method_bytes);
   uint8_t *at = NULL;
   const int err = rn_quic_stream_message(c->s, head_bytes + len, &at);
@@ -230,7 +232,8 @@ static int write_request(struct rn_rpc_client_call *c, const char *method, size_
     uint8_t head[RN_WIRE_REQUEST_HEAD_BYTES(RN_WIRE_NAME_BYTES_MAX)];
     rn_wire_request_head(head, c->id, method, method_bytes, len);
     const struct rn_quic_part parts[] = { { head, head_bytes }, { params, len } };
-    return rn_quic_stream_writev(c->s, parts, 2, true);
+    return loan != NULL ? rn_quic_stream_lend(c->s, parts, loan)
+                        : rn_quic_stream_writev(c->s, parts, 2, true);
   }
   if (err != RN_OK)
     return err;
@@ -240,9 +243,10 @@ static int write_request(struct rn_rpc_client_call *c, const char *method, size_
   return RN_OK;
 }
 
-int rn_rpc_client_call(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,
-                       const void *params, size_t len, uint64_t timeout_ns, rn_rpc_done done,
-                       void *user, struct rn_rpc_client_call **out) {
+static inline int start_unary(struct rn_rpc_client *v, struct rn_quic_conn *conn,
+                              const char *method, const void *params, size_t len,
+                              const struct rn_quic_loan *loan, uint64_t timeout_ns,
+                              rn_rpc_done done, void *user, struct rn_rpc_client_call **out) {
   struct rn_rpc_client_call *c = NULL;
   const size_t method_bytes = strlen(method);
   if (method_bytes > RN_WIRE_NAME_BYTES_MAX)
@@ -254,9 +258,26 @@ int rn_rpc_client_call(struct rn_rpc_client *v, struct rn_quic_conn *conn, const
   c->done = done;
   c->user = user;
   c->timeout_ns = timeout_ns;
-  err = call_begin(c, write_request(c, method, method_bytes, params, len), out);
+  err = call_begin(c, write_request(c, method, method_bytes, params, len, loan), out);
   if (err == RN_OK)
     v->next_id++;
+  return err;
+}
+
+int rn_rpc_client_call(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,
+                       const void *params, size_t len, uint64_t timeout_ns, rn_rpc_done done,
+                       void *user, struct rn_rpc_client_call **out) {
+  return start_unary(v, conn, method, params, len, NULL, timeout_ns, done, user, out);
+}
+
+int rn_rpc_client_call_lent(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,
+                            const struct rn_quic_loan *params, uint64_t timeout_ns,
+                            rn_rpc_done done, void *user, struct rn_rpc_client_call **out) {
+  const bool copied = params->len <= COPIED_MOST;
+  const int err = start_unary(v, conn, method, params->data, params->len, copied ? NULL : params,
+                              timeout_ns, done, user, out);
+  if ((copied || err != RN_OK) && params->release != NULL)
+    params->release(params->arg);
   return err;
 }
 
@@ -304,11 +325,18 @@ int rn_rpc_client_send_end(struct rn_rpc_client_call *call) {
 
 /* ---- answers ---- */
 
+/* Has the rest of the answer or item decrypted to its place. */
+static void expect_rest(struct rn_rpc_client_call *c) {
+  const size_t end = c->need < c->body_cap ? c->need : c->body_cap;
+  if (c->body_len >= RN_QUIC_BORROWED_BYTES && c->body_len < end)
+    rn_quic_stream_expect(c->s, c->body + c->body_len, end - c->body_len);
+}
+
 static int gather(struct rn_rpc_client_call *c, const uint8_t *data, size_t len) {
   size_t total = c->body_len + len;
   if (total > c->body_cap) {
-    size_t want = 2 * total < c->need ? 2 * total : c->need;
-    uint8_t *bigger = rn_buddy_alloc(c->v->bodies, want > total ? want : total, &want);
+    size_t want = rn_growth_next(total, c->need, rn_buddy_in_use(c->v->bodies), c->v->body_bytes);
+    uint8_t *bigger = rn_buddy_alloc(c->v->bodies, want, &want);
     if (bigger == NULL)
       return RN_ERR_LIMIT;
     if (c->body_len > 0)
@@ -317,7 +345,8 @@ static int gather(struct rn_rpc_client_call *c, const uint8_t *data, size_t len)
     c->body = bigger;
     c->body_cap = want;
   }
-  memcpy(c->body + c->body_len, data, len);
+  if (data != c->body + c->body_len)
+    memcpy(c->body + c->body_len, data, len);
   c->body_len = total;
   return RN_OK;
 }
@@ -488,6 +517,8 @@ void rn_rpc_client_stream_data(void *owner, struct rn_quic_stream *s, const uint
   c->busy = false;
   if (c->over)
     call_free(c);
+  else
+    expect_rest(c);
 }
 
 static struct rn_rpc_client_call *call_of(const struct rn_quic_stream *s) {

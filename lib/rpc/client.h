@@ -65,6 +65,12 @@ int rn_rpc_client_call(struct rn_rpc_client *v, struct rn_quic_conn *conn, const
                        const void *params, size_t len, uint64_t timeout_ns, rn_rpc_done done,
                        void *user, struct rn_rpc_client_call **out);
 
+/* The same without a copy of large params. They are released exactly once: before this returns if
+ * they were copied or there is an error, and otherwise perhaps only after done was called. */
+int rn_rpc_client_call_lent(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,
+                            const struct rn_quic_loan *params, uint64_t timeout_ns,
+                            rn_rpc_done done, void *user, struct rn_rpc_client_call **out);
+
 /* Starts a streaming call. idle_timeout_ns: longest time between two items; 0: no limit. Errors as
  * above. */
 int rn_rpc_client_stream(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,

@@ -120,7 +120,7 @@ static void overloaded(struct rn_call *c) {
   reply_text(c, "Internal error: server overloaded", &c->v->stats.errors_overload);
 }
 
-void reply_from_body(struct rn_call *c, struct body *b, const uint8_t *from, size_t bytes) {
+void reply_from_body(struct rn_call *c, struct body *b, uint8_t *from, size_t bytes) {
   int err = rn_quic_stream_write_ref(c->s, from, bytes, true, body_free, b);
   if (err != RN_OK) {
     body_free(b);

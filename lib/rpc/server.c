@@ -413,6 +413,8 @@ void rn_rpc_server_stream_data(struct rn_rpc_server *v, struct rn_quic_stream *s
     request_feed(c, data, len, fin);
   else if (c->state == CALL_STREAMING)
     streaming_feed(c, data, len, fin);
+  if (c->body != NULL && c->state != CALL_DONE)
+    body_expect(c);
   leave(c);
 }
 

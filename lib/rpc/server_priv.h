@@ -159,7 +159,7 @@ void reply_give_up(struct rn_call *c);
 /* If a result of len bytes is above the limit, answers with an error instead, and returns true. */
 bool reply_too_large(struct rn_call *c, size_t len);
 /* Sends `bytes` bytes of b, from `from` on, as the whole answer. The stream owns b then. */
-void reply_from_body(struct rn_call *c, struct body *b, const uint8_t *from, size_t bytes);
+void reply_from_body(struct rn_call *c, struct body *b, uint8_t *from, size_t bytes);
 
 /* pieces.c: gives the kept bytes to the stream. RN_OK: no bytes are kept any more; RN_ERR_AGAIN:
  * the stream does not take them yet; RN_ERR_CLOSED: it never will. */
@@ -173,3 +173,5 @@ void pieces_end(struct rn_call *c, const void *bytes, size_t len);
 int body_append(struct rn_call *c, const uint8_t *data, size_t len, size_t need);
 struct body *body_new(struct rn_call *c, size_t cap);
 void body_free(void *body);
+/* Has the rest of the request or item in c->body decrypted to its place. */
+void body_expect(struct rn_call *c);

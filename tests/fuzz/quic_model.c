@@ -76,7 +76,7 @@ int rn_quic_stream_write(struct rn_quic_stream *s, const void *data, size_t len,
   return rn_quic_stream_writev(s, &part, 1, fin);
 }
 
-int rn_quic_stream_write_ref(struct rn_quic_stream *s, const void *data, size_t len, bool fin,
+int rn_quic_stream_write_ref(struct rn_quic_stream *s, void *data, size_t len, bool fin,
                              void (*release)(void *arg), void *arg) {
   int err = may_queue(s, len, fin);
   if (err != RN_OK)
@@ -90,6 +90,12 @@ int rn_quic_stream_write_ref(struct rn_quic_stream *s, const void *data, size_t 
   s->queued += len;
   s->fin_said = fin;
   return RN_OK;
+}
+
+/* The endpoint may leave other bytes in the room. */
+void rn_quic_stream_expect(struct rn_quic_stream *s, uint8_t *at, size_t room) {
+  CHECK(s->open && room > 0);
+  at[0] = at[room - 1] = (uint8_t)~*(at - RN_QUIC_BORROWED_BYTES);
 }
 
 void rn_quic_stream_nudge(struct rn_quic_stream *s) { CHECK(s->open); }

@@ -45,7 +45,8 @@ static int on_open(void *app, struct rn_quic_stream *s) {
 static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, size_t len,
                     bool fin) {
   struct rpc_peer *p = app;
-  note(p, fin ? "data+fin" : "data", rn_quic_stream_id(s), len);
+  if (fin || !p->hides_pieces)
+    note(p, fin ? "data+fin" : "data", rn_quic_stream_id(s), len);
   if (p->watch_from_ns != 0 && p->data_at_ns == 0 && net_now(p->net) >= p->watch_from_ns)
     p->data_at_ns = net_now(p->net);
   if (p->server != NULL)

@@ -25,6 +25,7 @@ struct rpc_peer {
   void (*ready)(void *user, struct rn_quic_conn *c); /* client: may be NULL */
   void (*available)(void *user, struct rn_quic_conn *c);
   void *user;
+  bool hides_pieces; /* the transcript does not show in which pieces a stream's bytes came */
 };
 
 /* A server when pki is given, else a client. It has few connections and small pools, so

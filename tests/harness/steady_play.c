@@ -39,6 +39,7 @@ struct play {
 };
 
 static uint8_t pattern[CALL_MAX + 256];
+static uint8_t lent[sizeof(pattern)]; /* a copy, which calls are sent from */
 static struct pki *pki;
 static struct rn_quic_tls *tls[SIDES];
 
@@ -53,6 +54,7 @@ static void set_up(void) {
   rn_rng_init(&rng, 1);
   for (size_t i = 0; i < sizeof(pattern); i++)
     pattern[i] = (uint8_t)rn_rng_next(&rng);
+  memcpy(lent, pattern, sizeof(lent));
   fixed_seed(0);
   pki = pki_new(PKI_P256);
   tls[CLIENT] = peer_tls(NULL, pki, NULL);
@@ -105,8 +107,9 @@ static struct exchange *new_exchange(struct play *p, size_t from, size_t len) {
 
 static void start_call(struct exchange *x) {
   struct rpc_peer *client = &x->play->peers[CLIENT];
-  if (rn_rpc_client_call(client->client, client->base.conn, "echo", pattern + x->from, x->len, 0,
-                         on_done, x, &x->call) == RN_OK)
+  const struct rn_quic_loan params = { .data = lent + x->from, .len = x->len };
+  if (rn_rpc_client_call_lent(client->client, client->base.conn, "echo", &params, 0, on_done, x,
+                              &x->call) == RN_OK)
     x->play->open++;
 }
 
@@ -281,6 +284,7 @@ static void begin(struct play *p, const uint8_t head[STEADY_PLAY_HEAD_BYTES], bo
     cfg->max_udp_payload = payloads[head[3] % 4];
     cfg->pmtud = true;
     cfg->keep_alive_ns = side == CLIENT ? 100 * MS : 0; /* so that a server learns a new address */
+    peer->hides_pieces = true;
     rpc_peer_start(peer, tls[side], p->net, &addrs[side]);
     peer->base.q->steady_off = !short_paths;
     peer->base.q->cb_client.encrypt = peer->base.q->cb_server.encrypt = encrypt_forged;

@@ -38,8 +38,8 @@ static bool play_all(const char *name, bool forge, const struct seeds *seeds) {
          n.key_updates, n.moves, n.mtu_changes, n.forgeries);
   const bool few_seeds = seeds->to - seeds->from < 10;
   const bool used = n.small > n.datagrams / 100 && n.large > n.datagrams / 10 &&
-                    n.read > n.datagrams / 5 && n.cancelled > 0 && n.key_updates > 0 &&
-                    n.moves > 0 && (n.forgeries > 0) == forge;
+                    n.read > n.datagrams / 5 && n.in_place > n.datagrams / 50 && n.cancelled > 0 &&
+                    n.key_updates > 0 && n.moves > 0 && (n.forgeries > 0) == forge;
   if (!used && !few_seeds)
     fprintf(stderr, "not ok %s: the scripts hardly reach the short paths\n", name);
   return used || few_seeds;

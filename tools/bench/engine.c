@@ -126,8 +126,9 @@ static bool send_call(struct conn *c, uint64_t start_ns) {
     return false;
   k->start_ns = start_ns;
   k->sent_ns = e->now_ns;
-  if (rn_rpc_client_call(rn_client_rpc(e->client), c->quic, e->o->method, e->payload,
-                         e->o->payload_bytes, e->o->timeout_ns, on_done, k, NULL) != RN_OK)
+  const struct rn_quic_loan params = { .data = e->payload, .len = e->o->payload_bytes };
+  if (rn_rpc_client_call_lent(rn_client_rpc(e->client), c->quic, e->o->method, &params,
+                              e->o->timeout_ns, on_done, k, NULL) != RN_OK)
     return false;
   c->idle = k->next;
   c->in_flight++;
@@ -159,10 +160,11 @@ static void on_beside_done(void *user, struct rn_rpc_client_call *handle,
 
 static void top_up_beside(struct engine *e) {
   const struct bench_options *o = e->o;
+  const struct rn_quic_loan params = { .data = e->payload, .len = o->beside_bytes };
   for (struct conn *c = e->conns; c < e->conns + o->connections; c++) {
     while (c->beside_in_flight < BESIDE_CALLS && c->quic != NULL &&
-           rn_rpc_client_call(rn_client_rpc(e->client), c->quic, o->method, e->payload,
-                              o->beside_bytes, o->timeout_ns, on_beside_done, c, NULL) == RN_OK)
+           rn_rpc_client_call_lent(rn_client_rpc(e->client), c->quic, o->method, &params,
+                                   o->timeout_ns, on_beside_done, c, NULL) == RN_OK)
       c->beside_in_flight++;
   }
 }

@@ -18,6 +18,7 @@ struct frame {
   uint64_t offset, len;
   const uint8_t *data;
   bool fin;
+  bool sized; /* it has a length field */
 };
 
 /* Reads a variable-length integer, and moves *at past it. False: it is not complete. */
@@ -33,7 +34,7 @@ static inline bool read_varint(const uint8_t **at, const uint8_t *end, uint64_t 
 static inline bool frame_read(const uint8_t *from, size_t len, struct frame *f) {
   const uint8_t type = from[0], *at = from + 1, *end = from + len;
   uint64_t id;
-  *f = (struct frame){ .fin = (type & STREAM_FIN) != 0 };
+  *f = (struct frame){ .fin = (type & STREAM_FIN) != 0, .sized = (type & STREAM_LEN) != 0 };
   if ((type & ~(STREAM_OFF | STREAM_LEN | STREAM_FIN)) != STREAM || !read_varint(&at, end, &id) ||
       ((type & STREAM_OFF) != 0 && !read_varint(&at, end, &f->offset)))
     return false;

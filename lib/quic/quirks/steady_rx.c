@@ -119,6 +119,7 @@ static int deliver(ngtcp2_conn *ng, ngtcp2_strm *strm, const struct frame *f) {
 
 static inline int take_stream(struct rn_quic_conn *c, const struct frame *f) {
   ngtcp2_strm *strm = continued_by(c->ng, f);
+  c->q->expected.room = 0;
   if (strm != NULL)
     return deliver(c->ng, strm, f);
   const int taken = brief_take(c->ng, f);
@@ -139,6 +140,7 @@ static int take_frames(struct rn_quic_conn *c, struct contents *all) {
   int err = 0;
   for (size_t i = 0; i <= all->count && err == 0; i++) {
     if (i == all->ack_at) {
+      c->q->expected.room = 0;
       assign_recved_ack_delay_unscaled(&all->ack, ng->remote.transport_params->ack_delay_exponent);
       err = conn_recv_ack(ng, &ng->pktns, &all->ack, clock_ns(c->q), clock_ns(c->q));
     }
@@ -193,28 +195,97 @@ static bool goes_on(const struct rn_quic_conn *c) {
   return c->steady && !c->close_wanted && !c->no_memory;
 }
 
+/* The datagrams of one call of steady_read. */
+struct reading {
+  const struct rn_dgram *next, *end;
+  size_t len; /* not 0: `next` is decrypted already, and has so many bytes of frames in `plain` */
+  _Alignas(64) uint8_t plain[PACKET_MAX];
+};
+
+/* Decrypts the next packet so that its bytes land behind those of `run`, if it continues them and
+ * has nothing else. Returns how many bytes that are. Otherwise 0, with its frames in r->plain. */
+static inline size_t decrypt_behind(const ngtcp2_conn *ng, struct reading *r,
+                                    const struct frame *run) {
+  const uint64_t offset = run->offset + run->len;
+  const size_t head = 1 + ngtcp2_put_uvarintlen((uint64_t)run->id) + ngtcp2_put_uvarintlen(offset) +
+                      (run->sized ? 2 : 0);
+  uint8_t kept[RN_QUIC_BORROWED_BYTES], *data = (uint8_t *)run->data + run->len;
+  struct frame f;
+  memcpy(kept, data - sizeof(kept), sizeof(kept));
+  const size_t len = unprotect(ng, r->next, data - head);
+  const bool continues = len > head && frame_read(data - head, len, &f) && f.id == run->id &&
+                         f.offset == offset && f.data == data && f.len == len - head && !f.fin;
+  if (!continues) {
+    memcpy(r->plain, data - head, len);
+    r->len = len;
+  }
+  memcpy(data - sizeof(kept), kept, sizeof(kept));
+  return continues ? len - head : 0;
+}
+
+static uint64_t fewer(uint64_t a, uint64_t b) { return a < b ? a : b; }
+
+/* Takes up the offer of rn_quic_stream_expect, which the owner made when it got `last`. The credit
+ * of a stream with a rate limit would depend on how many bytes come at a time. */
+static int read_in_place(struct rn_quic_conn *c, struct reading *r, const struct frame *last) {
+  ngtcp2_conn *ng = c->ng;
+  const struct expected offer = c->q->expected;
+  struct frame run = { .id = last->id,
+                       .offset = last->offset + last->len,
+                       .len = 1,
+                       .data = offer.at,
+                       .sized = last->sized };
+  ngtcp2_strm *strm = continued_by(ng, &run);
+  if (strm == NULL || offer.id != run.id || c->q->cfg.max_stream_bandwidth != 0)
+    return 0;
+  const uint64_t room =
+      fewer(offer.room, fewer(strm->rx.max_offset - run.offset, ng->rx.max_offset - ng->rx.offset));
+  for (run.len = 0; r->next < r->end && r->next->len <= room - run.len;) {
+    const size_t len = decrypt_behind(ng, r, &run);
+    if (len == 0)
+      break;
+    run.len += len;
+    c->q->steady.in_place++;
+    const int err = note_packet(c, r->next++, true);
+    if (err != 0)
+      return err;
+  }
+  return run.len > 0 ? deliver(ng, strm, &run) : 0;
+}
+
+static int read_all(struct rn_quic_conn *c, struct reading *r) {
+  struct contents all;
+  int err = 0;
+  while (r->next < r->end && err == 0 && goes_on(c)) {
+    const size_t len = r->len != 0 ? r->len : unprotect(c->ng, r->next, r->plain);
+    if (len == 0 || !parse(r->plain, len, &all))
+      break;
+    const struct rn_dgram *d = r->next++;
+    r->len = 0;
+    err = take_frames(c, &all);
+    if (err == 0)
+      err = note_packet(c, d, all.count > 0);
+    if (err == 0 && r->next < r->end && all.count > 0 && c->q->expected.room > 0 && goes_on(c))
+      err = read_in_place(c, r, &all.streams[all.count - 1]);
+  }
+  return err;
+}
+
 size_t steady_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n, int *err) {
   ngtcp2_conn *ng = c->ng;
-  _Alignas(64) uint8_t plain[PACKET_MAX];
-  struct contents all;
-  size_t taken = 0;
   *err = 0;
   if (!c->cid_known || d->len < PACKET_MIN || memcmp(d->data + 1, c->cid, RN_CID_BYTES) != 0 ||
       !rn_path_eq(&d->path, &c->path) || !is_steady(c))
     return 0;
-  while (taken < n && *err == 0 && goes_on(c)) {
-    const size_t len = unprotect(ng, &d[taken], plain);
-    if (len == 0 || !parse(plain, len, &all))
-      break;
-    *err = take_frames(c, &all);
-    if (*err == 0)
-      *err = note_packet(c, &d[taken], all.count > 0);
-    taken++;
-  }
-  if (taken > 0) {
+  struct reading r;
+  r.next = d;
+  r.end = d + n;
+  r.len = 0;
+  *err = read_all(c, &r);
+  if (r.next > d) {
     ng->idle_ts = ng->keep_alive.last_ts = clock_ns(c->q);
     ng->flags &= ~NGTCP2_CONN_FLAG_KEEP_ALIVE_CANCELLED;
     ng->flags |= NGTCP2_CONN_FLAG_RESTART_IDLE_TIMER_ON_WRITE;
   }
-  return taken;
+  return (size_t)(r.next - d);
 }

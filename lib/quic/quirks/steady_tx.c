@@ -250,9 +250,19 @@ static inline uint8_t *put_frame_head(uint8_t *at, const ngtcp2_stream *f, size_
   return ngtcp2_put_uvarint(at, len);
 }
 
-/* Makes the frame with the next len bytes of s the packet's payload. */
+/* Makes the frame with the next len bytes of s the packet's payload. Bytes in one piece are
+ * encrypted from where they are, with the frame's head in place of the bytes before them. */
 static int protect_frame(const struct rn_quic_stream *s, const struct packet *p,
                          const ngtcp2_stream *f, size_t len) {
+  if (f->datacnt == 1 && s->cur_off >= RN_QUIC_BORROWED_BYTES && s->cur_off < s->cur->len) {
+    uint8_t kept[RN_QUIC_BORROWED_BYTES], *data = f->data[0].base;
+    uint8_t *frame = data + len - (p->bytes - p->head_bytes - RN_AEAD_TAG_BYTES);
+    memcpy(kept, data - sizeof(kept), sizeof(kept));
+    put_frame_head(frame, f, len);
+    const int err = protect(s->conn, p, frame);
+    memcpy(data - sizeof(kept), kept, sizeof(kept));
+    return err;
+  }
   uint8_t *at = put_frame_head(p->buf + p->head_bytes, f, len);
   for (size_t i = 0; i < f->datacnt; at += f->data[i++].len)
     memcpy(at, f->data[i].base, f->data[i].len);

@@ -1,4 +1,4 @@
-foreach name : ['calls', 'calls_short', 'refusals']
+foreach name : ['bodies', 'calls', 'calls_short', 'refusals']
   test('rpc_' + name,
     executable('test_rpc_' + name, 'test_@0@.c'.format(name), include_directories: inc, dependencies: [harness_dep, serve_dep]),
     suite: 'unit', timeout: 120)

@@ -129,7 +129,7 @@ static void unfinished_requests_make_room_on_their_own_connection(void **state) 
   const struct rn_rpc_stats *st = rn_rpc_server_stats(w->rpc_server);
   struct rn_quic_stream *s[2];
   for (int i = 0; i < 2; i++) /* half of the memory: a connection's share */
-    s[i] = begin_request(LARGE - 64, LARGE / 2 + 100000);
+    s[i] = begin_request(LARGE - 128, LARGE / 2 + 100000);
   run_ms(50);
   assert_int_equal(st->calls, 2);
   for (int i = 0; i < 3; i++)
