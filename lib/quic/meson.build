@@ -31,6 +31,7 @@ quic_sources = files(
   'path.c',
   'tls/peer.c',
   'tls/provider.c',
+  'quirks/prefetch.c',
   'qlog.c',
   'tls/refused.c',
   'packet/reset.c',

@@ -1,10 +1,11 @@
 /* lib/quic/rx.c: hands each datagram to its connection, to admit.c, or to stateless.c.
  *
- * A batch is classified first, which prefetches the connections that it names, and read afterwards.
+ * A batch is classified first, so that its connections can be prefetched while it is read.
  * Consecutive datagrams with one path and connection ID are a run: they are classified once, and
  * read in one go. */
 #include "quic/quirks/contain.h"
 #include "quic/quic_priv.h"
+#include "quic/quirks/prefetch.h"
 #include "quic/quirks/steady.h"
 
 #include <string.h>
@@ -39,7 +40,7 @@ static struct rx_item rx_drop(uint64_t *counter) {
 }
 
 static struct rx_item to_conn(struct rn_quic_conn *c) {
-  __builtin_prefetch(c->ng);
+  __builtin_prefetch(&c->ng);
   return (struct rx_item){ .to = conn_is_alive(c) ? TO_CONN : TO_ENDED, .conn = c };
 }
 
@@ -134,21 +135,25 @@ static bool belongs_to(const struct rn_dgram *d, const struct rn_dgram *first) {
          rn_path_eq(&d->path, &first->path);
 }
 
-/* Writes an item for each run of datagrams, at the index of its first. */
-static void classify(struct rn_quic *q, const struct rn_dgram *d, size_t n, struct rx_item *items) {
+/* Writes an item for each run of datagrams, and returns their number. */
+static size_t classify(struct rn_quic *q, const struct rn_dgram *d, size_t n,
+                       struct rx_item *items) {
+  size_t count = 0;
   for (size_t i = 0, first = 0; i < n; i++) {
     q->stats.rx_datagrams++;
     q->stats.rx_bytes += d[i].len;
-    if (i > 0 && items[first].by_id && belongs_to(&d[i], &d[first]) && !q->steady_off) {
-      items[first].follows++;
+    if (i > 0 && items[count - 1].by_id && belongs_to(&d[i], &d[first]) && !q->steady_off) {
+      items[count - 1].follows++;
       continue;
     }
     first = i;
     if (d[i].len == 0)
-      items[i] = rx_drop(&q->stats.drop_malformed);
+      items[count++] = rx_drop(&q->stats.drop_malformed);
     else
-      items[i] = (d[i].data[0] & 0x80) != 0 ? classify_long(q, &d[i]) : classify_short(q, &d[i]);
+      items[count++] =
+          (d[i].data[0] & 0x80) != 0 ? classify_long(q, &d[i]) : classify_short(q, &d[i]);
   }
+  return count;
 }
 
 /* ---- reading ---- */
@@ -267,18 +272,29 @@ static size_t rx_deliver(struct rn_quic *q, const struct rx_item *it, const stru
   return 1;
 }
 
+/* Takes the first step of prefetching for items[newest], and later steps for those before it. */
+static void fetch_ahead(const struct rx_item *items, size_t count, size_t newest) {
+  for (unsigned int step = 0; step < PREFETCH_STEPS && step <= newest; step++) {
+    if (newest - step < count && items[newest - step].to == TO_CONN)
+      prefetch_step(items[newest - step].conn, step);
+  }
+}
+
 void rn_quic_rx(struct rn_quic *q, uint64_t now_ns, const struct rn_dgram *d, size_t n) {
   rn_wheel_set_now(q->wheel, now_ns);
   struct rx_item items[RN_QUIC_RX_BATCH];
+  const bool fetches = prefetch_pays(q);
   while (n > 0) {
-    size_t batch = n < RN_QUIC_RX_BATCH ? n : RN_QUIC_RX_BATCH;
-    classify(q, d, batch, items);
-    for (size_t i = 0; i < batch;) {
-      const struct rx_item *item = &items[i];
-      for (const size_t end = i + 1 + item->follows; i < end;)
-        i += rx_deliver(q, item, &d[i], end - i);
+    const size_t batch = n < RN_QUIC_RX_BATCH ? n : RN_QUIC_RX_BATCH;
+    const size_t count = classify(q, d, batch, items);
+    for (size_t i = 0; fetches && i < PREFETCH_STEPS; i++)
+      fetch_ahead(items, count, i);
+    for (size_t i = 0; i < count; i++) {
+      if (fetches)
+        fetch_ahead(items, count, i + PREFETCH_STEPS);
+      for (const struct rn_dgram *end = d + 1 + items[i].follows; d < end;)
+        d += rx_deliver(q, &items[i], d, (size_t)(end - d));
     }
-    d += batch;
     n -= batch;
   }
 }

@@ -269,6 +269,19 @@ static inline const struct gcm_key_data *gcm_key(struct aead_ctx *c) {
   return &c->expanded->gcm;
 }
 
+void rn_aead_prefetch(const ngtcp2_crypto_aead_ctx *ctx) {
+  const struct aead_ctx *c = ctx->native_handle;
+  if (c->expanded == NULL)
+    return;
+  for (size_t at = offsetof(struct expanded, gcm); at < c->pool->expanded_stride; at += 64)
+    __builtin_prefetch((const char *)c->expanded + at, 0, 2);
+}
+
+void rn_aead_hp_prefetch(const ngtcp2_crypto_cipher_ctx *ctx) {
+  for (size_t at = 0; at < sizeof(struct hp_ctx) - 64; at += 64) /* the rest is for AES-256 */
+    __builtin_prefetch((const char *)ctx->native_handle + at, 0, 2);
+}
+
 /* ---- keys from secrets ---- */
 
 int rn_aead_keys(struct rn_aead_pool *p, enum rn_aead_suite suite, const uint8_t *secret,

@@ -14,6 +14,9 @@
  *   steady.c, steady_rx.c, steady_tx.c
  *       ngtcp2 checks keys, paths, timers and its queues of frames for each packet. We write and
  *       read the usual packets, with private headers. Ends with such short paths in ngtcp2.
+ *   prefetch.c
+ *       A small call touches a hundred cache lines of ngtcp2's state. We prefetch them, with
+ *       private headers. Ends with a function that does so.
  *   pack.c
  *       ngtcp2 keeps 30 KB for a connection on which nothing happens. We pack that, with private
  *       headers. Ends with functions that write a connection to a buffer and read it back.
