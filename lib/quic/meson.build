@@ -52,6 +52,7 @@ quic_sources = files(
   'stream.c',
   'tls/strike.c',
   'tls/ticket.c',
+  'timer.c',
   'tls/tls.c',
   'tls/tls_conn.c',
   'tls/tls_early.c',

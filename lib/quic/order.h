@@ -20,7 +20,7 @@ static inline uint64_t order_unsent(const struct rn_quic_stream *s) {
 /* Returns the node of conn->ready in front of which s belongs, which is not in that list. */
 struct rn_list *order_place(struct rn_quic_stream *s);
 
-/* Notes that s has sent so many bytes. */
+/* Counts bytes that s has sent. */
 static inline void order_sent(const struct rn_quic_stream *s, size_t bytes) {
   uint32_t *lead = &s->conn->lead_bytes;
   if (s->overtook)

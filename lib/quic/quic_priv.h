@@ -420,9 +420,6 @@ void conn_close_now(struct rn_quic_conn *c, bool app, uint64_t code);
 void conn_abandon(struct rn_quic_conn *c);
 /* Gives the slot back: after the closing or draining period, or at once with rn_quic_fini. */
 void conn_free(struct rn_quic_conn *c);
-/* Sets c's timer. late_ns: how much later it may fire if it only says that pacing allows another
- * packet. */
-void conn_arm(struct rn_quic_conn *c, uint64_t late_ns);
 void conn_new_cid(struct rn_quic *q, uint32_t slot, uint32_t gen, ngtcp2_cid *out);
 /* Notes the stateless reset token of a peer's connection ID that c now uses (active), or forgets
  * it. */
@@ -454,6 +451,12 @@ static inline void conn_leave_queue(struct rn_quic_conn *c) {
   rn_list_remove(&c->dirty_node);
   rn_list_init(&c->dirty_node);
 }
+
+/* timer.c */
+/* Sets c's timer. late_ns: how much later it may fire if it only says that pacing allows another
+ * packet. */
+void conn_arm(struct rn_quic_conn *c, uint64_t late_ns);
+void conn_on_timer(struct rn_timer *t);
 
 /* signing.c */
 /* Asks for the signature that TLS of c needs. For conn_settle. c may have ended when this

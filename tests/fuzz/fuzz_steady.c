@@ -1,5 +1,5 @@
-/* The short paths of lib/quic/quirks/steady.h against ngtcp2's general path. The input is a script of
- * tests/harness/steady_play.h, whose steps may also change frames before they are encrypted. */
+/* The short paths of lib/quic/quirks/steady.h against ngtcp2's general path. The input is a script
+ * of tests/harness/steady_play.h, whose steps may also change frames before they are encrypted. */
 #include "fuzz.h"
 #include "harness/steady_play.h"
 

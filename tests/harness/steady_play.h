@@ -2,9 +2,9 @@
  * network: with the short paths of lib/quic/quirks/steady.h, and without them.
  *
  * Any bytes are a script. The first six choose the congestion controller, the windows, the size of
- * datagrams and the network. Each further three are one step: a call, a series of small calls, a stream, a cancellation, a
- * key update or a key that wears out, a change of address, a new path MTU, a change in the frames of one packet, a
- * sender that ignores flow control, or a pause. */
+ * datagrams and the network. Each further three are one step: a call, a series of small calls, a
+ * stream, a cancellation, a key update or a key that wears out, a change of address, a new path
+ * MTU, a change in the frames of one packet, a sender that ignores flow control, or a pause. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>

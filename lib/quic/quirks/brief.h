@@ -42,8 +42,8 @@ int brief_take(ngtcp2_conn *ng, const struct frame *f);
  * has to wait, or ngtcp2 has to send its bytes. */
 bool brief_finish(struct rn_quic_stream *s);
 /* Writes as many of c->frames as fit. Returns what ngtcp2_conn_writev_stream would. begun: the
- * packet has frames of streams already. before_bytes: the length of the packet before it in this burst,
- * if that had such frames too; else 0. *path may stay empty, which stands for c->path. */
+ * packet has frames of streams already. before_bytes: the length of the packet before it in this
+ * burst, if that had such frames too; else 0. *path may stay empty, which stands for c->path. */
 ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_info *pi,
                          uint8_t *buf, size_t cap, bool begun, size_t before_bytes);
 /* After a PTO: if there is nothing else to send, frames that were sent already go out again. They

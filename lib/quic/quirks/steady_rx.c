@@ -198,7 +198,7 @@ static bool goes_on(const struct rn_quic_conn *c) {
 /* The datagrams of one call of steady_read. */
 struct reading {
   const struct rn_dgram *next, *end;
-  size_t len; /* not 0: `next` is decrypted already, and has so many bytes of frames in `plain` */
+  size_t len; /* of the frames in `plain`, if `next` is decrypted already; else 0 */
   _Alignas(64) uint8_t plain[PACKET_MAX];
 };
 

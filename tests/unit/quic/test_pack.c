@@ -115,7 +115,7 @@ static void packets_every_moment_keep_it_unpacked(void **state) {
 }
 
 /* As a director's connection to a worker. */
-static void one_that_is_never_silent_gives_back_the_memory_of_a_burst(void **state) {
+static void a_busy_connection_gives_back_the_memory_of_a_burst(void **state) {
   (void)state;
   struct world w;
   world_prepare(&w, PKI_P256);
@@ -232,7 +232,7 @@ int main(void) {
     cmocka_unit_test(the_idle_timeout_ends_both_ends),
     cmocka_unit_test(keep_alive_goes_on),
     cmocka_unit_test(packets_every_moment_keep_it_unpacked),
-    cmocka_unit_test(one_that_is_never_silent_gives_back_the_memory_of_a_burst),
+    cmocka_unit_test(a_busy_connection_gives_back_the_memory_of_a_burst),
     cmocka_unit_test(it_can_be_described_and_closed),
     cmocka_unit_test(connection_ids_carry_no_old_bytes_that_could_look_like_pointers),
     cmocka_unit_test(all_can_be_closed),
