@@ -17,6 +17,7 @@
 #include <string.h>
 
 #define CALL_BYTES 32
+#define KILO_BYTES 1000
 #define BULK_BYTES 100000
 #define TURN_NS    UINT64_C(10000)
 #define MS         UINT64_C(1000000)
@@ -190,8 +191,8 @@ int main(int argc, char **argv) {
   const uint64_t times = argc == 4 ? strtoull(argv[3], NULL, 10) : 1;
   if (argc < 3 || argc > 4 || times == 0 ||
       (strcmp(argv[2], "server") != 0 && strcmp(argv[2], "client") != 0)) {
-    fprintf(stderr, "usage: script unary_1|unary_64|bulk_16|stream_256|handshake server|client "
-                    "[TIMES]\n");
+    fprintf(stderr, "usage: script unary_1|unary_64|kilo_16|bulk_16|stream_256|handshake "
+                    "server|client [TIMES]\n");
     return 2;
   }
   struct pki *pki = pki_new(PKI_P256); /* freed by the exit of the process */
@@ -201,12 +202,16 @@ int main(int argc, char **argv) {
   w->pair.server.base.defer_sign = true; /* in a node another process signs */
   pair_start(&w->pair, pki);
   w->count_server = argv[2][0] == 's';
-  w->call_bytes = strcmp(argv[1], "bulk_16") == 0 ? BULK_BYTES : CALL_BYTES;
+  w->call_bytes = strcmp(argv[1], "bulk_16") == 0   ? BULK_BYTES
+                  : strcmp(argv[1], "kilo_16") == 0 ? KILO_BYTES
+                                                    : CALL_BYTES;
   uint64_t counted = 0;
   if (strcmp(argv[1], "unary_1") == 0)
     w->outstanding = 1, counted = run_calls(w, top_up_calls, 500, times * 2000);
   else if (strcmp(argv[1], "unary_64") == 0)
     w->outstanding = 64, counted = run_calls(w, top_up_calls, 6400, times * 12800);
+  else if (strcmp(argv[1], "kilo_16") == 0)
+    w->outstanding = 16, counted = run_calls(w, top_up_calls, 480, times * 1600);
   else if (strcmp(argv[1], "bulk_16") == 0)
     w->outstanding = 16, counted = run_calls(w, top_up_calls, 64, times * 160);
   else if (strcmp(argv[1], "stream_256") == 0)
