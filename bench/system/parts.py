@@ -16,6 +16,7 @@ from loads import CRATE_CLIENT, Load, crate_client, measure, rpcnet_bench
 from servers import CROWD_LIMITS, Grpc, Node, Plain, Published, VhostNode, memory_bytes, resident_bytes, run, variant
 
 IDLE_S = 12  # until an idle connection has freed the memory that it does not need
+KEEP_ALIVE_S = 10  # of rpcnet-bench
 BUSY_S = 3  # until all calls are in flight
 SIZES = (32, 1000, 10_000, 100_000, 1_000_000)
 
@@ -285,6 +286,16 @@ def settled_bytes(server):
     return now
 
 
+def mean_bytes(servers):
+    """The mean memory of each server between two keep-alives, each of which wakes an idle connection."""
+    found = {s.name: 0 for s in servers}
+    for _ in range(KEEP_ALIVE_S):
+        time.sleep(1)
+        for s in servers:
+            found[s.name] += memory_bytes(s.pids()) / KEEP_ALIVE_S
+    return found
+
+
 def under(b, servers, load):
     """The memory of each server under this load, once the memory has settled."""
     with contextlib.ExitStack() as stack:
@@ -297,7 +308,7 @@ def under(b, servers, load):
             if "--cue" in client.args and client.stdout.readline():
                 print(time.time(), file=client.stdin, flush=True)
         time.sleep(IDLE_S if load.rate else BUSY_S)
-        found = {s.name: settled_bytes(s) for s in servers}
+        found = mean_bytes(servers) if load.rate else {s.name: settled_bytes(s) for s in servers}
         for name, client in clients.items():
             if client.poll() is not None:  # its connections are gone, so the memory says nothing
                 sys.exit(f"the client of {name} has ended: {client.stderr.read().strip()}")
