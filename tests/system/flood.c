@@ -4,6 +4,7 @@
  * The frames are made before the first is sent. While sending, only the source address and port
  * change. */
 #include <argp.h>
+#include <fcntl.h>
 #include <linux/if_packet.h>
 #include <net/if.h>
 #include <stdio.h>
@@ -41,6 +42,7 @@ static const char *const kinds[KIND_COUNT] = { "initial", "undecryptable", "toke
 
 struct args {
   const char *interface;
+  int schedstat_fd; /* --match; -1: none */
   struct rn_addr target, source;
   uint8_t mac[6];
   double rate, seconds;
@@ -200,7 +202,34 @@ static int send_batch(struct flood *f, int fd, uint64_t sent) {
   return n > 0 ? n : 0;
 }
 
+/* How long the thread of --match has run, and has waited for its core. */
+struct share {
+  unsigned long long ran_ns, waited_ns; /* since its start */
+  double lately_ran_ns, lately_waited_ns;
+};
+
+/* Pauses after sending for sent_ns, so that the flood has as much of a core as that thread gets.
+ * No server survives a flood from a machine several times as strong as its own. */
+static void match_share(int fd, struct share *s, uint64_t sent_ns) {
+  char text[80] = "";
+  unsigned long long ran_ns, waited_ns;
+  if (pread(fd, text, sizeof(text) - 1, 0) <= 0 ||
+      sscanf(text, "%llu %llu", &ran_ns, &waited_ns) != 2)
+    return;
+  if (s->ran_ns != 0) {
+    s->lately_ran_ns = s->lately_ran_ns * 0.995 + (double)(ran_ns - s->ran_ns);
+    s->lately_waited_ns = s->lately_waited_ns * 0.995 + (double)(waited_ns - s->waited_ns);
+  }
+  s->ran_ns = ran_ns;
+  s->waited_ns = waited_ns;
+  const double times = s->lately_waited_ns / (s->lately_ran_ns + 1e6);
+  const double pause_ns = (double)(sent_ns < 500000 ? sent_ns : 500000) * (times < 5 ? times : 5);
+  if (times > 0.25)
+    nanosleep(&(struct timespec){ .tv_nsec = (long)pause_ns }, NULL);
+}
+
 static void run(struct flood *f, int fd) {
+  struct share share = { 0 };
   uint64_t start = rn_sys_now_ns(), end = start + (uint64_t)(f->a.seconds * 1e9), now, sent = 0;
   while ((now = rn_sys_now_ns()) < end) {
     double due = f->a.rate * (double)(now - start) / 1e9;
@@ -210,6 +239,8 @@ static void run(struct flood *f, int fd) {
       continue;
     }
     sent += (uint64_t)send_batch(f, fd, sent);
+    if (f->a.schedstat_fd >= 0)
+      match_share(f->a.schedstat_fd, &share, rn_sys_now_ns() - now);
   }
   double s = (double)(now - start) / 1e9;
   printf("{\"kind\": \"%s\", \"sent\": %llu, \"seconds\": %.3f, \"per_s\": %.0f}\n",
@@ -225,6 +256,12 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   case 'i':
     a->interface = arg;
     break;
+  case 'M': {
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%d/schedstat", atoi(arg));
+    a->schedstat_fd = open(path, O_RDONLY | O_CLOEXEC); /* some kernels have none */
+    break;
+  }
   case 'r':
     a->rate = atof(arg);
     break;
@@ -283,6 +320,7 @@ int main(int argc, char **argv) {
       "version nobody speaks; reset: short headers for no connection; junk: random bytes",
       0 },
     { "rate", 'r', "PER_SECOND", 0, "datagrams (default: as many as go)", 0 },
+    { "match", 'M', "THREAD", 0, "take no more of a core than this thread gets of its own", 0 },
     { "duration", 'd', "SECONDS", 0, "default 5", 0 },
     { 0 }
   };
@@ -296,7 +334,7 @@ int main(int argc, char **argv) {
     NULL,
     NULL
   };
-  static struct flood f = { .a = { .seconds = 5 } };
+  static struct flood f = { .a = { .seconds = 5, .schedstat_fd = -1 } };
   rn_addr_parse("10.99.0.0", &f.a.source);
   f.a.per_network = 254;
   f.a.hosts = 256 * f.a.per_network;

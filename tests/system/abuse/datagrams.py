@@ -101,7 +101,7 @@ def flood_case(kind, shows, **counters):
     async def attack(a):
         flood = await asyncio.create_subprocess_exec(
             "nice", "-n", "10", a.build + "/tests/system/flood", "-i", a.interface, "-m", a.mac.hex(":"), "-k", kind, "-d", str(a.seconds),
-            f"{a.addr[0]}:{a.addr[1]}", stdout=asyncio.subprocess.DEVNULL)  # fmt: skip
+            "--match", str(a.place.node.pids()["dataplane"]), f"{a.addr[0]}:{a.addr[1]}", stdout=asyncio.subprocess.DEVNULL)  # fmt: skip
         await flood.wait()
 
 
