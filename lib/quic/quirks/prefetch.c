@@ -16,9 +16,9 @@ static inline void fetch(const void *from, size_t bytes) {
     __builtin_prefetch((const void *)(at + bytes - 1), 0, 2);
 }
 
-#define FETCH(field) fetch(&(field), sizeof(uint8_t))
+#define FETCH(field) fetch((const void *)&(field), sizeof(uint8_t))
 #define FETCH_UP_TO(first, end)                                                                    \
-  fetch(&(first), (size_t)((const char *)&(end) - (const char *)&(first)))
+  fetch((const void *)&(first), (size_t)((const char *)&(end) - (const char *)&(first)))
 
 static void fetch_fields(const struct rn_quic_conn *c, const ngtcp2_conn *ng) {
   const ngtcp2_pktns *ns = &ng->pktns;
@@ -51,7 +51,7 @@ static inline void fetch_root(const ngtcp2_ksl *tree) {
   if (tree->root == NULL)
     return;
   FETCH(tree->root->nodes);
-  fetch(&tree->root->keys, LINE_BYTES);
+  fetch((const void *)&tree->root->keys, LINE_BYTES);
 }
 
 static void fetch_blocks(const struct rn_quic_conn *c, const ngtcp2_conn *ng) {
