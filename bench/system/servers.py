@@ -226,7 +226,8 @@ class Node(Server):
 
     def start(self):
         self.node.configure(port=None, limits=None)
-        self.node.configure(port={**self.port(), "listen_port": nodes.PORT}, lcores={"cores": self.cores}, **self.sections)
+        self.node.configure(port={**self.port(), "listen_port": nodes.PORT}, lcores={"cores": self.cores})
+        self.node.configure(**self.sections)
         self.node.launch()
         self.process = self.node.process
         self.wait_for(lambda: os.path.exists(self.node.socket) and self.ask("status").get("dataplane", {}).get("state") == "serving")
@@ -264,8 +265,8 @@ def variant(kind, **changes):
     return type(kind.__name__, (kind,), changes)
 
 
-# The default limits are for 4,096 connections, of which a fifth are busy.
-CROWD_LIMITS = {"limits": {"connections": 32768, "connection_heap": "1GiB"}}
+# The default limits are for 4,096 connections, of which a fifth are busy. These are the settings of docs/tune.md.
+CROWD_LIMITS = {"limits": {"connections": 32768, "connection_heap": "1GiB"}, "port": {"rx_descriptors": 8192}, "memory": {"packet_buffers": 16384}}
 
 
 def cpu_model():
