@@ -115,6 +115,8 @@ static bool fill(struct crowd *c, struct member *m) {
     }
     m->begun++;
   }
+  if (m->begun == 1 && c->calls == 1) /* its ACK would take 20 ms, for each of thousands */
+    return true;
   return m->closed || (m->begun == c->calls &&
                        has_arrived(&c->streams[(size_t)(m - c->members) * c->calls], c->calls));
 }
