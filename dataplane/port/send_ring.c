@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "util/err.h"
@@ -96,7 +97,8 @@ uint32_t rn_send_ring_flush(struct rn_send_ring *r) {
     return 0;
   /* The byte is ignored. The result does not say how many frames went, but the slots do: the kernel
    * stops at the first one that fails, and starts there the next time. */
-  (void)!write(r->fd, "", 1);
+  /* Not by libc: ASan would take the result, the bytes of the frames, for the length of "". */
+  (void)syscall(SYS_write, r->fd, "", 1);
   while (sent > 0 && has_status(slot_after(r, sent - 1), UNSENT))
     slot_after(r, --sent)->h.tp_status = TP_STATUS_AVAILABLE;
   r->next = (r->next + sent) % RN_SEND_RING_SLOTS;
