@@ -1,8 +1,9 @@
-"""What the manual says about speed, from the stored results: the README's five figures,
+"""What the manual says about speed, from the stored results: the README's figures,
 docs/benchmarks.md, and its plot."""
 import re
 import runpy
 from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
 
 import stored
 from charts import HEIGHT, WIDTH, lines, short
@@ -24,24 +25,35 @@ def link(title: str) -> str:
 
 # ---- the README ----
 
+# The title of a row, its subject in a sentence, and where its figure is.
 HEADLINE = (
-    ("32-byte calls per CPU second, 64 in flight", "outstanding", "64", PER_CPU),
-    ("Median latency, one call in flight", "outstanding", "1", P50),
-    ("Memory of an idle connection", "memory", "idle connection", Quantity("bytes_each", "", stored.octets)),
-    ("100 KB calls per CPU second", "payloads", "100000", PER_CPU),
-    ("Handshakes per CPU second", "handshakes", "16", PER_CPU),
+    ("32-byte calls per CPU second, 64 in flight", "small calls", "outstanding", "64", PER_CPU),
+    ("100 KB calls, Gbit per CPU second", "large calls", "payloads", "100000", stored.GBIT_PER_CPU),
+    ("1,000 clients, calls per CPU second", "many clients", "clients", "1000", PER_CPU),
+    ("Median latency, one call in flight", "latency", "outstanding", "1", P50),
+    ("Memory of an idle connection", "idle memory", "memory", "idle connection", stored.MEMORY),
+    ("Handshakes per CPU second", "handshakes", "handshakes", "16", PER_CPU),
 )
 
 
+def listed(words: Sequence[str]) -> str:
+    return " and ".join(filter(None, [", ".join(words[:-1]), words[-1]]))
+
+
 def headline() -> str:
-    """The README's table, with the best value of each row in bold."""
+    """Where rpcnet leads and where it does not, and the README's table with the best value of each row in bold."""
     run, rows = read("run.json"), []
-    for what, part, case, q in HEADLINE:
-        values = {who: figures[q.key]["median"] for who, figures in run["medians"][part][case].items()}
-        best = (max if q.more_is_better else min)(values.values())
+    won: list[str] = []
+    lost: list[str] = []
+    for what, subject, part, case, q in HEADLINE:
+        values = {who: figures[q.key]["median"] for who, figures in run["medians"].get(part, {}).get(case, {}).items() if who in SERVERS}
+        best = (max if q.more_is_better else min)(values.values(), default=None)
         cells = {who: f"**{q.show(value)}**" if value == best else q.show(value) for who, value in values.items()}
         rows.append([what, *(cells.get(who, "-") for who in SERVERS)])
-    return (f"{markdown(['', *SERVERS.values()], rows)}\n\n"
+        if values.keys() - NODE.keys():
+            (won if values.get("node") == best else lost).append(subject)
+    verdict = " ".join(f"{start} {listed(subjects)}." for start, subjects in (("In this table rpcnet leads in", won), ("A peer is better in", lost)) if subjects)
+    return (f"{verdict}\n\n{markdown(['', *SERVERS.values()], rows)}\n\n"
             f"Medians of `bench/run` at commit {run['commit']}, on {run['cores']} cores of {run['cpu']}, over a veth pair. The best value is bold.\n")
 
 
@@ -49,11 +61,8 @@ def headline() -> str:
 
 # Where the time goes, by the start of the command and the text of a missed target.
 CAUSES = {
-    "bench/run --only outstanding": "One client cannot saturate the lcore, which busy-polls for about half of the time.",
-    "bench/run --only crate": "About half of the node's time is spent in the kernel.",
+    "bench/run --only clients 10,000": "More calls are in flight than the receive queue holds. Once frames are lost, both ends mostly send probes.",
     "bench/run --only application": "Each call goes to another core and back.",
-    "bench/run --only handshakes": "OpenSSL's X25519 takes about half of the instructions.",
-    "bench/run --only director": "A forwarded call passes through the kernel twice, and misses the cache.",
     "bench/run --only guide": "Five programs share two cores.",
     "bench/client": "About half of the client's time is spent in the kernel.",
     "bench/ports vhost_user": "Our port copies each packet, and writes its headers and checksums.",
@@ -77,11 +86,35 @@ def losses(table: Table) -> Iterator[list[str]]:
                     yield [link(table.title) + column, f"{table.case_title}: {case}", q.name, ", ".join(ahead)]
 
 
+def use_of_cores() -> dict[str, str]:
+    """For each target of bench/run that rests on one load of ours: how busy its two ends were."""
+    parts, texts = stored.of_run(), {}
+    for row in targets(parts):
+        ours = [parts[part][case][who] for part, case, who in set(row.get("from", ())) if who in stored.BY_MTU]
+        if len(ours) == 1 and "busy_pct" in ours[0]:
+            m = {key: f"{min(figure['median'], 100):.0f} %" for key, figure in ours[0].items()}
+            client = f" The client was busy for {m['client_busy_pct']}." if "client_busy_pct" in m else ""
+            texts[row["what"]] = f"The node ran for {m['cpu_pct']} of the time, and was busy for {m['busy_pct']}.{client}"
+    return texts
+
+
+def target_summary() -> str:
+    run = read("run.json")
+    verdicts = [row["met"] for row in targets(run["medians"], run["left_out"])]
+    counts = [f"{verdicts.count(v)} {v or 'not measured'}" for v in ("met", "missed", "failed", None) if v in verdicts]
+    return f"`bench/run` has {len(verdicts)} of them: {listed(counts)}."
+
+
+def met_targets() -> Iterator[list[str]]:
+    run = read("run.json")
+    return ([row["what"], row["found"], row["aim"]] for row in targets(run["medians"], run["left_out"]) if row["met"] == "met")
+
+
 def missed_targets() -> Iterator[tuple[str, str, str, str]]:
     """Yields (command, what, measured, target). Each bench declares its own targets."""
-    for row in targets(stored.of_run()):
-        if row["met"] == "missed":
-            yield f"bench/run --only {row['part']}", row["what"], row["found"], row["aim"]
+    for row in targets(stored.of_run(), read("run.json")["left_out"]):
+        if row["met"] in ("missed", "failed"):
+            yield f"bench/run --only {row['part']}", row["what"], row["found"] or "the load failed", row["aim"]
     least = runpy.run_path(str(HERE.parent / "client"))["TIMES_LEAST"]
     times = read("client.json")["targets"]["times"]
     if times["median"] < least:
@@ -101,9 +134,9 @@ def missed_targets() -> Iterator[tuple[str, str, str, str]]:
 
 
 def target_rows() -> Iterator[list[str]]:
-    last = ""
+    last, cores = "", use_of_cores()
     for command, what, found, aim in missed_targets():
-        cause = next((text for start, text in CAUSES.items() if f"{command} {what}".startswith(start)), "")
+        cause = next((text for start, text in CAUSES.items() if f"{command} {what}".startswith(start)), cores.get(what, ""))
         yield [what, found, aim, "The same." if cause and cause == last else cause]
         last = cause
 
@@ -139,8 +172,8 @@ def section(table: Table) -> str:
 
 def left_out() -> Iterator[str]:
     run = read("run.json")
-    for one in run["left_out"]:
-        yield f"- Not measured: {one['what'].replace('published', 'Rust crate')} ({one['why']})."
+    yield from dict.fromkeys(f"- {'Failed in one round or more' if one['failed'] else 'Not measured'}: {one['what'].replace('published', 'Rust crate')} ({one['why']})."
+                             for one in run["left_out"])
     for part, cases in run["medians"].items():
         for case, ways in cases.items():
             for who, figures in ways.items():
@@ -149,7 +182,9 @@ def left_out() -> Iterator[str]:
 
 
 def page() -> str:
-    tables = stored.tables()
+    tables, run = stored.tables(), read("run.json")
+    echo, receive = (spread(run["aead_limit"][f"{way}_gbit_per_s"], count) for way in ("echo", "receive"))
+    earlier = f"| earlier build | A node of the build {Path(run['earlier']).name}, named with `--earlier`. It is called by the same client as rpcnet |\n" if run["earlier"] else ""
     gaps, sections = "\n".join(left_out()), "\n".join(map(section, tables))
     return f"""# Benchmarks
 
@@ -163,15 +198,19 @@ This page has the current measurements of rpcnet, beside its peers. [What falls 
 
 ### Where a peer is better
 
-These rows are computed from the tables below. They are the comparisons of throughput, median latency, time, memory and traffic that rpcnet loses. The factor is the peer's lead, by medians. `(~)` marks a lead within the spread of the rounds. gRPC is called by its own client, so its factors compare whole stacks. Large calls lose because rpcnet pays for the driver, for QUIC and for encryption once for each datagram, and copies each body on its way; TCP hands the kernel far larger pieces.
+These rows are computed from the tables below. They are the comparisons of throughput, median latency, p99 under open load, time, memory and traffic that rpcnet loses. The factor is the peer's lead, by medians. `(~)` marks a lead within the spread of the rounds. gRPC is called by its own client, so its factors compare whole stacks.
 
 {markdown(["benchmark", "case", "figure", "who leads, and by how much"], (row for table in tables for row in losses(table)))}
 
 ### Targets that are missed
 
-The targets are the project's own. `bench/compare --profile` shows where the time goes.
+The targets are the project's own. {target_summary()} A target is judged by medians, and a ratio has the widest spread that the rounds allow. `bench/compare --profile` shows where the time goes.
 
-{markdown(["what", "measured", "target", "cause"], target_rows())}
+{markdown(["what", "measured", "target", "note"], target_rows())}
+
+## Targets that are met
+
+{markdown(["what", "measured", "target"], met_targets())}
 
 ## Method
 
@@ -181,14 +220,19 @@ The targets are the project's own. `bench/compare --profile` shows where the tim
 | Rust crate | The server of the crate `rpcnet` 0.1.0 |
 | s2n-quic | A plain echo on s2n-quic, the QUIC library of that crate, without an RPC layer |
 | gRPC | An echo on gRPC C++ with TLS |
+{earlier}
+Unless a section says otherwise, the method is `echo`, the payload is 32 bytes, and the driver is `af_packet` on a veth pair with an MTU of 1500. The server has one core and the client has the other. The client is `rpcnet-bench`, except for gRPC. The load is a closed loop: each response starts the next call.
 
-Unless a section says otherwise, the method is `echo`, the payload is 32 bytes, and the driver is `af_packet` on a veth pair. The server has one core and the client has the other. The client is `rpcnet-bench`, except for gRPC. The load is a closed loop: each response starts the next call.
+In `bench/run`, each connection has a UDP port of its own, and all servers are sampled alike. The client connects and warms up first. The server's CPU time is read just before and just after the measured time, and the benchmark sleeps in between. Loads with few calls or many clients have rounds of up to four times the length below.
 
 The servers take turns within each round. A cell shows the median of the rounds, with the lowest and highest in parentheses, or a dash if there is no result. The machine was virtual, and had other work. So compare the figures within one table, and not between tables.
 
 - **Per CPU second** divides the calls by the CPU time of all the server's processes. That includes the time in which a node busy-polls.
 - **Per busy second** counts only the loop iterations that found work. It estimates what a core can do when its clients keep it saturated.
 - **Per second** is the rate by the wall clock, which the client often limits.
+- **Client busy** is the share of the time in which `rpcnet-bench` had work. Above 90 %, the client is the limit.
+- **Gbit** counts the payload in one direction, without headers. An echo moves as much in the other direction.
+- **The AES-GCM limit** is what the server's core could move if it only decrypted and encrypted datagrams of 1,400 bytes. It is measured in each round of the loads that show it, and the median of the run counts: {echo} Gbit/s for an echo, and {receive} Gbit/s for decryption alone. A share of it is by CPU time.
 
 {markdown(["program", "commit", "date", "machine", "rounds", "load average before"], conditions())}
 
@@ -196,9 +240,8 @@ For the two simulations, the commit is the one that stored their results.
 
 ### What the figures leave out
 
-- **Tail latency under open load is not shown**, because the benchmark distorts it. It runs `rpcnetctl stats` twice within each measured second, for rpcnet alone, on the cores that the node and the client need. That delays more than 1 % of the calls, and so sets the p99. Targets that depend on these values are not judged.
 - No figure comes from a real network card, a lossy link, or a node with more than one lcore.
-- The kernel delivers a packet over a veth pair in the sender's CPU time. So no server is charged for that part of receiving.
+- The kernel delivers a packet over a veth pair in the sender's CPU time. So no server is charged for that part of receiving, and each is charged for the delivery of its responses.
 - Where clients call several workers, a latency is the mean of the workers' values, weighted by calls.
 {gaps}
 
@@ -229,14 +272,14 @@ text { font: 14px sans-serif; fill: #1f2328 }
 TITLE, LEGEND = 36, 36  # heights, in pixels
 
 
-def panel(left: int, title: str, x_title: str, cases: stored.Cases, in_megabytes: bool) -> str:
+def panel(left: int, title: str, x_title: str, cases: stored.Cases, in_gigabits: bool) -> str:
     """Calls per CPU second over the number in each case's name, or their payload if that number is a size."""
     def point(x: int, figures: dict[str, dict[str, float]]) -> tuple[int, Figure]:
-        scale = x / 1e6 if in_megabytes else 1
+        scale = 8 * x / 1e9 if in_gigabits else 1
         return x, Figure(**{k: v * scale for k, v in figures[PER_CPU.key].items()})
 
     series = [(who, name, False, [point(int(case), ways[who]) for case, ways in cases.items() if who in ways]) for who, name in SERVERS.items()]
-    drawn = lines(title, x_title, series, stored.octets if in_megabytes else short, how=lambda f: spread(vars(f), count), linear_y=in_megabytes)
+    drawn = lines(title, x_title, series, stored.octets if in_gigabits else short, how=lambda f: spread(vars(f), count), linear_y=in_gigabits)
     placed = drawn.replace("<svg ", f'<svg x="{left}" y="{TITLE}" width="{WIDTH}" height="{HEIGHT}" ', 1)
     return f'<text class="title" x="{left + WIDTH // 2}" y="26" text-anchor="middle">{title}</text>\n{placed}'
 
@@ -250,5 +293,5 @@ def plot() -> str:
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}">',
         f'<style>{STYLE}</style>\n<rect class="back" width="{width}" height="{height}" rx="6"/>',
         panel(0, "32-byte calls per CPU second (log scale)", "calls in flight", parts["outstanding"], False),
-        panel(WIDTH, "MB of payload echoed per CPU second", "payload of a call, 16 in flight", parts["payloads"], True),
+        panel(WIDTH, "Gbit of payload echoed per CPU second", "payload of a call, 16 in flight", parts["payloads"], True),
         *legend, "</svg>\n"])

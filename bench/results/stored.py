@@ -61,9 +61,17 @@ PER_BUSY = Quantity("rps_per_busy_core", "per busy second", count, True, compare
 P50 = Quantity("p50_us", "p50", time_of)
 P99 = Quantity("p99_us", "p99", time_of, compared=False)
 BUSY_NS = Quantity("busy_ns", "busy time for each", nanoseconds)
+TAIL = Quantity("p99_us", "p99", time_of)  # of an open load, where it does not follow from the rate
+MEMORY = Quantity("bytes_each", "memory", octets)
+CLIENT_BUSY = Quantity("client_busy_pct", "client busy", "{:.0f} %".format, compared=False)
 CLOSED_LOOP = (PER_CPU, WALL_RATE, P50, P99)
+GBIT_PER_CPU = Quantity("gbit_per_core", "Gbit per CPU second", count, True, compared=False)
+BITS = (GBIT_PER_CPU, Quantity("aead_pct", "share of the AES-GCM limit", "{:.1f} %".format, True, compared=False),
+        Quantity("gbit_per_s", "Gbit/s", count, True, compared=False))
 
 NODE = {"node": "rpcnet"}
+BY_MTU = {**NODE, "jumbo": "rpcnet, MTU 9000"}
+EARLIER = {"earlier": "earlier build"}
 CRATE = {"published": "Rust crate"}
 PEERS = {**CRATE, "s2n-quic": "s2n-quic", "grpc": "gRPC"}
 
@@ -80,14 +88,8 @@ def stored_by(name: str) -> str:
 
 
 def of_run() -> dict[str, Cases]:
-    """The medians of bench/run by part, without the tail latencies under open load. Those measure
-    the bench's own sampling, and not the server."""
+    """The medians of bench/run by part."""
     parts: dict[str, Cases] = read("run.json")["medians"]
-    open_loop = [ways for case, ways in parts["load"].items() if case != "peak"]
-    open_loop += [ways for case, ways in parts["guide"].items() if case.endswith("calls/s")]
-    for ways in open_loop:
-        for figures in ways.values():
-            del figures["p99_us"], figures["p999_us"]
     return parts
 
 
@@ -101,42 +103,58 @@ def server_tables() -> list[Table]:
 
     def table(part: str, title: str, method: str, case_title: str, quantities: tuple[Quantity, ...],
               ours: dict[str, str] = NODE, peers: dict[str, str] = PEERS) -> Table:
-        return Table(title, f"bench/run --only {part}", method, case_title, parts[part], ours, peers, quantities)
+        return Table(title, f"bench/run --only {part}", method, case_title, parts.get(part, {}), ours, peers, quantities)
 
-    parts["payloads"] = {octets(int(size)): ways for size, ways in parts["payloads"].items()}
-    parts["load"] = {f"{int(case):,}" if case.isdigit() else case: ways for case, ways in parts["load"].items()}
+    for part in ("payloads", "upload", "growth", "mixed", "crate_sizes"):
+        parts[part] = {octets(int(size)): ways for size, ways in parts.get(part, {}).items()}
+    for part in ("load", "neighbour", "clients", "forwarding", "connections"):
+        parts[part] = {f"{int(case):,}" if case.isdigit() else case: ways for case, ways in parts.get(part, {}).items()}
     forwarded = {"forwarded": "rpcnet, forwarded"}
     direct = {"published": "Rust crate, direct"}
     return [
         table("outstanding", "Calls in flight", "One connection keeps a fixed number of calls in flight.", "in flight",
-              (PER_CPU, PER_BUSY, WALL_RATE, P50, P99)),
+              (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, CLIENT_BUSY)),
         table("payloads", "Payload size", "One connection keeps 16 calls in flight. Request and response each have the given size.",
-              "payload", CLOSED_LOOP),
-        table("connections", "Connections", "Each connection keeps 16 calls in flight. The connections of `rpcnet-bench` share one UDP port, "
-              "so the node can send its responses to several of them in one system call. This favours rpcnet: clients with "
-              "ports of their own cost it more.", "connections", CLOSED_LOOP),
+              "payload", (PER_CPU, *BITS, P50, P99, CLIENT_BUSY), BY_MTU),
+        table("upload", "One-way bulk", "One connection keeps 16 calls of `compute` in flight, whose response has 8 bytes. "
+              "The AES-GCM limit is that of decryption alone.", "request", (PER_CPU, *BITS, CLIENT_BUSY), BY_MTU, CRATE),
+        table("growth", "Very large calls", "One connection keeps two calls in flight.", "payload", (*BITS, P50), peers={}),
+        table("mixed", "Small calls beside large ones", "One connection keeps four large calls in flight, and offers 1,000 calls of 32 bytes a second. "
+              "The latencies are those of the small calls.", "large calls",
+              (P50, TAIL, Quantity("beside_per_s", "large calls per second", count, True)), peers=EARLIER),
+        table("clients", "Many clients", "Each client has a connection, a UDP port and one call in flight. One thread plays all clients. Each round "
+              "has a new server, and memory is the growth of its resident set for each client. The node has the limits and the longer "
+              "receive queue of [the tuning guide](tune.md#connections), and the peers have their defaults.", "clients", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, MEMORY, CLIENT_BUSY),
+              peers={**CRATE, "s2n-quic": "s2n-quic"}),
+        table("forwarding", "Many clients through a director", "The director has one core, and CPU time is the director's. Ten workers share "
+              "the other core with the clients, which have one call in flight each.", "clients", CLOSED_LOOP, peers=EARLIER),
+        table("connections", "Connections", "Each connection keeps 16 calls in flight.", "connections", CLOSED_LOOP, peers=CRATE),
         table("load", "Open load", "Four connections offer calls at a fixed rate, and latency counts from the time at which a call was due. "
               "`peak` is a closed loop with 64 calls in flight on each connection. A server is not offered more than its own peak.",
-              "offered per second", (WALL_RATE, P50)),
+              "offered per second", (WALL_RATE, P50, TAIL)),
+        table("neighbour", "Beside a busy program", "The same open load, while a program that never sleeps shares the server's core.",
+              "offered per second", (WALL_RATE, P50, TAIL), peers=CRATE),
         table("crate", "The Rust crate's client", "The client is the Rust crate's, in place of `rpcnet-bench`.",
               "connections x in flight", CLOSED_LOOP, peers=CRATE),
+        table("crate_sizes", "The Rust crate's client by size", "One connection keeps 16 calls in flight, but four of 100 KB and one of 1 MB.",
+              "payload", (PER_CPU, RATE, *BITS, P50), peers={**EARLIER, **CRATE}),
         table("streams", "Streams", "One stream echoes items, and the figures count items.", "items in flight",
               (PER_CPU, PER_BUSY, WALL_RATE, P50, P99), peers=CRATE),
         table("handshakes", "Handshakes", "The client opens and closes connections, each with a full TLS handshake.", "at a time", CLOSED_LOOP, peers=CRATE),
         table("resumption", "Resumed handshakes", "The same load, without and with a session ticket.", "at a time", CLOSED_LOOP,
               {"full": "full", "resumed": "resumed"}, {}),
-        table("memory", "Memory", "The proportional set size of all server processes, sampled once: after the start, for each of 3,000 idle "
-              "connections, and for each of 100,000 calls in flight.", "state", (Quantity("bytes_each", "memory", octets),), peers=CRATE),
-        table("application", "Applications", "An application serves the echo, in place of the built-in method. It shares the client's core.",
-              "connections x in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99), {"built-in": "built-in method", "application": "application"}, {}),
+        table("memory", "Memory", "The proportional set size of all server processes, in one round: after the start, for each of 3,000 idle "
+              "connections, and for each of 100,000 calls in flight. For idle connections it is the mean over the 10 s between two keep-alives.", "state", (MEMORY,), peers=CRATE),
+        table("application", "Applications", "An application serves the echo, in place of the built-in method. It shares the client's core, and CPU time is the node's alone.",
+              "connections x in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, *BITS), {"built-in": "built-in method", "application": "application"}, {}),
         table("vhost_user", "Shared memory", "The driver is `vhost_user`, so no packet passes through the kernel. There is one connection.",
-              "in flight", (PER_BUSY, WALL_RATE, P50, P99), peers={}),
+              "in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, *BITS, CLIENT_BUSY), BY_MTU, {}),
         table("limits", "Without a network", "Client and server exchange datagrams in memory, and only the server's time counts.", "in flight",
               (BUSY_NS, Quantity("by_application_ns", "the same, served by an application", nanoseconds)),
               {"quic": "QUIC and TLS alone", "calls": "with RPC", "forwarded": "forwarded by a director"}, {}),
         table("director", "Director", "The director has one core, and its worker shares the other with the client. CPU and busy time are those of "
               "the node that the client calls. Busy time is elapsed time, so it exceeds the CPU time of a node that the client preempts. The "
-              "direct call was measured again in this part, and the machine's speed differs between parts: compare only within one table.", "connections x in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99),
+              "direct call was measured again in this part, and the machine's speed differs between parts: compare only within one table.", "connections x in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, *BITS),
               {"straight": "direct, worker on its own core", "beside": "direct, worker on the client's core", "forwarded": "through the director"}, {}),
         table("guide", "Clusters", "A director, its workers and the clients all share the two cores. Direct clients ask the director for a worker, and call "
               "that worker themselves, which is all that the Rust crate offers. There are four connections for each worker, with 16 calls in flight "
@@ -209,4 +227,4 @@ def simulated_tables() -> list[Table]:
 
 
 def tables() -> list[Table]:
-    return [*server_tables(), overload_table(), *port_tables(), *library_tables(), *simulated_tables()]
+    return [*(table for table in server_tables() if table.cases), overload_table(), *port_tables(), *library_tables(), *simulated_tables()]
