@@ -8,7 +8,7 @@ from pathlib import Path
 import stored
 from charts import HEIGHT, WIDTH, lines, short
 from figures import Figure, count, spread
-from stored import HERE, NODE, P50, PEERS, PER_CPU, Quantity, Table, read
+from stored import HERE, NODE, P50, PEERS, PER_CPU, Table, read
 from targets import targets
 
 SERVERS = {**NODE, **PEERS}
