@@ -96,8 +96,8 @@ uint32_t rn_send_ring_flush(struct rn_send_ring *r) {
   if (sent == 0)
     return 0;
   /* The byte is ignored. The result does not say how many frames went, but the slots do: the kernel
-   * stops at the first one that fails, and starts there the next time. */
-  /* Not by libc: ASan would take the result, the bytes of the frames, for the length of "". */
+   * stops at the first one that fails, and starts there the next time. The result is their bytes,
+   * which ASan would take for the length of "" in libc's write(). */
   (void)syscall(SYS_write, r->fd, "", 1);
   while (sent > 0 && has_status(slot_after(r, sent - 1), UNSENT))
     slot_after(r, --sent)->h.tp_status = TP_STATUS_AVAILABLE;
