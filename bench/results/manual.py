@@ -29,7 +29,7 @@ def link(title: str) -> str:
 HEADLINE = (
     ("32-byte calls per CPU second, 64 in flight", "small calls", "outstanding", "64", PER_CPU),
     ("100 KB calls, Gbit per CPU second", "large calls", "payloads", "100000", stored.GBIT_PER_CPU),
-    ("1,000 clients, calls per CPU second", "many clients", "clients", "1000", PER_CPU),
+    ("1,000 clients, calls per CPU second", "calls from 1,000 clients", "clients", "1000", PER_CPU),
     ("Median latency, one call in flight", "latency", "outstanding", "1", P50),
     ("Memory of an idle connection", "idle memory", "memory", "idle connection", stored.MEMORY),
     ("Handshakes per CPU second", "handshakes", "handshakes", "16", PER_CPU),
