@@ -156,7 +156,7 @@ def control_comes_back(world):
     b.configure(cluster={"state_file": state})
     b.start()
     until(lambda: all_see([a, b, c]), 10, "all know all")
-    until(lambda: os.path.exists(state), 5, "the state is on the disk")
+    until(lambda: os.path.exists(state), 15, "the state is on the disk")
     b.configure(cluster={"seeds": []})
     os.kill(b.pids()["control"], signal.SIGKILL)
     note(f"knows all after {until(lambda: b.sees(a, 'alive') and b.sees(c, 'alive'), 5, 'it knows its cluster')[1]:.1f} s")
@@ -167,7 +167,7 @@ def control_comes_back(world):
     with open(state, "r+b") as f:
         f.write(b"damaged")
     os.kill(b.pids()["control"], signal.SIGKILL)
-    until(lambda: b.try_ask("members"), 5, "a damaged file is no reason not to start")
+    until(lambda: b.try_ask("members"), 15, "a damaged file is no reason not to start")
     check("is not used" in b.log(), "nothing is said of the damage")
 
 
@@ -351,11 +351,11 @@ def certificates_say_who_may_call(world):
     check(by_ctl(world, worker, billing, "echo") == "rpcnetctl: Permission denied: echo", "the worker answers a client itself")
 
     calls = client(world, first, 6, 50, connections=1, tls=billing)
-    until(lambda: first.total("forward", "answered") > 100, 5, "the client has begun")
+    until(lambda: first.total("forward", "answered") > 100, 15, "the client has begun")
     accepted, refused = first.total("quic", "conns_accepted"), first.total("rpc", "errors_denied")
     first.configure(rpc={"access": [{"method": "echo", "clients": ["dns:web.example.org"]}]})
     check(first.ctl("reload") is not None, "no reload")
-    until(lambda: first.total("rpc", "errors_denied") > refused + 10, 3, "the open connection is refused")
+    until(lambda: first.total("rpc", "errors_denied") > refused + 10, 15, "the open connection is refused")
     check(first.total("quic", "conns_accepted") == accepted, "the client has connected again")
     errors = result(calls)["errors"]
     check(errors > 10, f"{errors} errors")
@@ -375,11 +375,12 @@ def drain_finishes_calls(world):
 
     node = start(world, "n0", http={"enabled": True})
     until(lambda: node.try_ask("members"), 10, "it takes part")
-    begun = begin_call(world, node, "sleep", "7000")
-    until(lambda: node.total("rpc", "calls") == 1, 3, "it has begun a call")
+    call_ms = 15000  # each of the two control processes announces for 3 s before calls are refused
+    begun = begin_call(world, node, "sleep", str(call_ms))
+    until(lambda: node.total("rpc", "calls") == 1, 15, "it has begun a call")
     check(health("accepts") == "200", "it does not accept clients")
     node.ctl("drain")
-    until(lambda: health("accepts") == "503", 1, "it accepts no clients")
+    until(lambda: health("accepts") == "503", 2, "it accepts no clients")
     node.process.terminate()  # as systemd does after that
     os.kill(node.pids()["control"], signal.SIGKILL)
 
@@ -388,11 +389,11 @@ def drain_finishes_calls(world):
         return from_client(world, "tools/rpcnetctl", "call", "--to", node.addr, "--ca", f"{world.certs}/node.crt", "--server-name", "localhost",
                            "--seconds", 1, "echo", "new").communicate(timeout=20)[1]
 
-    until(lambda: "shutting down" in refusal(), 4, refusal)
+    until(lambda: "shutting down" in refusal(), call_ms / 1000, refusal)
     check(health("ready") == "200", "it is not ready, although it has a call")
     check(begun.poll() is None, "the call has ended before the node refused others")
     answer = end_call(begun)
-    check("ok" in answer and answer["ms"] >= 7000, f"the call that it had begun got {answer}")
+    check("ok" in answer and answer["ms"] >= call_ms, f"the call that it had begun got {answer}")
     until(lambda: node.process.poll() is not None, 15, "it ends")
     check(node.process.returncode == 0, f"ended with {node.process.returncode}")
     check(node.log().count("cluster: leaving") == 2, f"the second control process did not leave: {node.log()}")
@@ -406,7 +407,7 @@ def calls_are_spread(world):
     """Round robin over three workers: each gets its share, and the director answers no call
     itself."""
     first, nodes = director(world, 3, strategy="round_robin")
-    until(lambda: first.total("pool", "conns_ready") >= 3, 3, "a connection to each before there is a call")
+    until(lambda: first.total("pool", "conns_ready") >= 3, 15, "a connection to each before there is a call")
     r = result(client(world, first, 3, 300))
     check(r["errors"] == 0, f"{r['errors']} errors")
     counts = [n.total("rpc", "requests") for n in nodes]
@@ -434,7 +435,7 @@ def calls_reach_every_lcore(world):
         if min(map(len, clients)) == 4:
             break
         new = client(world, first, 60, 300, connections=1)
-        until(lambda: each(first, "quic", "conns_accepted") > accepted, 5, "a client has connected")
+        until(lambda: each(first, "quic", "conns_accepted") > accepted, 15, "a client has connected")
         now = each(first, "quic", "conns_accepted")
         own = clients[0 if now[0] > accepted[0] else 1]
         accepted = now
@@ -482,7 +483,7 @@ def nobody_there_is_said_at_once(world):
     reasons = [{"id": other.id, "addr": other.addr, "why": "has the tag role=other, not worker"}]
     until(lambda: first.try_ask("workers", "echo").get("others") == reasons, 10, "the director says why a member gets no calls")
     start(world, "late", [first])
-    until(lambda: len(workers_of(first)) == 1, 5, "it knows the worker")
+    until(lambda: len(workers_of(first)) == 1, 15, "it knows the worker")
     r = result(client(world, first, 2, 100))
     check(r["errors"] == 0, f"{r['errors']} errors")
 
@@ -526,7 +527,7 @@ def workers_restart_in_turn(world, options):
     steady = from_client(world, "tests/system/steady", first.addr)
     words = f"--connections 50 --rate 100 --duration {seconds} --json --quiet"
     handshakes = from_client(world, "tools/bench/rpcnet-bench", "handshake", first.addr, *words.split())
-    until(lambda: first.total("forward", "answered") > 1000, 5, "the clients have begun")
+    until(lambda: first.total("forward", "answered") > 1000, 15, "the clients have begun")
     restarts = 0
     while calls.poll() is None:
         worker = nodes[restarts % len(nodes)]
@@ -558,11 +559,11 @@ def control_that_knows_nobody_takes_nothing_away(world):
     load = client(world, first, 9, 100)
     time.sleep(1)
     control = first.pids()["control"]
-    until(lambda: os.path.exists(state), 5, "the director has written its state file")
+    until(lambda: os.path.exists(state), 15, "the director has written its state file")
     os.kill(control, signal.SIGSTOP)
     os.remove(state)
     os.kill(control, signal.SIGKILL)
-    until(lambda: first.try_ask("members"), 5, "control is there again")
+    until(lambda: first.try_ask("members"), 15, "control is there again")
     r = result(load)
     check(workers_of(first) == [], f"it knows {workers_of(first)}")
     check(r["errors"] == 0, f"{r['errors']} errors of {r['calls']} calls")

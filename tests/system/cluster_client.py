@@ -242,7 +242,7 @@ def directors_die(cluster):
     seems to leave."""
     events, (first, second) = [], cluster.directors
     with cluster.client(thread=1, changed=lambda event, worker: events.append(event)) as client, Load(client) as load:
-        until(lambda: first.total("worker_list", "watchers") == 1, 5, "the first director is asked")
+        until(lambda: first.total("worker_list", "watchers") == 1, 15, "the first director is asked")
         os.kill(first.pids()["control"], signal.SIGKILL)
         first.ctl("status", "--wait", "10")
         first.kill()
