@@ -376,6 +376,10 @@ director:
   # How long connecting to a worker may take before another worker is tried. Allowed: a duration
   # from 10ms to 1m.
   # connect_timeout: 2s
+  # How long a worker may send no packet, despite a PING every second, before its calls fail or go
+  # to another worker. Raise it for Rust workers that get requests of many megabytes: they can be
+  # silent while they read one. Allowed: a duration from 2s to 30s.
+  # silence_timeout: 3s
   # Routes of the methods that are forwarded. Empty: nothing is forwarded. Allowed: a list of at
   # most 63, each a mapping.
   # routes:

@@ -8,10 +8,8 @@
 #define CONNS_MAX 4096u
 /* With this many streams on each connection to a worker, another connection is made. */
 #define STREAMS_BUSY 256u
-/* A worker that is silent for SILENCE_NS counts as gone: calls that wait for it may go to another
- * worker. */
+/* At most half of the shortest director.silence_timeout. */
 #define KEEP_ALIVE_NS UINT64_C(1000000000)
-#define SILENCE_NS    UINT64_C(3000000000)
 #define BACKOFF_NS    UINT64_C(100000000)
 #define BACKOFF_MOST  UINT64_C(3200000000)
 
@@ -42,7 +40,7 @@ static struct rn_pool_config config(const struct rn_module_env *env, uint32_t wa
                                   .dial_timeout_ns = d->connect_timeout_ns,
                                   .idle_timeout_ns = d->idle_timeout_ns,
                                   .keep_alive_ns = KEEP_ALIVE_NS,
-                                  .silence_ns = SILENCE_NS,
+                                  .silence_ns = d->silence_timeout_ns,
                                   .backoff_first_ns = BACKOFF_NS,
                                   .backoff_most_ns = BACKOFF_MOST,
                                   .server_name = env->topo->config.cluster.server_name };

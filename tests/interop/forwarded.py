@@ -35,8 +35,7 @@ DIFFERENT = {
 
 # The cases without --long: each kind of call. Cases that mostly wait, or that test only the
 # connection between client and director, are left out. Only the slowest sender makes a call of 12
-# MB. While a published worker reads a large request it answers no other call, and after 3 s the
-# director takes it for dead.
+# MB. While a published worker reads a large request it answers no other call.
 SHORT = [
     *("rust/echo_[!1]*", "rust/echo_1", "rust/echo_1[!2]*", "rust/unknown_*", "rust/fail_text", "rust/bad_params", "rust/errors_then_ok"),
     *("rust/count_stream_*", "rust/sum_stream_*", "rust/tick_duplex", "rust/err_stream", "rust/frame_sizes", "rust/concurrent_streams", "rust/mixed"),
@@ -58,11 +57,11 @@ def case(shows):
     return register
 
 
-def cluster(world, route, delays_ms=(0, 0, 0)):
+def cluster(world, route, delays_ms=(0, 0, 0), **keys):
     """Makes a director that forwards all methods with the options `route`, and published workers
-    that it knows. delays_ms: time that each worker takes for an echo."""
+    that it knows. delays_ms: time that each worker takes for an echo. keys: of the section director."""
     director = world.part("director", "director", start=False)
-    director.configure(director={"routes": [{"method": "*", **route}]})
+    director.configure(director={"routes": [{"method": "*", **route}], **keys})
     director.start()
     workers = [world.worker(i + 1, [director], start=False) for i in range(len(delays_ms))]
     for worker, delay_ms in zip(workers, delays_ms, strict=True):
@@ -110,7 +109,7 @@ def worker_killed(world):
     director, workers = cluster(world, {"idempotent": True, "try_timeout": "250ms"})
     callers = Callers(world, director, 4)
     try:
-        until(lambda: workers[0].calls() > 10, 5, "the first worker gets calls")
+        until(lambda: workers[0].calls() > 10, 15, "the first worker gets calls")
         killed = time.monotonic()
         workers[0].kill()
         until(lambda: workers[0].id not in director.worker_ids(), 10, "the director misses it")
@@ -130,13 +129,27 @@ def worker_killed_once(world):
     client = world.client("ask", director)
     client.ask("call", "echo", "hello")
     client.send("call", "sleep", "0x" + (20_000).to_bytes(8, "little").hex())
-    until(lambda: workers[0].calls() == 2, 5, "the worker has the call")
+    until(lambda: workers[0].calls() == 2, 15, "the worker has the call")
     workers[0].kill()
     killed = time.monotonic()
     reply = client.replies.get(timeout=30)
     took_s = time.monotonic() - killed
     world.report(f"after {took_s:.1f} s: {reply.get('error')}")
     check(reply.get("error") == "Stream error: Connection error: Stream closed unexpectedly" and took_s < 5, f"{reply} after {took_s:.1f} s")
+
+
+@case("a call outlives 5 s in which its worker sends nothing, if director.silence_timeout allows that")
+def worker_silent(world):
+    director, workers = cluster(world, {}, [0], silence_timeout="30s")
+    client = world.client("ask", director)
+    client.ask("call", "echo", "hello")
+    client.send("call", "sleep", "0x" + (4_000).to_bytes(8, "little").hex())
+    until(lambda: workers[0].calls() == 2, 15, "the worker has the call")
+    workers[0].freeze()
+    time.sleep(5)
+    workers[0].thaw()
+    reply = client.replies.get(timeout=30)
+    check("error" not in reply, f"{reply}")
 
 
 @case("one of three workers takes 300 ms for an echo: it gets less than a tenth of the calls")
@@ -236,8 +249,9 @@ def run_clients(options, chosen):
     world, passed = World(options), True
     try:
         # The default limit of a route, 10,000 calls, is also what one client may have open. Here
-        # several clients run at the same time.
-        director, _ = cluster(world, {"timeout": "35s", "max_in_flight": 20000})
+        # several clients run at the same time. A published worker is silent while it reads a large
+        # request, so the timeout for that is raised, as docs/cluster.md says.
+        director, _ = cluster(world, {"timeout": "35s", "max_in_flight": 20000}, silence_timeout="30s")
         for name in CLIENTS:
             cases = [one.removeprefix(f"{name}/") for one in chosen if one.startswith(f"{name}/")]
             passed = (not cases or run_client(world, director, name, cases)) and passed

@@ -190,3 +190,12 @@ async def idle_timeout(look):
 async def connect_timeout(look):
     (await own_worker(look)).refuse_connections()
     return await rises_by_slow_calls(look, "pool.dial_timeouts")
+
+
+@probe("director.silence_timeout", "2s", {**OWN, "director.silence_timeout": "30s"}, alone=True)
+async def silence_timeout(look):
+    member = await own_worker(look)
+    await must(lambda: has_connections(look, 1), "the director connects to the worker")
+    closed = await look.rise("pool.silent_closed")
+    member.server.datagram_received = lambda _data, _addr: None
+    return await look.soon(closed)

@@ -61,6 +61,7 @@ static int start(void **state) {
                          .connections_per_worker = 1,
                          .idle_timeout_ns = 10000 * MS,
                          .connect_timeout_ns = 1000 * MS,
+                         .silence_timeout_ns = 3000 * MS,
                          .lease_ns = 1,
                          .routes_count = 1,
                          .routes = { { .method = "*",

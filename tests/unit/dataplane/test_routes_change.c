@@ -174,6 +174,7 @@ static int start(void **state) {
                          .connections_per_worker = 1,
                          .idle_timeout_ns = 10000 * MS,
                          .connect_timeout_ns = 1000 * MS,
+                         .silence_timeout_ns = 3000 * MS,
                          .lease_ns = 1000 * MS },
   };
   set_tag(&topo.config.director.worker_tags, 7);

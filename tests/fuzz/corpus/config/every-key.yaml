@@ -115,6 +115,7 @@ director:
   warm_connections: 1
   idle_timeout: 60s
   connect_timeout: 2s
+  silence_timeout: 3s
   routes:
     - method: "Inference.*"
       tags: {role: worker}
