@@ -91,6 +91,9 @@ def run(commands, cwd, says):
         os.killpg(process.pid, signal.SIGINT if endless else signal.SIGKILL)
         out = process.communicate()[0]
         why = None if endless else "it does not end"
+    except KeyboardInterrupt:  # the block has a session of its own, and would start containers after the clean-up
+        os.killpg(process.pid, signal.SIGKILL)
+        raise
     if not why and says not in out:
         why = f"it does not print {says}"
     return f"{why}\n{out[-3000:]}" if why else None
@@ -248,6 +251,7 @@ def main(args):
     if args not in ([], ["interop"]):
         print(__doc__, end="")
         return 0 if args in (["-h"], ["--help"]) else 2
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     if ON_MACHINE:
         return 0 if on_machine() else 1
     got = subprocess.run(["docker", "ps", "-a", "--format", "{{.Names}}"], capture_output=True, text=True, check=False)
