@@ -179,8 +179,11 @@ same 'what the clients were told is what the node counted' "$(says 'r["died"] + 
 same 'calls that were given to an application were ended' $(($(total apps.calls) - calls)) $(($(total apps.answered apps.errors apps.cancelled apps.lost apps.given_up) - ended))
 same 'address space (except the heap of the data plane) and descriptors are what they were' "$(holds)" "$before"
 check 'calls of an idempotent method hardly notice' test "$(says 'r["died_thrice"] <= r["died"] / 20')" = True
-# With few deaths a 99th percentile means little, so the median is used.
-check 'calls of the dead are answered at once' test "$(says "r['last_p$([ "$kills" -ge 1000 ] && echo 99 || echo 50)_ms'] < 10")" = True
+# With few deaths a 99th percentile means little, so the median is used. It includes the wait for a core,
+# which only the suite long has for itself.
+promptly="r['last_p50_ms'] < 40"
+[ "$kills" -lt 1000 ] || promptly="r['last_p99_ms'] < 10"
+check 'calls of the dead are answered at once' test "$(says "$promptly")" = True
 start
 check 'and others attach' within 5 serves divided_by
 
