@@ -46,14 +46,18 @@ class Farm:
     def close(self):
         self.world.close()
 
-    def measure(self, to, watched, warmup_s, seconds, *args):
+    def measure(self, to, watched, warmup_s, seconds, *args, at_edge=lambda: None):
         """Calls node `to` with rpcnet-bench and these arguments, from the client's core. Returns
         its result, and for each node in `watched` its share of a core, and its share of time in
-        turns that found work."""
+        turns that found work. at_edge is called before and after the measured time."""
+        def count():
+            at_edge()
+            return [counters(n)[0] for n in watched]
+
         all_pids = [list(n.pids().values()) for n in watched]
         command = [*self.client.enter, "taskset", "-c", str(self.client_core), CLIENT, *cue(CLIENT), args[0],
                    to.addr, *args[1:], "--ca", f"{self.world.certs}/node.crt", "--quiet", "--json", "--duration", str(seconds), "--warmup", str(warmup_s)]
-        (result,), cpu, (before, after, took) = sampled([command], warmup_s, seconds, all_pids, lambda: [counters(n)[0] for n in watched])
+        (result,), cpu, (before, after, took) = sampled([command], warmup_s, seconds, all_pids, count)
         return result, [used(*of_node, took) for of_node in zip(cpu, before, after)]
 
     def called(self, way, seconds, *args, warmup_s=WARMUP_S):
