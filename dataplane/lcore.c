@@ -1,5 +1,6 @@
 /* dataplane/lcore.c: the loop. */
 #include "dataplane/lcore.h"
+#include "quic/backlog.h"
 #include "rpc/forward/dial_port.h"
 #include "sys/clock.h"
 #include "sys/event.h"
@@ -19,7 +20,8 @@
 #define TIDY_NS          UINT64_C(200000000)
 #define SLEEP_MAX_NS     UINT64_C(100000000)
 #define DEFAULT_CLOSE_NS UINT64_C(1000000000)
-#define SHUTDOWN_CODE    0 /* NO_ERROR, as published nodes send when they end */
+#define FULL_BURST       16u /* some drivers give no more frames at a time */
+#define SHUTDOWN_CODE    0   /* NO_ERROR, as published nodes send when they end */
 
 static uint64_t read_clock(void *ctx) {
   struct rn_lcore *lc = ctx;
@@ -284,6 +286,10 @@ static size_t lcore_receive(struct rn_lcore *lc) {
   size_t frames, n = rn_link_rx(lc->link, lc->now_ns, &dgrams, &frames);
   spent(lc, RN_TURN_RX, frames);
   lc->turns.turn.frames = (uint32_t)frames;
+  if (frames >= FULL_BURST)
+    rn_quic_behind(lc->quic, lc->now_ns, frames);
+  else
+    rn_quic_caught_up(lc->quic);
   if (lc->topo->config.lcores.scatter && lc->steer != NULL) {
     n = scatter(lc, dgrams, n, kept);
     dgrams = kept;

@@ -1,5 +1,7 @@
 /* dataplane/setup.c: memory and objects of an lcore, from the description of the node. */
 #include "dataplane/lcore.h"
+#include "dataplane/net/hop.h"
+#include "util/layout.h"
 #include "dataplane/quic_of.h"
 #include "quic/mtu.h"
 #include "sys/clock.h"
@@ -41,12 +43,17 @@ static void on_too_big(void *ctx, const struct rn_dgram *quoted, uint32_t most_b
   rn_quic_mtu_reported(((struct rn_lcore *)ctx)->quic, quoted, most_bytes);
 }
 
+/* The cache of routes then has two entries for each connection. */
+static uint32_t neighbours(const struct rn_config *c) {
+  return (uint32_t)rn_double_to(NEIGHBOURS, 2 * c->limits.connections / RN_HOP_PATHS_PER_NEIGHBOUR);
+}
+
 static int make_link(struct rn_lcore *lc, const struct rn_lcore_shared *shared, char *why,
                      size_t why_bytes) {
   const struct rn_config_port *profile = &lc->topo->config.port;
   struct rn_link_config cfg = { .port = lc->port,
                                 .queue = (uint16_t)lc->idx,
-                                .neighbours = NEIGHBOURS,
+                                .neighbours = neighbours(&lc->topo->config),
                                 .port_stats = &lc->stats.port,
                                 .net_stats = &lc->stats.net,
                                 .too_big = on_too_big,
@@ -74,7 +81,7 @@ static int make_link(struct rn_lcore *lc, const struct rn_lcore_shared *shared, 
   }
   cfg.nif.udp_ports = shared->udp_ports;
   cfg.nif.blocks = shared->blocks;
-  void *mem = rn_lcore_memory(rn_link_footprint(NEIGHBOURS));
+  void *mem = rn_lcore_memory(rn_link_footprint(cfg.neighbours));
   err = mem != NULL ? rn_link_init(mem, &cfg, &lc->link) : RN_ERR_SYS;
   if (err == RN_OK)
     rn_link_limit(lc->link, lc->topo->config.limits.handshakes_per_prefix);

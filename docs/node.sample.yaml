@@ -99,8 +99,8 @@ port:
   # Largest IP packet in bytes; auto: the MTU that the interface reports, or 1500 if the port has no
   # interface. af_xdp takes at most 3498. Allowed: a whole number from 1280 to 9216, or auto.
   # mtu: auto
-  # Packets that the driver's receive queue holds, per lcore; a power of two. Allowed: a whole
-  # number from 64 to 8192.
+  # Packets that the driver's receive queue holds, per lcore; a power of two, with driver vhost_user
+  # at most 8192. Allowed: a whole number from 64 to 32768.
   # rx_descriptors: 1024
   # Packets that the driver's transmit queue holds, per lcore; a power of two. Allowed: a whole
   # number from 64 to 8192.
@@ -140,8 +140,8 @@ memory:
   # memory.hugepages, driver af_packet keeps its buffers outside of it. Allowed: a size from 16MiB
   # to 1024GiB, or auto.
   # packet_memory: auto
-  # Packet buffers per lcore; at least as many as the lcore's receive and transmit queues hold.
-  # Allowed: a whole number from 1024 to 1048576.
+  # Packet buffers per lcore; at least as many as the lcore's receive and transmit queues hold. The
+  # receive queue of af_packet counts as at most 1024. Allowed: a whole number from 1024 to 1048576.
   # packet_buffers: 4096
 
 # Certificates, and what TLS may negotiate

@@ -266,7 +266,7 @@ def variant(kind, **changes):
 
 
 # The default limits are for 4,096 connections, of which a fifth are busy. These are the settings of docs/tune.md.
-CROWD_LIMITS = {"limits": {"connections": 32768, "connection_heap": "1GiB"}, "port": {"rx_descriptors": 8192}, "memory": {"packet_buffers": 16384}}
+CROWD_LIMITS = {"limits": {"connections": 32768, "connection_heap": "1GiB"}, "port": {"rx_descriptors": 32768}}
 
 
 def cpu_model():

@@ -2,6 +2,7 @@
 #include "client/socket/client.h"
 #include "client/socket/key.h"
 #include "client/socket/udp.h"
+#include "quic/backlog.h"
 #include "quic/tls/certverify.h"
 #include "util/err.h"
 
@@ -303,8 +304,10 @@ static bool client_receive(struct rn_client *c, uint64_t now_ns) {
     any |= n > 0;
     if (n < RX_MORE) {
       c->behind = false;
+      rn_quic_caught_up(c->quic);
       break;
     }
+    rn_quic_behind(c->quic, now_ns, n);
   }
   return any;
 }
@@ -368,6 +371,7 @@ bool rn_client_catch_up(struct rn_client *c) {
     if (rn_quic_now(c->quic) == now_ns) /* the others have come after the pause */
       break;
   }
+  rn_quic_caught_up(c->quic);
   rn_wheel_fire(&c->wheel, now_ns);
   c->stepping = false;
   return any;

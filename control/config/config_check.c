@@ -25,6 +25,11 @@
 #define HALF_OPEN_AUTO     1024u
 #define SIGNING_QUEUE_AUTO 256u
 
+#define VHOST_DESCRIPTORS_MAX 8192u
+#define COPIED_FRAMES_MAX     1024u /* af_packet: the queue is the kernel's, and holds no buffers */
+
+static uint32_t lesser(uint32_t a, uint32_t b) { return a < b ? a : b; }
+
 /* ---- reporting ---- */
 
 static const char *key_path(enum rn_config_key_id id, char out[64]) {
@@ -240,8 +245,15 @@ static void check_lcores(struct rn_config_load *l) {
   if (c->count == 0)
     c->count = c->cores_count > 0 ? c->cores_count : 1;
   const struct rn_config_memory *m = &l->cfg.memory;
-  clash(l, l->cfg.port.rx_descriptors + l->cfg.port.tx_descriptors > m->packet_buffers,
-        RN_CONFIG_memory_packet_buffers, RN_CONFIG_port_rx_descriptors,
+  const struct rn_config_port *p = &l->cfg.port;
+  const uint32_t received = p->driver == RN_CONFIG_DRIVER_af_packet
+                                ? lesser(p->rx_descriptors, COPIED_FRAMES_MAX)
+                                : p->rx_descriptors;
+  clash(l, p->driver == RN_CONFIG_DRIVER_vhost_user && p->rx_descriptors > VHOST_DESCRIPTORS_MAX,
+        RN_CONFIG_port_rx_descriptors, RN_CONFIG_port_driver,
+        "too many for driver vhost_user; allowed: 8192 or less");
+  clash(l, received + p->tx_descriptors > m->packet_buffers, RN_CONFIG_memory_packet_buffers,
+        RN_CONFIG_port_rx_descriptors,
         "fewer than port.rx_descriptors and port.tx_descriptors together");
   clash(l,
         m->packet_memory != 0 &&
@@ -403,8 +415,6 @@ static void check_access(struct rn_config_load *l) {
                                            : "a * is allowed only at the end of a method");
   }
 }
-
-static uint32_t lesser(uint32_t a, uint32_t b) { return a < b ? a : b; }
 
 /* Puts numbers in place of `auto`. Must come before the relations are checked. */
 static void replace_auto(struct rn_config_limits *m) {

@@ -2,6 +2,7 @@ quic_sources = files(
   'quirks/ack.c',
   'admit.c',
   'crypto/aead.c',
+  'backlog.c',
   'quirks/brief.c',
   'callbacks.c',
   'tls/certverify.c',

@@ -32,6 +32,7 @@
 #pragma once
 #include <ngtcp2/ngtcp2.h>
 
+#include "quic/backlog.h"
 #include "quic/crypto/aead.h"
 #include "quic/inspect.h"
 #include "quic/quic.h"
@@ -330,6 +331,7 @@ struct rn_quic {
   struct rn_heap *heap;
   ngtcp2_callbacks cb_server, cb_client;
 
+  struct backlog backlog;
   struct rn_list dirty;     /* connections that may have something to send, oldest first */
   struct rn_list lingering; /* connections that ended and keep their slot for 3 PTO, oldest first */
   struct rn_list signing;   /* connections that wait for a signature */

@@ -42,6 +42,7 @@ static void handle_expiry(struct rn_quic_conn *c, void *arg) {
     conn_refuse(c);
     return;
   }
+  backlog_defer_probe(c);
   c->steady = false;
   if (c->ng->scid.num_retired != 0) /* ngtcp2 may forget that ID now */
     c->cid_known = false;

@@ -76,6 +76,9 @@ static size_t expanded_stride(const struct rn_imb *imb) {
 }
 
 static uint32_t expanded_count(uint32_t ctx_count) {
+  const uint32_t conns = ctx_count / RN_AEAD_CTX_PER_CONN;
+  if (conns > RN_AEAD_EXPANDED_MOST)
+    return 2 * conns;
   return ctx_count < RN_AEAD_EXPANDED_MOST ? ctx_count : RN_AEAD_EXPANDED_MOST;
 }
 

@@ -30,7 +30,7 @@ enum rn_aead_suite {
 #define RN_AEAD_CTX_PER_CONN 8
 
 /* Enough for 2,048 connections that are all active. With more, a packet may first have to expand
- * its key. */
+ * its key. A pool for more than 4,096 connections is meant for a crowd, and has two for each. */
 #define RN_AEAD_EXPANDED_MOST 4096u
 
 struct rn_aead_pool; /* contexts of one endpoint */

@@ -230,6 +230,8 @@ static void ports_are_whole(void **state) {
       "port.addresses", "[0] and [1] are the same" },
     { "port: {interface: e, rx_descriptors: 1000}", 38, "port.rx_descriptors",
       "not a power of two" },
+    { VHOST "socket: /s, rx_descriptors: 16384}\nmemory: {packet_buffers: 32768}", 96,
+      "port.rx_descriptors", "too many for driver vhost_user" },
     { "port: {interface: e, tx_descriptors: 1000}", 38, "port.tx_descriptors",
       "not a power of two" },
     { "port: {interface: e, listen_port: 65530, dial_ports: 7}", 54, "port.dial_ports",
@@ -241,6 +243,14 @@ static void ports_are_whole(void **state) {
     config_one_error(text, RN_CONFIG_CONTRADICTION, 1, cases[i].column, cases[i].key,
                      cases[i].part);
   }
+}
+
+static void the_receive_queue_of_af_packet_needs_no_buffers(void **state) {
+  (void)state;
+  struct config_case c;
+  config_load_good(&c, "port: {interface: e, rx_descriptors: 32768}\n" CONFIG_TLS);
+  assert_int_equal(c.cfg.port.rx_descriptors, 32768);
+  config_done(&c);
 }
 
 static void a_director_dials_from_ports_of_each_lcore(void **state) {
@@ -375,6 +385,7 @@ int main(void) {
     cmocka_unit_test(values_of_a_method_have_an_effect),
     cmocka_unit_test(rules_for_clients_make_sense),
     cmocka_unit_test(ports_are_whole),
+    cmocka_unit_test(the_receive_queue_of_af_packet_needs_no_buffers),
     cmocka_unit_test(a_director_dials_from_ports_of_each_lcore),
     cmocka_unit_test(keys_of_tls_need_each_other),
     cmocka_unit_test(a_socket_path_has_to_fit),
