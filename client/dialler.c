@@ -290,13 +290,12 @@ static void look_for_refusals(struct rn_dialler *d) {
   FOR_TRIES(t, d) {
     if (t->conn == NULL || !rn_refusal_came(t->refusal))
       continue;
-    note_refused(
-        d, &t->to,
-        rn_refusal_is_own(t->refusal)
-            ? "nothing listens there. A node on this machine can only be called from other "
-              "machines and containers"
-            : "nothing listens there",
-        false);
+    note_refused(d, &t->to,
+                 rn_refusal_is_own(t->refusal) ? "nothing listens there. A node on this machine "
+                                                 "can be called only with port.mode shared and "
+                                                 "port.local_calls"
+                                               : "nothing listens there",
+                 false);
     close_try(d, t);
     any = true;
   }

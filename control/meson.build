@@ -31,11 +31,11 @@ subdir('host')
 # rpcnetd: no cryptography, no event library, nothing that reads from the network.
 parent_lib = static_library('rn_parent',
   'supervisor/cert_files.c', 'supervisor/child.c', 'supervisor/handover.c', 'supervisor/http_listen.c', 'supervisor/parent.c', 'supervisor/parent_config.c', 'supervisor/parent_req.c', 'supervisor/plugin_files.c', 'supervisor/port_attach.c', 'supervisor/program.c', 'supervisor/udp_guard.c',
-  'supervisor/upgrade.c', 'supervisor/upgrade_trial.c',
-  c_args: version_arg, include_directories: inc, dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep],
+  'supervisor/parent_relay.c', 'supervisor/upgrade.c', 'supervisor/upgrade_trial.c',
+  c_args: version_arg, include_directories: inc, dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, ring_dep, secret_file_dep, sys_dep, util_dep],
   kwargs: from_root)
 parent_dep = declare_dependency(link_with: parent_lib, include_directories: inc,
-  dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, secret_file_dep, sys_dep, util_dep])
+  dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, ring_dep, secret_file_dep, sys_dep, util_dep])
 rpcnetd = executable('rpcnetd', 'supervisor/rpcnetd.c', c_args: version_arg, dependencies: parent_dep, install: true,
   kwargs: from_root)
 
@@ -64,5 +64,10 @@ rpcnet_control = executable('rpcnet-control', 'node/main.c', 'node/sandbox.c', c
   kwargs: from_root)
 
 rpcnet_resolve = executable('rpcnet-resolve', 'resolve/resolve_main.c', include_directories: inc, dependencies: [cluster_dep, sys_dep, util_dep],
+  install: true, install_dir: get_option('libexecdir') / 'rpcnet',
+  kwargs: from_root)
+
+relay_source = files('relay/relay.c')
+rpcnet_relay = executable('rpcnet-relay', 'relay/relay_main.c', relay_source, include_directories: inc, dependencies: [ring_dep, sys_dep, util_dep],
   install: true, install_dir: get_option('libexecdir') / 'rpcnet',
   kwargs: from_root)

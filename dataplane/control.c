@@ -39,8 +39,9 @@ static struct rn_addr current_addr(struct rn_lcore *lc) {
   struct rn_addr best = { 0 };
   unsigned int best_rank = 0;
   for (const struct rn_net_addr *a = nif->addrs; a < nif->addrs + nif->addr_count; a++) {
-    const unsigned int rank = 1u + 8u * !a->service + 4u * (a->addr.family == family) +
-                              2u * !a->deprecated + rn_addr_same_ip(&a->addr, &lc->addr);
+    const unsigned int rank = 1u + 16u * !rn_addr_is_loopback(&a->addr) + 8u * !a->service +
+                              4u * (a->addr.family == family) + 2u * !a->deprecated +
+                              rn_addr_same_ip(&a->addr, &lc->addr);
     if (rank > best_rank && !rn_net_is_link_local(&a->addr)) {
       best = a->addr;
       best.port = nif->udp_port;

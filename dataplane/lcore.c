@@ -91,6 +91,8 @@ static void tidy(struct rn_lcore *lc) {
   rn_turns_tidy(&lc->turns, lc->now_ns);
   rn_quic_set_wall(lc->quic, lc->now_ns, rn_sys_wall_ns());
   rn_link_tidy(lc->link, lc->now_ns);
+  if (lc->local != NULL)
+    rn_local_tidy(lc->local, lc->now_ns, lc->topo->config.quic.max_idle_timeout_ns);
   rn_capturer_tidy(&lc->capturer, lc->now_ns);
   say_state(lc, state);
   /* What was announced while the link was down has reached nobody. */
@@ -138,6 +140,8 @@ static void rings_awake(struct rn_lcore *lc) {
   rn_ring_awake(&lc->control.rx);
   if (lc->steer != NULL)
     rn_steer_awake(lc->steer);
+  if (lc->local != NULL)
+    rn_ring_awake(&lc->local->ends.rx);
 }
 
 /* Prepares all rings for sleep, so that a message from now on rings a bell. Returns how many
@@ -145,7 +149,8 @@ static void rings_awake(struct rn_lcore *lc) {
 static int rings_sleep(struct rn_lcore *lc, struct pollfd *fds) {
   if (!rn_ring_sleep(&lc->control.rx))
     return -1;
-  const bool quiet = lc->steer == NULL || rn_steer_sleep(lc->steer);
+  const bool quiet = (lc->steer == NULL || rn_steer_sleep(lc->steer)) &&
+                     (lc->local == NULL || rn_ring_sleep(&lc->local->ends.rx));
   const int count = quiet ? rn_modules_sleep(&lc->modules, fds) : -1;
   if (count < 0)
     rings_awake(lc);
@@ -311,7 +316,10 @@ static size_t receive_handed_over(struct rn_lcore *lc) {
   size_t n = s != NULL ? rn_steer_receive(s) : 0, count = 0;
   for (size_t i = 0; i < n; i++) {
     if (s->kinds[i] == RN_NET_UDP) {
-      rn_link_learn(lc->link, &s->dgrams[i].path.remote, s->metas[i].src_mac);
+      if (rn_local_has(lc->local, &s->dgrams[i].path.remote))
+        lc->local->heard_ns = lc->now_ns;
+      else
+        rn_link_learn(lc->link, &s->dgrams[i].path.remote, s->metas[i].src_mac);
       s->dgrams[count++] = s->dgrams[i];
     } else {
       rn_link_overheard(lc->link, s->kinds[i], &s->dgrams[i], &s->metas[i]);
@@ -323,12 +331,27 @@ static size_t receive_handed_over(struct rn_lcore *lc) {
   return n;
 }
 
+static size_t receive_local(struct rn_lcore *lc) {
+  const size_t n = lc->local != NULL ? rn_local_rx(lc->local, lc->now_ns) : 0;
+  if (n > 0)
+    lcore_feed(lc, lc->local->dgrams, n);
+  return n;
+}
+
+static size_t write_datagrams(struct rn_lcore *lc) {
+  const bool local = lc->local != NULL && lc->local->heard_ns != 0;
+  const size_t n =
+      rn_quic_tx(lc->quic, lc->now_ns, local ? &lc->local->sink : rn_link_sink(lc->link));
+  if (local)
+    rn_local_flush(lc->local);
+  return n;
+}
+
 /* Returns how many datagrams QUIC has written. */
 static size_t lcore_send(struct rn_lcore *lc, size_t work) {
   if (lc->closing) /* a client whose handshake began just now would send its calls to nobody */
     rn_quic_close_all(lc->quic, lc->now_ns, SHUTDOWN_CODE);
-  const size_t n =
-      rn_quic_tx_pending(lc->quic) ? rn_quic_tx(lc->quic, lc->now_ns, rn_link_sink(lc->link)) : 0;
+  const size_t n = rn_quic_tx_pending(lc->quic) ? write_datagrams(lc) : 0;
   rn_link_flush(lc->link, lc->now_ns);
   spent(lc, RN_TURN_TX, work + n);
   rn_tracer_sent(&lc->tracer, lc->unsent_ns);
@@ -342,6 +365,7 @@ static bool lcore_turn(struct rn_lcore *lc) {
     lc->unsent_ns = lc->now_ns;
   size_t work = lcore_receive(lc);
   work += spent(lc, RN_TURN_QUIC, receive_handed_over(lc));
+  work += spent(lc, RN_TURN_QUIC, receive_local(lc));
   work += spent(lc, RN_TURN_CONTROL, rn_control_drain(lc));
   work += spent(lc, RN_TURN_MODULES, rn_modules_turn(&lc->modules));
   work += spent(lc, RN_TURN_TIMERS, fire_timers(lc));

@@ -15,6 +15,7 @@
  *   trace.c    measures how long calls take
  *   turns.c    keeps the longest turns, with what took the time
  *   steer.c    datagrams that arrived at the wrong lcore
+ *   local.c    datagrams from and for this machine
  *   tsc.c      the lcore's clock
  *   eal_start.c shortens the start of EAL
  *
@@ -28,6 +29,7 @@
 #include "dataplane/control_ring.h"
 #include "dataplane/gather.h"
 #include "dataplane/idle.h"
+#include "dataplane/local.h"
 #include "dataplane/module.h"
 #include "dataplane/port/kernel.h"
 #include "dataplane/port/link.h"
@@ -63,6 +65,7 @@ struct rn_lcore {
   struct rn_stats_page *page;
   int bell_fd;            /* control rings it */
   struct rn_steer *steer; /* rings to and from the other lcores; NULL: there are none */
+  struct rn_local *local; /* NULL: there is no relay */
 
   struct rn_control_ring control;
   struct rn_lcore_settings settings;
@@ -99,6 +102,7 @@ struct rn_lcore {
 struct rn_lcore_shared {
   const struct rn_topo_view *view;
   struct rn_port *port;
+  struct rn_local_relay relay;
   uint64_t udp_ports;             /* rn_mandate.udp_ports */
   uint64_t tsc_hz;                /* rn_tsc_hz */
   const struct rn_blocks *blocks; /* NULL: none */

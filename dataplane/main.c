@@ -42,6 +42,8 @@ enum {
   OPT_ZERO_COPY,
   OPT_PLUGINS,
   OPT_KEEPER,
+  OPT_SOCKETS,
+  OPT_RELAY,
   OPT_TRY
 };
 
@@ -51,6 +53,8 @@ struct args {
   uint32_t plugin_count;
   int plugin_fd; /* of the first one */
   int keeper_fd; /* 0: none */
+  int relay_fd;  /* of its memory, and the next one is its doorbell; 0: none */
+  uint32_t relay_reach;
   bool given;
   bool only_try;
 };
@@ -87,6 +91,14 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return 0;
   case OPT_KEEPER:
     a->keeper_fd = atoi(arg);
+    return 0;
+  case OPT_SOCKETS:
+    if (sscanf(arg, "%d:%u:%u", &a->grant.udp_fd, &a->grant.udp_groups, &a->grant.udp_addrs) != 3)
+      argp_error(state, "--sockets %s: not FD:GROUPS:ADDRESSES", arg);
+    return 0;
+  case OPT_RELAY:
+    if (sscanf(arg, "%d:%u", &a->relay_fd, &a->relay_reach) != 2)
+      argp_error(state, "--relay %s: not FD:REACH", arg);
     return 0;
   case OPT_TRY:
     a->only_try = true;
@@ -128,6 +140,24 @@ static int map_blocks(const struct rn_topo *t, const struct rn_blocks **out) {
   }
   close(fd);
   *out = map;
+  return RN_OK;
+}
+
+static int map_relay(const struct rn_topo *t, const struct args *args, struct rn_local_relay *out) {
+  size_t bytes;
+  void *map;
+  if (args->relay_fd == 0)
+    return RN_OK;
+  if (rn_sys_memfd_check(args->relay_fd, &bytes) != RN_OK ||
+      bytes < rn_relay_footprint(t->lcore_count) ||
+      rn_sys_map(args->relay_fd, bytes, &map) != RN_OK) {
+    rn_error("descriptor %d is not the memory of rpcnet-relay", args->relay_fd);
+    return RN_ERR_INVAL;
+  }
+  close(args->relay_fd);
+  *out = (struct rn_local_relay){ .page = map,
+                                  .bell_fd = args->relay_fd + 1,
+                                  .reach = args->relay_reach };
   return RN_OK;
 }
 
@@ -215,6 +245,7 @@ static int run(void *arg) { return rn_lcore_run(arg); }
 struct start {
   struct rn_topo_view view;
   const struct rn_blocks *blocks;
+  struct rn_local_relay relay;
   uint64_t udp_ports; /* rn_mandate.udp_ports */
   uint64_t tsc_hz;
 };
@@ -244,6 +275,7 @@ static int set_up_all(const struct start *start, struct rn_port *port, struct rn
                                     .udp_ports = start->udp_ports,
                                     .tsc_hz = start->tsc_hz,
                                     .blocks = start->blocks,
+                                    .relay = start->relay,
                                     .strike = make_strike(count),
                                     .stop = &stop };
   if (count > 1)
@@ -287,17 +319,21 @@ static size_t calls_of(const struct rn_topo *t, const struct rn_port *port,
   return n;
 }
 
-static void say_what_is_served(const struct rn_topo *t, const struct rn_net_if *nif) {
+static void say_what_is_served(const struct rn_topo *t, const struct rn_net_if *nif,
+                               uint64_t udp_ports) {
   char addr[RN_ADDR_TEXT_BYTES] = "no address", place[RN_CONFIG_PLACE_BYTES];
   if (nif->addr_count > 0) {
     struct rn_addr first = nif->addrs[0].addr;
     first.port = nif->udp_port;
     rn_addr_text(&first, addr);
   }
-  rn_info("serving UDP port %u on %s (%s), MTU %u, %u lcore(s)", t->config.port.listen_port,
-          rn_config_port_place(&t->config.port, place), addr, nif->mtu, t->lcore_count);
+  if (rn_config_port_place(&t->config.port, place)[0] == '\0' &&
+      t->config.port.driver == RN_CONFIG_DRIVER_udp)
+    snprintf(place, sizeof(place), "this machine");
+  rn_info("serving UDP port %u on %s (%s), MTU %u, %u lcore(s)", t->config.port.listen_port, place,
+          addr, nif->mtu, t->lcore_count);
   if (t->config.port.dial_ports > 1)
-    rn_info("dialling from %d UDP ports of %u to %u", __builtin_popcountll(nif->udp_ports),
+    rn_info("dialling from %d UDP ports of %u to %u", __builtin_popcountll(udp_ports),
             t->config.port.listen_port, t->config.port.listen_port + t->config.port.dial_ports - 1);
 }
 
@@ -313,7 +349,7 @@ static int run_all(const struct start *start, struct rn_port *port, char *why, s
         rn_sandbox_enter(t->uid, t->gid, t->config.node.sandbox, calls, call_count, why, why_bytes);
   if (err != RN_OK)
     return err;
-  say_what_is_served(t, rn_link_if(lcores[0].link));
+  say_what_is_served(t, rn_link_if(lcores[0].link), start->udp_ports);
   for (uint32_t i = 0; i < t->lcore_count; i++)
     args[i] = &lcores[i];
   err = rn_eal_run(run, args, t->lcore_count);
@@ -345,6 +381,8 @@ int main(int argc, char **argv) {
     { "zero-copy", OPT_ZERO_COPY, NULL, 0, "af_xdp should try zero copy", 0 },
     { "plugins", OPT_PLUGINS, "FD:COUNT", 0, "The descriptors of the plugins' files", 0 },
     { "keeper", OPT_KEEPER, "FD", 0, "A socket that outlives this process", 0 },
+    { "sockets", OPT_SOCKETS, "FD:GROUPS:ADDRESSES", 0, "The sockets of driver udp", 0 },
+    { "relay", OPT_RELAY, "FD:REACH", 0, "The memory and the doorbell of rpcnet-relay", 0 },
     { "try", OPT_TRY, NULL, 0, "Read the region and load the plugins, ring the doorbell, and end",
       0 },
     { 0 },
@@ -368,7 +406,8 @@ int main(int argc, char **argv) {
   if (args.only_try)
     return try_region(&args, &start.view);
   if (attach(&args.mandate, &start.view) != RN_OK ||
-      map_blocks(&view->topo, &start.blocks) != RN_OK)
+      map_blocks(&view->topo, &start.blocks) != RN_OK ||
+      map_relay(&view->topo, &args, &start.relay) != RN_OK)
     return EXIT_CONFIG;
   rn_log_set_level(view->topo.config.node.log_level);
   if (load_plugins(&view->topo, &args) != RN_OK)

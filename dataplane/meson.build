@@ -9,7 +9,7 @@ lcore_parts_lib = static_library('rn_lcore_parts', 'gather.c', 'idle.c', 'stack.
 lcore_parts_dep = declare_dependency(link_with: lcore_parts_lib, include_directories: inc, dependencies: lcore_parts_deps)
 
 rpcnet_dataplane = executable('rpcnet-dataplane',
-  'assert.c', 'capture.c', 'control.c', 'dial.c', 'eal_start.c', 'events.c', 'inspect.c', 'lcore.c', 'main.c', 'modules.c', 'quic_of.c', 'sandbox.c', 'settings.c', 'setup.c',
+  'assert.c', 'capture.c', 'control.c', 'dial.c', 'eal_start.c', 'events.c', 'inspect.c', 'lcore.c', 'local.c', 'main.c', 'modules.c', 'quic_of.c', 'sandbox.c', 'settings.c', 'setup.c',
   c_args: '-DRN_VERSION="@0@"'.format(meson.project_version()),
   include_directories: inc,
   dependencies: [lcore_parts_dep, port_dep, cards_dep, plugin_host_dep, serve_dep, rpc_dep, quic_dep, ring_dep, mandate_dep, topo_dep, sys_dep, util_dep],

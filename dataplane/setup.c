@@ -9,6 +9,7 @@
 #include "util/err.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/random.h>
@@ -43,6 +44,10 @@ static void on_too_big(void *ctx, const struct rn_dgram *quoted, uint32_t most_b
   rn_quic_mtu_reported(((struct rn_lcore *)ctx)->quic, quoted, most_bytes);
 }
 
+static void on_refused(void *ctx, const struct rn_addr *remote, uint32_t len, bool shortest) {
+  rn_quic_mtu_refused(((struct rn_lcore *)ctx)->quic, remote, len, shortest);
+}
+
 /* The cache of routes then has two entries for each connection. */
 static uint32_t neighbours(const struct rn_config *c) {
   return (uint32_t)rn_double_to(NEIGHBOURS, 2 * c->limits.connections / RN_HOP_PATHS_PER_NEIGHBOUR);
@@ -57,6 +62,7 @@ static int make_link(struct rn_lcore *lc, const struct rn_lcore_shared *shared, 
                                 .port_stats = &lc->stats.port,
                                 .net_stats = &lc->stats.net,
                                 .too_big = on_too_big,
+                                .refused = on_refused,
                                 .too_big_ctx = lc };
   if (lc->steer != NULL) {
     cfg.overhear = rn_lcore_overhear;
@@ -66,7 +72,8 @@ static int make_link(struct rn_lcore *lc, const struct rn_lcore_shared *shared, 
   fill_random(NULL, (uint8_t *)&cfg.seed, sizeof(cfg.seed));
   fill_random(NULL, (uint8_t *)&flow_key, sizeof(flow_key));
   lc->kernel.fd = -1;
-  const bool by_kernel = profile->mode == RN_CONFIG_MODE_SHARED && lc->port->interface[0] != '\0';
+  const bool by_kernel = profile->mode == RN_CONFIG_MODE_SHARED &&
+                         (lc->port->interface[0] != '\0' || lc->port->sockets != NULL);
   if (by_kernel && rn_kernel_open(lc->port->interface, &lc->kernel) != RN_OK) {
     snprintf(why, why_bytes, "the addresses of interface %s cannot be read", lc->port->interface);
     return RN_ERR_SYS;
@@ -231,6 +238,14 @@ static int make_steer(struct rn_lcore *lc, void *rings) {
   return RN_OK;
 }
 
+static int make_local(struct rn_lcore *lc, const struct rn_local_relay *relay) {
+  if (relay->page == NULL)
+    return RN_OK;
+  lc->local = calloc(1, sizeof(*lc->local));
+  return lc->local != NULL ? rn_local_init(lc->local, relay, lc->idx, lc->link, &lc->stats.port)
+                           : RN_ERR_SYS;
+}
+
 int rn_lcore_setup(struct rn_lcore *lc, const struct rn_lcore_shared *shared, uint32_t idx,
                    char *why, size_t why_bytes) {
   const struct rn_topo_view *view = shared->view;
@@ -262,6 +277,8 @@ int rn_lcore_setup(struct rn_lcore *lc, const struct rn_lcore_shared *shared, ui
   err = make_steer(lc, shared->rings);
   if (err == RN_OK)
     err = make_link(lc, shared, why, why_bytes);
+  if (err == RN_OK && (err = make_local(lc, &shared->relay)) != RN_OK)
+    snprintf(why, why_bytes, "the rings to rpcnet-relay: %s", rn_err_text(err));
   if (err == RN_OK)
     err = rn_lcore_settings_init(lc, why, why_bytes);
   if (err == RN_OK && (err = make_quic(lc, shared)) != RN_OK)

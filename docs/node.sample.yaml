@@ -58,10 +58,10 @@ http:
 # The network port through which the node receives and sends packets
 port:
   # Driver that receives and sends the packets. Allowed: af_packet, af_xdp, nic, vhost_user, dpdk,
-  # null.
+  # null, udp.
   # driver: af_packet
-  # Network interface for the drivers af_packet and af_xdp. Allowed: 1 to 15 letters, digits and . _
-  # : -.
+  # Network interface for the drivers af_packet and af_xdp. Driver udp uses only this interface if
+  # it is set, and otherwise all. Allowed: 1 to 15 letters, digits and . _ : -.
   interface: eth0
   # Socket file for driver vhost_user, an absolute path. Allowed: a text of at most 107 bytes.
   # socket: ""
@@ -76,8 +76,9 @@ port:
   # Whether the kernel or this node answers for the port's addresses. Allowed: shared, owned.
   # mode: shared
   # Addresses of the port in owned mode, with the prefix of their link: 192.0.2.7/24,
-  # 2001:db8::7/64. Allowed: a list of at most 8, each an address with the prefix of its link, as in
-  # 192.0.2.7/24.
+  # 2001:db8::7/64. For driver udp: the addresses to listen at, which need no prefix, such as
+  # 127.0.0.1; an empty list stands for all addresses. Allowed: a list of at most 8, each an address
+  # with the prefix of its link, as in 192.0.2.7/24 (driver udp needs no prefix).
   # addresses: []
   # In owned mode, the router for IPv4 destinations off the link. Allowed: an IPv4 address, or none.
   # gateway4: none
@@ -94,10 +95,12 @@ port:
   # listen_port: 8080
   # Number of consecutive UDP ports that the node uses, starting at port.listen_port. A director
   # dials its workers from all of them, to spread calls over lcores. auto: 16 for each lcore of a
-  # director, at most 64; 1 for other nodes. Allowed: a whole number from 1 to 64, or auto.
+  # director, at most 64; 1 for other nodes, and if port.addresses has only loopback addresses.
+  # Allowed: a whole number from 1 to 64, or auto.
   # dial_ports: auto
   # Largest IP packet in bytes; auto: the MTU that the interface reports, or 1500 if the port has no
-  # interface. af_xdp takes at most 3498. Allowed: a whole number from 1280 to 9216, or auto.
+  # interface (driver udp: 9216). af_xdp takes at most 3498. Allowed: a whole number from 1280 to
+  # 9216, or auto.
   # mtu: auto
   # Packets that the driver's receive queue holds, per lcore; a power of two, with driver vhost_user
   # at most 8192. Allowed: a whole number from 64 to 32768.
@@ -112,6 +115,9 @@ port:
   # How frames get from the card to the node with driver af_xdp. Allowed: auto, copy, zero_copy,
   # generic.
   # xdp: auto
+  # In shared mode, whether programs on the node's own machine can call it, at localhost and at the
+  # interface's addresses. Driver udp ignores this key. Allowed: true or false.
+  # local_calls: true
 
 # Threads of the data plane, each with a core, a queue pair and a QUIC endpoint of its own
 lcores:

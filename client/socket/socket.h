@@ -5,6 +5,7 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
+#include "sys/udp.h"
 #include "util/addr.h"
 
 struct rn_socket {
@@ -31,6 +32,3 @@ void rn_socket_follow_host(struct rn_socket *s);
 /* The longest payload that the kernel believes the path to the peer carries. 0: the socket is not
  * connected, or the kernel does not say. */
 uint32_t rn_socket_path_payload(const struct rn_socket *s);
-
-socklen_t rn_socket_to_native(const struct rn_addr *a, bool mapped, struct sockaddr_storage *ss);
-void rn_socket_from_native(const struct sockaddr_storage *ss, bool mapped, struct rn_addr *a);

@@ -5,8 +5,6 @@
 #include "quic/mtu.h"
 
 #include <errno.h>
-#include <netinet/in.h>
-#include <netinet/udp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,30 +14,16 @@
 #include <unistd.h>
 
 #define RX_MSGS       16
-#define RX_MSG_BYTES  65536
 #define RX_DGRAMS_MAX 1024
 #define TX_ARENA      (512u * 1024)
 #define TX_BATCHES    64
-#define GSO_SEGS_MAX  64
-#define GSO_BYTES_MAX 65000u
 #define NS_PER_S      INT64_C(1000000000)
 #define SHARED        0u /* index of the socket that is not connected */
-#define ECN_MASK      3
 #define CROWD_READY   64
 
-/* Datagrams of one size and path; the last may be shorter. */
 struct batch {
-  struct rn_path path;
+  struct rn_sys_udp_batch of;
   const struct rn_socket *socket;
-  uint8_t *data;
-  uint32_t bytes, seg_bytes, segs;
-  uint8_t ecn;
-  bool closed; /* its last datagram was shorter */
-};
-
-union cmsg_room {
-  struct cmsghdr align;
-  uint8_t bytes[3 * CMSG_SPACE(sizeof(int)) + CMSG_SPACE(sizeof(struct timespec))];
 };
 
 /* The sockets of rn_udp_crowd_add. */
@@ -70,9 +54,7 @@ struct rn_udp {
   /* rx */
   uint8_t *rx_bytes;
   struct mmsghdr rx_msgs[RX_MSGS]; /* ready for the next recvmmsg */
-  struct iovec rx_iovs[RX_MSGS];
-  struct sockaddr_storage rx_names[RX_MSGS];
-  union cmsg_room rx_rooms[RX_MSGS];
+  struct rn_sys_udp_room rx_rooms[RX_MSGS];
   struct rn_dgram dgrams[RX_DGRAMS_MAX];
   int64_t stamps_ns[RX_DGRAMS_MAX]; /* when each arrived, by the wall clock; 0: unknown */
   int64_t wall_ahead_ns[2];         /* wall clock minus monotonic clock: now, and the time before */
@@ -83,15 +65,9 @@ struct rn_udp {
 static uint8_t *reserve(void *ctx, size_t cap);
 static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len);
 
-/* Sets up message i for recvmmsg. The kernel changes only the messages that it fills. */
 static void offer(struct rn_udp *u, size_t i) {
-  u->rx_iovs[i] = (struct iovec){ u->rx_bytes + i * RX_MSG_BYTES, RX_MSG_BYTES };
-  u->rx_msgs[i].msg_hdr = (struct msghdr){ .msg_name = &u->rx_names[i],
-                                           .msg_namelen = sizeof(u->rx_names[i]),
-                                           .msg_iov = &u->rx_iovs[i],
-                                           .msg_iovlen = 1,
-                                           .msg_control = u->rx_rooms[i].bytes,
-                                           .msg_controllen = sizeof(u->rx_rooms[i].bytes) };
+  rn_sys_udp_offer(u->rx_bytes + i * RN_SYS_UDP_MSG_BYTES, RN_SYS_UDP_MSG_BYTES, &u->rx_rooms[i],
+                   &u->rx_msgs[i].msg_hdr);
 }
 
 int rn_udp_open(const struct rn_addr *local, struct rn_udp **out) {
@@ -103,7 +79,7 @@ int rn_udp_open(const struct rn_addr *local, struct rn_udp **out) {
   for (size_t i = 0; i < RN_UDP_SOCKETS; i++)
     u->sockets[i].fd = -1;
   u->arena = malloc(TX_ARENA);
-  u->rx_bytes = malloc((size_t)RX_MSGS * RX_MSG_BYTES);
+  u->rx_bytes = malloc((size_t)RX_MSGS * RN_SYS_UDP_MSG_BYTES);
   u->sink = (struct rn_quic_sink){ .reserve = reserve, .commit = commit, .ctx = u };
   if (u->arena == NULL || u->rx_bytes == NULL ||
       rn_socket_open(&u->sockets[SHARED], local) != RN_OK) {
@@ -311,107 +287,48 @@ static uint8_t *reserve(void *ctx, size_t cap) {
   return cap <= TX_ARENA ? u->arena + u->arena_used : NULL;
 }
 
-static bool fits(const struct rn_udp *u, const struct batch *b, const struct rn_path *path,
-                 uint8_t ecn, size_t len) {
-  return u->gso && !b->closed && b->ecn == ecn && len <= b->seg_bytes && b->segs < GSO_SEGS_MAX &&
-         b->bytes + len <= GSO_BYTES_MAX && rn_addr_eq(&b->path.remote, &path->remote) &&
-         b->path.local.port == path->local.port;
-}
-
 static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len) {
   struct rn_udp *u = ctx;
   if (len == 0)
     return;
   struct batch *last = u->batch_count > 0 ? &u->batches[u->batch_count - 1] : NULL;
-  if (last != NULL && fits(u, last, path, ecn, len)) {
-    last->closed = len < last->seg_bytes;
-    last->bytes += (uint32_t)len;
-    last->segs++;
-  } else {
+  if (last == NULL || !u->gso || !rn_sys_udp_join(&last->of, path, ecn, (uint32_t)len))
     u->batches[u->batch_count++] =
-        (struct batch){ .path = *path,
-                        .socket = socket_to_send_from(u, path->local.port),
-                        .data = u->arena + u->arena_used,
-                        .bytes = (uint32_t)len,
-                        .seg_bytes = (uint32_t)len,
-                        .segs = 1,
-                        .ecn = ecn };
-  }
+        (struct batch){ .of = rn_sys_udp_batch(path, ecn, u->arena + u->arena_used, (uint32_t)len),
+                        .socket = socket_to_send_from(u, path->local.port) };
   u->arena_used += (uint32_t)len;
 }
 
-static void put_cmsg(struct msghdr *m, struct cmsghdr **at, int level, int type, const void *data,
-                     size_t len) {
-  *at = *at == NULL ? CMSG_FIRSTHDR(m) : CMSG_NXTHDR(m, *at);
-  (*at)->cmsg_level = level;
-  (*at)->cmsg_type = type;
-  (*at)->cmsg_len = CMSG_LEN(len);
-  memcpy(CMSG_DATA(*at), data, len);
-}
-
-static void fill_msg(const struct batch *b, struct mmsghdr *mm, struct iovec *iov,
-                     struct sockaddr_storage *ss, union cmsg_room *room) {
-  memset(mm, 0, sizeof(*mm));
-  memset(room, 0, sizeof(*room));
-  struct msghdr *m = &mm->msg_hdr;
-  *iov = (struct iovec){ .iov_base = b->data, .iov_len = b->bytes };
-  m->msg_iov = iov;
-  m->msg_iovlen = 1;
-  if (b->socket->peer.family == 0) {
-    m->msg_namelen = rn_socket_to_native(&b->path.remote, b->socket->mapped, ss);
-    m->msg_name = ss;
-  }
-  m->msg_control = room->bytes;
-  m->msg_controllen = sizeof(room->bytes);
-  struct cmsghdr *at = NULL;
-  size_t used = 0;
-  if (b->segs > 1) {
-    uint16_t seg = (uint16_t)b->seg_bytes;
-    put_cmsg(m, &at, SOL_UDP, UDP_SEGMENT, &seg, sizeof(seg));
-    used += CMSG_SPACE(sizeof(seg));
-  }
-  if (b->ecn != 0) {
-    int tos = b->ecn;
-    bool v6 = b->path.remote.family == 6;
-    put_cmsg(m, &at, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_TCLASS : IP_TOS, &tos, sizeof(tos));
-    used += CMSG_SPACE(sizeof(tos));
-  }
-  m->msg_controllen = used;
-  if (used == 0)
-    m->msg_control = NULL;
+static void fill_msg(const struct batch *b, struct mmsghdr *mm, struct rn_sys_udp_room *room) {
+  const unsigned int how = (b->socket->peer.family == 0 ? RN_SYS_UDP_TO : 0u) |
+                           (b->socket->mapped ? RN_SYS_UDP_MAPPED : 0u);
+  rn_sys_udp_message(&b->of, how, room, &mm->msg_hdr);
 }
 
 /* The kernel has refused a batch as a whole. Its first datagram may be a probe that is too large
  * for the interface. Or a connected socket has reported an ICMP error of an earlier datagram. What
  * the kernel refuses again is lost, as on any network: QUIC sends it again. */
 static void send_one_by_one(struct rn_udp *u, const struct batch *b) {
-  struct batch one = *b;
-  one.segs = 1;
-  for (uint32_t at = 0; at < b->bytes; at += b->seg_bytes) {
+  for (uint32_t i = 0; i < b->of.segs; i++) {
+    const struct batch one = { .of = rn_sys_udp_single(&b->of, i), .socket = b->socket };
     struct mmsghdr msg;
-    struct iovec iov;
-    struct sockaddr_storage name;
-    union cmsg_room room;
-    one.data = b->data + at;
-    one.bytes = b->bytes - at < b->seg_bytes ? b->bytes - at : b->seg_bytes;
-    fill_msg(&one, &msg, &iov, &name, &room);
+    struct rn_sys_udp_room room;
+    fill_msg(&one, &msg, &room);
     u->stats.tx_calls++;
     if (sendmmsg(b->socket->fd, &msg, 1, 0) == 1)
       continue;
     u->stats.tx_errors++;
     if (errno == EMSGSIZE && u->quic != NULL && !tell_path_mtu(u, b->socket, EMSGSIZE))
-      rn_quic_mtu_refused(u->quic, &b->path.remote, one.bytes, false);
+      rn_quic_mtu_refused(u->quic, &b->of.path.remote, one.of.bytes, false);
   }
 }
 
 void rn_udp_flush(struct rn_udp *u) {
   struct mmsghdr msgs[TX_BATCHES];
-  struct iovec iovs[TX_BATCHES];
-  struct sockaddr_storage names[TX_BATCHES];
-  union cmsg_room rooms[TX_BATCHES];
+  struct rn_sys_udp_room rooms[TX_BATCHES];
   for (uint32_t i = 0; i < u->batch_count; i++) {
-    fill_msg(&u->batches[i], &msgs[i], &iovs[i], &names[i], &rooms[i]);
-    u->stats.tx_datagrams += u->batches[i].segs;
+    fill_msg(&u->batches[i], &msgs[i], &rooms[i]);
+    u->stats.tx_datagrams += u->batches[i].of.segs;
   }
   for (uint32_t done = 0, end = 0; done < u->batch_count;) {
     const struct batch *b = &u->batches[done];
@@ -437,43 +354,23 @@ void rn_udp_flush(struct rn_udp *u) {
 
 /* ---- receiving ---- */
 
-static void read_cmsgs(struct msghdr *m, uint32_t *seg_bytes, uint8_t *ecn, int64_t *stamp_ns) {
-  for (struct cmsghdr *c = CMSG_FIRSTHDR(m); c != NULL; c = CMSG_NXTHDR(m, c)) {
-    if (c->cmsg_level == SOL_UDP && c->cmsg_type == UDP_GRO) {
-      int seg;
-      memcpy(&seg, CMSG_DATA(c), sizeof(seg));
-      *seg_bytes = (uint32_t)seg;
-    } else if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_TOS) {
-      *ecn = *CMSG_DATA(c) & ECN_MASK;
-    } else if (c->cmsg_level == IPPROTO_IPV6 && c->cmsg_type == IPV6_TCLASS) {
-      int tc;
-      memcpy(&tc, CMSG_DATA(c), sizeof(tc));
-      *ecn = (uint8_t)(tc & ECN_MASK);
-    } else if (c->cmsg_level == SOL_SOCKET && c->cmsg_type == SCM_TIMESTAMPNS) {
-      struct timespec ts;
-      memcpy(&ts, CMSG_DATA(c), sizeof(ts));
-      *stamp_ns = ts.tv_sec * NS_PER_S + ts.tv_nsec;
-    }
-  }
-}
-
 /* Splits what GRO has joined into datagrams. Returns the new number of datagrams. */
 static size_t split(struct rn_udp *u, const struct rn_socket *s, struct mmsghdr *mm, size_t n) {
   struct msghdr *m = &mm->msg_hdr;
-  uint32_t left = mm->msg_len, seg = left;
-  int64_t stamp_ns = 0;
-  struct rn_dgram d = { .data = m->msg_iov->iov_base, .path.local = s->local };
+  uint32_t left = mm->msg_len;
+  const struct rn_sys_udp_notes notes = rn_sys_udp_notes(m, left);
+  const uint32_t seg = notes.seg_bytes;
+  struct rn_dgram d = { .data = m->msg_iov->iov_base, .ecn = notes.ecn, .path.local = s->local };
   rn_socket_from_native(m->msg_name, s->mapped, &d.path.remote);
   if (d.path.local.family == 0)
     d.path.local.family = d.path.remote.family;
-  read_cmsgs(m, &seg, &d.ecn, &stamp_ns);
   if (seg == 0 || (m->msg_flags & MSG_TRUNC) != 0) {
     u->stats.rx_truncated++;
     return n;
   }
   while (left > 0 && n < RX_DGRAMS_MAX) {
     d.len = left < seg ? left : seg;
-    u->stamps_ns[n] = stamp_ns;
+    u->stamps_ns[n] = notes.stamp_ns;
     u->dgrams[n++] = d;
     d.data += d.len;
     left -= d.len;

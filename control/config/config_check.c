@@ -183,7 +183,7 @@ static void check_driver_key(struct rn_config_load *l, enum rn_config_key_id id,
   const char *word = rn_config_choice_word(RN_CONFIG_SET_DRIVER, driver);
   char text[200], path[64], owners[64];
   snprintf(text, sizeof(text), "required by port.driver %s and not given", word);
-  clash(l, own == id && !set, id, RN_CONFIG_port_driver, text);
+  clash(l, own == id && !set && driver != RN_CONFIG_DRIVER_udp, id, RN_CONFIG_port_driver, text);
   snprintf(text, sizeof(text), "a key of port.driver %s; %s has %s", owners_of(names, owners), word,
            own != RN_CONFIG_KEY_COUNT ? key_path(own, path) : "no such key");
   clash(l, own != names && set, id, RN_CONFIG_port_driver, text);
@@ -224,11 +224,20 @@ static void check_driver(struct rn_config_load *l) {
 
 static void check_port(struct rn_config_load *l) {
   const struct rn_config_port *p = &l->cfg.port;
+  const bool udp = p->driver == RN_CONFIG_DRIVER_udp;
   check_driver(l);
-  clash(l, p->mode == RN_CONFIG_MODE_OWNED && p->addresses_count == 0, RN_CONFIG_port_addresses,
-        RN_CONFIG_port_mode, "required by port.mode owned: at least one address");
-  clash(l, p->mode == RN_CONFIG_MODE_SHARED && p->addresses_count > 0, RN_CONFIG_port_addresses,
-        RN_CONFIG_port_mode,
+  clash(l, udp && p->mode == RN_CONFIG_MODE_OWNED, RN_CONFIG_port_mode, RN_CONFIG_port_driver,
+        "port.driver udp uses the kernel's addresses; allowed: shared");
+  clash(l, udp && p->bpf == RN_CONFIG_BPF_REQUIRED, RN_CONFIG_port_bpf, RN_CONFIG_port_driver,
+        "port.driver udp attaches no program; allowed: auto, off");
+  clash(l, udp && p->service_addresses_count > 0, RN_CONFIG_port_service_addresses,
+        RN_CONFIG_port_driver,
+        "port.driver udp serves all addresses of the machine, or those of port.addresses");
+  clash(l, !udp && p->mode == RN_CONFIG_MODE_OWNED && p->addresses_count == 0,
+        RN_CONFIG_port_addresses, RN_CONFIG_port_mode,
+        "required by port.mode owned: at least one address");
+  clash(l, !udp && p->mode == RN_CONFIG_MODE_SHARED && p->addresses_count > 0,
+        RN_CONFIG_port_addresses, RN_CONFIG_port_mode,
         "needs port.mode: owned; in port.mode shared the node has the interface's own addresses");
   unique(l, RN_CONFIG_port_addresses, sizeof(struct rn_addr));
   check_gateway(l, &p->gateway4, RN_CONFIG_port_gateway4);
@@ -252,14 +261,22 @@ static void check_lcores(struct rn_config_load *l) {
   clash(l, p->driver == RN_CONFIG_DRIVER_vhost_user && p->rx_descriptors > VHOST_DESCRIPTORS_MAX,
         RN_CONFIG_port_rx_descriptors, RN_CONFIG_port_driver,
         "too many for driver vhost_user; allowed: 8192 or less");
-  clash(l, received + p->tx_descriptors > m->packet_buffers, RN_CONFIG_memory_packet_buffers,
-        RN_CONFIG_port_rx_descriptors,
+  clash(l, p->driver != RN_CONFIG_DRIVER_udp && received + p->tx_descriptors > m->packet_buffers,
+        RN_CONFIG_memory_packet_buffers, RN_CONFIG_port_rx_descriptors,
         "fewer than port.rx_descriptors and port.tx_descriptors together");
   clash(l,
         m->packet_memory != 0 &&
             (uint64_t)c->count * m->packet_buffers * BUFFER_BYTES_MIN > m->packet_memory,
         RN_CONFIG_memory_packet_memory, RN_CONFIG_memory_packet_buffers,
         "too small for memory.packet_buffers of 2304 bytes for each lcore");
+}
+
+/* The peers of such a node are on its machine, and probably want the next ports. */
+static bool is_on_loopback(const struct rn_config_port *p) {
+  bool all = p->addresses_count > 0;
+  for (uint32_t i = 0; i < p->addresses_count; i++)
+    all &= rn_addr_is_loopback(&p->addresses[i].addr);
+  return all;
 }
 
 /* Must come after check_lcores, which sets the number of lcores. */
@@ -270,7 +287,9 @@ static void check_dial_ports(struct rn_config_load *l) {
         "more ports than there are from port.listen_port to 65535");
   if (p->dial_ports != 0)
     return;
-  p->dial_ports = l->cfg.director.enabled ? DIAL_PORTS_PER_LCORE * l->cfg.lcores.count : 1;
+  p->dial_ports = l->cfg.director.enabled && !is_on_loopback(p)
+                      ? DIAL_PORTS_PER_LCORE * l->cfg.lcores.count
+                      : 1;
   if (p->dial_ports > DIAL_PORTS_MAX)
     p->dial_ports = DIAL_PORTS_MAX;
   if (p->dial_ports > room)

@@ -1,4 +1,4 @@
-/* control/config/config_port.c: checks port.routes and port.service_addresses. */
+/* control/config/config_port.c: checks port.addresses, port.routes and port.service_addresses. */
 #include <stdio.h>
 
 #include "config/routes.h"
@@ -47,8 +47,30 @@ static void check_port_services(struct rn_config_load *l) {
   }
 }
 
+static void check_port_addresses(struct rn_config_load *l) {
+  struct rn_config_port *p = &l->cfg.port;
+  const bool any =
+      p->driver == RN_CONFIG_DRIVER_udp || l->given[RN_CONFIG_port_driver].seen == RN_CONFIG_BAD;
+  char path[64];
+  for (uint32_t i = 0; i < p->addresses_count; i++) {
+    struct rn_config_prefix *a = &p->addresses[i];
+    const char *wrong = rn_addr_is_loopback(&a->addr)
+                            ? "a loopback address, which needs port.driver: udp"
+                        : a->prefix_bits == 0 ? "the prefix of the link is missing, as in /24"
+                                              : NULL;
+    snprintf(path, sizeof(path), "port.addresses[%u]", i);
+    if (wrong != NULL && !any)
+      rn_config_report(l->errs, RN_CONFIG_VALUE, l->given[RN_CONFIG_port_addresses].at, path, "%s",
+                       wrong);
+    if (a->prefix_bits == 0)
+      a->prefix_bits = a->addr.family == 4 ? 32 : 128;
+  }
+}
+
 void rn_config_check_port_lists(struct rn_config_load *l) {
   const struct rn_config_port *p = &l->cfg.port;
+  if (l->given[RN_CONFIG_port_addresses].seen == RN_CONFIG_GIVEN)
+    check_port_addresses(l);
   if (p->routes_count > 0 && l->given[RN_CONFIG_port_addresses].seen != RN_CONFIG_BAD &&
       fits_mode(l, RN_CONFIG_port_routes, "port.routes", RN_CONFIG_MODE_OWNED,
                 "has no meaning in shared mode, in which the kernel chooses the route"))

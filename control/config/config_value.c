@@ -99,8 +99,7 @@ static const char *parse_unicast(const char *text, size_t len, bool *bracket, st
   return wrong;
 }
 
-static const char *parse_addr(const char *text, size_t len, struct rn_addr *out) {
-  static const uint8_t loopback6[16] = { [15] = 1 };
+static const char *parse_addr(const char *text, size_t len, bool may_loop, struct rn_addr *out) {
   struct rn_addr a;
   bool bracket;
   const char *wrong = parse_unicast(text, len, &bracket, &a);
@@ -108,7 +107,7 @@ static const char *parse_addr(const char *text, size_t len, struct rn_addr *out)
     return wrong;
   if (a.port != 0 || bracket)
     return "an address without a port is wanted";
-  if (a.family == 4 ? a.ip[0] == 127 : memcmp(a.ip, loopback6, sizeof(loopback6)) == 0)
+  if (!may_loop && rn_addr_is_loopback(&a))
     return "a loopback address";
   *out = a;
   return NULL;
@@ -153,19 +152,24 @@ static const char *parse_identity(const struct rn_config_key *k, const char *tex
   return wrong != NULL && digits ? "not 64 hexadecimal digits" : wrong;
 }
 
-static const char *parse_prefix(const char *text, size_t len, struct rn_config_prefix *out) {
+/* What port.addresses may hold depends on the driver, so config_port.c checks that. Until then, a
+ * bare address has 0 bits. */
+static const char *parse_prefix(const struct rn_config_key *k, const char *text, size_t len,
+                                struct rn_config_prefix *out) {
   const char *slash = memchr(text, '/', len);
-  if (slash == NULL)
+  const bool of_port = k == &rn_config_keys[RN_CONFIG_port_addresses];
+  if (slash == NULL && !of_port)
     return "the prefix of the link is missing, as in /24";
   struct rn_config_prefix p = { 0 };
-  const char *wrong = parse_addr(text, (size_t)(slash - text), &p.addr);
+  const char *wrong =
+      parse_addr(text, slash != NULL ? (size_t)(slash - text) : len, of_port, &p.addr);
   if (wrong != NULL)
     return wrong;
   const struct rn_config_key bits = { .type = RN_CONFIG_UINT,
                                       .min = 1,
                                       .max = p.addr.family == 4 ? 32 : 128 };
-  uint64_t n;
-  if (parse_number(&bits, slash + 1, (size_t)(text + len - slash - 1), &n) != NULL)
+  uint64_t n = 0;
+  if (slash != NULL && parse_number(&bits, slash + 1, (size_t)(text + len - slash - 1), &n) != NULL)
     return p.addr.family == 4 ? "the prefix is not 1 to 32" : "the prefix is not 1 to 128";
   p.prefix_bits = (uint32_t)n;
   *out = p;
@@ -176,7 +180,7 @@ static const char *parse_prefix(const char *text, size_t len, struct rn_config_p
 static const char *parse_addr_key(const struct rn_config_key *k, const char *text, size_t len,
                                   void *out) {
   struct rn_addr a = { 0 };
-  const char *wrong = is(text, len, k->word) ? NULL : parse_addr(text, len, &a);
+  const char *wrong = is(text, len, k->word) ? NULL : parse_addr(text, len, false, &a);
   if (wrong == NULL && a.family != 0 && a.family != k->of)
     wrong = k->of == 4 ? "not an IPv4 address" : "not an IPv6 address";
   if (wrong == NULL)
@@ -229,7 +233,7 @@ const char *rn_config_value_parse(const struct rn_config_key *k, const char *tex
   case RN_CONFIG_ADDR:
     return parse_addr_key(k, text, len, out);
   case RN_CONFIG_PREFIX:
-    return parse_prefix(text, len, out);
+    return parse_prefix(k, text, len, out);
   case RN_CONFIG_ENDPOINT:
     return parse_endpoint(text, len, out);
   case RN_CONFIG_TARGET:
@@ -404,7 +408,8 @@ static void put_one(struct writer *w, const struct rn_config_key *k) {
     put(w, "an IPv%u address, or %s", k->of, k->word);
     break;
   case RN_CONFIG_PREFIX:
-    put(w, "an address with the prefix of its link, as in 192.0.2.7/24");
+    put(w,
+        "an address with the prefix of its link, as in 192.0.2.7/24 (driver udp needs no prefix)");
     break;
   case RN_CONFIG_ENDPOINT:
     put(w, "an address and a port, as in 192.0.2.7:8080 or [2001:db8::7]:8080");

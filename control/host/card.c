@@ -128,7 +128,9 @@ void rn_card_find(struct rn_host *h) {
   } else if (port->driver == RN_CONFIG_DRIVER_nic) {
     find_tap(h, port->device);
   } else if (rn_config_driver_has_interface(port->driver)) {
-    h->card.kind = RN_CARD_INTERFACE;
+    h->card.kind = port->driver == RN_CONFIG_DRIVER_udp ? RN_CARD_SOCKETS : RN_CARD_INTERFACE;
+    if (h->card.kind == RN_CARD_SOCKETS && port->interface[0] == '\0')
+      return;
     if (!find_interface(h, port->interface))
       miss(&h->card, "there is no network interface %s", port->interface);
     else if (h->card.pci[0] != '\0')
@@ -137,7 +139,7 @@ void rn_card_find(struct rn_host *h) {
 }
 
 const char *rn_card_name(const struct rn_card *c) {
-  if (c->kind != RN_CARD_INTERFACE && c->pci[0] != '\0')
+  if (c->kind != RN_CARD_INTERFACE && c->kind != RN_CARD_SOCKETS && c->pci[0] != '\0')
     return c->pci;
   return c->interface[0] != '\0' ? c->interface : "machine";
 }

@@ -12,6 +12,7 @@ enum rn_card_kind {
   RN_CARD_VFIO,      /* nic: a card that has to be taken from the kernel */
   RN_CARD_MLX5,      /* nic: a card that DPDK and the kernel use together */
   RN_CARD_TAP,       /* nic: net_tap, which stands in for a card in tests */
+  RN_CARD_SOCKETS,   /* udp: the kernel's sockets, perhaps bound to an interface */
 };
 
 /* Texts are empty where there is no such thing. */

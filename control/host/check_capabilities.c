@@ -26,7 +26,8 @@ static uint64_t for_driver(const struct rn_host *h) {
 
 /* In mode shared, rpcnetd binds the node's UDP port. */
 static uint64_t for_udp_port(const struct rn_host *h) {
-  const bool binds = h->cfg->port.mode == RN_CONFIG_MODE_SHARED && h->card.interface[0] != '\0';
+  const bool binds = h->card.kind == RN_CARD_SOCKETS ||
+                     (h->cfg->port.mode == RN_CONFIG_MODE_SHARED && h->card.interface[0] != '\0');
   const int64_t first_free = rn_host_number(h, "/proc/sys/net/ipv4/ip_unprivileged_port_start");
   return binds && h->cfg->port.listen_port < first_free ? BIT(CAP_NET_BIND_SERVICE) : 0;
 }

@@ -69,8 +69,7 @@ static void check_interface(const struct rn_host *h, struct rn_finding *f) {
     rn_found(f, RN_CHECK_BROKEN,
              "%s is the loopback interface, on which the kernel does not take the node's frames",
              name);
-    rn_wanted(f, "an Ethernet interface. For clients on this machine: one end of a veth pair, with "
-                 "the node in a network namespace or container");
+    rn_wanted(f, "port.driver: udp; or an Ethernet interface, such as a card or a veth");
     rn_command(f, "ip -brief link");
   } else if (it.type != ARPHRD_ETHER) {
     rn_found(f, RN_CHECK_BROKEN, "%s is a %s device, which carries no Ethernet frames", name,
@@ -78,8 +77,8 @@ static void check_interface(const struct rn_host *h, struct rn_finding *f) {
              : it.kind[0] != '\0'              ? it.kind
                                                : "special");
     rn_wanted(f,
-              "an Ethernet interface: a card, a tap device, or a veth into a container, to which "
-              "the machine routes from %s",
+              "port.driver: udp; or an Ethernet interface: a card, a tap device, or a veth into a "
+              "container, to which the machine routes from %s",
               name);
     rn_command(f, "ip -details link show dev %s", name);
   } else if (it.is_l3s) {
@@ -105,6 +104,9 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
                                                               : "ip link");
   } else if (c->kind == RN_CARD_INTERFACE) {
     check_interface(h, f);
+  } else if (c->kind == RN_CARD_SOCKETS) {
+    rn_found(f, RN_CHECK_FINE, "the kernel's UDP sockets, on %s",
+             c->interface[0] != '\0' ? c->interface : "all interfaces");
   } else if (c->kind != RN_CARD_TAP) {
     check_card(h, f);
   } else if (h->cfg->port.mode == RN_CONFIG_MODE_SHARED && c->interface[0] == '\0') {

@@ -29,7 +29,8 @@ static bool check_slot(const struct rn_host *h, int64_t wire_mbit, struct rn_fin
 }
 
 static bool applies(const struct rn_host *h) {
-  return h->card.kind == RN_CARD_INTERFACE || rn_check_is_card(h);
+  return h->card.kind == RN_CARD_INTERFACE || rn_check_is_card(h) ||
+         (h->card.kind == RN_CARD_SOCKETS && h->card.interface[0] != '\0');
 }
 
 static void check(const struct rn_host *h, struct rn_finding *f) {

@@ -96,8 +96,10 @@ static void rn_node_settle_ready(struct rn_node *n) {
 static void health_serving(struct rn_node *n) {
   char place[RN_CONFIG_PLACE_BYTES];
   rn_config_port_place(&n->cfg->port, place);
+  const char *nowhere =
+      n->cfg->port.driver == RN_CONFIG_DRIVER_udp ? "this machine" : "no interface";
   rn_info("serving on UDP port %u of %s with %u lcores, MTU %u, %s certificate of %s",
-          n->cfg->port.listen_port, place[0] != '\0' ? place : "no interface", n->topo.lcore_count,
+          n->cfg->port.listen_port, place[0] != '\0' ? place : nowhere, n->topo.lcore_count,
           n->lcores[0].mtu, rn_keys_type(n->certs.keys), rn_keys_subject(n->certs.keys));
   /* Only the first start waits for the port: an upgrade would be taken back. */
   n->owes_ready = !may_say_ready(n) && (n->owes_ready || (!n->adopted && n->starts <= 1));

@@ -13,6 +13,8 @@
 #include "control/monitor/health.h"
 #include "control/node/usage.h"
 #include "sys/clock.h"
+#include "sys/udp.h"
+#include "topo/relay.h"
 #include "topo/old_metrics.h"
 #include "util/text.h"
 #include "util/addr.h"
@@ -115,6 +117,27 @@ static void add_dataplane(yyjson_mut_doc *doc, yyjson_mut_val *result, const str
     add_lcore(doc, lcores, n, i);
 }
 
+/* Where programs in the node's network namespace can call it, if they can. */
+static void add_local(yyjson_mut_doc *doc, yyjson_mut_val *port, const struct rn_node *n) {
+  const struct rn_config_port *p = &n->cfg->port;
+  const struct rn_addr localhost = { .family = 4,
+                                     .ip = { 127, 0, 0, 1 },
+                                     .port = (uint16_t)p->listen_port };
+  uint64_t reach = n->lcores[0].stats.port.local;
+  if (p->driver == RN_CONFIG_DRIVER_udp)
+    reach = p->addresses_count == 0 && p->interface[0] == '\0' ? RN_RELAY_LOCALHOST
+                                                               : RN_RELAY_INTERFACE;
+  for (uint32_t i = 0; i < p->addresses_count; i++) {
+    if (rn_addr_same_ip(&p->addresses[i].addr, &localhost))
+      reach = RN_RELAY_LOCALHOST;
+  }
+  const struct rn_addr *at = reach == RN_RELAY_LOCALHOST ? &localhost : &n->lcores[0].addr;
+  if (reach == RN_RELAY_NOWHERE || at->family == 0)
+    return;
+  rn_status_add_addr(doc, port, "local_addr", at);
+  yyjson_mut_obj_add_uint(doc, port, "netns", rn_sys_socket_netns(RN_PARENT_FD_CHANNEL));
+}
+
 static void add_port(yyjson_mut_doc *doc, yyjson_mut_val *result, const struct rn_node *n) {
   static const char *const states[] = { "not open", "up", "down", "waiting for the vhost-user peer",
                                         "lost" };
@@ -132,6 +155,7 @@ static void add_port(yyjson_mut_doc *doc, yyjson_mut_val *result, const struct r
   yyjson_mut_obj_add_uint(doc, o, "mtu",
                           now_mtu != 0 && now_mtu < n->lcores[0].mtu ? now_mtu : n->lcores[0].mtu);
   yyjson_mut_obj_add_bool(doc, o, "bpf", n->bpf_attached);
+  add_local(doc, o, n);
   if (state == RN_PORT_UP && n->lcores[0].stats.port.speed != 0)
     yyjson_mut_obj_add_uint(doc, o, "mbit_per_s", n->lcores[0].stats.port.speed);
   if (p->driver == RN_CONFIG_DRIVER_af_xdp)

@@ -142,7 +142,8 @@ static void walk_programs(struct walk *w, const char *set, struct rn_programs *a
   } each[] = { { "rpcnetd", &all->rpcnetd },
                { "control", &all->control },
                { "dataplane", &all->dataplane },
-               { "resolve", &all->resolve } };
+               { "resolve", &all->resolve },
+               { "relay", &all->relay } };
   for (size_t i = 0; i < sizeof(each) / sizeof(each[0]); i++) {
     walk_text(at(w, "%s.%s", set, each[i].name), each[i].of->path, sizeof(each[i].of->path));
     walk_fd(at(w, "fd.%s.%s", set, each[i].name), &each[i].of->fd);
@@ -203,6 +204,11 @@ static void walk_port(struct walk *w, struct rn_port_attach *a) {
   walk_u64(at(w, "port.udp_ports"), &a->udp_ports);
   for (uint32_t i = 0; i < 2 * RN_PORT_GUARDS_MAX; i++)
     walk_fd(at(w, "fd.guard.%u.%u", i / 2, i % 2), &a->guard_fds[i / 2][i % 2]);
+  a->sockets.count =
+      (uint32_t)number(at(w, "socket.count"), a->sockets.count, (uint64_t)RN_UDP_SOCKETS_MAX);
+  walk_u32(at(w, "socket.addrs"), &a->sockets.addrs);
+  for (uint32_t i = 0; i < a->sockets.count; i++)
+    walk_needed_fd(at(w, "fd.socket.%u", i), &a->sockets.fds[i]);
   if (g->has_xdp)
     walk_bpf(w, a);
 }
@@ -230,6 +236,16 @@ static void walk_dataplane(struct walk *w, struct rn_parent *p) {
   p->parcel_count = (uint32_t)number(at(w, "parcel.count"), p->parcel_count, RN_PARENT_PARCEL_FDS);
   for (uint32_t i = 0; i < p->parcel_count; i++)
     walk_needed_fd(at(w, "fd.parcel.%u", i), &p->parcel_fds[i]);
+}
+
+static void walk_relay(struct walk *w, struct rn_parent_relay *r) {
+  r->child.pid = (pid_t)number(at(w, "relay.pid"), (uint64_t)r->child.pid, INT32_MAX);
+  if (r->child.pid != 0)
+    walk_needed_fd(at(w, "fd.relay"), &r->child.pidfd);
+  walk_fd(at(w, "fd.relay.memory"), &r->memory_fd);
+  walk_fd(at(w, "fd.relay.bell"), &r->bell_fd);
+  for (uint32_t i = 0; i < 2; i++)
+    walk_fd(at(w, "fd.relay.loopback.%u", i), &r->loopback_fds[i]);
 }
 
 static void walk_upgrade(struct walk *w, struct rn_upgrade *u) {
@@ -263,6 +279,7 @@ static void walk_state(struct walk *w, struct rn_parent *p) {
   walk_user(w, "control", &p->users.control);
   walk_user(w, "dataplane", &p->users.dataplane);
   walk_user(w, "resolve", &p->users.resolve);
+  walk_user(w, "relay", &p->users.relay);
   walk_u32(at(w, "apps.gid"), &p->users.apps_gid);
   p->plugins.count =
       (uint32_t)number(at(w, "plugin.count"), p->plugins.count, RN_CONFIG_PLUGINS_MAX);
@@ -272,6 +289,7 @@ static void walk_state(struct walk *w, struct rn_parent *p) {
   walk_certs(w, &p->certs);
   walk_port(w, &p->port);
   walk_dataplane(w, p);
+  walk_relay(w, &p->relay);
   walk_upgrade(w, &p->upgrade);
 }
 

@@ -23,10 +23,11 @@ void rn_parent_init(struct rn_parent *p, const char *config_name) {
   p->signal_fd = p->admin_fd = p->apps_fd = p->http_fd = p->dp_apps = -1;
   p->blocks_fd = p->blocks_reader_fd = p->dp_keeper = -1;
   p->programs.rpcnetd.fd = p->programs.control.fd = -1;
-  p->programs.dataplane.fd = p->programs.resolve.fd = -1;
+  p->programs.dataplane.fd = p->programs.resolve.fd = p->programs.relay.fd = -1;
   rn_child_init(&p->control, "rpcnet-control");
   rn_child_init(&p->dataplane, "rpcnet-dataplane");
   rn_child_init(&p->resolve, "rpcnet-resolve");
+  rn_parent_relay_init(&p->relay);
   rn_port_attach_init(&p->port);
   rn_cert_files_init(&p->certs);
 }
@@ -123,7 +124,8 @@ static uint32_t replaced_now(const struct rn_parent *p) {
   const struct rn_program_file next = rn_program_file_of(&all->dataplane);
   uint32_t replaced = 0;
   if (rn_program_replaced(&all->rpcnetd) || rn_program_replaced(&all->control) ||
-      rn_program_replaced(&all->dataplane) || rn_program_replaced(&all->resolve))
+      rn_program_replaced(&all->dataplane) || rn_program_replaced(&all->resolve) ||
+      rn_program_replaced(&all->relay))
     replaced |= RN_PARENT_REPLACED_FILES;
   if ((rn_child_running(&p->dataplane) && memcmp(&next, &p->dp_file, sizeof(next)) != 0) ||
       rn_bpf_is_old(&p->port.bpf))
@@ -240,11 +242,12 @@ static uint32_t fds_before_plugins(const struct rn_parent *p) {
 }
 
 /* Starts the data plane with the descriptors of START and, after them, its end of a new channel,
- * the block list, the XDP program's maps, the plugins and its end of a new p->dp_keeper. p->dp_apps
- * is the other end of that channel. Each data plane has its own channel, so that messages that were
- * on their way to the previous one are gone. */
+ * the block list, the XDP program's maps, the plugins, its end of a new p->dp_keeper, and the
+ * port's sockets or else the relay's memory and doorbell. p->dp_apps is the other end of that
+ * channel. Each data plane has its own channel, so that messages that were on their way to the
+ * previous one are gone. */
 static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *pid, int *pidfd) {
-  int fds[7 + RN_TOPO_LCORES_MAX + RN_CONFIG_PLUGINS_MAX], pair[2], keeper[2];
+  int fds[7 + RN_TOPO_LCORES_MAX + RN_CONFIG_PLUGINS_MAX + RN_UDP_SOCKETS_MAX], pair[2], keeper[2];
   if (rn_sys_channel(keeper) != RN_OK)
     return RN_ERR_SYS;
   p->dp_keeper = keeper[1];
@@ -263,6 +266,12 @@ static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *p
   for (uint32_t i = 0; i < p->plugins.count; i++)
     fds[s->fd_count++] = p->plugins.fds[i];
   fds[s->fd_count++] = keeper[0];
+  for (uint32_t i = 0; i < p->port.sockets.count; i++)
+    fds[s->fd_count++] = p->port.sockets.fds[i];
+  if (p->relay.memory_fd >= 0) {
+    fds[s->fd_count++] = p->relay.memory_fd;
+    fds[s->fd_count++] = p->relay.bell_fd;
+  }
   int err = rn_sys_spawn(s, pid, pidfd);
   close(keeper[0]);
   close(pair[0]);
@@ -289,19 +298,30 @@ static void grant_words(const struct rn_port_grant *g, const char *out[GRANT_WOR
 }
 
 int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
-  char mandate[RN_MANDATE_TEXT_BYTES], plugins[40], keeper[24];
+  char mandate[RN_MANDATE_TEXT_BYTES], plugins[40], keeper[24], sockets[48];
   const int last_keeper = p->dp_keeper;
   struct rn_mandate m = rn_parent_mandate(&p->cfg, p->users.dataplane);
-  rn_port_attach_follow(&p->port, &p->cfg.port);
+  rn_port_attach_follow(&p->port, &p->cfg);
+  const enum rn_relay_reach reach = rn_parent_relay_prepare(p);
   m.udp_ports &= p->port.udp_ports;
   rn_mandate_text(&m, mandate);
   snprintf(plugins, sizeof(plugins), "--plugins=%u:%u", RN_TOPO_FD_REGION + fds_before_plugins(p),
            p->plugins.count);
-  snprintf(keeper, sizeof(keeper), "--keeper=%u",
-           RN_TOPO_FD_REGION + fds_before_plugins(p) + p->plugins.count);
-  const char *argv[5 + GRANT_WORDS + 1] = { "rpcnet-dataplane", "--mandate", mandate, plugins,
+  const uint32_t keeper_fd = RN_TOPO_FD_REGION + fds_before_plugins(p) + p->plugins.count;
+  const struct rn_udp_sockets *udp = &p->port.sockets;
+  snprintf(keeper, sizeof(keeper), "--keeper=%u", keeper_fd);
+  const char *argv[6 + GRANT_WORDS + 1] = { "rpcnet-dataplane", "--mandate", mandate, plugins,
                                             keeper };
-  grant_words(&p->port.grant, argv + 5);
+  size_t argc = 5;
+  if (udp->count > 0 && udp->addrs > 0) {
+    snprintf(sockets, sizeof(sockets), "--sockets=%u:%u:%u", keeper_fd + 1, udp->count / udp->addrs,
+             udp->addrs);
+    argv[argc++] = sockets;
+  } else if (reach != RN_RELAY_NOWHERE) {
+    snprintf(sockets, sizeof(sockets), "--relay=%u:%u", keeper_fd + 1, reach);
+    argv[argc++] = sockets;
+  }
+  grant_words(&p->port.grant, argv + argc);
   /* The data plane opens its port with our privileges, and then gives them up itself (its
    * sandbox.c). The mandate says that it must, and which port. This is not left to the description,
    * because control writes that. */
@@ -469,6 +489,11 @@ static void dataplane_ended(struct rn_parent *p, int status, uint64_t now_ns) {
     rn_parent_send(p, &m, NULL, 0);
 }
 
+static void relay_ended(struct rn_parent *p, int status, uint64_t now_ns) {
+  log_end(p, &p->relay.child, p->relay.child.pid, status);
+  rn_child_ended(&p->relay.child, now_ns);
+}
+
 static void on_channel(struct rn_parent *p);
 
 /* As PID 1 of a container we are also the parent of every orphan. */
@@ -484,6 +509,8 @@ static void reap(struct rn_parent *p) {
       rn_upgrade_tried(p, status);
     else if (pid == p->dataplane.pid)
       dataplane_ended(p, status, rn_sys_now_ns());
+    else if (pid == p->relay.child.pid)
+      relay_ended(p, status, rn_sys_now_ns());
     else if (pid == p->resolve.pid) /* control asks for the next one */
       rn_child_ended(&p->resolve, rn_sys_now_ns());
   }
@@ -591,6 +618,7 @@ static int timeout_ms(const struct rn_parent *p, uint64_t now_ns) {
     wants_control(p, now_ns) ? p->control.start_from_ns : 0,
     p->start_wanted ? p->dataplane.start_from_ns + 1 : 0,
     p->upgrade.until_ns,
+    p->relay.child.start_from_ns > now_ns ? p->relay.child.start_from_ns : 0,
     looks_at_files(p) ? p->certs.look_ns + 1 : 0,
   };
   for (size_t i = 0; i < sizeof(set) / sizeof(set[0]); i++) {
@@ -606,11 +634,17 @@ int rn_parent_run(struct rn_parent *p) {
   reap(p); /* the rpcnetd before an upgrade may have taken a SIGCHLD with it */
   on_time(p, rn_sys_now_ns());
   while (!p->stopping || rn_child_running(&p->control) || rn_child_running(&p->dataplane)) {
-    struct pollfd fds[] = { { .fd = p->signal_fd, .events = POLLIN },
-                            { .fd = p->channel, .events = POLLIN } };
-    int n = poll(fds, 2, timeout_ms(p, rn_sys_now_ns()));
+    struct pollfd fds[2 + RN_RELAY_SOCKETS_MAX] = { { .fd = p->signal_fd, .events = POLLIN },
+                                                    { .fd = p->channel, .events = POLLIN } };
+    const uint64_t now_ns = rn_sys_now_ns();
+    const size_t count = 2 + rn_parent_relay_watch(p, now_ns, fds + 2);
+    int n = poll(fds, count, timeout_ms(p, now_ns));
     if (n < 0 && errno != EINTR)
       return 1;
+    for (size_t i = 2; i < count; i++) {
+      if (fds[i].revents != 0)
+        rn_parent_relay_start(p, rn_sys_now_ns());
+    }
     /* Requests first: what control sent before it ended still counts. */
     if (fds[1].revents != 0)
       on_channel(p);
@@ -621,5 +655,6 @@ int rn_parent_run(struct rn_parent *p) {
     reap(p);
     on_time(p, rn_sys_now_ns());
   }
+  rn_parent_relay_end(&p->relay);
   return p->exit_status;
 }

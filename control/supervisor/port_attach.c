@@ -16,16 +16,27 @@ void rn_port_attach_init(struct rn_port_attach *a) {
   memset(a->guard_fds, -1, sizeof(a->guard_fds));
 }
 
+/* Takes port.listen_port + i. All lcores share the first port; a further one belongs to one
+ * lcore. */
+static int bind_port(struct rn_port_attach *a, const struct rn_config *cfg, uint32_t i, char *why,
+                     size_t why_bytes) {
+  const uint16_t udp_port = (uint16_t)(cfg->port.listen_port + i);
+  if (cfg->port.driver == RN_CONFIG_DRIVER_udp)
+    return rn_udp_sockets_add(&a->sockets, &cfg->port, udp_port, i == 0 ? cfg->lcores.count : 1,
+                              why, why_bytes);
+  return rn_udp_guard_open(a->grant.interface, udp_port, a->guard_fds[i], why, why_bytes);
+}
+
 /* The first port is required. Of the others, the node uses those that are free. */
-static int guard_ports(struct rn_port_attach *a, const struct rn_config_port *port) {
+static int bind_ports(struct rn_port_attach *a, const struct rn_config *cfg) {
   char why[256];
-  for (uint32_t i = 0; i < port->dial_ports; i++) {
-    if (rn_udp_guard_open(a->grant.interface, (uint16_t)(port->listen_port + i), a->guard_fds[i],
-                          why, sizeof(why)) == RN_OK)
+  for (uint32_t i = 0; i < cfg->port.dial_ports; i++) {
+    const int err = bind_port(a, cfg, i, why, sizeof(why));
+    if (err == RN_OK)
       continue;
     if (i == 0) {
       rn_error("port: %s", why);
-      return RN_ERR_CONFIG;
+      return err == RN_ERR_NOENT ? RN_ERR_SYS : RN_ERR_CONFIG; /* an address may still appear */
     }
     a->udp_ports &= ~(UINT64_C(1) << i);
     rn_warn("%s: workers are not dialled from there", why);
@@ -103,8 +114,9 @@ int rn_port_attach(struct rn_port_attach *a, const struct rn_config *cfg) {
   a->ifindex = if_nametoindex(card.interface);
   a->grant.no_iommu = card.kind == RN_CARD_VFIO && card.no_iommu;
   a->udp_ports = port->dial_ports > 1 ? UINT64_MAX >> (64 - port->dial_ports) : 1;
-  if (err == RN_OK && port->mode == RN_CONFIG_MODE_SHARED && card.interface[0] != '\0')
-    err = guard_ports(a, port);
+  if (err == RN_OK && port->mode == RN_CONFIG_MODE_SHARED &&
+      (card.interface[0] != '\0' || card.kind == RN_CARD_SOCKETS))
+    err = bind_ports(a, cfg);
   if (err == RN_OK && card.kind == RN_CARD_INTERFACE && port->bpf != RN_CONFIG_BPF_OFF)
     err = attach_bpf(a, port, &card);
   if (err != RN_OK)
@@ -112,19 +124,20 @@ int rn_port_attach(struct rn_port_attach *a, const struct rn_config *cfg) {
   return err;
 }
 
-static void close_guards(struct rn_port_attach *a) {
+static void unbind_ports(struct rn_port_attach *a) {
   for (uint32_t i = 0; i < RN_PORT_GUARDS_MAX; i++)
     rn_udp_guard_close(a->guard_fds[i]);
+  rn_udp_sockets_close(&a->sockets, 0);
 }
 
-void rn_port_attach_follow(struct rn_port_attach *a, const struct rn_config_port *port) {
+void rn_port_attach_follow(struct rn_port_attach *a, const struct rn_config *cfg) {
   const unsigned int ifindex = if_nametoindex(a->grant.interface);
   char why[256];
   if (ifindex == 0 || ifindex == a->ifindex)
     return;
   rn_info("port: %s was made anew", a->grant.interface);
-  close_guards(a);
-  if (port->mode == RN_CONFIG_MODE_SHARED && guard_ports(a, port) != RN_OK)
+  unbind_ports(a);
+  if (cfg->port.mode == RN_CONFIG_MODE_SHARED && bind_ports(a, cfg) != RN_OK)
     return;
   if (a->grant.has_xdp && rn_bpf_attach(&a->bpf, a->grant.interface, a->bpf.mode | RN_BPF_GENERIC,
                                         why, sizeof(why)) != RN_OK)
@@ -135,6 +148,6 @@ void rn_port_attach_follow(struct rn_port_attach *a, const struct rn_config_port
 
 void rn_port_attach_release(struct rn_port_attach *a) {
   rn_bpf_release(&a->bpf);
-  close_guards(a);
+  unbind_ports(a);
   rn_port_attach_init(a);
 }

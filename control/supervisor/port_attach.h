@@ -7,6 +7,7 @@
 
 #include "config/config.h"
 #include "control/bpf/loader.h"
+#include "control/host/udp_sockets.h"
 #include "topo/grant.h"
 
 #define RN_PORT_GUARDS_MAX 64u /* port.dial_ports */
@@ -17,13 +18,14 @@ struct rn_port_attach {
   unsigned int ifindex;                 /* of the interface that has the program and the guards */
   int guard_fds[RN_PORT_GUARDS_MAX][2]; /* of each port from port.listen_port on; -1: none */
   uint64_t udp_ports;                   /* bit i: port.listen_port + i is ours */
+  struct rn_udp_sockets sockets;        /* of driver udp */
 };
 
 void rn_port_attach_init(struct rn_port_attach *a);
 /* Logs what is not as it should be. RN_OK; RN_ERR_CONFIG: the configuration asks for something that
  * is not possible; RN_ERR_SYS: the machine is not ready. After an error nothing is attached. */
 int rn_port_attach(struct rn_port_attach *a, const struct rn_config *cfg);
-/* If the interface was made anew, moves the program and the guards to it. The program keeps its
- * maps. Logs what fails, and tries again at the next call. */
-void rn_port_attach_follow(struct rn_port_attach *a, const struct rn_config_port *port);
+/* If the interface was made anew, moves the program, the guards and the sockets to it. The program
+ * keeps its maps. Logs what fails, and tries again at the next call. */
+void rn_port_attach_follow(struct rn_port_attach *a, const struct rn_config *cfg);
 void rn_port_attach_release(struct rn_port_attach *a);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <linux/filter.h>
+#include <net/if_arp.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>
 #include <stdbool.h>
@@ -11,7 +12,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "sys/udp.h"
 #include "util/err.h"
+
+#define LOCAL_BUFFER_BYTES (4 << 20)
 
 /* The filter is there before the socket is bound, so that not even one datagram waits in its
  * queue. */
@@ -60,6 +64,26 @@ int rn_udp_guard_open(const char *interface, uint16_t port, int out_fds[2], char
   out_fds[0] = fds[0];
   out_fds[1] = fds[1];
   return RN_OK;
+}
+
+/* A datagram for an interface's own address comes over loopback, but the kernel gives it to the
+ * socket that is bound to that interface. */
+void rn_udp_guard_admit_local(const int fds[2]) {
+  struct sock_filter only_loopback[] = {
+    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_HATYPE)),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARPHRD_LOOPBACK, 0, 1),
+    BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+    BPF_STMT(BPF_RET | BPF_K, 0),
+  };
+  const struct sock_fprog prog = { .len = 4, .filter = only_loopback };
+  for (int i = 0; i < 2; i++) {
+    const uint8_t family = i == 0 ? 4 : 6;
+    if (fds[i] < 0)
+      continue;
+    (void)rn_sys_udp_tune(fds[i], family, LOCAL_BUFFER_BYTES, LOCAL_BUFFER_BYTES);
+    rn_sys_udp_ask_destination(fds[i], family);
+    (void)setsockopt(fds[i], SOL_SOCKET, SO_ATTACH_FILTER, &prog, sizeof(prog));
+  }
 }
 
 void rn_udp_guard_close(int fds[2]) {

@@ -10,4 +10,7 @@
  * RN_OK; RN_ERR_SYS with why, for instance because another program has the port. */
 int rn_udp_guard_open(const char *interface, uint16_t port, int out_fds[2], char *why,
                       size_t why_bytes);
+/* From now on these guards keep what the machine sends to itself, for rpcnet-relay. They still drop
+ * all that comes from outside. */
+void rn_udp_guard_admit_local(const int fds[2]);
 void rn_udp_guard_close(int fds[2]); /* closes each one that is open, and sets it to -1 */

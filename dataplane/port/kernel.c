@@ -28,7 +28,7 @@ static uint32_t group_bit(enum rtnetlink_groups group) { return UINT32_C(1) << (
 
 int rn_kernel_open(const char *interface, struct rn_kernel *out) {
   struct rn_kernel k = { .ifindex = if_nametoindex(interface) };
-  if (k.ifindex == 0)
+  if (k.ifindex == 0 && interface[0] != '\0')
     return RN_ERR_NOENT;
   const struct sockaddr_nl addr = { .nl_family = AF_NETLINK,
                                     .nl_groups = RTMGRP_LINK | RTMGRP_NEIGH | RTMGRP_IPV4_IFADDR |
@@ -40,14 +40,14 @@ int rn_kernel_open(const char *interface, struct rn_kernel *out) {
   const struct timeval timeout = { .tv_sec = TIMEOUT_MS / 1000 };
   const int on = 1;
   struct sockaddr_nl own = { 0 };
-  struct rn_netlink_interface it;
+  struct rn_netlink_interface it = { .name = "this machine" };
   socklen_t own_bytes = sizeof(own);
   k.fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
   k.ask_fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
   if (k.fd < 0 || k.ask_fd < 0 || bind(k.fd, (const struct sockaddr *)&addr, sizeof(addr)) != 0 ||
       getsockname(k.fd, (struct sockaddr *)&own, &own_bytes) != 0 ||
       setsockopt(k.fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) != 0 ||
-      rn_netlink_interface(k.ask_fd, k.ifindex, &it) != 0) {
+      (k.ifindex != 0 && rn_netlink_interface(k.ask_fd, k.ifindex, &it) != 0)) {
     rn_kernel_close(&k);
     return RN_ERR_SYS;
   }
@@ -69,6 +69,10 @@ void rn_kernel_close(struct rn_kernel *k) {
 }
 
 /* ---- announcements ---- */
+
+static bool is_watched(const struct rn_kernel *k, const struct ifaddrmsg *m) {
+  return k->ifindex == 0 || m->ifa_index == k->ifindex;
+}
 
 static void announcements_lost(struct rn_kernel *k) {
   k->changed = k->interface_changed = true;
@@ -92,7 +96,7 @@ static void take_announcement(struct rn_kernel *k, const struct nlmsghdr *h) {
   k->changed = true;
   const struct ifaddrmsg *m = rn_netlink_head(h, sizeof(*m));
   if (type == RTM_NEWLINK || type == RTM_NEWADDR || type == RTM_DELADDR)
-    k->interface_changed |= m != NULL && m->ifa_index == k->ifindex;
+    k->interface_changed |= m != NULL && is_watched(k, m);
 }
 
 bool rn_kernel_changed(struct rn_kernel *k) {
@@ -122,7 +126,7 @@ static void take_addr(struct rn_kernel *k, struct rn_net_if *nif, const struct n
   const uint8_t *ip = rn_netlink_attr(h, sizeof(*m), IFA_LOCAL, bytes);
   if (ip == NULL)
     ip = rn_netlink_attr(h, sizeof(*m), IFA_ADDRESS, bytes);
-  if (family == 0 || ip == NULL || m->ifa_index != k->ifindex || (m->ifa_flags & IFA_F_DADFAILED))
+  if (family == 0 || ip == NULL || !is_watched(k, m) || (m->ifa_flags & IFA_F_DADFAILED))
     return;
   if (nif->addr_count == RN_NET_ADDRS_MAX) {
     k->left_out++;
@@ -186,11 +190,13 @@ static void take_services(struct rn_kernel *k, struct rn_net_if *nif) {
   rn_net_index(nif);
 }
 
-/* The router towards an address that no network has for itself (RFC 7526, RFC 9637). */
+/* Addresses that no network has for itself (RFC 7526, RFC 9637): only a default route leads
+ * there. */
+static const struct rn_addr far4 = { .family = 4, .ip = { 192, 88, 99, 1 } };
+static const struct rn_addr far6 = { .family = 6, .ip = { 0x3f, 0xff, 0x0f, 0xff, [15] = 1 } };
+
 static struct rn_addr default_gateway(struct rn_kernel *k, const struct rn_net_if *nif,
                                       uint8_t family) {
-  static const struct rn_addr far4 = { .family = 4, .ip = { 192, 88, 99, 1 } };
-  static const struct rn_addr far6 = { .family = 6, .ip = { 0x3f, 0xff, 0x0f, 0xff, [15] = 1 } };
   const struct rn_path path = { .remote = family == 4 ? far4 : far6 };
   struct rn_route r;
   rn_kernel_hops.route(k, nif, &path, &r);
@@ -198,7 +204,26 @@ static struct rn_addr default_gateway(struct rn_kernel *k, const struct rn_net_i
   return found ? r.hop : (struct rn_addr){ 0 };
 }
 
+/* The first address names the node to its peers. Among those of all interfaces, the sources of the
+ * default routes come first, and addresses that other machines cannot call come last. */
+static void order_addrs(const struct rn_kernel *k, struct rn_net_if *nif) {
+  const struct rn_addr source4 = rn_kernel_source(k, &far4), source6 = rn_kernel_source(k, &far6);
+  struct rn_net_addr ordered[RN_NET_ADDRS_ROOM];
+  size_t count = 0;
+  for (int rank = 0; rank < 3; rank++) {
+    for (const struct rn_net_addr *a = nif->addrs; a < nif->addrs + nif->addr_count; a++) {
+      const bool hidden = rn_addr_is_loopback(&a->addr) || rn_net_is_link_local(&a->addr);
+      const bool is_source = rn_addr_eq(&a->addr, &source4) || rn_addr_eq(&a->addr, &source6);
+      if (rank == (hidden ? 2 : is_source ? 0 : 1))
+        ordered[count++] = *a;
+    }
+  }
+  memcpy(nif->addrs, ordered, count * sizeof(ordered[0]));
+}
+
 static void take_routes(struct rn_kernel *k, struct rn_net_if *nif) {
+  if (k->ifindex == 0 && !k->addrs_fixed)
+    order_addrs(k, nif);
   take_services(k, nif);
   nif->gateway4 = default_gateway(k, nif, 4);
   nif->gateway6 = default_gateway(k, nif, 6);
@@ -208,7 +233,7 @@ int rn_kernel_addrs(struct rn_kernel *k, struct rn_net_if *nif) {
   struct rn_net_if fresh = *nif;
   struct rn_netlink_interface it;
   k->interface_changed = false;
-  if (dump_addrs(k, &fresh) != RN_OK) {
+  if (!k->addrs_fixed && dump_addrs(k, &fresh) != RN_OK) {
     k->changed = k->interface_changed = true; /* to try again */
     return RN_ERR_SYS;
   }

@@ -25,6 +25,7 @@ struct rn_kernel {
   uint32_t left_out;      /* addresses beyond RN_NET_ADDRS_MAX */
   uint32_t mtu;           /* of the interface, when it was last read */
   uint8_t mac[6];         /* the same */
+  bool addrs_fixed;       /* the port keeps the addresses that it is bound to */
   bool no_arp;            /* the interface sends all frames to its own MAC address */
   bool changed;           /* an announcement came that rn_kernel_changed has not reported */
   bool interface_changed; /* one about this interface or its addresses, since they were read */
@@ -36,7 +37,8 @@ struct rn_kernel {
 /* System calls of a watch after it was opened. */
 extern const struct rn_sys_calls rn_kernel_calls;
 
-/* Opens a watch on an interface. RN_OK; RN_ERR_NOENT or RN_ERR_SYS. */
+/* Opens a watch on an interface; "": on the addresses of all interfaces. RN_OK; RN_ERR_NOENT or
+ * RN_ERR_SYS. */
 int rn_kernel_open(const char *interface, struct rn_kernel *out);
 void rn_kernel_close(struct rn_kernel *k);
 
@@ -66,6 +68,10 @@ void rn_kernel_stray(struct rn_kernel *k, const struct rn_addr *addr);
 /* ---- kernel_route.c ---- */
 
 extern const struct rn_hop_kernel rn_kernel_hops; /* ctx: the watch */
+
+/* The address from which a socket on the watched interface sends to peer, with port 0. Family 0:
+ * there is no route. */
+struct rn_addr rn_kernel_source(const struct rn_kernel *k, const struct rn_addr *peer);
 
 /* Whether datagrams for addr end at this machine. */
 bool rn_kernel_is_local(struct rn_kernel *k, const struct rn_addr *addr);

@@ -133,6 +133,15 @@ static void route(void *ctx, const struct rn_net_if *nif, const struct rn_path *
     out->verdict = RN_ROUTE_NO_SOURCE;
 }
 
+struct rn_addr rn_kernel_source(const struct rn_kernel *k, const struct rn_addr *peer) {
+  const struct rn_path path = { .remote = *peer };
+  union rn_netlink_answer a;
+  struct rn_addr source = { 0 };
+  if (ask_route(k, &path, k->ifindex != 0 ? BOUND : PLAIN, &a) == 0)
+    take_ip(&a.h, RTA_PREFSRC, peer->family, &source);
+  return source;
+}
+
 bool rn_kernel_is_local(struct rn_kernel *k, const struct rn_addr *addr) {
   const struct rn_path path = { .remote = *addr };
   return look_up(k, &path, PLAIN).verdict == RN_ROUTE_LOCAL;

@@ -2,6 +2,7 @@
 #include "dataplane/port/link.h"
 
 #include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -16,77 +17,15 @@
 #include "dataplane/net/ndp.h"
 #include "dataplane/net/parse.h"
 #include "dataplane/port/kernel.h"
+#include "dataplane/port/link_priv.h"
 #include "dataplane/port/offload.h"
 #include "sys/log.h"
 #include "topo/xdp_page.h"
 
-#define STUCK_NS  10000000u   /* frames are dropped once the driver took none for this long */
 #define PARKED_NS 3000000000u /* as long as a neighbour is asked for */
 
 #define RESTOCK    16u   /* buffers that are taken from the pool at once */
 #define FULL_BYTES 1000u /* a shorter datagram is rarely followed by an equal one */
-
-/* A finished frame that lacks only its destination MAC address. */
-struct parked {
-  struct rte_mbuf *m;
-  struct rn_path path;
-  uint64_t since_ns;
-};
-
-struct rn_link {
-  struct rn_port *port;
-  const struct rn_port_driver *driver;
-  struct rte_mempool *pool;
-  struct rn_stats_port *ps;
-  struct rn_stats_net *ns;
-  struct rn_kernel *kernel;
-  void (*overhear)(void *ctx, enum rn_net_kind kind, const struct rn_dgram *d,
-                   const struct rn_net_meta *m);
-  void *overhear_ctx;
-  void (*too_big)(void *ctx, const struct rn_dgram *quoted, uint32_t most_bytes);
-  void *too_big_ctx;
-  struct rn_quic_sink sink;
-  rn_link_watch_fn *watch;
-  void *watch_ctx;
-  uint64_t now_ns;
-  uint16_t queue;
-  uint16_t rx_count;
-  uint16_t rx_early; /* frames that rn_link_sleep found */
-  uint16_t tx_count;
-  uint16_t tx_offered; /* the first frames of tx: the driver did not take them */
-  uint16_t stock_count;
-  uint16_t parked_count;
-  bool cut_said;
-  uint64_t stuck_since_ns; /* 0: the driver took something last time */
-  struct rn_icmp icmp;
-  struct rn_xdp_page *xdp; /* NULL: there is none, or the link of queue 0 looks after it */
-  struct rn_xdp_drops xdp_counted;
-
-  struct rn_addr stray; /* of a datagram that was dropped, for the log; family 0: none */
-
-  /* The last full datagram in tx, if the port makes its checksum. The next one of a burst mostly
-   * has the same headers. */
-  struct {
-    size_t len; /* of the payload; 0: there is none */
-    const struct rte_mbuf *m;
-    struct rn_path path;
-    uint16_t idx; /* of m in tx */
-    uint8_t ecn;
-  } last;
-
-  struct rn_hops hops;
-  struct rn_net_if nif;
-  struct parked parked[RN_LINK_PARKED_ALL]; /* the oldest first */
-  /* Received buffers that the next frames are written into. That costs less than the pool, and they
-   * are still in the processor's cache. */
-  struct rte_mbuf *stock[RN_LINK_BURST];
-  struct rte_mbuf *rx[RN_LINK_BURST];
-  struct rn_port_rest rest[RN_LINK_BURST];
-  struct rte_mbuf *tx[RN_LINK_BURST + 2]; /* a datagram may also need a request for its neighbour */
-  struct rn_dgram
-      dgrams[RN_LINK_BURST + 1]; /* one more: the parser may write to it for a frame it drops */
-  struct rn_prefix_rate initials;
-};
 
 static size_t head_bytes(void) { return (sizeof(struct rn_link) + 63) / 64 * 64; }
 
@@ -120,6 +59,8 @@ static void queue_frame(struct rn_link *l, struct rte_mbuf *m) {
 size_t rn_link_flush(struct rn_link *l, uint64_t now_ns) {
   if (l->tx_count == 0)
     return 0;
+  if (l->sockets != NULL)
+    return link_sockets_flush(l, now_ns);
   l->last.len = 0;
   if (l->watch != NULL) /* now, because the driver frees the frames that it takes */
     show_frames(l, true, l->tx + l->tx_offered, (size_t)(l->tx_count - l->tx_offered));
@@ -209,6 +150,8 @@ static void ask_for(void *ctx, const struct rn_addr *source, const struct rn_add
 }
 
 int rn_link_source(struct rn_link *l, const struct rn_addr *peer, struct rn_addr *out) {
+  if (l->sockets != NULL)
+    return link_sockets_source(l, peer, out);
   return rn_hops_source(&l->hops, l->now_ns, peer, out);
 }
 
@@ -334,11 +277,12 @@ const struct rn_quic_sink *rn_link_sink(struct rn_link *l) { return &l->sink; }
 /* ---- receive ---- */
 
 void rn_link_learn(struct rn_link *l, const struct rn_addr *remote, const uint8_t mac[6]) {
-  rn_hops_heard(&l->hops, l->now_ns, remote, mac);
+  if (l->sockets == NULL)
+    rn_hops_heard(&l->hops, l->now_ns, remote, mac);
 }
 
 bool rn_link_mac(struct rn_link *l, const struct rn_addr *remote, uint8_t mac[6]) {
-  return rn_hops_sender(&l->hops, remote, mac);
+  return l->sockets != NULL || rn_hops_sender(&l->hops, remote, mac);
 }
 
 /* False: the message is not about a datagram of ours. */
@@ -355,7 +299,9 @@ void rn_link_overheard(struct rn_link *l, enum rn_net_kind kind, const struct rn
                        const struct rn_net_meta *m) {
   uint8_t unsent[RN_NET_ANSWER_MAX];
   struct rn_stats_net counted = { 0 }; /* by the lcore that received it */
-  if (kind == RN_NET_ARP)
+  if (l->sockets != NULL)
+    link_sockets_overheard(l, d);
+  else if (kind == RN_NET_ARP)
     (void)rn_arp_rx(&l->nif, l->hops.neigh, &counted, l->now_ns, d->data, d->len, unsent);
   else if (kind == RN_NET_NDP)
     (void)rn_ndp_rx(&l->nif, l->hops.neigh, &counted, l->now_ns, d, m, unsent);
@@ -405,18 +351,6 @@ static void link_answer(struct rn_link *l, enum rn_net_kind kind, const struct r
   }
 }
 
-/* True if the datagram is an Initial of a flood, which is counted then. */
-static bool is_flood(struct rn_link *l, const struct rn_dgram *d) {
-  const struct rn_addr *from = &d->path.remote;
-  if (l->initials.cost_ns == 0 || d->len < RN_PREFIX_RATE_BYTES ||
-      !rn_prefix_rate_counts(d->data) ||
-      rn_prefix_rate_passes(&l->initials, from->family, rn_ip_number(from->family, from->ip),
-                            l->now_ns))
-    return false;
-  l->ns->drop_prefix_rate++;
-  return true;
-}
-
 /* True if the frame has a datagram for us, which is in *d then. Deals with all other frames. */
 static inline bool parse_frame(struct rn_link *l, const struct rte_mbuf *b, struct rn_dgram *d,
                                struct rn_net_meta *m) {
@@ -462,6 +396,9 @@ size_t rn_link_rx(struct rn_link *l, uint64_t now_ns, const struct rn_dgram **ou
   const uint64_t frames_before = l->ps->rx_frames;
   size_t n = 0;
   l->now_ns = now_ns;
+  *out = l->dgrams;
+  if (l->sockets != NULL)
+    return link_sockets_rx(l, frames);
   l->rx_count = l->rx_early;
   l->rx_early = 0;
   if (joined)
@@ -478,11 +415,10 @@ size_t rn_link_rx(struct rn_link *l, uint64_t now_ns, const struct rn_dgram **ou
     const struct rte_mbuf *b = l->rx[i];
     l->ps->rx_bytes += b->pkt_len;
     if (parse_frame(l, b, &l->dgrams[n], &m) && !is_flood(l, &l->dgrams[n]))
-      rn_link_learn(l, &l->dgrams[n++].path.remote, m.src_mac);
+      rn_hops_heard(&l->hops, now_ns, &l->dgrams[n++].path.remote, m.src_mac);
     if (joined && l->rest[i].bytes > 0)
       n += take_rest(l, b, &l->rest[i], &l->dgrams[n]);
   }
-  *out = l->dgrams;
   *frames = l->ps->rx_frames - frames_before;
   return n;
 }
@@ -571,6 +507,8 @@ static void follow_kernel(struct rn_link *l) {
            k->mtu < RN_PORT_MTU_MIN ? ", which is too small for QUIC"
            : k->mtu > l->nif.mtu    ? "; restart the node to use larger frames"
                                     : "");
+  if (l->sockets != NULL)
+    return;
   if (memcmp(mac, l->nif.mac, 6) != 0) {
     rn_info("%s has a new MAC address", k->name);
     announce_mac(l);
@@ -641,6 +579,8 @@ void rn_link_awake(struct rn_link *l) {
 void rn_link_clear_error(struct rn_link *l) {
   int err;
   socklen_t len = sizeof(err);
+  if (l->sockets != NULL)
+    link_sockets_clear_error(l);
   (void)getsockopt(rn_link_fd(l), SOL_SOCKET, SO_ERROR, &err, &len);
 }
 
@@ -657,6 +597,7 @@ int rn_link_init(void *mem, const struct rn_link_config *cfg, struct rn_link **o
                          .overhear = cfg->overhear,
                          .overhear_ctx = cfg->overhear_ctx,
                          .too_big = cfg->too_big,
+                         .refused = cfg->refused,
                          .too_big_ctx = cfg->too_big_ctx,
                          .sink = { .reserve = reserve, .commit = commit, .ctx = l },
                          .queue = cfg->queue,
@@ -674,6 +615,8 @@ int rn_link_init(void *mem, const struct rn_link_config *cfg, struct rn_link **o
                                        .solicit = ask_for,
                                        .solicit_ctx = l };
   int err = rn_hops_init(&l->hops, (uint8_t *)mem + head_bytes(), &hops);
+  if (err == RN_OK && cfg->port->sockets != NULL)
+    err = link_sockets_init(l);
   if (err == RN_OK)
     *out = l;
   return err;
@@ -682,6 +625,10 @@ int rn_link_init(void *mem, const struct rn_link_config *cfg, struct rn_link **o
 void rn_link_fini(struct rn_link *l) {
   if (l == NULL)
     return;
+  if (l->sockets != NULL) {
+    free(l->sockets);
+    return;
+  }
   rn_link_rx_done(l);
   if (l->rx_early > 0)
     rte_pktmbuf_free_bulk(l->rx, l->rx_early);

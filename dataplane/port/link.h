@@ -9,6 +9,8 @@
  * most RN_LINK_PARKED_MAX datagrams wait for each peer, and RN_LINK_PARKED_ALL in all: beyond that
  * the oldest is dropped. dataplane/net/hop.h chooses the neighbour.
  *
+ * With port.driver udp the kernel does all this, and a "frame" is one datagram of a socket.
+ *
  * One lcore owns each link and calls everything here. */
 #pragma once
 #include <stdbool.h>
@@ -46,12 +48,14 @@ struct rn_link_config {
   void *overhear_ctx;
   /* Gets what rn_icmp_too_big reads from a message, which `overhear` gets too. May be NULL. */
   void (*too_big)(void *ctx, const struct rn_dgram *quoted, uint32_t most_bytes);
-  void *too_big_ctx;
+  /* With sockets: gets the arguments for rn_quic_mtu_refused. Both it and too_big must be set. */
+  void (*refused)(void *ctx, const struct rn_addr *remote, uint32_t len, bool shortest);
+  void *too_big_ctx; /* for both */
 };
 
 /* Bytes needed, 64-byte aligned; 0 if neighbours is out of range. */
 size_t rn_link_footprint(uint32_t neighbours);
-/* Formats mem, which stays the caller's. RN_OK or RN_ERR_INVAL. */
+/* Formats mem, which stays the caller's. RN_OK, RN_ERR_INVAL or RN_ERR_SYS. */
 int rn_link_init(void *mem, const struct rn_link_config *cfg, struct rn_link **out);
 /* Gives all buffers back. NULL is fine. */
 void rn_link_fini(struct rn_link *l);
@@ -76,7 +80,8 @@ size_t rn_link_flush(struct rn_link *l, uint64_t now_ns);
 bool rn_link_waiting(const struct rn_link *l);
 
 /* The MAC address of a datagram's sender, while its burst is being handled. Another lcore that gets
- * the datagram learns the address with rn_link_learn. False: it is not known. */
+ * the datagram learns the address with rn_link_learn. False: it is not known. Sockets need none,
+ * and leave mac as it is. */
 bool rn_link_mac(struct rn_link *l, const struct rn_addr *remote, uint8_t mac[6]);
 void rn_link_learn(struct rn_link *l, const struct rn_addr *remote, const uint8_t mac[6]);
 /* Learns from an ARP, NDP or ICMP message that another lcore received; answers nothing. */
@@ -101,6 +106,12 @@ typedef void rn_link_watch_fn(void *ctx, bool sent, const uint8_t *frame, uint32
 /* From now on calls fn once with each frame; NULL: no more. A received frame comes before it is
  * parsed, a sent frame when it is first offered to the driver. Both are then as on the wire. */
 void rn_link_watch(struct rn_link *l, rn_link_watch_fn *fn, void *ctx);
+
+/* For a datagram that came without a frame: counts it, shows it to the watcher, and applies the
+ * block list and the limit on floods. False: it is dropped and counted. Any bytes are safe. */
+bool rn_link_admit(struct rn_link *l, const struct rn_dgram *d);
+/* Counts a datagram that leaves without a frame, and shows it to the watcher. */
+void rn_link_note_sent(struct rn_link *l, const struct rn_dgram *d);
 
 /* The port's addresses. The caller may change them between two turns. */
 struct rn_net_if *rn_link_if(struct rn_link *l);

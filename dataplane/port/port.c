@@ -93,7 +93,7 @@ static struct rte_mempool *make_pool(uint16_t idx, uint32_t mbufs, uint32_t room
 static int make_pools(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                       size_t why_bytes) {
   uint32_t room = p->info.frame_bytes > 2048 ? p->info.frame_bytes : 2048;
-  for (uint16_t i = 0; i < cfg->queues; i++) {
+  for (uint16_t i = 0; i < cfg->queues && p->info.frame_bytes > 0; i++) {
     p->pools[i] = (p->driver->copies || p->info.copies) && !rte_eal_has_hugepages()
                       ? make_private_pool(cfg->mbufs, room)
                       : make_pool(i, cfg->mbufs, room);

@@ -18,6 +18,7 @@
 #include "util/err.h"
 #include "util/rss.h"
 
+struct rn_port_sockets;
 struct rte_mbuf;
 struct rte_mempool;
 
@@ -39,7 +40,7 @@ struct rn_port_config {
 struct rn_port_info {
   uint16_t mtu; /* longest IP packet */
   uint8_t mac[6];
-  uint32_t frame_bytes; /* what one receive buffer has to hold */
+  uint32_t frame_bytes; /* what one receive buffer has to hold; 0: there are no frames */
   bool copies;          /* as in struct rn_port_driver, where that depends on the configuration */
 };
 
@@ -67,6 +68,7 @@ struct rn_port {
   int send_fds[RN_TOPO_LCORES_MAX];       /* further descriptors that close slowly */
   uint16_t send_fd_count;
   struct rte_mempool *pools[RN_TOPO_LCORES_MAX];
+  struct rn_port_sockets *sockets; /* of driver udp (udp.h), which has no frames and no pools */
 };
 
 /* Datagrams that came joined with a frame's own one (dataplane/net/joined.h), and have its headers.

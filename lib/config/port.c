@@ -53,7 +53,7 @@ int rn_config_port_parse(const char *text, struct rn_config_port *out) {
       rn_config_choice_value(RN_CONFIG_SET_ROLE, place, (size_t)(colon - place), &role))
     place = colon + 1;
   const size_t len = strlen(place);
-  if (id == RN_CONFIG_KEY_COUNT
+  if (id == RN_CONFIG_KEY_COUNT || (driver == RN_CONFIG_DRIVER_udp && len == 0)
           ? len > 0
           : len == 0 || rn_config_text_fault(&rn_config_keys[id], place, len) != NULL)
     return RN_ERR_INVAL;
@@ -84,6 +84,8 @@ uint32_t rn_config_packet_memory_mb(const struct rn_config *c) {
   const struct rn_config_memory *m = &c->memory;
   if (m->packet_memory != 0)
     return (uint32_t)(m->packet_memory >> 20);
+  if (c->port.driver == RN_CONFIG_DRIVER_udp) /* it has no packet buffers */
+    return PACKET_SLACK_MB;
   bool jumbo = c->port.mtu > STANDARD_MTU || (c->port.mtu == 0 && !m->hugepages);
   const bool slots =
       rn_config_driver_has_interface(c->port.driver) || c->port.mode == RN_CONFIG_MODE_SHARED;

@@ -14,7 +14,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "sys/channel.h"
 #include "sys/privs.h"
 #include "util/err.h"
 
@@ -32,7 +31,7 @@ static bool move_above(int *fd, int first) {
  * place. dup2 clears close-on-exec; all others close with execve. *report and *program stay valid
  * until then. */
 static bool child_fds(const struct rn_sys_spawn *s, int *report, int *program) {
-  int tmp[RN_SYS_CHANNEL_FDS_MAX];
+  int tmp[RN_SYS_SPAWN_FDS_MAX];
   const int end = FIRST_FD + (int)s->fd_count;
   if (!move_above(report, end) || (*program >= FIRST_FD && !move_above(program, end)))
     return false;
@@ -86,7 +85,7 @@ int rn_sys_pidfd(pid_t pid, int *out_fd) {
 
 int rn_sys_spawn(const struct rn_sys_spawn *s, pid_t *pid, int *pidfd) {
   int report[2];
-  if (s->fd_count >= RN_SYS_CHANNEL_FDS_MAX || pipe2(report, O_CLOEXEC) != 0)
+  if (s->fd_count > RN_SYS_SPAWN_FDS_MAX || pipe2(report, O_CLOEXEC) != 0)
     return RN_ERR_SYS;
   pid_t parent = getpid();
   pid_t p = fork();

@@ -6,12 +6,14 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#define RN_SYS_SPAWN_FDS_MAX 1024u
+
 struct rn_sys_spawn {
   const char *path;
   int program_fd;    /* above 2: this open file is executed instead of path; not for scripts */
   char *const *argv; /* NULL-terminated */
   const int *fds;    /* become 3, 4, ... in the child; everything else above 2 is closed */
-  size_t fd_count;   /* 0..RN_SYS_CHANNEL_FDS_MAX - 1 */
+  size_t fd_count;   /* 0..RN_SYS_SPAWN_FDS_MAX */
   uid_t uid;         /* user of the child before it executes; 0 with gid 0: unchanged */
   gid_t gid;
   /* True: keeps user, group and capabilities; uid and gid are ignored. False: has no capability and

@@ -3,6 +3,11 @@
  * because control, which writes the description, must not choose a card. */
 #pragma once
 #include <stdbool.h>
+#include <stdint.h>
+
+#define RN_GRANT_ADDRS_MAX 8u /* port.addresses */
+#define RN_GRANT_GROUPS_MAX                                                                        \
+  95u /* one for each lcore, and for each further port of port.dial_ports */
 
 struct rn_port_grant {
   char pci[16];       /* address of the card; empty: the port has none */
@@ -15,4 +20,10 @@ struct rn_port_grant {
   /* With has_xdp: this filter for af_packet's sockets takes the place of the XDP program. */
   bool has_filter;
   int filter_fd;
+  /* Driver udp: udp_groups * udp_addrs bound sockets, numbered from udp_fd on. A group has one UDP
+   * port, and a socket for each address. Queue g % queues reads group g. The first group of each
+   * queue has port.listen_port. */
+  int udp_fd;
+  uint32_t udp_groups;
+  uint32_t udp_addrs;
 };

@@ -12,7 +12,7 @@
  *   7 + lcore_count  with --xdp, and the next one: the maps of the XDP program (topo/grant.h)
  *   8 + lcore_count  with --filter: the socket filter, in place of the second map
  *
- * Then come those that its options --plugins and --keeper name.
+ * Then come those that its options --plugins, --keeper, --sockets and --relay name.
  *
  * The data plane maps all of descriptor 3 (rn_sys_memfd_check, rn_sys_map), calls
  *

@@ -32,6 +32,12 @@ static inline bool rn_addr_same_host(const struct rn_addr *a, const struct rn_ad
   return a->family == b->family && memcmp(a->ip, b->ip, a->family == 6 ? 8 : 16) == 0;
 }
 
+/* 127.0.0.0/8 or ::1. */
+static inline bool rn_addr_is_loopback(const struct rn_addr *a) {
+  static const uint8_t one[16] = { [15] = 1 };
+  return a->family == 4 ? a->ip[0] == 127 : a->family == 6 && memcmp(a->ip, one, 16) == 0;
+}
+
 static inline bool rn_path_eq(const struct rn_path *a, const struct rn_path *b) {
   return memcmp(a, b, sizeof(*a)) == 0;
 }

@@ -11,6 +11,7 @@ import tempfile
 import time
 
 BUILD = os.environ.get("RPCNET_BUILD", "build/release")
+DRIVER = os.environ.get("RPCNET_DRIVER")  # of nodes that name none
 PORT = 8080
 START_S = 10  # time for a program to become ready
 
@@ -148,7 +149,7 @@ class Node:
         os.makedirs(self.directory)
         self.sections = {
             "node": {"name": name, "run_dir": f"{self.directory}/run"},
-            "port": {"interface": "eth0", "listen_port": PORT},
+            "port": {"interface": "eth0", "listen_port": PORT, **({"driver": DRIVER} if DRIVER else {})},
             "tls": {"cert": f"{world.certs}/node.crt", "key": f"{world.certs}/node.key"},
             "limits": {"connections": 512, "streams": 32768, "send_segments": 32768, "bulk_segments": 4096, "connection_heap": "64MiB"},
         }
@@ -191,8 +192,8 @@ class Node:
             return f.read()
 
     def pids(self):
-        """PIDs by name: of rpcnetd, and of control, dataplane and resolve while they run."""
-        names = {"rpcnet-control": "control", "rpcnet-dataplan": "dataplane", "rpcnet-resolve": "resolve"}  # the kernel cuts names to 15 characters
+        """PIDs by name: of rpcnetd, and of control, dataplane, resolve and relay while they run."""
+        names = {"rpcnet-control": "control", "rpcnet-dataplan": "dataplane", "rpcnet-resolve": "resolve", "rpcnet-relay": "relay"}  # the kernel cuts names to 15 characters
         listed = subprocess.run(["pgrep", "-l", "-P", str(self.process.pid)], stdout=subprocess.PIPE, text=True, check=False).stdout
         children = [line.split() for line in listed.splitlines()]
         return {"rpcnetd": self.process.pid, **{names[name]: int(pid) for pid, name in children if name in names}}

@@ -2,6 +2,7 @@
 import http.client
 import itertools
 import json
+import os
 import subprocess
 import time
 
@@ -85,24 +86,27 @@ class Pod:
             *self.limits(without), *map(self.mount, self.container["volumeMounts"]), cluster.image, *self.container.get("args", []))
 
     def limits(self, without):
-        context = self.container["securityContext"]
+        context = self.spec.get("securityContext", {}) | self.container["securityContext"]
         yield f"--memory={self.container['resources']['limits']['memory']}B"
-        yield f"--user={context['runAsUser']}"
+        yield f"--user={context['runAsUser']}:{context.get('runAsGroup', 0)}"
         yield f"--read-only={context['readOnlyRootFilesystem']}"
         yield f"--security-opt=no-new-privileges={not context['allowPrivilegeEscalation']}"
         yield from (f"--cap-drop={c}" for c in context["capabilities"]["drop"])
-        yield from (f"--cap-add={self.cluster.instead.get(c, c)}" for c in context["capabilities"]["add"] if c != without)
+        yield from (f"--cap-add={self.cluster.instead.get(c, c)}" for c in context["capabilities"].get("add", []) if c != without)
 
     def mount(self, mount):
         volume = next(v for v in self.spec["volumes"] if v["name"] == mount["name"])
         if "emptyDir" in volume:
-            return f"--tmpfs={mount['mountPath']}:size={volume['emptyDir']['sizeLimit'].rstrip('i')}"
+            return f"--tmpfs={mount['mountPath']}:mode=0777,size={volume['emptyDir']['sizeLimit'].rstrip('i')}"
         directory = self.cluster.work / self.box / volume["name"]
         directory.mkdir(parents=True)
         files, mode = self.cluster.files(volume)
         for name, text in files.items():
             (directory / name).write_text(text)
             (directory / name).chmod(mode)
+            if group := self.spec.get("securityContext", {}).get("fsGroup"):
+                os.chown(directory / name, 0, group)
+                (directory / name).chmod(mode | 0o440)
         return f"--volume={directory}:{mount['mountPath']}:ro"
 
     def port(self, name):

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""usage: tests/system/abuse.py [--seconds S] [--slow N] [--only light|heavy] [--list] [CASE...]
+"""usage: tests/system/abuse.py [--seconds S] [--slow N] [--only light|heavy] [--driver udp]
+                             [--list] [CASE...]
 
 Sends bad input to nodes over the network, and checks that honest clients still get answers.
 
@@ -23,6 +24,7 @@ other results mean nothing. If a case fails while the virtual machine's host kep
 the honest clients make N times fewer calls and wait N times longer.
 
 --only light: the cases that may run beside other tests. --only heavy: all others.
+--driver udp: the nodes have that driver. Where a case expects something else then, it says why.
 
 Prints "ok NAME" or "not ok NAME: why" lines, then the table.
 
@@ -261,6 +263,7 @@ def main():
     parser.add_argument("--seconds", type=float, default=2)
     parser.add_argument("--slow", type=int, default=1)
     parser.add_argument("--only", choices=("light", "heavy"))
+    parser.add_argument("--driver", choices=("udp",))
     parser.add_argument("--list", action="store_true")
     parser.add_argument("cases", nargs="*")
     options = parser.parse_args()
@@ -270,6 +273,8 @@ def main():
     os.chdir(ROOT)
     if not os.environ.get("RPCNET_IN_ENV"):
         os.execv("tools/in-env", ["tools/in-env", "tests/system/abuse.py", *sys.argv[1:]])
+    if options.driver:
+        os.environ["RPCNET_DRIVER"] = options.driver
     from abuse import datagrams, quic, rpc, shares, turns, handshakes, http, costly, crowds, director, peers, gossip, apps  # noqa: F401 they fill the table, in this order
     from abuse.table import CASES, PLACES
 

@@ -16,7 +16,7 @@ port: {driver: "null", mode: owned, addresses: [192.0.2.1/24]}
 tls: {cert: "${WORK}/tls/node.crt", key: "${WORK}/tls/node.key"}
 TEXT
 install -D -t "$work/bin" "$build/control/rpcnetd"
-install -D -t "$work/libexec/rpcnet" "$build"/control/rpcnet-{control,resolve} "$build/dataplane/rpcnet-dataplane"
+install -D -t "$work/libexec/rpcnet" "$build"/control/rpcnet-{control,resolve,relay} "$build/dataplane/rpcnet-dataplane"
 notified() { grep -aq -- "$1" "$work/notified"; }
 
 # ---- the start ----

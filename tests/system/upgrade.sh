@@ -28,7 +28,7 @@ echo "seed $RN_SEED"
 # ---- installed programs ----
 
 built=$build build=$work/installed
-programs=(control/rpcnet{d,-control,-resolve} dataplane/rpcnet-dataplane)
+programs=(control/rpcnet{d,-control,-resolve,-relay} dataplane/rpcnet-dataplane)
 mkdir -p "$build"/{control,dataplane}
 ln -s "$(realpath "$built")"/{tools,tests} "$build"
 # put PROGRAM [FILE]: replaces the program as a package does, by default with a copy of itself.

@@ -6,6 +6,7 @@
 #include <rpcnet/client.h>
 
 #include "tools/ctl/rpcnetctl.h"
+#include "tools/ctl/rpcnetctl_local.h"
 #include "tools/call/terminal.h"
 
 #define PARAMS_MAX ((size_t)64 << 20)
@@ -61,9 +62,21 @@ static int print_answer(const struct rpcnet_answer *a) {
                                                                                  : EXIT_FAILURE;
 }
 
+/* Without --to, the node at the admin socket says where it listens. */
+static struct rpcnet_client *open_client(const struct rn_ctl_args *a) {
+  struct rpcnet_client_options o = { RPCNET_SIZE(o), .ca = a->ca, .cert = a->cert, .key = a->key,
+                                     .server_name = a->server_name };
+  yyjson_doc *status =
+      a->to == NULL ? rn_ctl_ask_quietly(a->socket, "{\"request\": \"status\"}") : NULL;
+  const char *local = status != NULL ? rn_ctl_local_addr(status) : NULL;
+  if (local != NULL && o.server_name == NULL)
+    o.server_name = "localhost";
+  struct rpcnet_client *cl = rpcnet_client_open(local != NULL ? local : a->to, &o);
+  yyjson_doc_free(status);
+  return cl;
+}
+
 int rn_ctl_call(const struct rn_ctl_args *a) {
-  const struct rpcnet_client_options o = { RPCNET_SIZE(o), .ca = a->ca, .cert = a->cert,
-                                           .key = a->key, .server_name = a->server_name };
   const char *given = a->operand_count > 1 ? a->operands[1] : "";
   const bool is_file = given[0] == '@' || strcmp(given, "-") == 0;
   const uint32_t seconds = a->seconds != UINT32_MAX ? a->seconds : 30;
@@ -71,7 +84,7 @@ int rn_ctl_call(const struct rn_ctl_args *a) {
   char *file = is_file ? read_params(given + (given[0] == '@'), &bytes) : NULL;
   if (is_file && file == NULL)
     return EXIT_FAILURE;
-  struct rpcnet_client *cl = rpcnet_client_open(a->to, &o);
+  struct rpcnet_client *cl = open_client(a);
   struct rpcnet_answer *answer =
       rpcnet_client_call(cl, a->operands[0], is_file ? file : given, bytes,
                          seconds < UINT32_MAX / 1000 ? seconds * 1000 : UINT32_MAX);

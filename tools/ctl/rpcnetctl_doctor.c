@@ -7,6 +7,7 @@
 
 #include "control/config/config.h"
 #include "sys/clock.h"
+#include "tools/ctl/rpcnetctl_local.h"
 #include "util/err.h"
 #include "util/text.h"
 
@@ -61,6 +62,7 @@ void rn_ctl_exam_run(struct rn_ctl_exam *e, const struct rn_ctl_args *a) {
     sleep_until(e->samples[i - 1].at_ns + step_ns);
     rn_doctor_sample_take(&e->samples[i], &h, a->socket, i + 1 == e->sample_count);
   }
+  rn_ctl_local_probe(&e->samples[e->sample_count - 1]);
   h.cfg = load_config(a, &e->samples[e->sample_count - 1]);
   rn_doctor_judge(&h, e->samples, e->sample_count, e->answers);
   e->answer_count = RN_DOCTOR_CHECK_COUNT;

@@ -12,8 +12,8 @@ static const char intro[] =
     "\n"
     "`rpcnetctl` inspects and controls a running node through the node's admin socket. It runs on "
     "the same\n"
-    "machine, or in the same container, as the node. `call` is different: it cannot reach a node "
-    "on its own machine. `rpcnetctl help` lists the commands, `rpcnetctl help COMMAND`\n"
+    "machine, or in the same container, as the node. `call` can also call "
+    "a server elsewhere. `rpcnetctl help` lists the commands, `rpcnetctl help COMMAND`\n"
     "explains one.\n"
     "\n"
     "`meson install` also installs the manual page and the completion for bash and zsh. From a "
@@ -118,7 +118,7 @@ void gen_man(FILE *out) {
                ".SH SYNOPSIS\n\\fBrpcnetctl\\fR \\fICOMMAND\\fR [\\fIOPTION\\fR...]\n"
                ".SH DESCRIPTION\n\\fBrpcnetctl\\fR asks a node through its admin socket.\n"
                "It runs on the same machine, or in the same container, as the node.\n"
-               "\\fBcall\\fR is different: it cannot reach a node on its own machine.\n"
+               "\\fBcall\\fR can also call a server elsewhere.\n"
                ".SH COMMANDS\n");
   for (size_t g = 0; g < RN_CTL_GROUP_COUNT; g++) {
     fprintf(out, ".SS %s\n", rn_ctl_groups[g]);

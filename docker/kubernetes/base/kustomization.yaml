@@ -5,6 +5,7 @@
 #   members know each other, and each name that clients dial, such as rpcnet.rpcnet. Clients in other
 #   namespaces need a copy of its ca.crt.
 # - The pods start as root, with NET_RAW. So the namespace has the Pod Security level privileged.
+#   The overlay ../udp meets the level restricted.
 # - Pods use UDP 8080 to 8095 among themselves. TCP 9464 has metrics and health, without a login:
 #   limit it with a NetworkPolicy of yours.
 # - workers.yaml says where your service goes.

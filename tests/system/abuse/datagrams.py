@@ -81,7 +81,9 @@ async def frames(a, make):
 
 
 def frame_case(name, shows, counter, **how):
-    @case(shows, name, **{f"net_{counter}": 0.2})
+    # With driver udp the kernel parses the frames, so the node counts no such drop. The honest
+    # clients are still judged.
+    @case(shows, name, **({} if os.environ.get("RPCNET_DRIVER") == "udp" else {f"net_{counter}": 0.2}))
     async def attack(a):
         await frames(a, lambda: ip_packet(a, **how))
 

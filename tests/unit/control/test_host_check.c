@@ -150,6 +150,10 @@ static const struct row {
   { "access", NIC, "", operator_asks, UNKNOWN, "may not open" },
   { "access", NIC, MLX5 "/dev/infiniband", NULL, BROKEN, "--device /dev/infiniband/uverbs3" },
 
+#define BUFFERS(bytes) "/proc/sys/net/core/rmem_max=" bytes "|/proc/sys/net/core/wmem_max=" bytes
+  { "sockets", "udp:", CAPS("0") BUFFERS("4194304"), NULL, FINE, "4096 KiB" },
+  { "sockets", "udp:", CAPS("0") BUFFERS("212992"), NULL, NOTE, "rmem_max=4194304" },
+  { "sockets", "udp:", CAPS("0") BUFFERS("65536"), NULL, SLOW, "64 KiB" },
   { "memlock", NIC, "", NULL, FINE, "CAP_IPC_LOCK" },
   { "memlock", NIC, CAPS("0"), NULL, BROKEN, "is 8 MiB" },
   { "memlock", NIC, CAPS("0"), operator_asks, FINE, "if rpcnetd starts as root" },

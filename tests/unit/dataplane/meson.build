@@ -71,6 +71,11 @@ test('dataplane_capture',
     dependencies: [topo_dep, dep_net, sys_dep, dep_cmocka]),
   suite: 'unit')
 
+test('dataplane_local',
+  executable('test_dataplane_local', 'test_local.c', files('../../../dataplane/local.c'), relay_source,
+    include_directories: include_directories('../..'), dependencies: [topo_dep, dep_net, sys_dep, dep_cmocka]),
+  suite: 'unit')
+
 test('dataplane_inspect',
   executable('test_dataplane_inspect', 'test_inspect.c', files('../../../dataplane/inspect.c'),
     include_directories: inc, dependencies: [harness_dep, lcore_parts_dep, serve_dep]),

@@ -110,6 +110,10 @@ static void make_sample(size_t idx, const char *of_node, const char *of_machine)
       samples[idx].answers[i] = yyjson_mut_val_imut_copy(answer, NULL);
   }
   samples[idx].clock_ns = (double)yyjson_mut_get_uint(yyjson_mut_doc_ptr_get(doc, "/clock_ns"));
+  yyjson_mut_val *call = yyjson_mut_doc_ptr_get(doc, "/call");
+  samples[idx].call.result = call == NULL               ? RN_DOCTOR_CALL_ANSWERED
+                             : yyjson_mut_is_null(call) ? RN_DOCTOR_CALL_NONE
+                                                        : RN_DOCTOR_CALL_FAILED;
   machine_set(texts[2]);
   machine_set(texts[3]);
   rn_doctor_read_counters(&samples[idx], &m.host);
@@ -180,6 +184,9 @@ static const struct row {
   { "node", BROKEN, "it is gone*journalctl", "/status=null", "" },
   { "node", BROKEN, "again 3 times", "/status/dataplane/starts=1#", "" },
   { "node", BROKEN, "no new clients: drains", "/status/health={'reason':'drains'}", "" },
+  { "call", UNKNOWN, "no call was made", "/call=null", "" },
+  { "call", NOTE, "failed*lo up", "/call=false", "" },
+  { "call", BROKEN, "failed", "/call=false|" L0("rpc/requests=7"), "" },
   { "limits", UNKNOWN, "did not run all the time", "?/status/dataplane/pid=99", "" },
   { "certificate", FINE, "21 days", "/status/certificate/not_after_unix_s=1814400", "" },
   { "certificate", SLOW, "20.0 days*/tls/crt", "/status/certificate/not_after_unix_s=1728000", "" },

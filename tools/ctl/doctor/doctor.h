@@ -52,6 +52,13 @@ struct rn_doctor_counters {
   } irqs[RN_DOCTOR_IRQS_MAX];
 };
 
+/* A real call to the node. */
+struct rn_doctor_call {
+  enum { RN_DOCTOR_CALL_NONE, RN_DOCTOR_CALL_ANSWERED, RN_DOCTOR_CALL_FAILED } result;
+  uint64_t took_ns;
+  char why[200]; /* it failed, or was not made */
+};
+
 /* All zeros is an empty sample, which may be freed. */
 struct rn_doctor_sample {
   uint64_t at_ns; /* monotonic clock */
@@ -61,6 +68,7 @@ struct rn_doctor_sample {
   char no_status[256], no_file[256];           /* why these two answers are missing */
   bool is_denied;                              /* this user may not use the admin socket */
   struct rn_doctor_counters counters;
+  struct rn_doctor_call call; /* made after the sample was taken, so that no figure counts it */
 };
 
 /* Takes a sample of the node at this socket, and of the machine. That takes a few milliseconds. It

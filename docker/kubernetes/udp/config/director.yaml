@@ -1,0 +1,22 @@
+# The configuration of directors. docs/configuration.md has every key and its default.
+node:
+  name: ${POD_NAME}
+http:
+  enabled: true
+  listen: "[::]:9464" # the kubelet probes the pod's address, IPv4 or IPv6
+tls:
+  cert: /etc/rpcnet-tls/tls.crt
+  key: /etc/rpcnet-tls/tls.key
+  ca: /etc/rpcnet-tls/ca.crt
+port:
+  driver: udp
+cluster:
+  enabled: true
+  node_id: ${POD_NAME}
+  peers: ["dns:rpcnet"] # clients cannot take part in gossip
+  seeds: ["rpcnet-members:8080"]
+  tags: { role: director }
+director:
+  enabled: true
+  routes:
+    - method: "*" # every method goes to the members with the tag role: worker

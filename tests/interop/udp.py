@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+"""usage: tests/interop/udp.py [--long] [CASE...]
+
+The Rust crate and aioquic with nodes that have port.driver udp, on 127.0.0.1 and without root.
+--long: all cases of the lists rust, aioquic, retry and lcores of tests/interop/run. That program
+has --driver for its lists cluster and forwarded.
+
+Prints "ok NAME" or "not ok NAME: why" lines.
+
+example: tests/interop/udp.py --long list_retry
+"""
+import contextlib
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+os.chdir(Path(__file__).resolve().parents[2])
+if not os.environ.get("RPCNET_IN_ENV") and not {"-h", "--help"} & set(sys.argv):
+    subprocess.run(["tests/interop/run", "--build"], check=True)
+    os.execv("tools/in-env", ["tools/in-env", "--interop", "tests/interop/udp.py", *sys.argv[1:]])
+sys.path.insert(0, "tests/harness")
+from cases import case, long_case, main, note  # noqa: E402
+from laptop import Laptop, await_workers  # noqa: E402
+from nodes import Node, World, check, until  # noqa: E402
+
+RUST = "build/interop-target/release/interop-client"
+AIOQUIC = "tests/interop/aioquic_client.py"
+FEW = ("echo_1", "echo_1k", "echo_100k", "round_robin_4x1k", "echo_stream_500")
+SCATTER = {"count": 2, "scatter": True}
+
+
+def passes(laptop: Laptop, node: Node, client: str, *cases: str) -> None:
+    said = laptop.place.run(client, "--addr", node.addr, "--cert", f"{laptop.world.certs}/node.crt", *cases).splitlines()
+    good, skipped, bad = ([line for line in said if line.startswith(word)] for word in ("ok ", "skip ", "not ok "))
+    note("; ".join([f"{Path(client).name}: {len(good)} ok", *skipped]))
+    check(not bad and len(good) >= max(1, len(cases)), bad or said)
+
+
+def alone(world: World, **sections: Any) -> tuple[Laptop, Node]:
+    laptop = Laptop(world)
+    return laptop, laptop.start("node", limits=None, **sections)
+
+
+def calls_of(worker: subprocess.Popen) -> int:
+    print("calls", file=worker.stdin, flush=True)
+    return next(json.loads(line)["value"] for line in worker.stdout if '"reply"' in line)
+
+
+@case
+def clients_call_a_node(world: World) -> None:
+    laptop, node = alone(world)
+    passes(laptop, node, RUST, *FEW)
+    passes(laptop, node, AIOQUIC, "echo_100k")
+
+
+@case
+def rust_client_calls_rust_workers_through_a_director(world: World) -> None:
+    laptop = Laptop(world)
+    director = laptop.director()
+    member = shutil.copy(RUST, f"{laptop.build}/interop-cluster")
+    with contextlib.ExitStack() as stack:  # a worker ends with its standard input
+        workers = [stack.enter_context(laptop.popen(member, "worker", "--cert", f"{world.certs}/node.crt", "--key", f"{world.certs}/node.key", "--seed", director.addr,
+                                                    "--addr", f"127.0.0.1:{laptop.next_port()}", stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)) for _ in range(2)]
+        await_workers(director, 2)
+        until(lambda: passes(laptop, director, RUST, *FEW) or all(map(calls_of, workers)), 30, "both workers get calls")
+
+
+@long_case
+def list_rust(world: World) -> None:
+    passes(*alone(world), RUST)
+
+
+@long_case
+def list_aioquic(world: World) -> None:
+    passes(*alone(world), AIOQUIC)
+
+
+@long_case
+def list_retry(world: World) -> None:
+    laptop, node = alone(world, quic={"retry": "always"})
+    passes(laptop, node, RUST, "echo_0", "echo_12m", "round_robin_4x1k", "echo_stream_500")
+    passes(laptop, node, AIOQUIC, "retry", "echo_100k", "connections_30", "loss_handshake")
+
+
+@long_case
+def list_lcores_rust(world: World) -> None:
+    passes(*alone(world, lcores=SCATTER), RUST)
+
+
+@long_case
+def list_lcores_aioquic(world: World) -> None:
+    passes(*alone(world, lcores=SCATTER), AIOQUIC)
+
+
+if __name__ == "__main__":
+    sys.exit(main(__doc__))
