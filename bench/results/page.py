@@ -8,7 +8,7 @@ from targets import claims, octets, percent, targets
 
 NAMES = {"node": "this node", "published": "Rust crate", "s2n-quic": "s2n-quic alone", "grpc": "gRPC C++, TLS", "forwarded": "through our director", "quic": "QUIC and TLS",
          "calls": "with RPC", "straight": "worker alone", "beside": "worker beside its client", "jumbo": "this node, MTU 9000", "earlier": "earlier build",
-         "aead": "AES-GCM alone"}
+         "udp": "this node, driver udp", "aead": "AES-GCM alone"}
 BUSY = "this node, busy time"
 DASHED = ("forwarded", "jumbo")  # in the colour of the node
 

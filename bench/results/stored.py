@@ -149,6 +149,9 @@ def server_tables() -> list[Table]:
               "connections x in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, *BITS), {"built-in": "built-in method", "application": "application"}, {}),
         table("vhost_user", "Shared memory", "The driver is `vhost_user`, so no packet passes through the kernel. There is one connection.",
               "in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, *BITS, CLIENT_BUSY), BY_MTU, {}),
+        table("udp", "The kernel's sockets", "The same node with the drivers `udp` and `af_packet`. The peers use sockets too, so their distance from `udp` is due to "
+              "QUIC and RPC, and the distance between the drivers is what bypassing the kernel's UDP stack buys on a veth pair.", "connections x in flight",
+              (PER_CPU, PER_BUSY, WALL_RATE, P50, P99), {"udp": "rpcnet, udp", "node": "rpcnet, af_packet"}, {**CRATE, "s2n-quic": "s2n-quic"}),
         table("limits", "Without a network", "Client and server exchange datagrams in memory, and only the server's time counts.", "in flight",
               (BUSY_NS, Quantity("by_application_ns", "the same, served by an application", nanoseconds)),
               {"quic": "QUIC and TLS alone", "calls": "with RPC", "forwarded": "forwarded by a director"}, {}),
@@ -178,7 +181,7 @@ def overload_table() -> Table:
 def port_tables() -> list[Table]:
     drivers = read("ports.json")["medians"]
     echoes = {f"{driver}, {size}": {who: loads[f"{who}, {size}"] for who in ("ours", "testpmd")}
-              for driver, loads in drivers.items() for size in ("64 B", "1,200 B")}
+              for driver, loads in drivers.items() for size in ("64 B", "1,200 B") if f"ours, {size}" in loads}
     calls = {load: {driver: loads[load] for driver, loads in drivers.items()} for load in ("calls, 1 at a time", "calls, 64 at a time", "idle")}
     rate = Quantity("per_s", "per second", count, True)
     return [

@@ -34,6 +34,10 @@ class Found:
         """The lowest rate of the published client by the wall clock, as a multiple of that with another server."""
         return min((replace(self.ratio("crate_sizes", size, "rps", theirs=theirs), of=name) for size, name in SIZES.items()), key=lambda f: f.median)
 
+    def worst_of_udp(self):
+        """The fewest calls per CPU second of driver udp, as a multiple of the published server's."""
+        return min((replace(self.ratio("udp", case, "rps_per_core", "udp"), of=case) for case, ways in self.medians["udp"].items() if "published" in ways), key=lambda f: f.median)
+
     def between(self, part, case, other, figure):
         return self(part, case, "node", figure) / self(part, other, "node", figure)
 
@@ -92,6 +96,8 @@ TARGETS = (
            lambda f: f.ratio("payloads", "100000", "rps_per_core", "jumbo", "s2n-quic"), 5),
     Target("100 KB over vhost_user at MTU 1500: share of the AES-GCM limit", AT_LEAST, 25, percent, "vhost_user", lambda f: f("vhost_user", "16, 100 KB", "node", "aead_pct"), 40),
     Target("100 KB over vhost_user at MTU 9000: share of the AES-GCM limit", AT_LEAST, 45, percent, "vhost_user", lambda f: f("vhost_user", "16, 100 KB", "jumbo", "aead_pct"), 65),
+    Target("driver udp, 64 calls at a time: calls per CPU second, against the Rust server", AT_LEAST, 3, times, "udp", lambda f: f.ratio("udp", "1x64", "rps_per_core", "udp")),
+    Target("driver udp, the worst load: calls per CPU second, against the Rust server", AT_LEAST, 1, times, "udp", Found.worst_of_udp),
     Target("1,000 clients with one call each: calls per CPU second, against s2n-quic", AT_LEAST, 2.2, times, "clients",
            lambda f: f.ratio("clients", "1000", "rps_per_core", theirs="s2n-quic"), 4),
     Target("1,000 clients forwarded to 10 workers: calls per CPU second of the director, against the earlier build", AT_LEAST, 1.6, times, "forwarding",

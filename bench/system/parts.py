@@ -13,7 +13,7 @@ from pathlib import Path
 
 from figures import medians
 from loads import CRATE_CLIENT, Load, crate_client, measure, rpcnet_bench
-from servers import CROWD_LIMITS, Grpc, Node, Plain, Published, VhostNode, memory_bytes, resident_bytes, run, variant
+from servers import CROWD_LIMITS, Grpc, Node, Plain, Published, UdpNode, VhostNode, memory_bytes, resident_bytes, run, variant
 
 IDLE_S = 12  # until an idle connection has freed the memory that it does not need
 KEEP_ALIVE_S = 10  # of rpcnet-bench
@@ -122,6 +122,17 @@ def outstanding(b):
     with b.servers(Node, Published, Plain, Grpc) as servers:
         for n in b.some((1, 8, 64, 256), (1, 64)):
             yield str(n), b.calls(servers, Load(outstanding=n))
+
+
+def udp(b):
+    """the kernel's sockets, beside the default driver and the peers, which use sockets too"""
+    with b.servers(UdpNode, Node, Published, Plain) as servers:
+        for n in (1, 64):
+            yield f"1x{n}", b.calls(servers, Load(outstanding=n))
+        yield "1000x1", b.calls(servers, Load(connections=1000, outstanding=1))
+        # With 16 large calls at a time, the Rust crate answers none within a round.
+        for name, size, n, longer in b.some((("1 KB", 1000, 16, 1), ("10 KB", 10_000, 16, 1), ("100 KB", 100_000, 4, 2), ("1 MB", 1_000_000, 1, 4)), ()):
+            yield f"1x{n}, {name}", b.calls(servers, Load(payload=size, outstanding=n), longer=longer)
 
 
 def connections(b):

@@ -32,6 +32,7 @@ class Link:
         self.generator, self.testpmd, self.ours, self.keys, self.client = {
             "af_packet": (f"net_af_packet0,iface={near},{ring}", f"net_af_packet0,iface={far},{ring}", f"af_packet:{far}", {"interface": far}, f"af_packet:{near}"),
             "af_xdp": (f"net_af_packet0,iface={near},{ring}", f"net_af_packet0,iface={far},{ring}", f"af_xdp:{far}", {"driver": "af_xdp", "interface": far}, f"af_packet:{near}"),
+            "udp": (None, None, None, {"driver": "udp"}, f"af_packet:{near}"),
             "nic": (near, far, f"nic:{far}", {"driver": "nic", "device": far, **owned}, f"nic:{near},{client}"),
             "vhost_user": (f"net_virtio_user0,path={socket},server=1,queue_size=1024", f"net_vhost0,iface={socket},client=1", f"vhost_user:backend:{socket}",
                            {"driver": "vhost_user", "socket": str(socket), **owned}, f"vhost_user:frontend:{socket},{client}"),

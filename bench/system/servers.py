@@ -250,6 +250,14 @@ class Node(Server):
         return sum(m["lcore"]["busy_ns"] for m in counters(self.node)) / 1e9
 
 
+class UdpNode(Node):
+    """A node on the kernel's sockets, at all addresses."""
+    name = "udp"
+
+    def port(self):
+        return {"driver": "udp"}
+
+
 class VhostNode(Node):
     """A node on shared memory, as between virtual machines. Only rpcnet-bench can call it."""
 
