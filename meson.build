@@ -37,6 +37,7 @@ inc = include_directories('.', 'lib', 'include')
 
 if get_option('parts') == 'app'
   subdir('app')
+  subdir('testing')
   subdir('examples')
   subdir_done()
 endif
@@ -58,6 +59,7 @@ if get_option('parts') != 'all'
   subdir('client')
   if get_option('parts') == 'libraries'
     subdir('app')
+    subdir('testing')
     subdir('lib/codec')
     subdir('tools/rpcnet-gen')
   endif
@@ -80,6 +82,7 @@ subdir('dataplane')
 subdir('control')
 subdir('client')
 subdir('app')
+subdir('testing')
 subdir('lib/codec')
 subdir('examples')
 subdir('tools')
@@ -91,7 +94,7 @@ subdir('bench')
 programs = [rpcnetd, rpcnet_control, rpcnet_dataplane, rpcnet_resolve, rpcnet_relay, rpcnetctl, rpcnet_call, rpcnet_bench, app_lib.get_shared_lib(), library_shared]
 alias_target('programs', programs)
 # All that `meson install` installs.
-installed = [programs, rpcnet_gen, codec_lib, codec_manual, app_lib.get_static_lib(), app_manual, library_static, library_manual, cluster_manual, gen_files['man'], gen_files['config-man'], gen_files['bash'], gen_files['zsh']]
+installed = [programs, rpcnet_gen, codec_lib, codec_manual, app_lib.get_static_lib(), app_manual, testing_lib, testing_manual, library_static, library_manual, cluster_manual, gen_files['man'], gen_files['config-man'], gen_files['bash'], gen_files['zsh']]
 alias_target('installed', installed)
 # What bench/run measures.
 alias_target('benches', programs, quic_limit, forward_limit, app_limit, aead_limit, echo_app)

@@ -32,9 +32,7 @@ __attribute__((format(printf, 2, 3))) static int fail(struct rpcnet_app *app, co
 
 /* --- open --- */
 
-/* Copies the caller's structure, which may be of another version. Fields that we do not know must
- * be 0. */
-static bool take_struct(void *to, size_t to_bytes, const void *from, uint32_t from_bytes) {
+bool rn_app_take_struct(void *to, size_t to_bytes, const void *from, uint32_t from_bytes) {
   memcpy(to, from, from_bytes < to_bytes ? from_bytes : to_bytes);
   for (size_t i = to_bytes; i < from_bytes; i++) {
     if (((const uint8_t *)from)[i] != 0)
@@ -49,7 +47,7 @@ static uint32_t or_default(uint32_t value, uint32_t by_default) {
 
 static bool take_options(struct rpcnet_app *app, const struct rpcnet_app_options *given) {
   struct rpcnet_app_options *o = &app->options;
-  if (given != NULL && !take_struct(o, sizeof(*o), given, given->size)) {
+  if (given != NULL && !rn_app_take_struct(o, sizeof(*o), given, given->size)) {
     (void)fail(app, "options" STRUCT_RULE);
     return false;
   }
@@ -103,7 +101,7 @@ static void attach(struct rpcnet_app *app) {
   (void)fail(app, "%s", w->trouble);
 }
 
-struct rpcnet_app *rpcnet_app_open(const char *socket, const struct rpcnet_app_options *options) {
+struct rpcnet_app *rn_app_open(const char *socket, int connected, const struct rpcnet_app_options *options) {
   uint32_t workers = 1;
   if (options != NULL && options->size >= 2 * sizeof(uint32_t) && options->threads <= THREADS_MAX)
     workers = or_default(options->threads, 1);
@@ -113,6 +111,7 @@ struct rpcnet_app *rpcnet_app_open(const char *socket, const struct rpcnet_app_o
   rn_link_watch_forks();
   app->forks = rn_forks();
   app->worker_count = 1;
+  app->connected = connected;
   pthread_mutex_init(&app->lock, NULL);
   const bool ok = take_options(app, options) && take_socket(app, socket);
   if (rn_app_thread_init(&app->workers[0], app) != RN_OK)
@@ -120,6 +119,10 @@ struct rpcnet_app *rpcnet_app_open(const char *socket, const struct rpcnet_app_o
   else if (ok)
     attach(app);
   return app;
+}
+
+struct rpcnet_app *rpcnet_app_open(const char *socket, const struct rpcnet_app_options *options) {
+  return rn_app_open(socket, -1, options);
 }
 
 /* --- common to all functions --- */
@@ -256,7 +259,7 @@ int rpcnet_app_stream(struct rpcnet_app *app, const char *name,
   struct rn_method m = { .refs = 1, .streaming = true };
   struct rn_app_thread *w = usable_worker(app);
   if (w != NULL &&
-      (events == NULL || !take_struct(&m.events, sizeof(m.events), events, events->size))) {
+      (events == NULL || !rn_app_take_struct(&m.events, sizeof(m.events), events, events->size))) {
     rn_app_thread_trouble(w, "%s: events" STRUCT_RULE, name);
     return refuse(w);
   }

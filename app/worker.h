@@ -42,6 +42,7 @@ struct rn_app_thread {
 
 struct rpcnet_app {
   char socket[108];
+  int connected; /* see rn_app_open */
   char name[64];
   struct rpcnet_app_options options;
   uint32_t forks;
@@ -60,6 +61,14 @@ struct rpcnet_app {
   _Atomic uint32_t worker_count;
   struct rn_app_thread workers[];
 };
+
+/* rpcnet_app_open. Unless `connected` is -1, it is a connection to the node, which stays the
+ * caller's; `socket` is then only a name for error texts. */
+struct rpcnet_app *rn_app_open(const char *socket, int connected, const struct rpcnet_app_options *options);
+
+/* Copies the caller's structure, which may be of another version. Fields that we do not know must
+ * be 0. */
+bool rn_app_take_struct(void *to, size_t to_bytes, const void *from, uint32_t from_bytes);
 
 /* Makes the descriptors. RN_OK, or RN_ERR_SYS with the reason in w->trouble. */
 int rn_app_thread_init(struct rn_app_thread *w, struct rpcnet_app *app);

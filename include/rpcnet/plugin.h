@@ -72,8 +72,8 @@ struct rpcnet_plugin {
 #endif
 
 /* Makes a service of a name and a setup function. Use it once, at file scope, with a semicolon.
- * Defines main, or with -DRPCNET_PLUGIN the struct above. */
-#ifdef RPCNET_PLUGIN
+ * Defines main, or the struct above with -DRPCNET_PLUGIN and in a test (testing.h). */
+#if defined(RPCNET_PLUGIN) || defined(RPCNET_TESTING)
 #define RPCNET_SERVICE(service_name, service_setup)                                                \
   RPCNET_EXTERN __attribute__((visibility("default"))) const struct rpcnet_plugin rpcnet_plugin;   \
   const struct rpcnet_plugin rpcnet_plugin = { sizeof(struct rpcnet_plugin),                       \

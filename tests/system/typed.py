@@ -73,6 +73,16 @@ class Scene:
             printed = self.caller.run("bash", "-c", f"trap 'kill $!' EXIT\n{commands}true", cwd=self.work, timeout=120)
         check(printed.endswith("Hello, Ada!\nStream error: EmptyName\n"), printed)
 
+    def without_a_node(self) -> None:
+        """Runs the commands of the next chapter. Then the client that has called real nodes must get the same answers from librpcnet-testing."""
+        chapter = (ROOT / "docs/services.md").read_text(encoding="utf-8").split("## Test a service")[1]
+        commands = chapter.split("```sh run by tests/system/typed.py\n")[1].split("```")[0]
+        printed = run("bash", "-ec", commands.replace("/rpcnet/", f"{ROOT}/"), cwd=self.work, timeout=120)
+        check(printed == "", printed)
+        work = self.work / "bincode"
+        sources = [*(SOURCES / f"{name}.c" for name in ("client", "server", "no_node")), work / "zoo/client.c", work / "zoo/server.c", work / "types.o"]
+        run(cc(work / "test", ["rpcnet-testing"], f"-I{work}", f"-I{ROOT}/tests/harness", *sources), "zoo", timeout=120)
+
     def skeleton(self):
         work = self.work / "project"
         generate(ROOT / "examples/greeting.rpc.rs", work)
@@ -93,6 +103,7 @@ def main():
         scene = Scene(world)
         results = [report(f"{codec}: an application and a plugin give the right answers", scene.zoo, codec) for codec in ("bincode", "msgpack", "json")]
         results.append(report("the quickstart's typed service greets", scene.quickstart))
+        results.append(report("typed services are tested without a node", scene.without_a_node))
         results.append(report("meson builds the skeleton, and it answers", scene.skeleton))
         return not all(results)
     finally:

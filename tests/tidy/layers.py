@@ -26,6 +26,7 @@ EDGES = {
     "control": LIB | {"cluster", "cluster/balance", "include"},
     "client": {"lib/util", "lib/wire", "lib/codec", "lib/quic", "lib/rpc", "lib/sys", "cluster/balance", "include"},
     "app": {"lib/util", "lib/wire", "lib/codec", "lib/ring", "lib/attach", "lib/sys", "include"},
+    "testing": {"lib/util", "lib/ring", "lib/attach", "lib/sys", "app", "include"},
     "tools": LIB | {"client", "app", "cluster", "cluster/balance", "control", "dataplane", "include"},
     "examples": {"include"},
     "include": set(),

@@ -17,6 +17,13 @@ foreach name : ['attach', 'blocking', 'calls', 'streams']
        suite: 'unit', timeout: 60)
 endforeach
 
+test('app_testing', executable('test_app_testing', 'test_testing.c', include_directories: app_test_inc, dependencies: [testing_dep, dep_cmocka]),
+     suite: 'unit', timeout: 60)
+test('app_testing_races', executable('test_app_testing_races', 'test_testing.c', testing_sources, include_directories: app_test_inc,
+                                     dependencies: [dep_cmocka, dependency('threads')], c_args: cc.get_supported_arguments('-Wno-tsan'),
+                                     override_options: ['b_sanitize=thread', 'b_lto=false']),
+     suite: 'unit', timeout: 60)
+
 # Python has to load the sanitizers' libraries before ours.
 preload = ''
 if get_option('b_sanitize').contains('address')
