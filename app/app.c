@@ -10,6 +10,7 @@
 
 #include "app/worker.h"
 #include "sys/clock.h"
+#include "sys/dev.h"
 #include "sys/event.h"
 #include "util/err.h"
 
@@ -69,7 +70,7 @@ static bool take_socket(struct rpcnet_app *app, const char *path) {
   if (path == NULL)
     path = getenv("RPCNET_APP_SOCKET");
   if (path == NULL)
-    path = RN_ATTACH_SOCKET;
+    return true; /* attach searches for it */
   const int len = snprintf(app->socket, sizeof(app->socket), "%s", path);
   if (len > 0 && (size_t)len < sizeof(app->socket))
     return true;
@@ -81,7 +82,10 @@ static bool take_socket(struct rpcnet_app *app, const char *path) {
 static void attach(struct rpcnet_app *app) {
   struct rn_app_thread *w = &app->workers[0];
   const uint64_t end_ns = rn_sys_now_ns() + app->options.wait_ms * RN_NS_PER_MS;
+  const bool searches = app->socket[0] == '\0';
   for (;;) {
+    if (searches && w->state == RN_WORKER_AWAY)
+      rn_dev_socket(RN_ATTACH_SOCKET, RN_DEV_APPS, app->socket);
     int err = w->state == RN_WORKER_AWAY ? rn_app_thread_connect(w) : RN_OK;
     if (err == RN_OK)
       err = rn_worker_settle(w, ANSWER_MS);
@@ -101,7 +105,8 @@ static void attach(struct rpcnet_app *app) {
   (void)fail(app, "%s", w->trouble);
 }
 
-struct rpcnet_app *rn_app_open(const char *socket, int connected, const struct rpcnet_app_options *options) {
+struct rpcnet_app *rn_app_open(const char *socket, int connected,
+                               const struct rpcnet_app_options *options) {
   uint32_t workers = 1;
   if (options != NULL && options->size >= 2 * sizeof(uint32_t) && options->threads <= THREADS_MAX)
     workers = or_default(options->threads, 1);

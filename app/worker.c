@@ -123,7 +123,8 @@ int rn_app_thread_connect(struct rn_app_thread *w) {
                                  .calls = app->options.calls };
   (void)snprintf(hello.text, sizeof(hello.text), "%s", app->name);
   const bool given = app->connected >= 0;
-  w->sock = given ? fcntl(app->connected, F_DUPFD_CLOEXEC, 0) : socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  w->sock = given ? fcntl(app->connected, F_DUPFD_CLOEXEC, 0)
+                  : socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (w->sock >= 0 && (given || connect(w->sock, (struct sockaddr *)&to, sizeof(to)) == 0) &&
       rn_sys_send(w->sock, &hello, sizeof(hello), NULL, 0) == RN_OK && watch(w, w->sock, SOCKET)) {
     w->state = RN_WORKER_GREETING;

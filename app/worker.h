@@ -64,7 +64,8 @@ struct rpcnet_app {
 
 /* rpcnet_app_open. Unless `connected` is -1, it is a connection to the node, which stays the
  * caller's; `socket` is then only a name for error texts. */
-struct rpcnet_app *rn_app_open(const char *socket, int connected, const struct rpcnet_app_options *options);
+struct rpcnet_app *rn_app_open(const char *socket, int connected,
+                               const struct rpcnet_app_options *options);
 
 /* Copies the caller's structure, which may be of another version. Fields that we do not know must
  * be 0. */

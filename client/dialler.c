@@ -172,11 +172,6 @@ static struct rn_try *make_room(struct rn_dialler *d) {
   return oldest;
 }
 
-static bool is_loopback(const struct rn_addr *a) {
-  static const uint8_t v6[16] = { [15] = 1 };
-  return a->family == 4 ? a->ip[0] == 127 : memcmp(a->ip, v6, sizeof(v6)) == 0;
-}
-
 /* Notes that an address cannot be reached. weak: `why` does not replace the reason of another
  * address. */
 static void note_refused(struct rn_dialler *d, const struct rn_found *to, const char *why,
@@ -271,7 +266,7 @@ static void dial_next(struct rn_dialler *d) {
     if (d->state == RN_DIALLER_LOOKUP)
       dialler_set_state(d, EV_FOUND);
     if (dial(d, &to)) {
-      set_alarm(d, is_loopback(&to.addr) ? NEXT_LOCAL_NS : NEXT_NS);
+      set_alarm(d, rn_addr_is_loopback(&to.addr) ? NEXT_LOCAL_NS : NEXT_NS);
       return;
     }
   }

@@ -14,6 +14,7 @@
 #include "client/socket/io.h"
 #include "client/session_file.h"
 #include "client/socket/udp.h"
+#include "sys/dev.h"
 #include "sys/event.h"
 #include "sys/forks.h"
 #include "util/err.h"
@@ -164,6 +165,12 @@ static bool read_files(struct rpcnet_client *cl, struct files *f) {
   const struct rpcnet_client_options *o = &cl->options;
   char why[RN_CLIENT_ERROR_BYTES];
   int err = o->unverified != 0 ? RN_OK : rn_trust_read(o->ca, &f->ca, why, sizeof(why));
+  for (uint32_t i = 0; err == RN_ERR_NOENT && i < cl->target_count; i++) {
+    if (rn_dev_is_localhost(&cl->targets[i])) {
+      snprintf(f->ca.name, sizeof(f->ca.name), "the private directory of your own rpcnetd --dev");
+      err = RN_OK;
+    }
+  }
   if (err == RN_OK && o->cert != NULL)
     err = rn_file_read(o->cert, &f->cert, why, sizeof(why));
   if (err == RN_OK && o->key != NULL)
@@ -196,6 +203,7 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, uint32_t co
   rn_client_defaults(&cfg);
   cfg.ca_pem = f->ca.text;
   cfg.ca_pem_bytes = f->ca.bytes;
+  cfg.trusts_dev = cl->options.unverified == 0 && cl->options.ca == NULL;
   cfg.cert_pem = f->cert.text;
   cfg.cert_pem_bytes = f->cert.bytes;
   cfg.cert_name = f->cert.name;

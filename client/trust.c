@@ -56,5 +56,5 @@ int rn_trust_read(const char *given, struct rn_file *out, char *err_text, size_t
   snprintf(err_text, err_text_bytes,
            "there is no certificate to trust: set RPCNET_CA, or the option ca, to a file with the "
            "server's CA, or put that file at " RN_TRUST_STANDARD);
-  return RN_ERR_SYS;
+  return RN_ERR_NOENT;
 }

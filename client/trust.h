@@ -17,5 +17,6 @@ int rn_file_read(const char *name, struct rn_file *out, char *err_text, size_t e
 void rn_file_free(struct rn_file *f);
 
 /* Reads the first of these files that is set or exists: `given`, $RPCNET_CA, RN_TRUST_STANDARD, the
- * system's CA file. A file that is set has to be readable. RN_OK, or RN_ERR_SYS with err_text. */
+ * system's CA file. A file that is set has to be readable. RN_OK; or, with err_text, RN_ERR_SYS, or
+ * RN_ERR_NOENT if there is none. */
 int rn_trust_read(const char *given, struct rn_file *out, char *err_text, size_t err_text_bytes);

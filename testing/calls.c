@@ -57,7 +57,7 @@ void rn_test_fail(struct rpcnet_stream *c, int32_t status, const char *format, .
 static void free_if_unused(struct rpcnet_stream *c) {
   if (!c->released || c->test != NULL || c->waiters > 0)
     return;
-  RN_TEST_EACH(n, &c->items) {
+  RN_TEST_EACH (n, &c->items) {
     free(RN_LIST_ENTRY(n, struct rn_test_answer, in_call));
   }
   free(c->gather);
@@ -91,7 +91,7 @@ struct unsent {
 };
 
 static void send_unsent(struct rpcnet_test *t) {
-  RN_TEST_EACH(n, &t->unsent) {
+  RN_TEST_EACH (n, &t->unsent) {
     struct unsent *u = RN_LIST_ENTRY(n, struct unsent, in_test);
     if (rn_ring_push(&t->down, u->type, &(struct rn_ring_part){ u->payload, u->len }, 1) != RN_OK)
       break;
@@ -234,7 +234,7 @@ static void take_message(struct rpcnet_test *t, const struct rn_ring_msg *msg,
     send_down(t, RN_DOWN_ROOM, head, NULL, 0);
     return;
   }
-  RN_TEST_EACH(n, &t->calls) {
+  RN_TEST_EACH (n, &t->calls) {
     struct rpcnet_stream *c = RN_LIST_ENTRY(n, struct rpcnet_stream, in_test);
     if (c->number == head.call) {
       take_piece(t, c, msg->type, &head, payload + sizeof(head), msg->len - sizeof(head));
@@ -275,7 +275,7 @@ static uint64_t time_stream(struct rpcnet_stream *c) {
 int rn_test_keep_time(struct rpcnet_test *t) {
   /* The application does not say when its ring has room again. */
   uint64_t wait_ns = rn_list_empty(&t->unsent) ? (INT_MAX - 1) * RN_NS_PER_MS : 0;
-  RN_TEST_EACH(n, &t->calls) {
+  RN_TEST_EACH (n, &t->calls) {
     struct rpcnet_stream *c = RN_LIST_ENTRY(n, struct rpcnet_stream, in_test);
     const uint64_t left_ns = c->streaming ? time_stream(c) : time_unary(c);
     wait_ns = left_ns < wait_ns ? left_ns : wait_ns;
@@ -295,17 +295,17 @@ void rn_test_turn(struct rpcnet_test *t) {
 }
 
 void rn_test_cancel_calls(struct rpcnet_test *t) {
-  RN_TEST_EACH(n, &t->calls) {
+  RN_TEST_EACH (n, &t->calls) {
     struct rpcnet_stream *c = RN_LIST_ENTRY(n, struct rpcnet_stream, in_test);
     rn_test_fail(c, RPCNET_ANSWER_LOST, "%s: the test that serves it was closed", c->method);
   }
 }
 
 void rn_test_drop_calls(struct rpcnet_test *t) {
-  RN_TEST_EACH(n, &t->calls) {
+  RN_TEST_EACH (n, &t->calls) {
     leave_test(t, RN_LIST_ENTRY(n, struct rpcnet_stream, in_test));
   }
-  RN_TEST_EACH(n, &t->unsent) {
+  RN_TEST_EACH (n, &t->unsent) {
     free(RN_LIST_ENTRY(n, struct unsent, in_test));
   }
 }

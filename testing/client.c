@@ -118,13 +118,13 @@ const char *rpcnet_client_error(const struct rpcnet_client *cl) {
 
 void rn_test_client_close(struct rpcnet_client *cl) {
   cl->closed = true;
-  RN_TEST_EACH(n, &cl->calls) {
+  RN_TEST_EACH (n, &cl->calls) {
     struct rpcnet_stream *c = RN_LIST_ENTRY(n, struct rpcnet_stream, in_client);
     rn_test_fail(c, RPCNET_ANSWER_CANCELLED, "%s: the client was closed", c->method);
   }
   await_callbacks(cl);
   call_due(cl);
-  RN_TEST_EACH(n, &cl->calls) {
+  RN_TEST_EACH (n, &cl->calls) {
     RN_LIST_ENTRY(n, struct rpcnet_stream, in_client)->client = NULL;
     rn_list_remove(n);
   }
@@ -245,7 +245,7 @@ int rpcnet_client_cancel(struct rpcnet_client *cl, uint64_t call) {
   if (cl == NULL)
     return status;
   rn_test_lock();
-  RN_TEST_EACH(n, &cl->calls) {
+  RN_TEST_EACH (n, &cl->calls) {
     struct rpcnet_stream *c = RN_LIST_ENTRY(n, struct rpcnet_stream, in_client);
     if (c->number == call && c->end == NULL) {
       rn_test_fail(c, RPCNET_ANSWER_CANCELLED, "%s: the call was cancelled", c->method);

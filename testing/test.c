@@ -14,7 +14,7 @@
 static struct rn_list tests = { &tests, &tests };
 
 struct rpcnet_test *rn_test_find(const char *server) {
-  RN_TEST_EACH(n, &tests) {
+  RN_TEST_EACH (n, &tests) {
     struct rpcnet_test *t = RN_LIST_ENTRY(n, struct rpcnet_test, in_world);
     if (t->server[0] != '\0' && strcmp(t->server, server) == 0)
       return t;
@@ -115,11 +115,11 @@ struct rpcnet_client *rpcnet_test_client(struct rpcnet_test *t) { return t->clie
 
 void rpcnet_test_advance(struct rpcnet_test *t, uint32_t ms) {
   rn_test_lock();
-  RN_TEST_EACH(n, &tests) { /* what is answered by now was in time */
+  RN_TEST_EACH (n, &tests) { /* what is answered by now was in time */
     rn_test_turn(RN_LIST_ENTRY(n, struct rpcnet_test, in_world));
   }
   rn_test_skip(ms * RN_NS_PER_MS);
-  RN_TEST_EACH(n, &tests) {
+  RN_TEST_EACH (n, &tests) {
     struct rpcnet_test *each = RN_LIST_ENTRY(n, struct rpcnet_test, in_world);
     (void)rn_test_keep_time(each);
     rn_sys_event_ring(each->app_fds[RN_TEST_NODE_BELL]);

@@ -22,8 +22,8 @@
 #define RN_TEST_TEXT_BYTES (RN_ATTACH_TEXT_BYTES + 256u)
 
 /* Walks a list. The body may remove the present node. */
-#define RN_TEST_EACH(n, list)                                                                 \
-  for (struct rn_list *n = (list)->next, *after = (n)->next; (n) != (list);                        \
+#define RN_TEST_EACH(n, list)                                                                      \
+  for (struct rn_list * (n) = (list)->next, *after = (n)->next; (n) != (list);                     \
        (n) = after, after = (n)->next)
 
 /* An answer or an item. rpcnet_answer_free frees it. */
@@ -40,7 +40,7 @@ struct rpcnet_stream {
   struct rpcnet_test *test;     /* NULL: the application has finished it, or never got it */
   struct rpcnet_client *client; /* NULL: closed */
   struct rn_list in_test, in_client, in_due;
-  bool released; /* by the user */
+  bool released;    /* by the user */
   uint32_t waiters; /* threads that wait for it */
   bool streaming;
   bool started; /* by rpcnet_client_start */
@@ -85,11 +85,11 @@ struct rpcnet_test {
   bool set_up, handlers_ended;
   char error[RN_TEST_TEXT_BYTES]; /* the first one; "" if none */
 
-  int sockets[2];  /* the node's end, and the application's */
-  int app_fds[3];  /* of WELCOME: the region, the application's bell, the node's bell */
-  int stop;        /* a bell that ends the thread of the handlers */
-  bool leaving;    /* LEAVE has come */
-  bool left;       /* and is answered */
+  int sockets[2]; /* the node's end, and the application's */
+  int app_fds[3]; /* of WELCOME: the region, the application's bell, the node's bell */
+  int stop;       /* a bell that ends the thread of the handlers */
+  bool leaving;   /* LEAVE has come */
+  bool left;      /* and is answered */
   struct rn_test_method {
     char *name; /* NULL: none */
     bool streaming;

@@ -1,5 +1,6 @@
 /* client/socket/client.c */
 #include "client/socket/client.h"
+#include "client/socket/dev_trust.h"
 #include "client/socket/key.h"
 #include "client/socket/udp.h"
 #include "quic/backlog.h"
@@ -227,6 +228,8 @@ int rn_client_new(const struct rn_client_config *cfg, const struct rn_client_eve
     err = rn_quic_tls_new(&tls, &c->tls, err_text, err_text_bytes);
   if (err != RN_OK)
     goto fail;
+  if (cfg->trusts_dev)
+    rn_quic_tls_vouch(c->tls, &rn_dev_voucher);
   if (c->io_ctx == NULL) {
     struct rn_udp *udp = NULL;
     err = rn_udp_open(&cfg->local, &udp);

@@ -24,6 +24,7 @@ struct rn_client_config {
   struct rn_addr local; /* port 0: any; family must be that of the peers, 0 reaches both */
   const char *ca_pem;   /* trust anchors; NULL: the peer is not verified */
   size_t ca_pem_bytes;
+  bool trusts_dev; /* also client/socket/dev_trust.h; then peers are verified without ca_pem too */
   /* Presented to servers that ask for a certificate: the chain, leaf first, and its private key.
    * NULL: none. */
   const char *cert_pem, *key_pem;

@@ -10,6 +10,7 @@
 
 #include <uv.h>
 
+#include "control/node/dev_cert.h"
 #include "control/node/node.h"
 #include "control/node/sandbox.h"
 #include "control/node/startup.h"
@@ -21,8 +22,9 @@
 #include "sys/process.h"
 #include "util/err.h"
 
-#define EXIT_CONFIG 2
-#define OPT_TRY     256
+#define EXIT_CONFIG  2
+#define OPT_TRY      256
+#define OPT_DEV_CERT 257
 /* Longest wait for the lcores to settle the attachments, before they go into the parcel. */
 #define SETTLE_NS RN_NS_PER_S
 
@@ -36,11 +38,13 @@ static const struct argp_option options[] = {
   { "config", 'c', "FILE", 0, "Configuration (required)", 0 },
   { "check", 'k', NULL, 0, "Check the configuration, certificate and key, start nothing", 0 },
   { "try", OPT_TRY, NULL, OPTION_HIDDEN, "Only say whether a start would work", 0 },
+  { "dev-cert", OPT_DEV_CERT, "DIR", OPTION_HIDDEN, "Only make the certificate of --dev", 0 },
   { 0 },
 };
 
 struct args {
   const char *config;
+  const char *dev_cert;
   bool check;
   bool only_try;
 };
@@ -54,6 +58,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   case 'k':
     a->check = true;
     return 0;
+  case OPT_DEV_CERT:
+    a->dev_cert = arg;
+    return 0;
   case OPT_TRY:
     a->only_try = true;
     return 0;
@@ -61,7 +68,7 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     argp_error(state, "unexpected argument: %s", arg);
     return EINVAL;
   case ARGP_KEY_END:
-    if (a->config == NULL)
+    if (a->config == NULL && a->dev_cert == NULL)
       argp_error(state, "--config FILE is required");
     return 0;
   default:
@@ -301,5 +308,7 @@ int main(int argc, char **argv) {
   rn_sys_name_process("rpcnet-control");
   if (!rn_startup_protect())
     return EXIT_FAILURE;
+  if (args.dev_cert != NULL)
+    return rn_dev_cert_make(args.dev_cert) == RN_OK ? EXIT_SUCCESS : EXIT_FAILURE;
   return args.check ? check(args.config) : run(args.config, args.only_try);
 }

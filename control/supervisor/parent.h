@@ -34,8 +34,9 @@ struct rn_parent_next {
 
 /* A member that has to outlast an upgrade needs a line in control/supervisor/handover.c. */
 struct rn_parent {
-  struct rn_config cfg;    /* in force; START keys have the values of the start */
-  const char *config_name; /* as on the command line */
+  struct rn_config cfg;     /* in force; START keys have the values of the start */
+  const char *config_name;  /* as on the command line */
+  const struct rn_dev *dev; /* NULL: not --dev. Only for the start */
   struct rn_programs programs;
   uint32_t replaced; /* enum rn_parent_replaced, as this control process knows it */
   struct rn_upgrade upgrade;

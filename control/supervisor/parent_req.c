@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "control/shared/file_put.h"
+#include "control/supervisor/dev.h"
 #include "control/supervisor/parent.h"
 #include "control/shared/secret_file.h"
 #include "sys/clock.h"
@@ -204,6 +205,8 @@ static void do_ready(struct rn_parent *p) {
   if (!p->ready_once) {
     rn_info("node %s is ready", p->cfg.node.name);
     rn_sys_notify("READY=1\nSTATUS=serving");
+    if (p->dev != NULL)
+      rn_dev_greet(p->dev);
   }
   p->ready_once = true;
   rn_cert_files_serve(&p->certs);

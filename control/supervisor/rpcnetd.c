@@ -15,6 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "control/supervisor/dev.h"
 #include "control/supervisor/handover.h"
 #include "control/supervisor/http_listen.h"
 #include "control/supervisor/parent.h"
@@ -41,7 +42,7 @@ static const char doc[] =
 enum { OPT_CONTROL = 256, OPT_DATAPLANE, OPT_TAKE_OVER, OPT_TRY };
 
 static const struct argp_option options[] = {
-  { "config", 'c', "FILE", 0, "Configuration (required)", 0 },
+  { "config", 'c', "FILE", 0, "Configuration (required without --dev)", 0 },
   { "check", 'k', NULL, 0, "Check the configuration, certificate and key, start nothing", 0 },
   { "control", OPT_CONTROL, "PATH", OPTION_HIDDEN, "Use this program as rpcnet-control", 0 },
   { "dataplane", OPT_DATAPLANE, "PATH", OPTION_HIDDEN, "Use this program as rpcnet-dataplane", 0 },
@@ -57,6 +58,7 @@ struct args {
   bool check;
   int state_fd; /* of an upgrade; -1: none */
   bool only_try;
+  struct rn_dev dev;
 };
 
 static const int signals[] = { SIGTERM, SIGINT, SIGHUP, SIGCHLD, 0 };
@@ -64,6 +66,9 @@ static const int signals[] = { SIGTERM, SIGINT, SIGHUP, SIGCHLD, 0 };
 static error_t parse(int key, char *arg, struct argp_state *state) {
   struct args *a = state->input;
   switch (key) {
+  case ARGP_KEY_INIT:
+    state->child_inputs[0] = &a->dev;
+    return 0;
   case 'c':
     a->config = arg;
     return 0;
@@ -86,8 +91,10 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     argp_error(state, "unexpected argument: %s", arg);
     return EINVAL;
   case ARGP_KEY_END:
-    if (a->config == NULL)
-      argp_error(state, "--config FILE is required");
+    if (a->dev.on && (a->config != NULL || a->check || a->state_fd >= 0))
+      argp_error(state, "--dev writes its own configuration, so it takes no --config or --check");
+    if (!a->dev.on && a->config == NULL)
+      argp_error(state, "--config FILE is required, or --dev for a node at localhost");
     return 0;
   default:
     return ARGP_ERR_UNKNOWN;
@@ -165,7 +172,7 @@ static void remove_sockets(const struct rn_parent *p) {
 
 static int listen_http(struct rn_parent *p) {
   const struct rn_config_http *c = &p->cfg.http;
-  if (!c->enabled || rn_http_listen(c->listen, &p->http_fd) == RN_OK)
+  if (!c->enabled || p->http_fd >= 0 || rn_http_listen(c->listen, &p->http_fd) == RN_OK)
     return RN_OK;
   rn_error("http.listen %s: %s", c->listen, strerror(errno));
   return RN_ERR_CONFIG;
@@ -280,8 +287,9 @@ static int take_over(struct rn_parent *p, const struct args *args) {
 int main(int argc, char **argv) {
   static struct rn_parent p;
   struct rn_programs *programs = &p.programs;
-  struct args args = { .state_fd = -1 };
-  const struct argp argp = { options, parse, NULL, doc, NULL, NULL, NULL };
+  static struct args args = { .state_fd = -1 };
+  const struct argp_child children[] = { { &rn_dev_argp, 0, "A node for development:", 1 }, { 0 } };
+  const struct argp argp = { options, parse, NULL, doc, children, NULL, NULL };
   argp_err_exit_status = EXIT_CONFIG;
   argp_parse(&argp, argc, argv, 0, NULL, &args);
   rn_log_init("rpcnetd", RN_LOG_INFO);
@@ -295,6 +303,8 @@ int main(int argc, char **argv) {
   if (!rn_program_open(&programs->dataplane, "rpcnet-dataplane", args.dataplane) ||
       !rn_program_open(&programs->resolve, "rpcnet-resolve", NULL) ||
       !rn_program_open_self(&programs->rpcnetd))
+    return EXIT_FAILURE;
+  if (args.dev.on && rn_dev_prepare(&args.dev, &p) != RN_OK)
     return EXIT_FAILURE;
   if (rn_parent_load_config(&p) != RN_OK)
     return EXIT_CONFIG;

@@ -97,9 +97,13 @@ struct rpcnet_stream_events {
   void (*cancel)(struct rpcnet_call *c);
 };
 
-/* Attaches to a node. socket is the path of the node's socket; NULL means $RPCNET_APP_SOCKET, or
- * /run/rpcnet/app.sock if that is not set. options may be NULL. Both are copied. Waits up to 5 s
- * for the node's answer. After an error the application only remembers the error; see above. */
+/* Attaches to a node. socket is the path of the node's socket; NULL means the first of these:
+ *   1. $RPCNET_APP_SOCKET, if it is set
+ *   2. this user's `rpcnetd --dev` whose port is $RPCNET_DEV, if that is set
+ *   3. /run/rpcnet/app.sock, if this user may use it
+ *   4. this user's `rpcnetd --dev` that is no director: on port 8080, or else on the lowest port
+ * options may be NULL. Both are copied. Waits up to 5 s for the node's answer. After an error the
+ * application only remembers the error; see above. */
 struct rpcnet_app *rpcnet_app_open(const char *socket, const struct rpcnet_app_options *options);
 
 /* Serves a unary method. The name has 1 to 1,023 bytes and is copied. One application serves at

@@ -23,6 +23,8 @@
  *   2. $RPCNET_CA
  *   3. /etc/rpcnet/ca.crt
  *   4. the CAs that the system trusts
+ * Unless `ca` is set, it also trusts the certificate of this user's own `rpcnetd --dev`, but only
+ * at a loopback address. It does not resume such a session.
  *
  * Connections: the client connects with its first call. If the connection is lost, it connects
  * again with the next call, and looks up the server's name anew. It tries at once, then after 50

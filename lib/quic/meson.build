@@ -57,6 +57,7 @@ quic_sources = files(
   'tls/tls.c',
   'tls/tls_conn.c',
   'tls/tls_early.c',
+  'tls/vouch.c',
   'packet/token.c',
   'tx.c',
 )

@@ -10,9 +10,10 @@ steady = executable('steady', 'steady.c', files('../../tools/bench/port.c'), inc
   dependencies: [shared_client, port_dep, bpf_dep, parent_dep, dep_m])
 ask = executable('ask', 'ask.c', include_directories: inc, dependencies: [library_dep, sys_dep])
 redial = executable('redial', 'redial.c', include_directories: inc, dependencies: [library_dep, sys_dep])
+dev_sessions = executable('dev_sessions', 'dev_sessions.c', dependencies: library_dep)
 slow_reader = executable('slow-reader', 'slow_reader.c', include_directories: inc, dependencies: [library_dep, util_dep])
 friend = executable('friend', 'friend.c', dependencies: shared_client)
 crowd = executable('crowd', 'crowd.c', dependencies: shared_client)
 app_kills = executable('app-kills', 'app_kills.c', dependencies: [shared_client, app_dep])
 plugin_service = executable('plugin-service', 'plugin_service.c', dependencies: app_dep)
-system_programs = [plugin_service, fake_dataplane, port_echo, flood, steady, ask, redial, slow_reader, friend, crowd, app_kills]
+system_programs = [plugin_service, fake_dataplane, port_echo, flood, steady, ask, redial, dev_sessions, slow_reader, friend, crowd, app_kills]

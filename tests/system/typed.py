@@ -74,7 +74,7 @@ class Scene:
         check(printed.endswith("Hello, Ada!\nStream error: EmptyName\n"), printed)
 
     def without_a_node(self) -> None:
-        """Runs the commands of the next chapter. Then the client that has called real nodes must get the same answers from librpcnet-testing."""
+        """Builds and runs ./greeting-test and ./slow-test as written. Then the client of real nodes must get the same answers from librpcnet-testing."""
         chapter = (ROOT / "docs/services.md").read_text(encoding="utf-8").split("## Test a service")[1]
         commands = chapter.split("```sh run by tests/system/typed.py\n")[1].split("```")[0]
         printed = run("bash", "-ec", commands.replace("/rpcnet/", f"{ROOT}/"), cwd=self.work, timeout=120)

@@ -2,11 +2,12 @@
 import os
 import re
 
-# Programs of this project, each with the file that declares its options.
-PROGRAMS = {"rpcnetd": "control/supervisor/rpcnetd.c", "rpcnet-bench": "tools/bench/main.c", "rpcnet-call": "tools/call/rpcnet_call.c"}
+# Programs of this project, each with the files that declare its options.
+PROGRAMS = {"rpcnetd": "control/supervisor/rpcnetd.c control/supervisor/dev.c", "rpcnet-bench": "tools/bench/main.c",
+            "rpcnet-call": "tools/call/rpcnet_call.c"}
 # Programs of others. Their options are not checked.
 OTHERS = set("""apt apt-get bash cargo cat cc cd clang-format coredumpctl cp curl dmesg docker dpkg echo git grep kill kubectl ls meson ninja nstat openssl perf pgrep pmap
-                mv pkg-config python3 sed sleep sort source ssh sysctl systemctl tail valgrind""".split())
+                mv pkg-config python3 sed sleep sort source ssh sysctl systemctl tail valgrind jobs wait""".split())
 ALWAYS = {"--help", "-h", "--version", "--usage", "-V", "-?"}
 OURS = re.compile(r"(rpcnet(d|ctl|-bench|-call)|\.ci/\w+|(tools|bench|tests|build)/\S+)$")
 
@@ -33,7 +34,7 @@ class Commands:
         elif program == "rpcnetctl":
             yield from self.of_rpcnetctl(args)
         elif program in PROGRAMS:
-            declared = re.findall(r'\{ "([\w-]+)",\s*(?:\'(\w)\')?', self.read(PROGRAMS[program]))
+            declared = re.findall(r'\{ "([\w-]+)",\s*(?:\'(\w)\')?', "".join(map(self.read, PROGRAMS[program].split())))
             yield from self.options(program, args, {f"--{long}" for long, _ in declared} | {f"-{short}" for _, short in declared if short})
         elif program == "rpcnet-gen":
             yield from self.options(program, args, set(re.findall(r'"(--?[\w-]+)"', self.read("tools/rpcnet-gen/src/main.rs"))))

@@ -50,7 +50,8 @@ struct bench_options {
   struct rn_addr target;       /* not with the library, which looks up names itself */
   const char *target_text;
   const char *server_name;
-  const char *ca_file;              /* NULL: the server is not verified */
+  const char *ca_file;              /* NULL: the server is not verified, unless is_dev */
+  bool is_dev;                      /* the server is this user's rpcnetd --dev */
   const char *cert_file, *key_file; /* both or neither: for servers that ask for a certificate */
   const char *method;
   const char *port;         /* DRIVER:DEVICE; NULL: a UDP socket */

@@ -218,7 +218,7 @@ static struct rpcnet_client *open_client(const struct bench_options *o) {
     .thread = o->library == BENCH_THREAD,
     .calls = o->outstanding > CALLS_LEAST ? o->outstanding : CALLS_LEAST,
     .spin_us = o->spin_ns >= 1000 ? (uint32_t)(o->spin_ns / 1000) : 1,
-    .unverified = o->ca_file == NULL,
+    .unverified = o->ca_file == NULL && !o->is_dev,
     .ca = o->ca_file,
     .server_name = o->server_name,
     .cert = o->cert_file,

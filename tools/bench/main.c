@@ -2,6 +2,7 @@
 #include "capacity.h"
 #include "crew.h"
 #include "port.h"
+#include "sys/dev.h"
 #include "sys/resolve.h"
 #include "util/err.h"
 
@@ -88,7 +89,9 @@ static const struct argp_option options[] = {
   { "timeout", OPT_TIMEOUT, "SECONDS", 0, "how long a call may take, or the next item (default 30)",
     0 },
   { "spin", OPT_SPIN, "US", 0, "busy-poll for answers this long before sleeping (default 50)", 0 },
-  { "ca", OPT_CA, "FILE", 0, "verify the server with this PEM certificate (default: not verified)",
+  { "ca", OPT_CA, "FILE", 0,
+    "verify the server with this PEM certificate (default: only your own rpcnetd --dev is "
+    "verified)",
     0 },
   { "cert", OPT_CERT, "FILE", 0,
     "present this PEM certificate to a server that asks for one (tls.ca); needs --key", 0 },
@@ -177,6 +180,7 @@ static void take_target(struct bench_options *o, const char *arg, struct argp_st
   if (!library && rn_sys_resolve(&target, &o->target, &(uint32_t){ 1 }, &wrong) != RN_OK)
     argp_failure(state, EXIT_RUNTIME, 0, "%s: %s", target.name, wrong);
   o->target_text = arg;
+  o->is_dev = strchr(arg, ',') == NULL && rn_dev_serves(&target);
   if (o->server_name == NULL && target.name[0] == '\0')
     o->server_name = "localhost";
   else if (o->server_name == NULL && !library)

@@ -101,6 +101,8 @@ int bench_client_new(const struct bench_options *o, uint32_t conns, uint32_t cal
     err = read_file(o->key_file, &key, why, why_bytes);
   cfg.ca_pem = ca.text;
   cfg.ca_pem_bytes = ca.bytes;
+  /* A session that is verified in this way cannot be resumed. */
+  cfg.trusts_dev = o->is_dev && o->ca_file == NULL && !o->resume;
   cfg.cert_pem = cert.text;
   cfg.cert_pem_bytes = cert.bytes;
   cfg.cert_name = o->cert_file;

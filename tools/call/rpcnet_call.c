@@ -13,15 +13,20 @@
 
 #include <rpcnet/client.h>
 
+#include "sys/dev.h"
 #include "tools/call/terminal.h"
 
 #define ITEM_MAX ((size_t)1 << 20)
 
-enum { OPT_CA = 256, OPT_CERT, OPT_KEY, OPT_NAME, OPT_TIMEOUT };
+enum { OPT_CA = 256, OPT_CERT, OPT_KEY, OPT_NAME, OPT_TIMEOUT, OPT_VERIFY };
 
 static const struct argp_option options[] = {
   { "stream", 's', NULL, 0, "METHOD is a streaming method", 0 },
-  { "ca", OPT_CA, "FILE", 0, "Verify the server with this PEM certificate (default: not verified)",
+  { "ca", OPT_CA, "FILE", 0,
+    "Verify the server with this PEM certificate (default: only your own rpcnetd --dev is "
+    "verified)",
+    0 },
+  { "verify", OPT_VERIFY, NULL, 0, "Verify the server with the certificates that librpcnet trusts",
     0 },
   { "cert", OPT_CERT, "FILE", 0,
     "Present this PEM certificate to a server that asks for one; needs --key", 0 },
@@ -68,6 +73,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return 0;
   case OPT_CA:
     c->options.ca = arg;
+    c->options.unverified = 0;
+    return 0;
+  case OPT_VERIFY:
     c->options.unverified = 0;
     return 0;
   case OPT_CERT:
@@ -247,6 +255,10 @@ int main(int argc, char **argv) {
     fail(&c, "standard input", strerror(errno));
   else if (c.is_stream && (c.bell = eventfd(0, EFD_NONBLOCK)) < 0)
     fail(&c, "eventfd", strerror(errno));
+  struct rn_target server;
+  if (rn_target_parse(c.server, strlen(c.server), RN_DEV_PORT, &server) == NULL &&
+      rn_dev_serves(&server))
+    c.options.unverified = 0;
   c.options.thread = c.is_stream;
   struct rpcnet_client *cl = !c.done ? rpcnet_client_open(c.server, &c.options) : NULL;
   if (!c.done)

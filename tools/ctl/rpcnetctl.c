@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "sys/clock.h"
+#include "sys/dev.h"
 #include "tools/ctl/rpcnetctl.h"
 
 #define FOLLOW_MS 250
@@ -40,10 +41,17 @@ static void pause_ms(long ms) {
 
 static const char status_request[] = "{\"request\": \"status\"}";
 
+static char default_socket[RN_DEV_PATH_BYTES];
+
+static void find_node(const struct rn_ctl_args *a) {
+  if (a->socket == default_socket)
+    rn_dev_socket(RN_CTL_SOCKET, RN_DEV_ADMIN, default_socket);
+}
+
 /* True as soon as the node accepts calls; false after a->wait seconds. */
 static bool wait_for_node(const struct rn_ctl_args *a) {
   const uint64_t end_ns = rn_sys_now_ns() + a->wait * RN_NS_PER_S;
-  for (;; pause_ms(WAIT_MS)) {
+  for (;; pause_ms(WAIT_MS), find_node(a)) {
     yyjson_doc *answer = rn_ctl_ask_quietly(a->socket, status_request);
     const bool accepts = yyjson_get_bool(yyjson_doc_ptr_get(answer, "/result/health/accepts"));
     yyjson_doc_free(answer);
@@ -196,7 +204,7 @@ static int (*const commands[])(const struct rn_ctl_args *a) = {
 
 int main(int argc, char **argv) {
   struct rn_ctl_args args = {
-    .socket = RN_CTL_SOCKET,
+    .socket = default_socket,
     .count = UINT32_MAX,
     .lcore = UINT32_MAX,
     .seconds = UINT32_MAX,
@@ -209,5 +217,6 @@ int main(int argc, char **argv) {
     return rn_ctl_print_help(args.command);
   if (args.version)
     return printf("rpcnetctl " RN_VERSION "\n") > 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+  find_node(&args);
   return commands[args.command - rn_ctl_commands](&args);
 }

@@ -50,7 +50,7 @@ static int ctl_dial(const char *path, uint32_t timeout_s) {
     return fd;
   bool absent = errno == ENOENT || errno == ECONNREFUSED;
   rn_ctl_fail(path, absent ? "no node is running here; start one (systemctl start rpcnet, or "
-                             "rpcnetd), or name its socket with --socket"
+                             "rpcnetd --dev), or name its socket with --socket"
                            : strerror(errno));
   close(fd);
   return -1;

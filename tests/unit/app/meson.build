@@ -19,6 +19,10 @@ endforeach
 
 test('app_testing', executable('test_app_testing', 'test_testing.c', include_directories: app_test_inc, dependencies: [testing_dep, dep_cmocka]),
      suite: 'unit', timeout: 60)
+subdir('greeting')
+test('app_greeting', executable('test_app_greeting', '../../../examples/greeting_test.c', '../../../examples/greeting_server.c', greeting_sources,
+                                c_args: '-DRPCNET_TESTING', dependencies: [codec_dep, testing_dep]),
+     suite: 'unit', timeout: 60)
 test('app_testing_races', executable('test_app_testing_races', 'test_testing.c', testing_sources, include_directories: app_test_inc,
                                      dependencies: [dep_cmocka, dependency('threads')], c_args: cc.get_supported_arguments('-Wno-tsan'),
                                      override_options: ['b_sanitize=thread', 'b_lto=false']),

@@ -82,6 +82,7 @@ SYSTEM = [
     system("cluster.py --jobs 2", 110, lanes=2, timed=True),
     system("cluster_client.py", 30),
     system("container.sh", 40, "image"),
+    system("dev.py", 10),
     system("doctor.py", 20, pace=Pace.QUIET),
     system("documented.py", 100, "image", "build/clang", holds=TOPOLOGIES),
     system("dpdk.sh", 10),

@@ -1,0 +1,245 @@
+#!/usr/bin/env python3
+"""usage: tests/system/dev.py [CASE...]
+
+rpcnetd --dev, and how its user's programs find it and trust it. Each case has a network namespace
+of its own, and users without root or capabilities.
+
+example: tests/system/dev.py trust
+"""
+import itertools
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from nodes import BUILD, Namespace, check, run, until  # noqa: E402
+from toolchain import ROOT, enter, install, report, side_by_side  # noqa: E402
+
+PATIENCE_S = 60
+OUTSIDE = "192.0.2.1"
+REFUSED = "the server's certificate is not accepted"
+UIDS = itertools.count(61000 + os.getpid() % 100 * 20)
+
+
+class Machine(ExitStack):
+    def __init__(self) -> None:
+        super().__init__()
+        self.work = Path(self.enter_context(tempfile.TemporaryDirectory(dir="/tmp")))
+        self.work.chmod(0o1777)
+        self.net = Namespace()
+        self.callback(self.net.end)
+        self.net.ip("link set lo up", f"address add {OUTSIDE}/32 dev lo")
+
+    def start(self, *command: str) -> tuple[subprocess.Popen[bytes], Path]:
+        """Returns the process and its log. All that it starts ends with the machine."""
+        def end() -> None:
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+
+        with tempfile.NamedTemporaryFile(dir=self.work, delete=False) as log:
+            process = subprocess.Popen([*self.net.enter, *command], cwd=self.work, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        self.callback(end)
+        return process, Path(log.name)
+
+
+class User:
+    """Has no entry in /etc/passwd. Each variable names a new directory of the user."""
+
+    def __init__(self, machine: Machine, **variables: str) -> None:
+        self.machine, self.uid = machine, next(UIDS)
+        self.env = {"HOME": "/nonexistent", **{name: os.environ[name] for name in ("PATH", "LD_LIBRARY_PATH")}}
+        self.tmp = Path(f"/tmp/rpcnet-{self.uid}")
+        for place in self.tmp, f"/dev/shm/{self.tmp.name}":
+            machine.callback(shutil.rmtree, place, ignore_errors=True)
+        for name, directory in variables.items():
+            self.env[name] = str(machine.work / directory)
+            os.mkdir(self.env[name])
+            os.chown(self.env[name], self.uid, self.uid)
+
+    def start(self, line: str) -> tuple[subprocess.Popen[bytes], Path]:
+        return self.machine.start("setpriv", f"--reuid={self.uid}", f"--regid={self.uid}", "--clear-groups", "--bounding-set=-all", "env", "-i",
+                                  *(f"{name}={value}" for name, value in self.env.items()), *shlex.split(line))
+
+    def run(self, line: str) -> tuple[int, str]:
+        process, log = self.start(line)
+        return process.wait(PATIENCE_S), log.read_text(encoding="utf-8")
+
+    def sees(self, line: str, text: str, status: int = 0) -> None:
+        got = self.run(line)
+        check(got[0] == status and text in got[1], f"{line}: wanted {status} and {text!r}, got {got}")
+
+    def awaits(self, line: str, text: str) -> None:
+        until(lambda: text in self.run(line)[1], PATIENCE_S, lambda: f"{line}: wanted {text!r}, got {self.run(line)}")
+
+    def node(self, options: str = "") -> tuple[subprocess.Popen[bytes], str]:
+        """Returns a node that is ready, and what it has printed."""
+        process, log = self.start(f"rpcnetd --dev {options}")
+        printed = partial(log.read_text, encoding="utf-8")
+        until(lambda: "reverse hello" in printed() or process.poll() is not None, PATIENCE_S, printed)
+        check(process.poll() is None, printed())
+        return process, printed()
+
+
+def stop(node: subprocess.Popen[bytes]) -> None:
+    node.terminate()
+    check(node.wait(PATIENCE_S) == 0, f"the node ended with {node.returncode}")
+
+
+def first_call(machine: Machine) -> None:
+    """a user without a home starts a node, and all programs find it"""
+    ada = User(machine)
+    waiting, its_log = ada.start(f"rpcnetctl status --wait {PATIENCE_S}")
+    node, printed = ada.node()
+    check(waiting.wait(PATIENCE_S) == 0, its_log.read_text(encoding="utf-8"))
+    ada.sees(re.findall("try +(.*)", printed)[0], "olleh")
+    ada.sees(f"curl -fsS {re.findall('status page +(.*)', printed)[0]}", "<title>")
+    ada.start("example-hello")
+    ada.awaits("rpcnet-call localhost:8080 greet Ada", "Hello, Ada!")
+    ada.sees("rpcnetctl call greet Ada", "Hello, Ada!")
+    for address in "127.0.0.1", "[::1]":
+        ada.sees(f"rpcnetctl call --to {address}:8080 greet Ada", "Hello, Ada!")
+    check(not re.search(rf"(0\.0\.0\.0|\*|\[::\]|{OUTSIDE}):\d", machine.net.run("ss", "-Hlntu")), "it listens beyond loopback")
+    ada.sees("rpcnetd --dev", "runs already", 1)
+    User(machine).sees("rpcnetd --dev", "127.0.0.1:8080: Address already in use; --listen", 1)
+    ada.sees(f"sed -i s/dev-8080/renamed/ {ada.tmp}/8080/node.yaml", "")
+    ada.sees("rpcnetctl reload", "renamed")
+    stop(node)
+    ada.node()
+    ada.awaits("rpcnet-call localhost:8080 greet Ada", "Hello, Ada!")
+
+
+def trust(machine: Machine) -> None:
+    """the certificate is trusted only by its user, at loopback, and from private directories"""
+    ada, bob = User(machine, HOME="ada"), User(machine)
+    state = machine.work / "ada/.local/state/rpcnet"
+    _, printed = ada.node("--listen 0.0.0.0:8080")
+    check(f"--ca {state}/node.crt" in printed, printed)
+    _, printed = bob.node("--listen 8081")
+    check("Permission denied" not in printed, printed)
+    bob.sees("rpcnet-call --verify localhost:8081 reverse hello", "olleh")
+    bob.sees("rpcnet-call --verify localhost:8080 reverse hello", REFUSED, 1)
+    ada.sees("rpcnetctl call --to localhost:8081 reverse hello", REFUSED, 1)
+    ada.sees(f"rpcnet-call --verify {OUTSIDE}:8080 reverse hello", REFUSED, 1)
+    ada.sees(f"rpcnet-call --ca {state}/node.crt {OUTSIDE}:8080 reverse hello", "olleh")
+    bob.sees(f"rpcnet-call --ca {shutil.copy(state / 'node.crt', machine.work)} localhost:8081 reverse hello", REFUSED, 1)
+    ada.sees("rpcnet-call --server-name other localhost:8080 reverse hello", "hostname mismatch", 1)
+    ada.sees("rpcnet-bench latency localhost:8080 --server-name other", "certificate", 1)
+    for path in state / "node.crt", state, ada.tmp / "8080", ada.tmp:
+        mode = path.stat().st_mode
+        for owner, more in (ada.uid, 0o020), (ada.uid, 0o002), (bob.uid, 0o055):
+            os.chown(path, owner, -1)
+            path.chmod(mode | more)
+            ada.sees("rpcnet-call --verify localhost:8080 reverse hello", REFUSED, 1)
+        os.chown(path, ada.uid, -1)
+        path.chmod(mode)
+    ada.sees("dev_sessions localhost", "olleh")
+    ada.sees(f"dev_sessions {OUTSIDE}", REFUSED)
+
+
+def certificate(machine: Machine) -> None:
+    """the certificate is made once, and again if it is old or damaged, or its key is exposed"""
+    ada = User(machine, XDG_STATE_HOME="it's ${my} #state", XDG_RUNTIME_DIR="run: é")
+    cert, key = (Path(ada.env["XDG_STATE_HOME"], "rpcnet", name) for name in ("node.crt", "node.key"))
+    stop(ada.node()[0])
+    check(not ada.tmp.exists(), "XDG_RUNTIME_DIR is not used")
+    for change, wanted in (("true", (True, True)), ('openssl x509 -in "$0" -key "$1" -days 20 -out "$0.old" && cat "$0.old" >"$0"', (False, True)),
+                           ('echo damaged >"$0"', (False, True)), ('chmod 644 "$1"', (False, False))):
+        run("sh", "-c", change, cert, key)
+        before = cert.read_bytes(), key.read_bytes()
+        node, _ = ada.node()
+        kept = cert.read_bytes() == before[0], key.read_bytes() == before[1]
+        check(kept == wanted, f"after {change}, certificate and key were kept: {kept}")
+        ada.sees("rpcnet-call --verify localhost reverse hello", "olleh")
+        stop(node)
+
+
+def odd_machine(machine: Machine) -> None:
+    """it works without IPv6 and without CAs, and avoids directories that are not private"""
+    machine.net.ip("address del ::1/128 dev lo")
+    ada = User(machine, XDG_STATE_HOME="state", XDG_RUNTIME_DIR="long" * 30)
+    ada.sees("mkdir -m 777 state/rpcnet", "")
+    ada.tmp.mkdir()
+    _, printed = ada.node(f"--listen {OUTSIDE}:8090 --http 8091")
+    check(printed.count("is not used") == 2 and "/dev/shm/" in printed and "http://127.0.0.1:8091/" in printed, printed)
+    check(not os.listdir(machine.work / "state/rpcnet"), "it has used a directory that others can write")
+    ada.sees("rpcnetctl call reverse hello", "olleh")
+    ada.sees(f"rpcnet-call {OUTSIDE}:8090 reverse hello", "olleh")
+    machine.net.enter += ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none /etc/ssl/certs && exec "$@"', "sh"]
+    ada.sees("rpcnet-call localhost:8090 reverse hello", "olleh")
+    User(machine).sees("rpcnet-call --verify localhost:8090 reverse hello", REFUSED, 1)
+
+
+def cluster(machine: Machine) -> None:
+    """a director and two workers that start at once form a cluster"""
+    ada = User(machine)
+    nodes = [ada.start(f"rpcnetd --dev {options}")[0] for options in ("--director", "--listen 8081 --join 8080", "--listen 8082 --join 8080")]
+    for port in 8081, 8082:
+        ada.awaits("rpcnetctl workers", f"127.0.0.1:{port}")
+    ada.start("example-hello")
+    ada.awaits("rpcnet-call localhost:8081 greet Ada", "Hello, Ada!")
+    ada.start("RPCNET_DEV=8082 example-hello")
+    ada.awaits("RPCNET_DEV=8082 rpcnetctl apps", "greet")
+    ada.awaits("rpcnet-call localhost:8080 greet Ada", "Hello, Ada!")
+    ada.sees("RPCNET_DEV=8083 rpcnetctl status", "RPCNET_DEV=8083", 1)
+    os.killpg(nodes[0].pid, signal.SIGKILL)
+    ada.awaits("rpcnetctl status", "dev-8081")
+
+
+def mistakes(machine: Machine) -> None:
+    """a wrong command line names its mistake"""
+    ada = User(machine)
+    for options, text in (("--listen 8081", "need --dev"), ("--dev --config x", "no --config"), ("--dev --listen 0", "expected a port"),
+                          ("--dev --listen 65536", "expected a port"), ("--dev --http name:80", "expected a port"),
+                          ("--dev --join 8080", "own port"), (f"--dev --join {OUTSIDE}:8081", "only nodes of this machine")):
+        ada.sees(f"rpcnetd {options}", text, 2)
+    ada.sees("rpcnetd --dev --listen 192.0.2.2:8080", "cannot serve at 192.0.2.2:8080", 1)
+
+
+def quickstart(machine: Machine) -> None:
+    """the commands of the quickstart print what it says"""
+    # tools/shell, and in it rpcnetd, rpcnet-call, cc, pkg-config, ./hello, rpcnetctl, rpcnet-bench, kill, jobs and wait.
+    text = (ROOT / "docs/quickstart.md").read_text(encoding="utf-8")
+    (shell, _), *blocks = re.findall(r"^```sh run by tests/system/dev.py\n(.*?)^```\s*(?:It prints `([^`]+)`)?", text, re.M | re.S)
+    script = "".join(commands for commands, _ in blocks).replace("--duration 3", "--duration 0.2 --warmup 0")
+    # A reader pauses between blocks. The test repeats a call instead, until the node and the service are there.
+    patient = 'rpcnet-call() { until command rpcnet-call "$@"; do sleep 0.1; done; }\n'
+    (machine.work / "examples").symlink_to(ROOT / "examples")
+    process, log = machine.start("env", "-u", "PKG_CONFIG_SYSROOT_DIR", "-u", "PKG_CONFIG_PATH", "-u", "LD_LIBRARY_PATH", "PATH=/usr/bin",
+                                 f"RPCNET_BUILD={BUILD}", *(f"{name}={machine.work}" for name in ("XDG_RUNTIME_DIR", "XDG_STATE_HOME", "TMPDIR")),
+                                 str(ROOT / shell.strip()), "bash", "-ec", f"trap 'kill 0' ERR\n{patient}{script}")
+    until(lambda: process.poll() is not None, 2 * PATIENCE_S, partial(log.read_text, encoding="utf-8"))
+    printed = log.read_text(encoding="utf-8")
+    check(process.returncode == 0 and len(blocks) > 5 and all(says in printed for _, says in blocks), printed)
+
+
+def on_a_machine(case: Callable[[Machine], None]) -> None:
+    with Machine() as machine:
+        case(machine)
+
+
+def main() -> int:
+    enter()
+    cases = {case.__name__: case for case in (quickstart, cluster, first_call, trust, certificate, odd_machine, mistakes)}
+    if not set(sys.argv[1:]) <= set(cases):
+        sys.exit(f"the cases are {', '.join(cases)}")
+    with tempfile.TemporaryDirectory(dir="/tmp") as work:  # other users may be unable to read the tree
+        os.chmod(work, 0o755)
+        os.umask(0o022)
+        install(work)
+        for program in "examples/example-hello", "tests/system/dev_sessions":
+            shutil.copy(f"{BUILD}/{program}", os.environ["PATH"].split(":")[0])
+        return not all(side_by_side(*(partial(report, cases[name].__doc__, on_a_machine, cases[name]) for name in sys.argv[1:] or cases)))
+
+
+sys.exit(main())
