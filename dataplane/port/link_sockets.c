@@ -9,6 +9,7 @@
 
 #include "dataplane/port/kernel.h"
 #include "dataplane/port/link_priv.h"
+#include "dataplane/port/strangers.h"
 #include "dataplane/port/udp.h"
 #include "sys/clock.h"
 #include "sys/udp.h"
@@ -42,6 +43,7 @@ struct link_sockets {
   struct mmsghdr tx[TX_BATCHES];
   struct rn_sys_udp_room tx_rooms[TX_BATCHES];
 
+  struct rn_strangers strangers;
   uint8_t arena[TX_BYTES];
   uint8_t rx_bytes[RX_MSGS][RX_STRIDE];
 };
@@ -304,6 +306,10 @@ static void commit_to_batch(void *ctx, const struct rn_path *path, uint8_t ecn, 
     const int fd = socket_of(l, &path->local);
     if (fd < 0 || path->local.family != path->remote.family) {
       l->ns->drop_no_route++;
+      return;
+    }
+    if (!rn_strangers_allow(&s->strangers, l->initials.key, fd, &d, l->now_ns)) {
+      l->ns->drop_no_neigh++;
       return;
     }
     s->tx_fds[l->tx_count] = fd;

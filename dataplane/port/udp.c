@@ -123,7 +123,7 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(recvmmsg, "receives datagrams"),
   RN_SYS_CALL(sendmmsg, "sends datagrams, to any address"),
   RN_SYS_CALL(epoll_pwait, "which sockets have datagrams"),
-  RN_SYS_CALL(getsockopt, "datagrams that the kernel lost"),
+  RN_SYS_CALL(getsockopt, "datagrams that the kernel lost; how full a socket is"),
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFFLAGS, "whether port.interface is up"),
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFINDEX, "whether it is still the same"),
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFNAME, "its new name, if it was renamed"),

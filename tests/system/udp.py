@@ -24,7 +24,7 @@ sys.path.insert(0, "tests/harness")
 from cases import case, long_case, main  # noqa: E402
 from laptop import LARGE, NOBODY, Laptop, await_workers, call, echoes, grows  # noqa: E402
 from nodes import BUILD, Node, World, check, run, until  # noqa: E402
-from wiring import add_address, endpoint, inside, sysctl, unplug  # noqa: E402
+from wiring import add_address, endpoint, inside, mac_of, sysctl, udp_frame, unplug  # noqa: E402
 
 TWO = {"count": 2}
 
@@ -113,6 +113,24 @@ def drops_are_counted(world: World) -> None:
         node.thaw()
         grows(node, "port.rx_missed", missed + 1000)
     echoes(world, laptop.place, node.addr)
+
+
+@case
+def replies_to_missing_neighbours_leave_room_for_calls(world: World) -> None:
+    laptop, client = Laptop(world), world.place()
+    node = laptop.start("node", port={"addresses": [], "tx_descriptors": 64})
+    echoes(world, client, endpoint(laptop.place.ip4), "hello" * 50)
+    macs = [bytes.fromhex(mac_of(place, "eth0").replace(":", "")) for place in (laptop.place, client)]
+    unknown_version = b"\xc0\xba\xba\xba\xba\x08".ljust(1200, b"\0")
+    with inside(client), socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as s:
+        def dropped() -> bool:
+            for i in range(200):
+                s.sendto(udp_frame(*macs, f"10.88.9.{i % 20 + 1}", laptop.place.ip4, unknown_version), ("eth0", 0))
+            return node.total("net", "drop_no_neigh") + node.total("port", "tx_full") > 1000
+
+        until(dropped, 30, "replies are dropped", 0)
+    echoes(world, client, endpoint(laptop.place.ip4), "hello")
+    check(node.total("port", "tx_full") == 0, "the socket was full")
 
 
 @case

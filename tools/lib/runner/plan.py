@@ -72,6 +72,7 @@ MESON = [
 SYSTEM = [
     system("abuse.py --only heavy", 280, pace=Pace.QUIET),
     system("abuse.py --only light", 120, timed=True),
+    system("abuse.py --driver udp replayed unknown_frame", 5, timed=True),
     system("apps.sh", 120, timed=True),
     system("bad_workers.py", 10),
     system("block.sh", 10),
