@@ -75,7 +75,7 @@ int rn_ring_tx_attach(struct rn_ring_tx *tx, void *mem, const struct rn_ring_siz
     .bytes_cap = size->bytes_cap,
     .head = atomic_load_explicit(&hdr->head, memory_order_relaxed),
     .bytes_head = atomic_load_explicit(&hdr->bytes_head, memory_order_relaxed),
-    .bytes_floor = atomic_load_explicit(&hdr->bytes_tail, memory_order_relaxed),
+    .bytes_floor = ring_bytes_taken(hdr),
     .tail_seen = ring_taken(hdr),
   };
   /* The previous producer may have died after it published a slot, but before it updated head. */

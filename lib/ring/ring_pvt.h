@@ -33,10 +33,10 @@ static inline bool ring_is_overrun(const struct rn_ring_slot *slot, uint64_t pos
   return (int64_t)(atomic_load_explicit(&slot->seq, memory_order_relaxed) - (pos + 1)) > 0;
 }
 
-/* [give back], consumer's side: our reads of the slots are ordered before this store. */
+/* [give back], consumer's side: our reads are ordered before both stores. The producer may see
+ * the new bytes_tail with the old tail, and then writes over those bytes. */
 static inline void ring_give_back(struct rn_ring_hdr *hdr, uint64_t tail, uint64_t bytes_tail) {
-  atomic_store_explicit(&hdr->bytes_tail, bytes_tail,
-                        memory_order_relaxed); /* ordered by the next store */
+  atomic_store_explicit(&hdr->bytes_tail, bytes_tail, memory_order_release);
   atomic_store_explicit(&hdr->tail, tail, memory_order_release);
 }
 
@@ -45,9 +45,9 @@ static inline uint64_t ring_taken(const struct rn_ring_hdr *hdr) {
   return atomic_load_explicit(&hdr->tail, memory_order_acquire);
 }
 
-/* Only ever read after ring_taken, which orders it. */
+/* The same for the byte area. */
 static inline uint64_t ring_bytes_taken(const struct rn_ring_hdr *hdr) {
-  return atomic_load_explicit(&hdr->bytes_tail, memory_order_relaxed);
+  return atomic_load_explicit(&hdr->bytes_tail, memory_order_acquire);
 }
 
 /* The producer's own line: read only by the next producer, after this one is dead, so no order is
