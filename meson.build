@@ -27,6 +27,12 @@ add_project_arguments(
     '-mmemcpy-strategy=unrolled_loop:512:noalign,libcall:-1:noalign'),
   language: 'c')
 
+is_x86 = host_machine.cpu_family() == 'x86_64'
+if not is_x86
+  # Characters and floating-point numbers behave as on x86-64, where the fuzzers run.
+  add_project_arguments('-fsigned-char', '-ffp-contract=off', language: 'c')
+endif
+
 # Pools that refuse takes for tests, lib/util/refuse.h: not in what is shipped.
 if get_option('optimization') != '3'
   add_project_arguments('-DRN_REFUSALS', language: 'c')
@@ -42,6 +48,8 @@ if get_option('parts') == 'app'
   subdir_done()
 endif
 
+assert(is_x86 or (host_machine.cpu_family() == 'aarch64' and host_machine.endian() == 'little'), 'rpcnet needs an x86-64 or ARM64 processor')
+
 python = find_program('python3')
 
 # Third parties, one line each. ngtcp2 is compiled with ours, from the source that tools/ngtcp2 gets, and ipsec-mb is linked statically: they are in the
@@ -49,7 +57,7 @@ python = find_program('python3')
 dep_ssl = dependency('libssl', version: '>=3.5')
 dep_crypto = dependency('libcrypto', version: '>=3.5')
 dep_ngtcp2 = subproject('ngtcp2').get_variable('ngtcp2_dep')
-dep_ipsec_mb = cc.find_library('IPSec_MB', static: true)
+dep_ciphers = is_x86 ? cc.find_library('IPSec_MB', static: true) : declare_dependency(compile_args: '-DRN_OPENSSL_CIPHERS')
 s2n_bignum = subproject('s2n-bignum', required: false)
 summary('X25519', s2n_bignum.found() ? 's2n-bignum' : 'OpenSSL; run tools/s2n-bignum for faster handshakes')
 

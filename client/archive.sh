@@ -10,10 +10,11 @@ shift 3
 object=$archive.o
 one_object=
 case $($cc --version) in *'Free Software Foundation'*) one_object=-flinker-output=nolto-rel ;; esac
+case $($cc -dumpmachine) in x86_64*) set -- "$@" -l:libIPSec_MB.a ;; esac
 # shellcheck disable=SC2086 # one word or none
 $cc -r -nostdlib $one_object -o "$object" -Wl,--whole-archive "$library" -Wl,--no-whole-archive \
-  -Wl,--start-group "$@" -l:libIPSec_MB.a -Wl,--end-group
-objcopy --wildcard --keep-global-symbol='rpcnet_*' --strip-debug "$object"
+  -Wl,--start-group "$@" -Wl,--end-group
+"$($cc -print-prog-name=objcopy)" --wildcard --keep-global-symbol='rpcnet_*' --strip-debug "$object"
 rm -f "$archive"
-ar rcs "$archive" "$object"
+"$($cc -print-prog-name=ar)" rcs "$archive" "$object"
 rm -f "$object"

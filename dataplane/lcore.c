@@ -70,7 +70,13 @@ static void say_state(const struct rn_lcore *lc, uint64_t before) {
          rn_config_port_place(&lc->topo->config.port, place), texts[state]);
 }
 
-static void give_back(void *mem, size_t bytes) { (void)madvise(mem, bytes, MADV_DONTNEED); }
+/* The heap counts in pages of 4 KiB. A kernel with larger pages would round the length up, and so
+ * clear memory that is in use. */
+static void give_back(void *mem, size_t bytes) {
+  const size_t page = (size_t)getpagesize(), skip = -(uintptr_t)mem % page;
+  if (bytes >= skip + page)
+    (void)madvise((uint8_t *)mem + skip, (bytes - skip) / page * page, MADV_DONTNEED);
+}
 
 /* Gives memory back to the system that connections needed only for a while. */
 static void give_back_memory(struct rn_lcore *lc) {

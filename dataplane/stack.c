@@ -14,11 +14,12 @@
 #include <sys/mman.h>
 
 #include "quic/tls/tls.h"
+#include "sys/cpu.h"
 
 /* As much as OpenSSL takes by itself. Long chains of certificates need a quarter of it
  * (tests/unit/dataplane/test_stack.c). */
 #define STACK_BYTES (32u << 10)
-#define GUARD_BYTES (4u << 10)
+#define GUARD_BYTES RN_PAGE_BYTES_MAX
 
 static void *stack_new(size_t *bytes) {
   uint8_t *at = mmap(NULL, GUARD_BYTES + STACK_BYTES, PROT_READ | PROT_WRITE,

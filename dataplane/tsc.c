@@ -2,6 +2,7 @@
 #include "dataplane/tsc.h"
 
 #include "sys/clock.h"
+#include "sys/cpu.h"
 
 #define PAIR_NS  (10 * RN_NS_PER_MS)
 #define JUMP_NS  (50 * RN_NS_PER_MS)
@@ -9,9 +10,9 @@
 
 /* Without the fences, the processor may read the counter before or after its neighbours. */
 static uint64_t counter_in_order(void) {
-  __builtin_ia32_lfence();
-  const uint64_t tsc = __builtin_ia32_rdtsc();
-  __builtin_ia32_lfence();
+  rn_cpu_ticks_fence();
+  const uint64_t tsc = rn_cpu_ticks();
+  rn_cpu_ticks_fence();
   return tsc;
 }
 

@@ -1,6 +1,6 @@
 /* bench/micro/aead_limit.c: how much payload one core could move if it did nothing but AES-128-GCM.
  * It calls the cipher's functions that a node uses, on one datagram that stays in the cache. */
-#include "quic/crypto/imb.h"
+#include "quic/crypto/ciphers.h"
 
 #include <math.h>
 #include <stdint.h>
@@ -20,16 +20,19 @@ static double now_ns(void) {
 }
 
 /* Of the fastest batch: other work on the machine must not lower the limit. */
-static double ns_per_datagram(aes_gcm_enc_dec_t cipher, const struct gcm_key_data *key) {
-  _Alignas(64) uint8_t in[PAYLOAD_BYTES] = { 0 }, out[PAYLOAD_BYTES];
+static double ns_per_datagram(struct rn_ciphers c, const struct rn_gcm_key *key, bool encrypts) {
+  _Alignas(64) uint8_t in[PAYLOAD_BYTES + RN_CIPHERS_TAG_BYTES] = { 0 }, out[sizeof(in)];
   const uint8_t nonce[16] = { 0 }, header[HEADER_BYTES] = { 0 };
-  uint8_t tag[16];
-  struct gcm_context_data ctx;
+  const struct rn_cipher_text t = { out, in, PAYLOAD_BYTES, nonce, header, sizeof(header) };
   double least_ns = INFINITY;
   for (int batch = 0; batch < BATCHES; batch++) {
     const double start_ns = now_ns();
-    for (int i = 0; i < BATCH; i++)
-      cipher(key, &ctx, out, in, sizeof(in), nonce, header, sizeof(header), tag, sizeof(tag));
+    for (int i = 0; i < BATCH; i++) {
+      if (encrypts)
+        rn_gcm_encrypt(c, 0, key, &t);
+      else
+        (void)rn_gcm_decrypt(c, 0, key, &t);
+    }
     const double took_ns = now_ns() - start_ns;
     least_ns = took_ns < least_ns ? took_ns : least_ns;
   }
@@ -44,16 +47,17 @@ int main(int argc, char **argv) {
          "example: taskset -c 0 build/release/bench/micro/aead_limit");
     return strcmp(argv[1], "--help") == 0 ? 0 : 2;
   }
-  const struct rn_imb *imb = rn_imb();
-  if (imb == NULL) {
-    (void)fputs("aead_limit: this processor lacks AES-NI\n", stderr);
+  struct rn_ciphers c;
+  if (!rn_ciphers_open(&c)) {
+    (void)fputs("aead_limit: this processor lacks AES instructions\n", stderr);
     return 1;
   }
   const uint8_t secret[16] = { 1 };
-  _Alignas(64) struct gcm_key_data key;
-  imb->gcm_pre[0](secret, &key);
-  const double encrypt_ns = ns_per_datagram(imb->gcm_enc[0], &key);
-  const double decrypt_ns = ns_per_datagram(imb->gcm_dec[0], &key);
+  _Alignas(64) struct rn_gcm_key key;
+  rn_gcm_expand(c, 0, secret, &key);
+  const double encrypt_ns = ns_per_datagram(c, &key, true);
+  const double decrypt_ns = ns_per_datagram(c, &key, false);
+  rn_ciphers_close(c);
   printf("{\"receive_gbit_per_s\": %.2f, \"echo_gbit_per_s\": %.2f}\n",
          8 * PAYLOAD_BYTES / decrypt_ns, 8 * PAYLOAD_BYTES / (decrypt_ns + encrypt_ns));
   return 0;

@@ -46,7 +46,7 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(recvfrom, "answers"),
   RN_SYS_CALL(sendmsg, "the channel"),
   RN_SYS_CALL(recvmsg, "the same"),
-  RN_SYS_CALL(poll, "waits for sockets"),
+  RN_SYS_CALL_OLD(poll, ppoll, "waits for sockets"),
   RN_SYS_CALL(ppoll, "the same"),
   RN_SYS_CALL(restart_syscall, "after SIGSTOP and SIGCONT"),
   RN_SYS_CALL(write, "log lines"),

@@ -30,7 +30,7 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(ftruncate, "the same"),
   RN_SYS_CALL(fcntl, "the same: its size is final"),
   RN_SYS_CALL(eventfd2, "client: signals between the two"),
-  RN_SYS_CALL(epoll_create, "waits for the new peer's messages"),
+  RN_SYS_CALL_OLD(epoll_create, epoll_create1, "waits for the new peer's messages"),
   RN_SYS_CALL(epoll_ctl, "the same"),
   RN_SYS_CALL(sendmsg, "tells the peer about memory and queues"),
 };

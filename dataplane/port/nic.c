@@ -266,7 +266,7 @@ static enum rn_port_state state(struct rn_port *p) {
 static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(timerfd_settime, "alarms of drivers"),
   RN_SYS_CALL(epoll_ctl, "the interrupt thread waits anew after each change"),
-  RN_SYS_CALL(epoll_create, "the same"),
+  RN_SYS_CALL_OLD(epoll_create, epoll_create1, "the same"),
   RN_SYS_CALL(clock_nanosleep, "drivers wait for their card"),
   RN_SYS_CALL(pread64, "the card's PCI configuration, through vfio"),
   RN_SYS_CALL(pwrite64, "the same"),

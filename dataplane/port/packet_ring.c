@@ -12,6 +12,7 @@
 
 #include "dataplane/net/joined.h"
 #include "dataplane/port/port.h"
+#include "sys/cpu.h"
 #include "sys/linux.h"
 #include "util/err.h"
 #include "util/layout.h"
@@ -19,9 +20,10 @@
 /* Bytes that the kernel puts in front of a frame: headers and address, rounded up, see
  * tpacket_rcv(). */
 #define SLOT_HDR_BYTES 96u
-#define BLOCK_BYTES    16384u /* no slot crosses the end of a block */
-#define PAIR_BYTES     3264u  /* a slot for two joined datagrams at MTU 1500: they need no read() */
-#define SEGMENTS_MAX   128u   /* in a joined frame, as the kernel has it */
+/* A block is whole pages. No slot crosses its end. */
+#define BLOCK_BYTES  (RN_PAGE_BYTES_MAX > 16384u ? RN_PAGE_BYTES_MAX : 16384u)
+#define PAIR_BYTES   3264u /* a slot for two joined datagrams at MTU 1500: they need no read() */
+#define SEGMENTS_MAX 128u  /* in a joined frame, as the kernel has it */
 
 #ifndef VIRTIO_NET_HDR_GSO_UDP_L4
 #define VIRTIO_NET_HDR_GSO_UDP_L4 5

@@ -10,9 +10,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "sys/cpu.h"
 #include "util/err.h"
 
-#define BLOCK_BYTES 4096u
+#define BLOCK_BYTES RN_PAGE_BYTES_MAX /* the kernel takes only whole pages */
 #define SLOT_BYTES  1344u /* no power of two, so that the slots use all sets of the cache */
 #define PER_BLOCK   (BLOCK_BYTES / SLOT_BYTES)
 #define BLOCKS      (RN_SEND_RING_SLOTS / PER_BLOCK)
@@ -24,6 +25,7 @@ struct slot {
   uint8_t frame[RN_SEND_RING_FRAME_MAX];
 };
 static_assert(sizeof(struct slot) <= SLOT_BYTES, "the longest frame fits");
+static_assert(RN_SEND_RING_SLOTS % PER_BLOCK == 0, "the slots fill their blocks");
 
 static bool set_up(int fd, unsigned int ifindex) {
   const struct tpacket_req req = { .tp_block_size = BLOCK_BYTES,

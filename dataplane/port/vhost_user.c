@@ -372,7 +372,7 @@ static const struct rn_sys_call calls[] = {
   /* frontend: the interrupt thread takes a peer that comes back */
   RN_SYS_CALL(accept, "a peer comes back"),
   RN_SYS_CALL(recvfrom, "answers of the peer, and that it is gone"),
-  RN_SYS_CALL(epoll_create, "waits for another descriptor from then on"),
+  RN_SYS_CALL_OLD(epoll_create, epoll_create1, "waits for another descriptor from then on"),
   RN_SYS_CALL(timerfd_settime, "the same, by an alarm of EAL"),
   /* both */
   RN_SYS_CALL(epoll_ctl, "waits for the new peer's messages"),

@@ -7,6 +7,7 @@
 #include "attach/calls.h"
 #include "dataplane/serve/plugins_priv.h"
 #include "sys/clock.h"
+#include "sys/cpu.h"
 #include "util/err.h"
 #include "util/text.h"
 
@@ -143,13 +144,13 @@ static void cancel(struct plugin_call *c) {
 static uint64_t run_enter(struct plugin_call *c) {
   here = c->method->plugins;
   here->running = c;
-  return plugins_ticks();
+  return rn_cpu_ticks();
 }
 
 /* c may be free afterwards. */
 static void run_leave(struct plugin_call *c, uint64_t start) {
   /* Signed: the lcore may have moved to a core whose counter is behind. */
-  const int64_t ticks = (int64_t)(plugins_ticks() - start);
+  const int64_t ticks = (int64_t)(rn_cpu_ticks() - start);
   struct plugins *p = here;
   here = NULL;
   p->running = NULL;

@@ -81,8 +81,6 @@ struct plugins {
   struct plugin_method methods[PLUGINS_METHODS_MAX];
 };
 
-static inline uint64_t plugins_ticks(void) { return __builtin_ia32_rdtsc(); }
-
 extern const struct rn_handler plugins_unary, plugins_streaming;
 
 /* The function of plugins.deliver. */

@@ -164,8 +164,10 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
   if (err != RN_OK)
     return err;
   err = rn_aead_pool_init(base + l.aead, aead_count(&p->limits), &q->aead);
-  if (err != RN_OK)
+  if (err != RN_OK) {
+    rn_retry_codec_fini(q->retry);
     return err;
+  }
   uint8_t hash_key[16];
   p->rand(p->rand_ctx, hash_key, sizeof(hash_key));
   set_credit_batch(q);
@@ -210,6 +212,7 @@ void rn_quic_fini(struct rn_quic *q) {
   }
   rn_wheel_cancel(q->wheel, &q->admit_timer);
   rn_aead_pool_fini(q->aead);
+  rn_retry_codec_fini(q->retry);
   epochs_wipe(q);
 }
 

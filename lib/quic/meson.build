@@ -3,6 +3,7 @@ quic_sources = files(
   'admit.c',
   'crypto/aead.c',
   'backlog.c',
+  'crypto/aes.c',
   'quirks/brief.c',
   'callbacks.c',
   'tls/certverify.c',
@@ -18,7 +19,7 @@ quic_sources = files(
   'epochs.c',
   'glue.c',
   'crypto/hkdf.c',
-  'crypto/imb.c',
+  is_x86 ? 'crypto/imb.c' : 'crypto/ciphers_openssl.c',
   'inspect.c',
   'tls/kdf.c',
   'crypto/keys.c',
@@ -62,7 +63,7 @@ quic_sources = files(
   'tx.c',
 )
 
-quic_deps = [dep_ngtcp2, dep_ssl, dep_crypto, dep_ipsec_mb, util_dep]
+quic_deps = [dep_ngtcp2, dep_ssl, dep_crypto, dep_ciphers, util_dep]
 
 x25519_dep = declare_dependency()
 if s2n_bignum.found()

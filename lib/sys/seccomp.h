@@ -19,6 +19,13 @@ struct rn_sys_call {
 #define RN_SYS_CALL_IF(name, idx, value, why) { __NR_##name, (idx), (value), why, 0 }
 #define RN_SYS_CALL_ERR(name, errno_, why)    { __NR_##name, -1, 0, why, (errno_) }
 
+/* ARM64 lacks the oldest calls. There the C library makes the newer one for the same function. */
+#ifdef __x86_64__
+#define RN_SYS_CALL_OLD(name, newer, why) RN_SYS_CALL(name, why)
+#else
+#define RN_SYS_CALL_OLD(name, newer, why) RN_SYS_CALL(newer, why)
+#endif
+
 /* What pthread_create asks for: a thread, and no new namespaces. */
 #define RN_SYS_THREAD_FLAGS                                                                        \
   (CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_SIGHAND | CLONE_THREAD |              \

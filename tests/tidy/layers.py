@@ -59,6 +59,7 @@ FOLDER_FILES_MAX = 45
 PLAIN = {
     "assert.h", "ctype.h", "errno.h", "float.h", "inttypes.h", "limits.h", "math.h", "stdalign.h", "stdarg.h", "stdatomic.h",
     "stdbool.h", "stddef.h", "stdint.h", "stdio.h", "stdlib.h", "string.h", "endian.h", "immintrin.h", "x86intrin.h", "cpuid.h",
+    "arm_neon.h",
 }
 SANS_IO = {
     "lib/util": PLAIN,
@@ -104,6 +105,7 @@ HEADER_EXCEPTIONS = {
     ("lib/quic/path.c", "arpa/inet.h"): "ngtcp2 takes addresses as struct sockaddr",
     ("lib/quic/path.c", "netinet/in.h"): "the same",
     ("lib/quic/quirks/contain.c", "setjmp.h"): "the way back from a failed assertion of a library",
+    ("lib/quic/crypto/aes.c", "sys/auxv.h"): "getauxval only reads the features of the processor from memory",
     ("lib/quic/crypto/imb.c", "threads.h"): "call_once: the table of functions for this CPU is the same for all threads",
     ("lib/codec/typed_client.c", "rpcnet/client.h"): "generated code calls through the public interface; the archive links neither library",
     ("lib/codec/typed_client.c", "rpcnet/generated.h"): "the same",

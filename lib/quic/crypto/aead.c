@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "quic/crypto/imb.h"
+#include "quic/crypto/ciphers.h"
 #include "util/err.h"
 #include "util/layout.h"
 #include "util/refuse.h"
@@ -15,7 +15,7 @@ struct suite {
   enum rn_aead_suite id;
   enum rn_hash hash;
   uint8_t key_bytes;
-  uint8_t aes_idx; /* into rn_imb's pairs */
+  uint8_t aes_idx; /* see ciphers.h */
 };
 
 static const struct suite suites[RN_AEAD_SUITE_COUNT] = {
@@ -45,12 +45,12 @@ struct aead_ctx {
 struct expanded {
   struct aead_ctx *owner;
   struct expanded *next_free;
-  struct gcm_key_data gcm __attribute__((aligned(64))); /* as much of it as this machine needs */
+  struct rn_gcm_key gcm __attribute__((aligned(64))); /* as much of it as this machine needs */
 };
 
 struct hp_ctx {
   const struct suite *suite;
-  const struct rn_imb *imb;
+  struct rn_ciphers ciphers;
   union {
     uint8_t aes[15 * 16];
     uint8_t chacha[32];
@@ -59,7 +59,7 @@ struct hp_ctx {
 static_assert(sizeof(struct hp_ctx) == 256, "four cache lines");
 
 struct rn_aead_pool {
-  const struct rn_imb *imb;
+  struct rn_ciphers ciphers;
   struct rn_slab *aeads, *hps;
   struct expanded *expanded_free;
   uint8_t *expanded_mem;
@@ -71,8 +71,8 @@ struct rn_aead_pool {
   struct rn_refusals refusals;
 };
 
-static size_t expanded_stride(const struct rn_imb *imb) {
-  return rn_round64(offsetof(struct expanded, gcm) + imb->gcm_key_bytes);
+static size_t expanded_stride(void) {
+  return rn_round64(offsetof(struct expanded, gcm) + rn_gcm_key_bytes());
 }
 
 static uint32_t expanded_count(uint32_t ctx_count) {
@@ -83,26 +83,25 @@ static uint32_t expanded_count(uint32_t ctx_count) {
 }
 
 size_t rn_aead_pool_footprint(uint32_t ctx_count) {
-  const struct rn_imb *imb = rn_imb();
-  if (imb == NULL)
+  if (rn_gcm_key_bytes() == 0)
     return 0;
   return rn_round64(sizeof(struct rn_aead_pool)) +
          rn_slab_footprint(sizeof(struct aead_ctx), ctx_count) +
          rn_slab_footprint(sizeof(struct hp_ctx), ctx_count) +
-         expanded_count(ctx_count) * expanded_stride(imb);
+         expanded_count(ctx_count) * expanded_stride();
 }
 
 int rn_aead_pool_init(void *mem, uint32_t ctx_count, struct rn_aead_pool **out) {
-  const struct rn_imb *imb = rn_imb();
-  if (imb == NULL)
+  struct rn_ciphers ciphers;
+  if (!rn_ciphers_open(&ciphers))
     return RN_ERR_CRYPTO;
   struct rn_aead_pool *p = mem;
   uint8_t *aeads = (uint8_t *)mem + rn_round64(sizeof(*p));
   uint8_t *hps = aeads + rn_slab_footprint(sizeof(struct aead_ctx), ctx_count);
   *p = (struct rn_aead_pool){
-    .imb = imb,
+    .ciphers = ciphers,
     .expanded_mem = hps + rn_slab_footprint(sizeof(struct hp_ctx), ctx_count),
-    .expanded_stride = expanded_stride(imb),
+    .expanded_stride = expanded_stride(),
     .expanded_count = expanded_count(ctx_count),
   };
   rn_slab_init(aeads, sizeof(struct aead_ctx), ctx_count, &p->aeads);
@@ -114,6 +113,7 @@ int rn_aead_pool_init(void *mem, uint32_t ctx_count, struct rn_aead_pool **out) 
 void rn_aead_pool_fini(struct rn_aead_pool *p) {
   if (p == NULL)
     return;
+  rn_ciphers_close(p->ciphers);
   explicit_bzero(p->aeads->objs, p->aeads->fresh * sizeof(struct aead_ctx));
   explicit_bzero(p->hps->objs, p->hps->fresh * sizeof(struct hp_ctx));
   explicit_bzero(p->expanded_mem, p->expanded_fresh * p->expanded_stride);
@@ -204,14 +204,11 @@ int rn_aead_hp_take(struct rn_aead_pool *p, enum rn_aead_suite suite, const uint
     return RN_ERR_LIMIT;
   }
   c->suite = &suites[suite];
-  c->imb = p->imb;
-  if (suite == RN_AEAD_CHACHA20) {
+  c->ciphers = p->ciphers;
+  if (suite == RN_AEAD_CHACHA20)
     memcpy(c->key.chacha, key, 32);
-  } else {
-    uint8_t dec[15 * 16]; /* comes with the expansion; header protection only encrypts */
-    p->imb->aes_keyexp[suites[suite].aes_idx](key, c->key.aes, dec);
-    explicit_bzero(dec, sizeof(dec));
-  }
+  else
+    rn_mask_expand(p->ciphers, suites[suite].aes_idx, key, c->key.aes);
   out->native_handle = c;
   return RN_OK;
 }
@@ -223,10 +220,12 @@ void rn_aead_ctx_put(struct rn_aead_pool *p, ngtcp2_crypto_aead_ctx *ctx) {
   ctx->native_handle = NULL;
   struct expanded *e = c->expanded;
   if (e != NULL) {
+    rn_ciphers_forget(p->ciphers, &e->gcm);
     explicit_bzero(e, p->expanded_stride);
     e->next_free = p->expanded_free;
     p->expanded_free = e;
   }
+  rn_ciphers_forget(p->ciphers, &c->key);
   explicit_bzero(c, sizeof(*c));
   rn_slab_give(p->aeads, c);
 }
@@ -236,6 +235,7 @@ void rn_aead_hp_put(struct rn_aead_pool *p, ngtcp2_crypto_cipher_ctx *ctx) {
   if (c == NULL)
     return;
   ctx->native_handle = NULL;
+  rn_ciphers_forget(p->ciphers, &c->key);
   explicit_bzero(c, sizeof(*c));
   rn_slab_give(p->hps, c);
 }
@@ -255,18 +255,19 @@ static struct expanded *expanded_alloc(struct rn_aead_pool *p) {
   e = expanded_at(p, p->expanded_hand);
   p->expanded_hand = (p->expanded_hand + 1) % p->expanded_count;
   e->owner->expanded = NULL;
+  rn_ciphers_forget(p->ciphers, &e->gcm);
   explicit_bzero(e, p->expanded_stride);
   return e;
 }
 
 static __attribute__((noinline)) void expand(struct aead_ctx *c) {
   struct expanded *e = expanded_alloc(c->pool);
-  c->pool->imb->gcm_pre[c->suite->aes_idx](c->key, &e->gcm);
+  rn_gcm_expand(c->pool->ciphers, c->suite->aes_idx, c->key, &e->gcm);
   e->owner = c;
   c->expanded = e;
 }
 
-static inline const struct gcm_key_data *gcm_key(struct aead_ctx *c) {
+static inline const struct rn_gcm_key *gcm_key(struct aead_ctx *c) {
   if (__builtin_expect(c->expanded == NULL, 0))
     expand(c);
   return &c->expanded->gcm;
@@ -319,26 +320,13 @@ int rn_aead_encrypt(uint8_t *dest, const ngtcp2_crypto_aead *aead,
   (void)aead;
   (void)nonce_bytes; /* 12 in every suite */
   struct aead_ctx *c = ctx->native_handle;
-  const struct rn_imb *imb = c->pool->imb;
-  if (c->suite->id != RN_AEAD_CHACHA20) {
-    struct gcm_context_data g;
-    imb->gcm_enc[c->suite->aes_idx](gcm_key(c), &g, dest, plain, plain_bytes, nonce, aad, aad_bytes,
-                                    dest + plain_bytes, RN_AEAD_TAG_BYTES);
-    return 0;
-  }
-  struct chacha20_poly1305_context_data x;
-  imb->chacha_init(c->key, &x, nonce, aad, aad_bytes);
-  imb->chacha_enc(c->key, &x, dest, plain, plain_bytes);
-  imb->chacha_final(&x, dest + plain_bytes, RN_AEAD_TAG_BYTES);
+  const struct rn_ciphers ciphers = c->pool->ciphers;
+  const struct rn_cipher_text t = { dest, plain, plain_bytes, nonce, aad, aad_bytes };
+  if (c->suite->id != RN_AEAD_CHACHA20)
+    rn_gcm_encrypt(ciphers, c->suite->aes_idx, gcm_key(c), &t);
+  else
+    rn_chacha_encrypt(ciphers, c->key, &t);
   return 0;
-}
-
-/* Time does not depend on where the tags differ. */
-static bool tag_equal(const uint8_t *a, const uint8_t *b) {
-  uint64_t x[2], y[2];
-  memcpy(x, a, sizeof(x));
-  memcpy(y, b, sizeof(y));
-  return ((x[0] ^ y[0]) | (x[1] ^ y[1])) == 0;
 }
 
 int rn_aead_decrypt(uint8_t *dest, const ngtcp2_crypto_aead *aead,
@@ -348,37 +336,26 @@ int rn_aead_decrypt(uint8_t *dest, const ngtcp2_crypto_aead *aead,
   (void)aead;
   (void)nonce_bytes;
   struct aead_ctx *c = ctx->native_handle;
-  const struct rn_imb *imb = c->pool->imb;
   if (cipher_bytes < RN_AEAD_TAG_BYTES)
     return NGTCP2_ERR_DECRYPT;
-  size_t n = cipher_bytes - RN_AEAD_TAG_BYTES;
-  uint8_t tag[RN_AEAD_TAG_BYTES];
-  if (c->suite->id != RN_AEAD_CHACHA20) {
-    struct gcm_context_data g;
-    imb->gcm_dec[c->suite->aes_idx](gcm_key(c), &g, dest, cipher, n, nonce, aad, aad_bytes, tag,
-                                    RN_AEAD_TAG_BYTES);
-  } else {
-    struct chacha20_poly1305_context_data x;
-    imb->chacha_init(c->key, &x, nonce, aad, aad_bytes);
-    imb->chacha_dec(c->key, &x, dest, cipher, n);
-    imb->chacha_final(&x, tag, RN_AEAD_TAG_BYTES);
-  }
-  return tag_equal(tag, cipher + n) ? 0 : NGTCP2_ERR_DECRYPT;
+  const struct rn_ciphers ciphers = c->pool->ciphers;
+  const struct rn_cipher_text t = { dest,  cipher, cipher_bytes - RN_AEAD_TAG_BYTES,
+                                    nonce, aad,    aad_bytes };
+  const bool ok = c->suite->id != RN_AEAD_CHACHA20
+                      ? rn_gcm_decrypt(ciphers, c->suite->aes_idx, gcm_key(c), &t)
+                      : rn_chacha_decrypt(ciphers, c->key, &t);
+  return ok ? 0 : NGTCP2_ERR_DECRYPT;
 }
 
 int rn_aead_hp_mask(uint8_t *dest, const ngtcp2_crypto_cipher *hp,
                     const ngtcp2_crypto_cipher_ctx *ctx, const uint8_t *sample) {
-  static const uint8_t zero[16];
   (void)hp;
   const struct hp_ctx *c = ctx->native_handle;
   uint8_t mask[16];
-  if (c->suite->id != RN_AEAD_CHACHA20) {
-    c->imb->aes_cfb_one[c->suite->aes_idx](mask, zero, sample, c->key.aes, sizeof(mask));
-  } else {
-    const void *src = sample;
-    void *dst = mask;
-    c->imb->chacha_hp(c->key.chacha, &src, &dst, 1);
-  }
+  if (c->suite->id != RN_AEAD_CHACHA20)
+    rn_mask_aes(c->ciphers, c->suite->aes_idx, c->key.aes, sample, mask);
+  else
+    rn_mask_chacha(c->ciphers, c->key.chacha, sample, mask);
   memcpy(dest, mask, 5);
   return 0;
 }

@@ -1,7 +1,7 @@
 /* lib/quic/crypto/aead.h: packet protection (RFC 9001 section 5) behind ngtcp2's callbacks.
  *
- * All three suites run on intel-ipsec-mb: half the cost of EVP per packet or less. Contexts come
- * from a pool of the endpoint, so neither a packet nor a key allocates.
+ * The three suites run on quic/crypto/ciphers.h. Contexts come from a pool of the endpoint, so
+ * neither a packet nor a key allocates.
  *
  * A context is small. AES-GCM needs a key in an expanded form of about 1 KB, which is made when the
  * first packet needs it. RN_AEAD_EXPANDED_MOST keys are expanded at a time: idle connections, and
@@ -36,7 +36,7 @@ enum rn_aead_suite {
 struct rn_aead_pool; /* contexts of one endpoint */
 
 /* Room for ctx_count AEAD contexts and as many header protection contexts, 320 bytes for a pair,
- * and for expanded keys; 64-byte aligned. 0 when the machine lacks AES-NI. Pages of contexts that
+ * and for expanded keys; 64-byte aligned. 0 when the machine lacks AES. Pages of contexts that
  * were never needed are not touched. */
 size_t rn_aead_pool_footprint(uint32_t ctx_count);
 /* Formats mem. RN_OK or RN_ERR_CRYPTO. */

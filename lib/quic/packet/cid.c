@@ -20,8 +20,7 @@ struct rn_cid_codec {
 size_t rn_cid_codec_footprint(void) { return sizeof(struct rn_cid_codec); }
 
 int rn_cid_codec_init(void *mem, const struct rn_cid_config *cfg, struct rn_cid_codec **out) {
-  const struct rn_imb *imb = rn_imb();
-  if (imb == NULL || cfg->config_id > 6 || cfg->lcore_count == 0 ||
+  if (!rn_aes_usable() || cfg->config_id > 6 || cfg->lcore_count == 0 ||
       cfg->lcore_idx >= cfg->lcore_count)
     return RN_ERR_INVAL;
   struct rn_cid_codec *k = mem;
@@ -32,7 +31,7 @@ int rn_cid_codec_init(void *mem, const struct rn_cid_config *cfg, struct rn_cid_
     .lcore_idx = cfg->lcore_idx,
     .lcore_count = cfg->lcore_count,
   };
-  rn_aes128_init(&k->aes, imb, cfg->key);
+  rn_aes128_init(&k->aes, cfg->key);
   rn_hmac_init(&k->reset, RN_HASH_SHA256, cfg->reset_key, sizeof(cfg->reset_key));
   *out = k;
   return RN_OK;

@@ -48,7 +48,7 @@ struct rn_cid_codec;
 
 /* Bytes needed; 64-byte aligned. */
 size_t rn_cid_codec_footprint(void);
-/* Formats mem. RN_OK, or RN_ERR_INVAL: a field is out of range, or the machine lacks AES-NI.
+/* Formats mem. RN_OK, or RN_ERR_INVAL: a field is out of range, or the machine lacks AES.
  * Nothing to release. */
 int rn_cid_codec_init(void *mem, const struct rn_cid_config *cfg, struct rn_cid_codec **out);
 

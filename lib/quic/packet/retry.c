@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "quic/crypto/imb.h"
+#include "quic/crypto/ciphers.h"
 #include "util/err.h"
 
 #define TAG_BYTES       16
@@ -16,21 +16,24 @@ static const uint8_t retry_nonce_v1[12] = { 0x46, 0x15, 0x99, 0xd3, 0x5d, 0x63,
                                             0x2b, 0xf2, 0x23, 0x98, 0x25, 0xbb };
 
 struct rn_retry_codec {
-  struct gcm_key_data key;
-  aes_gcm_enc_dec_t seal;
+  struct rn_gcm_key key;
+  struct rn_ciphers ciphers;
 } __attribute__((aligned(64)));
 
 size_t rn_retry_codec_footprint(void) { return sizeof(struct rn_retry_codec); }
 
 int rn_retry_codec_init(void *mem, struct rn_retry_codec **out) {
-  const struct rn_imb *imb = rn_imb();
-  if (imb == NULL)
-    return RN_ERR_CRYPTO;
   struct rn_retry_codec *k = mem;
-  imb->gcm_pre[0](rn_retry_key_v1, &k->key);
-  k->seal = imb->gcm_enc[0];
+  if (!rn_ciphers_open(&k->ciphers))
+    return RN_ERR_CRYPTO;
+  rn_gcm_expand(k->ciphers, 0, rn_retry_key_v1, &k->key);
   *out = k;
   return RN_OK;
+}
+
+void rn_retry_codec_fini(struct rn_retry_codec *k) {
+  if (k != NULL)
+    rn_ciphers_close(k->ciphers);
 }
 
 uint8_t *rn_retry_cid_put(uint8_t *p, const struct rn_retry_cid *cid) {
@@ -65,9 +68,8 @@ size_t rn_retry_write(const struct rn_retry_codec *k, const struct rn_retry_cid 
   memcpy(p, token, token_bytes);
   p += token_bytes;
 
-  struct gcm_context_data g;
-  uint8_t none[16] = { 0 };
-  k->seal(&k->key, &g, none, none, 0, retry_nonce_v1, pseudo, (uint64_t)(p - pseudo), p, TAG_BYTES);
+  const struct rn_cipher_text empty = { p, p, 0, retry_nonce_v1, pseudo, (size_t)(p - pseudo) };
+  rn_gcm_encrypt(k->ciphers, 0, &k->key, &empty);
   memcpy(out, packet, len);
   return len;
 }

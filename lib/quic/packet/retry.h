@@ -22,9 +22,9 @@ struct rn_retry_codec;
 
 /* Bytes needed; 64-byte aligned. */
 size_t rn_retry_codec_footprint(void);
-/* Formats mem. RN_OK, or RN_ERR_CRYPTO: the machine lacks AES-NI. Nothing to release, nothing
- * secret. */
+/* Formats mem. RN_OK, or RN_ERR_CRYPTO: see rn_ciphers_open. The key is no secret. */
 int rn_retry_codec_init(void *mem, struct rn_retry_codec **out);
+void rn_retry_codec_fini(struct rn_retry_codec *k); /* NULL is fine */
 
 /* A version 1 Retry (RFC 9000 section 17.2.5) to out[0..cap). dcid: the client's SCID; scid: ours,
  * the DCID of what the client sends next; odcid: the DCID of the Initial being answered; token is

@@ -44,27 +44,26 @@ static void xor16(uint8_t *b, const uint8_t *with) {
 /* AES-CMAC, RFC 4493. */
 RN_AES_TARGET static void cmac(const struct rn_token_codec *k, const uint8_t *in, size_t n,
                                uint8_t out[16]) {
-  __m128i x = _mm_setzero_si128();
+  rn_aes_block x = { 0 };
   for (; n > 16; n -= 16, in += 16)
-    x = rn_aes128_encrypt(&k->mac, _mm_xor_si128(x, rn_aes_load(in)));
+    x = rn_aes128_encrypt(&k->mac, x ^ rn_aes_load(in));
   uint8_t last[16] = { 0 };
   memcpy(last, in, n);
   if (n < 16)
     last[n] = 0x80;
   xor16(last, n == 16 ? k->dbl1 : k->dbl2);
-  rn_aes_store(out, rn_aes128_encrypt(&k->mac, _mm_xor_si128(x, rn_aes_load(last))));
+  rn_aes_store(out, rn_aes128_encrypt(&k->mac, x ^ rn_aes_load(last)));
 }
 
 RN_AES_TARGET int rn_token_codec_init(void *mem, const uint8_t key[32], uint8_t config_id,
                                       struct rn_token_codec **out) {
   static const uint8_t zero[16];
-  const struct rn_imb *imb = rn_imb();
-  if (imb == NULL)
+  if (!rn_aes_usable())
     return RN_ERR_CRYPTO;
   struct rn_token_codec *k = mem;
-  rn_aes128_init(&k->mac, imb, key);
-  rn_aes128_init(&k->ctr, imb, key + 16);
-  rn_aes_store(k->dbl1, rn_aes128_encrypt(&k->mac, _mm_setzero_si128()));
+  rn_aes128_init(&k->mac, key);
+  rn_aes128_init(&k->ctr, key + 16);
+  rn_aes_store(k->dbl1, rn_aes128_encrypt(&k->mac, rn_aes_load(zero)));
   dbl(k->dbl1);
   memcpy(k->dbl2, k->dbl1, 16);
   dbl(k->dbl2);

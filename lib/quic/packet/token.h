@@ -36,7 +36,7 @@ struct rn_token_codec;
 /* Bytes needed; 64-byte aligned. */
 size_t rn_token_codec_footprint(void);
 /* key: of one kind of token; config_id: of its epoch, 0..6. RN_OK, or RN_ERR_CRYPTO on a machine
- * without AES-NI. */
+ * without AES. */
 int rn_token_codec_init(void *mem, const uint8_t key[32], uint8_t config_id,
                         struct rn_token_codec **out);
 

@@ -9,6 +9,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 
+#include "quic/crypto/aes.h"
 #include "quic/tls/tls_pvt.h"
 #include "util/err.h"
 
@@ -317,6 +318,8 @@ int rn_quic_tls_new(const struct rn_quic_tls_config *cfg, struct rn_quic_tls **o
                     size_t err_text_bytes) {
   struct err_out e = { err_text, err_text_bytes };
   (void)invalid(&e, "%s", "");
+  if (!rn_aes_usable())
+    return invalid(&e, "%s", "this processor has no AES instructions, which rpcnet needs");
   struct rn_quic_tls *t = OPENSSL_zalloc(sizeof(*t));
   if (t == NULL)
     return RN_ERR_CRYPTO;

@@ -1,6 +1,7 @@
 /* tests/unit/dataplane/test_tsc.c: a counter whose real rate differs from the reported one. */
 #include "dataplane/tsc.h"
 #include "rn_test.h"
+#include "sys/cpu.h"
 
 #include <unistd.h>
 
@@ -108,7 +109,7 @@ static unsigned readings;
 
 uint64_t __wrap_rn_sys_now_ns(void);
 uint64_t __wrap_rn_sys_now_ns(void) {
-  const uint64_t tsc = __builtin_ia32_rdtsc();
+  const uint64_t tsc = rn_cpu_ticks();
   if (++readings < 3 || readings > 6)
     usleep(2000);
   return tsc;

@@ -7,6 +7,16 @@ foreach name, more : { 'aead': [], 'cid': [], 'hkdf': [], 'kdf': ['tls_pair.c'],
     suite: 'unit')
 endforeach
 
+# The ciphers of ARM64, against the same vectors. These objects take the place of the library's.
+if is_x86
+  foreach name, module : { 'aead': 'crypto/aead.c', 'retry': 'packet/retry.c' }
+    test('quic_@0@_openssl'.format(name),
+      executable('test_quic_@0@_openssl'.format(name), 'test_@0@.c'.format(name), '../../../lib/quic' / module, '../../../lib/quic/crypto/ciphers_openssl.c',
+        c_args: '-DRN_OPENSSL_CIPHERS', include_directories: [inc, include_directories('../..')], dependencies: [quic_dep, dep_cmocka]),
+      suite: 'unit')
+  endforeach
+endif
+
 if s2n_bignum.found()
   wraps = []
   foreach name : ['x25519_byte', 'x25519_byte_alt', 'x25519base_byte', 'x25519base_byte_alt']

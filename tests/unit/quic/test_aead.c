@@ -364,6 +364,31 @@ static void states_the_usage_limits(void **state) {
   assert_int_equal(rn_aead_suite_of(&rn_aead_initial_ctx()->aead), RN_AEAD_AES128_GCM);
 }
 
+static unsigned int allocations;
+
+static void *counted_malloc(size_t bytes, const char *file, int line) {
+  (void)file, (void)line;
+  allocations++;
+  return malloc(bytes);
+}
+
+static void keys_and_packets_allocate_nothing(void **state) {
+  (void)state;
+  const unsigned int before = allocations;
+  for (enum rn_aead_suite s = RN_AEAD_AES128_GCM; s < RN_AEAD_SUITE_COUNT; s++) {
+    uint8_t secret[48] = { 1 }, packet[100] = { 0 }, back[100];
+    struct keys k;
+    take(&k, s, secret, s == RN_AEAD_AES256_GCM ? 48 : 32);
+    const size_t n = protect(&k, packet, 10, 1, 0, 50) - 10;
+    assert_int_equal(rn_aead_decrypt(back, NULL, &k.aead, packet + 10, n, k.iv, 12, NULL, 0),
+                     NGTCP2_ERR_DECRYPT);
+    memset(packet, 0, 10);
+    assert_int_equal(rn_aead_decrypt(back, NULL, &k.aead, packet + 10, n, k.iv, 12, packet, 10), 0);
+    put(&k);
+  }
+  assert_int_equal(allocations, before);
+}
+
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void) {
@@ -379,6 +404,9 @@ int main(void) {
     CASE(keys_are_expanded_again_when_others_took_their_place),
     CASE(no_key_is_left_when_given_back),
     CASE(states_the_usage_limits),
+    CASE(keys_and_packets_allocate_nothing),
   };
+  if (CRYPTO_set_mem_functions(counted_malloc, NULL, NULL) != 1)
+    return 1;
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

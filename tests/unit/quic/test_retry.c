@@ -26,6 +26,7 @@ static void retry_matches_rfc9001_vector(void **state) {
   const struct rn_retry_cid d = { NULL, 0 }, s = { scid, 8 }, o = { odcid, 8 };
   assert_int_equal(rn_retry_write(k, &d, &s, &o, (const uint8_t *)"token", 5, got, sizeof(got)), n);
   assert_memory_equal(got, want, n);
+  rn_retry_codec_fini(k);
   free(k);
 }
 
@@ -41,6 +42,7 @@ static void retry_that_does_not_fit_is_not_written(void **state) {
   assert_int_equal(rn_retry_write(k, &longer, &none, &none, cid, 5, out, sizeof(out)), 0);
   assert_int_equal(rn_retry_write(k, &none, &longer, &none, cid, 5, out, sizeof(out)), 0);
   assert_int_equal(rn_retry_write(k, &none, &none, &longer, cid, 5, out, sizeof(out)), 0);
+  rn_retry_codec_fini(k);
   free(k);
 }
 

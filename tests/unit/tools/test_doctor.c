@@ -300,6 +300,8 @@ static const struct row {
     "" },
   { "build", NOTE, "debug", "/status/build='debug'", "" },
   { "build", NOTE, "AVX2", "", "/proc/cpuinfo=flags\t: fpu aes" },
+  { "build", FINE, "ARM64", "", "/proc/cpuinfo=Features\t: fp asimd aes pmull" },
+  { "build", BROKEN, "no AES", "", "/proc/cpuinfo=Features\t: fp asimd crc32" },
   { "build", BROKEN, "no AES", "", "/proc/cpuinfo=flags\t: vaes avx2" },
   { "latency", SLOW, "20.0 ms*get takes 10.0 ms*90 % of that in its handler", P99 TRACE("9"), "" },
   { "latency", SLOW, "outside its handler*turns", P99 TRACE("1"), "" },

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+static bool is_of_arm(const char *line) { return strncmp(line, "Features", 8) == 0; }
+
 /* The line of the processor's features, with a blank after each. To be freed; NULL: none. */
 static char *read_flags(const struct rn_host *h) {
   FILE *file = rn_doctor_open(h, "/proc/cpuinfo");
@@ -12,7 +14,8 @@ static char *read_flags(const struct rn_host *h) {
   ssize_t len = -1;
   if (file == NULL)
     return NULL;
-  while ((len = getline(&line, &cap, file)) > 0 && strncmp(line, "flags", 5) != 0)
+  while ((len = getline(&line, &cap, file)) > 0 && strncmp(line, "flags", 5) != 0 &&
+         !is_of_arm(line))
     ;
   fclose(file);
   if (len <= 0) {
@@ -33,6 +36,8 @@ void rn_doctor_build(const struct rn_span *s, struct rn_finding *f) {
     rn_wanted(f, "the programs of the package or of the image");
   } else if (flags == NULL) {
     rn_found(f, RN_CHECK_UNKNOWN, "/proc/cpuinfo does not name the processor's features");
+  } else if (is_of_arm(flags)) {
+    rn_found(f, RN_CHECK_FINE, "the processor encrypts with the AES instructions of ARM64");
   } else if (strstr(flags, " avx2 ") == NULL) {
     rn_found(f, RN_CHECK_NOTE, "the processor has no AVX2, so encryption takes its slowest path");
     rn_wanted(f, "in a VM, the processor model of the host");

@@ -79,7 +79,7 @@ void rn_top_put_bar(struct rn_top_canvas *c, enum rn_top_style style, int width,
     if (eighths <= (c->unicode ? 0 : 3))
       put_char(c, RN_TOP_DIM, c->unicode ? L'\u00b7' : '.');
     else /* U+2588 is a full block, and each of the next seven is an eighth narrower */
-      put_char(c, style, !c->unicode ? '#' : L'\u2588' + (eighths < 8 ? 8 - eighths : 0));
+      put_char(c, style, !c->unicode ? '#' : L'\u2588' + (wchar_t)(eighths < 8 ? 8 - eighths : 0));
   }
 }
 
@@ -89,6 +89,6 @@ void rn_top_put_sparkline(struct rn_top_canvas *c, const double *values, size_t 
     most = values[i] > most ? values[i] : most;
   for (size_t i = 0; i < count; i++) {
     const int level = most > 0 ? (int)(7 * values[i] / most + 0.5) : 0;
-    put_char(c, RN_TOP_DIM, c->unicode ? L'\u2581' + level : "_.,-=+*#"[level]);
+    put_char(c, RN_TOP_DIM, c->unicode ? L'\u2581' + (wchar_t)level : L"_.,-=+*#"[level]);
   }
 }
