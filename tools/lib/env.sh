@@ -147,6 +147,16 @@ rn_extended() {
   echo "$tag"
 }
 
+# rn_cross_env: prints the name of the image of docker/Dockerfile.cross. Makes it if it does not exist.
+rn_cross_env() {
+  local base tag
+  base=$(rn_env test) || return
+  tag=rpcnet-cross:$({ echo "$base" && cat "$RN_ROOT/docker/Dockerfile.cross" && "$RN_ROOT/docker/apt" --print cross; } | rn_hash)
+  rn_image_exists "$tag" || rn_docker_build "$tag" -f "$RN_ROOT/docker/Dockerfile.cross" --build-arg "BASE=$base" \
+    --build-arg "MIRROR=$(rn_mirror)" --build-arg "SECURITY_MIRROR=$(rn_mirror Debian-Security)" "$RN_ROOT/docker" >&2 || return
+  echo "$tag"
+}
+
 # rn_env STAGE: prints the name of the stage's image. Makes it, unless an image of a larger stage
 # exists. Each of the stages peers, guest, kubernetes, monitoring, coverage and package serves one script: tools/in-env --help.
 rn_env() {
@@ -154,6 +164,7 @@ rn_env() {
   case $1 in
   peers) rn_extended interop peers; return ;;
   guest | kubernetes | monitoring | coverage) rn_extended test "$1"; return ;;
+  cross) rn_cross_env; return ;;
   package) rn_extended build package; return ;;
   esac
   [ "$1" = build ] || stages=("${stages[@]:1}")
@@ -178,7 +189,7 @@ rn_is_native() {
   case ${RPCNET_NATIVE:-} in 1) return 0 ;; 0) return 1 ;; esac
   [ -n "${RPCNET_IN_ENV:-}" ] && return 0
   rn_is_trixie || return
-  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; package) tools+=(dh help2man lintian) ;; monitoring) tools+=(chromium prometheus promtool) ;; coverage) tools+=(gcovr) ;; guest | kubernetes) return 1 ;; esac
+  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; package) tools+=(dh help2man lintian) ;; monitoring) tools+=(chromium prometheus promtool) ;; coverage) tools+=(gcovr) ;; guest | kubernetes | cross) return 1 ;; esac
   for tool in "${tools[@]}"; do
     PATH=$PATH:/usr/sbin command -v "$tool" >/dev/null || return
   done
@@ -188,10 +199,12 @@ rn_is_native() {
 # rn_build NAME [TARGET]: builds build/NAME, or only TARGET, and sets the directory up if it does
 # not exist. NAME: debug (gcc, ASan and UBSan for all but ngtcp2), clang, or release (LTO, symbols
 # kept); for tools/pgo also train (programs that count what runs) and pgo (release, optimised by these
-# counts); for tools/coverage also coverage. Prints the errors and returns non-zero if the build fails.
+# counts); for tools/coverage also coverage. Cross-compiled: arm64 (for tests) and arm64-release.
+# Prints the errors and returns non-zero if the build fails.
 rn_build() {
   local cc=gcc ld='' env=(--build) start=$SECONDS options
-  local release=(-Ddebug=true -Doptimization=3 -Db_lto=true -Db_lto_threads=2 --prefix=/usr --libdir=lib/x86_64-linux-gnu)
+  local release=(-Ddebug=true -Doptimization=3 -Db_lto=true -Db_lto_threads=2 --prefix=/usr "--libdir=lib/$(uname -m)-linux-gnu")
+  local for_arm=(--cross-file tools/lib/arm64.ini --prefix=/usr --libdir=lib/aarch64-linux-gnu)
   case $1 in
   # The sanitizers' reports and abidiff need lines and types, not where variables lie. Use build/clang with a debugger.
   # It and build/clang have hundreds of test programs, which mold links several times as fast as ld.
@@ -205,6 +218,8 @@ rn_build() {
   pgo) options=("${release[@]}" -Dwerror=false -Db_pgo=use "-Dc_args=-Wno-missing-profile -fprofile-partial-training") ;;
   # Some tests have threads, so the counters are atomic.
   coverage) options=(-Ddebug=false -Doptimization=0 -Db_coverage=true -Dc_args=-fprofile-update=atomic -Dwerror=false -Dngtcp2:optimization=2 -Dngtcp2:b_coverage=false) ;;
+  arm64) env=(--cross) options=("${for_arm[@]}" -Ddebug=false -Doptimization=1) ;;
+  arm64-release) env=(--cross) options=("${release[@]}" "${for_arm[@]}") ;;
   *) rn_die "there is no build $1" ;;
   esac
   "$RN_ROOT/tools/ngtcp2" || return
@@ -224,12 +239,14 @@ rn_build() {
   rn_say "built build/$1 in $((SECONDS - start)) s"
 }
 
-# rn_shipped_build TARGET QUICK: prints the build that images and packages are made from. That is
+# rn_shipped_build TARGET QUICK [CROSS]: prints the build that images and packages are made from. That is
 # RPCNET_BUILD as it is; else TARGET is built: in build/release if QUICK is not empty, or by tools/pgo.
+# If CROSS is not empty, it is built in build/arm64-release.
 rn_shipped_build() {
-  [ "$(uname -m)" = x86_64 ] || rn_die 'rpcnet needs a 64-bit x86 processor'
   if [ -n "${RPCNET_BUILD:-}" ]; then
     echo "$RPCNET_BUILD"
+  elif [ -n "${3:-}" ]; then
+    rn_build arm64-release "$1" && echo build/arm64-release
   elif [ -n "$2" ]; then
     rn_build release "$1" && echo build/release
   else

@@ -15,7 +15,6 @@ spec:
       # rpcnetctl drain the kubelet starts the container again.
       terminationGracePeriodSeconds: 45
       nodeSelector:
-        kubernetes.io/arch: amd64
         kubernetes.io/os: linux
       containers:
         - name: node
