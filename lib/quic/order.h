@@ -6,11 +6,19 @@
  *
  * A message would then wait for a burst of each stream ahead of it. So it overtakes the streams
  * that have much more to send. Messages of similar sizes keep their order. Those that overtake may
- * send only a burst more than the others, so they cannot starve a large one. */
+ * send only a burst more than the others, so they cannot starve a large one.
+ *
+ * A message cannot overtake what is in flight. Without loss, the congestion window grows until
+ * megabytes wait in the receiver's queue. So while a connection carries small messages too, large
+ * ones keep little more in flight than the path itself holds. */
 #pragma once
+#include "ngtcp2_conn.h"
 #include "quic/quic_priv.h"
 
-#define ORDER_LARGE_BYTES 4096u /* a stream with less to send is never overtaken */
+#define ORDER_LARGE_BYTES  4096u   /* a stream with less to send is never overtaken */
+#define ORDER_QUEUE_BYTES  131072u /* two bursts: the peer reads one while we write the next */
+#define ORDER_BYTES_PER_NS 4u      /* the path is taken to be faster than a core can encrypt */
+#define ORDER_MIXED_NS     UINT64_C(100000000)
 
 /* Bytes of s that are queued, and were never sent. */
 static inline uint64_t order_unsent(const struct rn_quic_stream *s) {
@@ -31,3 +39,18 @@ static inline void order_sent(const struct rn_quic_stream *s, size_t bytes) {
 
 /* Ends a burst of burst_bytes, whose last packet had bytes of the stream with this ID. */
 void order_turn(struct rn_quic_conn *c, int64_t id, size_t burst_bytes);
+
+/* Call when it is the turn of a small message. */
+static inline void order_sends_small(struct rn_quic_conn *c) {
+  if (c->ng->cstat.bytes_in_flight >= ORDER_QUEUE_BYTES)
+    c->mixed_until_ns = clock_ns(c->q) + ORDER_MIXED_NS;
+}
+
+/* Whether s has to wait for an acknowledgement, although the congestion window may have room. */
+static inline bool order_holds_back(const struct rn_quic_stream *s) {
+  const struct rn_quic_conn *c = s->conn;
+  const ngtcp2_conn_stat *st = &c->ng->cstat;
+  return st->bytes_in_flight >= ORDER_QUEUE_BYTES && clock_ns(c->q) < c->mixed_until_ns &&
+         (st->bytes_in_flight - ORDER_QUEUE_BYTES) / ORDER_BYTES_PER_NS > st->min_rtt &&
+         order_unsent(s) > ORDER_LARGE_BYTES;
+}

@@ -268,6 +268,7 @@ struct rn_quic_conn {
   struct rn_list early_pieces; /* early.c: bytes that wait for the end of the handshake */
   uint64_t ready_ns;           /* when the handshake was completed */
   uint64_t ticket_by_ns;       /* client: when to stop waiting for a ticket; 0: it does not wait */
+  uint64_t mixed_until_ns;     /* order.h: until then, large messages keep queues short */
 
   struct rn_list sign_node; /* sign_pending: in rn_quic.signing */
   uint64_t sign_by_ns;      /* sign_pending: refused from then on; UINT64_MAX: never */

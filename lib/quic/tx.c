@@ -33,7 +33,7 @@ static struct rn_quic_stream *next_ready(struct rn_quic_conn *c) {
   while (!rn_list_empty(&c->ready)) {
     struct rn_quic_stream *s = RN_LIST_ENTRY(c->ready.next, struct rn_quic_stream, ready_node);
     if (!brief_finish(s) && !pace_waits(s))
-      return s;
+      return order_holds_back(s) ? NULL : s;
   }
   return NULL;
 }
@@ -130,6 +130,8 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
       last = is_last(c, s) && n < RN_QUIC_VEC_MAX;
       flags = stream_flags(s, fin, last, begun);
     }
+    if (brief || (fin && s->queued_end <= ORDER_LARGE_BYTES))
+      order_sends_small(c);
     ngtcp2_ssize took = -1;
     ngtcp2_ssize wrote =
         brief ? brief_write(c, &ps.path, &pi, buf, cap, begun, v->brief_bytes)

@@ -1,6 +1,8 @@
 /* The order in which the streams of one connection send: lib/quic/order.h. */
 #include "rn_test.h"
 
+#include "quic/order.h"
+
 #include "endpoint_world.h"
 
 #define STREAMS 4096
@@ -29,7 +31,7 @@ static void note(void *app, struct rn_quic_stream *s, const uint8_t *data, size_
   }
 }
 
-static void begin_noting(struct world *w) {
+static void begin_at(struct world *w, uint64_t delay_ns) {
   static struct rn_quic_events noting;
   memset(&seen, 0, sizeof(seen));
   world_prepare(w, PKI_P256);
@@ -38,9 +40,12 @@ static void begin_noting(struct world *w) {
   w->server.params.events = &noting;
   w->client.params.limits.bulk_segs = 4096;
   world_start(w);
+  w->client_host->link.delay_ns = w->server_host->link.delay_ns = delay_ns;
   connect_world(w);
   run_ms(w, 1000, NULL);
 }
+
+static void begin_noting(struct world *w) { begin_at(w, 5 * MS); }
 
 static void large_messages_share_the_path_in_bursts(void **state) {
   (void)state;
@@ -90,11 +95,39 @@ static void small_messages_cannot_starve_a_large_one(void **state) {
   }
 }
 
+/* The most bytes in flight during 8 MB, on a path whose queue never overflows. */
+static uint64_t most_in_flight(uint64_t delay_ns, bool mixed) {
+  struct world w;
+  uint64_t most = 0;
+  begin_at(&w, delay_ns);
+  w.client_host->link.rate_bytes_s = 100000000;
+  w.client_host->link.queue_ns = 1000 * MS;
+  for (int i = 0; i < 8; i++)
+    call(&w, params, sizeof(params));
+  for (int ms = 0; seen.bytes < 8 * sizeof(params); ms++) {
+    assert_true(ms < (delay_ns < MS ? 100 : 250));
+    if (mixed)
+      call(&w, params, 32);
+    run_ms(&w, 1, NULL);
+    most = ngtcp2_max(most, w.client.conn->ng->cstat.bytes_in_flight);
+  }
+  world_end(&w);
+  return most;
+}
+
+static void large_messages_keep_the_queue_short_beside_small_ones(void **state) {
+  (void)state;
+  assert_in_range(most_in_flight(MS / 100, true), ORDER_QUEUE_BYTES, 260000);
+  assert_in_range(most_in_flight(MS / 100, false), 500000, 9000000);
+  assert_in_range(most_in_flight(5 * MS, true), 900000, 9000000);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(large_messages_share_the_path_in_bursts),
     cmocka_unit_test(smaller_messages_overtake_large_ones_and_keep_their_order),
     cmocka_unit_test(small_messages_cannot_starve_a_large_one),
+    cmocka_unit_test(large_messages_keep_the_queue_short_beside_small_ones),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
