@@ -136,6 +136,7 @@ INTEROP = [
 LONG_PROGRAMS = [
     *(f"tests/guest/{name}.sh" for name in ("nic", "no_iommu", "shared", "interfaces", "container", "line_rate")),
     *(f"tests/arm64/{name}.sh" for name in ("units", "client", "node")),
+    "tests/package/dev.sh",
     "tests/package/install.sh",
     "tests/package/upgrade.sh",
     "tests/kubernetes/run",
