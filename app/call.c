@@ -33,9 +33,10 @@ static void finish(struct rpcnet_call *c, uint16_t type, const void *data, size_
     return;
   const bool lasts = len > RN_RING_INLINE_BYTES && (rn_memory_has(&c->memory, data) ||
                                                     (c->gather != NULL && data == c->gather->data));
+  const bool in_turn = rn_link_in_turn(l);
   pthread_mutex_lock(&l->lock);
-  /* Another thread may have finished the call while an event of it was running here. */
   if (!c->finished) {
+    c->finished_in_turn = in_turn;
     atomic_store_explicit(&c->finished, true, memory_order_relaxed);
     rn_call_leave(c);
     if (c->cancelled && !l->dead) /* the caller is gone, but the node waits for an end */
@@ -44,9 +45,12 @@ static void finish(struct rpcnet_call *c, uint16_t type, const void *data, size_
       say_given_up(c);
     else if (!l->dead)
       rn_say(c, type, 0, data, (uint32_t)len, lasts);
-    if (rn_link_in_turn(l))
+    if (in_turn)
       c->over = c->out == NULL && !c->resumed;
     rn_call_settle(c);
+  } else if (c->finished_in_turn || !in_turn) {
+    /* Only an event cannot know that another thread has finished the call meanwhile. */
+    rn_stale_uses++;
   }
   rn_link_unlock(l);
 }

@@ -99,6 +99,7 @@ struct rpcnet_call {
   bool given_up;          /* the program was told so: its answer may be incomplete */
   bool held_back;         /* rpcnet_call_send said RPCNET_AGAIN: `writable` is due */
   bool busy;              /* the worker's thread uses the call: do not free it */
+  bool finished_in_turn;  /* by the worker's thread, in a handler or an event */
   _Atomic bool finished;  /* read by all */
   _Atomic bool cancelled; /* read by all */
 
@@ -133,7 +134,7 @@ static inline struct rpcnet_call *rn_call_handle(const struct rpcnet_call *c) {
   return (struct rpcnet_call *)((uintptr_t)c | (uintptr_t)c->uses << RN_HANDLE_BITS);
 }
 
-/* Counts uses of handles whose call had already ended. */
+/* Counts uses of handles whose call had already ended, and second answers. */
 extern _Atomic uint32_t rn_stale_uses;
 
 /* The call of a handle. NULL if it has ended; rn_stale_uses counts that. */

@@ -85,7 +85,6 @@ static void print_stale_uses(const struct rpcnet_app *app) {
 /* All workers may have the same trouble: it is printed once. */
 static void print_news(struct rn_app_thread *w) {
   struct rpcnet_app *app = w->app;
-  print_stale_uses(app);
   if (!w->news)
     return;
   w->news = false;
@@ -123,6 +122,7 @@ static bool work(struct rn_app_thread *w) {
       break;
     if (now_ns - busy_ns < spin_ns && now_ns - looked_ns < LOOK_NS)
       continue;
+    print_stale_uses(w->app);
     const bool asleep = now_ns - busy_ns >= spin_ns &&
                         (w->link == NULL || (!w->link->broken && rn_link_sleep(w->link)));
     rn_app_thread_events(w, asleep ? timeout_ms : 0);
@@ -131,6 +131,7 @@ static bool work(struct rn_app_thread *w) {
     print_news(w);
     looked_ns = rn_sys_now_ns();
   }
+  print_stale_uses(w->app);
   if (!w->left)
     fprintf(
         stderr,

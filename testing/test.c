@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "app/link.h"
 #include "app/worker.h"
 #include "sys/clock.h"
 #include "sys/event.h"
@@ -97,6 +98,7 @@ struct rpcnet_test *rpcnet_test_open(int (*setup)(struct rpcnet_app *app),
                                      const struct rpcnet_test_options *options) {
   struct rpcnet_test *t = test_new(options);
   t->setup = setup;
+  t->stale_uses = rn_stale_uses;
   t->client = rpcnet_client_open(NULL, NULL);
   t->client->test = t;
   rn_test_lock();
@@ -177,6 +179,10 @@ int rpcnet_test_close(struct rpcnet_test *t) {
   pthread_join(t->handlers, NULL);
   pthread_join(t->node, NULL);
   rn_test_attach_fini(t);
+  const bool stale = rn_stale_uses != t->stale_uses;
+  if (stale)
+    fputs("rpcnet-testing: a call was used after it had been finished, for example answered twice\n",
+          stderr);
   free(t);
-  return good ? 0 : 1;
+  return good && !stale ? 0 : 1;
 }

@@ -83,6 +83,7 @@ struct rpcnet_test {
   struct rpcnet_client *client;
   pthread_t handlers, node;
   bool set_up, handlers_ended;
+  uint32_t stale_uses;            /* rn_stale_uses when the test was opened */
   char error[RN_TEST_TEXT_BYTES]; /* the first one; "" if none */
 
   int sockets[2]; /* the node's end, and the application's */

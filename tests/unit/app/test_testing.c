@@ -307,6 +307,23 @@ static void close_reports_the_mistakes_of_a_service(void **state) {
   rpcnet_call_reply(kept, "", 0);
 }
 
+static void forget_to_return(struct rpcnet_call *c, const void *params, size_t len) {
+  rpcnet_call_reply(c, params, len);
+  rpcnet_call_error(c, "second");
+}
+
+static int answer_twice(struct rpcnet_app *app) {
+  return rpcnet_app_unary(app, "twice", forget_to_return);
+}
+
+static void close_reports_a_second_answer(void **state) {
+  (void)state;
+  struct rpcnet_test *bad = rpcnet_test_open(answer_twice, NULL);
+  cl = rpcnet_test_client(bad);
+  expect(call("twice", "first"), RPCNET_ANSWER_OK, "first");
+  assert_int_equal(rpcnet_test_close(bad), 1);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void) {
@@ -323,6 +340,7 @@ int main(void) {
     CASE(a_second_test_stands_in_for_another_server),
     CASE(refuses_calls_beyond_its_limit),
     CASE(close_reports_the_mistakes_of_a_service),
+    cmocka_unit_test(close_reports_a_second_answer),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
