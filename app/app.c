@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "app/worker.h"
 #include "sys/clock.h"
@@ -102,7 +103,9 @@ static void attach(struct rpcnet_app *app) {
       break;
     (void)poll(NULL, 0, (int)w->pause_ms);
   }
-  (void)fail(app, "%s", w->trouble);
+  const bool found_none = searches && access(app->socket, F_OK) != 0 && errno == ENOENT;
+  (void)fail(app, "%s%s", w->trouble,
+             found_none ? ". Start one first, for example with rpcnetd --dev" : "");
 }
 
 struct rpcnet_app *rn_app_open(const char *socket, int connected,

@@ -286,10 +286,10 @@ static void look_for_refusals(struct rn_dialler *d) {
     if (t->conn == NULL || !rn_refusal_came(t->refusal))
       continue;
     note_refused(d, &t->to,
-                 rn_refusal_is_own(t->refusal) ? "nothing listens there. A node on this machine "
-                                                 "can be called only with port.mode shared and "
-                                                 "port.local_calls"
-                                               : "nothing listens there",
+                 rn_refusal_is_own(t->refusal)
+                     ? "nothing listens there. Start a node, for example with rpcnetd --dev. If "
+                       "one runs, check its port.listen_port, port.mode and port.local_calls"
+                     : "nothing listens there",
                  false);
     close_try(d, t);
     any = true;

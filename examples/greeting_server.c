@@ -1,4 +1,4 @@
-/* Serves greeting.rpc.rs, as an application or as a plugin: "A typed service" in the quickstart. */
+/* Serves greeting.rpc.rs, as an application or as a plugin: "A typed service" in services.md. */
 #include "greeting/server.h"
 
 static void greet(struct rpcnet_call *c, const struct greeting_greet_request *request) {

@@ -181,8 +181,9 @@ int rpcnet_test_close(struct rpcnet_test *t) {
   rn_test_attach_fini(t);
   const bool stale = rn_stale_uses != t->stale_uses;
   if (stale)
-    fputs("rpcnet-testing: a call was used after it had been finished, for example answered twice\n",
-          stderr);
+    fputs(
+        "rpcnet-testing: a call was used after it had been finished, for example answered twice\n",
+        stderr);
   free(t);
   return good && !stale ? 0 : 1;
 }

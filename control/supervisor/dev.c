@@ -242,7 +242,7 @@ void rn_dev_greet(const struct rn_dev *d) {
   const uint16_t port = d->listen.port;
   printf("\nrpcnetd --dev serves at localhost:%u (UDP)\n", port);
   if (!is_localhost(&d->listen))
-    printf("  also at        %s, for callers with a copy of --ca %s/" RN_DEV_CERT "\n",
+    printf("  also at        %s, whose callers need --ca %s/" RN_DEV_CERT ", or a copy\n",
            rn_addr_text(&d->listen, text), d->files.tls);
   printf("  status page    http://%s/\n  configuration  %s\n", rn_addr_text(&d->http, text),
          d->config);

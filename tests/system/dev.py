@@ -197,12 +197,14 @@ def cluster(machine: Machine) -> None:
 
 
 def mistakes(machine: Machine) -> None:
-    """a wrong command line names its mistake"""
+    """a wrong command line names its mistake, and without a node, programs say how to start one"""
     ada = User(machine)
     for options, text in (("--listen 8081", "need --dev"), ("--dev --config x", "no --config"), ("--dev --listen 0", "expected a port"),
                           ("--dev --listen 65536", "expected a port"), ("--dev --http name:80", "expected a port"),
                           ("--dev --join 8080", "own port"), (f"--dev --join {OUTSIDE}:8081", "only nodes of this machine")):
         ada.sees(f"rpcnetd {options}", text, 2)
+    for line in "example-hello", "rpcnet-call localhost reverse hello", "rpcnetctl status":
+        ada.sees(line, "rpcnetd --dev", 1)
     ada.sees("rpcnetd --dev --listen 192.0.2.2:8080", "cannot serve at 192.0.2.2:8080", 1)
 
 

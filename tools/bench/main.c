@@ -146,7 +146,7 @@ static double number(struct argp_state *state, const char *what, const char *arg
   errno = 0;
   double v = strtod(arg, &end);
   if (errno != 0 || *arg == '\0' || *end != '\0' || v < low || v > high)
-    argp_error(state, "%s: \"%s\" is not a number from %g to %g", what, arg, low, high);
+    argp_error(state, "%s: \"%s\" is not a number from %.10g to %.10g", what, arg, low, high);
   return v;
 }
 

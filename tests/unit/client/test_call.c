@@ -276,8 +276,7 @@ static void a_port_where_nothing_listens_is_reported(void **state) {
   char at[64], text[160];
   struct timespec begun, ended;
   snprintf(at, sizeof(at), "localhost:%u", server_port(gone));
-  snprintf(text, sizeof(text), ":%u: nothing listens there. A node on this machine can",
-           server_port(gone));
+  snprintf(text, sizeof(text), ":%u: nothing listens there. Start a node", server_port(gone));
   server_kill(gone);
   f->cl = rpcnet_client_open(at, NULL);
   clock_gettime(CLOCK_MONOTONIC, &begun);
