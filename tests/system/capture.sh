@@ -113,8 +113,11 @@ begin "$file" --seconds 60 --snaplen 0
 kill -STOP "$capturer"
 bench throughput --connections 2 --duration 1 --payload 60000 >"$work/bench" 2>&1
 same 'calls go on beside a stopped reader' $? 0
-kill -CONT "$capturer"
-finish INT
+# The file shall hold only what control has kept. So control first empties the lcores' rings, which it does
+# between two requests, and the reader ends the capture before it makes room for new frames.
+ctl status >/dev/null && ctl status >/dev/null
+kill -INT "$capturer"
+finish CONT
 lost=$(has 'sum(lost)')
 between 'frames were left out' "$lost" 1 10000000
 check 'as the summary says' said "^$lost frames left out"
