@@ -233,6 +233,8 @@ rn_build() {
     shift 4
     # On a miss ccache then runs the compiler once, and not the preprocessor before it.
     export CCACHE_DEPEND=1
+    # Huge pages spare the compilers most page faults, which are slow in a virtual machine.
+    export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
     [ -e "$dir/build.ninja" ] || CC="ccache $cc" meson setup "$dir" "$@" >"$dir.log" 2>&1 || { tail -n 30 "$dir.log"; exit 1; }
     ninja -C "$dir" "$target" >"$dir.log" 2>&1 || { grep -E -A 6 "^FAILED|error:|ERROR" "$dir.log" | head -n 60; exit 1; }
   ' build "$1" "${2:-all}" "$cc" "$ld" "${options[@]}" </dev/null >&2) || return
