@@ -37,6 +37,7 @@ struct admit_entry {
   uint32_t len;
   uint16_t prefix;
   uint8_t ecn;
+  bool follows;
   uint8_t bytes[USUAL_BYTES]; /* a longer datagram is in admit.long_bytes */
 };
 
@@ -129,6 +130,7 @@ struct initial {
   ngtcp2_pkt_hd hd;
   ngtcp2_cid odcid; /* of the client's first Initial; set with TOKEN_RETRY */
   enum token_verdict token;
+  bool follows; /* an earlier datagram of its client was in the queue when it came */
 };
 
 /* The client has proved that the address is its own. */
@@ -302,6 +304,7 @@ static bool enqueue(struct rn_quic *q, const struct rn_dgram *d, const struct in
   e->path = d->path;
   e->odcid = in->odcid;
   e->token = in->token;
+  e->follows = in->follows;
   e->len = d->len;
   e->prefix = prefix;
   e->ecn = d->ecn;
@@ -320,7 +323,7 @@ void admit_early(struct rn_quic *q, const struct rn_dgram *d) {
 }
 
 void admit_initial(struct rn_quic *q, const struct rn_dgram *d, bool follows) {
-  struct initial in = { .token = TOKEN_NONE };
+  struct initial in = { .token = TOKEN_NONE, .follows = follows };
   if (!read_initial(q, d, &in) || (!follows && !may_pass(q, &in, &d->path)))
     return;
   if (is_too_long(q->admit, d))
@@ -352,6 +355,8 @@ static void admit_one(struct rn_quic *q, const struct admit_entry *e) {
     c = &q->conns[slot]; /* an earlier datagram of the same first flight made the connection */
   } else if (in.hd.type == NGTCP2_PKT_0RTT) {
     q->stats.drop_early_data++;
+  } else if (!known && e->follows) {
+    q->stats.drop_unknown_cid++; /* its handshake has ended, or was refused, while it waited */
   } else {
     c = start_conn(q, &in, &d.path);
     if (c == NULL)

@@ -485,10 +485,31 @@ static void room_is_made_wherever_the_largest_network_lies(void **state) {
   finish(&w);
 }
 
+static void a_repeat_that_outlasts_its_handshake_starts_nothing(void **state) {
+  (void)state;
+  struct world w;
+  prepare(&w);
+  start(&w);
+  knock(&w, 1, 1);
+  for (int i = 0; i < 100; i++)
+    deliver(&w, w.server.q);
+  for (int i = 0; i < 4; i++) {
+    exchange(&w);
+    w.now_ns += 50 * MS; /* both sides pace their flights */
+    rn_wheel_fire(&w.client.wheel, w.now_ns);
+  }
+  assert_int_equal(w.server.ready, 1);
+  turns(&w, 100);
+  assert_int_equal(stats(&w)->conns_accepted, 1);
+  assert_in_range(stats(&w)->drop_unknown_cid, 1, 99);
+  finish(&w);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(one_connection_starts_per_turn),
     cmocka_unit_test(a_repeated_initial_finds_its_connection),
+    cmocka_unit_test(a_repeat_that_outlasts_its_handshake_starts_nothing),
     cmocka_unit_test(the_line_has_an_end),
     cmocka_unit_test(long_initials_have_a_few_places_in_the_line),
     cmocka_unit_test(version_2_is_answered_with_version_negotiation),
