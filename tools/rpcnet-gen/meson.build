@@ -6,3 +6,5 @@ rpcnet_gen = custom_target('rpcnet-gen', output: 'rpcnet-gen', command: [files('
     'src/write/bincode.rs', 'src/write/client.rs', 'src/write/mod.rs', 'src/write/project.rs', 'src/write/server.rs', 'src/write/structs.rs',
     'src/write/tables.rs'),
   install: true, install_dir: get_option('bindir'), install_mode: 'rwxr-xr-x', install_tag: 'devel')
+# For the tests, which run it while they are built.
+run_rpcnet_gen = [meson.is_cross_build() ? 'qemu-' + host_machine.cpu_family() : [], rpcnet_gen]
