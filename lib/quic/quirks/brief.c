@@ -157,14 +157,14 @@ static struct rn_quic_stream *accept_stream(struct rn_quic_conn *c, int64_t id, 
   return NULL;
 }
 
-/* Whether the frame brings a whole message, or the FIN that its sender held back. had: bytes that
- * came before. */
+/* Whether the frame brings a whole message, the FIN that its sender held back, or nothing yet.
+ * had: bytes that came before. */
 static bool is_usual(const struct frame *f, uint64_t had) {
   if (f->offset != had)
     return false;
   if (had > 0)
     return f->len == 0 && f->fin;
-  return f->fin || (f->len > 0 && f->len <= HELD_MOST);
+  return f->fin || f->len <= HELD_MOST;
 }
 
 static bool is_local(const ngtcp2_conn *ng, int64_t id) { return (id & 1) == ng->server; }
@@ -207,6 +207,8 @@ static inline int take_frame(ngtcp2_conn *ng, const struct frame *f) {
     if (s == NULL || !s->brief)
       return err;
   }
+  if (f->len == 0 && !f->fin) /* s2n-quic announces its newest stream in this way */
+    return 1;
   if (is_local(ng, f->id) || f->offset > 0)
     prefetch_next(c, f->id);
   c->brief_ns = clock_ns(c->q);

@@ -10,6 +10,7 @@
  *         --all is sent and received--> closed                                    all others
  *
  * We read the first frame, and an empty one with FIN that comes later: some clients hold FIN back.
+ * Some also open a stream with an empty frame, which leaves it brief.
  * We write a whole message with FIN in one frame. Everything else is ngtcp2's: it looks for the
  * stream, finds none, and gets one from brief_hand_over. So the rules of RFC 9000 for odd frames
  * are checked in one place.

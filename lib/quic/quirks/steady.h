@@ -1,7 +1,7 @@
 /* lib/quic/quirks/steady.h: short paths for the packets of a steady connection.
  *
  * A connection is steady when its handshake is over, and neither its path, its keys nor its
- * connection IDs are changing. Nearly all of its packets then have the next packet number, and hold
+ * connection IDs are changing. Nearly all of its packets then arrive in order, and hold
  * only STREAM frames and an ACK. The short paths read and write these packets. They leave out
  * ngtcp2's checks for everything else, and touch less of its memory. Loss recovery and congestion
  * control stay ngtcp2's.

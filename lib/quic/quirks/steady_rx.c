@@ -11,6 +11,7 @@
 #define PACKET_MIN (NUMBER_AT + STEADY_SAMPLE_AFTER + NGTCP2_HP_SAMPLELEN + 1u)
 #define PACKET_MAX 9216u
 #define FRAMES_MAX 64u /* STREAM frames of one packet: as many as brief.c writes */
+#define SKIP_MAX   16u /* packet numbers: s2n-quic leaves some out, RFC 9000 section 21.4 */
 
 /* Functions of ngtcp2_conn.c that edits.py makes visible. */
 int conn_recv_ack(ngtcp2_conn *conn, ngtcp2_pktns *pktns, ngtcp2_ack *fr, ngtcp2_tstamp pkt_ts,
@@ -22,15 +23,16 @@ void assign_recved_ack_delay_unscaled(ngtcp2_ack *fr, uint64_t ack_delay_exponen
 
 /* ---- authentication ---- */
 
-/* Decrypts the packet to `out`, if it has the next number and the current key. Returns the length
- * of its frames; 0: it is ngtcp2's, which also counts forgeries (RFC 9001 section 6.6). */
-static inline size_t unprotect(const ngtcp2_conn *ng, const struct rn_dgram *d, uint8_t *out) {
+/* Decrypts the packet to `out`, if it has one of the next numbers and the current key. Returns the
+ * length of its frames; 0: it is ngtcp2's, which also counts forgeries (RFC 9001 section 6.6). */
+static inline size_t unprotect(const ngtcp2_conn *ng, const struct rn_dgram *d, uint8_t *out,
+                               int64_t *out_number) {
   const ngtcp2_pktns *ns = &ng->pktns;
   const ngtcp2_crypto_km *key = ns->crypto.rx.ckm;
-  const int64_t number = ns->acktr.max_pkt_num + 1;
+  const int64_t next = ns->acktr.max_pkt_num + 1;
   uint8_t head[32], mask[NGTCP2_HP_SAMPLELEN], nonce[16];
-  if (d->len < PACKET_MIN || d->len > PACKET_MAX || number > NGTCP2_MAX_PKT_NUM ||
-      number < key->pkt_num ||
+  if (d->len < PACKET_MIN || d->len > PACKET_MAX || next > NGTCP2_MAX_PKT_NUM - SKIP_MAX ||
+      next < key->pkt_num ||
       ng->callbacks.hp_mask(mask, &ns->crypto.ctx.hp, &ns->crypto.rx.hp_ctx,
                             d->data + NUMBER_AT + STEADY_SAMPLE_AFTER) != 0)
     return 0;
@@ -47,10 +49,11 @@ static inline size_t unprotect(const ngtcp2_conn *ng, const struct rn_dgram *d, 
                                NGTCP2_SHORT_RESERVED_BIT_MASK | NGTCP2_SHORT_KEY_PHASE_BIT;
   const unsigned int phase =
       (key->flags & NGTCP2_CRYPTO_KM_FLAG_KEY_PHASE_ONE) != 0 ? NGTCP2_SHORT_KEY_PHASE_BIT : 0;
-  if ((head[0] & checked) != (NGTCP2_FIXED_BIT_MASK | phase) ||
-      (be32toh(given) ^ (uint32_t)number << unused_bits) >> unused_bits != 0)
+  const uint32_t skipped = (be32toh(given) - ((uint32_t)next << unused_bits)) >> unused_bits;
+  if ((head[0] & checked) != (NGTCP2_FIXED_BIT_MASK | phase) || skipped > SKIP_MAX)
     return 0;
-  steady_nonce(nonce, key, number);
+  *out_number = next + skipped;
+  steady_nonce(nonce, key, *out_number);
   if (ng->callbacks.decrypt(out, &ns->crypto.ctx.aead, &key->aead_ctx, d->data + head_bytes,
                             d->len - head_bytes, nonce, RN_AEAD_IV_BYTES, head, head_bytes) != 0)
     return 0;
@@ -152,12 +155,12 @@ static int take_frames(struct rn_quic_conn *c, struct contents *all) {
 
 /* ---- packet numbers ---- */
 
-/* Notes the next packet number. Usually that only moves the start of the last gap, and the end of
- * the newest range to acknowledge. */
-static inline int note_number(ngtcp2_pktns *ns, uint8_t ecn, bool elicits, uint64_t now_ns) {
+/* Notes the highest packet number. Usually that only moves the start of the last gap, and the end
+ * of the newest range to acknowledge. */
+static inline int note_number(ngtcp2_pktns *ns, int64_t number, uint8_t ecn, bool elicits,
+                              uint64_t now_ns) {
   const ngtcp2_pkt_info pi = { .ecn = ecn };
   ngtcp2_acktr *acks = &ns->acktr;
-  const int64_t number = acks->max_pkt_num + 1;
   const ngtcp2_ksl_blk *gaps = ns->rx.pngap.gap.root, *ranges = acks->ents.root;
   if (!elicits || number != ns->rx.max_ack_eliciting_pkt_num + 1 || !gaps->leaf || !ranges->leaf)
     return pktns_commit_recv_pkt_num(ns, number, &pi, elicits, now_ns);
@@ -174,10 +177,11 @@ static inline int note_number(ngtcp2_pktns *ns, uint8_t ecn, bool elicits, uint6
 }
 
 /* elicits: the packet has to be acknowledged. */
-static inline int note_packet(struct rn_quic_conn *c, const struct rn_dgram *d, bool elicits) {
+static inline int note_packet(struct rn_quic_conn *c, const struct rn_dgram *d, int64_t number,
+                              bool elicits) {
   ngtcp2_conn *ng = c->ng;
   ngtcp2_acktr *acks = &ng->pktns.acktr;
-  const int err = note_number(&ng->pktns, d->ecn, elicits, clock_ns(c->q));
+  const int err = note_number(&ng->pktns, number, d->ecn, elicits, clock_ns(c->q));
   acks->rx_npkt += elicits;
   if (elicits && (acks->rx_npkt >= ng->local.settings.ack_thresh ||
                   (d->ecn & NGTCP2_ECN_MASK) == NGTCP2_ECN_CE))
@@ -198,7 +202,8 @@ static bool goes_on(const struct rn_quic_conn *c) {
 /* The datagrams of one call of steady_read. */
 struct reading {
   const struct rn_dgram *next, *end;
-  size_t len; /* of the frames in `plain`, if `next` is decrypted already; else 0 */
+  size_t len;     /* of the frames in `plain`, if `next` is decrypted already; else 0 */
+  int64_t number; /* of the packet that was decrypted last */
   _Alignas(64) uint8_t plain[PACKET_MAX];
 };
 
@@ -212,7 +217,7 @@ static inline size_t decrypt_behind(const ngtcp2_conn *ng, struct reading *r,
   uint8_t kept[RN_QUIC_BORROWED_BYTES], *data = (uint8_t *)run->data + run->len;
   struct frame f;
   memcpy(kept, data - sizeof(kept), sizeof(kept));
-  const size_t len = unprotect(ng, r->next, data - head);
+  const size_t len = unprotect(ng, r->next, data - head, &r->number);
   const bool continues = len > head && frame_read(data - head, len, &f) && f.id == run->id &&
                          f.offset == offset && f.data == data && f.len == len - head && !f.fin;
   if (!continues) {
@@ -246,7 +251,7 @@ static int read_in_place(struct rn_quic_conn *c, struct reading *r, const struct
       break;
     run.len += len;
     c->q->steady.in_place++;
-    const int err = note_packet(c, r->next++, true);
+    const int err = note_packet(c, r->next++, r->number, true);
     if (err != 0)
       return err;
   }
@@ -257,14 +262,14 @@ static int read_all(struct rn_quic_conn *c, struct reading *r) {
   struct contents all;
   int err = 0;
   while (r->next < r->end && err == 0 && goes_on(c)) {
-    const size_t len = r->len != 0 ? r->len : unprotect(c->ng, r->next, r->plain);
+    const size_t len = r->len != 0 ? r->len : unprotect(c->ng, r->next, r->plain, &r->number);
     if (len == 0 || !parse(r->plain, len, &all))
       break;
     const struct rn_dgram *d = r->next++;
     r->len = 0;
     err = take_frames(c, &all);
     if (err == 0)
-      err = note_packet(c, d, all.count > 0);
+      err = note_packet(c, d, r->number, all.count > 0);
     if (err == 0 && r->next < r->end && all.count > 0 && c->q->expected.room > 0 && goes_on(c))
       err = read_in_place(c, r, &all.streams[all.count - 1]);
   }
@@ -281,6 +286,7 @@ size_t steady_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n, i
   r.next = d;
   r.end = d + n;
   r.len = 0;
+  r.number = 0;
   *err = read_all(c, &r);
   if (r.next > d) {
     ng->idle_ts = ng->keep_alive.last_ts = clock_ns(c->q);

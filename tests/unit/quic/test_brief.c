@@ -74,6 +74,8 @@ static void put_some_frame(struct rn_rng *r) {
     put_data(stream, 0, size, false);
   else if (kind < 70)
     put_data(stream, size, size, true);
+  else if (kind < 73)
+    put_data(stream, 0, 0, false);
   else if (kind < 78)
     put_data(stream, 0, part, false);
   else if (kind < 86)
@@ -420,6 +422,34 @@ static void client_that_ignores_the_connections_window_is_closed(void **state) {
   world_end(&w);
 }
 
+/* s2n-quic announces its newest stream with an empty frame, and leaves out packet numbers. */
+static void habits_of_the_published_client_keep_the_short_paths(void **state) {
+  (void)state;
+  struct rn_quic_events events;
+  struct rn_quic_stream *s;
+  struct world w;
+  begin_echo(&w, &events);
+  world_start(&w);
+  connect_world(&w);
+  run_ms(&w, 1000, NULL);
+  assert_int_equal(rn_quic_stream_open(w.client.conn, &s), RN_OK);
+  w.client.conn->ng->callbacks.encrypt = encrypt;
+  client_is_told = false;
+  put_data(0, 0, 0, false);
+  put_data(0, 0, 10, true);
+  send_packet(&w);
+  assert_int_equal(brief_ones, 1);
+  assert_int_equal(others, 0);
+
+  const uint64_t general = w.server.q->stats.rx_datagrams - w.server.q->steady.read;
+  w.client.conn->ng->pktns.tx.last_pkt_num++;
+  call(&w, "call", 4);
+  run_ms(&w, 100, NULL);
+  assert_int_equal(brief_ones, 2);
+  assert_int_equal(w.server.q->stats.rx_datagrams - w.server.q->steady.read, general);
+  world_end(&w);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(odd_frames_of_a_client_do_what_they_do_with_ngtcp2),
@@ -430,6 +460,7 @@ int main(void) {
     cmocka_unit_test(lost_answers_fit_smaller_packets),
     cmocka_unit_test(answer_beyond_the_clients_window_waits_for_credit),
     cmocka_unit_test(client_that_ignores_the_connections_window_is_closed),
+    cmocka_unit_test(habits_of_the_published_client_keep_the_short_paths),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
