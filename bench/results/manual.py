@@ -61,7 +61,6 @@ def headline() -> str:
 
 # Where the time goes, by the start of the command and the text of a missed target.
 CAUSES = {
-    "bench/run --only clients 10,000": "More calls are in flight than the receive queue holds. Once frames are lost, both ends mostly send probes.",
     "bench/run --only application": "Each call goes to another core and back.",
     "bench/run --only guide": "Five programs share two cores.",
     "bench/client": "About half of the client's time is spent in the kernel.",

@@ -32,7 +32,7 @@ class Load:
     def settle_s(self):
         """Time from the last handshake until calls go at their rate. It grows with what is in flight."""
         calls = self.connections * (1 if self.rate else self.outstanding)
-        return WARMUP_S + self.connections / 10_000 + min(calls / 20_000 + (calls * self.payload + 4 * self.beside) / 100e6, 0.5)
+        return WARMUP_S + self.connections / 2500 + min(calls / 20_000 + (calls * self.payload + 4 * self.beside) / 100e6, 0.5)
 
 
 # ---- clients: the commands that put a load on an address for some seconds ----
