@@ -29,12 +29,12 @@ void backlog_defer_probe(struct rn_quic_conn *c) {
   ngtcp2_conn_stat *st = &c->ng->cstat;
   const uint64_t now_ns = clock_ns(c->q), read_to_ns = c->q->backlog.read_to_ns;
   /* With a loss time, an ACK has shown a gap already. */
-  if (!c->confirmed || st->loss_detection_timer > now_ns || st->pto_count > 0 ||
+  if (!c->confirmed || st->loss_detection_timer > now_ns ||
       st->loss_time[NGTCP2_PKTNS_ID_APPLICATION] != UINT64_MAX)
     return;
-  const uint64_t due_ns =
-      st->last_tx_pkt_ts[NGTCP2_PKTNS_ID_APPLICATION] + ngtcp2_conn_get_pto2(c->ng);
-  uint64_t next_ns = due_ns + foreign_queue_ns(st);
+  const uint64_t due_ns = st->last_tx_pkt_ts[NGTCP2_PKTNS_ID_APPLICATION] +
+                          (ngtcp2_conn_get_pto2(c->ng) << st->pto_count);
+  uint64_t next_ns = due_ns + (st->pto_count == 0 ? foreign_queue_ns(st) : 0);
   if (next_ns < now_ns + LATER_LEAST_NS && read_to_ns != 0 && read_to_ns < due_ns)
     next_ns = now_ns + (now_ns - read_to_ns) / 2;
   if (next_ns > due_ns + RN_QUIC_BACKLOG_MOST_NS)

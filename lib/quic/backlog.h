@@ -18,7 +18,7 @@
 struct rn_quic;
 struct rn_quic_conn;
 
-#define RN_QUIC_BACKLOG_MOST_NS UINT64_C(500000000) /* no probe is later than this */
+#define RN_QUIC_BACKLOG_MOST_NS UINT64_C(2000000000) /* no probe is later than this */
 
 /* Call after a read of `frames` that has left more in the queue, before timers fire. Frames that
  * were not for the endpoint count too. */

@@ -1,7 +1,10 @@
-/* When a connection sends its first probe: lib/quic/backlog.h. */
+/* When a connection sends its probes: lib/quic/backlog.h. */
 #include "rn_test.h"
 
+#include "ngtcp2_conn.h"
+
 #include "quic/backlog.h"
+#include "quic/quic_priv.h"
 
 #include "endpoint_world.h"
 
@@ -52,11 +55,11 @@ static void a_probe_waits_until_the_queue_was_read(void **state) {
   world_end(&w);
 }
 
-static void a_queue_that_never_ends_delays_a_probe_by_half_a_second(void **state) {
+static void a_queue_that_never_ends_delays_a_probe_by_two_seconds(void **state) {
   (void)state;
   struct world w;
   begin_settled(&w, 0);
-  assert_in_range(ms_until_probe(&w, 5000, 0), 510, 540);
+  assert_in_range(ms_until_probe(&w, 5000, 0), 2010, 2040);
   world_end(&w);
 }
 
@@ -68,12 +71,27 @@ static void a_lone_packet_waits_twice_for_a_standing_queue(void **state) {
   world_end(&w);
 }
 
+static void later_probes_wait_for_the_queue_too(void **state) {
+  (void)state;
+  struct world w;
+  begin_settled(&w, 0);
+  (void)ms_until_probe(&w, 0, 0);
+  rn_quic_behind(w.client.q, net_now(w.net), 0);
+  run_ms(&w, 500, NULL);
+  assert_int_equal(w.client.conn->ng->cstat.pto_count, 1);
+  rn_quic_caught_up(w.client.q);
+  run_ms(&w, 300, NULL);
+  assert_true(w.client.conn->ng->cstat.pto_count > 1);
+  world_end(&w);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_probe_is_on_time_if_the_queue_is_empty_or_moves_fast),
     cmocka_unit_test(a_probe_waits_until_the_queue_was_read),
-    cmocka_unit_test(a_queue_that_never_ends_delays_a_probe_by_half_a_second),
+    cmocka_unit_test(a_queue_that_never_ends_delays_a_probe_by_two_seconds),
     cmocka_unit_test(a_lone_packet_waits_twice_for_a_standing_queue),
+    cmocka_unit_test(later_probes_wait_for_the_queue_too),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
