@@ -61,6 +61,10 @@ def headline() -> str:
 
 # Where the time goes, by the start of the command and the text of a missed target.
 CAUSES = {
+    "bench/run --only outstanding 64": "With so few calls in flight, the node polls for about half of its time, while the client works.",
+    "bench/run --only vhost_user 100 KB": "DPDK's copies to and from the other core's memory take about a third of the time.",
+    "bench/run --only forwarding": "More than half of the director's time is spent in the kernel.",
+    "bench/run --only handshakes": "OpenSSL takes over 40 % of the time, and the key exchange about 12 %.",
     "bench/run --only application": "Each call goes to another core and back.",
     "bench/run --only guide": "Five programs share two cores.",
     "bench/client": "About half of the client's time is spent in the kernel.",
