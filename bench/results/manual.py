@@ -53,8 +53,9 @@ def headline() -> str:
         if values.keys() - NODE.keys():
             (won if values.get("node") == best else lost).append(subject)
     verdict = " ".join(f"{start} {listed(subjects)}." for start, subjects in (("In this table rpcnet leads in", won), ("A peer is better in", lost)) if subjects)
+    later = "".join(f" ({part}: {r['commit']})" for part, r in run.get("repeated", {}).items())
     return (f"{verdict}\n\n{markdown(['', *SERVERS.values()], rows)}\n\n"
-            f"Medians of `bench/run` at commit {run['commit']}, on {run['cores']} cores of {run['cpu']}, over a veth pair. The best value is bold.\n")
+            f"Medians of `bench/run` at commit {run['commit']}{later}, on {run['cores']} cores of {run['cpu']}, over a veth pair. The best value is bold.\n")
 
 
 # ---- what falls short ----
@@ -152,8 +153,10 @@ SIMULATIONS = (("farm.json", "bench/micro/balance_farm"), ("cluster.jsonl", "ben
 
 
 def conditions() -> Iterator[list[str]]:
-    for name, command in FILES:
-        r = read(name)
+    """In run.json, "repeated" has the conditions of each part whose figures come from a later run."""
+    runs = [(command, read(name)) for name, command in FILES]
+    runs[1:1] = [(f"bench/run --only {part}", r) for part, r in read("run.json").get("repeated", {}).items()]
+    for command, r in runs:
         yield [f"`{command}`", r["commit"], r["date"], f"{r['cores']} cores of {r['cpu']}, Linux {r['kernel']}",
                f"{r['rounds']} of {r['seconds']:g} s", f"{r['load_average_before']:.1f}"]
     for name, command in SIMULATIONS:
