@@ -96,8 +96,8 @@ uint32_t rpcnet_test_wait(struct rpcnet_test *t, uint32_t wait_ms);
 
 /* Cancels all calls, waits until they are finished, and frees the test. Returns the exit status for
  * main: 0; or 1 if the test could not be opened, a call was never finished, a handler does not
- * return, or any call of this process was finished twice while the test was open. Prints the reason
- * on stderr. Streams may be closed before or after this. */
+ * return, or any call of this process was used after its end while the test was open. Prints the
+ * reason on stderr. Streams may be closed before or after this. */
 int rpcnet_test_close(struct rpcnet_test *t);
 
 #ifdef __GNUC__
