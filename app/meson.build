@@ -16,11 +16,11 @@ app_dep = declare_dependency(link_with: app_lib.get_shared_lib(), include_direct
 
 app_manual = []
 foreach page : [['app', 'serve methods of your own through an rpcnet node'], ['plugin', 'one source for a service, as an application or as a plugin'], ['service', 'a call, and what a handler may do with it']]
-  app_manual += custom_target('rpcnet-' + page[0] + '.3', input: ['../include/rpcnet' / page[0] + '.h', '../include/rpcnet/status.h'], output: 'rpcnet-' + page[0] + '.3',
+  app_manual += custom_target('rpcnet-' + page[0] + '.3', input: ['../include/rpcnet' / page[0] + '.h', '../include/rpcnet/context.h', '../include/rpcnet/status.h'], output: 'rpcnet-' + page[0] + '.3',
     command: [files('man.sh'), 'rpcnet-' + page[0], page[1], 'rpcnet-app', '@INPUT@'], capture: true,
     install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')
 endforeach
-install_headers('../include/rpcnet/app.h', '../include/rpcnet/plugin.h', '../include/rpcnet/service.h', '../include/rpcnet/status.h', subdir: 'rpcnet')
+install_headers('../include/rpcnet/app.h', '../include/rpcnet/context.h', '../include/rpcnet/plugin.h', '../include/rpcnet/service.h', '../include/rpcnet/status.h', subdir: 'rpcnet')
 import('pkgconfig').generate(app_lib, name: 'rpcnet-app', filebase: 'rpcnet-app',
   description: 'Serve methods of your own through an rpcnet node')
 # A plugin links no library: the data plane has the functions.
