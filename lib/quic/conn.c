@@ -220,6 +220,8 @@ int conn_accept(struct rn_quic *q, const ngtcp2_pkt_hd *hd, enum token_verdict t
                              &settings, &params, &c->mem, c) != 0)
     goto fail;
   err = conn_start(c, path, q->tls, NULL);
+  if (err == RN_OK && q->cfg.accept_blocks)
+    err = rn_tls_allow_blocks(&c->tls);
   if (err != RN_OK)
     goto fail;
   if (q->cfg.early_data)
@@ -250,6 +252,13 @@ int rn_quic_connect(struct rn_quic *q, uint64_t now_ns, const struct rn_path *pa
 int rn_quic_connect_tls(struct rn_quic *q, uint64_t now_ns, const struct rn_path *path,
                         const char *server_name, struct rn_quic_tls *tls,
                         struct rn_quic_conn **out) {
+  const struct rn_quic_dial dial = { .path = path, .server_name = server_name, .tls = tls };
+  return rn_quic_connect_with(q, now_ns, &dial, out);
+}
+
+int rn_quic_connect_with(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_dial *dial,
+                         struct rn_quic_conn **out) {
+  const struct rn_path *path = dial->path;
   rn_wheel_set_now(q->wheel, now_ns);
   if (path->remote.family != 4 && path->remote.family != 6)
     return RN_ERR_INVAL;
@@ -275,10 +284,12 @@ int rn_quic_connect_tls(struct rn_quic *q, uint64_t now_ns, const struct rn_path
   if (ngtcp2_conn_client_new(&c->ng, &dcid, &scid, &np.path, NGTCP2_PROTO_VER_V1, &q->cb_client,
                              &settings, &params, &c->mem, c) != 0)
     goto fail;
-  err = conn_start(c, path, tls != NULL ? tls : q->client_tls, server_name);
+  err = conn_start(c, path, dial->tls != NULL ? dial->tls : q->client_tls, dial->server_name);
+  if (err == RN_OK && dial->offer_blocks)
+    err = rn_tls_allow_blocks(&c->tls);
   if (err != RN_OK)
     goto fail;
-  rn_tls_resume(&c->tls, &path->remote, server_name);
+  rn_tls_resume(&c->tls, &path->remote, dial->server_name);
   q->stats.conns_dialled++;
   *out = c;
   return RN_OK;
@@ -601,6 +612,7 @@ uint32_t rn_quic_conn_stream_count(const struct rn_quic_conn *c) {
 }
 
 struct rn_identity *rn_quic_conn_peer(const struct rn_quic_conn *c) { return c->tls.peer; }
+bool rn_quic_conn_has_blocks(const struct rn_quic_conn *c) { return c->tls.blocks; }
 bool rn_quic_conn_is_server(const struct rn_quic_conn *c) { return c->server; }
 bool rn_quic_conn_is_ready(const struct rn_quic_conn *c) {
   /* Stream events of the datagram that completes the handshake come before conn_ready. */

@@ -6,7 +6,7 @@ quic_sources = files(
   'crypto/aes.c',
   'quirks/brief.c',
   'callbacks.c',
-  'tls/certverify.c',
+  'tls/alpn.c', 'tls/certverify.c',
   'check.c',
   'packet/cid.c',
   'packet/close.c',

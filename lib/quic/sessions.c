@@ -3,7 +3,11 @@
  *   "rpcnet sessions 1\n"  rn_tls_set.trust  record ...       the oldest record first
  *
  *   record   kind  server  token                              each field: 2 octets of length,
- *            kind  server  name  params  session in DER       big-endian, and its bytes */
+ *            kind  server  name  params  session in DER       big-endian, and its bytes
+ *
+ * A ticket of the ALPN name rpcnet/1 has empty params. In the last field, the octet 1 and its params
+ * follow the DER. A reader that does not know that name thus resumes with the ticket, but sends no
+ * early data. */
 #include "quic/sessions.h"
 
 #include <string.h>
@@ -17,6 +21,7 @@ static const char magic[] = "rpcnet sessions 1\n";
 #define MAGIC_BYTES (sizeof(magic) - 1)
 
 enum record_kind { RECORD_TOKEN = 1, RECORD_TICKET, RECORD_USED_TICKET };
+#define TICKET_WITH_BLOCKS 1
 
 /* ---- writing ---- */
 
@@ -31,8 +36,12 @@ static void put_bytes(struct out *o, const void *data, size_t len) {
   o->len += len;
 }
 
-static void put_field(struct out *o, const void *data, size_t len) {
+static void put_length(struct out *o, size_t len) {
   put_bytes(o, (uint8_t[]){ (uint8_t)(len >> 8), (uint8_t)len }, 2);
+}
+
+static void put_field(struct out *o, const void *data, size_t len) {
+  put_length(o, len);
   put_bytes(o, data, len);
 }
 
@@ -44,11 +53,17 @@ static void put_head(struct out *o, enum record_kind kind, const struct rn_addr 
 static void put_ticket(struct out *o, const struct rn_kept_ticket *k) {
   uint8_t *der = NULL;
   const int len = i2d_SSL_SESSION(k->session, &der);
-  if (len > 0 && len <= UINT16_MAX) {
+  const size_t more = k->blocks ? 1u + k->params.bytes : 0;
+  if (len > 0 && (size_t)len + more <= UINT16_MAX) {
     put_head(o, k->used ? RECORD_USED_TICKET : RECORD_TICKET, &k->server);
     put_field(o, k->name, strlen(k->name));
-    put_field(o, k->params.data, k->params.bytes);
-    put_field(o, der, (size_t)len);
+    put_field(o, k->params.data, k->blocks ? 0 : k->params.bytes);
+    put_length(o, (size_t)len + more);
+    put_bytes(o, der, (size_t)len);
+    if (k->blocks) {
+      put_bytes(o, &(uint8_t){ TICKET_WITH_BLOCKS }, 1);
+      put_bytes(o, k->params.data, k->params.bytes);
+    }
   }
   OPENSSL_clear_free(der, len > 0 ? (size_t)len : 0);
 }
@@ -93,6 +108,7 @@ static bool get_ticket(struct rn_quic_tls *t, struct field *in, const struct rn_
       !get_field(in, 0, RN_TLS_PARAMS_BYTES, &params) || !get_field(in, 1, UINT16_MAX, &der))
     return false;
   memcpy(text, name.data, name.len);
+  const uint8_t *end = der.data + der.len;
   struct rn_kept_ticket *k = rn_kept_ticket_new(server, text);
   if (k != NULL)
     k->session = d2i_SSL_SESSION_ex(NULL, &der.data, (long)der.len, t->lib, NULL);
@@ -101,6 +117,10 @@ static bool get_ticket(struct rn_quic_tls *t, struct field *in, const struct rn_
     ERR_clear_error();
     return false;
   }
+  const size_t more = (size_t)(end - der.data); /* OpenSSL has moved der.data past the DER */
+  k->blocks = more > 0 && more <= 1 + RN_TLS_PARAMS_BYTES && der.data[0] == TICKET_WITH_BLOCKS;
+  if (k->blocks)
+    params = (struct field){ der.data + 1, more - 1 };
   k->used = used;
   k->params.bytes = (uint8_t)params.len;
   memcpy(k->params.data, params.data, params.len);

@@ -542,6 +542,7 @@ int rn_quic_stream_open(struct rn_quic_conn *c, struct rn_quic_stream **out) {
 
 int64_t rn_quic_stream_id(const struct rn_quic_stream *s) { return s->id; }
 struct rn_quic_conn *rn_quic_stream_conn(const struct rn_quic_stream *s) { return s->conn; }
+bool rn_quic_stream_has_blocks(const struct rn_quic_stream *s) { return s->conn->tls.blocks; }
 void rn_quic_stream_set_user(struct rn_quic_stream *s, void *user) { s->user = user; }
 void *rn_quic_stream_user(const struct rn_quic_stream *s) { return s->user; }
 void rn_quic_stream_own(struct rn_quic_stream *s, const struct rn_quic_stream_events *ev,

@@ -2,6 +2,7 @@
  * one message each way. */
 #include "rpc/gossip_priv.h"
 #include "util/err.h"
+#include "wire/context.h"
 #include "wire/swim.h"
 
 #include <string.h>
@@ -35,11 +36,11 @@ static void ask_fail(struct ask *a, int why, uint64_t *counter) {
   g->io.failed(g->io.ctx, id, why);
 }
 
-static void succeed(struct ask *a, size_t len) {
+static void succeed(struct ask *a, size_t at, size_t len) {
   struct rn_gossip *g = a->g;
   uint8_t msg[ANSWER_MAX];
   const uint32_t id = a->id;
-  memcpy(msg, a->bytes, len);
+  memcpy(msg, a->bytes + at, len);
   drop_stream(a);
   ask_free(a);
   g->io.answered(g->io.ctx, id, msg, len);
@@ -61,7 +62,10 @@ static void send_on(struct ask *a, struct rn_quic_conn *conn) {
   rn_pool_stream_opened(conn);
   rn_quic_stream_set_user(a->s, a);
   rn_quic_stream_keep_whole(a->s);
-  if (rn_quic_stream_write(a->s, a->bytes, a->len, true) != RN_OK) {
+  const struct rn_quic_part parts[] = {
+    { &(uint8_t){ RN_BLOCK_EMPTY }, rn_quic_conn_has_blocks(conn) ? 1 : 0 }, { a->bytes, a->len }
+  };
+  if (rn_quic_stream_writev(a->s, parts, 2, true) != RN_OK) {
     rn_quic_stream_reset(a->s, 0);
     ask_fail(a, RN_ERR_LIMIT, &g->stats.asks_limit);
     return;
@@ -130,11 +134,14 @@ static void on_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, 
   if (len > 0)
     memcpy(a->bytes + a->len, data, len);
   a->len += (uint32_t)len;
-  int err = rn_swim_get(a->bytes, a->len, &m, &used);
+  size_t at = 0; /* behind the block, which says nothing that gossip needs */
+  int err = rn_quic_stream_has_blocks(s) ? rn_block_bytes(a->bytes, a->len, &at) : RN_OK;
   if (err == RN_OK)
-    succeed(a, used);
-  else if (fin && a->len == 0)
-    succeed(a, 0);
+    err = at <= a->len ? rn_swim_get(a->bytes + at, a->len - at, &m, &used) : RN_ERR_SHORT;
+  if (err == RN_OK)
+    succeed(a, at, used);
+  else if (fin && err == RN_ERR_SHORT && a->len == at)
+    succeed(a, at, 0);
   else if (fin || err != RN_ERR_SHORT)
     ask_fail(a, RN_ERR_PROTO, &g->stats.asks_lost);
 }

@@ -115,7 +115,8 @@ static struct rn_kept_ticket *borrowed_ticket(struct rn_kept_tickets *all, const
 /* OpenSSL changes the session that it offers, so it gets a copy. */
 static bool ticket_offer(struct rn_tls_conn *tc, const struct rn_kept_ticket *k) {
   SSL_SESSION *copy = SSL_SESSION_dup(k->session);
-  const bool ok = copy != NULL && SSL_set_session(tc->ssl, copy) == 1;
+  const bool ok = copy != NULL && rn_alpn_mark(tc->tls, copy, k->blocks && tc->blocks_allowed) &&
+                  SSL_set_session(tc->ssl, copy) == 1;
   SSL_SESSION_free(copy);
   tc->session_end_s = rn_ticket_end_s(k->session);
   return ok;
@@ -139,7 +140,9 @@ void rn_tls_resume(struct rn_tls_conn *tc, const struct rn_addr *server, const c
     k = borrowed_ticket(all, next->name);
   if (k != NULL && ticket_offer(tc, k) && unused != NULL) {
     unused->used = true;
-    next->params = unused->params;
+    next->blocks = unused->blocks;
+    if (!unused->blocks || tc->blocks_allowed) /* else there can be no early data */
+      next->params = unused->params;
   }
   ERR_clear_error();
 }
@@ -156,6 +159,7 @@ bool rn_tls_early_offer(struct rn_tls_conn *tc) {
     return false;
   }
   tc->early = RN_TLS_EARLY_OFFERED;
+  tc->blocks = next->blocks;
   return true;
 }
 
@@ -171,9 +175,13 @@ void rn_resume_failed(struct rn_tls_conn *tc) {
 /* SSL_CTX_sess_set_new_cb(3). One ticket for each connection, so that no server can push the
  * tickets of others out of the list. */
 static int ticket_came(SSL *ssl, SSL_SESSION *session) {
-  struct rn_kept_ticket *next = rn_tls_conn_of(ssl)->next_ticket;
-  if (next == NULL || next->session != NULL || !rn_kept_ticket_is_usable(session))
+  const struct rn_tls_conn *tc = rn_tls_conn_of(ssl);
+  struct rn_kept_ticket *next = tc->next_ticket;
+  /* After a resumed handshake, OpenSSL's session has the ALPN name of the ticket before. */
+  if (next == NULL || next->session != NULL || !rn_kept_ticket_is_usable(session) ||
+      !rn_alpn_mark(tc->tls, session, false))
     return 0;
+  next->blocks = tc->blocks;
   next->session = session;
   return 1;
 }

@@ -21,6 +21,7 @@ struct rn_kept_ticket {
     uint8_t bytes; /* 0: none */
     uint8_t data[RN_TLS_PARAMS_BYTES];
   } params;    /* the server's limits for early data, as ngtcp2 encodes them */
+  bool blocks; /* it came under the ALPN name rpcnet/1. `session` always has the configured name */
   bool used;   /* it was offered to its server */
   char name[]; /* the server name that was dialled; "": none */
 };

@@ -115,20 +115,6 @@ static int set_suites(SSL_CTX *ctx, const char *names, const struct err_out *e) 
                                                    : invalid(e, "cipher suites \"%s\"", names);
 }
 
-static int select_alpn(SSL *ssl, const uint8_t **out, uint8_t *out_bytes, const uint8_t *in,
-                       unsigned int in_bytes, void *arg) {
-  const struct rn_quic_tls *t = arg;
-  (void)ssl;
-  for (unsigned int i = 0; i < in_bytes && in[i] < in_bytes - i; i += 1u + in[i]) {
-    if (in[i] == t->alpn[0] && memcmp(in + i + 1, t->alpn + 1, in[i]) == 0) {
-      *out = in + i + 1;
-      *out_bytes = in[i];
-      return SSL_TLSEXT_ERR_OK;
-    }
-  }
-  return SSL_TLSEXT_ERR_ALERT_FATAL; /* no_application_protocol, RFC 9001 section 8.1 */
-}
-
 struct digest_part {
   const void *data; /* may be NULL: no bytes */
   size_t bytes;
@@ -220,7 +206,7 @@ static int make_ctx(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
   if (SSL_CTX_set1_groups_list(ctx, groups) != 1)
     return invalid(e, "groups \"%s\": one of them is unknown", groups);
   if (server)
-    SSL_CTX_set_alpn_select_cb(ctx, select_alpn, t);
+    SSL_CTX_set_alpn_select_cb(ctx, rn_alpn_select, NULL);
   else if (SSL_CTX_set_alpn_protos(ctx, t->alpn, t->alpn_bytes) != 0)
     return RN_ERR_CRYPTO;
 

@@ -175,6 +175,8 @@ struct rn_tls_conn {
   bool ending;                        /* in fini: callbacks leave conn alone */
   /* Set when TLS needs a signature: the endpoint then calls rn_tls_sign_request. */
   bool sign_wanted;
+  bool blocks_allowed; /* rn_tls_allow_blocks */
+  bool blocks; /* the ALPN name is rpcnet/1; of a client that is early: that of its ticket */
 };
 
 /* Makes the SSL of one connection. server_name is for the client role only; NULL: no SNI, any name.
@@ -184,6 +186,11 @@ struct rn_tls_conn {
  * name), RN_ERR_LIMIT or RN_ERR_CRYPTO; after an error there is nothing to release. */
 int rn_tls_conn_init(struct rn_tls_conn *tc, struct rn_quic_tls *t, struct rn_aead_pool *aead,
                      ngtcp2_conn *conn, bool server, const char *server_name);
+
+/* Right after init: a client offers the ALPN name rpcnet/1 before the configured one, and a server
+ * prefers it. A ticket resumes a session under either name, but brings early data only under the
+ * name of the connection that got it. RN_OK or RN_ERR_CRYPTO. */
+int rn_tls_allow_blocks(struct rn_tls_conn *tc);
 
 /* Ends a paused signature, too. Touches neither conn nor aead, which may be gone. */
 void rn_tls_conn_fini(struct rn_tls_conn *tc);

@@ -303,13 +303,6 @@ static int tls_fail(struct rn_tls_conn *tc) {
   return NGTCP2_ERR_CRYPTO;
 }
 
-static int alpn_agreed(struct rn_tls_conn *tc) {
-  const unsigned char *name;
-  unsigned int bytes;
-  SSL_get0_alpn_selected(tc->ssl, &name, &bytes);
-  return bytes == tc->tls->alpn[0] && memcmp(name, tc->tls->alpn + 1, bytes) == 0;
-}
-
 /* Notes the group, because TLS is released later. OpenSSL says its NID, if it has one. */
 static void note_group(struct rn_tls_conn *tc) {
   static const struct {
@@ -373,7 +366,7 @@ static int handshake(struct rn_tls_conn *tc) {
       return tls_fail(tc);
     }
   }
-  if (!alpn_agreed(tc)) { /* a peer without the extension, RFC 9001 section 8.1 */
+  if (!rn_alpn_agreed(tc)) { /* a peer without the extension, RFC 9001 section 8.1 */
     ngtcp2_conn_set_tls_alert(tc->conn, SSL_AD_NO_APPLICATION_PROTOCOL);
     return tls_fail(tc);
   }

@@ -81,6 +81,14 @@ struct rn_quic_tls {
   char refused[640];                                                     /* rn_quic_tls_refused */
 };
 
+/* lib/quic/tls/alpn.c: SSL_CTX_set_alpn_select_cb(3). */
+int rn_alpn_select(SSL *ssl, const uint8_t **out, uint8_t *out_bytes, const uint8_t *in,
+                   unsigned int in_bytes, void *arg);
+/* At the end of the handshake: sets tc->blocks. False: no name of ours was agreed. */
+bool rn_alpn_agreed(struct rn_tls_conn *tc);
+/* Sets the name of a client's session: rpcnet/1, or the configured one. False: no memory. */
+bool rn_alpn_mark(const struct rn_quic_tls *t, SSL_SESSION *session, bool blocks);
+
 /* lib/quic/tls/peer.c: sets tc->peer if the peer has shown a certificate, now or when it got the
  * ticket of this session. RN_OK or RN_ERR_CRYPTO. */
 int rn_tls_note_peer(struct rn_tls_conn *tc);

@@ -44,3 +44,6 @@ test('quic_mtu_long', quic_tests['mtu'], args: '--long', suite: 'long', timeout:
 test('quic_mtu_forward',
   executable('test_quic_mtu_forward', 'test_mtu_forward.c', include_directories: inc, dependencies: rpc_harness_dep),
   suite: 'unit', timeout: 120)
+test('quic_alpn',
+  executable('test_quic_alpn', 'test_alpn.c', include_directories: inc, dependencies: rpc_harness_dep),
+  suite: 'unit', timeout: 120)
