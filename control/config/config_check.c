@@ -538,6 +538,8 @@ static void check_cluster(struct rn_config_load *l) {
     check_relation(l, &ping);
   clash(l, t->key[0] != 0 && strcmp(c->ca, t->key) == 0, RN_CONFIG_cluster_ca, RN_CONFIG_tls_key,
         "the same file as tls.key, and the data plane reads it: the key needs a file of its own");
+  clash(l, l->cfg.rpc.trusted_directors_count > 0 && t->ca[0] == 0, RN_CONFIG_rpc_trusted_directors,
+        RN_CONFIG_tls_ca, "needs tls.ca: without it directors are not asked for a certificate");
   clash(l, c->peers_count > 0 && t->ca[0] == 0, RN_CONFIG_cluster_peers, RN_CONFIG_tls_ca,
         "needs tls.ca: without it clients are not asked for a certificate");
   /* cluster.allowed_certs turns dial_only_peers off too, and needs no cluster.ca. */
