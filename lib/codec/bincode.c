@@ -3,8 +3,8 @@
 
 static void encode(struct rn_out *out, const struct rpcnet_type *type, const void *value) {
   bool wrong = false;
-  if (type->kind == RPCNET_KIND_FORM) {
-    rn_form_bincode(out, type, value);
+  if (type->bincode_size == NULL) {
+    rn_bincode_table_put(out, type, value);
     return;
   }
   out->len = type->bincode_size(value, &wrong);
@@ -19,8 +19,8 @@ static void encode(struct rn_out *out, const struct rpcnet_type *type, const voi
 static void decode(struct rpcnet_reader *r, const struct rpcnet_type *type, void *value,
                    struct rpcnet_why *why) {
   const size_t len = (size_t)(r->end - r->at);
-  if (type->kind == RPCNET_KIND_FORM)
-    rpcnet_form_get(r, type, value);
+  if (type->bincode_get == NULL)
+    rn_bincode_table_get(r, type, value);
   else
     type->bincode_get(r, value);
   if (r->status == RPCNET_ERROR)

@@ -3,10 +3,12 @@
  *   codec.c              rpcnet_encode and rpcnet_decode_into
  *   block.c              the same with malloc: the only file that allocates
  *   bincode.c            calls the functions that rpcnet-gen has made for the type
+ *   bincode_table.c      for a type that has no such functions
  *   json.c, msgpack.c    the syntax of these two. They share serde's data model:
  *   model.h                  a value as a tree of nodes, and the events that write one
  *   form.h               types that serde does not derive, such as Duration: form_*.c has them
  *   debug.c              Rust's {:?}
+ *   description.h        types that are read from JSON at run time; values that are read from {:?}
  *   decimal.c, utf8.c    numbers and characters
  *
  * The functions of a service that use these are in lib/codec/typed_server.c and
@@ -64,6 +66,10 @@ double rn_codec_float(const struct rpcnet_type *type, const void *value);
 struct rn_items rn_codec_items(const struct rpcnet_type *type, const void *value);
 /* Returns NULL if the enum has no such tag. */
 const struct rpcnet_member *rn_codec_variant(const struct rpcnet_type *type, const void *value);
+
+/* bincode_table.c: as the functions of a codec. The caller makes the text of an error. */
+void rn_bincode_table_put(struct rn_out *out, const struct rpcnet_type *type, const void *value);
+void rn_bincode_table_get(struct rpcnet_reader *r, const struct rpcnet_type *type, void *value);
 
 /* Sets the text of why, which may be NULL. */
 __attribute__((format(printf, 2, 3))) void rn_codec_why(struct rpcnet_why *why, const char *format,

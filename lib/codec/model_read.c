@@ -2,6 +2,8 @@
  *
  * Each function returns false after an error. On the way back, each level adds its place to the
  * front of a path, such as "orders[3].price". So a good message pays nothing for the path. */
+#include <math.h>
+
 #include "codec/decimal.h"
 #include "codec/form.h"
 #include "codec/model.h"
@@ -100,6 +102,8 @@ static bool get_float(struct reading *g, const struct rn_node *n, const struct r
     v = huge.negative ? -(double)huge.magnitude : (double)huge.magnitude;
   else
     return expected(g, n, "a number");
+  if (type->strict && isinf((float)v)) /* only an f32 for people is strict: description.h */
+    return FAIL(g, "the number does not fit f32");
   if (type->size == sizeof(float))
     *(float *)value = (float)v;
   else
