@@ -3,6 +3,8 @@
 //! `source` turns the file into tokens, and `read` these into a `model::Service`. The two find every
 //! error. `write` turns the service into files, and cannot fail. So a wrong definition changes no file.
 
+mod compatible;
+mod description;
 mod model;
 mod names;
 mod read;
@@ -22,6 +24,7 @@ const WARNINGS_MAX: usize = 20;
 
 const HELP: &str = "\
 usage: rpcnet-gen --input FILE [OPTION...]
+       rpcnet-gen --check-compatible OLD NEW [--codec CODEC]
 
 Generates C for a service defined in Rust: one trait with #[rpcnet::service], and the structs and
 enums of its methods. The C code interoperates with Rust programs built from the same file.
@@ -35,6 +38,11 @@ Options:
   --server-only      write only the server's files
   --client-only      write only the client's files
   --types-only       write only the files of the types, which server and client need
+  --describe         write no files, and print the description of each method as a line of JSON
+  --check-compatible OLD NEW
+                     print each change from the definition OLD to NEW that breaks the clients of
+                     OLD in the codec. Exit status: 0 if there is none, 1 if there are any, 2 if a
+                     file cannot be read
   -h, --help         print this text
   -V, --version      print the version
 
@@ -80,11 +88,14 @@ struct Options {
 enum Wanted {
     Text(String),
     Files(Options),
+    Descriptions(PathBuf, Codec),
+    Comparison([PathBuf; 2], Codec),
 }
 
 fn parse_args(mut args: impl Iterator<Item = String>) -> Result<Wanted, String> {
     let (mut input, mut output, mut codec) = (None, PathBuf::from("src/generated"), Codec::Bincode);
     let mut only = Vec::new();
+    let (mut describe, mut compared) = (false, None);
     while let Some(arg) = args.next() {
         let (name, given) = arg.split_once('=').map_or((&*arg, None), |(n, v)| (n, Some(v.to_string())));
         let value = || given.or_else(|| args.next()).ok_or(format!("{name} needs a value"));
@@ -95,8 +106,22 @@ fn parse_args(mut args: impl Iterator<Item = String>) -> Result<Wanted, String> 
             "-o" | "--output" => output = value()?.into(),
             "--codec" => codec = value()?.parse()?,
             "--server-only" | "--client-only" | "--types-only" => only.push(name.to_string()),
+            "--describe" => describe = true,
+            "--check-compatible" => {
+                let old = value().ok().filter(|old| !old.starts_with("--"));
+                let files = old.zip(args.next().filter(|new| !new.starts_with("--")));
+                compared = Some(files.ok_or("--check-compatible needs two files, OLD and NEW")?);
+            }
             _ => return Err(format!("unknown option {arg}")),
         }
+    }
+    match compared {
+        Some(_) if describe || input.is_some() => {
+            return Err("--check-compatible takes no --input or --describe".into())
+        }
+        Some((old, new)) => return Ok(Wanted::Comparison([old.into(), new.into()], codec)),
+        None if describe => return Ok(Wanted::Descriptions(input.ok_or("--input is missing")?, codec)),
+        None => {}
     }
     only.dedup();
     if let [first, second, ..] = &only[..] {
@@ -108,13 +133,11 @@ fn parse_args(mut args: impl Iterator<Item = String>) -> Result<Wanted, String> 
 }
 
 /// Prints the warnings.
-fn read(o: &Options) -> Result<Service, String> {
-    let source = Source::read(&o.input).map_err(|why| format!("rpcnet-gen: {}: {why}", o.input.display()))?;
-    let (file_name, mut warnings) = (o.input.file_name().unwrap_or_default().to_string_lossy(), Vec::new());
+fn read(input: &Path, codec: Codec) -> Result<Service, String> {
+    let source = Source::read(input).map_err(|why| format!("rpcnet-gen: {}: {why}", input.display()))?;
+    let (file_name, mut warnings) = (input.file_name().unwrap_or_default().to_string_lossy(), Vec::new());
     let service = source.tokens(&mut warnings).and_then(|tokens| {
-        syn::parse2(tokens)
-            .and_then(|file| read::service(&file, &file_name, o.codec, &mut warnings))
-            .map_err(Note::from)
+        syn::parse2(tokens).and_then(|file| read::service(&file, &file_name, codec, &mut warnings)).map_err(Note::from)
     });
     warnings.iter().take(WARNINGS_MAX).for_each(|warning| eprintln!("{}", source.show("warning", warning)));
     if warnings.len() > WARNINGS_MAX {
@@ -135,7 +158,7 @@ fn put(path: &Path, text: &str) -> std::io::Result<()> {
 /// Returns what to print.
 fn generate(o: &Options) -> Result<String, String> {
     let failed = |path: &Path, e| format!("rpcnet-gen: {}: {e}", path.display());
-    let service = read(o)?;
+    let service = read(&o.input, o.codec)?;
     let dir = o.output.join(service.name.to_lowercase());
     let files = write::files(&service, o.parts);
     for (name, text) in &files {
@@ -145,7 +168,28 @@ fn generate(o: &Options) -> Result<String, String> {
     Ok(format!("{}: {}\n", dir.display(), names.join(" ")))
 }
 
-fn on_large_stack(job: impl FnOnce() -> Result<String, String> + Send + 'static) -> Result<String, String> {
+/// Returns what to print.
+fn describe(input: &Path, codec: Codec) -> Result<String, String> {
+    let service = read(input, codec)?;
+    let all = description::all(&service);
+    if all.len() < service.methods.len() {
+        eprintln!("rpcnet-gen: warning: descriptions of more than 1 MiB are left out");
+    }
+    Ok(all.into_iter().map(|(_, text)| text + "\n").collect())
+}
+
+/// Prints the report, and returns the exit status.
+fn compare([old, new]: &[PathBuf; 2], codec: Codec) -> Result<u8, String> {
+    let report = compatible::check(&read(old, codec)?, &read(new, codec)?);
+    let lines = |kind: &str, all: &[String]| all.iter().fold(String::new(), |text, line| text + kind + line + "\n");
+    let verdict = if report.breaks.is_empty() { "is compatible with" } else { "breaks" };
+    let summary = format!("In {}, {} {verdict} the clients of {}.\n", codec.name(), new.display(), old.display());
+    let text = lines("breaks: ", &report.breaks) + &lines("note: ", &report.notes) + &summary;
+    drop(std::io::stdout().write_all(text.as_bytes()));
+    Ok(u8::from(!report.breaks.is_empty()))
+}
+
+fn on_large_stack<T: Send + 'static>(job: impl FnOnce() -> Result<T, String> + Send + 'static) -> Result<T, String> {
     let thread = std::thread::Builder::new().stack_size(source::STACK_BYTES).spawn(job);
     thread.map_err(|e| format!("rpcnet-gen: cannot start a thread: {e}"))?.join().expect("a panic ends the process")
 }
@@ -155,6 +199,11 @@ fn main() -> ExitCode {
     let (result, failure) = match parse_args(args) {
         Ok(Wanted::Text(text)) => (Ok(text), 0),
         Ok(Wanted::Files(options)) => (on_large_stack(move || generate(&options)), 1),
+        Ok(Wanted::Descriptions(input, codec)) => (on_large_stack(move || describe(&input, codec)), 1),
+        Ok(Wanted::Comparison(files, codec)) => match on_large_stack(move || compare(&files, codec)) {
+            Ok(status) => return ExitCode::from(status),
+            Err(why) => (Err(why), 2),
+        },
         Err(why) => (Err(format!("rpcnet-gen: {why}; see rpcnet-gen --help")), 2),
     };
     match result {

@@ -7,6 +7,7 @@ macro_rules! line {
 
 mod bincode;
 mod client;
+mod describer;
 mod project;
 mod server;
 mod structs;

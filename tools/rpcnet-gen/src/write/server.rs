@@ -110,6 +110,7 @@ fn handlers(t: &mut Text, s: &Service, m: &Method) {
 
 fn serve(s: &Service) -> Function {
     let mut body = String::from("int status = RPCNET_OK;\nserved = *service;\n");
+    body += &super::describer::serve(s);
     for m in &s.methods {
         let (name, field) = (&m.name, &m.field);
         body += &format!("if (status == RPCNET_OK && served.{} != NULL)", main_handler(m));
@@ -186,6 +187,7 @@ pub fn source(s: &Service) -> Text {
         events(s, m).iter().chain(&functions(s, m)).for_each(|f| f.define(&mut t));
     }
     t.section("all methods");
+    super::describer::define(&mut t, s);
     serve(s).define(&mut t);
     t
 }
