@@ -36,6 +36,7 @@ enum {
   OPT_MANDATE = 256,
   OPT_PCI,
   OPT_INTERFACE,
+  OPT_MEMBER,
   OPT_NO_IOMMU,
   OPT_XDP,
   OPT_FILTER,
@@ -59,6 +60,16 @@ struct args {
   bool only_try;
 };
 
+static bool add_member(struct rn_port_grant *g, const char *text) {
+  const char *comma = strchr(text, ',');
+  if (comma == NULL || g->member_count == RN_GRANT_MEMBERS_MAX)
+    return false;
+  struct rn_grant_member *m = &g->members[g->member_count++];
+  snprintf(m->pci, sizeof(m->pci), "%.*s", (int)(comma - text), text);
+  snprintf(m->interface, sizeof(m->interface), "%s", comma + 1);
+  return true;
+}
+
 static error_t parse(int key, char *arg, struct argp_state *state) {
   struct args *a = state->input;
   switch (key) {
@@ -72,6 +83,10 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return 0;
   case OPT_INTERFACE:
     snprintf(a->grant.interface, sizeof(a->grant.interface), "%s", arg);
+    return 0;
+  case OPT_MEMBER:
+    if (!add_member(&a->grant, arg))
+      argp_error(state, "--member %s: not ADDRESS,NAME, or one too many", arg);
     return 0;
   case OPT_NO_IOMMU:
     a->grant.no_iommu = true;
@@ -214,7 +229,7 @@ static int open_port(const struct rn_topo_view *view, const struct args *args, s
                                 .queues = (uint16_t)t->lcore_count,
                                 .rx_descs = (uint16_t)p->rx_descriptors,
                                 .tx_descs = (uint16_t)p->tx_descriptors,
-                                .mbufs = t->config.memory.packet_buffers,
+                                .mbufs = rn_config_packet_buffers(&t->config),
                                 .go_on = go_on_waiting,
                                 .go_on_ctx = (void *)(uintptr_t)view };
   cfg.grant.page_fd = RN_TOPO_FD_XDP(t->lcore_count);
@@ -375,6 +390,7 @@ int main(int argc, char **argv) {
       "What to become and to open; a region that says otherwise is refused (required)", 0 },
     { "pci", OPT_PCI, "ADDRESS", 0, "The port's card", 0 },
     { "interface", OPT_INTERFACE, "NAME", 0, "The kernel's interface of that card", 0 },
+    { "member", OPT_MEMBER, "ADDRESS,NAME", 0, "The same two for the next card of a bond", 0 },
     { "no-iommu", OPT_NO_IOMMU, NULL, 0, "The card uses physical addresses", 0 },
     { "xdp", OPT_XDP, NULL, 0, "The two descriptors after the block list are XDP maps", 0 },
     { "filter", OPT_FILTER, NULL, 0, "The second of these is a socket filter instead", 0 },

@@ -73,6 +73,17 @@ port:
   # For driver dpdk: a device as for DPDK's --vdev, such as net_tap0,iface=rn0. Allowed: a text of
   # at most 255 bytes.
   # device: ""
+  # For driver nic in owned mode: whether the cards of port.members form one port, and how
+  # (bonds.md). Allowed: none, active_backup, lacp.
+  # bond: none
+  # The cards of port.bond, at least two, in place of port.device. Each is written like port.device.
+  # The bond has the MAC address of the first one. Allowed: a list of at most 4, each a text of at
+  # most 127 bytes.
+  # members: []
+  # In owned mode, for the drivers nic, vhost_user and dpdk: the VLAN of the port. The node tags its
+  # frames with this ID, and drops all frames without it. Allowed: a whole number from 1 to 4094, or
+  # none.
+  # vlan: none
   # Whether the kernel or this node answers for the port's addresses. Allowed: shared, owned.
   # mode: shared
   # Addresses of the port in owned mode, with the prefix of their link: 192.0.2.7/24,
@@ -147,7 +158,8 @@ memory:
   # to 1024GiB, or auto.
   # packet_memory: auto
   # Packet buffers per lcore; at least as many as the lcore's receive and transmit queues hold. The
-  # receive queue of af_packet counts as at most 1024. Allowed: a whole number from 1024 to 1048576.
+  # receive queue of af_packet counts as at most 1024. A bond adds buffers for the queues of its
+  # other members. Allowed: a whole number from 1024 to 1048576.
   # packet_buffers: 4096
 
 # Certificates, and what TLS may negotiate

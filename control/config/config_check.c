@@ -201,7 +201,8 @@ static void check_driver(struct rn_config_load *l) {
   check_driver_key(l, RN_CONFIG_port_socket, RN_CONFIG_port_socket, p->socket[0] != 0);
   check_driver_key(l, RN_CONFIG_port_role, RN_CONFIG_port_socket,
                    p->role != RN_CONFIG_ROLE_BACKEND);
-  check_driver_key(l, RN_CONFIG_port_device, RN_CONFIG_port_device, p->device[0] != 0);
+  if (p->bond == RN_CONFIG_BOND_NONE && p->members_count == 0)
+    check_driver_key(l, RN_CONFIG_port_device, RN_CONFIG_port_device, p->device[0] != 0);
   snprintf(text, sizeof(text), "port.driver %s has no kernel to share with; allowed: owned",
            driver);
   clash(l, !interface && !nic && p->mode == RN_CONFIG_MODE_SHARED, RN_CONFIG_port_mode,
@@ -222,10 +223,28 @@ static void check_driver(struct rn_config_load *l) {
         "a character that DPDK cannot take: one of , [ ]");
 }
 
+static void check_bond_and_vlan(struct rn_config_load *l) {
+  const struct rn_config_port *p = &l->cfg.port;
+  const bool bond = p->bond != RN_CONFIG_BOND_NONE, shared = p->mode == RN_CONFIG_MODE_SHARED;
+  const char *fault = rn_config_bond_fault(p);
+  clash(l, fault != NULL, RN_CONFIG_port_members, RN_CONFIG_port_bond, fault);
+  clash(l, bond && p->device[0] != 0, RN_CONFIG_port_device, RN_CONFIG_port_bond,
+        "has no meaning with port.bond, whose cards are those of port.members");
+  clash(l, bond && fault == NULL && shared, RN_CONFIG_port_bond, RN_CONFIG_port_mode,
+        "needs port.mode: owned");
+  if (rn_config_driver_has_interface(p->driver))
+    clash(l, p->vlan != 0, RN_CONFIG_port_vlan, RN_CONFIG_port_driver,
+          "the kernel tags the frames of this driver: name the VLAN's interface in port.interface");
+  else
+    clash(l, p->vlan != 0 && shared, RN_CONFIG_port_vlan, RN_CONFIG_port_mode,
+          "needs port.mode: owned");
+}
+
 static void check_port(struct rn_config_load *l) {
   const struct rn_config_port *p = &l->cfg.port;
   const bool udp = p->driver == RN_CONFIG_DRIVER_udp;
   check_driver(l);
+  check_bond_and_vlan(l);
   clash(l, udp && p->mode == RN_CONFIG_MODE_OWNED, RN_CONFIG_port_mode, RN_CONFIG_port_driver,
         "port.driver udp uses the kernel's addresses; allowed: shared");
   clash(l, udp && p->bpf == RN_CONFIG_BPF_REQUIRED, RN_CONFIG_port_bpf, RN_CONFIG_port_driver,
@@ -266,7 +285,8 @@ static void check_lcores(struct rn_config_load *l) {
         "fewer than port.rx_descriptors and port.tx_descriptors together");
   clash(l,
         m->packet_memory != 0 &&
-            (uint64_t)c->count * m->packet_buffers * BUFFER_BYTES_MIN > m->packet_memory,
+            (uint64_t)c->count * rn_config_packet_buffers(&l->cfg) * BUFFER_BYTES_MIN >
+                m->packet_memory,
         RN_CONFIG_memory_packet_memory, RN_CONFIG_memory_packet_buffers,
         "too small for memory.packet_buffers of 2304 bytes for each lcore");
 }

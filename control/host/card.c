@@ -50,7 +50,10 @@ static bool find_interface(struct rn_host *h, const char *name) {
   }
   if (rn_host_ethtool(h, &info) == 0)
     (void)read_pci(&h->card, info.bus_info);
+  COPY(h->card.kernel_driver, info.driver);
   h->card.is_veth = strcmp(info.driver, "veth") == 0;
+  h->card.is_bond = strcmp(info.driver, "bonding") == 0;
+  h->card.xdp_goes_down = h->card.is_bond || strcmp(info.driver, "hv_netvsc") == 0;
   return true;
 }
 
@@ -89,7 +92,22 @@ static void find_by_name(struct rn_host *h, const char *name) {
     miss(c, "%s is no PCI card; port.driver af_packet or af_xdp can use it", name);
 }
 
-static void find_for_nic(struct rn_host *h, const char *device) {
+/* Kubernetes' device plugin lists all cards of the container in one variable. Each member of a bond
+ * that names the variable takes the next card. "" if there are too few. */
+static const char *listed_card(const struct rn_config_port *port, uint32_t member, const char *name,
+                               const char *list) {
+  for (uint32_t i = 0; i < member; i++) {
+    const char *earlier = rn_config_port_device(port, i);
+    if (strcspn(earlier, ",") != strlen(name) || strncmp(earlier, name, strlen(name)) != 0)
+      continue;
+    list += strcspn(list, ",");
+    list += *list == ',';
+  }
+  return list;
+}
+
+static void find_for_nic(struct rn_host *h, uint32_t member) {
+  const char *device = rn_config_port_device(&h->cfg->port, member);
   struct rn_card *c = &h->card;
   char name[RN_CONFIG_PLACE_BYTES];
   snprintf(name, sizeof(name), "%.*s", (int)strcspn(device, ","), device);
@@ -99,7 +117,12 @@ static void find_for_nic(struct rn_host *h, const char *device) {
       miss(c, "the environment variable %s is not set", name + 4);
       return;
     }
-    /* Kubernetes' device plugin lists all cards of the container. */
+    value = listed_card(&h->cfg->port, member, name, value);
+    if (value[0] == '\0') {
+      miss(c, "the environment variable %s lists fewer cards than port.members takes from it",
+           name + 4);
+      return;
+    }
     snprintf(name, sizeof(name), "%.*s", (int)strcspn(value, ","), value);
   }
   if (!read_pci(c, name))
@@ -110,6 +133,17 @@ static void find_for_nic(struct rn_host *h, const char *device) {
   c->kind = c->vendor == VENDOR_MELLANOX ? RN_CARD_MLX5 : RN_CARD_VFIO;
   if (c->vendor < 0)
     miss(c, "there is no PCI device %s", c->pci);
+}
+
+/* A card has several names, so the configuration cannot tell whether two members are the same. */
+static void find_member(struct rn_host *h) {
+  find_for_nic(h, h->member);
+  for (uint32_t i = 0; i < h->member && h->card.kind != RN_CARD_MISSING; i++) {
+    struct rn_host earlier = { .root = h->root, .ops = h->ops, .cfg = h->cfg };
+    find_for_nic(&earlier, i);
+    if (strcmp(earlier.card.pci, h->card.pci) == 0)
+      miss(&h->card, "port.members names the card %s twice", earlier.card.pci);
+  }
 }
 
 /* With remote=NAME, net_tap shares that interface with the kernel, as an mlx5 card does. */
@@ -124,9 +158,9 @@ void rn_card_find(struct rn_host *h) {
   const struct rn_config_port *port = &h->cfg->port;
   h->card = (struct rn_card){ .numa_node = -1 };
   if (rn_config_port_is_card(port)) {
-    find_for_nic(h, port->device);
+    find_member(h);
   } else if (port->driver == RN_CONFIG_DRIVER_nic) {
-    find_tap(h, port->device);
+    find_tap(h, rn_config_port_device(port, h->member));
   } else if (rn_config_driver_has_interface(port->driver)) {
     h->card.kind = port->driver == RN_CONFIG_DRIVER_udp ? RN_CARD_SOCKETS : RN_CARD_INTERFACE;
     if (h->card.kind == RN_CARD_SOCKETS && port->interface[0] == '\0')

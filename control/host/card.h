@@ -18,18 +18,23 @@ enum rn_card_kind {
 /* Texts are empty where there is no such thing. */
 struct rn_card {
   enum rn_card_kind kind;
-  char pci[16];       /* "0000:3b:00.0" */
-  char interface[16]; /* in this network namespace */
-  char driver[32];    /* of the kernel */
-  char group[16];     /* number of the IOMMU group */
-  bool no_iommu;      /* vfio works without an IOMMU here */
+  char pci[16];           /* "0000:3b:00.0" */
+  char interface[16];     /* in this network namespace */
+  char driver[32];        /* of the kernel */
+  char group[16];         /* number of the IOMMU group */
+  bool no_iommu;          /* vfio works without an IOMMU here */
+  char kernel_driver[32]; /* of the interface, also of a virtual one: "bonding", "veth" */
   bool is_veth;
+  bool is_bond; /* of the kernel */
+  /* The interface gives a native XDP program to the devices below it. The kernel then refuses their
+   * frames for an AF_XDP socket of the interface, and counts nothing. */
+  bool xdp_goes_down;
   int64_t vendor;    /* PCI vendor ID */
   int64_t numa_node; /* -1: not known, or the machine has only one */
   char missing[320]; /* why it was not found */
 };
 
-/* Sets h->card from h->cfg. Call again after the card got another driver. */
+/* Sets h->card from h->cfg and h->member. Call again after the card got another driver. */
 void rn_card_find(struct rn_host *h);
 
 /* The PCI address of a card of driver nic, else the name of the interface, else "machine". */

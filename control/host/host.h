@@ -35,9 +35,10 @@ struct rn_host {
   const char *root; /* "" for this machine */
   const struct rn_host_ops *ops;
   const struct rn_config *cfg;
-  bool is_node;   /* this process starts the node, so its own privileges count */
-  bool node_runs; /* the node of cfg runs, and holds the card and its huge pages */
-  FILE *steps;    /* gets each change as a shell command; NULL if nothing is changed */
+  uint32_t member; /* which card of a bond, from 0: see rn_config_port_devices */
+  bool is_node;    /* this process starts the node, so its own privileges count */
+  bool node_runs;  /* the node of cfg runs, and holds the card and its huge pages */
+  FILE *steps;     /* gets each change as a shell command; NULL if nothing is changed */
 
   struct rn_card card;
   yyjson_mut_doc *kept; /* during init and fini: what was there before, by check */

@@ -2,7 +2,8 @@
  *
  * The old values are in node.run_dir/port/CARD.json: an object for each check that changed
  * something. They are written before the change and removed after it is undone. So either command
- * can be killed at any time, and fini still puts everything back. */
+ * can be killed at any time, and fini still puts everything back. Each member of a bond has a file
+ * of its own, and the first one's also has the huge pages. */
 #include "control/host/check.h"
 
 #include <errno.h>
@@ -134,7 +135,21 @@ static int undo_all(struct rn_host *h, bool force) {
   return err;
 }
 
-int rn_host_fini(struct rn_host *h) { return with_kept(h, undo_all, false); }
+/* A member that cannot be put back does not hold up the others. The first error is reported. */
+int rn_host_fini(struct rn_host *h) {
+  char why[sizeof(h->why)] = "";
+  int result = RN_ERR_NOENT;
+  for (uint32_t left = rn_config_port_devices(&h->cfg->port); left > 0; left--) {
+    h->member = left - 1;
+    const int err = with_kept(h, undo_all, false);
+    if (err == RN_ERR_NOENT || (result != RN_OK && result != RN_ERR_NOENT))
+      continue;
+    result = err;
+    memcpy(why, h->why, sizeof(why));
+  }
+  memcpy(h->why, why, sizeof(why));
+  return result;
+}
 
 /* ---- init ---- */
 
@@ -187,4 +202,23 @@ static int mend_all(struct rn_host *h, bool force) {
   return err;
 }
 
-int rn_host_init(struct rn_host *h, bool force) { return with_kept(h, mend_all, force); }
+static int may_mend_all(struct rn_host *h, bool force) {
+  struct rn_finding findings[RN_CHECK_COUNT];
+  const size_t count = rn_host_check(h, findings);
+  return may_mend(h, findings, count, force);
+}
+
+static int each_member(struct rn_host *h, int (*work)(struct rn_host *h, bool force), bool force) {
+  int err = RN_OK;
+  for (h->member = 0; h->member < rn_config_port_devices(&h->cfg->port) && err == RN_OK;
+       h->member++)
+    err = with_kept(h, work, force);
+  h->member = 0;
+  return err;
+}
+
+/* No card of a bond is taken from the kernel unless all of them may be. */
+int rn_host_init(struct rn_host *h, bool force) {
+  const int err = h->cfg->port.members_count > 0 ? each_member(h, may_mend_all, force) : RN_OK;
+  return err == RN_OK ? each_member(h, mend_all, force) : err;
+}

@@ -138,6 +138,23 @@ static void add_local(yyjson_mut_doc *doc, yyjson_mut_val *port, const struct rn
   yyjson_mut_obj_add_uint(doc, port, "netns", rn_sys_socket_netns(RN_PARENT_FD_CHANNEL));
 }
 
+static void add_bond(yyjson_mut_doc *doc, yyjson_mut_val *port, const struct rn_node *n) {
+  const struct rn_config_port *p = &n->cfg->port;
+  const struct rn_stats_port *st = &n->lcores[0].stats.port;
+  const uint64_t states[RN_CONFIG_MEMBERS_MAX] = { st->member_0, st->member_1, st->member_2,
+                                                   st->member_3 };
+  yyjson_mut_val *o = yyjson_mut_obj_add_obj(doc, port, "bond");
+  yyjson_mut_obj_add_str(doc, o, "mode", rn_config_choice_word(RN_CONFIG_SET_BOND, p->bond));
+  yyjson_mut_obj_add_uint(doc, o, "failovers", st->failovers);
+  yyjson_mut_val *members = yyjson_mut_obj_add_arr(doc, o, "members");
+  for (uint32_t i = 0; i < p->members_count; i++) {
+    yyjson_mut_val *member = yyjson_mut_arr_add_obj(doc, members);
+    yyjson_mut_obj_add_str(doc, member, "device", p->members[i]);
+    yyjson_mut_obj_add_str(doc, member, "state",
+                           rn_bond_member_word(n->state != RN_NODE_NONE ? states[i] : 0));
+  }
+}
+
 static void add_port(yyjson_mut_doc *doc, yyjson_mut_val *result, const struct rn_node *n) {
   static const char *const states[] = { "not open", "up", "down", "waiting for the vhost-user peer",
                                         "lost" };
@@ -160,6 +177,10 @@ static void add_port(yyjson_mut_doc *doc, yyjson_mut_val *result, const struct r
     yyjson_mut_obj_add_uint(doc, o, "mbit_per_s", n->lcores[0].stats.port.speed);
   if (p->driver == RN_CONFIG_DRIVER_af_xdp)
     yyjson_mut_obj_add_str(doc, o, "xdp", n->lcores[0].stats.port.zero_copy ? "zero_copy" : "copy");
+  if (p->vlan != 0)
+    yyjson_mut_obj_add_uint(doc, o, "vlan", p->vlan);
+  if (p->bond != RN_CONFIG_BOND_NONE)
+    add_bond(doc, o, n);
 }
 
 struct waiting {

@@ -197,6 +197,12 @@ static void walk_port(struct walk *w, struct rn_port_attach *a) {
   struct rn_port_grant *g = &a->grant;
   walk_text(at(w, "port.pci"), g->pci, sizeof(g->pci));
   walk_text(at(w, "port.interface"), g->interface, sizeof(g->interface));
+  g->member_count = (uint32_t)number(at(w, "port.members"), g->member_count, RN_GRANT_MEMBERS_MAX);
+  for (uint32_t i = 0; i < g->member_count; i++) {
+    struct rn_grant_member *m = &g->members[i];
+    walk_text(at(w, "port.member.%u.pci", i), m->pci, sizeof(m->pci));
+    walk_text(at(w, "port.member.%u.interface", i), m->interface, sizeof(m->interface));
+  }
   walk_bool(at(w, "port.no_iommu"), &g->no_iommu);
   walk_bool(at(w, "port.zero_copy"), &g->zero_copy);
   walk_bool(at(w, "port.has_xdp"), &g->has_xdp);

@@ -279,10 +279,17 @@ static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *p
   return err;
 }
 
-#define GRANT_WORDS 8
+#define GRANT_WORDS       (8 + RN_GRANT_MEMBERS_MAX)
+#define MEMBER_WORD_BYTES 48
 
-/* Writes the options by which the data plane gets the grant. */
-static void grant_words(const struct rn_port_grant *g, const char *out[GRANT_WORDS]) {
+/* Writes the options by which the data plane gets the grant. Some point into members. */
+static void grant_words(const struct rn_port_grant *g, char members[][MEMBER_WORD_BYTES],
+                        const char *out[GRANT_WORDS]) {
+  for (uint32_t i = 0; i < g->member_count; i++) {
+    snprintf(members[i], MEMBER_WORD_BYTES, "--member=%.15s,%.15s", g->members[i].pci,
+             g->members[i].interface);
+    *out++ = members[i];
+  }
   *out++ = "--pci";
   *out++ = g->pci;
   *out++ = "--interface";
@@ -299,6 +306,7 @@ static void grant_words(const struct rn_port_grant *g, const char *out[GRANT_WOR
 
 int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
   char mandate[RN_MANDATE_TEXT_BYTES], plugins[40], keeper[24], sockets[48];
+  char members[RN_GRANT_MEMBERS_MAX][MEMBER_WORD_BYTES];
   const int last_keeper = p->dp_keeper;
   struct rn_mandate m = rn_parent_mandate(&p->cfg, p->users.dataplane);
   rn_port_attach_follow(&p->port, &p->cfg);
@@ -321,7 +329,7 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
     snprintf(sockets, sizeof(sockets), "--relay=%u:%u", keeper_fd + 1, reach);
     argv[argc++] = sockets;
   }
-  grant_words(&p->port.grant, argv + argc);
+  grant_words(&p->port.grant, members, argv + argc);
   /* The data plane opens its port with our privileges, and then gives them up itself (its
    * sandbox.c). The mandate says that it must, and which port. This is not left to the description,
    * because control writes that. */

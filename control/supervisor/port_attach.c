@@ -66,12 +66,18 @@ static bool attach_for_socket(struct rn_port_attach *a, const struct rn_config_p
   return false;
 }
 
+/* A bond passes a native program to its members. Their drivers may reset the link for it, and their
+ * frames would not reach the AF_XDP sockets. */
+static unsigned int xdp_modes(const struct rn_config_port *port, const struct rn_card *card) {
+  if (port->xdp == RN_CONFIG_XDP_AUTO)
+    return card->xdp_goes_down ? RN_BPF_GENERIC : RN_BPF_NATIVE | RN_BPF_GENERIC;
+  return port->xdp == RN_CONFIG_XDP_GENERIC ? RN_BPF_GENERIC : RN_BPF_NATIVE;
+}
+
 /* af_packet works without the program, unless port.bpf requires it. */
 static int attach_bpf(struct rn_port_attach *a, const struct rn_config_port *port,
                       const struct rn_card *card) {
-  const unsigned int modes = port->xdp == RN_CONFIG_XDP_AUTO      ? RN_BPF_NATIVE | RN_BPF_GENERIC
-                             : port->xdp == RN_CONFIG_XDP_GENERIC ? RN_BPF_GENERIC
-                                                                  : RN_BPF_NATIVE;
+  const unsigned int modes = xdp_modes(port, card);
   char why[256];
   int err = RN_OK;
   if (port->driver != RN_CONFIG_DRIVER_af_packet || !card->is_veth || !attach_for_socket(a, port)) {
@@ -93,9 +99,10 @@ static int attach_bpf(struct rn_port_attach *a, const struct rn_config_port *por
     return RN_OK;
   }
   if (a->bpf.mode == RN_BPF_GENERIC && modes != RN_BPF_GENERIC)
-    rn_warn("port: the driver of %s does not run XDP programs, or not at this MTU: the kernel runs "
-            "it, which is slower",
-            port->interface);
+    rn_warn(
+        "port: the driver of %s refuses the XDP program, so the kernel runs it, which is slower; "
+        "rpcnetctl port check says why",
+        port->interface);
   a->grant.has_xdp = true;
   a->grant.zero_copy = a->bpf.mode == RN_BPF_NATIVE && wants_zero_copy(port, card);
   a->grant.page_fd = a->bpf.page_fd;
@@ -105,14 +112,36 @@ static int attach_bpf(struct rn_port_attach *a, const struct rn_config_port *por
   return RN_OK;
 }
 
+/* False: a card has gone since the checks. */
+static bool grant_members(struct rn_port_grant *g, const struct rn_config *cfg) {
+  static_assert(RN_GRANT_MEMBERS_MAX == RN_CONFIG_MEMBERS_MAX, "one for each of port.members");
+  struct rn_host h = { .root = "", .ops = &rn_host_linux, .cfg = cfg };
+  for (; h.member < cfg->port.members_count; h.member++) {
+    struct rn_grant_member *m = &g->members[g->member_count++];
+    rn_card_find(&h);
+    if (h.card.kind == RN_CARD_MISSING) {
+      rn_error("port: %s", h.card.missing);
+      return false;
+    }
+    memcpy(m->pci, h.card.pci, sizeof(m->pci));
+    memcpy(m->interface, h.card.interface, sizeof(m->interface));
+    g->no_iommu |= h.card.kind == RN_CARD_VFIO && h.card.no_iommu;
+  }
+  return true;
+}
+
 int rn_port_attach(struct rn_port_attach *a, const struct rn_config *cfg) {
   const struct rn_config_port *port = &cfg->port;
   struct rn_card card;
   int err = rn_host_allows(cfg, &card);
-  memcpy(a->grant.pci, card.pci, sizeof(card.pci));
-  memcpy(a->grant.interface, card.interface, sizeof(card.interface));
-  a->ifindex = if_nametoindex(card.interface);
-  a->grant.no_iommu = card.kind == RN_CARD_VFIO && card.no_iommu;
+  if (port->members_count == 0) {
+    memcpy(a->grant.pci, card.pci, sizeof(card.pci));
+    memcpy(a->grant.interface, card.interface, sizeof(card.interface));
+    a->ifindex = if_nametoindex(card.interface);
+    a->grant.no_iommu = card.kind == RN_CARD_VFIO && card.no_iommu;
+  } else if (err == RN_OK && !grant_members(&a->grant, cfg)) {
+    err = RN_ERR_SYS;
+  }
   a->udp_ports = port->dial_ports > 1 ? UINT64_MAX >> (64 - port->dial_ports) : 1;
   if (err == RN_OK && port->mode == RN_CONFIG_MODE_SHARED &&
       (card.interface[0] != '\0' || card.kind == RN_CARD_SOCKETS))

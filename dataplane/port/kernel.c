@@ -320,7 +320,8 @@ static int profile_services(const struct rn_config_port *profile, struct rn_net_
 
 int rn_kernel_if(const struct rn_port *p, const struct rn_config_port *profile, struct rn_kernel *k,
                  uint32_t flow_key, struct rn_net_if *out) {
-  struct rn_net_if nif = { .mtu = p->info.mtu,
+  struct rn_net_if nif = { .vlan = (uint16_t)profile->vlan,
+                           .mtu = p->info.mtu,
                            .udp_port = (uint16_t)profile->listen_port,
                            .udp_ports = 1,
                            .owned = profile->mode == RN_CONFIG_MODE_OWNED,

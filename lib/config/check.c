@@ -284,5 +284,10 @@ int rn_config_check(const struct rn_config *cfg, char *why, size_t why_bytes) {
              r->text != NULL ? "" : b->name);
     return RN_ERR_INVAL;
   }
+  const char *bond = rn_config_bond_fault(&cfg->port);
+  if (bond != NULL) {
+    snprintf(why, why_bytes, "port.members: %s", bond);
+    return RN_ERR_INVAL;
+  }
   return access_ok(&cfg->rpc, why, why_bytes) ? RN_OK : RN_ERR_INVAL;
 }

@@ -23,6 +23,7 @@
 
 #define RN_CONFIG_APP_RULES_MAX 16u
 #define RN_CONFIG_PLUGINS_MAX   8u
+#define RN_CONFIG_MEMBERS_MAX   4u /* port.members */
 
 /* RN_CONFIG_DRIVER_af_packet and so on. */
 enum rn_config_driver {
@@ -38,6 +39,7 @@ enum rn_config_role { RN_CONFIG_ROLE_BACKEND, RN_CONFIG_ROLE_FRONTEND };
 
 /* Which side answers ARP, NDP and ICMP: the kernel (shared), or the data plane (owned). */
 enum rn_config_mode { RN_CONFIG_MODE_SHARED, RN_CONFIG_MODE_OWNED };
+enum rn_config_bond { RN_CONFIG_BOND_NONE, RN_CONFIG_BOND_ACTIVE_BACKUP, RN_CONFIG_BOND_LACP };
 enum rn_config_idle { RN_CONFIG_IDLE_ADAPTIVE, RN_CONFIG_IDLE_SPIN };
 enum rn_config_bpf { RN_CONFIG_BPF_AUTO, RN_CONFIG_BPF_OFF, RN_CONFIG_BPF_REQUIRED };
 enum rn_config_xdp {
@@ -131,13 +133,14 @@ void rn_config_drop_control(struct rn_config *cfg);
  * between keys. RN_OK, or RN_ERR_INVAL with the key and what is wrong with it in why. */
 int rn_config_check(const struct rn_config *cfg, char *why, size_t why_bytes);
 
-#define RN_CONFIG_PLACE_BYTES 256u
+#define RN_CONFIG_PLACE_BYTES 512u
 
 /* Writes what a port opens, in one word, into out[RN_CONFIG_PLACE_BYTES]: "eth0",
- * "backend:/run/vhost/a.sock", or "" if its driver opens nothing. Returns out. */
+ * "backend:/run/vhost/a.sock", "ens1f0+ens1f1" for a bond, or "" if its driver opens nothing. Returns out. */
 const char *rn_config_port_place(const struct rn_config_port *p, char *out);
 /* Reads a port from a command line: the word of a driver, ':' and the place, such as
- * af_packet:eth0. A socket without a role keeps the role of out. Sets the keys that the text names
+ * af_packet:eth0. A socket without a role keeps the role of out. nic:ens1f0+ens1f1 is a bond,
+ * active_backup unless out has a mode. Sets the keys that the text names
  * and no others. RN_OK; RN_ERR_INVAL for any other text, out unchanged. */
 int rn_config_port_parse(const char *text, struct rn_config_port *out);
 
@@ -147,6 +150,15 @@ int rn_config_of_port(const char *text, struct rn_config *out);
 /* Whether the port is a PCI card that DPDK drives. False for net_tap, which stands in for one. */
 bool rn_config_port_is_card(const struct rn_config_port *p);
 
+/* How many devices the port has: the members of a bond, or else 1. */
+uint32_t rn_config_port_devices(const struct rn_config_port *p);
+/* The text of one of them: from port.members, or else port.device. */
+const char *rn_config_port_device(const struct rn_config_port *p, uint32_t idx);
+/* What is wrong with port.bond and port.members together, as static text; NULL: nothing. */
+const char *rn_config_bond_fault(const struct rn_config_port *p);
+
+/* Packet buffers per lcore: memory.packet_buffers, and those for the further members of a bond. */
+uint32_t rn_config_packet_buffers(const struct rn_config *c);
 /* MiB of packet memory, with `auto` worked out. */
 uint32_t rn_config_packet_memory_mb(const struct rn_config *c);
 

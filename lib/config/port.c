@@ -9,7 +9,8 @@
 #define BUFFER_BYTES       3072u  /* of a packet buffer with its headers, rounded up */
 #define JUMBO_BUFFER_BYTES 10240u /* the same for an MTU of 9216 */
 #define JUMBO_SLOT_BYTES   17408u /* the same for a slot of a packet socket, a power of two */
-#define PACKET_SLACK_MB    64u    /* driver queues, and what EAL needs itself */
+#define LACP_BUFFER_BYTES  512u
+#define PACKET_SLACK_MB    64u /* driver queues, and what EAL needs itself */
 
 enum rn_config_key_id rn_config_driver_key(enum rn_config_driver driver) {
   enum {
@@ -30,10 +31,62 @@ bool rn_config_driver_has_interface(enum rn_config_driver driver) {
   return rn_config_driver_key(driver) == RN_CONFIG_port_interface;
 }
 
+uint32_t rn_config_port_devices(const struct rn_config_port *p) {
+  return p->members_count > 0 ? p->members_count : 1;
+}
+
+const char *rn_config_port_device(const struct rn_config_port *p, uint32_t idx) {
+  return p->members_count > 0 ? p->members[idx] : p->device;
+}
+
+const char *rn_config_bond_fault(const struct rn_config_port *p) {
+  if (p->bond == RN_CONFIG_BOND_NONE)
+    return p->members_count > 0 ? "needs port.bond: active_backup or lacp" : NULL;
+  if (p->members_count < 2)
+    return "port.bond needs at least two cards here";
+  if (p->driver != RN_CONFIG_DRIVER_nic)
+    return "needs port.driver: nic; the other drivers can use a bond of the kernel";
+  for (uint32_t i = 0; i < p->members_count; i++) {
+    if (p->members[i][0] == '\0' || strchr(p->members[i], '+') != NULL)
+      return "a member is empty, or has a + in it";
+  }
+  return NULL;
+}
+
+static void join_members(const struct rn_config_port *p, char *out) {
+  static_assert(sizeof(p->members) <= RN_CONFIG_PLACE_BYTES, "the mandate names them in full");
+  static_assert(sizeof(p->members) / sizeof(p->members[0]) == RN_CONFIG_MEMBERS_MAX, "config.def");
+  for (uint32_t i = 0; i < p->members_count; i++)
+    out = stpcpy(stpcpy(out, i > 0 ? "+" : ""), p->members[i]);
+}
+
+/* Reads "ens1f0+ens1f1". */
+static int parse_members(const char *text, struct rn_config_port *out) {
+  char members[RN_CONFIG_MEMBERS_MAX][sizeof(out->members[0])] = { 0 };
+  uint32_t count = 0;
+  for (bool more = true; more; count++) {
+    const size_t len = strcspn(text, "+");
+    if (count == RN_CONFIG_MEMBERS_MAX || len == 0 ||
+        rn_config_text_fault(&rn_config_keys[RN_CONFIG_port_members], text, len) != NULL)
+      return RN_ERR_INVAL;
+    memcpy(members[count], text, len);
+    more = text[len] == '+';
+    text += len + 1;
+  }
+  memcpy(out->members, members, sizeof(members));
+  out->members_count = count;
+  out->driver = RN_CONFIG_DRIVER_nic;
+  if (out->bond == RN_CONFIG_BOND_NONE)
+    out->bond = RN_CONFIG_BOND_ACTIVE_BACKUP;
+  return RN_OK;
+}
+
 const char *rn_config_port_place(const struct rn_config_port *p, char *out) {
   const enum rn_config_key_id key = rn_config_driver_key(p->driver);
   out[0] = 0;
-  if (key == RN_CONFIG_port_socket)
+  if (p->members_count > 0)
+    join_members(p, out);
+  else if (key == RN_CONFIG_port_socket)
     snprintf(out, RN_CONFIG_PLACE_BYTES, "%s:%s",
              rn_config_choice_word(RN_CONFIG_SET_ROLE, p->role), p->socket);
   else if (key != RN_CONFIG_KEY_COUNT)
@@ -47,6 +100,8 @@ int rn_config_port_parse(const char *text, struct rn_config_port *out) {
   if (colon == NULL ||
       !rn_config_choice_value(RN_CONFIG_SET_DRIVER, text, (size_t)(colon - text), &driver))
     return RN_ERR_INVAL;
+  if (driver == RN_CONFIG_DRIVER_nic && place[strcspn(place, "+,")] == '+')
+    return parse_members(place, out);
   const enum rn_config_key_id id = rn_config_driver_key(driver);
   colon = strchr(place, ':');
   if (id == RN_CONFIG_port_socket && colon != NULL &&
@@ -75,7 +130,22 @@ int rn_config_of_port(const char *text, struct rn_config *out) {
 }
 
 bool rn_config_port_is_card(const struct rn_config_port *p) {
-  return p->driver == RN_CONFIG_DRIVER_nic && strncmp(p->device, "net_tap", 7) != 0;
+  return p->driver == RN_CONFIG_DRIVER_nic &&
+         strncmp(rn_config_port_device(p, 0), "net_tap", 7) != 0;
+}
+
+/* The queues of each member hold buffers, also while it stands by. */
+uint32_t rn_config_packet_buffers(const struct rn_config *c) {
+  const struct rn_config_port *p = &c->port;
+  return c->memory.packet_buffers +
+         (rn_config_port_devices(p) - 1) * (p->rx_descriptors + p->tx_descriptors);
+}
+
+/* DPDK gives each member of an LACP bond a pool for its messages, as large as all transmit queues. */
+static uint64_t lacp_bytes_per_lcore(const struct rn_config_port *p) {
+  return p->bond == RN_CONFIG_BOND_LACP
+             ? (uint64_t)p->members_count * p->tx_descriptors * LACP_BUFFER_BYTES
+             : 0;
 }
 
 /* packet_memory 0 means auto. An MTU of 0 does not tell whether there are jumbo frames. Without
@@ -92,5 +162,7 @@ uint32_t rn_config_packet_memory_mb(const struct rn_config *c) {
   const uint64_t buffer_bytes = !jumbo  ? BUFFER_BYTES
                                 : slots ? JUMBO_SLOT_BYTES
                                         : JUMBO_BUFFER_BYTES;
-  return PACKET_SLACK_MB + (uint32_t)(c->lcores.count * m->packet_buffers * buffer_bytes >> 20);
+  const uint64_t lcore_bytes =
+      rn_config_packet_buffers(c) * buffer_bytes + lacp_bytes_per_lcore(&c->port);
+  return PACKET_SLACK_MB + (uint32_t)(c->lcores.count * lcore_bytes >> 20);
 }

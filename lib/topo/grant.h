@@ -9,6 +9,14 @@
 #define RN_GRANT_GROUPS_MAX                                                                        \
   95u /* one for each lcore, and for each further port of port.dial_ports */
 
+#define RN_GRANT_MEMBERS_MAX 4u /* port.members */
+
+/* A card of a bond; the texts are as in struct rn_port_grant. */
+struct rn_grant_member {
+  char pci[16];
+  char interface[16];
+};
+
 struct rn_port_grant {
   char pci[16];       /* address of the card; empty: the port has none */
   char interface[16]; /* the kernel's interface of the card; empty: it has none */
@@ -26,4 +34,7 @@ struct rn_port_grant {
   int udp_fd;
   uint32_t udp_groups;
   uint32_t udp_addrs;
+  /* A bond has these in place of pci and interface, in the order of port.members. */
+  uint32_t member_count;
+  struct rn_grant_member members[RN_GRANT_MEMBERS_MAX];
 };

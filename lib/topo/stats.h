@@ -33,6 +33,23 @@ struct rn_lcore_stats {
 /* Values of port.state. */
 enum rn_port_state { RN_PORT_STATE_NONE, RN_PORT_UP, RN_PORT_DOWN, RN_PORT_WAITING, RN_PORT_LOST };
 
+/* Values of port.member_0 to port.member_3. */
+enum rn_bond_member_state {
+  RN_BOND_MEMBER_NONE,
+  RN_BOND_MEMBER_ACTIVE,
+  RN_BOND_MEMBER_STANDBY,
+  RN_BOND_MEMBER_NEGOTIATING,
+  RN_BOND_MEMBER_DOWN,
+  RN_BOND_MEMBER_LOST,
+};
+
+/* "active" and so on; "not open" for RN_BOND_MEMBER_NONE and for any other number. */
+static inline const char *rn_bond_member_word(uint64_t state) {
+  static const char *const words[] = { "not open",    "active", "standby",
+                                       "negotiating", "down",   "lost" };
+  return words[state <= RN_BOND_MEMBER_LOST ? state : 0];
+}
+
 #define RN_STATS_VALUES (sizeof(struct rn_lcore_stats) / sizeof(uint64_t))
 
 #define RN_STATS_VALUES_MAX 1024u /* room in a page */

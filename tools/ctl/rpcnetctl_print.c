@@ -67,6 +67,17 @@ static void print_plugins(FILE *out, yyjson_val *plugins) {
   }
 }
 
+static void print_bond(FILE *out, yyjson_val *bond) {
+  size_t i, count;
+  yyjson_val *member;
+  if (bond == NULL)
+    return;
+  fprintf(out, "\nbond         %s, %" PRIu64 " failovers", text(bond, "mode"),
+          print_number(bond, "failovers"));
+  yyjson_arr_foreach(yyjson_obj_get(bond, "members"), i, count, member)
+      fprintf(out, "\n  member     %s, %s", text(member, "device"), text(member, "state"));
+}
+
 void rn_ctl_print_status(FILE *out, yyjson_val *r) {
   yyjson_val *dp = yyjson_obj_get(r, "dataplane"), *port = yyjson_obj_get(r, "port");
   yyjson_val *cert = yyjson_obj_get(r, "certificate");
@@ -81,6 +92,9 @@ void rn_ctl_print_status(FILE *out, yyjson_val *r) {
     fprintf(out, ", %s", text(port, "xdp"));
   if (yyjson_obj_get(port, "mbit_per_s") != NULL)
     fprintf(out, ", %" PRIu64 " Mbit/s", print_number(port, "mbit_per_s"));
+  if (yyjson_obj_get(port, "vlan") != NULL)
+    fprintf(out, ", VLAN %" PRIu64, print_number(port, "vlan"));
+  print_bond(out, yyjson_obj_get(port, "bond"));
   fprintf(out, "\ncertificate  %s, %s, until ", text(cert, "subject"), text(cert, "key"));
   print_date(out, yyjson_get_sint(yyjson_obj_get(cert, "not_after_unix_s")));
   print_plugins(out, yyjson_obj_get(r, "plugins"));

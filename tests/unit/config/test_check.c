@@ -200,6 +200,10 @@ static void a_port_is_one_word_on_a_command_line(void **state) {
     { "vhost_user:/run/a.sock", "frontend:/run/a.sock" }, /* frontend is the default role */
     { "vhost_user:backend:/run/a:b", "backend:/run/a:b" },
     { "dpdk:net_memif0,role=server", "net_memif0,role=server" },
+    { "nic:ens1f0+0000:3b:00.1,x=1", "ens1f0+0000:3b:00.1,x=1" },
+    { "nic:a+b+c+d", "a+b+c+d" },
+    { "nic:a+b+c+d+e", NULL },
+    { "nic:a+", NULL },
     { "null:", "" },
     { "null:eth0", NULL },
     { "af_packet:", NULL },
@@ -221,6 +225,19 @@ static void a_port_is_one_word_on_a_command_line(void **state) {
   }
 }
 
+static void each_member_of_a_bond_adds_packet_memory(void **state) {
+  (void)state;
+  static struct rn_config one, two;
+  assert_int_equal(rn_config_of_port("nic:a", &one), RN_OK);
+  assert_int_equal(rn_config_of_port("nic:a+b", &two), RN_OK);
+  assert_int_equal(rn_config_packet_buffers(&one), 4096);
+  assert_int_equal(rn_config_packet_buffers(&two), 4096 + 1024 + 1024);
+  const uint32_t active_backup_mb = rn_config_packet_memory_mb(&two);
+  assert_true(active_backup_mb > rn_config_packet_memory_mb(&one));
+  two.port.bond = RN_CONFIG_BOND_LACP;
+  assert_true(rn_config_packet_memory_mb(&two) > active_backup_mb);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(each_key_is_checked),
@@ -229,6 +246,7 @@ int main(void) {
     cmocka_unit_test(relations_are_checked),
     cmocka_unit_test(rules_for_methods_are_patterns),
     cmocka_unit_test(a_port_is_one_word_on_a_command_line),
+    cmocka_unit_test(each_member_of_a_bond_adds_packet_memory),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

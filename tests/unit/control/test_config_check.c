@@ -6,6 +6,7 @@
 #define OWNED                   "port: {interface: e, mode: owned, addresses: [192.0.2.7/24]"
 #define ROUTE(prefix, gateways) OWNED ", routes: [{prefix: " prefix ", gateways: [" gateways "]}]}"
 
+#define TAPS  "port: {driver: nic, mode: owned, addresses: [192.0.2.7/24], "
 #define VHOST "port: {driver: vhost_user, mode: owned, addresses: [192.0.2.7/24], "
 
 static void contradictions_are_found(void **state) {
@@ -190,6 +191,17 @@ static void ports_are_whole(void **state) {
     { "port: {driver: vhost_user, socket: /run/a.sock}", 16, "port.mode", "allowed: owned" },
     { "port: {interface: e, device: net_ring0}", 30, "port.device",
       "a key of port.driver nic or dpdk" },
+    { TAPS "members: [net_tap0, net_tap1]}", 70, "port.members", "needs port.bond" },
+    { TAPS "bond: lacp, members: [net_tap0]}", 82, "port.members", "at least two" },
+    { TAPS "bond: lacp, members: [net_tap0, a+b]}", 82, "port.members", "has a + in it" },
+    { TAPS "bond: lacp, members: [net_tap0, net_tap1], device: a}", 112, "port.device",
+      "has no meaning with port.bond" },
+    { "port: {driver: nic, bond: lacp, members: [net_tap0, net_tap1]}", 27, "port.bond",
+      "needs port.mode: owned" },
+    { "port: {interface: e, bond: lacp, members: [a, b]}", 43, "port.members",
+      "needs port.driver: nic" },
+    { "port: {interface: e, vlan: 7}", 28, "port.vlan", "name the VLAN's interface" },
+    { "port: {driver: nic, device: net_tap0, vlan: 7}", 45, "port.vlan", "needs port.mode: owned" },
     { "port: {interface: e, xdp: copy}", 27, "port.xdp", "a key of port.driver af_xdp" },
     { "port: {driver: af_xdp, interface: e, bpf: off}", 43, "port.bpf", "allowed: auto, required" },
     { "port: {driver: nic, device: ens1}", 16, "memory.hugepages", "nic needs memory.hugepages" },

@@ -23,6 +23,8 @@ static void fill_port(struct rn_port_attach *a) {
   a->grant.has_filter = a->bpf.for_socket = true;
   a->grant.has_xdp = true;
   strcpy(a->grant.interface, "eth0");
+  a->grant.member_count = 2;
+  a->grant.members[1] = (struct rn_grant_member){ "0000:3b:00.1", "ens1f1" };
   a->guard_fds[63][1] = any_fd();
   a->udp_ports = UINT64_MAX;
   a->ifindex = 2;

@@ -208,6 +208,79 @@ static void settings_of_an_interface_go_back_to_what_they_were(void **state) {
               m.offloads == (ETH_FLAG_LRO | ETH_FLAG_RXHASH));
 }
 
+/* ---- a bond of ens1 and a second card, which has no driver ---- */
+
+#define SECOND     "0000:3b:00.1"
+#define SECOND_DEV RN_HOST_PCI SECOND "/"
+
+static const struct rn_host_ops *first_ops;
+
+static int write_for_both(const char *path, const char *text) {
+  if (strcmp(text, SECOND) != 0)
+    return first_ops->write(path, text);
+  machine_set(strstr(path, "unbind") != NULL ? SECOND_DEV "driver"
+                                             : SECOND_DEV "driver>../vfio-pci");
+  return 0;
+}
+
+static int setup_bond(void **state) {
+  static struct rn_host_ops ops;
+  setup(state);
+  first_ops = m.host.ops;
+  ops = *first_ops;
+  ops.write = write_for_both;
+  m.host.ops = &ops;
+  machine_set(SECOND_DEV "vendor=0x8086|" SECOND_DEV "class=0x020000|" SECOND_DEV
+                         "iommu_group>../13|"
+                         "/sys/kernel/iommu_groups/13/devices/" SECOND "=|/dev/vfio/13=");
+  return rn_config_of_port("nic:ens1+" SECOND, &m.cfg);
+}
+
+static void init_and_fini_cover_each_member(void **state) {
+  (void)state;
+  assert_int_equal(rn_host_init(&m.host, false), RN_OK);
+  assert_string_equal(rn_host_link(&m.host, DEV "driver").text, "vfio-pci");
+  assert_string_equal(rn_host_link(&m.host, SECOND_DEV "driver").text, "vfio-pci");
+  assert_int_equal(rn_host_number(&m.host, PAGES "nr_hugepages"),
+                   rn_config_packet_memory_mb(&m.cfg) / 2);
+  assert_int_equal(rn_host_fini(&m.host), RN_OK);
+  assert_false(rn_host_link(&m.host, SECOND_DEV "driver").text[0]);
+  assert_true(is_as_before());
+  assert_int_equal(rn_host_fini(&m.host), RN_ERR_NOENT);
+}
+
+static void no_member_is_taken_if_the_last_cannot_be(void **state) {
+  (void)state;
+  machine_set(SECOND_DEV "iommu_group");
+  assert_int_equal(rn_host_init(&m.host, true), RN_ERR_REFUSED);
+  assert_true(is_as_before());
+}
+
+static void a_member_that_is_gone_does_not_hold_up_fini(void **state) {
+  (void)state;
+  assert_int_equal(rn_host_init(&m.host, false), RN_OK);
+  machine_set(RN_HOST_PCI SECOND);
+  assert_int_equal(rn_host_fini(&m.host), RN_ERR_REFUSED);
+  assert_non_null(strstr(m.host.why, SECOND));
+  assert_string_equal(rn_host_link(&m.host, DEV "driver").text, "ice");
+}
+
+static void members_take_the_cards_of_a_variable_in_turn_and_once(void **state) {
+  static const char *const rows[][2] = { { CARD "," SECOND, "" },
+                                         { CARD, "fewer cards" },
+                                         { CARD ",ens1", "twice" } };
+  (void)state;
+  assert_int_equal(rn_config_of_port("nic:env:RN_CARDS+env:RN_CARDS", &m.cfg), RN_OK);
+  m.host.member = 1;
+  for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+    setenv("RN_CARDS", rows[i][0], 1);
+    rn_card_find(&m.host);
+    assert_non_null(strstr(m.host.card.missing, rows[i][1]));
+    assert_int_equal(strcmp(m.host.card.pci, SECOND) == 0, i == 0);
+  }
+}
+
+#define BOND(name) cmocka_unit_test_setup_teardown(name, setup_bond, teardown)
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void) {
@@ -223,6 +296,10 @@ int main(void) {
     CASE(addresses_that_were_set_since_an_init_are_the_ones_that_come_back),
     CASE(a_directory_that_others_can_write_is_not_obeyed),
     CASE(a_damaged_file_is_named),
+    BOND(init_and_fini_cover_each_member),
+    BOND(no_member_is_taken_if_the_last_cannot_be),
+    BOND(a_member_that_is_gone_does_not_hold_up_fini),
+    BOND(members_take_the_cards_of_a_variable_in_turn_and_once),
     cmocka_unit_test_teardown(settings_of_an_interface_go_back_to_what_they_were, teardown),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
