@@ -22,26 +22,13 @@
 #include "util/err.h"
 #include "wire/rpc.h"
 
-#define NS_PER_MS          UINT64_C(1000000)
-#define TIMEOUT_DEFAULT_MS 30000u
-#define TIMEOUT_MOST_MS    86400000u
-#define TRIES_MAX          4u
-#define OVERDUE_NS         (1000 * NS_PER_MS) /* a later timeout names the program */
-/* After the call's timeout, a waiting thread waits this long twice, and then gives up. The whole
- * program may have been stopped during the first wait. */
-#define STUCK_NS (500 * NS_PER_MS)
+#define NS_PER_MS  UINT64_C(1000000)
+#define TRIES_MAX  4u
+#define OVERDUE_NS (1000 * NS_PER_MS) /* a later timeout names the program */
 
-enum mark { MARK_IDEMPOTENT = 1, MARK_EARLY = 2 };
-
-/* A method of rpcnet_client_idempotent or rpcnet_client_early. */
-struct rn_name {
-  struct rn_name *next;
-  enum mark mark;
-  char text[];
-};
-
-static void call_free(struct rn_client_call *c) {
+void rn_calls_free(struct rn_client_call *c) {
   free(c->job.choice);
+  free(c->job.terms);
   c->over = true;
   if (c->loans == 0)
     free(c);
@@ -72,8 +59,21 @@ static enum rn_bal_outcome outcome_of(int32_t status) {
   }
 }
 
+/* `done` of a call has returned. */
+static void wake_followers(struct rpcnet_client *cl, uint64_t call) {
+  pthread_mutex_lock(&cl->lock);
+  for (struct rn_list *n = cl->followers.next; n != &cl->followers; n = n->next) {
+    struct rn_follower *f = RN_LIST_ENTRY(n, struct rn_follower, node);
+    if (f->call == call)
+      rn_waiter_wake(&f->waiter);
+  }
+  pthread_mutex_unlock(&cl->lock);
+}
+
 void rn_calls_answer(struct rn_client_call *c, struct rpcnet_answer *a) {
   struct rpcnet_client *cl = c->cl;
+  if (a->status != RPCNET_ANSWER_OK && a->code == RPCNET_CODE_OK)
+    a->code = rn_answer_code(a->status);
   struct rn_peer *worker = c->job.choice != NULL ? c->job.peer : NULL;
   if (worker != NULL)
     rn_place_replied(cl->cluster, c->job.choice, a);
@@ -83,8 +83,12 @@ void rn_calls_answer(struct rn_client_call *c, struct rpcnet_answer *a) {
   struct rpcnet_answer *copy = c->done == NULL ? rn_answer_copy(a) : NULL;
   if (cl->io != NULL)
     rn_wheel_cancel(rn_quic_wheel(rn_client_quic(cl->io)), &c->timer);
+  rn_terms_unwatch(&c->job);
   cl->active -= c->taken;
   pthread_mutex_lock(&cl->lock);
+  /* One `done` runs within another when that closes the client. */
+  const uint64_t outer = atomic_load_explicit(&cl->answering, memory_order_relaxed);
+  atomic_store_explicit(&cl->answering, c->id, memory_order_relaxed);
   rn_list_remove(&c->all_node);
   rn_list_remove(&c->cancel_node);
   if (c->ask != NULL) {
@@ -97,7 +101,10 @@ void rn_calls_answer(struct rn_client_call *c, struct rpcnet_answer *a) {
   rpcnet_answer_free(copy);
   if (c->done != NULL)
     c->done(c->user, a);
-  call_free(c);
+  cl->answering = outer;
+  if (cl->follower_count > 0)
+    wake_followers(cl, c->id);
+  rn_calls_free(c);
 }
 
 __attribute__((format(printf, 3, 4))) static void
@@ -159,8 +166,43 @@ static void call_refused(struct rn_client_call *c) {
 
 /* For an error of the server. An earlier try may have run, whatever the last one says. */
 static bool may_have_run(const struct rn_client_call *c, const struct rn_rpc_result *r) {
-  return c->tries > 1 || !(rn_wire_is_no_workers(r->error, r->error_bytes) ||
+  return c->tries > 1 || !((r->status != NULL && (r->status->has & RN_HAS(NOT_RUN)) != 0) ||
+                           rn_wire_is_no_workers(r->error, r->error_bytes) ||
                            rn_wire_is_unknown_method(r->error, r->error_bytes, c->method));
+}
+
+/* Answers the call with what the server has sent. s may be NULL. */
+static void call_answered(struct rn_client_call *c, struct rpcnet_answer *a,
+                          const struct rn_status *s) {
+  if (s == NULL) {
+    rn_calls_answer(c, a);
+    return;
+  }
+  void *metadata = NULL;
+  if (rn_answer_set_metadata(a, s->fields, &metadata))
+    rn_calls_answer(c, a);
+  else
+    call_fail(c, RPCNET_ANSWER_LIMIT, "%s: there is no memory left for the answer", c->method);
+  free(metadata);
+}
+
+static void on_late(struct rn_timer *t);
+
+static void call_erred(struct rn_client_call *c, const struct rn_rpc_result *r) {
+  struct rpcnet_answer a = { .data = r->error,
+                             .len = r->error_bytes,
+                             .status = RPCNET_ANSWER_ERROR,
+                             .may_have_run = may_have_run(c, r),
+                             .code = rn_answer_error_code(r->status, r->error, r->error_bytes) };
+  if (r->status != NULL) {
+    a.details = r->status->details;
+    a.details_len = r->status->details_bytes;
+  }
+  /* The server knows our deadline, and may notice it first. Programs get one status for that. */
+  if (a.code == RPCNET_CODE_DEADLINE_EXCEEDED && rn_terms_is_due(rn_client_now(), c->until_ns))
+    on_late(&c->timer);
+  else
+    call_answered(c, &a, r->status);
 }
 
 static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_rpc_result *r) {
@@ -169,18 +211,14 @@ static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct
   c->rpc = NULL;
   switch (r->err) {
   case RN_OK:
-    rn_calls_answer(c,
-                    &(struct rpcnet_answer){ .data = r->data, .len = r->len, .may_have_run = 1 });
+    call_answered(c, &(struct rpcnet_answer){ .data = r->data, .len = r->len, .may_have_run = 1 },
+                  r->status);
     break;
   case RN_ERR_REFUSED:
-    if (rn_wire_is_draining(r->error, r->error_bytes)) {
+    if (rn_wire_is_draining(r->error, r->error_bytes))
       call_refused(c);
-      break;
-    }
-    rn_calls_answer(c, &(struct rpcnet_answer){ .data = r->error,
-                                                .len = r->error_bytes,
-                                                .status = RPCNET_ANSWER_ERROR,
-                                                .may_have_run = may_have_run(c, r) });
+    else
+      call_erred(c, r);
     break;
   case RN_ERR_AGAIN: /* these come the newest first, so their order stays */
     c->tries--;
@@ -189,7 +227,9 @@ static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct
   case RN_ERR_CANCEL: /* from call_recall, whose caller ends the call */
     break;
   case RN_ERR_CLOSED:
-    if (rn_quic_conn_is_ready(c->conn)) {
+    if (rn_quic_conn_is_ready(c->conn) && rn_terms_is_due(rn_client_now(), c->until_ns)) {
+      on_late(&c->timer);
+    } else if (rn_quic_conn_is_ready(c->conn)) {
       call_lost(c, "the server gave up the call");
     } else {
       rn_list_remove(&c->job.node);
@@ -240,26 +280,28 @@ static void on_late(struct rn_timer *t) {
   struct rn_client_call *c = RN_LIST_ENTRY(t, struct rn_client_call, timer);
   const struct rn_dialler *d = &(c->job.peer != NULL ? c->job.peer : &c->cl->server)->dialler;
   char why[RN_CLIENT_ERROR_BYTES];
-  const uint64_t overdue_ns = rn_quic_now(rn_client_quic(c->cl->io)) - c->until_ns;
+  const uint64_t now_ns = rn_quic_now(rn_client_quic(c->cl->io));
+  const uint64_t overdue_ns = now_ns > c->until_ns ? now_ns - c->until_ns : 0;
+  const uint32_t timeout_ms = (uint32_t)((c->span_ns + NS_PER_MS - 1) / NS_PER_MS);
   call_recall(c);
   if (overdue_ns > OVERDUE_NS)
     call_fail(c, c->tries > 0 ? RPCNET_ANSWER_TIMEOUT : RPCNET_ANSWER_UNREACHED,
               "%s: there was no answer within %u ms, but the program did not run the client until "
               "%llu ms later",
-              c->method, c->timeout_ms, (unsigned long long)(overdue_ns / NS_PER_MS));
+              c->method, timeout_ms, (unsigned long long)(overdue_ns / NS_PER_MS));
   else if (c->tries > 0)
     call_fail(c, RPCNET_ANSWER_TIMEOUT, "%s: there was no answer within %u ms", c->method,
-              c->timeout_ms);
+              timeout_ms);
   else if (c->job.peer == NULL)
-    call_fail(c, RPCNET_ANSWER_UNREACHED, "no worker was reached within %u ms: %s", c->timeout_ms,
+    call_fail(c, RPCNET_ANSWER_UNREACHED, "no worker was reached within %u ms: %s", timeout_ms,
               rn_place_trouble(c->cl->cluster, c->job.choice, why));
   else if (d->state == RN_DIALLER_READY)
     call_fail(c, RPCNET_ANSWER_TIMEOUT,
               "%s: the server did not take more calls at a time within %u ms", c->method,
-              c->timeout_ms);
+              timeout_ms);
   else
     call_fail(c, RPCNET_ANSWER_UNREACHED, "there was no connection to %s within %u ms%s%s",
-              d->to.where, c->timeout_ms, d->trouble[0] != '\0' ? ": " : "", d->trouble);
+              d->to.where, timeout_ms, d->trouble[0] != '\0' ? ": " : "", d->trouble);
 }
 
 /* ---- the driver's work ---- */
@@ -271,6 +313,8 @@ void rn_calls_take_one(struct rn_client_call *c) {
     call_fail(c, RPCNET_ANSWER_MISUSE, "%s", cl->error);
   } else if (c->job.choice != NULL && c->job.choice->wrong != NULL) {
     call_fail(c, RPCNET_ANSWER_MISUSE, "%s", c->job.choice->wrong);
+  } else if (c->job.terms != NULL && c->job.terms->wrong[0] != '\0') {
+    call_fail(c, c->job.terms->wrong_status, "%s: %s", c->method, c->job.terms->wrong);
   } else if (name_bytes == 0 || name_bytes > RN_WIRE_NAME_BYTES_MAX) {
     call_fail(c, RPCNET_ANSWER_MISUSE, "a method's name has 1 to %u bytes",
               (unsigned int)RN_WIRE_NAME_BYTES_MAX);
@@ -289,6 +333,7 @@ void rn_calls_take_one(struct rn_client_call *c) {
     cl->active++;
     rn_job_queue(cl, &c->job, false);
     rn_wheel_set(rn_quic_wheel(q), &c->timer, c->until_ns);
+    rn_terms_watch(&c->job, rn_quic_wheel(q), c->until_ns);
     if (c->job.idempotent)
       rn_budget_first(&cl->budget, rn_quic_now(q));
   }
@@ -300,7 +345,7 @@ static void take_started(struct rn_list *started) {
     struct rn_client_call *c = RN_LIST_ENTRY(started->next, struct rn_client_call, job.node);
     if (c->until_ns == 0) {
       now_ns = now_ns != 0 ? now_ns : rn_client_now();
-      c->until_ns = now_ns + c->timeout_ms * NS_PER_MS;
+      c->until_ns = now_ns + c->span_ns;
     }
     rn_calls_take_one(c);
   }
@@ -338,12 +383,15 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
   c->conn = conn;
   c->loans++;
   const struct rn_quic_loan params = { c->params, c->len, on_params_released, c };
-  if (rn_rpc_client_call_lent(rn_client_rpc(c->cl->io), conn, c->method, &params, 0, on_rpc_done, c,
-                              &c->rpc) != RN_OK)
+  const uint64_t now_ns = rn_quic_now(rn_client_quic(c->cl->io));
+  struct rn_context context;
+  rn_terms_context(job, now_ns, c->until_ns, c->span_ns, &context);
+  if (rn_rpc_client_call_with(rn_client_rpc(c->cl->io), conn, c->method, &context, &params, 0,
+                              on_rpc_done, c, &c->rpc) != RN_OK)
     return false;
   c->tries++;
   c->stream_id = (uint64_t)rn_rpc_client_stream_id(c->rpc);
-  c->sent_ns = rn_quic_now(rn_client_quic(c->cl->io));
+  c->sent_ns = now_ns;
   c->went_early = job->early && rn_quic_conn_is_early(conn);
   rn_job_sent(job);
   return true;
@@ -353,7 +401,13 @@ static void job_fail(struct rn_job *job, int32_t status, const char *text) {
   call_fail(RN_LIST_ENTRY(job, struct rn_client_call, job), status, "%s", text);
 }
 
-static const struct rn_job_ops job_ops = { .send = job_send, .fail = job_fail };
+static void job_cancel(struct rn_job *job, const char *why) {
+  rn_calls_cancel(RN_LIST_ENTRY(job, struct rn_client_call, job), why);
+}
+
+static const struct rn_job_ops job_ops = { .send = job_send,
+                                           .fail = job_fail,
+                                           .cancel = job_cancel };
 
 void rn_calls_end_all(struct rpcnet_client *cl) {
   for (;;) {
@@ -367,53 +421,9 @@ void rn_calls_end_all(struct rpcnet_client *cl) {
   }
 }
 
-/* ---- from any thread ---- */
-
-/* Bits of enum mark. */
-static unsigned marks_of(const struct rpcnet_client *cl, const char *method) {
-  unsigned marks = 0;
-  for (const struct rn_name *n = cl->marked; n != NULL; n = n->next)
-    marks |= strcmp(n->text, method) == 0 ? n->mark : 0u;
-  return marks;
-}
-
-static int mark_method(struct rpcnet_client *cl, const char *method, enum mark mark) {
-  const size_t bytes = strlen(method) + 1;
-  struct rn_name *n = rn_library_refusal(cl, false) == NULL ? malloc(sizeof(*n) + bytes) : NULL;
-  if (n == NULL)
-    return RPCNET_ERROR;
-  memcpy(n->text, method, bytes);
-  n->mark = mark;
-  pthread_mutex_lock(&cl->lock);
-  n->next = cl->marked;
-  cl->marked = n;
-  pthread_mutex_unlock(&cl->lock);
-  return RPCNET_OK;
-}
-
-int rpcnet_client_idempotent(struct rpcnet_client *cl, const char *method) {
-  return mark_method(cl, method, MARK_IDEMPOTENT);
-}
-
-int rpcnet_client_early(struct rpcnet_client *cl, const char *method) {
-  return mark_method(cl, method, MARK_EARLY);
-}
-
-void rn_calls_forget_names(struct rpcnet_client *cl) {
-  while (cl->marked != NULL) {
-    struct rn_name *n = cl->marked;
-    cl->marked = n->next;
-    free(n);
-  }
-}
-
 struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method,
-                                    const void *params, size_t len, uint32_t timeout_ms) {
+                                    const void *params, size_t len, uint64_t span_ns) {
   const size_t name_bytes = strlen(method) + 1;
-  if (timeout_ms == 0)
-    timeout_ms = TIMEOUT_DEFAULT_MS;
-  if (timeout_ms > TIMEOUT_MOST_MS)
-    timeout_ms = TIMEOUT_MOST_MS;
   /* Longer parameters are refused when the call is taken: only their length matters. */
   const size_t kept = len <= cl->options.max_bytes ? len : 0;
   struct rn_client_call *c = malloc(sizeof(*c) + name_bytes + kept);
@@ -421,7 +431,7 @@ struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method
     return NULL;
   *c = (struct rn_client_call){ .job.ops = &job_ops,
                                 .cl = cl,
-                                .timeout_ms = timeout_ms,
+                                .span_ns = span_ns,
                                 .len = len,
                                 .params = (uint8_t *)c->method + name_bytes };
   rn_list_init(&c->job.node);
@@ -432,110 +442,4 @@ struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method
   if (kept > 0)
     memcpy(c->method + name_bytes, params, kept);
   return c;
-}
-
-/* Gives the call to the driver, with the lock held. */
-static uint64_t call_start(struct rn_client_call *c) {
-  struct rpcnet_client *cl = c->cl;
-  const uint64_t id = ++cl->next_id;
-  c->id = id;
-  /* Calls that callbacks start share one look at the clock, in rn_calls_take. */
-  if (!rn_turn_is_mine(cl))
-    c->until_ns = rn_client_now() + c->timeout_ms * NS_PER_MS;
-  const unsigned marks = marks_of(cl, c->method);
-  c->job.idempotent = (marks & MARK_IDEMPOTENT) != 0;
-  c->job.early = (marks & MARK_EARLY) != 0;
-  rn_list_push_back(&cl->all, &c->all_node);
-  rn_list_push_back(&cl->started, &c->job.node);
-  rn_turn_poke(cl);
-  return id;
-}
-
-/* NULL: no memory. */
-static struct rn_client_call *call_of(struct rpcnet_client *cl, const struct rn_request *r) {
-  struct rn_client_call *c = rn_calls_new(cl, r->method, r->params, r->len, r->timeout_ms);
-  if (c == NULL || rn_choice_new(cl, r, &c->job.choice))
-    return c;
-  free(c);
-  return NULL;
-}
-
-uint64_t rn_calls_start(struct rpcnet_client *cl, const struct rn_request *r, rpcnet_done *done,
-                        void *user) {
-  struct rn_client_call *c = rn_library_refusal(cl, false) == NULL ? call_of(cl, r) : NULL;
-  if (c == NULL)
-    return 0;
-  c->done = done;
-  c->user = user;
-  pthread_mutex_lock(&cl->lock);
-  const uint64_t id = !cl->closing ? call_start(c) : 0;
-  pthread_mutex_unlock(&cl->lock);
-  if (id == 0)
-    call_free(c);
-  return id;
-}
-
-struct rpcnet_answer *rn_calls_await(struct rpcnet_client *cl, const struct rn_request *r) {
-  const char *refusal = rn_library_refusal(cl, true);
-  if (refusal != NULL)
-    return rn_answer_text(RPCNET_ANSWER_MISUSE, refusal);
-  struct rn_client_call *c = call_of(cl, r);
-  if (c == NULL)
-    return rn_answer_text(RPCNET_ANSWER_LIMIT, "there is no memory for the call");
-  struct rn_ask ask = { .call = c };
-  rn_waiter_init(&ask.waiter);
-  c->ask = &ask;
-  rn_library_enter(cl);
-  if (!cl->closing) {
-    (void)call_start(c);
-    rn_turn_await(cl, &ask.waiter, c->until_ns + STUCK_NS);
-    if (ask.call != NULL)
-      rn_turn_await(cl, &ask.waiter, rn_client_now() + STUCK_NS);
-    if (ask.call != NULL) /* the thread that has the turn is stuck in a user's function */
-      ask.call->ask = NULL;
-  } else {
-    call_free(c);
-    ask.answer = rn_answer_text(RPCNET_ANSWER_CANCELLED, "the client is being closed");
-  }
-  rn_library_leave(cl);
-  if (ask.answer != NULL)
-    return ask.answer;
-  static const char stuck[] =
-      "the thread that drives the client is busy in a function of the program";
-  return rn_answer_copy(&(struct rpcnet_answer){ .data = stuck,
-                                                 .len = sizeof(stuck) - 1,
-                                                 .status = RPCNET_ANSWER_TIMEOUT,
-                                                 .may_have_run = 1 });
-}
-
-uint64_t rpcnet_client_start(struct rpcnet_client *cl, const char *method, const void *params,
-                             size_t len, uint32_t timeout_ms, rpcnet_done *done, void *user) {
-  const struct rn_request r = { RN_TO_ANY, NULL, method, params, len, timeout_ms };
-  return rn_calls_start(cl, &r, done, user);
-}
-
-struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *method,
-                                         const void *params, size_t len, uint32_t timeout_ms) {
-  const struct rn_request r = { RN_TO_ANY, NULL, method, params, len, timeout_ms };
-  return rn_calls_await(cl, &r);
-}
-
-int rpcnet_client_cancel(struct rpcnet_client *cl, uint64_t call) {
-  if (rn_library_refusal(cl, false) != NULL)
-    return RPCNET_CLOSED;
-  rn_library_enter(cl);
-  /* Linear search, the newest first. An index would also cost time for calls that are never
-   * cancelled. */
-  struct rn_list *n = cl->all.prev;
-  while (n != &cl->all && RN_LIST_ENTRY(n, struct rn_client_call, all_node)->id != call)
-    n = n->prev;
-  const bool found = n != &cl->all;
-  struct rn_client_call *c = RN_LIST_ENTRY(n, struct rn_client_call, all_node);
-  if (found && rn_list_empty(&c->cancel_node)) {
-    rn_list_push_back(&cl->cancelled, &c->cancel_node);
-    rn_turn_poke(cl);
-    rn_turn_visit(cl, 0);
-  }
-  rn_library_leave(cl);
-  return found ? RPCNET_OK : RPCNET_CLOSED;
 }

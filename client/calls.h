@@ -26,7 +26,7 @@ struct rn_client_call {
   /* Not changed once the driver has taken the call. */
   struct rpcnet_client *cl;
   uint64_t id, until_ns;
-  uint32_t timeout_ms;
+  uint64_t span_ns;  /* its whole time */
   rpcnet_done *done; /* NULL: a thread waits */
   void *user;
   size_t len;
@@ -42,7 +42,9 @@ struct rpcnet_answer *rn_calls_await(struct rpcnet_client *cl, const struct rn_r
 /* Makes a call to the client's server that is not started. Copies the arguments. until_ns is
  * not set. NULL: no memory. */
 struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method,
-                                    const void *params, size_t len, uint32_t timeout_ms);
+                                    const void *params, size_t len, uint64_t span_ns);
+/* Frees a call that was not started, with its choice and its terms. */
+void rn_calls_free(struct rn_client_call *c);
 
 /* For the thread that has the turn. A call's answer may run a function of the user, and that may
  * close the client. */
@@ -51,7 +53,7 @@ struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method
 bool rn_calls_take(struct rpcnet_client *cl);
 /* Queues a call of rn_calls_new, or answers it. */
 void rn_calls_take_one(struct rn_client_call *c);
-/* Gives the call its answer, and frees it. Sets a->worker. */
+/* Gives the call its answer, and frees it. Sets a->worker, and a->code unless the server has. */
 void rn_calls_answer(struct rn_client_call *c, struct rpcnet_answer *a);
 /* The same, with RPCNET_ANSWER_CANCELLED. */
 void rn_calls_cancel(struct rn_client_call *c, const char *why);

@@ -1,8 +1,9 @@
 /* client/library.h: what the files of librpcnet share. Only they include it.
  *
  *   open.c      options; open and close
- *   calls.c     calls, from their start to their one answer
- *   stream.c    streaming calls
+ *   calls.c     calls, from their start to their one answer; calls_user.c: the user's functions
+ *   stream.c    streaming calls; stream_user.c: the user's functions
+ *   terms.c     the options of one call or stream; terms_job.c: its parent and its context
  *   turn.c      which thread drives the client, and how the others wait
  *   peer.c      a server, and the calls and streams that wait for it
  *   dialler.c   the connection to a server; lookup.c finds its addresses
@@ -27,6 +28,7 @@
 #include "client/answer.h"
 #include "client/socket/client.h"
 #include "client/peer.h"
+#include "client/terms.h"
 #include "client/trust.h"
 #include "cluster/balance/budget.h"
 #include "util/list.h"
@@ -48,6 +50,13 @@ struct rn_ask {
   struct rn_waiter waiter;
   struct rn_client_call *call;  /* NULL: it is over */
   struct rpcnet_answer *answer; /* when woken */
+};
+
+/* A thread in rpcnet_client_wait. Guarded by lock. */
+struct rn_follower {
+  struct rn_list node; /* in rpcnet_client.followers */
+  struct rn_waiter waiter;
+  uint64_t call;
 };
 
 struct rpcnet_client {
@@ -73,6 +82,11 @@ struct rpcnet_client {
   struct rn_list started; /* calls that the driver has not seen */
   struct rn_list cancelled;
   struct rn_list waiters;
+  struct rn_list followers;
+  /* These two are also used without the lock, and sequentially consistent: either the driver sees a
+   * new follower, or the follower sees that `done` has returned. */
+  _Atomic uint32_t follower_count;
+  _Atomic uint64_t answering; /* the call whose `done` is running; 0: none */
   struct rn_list streams;     /* all that the user has not closed, and closed ones in stream_news */
   struct rn_list stream_news; /* streams that the driver has to look at */
   const struct rpcnet_stream *told; /* the stream whose `ready` is running */
@@ -122,7 +136,23 @@ struct rn_request {
   const void *params;
   size_t len;
   uint32_t timeout_ms;
+  const struct rn_options *options; /* NULL: none. Else choice and timeout_ms are theirs */
 };
+
+/* A request with the user's options, which may be NULL. They are copied to *o. */
+static inline struct rn_request rn_request_with(enum rn_request_to to, const char *method,
+                                                const void *params, size_t len,
+                                                const struct rpcnet_call_options *options,
+                                                struct rn_options *o) {
+  rn_options_take(options, o);
+  return (struct rn_request){ to == RN_TO_ANY && o->given.choice != NULL ? RN_TO_ONE : to,
+                              o->given.choice,
+                              method,
+                              params,
+                              len,
+                              o->given.timeout_ms,
+                              o };
+}
 
 /* open.c */
 
@@ -133,10 +163,6 @@ struct rpcnet_client *rn_library_open(const char *server,
 /* While opening: remembers the first error. Returns false. */
 __attribute__((format(printf, 2, 3))) bool rn_library_fail(struct rpcnet_client *cl,
                                                            const char *format, ...);
-/* Copies a structure of the user that begins with its size, and may be of another version, to
- * out[0..bytes), which is zero. given may be NULL. False: it has no size, or sets unknown
- * fields. */
-bool rn_library_take_sized(void *out, size_t bytes, const void *given);
 
 /* Returns why this thread cannot use the client now; NULL: it can. blocks: the thread wants to
  * wait. */

@@ -4,7 +4,7 @@ client_dep = declare_dependency(link_with: client_lib, include_directories: inc,
 # librpcnet, for users' programs: all of QUIC is in it, and none of it can be seen from outside. nodelete: a thread that looks up a name may outlive
 # the client.
 library_map = meson.current_source_dir() / 'rpcnet.map'
-library_sources = files('answer.c', 'assert.c', 'calls.c', 'dialler.c', 'left.c', 'lookup.c', 'open.c', 'peer.c', 'refusal.c', 'session_file.c', 'stream.c', 'trust.c', 'turn.c',
+library_sources = files('answer.c', 'assert.c', 'calls.c', 'calls_user.c', 'dialler.c', 'left.c', 'lookup.c', 'open.c', 'peer.c', 'refusal.c', 'session_file.c', 'stream.c', 'stream_user.c', 'terms.c', 'terms_job.c', 'trust.c', 'turn.c',
     'cluster/choice.c', 'cluster/cluster.c', 'cluster/gather.c', 'cluster/get_worker.c', 'cluster/place.c', 'cluster/watch.c', 'cluster/workers.c')
 library_shared = shared_library('rpcnet', library_sources,
   include_directories: inc, dependencies: [client_dep, balance_dep, sys_dep, dependency('threads')],
@@ -18,12 +18,12 @@ library_static = custom_target('librpcnet.a',
   install: true, install_dir: get_option('libdir'), install_tag: 'devel')
 library_dep = declare_dependency(link_with: library_shared, include_directories: include_directories('../include'))
 
-library_manual = custom_target('rpcnet-client.3', input: ['../include/rpcnet/client.h', '../include/rpcnet/status.h'], output: 'rpcnet-client.3',
+library_manual = custom_target('rpcnet-client.3', input: ['../include/rpcnet/client.h', '../include/rpcnet/context.h', '../include/rpcnet/status.h'], output: 'rpcnet-client.3',
   command: [files('../app/man.sh'), 'rpcnet-client', 'call the methods of an rpcnet server', 'rpcnet', '@INPUT@'], capture: true,
   install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')
 cluster_manual = custom_target('rpcnet-cluster.3', input: '../include/rpcnet/cluster.h', output: 'rpcnet-cluster.3',
   command: [files('../app/man.sh'), 'rpcnet-cluster', 'call the workers of an rpcnet cluster directly', 'rpcnet', '@INPUT@'], capture: true,
   install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')
-install_headers('../include/rpcnet/client.h', '../include/rpcnet/cluster.h', '../include/rpcnet/status.h', subdir: 'rpcnet')
+install_headers('../include/rpcnet/client.h', '../include/rpcnet/cluster.h', '../include/rpcnet/context.h', '../include/rpcnet/status.h', subdir: 'rpcnet')
 import('pkgconfig').generate(name: 'rpcnet', filebase: 'rpcnet', description: 'Call the methods of an rpcnet server',
   libraries: ['-L${libdir}', '-lrpcnet'], requires_private: ['libssl', 'libcrypto'])

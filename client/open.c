@@ -20,8 +20,7 @@
 #include "util/err.h"
 
 #define PORT_DEFAULT   8080u
-#define OPTIONS_MOST   4096u /* upper limit for the bytes of any version's options */
-#define CONNS          48u   /* two rounds of dials, and connections that were left */
+#define CONNS          48u /* two rounds of dials, and connections that were left */
 #define GROUPS_BYTES   256u
 #define CALLS_SPARE    64u
 #define ENVELOPE       1024u /* bytes of an answer around its result */
@@ -48,18 +47,6 @@ static bool take_number(struct rpcnet_client *cl, const char *name, uint32_t *va
   *value = by_default;
   return given == 0 || rn_library_fail(cl, "the option %s is %u: it has to be %u to %u", name,
                                        given, least, most);
-}
-
-bool rn_library_take_sized(void *out, size_t bytes, const void *given) {
-  if (given == NULL)
-    return true;
-  const uint32_t size = *(const uint32_t *)given;
-  bool known = size >= sizeof(size) && size <= OPTIONS_MOST;
-  if (known)
-    memcpy(out, given, size < bytes ? size : bytes);
-  for (size_t i = bytes; known && i < size; i++)
-    known = ((const uint8_t *)given)[i] == 0;
-  return known;
 }
 
 static bool take_options(struct rpcnet_client *cl, const struct rpcnet_client_options *given) {
@@ -218,6 +205,7 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, uint32_t co
   cfg.stream_window = STREAM_WINDOW;
   cfg.huge_pages = false;
   cfg.resume = true;
+  cfg.offer_blocks = true;
   cfg.idle_timeout_ns = RN_DIALLER_IDLE_NS;
   cfg.keep_alive_ns = RN_DIALLER_KEEP_ALIVE_NS;
   cfg.io = &rn_client_io_udp;
@@ -283,8 +271,8 @@ struct rpcnet_client *rn_library_open(const char *server,
   cl->forks = rn_forks();
   pthread_mutex_init(&cl->lock, NULL);
   pthread_cond_init(&cl->changed, NULL);
-  struct rn_list *const lists[] = { &cl->all,  &cl->started, &cl->cancelled,  &cl->waiters,
-                                    &cl->lost, &cl->streams, &cl->stream_news };
+  struct rn_list *const lists[] = { &cl->all,  &cl->started, &cl->cancelled,   &cl->waiters,
+                                    &cl->lost, &cl->streams, &cl->stream_news, &cl->followers };
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
     rn_list_init(lists[i]);
   cl->epoll = cl->timer = cl->bell = -1;

@@ -15,6 +15,7 @@
 struct rpcnet_client;
 struct rn_choice;
 struct rn_job;
+struct rn_terms;
 
 struct rn_peer {
   struct rn_dialler dialler;
@@ -27,12 +28,15 @@ struct rn_job_ops {
   bool (*send)(struct rn_job *job, struct rn_quic_conn *conn);
   /* Ends a job that is not sent. status: enum rpcnet_answer_status. */
   void (*fail)(struct rn_job *job, int32_t status, const char *text);
+  /* Ends a job in any state, with RPCNET_ANSWER_CANCELLED. */
+  void (*cancel)(struct rn_job *job, const char *why);
 };
 
 struct rn_job {
   struct rn_list node; /* in one of the client's lists or queues, or linked to itself */
   const struct rn_job_ops *ops;
   struct rn_choice *choice; /* which worker; NULL: the client's server. Freed with the job */
+  struct rn_terms *terms;   /* client/terms.h; may be NULL. Freed with the job */
   struct rn_peer *peer;     /* NULL: it has none now */
   bool sent;
   bool early;      /* it may be sent as early data */

@@ -7,7 +7,7 @@
  *
  * An item that failed is held back for a moment. If the end follows, the stream has failed, and the
  * user gets only that error. */
-#include "client/library.h"
+#include "client/stream.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -15,94 +15,11 @@
 #include <string.h>
 
 #include "client/cluster/cluster.h"
-#include "sys/forks.h"
 #include "util/err.h"
 #include "wire/rpc.h"
 
-#define NS_PER_MS     UINT64_C(1000000)
-#define KEEP_BYTES    ((size_t)1 << 20)
-#define HOLD_NS       (20 * NS_PER_MS)
-#define NUDGE_NS      (250 * NS_PER_MS)
-#define END_LINGER_MS 1000u
-#define FAILED_ITEM   "Error processing request" /* all that a stream says about an error */
-
-/* An item, or how the stream ended. The answer comes first: rpcnet_answer_free frees the piece. */
-struct piece {
-  struct rpcnet_answer a;
-  struct piece *next;
-};
-
-struct queue {
-  struct piece *first, *last;
-  size_t bytes;
-};
-
-struct rpcnet_stream {
-  /* Guarded by the client's lock. */
-  struct rn_list all_node;  /* in rpcnet_client.streams */
-  struct rn_list news_node; /* in rpcnet_client.stream_news, or linked to itself */
-  struct queue in, out;
-  struct rn_waiter *reader, *writer;
-  uint32_t inside; /* threads that send or take items: `ready` may close the stream under them */
-  struct rpcnet_answer *end; /* how it ended; NULL: it has not */
-  bool ending;               /* rpcnet_stream_end was called */
-  bool unheard;              /* the server takes no more items */
-  bool closed;               /* by the user */
-  bool paused;               /* `in` was full */
-  bool nudge; /* the user has taken items during a pause: the server has to hear of it */
-  uint64_t nudged_ns;
-  bool refused; /* an item was refused, because `out` was full */
-
-  /* Used by the thread that has the turn. */
-  struct rn_job job;
-  struct rn_rpc_client_call *rpc;
-  struct piece *held; /* an item that failed; NULL: none */
-  struct rn_timer hold;
-  uint64_t sent_ns;
-  bool begun, sent;
-  bool failed; /* the last item has failed */
-  bool taken;  /* counts as active */
-
-  /* Never changed. */
-  struct rpcnet_client *cl;
-  rpcnet_ready *ready;
-  void *user;
-  char method[];
-};
-
-/* ---- queues ---- */
-
-static struct piece *piece_new(const void *data, size_t len) {
-  struct piece *p = malloc(sizeof(*p) + len);
-  if (p == NULL)
-    return NULL;
-  *p = (struct piece){ .a = { .data = p + 1, .len = len, .may_have_run = 1 } };
-  memcpy(p + 1, data, len);
-  return p;
-}
-
-static void queue_put(struct queue *q, struct piece *p) {
-  if (q->first == NULL)
-    q->first = p;
-  else
-    q->last->next = p;
-  q->last = p;
-  q->bytes += p->a.len;
-}
-
-static struct piece *queue_get(struct queue *q) {
-  struct piece *p = q->first;
-  if (p != NULL) {
-    q->first = p->next;
-    q->bytes -= p->a.len;
-  }
-  return p;
-}
-
-static void queue_clear(struct queue *q) {
-  while (q->first != NULL)
-    free(queue_get(q));
-}
+#define HOLD_NS     (20 * NS_PER_MS)
+#define FAILED_ITEM "Error processing request" /* all that a stream says about an error */
 
 /* ---- the user ---- */
 
@@ -130,12 +47,14 @@ static void wake(struct rn_waiter *w) {
     rn_waiter_wake(w);
 }
 
-static void stream_free(struct rpcnet_stream *s) {
+void rn_stream_free(struct rpcnet_stream *s) {
   queue_clear(&s->in);
   queue_clear(&s->out);
   free(s->held);
   rpcnet_answer_free(s->end);
+  free(s->fields);
   free(s->job.choice);
+  free(s->job.terms);
   free(s);
 }
 
@@ -156,6 +75,9 @@ static void release_held(struct rpcnet_stream *s) {
 static void leave_peer(struct rpcnet_stream *s, enum rn_bal_outcome outcome) {
   if (s->held != NULL)
     rn_wheel_cancel(wheel_of(s), &s->hold);
+  if (s->taken)
+    rn_wheel_cancel(wheel_of(s), &s->late);
+  rn_terms_unwatch(&s->job);
   s->cl->streams_unsent -= s->taken && !s->sent;
   s->cl->active -= s->taken;
   s->taken = false;
@@ -163,20 +85,17 @@ static void leave_peer(struct rpcnet_stream *s, enum rn_bal_outcome outcome) {
   rn_job_leave(s->cl, &s->job, outcome);
 }
 
-/* The last event of a stream. */
-__attribute__((format(printf, 3, 4))) static void
-stream_finish(struct rpcnet_stream *s, int32_t status, const char *format, ...) {
-  char text[RN_CLIENT_ERROR_BYTES];
-  va_list args;
-  va_start(args, format);
-  (void)vsnprintf(text, sizeof(text), format, args);
-  va_end(args);
+/* The last event of a stream. It gives the answer the stream's metadata. */
+static void stream_end_with(struct rpcnet_stream *s, struct rpcnet_answer *a) {
+  const int32_t status = a->status;
   const bool replaces = status == RPCNET_ANSWER_ERROR && s->held != NULL;
-  struct rpcnet_answer *end = rn_answer_copy(&(struct rpcnet_answer){ .data = text,
-                                                                      .len = strlen(text),
-                                                                      .status = status,
-                                                                      .may_have_run = s->sent,
-                                                                      .failed_item = replaces });
+  void *metadata = NULL;
+  a->failed_item |= replaces;
+  struct rpcnet_answer *end =
+      rn_answer_set_metadata(a, (struct rn_fields){ s->fields, s->fields_len }, &metadata)
+          ? rn_answer_copy(a)
+          : rn_answer_text(RPCNET_ANSWER_LIMIT, "there is no memory for the stream's metadata");
+  free(metadata);
   leave_peer(s, status == RPCNET_ANSWER_END || status == RPCNET_ANSWER_ERROR ? RN_BAL_GOOD
                 : status == RPCNET_ANSWER_LOST                               ? RN_BAL_BAD
                                                                              : RN_BAL_CANCELLED);
@@ -191,6 +110,20 @@ stream_finish(struct rpcnet_stream *s, int32_t status, const char *format, ...) 
   tell(s);
 }
 
+__attribute__((format(printf, 3, 4))) static void
+stream_finish(struct rpcnet_stream *s, int32_t status, const char *format, ...) {
+  char text[RN_CLIENT_ERROR_BYTES];
+  va_list args;
+  va_start(args, format);
+  (void)vsnprintf(text, sizeof(text), format, args);
+  va_end(args);
+  stream_end_with(s, &(struct rpcnet_answer){ .data = text,
+                                              .len = strlen(text),
+                                              .status = status,
+                                              .may_have_run = s->sent,
+                                              .code = rn_answer_code(status) });
+}
+
 static void give_up(struct rpcnet_stream *s) {
   struct rn_rpc_client_call *rpc = s->rpc;
   leave_peer(s, RN_BAL_CANCELLED);
@@ -198,11 +131,60 @@ static void give_up(struct rpcnet_stream *s) {
     rn_rpc_client_cancel(rpc);
 }
 
+static void on_late(struct rn_timer *t) {
+  struct rpcnet_stream *s = RN_LIST_ENTRY(t, struct rpcnet_stream, late);
+  const unsigned timeout_ms = (unsigned)((s->span_ns + NS_PER_MS - 1) / NS_PER_MS);
+  const char *trouble = (s->job.peer != NULL ? s->job.peer : &s->cl->server)->dialler.trouble;
+  give_up(s);
+  if (s->sent)
+    stream_finish(s, RPCNET_ANSWER_TIMEOUT, "%s: the stream did not end within %u ms", s->method,
+                  timeout_ms);
+  else
+    stream_finish(s, RPCNET_ANSWER_UNREACHED, "%s: no server took the stream within %u ms%s%s",
+                  s->method, timeout_ms, trouble[0] != '\0' ? ": " : "", trouble);
+}
+
 /* ---- the call's events ---- */
+
+/* Keeps the metadata of a block. False: there was no memory, and the stream is over. */
+static bool keep_fields(struct rpcnet_stream *s, const struct rn_status *status) {
+  if (status == NULL || (status->has & RN_HAS(METADATA)) == 0)
+    return true;
+  uint8_t *all = realloc(s->fields, s->fields_len + status->fields.len);
+  if (all == NULL) {
+    give_up(s);
+    stream_finish(s, RPCNET_ANSWER_LIMIT, "%s: there is no memory for the metadata", s->method);
+    return false;
+  }
+  memcpy(all + s->fields_len, status->fields.data, status->fields.len);
+  s->fields = all;
+  s->fields_len += status->fields.len;
+  return true;
+}
+
+static void on_head(void *user, const struct rn_status *status) { (void)keep_fields(user, status); }
+
+/* The first item gets the metadata that came before it. */
+static struct piece *first_piece_new(struct rn_fields fields, const void *data, size_t len) {
+  size_t count = 0;
+  const size_t bytes = rn_metadata_list_bytes(fields, &count);
+  struct piece *p = malloc(sizeof(*p) + bytes + len);
+  if (p == NULL)
+    return NULL;
+  *p = (struct piece){ .a = { .data = memcpy((char *)(p + 1) + bytes, data, len),
+                              .len = len,
+                              .may_have_run = 1,
+                              .metadata = count > 0 ? rn_metadata_list(fields, count, p + 1) : NULL,
+                              .metadata_count = count } };
+  return p;
+}
 
 static void on_item(void *user, struct rn_rpc_client_call *rpc, const uint8_t *data, size_t len) {
   struct rpcnet_stream *s = user;
-  struct piece *p = piece_new(data, len);
+  struct piece *p = s->fields != NULL && !s->fields_told
+                        ? first_piece_new((struct rn_fields){ s->fields, s->fields_len }, data, len)
+                        : piece_new(data, len);
+  s->fields_told = true;
   if (s->job.choice != NULL)
     rn_place_answered(s->cl->cluster, s->job.choice, data, len);
   if (p == NULL) {
@@ -212,6 +194,7 @@ static void on_item(void *user, struct rn_rpc_client_call *rpc, const uint8_t *d
   }
   s->failed = len == sizeof(FAILED_ITEM) - 1 && memcmp(data, FAILED_ITEM, len) == 0;
   p->a.failed_item = s->failed;
+  p->a.code = s->failed ? RPCNET_CODE_UNKNOWN : RPCNET_CODE_OK;
   pthread_mutex_lock(&s->cl->lock);
   /* The first of several items that failed does not pause the call: the end may follow. */
   const bool news = !s->failed || s->held != NULL;
@@ -294,13 +277,46 @@ static void on_writable(void *user, struct rn_rpc_client_call *rpc) {
   flush(user);
 }
 
+/* The server has ended the stream with an error. text may be NULL. */
+static void stream_failed(struct rpcnet_stream *s, const struct rn_status *status, const char *text,
+                          size_t len) {
+  const bool tells = s->own_text && text != NULL;
+  struct rpcnet_answer a = { .data = tells ? text : FAILED_ITEM,
+                             .len = tells ? len : strlen(FAILED_ITEM),
+                             .status = RPCNET_ANSWER_ERROR,
+                             .may_have_run = (status->has & RN_HAS(NOT_RUN)) == 0,
+                             /* The user may have had the item already, but not its cause. */
+                             .failed_item = tells,
+                             .code = rn_answer_error_code(status, text, len),
+                             .details = status->details,
+                             .details_len = status->details_bytes };
+  /* The server knows our deadline, and may notice it first. Programs get one status for that. */
+  if (a.code == RPCNET_CODE_DEADLINE_EXCEEDED && rn_terms_is_due(rn_client_now(), s->until_ns)) {
+    rn_wheel_cancel(wheel_of(s), &s->hold);
+    free(s->held);
+    s->held = NULL;
+    on_late(&s->late);
+    return;
+  }
+  stream_end_with(s, &a);
+}
+
 static void on_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_rpc_result *r) {
   struct rpcnet_stream *s = user;
   char neglect[RN_CLIENT_NEGLECT_BYTES];
   if (s->rpc != rpc) /* it was given up */
     return;
-  if (r->err == RN_OK && s->failed)
-    stream_finish(s, RPCNET_ANSWER_ERROR, "%s", FAILED_ITEM);
+  static const struct rn_status none;
+  const struct rn_status *status = r->status != NULL ? r->status : &none;
+  s->rpc = NULL;
+  if (!keep_fields(s, status))
+    return;
+  if (r->err == RN_OK && (s->failed || status->code != RPCNET_CODE_OK))
+    stream_failed(s, status, status->text, status->text_bytes);
+  else if (r->err == RN_ERR_REFUSED)
+    stream_failed(s, status, r->error, r->error_bytes);
+  else if (r->err == RN_ERR_CLOSED && rn_terms_is_due(rn_client_now(), s->until_ns))
+    on_late(&s->late);
   else if (r->err == RN_OK)
     stream_finish(s, RPCNET_ANSWER_END, "%s: the server has sent all items", s->method);
   else if (r->err == RN_ERR_LIMIT)
@@ -325,6 +341,8 @@ static void begin(struct rpcnet_stream *s) {
     stream_finish(s, RPCNET_ANSWER_MISUSE, "%s", cl->error);
   } else if (s->job.choice != NULL && s->job.choice->wrong != NULL) {
     stream_finish(s, RPCNET_ANSWER_MISUSE, "%s", s->job.choice->wrong);
+  } else if (s->job.terms != NULL && s->job.terms->wrong[0] != '\0') {
+    stream_finish(s, s->job.terms->wrong_status, "%s: %s", s->method, s->job.terms->wrong);
   } else if (name_bytes < 3 || name_bytes > RN_WIRE_NAME_BYTES_MAX) {
     stream_finish(s, RPCNET_ANSWER_MISUSE, "the name of a streaming method has 3 to %u bytes",
                   (unsigned int)RN_WIRE_NAME_BYTES_MAX);
@@ -340,6 +358,9 @@ static void begin(struct rpcnet_stream *s) {
     cl->active++;
     cl->streams_unsent++;
     cl->stream_begun_ns = rn_wheel_now(wheel_of(s));
+    if (s->until_ns != 0)
+      rn_wheel_set(wheel_of(s), &s->late, s->until_ns);
+    rn_terms_watch(&s->job, wheel_of(s), s->until_ns);
   }
 }
 
@@ -378,17 +399,19 @@ void rn_streams_take(struct rpcnet_client *cl) {
     else
       serve(s, resume, nudge);
     if (unused)
-      stream_free(s);
+      rn_stream_free(s);
   }
 }
 
 static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
-  static const struct rn_rpc_stream_events events = { .item = on_item,
-                                                      .writable = on_writable,
-                                                      .done = on_done };
+  static const struct rn_rpc_stream_events events = {
+    .item = on_item, .writable = on_writable, .done = on_done, .head = on_head
+  };
   struct rpcnet_stream *s = RN_LIST_ENTRY(job, struct rpcnet_stream, job);
-  if (rn_rpc_client_stream(rn_client_rpc(s->cl->io), conn, s->method, 0, &events, s, &s->rpc) !=
-      RN_OK)
+  struct rn_context context;
+  rn_terms_context(job, rn_wheel_now(wheel_of(s)), s->until_ns, s->span_ns, &context);
+  if (rn_rpc_client_stream_with(rn_client_rpc(s->cl->io), conn, s->method, &context, 0, &events, s,
+                                &s->rpc) != RN_OK)
     return false;
   rn_job_sent(job);
   s->sent = true;
@@ -402,7 +425,21 @@ static void job_fail(struct rn_job *job, int32_t status, const char *text) {
   stream_finish(RN_LIST_ENTRY(job, struct rpcnet_stream, job), status, "%s", text);
 }
 
-static const struct rn_job_ops job_ops = { .send = job_send, .fail = job_fail };
+static void job_cancel(struct rn_job *job, const char *why) {
+  struct rpcnet_stream *s = RN_LIST_ENTRY(job, struct rpcnet_stream, job);
+  give_up(s);
+  stream_finish(s, RPCNET_ANSWER_CANCELLED, "%s: %s", s->method, why);
+}
+
+void rn_stream_init(struct rpcnet_stream *s) {
+  static const struct rn_job_ops ops = { .send = job_send, .fail = job_fail, .cancel = job_cancel };
+  s->job.ops = &ops;
+  rn_list_init(&s->all_node);
+  rn_list_init(&s->news_node);
+  rn_list_init(&s->job.node);
+  rn_timer_init(&s->hold, on_held_long_enough);
+  rn_timer_init(&s->late, on_late);
+}
 
 void rn_streams_end_all(struct rpcnet_client *cl) {
   for (;;) {
@@ -413,9 +450,7 @@ void rn_streams_end_all(struct rpcnet_client *cl) {
     pthread_mutex_unlock(&cl->lock);
     if (n == &cl->streams)
       return;
-    struct rpcnet_stream *s = RN_LIST_ENTRY(n, struct rpcnet_stream, all_node);
-    give_up(s);
-    stream_finish(s, RPCNET_ANSWER_CANCELLED, "%s: the client was closed", s->method);
+    job_cancel(&RN_LIST_ENTRY(n, struct rpcnet_stream, all_node)->job, "the client was closed");
   }
 }
 
@@ -427,197 +462,11 @@ bool rn_streams_free_closed(struct rpcnet_client *cl) {
     if (s->closed) {
       rn_list_remove(n);
       rn_list_remove(&s->news_node);
-      stream_free(s);
+      rn_stream_free(s);
     }
   }
   const bool last = rn_list_empty(&cl->streams);
   cl->bare = true;
   pthread_mutex_unlock(&cl->lock);
   return last;
-}
-
-/* ---- for the user ---- */
-
-/* With the lock held. */
-static void poke(struct rpcnet_stream *s) {
-  if (rn_list_empty(&s->news_node))
-    rn_list_push_back(&s->cl->stream_news, &s->news_node);
-  rn_turn_poke(s->cl);
-}
-
-struct rpcnet_stream *rn_streams_open(struct rpcnet_client *cl, const struct rn_request *r,
-                                      rpcnet_ready *ready, void *user) {
-  const size_t bytes = strlen(r->method) + 1;
-  struct rpcnet_stream *s =
-      rn_library_refusal(cl, false) == NULL ? calloc(1, sizeof(*s) + bytes) : NULL;
-  if (s == NULL || !rn_choice_new(cl, r, &s->job.choice)) {
-    free(s);
-    return NULL;
-  }
-  s->job.ops = &job_ops;
-  s->cl = cl;
-  s->ready = ready;
-  s->user = user;
-  memcpy(s->method, r->method, bytes);
-  rn_list_init(&s->all_node);
-  rn_list_init(&s->news_node);
-  rn_list_init(&s->job.node);
-  rn_timer_init(&s->hold, on_held_long_enough);
-  rn_library_enter(cl);
-  const bool closing = cl->closing;
-  if (!closing) {
-    rn_list_push_back(&cl->streams, &s->all_node);
-    poke(s);
-  }
-  if (ready ==
-      NULL) /* else the user's function could close a stream that the user has not got yet */
-    rn_turn_keep_up(cl);
-  rn_library_leave(cl);
-  if (closing)
-    stream_free(s);
-  return closing ? NULL : s;
-}
-
-struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *method,
-                                         rpcnet_ready *ready, void *user) {
-  return rn_streams_open(cl, &(struct rn_request){ .to = RN_TO_ANY, .method = method }, ready,
-                         user);
-}
-
-static void stream_enter(struct rpcnet_stream *s) {
-  rn_library_enter(s->cl);
-  s->inside++;
-}
-
-static void stream_leave(struct rpcnet_stream *s) {
-  if (--s->inside == 0 && s->closed)
-    poke(s); /* the driver frees it */
-  rn_library_leave(s->cl);
-}
-
-/* Waits until *slot is woken. Call stream_enter first. False: wait_ms have passed since
- * began_ns, or this thread must not wait. */
-static bool await(struct rpcnet_client *cl, struct rn_waiter **slot, uint64_t began_ns,
-                  uint32_t wait_ms) {
-  struct rn_waiter w;
-  const uint64_t until_ns = began_ns + wait_ms * NS_PER_MS;
-  if (wait_ms == 0 || cl->parted || rn_turn_is_mine(cl) || rn_client_now() >= until_ns)
-    return false;
-  rn_waiter_init(&w);
-  *slot = &w;
-  rn_turn_await(cl, &w, until_ns);
-  *slot = NULL;
-  return true;
-}
-
-/* With the lock held. */
-static bool has_room(const struct rpcnet_stream *s, size_t len) {
-  return s->out.bytes == 0 || s->out.bytes + len <= KEEP_BYTES;
-}
-
-int rpcnet_stream_send(struct rpcnet_stream *s, const void *data, size_t len, uint32_t wait_ms) {
-  if (s == NULL || rn_library_refusal(s->cl, false) != NULL)
-    return RPCNET_CLOSED;
-  if (len == 0 || len > s->cl->options.max_bytes)
-    return len == 0 ? RPCNET_ERROR : RPCNET_TOOBIG;
-  struct piece *p = piece_new(data, len);
-  if (p == NULL)
-    return RPCNET_ERROR;
-  struct rpcnet_client *cl = s->cl;
-  const uint64_t began_ns = rn_client_now();
-  int result = RPCNET_OK;
-  stream_enter(s);
-  if (has_room(s, len))
-    rn_turn_keep_up(cl); /* the stream may have ended meanwhile */
-  else
-    rn_turn_visit(cl, 0);
-  while (result == RPCNET_OK) {
-    if (s->end != NULL || s->ending || s->unheard || s->closed) {
-      result = RPCNET_CLOSED;
-    } else if (has_room(s, len)) {
-      queue_put(&s->out, p);
-      poke(s);
-      break;
-    } else if (!await(cl, &s->writer, began_ns, wait_ms)) {
-      s->refused = true;
-      result = RPCNET_AGAIN;
-    }
-  }
-  const uint64_t waited_ms = (rn_client_now() - began_ns) / NS_PER_MS;
-  if (result == RPCNET_OK)
-    rn_turn_visit(cl, waited_ms < wait_ms ? wait_ms - (uint32_t)waited_ms : 0);
-  stream_leave(s);
-  if (result != RPCNET_OK)
-    free(p);
-  return result;
-}
-
-int rpcnet_stream_end(struct rpcnet_stream *s) {
-  if (s == NULL || rn_library_refusal(s->cl, false) != NULL)
-    return RPCNET_CLOSED;
-  struct rpcnet_client *cl = s->cl;
-  rn_library_enter(cl);
-  const bool over = s->end != NULL;
-  s->ending = true;
-  if (!over) {
-    poke(s);
-    rn_turn_visit(cl, END_LINGER_MS);
-  }
-  rn_library_leave(cl);
-  return over ? RPCNET_CLOSED : RPCNET_OK;
-}
-
-struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_ms) {
-  const char *refusal = s == NULL ? "there is no memory for the stream, or the client is closed"
-                                  : rn_library_refusal(s->cl, false);
-  if (refusal != NULL)
-    return rn_answer_text(RPCNET_ANSWER_MISUSE, refusal);
-  struct rpcnet_client *cl = s->cl;
-  const uint64_t began_ns = rn_client_now();
-  struct rpcnet_answer *a = NULL;
-  stream_enter(s);
-  if (wait_ms == 0)
-    rn_turn_visit(cl, 0);
-  do {
-    struct piece *p = queue_get(&s->in);
-    if (p != NULL) {
-      a = &p->a;
-    } else if (s->end != NULL) {
-      a = rn_answer_copy(s->end);
-      if (s->end->failed_item != 0) /* the item is reported once */
-        s->end->failed_item = 0;
-    }
-  } while (a == NULL && !s->closed && await(cl, &s->reader, began_ns, wait_ms));
-  if (s->paused && began_ns - s->nudged_ns >= NUDGE_NS) {
-    s->nudge = true;
-    s->nudged_ns = began_ns;
-  }
-  if (s->paused && (s->nudge || s->in.bytes <= KEEP_BYTES / 2) && !cl->parted)
-    poke(s);
-  rn_turn_keep_up(cl); /* a slow reader may find items for a long time */
-  stream_leave(s);
-  return a;
-}
-
-void rpcnet_stream_close(struct rpcnet_stream *s) {
-  if (s == NULL || s->cl->forks != rn_forks())
-    return;
-  struct rpcnet_client *cl = s->cl;
-  rn_library_enter(cl);
-  s->closed = true;
-  while (cl->told == s && !rn_turn_is_mine(cl))
-    pthread_cond_wait(&cl->changed, &cl->lock);
-  if (cl->parted) {
-    rn_list_remove(&s->all_node);
-    rn_list_remove(&s->news_node);
-    const bool last = cl->bare && rn_list_empty(&cl->streams);
-    rn_library_leave(cl);
-    stream_free(s);
-    if (last)
-      rn_library_free_rest(cl);
-    return;
-  }
-  poke(s); /* the driver frees it */
-  rn_turn_visit(cl, 0);
-  rn_library_leave(cl);
 }

@@ -30,6 +30,10 @@ static uint64_t key_of(const char *text) { return rn_bal_key(text, strlen(text))
 
 static uint64_t affinity_of(const struct rn_request *r, const char *key) {
   const size_t len = r->len < AFFINITY_BYTES ? r->len : AFFINITY_BYTES;
+  const struct rpcnet_call_options *o = r->options != NULL ? &r->options->given : NULL;
+  if (key == NULL && o != NULL && o->hash_key != NULL && o->hash_key_len > 0 &&
+      o->hash_key_len <= RN_HASH_KEY_MAX)
+    return rn_bal_key(o->hash_key, o->hash_key_len);
   return key != NULL ? key_of(key) : key_of(r->method) ^ rn_bal_key(len > 0 ? r->params : "", len);
 }
 
@@ -68,14 +72,14 @@ struct rpcnet_answer *rpcnet_cluster_call_worker(struct rpcnet_client *cl,
                                                  const struct rpcnet_choice *choice,
                                                  const char *method, const void *params, size_t len,
                                                  uint32_t timeout_ms) {
-  const struct rn_request r = { RN_TO_ONE, choice, method, params, len, timeout_ms };
+  const struct rn_request r = { RN_TO_ONE, choice, method, params, len, timeout_ms, NULL };
   return rn_calls_await(cl, &r);
 }
 
 uint64_t rpcnet_cluster_start_worker(struct rpcnet_client *cl, const struct rpcnet_choice *choice,
                                      const char *method, const void *params, size_t len,
                                      uint32_t timeout_ms, rpcnet_done *done, void *user) {
-  const struct rn_request r = { RN_TO_ONE, choice, method, params, len, timeout_ms };
+  const struct rn_request r = { RN_TO_ONE, choice, method, params, len, timeout_ms, NULL };
   return rn_calls_start(cl, &r, done, user);
 }
 
@@ -90,7 +94,7 @@ struct rpcnet_answer *rpcnet_cluster_call_all_workers(struct rpcnet_client *cl,
                                                       const struct rpcnet_choice *choice,
                                                       const char *method, const void *params,
                                                       size_t len, uint32_t timeout_ms) {
-  const struct rn_request r = { RN_TO_ALL, choice, method, params, len, timeout_ms };
+  const struct rn_request r = { RN_TO_ALL, choice, method, params, len, timeout_ms, NULL };
   return rn_calls_await(cl, &r);
 }
 
@@ -98,13 +102,33 @@ uint64_t rpcnet_cluster_start_all_workers(struct rpcnet_client *cl,
                                           const struct rpcnet_choice *choice, const char *method,
                                           const void *params, size_t len, uint32_t timeout_ms,
                                           rpcnet_done *done, void *user) {
-  const struct rn_request r = { RN_TO_ALL, choice, method, params, len, timeout_ms };
+  const struct rn_request r = { RN_TO_ALL, choice, method, params, len, timeout_ms, NULL };
+  return rn_calls_start(cl, &r, done, user);
+}
+
+struct rpcnet_answer *
+rpcnet_cluster_call_all_workers_with(struct rpcnet_client *cl, const char *method,
+                                     const void *params, size_t len,
+                                     const struct rpcnet_call_options *options) {
+  struct rn_options o;
+  const struct rn_request r = rn_request_with(RN_TO_ALL, method, params, len, options, &o);
+  return rn_calls_await(cl, &r);
+}
+
+uint64_t rpcnet_cluster_start_all_workers_with(struct rpcnet_client *cl, const char *method,
+                                               const void *params, size_t len,
+                                               const struct rpcnet_call_options *options,
+                                               rpcnet_done *done, void *user) {
+  struct rn_options o;
+  const struct rn_request r = rn_request_with(RN_TO_ALL, method, params, len, options, &o);
   return rn_calls_start(cl, &r, done, user);
 }
 
 struct rpcnet_answer *rpcnet_cluster_workers(struct rpcnet_client *cl,
                                              const struct rpcnet_choice *choice,
                                              uint32_t timeout_ms) {
-  const struct rn_request r = { RN_TO_NONE, choice, RN_ROUTE_WORKER_LIST, NULL, 0, timeout_ms };
+  const struct rn_request r = {
+    RN_TO_NONE, choice, RN_ROUTE_WORKER_LIST, NULL, 0, timeout_ms, NULL
+  };
   return rn_calls_await(cl, &r);
 }

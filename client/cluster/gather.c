@@ -36,6 +36,7 @@ static void finish(struct rn_gather *g) {
   for (size_t i = 0; i < g->count; i++) {
     g->each[i] = g->parts[i].answer;
     good += g->each[i]->status == RPCNET_ANSWER_OK;
+    all.code = all.code != RPCNET_CODE_OK ? all.code : g->each[i]->code;
     all.may_have_run |= g->each[i]->may_have_run;
   }
   all.status = good == g->count ? RPCNET_ANSWER_OK : RPCNET_ANSWER_ERROR;
@@ -65,13 +66,16 @@ static void start_part(struct part *p, const struct rn_worker *w) {
   const struct rpcnet_choice choice = { RPCNET_SIZE(choice), .worker = w->is.id };
   const struct rn_request r = { .to = RN_TO_ONE, .choice = &choice, .method = whole->method };
   struct rn_client_call *call =
-      rn_calls_new(whole->cl, whole->method, whole->params, whole->len, whole->timeout_ms);
+      rn_calls_new(whole->cl, whole->method, whole->params, whole->len, whole->span_ns);
   p->gather->open++;
-  if (call == NULL || !rn_choice_new(whole->cl, &r, &call->job.choice)) {
-    free(call);
+  if (call == NULL || !rn_choice_new(whole->cl, &r, &call->job.choice) ||
+      !rn_terms_copy(whole->job.terms, &call->job.terms)) {
+    if (call != NULL)
+      rn_calls_free(call);
     on_part(p, &(struct rpcnet_answer){ .data = no_memory,
                                         .len = sizeof(no_memory) - 1,
-                                        .status = RPCNET_ANSWER_LIMIT });
+                                        .status = RPCNET_ANSWER_LIMIT,
+                                        .code = RPCNET_CODE_RESOURCE_EXHAUSTED });
     return;
   }
   call->until_ns = whole->until_ns;

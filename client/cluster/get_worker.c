@@ -36,8 +36,8 @@ static struct rpcnet_answer *worker_in(const struct rpcnet_answer *result) {
 
 struct rpcnet_answer *rpcnet_cluster_get_worker(struct rpcnet_client *cl, uint32_t timeout_ms) {
   static const uint8_t question[9]; /* { connection_id: None, prompt: "" } */
-  const struct rn_request r = { RN_TO_SERVER,     NULL,      RN_ROUTE_GET_WORKER, question,
-                                sizeof(question), timeout_ms };
+  const struct rn_request r = { RN_TO_SERVER, NULL, RN_ROUTE_GET_WORKER, question, sizeof(question),
+                                timeout_ms,   NULL };
   struct rpcnet_answer *result = rn_calls_await(cl, &r);
   if (result->status != RPCNET_ANSWER_OK)
     return result;

@@ -45,6 +45,7 @@ struct rn_client {
   uint64_t busy_at_ns; /* the last time when there was something to do */
   bool behind;         /* the last step left datagrams unread */
   bool stepping;
+  bool offer_blocks;
 };
 
 uint64_t rn_client_now(void) {
@@ -244,6 +245,7 @@ int rn_client_new(const struct rn_client_config *cfg, const struct rn_client_eve
     snprintf(err_text, err_text_bytes, "endpoint: %s", rn_err_text(err));
     goto fail;
   }
+  c->offer_blocks = cfg->offer_blocks;
   if (c->io == &rn_client_io_udp)
     rn_udp_tell_mtu(c->io_ctx, c->quic);
   *out = c;
@@ -286,7 +288,10 @@ int rn_client_connect_from(struct rn_client *c, const struct rn_addr *local,
     path.local.family = to->family;
   /* Within a step (from a timer), use the step's time: ngtcp2 does not allow time to go back. */
   const uint64_t now_ns = c->stepping ? rn_quic_now(c->quic) : rn_client_now();
-  return rn_quic_connect(c->quic, now_ns, &path, server_name, out);
+  const struct rn_quic_dial dial = { .path = &path,
+                                     .server_name = server_name,
+                                     .offer_blocks = c->offer_blocks };
+  return rn_quic_connect_with(c->quic, now_ns, &dial, out);
 }
 
 int rn_client_rebind(struct rn_client *c) {

@@ -33,6 +33,7 @@ struct rn_client_config {
   const char *cert_name, *key_name;
   const char *cipher_suites, *groups; /* quic/tls/tls.h; NULL: its default */
   bool resume;                        /* keep session tickets, and offer them */
+  bool offer_blocks;                  /* offer the ALPN name rpcnet/1, for contexts and codes */
   uint32_t conns;                     /* 1..65,536 */
   uint32_t calls;                     /* outstanding, over all connections */
   uint64_t keep_alive_ns, idle_timeout_ns;

@@ -49,6 +49,16 @@
  * old connection. A call that crosses the node's close is made again too. A stream that is refused
  * is not opened again.
  *
+ * Context: each call tells the server how much time it has left. The functions that end in _with
+ * take options for one call: metadata, a hash key, a trace, and a parent. A handler passes on the
+ * deadline, the trace and the cancellation of the call that it serves like this:
+ *
+ *   struct rpcnet_call_options o = { RPCNET_SIZE(o), .parent = rpcnet_call_parent(c) };
+ *   struct rpcnet_answer *a = rpcnet_client_call_with(cl, "stock", params, len, &o);
+ *
+ * A server of the Rust crate, or a node without the protocol rpcnet/1, gets the call without its
+ * context. Its answers have no metadata, and their codes follow from their texts.
+ *
  * Three ways to use a client:
  *   blocking       rpcnet_client_call, from any number of threads. Nothing else is needed.
  *   event loop     rpcnet_client_start, rpcnet_client_fd and rpcnet_client_process.
@@ -77,6 +87,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <rpcnet/context.h>
 #include <rpcnet/status.h>
 
 #ifdef __cplusplus
@@ -125,7 +136,32 @@ struct rpcnet_answer {
 
   /* Streams: 1 if the answer stands for an item that failed. See rpcnet_stream_next. */
   uint32_t failed_item;
+
+  /* enum rpcnet_code. With RPCNET_ANSWER_ERROR it is the server's. Else it follows from status:
+   *   OK, END                      RPCNET_CODE_OK; for an item that failed, RPCNET_CODE_UNKNOWN
+   *   UNREACHED, LOST, NO_WORKER   RPCNET_CODE_UNAVAILABLE
+   *   TIMEOUT                      RPCNET_CODE_DEADLINE_EXCEEDED
+   *   CANCELLED                    RPCNET_CODE_CANCELLED
+   *   TOOBIG, LIMIT                RPCNET_CODE_RESOURCE_EXHAUSTED
+   *   MISUSE                       RPCNET_CODE_INVALID_ARGUMENT
+   *   MALFORMED                    RPCNET_CODE_INTERNAL */
+  int32_t code;
+
+  /* The server's entries, in their order. The first item of a stream has those that came with it,
+   * and the stream's end has all. */
+  const struct rpcnet_metadata *metadata;
+  size_t metadata_count;
+
+  /* What the server gave to rpcnet_call_fail_with; NULL: nothing. A typed service puts its error
+   * here, in the codec of the method. */
+  const void *details;
+  size_t details_len;
 };
+
+/* Returns the value of the answer's first entry with this key, with a NUL behind it; NULL: there is
+ * none. Sets *len, unless len is NULL. The value is valid as long as the answer. */
+const char *rpcnet_answer_metadata(const struct rpcnet_answer *answer, const char *key,
+                                   size_t *len);
 
 /* Frees an answer that a function returned. NULL is fine. */
 void rpcnet_answer_free(struct rpcnet_answer *answer);
@@ -203,6 +239,46 @@ void rpcnet_client_close(struct rpcnet_client *cl);
 struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *method,
                                          const void *params, size_t len, uint32_t timeout_ms);
 
+struct rpcnet_choice; /* rpcnet/cluster.h */
+
+/* Options for one call or stream. A field that is 0 or NULL has its default. All of it is copied. If
+ * an option is wrong, the answer is RPCNET_ANSWER_MISUSE, and its text names the option. */
+struct rpcnet_call_options {
+  uint32_t size; /* write RPCNET_SIZE(object) as the first initialiser */
+
+  /* The time for the call, or for the whole stream; 24 hours at most. A parent with less time left
+   * shortens it. Default: the parent's time; else 30,000 for a call, and no limit for a stream */
+  uint32_t timeout_ms;
+
+  /* Entries for the handler. They may take RPCNET_METADATA_BYTES; with more, the answer is
+   * RPCNET_ANSWER_TOOBIG. */
+  const struct rpcnet_metadata *metadata;
+  size_t metadata_count;
+
+  /* 1 to 1,024 bytes. With consistent_hash, a director or a client of a cluster sends calls with the
+   * same key to the same worker. Default: the method and the first bytes of the parameters */
+  const void *hash_key;
+  size_t hash_key_len;
+
+  /* The span that makes this call, and its `tracestate`: up to 512 printable ASCII characters. A
+   * trace that is not valid counts as none. Default: those of the parent */
+  const struct rpcnet_trace *trace;
+  const char *trace_state;
+
+  /* The call that is being served, from rpcnet_call_parent. This call gets its deadline and its
+   * trace, but not its metadata. If the parent is cancelled or finished, this call ends with
+   * RPCNET_ANSWER_CANCELLED. The client notices that within 5 ms, if a thread drives it. */
+  const struct rpcnet_parent *parent;
+
+  /* For a client of a cluster: where the call may go. Default: to any worker */
+  const struct rpcnet_choice *choice;
+};
+
+/* rpcnet_client_call with options, which may be NULL. */
+struct rpcnet_answer *rpcnet_client_call_with(struct rpcnet_client *cl, const char *method,
+                                              const void *params, size_t len,
+                                              const struct rpcnet_call_options *options);
+
 /* Says that the server may run calls of this method more than once. The client then makes such a
  * call again when its connection is lost: at most three times. In any 10 seconds, it repeats at
  * most 100 calls plus a fifth of all such calls. Calls of other methods are never run twice.
@@ -234,6 +310,18 @@ typedef void rpcnet_done(void *user, const struct rpcnet_answer *answer);
 uint64_t rpcnet_client_start(struct rpcnet_client *cl, const char *method, const void *params,
                              size_t len, uint32_t timeout_ms, rpcnet_done *done, void *user);
 
+/* rpcnet_client_start with options, which may be NULL. */
+uint64_t rpcnet_client_start_with(struct rpcnet_client *cl, const char *method, const void *params,
+                                  size_t len, const struct rpcnet_call_options *options,
+                                  rpcnet_done *done, void *user);
+
+/* Waits until `done` of a started call has returned, wait_ms at most. It drives the client as
+ * rpcnet_client_call does, and does not wait within functions that the client calls.
+ *   RPCNET_OK     the call is over
+ *   RPCNET_AGAIN  it goes on
+ *   RPCNET_ERROR  the client is NULL, or belongs to the parent of this process */
+int rpcnet_client_wait(struct rpcnet_client *cl, uint64_t call, uint32_t wait_ms);
+
 /* Ends a call that was started. Its answer is RPCNET_ANSWER_CANCELLED, unless it has one
  * already. A blocking client calls `done` within this function. Returns RPCNET_OK, or RPCNET_CLOSED
  * if the call is over already. */
@@ -253,6 +341,12 @@ typedef void rpcnet_ready(void *user, struct rpcnet_stream *s);
  * accept a NULL stream. */
 struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *method,
                                          rpcnet_ready *ready, void *user);
+
+/* rpcnet_stream_open with options, which may be NULL. If such a stream fails, its end has the
+ * server's own text. */
+struct rpcnet_stream *rpcnet_stream_open_with(struct rpcnet_client *cl, const char *method,
+                                              const struct rpcnet_call_options *options,
+                                              rpcnet_ready *ready, void *user);
 
 /* Sends one item of len bytes, 1 or more. Data is copied. If the server reads too slowly, waits for
  * room, wait_ms at most; not at all within functions that the client calls. A blocking client also
@@ -275,10 +369,11 @@ int rpcnet_stream_end(struct rpcnet_stream *s);
  * not take items, the server has to stop sending. Items that have arrived are returned
  * whatever happens to the connection afterwards.
  *
- * An item that failed has the text "Error processing request", and the server says no more. If it
- * is the last item, the stream ends with RPCNET_ANSWER_ERROR and that text. An unknown method ends
- * that way, and so does a director without workers. If the stream goes on, the item comes with
- * RPCNET_ANSWER_OK and failed_item 1. */
+ * An item that failed has the text "Error processing request". If the stream goes on, the item
+ * comes with RPCNET_ANSWER_OK and failed_item 1. If it is the last item, the stream ends with
+ * RPCNET_ANSWER_ERROR and the server's code. An unknown method ends that way, and so does a director
+ * without workers. The end has the item's text too, unless the stream is from
+ * rpcnet_stream_open_with and the server has sent a better one. */
 struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_ms);
 
 /* Frees the stream, and gives up the call if it is not over. `ready` is not called after this has

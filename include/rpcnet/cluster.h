@@ -19,7 +19,8 @@
  *
  * It is a client as in rpcnet/client.h, and all that is said there holds: blocking calls, event
  * loops, a thread, streams, fork. Calls and streams of that header go to a worker that the strategy
- * chooses. The functions here say more exactly where a call goes.
+ * chooses. The functions here, and `choice` in the options of a call, say more exactly where it
+ * goes.
  *
  * When a worker fails: a call that was not sent yet goes to another worker, after 500 ms at most.
  * A call that was sent ends as RPCNET_ANSWER_LOST after some 3 s, or after 30 s at most if no
@@ -109,8 +110,8 @@ struct rpcnet_choice {
   uint32_t size;      /* write RPCNET_SIZE(object) as the first initialiser */
   const char *tags;   /* only workers with all of these: "KEY=VALUE,KEY=VALUE" */
   const char *worker; /* only the worker with this id */
-  /* With consistent_hash: calls with the same key go to the same worker. Default: the method and
-   * the parameters */
+  /* With consistent_hash: calls with the same key go to the same worker. Default: hash_key in the
+   * options of the call; else the method and the parameters */
   const char *key;
 };
 
@@ -130,7 +131,7 @@ struct rpcnet_stream *rpcnet_cluster_stream(struct rpcnet_client *cl,
 /* Calls every worker of the choice, all at the same time. The answer has that of each worker in
  * `each`, sorted by id; rpcnet_answer_free frees them with it. Its own status is RPCNET_ANSWER_OK
  * if all of them are, else RPCNET_ANSWER_ERROR, and its text counts them. With any other status,
- * `each` is empty. */
+ * `each` is empty. Its code is that of the first answer that failed. */
 struct rpcnet_answer *rpcnet_cluster_call_all_workers(struct rpcnet_client *cl,
                                                       const struct rpcnet_choice *choice,
                                                       const char *method, const void *params,
@@ -139,6 +140,16 @@ uint64_t rpcnet_cluster_start_all_workers(struct rpcnet_client *cl,
                                           const struct rpcnet_choice *choice, const char *method,
                                           const void *params, size_t len, uint32_t timeout_ms,
                                           rpcnet_done *done, void *user);
+
+/* The same with options, which may be NULL. They have the choice, and apply to each call. */
+struct rpcnet_answer *
+rpcnet_cluster_call_all_workers_with(struct rpcnet_client *cl, const char *method,
+                                     const void *params, size_t len,
+                                     const struct rpcnet_call_options *options);
+uint64_t rpcnet_cluster_start_all_workers_with(struct rpcnet_client *cl, const char *method,
+                                               const void *params, size_t len,
+                                               const struct rpcnet_call_options *options,
+                                               rpcnet_done *done, void *user);
 
 /* Lists the workers of the choice without calling them: each[i]->worker, sorted by id. The list may
  * be empty. Waits only for the first list of a director. Never returns NULL. */

@@ -2,13 +2,17 @@
  * each client.
  *
  * The owner of the endpoint passes stream events of client-role connections on to the functions
- * below. */
+ * below.
+ *
+ * On a connection with the ALPN name rpcnet/1, each call begins with a context, and each answer with
+ * a status (wire/context.h). On other connections, a call goes without its context. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "quic/quic.h"
+#include "wire/context.h"
 
 struct rn_rpc_client;
 struct rn_rpc_client_call; /* one call; valid until its done callback returns */
@@ -35,6 +39,9 @@ struct rn_rpc_result {
   const char *error;
   size_t error_bytes;
   uint64_t id;
+  /* RN_OK and RN_ERR_REFUSED: the block of a unary answer, or a stream's trailer. NULL: it is empty,
+   * or there is none. A stream that has failed ends with RN_OK, and has its code here. */
+  const struct rn_status *status;
 };
 
 typedef void (*rn_rpc_done)(void *user, struct rn_rpc_client_call *call,
@@ -47,6 +54,8 @@ struct rn_rpc_stream_events {
   /* The peer's end marker (err RN_OK), or what went wrong. Last event: every item that has arrived
    * whole comes before it. */
   rn_rpc_done done;
+  /* The answer's first block, unless that is empty. It comes before all items. May be NULL. */
+  void (*head)(void *user, const struct rn_status *status);
 };
 
 /* Bytes needed, 64-byte aligned; 0 if a limit is out of range. */
@@ -71,11 +80,23 @@ int rn_rpc_client_call_lent(struct rn_rpc_client *v, struct rn_quic_conn *conn, 
                             const struct rn_quic_loan *params, uint64_t timeout_ns,
                             rn_rpc_done done, void *user, struct rn_rpc_client_call **out);
 
+/* The same with a context, which is copied; NULL: an empty one. Also RN_ERR_INVAL if the context is
+ * too long for a block. */
+int rn_rpc_client_call_with(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,
+                            const struct rn_context *context, const struct rn_quic_loan *params,
+                            uint64_t timeout_ns, rn_rpc_done done, void *user,
+                            struct rn_rpc_client_call **out);
+
 /* Starts a streaming call. idle_timeout_ns: longest time between two items; 0: no limit. Errors as
  * above. */
 int rn_rpc_client_stream(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,
                          uint64_t idle_timeout_ns, const struct rn_rpc_stream_events *ev,
                          void *user, struct rn_rpc_client_call **out);
+/* The same with a context, as rn_rpc_client_call_with. */
+int rn_rpc_client_stream_with(struct rn_rpc_client *v, struct rn_quic_conn *conn,
+                              const char *method, const struct rn_context *context,
+                              uint64_t idle_timeout_ns, const struct rn_rpc_stream_events *ev,
+                              void *user, struct rn_rpc_client_call **out);
 /* Sends one item, len > 0. RN_OK, RN_ERR_AGAIN (writable follows), RN_ERR_INVAL or
  * RN_ERR_CLOSED. */
 int rn_rpc_client_send(struct rn_rpc_client_call *call, const void *data, size_t len);

@@ -1,0 +1,323 @@
+/* lib/rpc/client_answer.c: reads the answers to the calls of lib/rpc/client.h.
+ *
+ * An answer that comes in one piece is parsed in place; otherwise its pieces are gathered in a
+ * buffer. */
+#include "rpc/client_priv.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "rpc/growth.h"
+#include "util/err.h"
+#include "wire/rpc.h"
+
+static const struct rn_rpc_result stream_ended = { .err = RN_OK, .text = "" };
+static const struct rn_rpc_result cut_short = {
+  .err = RN_ERR_CLOSED, .text = "Connection error: Stream closed unexpectedly"
+};
+static const struct rn_rpc_result was_reset = {
+  .err = RN_ERR_CLOSED, .text = "Connection error: The stream was reset by the peer"
+};
+static const struct rn_rpc_result was_closed = {
+  .err = RN_ERR_CLOSED, .text = "Connection error: The connection was closed"
+};
+static const struct rn_rpc_result was_refused = { .err = RN_ERR_AGAIN,
+                                                  .text =
+                                                      "Connection error: Early data was refused" };
+
+/* The peer has refused the call's context, and has said so by a reset. */
+#define CONTEXT_REFUSED(the_code, why)                                                             \
+  {                                                                                                \
+    .err = RN_ERR_REFUSED, .text = "Stream error: " why, .error = (why),                           \
+    .error_bytes = sizeof(why) - 1, .status = &(const struct rn_status) {                          \
+      .has = RN_HAS(CODE) | RN_HAS(NOT_RUN), .code = (the_code)                                    \
+    }                                                                                              \
+  }
+static const struct rn_rpc_result context_too_large =
+    CONTEXT_REFUSED(RN_RESET_BLOCK_TOO_LARGE, "The context of the call is too large");
+static const struct rn_rpc_result context_malformed =
+    CONTEXT_REFUSED(RN_RESET_BLOCK_MALFORMED, "The context of the call is malformed");
+
+/* Has the rest of the answer or item decrypted to its place. */
+static void expect_rest(struct rn_rpc_client_call *c) {
+  const size_t end = c->need < c->body_cap ? c->need : c->body_cap;
+  if (c->body_len >= RN_QUIC_BORROWED_BYTES && c->body_len < end)
+    rn_quic_stream_expect(c->s, c->body + c->body_len, end - c->body_len);
+}
+
+static int gather(struct rn_rpc_client_call *c, const uint8_t *data, size_t len) {
+  size_t total = c->body_len + len;
+  if (total > c->body_cap) {
+    size_t want = rn_growth_next(total, c->need, rn_buddy_in_use(c->v->bodies), c->v->body_bytes);
+    uint8_t *bigger = rn_buddy_alloc(c->v->bodies, want, &want);
+    if (bigger == NULL)
+      return RN_ERR_LIMIT;
+    if (c->body_len > 0)
+      memcpy(bigger, c->body, c->body_len);
+    rn_buddy_free(c->v->bodies, c->body);
+    c->body = bigger;
+    c->body_cap = want;
+  }
+  if (data != c->body + c->body_len)
+    memcpy(c->body + c->body_len, data, len);
+  c->body_len = total;
+  return RN_OK;
+}
+
+static void finish_response(struct rn_rpc_client_call *c, const struct rn_wire_response *w,
+                            const struct rn_status *status) {
+  struct rn_rpc_result r = { .text = "", .id = c->id, .status = status };
+  if (w->id != c->id) {
+    rn_rpc_client_fail(c, RN_ERR_PROTO, "Connection error: Stream closed unexpectedly");
+  } else if (w->result != NULL && w->error == NULL) {
+    r.data = w->result;
+    r.len = w->result_bytes;
+    rn_rpc_client_finish(c, &r);
+  } else if (w->error != NULL && w->result == NULL) {
+    char text[RN_RPC_TEXT_BYTES];
+    r.err = RN_ERR_REFUSED;
+    r.text = text;
+    r.error = w->error;
+    r.error_bytes = w->error_bytes;
+    snprintf(text, sizeof(text), "Stream error: %.*s",
+             (int)(w->error_bytes < 230 ? w->error_bytes : 230), w->error);
+    rn_rpc_client_finish(c, &r);
+  } else {
+    rn_rpc_client_fail(c, RN_ERR_PROTO, "Stream error: Invalid response");
+  }
+}
+
+/* Reads a block, and returns its length. 0: it is not complete, or the call has failed. */
+static size_t read_block(struct rn_rpc_client_call *c, const uint8_t *buf, size_t len,
+                         struct rn_status *out) {
+  size_t bytes = 0;
+  const int err = rn_status_get(buf, len, out, &bytes);
+  c->need = err == RN_ERR_SHORT ? bytes : 0;
+  if (err != RN_OK && err != RN_ERR_SHORT) {
+    rn_rpc_client_drop_stream(c);
+    rn_rpc_client_fail(c, RN_ERR_PROTO, "Stream error: Invalid status");
+  }
+  return err == RN_OK ? bytes : 0;
+}
+
+/* len > 0. */
+static void read_response(struct rn_rpc_client_call *c, const uint8_t *buf, size_t len) {
+  struct rn_wire_response w;
+  struct rn_status status;
+  const bool has_status = c->blocks && buf[0] != RN_BLOCK_EMPTY;
+  const size_t at = has_status ? read_block(c, buf, len, &status) : c->blocks;
+  if (has_status && at == 0)
+    return;
+  size_t used;
+  int err = rn_wire_response_get(buf + at, len - at, c->v->max_response_bytes, &w, &used, &c->need);
+  c->need += at;
+  if (err == RN_OK) {
+    finish_response(c, &w, has_status ? &status : NULL);
+  } else if (err != RN_ERR_SHORT) {
+    rn_rpc_client_drop_stream(c);
+    rn_rpc_client_fail(c, err == RN_ERR_TOOBIG ? RN_ERR_TOOBIG : RN_ERR_PROTO,
+                       err == RN_ERR_TOOBIG ? "Stream error: Response too large"
+                                            : "Stream error: Invalid response");
+  }
+}
+
+/* Reads a stream's first block, or its trailer. Returns as read_block. */
+static size_t read_status(struct rn_rpc_client_call *c, const uint8_t *buf, size_t len) {
+  struct rn_status status;
+  const size_t bytes = read_block(c, buf, len, &status);
+  if (bytes == 0)
+    return 0;
+  if (c->part == PART_TRAILER) {
+    rn_rpc_client_finish(
+        c, &(struct rn_rpc_result){ .text = "", .status = status.has != 0 ? &status : NULL });
+    return bytes;
+  }
+  c->part = PART_ITEMS;
+  if (status.has != 0 && c->head != NULL)
+    c->head(c->user, &status);
+  return bytes;
+}
+
+/* Returns the bytes used up. */
+static size_t read_items(struct rn_rpc_client_call *c, const uint8_t *buf, size_t len) {
+  size_t at = 0;
+  while (!c->over && !c->paused) {
+    if (c->part != PART_ITEMS) {
+      const size_t bytes = read_status(c, buf + at, len - at);
+      if (bytes == 0)
+        break;
+      at += bytes;
+      continue;
+    }
+    const uint8_t *item;
+    size_t item_bytes, used;
+    int err = rn_wire_frame_get(buf + at, len - at, c->v->max_response_bytes, &item, &item_bytes,
+                                &used, &c->need);
+    if (err == RN_ERR_SHORT)
+      break;
+    if (err != RN_OK) {
+      rn_rpc_client_drop_stream(c);
+      rn_rpc_client_fail(c, RN_ERR_TOOBIG, "Stream error: Item too large");
+      break;
+    }
+    at += used;
+    if (item_bytes > 0) {
+      c->item(c->user, c, item, item_bytes);
+      continue;
+    }
+    send_fin(c);
+    if (c->blocks)
+      c->part = PART_TRAILER;
+    else
+      rn_rpc_client_finish(c, &stream_ended);
+  }
+  return at;
+}
+
+static void client_feed(struct rn_rpc_client_call *c, const uint8_t *data, size_t len) {
+  const uint8_t *buf = data;
+  size_t n = len, used = 0;
+  bool kept = c->body_len > 0;
+  if (kept) {
+    if (gather(c, data, len) != RN_OK) {
+      rn_rpc_client_drop_stream(c);
+      rn_rpc_client_fail(c, RN_ERR_LIMIT, "Stream error: Out of memory for the response");
+      return;
+    }
+    buf = c->body;
+    n = c->body_len;
+  }
+  /* Parse again only when all the bytes that the parser asked for are there. */
+  if (c->paused)
+    used = 0;
+  else if (n >= c->need && c->streaming)
+    used = read_items(c, buf, n);
+  else if (n >= c->need)
+    read_response(c, buf, n);
+  if (c->over)
+    return;
+  if (kept) {
+    if (used > 0)
+      memmove(c->body, c->body + used, n - used);
+    c->body_len = n - used;
+  } else if (n > used && gather(c, buf + used, n - used) != RN_OK) {
+    rn_rpc_client_drop_stream(c);
+    rn_rpc_client_fail(c, RN_ERR_LIMIT, "Stream error: Out of memory for the response");
+  }
+}
+
+/* Ends the call if all its bytes were read, and no more can come. Every server ends a good answer
+ * with a whole response or an end marker. FIN alone comes from a handler that has panicked. A
+ * trailer may be missing, but not cut short. */
+static void read_last(struct rn_rpc_client_call *c) {
+  if (c->last == NULL || c->over || c->paused)
+    return;
+  send_fin(c);
+  if (c->part == PART_TRAILER && c->body_len == 0)
+    rn_rpc_client_finish(c, &stream_ended);
+  else if (c->last->err == RN_ERR_REFUSED)
+    rn_rpc_client_finish(c, c->last);
+  else
+    rn_rpc_client_fail(c, c->last->err, c->last->text);
+}
+
+/* No more bytes will come. The first reason counts. */
+static void no_more(struct rn_rpc_client_call *c, const struct rn_rpc_result *why) {
+  if (c->last == NULL)
+    c->last = why;
+  read_last(c);
+}
+
+void rn_rpc_client_nudge(struct rn_rpc_client_call *call) {
+  if (call->s != NULL)
+    rn_quic_stream_nudge(call->s);
+}
+
+void rn_rpc_client_pause(struct rn_rpc_client_call *call) {
+  call->paused = true;
+  rn_wheel_cancel(call->v->wheel, &call->timer);
+}
+
+void rn_rpc_client_resume(struct rn_rpc_client_call *call) {
+  struct rn_rpc_client_call *c = call;
+  c->paused = false;
+  restart_timer(c);
+  c->busy = true;
+  const size_t used = read_items(c, c->body, c->body_len);
+  if (!c->over && used > 0) {
+    memmove(c->body, c->body + used, c->body_len - used);
+    c->body_len -= used;
+  }
+  if (!c->over && c->s != NULL) {
+    /* Bytes that are still kept get no credit, unless they are the start of one incomplete item. */
+    const size_t kept = !c->paused ? 0 : c->body_len < c->owed ? c->body_len : c->owed;
+    rn_quic_stream_consume_own(c->s, c->owed - kept);
+    c->owed = kept;
+  }
+  read_last(c);
+  c->busy = false;
+  if (c->over)
+    rn_rpc_client_call_free(c);
+}
+
+void rn_rpc_client_stream_data(void *owner, struct rn_quic_stream *s, const uint8_t *data,
+                               size_t len, bool fin) {
+  (void)owner;
+  struct rn_rpc_client_call *c = rn_quic_stream_user(s);
+  if (c == (void *)&rn_rpc_client_answered || c == NULL) {
+    rn_quic_stream_consume(s, len);
+    return;
+  }
+  rn_quic_stream_consume_conn(s, len); /* other calls do not have to wait for this one */
+  if (c->paused)
+    c->owed += len;
+  else
+    rn_quic_stream_consume_own(s, len);
+  c->busy = true;
+  if (len > 0) {
+    if (c->streaming)
+      restart_timer(c);
+    client_feed(c, data, len);
+  }
+  if (fin && !c->over)
+    no_more(c, &cut_short);
+  c->busy = false;
+  if (c->over)
+    rn_rpc_client_call_free(c);
+  else
+    expect_rest(c);
+}
+
+static struct rn_rpc_client_call *call_of(const struct rn_quic_stream *s) {
+  struct rn_rpc_client_call *c = rn_quic_stream_user(s);
+  return c == (void *)&rn_rpc_client_answered ? NULL : c;
+}
+
+void rn_rpc_client_stream_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
+  (void)owner;
+  struct rn_rpc_client_call *c = call_of(s);
+  if (c == NULL)
+    return;
+  if (c->blocks && code == RN_RESET_BLOCK_TOO_LARGE)
+    no_more(c, &context_too_large);
+  else if (c->blocks && code == RN_RESET_BLOCK_MALFORMED)
+    no_more(c, &context_malformed);
+  else
+    no_more(c, &was_reset);
+}
+
+void rn_rpc_client_stream_writable(void *owner, struct rn_quic_stream *s) {
+  (void)owner;
+  struct rn_rpc_client_call *c = call_of(s);
+  if (c != NULL && c->writable != NULL)
+    c->writable(c->user, c);
+}
+
+void rn_rpc_client_stream_closed(void *owner, struct rn_quic_stream *s) {
+  (void)owner;
+  struct rn_rpc_client_call *c = call_of(s);
+  if (c == NULL)
+    return;
+  c->s = NULL;
+  no_more(c, rn_quic_stream_was_refused(s) ? &was_refused : &was_closed);
+}

@@ -1,0 +1,68 @@
+/* lib/rpc/client_priv.h: what client.c and client_answer.c share. Only they include it. */
+#pragma once
+#include "rpc/client.h"
+#include "util/buddy.h"
+#include "util/slab.h"
+#include "util/wheel.h"
+
+/* What comes next in the answer of a streaming call. Without blocks there are only items. */
+enum answer_part { PART_ITEMS, PART_HEAD, PART_TRAILER };
+
+struct rn_rpc_client_call {
+  /* Zero at first, up to v. */
+  uint8_t *body;
+  size_t body_len, body_cap, need;
+  size_t owed; /* bytes that came during a pause: the stream has no credit for them yet */
+  /* streaming: the events of struct rn_rpc_stream_events */
+  void (*item)(void *user, struct rn_rpc_client_call *call, const uint8_t *data, size_t len);
+  void (*writable)(void *user, struct rn_rpc_client_call *call);
+  void (*head)(void *user, const struct rn_status *status);
+  /* No more bytes will come: how the call ends if those that are kept do not end it. NULL: more
+   * may come. */
+  const struct rn_rpc_result *last;
+  bool streaming : 1;
+  bool ended : 1; /* our end marker is queued */
+  bool paused : 1;
+  bool busy : 1;    /* stream_data is working on it, and frees it */
+  bool over : 1;    /* done was called */
+  bool is_paid : 1; /* rn_rpc_client_paid_by */
+  bool blocks : 1;  /* the connection has the ALPN name rpcnet/1 */
+  uint8_t part;     /* streaming: enum answer_part */
+
+  struct rn_rpc_client *v;
+  struct rn_quic_stream *s; /* NULL: it was closed during a pause */
+  uint64_t id;
+  rn_rpc_done done;
+  void *user;
+  uint64_t timeout_ns;
+  struct rn_timer timer;
+};
+
+struct rn_rpc_client {
+  struct rn_slab *calls;
+  struct rn_buddy *bodies;
+  struct rn_wheel *wheel;
+  size_t max_response_bytes, body_bytes;
+  uint64_t next_id;
+  const struct rn_quic_conn *payer; /* NULL: none */
+};
+
+/* User pointer of streams whose call is over. */
+extern char rn_rpc_client_answered;
+
+/* Ends the call: detaches it from its stream, calls done, and frees it unless it is busy. */
+void rn_rpc_client_finish(struct rn_rpc_client_call *c, const struct rn_rpc_result *r);
+void rn_rpc_client_fail(struct rn_rpc_client_call *c, int err, const char *text);
+/* Tells the peer that the call is given up. */
+void rn_rpc_client_drop_stream(struct rn_rpc_client_call *c);
+void rn_rpc_client_call_free(struct rn_rpc_client_call *c);
+
+static inline void send_fin(struct rn_rpc_client_call *c) {
+  if (c->s != NULL)
+    rn_quic_stream_write(c->s, NULL, 0, true);
+}
+
+static inline void restart_timer(struct rn_rpc_client_call *c) {
+  if (c->timeout_ns != 0 && !c->paused)
+    rn_wheel_set(c->v->wheel, &c->timer, rn_wheel_now(c->v->wheel) + c->timeout_ns);
+}
