@@ -41,10 +41,18 @@ enum bench_library {
 };
 extern const char *const bench_library_names[BENCH_LIBRARY_COUNT];
 
+/* --context: what a call carries. */
+enum bench_context {
+  BENCH_NO_CONTEXT, /* the ALPN name h3 */
+  BENCH_EMPTY_CONTEXT,
+  BENCH_FULL_CONTEXT /* deadline, trace and metadata */
+};
+
 struct bench_options {
   enum bench_mode mode;
   enum bench_library library;
   bool library_given;
+  enum bench_context context;
   bool cluster;                /* target_text names directors; calls go to their workers */
   const char *strategy, *tags; /* of the cluster; NULL: the library's defaults */
   struct rn_addr target;       /* not with the library, which looks up names itself */
@@ -125,6 +133,12 @@ extern const struct bench_load bench_handshakes;    /* calls and latency count h
 
 /* User and system time of this thread. */
 double bench_cpu_seconds(void);
+
+/* What a full context has besides its deadline. */
+extern const struct rpcnet_trace bench_trace;
+extern const struct rpcnet_metadata bench_metadata;
+/* The context of each call of the bench's own client; NULL: an empty one, or none. */
+const struct rn_context *bench_context_of(const struct bench_options *o);
 
 /* The params of each call, also of --beside, for free(). NULL if there is no memory. */
 uint8_t *bench_payload_new(const struct bench_options *o);

@@ -44,6 +44,7 @@ struct engine {
   struct conn *conns;
   struct call *calls;
   uint8_t *payload;
+  const struct rn_context *context; /* of each call; may be NULL */
   uint32_t lost; /* connections lost, and streams that failed unmeasured: they end the run */
   char first_loss[BENCH_WHY_BYTES];
   /* part and r belong to the current run, or to the last one. */
@@ -127,7 +128,7 @@ static bool send_call(struct conn *c, uint64_t start_ns) {
   k->start_ns = start_ns;
   k->sent_ns = e->now_ns;
   const struct rn_quic_loan params = { .data = e->payload, .len = e->o->payload_bytes };
-  if (rn_rpc_client_call_lent(rn_client_rpc(e->client), c->quic, e->o->method, &params,
+  if (rn_rpc_client_call_with(rn_client_rpc(e->client), c->quic, e->o->method, e->context, &params,
                               e->o->timeout_ns, on_done, k, NULL) != RN_OK)
     return false;
   c->idle = k->next;
@@ -163,8 +164,8 @@ static void top_up_beside(struct engine *e) {
   const struct rn_quic_loan params = { .data = e->payload, .len = o->beside_bytes };
   for (struct conn *c = e->conns; c < e->conns + o->connections; c++) {
     while (c->beside_in_flight < BESIDE_CALLS && c->quic != NULL &&
-           rn_rpc_client_call_lent(rn_client_rpc(e->client), c->quic, o->method, &params,
-                                   o->timeout_ns, on_beside_done, c, NULL) == RN_OK)
+           rn_rpc_client_call_with(rn_client_rpc(e->client), c->quic, o->method, e->context,
+                                   &params, o->timeout_ns, on_beside_done, c, NULL) == RN_OK)
       c->beside_in_flight++;
   }
 }
@@ -456,8 +457,8 @@ static int start_work(struct engine *e, char *why, size_t why_bytes) {
     if (!e->o->stream)
       continue;
     c->sent_ns = calloc(e->o->outstanding, sizeof(*c->sent_ns));
-    int err = rn_rpc_client_stream(rn_client_rpc(e->client), c->quic, e->o->method,
-                                   e->o->timeout_ns, &stream_events, c, &c->stream);
+    int err = rn_rpc_client_stream_with(rn_client_rpc(e->client), c->quic, e->o->method, e->context,
+                                        e->o->timeout_ns, &stream_events, c, &c->stream);
     if (err != RN_OK) {
       snprintf(why, why_bytes, "streaming call: %s", rn_err_text(err));
       return err;
@@ -495,6 +496,7 @@ static int open_all(const struct bench_options *o, void **load, char *why, size_
   e->conns = calloc(o->connections, sizeof(*e->conns));
   e->calls = calloc((size_t)o->connections * o->outstanding, sizeof(*e->calls));
   e->payload = bench_payload_new(o);
+  e->context = bench_context_of(o);
   if (e->conns == NULL || e->calls == NULL || e->payload == NULL) {
     snprintf(why, why_bytes, "no memory for %u connections with %u calls each", o->connections,
              o->outstanding);

@@ -66,8 +66,10 @@ static void on_answer(void *user, struct rn_rpc_client_call *call, const struct 
 
 static int start_call(struct handshake *h) {
   const struct bench_options *o = h->d->o;
-  const int err = rn_rpc_client_call(rn_client_rpc(h->d->client), h->quic, o->method, h->d->payload,
-                                     o->payload_bytes, o->timeout_ns, on_answer, h, NULL);
+  const struct rn_quic_loan params = { .data = h->d->payload, .len = o->payload_bytes };
+  const int err =
+      rn_rpc_client_call_with(rn_client_rpc(h->d->client), h->quic, o->method, bench_context_of(o),
+                              &params, o->timeout_ns, on_answer, h, NULL);
   h->calling = err == RN_OK;
   return err;
 }

@@ -29,7 +29,7 @@ struct caller {
   struct rpcnet_client *client;
   int fd; /* BENCH_LOOP; else -1 */
   uint8_t *payload;
-  uint32_t timeout_ms;
+  struct rpcnet_call_options options;
   uint64_t connect_ns; /* time until the first answer */
   /* BENCH_THREAD: guards the rest, because answers come on the library's thread. */
   pthread_mutex_t lock;
@@ -99,8 +99,8 @@ static void on_done(void *user, const struct rpcnet_answer *a) {
 /* False if all calls are in flight. */
 static bool start_call(struct caller *c, uint64_t start_ns) {
   struct slot *s = c->idle;
-  if (s == NULL || rpcnet_client_start(c->client, c->o->method, c->payload, c->o->payload_bytes,
-                                       c->timeout_ms, on_done, s) == 0)
+  if (s == NULL || rpcnet_client_start_with(c->client, c->o->method, c->payload,
+                                            c->o->payload_bytes, &c->options, on_done, s) == 0)
     return false;
   s->start_ns = start_ns;
   c->idle = s->next;
@@ -110,8 +110,8 @@ static bool start_call(struct caller *c, uint64_t start_ns) {
 
 /* Returns the time of the answer. */
 static uint64_t call_and_wait(struct caller *c, uint64_t start_ns) {
-  struct rpcnet_answer *a =
-      rpcnet_client_call(c->client, c->o->method, c->payload, c->o->payload_bytes, c->timeout_ms);
+  struct rpcnet_answer *a = rpcnet_client_call_with(c->client, c->o->method, c->payload,
+                                                    c->o->payload_bytes, &c->options);
   const uint64_t now_ns = record(c->part, start_ns, a);
   rpcnet_answer_free(a);
   return now_ns;
@@ -256,7 +256,11 @@ static int open_caller(const struct bench_options *o, void **load, char *why, si
     return snprintf(why, why_bytes, "no memory"), RN_ERR_SYS;
   }
   c->o = o;
-  c->timeout_ms = (uint32_t)((o->timeout_ns + 999999) / 1000000);
+  const bool full = o->context == BENCH_FULL_CONTEXT;
+  c->options = (struct rpcnet_call_options){
+    RPCNET_SIZE(c->options), .timeout_ms = (uint32_t)((o->timeout_ns + 999999) / 1000000),
+    .metadata = &bench_metadata, .metadata_count = full, .trace = full ? &bench_trace : NULL
+  };
   pthread_mutex_init(&c->lock, NULL);
   for (uint32_t i = 0; i < o->outstanding; i++) {
     c->slots[i] = (struct slot){ .c = c, .next = c->idle };

@@ -44,6 +44,7 @@ enum {
   OPT_SHARED_PORT,
   OPT_MTU,
   OPT_BESIDE,
+  OPT_CONTEXT,
   OPT_CUE
 };
 
@@ -66,6 +67,11 @@ static const struct argp_option options[] = {
   { "beside", OPT_BESIDE, "BYTES", 0,
     "each connection also keeps 4 calls of this size in flight, which count in neither rate nor "
     "latency",
+    0 },
+  { "context", OPT_CONTEXT, "KIND", 0,
+    "use the protocol rpcnet/1 if the server has it. KIND: empty, or full for a deadline, a trace "
+    "and 100 bytes of metadata in each call. Default: the protocol of the Rust crate; but "
+    "--library always sends its deadline",
     0 },
   { "duration", 'd', "SECONDS", 0,
     "measured time (default 10). With capacity it is the time of one trial (default 0.1, or up to "
@@ -287,6 +293,11 @@ static error_t parse_setting(int key, const char *arg, struct argp_state *state)
     break;
   case OPT_BESIDE:
     o->beside_bytes = (uint32_t)number(state, "--beside", arg, 1, 16u << 20);
+    break;
+  case OPT_CONTEXT:
+    o->context = strcmp(arg, "full") == 0 ? BENCH_FULL_CONTEXT : BENCH_EMPTY_CONTEXT;
+    if (o->context == BENCH_EMPTY_CONTEXT && strcmp(arg, "empty") != 0)
+      argp_error(state, "--context: \"%s\" is not one of empty, full", arg);
     break;
   case OPT_CUE:
     o->cue = true;

@@ -43,6 +43,28 @@ static void forget(struct file *f) {
   free(f->text);
 }
 
+/* It is not sampled, as most traces are. */
+const struct rpcnet_trace bench_trace = { .trace_id = { 'b', 'e', 'n', 'c', 'h' },
+                                          .span_id = { 1 } };
+static const char token[100 - sizeof("authorization") + 1] = "Bearer ";
+const struct rpcnet_metadata bench_metadata = { "authorization", token, sizeof(token) };
+
+const struct rn_context *bench_context_of(const struct bench_options *o) {
+  static _Thread_local uint8_t fields[128];
+  static _Thread_local struct rn_context full;
+  if (o->context != BENCH_FULL_CONTEXT)
+    return NULL;
+  if (full.has == 0) {
+    full = (struct rn_context){ .has = RN_HAS(TIME_LEFT) | RN_HAS(TRACE) | RN_HAS(METADATA),
+                                .trace = bench_trace,
+                                .time_left_ns = o->timeout_ns,
+                                .fields.data = fields };
+    (void)rn_metadata_add(fields, sizeof(fields), &full.fields.len, bench_metadata.key, token,
+                          sizeof(token));
+  }
+  return &full;
+}
+
 uint8_t *bench_payload_new(const struct bench_options *o) {
   const uint32_t bytes = o->payload_bytes > o->beside_bytes ? o->payload_bytes : o->beside_bytes;
   uint8_t *payload = calloc(1, bytes + 1);
@@ -93,6 +115,7 @@ int bench_client_new(const struct bench_options *o, uint32_t conns, uint32_t cal
   cfg.conns = conns;
   cfg.calls = calls;
   cfg.resume = o->resume;
+  cfg.offer_blocks = o->context != BENCH_NO_CONTEXT;
   cfg.spin_ns = o->spin_ns;
   int err = read_file(o->ca_file, &ca, why, why_bytes);
   if (err == RN_OK)
