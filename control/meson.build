@@ -5,7 +5,7 @@ from_root = {'implicit_include_directories': false}
 
 # The configuration, for the processes, their tests and the generator of its documents.
 config_lib = static_library('rn_config',
-  'config/app_names.c', 'config/config.c', 'config/config_access.c', 'config/config_check.c', 'config/config_deprecated.c', 'config/config_diff.c', 'config/config_doubt.c', 'config/config_errors.c', 'config/config_expand.c',
+  'config/app_names.c', 'config/config.c', 'config/config_access.c', 'config/config_calls.c', 'config/config_check.c', 'config/config_deprecated.c', 'config/config_diff.c', 'config/config_doubt.c', 'config/config_errors.c', 'config/config_expand.c',
   'config/config_hint.c', 'config/config_number.c', 'config/config_oddity.c', 'config/config_port.c', 'config/config_read.c', 'config/config_scan.c', 'config/config_value.c', 'config/config_yaml.c', 'config/paths.c', 'config/users.c',
   include_directories: inc, dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep],
   kwargs: from_root)
@@ -52,9 +52,10 @@ foreach line : import('fs').read('node/features.def').split('\n')
 endforeach
 control_lib = static_library('rn_control', control_features,
   'node/configure.c', 'node/feature.c', 'node/node.c', 'node/parcel.c', 'node/reload_report.c', 'node/startup.c', 'node/topo_of.c', 'node/usage.c', 'node/warnings.c',
-  'admin/admin_capture.c', 'admin/admin_cluster.c', 'keys/certs.c', 'shared/pcapng.c',
+  'admin/admin_calls.c', 'admin/admin_capture.c', 'admin/admin_cluster.c', 'keys/certs.c', 'shared/pcapng.c',
   'apps/apps_ask.c', 'apps/apps_lcores.c', 'apps/apps_parcel.c', 'apps/apps_watch.c',
   'members/cluster_warnings.c', 'members/directory.c', 'members/event_log.c', 'members/membership.c', 'members/resolver.c', 'members/seeds.c', 'members/state_file.c', 'members/worker_list.c',
+  'records/exporter.c', 'records/log_line.c',
   'monitor/metrics.c', 'monitor/page.c', page_c, 'monitor/status.c',
   c_args: version_arg, include_directories: inc, dependencies: control_deps,
   kwargs: from_root)
@@ -64,6 +65,12 @@ rpcnet_control = executable('rpcnet-control', 'node/dev_cert.c', 'node/main.c', 
   kwargs: from_root)
 
 rpcnet_resolve = executable('rpcnet-resolve', 'resolve/resolve_main.c', include_directories: inc, dependencies: [cluster_dep, sys_dep, util_dep],
+  install: true, install_dir: get_option('libexecdir') / 'rpcnet',
+  kwargs: from_root)
+
+otlp_source = files('export/otlp.c')
+rpcnet_export = executable('rpcnet-export', 'export/export_main.c', 'export/sender.c', otlp_source, c_args: version_arg, include_directories: inc,
+  dependencies: [dependency('libcurl', version: '>=7.87'), sys_dep, util_dep],
   install: true, install_dir: get_option('libexecdir') / 'rpcnet',
   kwargs: from_root)
 

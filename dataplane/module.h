@@ -24,6 +24,7 @@ struct rn_tracer;
 /* What the lcore gives its modules. Valid as long as they exist. */
 struct rn_module_env {
   const struct rn_topo *topo;
+  const struct rn_topo_view *view; /* the region, for rings of a module's own */
   uint32_t lcore_idx;
   uint64_t tsc_hz; /* ticks a second of the time-stamp counter */
   struct rn_quic *quic;

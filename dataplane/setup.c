@@ -189,6 +189,7 @@ static void unlimit_methods(struct rn_lcore *lc) {
 static int make_modules(struct rn_lcore *lc, const struct rn_lcore_shared *shared, char *why,
                         size_t why_bytes) {
   const struct rn_module_env env = { .topo = lc->topo,
+                                     .view = lc->view,
                                      .lcore_idx = lc->idx,
                                      .tsc_hz = lc->tsc_hz,
                                      .quic = lc->quic,

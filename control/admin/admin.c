@@ -13,6 +13,7 @@
 
 #include "control/apps/apps.h"
 #include "control/monitor/status.h"
+#include "control/records/records.h"
 #include "util/err.h"
 
 #define TRACES_DEFAULT      20u
@@ -69,6 +70,7 @@ static void close_client(struct rn_admin_client *c) {
   rn_secrets_forget(c->admin->node, c);
   rn_reload_forget(c->admin->node, c);
   rn_capture_forget(c->admin->node, c);
+  rn_call_readers_remove(c);
   uv_close((uv_handle_t *)&c->pipe, on_closed);
   uv_close((uv_handle_t *)&c->timer, on_closed);
 }
@@ -343,6 +345,7 @@ static const struct rn_admin_request requests[] = {
   { "turns", .json_of = rn_inspect_turns_json },
   { "reload", .run = on_reload },
   { "capture", .run = rn_admin_capture },
+  { "calls", .run = rn_admin_calls },
   { "upgrade", .run = rn_admin_upgrade },
   { 0 },
 };

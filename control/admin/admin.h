@@ -21,7 +21,7 @@
  *
  * The requests about the cluster are in control/admin/admin_cluster.c, those about the block list
  * in control/admin/admin_block.c. control/admin/admin_capture.c has the request capture, and its
- * answer. */
+ * answer; control/admin/admin_calls.c has calls. */
 #pragma once
 #include <uv.h>
 

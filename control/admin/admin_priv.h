@@ -31,6 +31,8 @@ size_t rn_admin_backlog(struct rn_admin_client *c);
 uv_timer_t *rn_admin_capture_timer(struct rn_admin_client *c);
 /* admin_upgrade.c */
 void rn_admin_upgrade(struct rn_admin_client *c, yyjson_val *request);
+/* admin_calls.c */
+void rn_admin_calls(struct rn_admin_client *c, yyjson_val *request);
 /* admin_capture.c */
 void rn_admin_capture(struct rn_admin_client *c, yyjson_val *request);
 

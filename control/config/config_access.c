@@ -117,25 +117,50 @@ void rn_config_doubt_access(struct rn_config_load *l) {
 
 /* ---- closing ---- */
 
-/* Whether each certificate that fits the pattern is a client of the rule. */
-static bool lets_in(const struct rn_config_access *rule, const char *pattern) {
-  struct rn_identity id = { .bytes = (uint32_t)strlen(pattern) + 1 };
-  memcpy(id.names, pattern, id.bytes);
-  return rn_identity_fits(&id, rule->clients, rule->clients_count);
+struct patterns {
+  const char (*of)[RN_IDENTITY_TEXT_BYTES];
+  uint32_t count;
+};
+
+/* Whether each certificate that fits the pattern is in the list. */
+static bool lets_in(struct patterns list, const char *pattern) {
+  return rn_identity_names_fit(pattern, strlen(pattern) + 1, list.of, list.count);
 }
 
-/* Leaves to the rule only clients that `other` lets in too. */
-static void narrow(struct rn_config_access *rule, const struct rn_config_access *other) {
-  const struct rn_config_access *both[] = { rule, other };
-  struct rn_config_access out = { 0 };
-  memcpy(out.method, rule->method, sizeof(out.method));
+/* Writes at most `room` patterns for the certificates that are in both lists. Returns how many. */
+static uint32_t intersect(struct patterns a, struct patterns b, char (*out)[RN_IDENTITY_TEXT_BYTES],
+                          size_t room) {
+  const struct patterns both[] = { a, b };
+  struct patterns kept = { (const char(*)[RN_IDENTITY_TEXT_BYTES])out, 0 };
   for (size_t side = 0; side < 2; side++) {
-    for (uint32_t i = 0; i < both[side]->clients_count && out.clients_count < CLIENTS_MAX; i++) {
-      const char *client = both[side]->clients[i];
-      if (lets_in(both[1 - side], client) && !lets_in(&out, client))
-        memcpy(out.clients[out.clients_count++], client, RN_IDENTITY_TEXT_BYTES);
+    for (uint32_t i = 0; i < both[side].count && kept.count < room; i++) {
+      if (lets_in(both[1 - side], both[side].of[i]) && !lets_in(kept, both[side].of[i]))
+        memcpy(out[kept.count++], both[side].of[i], RN_IDENTITY_TEXT_BYTES);
     }
   }
+  return kept.count;
+}
+
+/* A rule without callers lets in all of them, so then those of `other` count. */
+static struct patterns callers_of(const struct rn_config_access *rule,
+                                  const struct rn_config_access *other) {
+  rule = rule->callers_count > 0 ? rule : other;
+  return (struct patterns){ rule->callers, rule->callers_count };
+}
+
+static struct patterns clients_of(const struct rn_config_access *rule) {
+  return (struct patterns){ rule->clients, rule->clients_count };
+}
+
+/* Leaves to the rule only clients and callers that `other` lets in too. */
+static void narrow(struct rn_config_access *rule, const struct rn_config_access *other) {
+  const struct patterns callers = callers_of(rule, other);
+  struct rn_config_access out = { 0 };
+  memcpy(out.method, rule->method, sizeof(out.method));
+  out.callers_count = intersect(callers, callers_of(other, rule), out.callers,
+                                sizeof(out.callers) / sizeof(out.callers[0]));
+  if (callers.count == 0 || out.callers_count > 0)
+    out.clients_count = intersect(clients_of(rule), clients_of(other), out.clients, CLIENTS_MAX);
   *rule = out;
 }
 

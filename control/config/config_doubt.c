@@ -22,7 +22,7 @@ void rn_config_doubt_text(struct rn_config_errors *errs, const struct rn_config_
   if (k == &keys[RN_CONFIG_access_method])
     return; /* config_access.c */
   const bool method = k == &keys[RN_CONFIG_route_method] || k == &keys[RN_CONFIG_method_name] ||
-                      k == &keys[RN_CONFIG_app_rule_methods];
+                      k == &keys[RN_CONFIG_app_rule_methods] || k == &keys[RN_CONFIG_rate_method];
   const char *oddity =
       method ? rn_config_method_oddity(text, &unused) : rn_config_value_oddity(text);
   if (oddity == NULL && strncmp(text, "~/", 2) == 0)

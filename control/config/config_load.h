@@ -69,6 +69,9 @@ void rn_config_check_keys(struct rn_config_load *l);
 
 /* A part of that: port.routes and port.service_addresses. */
 void rn_config_check_port_lists(struct rn_config_load *l);
+/* Others: rpc.rates, and the section tracing (config_calls.c). */
+void rn_config_check_rates(struct rn_config_load *l);
+void rn_config_check_tracing(struct rn_config_load *l);
 
 /* Warn if the valid value of a text, or a tag, cannot be meant. */
 void rn_config_doubt_text(struct rn_config_errors *errs, const struct rn_config_key *k,

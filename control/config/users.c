@@ -74,6 +74,7 @@ int rn_users_of_node(const struct rn_config *cfg, bool root, struct rn_node_user
   const struct process all[] = {
     { "the user", resolve, "rpcnet-resolve", 59803, &u.resolve },
     { "the user", keeps ? "keep" : "rpcnet-relay", "rpcnet-relay", 59804, &u.relay },
+    { "the user", keeps ? "keep" : "rpcnet-export", "rpcnet-export", 59805, &u.exporter },
     { "node.control_user", n->control_user, "rpcnet-control", 59801, &u.control },
     { "node.dataplane_user", n->dataplane_user, "rpcnet-dataplane", 59802, &u.dataplane },
   };

@@ -14,12 +14,12 @@ struct rn_user {
 };
 
 struct rn_node_users {
-  struct rn_user control, dataplane, resolve, relay;
+  struct rn_user control, dataplane, resolve, relay, exporter;
   uint32_t apps_gid; /* apps.group; 0: not set */
 };
 
 /* Finds the users of a node's processes. root: rpcnetd runs as root; else all of them keep its
- * user. rpcnet-resolve and rpcnet-relay have the users of these names, or keep theirs if both
+ * user. rpcnet-resolve, rpcnet-relay and rpcnet-export have the users of these names, or keep theirs if both
  * others do. RN_OK, or RN_ERR_CONFIG with why: a user is unknown or is root, or two processes would
  * share one. */
 int rn_users_of_node(const struct rn_config *cfg, bool root, struct rn_node_users *out, char *why,

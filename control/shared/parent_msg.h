@@ -21,6 +21,7 @@
  *   OFFER + files              --->  control checks them, and gives them to the lcores
  *                              <---  TAKEN                (whether they are in use now; no reply)
  *                              <---  RESOLVE              -> REPLY: a channel to rpcnet-resolve
+ *                              <---  EXPORT               -> REPLY: a channel to rpcnet-export
  *   REPLACED                   --->  the status says that a restart is due
  *                              <---  UPGRADE              -> NEWS, at its end (upgrade.h)
  *   HAND_OVER                  --->  control sends PARCEL, and ends
@@ -101,6 +102,9 @@ enum rn_parent_type {
   RN_PARENT_NEWS,      /* rpcnetd says how the last one went: news */
   /* Control asks: as SAVE, for the methods of applications (control/apps/expected.c). */
   RN_PARENT_METHODS,
+  /* Control asks: start rpcnet-export, in place of one that runs. The REPLY has one descriptor: the
+   * channel of control/shared/export_msg.h. */
+  RN_PARENT_EXPORT,
   RN_PARENT_TYPE_COUNT
 };
 
@@ -184,9 +188,9 @@ static_assert(sizeof(struct rn_parent_msg) == 512, "no holes: they would leak me
 /* "OPEN"; "?" for an unknown type. */
 static inline const char *rn_parent_type_name(uint32_t type) {
   static const char *const names[RN_PARENT_TYPE_COUNT] = {
-    "NONE",  "OPEN",     "ATTACH",  "START",     "STOP",   "READY", "DRAIN",  "DRAINING", "ROTATE",
-    "SAVE",  "LOOK",     "TAKEN",   "RESOLVE",   "HELLO",  "REPLY", "ENDED",  "SHUTDOWN", "RELOAD",
-    "OFFER", "REPLACED", "UPGRADE", "HAND_OVER", "PARCEL", "NEWS",  "METHODS"
+    "NONE",  "OPEN",     "ATTACH",  "START",     "STOP",   "READY", "DRAIN",   "DRAINING", "ROTATE",
+    "SAVE",  "LOOK",     "TAKEN",   "RESOLVE",   "HELLO",  "REPLY", "ENDED",   "SHUTDOWN", "RELOAD",
+    "OFFER", "REPLACED", "UPGRADE", "HAND_OVER", "PARCEL", "NEWS",  "METHODS", "EXPORT"
   };
   return type < RN_PARENT_TYPE_COUNT ? names[type] : "?";
 }

@@ -139,11 +139,9 @@ static void walk_programs(struct walk *w, const char *set, struct rn_programs *a
   const struct {
     const char *name;
     struct rn_program *of;
-  } each[] = { { "rpcnetd", &all->rpcnetd },
-               { "control", &all->control },
-               { "dataplane", &all->dataplane },
-               { "resolve", &all->resolve },
-               { "relay", &all->relay } };
+  } each[] = { { "rpcnetd", &all->rpcnetd },     { "control", &all->control },
+               { "dataplane", &all->dataplane }, { "resolve", &all->resolve },
+               { "relay", &all->relay },         { "export", &all->exporter } };
   for (size_t i = 0; i < sizeof(each) / sizeof(each[0]); i++) {
     walk_text(at(w, "%s.%s", set, each[i].name), each[i].of->path, sizeof(each[i].of->path));
     walk_fd(at(w, "fd.%s.%s", set, each[i].name), &each[i].of->fd);
@@ -286,6 +284,7 @@ static void walk_state(struct walk *w, struct rn_parent *p) {
   walk_user(w, "dataplane", &p->users.dataplane);
   walk_user(w, "resolve", &p->users.resolve);
   walk_user(w, "relay", &p->users.relay);
+  walk_user(w, "export", &p->users.exporter);
   walk_u32(at(w, "apps.gid"), &p->users.apps_gid);
   p->plugins.count =
       (uint32_t)number(at(w, "plugin.count"), p->plugins.count, RN_CONFIG_PLUGINS_MAX);

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "control/shared/export_msg.h"
 #include "sys/channel.h"
 #include "sys/clock.h"
 #include "sys/event.h"
@@ -24,9 +25,11 @@ void rn_parent_init(struct rn_parent *p, const char *config_name) {
   p->blocks_fd = p->blocks_reader_fd = p->dp_keeper = -1;
   p->programs.rpcnetd.fd = p->programs.control.fd = -1;
   p->programs.dataplane.fd = p->programs.resolve.fd = p->programs.relay.fd = -1;
+  p->programs.exporter.fd = -1;
   rn_child_init(&p->control, "rpcnet-control");
   rn_child_init(&p->dataplane, "rpcnet-dataplane");
   rn_child_init(&p->resolve, "rpcnet-resolve");
+  rn_child_init(&p->exporter, "rpcnet-export");
   rn_parent_relay_init(&p->relay);
   rn_port_attach_init(&p->port);
   rn_cert_files_init(&p->certs);
@@ -125,7 +128,7 @@ static uint32_t replaced_now(const struct rn_parent *p) {
   uint32_t replaced = 0;
   if (rn_program_replaced(&all->rpcnetd) || rn_program_replaced(&all->control) ||
       rn_program_replaced(&all->dataplane) || rn_program_replaced(&all->resolve) ||
-      rn_program_replaced(&all->relay))
+      rn_program_replaced(&all->relay) || rn_program_replaced(&all->exporter))
     replaced |= RN_PARENT_REPLACED_FILES;
   if ((rn_child_running(&p->dataplane) && memcmp(&next, &p->dp_file, sizeof(next)) != 0) ||
       rn_bpf_is_old(&p->port.bpf))
@@ -206,22 +209,45 @@ static int start_control(struct rn_parent *p, uint64_t now_ns) {
 }
 
 /* The process is reaped later, like an orphan. */
-static void end_resolve(struct rn_parent *p, uint64_t now_ns) {
-  if (!rn_child_running(&p->resolve))
+static void end_helper(struct rn_child *c, uint64_t now_ns) {
+  if (!rn_child_running(c))
     return;
-  (void)rn_sys_pidfd_kill(p->resolve.pidfd, SIGKILL);
-  rn_child_ended(&p->resolve, now_ns);
+  (void)rn_sys_pidfd_kill(c->pidfd, SIGKILL);
+  rn_child_ended(c, now_ns);
+}
+
+/* Starts a process that control has asked for, in place of one that runs. */
+static int start_helper(struct rn_child *c, const struct rn_program *program, struct rn_user user,
+                        const char *const *argv, uint64_t now_ns, int *out_fd) {
+  int fds[1];
+  if (c->started_ns != 0 && now_ns - c->started_ns < RN_NS_PER_S)
+    return RN_ERR_AGAIN;
+  end_helper(c, now_ns);
+  c->started_ns = now_ns; /* a start that fails counts too */
+  return start_unprivileged(c, program, user, argv, fds, 1, now_ns, out_fd);
 }
 
 int rn_parent_start_resolve(struct rn_parent *p, uint64_t now_ns, int *out_fd) {
   const char *argv[] = { "rpcnet-resolve", p->cfg.node.sandbox ? NULL : "--no-sandbox", NULL };
-  int fds[1];
-  if (p->resolve.started_ns != 0 && now_ns - p->resolve.started_ns < RN_NS_PER_S)
-    return RN_ERR_AGAIN;
-  end_resolve(p, now_ns);
-  p->resolve.started_ns = now_ns; /* a start that fails counts too */
-  return start_unprivileged(&p->resolve, &p->programs.resolve, p->users.resolve, argv, fds, 1,
-                            now_ns, out_fd);
+  return start_helper(&p->resolve, &p->programs.resolve, p->users.resolve, argv, now_ns, out_fd);
+}
+
+int rn_parent_start_export(struct rn_parent *p, uint64_t now_ns, int *out_fd) {
+  const struct rn_config_tracing *t = &p->cfg.tracing;
+  struct rn_program *program = &p->programs.exporter;
+  char timeout_ms[24];
+  const char *argv[] = { "rpcnet-export",
+                         t->endpoint,
+                         t->ca,
+                         timeout_ms,
+                         t->service_name,
+                         p->cfg.node.name,
+                         p->cfg.node.sandbox ? NULL : "--no-sandbox",
+                         NULL };
+  snprintf(timeout_ms, sizeof(timeout_ms), "%u", (unsigned int)(t->timeout_ns / RN_NS_PER_MS));
+  if (program->fd < 0 && !rn_program_open(program, p->exporter.name, NULL))
+    return RN_ERR_NOENT;
+  return start_helper(&p->exporter, program, p->users.exporter, argv, now_ns, out_fd);
 }
 
 struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, struct rn_user user) {
@@ -459,7 +485,9 @@ static void control_ended(struct rn_parent *p, int status, uint64_t now_ns) {
     close(p->channel);
   p->channel = -1;
   p->control_kill_at_ns = 0;
-  end_resolve(p, now_ns);
+  end_helper(&p->resolve, now_ns);
+  if (!p->stopping) /* else it sends the last spans */
+    end_helper(&p->exporter, now_ns);
   rn_cert_files_control_ended(&p->certs);
   if (!p->certs.offering)
     rn_parent_config_taken(p, false);
@@ -521,6 +549,8 @@ static void reap(struct rn_parent *p) {
       relay_ended(p, status, rn_sys_now_ns());
     else if (pid == p->resolve.pid) /* control asks for the next one */
       rn_child_ended(&p->resolve, rn_sys_now_ns());
+    else if (pid == p->exporter.pid)
+      rn_child_ended(&p->exporter, rn_sys_now_ns());
   }
 }
 
@@ -664,5 +694,8 @@ int rn_parent_run(struct rn_parent *p) {
     on_time(p, rn_sys_now_ns());
   }
   rn_parent_relay_end(&p->relay);
+  if (rn_child_running(&p->exporter))
+    (void)poll(&(struct pollfd){ .fd = p->exporter.pidfd, .events = POLLIN }, 1, RN_EXPORT_END_MS);
+  end_helper(&p->exporter, rn_sys_now_ns());
   return p->exit_status;
 }

@@ -63,8 +63,9 @@ struct rn_parent {
   struct rn_child control;
   struct rn_child dataplane;
   struct rn_parent_relay relay;
-  struct rn_child resolve; /* runs only while control wants it */
-  int channel;             /* -1: control is not running */
+  struct rn_child resolve;  /* runs only while control wants it */
+  struct rn_child exporter; /* the same */
+  int channel;              /* -1: control is not running */
 
   int dp_fds[2 + RN_TOPO_LCORES_MAX]; /* START's descriptors; they outlive control */
   uint32_t dp_fd_count;               /* 0: none */
@@ -144,6 +145,8 @@ int rn_parent_spawn_control(struct rn_parent *p, const char *option, uint64_t no
  * must close. RN_OK; RN_ERR_AGAIN: the last start was less than a second ago; or the errors of
  * rn_sys_spawn, logged. */
 int rn_parent_start_resolve(struct rn_parent *p, uint64_t now_ns, int *out_fd);
+/* The same for rpcnet-export, with the collector of the configuration. */
+int rn_parent_start_export(struct rn_parent *p, uint64_t now_ns, int *out_fd);
 
 /* Starts the data plane with the descriptors of START and the mandate. RN_OK, RN_ERR_NOENT or
  * RN_ERR_SYS. */

@@ -191,11 +191,12 @@ static void do_stop(struct rn_parent *p, const struct rn_parent_msg *m) {
   rn_parent_send(p, &r, NULL, 0);
 }
 
-static void do_resolve(struct rn_parent *p, const struct rn_parent_msg *m) {
+/* needed: the configuration has a use for the process that `start` starts. */
+static void do_helper(struct rn_parent *p, const struct rn_parent_msg *m, bool needed,
+                      int (*start)(struct rn_parent *, uint64_t, int *)) {
   int fd = -1;
-  const bool may = p->cfg.cluster.enabled && !p->stopping;
   const struct rn_parent_msg r =
-      reply_to(m, may ? rn_parent_start_resolve(p, rn_sys_now_ns(), &fd) : RN_ERR_REFUSED);
+      reply_to(m, needed && !p->stopping ? start(p, rn_sys_now_ns(), &fd) : RN_ERR_REFUSED);
   rn_parent_send(p, &r, &fd, fd >= 0 ? 1 : 0);
   if (fd >= 0)
     close(fd);
@@ -307,7 +308,9 @@ void rn_parent_request(struct rn_parent *p, const struct rn_parent_msg *m, const
   } else if (saves) {
     err = do_save(p, m, fds, fd_count);
   } else if (m->type == RN_PARENT_RESOLVE) {
-    do_resolve(p, m);
+    do_helper(p, m, p->cfg.cluster.enabled, rn_parent_start_resolve);
+  } else if (m->type == RN_PARENT_EXPORT) {
+    do_helper(p, m, p->cfg.tracing.endpoint[0] != '\0', rn_parent_start_export);
   } else if (m->type == RN_PARENT_TAKEN) {
     err = do_taken(p, m);
   } else if (m->type == RN_PARENT_LOOK) {

@@ -77,11 +77,12 @@ static const char *open_again(const struct rn_program *running, struct rn_progra
 bool rn_programs_open_again(const struct rn_programs *running, struct rn_programs *out, char *why,
                             size_t why_bytes) {
   const struct rn_program *from[] = { &running->rpcnetd, &running->control, &running->dataplane,
-                                      &running->resolve, &running->relay };
-  struct rn_program *to[] = { &out->rpcnetd, &out->control, &out->dataplane, &out->resolve,
-                              &out->relay };
+                                      &running->resolve, &running->relay,   &running->exporter };
+  struct rn_program *to[] = { &out->rpcnetd, &out->control, &out->dataplane,
+                              &out->resolve, &out->relay,   &out->exporter };
   *out = *running;
   out->rpcnetd.fd = out->control.fd = out->dataplane.fd = out->resolve.fd = out->relay.fd = -1;
+  out->exporter.fd = -1;
   for (size_t i = 0; i < sizeof(to) / sizeof(to[0]); i++) {
     const char *fault = open_again(from[i], to[i]);
     if (fault != NULL) {
@@ -94,8 +95,8 @@ bool rn_programs_open_again(const struct rn_programs *running, struct rn_program
 }
 
 void rn_programs_close(struct rn_programs *all) {
-  int *fds[] = { &all->rpcnetd.fd, &all->control.fd, &all->dataplane.fd, &all->resolve.fd,
-                 &all->relay.fd };
+  int *fds[] = { &all->rpcnetd.fd, &all->control.fd, &all->dataplane.fd,
+                 &all->resolve.fd, &all->relay.fd,   &all->exporter.fd };
   for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++) {
     if (*fds[i] >= 0)
       close(*fds[i]);

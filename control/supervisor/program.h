@@ -15,7 +15,7 @@ struct rn_program {
 
 struct rn_programs {
   struct rn_program rpcnetd, control, dataplane, resolve;
-  struct rn_program relay; /* fd -1: the node has no use for it */
+  struct rn_program relay, exporter; /* fd -1: the node has no use for it */
 };
 
 /* Tells files apart while they are open or run. All 0: a stand-in. */

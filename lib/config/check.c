@@ -250,13 +250,19 @@ bool rn_config_holds(const struct rn_config *cfg, const struct rn_config_relatio
   return false;
 }
 
-/* Checks that rn_routes_add accepts the method of each access rule. The RPC server relies on
- * that. */
+/* Checks that rn_routes_add accepts the method of each rule of access and of rates. The RPC server
+ * relies on that. */
 static bool access_ok(const struct rn_config_rpc *r, char *why, size_t why_bytes) {
   struct rn_routes methods = { 0 };
   for (uint32_t i = 0; i < r->access_count; i++) {
     if (rn_routes_add(&methods, r->access[i].method) != RN_OK) {
       snprintf(why, why_bytes, "rpc.access[%u].method is no pattern, or given twice", i);
+      return false;
+    }
+  }
+  for (uint32_t i = 0; i < r->rates_count; i++) {
+    if (rn_routes_add(&(struct rn_routes){ 0 }, r->rates[i].method) != RN_OK) {
+      snprintf(why, why_bytes, "rpc.rates[%u].method is no pattern", i);
       return false;
     }
   }

@@ -48,6 +48,8 @@ enum rn_config_xdp {
   RN_CONFIG_XDP_ZERO_COPY,
   RN_CONFIG_XDP_GENERIC
 };
+/* What counts as one client in rpc.rates. */
+enum rn_config_per { RN_CONFIG_PER_IDENTITY, RN_CONFIG_PER_ADDRESS, RN_CONFIG_PER_NETWORK };
 /* By their numbers in TLS (IANA). */
 enum rn_config_cipher {
   RN_CONFIG_CIPHER_AES_128_GCM = 0x1301,

@@ -14,6 +14,7 @@ struct rn_rpc_access {
   const struct rn_config_access *rules;
   struct rn_routes methods; /* the patterns of rules */
   uint64_t version;         /* how often the rules were set */
+  uint64_t by_caller;       /* the rules that have `callers`, a bit for each */
 };
 
 /* Sets the rules, which are kept, not copied. They must have passed rn_config_check. */
@@ -44,3 +45,14 @@ static inline bool rn_rpc_access_allows(const struct rn_rpc_access *a, struct rn
     rn_rpc_access_judge(a, peer);
   return (peer->allowed & rules) == rules;
 }
+
+/* Whether one of these rules asks who the first caller is. */
+static inline bool rn_rpc_access_asks_caller(const struct rn_rpc_access *a, uint64_t rules) {
+  return (rules & a->by_caller) != 0;
+}
+
+/* Whether each of these rules allows the first caller. Ask this besides rn_rpc_access_allows.
+ * names[0..bytes): of its certificate, as in struct rn_identity. They are the peer's own, unless
+ * the peer is a trusted director that has named the caller. */
+bool rn_rpc_access_allows_caller(const struct rn_rpc_access *a, const char *names, size_t bytes,
+                                 uint64_t rules);

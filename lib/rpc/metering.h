@@ -3,10 +3,16 @@
  * A name keeps its meter for good, so counts go on when an application comes back. When all meters
  * are taken, further methods count as "other".
  *
+ * A director does not know the methods of its workers. It counts a call under the pattern of its
+ * route until a worker has shown that the method exists. So made-up names take no meters.
+ *
  * Most calls are answered in the turn in which they came. They all take as long as that turn, which
  * is not known before its end. So they are only counted, and get their time together. */
 #pragma once
 #include "util/meter.h"
+
+#define RN_METERING_LEARNT     128u /* most forwarded methods with a meter of their own */
+#define RN_METERING_NAME_BYTES 125u /* longest name of such a method */
 
 struct rn_metering {
   struct rn_meter *of; /* `room` of them */
@@ -16,6 +22,13 @@ struct rn_metering {
   uint32_t at_once[RN_METERS]; /* calls that wait for their time */
   uint16_t waiting[RN_METERS]; /* the meters that have such calls */
   uint32_t waiting_count;
+  uint32_t learnt_count;
+  uint8_t learnt_at[4 * RN_METERING_LEARNT]; /* open addressing: 1 + index in learnt; 0: free */
+  struct rn_learnt_method {
+    uint16_t meter_idx;
+    uint8_t name_bytes;
+    char name[RN_METERING_NAME_BYTES];
+  } learnt[RN_METERING_LEARNT];
 };
 
 /* of[0..room) are unused meters, and stay the caller's. room: 1..RN_METERS. */
@@ -23,6 +36,13 @@ void rn_metering_init(struct rn_metering *m, struct rn_meter *of, uint32_t room)
 
 /* Returns the index of the meter with this kind and name. Takes a new one if there is none. */
 uint16_t rn_metering_find(struct rn_metering *m, enum rn_meter_kind kind, const char *name);
+
+/* The index of the meter of a forwarded method; route_idx if it has none. */
+uint16_t rn_metering_forwarded(const struct rn_metering *m, const char *method, size_t len,
+                               uint16_t route_idx);
+/* A worker has shown that it has the method: it gave an answer other than UNIMPLEMENTED. Later
+ * calls of the method get a meter of their own, if there is room. */
+void rn_metering_learn(struct rn_metering *m, const char *method, size_t len);
 
 /* A call was answered in the turn in which it came. */
 static inline void rn_metering_at_once(struct rn_metering *m, uint16_t idx) {

@@ -3,7 +3,7 @@
 topo_layout = custom_target('topo_layout',
   input: files('block_table.h', 'blocks.h', 'prefix_rate.h', 'xdp_page.h', 'region.h', 'relay.h', 'settings.h', 'stats.h', 'topo.h', 'trace.h', 'turns.h', '../ring/ring_layout.h', '../config/config.h', '../quic/packet/cid.h', '../quic/quic.h', '../util/addr.h', '../util/log_level.h',
                '../wire/tags.h', '../schema/choices.def', '../schema/config.def', '../schema/drivers.def', '../schema/strategies.def',
-               'capture.h', '../quic/inspect.h', '../util/tally.h', '../schema/messages.def', '../util/meter.h', '../attach/calls.h', '../attach/map.h'),
+               'calls.h', '../util/call_record.h', 'capture.h', '../quic/inspect.h', '../util/tally.h', '../schema/messages.def', '../util/meter.h', '../attach/calls.h', '../attach/map.h'),
   output: 'topo_layout.h',
   command: [python, files('layout_hash.py'), '@OUTPUT@', '@INPUT@'])
 # The block list: the parser of frames links it alone.

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "ring/msg.h"
+#include "topo/calls.h"
 #include "topo/capture.h"
 #include "topo/settings.h"
 #include "topo_layout.h"
@@ -72,8 +73,10 @@ static uint64_t lay_out(struct rn_topo *t, struct rn_region_hdr *hdr, uint64_t c
     l->from_control = topo_place(&at, ring_bytes, LINE);
     l->stats = topo_place(&at, sizeof(struct rn_stats_page), LINE);
   }
-  for (uint32_t i = 0; i < t->lcore_count; i++)
+  for (uint32_t i = 0; i < t->lcore_count; i++) {
+    t->lcores[i].calls = topo_place(&at, rn_ring_footprint(RN_CALLS_RING_SIZE), PAGE);
     t->lcores[i].capture = topo_place(&at, rn_ring_footprint(RN_CAPTURE_RING_SIZE), PAGE);
+  }
   hdr->total_bytes = round_up(at, PAGE);
   return hdr->total_bytes;
 }
@@ -140,6 +143,8 @@ int rn_topo_build(void *mem, size_t bytes, const struct rn_topo *t,
                          t->start_unix_ns);
     (void)rn_ring_format_zeroed(base + t->lcores[i].capture.off, RN_CAPTURE_RING_SIZE,
                                 RN_CAPTURE_RING_SCHEMA, t->start_unix_ns);
+    (void)rn_ring_format_zeroed(base + t->lcores[i].calls.off, RN_CALLS_RING_SIZE,
+                                RN_CALLS_RING_SCHEMA, t->start_unix_ns);
   }
   hdr.magic = RN_REGION_MAGIC;
   memcpy(base, &hdr, sizeof(hdr));
@@ -225,6 +230,18 @@ int rn_topo_capture_rx(const struct rn_topo_view *v, uint32_t idx, struct rn_rin
   RN_ASSERT(idx < v->topo.lcore_count);
   return rn_ring_rx_attach(out, v->base + v->topo.lcores[idx].capture.off, RN_CAPTURE_RING_SIZE,
                            RN_CAPTURE_RING_SCHEMA);
+}
+
+int rn_topo_calls_tx(const struct rn_topo_view *v, uint32_t idx, struct rn_ring_tx *out) {
+  RN_ASSERT(idx < v->topo.lcore_count);
+  return rn_ring_tx_attach(out, v->base + v->topo.lcores[idx].calls.off, RN_CALLS_RING_SIZE,
+                           RN_CALLS_RING_SCHEMA);
+}
+
+int rn_topo_calls_rx(const struct rn_topo_view *v, uint32_t idx, struct rn_ring_rx *out) {
+  RN_ASSERT(idx < v->topo.lcore_count);
+  return rn_ring_rx_attach(out, v->base + v->topo.lcores[idx].calls.off, RN_CALLS_RING_SIZE,
+                           RN_CALLS_RING_SCHEMA);
 }
 
 struct rn_stats_page *rn_topo_stats(const struct rn_topo_view *v, uint32_t idx) {

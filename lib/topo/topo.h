@@ -63,6 +63,7 @@ struct rn_topo_lcore {
   struct rn_topo_span from_control;
   struct rn_topo_span stats;
   struct rn_topo_span capture;
+  struct rn_topo_span calls;
 };
 
 struct rn_topo {
@@ -137,6 +138,10 @@ int rn_topo_control_rings(const struct rn_topo_view *v, uint32_t idx, struct rn_
  * RN_ERR_CORRUPT. */
 int rn_topo_capture_tx(const struct rn_topo_view *v, uint32_t idx, struct rn_ring_tx *out);
 int rn_topo_capture_rx(const struct rn_topo_view *v, uint32_t idx, struct rn_ring_rx *out);
+
+/* The same for its ring of call records (topo/calls.h). */
+int rn_topo_calls_tx(const struct rn_topo_view *v, uint32_t idx, struct rn_ring_tx *out);
+int rn_topo_calls_rx(const struct rn_topo_view *v, uint32_t idx, struct rn_ring_rx *out);
 
 /* lcore idx's statistics page. */
 struct rn_stats_page *rn_topo_stats(const struct rn_topo_view *v, uint32_t idx);

@@ -161,11 +161,25 @@ static bool fits(const char *name, const char *pattern) {
          strcmp(rest, pattern + sizeof(DNS)) == 0;
 }
 
+bool rn_identity_names_fit(const char *names, size_t bytes,
+                           const char (*patterns)[RN_IDENTITY_TEXT_BYTES], uint32_t count) {
+  for (size_t at = 0, len; at < bytes; at += len + 1) {
+    len = part_bytes(names + at, bytes - at, '\0');
+    for (uint32_t i = 0; i < count && at + len < bytes; i++)
+      if (fits(names + at, patterns[i]))
+        return true;
+  }
+  return false;
+}
+
 bool rn_identity_fits(const struct rn_identity *id, const char (*patterns)[RN_IDENTITY_TEXT_BYTES],
                       uint32_t count) {
-  for (uint32_t at = 0; id != NULL && at < id->bytes; at += (uint32_t)strlen(id->names + at) + 1)
-    for (uint32_t i = 0; i < count; i++)
-      if (fits(id->names + at, patterns[i]))
-        return true;
-  return false;
+  return id != NULL && rn_identity_names_fit(id->names, id->bytes, patterns, count);
+}
+
+const char *rn_identity_main_name(const char *names, size_t bytes, size_t *len) {
+  const size_t second = part_bytes(names, bytes, '\0') + 1;
+  const size_t at = second < bytes && begins_with(names, bytes, SHA256) ? second : 0;
+  *len = part_bytes(names + at, bytes - at, '\0');
+  return names + at;
 }

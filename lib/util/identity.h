@@ -42,3 +42,11 @@ const char *rn_identity_pattern(const char *text, size_t len, char out[RN_IDENTI
  * fits none. */
 bool rn_identity_fits(const struct rn_identity *id, const char (*patterns)[RN_IDENTITY_TEXT_BYTES],
                       uint32_t count);
+/* The same for names[0..bytes), as in struct rn_identity. A last name without its NUL is
+ * ignored. */
+bool rn_identity_names_fit(const char *names, size_t bytes,
+                           const char (*patterns)[RN_IDENTITY_TEXT_BYTES], uint32_t count);
+
+/* The one of names[0..bytes) that stays when the certificate is renewed: its SPIFFE ID, else its
+ * first DNS name. Without both, its fingerprint. bytes > 0. *len is without the NUL. */
+const char *rn_identity_main_name(const char *names, size_t bytes, size_t *len);

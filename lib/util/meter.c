@@ -47,7 +47,8 @@ void rn_meter_clear(struct rn_meter *m) {
   rn_meter_set(m, &(struct rn_meter_label){ .kind = RN_METER_UNUSED });
   zero(&m->begun);
   zero(&m->ended);
-  zero(&m->errors);
+  for (size_t i = 0; i < RN_CODES; i++)
+    zero(&m->codes[i]);
   zero(&m->latency.sum_ns);
   for (size_t i = 0; i < RN_TALLY_CELLS; i++)
     zero(&m->latency.cells[i]);
@@ -65,7 +66,12 @@ bool rn_meter_read(const struct rn_meter *m, struct rn_meter_copy *out) {
   label->method[sizeof(label->method) - 1] = '\0';
   rn_text_mask(label->method, strlen(label->method), '?');
   rn_tally_read(&m->latency, &out->latency);
-  out->errors = atomic_load_explicit(&m->errors, memory_order_relaxed);
+  out->errors = out->failures = 0;
+  for (uint32_t i = 0; i < RN_CODES; i++) {
+    out->codes[i] = atomic_load_explicit(&m->codes[i], memory_order_relaxed);
+    out->errors += out->codes[i];
+    out->failures += rn_code_counts_as_failure(i) ? out->codes[i] : 0;
+  }
   out->calls = atomic_load_explicit(&m->begun, memory_order_relaxed);
   const uint64_t ended = atomic_load_explicit(&m->ended, memory_order_relaxed);
   out->in_flight = out->calls > ended ? out->calls - ended : 0;
@@ -90,6 +96,9 @@ void rn_meter_merge(struct rn_meter_copy *to, const struct rn_meter_copy *from) 
   to->calls += from->calls;
   to->in_flight += from->in_flight;
   to->errors += from->errors;
+  to->failures += from->failures;
+  for (size_t i = 0; i < RN_CODES; i++)
+    to->codes[i] += from->codes[i];
   rn_tally_merge(&to->latency, &from->latency);
 }
 

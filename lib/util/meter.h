@@ -2,12 +2,13 @@
  *
  * One thread writes a table. Other threads and processes may read it meanwhile. The writer only
  * adds to what is there, and takes no index or pointer from it: so a table may lie in memory that a
- * process shares which is not trusted. Only the node gives names to meters, never a client. */
+ * process shares which is not trusted. A client alone cannot give a meter its name. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "util/addr.h"
+#include "util/code.h"
 #include "util/tally.h"
 
 #define RN_METERS           257u /* of a table: "other", and 256 with a name of their own */
@@ -39,8 +40,9 @@ struct rn_meter_label {
 
 /* All zeros is an unused meter. */
 struct rn_meter {
-  _Atomic uint64_t begun, ended, errors;
-  struct rn_tally latency; /* of the calls that got an answer */
+  _Atomic uint64_t begun, ended;
+  _Atomic uint64_t codes[RN_CODES]; /* errors, by their code */
+  struct rn_tally latency;          /* of the calls that got an answer */
   _Atomic uint64_t seq, label[RN_METER_LABEL_WORDS];
 };
 
@@ -52,6 +54,8 @@ struct rn_meters {
 struct rn_meter_copy {
   struct rn_meter_label label;
   uint64_t calls, in_flight, errors;
+  uint64_t failures; /* of these errors: rn_code_counts_as_failure */
+  uint64_t codes[RN_CODES];
   struct rn_tally_copy latency;
 };
 
@@ -66,7 +70,13 @@ void rn_meter_set(struct rn_meter *m, const struct rn_meter_label *label);
 void rn_meter_clear(struct rn_meter *m);
 
 static inline void rn_meter_begin(struct rn_meter *m) { rn_tally_bump(&m->begun, 1); }
-static inline void rn_meter_error(struct rn_meter *m) { rn_tally_bump(&m->errors, 1); }
+
+/* Counts an error with its status code, which is not OK. A number that no code has is UNKNOWN. */
+static inline void rn_meter_code(struct rn_meter *m, uint32_t code) {
+  rn_tally_bump(&m->codes[rn_code_known(code)], 1);
+}
+/* Counts an error without a code. */
+static inline void rn_meter_error(struct rn_meter *m) { rn_meter_code(m, RN_CODES); }
 
 /* Ends a call that got no answer. */
 static inline void rn_meter_end(struct rn_meter *m) { rn_tally_bump(&m->ended, 1); }

@@ -41,11 +41,14 @@ int rn_routes_add(struct rn_routes *t, const char *text) {
   return RN_OK;
 }
 
+bool rn_route_fits(const struct rn_route_pattern *p, const char *method, size_t len) {
+  const uint32_t n = literal_bytes(p);
+  return (is_prefix(p) ? n <= len : n == len) && (n == 0 || memcmp(p->text, method, n) == 0);
+}
+
 uint32_t rn_routes_match(const struct rn_routes *t, const char *method, size_t len) {
   for (uint32_t i = 0; i < t->count; i++) {
-    const struct rn_route_pattern *p = &t->of[t->by_length[i]];
-    uint32_t n = literal_bytes(p);
-    if ((is_prefix(p) ? n <= len : n == len) && (n == 0 || memcmp(p->text, method, n) == 0))
+    if (rn_route_fits(&t->of[t->by_length[i]], method, len))
       return t->by_length[i];
   }
   return RN_ROUTE_NONE;

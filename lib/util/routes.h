@@ -24,6 +24,9 @@ struct rn_routes {
  * RN_ERR_INVAL: empty, too long, or a "*" that is not at its end. */
 int rn_routes_add(struct rn_routes *t, const char *text);
 
+/* Whether a method matches one pattern of a table. */
+bool rn_route_fits(const struct rn_route_pattern *p, const char *method, size_t len);
+
 /* The index of the pattern for a method; RN_ROUTE_NONE: there is none. The longest pattern that
  * matches wins; the exact method wins over all with a "*". */
 uint32_t rn_routes_match(const struct rn_routes *t, const char *method, size_t len);

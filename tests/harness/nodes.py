@@ -193,7 +193,7 @@ class Node:
 
     def pids(self):
         """PIDs by name: of rpcnetd, and of control, dataplane, resolve and relay while they run."""
-        names = {"rpcnet-control": "control", "rpcnet-dataplan": "dataplane", "rpcnet-resolve": "resolve", "rpcnet-relay": "relay"}  # the kernel cuts names to 15 characters
+        names = {"rpcnet-control": "control", "rpcnet-dataplan": "dataplane", "rpcnet-resolve": "resolve", "rpcnet-relay": "relay", "rpcnet-export": "export"}  # the kernel cuts names to 15 characters
         listed = subprocess.run(["pgrep", "-l", "-P", str(self.process.pid)], stdout=subprocess.PIPE, text=True, check=False).stdout
         children = [line.split() for line in listed.splitlines()]
         return {"rpcnetd": self.process.pid, **{names[name]: int(pid) for pid, name in children if name in names}}

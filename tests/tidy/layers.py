@@ -38,10 +38,11 @@ FREE = {"tests", "bench"}
 # For each folder of control and of tools: the folders or headers of control that it may include,
 # besides its own. A folder that is not named may include none. The supervisor runs as root, so it
 # shares no code with rpcnet-control but that of config and shared.
-FEATURE_FOLDERS = {"admin", "apps", "keys", "members", "monitor"}
+FEATURE_FOLDERS = {"admin", "apps", "keys", "members", "monitor", "records"}
 OF_CONTROL = {
     "control/supervisor": {"config", "shared", "host", "bpf"},
     "control/resolve": {"shared"},
+    "control/export": {"shared"},
     "control/host": {"config", "shared"},
     "control/shared": {"config"},
     **{f"control/{folder}": FEATURE_FOLDERS | {"node", "config", "shared"} for folder in FEATURE_FOLDERS | {"node"}},
@@ -83,6 +84,7 @@ THIRD = {
     "rte_": {"dataplane", "bench", "tools", "tests/unit/dataplane"},
     "uv.h": {"control"},
     "microhttpd.h": {"control"},
+    "curl/": {"control/export"},
     "libfyaml.h": {"control"},
     "bpf/": {"control", "tests", "bench"},
     "xdp/": {"control", "dataplane"},

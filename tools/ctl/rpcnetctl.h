@@ -4,6 +4,7 @@
  *   rpcnetctl_apps.c      the command about applications
  *   rpcnetctl_block.c     the command about the block list
  *   rpcnetctl_call.c      the command that calls a method
+ *   rpcnetctl_calls.c     the command that prints the access log
  *   rpcnetctl_capture.c   the command that writes frames to a file
  *   rpcnetctl_cluster.c   the commands about the cluster
  *   rpcnetctl_config.c    the commands about the configuration and the log

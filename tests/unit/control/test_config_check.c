@@ -350,6 +350,32 @@ static void fewer_connections_need_no_other_key(void **state) {
 
 #define TLS_CA "tls: {cert: a.crt, key: a.key, ca: clients.crt}\n"
 
+static void rates_and_tracing_make_sense(void **state) {
+  (void)state;
+  const struct {
+    const char *text;
+    uint32_t column;
+    const char *key, *part;
+  } wrong[] = {
+    { "rpc: {rates: [{method: 'a*b'}]}", 24, "rpc.rates[0]", "only at the end" },
+    { "rpc: {rates: [{method: a}, {method: a}]}", 37, "rpc.rates[1]", "would never count" },
+    { "rpc: {rates: [{method: a, clients: [dns:a]}]}", 24, "rpc.rates[0]", "needs tls.ca" },
+    { "rpc: {rates: [{method: a, calls_per_second: unlimited, burst: 2}]}", 24, "rpc.rates[0]",
+      "burst has no effect" },
+    { "tracing: {endpoint: 'collector:4317'}", 21, "tracing.endpoint", "URL of OTLP/HTTP" },
+    { "tracing: {endpoint: 'http://:4318'}", 21, "tracing.endpoint", "no host" },
+    { "tracing: {endpoint: 'https://u:p@collector'}", 21, "tracing.endpoint", "password" },
+    { "tracing: {ca: c, endpoint: 'http://collector'}", 15, "tracing.ca", "not an https URL" },
+    { "tracing: {metadata: [Tenant]}", 21, "tracing.metadata", "only a-z" },
+    { "tracing: {metadata: [a, a]}", 21, "tracing.metadata", "twice" },
+  };
+  for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+    char text[512];
+    snprintf(text, sizeof(text), "%s\n" CONFIG_PORT CONFIG_TLS, wrong[i].text);
+    config_one_error(text, RN_CONFIG_CONTRADICTION, 1, wrong[i].column, wrong[i].key, wrong[i].part);
+  }
+}
+
 static void rules_for_clients_make_sense(void **state) {
   (void)state;
   struct config_case c;
@@ -399,6 +425,7 @@ int main(void) {
     cmocka_unit_test(connections_fit_their_heap),
     cmocka_unit_test(values_of_a_method_have_an_effect),
     cmocka_unit_test(rules_for_clients_make_sense),
+    cmocka_unit_test(rates_and_tracing_make_sense),
     cmocka_unit_test(ports_are_whole),
     cmocka_unit_test(the_receive_queue_of_af_packet_needs_no_buffers),
     cmocka_unit_test(a_director_dials_from_ports_of_each_lcore),

@@ -21,8 +21,11 @@ static bool may_call(const struct rn_config *cfg, const char *client, const char
   rn_identity_init(&id, (const uint8_t[32]){ 0 });
   if (client != NULL)
     rn_identity_add_dns(&id, client, strlen(client));
-  return idx == RN_ROUTE_NONE ||
-         rn_identity_fits(&id, cfg->rpc.access[idx].clients, cfg->rpc.access[idx].clients_count);
+  if (idx == RN_ROUTE_NONE)
+    return true;
+  const struct rn_config_access *rule = &cfg->rpc.access[idx];
+  return rn_identity_fits(&id, rule->clients, rule->clients_count) &&
+         (rule->callers_count == 0 || rn_identity_fits(&id, rule->callers, rule->callers_count));
 }
 
 static void an_odd_access_rule_closes_the_methods_that_it_names(void **state) {
@@ -92,6 +95,19 @@ static void closing_lets_no_further_client_in(void **state) {
   assert_false(may_call(&c.cfg, "z.a.org", "echo") || may_call(&c.cfg, "b", "echo"));
   assert_true(may_call(&c.cfg, "y.a.org", "fail") && !may_call(&c.cfg, "x.a.org", "fail"));
   assert_true(may_call(&c.cfg, "c", "add") && !may_call(&c.cfg, "x.a.org", "add"));
+  config_done(&c);
+}
+
+static void closing_lets_no_further_caller_in(void **state) {
+  (void)state;
+  struct config_case c;
+  config_load_good(&c, "rpc: {access: [{method: 'e*', clients: [dns:a, dns:b], callers: [dns:a]},\n"
+                       "  {method: 'a*', clients: [dns:a, dns:b], callers: [dns:b]},\n"
+                       "  {method: 'f*', clients: [dns:a, dns:b]},\n"
+                       "  {method: 'echo, add, fail', clients: [dns:a, dns:b], callers: [dns:a]}]}\n" REST);
+  assert_true(may_call(&c.cfg, "a", "echo") && !may_call(&c.cfg, "b", "echo"));
+  assert_true(may_call(&c.cfg, "a", "fail") && !may_call(&c.cfg, "b", "fail"));
+  assert_false(may_call(&c.cfg, "a", "add") || may_call(&c.cfg, "b", "add"));
   config_done(&c);
 }
 
@@ -192,6 +208,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(an_odd_access_rule_closes_the_methods_that_it_names),
     cmocka_unit_test(closing_lets_no_further_client_in),
+    cmocka_unit_test(closing_lets_no_further_caller_in),
     cmocka_unit_test(a_full_list_of_rules_fails_closed_too),
     cmocka_unit_test(texts_that_never_match_get_a_warning),
     cmocka_unit_test(ordinary_texts_get_none),

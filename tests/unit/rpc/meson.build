@@ -20,3 +20,8 @@ foreach name : ['access', 'early', 'fanout', 'forward', 'forward_answer', 'forwa
     executable('test_rpc_' + name, 'test_@0@.c'.format(name), include_directories: inc, dependencies: rpc_harness_dep),
     suite: 'unit', timeout: 120)
 endforeach
+foreach name : ['metering', 'rates', 'records']
+  test('rpc_' + name,
+    executable('test_rpc_' + name, 'test_@0@.c'.format(name), include_directories: [inc, include_directories('../..')], dependencies: [rpc_dep, dep_cmocka, dependency('threads')]),
+    suite: 'unit')
+endforeach

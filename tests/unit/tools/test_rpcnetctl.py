@@ -90,8 +90,8 @@ class CommandLine(unittest.TestCase):
                     function = f'rpcnetctl() {{ "{RPCNETCTL}" --socket "{where}/socket" "$@"; }}'
                     got = run_any(["bash", "-c", f"{function}; {example}"], cwd=where)
                     # --follow asks again, and is refused; call asks a server, and there is none
-                    # top asks twice, too
-                    status = 1 if "--follow" in example or command in ("call", "top") else 0
+                    # top asks twice, too; this node ends the access log at once
+                    status = 1 if "--follow" in example or command in ("call", "calls", "top") else 0
                     asks = {"doctor": "status", "report": "status", "top": "status", "methods": "status", "config": "reload"}
                     self.assertEqual(node.requests[:1], [] if command in ("help", "call", "port") else [asks.get(command, command)])
                     self.assertEqual(got.returncode, status, got.stderr)
@@ -105,6 +105,11 @@ class CommandLine(unittest.TestCase):
         self.assertEqual((got.returncode, node.requests, json.loads(got.stdout)), (0, ["workers"], {"route": "echo"}))
         self.assertEqual(got.stderr, "rpcnetctl: warning: route is deprecated: use workers\n")
         self.assertEqual(run("--usage").stdout, run("--help").stdout)
+
+    def test_calls_refuses_a_time_without_its_unit(self):
+        for text in ("20", "ms", "-1s", "1e3ms", "nans", "2 s", "90000s"):
+            got = run("calls", "--slow", text)
+            self.assertEqual((got.returncode, "such as 500us" in got.stderr), (2, True), text)
 
     def test_top_refuses_a_mistyped_screen(self):
         got = run("top", "workrs")

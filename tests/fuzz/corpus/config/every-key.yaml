@@ -72,6 +72,11 @@ rpc:
   access:
     - {method: 'Billing.*', clients: ['spiffe://example.org/billing/*', 'dns:ops.example.org']}
     - {method: sleep, clients: []}
+    - {method: add, clients: ['dns:director'], callers: ['dns:web']}
+  rates:
+    - {method: 'Search.*', clients: ['dns:batch'], per: network, calls_per_second: 5, burst: 9}
+
+tracing: {endpoint: 'https://collector:4318', ca: ca.crt, timeout: 1s, service_name: shop, sample_one_in: 9, spans_per_second: 9, metadata: [tenant]}
 
 limits:
   connections: 4096
