@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <rpcnet/context.h>
+
 #include "control/node/node.h"
 #include "sys/clock.h"
 
@@ -76,13 +78,15 @@ struct rn_meter_rows *rn_meters_read(const struct rn_node *n, enum rn_meter_tabl
 static void compute_rates(struct rn_meter_row *row, const struct rn_meter_row *before,
                           double seconds) {
   const struct rn_meter_copy *now = &row->total;
-  const bool goes_on =
-      before != NULL && now->calls >= before->total.calls && now->errors >= before->total.errors;
+  const bool goes_on = before != NULL && now->calls >= before->total.calls &&
+                       now->errors >= before->total.errors &&
+                       now->failures >= before->total.failures;
   struct rn_tally_copy recent = now->latency;
   if (goes_on)
     rn_tally_since(&recent, &before->total.latency);
   row->per_s = (double)(now->calls - (goes_on ? before->total.calls : 0)) / seconds;
   row->errors_per_s = (double)(now->errors - (goes_on ? before->total.errors : 0)) / seconds;
+  row->failures_per_s = (double)(now->failures - (goes_on ? before->total.failures : 0)) / seconds;
   row->p50_ns = rn_tally_quantile(&recent, 0.5);
   row->p99_ns = rn_tally_quantile(&recent, 0.99);
 }
@@ -119,6 +123,19 @@ static void rn_meters_fini(struct rn_node *n) {
 
 /* ---- JSON ---- */
 
+/* Adds how the errors divide into failures and declined calls, and into codes. */
+static void add_errors(yyjson_mut_doc *doc, yyjson_mut_val *o, const struct rn_meter_row *row) {
+  const double declined_per_s = row->errors_per_s - row->failures_per_s;
+  yyjson_mut_obj_add_uint(doc, o, "failures", row->total.failures);
+  yyjson_mut_obj_add_real(doc, o, "failures_per_s", row->failures_per_s);
+  yyjson_mut_obj_add_real(doc, o, "declined_per_s", declined_per_s > 0 ? declined_per_s : 0);
+  yyjson_mut_val *codes = yyjson_mut_obj_add_obj(doc, o, "codes");
+  for (uint32_t code = 0; code < RN_CODES; code++) {
+    if (row->total.codes[code] > 0)
+      yyjson_mut_obj_add_uint(doc, codes, rpcnet_code_name((int)code), row->total.codes[code]);
+  }
+}
+
 static void add_counts(yyjson_mut_doc *doc, yyjson_mut_val *o, const struct rn_meter_row *row) {
   yyjson_mut_obj_add_uint(doc, o, "calls", row->total.calls);
   yyjson_mut_obj_add_uint(doc, o, "errors", row->total.errors);
@@ -128,6 +145,7 @@ static void add_counts(yyjson_mut_doc *doc, yyjson_mut_val *o, const struct rn_m
   yyjson_mut_obj_add_real(doc, o, "errors_per_s", row->errors_per_s);
   yyjson_mut_obj_add_real(doc, o, "p50_us", (double)row->p50_ns / 1e3);
   yyjson_mut_obj_add_real(doc, o, "p99_us", (double)row->p99_ns / 1e3);
+  add_errors(doc, o, row);
 }
 
 /* Adds why the worker gets no calls, or none of some methods. */
@@ -184,19 +202,20 @@ void rn_meters_worker_json(const struct rn_node *n, const char *id, size_t len, 
 /* The quantiles are those of unary calls: the length of a stream is no latency. */
 static void add_sums(const struct rn_node *n, yyjson_mut_doc *doc, yyjson_mut_val *o) {
   const struct rn_meter_rows *rows = n->meters.tables[RN_METERS_OF_METHODS];
-  double per_s = 0, errors_per_s = 0;
-  uint64_t in_flight = 0;
+  struct rn_meter_row sum = { 0 };
   for (uint32_t i = 0; rows != NULL && i < rows->count; i++) {
-    per_s += rows->of[i].per_s;
-    errors_per_s += rows->of[i].errors_per_s;
-    in_flight += rows->of[i].total.in_flight;
+    sum.per_s += rows->of[i].per_s;
+    sum.errors_per_s += rows->of[i].errors_per_s;
+    sum.failures_per_s += rows->of[i].failures_per_s;
+    rn_meter_merge(&sum.total, &rows->of[i].total);
   }
-  yyjson_mut_obj_add_real(doc, o, "per_s", per_s);
-  yyjson_mut_obj_add_real(doc, o, "errors_per_s", errors_per_s);
+  yyjson_mut_obj_add_real(doc, o, "per_s", sum.per_s);
+  yyjson_mut_obj_add_real(doc, o, "errors_per_s", sum.errors_per_s);
   yyjson_mut_obj_add_real(doc, o, "p50_us", n->rates.latency_p50_us);
   yyjson_mut_obj_add_real(doc, o, "p99_us", n->rates.latency_p99_us);
   yyjson_mut_obj_add_real(doc, o, "p999_us", n->rates.latency_p999_us);
-  yyjson_mut_obj_add_uint(doc, o, "in_flight", in_flight);
+  yyjson_mut_obj_add_uint(doc, o, "in_flight", sum.total.in_flight);
+  add_errors(doc, o, &sum);
 }
 
 void rn_meters_json(const struct rn_node *n, yyjson_mut_doc *doc, yyjson_mut_val *result) {

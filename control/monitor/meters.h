@@ -11,7 +11,7 @@ enum rn_meter_table { RN_METERS_OF_METHODS, RN_METERS_OF_WORKERS, RN_METER_TABLE
 struct rn_meter_row {
   struct rn_meter_copy total; /* since the data plane started */
   /* Between the last two samples; only in rn_node.meters. */
-  double per_s, errors_per_s;
+  double per_s, errors_per_s, failures_per_s;
   uint64_t p50_ns, p99_ns;
 };
 

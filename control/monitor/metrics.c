@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <rpcnet/context.h>
+
 #include "control/monitor/health.h"
 #include "control/members/membership.h"
 #include "sys/clock.h"
@@ -178,6 +180,7 @@ static const char *labels_of(const struct rn_meter_label *label, enum rn_meter_t
 
 static uint64_t calls_of(const struct rn_meter_copy *m) { return m->calls; }
 static uint64_t errors_of(const struct rn_meter_copy *m) { return m->errors; }
+static uint64_t failures_of(const struct rn_meter_copy *m) { return m->failures; }
 static uint64_t in_flight_of(const struct rn_meter_copy *m) { return m->in_flight; }
 static uint64_t time_of(const struct rn_meter_copy *m) { return m->latency.sum_ns; }
 static uint64_t ejections_of(const struct rn_meter_copy *m) { return m->label.ejections; }
@@ -190,10 +193,12 @@ static const struct meter_family {
 } meter_families[] = {
   { RN_METERS_OF_METHODS, "rpcnet_method_calls_total", calls_of },
   { RN_METERS_OF_METHODS, "rpcnet_method_errors_total", errors_of },
+  { RN_METERS_OF_METHODS, "rpcnet_method_failures_total", failures_of },
   { RN_METERS_OF_METHODS, "rpcnet_method_in_flight", in_flight_of },
   { RN_METERS_OF_METHODS, "rpcnet_method_seconds", NULL },
   { RN_METERS_OF_WORKERS, "rpcnet_worker_calls_total", calls_of },
   { RN_METERS_OF_WORKERS, "rpcnet_worker_errors_total", errors_of },
+  { RN_METERS_OF_WORKERS, "rpcnet_worker_failures_total", failures_of },
   { RN_METERS_OF_WORKERS, "rpcnet_worker_seconds_total", time_of },
   { RN_METERS_OF_WORKERS, "rpcnet_worker_ejections_total", ejections_of },
   { RN_METERS_OF_WORKERS, "rpcnet_worker_in_flight", in_flight_of },
@@ -213,6 +218,19 @@ static void put_meter(struct text *t, const struct meter_family *f, const struct
   put_value(t, f->value == time_of ? "time_ns" : "count", f->value(m));
 }
 
+static void put_codes(struct text *t, const struct rn_meter_rows *rows) {
+  char labels[LABELS_BYTES];
+  put_family(t, "rpcnet_method_codes_total");
+  for (const struct rn_meter_row *r = rows->of; r < rows->of + rows->count; r++) {
+    labels_of(&r->total.label, RN_METERS_OF_METHODS, labels);
+    for (uint32_t code = 0; code < RN_CODES; code++) {
+      if (r->total.codes[code] > 0)
+        put(t, "rpcnet_method_codes_total{%s,code=\"%s\"} %" PRIu64 "\n", labels,
+            rpcnet_code_name((int)code), r->total.codes[code]);
+    }
+  }
+}
+
 static void put_meters(struct text *t, const struct rn_node *n, enum rn_meter_table table) {
   struct rn_meter_rows *rows = rn_meters_read(n, table);
   for (size_t i = 0; rows != NULL && i < sizeof(meter_families) / sizeof(meter_families[0]); i++) {
@@ -222,6 +240,8 @@ static void put_meters(struct text *t, const struct rn_node *n, enum rn_meter_ta
     for (uint32_t r = 0; r < rows->count; r++)
       put_meter(t, &meter_families[i], &rows->of[r].total);
   }
+  if (rows != NULL && table == RN_METERS_OF_METHODS)
+    put_codes(t, rows);
   free(rows);
 }
 

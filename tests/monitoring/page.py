@@ -37,7 +37,7 @@ MARKUP = "<img/src=//192.0.2.1>"
 SHOWN = """({
   sampled: Number(document.body.dataset.sampled),
   tiles: [...document.querySelectorAll('.tile .figure')].map(e => e.innerText),
-  succeeded: document.querySelector('#errors .about')?.innerText.replace(' succeeded', ''),
+  succeeded: document.querySelector('#errors .about span')?.innerText.replace(' OK', ''),
   quantiles: [...document.querySelectorAll('#latency .about span')].map(e => e.innerText.replace(/^\\S+ /, '')),
   ...Object.fromEntries(['methods', 'workers', 'lcores', 'members'].map(id => [id,
     [...document.querySelectorAll(`#${id} tbody tr`)].map(row => [...row.cells].map(cell => cell.innerText.trim()))])),
@@ -56,7 +56,7 @@ def says(text, value):
 
 
 def succeeded(row):
-    return max(0, 1 - row["errors_per_s"] / row["per_s"]) if row["per_s"] else 0
+    return max(0, 1 - row["failures_per_s"] / row["per_s"]) if row["per_s"] else 0
 
 
 def text_of(b, selector):
@@ -104,13 +104,13 @@ def figures_equal_those_of_rpcnetctl(demo, b):
     status = seconds[shown["sampled"]]
     calls = status["calls"]
     check(calls["per_s"] > 100 and calls["errors_per_s"] > 0, f"too few calls: {calls}")
-    names = ("per_s", "errors_per_s", "p99_us", "in_flight", "p50_us", "p999_us")
+    names = ("per_s", "failures_per_s", "p99_us", "in_flight", "p50_us", "p999_us")
     pairs = [(shown["succeeded"], succeeded(calls)), *zip(shown["tiles"] + shown["quantiles"], map(calls.get, names), strict=True)]
     check(len(shown["workers"]) == len(status["workers"]) == 3, f"workers: {shown['workers']}")
     for table in ("methods", "workers"):
         for name, *cells in shown[table]:
             row = next(row for row in status[table] if row["name"] == name.split()[0] and (row["calls"] or row["in_flight"]))
-            pairs += zip(cells, (row["per_s"], succeeded(row), row["in_flight"], row["p50_us"], row["p99_us"]), strict=True)
+            pairs += zip(cells, (row["per_s"], succeeded(row), row["declined_per_s"], row["in_flight"], row["p50_us"], row["p99_us"]), strict=True)
     for cells, lcore in zip(shown["lcores"], status["dataplane"]["lcores"], strict=True):
         pairs += zip(cells[2:], (lcore["busy_share"], lcore["sleep_share"], lcore["wait_share"]), strict=True)
     wrong = [(text, value) for text, value in pairs if not says(text, value)]

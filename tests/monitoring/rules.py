@@ -23,6 +23,7 @@ MINUTES, DAY_S = 20, 86400  # of a case; its series have one value a minute
 CALLS, BUSY = "rpc_requests_total", 'rpcnet_lcore_busy_seconds_total{lcore="0"}'
 WAIT, ERRORS = 'rpcnet_lcore_wait_seconds_total{lcore="0"}', 'rpc_errors_total{type="handler"}'
 EXPIRES, STARTS = "rpcnet_certificate_expires_seconds", "rpcnet_control_dataplane_starts"
+FAILURES, CALL_LIMIT = 'rpcnet_method_failures_total{method="get",kind="unary"}', "rpcnet_rpc_call_limit_total"
 
 
 def gauge(value):
@@ -58,8 +59,13 @@ CASES = {
     "RpcnetDown page": ([{"up": gauge(0)}], [{"up": f"1x{MINUTES - 1} 0"}, {'up{job="other"}': gauge(0)}]),
     "RpcnetNotReady page": ([{"rpcnet_ready": gauge(0)}], [{"rpcnet_ready": f"1x{MINUTES - 1} 0"}]),
     "RpcnetDataplaneRestarts page": ([{STARTS: "1x10 2x4 3x4"}], [{STARTS: "1x10 2x9"}, {STARTS: "7x10 1x9"}]),
-    "RpcnetCallsFail page": ([{ERRORS: per_s(6), 'rpc_errors_total{type="timeout"}': per_s(6)}],
-                             [{ERRORS: per_s(9)}, {CALLS: per_s(0.5), ERRORS: per_s(0.1)}]),
+    "RpcnetCallsFail page": ([{ERRORS: per_s(6), 'rpc_errors_total{type="timeout"}': per_s(6)},
+                              {FAILURES: per_s(6), FAILURES.replace("get", "put"): per_s(6), CALL_LIMIT: per_s(0)}],
+                             [{ERRORS: per_s(9)}, {CALLS: per_s(0.5), ERRORS: per_s(0.1)}, {ERRORS: per_s(500), FAILURES: per_s(9), CALL_LIMIT: per_s(0)}]),
+    "RpcnetCallsRefused ticket": ([{f'rpc_errors_total{{type="{why}"}}': per_s(11), FAILURES: per_s(0), CALL_LIMIT: per_s(0)} for why in ("rate", "denied")],
+                                  [{'rpc_errors_total{type="rate"}': per_s(9)}]),
+    "RpcnetSpansLost ticket": ([{f"rpcnet_{group}_spans_lost_total": per_s(1)} for group in ("control", "records")],
+                               [{"rpcnet_control_spans_lost_total": once(1000)}]),
     "RpcnetCallsSlow ticket": ([latency(0.011)], [latency(0.009), {CALLS: per_s(0.5), **latency(1, 0.5)}]),
     "RpcnetNoWorker page": ([{f"rpcnet_{group}_errors_no_worker_total": per_s(1)} for group in ("forward", "call_all")],
                             [{"rpcnet_forward_errors_no_worker_total": f"0x{MINUTES - 1} 50"}]),

@@ -11,7 +11,9 @@ double rn_ctl_value(yyjson_val *row, const struct rn_ctl_column *c) {
     return yyjson_is_num(v) ? yyjson_get_num(v) : -1;
   }
   const double calls = yyjson_get_num(yyjson_obj_get(row, "per_s"));
-  const double errors = yyjson_get_num(yyjson_obj_get(row, "errors_per_s"));
+  yyjson_val *failures = yyjson_obj_get(row, "failures_per_s"); /* older nodes have none */
+  const double errors =
+      yyjson_get_num(failures != NULL ? failures : yyjson_obj_get(row, "errors_per_s"));
   /* A call may fail in a later second than it began in. */
   return errors > 0 && errors >= calls ? 1 : calls > 0 ? errors / calls : -1;
 }

@@ -13,7 +13,7 @@ enum rn_ctl_format {
   RN_AS_US,      /* microseconds: 31us, 1.40ms; 0 is "-" */
   RN_AS_SECONDS, /* 12s, 5min, 3d */
   RN_AS_SHARE,   /* 0..1, as percent */
-  RN_AS_OK,      /* the share of per_s that is not errors_per_s, as percent; it has no key */
+  RN_AS_OK,      /* the share of per_s that is not failures_per_s, as percent; it has no key */
 };
 
 struct rn_ctl_column {
@@ -21,7 +21,7 @@ struct rn_ctl_column {
   enum rn_ctl_format format;
   int width; /* at least */
   /* For top: the values from which a cell is yellow, and red; 0: never. Of RN_AS_OK they are shares
-   * of errors. */
+   * of failures. */
   double warn, bad;
 };
 
@@ -29,7 +29,8 @@ struct rn_ctl_column {
 #define RN_CTL_CALL_COLUMNS                                                                        \
   { "calls/s", "per_s", RN_AS_COUNT, 7, 0, 0 }, { "ok %", NULL, RN_AS_OK, 6, 1e-9, 0.01 },         \
       { "p50", "p50_us", RN_AS_US, 6, 0, 0 }, { "p99", "p99_us", RN_AS_US, 6, 0, 0 },              \
-      { "open", "in_flight", RN_AS_COUNT, 5, 0, 0 }
+      { "open", "in_flight", RN_AS_COUNT, 5, 0, 0 },                                               \
+      { "declined/s", "declined_per_s", RN_AS_COUNT, 10, 0, 0 }
 
 /* The number by which the column is sorted and coloured. Negative: the row has none. */
 double rn_ctl_value(yyjson_val *row, const struct rn_ctl_column *c);

@@ -10,6 +10,7 @@ static const struct rn_ctl_column columns[] = {
   RN_CTL_CALL_COLUMNS,
   { "calls", "calls", RN_AS_COUNT, 6, 0, 0 },
   { "errors", "errors", RN_AS_COUNT, 6, 0, 0 },
+  { "failures", "failures", RN_AS_COUNT, 8, 0, 0 },
   { 0 },
 };
 

@@ -60,7 +60,15 @@ class Alert(NamedTuple):
 NODE, LCORE = "{{ $labels.instance }}", "Lcore {{ $labels.lcore }} of {{ $labels.instance }}"
 SHARE, TIME = "{{ $value | humanizePercentage }}", "{{ $value | humanizeDuration }}"
 HAS_CALLS = "rate(rpc_requests_total[5m]) >= 1"
+REFUSALS = "denied|rate|too_large|bad_request|read_timeout"
 CERTIFICATE_LEFT = "rpcnet_certificate_expires_seconds - time()"
+
+
+def failures(window):
+    """For each node. A call without a call object has no method. Nodes of an older version count all errors."""
+    return (f"(sum without (method, kind) (rate(rpcnet_method_failures_total[{window}])) + rate(rpcnet_rpc_call_limit_total[{window}])"
+            f"\nor sum without (type) (rate(rpc_errors_total[{window}])))")  # fmt: skip
+
 
 RECORDS = {BUSY_PER_CALL: "sum without (lcore) (rate(rpcnet_lcore_busy_seconds_total[30m]))\n/ (rate(rpc_requests_total[30m]) >= 100)"}
 
@@ -80,9 +88,18 @@ ALERTS = [
           # increase() extrapolates, so one start counts as a little more than 1.
           [Rule("page", "", "increase(rpcnet_control_dataplane_starts[15m]) > 1.5")]),
     Alert("RpcnetCallsFail", f"{SHARE} of the calls to {NODE} fail.",
-          "More than 1 % of the calls got an error or no answer. The alert ignores nodes with less than one call a second.",
-          "`rpcnetctl methods` shows which method fails, and the label `type` of `rpc_errors_total` why. See [calls fail](troubleshoot.md#calls-fail).",
-          [Rule("page", "5m", f"sum without (type) (rate(rpc_errors_total[5m]))\n/ ({HAS_CALLS}) > 0.01")]),
+          "More than 1 % of the calls [failed](tracing.md#failures-and-declined-calls). Answers such as `NOT_FOUND` do not count. The alert ignores nodes with less than one call a second.",
+          "`rpcnetctl methods` shows which method fails, and `rpcnetctl calls --errors` why. See [calls fail](troubleshoot.md#calls-fail).",
+          [Rule("page", "5m", f"{failures('5m')}\n/ ({HAS_CALLS}) > 0.01")]),
+    Alert("RpcnetCallsRefused", f"{NODE} refuses {SHARE} of its calls.",
+          "The node itself refused more than 1 % of the calls: by `rpc.access` or `rpc.rates`, or because they were too large, malformed or incomplete. "
+          "The service works, but a client is misconfigured or misbehaves.",
+          "`rpcnetctl calls --errors` shows the client, and the label `type` of `rpc_errors_total` the reason.",
+          [Rule("ticket", "10m", f'sum without (type) (rate(rpc_errors_total{{type=~"{REFUSALS}"}}[5m]))\n/ ({HAS_CALLS}) > 0.01')]),
+    Alert("RpcnetSpansLost", f"{NODE} loses {{{{ $value | humanize }}}} spans a second.",
+          "Spans keep getting lost on their way to the collector. Calls are not affected.",
+          "The node's log says what is wrong with the collector. See [lost spans](tracing.md#lost-spans).",
+          [Rule("ticket", "10m", rates("5m", "control_spans_lost", "records_spans_lost") + " > 0")]),
     Alert("RpcnetCallsSlow", f"The p99 of the calls to {NODE} is {TIME}.",
           "More than 1 % of the unary calls took longer than 10.5 ms in the node. That is the bound of the bucket nearest to 10 ms. "
           "If your methods take longer by design, raise the number.",

@@ -1,6 +1,6 @@
 """The Grafana dashboard. generate makes dashboard.json from it."""
 
-from alerts import limits_reached, lost_frames, rates, select
+from alerts import failures, limits_reached, lost_frames, rates, select
 
 CHOSEN = 'job=~"$job", instance=~"$instance"'
 SOURCE = {"type": "prometheus", "uid": "${datasource}"}
@@ -64,16 +64,18 @@ NODE, LCORE, METHOD, WORKER, STAGE = "{{instance}}", "{{instance}} lcore {{lcore
 ROWS = {
     "Calls": [[
         figure("Calls", "Calls that arrive at the chosen nodes. A forwarded call counts at the director and at the worker.", "reqps", rate("rpc_requests_total")),
-        figure("Succeeded", "Share of the calls that got a result.", "percentunit",
-               f"1 - {rate('rpc_errors_total')} / {rate('rpc_requests_total')}", ("red", 0.99, "orange", 0.999, "text")),
+        figure("Succeeded", "Share of the calls that did not fail. An answer such as NOT_FOUND is no failure.", "percentunit",
+               f"1 - sum{failures(W)} / {rate('rpc_requests_total')}", ("red", 0.99, "orange", 0.999, "text")),
         figure("Latency, p99", "99 % of the unary calls took less time in the node.", "s", quantile(0.99, "rpc_latency_seconds_bucket"), ("text", 0.0105, "orange")),
         figure("Nodes that do not serve", "Nodes that do not answer Prometheus, or are not ready.", "short", "count(up) - (sum(rpcnet_ready) or vector(0))", ("text", 1, "red")),
         figure("Certificate", "Time until the first certificate of the chosen nodes expires.", "s",
                "min(rpcnet_certificate_expires_seconds) - time()", ("red", 3 * 86400, "orange", 21 * 86400, "text")),
     ], [
-        lines("Calls by method", "A forwarded call has the pattern of its route. Unknown names are the method other.", "reqps", {METHOD: METHOD_CALLS}),
-        lines("Failed calls by method", "Share of each method's calls that got an error or no answer.", "percentunit",
-              {METHOD: f"{rate('rpcnet_method_errors_total', 'method')} / {METHOD_CALLS}"}, 0.01),
+        lines("Calls by method", "A forwarded method that no worker has answered yet has the pattern of its route. Unknown names are the method other.", "reqps", {METHOD: METHOD_CALLS}),
+        lines("Failed calls by method", "Share of each method's calls that failed. An answer such as NOT_FOUND is no failure.", "percentunit",
+              {METHOD: f"{rate('rpcnet_method_failures_total', 'method')} / {METHOD_CALLS}"}, 0.01),
+        lines("Errors by code", "Failures, and the service's own errors such as NOT_FOUND. Empty while there are none.", "reqps",
+              {"{{code}}": rate("rpcnet_method_codes_total", "code") + " > 0"}),
         lines("Errors by reason", "docs/metrics.md names the counter behind each reason. Empty while no call fails.", "reqps", {"{{type}}": rate("rpc_errors_total", "type") + " > 0"}),
     ], [
         lines("Latency by method, p50", "Median time of a call in the node. The node's own streaming methods are left out.", "s",
@@ -107,7 +109,7 @@ ROWS = {
     "Cluster": [[
         lines("Calls by worker", "Calls that the directors forward to each worker.", "reqps", {WORKER: rate("rpcnet_worker_calls_total", "worker")}),
         lines("Latency by worker", "Mean time of a forwarded call, as the directors see it.", "s", {WORKER: f"{rate('rpcnet_worker_seconds_total', 'worker')} / {WORKER_CALLS}"}),
-        lines("Failed calls by worker", "Share of the calls to each worker that failed.", "percentunit", {WORKER: f"{rate('rpcnet_worker_errors_total', 'worker')} / {WORKER_CALLS}"}),
+        lines("Failed calls by worker", "Share of the calls to each worker that failed.", "percentunit", {WORKER: f"{rate('rpcnet_worker_failures_total', 'worker')} / {WORKER_CALLS}"}),
     ], [
         lines("Members alive", "As each node sees the cluster. If the lines differ for long, the network has split.", "short", {NODE: "rpcnet_cluster_members_alive > 0"}),
         lines("Ejected workers", "Workers that a director does not choose for a while, because their calls failed.", "short", {NODE: "sum by (instance) (rpcnet_worker_ejected)"}),

@@ -20,8 +20,8 @@ const span = s => s >= 2 * DAY_S ? [Math.floor(s / DAY_S), 'days'] : s >= 7200 ?
 const words = figure => figure.join(' ').trim();
 const some = (n, noun) => `${words(count(n))} ${noun}${Math.round(n) === 1 ? '' : 's'}`;
 
-// A call that began in the second before can fail in this one, so errors can outnumber calls.
-const failing = c => c.errors_per_s ? Math.min(1, c.errors_per_s / c.per_s) : 0;
+// A call that began in the second before can fail in this one, so failures can outnumber calls.
+const failing = c => c.failures_per_s ? Math.min(1, c.failures_per_s / c.per_s) : 0;
 // Rounds down: 100 % means that no call failed.
 const succeeded = c => c.per_s ? [String(Math.floor(1e4 * (1 - failing(c))) / 100), '%'] : NONE;
 const tone = (v, warn, bad) => v > bad ? 'bad' : v > warn ? 'warn' : '';
@@ -145,8 +145,9 @@ function showCalls(s) {
   samples = samples.filter(h => h.at <= s.sampled_unix_ms && s.sampled_unix_ms - h.at <= HISTORY_MS);
   tile('rate', count(c.per_s), '', [`${words(count(sum(s.methods, 'calls')))} since the start`],
        h => h.per_s, v => words(count(v)));
-  tile('errors', count(c.errors_per_s), tone(failing(c), 0.001, 0.01),
-       [c.per_s ? `${words(succeeded(c))} succeeded` : 'no calls'], h => h.errors_per_s, v => words(count(v)));
+  tile('errors', count(c.failures_per_s), tone(failing(c), 0.001, 0.01),
+       c.per_s ? [`${words(succeeded(c))} OK`, `${words(count(c.declined_per_s))} declined`] : ['no calls'],
+       h => h.failures_per_s, v => words(count(v)));
   tile('latency', time(c.p99_us), tone(c.p99_us, 1e4, Infinity),
        c.p99_us ? [`p50 ${words(time(c.p50_us))}`, `p99.9 ${words(time(c.p999_us))}`] : ['no unary calls'],
        h => h.p99_us, v => words(time(v)));
@@ -157,6 +158,7 @@ function showCalls(s) {
 const CALL_COLUMNS = [
   ['Calls/s', '', r => figure(count(r.per_s))],
   ['OK', '', r => figure(succeeded(r)), r => tone(failing(r), 0.001, 0.01)],
+  ['Declined/s', 'extra', r => figure(count(r.declined_per_s))],
   ['In flight', 'extra', r => figure(count(r.in_flight))],
   ['p50', 'extra', r => figure(time(r.p50_us))],
   ['p99', '', r => figure(time(r.p99_us)), r => r.kind === 'stream' ? '' : tone(r.p99_us, 1e4, Infinity)],

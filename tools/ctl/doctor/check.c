@@ -170,6 +170,11 @@ double rn_span_row_growth(const struct rn_span *s, const char *list, const char 
   return rise(row_number(s->first, list, name, total), row_number(s->last, list, name, total));
 }
 
+double rn_span_status_growth(const struct rn_span *s, const char *pointer) {
+  return rise(yyjson_get_num(status_at(s->first, pointer)),
+              yyjson_get_num(status_at(s->last, pointer)));
+}
+
 double rn_span_row_mean_ms(const struct rn_span *s, const char *list, const char *name) {
   const double calls = rn_span_row_growth(s, list, name, "calls");
   return calls > 0 ? 1e3 * rn_span_row_growth(s, list, name, "seconds") / calls : 0;

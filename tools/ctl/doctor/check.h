@@ -37,6 +37,8 @@ yyjson_val *rn_json_find(yyjson_val *list, const char *key, const char *text);
 
 /* A value of the status, by a JSON pointer such as "/dataplane/pid". */
 yyjson_val *rn_span_status(const struct rn_span *s, const char *pointer);
+/* By how much a total in the status has grown. */
+double rn_span_status_growth(const struct rn_span *s, const char *pointer);
 /* The value of a key such as "lcores.idle" in the running configuration. */
 const char *rn_span_config(const struct rn_span *s, const char *key);
 uint32_t rn_span_lcore_count(const struct rn_span *s);

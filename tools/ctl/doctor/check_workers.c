@@ -85,9 +85,11 @@ static bool found_left_out(const struct rn_span *s, struct rn_finding *f) {
   if (count > 1)
     snprintf(more, sizeof(more), "; other workers that are left out: %zu", count - 1);
   if (is_ejected(worst)) {
-    rn_found(f, RN_CHECK_SLOW, "the worker %s is ejected: %.0f of its %.0f calls have failed%s%s%s",
-             name, rn_json_number(worst, "errors"), rn_json_number(worst, "calls"),
-             why[0] != '\0' ? "; it " : "", why, more);
+    rn_found(
+        f, RN_CHECK_SLOW, "the worker %s is ejected: %.0f of its %.0f calls have failed%s%s%s",
+        name,
+        rn_json_number(worst, yyjson_obj_get(worst, "failures") != NULL ? "failures" : "errors"),
+        rn_json_number(worst, "calls"), why[0] != '\0' ? "; it " : "", why, more);
     advise_worker(s, f, name);
   } else {
     rn_found(f, RN_CHECK_SLOW, "the worker %s %s%s", name, why, more);
