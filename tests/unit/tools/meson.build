@@ -12,6 +12,8 @@ foreach name, sources : { 'report': ['../../../tools/bench/report.c'], 'schedule
 endforeach
 
 test('tools_gen', python, args: [files('test_gen.py'), rpcnet_gen, meson.project_source_root() / 'include', cc.cmd_array()], suite: 'unit', timeout: 60)
+test('tools_compatible', python, suite: 'unit', timeout: 120,
+  args: [files('test_compatible.py'), rpcnet_gen, executable('transcode', 'transcode.c', include_directories: inc, dependencies: codec_dep)])
 
 # rpcnetctl doctor and report, on the made-up machines of the host checks.
 foreach name : ['doctor', 'doctor_fix', 'doctor_redact']
