@@ -13,6 +13,7 @@
 #include "sys/memfd.h"
 #include "util/err.h"
 #include "util/text.h"
+#include "wire/describe.h"
 #include "wire/rpc.h"
 
 /* ---- answers ---- */
@@ -130,12 +131,19 @@ const struct rn_app_method *rn_app_method(const struct rn_app *app, const char *
   return NULL;
 }
 
+/* Whether name is the describer of a service that has methods of this pattern. */
+static bool describes(const char *name, const char *pattern) {
+  const size_t len = strlen(name);
+  return rn_is_describer(name, len) &&
+         strncmp(name, pattern, len - strlen(RN_DESCRIBE_METHOD)) == 0;
+}
+
 static bool is_allowed(const struct rn_app *app, const char *name) {
   const struct rn_config_apps *c = &app->apps->node->cfg->apps;
   for (uint32_t i = 0; i < c->allow_count; i++) {
     const struct rn_config_app_rule *r = &c->allow[i];
     for (uint32_t j = 0; app->apps->users[i] == app->uid && j < r->methods_count; j++) {
-      if (rn_app_name_fits(r->methods[j], name))
+      if (rn_app_name_fits(r->methods[j], name) || describes(name, r->methods[j]))
         return true;
     }
   }
@@ -154,13 +162,15 @@ void rn_app_check_rights(struct rn_app *app) {
   }
 }
 
-/* Another attachment that serves this method, for another user or as another kind. */
+/* Another attachment that serves this method, for another user or as another kind. Users that serve
+ * different methods of a service share its describer. */
 static const struct rn_app *rival(const struct rn_app *app, const struct rn_attach_msg *m) {
+  const bool is_shared = rn_is_describer(m->text, strlen(m->text));
   for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
     const struct rn_app *other = app->apps->of[i];
     const struct rn_app_method *same =
         other != NULL && other != app && other->fd >= 0 ? rn_app_method(other, m->text) : NULL;
-    if (same != NULL && (other->uid != app->uid || same->kind != m->kind))
+    if (same != NULL && ((other->uid != app->uid && !is_shared) || same->kind != m->kind))
       return other;
   }
   return NULL;

@@ -10,6 +10,7 @@
 #include "sys/clock.h"
 #include "util/err.h"
 #include "util/require.h"
+#include "wire/describe.h"
 
 /* ---- numbers, once a second ---- */
 
@@ -55,8 +56,13 @@ void rn_apps_counted(struct rn_apps *a) {
 static bool is_serving(const struct rn_apps *a) {
   for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
     const struct rn_app *app = a->of[i];
-    if (app != NULL && app->state == RN_APP_ATTACHED && !rn_list_empty(&app->methods))
-      return true;
+    if (app == NULL || app->state != RN_APP_ATTACHED)
+      continue;
+    for (const struct rn_list *n = app->methods.next; n != &app->methods; n = n->next) {
+      const char *name = RN_LIST_ENTRY(n, const struct rn_app_method, node)->name;
+      if (!rn_is_describer(name, strlen(name)))
+        return true;
+    }
   }
   return false;
 }

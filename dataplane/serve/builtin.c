@@ -2,6 +2,7 @@
 #include "dataplane/module.h"
 #include "dataplane/serve/builtin.h"
 #include "dataplane/serve/builtin_pvt.h"
+#include "rpc/describe.h"
 #include "util/err.h"
 #include "wire/rpc.h"
 
@@ -256,6 +257,7 @@ static const struct rn_handler unary[] = {
   { .name = "fail", .request = builtin_fail },
   { .name = "health", .early = true, .request = health },
   { .name = "ready", .early = true, .request = ready },
+  { .name = RN_DESCRIBE_METHOD, .request = rn_rpc_describe },
 };
 #define UNARY_COUNT (sizeof(unary) / sizeof(unary[0]))
 

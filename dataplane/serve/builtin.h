@@ -25,4 +25,4 @@ struct rn_builtin_info {
 /* Adds all built-in methods to v. info stays the caller's and must outlive v. RN_OK, or the error
  * of rn_rpc_server_add. */
 int rn_builtin_add(struct rn_rpc_server *v, struct rn_builtin_info *info);
-#define RN_BUILTIN_COUNT 15
+#define RN_BUILTIN_COUNT 16

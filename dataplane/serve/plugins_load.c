@@ -10,6 +10,7 @@
 #include "sys/log.h"
 #include "util/err.h"
 #include "util/text.h"
+#include "wire/describe.h"
 
 struct plugin_table plugins_table;
 
@@ -28,6 +29,14 @@ static bool is_built_in(const char *name) {
   return found && strcmp(name, RN_METHOD_STAND_IN) != 0;
 }
 
+static bool is_declared(const char *name) {
+  for (uint32_t i = 0; i < plugins_table.decl_count; i++) {
+    if (strcmp(plugins_table.decls[i].name, name) == 0)
+      return true;
+  }
+  return false;
+}
+
 /* Why a method cannot have this name; NULL: it can. */
 static const char *name_fault(const char *name, size_t least) {
   const size_t len = strlen(name);
@@ -35,10 +44,8 @@ static const char *name_fault(const char *name, size_t least) {
     return "a name has 1 to 1,023 printable bytes, that of a streaming method at least 3";
   if (is_built_in(name))
     return "the name is taken by a built-in method";
-  for (uint32_t i = 0; i < plugins_table.decl_count; i++) {
-    if (strcmp(plugins_table.decls[i].name, name) == 0)
-      return "the name is taken by a plugin";
-  }
+  if (is_declared(name))
+    return "the name is taken by a plugin";
   if (plugins_table.decl_count == PLUGINS_METHODS_MAX)
     return "all plugins together serve at most 256 methods";
   return NULL;
@@ -54,6 +61,8 @@ static int declare(const char *name, rpcnet_handler *unary,
   if (setup_app.error[0] != '\0')
     return RPCNET_ERROR;
   name = name != NULL ? name : "";
+  if (rn_is_describer(name, strlen(name)) && is_declared(name))
+    return RPCNET_OK; /* plugins that serve different methods of a service share its describer */
   const char *fault = name_fault(name, events != NULL ? RN_WIRE_STREAM_NAME_MIN : 1);
   if (unary == NULL && events == NULL)
     fault = "it has no handler";

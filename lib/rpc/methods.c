@@ -2,6 +2,7 @@
 #include "rpc/methods.h"
 #include "util/err.h"
 #include "util/layout.h"
+#include "wire/describe.h"
 #include "wire/rpc.h"
 
 #include <string.h>
@@ -11,7 +12,8 @@
 struct method {
   struct rn_rpc_method pub;
   const struct rn_handler *covered; /* the handler that pub.h replaces; NULL: none */
-  size_t name_bytes;
+  uint32_t name_bytes;
+  bool is_describer;
   uint64_t hash;
 };
 
@@ -82,7 +84,11 @@ int rn_rpc_methods_add(struct rn_rpc_methods *m, const struct rn_handler *h) {
   uint32_t i = (uint32_t)hash & m->mask;
   while (m->table[i].pub.h != NULL)
     i = (i + 1) & m->mask;
-  m->table[i] = (struct method){ .pub.h = h, .name_bytes = len, .hash = hash };
+  m->table[i] =
+      (struct method){ .pub.h = h,
+                       .name_bytes = (uint32_t)len,
+                       .is_describer = h->kind == RN_HANDLER_UNARY && rn_is_describer(h->name, len),
+                       .hash = hash };
   m->count++;
   if (h->kind == RN_HANDLER_STREAMING) {
     m->stream_lengths |= length_bit(len);
@@ -160,7 +166,23 @@ const struct rn_rpc_method *rn_rpc_methods_find(const struct rn_rpc_methods *m,
   if (kind == RN_HANDLER_STREAMING && (m->stream_lengths & length_bit(len)) == 0)
     return NULL;
   const struct method *e = lookup(m, kind, name, len, hash_of(name, len));
-  return e != NULL ? &e->pub : NULL;
+  return e != NULL && !e->is_describer ? &e->pub : NULL;
+}
+
+const struct rn_handler *rn_rpc_methods_describer(const struct rn_rpc_methods *m,
+                                                  const char *name) {
+  const size_t len = strlen(name);
+  const struct method *e = lookup(m, RN_HANDLER_UNARY, name, len, hash_of(name, len));
+  return e != NULL ? e->pub.h : NULL;
+}
+
+const struct rn_handler *rn_rpc_methods_next(const struct rn_rpc_methods *m, uint32_t *place) {
+  while (*place <= m->mask) {
+    const struct method *e = &m->table[(*place)++];
+    if (e->pub.h != NULL && !e->is_describer)
+      return e->pub.h;
+  }
+  return NULL;
 }
 
 int rn_rpc_methods_limit(struct rn_rpc_methods *m, const char *name,

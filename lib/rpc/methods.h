@@ -41,6 +41,12 @@ struct rn_rpc_method {
 /* Sets meter_idx of the method that h serves or is replaced in. Does nothing if there is none. */
 void rn_rpc_methods_meter(struct rn_rpc_methods *m, const struct rn_handler *h, uint16_t meter_idx);
 
+/* The describer of this name (wire/describe.h); NULL: there is none. Only this function finds
+ * describers, so no client can call one. */
+const struct rn_handler *rn_rpc_methods_describer(const struct rn_rpc_methods *m, const char *name);
+/* For a walk through all methods: *place is 0 at first. NULL: there are no more. */
+const struct rn_handler *rn_rpc_methods_next(const struct rn_rpc_methods *m, uint32_t *place);
+
 /* The method of this name and kind; NULL: there is none. */
 const struct rn_rpc_method *rn_rpc_methods_find(const struct rn_rpc_methods *m,
                                                 enum rn_handler_kind kind, const char *name,

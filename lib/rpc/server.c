@@ -2,6 +2,7 @@
 #include "rpc/server_priv.h"
 #include "util/err.h"
 #include "util/layout.h"
+#include "wire/describe.h"
 #include "wire/rpc.h"
 
 #include <string.h>
@@ -130,7 +131,7 @@ struct rn_metering *rn_rpc_server_metering(struct rn_rpc_server *v) { return &v-
 static int metered(struct rn_rpc_server *v, const struct rn_handler *h, int err) {
   const enum rn_meter_kind kind =
       h->kind == RN_HANDLER_STREAMING ? RN_METER_STREAM : RN_METER_UNARY;
-  if (err == RN_OK)
+  if (err == RN_OK && !rn_is_describer(h->name, strlen(h->name)))
     rn_rpc_methods_meter(v->methods, h, rn_metering_find(&v->metering, kind, h->name));
   return err;
 }

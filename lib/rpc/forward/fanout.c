@@ -183,7 +183,10 @@ void fan_settle(struct fan *k) {
   const size_t len = encode(k);
   f->stats.answered++;
   fan_free(k);
-  rn_call_reply(c, f->out, len);
+  if (f->ops->answer != NULL)
+    f->ops->answer(f->ctx, c, f->out, len);
+  else
+    rn_call_reply(c, f->out, len);
 }
 
 /* Runs fn on each ask. `pending` is one higher meanwhile, so that fn cannot free k by settling the

@@ -56,6 +56,8 @@ struct rn_fanout_ops {
    * call. */
   void (*worker)(void *ctx, const struct rn_fanout_route *r, uint32_t n,
                  struct rn_fanout_worker *out);
+  /* Gets the encoded answers, and has to answer c. NULL: they are the answer. */
+  void (*answer)(void *ctx, struct rn_call *c, const uint8_t *all, size_t len);
 };
 
 struct rn_fanout_limits {

@@ -1,0 +1,105 @@
+/* lib/rpc/describe.c */
+#include "rpc/describe.h"
+
+#include <string.h>
+
+#include "rpc/server_priv.h"
+#include "util/err.h"
+#include "wire/rpc.h"
+
+bool rn_rpc_describe_may(const struct rn_call *c, const char *method, size_t len) {
+  const struct rn_rpc_access *access = &c->v->access;
+  return rn_rpc_access_allows(access, rn_quic_conn_peer(rn_quic_stream_conn(c->s)),
+                              rn_rpc_access_rule(access, method, len));
+}
+
+void rn_rpc_describe_pass(struct rn_call *c, const struct rn_handler *h) {
+  c->h = h;
+  h->request(c, c->params, c->params_bytes);
+}
+
+void rn_rpc_describe_unknown(struct rn_call *c) {
+  rn_call_refuse(c, "No description: there is no such method, or this client may not call it");
+}
+
+/* The describer of the method's service, which is what precedes the last dot. NULL: none. */
+static const struct rn_handler *describer_of(const struct rn_call *c, const char *method,
+                                             size_t len) {
+  char name[RN_WIRE_NAME_BYTES_MAX + sizeof(RN_DESCRIBER_SUFFIX)];
+  while (len > 0 && method[len - 1] != '.')
+    len--;
+  if (len-- == 0)
+    return NULL;
+  memcpy(name, method, len);
+  memcpy(name + len, RN_DESCRIBER_SUFFIX, sizeof(RN_DESCRIBER_SUFFIX));
+  return rn_rpc_methods_describer(c->v->methods, name);
+}
+
+/* ---- the list ---- */
+
+void rn_rpc_describe_each(const struct rn_call *c, void (*fn)(void *ctx, const struct rn_listed *m),
+                          void *ctx) {
+  const struct rn_handler *h;
+  for (uint32_t place = 0; (h = rn_rpc_methods_next(c->v->methods, &place)) != NULL;) {
+    const size_t len = strlen(h->name);
+    if (rn_rpc_describe_may(c, h->name, len))
+      fn(ctx, &(struct rn_listed){ h->kind == RN_HANDLER_UNARY ? RN_LISTED_UNARY : RN_LISTED_STREAM,
+                                   describer_of(c, h->name, len) != NULL, h->name, len });
+  }
+}
+
+static void count_line(void *bytes, const struct rn_listed *m) {
+  *(size_t *)bytes += strlen(rn_listed_head(m)) + m->name_bytes + 1;
+}
+
+struct lines {
+  struct rn_call *c;
+  bool has_any;
+};
+
+/* Leaves the newline to what follows: the answer's last byte ends the call. */
+static void add_line(void *ctx, const struct rn_listed *m) {
+  struct lines *l = ctx;
+  const char *head = rn_listed_head(m);
+  (void)rn_call_add(l->c, "\n", l->has_any);
+  (void)rn_call_add(l->c, head, strlen(head));
+  (void)rn_call_add(l->c, m->name, m->name_bytes);
+  l->has_any = true;
+}
+
+static void list(struct rn_call *c) {
+  size_t bytes = 0;
+  rn_rpc_describe_each(c, count_line, &bytes);
+  const int err = rn_call_begin(c, bytes); /* not empty: it has rpcnet.describe itself */
+  if (err == RN_ERR_LIMIT)
+    rn_call_refuse(c, "Internal error: server overloaded");
+  if (err != RN_OK)
+    return;
+  rn_rpc_describe_each(c, add_line, &(struct lines){ .c = c });
+  (void)rn_call_add(c, "\n", 1);
+}
+
+/* ---- one method ---- */
+
+static bool is_served(const struct rn_call *c, const char *method, size_t len) {
+  return rn_rpc_methods_find(c->v->methods, RN_HANDLER_UNARY, method, len) != NULL ||
+         rn_rpc_methods_find(c->v->methods, RN_HANDLER_STREAMING, method, len) != NULL;
+}
+
+void rn_rpc_describe(struct rn_call *c, const uint8_t *params, size_t len) {
+  const char *method = (const char *)params;
+  if (len == 0) {
+    list(c);
+    return;
+  }
+  if (len > RN_WIRE_NAME_BYTES_MAX || !is_served(c, method, len) ||
+      !rn_rpc_describe_may(c, method, len)) {
+    rn_rpc_describe_unknown(c);
+    return;
+  }
+  const struct rn_handler *describer = describer_of(c, method, len);
+  if (describer != NULL)
+    rn_rpc_describe_pass(c, describer);
+  else
+    rn_call_refuse(c, "No description: the method takes and gives plain bytes");
+}

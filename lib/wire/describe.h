@@ -1,0 +1,40 @@
+/* lib/wire/describe.h: the names and the list of the method rpcnet.describe (docs/describe.md).
+ *
+ * The list has a line for each method: its kind, "typed" or "bytes", and its name.
+ *
+ *   unary typed Kv.get
+ *   stream bytes echo_stream
+ *   route bytes Legacy.*          a route whose workers did not say what they have */
+#pragma once
+#include <stdbool.h>
+#include <stddef.h>
+#include <string.h>
+
+#define RN_DESCRIBE_METHOD "rpcnet.describe"
+/* A describer is a hidden method with this end: Kv.rpcnet.describe describes Kv.get. */
+#define RN_DESCRIBER_SUFFIX "." RN_DESCRIBE_METHOD
+
+#define RN_DESCRIBE_LINES_MAX 4096u
+#define RN_DESCRIBE_BYTES_MAX (1u << 20) /* of the list */
+
+enum rn_listed_kind { RN_LISTED_UNARY, RN_LISTED_STREAM, RN_LISTED_ROUTE, RN_LISTED_KIND_COUNT };
+
+struct rn_listed {
+  enum rn_listed_kind kind;
+  bool typed;       /* its service has a describer */
+  const char *name; /* not NUL-terminated */
+  size_t name_bytes;
+};
+
+static inline bool rn_is_describer(const char *name, size_t len) {
+  const size_t suffix = sizeof(RN_DESCRIBER_SUFFIX) - 1;
+  return len > suffix && memcmp(name + len - suffix, RN_DESCRIBER_SUFFIX, suffix) == 0;
+}
+
+/* The start of the line, up to the name. */
+const char *rn_listed_head(const struct rn_listed *m);
+
+/* Reads the line at *pos of list[0..len), and moves *pos past it. Lines that it does not understand
+ * are skipped: later versions may add kinds. So are lines whose name cannot be printed, or is too
+ * long. Any bytes are safe. False: there are no more lines. */
+bool rn_listed_next(const char *list, size_t len, size_t *pos, struct rn_listed *out);
