@@ -18,6 +18,7 @@ fuzz_targets = {
   'clusters': cluster_dep,
   'codec': quic_dep,
   'config': config_dep,
+  'description': declare_dependency(dependencies: [codec_dep, wire_dep, dep_yyjson]),
   'endpoint': harness_dep,
   'frame': wire_dep,
   'handover': declare_dependency(dependencies: parent_dep, link_args: '-Wl,--wrap=close'),
@@ -44,6 +45,7 @@ fuzz_targets = {
 }
 fuzz_more = {
   'app': files('quic_model.c'),
+  'description': files('../../tools/call/show.c', '../../tools/call/terminal.c', '../../tools/call/typed.c'),
   'endpoint': files('duo.c', 'forge.c'),
   'ops': files('duo.c'),
   'control': files('../../tools/ctl/rpcnetctl_print.c'),

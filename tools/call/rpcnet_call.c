@@ -3,6 +3,7 @@
 #include <argp.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -14,11 +15,26 @@
 #include <rpcnet/client.h>
 
 #include "sys/dev.h"
+#include "tools/call/catalog.h"
+#include "tools/call/definition.h"
 #include "tools/call/terminal.h"
 
-#define ITEM_MAX ((size_t)1 << 20)
+#define ITEM_MAX   ((size_t)1 << 20)
+#define EXIT_USAGE 2
 
-enum { OPT_CA = 256, OPT_CERT, OPT_KEY, OPT_NAME, OPT_TIMEOUT, OPT_VERIFY };
+enum {
+  OPT_CA = 256,
+  OPT_CERT,
+  OPT_CODEC,
+  OPT_DEFINITION,
+  OPT_DESCRIBE,
+  OPT_JSON,
+  OPT_KEY,
+  OPT_LIST,
+  OPT_NAME,
+  OPT_TIMEOUT,
+  OPT_VERIFY,
+};
 
 static const struct argp_option options[] = {
   { "stream", 's', NULL, 0, "METHOD is a streaming method", 0 },
@@ -33,25 +49,48 @@ static const struct argp_option options[] = {
   { "key", OPT_KEY, "FILE", 0, "Private key of --cert, PEM", 0 },
   { "server-name", OPT_NAME, "NAME", 0, "Name the certificate must carry (default localhost)", 0 },
   { "timeout", OPT_TIMEOUT, "SECONDS", 0, "How long the answer may take (default 30)", 0 },
+  { NULL, 0, NULL, 0, "Typed methods:", 1 },
+  { "list", OPT_LIST, NULL, 0, "Print the methods that you may call, and their types", 0 },
+  { "describe", OPT_DESCRIBE, NULL, 0, "Print the types of METHOD, and a request to start from",
+    0 },
+  { "json", OPT_JSON, NULL, 0,
+    "TEXT and the answer are JSON, which is converted to and from the method's codec. With --list "
+    "or --describe: print the descriptions as JSON",
+    0 },
+  { "definition", OPT_DEFINITION, "FILE", 0,
+    "Take the types from this definition, such as kv.rpc.rs, and not from the server", 0 },
+  { "codec", OPT_CODEC, "CODEC", 0, "Codec of --definition: bincode (default), msgpack or json",
+    0 },
   { 0 },
 };
+static const char usage[] =
+    "ADDRESS:PORT METHOD [TEXT...]\nADDRESS:PORT --list\nADDRESS:PORT --describe METHOD";
 static const char doc[] =
     "Calls a method and prints what it answers.\vTEXT is sent as the parameters; without it they "
     "are empty. With --stream, each TEXT is an item; without any, each line of standard input is "
     "one. An item cannot be empty, so empty lines are left out. The items that come back are "
     "printed a line each. A terminal gets control characters as \\xNN. Exit status: 1 if the call "
     "or an item failed, with the reason on stderr; 2 for a wrong command line.\n\n"
+    "With --json, the method's description says whether it has streams, and the TEXT - stands for "
+    "standard input. An error of the service is printed as {\"Err\":...}. The exit status is 2 if "
+    "the JSON does not fit the method.\n\n"
     "Examples: rpcnet-call 172.28.80.10:8080 reverse hello\n"
-    "          rpcnet-call --stream 172.28.80.10:8080 echo_stream one two three";
+    "          rpcnet-call --stream 172.28.80.10:8080 echo_stream one two three\n"
+    "          rpcnet-call localhost --list\n"
+    "          rpcnet-call localhost --json Kv.get '{\"key\":\"a\"}'";
 
 const char *argp_program_version = "rpcnet-call " RN_VERSION;
 
 struct call {
   const char *server, *method;
   struct rpcnet_client_options options;
-  const char **texts; /* the parameters, or items */
+  const char **texts;          /* the parameters, or items */
+  struct rn_message *messages; /* with --json: the texts in the method's codec */
   uint32_t text_count, next_text;
-  bool is_stream;
+  bool is_stream, lists, describes, is_json;
+  const char *definition, *codec;
+  struct rn_typed typed; /* with --json */
+  uint64_t line_count;   /* of stdin, sent so far */
   uint32_t timeout_s;
   uint32_t still_s;     /* seconds of waiting since an item came or went */
   int bell;             /* eventfd: the stream has news */
@@ -63,6 +102,32 @@ struct call {
   int status;
 };
 
+/* With --definition, these two need no server. */
+static void check_question(struct call *c, struct argp_state *state) {
+  const unsigned int names = c->describes;
+  if (c->lists && c->describes)
+    argp_error(state, "--list and --describe exclude each other");
+  if (c->definition != NULL && state->arg_num == names)
+    c->method = c->server;
+  else if (state->arg_num != names + 1 && c->lists)
+    argp_error(state, "--list takes the server's ADDRESS:PORT, and nothing else");
+  else if (state->arg_num != names + 1)
+    argp_error(state, "--describe takes the server's ADDRESS:PORT and a method, and nothing else");
+}
+
+static void check_call(const struct call *c, struct argp_state *state) {
+  if (c->definition != NULL && !c->is_json)
+    argp_error(state, "--definition needs --json, --list or --describe");
+  if (c->text_count > 1 && !c->is_stream && !c->is_json)
+    argp_error(state, "a unary method has one TEXT: put it in quotes, or use --stream");
+  for (uint32_t i = 0; c->is_stream && c->text_count > 1 && i < c->text_count; i++) {
+    if (c->texts[i][0] == '\0')
+      argp_error(state, "an item cannot be empty: that would end the stream");
+  }
+  if (state->arg_num < 2)
+    argp_error(state, "the server's ADDRESS:PORT and a method are needed");
+}
+
 static error_t parse(int key, char *arg, struct argp_state *state) {
   struct call *c = state->input;
   char *end = arg;
@@ -70,6 +135,21 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   switch (key) {
   case 's':
     c->is_stream = true;
+    return 0;
+  case OPT_LIST:
+    c->lists = true;
+    return 0;
+  case OPT_DESCRIBE:
+    c->describes = true;
+    return 0;
+  case OPT_JSON:
+    c->is_json = true;
+    return 0;
+  case OPT_DEFINITION:
+    c->definition = arg;
+    return 0;
+  case OPT_CODEC:
+    c->codec = arg;
     return 0;
   case OPT_CA:
     c->options.ca = arg;
@@ -102,14 +182,14 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
       c->texts[c->text_count++] = arg;
     return 0;
   case ARGP_KEY_END:
-    if (c->text_count > 1 && !c->is_stream)
-      argp_error(state, "a unary method has one TEXT: put it in quotes, or use --stream");
-    for (uint32_t i = 0; c->is_stream && c->text_count > 1 && i < c->text_count; i++) {
-      if (c->texts[i][0] == '\0')
-        argp_error(state, "an item cannot be empty: that would end the stream");
-    }
-    if (state->arg_num < 2)
-      argp_error(state, "the server's ADDRESS:PORT and a method are needed");
+    if (c->codec != NULL && c->definition == NULL)
+      argp_error(state, "--codec needs --definition: a server names its codec itself");
+    if ((c->describes || c->is_json) && c->method != NULL && c->method[0] == '\0')
+      argp_error(state, "the name of a method cannot be empty");
+    if (c->lists || c->describes)
+      check_question(c, state);
+    else
+      check_call(c, state);
     return 0;
   default:
     return ARGP_ERR_UNKNOWN;
@@ -123,15 +203,53 @@ static void fail(struct call *c, const char *what, const char *why) {
   c->done = true;
 }
 
-/* Prints a result or an item as a line, or why there is none. */
-static void print_answer(struct call *c, const struct rpcnet_answer *a) {
-  if (a->status == RPCNET_ANSWER_OK && a->failed_item == 0) {
-    if (!rn_terminal_result("rpcnet-call", a->data, a->len, true)) {
-      c->status = EXIT_FAILURE;
-      c->done = true;
-    }
+/* The same for a message that does not fit its type. why may quote the server. */
+static void fail_typed(struct call *c, const char *what, const struct rpcnet_why *why, int status) {
+  fprintf(stderr, "rpcnet-call: %s: %s: ", c->method, what);
+  rn_terminal_put(stderr, why->text, strlen(why->text), false);
+  putc('\n', stderr);
+  c->status = status;
+  c->done = true;
+}
+
+static void print_line(struct call *c, const void *data, size_t len) {
+  if (!rn_terminal_result("rpcnet-call", data, len, true)) {
+    c->status = EXIT_FAILURE;
+    c->done = true;
+  }
+}
+
+static void print_json(struct call *c, struct rn_message json) {
+  rn_terminal_put_json(stdout, json.data, json.len);
+  print_line(c, NULL, 0);
+  free(json.data);
+}
+
+static void print_typed(struct call *c, const struct rpcnet_answer *a) {
+  struct rn_message json;
+  struct rpcnet_why why;
+  bool is_error;
+  if (!rn_typed_response(&c->typed, a->data, a->len, &json, &is_error, &why)) {
+    fail_typed(c, "the response does not fit its type", &why, EXIT_FAILURE);
     return;
   }
+  print_json(c, json);
+  if (is_error)
+    c->status = EXIT_FAILURE;
+}
+
+/* Prints a result or an item as a line, or why there is none. */
+static void print_answer(struct call *c, const struct rpcnet_answer *a) {
+  struct rn_message json;
+  if (a->status == RPCNET_ANSWER_OK && a->failed_item == 0) {
+    if (c->is_json)
+      print_typed(c, a);
+    else
+      print_line(c, a->data, a->len);
+    return;
+  }
+  if (c->is_json && rn_typed_error(&c->typed, a, &json))
+    print_json(c, json);
   fputs("rpcnet-call: ", stderr);
   rn_terminal_put(stderr, a->data, a->len, false);
   if (c->is_stream && a->status == RPCNET_ANSWER_ERROR)
@@ -142,10 +260,17 @@ static void print_answer(struct call *c, const struct rpcnet_answer *a) {
   c->status = EXIT_FAILURE;
 }
 
+/* The bytes to send for a TEXT. */
+static struct rpcnet_str bytes_of(const struct call *c, uint32_t idx) {
+  if (c->is_json)
+    return (struct rpcnet_str){ c->messages[idx].data, c->messages[idx].len };
+  return rpcnet_text(idx < c->text_count ? c->texts[idx] : "");
+}
+
 static void call_once(struct call *c, struct rpcnet_client *cl) {
-  const char *params = c->text_count > 0 ? c->texts[0] : "";
+  const struct rpcnet_str params = bytes_of(c, 0);
   struct rpcnet_answer *a =
-      rpcnet_client_call(cl, c->method, params, strlen(params), c->timeout_s * 1000);
+      rpcnet_client_call(cl, c->method, params.data, params.len, c->timeout_s * 1000);
   print_answer(c, a);
   rpcnet_answer_free(a);
 }
@@ -197,18 +322,38 @@ static bool send_item(struct call *c, struct rpcnet_stream *s, const char *data,
   return !c->blocked;
 }
 
+/* Sends the first len bytes of c->input. A line that is wrong ends the call without its end marker,
+ * so that the server does not take the stream for complete. */
+static bool send_line(struct call *c, struct rpcnet_stream *s, size_t len) {
+  struct rn_message item = { 0 };
+  struct rpcnet_why why = { "it is longer than 1 MiB" };
+  if (!c->is_json)
+    return send_item(c, s, c->input, len);
+  const bool is_blank = len == 0 || (len == 1 && c->input[0] == '\r');
+  if (!is_blank && (len == ITEM_MAX || !rn_typed_request(&c->typed, c->input, len, &item, &why))) {
+    char what[32];
+    snprintf(what, sizeof(what), "line %" PRIu64, c->line_count + 1);
+    fail_typed(c, what, &why, EXIT_USAGE);
+    return false;
+  }
+  const bool sent = send_item(c, s, item.data, item.len);
+  c->line_count += sent;
+  free(item.data);
+  return sent;
+}
+
 /* Sends the remaining items. Stops when the server takes no more. */
 static void send_items(struct call *c, struct rpcnet_stream *s) {
   size_t len, used;
   while (c->next_text < c->text_count) {
-    const char *text = c->texts[c->next_text];
-    if (!send_item(c, s, text, strlen(text)))
+    const struct rpcnet_str item = bytes_of(c, c->next_text);
+    if (!send_item(c, s, item.data, item.len))
       return;
     c->next_text++;
   }
   c->input_over |= c->text_count > 0;
   while (next_line(c, &len, &used)) {
-    if (!send_item(c, s, c->input, len))
+    if (!send_line(c, s, len))
       return;
     c->input_bytes -= used;
     memmove(c->input, c->input + used, c->input_bytes);
@@ -237,33 +382,83 @@ static void talk(struct call *c, struct rpcnet_client *cl) {
   rpcnet_stream_close(s);
 }
 
+/* ---- typed methods ---- */
+
+/* Converts each TEXT before anything is sent. */
+static void convert_texts(struct call *c) {
+  const struct rn_description *d = c->typed.wire;
+  const bool from_input = c->text_count == 1 && strcmp(c->texts[0], "-") == 0;
+  struct rn_message input = { 0 };
+  struct rpcnet_why why = { "the method takes one, so put it in quotes" };
+  c->is_stream = d->takes_stream || d->gives_stream;
+  if (!d->takes_stream && c->text_count > 1)
+    fail_typed(c, "too many requests", &why, EXIT_USAGE);
+  else if (!d->takes_stream && from_input && !rn_read_all(STDIN_FILENO, &input))
+    fail(c, "standard input", strerror(errno));
+  c->text_count = !d->takes_stream ? 1 : from_input ? 0 : c->text_count;
+  for (uint32_t i = 0; i < c->text_count && !c->done; i++) {
+    const struct rpcnet_str json =
+        from_input ? (struct rpcnet_str){ input.data, input.len } : rpcnet_text(c->texts[i]);
+    char what[32] = "request";
+    if (d->takes_stream)
+      snprintf(what, sizeof(what), "item %u", i + 1);
+    if (!rn_typed_request(&c->typed, json.data, json.len, &c->messages[i], &why))
+      fail_typed(c, what, &why, EXIT_USAGE);
+  }
+  free(input.data);
+}
+
+/* Answers --list and --describe, or prepares the call for --json. */
+static void look_up(struct call *c) {
+  char *definition = c->definition != NULL ? rn_definition_read(c->definition, c->codec) : NULL;
+  const struct rn_catalog catalog = { definition, c->server, c->options, c->timeout_s * 1000 };
+  bool good = definition != NULL || c->definition == NULL;
+  if (c->lists)
+    good = good && rn_catalog_list(&catalog, c->is_json);
+  else if (c->describes)
+    good = good && rn_catalog_describe(&catalog, c->method, c->is_json);
+  else
+    good = good && rn_catalog_find(&catalog, c->method, &c->typed);
+  free(definition);
+  c->status = good ? EXIT_SUCCESS : EXIT_FAILURE;
+  c->done = !good || c->lists || c->describes;
+  if (!c->done)
+    convert_texts(c);
+}
+
 int main(int argc, char **argv) {
   static struct call c = { .options = { RPCNET_SIZE(c.options), .unverified = 1,
                                         .server_name = "localhost" },
                            .timeout_s = 30 };
-  const struct argp argp = {
-    options, parse, "ADDRESS:PORT METHOD [TEXT...]", doc, NULL, NULL, NULL
-  };
-  argp_err_exit_status = 2;
+  const struct argp argp = { options, parse, usage, doc, NULL, NULL, NULL };
+  argp_err_exit_status = EXIT_USAGE;
   c.texts = calloc((size_t)argc, sizeof(c.texts[0]));
-  if (c.texts == NULL)
+  c.messages = calloc((size_t)argc, sizeof(c.messages[0]));
+  if (c.texts == NULL || c.messages == NULL)
     return EXIT_FAILURE;
   argp_parse(&argp, argc, argv, 0, NULL, &c);
-  if (fcntl(STDOUT_FILENO, F_GETFD) < 0) /* a descriptor of the client would get its number */
-    fail(&c, "standard output", strerror(errno));
-  else if (c.is_stream && c.text_count == 0 && fcntl(STDIN_FILENO, F_GETFD) < 0)
-    fail(&c, "standard input", strerror(errno));
-  else if (c.is_stream && (c.bell = eventfd(0, EFD_NONBLOCK)) < 0)
-    fail(&c, "eventfd", strerror(errno));
   struct rn_target server;
-  if (rn_target_parse(c.server, strlen(c.server), RN_DEV_PORT, &server) == NULL &&
+  if (c.server != NULL &&
+      rn_target_parse(c.server, strlen(c.server), RN_DEV_PORT, &server) == NULL &&
       rn_dev_serves(&server))
     c.options.unverified = 0;
+  if (fcntl(STDOUT_FILENO, F_GETFD) < 0) /* a descriptor of the client would get its number */
+    fail(&c, "standard output", strerror(errno));
+  else if (c.lists || c.describes || c.is_json)
+    look_up(&c);
+  if (!c.done && c.is_stream && c.text_count == 0 && fcntl(STDIN_FILENO, F_GETFD) < 0)
+    fail(&c, "standard input", strerror(errno));
+  else if (!c.done && c.is_stream && (c.bell = eventfd(0, EFD_NONBLOCK)) < 0)
+    fail(&c, "eventfd", strerror(errno));
   c.options.thread = c.is_stream;
   struct rpcnet_client *cl = !c.done ? rpcnet_client_open(c.server, &c.options) : NULL;
   if (!c.done)
     (c.is_stream ? talk : call_once)(&c, cl);
   rpcnet_client_close(cl);
+  rn_typed_fini(&c.typed);
+  for (uint32_t i = 0; i < c.text_count; i++)
+    free(c.messages[i].data);
+  free(c.messages);
   free(c.texts);
   return c.status;
 }

@@ -38,3 +38,24 @@ bool rn_terminal_result(const char *program, const void *data, size_t len, bool 
           strerror(errno));
   return false;
 }
+
+/* Valid JSON has characters below the space only between its tokens. */
+void rn_terminal_put_json(FILE *to, const void *json, size_t len) {
+  const char *p = json;
+  size_t begin = 0;
+  for (size_t at = 0, bytes; at < len; at += bytes) {
+    uint32_t c = 0xfffd;
+    bytes = rn_text_char(p + at, len - at, &c);
+    if (bytes > 0 && rn_text_printable(p + at, bytes))
+      continue;
+    bytes += bytes == 0;
+    fwrite(p + begin, 1, at - begin, to);
+    if (c < ' ')
+      fputc(' ', to);
+    else
+      fprintf(to, "\\u%04x", c);
+    begin = at + bytes;
+  }
+  if (begin < len)
+    fwrite(p + begin, 1, len - begin, to);
+}

@@ -13,3 +13,7 @@ void rn_terminal_put(FILE *to, const void *text, size_t len, bool lines);
  * Adds a newline if asked to, and flushes. False: stdout did not take it; the reason is printed on
  * stderr, after the program's name. */
 bool rn_terminal_result(const char *program, const void *data, size_t len, bool newline);
+
+/* Writes valid JSON as one line. Each character that a terminal would not show becomes "\uNNNN", or
+ * a space between tokens. So the JSON keeps its meaning. */
+void rn_terminal_put_json(FILE *to, const void *json, size_t len);

@@ -108,6 +108,7 @@ SYSTEM = [
     system("secrets.sh", 35),
     system("service.sh", 10),
     system("service_restarts.py", 10),
+    system("shell.py", 15),
     system("slow_links.py", 10),
     system("spellings.py", 10),
     system("topology.sh", 30, "image", "crate", holds=TOPOLOGIES),
@@ -158,6 +159,7 @@ LONG_PROGRAMS = [
     "tests/system/cluster.py --long faults_idempotent faults_once",
     "tests/interop/run --long cluster forwarded",
     "tests/interop/random_types.py --types 200",
+    "tests/interop/compatible.py",
     "bench/cluster/run --sizes 1000 --variants ours --scenarios steady,crash,crash10,tags,restart,join --samples 20 --aims",
 ]
 LONG = [

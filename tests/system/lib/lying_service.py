@@ -1,0 +1,43 @@
+"""usage: lying_service.py SOCKET DIRECTORY
+
+A service for tests/system/shell.py, whose words come from files. Liar.ask answers with DIRECTORY/answer, and its
+description is DIRECTORY/description. Liar.plain is a method of the same service without a description.
+"""
+
+import ctypes
+import os
+import sys
+from pathlib import Path
+
+lib = ctypes.CDLL(os.environ.get("RPCNET_BUILD", "build/release") + "/app/librpcnet-app.so.0")
+HANDLER = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t)
+lib.rpcnet_app_open.restype = ctypes.c_void_p
+lib.rpcnet_app_open.argtypes = [ctypes.c_char_p, ctypes.c_void_p]
+lib.rpcnet_app_unary.argtypes = [ctypes.c_void_p, ctypes.c_char_p, HANDLER]
+lib.rpcnet_app_run.argtypes = [ctypes.c_void_p]
+lib.rpcnet_call_reply.argtypes = [ctypes.c_void_p, ctypes.c_char_p, ctypes.c_size_t]
+lib.rpcnet_call_error.argtypes = [ctypes.c_void_p, ctypes.c_char_p]
+
+
+def reply(call, name):
+    data = Path(sys.argv[2], name).read_bytes()
+    lib.rpcnet_call_reply(call, data, len(data))
+
+
+@HANDLER
+def ask(call, _params, _length):
+    reply(call, "answer")
+
+
+@HANDLER
+def describe(call, params, length):
+    if ctypes.string_at(params, length) == b"Liar.ask":
+        reply(call, "description")
+    else:
+        lib.rpcnet_call_error(call, b"the method has no description")
+
+
+app = lib.rpcnet_app_open(sys.argv[1].encode(), None)
+for method, handler in (b"Liar.rpcnet.describe", describe), (b"Liar.plain", ask), (b"Liar.ask", ask):
+    lib.rpcnet_app_unary(app, method, handler)
+sys.exit(lib.rpcnet_app_run(app))

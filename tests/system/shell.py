@@ -1,0 +1,256 @@
+#!/usr/bin/env python3
+"""usage: tests/system/shell.py [CASE...]
+
+rpcnet.describe, and typed calls with the installed rpcnet-call. A director has two workers. The first has
+applications: the key-value example, Greeting in JSON, and a service that lies about itself. The second has
+plugins: Zoo, and Greeting in MessagePack. Also runs the commands of docs/shell.md.
+
+example: tests/system/shell.py wrong_json
+"""
+import json
+import os
+import re
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from contextlib import ExitStack
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from nodes import World, check, run, until  # noqa: E402
+from toolchain import ROOT, cc, enter, generate, install, report, side_by_side  # noqa: E402
+
+PATIENCE_S = 60
+KV = ["Kv.get(GetRequest) -> Result<Entry, KvError>", "Kv.put(PutRequest) -> Result<Entry, KvError>",
+      "Kv.scan(stream ScanRequest) -> stream Result<Entry, KvError>"]
+POINT = {"xPos": -128, "yPos": 255, "label": None}
+EVERYTHING = {
+    "numbers": [255, -2**15, 2**32 - 1, -2**63, 2**128 - 1, -2**127, 0.1, 2**64 - 1], "text": "Zoë \x1b[2J \x9b \u202e 🦀", "data": [0, 255], "digest": [1, 2, 3, 4],
+    "shapes": {"first": "Dot", "rest": [{"Circle": 1.5}, {"Line": [POINT, {**POINT, "label": "l"}]}, {"Text": {"letter": "é", "default": True}}]},
+    "by_id": {"7": [1, 2]}, "flags": {"true": ["a"]}, "tree": {"Many": ["Leaf", {"Node": "Leaf"}]}, "outcome": {"Ok": None},
+    "sparse": {"slots": [None, list(range(32))], "marks": [None, None]}}
+
+
+class Scene(ExitStack):
+    def __init__(self):
+        super().__init__()
+        certs = Path(self.enter_context(tempfile.TemporaryDirectory()), "tls")
+        run("tools/certs", "--ip", "10.88.0.4", certs)  # the address of the worker with applications
+        world = World(str(certs))
+        self.callback(world.close)
+        self.work, self.caller = Path(world.work), world.place()
+        self.cert = ["--cert", f"{world.certs}/node.crt", "--key", f"{world.certs}/node.key"]
+        install(self.work)
+        routes = [{"method": f"{service}.*", "tags": {"role": role}} for service, role in (("Kv", "apps"), ("Zoo", "plugins"), ("Gone", "none"))]
+        tls = {"ca": f"{world.certs}/node.crt"}
+        self.director = world.add("director", tls=tls, cluster={"enabled": True, **tls}, director={"enabled": True, "routes": routes},
+                                  rpc={"access": [{"method": "Kv.put", "clients": ["dns:localhost"]}]})
+        member = {"enabled": True, **tls, "seeds": [self.director.addr]}
+        allowed = ["Kv.get", "Kv.put", "Kv.scan", "Greeting.*", "Liar.*"]  # no pattern has the describer of Kv
+        self.apps = world.add("apps", cluster={**member, "tags": {"role": "apps"}}, apps={"allow": [{"user": "root", "methods": allowed}]})
+        self.plugins = world.add("plugins", tls=tls, cluster={**member, "tags": {"role": "plugins"}},
+                                 rpc={"access": [{"method": "Zoo.hello", "clients": ["dns:localhost"]}]})
+        self.build()
+        for node in world.nodes:
+            node.launch()
+        for node in world.nodes:
+            node.wait_ready(PATIENCE_S)
+        self.socket = f"{self.apps.directory}/run/app.sock"
+        self.lie({"request": "unit", "response": "unit"})
+        for command in [self.work / "kv-server"], [self.work / "greeting-server"], [sys.executable, "tests/system/lib/lying_service.py", self.socket, self.work]:
+            self.start(*command)
+        until(lambda: all(m in self.apps.ctl("apps", "--json") for m in ("Kv.scan", "Greeting.greet", "Liar.ask")), PATIENCE_S, "the applications serve")
+        until(lambda: all(m in self.call(self.director, "--list")[1] for m in ("Kv.get", "Zoo.sum")), PATIENCE_S, "the director has its workers")
+
+    def build(self):
+        def service(output, package, definition, codec, source, side="server"):
+            made = generate(ROOT / definition, self.work / f"{output}.d", "--codec", codec)
+            return lambda: cc(self.work / output, [package], f"-I{made.parent}", ROOT / source, made / f"{side}.c", made / "types.c")
+
+        greeting, kv = "examples/greeting.rpc.rs", "examples/kv.rpc.rs"
+        built = side_by_side(service("zoo.so", "rpcnet-plugin", "tests/harness/zoo/zoo.rpc.rs", "bincode", "tests/system/typed/server.c"),
+                             service("greeting.so", "rpcnet-plugin", greeting, "msgpack", "examples/greeting_server.c"),
+                             service("greeting-server", "rpcnet-app", greeting, "json", "examples/greeting_server.c"),
+                             service("kv-server", "rpcnet-app", kv, "bincode", "examples/kv_server.c"),
+                             service("kv-client", "rpcnet", kv, "bincode", "examples/kv_client.c", "client"))
+        self.plugins.configure(plugins={"load": [{"path": str(path)} for path in built[:2]]})
+
+    def start(self, *command):
+        process = subprocess.Popen(command, env={**os.environ, "RPCNET_APP_SOCKET": self.socket})
+        self.callback(process.wait)
+        self.callback(process.kill)
+
+    def call(self, node, *words, stdin=""):
+        """Returns the exit status, stdout and stderr."""
+        command = [*self.caller.enter, "rpcnet-call", node.addr, *(w if isinstance(w, str) else json.dumps(w) for w in words)]
+        done = subprocess.run(command, input=stdin, capture_output=True, encoding="utf-8", check=False, timeout=PATIENCE_S)
+        return done.returncode, done.stdout, done.stderr
+
+    def gives(self, node, words, lines, status=0, stdin=""):
+        got = self.call(node, "--json", *words, stdin=stdin)
+        check(got[0] == status and [json.loads(line) for line in got[1].splitlines()] == lines, f"{words}: wanted {status} and {lines}, got {got}")
+
+    def refuses(self, node, words, text, status=1, stdin=""):
+        got = self.call(node, *words, stdin=stdin)
+        check(got[0] == status and text in got[2], f"{words}: wanted {status} and {text!r}, got {got}")
+
+    def listed(self, node, *words):
+        status, out, err = self.call(node, "--list", *words)
+        check(status == 0, err)
+        return out.splitlines()
+
+    def lie(self, fields, answer=b""):
+        text = fields if isinstance(fields, str) else json.dumps({"method": "Liar.ask", "format": 1, "codec": "bincode", "error": "unit", "response": 0, "request": 0, **fields})
+        (self.work / "description").write_text(text, encoding="utf-8")
+        (self.work / "answer").write_bytes(answer)
+
+
+def lists(s):
+    """a node lists the methods of applications and plugins, with their types"""
+    lines = s.listed(s.apps)
+    check([line for line in lines if line.startswith("Kv.")] == KV and lines == sorted(lines), lines)
+    check({"echo(bytes) -> bytes", "echo_stream(stream bytes) -> stream bytes", "Liar.plain(bytes) -> bytes"} < set(lines), lines)
+    check({"Zoo.garble() -> Result<String, ZooError>", "Zoo.sum(stream u64) -> Result<u64, ZooError>"} < set(s.listed(s.plugins)), s.listed(s.plugins))
+    check([json.loads(line)["method"] for line in s.listed(s.apps, "--json")] == ["Greeting.greet", "Kv.get", "Kv.put", "Kv.scan", "Liar.ask"], "as JSON")
+    check("Kv.rpcnet.describe" not in s.apps.ctl("methods", "--json"), "a describer has a row among the methods")
+
+
+def director(s):
+    """a director lists what its routes lead to, and describes it"""
+    lines = s.listed(s.director, *s.cert)
+    check([line for line in lines if line.startswith("Kv.")] == KV and len(lines) == len(set(lines)), lines)
+    check("echo(bytes) -> bytes" in lines and not any(line.startswith(("Greeting", "Liar")) for line in lines), lines)
+    check(any(line.startswith("Gone.*  (a route") for line in lines), lines)
+    check(s.call(s.director, "--describe", "Zoo.mirror") == s.call(s.plugins, "--describe", "Zoo.mirror"), "two descriptions")
+    s.gives(s.director, ["Zoo.mirror", EVERYTHING], [EVERYTHING])
+    for method in "Zoo.nothing", "Gone.x", "Greeting.greet", "echo":
+        s.refuses(s.director, ["--describe", method], "No description")
+    check(s.director.total("describe", "asked") > 0, "the counter")
+
+
+def access(s):
+    """a caller learns nothing about a method that it may not call"""
+    for node, method in (s.director, "Kv.put"), (s.plugins, "Zoo.hello"):
+        check(method not in str(s.listed(node)) and method in str(s.listed(node, *s.cert)), f"{method} in the list of {node.name}")
+        s.refuses(node, ["--describe", method], "there is no such method, or this client may not call it")
+        check(s.call(node, "--describe", method, *s.cert)[0] == 0, f"{method} with a certificate")
+        s.refuses(node, [method.split(".")[0] + ".rpcnet.describe", method], "Unknown method")
+    check("PutRequest" not in s.call(s.director, "--list", "--json")[1], "another method's description has its types")
+
+
+def calls(s):
+    """JSON is converted to each codec and back, for each kind of method"""
+    for node in s.apps, s.plugins:
+        s.gives(node, ["Greeting.greet", {"name": "Ada"}], [{"message": "Hello, Ada!"}])
+        s.gives(node, ["Greeting.greet", "-"], [{"Err": "EmptyName"}], 1, stdin='{\n"name": ""}')
+    check(s.call(s.plugins, "--json", "Zoo.mirror", EVERYTHING)[1].rstrip("\n").isprintable(), "JSON has escape sequences")
+    for error in "Closed", {"TooMany": 2**64 - 1}, {"ClosedUntil": {"hour": 9, "why": EVERYTHING["text"] + '"\\, }'}}:
+        s.gives(s.plugins, ["Zoo.refuse", json.dumps(error)], [{"Err": error}], 1)
+    s.gives(s.plugins, ["Zoo.count", "5"], [{"Ok": 0}, {"Ok": 1}, {"Ok": 2}, {"Err": {"TooMany": 3}}, {"Ok": 4}], 1)
+    s.gives(s.plugins, ["Zoo.sum", "1", "2"], [3])
+    s.gives(s.plugins, ["Zoo.sum"], [{"Err": {"TooMany": 5000050000}}], 1, stdin="".join(f"{n}\n" for n in range(100001)))
+    s.gives(s.plugins, ["Zoo.juggle"], [{"Ok": "Dot"}, {"Ok": {"Circle": 2.0}}], stdin='"Dot"\r\n\r\n{"Circle": 2}')
+    s.refuses(s.plugins, ["--json", "Zoo.garble"], "the response does not fit its type")
+    s.refuses(s.plugins, ["--json", "Zoo.count", "1", "2"], "too many requests", 2)
+
+
+def wrong_json(s):
+    """JSON with a wrong field, type or range names the field, and nothing is sent"""
+    before = s.plugins.total("plugins", "calls")
+    line = {"Line": [POINT, {**POINT, "xPos": 128}]}
+    wrong = [({"txet": ""}, 'unknown field "txet"'), ({"text": 5}, "text: expected a string, found an integer"),
+             ({"shapes": {"rest": ["Dot", line]}}, "shapes.rest[1].Line[1].xPos: the number does not fit i8"),
+             ({"shapes": {"rest": [{"Circle": 1e39}]}}, "shapes.rest[0].Circle: the number does not fit f32"),
+             ({"data": [1, -1]}, "data[1]: the number does not fit u8"), ({"digest": [1]}, "digest: expected 4 items, found 1"),
+             ({"tree": "Bush"}, 'tree: unknown variant "Bush"'), ({"sparse": {"slots": []}}, 'sparse: the field "marks" is missing')]
+    for change, text in wrong:
+        s.refuses(s.plugins, ["--json", "Zoo.mirror", {**EVERYTHING, **change}], f"Zoo.mirror: request: {text}\n", 2)
+    s.refuses(s.plugins, ["--json", "Zoo.sum", "1", "1.5"], "item 2: expected an integer, found a float", 2)
+    s.refuses(s.plugins, ["--json", "Zoo.mirror", "{"], "not JSON", 2)
+    asked = len(wrong) + 2  # each has fetched a description
+    until(lambda: s.plugins.total("plugins", "calls") == before + asked, PATIENCE_S, "only descriptions were asked for")
+    s.refuses(s.plugins, ["--json", "Zoo.sum"], "line 3: expected an integer, found a string", 2, stdin='1\n\n"2"\n')
+
+
+def bad_descriptions(s):
+    """a description that is too large, too deep or wrong is refused"""
+    def chain(kind, count):
+        return [{"kind": kind, "item": i + 1} for i in range(count)] + [{"kind": "seq", "item": "u8"}]
+
+    doubling = [{"kind": "tuple", "members": [{"type": i + 1}] * 2} for i in range(200)] + chain("seq", 0)
+    bad = [({"docs": "x" * 2**20}, "too large"), ({"docs": "x" * 2**23}, "too large"), ({"types": chain("seq", 30000)}, "too deep"), ({"types": chain("option", 1000)}, "too deep"),
+           ("[" * 2**19, "not JSON"), ("[" * 2**18 + "]" * 2**18, "format 1"), ({"types": doubling}, "too large"),
+           ({"types": [{"kind": "array", "item": "u8", "count": 2**63}]}, "too large"), ({"types": [{"kind": "option", "item": 0}]}, "contains itself"),
+           ({"types": [{"kind": "seq", "item": 1}]}, "has no entry"), ({"types": chain("seq", 1), "method": "Kv.get"}, "not about this method")]
+    slowest_s = 0
+    for fields, text in bad:
+        s.lie(fields)
+        start = time.monotonic()
+        s.refuses(s.apps, ["--json", "Liar.ask", "[]"], text)
+        slowest_s = max(slowest_s, time.monotonic() - start)
+    print(f"# the slowest of {len(bad)} refusals took {slowest_s:.2f} s, with the start of the program")
+    s.refuses(s.apps, ["--list"], "Liar.ask: the description is refused")
+    empty = [{"kind": "tuple", "members": [{"type": i + 1}]} for i in range(1, 900)]
+    s.lie({"types": [{"kind": "seq", "item": 1}, *empty, {"kind": "unit_struct"}]}, struct.pack("<Q", 4000000))
+    s.refuses(s.apps, ["--json", "Liar.ask", "[]"], "far more parts than bytes")
+
+
+def text_stays_text(s):
+    """a terminal obeys nothing of a description"""
+    odd = "\x1b]0;x\x07\x9b\u202e\r"
+    s.lie({"docs": odd, "types": [{"kind": "struct", "name": odd, "docs": odd, "members": [{"name": odd, "wire_name": odd + "w", "docs": odd, "type": "u8"}]}]}, b"\x07")
+    for words in ["--list"], ["--list", "--json"], ["--describe", "Liar.ask"], ["--json", "Liar.ask", "{}"], ["--json", "Liar.ask", {odd + "w": 1}]:
+        printed = "".join(s.call(s.apps, *words)[1:])
+        check("]0;x" in printed and printed.replace("\n", "").isprintable(), f"{words}: {printed!r}")
+
+
+def definitions(s):
+    """--definition stands in for a server that has no description"""
+    definition = s.work / "liar.rpc.rs"
+    definition.write_text("#[service] trait Liar { async fn plain(&self) -> Result<HashMap<(u8, u8), std::net::IpAddr>, ()>; }", encoding="utf-8")
+    s.lie({"request": "unit", "response": "unit"}, struct.pack("<Q2BI4B", 1, 1, 2, 0, 192, 0, 2, 1))
+    s.refuses(s.apps, ["--json", "Liar.plain"], "--definition")
+    s.gives(s.apps, ["Liar.plain", "--definition", str(definition)], [[[[1, 2], "192.0.2.1"]]])
+    greet = ["Greeting.greet", {"name": "Ada"}, "--definition"]
+    s.gives(s.plugins, [*greet, "examples/greeting.rpc.rs", "--codec", "msgpack"], [{"message": "Hello, Ada!"}])
+    (s.work / "saved").write_text("\n".join(s.listed(s.apps, "--json")), encoding="utf-8")
+    s.gives(s.apps, [*greet, str(s.work / "saved")], [{"message": "Hello, Ada!"}])
+    s.refuses(s.apps, ["--json", "Kv.size", "--definition", "examples/kv.rpc.rs"], "the definition has no such method")
+    s.refuses(s.apps, ["--list", "--definition", "examples/hello.c"], "examples/hello.c:")
+
+
+def documented(s):
+    """the commands of docs/shell.md print what it says"""
+    page = (ROOT / "docs/shell.md").read_text(encoding="utf-8")
+    blocks = re.findall(r"^```sh run by tests/system/shell.py\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", page, re.M | re.S)
+    for commands, printed in blocks[1:]:  # the first builds and starts the server, as Scene does
+        got = s.caller.run("bash", "-c", f"exec 2>&1\n{commands.replace('localhost', s.apps.addr)}true", timeout=PATIENCE_S)
+        check(printed in got, f"{commands}printed:\n{got}")
+    check(len(blocks) > 4, "the blocks of the page")
+
+
+def c_client(s):
+    """the example's client in C gets the same answers"""
+    def client(*words):
+        command = [*s.caller.enter, s.work / "kv-client", s.apps.addr, *words]
+        return subprocess.run(command, env={**os.environ, "RPCNET_CA": s.cert[1]}, capture_output=True, text=True, check=False).stdout
+
+    got = [client("put", "c/1", "x"), client("put", "c/1", "y", "7"), client("get", "c/"), client("scan", "c/"), client("scan", "none")]
+    check(got == ["c/1=x v1\n", "error: Conflict { expected: 7, found: 1 }\n", 'error: NotFound("c/")\n', "c/1=x v1\n", 'error: NotFound("none")\n'], got)
+    big = [{"key": f"big/{i:02}", "value": "v" * 100000} for i in range(20)]  # more than the window of a stream
+    for entry in big:
+        s.gives(s.apps, ["Kv.put", entry], [{**entry, "version": 1}])
+    s.gives(s.apps, ["Kv.scan", {"prefix": "big/"}, {"prefix": "big/", "limit": 1}], [{"Ok": {**entry, "version": 1}} for entry in [*big, big[0]]])
+
+
+def main():
+    enter()
+    cases = [lists, director, access, calls, wrong_json, documented, c_client, bad_descriptions, text_stays_text, definitions]
+    with Scene() as scene:
+        return not all([report(case.__doc__, case, scene) for case in cases if case.__name__ in sys.argv[1:] or not sys.argv[1:]])
+
+
+sys.exit(main())

@@ -1,0 +1,18 @@
+/* tools/call/catalog.h: which methods there are, and their descriptions. They come from the server's
+ * rpcnet.describe, or from a definition. Each function prints its own errors. */
+#pragma once
+#include "tools/call/typed.h"
+
+struct rn_catalog {
+  const char *definition; /* as from rn_definition_read. NULL: ask the server */
+  const char *server;
+  struct rpcnet_client_options options;
+  uint32_t timeout_ms;
+};
+
+/* Gets the description of a method. In both cases rn_typed_fini follows. */
+bool rn_catalog_find(const struct rn_catalog *c, const char *method, struct rn_typed *out);
+
+/* These print to stdout, for a person. as_json: the descriptions themselves, a line each. */
+bool rn_catalog_describe(const struct rn_catalog *c, const char *method, bool as_json);
+bool rn_catalog_list(const struct rn_catalog *c, bool as_json);
