@@ -33,15 +33,23 @@ if not is_x86
   add_project_arguments('-fsigned-char', '-ffp-contract=off', language: 'c')
 endif
 
+parts = get_option('parts')
+if meson.is_subproject()
+  add_project_arguments('-Wno-error', language: 'c') # the user's compiler may know more warnings than ours
+  parts = parts == 'all' ? 'untyped' : parts
+endif
+
 # Pools that refuse takes for tests, lib/util/refuse.h: not in what is shipped.
-if get_option('optimization') != '3'
+if get_option('optimization') != '3' and not meson.is_subproject()
   add_project_arguments('-DRN_REFUSALS', language: 'c')
 endif
 
 # What a public tree of sources may include: lib/ and the root. tests/tidy checks the direction of the edges.
 inc = include_directories('.', 'lib', 'include')
 
-if get_option('parts') == 'app'
+subdir('cmake')
+
+if parts == 'app'
   subdir('app')
   subdir('testing')
   subdir('examples')
@@ -56,18 +64,28 @@ python = find_program('python3')
 # packet path, where calls then need no PLT.
 dep_ssl = dependency('libssl', version: '>=3.5')
 dep_crypto = dependency('libcrypto', version: '>=3.5')
-dep_ngtcp2 = subproject('ngtcp2').get_variable('ngtcp2_dep')
 dep_ciphers = is_x86 ? cc.find_library('IPSec_MB', static: true) : declare_dependency(compile_args: '-DRN_OPENSSL_CIPHERS')
+if get_option('wrap_mode') != 'nodownload'
+  if not import('fs').exists('subprojects/ngtcp2/.version')
+    message('Getting the pinned sources of ngtcp2 and s2n-bignum')
+    run_command('tools/s2n-bignum', check: false) # optional
+  endif
+  fetched = run_command('tools/ngtcp2', check: false)
+  assert(fetched.returncode() == 0, 'cannot get the source of ngtcp2:\n' + fetched.stderr())
+endif
+dep_ngtcp2 = subproject('ngtcp2').get_variable('ngtcp2_dep')
 s2n_bignum = subproject('s2n-bignum', required: false)
 summary('X25519', s2n_bignum.found() ? 's2n-bignum' : 'OpenSSL; run tools/s2n-bignum for faster handshakes')
 
-if get_option('parts') != 'all'
+if parts != 'all'
   subdir('lib')
   subdir('cluster/balance')
   subdir('client')
-  if get_option('parts') == 'libraries'
+  if parts != 'client'
     subdir('app')
     subdir('testing')
+  endif
+  if parts == 'libraries'
     subdir('lib/codec')
     subdir('tools/rpcnet-gen')
   endif

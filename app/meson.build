@@ -13,6 +13,11 @@ app_lib = both_libraries('rpcnet-app', app_sources,
   link_args: '-Wl,--version-script=' + app_version_script, link_depends: app_version_script,
   version: meson.project_version(), soversion: '0', install: true)
 app_dep = declare_dependency(link_with: app_lib.get_shared_lib(), include_directories: include_directories('../include'))
+meson.override_dependency('rpcnet-app', app_dep, static: false)
+meson.override_dependency('rpcnet-app', declare_dependency(link_with: app_lib.get_static_lib(), include_directories: include_directories('../include'),
+  dependencies: dependency('threads')), static: true)
+meson.override_dependency('rpcnet-plugin', declare_dependency(include_directories: include_directories('../include'),
+  compile_args: ['-DRPCNET_PLUGIN', '-fvisibility=hidden']))
 
 app_manual = []
 foreach page : [['app', 'serve methods of your own through an rpcnet node'], ['plugin', 'one source for a service, as an application or as a plugin'], ['service', 'a call, and what a handler may do with it']]

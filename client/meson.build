@@ -17,6 +17,9 @@ library_static = custom_target('librpcnet.a',
   output: 'librpcnet.a', command: [files('archive.sh'), cc.cmd_array()[-1], '@OUTPUT@', '@INPUT@'],
   install: true, install_dir: get_option('libdir'), install_tag: 'devel')
 library_dep = declare_dependency(link_with: library_shared, include_directories: include_directories('../include'))
+meson.override_dependency('rpcnet', library_dep, static: false)
+meson.override_dependency('rpcnet', declare_dependency(link_with: library_static, include_directories: include_directories('../include'),
+  dependencies: [dep_ssl, dep_crypto, dependency('threads')]), static: true)
 
 library_manual = custom_target('rpcnet-client.3', input: ['../include/rpcnet/client.h', '../include/rpcnet/context.h', '../include/rpcnet/status.h'], output: 'rpcnet-client.3',
   command: [files('../app/man.sh'), 'rpcnet-client', 'call the methods of an rpcnet server', 'rpcnet', '@INPUT@'], capture: true,

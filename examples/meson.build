@@ -1,5 +1,8 @@
 # Built like users' programs: they see only the installed headers and libraries.
 examples = []
+if meson.is_subproject()
+  subdir_done()
+endif
 if get_option('parts') != 'client'
   foreach name : ['hello', 'calculator', 'chat', 'files', 'tokens']
     examples += executable('example-' + name, name + '.c', dependencies: [app_dep, dependency('threads')])

@@ -6,6 +6,7 @@ testing_lib = static_library('rpcnet-testing', testing_sources,
   override_options: 'b_lto=false', # so that each compiler can use the archive
   install: true)
 testing_dep = declare_dependency(link_with: testing_lib, include_directories: include_directories('../include'), dependencies: dependency('threads'))
+meson.override_dependency('rpcnet-testing', declare_dependency(dependencies: testing_dep, compile_args: '-DRPCNET_TESTING'))
 
 testing_manual = custom_target('rpcnet-testing.3', input: '../include/rpcnet/testing.h', output: 'rpcnet-testing.3',
   command: [files('../app/man.sh'), 'rpcnet-testing', 'test the handlers of a service without a node', 'rpcnet-testing', '@INPUT@'], capture: true,

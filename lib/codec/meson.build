@@ -9,6 +9,7 @@ codec_lib = static_library('rpcnet-codec', codec_sources, files('typed_server.c'
   override_options: 'b_lto=false', # so that each compiler can use the archive
   install: true)
 codec_dep = declare_dependency(link_with: codec_lib, include_directories: include_directories('../../include'))
+meson.override_dependency('rpcnet-codec', codec_dep)
 
 codec_manual = custom_target('rpcnet-codec.3', input: '../../include/rpcnet/codec.h', output: 'rpcnet-codec.3',
   command: [files('../../app/man.sh'), 'rpcnet-codec', 'the values of a typed service, and their bytes', 'rpcnet-codec', '@INPUT@'], capture: true,

@@ -17,8 +17,9 @@ WARNINGS = ["-std=c17", "-Wall", "-Wextra", "-Wpedantic", "-Wconversion", "-Wsha
 RUST_OPTIONS = ["--edition=2021", "--cap-lints=allow", "-Cstrip=debuginfo"]
 
 
-def enter(crate=False):
-    """Answers --help, and runs this program again in the environment. crate: it needs the published crate."""
+def enter(crate=False, stage=None):
+    """Answers --help, and runs this program again in the environment. crate: it needs the published crate.
+    stage: an option of tools/in-env."""
     if {"-h", "--help"} & set(sys.argv):
         sys.exit(print(sys.modules["__main__"].__doc__, end=""))
     program = Path(sys.argv[0]).resolve()
@@ -26,7 +27,7 @@ def enter(crate=False):
     if not os.environ.get("RPCNET_IN_ENV"):
         if crate:
             subprocess.run(["tests/interop/run", "--build"], check=True)
-        os.execv("tools/in-env", ["tools/in-env", *(["--interop"] if crate else []), str(program), *sys.argv[1:]])
+        os.execv("tools/in-env", ["tools/in-env", *(["--interop"] if crate else [stage] if stage else []), str(program), *sys.argv[1:]])
 
 
 def side_by_side(*jobs):

@@ -244,4 +244,5 @@ def main() -> int:
         return not all(side_by_side(*(partial(report, cases[name].__doc__, on_a_machine, cases[name]) for name in sys.argv[1:] or cases)))
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())
