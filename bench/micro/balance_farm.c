@@ -1,7 +1,8 @@
 /* bench/micro/balance_farm.c: compares strategies when one of five workers is slower than the
  * others. Simulated, so the figures do not depend on this machine and are the same each time.
  *
- *   balance_farm [--slow F] [--workers N] [--lcores N] [--seconds S] [--json] [PERCENT...]
+ *   balance_farm [--slow F] [--workers N] [--slow-workers N] [--threads N] [--directors N]
+ *                [--lcores N] [--burst N] [--no-reports] [--seconds S] [--json] [PERCENT...]
  *
  * default: 5 times slower, 5 workers, 1 lcore, 20 s; 20 50 80 90 % of capacity */
 #include "harness/farm.h"
@@ -28,6 +29,21 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   case 'w':
     o->farm.workers = (uint32_t)atoi(arg);
     break;
+  case 'k':
+    o->farm.slow_workers = (uint32_t)atoi(arg);
+    break;
+  case 'c':
+    o->farm.threads = (uint32_t)atoi(arg);
+    break;
+  case 'd':
+    o->farm.directors = (uint32_t)atoi(arg);
+    break;
+  case 'b':
+    o->farm.burst = (uint32_t)atoi(arg);
+    break;
+  case 'm':
+    o->farm.mute = true;
+    break;
   case 'l':
     o->farm.lcores = (uint32_t)atoi(arg);
     break;
@@ -42,6 +58,10 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
       argp_error(state, "PERCENT is 1..99, at most %d of them: %s", LOADS_MAX, arg);
     o->percent[o->count++] = atoi(arg);
     break;
+  case ARGP_KEY_END:
+    if (o->farm.slow_workers > o->farm.workers)
+      argp_error(state, "--slow-workers is at most --workers");
+    break;
   default:
     return ARGP_ERR_UNKNOWN;
   }
@@ -49,6 +69,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
       o->farm.lcores < 1 || o->farm.lcores > RN_LOAD_LCORES_MAX || o->farm.seconds <= 0)
     argp_error(state, "--slow is at least 1, --workers 2..%u, --lcores 1..%u, --seconds above 0",
                RN_BAL_WORKERS_MAX, RN_LOAD_LCORES_MAX);
+  if (o->farm.threads < 1 || o->farm.threads > 1024 || o->farm.directors < 1 ||
+      o->farm.directors > 1024 || o->farm.burst > 1024)
+    argp_error(state, "--threads, --directors and --burst are 1..1024");
   return 0;
 }
 
@@ -68,9 +91,14 @@ static void print(const struct options *o, int percent, const char *name,
 
 int main(int argc, char **argv) {
   static const struct argp_option opts[] = {
-    { "slow", 's', "F", 0, "worker 0 takes F times as long (default 5)", 0 },
+    { "slow", 's', "F", 0, "a slow worker takes F times as long (default 5)", 0 },
     { "workers", 'w', "N", 0, "default 5", 0 },
-    { "lcores", 'l', "N", 0, "of the director (default 1)", 0 },
+    { "slow-workers", 'k', "N", 0, "how many of them are slow (default 1)", 0 },
+    { "threads", 'c', "N", 0, "calls that a worker serves at a time (default 1)", 0 },
+    { "directors", 'd', "N", 0, "default 1", 0 },
+    { "burst", 'b', "N", 0, "a tenth of the calls go straight to a worker, N at a time", 0 },
+    { "no-reports", 'm', NULL, 0, "the workers send no load reports", 0 },
+    { "lcores", 'l', "N", 0, "of each director (default 1)", 0 },
     { "seconds", 't', "S", 0, "simulated (default 20)", 0 },
     { "json", 'j', NULL, 0, "print JSON", 0 },
     { 0 },

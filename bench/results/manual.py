@@ -149,7 +149,8 @@ def target_rows() -> Iterator[list[str]]:
 
 FILES = (("run.json", "bench/run"), ("overload.json", "bench/system/forward_overload"), ("ports.json", "bench/ports"),
          ("client.json", "bench/client"), ("codecs.json", "bench/serialization"))
-SIMULATIONS = (("farm.json", "bench/micro/balance_farm"), ("cluster.jsonl", "bench/cluster/run"))
+SIMULATIONS = (("farm.json", "bench/micro/balance_farm"), ("directors.json", "bench/micro/balance_farm --directors 16"),
+               ("cluster.jsonl", "bench/cluster/run"))
 
 
 def conditions() -> Iterator[list[str]]:

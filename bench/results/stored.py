@@ -207,10 +207,15 @@ def library_tables() -> list[Table]:
     ]
 
 
-def simulated_tables() -> list[Table]:
+def strategies(name: str) -> Cases:
     farm: Cases = {}
-    for row in read("farm.json"):
+    for row in read(name):
         farm.setdefault(row["strategy"], {})[str(row["load_percent"])] = exact(p99_us=1e3 * row["p99_ms"])
+    return farm
+
+
+def simulated_tables() -> list[Table]:
+    farm = strategies("farm.json")
     loads = {load: f"{load} % load" for load in next(iter(farm.values()))}
     gossip: Cases = {}
     for row in sorted(read("cluster.jsonl"), key=lambda r: int(r["nodes"])):
@@ -222,6 +227,9 @@ def simulated_tables() -> list[Table]:
     return [
         Table("Balancing strategies, simulated", "bench/micro/balance_farm", "One of five workers is five times slower than the others. "
               "The load is a share of the workers' total capacity, for 20 simulated seconds.", "strategy", farm, loads, {}, (P99,)),
+        Table("Sixteen directors, simulated", "bench/micro/balance_farm --directors 16 --workers 20 --slow-workers 10 --slow 3 --seconds 10",
+              "Each call goes to a random director. Half of the 20 workers are three times slower than the others.", "strategy",
+              strategies("directors.json"), loads, {}, (P99,)),
         Table("Failure detection, simulated", "bench/cluster/run", "The p99 of the time from a node's crash until every member knows of it, "
               "with a gossip interval of 1 s. Traffic is that of one node in a quiet cluster, without QUIC's own packets.", "nodes", gossip,
               {"ours": "rpcnet"}, {"plain": "plain SWIM"},

@@ -366,6 +366,7 @@ static void balance_begin(struct rn_bal *b, uint32_t idx, const struct rn_bal_as
 }
 
 bool rn_bal_uses_affinity(const struct rn_bal *b) { return b->cfg.strategy->uses_affinity; }
+bool rn_bal_uses_reports(const struct rn_bal *b) { return b->cfg.strategy->uses_reports; }
 
 int rn_bal_pick(struct rn_bal *b, const struct rn_bal_ask *ask, struct rn_bal_ticket *out) {
   if (b->snapshot == NULL || b->snapshot->count == 0) {
@@ -438,7 +439,10 @@ void rn_bal_answered(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t now_ns)
   t->answered = true;
   if (it == NULL)
     return;
-  ewma_add(b, it, now_ns > t->begin_ns ? now_ns - t->begin_ns : 0, now_ns);
+  const uint64_t took_ns = now_ns > t->begin_ns ? now_ns - t->begin_ns : 0;
+  ewma_add(b, it, took_ns, now_ns);
+  if (b->cfg.strategy->uses_reports)
+    least_load_answered(b, it, took_ns, now_ns);
   if (t->begin_ns > it->answered_ns)
     it->answered_ns = t->begin_ns;
   result(b, it, t, true, now_ns);
@@ -481,6 +485,8 @@ void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome 
     /* A timeout counts as slow, but a quick refusal does not count as a quick answer. */
     if ((double)took_ns > it->ewma_ns)
       ewma_add(b, it, took_ns, now_ns);
+    if ((float)took_ns > it->reported.latency_ns && b->cfg.strategy->uses_reports)
+      least_load_answered(b, it, took_ns, now_ns);
     if (bad)
       result(b, it, t, false, now_ns);
   } else if (outcome == RN_BAL_CANCELLED && t->probe) {

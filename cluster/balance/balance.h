@@ -63,6 +63,7 @@ struct rn_bal_strategy {
   /* Called after the usual set has changed: the workers that a first try can go to. May be NULL. */
   void (*changed)(struct rn_bal *b);
   bool uses_affinity; /* pick reads ask->affinity */
+  bool uses_reports;  /* pick reads what rn_bal_reported was told */
 };
 
 /* rn_bal_round_robin and so on. The index of the table is enum rn_strategy. */
@@ -76,7 +77,7 @@ struct rn_bal_config {
   const struct rn_bal_strategy *strategy;
   bool near_first;
   uint32_t max_open; /* calls of this route on this lcore; 0: no limit */
-  uint64_t decay_ns; /* p2c_ewma: how long a slow answer is remembered; above 0 */
+  uint64_t decay_ns; /* p2c_ewma, least_load: how long a slow answer is remembered; above 0 */
   struct rn_outlier_config outlier;
 };
 
@@ -100,6 +101,12 @@ enum rn_bal_reply {
   RN_BAL_RESULT,
   RN_BAL_ERROR,          /* may be the right answer, or a sign that the worker is not well */
   RN_BAL_UNKNOWN_METHOD, /* the worker says that it lacks the call's method */
+};
+
+/* What a worker says of itself with an answer. Any values are safe. */
+struct rn_bal_report {
+  uint32_t open_count; /* calls of all its callers, without this one */
+  uint64_t latency_ns; /* of its recent calls, from their arrival */
 };
 
 enum rn_bal_outcome {
@@ -153,6 +160,9 @@ int rn_bal_adopt(struct rn_bal *b, const struct rn_worker_set *snapshot);
 /* Whether the strategy reads rn_bal_ask.affinity. If not, the caller need not compute it. */
 bool rn_bal_uses_affinity(const struct rn_bal *b);
 
+/* Whether the strategy reads load reports. If not, the caller need not ask workers for them. */
+bool rn_bal_uses_reports(const struct rn_bal *b);
+
 /* Chooses a worker, and counts a call to it as open. RN_OK with *out, which must be given back by
  * rn_bal_done; RN_ERR_NOENT: no worker, or none left; RN_ERR_LIMIT: max_open. */
 int rn_bal_pick(struct rn_bal *b, const struct rn_bal_ask *ask, struct rn_bal_ticket *out);
@@ -165,6 +175,9 @@ void rn_bal_answered(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t now_ns)
  * error at its end. */
 void rn_bal_replied(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_reply reply,
                     uint64_t now_ns);
+/* Takes the load report that came with an answer. Optional; before rn_bal_answered. */
+void rn_bal_reported(struct rn_bal *b, const struct rn_bal_ticket *t, struct rn_bal_report report,
+                     uint64_t now_ns);
 /* What the error text[0..len) of a unary call is; any bytes are safe. RN_BAL_UNKNOWN_METHOD does
  * not prove that the call has not run: a handler may pass on the error of a call of its own. */
 enum rn_bal_reply rn_bal_reply_of_error(const struct rn_bal *b, const struct rn_bal_ticket *t,

@@ -12,6 +12,16 @@ struct rn_bal_set {
   uint64_t bits[SET_WORDS];
 };
 
+/* least_load.c: what a worker's reports have said. */
+struct reported {
+  uint64_t at_ns;     /* of the last one */
+  float latency_ns;   /* 0: there was none */
+  float others;       /* open calls that were not this node's, in the last one */
+  float usual_others; /* their moving average */
+  float usual_ours;   /* that of this node's open calls */
+  bool fresh;         /* the answer that is being handled had one */
+};
+
 /* What this lcore knows of one worker. */
 struct item {
   uint64_t key;
@@ -22,6 +32,7 @@ struct item {
   uint64_t turn;        /* weighted.c: its next turn */
   uint32_t open_count;
   uint32_t weight;
+  struct reported reported;
   struct rn_outlier outlier;
   /* Differs when the worker has come back, or has another offer: it runs other programs then. */
   uint64_t life;
@@ -97,6 +108,9 @@ static inline struct item *item_of(struct rn_bal *b, const struct rn_bal_ticket 
 
 /* Adds a sample to the worker's latency, as p2c_ewma.c sees it. */
 void ewma_add(struct rn_bal *b, struct item *it, uint64_t latency_ns, uint64_t now_ns);
+
+/* The same for least_load.c. */
+void least_load_answered(struct rn_bal *b, struct item *it, uint64_t latency_ns, uint64_t now_ns);
 
 /* Whether the heap and the turns, or the ring, match the usual set. */
 bool weighted_check(const struct rn_bal *b);

@@ -1,6 +1,6 @@
-/* tests/harness/farm.h: a director and its workers, simulated as queues. Calls come at random at a
- * given rate. Each worker serves one call at a time, in order of arrival; one worker may be slower
- * than the others. The same seed gives the same result. */
+/* tests/harness/farm.h: directors and their workers, simulated as queues. Calls come at random at a
+ * given rate. Each worker serves its calls in order of arrival, and reports its load with each
+ * answer; some workers may be slower than the others. The same seed gives the same result. */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>
@@ -10,12 +10,18 @@
 struct farm_config {
   const struct rn_bal_strategy *strategy;
   uint32_t workers;
-  uint32_t lcores;     /* of the director; a call comes to any of them */
-  uint64_t service_ns; /* of a worker, on average; exponentially distributed */
-  double slow;         /* worker 0 takes this many times as long */
-  uint64_t wire_ns;    /* one way */
-  double load;         /* calls offered, as a share of what all workers together can do; below 1 */
-  double seconds;      /* measured time; a warm-up of a tenth of this comes first */
+  uint32_t slow_workers; /* the first ones */
+  uint32_t threads;      /* calls that a worker serves at a time */
+  uint32_t directors;    /* they know nothing of each other */
+  uint32_t lcores;       /* of each director; a call comes to any of them */
+  uint64_t service_ns;   /* of a worker, on average; exponentially distributed */
+  double slow;           /* a slow worker takes this many times as long */
+  uint64_t wire_ns;      /* one way */
+  double load;    /* calls offered, as a share of what all workers together can do; below 1 */
+  double seconds; /* measured time; a warm-up of a tenth of this comes first */
+  /* Not 0: a tenth of the calls come in bursts of this many, each straight to a random worker. They are not measured. */
+  uint32_t burst;
+  bool mute; /* the workers send no load reports */
   uint64_t seed;
 };
 
@@ -24,9 +30,9 @@ struct farm_result {
   double answered_per_s; /* within the time measured */
   /* Latency of the calls that arrived in the measured time, even if they were answered later. */
   double p50_ms, p99_ms;
-  double slow_share; /* share of these calls that went to worker 0 */
+  double slow_share; /* share of these calls that went to slow workers */
 };
 
-/* Five workers that take 1 ms for a call, one lcore, 50 us on the wire, 20 s. */
+/* Five workers that take 1 ms for a call, one director, 50 us on the wire, 20 s. */
 struct farm_config farm_defaults(const struct rn_bal_strategy *strategy);
 struct farm_result farm_run(const struct farm_config *cfg);

@@ -63,12 +63,53 @@ static void no_strategy_is_much_worse_than_round_robin_with_equal_workers(void *
   }
 }
 
+/* Sixteen directors, and 20 workers of which half are slow. */
+static struct farm_config directors(void) {
+  struct farm_config cfg = farm_defaults(NULL);
+  cfg.directors = 16;
+  cfg.workers = 20;
+  cfg.slow_workers = 10;
+  cfg.slow = 3;
+  cfg.load = 0.8;
+  cfg.seconds = 2;
+  return cfg;
+}
+
+static double mean_p99_ms(struct farm_config cfg, const struct rn_bal_strategy *strategy) {
+  double sum = 0;
+  cfg.strategy = strategy;
+  for (cfg.seed = 1; cfg.seed <= SEEDS; cfg.seed++)
+    sum += farm_run(&cfg).p99_ms;
+  return sum / SEEDS;
+}
+
+static void least_load_shortens_the_tail_of_16_directors(void **state) {
+  (void)state;
+  const double ms = mean_p99_ms(directors(), &rn_bal_least_load);
+  assert_true(ms < 0.6 * mean_p99_ms(directors(), &rn_bal_p2c_ewma));
+  assert_true(ms < 0.4 * mean_p99_ms(directors(), &rn_bal_least_connections));
+}
+
+static void load_reports_reveal_the_bursts_of_other_callers(void **state) {
+  (void)state;
+  struct farm_config cfg = directors();
+  cfg.burst = 20;
+  cfg.load = 0.9;
+  const double ms = mean_p99_ms(cfg, &rn_bal_least_load);
+  cfg.mute = true;
+  const double without_ms = mean_p99_ms(cfg, &rn_bal_least_load);
+  assert_true(ms < 0.95 * without_ms);
+  assert_true(without_ms < mean_p99_ms(cfg, &rn_bal_p2c_ewma));
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(the_same_seed_gives_the_same_figures),
     cmocka_unit_test(round_robin_piles_up_calls_at_a_slow_worker),
     cmocka_unit_test(a_slow_worker_gets_what_it_can_do),
     cmocka_unit_test(no_strategy_is_much_worse_than_round_robin_with_equal_workers),
+    cmocka_unit_test(least_load_shortens_the_tail_of_16_directors),
+    cmocka_unit_test(load_reports_reveal_the_bursts_of_other_callers),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
