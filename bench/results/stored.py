@@ -14,7 +14,7 @@ Cases = dict[str, dict[str, dict[str, Any]]]
 
 # The simulators write no commit into their files. These are the commits that stored them, by the
 # start of each file's SHA-256.
-STORED_BY = {"b091ba02c0c7": "d9f5934aee79", "ffdebbb4d519": "5b862b9389af"}
+STORED_BY = {"a0cfa30c36f8": "b42317384298", "7466e61755a6": "b42317384298", "ffdebbb4d519": "5b862b9389af"}
 
 
 @dataclass(frozen=True)
