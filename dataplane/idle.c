@@ -14,6 +14,10 @@
 /* For this long the lcore then does not yield. */
 #define CROWDED_NS UINT64_C(1000000000)
 
+/* A card's queue can fill within a nap, so naps begin only after this time without work. */
+#define NAP_AFTER_NS UINT64_C(10000000)
+#define NAP_MAX_NS   UINT64_C(500000)
+
 #define MEMORY     32u /* gaps after which a cost has faded to a third */
 #define LOST_WAKES 8u  /* learning may cost this many wakes more than the safe patience */
 
@@ -83,6 +87,13 @@ enum rn_idle_way rn_idle_choose(const struct rn_idle *s, uint64_t now_ns) {
   if (!rn_idle_may_yield(s, now_ns))
     return RN_IDLE_POLL;
   return idle_ns < POLL_NS && now_ns >= s->shared_until_ns ? RN_IDLE_POLL : RN_IDLE_YIELD;
+}
+
+uint64_t rn_idle_nap_ns(const struct rn_idle *s, uint64_t now_ns) {
+  const uint64_t idle_ns = now_ns - s->since_ns;
+  if (idle_ns < NAP_AFTER_NS)
+    return 0;
+  return idle_ns / 100 < NAP_MAX_NS ? idle_ns / 100 : NAP_MAX_NS;
 }
 
 void rn_idle_waited(struct rn_idle *s, enum rn_idle_way how, uint64_t now_ns, uint64_t took_ns) {

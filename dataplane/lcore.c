@@ -116,6 +116,8 @@ static void housekeeping(struct rn_lcore *lc) {
   lc->published_ns = lc->now_ns;
   if (lc->now_ns - lc->tidied_ns >= TIDY_NS)
     tidy(lc);
+  if (lc->idx == 0)
+    rn_link_announce_if_wanted(lc->link, lc->now_ns);
   publish(lc);
   if (!lc->closing && atomic_load_explicit(lc->stop, memory_order_relaxed)) {
     rn_quic_close_all(lc->quic, lc->now_ns, SHUTDOWN_CODE);
@@ -173,12 +175,12 @@ static void yield(struct rn_lcore *lc) {
   lc->stats.lcore.yield_ns += after - before;
 }
 
-/* Sleeps until a frame, a message or a timer. The rings are checked last, so that a message between
+/* Sleeps until a frame, a message or a timer, for at most most_ns. The rings are checked last, so that a message between
  * this check and the sleep rings the bell. */
-static void sleep_lcore(struct rn_lcore *lc) {
+static void sleep_lcore(struct rn_lcore *lc, uint64_t most_ns) {
   const bool measures = rn_idle_measures(&lc->idle, lc->now_ns);
   const uint64_t at = rn_wheel_next_expiry(&lc->wheel);
-  const uint64_t most = measures ? RN_IDLE_MEASURE_NS : SLEEP_MAX_NS;
+  const uint64_t most = measures && RN_IDLE_MEASURE_NS < most_ns ? RN_IDLE_MEASURE_NS : most_ns;
   uint64_t left = at <= lc->now_ns ? 0 : at - lc->now_ns;
   if (left > most)
     left = most;
@@ -217,9 +219,13 @@ static void sleep_lcore(struct rn_lcore *lc) {
   lc->stats.lcore.sleep_ns += slept;
 }
 
-/* A driver without a descriptor cannot wake the lcore. */
-static bool can_sleep(const struct rn_lcore *lc) {
-  return rn_link_fd(lc->link) >= 0 && !rn_link_waiting(lc->link) && !rn_quic_tx_pending(lc->quic);
+/* How long the lcore may sleep; 0: not at all. A driver without a descriptor cannot wake it. */
+static uint64_t sleep_most_ns(const struct rn_lcore *lc) {
+  if (rn_link_waiting(lc->link) || rn_quic_tx_pending(lc->quic))
+    return 0;
+  if (rn_link_fd(lc->link) >= 0)
+    return SLEEP_MAX_NS;
+  return lc->port->driver->may_poll ? rn_idle_nap_ns(&lc->idle, lc->now_ns) : 0;
 }
 
 /* Waits for work, awake or asleep, after a turn without work that took took_ns. */
@@ -234,10 +240,11 @@ static void idle(struct rn_lcore *lc, uint64_t took_ns) {
   if (!tidied)
     rn_idle_waited(&lc->idle, RN_IDLE_POLL, lc->now_ns, took_ns);
   const enum rn_idle_way how = rn_idle_choose(&lc->idle, lc->now_ns);
+  const uint64_t most_ns = how == RN_IDLE_SLEEP ? sleep_most_ns(lc) : 0;
   if (how == RN_IDLE_POLL)
     rte_pause();
-  else if (how == RN_IDLE_SLEEP && can_sleep(lc))
-    sleep_lcore(lc);
+  else if (most_ns > 0)
+    sleep_lcore(lc, most_ns);
   else
     yield(lc);
 }

@@ -230,6 +230,8 @@ static int open_port(const struct rn_topo_view *view, const struct args *args, s
                                 .rx_descs = (uint16_t)p->rx_descriptors,
                                 .tx_descs = (uint16_t)p->tx_descriptors,
                                 .mbufs = rn_config_packet_buffers(&t->config),
+                                .spins = t->config.lcores.idle == RN_CONFIG_IDLE_SPIN,
+                                .mtu_planned = rn_config_planned_mtu(&t->config),
                                 .go_on = go_on_waiting,
                                 .go_on_ctx = (void *)(uintptr_t)view };
   cfg.grant.page_fd = RN_TOPO_FD_XDP(t->lcore_count);

@@ -10,13 +10,10 @@
 /* Longer than most pauses between the calls of an active client. */
 #define PACK_AFTER_NS UINT64_C(3000000000)
 
-#define ETHERNET_MTU  1500u
 #define PORT_MTU_MOST 9216u
 
-/* The buffers of driver nic lose long frames on some cards. */
 static uint32_t largest_mtu(const struct rn_config_port *port) {
-  const uint32_t most = port->driver == RN_CONFIG_DRIVER_nic ? ETHERNET_MTU : PORT_MTU_MOST;
-  return port->mtu != 0 && port->mtu < most ? port->mtu : most;
+  return port->mtu != 0 ? port->mtu : PORT_MTU_MOST;
 }
 
 static uint64_t own_stream_window(const struct rn_config *cfg) {

@@ -11,7 +11,7 @@
 
 static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                      size_t why_bytes) {
-  int err = rn_ethdev_make_named(p, cfg->profile->device, "", why, why_bytes);
+  int err = rn_ethdev_add(cfg->profile->device, "", &p->ethdev, why, why_bytes);
   if (err == RN_OK)
     err = rn_ethdev_start(p, cfg, why, why_bytes);
   if (err == RN_OK)

@@ -14,10 +14,10 @@
 #include <rte_flow.h>
 #include <rte_interrupts.h>
 
+#include "dataplane/port/nic.h"
 #include "sys/log.h"
 
 #define MTU_DEFAULT 1500u
-#define FRAME_SLACK 32u /* Ethernet, a VLAN tag and virtio's header */
 
 static int ethdev_refuse(char *why, size_t why_bytes, const char *name, const char *what, int err) {
   snprintf(why, why_bytes, "%s: %s: %s", name, what, rte_strerror(-err));
@@ -36,12 +36,12 @@ int rn_ethdev_probe(const struct rn_port_config *cfg, struct rn_port_info *out, 
   }
   *out = (struct rn_port_info){ .mtu = mtu,
                                 .mac = { 2, a->family, end[-4], end[-3], end[-2], end[-1] },
-                                .frame_bytes = mtu + FRAME_SLACK };
+                                .frame_bytes = rn_config_frame_bytes(mtu) };
   return RN_OK;
 }
 
-int rn_ethdev_make(struct rn_port *p, const char *name, const char *args, char *why,
-                   size_t why_bytes) {
+static int add_device(const char *name, const char *args, uint16_t *ethdev, char *why,
+                      size_t why_bytes) {
   struct rte_eth_dev_info info;
   char text[RN_CONFIG_PLACE_BYTES + 64];
   snprintf(text, sizeof(text), "%s%s%s", name, args[0] != '\0' ? "," : "", args);
@@ -49,23 +49,37 @@ int rn_ethdev_make(struct rn_port *p, const char *name, const char *args, char *
   if (err != 0)
     return ethdev_refuse(why, why_bytes, name, "DPDK cannot open the device", err);
   /* Some drivers name a port otherwise than its device. */
-  for (p->ethdev = 0; p->ethdev < RTE_MAX_ETHPORTS; p->ethdev++) {
-    if (rte_eth_dev_is_valid_port(p->ethdev) && rte_eth_dev_info_get(p->ethdev, &info) == 0 &&
+  for (*ethdev = 0; *ethdev < RTE_MAX_ETHPORTS; ++*ethdev) {
+    if (rte_eth_dev_is_valid_port(*ethdev) && rte_eth_dev_info_get(*ethdev, &info) == 0 &&
         strcmp(rte_dev_name(info.device), name) == 0)
       return RN_OK;
   }
   return ethdev_refuse(why, why_bytes, name, "it is no Ethernet device", -ENODEV);
 }
 
-/* These drivers keep their fast code with the offload, and need no rte_eth_tx_prepare. Others would
- * leave their vector code. */
-static bool card_makes_sums(const struct rte_eth_dev_info *info) {
-  return (info->tx_offload_capa & RTE_ETH_TX_OFFLOAD_UDP_CKSUM) != 0 &&
-         (strcmp(info->driver_name, "mlx5_pci") == 0 || strcmp(info->driver_name, "net_ice") == 0);
+int rn_ethdev_make(struct rn_port *p, const char *name, const char *args, char *why,
+                   size_t why_bytes) {
+  return add_device(name, args, &p->ethdev, why, why_bytes);
+}
+
+int rn_ethdev_add(const char *text, const char *name, uint16_t *ethdev, char *why,
+                  size_t why_bytes) {
+  char own[RN_CONFIG_PLACE_BYTES];
+  const char *comma = strchr(text, ',');
+  snprintf(own, sizeof(own), "%.*s", (int)strcspn(text, ","), text);
+  return add_device(name[0] != '\0' ? name : own, comma != NULL ? comma + 1 : "", ethdev, why,
+                    why_bytes);
+}
+
+void rn_ethdev_name(uint16_t ethdev, char *out, size_t out_bytes) {
+  struct rte_eth_dev_info info;
+  snprintf(out, out_bytes, "%s",
+           rte_eth_dev_info_get(ethdev, &info) == 0 ? rte_dev_name(info.device) : "device");
 }
 
 static int queues(struct rn_port *p, const struct rn_port_config *cfg, bool interrupts) {
   struct rte_eth_conf conf = { .rxmode = { .mq_mode = RTE_ETH_MQ_RX_NONE, .mtu = p->info.mtu } };
+  const struct rn_nic_model *model = rn_nic_model_of(p->ethdev);
   struct rte_eth_dev_info info;
   int err = rte_eth_dev_info_get(p->ethdev, &info);
   if (err != 0)
@@ -77,20 +91,29 @@ static int queues(struct rn_port *p, const struct rn_port_config *cfg, bool inte
   }
   /* Each queue has one pool. */
   conf.txmode.offloads = info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_MBUF_FAST_FREE;
-  if (card_makes_sums(&info)) {
+  /* Other drivers would leave their vector code. */
+  if (model->makes_sums && (info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_UDP_CKSUM) != 0) {
     conf.txmode.offloads |= RTE_ETH_TX_OFFLOAD_UDP_CKSUM;
     p->makes_sums = true;
   }
   if (p->driver->takes_partial_sums)
     conf.rxmode.offloads = info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_UDP_CKSUM;
+  /* Tags stay in the frames, but a virtual function gets only the VLANs that it asks for. */
+  if (cfg->profile->vlan != 0 && cfg->profile->driver == RN_CONFIG_DRIVER_nic)
+    conf.rxmode.offloads |= info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
   rn_ethdev_spread(p, cfg->queues, &conf);
   err = rte_eth_dev_configure(p->ethdev, cfg->queues, cfg->queues, &conf);
+  if (err == 0 && model->needs_set_mtu)
+    err = rte_eth_dev_set_mtu(p->ethdev, p->info.mtu);
+  /* Otherwise one full queue fills the card's own buffer, and stalls all queues. */
+  struct rte_eth_rxconf rx = info.default_rxconf;
+  rx.rx_drop_en |= cfg->queues > 1;
   uint16_t rx_descs = cfg->rx_descs, tx_descs = cfg->tx_descs;
   if (err == 0)
     err = rte_eth_dev_adjust_nb_rx_tx_desc(p->ethdev, &rx_descs, &tx_descs);
   for (uint16_t i = 0; i < cfg->queues && err == 0; i++) {
     const unsigned int node = (unsigned int)p->pools[i]->socket_id; /* the lcore's NUMA node */
-    err = rte_eth_rx_queue_setup(p->ethdev, i, rx_descs, node, NULL, p->pools[i]);
+    err = rte_eth_rx_queue_setup(p->ethdev, i, rx_descs, node, &rx, p->pools[i]);
     if (err == 0)
       err = rte_eth_tx_queue_setup(p->ethdev, i, tx_descs, node, NULL);
   }
@@ -119,6 +142,18 @@ static void stop_queues(struct rn_port *p) {
   }
 }
 
+/* DPDK gives an interrupt that several queues share only to the first, and reports no error. */
+static bool shares_interrupts(const struct rn_port *p) {
+  for (uint16_t i = 1; i < p->queues; i++) {
+    for (uint16_t k = 0; k < i; k++) {
+      if (rte_eth_dev_rx_intr_ctl_q_get_fd(p->ethdev, i) ==
+          rte_eth_dev_rx_intr_ctl_q_get_fd(p->ethdev, k))
+        return true;
+    }
+  }
+  return false;
+}
+
 /* 0, or a negative errno and what failed. */
 static int start_queues(struct rn_port *p, const struct rn_port_config *cfg, bool interrupts,
                         const char **what) {
@@ -136,7 +171,8 @@ static int start_queues(struct rn_port *p, const struct rn_port_config *cfg, boo
   if (err != 0 || !interrupts)
     return err;
   *what = "its queues have no interrupts";
-  return descriptors(p);
+  err = descriptors(p);
+  return err == 0 && p->driver->may_poll && shares_interrupts(p) ? -ENOTSUP : err;
 }
 
 int rn_ethdev_start(struct rn_port *p, const struct rn_port_config *cfg, char *why,
@@ -144,18 +180,23 @@ int rn_ethdev_start(struct rn_port *p, const struct rn_port_config *cfg, char *w
   char name[RTE_ETH_NAME_MAX_LEN] = "device";
   const char *what;
   (void)rte_eth_dev_get_name_by_port(p->ethdev, name);
-  int err = start_queues(p, cfg, p->driver->arm != NULL, &what);
-  if (err != 0 && p->driver->may_poll) {
+  const bool may_poll = p->driver->may_poll;
+  /* Some cards report frames late once they have interrupts, even if these are never used. */
+  const bool interrupts =
+      p->driver->arm != NULL && (!may_poll || (!cfg->spins && rn_nic_model_of(p->ethdev)->wakes));
+  int err = start_queues(p, cfg, interrupts, &what);
+  if (err != 0 && interrupts && may_poll) {
     stop_queues(p);
     err = start_queues(p, cfg, false, &what);
-    if (err == 0)
-      rn_info("%s has no receive interrupts: its lcores never sleep", name);
   }
   if (err != 0) {
     rn_ethdev_close(p);
     return ethdev_refuse(why, why_bytes, name, what, err);
   }
-  if (cfg->profile->mode == RN_CONFIG_MODE_OWNED) /* for neighbour discovery */
+  if (may_poll && p->fds[0] < 0 && !cfg->spins)
+    rn_info("%s has no receive interrupts that are known to work: its lcores poll", name);
+  /* For neighbour discovery. A card gets its groups from rn_nic_filter. */
+  if (cfg->profile->mode == RN_CONFIG_MODE_OWNED && cfg->profile->driver != RN_CONFIG_DRIVER_nic)
     (void)rte_eth_allmulticast_enable(p->ethdev);
   rn_ethdev_read_rss(p);
   return RN_OK;
@@ -163,6 +204,13 @@ int rn_ethdev_start(struct rn_port *p, const struct rn_port_config *cfg, char *w
 
 uint16_t rn_ethdev_rx(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
   return rte_eth_rx_burst(p->ethdev, queue, m, n);
+}
+
+uint16_t rn_ethdev_rx_whole(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
+  n = rte_eth_rx_burst(p->ethdev, queue, m, n);
+  for (uint16_t i = 0; i < n; i++)
+    (void)rte_pktmbuf_linearize(m[i]); /* the parser counts a frame that is too long for this */
+  return n;
 }
 
 uint16_t rn_ethdev_tx(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
@@ -195,20 +243,15 @@ enum rn_port_state rn_ethdev_state(struct rn_port *p) {
              : RN_PORT_DOWN;
 }
 
-void rn_ethdev_close(struct rn_port *p) {
+void rn_ethdev_remove(uint16_t ethdev) {
   struct rte_eth_dev_info info;
-  const bool known = rte_eth_dev_info_get(p->ethdev, &info) == 0;
-  stop_queues(p);
-  (void)rte_eth_dev_close(p->ethdev);
+  const bool known = rte_eth_dev_info_get(ethdev, &info) == 0;
+  (void)rte_eth_dev_close(ethdev);
   if (known)
     (void)rte_dev_remove(info.device);
 }
 
-int rn_ethdev_make_named(struct rn_port *p, const char *text, const char *name, char *why,
-                         size_t why_bytes) {
-  char own[RN_CONFIG_PLACE_BYTES];
-  const char *comma = strchr(text, ',');
-  snprintf(own, sizeof(own), "%.*s", (int)strcspn(text, ","), text);
-  return rn_ethdev_make(p, name[0] != '\0' ? name : own, comma != NULL ? comma + 1 : "", why,
-                        why_bytes);
+void rn_ethdev_close(struct rn_port *p) {
+  stop_queues(p);
+  rn_ethdev_remove(p->ethdev);
 }

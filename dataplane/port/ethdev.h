@@ -12,9 +12,13 @@ int rn_ethdev_probe(const struct rn_port_config *cfg, struct rn_port_info *out, 
 int rn_ethdev_make(struct rn_port *p, const char *name, const char *args, char *why,
                    size_t why_bytes);
 /* The same for the text of port.device: a name and, after a comma, the arguments. name: in place of
- * the text's own, unless it is empty. */
-int rn_ethdev_make_named(struct rn_port *p, const char *text, const char *name, char *why,
-                         size_t why_bytes);
+ * the text's own, unless it is empty. Sets *ethdev. */
+int rn_ethdev_add(const char *text, const char *name, uint16_t *ethdev, char *why,
+                  size_t why_bytes);
+/* Closes and removes a device that is stopped, or was never started. */
+void rn_ethdev_remove(uint16_t ethdev);
+/* The name with which the device was opened. */
+void rn_ethdev_name(uint16_t ethdev, char *out, size_t out_bytes);
 /* Sets up the device's queues and starts it. RN_OK, or RN_ERR_SYS with why, the device removed. */
 int rn_ethdev_start(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                     size_t why_bytes);
@@ -28,10 +32,14 @@ void rn_ethdev_read_rss(struct rn_port *p);
 
 /* Functions for struct rn_port_driver. */
 uint16_t rn_ethdev_rx(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n);
+/* The same, with each frame in one buffer. Some cards fill only a part of a large buffer, and put
+ * the rest of a long frame into further ones. */
+uint16_t rn_ethdev_rx_whole(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n);
 uint16_t rn_ethdev_tx(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n);
 /* Always 0: DPDK's virtual devices do not count frames that found a queue full. */
 uint64_t rn_ethdev_missed(struct rn_port *p, uint16_t queue);
-/* If a driver has this function, rn_ethdev_start makes the queues' descriptors. */
+/* If a driver has this function, rn_ethdev_start makes the queues' descriptors. With may_poll it
+ * makes them only for a card whose interrupts are known to work (nic.h). */
 void rn_ethdev_arm(struct rn_port *p, uint16_t queue, bool on);
 /* From the device's link status. */
 enum rn_port_state rn_ethdev_state(struct rn_port *p);

@@ -80,6 +80,8 @@ size_t rn_link_flush(struct rn_link *l, uint64_t now_ns) {
     l->ps->drop_stuck += l->tx_count;
     rte_pktmbuf_free_bulk(l->tx, l->tx_count);
     l->tx_count = l->tx_offered = 0;
+    if (now_ns > l->stuck_since_ns + RN_PORT_STUCK_NS)
+      l->port->stuck = true;
   }
   return sent;
 }
@@ -531,6 +533,10 @@ void rn_link_tidy(struct rn_link *l, uint64_t now_ns) {
   l->ps->tx_batched = l->port->batched[l->queue];
   l->ps->tx_ring_full = l->port->ring_full[l->queue];
   l->ps->state = l->driver->state(l->port);
+  if (l->ps->state != RN_PORT_UP && l->stuck_since_ns != 0) /* without a link, queues fill up */
+    l->stuck_since_ns = now_ns | 1;
+  if (l->driver->stats != NULL)
+    l->driver->stats(l->port, l->queue, l->ps);
   l->ps->speed = l->port->mbit_per_s;
   l->ps->zero_copy = l->port->zero_copy;
   if (l->kernel != NULL)
@@ -557,12 +563,23 @@ void rn_link_announce(struct rn_link *l, uint64_t now_ns) {
   (void)rn_link_flush(l, now_ns);
 }
 
+void rn_link_announce_if_wanted(struct rn_link *l, uint64_t now_ns) {
+  const uint32_t wanted = atomic_load_explicit(&l->port->announce_wanted, memory_order_relaxed);
+  if (wanted != l->announced)
+    rn_link_announce(l, now_ns);
+  l->announced = wanted;
+}
+
 struct rn_net_if *rn_link_if(struct rn_link *l) { return &l->nif; }
 
 int rn_link_fd(const struct rn_link *l) { return l->port->fds[l->queue]; }
 
+static bool needs_arming(const struct rn_link *l) {
+  return l->driver->arm != NULL && rn_link_fd(l) >= 0;
+}
+
 bool rn_link_sleep(struct rn_link *l) {
-  if (l->driver->arm == NULL)
+  if (!needs_arming(l))
     return true;
   l->driver->arm(l->port, l->queue, true);
   l->rx_early = l->driver->rx_burst(l->port, l->queue, l->rx, RN_LINK_BURST);
@@ -572,7 +589,7 @@ bool rn_link_sleep(struct rn_link *l) {
 }
 
 void rn_link_awake(struct rn_link *l) {
-  if (l->driver->arm != NULL)
+  if (needs_arming(l))
     l->driver->arm(l->port, l->queue, false);
 }
 

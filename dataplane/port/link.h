@@ -99,6 +99,8 @@ void rn_link_limit(struct rn_link *l, uint32_t handshakes_per_s);
 /* Owned mode: announces our addresses to the neighbours (RFC 5227 section 3, RFC 4861 section
  * 7.2.6). */
 void rn_link_announce(struct rn_link *l, uint64_t now_ns);
+/* The same, if the driver has asked for it since the last call. Cheap otherwise. */
+void rn_link_announce_if_wanted(struct rn_link *l, uint64_t now_ns);
 
 /* Gets frame[0..len), the part in the first buffer, of a frame of frame_bytes. */
 typedef void rn_link_watch_fn(void *ctx, bool sent, const uint8_t *frame, uint32_t len,

@@ -45,6 +45,7 @@ struct rn_link {
   uint16_t stock_count;
   uint16_t parked_count;
   bool cut_said;
+  uint32_t announced;      /* rn_port.announce_wanted, when that was last served */
   uint64_t stuck_since_ns; /* 0: the driver took something last time */
   struct rn_icmp icmp;
   struct rn_xdp_page *xdp; /* NULL: there is none, or the link of queue 0 looks after it */

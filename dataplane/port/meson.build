@@ -18,14 +18,14 @@ foreach line : import('fs').read('../../lib/schema/drivers.def').split('\n')
   endif
 endforeach
 port_lib = static_library('rn_port',
-  drivers, 'eal.c', 'ethdev.c', 'kernel.c', 'kernel_route.c', 'link.c', 'link_bare.c', 'link_sockets.c', 'packet_ring.c', 'packet_socket.c', 'port.c', 'rss.c', 'send_ring.c', 'vhost_gate.c', 'vhost_hangup.c', 'xsk.c',
+  drivers, 'eal.c', 'ethdev.c', 'kernel.c', 'kernel_route.c', 'link.c', 'link_bare.c', 'link_sockets.c', 'nic_card.c', 'nic_filter.c', 'nic_models.c', 'packet_ring.c', 'packet_socket.c', 'port.c', 'rss.c', 'send_ring.c', 'vhost_gate.c', 'vhost_hangup.c', 'xsk.c',
   include_directories: inc, dependencies: [dep_dpdk_static.partial_dependency(compile_args: true, includes: true), sys_dep, topo_dep, util_dep, dep_net])
 port_dep = declare_dependency(link_with: port_lib, include_directories: inc,
   link_args: ['-Wl,--wrap=vhost_user_msg_handler', '-Wl,--wrap=recv'], # vhost_gate.c, vhost_hangup.c
   dependencies: [dep_dpdk_static, sys_dep, topo_dep, util_dep, dep_net])
 
 # The drivers of cards, for the programs that open one. control/host/check_device.c names their makers.
-card_drivers = ['rte_net_e1000', 'rte_net_ena', 'rte_net_gve', 'rte_net_i40e', 'rte_net_iavf', 'rte_net_ice', 'rte_net_igc', 'rte_net_ixgbe', 'rte_net_mlx5',
+card_drivers = ['rte_net_bnxt', 'rte_net_e1000', 'rte_net_ena', 'rte_net_gve', 'rte_net_i40e', 'rte_net_iavf', 'rte_net_ice', 'rte_net_igc', 'rte_net_ixgbe', 'rte_net_mlx5',
                 'rte_net_vmxnet3', 'rte_common_mlx5', 'rte_bus_auxiliary']
 cards_dep = declare_dependency(
   dependencies: [dependency('libibverbs'), dependency('libmlx5')],

@@ -52,12 +52,16 @@ void rn_interface_use(struct rn_port *p, const char *interface) {
 }
 
 enum rn_port_state rn_interface_state(const struct rn_port *p, int fd) {
+  return rn_interface_state_of(p->interface, p->ifindex, fd);
+}
+
+enum rn_port_state rn_interface_state_of(const char interface[16], unsigned int ifindex, int fd) {
   struct ifreq ifr = { 0 };
-  memcpy(ifr.ifr_name, p->interface, sizeof(ifr.ifr_name));
+  memcpy(ifr.ifr_name, interface, sizeof(ifr.ifr_name));
   if (ioctl(fd, SIOCGIFINDEX, &ifr) != 0) { /* renamed or removed */
-    ifr.ifr_ifindex = (int)p->ifindex;
+    ifr.ifr_ifindex = (int)ifindex;
     (void)ioctl(fd, SIOCGIFNAME, &ifr);
-  } else if ((unsigned int)ifr.ifr_ifindex != p->ifindex) {
+  } else if ((unsigned int)ifr.ifr_ifindex != ifindex) {
     return RN_PORT_LOST;
   }
   const short running = IFF_UP | IFF_RUNNING;
@@ -198,8 +202,12 @@ int rn_side_socket_open(struct rn_packet_ring *r, const struct rn_port *p,
   /* DPDK skips the events of its descriptors that have no pointer. */
   struct epoll_event event = { .events = EPOLLIN, .data.ptr = NULL };
   const int err = rn_packet_socket_open(r, p, cfg, NULL, why, why_bytes);
-  if (err != RN_OK || p->fds[0] < 0 || epoll_ctl(p->fds[0], EPOLL_CTL_ADD, r->fd, &event) == 0)
+  if (err != RN_OK)
     return err;
+  if (r->frame_bytes > p->info.frame_bytes) /* a card's buffers can be shorter than a slot */
+    r->frame_bytes = p->info.frame_bytes;
+  if (p->fds[0] < 0 || epoll_ctl(p->fds[0], EPOLL_CTL_ADD, r->fd, &event) == 0)
+    return RN_OK;
   snprintf(why, why_bytes, "waiting for a packet socket: %s", strerror(errno));
   rn_packet_socket_close(r);
   return RN_ERR_SYS;

@@ -16,6 +16,7 @@ void rn_interface_use(struct rn_port *p, const char *interface);
 /* Whether p->interface is up and has a carrier. LOST: it was removed, and another one has its name
  * now, as after its driver was loaded anew. fd: any socket. Up to three system calls. */
 enum rn_port_state rn_interface_state(const struct rn_port *p, int fd);
+enum rn_port_state rn_interface_state_of(const char interface[16], unsigned int ifindex, int fd);
 
 /* Opens a socket on p->interface, with its ring. group: NULL, or the fanout group that the sockets
  * of all queues share; 0 before the first. RN_OK, or RN_ERR_SYS with why. */

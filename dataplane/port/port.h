@@ -18,6 +18,9 @@
 #include "util/err.h"
 #include "util/rss.h"
 
+/* A card that has a link, but sends nothing for this long, is lost. */
+#define RN_PORT_STUCK_NS UINT64_C(5000000000)
+
 struct rn_port_sockets;
 struct rte_mbuf;
 struct rte_mempool;
@@ -29,8 +32,10 @@ struct rn_port_config {
   uint16_t queues;   /* receive and transmit pairs, one per lcore: 1..RN_TOPO_LCORES_MAX */
   uint16_t rx_descs; /* per queue */
   uint16_t tx_descs;
-  uint32_t mbufs;   /* packet buffers, per queue */
-  bool promiscuous; /* a card also takes frames for other MAC addresses than its own */
+  uint32_t mbufs;       /* packet buffers, per queue */
+  bool promiscuous;     /* a card also takes frames for other MAC addresses than its own */
+  bool spins;           /* no lcore will sleep, so a card needs no receive interrupts */
+  uint16_t mtu_planned; /* rn_config_planned_mtu; 0: there is memory for every MTU */
   /* Asked many times a second while open waits for a peer: false ends it. NULL: wait for ever. */
   bool (*go_on)(void *ctx);
   void *go_on_ctx;
@@ -55,6 +60,9 @@ struct rn_port {
   /* The kernel or the device completes the UDP checksum of frames with RTE_MBUF_F_TX_UDP_CKSUM. */
   _Atomic bool makes_sums;
   _Atomic uint32_t mbit_per_s; /* of the link; 0: not known */
+  /* A driver adds one if the neighbours should hear our addresses again. */
+  _Atomic uint32_t announce_wanted;
+  _Atomic bool stuck; /* the port is up, but a queue has refused all frames for RN_PORT_STUCK_NS */
   struct rn_xdp_page *xdp;     /* shared with the XDP program; NULL: there is none */
   uint16_t ethdev;             /* DPDK's number of the device */
   struct rn_rss rss;           /* how the device chooses the queue; entries 0: it does not say */
@@ -81,7 +89,7 @@ struct rn_port_rest {
 
 struct rn_port_driver {
   bool flows_stay;     /* frames with the same addresses and ports always come to the same queue */
-  bool may_poll;       /* a device without interrupts is fine: its lcores never sleep */
+  bool may_poll;       /* a device without interrupts is fine: its lcores poll, with naps */
   bool sends_are_dear; /* each tx_burst is a system call: see dataplane/gather.h */
   /* The kernel takes tens of milliseconds to close the descriptor of a queue. The port can be
    * opened again before that. */
@@ -113,10 +121,12 @@ struct rn_port_driver {
   /* on true: from now on a new frame makes the queue's descriptor readable, and earlier signals are
    * forgotten. Frames that are there already do not signal: check once more. on false: the
    * descriptor means nothing, and the peer need not signal. Called by the queue's lcore. NULL: the
-   * descriptor always signals. */
+   * descriptor always signals. Not called for a queue without a descriptor. */
   void (*arm)(struct rn_port *p, uint16_t queue, bool on);
   /* A system call at most: for housekeeping. */
   enum rn_port_state (*state)(struct rn_port *p);
+  /* Writes the driver's further counters of this queue, in housekeeping. May be NULL. */
+  void (*stats)(struct rn_port *p, uint16_t queue, struct rn_stats_port *out);
   void (*close)(struct rn_port *p);
   struct rn_sys_calls calls; /* system calls that it makes after the port was opened */
 };

@@ -163,6 +163,10 @@ const char *rn_config_bond_fault(const struct rn_config_port *p);
 uint32_t rn_config_packet_buffers(const struct rn_config *c);
 /* MiB of packet memory, with `auto` worked out. */
 uint32_t rn_config_packet_memory_mb(const struct rn_config *c);
+/* What a packet buffer of a DPDK device holds at this MTU. The packet memory is planned by it. */
+uint32_t rn_config_frame_bytes(uint32_t mtu);
+/* The largest MTU that the packet memory is planned for: port.mtu; if that is auto, 1500 or 9216. */
+uint16_t rn_config_planned_mtu(const struct rn_config *c);
 
 #define RN_CONFIG_NAMES_BYTES 256u
 

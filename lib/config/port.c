@@ -5,12 +5,16 @@
 #include "config/table.h"
 #include "util/err.h"
 
-#define STANDARD_MTU       1900
-#define BUFFER_BYTES       3072u  /* of a packet buffer with its headers, rounded up */
-#define JUMBO_BUFFER_BYTES 10240u /* the same for an MTU of 9216 */
-#define JUMBO_SLOT_BYTES   17408u /* the same for a slot of a packet socket, a power of two */
-#define LACP_BUFFER_BYTES  512u
-#define PACKET_SLACK_MB    64u /* driver queues, and what EAL needs itself */
+#define ETHERNET_MTU      1500u
+#define MTU_MOST          9216u
+#define FRAME_SLACK       64u   /* Ethernet's header and checksum, VLAN tags, virtio's header */
+#define FRAME_LEAST       2048u /* some drivers take no shorter buffers */
+#define FRAME_MOST        9728u
+#define SLOT_MTU          1900u /* up to this MTU, a slot of a packet socket has FRAME_LEAST bytes */
+#define SLOT_MOST         16384u /* slots are powers of two */
+#define BUFFER_HEAD       512u   /* what DPDK keeps beside each frame */
+#define LACP_BUFFER_BYTES 512u
+#define PACKET_SLACK_MB   64u /* driver queues, and what EAL needs itself */
 
 enum rn_config_key_id rn_config_driver_key(enum rn_config_driver driver) {
   enum {
@@ -148,6 +152,25 @@ static uint64_t lacp_bytes_per_lcore(const struct rn_config_port *p) {
              : 0;
 }
 
+static uint32_t whole_kib(uint32_t bytes) { return (bytes + 1023) / 1024 * 1024; }
+
+/* Intel's cards use only whole KiB, or whole units of 128 bytes, of a buffer. */
+uint32_t rn_config_frame_bytes(uint32_t mtu) {
+  const uint32_t bytes = whole_kib(mtu + FRAME_SLACK);
+  return bytes < FRAME_LEAST ? FRAME_LEAST : bytes > FRAME_MOST ? FRAME_MOST : bytes;
+}
+
+static uint32_t memory_mb_for(const struct rn_config *c, uint32_t mtu) {
+  const uint32_t frame_bytes = !rn_config_driver_has_interface(c->port.driver)
+                                   ? rn_config_frame_bytes(mtu)
+                               : mtu > SLOT_MTU ? SLOT_MOST
+                                                : FRAME_LEAST;
+  const uint64_t buffer_bytes = whole_kib(frame_bytes + BUFFER_HEAD);
+  const uint64_t lcore_bytes =
+      rn_config_packet_buffers(c) * buffer_bytes + lacp_bytes_per_lcore(&c->port);
+  return PACKET_SLACK_MB + (uint32_t)(c->lcores.count * lcore_bytes >> 20);
+}
+
 /* packet_memory 0 means auto. An MTU of 0 does not tell whether there are jumbo frames. Without
  * huge pages memory is taken only when touched, so the size then allows for jumbo frames. */
 uint32_t rn_config_packet_memory_mb(const struct rn_config *c) {
@@ -156,13 +179,11 @@ uint32_t rn_config_packet_memory_mb(const struct rn_config *c) {
     return (uint32_t)(m->packet_memory >> 20);
   if (c->port.driver == RN_CONFIG_DRIVER_udp) /* it has no packet buffers */
     return PACKET_SLACK_MB;
-  bool jumbo = c->port.mtu > STANDARD_MTU || (c->port.mtu == 0 && !m->hugepages);
-  const bool slots =
-      rn_config_driver_has_interface(c->port.driver) || c->port.mode == RN_CONFIG_MODE_SHARED;
-  const uint64_t buffer_bytes = !jumbo  ? BUFFER_BYTES
-                                : slots ? JUMBO_SLOT_BYTES
-                                        : JUMBO_BUFFER_BYTES;
-  const uint64_t lcore_bytes =
-      rn_config_packet_buffers(c) * buffer_bytes + lacp_bytes_per_lcore(&c->port);
-  return PACKET_SLACK_MB + (uint32_t)(c->lcores.count * lcore_bytes >> 20);
+  return memory_mb_for(c, c->port.mtu != 0 ? c->port.mtu : m->hugepages ? ETHERNET_MTU : MTU_MOST);
+}
+
+uint16_t rn_config_planned_mtu(const struct rn_config *c) {
+  if (c->port.mtu != 0)
+    return (uint16_t)c->port.mtu;
+  return memory_mb_for(c, MTU_MOST) <= rn_config_packet_memory_mb(c) ? MTU_MOST : ETHERNET_MTU;
 }

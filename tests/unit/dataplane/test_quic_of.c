@@ -31,19 +31,19 @@ static uint32_t largest_payload(enum rn_config_driver driver, uint32_t mtu) {
   return quic.max_udp_payload;
 }
 
-static void only_cards_send_no_jumbo_frames(void **state) {
+static void the_mtu_limits_datagrams(void **state) {
   (void)state;
   assert_int_equal(largest_payload(RN_CONFIG_DRIVER_af_packet, 0), 9168);
   assert_int_equal(largest_payload(RN_CONFIG_DRIVER_af_packet, 9000), 8952);
-  assert_int_equal(largest_payload(RN_CONFIG_DRIVER_nic, 0), 1452);
-  assert_int_equal(largest_payload(RN_CONFIG_DRIVER_nic, 9000), 1452);
+  assert_int_equal(largest_payload(RN_CONFIG_DRIVER_nic, 0), 9168);
+  assert_int_equal(largest_payload(RN_CONFIG_DRIVER_nic, 9000), 8952);
   assert_int_equal(largest_payload(RN_CONFIG_DRIVER_nic, 1400), 1352);
 }
 
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_director_keeps_little_of_an_answer),
-    cmocka_unit_test(only_cards_send_no_jumbo_frames),
+    cmocka_unit_test(the_mtu_limits_datagrams),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,53 @@
+/* dataplane/port/nic_models.c: what we know of each of DPDK's drivers. It was read from their
+ * sources in DPDK 24.11; file names are those of drivers/net. tests/card imitates these habits. */
+#include "dataplane/port/nic.h"
+
+#include <string.h>
+
+#include <rte_ethdev.h>
+
+static const struct rn_nic_model models[] = {
+  /* mlx5_trigger.c makes a receive rule only for addresses that linux/mlx5_os.c has marked, and
+   * that marks none on a physical function. Its interrupts need an event before each disable
+   * (mlx5_rxq.c). Without one, DPDK asks the firmware whether the card is gone. */
+  { "mlx5_pci", .makes_sums = true, .needs_rules = true, .tells_reset = true },
+  /* No fault of its interrupts is known, but they have not been tried. */
+  { "net_ice", .makes_sums = true },
+  /* A disabled interrupt also turns off the report of single frames (i40e_ethdev.c). */
+  { "net_i40e", .wakes = false },
+  /* With interrupts it reports frames in fours until the first enable. Queues share a vector if
+   * there are too few (iavf_ethdev.c). */
+  { "net_iavf", .tells_reset = true },
+  /* Queue n has vector n + 1, but disable masks vector n (ixgbe_ethdev.c). */
+  { "net_ixgbe", .wakes = false },
+  /* All queues share one vector. */
+  { "net_ixgbe_vf", .tells_reset = true },
+  { "net_igc", .wakes = false },
+  /* Its interrupts have been tried, in an emulator. */
+  { "net_e1000_igb", .wakes = true },
+  /* It has no receive interrupts. */
+  { "net_e1000_igb_vf", .tells_reset = true },
+  /* One interrupt serves the link and all queues (em_ethdev.c). */
+  { "net_e1000_em", .wakes = false },
+  /* Its interrupts have not been tried. A failed firmware raises ERR_RECOVERING (bnxt_cpr.c). */
+  { "net_bnxt", .tells_reset = true },
+  { "net_ena", .needs_set_mtu = true, .tells_reset = true },
+  /* It has no receive interrupts. */
+  { "net_gve", .needs_set_mtu = true },
+  { "net_virtio", .wakes = false },
+  { "net_vmxnet3", .tells_reset = true },
+  /* No card, but a stand-in for tests. */
+  { "net_tap", .wakes = true, .tells_reset = true },
+};
+
+const struct rn_nic_model *rn_nic_model_of(uint16_t ethdev) {
+  static const struct rn_nic_model unknown;
+  struct rte_eth_dev_info info;
+  if (rte_eth_dev_info_get(ethdev, &info) != 0)
+    return &unknown;
+  for (size_t i = 0; i < RTE_DIM(models); i++) {
+    if (strcmp(models[i].driver, info.driver_name) == 0)
+      return &models[i];
+  }
+  return &unknown;
+}
