@@ -8,10 +8,11 @@ lcore_parts_lib = static_library('rn_lcore_parts', 'gather.c', 'idle.c', 'stack.
   include_directories: inc, dependencies: lcore_parts_deps)
 lcore_parts_dep = declare_dependency(link_with: lcore_parts_lib, include_directories: inc, dependencies: lcore_parts_deps)
 
+dataplane_deps = [lcore_parts_dep, port_dep, plugin_host_dep, serve_dep, rpc_dep, quic_dep, ring_dep, mandate_dep, topo_dep, sys_dep, util_dep]
+dataplane_link_args = '-Wl,--dynamic-list=' + meson.current_source_dir() / 'exports.list'
 rpcnet_dataplane = executable('rpcnet-dataplane',
   'assert.c', 'capture.c', 'control.c', 'dial.c', 'eal_start.c', 'events.c', 'inspect.c', 'lcore.c', 'local.c', 'main.c', 'modules.c', 'quic_of.c', 'sandbox.c', 'settings.c', 'setup.c',
   c_args: '-DRN_VERSION="@0@"'.format(meson.project_version()),
   include_directories: inc,
-  dependencies: [lcore_parts_dep, port_dep, cards_dep, plugin_host_dep, serve_dep, rpc_dep, quic_dep, ring_dep, mandate_dep, topo_dep, sys_dep, util_dep],
-  link_args: '-Wl,--dynamic-list=' + meson.current_source_dir() / 'exports.list', link_depends: 'exports.list',
+  dependencies: [dataplane_deps, cards_dep], link_args: dataplane_link_args, link_depends: 'exports.list',
   install: true, install_dir: get_option('libexecdir') / 'rpcnet')

@@ -1,4 +1,5 @@
 subdir('harness')
+subdir('card')
 subdir('unit')
 subdir('released')
 subdir('sim')

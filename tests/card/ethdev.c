@@ -1,0 +1,409 @@
+/* tests/card/ethdev.c: the card's side of DPDK's ethdev API. Calls for other ports go to DPDK. */
+#include "card.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/epoll.h>
+
+#include <rte_dev.h>
+#include <rte_flow.h>
+
+#define NAME "net_tap_card"
+#define BASE "net_null_" /* before the name, for the null device */
+
+#define HASHES                                                                                     \
+  (RTE_ETH_RSS_IPV4 | RTE_ETH_RSS_IPV6 | RTE_ETH_RSS_NONFRAG_IPV4_UDP |                            \
+   RTE_ETH_RSS_NONFRAG_IPV6_UDP)
+
+/* Callers of name get wrap_name; real_name is DPDK's. meson.build reads these lines. */
+#define WRAP(name)                                                                                 \
+  extern __typeof__(name) real_##name __asm__("__real_" #name);                                    \
+  extern __typeof__(name) wrap_##name __asm__("__wrap_" #name)
+
+/* Begins a function: declares c, the card, or leaves the call to DPDK. */
+#define CARD_OR(name, ...)                                                                         \
+  struct card *c = card_of(ethdev);                                                                \
+  if (c == NULL)                                                                                   \
+  return real_##name(__VA_ARGS__)
+
+/* Changes the card while its thread may be reading it. */
+#define LOCKED(statement)                                                                          \
+  do {                                                                                             \
+    pthread_mutex_lock(&c->lock);                                                                  \
+    statement;                                                                                     \
+    pthread_mutex_unlock(&c->lock);                                                                \
+  } while (0)
+
+static uint32_t faults_of(struct card *c) {
+  uint32_t faults;
+  LOCKED(faults = c->faults);
+  return faults;
+}
+
+/* ---- the device ---- */
+
+WRAP(rte_dev_probe);
+int wrap_rte_dev_probe(const char *text) {
+  char name[RTE_ETH_NAME_MAX_LEN], null[2 * RTE_ETH_NAME_MAX_LEN];
+  uint16_t ethdev;
+  if (strncmp(text, NAME, strlen(NAME)) != 0)
+    return real_rte_dev_probe(text);
+  const size_t len = strcspn(text, ",");
+  (void)snprintf(name, sizeof(name), BASE "%.*s", (int)len, text);
+  (void)snprintf(null, sizeof(null), "%s,no-rx=1", name);
+  int err = real_rte_dev_probe(null);
+  if (err == 0)
+    err = rte_eth_dev_get_port_by_name(name, &ethdev);
+  if (err == 0 && card_new(ethdev, text + len) == NULL)
+    err = -EINVAL;
+  return err;
+}
+
+WRAP(rte_dev_name);
+const char *wrap_rte_dev_name(const struct rte_device *device) {
+  const char *name = real_rte_dev_name(device);
+  return strncmp(name, BASE NAME, strlen(BASE NAME)) == 0 ? name + strlen(BASE) : name;
+}
+
+WRAP(rte_eth_dev_info_get);
+int wrap_rte_eth_dev_info_get(uint16_t ethdev, struct rte_eth_dev_info *info) {
+  const struct card *c = card_of(ethdev);
+  const int err = real_rte_eth_dev_info_get(ethdev, info);
+  if (err != 0 || c == NULL)
+    return err;
+  const struct card_model *m = c->model;
+  info->driver_name = m->driver;
+  info->max_rx_queues = info->max_tx_queues = m->queues;
+  info->max_mtu = m->mtu;
+  info->max_rx_pktlen = m->mtu + (uint32_t)(RTE_ETHER_HDR_LEN + RTE_ETHER_CRC_LEN);
+  info->rx_desc_lim.nb_min = info->tx_desc_lim.nb_min = m->descs_least;
+  info->rx_desc_lim.nb_max = info->tx_desc_lim.nb_max = m->descs_most;
+  info->reta_size = m->table_entries;
+  info->hash_key_size = m->key_bytes;
+  info->flow_type_rss_offloads = HASHES;
+  info->rx_offload_capa = m->filters ? RTE_ETH_RX_OFFLOAD_VLAN_FILTER : 0;
+  info->tx_offload_capa = m->makes_sums ? RTE_ETH_TX_OFFLOAD_UDP_CKSUM : 0;
+  info->default_rxconf.rx_drop_en = m->drops_by_default;
+  return 0;
+}
+
+WRAP(rte_eth_dev_configure);
+int wrap_rte_eth_dev_configure(uint16_t ethdev, uint16_t rx, uint16_t tx,
+                               const struct rte_eth_conf *conf) {
+  CARD_OR(rte_eth_dev_configure, ethdev, rx, tx, conf);
+  struct rte_eth_dev_info info;
+  if (c->started)
+    return -EBUSY;
+  if (wrap_rte_eth_dev_info_get(ethdev, &info) != 0 || rx != tx || rx > info.max_rx_queues ||
+      conf->rxmode.mtu > info.max_mtu || (conf->rxmode.offloads & ~info.rx_offload_capa) != 0 ||
+      (conf->txmode.offloads & ~info.tx_offload_capa) != 0 ||
+      (conf->rx_adv_conf.rss_conf.rss_hf & ~HASHES) != 0)
+    return -EINVAL;
+  pthread_mutex_lock(&c->lock);
+  c->conf = *conf;
+  c->queue_count = rx;
+  c->mtu = (uint16_t)conf->rxmode.mtu;
+  if ((c->faults & CARD_mtu_by_call) != 0)
+    c->mtu = (uint16_t)RTE_MIN(c->model->mtu, (uint16_t)RTE_ETHER_MTU);
+  for (uint16_t i = 0; i < c->model->table_entries; i++)
+    c->rss.table[i] = i % rx;
+  pthread_mutex_unlock(&c->lock);
+  return real_rte_eth_dev_configure(ethdev, rx, tx, &(struct rte_eth_conf){ 0 });
+}
+
+WRAP(rte_eth_dev_set_mtu);
+int wrap_rte_eth_dev_set_mtu(uint16_t ethdev, uint16_t mtu) {
+  CARD_OR(rte_eth_dev_set_mtu, ethdev, mtu);
+  if (c->started || c->queue_count == 0 || mtu > c->model->mtu)
+    return c->started ? -EBUSY : -EINVAL;
+  LOCKED(c->mtu = mtu);
+  return 0;
+}
+
+static uint16_t descs_for(const struct card *c, uint16_t wanted) {
+  const uint16_t most = (uint16_t)RTE_MIN(wanted, c->model->descs_most);
+  return (uint16_t)RTE_MAX(most, c->model->descs_least);
+}
+
+WRAP(rte_eth_dev_adjust_nb_rx_tx_desc);
+int wrap_rte_eth_dev_adjust_nb_rx_tx_desc(uint16_t ethdev, uint16_t *rx, uint16_t *tx) {
+  CARD_OR(rte_eth_dev_adjust_nb_rx_tx_desc, ethdev, rx, tx);
+  *rx = descs_for(c, *rx);
+  *tx = descs_for(c, *tx);
+  return 0;
+}
+
+WRAP(rte_eth_rx_queue_setup);
+int wrap_rte_eth_rx_queue_setup(uint16_t ethdev, uint16_t queue, uint16_t descs, unsigned int node,
+                                const struct rte_eth_rxconf *conf, struct rte_mempool *pool) {
+  CARD_OR(rte_eth_rx_queue_setup, ethdev, queue, descs, node, conf, pool);
+  if (queue >= c->queue_count || descs != descs_for(c, descs))
+    return -EINVAL;
+  c->queues[queue].pool = pool;
+  c->queues[queue].rx_descs = descs;
+  c->queues[queue].drops = conf != NULL ? conf->rx_drop_en : c->model->drops_by_default;
+  return real_rte_eth_rx_queue_setup(ethdev, queue, descs, node, NULL, pool);
+}
+
+WRAP(rte_eth_tx_queue_setup);
+int wrap_rte_eth_tx_queue_setup(uint16_t ethdev, uint16_t queue, uint16_t descs, unsigned int node,
+                                const struct rte_eth_txconf *conf) {
+  CARD_OR(rte_eth_tx_queue_setup, ethdev, queue, descs, node, conf);
+  if (queue >= c->queue_count || descs != descs_for(c, descs))
+    return -EINVAL;
+  c->queues[queue].tx_descs = descs;
+  return real_rte_eth_tx_queue_setup(ethdev, queue, descs, node, NULL);
+}
+
+WRAP(rte_eth_dev_start);
+int wrap_rte_eth_dev_start(uint16_t ethdev) {
+  CARD_OR(rte_eth_dev_start, ethdev);
+  struct rte_eth_fp_ops *ops = &rte_eth_fp_ops[ethdev];
+  const int err = real_rte_eth_dev_start(ethdev);
+  if (err != 0)
+    return err;
+  ops->rx_pkt_burst = card_rx_burst;
+  ops->tx_pkt_burst = card_tx_burst;
+  ops->rxq.data = ops->txq.data = c->queue_ptrs;
+  pthread_mutex_lock(&c->lock);
+  for (uint16_t i = 0; i < c->queue_count; i++)
+    c->queues[i].armed = c->conf.intr_conf.rxq && (c->faults & CARD_masks_neighbour) != 0;
+  c->started = true;
+  pthread_mutex_unlock(&c->lock);
+  return 0;
+}
+
+WRAP(rte_eth_dev_stop);
+int wrap_rte_eth_dev_stop(uint16_t ethdev) {
+  CARD_OR(rte_eth_dev_stop, ethdev);
+  pthread_mutex_lock(&c->lock);
+  c->started = c->vector_taken = false;
+  c->rule_count = 0;
+  card_empty(c);
+  pthread_mutex_unlock(&c->lock);
+  return real_rte_eth_dev_stop(ethdev);
+}
+
+WRAP(rte_eth_dev_close);
+int wrap_rte_eth_dev_close(uint16_t ethdev) {
+  if (card_of(ethdev) != NULL)
+    card_free(card_of(ethdev));
+  return real_rte_eth_dev_close(ethdev);
+}
+
+WRAP(rte_eth_link_get_nowait);
+int wrap_rte_eth_link_get_nowait(uint16_t ethdev, struct rte_eth_link *link) {
+  CARD_OR(rte_eth_link_get_nowait, ethdev, link);
+  *link = (struct rte_eth_link){ .link_speed = RTE_ETH_SPEED_NUM_10G,
+                                 .link_status = (faults_of(c) & CARD_no_link) == 0 };
+  return 0;
+}
+
+WRAP(rte_eth_stats_get);
+int wrap_rte_eth_stats_get(uint16_t ethdev, struct rte_eth_stats *stats) {
+  CARD_OR(rte_eth_stats_get, ethdev, stats);
+  LOCKED(*stats = c->stats);
+  return 0;
+}
+
+WRAP(rte_eth_dev_callback_register);
+int wrap_rte_eth_dev_callback_register(uint16_t ethdev, enum rte_eth_event_type event,
+                                       rte_eth_dev_cb_fn fn, void *ctx) {
+  struct card *c = card_of(ethdev);
+  if (c != NULL && event == c->model->reset_event)
+    LOCKED(c->on_reset = fn; c->on_reset_ctx = ctx);
+  return real_rte_eth_dev_callback_register(ethdev, event, fn, ctx);
+}
+
+/* ---- filters ---- */
+
+WRAP(rte_eth_macaddr_get);
+int wrap_rte_eth_macaddr_get(uint16_t ethdev, struct rte_ether_addr *mac) {
+  CARD_OR(rte_eth_macaddr_get, ethdev, mac);
+  *mac = (faults_of(c) & CARD_no_mac) != 0 ? (struct rte_ether_addr){ 0 } : c->mac;
+  return 0;
+}
+
+WRAP(rte_eth_dev_default_mac_addr_set);
+int wrap_rte_eth_dev_default_mac_addr_set(uint16_t ethdev, struct rte_ether_addr *mac) {
+  CARD_OR(rte_eth_dev_default_mac_addr_set, ethdev, mac);
+  LOCKED(c->mac = *mac);
+  return 0;
+}
+
+WRAP(rte_eth_promiscuous_enable);
+int wrap_rte_eth_promiscuous_enable(uint16_t ethdev) {
+  CARD_OR(rte_eth_promiscuous_enable, ethdev);
+  LOCKED(c->promiscuous = c->model->filters);
+  return c->model->filters ? 0 : -ENOTSUP;
+}
+
+WRAP(rte_eth_allmulticast_enable);
+int wrap_rte_eth_allmulticast_enable(uint16_t ethdev) {
+  CARD_OR(rte_eth_allmulticast_enable, ethdev);
+  LOCKED(c->all_groups = c->model->filters);
+  return c->model->filters ? 0 : -ENOTSUP;
+}
+
+WRAP(rte_eth_dev_set_mc_addr_list);
+int wrap_rte_eth_dev_set_mc_addr_list(uint16_t ethdev, struct rte_ether_addr *groups,
+                                      uint32_t count) {
+  CARD_OR(rte_eth_dev_set_mc_addr_list, ethdev, groups, count);
+  if (!c->model->takes_list || count > CARD_LISTED)
+    return c->model->takes_list ? -ENOSPC : -ENOTSUP;
+  pthread_mutex_lock(&c->lock);
+  for (c->group_count = 0; c->group_count < count; c->group_count++)
+    c->groups[c->group_count] = groups[c->group_count];
+  if ((c->faults & CARD_list_ends_groups) != 0)
+    c->all_groups = false;
+  pthread_mutex_unlock(&c->lock);
+  return 0;
+}
+
+WRAP(rte_eth_dev_get_vlan_offload);
+int wrap_rte_eth_dev_get_vlan_offload(uint16_t ethdev) {
+  CARD_OR(rte_eth_dev_get_vlan_offload, ethdev);
+  return (c->conf.rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER) != 0
+             ? RTE_ETH_VLAN_FILTER_OFFLOAD
+             : 0;
+}
+
+WRAP(rte_eth_dev_vlan_filter);
+int wrap_rte_eth_dev_vlan_filter(uint16_t ethdev, uint16_t vlan, int on) {
+  CARD_OR(rte_eth_dev_vlan_filter, ethdev, vlan, on);
+  if (wrap_rte_eth_dev_get_vlan_offload(ethdev) == 0)
+    return -ENOSYS;
+  LOCKED(c->vlan = on ? vlan : 0);
+  return 0;
+}
+
+/* Knows rules for a MAC address, with or without a VLAN. */
+WRAP(rte_flow_create);
+struct rte_flow *wrap_rte_flow_create(uint16_t ethdev, const struct rte_flow_attr *attr,
+                                      const struct rte_flow_item pattern[],
+                                      const struct rte_flow_action actions[],
+                                      struct rte_flow_error *error) {
+  CARD_OR(rte_flow_create, ethdev, attr, pattern, actions, error);
+  const struct rte_flow_item_eth *eth = pattern[0].spec, *mask = pattern[0].mask;
+  const bool tagged = pattern[1].type == RTE_FLOW_ITEM_TYPE_VLAN;
+  if (!c->model->takes_rules || !c->started || c->rule_count == CARD_LISTED ||
+      pattern[0].type != RTE_FLOW_ITEM_TYPE_ETH || eth == NULL || mask == NULL ||
+      pattern[tagged ? 2 : 1].type != RTE_FLOW_ITEM_TYPE_END) {
+    (void)rte_flow_error_set(error, ENOTSUP, RTE_FLOW_ERROR_TYPE_UNSPECIFIED, NULL,
+                             "the imitated card takes no such rule");
+    return NULL;
+  }
+  const struct rte_flow_item_vlan *tag = pattern[1].spec;
+  const struct card_rule rule = { .mac = eth->hdr.dst_addr,
+                                  .mask = mask->hdr.dst_addr,
+                                  .vlan = tagged ? rte_be_to_cpu_16(tag->hdr.vlan_tci) : 0,
+                                  .spreads = actions[0].type == RTE_FLOW_ACTION_TYPE_RSS };
+  LOCKED(c->rules[c->rule_count++] = rule);
+  return (void *)&c->rules[c->rule_count - 1];
+}
+
+/* ---- RSS ---- */
+
+WRAP(rte_eth_dev_rss_reta_update);
+int wrap_rte_eth_dev_rss_reta_update(uint16_t ethdev, struct rte_eth_rss_reta_entry64 *table,
+                                     uint16_t entries) {
+  CARD_OR(rte_eth_dev_rss_reta_update, ethdev, table, entries);
+  if (entries != c->model->table_entries)
+    return -EINVAL;
+  for (uint16_t i = 0; i < entries; i++) {
+    const struct rte_eth_rss_reta_entry64 *group = &table[i / RTE_ETH_RETA_GROUP_SIZE];
+    const uint16_t idx = i % RTE_ETH_RETA_GROUP_SIZE;
+    if ((group->mask >> idx & 1) == 0)
+      continue;
+    if (group->reta[idx] >= c->queue_count)
+      return -EINVAL;
+    LOCKED(c->rss.table[i] = group->reta[idx]);
+  }
+  return 0;
+}
+
+WRAP(rte_eth_dev_rss_reta_query);
+int wrap_rte_eth_dev_rss_reta_query(uint16_t ethdev, struct rte_eth_rss_reta_entry64 *table,
+                                    uint16_t entries) {
+  CARD_OR(rte_eth_dev_rss_reta_query, ethdev, table, entries);
+  if (entries != c->model->table_entries)
+    return -EINVAL;
+  for (uint16_t i = 0; i < entries; i++)
+    table[i / RTE_ETH_RETA_GROUP_SIZE].reta[i % RTE_ETH_RETA_GROUP_SIZE] = c->rss.table[i];
+  return 0;
+}
+
+WRAP(rte_eth_dev_rss_hash_update);
+int wrap_rte_eth_dev_rss_hash_update(uint16_t ethdev, struct rte_eth_rss_conf *conf) {
+  CARD_OR(rte_eth_dev_rss_hash_update, ethdev, conf);
+  if (c->conf.rxmode.mq_mode != RTE_ETH_MQ_RX_RSS)
+    return -ENOTSUP;
+  if ((conf->rss_hf & ~HASHES) != 0 ||
+      (conf->rss_key != NULL && conf->rss_key_len != c->model->key_bytes))
+    return -EINVAL;
+  LOCKED(c->conf.rx_adv_conf.rss_conf.rss_hf = conf->rss_hf);
+  if (conf->rss_key != NULL)
+    LOCKED(memcpy(c->rss.key, conf->rss_key, conf->rss_key_len));
+  return 0;
+}
+
+WRAP(rte_eth_dev_rss_hash_conf_get);
+int wrap_rte_eth_dev_rss_hash_conf_get(uint16_t ethdev, struct rte_eth_rss_conf *conf) {
+  CARD_OR(rte_eth_dev_rss_hash_conf_get, ethdev, conf);
+  if (conf->rss_key != NULL && conf->rss_key_len < c->model->key_bytes)
+    return -EINVAL;
+  if (conf->rss_key != NULL)
+    memcpy(conf->rss_key, c->rss.key, c->model->key_bytes);
+  conf->rss_key_len = c->model->key_bytes;
+  conf->rss_hf = c->conf.rx_adv_conf.rss_conf.rss_hf;
+  conf->algorithm = RTE_ETH_HASH_FUNCTION_DEFAULT;
+  return 0;
+}
+
+/* ---- interrupts ---- */
+
+static bool has_interrupts(struct card *c) {
+  return c->conf.intr_conf.rxq && (faults_of(c) & CARD_no_interrupts) == 0;
+}
+
+WRAP(rte_eth_dev_rx_intr_ctl_q_get_fd);
+int wrap_rte_eth_dev_rx_intr_ctl_q_get_fd(uint16_t ethdev, uint16_t queue) {
+  CARD_OR(rte_eth_dev_rx_intr_ctl_q_get_fd, ethdev, queue);
+  return !has_interrupts(c)
+             ? -1
+             : c->queues[(faults_of(c) & CARD_shared_vector) != 0 ? 0 : queue].event_fd;
+}
+
+WRAP(rte_eth_dev_rx_intr_ctl_q);
+int wrap_rte_eth_dev_rx_intr_ctl_q(uint16_t ethdev, uint16_t queue, int epoll_fd, int op,
+                                   void *data) {
+  CARD_OR(rte_eth_dev_rx_intr_ctl_q, ethdev, queue, epoll_fd, op, data);
+  struct epoll_event event = { .events = EPOLLIN | EPOLLET };
+  if (!has_interrupts(c) || op != RTE_INTR_EVENT_ADD)
+    return -ENOTSUP;
+  if (c->vector_taken) /* DPDK hides this error, in lib/ethdev/rte_ethdev.c */
+    return 0;
+  c->vector_taken = (faults_of(c) & CARD_shared_vector) != 0;
+  const int fd = wrap_rte_eth_dev_rx_intr_ctl_q_get_fd(ethdev, queue);
+  return epoll_ctl(epoll_fd, EPOLL_CTL_ADD, fd, &event) == 0 ? 0 : -errno;
+}
+
+static int arm(struct card *c, uint16_t queue, bool on) {
+  if (!has_interrupts(c))
+    return -ENOTSUP;
+  card_arm(c, queue, on);
+  return 0;
+}
+
+WRAP(rte_eth_dev_rx_intr_enable);
+int wrap_rte_eth_dev_rx_intr_enable(uint16_t ethdev, uint16_t queue) {
+  CARD_OR(rte_eth_dev_rx_intr_enable, ethdev, queue);
+  return arm(c, queue, true);
+}
+
+WRAP(rte_eth_dev_rx_intr_disable);
+int wrap_rte_eth_dev_rx_intr_disable(uint16_t ethdev, uint16_t queue) {
+  CARD_OR(rte_eth_dev_rx_intr_disable, ethdev, queue);
+  return arm(c, queue, false);
+}
