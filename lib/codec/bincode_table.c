@@ -36,7 +36,8 @@ static void put_char(struct rn_out *out, uint32_t c) {
   const size_t len = (size_t)(rpcnet_put_char(text, c) - text);
   if (len == 0)
     out->wrong = "the value has a char that is not Unicode";
-  rn_out_put(out, text, len);
+  for (size_t i = 0; i < len; i++)
+    rn_out_char(out, (char)text[i]);
 }
 
 static void put_variant(struct rn_out *out, const struct rpcnet_type *type, const uint8_t *value,

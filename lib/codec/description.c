@@ -493,7 +493,7 @@ static bool get_method(struct loader *l, yyjson_val *root) {
   return !d->response_is_result ||
          (r->kind == RPCNET_KIND_ENUM && r->count == 2 && r->members[0].type != NULL &&
           r->members[1].type != NULL) ||
-         FAIL(l, "its response is no Result, although it says so");
+         FAIL(l, "it has response_is_result, but the response is no Result");
 }
 
 static bool load(struct loader *l, const void *text, size_t len) {
