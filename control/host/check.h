@@ -21,6 +21,7 @@ enum rn_verdict {
 struct rn_finding {
   const char *name; /* of the check */
   const struct rn_check *check;
+  char card[16]; /* the member of a bond that it is about; else empty */
   enum rn_verdict verdict;
   bool by_init; /* the check's init can mend it */
   char found[384];
@@ -43,6 +44,7 @@ struct rn_check {
   /* Puts back what init has kept. It must also work after an init or fini that was cut short. */
   int (*fini)(struct rn_host *h, yyjson_mut_val *kept);
   bool of_process;        /* about the process that starts the node, not about the machine */
+  bool of_all_cards;      /* the members of a bond mostly share its finding */
   bool interrupts;        /* init interrupts the other traffic of the interface */
   const char *privileges; /* of the person who can mend it; NULL: it is the configuration */
 };
@@ -70,6 +72,11 @@ yyjson_mut_val *rn_finding_json(yyjson_mut_doc *doc, yyjson_mut_val *list,
 
 /* Finds the card, and runs all checks that apply. Returns the number of findings. */
 size_t rn_host_check(struct rn_host *h, struct rn_finding out[RN_CHECK_COUNT]);
+
+#define RN_FINDINGS_MAX ((size_t)RN_CHECK_COUNT * RN_CONFIG_MEMBERS_MAX)
+/* The same for each card of a bond. A finding about all cards comes only once. h->card is then a
+ * card that is missing, or else the last one. */
+size_t rn_host_check_all(struct rn_host *h, struct rn_finding out[RN_FINDINGS_MAX]);
 
 /* Runs the checks on this machine for a process that is about to open the port, and logs what is
  * not fine. RN_OK; RN_ERR_CONFIG: the configuration does not fit the machine; RN_ERR_SYS: something

@@ -2,6 +2,7 @@
 #include "control/host/check.h"
 
 #include <errno.h>
+#include <linux/capability.h>
 #include <string.h>
 
 #define VFIO_FILE "/dev/vfio/vfio"
@@ -26,6 +27,8 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
   } else if (error == EBUSY) {
     rn_found(f, RN_CHECK_BROKEN, "another program has %s", file);
     rn_command(f, "fuser -v %s", file);
+  } else if (error == EPERM && h->card.no_iommu && !rn_host_may(h, CAP_SYS_RAWIO)) {
+    rn_found(f, RN_CHECK_UNKNOWN, "only a process with CAP_SYS_RAWIO may open %s", file);
   } else if (error == EACCES) {
     /* rpcnetd may start as another user than the one who asks. */
     rn_found(f, h->is_node ? RN_CHECK_BROKEN : RN_CHECK_UNKNOWN, "this user may not open %s", file);

@@ -1,5 +1,5 @@
 /* control/host/check_capabilities.c: what rpcnetd needs to open the port and to run its
- * processes. debian/rpcnet.service grants no more than this. */
+ * processes. debian/rpcnet.service and its drop-ins grant no more than this. */
 #include "control/host/check.h"
 
 #include <linux/capability.h>
@@ -74,20 +74,34 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
     if (!rn_host_may(h, one) && !(one == CAP_BPF && rn_host_may(h, CAP_SYS_ADMIN)))
       missing |= BIT(one);
   }
+  /* DPDK's guide asks for it, to set the link, the MTU, and the addresses of a virtual function. */
+  if (missing == 0 && h->card.kind == RN_CARD_MLX5 && h->cfg->port.mode == RN_CONFIG_MODE_OWNED &&
+      !rn_host_may(h, CAP_NET_ADMIN)) {
+    rn_found(f, RN_CHECK_NOTE,
+             "missing: CAP_NET_ADMIN, so the mlx5 driver cannot set the card's link, MTU and "
+             "address filters");
+    rn_wanted(f, "CAP_NET_ADMIN; without it, rpcnetctl port test shows whether frames arrive");
+    rn_command(f, "docker run --cap-add NET_ADMIN");
+    return;
+  }
   if (missing == 0) {
     rn_found(f, RN_CHECK_FINE, "%s%s", names_of(needed(h), "CAP_", text),
              h->is_node ? "" : ", if rpcnetd starts as root");
     return;
   }
   rn_found(f, RN_CHECK_BROKEN, "missing: %s", names_of(missing, "CAP_", text));
-  rn_wanted(f, "rpcnetd started as root, with %s%s", names_of(needed(h), "CAP_", text),
-            (missing & BIT(CAP_BPF)) != 0 ? " (or CAP_SYS_ADMIN for CAP_BPF)" : "");
+  rn_wanted(f, "rpcnetd started as root, with %s%s%s", names_of(needed(h), "CAP_", text),
+            (missing & BIT(CAP_BPF)) != 0 ? " (or CAP_SYS_ADMIN for CAP_BPF)" : "",
+            (missing & (BIT(CAP_SYS_RAWIO) | BIT(CAP_SYS_ADMIN))) != 0
+                ? "; for the unit, the drop-in /usr/share/doc/rpcnet/examples/nic-no-iommu.conf"
+                : "");
   rn_command(f, "docker run %s", names_of(missing, "--cap-add ", text));
 }
 
 const struct rn_check rn_check_capabilities = {
   .applies = applies,
   .check = check,
+  .of_all_cards = true,
   .privileges = "the right to change the node's container or unit",
   .of_process = true,
 };

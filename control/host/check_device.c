@@ -15,8 +15,9 @@ static const char *maker_of(int64_t vendor) {
   static const struct {
     int64_t vendor;
     const char *name;
-  } makers[] = { { 0x8086, "Intel" },  { 0x15b3, "NVIDIA" }, { 0x1d0f, "Amazon" },
-                 { 0x1ae0, "Google" }, { 0x1af4, "virtio" }, { 0x15ad, "VMware" } };
+  } makers[] = { { 0x8086, "Intel" },   { 0x15b3, "NVIDIA" }, { 0x1d0f, "Amazon" },
+                 { 0x1ae0, "Google" },  { 0x1af4, "virtio" }, { 0x15ad, "VMware" },
+                 { 0x14e4, "Broadcom" } };
   for (size_t i = 0; i < sizeof(makers) / sizeof(makers[0]); i++) {
     if (makers[i].vendor == vendor)
       return makers[i].name;

@@ -133,6 +133,7 @@ static int fini(struct rn_host *h, yyjson_mut_val *kept) {
 const struct rn_check rn_check_hugepages = {
   .applies = applies,
   .check = check,
+  .of_all_cards = true,
   .init = init,
   .fini = fini,
   .privileges = "root on the host",

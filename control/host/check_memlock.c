@@ -36,6 +36,7 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
 const struct rn_check rn_check_memlock = {
   .applies = applies,
   .check = check,
+  .of_all_cards = true,
   .privileges = "the right to change the node's container or unit",
   .of_process = true,
 };

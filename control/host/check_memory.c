@@ -43,4 +43,5 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
 const struct rn_check rn_check_memory = {
   .applies = applies,
   .check = check,
+  .of_all_cards = true,
 };

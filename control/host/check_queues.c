@@ -33,7 +33,7 @@ static struct rn_word command_for(const struct rn_host *h, const struct ethtool_
   return w;
 }
 
-static void check(const struct rn_host *h, struct rn_finding *f) {
+static void check_interface(const struct rn_host *h, struct rn_finding *f) {
   const struct ethtool_channels c = channels_of(h);
   const uint32_t lcores = h->cfg->lcores.count, have = c.combined_count + c.rx_count;
   const uint32_t most = c.max_combined > 0 ? c.max_combined : c.max_rx;
@@ -51,6 +51,42 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
     rn_command(f, "%s", command_for(h, &wanted).text);
     f->by_init = true;
   }
+}
+
+/* A bond tells ethtool nothing. It has a socket for each of its own queues, and a frame keeps the
+ * number of the queue on which a member received it. */
+static void check_bond(const struct rn_host *h, struct rn_finding *f) {
+  const char *bond = h->card.interface;
+  const uint32_t lcores = h->cfg->lcores.count;
+  struct rn_host member = *h;
+  if (!rn_host_has(h, "/sys/class/net/%s/bonding", bond)) {
+    rn_found(f, RN_CHECK_UNKNOWN, "/sys does not show the members of %s", bond);
+    return;
+  }
+  if (!rn_host_has(h, "/sys/class/net/%s/queues/rx-%u", bond, lcores - 1)) {
+    rn_found(f, RN_CHECK_BROKEN, "%s has fewer receive queues than the %u lcores", bond, lcores);
+    rn_wanted(f, "a bond that was made with numrxqueues %u, or fewer lcores", lcores);
+    return;
+  }
+  rn_found(f, RN_CHECK_FINE, "%u on each member of %s, one for each lcore", lcores, bond);
+  for (size_t i = 0; f->verdict == RN_CHECK_FINE; i++) {
+    const struct rn_word lower = rn_host_match(h, i, "/sys/class/net/%s/lower_*", bond);
+    struct rn_finding own = *f;
+    if (sscanf(lower.text, "lower_%15s", member.card.interface) != 1)
+      return;
+    check_interface(&member, &own);
+    if (own.verdict == RN_CHECK_FINE)
+      continue;
+    /* The node starts all the same. A change would take the member out of its bond for a while, so
+     * that is left to the operator. */
+    *f = own;
+    f->verdict = RN_CHECK_SLOW;
+    f->by_init = false;
+  }
+}
+
+static void check(const struct rn_host *h, struct rn_finding *f) {
+  (h->card.is_bond ? check_bond : check_interface)(h, f);
 }
 
 static int set_channels(struct rn_host *h, struct ethtool_channels c) {

@@ -64,6 +64,7 @@ static int fake_ethtool(uint32_t *command) {
   switch (*command) {
   case ETHTOOL_GDRVINFO:
     strcpy(((struct ethtool_drvinfo *)command)->bus_info, CARD);
+    strcpy(((struct ethtool_drvinfo *)command)->driver, m.driver != NULL ? m.driver : "");
     return 0;
   case ETHTOOL_GCHANNELS:
     memcpy(command, &m.channels, sizeof(m.channels));
@@ -91,11 +92,19 @@ static int fake_ethtool(uint32_t *command) {
 static int fake_ioctl(unsigned long request, struct ifreq *ifr) {
   if (strcmp(ifr->ifr_name, "veth0") == 0)
     return request == SIOCETHTOOL ? EOPNOTSUPP : 0;
-  if (!rn_host_has(&m.host, DEV "net/%s/speed", ifr->ifr_name))
+  if (strcmp(ifr->ifr_name, "bond0") == 0 && request == SIOCETHTOOL) {
+    struct ethtool_drvinfo *info = (void *)ifr->ifr_data;
+    return info->cmd == ETHTOOL_GDRVINFO ? (strcpy(info->driver, "bonding"), 0) : EOPNOTSUPP;
+  }
+  if (strcmp(ifr->ifr_name, "bond0") != 0 &&
+      !rn_host_has(&m.host, DEV "net/%s/speed", ifr->ifr_name))
     return ENODEV;
   if (request == SIOCETHTOOL)
     return fake_ethtool((uint32_t *)ifr->ifr_data);
-  ifr->ifr_flags = m.flags;
+  if (request == SIOCGIFMTU)
+    ifr->ifr_mtu = m.mtu;
+  else
+    ifr->ifr_flags = m.flags;
   return request == SIOCGIFADDR && !rn_host_has(&m.host, "/address") ? EADDRNOTAVAIL : 0;
 }
 
@@ -155,6 +164,7 @@ void machine_begin(const char *port) {
   assert_non_null(mkdtemp(root));
   m = (struct machine){ .host = { .root = root, .ops = &ops, .cfg = &m.cfg, .is_node = true },
                         .flags = IFF_UP | IFF_RUNNING,
+                        .mtu = 1500,
                         .channels = { .max_combined = 8, .combined_count = 1 },
                         .hash_fields = RXH_IP_SRC | RXH_IP_DST | RXH_L4_B_0_1 | RXH_L4_B_2_3,
                         .changes_left = UINT32_MAX,

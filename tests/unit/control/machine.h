@@ -13,6 +13,8 @@ struct machine {
   struct rn_config cfg;
   /* The interface ens1, which exists while the card has the driver ice or mlx5_core. */
   short flags;
+  int mtu;
+  const char *driver; /* as ethtool tells it; NULL: none. bond0 is always a bond */
   struct ethtool_channels channels;
   uint64_t hash_fields; /* 0: not told */
   uint32_t offloads;

@@ -30,6 +30,12 @@
 #define V1           "/proc/self/cgroup=4:memory:/b\n3:cpuset:/b\n0::/|"
 #define INET6(scope) "/proc/net/if_inet6=20010db8 02 40 " scope " 80 ens1"
 
+#define ICE      DEV "device=0x159b|"
+#define DDP      "/lib/firmware/intel/ice/ddp/"
+#define NO_IOMMU "/sys/kernel/iommu_groups/12/name=vfio-noiommu|/dev/vfio/noiommu-12=|"
+#define BOND0    "/sys/class/net/bond0/"
+#define BOND     BOND0 "bonding/mode=|" BOND0 "lower_ens1=|" BOND0 "queues/rx-0=|" BOND0 "queues/rx-1=|"
+
 enum { FINE, NOTE, SLOW, BROKEN, UNKNOWN, NONE };
 
 static void shared(void) { m.cfg.port.mode = RN_CONFIG_MODE_SHARED; }
@@ -59,6 +65,25 @@ static void cores_8_and_2(void) {
   core_8(), m.cfg.lcores.cores[1] = 2, m.cfg.lcores.cores_count = 2;
 }
 
+static void not_permitted(void) { m.open_error = EPERM; }
+static void native(void) { m.cfg.port.xdp = RN_CONFIG_XDP_COPY; }
+static void zero_copy(void) { m.cfg.port.xdp = RN_CONFIG_XDP_ZERO_COPY; }
+static void netvsc(void) { m.driver = "hv_netvsc"; }
+static void netvsc_native(void) { netvsc(), native(); }
+static void ixgbe(void) { m.driver = "ixgbe"; }
+static void i40e(void) { m.driver = "i40e"; }
+static void i40e_generic(void) { i40e(), m.cfg.port.xdp = RN_CONFIG_XDP_GENERIC; }
+static void i40e_no_bpf(void) { i40e(), m.cfg.port.bpf = RN_CONFIG_BPF_OFF; }
+static void ena(void) { m.driver = "ena", m.channels.combined_count = 4, m.mtu = 3498; }
+static void ena_jumbo(void) { ena(), m.mtu = 16000; }
+static void ena_all_queues(void) { ena(), m.channels.combined_count = 8; }
+static void ena_5_lcores(void) { ena_all_queues(), m.cfg.lcores.count = 5; }
+static void gve(void) {
+  m.driver = "gve";
+  m.channels = (struct ethtool_channels){ .max_rx = 4, .max_tx = 4, .rx_count = 4, .tx_count = 4 };
+}
+static void gve_jumbo(void) { gve(), m.mtu = 2033; }
+
 static const struct row {
   const char *check, *port, *tree;
   void (*change)(void);
@@ -77,6 +102,7 @@ static const struct row {
   { "device", "nic:" CARD "/..", "", NULL, BROKEN, "no network interface" },
   { "device", NIC, DEV "class=0x010802", NULL, BROKEN, "no network card" },
   { "device", NIC, DEV "vendor=0x10ec", NULL, BROKEN, "af_xdp" },
+  { "device", NIC, DEV "vendor=0x14e4", NULL, FINE, "Broadcom" },
   { "device", NIC, "", shared, BROKEN, "port.mode: owned" },
   { "device", NIC, MLX5, shared, FINE, "NVIDIA" },
   { "device", "nic:net_tap0", "", NULL, NOTE, "stands in" },
@@ -111,6 +137,23 @@ static const struct row {
   { "iommu", NIC, "/sys/kernel/iommu_groups/12/name=vfio-noiommu|/dev/vfio/noiommu-12=", NULL, NOTE,
     "unsafe" },
   { "iommu", NIC, MLX5 DEV "iommu_group", NULL, NONE, "" },
+
+  { "model", NIC, ICE DDP "ice.pkg=", NULL, FINE, "" },
+  { "model", NIC, ICE DDP "ice-0123456789abcdef.pkg=", NULL, FINE, "" },
+  { "model", NIC, ICE "/lib/firmware/updates/intel/ice/ddp/ice.pkg=", NULL, FINE, "" },
+  { "model", NIC, ICE "/sys/module/firmware_class/parameters/path=/fw|/fw/ice.pkg=", NULL, FINE,
+    "" },
+  { "model", NIC, ICE DDP "ice-1.3.36.0.pkg=", NULL, BROKEN, "-v /lib/firmware:/lib/firmware:ro" },
+  { "model", NIC, ICE DDP "ice.pkg>gone.pkg", NULL, BROKEN, "is missing" },
+  { "model", NIC, ICE DDP "ice.pkg.xz=", NULL, BROKEN, "xzcat " DDP "ice.pkg.xz > " DDP "ice.pkg" },
+  { "model", NIC, ICE DDP "ice.pkg.zst=", NULL, BROKEN, "zstdcat" },
+  { "model", NIC ",ddp_pkg_file=/a.pkg,x=1", ICE "/a.pkg=", NULL, FINE, "" },
+  { "model", NIC ",ddp_pkg_file=/a.pkg", ICE DDP "ice.pkg=", NULL, BROKEN, "no file /a.pkg" },
+  { "model", NIC ",safe-mode-support=1", ICE, NULL, SLOW, "is missing" },
+  { "model", NIC, DEV "device=0x1889", NULL, NONE, "" },
+  { "model", NIC, ICE DEV "vendor=0x1af4", NULL, NONE, "" },
+  { "model", NIC, DEV "vendor=0x1d0f", NULL, NOTE, "write-combining" },
+  { "model", XDP, ICE, NULL, NONE, "" },
 
   { "hugepages", NIC, "", NULL, FINE, "76 MiB are free, the node needs 76" },
   { "hugepages", NIC, PAGES "2048kB/free_hugepages=30", NULL, BROKEN,
@@ -147,6 +190,7 @@ static const struct row {
   { "access", NIC, "", busy, BROKEN, "another program" },
   { "access", NIC, "", runs, FINE, "the node has" },
   { "access", NIC, "", denied, BROKEN, "chown USER /dev/vfio/12" },
+  { "access", NIC, "", not_permitted, BROKEN, "--device /dev/vfio/12" },
   { "access", NIC, "", operator_asks, UNKNOWN, "may not open" },
   { "access", NIC, MLX5 "/dev/infiniband", NULL, BROKEN, "--device /dev/infiniband/uverbs3" },
 
@@ -167,6 +211,11 @@ static const struct row {
   { "capabilities", XDP, CAPS("2000"), NULL, BROKEN, "--cap-add NET_ADMIN --cap-add BPF" },
   { "capabilities", XDP, CAPS("8000003000"), NULL, FINE, "" },
   { "capabilities", NIC, MLX5 CAPS("4000"), NULL, BROKEN, "missing: CAP_NET_RAW" },
+  { "capabilities", NIC, MLX5 CAPS("6000"), NULL, NOTE, "--cap-add NET_ADMIN" },
+  { "capabilities", NIC, MLX5 CAPS("6000"), shared, FINE, "" },
+  { "capabilities", NIC, MLX5 CAPS("7000"), NULL, FINE, "" },
+  { "capabilities", NIC, NO_IOMMU CAPS("4000"), not_permitted, BROKEN, "nic-no-iommu.conf" },
+  { "capabilities", NIC, NO_IOMMU CAPS("224000"), NULL, FINE, "CAP_SYS_RAWIO CAP_SYS_ADMIN" },
   { "capabilities", NIC, "", NULL, NONE, "" },
   { "capabilities", NIC, CAPS("40c0" ROOT), NULL, BROKEN, "missing: CAP_KILL |" },
   { "capabilities", NIC, CAPS("40e0" ROOT), NULL, FINE, "CAP_KILL CAP_SETGID CAP_SETUID" },
@@ -174,7 +223,32 @@ static const struct row {
   { "capabilities", XDP, CAPS("203000") FREE_PORTS "1024", port_443, BROKEN, "NET_BIND_SERVICE" },
   { "capabilities", XDP, CAPS("203000") FREE_PORTS "443", port_443, FINE, "" },
 
+  { "xdp", "af_xdp:bond0", BOND, NULL, FINE, "generic mode, because bond0 is a bond" },
+  { "xdp", "af_xdp:bond0", BOND, native, BROKEN, "port.xdp: auto or generic" },
+  { "xdp", "af_xdp:bond0", BOND, zero_copy, BROKEN, "would drop their datagrams" },
+  { "xdp", "af_packet:bond0", BOND, native, NOTE, "links may go down" },
+  { "xdp", XDP, "", netvsc, FINE, "generic mode, because ens1 is a netvsc device" },
+  { "xdp", XDP, "", netvsc_native, BROKEN, "netvsc" },
+  { "xdp", "af_packet:ens1", "", ixgbe, NOTE, "ixgbe resets the card" },
+  { "xdp", XDP, "", i40e, NOTE, "port.xdp: generic" },
+  { "xdp", XDP, "", i40e_generic, FINE, "generic mode" },
+  { "xdp", "af_packet:ens1", "", i40e_no_bpf, NONE, "" },
+  { "xdp", "af_packet:ens1", "", ena, FINE, "allow native mode" },
+  { "xdp", "af_packet:ens1", "", ena_jumbo, NOTE, "MTU of 16000" },
+  { "xdp", "af_packet:ens1", "", ena_all_queues, NOTE, "ethtool -L ens1 combined 4" },
+  { "xdp", XDP, "", ena_all_queues, FINE, "" },
+  { "xdp", XDP, "", ena_5_lcores, SLOW, "lcores.count: 4" },
+  { "xdp", "af_packet:ens1", "", gve, NOTE, "ethtool -L ens1 rx 2 tx 2" },
+  { "xdp", XDP, "", gve, FINE, "GQI-QPL" },
+  { "xdp", XDP, "", gve_jumbo, SLOW, "ip link set dev ens1 mtu 2032" },
+  { "xdp", XDP, "", NULL, NONE, "" },
+
   { "queues", XDP, "", NULL, FINE, "" },
+  { "queues", "af_xdp:bond0", BOND, two_lcores, FINE, "2 on each member of bond0" },
+  { "queues", "af_xdp:bond0", BOND, few_queues, SLOW, "ethtool -L ens1 combined 2" },
+  { "queues", "af_xdp:bond0", BOND, many_queues, SLOW, "ethtool -L ens1 combined 1" },
+  { "queues", "af_xdp:bond0", BOND BOND0 "queues/rx-1", two_lcores, BROKEN, "numrxqueues 2" },
+  { "queues", "af_xdp:bond0", "", two_lcores, UNKNOWN, "members" },
   { "queues", XDP, "", few_queues, BROKEN, "ethtool -L ens1 combined 2" },
   { "queues", XDP, "", no_pairs, BROKEN, "ethtool -L ens1 rx 2 tx 2" },
   { "queues", XDP, "", many_queues, SLOW, "ethtool -L ens1 combined 1" },
@@ -245,10 +319,32 @@ static void each_check_has_a_row_that_is_fine_and_one_that_is_not(void **state) 
   }
 }
 
+static void each_member_of_a_bond_is_checked_and_the_machine_once(void **state) {
+  (void)state;
+#define SECOND "0000:3b:00.1"
+  struct rn_finding all[RN_FINDINGS_MAX];
+  char text[2048] = "";
+  machine_begin("nic:" CARD "+3b:00.1,x=1+ens9");
+  machine_set(RN_HOST_PCI SECOND "/vendor=0x8086|" RN_HOST_PCI SECOND
+                                 "/class=0x020000|" RN_HOST_PCI SECOND "/driver>../ice");
+  const size_t count = rn_host_check_all(&m.host, all);
+  machine_end();
+  for (const struct rn_finding *f = all; f < all + count; f++)
+    snprintf(text + strlen(text), sizeof(text) - strlen(text), "%s %s %s|", f->card, f->name,
+             rn_verdict_word(f->verdict));
+  assert_non_null(strstr(text, CARD " binding fine|"));
+  assert_non_null(strstr(text, SECOND " binding broken|"));
+  assert_non_null(strstr(text, "ens9 device broken|"));
+  assert_non_null(strstr(text, CARD " memlock fine|"));
+  assert_null(strstr(text, SECOND " memlock"));
+  assert_int_equal(m.host.card.kind, RN_CARD_MISSING);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(each_row_gets_its_finding_and_breaks_no_other_check),
     cmocka_unit_test(each_check_has_a_row_that_is_fine_and_one_that_is_not),
+    cmocka_unit_test(each_member_of_a_bond_is_checked_and_the_machine_once),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

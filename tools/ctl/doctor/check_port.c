@@ -3,7 +3,7 @@
 #include "tools/ctl/doctor/check.h"
 
 void rn_doctor_port(const struct rn_span *s, struct rn_finding *f) {
-  struct rn_finding all[RN_CHECK_COUNT];
+  struct rn_finding all[RN_FINDINGS_MAX];
   const struct rn_finding *worst = NULL;
   struct rn_host h = *s->host;
   if (h.cfg == NULL) {
@@ -11,7 +11,7 @@ void rn_doctor_port(const struct rn_span *s, struct rn_finding *f) {
     return;
   }
   h.node_runs = rn_span_status(s, "") != NULL || s->last->is_denied;
-  const size_t count = rn_host_check(&h, all);
+  const size_t count = rn_host_check_all(&h, all);
   if (h.node_runs && h.card.kind == RN_CARD_MISSING) {
     rn_found(f, RN_CHECK_UNKNOWN, "the node's port is not visible from here");
     return;
@@ -28,7 +28,8 @@ void rn_doctor_port(const struct rn_span *s, struct rn_finding *f) {
     rn_found(f, RN_CHECK_FINE, "the machine has what the port needs");
     return;
   }
-  rn_found(f, worst->verdict, "%s: %s", worst->name, worst->found);
+  rn_found(f, worst->verdict, "%s%s%s: %s", worst->name, worst->card[0] != '\0' ? " of " : "",
+           worst->card, worst->found);
   rn_wanted(f, "%s", worst->wanted);
   rn_command(f, "rpcnetctl port %s", worst->by_init ? "init" : "check");
 }
