@@ -17,3 +17,4 @@ install_data('monitoring/dashboard.json', 'monitoring/rpcnet.rules.yml', install
 
 subdir('gen')
 subdir('bench')
+subdir('port_test')

@@ -49,6 +49,7 @@ OF_CONTROL = {
     "tools/ctl": {"config", "shared", "host"},
     "tools/gen": {"config"},
     "tools/bench": {"supervisor/port_attach.h"},
+    "tools/port_test": {"config", "supervisor/port_attach.h"},
 }
 # The core of rpcnet-control. In struct rn_node, the members after FEATURE_STATE are not its own.
 CORE = ("control/node/node.c", "control/node/main.c", "control/node/configure.c")

@@ -1,5 +1,6 @@
-/* tools/ctl/rpcnetctl_port.c: the command that checks and prepares the machine for a port. It needs
- * no running node. */
+/* tools/ctl/rpcnetctl_port.c: the command that checks and prepares the machine for a port, and tests the port. It needs no running node. */
+#include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -63,6 +64,8 @@ static void print_more(const char *title, const char *text) {
 
 static void print_findings(const struct rn_finding *findings, size_t count) {
   for (const struct rn_finding *f = findings; f < findings + count; f++) {
+    if (f->card[0] != '\0' && (f == findings || strcmp(f->card, f[-1].card) != 0))
+      printf("%smember %s:\n", f == findings ? "" : "\n", f->card);
     printf("%-14s%-11s%s\n", f->name, rn_verdict_word(f->verdict), f->found);
     print_more("wanted:", f->wanted);
     if (f->by_init)
@@ -89,11 +92,11 @@ static void print_findings_json(const struct rn_finding *findings, size_t count)
   yyjson_mut_doc_free(doc);
 }
 
-/* ---- the three forms ---- */
+/* ---- the forms ---- */
 
 static int port_check(const struct rn_ctl_args *a, struct rn_host *h) {
-  struct rn_finding findings[RN_CHECK_COUNT];
-  const size_t count = rn_host_check(h, findings);
+  struct rn_finding findings[RN_FINDINGS_MAX];
+  const size_t count = rn_host_check_all(h, findings);
   (a->json ? print_findings_json : print_findings)(findings, count);
   for (size_t i = 0; i < count; i++) {
     if (findings[i].verdict == RN_CHECK_BROKEN)
@@ -143,6 +146,46 @@ static int port_fini(const struct rn_ctl_args *a, struct rn_host *h) {
   return EXIT_SUCCESS;
 }
 
+/* Executes a program that is installed in ../libexec/rpcnet, or lies in a build tree. Returns only
+ * if that fails. */
+static int execute_tester(const char *const *argv) {
+  static const char *const places[] = { "../libexec/rpcnet", "port_test", "." };
+  char self[PATH_MAX] = "", path[PATH_MAX + 64];
+  if (readlink("/proc/self/exe", self, sizeof(self) - 1) > 0)
+    *strrchr(self, '/') = '\0';
+  errno = ENOENT;
+  for (size_t i = 0; i < sizeof(places) / sizeof(places[0]) && errno == ENOENT; i++) {
+    snprintf(path, sizeof(path), "%s/%s/rpcnet-port-test", self, places[i]);
+    execv(path, (char *const *)(uintptr_t)argv);
+  }
+  fprintf(stderr, "rpcnetctl: cannot start %s/%s/rpcnet-port-test: %s\n", self, places[0],
+          strerror(errno));
+  return EXIT_FAILURE;
+}
+
+static int port_test(const struct rn_ctl_args *a, struct rn_host *h) {
+  char seconds[16];
+  snprintf(seconds, sizeof(seconds), "%u", a->wait);
+  const char *const options[][2] = { { "--config", a->config != NULL ? a->config : RN_CTL_CONFIG },
+                                     { "--to", a->to },
+                                     { "--peer", a->peer },
+                                     { "--wait", a->wait != UINT32_MAX ? seconds : NULL } };
+  const char *argv[3 + sizeof(options) / sizeof(options[0][0])] = { "rpcnetctl" };
+  size_t argc = 1;
+  if (h->node_runs) {
+    fprintf(stderr, "rpcnetctl: port test: the node is running, and has the port: stop it first\n");
+    return EXIT_FAILURE;
+  }
+  for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+    if (options[i][1] != NULL) {
+      argv[argc++] = options[i][0];
+      argv[argc++] = options[i][1];
+    }
+  }
+  argv[argc] = a->json ? "--json" : NULL;
+  return execute_tester(argv);
+}
+
 int rn_ctl_port(const struct rn_ctl_args *a) {
   static struct rn_config cfg; /* too large for a stack */
   const char *word = a->operands[0];
@@ -150,12 +193,17 @@ int rn_ctl_port(const struct rn_ctl_args *a) {
       strcmp(word, "check") == 0  ? port_check
       : strcmp(word, "init") == 0 ? port_init
       : strcmp(word, "fini") == 0 ? port_fini
+      : strcmp(word, "test") == 0 ? port_test
                                   : NULL;
   if (form == NULL) {
-    fprintf(stderr, "rpcnetctl: port takes check, init or fini, not %s\n", word);
+    fprintf(stderr, "rpcnetctl: port takes check, init, test or fini, not %s\n", word);
     return RN_CTL_EXIT_USAGE;
   }
   const bool named = a->operand_count > 1;
+  if (form != port_test && (a->to != NULL || a->peer != NULL || a->wait != UINT32_MAX)) {
+    fprintf(stderr, "rpcnetctl: --to, --peer and --wait belong to port test\n");
+    return RN_CTL_EXIT_USAGE;
+  }
   if (named ? !read_port(a, &cfg) : !read_file(a->config != NULL ? a->config : RN_CTL_CONFIG, &cfg))
     return RN_CTL_EXIT_USAGE;
   struct rn_host h = { .root = "",

@@ -99,6 +99,7 @@ SYSTEM = [
     system("plugins.sh", 10),
     system("port.sh", 15, timed=True),
     system("port_lcores.sh", 25, timed=True),
+    system("port_test.py", 15),
     system("processes.sh", 40, timed=True),
     system("random_routes.py", 10),
     system("released.py", 15),
