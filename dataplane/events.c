@@ -43,8 +43,7 @@ static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, si
   rn_rpc_server_stream_data(lc->rpc, s, data, len, fin);
 }
 static bool on_early(void *app, const struct rn_quic_stream *s, const uint8_t *data, size_t len) {
-  (void)s;
-  return rn_rpc_server_stream_early(((struct rn_lcore *)app)->rpc, data, len);
+  return rn_rpc_server_stream_early(((struct rn_lcore *)app)->rpc, s, data, len);
 }
 
 /* ---- datagrams for other lcores ---- */

@@ -148,10 +148,12 @@ static struct rn_rpc_server_config rpc_config(const struct rn_config_rpc *r) {
 static void set_method_lists(struct rn_lcore *lc) {
   const struct rn_config_rpc *r = &lc->topo->config.rpc;
   rn_rpc_server_access(lc->rpc, r->access, r->access_count);
+  rn_rpc_server_trust(lc->rpc, r->trusted_directors, r->trusted_directors_count);
   rn_rpc_server_early(lc->rpc, r->methods, r->methods_count);
 }
 
 static int make_rpc(struct rn_lcore *lc) {
+  static struct rn_rpc_load loads[RN_CONFIG_LCORES_MAX];
   const struct rn_config_limits *l = &lc->topo->config.limits;
   const struct rn_rpc_server_limits lim = { .calls = l->calls,
                                             .body_bytes = l->request_buffer + BODY_SLACK,
@@ -165,6 +167,7 @@ static int make_rpc(struct rn_lcore *lc) {
     return err;
   rn_rpc_server_on(lc->rpc, lc->quic);
   rn_rpc_server_meter(lc->rpc, &lc->page->methods);
+  rn_rpc_server_share_load(lc->rpc, loads, lc->topo->lcore_count, lc->idx);
   set_method_lists(lc);
   return RN_OK;
 }

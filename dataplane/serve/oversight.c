@@ -76,7 +76,7 @@ static bool may_be_early(void *ctx, const char *method, size_t len) {
 static void hook_if_needed(struct oversight *o) {
   const bool needed = o->rates.count > 0 || rn_records_are_busy(o->records);
   if (needed != o->hooked)
-    (void)o->rpc;
+    rn_rpc_server_hooks(o->rpc, needed ? &o->hooks : NULL);
   o->hooked = needed;
 }
 

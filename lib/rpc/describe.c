@@ -8,9 +8,7 @@
 #include "wire/rpc.h"
 
 bool rn_rpc_describe_may(const struct rn_call *c, const char *method, size_t len) {
-  const struct rn_rpc_access *access = &c->v->access;
-  return rn_rpc_access_allows(access, rn_quic_conn_peer(rn_quic_stream_conn(c->s)),
-                              rn_rpc_access_rule(access, method, len));
+  return call_may(c, method, len);
 }
 
 void rn_rpc_describe_pass(struct rn_call *c, const struct rn_handler *h) {

@@ -9,14 +9,16 @@
 #include <stdint.h>
 
 struct rn_call;
+struct rn_context; /* wire/context.h */
 struct rn_quic_conn;
+struct rn_status;
 
 enum rn_handler_kind { RN_HANDLER_UNARY, RN_HANDLER_STREAMING, RN_HANDLER_GOSSIP };
 
 struct rn_handler {
   const char *name; /* UTF-8, at most 1,023 bytes */
   enum rn_handler_kind kind;
-  /* Unary: a complete request has no deadline except those that the handler sets itself. */
+  /* Unary: a complete request has no deadline except the caller's, and the handler's own. */
   bool keeps_time;
   /* A handler of the same name that is added later replaces this one, until it is removed. */
   bool stands_in;
@@ -55,6 +57,20 @@ uint64_t rn_call_now(const struct rn_call *c); /* ns, of the event being handled
 /* Calls in progress on the server, c among them. */
 uint64_t rn_call_count(const struct rn_call *c);
 
+/* The call's context. It has its caller over h3 too, as rn_rpc_arrival.context says. The pointers in
+ * *out are valid until the handler's function returns, or the call is used again. */
+void rn_call_context(const struct rn_call *c, struct rn_context *out);
+/* When the caller's own time runs out, in ns as rn_call_now; 0: never. The server ends the call
+ * then, also a streaming one. */
+uint64_t rn_call_deadline(const struct rn_call *c);
+
+/* Adds fields that rn_metadata_add has written to the next block of the answer. For a result in
+ * pieces, do that before rn_call_begin. Over h3 they are dropped. RN_OK; RN_ERR_TOOBIG: more than
+ * RPCNET_METADATA_BYTES would wait; RN_ERR_LIMIT: there is no memory. */
+int rn_call_add_metadata(struct rn_call *c, const uint8_t *fields, size_t len);
+/* Drops those that are not sent yet. */
+void rn_call_drop_metadata(struct rn_call *c);
+
 /* Calls handler->timer at that time, once. Setting it again moves it. */
 void rn_call_timer(struct rn_call *c, uint64_t at_ns);
 
@@ -71,13 +87,15 @@ void rn_call_reply(struct rn_call *c, const void *data, size_t len);
 /* Unary: answers with the request's own params, without a copy where they were gathered in a
  * buffer. */
 void rn_call_reply_params(struct rn_call *c);
-/* Ends the call with an error. Unary: text is what the peer gets, UTF-8; above 1,000 bytes it is
- * cut after the last character that fits. Streaming: the peer gets one error item (without the
- * text) and the end. A text that says that the call has not run gets a few words added:
- * RN_WIRE_DRAINING, RN_WIRE_NO_WORKERS and that of rn_wire_is_unknown_method. */
+/* Ends the call with an error. Of st it takes code, text, and DETAILS and NOT_RUN if `has` names
+ * them. The text is UTF-8; above 1,000 bytes it is cut after the last character that fits. The peer
+ * of a streaming call gets one error item and the end, and over h3 no text. A text that says that
+ * the call has not run gets a few words added, unless NOT_RUN says so too: RN_WIRE_DRAINING,
+ * RN_WIRE_NO_WORKERS and that of rn_wire_is_unknown_method. */
+void rn_call_fail(struct rn_call *c, const struct rn_status *st);
+/* The same with the code of the text: rn_code_of_text. */
 void rn_call_error(struct rn_call *c, const char *text, size_t len);
-/* Unary, for the node's own handlers: ends a call for which nothing was done, with exactly this
- * short text. */
+/* The same with NOT_RUN, for the node's own handlers: nothing was done for the call. */
 void rn_call_refuse(struct rn_call *c, const char *text);
 
 /* Gossip: the answer, in one frame of one packet if it fits, and FIN; len 0: FIN alone. The call is

@@ -35,15 +35,23 @@ int rn_call_begin(struct rn_call *c, size_t len) {
   RN_ASSERT(c->answer == NULL || c->answer->left == 0);
   if (unary && reply_too_large(c, len))
     return RN_ERR_CLOSED;
-  if (len > UINT32_MAX || pieces_room(c, RN_WIRE_RESULT_HEAD_BYTES + len + 1) != RN_OK)
+  uint8_t block[RN_BLOCK_BYTES_MAX];
+  const size_t block_bytes = status_head(c, block);
+  if (len > UINT32_MAX ||
+      pieces_room(c, block_bytes + RN_WIRE_RESULT_HEAD_BYTES + len + 1) != RN_OK)
     return RN_ERR_LIMIT;
   struct body *b = c->answer;
+  memcpy(b->bytes + b->len, block, block_bytes);
+  b->len += block_bytes;
   b->used = b->len;
   b->left = len;
   if (unary) {
-    rn_wire_result_head(b->bytes, c->id, len);
-    b->len = RN_WIRE_RESULT_HEAD_BYTES;
+    rn_wire_result_head(b->bytes + b->len, c->id, len);
+    b->len += RN_WIRE_RESULT_HEAD_BYTES;
   } else {
+    if (block_bytes > 0)
+      status_head_sent(c);
+    c->items_tx_bytes += len;
     rn_wire_put_u32(b->bytes + b->len, (uint32_t)len);
     b->len += 4;
     /* If rn_call_item refused this item before, the stall is over: the item is kept here now. */
@@ -63,7 +71,7 @@ int rn_call_add(struct rn_call *c, const void *data, size_t len) {
   if (c->state == CALL_RUNNING) {
     b->bytes[b->len++] = 0;
     c->answer = NULL;
-    reply_from_body(c, b, b->bytes, b->len);
+    reply_from_body(c, b, b->bytes, b->len, b->len - b->used - RN_WIRE_RESULT_HEAD_BYTES - 1);
     return RN_OK;
   }
   c->v->stats.stream_items_tx++;

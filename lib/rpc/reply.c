@@ -14,8 +14,7 @@
 /* An answer up to this size is copied to the stream's segments; a longer one is kept in a body. */
 #define COPY_MAX 16384u
 /* rn_call_reply_params: from this size on, the params are sent from where they are, not copied. */
-#define IN_PLACE_MIN   1024u
-#define ERROR_TEXT_MAX 1000u
+#define IN_PLACE_MIN 1024u
 
 static const char handler_item_error[] = RN_CALL_ITEM_ERROR;
 
@@ -59,6 +58,7 @@ void rn_call_drop_params(struct rn_call *c) {
 void reply_give_up(struct rn_call *c) {
   c->v->stats.unanswered++;
   c->outcome = RN_RPC_UNANSWERED;
+  c->code = c->code != RPCNET_CODE_OK ? c->code : RPCNET_CODE_UNAVAILABLE;
   rn_quic_stream_reset(c->s, 0);
   if (c->state == CALL_RUNNING)
     call_end(c, RN_RPC_UNANSWERED, 0);
@@ -66,38 +66,58 @@ void reply_give_up(struct rn_call *c) {
     call_done(c);
 }
 
-/* The texts end with whole characters, else the peer cannot decode the answer. */
-static void write_error(struct rn_call *c, const char *text, size_t len, const char *more,
-                        size_t more_len) {
-  uint8_t head[RN_WIRE_ERROR_HEAD_BYTES];
-  rn_wire_error_head(head, c->id, len + more_len);
-  const struct rn_quic_part parts[] = { { head, sizeof(head) }, { text, len }, { more, more_len } };
+static void end_stream(struct rn_call *c, const struct rn_status *st);
+
+/* The text ends with a whole character, else the peer cannot decode the answer. */
+void reply_failure(struct rn_call *c, const struct rn_status *st) {
   c->v->stats.errors++;
-  if (rn_quic_stream_writev(c->s, parts, 3, true) == RN_OK)
-    call_end(c, RN_RPC_ERROR, len + more_len);
+  c->code = st->code;
+  if (c->state != CALL_RUNNING) {
+    c->outcome = RN_RPC_ERROR;
+    end_stream(c, st);
+    return;
+  }
+  call_tell_end(c, st, 0);
+  if (status_write_error(c, st) == RN_OK)
+    call_end(c, RN_RPC_ERROR, st->text_bytes);
   else
     reply_give_up(c);
 }
 
-void reply_text(struct rn_call *c, const char *text, uint64_t *counter) {
-  ++*counter;
-  write_error(c, text, strlen(text), NULL, 0);
+static void reply_coded(struct rn_call *c, const char *text, size_t len, uint32_t has) {
+  struct rn_status st = status_of(rn_code_of_text(text, len), text, len);
+  st.has |= has;
+  reply_failure(c, &st);
 }
 
-static void write_error_about(struct rn_call *c, const char *text, const char *method, size_t len) {
-  write_error(c, text, strlen(text), method, rn_text_cut(method, len, COPY_MAX));
+void reply_text(struct rn_call *c, const char *text, uint64_t *counter) {
+  ++*counter;
+  reply_coded(c, text, strlen(text), 0);
+}
+
+void reply_refusal(struct rn_call *c, const char *text, uint64_t *counter) {
+  ++*counter;
+  reply_coded(c, text, strlen(text), RN_HAS(NOT_RUN));
+}
+
+/* Refuses the call with a text that has the name of its method between two short ones. */
+static void refuse_about(struct rn_call *c, const char *before, const char *method, size_t len,
+                         const char *after) {
+  char text[COPY_MAX + 64];
+  const size_t most = c->state == CALL_RUNNING ? COPY_MAX : RN_WIRE_NAME_BYTES_MAX;
+  const size_t name_bytes = rn_text_cut(method, len, most);
+  c->asked.name = method;
+  c->asked.bytes = len;
+  char *name = stpcpy(text, before);
+  memcpy(name, method, name_bytes);
+  reply_coded(c, text, (size_t)(stpcpy(name + name_bytes, after) - text), RN_HAS(NOT_RUN));
 }
 
 void reply_unknown_method(struct rn_call *c, const char *method, size_t len) {
-  char text[RN_WIRE_NAME_BYTES_MAX + 64];
+  const bool streams =
+      rn_rpc_methods_find(c->v->methods, RN_HANDLER_STREAMING, method, len) != NULL;
   c->v->stats.errors_unknown++;
-  if (rn_rpc_methods_find(c->v->methods, RN_HANDLER_STREAMING, method, len) == NULL) {
-    write_error_about(c, "Unknown method: ", method, len);
-    return;
-  }
-  const int bytes = snprintf(text, sizeof(text), "Unknown method: %.*s (it is a streaming method)",
-                             (int)len, method);
-  write_error(c, text, (size_t)bytes, NULL, 0);
+  refuse_about(c, "Unknown method: ", method, len, streams ? " (it is a streaming method)" : "");
 }
 
 void reply_msgpack(struct rn_call *c, const uint8_t *buf, size_t len) {
@@ -105,7 +125,9 @@ void reply_msgpack(struct rn_call *c, const uint8_t *buf, size_t len) {
   uint64_t id;
   (void)rn_msgpack_begins(buf, len, &id);
   c->v->stats.msgpack++;
-  if (rn_quic_stream_write(c->s, refusal, rn_msgpack_refusal(refusal, id), true) == RN_OK)
+  /* A client of rpcnet/1 is no such release, and could not read the refusal. */
+  if (!c->blocks &&
+      rn_quic_stream_write(c->s, refusal, rn_msgpack_refusal(refusal, id), true) == RN_OK)
     call_done(c);
   else
     call_refuse(c, NULL);
@@ -113,14 +135,15 @@ void reply_msgpack(struct rn_call *c, const uint8_t *buf, size_t len) {
 
 void reply_denied(struct rn_call *c, const char *method, size_t len) {
   c->v->stats.errors_denied++;
-  write_error_about(c, "Permission denied: ", method, len);
+  refuse_about(c, "Permission denied: ", method, len, "");
 }
 
 static void overloaded(struct rn_call *c) {
   reply_text(c, "Internal error: server overloaded", &c->v->stats.errors_overload);
 }
 
-void reply_from_body(struct rn_call *c, struct body *b, uint8_t *from, size_t bytes) {
+void reply_from_body(struct rn_call *c, struct body *b, uint8_t *from, size_t bytes,
+                     size_t result_bytes) {
   int err = rn_quic_stream_write_ref(c->s, from, bytes, true, body_free, b);
   if (err != RN_OK) {
     body_free(b);
@@ -128,19 +151,15 @@ void reply_from_body(struct rn_call *c, struct body *b, uint8_t *from, size_t by
     return;
   }
   c->v->stats.replies++;
-  call_end(c, RN_RPC_RESULT, bytes - RN_WIRE_RESULT_HEAD_BYTES - 1);
+  call_end(c, RN_RPC_RESULT, result_bytes);
 }
 
 static void reply_copied_to_body(struct rn_call *c, const void *data, size_t len) {
-  struct body *b = body_new(c, RN_WIRE_RESULT_HEAD_BYTES + len + 1);
-  if (b == NULL) {
+  const int err = rn_call_begin(c, len);
+  if (err == RN_OK)
+    (void)rn_call_add(c, data, len);
+  else if (err == RN_ERR_LIMIT)
     overloaded(c);
-    return;
-  }
-  rn_wire_result_head(b->bytes, c->id, len);
-  memcpy(b->bytes + RN_WIRE_RESULT_HEAD_BYTES, data, len);
-  b->bytes[RN_WIRE_RESULT_HEAD_BYTES + len] = 0;
-  reply_from_body(c, b, b->bytes, RN_WIRE_RESULT_HEAD_BYTES + len + 1);
 }
 
 bool reply_too_large(struct rn_call *c, size_t len) {
@@ -152,18 +171,38 @@ bool reply_too_large(struct rn_call *c, size_t len) {
   return true;
 }
 
-static int write_result(struct rn_call *c, const void *data, size_t len) {
+/* Not inlined: its buffer would cost each small call some instructions. */
+__attribute__((noinline)) static int write_result_in_parts(struct rn_call *c, const void *data,
+                                                           size_t len) {
   static const uint8_t no_error = 0;
-  uint8_t *at = NULL;
-  int err = rn_quic_stream_message(c->s, RN_WIRE_RESULT_HEAD_BYTES + len + 1, &at);
+  uint8_t head[RN_BLOCK_BYTES_MAX + RN_WIRE_RESULT_HEAD_BYTES], *at = NULL;
+  const size_t block = status_head(c, head), head_bytes = block + RN_WIRE_RESULT_HEAD_BYTES;
+  rn_wire_result_head(head + block, c->id, len);
+  const int err = rn_quic_stream_message(c->s, head_bytes + len + 1, &at);
   if (err == RN_ERR_TOOBIG) {
-    uint8_t head[RN_WIRE_RESULT_HEAD_BYTES];
-    rn_wire_result_head(head, c->id, len);
-    const struct rn_quic_part parts[] = { { head, sizeof(head) }, { data, len }, { &no_error, 1 } };
+    const struct rn_quic_part parts[] = { { head, head_bytes }, { data, len }, { &no_error, 1 } };
     return rn_quic_stream_writev(c->s, parts, 3, true);
   }
   if (err != RN_OK)
     return err;
+  memcpy(at, head, head_bytes);
+  if (len > 0)
+    memcpy(at + head_bytes, data, len);
+  at[head_bytes + len] = no_error;
+  return RN_OK;
+}
+
+static int write_result(struct rn_call *c, const void *data, size_t len) {
+  static const uint8_t no_error = 0;
+  const size_t block = c->blocks; /* an empty one */
+  uint8_t *at = NULL;
+  const int err =
+      c->says_more ? RN_ERR_TOOBIG
+                   : rn_quic_stream_message(c->s, block + RN_WIRE_RESULT_HEAD_BYTES + len + 1, &at);
+  if (err != RN_OK)
+    return err == RN_ERR_TOOBIG ? write_result_in_parts(c, data, len) : err;
+  at[0] = RN_BLOCK_EMPTY;
+  at += block;
   rn_wire_result_head(at, c->id, len);
   at += RN_WIRE_RESULT_HEAD_BYTES;
   if (len > 0) /* data may be NULL if len is 0 */
@@ -188,32 +227,50 @@ void rn_call_reply(struct rn_call *c, const void *data, size_t len) {
   }
 }
 
+/* The answer's block and head overwrite the request's head, which lies in front of the params.
+ * False: there is no such room, as when rn_call_hold has copied the params alone. */
+__attribute__((noinline)) static bool reply_in_place(struct rn_call *c) {
+  struct body *b = c->body;
+  uint8_t *params = b->bytes + (c->params - b->bytes); /* c->params, but not const */
+  uint8_t block[RN_BLOCK_BYTES_MAX];
+  const size_t block_bytes = status_head(c, block), head = block_bytes + RN_WIRE_RESULT_HEAD_BYTES;
+  if ((size_t)(params - b->bytes) < head)
+    return false;
+  memcpy(params - head, block, block_bytes);
+  rn_wire_result_head(params - RN_WIRE_RESULT_HEAD_BYTES, c->id, c->params_bytes);
+  params[c->params_bytes] = 0;
+  c->body = NULL;
+  reply_from_body(c, b, params - head, head + c->params_bytes + 1, c->params_bytes);
+  return true;
+}
+
 void rn_call_reply_params(struct rn_call *c) {
   RN_ASSERT(c->state == CALL_RUNNING);
   if (reply_too_large(c, c->params_bytes))
     return;
-  struct body *b = c->body;
-  /* c->params, but not const */
-  uint8_t *params = b != NULL ? b->bytes + (c->params - b->bytes) : NULL;
-  /* The answer's head overwrites the request's head, which lies in front of the params and is
-   * longer. If rn_call_hold has copied the params alone, there is no such room. */
-  if (b == NULL || c->params_bytes < IN_PLACE_MIN ||
-      (size_t)(params - b->bytes) < RN_WIRE_RESULT_HEAD_BYTES) {
+  if (c->body == NULL || c->params_bytes < IN_PLACE_MIN || !reply_in_place(c))
     rn_call_reply(c, c->params, c->params_bytes);
-    return;
-  }
-  rn_wire_result_head(params - RN_WIRE_RESULT_HEAD_BYTES, c->id, c->params_bytes);
-  params[c->params_bytes] = 0;
-  c->body = NULL;
-  reply_from_body(c, b, params - RN_WIRE_RESULT_HEAD_BYTES,
-                  RN_WIRE_RESULT_HEAD_BYTES + c->params_bytes + 1);
 }
 
 /* ---- streaming ---- */
 
+__attribute__((noinline)) static int write_first_frame(struct rn_call *c, const void *data,
+                                                       size_t len) {
+  uint8_t head[RN_BLOCK_BYTES_MAX + 4];
+  const size_t block = status_head(c, head);
+  rn_wire_put_u32(head + block, (uint32_t)len);
+  const struct rn_quic_part parts[] = { { head, block + 4 }, { data, len } };
+  const int err = rn_quic_stream_writev(c->s, parts, 2, false);
+  if (err == RN_OK)
+    status_head_sent(c);
+  return err;
+}
+
 static int write_frame(struct rn_call *c, const void *data, size_t len) {
-  int err = rn_rpc_item_write(c->s, data, len);
+  int err = c->blocks && !c->head_sent ? write_first_frame(c, data, len)
+                                       : rn_rpc_item_write(c->s, data, len);
   if (err == RN_OK) {
+    c->items_tx_bytes += len;
     c->v->stats.stream_items_tx++;
   } else if (err == RN_ERR_AGAIN && !c->stalled) {
     c->stalled = true;
@@ -242,7 +299,11 @@ int rn_call_item_error(struct rn_call *c) {
 
 /* Sends the last bytes of the stream, in one write. If the end marker went out without the error
  * item, the peer would mistake an incomplete answer for a complete one. */
-static void end_stream(struct rn_call *c, const void *bytes, size_t len) {
+static void end_stream(struct rn_call *c, const struct rn_status *st) {
+  uint8_t bytes[STATUS_END_BYTES];
+  const size_t len = status_end(c, st, bytes);
+  call_tell_end(c, st, c->state == CALL_STREAMING ? c->items_tx_bytes : 0);
+  c->end_told = true; /* whatever becomes of these bytes */
   /* Asks the client to stop if it still sends: it could go on for ever. The published server does
    * the same. */
   if (c->state == CALL_STREAMING && !c->peer_ended && !c->peer_fin)
@@ -256,33 +317,24 @@ static void end_stream(struct rn_call *c, const void *bytes, size_t len) {
 }
 
 void rn_call_end(struct rn_call *c) {
-  static const uint8_t marker[4];
   RN_ASSERT(c->state == CALL_STREAMING);
-  end_stream(c, marker, sizeof(marker));
+  end_stream(c, NULL);
 }
 
-static void error_item_and_end(struct rn_call *c) {
-  uint8_t bytes[4 + sizeof(handler_item_error) - 1 + 4] = { 0 };
-  rn_wire_put_u32(bytes, sizeof(handler_item_error) - 1);
-  memcpy(bytes + 4, handler_item_error, sizeof(handler_item_error) - 1);
-  c->v->stats.errors++;
-  c->outcome = RN_RPC_ERROR;
-  end_stream(c, bytes, sizeof(bytes));
-}
-
-void reply_refused_stream(struct rn_call *c, uint64_t *counter) {
+void reply_refused_stream(struct rn_call *c, enum refusal why) {
+  struct rn_rpc_stats *st = &c->v->stats;
   struct rn_meter *other = &c->v->metering.of[RN_METER_OTHER];
-  ++*counter;
+  if (why == REFUSED_DRAINING) {
+    reply_refusal(c, RN_WIRE_DRAINING, &st->errors_draining);
+  } else {
+    ++*(why == REFUSED_DENIED ? &st->errors_denied : &st->errors_unknown);
+    refuse_about(c,
+                 why == REFUSED_DENIED ? "Permission denied: " : "Unknown method: ", c->asked.name,
+                 c->asked.bytes, "");
+  }
   rn_meter_begin(other);
-  rn_meter_error(other);
+  rn_meter_code(other, c->code); /* c is busy, so it is still there */
   rn_meter_end(other);
-  error_item_and_end(c);
-}
-
-void rn_call_refuse(struct rn_call *c, const char *text) {
-  RN_ASSERT(c->state == CALL_RUNNING);
-  c->v->stats.errors_handler++;
-  write_error(c, text, strlen(text), "", 0);
 }
 
 /* ---- gossip ---- */
@@ -292,7 +344,9 @@ struct rn_quic_conn *rn_call_conn(const struct rn_call *c) { return rn_quic_stre
 void rn_call_gossip(struct rn_call *c, const void *msg, size_t len) {
   RN_ASSERT(c->state == CALL_RUNNING && c->h->kind == RN_HANDLER_GOSSIP);
   rn_quic_stream_keep_whole(c->s);
-  if (rn_quic_stream_write(c->s, msg, len, true) != RN_OK) {
+  const struct rn_quic_part parts[] = { { &(uint8_t){ RN_BLOCK_EMPTY }, c->blocks ? 1 : 0 },
+                                        { msg, len } };
+  if (rn_quic_stream_writev(c->s, parts, 2, true) != RN_OK) {
     c->v->stats.unanswered++;
     rn_quic_stream_reset(c->s, 0);
   }
@@ -301,17 +355,40 @@ void rn_call_gossip(struct rn_call *c, const void *msg, size_t len) {
 
 /* ---- either ---- */
 
-void rn_call_error(struct rn_call *c, const char *text, size_t len) {
-  c->v->stats.errors_handler++;
-  if (c->state == CALL_STREAMING) {
-    error_item_and_end(c);
-    return;
-  }
-  RN_ASSERT(c->state == CALL_RUNNING);
-  /* A handler may pass on the error of a call that it made itself. But this call has run. */
+void rn_call_fail(struct rn_call *c, const struct rn_status *st) {
   static const char ran[] = " (said by the handler)";
-  const bool denies_run = rn_wire_is_draining(text, len) || rn_wire_is_no_workers(text, len) ||
-                          rn_wire_is_unknown_method(text, len, c->h->name);
-  write_error(c, text, rn_text_cut(text, len, ERROR_TEXT_MAX), ran,
-              denies_run ? sizeof(ran) - 1 : 0);
+  char text[RN_WIRE_NAME_BYTES_MAX + 128];
+  RN_ASSERT(c->state == CALL_RUNNING || c->state == CALL_STREAMING);
+  const bool is_code = st->code != RPCNET_CODE_OK && st->code < RN_CODE_COUNT;
+  struct rn_status out = status_of(is_code ? st->code : RPCNET_CODE_UNKNOWN, st->text,
+                                   rn_text_cut(st->text, st->text_bytes, RN_STATUS_TEXT_MAX));
+  out.has |= st->has & RN_HAS(NOT_RUN);
+  if ((st->has & RN_HAS(DETAILS)) != 0 && st->details_bytes <= RN_STATUS_DETAILS_MAX) {
+    out.has |= RN_HAS(DETAILS);
+    out.details = st->details;
+    out.details_bytes = st->details_bytes;
+  }
+  /* A handler may pass on the error of a call that it made itself. But this call has run. */
+  if (c->state == CALL_RUNNING && (out.has & RN_HAS(NOT_RUN)) == 0 &&
+      (rn_wire_is_draining(st->text, st->text_bytes) ||
+       rn_wire_is_no_workers(st->text, st->text_bytes) ||
+       rn_wire_is_unknown_method(st->text, st->text_bytes, c->h->name))) {
+    memcpy(text, out.text, out.text_bytes);
+    memcpy(text + out.text_bytes, ran, sizeof(ran));
+    out.text = text;
+    out.text_bytes = (uint16_t)(out.text_bytes + sizeof(ran) - 1);
+  }
+  c->v->stats.errors_handler++;
+  reply_failure(c, &out);
+}
+
+void rn_call_error(struct rn_call *c, const char *text, size_t len) {
+  const struct rn_status st =
+      status_of(rn_code_of_text(text, len), text, len < UINT16_MAX ? len : UINT16_MAX);
+  rn_call_fail(c, &st);
+}
+
+void rn_call_refuse(struct rn_call *c, const char *text) {
+  RN_ASSERT(c->state == CALL_RUNNING || c->state == CALL_STREAMING);
+  reply_refusal(c, text, &c->v->stats.errors_handler);
 }

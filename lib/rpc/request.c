@@ -42,7 +42,9 @@ static inline void dispatch(struct rn_call *c, const struct rn_wire_request *r,
   request_begin(c, r, m != NULL ? m->meter_idx : RN_METER_OTHER);
   v->stats.requests++;
   if (v->stats.draining != 0) {
-    reply_text(c, RN_WIRE_DRAINING, &v->stats.errors_draining);
+    c->asked.name = r->method;
+    c->asked.bytes = r->method_bytes;
+    reply_refusal(c, RN_WIRE_DRAINING, &v->stats.errors_draining);
     return;
   }
   if (m == NULL) {
@@ -51,9 +53,11 @@ static inline void dispatch(struct rn_call *c, const struct rn_wire_request *r,
   }
   c->h = m->h;
   if (m->lim.max_request_bytes != 0 && r->params_bytes > m->lim.max_request_bytes) {
-    reply_text(c, too_large, &v->stats.too_large);
+    reply_refusal(c, too_large, &v->stats.too_large);
     return;
   }
+  if (!call_admit(c))
+    return;
   c->h->request(c, r->params, r->params_bytes);
   if (c->state != CALL_RUNNING)
     return;
@@ -114,7 +118,7 @@ static int read_unary(struct rn_call *c, const uint8_t *buf, size_t len, uint64_
   } else if (err == RN_ERR_TOOBIG) {
     c->id = rn_wire_u64(buf);
     request_begin(c, NULL, RN_METER_OTHER);
-    reply_text(c, too_large, &c->v->stats.too_large);
+    reply_refusal(c, too_large, &c->v->stats.too_large);
   } else if (err != RN_ERR_SHORT) {
     call_refuse(c, &c->v->stats.bad_requests);
     err = RN_OK;
@@ -126,6 +130,8 @@ static void hand_to_gossip(struct rn_call *c, const uint8_t *buf, size_t len) {
   static const struct rn_handler nobody = { .kind = RN_HANDLER_GOSSIP };
   struct rn_rpc_server *v = c->v;
   v->stats.gossip++;
+  c->has_context = c->borrows = false;
+  c->deadline_ns = 0;
   c->h = v->gossip != NULL ? v->gossip : &nobody;
   call_set_state(c, CALL_EV_REQUEST);
   rn_wheel_cancel(v->wheel, &c->deadline);
@@ -162,13 +168,6 @@ static int read_gossip(struct rn_call *c, const uint8_t *buf, size_t len, size_t
 /* Names of streaming methods from this length on are unambiguous. A worker without the method may
  * read a shorter name as part of the head of a unary request, whose method comes later. */
 #define STREAM_NAME_SURE 6u
-
-/* Whether each of these rules allows the client of s. */
-static inline bool may_call(const struct rn_rpc_server *v, const struct rn_quic_stream *s,
-                            uint64_t rules) {
-  return rules == 0 ||
-         rn_rpc_access_allows(&v->access, rn_quic_conn_peer(rn_quic_stream_conn(s)), rules);
-}
 
 /* The rule for the method of a unary request; 0 also while its name is not complete. */
 static uint64_t unary_rule(const struct rn_rpc_server *v, const uint8_t *buf, size_t len) {
@@ -236,26 +235,57 @@ static void *unary_route(const struct rn_rpc_diversion *d, const uint8_t *buf, s
   return d->route(d->ctx, RN_HANDLER_UNARY, (const char *)buf + UNARY_NAME_AT, (size_t)n);
 }
 
+/* Gives a stream that has no owner to the diversion, unless the call is not admitted. */
+static void hand_over(struct rn_rpc_server *v, void *route, struct rn_rpc_arrival *a,
+                      const uint8_t *buf, size_t len, bool fin) {
+  struct rn_status why;
+  a->forwarded = true;
+  if (arrival_admit(v, a, &why)) {
+    v->diversion->take(v->diversion->ctx, route, a, buf, len, fin);
+    return;
+  }
+  rn_quic_stream_consume(a->s, len);
+  status_turn_away(v, a, a->kind == RN_HANDLER_UNARY ? rn_wire_u64(buf) : 0, &why, fin);
+}
+
 /* Ends c, and hands its stream and the credit for it to the diversion. */
 static void leave_with(struct rn_call *c, void *route, enum rn_handler_kind kind,
                        const uint8_t *buf, size_t len, bool fin) {
-  const struct rn_rpc_diversion *d = c->v->diversion;
-  struct rn_quic_stream *s = c->s;
+  const bool unary = kind == RN_HANDLER_UNARY;
+  struct rn_rpc_arrival a;
+  arrival_of(c, kind, (const char *)buf + (unary ? UNARY_NAME_AT : STREAM_NAME_AT),
+             unary ? (size_t)rn_wire_u64(buf + 8) : rn_wire_u32(buf), &a);
   c->uncredited = 0;
-  call_done(c); /* buf may be its body, which stays until our caller has returned */
-  d->take(d->ctx, route, kind, s, buf, len, fin);
+  call_done(c); /* buf and the context may be in its bodies, which stay until our caller returns */
+  hand_over(c->v, route, &a, buf, len, fin);
 }
 
 bool request_divert(struct rn_rpc_server *v, struct rn_quic_stream *s, const uint8_t *data,
                     size_t len, bool fin) {
-  const struct rn_rpc_diversion *d = v->diversion;
-  if (!diverts(v) || len < RN_WIRE_REQUEST_HEAD_BYTES(1) || rn_wire_u32(data + 4) != 0)
+  struct rn_rpc_arrival a = { .kind = RN_HANDLER_UNARY, .meter_idx = RN_METER_OTHER, .s = s };
+  size_t block = 0;
+  if (!diverts(v) ||
+      (rn_quic_stream_has_blocks(s) && rn_context_get(data, len, &a.context, &block) != RN_OK) ||
+      len - block < RN_WIRE_REQUEST_HEAD_BYTES(1) || rn_wire_u32(data + block + 4) != 0)
     return false;
-  void *route = unary_route(d, data, len);
-  if (route == NULL || !may_call(v, s, unary_rule(v, data, len)))
+  data += block;
+  len -= block;
+  void *route = unary_route(v->diversion, data, len);
+  if (route == NULL)
     return false;
+  const bool doubted = arrival_doubt(v, s, &a.context);
+  const uint64_t rule = unary_rule(v, data, len);
+  if (rule != 0 && !arrival_passes(v, s, &a.context, rule))
+    return false;
+  v->stats.callers_ignored += doubted;
+  a.method = (const char *)data + UNARY_NAME_AT;
+  a.method_bytes = (size_t)rn_wire_u64(data + 8);
+  a.deadline_ns = arrival_deadline(v, &a.context);
+  arrival_complete(v, &a);
   rn_quic_stream_own(s, &rn_quic_stream_ignored, NULL);
-  d->take(d->ctx, route, RN_HANDLER_UNARY, s, data, len, fin);
+  if (block > 0)
+    rn_quic_stream_consume(s, block);
+  hand_over(v, route, &a, data, len, fin);
   return true;
 }
 
@@ -269,7 +299,21 @@ static bool is_early(const struct rn_rpc_server *v, const struct rn_handler *h) 
   return h->early;
 }
 
-bool rn_rpc_server_stream_early(const struct rn_rpc_server *v, const uint8_t *data, size_t len) {
+static bool hooks_allow_early(const struct rn_rpc_hooks *h, const char *method) {
+  return h == NULL || h->may_be_early == NULL || h->may_be_early(h->ctx, method, strlen(method));
+}
+
+bool rn_rpc_server_stream_early(const struct rn_rpc_server *v, const struct rn_quic_stream *s,
+                                const uint8_t *data, size_t len) {
+  if (rn_quic_stream_has_blocks(s)) {
+    struct rn_context x;
+    size_t block = 0;
+    /* Only the end of the handshake shows whether the peer may name a caller. */
+    if (rn_context_get(data, len, &x, &block) != RN_OK || (x.has & RN_HAS_CALLER) != 0)
+      return false;
+    data += block;
+    len -= block;
+  }
   /* Only with an id below 2^32 are the bytes sure to be a unary request: classify.c. */
   if (len < UNARY_NAME_AT || rn_wire_u32(data + 4) != 0 ||
       rn_wire_u64(data + 8) > len - UNARY_NAME_AT)
@@ -277,6 +321,7 @@ bool rn_rpc_server_stream_early(const struct rn_rpc_server *v, const uint8_t *da
   const struct rn_rpc_method *m = rn_rpc_methods_find(
       v->methods, RN_HANDLER_UNARY, (const char *)data + UNARY_NAME_AT, rn_wire_u64(data + 8));
   return m != NULL && is_early(v, m->h) && unary_rule(v, data, len) == 0 &&
+         hooks_allow_early(v->hooks, m->h->name) &&
          (v->diversion == NULL || unary_route(v->diversion, data, len) == NULL);
 }
 
@@ -314,14 +359,14 @@ void request_no_room(struct rn_call *c, const uint8_t *data, size_t len) {
   }
   c->id = rn_wire_u64(data);
   request_begin(c, NULL, RN_METER_OTHER);
-  reply_text(c, "Internal error: server overloaded", &c->v->stats.errors_overload);
+  reply_refusal(c, "Internal error: server overloaded", &c->v->stats.errors_overload);
 }
 
 /* The bytes begin a unary request. RN_OK: it was handled or refused; RN_ERR_SHORT with *need. */
 static int feed_unary(struct rn_call *c, const uint8_t *buf, size_t len, bool fin, size_t *need) {
   const struct rn_rpc_server *v = c->v;
   const uint64_t rule = unary_rule(v, buf, len);
-  if (!may_call(v, c->s, rule)) {
+  if (!call_passes(c, rule)) {
     c->id = rn_wire_u64(buf);
     request_begin(c, NULL, RN_METER_OTHER);
     reply_denied(c, (const char *)buf + UNARY_NAME_AT, (size_t)rn_wire_u64(buf + 8));
@@ -334,13 +379,20 @@ static int feed_unary(struct rn_call *c, const uint8_t *buf, size_t len, bool fi
   return RN_OK;
 }
 
+/* buf begins with the whole name of the method. */
+static void refuse_stream(struct rn_call *c, const uint8_t *buf, enum refusal why) {
+  c->asked.name = (const char *)buf + STREAM_NAME_AT;
+  c->asked.bytes = rn_wire_u32(buf);
+  reply_refused_stream(c, why);
+}
+
 /* The diversion wants the streaming call. */
 static void divert_stream(struct rn_call *c, void *route, const uint8_t *buf, size_t len,
                           bool fin) {
-  if (may_call(c->v, c->s, streaming_rules(c->v, buf, rn_wire_u32(buf), true)))
+  if (call_passes(c, streaming_rules(c->v, buf, rn_wire_u32(buf), true)))
     leave_with(c, route, RN_HANDLER_STREAMING, buf, len, fin);
   else
-    reply_refused_stream(c, &c->v->stats.errors_denied);
+    refuse_stream(c, buf, REFUSED_DENIED);
 }
 
 /* The items begin at buf[at]. buf may be the call's body: the name came in pieces then. */
@@ -356,7 +408,7 @@ void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin) 
   size_t n = len, need = 0, name_bytes = 0;
   struct rn_wire_request r;
   const struct rn_rpc_method *m = c->body == NULL ? read_repeated(c->v, data, len, &r) : NULL;
-  if (m != NULL && may_call(c->v, c->s, c->v->last_rule)) {
+  if (m != NULL && call_passes(c, c->v->last_rule)) {
     dispatch(c, &r, m);
     return;
   }
@@ -385,11 +437,11 @@ void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin) 
     break;
   case RN_RPC_STREAM:
     if (c->v->stats.draining != 0) {
-      reply_refused_stream(c, &c->v->stats.errors_draining);
+      refuse_stream(c, buf, REFUSED_DRAINING);
       return;
     }
-    if (!may_call(c->v, c->s, streaming_rules(c->v, buf, name_bytes, false))) {
-      reply_refused_stream(c, &c->v->stats.errors_denied);
+    if (!call_passes(c, streaming_rules(c->v, buf, name_bytes, false))) {
+      refuse_stream(c, buf, REFUSED_DENIED);
       return;
     }
     streaming_open(c, h);
@@ -397,7 +449,7 @@ void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin) 
       feed_items(c, buf, n, STREAM_NAME_AT + name_bytes, fin);
     return;
   case RN_RPC_STREAM_UNKNOWN:
-    reply_refused_stream(c, &c->v->stats.errors_unknown);
+    refuse_stream(c, buf, REFUSED_UNKNOWN);
     return;
   case RN_RPC_SWIM:
     if (read_gossip(c, buf, n, &need) == RN_OK)

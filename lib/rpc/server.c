@@ -184,6 +184,7 @@ static struct rn_call *call_new(struct rn_rpc_server *v, struct rn_quic_stream *
   c->v = v;
   c->s = s;
   c->holder = holder;
+  c->blocks = c->awaits_block = rn_quic_stream_has_blocks(s);
   rn_timer_init(&c->deadline, on_deadline);
   rn_timer_init(&c->timer, on_handler_timer);
   rn_quic_stream_set_user(s, c);
@@ -191,8 +192,22 @@ static struct rn_call *call_new(struct rn_rpc_server *v, struct rn_quic_stream *
   return c;
 }
 
+static void count_lasting(struct rn_rpc_server *v, uint32_t calls) {
+  v->lasting = calls;
+  if (v->own_load != NULL)
+    atomic_store_explicit(&v->own_load->calls, calls, memory_order_relaxed);
+}
+
 void call_free(struct rn_call *c) {
   struct rn_rpc_server *v = c->v;
+  if (c->lasts) {
+    rn_wheel_cancel(v->wheel, &c->expiry);
+    count_lasting(v, v->lasting - 1);
+  }
+  if (c->block != NULL || c->metadata != NULL) {
+    body_free(c->block);
+    body_free(c->metadata);
+  }
   rn_wheel_cancel(v->wheel, &c->deadline);
   rn_wheel_cancel(v->wheel, &c->timer);
   body_free(c->body);
@@ -232,12 +247,14 @@ void call_credit(struct rn_call *c) {
 }
 
 /* The time of a stream is its whole length. A caller that gives up is no error. */
-static void count_stream(const struct rn_call *c) {
+static void count_stream(struct rn_call *c) {
   struct rn_rpc_server *v = c->v;
   struct rn_meter *m = &v->metering.of[c->meter_idx];
   rn_meter_answered(m, server_now(v) - c->begun_ns, 1);
   if (c->outcome == RN_RPC_ERROR || c->outcome == RN_RPC_UNANSWERED)
-    rn_meter_error(m);
+    rn_meter_code(m, c->code);
+  if (v->hooks != NULL)
+    call_tell_end(c, NULL, c->items_tx_bytes);
   if (c->watched != 0)
     v->watch->ended(v->watch->ctx, c->watched, c->outcome, 0);
 }
@@ -270,7 +287,9 @@ void call_end(struct rn_call *c, enum rn_rpc_outcome how, size_t bytes) {
   else
     count_late(c);
   if (how == RN_RPC_ERROR || how == RN_RPC_UNANSWERED)
-    rn_meter_error(&v->metering.of[c->meter_idx]);
+    rn_meter_code(&v->metering.of[c->meter_idx], c->code);
+  if (v->hooks != NULL)
+    call_tell_end(c, NULL, bytes);
   if (c->watched != 0)
     v->watch->ended(v->watch->ctx, c->watched, how, bytes);
   call_done(c);
@@ -287,6 +306,7 @@ void call_refuse(struct rn_call *c, uint64_t *counter) {
 void call_cancel(struct rn_call *c) {
   c->v->stats.cancelled++;
   c->outcome = c->outcome != RN_RPC_RESULT ? c->outcome : RN_RPC_CANCELLED;
+  c->code = c->code != RPCNET_CODE_OK ? c->code : RPCNET_CODE_CANCELLED;
   if (c->h != NULL && c->h->cancel != NULL)
     c->h->cancel(c);
   rn_quic_stream_stop(c->s, 0);
@@ -295,6 +315,31 @@ void call_cancel(struct rn_call *c) {
     call_end(c, RN_RPC_CANCELLED, 0);
   else
     call_done(c);
+}
+
+/* Tells the handler that its call is over, and answers with an error in its place. */
+static void take_away(struct rn_call *c, enum rpcnet_code code, const char *text) {
+  const struct rn_status st = status_of(code, text, strlen(text));
+  if (c->h->cancel != NULL)
+    c->h->cancel(c);
+  reply_failure(c, &st);
+}
+
+void call_abort(struct rn_call *c, enum rpcnet_code code, const char *text) {
+  if (c->blocks && !c->ending) {
+    take_away(c, code, text);
+    return;
+  }
+  c->outcome = RN_RPC_UNANSWERED;
+  c->code = (uint8_t)code;
+  call_cancel(c);
+}
+
+void call_no_room(struct rn_call *c) {
+  if (c->blocks)
+    call_abort(c, RPCNET_CODE_UNAVAILABLE, "Internal error: server overloaded");
+  else
+    call_cancel(c);
 }
 
 /* ---- time ---- */
@@ -307,7 +352,9 @@ void call_start_deadline(struct rn_call *c, uint64_t own_ns) {
 
 static void end_late(struct rn_call *c) {
   if (c->state == CALL_READING && c->short_name) {
-    reply_refused_stream(c, &c->v->stats.errors_unknown);
+    c->asked.name = (const char *)c->body->bytes + 4;
+    c->asked.bytes = rn_wire_u32(c->body->bytes);
+    reply_refused_stream(c, REFUSED_UNKNOWN);
     return;
   }
   if (c->state == CALL_READING) {
@@ -318,13 +365,33 @@ static void end_late(struct rn_call *c) {
     if (c->stalled) /* we hold its items back; the endpoint watches whether the peer reads */
       return;
     c->v->stats.item_timeouts++;
-    c->outcome = RN_RPC_UNANSWERED;
-    call_cancel(c);
+    call_abort(c, RPCNET_CODE_DEADLINE_EXCEEDED, "Request timeout: the next item did not come");
     return;
   }
-  if (c->h->cancel != NULL)
-    c->h->cancel(c);
-  reply_text(c, "Request timeout", &c->v->stats.errors_timeout);
+  c->v->stats.errors_timeout++;
+  take_away(c, RPCNET_CODE_DEADLINE_EXCEEDED, "Request timeout");
+}
+
+static void on_expiry(struct rn_timer *t);
+
+/* c goes on after the event at work. Most calls never get here, and so need no timer and no copy of
+ * their context. It may end c. */
+static void outlast(struct rn_call *c) {
+  struct rn_rpc_server *v = c->v;
+  if (!c->lasts) {
+    c->lasts = true;
+    rn_timer_init(&c->expiry, on_expiry);
+    count_lasting(v, v->lasting + 1);
+  }
+  if (c->deadline_ns != 0 && c->state != CALL_READING && !c->ending && !rn_timer_is_set(&c->expiry))
+    rn_wheel_set(v->wheel, &c->expiry, c->deadline_ns);
+  if (!c->borrows || arrival_keep(c) == RN_OK || c->ending)
+    return;
+  v->stats.errors_overload++;
+  if (c->state == CALL_READING)
+    call_refuse(c, NULL);
+  else
+    take_away(c, RPCNET_CODE_UNAVAILABLE, "Internal error: server overloaded");
 }
 
 /* Every function that works on a call runs between these two. leave frees the call if it has
@@ -338,12 +405,22 @@ static void leave(struct rn_call *c) {
     call_credit(c);
 }
 
+static void on_expiry(struct rn_timer *t) {
+  struct rn_call *c = RN_LIST_ENTRY(t, struct rn_call, expiry);
+  if (c->ending) /* its last bytes only wait for the peer */
+    return;
+  server_enter(c);
+  c->v->stats.errors_timeout++;
+  take_away(c, RPCNET_CODE_DEADLINE_EXCEEDED, "Request timeout");
+  leave(c);
+}
+
 void call_end_for_room(struct rn_call *c) {
   server_enter(c);
   if (c->state == CALL_READING)
     request_no_room(c, c->body->bytes, c->body->len);
   else
-    call_cancel(c);
+    call_no_room(c);
   leave(c);
 }
 
@@ -393,11 +470,22 @@ int rn_rpc_server_stream_open(void *owner, struct rn_quic_stream *s) {
   return RN_OK;
 }
 
+/* New bytes of a call whose block is not complete. */
+static inline void block_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin) {
+  const bool empty =
+      len > 0 && data[0] == RN_BLOCK_EMPTY && c->body == NULL && c->v->diversion == NULL;
+  const size_t used = empty ? 1 : arrival_read(c, data, len, fin);
+  if (used == 0)
+    return;
+  c->awaits_block = false;
+  request_feed(c, data + used, len - used, fin);
+}
+
 void rn_rpc_server_stream_data(struct rn_rpc_server *v, struct rn_quic_stream *s,
                                const uint8_t *data, size_t len, bool fin) {
   struct rn_call *c = rn_quic_stream_user(s);
   if (c == NULL) {
-    if ((len == 0 && !fin) || request_divert(v, s, data, len, fin))
+    if ((len == 0 && !fin) || (v->diversion != NULL && request_divert(v, s, data, len, fin)))
       return;
     c = call_new(v, s);
     if (c == NULL) {
@@ -410,12 +498,17 @@ void rn_rpc_server_stream_data(struct rn_rpc_server *v, struct rn_quic_stream *s
   }
   server_enter(c);
   c->uncredited += len;
-  if (c->state == CALL_READING)
+  if (c->awaits_block)
+    block_feed(c, data, len, fin);
+  else if (c->state == CALL_READING)
     request_feed(c, data, len, fin);
   else if (c->state == CALL_STREAMING)
     streaming_feed(c, data, len, fin);
-  if (c->body != NULL && c->state != CALL_DONE)
-    body_expect(c);
+  if (c->state != CALL_DONE) {
+    outlast(c);
+    if (c->body != NULL && c->state != CALL_DONE)
+      body_expect(c);
+  }
   leave(c);
 }
 

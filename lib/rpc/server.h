@@ -4,6 +4,7 @@
  * The owner of the endpoint gives the stream events of server-role connections to the functions
  * below. */
 #pragma once
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -13,6 +14,7 @@
 #include "rpc/handler.h"
 #include "rpc/metering.h"
 #include "rpc/stats.h"
+#include "util/identity.h"
 
 struct rn_config_access;
 struct rn_config_method;
@@ -87,6 +89,10 @@ int rn_rpc_server_configure(struct rn_rpc_server *v, const struct rn_rpc_server_
  * when they have changed. */
 void rn_rpc_server_access(struct rn_rpc_server *v, const struct rn_config_access *rules,
                           uint32_t count);
+/* Sets the peers whose word on a call's caller is believed. The patterns (util/identity.h) are kept,
+ * not copied: call this again when they have changed. */
+void rn_rpc_server_trust(struct rn_rpc_server *v, const char (*patterns)[RN_IDENTITY_TEXT_BYTES],
+                         uint32_t count);
 /* Sets which methods may run on early data, besides those whose handler says so: the entries with
  * `early`. The list is kept, not copied: call this again when it has changed. */
 void rn_rpc_server_early(struct rn_rpc_server *v, const struct rn_config_method *methods,
@@ -130,6 +136,19 @@ void rn_rpc_server_set_user(struct rn_rpc_server *v, const void *user);
 void rn_rpc_server_watch(struct rn_rpc_server *v, const struct rn_rpc_watch *w);
 void rn_rpc_server_arm(struct rn_rpc_server *v, bool armed);
 
+/* Sets the hooks; h is kept, not copied; NULL: none. */
+void rn_rpc_server_hooks(struct rn_rpc_server *v, const struct rn_rpc_hooks *h);
+const struct rn_rpc_hooks *rn_rpc_server_hooks_of(const struct rn_rpc_server *v);
+
+/* One server's part of the node's load. That server writes it, and all of them read it. */
+struct rn_rpc_load {
+  _Alignas(64) _Atomic uint32_t calls; /* that have outlasted their first event */
+};
+/* Lets the load in answers be that of all servers in all[0..count), which is zeroed and stays the
+ * caller's. Without this it is that of v alone. */
+void rn_rpc_server_share_load(struct rn_rpc_server *v, struct rn_rpc_load *all, uint32_t count,
+                              uint32_t own_idx);
+
 /* Counts the calls of each method in table, which is zeroed and stays the caller's. Call it before
  * the first method is added. Without it, all calls count in one meter that nobody sees. */
 void rn_rpc_server_meter(struct rn_rpc_server *v, struct rn_meters *table);
@@ -140,8 +159,9 @@ struct rn_metering *rn_rpc_server_metering(struct rn_rpc_server *v);
  * find their call through the stream and ignore owner, so any table of events can name them. */
 int rn_rpc_server_stream_open(void *owner, struct rn_quic_stream *s);
 /* True for the start of a unary call of an early method that has no access rule, and is not
- * diverted. The method's name has to be complete. */
-bool rn_rpc_server_stream_early(const struct rn_rpc_server *v, const uint8_t *data, size_t len);
+ * diverted. The method's name has to be complete, and the context must not name a caller. */
+bool rn_rpc_server_stream_early(const struct rn_rpc_server *v, const struct rn_quic_stream *s,
+                                const uint8_t *data, size_t len);
 void rn_rpc_server_stream_data(struct rn_rpc_server *v, struct rn_quic_stream *s,
                                const uint8_t *data, size_t len, bool fin);
 void rn_rpc_server_stream_reset(void *owner, struct rn_quic_stream *s, uint64_t code);

@@ -2,9 +2,11 @@
  *
  *   server.c     memory, methods, stream events -> calls
  *   access.h     who may call what
+ *   arrival.c    the context of a call, its caller, the hooks
  *   request.c    bytes -> complete request, unary dispatch
  *   streaming.c  frames -> items
  *   reply.c      a handler's answers -> bytes
+ *   status.c     the blocks of an answer
  *   pieces.c     the same for answers that come in pieces
  *   body.c       memory for requests and answers that do not fit one datagram */
 #pragma once
@@ -16,6 +18,7 @@
 #include "util/share.h"
 #include "util/slab.h"
 #include "util/wheel.h"
+#include "wire/rpc.h"
 
 /* A call from its first byte to its answer:
  *
@@ -46,6 +49,15 @@ struct rn_call {
   uint8_t watched;     /* rn_rpc_watch.begun's number for it, or 0 */
   uint16_t meter_idx;  /* from RUNNING or STREAMING on; not for gossip */
   uint8_t outcome;     /* streaming: enum rn_rpc_outcome */
+  uint8_t code;        /* enum rpcnet_code: how it has ended */
+  bool blocks;         /* its ALPN name is rpcnet/1 */
+  bool awaits_block;   /* reading: the block of its context is not complete */
+  bool has_context;    /* `context` is valid; else it is empty */
+  bool borrows;        /* `context` points into the bytes of this event */
+  bool says_more;      /* the answer's first block may not be empty */
+  bool head_sent;      /* streaming: that block is queued */
+  bool lasts : 1;      /* it has outlasted an event: `expiry` is initialised */
+  bool end_told : 1;   /* to the hooks */
   bool held : 1;       /* rn_call_hold keeps the params */
   bool busy : 1;       /* between server_enter and leave: DONE does not free it yet */
   bool stalled : 1;    /* streaming: an item was refused; no further item until writable */
@@ -60,9 +72,22 @@ struct rn_call {
   struct body *answer; /* an answer in pieces, or one that waits for the peer */
   const uint8_t *params;
   size_t params_bytes;
-  size_t need;       /* parse again only with this many bytes */
-  size_t uncredited; /* received bytes the peer got no credit for yet */
-  size_t advanced;   /* of these: the connection has its credit already, only the stream has not */
+  size_t need;        /* parse again only with this many bytes */
+  size_t uncredited;  /* received bytes the peer got no credit for yet */
+  size_t advanced;    /* of these: the connection has its credit already, only the stream has not */
+  struct body *block; /* the bytes that `context` points into, unless it borrows them */
+  struct body *metadata; /* fields for the answer's next block */
+  uint64_t deadline_ns;  /* the caller's own; 0: none */
+  uint64_t note[2];      /* rn_rpc_arrival.note */
+  union {
+    struct { /* streaming */
+      uint64_t items_rx_bytes, items_tx_bytes;
+    };
+    struct { /* the method of a call that is refused without a handler */
+      const char *name;
+      size_t bytes;
+    } asked;
+  };
   uint64_t begun_ns; /* when the request was complete */
   union {
     uint64_t id;        /* unary */
@@ -75,6 +100,8 @@ struct rn_call {
   struct rn_timer timer;
   struct rn_list large;
   _Alignas(16) uint8_t scratch[RN_CALL_SCRATCH_BYTES];
+  struct rn_timer expiry;    /* at deadline_ns */
+  struct rn_context context; /* it has a caller only if that was believed */
 };
 
 struct rn_rpc_server {
@@ -94,11 +121,21 @@ struct rn_rpc_server {
   uint64_t last_rule; /* for that method, in access */
   const struct rn_rpc_diversion *diversion;
   const struct rn_rpc_watch *watch;
+  const struct rn_rpc_hooks *hooks;
   bool armed; /* only with a watch */
   struct rn_rpc_stats stats;
   struct rn_rpc_access access;
   const struct rn_config_method *configured; /* rn_rpc_server_early */
   uint32_t configured_count;
+  const char (*trusted)[RN_IDENTITY_TEXT_BYTES]; /* rn_rpc_server_trust */
+  uint32_t trusted_count;
+  uint32_t trust_version;               /* even: rn_identity.trust */
+  struct rn_rpc_load *loads, *own_load; /* rn_rpc_server_share_load; NULL before */
+  uint32_t load_count;
+  uint32_t lasting;      /* calls with `lasts` */
+  uint32_t others_calls; /* in the other loads, at the time others_ns */
+  uint64_t others_ns;
+  uint64_t latency_ns; /* moving average of the unary calls that asked for the load */
   struct rn_metering metering;
   struct rn_meter unseen; /* until rn_rpc_server_meter */
 };
@@ -109,12 +146,16 @@ static inline uint64_t server_now(const struct rn_rpc_server *v) { return rn_whe
 void call_set_state(struct rn_call *c, enum call_event ev);
 /* Ends the call and detaches it from its stream: later bytes are credited and dropped. */
 void call_done(struct rn_call *c);
-/* call_done for a unary call whose request was complete; bytes: of its answer. */
+/* call_done for a unary call whose request was complete; bytes: of its answer. c->code is set. */
 void call_end(struct rn_call *c, enum rn_rpc_outcome how, size_t bytes);
 void call_free(struct rn_call *c);
 /* The bytes are not a valid request: ends both directions. counter may be NULL. */
 void call_refuse(struct rn_call *c, uint64_t *counter);
 void call_cancel(struct rn_call *c);
+/* Streaming: the server gives the call up. Over h3 that is a reset, as no reason can be sent. */
+void call_abort(struct rn_call *c, enum rpcnet_code code, const char *text);
+/* Streaming: ends a call whose item finds no memory. */
+void call_no_room(struct rn_call *c);
 /* Ends a call whose request or item is not complete, for lack of memory. Not for the call that is
  * being worked on. */
 void call_end_for_room(struct rn_call *c);
@@ -129,6 +170,65 @@ static inline void call_begin(struct rn_call *c, enum call_event ev, uint16_t me
   c->meter_idx = meter_idx;
   rn_meter_begin(&c->v->metering.of[meter_idx]);
 }
+
+/* arrival.c: reads the block of a call's context. Returns how many bytes of data it took; 0: the
+ * block is not complete, or the call is refused. */
+size_t arrival_read(struct rn_call *c, const uint8_t *data, size_t len, bool fin);
+/* Copies the bytes that the context borrows. RN_OK or RN_ERR_LIMIT. */
+int arrival_keep(struct rn_call *c);
+/* Drops the caller from x, and returns true, if it has one that the peer of s may not name. */
+bool arrival_doubt(const struct rn_rpc_server *v, const struct rn_quic_stream *s,
+                   struct rn_context *x);
+/* Of a context that has just come. A time that has passed is never 0. */
+static inline uint64_t arrival_deadline(const struct rn_rpc_server *v, const struct rn_context *x) {
+  const uint64_t at_ns = server_now(v) + x->time_left_ns;
+  return (x->has & RN_HAS(TIME_LEFT)) == 0 ? 0 : at_ns + (at_ns == 0);
+}
+/* Whether each of these rules of rpc.access allows the call. x: after arrival_doubt; NULL: empty. */
+bool arrival_passes(const struct rn_rpc_server *v, const struct rn_quic_stream *s,
+                    const struct rn_context *x, uint64_t rules);
+static inline bool call_passes(const struct rn_call *c, uint64_t rules) {
+  return rules == 0 || arrival_passes(c->v, c->s, c->has_context ? &c->context : NULL, rules);
+}
+/* Whether rpc.access would let c call this method. */
+bool call_may(const struct rn_call *c, const char *method, size_t len);
+/* Sets `relayed`, `begun_ns` and the caller, of a call that has no rn_call. */
+void arrival_complete(const struct rn_rpc_server *v, struct rn_rpc_arrival *a);
+void arrival_of(const struct rn_call *c, enum rn_handler_kind kind, const char *method, size_t len,
+                struct rn_rpc_arrival *a);
+/* Whether a call may start: its time has not run out, and the hooks admit it. Else sets *why. */
+bool arrival_admit(struct rn_rpc_server *v, struct rn_rpc_arrival *a, struct rn_status *why);
+/* The same for a call that has its handler. False: the call has got its error. */
+bool call_admit_slowly(struct rn_call *c);
+static inline bool call_admit(struct rn_call *c) {
+  return (c->v->hooks == NULL && c->deadline_ns - 1 >= server_now(c->v)) || call_admit_slowly(c);
+}
+/* Calls the hook `ended`, which wants to hear of the call. */
+void arrival_tell_end(const struct rn_rpc_server *v, const struct rn_rpc_arrival *a,
+                      const struct rn_status *st, uint64_t request_bytes, uint64_t answer_bytes);
+/* The same if it does, and has not heard of c yet. st NULL: there is only c->code. */
+void call_tell_end(struct rn_call *c, const struct rn_status *st, uint64_t answer_bytes);
+
+/* status.c: a failed item, the end marker, and a block before and behind them. */
+#define STATUS_END_BYTES (1 + 4 + sizeof(RN_CALL_ITEM_ERROR) + 4 + RN_BLOCK_BYTES_MAX)
+/* len: at most UINT16_MAX. */
+static inline struct rn_status status_of(enum rpcnet_code code, const char *text, size_t len) {
+  return (struct rn_status){ .has = RN_HAS(CODE) | RN_HAS(TEXT),
+                             .code = (uint8_t)code,
+                             .text = text,
+                             .text_bytes = (uint16_t)len };
+}
+/* Writes what has to go before a result or the next item: the first block, or nothing. Returns its
+ * length. Call status_head_sent when an item with these bytes is queued. */
+size_t status_head(struct rn_call *c, uint8_t out[RN_BLOCK_BYTES_MAX]);
+void status_head_sent(struct rn_call *c);
+/* Unary: queues the whole answer. Errors as rn_quic_stream_write. */
+int status_write_error(struct rn_call *c, const struct rn_status *st);
+/* Streaming: writes the last bytes of the answer. Returns their length. st NULL: no error. */
+size_t status_end(struct rn_call *c, const struct rn_status *st, uint8_t out[STATUS_END_BYTES]);
+/* Answers and counts a call that would have been diverted, but was not admitted. */
+void status_turn_away(struct rn_rpc_server *v, const struct rn_rpc_arrival *a, uint64_t id,
+                      const struct rn_status *why, bool fin);
 
 /* request.c: new bytes of a READING call. */
 void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin);
@@ -148,18 +248,25 @@ void streaming_resume(struct rn_call *c);
 void streaming_go_on(struct rn_call *c);
 
 /* reply.c */
+enum refusal { REFUSED_UNKNOWN, REFUSED_DENIED, REFUSED_DRAINING };
 void reply_unknown_method(struct rn_call *c, const char *method, size_t len);
 /* The stream begins with these bytes of MessagePack. */
 void reply_msgpack(struct rn_call *c, const uint8_t *buf, size_t len);
 void reply_denied(struct rn_call *c, const char *method, size_t len);
-void reply_refused_stream(struct rn_call *c, uint64_t *counter);
+/* A streaming call that gets no handler. Its name, if known, is in c->asked. */
+void reply_refused_stream(struct rn_call *c, enum refusal why);
+/* Ends a call of either kind with an error. */
+void reply_failure(struct rn_call *c, const struct rn_status *st);
+/* The same with the code of a text. reply_refusal: the call has not run. */
 void reply_text(struct rn_call *c, const char *text, uint64_t *counter);
+void reply_refusal(struct rn_call *c, const char *text, uint64_t *counter);
 /* Resets the stream without an answer, because nothing more can be queued. */
 void reply_give_up(struct rn_call *c);
 /* If a result of len bytes is above the limit, answers with an error instead, and returns true. */
 bool reply_too_large(struct rn_call *c, size_t len);
 /* Sends `bytes` bytes of b, from `from` on, as the whole answer. The stream owns b then. */
-void reply_from_body(struct rn_call *c, struct body *b, uint8_t *from, size_t bytes);
+void reply_from_body(struct rn_call *c, struct body *b, uint8_t *from, size_t bytes,
+                     size_t result_bytes);
 
 /* pieces.c: gives the kept bytes to the stream. RN_OK: no bytes are kept any more; RN_ERR_AGAIN:
  * the stream does not take them yet; RN_ERR_CLOSED: it never will. */

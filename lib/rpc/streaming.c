@@ -39,6 +39,8 @@ void streaming_open(struct rn_call *c, const struct rn_handler *h) {
   v->stats.streams++;
   if (v->armed)
     c->watched = v->watch->begun(v->watch->ctx, &b);
+  if (!call_admit(c))
+    return;
   await_item(c);
   if (h->open != NULL)
     h->open(c);
@@ -63,8 +65,7 @@ static void end_at_fin(struct rn_call *c) {
     return;
   }
   c->v->stats.bad_requests++;
-  c->outcome = RN_RPC_UNANSWERED;
-  call_cancel(c);
+  call_abort(c, RPCNET_CODE_INVALID_ARGUMENT, "Stream error: the stream ends within an item");
 }
 
 /* Gives an item to the handler. False: the handler did not take it. The timeout stops then: a peer
@@ -93,8 +94,8 @@ static size_t streaming_deliver(struct rn_call *c, const uint8_t *buf, size_t le
       break;
     if (err != RN_OK) {
       c->v->stats.too_large++;
-      c->outcome = RN_RPC_UNANSWERED;
-      call_cancel(c);
+      call_abort(c, RPCNET_CODE_RESOURCE_EXHAUSTED,
+                 "Internal error: request is larger than the server allows");
       break;
     }
     if (item_bytes == 0) {
@@ -102,8 +103,11 @@ static size_t streaming_deliver(struct rn_call *c, const uint8_t *buf, size_t le
       peer_end(c);
       continue;
     }
-    if (!streaming_give(c, item, item_bytes))
+    c->items_rx_bytes += item_bytes; /* first: the handler may end the call */
+    if (!streaming_give(c, item, item_bytes)) {
+      c->items_rx_bytes -= item_bytes;
       break;
+    }
     at += used;
     c->v->stats.stream_items_rx++;
   }
@@ -144,7 +148,7 @@ void streaming_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin
     c->need = need;
   }
   if (len > used && body_append(c, data + used, len - used, kept_before(c) + c->need) != RN_OK) {
-    call_cancel(c);
+    call_no_room(c);
     return;
   }
   if (used == 0 && c->body != NULL && c->body->len - c->body->used >= c->need)

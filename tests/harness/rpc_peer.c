@@ -58,7 +58,7 @@ static void on_data(void *app, struct rn_quic_stream *s, const uint8_t *data, si
 static bool on_early(void *app, const struct rn_quic_stream *s, const uint8_t *data, size_t len) {
   struct rpc_peer *p = app;
   note(p, "early", rn_quic_stream_id(s), len);
-  return rn_rpc_server_stream_early(p->server, data, len);
+  return rn_rpc_server_stream_early(p->server, s, data, len);
 }
 
 static void on_reset(void *app, struct rn_quic_stream *s, uint64_t code) {
@@ -139,6 +139,7 @@ void rpc_peer_prepare(struct rpc_peer *p, const struct pki *pki, uint64_t seed) 
                                                    .bulk_segs = 1024,
                                                    .sign_jobs = 8,
                                                    .heap_bytes = 4u << 20 };
+  p->base.params.config.accept_blocks = true;
   p->base.params.events = &events;
 }
 

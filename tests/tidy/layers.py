@@ -104,6 +104,7 @@ CALLS = re.compile(
 # Exceptions, each with its reason.
 HEADER_EXCEPTIONS = {
     ("lib/util/addr.c", "arpa/inet.h"): "inet_pton and inet_ntop only convert text",
+    ("lib/wire/context.h", "rpcnet/context.h"): "codes and trace contexts are the same on the wire and for users; it has no library",
     ("lib/attach/service_impl.h", "rpcnet/service.h"): "it implements that header for applications and plugins",
     ("lib/quic/path.c", "arpa/inet.h"): "ngtcp2 takes addresses as struct sockaddr",
     ("lib/quic/path.c", "netinet/in.h"): "the same",

@@ -45,8 +45,8 @@ static void *route_of(void *ctx, enum rn_handler_kind kind, const char *name, si
   const struct rn_forward *f = ctx;
   return f->ops->route(f->ctx, kind, name, len);
 }
-static void forward_take(void *ctx, void *route, enum rn_handler_kind kind,
-                         struct rn_quic_stream *s, const uint8_t *bytes, size_t len, bool fin);
+static void forward_take(void *ctx, void *route, const struct rn_rpc_arrival *a,
+                         const uint8_t *bytes, size_t len, bool fin);
 
 int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forward **out) {
   if (!limits_ok(&p->limits) || p->quic == NULL || p->pool == NULL || p->ops == NULL)
@@ -210,10 +210,12 @@ static void offer_to_watch(struct fwd_call *k, const uint8_t *bytes) {
   k->watched = watch->begun(watch->ctx, &b);
 }
 
-static void forward_take(void *ctx, void *route, enum rn_handler_kind kind,
-                         struct rn_quic_stream *s, const uint8_t *bytes, size_t len, bool fin) {
+static void forward_take(void *ctx, void *route, const struct rn_rpc_arrival *a,
+                         const uint8_t *bytes, size_t len, bool fin) {
   struct rn_forward *f = ctx;
   struct rn_forward_route *r = route;
+  struct rn_quic_stream *s = a->s;
+  const enum rn_handler_kind kind = a->kind;
   const bool unary = kind == RN_HANDLER_UNARY;
   const uint64_t id = unary ? rn_wire_u64(bytes) : 0;
   const uint32_t holder = rn_quic_conn_idx(rn_quic_stream_conn(s));

@@ -90,9 +90,10 @@ static void *route_add(void *ctx, enum rn_handler_kind kind, const char *name, s
   return len == 3 && memcmp(name, "add", 3) == 0 ? ctx : NULL;
 }
 
-static void take_call(void *ctx, void *route, enum rn_handler_kind kind, struct rn_quic_stream *s,
-                      const uint8_t *bytes, size_t len, bool fin) {
-  (void)route, (void)kind, (void)bytes, (void)len, (void)fin;
+static void take_call(void *ctx, void *route, const struct rn_rpc_arrival *a, const uint8_t *bytes,
+                      size_t len, bool fin) {
+  struct rn_quic_stream *s = a->s;
+  (void)route, (void)bytes, (void)len, (void)fin;
   *(bool *)ctx = rn_quic_conn_is_ready(rn_quic_stream_conn(s));
   rn_quic_stream_reset(s, 0);
 }

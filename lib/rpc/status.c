@@ -1,0 +1,172 @@
+/* lib/rpc/status.c: the blocks of an answer: its metadata, the server's load, and how a call
+ * ended. */
+#include <string.h>
+
+#include "quic/overdue.h"
+#include "rpc/server_priv.h"
+#include "util/err.h"
+
+#define LATENCY_SHIFT 3 /* each call has an eighth of the weight */
+
+/* ---- load ---- */
+
+void rn_rpc_server_share_load(struct rn_rpc_server *v, struct rn_rpc_load *all, uint32_t count,
+                              uint32_t own_idx) {
+  v->loads = all;
+  v->load_count = count;
+  v->own_load = &all[own_idx];
+}
+
+/* Calls of the other servers of the node. Their lines of memory are read once in a turn. */
+static uint32_t calls_of_others(struct rn_rpc_server *v) {
+  if (v->others_ns == server_now(v))
+    return v->others_calls;
+  v->others_ns = server_now(v);
+  v->others_calls = 0;
+  for (const struct rn_rpc_load *l = v->loads; l < v->loads + v->load_count; l++) {
+    if (l != v->own_load)
+      v->others_calls += atomic_load_explicit(&l->calls, memory_order_relaxed);
+  }
+  return v->others_calls;
+}
+
+/* A refusal is quick, and would make a worker that cannot serve look fast. */
+static void add_load(struct rn_call *c, struct rn_status *st) {
+  struct rn_rpc_server *v = c->v;
+  if (c->state == CALL_RUNNING && (st->has & RN_HAS(NOT_RUN)) == 0) {
+    const uint64_t took_ns = server_now(v) - c->begun_ns;
+    v->latency_ns = v->latency_ns == 0 ? took_ns
+                                       : v->latency_ns - (v->latency_ns >> LATENCY_SHIFT) +
+                                             (took_ns >> LATENCY_SHIFT);
+  }
+  st->has |= RN_HAS_LOAD;
+  st->open_calls = (uint32_t)(v->stats.calls - 1) + (v->load_count > 1 ? calls_of_others(v) : 0);
+  st->latency_ns = v->latency_ns;
+}
+
+/* ---- metadata ---- */
+
+int rn_call_add_metadata(struct rn_call *c, const uint8_t *fields, size_t len) {
+  struct body *b = c->metadata;
+  const size_t have = b != NULL ? b->len : 0;
+  if (len > RPCNET_METADATA_BYTES - have)
+    return RN_ERR_TOOBIG;
+  if (!c->blocks || len == 0)
+    return RN_OK;
+  if (b == NULL || len > b->cap - have) {
+    struct body *bigger = body_new(c, have + len);
+    if (bigger == NULL)
+      return RN_ERR_LIMIT;
+    if (have > 0)
+      memcpy(bigger->bytes, b->bytes, have);
+    body_free(b);
+    c->metadata = b = bigger;
+  }
+  memcpy(b->bytes + have, fields, len);
+  b->len = have + len;
+  c->says_more = true;
+  return RN_OK;
+}
+
+void rn_call_drop_metadata(struct rn_call *c) {
+  if (c->metadata != NULL)
+    c->metadata->len = 0;
+}
+
+/* ---- blocks ---- */
+
+static size_t put(const struct rn_status *st, uint8_t out[RN_BLOCK_BYTES_MAX]) {
+  const size_t bytes = rn_status_put(st, out, RN_BLOCK_BYTES_MAX);
+  RN_ASSERT(bytes > 0); /* the limits of the members see to that */
+  return bytes;
+}
+
+/* Adds what c has to say in its next block. */
+static struct rn_status with_extras(struct rn_call *c, const struct rn_status *st) {
+  struct rn_status all = st != NULL ? *st : (struct rn_status){ 0 };
+  if (c->metadata != NULL && c->metadata->len > 0) {
+    all.has |= RN_HAS(METADATA);
+    all.fields = (struct rn_fields){ c->metadata->bytes, c->metadata->len };
+  }
+  if (c->has_context && (c->context.has & RN_HAS(WANTS_LOAD)) != 0)
+    add_load(c, &all);
+  return all;
+}
+
+size_t status_head(struct rn_call *c, uint8_t out[RN_BLOCK_BYTES_MAX]) {
+  if (!c->blocks || c->head_sent)
+    return 0;
+  const struct rn_status all = with_extras(c, NULL);
+  return put(&all, out);
+}
+
+void status_head_sent(struct rn_call *c) {
+  c->head_sent = true;
+  rn_call_drop_metadata(c);
+}
+
+/* ---- errors and ends ---- */
+
+static int write_error(struct rn_quic_stream *s, uint64_t id, const struct rn_status *st) {
+  uint8_t block[RN_BLOCK_BYTES_MAX], head[RN_WIRE_ERROR_HEAD_BYTES];
+  struct rn_status coded = *st;
+  coded.has &= ~RN_HAS(TEXT);
+  rn_wire_error_head(head, id, st->text_bytes);
+  const struct rn_quic_part parts[] = {
+    { block, rn_quic_stream_has_blocks(s) ? put(&coded, block) : 0 },
+    { head, sizeof(head) },
+    { st->text, st->text_bytes },
+  };
+  return rn_quic_stream_writev(s, parts, 3, true);
+}
+
+int status_write_error(struct rn_call *c, const struct rn_status *st) {
+  const struct rn_status all = with_extras(c, st);
+  return write_error(c->s, c->id, &all);
+}
+
+static size_t put_end(bool blocks, bool head_sent, const struct rn_status *st,
+                      uint8_t out[STATUS_END_BYTES]) {
+  static const char item[] = RN_CALL_ITEM_ERROR;
+  uint8_t *at = out;
+  if (blocks && !head_sent)
+    *at++ = RN_BLOCK_EMPTY;
+  if (st->code != RPCNET_CODE_OK) {
+    rn_wire_put_u32(at, sizeof(item) - 1);
+    memcpy(at + 4, item, sizeof(item) - 1);
+    at += 4 + sizeof(item) - 1;
+  }
+  rn_wire_put_u32(at, 0);
+  at += 4;
+  return (size_t)(at - out) + (blocks ? put(st, at) : 0);
+}
+
+size_t status_end(struct rn_call *c, const struct rn_status *st, uint8_t out[STATUS_END_BYTES]) {
+  const struct rn_status all = with_extras(c, st);
+  return put_end(c->blocks, c->head_sent, &all, out);
+}
+
+int rn_rpc_write_failure(struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id,
+                         const struct rn_status *st) {
+  uint8_t end[STATUS_END_BYTES];
+  if (kind == RN_HANDLER_UNARY)
+    return write_error(s, id, st);
+  return rn_quic_stream_write(s, end, put_end(rn_quic_stream_has_blocks(s), false, st, end), true);
+}
+
+void status_turn_away(struct rn_rpc_server *v, const struct rn_rpc_arrival *a, uint64_t id,
+                      const struct rn_status *why, bool fin) {
+  struct rn_meter *other = &v->metering.of[RN_METER_OTHER];
+  v->stats.errors++;
+  rn_meter_begin(other);
+  rn_meter_code(other, why->code);
+  rn_meter_end(other);
+  if (rn_rpc_hooks_want(v->hooks, why->code, a->note))
+    arrival_tell_end(v, a, why, 0, 0);
+  if (a->kind == RN_HANDLER_STREAMING && !fin)
+    rn_quic_stream_stop_after_answer(a->s);
+  if (rn_rpc_write_failure(a->s, a->kind, id, why) != RN_OK) {
+    v->stats.unanswered++;
+    rn_quic_stream_reset(a->s, 0);
+  }
+}
