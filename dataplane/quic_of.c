@@ -55,7 +55,7 @@ void rn_quic_of_config(const struct rn_config *cfg, struct rn_quic_limits *limit
     .pmtud = q->pmtud,
     .address_token_ns = q->address_token_lifetime_ns,
     .early_data = cfg->tls.early_data,
-    .accept_blocks = !cfg->director.enabled,
+    .accept_blocks = true,
     .answers_per_s = l->stateless_answers,
     .prefix_handshakes_per_s = l->handshakes_per_prefix,
   };

@@ -48,12 +48,12 @@ static void client_data(void *app, struct rn_quic_stream *s, const uint8_t *data
 
 static void worker_data(void *app, struct rn_quic_stream *s, const uint8_t *data, size_t len,
                         bool fin) {
-  uint8_t answer[RN_WIRE_RESULT_HEAD_BYTES + PARAM_BYTES + 1] = { 0 };
+  uint8_t answer[1 + RN_WIRE_RESULT_HEAD_BYTES + PARAM_BYTES + 1] = { RN_BLOCK_EMPTY };
   (void)app, (void)data, (void)fin;
   rn_quic_stream_consume(s, len);
   if (len == 0)
     return;
-  rn_wire_result_head(answer, 1, PARAM_BYTES);
+  rn_wire_result_head(answer + 1, 1, PARAM_BYTES);
   if (rn_quic_stream_write(s, answer, sizeof(answer), true) != RN_OK)
     abort();
 }
@@ -152,6 +152,7 @@ static void start_peer(struct peer *p, const struct pki *pki, uint64_t seed,
                        const struct rn_quic_events *events, void *app) {
   peer_prepare(p, pki, seed);
   set_limits(&p->params);
+  p->params.config.accept_blocks = true;
   p->params.events = events;
   p->params.app = app;
   peer_start(p, NULL, NULL);
@@ -162,6 +163,7 @@ static void start_director(struct bench *b, const struct pki *pki, bool idempote
   director_prepare(d, pki, 2);
   set_limits(&d->base.params);
   d->server_limits.calls = d->forward_params.limits.calls = d->pool_params.config.waiters = 4096;
+  d->pool_params.config.offer_blocks = true; /* the client speaks h3, as the Rust crate does */
   d->workers[0] = (struct director_worker){ .addr = b->to_worker.seen_as.local, .there = true };
   d->routes[0] =
       (struct director_route){ .prefix = "echo",

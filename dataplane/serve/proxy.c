@@ -118,9 +118,11 @@ static struct route *route_of(const struct rn_forward_route *r) {
   return RN_LIST_ENTRY(r, struct route, to);
 }
 
-/* A key that is equal for calls of one method whose parameters begin alike. The call's number and
+/* The caller's hash key. Without one, a key that is equal for calls of one method whose parameters begin alike. The call's number and
  * the length of the parameters do not count. */
 static uint64_t affinity_of(const struct rn_forward_question *q) {
+  if (q->context != NULL && q->context->hash_key_bytes > 0)
+    return rn_bal_key((const char *)q->context->hash_key, q->context->hash_key_bytes);
   const uint8_t *b = q->head;
   size_t len = q->head_bytes, name_at = 4, name = len >= 4 ? rn_wire_u32(b) : 0, skip = 4;
   if (b == NULL || len < 4)
@@ -152,8 +154,10 @@ static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_
     if (s != NULL)
       rn_bal_tried_add(&tried, s->ticket.key);
   }
+  if (rn_bal_uses_affinity(b) && *q->memo == 0)
+    *q->memo = affinity_of(q);
   const struct rn_bal_ask ask = { .now_ns = now_ns,
-                                  .affinity = rn_bal_uses_affinity(b) ? affinity_of(q) : 0,
+                                  .affinity = *q->memo,
                                   .tried = &tried,
                                   .method = q->method,
                                   .method_bytes = q->method_bytes,
@@ -213,27 +217,36 @@ static void learn_delay(struct rn_proxy *f, const struct slot *s, enum rn_forwar
   f->routes[s->route].to.hedge_ns = delay_ns != RN_HEDGE_NEVER ? delay_ns : 0;
 }
 
-static void count_error(struct rn_proxy *f, struct slot *s, enum rn_bal_reply reply) {
+static void count_error(struct rn_proxy *f, struct slot *s, enum rn_bal_reply reply,
+                        enum rpcnet_code code) {
   struct rn_bal *b = f->routes[s->route].bal;
   const uint64_t ejections = rn_bal_stats(b)->ejected;
   rn_bal_replied(b, &s->ticket, reply, rn_wheel_now(f->wheel));
-  rn_meter_error(&f->meters.of[s->meter_idx]);
+  rn_meter_code(&f->meters.of[s->meter_idx], code);
   if (rn_bal_stats(b)->ejected != ejections)
     rn_worker_meters_ejected(&f->meters, s->meter_idx);
 }
 
-static bool on_replied(void *ctx, uint32_t worker, const char *error, size_t error_bytes) {
+static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply *r) {
   struct rn_proxy *f = ctx;
   struct slot *s = &f->slots[worker & SLOT_MASK];
   struct rn_bal *b = f->routes[s->route].bal;
   s->mute = false;
-  if (error == NULL) {
+  if (r->code == RPCNET_CODE_OK) {
     rn_bal_replied(b, &s->ticket, RN_BAL_RESULT, rn_wheel_now(f->wheel));
     return false;
   }
-  const enum rn_bal_reply reply = rn_bal_reply_of_error(b, &s->ticket, error, error_bytes);
-  count_error(f, s, reply);
+  const enum rn_bal_reply reply =
+      r->is_answer ? RN_BAL_RESULT : rn_bal_reply_of_error(b, &s->ticket, r->text, r->text_bytes);
+  count_error(f, s, reply, r->code);
   return reply == RN_BAL_UNKNOWN_METHOD;
+}
+
+static void on_reported(void *ctx, uint32_t worker, uint32_t open_calls, uint64_t latency_ns) {
+  struct rn_proxy *f = ctx;
+  const struct slot *s = &f->slots[worker & SLOT_MASK];
+  rn_bal_reported(f->routes[s->route].bal, &s->ticket,
+                  (struct rn_bal_report){ open_calls, latency_ns }, rn_wheel_now(f->wheel));
 }
 
 /* Whether a call that was given up has waited so long that this says something about its worker.
@@ -256,14 +269,15 @@ static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, ui
   const uint64_t now_ns = rn_wheel_now(f->wheel);
   RN_ASSERT(slot_of(f, worker) == s);
   if (how == RN_FORWARD_DROPPED && waited_in_vain(f, s, now_ns))
-    count_error(f, s, RN_BAL_ERROR);
+    count_error(f, s, RN_BAL_ERROR, RPCNET_CODE_DEADLINE_EXCEEDED);
   if (latency_ns != 0)
     rn_bal_answered(b, &s->ticket, s->ticket.begin_ns + latency_ns);
   const bool failed = how != RN_FORWARD_ANSWERED && how != RN_FORWARD_DROPPED;
   const uint64_t ejections = failed ? rn_bal_stats(b)->ejected : 0;
   rn_bal_done(b, &s->ticket, outcomes[how], now_ns);
   if (failed)
-    rn_meter_error(&f->meters.of[s->meter_idx]);
+    rn_meter_code(&f->meters.of[s->meter_idx],
+                  how == RN_FORWARD_LATE ? RPCNET_CODE_DEADLINE_EXCEEDED : RPCNET_CODE_UNAVAILABLE);
   if (failed && rn_bal_stats(b)->ejected != ejections)
     rn_worker_meters_ejected(&f->meters, s->meter_idx);
   /* A worker that is too late must not look fast. */
@@ -297,6 +311,7 @@ static const struct rn_forward_ops ops = { .route = on_route,
                                            .ended = on_ended,
                                            .may_retry = on_retry,
                                            .replied = on_replied,
+                                           .reported = on_reported,
                                            .answered = on_answered,
                                            .watch = on_watch };
 
@@ -365,14 +380,15 @@ static void begin_route(struct rn_proxy *f, uint32_t place, const struct rn_conf
   struct rn_metering *metering = rn_rpc_server_metering(f->env->rpc);
   /* A call whose worker answered before the request was complete may still be here. */
   const uint32_t calls = r->to.calls;
-  *r = (struct route){
-    .to = { .cfg = cfg,
-            .tries = TRIES,
-            .in_flight = rn_director_share(f->director, place),
-            .meter = &metering->of[rn_metering_find(metering, RN_METER_FORWARDED, cfg->method)],
-            .calls = calls },
-    .bal = rn_director_bal(f->director, place)
-  };
+  *r = (struct route){ .to = { .cfg = cfg,
+                               .tries = TRIES,
+                               .in_flight = rn_director_share(f->director, place),
+                               .metering = metering,
+                               .meter_idx =
+                                   rn_metering_find(metering, RN_METER_FORWARDED, cfg->method),
+                               .has_many = strchr(cfg->method, '*') != NULL,
+                               .calls = calls },
+                       .bal = rn_director_bal(f->director, place) };
   int err = rn_budget_init(&r->budget, &budget);
   RN_ASSERT(err == RN_OK);
 }
@@ -401,8 +417,10 @@ static void take_routes(struct rn_proxy *f) {
     const struct rn_config_route *cfg = rn_director_cfg(f->director, i, false);
     if (cfg != NULL && !f->routes[i].is_used)
       begin_route(f, i, cfg);
-    if (cfg != NULL)
+    if (cfg != NULL) {
       configure_hedge(f, i);
+      f->routes[i].to.wants_load = rn_bal_uses_reports(f->routes[i].bal);
+    }
     f->routes[i].is_used = cfg != NULL;
     if (cfg != NULL)
       f->in_use[f->in_use_count++] = f->routes[i].bal;
@@ -433,6 +451,7 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
                                         .config = { .replay_bytes = REPLAY_BYTES },
                                         .quic = env->quic,
                                         .pool = f->pool,
+                                        .server = env->rpc,
                                         .ops = &ops,
                                         .ctx = f };
   if (err == RN_OK)

@@ -43,7 +43,8 @@ static struct rn_pool_config config(const struct rn_module_env *env, uint32_t wa
                                   .silence_ns = d->silence_timeout_ns,
                                   .backoff_first_ns = BACKOFF_NS,
                                   .backoff_most_ns = BACKOFF_MOST,
-                                  .server_name = env->topo->config.cluster.server_name };
+                                  .server_name = env->topo->config.cluster.server_name,
+                                  .offer_blocks = true };
 }
 
 int rn_upstream_init(void *mem, const struct rn_module_env *env, uint32_t waiters,

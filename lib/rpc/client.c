@@ -230,6 +230,13 @@ int rn_rpc_client_call(struct rn_rpc_client *v, struct rn_quic_conn *conn, const
   return start_unary(v, conn, method, NULL, params, len, NULL, timeout_ns, done, user, out);
 }
 
+int rn_rpc_client_call_copied(struct rn_rpc_client *v, struct rn_quic_conn *conn,
+                              const char *method, const struct rn_context *context,
+                              const void *params, size_t len, uint64_t timeout_ns, rn_rpc_done done,
+                              void *user, struct rn_rpc_client_call **out) {
+  return start_unary(v, conn, method, context, params, len, NULL, timeout_ns, done, user, out);
+}
+
 int rn_rpc_client_call_lent(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,
                             const struct rn_quic_loan *params, uint64_t timeout_ns,
                             rn_rpc_done done, void *user, struct rn_rpc_client_call **out) {

@@ -87,6 +87,12 @@ int rn_rpc_client_call_with(struct rn_rpc_client *v, struct rn_quic_conn *conn, 
                             uint64_t timeout_ns, rn_rpc_done done, void *user,
                             struct rn_rpc_client_call **out);
 
+/* The same with params that are copied. */
+int rn_rpc_client_call_copied(struct rn_rpc_client *v, struct rn_quic_conn *conn,
+                              const char *method, const struct rn_context *context,
+                              const void *params, size_t len, uint64_t timeout_ns, rn_rpc_done done,
+                              void *user, struct rn_rpc_client_call **out);
+
 /* Starts a streaming call. idle_timeout_ns: longest time between two items; 0: no limit. Errors as
  * above. */
 int rn_rpc_client_stream(struct rn_rpc_client *v, struct rn_quic_conn *conn, const char *method,

@@ -120,12 +120,16 @@ int rn_block_bytes(const uint8_t *buf, size_t len, size_t *bytes) {
   return len > 1 ? RN_OK : RN_ERR_SHORT;
 }
 
+struct rn_fields rn_block_fields(const uint8_t *block, size_t bytes) {
+  const size_t head = bytes == 0 ? 0 : block[0] < NUMBER_LONG ? 1 : 2;
+  return (struct rn_fields){ block + head, bytes - head };
+}
+
 static inline int block_get(const uint8_t *buf, size_t len, struct rn_fields *out, size_t *bytes) {
   const int err = rn_block_bytes(buf, len, bytes);
   if (err != RN_OK || len < *bytes)
     return err != RN_OK ? err : RN_ERR_SHORT;
-  const size_t head = buf[0] < NUMBER_LONG ? 1 : 2;
-  *out = (struct rn_fields){ buf + head, *bytes - head };
+  *out = rn_block_fields(buf, *bytes);
   return RN_OK;
 }
 
@@ -363,6 +367,17 @@ size_t rn_context_put(const struct rn_context *x, uint8_t *out, size_t cap) {
     field_put(&w, RN_FIELD_WANTS_LOAD, NULL, 0);
   pass_on(&w, &x->fields, x->has, CONTEXT_FIELDS);
   return block_end(&w, out);
+}
+
+size_t rn_context_head(uint64_t time_left_ns, size_t more, uint8_t out[RN_CONTEXT_HEAD_BYTES]) {
+  uint8_t time[RN_CONTEXT_HEAD_BYTES - 2];
+  struct writer w = { time, time + sizeof(time) };
+  if (time_left_ns != UINT64_MAX)
+    integer_put(&w, RN_FIELD_TIME_LEFT, time_left_ns / NS_PER_US);
+  const size_t bytes = (size_t)(w.at - time);
+  uint8_t *at = number_put(out, bytes + more);
+  memcpy(at, time, bytes);
+  return (size_t)(at - out) + bytes;
 }
 
 size_t rn_status_put(const struct rn_status *x, uint8_t *out, size_t cap) {

@@ -105,6 +105,9 @@ struct rn_status {
  * block has not come; RN_ERR_SHORT: *bytes is a lower bound; RN_ERR_TOOBIG. */
 int rn_block_bytes(const uint8_t *buf, size_t len, size_t *bytes);
 
+/* The fields of a whole block of `bytes` bytes; none if that is 0. */
+struct rn_fields rn_block_fields(const uint8_t *block, size_t bytes);
+
 /* Reads the block that begins in buf; bytes behind it are left alone. RN_OK: *bytes is its length;
  * RN_ERR_SHORT: *bytes is how many are needed; RN_ERR_TOOBIG, as soon as the length says so;
  * RN_ERR_PROTO. *out is empty after an error. Members without their bit are zero. A trace or a
@@ -124,6 +127,12 @@ void rn_context_move(struct rn_context *x, const uint8_t *copy);
  * not overlap the members. */
 size_t rn_context_put(const struct rn_context *x, uint8_t *out, size_t cap);
 size_t rn_status_put(const struct rn_status *x, uint8_t *out, size_t cap);
+
+/* Begins a context whose other fields, `more` bytes of them, are written already and follow it: the
+ * block's length, and TIME_LEFT unless time_left_ns is UINT64_MAX. Returns its bytes.
+ * more <= RN_BLOCK_FIELDS_MAX - RN_CONTEXT_HEAD_BYTES. */
+#define RN_CONTEXT_HEAD_BYTES 12u
+size_t rn_context_head(uint64_t time_left_ns, size_t more, uint8_t out[RN_CONTEXT_HEAD_BYTES]);
 
 /* At least as much as those need, and at most RN_BLOCK_BYTES_MAX. */
 size_t rn_context_room(const struct rn_context *x);

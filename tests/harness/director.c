@@ -145,7 +145,21 @@ static void answered(void *ctx, const struct rn_forward_times *t) {
   ((struct director *)ctx)->times = *t;
 }
 
+static bool replied(void *ctx, uint32_t worker, const struct rn_forward_reply *r) {
+  (void)worker;
+  ((struct director *)ctx)->reply =
+      (struct rn_forward_reply){ .code = r->code, .is_answer = r->is_answer };
+  return false;
+}
+
+static void reported(void *ctx, uint32_t worker, uint32_t open_calls, uint64_t latency_ns) {
+  (void)worker, (void)open_calls, (void)latency_ns;
+  ((struct director *)ctx)->reports++;
+}
+
 static const struct rn_forward_ops ops = { .route = route,
+                                           .replied = replied,
+                                           .reported = reported,
                                            .pick = pick,
                                            .begun = begun,
                                            .ended = ended,
@@ -273,6 +287,7 @@ void director_start(struct director *d, struct rn_quic_tls *tls, struct rn_quic_
   if (rn_pool_init(mem, &d->pool_params, &d->pool) != RN_OK)
     abort();
   d->forward_params.pool = d->pool;
+  d->forward_params.server = d->server;
   d->forward_params.ctx = d;
   mem = part(d, 2, rn_forward_footprint(&d->forward_params.limits));
   if (rn_forward_init(mem, &d->forward_params, &d->forward) != RN_OK)

@@ -46,6 +46,8 @@ struct director {
   struct director_worker workers[DIRECTOR_WORKERS]; /* ends at the first without an address */
   struct director_route routes[DIRECTOR_ROUTES];
   struct director_fan fan;
+  struct rn_forward_reply reply; /* the last one, without its text */
+  uint32_t reports;              /* of load */
   uint32_t next;                 /* worker to look at first */
   uint32_t budget;               /* retries that are allowed */
   uint32_t asked;                /* how often a retry was asked for */

@@ -39,6 +39,14 @@ void director_world_prepare(struct director_world *w, const struct world_keys *k
   }
 }
 
+void director_world_speak(struct director_world *w, uint64_t who) {
+  w->client_blocks = (who & 1) != 0;
+  w->dir.base.params.config.accept_blocks = true;
+  w->dir.pool_params.config.offer_blocks = w->dir.fan.pool_params.config.offer_blocks = true;
+  for (uint32_t i = 0; i < w->worker_count; i++)
+    w->workers[i].base.params.config.accept_blocks = (who >> (1 + i % 63) & 1) != 0;
+}
+
 static bool is_connected(void *arg) {
   return ((const struct director_world *)arg)->client.base.ready == 1;
 }
@@ -55,7 +63,8 @@ bool director_world_start(struct director_world *w, const struct net_link *link,
     w->workers[i].host->link = *link;
   }
   const uint64_t now_ns = net_now(w->net);
-  return rn_quic_connect(w->client.base.q, now_ns, &path, "localhost", &w->conn) == RN_OK &&
+  const struct rn_quic_dial dial = { &path, "localhost", NULL, w->client_blocks };
+  return rn_quic_connect_with(w->client.base.q, now_ns, &dial, &w->conn) == RN_OK &&
          net_run(w->net, now_ns + limit_ns, is_connected, w);
 }
 

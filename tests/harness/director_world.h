@@ -20,6 +20,7 @@ struct director_world {
   uint32_t worker_count;
   struct director dir;
   struct rn_quic_conn *conn; /* the client's */
+  bool client_blocks;        /* it offers the ALPN name rpcnet/1 */
 };
 
 /* 10.0.0.LAST. The client has 1, the director 2, the workers 11, 12 and so on. */
@@ -29,6 +30,9 @@ struct rn_addr world_addr(unsigned int last, uint16_t port);
  * no route. Peers and routes may be changed before director_world_start. */
 void director_world_prepare(struct director_world *w, const struct world_keys *keys,
                             uint32_t workers, uint64_t seed);
+/* Chooses who speaks rpcnet/1, by the bits of `who`: the lowest is the client, the others are the
+ * workers. At first everybody speaks h3. */
+void director_world_speak(struct director_world *w, uint64_t who);
 /* Starts all endpoints, each with a copy of `link`, and connects the client. False if this takes
  * longer than limit_ns. */
 bool director_world_start(struct director_world *w, const struct net_link *link, uint64_t limit_ns);

@@ -78,6 +78,7 @@ static uint64_t below(struct world *w, uint64_t n) { return rn_rng_below(net_rng
 
 static void prepare(struct world *w) {
   director_world_prepare(&w->d, &keys, WORKERS, w->seed);
+  director_world_speak(&w->d, w->seed * 11 % 17);
   struct rn_pool_config *pool = &w->d.dir.fan.pool_params.config;
   pool->dial_timeout_ns = 10000 * MS; /* at first a lost Initial is resent only after a second */
   pool->keep_alive_ns = 300 * MS;

@@ -97,6 +97,7 @@ static void set_routes(struct world *w) {
 
 static void prepare(struct world *w) {
   director_world_prepare(&w->d, &keys, WORKERS, w->seed);
+  director_world_speak(&w->d, w->seed * 11 % 17);
   struct rn_pool_config *pool = &w->d.dir.pool_params.config;
   pool->keep_alive_ns = 300 * MS;
   pool->silence_ns = 1500 * MS;

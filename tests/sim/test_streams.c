@@ -66,6 +66,7 @@ static struct rn_quic_conn *begin(struct world *w, bool direct) {
   char replay[128];
   fixed_seed(w->seed);
   director_world_prepare(d, &keys, 1, w->seed);
+  director_world_speak(d, w->seed * 11 % 17);
   (void)snprintf(replay, sizeof(replay), "tests/sim/test_streams --scenario %s --seed %" PRIu64,
                  w->name, w->seed);
   net_set_replay(d->net, replay);

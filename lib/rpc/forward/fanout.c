@@ -134,7 +134,12 @@ static struct fan *fan_new(struct rn_fanout *f, struct rn_fanout_route *r, struc
     f->stats.call_limit++;
     return NULL;
   }
-  *k = (struct fan){ .f = f, .route = r, .call = c, .bytes = VEC_HEAD_BYTES, .holder = holder };
+  *k = (struct fan){ .f = f,
+                     .route = r,
+                     .call = c,
+                     .bytes = VEC_HEAD_BYTES,
+                     .holder = holder,
+                     .begun_ns = rn_call_now(c) };
   rn_list_init(&k->asks);
   rn_list_push_back(&f->fans, &k->node);
   rn_share_add(f->call_share, holder, 1);

@@ -1,4 +1,5 @@
 /* lib/rpc/forward/fanout_ask.c: an ask, the request to one worker: sent, answered, cancelled. */
+#include "config/config.h"
 #include "rpc/forward/fanout_priv.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -12,8 +13,10 @@ static const char unreached[] = "Connection error: The worker cannot be reached"
 static const char late[] = "Request timeout";
 static const char overloaded[] = "Internal error: server overloaded";
 static const char too_large[] = "Stream error: Response too large";
-static_assert(sizeof(unreached) <= ASK_TEXT_MAX && sizeof(overloaded) <= ASK_TEXT_MAX &&
-                  sizeof(too_large) <= ASK_TEXT_MAX && sizeof(late) <= ASK_TEXT_MAX,
+static const char no_context[] = "Stream error: Context too large";
+static_assert(sizeof(no_context) <= ASK_TEXT_MAX && sizeof(unreached) <= ASK_TEXT_MAX &&
+                  sizeof(overloaded) <= ASK_TEXT_MAX && sizeof(too_large) <= ASK_TEXT_MAX &&
+                  sizeof(late) <= ASK_TEXT_MAX,
               "room is set aside for them");
 
 static const uint8_t ask_next[ASK_STATE_COUNT][ASK_EV_COUNT] = {
@@ -136,18 +139,40 @@ static void on_answer(void *user, struct rn_rpc_client_call *call, const struct 
                      r->err == RN_ERR_REFUSED ? &st->refused : &st->broken);
 }
 
+/* The client's context, with the time that is left of the client's and of the route's. */
+static struct rn_context context_of(const struct fan *k) {
+  const uint64_t now_ns = rn_wheel_now(rn_pool_wheel(k->f->pool)),
+                 due_ns = rn_call_deadline(k->call);
+  const uint64_t timeout_ns = k->route->cfg->timeout_ns;
+  struct rn_context x;
+  rn_call_context(k->call, &x);
+  x.has &= ~(RN_HAS(TIME_LEFT) | RN_HAS(WANTS_LOAD));
+  uint64_t end_ns = timeout_ns != 0
+                        ? rn_wheel_since(rn_pool_wheel(k->f->pool), k->begun_ns) + timeout_ns
+                        : UINT64_MAX;
+  end_ns = due_ns != 0 && due_ns < end_ns ? due_ns : end_ns;
+  if (end_ns != UINT64_MAX) {
+    x.has |= RN_HAS(TIME_LEFT);
+    x.time_left_ns = end_ns > now_ns ? end_ns - now_ns : 0;
+  }
+  return x;
+}
+
 static void ask_on(struct fan_ask *a, struct rn_quic_conn *conn) {
   const struct fan *k = a->fan;
   struct rn_fanout *f = k->f;
   const uint32_t before = rn_quic_conn_stream_count(conn);
+  const struct rn_context context = context_of(k);
   rn_rpc_client_paid_by(f->client, rn_call_conn(k->call));
-  int err = rn_rpc_client_call(f->client, conn, k->route->handler.name, k->params, k->params_bytes,
-                               0, on_answer, a, &a->call);
+  int err = rn_rpc_client_call_copied(f->client, conn, k->route->handler.name, &context, k->params,
+                                      k->params_bytes, 0, on_answer, a, &a->call);
   /* The stream may be open although the call failed. */
   if (rn_quic_conn_stream_count(conn) != before)
     rn_pool_stream_opened(conn);
   if (err == RN_OK)
     ask_set_state(a, ASK_EV_ASKED);
+  else if (err == RN_ERR_INVAL)
+    settle_with(a, no_context, &f->stats.too_large);
   else
     settle_with(a, overloaded, &f->stats.overload);
 }

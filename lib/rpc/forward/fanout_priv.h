@@ -41,6 +41,7 @@ struct fan_ask {
 struct fan {
   struct rn_fanout *f;
   struct rn_fanout_route *route;
+  uint64_t begun_ns;
   struct rn_call *call;
   struct rn_list node; /* in rn_fanout.fans */
   struct rn_list asks; /* in the owner's order */

@@ -7,6 +7,7 @@
 #include "wire/rpc.h"
 
 #include <assert.h>
+#include <string.h>
 
 #define CALLS_MAX   (1u << 24)
 #define BUFFERS_MIN 16u
@@ -49,7 +50,8 @@ static void forward_take(void *ctx, void *route, const struct rn_rpc_arrival *a,
                          const uint8_t *bytes, size_t len, bool fin);
 
 int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forward **out) {
-  if (!limits_ok(&p->limits) || p->quic == NULL || p->pool == NULL || p->ops == NULL)
+  if (!limits_ok(&p->limits) || p->quic == NULL || p->pool == NULL || p->server == NULL ||
+      p->ops == NULL)
     return RN_ERR_INVAL;
   const struct layout l = layout_of(&p->limits);
   uint8_t *base = mem;
@@ -57,6 +59,7 @@ int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forw
   *f = (struct rn_forward){ .quic = p->quic,
                             .wheel = rn_quic_wheel(p->quic),
                             .pool = p->pool,
+                            .server = p->server,
                             .ops = p->ops,
                             .ctx = p->ctx,
                             .cfg = p->config,
@@ -93,28 +96,33 @@ static struct fwd_call *call_new(struct rn_forward *f, uint32_t holder) {
   f->stats.call_limit += k == NULL;
   if (k != NULL)
     rn_share_add(f->call_share, holder, 1);
-  rn_slab_prefetch(f->slab, offsetof(struct fwd_call, small_bytes));
+  rn_slab_prefetch(f->slab, offsetof(struct fwd_call, context_bytes));
   return k;
 }
 
 static void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forward_route *route,
-                      enum rn_handler_kind kind, struct rn_quic_stream *s, uint32_t holder) {
+                      const struct rn_rpc_arrival *a, uint32_t holder) {
   k->f = f;
-  k->client = s;
+  k->client = a->s;
   k->route = route;
-  k->from = NULL;
+  k->from = k->last = NULL;
   k->holder = holder;
-  k->req = k->resp = (struct fwd_buf){ .holder = holder };
+  k->req = k->resp = k->context = k->status = (struct fwd_buf){ .holder = holder };
+  k->expires_ns = a->deadline_ns != 0 ? a->deadline_ns : UINT64_MAX;
+  k->memo = 0;
+  k->note[0] = a->note[0];
+  k->note[1] = a->note[1];
+  k->blocks = rn_quic_stream_has_blocks(a->s);
   k->req_credited = k->resp_credited = 0;
   k->id = k->length_at = k->params_bytes = 0;
   k->length_bytes = 0;
   k->reading = (struct fwd_reading){ 0 };
   k->begun_ns = k->asked_ns = k->moved_ns = forward_now(f);
   k->up_seen = k->down_seen = 0;
-  k->tried_count = k->watched = 0;
-  k->kind = (uint8_t)kind;
+  k->tried_count = k->watched = k->name_bytes = 0;
+  k->kind = (uint8_t)a->kind;
   k->req_fin = k->resp_fin = k->counted = k->alone = k->is_error = k->resp_done = false;
-  k->broke = k->stopped = k->up_waited = false;
+  k->broke = k->stopped = k->up_waited = k->may_have_run = false;
   k->keep = route->cfg->idempotent && route->tries > 1;
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     k->tries[i].state = TRY_NONE;
@@ -122,9 +130,12 @@ static void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forwar
     k->tries[i].call = k;
   }
   k->small.bytes = k->small_bytes;
+  k->small.cap = SMALL_BYTES;
+  k->small_context.bytes = k->context_bytes;
+  k->small_context.cap = CONTEXT_BYTES;
   rn_timer_init(&k->timer, call_on_timer);
   rn_list_push_back(&f->calls, &k->node);
-  rn_quic_stream_own(s, &fwd_client_streams, k);
+  rn_quic_stream_own(a->s, &fwd_client_streams, k);
   route->calls++;
   f->stats.in_flight++;
 }
@@ -210,37 +221,61 @@ static void offer_to_watch(struct fwd_call *k, const uint8_t *bytes) {
   k->watched = watch->begun(watch->ctx, &b);
 }
 
+static struct rn_meter *meter_of(const struct rn_forward_route *r, const struct rn_rpc_arrival *a) {
+  if (r->metering == NULL)
+    return NULL;
+  return &r->metering->of[r->has_many ? rn_metering_forwarded(r->metering, a->method,
+                                                              a->method_bytes, r->meter_idx)
+                                      : r->meter_idx];
+}
+
+/* A method gets a meter of its own once a worker has answered it. Its name is gone by then. */
+static void keep_name(struct fwd_call *k, const struct rn_rpc_arrival *a) {
+  const struct rn_forward_route *r = k->route;
+  if (r->has_many && r->metering != NULL && k->meter == &r->metering->of[r->meter_idx] &&
+      a->method_bytes <= sizeof(k->name)) {
+    memcpy(k->name, a->method, a->method_bytes);
+    k->name_bytes = (uint8_t)a->method_bytes;
+  }
+}
+
 static void forward_take(void *ctx, void *route, const struct rn_rpc_arrival *a,
                          const uint8_t *bytes, size_t len, bool fin) {
   struct rn_forward *f = ctx;
   struct rn_forward_route *r = route;
   struct rn_quic_stream *s = a->s;
-  const enum rn_handler_kind kind = a->kind;
-  const bool unary = kind == RN_HANDLER_UNARY;
+  struct rn_meter *meter = meter_of(r, a);
+  const bool unary = a->kind == RN_HANDLER_UNARY;
   const uint64_t id = unary ? rn_wire_u64(bytes) : 0;
   const uint32_t holder = rn_quic_conn_idx(rn_quic_stream_conn(s));
   f->stats.calls++;
-  if (r->meter != NULL)
-    rn_meter_begin(r->meter);
+  if (meter != NULL)
+    rn_meter_begin(meter);
   rn_quic_stream_consume_conn(s, len);
   if (r->in_flight != NULL && !rn_share_may(r->in_flight, holder, 1)) {
-    end_refused(f, r, s, kind, id, WHY_ROUTE, fin);
+    end_refused(f, meter, a, id, WHY_ROUTE, fin);
     return;
   }
   struct fwd_call *k = call_new(f, holder);
   if (k == NULL) {
-    end_refused(f, r, s, kind, id, WHY_OVERLOAD, fin);
+    end_refused(f, meter, a, id, WHY_OVERLOAD, fin);
     return;
   }
-  call_init(k, f, r, kind, s, holder);
+  call_init(k, f, r, a, holder);
+  k->meter = meter;
+  keep_name(k, a);
   k->id = id;
   k->length_at = unary ? RN_WIRE_REQUEST_HEAD_BYTES(rn_wire_u64(bytes + 8)) - 8 : 0;
   k->req_fin = fin;
   if (!call_hears(k, bytes, len, fin))
     return;
   offer_to_watch(k, bytes);
-  int err = try_begin(k, &k->tries[0], bytes, len);
-  if (err != RN_OK)
+  int err = context_keep(k, &a->context);
+  if (err == RN_OK)
+    err = try_begin(k, &k->tries[0], &(struct fwd_first){ bytes, len, &a->context });
+  if (err == RN_ERR_TOOBIG)
+    end_failed(k, WHY_CONTEXT);
+  else if (err != RN_OK)
     end_failed(k, err == RN_ERR_LIMIT ? WHY_OVERLOAD : WHY_NO_WORKER);
   else
     pump_request(k, bytes, len, fin);
@@ -284,8 +319,7 @@ const struct rn_quic_stream_events fwd_client_streams = { .data = client_data,
 
 /* ---- events of workers' streams ---- */
 
-/* A worker gave up a unary call. It is to blame only if it had the whole request. */
-static void unary_failed(struct fwd_try *t, enum fwd_why why) {
+void call_unary_failed(struct fwd_try *t, enum fwd_why why) {
   if (call_waits_for_worker(t->call))
     try_failed(t, RN_FORWARD_BROKEN, why);
   else
@@ -297,17 +331,8 @@ static void worker_data(void *owner, struct rn_quic_stream *s, const uint8_t *da
   struct fwd_try *t = rn_quic_stream_user(s);
   (void)owner;
   rn_quic_stream_consume_conn(s, len);
-  if (t == NULL || (len == 0 && !fin))
-    return;
-  if (t->call->from == NULL && len == 0 && t->call->kind == RN_HANDLER_UNARY) {
-    unary_failed(t, WHY_BROKEN); /* a published worker's handler panicked */
-    return;
-  }
-  if (answer_read(t, data, len, fin) && try_elsewhere(t))
-    return;
-  if (t->call->from == NULL)
-    try_wins(t);
-  pump_response(t->call, data, len, fin);
+  if (t != NULL && (len > 0 || fin))
+    status_translate(t, data, len, fin);
 }
 
 /* Workers reset a streaming call when an item is invalid or too large, and we do not read items. So
@@ -318,7 +343,7 @@ static void worker_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
   if (t == NULL)
     return;
   if (t->call->kind == RN_HANDLER_UNARY)
-    unary_failed(t, WHY_RESET);
+    call_unary_failed(t, WHY_RESET);
   else
     try_rejected(t);
 }

@@ -1,5 +1,6 @@
 /* lib/rpc/forward/forward.h: forwards clients' calls to workers, cut-through: bytes are passed on
- * as they arrive, unchanged, in both directions. Sans-IO; one lcore owns each forwarder.
+ * as they arrive, in both directions. Only the blocks of rpcnet/1 (wire/context.h) are rewritten, added
+ * or dropped: client and worker may each speak either ALPN name. Sans-IO; one lcore owns each forwarder.
  *
  *   client ==server-role stream==> forwarder ==client-role stream of a pooled connection==> worker
  *          <=====================           <============================================
@@ -22,6 +23,7 @@
 
 #include "rpc/divert.h"
 #include "rpc/forward/pool.h"
+#include "rpc/metering.h"
 #include "rpc/server.h"
 
 struct rn_forward;
@@ -54,9 +56,13 @@ struct rn_forward_route {
   /* Limit of calls in progress per client connection (rn_quic_conn_idx). Calls above it are
    * answered with an error. A unary call counts from its last byte. NULL: no limit. */
   struct rn_share *in_flight;
-  struct rn_meter *meter; /* counts the route's calls; may be NULL */
-  void *user;             /* the owner's */
-  uint32_t calls;         /* being forwarded; written by the forwarder; 0 at first */
+  /* Counts the route's calls: each under its method if that has a meter, else under meter_idx. May be NULL. */
+  struct rn_metering *metering;
+  uint16_t meter_idx;
+  bool has_many;   /* the route's pattern fits more than one method */
+  bool wants_load; /* workers are asked for load reports */
+  void *user;      /* the owner's */
+  uint32_t calls;  /* being forwarded; written by the forwarder; 0 at first */
 };
 
 /* The call for which a worker is to be chosen. */
@@ -67,6 +73,8 @@ struct rn_forward_question {
    * NULL if they are not kept. */
   const uint8_t *head;
   size_t head_bytes;
+  const struct rn_context *context; /* NULL if it is not kept */
+  uint64_t *memo;                   /* the owner's, for all questions about this call; 0 at first */
   enum rn_handler_kind kind;
   const char *method; /* not NUL-terminated; NULL if it is not kept */
   uint16_t method_bytes;
@@ -100,6 +108,16 @@ struct rn_forward_times {
   uint64_t asked_ns;  /* from the request's last byte until the answer's end was passed on */
 };
 
+/* What a worker has answered: a result, the first good item of a stream, or an error. */
+struct rn_forward_reply {
+  enum rpcnet_code code;
+  /* An error that a handler chose as its answer, such as NOT_FOUND, or the end of the caller's own time. It is not the worker's fault. */
+  bool is_answer;
+  /* Of an error; cut at RN_FORWARD_TEXT_BYTES. A stream that has failed has none over h3. */
+  const char *text;
+  size_t text_bytes;
+};
+
 struct rn_forward_ops {
   /* Returns the route of a method, or NULL: the call is not forwarded. As in struct
    * rn_rpc_diversion. */
@@ -115,10 +133,11 @@ struct rn_forward_ops {
   /* Whether another worker may be tried because the first one, which was reached, failed or is
    * slow. Returning true uses up retry budget. */
   bool (*may_retry)(void *ctx, struct rn_forward_route *route);
-  /* Tells what a worker answers, between begun and ended. error NULL: a result, or the first good
-   * item of a stream. Else the text of an error, cut at RN_FORWARD_TEXT_BYTES; it is empty for a
-   * stream whose last item has failed. Returns true if the worker lacks the method. May be NULL. */
-  bool (*replied)(void *ctx, uint32_t worker, const char *error, size_t error_bytes);
+  /* Tells what a worker answers, between begun and ended. Returns true if the worker lacks the
+   * method. May be NULL. */
+  bool (*replied)(void *ctx, uint32_t worker, const struct rn_forward_reply *r);
+  /* Tells a worker's load report, between begun and ended. May be NULL. */
+  void (*reported)(void *ctx, uint32_t worker, uint32_t open_calls, uint64_t latency_ns);
   /* The end of an answer was passed on. May be NULL. */
   void (*answered)(void *ctx, const struct rn_forward_times *t);
   /* Returns the observer for a call that begins now; NULL: nobody follows it. The observer's
@@ -142,8 +161,9 @@ struct rn_forward_config {
 struct rn_forward_params {
   struct rn_forward_limits limits;
   struct rn_forward_config config;
-  struct rn_quic *quic; /* must outlive the forwarder, as must the pool */
+  struct rn_quic *quic; /* must outlive the forwarder, as must the pool and the server */
   struct rn_pool *pool;
+  const struct rn_rpc_server *server; /* its hooks learn how calls end */
   const struct rn_forward_ops *ops;
   void *ctx; /* first argument of every function in ops */
 };

@@ -1,6 +1,7 @@
 /* lib/rpc/forward/forward_answer.c: tells results from errors while an answer passes, in pieces of
- * any size. It only looks: the client gets the bytes as they are. */
+ * any size. It only looks, and sees no blocks: forward_status.c has taken them out. */
 #include "rpc/forward/forward_priv.h"
+#include "util/code.h"
 #include "wire/rpc.h"
 
 #include <string.h>
@@ -10,9 +11,37 @@
 
 static const char failed_item[] = RN_CALL_ITEM_ERROR;
 
-static bool tell(const struct fwd_try *t, const char *error, size_t len) {
+static bool tell(const struct fwd_try *t, const struct rn_forward_reply *r) {
   const struct rn_forward *f = t->call->f;
-  return f->ops->replied != NULL && f->ops->replied(f->ctx, t->worker, error, len);
+  return f->ops->replied != NULL && f->ops->replied(f->ctx, t->worker, r);
+}
+
+static void tell_result(const struct fwd_try *t) {
+  static const struct rn_forward_reply result = { .code = RPCNET_CODE_OK };
+  (void)tell(t, &result);
+}
+
+static bool tell_error(const struct fwd_try *t) {
+  struct fwd_call *k = t->call;
+  struct fwd_reading *r = &k->reading;
+  const bool is_answer =
+      r->code != RPCNET_CODE_OK && !r->refused && !rn_code_counts_as_failure(r->code);
+  const bool expired =
+      r->code == RPCNET_CODE_DEADLINE_EXCEEDED && k->expires_ns <= forward_now(k->f) + EARLY_NS;
+  if (r->code == RPCNET_CODE_OK)
+    r->code = (uint8_t)rn_code_of_text(k->text, r->text_bytes);
+  return tell(t, &(struct rn_forward_reply){ (enum rpcnet_code)r->code, is_answer || expired,
+                                             k->text, r->text_bytes });
+}
+
+void answer_has_status(struct fwd_call *k, const struct rn_status *st) {
+  struct fwd_reading *r = &k->reading;
+  r->code = st->code;
+  r->refused = (st->has & RN_HAS(NOT_RUN)) != 0;
+  if (st->text_bytes > 0 && r->marked) {
+    r->text_bytes = (uint8_t)(st->text_bytes < sizeof(k->text) ? st->text_bytes : sizeof(k->text));
+    memcpy(k->text, st->text, r->text_bytes);
+  }
 }
 
 /* ---- unary ---- */
@@ -30,12 +59,12 @@ static void keep_text(struct fwd_call *k, uint64_t at, const uint8_t *data, size
 
 static bool read_unary(const struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
   struct fwd_call *k = t->call;
-  const uint64_t at = k->resp.end;
+  const uint64_t at = k->reading.at;
   if (at + len <= RESULT_TAG_AT)
     return false;
   if (at <= RESULT_TAG_AT && data[RESULT_TAG_AT - at] != 0) {
     k->reading.done = true;
-    (void)tell(t, NULL, 0);
+    tell_result(t);
     return false;
   }
   /* The text is whole when its length is reached, which may be before FIN comes. */
@@ -44,7 +73,7 @@ static bool read_unary(const struct fwd_try *t, const uint8_t *data, size_t len,
   k->is_error = true;
   keep_text(k, at, data, len);
   k->reading.done = fin || whole;
-  return k->reading.done && tell(t, k->text, k->reading.text_bytes) && at == 0;
+  return k->reading.done && tell_error(t) && at == 0;
 }
 
 /* ---- streaming ---- */
@@ -52,14 +81,15 @@ static bool read_unary(const struct fwd_try *t, const uint8_t *data, size_t len,
 static void tell_good(const struct fwd_try *t) {
   t->call->is_error = false;
   if (!t->call->reading.good)
-    (void)tell(t, NULL, 0);
+    tell_result(t);
   t->call->reading.good = true;
 }
 
-static void stream_ends(const struct fwd_try *t) {
+void answer_stream_ends(const struct fwd_try *t) {
   t->call->reading.done = true;
+  t->call->is_error |= t->call->reading.code != RPCNET_CODE_OK;
   if (t->call->is_error)
-    (void)tell(t, "", 0);
+    (void)tell_error(t);
   else
     tell_good(t);
 }
@@ -80,27 +110,31 @@ static size_t read_item(const struct fwd_try *t, const uint8_t *data, size_t len
   return n;
 }
 
-static void read_items(const struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
+/* Returns how many bytes there are up to the end marker, and with it. */
+static size_t read_items(const struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
   struct fwd_reading *r = &t->call->reading;
-  for (size_t at = 0; at < len && !r->done;) {
+  size_t at = 0;
+  while (at < len && !r->marked) {
     if (r->length_at == LENGTH_BYTES) {
       at += read_item(t, data + at, len - at);
       continue;
     }
     r->item_bytes |= (uint32_t)data[at++] << (8 * r->length_at++);
     r->differs = r->item_bytes != sizeof(failed_item) - 1;
-    if (r->length_at == LENGTH_BYTES && r->item_bytes == 0)
-      stream_ends(t);
+    r->marked = r->length_at == LENGTH_BYTES && r->item_bytes == 0;
   }
-  if (fin && !r->done)
-    stream_ends(t);
+  if (!r->done && (r->marked ? !t->blocks : fin))
+    answer_stream_ends(t);
+  return at;
 }
 
-bool answer_read(struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
-  if (t->call->reading.done)
-    return false;
-  if (t->call->kind == RN_HANDLER_UNARY)
-    return read_unary(t, data, len, fin);
-  read_items(t, data, len, fin);
-  return false;
+bool answer_read(struct fwd_try *t, const uint8_t *data, size_t *len, bool fin) {
+  struct fwd_reading *r = &t->call->reading;
+  bool lacks = false;
+  if (t->call->kind == RN_HANDLER_STREAMING)
+    *len = read_items(t, data, *len, fin);
+  else if (!r->done)
+    lacks = read_unary(t, data, *len, fin);
+  r->at += *len;
+  return lacks;
 }

@@ -22,7 +22,7 @@ static struct fwd_chunk *next_chunk(struct rn_forward *f, struct fwd_buf *b,
                                     struct fwd_chunk *small) {
   struct fwd_chunk *c = small;
   if (small != NULL && b->head == NULL)
-    *small = (struct fwd_chunk){ .at = b->end, .cap = SMALL_BYTES, .bytes = small->bytes };
+    *small = (struct fwd_chunk){ .at = b->end, .cap = small->cap, .bytes = small->bytes };
   else
     c = chunk_new(f, b->holder, b->end);
   if (c == NULL)

@@ -28,6 +28,7 @@ static int check_try(const struct fwd_call *k, const struct fwd_try *t) {
   if (t->state == TRY_NONE)
     return RN_OK;
   RN_REQUIRE(t->sent <= k->req.end);
+  RN_REQUIRE(t->sent > 0 || t->closed || t->state == TRY_SPENT || k->context.base == 0);
   RN_REQUIRE(t->closed || t->state == TRY_SPENT || t->sent >= k->req.base);
   RN_REQUIRE(k->from == NULL || k->from == t);
   return RN_OK;
@@ -39,7 +40,7 @@ static int check_call(const struct rn_forward *f, const struct fwd_call *k, uint
   RN_REQUIRE(k->client != NULL && rn_quic_stream_owner(k->client) == k);
   RN_REQUIRE(k->route->calls > 0);
   RN_REQUIRE(!k->resp_done);
-  RN_REQUIRE(k->req_credited <= k->req.end && k->resp_credited <= k->resp.base);
+  RN_REQUIRE(k->req_credited <= k->req.end && k->resp_credited <= k->resp.end);
   RN_REQUIRE(k->tried_count >= 1 && k->tried_count <= k->route->tries);
   RN_REQUIRE(!k->keep || (k->req.base == 0 && k->req.end <= f->cfg.replay_bytes));
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
@@ -50,6 +51,8 @@ static int check_call(const struct rn_forward *f, const struct fwd_call *k, uint
   }
   RN_REQUIRE(k->broke ? !live && !buf_empty(&k->resp) : live);
   int err = check_buf(&k->req, &k->small, chunks);
+  err = err == RN_OK ? check_buf(&k->context, &k->small_context, chunks) : err;
+  err = err == RN_OK ? check_buf(&k->status, NULL, chunks) : err;
   return err == RN_OK ? check_buf(&k->resp, NULL, chunks) : err;
 }
 

@@ -9,14 +9,31 @@
 
 /* ---- error answers ---- */
 
-static const char *const texts[WHY_COUNT] = {
-  [WHY_NO_WORKER] = RN_WIRE_NO_WORKERS,
-  [WHY_LATE] = "Request timeout",
-  [WHY_BROKEN] = "Connection error: Stream closed unexpectedly",
-  [WHY_ROUTE] = "Internal error: server overloaded",
-  [WHY_OVERLOAD] = "Internal error: server overloaded",
-  /* NULL: a reset */
+static const struct {
+  enum rpcnet_code code;
+  const char *text;
+  bool resets; /* the client gets a reset in place of the text */
+} errors[WHY_COUNT] = {
+  [WHY_NO_WORKER] = { RPCNET_CODE_UNAVAILABLE, RN_WIRE_NO_WORKERS, false },
+  [WHY_LATE] = { RPCNET_CODE_DEADLINE_EXCEEDED, "Request timeout", false },
+  [WHY_EXPIRED] = { RPCNET_CODE_DEADLINE_EXCEEDED, "Request timeout", false },
+  [WHY_BROKEN] = { RPCNET_CODE_UNAVAILABLE, "Connection error: Stream closed unexpectedly", false },
+  [WHY_ROUTE] = { RPCNET_CODE_UNAVAILABLE, "Internal error: server overloaded", false },
+  [WHY_OVERLOAD] = { RPCNET_CODE_UNAVAILABLE, "Internal error: server overloaded", false },
+  [WHY_CONTEXT] = { RPCNET_CODE_RESOURCE_EXHAUSTED,
+                    "The context of the call is too large to be forwarded", false },
+  [WHY_RESET] = { RPCNET_CODE_UNAVAILABLE, "The worker reset the call", true },
+  [WHY_UNREAD] = { RPCNET_CODE_CANCELLED, "The client did not finish its request in time", true },
+  [WHY_CUT] = { RPCNET_CODE_INVALID_ARGUMENT, "The client ended its request too soon", true },
 };
+
+static struct rn_status status_for(enum fwd_why why, bool may_have_run) {
+  return (struct rn_status){ .has =
+                                 RN_HAS(CODE) | RN_HAS(TEXT) | (may_have_run ? 0 : RN_HAS(NOT_RUN)),
+                             .code = (uint8_t)errors[why].code,
+                             .text = errors[why].text,
+                             .text_bytes = (uint16_t)strlen(errors[why].text) };
+}
 
 static void forward_count(struct rn_forward *f, enum fwd_why why) {
   struct rn_forward_stats *st = &f->stats;
@@ -29,61 +46,79 @@ static void forward_count(struct rn_forward *f, enum fwd_why why) {
     [WHY_RESET] = &st->errors_broken,
     [WHY_UNREAD] = &st->unread,
     [WHY_CUT] = &st->cut,
+    [WHY_EXPIRED] = &st->errors_expired,
+    [WHY_CONTEXT] = &st->errors_context,
   };
   st->errors++;
   ++*by_why[why];
 }
 
-static int write_text(struct rn_quic_stream *s, uint64_t id, const char *text) {
-  uint8_t head[RN_WIRE_ERROR_HEAD_BYTES];
-  size_t len = strlen(text);
-  rn_wire_error_head(head, id, len);
-  const struct rn_quic_part parts[] = { { head, sizeof(head) }, { text, len } };
-  return rn_quic_stream_writev(s, parts, 2, true);
-}
-
-/* A streaming answer cannot carry an error text. So the client gets an item that failed and the end
- * marker, in one write. */
-static int write_failed_item(struct rn_quic_stream *s) {
-  static const char item[] = "Error processing request";
-  static const uint8_t end[4];
-  uint8_t head[4];
-  rn_wire_put_u32(head, sizeof(item) - 1);
-  const struct rn_quic_part parts[] = { { head, 4 }, { item, sizeof(item) - 1 }, { end, 4 } };
-  return rn_quic_stream_writev(s, parts, 3, true);
-}
-
-/* text NULL: a reset. fin: the client has ended its half. */
+/* st NULL: a reset. fin: the client has ended its half. */
 static void forward_answer(struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id,
-                           const char *text, bool fin) {
-  int err = RN_ERR_CLOSED;
-  if (text != NULL)
-    err = kind == RN_HANDLER_UNARY ? write_text(s, id, text) : write_failed_item(s);
+                           const struct rn_status *st, bool fin) {
+  const int err = st != NULL ? rn_rpc_write_failure(s, kind, id, st) : RN_ERR_CLOSED;
   if (!fin && (err != RN_OK || kind == RN_HANDLER_STREAMING))
     rn_quic_stream_stop_after_answer(s);
   if (err != RN_OK)
     rn_quic_stream_reset(s, 0);
 }
 
-void end_refused(struct rn_forward *f, const struct rn_forward_route *route,
-                 struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id, enum fwd_why why,
-                 bool fin) {
-  if (route->meter != NULL) {
-    rn_meter_error(route->meter);
-    rn_meter_end(route->meter);
+static struct rn_rpc_ending ending_of(const struct rn_forward *f, const struct rn_status *st) {
+  return (struct rn_rpc_ending){ .code = (enum rpcnet_code)st->code,
+                                 .not_run = (st->has & RN_HAS(NOT_RUN)) != 0,
+                                 .text = st->text != NULL ? st->text : "",
+                                 .text_bytes = st->text_bytes,
+                                 .ended_ns = forward_now(f) };
+}
+
+void end_refused(struct rn_forward *f, struct rn_meter *meter, const struct rn_rpc_arrival *a,
+                 uint64_t id, enum fwd_why why, bool fin) {
+  const struct rn_rpc_hooks *hooks = rn_rpc_server_hooks_of(f->server);
+  const struct rn_status st = status_for(why, false);
+  if (meter != NULL) {
+    rn_meter_code(meter, st.code);
+    rn_meter_end(meter);
+  }
+  if (rn_rpc_hooks_want(hooks, errors[why].code, a->note)) {
+    const struct rn_rpc_ending e = ending_of(f, &st);
+    hooks->ended(hooks->ctx, a, &e);
   }
   forward_count(f, why);
-  forward_answer(s, kind, id, texts[why], fin);
+  forward_answer(a->s, a->kind, id, &st, fin);
 }
 
 /* ---- ends ---- */
 
-/* Tells the route's meter, and the observer, how the call ended for its client. */
-static void tell_outcome(const struct fwd_call *k, enum rn_rpc_outcome how) {
+static void tell_hooks(const struct fwd_call *k, const struct rn_rpc_hooks *hooks,
+                       const struct rn_status *st) {
+  const struct fwd_try *t = k->from != NULL ? k->from : k->last;
+  const bool unary = k->kind == RN_HANDLER_UNARY;
+  const uint64_t frame_bytes = unary ? RN_WIRE_RESULT_HEAD_BYTES + 1 : 0;
+  const struct rn_rpc_arrival a = { .kind = (enum rn_handler_kind)k->kind,
+                                    .forwarded = true,
+                                    .s = k->client,
+                                    .method = "",
+                                    .begun_ns = k->begun_ns,
+                                    .note = { k->note[0], k->note[1] } };
+  struct rn_rpc_ending e = ending_of(k->f, st);
+  e.request_bytes = unary ? k->params_bytes : k->req.end;
+  if (k->reading.at > frame_bytes && !(unary && k->is_error))
+    e.answer_bytes = k->reading.at - frame_bytes;
+  e.worker = t != NULL ? &t->addr : NULL;
+  e.tries = k->tried_count;
+  hooks->ended(hooks->ctx, &a, &e);
+}
+
+/* Tells the meter, the observer and the hooks how the call ended for its client. */
+static void tell_outcome(const struct fwd_call *k, enum rn_rpc_outcome how,
+                         const struct rn_status *st) {
   const struct rn_forward *f = k->f;
-  struct rn_meter *m = k->route->meter;
+  const struct rn_rpc_hooks *hooks = rn_rpc_server_hooks_of(f->server);
+  struct rn_meter *m = k->meter;
   if (k->watched != 0)
     f->watch->ended(f->watch->ctx, k->watched, how, (size_t)k->resp.end);
+  if (rn_rpc_hooks_want(hooks, (enum rpcnet_code)st->code, k->note))
+    tell_hooks(k, hooks, st);
   if (m == NULL)
     return;
   if (how == RN_RPC_CANCELLED)
@@ -92,7 +127,7 @@ static void tell_outcome(const struct fwd_call *k, enum rn_rpc_outcome how) {
     rn_meter_answered(m, forward_now(f) - (k->kind == RN_HANDLER_UNARY ? k->asked_ns : k->begun_ns),
                       1);
   if (how == RN_RPC_ERROR)
-    rn_meter_error(m);
+    rn_meter_code(m, st->code);
 }
 
 /* Ends and frees the call. how: the outcome of the tries that are still live. */
@@ -109,6 +144,8 @@ static void end(struct fwd_call *k, enum rn_forward_outcome how) {
   }
   buf_trim(f, &k->req, &k->small, k->req.end);
   buf_trim(f, &k->resp, NULL, k->resp.end);
+  buf_trim(f, &k->status, NULL, k->status.end);
+  context_drop(k);
   rn_wheel_cancel(f->wheel, &k->timer);
   rn_list_remove(&k->node);
   if (k->counted)
@@ -137,11 +174,28 @@ static void tell_times(const struct fwd_call *k) {
   f->ops->answered(f->ctx, &times);
 }
 
+/* Whether the answer shows that the worker has the method. Made-up names must not take meters. */
+static bool shows_method(const struct fwd_call *k) {
+  const struct fwd_reading *r = &k->reading;
+  if (!k->is_error || r->good)
+    return true;
+  if (k->from->blocks)
+    return !r->refused;
+  return r->code == RPCNET_CODE_UNKNOWN && r->text_bytes > 0; /* not one of a node's own texts */
+}
+
 void end_answered(struct fwd_call *k) {
   k->f->stats.answered++;
   k->f->stats.answered_errors += k->is_error;
   tell_times(k);
-  tell_outcome(k, k->is_error ? RN_RPC_ERROR : RN_RPC_RESULT);
+  const struct fwd_reading *r = &k->reading;
+  const struct rn_status st = { .code = k->is_error ? r->code : RPCNET_CODE_OK,
+                                .text = k->text,
+                                .text_bytes =
+                                    (uint16_t)rn_wire_utf8_prefix(k->text, r->text_bytes) };
+  tell_outcome(k, k->is_error ? RN_RPC_ERROR : RN_RPC_RESULT, &st);
+  if (k->name_bytes > 0 && shows_method(k))
+    rn_metering_learn(k->route->metering, k->name, k->name_bytes);
   /* Asks the client to stop if it still sends: it could go on for ever. The published server does
    * the same. */
   if (k->kind == RN_HANDLER_STREAMING && !k->req_fin)
@@ -151,7 +205,7 @@ void end_answered(struct fwd_call *k) {
 
 void end_cancelled(struct fwd_call *k) {
   k->f->stats.cancelled++;
-  tell_outcome(k, RN_RPC_CANCELLED);
+  tell_outcome(k, RN_RPC_CANCELLED, &(struct rn_status){ .code = RPCNET_CODE_CANCELLED });
   if (k->client != NULL) {
     rn_quic_stream_stop(k->client, 0);
     rn_quic_stream_reset(k->client, 0);
@@ -161,17 +215,22 @@ void end_cancelled(struct fwd_call *k) {
 
 void end_failed(struct fwd_call *k, enum fwd_why why) {
   forward_count(k->f, why);
-  tell_outcome(k, RN_RPC_ERROR);
-  bool begun = k->resp.end > 0;
+  bool begun = k->resp.end > 0, may_have_run = k->may_have_run || k->client == NULL;
+  for (uint32_t i = 0; i < TRIES_AT_ONCE; i++)
+    may_have_run |= try_is_live(&k->tries[i]) && k->tries[i].sent > 0;
+  struct rn_status st = status_for(why, may_have_run);
   /* Only a call that may run twice looks for a worker after one has got it. */
-  const bool may_have_run = why == WHY_NO_WORKER && k->tried_count > 0 && k->route->cfg->idempotent;
-  const char *text = may_have_run ? RN_WIRE_NO_WORKERS " (after a try that failed)" : texts[why];
+  if (why == WHY_NO_WORKER && k->tried_count > 0 && k->route->cfg->idempotent) {
+    st.text = RN_WIRE_NO_WORKERS " (after a try that failed)";
+    st.text_bytes = (uint16_t)strlen(st.text);
+  }
+  tell_outcome(k, RN_RPC_ERROR, &st);
   k->f->stats.errors_begun += begun && (why == WHY_BROKEN || why == WHY_RESET);
   if (k->client != NULL && k->broke && why == WHY_BROKEN) {
     rn_quic_stream_stop(k->client, 0);
     rn_quic_stream_break_off(k->client);
   } else if (k->client != NULL) {
-    forward_answer(k->client, k->kind, k->id, begun ? NULL : text, k->req_fin);
+    forward_answer(k->client, k->kind, k->id, begun || errors[why].resets ? NULL : &st, k->req_fin);
   }
   end(k, why == WHY_LATE && call_waits_for_worker(k) ? RN_FORWARD_LATE : RN_FORWARD_DROPPED);
 }

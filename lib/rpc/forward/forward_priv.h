@@ -4,6 +4,8 @@
  *   forward_time.c   the route's timeout, and what counts as progress
  *   forward_try.c    tries: workers are chosen, reached, replaced
  *   forward_pump.c   passes on bytes, and gives credit for them
+ *   forward_context.c keeps a call's context, and writes it for each worker
+ *   forward_status.c translates the blocks of an answer
  *   forward_answer.c tells results from errors while an answer passes
  *   forward_end.c    ends calls, with errors of our own
  *   forward_buf.c    keeps bytes
@@ -17,6 +19,9 @@
 
 #define TRIES_AT_ONCE 2u   /* the first try and its hedge */
 #define SMALL_BYTES   128u /* of a request, kept without a buffer */
+#define CONTEXT_BYTES 192u /* of a context, the same */
+/* A worker may notice this much before our timer that a call's time has run out. */
+#define EARLY_NS UINT64_C(1000000)
 
 /* ---- bytes that are kept, in the order in which they came ---- */
 
@@ -50,7 +55,10 @@ struct fwd_try {
   uint64_t latency_ns;
   uint64_t sent;   /* offset of the next byte to write to it */
   uint32_t worker; /* the owner's number for it */
-  uint8_t state;   /* enum try_state; written by try_set_state only */
+  struct rn_addr addr;
+  uint16_t context_bytes; /* that its stream has before the request */
+  uint8_t state;          /* enum try_state; written by try_set_state only */
+  bool blocks : 1;        /* the worker speaks rpcnet/1 */
   bool fin_sent : 1;
   bool waits : 1;  /* counted in rn_forward.wait_share */
   bool closed : 1; /* the worker takes no more of the request */
@@ -58,9 +66,14 @@ struct fwd_try {
 
 /* How far forward_answer.c has read the answer. */
 struct fwd_reading {
+  uint64_t at;         /* bytes so far, without blocks */
   uint32_t item_bytes; /* streaming: of the present item, those that are still to come */
   uint8_t length_at;   /* streaming: how many bytes of that item's length have come */
-  uint8_t text_bytes;  /* unary: in fwd_call.text */
+  uint8_t text_bytes;  /* in fwd_call.text */
+  uint8_t code;        /* enum rpcnet_code; OK: none was given so far */
+  bool refused : 1;    /* the status says that no handler has run */
+  bool head : 1;       /* the first block has come, or was made up */
+  bool marked : 1;     /* streaming: the end marker has come */
   bool differs : 1;    /* streaming: the present item is not the failed item */
   bool good : 1;       /* streaming: a good item was reported */
   bool done : 1;
@@ -70,8 +83,15 @@ struct fwd_call {
   struct rn_forward *f;
   struct rn_quic_stream *client; /* NULL: closed */
   struct rn_forward_route *route;
-  struct fwd_try *from; /* the try whose answer is passed on; NULL: no answer yet */
-  struct fwd_buf req, resp;
+  struct fwd_try *from;     /* the try whose answer is passed on; NULL: no answer yet */
+  struct fwd_try *last;     /* the try that began last; NULL: none */
+  struct fwd_buf req, resp; /* as h3 has the request, and as the client gets the answer */
+  struct fwd_buf context;   /* its fields but TIME_LEFT, while a worker may need them */
+  struct fwd_buf status;    /* the beginning of a block of the answer */
+  struct rn_meter *meter;   /* may be NULL */
+  uint64_t expires_ns;      /* when the caller's own time runs out; UINT64_MAX: never */
+  uint64_t memo;            /* rn_forward_question.memo */
+  uint64_t note[2];         /* rn_rpc_arrival.note */
   uint64_t req_credited, resp_credited; /* up to these offsets the stream got credit */
   uint64_t id;                          /* unary */
   uint64_t length_at;                   /* unary: offset of the 8-byte length of the parameters */
@@ -88,9 +108,12 @@ struct fwd_call {
   uint32_t tried[RN_FORWARD_TRIES_MAX];
   uint32_t holder; /* index of the client's connection, in all shares */
   uint8_t tried_count;
-  uint8_t watched;      /* rn_rpc_watch.begun's number for it, or 0 */
-  uint8_t length_bytes; /* unary: how many of the eight have come */
-  uint8_t kind;         /* enum rn_handler_kind */
+  uint8_t watched;       /* rn_rpc_watch.begun's number for it, or 0 */
+  uint8_t length_bytes;  /* unary: how many of the eight have come */
+  uint8_t kind;          /* enum rn_handler_kind */
+  uint8_t name_bytes;    /* in `name`; 0: its method needs no meter */
+  bool blocks : 1;       /* the client speaks rpcnet/1 */
+  bool may_have_run : 1; /* a try that has ended may have started a handler */
   bool req_fin : 1, resp_fin : 1;
   bool keep : 1;      /* the request is kept, so that another worker can get it */
   bool counted : 1;   /* in route->in_flight */
@@ -101,14 +124,18 @@ struct fwd_call {
   bool stopped : 1;   /* the client was asked to send no more: its reset cancels nothing */
   bool up_waited : 1; /* at the last look, bytes of the request were on their way to a worker */
   struct fwd_try tries[TRIES_AT_ONCE];
-  struct fwd_chunk small; /* its bytes are small_bytes */
+  struct fwd_chunk small;         /* its bytes are small_bytes */
+  struct fwd_chunk small_context; /* its bytes are context_bytes */
+  uint8_t context_bytes[CONTEXT_BYTES];
   uint8_t small_bytes[SMALL_BYTES];
-  char text[RN_FORWARD_TEXT_BYTES]; /* unary: the beginning of the answer's error */
+  char text[RN_FORWARD_TEXT_BYTES];  /* the beginning of the answer's error */
+  char name[RN_METERING_NAME_BYTES]; /* of its method, until that has a meter */
 };
 
 struct rn_forward {
   struct rn_quic *quic;
   struct rn_pool *pool;
+  const struct rn_rpc_server *server;
   const struct rn_forward_ops *ops;
   void *ctx;
   const struct rn_rpc_watch *watch; /* the last one that ops->watch gave */
@@ -125,7 +152,8 @@ struct rn_forward {
 
 /* Why the client gets an answer from us and not from a worker. ROUTE: too many calls of the route;
  * RESET: the worker's reset is passed on; UNREAD: the client did not finish its request in time;
- * CUT: the client sent FIN before the request was complete. */
+ * CUT: the client sent FIN before the request was complete; EXPIRED: the caller's own time ran out;
+ * CONTEXT: it is too large for the worker. */
 enum fwd_why {
   WHY_NO_WORKER,
   WHY_LATE,
@@ -135,6 +163,8 @@ enum fwd_why {
   WHY_RESET,
   WHY_UNREAD,
   WHY_CUT,
+  WHY_EXPIRED,
+  WHY_CONTEXT,
   WHY_COUNT
 };
 
@@ -158,12 +188,20 @@ bool call_waits_for_worker(const struct fwd_call *k);
  * because its route has too many calls, or because fin came too soon. */
 bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin);
 
+/* A worker gave up a unary call. It is to blame only if it had the whole request. k may be gone then. */
+void call_unary_failed(struct fwd_try *t, enum fwd_why why);
+
 /* forward_time.c */
+/* When the route's timeout ends the call if nothing moves; UINT64_MAX: never. */
+uint64_t call_late_ns(const struct fwd_call *k);
+static inline bool call_has_expired(const struct fwd_call *k) {
+  return k->expires_ns <= forward_now(k->f);
+}
 /* Sets the call's timer to its next look, or to the next try_look if that is earlier. */
 void call_arm(struct fwd_call *k);
 void call_on_timer(struct rn_timer *t);
 
-/* forward_buf.c: appends len bytes to b. small: a chunk to use first, may be NULL. RN_OK or
+/* forward_buf.c: appends len bytes to b. small: a chunk to use first, with its cap and bytes, or NULL. RN_OK or
  * RN_ERR_LIMIT. */
 int buf_append(struct rn_forward *f, struct fwd_buf *b, struct fwd_chunk *small,
                const uint8_t *data, size_t len);
@@ -172,15 +210,32 @@ const uint8_t *buf_at(const struct fwd_buf *b, uint64_t at, size_t *len);
 /* Frees everything before offset upto. */
 void buf_trim(struct rn_forward *f, struct fwd_buf *b, const struct fwd_chunk *small,
               uint64_t upto);
+static inline size_t buf_bytes(const struct fwd_buf *b) { return (size_t)(b->end - b->base); }
 /* Counts bytes that were passed on without being kept; b is empty. */
 static inline void buf_pass(struct fwd_buf *b, size_t len) { b->base = b->end += len; }
 static inline bool buf_empty(const struct fwd_buf *b) { return b->base == b->end; }
 
+/* forward_context.c */
+/* Keeps what workers get of x. RN_OK, RN_ERR_TOOBIG or RN_ERR_LIMIT. */
+int context_keep(struct fwd_call *k, const struct rn_context *x);
+void context_drop(struct fwd_call *k);
+/* Writes the context and the first bytes of the request to t. Errors as rn_quic_stream_write. */
+int context_write(struct fwd_try *t, const uint8_t *data, size_t len, bool fin);
+
+/* forward_status.c: passes on the next bytes of t's stream, in the form that the client speaks. k
+ * may be gone then. */
+void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool fin);
+
 /* forward_try.c */
-/* Picks a worker for try t: the call has none, or t is its hedge. head: the first bytes of the
- * call; NULL: use those that are kept. RN_OK: a worker is being asked. Else the reason, and nothing
+struct fwd_first {
+  const uint8_t *bytes;
+  size_t len;
+  const struct rn_context *context;
+};
+/* Picks a worker for try t: the call has none, or t is its hedge. first: what the call
+ * came with; NULL: use the bytes that are kept. RN_OK: a worker is being asked. Else the reason, and nothing
  * has changed but the list of workers tried. */
-int try_begin(struct fwd_call *k, struct fwd_try *t, const uint8_t *head, size_t head_bytes);
+int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *first);
 /* Ends a try that failed, and tries another worker or ends the call with `why`. The call may be
  * gone then. */
 void try_failed(struct fwd_try *t, enum rn_forward_outcome how, enum fwd_why why);
@@ -205,14 +260,18 @@ uint64_t try_look_ns(const struct fwd_call *k);
 bool try_is_live(const struct fwd_try *t);
 
 /* forward_answer.c: reads the next bytes of t's answer, before they are passed on, and calls
- * ops->replied. True: they are a whole answer, which says that the worker lacks the method. */
-bool answer_read(struct fwd_try *t, const uint8_t *data, size_t len, bool fin);
+ * ops->replied. Lowers *len to leave out what follows a stream's end marker. True: they are a whole answer, which says that the worker lacks the method. */
+bool answer_read(struct fwd_try *t, const uint8_t *data, size_t *len, bool fin);
+/* Takes code and text of one of the answer's blocks. */
+void answer_has_status(struct fwd_call *k, const struct rn_status *st);
+/* A stream's trailer was read, or there is none. */
+void answer_stream_ends(const struct fwd_try *t);
 
 /* forward_pump.c */
 /* Passes on bytes of the request. k may be gone then. */
 void pump_request(struct fwd_call *k, const uint8_t *data, size_t len, bool fin);
 /* Passes on bytes of the answer, from k->from. k may be gone then. */
-void pump_response(struct fwd_call *k, const uint8_t *data, size_t len, bool fin);
+void pump_response(struct fwd_call *k, const struct rn_quic_part *parts, size_t count, bool fin);
 /* Writes the kept part of the request that t has not got yet, as far as its stream takes it. */
 void pump_to_worker(struct fwd_try *t);
 /* Writes the kept part of the answer. k may be gone then. */
@@ -232,6 +291,5 @@ void end_failed(struct fwd_call *k, enum fwd_why why);
  * that are kept for it. */
 void end_by_worker(struct fwd_call *k, enum fwd_why why);
 /* The same for a call that is refused at once and has no fwd_call. */
-void end_refused(struct rn_forward *f, const struct rn_forward_route *route,
-                 struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id, enum fwd_why why,
-                 bool fin);
+void end_refused(struct rn_forward *f, struct rn_meter *meter, const struct rn_rpc_arrival *a,
+                 uint64_t id, enum fwd_why why, bool fin);

@@ -20,6 +20,12 @@ static void give_credit(struct rn_quic_stream *s, uint64_t taken, uint64_t *cred
 
 /* ---- requests ---- */
 
+static int write_to_worker(struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
+  if (t->blocks && t->context_bytes == 0)
+    return context_write(t, data, len, fin);
+  return rn_quic_stream_write(t->s, data, len, fin);
+}
+
 static bool is_behind(const struct fwd_call *k, const struct fwd_try *t) {
   return t->state == TRY_OPEN && !t->closed && t->sent < k->req.end;
 }
@@ -57,7 +63,7 @@ void pump_to_worker(struct fwd_try *t) {
     size_t n;
     const uint8_t *data = buf_at(&k->req, t->sent, &n);
     bool fin = k->req_fin && t->sent + n == k->req.end;
-    int err = rn_quic_stream_write(t->s, data, n, fin);
+    int err = write_to_worker(t, data, n, fin);
     if (err == RN_ERR_AGAIN)
       return;
     t->closed = err != RN_OK; /* by STOP_SENDING; other events decide the try's outcome */
@@ -76,7 +82,7 @@ static bool pass_to_worker(struct fwd_call *k, const uint8_t *data, size_t len, 
   if (k->keep || !buf_empty(&k->req) || t->state != TRY_OPEN || t->closed ||
       (t != k->tries && try_is_live(k->tries)))
     return false;
-  int err = rn_quic_stream_write(t->s, data, len, fin);
+  int err = write_to_worker(t, data, len, fin);
   if (err != RN_OK)
     return false;
   buf_pass(&k->req, len);
@@ -191,12 +197,17 @@ void pump_to_client(struct fwd_call *k) {
   answer_passed(k);
 }
 
-void pump_response(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
+void pump_response(struct fwd_call *k, const struct rn_quic_part *parts, size_t count, bool fin) {
   struct rn_forward *f = k->f;
+  size_t len = 0;
+  for (size_t i = 0; i < count; i++)
+    len += parts[i].len;
   k->moved_ns = forward_now(f);
   k->resp_fin |= fin;
+  if (len == 0 && !fin)
+    return;
   if (buf_empty(&k->resp)) {
-    int err = rn_quic_stream_write(k->client, data, len, fin);
+    int err = rn_quic_stream_writev(k->client, parts, count, fin);
     if (err == RN_OK) {
       buf_pass(&k->resp, len);
       f->stats.response_bytes += len;
@@ -208,6 +219,10 @@ void pump_response(struct fwd_call *k, const uint8_t *data, size_t len, bool fin
       return;
     f->stats.stalls++;
   }
-  if (buf_append(f, &k->resp, NULL, data, len) != RN_OK)
-    end_failed(k, WHY_OVERLOAD);
+  for (size_t i = 0; i < count; i++) {
+    if (buf_append(f, &k->resp, NULL, parts[i].data, parts[i].len) != RN_OK) {
+      end_failed(k, WHY_OVERLOAD);
+      return;
+    }
+  }
 }

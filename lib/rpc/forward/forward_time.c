@@ -9,7 +9,9 @@
  *
  * The time does not run while a reader holds the call back: the client the answer, or the worker
  * the items. Without a director that is no reason to end a call either. A client that reads nothing
- * at all meets the endpoint's stream_timeout_ns, and a dead worker the pool's silence_ns. */
+ * at all meets the endpoint's stream_timeout_ns, and a dead worker the pool's silence_ns.
+ *
+ * The caller's own time is a deadline: it ends the call whatever moves. */
 #include "config/config.h"
 #include "quic/liveness.h"
 #include "rpc/forward/forward_priv.h"
@@ -17,16 +19,17 @@
 #define LOOK_NS UINT64_C(1000000000) /* between two looks at a call, at most */
 #define LOOKS   4u                   /* within the timeout, at least */
 
-static uint64_t deadline_ns(const struct fwd_call *k) {
+uint64_t call_late_ns(const struct fwd_call *k) {
   const uint64_t timeout_ns = k->route->cfg->timeout_ns;
   return timeout_ns != 0 ? rn_wheel_since(k->f->wheel, k->moved_ns) + timeout_ns : UINT64_MAX;
 }
 
 void call_arm(struct fwd_call *k) {
   const uint64_t part_ns = k->route->cfg->timeout_ns / LOOKS;
-  const uint64_t due = deadline_ns(k), look = try_look_ns(k);
+  const uint64_t due = call_late_ns(k), look = try_look_ns(k);
   uint64_t at = forward_now(k->f) + (part_ns != 0 && part_ns < LOOK_NS ? part_ns : LOOK_NS);
   at = due < at ? due : at;
+  at = k->expires_ns < at ? k->expires_ns : at;
   rn_wheel_set(k->f->wheel, &k->timer, look < at ? look : at);
 }
 
@@ -42,7 +45,8 @@ static bool request_moves(struct fwd_call *k) {
     const struct fwd_try *t = &k->tries[i];
     if (t->state != TRY_OPEN || t->closed)
       continue;
-    const uint64_t has = rn_quic_stream_acked(t->s);
+    const uint64_t acked = rn_quic_stream_acked(t->s);
+    const uint64_t has = acked > t->context_bytes ? acked - t->context_bytes : 0;
     mark += (uint32_t)(streaming ? rn_quic_stream_credit_end(t->s) : has < bytes ? has : bytes);
     waits |= has < bytes;
   }
@@ -68,7 +72,11 @@ void call_on_timer(struct rn_timer *t) {
   const bool up = request_moves(k), down = answer_waits(k);
   if (up || down)
     k->moved_ns = now_ns;
-  if (deadline_ns(k) <= now_ns) {
+  if (call_has_expired(k)) {
+    end_failed(k, WHY_EXPIRED);
+    return;
+  }
+  if (call_late_ns(k) <= now_ns) {
     end_failed(k, call_is_asked(k) ? WHY_LATE : WHY_UNREAD);
     return;
   }

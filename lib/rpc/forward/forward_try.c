@@ -41,6 +41,7 @@ static int open_stream(struct fwd_try *t, struct rn_quic_conn *c) {
   int err = rn_quic_stream_open(c, &t->s);
   if (err != RN_OK)
     return err;
+  t->blocks = rn_quic_conn_has_blocks(c);
   rn_quic_stream_set_user(t->s, t);
   rn_quic_stream_paid_by(t->s, rn_quic_stream_conn(t->call->client));
   rn_pool_stream_opened(c);
@@ -53,6 +54,10 @@ static void connected(struct rn_pool_waiter *w, int err, struct rn_quic_conn *c)
   struct fwd_try *t = RN_LIST_ENTRY(w, struct fwd_try, w);
   struct fwd_call *k = t->call;
   waits_no_longer(t);
+  if (call_has_expired(k)) { /* its timer is due; a Rust worker would run the call */
+    end_failed(k, WHY_EXPIRED);
+    return;
+  }
   if (err == RN_OK)
     err = open_stream(t, c);
   if (err == RN_ERR_LIMIT)
@@ -66,19 +71,23 @@ static void connected(struct rn_pool_waiter *w, int err, struct rn_quic_conn *c)
   call_arm(k);
 }
 
-static int pick(struct fwd_call *k, struct fwd_try *t, const uint8_t *head, size_t head_bytes,
+static int pick(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *first,
                 struct rn_addr *addr) {
   const struct rn_forward *f = k->f;
   struct rn_forward_question q = { .route = k->route,
                                    .client = k->client,
-                                   .head = head,
-                                   .head_bytes = head_bytes,
+                                   .memo = &k->memo,
                                    .kind = (enum rn_handler_kind)k->kind,
                                    .tried = k->tried,
                                    .tried_count = k->tried_count,
                                    .watched = k->watched };
-  if (head == NULL && !buf_empty(&k->req))
+  if (first != NULL) {
+    q.head = first->bytes;
+    q.head_bytes = first->len;
+    q.context = first->context;
+  } else if (!buf_empty(&k->req)) {
     q.head = buf_at(&k->req, k->req.base, &q.head_bytes);
+  }
   const bool unary = k->kind == RN_HANDLER_UNARY;
   const size_t name_at = unary ? 16 : 4;
   const size_t name_bytes = q.head_bytes >= name_at ? rn_wire_u32(q.head + (unary ? 8 : 0)) : 0;
@@ -102,15 +111,18 @@ static int reach(struct fwd_try *t, const struct rn_addr *addr) {
   return err == RN_OK ? open_stream(t, c) : err;
 }
 
-int try_begin(struct fwd_call *k, struct fwd_try *t, const uint8_t *head, size_t head_bytes) {
+int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *first) {
   struct rn_forward *f = k->f;
   int err = RN_ERR_NOENT;
   while (k->tried_count < k->route->tries) {
     struct rn_addr addr;
-    if (pick(k, t, head, head_bytes, &addr) != RN_OK)
+    if (pick(k, t, first, &addr) != RN_OK)
       break;
     k->tried[k->tried_count++] = t->worker;
-    *t = (struct fwd_try){ .call = k, .worker = t->worker, .begun_ns = forward_now(f) };
+    *t = (struct fwd_try){
+      .call = k, .worker = t->worker, .addr = addr, .begun_ns = forward_now(f)
+    };
+    k->last = t;
     rn_pool_waiter_init(&t->w, connected);
     try_set_state(t, TRY_EV_PICKED);
     f->ops->begun(f->ctx, t->worker);
@@ -160,6 +172,7 @@ void try_end(struct fwd_try *t, enum rn_forward_outcome how) {
     give_up_stream(t, how);
   detach_stream(t);
   try_set_state(t, TRY_EV_ENDED);
+  t->call->may_have_run |= t->sent > 0 && !t->call->reading.refused;
   f->stats.broken += how == RN_FORWARD_BROKEN;
   f->stats.late += how == RN_FORWARD_LATE;
   f->ops->ended(f->ctx, t->worker, how, t->latency_ns);
@@ -181,6 +194,8 @@ void try_wins(struct fwd_try *t) {
   struct fwd_try *other = other_of(t);
   k->from = t;
   k->keep = false;
+  t->closed |= t->sent == 0; /* it answers what it was never asked */
+  context_drop(k);
   t->latency_ns = forward_now(f) - t->begun_ns;
   if (try_is_live(other)) {
     f->stats.hedge_wins += t->begun_ns > other->begun_ns;
@@ -195,7 +210,8 @@ void try_wins(struct fwd_try *t) {
 /* Whether another worker can be tried: the request is kept from its start, no answer has begun, and
  * the route allows more tries. */
 static bool can_repeat(const struct fwd_call *k) {
-  return k->from == NULL && k->req.base == 0 && k->tried_count < k->route->tries;
+  return k->from == NULL && k->req.base == 0 && k->tried_count < k->route->tries &&
+         !call_has_expired(k);
 }
 
 static bool allowed(const struct fwd_call *k) {
@@ -227,7 +243,7 @@ void try_failed(struct fwd_try *t, enum rn_forward_outcome how, enum fwd_why why
     return;
   }
   f->stats.retries++;
-  int err = try_begin(k, t, NULL, 0);
+  int err = try_begin(k, t, NULL);
   if (err != RN_OK) {
     end_failed(k, err == RN_ERR_LIMIT ? WHY_OVERLOAD : why);
     return;
@@ -248,14 +264,14 @@ bool try_elsewhere(struct fwd_try *t) {
   struct fwd_call *k = t->call;
   struct fwd_try *other = other_of(t);
   if (!try_is_live(other)) {
-    if (!k->keep || !can_repeat(k) || try_begin(k, other, NULL, 0) != RN_OK)
+    if (!k->keep || !can_repeat(k) || try_begin(k, other, NULL) != RN_OK)
       return false;
     k->f->stats.retries++;
     pump_to_worker(other);
   }
+  try_end(t, RN_FORWARD_ANSWERED);
   k->reading = (struct fwd_reading){ 0 };
   k->is_error = false;
-  try_end(t, RN_FORWARD_ANSWERED);
   pump_settle(k);
   call_arm(k);
   return true;
@@ -305,7 +321,7 @@ uint64_t try_look_ns(const struct fwd_call *k) {
 /* Begins a second try beside `slow`. False: that is not possible, and is not attempted again. */
 static bool begin_hedge(struct fwd_call *k, struct fwd_try *slow) {
   struct fwd_try *t = other_of(slow);
-  k->alone = (slow->state != TRY_WAITING && !allowed(k)) || try_begin(k, t, NULL, 0) != RN_OK;
+  k->alone = (slow->state != TRY_WAITING && !allowed(k)) || try_begin(k, t, NULL) != RN_OK;
   if (k->alone)
     return false;
   pump_to_worker(t);

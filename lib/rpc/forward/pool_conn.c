@@ -164,7 +164,8 @@ static int pool_dial(struct rn_pool *p, struct pool_peer *peer) {
     return err;
   *l = (struct pool_link){ .pool = p, .peer = peer, .nth = nth };
   const char *name = p->cfg.server_name != NULL ? p->cfg.server_name : DEFAULT_NAME;
-  err = rn_quic_connect_tls(p->quic, pool_now(p), &path, name, p->cfg.tls, &l->c);
+  const struct rn_quic_dial dial = { &path, name, p->cfg.tls, p->cfg.offer_blocks };
+  err = rn_quic_connect_with(p->quic, pool_now(p), &dial, &l->c);
   if (err != RN_OK) {
     rn_slab_give(p->links, l);
     return err == RN_ERR_LIMIT ? RN_ERR_LIMIT : RN_ERR_REFUSED;

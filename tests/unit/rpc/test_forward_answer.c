@@ -17,13 +17,13 @@
 
 static char told[512];
 
-static bool on_replied(void *ctx, uint32_t worker, const char *error, size_t error_bytes) {
+static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply *r) {
   (void)ctx, (void)worker;
   const size_t at = strlen(told);
-  if (error == NULL)
+  if (r->code == RPCNET_CODE_OK)
     snprintf(told + at, sizeof(told) - at, "result;");
   else
-    snprintf(told + at, sizeof(told) - at, "error %.*s;", (int)error_bytes, error);
+    snprintf(told + at, sizeof(told) - at, "error %.*s;", (int)r->text_bytes, r->text);
   return false;
 }
 
@@ -35,11 +35,10 @@ static void expect(enum rn_handler_kind kind, const void *answer, size_t len, co
     struct fwd_try t = { .call = &k };
     told[0] = '\0';
     for (size_t at = 0; at < len; at += piece) {
-      const size_t n = len - at < piece ? len - at : piece;
-      assert_false(answer_read(&t, (const uint8_t *)answer + at, n, false));
-      k.resp.end += n;
+      size_t n = len - at < piece ? len - at : piece;
+      assert_false(answer_read(&t, (const uint8_t *)answer + at, &n, false));
     }
-    assert_false(answer_read(&t, NULL, 0, true));
+    assert_false(answer_read(&t, NULL, &(size_t){ 0 }, true));
     assert_string_equal(told, wanted);
     assert_int_equal(k.is_error, strstr(wanted, "error") != NULL);
   }

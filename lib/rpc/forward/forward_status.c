@@ -1,0 +1,181 @@
+/* lib/rpc/forward/forward_status.c: takes the blocks out of a worker's answer, and puts in those
+ * that the client needs (wire/context.h). A block is passed on only when it is whole and valid. */
+#include "rpc/forward/forward_priv.h"
+#include "util/err.h"
+
+#include <string.h>
+
+/* The worker gets no credit for blocks shorter than this. A stream has at most two. */
+#define UNCREDITED_BYTES 64u
+
+enum { PART_HEAD, PART_BODY, PART_TRAILER, PART_COUNT };
+
+/* One piece of the worker's stream, on its way to the client. */
+struct passage {
+  struct fwd_try *t;
+  const uint8_t *data; /* what is left of it */
+  size_t len;
+  bool fin;
+  struct rn_quic_part parts[PART_COUNT];
+  uint8_t head[RN_BLOCK_BYTES_MAX], trailer[RN_BLOCK_BYTES_MAX];
+};
+
+/* ---- reading a block ---- */
+
+static void skip(struct passage *p, size_t bytes) {
+  p->data = bytes > 0 ? p->data + bytes : p->data; /* it may be NULL */
+  p->len -= bytes;
+}
+
+static size_t copy_kept(const struct fwd_buf *b, uint8_t *out) {
+  size_t at = 0;
+  for (const struct fwd_chunk *c = b->head; c != NULL; c = c->next) {
+    memcpy(out + at, c->bytes, c->len);
+    at += c->len;
+  }
+  return at;
+}
+
+/* Keeps what p has of a block that comes in pieces. RN_OK: it is whole, in whole[0..*bytes). */
+static int gather(struct passage *p, uint8_t whole[RN_BLOCK_BYTES_MAX], size_t *bytes) {
+  struct fwd_call *k = p->t->call;
+  for (;;) {
+    const size_t have = buf_bytes(&k->status);
+    int err =
+        rn_block_bytes(have > 0 ? k->status.head->bytes : p->data, have > 2 ? 2 : have, bytes);
+    if (err == RN_ERR_TOOBIG)
+      return err;
+    if (have == *bytes)
+      break;
+    const size_t n = *bytes - have < p->len ? *bytes - have : p->len;
+    if (n == 0)
+      return p->fin ? RN_ERR_PROTO : RN_ERR_SHORT;
+    err = buf_append(k->f, &k->status, NULL, p->data, n);
+    if (err != RN_OK)
+      return err;
+    rn_quic_stream_consume_own(p->t->s, n);
+    skip(p, n);
+  }
+  (void)copy_kept(&k->status, whole);
+  buf_trim(k->f, &k->status, NULL, k->status.end);
+  return RN_OK;
+}
+
+/* Writes the client's form of st to out, and returns its length. */
+static size_t rewrite(const struct fwd_call *k, struct rn_status *st, uint8_t *out) {
+  if (!k->blocks)
+    return 0;
+  st->has &= ~(RN_HAS_LOAD | (k->may_have_run ? RN_HAS(NOT_RUN) : 0));
+  return rn_status_put(st, out, RN_BLOCK_BYTES_MAX); /* no longer than it was */
+}
+
+/* Reads the block at the front of p into part. RN_OK; RN_ERR_SHORT: more of it has to come;
+ * RN_ERR_LIMIT; or the worker's fault. */
+static __attribute__((noinline)) int read_block(struct passage *p, uint8_t *out,
+                                                struct rn_quic_part *part) {
+  struct fwd_call *k = p->t->call;
+  const struct rn_forward *f = k->f;
+  uint8_t whole[RN_BLOCK_BYTES_MAX];
+  struct rn_status st;
+  size_t bytes = 0;
+  int err = buf_empty(&k->status) ? rn_status_get(p->data, p->len, &st, &bytes) : RN_ERR_SHORT;
+  if (err == RN_OK) {
+    if (bytes >= UNCREDITED_BYTES)
+      rn_quic_stream_consume_own(p->t->s, bytes);
+    skip(p, bytes);
+  } else if (err == RN_ERR_SHORT) {
+    err = gather(p, whole, &bytes);
+    err = err == RN_OK ? rn_status_get(whole, bytes, &st, &bytes) : err;
+  }
+  if (err != RN_OK)
+    return err;
+  if ((st.has & RN_HAS_LOAD) == RN_HAS_LOAD && f->ops->reported != NULL)
+    f->ops->reported(f->ctx, p->t->worker, st.open_calls, st.latency_ns);
+  answer_has_status(k, &st);
+  /* The other try of a hedged call may be running. */
+  k->may_have_run |= try_is_live(&k->tries[0]) && try_is_live(&k->tries[1]);
+  *part = (struct rn_quic_part){ out, rewrite(k, &st, out) };
+  return RN_OK;
+}
+
+/* ---- the parts of an answer ---- */
+
+static int read_head(struct passage *p) {
+  static const uint8_t empty = RN_BLOCK_EMPTY;
+  const struct fwd_call *k = p->t->call;
+  if (p->t->blocks && (p->len == 0 || p->data[0] != RN_BLOCK_EMPTY || !buf_empty(&k->status)))
+    return read_block(p, p->head, &p->parts[PART_HEAD]);
+  skip(p, p->t->blocks);
+  p->parts[PART_HEAD] = (struct rn_quic_part){ &empty, k->blocks };
+  return RN_OK;
+}
+
+static int read_trailer(struct passage *p) {
+  int err = RN_OK;
+  if (p->len > 0 || !p->fin || !buf_empty(&p->t->call->status))
+    err = read_block(p, p->trailer, &p->parts[PART_TRAILER]);
+  if (err == RN_OK)
+    answer_stream_ends(p->t);
+  return err;
+}
+
+/* The worker may notice before our timer that the time which we gave it has run out. The call then
+ * ends as if the timer had been first: a caller with little time must not get workers ejected. True:
+ * k has ended. */
+static bool ran_out(struct fwd_call *k) {
+  if (k->reading.code != RPCNET_CODE_DEADLINE_EXCEEDED)
+    return false;
+  const uint64_t soon_ns = forward_now(k->f) + EARLY_NS;
+  if (k->expires_ns > soon_ns && call_late_ns(k) > soon_ns)
+    return false;
+  end_failed(k, k->expires_ns <= soon_ns ? WHY_EXPIRED : WHY_LATE);
+  return true;
+}
+
+static void fail(struct fwd_try *t, int err) {
+  struct fwd_call *k = t->call;
+  if (err == RN_ERR_LIMIT) {
+    end_failed(k, WHY_OVERLOAD);
+    return;
+  }
+  buf_trim(k->f, &k->status, NULL, k->status.end);
+  try_failed(t, RN_FORWARD_BROKEN, WHY_BROKEN);
+}
+
+void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
+  struct fwd_call *k = t->call;
+  struct fwd_reading *r = &k->reading;
+  struct passage p; /* no initialiser: it would clear the blocks */
+  p.t = t;
+  p.data = data;
+  p.len = len;
+  p.fin = fin;
+  memset(p.parts, 0, sizeof(p.parts));
+  int err = r->head ? RN_OK : read_head(&p);
+  if (k->kind == RN_HANDLER_UNARY && r->at == 0 && p.len == 0 && fin) {
+    *r = (struct fwd_reading){ 0 }; /* no answer: a Rust worker's handler has panicked */
+    buf_trim(k->f, &k->status, NULL, k->status.end);
+    call_unary_failed(t, WHY_BROKEN);
+    return;
+  }
+  if (err == RN_OK) {
+    r->head = true;
+    if (r->at == 0 && ran_out(k))
+      return;
+    size_t body_bytes = p.len;
+    if (answer_read(t, p.data, &body_bytes, fin) && try_elsewhere(t))
+      return;
+    p.parts[PART_BODY] = (struct rn_quic_part){ p.data, body_bytes };
+    skip(&p, body_bytes);
+    if (r->marked && !r->done)
+      err = read_trailer(&p);
+  }
+  if (k->from == NULL && (err == RN_OK || err == RN_ERR_SHORT || r->head))
+    try_wins(t);
+  if (err != RN_OK && err != RN_ERR_SHORT) {
+    fail(t, err);
+    return;
+  }
+  k->resp_credited += p.parts[PART_HEAD].len + p.parts[PART_TRAILER].len; /* they are ours */
+  pump_response(k, p.parts, PART_COUNT, fin);
+}
