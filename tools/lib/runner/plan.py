@@ -155,6 +155,7 @@ LONG_PROGRAMS = [
     "tests/system/abuse.py --driver udp",
     "tests/system/udp.py --long",
     "tests/interop/udp.py --long",
+    "tests/interop/versions.py",
     "tests/interop/run --driver udp cluster forwarded",
     *(f"tests/system/{name}.py --long" for name in ("slow_links", "client_routine", "bad_workers", "networks", "random_routes", "path_mtu",
                                                      "consumers", "reload", "resume", "doctor", "client_faults")),
