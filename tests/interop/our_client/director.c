@@ -151,7 +151,7 @@ static bool send_requests(struct tokens *t, uint32_t *sent, uint64_t *next_ns) {
 /* Takes tokens from one worker until there are enough. If the worker fails, calls fail() and
  * returns false. */
 static bool take_tokens(struct state *s, const struct target *worker) {
-  static const struct rn_rpc_stream_events events = { on_item, NULL, on_done };
+  static const struct rn_rpc_stream_events events = { .item = on_item, .done = on_done };
   struct tokens t = { .state = s };
   struct peer p;
   uint32_t sent = 0;
