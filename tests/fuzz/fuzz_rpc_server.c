@@ -3,7 +3,7 @@
  *
  *   1 octet     bit 0: only data and FIN, and the run is repeated with each stream's bytes at once
  *               bit 1: a gossip function; bits 2, 3: bytes a stream queues; bit 4: small items and
- *               results; bit 5: short timeouts
+ *               results; bit 5: short timeouts; bit 6: the ALPN name is rpcnet/1
  *   then steps  1 octet: high half: which step; low half: which stream
  *     0-2, 15   1 octet n, n octets: data; 3: with FIN
  *     4         1 octet n, 1 octet value: 256 n bytes of that value
@@ -283,7 +283,20 @@ static const struct rn_handler gossip_handler = { .name = "gossip",
 static struct rn_rpc_server *server;
 static struct rn_rpc_methods *names; /* the same methods, to classify what peers sent */
 
+/* Reads all that a hook may read. The model's peer has no certificate, so it cannot name a caller. */
+static void on_ended(void *ctx, const struct rn_rpc_arrival *a, const struct rn_rpc_ending *e) {
+  uint8_t block[RN_BLOCK_BYTES_MAX];
+  struct rn_context x = a->context;
+  size_t bytes = rn_context_put(&x, block, sizeof(block));
+  CHECK(bytes == 0 || rn_context_get(block, bytes, &x, &bytes) == RN_OK);
+  CHECK(!a->relayed && x.caller_addr.port == 1 && x.caller_names_bytes == 0);
+  CHECK(e->code < RN_CODE_COUNT && fuzz_utf8_ok((const uint8_t *)e->text, e->text_bytes));
+  *(uint64_t *)ctx += hash_of((const uint8_t *)a->method, a->method_bytes);
+}
+
 static void start(uint8_t flags) {
+  static uint64_t sum;
+  static const struct rn_rpc_hooks hooks = { .ended = on_ended, .every_end = true, .ctx = &sum };
   static _Alignas(64) uint8_t names_mem[65536];
   static const size_t queue_limits[] = { SIZE_MAX, 64, 512, 4096 };
   static void *mem;
@@ -304,6 +317,8 @@ static void start(uint8_t flags) {
           rn_rpc_methods_add(names, &handlers[i]) == RN_OK);
   if (flags & 2)
     rn_rpc_server_on_gossip(server, &gossip_handler);
+  conn.blocks = (flags & 64) != 0;
+  rn_rpc_server_hooks(server, conn.blocks ? &hooks : NULL);
   quic.queue_bytes = queue_limits[flags >> 2 & 3];
   live_calls = 0;
 }
@@ -590,6 +605,39 @@ static void check_answer(const struct rn_quic_stream *s, bool gossip, bool compl
   }
 }
 
+/* Whether out[at..) is items, the end marker and a trailer that agrees with them. */
+static bool is_stream_with_trailer(const struct bytes *out, size_t at) {
+  const uint8_t *item = NULL;
+  size_t bytes = 1, last_bytes = 0;
+  struct rn_status st;
+  while (bytes > 0) {
+    last_bytes = bytes;
+    if (!next_frame(out, &at, &item, &bytes))
+      return false;
+  }
+  return rn_status_get(out->p + at, out->len - at, &st, &bytes) == RN_OK &&
+         at + bytes == out->len &&
+         (st.code == RPCNET_CODE_OK || last_bytes == sizeof(RN_CALL_ITEM_ERROR) - 1);
+}
+
+/* Only a valid block gets an answer, and that has one of the three forms. */
+static void check_blocks(const struct rn_quic_stream *s) {
+  struct rn_context x;
+  struct rn_status st;
+  struct rn_wire_response r;
+  size_t at = 0, used = 0, need = 0;
+  CHECK(s->fin_said || s->reset_said || s->peer_stopped);
+  CHECK(s->out.len == 0 || rn_context_get(s->in.p, s->in.len, &x, &at) == RN_OK);
+  if (!s->fin_said || s->reset_said)
+    return;
+  CHECK(rn_status_get(s->out.p, s->out.len, &st, &at) == RN_OK);
+  const size_t rest = s->out.len - at;
+  const bool is_unary =
+      rn_wire_response_get(s->out.p + at, rest, SIZE_MAX, &r, &used, &need) == RN_OK &&
+      used == rest && (r.error != NULL) == (st.code != RPCNET_CODE_OK);
+  CHECK(is_unary || rest == 0 || rest == strlen("ack") || is_stream_with_trailer(&s->out, at));
+}
+
 static void finish_all(uint8_t flags) {
   const struct rn_rpc_stats *st = rn_rpc_server_stats(server);
   run_out();
@@ -600,7 +648,10 @@ static void finish_all(uint8_t flags) {
     if (!s->open)
       continue;
     CHECK(s->credited == s->in.len && s->ref_count == 0);
-    check_answer(s, flags & 2, !refused(st));
+    if (conn.blocks)
+      check_blocks(s);
+    else
+      check_answer(s, flags & 2, !refused(st));
     closed(s);
   }
   check_all();
@@ -667,7 +718,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len) {
     s->in = s->out = (struct bytes){ 0 };
   }
   forget_streams();
-  if (only_data)
+  if (only_data && !conn.blocks) /* the load in an answer depends on the order */
     check_at_once(flags, before, &st);
   forget_streams();
   for (size_t i = 0; i < STREAMS; i++) {

@@ -160,3 +160,10 @@ struct rn_wheel *rn_quic_wheel(const struct rn_quic *q) {
   return (struct rn_wheel *)(uintptr_t)&q->wheel;
 }
 uint64_t rn_quic_now(const struct rn_quic *q) { return rn_wheel_now(&q->wheel); }
+
+bool rn_quic_stream_has_blocks(const struct rn_quic_stream *s) { return s->conn->blocks; }
+
+void rn_quic_conn_path(const struct rn_quic_conn *c, struct rn_path *out) {
+  (void)c;
+  *out = (struct rn_path){ .remote = { .family = 4, .ip = { 192, 0, 2, 1 }, .port = 1 } };
+}

@@ -19,6 +19,7 @@ struct rn_quic {
 
 struct rn_quic_conn {
   struct rn_quic *q;
+  bool blocks; /* its ALPN name is rpcnet/1 */
 };
 
 struct bytes {

@@ -1,4 +1,4 @@
-/* The blocks of rpcnet/1. */
+/* The blocks of rpcnet/1. The vectors and the codes of texts are read from docs/protocol.md. */
 #include "rn_test.h"
 
 #include "util/err.h"
@@ -121,21 +121,125 @@ static void traceparents_are_read_as_w3c_says(void **state) {
     assert_false(rpcnet_trace_parse(bad[i], &t));
 }
 
-static void texts_have_codes(void **state) {
+/* ---- the page ---- */
+
+static char said[512];
+
+__attribute__((format(printf, 1, 2))) static void say(const char *format, ...) {
+  size_t len = strlen(said);
+  va_list args;
+  if (len > 0)
+    len += (size_t)snprintf(said + len, sizeof(said) - len, ", ");
+  va_start(args, format);
+  vsnprintf(said + len, sizeof(said) - len, format, args);
+  va_end(args);
+}
+
+static void say_metadata(struct rn_fields fields) {
+  for (struct rn_metadata m; rn_metadata_next(&fields, &m);)
+    say("metadata %.*s=%.*s", (int)m.key_bytes, m.key, (int)m.value_bytes, (const char *)m.value);
+}
+
+static void say_context(const struct rn_context *x) {
+  char text[RN_ADDR_TEXT_BYTES + RPCNET_TRACE_TEXT_BYTES];
+  if (x->has == 0)
+    say("empty");
+  if (x->has & RN_HAS(TRACE))
+    say("trace %s", rpcnet_trace_format(&x->trace, text));
+  if (x->has & RN_HAS(TIME_LEFT))
+    say("time %d", (int)(x->time_left_ns / 1000));
+  if (x->has & RN_HAS(TRACE_STATE))
+    say("state %.*s", x->trace_state_bytes, x->trace_state);
+  if (x->has & RN_HAS_CALLER)
+    say("address %s, name %s", rn_addr_text(&x->caller_addr, text), x->caller_names);
+  if (x->has & RN_HAS(HASH_KEY))
+    say("key %.*s", x->hash_key_bytes, (const char *)x->hash_key);
+  if (x->has & RN_HAS(WANTS_LOAD))
+    say("wants load");
+  if (x->has & RN_HAS_OTHERS)
+    say("unknown fields to pass on");
+  say_metadata(x->fields);
+}
+
+static void say_status(const struct rn_status *x) {
+  if (x->has & RN_HAS(CODE))
+    say("%s", rpcnet_code_name(x->code));
+  if (x->has & RN_HAS(TEXT))
+    say("text %.*s", x->text_bytes, x->text);
+  if (x->has & RN_HAS(DETAILS))
+    say("details %.*s", x->details_bytes, (const char *)x->details);
+  if (x->has & RN_HAS(NOT_RUN))
+    say("not run");
+  if (x->has & RN_HAS_LOAD)
+    say("open calls %u, latency %d", x->open_calls, (int)(x->latency_ns / 1000));
+}
+
+/* Returns whether the block is written again exactly as it was. */
+static bool check_vector(const char *line, bool is_context) {
+  uint8_t block[128], again[128];
+  size_t len = 0, bytes = 0;
+  const char *meaning = strstr(line, " = ");
+  for (const char *at = strchr(line, ' '); at < meaning; at++) {
+    if (*at != ' ' && *at != '|')
+      block[len++] = (uint8_t)strtoul(at++, NULL, 16);
+  }
+  struct rn_context x;
+  struct rn_status st;
+  const int err =
+      is_context ? rn_context_get(block, len, &x, &bytes) : rn_status_get(block, len, &st, &bytes);
+  said[0] = '\0';
+  if (err != RN_OK)
+    say("%s", err == RN_ERR_TOOBIG ? "too long" : err == RN_ERR_PROTO ? "malformed" : "short");
+  else if (is_context)
+    say_context(&x);
+  else
+    say_status(&st);
+  assert_string_equal(said, meaning + 3);
+  if (err != RN_OK)
+    return false;
+  assert_int_equal(bytes, len);
+  bytes = is_context ? rn_context_put(&x, again, sizeof(again))
+                     : rn_status_put(&st, again, sizeof(again));
+  return bytes == len && memcmp(again, block, len) == 0;
+}
+
+/* A row has texts and then a code, each between backticks. Returns how many texts. */
+static int check_row_of_texts(char *line) {
+  char *texts[16], *rest = NULL;
+  int count = 0;
+  for (strtok_r(line, "`", &rest); (texts[count] = strtok_r(NULL, "`", &rest)) != NULL; count++)
+    strtok_r(NULL, "`", &rest);
+  for (int i = 0; i < count - 1; i++)
+    assert_string_equal(rpcnet_code_name((int)rn_code_of_text(texts[i], strlen(texts[i]))),
+                        texts[count - 1]);
+  return count > 0 ? count - 1 : 0;
+}
+
+static void the_page_is_right_about_blocks_and_codes(void **state) {
   (void)state;
-  const char *const pairs[][2] = {
-    { RN_WIRE_DRAINING, "UNAVAILABLE" },
-    { RN_WIRE_NO_WORKERS, "UNAVAILABLE" },
-    { "Internal error: server overloaded", "UNAVAILABLE" },
-    { "Internal error: request is larger than the server allows", "RESOURCE_EXHAUSTED" },
-    { "Internal error: an answer to a streaming call", "INTERNAL" },
-    { "Request timeout", "DEADLINE_EXCEEDED" },
-    { "Stream error: NotFound", "UNKNOWN" },
-    { "", "UNKNOWN" },
-  };
-  for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
-    assert_string_equal(rpcnet_code_name((int)rn_code_of_text(pairs[i][0], strlen(pairs[i][0]))),
-                        pairs[i][1]);
+  FILE *page = fopen(RN_PROTOCOL_PAGE, "r");
+  char line[2048];
+  int vectors = 0, written_alike = 0, texts = 0;
+  bool in_table = false;
+  assert_non_null(page);
+  while (fgets(line, sizeof(line), page) != NULL) {
+    line[strcspn(line, "\n")] = '\0';
+    in_table = line[0] == '|' && (in_table || strstr(line, "| the text begins with |") == line);
+    const bool is_context = strstr(line, "context ") == line;
+    if (in_table) {
+      texts += check_row_of_texts(line);
+    } else if (is_context || strstr(line, "status  ") == line) {
+      vectors++;
+      written_alike += check_vector(line, is_context);
+    }
+  }
+  fclose(page);
+  assert_int_equal(vectors, 16);
+  assert_int_equal(written_alike, 9); /* all valid ones but long numbers, type 32 and code 99 */
+  assert_int_equal(texts, 15);
+  assert_int_equal(rn_code_of_text(RN_WIRE_DRAINING, sizeof(RN_WIRE_DRAINING) - 1),
+                   RPCNET_CODE_UNAVAILABLE);
+  assert_int_equal(rn_code_of_text("Request timeout", 7), RPCNET_CODE_UNKNOWN);
 }
 
 int main(void) {
@@ -147,7 +251,7 @@ int main(void) {
     cmocka_unit_test(the_longest_context_of_the_libraries_fits_behind_a_director),
     cmocka_unit_test(keys_are_checked_and_entries_keep_their_order),
     cmocka_unit_test(traceparents_are_read_as_w3c_says),
-    cmocka_unit_test(texts_have_codes),
+    cmocka_unit_test(the_page_is_right_about_blocks_and_codes),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
