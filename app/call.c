@@ -27,7 +27,8 @@ static void say_given_up(struct rpcnet_call *c) {
   rn_say(c, RN_UP_ERROR, 0, text, (uint32_t)strlen(text), false);
 }
 
-static void finish(struct rpcnet_call *c, uint16_t type, const void *data, size_t len) {
+static void finish(struct rpcnet_call *c, uint16_t type, uint64_t value, const void *data,
+                   size_t len) {
   struct rn_link *l = c->link;
   if (!is_ours(c))
     return;
@@ -44,7 +45,7 @@ static void finish(struct rpcnet_call *c, uint16_t type, const void *data, size_
     else if (c->given_up && !l->dead) /* the lcore may not know yet, and would pass an answer on */
       say_given_up(c);
     else if (!l->dead)
-      rn_say(c, type, 0, data, (uint32_t)len, lasts);
+      rn_say(c, type, value, data, (uint32_t)len, lasts);
     if (in_turn)
       c->over = c->out == NULL && !c->resumed;
     rn_call_settle(c);
@@ -55,15 +56,22 @@ static void finish(struct rpcnet_call *c, uint16_t type, const void *data, size_
   rn_link_unlock(l);
 }
 
-static void finish_error(struct rpcnet_call *c, const char *text, size_t len) {
-  finish(c, RN_UP_ERROR, text, len);
+/* A node that sends no contexts knows neither codes nor details. */
+static void finish_error(struct rpcnet_call *c, const struct rn_status *st) {
+  uint8_t both[RN_ATTACH_ERROR_MAX + RN_STATUS_DETAILS_MAX];
+  const size_t details_bytes = c->has_context ? st->details_bytes : 0;
+  memcpy(both, st->text, st->text_bytes);
+  if (details_bytes > 0)
+    memcpy(both + st->text_bytes, st->details, details_bytes);
+  finish(c, RN_UP_ERROR, c->has_context ? RN_ATTACH_FAILURE(st->code, details_bytes) : 0, both,
+         st->text_bytes + details_bytes);
 }
 
 static void finish_reply(struct rpcnet_call *c, const void *data, size_t len) {
-  finish(c, RN_UP_REPLY, data, len);
+  finish(c, RN_UP_REPLY, 0, data, len);
 }
 
-static void finish_end(struct rpcnet_call *c) { finish(c, RN_UP_END, NULL, 0); }
+static void finish_end(struct rpcnet_call *c) { finish(c, RN_UP_END, 0, NULL, 0); }
 
 /* --- items --- */
 
@@ -130,14 +138,16 @@ void rpcnet_call_resume(struct rpcnet_call *handle) {
 
 /* --- time, memory, names --- */
 
-uint64_t rpcnet_call_left_ns(const struct rpcnet_call *handle) {
-  const struct rpcnet_call *c = rn_call_of(handle);
-  if (c == NULL)
-    return 0;
-  if (c->deadline_ns == 0)
+static uint64_t left_until(uint64_t deadline_ns) {
+  if (deadline_ns == 0)
     return UINT64_MAX;
   const uint64_t now_ns = rn_sys_now_ns();
-  return now_ns < c->deadline_ns ? c->deadline_ns - now_ns : 0;
+  return now_ns < deadline_ns ? deadline_ns - now_ns : 0;
+}
+
+uint64_t rpcnet_call_left_ns(const struct rpcnet_call *handle) {
+  const struct rpcnet_call *c = rn_call_of(handle);
+  return c != NULL ? left_until(c->deadline_ns) : 0;
 }
 
 int rpcnet_call_is_cancelled(const struct rpcnet_call *handle) {
@@ -176,5 +186,45 @@ const char *rpcnet_call_method(const struct rpcnet_call *handle) {
   return c != NULL ? c->served->method->name : "";
 }
 
+/* --- the context --- */
+
+static bool context_of(const struct rpcnet_call *c, struct rn_context *out) {
+  const struct rn_attach_context *x = &c->context;
+  if (!c->has_context)
+    return false;
+  const uint8_t *state = c->context_rest + x->names_bytes;
+  *out = (struct rn_context){ .trace = x->trace,
+                              .caller_addr = x->caller,
+                              .caller_names = (const char *)c->context_rest,
+                              .caller_names_bytes = x->names_bytes,
+                              .trace_state = (const char *)state,
+                              .trace_state_bytes = x->trace_state_bytes,
+                              .fields = { state + x->trace_state_bytes, x->fields_bytes } };
+  return true;
+}
+
+static int send_metadata(struct rpcnet_call *c, const uint8_t *fields, size_t len) {
+  struct rn_link *l = c->link;
+  if (!is_ours(c))
+    return RPCNET_CLOSED;
+  pthread_mutex_lock(&l->lock);
+  const bool finished = c->finished;
+  if (c->has_context && !finished && !c->cancelled && !l->dead)
+    rn_say(c, RN_UP_METADATA, 0, fields, (uint32_t)len, false);
+  pthread_mutex_unlock(&l->lock);
+  return finished ? RPCNET_CLOSED : RPCNET_OK;
+}
+
+static uint64_t parent_left_ns(const struct rpcnet_call *handle) {
+  uint64_t deadline_ns = 1; /* a finished call has no time left */
+  (void)rn_call_is_awaited(handle, &deadline_ns);
+  return left_until(deadline_ns);
+}
+
+static int parent_is_cancelled(const struct rpcnet_call *handle) {
+  uint64_t deadline_ns = 0;
+  return !rn_call_is_awaited(handle, &deadline_ns);
+}
+
 #define SERVICE_CALL struct rpcnet_call
-#include "attach/service_impl.h"
+#include "attach/service_context.h"

@@ -297,3 +297,21 @@ void rn_call_settle(struct rpcnet_call *c) {
   c->next = l->freed;
   l->freed = c;
 }
+
+/* link_free counts a use of each call, and takes idle_lock, before it frees the link. A call is
+ * finished under its link's lock, and its use is counted before its fields are zeroed. */
+bool rn_call_is_awaited(const struct rpcnet_call *handle, uint64_t *deadline_ns) {
+  struct rpcnet_call *c = rn_call_at(handle);
+  bool awaited = false;
+  pthread_mutex_lock(&idle_lock);
+  if (rn_call_handle(c) == handle && c->link->forks == rn_forks()) {
+    pthread_mutex_lock(&c->link->lock);
+    if (!c->finished && rn_call_handle(c) == handle) {
+      *deadline_ns = c->deadline_ns;
+      awaited = !rn_call_is_given_up(c);
+    }
+    pthread_mutex_unlock(&c->link->lock);
+  }
+  pthread_mutex_unlock(&idle_lock);
+  return awaited;
+}

@@ -82,7 +82,10 @@ struct rpcnet_call {
   void *room; /* the buffer that rpcnet_call_room returned */
   size_t room_bytes;
   void (*on_cancel)(struct rpcnet_call *c);
+  const struct rn_service_context *known_context; /* attach/service_context.h */
+  uint32_t metadata_bytes;                        /* of the answer */
   bool streaming;
+  bool has_context; /* it came by CALL_WITH or OPEN_WITH */
 
   /* worker's thread */
   bool started;      /* the handler was told of the call */
@@ -107,8 +110,10 @@ struct rpcnet_call {
    * the next call, or is reset when a call ends. */
   struct rn_link *link;
   struct rn_memory memory;
-  struct rpcnet_call *next; /* in its bucket, or in a list of free ones */
-  _Atomic uint16_t uses;    /* counts the earlier calls that used this struct */
+  struct rpcnet_call *next;         /* in its bucket, or in a list of free ones */
+  struct rn_attach_context context; /* if has_context */
+  const uint8_t *context_rest;      /* what followed it, in `memory` */
+  _Atomic uint16_t uses;            /* counts the earlier calls that used this struct */
 
   /* worker's thread */
   struct rpcnet_call *next_visited;
@@ -137,10 +142,14 @@ static inline struct rpcnet_call *rn_call_handle(const struct rpcnet_call *c) {
 /* Counts uses of handles whose call had already ended, and second answers. */
 extern _Atomic uint32_t rn_stale_uses;
 
+/* The memory of a handle's call, which may be that of a later one. */
+static inline struct rpcnet_call *rn_call_at(const struct rpcnet_call *handle) {
+  return (struct rpcnet_call *)((uintptr_t)handle & (((uintptr_t)1 << RN_HANDLE_BITS) - 1));
+}
+
 /* The call of a handle. NULL if it has ended; rn_stale_uses counts that. */
 static inline struct rpcnet_call *rn_call_of(const struct rpcnet_call *handle) {
-  const uintptr_t address = (uintptr_t)handle & (((uintptr_t)1 << RN_HANDLE_BITS) - 1);
-  struct rpcnet_call *c = (struct rpcnet_call *)address;
+  struct rpcnet_call *c = rn_call_at(handle);
   if (c->uses == (uintptr_t)handle >> RN_HANDLE_BITS)
     return c;
   rn_stale_uses++;
@@ -250,6 +259,10 @@ void rn_call_recycle(struct rpcnet_call *c);
 
 /* The caller is gone: tells the handler. Call rn_call_visit first. */
 void rn_call_cancel(struct rpcnet_call *c);
+
+/* For any thread, at any time, also while another one finishes the call or closes its link. False:
+ * the call is finished or given up. Sets *deadline_ns unless it is finished. */
+bool rn_call_is_awaited(const struct rpcnet_call *handle, uint64_t *deadline_ns);
 
 /* The coarse clock. It lags by up to one step (1 to 10 ms), but is four times cheaper to read. */
 uint64_t rn_link_coarse_ns(void);

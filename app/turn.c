@@ -13,6 +13,8 @@
 #define SLOW_NS    RN_NS_PER_S         /* a slow handler reports its progress this often */
 #define TICK_NS    (10 * RN_NS_PER_MS) /* more than a step of the coarse clock */
 
+static const char no_memory[] = "Internal error: the application has no memory for the request";
+
 uint64_t rn_link_coarse_ns(void) {
   struct timespec ts;
   clock_gettime(CLOCK_MONOTONIC_COARSE, &ts);
@@ -173,14 +175,39 @@ static void begin(struct rpcnet_call *c, uint32_t total, const uint8_t *data, ui
   } else {
     c->gather = item_new(total, data, len);
     if (c->gather == NULL)
-      rpcnet_call_error(rn_call_handle(c),
-                        "Internal error: the application has no memory for the request");
+      rpcnet_call_error(rn_call_handle(c), no_memory);
   }
 }
 
+/* The bytes of the context that data begins with; above len: it is not whole. */
+static size_t context_bytes(const uint8_t *data, uint32_t len, struct rn_attach_context *x) {
+  if (len < sizeof(*x))
+    return sizeof(*x);
+  memcpy(x, data, sizeof(*x));
+  return sizeof(*x) + x->names_bytes + x->trace_state_bytes + x->fields_bytes;
+}
+
+/* The handler may ask for the context when the message is gone. False: there is no memory. */
+static bool keep_context(struct rpcnet_call *c, const struct rn_attach_context *x,
+                         const uint8_t *data, size_t bytes) {
+  static const uint8_t nothing[1];
+  const size_t rest = bytes - sizeof(*x);
+  void *copy = rest > 0 ? rn_memory_alloc(&c->memory, rest) : NULL;
+  if (rest > 0 && copy == NULL)
+    return false;
+  c->context = *x;
+  c->context_rest = rest > 0 ? memcpy(copy, data + sizeof(*x), rest) : nothing;
+  c->has_context = true;
+  return true;
+}
+
 static bool call_down(struct rn_link *l, struct rn_lcore *lc, const struct rn_attach_head *head,
-                      const uint8_t *data, uint32_t len, bool streaming) {
-  if (len > head->total)
+                      const uint8_t *data, uint32_t len, uint16_t type) {
+  const bool streaming = type == RN_DOWN_OPEN || type == RN_DOWN_OPEN_WITH;
+  const bool with = type == RN_DOWN_CALL_WITH || type == RN_DOWN_OPEN_WITH;
+  struct rn_attach_context x;
+  const size_t skip = with ? context_bytes(data, len, &x) : 0;
+  if (skip > len || len - skip > head->total)
     return false;
   struct rpcnet_call *c = rn_call_new(l, lc, head);
   if (c == NULL)
@@ -191,7 +218,10 @@ static bool call_down(struct rn_link *l, struct rn_lcore *lc, const struct rn_at
     c->served = s;
     s->calls++;
   }
-  begin(c, head->total, data, len);
+  if (!with || keep_context(c, &x, data, skip))
+    begin(c, head->total, data + skip, len - (uint32_t)skip);
+  else
+    rpcnet_call_error(rn_call_handle(c), no_memory);
   if (c->over) {
     rn_call_recycle(c);
     return true;
@@ -245,7 +275,10 @@ static bool more_down(struct rpcnet_call *c, const uint8_t *data, uint32_t len) 
   if (g->have < g->len)
     return true;
   if (!c->streaming) {
-    handle_unary(c, g->data, g->len); /* the parameters last until the call is recycled */
+    if (is_late(c))
+      rpcnet_call_error(rn_call_handle(c), "Request timeout");
+    else
+      handle_unary(c, g->data, g->len); /* the parameters last until the call is recycled */
     return true;
   }
   c->gather = NULL;
@@ -285,8 +318,9 @@ static void window_down(struct rpcnet_call *c, uint64_t bytes) {
 /* Handles a message. False: it is invalid, or there is no memory for it. */
 static bool message_down(struct rn_link *l, struct rn_lcore *lc, uint16_t type,
                          const struct rn_attach_head *head, const uint8_t *data, uint32_t len) {
-  if (type == RN_DOWN_CALL || type == RN_DOWN_OPEN)
-    return call_down(l, lc, head, data, len, type == RN_DOWN_OPEN);
+  if (type == RN_DOWN_CALL_WITH || type == RN_DOWN_OPEN_WITH || type == RN_DOWN_CALL ||
+      type == RN_DOWN_OPEN)
+    return call_down(l, lc, head, data, len, type);
   if (type == RN_DOWN_ROOM) {
     pthread_mutex_lock(&l->lock);
     rn_say_waiting(l, lc);

@@ -119,7 +119,7 @@ int rn_app_thread_connect(struct rn_app_thread *w) {
   memcpy(to.sun_path, app->socket, sizeof(to.sun_path));
   struct rn_attach_msg hello = { .type = RN_ATTACH_HELLO,
                                  .version = RN_ATTACH_VERSION,
-                                 .version_least = RN_ATTACH_VERSION,
+                                 .version_least = RN_ATTACH_VERSION_LEAST,
                                  .calls = app->options.calls };
   (void)snprintf(hello.text, sizeof(hello.text), "%s", app->name);
   const bool given = app->connected >= 0;
@@ -155,7 +155,7 @@ int rn_app_thread_connect(struct rn_app_thread *w) {
 /* Takes the descriptors of WELCOME, all or none. */
 static bool welcomed(struct rn_app_thread *w, const struct rn_attach_msg *m, const int *fds,
                      size_t fd_count) {
-  if (m->version == RN_ATTACH_VERSION)
+  if (m->version >= RN_ATTACH_VERSION_LEAST && m->version <= RN_ATTACH_VERSION)
     w->link = rn_link_new(m, fds, fd_count, w->sock, w->poke, w->app->options.user);
   if (w->link == NULL) {
     for (size_t i = 0; i < fd_count; i++)

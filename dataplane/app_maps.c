@@ -99,7 +99,9 @@ static int map_region(struct rn_app_maps *m, const struct rn_attach_map *msg, co
     return RN_ERR_SYS;
   }
   make_rings(map, &msg->size, msg->generation);
-  p->region = (struct rn_app_region){ .map = map, .size = msg->size, .bell_fd = fds[1] };
+  p->region = (struct rn_app_region){
+    .map = map, .size = msg->size, .version = msg->version, .bell_fd = fds[1]
+  };
   memcpy(p->lcore_bells, fds + FDS_BEFORE_LCORES, m->lcore_count * sizeof(int));
   atomic_store(&p->relay_until_ns, atomic_load(&m->relay_until_ns)); /* attaching anew is no help */
   atomic_store(&p->generation, msg->generation); /* pairs with the load in rn_app_maps_take */

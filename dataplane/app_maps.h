@@ -19,7 +19,8 @@
 struct rn_app_region {
   void *map;
   struct rn_attach_size size;
-  int bell_fd; /* rn_app_maps_wake rings it */
+  uint32_t version; /* rn_attach_map.version */
+  int bell_fd;      /* rn_app_maps_wake rings it */
 };
 
 struct rn_app_place {

@@ -1,6 +1,7 @@
 /* testing/calls.c: carries the calls of a test through the rings, and keeps their time. */
 #include "testing/testing.h"
 
+#include <inttypes.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -12,12 +13,15 @@
 
 #define FAILED_ITEM "Error processing request" /* all that a stream says about an error */
 #define HOLD_MS     100u
+#define POLL_NS     (4 * RN_NS_PER_MS) /* between two looks at a call's parent */
 
 /* ---- the caller's side ---- */
 
 struct rn_test_answer *rn_test_answer(int32_t status, const void *data, size_t len) {
   struct rn_test_answer *a = rn_test_calloc(sizeof(*a) + len);
-  a->a = (struct rpcnet_answer){ .data = a->data, .len = len, .status = status, .may_have_run = 1 };
+  a->a = (struct rpcnet_answer){
+    .data = a->data, .len = len, .status = status, .may_have_run = 1, .code = rn_answer_code(status)
+  };
   if (data != NULL)
     memcpy(a->data, data, len);
   return a;
@@ -34,12 +38,37 @@ static void tell_caller(struct rpcnet_stream *c) {
 static void end_with(struct rpcnet_stream *c, int32_t status, const char *text) {
   c->end = rn_test_answer(status, text, strlen(text));
   c->end->a.may_have_run = c->test != NULL;
+  if (status == RPCNET_ANSWER_ERROR)
+    c->end->a.code = (int32_t)rn_code_of_text(text, strlen(text));
+  if (status == RPCNET_ANSWER_ERROR || status == RPCNET_ANSWER_END)
+    rn_test_show_metadata(c, c->end);
   tell_caller(c);
 }
 
 static void end_with_failed_item(struct rpcnet_stream *c) {
   end_with(c, RPCNET_ANSWER_ERROR, FAILED_ITEM);
   c->end->a.failed_item = c->end->a.may_have_run = 1;
+}
+
+/* Ends a stream with an error, which it takes over. */
+static void end_failed_stream(struct rpcnet_stream *c, struct rn_test_answer *error) {
+  c->end = error;
+  if (!c->has_options) {
+    error->a.data = FAILED_ITEM;
+    error->a.len = strlen(FAILED_ITEM);
+  }
+  error->a.failed_item = 1;
+  rn_test_show_metadata(c, error);
+  tell_caller(c);
+}
+
+static void end_unknown_stream(struct rpcnet_stream *c) {
+  char text[RN_TEST_TEXT_BYTES];
+  snprintf(text, sizeof(text), "Unknown method: %s", c->method);
+  struct rn_test_answer *error = rn_test_answer(RPCNET_ANSWER_ERROR, text, strlen(text));
+  error->a.code = RPCNET_CODE_UNIMPLEMENTED;
+  error->a.may_have_run = 0;
+  end_failed_stream(c, error);
 }
 
 void rn_test_fail(struct rpcnet_stream *c, int32_t status, const char *format, ...) {
@@ -62,6 +91,10 @@ static void free_if_unused(struct rpcnet_stream *c) {
   }
   free(c->gather);
   free(c->end);
+  free(c->terms);
+  free(c->fields);
+  free(c->lists[0]);
+  free(c->lists[1]);
   free(c);
 }
 
@@ -102,18 +135,22 @@ static void send_unsent(struct rpcnet_test *t) {
     rn_sys_event_ring(t->app_fds[RN_TEST_APP_BELL]);
 }
 
+/* context: goes in front of the first piece; NULL: none. */
 static void send_down(struct rpcnet_test *t, uint16_t type, struct rn_attach_head head,
-                      const uint8_t *data, size_t len) {
+                      const struct rn_ring_part *context, const uint8_t *data, size_t len) {
   size_t at = 0;
   do {
-    const size_t piece = len - at < t->piece_bytes ? len - at : t->piece_bytes;
-    struct unsent *u = rn_test_calloc(sizeof(*u) + sizeof(head) + piece);
+    const size_t before = context != NULL && at == 0 ? context->len : 0;
+    const size_t piece = len - at < t->piece_bytes - before ? len - at : t->piece_bytes - before;
+    struct unsent *u = rn_test_calloc(sizeof(*u) + sizeof(head) + before + piece);
     u->type = at == 0 ? type : RN_DOWN_MORE;
-    u->len = (uint32_t)(sizeof(head) + piece);
+    u->len = (uint32_t)(sizeof(head) + before + piece);
     head.total = (uint32_t)(len - at);
     memcpy(u->payload, &head, sizeof(head));
+    if (before > 0)
+      memcpy(u->payload + sizeof(head), context->data, before);
     if (data != NULL)
-      memcpy(u->payload + sizeof(head), data + at, piece);
+      memcpy(u->payload + sizeof(head) + before, data + at, piece);
     rn_list_push_back(&t->unsent, &u->in_test);
     at += piece;
   } while (at < len);
@@ -124,8 +161,12 @@ static void send_down(struct rpcnet_test *t, uint16_t type, struct rn_attach_hea
 void rn_test_say(struct rpcnet_stream *c, uint16_t type, uint64_t value, const void *data,
                  size_t len) {
   if (c->test != NULL && c->end == NULL)
-    send_down(c->test, type, (struct rn_attach_head){ .call = c->number, .value = value }, data,
-              len);
+    send_down(c->test, type, (struct rn_attach_head){ .call = c->number, .value = value }, NULL,
+              data, len);
+}
+
+static uint64_t end_ns_of(const struct rpcnet_stream *c) {
+  return c->caller_end_ns < c->node_end_ns ? c->caller_end_ns : c->node_end_ns;
 }
 
 void rn_test_begin(struct rpcnet_test *t, struct rpcnet_stream *c, const void *params, size_t len) {
@@ -140,28 +181,35 @@ void rn_test_begin(struct rpcnet_test *t, struct rpcnet_stream *c, const void *p
   else if (t->call_count == RN_TEST_CALLS_MAX)
     rn_test_fail(c, RPCNET_ANSWER_LIMIT, "%s: %u calls are not finished", c->method, t->call_count);
   else if (!known && c->streaming)
-    end_with_failed_item(c);
+    end_unknown_stream(c);
   else if (!known)
     rn_test_fail(c, RPCNET_ANSWER_ERROR, "Unknown method: %s%s", c->method,
                  method >= 0 ? " (it is a streaming method)" : "");
   if (c->end != NULL)
     return;
-  if (!c->streaming) {
-    const uint64_t now_ns = rn_sys_now_ns();
-    c->caller_end_ns = now_ns + c->timeout_ms * RN_NS_PER_MS;
-    c->node_end_ns = now_ns + t->options.timeout_ms * RN_NS_PER_MS;
-  }
+  const uint64_t now_ns = rn_sys_now_ns();
+  c->caller_end_ns = c->span_ns != 0 ? now_ns + c->span_ns : UINT64_MAX;
+  c->node_end_ns = c->streaming ? UINT64_MAX : now_ns + t->options.timeout_ms * RN_NS_PER_MS;
   c->test = t;
   t->call_count++;
   rn_list_push_back(&t->calls, &c->in_test);
-  const struct rn_attach_head head = { c->number, c->node_end_ns, .method = (uint32_t)method };
-  send_down(t, c->streaming ? RN_DOWN_OPEN : RN_DOWN_CALL, head, params, len);
+  const struct rn_attach_head head = { c->number, end_ns_of(c) != UINT64_MAX ? end_ns_of(c) : 0,
+                                       .method = (uint32_t)method };
+  size_t bytes = 0;
+  uint8_t *context = rn_test_context(c, &bytes);
+  send_down(t, c->streaming ? RN_DOWN_OPEN_WITH : RN_DOWN_CALL_WITH, head,
+            &(struct rn_ring_part){ context, (uint32_t)bytes }, params, len);
+  free(context);
 }
 
 /* ---- up from the application ---- */
 
 static void add_item(struct rpcnet_stream *c, struct rn_test_answer *item, bool failed) {
   item->a.failed_item = c->last_failed = failed;
+  item->a.code = failed ? RPCNET_CODE_UNKNOWN : RPCNET_CODE_OK;
+  if (!c->had_item)
+    rn_test_show_metadata(c, item);
+  c->had_item = true;
   item->held_until_ns = failed ? rn_test_after(HOLD_MS) : 0;
   rn_list_push_back(&c->items, &item->in_call);
   tell_caller(c);
@@ -183,13 +231,25 @@ static void end_stream(struct rpcnet_stream *c) {
   }
 }
 
+/* Makes an error of the text and the details in a. value: of the message RN_UP_ERROR. */
+static struct rn_test_answer *as_error(struct rn_test_answer *a, uint64_t value) {
+  a->a.status = RPCNET_ANSWER_ERROR;
+  a->a.details_len = value >> 8;
+  a->a.len -= a->a.details_len;
+  a->a.details = a->a.details_len > 0 ? a->data + a->a.len : NULL;
+  a->a.code = value != 0 ? (uint8_t)value : (int32_t)rn_code_of_text(a->data, a->a.len);
+  return a;
+}
+
 /* Gives the complete message in c->gather to a caller that still waits. */
 static void deliver(struct rpcnet_stream *c, uint64_t value) {
   const uint16_t type = c->gather_type;
-  if (!c->streaming) {
-    c->end = c->gather;
-    c->end->a.status = type == RN_UP_REPLY ? RPCNET_ANSWER_OK : RPCNET_ANSWER_ERROR;
+  if (type == RN_UP_METADATA) {
+    rn_test_add_metadata(c, c->gather->data, c->gather->a.len);
+  } else if (!c->streaming) {
+    c->end = type == RN_UP_REPLY ? c->gather : as_error(c->gather, value);
     c->gather = NULL;
+    rn_test_show_metadata(c, c->end);
     tell_caller(c);
   } else if (type == RN_UP_ITEM) {
     add_item(c, c->gather, false);
@@ -204,9 +264,12 @@ static void deliver(struct rpcnet_stream *c, uint64_t value) {
   } else if (type == RN_UP_END) {
     end_stream(c);
   } else {
-    end_with_failed_item(c);
+    end_failed_stream(c, as_error(c->gather, value));
+    c->gather = NULL;
   }
 }
+
+static uint64_t time_call(struct rpcnet_stream *c);
 
 static void take_piece(struct rpcnet_test *t, struct rpcnet_stream *c, uint16_t type,
                        const struct rn_attach_head *head, const uint8_t *data, size_t len) {
@@ -219,6 +282,8 @@ static void take_piece(struct rpcnet_test *t, struct rpcnet_stream *c, uint16_t 
   c->gather->have += len;
   if (len < head->total)
     return;
+  if (c->gather_type == RN_UP_ERROR) /* the application may be first to see that time is over */
+    (void)time_call(c);
   if (c->end == NULL)
     deliver(c, head->value);
   if (c->gather_type == RN_UP_REPLY || c->gather_type == RN_UP_ERROR || c->gather_type == RN_UP_END)
@@ -231,7 +296,7 @@ static void take_message(struct rpcnet_test *t, const struct rn_ring_msg *msg,
   memcpy(&head, payload, sizeof(head));
   if (msg->type == RN_UP_ROOM) {
     rn_ring_release(&t->up);
-    send_down(t, RN_DOWN_ROOM, head, NULL, 0);
+    send_down(t, RN_DOWN_ROOM, head, NULL, NULL, 0);
     return;
   }
   RN_TEST_EACH (n, &t->calls) {
@@ -246,14 +311,17 @@ static void take_message(struct rpcnet_test *t, const struct rn_ring_msg *msg,
 /* ---- time ---- */
 
 /* These two return the nanoseconds until they are due again. */
-static uint64_t time_unary(struct rpcnet_stream *c) {
-  const uint64_t now_ns = rn_sys_now_ns();
-  const uint64_t end_ns = c->caller_end_ns < c->node_end_ns ? c->caller_end_ns : c->node_end_ns;
+static uint64_t time_call(struct rpcnet_stream *c) {
+  const uint64_t now_ns = rn_sys_now_ns(), end_ns = end_ns_of(c);
+  const bool has_parent = c->end == NULL && c->terms != NULL && c->terms->is_cancelled != NULL;
+  if (has_parent && c->terms->is_cancelled(c->terms->parent) != 0 &&
+      !rn_terms_is_due(rn_sys_now_ns(), end_ns != UINT64_MAX ? end_ns : 0))
+    rn_test_fail(c, RPCNET_ANSWER_CANCELLED, "%s: " RN_PARENT_ENDED, c->method);
   if (now_ns < end_ns)
-    return end_ns - now_ns;
+    return has_parent && end_ns - now_ns > POLL_NS ? POLL_NS : end_ns - now_ns;
   if (end_ns == c->caller_end_ns)
-    rn_test_fail(c, RPCNET_ANSWER_TIMEOUT, "%s: there was no answer within %u ms", c->method,
-                 c->timeout_ms);
+    rn_test_fail(c, RPCNET_ANSWER_TIMEOUT, "%s: there was no answer within %" PRIu64 " ms",
+                 c->method, (uint64_t)(c->span_ns / RN_NS_PER_MS));
   else
     rn_test_fail(c, RPCNET_ANSWER_ERROR, "Request timeout");
   return UINT64_MAX;
@@ -277,8 +345,9 @@ int rn_test_keep_time(struct rpcnet_test *t) {
   uint64_t wait_ns = rn_list_empty(&t->unsent) ? (INT_MAX - 1) * RN_NS_PER_MS : 0;
   RN_TEST_EACH (n, &t->calls) {
     struct rpcnet_stream *c = RN_LIST_ENTRY(n, struct rpcnet_stream, in_test);
-    const uint64_t left_ns = c->streaming ? time_stream(c) : time_unary(c);
+    const uint64_t left_ns = time_call(c), held_ns = time_stream(c);
     wait_ns = left_ns < wait_ns ? left_ns : wait_ns;
+    wait_ns = held_ns < wait_ns ? held_ns : wait_ns;
   }
   return (int)(wait_ns / RN_NS_PER_MS) + 1;
 }

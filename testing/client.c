@@ -6,25 +6,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "sys/clock.h"
 #include "sys/event.h"
 #include "util/err.h"
 
 #define NO_CLIENT "there is no client, or it is closed"
+#define CALL_NS   (30 * RN_NS_PER_S) /* the time of a call whose options set none */
 
 static struct rpcnet_answer *misuse(const char *text) {
-  struct rn_test_answer *a = rn_test_answer(RPCNET_ANSWER_MISUSE, text, strlen(text));
-  a->a.may_have_run = 0;
-  return &a->a;
+  return rn_answer_text(RPCNET_ANSWER_MISUSE, text);
 }
-
-static struct rpcnet_answer *copy_of(const struct rpcnet_answer *from) {
-  struct rn_test_answer *a = rn_test_answer(from->status, from->data, from->len);
-  a->a.may_have_run = from->may_have_run;
-  a->a.failed_item = from->failed_item;
-  return &a->a;
-}
-
-void rpcnet_answer_free(struct rpcnet_answer *answer) { free(answer); }
 
 /* ---- functions of the user ---- */
 
@@ -168,8 +159,10 @@ int rpcnet_client_process(struct rpcnet_client *cl) {
 /* Begins a call with the fields of `like`. NULL: there is no client. */
 static struct rpcnet_stream *call_new(struct rpcnet_client *cl, const char *method,
                                       const void *params, size_t len,
+                                      const struct rpcnet_call_options *options,
                                       const struct rpcnet_stream *like) {
   static uint64_t numbers;
+  struct rn_options given;
   if (cl == NULL || cl->closed)
     return NULL;
   const char *name = method != NULL ? method : "";
@@ -180,13 +173,17 @@ static struct rpcnet_stream *call_new(struct rpcnet_client *cl, const char *meth
   memcpy(c->method, name, bytes + 1);
   c->client = cl;
   c->number = ++numbers;
-  c->timeout_ms = like->timeout_ms != 0 ? like->timeout_ms : 30000;
+  rn_options_take(options, &given);
+  rn_test_need(rn_terms_new(&given, &c->terms, &c->span_ns), "memory");
+  c->span_ns = c->span_ns != 0 || c->streaming ? c->span_ns : CALL_NS;
   rn_list_init(&c->in_due);
   rn_list_init(&c->items);
   rn_list_push_back(&cl->calls, &c->in_client);
   if (bytes < least || bytes >= RN_ATTACH_TEXT_BYTES)
     rn_test_fail(c, RPCNET_ANSWER_MISUSE, "this method's name must have %zu to %u bytes", least,
                  RN_ATTACH_TEXT_BYTES - 1);
+  else if (c->terms != NULL && c->terms->wrong[0] != '\0')
+    rn_test_fail(c, c->terms->wrong_status, "%s: %s", c->method, c->terms->wrong);
   else if (t == NULL)
     rn_test_fail(c, RPCNET_ANSWER_UNREACHED,
                  "%s: no test has this as its option server, and librpcnet-testing uses no network",
@@ -213,13 +210,20 @@ static bool has_ended(const struct rpcnet_stream *c) { return c->end != NULL; }
 
 struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *method,
                                          const void *params, size_t len, uint32_t timeout_ms) {
-  const struct rpcnet_stream like = { .timeout_ms = timeout_ms };
+  const struct rpcnet_call_options o = { RPCNET_SIZE(o), .timeout_ms = timeout_ms };
+  return rpcnet_client_call_with(cl, method, params, len, &o);
+}
+
+struct rpcnet_answer *rpcnet_client_call_with(struct rpcnet_client *cl, const char *method,
+                                              const void *params, size_t len,
+                                              const struct rpcnet_call_options *options) {
+  const struct rpcnet_stream like = { 0 };
   struct rpcnet_answer *a;
   rn_test_lock();
   const bool inner = in_callback(cl);
-  struct rpcnet_stream *c = inner ? NULL : call_new(cl, method, params, len, &like);
+  struct rpcnet_stream *c = inner ? NULL : call_new(cl, method, params, len, options, &like);
   if (c != NULL && await(c, has_ended, UINT64_MAX)) {
-    a = copy_of(&c->end->a);
+    a = rn_answer_copy(&c->end->a);
     rn_test_release(c);
   } else {
     a = misuse(inner ? "a function that the client calls must not wait for the client" : NO_CLIENT);
@@ -230,14 +234,43 @@ struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *m
 
 uint64_t rpcnet_client_start(struct rpcnet_client *cl, const char *method, const void *params,
                              size_t len, uint32_t timeout_ms, rpcnet_done *done, void *user) {
-  const struct rpcnet_stream like = {
-    .started = true, .timeout_ms = timeout_ms, .done = done, .user = user
-  };
+  const struct rpcnet_call_options o = { RPCNET_SIZE(o), .timeout_ms = timeout_ms };
+  return rpcnet_client_start_with(cl, method, params, len, &o, done, user);
+}
+
+uint64_t rpcnet_client_start_with(struct rpcnet_client *cl, const char *method, const void *params,
+                                  size_t len, const struct rpcnet_call_options *options,
+                                  rpcnet_done *done, void *user) {
+  const struct rpcnet_stream like = { .started = true, .done = done, .user = user };
   rn_test_lock();
-  const struct rpcnet_stream *c = call_new(cl, method, params, len, &like);
+  const struct rpcnet_stream *c = call_new(cl, method, params, len, options, &like);
   const uint64_t number = c != NULL ? c->number : 0;
   rn_test_unlock();
   return number;
+}
+
+/* A started call stays in the list until its `done` has returned. */
+static bool goes_on(const struct rpcnet_client *cl, uint64_t call) {
+  RN_TEST_EACH (n, &cl->calls) {
+    if (RN_LIST_ENTRY(n, struct rpcnet_stream, in_client)->number == call)
+      return true;
+  }
+  return false;
+}
+
+int rpcnet_client_wait(struct rpcnet_client *cl, uint64_t call, uint32_t wait_ms) {
+  if (cl == NULL)
+    return RPCNET_ERROR;
+  rn_test_lock();
+  const uint64_t until_ns = rn_test_after(wait_ms);
+  hold(cl);
+  do
+    rn_test_tell(cl);
+  while (goes_on(cl, call) && !in_callback(cl) && rn_test_sleep(until_ns));
+  const int status = goes_on(cl, call) ? RPCNET_AGAIN : RPCNET_OK;
+  let_go(cl);
+  rn_test_unlock();
+  return status;
 }
 
 int rpcnet_client_cancel(struct rpcnet_client *cl, uint64_t call) {
@@ -260,13 +293,28 @@ int rpcnet_client_cancel(struct rpcnet_client *cl, uint64_t call) {
 
 /* ---- streams ---- */
 
+static struct rpcnet_stream *stream_new(struct rpcnet_client *cl, const char *method,
+                                        const struct rpcnet_call_options *options,
+                                        const struct rpcnet_stream *like) {
+  rn_test_lock();
+  struct rpcnet_stream *s = call_new(cl, method, NULL, 0, options, like);
+  rn_test_unlock();
+  return s;
+}
+
 struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *method,
                                          rpcnet_ready *ready, void *user) {
   const struct rpcnet_stream like = { .streaming = true, .ready = ready, .user = user };
-  rn_test_lock();
-  struct rpcnet_stream *s = call_new(cl, method, NULL, 0, &like);
-  rn_test_unlock();
-  return s;
+  return stream_new(cl, method, NULL, &like);
+}
+
+struct rpcnet_stream *rpcnet_stream_open_with(struct rpcnet_client *cl, const char *method,
+                                              const struct rpcnet_call_options *options,
+                                              rpcnet_ready *ready, void *user) {
+  const struct rpcnet_stream like = {
+    .streaming = true, .has_options = true, .ready = ready, .user = user
+  };
+  return stream_new(cl, method, options, &like);
 }
 
 /* `ready` may have closed the stream while this thread waited. */
@@ -321,7 +369,7 @@ static bool has_news(const struct rpcnet_stream *s) {
 
 static struct rpcnet_answer *take_news(struct rpcnet_stream *s) {
   if (rn_list_empty(&s->items)) {
-    struct rpcnet_answer *end = copy_of(&s->end->a);
+    struct rpcnet_answer *end = rn_answer_copy(&s->end->a);
     s->end->a.failed_item = 0; /* the item is reported once */
     return end;
   }
@@ -333,7 +381,11 @@ static struct rpcnet_answer *take_news(struct rpcnet_stream *s) {
     rn_test_say(s, RN_DOWN_WINDOW, s->taken, NULL, 0);
     s->taken = 0;
   }
-  return &item->a;
+  if (item->a.metadata_count == 0)
+    return &item->a;
+  struct rpcnet_answer *copy = rn_answer_copy(&item->a); /* the metadata is the stream's memory */
+  free(item);
+  return copy;
 }
 
 struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_ms) {

@@ -89,6 +89,8 @@ static struct rpcnet_test *test_new(const struct rpcnet_test_options *given) {
   if (!known)
     note_error(t, "options: begin with RPCNET_SIZE, and set nothing that this version of "
                   "librpcnet-testing does not know");
+  const char *wrong = rn_test_set_caller(t);
+  note_error(t, wrong != NULL ? wrong : "");
   rn_list_init(&t->calls);
   rn_list_init(&t->unsent);
   return t;

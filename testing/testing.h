@@ -3,6 +3,7 @@
  *   test.c     a test, and its two threads: one runs the handlers, one plays the node
  *   attach.c   what rpcnet-control does for an application (attach/hello.h)
  *   calls.c    what an lcore does for it (attach/calls.h)
+ *   context.c  the context of a call, and the metadata of its answer
  *   client.c   the functions of rpcnet/client.h
  *   world.c    the lock and the clock
  *
@@ -16,6 +17,9 @@
 
 #include "attach/calls.h"
 #include "attach/hello.h"
+#include "client/answer.h"
+#include "client/terms.h"
+#include "util/identity.h"
 #include "util/list.h"
 
 #define RN_TEST_CALLS_MAX  4096u
@@ -45,8 +49,15 @@ struct rpcnet_stream {
   bool streaming;
   bool started; /* by rpcnet_client_start */
   uint64_t number;
-  uint32_t timeout_ms;
-  uint64_t caller_end_ns, node_end_ns; /* of a unary call */
+  bool has_options;       /* a stream of rpcnet_stream_open_with: its end has the handler's text */
+  struct rn_terms *terms; /* NULL: none */
+  uint64_t span_ns;       /* the caller's time; 0: no limit */
+  uint64_t caller_end_ns, node_end_ns; /* UINT64_MAX: never */
+
+  uint8_t *fields; /* the metadata of the answer so far */
+  size_t fields_bytes;
+  void *lists[2]; /* memory of the metadata of the first item, and of the end */
+  bool had_item;
 
   uint64_t sent;  /* bytes of items that the handler has not reported as taken */
   bool held_back; /* rpcnet_stream_send has returned RPCNET_AGAIN */
@@ -80,6 +91,8 @@ struct rpcnet_test {
   struct rn_list in_world;
   struct rpcnet_test_options options;
   int (*setup)(struct rpcnet_app *app);
+  struct rn_addr caller;
+  struct rn_identity caller_names;
   struct rpcnet_client *client;
   pthread_t handlers, node;
   bool set_up, handlers_ended;
@@ -160,6 +173,16 @@ int rn_test_keep_time(struct rpcnet_test *t);
 void rn_test_cancel_calls(struct rpcnet_test *t);
 /* Drops the cancelled calls of an application that is gone. */
 void rn_test_drop_calls(struct rpcnet_test *t);
+
+/* ---- context.c ---- */
+
+/* Takes the caller from the options. Returns NULL, or what is wrong with them. */
+const char *rn_test_set_caller(struct rpcnet_test *t);
+/* Returns the context of c as attach/calls.h has it, in memory that the caller frees. */
+uint8_t *rn_test_context(const struct rpcnet_stream *c, size_t *bytes);
+void rn_test_add_metadata(struct rpcnet_stream *c, const void *fields, size_t len);
+/* Gives a, which is the first item or the end of c, the metadata that has come. */
+void rn_test_show_metadata(struct rpcnet_stream *c, struct rn_test_answer *a);
 
 /* ---- client.c ---- */
 

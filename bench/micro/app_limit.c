@@ -228,6 +228,7 @@ static void serve_method(struct bench *b) {
 static void attach(struct bench *b) {
   const struct rn_attach_map map = {
     .type = RN_ATTACH_MAP,
+    .version = RN_ATTACH_VERSION,
     .generation = ++b->generation,
     .size = { .lcore_count = 1, .ring = { .slot_count = 2 * HELD, .bytes_cap = 1u << 18 } }
   };

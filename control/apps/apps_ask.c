@@ -43,13 +43,14 @@ __attribute__((format(printf, 3, 4))) static void refuse(struct rn_app *app, uin
 /* ---- HELLO ---- */
 
 static void on_hello(struct rn_app *app, const struct rn_attach_msg *m) {
-  if (m->version_least > RN_ATTACH_VERSION || m->version < RN_ATTACH_VERSION) {
+  if (m->version_least > RN_ATTACH_VERSION || m->version < RN_ATTACH_VERSION_LEAST) {
     rn_app_end(app, true,
                "its library speaks versions %u to %u with a node, and this node %u: install the "
                "library that belongs to rpcnet " RN_VERSION,
                m->version_least, m->version, RN_ATTACH_VERSION);
     return;
   }
+  app->version = m->version < RN_ATTACH_VERSION ? m->version : RN_ATTACH_VERSION;
   snprintf(app->name, sizeof(app->name), "%.*s", (int)sizeof(app->name) - 1, m->text);
   rn_text_mask(app->name, strlen(app->name), '?');
   app->calls = m->calls >= 1 && m->calls < RN_APP_CALLS_MAX ? m->calls : RN_APP_CALLS_MAX;
@@ -89,7 +90,7 @@ void rn_app_begin(struct rn_app *app) {
 static void welcome(struct rn_app *app) {
   struct rn_node *n = app->apps->node;
   struct rn_attach_msg m = { .type = RN_ATTACH_WELCOME,
-                             .version = RN_ATTACH_VERSION,
+                             .version = app->version,
                              .number = app->place,
                              .calls = app->calls,
                              .lcore_count = n->topo.lcore_count,

@@ -113,6 +113,7 @@ void rn_app_send_map(struct rn_app *app) {
   const struct rn_attach_map m = { .type = map ? RN_ATTACH_MAP : RN_ATTACH_UNMAP,
                                    .app = app->place,
                                    .generation = app->generation,
+                                   .version = app->version,
                                    .size = { a->node->topo.lcore_count,
                                              { RN_APP_SLOTS, RN_APP_RING_BYTES } } };
   int err = rn_sys_send(a->node->apps_fd, &m, sizeof(m), app->fds, map ? app->fd_count : 0);

@@ -84,7 +84,8 @@ struct rn_app {
   uint32_t open_handles;
   struct rn_bucket asks; /* limits its requests */
 
-  uint32_t calls; /* at most this many at a time, on each lcore */
+  uint16_t version; /* of attach/calls.h; only needed until WELCOME */
+  uint32_t calls;   /* at most this many at a time, on each lcore */
   /* Until WELCOME: the region, the lcores' end of the application's bell, and the bell of each
    * lcore. A bell is a descriptor that wakes a thread. */
   int fds[2 + RN_TOPO_LCORES_MAX];

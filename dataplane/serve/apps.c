@@ -167,6 +167,7 @@ static int attach(struct apps *a, struct attached *app, const struct rn_msg_app_
   rn_list_init(&app->calls);
   rn_list_init(&app->due);
   app->piece = (uint32_t)rn_attach_piece(&r.size);
+  app->takes_context = r.version >= 2 && app->piece > RN_ATTACH_CONTEXT_MAX;
   app->idx = m->app;
   app->generation = m->generation;
   app->most = m->calls < APPS_CALLS_MAX ? m->calls : APPS_CALLS_MAX;

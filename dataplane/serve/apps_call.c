@@ -23,7 +23,7 @@ static struct app_call *app_call_new(struct apps *a, struct rn_call *rpc) {
   struct app_call *c = rn_slab_take(a->calls);
   if (c == NULL) {
     a->stats.refused++;
-    rn_call_error(rpc, overloaded, sizeof(overloaded) - 1);
+    rn_call_refuse(rpc, overloaded);
     return NULL;
   }
   memset(&c->rpc, 0, offsetof(struct app_call, small) - offsetof(struct app_call, rpc));
@@ -31,6 +31,7 @@ static struct app_call *app_call_new(struct apps *a, struct rn_call *rpc) {
   c->rpc = rpc;
   c->method = method_of(rpc);
   c->method->calls++;
+  c->deadline_ns = rn_call_deadline(rpc);
   c->holder = rn_quic_conn_idx(rn_call_conn(rpc));
   rn_list_init(&c->node);
   rn_list_init(&c->due);
@@ -70,8 +71,12 @@ void apps_call_free(struct apps *a, struct app_call *c) {
 
 void apps_call_refuse(struct apps *a, struct app_call *c, const char *text) {
   struct rn_call *rpc = c->rpc;
+  const bool may_have_run = c->tries > 0 || c->app != NULL;
   apps_call_free(a, c);
-  rn_call_error(rpc, text, strlen(text));
+  if (may_have_run)
+    rn_call_error(rpc, text, strlen(text));
+  else
+    rn_call_refuse(rpc, text);
 }
 
 int apps_call_keep(struct app_call *c) {
@@ -104,6 +109,8 @@ void apps_call_orphan(struct apps *a, struct app_call *c) {
   if (may_repeat(a, c)) {
     leave_app(a, c);
     c->sent = 0;
+    c->metadata_bytes = 0;
+    rn_call_drop_metadata(c->rpc);
     if (apps_queue_join(a, c) == RN_OK) {
       a->stats.repeated++;
       return;
@@ -133,8 +140,9 @@ static void on_request(struct rn_call *rpc, const uint8_t *params, size_t len) {
   struct app_call *c = app_call_new(a, rpc);
   if (c == NULL)
     return;
-  if (c->method->timeout_ns != 0)
-    c->deadline_ns = apps_now(a) + c->method->timeout_ns;
+  const uint64_t limit_ns = apps_now(a) + c->method->timeout_ns;
+  if (c->method->timeout_ns != 0 && (c->deadline_ns == 0 || limit_ns < c->deadline_ns))
+    c->deadline_ns = limit_ns;
   c->params = params;
   c->params_bytes = len;
   begin(a, c);

@@ -5,12 +5,11 @@
 #define SAYS_PER_TURN  64u
 #define BYTES_PER_TURN (128u << 10)
 
-int apps_push(struct apps *a, struct attached *app, enum rn_attach_down type,
-              const struct rn_attach_head *head, const void *bytes, size_t len) {
+static inline int push_parts(struct apps *a, struct attached *app, enum rn_attach_down type,
+                             const struct rn_ring_part *parts, uint32_t count) {
   if (!app->reads_up || app->state != APP_OPEN)
     return RN_ERR_CLOSED;
-  const struct rn_ring_part parts[] = { { head, sizeof(*head) }, { bytes, (uint32_t)len } };
-  int err = rn_ring_push(&app->down, (uint16_t)type, parts, 2);
+  int err = rn_ring_push(&app->down, (uint16_t)type, parts, count);
   if (err == RN_OK) {
     a->rings |= app_bit(app);
     app->sent++;
@@ -26,15 +25,21 @@ int apps_push(struct apps *a, struct attached *app, enum rn_attach_down type,
   return RN_ERR_CLOSED;
 }
 
+int apps_push(struct apps *a, struct attached *app, enum rn_attach_down type,
+              const struct rn_attach_head *head, const void *bytes, size_t len) {
+  const struct rn_ring_part parts[] = { { head, sizeof(*head) }, { bytes, (uint32_t)len } };
+  return push_parts(a, app, type, parts, 2);
+}
+
 /* ---- calls ---- */
 
 /* Keeps params that have to outlive the handler: they do not fit into one message, or may have to
  * be sent again. */
-static int keep_params(const struct attached *app, struct app_call *c) {
+static int keep_params(const struct attached *app, struct app_call *c, size_t room) {
   const bool repeats = (c->method->idempotent & app_bit(app)) != 0;
-  if (!repeats && c->params_bytes <= app->piece)
+  if (!repeats && c->params_bytes <= room)
     return RN_OK;
-  return apps_call_keep(c) == RN_OK || c->params_bytes <= app->piece ? RN_OK : RN_ERR_LIMIT;
+  return apps_call_keep(c) == RN_OK || c->params_bytes <= room ? RN_OK : RN_ERR_LIMIT;
 }
 
 /* Call when all params were sent. Drops them, unless the call may go to another attachment. */
@@ -47,15 +52,36 @@ static void drop_params(struct app_call *c) {
     rn_call_drop_params(c->rpc);
 }
 
-int apps_give(struct apps *a, struct attached *app, struct app_call *c) {
-  const size_t first = c->params_bytes < app->piece ? c->params_bytes : app->piece;
+/* Sends the first message of c. *first: the bytes of the params in it. Errors as apps_give. */
+static int say_call(struct apps *a, struct attached *app, struct app_call *c, size_t *first) {
   const struct rn_attach_head head = { .call = c->number,
                                        .value = c->deadline_ns,
                                        .total = (uint32_t)c->params_bytes,
                                        .method = c->method->numbers[app->idx] };
-  int err = keep_params(app, c);
-  if (err == RN_OK)
-    err = apps_push(a, app, c->is_stream ? RN_DOWN_OPEN : RN_DOWN_CALL, &head, c->params, first);
+  struct rn_ring_part parts[2 + RN_ATTACH_CONTEXT_PARTS];
+  struct rn_attach_context context;
+  enum rn_attach_down type = c->is_stream ? RN_DOWN_OPEN : RN_DOWN_CALL;
+  uint32_t count = 1;
+  size_t room = app->piece;
+  parts[0] = (struct rn_ring_part){ &head, sizeof(head) };
+  if (app->takes_context) {
+    struct rn_context x;
+    rn_call_context(c->rpc, &x);
+    const size_t bytes = rn_attach_context_put(&x, &context, parts + 1);
+    type = c->is_stream ? RN_DOWN_OPEN_WITH : RN_DOWN_CALL_WITH;
+    count += bytes > sizeof(context) ? RN_ATTACH_CONTEXT_PARTS : 1;
+    room -= bytes;
+  }
+  if (keep_params(app, c, room) != RN_OK)
+    return RN_ERR_LIMIT;
+  *first = c->params_bytes < room ? c->params_bytes : room;
+  parts[count++] = (struct rn_ring_part){ c->params, (uint32_t)*first };
+  return push_parts(a, app, type, parts, count);
+}
+
+int apps_give(struct apps *a, struct attached *app, struct app_call *c) {
+  size_t first = 0;
+  const int err = say_call(a, app, c, &first);
   if (err != RN_OK)
     return err;
   c->app = app;

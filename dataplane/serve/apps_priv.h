@@ -92,6 +92,7 @@ struct attached {
   bool reads_up;   /* its messages may be read */
   bool wants_room; /* DOWN_ROOM is due */
   bool is_stalled;
+  bool takes_context; /* its library knows CALL_WITH */
   /* The rest. */
   uint32_t generation;
   int32_t status;     /* why it ends */
@@ -125,12 +126,13 @@ struct app_call {
   uint64_t deadline_ns;
   const uint8_t *params;
   size_t params_bytes;
-  size_t sent;        /* bytes sent of the params, or of an item that is only partly sent */
-  uint64_t down_open; /* bytes of items sent and not TAKEN */
-  uint64_t up_open;   /* bytes of items that came and that no WINDOW has confirmed */
-  size_t up_left;     /* bytes still to come of an answer or item in pieces */
-  size_t gathers;     /* the call's part of app->gathered */
-  uint32_t holder;    /* the caller's connection */
+  size_t sent;             /* bytes sent of the params, or of an item that is only partly sent */
+  uint64_t down_open;      /* bytes of items sent and not TAKEN */
+  uint64_t up_open;        /* bytes of items that came and that no WINDOW has confirmed */
+  size_t up_left;          /* bytes still to come of an answer or item in pieces */
+  size_t gathers;          /* the call's part of app->gathered */
+  uint32_t holder;         /* the caller's connection */
+  uint16_t metadata_bytes; /* that its attachment has sent */
   uint8_t tries;
   bool is_stream;
   bool is_kept;       /* the params are kept, so the call can go to another attachment */

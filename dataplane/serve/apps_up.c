@@ -47,16 +47,25 @@ static struct rn_call *end_call(struct apps *a, struct app_call *c, bool failed)
 
 /* An error may also come in the middle of an answer or item. The pieces before it are dropped. */
 static int on_error(struct apps *a, struct app_call *c, const struct up_msg *m) {
-  char text[RN_ATTACH_ERROR_MAX];
-  const size_t len = m->len;
-  if (len > sizeof(text) || m->head.total != len)
+  char text[RN_ATTACH_ERROR_MAX + RN_STATUS_DETAILS_MAX];
+  const uint64_t failure = c->app->takes_context ? m->head.value : 0;
+  const uint64_t details_bytes = failure >> 8, len = m->len - details_bytes;
+  if (details_bytes > m->len || details_bytes > RN_STATUS_DETAILS_MAX ||
+      len > RN_ATTACH_ERROR_MAX || m->head.total != m->len)
     return RN_ERR_CORRUPT;
-  memcpy(text, m->bytes, len);
+  memcpy(text, m->bytes, m->len);
   if (!rn_wire_utf8_ok(text, len)) /* the client could not decode the answer */
     rn_text_mask(text, len, '?');
+  const struct rn_status st = { .has = details_bytes > 0 ? RN_HAS(DETAILS) : 0,
+                                .code =
+                                    (uint8_t)(failure != 0 ? failure : rn_code_of_text(text, len)),
+                                .text = text,
+                                .text_bytes = (uint16_t)len,
+                                .details = (const uint8_t *)text + len,
+                                .details_bytes = (uint16_t)details_bytes };
   struct rn_call *rpc = end_call(a, c, true);
   if (rpc != NULL)
-    rn_call_error(rpc, text, len);
+    rn_call_fail(rpc, &st);
   return RN_OK;
 }
 
@@ -151,6 +160,20 @@ static int on_reply(struct apps *a, struct app_call *c, const struct up_msg *m) 
   return RN_OK;
 }
 
+static int on_metadata(struct apps *a, struct app_call *c, const struct up_msg *m) {
+  uint8_t fields[RPCNET_METADATA_BYTES];
+  if (!c->app->takes_context || c->up_left > 0 || m->head.total != m->len ||
+      m->len > sizeof(fields) - c->metadata_bytes)
+    return RN_ERR_CORRUPT;
+  memcpy(fields, m->bytes, m->len);
+  if (!rn_metadata_is_valid((struct rn_fields){ fields, m->len }))
+    return RN_ERR_CORRUPT;
+  c->metadata_bytes = (uint16_t)(c->metadata_bytes + m->len);
+  if (c->rpc != NULL && rn_call_add_metadata(c->rpc, fields, m->len) != RN_OK)
+    fail(a, c);
+  return RN_OK;
+}
+
 /* ---- items ---- */
 
 /* Sends an item to the client, or keeps it with those that wait for the client. */
@@ -236,6 +259,8 @@ static int take(struct apps *a, struct attached *app, uint16_t type, const struc
     return on_stream_end(a, c, m);
   case RN_UP_TAKEN:
     return on_taken(c, m);
+  case RN_UP_METADATA:
+    return on_metadata(a, c, m);
   default:
     return RN_ERR_CORRUPT;
   }

@@ -71,14 +71,24 @@ static struct plugin_call *call_of_rpc(struct rn_call *rpc) {
   return find(method_of(rpc)->plugins, *(uint64_t *)rn_call_scratch(rpc));
 }
 
-/* NULL: there is no slot, and the client got an error. */
+/* The lcore's time is that of the burst, and the handlers before this one may have taken long. */
+static bool is_late(const struct rn_call *rpc) {
+  const uint64_t deadline_ns = rn_call_deadline(rpc);
+  return deadline_ns != 0 && rn_sys_now_ns() >= deadline_ns;
+}
+
+/* NULL: the call is late or there is no slot, and the client got an error. */
 static struct plugin_call *plugin_call_new(struct rn_call *rpc) {
   struct plugin_method *m = method_of(rpc);
   struct plugins *p = m->plugins;
+  if (is_late(rpc)) {
+    rn_call_refuse(rpc, "Request timeout");
+    return NULL;
+  }
   struct plugin_call *c = rn_slab_take(p->calls);
   if (c == NULL) {
     p->stats.refused++;
-    rn_call_error(rpc, overloaded, sizeof(overloaded) - 1);
+    rn_call_refuse(rpc, overloaded);
     return NULL;
   }
   uint64_t handle = c->handle + GENERATION;
@@ -89,6 +99,7 @@ static struct plugin_call *plugin_call_new(struct rn_call *rpc) {
                              .method = m,
                              .on_cancel = m->decl->events.cancel,
                              .begun_ns = rn_wheel_now(p->wheel),
+                             .deadline_ns = rn_call_deadline(rpc),
                              .holder = rn_quic_conn_idx(rn_call_conn(rpc)) };
   rn_list_init(&c->due);
   *(uint64_t *)rn_call_scratch(rpc) = handle;
@@ -268,15 +279,16 @@ static bool is_too_long(const struct plugin_call *c, size_t len) {
   return len > UINT32_MAX || (most != 0 && len > most);
 }
 
-static void finish_error(struct plugin_call *c, const char *text, size_t len) {
+static void finish_error(struct plugin_call *c, const struct rn_status *st) {
   char copy[RN_ATTACH_ERROR_MAX];
-  memcpy(copy, text, len);
-  if (!rn_wire_utf8_ok(copy, len)) /* the client could not decode the answer */
-    rn_text_mask(copy, len, '?');
+  struct rn_status masked = *st;
+  masked.text = memcpy(copy, st->text, st->text_bytes);
+  if (!rn_wire_utf8_ok(copy, st->text_bytes)) /* the client could not decode the answer */
+    rn_text_mask(copy, st->text_bytes, '?');
   struct rn_call *rpc = finish(c);
   if (rpc != NULL) {
     here->stats.errors++;
-    rn_call_error(rpc, copy, len);
+    rn_call_fail(rpc, &masked);
   }
   release(c);
 }
@@ -351,18 +363,22 @@ static uint64_t timeout_of(const struct rn_config_rpc *r, const char *method) {
   return r->request_timeout_ns;
 }
 
-uint64_t rpcnet_call_left_ns(const struct rpcnet_call *handle) {
-  const struct plugin_call *c = call_of(handle);
+static uint64_t left_of(const struct plugin_call *c) {
   if (c == NULL)
     return 0;
   const uint64_t timeout_ns = timeout_of(&here->env->topo->config.rpc, c->method->decl->name);
-  if (is_stream(c) || timeout_ns == 0)
+  uint64_t end_ns = is_stream(c) || timeout_ns == 0 ? UINT64_MAX : c->begun_ns + timeout_ns;
+  if (c->deadline_ns != 0 && c->deadline_ns < end_ns)
+    end_ns = c->deadline_ns;
+  if (end_ns == UINT64_MAX)
     return UINT64_MAX;
   /* begun_ns comes from the lcore's clock. That may be a little ahead of the kernel's clock. */
-  const uint64_t now_ns = rn_sys_now_ns();
-  const uint64_t used_ns = now_ns > c->begun_ns ? now_ns - c->begun_ns : 0;
-  return used_ns < timeout_ns ? timeout_ns - used_ns : 0;
+  const uint64_t clock_ns = rn_sys_now_ns();
+  const uint64_t now_ns = clock_ns > c->begun_ns ? clock_ns : c->begun_ns;
+  return now_ns < end_ns ? end_ns - now_ns : 0;
 }
+
+uint64_t rpcnet_call_left_ns(const struct rpcnet_call *handle) { return left_of(call_of(handle)); }
 
 int rpcnet_call_is_cancelled(const struct rpcnet_call *handle) {
   const struct plugin_call *c = call_of(handle);
@@ -400,5 +416,33 @@ const char *rpcnet_call_method(const struct rpcnet_call *handle) {
   return c != NULL ? c->method->decl->name : "";
 }
 
+/* ---- service.h: the context ---- */
+
+static bool context_of(const struct plugin_call *c, struct rn_context *out) {
+  if (c->rpc != NULL)
+    rn_call_context(c->rpc, out);
+  return c->rpc != NULL;
+}
+
+static int send_metadata(struct plugin_call *c, const uint8_t *fields, size_t len) {
+  if (c->rpc == NULL || rn_call_add_metadata(c->rpc, fields, len) == RN_OK)
+    return RPCNET_OK;
+  here->stats.no_memory++;
+  return RPCNET_ERROR;
+}
+
+static const struct plugin_call *parent_of(const struct rpcnet_call *handle) {
+  return here != NULL ? find(here, (uintptr_t)handle) : NULL;
+}
+
+static uint64_t parent_left_ns(const struct rpcnet_call *handle) {
+  return left_of(parent_of(handle));
+}
+
+static int parent_is_cancelled(const struct rpcnet_call *handle) {
+  const struct plugin_call *c = parent_of(handle);
+  return c == NULL || c->rpc == NULL;
+}
+
 #define SERVICE_CALL struct plugin_call
-#include "attach/service_impl.h"
+#include "attach/service_context.h"

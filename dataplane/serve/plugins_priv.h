@@ -59,9 +59,12 @@ struct plugin_call {
   void *room;
   size_t room_bytes;
   void (*on_cancel)(struct rpcnet_call *c);
+  const struct rn_service_context *known_context; /* attach/service_context.h */
   uint64_t begun_ns;
-  struct rn_list due; /* in plugins.cancelled or plugins.resumed */
-  uint32_t holder;    /* the client's connection */
+  uint64_t deadline_ns;    /* the caller's own; 0: none */
+  uint32_t metadata_bytes; /* of the answer */
+  struct rn_list due;      /* in plugins.cancelled or plugins.resumed */
+  uint32_t holder;         /* the client's connection */
   bool is_finished;
   bool is_held_back; /* rpcnet_call_send returned RPCNET_AGAIN */
 };

@@ -33,6 +33,9 @@
  * Finishing later: a handler may return without finishing its call. Any later handler or event on
  * the same lcore may finish it. A call that is never finished keeps its memory for ever.
  *
+ * Context: if you first ask for a call's caller, metadata or trace after the call is cancelled, it
+ * has none.
+ *
  * Blocking: while a handler runs, its lcore serves nobody else. The node cannot stop a handler. It
  * counts and logs each run that takes longer than the plugin's budget.
  *
@@ -53,7 +56,7 @@
 /* A node loads a plugin if the major versions are equal, and the plugin's minor version is not
  * above the node's. */
 #define RPCNET_PLUGIN_ABI_MAJOR 1
-#define RPCNET_PLUGIN_ABI_MINOR 0
+#define RPCNET_PLUGIN_ABI_MINOR 1
 
 /* What a plugin exports, under the name rpcnet_plugin. The first three fields never change. */
 struct rpcnet_plugin {

@@ -6,7 +6,8 @@
  *
  *   unary       rpcnet_call_reply, rpcnet_call_replyf, rpcnet_call_done
  *   streaming   rpcnet_call_end
- *   both        rpcnet_call_error, rpcnet_call_errorf
+ *   both        rpcnet_call_fail, rpcnet_call_failf, rpcnet_call_fail_with,
+ *               rpcnet_call_error, rpcnet_call_errorf
  *
  * Finish each call exactly once: in the handler, or later, from any thread. Do not use the struct
  * rpcnet_call after that: such a use does nothing, and rpcnet_app_run warns on stderr. Finishing
@@ -27,6 +28,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <rpcnet/context.h>
 #include <rpcnet/status.h>
 
 #ifdef __cplusplus
@@ -34,9 +36,11 @@ extern "C" {
 #endif
 #ifdef __GNUC__
 #pragma GCC visibility push(default)
-#define RPCNET_PRINTF __attribute__((format(printf, 2, 3)))
+#define RPCNET_PRINTF   __attribute__((format(printf, 2, 3)))
+#define RPCNET_PRINTF_3 __attribute__((format(printf, 3, 4)))
 #else
 #define RPCNET_PRINTF
+#define RPCNET_PRINTF_3
 #endif
 
 struct rpcnet_call;
@@ -65,8 +69,21 @@ void rpcnet_call_done(struct rpcnet_call *c, size_t used);
 
 /* ---- answer with an error ---- */
 
-/* Finishes the call with an error. text is UTF-8. Unary: the caller sees the text, at most 1,000
- * bytes of it. Streaming: the caller gets an item that failed, then the end, but not the text. */
+/* Finishes the call with an error. text is UTF-8; the caller sees at most 1,000 bytes of it. The
+ * caller of a streaming method gets an item that failed, and then the end with code and text.
+ * RPCNET_CODE_OK becomes RPCNET_CODE_UNKNOWN. A client of the Rust crate gets no code, and for a
+ * streaming method no text. */
+void rpcnet_call_fail(struct rpcnet_call *c, enum rpcnet_code code, const char *text);
+void rpcnet_call_failf(struct rpcnet_call *c, enum rpcnet_code code, const char *format,
+                       ...) RPCNET_PRINTF_3;
+
+/* The same with details for programs: len bytes in an encoding of your own. More than 1,000 bytes
+ * are left out. */
+void rpcnet_call_fail_with(struct rpcnet_call *c, enum rpcnet_code code, const char *text,
+                           const void *details, size_t len);
+
+/* As rpcnet_call_fail with RPCNET_CODE_UNKNOWN. A text that begins like one of the node's own, such
+ * as "Internal error: ", has the code of that one. */
 void rpcnet_call_error(struct rpcnet_call *c, const char *text);
 void rpcnet_call_errorf(struct rpcnet_call *c, const char *format, ...) RPCNET_PRINTF;
 
@@ -90,11 +107,56 @@ void rpcnet_call_end(struct rpcnet_call *c);
 /* Delivers again the item that the event `item` refused with RPCNET_AGAIN. */
 void rpcnet_call_resume(struct rpcnet_call *c);
 
+/* ---- who calls ---- */
+
+/* What the functions from here to rpcnet_call_parent return is valid until the call is finished.
+ * They use the call's memory. If there is none, they answer as for a call that has no such thing.
+ *
+ * The caller is the peer of the node. If that peer is a director in rpc.trusted_directors, it is
+ * the director's own caller. */
+
+/* Returns the caller's address, as "192.0.2.1:4433" or "[2001:db8::1]:4433"; "": not known. */
+const char *rpcnet_call_caller_address(struct rpcnet_call *c);
+
+/* Returns name number idx, from 0, of the caller's verified certificate; NULL: there are no more.
+ * The names are written as in rpc.access: first "spiffe://..." and "dns:...", and last
+ * "sha256:...". A caller without a certificate has none, and neither has a call in early data. */
+const char *rpcnet_call_caller_name(struct rpcnet_call *c, size_t idx);
+
+/* ---- metadata and traces ---- */
+
+/* Returns the value of the caller's first entry with this key, with a NUL behind it; NULL: there is
+ * none. Sets *len, unless len is NULL. The value comes from the caller, and may hold any bytes. */
+const char *rpcnet_call_metadata(struct rpcnet_call *c, const char *key, size_t *len);
+
+/* Returns all of the caller's entries, and sets *count. To pass them on, give both to the options of
+ * another call. */
+const struct rpcnet_metadata *rpcnet_call_all_metadata(struct rpcnet_call *c, size_t *count);
+
+/* Returns the call's trace context; NULL: it has none. Its span is the parent of yours. */
+const struct rpcnet_trace *rpcnet_call_trace(struct rpcnet_call *c);
+
+/* Returns the call's `tracestate`; "": it has none. */
+const char *rpcnet_call_trace_state(struct rpcnet_call *c);
+
+/* Returns c as the parent of calls that you make with client.h: they get its deadline, its trace and
+ * its cancellation, but not its metadata. Never NULL: without memory, the parent is cancelled. */
+const struct rpcnet_parent *rpcnet_call_parent(struct rpcnet_call *c);
+
+/* Adds an entry to the metadata of the answer, be it a result or an error. A stream's entries go
+ * with its first item, and those added after that with its end. A client of the Rust crate gets
+ * none.
+ *   RPCNET_OK      added
+ *   RPCNET_CLOSED  the call is finished
+ *   RPCNET_TOOBIG  the call's entries would take more than RPCNET_METADATA_BYTES
+ *   RPCNET_ERROR   the key is not valid (context.h), or there is no memory */
+int rpcnet_call_add_metadata(struct rpcnet_call *c, const char *key, const void *value, size_t len);
+
 /* ---- deadline and cancellation ---- */
 
-/* Returns the nanoseconds until the node gives up the call: 0 if that time has passed,
- * UINT64_MAX if there is no limit. If a call's time runs out while the call is queued, its handler
- * is never run. */
+/* Returns the nanoseconds until the caller, a director or the node gives up the call: 0 if that time
+ * has passed, UINT64_MAX if there is no limit. If a call's time runs out while the call is queued,
+ * its handler is never run. */
 uint64_t rpcnet_call_left_ns(const struct rpcnet_call *c);
 
 /* Returns 1 if the caller does not wait for the answer any more, else 0. A handler that blocks can

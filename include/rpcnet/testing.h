@@ -74,6 +74,13 @@ struct rpcnet_test_options {
 
   /* The pointer that rpcnet_call_user returns. */
   void *user;
+
+  /* What rpcnet_call_caller_address returns. Default: "127.0.0.1:49152" */
+  const char *caller_address;
+
+  /* The names of the caller's certificate, such as "spiffe://example.org/billing", and NULL behind
+   * the last one. They may take 328 bytes, each with its NUL. Default: no certificate */
+  const char *const *caller_names;
 };
 
 /* Makes an application, and calls setup, which adds the methods and returns RPCNET_OK. options may

@@ -19,6 +19,10 @@
  *   CANCEL                           --->  the caller is gone, or the call's time is over: the
  *                                          application still ends the call as above
  *
+ * From version 2 on, CALL_WITH and OPEN_WITH take the place of CALL and OPEN. They have the call's
+ * context between head and params. Only for such a call the application may send METADATA, and give
+ * its ERROR a code and details.
+ *
  * RN_ATTACH_WINDOW limits the items of each direction.
  *
  * The application ends each call, exactly once. If the bytes are longer than a piece
@@ -37,10 +41,12 @@
 #include <stdint.h>
 
 #include "ring/ring.h"
+#include "wire/context.h"
 
 /* Raise it with every change of this file that an application with an older library would not
  * understand. */
-#define RN_ATTACH_VERSION 1u
+#define RN_ATTACH_VERSION       2u
+#define RN_ATTACH_VERSION_LEAST 1u /* node and library still speak it */
 
 #define RN_ATTACH_LCORES_MAX 32u
 /* Flow control of a streaming call, in each direction. Another item, of any length, may be sent
@@ -60,11 +66,14 @@ enum rn_attach_down {
   RN_DOWN_CANCEL,
   RN_DOWN_WINDOW, /* value: bytes of items that the caller has taken */
   RN_DOWN_ROOM,   /* answers RN_UP_ROOM; call 0 */
+  RN_DOWN_CALL_WITH,
+  RN_DOWN_OPEN_WITH,
   RN_DOWN_COUNT
 };
 
 enum rn_attach_up {
   RN_UP_REPLY = 1,
+  /* value: 0, or RN_ATTACH_FAILURE. Then the details follow the text, and count in `total`. */
   RN_UP_ERROR,
   RN_UP_ITEM,
   /* An item that failed; the stream goes on. Counts RN_ATTACH_FAILED_ITEM bytes. */
@@ -75,8 +84,13 @@ enum rn_attach_up {
   /* The application waits for room in this ring, where it keeps a slot free for this message. Its
    * call is 0. The lcore answers RN_DOWN_ROOM when it has read all earlier messages. */
   RN_UP_ROOM,
+  /* Fields of rn_metadata_add for the answer, in one piece. All of a call together have at most
+   * RPCNET_METADATA_BYTES. */
+  RN_UP_METADATA,
   RN_UP_COUNT
 };
+
+#define RN_ATTACH_FAILURE(code, details_bytes) ((uint64_t)(code) | (uint64_t)(details_bytes) << 8)
 
 struct rn_attach_head {
   uint64_t call;  /* the lcore's number for the call: comes back unchanged */
@@ -86,6 +100,38 @@ struct rn_attach_head {
   uint32_t method; /* CALL, OPEN: the application's number for the method */
 };
 static_assert(sizeof(struct rn_attach_head) == 24, "no holes: they would leak memory");
+
+/* The context of CALL_WITH and OPEN_WITH. The caller's names, the trace state and the fields with the
+ * metadata follow it, in this order. None of that counts in `total`. It shares the first piece with
+ * the params, and is never split. */
+struct rn_attach_context {
+  struct rn_addr caller;
+  struct rpcnet_trace trace; /* all zeros: none */
+  uint8_t zero;
+  uint16_t names_bytes, trace_state_bytes, fields_bytes;
+};
+static_assert(sizeof(struct rn_attach_context) == 56, "no holes: they would leak memory");
+
+/* Rings whose pieces are shorter carry no contexts. Each variable part came in one block. */
+#define RN_ATTACH_CONTEXT_MAX (sizeof(struct rn_attach_context) + (size_t)2 * RN_BLOCK_BYTES_MAX)
+
+#define RN_ATTACH_CONTEXT_PARTS 4u
+/* Fills *head, and parts[] with head and all that follows it. Returns their bytes. */
+static inline size_t rn_attach_context_put(const struct rn_context *x,
+                                           struct rn_attach_context *head,
+                                           struct rn_ring_part parts[RN_ATTACH_CONTEXT_PARTS]) {
+  const size_t fields_bytes = (x->has & RN_HAS(METADATA)) != 0 ? x->fields.len : 0;
+  *head = (struct rn_attach_context){ .caller = x->caller_addr,
+                                      .trace = x->trace,
+                                      .names_bytes = x->caller_names_bytes,
+                                      .trace_state_bytes = x->trace_state_bytes,
+                                      .fields_bytes = (uint16_t)fields_bytes };
+  parts[0] = (struct rn_ring_part){ head, sizeof(*head) };
+  parts[1] = (struct rn_ring_part){ x->caller_names, head->names_bytes };
+  parts[2] = (struct rn_ring_part){ x->trace_state, head->trace_state_bytes };
+  parts[3] = (struct rn_ring_part){ x->fields.data, head->fields_bytes };
+  return sizeof(*head) + head->names_bytes + head->trace_state_bytes + fields_bytes;
+}
 
 /* How large the rings of a region are. */
 struct rn_attach_size {

@@ -42,6 +42,6 @@ struct rn_attach_map {
   uint32_t generation;        /* a new number for each attachment, never 0 */
   int32_t status;             /* MAPPED: enum rn_err */
   struct rn_attach_size size; /* MAP */
-  uint32_t zero;
+  uint32_t version;           /* MAP: the one that the application speaks, of attach/calls.h */
 };
 static_assert(sizeof(struct rn_attach_map) == 32, "no holes: they would leak memory");

@@ -12,6 +12,7 @@
 
 #include "attach/calls.h"
 #include "util/text.h"
+#include "wire/context.h"
 
 #define TEXT_BYTES 512u /* a longer formatted answer needs memory of the call */
 
@@ -21,6 +22,8 @@ struct rpcnet_call {
   void *state, *room;
   void (*on_cancel)(struct rpcnet_call *c);
   size_t room_bytes;
+  const struct rn_service_context *known_context;
+  uint32_t metadata_bytes;
 };
 #endif
 
@@ -28,7 +31,8 @@ static SERVICE_CALL *call_of(const struct rpcnet_call *handle); /* NULL: it is n
 static bool is_stream(const SERVICE_CALL *c);
 static bool is_too_long(const SERVICE_CALL *c, size_t len); /* for an answer or an item */
 static void finish_reply(SERVICE_CALL *c, const void *data, size_t len);
-static void finish_error(SERVICE_CALL *c, const char *text, size_t len);
+/* st has code, text and details, within their limits. The text may not be UTF-8. */
+static void finish_error(SERVICE_CALL *c, const struct rn_status *st);
 static void finish_end(SERVICE_CALL *c);
 static int send_data(SERVICE_CALL *c, const void *data, size_t len); /* as rpcnet_call_send */
 static int send_failure(SERVICE_CALL *c);
@@ -37,10 +41,39 @@ static void count_misuse(void); /* a mistake of the handler */
 
 /* ---- finishing ---- */
 
-void rpcnet_call_error(struct rpcnet_call *handle, const char *text) {
+void rpcnet_call_fail_with(struct rpcnet_call *handle, enum rpcnet_code code, const char *text,
+                           const void *details, size_t len) {
   SERVICE_CALL *c = call_of(handle);
-  if (c != NULL)
-    finish_error(c, text, rn_text_cut(text, strlen(text), RN_ATTACH_ERROR_MAX));
+  const bool is_code = code != RPCNET_CODE_OK && (uint32_t)code < RN_CODE_COUNT;
+  const bool detailed = len > 0 && len <= RN_STATUS_DETAILS_MAX;
+  if (c == NULL)
+    return;
+  const struct rn_status st = {
+    .has = detailed ? RN_HAS(DETAILS) : 0,
+    .code = (uint8_t)(is_code ? code : RPCNET_CODE_UNKNOWN),
+    .text = text,
+    .text_bytes = (uint16_t)rn_text_cut(text, strlen(text), RN_ATTACH_ERROR_MAX),
+    .details = details,
+    .details_bytes = detailed ? (uint16_t)len : 0,
+  };
+  finish_error(c, &st);
+}
+
+void rpcnet_call_fail(struct rpcnet_call *c, enum rpcnet_code code, const char *text) {
+  rpcnet_call_fail_with(c, code, text, NULL, 0);
+}
+
+void rpcnet_call_failf(struct rpcnet_call *c, enum rpcnet_code code, const char *format, ...) {
+  char text[RN_ATTACH_ERROR_MAX + 8];
+  va_list args;
+  va_start(args, format);
+  (void)vsnprintf(text, sizeof(text), format, args);
+  va_end(args);
+  rpcnet_call_fail(c, code, text);
+}
+
+void rpcnet_call_error(struct rpcnet_call *c, const char *text) {
+  rpcnet_call_fail(c, rn_code_of_text(text, strlen(text)), text);
 }
 
 void rpcnet_call_errorf(struct rpcnet_call *c, const char *format, ...) {

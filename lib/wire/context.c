@@ -452,6 +452,15 @@ int rn_metadata_add(uint8_t *buf, size_t cap, size_t *len, const char *key, cons
   return RN_OK;
 }
 
+bool rn_metadata_is_valid(struct rn_fields fields) {
+  struct field f;
+  for (const uint8_t *p = fields.data, *end = p + fields.len; p != end;) {
+    if ((p = field_get(p, end, &f)) == NULL || f.type != RN_FIELD_METADATA || !is_entry(&f))
+      return false;
+  }
+  return true;
+}
+
 size_t rn_metadata_list_bytes(struct rn_fields fields, size_t *count) {
   size_t bytes = 0;
   struct rn_metadata m;

@@ -155,6 +155,9 @@ bool rn_metadata_next(struct rn_fields *rest, struct rn_metadata *out);
 int rn_metadata_add(uint8_t *buf, size_t cap, size_t *len, const char *key, const void *value,
                     size_t value_bytes);
 
+/* Whether fields are valid entries, and nothing else. */
+bool rn_metadata_is_valid(struct rn_fields fields);
+
 /* The entries as the public headers give them, in one piece of memory: the array, and then copies
  * of keys and values, each with a NUL. The first function returns the bytes of that memory. */
 size_t rn_metadata_list_bytes(struct rn_fields fields, size_t *count);

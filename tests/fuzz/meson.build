@@ -18,6 +18,7 @@ fuzz_targets = {
   'clusters': cluster_dep,
   'codec': quic_dep,
   'config': config_dep,
+  'context': wire_dep,
   'description': declare_dependency(dependencies: [codec_dep, wire_dep, dep_yyjson]),
   'endpoint': harness_dep,
   'frame': wire_dep,

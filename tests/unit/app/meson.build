@@ -19,6 +19,8 @@ endforeach
 
 test('app_testing', executable('test_app_testing', 'test_testing.c', include_directories: app_test_inc, dependencies: [testing_dep, dep_cmocka]),
      suite: 'unit', timeout: 60)
+test('app_context', executable('test_app_context', 'test_context.c', include_directories: app_test_inc, dependencies: [testing_dep, dep_cmocka]),
+     suite: 'unit', timeout: 60)
 subdir('greeting')
 test('app_greeting', executable('test_app_greeting', '../../../examples/greeting_test.c', '../../../examples/greeting_server.c', greeting_sources,
                                 c_args: '-DRPCNET_TESTING', dependencies: [codec_dep, testing_dep]),

@@ -40,7 +40,8 @@ static struct place {
   size_t bytes;
 } places[APPS];
 static uint32_t generations;
-static uint32_t most_calls; /* calls that the next attachment may have */
+static uint32_t next_version = 1; /* that the next attachment speaks */
+static uint32_t most_calls;       /* calls that the next attachment may have */
 static const struct rn_attach_size size = { .lcore_count = 1,
                                             .ring = { .slot_count = 256, .bytes_cap = 1u << 18 } };
 
@@ -73,9 +74,11 @@ static inline struct fake_app *open_app(uint32_t i) {
   struct place *p = &places[i];
   int fds[3], bell;
   struct rn_attach_map answer;
-  const struct rn_attach_map m = {
-    .type = RN_ATTACH_MAP, .app = i, .generation = ++generations, .size = size
-  };
+  const struct rn_attach_map m = { .type = RN_ATTACH_MAP,
+                                   .app = i,
+                                   .generation = ++generations,
+                                   .size = size,
+                                   .version = next_version };
   p->generation = m.generation;
   p->bytes = rn_attach_bytes(&size);
   assert_int_equal(rn_sys_memfd("test", p->bytes, &fds[0]), RN_OK);

@@ -1,0 +1,183 @@
+/* What an lcore and an application of version 2 tell each other about a call's context. The test
+ * reads and writes the application's rings itself. */
+#include "apps_world.h"
+
+static struct fake_app *app;
+static struct rn_attach_head call; /* the last one that came down */
+static struct heard {
+  int done;
+  uint8_t code;
+  bool not_run;
+  size_t entries, details_bytes;
+} heard;
+
+static int begin_with_blocks(void **state) {
+  const struct rn_path path = { .local = { .ip = { 10, 0, 0, 1 }, .port = 4001, .family = 4 },
+                                .remote = { .ip = { 10, 0, 0, 2 }, .port = 8080, .family = 4 } };
+  const struct rn_quic_dial d = { .path = &path, .server_name = "localhost", .offer_blocks = true };
+  struct rn_quic_conn *c;
+  const int err = begin(state);
+  w->server.params.config.accept_blocks = true;
+  assert_int_equal(rn_quic_configure(w->server.q, &w->server.params.config), RN_OK);
+  assert_int_equal(rn_quic_connect_with(w->client.q, net_now(w->net), &d, &c), RN_OK);
+  turns(20);
+  next_version = RN_ATTACH_VERSION;
+  return err;
+}
+
+static void attach_deaf(uint32_t i) {
+  app = attach_app(i);
+  app->is_deaf = true;
+}
+
+static void hear_answer(void *user, struct rn_rpc_client_call *c, const struct rn_rpc_result *r) {
+  const struct rn_status st = r->status != NULL ? *r->status : (struct rn_status){ 0 };
+  (void)user, (void)c;
+  heard = (struct heard){ .done = heard.done + 1,
+                          .code = st.code,
+                          .not_run = (st.has & RN_HAS(NOT_RUN)) != 0,
+                          .details_bytes = st.details_bytes };
+  (void)rn_metadata_list_bytes(st.fields, &heard.entries);
+}
+
+static void ask_with(const char *method, uint64_t ms, size_t len) {
+  static uint8_t params[100000];
+  const struct rn_context x = { .has = RN_HAS(TIME_LEFT) | RN_HAS(METADATA),
+                                .time_left_ns = ms * MS,
+                                .fields = { (const uint8_t *)"\x05\x03\x01kv", 5 } };
+  const struct rn_quic_loan loan = { .data = params, .len = len };
+  heard = (struct heard){ 0 };
+  assert_int_equal(rn_rpc_client_call_with(w->rpc_client, w->client.conn, method, &x, &loan, 0,
+                                           hear_answer, NULL, NULL),
+                   RN_OK);
+  turns(len > 1000 ? 100 : 10);
+}
+
+/* Reads the next call. Returns the bytes of its params in that message. */
+static size_t expect_call(void) {
+  struct rn_ring_msg msg;
+  struct rn_attach_context x;
+  struct rn_metadata m;
+  const uint8_t *p;
+  assert_int_equal(rn_ring_look(&app->down, &msg, &p), RN_OK);
+  assert_int_equal(msg.type, RN_DOWN_CALL_WITH);
+  assert_true(msg.len - sizeof(call) <= app->piece);
+  memcpy(&call, p, sizeof(call));
+  memcpy(&x, p + sizeof(call), sizeof(x));
+  assert_true(x.caller.port == 4001 && x.names_bytes == 0 && x.trace_state_bytes == 0);
+  struct rn_fields fields = { p + sizeof(call) + sizeof(x), x.fields_bytes };
+  assert_true(rn_metadata_next(&fields, &m) && m.value[0] == 'v');
+  rn_ring_release(&app->down);
+  return msg.len - sizeof(call) - sizeof(x) - x.fields_bytes;
+}
+
+static void say(uint16_t type, uint64_t value, const void *bytes, uint32_t len) {
+  const struct rn_attach_head head = { .call = call.call, .value = value, .total = len };
+  assert_int_equal(fake_say(app, type, &head, bytes, len), RN_OK);
+  turns(10);
+}
+
+static void code_details_and_metadata_reach_the_caller(void **state) {
+  (void)state;
+  attach_deaf(0);
+  ask_with("app.echo", 500, 100000);
+  assert_in_range(expect_call(), 30000, app->piece);
+  assert_in_range(call.value - net_now(w->net), 390 * MS, 500 * MS);
+  say(RN_UP_METADATA, 0, "\x05\x02\x01x\x05\x02\x01y", 8);
+  say(RN_UP_ERROR, RN_ATTACH_FAILURE(RPCNET_CODE_NOT_FOUND, 3), "textwhy", 7);
+  assert_true(heard.done == 1 && heard.entries == 2 && heard.details_bytes == 3);
+  assert_int_equal(heard.code, RPCNET_CODE_NOT_FOUND);
+}
+
+static void a_call_keeps_its_context_in_the_queue_unless_its_time_runs_out(void **state) {
+  (void)state;
+  struct rn_ring_msg msg;
+  const uint8_t *p;
+  most_calls = 1;
+  attach_deaf(0);
+  ask_with("app.echo", 1000, 0);
+  expect_call();
+  ask_with("app.echo", 30, 1);
+  ask_with("app.echo", 1000, 2);
+  turns(30);
+  assert_true(heard.done == 1 && heard.code == RPCNET_CODE_DEADLINE_EXCEEDED);
+  say(RN_UP_REPLY, 0, "", 0);
+  assert_int_equal(expect_call(), 2);
+  say(RN_UP_REPLY, 0, "", 0);
+  assert_int_equal(rn_ring_look(&app->down, &msg, &p), RN_ERR_AGAIN);
+}
+
+static void a_repeated_call_loses_the_metadata_of_its_first_try(void **state) {
+  (void)state;
+  attach_deaf(0);
+  serve_method(0, 9, RN_ATTACH_UNARY, "app.again", true, RN_OK);
+  ask_with("app.again", 1000, 5);
+  expect_call();
+  say(RN_UP_METADATA, 0, "\x05\x02\x01x", 4);
+  attach_deaf(1);
+  serve_method(1, 9, RN_ATTACH_UNARY, "app.again", true, RN_OK);
+  close_app(0);
+  assert_int_equal(expect_call(), 5);
+  say(RN_UP_REPLY, 0, "", 0);
+  assert_true(heard.done == 1 && heard.code == RPCNET_CODE_OK && heard.entries == 0);
+}
+
+static void an_application_of_version_1_gets_the_time_but_no_context(void **state) {
+  (void)state;
+  next_version = 1;
+  app = attach_app(0);
+  ask_with("app.echo", 500, 5); /* the fake application knows only the old messages */
+  assert_true(heard.done == 1 && heard.code == RPCNET_CODE_OK);
+  struct rn_ring_msg msg;
+  const uint8_t *p;
+  app->is_deaf = true;
+  ask_with("app.echo", 500, 5);
+  assert_int_equal(rn_ring_look(&app->down, &msg, &p), RN_OK);
+  memcpy(&call, p, sizeof(call));
+  assert_in_range(call.value - net_now(w->net), 480 * MS, 500 * MS);
+  say(RN_UP_ERROR, 0, "Serialization error: x", 22);
+  assert_int_equal(heard.code, RPCNET_CODE_INVALID_ARGUMENT);
+}
+
+static void bad_metadata_or_details_end_the_attachment(void **state) {
+  (void)state;
+  static uint8_t many[RPCNET_METADATA_BYTES + 4];
+  for (size_t at = 0; at < sizeof(many); at += 4)
+    memcpy(many + at, (const uint8_t[]){ 5, 2, 1, 'k' }, 4);
+  const struct {
+    uint16_t type;
+    uint32_t len;
+    uint64_t value;
+    const void *bytes;
+  } bad[] = {
+    { RN_UP_METADATA, 2, 0, "\x0e\x00" }, /* "has not run" */
+    { RN_UP_METADATA, 4, 0, "\x05\x02\x01\n" },
+    { RN_UP_METADATA, 3, 0, "\x05\x09\x01" },
+    { RN_UP_METADATA, sizeof(many), 0, many },
+    { RN_UP_ERROR, 4, RN_ATTACH_FAILURE(1, 5), "text" },
+    { RN_UP_ERROR, 1001, RN_ATTACH_FAILURE(1, 1001), many },
+    { RN_UP_ERROR, 1002, RN_ATTACH_FAILURE(1, 1), many },
+  };
+  for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+    attach_deaf(0);
+    ask_with("app.echo", 1000, 0);
+    expect_call();
+    say(bad[i].type, bad[i].value, bad[i].bytes, bad[i].len);
+    assert_int_equal(hear(RN_MSG_APP_CLOSED).app_closed.status, RN_ERR_CORRUPT);
+    assert_true(heard.done == 1 && heard.code == RPCNET_CODE_UNAVAILABLE && !heard.not_run);
+    unmap(0);
+  }
+}
+
+#define CASE(name) cmocka_unit_test_setup_teardown(name, begin_with_blocks, stop)
+
+int main(void) {
+  const struct CMUnitTest tests[] = {
+    CASE(code_details_and_metadata_reach_the_caller),
+    CASE(a_call_keeps_its_context_in_the_queue_unless_its_time_runs_out),
+    CASE(a_repeated_call_loses_the_metadata_of_its_first_try),
+    CASE(an_application_of_version_1_gets_the_time_but_no_context),
+    CASE(bad_metadata_or_details_end_the_attachment),
+  };
+  return cmocka_run_group_tests(tests, NULL, NULL);
+}
