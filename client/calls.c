@@ -179,6 +179,8 @@ static void call_answered(struct rn_client_call *c, struct rpcnet_answer *a,
     return;
   }
   void *metadata = NULL;
+  if (c->job.choice != NULL)
+    rn_place_reported(c->cl->cluster, c->job.choice, s);
   if (rn_answer_set_metadata(a, s->fields, &metadata))
     rn_calls_answer(c, a);
   else

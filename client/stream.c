@@ -146,9 +146,11 @@ static void on_late(struct rn_timer *t) {
 
 /* ---- the call's events ---- */
 
-/* Keeps the metadata of a block. False: there was no memory, and the stream is over. */
-static bool keep_fields(struct rpcnet_stream *s, const struct rn_status *status) {
-  if (status == NULL || (status->has & RN_HAS(METADATA)) == 0)
+/* Takes what a block says, and keeps its metadata. False: there was no memory, and the stream is over. */
+static bool take_block(struct rpcnet_stream *s, const struct rn_status *status) {
+  if (s->job.choice != NULL)
+    rn_place_reported(s->cl->cluster, s->job.choice, status);
+  if ((status->has & RN_HAS(METADATA)) == 0)
     return true;
   uint8_t *all = realloc(s->fields, s->fields_len + status->fields.len);
   if (all == NULL) {
@@ -162,7 +164,7 @@ static bool keep_fields(struct rpcnet_stream *s, const struct rn_status *status)
   return true;
 }
 
-static void on_head(void *user, const struct rn_status *status) { (void)keep_fields(user, status); }
+static void on_head(void *user, const struct rn_status *status) { (void)take_block(user, status); }
 
 /* The first item gets the metadata that came before it. */
 static struct piece *first_piece_new(struct rn_fields fields, const void *data, size_t len) {
@@ -284,7 +286,7 @@ static void stream_failed(struct rpcnet_stream *s, const struct rn_status *statu
   struct rpcnet_answer a = { .data = tells ? text : FAILED_ITEM,
                              .len = tells ? len : strlen(FAILED_ITEM),
                              .status = RPCNET_ANSWER_ERROR,
-                             .may_have_run = (status->has & RN_HAS(NOT_RUN)) == 0,
+                             .may_have_run = !s->own_text || (status->has & RN_HAS(NOT_RUN)) == 0,
                              /* The user may have had the item already, but not its cause. */
                              .failed_item = tells,
                              .code = rn_answer_error_code(status, text, len),
@@ -309,7 +311,7 @@ static void on_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_
   static const struct rn_status none;
   const struct rn_status *status = r->status != NULL ? r->status : &none;
   s->rpc = NULL;
-  if (!keep_fields(s, status))
+  if (!take_block(s, status))
     return;
   if (r->err == RN_OK && (s->failed || status->code != RPCNET_CODE_OK))
     stream_failed(s, status, status->text, status->text_bytes);

@@ -54,7 +54,7 @@ struct rpcnet_stream {
   rpcnet_ready *ready;
   void *user;
   uint64_t until_ns, span_ns; /* its deadline and its whole time; 0: no limit */
-  bool own_text;              /* its end may have another text than FAILED_ITEM */
+  bool own_text;              /* its end has the server's text, and may say that it has not run */
   char method[];
 };
 

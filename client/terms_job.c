@@ -1,7 +1,7 @@
 /* client/terms_job.c: holds a job to its terms. */
 #include "client/terms.h"
 
-#include "client/library.h"
+#include "client/cluster/cluster.h"
 
 #define POLL_NS UINT64_C(5000000)
 
@@ -42,6 +42,8 @@ void rn_terms_unwatch(struct rn_job *job) {
 void rn_terms_context(const struct rn_job *job, uint64_t now_ns, uint64_t until_ns,
                       uint64_t span_ns, struct rn_context *out) {
   *out = job->terms != NULL ? job->terms->context : (struct rn_context){ 0 };
+  if (job->choice != NULL && rn_place_wants_load(job->choice))
+    out->has |= RN_HAS(WANTS_LOAD);
   if (until_ns == 0)
     return;
   /* now_ns is the start of the turn, which may be before the job's. */

@@ -87,6 +87,7 @@ struct rn_choice {
   const char *method;
   bool streaming;
   bool good_item, failed_item;  /* the stream has had a good item; its last item has failed */
+  bool own_error;               /* the worker has answered with an error that is no failure */
   struct rn_pool_of_tags *pool; /* that has given the ticket; NULL: there is no ticket */
   struct rn_bal_ticket ticket;
   char tags[]; /* as the user wrote them */
@@ -162,6 +163,11 @@ bool rn_choice_read_tags(const char *text, struct rn_tags *out);
 
 /* Gives each job that has no worker one, or ends it, or lets it wait. True if a job has moved. */
 bool rn_place_jobs(struct rn_cluster_client *c);
+/* Whether the job should ask its worker for a load report. */
+bool rn_place_wants_load(const struct rn_choice *choice);
+/* The worker has sent a block. Call this before the two functions below, and rn_place_undo. */
+void rn_place_reported(struct rn_cluster_client *c, struct rn_choice *choice,
+                       const struct rn_status *s);
 /* A stream's worker has sent an item. */
 void rn_place_answered(struct rn_cluster_client *c, struct rn_choice *choice, const void *item,
                        size_t len);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "rpc/handler.h"
+#include "util/code.h"
 #include "util/err.h"
 
 #define POOLS_KEPT 32u /* further pools are freed when they have no calls */
@@ -271,6 +272,20 @@ static void tell_reply(struct rn_cluster_client *c, struct rn_choice *choice,
   rn_bal_replied(choice->pool->bal, &choice->ticket, reply, rn_cluster_client_now(c));
 }
 
+bool rn_place_wants_load(const struct rn_choice *choice) {
+  return choice->pool != NULL && rn_bal_uses_reports(choice->pool->bal);
+}
+
+void rn_place_reported(struct rn_cluster_client *c, struct rn_choice *choice,
+                       const struct rn_status *s) {
+  choice->own_error = s->code != RPCNET_CODE_OK && (s->has & RN_HAS(NOT_RUN)) == 0 &&
+                      !rn_code_counts_as_failure(s->code);
+  if (choice->pool != NULL && (s->has & RN_HAS_LOAD) == RN_HAS_LOAD)
+    rn_bal_reported(choice->pool->bal, &choice->ticket,
+                    (struct rn_bal_report){ s->open_calls, s->latency_ns },
+                    rn_cluster_client_now(c));
+}
+
 void rn_place_answered(struct rn_cluster_client *c, struct rn_choice *choice, const void *item,
                        size_t len) {
   static const char failed[] = RN_CALL_ITEM_ERROR;
@@ -285,7 +300,7 @@ void rn_place_answered(struct rn_cluster_client *c, struct rn_choice *choice, co
 
 void rn_place_replied(struct rn_cluster_client *c, struct rn_choice *choice,
                       const struct rpcnet_answer *a) {
-  if (choice->pool != NULL && a->status == RPCNET_ANSWER_OK)
+  if (choice->pool != NULL && (a->status == RPCNET_ANSWER_OK || choice->own_error))
     tell_reply(c, choice, RN_BAL_RESULT);
   else if (choice->pool != NULL && a->status == RPCNET_ANSWER_ERROR)
     tell_reply(c, choice,
@@ -299,7 +314,7 @@ static void judge_end(struct rn_cluster_client *c, const struct rn_job *job,
   const uint64_t patience_ns = choice->streaming ? RN_BAL_MUTE_STREAM_NS : RN_BAL_MUTE_CALL_NS;
   const bool mute = job->sent && outcome == RN_BAL_CANCELLED && !choice->ticket.answered &&
                     rn_cluster_client_now(c) >= choice->ticket.begin_ns + patience_ns;
-  if (choice->failed_item || mute)
+  if ((choice->failed_item && !choice->own_error) || mute)
     tell_reply(c, choice, RN_BAL_ERROR);
   else if (choice->streaming && outcome == RN_BAL_GOOD && !choice->good_item)
     tell_reply(c, choice, RN_BAL_RESULT);

@@ -343,7 +343,7 @@ struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *m
                                          rpcnet_ready *ready, void *user);
 
 /* rpcnet_stream_open with options, which may be NULL. If such a stream fails, its end has the
- * server's own text. */
+ * server's own text, and has may_have_run 0 if the server says so. */
 struct rpcnet_stream *rpcnet_stream_open_with(struct rpcnet_client *cl, const char *method,
                                               const struct rpcnet_call_options *options,
                                               rpcnet_ready *ready, void *user);

@@ -30,6 +30,7 @@
  *
  * A worker that answers a method with far more errors than the others do, or says that it lacks the
  * method, gets no calls of that method for 5 to 30 s. The call that got the error is not repeated.
+ * A service's own errors, with codes such as RPCNET_CODE_NOT_FOUND, do not count for that.
  *
  * Workers may be nodes, or programs that use the Rust crate. A director that uses the crate has no
  * list of workers. With such a director only rpcnet_cluster_get_worker works; all other calls end
@@ -80,7 +81,7 @@ struct rpcnet_cluster_options {
   uint32_t size; /* write RPCNET_SIZE(object) as the first initialiser */
 
   /* How a worker is chosen, as in a director's routes: round_robin, random, least_connections,
-   * p2c_ewma, weighted, consistent_hash or consistent_hash_bounded. Default: least_connections */
+   * p2c_ewma, least_load, weighted, consistent_hash or consistent_hash_bounded. Default: least_connections */
   const char *strategy;
 
   /* The client knows only workers that have all of these tags: "KEY=VALUE,KEY=VALUE". Default: all
