@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 #include "quic/tls/strike.h"
 #include "sys/event.h"
 #include "util/err.h"
+#include "wire/context.h"
 
 #define SEED         7u
 #define SCRIPT_ITEMS 8192u
@@ -37,6 +39,7 @@ struct server {
   _Atomic bool stopping, draining, closes, pausing, paused, flushed, mute;
   _Atomic uint32_t runs, loss, conns, early, signatures, calls, sunk;
   _Atomic uint64_t sent;
+  _Atomic uint8_t code;
   _Atomic uint16_t shift, shunned, client_port;
   void (*ran)(const uint8_t *params, size_t len);
   _Atomic uint32_t watches, script_begin, script_end;
@@ -52,7 +55,10 @@ static void count(struct rn_call *c, const uint8_t *params, size_t len) {
   s->runs++;
   if (s->ran != NULL)
     s->ran(params, len);
-  rn_call_reply(c, params, len);
+  if (s->code != 0)
+    rn_call_fail(c, &(struct rn_status){ .has = RN_HAS(CODE), .code = s->code, .text = "" });
+  else
+    rn_call_reply(c, params, len);
 }
 
 static const struct rn_handler counter = { .name = "count", .early = true, .request = count };
@@ -62,6 +68,63 @@ static void pass_on(struct rn_call *c, const uint8_t *params, size_t len) {
 }
 
 static const struct rn_handler passer = { .name = "pass_on", .request = pass_on };
+
+static void add_entry(struct rn_call *c, const char *key, const void *value, size_t len) {
+  uint8_t fields[RPCNET_METADATA_BYTES];
+  size_t bytes = 0;
+  if (rn_metadata_add(fields, sizeof(fields), &bytes, key, value, len) != RN_OK ||
+      rn_call_add_metadata(c, fields, bytes) != RN_OK)
+    abort();
+}
+
+static void tell_context(struct rn_call *c, const uint8_t *params, size_t len) {
+  (void)params, (void)len;
+  struct rn_context x;
+  struct rn_metadata m;
+  char text[2048], trace[RPCNET_TRACE_TEXT_BYTES], key[256];
+  uint8_t fields[RN_BLOCK_FIELDS_MAX];
+  const uint64_t deadline_ns = rn_call_deadline(c);
+  rn_call_context(c, &x);
+  snprintf(text, sizeof(text), "%d ms, trace %s, state %.*s, key %.*s.%s",
+           deadline_ns != 0 ? (int)((deadline_ns - rn_call_now(c)) / 1000000) : -1,
+           (x.has & RN_HAS(TRACE)) != 0 ? rpcnet_trace_format(&x.trace, trace) : "none",
+           x.trace_state_bytes, x.trace_state != NULL ? x.trace_state : "", x.hash_key_bytes,
+           x.hash_key != NULL ? (const char *)x.hash_key : "",
+           (x.has & RN_HAS(WANTS_LOAD)) != 0 ? " Load?" : "");
+  struct rn_fields rest = { fields, x.fields.len };
+  if (rest.len > 0)
+    memcpy(fields, x.fields.data, rest.len);
+  while (rn_metadata_next(&rest, &m)) {
+    snprintf(key, sizeof(key), "%.*s", (int)m.key_bytes, m.key);
+    add_entry(c, key, m.value, m.value_bytes);
+  }
+  server_of(c)->runs++;
+  rn_call_reply(c, text, strlen(text));
+}
+
+static void fail_as_told(struct rn_call *c, const uint8_t *params, size_t len) {
+  add_entry(c, "last", "2", 1);
+  rn_call_fail(c, &(struct rn_status){ .has = RN_HAS(CODE) | RN_HAS(TEXT) | RN_HAS(DETAILS),
+                                       .code = params[0],
+                                       .text = (const char *)params + 1,
+                                       .text_bytes = (uint16_t)(len - 1),
+                                       .details = params + 1,
+                                       .details_bytes = (uint16_t)(len - 1) });
+}
+
+static int fail_after_item(struct rn_call *c, const uint8_t *data, size_t len) {
+  add_entry(c, "first", "1", 1);
+  if (rn_call_item(c, "item", 4) != RN_OK)
+    abort();
+  fail_as_told(c, data, len);
+  return RN_OK;
+}
+
+static const struct rn_handler with_context[] = {
+  { .name = "context", .early = true, .request = tell_context },
+  { .name = "refuse", .request = fail_as_told },
+  { .name = "fail_stream", .kind = RN_HANDLER_STREAMING, .item = fail_after_item },
+};
 
 static int sink_item(struct rn_call *c, const uint8_t *data, size_t len) {
   (void)data;
@@ -213,6 +276,7 @@ struct server *server_start(const struct server_options *o) {
   s->peer.server_limits.calls = 512;
   s->peer.base.params.limits.bulk_segs = 8192;
   s->peer.base.params.config.early_data = o->early;
+  s->peer.base.params.config.accept_blocks = !o->h3_only;
   s->peer.base.params.config.address_token_ns = o->early ? UINT64_C(60000000000) : 0;
   s->tls = peer_tls(o->own, o->clients, &tls);
   rpc_peer_start(&s->peer, s->tls, NULL, NULL);
@@ -221,6 +285,9 @@ struct server *server_start(const struct server_options *o) {
   if (o->director && (rn_rpc_server_add(s->peer.server, &lister) != RN_OK ||
                       rn_rpc_server_add(s->peer.server, &silent) != RN_OK))
     abort();
+  for (size_t i = 0; i < sizeof(with_context) / sizeof(with_context[0]); i++)
+    if (rn_rpc_server_add(s->peer.server, &with_context[i]) != RN_OK)
+      abort();
   if (rn_rpc_server_add(s->peer.server, &counter) != RN_OK ||
       rn_rpc_server_add(s->peer.server, &sinker) != RN_OK ||
       rn_rpc_server_add(s->peer.server, &passer) != RN_OK || rn_sys_event(&s->bell) != RN_OK ||
@@ -257,6 +324,7 @@ bool server_flushed(const struct server *s) { return s->flushed; }
 uint32_t server_calls(const struct server *s) { return s->calls; }
 uint32_t server_sunk(const struct server *s) { return s->sunk; }
 uint16_t server_client_port(const struct server *s) { return s->client_port; }
+void server_fail(struct server *s, uint8_t code) { s->code = code; }
 void server_mute(struct server *s, bool mute) { s->mute = mute; }
 void server_shun(struct server *s, uint16_t port) { s->shunned = port; }
 uint16_t server_port(const struct server *s) { return rn_udp_local(s->udp)->port; }

@@ -15,6 +15,7 @@ struct server_options {
   bool v6;                   /* at ::1, not at 127.0.0.1 */
   uint16_t port;             /* 0: any */
   bool early;                /* resumes sessions, and runs `count` on early data */
+  bool h3_only;              /* as a server of the Rust crate, or an older node */
   bool director;             /* see server_tell; get_worker is never answered */
   uint32_t secret;    /* servers with different secrets cannot reset each other's connections */
   uint32_t idle_ms;   /* 0: 30 s */
@@ -24,7 +25,9 @@ struct server_options {
 
 /* Starts a server with the built-in methods and the method `count`, which counts its calls and
  * echoes its parameters. `pass_on` answers with its parameters as an error. The stream `sink` takes
- * all items. Servers at one port have the same secrets, so a new server can reset the connections
+ * all items. `context` answers with its context as text, and with the metadata that it got; it runs
+ * on early data too. `refuse` fails with the code in its first byte and the rest as text and details.
+ * So does the stream `fail_stream`, after one item and with metadata before and after that. Servers at one port have the same secrets, so a new server can reset the connections
  * of an old one. NULL: the address cannot be used here. */
 struct server *server_start(const struct server_options *o);
 /* Ends the server without telling its clients. */
@@ -45,6 +48,8 @@ uint16_t server_client_port(const struct server *s); /* of the last datagram tha
 bool server_flushed(const struct server *s);
 /* While paused, the server does nothing, and datagrams wait in its socket. */
 void server_pause(struct server *s, bool paused);
+/* From now on `count` fails with this code; 0: it does not. */
+void server_fail(struct server *s, uint8_t code);
 /* While mute, the server loses all datagrams that it sends. */
 void server_mute(struct server *s, bool mute);
 /* From now on loses all datagrams from this port. */

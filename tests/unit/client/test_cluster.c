@@ -195,6 +195,66 @@ static void calls_go_where_the_choice_says(void **state) {
     assert_int_equal(who(CHOICE(.key = key)), who(CHOICE(.key = key)));
 }
 
+static void options_go_to_each_worker(void **state) {
+  (void)state;
+  const struct rpcnet_metadata entry = { "token", "t", 1 };
+  struct rpcnet_call_options o = { RPCNET_SIZE(o), .metadata = &entry, .metadata_count = 1,
+                                   .hash_key_len = 1 };
+  uint32_t seen = 0;
+  list(w->directors[0], WORKERS);
+  struct rpcnet_client *cl = open_with(1, 0, "consistent_hash");
+  for (char key[] = "a"; key[0] < 'z'; key[0]++) {
+    o.hash_key = key;
+    struct rpcnet_answer *a = rpcnet_client_call_with(cl, "context", "", 0, &o);
+    const uint32_t number = (uint32_t)atoi(a->worker->id + 1);
+    assert_int_equal(number, who(CHOICE(.key = key)));
+    seen |= 1u << number;
+    rpcnet_answer_free(a);
+  }
+  assert_int_equal(seen, 7);
+
+  o.hash_key = "k";
+  o.choice = CHOICE(.tags = "zone=b");
+  struct rpcnet_answer *all = rpcnet_cluster_call_all_workers_with(cl, "context", "", 0, &o);
+  assert_int_equal(all->count, 2);
+  for (size_t i = 0; i < all->count; i++) {
+    assert_true(says(all->each[i], "key k."));
+    assert_string_equal(rpcnet_answer_metadata(all->each[i], "token", NULL), "t");
+  }
+  expect(all, RPCNET_ANSWER_OK, 1, "2 of 2");
+  all = rpcnet_cluster_call_all_workers_with(cl, "refuse", "\5gone", 5, &o);
+  assert_int_equal(all->code, RPCNET_CODE_NOT_FOUND);
+  expect(all, RPCNET_ANSWER_ERROR, 1, "0 of 2");
+  o.choice = CHOICE(.worker = "nobody");
+  expect(rpcnet_client_call_with(cl, "context", "", 0, &o), RPCNET_ANSWER_NO_WORKER, 0, "nobody");
+}
+
+static void only_least_load_asks_for_reports(void **state) {
+  (void)state;
+  list(w->directors[0], WORKERS);
+  expect(rpcnet_client_call(open_with(1, 0, "least_load"), "context", "", 0, 0), RPCNET_ANSWER_OK,
+         1, "Load?");
+  struct rpcnet_answer *a = rpcnet_client_call(open_with(1, 0, NULL), "context", "", 0, 0);
+  assert_false(says(a, "Load?"));
+  expect(a, RPCNET_ANSWER_OK, 1, "key");
+}
+
+static void own_errors_do_not_count_against_a_worker(void **state) {
+  (void)state;
+  list(w->directors[0], WORKERS);
+  struct rpcnet_client *cl = open_with(1, 0, "round_robin");
+  uint32_t runs[2];
+  for (uint32_t i = 0; i < 2; i++) {
+    server_fail(w->workers[0], i == 0 ? RPCNET_CODE_NOT_FOUND : RPCNET_CODE_INTERNAL);
+    for (uint32_t call = 0; call < 60 * WORKERS; call++)
+      rpcnet_answer_free(rpcnet_client_call(cl, "count", "", 0, 0));
+    runs[i] = server_runs(w->workers[0]);
+  }
+  /* A worker whose first handshake is slow may miss some turns. */
+  assert_in_range(runs[0], 50, 90);
+  assert_in_range(runs[1] - runs[0], 1, 49);
+}
+
 static void each_change_is_an_event(void **state) {
   (void)state;
   struct server *d = w->directors[0];
@@ -604,6 +664,9 @@ static void early_calls_go_to_a_server_or_worker_that_answers(void **state) {
 int main(int argc, char **argv) {
   const struct CMUnitTest tests[] = {
     CLUSTER_CASE(calls_go_where_the_choice_says),
+    CLUSTER_CASE(options_go_to_each_worker),
+    CLUSTER_CASE(only_least_load_asks_for_reports),
+    CLUSTER_CASE(own_errors_do_not_count_against_a_worker),
     CLUSTER_CASE(each_change_is_an_event),
     CLUSTER_CASE(a_call_to_all_has_each_answer),
     CLUSTER_CASE(calls_to_all_are_cancelled_and_closed),

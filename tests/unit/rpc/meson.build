@@ -9,6 +9,10 @@ test('rpc_handler',
 test('rpc_gossip',
   executable('test_rpc_gossip', 'test_gossip.c', include_directories: inc, dependencies: [harness_dep, rpc_dep]),
   suite: 'unit')
+test('rpc_client_answer',
+  executable('test_rpc_client_answer', 'test_client_answer.c', '../../../lib/rpc/client.c', '../../../lib/rpc/client_answer.c',
+    include_directories: [inc, include_directories('../..')], dependencies: [wire_dep, util_dep, dep_cmocka]),
+  suite: 'unit')
 test('rpc_dial_port',
   executable('test_rpc_dial_port', 'test_dial_port.c', include_directories: inc, dependencies: [harness_dep, rpc_dep]),
   suite: 'unit')
