@@ -501,6 +501,9 @@ static void looks_once_more_before_it_sleeps(void **state) {
   const struct rn_dgram *d;
   uint8_t f[FRAMES_MAX];
   assert_true(rn_link_sleep(l));
+  assert_false(wire.armed); /* a queue without a descriptor is polled */
+  port.fds[0] = 0;
+  assert_true(rn_link_sleep(l));
   assert_true(wire.armed);
   rn_link_awake(l);
   assert_false(wire.armed);
@@ -514,6 +517,7 @@ static void looks_once_more_before_it_sleeps(void **state) {
 
   give(f, frames_udp4(f));
   assert_false(rn_link_sleep(l)); /* teardown checks that its buffer is not lost either */
+  port.fds[0] = -1;
 }
 
 /* Each row differs from the one before in one thing, and is sent twice. */
