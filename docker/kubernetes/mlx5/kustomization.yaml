@@ -14,3 +14,7 @@ patches:
       - op: add
         path: /spec/template/spec/containers/0/securityContext/capabilities/add/-
         value: NET_RAW
+      # The driver registers a virtual function's addresses with the kernel.
+      - op: add
+        path: /spec/template/spec/containers/0/securityContext/capabilities/add/-
+        value: NET_ADMIN
