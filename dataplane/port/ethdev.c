@@ -177,9 +177,9 @@ static int start_queues(struct rn_port *p, const struct rn_port_config *cfg, boo
 
 int rn_ethdev_start(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                     size_t why_bytes) {
-  char name[RTE_ETH_NAME_MAX_LEN] = "device";
+  char name[RTE_ETH_NAME_MAX_LEN];
   const char *what;
-  (void)rte_eth_dev_get_name_by_port(p->ethdev, name);
+  rn_ethdev_name(p->ethdev, name, sizeof(name));
   const bool may_poll = p->driver->may_poll;
   /* Some cards report frames late once they have interrupts, even if these are never used. */
   const bool interrupts =
