@@ -146,6 +146,7 @@ class Node:
         self.addr = f"{self.place.ip4}:{PORT}"
         self.directory, self.log_path = f"{world.work}/{name}", f"{world.work}/{name}.log"
         self.socket = f"{self.directory}/run/control.sock"
+        self.options = []  # of rpcnetd
         os.makedirs(self.directory)
         self.sections = {
             "node": {"name": name, "run_dir": f"{self.directory}/run"},
@@ -171,7 +172,7 @@ class Node:
     def launch(self):
         with open(self.log_path, "ab") as log:
             self.log_start = log.tell()
-            self.process = self.place.popen(f"{self.world.build}/control/rpcnetd", "--config", f"{self.directory}/node.yaml", stdout=log, stderr=log)
+            self.process = self.place.popen(f"{self.world.build}/control/rpcnetd", "--config", f"{self.directory}/node.yaml", *self.options, stdout=log, stderr=log)
 
     def wait_ready(self, limit_s=START_S):
         def ready():

@@ -265,8 +265,21 @@ static void busy_program_gets_one_yield_a_second(void **state) {
   assert_true(s.yields > 500);
 }
 
+static void naps_begin_late_and_stay_short(void **state) {
+  (void)state;
+  const uint64_t ms = 1000000;
+  struct rn_idle s;
+  rn_idle_init(&s, 0);
+  assert_int_equal(rn_idle_nap_ns(&s, 9 * ms), 0);
+  assert_int_equal(rn_idle_nap_ns(&s, 20 * ms), 200000);
+  assert_int_equal(rn_idle_nap_ns(&s, 5000 * ms), 500000);
+  rn_idle_worked(&s, 5000 * ms, 5000 * ms);
+  assert_int_equal(rn_idle_nap_ns(&s, 5001 * ms), 0);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
+    cmocka_unit_test(naps_begin_late_and_stay_short),
     cmocka_unit_test(steady_fast_traffic_finds_the_lcore_awake),
     cmocka_unit_test(steady_slow_traffic_finds_the_lcore_asleep),
     cmocka_unit_test(bursts_cost_one_wake_each),

@@ -77,6 +77,7 @@ SYSTEM = [
     system("bad_workers.py", 10),
     system("block.sh", 10),
     system("capture.sh", 10, timed=True),
+    replace(system("cards.py", 45, "build/clang"), env={"RPCNET_BUILD": "build/clang"}),
     system("certificates.sh", 10),
     system("client_faults.py", 25),
     system("client_routine.py", 10),

@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+"""usage: tests/system/cards.py [CASE...]
+
+Real nodes on the imitated card (tests/card/card.h), called through its tap. It needs a build without
+link-time optimisation, build/clang unless RPCNET_BUILD names another.
+
+Prints "ok NAME" or "not ok NAME: why" lines.
+
+example: tests/system/cards.py 'serves_on_*'
+"""
+import json
+import os
+import signal
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+os.chdir(ROOT)
+if not os.environ.get("RPCNET_IN_ENV"):
+    os.execv("tools/in-env", ["tools/in-env", "tests/system/cards.py", *sys.argv[1:]])
+os.environ.setdefault("RPCNET_BUILD", "build/clang")
+sys.path.insert(0, "tests/harness")
+from cases import case, main  # noqa: E402
+from nodes import BUILD, check, until  # noqa: E402
+from wiring import add_address, mac_of  # noqa: E402
+
+MODELS = ("mlx5", "ice", "i40e", "iavf", "ixgbe", "ena", "gve", "bnxt", "igb")
+IP4, IP6 = "192.0.2.1:8080", "[fd00::1]:8080"
+PATIENCE_S = 60
+
+
+def on_card(world, model, arguments="", wire_mtu=1500, **sections):
+    """A node with two lcores that is not started yet. The kernel of its place is its neighbour."""
+    node = world.add("node", port=None, lcores={"count": 2})
+    node.options = ["--dataplane", f"{BUILD}/tests/card/rpcnet-dataplane"]
+    node.panel = Path(node.directory, "panel")
+    node.panel.touch()
+    node.place.ip("tuntap add rn0 mode tap", f"link set rn0 mtu {wire_mtu} up", add_address("192.0.2.9/24", "rn0"), add_address("fd00::9/64", "rn0"))
+    device = f"net_tap_card0,model={model},iface=rn0,panel={node.panel}{arguments}"
+    node.configure(port={"driver": "nic", "mode": "owned", "device": device, "addresses": ["192.0.2.1/24", "fd00::1/64"]})
+    node.configure(**sections)
+    return node
+
+
+def start(node):
+    node.launch()
+    node.wait_ready(PATIENCE_S)
+
+
+def calls(node, address=IP4):
+    """Makes a call on a new connection, from a new UDP port."""
+    answer = node.place.run(f"{BUILD}/tools/rpcnet-call", "--ca", f"{node.world.certs}/node.crt", address, "reverse", "hello")
+    check(answer.strip() == "olleh", f"{address} answers {answer}")
+
+
+def both_queues_serve(node):
+    """The card chooses a queue by the client's port."""
+
+    def called():
+        calls(node)
+        return all(lcore["quic"]["stream_tx_bytes"] > 0 for lcore in node.counters())
+
+    until(called, PATIENCE_S, "both lcores have answered calls", 0)
+
+
+def restarted(node, pid):
+    def serves():
+        return node.pids().get("dataplane", pid) != pid and node.try_ask("status").get("dataplane", {}).get("state") == "serving"
+
+    until(serves, PATIENCE_S, "a new data plane serves", 0.2)
+
+
+def serves_and_survives_a_kill(model):
+    def one(world):
+        node = on_card(world, model, wire_mtu=1460)
+        start(node)
+        calls(node, IP6)
+        both_queues_serve(node)
+        pid = node.pids()["dataplane"]
+        os.kill(pid, signal.SIGKILL)
+        restarted(node, pid)
+        both_queues_serve(node)
+        check(node.stop() == 0, "the node ends with an error")
+
+    one.__name__ = f"serves_on_{model}"
+    case(one)
+
+
+for each in MODELS:
+    serves_and_survives_a_kill(each)
+
+
+@case
+def a_reload_from_spin_to_adaptive_takes_effect(world):
+    node = on_card(world, "igb", ",faults=fours_until_armed", lcores={"idle": "spin", "count": 1})
+    start(node)
+    node.place.run("ping", "-c", "1", "-W", "20", "192.0.2.1")
+    check(node.total("lcore", "sleeps") == 0, "a spinning lcore has slept")
+    node.configure(lcores={"idle": "adaptive"})
+    node.ctl("reload")
+    until(lambda: node.total("lcore", "sleeps") > 0, PATIENCE_S, "the lcore naps")
+    calls(node)
+
+
+@case
+def mtu_9000_carries_datagrams_of_that_size(world):
+    node = on_card(world, "ixgbe", wire_mtu=9000, port={"mtu": 9000})
+    start(node)
+    node.place.run("ping", "-c", "1", "-W", "20", "-M", "do", "-s", "8972", "192.0.2.1")
+
+    def jumbo():
+        before = [node.total("quic", name) for name in ("tx_bytes", "tx_datagrams")]
+        words = "--rate 4 --payload 500000 --duration 1 --connections 1 --method echo --timeout 20 --warmup 0 --json --quiet"
+        figures = json.loads(node.place.run(f"{BUILD}/tools/bench/rpcnet-bench", "load", IP4, *words.split()))
+        check(figures["errors"] == 0, f"{figures['errors']} large calls failed")
+        return node.total("quic", "tx_bytes") - before[0] > 4500 * (node.total("quic", "tx_datagrams") - before[1])
+
+    until(jumbo, PATIENCE_S, "the node sends jumbo frames")
+
+
+def beside_interface(world, arguments="", **sections):
+    """mlx5 keeps its interface, for which eth0 stands."""
+    node = on_card(world, "mlx5", f",remote=eth0{arguments}", wire_mtu=9000, **sections)
+    node.place.ip("link set eth0 mtu 9000")
+    start(node)
+    calls(node)
+    return node
+
+
+@case
+def jumbo_buffers_fit_their_plan(world):
+    node = beside_interface(world, port={"mtu": 9000}, memory={"packet_buffers": 8192})
+    node.place.run("ping", "-c", "1", "-W", "20", "-M", "do", "-s", "8972", "192.0.2.1")
+
+
+@case
+def mtu_auto_keeps_to_the_planned_memory(world):
+    """112 MiB are what port init reserves in huge pages for these buffers."""
+    node = beside_interface(world, memory={"packet_buffers": 8192, "packet_memory": "112MiB"})
+    check("Set port.mtu to 9000" in node.log(), "the log does not say how to get jumbo frames")
+
+
+@case
+def a_card_without_an_address_takes_its_interfaces(world):
+    node = beside_interface(world, ",faults=no_mac")
+    check(mac_of(node.place, "eth0") in node.place.run("ip", "neighbour", "show", "192.0.2.1"), "the node has another MAC address")
+    check("CAP_NET_ADMIN" in node.log(), "the log does not name the cause")
+
+
+@case
+def a_silently_reset_card_is_opened_anew(world):
+    node = on_card(world, "i40e")
+    start(node)
+    calls(node)
+    pid = node.pids()["dataplane"]
+    node.panel.write_text("reset")
+    restarted(node, pid)
+    check("sends nothing" in node.log(), "the log does not name the cause")
+    calls(node)
+
+
+if __name__ == "__main__":
+    sys.exit(main(__doc__))
