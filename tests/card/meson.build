@@ -16,6 +16,9 @@ imitated_card_dep = declare_dependency(
 executable('rpcnet-dataplane', objects: rpcnet_dataplane.extract_all_objects(recursive: false),
   dependencies: [imitated_card_dep, dataplane_deps], link_args: dataplane_link_args, build_by_default: with_imitated_card)
 
+# For tests/system/port_test_faults.py.
+executable('rpcnet-port-test', dependencies: [port_test_dep, imitated_card_dep], build_by_default: with_imitated_card)
+
 test('cards',
   executable('test_cards', 'test_cards.c', include_directories: include_directories('..'), dependencies: [imitated_card_dep, dep_cmocka]),
   suite: 'unit', timeout: 120)

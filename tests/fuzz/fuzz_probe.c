@@ -10,8 +10,10 @@
 static const uint8_t key[RN_PROBE_KEY_BYTES] = { 1, 2, 3, 4, 5, 6, 7, 8 };
 
 static struct rn_frame read_exactly(const uint8_t *data, size_t len) {
-  uint8_t *exact = fuzz_exact(data, len);
   struct rn_frame f = { 0 };
+  if (len == 0)
+    return f;
+  uint8_t *exact = fuzz_exact(data, len);
   if (rn_frame_read(key, exact, len, &f))
     CHECK(fuzz_inside(exact, len, f.to_mac, 6) && fuzz_inside(exact, len, f.from_mac, 6));
   fuzz_free(exact, len);

@@ -205,15 +205,19 @@ int main(int argc, char **argv) {
                                     .parser = read_option,
                                     .doc = "Tests a port. Started by rpcnetctl port test." };
   static struct rn_config cfg;
-  static struct rn_trial trial = { .cfg = &cfg, .wait_s = WAIT_S };
-  struct command_line line = { .trial = &trial };
+  struct rn_trial *t = calloc(1, sizeof(*t));
+  struct command_line line = { .trial = t };
+  if (t == NULL)
+    return EXIT_FAILURE;
+  t->cfg = &cfg;
+  t->wait_s = WAIT_S;
   argp_err_exit_status = RN_EXIT_USAGE;
   argp_parse(&argp, argc, argv, 0, NULL, &line);
   if (!load_config(line.config, &cfg))
-    return RN_EXIT_USAGE;
+    _exit(RN_EXIT_USAGE);
   rn_log_init("rpcnetctl", cfg.node.log_level == RN_LOG_DEBUG ? RN_LOG_DEBUG : RN_LOG_WARN);
   rn_sys_sleep_exactly();
   /* As in the data plane, the kernel closes the card. Exit handlers may need more than the sandbox
    * allows. */
-  _exit(run_tests(&trial));
+  _exit(run_tests(t));
 }

@@ -61,6 +61,8 @@ static int open_as_node(struct rn_trial *t, const struct rn_port_attach *attache
                                        .rx_descs = (uint16_t)c->port.rx_descriptors,
                                        .tx_descs = (uint16_t)c->port.tx_descriptors,
                                        .mbufs = rn_config_packet_buffers(c),
+                                       .spins = c->lcores.idle == RN_CONFIG_IDLE_SPIN,
+                                       .mtu_planned = rn_config_planned_mtu(c),
                                        .go_on = is_before,
                                        .go_on_ctx = &until_ns };
   for (uint32_t i = 0; i < c->lcores.count; i++)
@@ -111,11 +113,13 @@ int rn_trial_open(struct rn_trial *t, char *why, size_t why_bytes) {
     return RN_ERR_SYS;
   }
   rn_port_attach_init(&attached);
-  if ((err = rn_port_attach(&attached, t->cfg)) != RN_OK) {
+  err = rn_port_attach(&attached, t->cfg);
+  if (err != RN_OK) {
     snprintf(why, why_bytes, "the machine is not ready for the port: see rpcnetctl port check");
     return err;
   }
-  if ((err = open_as_node(t, &attached, why, why_bytes)) != RN_OK)
+  err = open_as_node(t, &attached, why, why_bytes);
+  if (err != RN_OK)
     return err;
   for (uint16_t i = 0; i < t->port->queues && err == RN_OK; i++)
     err = open_link(t, i);

@@ -99,6 +99,7 @@ enum rn_port_state rn_trial_state(const struct rn_trial *t) {
 void rn_trial_turns(struct rn_trial *t) {
   const uint64_t now_ns = rn_sys_now_ns();
   const bool was_up = rn_trial_state(t) == RN_PORT_UP, tidies = now_ns - t->tidied_ns >= TIDY_NS;
+  rn_link_announce_if_wanted(t->queues[0].link, now_ns);
   for (uint16_t i = 0; i < t->port->queues; i++) {
     if (tidies)
       rn_link_tidy(t->queues[i].link, now_ns);

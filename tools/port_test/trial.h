@@ -47,7 +47,7 @@ struct rn_side {
 struct rn_ask {
   const struct rn_side *side;
   enum rn_way way;
-  uint16_t flow;     /* chooses the UDP source port */
+  uint32_t flow;     /* chooses the UDP source port */
   uint16_t ip_bytes; /* 0: short */
   uint16_t queue;    /* that sends it */
 };
