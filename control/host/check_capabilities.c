@@ -74,12 +74,12 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
     if (!rn_host_may(h, one) && !(one == CAP_BPF && rn_host_may(h, CAP_SYS_ADMIN)))
       missing |= BIT(one);
   }
-  /* DPDK's guide asks for it, to set the link, the MTU, and the addresses of a virtual function. */
+  /* DPDK's guide asks for it, to set the link, and the addresses of a virtual function. */
   if (missing == 0 && h->card.kind == RN_CARD_MLX5 && h->cfg->port.mode == RN_CONFIG_MODE_OWNED &&
       !rn_host_may(h, CAP_NET_ADMIN)) {
     rn_found(f, RN_CHECK_NOTE,
-             "missing: CAP_NET_ADMIN, so the mlx5 driver cannot set the card's link, MTU and "
-             "address filters");
+             "missing: CAP_NET_ADMIN, so the mlx5 driver cannot set the card's link, or the "
+             "address filters of a virtual function");
     rn_wanted(f, "CAP_NET_ADMIN; without it, rpcnetctl port test shows whether frames arrive");
     rn_command(f, "docker run --cap-add NET_ADMIN");
     return;
