@@ -164,7 +164,6 @@ fn method(s: &Service, name: &str, m: &Method) -> String {
 }
 
 /// A description without a method. Its list "values" has these types, in this order.
-#[allow(dead_code)]
 pub fn of_types(s: &Service, ids: &[Id]) -> String {
     let mut table = Table { s, ids: Vec::new(), numbers: HashMap::new() };
     let values = list(ids.iter().map(|&id| table.reference(id)));

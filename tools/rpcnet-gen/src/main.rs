@@ -7,6 +7,7 @@ mod compatible;
 mod description;
 mod model;
 mod names;
+mod python;
 mod read;
 mod source;
 mod write;
@@ -33,6 +34,8 @@ Options:
   -i, --input FILE   the definition, such as greeting.rpc.rs
   -o, --output DIR   writes to DIR/NAME, where NAME is the trait's name in lower case
                      (default: src/generated)
+  --lang LANGUAGE    c (default) or python. Python gets one module, DIR/NAME.py, for the package
+                     rpcnet; NAME is the trait's name in snake case there
   --codec CODEC      bincode (default), msgpack or json. The crate's own generator has only bincode.
                      Messages do not name their codec: client and server need the same
   --server-only      write only the server's files
@@ -83,6 +86,7 @@ struct Options {
     output: PathBuf,
     codec: Codec,
     parts: write::Parts,
+    python: bool,
 }
 
 enum Wanted {
@@ -94,7 +98,7 @@ enum Wanted {
 
 fn parse_args(mut args: impl Iterator<Item = String>) -> Result<Wanted, String> {
     let (mut input, mut output, mut codec) = (None, PathBuf::from("src/generated"), Codec::Bincode);
-    let mut only = Vec::new();
+    let (mut only, mut python) = (Vec::new(), false);
     let (mut describe, mut compared) = (false, None);
     while let Some(arg) = args.next() {
         let (name, given) = arg.split_once('=').map_or((&*arg, None), |(n, v)| (n, Some(v.to_string())));
@@ -104,6 +108,10 @@ fn parse_args(mut args: impl Iterator<Item = String>) -> Result<Wanted, String> 
             "-V" | "--version" => return Ok(Wanted::Text(format!("rpcnet-gen {}\n", env!("RPCNET_VERSION")))),
             "-i" | "--input" => input = Some(value()?.into()),
             "-o" | "--output" => output = value()?.into(),
+            "--lang" => match value()?.as_str() {
+                known @ ("c" | "python") => python = known == "python",
+                other => return Err(format!("unknown language {other}: use c or python")),
+            },
             "--codec" => codec = value()?.parse()?,
             "--server-only" | "--client-only" | "--types-only" => only.push(name.to_string()),
             "--describe" => describe = true,
@@ -129,7 +137,7 @@ fn parse_args(mut args: impl Iterator<Item = String>) -> Result<Wanted, String> 
     }
     let has = |option| only.iter().all(|given| given == option);
     let parts = write::Parts { types: has("--types-only"), server: has("--server-only"), client: has("--client-only") };
-    Ok(Wanted::Files(Options { input: input.ok_or("--input is missing")?, output, codec, parts }))
+    Ok(Wanted::Files(Options { input: input.ok_or("--input is missing")?, output, codec, parts, python }))
 }
 
 /// Prints the warnings.
@@ -159,8 +167,10 @@ fn put(path: &Path, text: &str) -> std::io::Result<()> {
 fn generate(o: &Options) -> Result<String, String> {
     let failed = |path: &Path, e| format!("rpcnet-gen: {}: {e}", path.display());
     let service = read(&o.input, o.codec)?;
-    let dir = o.output.join(service.name.to_lowercase());
-    let files = write::files(&service, o.parts);
+    let (dir, files) = match o.python {
+        true => (o.output.clone(), vec![python::module(&service, o.parts)]),
+        false => (o.output.join(service.name.to_lowercase()), write::files(&service, o.parts)),
+    };
     for (name, text) in &files {
         put(&dir.join(name), text).map_err(|e| failed(&dir.join(name), e))?;
     }
