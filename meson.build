@@ -59,6 +59,9 @@ endif
 assert(is_x86 or (host_machine.cpu_family() == 'aarch64' and host_machine.endian() == 'little'), 'rpcnet needs an x86-64 or ARM64 processor')
 
 python = find_program('python3')
+if parts == 'python'
+  subdir('python/needs')
+endif
 
 # Third parties, one line each. ngtcp2 is compiled with ours, from the source that tools/ngtcp2 gets, and ipsec-mb is linked statically: they are in the
 # packet path, where calls then need no PLT.
@@ -85,11 +88,11 @@ if parts != 'all'
     subdir('app')
     subdir('testing')
   endif
-  if parts == 'libraries'
+  if parts in ['libraries', 'python']
     subdir('lib/codec')
     subdir('tools/rpcnet-gen')
   endif
-  subdir('examples')
+  subdir(parts == 'python' ? 'python' : 'examples')
   subdir_done()
 endif
 
@@ -113,6 +116,9 @@ subdir('lib/codec')
 subdir('examples')
 subdir('tools')
 subdir('tools/rpcnet-gen')
+if get_option('optimization') != '3' # what is shipped is built without Python's headers
+  subdir('python')
+endif
 subdir('tests')
 subdir('bench')
 

@@ -3,7 +3,8 @@
 
 Makes random type definitions. Rust gives them random values, and writes those with the crates bincode,
 rmp-serde and serde_json, and with {:?}. The C that rpcnet-gen makes of the same file has to write the
-same bytes and text, and to read the same values. It runs under ASan and UBSan. The definitions of
+same bytes and text, and to read the same values. It runs under ASan and UBSan. The Python
+that rpcnet-gen makes has to do the same. The definitions of
 serde/src/known.rs are always among them: the types of std and of other crates, and modules. The first run
 builds the crates of tests/interop/serde, which takes about a minute.
 
@@ -24,6 +25,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from nodes import run  # noqa: E402
+from python_site import generate_python, use_package  # noqa: E402
 from toolchain import ROOT, cached_rustc, cc, enter, generate, install, report, side_by_side  # noqa: E402
 
 HERE = ROOT / "tests/interop/typed"
@@ -139,6 +141,14 @@ def compare(work, o):
     print("#", run("bash", "-o", "pipefail", "-c", f"{theirs} | {ours}", errors="replace").strip())
 
 
+def compare_python(work):
+    with tempfile.TemporaryDirectory() as site:
+        use_package(site)
+        for codec in "bincode", "msgpack":
+            generate_python(work / "random.rpc.rs", work / codec, "--codec", codec)
+        print("#", run("bash", "-o", "pipefail", "-c", f"{work}/theirs | {sys.executable} -B {HERE}/compare.py {work}", errors="replace").strip())
+
+
 def main():
     enter()
     parser = argparse.ArgumentParser()
@@ -149,7 +159,8 @@ def main():
     with tempfile.TemporaryDirectory() as temporary:
         work = Path(o.keep or temporary).resolve()
         work.mkdir(exist_ok=True)
-        return not report(f"{o.types} random types of seed {o.seed} have the bytes of serde", compare, work, o)
+        name = f"{o.types} random types of seed {o.seed} have the bytes of serde"
+        return not (report(name, compare, work, o) and report(f"{name} from Python", compare_python, work))
 
 
 sys.exit(main())

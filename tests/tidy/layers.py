@@ -28,6 +28,7 @@ EDGES = {
     "app": {"lib/util", "lib/wire", "lib/codec", "lib/ring", "lib/attach", "lib/sys", "include"},
     "testing": {"lib/util", "lib/wire", "lib/ring", "lib/attach", "lib/sys", "app", "client", "include"},
     "tools": LIB | {"client", "app", "cluster", "cluster/balance", "control", "dataplane", "include"},
+    "python": {"include", "lib/codec"},
     "examples": {"include"},
     "include": set(),
 }

@@ -103,6 +103,7 @@ SYSTEM = [
     system("port_test.py --jobs 2", 15),
     system("port_test_faults.py --jobs 3", 25, "build/clang"),
     system("processes.sh", 40, timed=True),
+    system("python_package.py", 20, "build/clang"),
     system("random_routes.py", 10),
     system("released.py", 15),
     system("reload.py", 70),
@@ -133,7 +134,7 @@ INTEROP = [
     interop("tests/interop/ports.sh", 15),
     interop("tests/interop/udp.py", 10),
     interop("tests/interop/typed.py", 40),
-    interop("tests/interop/random_types.py", 40, pace=Pace.COMPUTES),
+    interop("tests/interop/random_types.py", 40, "build/clang", pace=Pace.COMPUTES),
     interop("tests/system/documented.py interop", 30, "image", holds=TOPOLOGIES),
 ]
 
@@ -144,6 +145,8 @@ LONG_PROGRAMS = [
     "tests/package/dev.sh",
     "tests/package/install.sh",
     "tests/package/upgrade.sh",
+    "tests/package/python.sh",
+    "tests/system/python_package.py --long",
     "tests/kubernetes/run",
     "tests/monitoring/page.py",
     "tests/monitoring/alerts.py",

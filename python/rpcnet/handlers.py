@@ -1,0 +1,202 @@
+"""Runs a user's function for one call, and turns what it returns, yields or raises into the answer."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import logging
+from collections.abc import AsyncGenerator, AsyncIterable, Callable, Generator
+from typing import TYPE_CHECKING, Any
+
+from rpcnet import errors
+from rpcnet.call import Call, Items
+from rpcnet.errors import Code
+
+if TYPE_CHECKING:
+    from rpcnet.table import Method
+
+log = logging.getLogger("rpcnet")
+
+# An error of a call that the handler made is the handler's own fault, unless it has one of these codes.
+_PASSED_ON = (Code.CANCELLED, Code.DEADLINE_EXCEEDED, Code.UNAVAILABLE)
+
+
+def _is(test: Callable[[Any], bool], function: Callable[..., Any]) -> bool:
+    """Looks behind decorators and callable objects too."""
+    return test(function) or test(inspect.unwrap(function)) or test(type(function).__call__)
+
+
+def is_generator(function: Callable[..., Any]) -> bool:
+    return _is(inspect.isgeneratorfunction, function) or _is(inspect.isasyncgenfunction, function)
+
+
+def _arguments(name: str, function: Callable[..., Any]) -> int:
+    """How many of the request and the call a function takes. A parameter with a default gets the call only if it is named so."""
+    try:
+        signature = inspect.signature(function)
+    except ValueError:  # some builtins have none
+        return 1
+    second = [*signature.parameters.values(), None, None][1]
+    wants_call = second is not None and (second.name == "call" or second.default is second.empty)
+    for count in (2, 1, 0) if wants_call else (1, 0):
+        try:
+            signature.bind(*[None] * count)
+            return count
+        except TypeError:
+            continue
+    raise TypeError(f"{name}: a handler takes the request, and may take the call as its second argument")
+
+
+def _raw(result: Any) -> Any:
+    if result is None:
+        return b""
+    if not isinstance(result, bytes | str | bytearray | memoryview):
+        raise TypeError(f"a handler answers with bytes, str or None, not {type(result).__qualname__}")
+    return result
+
+
+def _fail(call: Call, code: Code, text: str, details: bytes = b"") -> None:
+    call._fail(code, text.replace("\0", "\ufffd").encode(errors="replace"), details)
+
+
+class Handler:
+    """A method and its function."""
+
+    def __init__(self, name: str, function: Callable[..., Any], *, takes_stream: bool, gives_stream: bool, idempotent: bool = False,
+                 typed: Method | None = None) -> None:
+        self.name, self.function, self.typed, self.idempotent = name, function, typed, idempotent
+        self.takes_stream, self.gives_stream, self.streaming = takes_stream, gives_stream, takes_stream or gives_stream
+        self.is_async = _is(inspect.iscoroutinefunction, function) or _is(inspect.isasyncgenfunction, function)
+        self._count = _arguments(name, function)
+        self._encode = _raw if typed is None else typed.encode_response
+        if idempotent and self.streaming:
+            raise ValueError(f"{name}: a method with a stream is never run again, so it cannot be idempotent")
+        if is_generator(function) and not gives_stream:
+            raise TypeError(f"{name}: this method returns one response, so its handler cannot be a generator")
+
+    def decode(self, data: bytes) -> Any:
+        if self.typed is None:
+            return data
+        try:
+            return self.typed.decode_request(data)
+        except ValueError as why:
+            raise errors.InvalidArgument(f"Serialization error: {why}") from None
+
+    def _invoke(self, request: Any, call: Call) -> Any:
+        return self.function(request) if self._count == 1 else self.function(request, call) if self._count == 2 else self.function()
+
+    # ---- unary calls ----
+
+    def answer(self, call: Call, data: bytes) -> None:
+        try:
+            call._reply(self._encode(self._invoke(self.decode(data), call)))
+        except BaseException as error:
+            self.fail(call, error)
+
+    async def answer_async(self, call: Call, data: bytes) -> None:
+        try:
+            call._reply(self._encode(await self._invoke(self.decode(data), call)))
+        except BaseException as error:
+            self.fail(call, error)
+        call._task = None
+
+    # ---- streams ----
+
+    def _offer(self, call: Call, items: Items[Any], data: Any) -> bool:
+        """False: the caller reads too slowly, and items._writable follows."""
+        if not data:
+            raise ValueError("an item of a stream cannot be empty")
+        items._writable.clear()
+        status = errors.CLOSED if items._cancelled else call._send(data)
+        if status == errors.CLOSED:
+            raise errors.Cancelled("the caller has given up")
+        if status == errors.TOOBIG:
+            raise errors.ResourceExhausted("an item is longer than the node allows")
+        return status == errors.OK
+
+    def _as_response(self, error: errors.ServiceError) -> Any:
+        """The one response to a stream of requests travels as a Result, and so does its error."""
+        if self.gives_stream or self.typed is None or not self.typed.is_own(error):
+            raise error
+        return error
+
+    def _responses(self, result: Any) -> Any:
+        if self.gives_stream:
+            return result
+        return (result,) if self.typed is not None or _raw(result) else ()
+
+    def stream(self, call: Call, items: Items[Any]) -> None:
+        try:
+            try:
+                request = items if self.takes_stream else next(items, items)
+                result = self._invoke(self.decode(b"") if request is items and not self.takes_stream else request, call)
+            except errors.ServiceError as error:
+                result = self._as_response(error)
+            try:
+                for item in self._responses(result):
+                    data = self._encode(item)
+                    while not self._offer(call, items, data):
+                        items._writable.wait()
+            finally:
+                if isinstance(result, Generator):
+                    result.close()
+            call._end()
+        except BaseException as error:
+            self.fail(call, error)
+        call._items = None
+
+    async def _send_async(self, call: Call, items: Items[Any], item: Any) -> None:
+        data = self._encode(item)
+        while not self._offer(call, items, data):
+            await items._writable.wait()
+
+    async def stream_async(self, call: Call, items: Items[Any]) -> None:
+        try:
+            try:
+                request = items if self.takes_stream else await anext(items, items)
+                result = self._invoke(self.decode(b"") if request is items and not self.takes_stream else request, call)
+                result = await result if inspect.isawaitable(result) else result
+            except errors.ServiceError as error:
+                result = self._as_response(error)
+            try:
+                if isinstance(result, AsyncIterable):
+                    async for item in result:
+                        await self._send_async(call, items, item)
+                else:
+                    for item in self._responses(result):
+                        await self._send_async(call, items, item)
+            finally:
+                if isinstance(result, AsyncGenerator):
+                    await result.aclose()
+            call._end()
+        except BaseException as error:
+            self.fail(call, error)
+        call._task = call._items = None
+
+    # ---- errors ----
+
+    def _explain(self, call: Call, error: BaseException) -> bool:
+        """Answers with an error that the handler has meant. False: it is none."""
+        if isinstance(error, asyncio.CancelledError):
+            _fail(call, Code.CANCELLED, "the handler was cancelled")
+        elif isinstance(error, errors.ServiceError):
+            if self.typed is None or not self.typed.is_own(error):
+                return False
+            _fail(call, error.code, *self.typed.encode_error(error))
+        elif isinstance(error, errors.Error) and (error.status is None or error.code in _PASSED_ON):
+            _fail(call, error.code, str(error) or error.code.name, error.details)
+        else:
+            return False
+        return True
+
+    def fail(self, call: Call, error: BaseException) -> None:
+        """The caller learns only the class of an unexpected exception: its text may hold secrets."""
+        try:
+            if self._explain(call, error):
+                return
+        except Exception as other:  # the error itself cannot be encoded
+            error = other
+        _fail(call, Code.INTERNAL, f"Internal error: the handler raised {type(error).__qualname__}")
+        log.error("%s: the handler failed", self.name, exc_info=error)
+        if self.is_async and isinstance(error, KeyboardInterrupt):
+            raise error

@@ -1,0 +1,58 @@
+"""The threads for handlers that are plain functions."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import queue
+import threading
+from collections.abc import Callable
+from typing import Any
+
+from rpcnet.call import Call
+
+
+class Pool:
+    """Starts threads as they are needed. Unlike those of concurrent.futures, they do not keep a process from ending.
+
+    The node limits the calls that wait here, because a cancelled one is taken out at once.
+    """
+
+    def __init__(self, most: int) -> None:
+        self._most, self._count = most, 0
+        self._waiting: collections.OrderedDict[Call, tuple[Callable[[Call, Any], None], Any]] = collections.OrderedDict()
+        self._running: set[Call] = set()
+        self._tickets: queue.SimpleQueue[bool] = queue.SimpleQueue()  # at least one True for each waiting call; False ends a thread
+
+    def submit(self, function: Callable[[Call, Any], None], call: Call, argument: Any) -> None:
+        self._waiting[call] = function, argument
+        self._tickets.put(True)
+        if self._count < self._most and self._count < len(self._waiting) + len(self._running):
+            with contextlib.suppress(RuntimeError):  # the system allows no more threads, so the call waits
+                threading.Thread(target=self._work, name=f"rpcnet-{self._count}", daemon=True).start()
+                self._count += 1
+
+    def withdraw(self, call: Call) -> None:
+        """Finishes a cancelled call if it has no thread yet."""
+        if self._waiting.pop(call, None) is not None:
+            call._drop()
+            with contextlib.suppress(queue.Empty):
+                self._tickets.get_nowait()
+
+    def _work(self) -> None:
+        while self._tickets.get():
+            try:
+                call, (function, argument) = self._waiting.popitem(last=False)
+            except KeyError:
+                continue
+            self._running.add(call)
+            if call._is_cancelled():
+                call._drop()
+            else:
+                function(call, argument)
+            self._running.discard(call)
+            del call, argument
+
+    def close(self) -> None:
+        for _ in range(self._count):
+            self._tickets.put(False)

@@ -1,0 +1,288 @@
+"""Service: serves methods through the rpcnet node of this machine."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import signal
+import sys
+import threading
+from collections.abc import Callable
+from typing import Any, Self, TypeVar, overload
+
+from rpcnet import _native, errors, options
+from rpcnet.call import Call, Items
+from rpcnet.handlers import Handler, is_generator, log
+from rpcnet.pool import Pool
+from rpcnet.processes import Supervisor
+from rpcnet.typed import TypedServer
+
+F = TypeVar("F", bound=Callable[..., Any])
+
+# enum event of python/native/service.c
+_REQUEST, _OPEN, _ITEM, _END, _WRITABLE, _CANCEL = range(6)
+_RETRY_S = 0.1
+_CLEAN_UP_S = 1.0  # for tasks that were cancelled at the end
+
+
+class _Attachment:
+    """A service while it is attached to the node. It belongs to one event loop."""
+
+    def __init__(self, app: _native.App, events: list[Any], handlers: dict[str, Handler], threads: int) -> None:
+        self.app, self._events, self._handlers, self._pool = app, events, handlers, Pool(threads)
+        self.loop, self._fd, self._trouble = asyncio.get_running_loop(), app.fd(), ""
+        self._cancelled: set[asyncio.Task[None]] = set()
+        self._drained = asyncio.Event()
+        self.loop.add_reader(self._fd, self._process)
+
+    def _process(self) -> None:
+        status = self.app.process()
+        self._dispatch()
+        if status < 0:
+            self.loop.remove_reader(self._fd)
+            self._drained.set()
+        elif status == 0 and (trouble := self.app.error()) != self._trouble:
+            self._trouble = trouble
+            log.warning("%s", trouble or "attached to the node again")
+
+    def _dispatch(self) -> None:
+        events = self._events[:]
+        self._events.clear()
+        for call, event, data in events:
+            if event <= _OPEN:
+                self._begin(call, data)
+            elif event == _CANCEL:
+                self._cancel(call)
+            elif (items := call._items) is not None:
+                if event == _ITEM:
+                    items._queue.append(data)
+                items._ended |= event == _END
+                (items._writable if event == _WRITABLE else items._readable).set()
+
+    def _begin(self, call: Call, data: bytes) -> None:
+        handler = self._handlers[call._method()]
+        if not handler.streaming:
+            if handler.is_async:
+                call._task = self.loop.create_task(handler.answer_async(call, data))
+            else:
+                self._pool.submit(handler.answer, call, data)
+            return
+        items = call._items = Items(call, handler.decode, handler.is_async)
+        if handler.is_async:
+            call._task = self.loop.create_task(handler.stream_async(call, items))
+        else:
+            self._pool.submit(handler.stream, call, items)
+
+    def _cancel(self, call: Call) -> None:
+        if (items := call._items) is not None:
+            items._cancelled = True
+            items._readable.set()
+            items._writable.set()
+        if (task := call._task) is None:
+            self._pool.withdraw(call)
+            return
+
+        def over(_: object) -> None:  # a task that has not begun runs none of its code
+            call._drop()
+            self._cancelled.discard(task)
+
+        self._cancelled.add(task)
+        task.add_done_callback(over)
+        task.cancel()
+
+    async def close(self, drain_s: float) -> bool:
+        """Returns whether all calls were finished in time."""
+        self.app.stop()
+        try:
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(self._drained.wait(), drain_s)
+        finally:
+            self.loop.remove_reader(self._fd)
+            self.app.close()
+            self._dispatch()
+            self._pool.close()
+        if not self._drained.is_set():
+            log.error("the service ends with calls in progress: they took longer than %g s", drain_s)
+        if self._cancelled:
+            await asyncio.wait(self._cancelled, timeout=_CLEAN_UP_S)
+        return self._drained.is_set()
+
+
+class Service:
+    """Methods, and the process that serves them.
+
+    A handler with `async def` runs in the event loop, and one with `def` in a thread, where it may block.
+    """
+
+    def __init__(self, *servers: TypedServer, name: str | None = None, socket: options.Path | None = None, threads: int = 32, calls: int | None = None,
+                 drain: float = 8.0, wait: float = 0.0) -> None:
+        """
+        servers: implementations of typed services, as for `add`.
+        name: how `rpcnetctl apps` shows the service. Default: the name of the script.
+        socket: that of the node. Default: $RPCNET_APP_SOCKET, the installed node, or this user's `rpcnetd --dev`.
+        threads: the most threads for handlers with `def`. Further calls wait for one.
+        calls: the most calls that each lcore of the node gives to one process at a time. Default: the node's limit.
+        drain: seconds that calls in progress get at the end.
+        wait: seconds to wait at the start for a node that does not run yet.
+        """
+        if threads < 1:
+            raise ValueError("threads: a service needs at least one")
+        self.name = name or os.path.basename(sys.argv[0]).removesuffix(".py").lstrip("-") or "python"
+        self._socket = None if socket is None else os.fspath(socket)
+        self._threads, self._calls, self._drain_s, self._wait_s = threads, options.count("calls", calls), drain, wait
+        self._handlers: dict[str, Handler] = {}
+        self._attachment: _Attachment | None = None
+        self._stopped = asyncio.Event()
+        for server in servers:
+            self.add(server)
+
+    # ---- methods ----
+
+    def _add(self, handler: Handler) -> None:
+        if handler.name in self._handlers:
+            raise ValueError(f"the service has the method {handler.name} already")
+        if self._attachment is not None:
+            self._announce(self._attachment.app, handler)
+        self._handlers[handler.name] = handler
+
+    @staticmethod
+    def _announce(app: _native.App, handler: Handler) -> None:
+        if not app.add(handler.name, handler.streaming, handler.idempotent):
+            raise errors.FailedPrecondition(app.error())
+
+    def _decorate(self, target: Any, takes_stream: bool, idempotent: bool) -> Any:
+        def add(function: F) -> F:
+            name = target if isinstance(target, str) else function.__name__
+            self._add(Handler(name, function, takes_stream=takes_stream, gives_stream=is_generator(function), idempotent=idempotent))
+            return function
+
+        return add(target) if callable(target) else add
+
+    @overload
+    def method(self, target: F, /, *, idempotent: bool = False) -> F: ...
+    @overload
+    def method(self, target: str | None = None, /, *, idempotent: bool = False) -> Callable[[F], F]: ...
+
+    def method(self, target: Any = None, /, *, idempotent: bool = False) -> Any:
+        """Decorates a handler that takes one request. It returns the answer, or is a generator of a stream's items.
+
+        The method has the function's name, unless one is given. If it is idempotent, another process gets the calls of one that dies.
+        """
+        return self._decorate(target, False, idempotent)
+
+    @overload
+    def stream(self, target: F, /) -> F: ...
+    @overload
+    def stream(self, target: str | None = None, /) -> Callable[[F], F]: ...
+
+    def stream(self, target: Any = None, /) -> Any:
+        """Decorates a handler that takes the caller's Items. It is a generator of items, or returns the only one."""
+        return self._decorate(target, True, False)
+
+    def add(self, server: TypedServer) -> None:
+        """Serves the methods that a subclass of a generated server overrides."""
+        if not isinstance(server, TypedServer):
+            raise TypeError(f"expected an instance of a server class from rpcnet-gen, not {server!r}")
+        for handler in server._handlers():
+            self._add(handler)
+
+    # ---- serving ----
+
+    async def start(self) -> None:
+        """Attaches to the node, and serves in the running event loop until `close`. Raises Unavailable if there is no node."""
+        if self._attachment is not None:
+            raise RuntimeError("the service runs already")
+        loop = asyncio.get_running_loop()
+        until_s = loop.time() + self._wait_s
+        events: list[Any] = []
+        while (app := _native.App(self._socket, self.name, self._calls, events, Call)).fd() < 0:
+            why = app.error()
+            app.close()
+            if loop.time() >= until_s:
+                raise errors.Unavailable(why)
+            await asyncio.sleep(_RETRY_S)
+        try:
+            for handler in self._handlers.values():
+                self._announce(app, handler)
+        except BaseException:
+            app.close()
+            raise
+        self._stopped = asyncio.Event()
+        self._attachment = _Attachment(app, events, self._handlers, self._threads)
+
+    async def close(self) -> bool:
+        """Takes no new calls, waits for those in progress, and leaves the node. False: some were cancelled after `drain` seconds."""
+        attachment, self._attachment = self._attachment, None
+        self._stopped.set()
+        return attachment is None or await attachment.close(self._drain_s)
+
+    def stop(self) -> None:
+        """Makes `serve` and `run` return, after the calls in progress. Any thread may use it."""
+        if (attachment := self._attachment) is not None:
+            attachment.loop.call_soon_threadsafe(self._stopped.set)
+
+    async def __aenter__(self) -> Self:
+        await self.start()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def serve(self) -> bool:
+        """Serves until SIGTERM, SIGINT or `stop`, and returns as `close` does. The same signal a second time ends the process."""
+        await self.start()
+        return await self._serve((signal.SIGTERM, signal.SIGINT))
+
+    async def _serve(self, signals: tuple[signal.Signals, ...]) -> bool:
+        loop, stopped = asyncio.get_running_loop(), self._stopped
+        is_main = threading.current_thread() is threading.main_thread()
+        before = {number: signal.getsignal(number) for number in signals if is_main and signal.getsignal(number) not in (signal.SIG_IGN, None)}
+
+        def on_signal(number: int, _: object) -> None:
+            signal.signal(number, signal.SIG_DFL)  # also if a handler blocks the loop
+            loop.call_soon_threadsafe(stopped.set)
+
+        for number in before:
+            loop.add_signal_handler(number, stopped.set)  # wakes the loop if another thread gets the signal
+            signal.signal(number, on_signal)
+        try:
+            await stopped.wait()
+        finally:
+            try:
+                drained = await self.close()
+            finally:
+                for number, handler in before.items():
+                    loop.remove_signal_handler(number)
+                    signal.signal(number, handler)
+        return drained
+
+    async def _main(self, leash: int | None = None, ready: Callable[[], object] | None = None) -> int:
+        try:
+            await self.start()
+        except errors.Error as error:
+            print(f"{self.name}: {error}", file=sys.stderr)
+            return 1
+        if leash is None or ready is None:
+            return 0 if await self._serve((signal.SIGTERM, signal.SIGINT)) else 1
+        loop = asyncio.get_running_loop()
+
+        def on_leash() -> None:
+            loop.remove_reader(leash)
+            self._stopped.set()
+
+        loop.add_reader(leash, on_leash)
+        with contextlib.suppress(BrokenPipeError):
+            ready()
+        return 0 if await self._serve((signal.SIGTERM,)) else 1
+
+    def run(self, processes: int = 1) -> None:
+        """Is the main function of a service: `serve` in an event loop of its own. After an error it exits with status 1.
+
+        With several processes, this one forks them, and replaces one that dies. The node spreads the calls.
+        """
+        if processes < 1:
+            raise ValueError("processes: a service needs at least one")
+        status = asyncio.run(self._main()) if processes == 1 else Supervisor(lambda *given: asyncio.run(self._main(*given))).run(processes)
+        if status != 0:
+            raise SystemExit(status)

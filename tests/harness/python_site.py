@@ -1,0 +1,76 @@
+"""The Python package of a build, and a node of `rpcnetd --dev` for it. For tests and benches."""
+
+import os
+import signal
+import subprocess
+import sys
+from contextlib import contextmanager
+from pathlib import Path
+
+from nodes import BUILD, check, run, until
+
+ROOT = Path(__file__).resolve().parents[2]
+PATIENCE_S = 120
+
+
+def use_package(work):
+    """From now on, this process and its children import rpcnet and generated modules from the directory that is returned.
+    build/release is made without Python's headers, so its tests take the module in C from build/clang."""
+    site = Path(work, "site")
+    (site / "rpcnet").mkdir(parents=True)
+    built = [path for build in (BUILD, "build/clang") if (path := ROOT / build / "python/_native.abi3.so").exists()]
+    check(built, "python/_native.abi3.so is not built in build/clang")
+    for path in built[0], *(ROOT / "python/rpcnet").glob("*.*"):
+        (site / "rpcnet" / path.name).symlink_to(path)
+    os.environ["PYTHONPATH"] = str(site)
+    sys.path.insert(0, str(site))
+    return site
+
+
+def generate_python(definition, directory, *options):
+    run(ROOT / BUILD / "tools/rpcnet-gen/rpcnet-gen", "--lang", "python", "--input", definition, "--output", directory, *options)
+
+
+def be_alone(work):
+    """Gives this process a network of its own, and directories of its own for `rpcnetd --dev`."""
+    os.unshare(os.CLONE_NEWNET)
+    run("ip", "link", "set", "lo", "up")
+    for name in "XDG_RUNTIME_DIR", "XDG_STATE_HOME":
+        os.environ[name] = f"{work}/{name.lower()}"
+        os.mkdir(os.environ[name], 0o700)
+
+
+class Program:
+    """Runs in a session of its own, which ends with the block. Its output goes to `path`."""
+
+    def __init__(self, path, *command, **options):
+        self.path = Path(path)
+        with open(path, "wb") as log:
+            self.process = subprocess.Popen(list(map(str, command)), stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, **options)
+
+    def log(self):
+        return self.path.read_text(encoding="utf-8", errors="replace")
+
+    def awaits(self, text, count=1):
+        until(lambda: self.process.poll() is not None or self.log().count(text) >= count, PATIENCE_S, lambda: f"{text!r} in: {self.log()[-2000:]}", 0.02)
+        check(self.log().count(text) >= count, f"it ended with {self.process.poll()} before {text!r}: {self.log()[-2000:]}")
+
+    def wait(self):
+        return self.process.wait(PATIENCE_S)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        try:
+            os.killpg(self.process.pid, signal.SIGKILL)
+        except ProcessLookupError:
+            pass
+        self.process.wait()
+
+
+@contextmanager
+def dev_node(work, *options):
+    with Program(f"{work}/node{''.join(options)}.log", ROOT / BUILD / "control/rpcnetd", "--dev", *options) as node:
+        node.awaits("status page")
+        yield node

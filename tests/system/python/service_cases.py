@@ -1,0 +1,223 @@
+"""Handlers that raise, block, are cancelled or are killed, and the life of a service."""
+import asyncio
+import gc
+import os
+import signal
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+
+import rpcnet
+from helpers import once_served, raises, same, script
+from nodes import check, until
+from python_site import PATIENCE_S, dev_node
+
+
+def handler_raises(scene):
+    """an Error gives its code; any other exception gives INTERNAL without its text, and a logged traceback"""
+    for method in "throw", "throw_async":
+        for code in list(rpcnet.Code)[1:]:
+            with raises(rpcnet.Error, "as asked") as caught:
+                scene.client.call(method, str(code.value))
+            same((caught.error.code, type(caught.error).code, caught.error.may_have_run), (code, code, True))
+        for what, name in ("key", "KeyError"), ("number", "TypeError"), ("exit", "SystemExit"), ("downstream", "Unimplemented"):
+            with raises(rpcnet.Internal) as caught:
+                scene.client.call(method, what)
+            same(str(caught.error), f"Internal error: the handler raised {name}")
+    scene.served.awaits("KeyError: 'a secret'", 2)
+    check("throw_async: the handler failed\nTraceback" in scene.served.log(), scene.served.log())
+
+
+def handler_blocks(scene):
+    """while handlers block, their callers get DEADLINE_EXCEEDED in time, and other calls go on"""
+    with ThreadPoolExecutor(4) as pool:
+        patient = [pool.submit(scene.client.call, "block", "patient") for _ in range(4)]
+        scene.served.awaits("blocks patient", 4)
+        with raises(rpcnet.DeadlineExceeded):
+            scene.client.call("block", "hasty", timeout=0.1)
+        same([scene.client.call(method, "on") for method in ("same", "same_async")], [b"on"] * 2)
+        check(not any(future.done() for future in patient), "a blocked call has ended")
+        scene.client.call("release")
+        same([future.result() for future in patient], [b"released"] * 4)
+
+
+async def threads_are_limited(scene):
+    """a call that waits for a thread is never run once it is cancelled, and coroutines go on meanwhile"""
+    ran, gate = [], threading.Event()
+    service = rpcnet.Service(threads=1)
+    service.method("turn")(lambda label: ran.append(label) or gate.wait() and None)
+    service.method("meanwhile")(partial(asyncio.sleep, 0))
+    async with service, rpcnet.AsyncClient(timeout=PATIENCE_S) as client:
+        first = asyncio.create_task(client.call("turn", "first"))
+        await asyncio.to_thread(until, lambda: ran, PATIENCE_S, "the first call runs")
+        with raises(rpcnet.DeadlineExceeded):
+            await client.call("turn", "late", timeout=0.1)
+        last = asyncio.create_task(client.call("turn", "last"))
+        await asyncio.to_thread(until, lambda: len(service._attachment._pool._waiting) == 1, PATIENCE_S, "one call waits")
+        same(await client.call("meanwhile", "on"), b"on")
+        gate.set()
+        await asyncio.gather(first, last)
+    same(ran, [b"first", b"last"])
+
+
+async def handler_is_cancelled(scene):
+    """a cancelled call cancels its task, tells its thread, and cancels the calls derived from it"""
+    async with rpcnet.AsyncClient() as client:
+        for method, front in ("hang", ""), ("poll", ""), ("relay", "hang "), ("relay_async", "poll "):
+            task = asyncio.create_task(client.call(method, f"{front}by-{method}.", timeout=3600))
+            await asyncio.to_thread(scene.served.awaits, f"began by-{method}.")
+            task.cancel()
+            # The node gives up by itself after 35 s, which must not be what ends the handler.
+            await asyncio.to_thread(until, lambda m=method: f"cancelled by-{m}." in scene.served.log(), 25, f"{method} is cancelled")
+            same(await client.call("same", "on"), b"on")
+        early = [asyncio.create_task(client.call("hang", "early", timeout=0.001 * (i + 1))) for i in range(20)]
+        same({type(error) for error in await asyncio.gather(*early, return_exceptions=True)}, {rpcnet.DeadlineExceeded})
+
+
+WORKERS = """
+    service = rpcnet.Service()
+    service.method("pid")(lambda: time.sleep(0.02) or str(os.getpid()))
+
+    @service.method
+    async def die():
+        os.kill(os.getpid(), signal.SIGKILL)
+
+    @service.method(idempotent=True)
+    async def die_once(path):
+        if not os.path.exists(path):
+            open(path, "w").close()
+            await die()
+        return "another process"
+
+    service.run(processes=2)"""
+
+
+def _children(pid):
+    return set(map(int, Path(f"/proc/{pid}/task/{pid}/children").read_text(encoding="utf-8").split()))
+
+
+def _is_gone(pid):
+    try:
+        return ") Z " in Path(f"/proc/{pid}/stat").read_text(encoding="utf-8")
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+
+
+def handler_is_killed(scene):
+    """the caller of a killed process gets UNAVAILABLE, the other serves on, and a new one starts"""
+    def both_serve():
+        with ThreadPoolExecutor(4) as pool:  # a process gets calls when the other one is busy
+            until(lambda: len(set(pool.map(lambda _: int(once_served(scene.client, "pid")), range(4)))) == 2, PATIENCE_S, "two processes serve")
+        return _children(program.process.pid)
+
+    with script(scene, "workers", WORKERS) as program:
+        first = both_serve()
+        with raises(rpcnet.Unavailable) as caught:
+            scene.client.call("die")
+        check(caught.error.may_have_run and int(scene.client.call("pid")), "the call is said not to have run")
+        same(len(both_serve() & first), 1)
+        same(scene.client.call("die_once", str(scene.work / "died")), b"another process")
+        program.awaits("was killed by signal 9", 2)
+        last = both_serve()
+        program.process.kill()
+        until(lambda: all(map(_is_gone, last)), PATIENCE_S, "the children end with their parent")
+
+
+def draining(scene):
+    """SIGTERM lets calls finish, in one process or several; calls that take too long give status 1"""
+    for name, processes, drain, number, status in ("one", 1, 100, signal.SIGTERM, 0), ("two", 2, 100, signal.SIGINT, 0), ("late", 1, 0.05, signal.SIGTERM, 1):
+        go = scene.work / f"go-{name}"
+        with ThreadPoolExecutor(1) as pool, script(scene, f"drain_{name}", f"""
+                signal.signal(signal.SIGINT, signal.default_int_handler)
+                service = rpcnet.Service(drain={drain})
+
+                @service.method
+                def slow(path):
+                    print("began", path.decode())
+                    while path and not os.path.exists(path):
+                        time.sleep(0.01)
+                    return "finished"
+
+                service.run({processes})""") as program:
+            once_served(scene.client, "slow")
+            waiting = pool.submit(scene.client.call, "slow", str(go))
+            program.awaits(f"began {go}")
+            os.killpg(program.process.pid, number)
+            until(lambda: _is_refused(scene.client, "slow"), PATIENCE_S, "no new calls are taken")
+            if status == 0:
+                go.touch()
+                same(waiting.result(), b"finished")
+            else:
+                same(type(waiting.exception()), rpcnet.Unavailable)
+            same((program.wait(), "Traceback" in program.log()), (status, False))
+
+
+def _is_refused(client, method):
+    try:
+        return not client.call(method)
+    except (rpcnet.Unimplemented, rpcnet.Unavailable) as error:
+        return not error.may_have_run
+
+
+async def starting(scene):
+    """a service names what keeps it from starting, waits for a node if asked, and returns after the node's restart"""
+    with script(scene, "no_node", 'rpcnet.Service(socket="/nonexistent").run(3)') as program:
+        same((program.wait(), program.log().count("no rpcnet node is running")), (1, 1))
+    service = rpcnet.Service()
+    service.method("echo")(lambda data: data)
+    with raises(rpcnet.FailedPrecondition, "refuses the method echo"):
+        await service.start()
+    with raises(TypeError, "takes the request"):
+        service.method("three")(lambda a, b, c: None)
+    with raises(ValueError, "already"):
+        service.method("echo")(lambda: None)
+    with rpcnet.Client("localhost:8070") as client, script(scene, "patient", """
+            os.environ["RPCNET_DEV"] = "8070"
+            service = rpcnet.Service(wait=300)
+            service.method("here")(lambda: "yes")
+            service.run()""") as program:
+        for _ in range(2):
+            with dev_node(scene.work, "--listen", "8070") as node:
+                same(once_served(client, "here"), b"yes")
+                node.process.terminate()
+                node.wait()
+        program.awaits("attached to the node again")
+
+
+def memory(scene):
+    """the memory of client and service stays flat, over results, errors, streams and typed calls"""
+    import kv
+
+    async def load(client, rounds):
+        async def failing():
+            with raises(rpcnet.PermissionDenied):
+                await client.call("context", b"x", metadata={"a": "b"})
+
+        async def stream():
+            same([item async for item in client.stream("upper_async", b"a")], [b"A"])
+
+        for _ in range(rounds):
+            await asyncio.gather(failing(), stream(), *(client.call(method, bytes(64)) for method in ("same", "same_async") * 47))
+            for _ in range(4):
+                kv.decode(kv.Entry, scene.client.call("same", kv.encode(kv.Entry("k", "v", 1))))
+
+    def use():
+        gc.collect()
+        pages = (int(Path(f"/proc/{pid}/status").read_text(encoding="utf-8").split("RssAnon:")[1].split()[0]) for pid in (os.getpid(), scene.served.process.pid))
+        return *pages, sys.getallocatedblocks(), int(scene.client.call("blocks"))
+
+    async def measure(rounds):
+        async with rpcnet.AsyncClient(timeout=PATIENCE_S) as client:
+            await load(client, max(10, rounds // 20))
+            before = use()
+            await load(client, rounds)
+            return before, use()
+
+    rounds = 10_000 if scene.long else 30
+    before, after = asyncio.run(measure(rounds))
+    print(f"# {100 * rounds:,} calls: client {before[0]} -> {after[0]} KiB, service {before[1]} -> {after[1]} KiB; "
+          f"objects {before[2]} -> {after[2]} and {before[3]} -> {after[3]}")
+    kib = 900 if scene.long else 8000  # a million calls that each lose a byte exceed it; a short run still starts threads
+    check(all(new - old < most for old, new, most in zip(before, after, (kib, kib, 600, 600), strict=True)), f"memory has grown from {before} to {after}")
