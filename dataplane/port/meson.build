@@ -1,7 +1,7 @@
 # DPDK is linked statically: its shared build loads every driver at start, and a call into it costs
 # a PLT entry. Drivers and the mempool's ring register themselves by constructors, so they are
 # linked whole.
-dpdk_whole = ['rte_bus_vdev', 'rte_mempool_ring', 'rte_net_null', 'rte_net_memif', 'rte_net_ring', 'rte_net_tap', 'rte_net_vhost', 'rte_net_virtio']
+dpdk_whole = ['rte_bus_vdev', 'rte_mempool_ring', 'rte_net_bond', 'rte_net_null', 'rte_net_memif', 'rte_net_ring', 'rte_net_tap', 'rte_net_vhost', 'rte_net_virtio']
 dpdk_libs = ['rte_vhost', 'rte_gso', 'rte_cryptodev', 'rte_dmadev', 'rte_hash', 'rte_rcu', 'rte_timer', 'rte_bus_pci', 'rte_pci', 'rte_ethdev', 'rte_net', 'rte_mbuf', 'rte_mempool', 'rte_ring', 'rte_meter', 'rte_eal', 'rte_telemetry', 'rte_argparse',
              'rte_kvargs', 'rte_log']
 dep_dpdk_static = declare_dependency(
@@ -18,10 +18,11 @@ foreach line : import('fs').read('../../lib/schema/drivers.def').split('\n')
   endif
 endforeach
 port_lib = static_library('rn_port',
-  drivers, 'eal.c', 'ethdev.c', 'kernel.c', 'kernel_route.c', 'link.c', 'link_bare.c', 'link_sockets.c', 'nic_card.c', 'nic_filter.c', 'nic_models.c', 'packet_ring.c', 'packet_socket.c', 'port.c', 'rss.c', 'send_ring.c', 'vhost_gate.c', 'vhost_hangup.c', 'xsk.c',
+  drivers, 'bond.c', 'bond_watch.c', 'eal.c', 'ethdev.c', 'kernel.c', 'kernel_route.c', 'link.c', 'link_bare.c', 'link_sockets.c', 'nic_card.c', 'nic_filter.c', 'nic_models.c', 'packet_ring.c', 'packet_socket.c', 'port.c', 'rss.c', 'send_ring.c', 'vhost_gate.c', 'vhost_hangup.c', 'xsk.c',
   include_directories: inc, dependencies: [dep_dpdk_static.partial_dependency(compile_args: true, includes: true), sys_dep, topo_dep, util_dep, dep_net])
 port_dep = declare_dependency(link_with: port_lib, include_directories: inc,
-  link_args: ['-Wl,--wrap=vhost_user_msg_handler', '-Wl,--wrap=recv'], # vhost_gate.c, vhost_hangup.c
+  link_args: ['-Wl,--wrap=vhost_user_msg_handler', '-Wl,--wrap=recv', # vhost_gate.c, vhost_hangup.c
+              '-Wl,--wrap=rte_eth_link_get_nowait'], # bond_watch.c
   dependencies: [dep_dpdk_static, sys_dep, topo_dep, util_dep, dep_net])
 
 # The drivers of cards, for the programs that open one. control/host/check_device.c names their makers.

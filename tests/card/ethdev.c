@@ -9,6 +9,8 @@
 #include <rte_dev.h>
 #include <rte_flow.h>
 
+#include "dataplane/port/bond.h"
+
 #define NAME "net_tap_card"
 #define BASE "net_null_" /* before the name, for the null device */
 
@@ -194,8 +196,11 @@ int wrap_rte_eth_dev_close(uint16_t ethdev) {
 
 WRAP(rte_eth_link_get_nowait);
 int wrap_rte_eth_link_get_nowait(uint16_t ethdev, struct rte_eth_link *link) {
+  if (rn_bond_link_of(ethdev, link))
+    return 0;
   CARD_OR(rte_eth_link_get_nowait, ethdev, link);
   *link = (struct rte_eth_link){ .link_speed = RTE_ETH_SPEED_NUM_10G,
+                                 .link_duplex = RTE_ETH_LINK_FULL_DUPLEX,
                                  .link_status = (faults_of(c) & CARD_no_link) == 0 };
   return 0;
 }

@@ -22,3 +22,7 @@ executable('rpcnet-port-test', dependencies: [port_test_dep, imitated_card_dep],
 test('cards',
   executable('test_cards', 'test_cards.c', include_directories: include_directories('..'), dependencies: [imitated_card_dep, dep_cmocka]),
   suite: 'unit', timeout: 120)
+
+test('cards_bond',
+  executable('test_bond', 'test_bond.c', include_directories: include_directories('..'), dependencies: [imitated_card_dep, dep_cmocka]),
+  suite: 'unit', timeout: 120)
