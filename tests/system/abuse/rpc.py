@@ -11,13 +11,13 @@ from .table import case
 FOREVER = struct.pack("<Q", 1 << 40)  # milliseconds of sleep
 
 
-def said_case(name, shows, data, fin=False, **counters):
+def said_case(name, shows, data, fin=False, alpn="h3", **counters):
     """Sends the same bytes on one stream after another."""
 
     @case(shows, name, light=True, **counters)
     async def attack(a):
         async def once(a):
-            peer = await a.connect()
+            peer = await a.connect(alpn_protocols=[alpn])
             while a.on():
                 for _ in range(20):
                     Stream(peer).send(data, fin)
@@ -35,6 +35,21 @@ said_case("not_utf8", "a method name that is no text", struct.pack("<Q", 1) + bl
 said_case("no_such_method", "a method that nobody has", request(1, "no.such.method"), True, rpc_errors_unknown=20)
 said_case("fin_too_early", "a request that ends in the middle", request(1, "echo", b"x" * 100)[:50], True, rpc_bad_requests=20)
 said_case("gossip", "bytes that are no gossip", struct.pack("<I", 0) + b"\xff" * 60, True, quic_streams_opened=20)
+said_case("huge_context", "a context of 16,383 bytes", b"\x7f\xff", alpn="rpcnet/1", rpc_contexts_too_large=20)
+said_case("false_caller", "a context that names another caller", b"\x08\x04\x06" + bytes(6) + request(1, "echo"), True, "rpcnet/1", rpc_callers_ignored=20)
+
+
+@case("contexts of 8 KiB that lack their last byte", rpc_read_timeouts=5)
+async def half_contexts(a):
+    async def once(a):
+        peer = await a.connect(alpn_protocols=["rpcnet/1"])
+        for _ in range(30):
+            Stream(peer).send(b"\x60\x00" + bytes(8191))
+        while a.on():
+            await asyncio.sleep(0.1)
+
+    a.until += 1  # as for slow_senders
+    await again_and_again(a, once, at_a_time=2)
 
 
 @case("streams that are opened and never written", quic_streams_opened=200)
