@@ -29,7 +29,8 @@ static const struct rn_nic_model models[] = {
   { "net_e1000_igb_vf", .tells_reset = true },
   /* One interrupt serves the link and all queues (em_ethdev.c). */
   { "net_e1000_em", .wakes = false },
-  /* Its interrupts have not been tried. A failed firmware raises ERR_RECOVERING (bnxt_cpr.c). */
+  /* Its interrupts have not been tried. A failed firmware raises ERR_RECOVERING (bnxt_cpr.c).
+   * If a buffer were shorter than a frame, a second ring would take four times as many. */
   { "net_bnxt", .tells_reset = true },
   { "net_ena", .needs_set_mtu = true, .tells_reset = true },
   /* It has no receive interrupts. */

@@ -21,7 +21,7 @@ const struct card_model card_models[] = {
     .filters = true, .makes_sums = true },
 
   /* Limits: i40e_dev_info_get. Buffers: as ice.
-   * fours_after_sleep: i40e_dev_rx_queue_intr_disable clears WB_ON_ITR.
+   * fours_after_sleep: i40e_dev_rx_queue_intr_disable does not set WB_ON_ITR, as ice does.
    * A reset is only logged: i40e_dev_interrupt_handler. */
   { "i40e", "net_i40e", CARD_fours_after_sleep, .queues = 16, .mtu = 9702, .descs_least = 64,
     .descs_most = 8160, .table_entries = 512, .key_bytes = 52, .buffer_unit = 128,
@@ -30,7 +30,7 @@ const struct card_model card_models[] = {
   /* Limits: iavf_dev_info_get. Buffers: iavf_init_rxq. The event: iavf_vchnl.c.
    * fours_until_armed: iavf_config_rx_queues_irqs sets WB_ON_ITR only without interrupts.
    * shared_vector: the same function, if the host gives fewer vectors than there are queues.
-   * untrusted: Linux's i40e_vc_config_promiscuous_mode_msg reports success, and does nothing. */
+   * untrusted: Linux's ice_vc_cfg_promiscuous_mode_msg reports success, and does nothing. */
   { "iavf", "net_iavf", CARD_fours_until_armed | CARD_shared_vector | CARD_untrusted, .queues = 16,
     .mtu = 9702, .descs_least = 64, .descs_most = 4096, .table_entries = 64, .key_bytes = 52,
     .buffer_unit = 128, .chains_by_room = true, .filters = true, .takes_list = true,
