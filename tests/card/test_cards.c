@@ -25,7 +25,7 @@ static char why[512];
       fail_msg("%s: not so: %s", profile.device, #condition);                                      \
   } while (0)
 
-#define EACH_MODEL(m) for (const struct card_model *m = card_models; (m)->name != NULL; (m)++)
+#define EACH_MODEL(m) for (const struct card_model *(m) = card_models; (m)->name != NULL; (m)++)
 
 static int set_up(void **state) {
   (void)state;
