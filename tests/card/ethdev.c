@@ -104,6 +104,8 @@ int wrap_rte_eth_dev_configure(uint16_t ethdev, uint16_t rx, uint16_t tx,
     return -EINVAL;
   pthread_mutex_lock(&c->lock);
   c->conf = *conf;
+  if (conf->rx_adv_conf.rss_conf.rss_key != NULL)
+    memcpy(c->rss.key, conf->rx_adv_conf.rss_conf.rss_key, c->model->key_bytes);
   c->queue_count = rx;
   c->mtu = (uint16_t)conf->rxmode.mtu;
   if ((c->faults & CARD_mtu_by_call) != 0)
