@@ -123,6 +123,20 @@ def a_vlan_is_tested_with_its_tag(world):
     expect(trial(node, NEIGHBOUR, 1), UNTRIED, unicast=["failed", "port.vlan"])
 
 
+@case
+def a_bond_is_tested_through_its_active_member(world):
+    def bond_with(faults):
+        node = card_in(world, mtu=1500)
+        node.place.ip("link delete rn0", "link add rn0 type bridge", "link set rn0 up",
+                      *(f"tuntap add cable{i} mode tap\nlink set cable{i} master rn0 up" for i in (0, 1)))
+        del node.sections["port"]["device"]
+        node.configure(port={"bond": "active_backup", "members": [f"net_tap_card{i},model=ice,iface=cable{i}{faults[i]}" for i in (0, 1)]})
+        return node
+
+    expect(trial(bond_with(["", ""]), PEER), flows=["passed"], awake=["passed", "2 of 2"], discovery=["passed"])
+    expect(trial(bond_with([",faults=no_link", ",faults=one_queue"]), PEER), UNTRIED, flows=["failed", "does not spread"])
+
+
 for name in re.findall(r'^  \{ "(\w+)", "', Path("tests/card/models.c").read_text(), re.M):
     add_model(name)
 for name in NAMED:
