@@ -222,6 +222,19 @@ def definitions(s):
     s.refuses(s.apps, ["--list", "--definition", "examples/hello.c"], "examples/hello.c:")
 
 
+def context(s):
+    """the options of a context reach the handler, and the code is printed"""
+    trace = "4bf92f3577b34da6a3ce929d0e0e4736"
+    got = s.call(s.apps, "Liar.context", "-v", "-H", "other=", "-H", "token=a=\x1b", "--traceparent", f"00-{trace}-00f067aa0ba902b7-01", "--hash-key", "k")
+    check(got == (1, "", f"rpcnet-call: nothing [NOT_FOUND]\ncode: NOT_FOUND\nmetadata: token=a=\\x1b\nmetadata: trace={trace}\n"), got)
+    check(s.call(s.apps, "Liar.context") == (1, "", "rpcnet-call: nothing\n"), "a script gets more than the text")
+    check(s.call(s.apps, "-vs", "echo_stream", "x") == (0, "x\n", "code: OK\n"), "a stream")
+    s.refuses(s.apps, ["-vs", "nothing", "x"], "Unknown method: nothing [UNIMPLEMENTED]")
+    s.refuses(s.apps, ["-s", "nothing", "x"], "Error processing request (a stream does not say why")
+    for option, value in ("--metadata", "Token=a"), ("--metadata", "token"), ("--hash-key", ""), ("--traceparent", "00-0-0-0"), ("--tracestate", "a=b"):
+        s.refuses(s.apps, ["echo", option, value], option, 2)
+
+
 def documented(s):
     """the commands of docs/shell.md print what it says"""
     page = (ROOT / "docs/shell.md").read_text(encoding="utf-8")
@@ -248,7 +261,7 @@ def c_client(s):
 
 def main():
     enter()
-    cases = [lists, director, access, calls, wrong_json, documented, c_client, bad_descriptions, text_stays_text, definitions]
+    cases = [lists, director, access, calls, wrong_json, documented, c_client, bad_descriptions, text_stays_text, definitions, context]
     with Scene() as scene:
         return not all([report(case.__doc__, case, scene) for case in cases if case.__name__ in sys.argv[1:] or not sys.argv[1:]])
 

@@ -1,7 +1,6 @@
 /* tools/call/catalog.c */
 #include "tools/call/catalog.h"
 
-#include <poll.h>
 #include <stdlib.h>
 
 #include "tools/call/definition.h"
@@ -93,7 +92,7 @@ static bool find(const struct rn_catalog *c, const char *method, enum form form,
     return take_defined(c->definition, method, form, out);
   struct rpcnet_client *cl = open_client(c);
   struct rpcnet_answer *a =
-      rpcnet_client_call(cl, RN_DESCRIBE_METHOD, method, strlen(method), c->timeout_ms);
+      rpcnet_client_call_with(cl, RN_DESCRIBE_METHOD, method, strlen(method), &c->context);
   const bool good = is_good(method, a) && take(method, a->data, a->len, form, stdout, out);
   rpcnet_answer_free(a);
   rpcnet_client_close(cl);
@@ -117,8 +116,8 @@ struct entry {
   struct listing *listing;
   struct rn_listed m;
   char *name;
-  char *line; /* made of its description; NULL: it has none */
-  bool waits;
+  char *line;    /* made of its description; NULL: it has none */
+  uint64_t call; /* for its description, while that is awaited */
 };
 
 struct listing {
@@ -139,7 +138,7 @@ static void on_description(void *user, const struct rpcnet_answer *a) {
   struct entry *e = user;
   struct rn_typed t = { 0 };
   size_t len;
-  e->waits = false;
+  e->call = 0;
   if (a->status == RPCNET_ANSWER_ERROR || e->listing->failed)
     return;
   FILE *to = open_memstream(&e->line, &len);
@@ -163,16 +162,16 @@ static void print_entry(const struct entry *e) {
 }
 
 /* Asks for the descriptions of a few entries ahead of the one that is printed. */
-static void print_entries(struct listing *l, struct rpcnet_client *cl, uint32_t timeout_ms) {
-  struct pollfd p = { .fd = rpcnet_client_fd(cl), .events = POLLIN };
+static void print_entries(struct listing *l, struct rpcnet_client *cl,
+                          const struct rpcnet_call_options *context) {
   for (size_t printed = 0, asked = 0; printed < l->count && !l->failed;) {
     if (asked < l->count && asked < printed + ASKED_AT_A_TIME) {
       struct entry *e = &l->entries[asked++];
-      e->waits = e->m.typed && rpcnet_client_start(cl, RN_DESCRIBE_METHOD, e->name, e->m.name_bytes,
-                                                   timeout_ms, on_description, e) != 0;
-    } else if (l->entries[printed].waits) {
-      (void)poll(&p, 1, 100);
-      (void)rpcnet_client_process(cl);
+      if (e->m.typed)
+        e->call = rpcnet_client_start_with(cl, RN_DESCRIBE_METHOD, e->name, e->m.name_bytes,
+                                           context, on_description, e);
+    } else if (l->entries[printed].call != 0) {
+      (void)rpcnet_client_wait(cl, l->entries[printed].call, context->timeout_ms);
     } else {
       struct entry *e = &l->entries[printed++];
       print_entry(e);
@@ -202,11 +201,11 @@ static void read_list(struct listing *l, const struct rpcnet_answer *a) {
 static bool list_server(const struct rn_catalog *c, enum form form) {
   static struct listing l;
   struct rpcnet_client *cl = open_client(c);
-  struct rpcnet_answer *a = rpcnet_client_call(cl, RN_DESCRIBE_METHOD, NULL, 0, c->timeout_ms);
+  struct rpcnet_answer *a = rpcnet_client_call_with(cl, RN_DESCRIBE_METHOD, NULL, 0, &c->context);
   l.form = form;
   l.failed = !is_good("--list", a);
   read_list(&l, a);
-  print_entries(&l, cl, c->timeout_ms);
+  print_entries(&l, cl, &c->context);
   rpcnet_client_close(cl);
   rpcnet_answer_free(a);
   for (size_t i = 0; i < l.count; i++) {

@@ -7,7 +7,7 @@ struct rn_catalog {
   const char *definition; /* as from rn_definition_read. NULL: ask the server */
   const char *server;
   struct rpcnet_client_options options;
-  uint32_t timeout_ms;
+  struct rpcnet_call_options context;
 };
 
 /* Gets the description of a method. In both cases rn_typed_fini follows. */

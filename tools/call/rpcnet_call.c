@@ -19,8 +19,10 @@
 #include "tools/call/definition.h"
 #include "tools/call/terminal.h"
 
-#define ITEM_MAX   ((size_t)1 << 20)
-#define EXIT_USAGE 2
+#define ITEM_MAX     ((size_t)1 << 20)
+#define EXIT_USAGE   2
+#define HASH_KEY_MAX 1024u
+#define FAILED_ITEM  "Error processing request"
 
 enum {
   OPT_CA = 256,
@@ -28,11 +30,14 @@ enum {
   OPT_CODEC,
   OPT_DEFINITION,
   OPT_DESCRIBE,
+  OPT_HASH_KEY,
   OPT_JSON,
   OPT_KEY,
   OPT_LIST,
   OPT_NAME,
   OPT_TIMEOUT,
+  OPT_TRACEPARENT,
+  OPT_TRACESTATE,
   OPT_VERIFY,
 };
 
@@ -49,7 +54,14 @@ static const struct argp_option options[] = {
   { "key", OPT_KEY, "FILE", 0, "Private key of --cert, PEM", 0 },
   { "server-name", OPT_NAME, "NAME", 0, "Name the certificate must carry (default localhost)", 0 },
   { "timeout", OPT_TIMEOUT, "SECONDS", 0, "How long the answer may take (default 30)", 0 },
-  { NULL, 0, NULL, 0, "Typed methods:", 1 },
+  { "verbose", 'v', NULL, 0, "Print the answer's status code and metadata on stderr", 0 },
+  { NULL, 0, NULL, 0, "The context of the call:", 1 },
+  { "metadata", 'H', "KEY=VALUE", 0, "Send this entry to the handler; may be repeated", 0 },
+  { "hash-key", OPT_HASH_KEY, "KEY", 0,
+    "With consistent_hash, a director sends calls with the same key to the same worker", 0 },
+  { "traceparent", OPT_TRACEPARENT, "TEXT", 0, "Make the call part of this W3C trace", 0 },
+  { "tracestate", OPT_TRACESTATE, "TEXT", 0, "Send this with --traceparent", 0 },
+  { NULL, 0, NULL, 0, "Typed methods:", 2 },
   { "list", OPT_LIST, NULL, 0, "Print the methods that you may call, and their types", 0 },
   { "describe", OPT_DESCRIBE, NULL, 0, "Print the types of METHOD, and a request to start from",
     0 },
@@ -70,7 +82,9 @@ static const char doc[] =
     "are empty. With --stream, each TEXT is an item; without any, each line of standard input is "
     "one. An item cannot be empty, so empty lines are left out. The items that come back are "
     "printed a line each. A terminal gets control characters as \\xNN. Exit status: 1 if the call "
-    "or an item failed, with the reason on stderr; 2 for a wrong command line.\n\n"
+    "or an item failed, with the reason on stderr; 2 for a wrong command line. The reason ends "
+    "with its status code, unless stderr is no terminal and none of --verbose, --json and the "
+    "options of the context is given.\n\n"
     "With --json, the method's description says whether it has streams, and the TEXT - stands for "
     "standard input. An error of the service is printed as {\"Err\":...}. The exit status is 2 if "
     "the JSON does not fit the method.\n\n"
@@ -84,7 +98,12 @@ const char *argp_program_version = "rpcnet-call " RN_VERSION;
 struct call {
   const char *server, *method;
   struct rpcnet_client_options options;
-  const char **texts;          /* the parameters, or items */
+  struct rpcnet_call_options context; /* without a timeout: a stream has none as a whole */
+  struct rpcnet_metadata *metadata;
+  struct rpcnet_trace trace;
+  bool is_verbose;
+  bool explains;      /* errors say all that is known. Else they are as scripts may expect them */
+  const char **texts; /* the parameters, or items */
   struct rn_message *messages; /* with --json: the texts in the method's codec */
   uint32_t text_count, next_text;
   bool is_stream, lists, describes, is_json;
@@ -126,6 +145,46 @@ static void check_call(const struct call *c, struct argp_state *state) {
   }
   if (state->arg_num < 2)
     argp_error(state, "the server's ADDRESS:PORT and a method are needed");
+}
+
+static void add_metadata(struct call *c, char *entry, struct argp_state *state) {
+  const size_t len = strspn(entry, "abcdefghijklmnopqrstuvwxyz0123456789-_.");
+  if (len == 0 || len > UINT8_MAX || entry[len] != '=')
+    argp_error(state, "--metadata is KEY=VALUE, and a KEY has 1 to 255 of a-z, 0-9, -, _ and .");
+  entry[len] = '\0';
+  c->metadata[c->context.metadata_count++] =
+      (struct rpcnet_metadata){ entry, entry + len + 1, strlen(entry + len + 1) };
+}
+
+static error_t parse_context(int key, char *arg, struct argp_state *state) {
+  struct call *c = state->input;
+  switch (key) {
+  case 'v':
+    c->is_verbose = true;
+    break;
+  case 'H':
+    add_metadata(c, arg, state);
+    break;
+  case OPT_HASH_KEY:
+    c->context.hash_key = arg;
+    c->context.hash_key_len = strlen(arg);
+    if (c->context.hash_key_len == 0 || c->context.hash_key_len > HASH_KEY_MAX)
+      argp_error(state, "--hash-key has 1 to 1,024 bytes");
+    break;
+  case OPT_TRACEPARENT:
+    c->context.trace = &c->trace;
+    if (!rpcnet_trace_parse(arg, &c->trace))
+      argp_error(state, "--traceparent has the form "
+                        "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01");
+    break;
+  case OPT_TRACESTATE:
+    c->context.trace_state = arg;
+    break;
+  default:
+    return ARGP_ERR_UNKNOWN;
+  }
+  c->explains = true;
+  return 0;
 }
 
 static error_t parse(int key, char *arg, struct argp_state *state) {
@@ -182,6 +241,8 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
       c->texts[c->text_count++] = arg;
     return 0;
   case ARGP_KEY_END:
+    if (c->context.trace_state != NULL && c->context.trace == NULL)
+      argp_error(state, "--tracestate needs --traceparent");
     if (c->codec != NULL && c->definition == NULL)
       argp_error(state, "--codec needs --definition: a server names its codec itself");
     if ((c->describes || c->is_json) && c->method != NULL && c->method[0] == '\0')
@@ -192,7 +253,7 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
       check_call(c, state);
     return 0;
   default:
-    return ARGP_ERR_UNKNOWN;
+    return parse_context(key, arg, state);
   }
 }
 
@@ -252,12 +313,35 @@ static void print_answer(struct call *c, const struct rpcnet_answer *a) {
     print_json(c, json);
   fputs("rpcnet-call: ", stderr);
   rn_terminal_put(stderr, a->data, a->len, false);
-  if (c->is_stream && a->status == RPCNET_ANSWER_ERROR)
+  if (c->is_stream && a->status == RPCNET_ANSWER_ERROR &&
+      rpcnet_str_is((struct rpcnet_str){ a->data, a->len }, FAILED_ITEM))
     fputs(" (a stream does not say why: the method may be unknown, not a streaming one, denied or "
           "without workers, or its handler has failed)",
           stderr);
+  if (c->explains)
+    fprintf(stderr, " [%s]", rpcnet_code_name(a->code));
   putc('\n', stderr);
   c->status = EXIT_FAILURE;
+}
+
+/* a: the answer of a unary call, or the end of a stream. */
+static void print_status(const struct call *c, const struct rpcnet_answer *a) {
+  if (!c->is_verbose)
+    return;
+  fprintf(stderr, "code: %s\n", rpcnet_code_name(a->code));
+  for (size_t i = 0; i < a->metadata_count; i++) {
+    fputs("metadata: ", stderr);
+    rn_terminal_put(stderr, a->metadata[i].key, strlen(a->metadata[i].key), false);
+    putc('=', stderr);
+    rn_terminal_put(stderr, a->metadata[i].value, a->metadata[i].len, false);
+    putc('\n', stderr);
+  }
+}
+
+static struct rpcnet_call_options with_timeout(const struct call *c) {
+  struct rpcnet_call_options o = c->context;
+  o.timeout_ms = c->timeout_s * 1000;
+  return o;
 }
 
 /* The bytes to send for a TEXT. */
@@ -269,9 +353,10 @@ static struct rpcnet_str bytes_of(const struct call *c, uint32_t idx) {
 
 static void call_once(struct call *c, struct rpcnet_client *cl) {
   const struct rpcnet_str params = bytes_of(c, 0);
-  struct rpcnet_answer *a =
-      rpcnet_client_call(cl, c->method, params.data, params.len, c->timeout_s * 1000);
+  const struct rpcnet_call_options o = with_timeout(c);
+  struct rpcnet_answer *a = rpcnet_client_call_with(cl, c->method, params.data, params.len, &o);
   print_answer(c, a);
+  print_status(c, a);
   rpcnet_answer_free(a);
 }
 
@@ -288,6 +373,8 @@ static void print_items(struct call *c, struct rpcnet_stream *s) {
     c->done = a->status != RPCNET_ANSWER_OK;
     if (a->status != RPCNET_ANSWER_END)
       print_answer(c, a);
+    if (a->status != RPCNET_ANSWER_OK)
+      print_status(c, a);
     rpcnet_answer_free(a);
     c->still_s = 0;
   }
@@ -366,7 +453,9 @@ static void send_items(struct call *c, struct rpcnet_stream *s) {
  * waits for the server count for the timeout. */
 static void talk(struct call *c, struct rpcnet_client *cl) {
   struct pollfd fds[] = { { .fd = c->bell, .events = POLLIN }, { .events = POLLIN } };
-  struct rpcnet_stream *s = rpcnet_stream_open(cl, c->method, on_ready, c);
+  struct rpcnet_stream *s = c->explains
+                                ? rpcnet_stream_open_with(cl, c->method, &c->context, on_ready, c)
+                                : rpcnet_stream_open(cl, c->method, on_ready, c);
   while (!c->done && c->still_s < c->timeout_s) {
     eventfd_t rings;
     send_items(c, s);
@@ -411,7 +500,7 @@ static void convert_texts(struct call *c) {
 /* Answers --list and --describe, or prepares the call for --json. */
 static void look_up(struct call *c) {
   char *definition = c->definition != NULL ? rn_definition_read(c->definition, c->codec) : NULL;
-  const struct rn_catalog catalog = { definition, c->server, c->options, c->timeout_s * 1000 };
+  const struct rn_catalog catalog = { definition, c->server, c->options, with_timeout(c) };
   bool good = definition != NULL || c->definition == NULL;
   if (c->lists)
     good = good && rn_catalog_list(&catalog, c->is_json);
@@ -429,14 +518,17 @@ static void look_up(struct call *c) {
 int main(int argc, char **argv) {
   static struct call c = { .options = { RPCNET_SIZE(c.options), .unverified = 1,
                                         .server_name = "localhost" },
+                           .context = { RPCNET_SIZE(c.context) },
                            .timeout_s = 30 };
   const struct argp argp = { options, parse, usage, doc, NULL, NULL, NULL };
   argp_err_exit_status = EXIT_USAGE;
   c.texts = calloc((size_t)argc, sizeof(c.texts[0]));
   c.messages = calloc((size_t)argc, sizeof(c.messages[0]));
-  if (c.texts == NULL || c.messages == NULL)
+  c.context.metadata = c.metadata = calloc((size_t)argc, sizeof(c.metadata[0]));
+  if (c.texts == NULL || c.messages == NULL || c.metadata == NULL)
     return EXIT_FAILURE;
   argp_parse(&argp, argc, argv, 0, NULL, &c);
+  c.explains |= c.is_json || isatty(STDERR_FILENO);
   struct rn_target server;
   if (c.server != NULL &&
       rn_target_parse(c.server, strlen(c.server), RN_DEV_PORT, &server) == NULL &&
@@ -459,6 +551,7 @@ int main(int argc, char **argv) {
   for (uint32_t i = 0; i < c.text_count; i++)
     free(c.messages[i].data);
   free(c.messages);
+  free(c.metadata);
   free(c.texts);
   return c.status;
 }

@@ -75,7 +75,11 @@ static void *error_of(const struct rn_description *d, const struct rpcnet_answer
   const size_t front = strlen(SERVICE_ERROR);
   if (a->len <= front || memcmp(a->data, SERVICE_ERROR, front) != 0)
     return NULL;
-  return rn_debug_read(d->error, (const char *)a->data + front, a->len - front);
+  void *value = a->details_len > 0
+                    ? rpcnet_decode(d->codec, d->error, a->details, a->details_len, NULL)
+                    : NULL;
+  return value != NULL ? value
+                       : rn_debug_read(d->error, (const char *)a->data + front, a->len - front);
 }
 
 bool rn_typed_error(const struct rn_typed *t, const struct rpcnet_answer *a,

@@ -2,6 +2,7 @@
 
 A service for tests/system/shell.py, whose words come from files. Liar.ask answers with DIRECTORY/answer, and its
 description is DIRECTORY/description. Liar.plain is a method of the same service without a description.
+Liar.context sends the entry "token" of the metadata and the trace's id back as metadata, and fails.
 """
 
 import ctypes
@@ -17,6 +18,11 @@ lib.rpcnet_app_unary.argtypes = [ctypes.c_void_p, ctypes.c_char_p, HANDLER]
 lib.rpcnet_app_run.argtypes = [ctypes.c_void_p]
 lib.rpcnet_call_reply.argtypes = [ctypes.c_void_p, ctypes.c_char_p, ctypes.c_size_t]
 lib.rpcnet_call_error.argtypes = [ctypes.c_void_p, ctypes.c_char_p]
+lib.rpcnet_call_fail.argtypes = [ctypes.c_void_p, ctypes.c_int, ctypes.c_char_p]
+lib.rpcnet_call_metadata.restype, lib.rpcnet_call_metadata.argtypes = ctypes.c_char_p, [ctypes.c_void_p, ctypes.c_char_p, ctypes.c_void_p]
+lib.rpcnet_call_trace.restype, lib.rpcnet_call_trace.argtypes = ctypes.c_void_p, [ctypes.c_void_p]
+lib.rpcnet_call_add_metadata.argtypes = [ctypes.c_void_p, ctypes.c_char_p, ctypes.c_char_p, ctypes.c_size_t]
+NOT_FOUND = 5
 
 
 def reply(call, name):
@@ -37,7 +43,15 @@ def describe(call, params, length):
         lib.rpcnet_call_error(call, b"the method has no description")
 
 
+@HANDLER
+def context(call, _params, _length):
+    trace = lib.rpcnet_call_trace(call)
+    for key, value in (b"token", lib.rpcnet_call_metadata(call, b"token", None) or b""), (b"trace", ctypes.string_at(trace, 16).hex().encode() if trace else b""):
+        lib.rpcnet_call_add_metadata(call, key, value, len(value))
+    lib.rpcnet_call_fail(call, NOT_FOUND, b"nothing")
+
+
 app = lib.rpcnet_app_open(sys.argv[1].encode(), None)
-for method, handler in (b"Liar.rpcnet.describe", describe), (b"Liar.plain", ask), (b"Liar.ask", ask):
+for method, handler in (b"Liar.rpcnet.describe", describe), (b"Liar.context", context), (b"Liar.plain", ask), (b"Liar.ask", ask):
     lib.rpcnet_app_unary(app, method, handler)
 sys.exit(lib.rpcnet_app_run(app))
