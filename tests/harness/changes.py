@@ -1,7 +1,7 @@
 """Changes of a service's types, and a judge of `rpcnet-gen --check-compatible` that really decodes.
 
 No verdict is written down here. For each change, values of the one side are encoded, and decoded by the other
-side. The change breaks if a value is refused, or comes out as another one."""
+side. The change breaks if a value is refused, or comes out as a different value."""
 import itertools
 import json
 import re

@@ -26,6 +26,7 @@ from toolchain import ROOT, cc, enter, generate, install, report, side_by_side  
 PATIENCE_S = 60
 KV = ["Kv.get(GetRequest) -> Result<Entry, KvError>", "Kv.put(PutRequest) -> Result<Entry, KvError>",
       "Kv.scan(stream ScanRequest) -> stream Result<Entry, KvError>"]
+BLOCKS = re.findall(r"^```sh run by tests/system/shell.py\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", (ROOT / "docs/shell.md").read_text(encoding="utf-8"), re.M | re.S)
 POINT = {"xPos": -128, "yPos": 255, "label": None}
 EVERYTHING = {
     "numbers": [255, -2**15, 2**32 - 1, -2**63, 2**128 - 1, -2**127, 0.1, 2**64 - 1], "text": "Zoë \x1b[2J \x9b \u202e 🦀", "data": [0, 255], "digest": [1, 2, 3, 4],
@@ -70,11 +71,12 @@ class Scene(ExitStack):
             made = generate(ROOT / definition, self.work / f"{output}.d", "--codec", codec)
             return lambda: cc(self.work / output, [package], f"-I{made.parent}", ROOT / source, made / f"{side}.c", made / "types.c")
 
+        (self.work / "examples").symlink_to(ROOT / "examples")
         greeting, kv = "examples/greeting.rpc.rs", "examples/kv.rpc.rs"
         built = side_by_side(service("zoo.so", "rpcnet-plugin", "tests/harness/zoo/zoo.rpc.rs", "bincode", "tests/system/typed/server.c"),
                              service("greeting.so", "rpcnet-plugin", greeting, "msgpack", "examples/greeting_server.c"),
                              service("greeting-server", "rpcnet-app", greeting, "json", "examples/greeting_server.c"),
-                             service("kv-server", "rpcnet-app", kv, "bincode", "examples/kv_server.c"),
+                             lambda: run("bash", "-ec", BLOCKS[0][0].removesuffix("./kv-server &\n"), cwd=self.work),  # rpcnet-gen and cc
                              service("kv-client", "rpcnet", kv, "bincode", "examples/kv_client.c", "client"))
         self.plugins.configure(plugins={"load": [{"path": str(path)} for path in built[:2]]})
 
@@ -237,12 +239,10 @@ def context(s):
 
 def documented(s):
     """the commands of docs/shell.md print what it says"""
-    page = (ROOT / "docs/shell.md").read_text(encoding="utf-8")
-    blocks = re.findall(r"^```sh run by tests/system/shell.py\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", page, re.M | re.S)
-    for commands, printed in blocks[1:]:  # the first builds and starts the server, as Scene does
+    for commands, printed in BLOCKS[1:]:  # Scene has run the first
         got = s.caller.run("bash", "-c", f"exec 2>&1\n{commands.replace('localhost', s.apps.addr)}true", timeout=PATIENCE_S)
         check(printed in got, f"{commands}printed:\n{got}")
-    check(len(blocks) > 4, "the blocks of the page")
+    check(len(BLOCKS) > 4, "the blocks of the page")
 
 
 def c_client(s):

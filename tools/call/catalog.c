@@ -133,7 +133,7 @@ static int by_name(const void *a, const void *b) {
   return order != 0 ? order : (int)x->m.kind - (int)y->m.kind;
 }
 
-/* A service may have methods that are written by hand, so an error of the server is none of ours. */
+/* A typed service may have methods without a description, so an error of the server is no failure. */
 static void on_description(void *user, const struct rpcnet_answer *a) {
   struct entry *e = user;
   struct rn_typed t = { 0 };
