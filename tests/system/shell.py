@@ -45,12 +45,12 @@ class Scene(ExitStack):
         self.work, self.caller = Path(world.work), world.place()
         self.cert = ["--cert", f"{world.certs}/node.crt", "--key", f"{world.certs}/node.key"]
         install(self.work)
-        routes = [{"method": f"{service}.*", "tags": {"role": role}} for service, role in (("Kv", "apps"), ("Zoo", "plugins"), ("Gone", "none"))]
+        routes = [{"method": f"{service}.*", "tags": {"role": role}} for service, role in (("Kv", "apps"), ("Zoo", "plugins"), ("Gone", "none"), ("Many", "apps"))]
         tls = {"ca": f"{world.certs}/node.crt"}
         self.director = world.add("director", tls=tls, cluster={"enabled": True, **tls}, director={"enabled": True, "routes": routes},
                                   rpc={"access": [{"method": "Kv.put", "clients": ["dns:localhost"]}]})
         member = {"enabled": True, **tls, "seeds": [self.director.addr]}
-        allowed = ["Kv.get", "Kv.put", "Kv.scan", "Greeting.*", "Liar.*"]  # no pattern has the describer of Kv
+        allowed = ["Kv.get", "Kv.put", "Kv.scan", "Greeting.*", "Liar.*", "Many.*"]  # no pattern has the describer of Kv
         self.apps = world.add("apps", cluster={**member, "tags": {"role": "apps"}}, apps={"allow": [{"user": "root", "methods": allowed}]})
         self.plugins = world.add("plugins", tls=tls, cluster={**member, "tags": {"role": "plugins"}},
                                  rpc={"access": [{"method": "Zoo.hello", "clients": ["dns:localhost"]}]})
@@ -84,6 +84,7 @@ class Scene(ExitStack):
         process = subprocess.Popen(command, env={**os.environ, "RPCNET_APP_SOCKET": self.socket})
         self.callback(process.wait)
         self.callback(process.kill)
+        return process
 
     def call(self, node, *words, stdin=""):
         """Returns the exit status, stdout and stderr."""
@@ -259,9 +260,23 @@ def c_client(s):
     s.gives(s.apps, ["Kv.scan", {"prefix": "big/"}, {"prefix": "big/", "limit": 1}], [{"Ok": {**entry, "version": 1}} for entry in [*big, big[0]]])
 
 
+def limits(s):
+    """a director refuses a list that is too long, and does not wait for a worker that hangs"""
+    many = [s.start(sys.executable, "tests/system/lib/lying_service.py", f"{node.directory}/run/app.sock", s.work, prefix)
+            for node, prefix in ((s.apps, "Many.a"), (s.apps, "Many.b"), (s.apps, "Many.c"), (s.plugins, "Zoo.a"), (s.plugins, "Zoo.b"))]
+    until(lambda: "too many methods for one list" in s.call(s.director, "--list")[2], PATIENCE_S, "the list is too long", 0.3)
+    until(lambda: s.director.total("describe", "too_long") > 0, PATIENCE_S, "it is counted")
+    for process in many:
+        process.kill()
+    s.plugins.freeze()
+    lines = s.listed(s.director)
+    check(KV[0] in lines and any(line.startswith("Zoo.*  (a route") for line in lines), [line[:80] for line in lines[-5:]])
+    until(lambda: s.director.total("describe", "unanswered") > 0, PATIENCE_S, "it is counted")
+
+
 def main():
     enter()
-    cases = [lists, director, access, calls, wrong_json, documented, c_client, bad_descriptions, text_stays_text, definitions, context]
+    cases = [lists, director, access, calls, wrong_json, documented, c_client, bad_descriptions, text_stays_text, definitions, context, limits]
     with Scene() as scene:
         return not all([report(case.__doc__, case, scene) for case in cases if case.__name__ in sys.argv[1:] or not sys.argv[1:]])
 

@@ -133,13 +133,13 @@ static int by_name(const void *a, const void *b) {
   return order != 0 ? order : (int)x->m.kind - (int)y->m.kind;
 }
 
-/* A typed service may have methods without a description, so an error of the server is no failure. */
+/* A typed service may have methods without a description, so that answer is no failure. */
 static void on_description(void *user, const struct rpcnet_answer *a) {
   struct entry *e = user;
   struct rn_typed t = { 0 };
   size_t len;
   e->call = 0;
-  if (a->status == RPCNET_ANSWER_ERROR || e->listing->failed)
+  if (a->code == RPCNET_CODE_NOT_FOUND || a->code == RPCNET_CODE_UNKNOWN || e->listing->failed)
     return;
   FILE *to = open_memstream(&e->line, &len);
   e->listing->failed = to == NULL || !is_good(e->name, a) ||

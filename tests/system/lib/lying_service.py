@@ -1,8 +1,9 @@
-"""usage: lying_service.py SOCKET DIRECTORY
+"""usage: lying_service.py SOCKET DIRECTORY [PREFIX]
 
 A service for tests/system/shell.py, whose words come from files. Liar.ask answers with DIRECTORY/answer, and its
 description is DIRECTORY/description. Liar.plain is a method of the same service without a description.
 Liar.context sends the entry "token" of the metadata and the trace's id back as metadata, and fails.
+With PREFIX, it serves instead 250 methods with long names that begin with it.
 """
 
 import ctypes
@@ -52,6 +53,7 @@ def context(call, _params, _length):
 
 
 app = lib.rpcnet_app_open(sys.argv[1].encode(), None)
-for method, handler in (b"Liar.rpcnet.describe", describe), (b"Liar.context", context), (b"Liar.plain", ask), (b"Liar.ask", ask):
+methods = [(b"Liar.rpcnet.describe", describe), (b"Liar.context", context), (b"Liar.plain", ask), (b"Liar.ask", ask)]
+for method, handler in [(f"{sys.argv[3]}{n:01000}".encode(), ask) for n in range(250)] if sys.argv[3:] else methods:
     lib.rpcnet_app_unary(app, method, handler)
 sys.exit(lib.rpcnet_app_run(app))
