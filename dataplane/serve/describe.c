@@ -17,6 +17,7 @@
 #include "util/err.h"
 #include "util/layout.h"
 #include "wire/bincode.h"
+#include "wire/context.h"
 
 #define ASKED_PER_ROUTE 4u
 #define CALLS           64u
@@ -24,7 +25,7 @@
 #define ANSWER_BYTES    (8u << 20) /* of all workers together */
 #define BODY_BYTES      (32u << 20)
 #define TIMEOUT_NS      UINT64_C(2000000000)
-#define SLOTS           (2 * RN_DESCRIBE_LINES_MAX)
+#define SLOTS           (UINT64_C(2) * RN_DESCRIBE_LINES_MAX)
 
 static_assert(RN_ROUTE_TEXT_MAX <= RN_FANOUT_ID_MAX, "a pattern fits in place of an id");
 
@@ -198,6 +199,7 @@ static void on_answers(void *ctx, struct rn_call *c, const uint8_t *all, size_t 
       "No description: the workers of the method's route have none. They may "
       "lack the method, serve it as plain bytes, or use the Rust crate";
   struct rn_bin_reader r = answers(all, len);
+  bool has_denial = false;
   for (struct answer a; next_answer(&r, &a);) {
     if (a.pattern.len > 0) {
       reply_list(ctx, c, all, len);
@@ -207,8 +209,13 @@ static void on_answers(void *ctx, struct rn_call *c, const uint8_t *all, size_t 
       rn_call_reply(c, a.bytes, a.len);
       return;
     }
+    const enum rpcnet_code code = rn_code_of_text(a.bytes, a.len);
+    has_denial |= code != RPCNET_CODE_DEADLINE_EXCEEDED && code != RPCNET_CODE_UNAVAILABLE;
   }
-  rn_call_error(c, none, sizeof(none) - 1);
+  if (has_denial)
+    rn_rpc_describe_none(c, none);
+  else
+    rn_call_refuse(c, "Connection error: no worker of the method's route has answered");
 }
 
 static void ask_for_lists(struct describe *d, struct rn_call *c) {

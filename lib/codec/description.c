@@ -176,7 +176,7 @@ static bool get_aliases(struct loader *l, yyjson_val *list, struct rpcnet_member
   yyjson_val *alias;
   if (yyjson_arr_size(list) == 0)
     return true;
-  const char **aliases = take(l, yyjson_arr_size(list) + 1, sizeof(char *));
+  const char **aliases = (const char **)take(l, yyjson_arr_size(list) + 1, sizeof(char *));
   if (aliases == NULL)
     return false;
   m->aliases = aliases;
@@ -208,7 +208,7 @@ static bool get_members(struct loader *l, yyjson_val *v, struct rn_described_typ
   if (t->type.kind == RPCNET_KIND_UNIT_STRUCT && count > 0)
     return FAIL(l, "a unit struct has fields");
   s->members = take(l, count, sizeof(*s->members));
-  t->member_docs = take(l, count, sizeof(char *));
+  t->member_docs = (const char **)take(l, count, sizeof(char *));
   if (s->members == NULL || t->member_docs == NULL)
     return false;
   t->type.members = s->members;
@@ -451,7 +451,7 @@ static bool get_values(struct loader *l, yyjson_val *list) {
   size_t i, count;
   yyjson_val *value;
   d->value_count = yyjson_arr_size(list);
-  d->values = take(l, d->value_count, sizeof(void *));
+  d->values = (const struct rpcnet_type **)take(l, d->value_count, sizeof(void *));
   if (d->values == NULL)
     return false;
   yyjson_arr_foreach(list, i, count, value) {

@@ -16,8 +16,14 @@ void rn_rpc_describe_pass(struct rn_call *c, const struct rn_handler *h) {
   h->request(c, c->params, c->params_bytes);
 }
 
+void rn_rpc_describe_none(struct rn_call *c, const char *text) {
+  const struct rn_status none = status_of(RPCNET_CODE_NOT_FOUND, text, strlen(text));
+  rn_call_fail(c, &none);
+}
+
 void rn_rpc_describe_unknown(struct rn_call *c) {
-  rn_call_refuse(c, "No description: there is no such method, or this client may not call it");
+  rn_rpc_describe_none(c,
+                       "No description: there is no such method, or this client may not call it");
 }
 
 /* The describer of the method's service, which is what precedes the last dot. NULL: none. */
@@ -99,5 +105,5 @@ void rn_rpc_describe(struct rn_call *c, const uint8_t *params, size_t len) {
   if (describer != NULL)
     rn_rpc_describe_pass(c, describer);
   else
-    rn_call_refuse(c, "No description: the method takes and gives plain bytes");
+    rn_rpc_describe_none(c, "No description: the method takes and gives plain bytes");
 }

@@ -18,6 +18,8 @@ bool rn_rpc_describe_may(const struct rn_call *c, const char *method, size_t len
 /* Calls fn for each of the server's methods that the client of c may call. */
 void rn_rpc_describe_each(const struct rn_call *c, void (*fn)(void *ctx, const struct rn_listed *m),
                           void *ctx);
+/* Answers with this text and the code NOT_FOUND. */
+void rn_rpc_describe_none(struct rn_call *c, const char *text);
 /* Answers that there is no such method. It says the same of a method that the client may not call,
  * so that the client cannot tell whether that exists. */
 void rn_rpc_describe_unknown(struct rn_call *c);

@@ -15,7 +15,8 @@
 
 static void check_lines(char *text, size_t len) {
   for (size_t i = 0; i < len; i++)
-    text[i] = text[i] == '\n' ? ' ' : text[i];
+    if (text[i] == '\n')
+      text[i] = ' ';
   CHECK(rn_text_printable(text, len));
   free(text);
 }

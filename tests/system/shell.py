@@ -271,6 +271,7 @@ def limits(s):
     s.plugins.freeze()
     lines = s.listed(s.director)
     check(KV[0] in lines and any(line.startswith("Zoo.*  (a route") for line in lines), [line[:80] for line in lines[-5:]])
+    check(s.call(s.director, "-v", "rpcnet.describe", "echo")[2].endswith("code: NOT_FOUND\n"), "the code of a missing description")
     until(lambda: s.director.total("describe", "unanswered") > 0, PATIENCE_S, "it is counted")
 
 

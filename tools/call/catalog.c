@@ -115,14 +115,15 @@ bool rn_catalog_describe(const struct rn_catalog *c, const char *method, bool as
 struct entry {
   struct listing *listing;
   struct rn_listed m;
-  char *name;
-  char *line;    /* made of its description; NULL: it has none */
-  uint64_t call; /* for its description, while that is awaited */
+  const char *name; /* m.name with a NUL */
+  char *line;       /* made of its description; NULL: it has none */
+  uint64_t call;    /* for its description, while that is awaited */
 };
 
 struct listing {
   struct entry entries[RN_DESCRIBE_LINES_MAX];
-  size_t count;
+  char names[RN_DESCRIPTION_BYTES_MAX + HEAD_BYTES];
+  size_t count, names_bytes;
   enum form form;
   bool failed;
 };
@@ -190,9 +191,10 @@ static void read_list(struct listing *l, const struct rpcnet_answer *a) {
       l->failed = true;
       return;
     }
-    struct entry *e = &l->entries[l->count++];
-    *e = (struct entry){ .listing = l, .m = m, .name = strndup(m.name, m.name_bytes) };
-    l->failed = e->name == NULL;
+    /* The names are shorter than their lines, whose length the client has limited. */
+    const char *name = memcpy(l->names + l->names_bytes, m.name, m.name_bytes);
+    l->names_bytes += m.name_bytes + 1;
+    l->entries[l->count++] = (struct entry){ .listing = l, .m = m, .name = name };
   }
   if (!l->failed)
     qsort(l->entries, l->count, sizeof(l->entries[0]), by_name);
@@ -208,10 +210,8 @@ static bool list_server(const struct rn_catalog *c, enum form form) {
   print_entries(&l, cl, &c->context);
   rpcnet_client_close(cl);
   rpcnet_answer_free(a);
-  for (size_t i = 0; i < l.count; i++) {
-    free(l.entries[i].name);
+  for (size_t i = 0; i < l.count; i++)
     free(l.entries[i].line);
-  }
   return !l.failed;
 }
 

@@ -33,12 +33,13 @@ static void job(char *const lines[3]) {
 }
 
 int main(void) {
-  char *lines[3] = { NULL };
-  size_t caps[3] = { 0 };
-  for (size_t i = 0; getline(&lines[i], &caps[i], stdin) > 0; i = (i + 1) % 3)
-    if (i == 2)
-      job(lines);
-  for (size_t i = 0; i < 3; i++)
-    free(lines[i]);
+  char *writer = NULL, *reader = NULL, *request = NULL;
+  size_t writer_cap = 0, reader_cap = 0, request_cap = 0;
+  while (getline(&writer, &writer_cap, stdin) > 0 && getline(&reader, &reader_cap, stdin) > 0 &&
+         getline(&request, &request_cap, stdin) > 0)
+    job((char *const[]){ writer, reader, request });
+  free(writer);
+  free(reader);
+  free(request);
   return 0;
 }

@@ -33,7 +33,7 @@ pub fn define(t: &mut Text, s: &Service) {
     t.line("  while (descriptions[i][0] != NULL && !rpcnet_str_is(wanted, descriptions[i][0]))\n    i++;");
     t.line("  if (descriptions[i][0] != NULL)");
     t.line("    rpcnet_call_reply(c, descriptions[i][1], rpcnet_text(descriptions[i][1]).len);\n  else");
-    t.line("    rpcnet_call_error(c, \"the method has no description\");\n}");
+    t.line("    rpcnet_call_error(c, \"No description: the service has none of this method\");\n}");
 }
 
 /// The statement that serves it. It comes before the methods, so that none is ever without its description.
