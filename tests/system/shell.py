@@ -263,7 +263,7 @@ def c_client(s):
 def limits(s):
     """a director refuses a list that is too long, and does not wait for a worker that hangs"""
     many = [s.start(sys.executable, "tests/system/lib/lying_service.py", f"{node.directory}/run/app.sock", s.work, prefix)
-            for node, prefix in ((s.apps, "Many.a"), (s.apps, "Many.b"), (s.apps, "Many.c"), (s.plugins, "Zoo.a"), (s.plugins, "Zoo.b"))]
+            for node, prefix in ((s.apps, "Many.a"), (s.apps, "Many.b"), (s.director, "Own."), (s.plugins, "Zoo.a"), (s.plugins, "Zoo.b"))]
     until(lambda: "too many methods for one list" in s.call(s.director, "--list")[2], PATIENCE_S, "the list is too long", 0.3)
     until(lambda: s.director.total("describe", "too_long") > 0, PATIENCE_S, "it is counted")
     for process in many:
