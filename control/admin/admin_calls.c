@@ -1,7 +1,7 @@
 /* control/admin/admin_calls.c: the request of the admin socket for the access log.
  *
- *   calls   "errors": true: calls whose code is not OK; "slow_ns": calls that took at least so
- *           long; with neither: all calls
+ *   calls   "errors": true: calls whose code is not OK; "slow_ns": calls that took at least this
+ *           time; with neither: all calls
  *
  * The answer is the line {"ok": true}, and then a line for each call until the client closes the
  * connection (control/records/records.h). */

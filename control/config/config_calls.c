@@ -8,7 +8,7 @@
 
 /* ---- rates ---- */
 
-/* What is wrong with a rule; NULL: nothing. */
+/* Returns the fault of a rule, or NULL. */
 static const char *rate_fault(const struct rn_config_rpc *r, uint32_t idx) {
   const struct rn_config_rate *rule = &r->rates[idx];
   if (rn_routes_add(&(struct rn_routes){ 0 }, rule->method) != RN_OK)
@@ -23,7 +23,7 @@ static const char *rate_fault(const struct rn_config_rpc *r, uint32_t idx) {
   return NULL;
 }
 
-void rn_config_check_rates(struct rn_config_load *l) {
+static void check_rates(struct rn_config_load *l) {
   const struct rn_config_rpc *r = &l->cfg.rpc;
   if (l->given[RN_CONFIG_rpc_rates].seen == RN_CONFIG_BAD)
     return;
@@ -44,7 +44,7 @@ void rn_config_check_rates(struct rn_config_load *l) {
 
 static bool is_https(const char *url) { return strncmp(url, "https://", strlen("https://")) == 0; }
 
-/* What is wrong with the collector's URL; NULL: nothing. */
+/* Returns the fault of the collector's URL, or NULL. */
 static const char *url_fault(const char *url) {
   if (!is_https(url) && strncmp(url, "http://", strlen("http://")) != 0)
     return "expected a URL of OTLP/HTTP, such as http://127.0.0.1:4318";
@@ -65,7 +65,7 @@ static void report(struct rn_config_load *l, enum rn_config_key_id id, const cha
     rn_config_report(l->errs, RN_CONFIG_CONTRADICTION, l->given[id].at, path, "%s", fault);
 }
 
-void rn_config_check_tracing(struct rn_config_load *l) {
+static void check_tracing(struct rn_config_load *l) {
   const struct rn_config_tracing *t = &l->cfg.tracing;
   if (t->endpoint[0] != '\0')
     report(l, RN_CONFIG_tracing_endpoint, url_fault(t->endpoint));
@@ -80,4 +80,9 @@ void rn_config_check_tracing(struct rn_config_load *l) {
         report(l, RN_CONFIG_tracing_metadata, "has a key twice");
     }
   }
+}
+
+void rn_config_check_calls(struct rn_config_load *l) {
+  check_rates(l);
+  check_tracing(l);
 }

@@ -693,8 +693,6 @@ void rn_config_check_keys(struct rn_config_load *l) {
   check_tls(l);
   check_methods(l);
   check_access(l);
-  rn_config_check_rates(l);
-  rn_config_check_tracing(l);
   check_cluster(l);
   check_director(l);
   check_apps(l);

@@ -5,6 +5,7 @@
  *   config_read.c        the tree to struct rn_config; one value: config_value.c
  *   config_deprecated.c  deprecated keys to their successors
  *   config_check.c       contradictions between keys
+ *   config_calls.c       the same for rates and tracing
  *   config_doubt.c       warnings about what is valid but cannot be meant
  *   config_access.c      closes the methods that a misspelt access rule names
  *   config_hint.c        adds the likely cause to errors */
@@ -69,9 +70,9 @@ void rn_config_check_keys(struct rn_config_load *l);
 
 /* A part of that: port.routes and port.service_addresses. */
 void rn_config_check_port_lists(struct rn_config_load *l);
-/* Others: rpc.rates, and the section tracing (config_calls.c). */
-void rn_config_check_rates(struct rn_config_load *l);
-void rn_config_check_tracing(struct rn_config_load *l);
+
+/* Reports what cannot work in rpc.rates and in the section tracing. */
+void rn_config_check_calls(struct rn_config_load *l);
 
 /* Warn if the valid value of a text, or a tag, cannot be meant. */
 void rn_config_doubt_text(struct rn_config_errors *errs, const struct rn_config_key *k,

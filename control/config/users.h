@@ -19,9 +19,9 @@ struct rn_node_users {
 };
 
 /* Finds the users of a node's processes. root: rpcnetd runs as root; else all of them keep its
- * user. rpcnet-resolve, rpcnet-relay and rpcnet-export have the users of these names, or keep theirs if both
- * others do. RN_OK, or RN_ERR_CONFIG with why: a user is unknown or is root, or two processes would
- * share one. */
+ * user. rpcnet-resolve, rpcnet-relay and rpcnet-export have the users of these names, or keep
+ * theirs if both others do. RN_OK, or RN_ERR_CONFIG with why: a user is unknown or is root, or two
+ * processes would share one. */
 int rn_users_of_node(const struct rn_config *cfg, bool root, struct rn_node_users *out, char *why,
                      size_t why_bytes);
 

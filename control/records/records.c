@@ -121,9 +121,21 @@ static bool take_record(struct rn_node *n, struct lcore *l, uint64_t to_wall_ns)
   return true;
 }
 
+/* The time since 1970, less the monotonic clock. If this thread loses its core between the two
+ * readings, the difference comes out too small. That would shift spans against their parents. */
+static uint64_t wall_offset_ns(void) {
+  uint64_t largest_ns = 0;
+  for (int i = 0; i < 2; i++) {
+    const uint64_t wall_ns = rn_sys_wall_ns();
+    const uint64_t offset_ns = wall_ns - rn_sys_now_ns();
+    largest_ns = offset_ns > largest_ns ? offset_ns : largest_ns;
+  }
+  return largest_ns;
+}
+
 /* Takes records from the rings in turn. True if some may be left. */
 static bool read_rings(struct rn_node *n) {
-  const uint64_t to_wall_ns = rn_sys_wall_ns() - rn_sys_now_ns();
+  const uint64_t to_wall_ns = wall_offset_ns();
   const uint32_t lcores = all.attached ? n->topo.lcore_count : 0;
   uint32_t taken = 0;
   for (uint32_t before = 1; taken != before && taken < TURN_RECORDS;) {

@@ -150,41 +150,11 @@ void rn_parent_look_at_programs(struct rn_parent *p) {
 
 /* ---- starts ---- */
 
-/* Starts a child without privileges. Its descriptors are its end of a new channel, then
- * fds[1..fd_count). *out_channel: our end. */
-static int start_unprivileged(struct rn_child *c, const struct rn_program *program,
-                              struct rn_user user, const char *const *argv, int *fds,
-                              size_t fd_count, uint64_t now_ns, int *out_channel) {
-  int pair[2], pidfd;
-  pid_t pid;
-  if (rn_sys_channel(pair) != RN_OK)
-    return RN_ERR_SYS;
-  fds[0] = pair[1];
-  const struct rn_sys_spawn s = { .path = program->path,
-                                  .program_fd = program->fd,
-                                  .argv = (char *const *)(uintptr_t)argv,
-                                  .fds = fds,
-                                  .fd_count = fd_count,
-                                  .uid = user.uid,
-                                  .gid = user.gid };
-  const int err = rn_sys_spawn(&s, &pid, &pidfd);
-  if (err == RN_OK) {
-    rn_child_started(c, pid, pidfd, now_ns);
-    rn_info("%s started, pid %d", c->name, pid);
-    *out_channel = pair[0];
-  } else {
-    rn_error("cannot start %s: %s", program->path, strerror(errno));
-    close(pair[0]);
-  }
-  close(pair[1]);
-  return err;
-}
-
 int rn_parent_spawn_control(struct rn_parent *p, const char *option, uint64_t now_ns) {
   const char *argv[] = { "rpcnet-control", "--config", p->config_name, option, NULL };
   int fds[] = { -1, p->admin_fd, p->apps_fd, p->blocks_fd, p->http_fd };
-  const int err = start_unprivileged(&p->control, &p->programs.control, p->users.control, argv, fds,
-                                     p->http_fd >= 0 ? 5 : 4, now_ns, &p->channel);
+  const int err = rn_parent_start_child(&p->control, &p->programs.control, p->users.control, argv,
+                                        fds, p->http_fd >= 0 ? 5 : 4, now_ns, &p->channel);
   if (err == RN_OK)
     say_hello(p);
   return err;
@@ -206,48 +176,6 @@ static int start_control(struct rn_parent *p, uint64_t now_ns) {
   else if (p->ready_once)
     rn_parent_look_again(p);
   return RN_OK;
-}
-
-/* The process is reaped later, like an orphan. */
-static void end_helper(struct rn_child *c, uint64_t now_ns) {
-  if (!rn_child_running(c))
-    return;
-  (void)rn_sys_pidfd_kill(c->pidfd, SIGKILL);
-  rn_child_ended(c, now_ns);
-}
-
-/* Starts a process that control has asked for, in place of one that runs. */
-static int start_helper(struct rn_child *c, const struct rn_program *program, struct rn_user user,
-                        const char *const *argv, uint64_t now_ns, int *out_fd) {
-  int fds[1];
-  if (c->started_ns != 0 && now_ns - c->started_ns < RN_NS_PER_S)
-    return RN_ERR_AGAIN;
-  end_helper(c, now_ns);
-  c->started_ns = now_ns; /* a start that fails counts too */
-  return start_unprivileged(c, program, user, argv, fds, 1, now_ns, out_fd);
-}
-
-int rn_parent_start_resolve(struct rn_parent *p, uint64_t now_ns, int *out_fd) {
-  const char *argv[] = { "rpcnet-resolve", p->cfg.node.sandbox ? NULL : "--no-sandbox", NULL };
-  return start_helper(&p->resolve, &p->programs.resolve, p->users.resolve, argv, now_ns, out_fd);
-}
-
-int rn_parent_start_export(struct rn_parent *p, uint64_t now_ns, int *out_fd) {
-  const struct rn_config_tracing *t = &p->cfg.tracing;
-  struct rn_program *program = &p->programs.exporter;
-  char timeout_ms[24];
-  const char *argv[] = { "rpcnet-export",
-                         t->endpoint,
-                         t->ca,
-                         timeout_ms,
-                         t->service_name,
-                         p->cfg.node.name,
-                         p->cfg.node.sandbox ? NULL : "--no-sandbox",
-                         NULL };
-  snprintf(timeout_ms, sizeof(timeout_ms), "%u", (unsigned int)(t->timeout_ns / RN_NS_PER_MS));
-  if (program->fd < 0 && !rn_program_open(program, p->exporter.name, NULL))
-    return RN_ERR_NOENT;
-  return start_helper(&p->exporter, program, p->users.exporter, argv, now_ns, out_fd);
 }
 
 struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, struct rn_user user) {
@@ -485,9 +413,9 @@ static void control_ended(struct rn_parent *p, int status, uint64_t now_ns) {
     close(p->channel);
   p->channel = -1;
   p->control_kill_at_ns = 0;
-  end_helper(&p->resolve, now_ns);
+  rn_parent_end_helper(&p->resolve, now_ns);
   if (!p->stopping) /* else it sends the last spans */
-    end_helper(&p->exporter, now_ns);
+    rn_parent_end_helper(&p->exporter, now_ns);
   rn_cert_files_control_ended(&p->certs);
   if (!p->certs.offering)
     rn_parent_config_taken(p, false);
@@ -696,6 +624,6 @@ int rn_parent_run(struct rn_parent *p) {
   rn_parent_relay_end(&p->relay);
   if (rn_child_running(&p->exporter))
     (void)poll(&(struct pollfd){ .fd = p->exporter.pidfd, .events = POLLIN }, 1, RN_EXPORT_END_MS);
-  end_helper(&p->exporter, rn_sys_now_ns());
+  rn_parent_end_helper(&p->exporter, rn_sys_now_ns());
   return p->exit_status;
 }

@@ -141,6 +141,14 @@ void rn_parent_look_at_programs(struct rn_parent *p);
  * errors of rn_sys_spawn, logged. */
 int rn_parent_spawn_control(struct rn_parent *p, const char *option, uint64_t now_ns);
 
+/* Starts a child without privileges. Its descriptors are its end of a new channel, then
+ * fds[1..fd_count). *out_channel: our end. */
+int rn_parent_start_child(struct rn_child *c, const struct rn_program *program, struct rn_user user,
+                          const char *const *argv, int *fds, size_t fd_count, uint64_t now_ns,
+                          int *out_channel);
+/* Kills the process, if it runs. It is reaped later, like an orphan. */
+void rn_parent_end_helper(struct rn_child *c, uint64_t now_ns);
+
 /* Starts rpcnet-resolve, and ends the previous one. *out_fd: the channel to it, which the caller
  * must close. RN_OK; RN_ERR_AGAIN: the last start was less than a second ago; or the errors of
  * rn_sys_spawn, logged. */

@@ -12,6 +12,6 @@
 #define RN_CALLS_RING_SIZE   (&(const struct rn_ring_size){ RN_CALLS_SLOTS, RN_CALLS_RING_BYTES })
 #define RN_CALLS_RECORD      1u /* the one type of message */
 
-/* Records that only the access log wants leave so much room for spans. */
+/* Records that only the access log wants leave this room for spans. */
 #define RN_CALLS_SPAN_SLOTS 1024u
 #define RN_CALLS_SPAN_BYTES (256u << 10)

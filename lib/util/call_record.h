@@ -76,8 +76,8 @@ bool rn_record_next_entry(struct rn_record_str *metadata, struct rn_record_str *
 
 #define RN_RECORD_UTF8_BYTES (4 * RN_RECORD_TEXT_MAX + 1)
 
-/* Writes a text of at most RN_RECORD_TEXT_MAX bytes to out as valid UTF-8, with a NUL. NUL, DEL, and a
- * byte that is part of no character become \xNN. Returns the length. */
+/* Writes a text of at most RN_RECORD_TEXT_MAX bytes to out as valid UTF-8, with a NUL. NUL, DEL,
+ * and a byte that is part of no character become \xNN. Returns the length. */
 size_t rn_record_utf8(struct rn_record_str text, char out[RN_RECORD_UTF8_BYTES]);
 
 /* Whether an ID of a trace or a span is set. */
@@ -90,7 +90,7 @@ static inline bool rn_record_has_id(const uint8_t *id, size_t len) {
 
 /* Which calls a reader of the access log wants: those that either field asks for. */
 struct rn_record_filter {
-  uint64_t slow_ns; /* calls that took at least so long; 0: all; UINT64_MAX: none */
+  uint64_t slow_ns; /* calls that took at least this time; 0: all; UINT64_MAX: none */
   bool errors;      /* calls whose code is not OK */
 };
 #define RN_RECORD_NO_CALLS ((struct rn_record_filter){ .slow_ns = UINT64_MAX })

@@ -155,7 +155,7 @@ static int follow(struct access_log *l, int fd, uint64_t until_ns) {
   return 0;
 }
 
-/* Reads a time such as 20ms. False: the text is none. */
+/* Reads a time such as 20ms. False: the text is not a time. */
 static bool read_time(const char *text, uint64_t *out_ns) {
   static const struct {
     const char *name;

@@ -30,7 +30,7 @@ struct rn_ctl_column {
   { "calls/s", "per_s", RN_AS_COUNT, 7, 0, 0 }, { "ok %", NULL, RN_AS_OK, 6, 1e-9, 0.01 },         \
       { "p50", "p50_us", RN_AS_US, 6, 0, 0 }, { "p99", "p99_us", RN_AS_US, 6, 0, 0 },              \
       { "open", "in_flight", RN_AS_COUNT, 5, 0, 0 },                                               \
-      { "declined/s", "declined_per_s", RN_AS_COUNT, 10, 0, 0 }
+      { "decl/s", "declined_per_s", RN_AS_COUNT, 6, 0, 0 }
 
 /* The number by which the column is sorted and coloured. Negative: the row has none. */
 double rn_ctl_value(yyjson_val *row, const struct rn_ctl_column *c);

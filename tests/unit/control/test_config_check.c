@@ -372,7 +372,8 @@ static void rates_and_tracing_make_sense(void **state) {
   for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
     char text[512];
     snprintf(text, sizeof(text), "%s\n" CONFIG_PORT CONFIG_TLS, wrong[i].text);
-    config_one_error(text, RN_CONFIG_CONTRADICTION, 1, wrong[i].column, wrong[i].key, wrong[i].part);
+    config_one_error(text, RN_CONFIG_CONTRADICTION, 1, wrong[i].column, wrong[i].key,
+                     wrong[i].part);
   }
 }
 

@@ -101,10 +101,11 @@ static void closing_lets_no_further_client_in(void **state) {
 static void closing_lets_no_further_caller_in(void **state) {
   (void)state;
   struct config_case c;
-  config_load_good(&c, "rpc: {access: [{method: 'e*', clients: [dns:a, dns:b], callers: [dns:a]},\n"
-                       "  {method: 'a*', clients: [dns:a, dns:b], callers: [dns:b]},\n"
-                       "  {method: 'f*', clients: [dns:a, dns:b]},\n"
-                       "  {method: 'echo, add, fail', clients: [dns:a, dns:b], callers: [dns:a]}]}\n" REST);
+  config_load_good(
+      &c, "rpc: {access: [{method: 'e*', clients: [dns:a, dns:b], callers: [dns:a]},\n"
+          "  {method: 'a*', clients: [dns:a, dns:b], callers: [dns:b]},\n"
+          "  {method: 'f*', clients: [dns:a, dns:b]},\n"
+          "  {method: 'echo, add, fail', clients: [dns:a, dns:b], callers: [dns:a]}]}\n" REST);
   assert_true(may_call(&c.cfg, "a", "echo") && !may_call(&c.cfg, "b", "echo"));
   assert_true(may_call(&c.cfg, "a", "fail") && !may_call(&c.cfg, "b", "fail"));
   assert_false(may_call(&c.cfg, "a", "add") || may_call(&c.cfg, "b", "add"));

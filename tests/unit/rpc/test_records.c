@@ -119,7 +119,7 @@ static void a_span_comes_between_the_caller_and_the_handler(void **state) {
   assert_int_equal(w.count, 1);
 }
 
-static void one_call_in_so_many_begins_a_trace(void **state) {
+static void one_call_in_n_begins_a_trace(void **state) {
   (void)state;
   for (int listening = 0; listening < 2; listening++) {
     uint32_t roots = 0;
@@ -190,7 +190,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(the_log_gets_what_its_filter_asks_for),
     CASE(a_span_comes_between_the_caller_and_the_handler),
-    CASE(one_call_in_so_many_begins_a_trace),
+    CASE(one_call_in_n_begins_a_trace),
     CASE(one_connection_leaves_spans_and_records_to_others),
     CASE(only_named_metadata_is_recorded_and_long_texts_are_cut),
   };

@@ -267,7 +267,9 @@ static const struct row {
   { "errors", NOTE, "300 of 3000 calls were declined*NOT_FOUND",
     L0("rpc/errors_handler=1#00") "|/status/calls/codes={'NOT_FOUND':1#00}", "" },
   { "errors", SLOW, "300 of 3000 calls failed*method itself*INTERNAL",
-    L0("rpc/errors_handler=1#00") "|/status/calls/codes={'INTERNAL':1#00}|/status/calls/failures=1#00", "" },
+    L0("rpc/errors_handler=1#00") "|/status/calls/codes={'INTERNAL':1#00}|/status/calls/"
+                                  "failures=1#00",
+    "" },
   { "errors", NOTE, "over its rate", L0("rates={'refused':1#00}"), "" },
   { "errors", FINE, "30 of 3000", L0("rpc/errors_unknown=1#0"), "" },
   { "backlog", SLOW, "48 frames*echo 2000 | tee " CORE "netdev", "",

@@ -243,7 +243,7 @@ static void draw_help(struct rn_top_canvas *c) {
     { "q", "quit. No key changes the node" },
     { "", "" },
     { "ok", "share of the last second's calls that did not fail" },
-    { "declined/s", "errors that are no failure, such as NOT_FOUND; they count as ok" },
+    { "decl/s", "declined calls: errors such as NOT_FOUND, which count as ok" },
     { "p50, p99", "latency inside the node; for a worker, the time to its first byte" },
     { "open", "calls in flight" },
     { "mostly", "the stage in which sampled calls spend most of their time" },

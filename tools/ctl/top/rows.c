@@ -38,7 +38,7 @@ static yyjson_val *find(yyjson_val *list, yyjson_arr_iter *at, const char *point
 /* ---- methods ---- */
 
 static const struct rn_ctl_column method_columns[] = {
-  { "method", "name", RN_AS_TEXT, 20, 0, 0 },         RN_CTL_CALL_COLUMNS,
+  { "method", "name", RN_AS_TEXT, 18, 0, 0 },         RN_CTL_CALL_COLUMNS,
   { "mostly", "slowest_stage", RN_AS_TEXT, 8, 0, 0 }, { "kind", "kind", RN_AS_TEXT, 9, 0, 0 },
   { "calls", "calls", RN_AS_COUNT, 6, 0, 0 },         { "errors", "errors", RN_AS_COUNT, 6, 0, 0 },
   { "failures", "failures", RN_AS_COUNT, 8, 0, 0 },   { 0 },
