@@ -37,7 +37,7 @@ sys.path[:0] = ["tests/harness", "tests/interop"]
 import quic_peer  # noqa: E402
 from nodes import Failed, World, check  # noqa: E402
 
-from reload import apps, cluster, director, node, quic, rpc, tls  # noqa: E402, F401
+from reload import apps, cluster, director, node, quic, rpc, tls, tracing  # noqa: E402, F401
 from reload.scene import Look, Scene  # noqa: E402
 from reload.table import PROBES  # noqa: E402
 

@@ -101,7 +101,7 @@ class Scene:
             self.call(f'made"up{i}')
         for method in ("err_stream", "sum_stream", "echo_stream", "no_such_stream"):
             self.stream(method)
-        wanted = {"ech*": (21, 0), "fail": (6, 6), "sleep": (4, 0), "reverse": (7, 0), "add": (3, 3), "other": (301, 301), "err_stream": (1, 0), "sum_stream": (1, 0)}
+        wanted = {"ech*": (2, 0), "echo": (19, 0), "fail": (6, 6), "sleep": (4, 0), "reverse": (7, 0), "add": (3, 3), "other": (301, 301), "err_stream": (1, 0), "sum_stream": (1, 0)}
 
         def counted():
             return {m["name"]: (m["calls"], m["errors"]) for m in self.director.ask("methods")["methods"] if m["in_flight"] == 0}
@@ -113,7 +113,9 @@ class Scene:
         sleeps = 'rpcnet_method_seconds_%s{method="sleep",kind="forwarded"%s}'
         check(series[sleeps % ("bucket", ',le="0.01048576"')] == "0" and series[sleeps % ("count", "")] == "4" and float(series[sleeps % ("sum", "")]) >= 0.12, "sleep")
         check(len([s for s in series if s.startswith("rpcnet_method_calls_total")]) == len(wanted), "a client has made series")
-        check(re.search(r"^ fail +forwarded .* 6 +6$", self.director.ctl("methods"), re.M), self.director.ctl("methods"))
+        fail = 'rpcnet_method_%s_total{method="fail",kind="forwarded"%s}'
+        check(series[fail % ("failures", "")] == series[fail % ("codes", ',code="UNKNOWN"')] == "6", "the failures of fail")
+        check(re.search(r"^ fail +forwarded .* 6 +6 +6$", self.director.ctl("methods"), re.M), self.director.ctl("methods"))
 
     def traces(self):
         def traced(make, **wanted):
@@ -158,10 +160,10 @@ class Scene:
             return status and status["calls"]["per_s"] > 100 and (screen, status)
 
         screen, status = until(both, 15, terminal.screen)[0]
-        calls, echo = status["calls"], next(m for m in status["methods"] if m["name"] == "ech*")
+        calls, echo = status["calls"], next(m for m in status["methods"] if (m["name"], m["kind"]) == ("echo", "forwarded"))
         words = " ".join(screen.split())
         for wanted in (f"{short(calls['per_s'])} calls/s", f"p50 {latency(calls['p50_us'])} p99 {latency(calls['p99_us'])} p99.9 {latency(calls['p999_us'])} open {calls['in_flight']}",
-                       f"ech* {short(echo['per_s'])} 100 {latency(echo['p50_us'])} {latency(echo['p99_us'])} {echo['in_flight']}"):
+                       f"echo {short(echo['per_s'])} 100 {latency(echo['p50_us'])} {latency(echo['p99_us'])} {echo['in_flight']}"):
             check(wanted in words, f"no '{wanted}' in\n{screen}")
 
     def top(self):

@@ -1,5 +1,8 @@
 """Probes of the section rpc."""
 
+import asyncio
+
+from .scene import PATIENCE_S
 from .table import NEVER, probe
 
 LARGE = b"x" * 2000
@@ -51,5 +54,31 @@ async def early(look):
 @probe("rpc.access", [RULE], CA)
 @probe("rpc.access[].method", "reverse", {**CA, "rpc.access": [{**RULE, "method": "add"}]})
 @probe("rpc.access[].clients", RULE["clients"], {**CA, "rpc.access": [{**RULE, "clients": ["sha256:{sha256}"]}]})
+@probe("rpc.access[].callers", RULE["clients"], {**CA, "rpc.access": [{**RULE, "clients": ["sha256:{sha256}"]}]})
 async def call_is_denied(look):
     return "Permission denied" in await look.error("reverse", shows=look.certs)
+
+
+RATE = {"method": "reverse", "calls_per_second": 1}
+
+
+async def refused(look, count, shows=None):
+    """Makes `count` calls at once on a new connection. Returns whether one is refused."""
+    peer = await look.connect(shows=shows)
+    peer.gathers = True
+    answers = await asyncio.gather(*(peer.call("reverse", b"x", PATIENCE_S) for _ in range(count)))
+    return any(b"Rate limit exceeded" in (error or b"") for _, error in answers)
+
+
+@probe("rpc.rates", [RATE])
+@probe("rpc.rates[].method", "reverse", {"rpc.rates": [{**RATE, "method": "add"}]})
+@probe("rpc.rates[].clients", ["sha256:{sha256}"], {**CA, "rpc.rates": [{**RATE, "clients": RULE["clients"]}]})
+@probe("rpc.rates[].calls_per_second", 1, {"rpc.rates": [{**RATE, "calls_per_second": 1000}]})
+@probe("rpc.rates[].burst", 1, {"rpc.rates": [{**RATE, "burst": 1000}]})
+async def call_is_above_the_rate(look):
+    return await refused(look, 10, look.certs)
+
+
+@probe("rpc.rates[].per", "address", {**CA, "rpc.rates": [{**RATE, "burst": 60}]})
+async def two_clients_share_a_rate(look):
+    return await refused(look, 55, look.certs) or await refused(look, 55)

@@ -96,6 +96,7 @@ SYSTEM = [
     system("metrics.sh", 20, timed=True),
     system("networks.py", 10),
     system("node.sh", 10, timed=True),
+    system("oversight.py", 20),
     system("path_mtu.py", 10),
     system("plugins.sh", 10),
     system("service_context.py", 5),

@@ -1,0 +1,313 @@
+#!/usr/bin/env python3
+"""usage: tests/system/oversight.py [CASE...]
+
+Rates, rules for the first caller, the access log and spans, at a director with two lcores and its worker.
+Spans are read with OpenTelemetry's own packages, which the first run downloads to build/opentelemetry.
+
+example: tests/system/oversight.py spans_form_one_tree
+"""
+import asyncio
+import hashlib
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+from datetime import datetime
+from pathlib import Path
+
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("harness", "interop")]
+from toolchain import enter  # noqa: E402
+
+enter()
+import quic_peer  # noqa: E402
+from collector import Collector, call_with, metadata, trace  # noqa: E402
+from nodes import BUILD, PORT, Failed, World, check, run, until  # noqa: E402
+
+PATIENCE_S = 30
+RATE, BURST = 100, 300
+NASTY = 'a"b\\c\nd\x1b[2J\u202e'
+OK, UNKNOWN, PERMISSION_DENIED = 0, 2, 7
+TRACING = {"endpoint": "http://127.0.0.1:4318", "sample_one_in": "none", "metadata": ["tenant"], "timeout": "300s"}
+
+
+def load_opentelemetry():
+    requirements = Path("tests/system/oversight/requirements.txt")
+    home = Path("build/opentelemetry", hashlib.sha256(requirements.read_bytes()).hexdigest()[:16])
+    if not home.exists():
+        run("pip", "install", "--quiet", "--no-deps", "--only-binary=:all:", "--platform", "any", "--no-compile", "--target", home, "--requirement", requirements)
+    sys.path.insert(0, str(home.resolve()))
+
+
+async def soon(ready, what):
+    """As until(), but our connections go on meanwhile."""
+    return (await asyncio.to_thread(until, ready, PATIENCE_S, what))[0]
+
+
+class Log:
+    """rpcnetctl calls --follow, into a file."""
+
+    def __init__(self, node, *options):
+        self.node, self.path = node, Path(node.directory, "calls" + "".join(options))
+        self.command = [f"{BUILD}/tools/rpcnetctl", "--socket", node.socket, "calls", "--follow", *options]
+
+    async def __aenter__(self):
+        def requests():
+            return self.node.ask("stats")["control"]["admin_requests"]
+
+        def asked():
+            """Each look is a request too."""
+            self.expected += 1
+            return requests() > self.expected
+
+        self.expected = requests()
+        with self.path.open("wb") as out:
+            self.process = subprocess.Popen(self.command, stdout=out)
+        await soon(asked, "rpcnetctl calls has asked")
+        await soon(lambda: all(lcore["records"]["listening"] for lcore in self.node.counters()), "the lcores record calls")
+        return self
+
+    async def __aexit__(self, kind, *_):
+        self.process.terminate()
+        self.process.send_signal(signal.SIGCONT)
+        check(self.process.wait(PATIENCE_S) == 0 or kind, f"rpcnetctl calls ended with {self.process.returncode}")
+
+    def lines(self):
+        return self.path.read_bytes().split(b"\n")[:-1]
+
+    async def calls(self, count):
+        await soon(lambda: len(self.lines()) >= count, lambda: f"{count} lines, not {len(self.lines())}: {self.lines()[-3:]}")
+        return [json.loads(line) for line in self.lines()]
+
+
+class Scene:
+    def __init__(self, world):
+        self.world, self.place = world, world.place()
+        for name in ("director", "alice", "bob"):
+            self.make_certificate(name)
+        ca = Path(world.work, "ca.crt")
+        ca.write_text("".join(Path(world.work, f"{name}.tls/node.crt").read_text() for name in ("director", "alice", "bob")) + Path(world.certs, "node.crt").read_text())
+        director = "spiffe://example.org/director"
+        rates = [{"method": method, "calls_per_second": RATE, "burst": BURST} for method in ("binary_echo", "reverse")]
+        self.director = world.add(
+            "director", lcores={"count": 2}, cluster={"enabled": True, "ca": str(ca)}, rpc={"rates": rates}, tracing=TRACING,
+            tls={"cert": f"{world.work}/director.tls/node.crt", "key": f"{world.work}/director.tls/node.key", "ca": str(ca)},
+            director={"enabled": True, "routes": [{"method": method} for method in ("ech*", "binary_echo", "fail", "sleep", "add")]})  # fmt: skip
+        self.worker = world.add(
+            "worker", cluster={"enabled": True, "ca": str(ca), "tags": {"role": "worker"}, "seeds": [self.director.addr]}, tls={"ca": str(ca)}, tracing=TRACING,
+            rpc={"trusted_directors": [director], "access": [{"method": "add", "clients": [director], "callers": ["spiffe://example.org/alice"]}]})  # fmt: skip
+        self.ca, self.collectors = ca, {node: Collector(node.place) for node in (self.director, self.worker)}
+        for node in (self.director, self.worker):
+            node.launch()
+        until(lambda: self.director.try_ask("workers", "echo").get("workers"), PATIENCE_S, "the director knows its worker")
+        with open(self.place.path, "rb") as namespace:
+            os.setns(namespace, os.CLONE_NEWNET)
+
+    def make_certificate(self, name):
+        home = Path(self.world.work, f"{name}.tls")
+        home.mkdir()
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}", "-keyout", home / "node.key",
+            "-addext", "basicConstraints=CA:FALSE", "-addext", f"subjectAltName=URI:spiffe://example.org/{name},DNS:localhost", "-out", home / "node.crt")  # fmt: skip
+
+    async def connect(self, name, node=None, alpn="rpcnet/1"):
+        def show_certificate(peer):
+            peer.gathers = True
+            peer._quic._configuration.load_cert_chain(f"{self.world.work}/{name}.tls/node.crt", f"{self.world.work}/{name}.tls/node.key")
+
+        target = quic_peer.Target(((node or self.director).place.ip4, PORT), str(self.ca), "localhost")
+        return await target.connect(show_certificate, PATIENCE_S, alpn_protocols=[alpn])
+
+    def spans(self, node):
+        from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
+
+        requests = map(ExportTraceServiceRequest.FromString, list(self.collectors[node].bodies))
+        return [(attributes(of.resource), span) for request in requests for of in request.resource_spans for scope in of.scope_spans for span in scope.spans]
+
+    async def span_of(self, node, trace_id):
+        found = await soon(lambda: [(of, span) for of, span in self.spans(node) if span.trace_id == trace_id], f"a span of {node.name}")
+        check(len(found) == 1 and found[0][0] == {"service.name": "rpcnet", "service.instance.id": node.name}, found)
+        return found[0][1]
+
+
+def attributes(of):
+    return {a.key: getattr(a.value, a.value.WhichOneof("value")) for a in of.attributes}
+
+
+def has(fields, **wanted):
+    check(wanted.items() <= fields.items(), f"{fields} lacks some of {wanted}")
+
+
+# ---- cases ----
+
+
+async def spans_form_one_tree(scene):
+    from opentelemetry.sdk.trace import TracerProvider
+    from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
+
+    alice, carrier = await scene.connect("alice"), {}
+    with TracerProvider().get_tracer("test").start_as_current_span("client") as root:
+        TraceContextTextMapPropagator().inject(carrier)
+        begun_ns = time.time_ns()
+        fields = trace(carrier["traceparent"]) + metadata("tenant", NASTY.encode() + b"\xff") + metadata("token", b"top secret")
+        check((await call_with(alice, fields, "fail", b"on purpose"))[0] == UNKNOWN, "fail has another code")
+    trace_id, root_id = root.context.trace_id.to_bytes(16), root.context.span_id.to_bytes(8)
+    upper, lower = await scene.span_of(scene.director, trace_id), await scene.span_of(scene.worker, trace_id)
+    check(upper.parent_span_id == root_id and lower.parent_span_id == upper.span_id and len({root_id, upper.span_id, lower.span_id}) == 3, f"{upper}{lower}")
+    times = [begun_ns - 10**6, upper.start_time_unix_nano, lower.start_time_unix_nano, lower.end_time_unix_nano, time.time_ns()]
+    check(times == sorted(times), times)
+    for span in (upper, lower):
+        check((span.name, span.kind, span.status.code) == ("fail", span.SPAN_KIND_SERVER, span.status.STATUS_CODE_ERROR), span)
+        has(attributes(span), **{"client.address": scene.place.ip4, "rpcnet.caller": "spiffe://example.org/alice", "rpcnet.metadata.tenant": NASTY + "\\xff"})
+    has(attributes(upper), **{"rpcnet.worker.address": scene.worker.place.ip4, "rpcnet.tries": 1})
+    has(attributes(lower), **{"network.peer.address": scene.director.place.ip4})
+    check(not any(c.has(b"top secret") for c in scene.collectors.values()), "metadata that is not named was exported")
+
+
+async def spans_that_cannot_be_delivered_are_counted(scene):
+    node, collector = scene.worker, scene.collectors[scene.worker]
+    alice = await scene.connect("alice", node)
+
+    def counts():
+        control = node.ask("stats")["control"]
+        return control["spans_exported"], control["spans_lost"], control["exports_failed"]
+
+    async def ten_calls(exported, lost, afterwards=lambda: None):
+        """The calls are answered whatever the collector does. Then each of their spans is accounted for."""
+        before = counts()
+        answers = await asyncio.gather(*(call_with(alice, trace(f"00-{os.urandom(16).hex()}-{'1' * 16}-01"), "echo", b"x") for _ in range(10)))
+        check(answers == [(OK, b"x")] * 10, answers)
+        afterwards()
+        await soon(lambda: counts()[:2] == (before[0] + exported, before[1] + lost), lambda: f"{before} + {exported, lost}: {counts()}")
+
+    await soon(lambda: sum(counts()[:2]) == node.total("records", "spans"), counts)
+    collector.answering.clear()
+    await ten_calls(10, 0, collector.answering.set)
+    collector.close()
+    await ten_calls(0, 10)
+    check(node.log().count("spans do not reach the collector") == 1 and counts()[2] >= 3, node.log())
+    collector = scene.collectors[node] = Collector(node.place)
+    collector.next_answers.append((503, b""))
+    await ten_calls(10, 0)
+    collector.next_answers.append((200, b"\x0a\x02\x08\x01"))  # a partial success: one span is rejected
+    await ten_calls(9, 1)
+    exporter = node.pids()["export"]
+    status = Path(f"/proc/{exporter}/status").read_text()
+    check("Seccomp:\t2" in status and "CapEff:\t0000000000000000" in status and "Uid:\t0" not in status, status)
+    os.kill(exporter, signal.SIGKILL)
+    await soon(lambda: node.pids().get("export", exporter) != exporter, "another rpcnet-export")
+    await ten_calls(10, 0)
+
+
+async def the_log_shows_each_call_as_text(scene):
+    alice, old = await scene.connect("alice"), await scene.connect("bob", alpn="h3")
+    async with Log(scene.worker, "--json") as behind, Log(scene.director, "--errors") as errors, Log(scene.director, "--json", "--slow", "0.2s") as slow:
+        await call_with(alice, metadata("tenant", NASTY.encode()) + metadata("token", b"top secret"), "fail", NASTY.encode())
+        await call_with(alice, b"", NASTY)
+        await old.call("sleep", (200).to_bytes(8, "little"))
+        await old.stream("echo_stream", [b"abc"]).rest()
+        failed, slept, streamed = await behind.calls(3)
+        has(failed, method="fail", code="UNKNOWN", name="spiffe://example.org/alice", request_bytes=len(NASTY.encode()))
+        check(failed["metadata"] == {"tenant": NASTY} and failed["caller"].startswith(scene.place.ip4) and failed["via"].startswith(scene.director.place.ip4), failed)
+        has(slept, method="sleep", code="OK", name="spiffe://example.org/bob")
+        has(streamed, method="echo_stream", kind="stream", code="OK")
+        check(slept["took_us"] >= 199_000 and abs(datetime.fromisoformat(slept["time"]).timestamp() - time.time()) < 10 * PATIENCE_S, slept)
+        await soon(lambda: b'"sleep"' in slow.path.read_bytes() and len(errors.lines()) >= 2, errors.lines)
+        check(all(call["took_us"] >= 200_000 for call in await slow.calls(1)), slow.lines())
+    shown = b'"a\\"b\\\\c\\nd\\x1b[2J\\xe2\\x80\\xae"'
+    first, second = errors.lines()
+    check(b" UNKNOWN fail " in first and b"metadata.tenant=" + shown in first and f"worker={scene.worker.addr}".encode() in first, first)
+    check(b" UNIMPLEMENTED " + shown in second, second)
+    for log in (behind, errors, slow):
+        check(all(0x20 <= byte < 0x7F for line in log.lines() for byte in line) and b"top secret" not in log.path.read_bytes(), log.lines())
+    await soon(lambda: scene.director.total("records", "listening") == 0, "the lcores stop recording")
+
+
+async def a_reader_that_falls_behind_is_told_what_it_lost(scene):
+    node = scene.worker
+
+    def flood():
+        run(f"{BUILD}/tools/bench/rpcnet-bench", "throughput", node.addr, "--duration", "0.5", "--warmup", "0", "--quiet")
+        return node.ask("stats")["control"]["calls_lost"] > 0
+
+    async with Log(node, "--json") as log:
+        before = node.total("rpc", "requests")
+        log.process.send_signal(signal.SIGSTOP)
+        await soon(flood, "lines are left out")
+        log.process.send_signal(signal.SIGCONT)
+
+        def accounted():
+            lines = log.lines()
+            return sum(json.loads(line)["lost"] if line.startswith(b'{"lost"') else 1 for line in lines)
+
+        await soon(lambda: accounted() == node.total("rpc", "requests") - before, lambda: f"{accounted()} of {node.total('rpc', 'requests') - before}")
+
+
+async def a_worker_judges_the_first_caller(scene):
+    numbers = bytes(16)
+    alice, bob, direct = await scene.connect("alice"), await scene.connect("bob"), await scene.connect("alice", scene.worker)
+    async with Log(scene.worker, "--json", "--errors") as log:
+        codes = [(await call_with(peer, b"", "add", numbers))[0] for peer in (alice, bob, direct)]
+        check(codes == [OK, PERMISSION_DENIED, PERMISSION_DENIED], codes)
+        has((await log.calls(2))[0], method="add", code="PERMISSION_DENIED", name="spiffe://example.org/bob")
+    for table, name in (("methods", "add"), ("workers", scene.worker.id)):
+
+        def row(table=table, name=name):
+            return next(row for row in scene.director.ask("status")[table] if row["name"] == name and row.get("kind") != "unary")
+
+        await soon(lambda: row()["codes"].get("PERMISSION_DENIED") == 1, row)
+        check(row()["failures"] == row()["errors"] - 1, row())
+
+
+async def one_client_is_held_to_its_rate(scene):
+    """binary_echo is forwarded, and called on both lcores. reverse is the director's own, and called on one."""
+    node, tls, bob = scene.director, f"{scene.world.work}/alice.tls", await scene.connect("bob")
+
+    def press(method, connections):
+        command = [f"{BUILD}/tools/bench/rpcnet-bench", "load", node.addr, "--method", method, "--connections", connections, "--rate", 8 * RATE,
+                   "--duration", 2, "--warmup", 0, "--spin", 0, "--cert", f"{tls}/node.crt", "--key", f"{tls}/node.key"]  # fmt: skip
+        return subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    async with Log(node, "--json") as log:
+        clients = [press("binary_echo", 24), press("reverse", 1)]
+        await soon(lambda: node.total("rates", "refused") > 0, "a call is refused")
+        for method in ("binary_echo", "reverse") * 10:
+            check(await call_with(bob, b"", method, b"x") == (OK, b"x"), "another client is refused")
+        await soon(lambda: all(client.poll() is not None for client in clients), "the clients end")
+        calls = await log.calls(node.total("rates", "admitted") + node.total("rates", "refused"))
+    for method, lcores in (("binary_echo", 2), ("reverse", 1)):
+        own = [call for call in calls if call["method"] == method and call["name"].endswith("alice")]
+        times = [datetime.fromisoformat(call["time"]).timestamp() for call in own]
+        refused = sum(call["code"] == "RESOURCE_EXHAUSTED" for call in own)
+        rate = (len(own) - refused - BURST) / (max(times) - min(times))
+        print(f"# {method} on {lcores} of 2 lcores: {refused} of {len(own)} calls refused; {rate:.1f} a second passed beyond the burst, of {RATE}")
+        check(len({call["lcore"] for call in own}) == lcores and abs(rate / RATE - 1) < 0.05, f"{method}: {rate} a second")
+
+
+CASES = [spans_form_one_tree, the_log_shows_each_call_as_text, a_worker_judges_the_first_caller, one_client_is_held_to_its_rate,
+         spans_that_cannot_be_delivered_are_counted, a_reader_that_falls_behind_is_told_what_it_lost]  # fmt: skip
+
+
+async def run_cases(scene, cases):
+    failed = 0
+    for case in cases:
+        try:
+            await case(scene)
+            print(f"ok {case.__name__}", flush=True)
+        except (Failed, quic_peer.Failed) as why:
+            print(f"not ok {case.__name__}: {why!s:.2000}", *scene.world.logs(), sep="\n# ", flush=True)
+            failed += 1
+    return failed
+
+
+def main(names):
+    check(set(names) <= {case.__name__ for case in CASES}, f"the cases are {[case.__name__ for case in CASES]}")
+    load_opentelemetry()
+    world = World()
+    try:
+        return asyncio.run(run_cases(Scene(world), [case for case in CASES if not names or case.__name__ in names])) > 0
+    finally:
+        world.close()
+
+
+sys.exit(main(sys.argv[1:]))
