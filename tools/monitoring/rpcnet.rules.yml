@@ -38,7 +38,8 @@ groups:
 
       - alert: RpcnetCallsFail
         expr: |-
-          sum without (type) (rate(rpc_errors_total{job="rpcnet"}[5m]))
+          (sum without (method, kind) (rate(rpcnet_method_failures_total{job="rpcnet"}[5m])) + rate(rpcnet_rpc_call_limit_total{job="rpcnet"}[5m])
+          or sum without (type) (rate(rpc_errors_total{job="rpcnet"}[5m])))
           / (rate(rpc_requests_total{job="rpcnet"}[5m]) >= 1) > 0.01
         for: 5m
         labels:
@@ -46,6 +47,27 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.instance }} fail."
           runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetcallsfail
+
+      - alert: RpcnetCallsRefused
+        expr: |-
+          sum without (type) (rate(rpc_errors_total{job="rpcnet", type=~"denied|rate|too_large|bad_request|read_timeout"}[5m]))
+          / (rate(rpc_requests_total{job="rpcnet"}[5m]) >= 1) > 0.01
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.instance }} refuses {{ $value | humanizePercentage }} of its calls."
+          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetcallsrefused
+
+      - alert: RpcnetSpansLost
+        expr: |-
+          rate(rpcnet_control_spans_lost_total{job="rpcnet"}[5m]) + rate(rpcnet_records_spans_lost_total{job="rpcnet"}[5m]) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.instance }} loses {{ $value | humanize }} spans a second."
+          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetspanslost
 
       - alert: RpcnetCallsSlow
         expr: |-
