@@ -197,6 +197,18 @@ def dataplane_dies_twice(s):
     yield
 
 
+@fault("CallsRefused", "director", "ticket")
+def client_is_over_its_rate(s):
+    with configured(s.director, rpc={"rates": [{"method": "reverse", "calls_per_second": 1}]}), load(s.director, "reverse", 20):
+        yield
+
+
+@fault("SpansLost", "director", "ticket")
+def collector_is_down(s):
+    with configured(s.director, tracing={"endpoint": "http://127.0.0.1:4318", "sample_one_in": 1}):
+        yield
+
+
 @fault("CallsFail", "director", "page")
 def method_fails(s):
     with load(s.director, "fail", 10):
