@@ -251,6 +251,10 @@ rpc:
   # How long a streaming call may wait for the client's next item. Allowed: a duration from 1ms to
   # 24h, or none.
   # stream_item_timeout: none
+  # Certificates of the directors that may say who their caller is. Needs tls.ca. The caller of any
+  # other call is the peer itself, whatever it says. Allowed: a list of at most 16, each
+  # spiffe://DOMAIN/PATH, dns:NAME or sha256:DIGITS (security.md).
+  # trusted_directors: []
   # Methods with settings of their own. Allowed: a list of at most 64, each a mapping.
   # methods:
   #   - name: sleep
@@ -262,6 +266,40 @@ rpc:
   # access:
   #   - method: Billing.*
   #     clients: ["spiffe://example.org/billing/*"]
+  #     callers: []
+  # Limits on the calls a second of each client. Empty: there are none. Allowed: a list of at most
+  # 32, each a mapping.
+  # rates:
+  #   - method: Search.*
+  #     clients: []
+  #     per: identity
+  #     calls_per_second: 100
+  #     burst: auto
+
+# Spans for an OpenTelemetry collector, and what the access log shows (tracing.md)
+tracing:
+  # URL to which spans are sent by OTLP/HTTP, such as http://127.0.0.1:4318/v1/traces. A URL without
+  # a path gets /v1/traces. Not set: the node makes no spans, and passes trace contexts on
+  # unchanged. Allowed: a text of at most 255 bytes.
+  # endpoint: ""
+  # Trust anchors for an https URL in tracing.endpoint, PEM, readable by the user rpcnet-export. Not
+  # set: those of the system. Allowed: a text of at most 255 bytes.
+  # ca: ""
+  # How long the collector may take to accept a batch of spans. Allowed: a duration from 100ms to
+  # 5m.
+  # timeout: 10s
+  # The attribute service.name of this node's spans. Allowed: a text of at most 63 bytes.
+  # service_name: rpcnet
+  # One in N of the calls that come without a trace context begins a trace. A call with a trace
+  # context gets a span if its caller has sampled it. Allowed: a whole number from 1 to 1000000000,
+  # or none.
+  # sample_one_in: 1000
+  # Most spans that an lcore makes in a second. One connection may cause half of them. Allowed: a
+  # whole number from 2 to 100000.
+  # spans_per_second: 2000
+  # Keys of a call's metadata whose values appear in spans and in rpcnetctl calls. Empty: none does.
+  # Allowed: a list of at most 8, each a text of at most 63 bytes.
+  # metadata: []
 
 # Limits per lcore; their memory is reserved at the start. What exceeds a limit is refused and
 # counted, and per-client quotas keep one client from using up a limit (troubleshoot.md)
@@ -380,7 +418,7 @@ director:
   # a mapping of at most 16 tags to values, texts of at most 255 bytes.
   # worker_tags: {role: worker}
   # How get_worker chooses a worker. Allowed: round_robin, random, least_connections, p2c_ewma,
-  # weighted, consistent_hash, consistent_hash_bounded.
+  # weighted, consistent_hash, consistent_hash_bounded, least_load.
   # strategy: least_connections
   # Maximum number of connections from one lcore to each worker, for forwarded calls. Allowed: a
   # whole number from 1 to 64.
