@@ -183,7 +183,7 @@ class ServiceError(Error):
     An error of another type, such as String, is ServiceError(value).
     """
 
-    def __init__(self, value: Any) -> None:
+    def __init__(self, value: Any = None) -> None:
         self.value = value
 
     def with_code(self, code: Code) -> Self:

@@ -4,7 +4,7 @@
 The Python package: its clients call its services through `rpcnetd --dev`, in a network namespace of
 their own. The cases are the functions of tests/system/python/*_cases.py.
 
-  --long  a million calls for the case memory, in place of 3,000
+  --long  a million calls for the case memory, in place of 3,000; and the case annotations, which runs mypy
 
 example: tests/system/python_package.py handler_raises ctrl_c
 """
@@ -24,6 +24,8 @@ sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "python")]
 from python_site import ROOT, Program, be_alone, dev_node, generate_python, use_package  # noqa: E402
 from toolchain import enter  # noqa: E402
 
+SLOW = {"annotations"}
+
 
 def passes(case, scene):
     faulthandler.dump_traceback_later(3600 if scene.long else 300, exit=True)
@@ -31,7 +33,7 @@ def passes(case, scene):
         asyncio.run(case(scene)) if inspect.iscoroutinefunction(case) else case(scene)
     except Exception as why:
         print("".join(f"# {line}\n" for line in (traceback.format_exc() + scene.served.log()[-600:]).splitlines()), end="")
-        print(f"not ok {case.__name__}: {why!r}", flush=True)
+        print(f"not ok {case.__name__}: {why!r:.300}", flush=True)
         return False
     print(f"ok {case.__name__}: {case.__doc__}", flush=True)
     return True
@@ -53,7 +55,7 @@ def main():
         with dev_node(work), Program(f"{work}/served.log", sys.executable, HERE / "python/served.py") as served, rpcnet.Client(timeout=120) as client:
             served.awaits("serving")
             scene = SimpleNamespace(work=Path(work), site=site, served=served, client=client, long="--long" in sys.argv)
-            return not all([passes(cases[name], scene) for name in chosen or cases])
+            return not all([passes(cases[name], scene) for name in chosen or [name for name in cases if scene.long or name not in SLOW]])
 
 
 sys.exit(main())

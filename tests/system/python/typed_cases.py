@@ -12,8 +12,9 @@ from nodes import BUILD, check, run
 from python_site import ROOT
 from shapes import Colour, Figure, Order, Refusal
 
-ORDER = Order(b"\0\xff", UUID(int=5), -2**127, Colour.DARK_RED, {"a": Figure.Box(7, [Figure.Dot(), Figure.Circle(0.5), Figure.Line(-1, 1)])}, {300, 20, 1},
-              timedelta(seconds=1.5), datetime(2001, 1, 1, tzinfo=UTC), note=rpcnet.Some("n"))
+ORDER = Order(note=rpcnet.Some("n"), bytes=b"\0\xff", uuid=UUID(int=5), int=-2**127, colour=Colour.DARK_RED, sizes={300, 20, 1},
+              figures={"a": Figure.Box(7, [Figure.Dot(), Figure.Circle(0.5), Figure.Line(-1, 1)])},
+              after=timedelta(seconds=1.5), at=datetime(2001, 1, 1, tzinfo=UTC))
 
 
 def values(scene):

@@ -4,9 +4,10 @@ use super::names::Names;
 use super::{docstring, quoted};
 use crate::model::{Collection, Id, Kind, Member};
 
-/// The argument of dataclasses.field for a field that may be left out.
+/// The value of a field that may be left out.
 fn default(n: &Names, m: &Member, hidden: &[String]) -> Option<String> {
-    let factory = |class: &str| Some(format!("default_factory={}", n.spell(class, hidden)));
+    let spell = |name: &str| n.spell(name, hidden);
+    let factory = |class: &str| Some(format!("{}(default_factory={})", spell("dataclasses.field"), spell(class)));
     let value = match n.s.types[m.ty?].kind {
         Kind::Option(_) => "None",
         _ if !m.optional => return None,
@@ -24,26 +25,19 @@ fn default(n: &Names, m: &Member, hidden: &[String]) -> Option<String> {
         },
         _ => return None,
     };
-    Some(format!("default={value}"))
+    Some(value.into())
 }
 
-/// A field with a default is keyword-only if one without follows it.
-fn fields(t: &mut String, n: &Names, id: Id) {
+/// Returns whether the fields have to be keyword-only, because one without a default follows one with.
+fn fields(t: &mut String, n: &Names, id: Id) -> bool {
     let (members, names) = (n.s.types[id].members(), n.attributes(id));
     let defaults: Vec<_> = members.iter().map(|m| m.rust_name.as_ref().and_then(|_| default(n, m, &names))).collect();
-    let required = defaults.iter().rposition(Option::is_none).unwrap_or(0);
-    for (i, m) in members.iter().enumerate() {
-        let value = match defaults[i].as_deref().map(|given| (given, given.strip_prefix("default="))) {
-            None => String::new(),
-            Some((_, Some(plain))) if i >= required => format!(" = {plain}"),
-            Some((given, _)) => {
-                let keyword = if i < required { ", kw_only=True" } else { "" };
-                format!(" = {}({given}{keyword})", n.spell("dataclasses.field", &names))
-            }
-        };
-        line!(t, "    {}: {}{value}", names[i], n.annotation(m.ty.expect("a field has a type"), &names));
+    for ((m, name), default) in members.iter().zip(&names).zip(&defaults) {
+        let value = default.as_ref().map(|value| format!(" = {value}")).unwrap_or_default();
+        line!(t, "    {name}: {}{value}", n.annotation(m.ty.expect("a field has a type"), &names));
         docstring(t, 4, &m.docs);
     }
+    !defaults.is_sorted_by_key(Option::is_some)
 }
 
 fn class(t: &mut String, head: &str, docs: &[String], body: &str) {
@@ -58,14 +52,15 @@ fn class(t: &mut String, head: &str, docs: &[String], body: &str) {
 }
 
 /// The decorator and the first line. id: the struct, or the enum of a variant.
-fn dataclass(n: &Names, id: Id, name: &str, base: Option<&str>) -> String {
+fn dataclass(n: &Names, id: Id, name: &str, base: Option<&str>, by_keyword: bool) -> String {
     let options = match (n.errors.contains(&id), n.hashed.contains(&id)) {
         (true, _) => "eq=False, repr=False",
         (false, true) => "slots=True, unsafe_hash=True",
         (false, false) => "slots=True",
     };
     let base = base.map(|base| format!("({base})")).unwrap_or_default();
-    format!("@{}({options})\nclass {name}{base}", n.spell("dataclasses.dataclass", &[]))
+    let keyword = if by_keyword { ", kw_only=True" } else { "" };
+    format!("@{}({options}{keyword})\nclass {name}{base}", n.spell("dataclasses.dataclass", &[]))
 }
 
 fn family(t: &mut String, n: &Names, id: Id, base: Option<String>) {
@@ -78,12 +73,11 @@ fn family(t: &mut String, n: &Names, id: Id, base: Option<String>) {
     class(t, &format!("class {name}{}", base.map(|base| format!("({base})")).unwrap_or_default()), &ty.docs, &body);
     for (m, variant) in ty.members().iter().zip(classes) {
         let mut body = String::new();
-        match m.ty {
-            Some(own) if m.own_fields => fields(&mut body, n, own),
-            Some(value) => line!(body, "    value: {}", n.annotation(value, &[])),
-            None => {}
+        if let Some(value) = m.ty.filter(|_| !m.own_fields) {
+            line!(body, "    value: {}", n.annotation(value, &[]));
         }
-        class(t, &dataclass(n, id, variant, Some(name)), &m.docs, &body);
+        let by_keyword = m.ty.filter(|_| m.own_fields).is_some_and(|own| fields(&mut body, n, own));
+        class(t, &dataclass(n, id, variant, Some(name), by_keyword), &m.docs, &body);
     }
 }
 
@@ -101,8 +95,8 @@ pub fn all(t: &mut String, n: &Names) {
             }
             class(t, &format!("class {name}({})", n.spell("enum.Enum", &[])), &ty.docs, &body);
         } else {
-            fields(&mut body, n, id);
-            class(t, &dataclass(n, id, name, base.as_deref()), &ty.docs, &body);
+            let by_keyword = fields(&mut body, n, id);
+            class(t, &dataclass(n, id, name, base.as_deref(), by_keyword), &ty.docs, &body);
         }
     }
 }

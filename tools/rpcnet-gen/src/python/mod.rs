@@ -34,7 +34,7 @@ pub fn module(s: &Service, parts: Parts) -> (String, String) {
     let about = format!("The service {}. Made by rpcnet-gen from {}. Do not edit.", s.name, s.file_name);
     let mut text = String::new();
     docstring(&mut text, 0, &[about]);
-    line!(text, "\nfrom __future__ import annotations\n\n{}", names.imports());
+    line!(text, "# mypy: no-warn-return-any\n\nfrom __future__ import annotations\n\n{}", names.imports());
     (names::identifier(&s.prefix, &["rpcnet"]) + ".py", text + &body)
 }
 
