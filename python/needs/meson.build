@@ -4,11 +4,11 @@ crates = run_command('sh', '-c', 'ls /usr/share/cargo/registry', check: false).s
 has_pkgconf = find_program('pkgconf', 'pkg-config', required: false).found()
 needs = {
   'cargo': find_program('cargo', required: false).found() and find_program('rustc', required: false).found(),
-  'libipsec-mb-dev': not is_x86 or cc.has_header('intel-ipsec-mb.h'),
-  'libmsgpack-c-dev': cc.has_header('msgpack.h'),
+  'libipsec-mb-dev': not is_x86 or cc.check_header('intel-ipsec-mb.h'),
+  'libmsgpack-c-dev': cc.check_header('msgpack.h'),
   'librust-syn-dev': crates.contains('syn-2.') and crates.contains('proc-macro2-'),
   'libssl-dev': cc.compiles('#include <openssl/opensslv.h>\n_Static_assert(OPENSSL_VERSION_PREREQ(3, 5), "");', name: 'OpenSSL 3.5'),
-  'libyyjson-dev': cc.has_header('yyjson.h'),
+  'libyyjson-dev': cc.check_header('yyjson.h'),
   'pkgconf': has_pkgconf,
   'python3-dev': fs.exists(import('python').find_installation().get_path('include') / 'Python.h'),
 }
