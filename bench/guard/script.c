@@ -28,6 +28,7 @@ struct world {
   uint64_t now_ns, done;
   uint32_t outstanding, in_flight, call_bytes;
   bool counting, count_server;
+  const struct rn_context *context; /* NULL: the ALPN name is h3 */
 };
 
 static void fail(const char *what) {
@@ -75,6 +76,27 @@ static void top_up_calls(struct world *w) {
     must(rn_rpc_client_call_lent(w->pair.client.client, w->pair.client.base.conn, "echo", &params,
                                  30000 * MS, call_done, w, NULL),
          "a call was refused");
+}
+
+static void top_up_with_context(struct world *w) {
+  const struct rn_quic_loan params = { .data = payload, .len = w->call_bytes };
+  for (; w->in_flight < w->outstanding; w->in_flight++)
+    must(rn_rpc_client_call_with(w->pair.client.client, w->pair.client.base.conn, "echo",
+                                 w->context, &params, 30000 * MS, call_done, w, NULL),
+         "a call was refused");
+}
+
+/* A deadline, a trace, and two entries whose keys and values have 100 bytes. */
+static const struct rn_context *full_context(void) {
+  static uint8_t fields[128];
+  static struct rn_context x = { .has = RN_HAS(TIME_LEFT) | RN_HAS(TRACE) | RN_HAS(METADATA),
+                                 .time_left_ns = 30000 * MS,
+                                 .trace = { .trace_id = { 1 }, .span_id = { 2 }, .flags = 1 },
+                                 .fields.data = fields };
+  must(rn_metadata_add(fields, sizeof(fields), &x.fields.len, "authorization", payload, 61),
+       "entry");
+  must(rn_metadata_add(fields, sizeof(fields), &x.fields.len, "request-id", payload, 16), "entry");
+  return &x;
 }
 
 static void top_up_stream(struct world *w) {
@@ -142,7 +164,11 @@ static void turn(struct world *w, void (*app)(struct world *)) {
 }
 
 static void connect_one(struct world *w) {
-  must(pair_connect(&w->pair, w->now_ns), "cannot connect");
+  const struct rn_quic_dial dial = { .path = &w->pair.to_client.seen_as,
+                                     .server_name = "localhost",
+                                     .offer_blocks = w->context != NULL };
+  struct rn_quic_conn *c;
+  must(rn_quic_connect_with(w->pair.client.base.q, w->now_ns, &dial, &c), "cannot connect");
 }
 
 static void close_one(struct world *w) { rn_quic_conn_close(w->pair.client.base.conn, 0); }
@@ -161,6 +187,8 @@ static uint64_t run_calls(struct world *w, void (*app)(struct world *), uint64_t
   connect_one(w);
   while (!is_connected(w))
     turn(w, NULL);
+  if (rn_quic_conn_has_blocks(w->pair.client.base.conn) != (w->context != NULL))
+    fail("the other ALPN name was chosen");
   while (w->done < warmup)
     turn(w, app);
   uint64_t before = w->done;
@@ -191,8 +219,8 @@ int main(int argc, char **argv) {
   const uint64_t times = argc == 4 ? strtoull(argv[3], NULL, 10) : 1;
   if (argc < 3 || argc > 4 || times == 0 ||
       (strcmp(argv[2], "server") != 0 && strcmp(argv[2], "client") != 0)) {
-    fprintf(stderr, "usage: script unary_1|unary_64|kilo_16|bulk_16|stream_256|handshake "
-                    "server|client [TIMES]\n");
+    fprintf(stderr, "usage: script unary_1|unary_64|empty_64|context_64|kilo_16|bulk_16|"
+                    "stream_256|handshake server|client [TIMES]\n");
     return 2;
   }
   struct pki *pki = pki_new(PKI_P256); /* freed by the exit of the process */
@@ -205,8 +233,14 @@ int main(int argc, char **argv) {
   w->call_bytes = strcmp(argv[1], "bulk_16") == 0   ? BULK_BYTES
                   : strcmp(argv[1], "kilo_16") == 0 ? KILO_BYTES
                                                     : CALL_BYTES;
+  static const struct rn_context empty;
+  w->context = strcmp(argv[1], "context_64") == 0 ? full_context()
+               : strcmp(argv[1], "empty_64") == 0 ? &empty
+                                                  : NULL;
   uint64_t counted = 0;
-  if (strcmp(argv[1], "unary_1") == 0)
+  if (w->context != NULL)
+    w->outstanding = 64, counted = run_calls(w, top_up_with_context, 6400, times * 12800);
+  else if (strcmp(argv[1], "unary_1") == 0)
     w->outstanding = 1, counted = run_calls(w, top_up_calls, 500, times * 2000);
   else if (strcmp(argv[1], "unary_64") == 0)
     w->outstanding = 64, counted = run_calls(w, top_up_calls, 6400, times * 12800);
