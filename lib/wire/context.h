@@ -177,9 +177,3 @@ enum rpcnet_code rn_code_of_text(const char *text, size_t len);
  * application's error code. The call has not run. All other resets have the code 0. */
 #define RN_RESET_BLOCK_TOO_LARGE RPCNET_CODE_RESOURCE_EXHAUSTED
 #define RN_RESET_BLOCK_MALFORMED RPCNET_CODE_INVALID_ARGUMENT
-
-/* Whether a code says that serving failed. The other errors are answers about the call itself. */
-static inline bool rn_code_is_failure(enum rpcnet_code code) {
-  return code == RPCNET_CODE_DEADLINE_EXCEEDED || code == RPCNET_CODE_INTERNAL ||
-         code == RPCNET_CODE_UNAVAILABLE || code == RPCNET_CODE_DATA_LOSS;
-}

@@ -41,15 +41,13 @@ said_case("false_caller", "a context that names another caller", b"\x08\x04\x06"
 
 @case("contexts of 8 KiB that lack their last byte", rpc_read_timeouts=5)
 async def half_contexts(a):
-    async def once(a):
-        peer = await a.connect(alpn_protocols=["rpcnet/1"])
-        for _ in range(30):
-            Stream(peer).send(b"\x60\x00" + bytes(8191))
-        while a.on():
-            await asyncio.sleep(0.1)
-
-    a.until += 1  # as for slow_senders
-    await again_and_again(a, once, at_a_time=2)
+    peer = await a.connect(alpn_protocols=["rpcnet/1"])
+    streams = [Stream(peer) for _ in range(30)]
+    for s in streams:
+        s.send(b"\x60\x00" + bytes(8191))
+        a.sent += 1
+    for s in streams:  # until rpc.request_timeout has ended them
+        await s._until(lambda s=s: s.reset is not None, 10 * a.slow)
 
 
 @case("streams that are opened and never written", quic_streams_opened=200)

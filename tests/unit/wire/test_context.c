@@ -103,6 +103,20 @@ static void keys_are_checked_and_entries_keep_their_order(void **state) {
   assert_string_equal(list[1].value, "");
 }
 
+static void every_byte_of_a_key_is_checked_whatever_follows_it(void **state) {
+  (void)state;
+  for (uint32_t n = 0; n < 256 * 18 * 2; n++) {
+    const uint8_t c = (uint8_t)n, key_bytes = (uint8_t)(1 + n / 256 % 18);
+    const uint8_t len = (uint8_t)(1 + key_bytes + (n < 256 * 18 ? 0 : 20));
+    uint8_t block[64] = { (uint8_t)(2 + len), RN_FIELD_METADATA, len, key_bytes };
+    struct rn_context x;
+    memset(block + 4, 'k', key_bytes);
+    block[3 + key_bytes] = c;
+    const bool fine = c != 0 && strchr("abcdefghijklmnopqrstuvwxyz0123456789-_.", c) != NULL;
+    assert_int_equal(context_of(block, 3u + len, &x), fine ? RN_OK : RN_ERR_PROTO);
+  }
+}
+
 static void traceparents_are_read_as_w3c_says(void **state) {
   (void)state;
   struct rpcnet_trace t;
@@ -250,6 +264,7 @@ int main(void) {
     cmocka_unit_test(a_trace_that_is_not_valid_is_left_out_with_its_state),
     cmocka_unit_test(the_longest_context_of_the_libraries_fits_behind_a_director),
     cmocka_unit_test(keys_are_checked_and_entries_keep_their_order),
+    cmocka_unit_test(every_byte_of_a_key_is_checked_whatever_follows_it),
     cmocka_unit_test(traceparents_are_read_as_w3c_says),
     cmocka_unit_test(the_page_is_right_about_blocks_and_codes),
   };
