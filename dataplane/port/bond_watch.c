@@ -26,6 +26,7 @@
 enum told { TOLD_TRUTH, TOLD_UP, TOLD_DOWN };
 
 static _Atomic enum told told[RTE_MAX_ETHPORTS];
+static uint32_t told_speed; /* the same for all members, and fixed before `told` changes */
 static rte_thread_t watcher;
 static _Atomic bool closing;
 static uint32_t announcements_left;
@@ -38,7 +39,7 @@ bool rn_bond_link_of(uint16_t ethdev, struct rte_eth_link *link) {
   if (what == TOLD_TRUTH)
     return false;
   /* LACP bundles only links with full duplex and equal speeds. */
-  *link = (struct rte_eth_link){ .link_speed = RTE_ETH_SPEED_NUM_UNKNOWN,
+  *link = (struct rte_eth_link){ .link_speed = told_speed,
                                  .link_duplex = RTE_ETH_LINK_FULL_DUPLEX,
                                  .link_status = what == TOLD_UP };
   return true;
@@ -209,6 +210,12 @@ static void tell_truth(void) {
 int rn_bond_watch(struct rn_bond *b, char *why, size_t why_bytes) {
   closing = owes_failover = false;
   announcements_left = 0;
+  told_speed = RTE_ETH_SPEED_NUM_UNKNOWN;
+  for (uint32_t i = 0; i < b->member_count; i++) {
+    const struct rn_bond_member *m = &b->members[i];
+    if (m->open && m->nic.link_up && m->nic.mbit_per_s != 0)
+      told_speed = m->nic.mbit_per_s;
+  }
   for (uint32_t i = 0; i < b->member_count && b->lacp; i++) {
     if (b->members[i].open)
       prepare_lacp(b, &b->members[i].nic);
