@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # af_packet with its default settings on the kernel's own kinds of interface: a bond, a VLAN, ipvlan and
-# macvlan. The node dials and answers on each, or refuses the interface with the cause.
+# macvlan. The node dials and answers on each, or refuses the interface with the cause. Also af_xdp on a bond.
 # Prints "ok NAME" or "not ok NAME: why" lines.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
-all=(wireguard ipvlan_l3s ipvlan_l3 ipvlan_l3_pod bond vlan ipvlan_l2 ipvlan_l2_pod macvlan)
+all=(wireguard ipvlan_l3s ipvlan_l3 ipvlan_l3_pod bond bond_xdp vlan ipvlan_l2 ipvlan_l2_pod macvlan)
 case ${1:-} in
 -h | --help)
   echo "usage: tests/guest/interfaces.sh [PART...]    parts: ${all[*]}    example: tests/guest/interfaces.sh bond"
@@ -111,7 +111,7 @@ refused() {
 }
 
 unanswered() { ! "${outside[@]}" "$build/tools/rpcnet-call" --timeout 3 "$1:8080" echo hello 2>&1; }
-pings() { "${outside[@]}" ping -q -c 1 -w 20 "$1"; }
+kernel_answers() { "${outside[@]}" ping -q -c 1 -w 20 "$1"; }
 
 part_vlan() {
   ip link add near.7 link near type vlan id 7
@@ -130,7 +130,7 @@ part_vlan() {
   check "card under a VLAN: nor is one for the VLAN's address" unanswered 10.7.0.1
   same 'card under a VLAN: the node took none of their datagrams' "$(total net.rx_udp)" "$before"
   between 'card under a VLAN: it counts them' "$(total net.drop_vlan)" 2 10000
-  check "card under a VLAN: the kernel's traffic on the VLAN works" pings 10.7.0.1
+  check "card under a VLAN: the kernel's traffic on the VLAN works" kernel_answers 10.7.0.1
   local on_card=$node
   sed -i "s|$work/run|$work/second|; s/interface: near/&.7/" "$work/node.yaml"
   log=$work/second.log check 'card under a VLAN: a second node starts on the VLAN' start_node
@@ -211,6 +211,8 @@ part_ipvlan_l3s() {
 
 active_is() { [ "$(cat /sys/class/net/bond/bonding/active_slave)" = "$1" ]; }
 
+has_no_xdp() { ! ip link show "$1" | grep xdp; }
+
 part_bond() {
   ip link set near down
   ip link add bond type bond mode active-backup miimon 100 primary near
@@ -220,6 +222,7 @@ part_bond() {
   refused "a bond's member" near 'near is a port of the bond bond' 'port.interface: bond'
   start_on bond bond
   check 'bond: near is the active member' within 2 active_is near
+  check 'bond: the members get no XDP program, for which they would reset' has_no_xdp near
   works bond 0 1 0
   ip link set near down
   check 'bond: other takes over' within 2 active_is other
@@ -233,6 +236,33 @@ part_bond() {
   serves 'VLAN on a bond' bond.7 7 1 7
   remove bond
   ip link set near up
+}
+
+# A veth runs XDP programs itself, so a bond of two would take a native one. Its sockets get no frames
+# from that.
+part_bond_xdp() {
+  local i
+  ip link add bond type bond mode active-backup miimon 100
+  ip -n far link add switch up type bridge
+  ip -n far address add 10.8.0.2/24 dev switch
+  for i in 0 1; do
+    ip link add "member$i" type veth peer "port$i" netns far
+    ip link set "member$i" master bond
+    ip -n far link set "port$i" master switch up
+  done
+  address bond 8 1
+  configure 'driver: af_xdp, interface: bond'
+  check 'af_xdp on a bond: the node starts' start_node
+  check 'af_xdp on a bond: the kernel runs the program' sh -c 'ip link show bond | grep -q xdpgeneric'
+  check 'af_xdp on a bond: a call is answered' within 2 answers 10.8.0.1
+  ip -n far link set port0 down
+  check 'af_xdp on a bond: the other member takes over' within 2 active_is member1
+  check 'af_xdp on a bond: and carries calls' answers 10.8.0.1
+  stop_node
+  configure 'driver: af_xdp, interface: bond, xdp: copy'
+  check 'af_xdp on a bond: port check refuses native mode' fails_with bond generic -- port check
+  remove bond
+  for i in port0 port1 switch; do ip -n far link delete $i; done
 }
 
 part_wireguard() {
