@@ -87,7 +87,8 @@ static uint8_t *put_string(uint8_t *at, uint32_t field, struct rn_record_str tex
 }
 
 static struct rn_record_str str(const char *text) {
-  return (struct rn_record_str){ text, strnlen(text, RN_RECORD_TEXT_MAX) };
+  const size_t len = strlen(text);
+  return (struct rn_record_str){ text, len < RN_RECORD_TEXT_MAX ? len : RN_RECORD_TEXT_MAX };
 }
 
 /* ---- attributes ---- */
