@@ -54,9 +54,11 @@ static struct kv_entry *insert(struct rpcnet_str key) {
 static void get(struct rpcnet_call *c, const struct kv_get_request *request) {
   const struct kv_entry *entry = find(request->key);
   if (request->key.len == 0)
-    kv_get_fail(c, &(struct kv_error){ .tag = KV_ERROR_EMPTY_KEY });
+    kv_get_fail_with(c, RPCNET_CODE_INVALID_ARGUMENT,
+                     &(struct kv_error){ .tag = KV_ERROR_EMPTY_KEY });
   else if (entry == NULL)
-    kv_get_fail(c, &(struct kv_error){ KV_ERROR_NOT_FOUND, .not_found = request->key });
+    kv_get_fail_with(c, RPCNET_CODE_NOT_FOUND,
+                     &(struct kv_error){ KV_ERROR_NOT_FOUND, .not_found = request->key });
   else
     kv_get_reply(c, entry);
 }
@@ -66,9 +68,11 @@ static void put(struct rpcnet_call *c, const struct kv_put_request *request) {
   const struct kv_error_conflict versions = { .expected = request->if_version.value,
                                               .found = entry != NULL ? entry->version : 0 };
   if (request->key.len == 0) {
-    kv_put_fail(c, &(struct kv_error){ .tag = KV_ERROR_EMPTY_KEY });
+    kv_put_fail_with(c, RPCNET_CODE_INVALID_ARGUMENT,
+                     &(struct kv_error){ .tag = KV_ERROR_EMPTY_KEY });
   } else if (request->if_version.some && versions.expected != versions.found) {
-    kv_put_fail(c, &(struct kv_error){ KV_ERROR_CONFLICT, .conflict = versions });
+    kv_put_fail_with(c, RPCNET_CODE_ABORTED,
+                     &(struct kv_error){ KV_ERROR_CONFLICT, .conflict = versions });
   } else {
     entry = entry != NULL ? entry : insert(request->key);
     free((void *)entry->value.data);

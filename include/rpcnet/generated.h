@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include <rpcnet/codec.h>
+#include <rpcnet/context.h>
 
 #define RPCNET_GENERATED_VERSION 1
 
@@ -87,7 +88,8 @@ struct rpcnet_method {
   const struct rpcnet_codec *codec;
   const struct rpcnet_type *request, *response, *error; /* of a stream: its items */
   size_t value_offset;                                  /* of `value` in the client's answer */
-  bool unwraps; /* the response is a Result, and the client's answer has only one side of it */
+  bool unwraps;     /* the response is a Result, and the client's answer has only one side of it */
+  bool has_context; /* the client's answer begins as struct rpcnet_typed_answer_2 */
 };
 
 /* ---- servers ---- */
@@ -109,6 +111,8 @@ bool rpcnet_typed_begin(struct rpcnet_call *c);
 
 void rpcnet_typed_reply(struct rpcnet_call *c, const struct rpcnet_method *m, const void *response);
 void rpcnet_typed_fail(struct rpcnet_call *c, const struct rpcnet_method *m, const void *error);
+void rpcnet_typed_fail_with(struct rpcnet_call *c, const struct rpcnet_method *m,
+                            enum rpcnet_code code, const void *error);
 int rpcnet_typed_send(struct rpcnet_call *c, const struct rpcnet_method *m, const void *item);
 
 /* Sends the only item, and finishes the call. */
@@ -116,6 +120,7 @@ void rpcnet_typed_send_last(struct rpcnet_call *c, const struct rpcnet_method *m
 
 /* ---- clients ---- */
 
+struct rpcnet_call_options;
 struct rpcnet_client;
 struct rpcnet_stream;
 
@@ -127,6 +132,15 @@ struct rpcnet_typed_answer {
   const char *error;
 };
 
+/* The same, if the method has has_context. */
+struct rpcnet_typed_answer_2 {
+  struct rpcnet_typed_answer first;
+  int32_t code;
+  const void *error_value;
+  const struct rpcnet_metadata *metadata;
+  size_t metadata_count;
+};
+
 /* deliver gives `done` its real type again, and calls it. */
 typedef void rpcnet_function(void);
 typedef void rpcnet_deliver(rpcnet_function *done, void *user, const void *answer);
@@ -136,6 +150,11 @@ void *rpcnet_typed_call(struct rpcnet_client *cl, const struct rpcnet_method *m,
 uint64_t rpcnet_typed_start(struct rpcnet_client *cl, const struct rpcnet_method *m,
                             const void *request, uint32_t timeout_ms, rpcnet_deliver *deliver,
                             rpcnet_function *done, void *user);
+void *rpcnet_typed_call_with(struct rpcnet_client *cl, const struct rpcnet_method *m,
+                             const void *request, const struct rpcnet_call_options *options);
+uint64_t rpcnet_typed_start_with(struct rpcnet_client *cl, const struct rpcnet_method *m,
+                                 const void *request, const struct rpcnet_call_options *options,
+                                 rpcnet_deliver *deliver, rpcnet_function *done, void *user);
 int rpcnet_typed_write(struct rpcnet_stream *s, const struct rpcnet_method *m, const void *item,
                        uint32_t wait_ms);
 void *rpcnet_typed_next(struct rpcnet_stream *s, const struct rpcnet_method *m, uint32_t wait_ms);

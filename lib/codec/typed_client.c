@@ -2,7 +2,9 @@
  *
  * This is a part of librpcnet-codec. It uses only rpcnet/client.h. An answer is one block:
  *
- *   struct rpcnet_typed_answer | value | its arrays | the response's bytes, or the error's text */
+ *   the generated struct | metadata | the error's text | what was decoded | its arrays | its bytes
+ *
+ * What was decoded is the response, whose value then moves into the struct, or else the error. */
 #include <rpcnet/generated.h>
 
 #include <stdlib.h>
@@ -13,17 +15,50 @@
 
 #define SERVICE_ERROR "Stream error: " /* before the {:?} of a service's own error */
 #define ERROR_BYTES   1024u
-#define FAILED_ITEM   "Error processing request" /* all that a stream says about an error */
+#define FAILED_ITEM   "Error processing request" /* the text of an item that failed */
 
 /* ---- answers ---- */
 
-/* A Result may need a stricter alignment than its Ok. */
-static size_t decoded_offset(const struct rpcnet_method *m) {
-  return m->unwraps ? (m->value_offset + 15) & ~(size_t)15 : m->value_offset;
+static size_t aligned(size_t bytes) { return (bytes + 15) & ~(size_t)15; }
+
+/* At least the size of the generated struct. */
+static size_t answer_bytes(const struct rpcnet_method *m) {
+  return aligned(m->value_offset + m->response->size);
 }
 
-static size_t answer_bytes(const struct rpcnet_method *m) {
-  return (decoded_offset(m) + m->response->size + 15) & ~(size_t)15;
+static size_t metadata_bytes(const struct rpcnet_answer *raw) {
+  size_t bytes = 0;
+  for (const struct rpcnet_metadata *e = raw->metadata;
+       e != NULL && e < raw->metadata + raw->metadata_count; e++)
+    bytes += sizeof(*e) + strlen(e->key) + 1 + e->len + 1;
+  return bytes;
+}
+
+static void copy_metadata(const struct rpcnet_answer *raw, struct rpcnet_metadata *list) {
+  char *at = (char *)(list + raw->metadata_count);
+  for (size_t i = 0; i < raw->metadata_count; i++) {
+    const struct rpcnet_metadata *e = &raw->metadata[i];
+    const size_t key_bytes = strlen(e->key) + 1;
+    list[i] = (struct rpcnet_metadata){ memcpy(at, e->key, key_bytes),
+                                        memcpy(at + key_bytes, e->value, e->len + 1), e->len };
+    at += key_bytes + e->len + 1;
+  }
+}
+
+/* Fills in the first fields of an answer. Its metadata goes to `list`. */
+static void begin_answer(const struct rpcnet_method *m, void *answer,
+                         const struct rpcnet_answer *raw, const char *error, void *list) {
+  *(struct rpcnet_typed_answer *)answer =
+      (struct rpcnet_typed_answer){ raw->status, raw->may_have_run, -1, error };
+  if (!m->has_context)
+    return;
+  struct rpcnet_typed_answer_2 *a = answer;
+  a->code = raw->code;
+  a->error_value = NULL;
+  a->metadata = raw->metadata_count > 0 ? list : NULL;
+  a->metadata_count = raw->metadata_count;
+  if (raw->metadata_count > 0)
+    copy_metadata(raw, list);
 }
 
 /* Returns the variant of the method's error that a text names; -1 if there is none. */
@@ -39,61 +74,111 @@ static int32_t tag_of(const struct rpcnet_method *m, const char *text) {
   return -1;
 }
 
-/* Returns an answer whose value is zero. */
-static void *failure(const struct rpcnet_method *m, int32_t status, uint32_t may_have_run,
-                     const char *front, struct rpcnet_str text) {
-  const size_t bytes = strlen(front) + text.len + 1;
-  struct rpcnet_typed_answer *a = calloc(1, answer_bytes(m) + bytes);
-  if (a == NULL)
+static void set_error_value(const struct rpcnet_method *m, struct rpcnet_typed_answer *a,
+                            const struct rpcnet_type *type, const void *value) {
+  if (m->has_context)
+    ((struct rpcnet_typed_answer_2 *)a)->error_value = value;
+  if (type == m->error && type->kind == RPCNET_KIND_ENUM)
+    a->error_tag = (int32_t)(rn_codec_variant(type, value) - type->members);
+}
+
+/* Returns an answer whose value is zero, and whose text is `front` and the bytes of raw. */
+static void *failure(const struct rpcnet_method *m, const char *front,
+                     const struct rpcnet_answer *raw) {
+  const size_t text_at = answer_bytes(m) + metadata_bytes(raw),
+               bytes = strlen(front) + raw->len + 1;
+  const struct rn_block_order order = {
+    m->codec, m->error, raw->details, raw->details_len, aligned(text_at + bytes), .copy = true
+  };
+  struct rpcnet_why why;
+  /* Details that are not of the error's type leave only the text. */
+  char *decoded = raw->details_len > 0 && !m->unwraps ? rn_block_decode(&order, &why) : NULL;
+  char *block = decoded != NULL ? decoded : malloc(text_at + bytes);
+  if (block == NULL)
     return NULL;
-  char *error = (char *)a + answer_bytes(m);
-  (void)snprintf(error, bytes, "%s%.*s", front, RPCNET_STR(text));
-  *a = (struct rpcnet_typed_answer){ status, may_have_run,
-                                     status == RPCNET_ANSWER_ERROR ? tag_of(m, error) : -1, error };
+  struct rpcnet_typed_answer *a = memset(block, 0, answer_bytes(m));
+  (void)snprintf(block + text_at, bytes, "%s%.*s", front, (int)raw->len, (const char *)raw->data);
+  begin_answer(m, a, raw, block + text_at, block + answer_bytes(m));
+  if (raw->status == RPCNET_ANSWER_ERROR)
+    a->error_tag = tag_of(m, a->error);
+  if (decoded != NULL)
+    set_error_value(m, a, m->error, block + order.offset);
   return a;
 }
 
+/* An answer that says what the codec has found wrong. */
+static void *codec_failure(const struct rpcnet_method *m, bool decoding,
+                           const struct rpcnet_why *why) {
+  const struct rpcnet_answer raw = {
+    .data = why->text,
+    .len = strlen(why->text),
+    .status = decoding ? RPCNET_ANSWER_MALFORMED : RPCNET_ANSWER_MISUSE,
+    .may_have_run = decoding,
+    .code = decoding ? RPCNET_CODE_INTERNAL : RPCNET_CODE_INVALID_ARGUMENT
+  };
+  return failure(
+      m, decoding ? "the response cannot be decoded: " : "the request cannot be encoded: ", &raw);
+}
+
 /* The one response to a stream of requests travels as a Result. Makes of it the answer that a unary
- * call would have. */
-static void *unwrap(const struct rpcnet_method *m, uint8_t *block) {
-  const uint8_t *result = block + decoded_offset(m);
+ * call would have. text has room for SERVICE_ERROR and ERROR_BYTES. */
+static void unwrap(const struct rpcnet_method *m, struct rpcnet_typed_answer *a,
+                   const uint8_t *result, char *text) {
   const struct rpcnet_member *side = rn_codec_variant(m->response, result);
-  char text[ERROR_BYTES];
   if (side == &m->response->members[0]) {
-    memmove(block + m->value_offset, result + side->offset, side->type->size);
-    return block;
+    memcpy((uint8_t *)a + m->value_offset, result + side->offset, side->type->size);
+    return;
   }
-  rpcnet_format(side->type, result + side->offset, text, sizeof(text));
-  free(block);
-  return failure(m, RPCNET_ANSWER_ERROR, 1, SERVICE_ERROR, rpcnet_text(text));
+  memset((uint8_t *)a + m->value_offset, 0, answer_bytes(m) - m->value_offset);
+  memcpy(text, SERVICE_ERROR, sizeof(SERVICE_ERROR));
+  rpcnet_format(side->type, result + side->offset, text + strlen(SERVICE_ERROR), ERROR_BYTES);
+  *a = (struct rpcnet_typed_answer){ RPCNET_ANSWER_ERROR, 1, tag_of(m, text), text };
+  if (m->has_context)
+    ((struct rpcnet_typed_answer_2 *)a)->code = RPCNET_CODE_UNKNOWN;
+  set_error_value(m, a, side->type, result + side->offset);
 }
 
 /* Returns NULL if there is no memory. */
 static void *typed(const struct rpcnet_method *m, const struct rpcnet_answer *raw) {
   struct rpcnet_why why;
   if (raw->status != RPCNET_ANSWER_OK)
-    return failure(m, raw->status, raw->may_have_run, "",
-                   (struct rpcnet_str){ raw->data, raw->len });
-  const struct rn_block_order order = { m->codec, m->response,       raw->data,
-                                        raw->len, decoded_offset(m), .copy = true };
-  struct rpcnet_typed_answer *a = rn_block_decode(&order, &why);
-  if (a == NULL)
-    return failure(m, RPCNET_ANSWER_MALFORMED, 1,
-                   "the response cannot be decoded: ", rpcnet_text(why.text));
-  *a = (struct rpcnet_typed_answer){ RPCNET_ANSWER_OK, 1, -1, "" };
-  return m->unwraps ? unwrap(m, (uint8_t *)a) : a;
+    return failure(m, "", raw);
+  /* Most responses are decoded at their place in the struct. */
+  const bool in_place = raw->metadata_count == 0 && !m->unwraps;
+  const size_t text_at = answer_bytes(m) + metadata_bytes(raw),
+               text_bytes = m->unwraps ? strlen(SERVICE_ERROR) + ERROR_BYTES : 0;
+  const struct rn_block_order order = { m->codec,
+                                        m->response,
+                                        raw->data,
+                                        raw->len,
+                                        in_place ? m->value_offset : aligned(text_at + text_bytes),
+                                        .copy = true };
+  uint8_t *block = rn_block_decode(&order, &why);
+  if (block == NULL)
+    return codec_failure(m, true, &why);
+  begin_answer(m, block, raw, "", in_place ? NULL : block + answer_bytes(m));
+  if (m->unwraps)
+    unwrap(m, (struct rpcnet_typed_answer *)block, block + order.offset, (char *)block + text_at);
+  else if (!in_place)
+    memcpy(block + m->value_offset, block + order.offset, m->response->size);
+  return block;
 }
 
 /* ---- unary calls ---- */
 
 void *rpcnet_typed_call(struct rpcnet_client *cl, const struct rpcnet_method *m,
                         const void *request, uint32_t timeout_ms) {
+  const struct rpcnet_call_options options = { RPCNET_SIZE(options), .timeout_ms = timeout_ms };
+  return rpcnet_typed_call_with(cl, m, request, &options);
+}
+
+void *rpcnet_typed_call_with(struct rpcnet_client *cl, const struct rpcnet_method *m,
+                             const void *request, const struct rpcnet_call_options *options) {
   struct rn_encoded e;
   struct rpcnet_why why;
   if (!rn_encoded_init(&e, m->codec, m->request, request, &why))
-    return failure(m, RPCNET_ANSWER_MISUSE, 0,
-                   "the request cannot be encoded: ", rpcnet_text(why.text));
-  struct rpcnet_answer *raw = rpcnet_client_call(cl, m->name, e.data, e.len, timeout_ms);
+    return codec_failure(m, false, &why);
+  struct rpcnet_answer *raw = rpcnet_client_call_with(cl, m->name, e.data, e.len, options);
   rn_encoded_fini(&e);
   void *answer = typed(m, raw);
   rpcnet_answer_free(raw);
@@ -112,8 +197,12 @@ struct started {
 static void on_answer(void *arg, const struct rpcnet_answer *raw) {
   struct started *s = arg;
   void *answer = typed(s->method, raw);
-  s->spare[0] = (struct rpcnet_typed_answer){ RPCNET_ANSWER_LIMIT, raw->may_have_run, -1,
-                                              "there is no memory for the answer" };
+  if (answer == NULL)
+    begin_answer(s->method, s->spare,
+                 &(struct rpcnet_answer){ .status = RPCNET_ANSWER_LIMIT,
+                                          .may_have_run = raw->may_have_run,
+                                          .code = RPCNET_CODE_RESOURCE_EXHAUSTED },
+                 "there is no memory for the answer", NULL);
   if (s->done != NULL)
     s->deliver(s->done, s->user, answer != NULL ? answer : s->spare);
   free(answer);
@@ -123,12 +212,19 @@ static void on_answer(void *arg, const struct rpcnet_answer *raw) {
 uint64_t rpcnet_typed_start(struct rpcnet_client *cl, const struct rpcnet_method *m,
                             const void *request, uint32_t timeout_ms, rpcnet_deliver *deliver,
                             rpcnet_function *done, void *user) {
+  const struct rpcnet_call_options options = { RPCNET_SIZE(options), .timeout_ms = timeout_ms };
+  return rpcnet_typed_start_with(cl, m, request, &options, deliver, done, user);
+}
+
+uint64_t rpcnet_typed_start_with(struct rpcnet_client *cl, const struct rpcnet_method *m,
+                                 const void *request, const struct rpcnet_call_options *options,
+                                 rpcnet_deliver *deliver, rpcnet_function *done, void *user) {
   struct rn_encoded e;
   struct started *s = calloc(1, sizeof(*s) + answer_bytes(m));
   uint64_t call = 0;
   if (s != NULL && rn_encoded_init(&e, m->codec, m->request, request, NULL)) {
     *s = (struct started){ m, deliver, done, user };
-    call = rpcnet_client_start(cl, m->name, e.data, e.len, timeout_ms, on_answer, s);
+    call = rpcnet_client_start_with(cl, m->name, e.data, e.len, options, on_answer, s);
     rn_encoded_fini(&e);
   }
   if (call == 0)
@@ -164,16 +260,24 @@ void *rpcnet_typed_next(struct rpcnet_stream *s, const struct rpcnet_method *m, 
   struct rpcnet_answer *raw = rpcnet_stream_next(s, wait_ms);
   if (raw == NULL)
     return NULL;
-  const struct rpcnet_str item = { raw->data, raw->len };
-  void *answer;
+  static const char all_sent[] = ": the server has sent all items";
+  struct rpcnet_answer seen = *raw;
+  const char *front = "";
   /* Each item that failed is one error, the last item too. The end follows it. */
-  if (raw->status == RPCNET_ANSWER_OK && rpcnet_str_is(item, FAILED_ITEM))
-    answer = failure(m, RPCNET_ANSWER_ERROR, 1, "", item);
-  else if (raw->status == RPCNET_ANSWER_ERROR && raw->failed_item == 0)
-    answer =
-        failure(m, RPCNET_ANSWER_END, 1, m->name, rpcnet_text(": the server has sent all items"));
-  else
-    answer = typed(m, raw);
+  if (raw->status == RPCNET_ANSWER_OK &&
+      rpcnet_str_is((struct rpcnet_str){ raw->data, raw->len }, FAILED_ITEM)) {
+    seen.status = RPCNET_ANSWER_ERROR;
+    seen.code = RPCNET_CODE_UNKNOWN;
+  } else if (raw->status == RPCNET_ANSWER_ERROR && raw->failed_item == 0) {
+    front = m->name;
+    seen = (struct rpcnet_answer){ .data = all_sent,
+                                   .len = strlen(all_sent),
+                                   .status = RPCNET_ANSWER_END,
+                                   .may_have_run = 1,
+                                   .metadata = raw->metadata,
+                                   .metadata_count = raw->metadata_count };
+  }
+  void *answer = seen.status == RPCNET_ANSWER_OK ? typed(m, raw) : failure(m, front, &seen);
   rpcnet_answer_free(raw);
   return answer;
 }

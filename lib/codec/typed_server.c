@@ -75,9 +75,21 @@ void rpcnet_typed_reply(struct rpcnet_call *c, const struct rpcnet_method *m,
 }
 
 void rpcnet_typed_fail(struct rpcnet_call *c, const struct rpcnet_method *m, const void *error) {
-  char text[ERROR_BYTES];
-  rpcnet_format(m->error, error, text, sizeof(text));
-  rpcnet_call_errorf(c, "Stream error: %s", text);
+  rpcnet_typed_fail_with(c, m, RPCNET_CODE_UNKNOWN, error);
+}
+
+/* The text is for all clients. Those that get details can also decode the error, if it fits. */
+void rpcnet_typed_fail_with(struct rpcnet_call *c, const struct rpcnet_method *m,
+                            enum rpcnet_code code, const void *error) {
+  static const char front[] = "Stream error: ";
+  char text[sizeof(front) + ERROR_BYTES];
+  uint8_t details[ERROR_BYTES];
+  size_t len;
+  memcpy(text, front, strlen(front));
+  rpcnet_format(m->error, error, text + strlen(front), ERROR_BYTES);
+  if (rpcnet_encode(m->codec, m->error, error, details, sizeof(details), &len, NULL) != RPCNET_OK)
+    len = 0;
+  rpcnet_call_fail_with(c, code, text, details, len);
 }
 
 int rpcnet_typed_send(struct rpcnet_call *c, const struct rpcnet_method *m, const void *item) {

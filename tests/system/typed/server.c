@@ -1,8 +1,23 @@
 /* tests/system/typed/server.c: serves tests/harness/zoo/zoo.rpc.rs, as that file describes it. */
 #include "zoo/server.h"
 
+/* Gives the answer the caller's entry `token`. Returns whether there is one. */
+static bool return_token(struct rpcnet_call *c) {
+  size_t len = 0;
+  const char *token = rpcnet_call_metadata(c, "token", &len);
+  return token != NULL && rpcnet_call_add_metadata(c, "token", token, len) == RPCNET_OK;
+}
+
 static void mirror(struct rpcnet_call *c, const struct zoo_everything *request) {
+  return_token(c);
   zoo_mirror_reply(c, request);
+}
+
+static void refuse(struct rpcnet_call *c, const struct zoo_error *request) {
+  if (return_token(c))
+    zoo_refuse_fail_with(c, RPCNET_CODE_PERMISSION_DENIED, request);
+  else
+    zoo_refuse_fail(c, request);
 }
 
 static void garble(struct rpcnet_call *c, const struct rpcnet_unit *request) {
@@ -37,12 +52,14 @@ static void hello(struct rpcnet_call *c, const struct zoo_nothing *request) {
   (void)request;
   const struct rpcnet_str word = rpcnet_call_strf(c, "%300s", "hello");
   zoo_hello_send(c, &word);
-  zoo_hello_fail(c, &(struct zoo_error){ .tag = ZOO_ERROR_CLOSED });
+  zoo_hello_fail_with(c, RPCNET_CODE_ABORTED,
+                      &(struct zoo_error){ ZOO_ERROR_TOO_MANY, .too_many = 2 });
 }
 
 static void sum_open(struct rpcnet_call *c) {
   uint64_t *sum = rpcnet_call_alloc(c, sizeof(*sum));
   *sum = 0;
+  return_token(c);
   rpcnet_call_set_state(c, sum);
 }
 
@@ -66,7 +83,7 @@ static int juggle(struct rpcnet_call *c, const struct zoo_shape *item) {
 static int setup(struct rpcnet_app *app) {
   static const struct zoo_service service = {
     .mirror = mirror,
-    .refuse = zoo_refuse_fail,
+    .refuse = refuse,
     .garble = garble,
     .count = { .request = count, .writable = count_on },
     .hello.request = hello,

@@ -1,6 +1,6 @@
 //! server.h and server.c: the struct of handlers, and the functions that answer.
 
-use super::{Function, Text};
+use super::{client::with, Function, Text};
 use crate::model::{Id, Method, Service};
 
 const HANDLERS: [&str; 6] = [
@@ -32,11 +32,19 @@ fn functions(s: &Service, m: &Method) -> Vec<Function> {
             format!("rpcnet_typed_fail(c, {method}, error);"),
         )
     };
+    let fail_with = || {
+        let name = with(s, &format!("{}_fail", m.name));
+        Function::new(
+            &["The same with a code. Without one, it is RPCNET_CODE_UNKNOWN."],
+            format!("void {name}(struct rpcnet_call *c, enum rpcnet_code code, {}error)", s.pointer_to(m.error)),
+            format!("rpcnet_typed_fail_with(c, {method}, code, error);"),
+        )
+    };
     let (replies, sends) = (
         &["Finishes the call with a response."],
         &["Sends an item, as rpcnet_call_send does. rpcnet_call_end finishes the call."],
     );
-    let fails_stream = &["Finishes the call with an error. A stream does not tell the caller which one."];
+    let fails_stream = &["Finishes the call with an error. A client of the Rust crate does not learn which one."];
     match (m.gives_stream, m.result) {
         (false, None) => vec![
             Function::new(
@@ -44,7 +52,8 @@ fn functions(s: &Service, m: &Method) -> Vec<Function> {
                 head("void", "reply", m.response, "response"),
                 format!("rpcnet_typed_reply(c, {method}, response);"),
             ),
-            fail(&["Finishes the call with an error. The caller gets it as text."]),
+            fail(&["Finishes the call with an error. A client of the Rust crate gets it only as text."]),
+            fail_with(),
         ],
         (false, Some((ok, error))) => vec![
             Function::new(
@@ -65,6 +74,7 @@ fn functions(s: &Service, m: &Method) -> Vec<Function> {
                 format!("return rpcnet_typed_send(c, {method}, item);"),
             ),
             fail(fails_stream),
+            fail_with(),
         ],
         (true, Some((ok, error))) => vec![
             Function::new(sends, head("int", "send", ok, "item"), in_result(0, "item", "return rpcnet_typed_send")),
@@ -74,6 +84,7 @@ fn functions(s: &Service, m: &Method) -> Vec<Function> {
                 in_result(1, "error", "return rpcnet_typed_send"),
             ),
             fail(fails_stream),
+            fail_with(),
         ],
     }
 }
