@@ -13,3 +13,6 @@ if get_option('parts') != 'app'
     examples += executable('example-' + name, name + '.c', dependencies: library_dep)
   endforeach
 endif
+if get_option('parts') not in ['app', 'client']
+  examples += executable('example-gateway', 'gateway.c', dependencies: [app_dep, library_dep])
+endif

@@ -16,4 +16,5 @@ friend = executable('friend', 'friend.c', dependencies: shared_client)
 crowd = executable('crowd', 'crowd.c', dependencies: shared_client)
 app_kills = executable('app-kills', 'app_kills.c', dependencies: [shared_client, app_dep])
 plugin_service = executable('plugin-service', 'plugin_service.c', dependencies: app_dep)
-system_programs = [plugin_service, fake_dataplane, port_echo, flood, steady, ask, redial, dev_sessions, slow_reader, friend, crowd, app_kills]
+last_service = executable('last-service', 'last_service.c', dependencies: app_dep)
+system_programs = [last_service, plugin_service, fake_dataplane, port_echo, flood, steady, ask, redial, dev_sessions, slow_reader, friend, crowd, app_kills]

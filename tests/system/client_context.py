@@ -1,0 +1,81 @@
+#!/usr/bin/env python3
+"""usage: tests/system/client_context.py
+
+A client calls examples/gateway.c, whose handler blocks in a call of its own to a second service. Both are behind one node.
+
+Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
+
+example: tests/system/client_context.py
+"""
+import os
+import statistics
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from nodes import BUILD, World, check, until  # noqa: E402
+from toolchain import enter, report  # noqa: E402
+
+enter()
+from with_context import ERROR, OK, TIMEOUT, Answer, Client  # noqa: E402
+
+TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736"
+
+
+def context_arrives(client, _):
+    answer = client.call("welcome", b"tell", timeout_ms=20_000, metadata={"token": b"secret"}, trace=f"00-{TRACE_ID}-00f067aa0ba902b7-00", trace_state=b"k=v")
+    left_ms, trace, *rest = answer.data.decode().split()
+    check(answer.status == OK and 0 < int(left_ms) < 20_000 and trace[3:35] == TRACE_ID and rest == ["k=v", "secret", "Welcome!"], answer)
+
+
+def code_comes_back(client, _):
+    answer = client.call("welcome", b"fail")
+    check(answer == Answer(ERROR, "NOT_FOUND", b"greet: nobody"), answer)
+
+
+def cancellation_arrives(client, last):
+    """Without a parent, the last call would wait for 30 s. This only measures how much sooner it ends."""
+    took_ms = []
+    for _ in range(20):
+        number, _ = client.start("welcome", b"wait", timeout_ms=600_000)
+        check(last.readline() == "waits\n", "the last service has ended")
+        began_ns = time.monotonic_ns()
+        client.cancel(number)
+        took_ms.append((int(last.readline()) - began_ns) / 1e6)
+        check(took_ms[-1] < 20_000, "only a timeout has ended the last call")
+    print(f"# the last service saw the cancellation after {statistics.median(took_ms):.1f} ms, at most {max(took_ms):.1f} ms")
+
+
+def deadline_arrives(client, last):
+    began_ns = time.monotonic_ns()
+    answer = client.call("welcome", b"wait", timeout_ms=1000)
+    check(answer.status == TIMEOUT and last.readline() == "waits\n" and int(last.readline()) - began_ns < 20e9, answer)
+
+
+def main():
+    world, programs = World(), []
+    try:
+        node = world.add("node")
+        node.launch()
+        with open(world.place().path, "rb") as namespace:
+            os.setns(namespace)
+        node.wait_ready(60)
+        certs = Path(world.certs)
+        env = {**os.environ, "RPCNET_APP_SOCKET": f"{node.directory}/run/app.sock", "RPCNET_CA": str(certs / "node.crt")}
+        programs.append(last := subprocess.Popen([f"{BUILD}/tests/system/last-service"], env=env, stdout=subprocess.PIPE, text=True))
+        programs.append(node.place.popen(f"{BUILD}/examples/example-gateway", "localhost", env=env))
+        client = Client(node.addr, ca=certs / "node.crt")
+        until(lambda: client.call("welcome", b"tell").status == OK, 60, "both services answer")
+        results = [report(case.__name__, case, client, last.stdout) for case in (context_arrives, code_comes_back, cancellation_arrives, deadline_arrives)]
+        client.close()
+        return not all(results)
+    finally:
+        for program in programs:
+            program.kill()
+        world.close()
+
+
+sys.exit(main())
