@@ -212,6 +212,8 @@ def check_clippy(tree, o):
     tool("clippy-driver", "--version")
     # A definition of a service is input for a generator, and not a program.
     paths = [path for path in new_files(tree, "rust") if not path.endswith(".rpc.rs")]
+    # This one needs the published crate, which takes minutes to build. tests/interop compiles it with clippy.
+    paths = [path for path in paths if path != "tests/interop/typed/kv_client.rs"]
     found, alone = [], set(paths)
     for manifest in tree.files("/Cargo.toml"):
         if any(belongs(tree, path, manifest) for path in paths):

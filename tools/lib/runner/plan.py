@@ -79,6 +79,7 @@ SYSTEM = [
     system("capture.sh", 10, timed=True),
     replace(system("cards.py", 45, "build/clang"), env={"RPCNET_BUILD": "build/clang"}),
     system("certificates.sh", 10),
+    system("client_context.py", 5),
     system("client_faults.py", 25),
     system("client_routine.py", 10),
     system("cluster.py --jobs 2", 110, lanes=2, timed=True),
@@ -137,6 +138,7 @@ INTEROP = [
     interop("tests/interop/udp.py", 10),
     interop("tests/interop/typed.py", 40),
     interop("tests/interop/random_types.py", 40, "build/clang", pace=Pace.COMPUTES),
+    interop("tests/interop/rust_app.py", 20),
     interop("tests/system/documented.py interop", 30, "image", holds=TOPOLOGIES),
 ]
 
@@ -165,6 +167,7 @@ LONG_PROGRAMS = [
     "tests/interop/udp.py --long",
     "tests/interop/versions.py",
     "tests/system/service_context.py --long",
+    "tests/interop/rust_app.py --long git_url",
     "tests/interop/run --driver udp cluster forwarded",
     *(f"tests/system/{name}.py --long" for name in ("slow_links", "client_routine", "bad_workers", "networks", "random_routes", "path_mtu",
                                                      "consumers", "reload", "resume", "doctor", "client_faults")),

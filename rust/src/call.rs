@@ -1,0 +1,258 @@
+//! A call of librpcnet-app, shared by its task and the driver's thread.
+//!
+//! The library wants each call finished exactly once, and used by one thread at a time. `Open` ensures the first, and
+//! the mutex around the handle the second.
+
+use crate::{sys, Code, RpcError};
+use futures_core::Stream;
+use std::collections::{HashMap, VecDeque};
+use std::ffi::{c_int, CString};
+use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::task::{self, Poll, Waker};
+use tokio::{sync::Notify, task::AbortHandle};
+
+/// Items that wait for the handler take this much, or are a single one. Then flow control holds the caller back.
+const INBOX_BYTES: usize = 256 << 10;
+/// What an item counts besides its bytes.
+const ITEM_BYTES: usize = 48;
+
+/// No code of the user runs under these locks, so what they guard is valid after a panic too.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct Handle(*mut sys::Call);
+
+// SAFETY: service.h lets a handler give its call to another thread.
+unsafe impl Send for Handle {}
+
+/// The calls that are not finished. An event may come while a task finishes its call, so the event cannot get this
+/// state from the library.
+#[derive(Default)]
+pub struct Calls(Mutex<HashMap<Handle, Arc<Call>>>);
+
+impl Calls {
+    pub fn find(&self, c: *mut sys::Call) -> Option<Arc<Call>> {
+        lock(&self.0).get(&Handle(c)).cloned()
+    }
+
+    pub fn count(&self) -> usize {
+        lock(&self.0).len()
+    }
+}
+
+#[derive(Default)]
+struct Inbox {
+    items: VecDeque<Vec<u8>>,
+    bytes: usize,
+    /// The library keeps an item that had no room.
+    refused: bool,
+    /// No more items come, or nobody wants them.
+    ended: bool,
+    reader: Option<Waker>,
+}
+
+#[derive(Default)]
+pub struct Call {
+    /// None: the call is finished.
+    handle: Mutex<Option<Handle>>,
+    cancelled: AtomicBool,
+    /// For `cancel` and the end of the call.
+    over: Notify,
+    task: OnceLock<AbortHandle>,
+    writable: Notify,
+    inbox: Mutex<Inbox>,
+}
+
+impl Call {
+    /// Runs `f` with the library's call, unless that is finished. No other thread uses the call meanwhile.
+    pub fn with<T>(&self, f: impl FnOnce(*mut sys::Call) -> T) -> Option<T> {
+        lock(&self.handle).map(|handle| f(handle.0))
+    }
+
+    /// Whether nobody waits for the answer any more. That is also so after the answer.
+    pub fn is_over(&self) -> bool {
+        self.cancelled.load(Ordering::SeqCst) || lock(&self.handle).is_none()
+    }
+
+    pub async fn over(&self) {
+        let told = self.over.notified();
+        if !self.is_over() {
+            told.await;
+        }
+    }
+
+    // ---- for the driver's thread ----
+
+    pub fn abort_on_cancel(&self, task: AbortHandle) {
+        let _ = self.task.set(task);
+    }
+
+    pub fn cancel(&self) {
+        self.cancelled.store(true, Ordering::SeqCst);
+        self.over.notify_waiters();
+        if let Some(task) = self.task.get() {
+            task.abort();
+        }
+        self.end_items();
+    }
+
+    pub fn tell_writable(&self) {
+        self.writable.notify_one();
+    }
+
+    /// Returns false if there is no room for the item now.
+    pub fn offer(&self, item: &[u8]) -> bool {
+        let mut inbox = lock(&self.inbox);
+        if inbox.ended {
+            return true;
+        }
+        inbox.refused = inbox.bytes >= INBOX_BYTES;
+        if inbox.refused {
+            return false;
+        }
+        inbox.bytes += ITEM_BYTES + item.len();
+        inbox.items.push_back(item.to_vec());
+        wake_reader(inbox);
+        true
+    }
+
+    pub fn end_items(&self) {
+        let mut inbox = lock(&self.inbox);
+        inbox.ended = true;
+        wake_reader(inbox);
+    }
+
+    fn resume(&self) {
+        // SAFETY: `with` gives a valid call.
+        self.with(|c| unsafe { sys::rpcnet_call_resume(c) });
+    }
+}
+
+fn wake_reader(mut inbox: MutexGuard<'_, Inbox>) {
+    let reader = inbox.reader.take();
+    drop(inbox);
+    if let Some(reader) = reader {
+        reader.wake();
+    }
+}
+
+/// The items of the caller.
+pub struct Items(pub Arc<Call>);
+
+impl Stream for Items {
+    type Item = Vec<u8>;
+
+    fn poll_next(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<Option<Vec<u8>>> {
+        let mut inbox = lock(&self.0.inbox);
+        let Some(item) = inbox.items.pop_front() else {
+            if inbox.ended {
+                return Poll::Ready(None);
+            }
+            inbox.reader = Some(cx.waker().clone());
+            return Poll::Pending;
+        };
+        inbox.bytes -= ITEM_BYTES + item.len();
+        if inbox.refused && inbox.bytes <= INBOX_BYTES / 2 {
+            inbox.refused = false;
+            drop(inbox);
+            self.0.resume();
+        }
+        Poll::Ready(Some(item))
+    }
+}
+
+/// From now on items are taken and dropped, so that a caller who sends before it reads does not wait for ever.
+impl Drop for Items {
+    fn drop(&mut self) {
+        let before = std::mem::replace(&mut *lock(&self.0.inbox), Inbox { ended: true, ..Inbox::default() });
+        if before.refused {
+            self.0.resume();
+        }
+    }
+}
+
+/// The duty to finish a call. If its task panics or is aborted, dropping this does it.
+pub struct Open {
+    call: Arc<Call>,
+    calls: Arc<Calls>,
+}
+
+impl Open {
+    /// # Safety
+    /// `c` is a new call that nothing else finishes.
+    pub unsafe fn new(calls: &Arc<Calls>, c: *mut sys::Call) -> Self {
+        let call = Arc::new(Call { handle: Mutex::new(Some(Handle(c))), ..Call::default() });
+        lock(&calls.0).insert(Handle(c), call.clone());
+        Open { call, calls: calls.clone() }
+    }
+
+    pub fn call(&self) -> &Arc<Call> {
+        &self.call
+    }
+
+    /// `last` has to finish the call. Does nothing the second time.
+    fn finish(&self, last: impl FnOnce(*mut sys::Call)) {
+        let Some(handle) = lock(&self.call.handle).take() else { return };
+        lock(&self.calls.0).remove(&handle); // first, because the library uses the handle again
+        last(handle.0);
+        self.call.over.notify_waiters();
+        self.call.end_items();
+    }
+
+    pub fn reply(&self, result: &[u8]) {
+        // SAFETY: here and below, the call is valid, and the library copies all bytes.
+        self.finish(|c| unsafe { sys::rpcnet_call_reply(c, result.as_ptr().cast(), result.len()) });
+    }
+
+    pub fn end(&self) {
+        // SAFETY: see reply().
+        self.finish(|c| unsafe { sys::rpcnet_call_end(c) });
+    }
+
+    pub fn fail(&self, error: &RpcError) {
+        let text = CString::new(error.to_string().replace('\0', "\u{fffd}")).unwrap_or_default();
+        // SAFETY: see reply().
+        self.finish(|c| unsafe {
+            match error {
+                RpcError::Status { code, details, .. } => {
+                    sys::rpcnet_call_fail_with(c, *code as c_int, text.as_ptr(), details.as_ptr().cast(), details.len())
+                }
+                _ => sys::rpcnet_call_error(c, text.as_ptr()),
+            }
+        });
+    }
+
+    /// Sends an item, or with None an item that failed. Waits for room. Returns the library's status.
+    pub async fn send(&self, item: Option<&[u8]>) -> c_int {
+        loop {
+            // SAFETY: see reply().
+            let status = self.call.with(|c| unsafe {
+                match item {
+                    Some(item) => sys::rpcnet_call_send(c, item.as_ptr().cast(), item.len()),
+                    None => sys::rpcnet_call_send_error(c),
+                }
+            });
+            match status.unwrap_or(sys::CLOSED) {
+                sys::AGAIN => self.call.writable.notified().await,
+                status => return status,
+            }
+        }
+    }
+}
+
+impl Drop for Open {
+    fn drop(&mut self) {
+        if lock(&self.call.handle).is_none() {
+            return;
+        }
+        // The message of a panic stays in this process: the caller may be a stranger.
+        self.fail(&match std::thread::panicking() {
+            true => RpcError::new(Code::Internal, "Internal error: the handler panicked"),
+            false => RpcError::new(Code::Unavailable, "Internal error: the application has ended the handler"),
+        });
+    }
+}
