@@ -1,21 +1,19 @@
-//! examples/kv_client.c on the published crate, with the stubs that its generator makes of kv.rpc.rs.
+//! examples/kv_client.c on the published crate, with the types that its generator makes of kv.rpc.rs.
+//! Its stubs for a stream do not compile, so this file does their work.
 //! usage: RPCNET_CA=FILE kv-client ADDRESS:PORT get KEY | put KEY VALUE [IF_VERSION] | scan PREFIX [LIMIT]
 use futures::{stream, StreamExt};
-use kv::{client::KvClient, types::*};
-use rpcnet::{RpcConfig, RpcError};
+use rpcnet::{RpcClient, RpcConfig};
 use std::{env, error::Error, fmt::Display, process::ExitCode};
+use types::{Entry, GetRequest, KvError, PutRequest, ScanRequest};
 
 #[allow(warnings, clippy::all)]
-mod kv {
-    pub mod types {
-        include!(concat!(env!("GENERATED"), "/kv/types.rs"));
-    }
-    pub mod client {
-        include!(concat!(env!("GENERATED"), "/kv/client.rs"));
-    }
+mod types {
+    include!(concat!(env!("GENERATED"), "/kv/types.rs"));
 }
 
-/// Returns whether it is an entry.
+/// Whether all answers were entries.
+type Outcome = Result<bool, Box<dyn Error>>;
+
 fn print(answer: Result<Entry, impl Display>) -> bool {
     match &answer {
         Ok(entry) => println!("{}={} v{}", entry.key, entry.value, entry.version),
@@ -27,10 +25,20 @@ fn print(answer: Result<Entry, impl Display>) -> bool {
     answer.is_ok()
 }
 
-async fn scan(client: &KvClient, request: ScanRequest) -> Result<bool, RpcError> {
-    let mut items = client.scan(Box::pin(stream::iter([request]))).await?;
+async fn call(client: &RpcClient, method: &str, request: impl serde::Serialize) -> Outcome {
+    let answer = client.call(method, bincode::serialize(&request)?).await;
+    Ok(print(
+        answer.and_then(|bytes| Ok(bincode::deserialize(&bytes)?)),
+    ))
+}
+
+async fn scan(client: &RpcClient, request: ScanRequest) -> Outcome {
+    let requests = stream::iter([bincode::serialize(&request)?]);
+    let mut items = Box::pin(client.call_streaming("Kv.scan", requests).await?);
     let mut good = true;
-    while let Some(item) = items.next().await {
+    while let Some(bytes) = items.next().await {
+        let item: Result<Entry, KvError> =
+            bincode::deserialize(&bytes.map_err(|why| format!("{why:?}"))?)?;
         good &= print(item.map_err(|why| format!("{why:?}")));
     }
     Ok(good)
@@ -43,21 +51,22 @@ async fn main() -> Result<ExitCode, Box<dyn Error>> {
         return Ok(ExitCode::from(2));
     };
     let config = RpcConfig::new(env::var("RPCNET_CA")?, "0.0.0.0:0").with_server_name("localhost");
-    let client = KvClient::connect(server.parse()?, config).await?;
+    let client = RpcClient::connect(server.parse()?, config).await?;
     let key = key.clone();
     let good = match (command.as_str(), rest) {
-        ("get", _) => print(client.get(GetRequest { key }).await),
+        ("get", _) => call(&client, "Kv.get", GetRequest { key }).await?,
         ("put", [value, version @ ..]) => {
             let if_version = version.first().map(|text| text.parse()).transpose()?;
-            print(
-                client
-                    .put(PutRequest {
-                        key,
-                        value: value.clone(),
-                        if_version,
-                    })
-                    .await,
+            call(
+                &client,
+                "Kv.put",
+                PutRequest {
+                    key,
+                    value: value.clone(),
+                    if_version,
+                },
             )
+            .await?
         }
         ("scan", limit) => {
             let limit = limit.first().map_or(Ok(0), |text| text.parse())?;
