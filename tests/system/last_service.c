@@ -1,5 +1,6 @@
 /* tests/system/last_service.c: the service behind the gateway of client_context.py. The parameters
- * of `greet` say what it does: tell its context, fail, or wait and print when it is cancelled. */
+ * of `greet` say what it does: tell its context, fail, or wait and print when it is cancelled.
+ * `caller` tells the caller's address and names. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -30,9 +31,20 @@ static void greet(struct rpcnet_call *c, const void *params, size_t len) {
   }
 }
 
+static void caller(struct rpcnet_call *c, const void *params, size_t len) {
+  char text[1024];
+  const char *name = rpcnet_call_caller_address(c);
+  size_t used = 0;
+  (void)params, (void)len;
+  for (size_t i = 0; name != NULL && used < sizeof(text); name = rpcnet_call_caller_name(c, i++))
+    used += (size_t)snprintf(text + used, sizeof(text) - used, "%s ", name);
+  rpcnet_call_reply(c, text, used < sizeof(text) ? used : 0);
+}
+
 int main(void) {
   (void)setvbuf(stdout, NULL, _IOLBF, 0);
   struct rpcnet_app *app = rpcnet_app_open(NULL, NULL);
   rpcnet_app_unary(app, "greet", greet);
+  rpcnet_app_unary(app, "caller", caller);
   return rpcnet_app_run(app);
 }

@@ -80,6 +80,7 @@ SYSTEM = [
     replace(system("cards.py", 45, "build/clang"), env={"RPCNET_BUILD": "build/clang"}),
     system("certificates.sh", 10),
     system("client_context.py", 5),
+    system("chain.py", 10),
     system("client_faults.py", 25),
     system("client_routine.py", 10),
     system("cluster.py --jobs 2", 110, lanes=2, timed=True),
