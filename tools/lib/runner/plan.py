@@ -137,6 +137,7 @@ INTEROP = [
     interop("tests/interop/run --usual client", 60),
     interop("tests/interop/ports.sh", 15),
     interop("tests/interop/udp.py", 10),
+    program("interop", "tests/interop/context_client.py", 10),
     interop("tests/interop/typed.py", 40),
     interop("tests/interop/random_types.py", 40, "build/clang", pace=Pace.COMPUTES),
     interop("tests/interop/rust_app.py", 20),
