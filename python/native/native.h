@@ -20,6 +20,20 @@
 
 #include <rpcnet/context.h>
 
+/* The headers of Python 3.13 forget two things that 3.11 needs, whatever Py_LIMITED_API says: None
+ * is counted there, and formats with '#' work only in the variants of these functions. */
+#undef Py_RETURN_NONE
+#define Py_RETURN_NONE return Py_NewRef(Py_None)
+#if PY_VERSION_HEX >= 0x030d0000
+int rn_py_parse(PyObject *args, const char *format, ...) __asm__("_PyArg_ParseTuple_SizeT");
+PyObject *rn_py_build(const char *format, ...) __asm__("_Py_BuildValue_SizeT");
+PyObject *rn_py_call(PyObject *o, const char *name, const char *format,
+                     ...) __asm__("_PyObject_CallMethod_SizeT");
+#define PyArg_ParseTuple    rn_py_parse
+#define Py_BuildValue       rn_py_build
+#define PyObject_CallMethod rn_py_call
+#endif
+
 #define RN_PY_FAST(name, function)                                                                 \
   { name, (PyCFunction)(void (*)(void))(function), METH_FASTCALL, NULL }
 #define RN_PY_ARGS(name, function) { name, function, METH_VARARGS, NULL }
