@@ -139,6 +139,7 @@ INTEROP = [
     interop("tests/interop/udp.py", 10),
     program("interop", "tests/interop/context_client.py", 10),
     interop("tests/interop/typed.py", 40),
+    interop("tests/interop/pairs.py", 20, "build/clang"),
     interop("tests/interop/random_types.py", 40, "build/clang", pace=Pace.COMPUTES),
     interop("tests/interop/rust_app.py", 20),
     interop("tests/system/documented.py interop", 30, "image", holds=TOPOLOGIES),
