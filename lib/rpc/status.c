@@ -154,6 +154,11 @@ int rn_rpc_write_failure(struct rn_quic_stream *s, enum rn_handler_kind kind, ui
   return rn_quic_stream_write(s, end, put_end(rn_quic_stream_has_blocks(s), false, st, end), true);
 }
 
+int rn_rpc_write_late_failure(struct rn_quic_stream *s, const struct rn_status *st) {
+  uint8_t end[STATUS_END_BYTES];
+  return rn_quic_stream_write(s, end, put_end(rn_quic_stream_has_blocks(s), true, st, end), true);
+}
+
 void status_turn_away(struct rn_rpc_server *v, const struct rn_rpc_arrival *a, uint64_t id,
                       const struct rn_status *why, bool fin) {
   struct rn_meter *other = &v->metering.of[RN_METER_OTHER];

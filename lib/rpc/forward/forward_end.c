@@ -213,6 +213,17 @@ void end_cancelled(struct fwd_call *k) {
   end(k, RN_FORWARD_DROPPED);
 }
 
+/* Ends an answer that has begun as a worker does, with a failed item and a trailer. False: the answer
+ * is not a stream, or the client has only part of an item, or is behind. */
+static bool end_between_items(struct fwd_call *k, const struct rn_status *st) {
+  if (k->kind != RN_HANDLER_STREAMING || k->reading.length_at != 0 || k->resp_fin ||
+      !buf_empty(&k->resp) || rn_rpc_write_late_failure(k->client, st) != RN_OK)
+    return false;
+  if (!k->req_fin)
+    rn_quic_stream_stop_after_answer(k->client);
+  return true;
+}
+
 void end_failed(struct fwd_call *k, enum fwd_why why) {
   forward_count(k->f, why);
   bool begun = k->resp.end > 0, may_have_run = k->may_have_run || k->client == NULL;
@@ -229,7 +240,7 @@ void end_failed(struct fwd_call *k, enum fwd_why why) {
   if (k->client != NULL && k->broke && why == WHY_BROKEN) {
     rn_quic_stream_stop(k->client, 0);
     rn_quic_stream_break_off(k->client);
-  } else if (k->client != NULL) {
+  } else if (k->client != NULL && !(begun && why == WHY_EXPIRED && end_between_items(k, &st))) {
     forward_answer(k->client, k->kind, k->id, begun || errors[why].resets ? NULL : &st, k->req_fin);
   }
   end(k, why == WHY_LATE && call_waits_for_worker(k) ? RN_FORWARD_LATE : RN_FORWARD_DROPPED);

@@ -5,7 +5,8 @@
 #include "wire/context.h"
 
 enum { CLIENT = 1, WORKERS = 14 }; /* who speaks rpcnet/1 */
-#define LINK_NS (2 * MS)
+#define LINK_NS            (2 * MS)
+#define SILENT_TOKEN_BYTES 1 /* a stream with such a token sends one item, and then nothing */
 
 /* What the worker's handler has seen. */
 static struct {
@@ -74,6 +75,8 @@ static void on_request(struct rn_call *c, const uint8_t *params, size_t len) {
 static void on_open(struct rn_call *c) {
   see(c);
   assert_int_equal(rn_call_item(c, "one", 3), RN_OK);
+  if (seen.token_bytes == SILENT_TOKEN_BYTES)
+    return;
   add_metadata(c);
   not_found(c);
 }
@@ -270,6 +273,16 @@ static void the_callers_time_ends_a_call_to_a_worker_over_h3(void **state) {
   expires(CLIENT);
 }
 
+static void a_stream_that_expires_ends_with_its_trailer(void **state) {
+  (void)state;
+  start(CLIENT | WORKERS);
+  const struct rn_context x = full(SILENT_TOKEN_BYTES, 100 * MS);
+  tell_items(&x);
+  assert_int_equal(stats()->errors_expired, 1);
+  assert_int_equal(got.o.items, 2);
+  assert_int_equal(got.st.code, RPCNET_CODE_DEADLINE_EXCEEDED);
+}
+
 static void a_call_that_expires_while_it_waits_for_a_connection_never_runs(void **state) {
   (void)state;
   start(CLIENT);
@@ -393,6 +406,7 @@ int main(void) {
     CASE(a_load_report_is_for_the_director_alone),
     CASE(the_callers_time_ends_a_call),
     CASE(the_callers_time_ends_a_call_to_a_worker_over_h3),
+    CASE(a_stream_that_expires_ends_with_its_trailer),
     CASE(a_call_that_expires_while_it_waits_for_a_connection_never_runs),
     CASE(a_retry_has_the_context_and_the_time_that_is_left_then),
     CASE(the_directors_own_errors_have_codes),
