@@ -501,9 +501,7 @@ def failed_streams(lab, client):
 def stream_beyond_its_time(lab, client):
     endless = client.open(block((TIME_LEFT, integer(100_000))) + frames(b"echo_stream", b"item"))
     client.wait(lambda: endless.fin or endless.reset is not None, "the stream ends")
-    # A director may reset a call whose request was not complete in time.
-    if client.node is lab.worker or endless.reset != 0:
-        fails(stream_answer(client.read(endless)), "DEADLINE_EXCEEDED", b"Request timeout", not_run=None)
+    fails(stream_answer(client.read(endless)), "DEADLINE_EXCEEDED", b"Request timeout", not_run=None)
 
 
 def load_report(lab, client):
