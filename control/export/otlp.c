@@ -185,8 +185,9 @@ size_t rn_otlp_head(const struct rn_otlp_resource *of, size_t span_bytes, uint8_
 /* Reads the number after the tag at body[*at]. False: there is another field, or none. */
 static bool get_field(const uint8_t *body, size_t len, size_t *at, uint32_t field,
                       enum wire_type type, uint64_t *out) {
-  if (*at == len || body[(*at)++] != (field << 3 | type))
+  if (*at == len || body[*at] != (field << 3 | type))
     return false;
+  ++*at;
   *out = 0;
   for (uint32_t shift = 0; *at < len && shift < 64; shift += 7) {
     *out |= (uint64_t)(body[*at] & 0x7f) << shift;

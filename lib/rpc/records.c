@@ -116,9 +116,10 @@ static bool is_sampled(struct rn_records *r, const struct rn_context *x) {
 /* ---- records ---- */
 
 static void add_text(struct open_record *o, enum rn_record_text which, struct rn_record_str text) {
+  if (text.p == NULL)
+    return;
   const size_t len = rn_text_cut(text.p, text.len, RN_RECORD_TEXT_MAX);
-  if (len > 0)
-    memcpy(o->texts + o->text_bytes, text.p, len);
+  memcpy(o->texts + o->text_bytes, text.p, len);
   o->text_bytes += (uint32_t)len;
   o->head.text_bytes[which] = (uint16_t)(o->head.text_bytes[which] + len);
 }

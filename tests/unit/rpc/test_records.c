@@ -178,7 +178,7 @@ static void only_named_metadata_is_recorded_and_long_texts_are_cut(void **state)
   assert_true(w.last.texts[RN_RECORD_METHOD].len == 255 &&
               w.last.texts[RN_RECORD_ERROR].len == 255);
   assert_memory_equal(w.last.texts[RN_RECORD_NAME].p, "dns:web", w.last.texts[RN_RECORD_NAME].len);
-  for (char name = 'a'; name < 'a' + 8; name++) {
+  for (int name = 'a'; name < 'a' + 8; name++) {
     assert_true(rn_record_next_entry(&w.last.texts[RN_RECORD_METADATA], &key, &value));
     assert_true(key.p[0] == name && key.len == 63 && value.len == 63);
   }
