@@ -194,6 +194,47 @@ static void drop_invalid_trace(struct rn_context *x) {
     x->has &= ~RN_HAS(TRACE_STATE);
 }
 
+/* ---- the usual fields ---- */
+
+typedef uint8_t bytes16 __attribute__((vector_size(16)));
+typedef uint64_t halves __attribute__((vector_size(16)));
+
+/* As is_key for 1 to 16 bytes, in a few instructions. 16 bytes at key are readable. */
+static inline bool is_short_key(const uint8_t *key, uint8_t len) {
+  const bytes16 idx = { 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15 };
+  bytes16 k;
+  memcpy(&k, key, sizeof(k));
+  const halves ok =
+      (halves)((k - 'a' < 26) | (k - '0' < 10) | (k - '-' < 2) | (k == '_') | (idx >= len));
+  return (ok[0] & ok[1]) == UINT64_MAX;
+}
+
+/* Reads valid fields as librpcnet writes them: the trace, the time left, and metadata with short keys.
+ * Returns where the first other field begins. The general loop takes three times as many instructions. */
+static inline const uint8_t *usual_get(const uint8_t *p, const uint8_t *end, struct rn_context *x,
+                                       uint32_t *has) {
+  if (end - p >= 2 + TRACE_BYTES && p[0] == RN_FIELD_TRACE && p[1] == TRACE_BYTES) {
+    memcpy(&x->trace, p + 2, TRACE_BYTES);
+    *has |= RN_HAS(TRACE);
+    p += 2 + TRACE_BYTES;
+  }
+  if (end - p >= 2 + 8 && p[0] == RN_FIELD_TIME_LEFT && p[1] <= 6) { /* so it is below NS_MAX */
+    x->time_left_ns = (rn_wire_u64(p + 2) & ((UINT64_C(1) << 8 * p[1]) - 1)) * NS_PER_US;
+    *has |= RN_HAS(TIME_LEFT);
+    p += 2 + p[1];
+  }
+  while (end - p >= 4 + 16 && p[0] == RN_FIELD_METADATA && p[1] < 2 * NUMBER_LONG) {
+    const uint8_t *value = p + (p[1] < NUMBER_LONG ? 2 : 3);
+    const size_t len = p[1] < NUMBER_LONG ? p[1] : (p[1] - NUMBER_LONG) << 8 | p[2];
+    if (len > (size_t)(end - value) || value[0] - 1u >= 16 || value[0] >= len ||
+        !is_short_key(value + 1, value[0]))
+      break;
+    *has |= RN_HAS(METADATA);
+    p = value + len;
+  }
+  return p;
+}
+
 int rn_context_get(const uint8_t *buf, size_t len, struct rn_context *out, size_t *bytes) {
   *out = (struct rn_context){ 0 };
   const int err = block_get(buf, len, &out->fields, bytes);
@@ -201,7 +242,8 @@ int rn_context_get(const uint8_t *buf, size_t len, struct rn_context *out, size_
     return err;
   uint32_t has = 0;
   struct field f;
-  for (const uint8_t *p = out->fields.data, *end = p + out->fields.len; p != end;) {
+  const uint8_t *end = out->fields.data + out->fields.len;
+  for (const uint8_t *p = usual_get(out->fields.data, end, out, &has); p != end;) {
     p = field_get(p, end, &f);
     if (p == NULL || !note(&has, bit_of(f.type, CONTEXT_FIELDS)) || !context_field(out, &f)) {
       *out = (struct rn_context){ 0 };
