@@ -49,6 +49,7 @@ struct rn_nic_model {
   bool needs_rules;   /* without flow rules it may receive no unicast frames */
   bool needs_set_mtu; /* only rte_eth_dev_set_mtu tells the device its MTU */
   bool tells_reset;   /* it raises an event when the card is reset */
+  bool lists_groups;  /* a request for all multicast groups would turn its list of groups off */
 };
 
 /* Never NULL. */

@@ -119,9 +119,9 @@ static void join_groups(const struct rn_nic *nic, const struct rn_config_port *p
   /* The list comes first: with it bnxt turns all groups off, and does not tell DPDK. */
   if (rte_eth_allmulticast_get(nic->ethdev) == 1)
     (void)rte_eth_allmulticast_disable(nic->ethdev);
-  if (count > 1)
-    (void)rte_eth_dev_set_mc_addr_list(nic->ethdev, groups, count);
-  (void)rte_eth_allmulticast_enable(nic->ethdev);
+  const bool listed = count > 1 && rte_eth_dev_set_mc_addr_list(nic->ethdev, groups, count) == 0;
+  if (!listed || !nic->model->lists_groups)
+    (void)rte_eth_allmulticast_enable(nic->ethdev);
 }
 
 static int join_vlan(const struct rn_nic *nic, uint16_t vlan, char *why, size_t why_bytes) {

@@ -25,8 +25,9 @@ static const struct rn_nic_model models[] = {
   { "net_igc", .wakes = false },
   /* Its interrupts have been tried, in an emulator. */
   { "net_e1000_igb", .wakes = true },
-  /* It has no receive interrupts. */
-  { "net_e1000_igb_vf", .tells_reset = true },
+  /* It has no receive interrupts. Asked for all groups, Linux's igb drops the function's list for a
+   * mode that QEMU's card lacks. */
+  { "net_e1000_igb_vf", .tells_reset = true, .lists_groups = true },
   /* One interrupt serves the link and all queues (em_ethdev.c). */
   { "net_e1000_em", .wakes = false },
   /* Its interrupts have not been tried. A failed firmware raises ERR_RECOVERING (bnxt_cpr.c).
