@@ -45,7 +45,7 @@ choose() {
   near=$model lcores=1 mtu=1500 jumbo=9000 mbit=1000
   case $model in
   igb) near=near lcores=2 ;;
-  igb_vf) near=vf && make_function ;;
+  igb_vf) near=igbvf && make_function ;;
   vmxnet3) mbit=10000 ;;
   virtio) near=other mbit='' ;;
   virtio_1460) near=small mtu=1460 jumbo='' mbit='' ;;
@@ -63,8 +63,8 @@ make_function() {
   ip link set near vf 0 mac 02:00:00:00:01:03
   modprobe igbvf
   function=$(basename "$(readlink $physical/virtfn0)")
-  ip link set "$(ls "$physical/virtfn0/net")" name vf
-  echo "vf $function" >>/guest/cards
+  ip link set "$(ls "$physical/virtfn0/net")" name igbvf
+  echo "igbvf $function" >>/guest/cards
 }
 
 # use [KEYS]: configures a node on the card, with these further keys in its section port.
@@ -188,12 +188,11 @@ self_test() {
   same "$model: port test passes with a neighbour" $? 0
   echo "# ${said//$'\n'/$'\n'# }"
   "${outside[@]}" sysctl -qw net.ipv4.ip_forward=0
-  [ "$model" = igb ] || return 0
-  ip link set other up
-  said=$(port test --peer other)
+  inside=("${outside[@]}" timeout $((15 * patience)))
+  said=$(port test --peer far)
   same "$model: port test passes with a second card" $? 0
   echo "# ${said//$'\n'/$'\n'# }"
-  ip link set other down
+  inside=()
 }
 
 # True if a large call gets its answer, and the node has sent and received frames of the full MTU.
