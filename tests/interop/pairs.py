@@ -62,8 +62,8 @@ def from_python(*words):
     return status, list(map(translated, lines))
 
 
-def from_shell(verb, first, *rest):
-    """rpcnet-call has no definition, so it asks the server for the types."""
+def from_shell(options, verb, first, *rest):
+    """Without the option --definition, rpcnet-call asks the server for the types."""
     def translated(line):
         value = json.loads(line) if line.startswith("{") else {}
         if "Err" in value:
@@ -73,7 +73,7 @@ def from_shell(verb, first, *rest):
     request = {"prefix": first, **({"limit": int(rest[0])} if rest else {})} if verb == "scan" else {"key": first}
     if verb == "put":
         request.update(value=rest[0], if_version=int(rest[1]) if rest[1:] else None)
-    status, lines = printed(ROOT / BUILD / "tools/rpcnet-call", NODE, "--json", f"Kv.{verb}", json.dumps(request))
+    status, lines = printed(ROOT / BUILD / "tools/rpcnet-call", NODE, "--json", f"Kv.{verb}", json.dumps(request), *options)
     return status, list(map(translated, lines))
 
 
@@ -85,8 +85,7 @@ def build(work, servers, clients):
         run("gcc", "-Iinclude", f"-I{work}", "-o", in_c[side], f"examples/kv_{side}.c", work / "kv/types.c", work / f"kv/{side}.c",
             f"{BUILD}/lib/codec/librpcnet-codec.a", f"{BUILD}/{library}", "-lssl", "-lcrypto", "-lyyjson")
     servers.update({"C": [in_c["server"]], "Python": [sys.executable, "examples/python/kv_server.py"], "Rust": [rust_programs.kv_server()]})
-    clients.update({"C": partial(printed, in_c["client"], NODE), "Python": from_python, "Rust": partial(printed, rust_programs.kv_client(), NODE),
-                    "shell": from_shell})
+    clients.update({"C": partial(printed, in_c["client"], NODE), "Python": from_python, "Rust": partial(printed, rust_programs.kv_client(), NODE)})
 
 
 def talk(name, client):
@@ -104,10 +103,13 @@ def main():
             return 1
         be_alone(work)
         with dev_node(work):
+            os.environ["PATH"] = f"{ROOT / BUILD}/tools/rpcnet-gen:{os.environ['PATH']}"
             os.environ["RPCNET_CA"] = f"{os.environ['XDG_STATE_HOME']}/rpcnet/node.crt"
             for language, command in servers.items():
+                shell = clients["shell"] = partial(from_shell, ["--definition", "examples/kv.rpc.rs"] if language == "Rust" else [])
                 with Program(work / f"{language}.log", *command) as server:
-                    until(lambda: all(from_shell(*words)[1][0].startswith("error: ") for words in (["get", ""], ["put", "", ""], ["scan", ""])), PATIENCE_S, server.log)
+                    until(lambda shell=shell: all(shell(*words)[1][0].startswith("error: ") for words in (["get", ""], ["put", "", ""], ["scan", ""])), PATIENCE_S,
+                          lambda shell=shell, log=server.log: f"{shell('get', '')}; {log()}")
                     passed += [report(f"{name} calls {language}: {len(SCRIPT)} answers", talk, name, client) for name, client in clients.items()]
                     server.process.terminate()
                     server.wait()
