@@ -260,6 +260,10 @@ wants_once() { [ "$model" = igb ] && wants "$1"; }
 
 for model; do
   choose
+  if [ "$model" = virtio_no_iommu ] && [ ! -e /sys/module/vfio/parameters/enable_unsafe_noiommu_mode ]; then
+    echo "# $model: not run: this kernel is built without CONFIG_VFIO_NOIOMMU, as Debian 13's is"
+    continue
+  fi
   set_up
   use
   if wants_once refusals; then refusals; fi
