@@ -197,7 +197,6 @@ def port_tables() -> list[Table]:
 def library_tables() -> list[Table]:
     clients, codecs = read("client.json")["medians"], read("codecs.json")["medians"]
     python = read("python.json")
-    unoptimised = "" if python.get("node") in ("build/release", "build/pgo") else " The node of this run was not an optimised build."
     return [
         Table("Client library", "bench/client", "Each client calls the same node over `af_packet`, and CPU time is the client's. With one call in flight, "
               "the blocking client and `rpcnet-bench` busy-poll, and the others sleep.", "in flight", dict(sorted(clients.items(), key=lambda c: int(c[0]))),
@@ -205,7 +204,7 @@ def library_tables() -> list[Table]:
               (Quantity("rps_per_cpu", "per CPU second", count, True), WALL_RATE, P50, P99)),
         Table("Python", "bench/python", "A client in Python calls a service in Python, which returns 64 bytes. CPU time is that of both, and for rpcnet also "
               "that of the node, which is `rpcnetd --dev`. grpcio uses TLS, and passes bytes without protobuf. With `threads`, the client blocks and the handler "
-              f"runs in a thread.{unoptimised}", "style, in flight", python["medians"], {"rpcnet": "rpcnet"}, {"grpcio": "grpcio"},
+              "runs in a thread.", "style, in flight", python["medians"], {"rpcnet": "rpcnet"}, {"grpcio": "grpcio"},
               (Quantity("rps_per_cpu", "per CPU second", count, True), WALL_RATE)),
         Table("Serialization", "bench/serialization", "The code of `rpcnet-gen` and the crates `bincode`, `rmp-serde` and `serde_json` encode and decode "
               "a struct of 10 KB with 590 fields.", "format", codecs, {"ours": "rpcnet"}, {"crates": "Rust crates"},
