@@ -100,7 +100,7 @@ static uint16_t queue_for(const struct card *c, const struct frame *f, const str
   if (has(c, CARD_one_queue))
     return 0;
   if (r != NULL)
-    return r->spreads ? (uint16_t)(hash_of(c, f, udp) % c->queue_count) : 0;
+    return (uint16_t)(r->spreads ? hash_of(c, f, udp) % c->queue_count : 0);
   const uint32_t hash = c->conf.rxmode.mq_mode == RTE_ETH_MQ_RX_RSS
                             ? hash_of(c, f, c->conf.rx_adv_conf.rss_conf.rss_hf)
                             : 0;
