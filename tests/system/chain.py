@@ -10,6 +10,7 @@ example: tests/system/chain.py
 """
 import contextlib
 import os
+import shutil
 import statistics
 import subprocess
 import sys
@@ -96,11 +97,14 @@ def set_up(stack):
     stack.callback(world.close)
     certs, ada = Path(world.certs), Path(world.work, "ada")
     run("tools/certs", "--name", "ada.example.org", ada)
-    (certs / "both.crt").write_bytes((certs / "node.crt").read_bytes() + (ada / "node.crt").read_bytes())
     tls, s = {"ca": str(certs / "both.crt")}, SimpleNamespace(place=world.place())
-    fingerprint = run("openssl", "x509", "-in", certs / "node.crt", "-noout", "-fingerprint", "-sha256").split("=")[1].strip()
-    routes, trusts = {"enabled": True, "routes": [{"method": "*"}]}, {"trusted_directors": [f"sha256:{fingerprint.replace(':', '').lower()}"]}
+    routes = {"enabled": True, "routes": [{"method": "*"}]}
     s.first, second = (member(world, f"director-{side}", tls, [], director=routes) for side in "ab")
+    shutil.rmtree(certs)
+    run("tools/certs", "--ip", second.place.ip4, certs)  # the gateway dials that address
+    (certs / "both.crt").write_bytes((certs / "node.crt").read_bytes() + (ada / "node.crt").read_bytes())
+    fingerprint = run("openssl", "x509", "-in", certs / "node.crt", "-noout", "-fingerprint", "-sha256").split("=")[1].strip()
+    trusts = {"trusted_directors": [f"sha256:{fingerprint.replace(':', '').lower()}"]}
     s.a, s.b = (member(world, f"worker-{side}", tls, [director.addr], rpc=trusts) for side, director in (("a", s.first), ("b", second)))
     for node in world.nodes:
         node.launch()

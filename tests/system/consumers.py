@@ -100,7 +100,7 @@ def cmake_mistakes(machine: Machine) -> None:
                         ("find_package(rpcnet 99 REQUIRED)", 'requested version "99"'),
                         ("find_package(rpcnet REQUIRED)\nrpcnet_generate(x hello.c)", "rpcnet-gen refused")):
         (machine.work / "hello.c").write_text("int main;", encoding="utf-8")
-        (machine.work / "CMakeLists.txt").write_text(f"cmake_minimum_required(VERSION 3.18)\nproject(mine NONE)\n{text}", encoding="utf-8")
+        (machine.work / "CMakeLists.txt").write_text(f"cmake_minimum_required(VERSION 3.18)\nproject(mine C)\n{text}", encoding="utf-8")
         try:
             run("cmake", "-G", "Ninja", "-S", machine.work, "-B", machine.work / "build")
         except Failed as why:
