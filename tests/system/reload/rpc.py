@@ -2,6 +2,8 @@
 
 import asyncio
 
+from quic_peer import Stream, request
+
 from .scene import PATIENCE_S
 from .table import NEVER, probe
 
@@ -57,6 +59,16 @@ async def early(look):
 @probe("rpc.access[].callers", RULE["clients"], {**CA, "rpc.access": [{**RULE, "clients": ["sha256:{sha256}"]}]})
 async def call_is_denied(look):
     return "Permission denied" in await look.error("reverse", shows=look.certs)
+
+
+@probe("rpc.trusted_directors", ["sha256:{sha256}"], {**CA, "rpc.access": [{**RULE, "clients": ["sha256:{sha256}"], "callers": ["dns:admin"]}]})
+async def the_named_caller_is_believed(look):
+    def offer_blocks(peer):
+        peer._quic._configuration.alpn_protocols = ["rpcnet/1"]
+
+    stream = Stream(await look.connect(offer_blocks, look.certs))
+    stream.send(bytes.fromhex("14 04 06 c0000209 0900 06 0a") + b"dns:admin\0" + request(1, "reverse", b"abc"))
+    return b"cba" in await stream.rest(PATIENCE_S)
 
 
 RATE = {"method": "reverse", "calls_per_second": 1}
