@@ -53,7 +53,7 @@ fuzz_more = {
   'control': files('../../tools/ctl/rpcnetctl_print.c'),
   'record': otlp_source,
   'probe': files('../../tools/port_test/frames.c'),
-  'rpc_server': files('quic_model.c'),
+  'rpc_server': files('quic_model.c', 'rpc_handlers.c'),
   'sessions': files('duo.c'),
   'vhost_gate': files('../../dataplane/port/vhost_gate.c'),
 }

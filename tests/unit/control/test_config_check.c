@@ -168,13 +168,24 @@ static void values_of_a_method_have_an_effect(void **state) {
   }
 }
 
+struct port_case {
+  const char *text;
+  uint32_t column;
+  const char *key, *part;
+};
+
+static void ports_are_refused(const struct port_case *cases, size_t count) {
+  for (size_t i = 0; i < count; i++) {
+    char text[512];
+    snprintf(text, sizeof(text), "%s\n" CONFIG_TLS, cases[i].text);
+    config_one_error(text, RN_CONFIG_CONTRADICTION, 1, cases[i].column, cases[i].key,
+                     cases[i].part);
+  }
+}
+
 static void ports_are_whole(void **state) {
   (void)state;
-  const struct {
-    const char *text;
-    uint32_t column;
-    const char *key, *part;
-  } cases[] = {
+  const struct port_case cases[] = {
     { "port: {driver: af_packet}", 16, "port.interface", "required by port.driver af_packet" },
     { "port: {driver: 'null', mode: owned, addresses: [192.0.2.7/24], interface: e}", 75,
       "port.interface", "a key of port.driver af_packet or af_xdp or udp; null has no such key" },
@@ -213,6 +224,21 @@ static void ports_are_whole(void **state) {
     { "port: {driver: udp, mode: owned}", 27, "port.mode", "allowed: shared" },
     { "port: {driver: udp, bpf: required}", 26, "port.bpf", "attaches no program" },
     { "port: {driver: udp, service_addresses: [10.0.0.1]}", 40, "port.service_addresses", "udp" },
+    { "port: {interface: e, rx_descriptors: 1000}", 38, "port.rx_descriptors",
+      "not a power of two" },
+    { VHOST "socket: /s, rx_descriptors: 16384}\nmemory: {packet_buffers: 32768}", 96,
+      "port.rx_descriptors", "too many for driver vhost_user" },
+    { "port: {interface: e, tx_descriptors: 1000}", 38, "port.tx_descriptors",
+      "not a power of two" },
+    { "port: {interface: e, listen_port: 65530, dial_ports: 7}", 54, "port.dial_ports",
+      "more ports than there are from port.listen_port to 65535" },
+  };
+  ports_are_refused(cases, sizeof(cases) / sizeof(cases[0]));
+}
+
+static void addresses_and_routes_fit_the_port(void **state) {
+  (void)state;
+  const struct port_case cases[] = {
     { "port: {interface: e, mode: owned}", 28, "port.addresses", "required by port.mode owned" },
     { "port: {interface: e, addresses: [192.0.2.7/24]}", 33, "port.addresses", "port.mode shared" },
     { "port: {interface: e, gateway4: 192.0.2.1}", 32, "port.gateway4",
@@ -243,21 +269,8 @@ static void ports_are_whole(void **state) {
       "without prefix and port" },
     { "port: {interface: e, mode: owned, addresses: [192.0.2.7/24, 192.0.2.7/25]}", 46,
       "port.addresses", "[0] and [1] are the same" },
-    { "port: {interface: e, rx_descriptors: 1000}", 38, "port.rx_descriptors",
-      "not a power of two" },
-    { VHOST "socket: /s, rx_descriptors: 16384}\nmemory: {packet_buffers: 32768}", 96,
-      "port.rx_descriptors", "too many for driver vhost_user" },
-    { "port: {interface: e, tx_descriptors: 1000}", 38, "port.tx_descriptors",
-      "not a power of two" },
-    { "port: {interface: e, listen_port: 65530, dial_ports: 7}", 54, "port.dial_ports",
-      "more ports than there are from port.listen_port to 65535" },
   };
-  for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-    char text[512];
-    snprintf(text, sizeof(text), "%s\n" CONFIG_TLS, cases[i].text);
-    config_one_error(text, RN_CONFIG_CONTRADICTION, 1, cases[i].column, cases[i].key,
-                     cases[i].part);
-  }
+  ports_are_refused(cases, sizeof(cases) / sizeof(cases[0]));
 }
 
 static void the_receive_queue_of_af_packet_needs_no_buffers(void **state) {
@@ -428,6 +441,7 @@ int main(void) {
     cmocka_unit_test(rules_for_clients_make_sense),
     cmocka_unit_test(rates_and_tracing_make_sense),
     cmocka_unit_test(ports_are_whole),
+    cmocka_unit_test(addresses_and_routes_fit_the_port),
     cmocka_unit_test(the_receive_queue_of_af_packet_needs_no_buffers),
     cmocka_unit_test(a_director_dials_from_ports_of_each_lcore),
     cmocka_unit_test(keys_of_tls_need_each_other),
