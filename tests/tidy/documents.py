@@ -119,7 +119,7 @@ def check_names(tree):
     """files, configuration keys, counters and metrics that documents name exist"""
     schema, paths = Schema(tree), set(tree.paths)
     yield from names_of_doctor(tree, schema)
-    known = "".join(tree.read(p) for p in tree.paths if p == "docs/metrics.md" or p.startswith("include/"))
+    known = "".join(tree.read(p) for p in tree.paths if p == "docs/metrics.md" or p.startswith(("include/", "cmake/")))
     for path, text in documents(tree):
         if GENERATED in text:
             continue
@@ -179,7 +179,9 @@ def check_commands(tree):
                     yield path, first + n, why
         for line, code in spans(text):
             if " " in code and OURS.match(code.split(" ")[0]):
-                for why in wrong(code.replace("...", "")):
+                # Prose names a compiled program by its path within a build directory.
+                build = "build/release/" if code.split(" ")[0] + ".c" in known.paths else ""
+                for why in wrong(build + code.replace("...", "")):
                     yield path, line, why
 
 

@@ -27,7 +27,7 @@ EDGES = {
     "client": {"lib/util", "lib/wire", "lib/codec", "lib/quic", "lib/rpc", "lib/sys", "cluster/balance", "include"},
     "app": {"lib/util", "lib/wire", "lib/codec", "lib/ring", "lib/attach", "lib/sys", "include"},
     "testing": {"lib/util", "lib/wire", "lib/ring", "lib/attach", "lib/sys", "app", "client", "include"},
-    "tools": LIB | {"client", "app", "cluster", "cluster/balance", "control", "dataplane", "include"},
+    "tools": LIB | {"lib/codec", "client", "app", "cluster", "cluster/balance", "control", "dataplane", "include"},
     "python": {"include", "lib/codec"},
     "examples": {"include"},
     "include": set(),
@@ -83,7 +83,7 @@ THIRD = {
     "ngtcp2/": {"lib/quic", "tests", "bench"},
     "intel-ipsec-mb.h": {"lib/quic", "tests", "bench"},
     "s2n-bignum.h": {"lib/quic", "tests"},
-    "rte_": {"dataplane", "bench", "tools", "tests/unit/dataplane"},
+    "rte_": {"dataplane", "bench", "tools", "tests/unit/dataplane", "tests/card"},
     "uv.h": {"control"},
     "microhttpd.h": {"control"},
     "curl/": {"control/export"},
@@ -122,6 +122,10 @@ CALL_EXCEPTIONS = {
     ("lib/codec/block.c", "free"): "the same",
     ("lib/codec/typed_client.c", "calloc"): "the state of a typed call, in the user's program",
     ("lib/codec/typed_client.c", "free"): "the same",
+    ("lib/codec/typed_client.c", "malloc"): "a failed answer without details is one block too, which the user's program frees",
+    ("lib/codec/debug_read.c", "free"): "a decoded value that is not returned, a block of block.c",
+    ("lib/codec/description.c", "calloc"): "the types of a description, whose size only its text tells; rpcnet-call and Python load them, no lcore",
+    ("lib/codec/description.c", "free"): "the same",
     ("lib/codec/typed_server.c", "free"): "the encoded answer, a block of block.c",
 }
 
