@@ -260,8 +260,8 @@ void rn_call_recycle(struct rpcnet_call *c);
 /* The caller is gone: tells the handler. Call rn_call_visit first. */
 void rn_call_cancel(struct rpcnet_call *c);
 
-/* For any thread, at any time, also while another one finishes the call or closes its link. False:
- * the call is finished or given up. Sets *deadline_ns unless it is finished. */
+/* For any thread, at any time, also while another thread finishes the call or closes its link.
+ * False: the call is finished or given up. Sets *deadline_ns unless it is finished. */
 bool rn_call_is_awaited(const struct rpcnet_call *handle, uint64_t *deadline_ns);
 
 /* The coarse clock. It lags by up to one step (1 to 10 ms), but is four times cheaper to read. */

@@ -169,8 +169,8 @@ struct rpcnet_answer *rpcnet_client_call_with(struct rpcnet_client *cl, const ch
   return rn_calls_await(cl, &r);
 }
 
-/* With the lock held. NULL: the call has its answer. Linear search, the newest first: an index would
- * also cost time for calls that nobody looks for. */
+/* With the lock held. NULL: the call has its answer. Linear search, the newest first: an index
+ * would also cost time for calls that nobody looks for. */
 static struct rn_client_call *find_call(struct rpcnet_client *cl, uint64_t id) {
   for (struct rn_list *n = cl->all.prev; n != &cl->all; n = n->prev) {
     struct rn_client_call *c = RN_LIST_ENTRY(n, struct rn_client_call, all_node);

@@ -146,7 +146,8 @@ static void on_late(struct rn_timer *t) {
 
 /* ---- the call's events ---- */
 
-/* Takes what a block says, and keeps its metadata. False: there was no memory, and the stream is over. */
+/* Takes what a block says, and keeps its metadata. False: there was no memory, and the stream is
+ * over. */
 static bool take_block(struct rpcnet_stream *s, const struct rn_status *status) {
   if (s->job.choice != NULL)
     rn_place_reported(s->cl->cluster, s->job.choice, status);

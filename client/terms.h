@@ -47,8 +47,8 @@ bool rn_library_take_sized(void *out, size_t bytes, const void *given);
 /* options may be NULL. */
 void rn_options_take(const struct rpcnet_call_options *options, struct rn_options *out);
 
-/* Sets *out to the terms, which free() frees; NULL if there are none. Sets *span_ns to the time that
- * the job has; 0: the options set no limit. False: no memory. */
+/* Sets *out to the terms, which free() frees; NULL if there are none. Sets *span_ns to the time
+ * that the job has; 0: the options set no limit. False: no memory. */
 bool rn_terms_new(const struct rn_options *o, struct rn_terms **out, uint64_t *span_ns);
 
 /* The same context without a parent, for a part of a call to all workers. from may be NULL. False:
@@ -66,7 +66,8 @@ void rn_terms_unwatch(struct rn_job *job);
 void rn_terms_context(const struct rn_job *job, uint64_t now_ns, uint64_t until_ns,
                       uint64_t span_ns, struct rn_context *out);
 
-/* Whether a job's time is over, or so nearly that the server's clock or the parent's may say so. */
+/* Whether a job's time is over, or so nearly that it may be over by the server's clock or the
+ * parent's. */
 static inline bool rn_terms_is_due(uint64_t now_ns, uint64_t until_ns) {
   return until_ns != 0 && now_ns + UINT64_C(2000000) >= until_ns;
 }

@@ -59,8 +59,8 @@ void rn_idle_worked(struct rn_idle *s, uint64_t found_ns, uint64_t done_ns);
  * yields instead. */
 enum rn_idle_way rn_idle_choose(const struct rn_idle *s, uint64_t now_ns);
 
-/* For an lcore that frames cannot wake: how long it may sleep at now_ns; 0: not at all. A nap delays
- * a frame by at most a hundredth of the gap before it, and by at most 500 us. */
+/* For an lcore that frames cannot wake: how long it may sleep at now_ns; 0: not at all. A nap
+ * delays a frame by at most a hundredth of the gap before it, and by at most 500 us. */
 uint64_t rn_idle_nap_ns(const struct rn_idle *s, uint64_t now_ns);
 
 /* False while a program that never waits shares the core. */

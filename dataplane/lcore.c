@@ -175,8 +175,8 @@ static void yield(struct rn_lcore *lc) {
   lc->stats.lcore.yield_ns += after - before;
 }
 
-/* Sleeps until a frame, a message or a timer, for at most most_ns. The rings are checked last, so that a message between
- * this check and the sleep rings the bell. */
+/* Sleeps until a frame, a message or a timer, for at most most_ns. The rings are checked last, so
+ * that a message between this check and the sleep rings the bell. */
 static void sleep_lcore(struct rn_lcore *lc, uint64_t most_ns) {
   const bool measures = rn_idle_measures(&lc->idle, lc->now_ns);
   const uint64_t at = rn_wheel_next_expiry(&lc->wheel);

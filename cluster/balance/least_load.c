@@ -1,14 +1,14 @@
-/* cluster/balance/least_load.c: the worker that will answer soonest, judged by the load that workers
- * report with their answers. A report counts the calls of all callers. So several directors do not
- * all send to a worker that looks idle to each of them.
+/* cluster/balance/least_load.c: the worker that will answer soonest, judged by the load that
+ * workers report with their answers. A report counts the calls of all callers. So several directors
+ * do not all send to a worker that looks idle to each of them.
  *
  *   cost = latency * ours * (ours / usual ours * others / usual others)^2
  *
- * `ours` are this node's open calls at the worker, and `others` an estimate of all other calls there;
- * each is counted from 1. Latency and the usual values are moving averages. At the usual load the cost is
- * that of p2c_ewma.c. It rises steeply as soon as a queue is longer than usual, which keeps callers
- * with old reports from rushing to one worker (Suresh et al., "C3: Cutting tail latency in cloud data
- * stores via adaptive replica selection", 2015).
+ * `ours` are this node's open calls at the worker, and `others` an estimate of all other calls
+ * there; each is counted from 1. Latency and the usual values are moving averages. At the usual
+ * load the cost is that of p2c_ewma.c. It rises steeply as soon as a queue is longer than usual,
+ * which keeps callers with old reports from rushing to one worker (Suresh et al., "C3: Cutting tail
+ * latency in cloud data stores via adaptive replica selection", 2015).
  *
  * A worker that sends no reports, such as a Rust worker, is judged by this node's own calls. */
 #include "cluster/balance/balance_priv.h"

@@ -8,7 +8,8 @@
 #define DDP           "/intel/ice/ddp"
 #define PACKAGE       "/lib/firmware" DDP "/ice.pkg"
 
-/* The PCI devices of the driver ice, as ranges. Their virtual functions (0x1889) need no package. */
+/* The PCI devices of the driver ice, as ranges. Their virtual functions (0x1889) need no
+ * package. */
 static bool is_ice(const struct rn_host *h) {
   static const int64_t ranges[][2] = { { 0x0dbd, 0x0dbd }, { 0x0dcd, 0x0dcd }, { 0x124c, 0x124f },
                                        { 0x12d1, 0x12de }, { 0x151d, 0x151d }, { 0x1591, 0x1593 },

@@ -119,7 +119,8 @@ int rn_nic_started(struct rn_nic *nic, const struct rn_port *p, const struct rn_
                    char *why, size_t why_bytes);
 
 /* Reads the card's link and counters. A card that tells no reset is lost if it has a link, but has
- * sent none of its frames for 5 s. True: send a frame now (rn_port.announce_wanted), to find out whether it works.
+ * sent none of its frames for 5 s. True: send a frame now (rn_port.announce_wanted), to find out
+ * whether it works.
  *
  * This can take milliseconds, so call it on a thread that is no lcore. That must not be DPDK's
  * interrupt thread: an ena card answers by an interrupt. */

@@ -130,8 +130,9 @@ int rn_port_open(const struct rn_port_config *cfg, struct rn_port **out, char *w
                  size_t why_bytes) {
   RN_ASSERT(cfg->queues >= 1 && cfg->queues <= RN_TOPO_LCORES_MAX);
   RN_ASSERT(cfg->profile->driver < RN_CONFIG_DRIVER_COUNT);
-  const struct rn_port_driver *driver =
-      cfg->profile->bond != RN_CONFIG_BOND_NONE ? &rn_port_bond : drivers[cfg->profile->driver].driver;
+  const struct rn_port_driver *driver = cfg->profile->bond != RN_CONFIG_BOND_NONE
+                                            ? &rn_port_bond
+                                            : drivers[cfg->profile->driver].driver;
   struct rn_port *p = calloc(1, sizeof(*p));
   if (p == NULL)
     return RN_ERR_LIMIT;

@@ -118,8 +118,8 @@ static struct route *route_of(const struct rn_forward_route *r) {
   return RN_LIST_ENTRY(r, struct route, to);
 }
 
-/* The caller's hash key. Without one, a key that is equal for calls of one method whose parameters begin alike. The call's number and
- * the length of the parameters do not count. */
+/* The caller's hash key. Without one, a key that is equal for calls of one method whose parameters
+ * begin alike. The call's number and the length of the parameters do not count. */
 static uint64_t affinity_of(const struct rn_forward_question *q) {
   if (q->context != NULL && q->context->hash_key_bytes > 0)
     return rn_bal_key((const char *)q->context->hash_key, q->context->hash_key_bytes);

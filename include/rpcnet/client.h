@@ -241,8 +241,8 @@ struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *m
 
 struct rpcnet_choice; /* rpcnet/cluster.h */
 
-/* Options for one call or stream. A field that is 0 or NULL has its default. All of it is copied. If
- * an option is wrong, the answer is RPCNET_ANSWER_MISUSE, and its text names the option. */
+/* Options for one call or stream. A field that is 0 or NULL has its default. All of it is copied.
+ * If an option is wrong, the answer is RPCNET_ANSWER_MISUSE, and its text names the option. */
 struct rpcnet_call_options {
   uint32_t size; /* write RPCNET_SIZE(object) as the first initialiser */
 
@@ -255,8 +255,8 @@ struct rpcnet_call_options {
   const struct rpcnet_metadata *metadata;
   size_t metadata_count;
 
-  /* 1 to 1,024 bytes. With consistent_hash, a director or a client of a cluster sends calls with the
-   * same key to the same worker. Default: the method and the first bytes of the parameters */
+  /* 1 to 1,024 bytes. With consistent_hash, a director or a client of a cluster sends calls with
+   * the same key to the same worker. Default: the method and the first bytes of the parameters */
   const void *hash_key;
   size_t hash_key_len;
 
@@ -343,7 +343,7 @@ struct rpcnet_stream *rpcnet_stream_open(struct rpcnet_client *cl, const char *m
                                          rpcnet_ready *ready, void *user);
 
 /* rpcnet_stream_open with options, which may be NULL. If such a stream fails, its end has the
- * server's own text, and has may_have_run 0 if the server says so. */
+ * server's own text, and has may_have_run 0 if the server reports that the call has not run. */
 struct rpcnet_stream *rpcnet_stream_open_with(struct rpcnet_client *cl, const char *method,
                                               const struct rpcnet_call_options *options,
                                               rpcnet_ready *ready, void *user);
@@ -371,8 +371,8 @@ int rpcnet_stream_end(struct rpcnet_stream *s);
  *
  * An item that failed has the text "Error processing request". If the stream goes on, the item
  * comes with RPCNET_ANSWER_OK and failed_item 1. If it is the last item, the stream ends with
- * RPCNET_ANSWER_ERROR and the server's code. An unknown method ends that way, and so does a director
- * without workers. The end has the item's text too, unless the stream is from
+ * RPCNET_ANSWER_ERROR and the server's code. An unknown method ends that way, and so does a
+ * director without workers. The end has the item's text too, unless the stream is from
  * rpcnet_stream_open_with and the server has sent a better one. */
 struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_ms);
 

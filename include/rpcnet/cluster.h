@@ -81,7 +81,8 @@ struct rpcnet_cluster_options {
   uint32_t size; /* write RPCNET_SIZE(object) as the first initialiser */
 
   /* How a worker is chosen, as in a director's routes: round_robin, random, least_connections,
-   * p2c_ewma, least_load, weighted, consistent_hash or consistent_hash_bounded. Default: least_connections */
+   * p2c_ewma, least_load, weighted, consistent_hash or consistent_hash_bounded.
+   * Default: least_connections */
   const char *strategy;
 
   /* The client knows only workers that have all of these tags: "KEY=VALUE,KEY=VALUE". Default: all

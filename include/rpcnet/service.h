@@ -129,8 +129,8 @@ const char *rpcnet_call_caller_name(struct rpcnet_call *c, size_t idx);
  * none. Sets *len, unless len is NULL. The value comes from the caller, and may hold any bytes. */
 const char *rpcnet_call_metadata(struct rpcnet_call *c, const char *key, size_t *len);
 
-/* Returns all of the caller's entries, and sets *count. To pass them on, give both to the options of
- * another call. */
+/* Returns all of the caller's entries, and sets *count. To pass them on, give both to the options
+ * of another call. */
 const struct rpcnet_metadata *rpcnet_call_all_metadata(struct rpcnet_call *c, size_t *count);
 
 /* Returns the call's trace context; NULL: it has none. Its span is the parent of yours. */
@@ -139,8 +139,9 @@ const struct rpcnet_trace *rpcnet_call_trace(struct rpcnet_call *c);
 /* Returns the call's `tracestate`; "": it has none. */
 const char *rpcnet_call_trace_state(struct rpcnet_call *c);
 
-/* Returns c as the parent of calls that you make with client.h: they get its deadline, its trace and
- * its cancellation, but not its metadata. Never NULL: without memory, the parent is cancelled. */
+/* Returns c as the parent of calls that you make with client.h: they get its deadline, its trace
+ * and its cancellation, but not its metadata. Never NULL: without memory, the parent is
+ * cancelled. */
 const struct rpcnet_parent *rpcnet_call_parent(struct rpcnet_call *c);
 
 /* Adds an entry to the metadata of the answer, be it a result or an error. A stream's entries go
@@ -154,9 +155,9 @@ int rpcnet_call_add_metadata(struct rpcnet_call *c, const char *key, const void 
 
 /* ---- deadline and cancellation ---- */
 
-/* Returns the nanoseconds until the caller, a director or the node gives up the call: 0 if that time
- * has passed, UINT64_MAX if there is no limit. If a call's time runs out while the call is queued,
- * its handler is never run. */
+/* Returns the nanoseconds until the caller, a director or the node gives up the call: 0 if that
+ * time has passed, UINT64_MAX if there is no limit. If a call's time runs out while the call is
+ * queued, its handler is never run. */
 uint64_t rpcnet_call_left_ns(const struct rpcnet_call *c);
 
 /* Returns 1 if the caller does not wait for the answer any more, else 0. A handler that blocks can

@@ -101,9 +101,9 @@ struct rn_attach_head {
 };
 static_assert(sizeof(struct rn_attach_head) == 24, "no holes: they would leak memory");
 
-/* The context of CALL_WITH and OPEN_WITH. The caller's names, the trace state and the fields with the
- * metadata follow it, in this order. None of that counts in `total`. It shares the first piece with
- * the params, and is never split. */
+/* The context of CALL_WITH and OPEN_WITH. The caller's names, the trace state and the fields with
+ * the metadata follow it, in this order. None of that counts in `total`. It shares the first piece
+ * with the params, and is never split. */
 struct rn_attach_context {
   struct rn_addr caller;
   struct rpcnet_trace trace; /* all zeros: none */

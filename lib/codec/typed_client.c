@@ -4,7 +4,7 @@
  *
  *   the generated struct | metadata | the error's text | what was decoded | its arrays | its bytes
  *
- * What was decoded is the response, whose value then moves into the struct, or else the error. */
+ * The decoded part is the response, whose value then moves into the struct, or else the error. */
 #include <rpcnet/generated.h>
 
 #include <stdlib.h>

@@ -138,7 +138,8 @@ int rn_config_check(const struct rn_config *cfg, char *why, size_t why_bytes);
 #define RN_CONFIG_PLACE_BYTES 512u
 
 /* Writes what a port opens, in one word, into out[RN_CONFIG_PLACE_BYTES]: "eth0",
- * "backend:/run/vhost/a.sock", "ens1f0+ens1f1" for a bond, or "" if its driver opens nothing. Returns out. */
+ * "backend:/run/vhost/a.sock", "ens1f0+ens1f1" for a bond, or "" if its driver opens nothing.
+ * Returns out. */
 const char *rn_config_port_place(const struct rn_config_port *p, char *out);
 /* Reads a port from a command line: the word of a driver, ':' and the place, such as
  * af_packet:eth0. A socket without a role keeps the role of out. nic:ens1f0+ens1f1 is a bond,
@@ -156,7 +157,7 @@ bool rn_config_port_is_card(const struct rn_config_port *p);
 uint32_t rn_config_port_devices(const struct rn_config_port *p);
 /* The text of one of them: from port.members, or else port.device. */
 const char *rn_config_port_device(const struct rn_config_port *p, uint32_t idx);
-/* What is wrong with port.bond and port.members together, as static text; NULL: nothing. */
+/* The contradiction between port.bond and port.members, as static text; NULL: none. */
 const char *rn_config_bond_fault(const struct rn_config_port *p);
 
 /* Packet buffers per lcore: memory.packet_buffers, and those for the further members of a bond. */
@@ -165,7 +166,8 @@ uint32_t rn_config_packet_buffers(const struct rn_config *c);
 uint32_t rn_config_packet_memory_mb(const struct rn_config *c);
 /* What a packet buffer of a DPDK device holds at this MTU. The packet memory is planned by it. */
 uint32_t rn_config_frame_bytes(uint32_t mtu);
-/* The largest MTU that the packet memory is planned for: port.mtu; if that is auto, 1500 or 9216. */
+/* The largest MTU that the packet memory is planned for: port.mtu; if that is auto, 1500 or
+ * 9216. */
 uint16_t rn_config_planned_mtu(const struct rn_config *c);
 
 #define RN_CONFIG_NAMES_BYTES 256u

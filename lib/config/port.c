@@ -10,7 +10,7 @@
 #define FRAME_SLACK       64u   /* Ethernet's header and checksum, VLAN tags, virtio's header */
 #define FRAME_LEAST       2048u /* some drivers take no shorter buffers */
 #define FRAME_MOST        9728u
-#define SLOT_MTU          1900u /* up to this MTU, a slot of a packet socket has FRAME_LEAST bytes */
+#define SLOT_MTU          1900u  /* up to this MTU, a packet socket's slot has FRAME_LEAST bytes */
 #define SLOT_MOST         16384u /* slots are powers of two */
 #define BUFFER_HEAD       512u   /* what DPDK keeps beside each frame */
 #define LACP_BUFFER_BYTES 512u
@@ -145,7 +145,8 @@ uint32_t rn_config_packet_buffers(const struct rn_config *c) {
          (rn_config_port_devices(p) - 1) * (p->rx_descriptors + p->tx_descriptors);
 }
 
-/* DPDK gives each member of an LACP bond a pool for its messages, as large as all transmit queues. */
+/* DPDK gives each member of an LACP bond a pool for its messages, as large as all transmit
+ * queues. */
 static uint64_t lacp_bytes_per_lcore(const struct rn_config_port *p) {
   return p->bond == RN_CONFIG_BOND_LACP
              ? (uint64_t)p->members_count * p->tx_descriptors * LACP_BUFFER_BYTES

@@ -214,7 +214,8 @@ struct rn_quic_config {
   uint64_t address_token_ns;
   /* Accept early data (0-RTT) of clients with a proven address. Needs rn_quic_tls_config.strike. */
   bool early_data;
-  /* Choose the ALPN name rpcnet/1 if a client offers it. Its streams have blocks: wire/context.h. */
+  /* Choose the ALPN name rpcnet/1 if a client offers it. Its streams have blocks:
+   * wire/context.h. */
   bool accept_blocks;
 };
 
@@ -333,19 +334,19 @@ int rn_quic_connect_tls(struct rn_quic *q, uint64_t now_ns, const struct rn_path
                         const char *server_name, struct rn_quic_tls *tls,
                         struct rn_quic_conn **out);
 
-/* The same with all choices. */
 struct rn_quic_dial {
   const struct rn_path *path;
   const char *server_name;
   struct rn_quic_tls *tls; /* NULL: the endpoint's own */
   bool offer_blocks;       /* offer the ALPN name rpcnet/1 before the other one */
 };
+/* rn_quic_connect with all choices. */
 int rn_quic_connect_with(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_dial *dial,
                          struct rn_quic_conn **out);
 
-/* Whether the ALPN name is rpcnet/1. Valid as soon as there can be streams. While a client is early,
- * this is the name of its ticket. If the server then refuses the early data, it may have chosen the
- * other name: ask again for each new stream. */
+/* Whether the ALPN name is rpcnet/1. Valid as soon as there can be streams. While a client is
+ * early, this is the name of its ticket. If the server then refuses the early data, it may have
+ * chosen the other name: ask again for each new stream. */
 bool rn_quic_conn_has_blocks(const struct rn_quic_conn *c);
 bool rn_quic_stream_has_blocks(const struct rn_quic_stream *s);
 

@@ -5,9 +5,9 @@
  *   record   kind  server  token                              each field: 2 octets of length,
  *            kind  server  name  params  session in DER       big-endian, and its bytes
  *
- * A ticket of the ALPN name rpcnet/1 has empty params. In the last field, the octet 1 and its params
- * follow the DER. A reader that does not know that name thus resumes with the ticket, but sends no
- * early data. */
+ * A ticket of the ALPN name rpcnet/1 has empty params. In the last field, the octet 1 and its
+ * params follow the DER. A reader that does not know that name thus resumes with the ticket, but
+ * sends no early data. */
 #include "quic/sessions.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* lib/rpc/arrival.c: the context of a call: its block, who its caller is, and what the hooks see. */
+/* lib/rpc/arrival.c: the context of a call: its block, its caller, and what the hooks see. */
 #include <string.h>
 
 #include "rpc/server_priv.h"

@@ -4,8 +4,8 @@
  * The owner of the endpoint passes stream events of client-role connections on to the functions
  * below.
  *
- * On a connection with the ALPN name rpcnet/1, each call begins with a context, and each answer with
- * a status (wire/context.h). On other connections, a call goes without its context. */
+ * On a connection with the ALPN name rpcnet/1, each call begins with a context, and each answer
+ * with a status (wire/context.h). On other connections, a call goes without its context. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -39,8 +39,8 @@ struct rn_rpc_result {
   const char *error;
   size_t error_bytes;
   uint64_t id;
-  /* RN_OK and RN_ERR_REFUSED: the block of a unary answer, or a stream's trailer. NULL: it is empty,
-   * or there is none. A stream that has failed ends with RN_OK, and has its code here. */
+  /* RN_OK and RN_ERR_REFUSED: the block of a unary answer, or a stream's trailer. NULL: it is
+   * empty, or there is none. A stream that has failed ends with RN_OK, and has its code here. */
   const struct rn_status *status;
 };
 

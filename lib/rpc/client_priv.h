@@ -5,7 +5,7 @@
 #include "util/slab.h"
 #include "util/wheel.h"
 
-/* What comes next in the answer of a streaming call. Without blocks there are only items. */
+/* The next part in the answer of a streaming call. Without blocks there are only items. */
 enum answer_part { PART_ITEMS, PART_HEAD, PART_TRAILER };
 
 struct rn_rpc_client_call {

@@ -29,8 +29,8 @@ struct rn_rpc_diversion {
   void *ctx;
 };
 
-/* Writes the whole answer of a call that has failed, and FIN, for either ALPN name. Nothing may have
- * been written to s. id: of a unary request. st has a code and a text, within the limits of
+/* Writes the whole answer of a call that has failed, and FIN, for either ALPN name. Nothing may
+ * have been written to s. id: of a unary request. st has a code and a text, within the limits of
  * wire/context.h. Errors as rn_quic_stream_write. */
 int rn_rpc_write_failure(struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id,
                          const struct rn_status *st);

@@ -57,8 +57,8 @@ uint64_t rn_call_now(const struct rn_call *c); /* ns, of the event being handled
 /* Calls in progress on the server, c among them. */
 uint64_t rn_call_count(const struct rn_call *c);
 
-/* The call's context. It has its caller over h3 too, as rn_rpc_arrival.context says. The pointers in
- * *out are valid until the handler's function returns, or the call is used again. */
+/* The call's context. It has its caller over h3 too, as rn_rpc_arrival.context says. The pointers
+ * in *out are valid until the handler's function returns, or the call is used again. */
 void rn_call_context(const struct rn_call *c, struct rn_context *out);
 /* When the caller's own time runs out, in ns as rn_call_now; 0: never. The server ends the call
  * then, also a streaming one. */
@@ -90,7 +90,7 @@ void rn_call_reply_params(struct rn_call *c);
 /* Ends the call with an error. Of st it takes code, text, and DETAILS and NOT_RUN if `has` names
  * them. The text is UTF-8; above 1,000 bytes it is cut after the last character that fits. The peer
  * of a streaming call gets one error item and the end, and over h3 no text. A text that says that
- * the call has not run gets a few words added, unless NOT_RUN says so too: RN_WIRE_DRAINING,
+ * the call has not run gets a few words added, unless NOT_RUN is set too: RN_WIRE_DRAINING,
  * RN_WIRE_NO_WORKERS and that of rn_wire_is_unknown_method. */
 void rn_call_fail(struct rn_call *c, const struct rn_status *st);
 /* The same with the code of the text: rn_code_of_text. */

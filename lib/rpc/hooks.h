@@ -9,8 +9,7 @@
 #include "rpc/handler.h"
 #include "wire/context.h"
 
-/* What is known of a call before it starts. Its pointers are valid during the function that gets
- * it. */
+/* A call before it starts. Its pointers are valid during the function that gets it. */
 struct rn_rpc_arrival {
   enum rn_handler_kind kind;
   bool forwarded;     /* the diversion takes it */
@@ -46,9 +45,10 @@ struct rn_rpc_ending {
 };
 
 struct rn_rpc_hooks {
-  /* Called once for a call that has passed rpc.access, just before its handler or the diversion gets
-   * it. Returns true, or false with *why. It may write a->note. It may also set a->context.trace
-   * and its bit, to put a span of this node between the caller and all that follows. May be NULL. */
+  /* Called once for a call that has passed rpc.access, just before its handler or the diversion
+   * gets it. Returns true, or false with *why. It may write a->note. It may also set
+   * a->context.trace and its bit, to put a span of this node between the caller and all that
+   * follows. May be NULL. */
   bool (*admit)(void *ctx, struct rn_rpc_arrival *a, struct rn_rpc_refusal *why);
   /* Called once when a call ends, also for one that was refused before `admit`. For a call that the
    * diversion took, the diversion calls it. May be NULL. */

@@ -89,8 +89,8 @@ int rn_rpc_server_configure(struct rn_rpc_server *v, const struct rn_rpc_server_
  * when they have changed. */
 void rn_rpc_server_access(struct rn_rpc_server *v, const struct rn_config_access *rules,
                           uint32_t count);
-/* Sets the peers whose word on a call's caller is believed. The patterns (util/identity.h) are kept,
- * not copied: call this again when they have changed. */
+/* Sets the peers whose word on a call's caller is believed. The patterns (util/identity.h) are
+ * kept, not copied: call this again when they have changed. */
 void rn_rpc_server_trust(struct rn_rpc_server *v, const char (*patterns)[RN_IDENTITY_TEXT_BYTES],
                          uint32_t count);
 /* Sets which methods may run on early data, besides those whose handler says so: the entries with

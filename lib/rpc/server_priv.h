@@ -184,7 +184,8 @@ static inline uint64_t arrival_deadline(const struct rn_rpc_server *v, const str
   const uint64_t at_ns = server_now(v) + x->time_left_ns;
   return (x->has & RN_HAS(TIME_LEFT)) == 0 ? 0 : at_ns + (at_ns == 0);
 }
-/* Whether each of these rules of rpc.access allows the call. x: after arrival_doubt; NULL: empty. */
+/* Whether each of these rules of rpc.access allows the call. x: after arrival_doubt; NULL:
+ * empty. */
 bool arrival_passes(const struct rn_rpc_server *v, const struct rn_quic_stream *s,
                     const struct rn_context *x, uint64_t rules);
 static inline bool call_passes(const struct rn_call *c, uint64_t rules) {

@@ -22,7 +22,8 @@ struct rn_identity {
   /* A cache for the module that has the access rules. allowed: which rules allow this peer.
    * version: the version of the rules that gave this result. 0 at first. */
   uint64_t allowed, version;
-  /* The same for the list of trusted directors: its version, times 2, plus 1 if the peer is in it. */
+  /* The same for the list of trusted directors: its version, times 2, plus 1 if the peer is in
+   * it. */
   uint32_t trust;
   uint32_t bytes; /* of names */
   char names[RN_IDENTITY_SHA256_BYTES + RN_IDENTITY_NAMES_BYTES];

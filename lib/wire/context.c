@@ -209,8 +209,9 @@ static inline bool is_short_key(const uint8_t *key, uint8_t len) {
   return (ok[0] & ok[1]) == UINT64_MAX;
 }
 
-/* Reads valid fields as librpcnet writes them: the trace, the time left, and metadata with short keys.
- * Returns where the first other field begins. The general loop takes three times as many instructions. */
+/* Reads valid fields as librpcnet writes them: the trace, the time left, and metadata with short
+ * keys. Returns where the first other field begins. The general loop takes three times as many
+ * instructions. */
 static inline const uint8_t *usual_get(const uint8_t *p, const uint8_t *end, struct rn_context *x,
                                        uint32_t *has) {
   if (end - p >= 2 + TRACE_BYTES && p[0] == RN_FIELD_TRACE && p[1] == TRACE_BYTES) {

@@ -10,9 +10,9 @@
  *   field    number: type | number: bytes of the value | value
  *   number   one byte below 0x40, or two bytes, big-endian, plus 0x4000
  *
- * The bytes between the blocks are exactly those of h3. A stream that fails still ends with a failed
- * item and the end marker. Its code and text are in the last block, the trailer. So a director
- * translates an answer like this:
+ * The bytes between the blocks are exactly those of h3. A stream that fails still ends with a
+ * failed item and the end marker. Its code and text are in the last block, the trailer. So a
+ * director translates an answer like this:
  *
  *   h3 to rpcnet/1   Put an empty block in front. An error without a code has the code of its text,
  *                    and FIN may come in place of a trailer.
@@ -101,15 +101,15 @@ struct rn_status {
 
 /* ---- reading ---- */
 
-/* The length of the block that begins in buf, with the length itself. RN_OK, also if the rest of the
- * block has not come; RN_ERR_SHORT: *bytes is a lower bound; RN_ERR_TOOBIG. */
+/* The length of the block that begins in buf, with the length itself. RN_OK, also if the rest of
+ * the block has not come; RN_ERR_SHORT: *bytes is a lower bound; RN_ERR_TOOBIG. */
 int rn_block_bytes(const uint8_t *buf, size_t len, size_t *bytes);
 
 /* The fields of a whole block of `bytes` bytes; none if that is 0. */
 struct rn_fields rn_block_fields(const uint8_t *block, size_t bytes);
 
 /* Reads the block that begins in buf; bytes behind it are left alone. RN_OK: *bytes is its length;
- * RN_ERR_SHORT: *bytes is how many are needed; RN_ERR_TOOBIG, as soon as the length says so;
+ * RN_ERR_SHORT: *bytes is how many are needed; RN_ERR_TOOBIG, as soon as the length is read;
  * RN_ERR_PROTO. *out is empty after an error. Members without their bit are zero. A trace or a
  * trace state that is not valid is left out, as W3C Trace Context asks. */
 int rn_context_get(const uint8_t *buf, size_t len, struct rn_context *out, size_t *bytes);
@@ -122,16 +122,17 @@ void rn_context_move(struct rn_context *x, const uint8_t *copy);
 /* ---- writing ---- */
 
 /* Writes a block of the members that `has` names. Of `fields` it takes only metadata and unknown
- * fields of odd types, each if `has` says so. So a director reads a block, changes members, and
- * writes it. Returns the block's length; 0: it is longer than cap, or than a block may be. out must
- * not overlap the members. */
+ * fields of odd types, each if its bit is in `has`. So a director reads a block, changes members,
+ * and writes it. Returns the block's length; 0: it is longer than cap, or than a block may be. out
+ * must not overlap the members. */
 size_t rn_context_put(const struct rn_context *x, uint8_t *out, size_t cap);
 size_t rn_status_put(const struct rn_status *x, uint8_t *out, size_t cap);
+
+#define RN_CONTEXT_HEAD_BYTES 12u
 
 /* Begins a context whose other fields, `more` bytes of them, are written already and follow it: the
  * block's length, and TIME_LEFT unless time_left_ns is UINT64_MAX. Returns its bytes.
  * more <= RN_BLOCK_FIELDS_MAX - RN_CONTEXT_HEAD_BYTES. */
-#define RN_CONTEXT_HEAD_BYTES 12u
 size_t rn_context_head(uint64_t time_left_ns, size_t more, uint8_t out[RN_CONTEXT_HEAD_BYTES]);
 
 /* At least as much as those need, and at most RN_BLOCK_BYTES_MAX. */
@@ -169,8 +170,8 @@ const struct rpcnet_metadata *rn_metadata_list(struct rn_fields fields, size_t c
 #define RN_WIRE_RATE_EXCEEDED "Rate limit exceeded"
 
 /* The code of an error that has only a text: over h3, or without the field CODE. Never OK. text is
- * as on the wire, without the "Stream error: " that a client puts before it. Whether such a call has
- * run: rn_wire_is_draining and its neighbours in wire/rpc.h. */
+ * as on the wire, without the "Stream error: " that a client puts before it. Whether such a call
+ * has run: rn_wire_is_draining and its neighbours in wire/rpc.h. */
 enum rpcnet_code rn_code_of_text(const char *text, size_t len);
 
 /* A callee that cannot read a context resets the stream, and stops it, with one of these as the

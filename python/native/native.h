@@ -50,7 +50,7 @@ void rn_py_free(PyObject *object);
 /* Returns false with a TypeError unless count is as wanted. */
 bool rn_py_has_args(Py_ssize_t count, Py_ssize_t wanted);
 
-/* Returns a str of any bytes. What is not UTF-8 becomes U+FFFD. */
+/* Returns a str of any bytes. Bytes that are not UTF-8 become U+FFFD. */
 PyObject *rn_py_text(const void *data, size_t len);
 
 /* Returns a tuple of (str, bytes). */

@@ -176,7 +176,7 @@ class Handler:
     # ---- errors ----
 
     def _explain(self, call: Call, error: BaseException) -> bool:
-        """Answers with an error that the handler has meant. False: it is none."""
+        """Answers with an error that the handler has meant. False: the error was not meant."""
         if isinstance(error, asyncio.CancelledError):
             _fail(call, Code.CANCELLED, "the handler was cancelled")
         elif isinstance(error, errors.ServiceError):

@@ -69,7 +69,7 @@ class Supervisor:
             if self._stopping:
                 self._status |= code != 0
             elif code != 0:
-                log.error("process %d %s: another one takes its place", pid, f"was killed by signal {-code}" if code < 0 else f"ended with status {code}")
+                log.error("process %d %s: a new process takes its place", pid, f"was killed by signal {-code}" if code < 0 else f"ended with status {code}")
                 self._due.append(began + RESTART_PAUSE_S)
 
     def _watch(self) -> None:

@@ -1,13 +1,13 @@
-/* tests/card/card.h: an imitated network card, for tests only. It shows how a node reacts to what we
- * have read in DPDK's drivers. It does not show that we have read them correctly.
+/* tests/card/card.h: an imitated network card, for tests only. It shows how a node reacts to what
+ * we have read in DPDK's drivers. It does not show that we have read them correctly.
  *
  * A program that is linked with imitated_card_dep takes this as port.device of driver nic:
  *
  *   net_tap_card0,model=ixgbe,iface=rn0,faults=fours:no_broadcast,panel=/tmp/panel
  *
  *   model   the driver that is imitated (models.c)
- *   iface   a tap interface: the card's cable. It is made, unless it exists. Without it, frames come
- *           only from imitated_card_receive, and sent frames are dropped
+ *   iface   a tap interface: the card's cable. It is made, unless it exists. Without it, frames
+ *           come only from imitated_card_receive, and sent frames are dropped
  *   faults  what is wrong with the card, whatever the node does (enum card_fault)
  *   panel   a file with the names of further faults, which the card reads 20 times a second
  *   remote  for rpcnetd: an interface that stands for the kernel's interface of an mlx5 card

@@ -1,11 +1,12 @@
-/* tests/card/models.c: the drivers that are imitated. Files and functions are those of DPDK 24.11.6,
- * below drivers/net. Where a limit depends on the firmware or the cloud, the value is an example. */
+/* tests/card/models.c: the drivers that are imitated. Files and functions are those of DPDK
+ * 24.11.6, below drivers/net. Where a limit depends on the firmware or the cloud, the value is an
+ * example. */
 #include "card.h"
 
 const struct card_model card_models[] = {
   /* Limits: mlx5_dev_infos_get and MLX5_ETH_MAX_MTU.
-   * needs_rule: mlx5_trigger.c makes a rule only for an address in mac_own, and mlx5_os_mac_addr_add
-   *   marks none on a physical function.
+   * needs_rule: mlx5_trigger.c makes a rule only for an address in mac_own, and
+   *   mlx5_os_mac_addr_add marks none on a physical function.
    * stale_arming: only mlx5_rx_intr_disable advances cq_arm_sn.
    * Counters: mlx5_stats.c. The event: linux/mlx5_ethdev_os.c.
    * For a virtual function without CAP_NET_ADMIN, add no_mac: mlx5_internal_mac_addr_add. */

@@ -1,4 +1,5 @@
-/* tests/card/test_bond.c: a bond of two imitated cards. tests/guest/bond.sh has a partner for LACP. */
+/* tests/card/test_bond.c: a bond of two imitated cards. tests/guest/bond.sh has a partner for
+ * LACP. */
 #include <string.h>
 #include <unistd.h>
 

@@ -63,7 +63,8 @@ static void open_card(const char *model, const char *faults) {
 
 static uint8_t frame[CARD_FRAME];
 
-/* A datagram of ip_bytes comes from this UDP port, in the port's VLAN. Returns the frame's length. */
+/* A datagram of ip_bytes comes from this UDP port, in the port's VLAN. Returns the frame's
+ * length. */
 static uint32_t comes(const uint8_t mac[6], uint16_t udp_port, uint32_t ip_bytes) {
   const uint8_t tag[] = { 0x81, 0, (uint8_t)(profile.vlan >> 8), (uint8_t)profile.vlan };
   const uint8_t ip[] = { 8,
@@ -287,7 +288,7 @@ static void mtu_auto_follows_a_smaller_card(void **state) {
   assert_int_equal(port->info.mtu, 1500);
 }
 
-static void what_the_card_cannot_do_is_refused(void **state) {
+static void settings_beyond_the_card_are_refused(void **state) {
   (void)state;
   profile.mtu = 1500;
   assert_int_equal(try_card("gve", ""), RN_ERR_SYS);
@@ -392,7 +393,7 @@ int main(void) {
     TEST(igb_sleeps_if_each_queue_has_an_interrupt),
     TEST(a_frame_of_the_full_mtu_arrives_whole),
     TEST(mtu_auto_follows_a_smaller_card),
-    TEST(what_the_card_cannot_do_is_refused),
+    TEST(settings_beyond_the_card_are_refused),
     TEST(a_reset_event_loses_the_port),
     TEST(an_idle_card_that_was_reset_silently_is_lost),
     TEST(a_queue_that_takes_nothing_is_stuck),

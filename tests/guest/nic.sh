@@ -26,7 +26,7 @@ if [ ! -e /guest/command ]; then
     virtio_1460) options+=(--card 'small:0:virtio-net-pci,host_mtu=1460') ;;
     e1000e | vmxnet3) options+=(--card "$model:0:$model") ;;
     virtio_no_iommu) continue ;;
-    *) echo "nic.sh: $model is none of: ${all[*]}" >&2 && exit 2 ;;
+    *) echo "nic.sh: $model is not one of: ${all[*]}" >&2 && exit 2 ;;
     esac
     models+=("$model")
   done
@@ -174,7 +174,7 @@ restarts() {
 
   # The kernel lets this write wait until the data plane has closed the card.
   check "$model: the kernel can take the card back" timeout 60 sh -c "echo $card >/sys/bus/pci/drivers/vfio-pci/unbind"
-  check "$model: and the log says so" grep -q "the kernel takes $card back" "$log"
+  check "$model: and the log reports it" grep -q "the kernel takes $card back" "$log"
   echo "$card" >/sys/bus/pci/drivers/vfio-pci/bind
   check "$model: the node serves when the card is there again" within 5 answers
 }

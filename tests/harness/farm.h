@@ -19,7 +19,8 @@ struct farm_config {
   uint64_t wire_ns;      /* one way */
   double load;    /* calls offered, as a share of what all workers together can do; below 1 */
   double seconds; /* measured time; a warm-up of a tenth of this comes first */
-  /* Not 0: a tenth of the calls come in bursts of this many, each straight to a random worker. They are not measured. */
+  /* Not 0: a tenth of the calls come in bursts of this many, each straight to a random worker. They
+   * are not measured. */
   uint32_t burst;
   bool mute; /* the workers send no load reports */
   uint64_t seed;

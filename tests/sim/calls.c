@@ -220,7 +220,9 @@ static void on_writable(void *user, struct rn_rpc_client_call *call) {
 }
 
 static int start_one(struct calls *k, struct one *o) {
-  static const struct rn_rpc_stream_events ev = { .item = on_item, .writable = on_writable, .done = on_done };
+  static const struct rn_rpc_stream_events ev = { .item = on_item,
+                                                  .writable = on_writable,
+                                                  .done = on_done };
   const struct plan *p = &plans[o->kind];
   struct rn_quic_conn *conn = k->client->base.conn;
   if (conn == NULL)

@@ -76,7 +76,7 @@ class Scene(ExitStack):
         built = side_by_side(service("zoo.so", "rpcnet-plugin", "tests/harness/zoo/zoo.rpc.rs", "bincode", "tests/system/typed/server.c"),
                              service("greeting.so", "rpcnet-plugin", greeting, "msgpack", "examples/greeting_server.c"),
                              service("greeting-server", "rpcnet-app", greeting, "json", "examples/greeting_server.c"),
-                             lambda: run("bash", "-ec", BLOCKS[0][0].removesuffix("./kv-server &\n"), cwd=self.work),  # rpcnet-gen and cc
+                             lambda: run("bash", "-ec", BLOCKS[0][0].removesuffix("./kv-server &\n"), cwd=self.work),  # rpcnet-gen, cc and pkg-config
                              service("kv-client", "rpcnet", kv, "bincode", "examples/kv_client.c", "client"))
         self.plugins.configure(plugins={"load": [{"path": str(path)} for path in built[:2]]})
 

@@ -1,5 +1,5 @@
-/* tools/call/catalog.h: which methods there are, and their descriptions. They come from the server's
- * rpcnet.describe, or from a definition. Each function prints its own errors. */
+/* tools/call/catalog.h: which methods there are, and their descriptions. They come from the
+ * server's rpcnet.describe, or from a definition. Each function prints its own errors. */
 #pragma once
 #include "tools/call/typed.h"
 

@@ -2,8 +2,9 @@
 #pragma once
 #include "tools/call/typed.h"
 
-/* Returns what `rpcnet-gen --describe` prints for the file: a line for each method, and a NUL. A file
- * that has such lines already is taken as it is. codec may be NULL. NULL: the reason is printed. */
+/* Returns what `rpcnet-gen --describe` prints for the file: a line for each method, and a NUL. A
+ * file that has such lines already is taken as it is. codec may be NULL. NULL: the reason is
+ * printed. */
 char *rn_definition_read(const char *path, const char *codec);
 
 struct rn_defined {

@@ -151,7 +151,8 @@ static size_t own_entry(const struct rn_description *d, const struct rpcnet_memb
   return m->own_fields ? (size_t)((const struct rn_described_type *)m->type - d->types) : SIZE_MAX;
 }
 
-/* shown: the entries that were printed. Fields are printed once, even if many variants have them. */
+/* shown: the entries that were printed. Fields are printed once, even if many variants have
+ * them. */
 static void put_variants(FILE *to, const struct rn_description *d,
                          const struct rn_described_type *t, bool *shown) {
   put(to, " {\n");

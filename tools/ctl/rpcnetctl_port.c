@@ -1,4 +1,5 @@
-/* tools/ctl/rpcnetctl_port.c: the command that checks and prepares the machine for a port, and tests the port. It needs no running node. */
+/* tools/ctl/rpcnetctl_port.c: the command that checks and prepares the machine for a port, and
+ * tests the port. It needs no running node. */
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>

@@ -146,7 +146,7 @@ static void say_no_unicast(const struct rn_trial *t, const struct rn_side *side,
   rn_result_wanted(
       r,
       "%s on the port's link and in its VLAN (port.vlan); a longer --wait if the switch "
-      "runs spanning tree. If all that is so: %s",
+      "runs spanning tree. If all that holds: %s",
       helper, rn_trial_other_driver(t));
 }
 

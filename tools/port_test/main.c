@@ -1,5 +1,5 @@
-/* tools/port_test/main.c: rpcnet-port-test, which `rpcnetctl port test` executes. It is a program of
- * its own because it links DPDK and the drivers of all cards. */
+/* tools/port_test/main.c: rpcnet-port-test, which `rpcnetctl port test` executes. It is a program
+ * of its own because it links DPDK and the drivers of all cards. */
 #include <argp.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* tools/port_test/trial.h: `rpcnetctl port test`. It opens the port as the data plane does, and makes
- * frames arrive there, with the help of a neighbour or of a second port of this machine.
+/* tools/port_test/trial.h: `rpcnetctl port test`. It opens the port as the data plane does, and
+ * makes frames arrive there, with the help of a neighbour or of a second port of this machine.
  *
  *   main.c     the command line, and the order of the tests
  *   open.c     opens the port, and enters the data plane's sandbox

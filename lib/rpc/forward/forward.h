@@ -1,6 +1,7 @@
 /* lib/rpc/forward/forward.h: forwards clients' calls to workers, cut-through: bytes are passed on
- * as they arrive, in both directions. Only the blocks of rpcnet/1 (wire/context.h) are rewritten, added
- * or dropped: client and worker may each speak either ALPN name. Sans-IO; one lcore owns each forwarder.
+ * as they arrive, in both directions. Only the blocks of rpcnet/1 (wire/context.h) are rewritten,
+ * added or dropped: client and worker may each speak either ALPN name. Sans-IO; one lcore owns each
+ * forwarder.
  *
  *   client ==server-role stream==> forwarder ==client-role stream of a pooled connection==> worker
  *          <=====================           <============================================
@@ -56,7 +57,8 @@ struct rn_forward_route {
   /* Limit of calls in progress per client connection (rn_quic_conn_idx). Calls above it are
    * answered with an error. A unary call counts from its last byte. NULL: no limit. */
   struct rn_share *in_flight;
-  /* Counts the route's calls: each under its method if that has a meter, else under meter_idx. May be NULL. */
+  /* Counts the route's calls: each under its method if that has a meter, else under meter_idx. May
+   * be NULL. */
   struct rn_metering *metering;
   uint16_t meter_idx;
   bool has_many;   /* the route's pattern fits more than one method */
@@ -111,7 +113,8 @@ struct rn_forward_times {
 /* What a worker has answered: a result, the first good item of a stream, or an error. */
 struct rn_forward_reply {
   enum rpcnet_code code;
-  /* An error that a handler chose as its answer, such as NOT_FOUND, or the end of the caller's own time. It is not the worker's fault. */
+  /* An error that a handler chose as its answer, such as NOT_FOUND, or the end of the caller's own
+   * time. It is not the worker's fault. */
   bool is_answer;
   /* Of an error; cut at RN_FORWARD_TEXT_BYTES. A stream that has failed has none over h3. */
   const char *text;

@@ -1,5 +1,6 @@
-/* lib/rpc/forward/forward_context.c: gives each worker that speaks rpcnet/1 the context of the call.
- * Only the time left differs from try to try, so the other fields are written once and kept. */
+/* lib/rpc/forward/forward_context.c: gives each worker that speaks rpcnet/1 the context of the
+ * call. Only the time left differs from try to try, so the other fields are written once and
+ * kept. */
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
 

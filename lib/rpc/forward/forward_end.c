@@ -213,8 +213,8 @@ void end_cancelled(struct fwd_call *k) {
   end(k, RN_FORWARD_DROPPED);
 }
 
-/* Ends an answer that has begun as a worker does, with a failed item and a trailer. False: the answer
- * is not a stream, or the client has only part of an item, or is behind. */
+/* Ends an answer that has begun as a worker does, with a failed item and a trailer. False: the
+ * answer is not a stream, or the client has only part of an item, or is behind. */
 static bool end_between_items(struct fwd_call *k, const struct rn_status *st) {
   if (k->kind != RN_HANDLER_STREAMING || k->reading.length_at != 0 || k->resp_fin ||
       !buf_empty(&k->resp) || rn_rpc_write_late_failure(k->client, st) != RN_OK)

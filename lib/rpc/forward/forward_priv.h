@@ -188,7 +188,8 @@ bool call_waits_for_worker(const struct fwd_call *k);
  * because its route has too many calls, or because fin came too soon. */
 bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin);
 
-/* A worker gave up a unary call. It is to blame only if it had the whole request. k may be gone then. */
+/* A worker gave up a unary call. It is to blame only if it had the whole request. k may be gone
+ * then. */
 void call_unary_failed(struct fwd_try *t, enum fwd_why why);
 
 /* forward_time.c */
@@ -201,8 +202,8 @@ static inline bool call_has_expired(const struct fwd_call *k) {
 void call_arm(struct fwd_call *k);
 void call_on_timer(struct rn_timer *t);
 
-/* forward_buf.c: appends len bytes to b. small: a chunk to use first, with its cap and bytes, or NULL. RN_OK or
- * RN_ERR_LIMIT. */
+/* forward_buf.c: appends len bytes to b. small: a chunk to use first, with its cap and bytes, or
+ * NULL. RN_OK or RN_ERR_LIMIT. */
 int buf_append(struct rn_forward *f, struct fwd_buf *b, struct fwd_chunk *small,
                const uint8_t *data, size_t len);
 /* The bytes at offset `at`, base <= at < end; *len: how many, at least 1. */
@@ -233,8 +234,8 @@ struct fwd_first {
   const struct rn_context *context;
 };
 /* Picks a worker for try t: the call has none, or t is its hedge. first: what the call
- * came with; NULL: use the bytes that are kept. RN_OK: a worker is being asked. Else the reason, and nothing
- * has changed but the list of workers tried. */
+ * came with; NULL: use the bytes that are kept. RN_OK: a worker is being asked. Else the reason,
+ * and nothing has changed but the list of workers tried. */
 int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *first);
 /* Ends a try that failed, and tries another worker or ends the call with `why`. The call may be
  * gone then. */
@@ -260,7 +261,8 @@ uint64_t try_look_ns(const struct fwd_call *k);
 bool try_is_live(const struct fwd_try *t);
 
 /* forward_answer.c: reads the next bytes of t's answer, before they are passed on, and calls
- * ops->replied. Lowers *len to leave out what follows a stream's end marker. True: they are a whole answer, which says that the worker lacks the method. */
+ * ops->replied. Lowers *len to leave out what follows a stream's end marker. True: they are a whole
+ * answer, which says that the worker lacks the method. */
 bool answer_read(struct fwd_try *t, const uint8_t *data, size_t *len, bool fin);
 /* Takes code and text of one of the answer's blocks. */
 void answer_has_status(struct fwd_call *k, const struct rn_status *st);

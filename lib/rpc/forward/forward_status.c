@@ -120,8 +120,8 @@ static int read_trailer(struct passage *p) {
 }
 
 /* The worker may notice before our timer that the time which we gave it has run out. The call then
- * ends as if the timer had been first: a caller with little time must not get workers ejected. True:
- * k has ended. */
+ * ends as if the timer had been first: a caller with little time must not get workers ejected.
+ * True: k has ended. */
 static bool ran_out(struct fwd_call *k) {
   if (k->reading.code != RPCNET_CODE_DEADLINE_EXCEEDED)
     return false;

@@ -57,7 +57,9 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
 }
 
 static bool begin(struct peer *p, const char *method, struct exchange *x) {
-  static const struct rn_rpc_stream_events events = { .item = on_item, .writable = on_writable, .done = on_done };
+  static const struct rn_rpc_stream_events events = { .item = on_item,
+                                                      .writable = on_writable,
+                                                      .done = on_done };
   x->out = malloc(ITEM_BYTES);
   x->expected = malloc(ITEM_BYTES);
   RN_ASSERT(x->out != NULL && x->expected != NULL);

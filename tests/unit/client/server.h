@@ -26,9 +26,10 @@ struct server_options {
 /* Starts a server with the built-in methods and the method `count`, which counts its calls and
  * echoes its parameters. `pass_on` answers with its parameters as an error. The stream `sink` takes
  * all items. `context` answers with its context as text, and with the metadata that it got; it runs
- * on early data too. `refuse` fails with the code in its first byte and the rest as text and details.
- * So does the stream `fail_stream`, after one item and with metadata before and after that. Servers at one port have the same secrets, so a new server can reset the connections
- * of an old one. NULL: the address cannot be used here. */
+ * on early data too. `refuse` fails with the code in its first byte and the rest as text and
+ * details. So does the stream `fail_stream`, after one item and with metadata before and after
+ * that. Servers at one port have the same secrets, so a new server can reset the connections of an
+ * old one. NULL: the address cannot be used here. */
 struct server *server_start(const struct server_options *o);
 /* Ends the server without telling its clients. */
 void server_kill(struct server *s);

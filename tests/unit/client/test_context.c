@@ -202,7 +202,7 @@ static void over_h3_codes_follow_from_texts(void **state) {
 }
 
 /* The server's timeout comes while no thread drives the client, and is read before its timers. */
-static void a_timeout_has_one_status_whoever_notices_it(void **state) {
+static void a_timeout_has_one_status_whichever_side_notices_it(void **state) {
   const struct fix *f = *state;
   expect(ask(f, NULL), RPCNET_ANSWER_OK, 1, "");
   struct rpcnet_stream *s =
@@ -374,7 +374,7 @@ int main(void) {
     OPENED(a_wrong_option_is_named_and_nothing_is_sent),
     OPENED(an_error_has_code_details_and_metadata),
     OPENED(over_h3_codes_follow_from_texts),
-    OPENED(a_timeout_has_one_status_whoever_notices_it),
+    OPENED(a_timeout_has_one_status_whichever_side_notices_it),
     OPENED(a_failed_stream_has_code_text_and_metadata),
     OPENED(a_stream_without_a_server_ends_in_its_time),
     OPENED(a_call_gets_the_time_and_the_trace_of_its_parent),

@@ -34,7 +34,8 @@
 #define DDP      "/lib/firmware/intel/ice/ddp/"
 #define NO_IOMMU "/sys/kernel/iommu_groups/12/name=vfio-noiommu|/dev/vfio/noiommu-12=|"
 #define BOND0    "/sys/class/net/bond0/"
-#define BOND     BOND0 "bonding/mode=|" BOND0 "lower_ens1=|" BOND0 "queues/rx-0=|" BOND0 "queues/rx-1=|"
+#define QUEUES   BOND0 "queues/rx-0=|" BOND0 "queues/rx-1=|"
+#define BOND     BOND0 "bonding/mode=|" BOND0 "lower_ens1=|" QUEUES
 
 enum { FINE, NOTE, SLOW, BROKEN, UNKNOWN, NONE };
 

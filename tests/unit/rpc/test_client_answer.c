@@ -1,4 +1,5 @@
-/* lib/rpc/client_answer.c: answers with blocks, in pieces of every size. The test plays lib/quic. */
+/* lib/rpc/client_answer.c: answers with blocks, in pieces of every size. The test plays
+ * lib/quic. */
 #include "rn_test.h"
 
 #include "rpc/client.h"
@@ -12,19 +13,31 @@ struct rn_quic_stream {
 };
 static struct rn_quic_stream stream;
 
-/* clang-format off */
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 bool rn_quic_conn_has_blocks(const struct rn_quic_conn *c) { return true; }
 bool rn_quic_conn_has_room(const struct rn_quic_conn *c, size_t len) { return true; }
-int rn_quic_stream_open(struct rn_quic_conn *c, struct rn_quic_stream **out) { *out = &stream; return RN_OK; }
+int rn_quic_stream_open(struct rn_quic_conn *c, struct rn_quic_stream **out) {
+  *out = &stream;
+  return RN_OK;
+}
 void rn_quic_stream_set_user(struct rn_quic_stream *s, void *user) { s->user = user; }
 void *rn_quic_stream_user(const struct rn_quic_stream *s) { return s->user; }
 void rn_quic_stream_stop(struct rn_quic_stream *s, uint64_t code) {}
 void rn_quic_stream_reset(struct rn_quic_stream *s, uint64_t code) {}
-int rn_quic_stream_write(struct rn_quic_stream *s, const void *data, size_t len, bool fin) { return RN_OK; }
-int rn_quic_stream_writev(struct rn_quic_stream *s, const struct rn_quic_part *parts, size_t count, bool fin) { return RN_OK; }
-int rn_quic_stream_message(struct rn_quic_stream *s, size_t len, uint8_t **out) { return RN_ERR_TOOBIG; }
-int rn_quic_stream_lend(struct rn_quic_stream *s, const struct rn_quic_part *head, const struct rn_quic_loan *loan) { return RN_OK; }
+int rn_quic_stream_write(struct rn_quic_stream *s, const void *data, size_t len, bool fin) {
+  return RN_OK;
+}
+int rn_quic_stream_writev(struct rn_quic_stream *s, const struct rn_quic_part *parts, size_t count,
+                          bool fin) {
+  return RN_OK;
+}
+int rn_quic_stream_message(struct rn_quic_stream *s, size_t len, uint8_t **out) {
+  return RN_ERR_TOOBIG;
+}
+int rn_quic_stream_lend(struct rn_quic_stream *s, const struct rn_quic_part *head,
+                        const struct rn_quic_loan *loan) {
+  return RN_OK;
+}
 uint8_t *rn_quic_stream_more(struct rn_quic_stream *s, size_t len) { return NULL; }
 int64_t rn_quic_stream_id(const struct rn_quic_stream *s) { return 0; }
 struct rn_quic_conn *rn_quic_stream_conn(const struct rn_quic_stream *s) { return NULL; }
@@ -35,7 +48,6 @@ void rn_quic_stream_consume(struct rn_quic_stream *s, size_t n) {}
 void rn_quic_stream_consume_conn(struct rn_quic_stream *s, size_t n) {}
 void rn_quic_stream_consume_own(struct rn_quic_stream *s, size_t n) {}
 void rn_quic_stream_nudge(struct rn_quic_stream *s) {}
-/* clang-format on */
 
 /* ---- a call whose events are written down ---- */
 
