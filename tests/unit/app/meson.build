@@ -25,6 +25,9 @@ subdir('greeting')
 test('app_greeting', executable('test_app_greeting', '../../../examples/greeting_test.c', '../../../examples/greeting_server.c', greeting_sources,
                                 c_args: '-DRPCNET_TESTING', dependencies: [codec_dep, testing_dep]),
      suite: 'unit', timeout: 60)
+# tests/system/shell.py links and runs these examples. Here they meet our warnings, and clang-tidy finds their headers.
+subdir('kv')
+static_library('kv_examples', '../../../examples/kv_client.c', '../../../examples/kv_server.c', kv_headers, dependencies: codec_dep)
 test('app_testing_races', executable('test_app_testing_races', 'test_testing.c', testing_sources, include_directories: app_test_inc,
                                      dependencies: [dep_cmocka, dependency('threads')], c_args: cc.get_supported_arguments('-Wno-tsan'),
                                      override_options: ['b_sanitize=thread', 'b_lto=false']),
