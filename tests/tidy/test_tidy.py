@@ -136,6 +136,7 @@ WRONG = {
         {"docs/a.md": "```sh\ndocker run --rm rpcnet --chek\n```\n", "control/supervisor/rpcnetd.c": '{ "check", \'k\', NULL },\n'},
         {"docs/a.md": "try `rpcnetctl secret`\n", "lib/schema/commands.def": COMMANDS},
         {"docs/a.md": "```sh\ntools/in-env build/clang/bench/micro/a\n```\n", "tools/in-env": SCRIPT, "bench/micro/b.c": ""},
+        {"docs/a.md": "try `bench/micro/a --all`\n", "bench/micro/a.c": '{ "one", 0 },\n'},
         {"docs/a.md": "```bash\ntools/x\n```\n", "tools/x": SCRIPT},
         {"docs/a.md": "```sh not run: it takes minutes\necho a\n```\n"},
         {"docs/a.md": "```sh run by tests/b\necho a\n```\n"},
@@ -171,7 +172,9 @@ RIGHT = {
     "docs/a.md": "# One\n\n[here](#one), [there](b.md#b-c), `node.name`, `lib/util/a.c`, `rpcnetctl secrets rotate -j`, `rpcnetctl reload --json --dry-run`\n\n```c\nint f(void);\n```\n\n"
                  "```sh\nuntil tools/x >/dev/null; do sleep 1; done\ndocker exec node rpcnetctl secrets\n```\n\n"
                  "```yaml\nnode:\n  name: a\n```\n\n<!-- results -->\n\nnew\n\n<!-- /results -->\n",
-    "docs/b.md": "# B, `c`\n",
+    "docs/b.md": "# B, `c`\n\n`bench/micro/a --one`, `rpcnet_generate(NAME)`\n",
+    "bench/micro/a.c": '/* { "one", 0 } */\n',
+    "cmake/a.cmake.in": "function(rpcnet_generate name)\n",
     "docs/c.md": "<!-- Made from a by b -->\n" + "c\n" * 60_000,
     "examples/a.c": "/* docs/b.md, \"B, c\" */\nint f(void);\n",
     "bench/results/table": "#!/bin/sh\n[ \"$1\" = --check ]\n",
