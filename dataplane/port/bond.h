@@ -16,10 +16,10 @@ struct rn_bond_member {
 };
 
 struct rn_bond {
-  struct rn_port *port;
-  bool lacp;
-  uint32_t member_count;
   struct rn_bond_member members[RN_CONFIG_MEMBERS_MAX];
+  struct rn_port *port;
+  uint32_t member_count;
+  bool lacp;
 
   /* Written by the watcher, for every thread. */
   _Atomic uint32_t state; /* enum rn_port_state */

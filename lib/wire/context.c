@@ -41,8 +41,11 @@ static inline const uint8_t *number_get(const uint8_t *p, const uint8_t *end, ui
 /* Returns where the next field begins; NULL: there is no whole field at p. */
 static inline const uint8_t *field_get(const uint8_t *p, const uint8_t *end, struct field *f) {
   uint32_t len = 0;
-  if ((p = number_get(p, end, &f->type)) == NULL || (p = number_get(p, end, &len)) == NULL ||
-      len > (size_t)(end - p))
+  p = number_get(p, end, &f->type);
+  if (p == NULL)
+    return NULL;
+  p = number_get(p, end, &len);
+  if (p == NULL || len > (size_t)(end - p))
     return NULL;
   f->value = p;
   f->len = len;
@@ -498,7 +501,8 @@ int rn_metadata_add(uint8_t *buf, size_t cap, size_t *len, const char *key, cons
 bool rn_metadata_is_valid(struct rn_fields fields) {
   struct field f;
   for (const uint8_t *p = fields.data, *end = p + fields.len; p != end;) {
-    if ((p = field_get(p, end, &f)) == NULL || f.type != RN_FIELD_METADATA || !is_entry(&f))
+    p = field_get(p, end, &f);
+    if (p == NULL || f.type != RN_FIELD_METADATA || !is_entry(&f))
       return false;
   }
   return true;

@@ -27,10 +27,15 @@ static PyObject *wrap(PyObject *maker, PyObject *argument) {
 
 /* ---- collections ---- */
 
+static PyObject *get_bytes(const struct rpcnet_type *c, const uint8_t *value) {
+  const struct rn_items all = rn_codec_items(c, value);
+  return PyBytes_FromStringAndSize((const char *)all.items, (Py_ssize_t)all.len);
+}
+
 static PyObject *get_items(const struct rn_py_type *type, const uint8_t *value, bool hashed) {
-  const struct rn_items all = rn_codec_items(type->c, value);
   if (rn_py_is_bytes(type->c))
-    return PyBytes_FromStringAndSize((const char *)all.items, (Py_ssize_t)all.len);
+    return get_bytes(type->c, value);
+  const struct rn_items all = rn_codec_items(type->c, value);
   PyObject *items = hashed ? PyTuple_New((Py_ssize_t)all.len) : PyList_New((Py_ssize_t)all.len);
   for (size_t i = 0; items != NULL && i < all.len; i++) {
     PyObject *item = get(type->item, all.items + i * type->item->c->size, hashed);
@@ -107,6 +112,14 @@ static PyObject *get_enum(const struct rn_py_type *type, const uint8_t *value, b
 
 /* ---- any value ---- */
 
+/* A type of the library that has no maker is an int or bytes. */
+static PyObject *get_form(const struct rn_py_type *type, const uint8_t *value) {
+  if (type->maker != NULL)
+    return PyObject_CallMethod(type->maker, "unpack", "y#", value, (Py_ssize_t)type->c->size);
+  const struct rpcnet_type *shape = type->c->form->shape;
+  return rn_py_is_bytes(shape) ? get_bytes(shape, value) : get_integer(shape, value);
+}
+
 static PyObject *get(const struct rn_py_type *type, const uint8_t *value, bool hashed) {
   const struct rpcnet_type *c = type->c;
   switch (c->kind) {
@@ -146,9 +159,7 @@ static PyObject *get(const struct rn_py_type *type, const uint8_t *value, bool h
   case RPCNET_KIND_ENUM:
     return get_enum(type, value, hashed);
   case RPCNET_KIND_FORM:
-    return type->maker != NULL
-               ? PyObject_CallMethod(type->maker, "unpack", "y#", value, (Py_ssize_t)c->size)
-               : get(&(struct rn_py_type){ .c = c->form->shape }, value, hashed);
+    return get_form(type, value);
   }
   return Py_NewRef(Py_None);
 }
