@@ -85,9 +85,9 @@ static void on_done(void *user, struct rn_rpc_client_call *c, const struct rn_rp
 enum ending { OPEN = -2, FIN = -1 }; /* or the code of a reset */
 
 struct row {
-  bool streaming;
   const char *bytes;
   size_t len;
+  bool streaming;
   int ending;
   const char *want;
 };
@@ -137,25 +137,25 @@ static void play(const struct row *row, size_t piece, void *mem,
 
 static void each_answer_is_read_in_pieces_of_any_size(void **state) {
   static const struct row rows[] = {
-    { false, BYTES("\0" RESULT), OPEN, "hi ok" },
-    { false, BYTES("\5" ENTRY RESULT), OPEN, "[0 k=v] hi ok" },
-    { false, BYTES("\100\5" ENTRY RESULT), OPEN, "[0 k=v] hi ok" },
-    { false, BYTES("\12" NOT_FOUND ENTRY "\16\0" ERROR), OPEN, "[5 k=v not run] Stream error: no" },
-    { false, BYTES("\5" ENTRY), FIN, CUT_SHORT },
-    { false, BYTES("\5\5\3"), FIN, CUT_SHORT },
-    { false, BYTES("\2\5\7" RESULT), OPEN, INVALID },
-    { false, BYTES("\141"), OPEN, INVALID }, /* too long, at its first byte */
-    { false, BYTES(""), RN_RESET_BLOCK_TOO_LARGE,
+    { BYTES("\0" RESULT), false, OPEN, "hi ok" },
+    { BYTES("\5" ENTRY RESULT), false, OPEN, "[0 k=v] hi ok" },
+    { BYTES("\100\5" ENTRY RESULT), false, OPEN, "[0 k=v] hi ok" },
+    { BYTES("\12" NOT_FOUND ENTRY "\16\0" ERROR), false, OPEN, "[5 k=v not run] Stream error: no" },
+    { BYTES("\5" ENTRY), false, FIN, CUT_SHORT },
+    { BYTES("\5\5\3"), false, FIN, CUT_SHORT },
+    { BYTES("\2\5\7" RESULT), false, OPEN, INVALID },
+    { BYTES("\141"), false, OPEN, INVALID }, /* too long, at its first byte */
+    { BYTES(""), false, RN_RESET_BLOCK_TOO_LARGE,
       "[8 not run] Stream error: The context of the call is too large" },
-    { false, BYTES(""), 0, "Connection error: The stream was reset by the peer" },
-    { true, BYTES("\0" ITEMS END "\0"), OPEN, "x yz ok" },
-    { true, BYTES("\0" ITEMS END), FIN, "x yz ok" },
-    { true, BYTES("\5" ENTRY ITEMS END "\7" NOT_FOUND "\13\2no"), OPEN, "[0 k=v] x yz [5 no] ok" },
-    { true, BYTES("\0" ITEMS END "\7" NOT_FOUND), FIN, "x yz " CUT_SHORT },
-    { true, BYTES("\0" ITEMS), FIN, "x yz " CUT_SHORT },
-    { true, BYTES("\0" ITEMS END "\3\13\1\377"), OPEN, "x yz " INVALID },
-    { true, BYTES("\141"), OPEN, INVALID },
-    { true, BYTES(""), RN_RESET_BLOCK_MALFORMED,
+    { BYTES(""), false, 0, "Connection error: The stream was reset by the peer" },
+    { BYTES("\0" ITEMS END "\0"), true, OPEN, "x yz ok" },
+    { BYTES("\0" ITEMS END), true, FIN, "x yz ok" },
+    { BYTES("\5" ENTRY ITEMS END "\7" NOT_FOUND "\13\2no"), true, OPEN, "[0 k=v] x yz [5 no] ok" },
+    { BYTES("\0" ITEMS END "\7" NOT_FOUND), true, FIN, "x yz " CUT_SHORT },
+    { BYTES("\0" ITEMS), true, FIN, "x yz " CUT_SHORT },
+    { BYTES("\0" ITEMS END "\3\13\1\377"), true, OPEN, "x yz " INVALID },
+    { BYTES("\141"), true, OPEN, INVALID },
+    { BYTES(""), true, RN_RESET_BLOCK_MALFORMED,
       "[3 not run] Stream error: The context of the call is malformed" },
   };
   const struct rn_rpc_client_limits lim = { .calls = 1, .body_bytes = 65536 };
