@@ -196,6 +196,7 @@ def clippy_of_crate(tree, crate, cache):
         rules = Path(made["filenames"][0])
         rules = rules.with_name(rules.stem.removeprefix("lib") + ".d")
         words = rules.read_text(encoding="utf-8").split() if rules.exists() else []
+        words.append(made["target"]["src_path"])  # the rules of a build script have another name
         sources.update(os.path.relpath(crate / word, tree.root) for word in words)
     return list(rust_findings(tree, crate, (m["message"] for m in lines if m["reason"] == "compiler-message"))), sources
 
