@@ -22,7 +22,7 @@ static void note_caller(const struct rn_context *x) {
   rn_addr_text(&x->caller_addr, seen.address);
   memset(seen.names, 0, sizeof(seen.names));
   for (size_t i = 0; i < x->caller_names_bytes; i++)
-    seen.names[i] = x->caller_names[i] != '\0' ? x->caller_names[i] : ' ';
+    seen.names[i] = (char)(x->caller_names[i] != '\0' ? x->caller_names[i] : ' ');
   seen.trace = x->trace;
 }
 

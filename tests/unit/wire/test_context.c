@@ -236,7 +236,7 @@ static void the_page_is_right_about_blocks_and_codes(void **state) {
   int vectors = 0, written_alike = 0, texts = 0;
   bool in_table = false;
   assert_non_null(page);
-  while (fgets(line, sizeof(line), page) != NULL) {
+  while (page != NULL && fgets(line, sizeof(line), page) != NULL) {
     line[strcspn(line, "\n")] = '\0';
     in_table = line[0] == '|' && (in_table || strstr(line, "| the text begins with |") == line);
     const bool is_context = strstr(line, "context ") == line;
@@ -247,7 +247,8 @@ static void the_page_is_right_about_blocks_and_codes(void **state) {
       written_alike += check_vector(line, is_context);
     }
   }
-  fclose(page);
+  if (page != NULL)
+    fclose(page);
   assert_int_equal(vectors, 16);
   assert_int_equal(written_alike, 9); /* all valid ones but long numbers, type 32 and code 99 */
   assert_int_equal(texts, 15);
