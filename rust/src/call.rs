@@ -3,6 +3,7 @@
 //! The library wants each call finished exactly once, and used by one thread at a time. `Open` ensures the first, and
 //! the mutex around the handle the second.
 
+use crate::handler::Answer;
 use crate::{sys, Code, RpcError};
 use futures_core::Stream;
 use std::collections::{HashMap, VecDeque};
@@ -76,6 +77,12 @@ impl Call {
     /// Whether nobody waits for the answer any more. That is also so after the answer.
     pub fn is_over(&self) -> bool {
         self.cancelled.load(Ordering::SeqCst) || lock(&self.handle).is_none()
+    }
+
+    /// As `is_over`, but it also sees a cancellation that the driver's thread has not read yet.
+    pub fn is_given_up(&self) -> bool {
+        // SAFETY: `with` gives a valid call.
+        self.with(|c| unsafe { sys::rpcnet_call_is_cancelled(c) }) != Some(0)
     }
 
     pub async fn over(&self) {
@@ -175,6 +182,32 @@ impl Drop for Items {
     }
 }
 
+/// The message of a panic stays in this process: the caller may be a stranger.
+pub fn panicked() -> RpcError {
+    RpcError::new(Code::Internal, "Internal error: the handler panicked")
+}
+
+/// Finishes a unary call.
+///
+/// # Safety
+/// `c` is not finished, and no other thread uses it.
+pub unsafe fn answer(c: *mut sys::Call, answer: &Answer) {
+    match answer {
+        Ok(result) => sys::rpcnet_call_reply(c, result.as_ptr().cast(), result.len()),
+        Err(why) => fail(c, why),
+    }
+}
+
+unsafe fn fail(c: *mut sys::Call, error: &RpcError) {
+    let text = CString::new(error.to_string().replace('\0', "\u{fffd}")).unwrap_or_default();
+    match error {
+        RpcError::Status { code, details, .. } => {
+            sys::rpcnet_call_fail_with(c, *code as c_int, text.as_ptr(), details.as_ptr().cast(), details.len())
+        }
+        _ => sys::rpcnet_call_error(c, text.as_ptr()),
+    }
+}
+
 /// The duty to finish a call. If its task panics or is aborted, dropping this does it.
 pub struct Open {
     call: Arc<Call>,
@@ -203,33 +236,25 @@ impl Open {
         self.call.end_items();
     }
 
-    pub fn reply(&self, result: &[u8]) {
+    pub fn answer(&self, result: &Answer) {
         // SAFETY: here and below, the call is valid, and the library copies all bytes.
-        self.finish(|c| unsafe { sys::rpcnet_call_reply(c, result.as_ptr().cast(), result.len()) });
+        self.finish(|c| unsafe { answer(c, result) });
     }
 
     pub fn end(&self) {
-        // SAFETY: see reply().
+        // SAFETY: see answer().
         self.finish(|c| unsafe { sys::rpcnet_call_end(c) });
     }
 
     pub fn fail(&self, error: &RpcError) {
-        let text = CString::new(error.to_string().replace('\0', "\u{fffd}")).unwrap_or_default();
-        // SAFETY: see reply().
-        self.finish(|c| unsafe {
-            match error {
-                RpcError::Status { code, details, .. } => {
-                    sys::rpcnet_call_fail_with(c, *code as c_int, text.as_ptr(), details.as_ptr().cast(), details.len())
-                }
-                _ => sys::rpcnet_call_error(c, text.as_ptr()),
-            }
-        });
+        // SAFETY: see answer().
+        self.finish(|c| unsafe { fail(c, error) });
     }
 
     /// Sends an item, or with None an item that failed. Waits for room. Returns the library's status.
     pub async fn send(&self, item: Option<&[u8]>) -> c_int {
         loop {
-            // SAFETY: see reply().
+            // SAFETY: see answer().
             let status = self.call.with(|c| unsafe {
                 match item {
                     Some(item) => sys::rpcnet_call_send(c, item.as_ptr().cast(), item.len()),
@@ -249,9 +274,8 @@ impl Drop for Open {
         if lock(&self.call.handle).is_none() {
             return;
         }
-        // The message of a panic stays in this process: the caller may be a stranger.
         self.fail(&match std::thread::panicking() {
-            true => RpcError::new(Code::Internal, "Internal error: the handler panicked"),
+            true => panicked(),
             false => RpcError::new(Code::Unavailable, "Internal error: the application has ended the handler"),
         });
     }

@@ -1,7 +1,7 @@
 //! What a handler can learn about its call.
 
 use crate::call::Call;
-use crate::{sys, RpcError};
+use crate::{quick, sys, RpcError};
 use std::ffi::{c_char, CStr, CString};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -52,8 +52,9 @@ pub struct Context {
 /// Returns the context of the call that this task serves. None: this is not the task of a handler, or of the stream
 /// that a handler has returned. Tasks that a handler spawns have no context: move the handler's into them.
 pub fn context() -> Option<Context> {
+    let call = CURRENT.try_with(Arc::clone).ok().or_else(quick::running)?;
     // SAFETY: `with` gives a valid call.
-    CURRENT.try_with(|call| call.with(|c| unsafe { Context::read(c, call.clone()) })).ok()?
+    call.with(|c| unsafe { Context::read(c, call.clone()) })
 }
 
 unsafe fn string(text: *const c_char) -> String {
@@ -90,7 +91,7 @@ impl Context {
 
     /// Whether nobody waits for the answer any more: the call is cancelled, or answered. Code that blocks can poll this.
     pub fn is_cancelled(&self) -> bool {
-        self.call.is_over()
+        self.call.is_over() || self.call.is_given_up()
     }
 
     /// Waits until `is_cancelled` is true.

@@ -1,9 +1,9 @@
 //! The thread that owns the application. librpcnet-app wants one thread for that, and tokio's tasks move between
-//! threads. No handler runs here, so cancellations arrive even while handlers block.
+//! threads. Only quick handlers run here, so cancellations arrive even while the others block.
 
 use crate::call::{Call, Calls, Open};
 use crate::handler::{self, Handler, Handlers};
-use crate::{sys, RpcConfig, RpcError};
+use crate::{quick, sys, RpcConfig, RpcError};
 use std::cell::OnceCell;
 use std::collections::HashMap;
 use std::ffi::{c_int, c_void, CStr, CString};
@@ -83,6 +83,7 @@ struct App {
     handlers: Arc<Handlers>,
     calls: Arc<Calls>,
     abort_on_cancel: bool,
+    quick_calls: bool,
     /// The methods that the node knows, and their kinds.
     served: HashMap<String, Discriminant<Handler>>,
     /// The trouble that was printed last.
@@ -116,6 +117,7 @@ impl App {
             handlers,
             calls: Arc::default(),
             abort_on_cancel: config.abort_on_cancel,
+            quick_calls: config.quick_calls,
             served: HashMap::new(),
             trouble: CString::default(),
         };
@@ -199,7 +201,8 @@ impl App {
 
     fn begin(&mut self, runtime: Handle) {
         let (handlers, calls) = (self.handlers.clone(), self.calls.clone());
-        let serving = Serving { runtime, handlers, calls, abort_on_cancel: self.abort_on_cancel };
+        let serving =
+            Serving { runtime, handlers, calls, abort_on_cancel: self.abort_on_cancel, quick_calls: self.quick_calls };
         SERVING.with(|cell| drop(cell.set(serving)));
     }
 
@@ -219,8 +222,12 @@ impl App {
                     };
                 }
             }
-            // SAFETY: see fd().
-            match serving(|_| unsafe { sys::rpcnet_app_process(self.raw, TURN_MESSAGES) }) {
+            let turn = |s: &Serving| {
+                let _entered = s.runtime.enter(); // for quick handlers that spawn a task or set a timer
+                                                  // SAFETY: see fd().
+                unsafe { sys::rpcnet_app_process(self.raw, TURN_MESSAGES) }
+            };
+            match serving(turn) {
                 Some(sys::CLOSED) => return Ok(()),
                 Some(..0) => return Err(RpcError::ConnectionError(self.error().to_string_lossy().into())),
                 _ => self.print_news(),
@@ -243,6 +250,7 @@ struct Serving {
     handlers: Arc<Handlers>,
     calls: Arc<Calls>,
     abort_on_cancel: bool,
+    quick_calls: bool,
 }
 
 thread_local! {
@@ -258,20 +266,27 @@ fn find(c: *mut sys::Call) -> Option<Arc<Call>> {
     serving(|s| s.calls.find(c))?
 }
 
-/// Spawns the task of a new call. params: None for a streaming call.
+/// Answers a new call, or spawns its task. params: None for a streaming call.
 ///
 /// # Safety
 /// Only for the first event of `c`.
-unsafe fn spawn(s: &Serving, c: *mut sys::Call, params: Option<&[u8]>) {
+unsafe fn take(s: &Serving, c: *mut sys::Call, params: Option<&[u8]>) {
     let handler = s.handlers.get(CStr::from_ptr(sys::rpcnet_call_method(c)).to_str().unwrap_or_default());
-    let open = Open::new(&s.calls, c);
-    let call = open.call().clone();
-    let task = match (handler, params) {
-        (Some(Handler::Unary(handler) | Handler::Idempotent(handler)), Some(params)) => {
-            s.runtime.spawn(handler::answer(open, handler, params.to_vec()))
+    let (call, task) = match (handler, params) {
+        (Some(Handler::Unary(method) | Handler::Idempotent(method)), Some(params)) => {
+            if s.quick_calls && method.debt.is_quick() {
+                let Some((open, future)) = quick::poll(&s.calls, c, &method, params.to_vec()) else { return };
+                (open.call().clone(), s.runtime.spawn(handler::go_on(open, future)))
+            } else {
+                let open = Open::new(&s.calls, c);
+                (open.call().clone(), s.runtime.spawn(handler::answer(open, method, params.to_vec())))
+            }
         }
-        (Some(Handler::Streaming(handler)), None) => s.runtime.spawn(handler::stream(open, handler)),
-        _ => return, // the method has just changed its kind; dropping `open` answers the call
+        (Some(Handler::Streaming(handler)), None) => {
+            let open = Open::new(&s.calls, c);
+            (open.call().clone(), s.runtime.spawn(handler::stream(open, handler)))
+        }
+        _ => return drop(Open::new(&s.calls, c)), // the method has just changed its kind; that answers the call
     };
     if s.abort_on_cancel || params.is_none() {
         call.abort_on_cancel(task.abort_handle());
@@ -280,11 +295,11 @@ unsafe fn spawn(s: &Serving, c: *mut sys::Call, params: Option<&[u8]>) {
 
 unsafe extern "C" fn on_request(c: *mut sys::Call, params: *const c_void, len: usize) {
     sys::rpcnet_call_on_cancel(c, on_cancel);
-    serving(|s| spawn(s, c, Some(sys::slice(params.cast(), len))));
+    serving(|s| take(s, c, Some(sys::slice(params.cast(), len))));
 }
 
 unsafe extern "C" fn on_open(c: *mut sys::Call) {
-    serving(|s| spawn(s, c, None));
+    serving(|s| take(s, c, None));
 }
 
 unsafe extern "C" fn on_item(c: *mut sys::Call, data: *const c_void, len: usize) -> c_int {

@@ -2,22 +2,28 @@
 
 use crate::call::{Items, Open};
 use crate::context::CURRENT;
+use crate::quick::Debt;
 use crate::{sys, Code, RpcError};
 use futures_core::{future::BoxFuture, stream::BoxStream};
 use std::collections::HashMap;
-use std::future::poll_fn;
+use std::future::{poll_fn, Future};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::task::Poll;
+use std::time::Instant;
 
-type Answer = Result<Vec<u8>, RpcError>;
+pub type Answer = Result<Vec<u8>, RpcError>;
 type Answers = BoxStream<'static, Answer>;
-pub type Unary = Arc<dyn Fn(Vec<u8>) -> BoxFuture<'static, Answer> + Send + Sync>;
 pub type Streaming = Arc<dyn Fn(BoxStream<'static, Vec<u8>>) -> BoxFuture<'static, Answers> + Send + Sync>;
+
+pub struct Unary {
+    pub handler: Box<dyn Fn(Vec<u8>) -> BoxFuture<'static, Answer> + Send + Sync>,
+    pub debt: Debt,
+}
 
 #[derive(Clone)]
 pub enum Handler {
-    Unary(Unary),
-    Idempotent(Unary),
+    Unary(Arc<Unary>),
+    Idempotent(Arc<Unary>),
     Streaming(Streaming),
 }
 
@@ -41,14 +47,26 @@ impl Handlers {
 }
 
 /// The task of a unary call.
-pub async fn answer(open: Open, handler: Unary, params: Vec<u8>) {
+pub async fn answer(open: Open, method: Arc<Unary>, params: Vec<u8>) {
     if open.call().is_over() {
         return; // it was cancelled while the task waited for a thread
     }
-    match CURRENT.scope(open.call().clone(), async { handler(params).await }).await {
-        Ok(result) => open.reply(&result),
-        Err(why) => open.fail(&why),
-    }
+    let timed = async {
+        let began = Instant::now();
+        let mut future = (method.handler)(params);
+        let first = poll_fn(|cx| Poll::Ready(future.as_mut().poll(cx))).await;
+        method.debt.book(began, first.is_ready());
+        match first {
+            Poll::Ready(answer) => answer,
+            Poll::Pending => future.await,
+        }
+    };
+    go_on(open, timed).await;
+}
+
+/// The task of a unary call whose handler has begun.
+pub async fn go_on(open: Open, future: impl Future<Output = Answer>) {
+    open.answer(&CURRENT.scope(open.call().clone(), future).await);
 }
 
 /// The task of a streaming call.

@@ -8,7 +8,7 @@
 //!
 //! async fn serve() -> Result<(), RpcError> {
 //!     let mut server = RpcServer::new(RpcConfig::default());
-//!     server.register("echo", |params| async move { Ok(params) }).await;
+//!     server.register("same", |params| async move { Ok(params) }).await;
 //!     let endpoint = server.bind()?;
 //!     server.start(endpoint).await
 //! }
@@ -16,6 +16,7 @@
 //!
 //! Each call is a task on the runtime that runs [`RpcServer::start`]. In that task, [`context`] tells who calls. If the
 //! call is cancelled, the task is aborted. If it panics, the caller gets [`Code::Internal`], and other calls go on.
+//! Methods that answer at once need no task: see [`RpcConfig::with_quick_calls`].
 #![warn(missing_docs)]
 
 mod call;
@@ -23,6 +24,7 @@ mod context;
 mod driver;
 mod error;
 mod handler;
+mod quick;
 mod server;
 mod sys;
 

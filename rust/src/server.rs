@@ -23,6 +23,7 @@ pub struct RpcConfig {
     pub(crate) wait_for_node: Duration,
     pub(crate) drain_timeout: Duration,
     pub(crate) abort_on_cancel: bool,
+    pub(crate) quick_calls: bool,
 }
 
 impl Default for RpcConfig {
@@ -34,6 +35,7 @@ impl Default for RpcConfig {
             wait_for_node: Duration::ZERO,
             drain_timeout: Duration::from_secs(8),
             abort_on_cancel: true,
+            quick_calls: true,
         }
     }
 }
@@ -69,6 +71,12 @@ impl RpcConfig {
     pub fn with_abort_on_cancel(self, abort_on_cancel: bool) -> Self {
         Self { abort_on_cancel, ..self }
     }
+
+    /// A unary method that keeps answering within 5 µs, without waiting, is polled on the thread that takes the calls
+    /// from the node. If such a handler blocks, all calls wait for it. With false, each call is a task. Default: true.
+    pub fn with_quick_calls(self, quick_calls: bool) -> Self {
+        Self { quick_calls, ..self }
+    }
 }
 
 /// A server that is attached to its node. Dropping it detaches, and cancels all calls.
@@ -96,12 +104,12 @@ pub struct RpcServer {
     remotes: Arc<Mutex<Vec<Remote>>>,
 }
 
-fn boxed<F, Fut>(handler: F) -> Unary
+fn boxed<F, Fut>(handler: F) -> Arc<Unary>
 where
     F: Fn(Vec<u8>) -> Fut + Send + Sync + 'static,
     Fut: Future<Output = Result<Vec<u8>, RpcError>> + Send + 'static,
 {
-    Arc::new(move |params| Box::pin(handler(params)))
+    Arc::new(Unary { handler: Box::new(move |params| Box::pin(handler(params))), debt: Default::default() })
 }
 
 /// Runs both futures until one is ready. Returns the output of `main`; None if `other` was first.

@@ -66,6 +66,7 @@ extern "C" {
     pub fn rpcnet_call_end(c: *mut Call);
     pub fn rpcnet_call_resume(c: *mut Call);
     pub fn rpcnet_call_on_cancel(c: *mut Call, event: Event);
+    pub fn rpcnet_call_is_cancelled(c: *const Call) -> c_int;
     pub fn rpcnet_call_method(c: *const Call) -> *const c_char;
     pub fn rpcnet_call_left_ns(c: *const Call) -> u64;
     pub fn rpcnet_call_caller_address(c: *mut Call) -> *const c_char;

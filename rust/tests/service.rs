@@ -1,4 +1,5 @@
-//! The service of tests/interop/rust_app.py. With the argument `finish`, cancelled calls run to their end.
+//! The service of tests/interop/rust_app.py. With the argument `finish`, cancelled calls run to their end. With
+//! `tasks`, no method becomes quick.
 use futures::{future::pending, stream, StreamExt};
 use rpcnet_app::{context, Code, RpcConfig, RpcError, RpcServer};
 use std::time::Duration;
@@ -68,6 +69,31 @@ async fn await_file(path: Vec<u8>) -> Answer {
     Ok(b"there".into())
 }
 
+/// Answers `task` in a task. On the crate's own thread, it does as the command says.
+async fn quick(command: Vec<u8>) -> Answer {
+    if std::thread::current().name() != Some("rpcnet-app") {
+        return Ok(b"task".into());
+    }
+    match &command[..] {
+        b"context" => {
+            context().expect("a quick handler has a context").add_metadata("early", "1")?;
+            tell_context(command).await
+        }
+        b"token" => as_told(command),
+        b"sleep" => {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+            Ok(tokio::spawn(async { command }).await.unwrap())
+        }
+        b"hang" => hang(command).await,
+        b"block" => {
+            std::thread::sleep(Duration::from_millis(1)); // however soon it is cancelled
+            block(command).await
+        }
+        b"panic_later" => panic_later(command).await,
+        _ => as_told(command),
+    }
+}
+
 /// Each item of the caller says what to send.
 fn as_told(item: Vec<u8>) -> Answer {
     match &item[..] {
@@ -82,12 +108,14 @@ fn as_told(item: Vec<u8>) -> Answer {
 #[tokio::main(worker_threads = 2)]
 async fn main() -> Result<(), RpcError> {
     let config = RpcConfig::default().with_abort_on_cancel(std::env::args().all(|word| word != "finish"));
+    let config = config.with_quick_calls(std::env::args().all(|word| word != "tasks"));
     let drain_ms = std::env::var("DRAIN_MS").map_or(60_000, |text| text.parse().unwrap());
     let mut server = RpcServer::new(config.with_drain_timeout(Duration::from_millis(drain_ms)));
     server.register("same", |params| async move { Ok(params) }).await;
     server.register("context", tell_context).await;
     server.register("panic", |_| -> std::future::Ready<Answer> { panic!("a secret") }).await;
     server.register("panic_later", panic_later).await;
+    server.register("quick", quick).await;
     server.register("hang", hang).await;
     server.register("block", block).await;
     server.register("outlive", outlive).await;

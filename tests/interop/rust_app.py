@@ -135,6 +135,44 @@ def cancellation(rig):
         rig.await_line("finished")
 
 
+def quick_calls(rig):
+    """A method that answers at once moves to the crate's own thread. It loses nothing there, and leaves when it blocks."""
+    def once_quick(attempt):
+        def after_a_burst():
+            burst = [rig.client.start("quick", b"one")[1] for _ in range(200)]
+            until(lambda: all(burst), PATIENCE_S, "the answers", 0.001)
+            return attempt()
+
+        return until(after_a_burst, PATIENCE_S, "the method is quick", 0)[0][0]
+
+    def call(command, **options):
+        return once_quick(lambda: (answer := rig.client.call("quick", command, **options)).data != b"task" and [answer])
+
+    def start_and_cancel(command):
+        def begin():
+            number, answers = rig.client.start("quick", command)
+            until(lambda: answers or f"began {command.decode()}" in rig.log(), PATIENCE_S, rig.log, 0.001)
+            return not answers and [number]
+
+        rig.client.cancel(once_quick(begin))
+        rig.await_line(f"dropped {command.decode()}")
+
+    with rig.service():
+        same(rig.client.call("quick").data, b"task")
+        same(call(b"one"), Answer(OK, "OK", b"one"))
+        same(call(b"error"), Answer(ERROR, "INTERNAL", b"Internal error: an item"))
+        same(call(b"token", metadata={"token": b"t"}).data, b"t")
+        same(call(b"context", timeout_ms=20_000, metadata={"token": b"t"}).metadata, {"early": b"1", "seen": b"t"})
+        same(call(b"sleep").data, b"sleep")
+        for command in (b"panic", b"panic_later"):
+            same(call(command), Answer(ERROR, "INTERNAL", b"Internal error: the handler panicked"))
+        start_and_cancel(b"hang")
+        start_and_cancel(b"block")
+        same(rig.client.call("quick").data, b"task")
+    with rig.service("tasks"):
+        same({rig.client.call("quick").data for _ in range(500)}, {b"task"})
+
+
 def streams(rig):
     with rig.service(), rig.client.stream("as_told") as goes_on, rig.client.stream("as_told") as ends, rig.client.stream("last_fails") as last:
         items, end = goes_on.rest(b"one", b"error", b"two")
@@ -254,7 +292,7 @@ tokio = {{ version = "1", features = ["macros", "rt-multi-thread"] }}
 
 
 def main():
-    cases = [answers_and_errors, context, panics, cancellation, streams, flow_control, draining, worker, key_value, generated, node_away]
+    cases = [answers_and_errors, context, panics, cancellation, quick_calls, streams, flow_control, draining, worker, key_value, generated, node_away]
     named = [word for word in sys.argv[1:] if word != "--long"]
     world = World()
     try:
