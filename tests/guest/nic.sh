@@ -250,6 +250,8 @@ give_back() {
   same "$model: fini succeeds" $? 0
   sed 's/^/# /' "$work/fini"
   same "$model: driver, name, addresses, routes, MTU and huge pages are back" "$(driver) $(settings)" "$kernel_driver $before"
+  # QEMU's vmxnet3 has no PCI reset, so it keeps DPDK's rings until Linux's driver stops it once.
+  [ "$model" != vmxnet3 ] || { ip link set "$near" down && ip link set "$near" up; }
   check "$model: the kernel answers again" "${outside[@]}" ping -q -c 1 -w 20 10.0.0.1
   same "$model: nothing is kept any more" "$(ls "$work/run/port")" ''
 }
