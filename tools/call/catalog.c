@@ -81,7 +81,9 @@ static bool is_good(const char *about, const struct rpcnet_answer *a) {
     complain(about, "the description is refused: ", too_large, strlen(too_large), "");
   else if (a->status != RPCNET_ANSWER_OK)
     complain(about, is_unknown ? "the server does not describe itself: " : "", a->data, a->len,
-             a->status == RPCNET_ANSWER_ERROR ? " (--definition takes the types from a file)" : "");
+             a->status == RPCNET_ANSWER_ERROR
+                 ? " (--list shows the methods; --definition takes the types from a file)"
+                 : "");
   return a->status == RPCNET_ANSWER_OK;
 }
 
