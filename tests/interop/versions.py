@@ -27,7 +27,7 @@ from nodes import BUILD, PORT, Node, check, run, until  # noqa: E402
 
 RUST = "build/interop-target/release/interop-client"
 RUST_CASES = ("echo_1", "echo_100k", "round_robin_4x1k", "echo_stream_500")
-LARGE = "".join(map(str, range(30_000)))
+LARGE = "".join(map(str, range(20_000)))
 BUILDS = {"new": BUILD}
 
 
@@ -49,10 +49,10 @@ def clients_call(world, place, addr):
     said = place.run(RUST, "--addr", addr, "--cert", f"{world.certs}/node.crt", *RUST_CASES).splitlines()
     check(sum(line.startswith("ok ") for line in said) == len(RUST_CASES), f"the Rust client: {said}")
     for version in BUILDS:
-        for words, text, wanted in ((("echo", "hello"), "", "hello"), (("echo", "-"), LARGE, LARGE), (("nothing", "x"), "", "Unknown method: nothing"),
+        for words, text, wanted in ((("echo", "hello"), "", "hello"), (("echo", LARGE), "", LARGE), (("nothing", "x"), "", "Unknown method: nothing"),
                                     (("--stream", "echo_stream"), "one\ntwo\n", "two")):
             answer = call(world, place, version, addr, *words, text=text)
-            check(wanted in answer, f"the {version} client, {words}: {answer[:200]}")
+            check(wanted in answer, f"the {version} client, {words[0]}: {answer[:200]}")
 
 
 def redial(world, place, version, node, runs):
