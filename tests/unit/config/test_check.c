@@ -30,6 +30,10 @@ static struct rn_config sound(void) {
   c.port.routes_count = c.port.routes[0].gateways_count = 1;
   strcpy(c.port.routes[0].prefix, "10.0.0.0/8");
   strcpy(c.port.routes[0].gateways[0], "192.0.2.1");
+  c.rpc.rates_count = 1;
+  rn_config_section_defaults(RN_CONFIG_SECTION_rate, &c.rpc.rates[0]);
+  strcpy(c.rpc.rates[0].method, "Billing.*");
+  c.rpc.rates[0].calls_per_second = 1;
   c.plugins.load_count = 1;
   rn_config_section_defaults(RN_CONFIG_SECTION_plugin, &c.plugins.load[0]);
   strcpy(c.plugins.load[0].path, "a.so");
@@ -41,6 +45,8 @@ static uint8_t *section_at(struct rn_config *c, enum rn_config_section_id id) {
     return (uint8_t *)&c->rpc.methods[0];
   if (id == RN_CONFIG_SECTION_access)
     return (uint8_t *)&c->rpc.access[0];
+  if (id == RN_CONFIG_SECTION_rate)
+    return (uint8_t *)&c->rpc.rates[0];
   if (id == RN_CONFIG_SECTION_route)
     return (uint8_t *)&c->director.routes[0];
   if (id == RN_CONFIG_SECTION_app_rule)
