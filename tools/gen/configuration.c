@@ -284,13 +284,19 @@ void gen_config_man(FILE *out) {
 
 #define SAMPLE_COLUMNS 100
 
+/* A comment that begins like "word: " would read as a key that was commented out. */
+static bool looks_like_key(const char *text) {
+  const size_t n = strspn(text, "abcdefghijklmnopqrstuvwxyz_0123456789");
+  return n > 0 && text[n] == ':';
+}
+
 /* Writes text as comment lines: indent, "# ", text broken at blanks. */
 static void write_comment(FILE *out, const char *indent, const char *text) {
   size_t room = SAMPLE_COLUMNS - strlen(indent) - 2;
   while (*text != 0) {
     size_t n = strlen(text);
     if (n > room)
-      for (n = room; n > 0 && text[n] != ' ';)
+      for (n = room; n > 0 && (text[n] != ' ' || looks_like_key(text + n + 1));)
         n--;
     fprintf(out, "%s# %.*s\n", indent, (int)n, text);
     text += n;
