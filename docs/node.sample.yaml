@@ -86,10 +86,10 @@ port:
   # vlan: none
   # Whether the kernel or this node answers for the port's addresses. Allowed: shared, owned.
   # mode: shared
-  # Addresses of the port in owned mode, with the prefix of their link: 192.0.2.7/24,
-  # 2001:db8::7/64. For driver udp: the addresses to listen at, which need no prefix, such as
-  # 127.0.0.1; an empty list stands for all addresses. Allowed: a list of at most 8, each an address
-  # with the prefix of its link, as in 192.0.2.7/24 (driver udp needs no prefix).
+  # Addresses of the port in owned mode, with the prefix of their link:
+  # 192.0.2.7/24, 2001:db8::7/64. For driver udp: the addresses to listen at, which need no prefix,
+  # such as 127.0.0.1; an empty list stands for all addresses. Allowed: a list of at most 8, each an
+  # address with the prefix of its link, as in 192.0.2.7/24 (driver udp needs no prefix).
   # addresses: []
   # In owned mode, the router for IPv4 destinations off the link. Allowed: an IPv4 address, or none.
   # gateway4: none
@@ -252,8 +252,8 @@ rpc:
   # 24h, or none.
   # stream_item_timeout: none
   # Certificates of the directors that may say who their caller is. Needs tls.ca. The caller of any
-  # other call is the peer itself, whatever it says. Allowed: a list of at most 16, each
-  # spiffe://DOMAIN/PATH, dns:NAME or sha256:DIGITS (security.md).
+  # other call is the peer itself, whatever it says. Allowed: a list of at most 16,
+  # each spiffe://DOMAIN/PATH, dns:NAME or sha256:DIGITS (security.md).
   # trusted_directors: []
   # Methods with settings of their own. Allowed: a list of at most 64, each a mapping.
   # methods:
@@ -282,8 +282,8 @@ tracing:
   # a path gets /v1/traces. Not set: the node makes no spans, and passes trace contexts on
   # unchanged. Allowed: a text of at most 255 bytes.
   # endpoint: ""
-  # Trust anchors for an https URL in tracing.endpoint, PEM, readable by the user rpcnet-export. Not
-  # set: those of the system. Allowed: a text of at most 255 bytes.
+  # Trust anchors for an https URL in tracing.endpoint, PEM, readable by the user rpcnet-export.
+  # Not set: those of the system. Allowed: a text of at most 255 bytes.
   # ca: ""
   # How long the collector may take to accept a batch of spans. Allowed: a duration from 100ms to
   # 5m.
@@ -396,8 +396,8 @@ cluster:
   # ping_interval: 10s
   # Certificates of the nodes of the cluster. Only these nodes may gossip, and this node connects to
   # no others. Needs tls.ca. Empty: any client that can connect may gossip, and so change what this
-  # node knows of members. Allowed: a list of at most 64, each spiffe://DOMAIN/PATH, dns:NAME or
-  # sha256:DIGITS (security.md).
+  # node knows of members. Allowed: a list of at most 64, each spiffe://DOMAIN/PATH, dns:NAME
+  # or sha256:DIGITS (security.md).
   # peers: []
   # Whether cluster.peers also limits the nodes that this one connects to. false: it limits only who
   # may gossip, and this node connects to any node whose certificate is valid for cluster.ca and

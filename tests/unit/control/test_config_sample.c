@@ -85,6 +85,10 @@ static void its_comments_are_the_defaults(void **state) {
   assert_string_equal(with.cfg.rpc.access[0].method, "Billing.*");
   memset(with.cfg.rpc.access, 0, sizeof(with.cfg.rpc.access));
   with.cfg.rpc.access_count = 0;
+  assert_int_equal(with.cfg.rpc.rates_count, 1);
+  assert_string_equal(with.cfg.rpc.rates[0].method, "Search.*");
+  memset(with.cfg.rpc.rates, 0, sizeof(with.cfg.rpc.rates));
+  with.cfg.rpc.rates_count = 0;
   assert_int_equal(with.cfg.rpc.methods_count, 1); /* an example, not a default */
   assert_string_equal(with.cfg.rpc.methods[0].name, "sleep");
   memset(with.cfg.rpc.methods, 0, sizeof(with.cfg.rpc.methods));
