@@ -81,6 +81,7 @@ static void its_comments_are_the_defaults(void **state) {
   assert_string_equal(with.cfg.cluster.ca, "xx");
   memset(with.cfg.tls.ca, 0, 2);
   memset(with.cfg.cluster.ca, 0, 2);
+  memset(with.cfg.tracing.ca, 0, 2);
   assert_int_equal(with.cfg.rpc.access_count, 1);
   assert_string_equal(with.cfg.rpc.access[0].method, "Billing.*");
   memset(with.cfg.rpc.access, 0, sizeof(with.cfg.rpc.access));
