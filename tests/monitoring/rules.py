@@ -24,6 +24,7 @@ CALLS, BUSY = "rpc_requests_total", 'rpcnet_lcore_busy_seconds_total{lcore="0"}'
 WAIT, ERRORS = 'rpcnet_lcore_wait_seconds_total{lcore="0"}', 'rpc_errors_total{type="handler"}'
 EXPIRES, STARTS = "rpcnet_certificate_expires_seconds", "rpcnet_control_dataplane_starts"
 FAILURES, CALL_LIMIT = 'rpcnet_method_failures_total{method="get",kind="unary"}', "rpcnet_rpc_call_limit_total"
+OLDER_NODE = {"rpcnet_method_failures_total": f"_x{MINUTES}"}  # it lacks this metric
 
 
 def gauge(value):
@@ -59,7 +60,7 @@ CASES = {
     "RpcnetDown page": ([{"up": gauge(0)}], [{"up": f"1x{MINUTES - 1} 0"}, {'up{job="other"}': gauge(0)}]),
     "RpcnetNotReady page": ([{"rpcnet_ready": gauge(0)}], [{"rpcnet_ready": f"1x{MINUTES - 1} 0"}]),
     "RpcnetDataplaneRestarts page": ([{STARTS: "1x10 2x4 3x4"}], [{STARTS: "1x10 2x9"}, {STARTS: "7x10 1x9"}]),
-    "RpcnetCallsFail page": ([{ERRORS: per_s(6), 'rpc_errors_total{type="timeout"}': per_s(6)},
+    "RpcnetCallsFail page": ([{ERRORS: per_s(6), 'rpc_errors_total{type="timeout"}': per_s(6), **OLDER_NODE},
                               {FAILURES: per_s(6), FAILURES.replace("get", "put"): per_s(6), CALL_LIMIT: per_s(0)}],
                              [{ERRORS: per_s(9)}, {CALLS: per_s(0.5), ERRORS: per_s(0.1)}, {ERRORS: per_s(500), FAILURES: per_s(9), CALL_LIMIT: per_s(0)}]),
     "RpcnetCallsRefused ticket": ([{f'rpc_errors_total{{type="{why}"}}': per_s(11), FAILURES: per_s(0), CALL_LIMIT: per_s(0)} for why in ("rate", "denied")],
