@@ -127,6 +127,11 @@ def missed_targets() -> Iterator[tuple[str, str, str, str]]:
     for load, times in read("python.json")["targets"].items():
         if times["median"] < least:
             yield "bench/python", f"Python, {load} at a time: calls per CPU second, against grpcio", spread(times, "{:.1f}x".format), f"at least {least}x"
+    rust = runpy.run_path(str(HERE.parent / "rust-app"))
+    times = read("rust-app.json")["times"][rust["TARGET_LOAD"]]
+    if times["median"] < rust["TIMES_LEAST"]:
+        yield ("bench/rust-app", "rpcnet-app, 64 calls at a time: calls per CPU second, against the Rust crate's server", spread(times, "{:.1f}x".format),
+               f"at least {rust['TIMES_LEAST']}x")
     bars = runpy.run_path(str(HERE.parent / "ports"))["bars"]
     drivers = {driver: {load: {key: f["median"] for key, f in figures.items()} for load, figures in loads.items()}
                for driver, loads in read("ports.json")["medians"].items()}
@@ -152,7 +157,8 @@ def target_rows() -> Iterator[list[str]]:
 # ---- the page ----
 
 FILES = (("run.json", "bench/run"), ("overload.json", "bench/system/forward_overload"), ("ports.json", "bench/ports"),
-         ("client.json", "bench/client"), ("python.json", "bench/python"), ("codecs.json", "bench/serialization"))
+         ("client.json", "bench/client"), ("python.json", "bench/python"), ("rust-app.json", "bench/rust-app"),
+         ("codecs.json", "bench/serialization"))
 SIMULATIONS = (("farm.json", "bench/micro/balance_farm"), ("directors.json", "bench/micro/balance_farm --directors 16"),
                ("cluster.jsonl", "bench/cluster/run"))
 

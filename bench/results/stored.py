@@ -206,6 +206,10 @@ def library_tables() -> list[Table]:
               "that of the node, which is `rpcnetd --dev`. grpcio uses TLS, and passes bytes without protobuf. With `threads`, the client blocks and the handler "
               "runs in a thread.", "style, in flight", python["medians"], {"rpcnet": "rpcnet"}, {"grpcio": "grpcio"},
               (Quantity("rps_per_cpu", "per CPU second", count, True), WALL_RATE)),
+        Table("Rust behind a node", "bench/rust-app", "The same echo handler runs with the crate `rpcnet-app` behind a node, and in the Rust crate's own server. "
+              "Each server has one core, which the application shares with its node. CPU time is that of all their processes.", "connections x in flight",
+              read("rust-app.json")["medians"], {"rpcnet-app": "rpcnet-app"}, {"published": "Rust crate"},
+              (Quantity("rps_per_core", "per CPU second", count, True), WALL_RATE, P50, P99)),
         Table("Serialization", "bench/serialization", "The code of `rpcnet-gen` and the crates `bincode`, `rmp-serde` and `serde_json` encode and decode "
               "a struct of 10 KB with 590 fields.", "format", codecs, {"ours": "rpcnet"}, {"crates": "Rust crates"},
               (Quantity("encode_us", "encode", time_of), Quantity("decode_us", "decode", time_of))),
