@@ -66,4 +66,4 @@ def bad_case(name, shows, call, **counters):
 
 
 bad_case("cut_requests", "requests that end in the middle, over and over", request(1, "echo", b"x" * 100)[:50], forward_cut=20)
-bad_case("refused_items", "streaming calls with an item of 4 GiB, which workers reset", frame(b"echo_stream") + b"\xff\xff\xff\xff", forward_errors_broken=20)
+bad_case("refused_items", "streaming calls with an item of 4 GiB, which workers refuse", frame(b"echo_stream") + b"\xff\xff\xff\xff", forward_answered_errors=20)
