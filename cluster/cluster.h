@@ -1,6 +1,6 @@
 /* cluster/cluster.h: this node's part in a cluster: SWIM (Das, Gupta, Motivala 2002) with
  * Lifeguard's changes and fixed watchers. docs/protocol.md, "Gossip", has the messages;
- * docs/cluster.md says how it decides which members are alive.
+ * docs/gossip.md says how it decides which members are alive.
  *
  * The caller passes in requests, answers and the time. This module says through struct
  * rn_cluster_io what to send. One thread owns each object; the caller owns the memory. A callback
