@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cluster/balance/offer.h"
+#include "cluster/worker_tags.h"
 #include "util/err.h"
 #include "util/require.h"
 
@@ -245,16 +246,22 @@ static int set_within_limit(struct rn_member *member, struct rn_bin_str key,
 
 int rn_cluster_tag_set(struct rn_cluster *c, struct rn_bin_str key, struct rn_bin_str value) {
   static const struct rn_bin_str offer = { RN_OFFER_TAG, sizeof(RN_OFFER_TAG) - 1 };
+  static const struct rn_bin_str director = { RN_DIRECTOR_TAG, sizeof(RN_DIRECTOR_TAG) - 1 };
   struct rn_member *me = rn_members_self(c->members), after = *me;
   if (is_marker(key))
     return RN_ERR_INVAL;
   (void)rn_tags_unset(&after.tags, offer);
+  if (!is_key(key, RN_OFFER_TAG))
+    (void)rn_tags_unset(&after.tags, director);
   int err = set_within_limit(&after, key, value);
   if (err != RN_OK)
     return err;
   after = *me;
   if (set_within_limit(&after, key, value) != RN_OK) /* directors can do without the offer */
     rn_members_tag_unset(c->members, offer);
+  after = *me;
+  if (set_within_limit(&after, key, value) != RN_OK)
+    rn_members_tag_unset(c->members, director);
   err = rn_members_tag_set(c->members, key, value);
   if (err == RN_OK)
     rn_cluster_changed(c, me, RN_MEMBER_TAGS);

@@ -13,6 +13,11 @@ static bool is_text(struct rn_bin_str s, const char *text) {
   return s.len == strlen(text) && (s.len == 0 || memcmp(s.p, text, s.len) == 0);
 }
 
+bool rn_tags_director(const struct rn_tags *t) {
+  struct rn_bin_str v;
+  return get(t, RN_DIRECTOR_TAG, &v);
+}
+
 bool rn_worker_draining(const struct rn_tags *t) {
   struct rn_bin_str v;
   return get(t, "draining", &v) && !is_text(v, "") && !is_text(v, "0") && !is_text(v, "no") &&

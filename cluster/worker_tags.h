@@ -7,6 +7,13 @@
 #include "cluster/balance/offer.h"
 #include "wire/tags.h"
 
+/* A node with routes, or with get_worker, sets this tag by itself. Its value begins with "1".
+ * Directors of earlier versions lack it, and so does one whose other tags leave no room. */
+#define RN_DIRECTOR_TAG "rpcnet.director"
+
+/* True if RN_DIRECTOR_TAG is there, whatever its value. */
+bool rn_tags_director(const struct rn_tags *t);
+
 /* True if the tag "draining" is there, and not "", "0", "no" or "false". */
 bool rn_worker_draining(const struct rn_tags *t);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster/balance/balance.h"
+#include "cluster/worker_tags.h"
 #include "control/node/node.h"
 #include "control/members/worker_list.h"
 #include "sys/clock.h"
@@ -96,6 +97,15 @@ void rn_directory_free(struct rn_directory *d) {
   rn_worker_list_fini(&d->list);
   free(d->registry);
   free(d);
+}
+
+void rn_directory_announce(const struct rn_directory *d, struct rn_cluster *c) {
+  static const struct rn_bin_str key = { RN_DIRECTOR_TAG, sizeof(RN_DIRECTOR_TAG) - 1 };
+  const struct rn_member *self = rn_members_self(rn_cluster_members(c));
+  if (d->route_count == 0 || self->state == RN_SWIM_LEFT)
+    (void)rn_cluster_tag_unset(c, key);
+  else if (!rn_tags_director(&self->tags))
+    (void)rn_cluster_tag_set(c, key, (struct rn_bin_str){ "1", 1 });
 }
 
 /* ---- to the lcores ---- */

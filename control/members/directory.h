@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cluster/cluster.h"
 #include "cluster/registry.h"
 #include "config/config.h"
 
@@ -27,6 +28,9 @@ void rn_directory_free(struct rn_directory *d);
 bool rn_directory_prepare(struct rn_directory *d, const struct rn_members *m, uint64_t now_ns);
 /* The lcores use that configuration from now on. */
 void rn_directory_use(struct rn_directory *d);
+
+/* Gives this node the tag RN_DIRECTOR_TAG as the routes demand, or removes it. Call it often. */
+void rn_directory_announce(const struct rn_directory *d, struct rn_cluster *c);
 
 /* Call it when members have changed: the next rn_directory_tick makes new snapshots. */
 void rn_directory_changed(struct rn_directory *d);

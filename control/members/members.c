@@ -1,6 +1,7 @@
 /* control/members/members.c: the hooks of the membership, which exists with cluster.enabled. */
 #include <stdlib.h>
 
+#include "cluster/worker_tags.h"
 #include "control/members/membership.h"
 #include "control/members/state_file.h"
 #include "control/monitor/status.h"
@@ -52,7 +53,10 @@ static void pack_cluster(const struct rn_node *n, struct rn_packing *p) {
   uint32_t left_out;
   char *members;
   size_t len;
-  rn_status_add_tags(doc, o, &self->tags);
+  /* The next program may be an earlier version, which would not keep this tag true. */
+  struct rn_tags tags = self->tags;
+  (void)rn_tags_unset(&tags, (struct rn_bin_str){ RN_DIRECTOR_TAG, sizeof(RN_DIRECTOR_TAG) - 1 });
+  rn_status_add_tags(doc, o, &tags);
   yyjson_mut_obj_add_bool(doc, o, "left", self->state == RN_SWIM_LEFT);
   if (rn_state_write(m, &members, &len, &left_out) != RN_OK)
     return;

@@ -155,6 +155,8 @@ static void settle(struct rn_membership *g) {
   g->node->stats.gossip_strangers = rn_cluster_stats(g->cluster)->strangers;
   g->node->stats.gossip_foreign = rn_cluster_stats(g->cluster)->foreign;
   rn_cluster_clock(g->cluster, rn_sys_wall_ns() / RN_NS_PER_MS);
+  if (g->directory != NULL)
+    rn_directory_announce(g->directory, g->cluster);
   publish_self(g);
   uint64_t next = rn_cluster_next_ns(g->cluster);
   const uint64_t now = now_ns();

@@ -1,7 +1,7 @@
 /* Nodes of other clusters, and the tags that a node sets itself. This node's cluster is "shop". */
 #include "one_node.h"
 
-#include "cluster/balance/offer.h"
+#include "cluster/worker_tags.h"
 
 /* An update about "n<host>". name NULL: it has none. The last few results stay valid. */
 static struct rn_swim_update named(uint32_t host, uint64_t incarnation, const char *name) {
@@ -163,9 +163,26 @@ static void the_offer_gives_its_room_to_other_tags(void **state) {
   assert_int_equal(rn_cluster_tag_set(c, text(RN_OFFER_TAG), offer), RN_ERR_LIMIT);
 }
 
+/* Tags that had room before there was this one still have it. */
+static void the_director_tag_gives_its_room_to_other_tags(void **state) {
+  (void)state;
+  const struct rn_member *self = rn_members_self(rn_cluster_members(c));
+  char filler[255];
+  memset(filler, 'x', sizeof(filler));
+  assert_int_equal(rn_cluster_tag_set(c, text("a"), (struct rn_bin_str){ filler, 255 }), RN_OK);
+  assert_int_equal(rn_cluster_tag_set(c, text("b"), text("")), RN_OK);
+  const struct rn_bin_str rest = { filler, RN_CLUSTER_SELF_MAX - rn_member_bytes(self) };
+  assert_int_equal(rn_cluster_tag_set(c, text(RN_DIRECTOR_TAG), text("1")), RN_OK);
+  assert_true(rn_tags_director(&self->tags));
+  assert_int_equal(rn_cluster_tag_set(c, text("b"), rest), RN_OK);
+  assert_false(rn_tags_director(&self->tags));
+  assert_int_equal(rn_cluster_tag_set(c, text(RN_DIRECTOR_TAG), text("1")), RN_ERR_LIMIT);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(only_another_name_is_refused, start, teardown),
+    cmocka_unit_test_setup_teardown(the_director_tag_gives_its_room_to_other_tags, start, teardown),
     cmocka_unit_test_setup_teardown(a_node_without_a_name_accepts_all, start, teardown),
     cmocka_unit_test_setup_teardown(hearsay_and_the_state_file_bring_no_foreign_node, start,
                                     teardown),

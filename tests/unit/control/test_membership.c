@@ -2,12 +2,14 @@
  * which may send anything, and rpcnetd, which writes the state file. */
 #include "fake_apps.h"
 
+#include "cluster/worker_tags.h"
 #include "control/members/membership.h"
 #include "control/members/state_file.h"
 #include "sys/clock.h"
 
 static struct fake_apps t;
-static int parent; /* rpcnetd's end of the channel */
+static int parent;                     /* rpcnetd's end of the channel */
+static struct rn_membership *replaced; /* its timers stay in the loop until the teardown */
 
 static int setup(void **state) {
   (void)state;
@@ -35,6 +37,8 @@ static int teardown(void **state) {
   (void)state;
   fake_apps_fini(&t);
   rn_membership_free(t.f.node.gossip);
+  rn_membership_free(replaced);
+  replaced = NULL;
   close(parent);
   close(t.f.node.channel);
   return 0;
@@ -104,6 +108,31 @@ static void events_without_end_do_not_fill_the_log(void **state) {
   assert_in_range(lines, 50, 500);
 }
 
+static bool says_director(void) {
+  return rn_tags_director(
+      &rn_members_self(rn_cluster_members(rn_membership_cluster(t.f.node.gossip)))->tags);
+}
+
+static void a_node_says_that_it_directs_while_it_has_routes(void **state) {
+  (void)state;
+  struct rn_config_director *d = &t.f.cfg.director;
+  struct rn_membership *plain = t.f.node.gossip;
+  assert_false(says_director());
+  d->enabled = d->get_worker = true;
+  assert_int_equal(rn_membership_new(&t.loop, &t.f.node, NULL, 0), RN_OK);
+  rn_membership_serving(t.f.node.gossip, &(struct rn_addr){ .family = 4, .ip = { 1 }, .port = 1 });
+  assert_true(says_director());
+  d->get_worker = false;
+  rn_membership_configure(&t.f.node, &t.f.cfg);
+  assert_false(says_director());
+  d->get_worker = true;
+  rn_membership_configure(&t.f.node, &t.f.cfg);
+  assert_true(says_director());
+  assert_int_equal(rn_membership_leave(t.f.node.gossip), RN_OK);
+  assert_false(says_director());
+  replaced = plain;
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void) {
@@ -112,6 +141,7 @@ int main(void) {
     CASE(answers_without_end_are_not_kept),
     CASE(the_state_file_is_written_again_after_an_error),
     CASE(events_without_end_do_not_fill_the_log),
+    CASE(a_node_says_that_it_directs_while_it_has_routes),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
