@@ -69,8 +69,10 @@ rpcnet_resolve = executable('rpcnet-resolve', 'resolve/resolve_main.c', include_
   kwargs: from_root)
 
 otlp_source = files('export/otlp.c')
-rpcnet_export = executable('rpcnet-export', 'export/export_main.c', 'export/sender.c', otlp_source, c_args: version_arg, include_directories: inc,
-  dependencies: [dependency('libcurl', version: '>=7.87'), sys_dep, util_dep],
+sender_source = files('export/sender.c')
+dep_curl = dependency('libcurl', version: '>=7.87')
+rpcnet_export = executable('rpcnet-export', 'export/export_main.c', sender_source, otlp_source, c_args: version_arg, include_directories: inc,
+  dependencies: [dep_curl, sys_dep, util_dep],
   install: true, install_dir: get_option('libexecdir') / 'rpcnet',
   kwargs: from_root)
 

@@ -97,12 +97,7 @@ static uint64_t now_ns(void *ctx) {
 }
 
 static bool put(void *ctx, const void *record, size_t len, bool is_span) {
-  struct rn_ring_tx *ring = &((struct oversight *)ctx)->ring;
-  const struct rn_ring_part part = { record, (uint32_t)len };
-  if (!is_span && !(rn_ring_has_slots(ring, RN_CALLS_SPAN_SLOTS + 1) &&
-                    rn_ring_has_bytes(ring, RN_CALLS_SPAN_BYTES + len)))
-    return false;
-  return rn_ring_push(ring, RN_CALLS_RECORD, &part, 1) == RN_OK;
+  return rn_calls_put(&((struct oversight *)ctx)->ring, record, len, is_span);
 }
 
 static void configure(void *self, const struct rn_module_env *env) {

@@ -4,7 +4,11 @@
  * Each lcore has a ring for them alone, so they take no room from signatures or gossip. The ring
  * has no doorbell: control reads it by a timer. Its memory is first touched by the first record. */
 #pragma once
+#include <stdbool.h>
+#include <stddef.h>
+
 #include "ring/ring.h"
+#include "util/err.h"
 
 #define RN_CALLS_SLOTS       8192u
 #define RN_CALLS_RING_BYTES  (2u << 20)
@@ -15,3 +19,13 @@
 /* Records that only the access log wants leave this room for spans. */
 #define RN_CALLS_SPAN_SLOTS 1024u
 #define RN_CALLS_SPAN_BYTES (256u << 10)
+
+/* False: there is no room for the record. */
+static inline bool rn_calls_put(struct rn_ring_tx *ring, const void *record, size_t len,
+                                bool is_span) {
+  const struct rn_ring_part part = { record, (uint32_t)len };
+  if (!is_span && !(rn_ring_has_slots(ring, RN_CALLS_SPAN_SLOTS + 1) &&
+                    rn_ring_has_bytes(ring, RN_CALLS_SPAN_BYTES + len)))
+    return false;
+  return rn_ring_push(ring, RN_CALLS_RECORD, &part, 1) == RN_OK;
+}

@@ -243,6 +243,14 @@ async def a_reader_that_falls_behind_is_told_what_it_lost(scene):
         await soon(lambda: accounted() == node.total("rpc", "requests") - before, lambda: f"{accounted()} of {node.total('rpc', 'requests') - before}")
 
 
+async def a_fifth_reader_is_refused(scene):
+    node = scene.worker
+    async with Log(node, "--errors"), Log(node, "--slow", "1s"), Log(node, "--slow", "2s"), Log(node, "--slow", "3s"):
+        fifth = subprocess.run(Log(node).command, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        check(fifth.returncode == 1 and "has 4 readers already" in fifth.stderr, fifth)
+    await soon(lambda: node.total("records", "listening") == 0, "the lcores stop recording")
+
+
 async def a_worker_judges_the_first_caller(scene):
     numbers = bytes(16)
     alice, bob, direct = await scene.connect("alice"), await scene.connect("bob"), await scene.connect("alice", scene.worker)
@@ -285,7 +293,7 @@ async def one_client_is_held_to_its_rate(scene):
 
 
 CASES = [spans_form_one_tree, the_log_shows_each_call_as_text, a_worker_judges_the_first_caller, one_client_is_held_to_its_rate,
-         spans_that_cannot_be_delivered_are_counted, a_reader_that_falls_behind_is_told_what_it_lost]  # fmt: skip
+         spans_that_cannot_be_delivered_are_counted, a_fifth_reader_is_refused, a_reader_that_falls_behind_is_told_what_it_lost]  # fmt: skip
 
 
 async def run_cases(scene, cases):

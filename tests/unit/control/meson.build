@@ -24,6 +24,10 @@ foreach name, dep : { 'cert_files': parent_dep, 'child': parent_dep, 'handover':
                         dependencies: [dep, dep_cmocka]),
        suite: 'unit')
 endforeach
+test('control_sender',
+  executable('test_control_sender', 'test_sender.c', sender_source, otlp_source, c_args: version_arg,
+    include_directories: [inc, include_directories('../..')], dependencies: [dep_curl, sys_dep, util_dep, dep_cmocka]),
+  suite: 'unit')
 test('control_sandbox',
   executable('test_control_sandbox', 'test_sandbox.c', files('../../../control/node/sandbox.c'),
     include_directories: include_directories('../..'), dependencies: [sys_dep, dep_cmocka]),

@@ -1,0 +1,57 @@
+/* tests/unit/topo/test_calls.c: the ring of call records keeps room for spans. */
+#include "rn_test.h"
+
+#include <stdlib.h>
+
+#include "topo/calls.h"
+
+static struct rn_ring_tx tx;
+
+static int setup(void **state) {
+  const struct rn_ring_size *size = RN_CALLS_RING_SIZE;
+  *state = aligned_alloc(64, rn_ring_footprint(size));
+  return rn_ring_format(*state, size, 1, 1) | rn_ring_tx_attach(&tx, *state, size, 1);
+}
+
+static int teardown(void **state) {
+  free(*state);
+  return 0;
+}
+
+/* Returns how many records fit. */
+static uint32_t fill(size_t len, bool is_span) {
+  static const uint8_t record[1024];
+  uint32_t count = 0;
+  while (rn_calls_put(&tx, record, len, is_span))
+    count++;
+  return count;
+}
+
+static void a_log_of_small_records_leaves_slots_for_spans(void **state) {
+  (void)state;
+  assert_int_equal(fill(160, false), 7168);
+  assert_int_equal(fill(160, true), 1024);
+}
+
+static void a_log_of_large_records_leaves_bytes_for_spans(void **state) {
+  (void)state;
+  assert_in_range(fill(1024, false), 1790, 1792);
+  assert_in_range(fill(1024, true), 254, 258);
+}
+
+static void spans_can_take_the_whole_ring(void **state) {
+  (void)state;
+  assert_int_equal(fill(160, true), 8192);
+  assert_int_equal(fill(160, false), 0);
+}
+
+#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+
+int main(void) {
+  const struct CMUnitTest tests[] = {
+    CASE(a_log_of_small_records_leaves_slots_for_spans),
+    CASE(a_log_of_large_records_leaves_bytes_for_spans),
+    CASE(spans_can_take_the_whole_ring),
+  };
+  return cmocka_run_group_tests(tests, NULL, NULL);
+}
