@@ -57,6 +57,17 @@ static bool find_interface(struct rn_host *h, const char *name) {
   return true;
 }
 
+/* The operator allows a card without an IOMMU by turning on vfio's unsafe mode. Some kernels lack
+ * that mode, Debian's among them, and there loading RN_CARD_UIO allows it. */
+static void find_unsafe_way(struct rn_host *h) {
+  struct rn_card *c = &h->card;
+  const bool by_vfio =
+      rn_host_read(h, "/sys/module/vfio/parameters/enable_unsafe_noiommu_mode").text[0] == 'Y';
+  c->by_uio = strcmp(c->driver, RN_CARD_UIO) == 0 ||
+              (!by_vfio && rn_host_has(h, "/sys/bus/pci/drivers/" RN_CARD_UIO));
+  c->no_iommu = by_vfio || c->by_uio;
+}
+
 static void read_card(struct rn_host *h) {
   struct rn_card *c = &h->card;
   COPY(c->driver, rn_host_link(h, RN_HOST_PCI "%s/driver", c->pci).text);
@@ -73,8 +84,7 @@ static void read_card(struct rn_host *h) {
     c->no_iommu = strcmp(rn_host_read(h, "/sys/kernel/iommu_groups/%s/name", c->group).text,
                          "vfio-noiommu") == 0;
   else
-    c->no_iommu =
-        rn_host_read(h, "/sys/module/vfio/parameters/enable_unsafe_noiommu_mode").text[0] == 'Y';
+    find_unsafe_way(h);
 }
 
 /* An interface is gone once its card is bound to vfio-pci. `port init` leaves a link for the
@@ -178,12 +188,16 @@ const char *rn_card_name(const struct rn_card *c) {
   return c->interface[0] != '\0' ? c->interface : "machine";
 }
 
+const char *rn_card_holder(const struct rn_card *c) { return c->by_uio ? RN_CARD_UIO : "vfio-pci"; }
+
 int rn_card_open(const struct rn_host *h, char *path) {
   const struct rn_card *c = &h->card;
   char full[RN_HOST_PATH_BYTES];
   if (c->kind == RN_CARD_MLX5)
     snprintf(path, RN_HOST_WORD_BYTES, "/dev/infiniband/%.32s",
              rn_host_match(h, 0, RN_HOST_PCI "%s/infiniband_verbs/*", c->pci).text);
+  else if (c->by_uio) /* not /dev/uioN: closing that stops the card, whoever uses it */
+    snprintf(path, RN_HOST_WORD_BYTES, RN_HOST_PCI "%s/config", c->pci);
   else
     snprintf(path, RN_HOST_WORD_BYTES, "/dev/vfio/%s%s", c->no_iommu ? "noiommu-" : "", c->group);
   return h->ops->open(rn_host_path(h, full, "%s", path));

@@ -3,6 +3,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define RN_CARD_UIO "uio_pci_generic"
+
 struct rn_host;
 
 enum rn_card_kind {
@@ -22,7 +24,8 @@ struct rn_card {
   char interface[16];     /* in this network namespace */
   char driver[32];        /* of the kernel */
   char group[16];         /* number of the IOMMU group */
-  bool no_iommu;          /* vfio works without an IOMMU here */
+  bool no_iommu;          /* the machine has none, and lets a process have the card all the same */
+  bool by_uio;            /* it does so through RN_CARD_UIO, not through vfio */
   char kernel_driver[32]; /* of the interface, also of a virtual one: "bonding", "veth" */
   bool is_veth;
   bool is_bond; /* of the kernel */
@@ -40,6 +43,9 @@ void rn_card_find(struct rn_host *h);
 /* The PCI address of a card of driver nic, else the name of the interface, else "machine". */
 const char *rn_card_name(const struct rn_card *c);
 
-/* Opens the file through which a process gets a card on vfio-pci or mlx5, and closes it again.
+/* The kernel driver that hands a card of kind VFIO to a process. */
+const char *rn_card_holder(const struct rn_card *c);
+
+/* Opens the file through which a process gets a card of kind VFIO or MLX5, and closes it again.
  * Writes its name into path[RN_HOST_WORD_BYTES]. 0 or an errno; EBUSY: a process has the card. */
 int rn_card_open(const struct rn_host *h, char *path);

@@ -11,7 +11,6 @@
 #include "control/host/addresses.h"
 #include "util/err.h"
 
-#define VFIO    "vfio-pci"
 #define WAIT_MS 10000 /* for the interface of a card that has its driver again */
 
 static bool is_bound(const struct rn_host *h, const char *driver) {
@@ -61,13 +60,13 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
   const struct rn_card *c = &h->card;
   if (c->kind == RN_CARD_MLX5) {
     check_mlx5(h, f);
-  } else if (is_bound(h, VFIO)) {
-    rn_found(f, RN_CHECK_FINE, VFIO);
+  } else if (is_bound(h, rn_card_holder(c))) {
+    rn_found(f, RN_CHECK_FINE, "%s", c->driver);
   } else {
     rn_found(f, RN_CHECK_BROKEN, "%s has %s%s", c->pci,
              c->driver[0] != '\0' ? "the kernel's driver " : "no driver", c->driver);
-    rn_wanted(f, VFIO);
-    rn_command(f, "driverctl set-override %s " VFIO, c->pci);
+    rn_wanted(f, "%s", rn_card_holder(c));
+    rn_command(f, "driverctl set-override %s %s", c->pci, rn_card_holder(c));
     f->by_init = true;
   }
 }
@@ -115,13 +114,14 @@ static int keep_card(struct rn_host *h, yyjson_mut_val *kept) {
 }
 
 static int init(struct rn_host *h, yyjson_mut_val *kept) {
+  const char *holder = rn_card_holder(&h->card);
   int err = RN_OK;
-  if (!rn_host_has(h, "/sys/bus/pci/drivers/" VFIO))
-    err = rn_host_run(h, "modprobe " VFIO);
+  if (!rn_host_has(h, "/sys/bus/pci/drivers/%s", holder))
+    err = rn_host_run(h, "modprobe %s", holder);
   if (err == RN_OK)
     err = keep_card(h, kept);
   if (err == RN_OK)
-    err = move_card(h, VFIO, VFIO);
+    err = move_card(h, holder, holder);
   if (err == RN_OK && h->cfg->port.addresses_count == 0)
     rn_addresses_print(h, kept);
   return err;
@@ -143,19 +143,31 @@ static int wait_for_interface(struct rn_host *h) {
   return RN_OK;
 }
 
+/* A card that was not reset may still use the node's queues, and then stays silent. The kernel's
+ * driver ends that when it stops the card. */
+static int stop_old_queues(struct rn_host *h) {
+  if (!h->card.by_uio && rn_host_has(h, RN_HOST_PCI "%s/reset", h->card.pci))
+    return RN_OK;
+  const int err = rn_host_run(h, "ip link set dev %s up", h->card.interface);
+  return err != RN_OK ? err : rn_host_run(h, "ip link set dev %s down", h->card.interface);
+}
+
 static int fini(struct rn_host *h, yyjson_mut_val *kept) {
   const char *driver = rn_kept_text(kept, "driver");
   char file[RN_HOST_WORD_BYTES], link[RN_HOST_PATH_BYTES];
   if (strchr(driver, '/') != NULL)
     return rn_host_fail(h, RN_ERR_INVAL, "%s is not the name of a driver", driver);
   /* The kernel would make the unbinding wait for that program. */
-  if (is_bound(h, VFIO) && rn_card_open(h, file) == EBUSY)
+  if (is_bound(h, rn_card_holder(&h->card)) && rn_card_open(h, file) == EBUSY)
     return rn_host_fail(h, RN_ERR_REFUSED, "a program has %s: stop it first (fuser -v %s)",
                         h->card.pci, file);
+  const bool moves = !is_bound(h, driver);
   int err = move_card(h, driver, rn_kept_text(kept, "override"));
   if (err != RN_OK || name_link(h, kept, link) == NULL)
     return err;
   err = wait_for_interface(h);
+  if (err == RN_OK && moves)
+    err = stop_old_queues(h);
   if (err == RN_OK)
     err = rn_addresses_restore(h, kept);
   if (err == RN_OK)

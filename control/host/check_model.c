@@ -5,6 +5,7 @@
 
 #define VENDOR_INTEL  0x8086
 #define VENDOR_AMAZON 0x1d0f
+#define POLLS         ",control_path_poll_interval="
 #define DDP           "/intel/ice/ddp"
 #define PACKAGE       "/lib/firmware" DDP "/ice.pkg"
 
@@ -67,6 +68,11 @@ static void check_ice(const struct rn_host *h, struct rn_finding *f) {
 static void check(const struct rn_host *h, struct rn_finding *f) {
   if (h->card.vendor != VENDOR_AMAZON) {
     check_ice(h, f);
+    return;
+  }
+  if (h->card.by_uio && strstr(rn_config_port_device(&h->cfg->port, h->member), POLLS) == NULL) {
+    rn_found(f, RN_CHECK_BROKEN, RN_CARD_UIO " passes on no interrupts of an ena card");
+    rn_wanted(f, "port.device: \"%s" POLLS "500\"", h->card.pci);
     return;
   }
   /* Nothing shows from outside whether the module has Amazon's patch. */

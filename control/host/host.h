@@ -23,7 +23,7 @@
 /* Each returns 0 or an errno. Paths already have the root in front. */
 struct rn_host_ops {
   int (*ioctl)(unsigned long request, struct ifreq *ifr); /* about a network interface */
-  int (*open)(const char *path);                          /* for writing; closes it again */
+  int (*open)(const char *path);                          /* for writing; EBUSY if it is locked */
   int (*write)(const char *path, const char *text);
   /* Runs a program. *output: what it printed, to be freed, or NULL. EIO: its status was not 0. */
   int (*run)(const char *const *argv, char **output);

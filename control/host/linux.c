@@ -24,8 +24,11 @@ static int ask_interface(unsigned long request, struct ifreq *ifr) {
 }
 
 static int try_open(const char *path) {
+  struct flock lock = { .l_type = F_WRLCK };
   const int fd = open(path, O_RDWR | O_CLOEXEC);
-  return close_after(fd, fd >= 0);
+  const bool is_locked = fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+  const int error = close_after(fd, fd >= 0);
+  return is_locked ? EBUSY : error;
 }
 
 static int write_line(const char *path, const char *text) {

@@ -182,8 +182,8 @@ int rn_ethdev_start(struct rn_port *p, const struct rn_port_config *cfg, char *w
   rn_ethdev_name(p->ethdev, name, sizeof(name));
   const bool may_poll = p->driver->may_poll;
   /* Some cards report frames late once they have interrupts, even if these are never used. */
-  const bool interrupts =
-      p->driver->arm != NULL && (!may_poll || (!cfg->spins && rn_nic_model_of(p->ethdev)->wakes));
+  const bool wakes = rn_nic_model_of(p->ethdev)->wakes && !cfg->grant.no_iommu;
+  const bool interrupts = p->driver->arm != NULL && (!may_poll || (!cfg->spins && wakes));
   int err = start_queues(p, cfg, interrupts, &what);
   if (err != 0 && interrupts && may_poll) {
     stop_queues(p);

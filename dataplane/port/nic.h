@@ -67,6 +67,7 @@ struct rn_nic {
   char name[64];      /* of DPDK's device */
   char interface[16]; /* the kernel's device for this card; empty: there is none */
   unsigned int ifindex;
+  int lock_fd; /* keeps other nodes from a card without an IOMMU; -1: there is none */
   uint16_t ethdev;
   uint16_t queues;
   uint16_t mtu;   /* p->info.mtu; less if port.mtu is auto and the card takes no more */

@@ -1,6 +1,7 @@
 /* dataplane/port/nic_card.c: opens one card, and watches it. */
 #include "dataplane/port/nic.h"
 
+#include <fcntl.h>
 #include <net/if.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -73,10 +74,28 @@ static int check_limits(struct rn_nic *nic, const struct rn_config_port *profile
   return RN_ERR_SYS;
 }
 
-int rn_nic_make(struct rn_nic *nic, const struct rn_nic_place *place, const struct rn_port *p,
-                const struct rn_port_config *cfg, char *why, size_t why_bytes) {
-  struct rte_ether_addr mac = { 0 };
-  *nic = (struct rn_nic){ .queues = p->queues, .mtu = p->info.mtu, .kernel_fd = -1 };
+/* Unlike vfio, uio_pci_generic lets any number of processes have a card. rn_card_open of
+ * control/host sees this lock. False: another process has it. */
+static bool lock_card(struct rn_nic *nic, const char *pci) {
+  struct flock lock = { .l_type = F_WRLCK };
+  char path[64];
+  snprintf(path, sizeof(path), "/sys/bus/pci/devices/%s/config", pci);
+  nic->lock_fd = open(path, O_RDWR | O_CLOEXEC);
+  return nic->lock_fd < 0 || fcntl(nic->lock_fd, F_OFD_SETLK, &lock) == 0;
+}
+
+static void unlock_card(struct rn_nic *nic) {
+  if (nic->lock_fd >= 0)
+    close(nic->lock_fd);
+  nic->lock_fd = -1;
+}
+
+static int add_card(struct rn_nic *nic, const struct rn_nic_place *place,
+                    const struct rn_port_config *cfg, char *why, size_t why_bytes) {
+  if (cfg->grant.no_iommu && !lock_card(nic, place->pci)) {
+    snprintf(why, why_bytes, "another node has the card %s", place->pci);
+    return RN_ERR_SYS;
+  }
   if (rn_ethdev_add(place->device, place->pci, &nic->ethdev, why, why_bytes) != RN_OK) {
     snprintf(why + strlen(why), why_bytes - strlen(why),
              "; if rpcnetctl port check finds nothing, DPDK may have no driver for this model: "
@@ -85,6 +104,17 @@ int rn_nic_make(struct rn_nic *nic, const struct rn_nic_place *place, const stru
   }
   if (check_limits(nic, cfg->profile, why, why_bytes) != RN_OK) {
     rn_ethdev_remove(nic->ethdev);
+    return RN_ERR_SYS;
+  }
+  return RN_OK;
+}
+
+int rn_nic_make(struct rn_nic *nic, const struct rn_nic_place *place, const struct rn_port *p,
+                const struct rn_port_config *cfg, char *why, size_t why_bytes) {
+  struct rte_ether_addr mac = { 0 };
+  *nic = (struct rn_nic){ .queues = p->queues, .mtu = p->info.mtu, .lock_fd = -1, .kernel_fd = -1 };
+  if (add_card(nic, place, cfg, why, why_bytes) != RN_OK) {
+    unlock_card(nic);
     return RN_ERR_SYS;
   }
   nic->model = rn_nic_model_of(nic->ethdev);
@@ -162,6 +192,7 @@ void rn_nic_release(struct rn_nic *nic) {
   if (nic->kernel_fd >= 0)
     close(nic->kernel_fd);
   nic->kernel_fd = -1;
+  unlock_card(nic);
 }
 
 /* ---- looks ---- */

@@ -321,6 +321,7 @@ static uint64_t seconds_until_lost(uint32_t faults) {
   nic = (struct rn_nic){ .model = rn_nic_model_of(port->ethdev),
                          .ethdev = port->ethdev,
                          .queues = QUEUES,
+                         .lock_fd = -1,
                          .kernel_fd = -1 };
   assert_int_equal(rn_nic_started(&nic, port, &cfg, why, sizeof(why)), RN_OK);
   imitated_card_break(port->ethdev, faults);

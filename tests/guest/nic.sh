@@ -5,7 +5,7 @@
 # Prints "ok NAME" or "not ok NAME: why" lines.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
-all=(igb igb_vf virtio virtio_1460 e1000e vmxnet3 virtio_no_iommu)
+all=(igb igb_vf virtio virtio_1460 e1000e vmxnet3 virtio_no_iommu igb_no_iommu)
 steps=${RN_STEPS:-refusals privileges calls restarts self_test jumbo container}
 case ${1:-} in
 -h | --help)
@@ -18,20 +18,20 @@ esac
 [ $# -gt 0 ] || set -- "${all[@]}"
 
 if [ ! -e /guest/command ]; then
-  options=() models=() status=0
+  options=() models=() unsafe=() status=0
   export RPCNET_GUEST_SECONDS=${RPCNET_GUEST_SECONDS:-$((600 * ($# + 1)))}
   for model; do
     case $model in
     igb | igb_vf | virtio) ;;
     virtio_1460) options+=(--card 'small:0:virtio-net-pci,host_mtu=1460') ;;
     e1000e | vmxnet3) options+=(--card "$model:0:$model") ;;
-    virtio_no_iommu) continue ;;
+    virtio_no_iommu | igb_no_iommu) unsafe+=("$model") && continue ;;
     *) echo "nic.sh: $model is not one of: ${all[*]}" >&2 && exit 2 ;;
     esac
     models+=("$model")
   done
   [ ${#models[@]} = 0 ] || tests/guest/boot "${options[@]}" tests/guest/nic.sh "${models[@]}" || status=1
-  [ ${#models[@]} = $# ] || tests/guest/boot --no-iommu tests/guest/nic.sh virtio_no_iommu || status=1
+  [ ${#unsafe[@]} = 0 ] || tests/guest/boot --no-iommu tests/guest/nic.sh "${unsafe[@]}" || status=1
   exit $status
 fi
 # shellcheck source=tests/guest/lib.sh
@@ -42,15 +42,18 @@ source tests/guest/lib.sh
 # Sets near (the interface), card, kernel_driver, and what the emulated model can do. Only QEMU's igb
 # spreads frames over several queues, and only its physical function.
 choose() {
-  near=$model lcores=1 mtu=1500 jumbo=9000 mbit=1000
+  near=$model lcores=1 mtu=1500 jumbo=9000 mbit=1000 holder=vfio-pci
   case $model in
   igb) near=near lcores=2 ;;
   igb_vf) near=igbvf && make_function ;;
   vmxnet3) mbit=10000 ;;
   virtio) near=other mbit='' ;;
   virtio_1460) near=small mtu=1460 jumbo='' mbit='' ;;
-  virtio_no_iommu) near=other mbit='' && modprobe vfio enable_unsafe_noiommu_mode=1 ;;
+  virtio_no_iommu) near=other mbit='' ;;
+  igb_no_iommu) near=near lcores=2 ;;
   esac
+  # Debian's kernel lacks the unsafe mode of vfio.
+  [[ $model != *_no_iommu ]] || { holder=uio_pci_generic && modprobe $holder; }
   card=$(card_of "$near")
   kernel_driver=$(driver)
   own="driver: nic, device: $near, mode: owned, addresses: [10.0.0.1/24, \"fd00::1/64\"]"
@@ -106,8 +109,9 @@ take() {
   port init --force >"$work/init"
   same "$model: init --force succeeds" $? 0
   sed 's/^/# /' "$work/init"
-  same "$model: the card is bound" "$(driver)" vfio-pci
-  group=$(echo /dev/vfio/*[0-9])
+  same "$model: the card is bound" "$(driver)" "$holder"
+  group=/sys/bus/pci/devices/$card/config
+  [ "$holder" != vfio-pci ] || group=$(echo /dev/vfio/*[0-9])
 }
 
 privileges() {
@@ -133,7 +137,7 @@ lost() { "${outside[@]}" bash -c 'echo >/dev/udp/10.0.0.1/8080' && [ "$(total ne
 
 calls() {
   # The capabilities of a container, and those of debian/nic-no-iommu.conf.
-  [ "$model" != virtio_no_iommu ] || inside=(setpriv --bounding-set '-all,+chown,+dac_override,+fowner,+kill,+setgid,+setuid,+setpcap,+ipc_lock,+sys_rawio,+sys_admin')
+  [ "$holder" = vfio-pci ] || inside=(setpriv --bounding-set '-all,+chown,+dac_override,+fowner,+kill,+setgid,+setuid,+setpcap,+ipc_lock,+sys_rawio,+sys_admin')
   check "$model: the node starts" start_node
   inside=()
   check "$model: its link is up" within 5 link_up
@@ -161,6 +165,7 @@ restarts() {
   check "$model: fini refuses while it runs" fails_with 'the node is running' -- port fini
   sed "s,$work/run,$work/run2,; s/device: $near/device: \"$card\"/" "$work/node.yaml" >"$work/second.yaml"
   check "$model: a second node is told that the card is taken" fails_with "another program has $group" -- "$build/control/rpcnetd" --config "$work/second.yaml"
+  check "$model: neither has disturbed the node" answers
 
   pid=$(dataplane) begun=$(now_ms)
   kill -KILL "$pid"
@@ -172,6 +177,7 @@ restarts() {
   check "$model: the parser drops a blocked source" within 1 lost
   ctl block del 10.0.0.2
 
+  [ "$holder" = vfio-pci ] || return 0 # uio does not ask for a card before it goes
   # The kernel lets this write wait until the data plane has closed the card.
   check "$model: the kernel can take the card back" timeout 60 sh -c "echo $card >/sys/bus/pci/drivers/vfio-pci/unbind"
   check "$model: and the log reports it" grep -q "the kernel takes $card back" "$log"
@@ -250,8 +256,6 @@ give_back() {
   same "$model: fini succeeds" $? 0
   sed 's/^/# /' "$work/fini"
   same "$model: driver, name, addresses, routes, MTU and huge pages are back" "$(driver) $(settings)" "$kernel_driver $before"
-  # QEMU's vmxnet3 has no PCI reset, so it keeps DPDK's rings until Linux's driver stops it once.
-  [ "$model" != vmxnet3 ] || { ip link set "$near" down && ip link set "$near" up; }
   check "$model: the kernel answers again" "${outside[@]}" ping -q -c 1 -w 20 10.0.0.1
   same "$model: nothing is kept any more" "$(ls "$work/run/port")" ''
 }
@@ -262,10 +266,6 @@ wants_once() { [ "$model" = igb ] && wants "$1"; }
 
 for model; do
   choose
-  if [ "$model" = virtio_no_iommu ] && [ ! -e /sys/module/vfio/parameters/enable_unsafe_noiommu_mode ]; then
-    echo "# $model: not run: this kernel is built without CONFIG_VFIO_NOIOMMU, as Debian 13's is"
-    continue
-  fi
   set_up
   use
   if wants_once refusals; then refusals; fi

@@ -123,6 +123,8 @@ static int fake_write(const char *full, const char *text) {
     if (rn_host_has(&m.host, "/refuses"))
       return EINVAL;
     machine_set(DEV "driver>../vfio-pci");
+  } else if (strcmp(path, "/sys/bus/pci/drivers/uio_pci_generic/bind") == 0) {
+    machine_set(DEV "driver>../uio_pci_generic|" DEV "uio/uio2=|/dev/uio2=|" DEV "config=");
   } else if (strcmp(path, "/sys/bus/pci/drivers/ice/bind") == 0) {
     machine_unbind();
   } else if (strstr(path, "nr_hugepages") != NULL) {
@@ -171,7 +173,7 @@ void machine_begin(const char *port) {
                         .most_pages = 1000 };
   m.host.steps = open_memstream(&m.steps, &m.steps_bytes);
   assert_int_equal(rn_config_of_port(port, &m.cfg), RN_OK);
-  machine_set(DEV "vendor=0x8086|" DEV "class=0x020000|" DEV "numa_node=0|" DEV
+  machine_set(DEV "vendor=0x8086|" DEV "class=0x020000|" DEV "numa_node=0|" DEV "reset=|" DEV
                   "driver_override=(null)|" DEV "driver>../vfio-pci|" DEV "iommu_group>../12|"
                   "/sys/kernel/iommu_groups/12/devices/" CARD
                   "=|/dev/vfio/vfio=|/dev/vfio/12=|" PAGES "nr_hugepages=38|" PAGES

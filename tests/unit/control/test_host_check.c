@@ -33,6 +33,10 @@
 #define ICE      DEV "device=0x159b|"
 #define DDP      "/lib/firmware/intel/ice/ddp/"
 #define NO_IOMMU "/sys/kernel/iommu_groups/12/name=vfio-noiommu|/dev/vfio/noiommu-12=|"
+#define HAS_UIO  DEV "iommu_group|/sys/bus/pci/drivers/uio_pci_generic/bind=|"
+#define ON_UIO   HAS_UIO DEV "driver>../uio_pci_generic|" DEV "uio/uio2=|/dev/uio2=|" DEV "config=|"
+#define UNSAFE   "/sys/module/vfio/parameters/enable_unsafe_noiommu_mode=Y|"
+#define LOCKDOWN "/sys/kernel/security/lockdown="
 #define BOND0    "/sys/class/net/bond0/"
 #define QUEUES   BOND0 "queues/rx-0=|" BOND0 "queues/rx-1=|"
 #define BOND     BOND0 "bonding/mode=|" BOND0 "lower_ens1=|" QUEUES
@@ -67,6 +71,7 @@ static void cores_8_and_2(void) {
 }
 
 static void not_permitted(void) { m.open_error = EPERM; }
+static void read_only(void) { m.open_error = EROFS; }
 static void native(void) { m.cfg.port.xdp = RN_CONFIG_XDP_COPY; }
 static void zero_copy(void) { m.cfg.port.xdp = RN_CONFIG_XDP_ZERO_COPY; }
 static void netvsc(void) { m.driver = "hv_netvsc"; }
@@ -137,6 +142,10 @@ static const struct row {
   { "iommu", NIC, OTHER "vfio-pci", NULL, FINE, "" },
   { "iommu", NIC, "/sys/kernel/iommu_groups/12/name=vfio-noiommu|/dev/vfio/noiommu-12=", NULL, NOTE,
     "unsafe" },
+  { "iommu", NIC, ON_UIO, NULL, NOTE, "uio_pci_generic works without an IOMMU, which is unsafe" },
+  { "iommu", NIC, ON_UIO LOCKDOWN "[none] integrity", NULL, NOTE, "unsafe" },
+  { "iommu", NIC, ON_UIO LOCKDOWN "none [integrity]", NULL, BROKEN, "Secure Boot" },
+  { "iommu", NIC, LOCKDOWN "none [integrity]", NULL, FINE, "group 12" },
   { "iommu", NIC, MLX5 DEV "iommu_group", NULL, NONE, "" },
 
   { "model", NIC, ICE DDP "ice.pkg=", NULL, FINE, "" },
@@ -154,6 +163,8 @@ static const struct row {
   { "model", NIC, DEV "device=0x1889", NULL, NONE, "" },
   { "model", NIC, ICE DEV "vendor=0x1af4", NULL, NONE, "" },
   { "model", NIC, DEV "vendor=0x1d0f", NULL, NOTE, "write-combining" },
+  { "model", NIC, ON_UIO DEV "vendor=0x1d0f", NULL, BROKEN, "control_path_poll_interval=500" },
+  { "model", NIC ",control_path_poll_interval=9", ON_UIO DEV "vendor=0x1d0f", NULL, NOTE, "write" },
   { "model", XDP, ICE, NULL, NONE, "" },
 
   { "hugepages", NIC, "", NULL, FINE, "76 MiB are free, the node needs 76" },
@@ -175,6 +186,11 @@ static const struct row {
   { "binding", NIC, "", NULL, FINE, "vfio-pci" },
   { "binding", NIC, DEV "driver>../ice", NULL, BROKEN, "kernel's driver ice" },
   { "binding", NIC, DEV "driver", NULL, BROKEN, "no driver" },
+  { "binding", NIC, ON_UIO, NULL, FINE, "uio_pci_generic" },
+  { "binding", NIC, ON_UIO UNSAFE, NULL, FINE, "uio_pci_generic" },
+  { "binding", NIC, HAS_UIO DEV "driver>../ice", NULL, BROKEN, CARD " uio_pci_generic" },
+  { "binding", NIC, HAS_UIO UNSAFE DEV "driver>../ice", NULL, BROKEN, CARD " vfio-pci" },
+  { "binding", NIC, ON_UIO DEV "iommu_group>../12", NULL, BROKEN, CARD " vfio-pci" },
   { "binding", NIC, MLX5, NULL, FINE, "mlx5_core" },
   { "binding", NIC, MLX5 DEV "driver>../vfio-pci", NULL, BROKEN, "unset-override" },
   { "binding", NIC, MLX5 "/address=", NULL, BROKEN, "would take all of its traffic" },
@@ -188,6 +204,10 @@ static const struct row {
   { "access", NIC, "", NULL, FINE, "/dev/vfio/12" },
   { "access", NIC, "/dev/vfio/12", NULL, BROKEN, "--device /dev/vfio/12" },
   { "access", NIC, "/dev/vfio/vfio", NULL, BROKEN, "--device /dev/vfio/vfio" },
+  { "access", NIC, ON_UIO "/dev/vfio", NULL, FINE, CARD "/config" },
+  { "access", NIC, ON_UIO "/dev/uio2", NULL, BROKEN, "--device /dev/uio2" },
+  { "access", NIC, ON_UIO, busy, BROKEN, "another program" },
+  { "access", NIC, ON_UIO, read_only, BROKEN, "-v /sys:/sys" },
   { "access", NIC, "", busy, BROKEN, "another program" },
   { "access", NIC, "", runs, FINE, "the node has" },
   { "access", NIC, "", denied, BROKEN, "chown USER /dev/vfio/12" },
@@ -217,6 +237,7 @@ static const struct row {
   { "capabilities", NIC, MLX5 CAPS("7000"), NULL, FINE, "" },
   { "capabilities", NIC, NO_IOMMU CAPS("4000"), not_permitted, BROKEN, "nic-no-iommu.conf" },
   { "capabilities", NIC, NO_IOMMU CAPS("224000"), NULL, FINE, "CAP_SYS_RAWIO CAP_SYS_ADMIN" },
+  { "capabilities", NIC, ON_UIO CAPS("4000"), NULL, BROKEN, "--cap-add SYS_ADMIN" },
   { "capabilities", NIC, "", NULL, NONE, "" },
   { "capabilities", NIC, CAPS("40c0" ROOT), NULL, BROKEN, "missing: CAP_KILL |" },
   { "capabilities", NIC, CAPS("40e0" ROOT), NULL, FINE, "CAP_KILL CAP_SETGID CAP_SETUID" },

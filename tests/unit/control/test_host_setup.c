@@ -101,6 +101,27 @@ static void nothing_is_changed_without_an_iommu(void **state) {
   assert_true(is_as_before());
 }
 
+static void without_an_iommu_uio_takes_the_card_once_it_is_loaded(void **state) {
+  (void)state;
+  machine_set(DEV "iommu_group|/sys/bus/pci/drivers/uio_pci_generic/bind=");
+  assert_int_equal(rn_host_init(&m.host, false), RN_OK);
+  assert_string_equal(rn_host_link(&m.host, DEV "driver").text, "uio_pci_generic");
+  m.open_error = EBUSY;
+  assert_int_equal(rn_host_fini(&m.host), RN_ERR_REFUSED);
+  m.open_error = 0;
+  assert_int_equal(rn_host_fini(&m.host), RN_OK);
+  assert_true(is_as_before());
+}
+
+static void a_card_without_a_reset_is_stopped_before_it_gets_its_addresses(void **state) {
+  (void)state;
+  machine_set(DEV "reset");
+  assert_int_equal(rn_host_init(&m.host, false), RN_OK);
+  assert_int_equal(rn_host_fini(&m.host), RN_OK);
+  assert_non_null(strstr(m.steps, "ip link set dev ens1 up\nip link set dev ens1 down\n"
+                                  "ip link set dev ens1 mtu 9000 up\nip address"));
+}
+
 static void too_few_huge_pages_leave_the_card_alone(void **state) {
   (void)state;
   m.most_pages = 20;
@@ -288,6 +309,8 @@ int main(void) {
     CASE(fini_puts_back_what_init_found),
     CASE(an_interface_in_use_needs_force),
     CASE(nothing_is_changed_without_an_iommu),
+    CASE(without_an_iommu_uio_takes_the_card_once_it_is_loaded),
+    CASE(a_card_without_a_reset_is_stopped_before_it_gets_its_addresses),
     CASE(too_few_huge_pages_leave_the_card_alone),
     CASE(a_card_that_vfio_refuses_goes_back_at_once),
     CASE(fini_keeps_what_it_could_not_put_back),
