@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cluster/balance/load.h"
+#include "cluster/division.h"
 #include "cluster/worker_tags.h"
 #include "util/err.h"
 #include "util/layout.h"
@@ -32,6 +33,8 @@ struct rn_registry {
   struct rn_registry_stats stats;
   struct rn_routes routes;
   const struct rn_tags *want[RN_ROUTES_MAX];
+  bool same_everywhere[RN_ROUTES_MAX];
+  struct rn_division division;
   uint64_t version;
   uint64_t changed; /* a bit per route */
   size_t pool_cap;
@@ -106,8 +109,10 @@ int rn_registry_set_routes(struct rn_registry *r, const struct rn_registry_route
     if (err != RN_OK)
       return err;
   }
-  for (uint32_t i = 0; i < count; i++)
+  for (uint32_t i = 0; i < count; i++) {
     r->want[i] = routes[i].want;
+    r->same_everywhere[i] = routes[i].same_everywhere;
+  }
   for (uint32_t i = count; i < RN_ROUTES_MAX; i++)
     r->formed[i] = false;
   r->changed &= count < 64 ? ((uint64_t)1 << count) - 1 : ~(uint64_t)0;
@@ -189,8 +194,10 @@ static struct known *known_of(struct rn_registry *r, const struct rn_member *mem
 
 /* The order in which workers are taken when there are too many: first those that have answered us,
  * then by a secret number. So no id can be chosen to displace another worker, and the same workers
- * are taken each time. */
-static uint64_t rank_of(const struct rn_members *m, const struct rn_member *member) {
+ * are taken each time. Where all directors must agree, only the id can count. */
+static uint64_t rank_of(const struct rn_members *m, const struct rn_member *member, bool by_id) {
+  if (by_id)
+    return rn_bal_key(member->id, member->id_len);
   return rn_members_secret(m, member) >> 1 | (uint64_t)!member->met << 63;
 }
 
@@ -207,19 +214,38 @@ static bool is_worker(const struct rn_registry *r, uint32_t route, const struct 
          rn_tags_match(&member->tags, r->want[route]) && !rn_worker_draining(&member->tags);
 }
 
+/* How many directors each worker of a route belongs to. 0: this one may take them all. */
+static uint32_t copies_of(const struct rn_registry *r, uint32_t route, const struct rn_members *m) {
+  uint32_t workers = 0;
+  bool bad;
+  if (r->same_everywhere[route] || r->division.other_count == 0)
+    return 0;
+  for (uint32_t i = 0; i < rn_members_count(m); i++) {
+    const struct rn_member *member = rn_members_at(m, i);
+    workers += is_worker(r, route, m, member) && rn_worker_weight(&member->tags, &bad) > 0;
+  }
+  return rn_division_copies(&r->division, workers, r->lim.workers);
+}
+
 /* Fills r->candidates with the workers of a route, as many as there is room for. */
 static uint32_t registry_choose(struct rn_registry *r, uint32_t route, const struct rn_members *m) {
+  const uint32_t copies = rn_members_count(m) > r->lim.workers ? copies_of(r, route, m) : 0;
   uint32_t count = 0, last = 0;
   for (uint32_t i = 0; i < rn_members_count(m); i++) {
     const struct rn_member *member = rn_members_at(m, i);
     if (!is_worker(r, route, m, member))
       continue;
     bool bad;
-    const struct candidate c = { member, rank_of(m, member),
+    const struct candidate c = { member, rank_of(m, member, r->same_everywhere[route]),
                                  rn_worker_weight(&member->tags, &bad) };
     r->stats.bad_weights += bad;
     if (c.weight == 0)
       continue;
+    if (copies > 0 &&
+        !rn_division_takes(&r->division, copies, rn_bal_key(member->id, member->id_len))) {
+      r->stats.elsewhere++;
+      continue;
+    }
     if (count < r->lim.workers) {
       r->candidates[count++] = c;
       last = count == r->lim.workers ? highest(r->candidates, count) : 0;
@@ -277,6 +303,7 @@ static void refresh_route(struct rn_registry *r, uint32_t route, const struct rn
 uint32_t rn_registry_refresh(struct rn_registry *r, const struct rn_members *m) {
   r->stats = (struct rn_registry_stats){ .refreshes = r->stats.refreshes + 1 };
   sweep(r, m);
+  rn_division_find(&r->division, m);
   for (uint32_t i = 0; i < r->routes.count; i++)
     refresh_route(r, i, m);
   r->stats.workers = r->known_count;

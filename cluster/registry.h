@@ -10,7 +10,8 @@
  *   zone       any text; workers with the same zone as this node are "near"
  *   draining   no new calls, unless "", "0", "no" or "false"
  *
- * The tag of balance/offer.h says which methods the worker has. */
+ * The tag of balance/offer.h says which methods the worker has. If a route has more workers than a
+ * snapshot holds, the directors divide them (division.h). */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -32,16 +33,18 @@ struct rn_registry_limits {
 struct rn_registry_route {
   const char *method;         /* a pattern for rn_routes_add */
   const struct rn_tags *want; /* tags of its workers */
+  bool same_everywhere;       /* of too many workers, every director takes the same ones */
 };
 
 /* Except for `refreshes`, these are values of the last refresh. A worker counts once per route,
  * except in `workers` and `chosen`. */
 struct rn_registry_stats {
   uint64_t refreshes;
-  uint64_t workers;  /* workers with a slot, whatever their state */
-  uint64_t chosen;   /* workers in the snapshot of at least one route */
-  uint64_t left_out; /* workers without room in a route's snapshot */
-  uint64_t no_slot;  /* workers without a free slot */
+  uint64_t workers;   /* workers with a slot, whatever their state */
+  uint64_t chosen;    /* workers in the snapshot of at least one route */
+  uint64_t left_out;  /* workers without room in a route's snapshot */
+  uint64_t elsewhere; /* workers that belong only to other directors */
+  uint64_t no_slot;   /* workers without a free slot */
   /* Tags "weight" that are not a number (taken as 1) or too high (taken as the highest). */
   uint64_t bad_weights;
   uint64_t collisions; /* workers whose id has the same key as another id */

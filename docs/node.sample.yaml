@@ -424,17 +424,21 @@ director:
   # whole number from 1 to 64.
   # connections_per_worker: 4
   # Connections to each worker that an lcore opens before there is a call, and again when they are
-  # lost. Applies only if the routes have at most 1,024 workers in total. Allowed: a whole number
+  # lost. Applies only if an lcore calls at most 1,024 workers in total. Allowed: a whole number
   # from 0 to 64.
   # warm_connections: 1
+  # From 256 workers of a route on, each lcore calls only its part of them, and needs no connections
+  # to the others. Turn it off if there are too few client connections to load all lcores evenly.
+  # Allowed: true or false.
+  # divide_workers: true
   # How long a connection to a worker is kept without calls. Allowed: a duration from 1s to 24h.
   # idle_timeout: 1m
   # How long connecting to a worker may take before another worker is tried. Allowed: a duration
   # from 10ms to 1m.
   # connect_timeout: 2s
-  # How long a worker may send no packet, despite a PING every second, before its calls fail or go
-  # to another worker. Raise it for Rust workers that get requests of many megabytes: they can be
-  # silent while they read one. Allowed: a duration from 2s to 30s.
+  # How long a worker may send no packet, despite a PING every second while it has calls, before its
+  # calls fail or go to another worker. Raise it for Rust workers that get requests of
+  # many megabytes: they can be silent while they read one. Allowed: a duration from 2s to 30s.
   # silence_timeout: 3s
   # Routes of the methods that are forwarded. Empty: nothing is forwarded. Allowed: a list of at
   # most 63, each a mapping.

@@ -17,7 +17,11 @@
  *   3  with near_first: the workers of our own zone, while there are any
  *   4  no worker that lacks the call's method, or was ejected for its errors in it (errors.h). If
  *      that leaves none, rules 3 and 2 give way, then the errors, and for a first try the lack
- *   5  no worker that is suspected of such errors, and has had its share of the method's calls */
+ *   5  no worker that is suspected of such errors, and has had its share of the method's calls
+ *
+ * If rules 1 to 3 leave RN_BAL_DIVIDE_FROM workers or more, the lcores divide them, so that each
+ * needs connections only to its part. A call goes outside the part only if it has no worker left
+ * there. A strategy that uses affinity is never divided. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -28,10 +32,12 @@
 #include "cluster/balance/worker_set.h"
 #include "schema/strategy.h"
 
-#define RN_BAL_TRIED_MAX  8u
-#define RN_BAL_METHODS    256u  /* methods with errors that a balancer keeps track of */
-#define RN_BAL_RECORDS    2048u /* pairs of such a method and a worker */
-#define RN_BAL_NAME_BYTES 64u   /* of a method's name in rn_bal_troubles, with the NUL */
+#define RN_BAL_TRIED_MAX   8u
+#define RN_BAL_DIVIDE_FROM 256u
+#define RN_BAL_PART_LEAST  32u   /* enough for a good choice */
+#define RN_BAL_METHODS     256u  /* methods with errors that a balancer keeps track of */
+#define RN_BAL_RECORDS     2048u /* pairs of such a method and a worker */
+#define RN_BAL_NAME_BYTES  64u   /* of a method's name in rn_bal_troubles, with the NUL */
 /* A published worker never answers a streaming method that it lacks. So a stream that is given up
  * after this long without an item counts as RN_BAL_ERROR. */
 #define RN_BAL_MUTE_STREAM_NS UINT64_C(500000000)
@@ -76,8 +82,9 @@ const char *rn_bal_strategy_name(const struct rn_bal_strategy *strategy);
 struct rn_bal_config {
   const struct rn_bal_strategy *strategy;
   bool near_first;
-  uint32_t max_open; /* calls of this route on this lcore; 0: no limit */
-  uint64_t decay_ns; /* p2c_ewma, least_load: how long a slow answer is remembered; above 0 */
+  uint16_t part, parts; /* this lcore, and how many divide the workers; parts 0: none do */
+  uint32_t max_open;    /* calls of this route on this lcore; 0: no limit */
+  uint64_t decay_ns;    /* p2c_ewma, least_load: how long a slow answer is remembered; above 0 */
   struct rn_outlier_config outlier;
 };
 
@@ -189,6 +196,8 @@ void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome 
 /* Adds a worker. Above RN_BAL_TRIED_MAX, the oldest one is dropped. */
 void rn_bal_tried_add(struct rn_bal_tried *tried, uint64_t key);
 
+/* False if the lcores divide the workers, and the one at idx of the snapshot is not in our part. */
+bool rn_bal_in_part(struct rn_bal *b, uint32_t idx, uint64_t now_ns);
 /* The present snapshot; NULL before the first. */
 const struct rn_worker_set *rn_worker_set(const struct rn_bal *b);
 /* Tickets that were not given back yet. */

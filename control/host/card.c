@@ -196,7 +196,7 @@ int rn_card_open(const struct rn_host *h, char *path) {
   if (c->kind == RN_CARD_MLX5)
     snprintf(path, RN_HOST_WORD_BYTES, "/dev/infiniband/%.32s",
              rn_host_match(h, 0, RN_HOST_PCI "%s/infiniband_verbs/*", c->pci).text);
-  else if (c->by_uio) /* not /dev/uioN: closing that stops the card, whoever uses it */
+  else if (c->by_uio) /* not /dev/uioN: closing that stops the card, also for a running node */
     snprintf(path, RN_HOST_WORD_BYTES, RN_HOST_PCI "%s/config", c->pci);
   else
     snprintf(path, RN_HOST_WORD_BYTES, "/dev/vfio/%s%s", c->no_iommu ? "noiommu-" : "", c->group);

@@ -1,6 +1,7 @@
 /* control/members/directory.c */
 #include "control/members/directory.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,6 +16,10 @@
 /* Shortest time between refreshes: when hundreds of members join, there are many changes. */
 #define REFRESH_NS UINT64_C(10000000)
 #define RETRY_NS   UINT64_C(50000000)
+/* A refresh and its snapshots cost more with each member, so the pause grows too: to a second at
+ * 10,000 members. The first change after a pause is still published at once. */
+#define REFRESH_MEMBER_NS UINT64_C(100000)
+#define REFRESH_MOST_NS   UINT64_C(1000000000)
 /* Where no worker of a route is known, the lcores keep the old ones for this many times hold_ns. */
 #define KEEP_HOLDS 10u
 /* A route that had no worker for this long is reported in the log. */
@@ -48,13 +53,17 @@ static int set_routes(struct rn_directory *d) {
   const struct rn_config_director *cfg = d->cfg;
   struct rn_registry_route routes[RN_ROUTES_MAX];
   uint32_t count = 0;
-  for (; count < cfg->routes_count; count++)
+  for (; count < cfg->routes_count; count++) {
+    const struct rn_config_route *r = &cfg->routes[count];
     routes[count] =
-        (struct rn_registry_route){ cfg->routes[count].method, &cfg->routes[count].tags };
+        (struct rn_registry_route){ r->method, &r->tags,
+                                    r->call_all || rn_bal_strategies[r->strategy]->uses_affinity };
+  }
   d->get_worker = RN_ROUTE_NONE;
   if (cfg->get_worker) {
     d->get_worker = count;
-    routes[count++] = (struct rn_registry_route){ RN_ROUTE_GET_WORKER, &cfg->worker_tags };
+    routes[count++] = (struct rn_registry_route){ RN_ROUTE_GET_WORKER, &cfg->worker_tags,
+                                                  rn_bal_strategies[cfg->strategy]->uses_affinity };
   }
   d->route_count = count;
   return rn_registry_set_routes(d->registry, routes, count);
@@ -222,20 +231,39 @@ static uint64_t next_report_ns(const struct rn_directory *d) {
   return next;
 }
 
+/* ---- routes with too many workers ---- */
+
+static void count_unused(struct rn_directory *d) {
+  const struct rn_registry_stats *s = rn_registry_stats(d->registry);
+  const uint64_t left_out = s->left_out + s->no_slot;
+  if (left_out > 0 && d->node->stats.workers_left_out == 0)
+    rn_warn("director: there is no room for %" PRIu64 " workers: a route holds %u, and all routes "
+            "%u. Add directors with the same routes, which then divide the workers",
+            left_out, RN_DIRECTORY_WORKERS, RN_DIRECTORY_SLOTS);
+  d->node->stats.workers_left_out = left_out;
+  d->node->stats.workers_elsewhere = s->elsewhere;
+}
+
 /* ---- time ---- */
+
+static uint64_t pause_ns(const struct rn_members *m) {
+  const uint64_t ns = rn_members_count(m) * REFRESH_MEMBER_NS;
+  return ns < REFRESH_NS ? REFRESH_NS : ns < REFRESH_MOST_NS ? ns : REFRESH_MOST_NS;
+}
 
 void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint64_t now_ns) {
   if (now_ns < d->not_before_ns || d->node->state != RN_NODE_SERVING)
     return;
   if (d->changed) {
     d->changed = false;
-    d->not_before_ns = now_ns + REFRESH_NS;
+    d->not_before_ns = now_ns + pause_ns(m);
     if (rn_registry_refresh(d->registry, m) > 0)
       d->retry_ns = 0;
     const uint32_t workers = (uint32_t)rn_registry_stats(d->registry)->chosen;
     if (workers != d->node->healthy_workers)
       d->node->workers_changed_ns = now_ns;
     d->node->healthy_workers = workers;
+    count_unused(d);
     for (uint32_t r; (r = rn_registry_next_changed(d->registry)) != RN_ROUTE_NONE;)
       mark(d, r);
     look_for_empty(d, now_ns);

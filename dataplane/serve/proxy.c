@@ -351,17 +351,25 @@ static const struct rn_worker_set *workers_of(struct rn_proxy *f, uint32_t place
   return f->routes[place].is_used ? rn_worker_set(f->routes[place].bal) : NULL;
 }
 
-/* Keeps connections open to every worker that any route can call. */
+static bool is_in_part(struct rn_proxy *f, uint32_t place, uint32_t idx) {
+  return rn_bal_in_part(f->routes[place].bal, idx, rn_wheel_now(f->wheel));
+}
+
+/* Keeps connections open to every worker that any route of this lcore calls. */
 static void keep_warm(struct rn_proxy *f) {
   const uint32_t conns = f->env->topo->config.director.warm_connections;
   uint32_t workers = 0;
-  for (uint32_t r = 0; r < RN_DIRECTOR_PLACES; r++)
-    workers += workers_of(f, r) != NULL ? workers_of(f, r)->count : 0;
+  for (uint32_t r = 0; r < RN_DIRECTOR_PLACES; r++) {
+    for (uint32_t i = 0; workers_of(f, r) != NULL && i < workers_of(f, r)->count; i++)
+      workers += is_in_part(f, r, i);
+  }
   rn_pool_warm_begin(f->pool);
   for (uint32_t r = 0; conns > 0 && workers <= WARM_WORKERS && r < RN_DIRECTOR_PLACES; r++) {
     const struct rn_worker_set *snapshot = workers_of(f, r);
-    for (uint32_t i = 0; snapshot != NULL && i < snapshot->count; i++)
-      rn_pool_warm(f->pool, &rn_worker_set_workers(snapshot)[i].addr, conns);
+    for (uint32_t i = 0; snapshot != NULL && i < snapshot->count; i++) {
+      if (is_in_part(f, r, i))
+        rn_pool_warm(f->pool, &rn_worker_set_workers(snapshot)[i].addr, conns);
+    }
   }
   rn_pool_warm_end(f->pool);
 }

@@ -10,8 +10,10 @@
 #define STREAMS_BUSY 256u
 /* At most half of the shortest director.silence_timeout. */
 #define KEEP_ALIVE_NS UINT64_C(1000000000)
-#define BACKOFF_NS    UINT64_C(100000000)
-#define BACKOFF_MOST  UINT64_C(3200000000)
+/* For idle connections to hundreds of workers: gossip tells of a failed one sooner. */
+#define KEEP_ALIVE_MOST_NS UINT64_C(15000000000)
+#define BACKOFF_NS         UINT64_C(100000000)
+#define BACKOFF_MOST       UINT64_C(3200000000)
 
 bool rn_upstream_is_needed(const struct rn_config *c, bool call_all) {
   for (uint32_t i = 0; i < c->director.routes_count; i++) {
@@ -34,12 +36,16 @@ size_t rn_upstream_footprint(const struct rn_topo *t) {
 
 static struct rn_pool_config config(const struct rn_module_env *env, uint32_t waiters) {
   const struct rn_config_director *d = &env->topo->config.director;
+  const uint64_t half_idle_ns = env->topo->config.quic.max_idle_timeout_ns / 2;
+  const bool ends_sooner = half_idle_ns != 0 && half_idle_ns < KEEP_ALIVE_MOST_NS;
   return (struct rn_pool_config){ .conns_per_peer = d->connections_per_worker,
                                   .streams_per_conn = STREAMS_BUSY,
                                   .waiters = waiters,
                                   .dial_timeout_ns = d->connect_timeout_ns,
                                   .idle_timeout_ns = d->idle_timeout_ns,
                                   .keep_alive_ns = KEEP_ALIVE_NS,
+                                  .keep_alive_most_ns =
+                                      ends_sooner ? half_idle_ns : KEEP_ALIVE_MOST_NS,
                                   .silence_ns = d->silence_timeout_ns,
                                   .backoff_first_ns = BACKOFF_NS,
                                   .backoff_most_ns = BACKOFF_MOST,

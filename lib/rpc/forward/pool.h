@@ -17,6 +17,8 @@
 #include "quic/quic.h"
 #include "util/list.h"
 
+#define RN_POOL_IDLE_PINGS 16u
+
 struct rn_pool;
 
 /* The counters of lib/schema/metrics/pool.def. */
@@ -42,8 +44,11 @@ struct rn_pool_config {
   uint64_t dial_timeout_ns; /* > 0 */
   uint64_t idle_timeout_ns; /* close after this time without a stream; 0: never */
   uint64_t keep_alive_ns;   /* QUIC PING after this much silence; 0: none */
+  /* A pool with many connections lets those without streams wait longer for their PING, so that it
+   * sends about RN_POOL_IDLE_PINGS in each keep_alive_ns. This is the longest wait; 0: none is. */
+  uint64_t keep_alive_most_ns;
   /* Close when the peer was silent for this time, not counting a pause of our own; 0: never. Needs
-   * a keep_alive_ns of at most half this time. */
+   * a keep_alive_ns of at most half this time. A longer wait for a PING is added. */
   uint64_t silence_ns;
   /* Back-off after a failed dial; > 0. It doubles with each further failure, until a connection has
    * lasted for a second. */

@@ -235,7 +235,12 @@ struct rn_pool *rn_pool_of(const struct rn_quic_conn *c) {
 
 /* While we stood still we sent no PING, so the peer had no reason to say anything. */
 static uint64_t silent_since_ns(const struct pool_link *l) {
-  return rn_wheel_since(l->pool->wheel, rn_quic_conn_heard_ns(l->c));
+  const uint64_t heard_ns = rn_quic_conn_heard_ns(l->c);
+  return rn_wheel_since(l->pool->wheel, heard_ns > l->woke_ns ? heard_ns : l->woke_ns);
+}
+
+static uint64_t silent_at_ns(const struct pool_link *l) {
+  return silent_since_ns(l) + l->rest_ns + l->pool->cfg.silence_ns;
 }
 
 static uint64_t look_at_ns(const struct pool_link *l) {
@@ -243,9 +248,30 @@ static uint64_t look_at_ns(const struct pool_link *l) {
   uint64_t at = pool_now(l->pool) + cfg->dial_timeout_ns; /* limits may change while it runs */
   if (cfg->idle_timeout_ns != 0 && l->used_ns + cfg->idle_timeout_ns < at)
     at = l->used_ns + cfg->idle_timeout_ns;
-  if (cfg->silence_ns != 0 && silent_since_ns(l) + cfg->silence_ns < at)
-    at = silent_since_ns(l) + cfg->silence_ns;
+  if (cfg->silence_ns != 0 && silent_at_ns(l) < at)
+    at = silent_at_ns(l);
   return at;
+}
+
+/* Lets a connection without streams wait longer for its PINGs. Only a stream shortens the wait
+ * again, because its packets also set the connection's timer anew. */
+static void link_rest(struct pool_link *l) {
+  const struct rn_pool_config *cfg = &l->pool->cfg;
+  uint64_t every_ns = l->pool->stats.conns_ready / RN_POOL_IDLE_PINGS * cfg->keep_alive_ns;
+  if (every_ns > cfg->keep_alive_most_ns)
+    every_ns = cfg->keep_alive_most_ns;
+  if (every_ns <= cfg->keep_alive_ns + l->rest_ns)
+    return;
+  l->rest_ns = every_ns - cfg->keep_alive_ns;
+  rn_quic_conn_keep_alive(l->c, every_ns);
+}
+
+__attribute__((noinline)) static void link_wake(struct pool_link *l) {
+  l->rest_ns = 0;
+  l->woke_ns = pool_now(l->pool);
+  rn_quic_conn_keep_alive(l->c, l->pool->cfg.keep_alive_ns);
+  if (l->state == LINK_READY)
+    rn_wheel_set(l->pool->wheel, &l->timer, look_at_ns(l));
 }
 
 void rn_pool_conn_ready(struct rn_pool *p, struct rn_quic_conn *c) {
@@ -293,8 +319,11 @@ void rn_pool_streams_available(struct rn_pool *p, struct rn_quic_conn *c) {
 
 void rn_pool_stream_opened(struct rn_quic_conn *c) {
   struct pool_link *l = rn_quic_conn_user(c);
-  if (l->streams++ == 0)
+  if (l->streams++ == 0) {
     set_idle(l, false);
+    if (l->rest_ns != 0)
+      link_wake(l);
+  }
   l->pool->stats.streams++;
 }
 
@@ -333,7 +362,7 @@ static bool is_spare(const struct rn_pool *p, const struct pool_link *l) {
 static void look_at(struct rn_pool *p, struct pool_link *l) {
   const struct rn_pool_config *cfg = &p->cfg;
   struct pool_peer *peer = l->peer;
-  bool silent = cfg->silence_ns != 0 && pool_now(p) - silent_since_ns(l) >= cfg->silence_ns;
+  bool silent = cfg->silence_ns != 0 && pool_now(p) >= silent_at_ns(l);
   if (silent || is_spare(p, l)) {
     if (silent)
       p->stats.silent_closed++;
@@ -345,6 +374,8 @@ static void look_at(struct rn_pool *p, struct pool_link *l) {
     dial_again(p, peer);
     return;
   }
+  if (l->streams == 0)
+    link_rest(l);
   if (l->streams > 0 || cfg->idle_timeout_ns == 0 ||
       pool_now(p) - l->used_ns >= cfg->idle_timeout_ns)
     l->used_ns = pool_now(p); /* in use, or kept warm: check again a timeout later */

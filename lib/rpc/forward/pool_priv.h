@@ -24,6 +24,8 @@ struct pool_link {
   struct rn_timer timer;    /* the dial's timeout; then checks for idleness and silence */
   uint64_t ready_ns;
   uint64_t used_ns; /* when its last stream ended */
+  uint64_t rest_ns; /* how much longer than keep_alive_ns it waits for a PING */
+  uint64_t woke_ns; /* when a stream last ended such a rest */
   uint32_t streams;
   uint8_t nth;   /* its number among the links of the peer, 0..63 */
   uint8_t state; /* enum link_state; written by link_set_state only */

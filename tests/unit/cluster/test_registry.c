@@ -67,7 +67,7 @@ static struct rn_registry_route route(const char *pattern, const char *want) {
   *tags = (struct rn_tags){ 0 };
   if (want != NULL)
     assert_int_equal(set_tag(tags, want), RN_OK);
-  return (struct rn_registry_route){ pattern, tags };
+  return (struct rn_registry_route){ .method = pattern, .want = tags };
 }
 
 static void one_route(const char *want) {
@@ -159,7 +159,7 @@ static void each_route_has_its_own_workers(void **state) {
   assert_int_equal(set_tag(&two, "model=e5"), RN_OK);
   assert_int_equal(set_tag(&two, "role=worker"), RN_OK);
   struct rn_registry_route r[3] = { route("Inference.*", "role=worker"),
-                                    { "Embed.*", &two },
+                                    { "Embed.*", &two, false },
                                     route("*", "zone=b") };
   assert_int_equal(rn_registry_set_routes(reg, r, 3), RN_OK);
   put(2, RN_SWIM_ALIVE, "role=worker model=e5");

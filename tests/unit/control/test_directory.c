@@ -87,6 +87,20 @@ static void only_workers_that_get_calls_are_healthy(void **state) {
   assert_int_equal(f.node.healthy_workers, 1);
 }
 
+static void workers_without_room_are_counted_and_refreshes_become_rarer(void **state) {
+  (void)state;
+  const uint64_t now_ns = 100000 * MS;
+  free(members);
+  members = table_new(4096, NULL, NULL, 0);
+  for (uint32_t host = 2; host < 2 + 1999; host++)
+    table_add(members, host, RN_SWIM_ALIVE);
+  rn_directory_serving(directory, now_ns, 0);
+  rn_directory_tick(directory, members, now_ns);
+  assert_int_equal(f.node.stats.workers_left_out, 2 * (1999 - 1024)); /* "*" and get_worker */
+  rn_directory_changed(directory);
+  assert_int_equal(rn_directory_next_ns(directory), now_ns + 200 * MS);
+}
+
 /* A route without a worker is reported once, but not at the start: the members are unknown then. */
 static void a_route_without_workers_is_reported(void **state) {
   (void)state;
@@ -151,6 +165,7 @@ int main(void) {
     CASE(calls_about_the_node_itself_are_not_forwarded),
     CASE(an_lcore_whose_ring_was_full_is_told_soon),
     CASE(only_workers_that_get_calls_are_healthy),
+    CASE(workers_without_room_are_counted_and_refreshes_become_rarer),
     CASE(a_route_without_workers_is_reported),
     CASE(a_reload_right_after_a_refresh_sends_the_workers_first),
     CASE(a_new_directory_knows_the_workers_after_its_first_tick),

@@ -118,6 +118,7 @@ director:
   strategy: least_connections
   connections_per_worker: 4
   warm_connections: 1
+  divide_workers: true
   idle_timeout: 60s
   connect_timeout: 2s
   silence_timeout: 3s
