@@ -24,7 +24,9 @@ struct ask *rn_ask_open(struct rn_cluster *c, enum purpose purpose, struct rn_me
   *a = (struct ask){ .node = a->node,
                      .id = a->id + RN_CLUSTER_ASKS_MAX,
                      .purpose = (uint8_t)purpose,
+                     .sent_ns = now_ns,
                      .due_ns = now_ns + wait_ns,
+                     .wait_ns = wait_ns,
                      .seq = c->seq++,
                      .member = member };
   c->stats.asks++;
@@ -34,6 +36,16 @@ struct ask *rn_ask_open(struct rn_cluster *c, enum purpose purpose, struct rn_me
 struct ask *rn_ask_find(struct rn_cluster *c, uint32_t id) {
   struct ask *a = &c->asks[id % RN_CLUSTER_ASKS_MAX];
   return a->id == id && a->purpose < PURPOSE_COUNT ? a : NULL;
+}
+
+bool rn_ask_is_open(const struct rn_cluster *c, enum purpose purpose,
+                    const struct rn_member *member) {
+  for (const struct rn_list *at = c->open.next; at != &c->open; at = at->next) {
+    const struct ask *a = RN_LIST_ENTRY(at, struct ask, node);
+    if (a->purpose == purpose && a->member == member)
+      return true;
+  }
+  return false;
 }
 
 void rn_ask_close(struct rn_cluster *c, struct ask *a) {
@@ -54,7 +66,7 @@ static enum rn_cluster_event_type event_of(const struct rn_member *member, bool 
 
 void rn_cluster_changed(struct rn_cluster *c, struct rn_member *member, unsigned int changes) {
   const bool is_new = changes & RN_MEMBER_ADDED, gone = member->state >= RN_SWIM_FAILED;
-  rn_rumors_tell(&c->rumors, member);
+  rn_rumors_tell(&c->rumors, member, changes);
   c->partition_stale = true;
   if (changes & (RN_MEMBER_ADDED | RN_MEMBER_STATE | RN_MEMBER_TAGS))
     c->watches_stale = true;
@@ -72,6 +84,7 @@ void rn_cluster_changed(struct rn_cluster *c, struct rn_member *member, unsigned
 static void on_gone(void *app, struct rn_member *m) {
   struct rn_cluster *c = app;
   rn_rumors_forget(&c->rumors, m);
+  rn_rumors_lost(&c->rumors, m);
   rn_verdict_clear(c, m);
   for (struct rn_list *at = c->open.next; at != &c->open; at = at->next) {
     struct ask *a = RN_LIST_ENTRY(at, struct ask, node);
@@ -154,6 +167,7 @@ int rn_cluster_init(void *mem, const struct rn_cluster_config *cfg,
   if (rn_tags_set(&me->tags, tag, (struct rn_bin_str){ "1", 1 }) != RN_OK ||
       rn_member_bytes(me) > RN_CLUSTER_SELF_MAX)
     return RN_ERR_LIMIT;
+  me->kind = RN_MEMBER_SWIM_1;
   c->quarter_ns = UINT64_MAX;
   /* A random start, so that nodes that were started together do not act in step. */
   c->round_ns = now_ns + rn_rng_below(&c->rng, cfg->interval_ns);
@@ -220,13 +234,7 @@ const struct rn_partition *rn_cluster_partition(const struct rn_cluster *c) {
 }
 uint32_t rn_cluster_health(const struct rn_cluster *c) { return c->health.score; }
 
-bool rn_cluster_own(const struct rn_member *member) {
-  struct rn_bin_str value;
-  /* An alias stands for an unknown node, so its tags say nothing. */
-  return !member->alias &&
-         rn_tags_get(&member->tags,
-                     (struct rn_bin_str){ RN_CLUSTER_TAG, sizeof(RN_CLUSTER_TAG) - 1 }, &value);
-}
+bool rn_cluster_own(const struct rn_member *member) { return member->kind != RN_MEMBER_PUBLISHED; }
 
 /* ---- ourselves ---- */
 
@@ -312,8 +320,11 @@ uint64_t rn_cluster_next_ns(const struct rn_cluster *c) {
  * deadlines the lost time back. */
 static void forgive(struct rn_cluster *c, uint64_t lost_ns, uint64_t now_ns) {
   c->stats.lost_time++;
-  for (struct rn_list *at = c->open.next; at != &c->open; at = at->next)
-    RN_LIST_ENTRY(at, struct ask, node)->due_ns += lost_ns;
+  for (struct rn_list *at = c->open.next; at != &c->open; at = at->next) {
+    struct ask *a = RN_LIST_ENTRY(at, struct ask, node);
+    a->due_ns += lost_ns;
+    a->sent_ns += lost_ns;
+  }
   for (struct rn_list *at = c->suspects.next; at != &c->suspects; at = at->next)
     RN_LIST_ENTRY(at, struct suspect, node)->suspicion.start_ns += lost_ns;
   for (uint32_t i = 0; i < c->watch_count; i++) {
@@ -331,7 +342,7 @@ void rn_cluster_tick(struct rn_cluster *c, uint64_t now_ns) {
     next = at->next;
     if (a->due_ns > now_ns)
       continue;
-    c->stats.failed++;
+    c->stats.failed += a->purpose != LATE;
     rn_verdict_silence(c, a, false, now_ns);
     /* The list may have changed: start again. The loop ends, because each pass leaves one overdue
      * request fewer. */
@@ -368,20 +379,24 @@ static int on_ping_req(struct rn_cluster *c, const struct rn_swim_msg *msg, uint
   }
   for (uint32_t i = 0; i < RN_CLUSTER_RELAY_MAX && r == NULL; i++)
     r = c->relays[i].used ? NULL : &c->relays[i];
-  struct ask *a = NULL;
-  if (r == NULL)
-    c->stats.relays_limit++;
-  else if (member != NULL && !member->alias && member->state < RN_SWIM_LEFT &&
-           msg->from.len <= RN_MEMBER_ID_MAX && member != rn_members_self(c->members))
-    a = rn_ask_open(c, RELAY, member, RN_CLUSTER_RELAY_NS, now_ns);
+  c->stats.relays_limit += r == NULL;
+  if (r == NULL || member == NULL || member->alias || member->state == RN_SWIM_LEFT ||
+      msg->from.len > RN_MEMBER_ID_MAX || member == rn_members_self(c->members)) {
+    c->io->answer(c->app, request, NULL, 0);
+    return RN_OK;
+  }
+  *r = (struct relay){ .asker_len = (uint8_t)msg->from.len, .request = request, .seq = msg->seq };
+  memcpy(r->asker, msg->from.p, msg->from.len);
+  if (rn_verdict_only_slow(c, member, now_ns)) {
+    rn_msg_relayed(c, r, member);
+    return RN_OK;
+  }
+  struct ask *a = rn_ask_open(c, RELAY, member, RN_CLUSTER_RELAY_NS, now_ns);
   if (a == NULL) {
     c->io->answer(c->app, request, NULL, 0);
     return RN_OK;
   }
-  *r = (struct relay){
-    .used = true, .asker_len = (uint8_t)msg->from.len, .request = request, .seq = msg->seq
-  };
-  memcpy(r->asker, msg->from.p, msg->from.len);
+  r->used = true;
   a->slot = (uint8_t)(r - c->relays);
   rn_msg_ping(c, a, &member->addr);
   return RN_OK;
@@ -425,6 +440,7 @@ void rn_cluster_answered(struct rn_cluster *c, uint32_t id, const uint8_t *msg, 
   size_t used;
   if (a == NULL)
     return;
+  a->ended = true;
   if (len == 0) {
     c->stats.empty++;
     rn_verdict_silence(c, a, true, now_ns);
@@ -448,7 +464,8 @@ void rn_cluster_failed(struct rn_cluster *c, uint32_t id, uint64_t now_ns) {
   struct ask *a = rn_ask_find(c, id);
   if (a == NULL)
     return;
-  c->stats.failed++;
+  a->ended = true;
+  c->stats.failed += a->purpose != LATE;
   rn_verdict_silence(c, a, false, now_ns);
 }
 
@@ -477,7 +494,7 @@ static int check_asks(const struct rn_cluster *c) {
 }
 
 int rn_cluster_check(const struct rn_cluster *c) {
-  uint32_t suspects = 0, marked = 0, rumors = 0;
+  uint32_t suspects = 0, marked = 0, rumors = 0, in_classes = 0;
   RN_REQUIRE(rn_members_check(c->members) == RN_OK && check_asks(c) == RN_OK);
   for (const struct rn_list *at = c->suspects.next; at != &c->suspects; at = at->next) {
     const struct suspect *s = RN_LIST_ENTRY(at, struct suspect, node);
@@ -494,6 +511,11 @@ int rn_cluster_check(const struct rn_cluster *c) {
     rumors += !rn_list_empty(&member->rumor);
   }
   RN_REQUIRE(suspects == marked && suspects == rn_slab_in_use(c->suspect_slab));
+  for (uint32_t k = 0; k < RN_RUMOR_CLASSES; k++)
+    in_classes += c->rumors.in_class[k];
+  for (uint32_t i = 0; i < RN_RUMOR_PEERS; i++)
+    RN_REQUIRE(c->rumors.peers[i].member == NULL || is_member(c, c->rumors.peers[i].member));
+  RN_REQUIRE(rumors == in_classes);
   RN_REQUIRE(rumors == c->rumors.count && c->watch_count <= RN_CLUSTER_WATCH_MAX);
   for (uint32_t i = 0; i < c->watch_count; i++)
     RN_REQUIRE(is_member(c, c->watches[i].member) &&

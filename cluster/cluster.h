@@ -26,10 +26,6 @@
 #define RN_CLUSTER_SEEDS_MAX 32u
 #define RN_CLUSTER_HELP_MAX  8u
 
-/* A node of this implementation has this tag, with the value "1". Such a node answers PingReq,
- * refutes, and reads the updates in an Ack. The other nodes, those of the published crate, are
- * called "published nodes". */
-#define RN_CLUSTER_TAG "rpcnet.swim"
 /* The name of the node's cluster, if it has one. A node with a name refuses nodes with another. */
 #define RN_CLUSTER_NAME_TAG "rpcnet.cluster"
 
@@ -38,7 +34,7 @@ struct rn_cluster; /* opaque; cluster_priv.h */
 struct rn_cluster_config {
   uint32_t capacity;    /* members, tombstones included; 1..2^20 */
   uint64_t interval_ns; /* between rounds; 10 ms..1 h */
-  uint64_t probe_ns;    /* how long an Ack may take; 1 ms..interval_ns */
+  uint64_t probe_ns;    /* least time that an Ack may take; 1 ms..interval_ns */
   uint64_t help_ns;     /* timeout of an indirect probe; above RN_CLUSTER_RELAY_NS, up to 60 s */
   uint32_t indirect_probes;      /* members asked to try, per probe; 0..RN_CLUSTER_HELP_MAX */
   uint32_t suspicion_multiplier; /* 1..100; rn_suspicion_min_ns */
@@ -98,6 +94,8 @@ struct rn_cluster_stats {
   uint64_t suspicions;    /* begun by this node */
   uint64_t confirmations; /* of a suspicion that existed already */
   uint64_t reprieves;     /* missing answers that phi did not find unusual */
+  uint64_t doubts;        /* failed probes that no second watcher agreed with */
+  uint64_t late_answers;  /* to a probe whose time was over */
   uint64_t vouched;       /* published nodes marked Alive again, because they answered */
   /* Ticks that came over half an interval late. Deadlines are then extended by the lost time. */
   uint64_t lost_time;

@@ -4,6 +4,7 @@
 #pragma once
 #include "cluster/cluster.h"
 #include "cluster/kring.h"
+#include "cluster/patience.h"
 #include "cluster/phi.h"
 #include "util/rng.h"
 #include "util/slab.h"
@@ -19,6 +20,7 @@
 
 enum purpose {
   PROBE,   /* Ping: is the member alive? */
+  LATE,    /* a PROBE whose time is over: an answer still counts, silence no longer does */
   HELP,    /* PingReq: asks a helper for an indirect probe */
   RELAY,   /* Ping that a peer requested by PingReq */
   ADDRESS, /* Ping: which node is at this address? Silence means nothing */
@@ -36,8 +38,12 @@ struct ask {
   uint8_t purpose;
   bool helped;           /* PROBE: helpers were looked for */
   uint8_t asked, nacked; /* PROBE: helpers asked; helpers that did not reach the member */
+  uint8_t voters, votes; /* PROBE: the same, of the helpers that watch the member */
+  bool voter;            /* HELP: the helper watches the member */
+  bool ended;            /* no answer can come any more */
   uint8_t slot;          /* RELAY, SYNC: index in c->relays, c->syncs */
-  uint64_t due_ns, seq;
+  uint64_t sent_ns, due_ns, seq;
+  uint64_t wait_ns;         /* for io.ask: from sent_ns until an answer is of no use */
   struct rn_member *member; /* NULL: not known, or removed from the table since */
   uint32_t probe;           /* HELP: id of the PROBE */
   struct rn_addr to;        /* where it was sent */
@@ -64,7 +70,10 @@ struct sync {
 struct watch {
   struct rn_member *member;
   struct rn_phi phi;
-  bool again; /* was pinged a second time since the last round */
+  struct rn_patience patience;
+  uint64_t answered_ns; /* when it last answered a probe of ours itself; 0: never */
+  uint8_t misses;       /* probes in a row that failed, with their helpers */
+  bool again;           /* was pinged a second time since the last round */
 };
 
 struct suspect {
@@ -120,6 +129,9 @@ struct ask *rn_ask_open(struct rn_cluster *c, enum purpose purpose, struct rn_me
                         uint64_t wait_ns, uint64_t now_ns);
 /* The open request with that id, or NULL. */
 struct ask *rn_ask_find(struct rn_cluster *c, uint32_t id);
+/* Whether a request with this purpose to the member is open. */
+bool rn_ask_is_open(const struct rn_cluster *c, enum purpose purpose,
+                    const struct rn_member *member);
 void rn_ask_close(struct rn_cluster *c, struct ask *a);
 /* Spreads a change of a member as a rumor, and reports it by events. */
 void rn_cluster_changed(struct rn_cluster *c, struct rn_member *member, unsigned int changes);
@@ -133,8 +145,6 @@ void rn_msg_ping_req(struct rn_cluster *c, struct ask *a, const struct rn_member
 void rn_msg_pull(struct rn_cluster *c, struct ask *a);
 /* Sends the Ping of a SYNC, with as many members as fit, from sync->place on. */
 void rn_msg_sync(struct rn_cluster *c, struct ask *a);
-/* How long a suspect may take to answer its last Ping. */
-uint64_t rn_msg_last_ns(const struct rn_cluster *c);
 /* Answers a request with an Ack. The sender may be a stranger. */
 void rn_msg_ack(struct rn_cluster *c, uint64_t request, const struct rn_swim_msg *msg);
 /* The same with our own update and no other. */
@@ -181,8 +191,11 @@ void rn_round_meet(struct rn_cluster *c, const struct rn_addr *at, const struct 
 /* Begins to send our whole table to a member, unless that is under way. False: too many such
  * transfers are under way. */
 bool rn_round_sync(struct rn_cluster *c, struct rn_member *to, uint64_t now_ns);
-/* Asks helpers for indirect probes. Returns how many were asked. */
+/* Asks helpers for indirect probes, first the member's other watchers. Returns how many were
+ * asked. */
 uint32_t rn_round_help(struct rn_cluster *c, struct ask *probe, uint64_t now_ns);
+/* How long a watched member may take to answer; w may be NULL. */
+uint64_t rn_round_timeout_ns(const struct rn_cluster *c, const struct watch *w);
 /* The watch of a member; NULL: it is not pinged in each round. */
 struct watch *rn_round_watch(struct rn_cluster *c, const struct rn_member *member);
 
@@ -197,6 +210,9 @@ void rn_verdict_silence(struct rn_cluster *c, struct ask *a, bool empty, uint64_
 /* A sign of life from a member, even if it is suspected: it answered us or a helper. A request
  * counts too, if the member is a node of this implementation. */
 void rn_verdict_heard(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns);
+/* Whether we watch the member, know that it is too slow for an indirect probe, and have no doubt
+ * about it. */
+bool rn_verdict_only_slow(struct rn_cluster *c, const struct rn_member *member, uint64_t now_ns);
 /* The member sent us a request. */
 void rn_verdict_asked(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns);
 /* Forgets the sender of the previous message. Call it before the updates of each message. */

@@ -51,6 +51,33 @@ uint32_t rn_kring_watched(const struct rn_members *m, const struct rn_member *of
   return n;
 }
 
+static struct rn_member *previous_on(const struct rn_members *m, const struct rn_member *of,
+                                     uint32_t ring, rn_kring_counts *counts) {
+  struct rn_member *previous = NULL;
+  for (uint32_t i = 0; i < rn_members_count(m); i++) {
+    struct rn_member *member = rn_members_at(m, i);
+    if (member == of || !stands(member) || (counts != NULL && !counts(member)))
+      continue;
+    if (previous == NULL ||
+        of->ring[ring] - member->ring[ring] < of->ring[ring] - previous->ring[ring])
+      previous = member;
+  }
+  return previous;
+}
+
+uint32_t rn_kring_watchers(const struct rn_members *m, const struct rn_member *member,
+                           rn_kring_counts *counts, bool behind, struct rn_member **out) {
+  uint32_t n = 0;
+  for (uint32_t ring = 0; ring < RN_KRING; ring++) {
+    struct rn_member *watcher = previous_on(m, member, ring, counts);
+    if (watcher != NULL && behind)
+      watcher = previous_on(m, watcher, ring, counts);
+    if (watcher != NULL && watcher != member && !among(out, n, watcher))
+      out[n++] = watcher;
+  }
+  return n;
+}
+
 /* Distance on each ring from `of` to the next member that takes part. `of` watches the members in
  * between. */
 static void reaches(const struct rn_members *m, const struct rn_member *of, rn_kring_counts *counts,

@@ -29,6 +29,12 @@ uint32_t rn_kring_watched(const struct rn_members *m, const struct rn_member *of
 uint32_t rn_kring_kept(const struct rn_members *m, const struct rn_member *of,
                        rn_kring_counts *counts, struct rn_member **out, uint32_t cap);
 
+/* Fills out[0..RN_KRING) with the watchers of a member: on each ring, the nearest preceding member
+ * that takes part, without duplicates. behind: take the member before that watcher instead. Returns
+ * how many there are. */
+uint32_t rn_kring_watchers(const struct rn_members *m, const struct rn_member *member,
+                           rn_kring_counts *counts, bool behind, struct rn_member **out);
+
 /* The members that one member watches, in either of these two ways. It stays valid when members are
  * removed, but does not follow changes. */
 struct rn_kring_subjects {

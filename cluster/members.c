@@ -253,6 +253,15 @@ static bool acceptable(struct rn_members *m, const struct rn_swim_update *u) {
   return reason == NULL;
 }
 
+static uint8_t kind_of(const struct rn_member *member) {
+  static const struct rn_bin_str tag = { RN_CLUSTER_TAG, sizeof(RN_CLUSTER_TAG) - 1 };
+  struct rn_bin_str value;
+  /* An alias stands for an unknown node, so its tags say nothing. */
+  if (member->alias || !rn_tags_get(&member->tags, tag, &value))
+    return RN_MEMBER_PUBLISHED;
+  return RN_MEMBER_SWIM_1;
+}
+
 static struct rn_member *members_add(struct rn_members *m, const struct rn_swim_update *u,
                                      uint64_t now_ns) {
   uint8_t key[8];
@@ -298,6 +307,7 @@ static unsigned int insert(struct rn_members *m, const struct rn_swim_update *u,
   if (member == NULL)
     return 0;
   member->alias = alias;
+  member->kind = kind_of(member);
   member->own_incarnation = source != RN_MEMBER_HEARSAY ? u->incarnation : 0;
   if (keeps_addr)
     index_addr(m, member);
@@ -346,6 +356,7 @@ static unsigned int take_tags(struct rn_members *m, struct rn_member *member,
   if (rn_tags_eq(&tags, &member->tags))
     return 0;
   member->tags = tags;
+  member->kind = kind_of(member);
   return RN_MEMBER_TAGS;
 }
 

@@ -42,6 +42,14 @@
 
 #define RN_KRING 3u /* fixed watchers of each member */
 
+/* A node of this implementation has this tag, with the value "1". Such a node answers PingReq,
+ * refutes, and reads the updates in an Ack. The other nodes, those of the published crate, are
+ * called "published nodes". */
+#define RN_CLUSTER_TAG "rpcnet.swim"
+
+/* What RN_CLUSTER_TAG says about a member. */
+enum rn_member_kind { RN_MEMBER_PUBLISHED, RN_MEMBER_SWIM_1 };
+
 struct rn_members; /* opaque; members.c */
 
 struct rn_member {
@@ -52,11 +60,14 @@ struct rn_member {
   bool behind;    /* the member's last update about itself was below `incarnation` */
   uint32_t place; /* for rn_members_at; changes when other members are removed */
   struct rn_addr addr;
-  uint64_t incarnation;     /* 0..RN_INCARNATION_MAX */
-  uint64_t own_incarnation; /* from the member's last update about itself */
-  uint64_t since_ns;        /* when the member entered its state */
-  bool met;                 /* has answered us at its address: rn_members_met */
-  uint16_t group; /* the same for all members that one host reported: rn_members_told_by */
+  uint8_t kind;                            /* enum rn_member_kind; an alias counts as published */
+  uint8_t flaps, flap_minute, rumor_class; /* cluster/rumors.h */
+  uint64_t incarnation;                    /* 0..RN_INCARNATION_MAX */
+  uint64_t own_incarnation;                /* from the member's last update about itself */
+  uint64_t since_ns;                       /* when the member entered its state */
+  bool met;                                /* has answered us at its address: rn_members_met */
+  uint16_t group;    /* the same for all members that one host reported: rn_members_told_by */
+  uint16_t known_by; /* cluster/rumors.h */
   struct rn_tags tags;
   struct rn_list rumor;    /* cluster/rumors.h */
   uint64_t ring[RN_KRING]; /* cluster/kring.h: its places, from its id alone */

@@ -13,9 +13,6 @@
 /* Members that an Ack names to a node of this implementation that is not yet a member. */
 #define NEWCOMER_TOLD 8u
 
-/* Intervals that a suspect has to answer its last Ping, while our health score is 0. */
-#define LAST_ROUNDS 2u
-
 struct draft {
   uint32_t count;
   size_t left; /* bytes for more updates */
@@ -81,7 +78,7 @@ static size_t message_put(const struct rn_cluster *c, uint8_t *buf, const struct
 }
 
 static void emit(const struct rn_cluster *c, struct ask *a, const struct rn_addr *to,
-                 const struct draft *d, const struct rn_member *target, uint64_t wait_ns) {
+                 const struct draft *d, const struct rn_member *target) {
   uint8_t buf[RN_CLUSTER_MSG_MAX];
   const struct rn_member *me = rn_members_self(c->members);
   a->to = *to;
@@ -89,28 +86,7 @@ static void emit(const struct rn_cluster *c, struct ask *a, const struct rn_addr
       target != NULL
           ? message_put(c, buf, d, RN_SWIM_PING_REQ, &target->addr, id_of(target), a->seq)
           : message_put(c, buf, d, RN_SWIM_PING, &me->addr, (struct rn_bin_str){ "", 0 }, a->seq);
-  c->io->ask(c->app, a->id, to, wait_ns, buf, len);
-}
-
-uint64_t rn_msg_last_ns(const struct rn_cluster *c) {
-  return rn_health_stretch_ns(&c->health, LAST_ROUNDS * c->cfg.interval_ns);
-}
-
-/* How long to wait for an answer. For a probe this includes the time of the helpers. */
-static uint64_t wait_of(const struct rn_cluster *c, const struct ask *a) {
-  const uint64_t probe_ns = rn_health_stretch_ns(&c->health, c->cfg.probe_ns);
-  switch (a->purpose) {
-  case PROBE:
-    return probe_ns + c->cfg.help_ns;
-  case HELP:
-    return c->cfg.help_ns;
-  case RELAY:
-    return RN_CLUSTER_RELAY_NS;
-  case LAST:
-    return rn_msg_last_ns(c);
-  default:
-    return c->cfg.interval_ns;
-  }
+  c->io->ask(c->app, a->id, to, a->wait_ns, buf, len);
 }
 
 void rn_msg_ping(struct rn_cluster *c, struct ask *a, const struct rn_addr *to) {
@@ -121,20 +97,20 @@ void rn_msg_ping(struct rn_cluster *c, struct ask *a, const struct rn_addr *to) 
     message_add(&d, rn_members_self(c->members));
   add_buddy(&d, a->member);
   add_rumors(c, &d, a->member);
-  emit(c, a, to, &d, NULL, wait_of(c, a));
+  emit(c, a, to, &d, NULL);
 }
 
 void rn_msg_ping_req(struct rn_cluster *c, struct ask *a, const struct rn_member *target) {
   struct draft d = draft_new(c, target->id_len);
   add_rumors(c, &d, a->member);
-  emit(c, a, &a->member->addr, &d, target, wait_of(c, a));
+  emit(c, a, &a->member->addr, &d, target);
 }
 
 void rn_msg_pull(struct rn_cluster *c, struct ask *a) {
   const struct rn_member *me = rn_members_self(c->members);
   struct draft d = draft_new(c, me->id_len);
   message_add(&d, me);
-  emit(c, a, &a->member->addr, &d, me, wait_of(c, a));
+  emit(c, a, &a->member->addr, &d, me);
 }
 
 void rn_msg_sync(struct rn_cluster *c, struct ask *a) {
@@ -152,7 +128,7 @@ void rn_msg_sync(struct rn_cluster *c, struct ask *a) {
       break;
     message_add(&d, member);
   }
-  emit(c, a, &s->to->addr, &d, NULL, wait_of(c, a));
+  emit(c, a, &s->to->addr, &d, NULL);
 }
 
 /* Whether a message says that its sender is a node of this implementation. */
@@ -295,6 +271,12 @@ static void message_take(struct rn_cluster *c, struct rn_swim_update *u, struct 
     rn_health_bad(&c->health);
   if (changes != 0)
     rn_cluster_changed(c, member, changes);
+  /* A request with its sender's own update may come from a node that has ignored ours so far. */
+  if (about_sender && a == NULL)
+    rn_rumors_lost(&c->rumors, member);
+  if (u->incarnation == member->incarnation && (uint8_t)u->state == member->state &&
+      (a == NULL || a->purpose != HELP))
+    rn_rumors_known(&c->rumors, member, by);
   if (member->state == RN_SWIM_SUSPECT && u->state == RN_SWIM_SUSPECT &&
       u->incarnation >= member->incarnation)
     rn_verdict_hearsay(c, member, rn_members_by_id(c->members, sender), changes & RN_MEMBER_STATE,

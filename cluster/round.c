@@ -26,22 +26,46 @@
 /* Random draws for a suitable member, before all members are tried in order. */
 #define DRAWS 16u
 
+/* In intervals: the longest time-out of a slow member; how long a late answer still counts; and the
+ * time that a suspect has to answer its last Ping, while our health score is 0. */
+#define SLOW_ROUNDS 2u
+#define LATE_ROUNDS 3u
+#define LAST_ROUNDS 2u
+
 /* ---- single requests ---- */
 
+uint64_t rn_round_timeout_ns(const struct rn_cluster *c, const struct watch *w) {
+  const uint64_t least_ns = rn_health_stretch_ns(&c->health, c->cfg.probe_ns);
+  const uint64_t needs_ns =
+      w != NULL ? rn_patience_timeout_ns(&w->patience, SLOW_ROUNDS * c->cfg.interval_ns) : 0;
+  return needs_ns > least_ns ? needs_ns : least_ns;
+}
+
+/* The helpers may be as far away as the member, and are dialled first: three round trips. */
+static uint64_t help_timeout_ns(const struct rn_cluster *c, const struct watch *w) {
+  const uint64_t way_ns = w != NULL ? 3 * w->patience.mean_ns : 0;
+  return c->cfg.help_ns + (way_ns < c->cfg.interval_ns ? way_ns : c->cfg.interval_ns);
+}
+
 void rn_round_probe(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns) {
-  for (struct rn_list *at = c->open.next; at != &c->open; at = at->next) {
-    const struct ask *a = RN_LIST_ENTRY(at, struct ask, node);
-    if (a->purpose == PROBE && a->member == member)
-      return;
-  }
-  struct ask *a =
-      rn_ask_open(c, PROBE, member, rn_health_stretch_ns(&c->health, c->cfg.probe_ns), now_ns);
-  if (a != NULL)
-    rn_msg_ping(c, a, &member->addr);
+  if (rn_ask_is_open(c, PROBE, member))
+    return;
+  const struct watch *w = rn_round_watch(c, member);
+  struct ask *a = rn_ask_open(c, PROBE, member, rn_round_timeout_ns(c, w), now_ns);
+  if (a == NULL)
+    return;
+  a->wait_ns += help_timeout_ns(c, w);
+  /* Only one probe at a time waits long. The end of a short wait makes the lcore give up a dead
+   * connection, so that it reaches a process that was restarted. */
+  const uint64_t late_ns = LATE_ROUNDS * c->cfg.interval_ns;
+  if (w != NULL && a->wait_ns < late_ns && !rn_ask_is_open(c, LATE, member))
+    a->wait_ns = late_ns;
+  rn_msg_ping(c, a, &member->addr);
 }
 
 struct ask *rn_round_last(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns) {
-  struct ask *a = rn_ask_open(c, LAST, member, rn_msg_last_ns(c), now_ns);
+  const uint64_t wait_ns = rn_health_stretch_ns(&c->health, LAST_ROUNDS * c->cfg.interval_ns);
+  struct ask *a = rn_ask_open(c, LAST, member, wait_ns, now_ns);
   if (a != NULL)
     rn_msg_ping(c, a, &member->addr);
   return a;
@@ -143,31 +167,55 @@ static struct rn_member *draw(struct rn_cluster *c,
   return NULL;
 }
 
+static bool is_own_and_alive(const struct rn_member *member) {
+  return member->state == RN_SWIM_ALIVE && rn_cluster_own(member);
+}
+
 static bool may_help(const struct rn_cluster *c, const struct rn_member *member,
                      const struct rn_member *than) {
   (void)c;
-  return member != than && member->state == RN_SWIM_ALIVE && rn_cluster_own(member);
+  return member != than && is_own_and_alive(member);
+}
+
+/* Adds a member to helpers[0..count), unless it is there or cannot help. Returns the new count. */
+static uint32_t add_helper(const struct rn_cluster *c, struct rn_member **helpers, uint32_t count,
+                           struct rn_member *member) {
+  if (member == NULL || member == rn_members_self(c->members) || count == c->cfg.indirect_probes)
+    return count;
+  for (uint32_t i = 0; i < count; i++)
+    if (helpers[i] == member)
+      return count;
+  helpers[count] = member;
+  return count + 1;
 }
 
 uint32_t rn_round_help(struct rn_cluster *c, struct ask *probe, uint64_t now_ns) {
-  struct rn_member *helpers[RN_CLUSTER_HELP_MAX];
+  struct rn_member *helpers[RN_CLUSTER_HELP_MAX], *watchers[RN_KRING];
   const struct rn_member *target = probe->member;
+  const struct watch *w = rn_round_watch(c, target);
   probe->helped = true;
-  for (uint32_t draws = 0; target != NULL && probe->asked < c->cfg.indirect_probes &&
-                           draws < 2 * c->cfg.indirect_probes;
-       draws++) {
-    struct rn_member *member = draw(c, may_help, target);
-    bool twice = member == NULL;
-    for (uint32_t i = 0; i < probe->asked && !twice; i++)
-      twice = helpers[i] == member;
-    struct ask *a = twice ? NULL : rn_ask_open(c, HELP, member, c->cfg.help_ns, now_ns);
+  probe->due_ns = now_ns + help_timeout_ns(c, w);
+  if (target == NULL)
+    return 0;
+  /* After a doubt that no watcher has answered, the next members on the rings take their place. */
+  const bool behind = w != NULL && w->misses > 0 && target->state == RN_SWIM_ALIVE;
+  const uint32_t found = rn_kring_watchers(c->members, target, is_own_and_alive, behind, watchers);
+  uint32_t count = 0;
+  for (uint32_t i = 0; i < found; i++)
+    count = add_helper(c, helpers, count, watchers[i]);
+  const uint32_t voters = count;
+  for (uint32_t i = 0; count < c->cfg.indirect_probes && i < 2 * c->cfg.indirect_probes; i++)
+    count = add_helper(c, helpers, count, draw(c, may_help, target));
+  for (uint32_t i = 0; i < count; i++) {
+    struct ask *a = rn_ask_open(c, HELP, helpers[i], probe->due_ns - now_ns, now_ns);
     if (a == NULL)
       continue;
-    helpers[probe->asked++] = member;
     a->probe = probe->id;
+    a->voter = i < voters;
+    probe->asked++;
+    probe->voters = (uint8_t)(probe->voters + a->voter);
     rn_msg_ping_req(c, a, target);
   }
-  probe->due_ns = now_ns + c->cfg.help_ns;
   return probe->asked;
 }
 
@@ -180,11 +228,32 @@ struct watch *rn_round_watch(struct rn_cluster *c, const struct rn_member *membe
   return NULL;
 }
 
+/* Adds the members behind suspects to watched[0..n): all their watchers may have failed with them.
+ * Returns the new count. */
+static uint32_t add_unwatched(const struct rn_cluster *c, struct rn_member **watched, uint32_t n) {
+  struct rn_member *alive[RN_KRING];
+  bool suspects = false;
+  for (uint32_t i = 0; i < n; i++)
+    suspects |= watched[i]->state == RN_SWIM_SUSPECT;
+  if (!suspects)
+    return n;
+  const uint32_t found =
+      rn_kring_watched(c->members, rn_members_self(c->members), is_own_and_alive, alive);
+  for (uint32_t i = 0; i < found; i++) {
+    uint32_t k = 0;
+    while (k < n && watched[k] != alive[i])
+      k++;
+    if (k == n)
+      watched[n++] = alive[i];
+  }
+  return n;
+}
+
 static void rewatch(struct rn_cluster *c, uint64_t now_ns) {
   struct rn_member *watched[RN_CLUSTER_WATCH_MAX];
   struct watch after[RN_CLUSTER_WATCH_MAX];
   const struct rn_member *me = rn_members_self(c->members);
-  uint32_t n = rn_kring_watched(c->members, me, rn_cluster_own, watched);
+  uint32_t n = add_unwatched(c, watched, rn_kring_watched(c->members, me, rn_cluster_own, watched));
   const uint32_t room = RN_CLUSTER_WATCH_MAX - n;
   uint32_t kept = rn_kring_kept(c->members, me, rn_cluster_own, watched + n, room);
   c->stats.watch_limit += kept > room ? kept - room : 0;
@@ -195,10 +264,8 @@ static void rewatch(struct rn_cluster *c, uint64_t now_ns) {
       continue; /* its address is pinged to learn its id, not whether it is alive */
     const struct watch *before = rn_round_watch(c, watched[i]);
     struct watch *w = &after[count++];
-    w->member = watched[i];
-    if (before != NULL)
-      w->phi = before->phi;
-    else
+    *w = before != NULL ? *before : (struct watch){ .member = watched[i] };
+    if (before == NULL)
       rn_phi_init(&w->phi, c->cfg.interval_ns, now_ns);
   }
   memcpy(c->watches, after, count * sizeof(after[0]));

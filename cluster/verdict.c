@@ -11,6 +11,10 @@
 #define SUSPICION_STRETCH 6u
 /* Suspect or Failed members that we ping per round because they sent us a request. */
 #define SECOND_LOOKS 8u
+/* Watchers that have to agree on a suspicion. */
+#define VOTES 2u
+/* A watcher that gets no vote decides alone after this many failed probes in a row. */
+#define MISSES_ALONE 2u
 
 /* ---- suspicion ---- */
 
@@ -73,7 +77,7 @@ static void confirm(struct rn_cluster *c, struct rn_member *member, const struct
   if (!rn_suspicion_confirm(&s->suspicion, number_of(by)))
     return;
   c->stats.confirmations++;
-  rn_rumors_tell(&c->rumors, member);
+  rn_rumors_tell(&c->rumors, member, 0);
 }
 
 static void suspect(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns) {
@@ -139,8 +143,10 @@ static void last_ended(struct rn_cluster *c, struct rn_member *member, uint32_t 
 
 void rn_verdict_heard(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns) {
   struct watch *w = rn_round_watch(c, member);
-  if (w != NULL)
+  if (w != NULL) {
     rn_phi_heard(&w->phi, now_ns);
+    w->misses = 0;
+  }
   /* Nodes of this implementation refute suspicions themselves, so only published nodes are marked
    * Alive here. */
   if (member->state == RN_SWIM_ALIVE || rn_cluster_own(member) ||
@@ -149,6 +155,39 @@ void rn_verdict_heard(struct rn_cluster *c, struct rn_member *member, uint64_t n
   c->stats.vouched++;
   rn_verdict_clear(c, member);
   rn_cluster_changed(c, member, RN_MEMBER_STATE | RN_MEMBER_INCARNATION);
+}
+
+bool rn_verdict_only_slow(struct rn_cluster *c, const struct rn_member *member, uint64_t now_ns) {
+  const struct watch *w = rn_round_watch(c, member);
+  return w != NULL && member->state == RN_SWIM_ALIVE && w->misses == 0 &&
+         w->patience.mean_ns > RN_CLUSTER_RELAY_NS / 4 * 3 &&
+         now_ns - w->answered_ns < c->cfg.interval_ns + rn_round_timeout_ns(c, w);
+}
+
+/* The member has answered a probe itself, in time or not. */
+static void time_answer(struct rn_cluster *c, const struct ask *probe, uint64_t now_ns) {
+  struct watch *w = rn_round_watch(c, probe->member);
+  c->stats.late_answers += probe->purpose == LATE;
+  if (w == NULL)
+    return;
+  w->answered_ns = now_ns;
+  if (now_ns >= probe->sent_ns)
+    rn_patience_add(&w->patience, now_ns - probe->sent_ns, rn_round_timeout_ns(c, w));
+}
+
+/* A probe is decided without an answer of the member. That answer may still come. */
+static void probe_over(struct rn_cluster *c, struct ask *probe, uint64_t now_ns) {
+  probe->due_ns = probe->sent_ns + probe->wait_ns;
+  if (probe->ended || probe->member == NULL || probe->due_ns <= now_ns)
+    rn_ask_close(c, probe);
+  else
+    probe->purpose = LATE;
+}
+
+/* The probe that a helper was asked for; NULL: it is decided. */
+static struct ask *probe_of(struct rn_cluster *c, const struct ask *help) {
+  struct ask *probe = rn_ask_find(c, help->probe);
+  return probe != NULL && probe->purpose == PROBE ? probe : NULL;
 }
 
 void rn_verdict_asked(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns) {
@@ -196,13 +235,16 @@ void rn_verdict_answer(struct rn_cluster *c, struct ask *a, struct rn_member *fr
                        uint64_t now_ns) {
   const struct ask was = *a;
   /* Another node answered at this address: that says nothing about the member. */
-  if ((a->purpose == PROBE || a->purpose == RELAY || a->purpose == LAST) &&
+  const bool probes = a->purpose == PROBE || a->purpose == LATE;
+  if ((probes || a->purpose == RELAY || a->purpose == LAST) &&
       (a->member == NULL || from != a->member)) {
     if (from != NULL)
       rn_verdict_heard(c, from, now_ns);
     rn_verdict_silence(c, a, false, now_ns);
     return;
   }
+  if (probes)
+    time_answer(c, a, now_ns);
   if (was.purpose == RELAY)
     relay_end(c, a, true);
   rn_ask_close(c, a);
@@ -216,19 +258,27 @@ void rn_verdict_answer(struct rn_cluster *c, struct ask *a, struct rn_member *fr
     sync_on(c, &was, now_ns);
   if (was.purpose != HELP)
     return;
-  struct ask *probe = rn_ask_find(c, was.probe);
+  struct ask *probe = probe_of(c, &was);
   if (probe != NULL && probe->member != NULL && probe->member == from)
-    rn_ask_close(c, probe);
+    probe_over(c, probe, now_ns);
 }
 
 /* ---- silence ---- */
+
+/* Whether enough watchers could not reach the member: VOTES, or all that were asked. w: our own
+ * watch, or NULL. */
+static bool watchers_agree(const struct ask *probe, const struct watch *w) {
+  return probe->votes == probe->voters || probe->votes + (w != NULL ? 1u : 0) >= VOTES ||
+         (w != NULL && w->misses >= MISSES_ALONE);
+}
 
 /* The member could not be reached. If no helper was asked, phi decides whether to suspect it: a
  * member that is often late may be late again. */
 static void nobody_reached(struct rn_cluster *c, struct ask *probe, uint64_t now_ns) {
   struct rn_member *member = probe->member;
-  const uint8_t asked = probe->asked, nacked = probe->nacked;
-  rn_ask_close(c, probe);
+  const struct ask was = *probe;
+  const uint8_t asked = probe->asked;
+  probe_over(c, probe, now_ns);
   if (member == NULL || member->state > RN_SWIM_SUSPECT)
     return;
   struct watch *w = rn_round_watch(c, member);
@@ -243,24 +293,35 @@ static void nobody_reached(struct rn_cluster *c, struct ask *probe, uint64_t now
     w->again = true;
     return;
   }
-  if (nacked < asked || (asked == 0 && member->state == RN_SWIM_ALIVE))
+  /* A late answer to an earlier probe has come meanwhile. */
+  if (w != NULL && w->answered_ns > was.sent_ns)
+    return;
+  if (w != NULL && w->misses < MISSES_ALONE)
+    w->misses++;
+  if (was.nacked == 0 && (asked > 0 || member->state == RN_SWIM_ALIVE))
     rn_health_bad(&c->health);
-  suspect(c, member, now_ns);
+  if (member->state == RN_SWIM_SUSPECT || watchers_agree(&was, w))
+    suspect(c, member, now_ns);
+  else
+    c->stats.doubts++;
 }
 
 /* A request to a helper has ended without an Ack. The probe ends early when all helpers have said
  * that they failed. */
 static void helper_ended(struct rn_cluster *c, const struct ask *help, bool empty,
                          uint64_t now_ns) {
-  struct ask *probe = rn_ask_find(c, help->probe);
+  struct ask *probe = probe_of(c, help);
   if (probe == NULL || !empty)
     return;
+  probe->votes = (uint8_t)(probe->votes + help->voter);
   if (++probe->nacked == probe->asked)
     nobody_reached(c, probe, now_ns);
 }
 
 void rn_verdict_silence(struct rn_cluster *c, struct ask *a, bool empty, uint64_t now_ns) {
   const struct ask was = *a;
+  if (!empty)
+    rn_rumors_lost(&c->rumors, a->member);
   switch ((enum purpose)a->purpose) {
   case PROBE:
     if (!a->helped && rn_round_help(c, a, now_ns) > 0)
@@ -288,6 +349,7 @@ void rn_verdict_silence(struct rn_cluster *c, struct ask *a, bool empty, uint64_
   case PULL: /* the next round asks another member */
     c->pull_round = (uint32_t)c->rounds + 1;
     break;
+  case LATE:
   case ADDRESS:
   case SPREAD:
   case PURPOSE_COUNT:

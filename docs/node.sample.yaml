@@ -363,7 +363,8 @@ cluster:
   # 10ms to 1h.
   # gossip_interval: 1s
   # How long a member may take to answer a ping before other members are asked to ping it; at most
-  # gossip_interval. Allowed: a duration from 1ms to 1h.
+  # gossip_interval. A member whose answers are usually slow gets up to two intervals. Allowed: a
+  # duration from 1ms to 1h.
   # probe_timeout: 500ms
   # Number of other members asked to ping a member that did not answer. Allowed: a whole number from
   # 0 to 8.

@@ -27,6 +27,12 @@ uint32_t rn_kring_kept(const struct rn_members *m, const struct rn_member *of,
   return rn_kring_watched(m, of, counts, out);
 }
 
+uint32_t rn_kring_watchers(const struct rn_members *m, const struct rn_member *member,
+                           rn_kring_counts *counts, bool behind, struct rn_member **out) {
+  (void)behind;
+  return rn_kring_watched(m, member, counts, out);
+}
+
 void rn_kring_find_subjects(const struct rn_members *m, const struct rn_member *of,
                             rn_kring_counts *counts, struct rn_kring_subjects *out) {
   (void)m;

@@ -22,7 +22,10 @@ static const char usage_text[] =
     "                     crash    99 %% of the dead nodes are suspected within 3 s, and all\n"
     "                              members know it within 10 s (up to 10 nodes: 3 s)\n"
     "                     tags     all members know a changed tag within 10 s\n"
-    "                     steady   no node is suspected\n"
+    "                     steady   no node is suspected; the same in wan\n"
+    "                     slow     all members know of a crash within 6 s, and a node begins at\n"
+    "                              most 7.2 suspicions an hour (1,000 nodes: 2 a second); from\n"
+    "                              100 nodes on\n"
     "                     others   no healthy node is called failed (except in restart), and\n"
     "                              in slow and jumps no slow one\n"
     "\n"
@@ -35,11 +38,14 @@ struct options {
   bool aims;
 };
 
-static struct swarm_config config(const struct options *o, double loss) {
+static struct swarm_config config(const struct options *o, double loss, uint32_t zones) {
   return (struct swarm_config){ .seed = o->seed,
                                 .nodes = o->nodes,
                                 .delay_min = SWARM_MS / 10,
                                 .delay_max = 2 * SWARM_MS,
+                                .zones = zones,
+                                .far_min = 40 * SWARM_MS,
+                                .far_max = 100 * SWARM_MS,
                                 .loss = loss,
                                 .interval_ns = o->interval_ns };
 }
@@ -66,8 +72,13 @@ static bool aims_met(struct report *r) {
   }
   if (is(r, "tags"))
     ok &= expect(r, "everyone has the tag, s", samples_quantile(&r->all, 1), 10);
-  if (is(r, "steady"))
-    ok &= expect(r, "suspicions", (double)(r->wrong.suspected[0] + r->wrong.suspected[1]), 0);
+  const double suspicions = (double)(r->wrong.suspected[0] + r->wrong.suspected[1]);
+  if (is(r, "steady") || is(r, "wan"))
+    ok &= expect(r, "suspicions", suspicions, 0);
+  if (is(r, "slow") && r->nodes >= 100) {
+    ok &= expect(r, "everyone knows, s", samples_quantile(&r->all, 0.99), 6);
+    ok &= expect(r, "suspicions of a node in an hour", suspicions / r->node_hours, 7.2);
+  }
   /* No healthy node may become Failed. "restart" is an exception: the verdict on a killed node may
    * come when the node runs again. */
   ok &= expect(r, "healthy nodes Failed", (double)r->wrong.failed[0],
@@ -109,7 +120,7 @@ static bool play_apart(const struct options *o, const struct scenario *sc, struc
 }
 
 static bool play_anew(const struct options *o, const struct scenario *sc) {
-  const struct swarm_config cfg = config(o, sc->loss);
+  const struct swarm_config cfg = config(o, sc->loss, sc->zones);
   struct world *w = world_new(&cfg, sc->empty);
   const bool ok = play(o, sc, w);
   world_free(w);
@@ -117,7 +128,7 @@ static bool play_anew(const struct options *o, const struct scenario *sc) {
 }
 
 static bool play_all(const struct options *o) {
-  const struct swarm_config cfg = config(o, 0);
+  const struct swarm_config cfg = config(o, 0, 0);
   struct world *w = NULL;
   bool ok = true;
   uint32_t played = 0;
@@ -126,7 +137,7 @@ static bool play_all(const struct options *o) {
     if (o->scenario != NULL && strcmp(o->scenario, sc->name) != 0)
       continue;
     played++;
-    if (sc->empty || sc->loss > 0) {
+    if (sc->empty || sc->loss > 0 || sc->zones > 0) {
       ok &= play_anew(o, sc);
       continue;
     }

@@ -108,8 +108,8 @@ static void crash_tenth(struct world *w, struct report *r, uint32_t samples) {
   }
 }
 
-/* The scenario's table entry has the loss rate. */
-static void loss(struct world *w, struct report *r, uint32_t samples) {
+/* The scenario's table entry says what is bad about the network. */
+static void bad_network(struct world *w, struct report *r, uint32_t samples) {
   world_run(w, 30 * SWARM_S);
   measure(w, r, span(w));
   crashes(w, r, (samples + 3) / 4);
@@ -195,6 +195,25 @@ static void restart(struct world *w, struct report *r, uint32_t samples) {
   take_wrong(w, r, swarm_now(w->swarm) - from);
 }
 
+/* Every 10 s a hundredth of the nodes is killed, and started again 3 s later. */
+static void flap(struct world *w, struct report *r, uint32_t samples) {
+  uint32_t nodes[SWARM_NODES_MAX];
+  const uint32_t count = impair(w, 0.01, nodes);
+  const uint64_t from = swarm_now(w->swarm);
+  (void)samples;
+  memset(&w->wrong, 0, sizeof(w->wrong));
+  while (swarm_now(w->swarm) - from < span(w)) {
+    for (uint32_t i = 0; i < count; i++)
+      swarm_kill(w->swarm, nodes[i]);
+    world_run(w, 3 * SWARM_S);
+    for (uint32_t i = 0; i < count; i++)
+      world_start(w, nodes[i]);
+    world_run(w, 7 * SWARM_S);
+  }
+  samples_add(&r->settled, until_settled(w));
+  take_wrong(w, r, swarm_now(w->swarm) - from);
+}
+
 static void tags(struct world *w, struct report *r, uint32_t samples) {
   for (uint32_t n = 0; n < samples; n++) {
     const uint32_t member = world_pick(w);
@@ -229,12 +248,20 @@ static void join(struct world *w, struct report *r, uint32_t samples) {
 }
 
 const struct scenario scenarios[] = {
-  { "steady", steady, false, 0 },       { "crash", crash, false, 0 },
-  { "crash10", crash_tenth, false, 0 }, { "tags", tags, false, 0 },
-  { "slow", slow, false, 0 },           { "overload", overload, false, 0 },
-  { "one_way", one_way, false, 0 },     { "jumps", jumps, false, 0 },
-  { "restart", restart, false, 0 },     { "join", join, true, 0 },
-  { "loss5", loss, false, 0.05 },       { "loss10", loss, false, 0.1 },
-  { "loss20", loss, false, 0.2 },
+  { .name = "steady", .play = steady },
+  { .name = "crash", .play = crash },
+  { .name = "crash10", .play = crash_tenth },
+  { .name = "tags", .play = tags },
+  { .name = "slow", .play = slow },
+  { .name = "overload", .play = overload },
+  { .name = "one_way", .play = one_way },
+  { .name = "jumps", .play = jumps },
+  { .name = "restart", .play = restart },
+  { .name = "flap", .play = flap },
+  { .name = "join", .play = join, .empty = true },
+  { .name = "wan", .play = bad_network, .zones = 3 },
+  { .name = "loss5", .play = bad_network, .loss = 0.05 },
+  { .name = "loss10", .play = bad_network, .loss = 0.1 },
+  { .name = "loss20", .play = bad_network, .loss = 0.2 },
 };
 const uint32_t scenario_count = sizeof(scenarios) / sizeof(scenarios[0]);

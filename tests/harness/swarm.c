@@ -113,6 +113,8 @@ static struct event pop(struct swarm *s) {
 static uint64_t arrival(struct swarm *s, uint32_t from, uint32_t to) {
   uint64_t at = s->now + s->cfg.delay_min, wait = RETRANSMIT_NS;
   at += rn_rng_below(&s->rng, s->cfg.delay_max - s->cfg.delay_min + 1);
+  if (s->cfg.zones > 0 && from % s->cfg.zones != to % s->cfg.zones)
+    at += s->cfg.far_min + rn_rng_below(&s->rng, s->cfg.far_max - s->cfg.far_min + 1);
   if (s->nodes[to].slow_ns > 0)
     at += rn_rng_below(&s->rng, s->nodes[to].slow_ns);
   for (uint32_t tries = 0; s->cfg.loss > 0 && rn_rng_unit(&s->rng) < s->cfg.loss; tries++) {

@@ -13,6 +13,9 @@ struct swarm_config {
   uint64_t seed;
   uint32_t nodes; /* addresses: node i is "node-<address>" at 10.1.i/256.i%256:8080 */
   uint64_t delay_min, delay_max; /* of a message */
+  /* Node i is in zone i % zones; 0: there are none. Messages between zones take this much more. */
+  uint32_t zones;
+  uint64_t far_min, far_max;
   double loss; /* of a packet. Its message comes later, or never after several losses */
   uint64_t interval_ns;
   uint32_t suspicion_multiplier; /* 0: the default */

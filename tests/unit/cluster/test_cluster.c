@@ -583,7 +583,7 @@ static void more_news_than_messages_carry_is_told_to_more(void **state) {
     char id[16];
     snprintf(id, sizeof(id), "n%u", i);
     const struct rn_swim_update u = update(id, i, 1, RN_SWIM_FAILED);
-    hear_of("n2", 2, &u, true);
+    rn_cluster_remember(c, &u, now);
   }
   const uint64_t with_news = rn_cluster_stats(c)->asks;
   run_answering(now + 2 * S, 0);

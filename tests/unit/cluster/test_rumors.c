@@ -26,7 +26,7 @@ static int teardown(void **state) {
 
 static struct rn_member *news(uint32_t host, enum rn_swim_state state) {
   struct rn_member *member = table_add(m, host, state);
-  rn_rumors_tell(&r, member);
+  rn_rumors_tell(&r, member, RN_MEMBER_ADDED | RN_MEMBER_STATE);
   return member;
 }
 
@@ -74,7 +74,7 @@ static void newer_news_takes_the_place_of_older(void **state) {
   (void)state;
   struct rn_member *a = news(2, RN_SWIM_ALIVE);
   assert_int_equal(pick(2, 1000), 1);
-  rn_rumors_tell(&r, a);
+  rn_rumors_tell(&r, a, RN_MEMBER_TAGS);
   assert_int_equal(r.count, 1);
   assert_int_equal(pick(2, 1000), 1);
   assert_int_equal(pick(2, 1000), 1);
@@ -119,11 +119,11 @@ static void news_too_long_for_a_message_is_not_sent(void **state) {
   struct rn_member *a = news(2, RN_SWIM_ALIVE);
   for (uint32_t i = 0; rn_member_bytes(a) <= RN_RUMOR_BYTES_MAX; i++) {
     const char key[2] = { (char)('a' + i % 26), (char)('a' + i / 26) };
-    rn_rumors_tell(&r, a);
+    rn_rumors_tell(&r, a, RN_MEMBER_TAGS);
     assert_int_equal(r.count, 1);
     assert_int_equal(rn_tags_set(&a->tags, (struct rn_bin_str){ key, 2 }, text("")), RN_OK);
   }
-  rn_rumors_tell(&r, a);
+  rn_rumors_tell(&r, a, RN_MEMBER_TAGS);
   assert_int_equal(r.count, 0);
   assert_int_equal(r.too_long, 1);
 }
@@ -134,7 +134,7 @@ static void an_alias_is_never_told(void **state) {
   struct rn_member *member;
   rn_members_apply(m, &u, RN_MEMBER_HEARSAY, 1, &member);
   assert_true(member->alias);
-  rn_rumors_tell(&r, member);
+  rn_rumors_tell(&r, member, RN_MEMBER_ADDED | RN_MEMBER_STATE);
   assert_int_equal(pick(9, 1000), 0);
   rn_rumors_forget(&r, member);
   rn_rumors_forget(&r, member);
@@ -171,6 +171,98 @@ static void all_news_gets_its_rounds(void **state) {
   }
 }
 
+/* ---- classes ---- */
+
+static uint32_t picked_in(uint32_t count, enum rn_rumor_class k) {
+  uint32_t n = 0;
+  for (uint32_t i = 0; i < count; i++)
+    n += picked[i]->rumor_class == k;
+  return n;
+}
+
+static void deaths_go_first_and_each_other_class_keeps_a_quarter(void **state) {
+  (void)state;
+  for (uint32_t i = 10; i < 20; i++) {
+    news(i, RN_SWIM_ALIVE);
+    rn_rumors_tell(&r, table_add(m, 10 + i, RN_SWIM_ALIVE), RN_MEMBER_INCARNATION);
+  }
+  struct rn_member *dead = news(30, RN_SWIM_FAILED);
+  const size_t one = rn_member_bytes(dead);
+  for (uint32_t i = 0; i < 3; i++) { /* also when it was sent more often than the others */
+    assert_int_equal(pick(9, one), 1);
+    assert_ptr_equal(picked[0], dead);
+  }
+  for (uint32_t i = 31; i < 50; i++)
+    news(i, RN_SWIM_SUSPECT);
+  assert_int_equal(pick(9, 8 * one), 8);
+  assert_int_equal(picked_in(8, RN_RUMOR_URGENT), 4);
+  assert_int_equal(picked_in(8, RN_RUMOR_USUAL), 2);
+}
+
+static void room_that_a_class_does_not_need_goes_to_deaths(void **state) {
+  (void)state;
+  const size_t one = rn_member_bytes(news(10, RN_SWIM_ALIVE));
+  for (uint32_t i = 11; i < 40; i++)
+    news(i, RN_SWIM_FAILED);
+  assert_int_equal(pick(9, 16 * one), 16);
+  assert_int_equal(picked_in(16, RN_RUMOR_URGENT), 15);
+}
+
+static uint8_t class_after(struct rn_member *member, enum rn_swim_state state, uint64_t now_s) {
+  const struct rn_swim_update u = update(member->id, 2, member->incarnation + 1, state);
+  rn_rumors_tell(&r, member, rn_members_apply(m, &u, RN_MEMBER_HEARSAY, now_s * 1000000000, NULL));
+  return member->rumor_class;
+}
+
+static void a_restless_member_goes_last_but_not_its_death(void **state) {
+  (void)state;
+  struct rn_member *a = news(2, RN_SWIM_ALIVE);
+  assert_int_equal(class_after(a, RN_SWIM_ALIVE, 1),
+                   RN_RUMOR_USUAL); /* its joining is still news */
+  assert_int_equal(class_after(a, RN_SWIM_SUSPECT, 1), RN_RUMOR_URGENT);
+  assert_int_equal(class_after(a, RN_SWIM_ALIVE, 2), RN_RUMOR_USUAL);
+  assert_int_equal(class_after(a, RN_SWIM_SUSPECT, 3), RN_RUMOR_URGENT);
+  assert_int_equal(class_after(a, RN_SWIM_ALIVE, 4), RN_RUMOR_IDLE);
+  assert_int_equal(class_after(a, RN_SWIM_SUSPECT, 5), RN_RUMOR_IDLE);
+  assert_int_equal(class_after(a, RN_SWIM_FAILED, 6), RN_RUMOR_URGENT);
+  assert_int_equal(class_after(a, RN_SWIM_ALIVE, 130), RN_RUMOR_USUAL); /* it has calmed down */
+}
+
+/* ---- what peers have ---- */
+
+static struct rn_member *peer(uint32_t host) {
+  struct rn_member *member = table_add(m, host, RN_SWIM_ALIVE);
+  member->kind = RN_MEMBER_SWIM_1;
+  return member;
+}
+
+static uint32_t pick_for(const struct rn_member *to) {
+  return rn_rumors_pick(&r, RN_RUMOR_ROUNDS_MAX, to, 1000, picked, RN_RUMOR_PICK_MAX);
+}
+
+static void a_peer_gets_news_once_unless_the_message_is_lost(void **state) {
+  (void)state;
+  struct rn_member *a = news(2, RN_SWIM_ALIVE), *to = peer(3), *source = peer(4);
+  rn_rumors_known(&r, a, source);
+  assert_int_equal(pick_for(source), 0);
+  assert_int_equal(pick_for(to), 1);
+  assert_int_equal(pick_for(to), 0);
+  rn_rumors_lost(&r, to);
+  assert_int_equal(pick_for(to), 1);
+  assert_int_equal(pick_for(source), 0);
+  rn_rumors_tell(&r, a, RN_MEMBER_TAGS);
+  assert_int_equal(pick_for(source), 1);
+  const struct rn_member *published = table_add(m, 5, RN_SWIM_ALIVE);
+  assert_int_equal(pick_for(published) + pick_for(published), 2);
+}
+
+static void a_new_peer_does_not_inherit_what_an_old_one_had(void **state) {
+  (void)state;
+  news(2, RN_SWIM_ALIVE);
+  for (uint32_t i = 0; i < 3 * RN_RUMOR_PEERS; i++)
+    assert_int_equal(pick_for(peer(10 + i)), 1);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void) {
@@ -185,6 +277,11 @@ int main(void) {
     CASE(news_too_long_for_a_message_is_not_sent),
     CASE(an_alias_is_never_told),
     CASE(all_news_gets_its_rounds),
+    CASE(deaths_go_first_and_each_other_class_keeps_a_quarter),
+    CASE(room_that_a_class_does_not_need_goes_to_deaths),
+    CASE(a_restless_member_goes_last_but_not_its_death),
+    CASE(a_peer_gets_news_once_unless_the_message_is_lost),
+    CASE(a_new_peer_does_not_inherit_what_an_old_one_had),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
