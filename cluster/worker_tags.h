@@ -7,7 +7,8 @@
 #include "cluster/balance/offer.h"
 #include "wire/tags.h"
 
-/* A node with routes, or with get_worker, sets this tag by itself. Its value begins with "1".
+/* A node with routes, or with get_worker, sets this tag by itself. Its value begins with "1", and
+ * is the same for directors with the same routes (control/members/director_list.h).
  * Directors of earlier versions lack it, and so does one whose other tags leave no room. */
 #define RN_DIRECTOR_TAG "rpcnet.director"
 

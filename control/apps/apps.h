@@ -3,6 +3,7 @@
  * maps (attach/map.h). It tells the lcores which application serves which method (APP_* of
  * schema/messages.def). Calls do not pass through control. On the event loop. */
 #pragma once
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -14,6 +15,9 @@ struct rn_apps;
 /* Serves the listening socket fd, and closes it at the end. n must outlive n->apps. Sets n->apps.
  * users: the user ID of each rule in apps.allow, in the same order. RN_OK or RN_ERR_SYS. */
 int rn_apps_new(uv_loop_t *loop, int fd, struct rn_node *n, const uint32_t *users);
+
+/* Whether an application has ever served a method here. a may be NULL. */
+bool rn_apps_have_served(const struct rn_apps *a);
 
 /* Returns the JSON answer that lists the attached applications and those that ended recently. The
  * caller must free() it. NULL: out of memory. */

@@ -93,6 +93,8 @@ void rn_apps_settle_tags(struct rn_apps *a) {
   a->tagged = wanted;
 }
 
+bool rn_apps_have_served(const struct rn_apps *a) { return a != NULL && a->served_ns != 0; }
+
 static void offer_method(struct rn_offer *o, const char *name) {
   rn_offer_add(o, rn_bal_key(name, strlen(name)));
 }

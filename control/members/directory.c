@@ -6,7 +6,8 @@
 #include <string.h>
 
 #include "cluster/balance/balance.h"
-#include "cluster/worker_tags.h"
+#include "control/apps/apps.h"
+#include "control/members/director_list.h"
 #include "control/node/node.h"
 #include "control/members/worker_list.h"
 #include "sys/clock.h"
@@ -24,6 +25,8 @@
 #define KEEP_HOLDS 10u
 /* A route that had no worker for this long is reported in the log. */
 #define EMPTY_NS UINT64_C(5000000000)
+/* A director that has just started, and knows no worker, turns clients away for this long. */
+#define STARTING_NS UINT64_C(3000000000)
 
 _Static_assert(RN_CONFIG_ROUTES_MAX < RN_ROUTES_MAX, "one more for get_worker");
 
@@ -45,6 +48,10 @@ struct rn_directory {
    * logged. */
   uint64_t report_ns[RN_ROUTES_MAX];
   struct rn_worker_list list;
+  struct rn_director_list directors;
+  struct rn_director_group group; /* empty: there is no route, or it was not announced yet */
+  bool alone;                     /* group is for a node with methods of its own */
+  uint64_t starting_until_ns;     /* see STARTING_NS; 0: that is over */
 };
 
 /* ---- routes ---- */
@@ -86,6 +93,7 @@ struct rn_directory *rn_directory_new(struct rn_node *n, const struct rn_config_
     if (before != NULL) {
       rn_registry_follow(d->registry, before->registry);
       d->keep_until_ns = before->keep_until_ns;
+      d->starting_until_ns = before->starting_until_ns;
       /* The pause between refreshes is not taken over: this directory has no snapshots yet. */
       d->not_before_ns = d->hold_until_ns = before->hold_until_ns;
     }
@@ -108,13 +116,16 @@ void rn_directory_free(struct rn_directory *d) {
   free(d);
 }
 
-void rn_directory_announce(const struct rn_directory *d, struct rn_cluster *c) {
-  static const struct rn_bin_str key = { RN_DIRECTOR_TAG, sizeof(RN_DIRECTOR_TAG) - 1 };
+void rn_directory_announce(struct rn_directory *d, struct rn_cluster *c) {
+  static const struct rn_director_group none;
   const struct rn_member *self = rn_members_self(rn_cluster_members(c));
-  if (d->route_count == 0 || self->state == RN_SWIM_LEFT)
-    (void)rn_cluster_tag_unset(c, key);
-  else if (!rn_tags_director(&self->tags))
-    (void)rn_cluster_tag_set(c, key, (struct rn_bin_str){ "1", 1 });
+  const bool alone = d->node->cfg->plugins.load_count > 0 || rn_apps_have_served(d->node->apps);
+  if (d->route_count > 0 && (d->group.routes[0] == '\0' || alone != d->alone)) {
+    d->group = rn_director_group(d->node->cfg, alone ? self->id : NULL);
+    d->alone = alone;
+    d->changed = true;
+  }
+  rn_director_group_announce(self->state != RN_SWIM_LEFT ? &d->group : &none, c);
 }
 
 /* ---- to the lcores ---- */
@@ -181,6 +192,8 @@ void rn_directory_serving(struct rn_directory *d, uint64_t now_ns, uint64_t hold
   for (uint32_t r = 0; r < d->route_count; r++)
     mark(d, r);
   rn_worker_list_resend(&d->list);
+  rn_director_list_resend(&d->directors);
+  d->starting_until_ns = now_ns + STARTING_NS;
   d->changed = true;
   d->retry_ns = 0;
   d->keep_until_ns = now_ns + KEEP_HOLDS * hold_ns;
@@ -254,6 +267,10 @@ static uint64_t pause_ns(const struct rn_members *m) {
 void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint64_t now_ns) {
   if (now_ns < d->not_before_ns || d->node->state != RN_NODE_SERVING)
     return;
+  if (d->starting_until_ns != 0 && now_ns >= d->starting_until_ns) {
+    d->starting_until_ns = 0;
+    d->changed = true;
+  }
   if (d->changed) {
     d->changed = false;
     d->not_before_ns = now_ns + pause_ns(m);
@@ -267,6 +284,9 @@ void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint6
     for (uint32_t r; (r = rn_registry_next_changed(d->registry)) != RN_ROUTE_NONE;)
       mark(d, r);
     look_for_empty(d, now_ns);
+    if (workers > 0)
+      d->starting_until_ns = 0;
+    rn_director_list_make(&d->directors, m, &d->group, d->starting_until_ns != 0);
     if (d->get_worker != RN_ROUTE_NONE) { /* also if only tags have changed */
       d->changed =
           !rn_worker_list_make(&d->list, rn_registry_snapshot(d->registry, d->get_worker), m);
@@ -278,12 +298,16 @@ void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint6
     send_unsent(d, now_ns);
     send_list(d, now_ns);
   }
+  if (!rn_director_list_send(&d->directors, d->node) && d->retry_ns > now_ns + RETRY_NS)
+    d->retry_ns = now_ns + RETRY_NS;
 }
 
 uint64_t rn_directory_next_ns(const struct rn_directory *d) {
   const uint64_t report_ns = next_report_ns(d);
   uint64_t at = d->changed ? 0 : d->retry_ns;
   at = at < report_ns ? at : report_ns;
+  if (d->starting_until_ns != 0 && d->starting_until_ns < at)
+    at = d->starting_until_ns;
   return at < d->not_before_ns ? d->not_before_ns : at;
 }
 

@@ -29,8 +29,8 @@ bool rn_directory_prepare(struct rn_directory *d, const struct rn_members *m, ui
 /* The lcores use that configuration from now on. */
 void rn_directory_use(struct rn_directory *d);
 
-/* Gives this node the tag RN_DIRECTOR_TAG as the routes demand, or removes it. Call it often. */
-void rn_directory_announce(const struct rn_directory *d, struct rn_cluster *c);
+/* Gives this node the tags of its group (director_list.h), or removes them. Call it often. */
+void rn_directory_announce(struct rn_directory *d, struct rn_cluster *c);
 
 /* Call it when members have changed: the next rn_directory_tick makes new snapshots. */
 void rn_directory_changed(struct rn_directory *d);

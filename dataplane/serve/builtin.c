@@ -247,6 +247,23 @@ static void ready(struct rn_call *c, const uint8_t *params, size_t len) {
   rn_call_reply(c, out, sizeof(out));
 }
 
+static void directors(struct rn_call *c, const uint8_t *params, size_t len) {
+  static const char unknown[] = "the director does not know its cluster yet";
+  static const uint8_t none[8];
+  struct rn_builtin_info *info = info_of(c);
+  (void)params, (void)len;
+  info->stats.directors_cut += info->directors_cut;
+  if (info->directors_bytes > 0)
+    rn_call_reply(c, info->directors, info->directors_bytes);
+  else if (!info->is_director)
+    rn_call_reply(c, none, sizeof(none));
+  else
+    rn_call_fail(c, &(struct rn_status){ .has = RN_HAS(CODE) | RN_HAS(TEXT),
+                                         .code = RPCNET_CODE_UNAVAILABLE,
+                                         .text = unknown,
+                                         .text_bytes = sizeof(unknown) - 1 });
+}
+
 static const struct rn_handler unary[] = {
   { .name = "echo", .early = true, .request = echo },
   { .name = "binary_echo", .early = true, .request = echo },
@@ -258,6 +275,7 @@ static const struct rn_handler unary[] = {
   { .name = "health", .early = true, .request = health },
   { .name = "ready", .early = true, .request = ready },
   { .name = RN_DESCRIBE_METHOD, .request = rn_rpc_describe },
+  { .name = RN_DIRECTOR_LIST_METHOD, .request = directors },
 };
 #define UNARY_COUNT (sizeof(unary) / sizeof(unary[0]))
 
@@ -267,6 +285,7 @@ enum {
 #define RN_METHOD(name, kind, about_node) +1
 #include "schema/methods.def"
 };
+static_assert(RN_MSG_DIRECTOR_LIST_TAIL_MAX == RN_DIRECTOR_LIST_BYTES, "a list is one message");
 static_assert(DECLARED == RN_BUILTIN_COUNT, "lib/schema/methods.def");
 
 int rn_builtin_add(struct rn_rpc_server *v, struct rn_builtin_info *info) {
@@ -300,15 +319,21 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
                                     .healthy = true,
                                     .ready = true,
                                     .cluster_size = 1,
+                                    .is_director = env->topo->config.director.enabled,
                                     .start_ns = rn_quic_now(env->quic) };
   configure(self, env);
   return rn_builtin_add(env->rpc, info);
 }
 
-/* CTL_DRAIN: calls are refused from now on. */
 static int message(void *self, const struct rn_msg *m) {
-  (void)m;
-  ((struct rn_builtin_info *)self)->ready = false;
+  struct rn_builtin_info *info = self;
+  if (m->type == RN_MSG_CTL_DRAIN) { /* calls are refused from now on */
+    info->ready = false;
+    return RN_OK;
+  }
+  memcpy(info->directors, m->tail, m->tail_bytes);
+  info->directors_bytes = m->tail_bytes;
+  info->directors_cut = m->director_list.left_out > 0;
   return RN_OK;
 }
 
@@ -321,7 +346,7 @@ const struct rn_module rn_module_builtin = {
   .name = "built-in methods",
   .footprint = footprint,
   .init = init,
-  .messages = RN_MODULE_WANTS(CTL_DRAIN),
+  .messages = RN_MODULE_WANTS(CTL_DRAIN) | RN_MODULE_WANTS(DIRECTOR_LIST),
   .message = message,
   .configure = configure,
   .publish = publish,

@@ -6,6 +6,7 @@
 
 #include "rpc/server.h"
 #include "topo/stats.h"
+#include "wire/director_list.h"
 
 /* What the methods health and ready answer, read at each call. On an lcore this is the object of
  * rn_module_builtin, and other modules keep it up to date. */
@@ -15,6 +16,11 @@ struct rn_builtin_info {
   uint64_t start_ns; /* of the clock that drives the server */
   bool healthy, ready;
   uint64_t workers_available, cluster_size;
+  /* The result of rpcnet.directors. Without bytes it is the empty list, or an error if this node
+   * is a director: control has not sent the list yet. */
+  bool is_director, directors_cut;
+  uint32_t directors_bytes;
+  uint8_t directors[RN_DIRECTOR_LIST_BYTES];
   /* For calls that take long: */
   uint64_t turn_ns;   /* the turn in which they last worked */
   uint64_t slice_ns;  /* when the next slice is free */
@@ -25,4 +31,4 @@ struct rn_builtin_info {
 /* Adds all built-in methods to v. info stays the caller's and must outlive v. RN_OK, or the error
  * of rn_rpc_server_add. */
 int rn_builtin_add(struct rn_rpc_server *v, struct rn_builtin_info *info);
-#define RN_BUILTIN_COUNT 16
+#define RN_BUILTIN_COUNT 17

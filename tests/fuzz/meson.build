@@ -43,6 +43,7 @@ fuzz_targets = {
   # The gate is compiled into the target, which stands in for DPDK and takes out the gate's pauses.
   'vhost_gate': declare_dependency(link_args: '-Wl,--wrap=nanosleep',
     dependencies: [dep_dpdk_static.partial_dependency(compile_args: true, includes: true), sys_dep, topo_dep]),
+  'director_list': wire_dep,
   'worker_list': wire_dep,
 }
 fuzz_more = {

@@ -32,7 +32,7 @@ test('control_sandbox',
   executable('test_control_sandbox', 'test_sandbox.c', files('../../../control/node/sandbox.c'),
     include_directories: include_directories('../..'), dependencies: [sys_dep, dep_cmocka]),
   suite: 'unit')
-foreach name : ['apps', 'directory', 'http', 'inspect', 'membership', 'metrics', 'pcapng', 'topo_of', 'worker_list']
+foreach name : ['apps', 'director_list', 'directory', 'http', 'inspect', 'membership', 'metrics', 'pcapng', 'topo_of', 'worker_list']
   test('control_' + name, executable('test_control_' + name, 'test_@0@.c'.format(name), include_directories: include_directories('../..'), c_args: version_arg,
                         dependencies: [control_dep, parent_dep, dep_cmocka]),
        suite: 'unit')

@@ -516,6 +516,24 @@ static void unknown_methods_are_named(void **state) {
   raw.s = NULL;
 }
 
+static void the_directors_are_those_of_the_last_message(void **state) {
+  (void)state;
+  static const uint8_t none[8];
+  static struct rn_lcore_stats out;
+  static const struct rn_msg m = {
+    .type = RN_MSG_DIRECTOR_LIST, .director_list.left_out = 3, .tail = "list", .tail_bytes = 4
+  };
+  expect_result("rpcnet.directors", "", 0, none, sizeof(none));
+  w->info.is_director = true;
+  expect_error("rpcnet.directors", "", 0,
+               "Stream error: the director does not know its cluster yet");
+  assert_int_equal(rn_module_builtin.message(&w->info, &m), RN_OK);
+  expect_result("rpcnet.directors", "", 0, "list", 4);
+  rn_module_builtin.publish(&w->info, &out);
+  assert_int_equal(out.builtin.directors_cut, 1);
+  assert_true(w->info.ready);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -528,6 +546,7 @@ int main(void) {
     T(too_slow_a_handler_is_ended_by_the_server),
     T(a_method_may_have_limits_of_its_own),
     T(client_times_out_by_itself),
+    T(the_directors_are_those_of_the_last_message),
     T(ten_thousand_calls_at_once),
     T(streams_echo_in_order),
     T(count_sum_and_err_streams),

@@ -11,6 +11,8 @@ test('wire_random',
   suite: 'unit', timeout: 120)
 test('wire_worker_list',
   executable('test_wire_worker_list', 'test_worker_list.c', include_directories: [inc, harness_inc], dependencies: [wire_dep, util_dep, dep_cmocka]), suite: 'unit')
+test('wire_director_list',
+  executable('test_wire_director_list', 'test_director_list.c', include_directories: [inc, harness_inc], dependencies: [wire_dep, util_dep, dep_cmocka]), suite: 'unit')
 test('wire_context',
   executable('test_wire_context', 'test_context.c', c_args: '-DRN_PROTOCOL_PAGE="@0@"'.format(meson.project_source_root() / 'docs/protocol.md'),
     include_directories: [inc, harness_inc], dependencies: [wire_dep, util_dep, dep_cmocka]),

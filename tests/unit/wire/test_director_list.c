@@ -1,0 +1,61 @@
+/* The result of rpcnet.directors. The bytes follow docs/protocol.md, "The list of directors". */
+#include "rn_test.h"
+
+#include "wire/director_list.h"
+
+static const char two[] = "\2\0\0\0\0\0\0\0"
+                          "\0\0\0\0\xc0\0\2\1\x90\x1f"
+                          "\2\0\0\0\0\0\0\0eu\0"
+                          "\1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1\x50\0"
+                          "\0\0\0\0\0\0\0\0\1";
+#define TWO_BYTES (sizeof(two) - 1)
+
+static struct rn_listed_director list[RN_DIRECTOR_LIST_MAX + 1];
+static uint8_t out[RN_DIRECTOR_LIST_BYTES];
+
+static void a_list_is_read_and_written(void **state) {
+  (void)state;
+  char text[RN_ADDR_TEXT_BYTES];
+  uint32_t count;
+  size_t len;
+  assert_int_equal(rn_director_list_get((const uint8_t *)two, sizeof(two), list, &count), RN_OK);
+  assert_int_equal(count, 2);
+  assert_string_equal(rn_addr_text(&list[0].addr, text), "192.0.2.1:8080");
+  assert_string_equal(rn_addr_text(&list[1].addr, text), "[::1]:80");
+  assert_true(list[0].zone.len == 2 && !list[0].draining && list[1].draining);
+  assert_int_equal(rn_director_list_put(out, &len, list, 2), 2);
+  assert_int_equal(len, TWO_BYTES);
+  assert_memory_equal(out, two, len);
+}
+
+static void a_list_that_is_cut_is_refused(void **state) {
+  (void)state;
+  uint32_t count;
+  for (size_t len = 0; len < TWO_BYTES; len++)
+    assert_int_equal(rn_director_list_get((const uint8_t *)two, len, list, &count), RN_ERR_PROTO);
+}
+
+static void only_whole_entries_are_written(void **state) {
+  (void)state;
+  static const char zone[] = "a zone whose name has thirty-seven by";
+  uint32_t count;
+  size_t len;
+  for (uint32_t i = 0; i <= RN_DIRECTOR_LIST_MAX; i++)
+    list[i] = (struct rn_listed_director){ .addr.family = 4, .zone = { zone, 0 } };
+  assert_int_equal(rn_director_list_put(out, &len, list, RN_DIRECTOR_LIST_MAX + 1), 64);
+  for (uint32_t i = 0; i <= RN_DIRECTOR_LIST_MAX; i++)
+    list[i].zone.len = 37;
+  assert_int_equal(rn_director_list_put(out, &len, list, RN_DIRECTOR_LIST_MAX), 1992 / (19 + 37));
+  assert_int_equal(len, 8 + 35 * (19 + 37));
+  assert_int_equal(rn_director_list_get(out, len, list, &count), RN_OK);
+  assert_int_equal(count, 35);
+}
+
+int main(void) {
+  const struct CMUnitTest tests[] = {
+    cmocka_unit_test(a_list_is_read_and_written),
+    cmocka_unit_test(a_list_that_is_cut_is_refused),
+    cmocka_unit_test(only_whole_entries_are_written),
+  };
+  return cmocka_run_group_tests(tests, NULL, NULL);
+}
