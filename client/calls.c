@@ -141,12 +141,17 @@ static void call_again(struct rn_client_call *c) {
 
 /* ---- sent calls ---- */
 
-/* The server may have run the call, but its answer will not come. */
-static void call_lost(struct rn_client_call *c, const char *why) {
+static bool may_repeat(const struct rn_client_call *c) {
+  return c->job.idempotent && c->tries < TRIES_MAX;
+}
+
+/* The server may have run the call, but its answer will not come. counts: a repeat needs room in
+ * the budget. */
+static void call_lost(struct rn_client_call *c, const char *why, bool counts) {
   struct rpcnet_client *cl = c->cl;
-  if (!c->job.idempotent || c->tries >= TRIES_MAX)
+  if (!may_repeat(c))
     call_fail(c, RPCNET_ANSWER_LOST, "%s: there is no answer: %s", c->method, why);
-  else if (rn_budget_take(&cl->budget, rn_quic_now(rn_client_quic(cl->io))) == RN_OK)
+  else if (!counts || rn_budget_take(&cl->budget, rn_quic_now(rn_client_quic(cl->io))) == RN_OK)
     call_again(c);
   else
     call_fail(c, RPCNET_ANSWER_LOST,
@@ -232,7 +237,7 @@ static void on_rpc_done(void *user, struct rn_rpc_client_call *rpc, const struct
     if (rn_quic_conn_is_ready(c->conn) && rn_terms_is_due(rn_client_now(), c->until_ns)) {
       on_late(&c->timer);
     } else if (rn_quic_conn_is_ready(c->conn)) {
-      call_lost(c, "the server gave up the call");
+      call_lost(c, "the server gave up the call", true);
     } else {
       rn_list_remove(&c->job.node);
       rn_list_push_back(&c->cl->lost, &c->job.node);
@@ -271,8 +276,27 @@ void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *con
       call_again(c);
     } else {
       const bool idled = why->kind == RN_QUIC_CLOSE_IDLE || why->kind == RN_QUIC_CLOSE_RESET;
-      call_lost(c, idled && rn_library_neglect(cl, c->sent_ns, neglect) ? neglect : text);
+      /* Another director takes all calls of a lost one: they are not its own overload. */
+      call_lost(c, idled && rn_library_neglect(cl, c->sent_ns, neglect) ? neglect : text,
+                c->job.choice != NULL || !rn_directors_stand_in(&cl->directors));
     }
+  }
+}
+
+void rn_calls_repeat(struct rpcnet_client *cl, const struct rn_quic_conn *conn) {
+  struct rn_list calls;
+  rn_list_init(&calls);
+  pthread_mutex_lock(&cl->lock);
+  for (struct rn_list *n = cl->all.next; n != &cl->all; n = n->next) {
+    struct rn_client_call *c = RN_LIST_ENTRY(n, struct rn_client_call, all_node);
+    if (c->rpc != NULL && c->conn == conn && may_repeat(c))
+      rn_list_push_front(&calls, &c->job.node);
+  }
+  pthread_mutex_unlock(&cl->lock);
+  while (!rn_list_empty(&calls)) { /* the newest first, so their order stays */
+    struct rn_client_call *c = RN_LIST_ENTRY(calls.next, struct rn_client_call, job.node);
+    call_recall(c);
+    call_again(c);
   }
 }
 

@@ -60,6 +60,8 @@ void rn_calls_cancel(struct rn_client_call *c, const char *why);
 /* After a connection has ended: queues each of its calls again, or fails it. */
 void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *c,
                         const struct rn_quic_close *why);
+/* Takes the idempotent calls back from a connection that was left, and queues them again. */
+void rn_calls_repeat(struct rpcnet_client *cl, const struct rn_quic_conn *conn);
 void rn_calls_end_all(struct rpcnet_client *cl);
 /* Frees what rpcnet_client_idempotent and rpcnet_client_early have allocated. */
 void rn_calls_forget_names(struct rpcnet_client *cl);

@@ -27,6 +27,7 @@
 #define DOUBT_PING_NS      (100 * NS_PER_MS)  /* between PINGs; at least half a round trip */
 #define GONE_NS            (3000 * NS_PER_MS) /* the shortest silence that ends doubt badly */
 #define DOUBT_PINGS        10u
+#define SILENT_PINGS       3u /* rn_dialler_is_silent */
 /* Probe sockets of a client. A call to 1,000 workers must not take all descriptors of a program. */
 #define PROBES_MAX 32u
 
@@ -41,20 +42,23 @@ enum dialler_event {
   EV_DOUBT,
   EV_HEARD,
   EV_RESUMED,
+  EV_TAKEN,
   EV_COUNT
 };
 
 #define NO 0xff
 static const uint8_t dialler_next[RN_DIALLER_STATES][EV_COUNT] = {
-  /* WANTED, FOUND, READY, FAILED, LOST, DOUBT, HEARD, RESUMED */
-  [RN_DIALLER_IDLE] = { RN_DIALLER_LOOKUP, NO, NO, NO, NO, NO, NO, NO },
-  [RN_DIALLER_LOOKUP] = { NO, RN_DIALLER_DIALLING, NO, RN_DIALLER_PAUSED, NO, NO, NO, NO },
-  [RN_DIALLER_DIALLING] = { NO, NO, RN_DIALLER_READY, RN_DIALLER_PAUSED, NO, NO, NO, NO },
-  [RN_DIALLER_READY] = { NO, NO, NO, RN_DIALLER_PAUSED, RN_DIALLER_IDLE, RN_DIALLER_DOUBTED, NO,
+  /* WANTED, FOUND, READY, FAILED, LOST, DOUBT, HEARD, RESUMED, TAKEN */
+  [RN_DIALLER_IDLE] = { RN_DIALLER_LOOKUP, NO, NO, NO, NO, NO, NO, NO, RN_DIALLER_READY },
+  [RN_DIALLER_LOOKUP] = { NO, RN_DIALLER_DIALLING, NO, RN_DIALLER_PAUSED, NO, NO, NO, NO,
+                          RN_DIALLER_READY },
+  [RN_DIALLER_DIALLING] = { NO, NO, RN_DIALLER_READY, RN_DIALLER_PAUSED, NO, NO, NO, NO,
+                            RN_DIALLER_READY },
+  [RN_DIALLER_READY] = { NO, NO, NO, RN_DIALLER_PAUSED, RN_DIALLER_IDLE, RN_DIALLER_DOUBTED, NO, NO,
                          NO },
-  [RN_DIALLER_DOUBTED] = { NO, NO, NO, RN_DIALLER_PAUSED, RN_DIALLER_IDLE, NO, RN_DIALLER_READY,
+  [RN_DIALLER_DOUBTED] = { NO, NO, NO, RN_DIALLER_PAUSED, RN_DIALLER_IDLE, NO, RN_DIALLER_READY, NO,
                            NO },
-  [RN_DIALLER_PAUSED] = { NO, NO, NO, NO, NO, NO, NO, RN_DIALLER_IDLE },
+  [RN_DIALLER_PAUSED] = { NO, NO, NO, NO, NO, NO, NO, RN_DIALLER_IDLE, RN_DIALLER_READY },
 };
 
 static void dialler_set_state(struct rn_dialler *d, enum dialler_event ev) {
@@ -95,7 +99,7 @@ static const char *name_at(const struct rn_dialler *d, const struct rn_found *at
   const struct rn_target *t = &d->to.targets[at->target_idx];
   if (d->to.server_name != NULL || t->name[0] != '\0')
     return d->to.server_name != NULL ? d->to.server_name : t->name;
-  return inet_ntop(t->addr.family == 4 ? AF_INET : AF_INET6, t->addr.ip, buf, RN_ADDR_TEXT_BYTES);
+  return inet_ntop(at->addr.family == 4 ? AF_INET : AF_INET6, at->addr.ip, buf, RN_ADDR_TEXT_BYTES);
 }
 
 static void note_closed(struct rn_dialler *d, const struct rn_found *to,
@@ -216,7 +220,7 @@ static bool connect_try(struct rn_dialler *d, struct rn_try *t, uint32_t scope) 
     return false;
   }
   rn_quic_conn_set_user(t->conn, d);
-  if (alone && env->early)
+  if (alone && env->early && d->more == NULL)
     (void)rn_quic_conn_go_early(t->conn);
   return true;
 }
@@ -257,12 +261,14 @@ static bool dial(struct rn_dialler *d, const struct rn_found *to) {
 /* A name that is slow has its turn as an address that is silent: others wait NEXT_NS for it. */
 static void dial_next(struct rn_dialler *d) {
   const uint64_t waited_ns = dialler_now(d) - d->round_ns;
-  const struct rn_lookup_order order = { d->used.addr, d->used_first, waited_ns >= NEXT_NS };
+  const struct rn_lookup_order order = { d->used.addr, d->used_first, waited_ns >= NEXT_NS,
+                                         d->more };
+  const uint32_t more = d->more != NULL ? d->more->count : 0;
   struct rn_found to;
   int err;
   d->awaits_name = false;
   while ((err = rn_lookup_next(&d->lookup, &order, &to)) == RN_OK) {
-    d->addr_count = rn_lookup_count(&d->lookup);
+    d->addr_count = rn_lookup_count(&d->lookup) + more;
     if (d->state == RN_DIALLER_LOOKUP)
       dialler_set_state(d, EV_FOUND);
     if (dial(d, &to)) {
@@ -271,7 +277,7 @@ static void dial_next(struct rn_dialler *d) {
     }
   }
   if (d->tried > 0)
-    d->addr_count = rn_lookup_count(&d->lookup);
+    d->addr_count = rn_lookup_count(&d->lookup) + more;
   d->awaits_name = err == RN_ERR_AGAIN;
   if (d->awaits_name && !order.hurried)
     set_alarm(d, NEXT_NS - waited_ns);
@@ -313,7 +319,9 @@ static void begin(struct rn_dialler *d) {
 
 /* Several PINGs fit into the idle timeout, which the server may have made short. */
 static uint64_t keep_alive_ns(const struct rn_dialler *d, bool busy) {
-  const uint64_t ns = busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS;
+  uint64_t ns = busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS;
+  if (busy && d->silence_ns != 0 && d->silence_ns / 3 < ns)
+    ns = d->silence_ns / 3;
   return ns < d->idle_ns / 3 ? ns : d->idle_ns / 3;
 }
 
@@ -356,23 +364,29 @@ bool rn_dialler_leave(struct rn_dialler *d, struct rn_quic_conn *c) {
 static uint64_t doubt_ns(const struct rn_dialler *d) {
   const uint64_t heard_ns = rn_quic_conn_heard_ns(d->conn);
   const uint64_t since_ns = d->busy && d->asked_ns > heard_ns ? d->asked_ns : heard_ns;
-  return since_ns + keep_alive_ns(d, d->busy) + SILENT_NS;
+  const uint64_t soon_ns = d->silence_ns / 3 + d->trip_ns;
+  const bool hurries = d->busy && d->silence_ns != 0 && soon_ns < SILENT_NS;
+  return since_ns + keep_alive_ns(d, d->busy) + (hurries ? soon_ns : SILENT_NS);
 }
 
 static void ping(struct rn_dialler *d) {
   const uint64_t half_trip_ns = rn_quic_conn_rtt_ns(d->conn) / 2;
+  const uint64_t soon_ns = d->silence_ns / 3 / SILENT_PINGS;
+  const uint64_t pause_ns = soon_ns != 0 && soon_ns < DOUBT_PING_NS ? soon_ns : DOUBT_PING_NS;
   struct rn_path path;
   rn_quic_conn_path(d->conn, &path);
   if (++d->pings == 2) /* the first one was not answered: the fault may be on this machine */
     rn_udp_follow_host(d->env->udp, &path.local);
   rn_quic_conn_probe(d->conn);
-  set_alarm(d, half_trip_ns > DOUBT_PING_NS ? half_trip_ns : DOUBT_PING_NS);
+  set_alarm(d, half_trip_ns > pause_ns ? half_trip_ns : pause_ns);
 }
 
 static void doubt(struct rn_dialler *d) {
   dialler_set_state(d, EV_DOUBT);
   note_trouble(d, "the server has fallen silent");
   d->heard_ns = rn_quic_conn_heard_ns(d->conn);
+  d->doubted_ns = dialler_now(d);
+  d->trip_ns = rn_quic_conn_rtt_ns(d->conn);
   d->pings = 0;
   ping(d);
 }
@@ -395,15 +409,47 @@ void rn_dialler_verify(struct rn_dialler *d) {
     doubt(d);
 }
 
+bool rn_dialler_doubt(struct rn_dialler *d) {
+  if (!may_doubt(d))
+    return false;
+  doubt(d);
+  return true;
+}
+
+/* DOUBTED: for how long the server has been silent. */
+static uint64_t silent_for_ns(const struct rn_dialler *d) {
+  return dialler_now(d) - (d->asked_ns > d->heard_ns ? d->asked_ns : d->heard_ns);
+}
+
+bool rn_dialler_is_silent(const struct rn_dialler *d) {
+  return d->state == RN_DIALLER_DOUBTED && d->silence_ns != 0 && d->pings > SILENT_PINGS &&
+         rn_quic_conn_heard_ns(d->conn) == d->heard_ns && silent_for_ns(d) >= d->silence_ns &&
+         rn_quic_conn_is_ready(d->conn);
+}
+
+void rn_dialler_set_silence(struct rn_dialler *d, uint64_t silence_ns) {
+  if (silence_ns == d->silence_ns)
+    return;
+  d->silence_ns = silence_ns;
+  if (d->state != RN_DIALLER_READY)
+    return;
+  rn_quic_conn_keep_alive(d->conn, keep_alive_ns(d, d->busy));
+  set_alarm(d, 0);
+}
+
+bool rn_dialler_desert(struct rn_dialler *d) {
+  d->used_first = leave(d);
+  return d->used_first;
+}
+
 static void go_on_doubting(struct rn_dialler *d) {
   if (rn_quic_conn_heard_ns(d->conn) != d->heard_ns)
     return; /* rn_dialler_look ends the doubt */
-  const uint64_t since_ns = d->asked_ns > d->heard_ns ? d->asked_ns : d->heard_ns;
-  if (d->pings < DOUBT_PINGS || dialler_now(d) - since_ns < GONE_NS)
+  /* An owner that has set a time gets the first word. */
+  if (d->pings < DOUBT_PINGS || silent_for_ns(d) < GONE_NS ||
+      silent_for_ns(d) < d->silence_ns + SILENT_NS)
     ping(d);
-  else if (!d->impatient && leave(d))
-    d->used_first = true;
-  else
+  else if (d->impatient || !rn_dialler_desert(d))
     rn_quic_conn_close(d->conn, 0);
 }
 
@@ -421,18 +467,24 @@ static void on_alarm(struct rn_timer *t) {
 
 /* ---- the client's events ---- */
 
-void rn_dialler_on_ready(struct rn_dialler *d, struct rn_quic_conn *c) {
-  d->used = take_try(d, c);
+static void use(struct rn_dialler *d, struct rn_quic_conn *c, enum dialler_event ev) {
   FOR_TRIES(t, d) { close_try(d, t); }
   rn_lookup_end(&d->lookup);
   clear_alarm(d);
-  d->env->shook = true;
-  dialler_set_state(d, EV_READY);
+  dialler_set_state(d, ev);
   d->conn = c;
+  d->connections++;
+  d->trip_ns = rn_quic_conn_rtt_ns(c);
   d->hopeless = d->busy = d->used_first = d->awaits_name = false;
   d->ready_ns = d->heard_ns = dialler_now(d);
   d->env->idle_ns = d->idle_ns = rn_quic_conn_idle_ns(c);
   rn_quic_conn_keep_alive(c, keep_alive_ns(d, false));
+}
+
+void rn_dialler_on_ready(struct rn_dialler *d, struct rn_quic_conn *c) {
+  d->used = take_try(d, c);
+  d->env->shook = true;
+  use(d, c, EV_READY);
 }
 
 void rn_dialler_on_closed(struct rn_dialler *d, struct rn_quic_conn *c,
@@ -468,6 +520,43 @@ void rn_dialler_init(struct rn_dialler *d, struct rn_dial_env *env, const struct
   (void)!getrandom(&seed, sizeof(seed), GRND_NONBLOCK);
   rn_rng_init(&d->rng, seed);
   rn_timer_init(&d->alarm, on_alarm);
+}
+
+void rn_dialler_init_spare(struct rn_dialler *spare, const struct rn_dialler *d,
+                           const struct rn_lookup_more *more) {
+  rn_dialler_init(spare, d->env, &d->to);
+  spare->impatient = spare->own_socket = true;
+  spare->zones = d->zones;
+  spare->more = more;
+  spare->ready_ns = 1; /* as after a connection: a server that is missing may be restarting */
+}
+
+void rn_dialler_drop(struct rn_dialler *d, bool blames) {
+  rn_quic_conn_set_user(d->conn, NULL);
+  rn_quic_conn_close(d->conn, 0);
+  connection_lost(d, blames);
+}
+
+void rn_dialler_hurry(struct rn_dialler *d) {
+  d->failures = 0;
+  if (d->state != RN_DIALLER_PAUSED)
+    return;
+  clear_alarm(d);
+  dialler_set_state(d, EV_RESUMED);
+}
+
+bool rn_dialler_take_over(struct rn_dialler *d, struct rn_dialler *spare) {
+  struct rn_quic_conn *c = spare->conn;
+  if (d->conn != NULL && !leave(d))
+    return false;
+  connection_lost(spare, false);
+  rn_quic_conn_set_user(c, d);
+  d->used = spare->used;
+  use(d, c, EV_TAKEN);
+  d->awaited = false;
+  d->asked_ns = 0;
+  rn_dialler_verify(d);
+  return true;
 }
 
 void rn_dialler_fini(struct rn_dialler *d) {

@@ -8,6 +8,7 @@
  *   DOUBTED          server heard -> READY
  *   READY, DOUBTED   connection lost or left -> IDLE; within 1 s of the handshake -> PAUSED
  *   PAUSED           pause over -> IDLE
+ *   without a connection   that of a spare dialler is taken over -> READY
  *
  * DIALLING tries the addresses one after another, without waiting for the earlier ones to fail (RFC
  * 8305). The first connection that is ready is kept. An address whose connection was lost comes
@@ -21,7 +22,9 @@
  * enough.
  *
  * The connection is closed then if the dialler is impatient. Otherwise it is left (client/left.h),
- * and its calls go on. So is a connection to a server that drains. */
+ * and its calls go on. So is a connection to a server that drains.
+ *
+ * An owner that has another server to go to wants to know sooner: rn_dialler_set_silence. */
 #pragma once
 #include <net/if.h>
 #include <stdbool.h>
@@ -83,6 +86,8 @@ struct rn_dialler {
   bool impatient;  /* gives up a silent server with its calls; so it is with several targets */
   bool own_socket; /* also for the first dial; else only later ones get a socket of their own */
   char (*zones)[IF_NAMESIZE]; /* the interface of each link-local target, or ""; may be NULL */
+  const struct rn_lookup_more *more; /* of a spare dialler; else NULL */
+  uint64_t silence_ns;               /* rn_dialler_set_silence */
 
   enum rn_dialler_state state;
   enum rn_dialler_state seen; /* the state at the last rn_dialler_look */
@@ -99,10 +104,13 @@ struct rn_dialler {
   struct rn_timer alarm; /* the next address, doubt and its PINGs, or the end of a pause */
   /* since when the connection is ready; when the server was last heard */
   uint64_t ready_ns, heard_ns;
-  uint64_t asked_ns; /* after heard_ns: when calls began to wait for the silent server */
-  uint64_t begun_ns; /* when the first address was looked up; 0: not yet */
-  uint64_t round_ns; /* when this round began */
-  uint64_t idle_ns;  /* the connection's idle timeout */
+  uint64_t asked_ns;    /* after heard_ns: when calls began to wait for the silent server */
+  uint64_t begun_ns;    /* when the first address was looked up; 0: not yet */
+  uint64_t round_ns;    /* when this round began */
+  uint64_t idle_ns;     /* the connection's idle timeout */
+  uint64_t trip_ns;     /* its round trip, when it became ready or was last doubted */
+  uint64_t doubted_ns;  /* when the last doubt began */
+  uint64_t connections; /* that were ready so far */
   uint32_t failures;
   uint32_t pings; /* DOUBTED: sent so far */
   /* Set by the owner: calls have waited for a handshake, or for the end of doubt. The server's
@@ -119,6 +127,9 @@ struct rn_dialler {
 
 /* env, and what `to` points to, are not copied. Nothing happens before the first rn_dialler_get. */
 void rn_dialler_init(struct rn_dialler *d, struct rn_dial_env *env, const struct rn_dial_to *to);
+/* Makes a second dialler for the servers of d, which tries the addresses of `more` first. */
+void rn_dialler_init_spare(struct rn_dialler *spare, const struct rn_dialler *d,
+                           const struct rn_lookup_more *more);
 /* Closes the dialler's connections. */
 void rn_dialler_fini(struct rn_dialler *d);
 
@@ -147,6 +158,26 @@ void rn_dialler_watch(struct rn_dialler *d, bool busy);
 /* The server of c has said that it drains: later calls get another connection. False: too many
  * connections were left and still have calls, so c stays in use. */
 bool rn_dialler_leave(struct rn_dialler *d, struct rn_quic_conn *c);
+
+/* Sets the time for rn_dialler_is_silent; 0: none. While calls wait, a PING is then due after a
+ * third of that time, and doubt begins after two thirds, unless both are sooner anyway. */
+void rn_dialler_set_silence(struct rn_dialler *d, uint64_t silence_ns);
+/* Whether the server has been silent for that time, and has not answered three PINGs of a doubt. */
+bool rn_dialler_is_silent(const struct rn_dialler *d);
+/* Begins to doubt the connection now. False: the dialler is not READY. */
+bool rn_dialler_doubt(struct rn_dialler *d);
+
+/* None of the following functions may be called within events of the client. */
+
+/* Leaves the silent connection, and dials the same address first. False as for rn_dialler_leave. */
+bool rn_dialler_desert(struct rn_dialler *d);
+/* Closes the connection. blames: if it is young, a pause follows. */
+void rn_dialler_drop(struct rn_dialler *d, bool blames);
+/* Ends a pause, and lets the next ones be short again. */
+void rn_dialler_hurry(struct rn_dialler *d);
+/* Gives d the connection of a spare that is READY. d leaves its own, or ends its dials. False as
+ * for rn_dialler_leave. */
+bool rn_dialler_take_over(struct rn_dialler *d, struct rn_dialler *spare);
 
 /* Events of the client, for a connection whose user pointer is d. */
 void rn_dialler_on_ready(struct rn_dialler *d, struct rn_quic_conn *c);

@@ -46,6 +46,13 @@ bool rn_left_remove(struct rn_left *l, const struct rn_quic_conn *c) {
   return false;
 }
 
+void rn_left_close(struct rn_left *l, const struct rn_quic_conn *c) {
+  for (uint32_t i = l->count; i-- > 0;) {
+    if (l->conns[i].conn == c)
+      close_conn(l, i);
+  }
+}
+
 /* One tick for a silent connection. True: give it up. */
 static bool compare(const struct rn_left *l, struct rn_left_conn *old, struct rn_quic_conn *newer) {
   struct rn_path old_path, new_path;

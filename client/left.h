@@ -38,6 +38,9 @@ bool rn_left_add(struct rn_left *l, struct rn_quic_conn *c);
 /* For a connection that has ended. True if it was one of these. */
 bool rn_left_remove(struct rn_left *l, const struct rn_quic_conn *c);
 
+/* Closes c now, if it is one of these. */
+void rn_left_close(struct rn_left *l, const struct rn_quic_conn *c);
+
 /* Call this after each step of the client. impatient: silence alone is enough to give up a
  * connection, after 10 PINGs. newer: the connection in use, or NULL. Connections that
  * it closes lose their user pointer. True: the caller should make a newer connection. */

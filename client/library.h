@@ -7,6 +7,7 @@
  *   turn.c      which thread drives the client, and how the others wait
  *   peer.c      a server, and the calls and streams that wait for it
  *   dialler.c   the connection to a server; lookup.c finds its addresses
+ *   directors.c other servers that stand in for it, and a spare connection to one
  *   left.c      connections that get no new calls
  *   cluster/    what a client of a cluster has besides
  *   answer.c    answers that the user frees
@@ -26,6 +27,7 @@
 #include <stdint.h>
 
 #include "client/answer.h"
+#include "client/directors.h"
 #include "client/socket/client.h"
 #include "client/peer.h"
 #include "client/terms.h"
@@ -107,6 +109,7 @@ struct rpcnet_client {
   struct rn_udp *udp;   /* io closes it */
   struct rn_dial_env dial;
   struct rn_peer server; /* of a cluster: its directors */
+  struct rn_directors directors;
   struct rn_budget budget;
   struct rn_list lost; /* calls whose connection is gone; rn_calls_on_closed follows */
   uint32_t active;     /* calls and streams that count for the option `calls` */

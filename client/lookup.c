@@ -103,6 +103,7 @@ static struct rn_query *query_new(const struct rn_target *target, int bell) {
 void rn_lookup_begin(struct rn_lookup *l, const struct rn_target *targets, uint32_t count,
                      int bell) {
   l->count = count;
+  l->taken_more = 0;
   for (uint32_t t = 0; t < count; t++) {
     struct rn_query *q = l->queries[t];
     if (q != NULL && (!q->done || (q->count > 0 && l->taken[t] == 0)))
@@ -118,7 +119,44 @@ static uint32_t rank_of(uint32_t t, uint32_t i) {
   return 1 + (i / 2 * RN_LOOKUP_HOSTS + t) * 2 + i % 2;
 }
 
+/* Marks an address as handed out by the hosts that have it. The first one becomes its target. */
+static void claim(struct rn_lookup *l, struct rn_found *at) {
+  for (uint32_t t = l->count; t-- > 0;) {
+    const struct rn_query *q = l->queries[t];
+    for (uint32_t i = 0; q != NULL && q->done && i < q->count; i++) {
+      if (rn_addr_eq(&q->addrs[i], &at->addr)) {
+        l->taken[t] |= UINT64_C(1) << i;
+        *at = (struct rn_found){ .addr = at->addr, .target_idx = t };
+      }
+    }
+  }
+}
+
+/* These addresses wait for the names too: a host's certificate may be valid only for its name. */
+static int next_more(struct rn_lookup *l, const struct rn_lookup_order *order,
+                     struct rn_found *out) {
+  const struct rn_lookup_more *more = order->more;
+  for (uint32_t t = 0; t < l->count && !order->hurried; t++) {
+    if (l->queries[t] != NULL && !l->queries[t]->done)
+      return RN_ERR_AGAIN;
+  }
+  for (uint32_t i = 0; i < more->count; i++) {
+    struct rn_found at = { more->addrs[i], more->target_idx, true };
+    if ((l->taken_more >> i & 1) != 0 || more->skips(more->ctx, &at))
+      continue;
+    l->taken_more |= UINT64_C(1) << i;
+    claim(l, &at);
+    *out = at;
+    return RN_OK;
+  }
+  return RN_ERR_NOENT;
+}
+
 int rn_lookup_next(struct rn_lookup *l, const struct rn_lookup_order *order, struct rn_found *out) {
+  const struct rn_lookup_more *more = order->more;
+  const int err = more != NULL && more->count > 0 ? next_more(l, order, out) : RN_ERR_NOENT;
+  if (err != RN_ERR_NOENT)
+    return err;
   uint32_t best = UINT32_MAX, awaited = UINT32_MAX, best_t = 0, best_i = 0;
   for (uint32_t t = 0; t < l->count; t++) {
     const struct rn_query *q = l->queries[t];
@@ -129,7 +167,8 @@ int rn_lookup_next(struct rn_lookup *l, const struct rn_lookup_order *order, str
       uint32_t rank = rank_of(t, i);
       if (rn_addr_eq(&q->addrs[i], &order->special))
         rank = order->special_first ? 0 : UINT32_MAX - 1;
-      if ((l->taken[t] >> i & 1) == 0 && rank < best) {
+      if ((l->taken[t] >> i & 1) == 0 && rank < best &&
+          (more == NULL || !more->skips(more->ctx, &(struct rn_found){ q->addrs[i], t, false }))) {
         best = rank;
         best_t = t;
         best_i = i;
@@ -139,7 +178,7 @@ int rn_lookup_next(struct rn_lookup *l, const struct rn_lookup_order *order, str
   if (best == UINT32_MAX || (awaited < best && !order->hurried))
     return awaited != UINT32_MAX ? RN_ERR_AGAIN : RN_ERR_NOENT;
   l->taken[best_t] |= UINT64_C(1) << best_i;
-  *out = (struct rn_found){ l->queries[best_t]->addrs[best_i], best_t };
+  *out = (struct rn_found){ l->queries[best_t]->addrs[best_i], best_t, false };
   return RN_OK;
 }
 

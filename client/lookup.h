@@ -19,18 +19,31 @@ struct rn_query;
 struct rn_lookup {
   struct rn_query *queries[RN_LOOKUP_HOSTS]; /* NULL: it could not be started */
   uint64_t taken[RN_LOOKUP_HOSTS];           /* a bit for each address that was handed out */
+  uint64_t taken_more;                       /* the same for struct rn_lookup_more */
   uint32_t count;
 };
 
 struct rn_found {
   struct rn_addr addr;
   uint32_t target_idx;
+  bool unnamed; /* no host has this address: it is from struct rn_lookup_more */
+};
+
+/* Addresses that come before those of the hosts, in their own order. */
+struct rn_lookup_more {
+  const struct rn_addr *addrs;
+  uint32_t count;      /* 0..64 */
+  uint32_t target_idx; /* for those that no host has */
+  /* True for an address that is not handed out now, also for one of a host. */
+  bool (*skips)(const void *ctx, const struct rn_found *at);
+  const void *ctx;
 };
 
 struct rn_lookup_order {
-  struct rn_addr special; /* comes last, if a host has it */
-  bool special_first;     /* it comes first instead */
-  bool hurried;           /* do not wait for a name whose turn it is */
+  struct rn_addr special;            /* comes last, if a host has it */
+  bool special_first;                /* it comes first instead */
+  bool hurried;                      /* do not wait for a name whose turn it is */
+  const struct rn_lookup_more *more; /* may be NULL */
 };
 
 /* Begins a round with 1..RN_LOOKUP_HOSTS targets, the same each time. They are copied. A name that

@@ -20,7 +20,7 @@
 #include "util/err.h"
 
 #define PORT_DEFAULT   8080u
-#define CONNS          48u /* two rounds of dials, and connections that were left */
+#define CONNS          64u /* three rounds of dials, and connections that were left */
 #define GROUPS_BYTES   256u
 #define CALLS_SPARE    64u
 #define ENVELOPE       1024u /* bytes of an answer around its result */
@@ -61,6 +61,8 @@ static bool take_options(struct rpcnet_client *cl, const struct rpcnet_client_op
   bool ok = take_number(cl, "calls", &o->calls, 1, 65536, 4096);
   ok &= take_number(cl, "max_bytes", &o->max_bytes, 1024, 1000000000, 64u << 20);
   ok &= take_number(cl, "spin_us", &o->spin_us, 1, 1000000, 20);
+  ok &= take_number(cl, "silence_ms", &o->silence_ms, 100, 20000, 0);
+  ok &= take_number(cl, "directors", &o->directors, 0, RPCNET_DIRECTORS_ALL, 0);
   if ((o->cert == NULL) != (o->key == NULL))
     return rn_library_fail(cl, "the options cert and key belong together: one of them is missing");
   return ok && known;
@@ -225,6 +227,8 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, uint32_t co
                                      cl->server_name[0] != '\0' ? cl->server_name : NULL });
   cl->server.dialler.own_socket = true;
   cl->server.dialler.zones = cl->zones;
+  rn_directors_init(&cl->directors, cl,
+                    cl->options.zone != NULL ? cl->options.zone : secure_getenv("RPCNET_ZONE"));
   return true;
 }
 
@@ -331,6 +335,7 @@ static void library_free(struct rpcnet_client *cl) {
     write_sessions(cl);
   if (cl->io != NULL) {
     rn_cluster_client_free(cl->cluster);
+    rn_directors_fini(&cl->directors);
     rn_dialler_fini(&cl->server.dialler);
     rn_client_free(cl->io); /* with its socket */
   }

@@ -48,6 +48,8 @@ bool rn_peer_is_wanted(const struct rn_peer *p) {
   return !rn_list_empty(&p->queued) || early_with_jobs(p) != NULL;
 }
 
+bool rn_peer_has_early(const struct rn_peer *p) { return early_with_jobs(p) != NULL; }
+
 void rn_peer_recall_early(struct rn_peer *p) {
   struct rn_quic_conn *conn = early_with_jobs(p);
   if (conn != NULL)

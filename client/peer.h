@@ -48,6 +48,8 @@ void rn_peer_init(struct rn_peer *p, struct rn_dial_env *env, const struct rn_di
 bool rn_peer_send(struct rn_peer *p);
 /* Whether jobs wait for the handshake, queued or sent as early data. */
 bool rn_peer_is_wanted(const struct rn_peer *p);
+/* Whether jobs were sent as early data, and wait for the handshake. */
+bool rn_peer_has_early(const struct rn_peer *p);
 /* Closes a connection in its handshake that has early jobs, so that they can go elsewhere. */
 void rn_peer_recall_early(struct rn_peer *p);
 /* True if waiting for a connection cannot help. */

@@ -96,6 +96,8 @@ static bool take_jobs(struct rpcnet_client *cl) {
     rn_streams_take(cl);
   if (cl->io == NULL)
     return busy;
+  if (cl->server.dialler.conn == NULL) /* take the spare connection, before a new one is dialled */
+    busy |= rn_directors_step(&cl->directors);
   if (cl->cluster != NULL)
     busy |= rn_cluster_client_send(cl->cluster);
   busy |= rn_peer_send(&cl->server);
@@ -110,7 +112,9 @@ static bool is_hurried(const struct rpcnet_client *cl) {
 }
 
 static bool look(struct rpcnet_client *cl) {
-  const bool changed = rn_dialler_look(&cl->server.dialler);
+  bool changed = rn_dialler_look(&cl->server.dialler);
+  if (!cl->closing)
+    changed |= rn_directors_step(&cl->directors);
   return (cl->cluster != NULL && rn_cluster_client_look(cl->cluster)) || changed;
 }
 
@@ -122,6 +126,7 @@ static bool catch_up(struct rpcnet_client *cl, uint64_t now_ns) {
     cl->neglected_at_ns = now_ns;
     cl->neglected_ns = away_ns;
   }
+  rn_directors_on_pause(&cl->directors, away_ns);
   cl->read_ns = now_ns;
   const bool any = rn_client_catch_up(cl->io);
   return look(cl) || any;
@@ -221,6 +226,8 @@ static void acknowledge(struct rpcnet_client *cl) {
     return;
   if (cl->server.dialler.conn != NULL)
     rn_quic_conn_ack(cl->server.dialler.conn);
+  if (cl->directors.spare.conn != NULL)
+    rn_quic_conn_ack(cl->directors.spare.conn);
   if (cl->cluster != NULL)
     rn_cluster_client_ack(cl->cluster);
   (void)rn_client_send(cl->io);

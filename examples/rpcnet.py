@@ -54,7 +54,8 @@ class _Sized(ctypes.Structure):
 
 
 class _Options(_Sized):
-    _fields_ = _fields(c_uint32, "size thread calls max_bytes spin_us unverified") + _fields(c_char_p, "ca server_name cert key sessions groups")
+    _fields_ = _fields(c_uint32, "size thread calls max_bytes spin_us unverified") + _fields(c_char_p, "ca server_name cert key sessions groups zone") \
+        + _fields(c_uint32, "silence_ms directors")
 
 
 class _ClusterOptions(_Sized):

@@ -41,6 +41,7 @@ struct rn_worker {
 /* The client's call of rpcnet.workers. */
 struct rn_watch {
   struct rn_rpc_client_call *call; /* NULL: none */
+  const struct rn_quic_conn *conn; /* of that call */
   bool begun;                      /* the director has sent BEGIN */
   bool missed;                     /* there was no room for a worker of this call */
   bool known;                      /* there was a complete list, at any time */

@@ -36,7 +36,7 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
   struct rn_peer *director = &c->cl->server;
   (void)call, (void)r;
   const bool connected =
-      director->dialler.conn != NULL && rn_quic_conn_is_ready(director->dialler.conn);
+      director->dialler.conn == c->watch.conn && rn_quic_conn_is_ready(director->dialler.conn);
   c->watch.refusals += !c->watch.begun && connected;
   c->watch.call = NULL;
   c->watch.begun = c->watch.missed = false;
@@ -45,7 +45,8 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
   rn_wheel_cancel(wheel_of(c), &c->watch.grace);
   forget_numbers(c);
   /* This director drains, or has no list. The dialler goes on with the next one. */
-  if (connected && director->dialler.addr_count > 1 && director->sent == 0)
+  if (connected && director->sent == 0 &&
+      (director->dialler.addr_count > 1 || rn_directors_has_spare(&c->cl->directors)))
     rn_quic_conn_close(director->dialler.conn, 0);
 }
 
@@ -86,6 +87,7 @@ static void begin_call(struct rn_cluster_client *c, struct rn_quic_conn *conn) {
   struct rn_bin_writer tags = { .buf = buf, .cap = sizeof(buf) };
   rn_worker_list_put_tags(&tags, &c->tags);
   w->asked_ns = rn_cluster_client_now(c);
+  w->conn = conn;
   if (rn_rpc_client_stream(rn_client_rpc(c->cl->io), conn, RN_ROUTE_WORKER_LIST, 0, &events, c,
                            &w->call) != RN_OK)
     return;
@@ -112,6 +114,10 @@ static uint64_t next_call_ns(const struct rn_cluster_client *c) {
 void rn_watch_ask(struct rn_cluster_client *c) {
   struct rn_watch *w = &c->watch;
   struct rn_quic_conn *conn = rn_dialler_get(&c->cl->server.dialler);
+  if (w->call != NULL && conn != NULL && conn != w->conn) { /* the client has moved */
+    rn_rpc_client_cancel(w->call);
+    w->asked_ns = 0;
+  }
   if (w->call == NULL && conn != NULL && rn_cluster_client_due(c, next_call_ns(c)))
     begin_call(c, conn);
   if (w->call != NULL && !w->begun && rn_cluster_client_due(c, w->asked_ns + BEGIN_NS))

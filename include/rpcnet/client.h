@@ -49,6 +49,15 @@
  * old connection. A call that crosses the node's close is made again too. A stream that is refused
  * is not opened again.
  *
+ * Several directors: a client of a director asks it for the others that can stand in for it, and
+ * again every 30 to 90 s. It ranks them at random, those of its own `zone` first. Its first calls
+ * go to the server that you name; then it moves to the first in rank, and keeps a spare connection
+ * to the second. If you name several servers that list no directors, it keeps their order, and has
+ * a spare connection too. The client changes to the spare at once when its server drains or closes
+ * the connection, and after a second of silence if the spare answers. Idempotent calls are then
+ * made again there. Other calls, and streams, wait for the silent server until 3 s have passed. See
+ * the options `directors` and `silence_ms`.
+ *
  * Context: each call tells the server how much time it has left. The functions that end in _with
  * take options for one call: metadata, a hash key, a trace, and a parent. A handler passes on the
  * deadline, the trace and the cancellation of the call that it serves like this:
@@ -168,6 +177,15 @@ void rpcnet_answer_free(struct rpcnet_answer *answer);
 
 /* ---- open and close ---- */
 
+/* Which servers a client may use besides those that you name. These values never change. */
+enum rpcnet_directors {
+  /* The directors that the server lists, if you dial it at its own address. So a client does not
+   * go around a balancer or a NAT. A client of "localhost" alone does not ask. */
+  RPCNET_DIRECTORS_AUTO = 0,
+  RPCNET_DIRECTORS_NAMED = 1, /* none: for calls about one node, such as `health` */
+  RPCNET_DIRECTORS_ALL = 2    /* the directors that the server lists, however it was reached */
+};
+
 /* A field that is 0 or NULL has its default. */
 struct rpcnet_client_options {
   uint32_t size; /* write RPCNET_SIZE(object) as the first initialiser */
@@ -211,12 +229,24 @@ struct rpcnet_client_options {
    * once; a server that wants a different group costs a round trip. "X25519MLKEM768" alone insists
    * on post-quantum keys. Default: "X25519,P-256,P-384,P-521,X25519MLKEM768" */
   const char *groups;
+
+  /* Directors whose tag `zone` has this value come first. Default: $RPCNET_ZONE */
+  const char *zone;
+
+  /* Milliseconds after which a silent server is left, 100 to 20,000. If you set this, a client
+   * that knows no other server connects anew after that time, and repeats its idempotent calls.
+   * Default: 1,000 if a spare connection answers; else see "Silence" above */
+  uint32_t silence_ms;
+
+  /* enum rpcnet_directors. The certificate of a listed director must be valid for server_name;
+   * without that, for the name that you dial, or for its own address if you dial an address. */
+  uint32_t directors;
 };
 
 /* Makes a client for one server: "NAME:PORT", "ADDRESS:PORT" or "[IPV6]:PORT". Without a port it is
  * 8080. NULL means "localhost". Up to 8 servers that stand in for each other, such as directors,
- * may be named with commas between them: the client uses the first that answers. It gives that one
- * up if calls wait and it is silent for 3 s. options may be NULL. All of it is copied, and files
+ * may be named with commas between them: the client begins with the first that answers (see
+ * "Several directors" above). options may be NULL. All of it is copied, and files
  * are read now. A link-local address needs its interface, as in "[fe80::1%eth0]:8080". Up to 64
  * addresses of each name are tried, IPv6 and IPv4 in turn.
  * Returns NULL only if there is no memory. All functions accept a NULL client. */
@@ -281,7 +311,9 @@ struct rpcnet_answer *rpcnet_client_call_with(struct rpcnet_client *cl, const ch
 
 /* Says that the server may run calls of this method more than once. The client then makes such a
  * call again when its connection is lost: at most three times. In any 10 seconds, it repeats at
- * most 100 calls plus a fifth of all such calls. Calls of other methods are never run twice.
+ * most 100 calls plus a fifth of all such calls. That limit does not hold for the calls of a lost
+ * server if the client knows a second server, or has the option silence_ms. Calls of other methods
+ * are never run twice.
  * Returns RPCNET_OK, or RPCNET_ERROR if there is no memory. */
 int rpcnet_client_idempotent(struct rpcnet_client *cl, const char *method);
 

@@ -98,8 +98,8 @@ struct rpcnet_cluster_options {
 };
 
 /* Makes a client for the cluster of these directors, as rpcnet_client_open does for a server. It
- * asks the first director that answers, and the next if that director fails. Both options may be
- * NULL. End it with rpcnet_client_close. */
+ * asks one director, which it chooses and changes as "Several directors" in rpcnet/client.h says.
+ * Both options may be NULL. End it with rpcnet_client_close. */
 struct rpcnet_client *rpcnet_cluster_open(const char *directors,
                                           const struct rpcnet_client_options *options,
                                           const struct rpcnet_cluster_options *cluster_options);

@@ -76,13 +76,14 @@ class _Base:
         get: Any = self._given.get
         ca, cert, key, sessions = (os.fspath(get(name)) if get(name) is not None else None for name in ("ca", "cert", "key", "sessions"))
         numbers = (options.count(name, get(name)) for name in ("calls", "max_bytes", "spin_us"))
+        failover = get("zone"), options.count("silence_ms", get("silence_ms")), options.directors(get("directors"))
         changed = get("changed")
 
         def tell(event: int, worker: tuple[Any, ...]) -> None:
             if event < len(_EVENTS):
                 changed(_EVENTS[event], Worker(*worker))
 
-        native = _native.Client(self._server, self._events, (get("thread"), *numbers, get("unverified"), ca, get("server_name"), cert, key, sessions, get("groups")),
+        native = _native.Client(self._server, self._events, (get("thread"), *numbers, get("unverified"), ca, get("server_name"), cert, key, sessions, get("groups"), *failover),
                                 bool(get("cluster")), (get("strategy"), options.tags_text(get("tags")), get("worker_name")), tell if changed else None)
         if native.error():
             raise errors.not_run(errors.InvalidArgument(native.error()))

@@ -83,6 +83,9 @@ class ClientOptions(TypedDict, total=False):
     calls: int
     max_bytes: int
     spin_us: int
+    zone: str | None
+    silence_ms: int
+    directors: Literal["auto", "named", "all"] | None
     thread: bool
     """Client only: a thread keeps streams alive and calls `changed` while the program does other things."""
     cluster: bool
@@ -107,6 +110,14 @@ def count(name: str, value: int | None) -> int:
     if value is not None and not 0 <= value < 2**32:
         raise ValueError(f"{name}: {value} is out of range")
     return value or 0
+
+
+def directors(word: str | None) -> int:
+    """Returns the value of enum rpcnet_directors."""
+    words = "auto", "named", "all"
+    if word is not None and word not in words:
+        raise ValueError(f"directors: write one of these, not {word!r}: {', '.join(words)}")
+    return words.index(word or "auto")
 
 
 def native(given: CallOptions, timeout: float | None = None, metadata: Metadata | None = None) -> Options:

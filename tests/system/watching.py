@@ -75,7 +75,7 @@ class Scene:
         until(lambda: len(self.director.try_ask("workers", "echo").get("workers", [])) == 2, 20, "the director knows its workers")
         with open(self.caller.path, "rb") as namespace:
             os.setns(namespace.fileno(), os.CLONE_NEWNET)
-        self.client = rpcnet.Client(self.director.addr, ca=f"{world.certs}/node.crt", server_name="localhost")
+        self.client = rpcnet.Client(self.director.addr, ca=f"{world.certs}/node.crt", server_name="localhost", directors=1)  # RPCNET_DIRECTORS_NAMED: no calls of its own
 
     def call(self, method, params=b""):
         try:

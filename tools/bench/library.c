@@ -222,7 +222,8 @@ static struct rpcnet_client *open_client(const struct bench_options *o) {
     .ca = o->ca_file,
     .server_name = o->server_name,
     .cert = o->cert_file,
-    .key = o->key_file
+    .key = o->key_file,
+    .directors = RPCNET_DIRECTORS_NAMED /* the load is for the named node */
   };
   const struct rpcnet_cluster_options cluster = { RPCNET_SIZE(cluster), .strategy = o->strategy,
                                                   .tags = o->tags };

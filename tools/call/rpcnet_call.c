@@ -517,6 +517,7 @@ static void look_up(struct call *c) {
 
 int main(int argc, char **argv) {
   static struct call c = { .options = { RPCNET_SIZE(c.options), .unverified = 1,
+                                        .directors = RPCNET_DIRECTORS_NAMED,
                                         .server_name = "localhost" },
                            .context = { RPCNET_SIZE(c.context) },
                            .timeout_s = 30 };

@@ -64,8 +64,12 @@ static int print_answer(const struct rpcnet_answer *a) {
 
 /* Without --to, the node at the admin socket says where it listens. */
 static struct rpcnet_client *open_client(const struct rn_ctl_args *a) {
-  struct rpcnet_client_options o = { RPCNET_SIZE(o), .ca = a->ca, .cert = a->cert, .key = a->key,
-                                     .server_name = a->server_name };
+  struct rpcnet_client_options o = { RPCNET_SIZE(o),
+                                     .ca = a->ca,
+                                     .cert = a->cert,
+                                     .key = a->key,
+                                     .server_name = a->server_name,
+                                     .directors = RPCNET_DIRECTORS_NAMED };
   yyjson_doc *status =
       a->to == NULL ? rn_ctl_ask_quietly(a->socket, "{\"request\": \"status\"}") : NULL;
   const char *local = status != NULL ? rn_ctl_local_addr(status) : NULL;

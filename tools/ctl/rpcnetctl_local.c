@@ -38,7 +38,8 @@ static const char *probe_obstacle(const struct rn_doctor_sample *s) {
 
 void rn_ctl_local_probe(struct rn_doctor_sample *s) {
   /* The call carries no data, and another check judges the certificate. */
-  const struct rpcnet_client_options o = { RPCNET_SIZE(o), .unverified = 1 };
+  const struct rpcnet_client_options o = { RPCNET_SIZE(o), .unverified = 1,
+                                           .directors = RPCNET_DIRECTORS_NAMED };
   struct rn_doctor_call *call = &s->call;
   const char *obstacle = probe_obstacle(s);
   if (obstacle != NULL) {

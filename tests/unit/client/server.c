@@ -37,8 +37,8 @@ struct server {
   pthread_t thread;
   int bell;
   _Atomic bool stopping, draining, closes, pausing, paused, flushed, mute;
-  _Atomic uint32_t runs, loss, conns, early, signatures, calls, sunk;
-  _Atomic uint64_t sent;
+  _Atomic uint32_t runs, loss, conns, early, signatures, calls, sunk, requests;
+  _Atomic uint64_t sent, turns;
   _Atomic uint8_t code;
   _Atomic uint16_t shift, shunned, client_port;
   void (*ran)(const uint8_t *params, size_t len);
@@ -235,10 +235,13 @@ static void *serve(void *arg) {
     rn_udp_flush(s->udp);
     s->conns = (uint32_t)rn_quic_stats(s->peer.base.q)->conns;
     s->calls = (uint32_t)rn_rpc_server_stats(s->peer.server)->calls;
+    s->requests = (uint32_t)rn_rpc_server_stats(s->peer.server)->requests;
     const struct rn_quic_stats *quic = rn_quic_stats(s->peer.base.q);
     called |= s->calls > 0;
     s->flushed = called && s->calls == 0 && quic->segs == 0;
-    poll(fds, 2, 1);
+    s->turns++;
+    if (poll(fds, 2, 1) > 0 && fds[1].revents != 0)
+      (void)rn_sys_event_clear(s->bell);
   }
   if (s->closes) {
     rn_quic_close_all(s->peer.base.q, rn_client_now(), 0);
@@ -320,6 +323,19 @@ void server_pause(struct server *s, bool paused) {
     poll(NULL, 0, 1);
 }
 
+void server_catch_up(struct server *s) {
+  for (const uint64_t until = s->turns + 2; !s->pausing && s->turns < until; usleep(20))
+    rn_sys_event_ring(s->bell);
+}
+
+void server_list(struct server *s, const void *list, size_t len) {
+  server_pause(s, true);
+  memcpy(s->peer.info.directors, list, len);
+  s->peer.info.directors_bytes = (uint32_t)len;
+  server_pause(s, false);
+}
+
+uint32_t server_requests(const struct server *s) { return s->requests; }
 bool server_flushed(const struct server *s) { return s->flushed; }
 uint32_t server_calls(const struct server *s) { return s->calls; }
 uint32_t server_sunk(const struct server *s) { return s->sunk; }

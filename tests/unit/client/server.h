@@ -49,6 +49,8 @@ uint16_t server_client_port(const struct server *s); /* of the last datagram tha
 bool server_flushed(const struct server *s);
 /* While paused, the server does nothing, and datagrams wait in its socket. */
 void server_pause(struct server *s, bool paused);
+/* Waits until the server has read what has come and sent what is due, unless it is paused. */
+void server_catch_up(struct server *s);
 /* From now on `count` fails with this code; 0: it does not. */
 void server_fail(struct server *s, uint8_t code);
 /* While mute, the server loses all datagrams that it sends. */
@@ -61,6 +63,10 @@ void server_lose(struct server *s, uint32_t percent);
 void server_drain(struct server *s);
 /* From now on all clients seem to have other ports. */
 void server_shift(struct server *s);
+
+/* From now on answers rpcnet.directors with these bytes. */
+void server_list(struct server *s, const void *list, size_t len);
+uint32_t server_requests(const struct server *s); /* unary calls of any method */
 
 /* Adds an item, which may be any bytes, to the script of a director. Each call of rpcnet.workers
  * gets the whole script. len 0 ends the call. One thread at a time. */

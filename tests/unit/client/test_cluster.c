@@ -441,7 +441,7 @@ static void a_client_uses_the_server_that_answers(void **state) {
 /* Opens a client of two servers. Returns the index of the server that it uses. */
 static uint32_t open_two(uint32_t thread) {
   const struct rpcnet_client_options o = { RPCNET_SIZE(o), .thread = thread,
-                                           .server_name = "localhost" };
+                                           .server_name = "localhost", .silence_ms = 3000 };
   snprintf(w->at, sizeof(w->at), "127.0.0.1:%u,127.0.0.1:%u", server_port(w->workers[0]),
            server_port(w->workers[1]));
   w->f->cl = rpcnet_client_open(w->at, &o);

@@ -3,22 +3,8 @@
 #include "fix.h"
 
 #include <poll.h>
-#include <stdatomic.h>
-#include <sys/syscall.h>
-#include <time.h>
 
-/* The library and the server both read the clock here, so a test can move it forward. */
-static _Atomic int64_t ahead_ms;
-
-int clock_gettime(clockid_t clock, struct timespec *out) {
-  const long err = syscall(SYS_clock_gettime, clock, out);
-  if (clock == CLOCK_MONOTONIC) {
-    const int64_t ns = out->tv_nsec + ahead_ms * 1000000;
-    out->tv_sec += ns / 1000000000;
-    out->tv_nsec = ns % 1000000000;
-  }
-  return (int)err;
-}
+#include "clock.h"
 
 /* Waits without the library, as a blocking program does between its calls. */
 #define AWAIT(condition)                                                                           \

@@ -1,0 +1,425 @@
+/* tests/unit/client/test_directors.c: librpcnet with several directors. The test drives the client
+ * and the clock. So minutes pass quickly, and a busy machine makes no director look silent. */
+#include "fix.h"
+
+#include <rpcnet/cluster.h>
+
+#include "clock.h"
+#include "wire/director_list.h"
+#include "wire/worker_list.h"
+
+#define DIRECTORS 3u
+
+static struct world {
+  struct fix *f; /* f->server is no director */
+  struct server *directors[DIRECTORS];
+  struct rn_listed_director listed[DIRECTORS]; /* in the zones a, b and c */
+  uint32_t answers, by[RPCNET_ANSWER_MALFORMED + 1];
+  int32_t status; /* of the call of who() */
+} w;
+
+/* ---- the directors ---- */
+
+static struct rn_addr addr_of(const struct server *s) {
+  return (struct rn_addr){ .family = 4, .ip = { 127, 0, 0, 1 }, .port = server_port(s) };
+}
+
+/* Each of the first `count` directors lists itself, and then the others of these. */
+static void list_first(uint32_t count) {
+  for (uint32_t i = 0; i < count; i++) {
+    struct rn_listed_director list[DIRECTORS];
+    uint8_t bytes[RN_DIRECTOR_LIST_BYTES];
+    size_t len;
+    for (uint32_t k = 0; k < count; k++)
+      list[k] = w.listed[(i + k) % count];
+    rn_director_list_put(bytes, &len, list, count);
+    if (w.directors[i] != NULL)
+      server_list(w.directors[i], bytes, len);
+  }
+}
+
+static void start_directors(bool h3_only) {
+  for (uint32_t i = 0; i < DIRECTORS; i++) {
+    server_kill(w.directors[i]);
+    w.directors[i] = server_start(
+        &(struct server_options){ .own = w.f->pki, .director = true, .h3_only = h3_only });
+    w.listed[i] = (struct rn_listed_director){ addr_of(w.directors[i]), { &"abc"[i], 1 }, false };
+  }
+  list_first(DIRECTORS);
+}
+
+static int start(void **state) {
+  frozen_s = 1000;
+  setup(state);
+  w = (struct world){ .f = *state };
+  start_directors(false);
+  return 0;
+}
+
+static int stop(void **state) {
+  for (uint32_t i = 0; i < DIRECTORS; i++)
+    server_kill(w.directors[i]);
+  return teardown(state);
+}
+
+/* ---- the client ---- */
+
+/* Drives the client while this much time passes, in steps of step_ms. */
+static void pass(int64_t ms, int64_t step_ms) {
+  for (; ms > 0; ms -= step_ms) {
+    rpcnet_client_process(w.f->cl);
+    for (uint32_t i = 0; i < DIRECTORS; i++)
+      if (w.directors[i] != NULL)
+        server_catch_up(w.directors[i]);
+    server_catch_up(w.f->server);
+    rpcnet_client_process(w.f->cl);
+    ahead_ms += step_ms;
+  }
+}
+
+#define DRIVE(condition)                                                                           \
+  for (int turns = 0; !(condition); turns++, pass(10, 10))                                         \
+  assert_true(turns < 500)
+
+static void on_answer(void *user, const struct rpcnet_answer *a) {
+  (void)user;
+  w.by[a->status]++;
+  w.answers++;
+}
+
+static void on_status(void *user, const struct rpcnet_answer *a) {
+  (void)user;
+  w.status = a->status;
+}
+
+#define OPTIONS(...)                                                                               \
+  (&(struct rpcnet_client_options){ sizeof(struct rpcnet_client_options),                          \
+                                    .server_name = "localhost", __VA_ARGS__ })
+
+/* named: the numbers of directors, such as "02". */
+static const char *servers(const char *named) {
+  static char at[64];
+  for (int len = 0; *named != '\0'; named++)
+    len += snprintf(at + len, sizeof(at) - (size_t)len, "%s127.0.0.1:%u", len > 0 ? "," : "",
+                    server_port(w.directors[*named - '0']));
+  return at;
+}
+
+static void open_at(const char *named, const struct rpcnet_client_options *o) {
+  rpcnet_client_close(w.f->cl);
+  w.f->cl = rpcnet_client_open(servers(named), o);
+}
+
+/* Makes a call that is not idempotent. Returns the director that has run it. */
+static uint32_t who(void) {
+  uint32_t before[DIRECTORS];
+  for (uint32_t i = 0; i < DIRECTORS; i++)
+    before[i] = w.directors[i] != NULL ? server_runs(w.directors[i]) : 0;
+  w.status = -1;
+  rpcnet_client_start(w.f->cl, "count", "x", 1, 20000, on_status, NULL);
+  DRIVE(w.status != -1);
+  assert_int_equal(w.status, RPCNET_ANSWER_OK);
+  for (uint32_t i = 0; i < DIRECTORS; i++)
+    if (w.directors[i] != NULL && server_runs(w.directors[i]) > before[i])
+      return i;
+  return DIRECTORS;
+}
+
+/* The only other director with a connection, once it has been called; else DIRECTORS. */
+static uint32_t spare_of(uint32_t used) {
+  const struct server *next = w.directors[(used + 1) % 3], *last = w.directors[(used + 2) % 3];
+  if (server_conns(next) + server_conns(last) != 1)
+    return DIRECTORS;
+  const uint32_t spare = (used + 1 + server_conns(last)) % 3;
+  return server_requests(w.directors[spare]) > 0 ? spare : DIRECTORS;
+}
+
+/* Opens a client of director 0 in the zone a. Returns its spare. */
+static uint32_t open_with_spare(uint32_t silence_ms) {
+  open_at("0", OPTIONS(.zone = "a", .silence_ms = silence_ms));
+  assert_int_equal(who(), 0);
+  DRIVE(spare_of(0) != DIRECTORS);
+  pass(50, 10);
+  return spare_of(0);
+}
+
+static uint64_t now_ms(void) {
+  struct timespec now;
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+static void start_calls(const char *method, uint32_t count) {
+  for (uint32_t i = 0; i < count; i++)
+    rpcnet_client_start(w.f->cl, method, "x", 1, 60000, on_answer, NULL);
+}
+
+/* ---- which director ---- */
+
+static void a_client_moves_to_its_zone(void **state) {
+  (void)state;
+  open_at("0", OPTIONS(.zone = "c"));
+  assert_int_equal(who(), 0);
+  DRIVE(who() == 2);
+  setenv("RPCNET_ZONE", "b", 1);
+  open_at("0", OPTIONS());
+  unsetenv("RPCNET_ZONE");
+  DRIVE(who() == 1);
+}
+
+static void clients_spread_over_all_directors(void **state) {
+  (void)state;
+  for (uint32_t seen = 0, clients = 0; seen != 7; clients++) {
+    assert_true(clients < 100);
+    open_at("0", OPTIONS());
+    who();
+    pass(600, 20);
+    seen |= 1u << who();
+  }
+}
+
+static void the_list_is_asked_for_every_30_to_90_s(void **state) {
+  (void)state;
+  list_first(1);
+  open_at("0", OPTIONS(.zone = "c"));
+  who();
+  DRIVE(server_requests(w.directors[0]) == 2);
+  list_first(DIRECTORS);
+  pass(50, 10);
+  const uint64_t asked_ms = now_ms();
+  while (server_requests(w.directors[0]) == 2 && now_ms() - asked_ms < 120000)
+    pass(200, 200);
+  assert_in_range(now_ms() - asked_ms, 29500, 91000);
+  DRIVE(who() == 2);
+  w.listed[2].draining = true;
+  list_first(DIRECTORS);
+  pass(95000, 500);
+  DRIVE(who() != 2);
+}
+
+static void expect_no_other(uint32_t requests) {
+  who();
+  pass(1000, 20);
+  assert_int_equal(who(), 0);
+  DRIVE(server_requests(w.directors[0]) == requests);
+  assert_int_equal(server_sent(w.directors[1]) + server_sent(w.directors[2]), 0);
+}
+
+static void a_client_stays_where_it_was_sent(void **state) {
+  char local[32];
+  open_at("0", OPTIONS(.zone = "c", .directors = RPCNET_DIRECTORS_NAMED));
+  expect_no_other(2);
+  snprintf(local, sizeof(local), "localhost:%u", server_port(w.directors[0]));
+  rpcnet_client_close(w.f->cl);
+  w.f->cl = rpcnet_client_open(local, OPTIONS(.zone = "c"));
+  expect_no_other(4);
+  w.listed[0].addr = addr_of(((struct fix *)*state)->server); /* as if behind a balancer */
+  list_first(DIRECTORS);
+  open_at("0", OPTIONS(.zone = "c"));
+  expect_no_other(7);
+  open_at("0", OPTIONS(.zone = "c", .directors = RPCNET_DIRECTORS_ALL));
+  DRIVE(who() == 2);
+}
+
+static void a_listed_address_without_a_director_gets_no_call(void **state) {
+  const struct server *other = ((struct fix *)*state)->server;
+  w.listed[2].addr = addr_of(other);
+  list_first(DIRECTORS);
+  open_at("0", OPTIONS(.zone = "c"));
+  who();
+  DRIVE(server_requests(other) > 0);
+  server_stop(w.directors[0]);
+  w.directors[0] = NULL;
+  pass(50, 10);
+  assert_int_equal(who(), 1);
+  assert_int_equal(server_runs(other), 0);
+}
+
+static void a_malformed_list_changes_nothing(void **state) {
+  (void)state;
+  server_list(w.directors[0], "\3\0\0\0\0\0\0\0\7", 9);
+  open_at("0", OPTIONS());
+  expect_no_other(3);
+}
+
+/* ---- directors that fail ---- */
+
+static void a_drain_fails_no_call_and_needs_no_handshake(void **state) {
+  (void)state;
+  const uint32_t spare = open_with_spare(0), signatures = server_signatures(w.directors[spare]);
+  rpcnet_client_start(w.f->cl, "sleep", &(uint64_t){ 200 }, 8, 0, on_answer, NULL);
+  DRIVE(server_calls(w.directors[0]) == 1);
+  server_drain(w.directors[0]);
+  start_calls("count", 50);
+  DRIVE(w.answers == 51);
+  assert_int_equal(w.by[RPCNET_ANSWER_OK], 51);
+  assert_int_equal(server_runs(w.directors[spare]), 50);
+  assert_int_equal(server_signatures(w.directors[spare]), signatures);
+}
+
+/* More calls are in flight than the retry budget would allow to repeat. */
+static void all_idempotent_calls_leave_a_silent_director(void **state) {
+  (void)state;
+  const uint32_t spare = open_with_spare(0);
+  rpcnet_client_idempotent(w.f->cl, "count");
+  server_lose(w.directors[0], 100);
+  start_calls("echo", 1);
+  start_calls("count", 1000);
+  const uint64_t begun_ms = now_ms();
+  DRIVE(w.answers > 0);
+  assert_in_range(now_ms() - begun_ms, 1000, 1200);
+  DRIVE(w.answers == 1001);
+  assert_int_equal(server_runs(w.directors[spare]), 1000);
+  assert_int_equal(w.by[RPCNET_ANSWER_OK], 1000);
+  assert_int_equal(w.by[RPCNET_ANSWER_LOST], 1);
+  assert_in_range(now_ms() - begun_ms, 2900, 3500);
+}
+
+static void all_idempotent_calls_outlive_a_lost_connection(void **state) {
+  (void)state;
+  open_with_spare(0);
+  rpcnet_client_idempotent(w.f->cl, "sleep");
+  for (uint32_t i = 0; i < 250; i++)
+    rpcnet_client_start(w.f->cl, "sleep", &(uint64_t){ 15000 }, 8, 60000, on_answer, NULL);
+  DRIVE(server_calls(w.directors[0]) > 200);
+  server_stop(w.directors[0]);
+  w.directors[0] = NULL;
+  for (int i = 0; i < 200 && w.answers < 250; i++)
+    pass(250, 250);
+  assert_int_equal(w.by[RPCNET_ANSWER_OK], 250);
+}
+
+/* Returns how long a call takes that meets a paused director. */
+static uint64_t wait_for_move(uint32_t paused, int64_t step_ms) {
+  const uint64_t begun_ms = now_ms();
+  rpcnet_client_idempotent(w.f->cl, "count");
+  server_pause(w.directors[paused], true);
+  start_calls("count", 1);
+  while (w.answers == 0 && now_ms() - begun_ms < 20000)
+    pass(step_ms, step_ms);
+  assert_int_equal(w.by[RPCNET_ANSWER_OK], 1);
+  return now_ms() - begun_ms;
+}
+
+static void a_director_that_was_wrongly_left_finishes_its_calls(void **state) {
+  (void)state;
+  open_with_spare(200);
+  start_calls("echo", 1);
+  assert_in_range(wait_for_move(0, 5), 200, 300);
+  server_pause(w.directors[0], false);
+  DRIVE(w.answers == 2);
+  assert_int_equal(w.by[RPCNET_ANSWER_OK], 2);
+  assert_int_not_equal(who(), 0);
+}
+
+static void the_time_may_be_long(void **state) {
+  (void)state;
+  open_with_spare(8000);
+  assert_in_range(wait_for_move(0, 50), 8000, 8400);
+}
+
+static void the_third_director_follows_two_silent_ones(void **state) {
+  (void)state;
+  const uint32_t spare = open_with_spare(0);
+  server_lose(w.directors[spare], 100);
+  assert_in_range(wait_for_move(0, 10), 1000, 1500);
+  assert_int_equal(server_runs(w.directors[3 - spare]), 1);
+}
+
+/* So it is if the client's own network fails for a while. */
+static void silence_of_all_directors_fails_no_call(void **state) {
+  (void)state;
+  open_with_spare(0);
+  for (uint32_t i = 0; i < DIRECTORS; i++)
+    server_pause(w.directors[i], true);
+  start_calls("count", 1);
+  pass(6000, 50);
+  server_pause(w.directors[0], false);
+  DRIVE(w.answers == 1);
+  assert_int_equal(w.by[RPCNET_ANSWER_OK], 1);
+}
+
+static void a_client_that_has_slept_finds_another_director(void **state) {
+  (void)state;
+  open_with_spare(0);
+  server_lose(w.directors[0], 100);
+  ahead_ms += 600000;
+  assert_int_not_equal(who(), 0);
+}
+
+static void older_directors_are_not_asked_and_keep_their_order(void **state) {
+  (void)state;
+  start_directors(true);
+  open_at("102", OPTIONS(.zone = "c"));
+  const uint32_t used = who();
+  DRIVE(server_signatures(w.directors[0]) + server_signatures(w.directors[1]) +
+            server_signatures(w.directors[2]) >=
+        2);
+  pass(500, 20);
+  assert_int_equal(who(), used);
+  assert_in_range(wait_for_move(used, 10), 1000, 1200);
+  DRIVE(server_requests(w.directors[0]) + server_requests(w.directors[1]) +
+            server_requests(w.directors[2]) ==
+        3);
+}
+
+/* A balancer may send the old port to a director that is gone. */
+static void with_the_option_one_server_is_dialled_anew(void **state) {
+  (void)state;
+  open_at("0", OPTIONS(.silence_ms = 200, .directors = RPCNET_DIRECTORS_NAMED));
+  who();
+  rpcnet_client_idempotent(w.f->cl, "count");
+  server_shun(w.directors[0], server_client_port(w.directors[0]));
+  start_calls("echo", 1); /* ends only when the old connection is given up, after seconds */
+  assert_int_equal(who(), 0);
+  assert_int_equal(w.answers, 0);
+}
+
+static void a_client_of_the_cluster_follows_another_director(void **state) {
+  (void)state;
+  for (uint32_t i = 0; i < DIRECTORS; i++) {
+    server_tell(w.directors[i], &(uint32_t){ RN_WORKER_LIST_BEGIN }, 4);
+    server_tell(w.directors[i], &(uint32_t){ RN_WORKER_LIST_COMPLETE }, 4);
+  }
+  w.f->cl = rpcnet_cluster_open(servers("0"), OPTIONS(.zone = "c"), NULL);
+  DRIVE(server_watches(w.directors[2]) == 1 && server_calls(w.directors[0]) == 0);
+  const uint32_t before = server_watches(w.directors[0]);
+  server_lose(w.directors[2], 100);
+  DRIVE(server_watches(w.directors[0]) + server_watches(w.directors[1]) > before);
+}
+
+static void wrong_options_are_named(void **state) {
+  (void)state;
+  open_at("0", OPTIONS(.silence_ms = 99));
+  assert_non_null(strstr(rpcnet_client_error(w.f->cl), "silence_ms is 99"));
+  open_at("0", OPTIONS(.directors = 3));
+  assert_non_null(strstr(rpcnet_client_error(w.f->cl), "directors is 3"));
+}
+
+#define DIRECTORS_CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
+
+int main(int argc, char **argv) {
+  const struct CMUnitTest tests[] = {
+    DIRECTORS_CASE(a_client_moves_to_its_zone),
+    DIRECTORS_CASE(clients_spread_over_all_directors),
+    DIRECTORS_CASE(the_list_is_asked_for_every_30_to_90_s),
+    DIRECTORS_CASE(a_client_stays_where_it_was_sent),
+    DIRECTORS_CASE(a_listed_address_without_a_director_gets_no_call),
+    DIRECTORS_CASE(a_malformed_list_changes_nothing),
+    DIRECTORS_CASE(a_drain_fails_no_call_and_needs_no_handshake),
+    DIRECTORS_CASE(all_idempotent_calls_leave_a_silent_director),
+    DIRECTORS_CASE(all_idempotent_calls_outlive_a_lost_connection),
+    DIRECTORS_CASE(a_director_that_was_wrongly_left_finishes_its_calls),
+    DIRECTORS_CASE(the_time_may_be_long),
+    DIRECTORS_CASE(the_third_director_follows_two_silent_ones),
+    DIRECTORS_CASE(silence_of_all_directors_fails_no_call),
+    DIRECTORS_CASE(a_client_that_has_slept_finds_another_director),
+    DIRECTORS_CASE(older_directors_are_not_asked_and_keep_their_order),
+    DIRECTORS_CASE(with_the_option_one_server_is_dialled_anew),
+    DIRECTORS_CASE(a_client_of_the_cluster_follows_another_director),
+    DIRECTORS_CASE(wrong_options_are_named),
+  };
+  if (argc > 1)
+    cmocka_set_test_filter(argv[1]);
+  return cmocka_run_group_tests(tests, NULL, NULL);
+}
