@@ -17,21 +17,22 @@ case ${1:-} in
 esac
 [ $# -gt 0 ] || set -- "${all[@]}"
 
+# Each card gets a machine of its own. Cards that wait for their turn on the same link would be sent the
+# frames of the others, and QEMU's virtio card has hung after that.
 if [ ! -e /guest/command ]; then
-  options=() models=() unsafe=() status=0
-  export RPCNET_GUEST_SECONDS=${RPCNET_GUEST_SECONDS:-$((600 * ($# + 1)))}
+  status=0
+  for model; do
+    [[ " ${all[*]} " == *" $model "* ]] || { echo "nic.sh: $model is not one of: ${all[*]}" >&2; exit 2; }
+  done
   for model; do
     case $model in
-    igb | igb_vf | virtio) ;;
-    virtio_1460) options+=(--card 'small:0:virtio-net-pci,host_mtu=1460') ;;
-    e1000e | vmxnet3) options+=(--card "$model:0:$model") ;;
-    virtio_no_iommu | igb_no_iommu) unsafe+=("$model") && continue ;;
-    *) echo "nic.sh: $model is not one of: ${all[*]}" >&2 && exit 2 ;;
+    virtio_1460) options=(--card 'small:0:virtio-net-pci,host_mtu=1460') ;;
+    e1000e | vmxnet3) options=(--card "$model:0:$model") ;;
+    *_no_iommu) options=(--no-iommu) ;;
+    *) options=() ;;
     esac
-    models+=("$model")
+    tests/guest/boot "${options[@]}" tests/guest/nic.sh "$model" || status=1
   done
-  [ ${#models[@]} = 0 ] || tests/guest/boot "${options[@]}" tests/guest/nic.sh "${models[@]}" || status=1
-  [ ${#unsafe[@]} = 0 ] || tests/guest/boot --no-iommu tests/guest/nic.sh "${unsafe[@]}" || status=1
   exit $status
 fi
 # shellcheck source=tests/guest/lib.sh
