@@ -53,6 +53,9 @@ const char *rn_config_bond_fault(const struct rn_config_port *p) {
   for (uint32_t i = 0; i < p->members_count; i++) {
     if (p->members[i][0] == '\0' || strchr(p->members[i], '+') != NULL)
       return "a member is empty, or has a + in it";
+    if (p->members[i][strcspn(p->members[i], ",=")] == '=')
+      return "an argument stands in place of a card; put a card with arguments in quotes, as in "
+             "\"ens1,key=1\"";
     for (uint32_t k = 0; k < i && strncmp(p->members[i], "env:", 4) != 0; k++) {
       if (strcmp(p->members[k], p->members[i]) == 0)
         return "a member is listed twice";

@@ -236,6 +236,9 @@ def context(s):
     s.refuses(s.apps, ["-s", "nothing", "x"], "Error processing request (a stream does not say why")
     for option, value in ("--metadata", "Token=a"), ("--metadata", "token"), ("--hash-key", ""), ("--traceparent", "00-0-0-0"), ("--tracestate", "a=b"):
         s.refuses(s.apps, ["echo", option, value], option, 2)
+    s.refuses(s.apps, ["--timeout", "0.25", "-v", "sleep", "\x7f" * 8], "[DEADLINE_EXCEEDED]")
+    for wrong in "500ms", "0", "nan", "":
+        s.refuses(s.apps, ["--timeout", wrong, "echo"], "without a unit", 2)
 
 
 def documented(s):

@@ -53,7 +53,8 @@ static const struct argp_option options[] = {
     "Present this PEM certificate to a server that asks for one; needs --key", 0 },
   { "key", OPT_KEY, "FILE", 0, "Private key of --cert, PEM", 0 },
   { "server-name", OPT_NAME, "NAME", 0, "Name the certificate must carry (default localhost)", 0 },
-  { "timeout", OPT_TIMEOUT, "SECONDS", 0, "How long the answer may take (default 30)", 0 },
+  { "timeout", OPT_TIMEOUT, "SECONDS", 0, "How long the answer may take, such as 0.5 (default 30)",
+    0 },
   { "verbose", 'v', NULL, 0, "Print the answer's status code and metadata on stderr", 0 },
   { NULL, 0, NULL, 0, "The context of the call:", 1 },
   { "metadata", 'H', "KEY=VALUE", 0, "Send this entry to the handler; may be repeated", 0 },
@@ -110,8 +111,8 @@ struct call {
   const char *definition, *codec;
   struct rn_typed typed; /* with --json */
   uint64_t line_count;   /* of stdin, sent so far */
-  uint32_t timeout_s;
-  uint32_t still_s;     /* seconds of waiting since an item came or went */
+  uint32_t timeout_ms;
+  uint32_t still_ms;    /* time of waiting since an item came or went */
   int bell;             /* eventfd: the stream has news */
   char input[ITEM_MAX]; /* bytes of stdin that have not been sent yet */
   size_t input_bytes;
@@ -190,7 +191,7 @@ static error_t parse_context(int key, char *arg, struct argp_state *state) {
 static error_t parse(int key, char *arg, struct argp_state *state) {
   struct call *c = state->input;
   char *end = arg;
-  unsigned long s;
+  double s;
   switch (key) {
   case 's':
     c->is_stream = true;
@@ -227,10 +228,10 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     c->options.server_name = arg;
     return 0;
   case OPT_TIMEOUT:
-    s = strtoul(arg, &end, 10);
-    if (end == arg || *end != '\0' || s == 0 || s > 86400)
-      argp_error(state, "--timeout is a number from 1 to 86400");
-    c->timeout_s = (uint32_t)s;
+    s = strtod(arg, &end);
+    if (*end != '\0' || !(s >= 0.001 && s <= 86400))
+      argp_error(state, "--timeout is a number of seconds from 0.001 to 86400, without a unit");
+    c->timeout_ms = (uint32_t)(s * 1000 + 0.5);
     return 0;
   case ARGP_KEY_ARG:
     if (state->arg_num == 0)
@@ -340,7 +341,7 @@ static void print_status(const struct call *c, const struct rpcnet_answer *a) {
 
 static struct rpcnet_call_options with_timeout(const struct call *c) {
   struct rpcnet_call_options o = c->context;
-  o.timeout_ms = c->timeout_s * 1000;
+  o.timeout_ms = c->timeout_ms;
   return o;
 }
 
@@ -376,7 +377,7 @@ static void print_items(struct call *c, struct rpcnet_stream *s) {
     if (a->status != RPCNET_ANSWER_OK)
       print_status(c, a);
     rpcnet_answer_free(a);
-    c->still_s = 0;
+    c->still_ms = 0;
   }
 }
 
@@ -402,7 +403,7 @@ static bool next_line(struct call *c, size_t *len, size_t *used) {
 static bool send_item(struct call *c, struct rpcnet_stream *s, const char *data, size_t len) {
   const int status = len > 0 ? rpcnet_stream_send(s, data, len, 0) : RPCNET_OK;
   if (status == RPCNET_OK)
-    c->still_s = 0;
+    c->still_ms = 0;
   else if (status != RPCNET_AGAIN && status != RPCNET_CLOSED) /* a closed stream says why itself */
     fail(c, c->method, "there is no memory for an item");
   c->blocked = status != RPCNET_OK;
@@ -456,16 +457,18 @@ static void talk(struct call *c, struct rpcnet_client *cl) {
   struct rpcnet_stream *s = c->explains
                                 ? rpcnet_stream_open_with(cl, c->method, &c->context, on_ready, c)
                                 : rpcnet_stream_open(cl, c->method, on_ready, c);
-  while (!c->done && c->still_s < c->timeout_s) {
+  while (!c->done && c->still_ms < c->timeout_ms) {
+    const uint32_t left_ms = c->timeout_ms - c->still_ms, wait_ms = left_ms < 1000 ? left_ms : 1000;
     eventfd_t rings;
     send_items(c, s);
     fds[1].fd = c->input_over || c->blocked ? -1 : STDIN_FILENO;
-    c->still_s += !c->done && poll(fds, 2, 1000) == 0 && fds[1].fd < 0;
+    if (!c->done && poll(fds, 2, (int)wait_ms) == 0 && fds[1].fd < 0)
+      c->still_ms += wait_ms;
     (void)eventfd_read(c->bell, &rings);
     print_items(c, s);
   }
   if (!c->done) {
-    fprintf(stderr, "rpcnet-call: nothing came for %u seconds\n", c->timeout_s);
+    fprintf(stderr, "rpcnet-call: nothing came for %.8g seconds\n", c->timeout_ms / 1000.0);
     c->status = EXIT_FAILURE;
   }
   rpcnet_stream_close(s);
@@ -520,7 +523,7 @@ int main(int argc, char **argv) {
                                         .directors = RPCNET_DIRECTORS_NAMED,
                                         .server_name = "localhost" },
                            .context = { RPCNET_SIZE(c.context) },
-                           .timeout_s = 30 };
+                           .timeout_ms = 30000 };
   const struct argp argp = { options, parse, usage, doc, NULL, NULL, NULL };
   argp_err_exit_status = EXIT_USAGE;
   c.texts = calloc((size_t)argc, sizeof(c.texts[0]));

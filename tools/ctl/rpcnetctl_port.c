@@ -16,13 +16,14 @@
 
 /* ---- which port ---- */
 
-static bool read_file(const char *path, struct rn_config *cfg) {
+/* or_port: the command also takes a port in place of the file. */
+static bool read_file(const char *path, bool or_port, struct rn_config *cfg) {
   struct rn_config_errors *errs = rn_config_errors_new();
   const bool ok = errs != NULL && rn_config_load_file(path, cfg, errs) == RN_OK;
   if (errs != NULL && !ok) {
     rn_config_errors_print(errs, stderr);
-    fprintf(stderr, "rpcnetctl: name a valid configuration with --config, or a port such as "
-                    "nic:ens1f0 or af_xdp:eth0\n");
+    fprintf(stderr, "rpcnetctl: name a valid configuration with --config%s\n",
+            or_port ? ", or a port such as nic:ens1f0 or af_xdp:eth0" : "");
   }
   rn_config_errors_free(errs);
   return ok;
@@ -33,7 +34,7 @@ static bool read_file(const char *path, struct rn_config *cfg) {
 static bool read_port(const struct rn_ctl_args *a, struct rn_config *cfg) {
   char run_dir[sizeof(cfg->node.run_dir)];
   rn_config_defaults(cfg);
-  if (a->config != NULL && !read_file(a->config, cfg))
+  if (a->config != NULL && !read_file(a->config, false, cfg))
     return false;
   memcpy(run_dir, cfg->node.run_dir, sizeof(run_dir));
   if (rn_config_of_port(a->operands[1], cfg) == RN_OK) {
@@ -205,7 +206,8 @@ int rn_ctl_port(const struct rn_ctl_args *a) {
     fprintf(stderr, "rpcnetctl: --to, --peer and --wait belong to port test\n");
     return RN_CTL_EXIT_USAGE;
   }
-  if (named ? !read_port(a, &cfg) : !read_file(a->config != NULL ? a->config : RN_CTL_CONFIG, &cfg))
+  if (named ? !read_port(a, &cfg)
+            : !read_file(a->config != NULL ? a->config : RN_CTL_CONFIG, form != port_test, &cfg))
     return RN_CTL_EXIT_USAGE;
   struct rn_host h = { .root = "",
                        .ops = &rn_host_linux,

@@ -137,7 +137,7 @@ static void say_no_unicast(const struct rn_trial *t, const struct rn_side *side,
   }
   rn_result_set(r, RN_FAILED,
                 "nothing came from %s over IPv%u. The port sent %" PRIu64
-                " frames, and did not take %" PRIu64 "; %" PRIu64 " unicast and %" PRIu64
+                " frames, and refused %" PRIu64 " more; %" PRIu64 " unicast and %" PRIu64
                 " broadcast frames arrived",
                 helper, side->ours.family, t->frames.sent, t->frames.refused, t->frames.unicast,
                 t->frames.broadcast);

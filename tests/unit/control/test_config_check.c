@@ -205,6 +205,7 @@ static void ports_are_whole(void **state) {
     { TAPS "members: [net_tap0, net_tap1]}", 70, "port.members", "needs port.bond" },
     { TAPS "bond: lacp, members: [net_tap0]}", 82, "port.members", "at least two" },
     { TAPS "bond: lacp, members: [net_tap0, net_tap0]}", 82, "port.members", "listed twice" },
+    { TAPS "bond: lacp, members: [net_tap0,a=1, net_tap1]}", 82, "port.members", "in quotes" },
     { TAPS "bond: lacp, members: [net_tap0, a+b]}", 82, "port.members", "has a + in it" },
     { TAPS "bond: lacp, members: [net_tap0, net_tap1], device: a}", 112, "port.device",
       "has no meaning with port.bond" },
