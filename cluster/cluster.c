@@ -67,6 +67,9 @@ static enum rn_cluster_event_type event_of(const struct rn_member *member, bool 
 void rn_cluster_changed(struct rn_cluster *c, struct rn_member *member, unsigned int changes) {
   const bool is_new = changes & RN_MEMBER_ADDED, gone = member->state >= RN_SWIM_FAILED;
   rn_rumors_tell(&c->rumors, member, changes);
+  c->has_news |= member->rumor_class != RN_RUMOR_IDLE;
+  if (member == rn_members_self(c->members))
+    c->changed_round = c->rounds;
   c->partition_stale = true;
   if (changes & (RN_MEMBER_ADDED | RN_MEMBER_STATE | RN_MEMBER_TAGS))
     c->watches_stale = true;
@@ -86,6 +89,8 @@ static void on_gone(void *app, struct rn_member *m) {
   rn_rumors_forget(&c->rumors, m);
   rn_rumors_lost(&c->rumors, m);
   rn_verdict_clear(c, m);
+  if (c->partner == m)
+    c->partner = NULL;
   for (struct rn_list *at = c->open.next; at != &c->open; at = at->next) {
     struct ask *a = RN_LIST_ENTRY(at, struct ask, node);
     if (a->member == m)
@@ -164,11 +169,11 @@ int rn_cluster_init(void *mem, const struct rn_cluster_config *cfg,
                    &c->suspect_slab) != RN_OK)
     return RN_ERR_INVAL;
   struct rn_member *me = rn_members_self(c->members);
-  if (rn_tags_set(&me->tags, tag, (struct rn_bin_str){ "1", 1 }) != RN_OK ||
+  if (rn_tags_set(&me->tags, tag, (struct rn_bin_str){ RN_CLUSTER_VERSION, 1 }) != RN_OK ||
       rn_member_bytes(me) > RN_CLUSTER_SELF_MAX)
     return RN_ERR_LIMIT;
-  me->kind = RN_MEMBER_SWIM_1;
-  c->quarter_ns = UINT64_MAX;
+  me->kind = RN_MEMBER_SWIM_2;
+  c->quarter_ns = c->hurry_ns = UINT64_MAX;
   /* A random start, so that nodes that were started together do not act in step. */
   c->round_ns = now_ns + rn_rng_below(&c->rng, cfg->interval_ns);
   c->pull_round = 2; /* the first round pings the seeds */
@@ -309,6 +314,7 @@ void rn_cluster_leave(struct rn_cluster *c, uint64_t now_ns) {
 
 uint64_t rn_cluster_next_ns(const struct rn_cluster *c) {
   uint64_t next = c->quarter_ns < c->round_ns ? c->quarter_ns : c->round_ns;
+  next = c->hurry_ns < next ? c->hurry_ns : next;
   for (const struct rn_list *at = c->open.next; at != &c->open; at = at->next) {
     const struct ask *a = RN_LIST_ENTRY(at, struct ask, node);
     next = a->due_ns < next ? a->due_ns : next;
@@ -350,11 +356,14 @@ void rn_cluster_tick(struct rn_cluster *c, uint64_t now_ns) {
   }
   if (c->quarter_ns <= now_ns)
     rn_round_quarter(c, now_ns);
-  if (c->round_ns > now_ns)
-    return;
-  /* Set this before the round: next_quarter() reads it. */
-  c->round_ns = now_ns + rn_health_stretch_ns(&c->health, c->cfg.interval_ns);
-  rn_round(c, now_ns);
+  if (c->round_ns <= now_ns) {
+    /* Set this before the round: next_quarter() reads it. */
+    c->round_ns = now_ns + rn_health_stretch_ns(&c->health, c->cfg.interval_ns);
+    rn_round(c, now_ns);
+  }
+  if (c->hurry_ns <= now_ns)
+    rn_round_hurry(c, now_ns);
+  rn_round_plan(c, now_ns);
 }
 
 /* ---- what comes in ---- */
@@ -421,6 +430,7 @@ int rn_cluster_heard(struct rn_cluster *c, const struct rn_addr *from, uint64_t 
   struct rn_member *sender = rn_msg_updates(c, &m, from, NULL, now_ns);
   if (sender != NULL)
     rn_verdict_asked(c, sender, now_ns);
+  rn_round_plan(c, now_ns);
   if (m.type == RN_SWIM_PING_REQ)
     return on_ping_req(c, &m, request, sender, now_ns);
   c->stats.pings++;
@@ -444,6 +454,7 @@ void rn_cluster_answered(struct rn_cluster *c, uint32_t id, const uint8_t *msg, 
   if (len == 0) {
     c->stats.empty++;
     rn_verdict_silence(c, a, true, now_ns);
+    rn_round_plan(c, now_ns);
     return;
   }
   if (rn_swim_get(msg, len, &m, &used) != RN_OK || m.type != RN_SWIM_ACK || m.seq != a->seq) {
@@ -458,6 +469,7 @@ void rn_cluster_answered(struct rn_cluster *c, uint32_t id, const uint8_t *msg, 
   if (from != NULL && rn_addr_eq(&from->addr, &at))
     rn_members_met(c->members, from);
   rn_verdict_answer(c, a, from, now_ns);
+  rn_round_plan(c, now_ns);
 }
 
 void rn_cluster_failed(struct rn_cluster *c, uint32_t id, uint64_t now_ns) {
@@ -467,6 +479,7 @@ void rn_cluster_failed(struct rn_cluster *c, uint32_t id, uint64_t now_ns) {
   a->ended = true;
   c->stats.failed += a->purpose != LATE;
   rn_verdict_silence(c, a, false, now_ns);
+  rn_round_plan(c, now_ns);
 }
 
 /* ---- checking ---- */
@@ -515,7 +528,7 @@ int rn_cluster_check(const struct rn_cluster *c) {
     in_classes += c->rumors.in_class[k];
   for (uint32_t i = 0; i < RN_RUMOR_PEERS; i++)
     RN_REQUIRE(c->rumors.peers[i].member == NULL || is_member(c, c->rumors.peers[i].member));
-  RN_REQUIRE(rumors == in_classes);
+  RN_REQUIRE(rumors == in_classes && (c->partner == NULL || is_member(c, c->partner)));
   RN_REQUIRE(rumors == c->rumors.count && c->watch_count <= RN_CLUSTER_WATCH_MAX);
   for (uint32_t i = 0; i < c->watch_count; i++)
     RN_REQUIRE(is_member(c, c->watches[i].member) &&

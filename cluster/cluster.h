@@ -18,7 +18,7 @@
 /* Largest message, in bytes: it fits one frame of one packet, because the published crate reads
  * only once. */
 #define RN_CLUSTER_MSG_MAX 1100u
-/* Largest update about this node, in bytes. Every Ack in this node's name contains that update. */
+/* Largest update about this node, in bytes. It has to fit an Ack in this node's name. */
 #define RN_CLUSTER_SELF_MAX  500u
 #define RN_CLUSTER_ASKS_MAX  128u /* requests that this node has open */
 #define RN_CLUSTER_RELAY_MAX 16u  /* of these, Pings that peers requested by PingReq */

@@ -1,6 +1,6 @@
 /* cluster/cluster_priv.h: what the parts of the protocol share: cluster.c (the object, incoming
  * messages), round.c (which members to ping), verdict.c (what answers and silence mean), message.c
- * (the bytes), name.c (nodes of other clusters). */
+ * (the bytes), partner.c (Pings beyond the rings), name.c (nodes of other clusters). */
 #pragma once
 #include "cluster/cluster.h"
 #include "cluster/kring.h"
@@ -27,7 +27,7 @@ enum purpose {
   SYNC,    /* Ping with the next part of our whole table */
   PULL,    /* PingReq: asks a member to send us its whole table */
   LAST,    /* last Ping to a suspect: silence means that it has failed */
-  SPREAD,  /* Ping for news that the other messages have no room for; silence means nothing */
+  SPREAD,  /* Ping that only exchanges news; silence is no reason for a suspicion */
   PURPOSE_COUNT
 };
 
@@ -102,7 +102,12 @@ struct rn_cluster {
   struct sync syncs[SYNCS_MAX];
   struct watch watches[RN_CLUSTER_WATCH_MAX];
   uint32_t watch_count;
-  bool watches_stale; /* members, their states or tags changed */
+  bool watches_stale;            /* members, their states or tags changed */
+  struct rn_member *partner;     /* NULL: none */
+  uint64_t partner_round;        /* when it was drawn */
+  uint64_t changed_round;        /* when our own update changed last */
+  bool has_news;                 /* that should not wait for the next round */
+  uint64_t hurry_ns, hurried_ns; /* next Pings for such news, UINT64_MAX: none; the last ones */
   bool left;
   struct rn_addr seeds[RN_CLUSTER_SEEDS_MAX];
   uint32_t seed_count;
@@ -172,12 +177,33 @@ bool rn_name_refuses_hearsay(struct rn_cluster *c, const struct rn_swim_update *
                              struct rn_bin_str sender, const struct rn_addr *at,
                              const struct ask *a, uint64_t now_ns);
 
+/* ---- partner.c ---- */
+
+/* The part of a round that pings members which we do not watch. */
+void rn_partner_round(struct rn_cluster *c, uint64_t now_ns);
+
 /* ---- round.c ---- */
+
+typedef bool rn_round_may(const struct rn_cluster *c, const struct rn_member *member,
+                          const struct rn_member *than);
+/* A random other member that may() accepts. All such members are equally likely, unless they are
+ * few. NULL: there is none. */
+struct rn_member *rn_round_draw(struct rn_cluster *c, rn_round_may *may,
+                                const struct rn_member *than);
+/* Accepts the Alive and Suspect members that we do not watch. */
+rn_round_may rn_round_unwatched;
 
 void rn_round(struct rn_cluster *c, uint64_t now_ns);
 /* Between two rounds: pings the watched published nodes again. They learn about this node only from
  * its Pings. */
 void rn_round_quarter(struct rn_cluster *c, uint64_t now_ns);
+/* Sets c->hurry_ns if there is news that should not wait. Call it after anything that may have
+ * changed a member. */
+void rn_round_plan(struct rn_cluster *c, uint64_t now_ns);
+/* At c->hurry_ns: pings the watched members and the partner, if they lack such news. */
+void rn_round_hurry(struct rn_cluster *c, uint64_t now_ns);
+/* Pings a member to exchange news, unless such a Ping is open. */
+void rn_round_news(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns);
 /* Pings a member to learn whether it is alive, unless such a Ping is open. */
 void rn_round_probe(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns);
 /* Sends the last Ping to a suspect whose time is over. NULL: too many requests are open. */

@@ -259,7 +259,7 @@ static uint8_t kind_of(const struct rn_member *member) {
   /* An alias stands for an unknown node, so its tags say nothing. */
   if (member->alias || !rn_tags_get(&member->tags, tag, &value))
     return RN_MEMBER_PUBLISHED;
-  return RN_MEMBER_SWIM_1;
+  return value.len == 1 && value.p[0] == '1' ? RN_MEMBER_SWIM_1 : RN_MEMBER_SWIM_2;
 }
 
 static struct rn_member *members_add(struct rn_members *m, const struct rn_swim_update *u,

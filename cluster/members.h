@@ -42,13 +42,18 @@
 
 #define RN_KRING 3u /* fixed watchers of each member */
 
-/* A node of this implementation has this tag, with the value "1". Such a node answers PingReq,
- * refutes, and reads the updates in an Ack. The other nodes, those of the published crate, are
- * called "published nodes". */
-#define RN_CLUSTER_TAG "rpcnet.swim"
+/* A node of this implementation has this tag, with the value RN_CLUSTER_VERSION. Such a node
+ * answers PingReq, refutes, and reads the updates in an Ack. The other nodes, those of the
+ * published crate, are called "published nodes". */
+#define RN_CLUSTER_TAG     "rpcnet.swim"
+#define RN_CLUSTER_VERSION "2"
 
 /* What RN_CLUSTER_TAG says about a member. */
-enum rn_member_kind { RN_MEMBER_PUBLISHED, RN_MEMBER_SWIM_1 };
+enum rn_member_kind {
+  RN_MEMBER_PUBLISHED,
+  RN_MEMBER_SWIM_1, /* the value "1", of earlier versions: it gets only what those send */
+  RN_MEMBER_SWIM_2, /* any other value */
+};
 
 struct rn_members; /* opaque; members.c */
 

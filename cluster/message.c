@@ -13,6 +13,9 @@
 /* Members that an Ack names to a node of this implementation that is not yet a member. */
 #define NEWCOMER_TOLD 8u
 
+/* Rounds after a change of our own update in which every Ack has it. */
+#define CHANGED_ROUNDS 5u
+
 struct draft {
   uint32_t count;
   size_t left; /* bytes for more updates */
@@ -163,12 +166,29 @@ static struct rn_bin_str short_id(struct rn_bin_str id) {
   return (struct rn_bin_str){ id.p, rn_text_cut(id.p, id.len, RN_MEMBER_ID_MAX) };
 }
 
+/* Whether the Ack may leave out our own update and the asker's id. A node that does not know us
+ * sends its own update, and one that doubts us sends ours. */
+static bool may_be_lean(const struct rn_cluster *c, const struct rn_member *asker,
+                        const struct rn_swim_msg *msg) {
+  struct rn_swim_updates updates = msg->updates;
+  struct rn_swim_update u;
+  if (asker == NULL || asker->kind != RN_MEMBER_SWIM_2 || asker->state != RN_SWIM_ALIVE ||
+      c->left || c->rounds - c->changed_round < CHANGED_ROUNDS)
+    return false;
+  while (rn_swim_next_update(&updates, &u))
+    if (same_id(u.node_id, msg->from) || same_id(u.node_id, id_of(rn_members_self(c->members))))
+      return false;
+  return true;
+}
+
 void rn_msg_ack(struct rn_cluster *c, uint64_t request, const struct rn_swim_msg *msg) {
   uint8_t buf[RN_CLUSTER_MSG_MAX];
-  const struct rn_bin_str to = short_id(msg->from);
   const struct rn_member *asker = rn_members_by_id(c->members, msg->from);
+  const bool lean = may_be_lean(c, asker, msg);
+  const struct rn_bin_str to = lean ? (struct rn_bin_str){ "", 0 } : short_id(msg->from);
   struct draft d = draft_new(c, to.len);
-  message_add(&d, rn_members_self(c->members));
+  if (!lean)
+    message_add(&d, rn_members_self(c->members));
   /* A published node reads only our own update. */
   if (asker != NULL && rn_cluster_own(asker)) {
     add_buddy(&d, asker);

@@ -17,10 +17,8 @@
 #define PULL_ROUNDS 30u
 #define PULL_GROWTH 16u
 #define PULL_PAUSE  10u
-/* Extra Pings per round that only spread news: one per SPREAD_NEWS members with news, at most
- * SPREAD_MAX. */
-#define SPREAD_NEWS 16u
-#define SPREAD_MAX  8u
+/* News waits for this part of an interval, so that changes which come together travel together. */
+#define GATHER_PARTS 20u
 /* Strangers of one host that are pinged in a round. */
 #define MEETS_PER_HOST 8u
 /* Random draws for a suitable member, before all members are tried in order. */
@@ -148,13 +146,8 @@ bool rn_round_sync(struct rn_cluster *c, struct rn_member *to, uint64_t now_ns) 
   return true;
 }
 
-/* A random member that may() accepts. All such members are equally likely, unless they are few.
- * NULL: there is none. */
-static struct rn_member *draw(struct rn_cluster *c,
-                              bool (*may)(const struct rn_cluster *c,
-                                          const struct rn_member *member,
-                                          const struct rn_member *than),
-                              const struct rn_member *than) {
+struct rn_member *rn_round_draw(struct rn_cluster *c, rn_round_may *may,
+                                const struct rn_member *than) {
   const uint32_t count = rn_members_count(c->members);
   uint32_t place = 0;
   for (uint32_t i = 0; i < DRAWS + count; i++) {
@@ -204,8 +197,10 @@ uint32_t rn_round_help(struct rn_cluster *c, struct ask *probe, uint64_t now_ns)
   for (uint32_t i = 0; i < found; i++)
     count = add_helper(c, helpers, count, watchers[i]);
   const uint32_t voters = count;
+  if (c->partner != NULL && may_help(c, c->partner, target))
+    count = add_helper(c, helpers, count, c->partner);
   for (uint32_t i = 0; count < c->cfg.indirect_probes && i < 2 * c->cfg.indirect_probes; i++)
-    count = add_helper(c, helpers, count, draw(c, may_help, target));
+    count = add_helper(c, helpers, count, rn_round_draw(c, may_help, target));
   for (uint32_t i = 0; i < count; i++) {
     struct ask *a = rn_ask_open(c, HELP, helpers[i], probe->due_ns - now_ns, now_ns);
     if (a == NULL)
@@ -275,8 +270,8 @@ static void rewatch(struct rn_cluster *c, uint64_t now_ns) {
 
 /* ---- the round ---- */
 
-static bool may_probe(const struct rn_cluster *c, const struct rn_member *member,
-                      const struct rn_member *than) {
+bool rn_round_unwatched(const struct rn_cluster *c, const struct rn_member *member,
+                        const struct rn_member *than) {
   (void)than;
   if (member->state > RN_SWIM_SUSPECT)
     return false;
@@ -308,7 +303,7 @@ static void sync_sometimes(struct rn_cluster *c, uint64_t now_ns) {
   const uint64_t rounds = SYNC_ROUNDS * (1 + members / SYNC_MEMBERS);
   if (rn_rng_below(&c->rng, rounds) != 0)
     return;
-  struct rn_member *member = draw(c, may_help, NULL);
+  struct rn_member *member = rn_round_draw(c, may_help, NULL);
   if (member != NULL)
     rn_round_sync(c, member, now_ns);
 }
@@ -319,7 +314,7 @@ static void pull(struct rn_cluster *c, uint64_t now_ns) {
   const uint32_t members = rn_members_count(c->members);
   if (c->rounds > PULL_ROUNDS || c->rounds < c->pull_round)
     return;
-  struct rn_member *member = draw(c, may_help, NULL);
+  struct rn_member *member = rn_round_draw(c, may_help, NULL);
   struct ask *a = member != NULL ? rn_ask_open(c, PULL, member, c->cfg.interval_ns, now_ns) : NULL;
   if (a == NULL)
     return;
@@ -330,18 +325,44 @@ static void pull(struct rn_cluster *c, uint64_t now_ns) {
   rn_msg_pull(c, a);
 }
 
-/* Sends extra Pings when there is much news. The usual four Pings per round would take minutes to
- * spread it. */
-static void spread(struct rn_cluster *c, uint64_t now_ns) {
-  const uint32_t more = c->rumors.count / SPREAD_NEWS;
-  for (uint32_t i = 0; i < more && i < SPREAD_MAX; i++) {
-    struct rn_member *member = draw(c, may_help, NULL);
-    struct ask *a =
-        member != NULL ? rn_ask_open(c, SPREAD, member, c->cfg.interval_ns, now_ns) : NULL;
-    if (a == NULL)
-      return;
+void rn_round_news(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns) {
+  if (rn_ask_is_open(c, SPREAD, member))
+    return;
+  struct ask *a = rn_ask_open(c, SPREAD, member, SLOW_ROUNDS * c->cfg.interval_ns, now_ns);
+  if (a != NULL)
     rn_msg_ping(c, a, &member->addr);
+}
+
+void rn_round_plan(struct rn_cluster *c, uint64_t now_ns) {
+  if (!c->has_news || c->hurry_ns != UINT64_MAX)
+    return;
+  const uint64_t soon_ns = now_ns + c->cfg.interval_ns / GATHER_PARTS;
+  const uint64_t again_ns = c->hurried_ns + c->cfg.interval_ns / RN_CLUSTER_QUARTERS;
+  c->hurry_ns = again_ns > soon_ns ? again_ns : soon_ns;
+}
+
+static void hurry_to(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns) {
+  if (member == NULL || !is_own_and_alive(member) || !rn_rumors_pressing(&c->rumors, member))
+    return;
+  rn_round_news(c, member, now_ns);
+  c->has_news = true; /* one message may not hold it all */
+  c->hurried_ns = now_ns;
+}
+
+/* Only members to which we have a connection are pinged, so a burst of news dials nobody. */
+void rn_round_hurry(struct rn_cluster *c, uint64_t now_ns) {
+  c->hurry_ns = UINT64_MAX;
+  c->has_news = false;
+  /* Published nodes first: the other Pings use up the times that news is sent. */
+  for (uint32_t i = 0; i < c->watch_count; i++) {
+    struct rn_member *member = c->watches[i].member;
+    if (member->state == RN_SWIM_ALIVE && !rn_cluster_own(member) &&
+        rn_rumors_pressing(&c->rumors, member))
+      rn_round_probe(c, member, now_ns);
   }
+  for (uint32_t i = 0; i < c->watch_count; i++)
+    hurry_to(c, c->watches[i].member, now_ns);
+  hurry_to(c, c->partner, now_ns);
 }
 
 /* Updates c->partition. While no member is out, that is needed only after a member has changed. */
@@ -363,8 +384,10 @@ static bool refute_in_advance(struct rn_cluster *c) {
   bool published = false;
   for (uint32_t i = 0; i < c->watch_count && !published; i++)
     published = !rn_cluster_own(c->watches[i].member);
-  if (published)
+  if (published) {
     rn_members_rise(c->members, c->cfg.interval_ns / RN_CLUSTER_RISE_NS / RN_CLUSTER_QUARTERS);
+    c->changed_round = c->rounds;
+  }
   return published;
 }
 
@@ -398,20 +421,15 @@ void rn_round(struct rn_cluster *c, uint64_t now_ns) {
     c->watches[i].again = false;
     rn_round_probe(c, c->watches[i].member, now_ns);
   }
-  struct rn_member *member = draw(c, may_probe, NULL);
-  if (member != NULL && member->alias)
-    rn_round_address(c, &member->addr, now_ns);
-  else if (member != NULL)
-    rn_round_probe(c, member, now_ns);
+  rn_partner_round(c, now_ns);
   ask_seeds(c, now_ns);
   if (c->rounds % HEAL_ROUNDS == 0) {
-    member = draw(c, may_heal, NULL);
+    const struct rn_member *member = rn_round_draw(c, may_heal, NULL);
     if (member != NULL)
       rn_round_address(c, &member->addr, now_ns);
   }
   sync_sometimes(c, now_ns);
   pull(c, now_ns);
-  spread(c, now_ns);
   if (now_ns > c->cfg.tombstone_ns)
     rn_members_bury(c->members, now_ns - c->cfg.tombstone_ns);
 }

@@ -184,10 +184,13 @@ uint32_t rn_rumors_pick(struct rn_rumors *r, uint32_t rounds, const struct rn_me
     choose(r, &ch, RN_RUMOR_URGENT, 0);
   if (for_idle > 0)
     choose(r, &ch, RN_RUMOR_USUAL, 0);
+  /* Known news grows old only once the peer has all of it: until then the cluster is busy. Many
+   * messages in a row to one peer count once, or the others would never get the news. */
+  const bool grows_old = ch.count == 0 && ch.bit != r->last_bit;
+  r->last_bit = ch.bit;
   for (uint32_t i = 0; i < ch.sent_count; i++) {
     struct rn_member *member = ch.sent[i];
-    /* Known news grows old only once the peer has all of it. Until then the cluster is busy. */
-    const uint32_t times = ch.times[i] + (ch.count == 0 ? 1u : 0);
+    const uint32_t times = ch.times[i] + (grows_old ? 1u : 0);
     if (times >= rounds)
       continue;
     rn_list_push_back(&r->by_told[member->rumor_class][times], &member->rumor);
@@ -195,4 +198,18 @@ uint32_t rn_rumors_pick(struct rn_rumors *r, uint32_t rounds, const struct rn_me
     r->in_class[member->rumor_class]++;
   }
   return ch.count;
+}
+
+bool rn_rumors_pressing(struct rn_rumors *r, const struct rn_member *to) {
+  const uint16_t bit = bit_of(r, to);
+  uint32_t looked_at = 0;
+  for (uint32_t k = 0; k < RN_RUMOR_IDLE; k++)
+    for (uint32_t i = 0; i < RN_RUMOR_ROUNDS_MAX && r->in_class[k] > 0; i++)
+      for (struct rn_list *at = r->by_told[k][i].next;
+           at != &r->by_told[k][i] && looked_at++ < LOOKED_AT_MAX; at = at->next) {
+        const struct rn_member *member = RN_LIST_ENTRY(at, struct rn_member, rumor);
+        if (!member->alias && member != to && (member->known_by & bit) == 0)
+          return true;
+      }
+  return false;
 }

@@ -34,6 +34,7 @@ struct rn_rumors {
     uint64_t used;                  /* the value of `uses` then */
   } peers[RN_RUMOR_PEERS];          /* those that we talked to last */
   uint64_t uses;
+  uint16_t last_bit; /* in known_by, of the receiver of the last message */
 };
 
 void rn_rumors_init(struct rn_rumors *r); /* no news */
@@ -62,6 +63,9 @@ void rn_rumors_forget(struct rn_rumors *r, struct rn_member *member);
  * other. Returns how many were chosen. */
 uint32_t rn_rumors_pick(struct rn_rumors *r, uint32_t rounds, const struct rn_member *to,
                         size_t budget_bytes, struct rn_member **out, uint32_t cap);
+
+/* Whether there is news above RN_RUMOR_IDLE that `to` does not have. */
+bool rn_rumors_pressing(struct rn_rumors *r, const struct rn_member *to);
 
 /* Bytes that rn_member_put writes. */
 size_t rn_member_bytes(const struct rn_member *member);

@@ -349,9 +349,12 @@ void rn_verdict_silence(struct rn_cluster *c, struct ask *a, bool empty, uint64_
   case PULL: /* the next round asks another member */
     c->pull_round = (uint32_t)c->rounds + 1;
     break;
+  case SPREAD:
+    if (a->member == c->partner)
+      c->partner = NULL;
+    break;
   case LATE:
   case ADDRESS:
-  case SPREAD:
   case PURPOSE_COUNT:
     break;
   }

@@ -1,11 +1,11 @@
 # Simulated clusters for bench/cluster/run: ours, and plain SWIM, which replaces the modules for
-# fixed watchers and for Lifeguard. The lean programs are for thousands of nodes: members have room
+# watchers, partner and Lifeguard. The lean programs are for thousands of nodes: members have room
 # for less text, and maps are smaller, so that all tables fit into one machine. lean_args renames
 # their functions for maps and tags, because the libraries already define those names.
 scale_files = files('cost.c', 'report.c', 'scale.c', 'scenarios.c', 'world.c') + swarm_files
 scale_variants = {
   'scale': ['ours', cluster_files, []],
-  'scale_plain': ['plain', cluster_plain_files + files('plain_kring.c', 'plain_suspicion.c'), []],
+  'scale_plain': ['plain', cluster_plain_files + files('plain_kring.c', 'plain_partner.c', 'plain_suspicion.c'), []],
 }
 lean_args = ['-DRN_MEMBER_ID_MAX=31u', '-DRN_TAGS_BYTES=52u']
 foreach f : ['footprint', 'init', 'put', 'get', 'del', 'count', 'check']

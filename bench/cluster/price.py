@@ -6,10 +6,7 @@ headers are not counted.
 The packets of one request, as seen with `rpcnetctl qlog next` at a node of a small cluster:
 
   asks    STREAM with the message and FIN ->                         answers
-          <- STREAM with the answer and FIN
-          <- ACK
-          ACK ->
-          <- MAX_STREAMS, as the stream is over; in a packet of its own
+          <- ACK, and STREAM with the answer and FIN
           ACK ->
 """
 
@@ -17,16 +14,16 @@ IP_UDP = 28
 # Short header: connection ID of 17 bytes, packet number of 2; the AEAD's tag.
 HEADER = 1 + 17 + 2 + 16
 STREAM = IP_UDP + HEADER + 3  # without the message: type, ID, FIN
-ACK = IP_UDP + HEADER + 8
-MAX_STREAMS = IP_UDP + HEADER + 3
+ACK_FRAME = 7
+ACK = IP_UDP + HEADER + ACK_FRAME + 1
 PING = IP_UDP + HEADER + 2
 CLOSE = IP_UDP + HEADER + 6
 
-EXCHANGE, EXCHANGE_PACKETS = 2 * STREAM + 3 * ACK + MAX_STREAMS, 6
+EXCHANGE, EXCHANGE_PACKETS = 2 * STREAM + ACK_FRAME + ACK, 3
 PINGED, PINGED_PACKETS = PING + ACK, 2
 # Both ends: Initials padded to 1,200 bytes, a P-256 certificate, connection IDs, token and ticket.
-# 5,700 bytes of it are probes for a larger MTU, two from each end.
-DIAL, DIAL_PACKETS = 11100, 12
+# Gossip's connections do not probe for a larger MTU.
+DIAL, DIAL_PACKETS = 5400, 8
 
 # CPU time in seconds. Control: a message in or out. Its processing in cluster/ is not included: the
 # simulation measures that.

@@ -505,7 +505,7 @@ static size_t update_bytes(const struct rn_config_cluster *c, const struct rn_ta
   rn_swim_put_update(&w, (struct rn_bin_str){ text, strlen(text) }, &addr, 0, RN_SWIM_ALIVE,
                      tags->count + 1u);
   rn_swim_put_tag(&w, (struct rn_bin_str){ RN_CLUSTER_TAG, strlen(RN_CLUSTER_TAG) },
-                  (struct rn_bin_str){ "1", 1 });
+                  (struct rn_bin_str){ RN_CLUSTER_VERSION, 1 });
   if (c->name[0] != 0)
     rn_swim_put_tag(&w, (struct rn_bin_str){ RN_CLUSTER_NAME_TAG, strlen(RN_CLUSTER_NAME_TAG) },
                     (struct rn_bin_str){ c->name, strlen(c->name) });

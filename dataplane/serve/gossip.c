@@ -116,7 +116,8 @@ static struct rn_pool_config pool_config(const struct rn_config_cluster *c) {
                                   .keep_alive_ns = c->ping_interval_ns,
                                   .backoff_first_ns = BACKOFF_NS,
                                   .backoff_most_ns = 64 * BACKOFF_NS,
-                                  .server_name = c->server_name };
+                                  .server_name = c->server_name,
+                                  .small_datagrams = true };
 }
 
 static struct rn_gossip_config gossip_config(const struct rn_config_cluster *c) {

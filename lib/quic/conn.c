@@ -269,6 +269,10 @@ int rn_quic_connect_with(struct rn_quic *q, uint64_t now_ns, const struct rn_qui
   ngtcp2_transport_params params;
   fill_settings(q, &settings);
   fill_params(&q->cfg, false, path, &params);
+  if (dial->small_datagrams) {
+    settings.no_pmtud = 1;
+    params.max_udp_payload_size = NGTCP2_MAX_UDP_PAYLOAD_SIZE;
+  }
   struct kept_token token;
   if (newtoken_take(q, &path->remote, &token)) {
     settings.token = token.bytes; /* ngtcp2 copies it */

@@ -339,6 +339,9 @@ struct rn_quic_dial {
   const char *server_name;
   struct rn_quic_tls *tls; /* NULL: the endpoint's own */
   bool offer_blocks;       /* offer the ALPN name rpcnet/1 before the other one */
+  /* Announce that we take datagrams of only 1,200 bytes. Then neither end probes the path's MTU,
+   * which is half the bytes of a short connection. */
+  bool small_datagrams;
 };
 /* rn_quic_connect with all choices. */
 int rn_quic_connect_with(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_dial *dial,

@@ -130,7 +130,7 @@ static void on_answer(void *app, uint64_t request, const uint8_t *msg, size_t le
   CHECK(r->well_formed && rn_swim_get(msg, len, &m, &used) == RN_OK && used == len);
   CHECK(m.type == RN_SWIM_ACK);
   const bool ours = m.from.len == me()->id_len && memcmp(m.from.p, me()->id, m.from.len) == 0;
-  check_updates(m.updates, ours);
+  check_updates(m.updates, ours && m.to.len > 0); /* a lean Ack names no receiver */
   if (!r->kept)
     return;
   CHECK(m.seq == r->msg.seq);
@@ -189,7 +189,7 @@ static void put_update(struct rn_bin_writer *w, struct fuzz_in *in) {
                      incarnation_of(id, how >> 2 & 7), (enum rn_swim_state)(how & 3),
                      count_of[tags]);
   if (tags == 1 || tags == 3 || tags == 4)
-    rn_swim_put_tag(w, text(RN_CLUSTER_TAG), text("1"));
+    rn_swim_put_tag(w, text(RN_CLUSTER_TAG), text(tags == 1 ? "1" : RN_CLUSTER_VERSION));
   if (tags == 2 || tags == 3)
     rn_swim_put_tag(w, text("role"), text(who & 64 ? "worker" : "director"));
   for (char key[2] = "a"; tags == 4 && key[0] <= 'd'; key[0]++)

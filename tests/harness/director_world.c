@@ -63,7 +63,9 @@ bool director_world_start(struct director_world *w, const struct net_link *link,
     w->workers[i].host->link = *link;
   }
   const uint64_t now_ns = net_now(w->net);
-  const struct rn_quic_dial dial = { &path, "localhost", NULL, w->client_blocks };
+  const struct rn_quic_dial dial = { .path = &path,
+                                     .server_name = "localhost",
+                                     .offer_blocks = w->client_blocks };
   return rn_quic_connect_with(w->client.base.q, now_ns, &dial, &w->conn) == RN_OK &&
          net_run(w->net, now_ns + limit_ns, is_connected, w);
 }

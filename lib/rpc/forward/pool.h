@@ -58,7 +58,7 @@ struct rn_pool_config {
   struct rn_quic_tls *tls;
   /* Name that the peer's certificate must carry; NULL: "localhost". Kept, not copied. */
   const char *server_name;
-  bool offer_blocks; /* as in struct rn_quic_dial */
+  bool offer_blocks, small_datagrams; /* as in struct rn_quic_dial */
 };
 
 struct rn_pool_params {

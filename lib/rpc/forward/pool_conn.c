@@ -164,7 +164,8 @@ static int pool_dial(struct rn_pool *p, struct pool_peer *peer) {
     return err;
   *l = (struct pool_link){ .pool = p, .peer = peer, .nth = nth };
   const char *name = p->cfg.server_name != NULL ? p->cfg.server_name : DEFAULT_NAME;
-  const struct rn_quic_dial dial = { &path, name, p->cfg.tls, p->cfg.offer_blocks };
+  const struct rn_quic_dial dial = { &path, name, p->cfg.tls, p->cfg.offer_blocks,
+                                     p->cfg.small_datagrams };
   err = rn_quic_connect_with(p->quic, pool_now(p), &dial, &l->c);
   if (err != RN_OK) {
     rn_slab_give(p->links, l);

@@ -31,6 +31,7 @@ static uint32_t events[RN_CLUSTER_EVENT_COUNT];
 static struct rn_cluster *c;
 static uint64_t now;
 static uint64_t seq_of_others;
+static const char *version_of_others; /* their RN_CLUSTER_TAG */
 
 static inline void on_ask(void *app, uint32_t id, const struct rn_addr *to, uint64_t wait_ns,
                           const uint8_t *msg, size_t len) {
@@ -70,6 +71,7 @@ static inline struct rn_cluster_config config(void) {
 static inline void begin(const struct rn_cluster_config *cfg) {
   const struct rn_swim_update self = update("me", 1, 100, RN_SWIM_ALIVE);
   now = S;
+  version_of_others = "1";
   free(c);
   void *mem = aligned_alloc(64, rn_cluster_footprint(cfg));
   assert_non_null(mem);
@@ -98,7 +100,7 @@ static inline int teardown(void **state) {
 static inline void put_update(struct rn_bin_writer *w, const struct rn_swim_update *u, bool own) {
   rn_swim_put_update(w, u->node_id, &u->addr, u->incarnation, u->state, own);
   if (own)
-    rn_swim_put_tag(w, text(RN_CLUSTER_TAG), text("1"));
+    rn_swim_put_tag(w, text(RN_CLUSTER_TAG), text(version_of_others));
 }
 
 struct said {

@@ -568,28 +568,6 @@ static void a_new_node_pulls_whole_tables(void **state) {
   assert_in_range(pulls(seen), 1, 2);
 }
 
-static void more_news_than_messages_carry_is_told_to_more(void **state) {
-  (void)state;
-  for (uint32_t i = 2; i < 30; i++)
-    hear_ping(i, true);
-  for (uint32_t i = 0; i < 40; i++) /* until that news is spread, and we are no longer new */
-    run_answering(now + S, 0);
-  asked_count = 0;
-  run_answering(now + S, 0);
-  const uint64_t before = rn_cluster_stats(c)->asks;
-  run_answering(now + 2 * S, 0);
-  const uint64_t quiet = rn_cluster_stats(c)->asks - before;
-  for (uint32_t i = 100; i < 200; i++) {
-    char id[16];
-    snprintf(id, sizeof(id), "n%u", i);
-    const struct rn_swim_update u = update(id, i, 1, RN_SWIM_FAILED);
-    rn_cluster_remember(c, &u, now);
-  }
-  const uint64_t with_news = rn_cluster_stats(c)->asks;
-  run_answering(now + 2 * S, 0);
-  assert_in_range(rn_cluster_stats(c)->asks - with_news, quiet + 2 * 3, quiet + 2 * 8);
-}
-
 static void telling_all_is_bounded(void **state) {
   (void)state;
   for (uint32_t i = 2; i < 10; i++)
@@ -676,7 +654,6 @@ int main(void) {
     CASE(a_pull_gets_the_whole_table),
     CASE(a_table_is_sent_on_though_the_last_one_ends),
     CASE(a_new_node_pulls_whole_tables),
-    CASE(more_news_than_messages_carry_is_told_to_more),
     CASE(telling_all_is_bounded),
     CASE(open_requests_are_limited),
     CASE(a_leave_is_told_at_once_and_not_refuted),

@@ -83,6 +83,24 @@ static void interfaces_mtu_is_found_with_few_probes(void **state) {
   }
 }
 
+static void a_dial_for_small_datagrams_stops_the_probes_of_both_ends(void **state) {
+  (void)state;
+  struct world w;
+  struct rn_quic_conn *c;
+  prepare(&w, 1500, 1500);
+  world_start(&w);
+  const struct rn_quic_dial dial = { .path = &w.path,
+                                     .server_name = "localhost",
+                                     .small_datagrams = true };
+  assert_int_equal(rn_quic_connect_with(w.client.q, net_now(w.net), &dial, &c), RN_OK);
+  assert_true(run_ms(&w, 5000, both_ready));
+  run_ms(&w, 3000, NULL);
+  echo(&w, 1, LARGE);
+  assert_int_equal(stats(&w.client)->mtu_probes + stats(&w.server)->mtu_probes, 0);
+  assert_int_equal(size_of(&w.server), 1200);
+  world_end(&w);
+}
+
 static void usual_mtus_of_a_path_are_found_without_icmp(void **state) {
   (void)state;
   static const uint32_t mtus[] = { 1280, 1400, 1420, 1450, 1460, 1492, 1500, 8500, 8896, 8950 };
@@ -381,6 +399,7 @@ int main(int argc, char **argv) {
   is_long = argc > 1 && strcmp(argv[1], "--long") == 0;
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(interfaces_mtu_is_found_with_few_probes),
+    cmocka_unit_test(a_dial_for_small_datagrams_stops_the_probes_of_both_ends),
     cmocka_unit_test(usual_mtus_of_a_path_are_found_without_icmp),
     cmocka_unit_test(any_mtu_of_a_path_is_found_with_icmp),
     cmocka_unit_test(no_probe_is_longer_than_the_peers_interface_takes),
