@@ -66,8 +66,10 @@ static enum rn_cluster_event_type event_of(const struct rn_member *member, bool 
 
 void rn_cluster_changed(struct rn_cluster *c, struct rn_member *member, unsigned int changes) {
   const bool is_new = changes & RN_MEMBER_ADDED, gone = member->state >= RN_SWIM_FAILED;
-  rn_rumors_tell(&c->rumors, member, changes);
-  c->has_news |= member->rumor_class != RN_RUMOR_IDLE;
+  if (!rn_compare_changed(c, member, changes)) {
+    rn_rumors_tell(&c->rumors, member, changes);
+    c->has_news |= member->rumor_class != RN_RUMOR_IDLE;
+  }
   if (member == rn_members_self(c->members))
     c->changed_round = c->rounds;
   c->partition_stale = true;
@@ -89,6 +91,7 @@ static void on_gone(void *app, struct rn_member *m) {
   rn_rumors_forget(&c->rumors, m);
   rn_rumors_lost(&c->rumors, m);
   rn_verdict_clear(c, m);
+  rn_compare_gone(c, m);
   if (c->partner == m)
     c->partner = NULL;
   for (struct rn_list *at = c->open.next; at != &c->open; at = at->next) {
@@ -173,7 +176,7 @@ int rn_cluster_init(void *mem, const struct rn_cluster_config *cfg,
       rn_member_bytes(me) > RN_CLUSTER_SELF_MAX)
     return RN_ERR_LIMIT;
   me->kind = RN_MEMBER_SWIM_2;
-  c->quarter_ns = c->hurry_ns = UINT64_MAX;
+  c->quarter_ns = c->hurry_ns = c->compare.due_ns = UINT64_MAX;
   /* A random start, so that nodes that were started together do not act in step. */
   c->round_ns = now_ns + rn_rng_below(&c->rng, cfg->interval_ns);
   c->pull_round = 2; /* the first round pings the seeds */
@@ -315,6 +318,7 @@ void rn_cluster_leave(struct rn_cluster *c, uint64_t now_ns) {
 uint64_t rn_cluster_next_ns(const struct rn_cluster *c) {
   uint64_t next = c->quarter_ns < c->round_ns ? c->quarter_ns : c->round_ns;
   next = c->hurry_ns < next ? c->hurry_ns : next;
+  next = c->compare.due_ns < next ? c->compare.due_ns : next;
   for (const struct rn_list *at = c->open.next; at != &c->open; at = at->next) {
     const struct ask *a = RN_LIST_ENTRY(at, struct ask, node);
     next = a->due_ns < next ? a->due_ns : next;
@@ -361,6 +365,8 @@ void rn_cluster_tick(struct rn_cluster *c, uint64_t now_ns) {
     c->round_ns = now_ns + rn_health_stretch_ns(&c->health, c->cfg.interval_ns);
     rn_round(c, now_ns);
   }
+  if (c->compare.due_ns <= now_ns)
+    rn_compare_begin(c, now_ns);
   if (c->hurry_ns <= now_ns)
     rn_round_hurry(c, now_ns);
   rn_round_plan(c, now_ns);
@@ -431,6 +437,8 @@ int rn_cluster_heard(struct rn_cluster *c, const struct rn_addr *from, uint64_t 
   if (sender != NULL)
     rn_verdict_asked(c, sender, now_ns);
   rn_round_plan(c, now_ns);
+  if (m.type == RN_SWIM_SYNC)
+    return rn_compare_answer(c, &m, request, sender, now_ns);
   if (m.type == RN_SWIM_PING_REQ)
     return on_ping_req(c, &m, request, sender, now_ns);
   c->stats.pings++;
@@ -457,9 +465,12 @@ void rn_cluster_answered(struct rn_cluster *c, uint32_t id, const uint8_t *msg, 
     rn_round_plan(c, now_ns);
     return;
   }
-  if (rn_swim_get(msg, len, &m, &used) != RN_OK || m.type != RN_SWIM_ACK || m.seq != a->seq) {
+  /* A node of another cluster answers a Sync with an Ack. */
+  if (rn_swim_get(msg, len, &m, &used) != RN_OK || m.seq != a->seq ||
+      (m.type != RN_SWIM_ACK && (m.type != RN_SWIM_SYNC || a->purpose != COMPARE))) {
     c->stats.bad_messages++;
     rn_verdict_silence(c, a, false, now_ns);
+    rn_round_plan(c, now_ns);
     return;
   }
   c->stats.answers++;
@@ -468,7 +479,11 @@ void rn_cluster_answered(struct rn_cluster *c, uint32_t id, const uint8_t *msg, 
       rn_name_refuses_sender(c, &m, &at, a, now_ns) ? NULL : rn_msg_updates(c, &m, &at, a, now_ns);
   if (from != NULL && rn_addr_eq(&from->addr, &at))
     rn_members_met(c->members, from);
+  const bool compares = a->purpose == COMPARE;
+  const bool fits = m.type == RN_SWIM_SYNC && from != NULL && from == a->member;
   rn_verdict_answer(c, a, from, now_ns);
+  if (compares)
+    rn_compare_ended(c, id, fits ? &m : NULL, now_ns);
   rn_round_plan(c, now_ns);
 }
 
@@ -528,6 +543,11 @@ int rn_cluster_check(const struct rn_cluster *c) {
     in_classes += c->rumors.in_class[k];
   for (uint32_t i = 0; i < RN_RUMOR_PEERS; i++)
     RN_REQUIRE(c->rumors.peers[i].member == NULL || is_member(c, c->rumors.peers[i].member));
+  const struct compare *s = &c->compare;
+  const struct ask *step = &c->asks[s->ask % RN_CLUSTER_ASKS_MAX];
+  RN_REQUIRE(s->peer == NULL ||
+             (step->id == s->ask && step->purpose == COMPARE && step->member == s->peer));
+  RN_REQUIRE(s->wish == NULL || is_member(c, s->wish));
   RN_REQUIRE(rumors == in_classes && (c->partner == NULL || is_member(c, c->partner)));
   RN_REQUIRE(rumors == c->rumors.count && c->watch_count <= RN_CLUSTER_WATCH_MAX);
   for (uint32_t i = 0; i < c->watch_count; i++)

@@ -18,6 +18,8 @@
 /* Largest message, in bytes: it fits one frame of one packet, because the published crate reads
  * only once. */
 #define RN_CLUSTER_MSG_MAX 1100u
+/* The same for a Sync, which only nodes of kind RN_MEMBER_SWIM_2 exchange. */
+#define RN_CLUSTER_SYNC_MAX 8192u
 /* Largest update about this node, in bytes. It has to fit an Ack in this node's name. */
 #define RN_CLUSTER_SELF_MAX  500u
 #define RN_CLUSTER_ASKS_MAX  128u /* requests that this node has open */
@@ -47,7 +49,7 @@ struct rn_cluster_config {
 
 /* Defaults of the configuration keys, for a given interval_ns. */
 #define RN_CLUSTER_DEFAULTS(interval)                                                              \
-  .capacity = 8192, .interval_ns = (interval), .probe_ns = (interval) / 2,                         \
+  .capacity = 16384, .interval_ns = (interval), .probe_ns = (interval) / 2,                        \
   .help_ns = UINT64_C(400000000), .indirect_probes = 3, .suspicion_multiplier = 4,                 \
   .tombstone_ns = 600 * UINT64_C(1000000000)
 
@@ -89,7 +91,8 @@ struct rn_cluster_stats {
   uint64_t pings;         /* received */
   uint64_t relays_limit;  /* PingReqs not tried: RN_CLUSTER_RELAY_MAX were open */
   uint64_t syncs;         /* members to which we began to send our whole table */
-  uint64_t syncs_limit;   /* whole tables not sent: too many at a time */
+  uint64_t syncs_limit;   /* whole tables not sent, or comparisons refused: too many at a time */
+  uint64_t comparisons;   /* begun by this node, because the sums of two tables differed */
   uint64_t watch_limit;   /* members not watched: above RN_CLUSTER_WATCH_MAX */
   uint64_t suspicions;    /* begun by this node */
   uint64_t confirmations; /* of a suspicion that existed already */
@@ -154,7 +157,7 @@ void rn_cluster_tick(struct rn_cluster *c, uint64_t now_ns);
 
 /* A request came from address `from`. io.answer is called for it exactly once, now or later. Any
  * bytes are safe. RN_OK; after an error the answer has no bytes: the error of rn_swim_get, or
- * RN_ERR_PROTO for an Ack, which is not a request. */
+ * RN_ERR_PROTO for an Ack, which is not a request, or a Sync whose body makes no sense. */
 int rn_cluster_heard(struct rn_cluster *c, const struct rn_addr *from, uint64_t request,
                      const uint8_t *msg, size_t len, uint64_t now_ns);
 /* The answer to request `id` of io.ask; len 0: the stream ended without bytes. Any bytes are

@@ -3,6 +3,7 @@
  * (the bytes), partner.c (Pings beyond the rings), name.c (nodes of other clusters). */
 #pragma once
 #include "cluster/cluster.h"
+#include "cluster/compare.h"
 #include "cluster/kring.h"
 #include "cluster/patience.h"
 #include "cluster/phi.h"
@@ -24,8 +25,9 @@ enum purpose {
   HELP,    /* PingReq: asks a helper for an indirect probe */
   RELAY,   /* Ping that a peer requested by PingReq */
   ADDRESS, /* Ping: which node is at this address? Silence means nothing */
-  SYNC,    /* Ping with the next part of our whole table */
-  PULL,    /* PingReq: asks a member to send us its whole table */
+  COMPARE, /* Sync: a step of a comparison, cluster/compare.h */
+  SYNC,    /* Ping with the next part of our whole table, for a node that cannot compare */
+  PULL,    /* PingReq: asks such a node to send us its whole table */
   LAST,    /* last Ping to a suspect: silence means that it has failed */
   SPREAD,  /* Ping that only exchanges news; silence is no reason for a suspicion */
   PURPOSE_COUNT
@@ -121,6 +123,7 @@ struct rn_cluster {
   uint32_t pulled_at, pull_round;
   uint64_t round_ns, rounds, seq;
   uint64_t quarter_ns; /* next extra Ping to published nodes; UINT64_MAX: none */
+  struct compare compare;
   struct rn_cluster_stats stats;
   struct rn_cluster_foreigner foreigner;
   struct rn_cluster_unmet unmet;
@@ -197,8 +200,8 @@ void rn_round(struct rn_cluster *c, uint64_t now_ns);
 /* Between two rounds: pings the watched published nodes again. They learn about this node only from
  * its Pings. */
 void rn_round_quarter(struct rn_cluster *c, uint64_t now_ns);
-/* Sets c->hurry_ns if there is news that should not wait. Call it after anything that may have
- * changed a member. */
+/* Plans a comparison, and sets c->hurry_ns, if there is news that should not wait. Call it after
+ * anything that may have changed a member. */
 void rn_round_plan(struct rn_cluster *c, uint64_t now_ns);
 /* At c->hurry_ns: pings the watched members and the partner, if they lack such news. */
 void rn_round_hurry(struct rn_cluster *c, uint64_t now_ns);

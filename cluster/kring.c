@@ -21,57 +21,39 @@ static bool among(struct rn_member *const *some, uint32_t n, const struct rn_mem
 
 static bool stands(const struct rn_member *member) { return member->state <= RN_SWIM_SUSPECT; }
 
-/* Next member after `of` on the ring, skipping those in some[]. */
-static struct rn_member *next_on(const struct rn_members *m, const struct rn_member *of,
-                                 uint32_t ring, rn_kring_counts *counts,
-                                 struct rn_member *const *some, uint32_t n) {
-  struct rn_member *next = NULL;
-  uint64_t nearest = 0;
-  for (uint32_t i = 0; i < rn_members_count(m); i++) {
-    struct rn_member *member = rn_members_at(m, i);
-    uint64_t distance = member->ring[ring] - of->ring[ring]; /* wraps around */
-    if (member == of || !stands(member) || (next != NULL && distance >= nearest))
-      continue;
-    if ((counts != NULL && !counts(member)) || among(some, n, member))
-      continue;
-    next = member;
-    nearest = distance;
+/* The nearest member after `of` on the ring, or before it, that takes part and is not in some[]. */
+static struct rn_member *nearest_on(const struct rn_members *m, const struct rn_member *of,
+                                    uint32_t ring, bool after, rn_kring_counts *counts,
+                                    struct rn_member *const *some, uint32_t n) {
+  const struct rn_order *o = rn_members_order(m, ring);
+  const uint32_t from = rn_order_find(o, of->ring[ring]);
+  for (uint32_t i = 0; i < o->count; i++) {
+    struct rn_member *member = rn_order_at(o, (after ? from + i : from + o->count - i) % o->count);
+    if (member != of && stands(member) && (counts == NULL || counts(member)) &&
+        !among(some, n, member))
+      return member;
   }
-  return next;
+  return NULL;
 }
 
 uint32_t rn_kring_watched(const struct rn_members *m, const struct rn_member *of,
                           rn_kring_counts *counts, struct rn_member **out) {
   uint32_t n = 0;
   for (uint32_t ring = 0; ring < RN_KRING; ring++) {
-    struct rn_member *member = next_on(m, of, ring, counts, out, n);
+    struct rn_member *member = nearest_on(m, of, ring, true, counts, out, n);
     if (member != NULL)
       out[n++] = member;
   }
   return n;
 }
 
-static struct rn_member *previous_on(const struct rn_members *m, const struct rn_member *of,
-                                     uint32_t ring, rn_kring_counts *counts) {
-  struct rn_member *previous = NULL;
-  for (uint32_t i = 0; i < rn_members_count(m); i++) {
-    struct rn_member *member = rn_members_at(m, i);
-    if (member == of || !stands(member) || (counts != NULL && !counts(member)))
-      continue;
-    if (previous == NULL ||
-        of->ring[ring] - member->ring[ring] < of->ring[ring] - previous->ring[ring])
-      previous = member;
-  }
-  return previous;
-}
-
 uint32_t rn_kring_watchers(const struct rn_members *m, const struct rn_member *member,
                            rn_kring_counts *counts, bool behind, struct rn_member **out) {
   uint32_t n = 0;
   for (uint32_t ring = 0; ring < RN_KRING; ring++) {
-    struct rn_member *watcher = previous_on(m, member, ring, counts);
+    struct rn_member *watcher = nearest_on(m, member, ring, false, counts, NULL, 0);
     if (watcher != NULL && behind)
-      watcher = previous_on(m, watcher, ring, counts);
+      watcher = nearest_on(m, watcher, ring, false, counts, NULL, 0);
     if (watcher != NULL && watcher != member && !among(out, n, watcher))
       out[n++] = watcher;
   }
@@ -83,14 +65,15 @@ uint32_t rn_kring_watchers(const struct rn_members *m, const struct rn_member *m
 static void reaches(const struct rn_members *m, const struct rn_member *of, rn_kring_counts *counts,
                     uint64_t reach[RN_KRING]) {
   for (uint32_t ring = 0; ring < RN_KRING; ring++) {
-    const struct rn_member *next = next_on(m, of, ring, counts, NULL, 0);
+    const struct rn_member *next = nearest_on(m, of, ring, true, counts, NULL, 0);
     reach[ring] = next != NULL ? next->ring[ring] - of->ring[ring] : UINT64_MAX;
   }
 }
 
+/* Whether the member is within reach on one of the first `rings` rings. */
 static bool within(const uint64_t at[RN_KRING], const struct rn_member *member,
-                   const uint64_t reach[RN_KRING]) {
-  for (uint32_t ring = 0; ring < RN_KRING; ring++)
+                   const uint64_t reach[RN_KRING], uint32_t rings) {
+  for (uint32_t ring = 0; ring < rings; ring++)
     if (member->ring[ring] - at[ring] < reach[ring])
       return true;
   return false;
@@ -101,14 +84,20 @@ uint32_t rn_kring_kept(const struct rn_members *m, const struct rn_member *of,
   uint64_t reach[RN_KRING];
   uint32_t n = 0;
   reaches(m, of, counts, reach);
-  for (uint32_t i = 0; i < rn_members_count(m); i++) {
-    struct rn_member *member = rn_members_at(m, i);
-    if (member == of || !stands(member) || counts == NULL || counts(member) ||
-        !within(of->ring, member, reach))
-      continue;
-    if (n < cap)
-      out[n] = member;
-    n++;
+  for (uint32_t ring = 0; ring < RN_KRING && counts != NULL; ring++) {
+    const struct rn_order *o = rn_members_order(m, ring);
+    const uint32_t from = rn_order_find(o, of->ring[ring]);
+    for (uint32_t i = 0; i < o->count; i++) {
+      struct rn_member *member = rn_order_at(o, (from + i) % o->count);
+      if (member->ring[ring] - of->ring[ring] >= reach[ring]) /* wraps around */
+        break;
+      if (member == of || !stands(member) || counts(member) ||
+          within(of->ring, member, reach, ring))
+        continue;
+      if (n < cap)
+        out[n] = member;
+      n++;
+    }
   }
   return n;
 }
@@ -132,7 +121,7 @@ bool rn_kring_is_subject(const struct rn_kring_subjects *e, const struct rn_memb
   if (!e->takes_part || member->ring[0] == e->at[0] || !stands(member))
     return false;
   if (counts != NULL && !counts(member))
-    return within(e->at, member, e->reach);
+    return within(e->at, member, e->reach, RN_KRING);
   for (uint32_t i = 0; i < e->watched_count; i++)
     if (e->watched[i] == member->ring[0])
       return true;

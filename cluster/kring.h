@@ -18,8 +18,8 @@ typedef bool rn_kring_counts(const struct rn_member *member);
 
 /* Fills out[0..RN_KRING) with the members that `of` watches: the next one on each ring, without
  * duplicates. `of` must take part itself. Returns how many there are: fewer than RN_KRING in a
- * small cluster. This function and those below take time in proportion to the members: do not call
- * them for every message. */
+ * small cluster. This function and those below search the sorted rings, and then step over the
+ * members that take no part. */
 uint32_t rn_kring_watched(const struct rn_members *m, const struct rn_member *of,
                           rn_kring_counts *counts, struct rn_member **out);
 
@@ -44,14 +44,14 @@ struct rn_kring_subjects {
   uint64_t watched[RN_KRING]; /* ring[0] of each member that rn_kring_watched gives */
   uint32_t watched_count;
 };
-/* Fills *out with what `of` watches now. Takes time in proportion to the members. */
+/* Fills *out with what `of` watches now. */
 void rn_kring_find_subjects(const struct rn_members *m, const struct rn_member *of,
                             rn_kring_counts *counts, struct rn_kring_subjects *out);
 /* Whether the member is among the subjects in *e. Takes constant time. counts: as given to
  * rn_kring_find_subjects. */
 bool rn_kring_is_subject(const struct rn_kring_subjects *e, const struct rn_member *member,
                          rn_kring_counts *counts);
-/* Whether `of` watches the member. Takes time in proportion to the members. */
+/* Whether `of` watches the member. */
 static inline bool rn_kring_watches(const struct rn_members *m, const struct rn_member *of,
                                     const struct rn_member *member, rn_kring_counts *counts) {
   struct rn_kring_subjects e;

@@ -31,6 +31,8 @@ struct rn_members {
   const struct rn_members_events *events;
   void *app;
   struct rn_members_stats stats;
+  struct rn_order orders[RN_KRING];
+  struct rn_digest digest;
 };
 
 static const struct rn_addr no_addr;
@@ -41,7 +43,7 @@ static bool is_tombstone(const struct rn_member *m) { return m->state >= RN_SWIM
 /* ---- memory ---- */
 
 struct layout {
-  size_t slab, ids, addrs, places, bytes;
+  size_t slab, ids, addrs, places, orders, bytes;
 };
 
 static struct layout layout(uint32_t capacity) {
@@ -49,7 +51,8 @@ static struct layout layout(uint32_t capacity) {
   l.ids = l.slab + rn_slab_footprint(sizeof(struct rn_member), capacity);
   l.addrs = l.ids + rn_cidmap_footprint(capacity);
   l.places = l.addrs + rn_cidmap_footprint(capacity);
-  l.bytes = (l.places + capacity * sizeof(struct rn_member *) + 63) & ~(size_t)63;
+  l.orders = l.places + capacity * sizeof(struct rn_member *);
+  l.bytes = (l.orders + sizeof(uint32_t) * RN_KRING * capacity + 63) & ~(size_t)63;
   return l;
 }
 
@@ -96,13 +99,38 @@ struct rn_member *rn_members_at(const struct rn_members *m, uint32_t place) {
   return m->places[place];
 }
 const struct rn_members_stats *rn_members_stats(const struct rn_members *m) { return &m->stats; }
+const struct rn_digest *rn_members_digest(const struct rn_members *m) { return &m->digest; }
+const struct rn_order *rn_members_order(const struct rn_members *m, uint32_t ring) {
+  return &m->orders[ring];
+}
+bool rn_members_nearly_full(const struct rn_members *m) {
+  return m->count > m->capacity - m->capacity / 5;
+}
 
 /* ---- coming and going ---- */
 
+/* Puts a member into the counts and sums, or takes it out, before and after each change. */
+static void account(struct rn_members *m, const struct rn_member *member, bool in) {
+  const uint64_t one = in ? 1 : UINT64_MAX;
+  m->stats.alive += member->state == RN_SWIM_ALIVE ? one : 0;
+  if (is_tombstone(member))
+    m->stats.tombstones += one;
+  else if (member->kind == RN_MEMBER_PUBLISHED && !member->alias && member->place != 0)
+    m->stats.published += one; /* the first place is this node's, whose tag comes later */
+  rn_digest_toggle(&m->digest, member);
+}
+
+static void set_incarnation(struct rn_members *m, struct rn_member *member, uint64_t incarnation) {
+  account(m, member, false);
+  member->incarnation = incarnation;
+  account(m, member, true);
+}
+
 static void set_state(struct rn_members *m, struct rn_member *member, enum rn_swim_state state,
                       uint64_t now_ns) {
-  m->stats.alive += (uint64_t)(state == RN_SWIM_ALIVE) - (member->state == RN_SWIM_ALIVE);
+  account(m, member, false);
   member->state = (uint8_t)state;
+  account(m, member, true);
   member->since_ns = now_ns;
 }
 
@@ -118,7 +146,9 @@ static void remove_member(struct rn_members *m, struct rn_member *member) {
   forget_addr(m, member);
   id_key(m, id_of(member), key);
   rn_cidmap_del(m->ids, key, sizeof(key), &no_addr);
-  m->stats.alive -= member->state == RN_SWIM_ALIVE;
+  account(m, member, false);
+  for (uint32_t ring = 0; ring < RN_KRING; ring++)
+    rn_order_remove(&m->orders[ring], member);
   m->places[member->place] = m->places[--m->count];
   m->places[member->place]->place = member->place;
   rn_slab_give(m->slab, member);
@@ -181,7 +211,7 @@ static bool make_room(struct rn_members *m, uint16_t newcomer) {
 }
 
 void rn_members_bury(struct rn_members *m, uint64_t before_ns) {
-  for (uint32_t i = m->count; i-- > 0;)
+  for (uint32_t i = m->count; m->stats.tombstones > 0 && i-- > 0;)
     if (is_tombstone(m->places[i]) && m->places[i] != m->self && m->places[i]->since_ns < before_ns)
       remove_member(m, m->places[i]);
 }
@@ -263,7 +293,7 @@ static uint8_t kind_of(const struct rn_member *member) {
 }
 
 static struct rn_member *members_add(struct rn_members *m, const struct rn_swim_update *u,
-                                     uint64_t now_ns) {
+                                     bool alias, uint64_t now_ns) {
   uint8_t key[8];
   const uint16_t group = group_of(m, m->told.family != 0 ? &m->told : &u->addr);
   if (by_hash(m, u->node_id) != NULL || !make_room(m, group)) {
@@ -283,10 +313,15 @@ static struct rn_member *members_add(struct rn_members *m, const struct rn_swim_
   rn_list_init(&member->rumor);
   rn_kring_places(u->node_id, member->ring);
   member->incarnation = u->incarnation;
-  member->state = RN_SWIM_STATE_COUNT; /* none yet */
-  set_state(m, member, u->state, now_ns);
+  member->state = (uint8_t)u->state;
+  member->since_ns = now_ns;
   m->stats.tags_left_out += rn_tags_of_wire(&member->tags, u->tags);
+  member->alias = alias;
+  member->kind = kind_of(member);
   member->place = m->count;
+  account(m, member, true);
+  for (uint32_t ring = 0; ring < RN_KRING; ring++)
+    rn_order_add(&m->orders[ring], member);
   m->places[m->count++] = member;
   m->stats.members = m->count;
   id_key(m, u->node_id, key);
@@ -303,11 +338,9 @@ static unsigned int insert(struct rn_members *m, const struct rn_swim_update *u,
     *out = alias ? rn_members_by_addr(m, &u->addr) : NULL;
     return 0;
   }
-  struct rn_member *member = *out = members_add(m, u, now_ns);
+  struct rn_member *member = *out = members_add(m, u, alias, now_ns);
   if (member == NULL)
     return 0;
-  member->alias = alias;
-  member->kind = kind_of(member);
   member->own_incarnation = source != RN_MEMBER_HEARSAY ? u->incarnation : 0;
   if (keeps_addr)
     index_addr(m, member);
@@ -317,7 +350,7 @@ static unsigned int insert(struct rn_members *m, const struct rn_swim_update *u,
 /* Raises our incarnation above `than`, so that peers take our update for newer. The result may be
  * one above rn_members_highest: peers then believe it a millisecond later. */
 static void raise_own_incarnation(struct rn_members *m, uint64_t than) {
-  m->self->incarnation = than < RN_INCARNATION_MAX ? than + 1 : RN_INCARNATION_MAX;
+  set_incarnation(m, m->self, than < RN_INCARNATION_MAX ? than + 1 : RN_INCARNATION_MAX);
 }
 
 /* Refute: a peer reported a wrong state for us, so announce ourselves with a higher incarnation. */
@@ -355,8 +388,10 @@ static unsigned int take_tags(struct rn_members *m, struct rn_member *member,
   m->stats.tags_left_out += rn_tags_of_wire(&tags, u->tags);
   if (rn_tags_eq(&tags, &member->tags))
     return 0;
+  account(m, member, false);
   member->tags = tags;
   member->kind = kind_of(member);
+  account(m, member, true);
   return RN_MEMBER_TAGS;
 }
 
@@ -381,7 +416,7 @@ static unsigned int change(struct rn_members *m, struct rn_member *member,
   if (keeps_addr)
     index_addr(m, member);
   if (u->incarnation > member->incarnation) {
-    member->incarnation = u->incarnation;
+    set_incarnation(m, member, u->incarnation);
     changes |= RN_MEMBER_INCARNATION;
   }
   if (source != RN_MEMBER_HEARSAY)
@@ -450,7 +485,7 @@ bool rn_members_vouch(struct rn_members *m, struct rn_member *member, uint64_t n
       return false;
     index_addr(m, member);
   }
-  member->incarnation++;
+  set_incarnation(m, member, member->incarnation + 1);
   set_state(m, member, RN_SWIM_ALIVE, now_ns);
   return true;
 }
@@ -477,6 +512,11 @@ int rn_members_init(void *mem, uint32_t capacity, const uint8_t hash_key[16],
       rn_cidmap_init(base + l.addrs, capacity, hash_key, &m->addrs) != RN_OK ||
       !acceptable(m, self) || self->state != RN_SWIM_ALIVE)
     return RN_ERR_INVAL;
+  for (uint32_t ring = 0; ring < RN_KRING; ring++)
+    m->orders[ring] =
+        (struct rn_order){ .slab = m->slab,
+                           .idx = (uint32_t *)(void *)(base + l.orders) + (size_t)ring * capacity,
+                           .ring = ring };
   insert(m, self, false, RN_MEMBER_ITSELF, now_ns, &m->self);
   *out = m;
   return RN_OK;
@@ -539,7 +579,8 @@ static int check_member(const struct rn_members *m, const struct rn_member *memb
 }
 
 int rn_members_check(const struct rn_members *m) {
-  uint64_t alive = 0;
+  uint64_t alive = 0, tombstones = 0;
+  struct rn_digest digest = { 0 };
   RN_REQUIRE(m->count >= 1 && m->count <= m->capacity && m->stats.members == m->count);
   RN_REQUIRE(rn_slab_in_use(m->slab) == m->count && rn_cidmap_count(m->ids) == m->count);
   RN_REQUIRE(rn_cidmap_count(m->addrs) <= m->count && m->places[m->self->place] == m->self);
@@ -547,6 +588,11 @@ int rn_members_check(const struct rn_members *m) {
   for (uint32_t i = 0; i < m->count; i++) {
     RN_REQUIRE(check_member(m, m->places[i], i) == RN_OK);
     alive += m->places[i]->state == RN_SWIM_ALIVE;
+    tombstones += is_tombstone(m->places[i]);
+    rn_digest_toggle(&digest, m->places[i]);
   }
+  for (uint32_t ring = 0; ring < RN_KRING; ring++)
+    RN_REQUIRE(m->orders[ring].count == m->count && rn_order_check(&m->orders[ring]) == RN_OK);
+  RN_REQUIRE(tombstones == m->stats.tombstones && memcmp(&digest, &m->digest, sizeof(digest)) == 0);
   return alive == m->stats.alive ? RN_OK : RN_ERR_STATE;
 }

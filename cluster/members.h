@@ -25,6 +25,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cluster/digest.h"
+#include "cluster/order.h"
 #include "wire/tags.h"
 #include "util/addr.h"
 #include "util/list.h"
@@ -104,11 +106,13 @@ struct rn_members_events {
 };
 
 struct rn_members_stats {
-  uint64_t members; /* places in use, tombstones and this node included */
-  uint64_t alive;   /* Alive, this node included */
-  uint64_t limit;   /* updates refused: all places are taken, none by a tombstone */
-  uint64_t evicted; /* members removed to make room, most of them tombstones */
-  uint64_t bad_ids; /* updates refused: id empty, above RN_MEMBER_ID_MAX or not printable */
+  uint64_t members;    /* places in use, tombstones and this node included */
+  uint64_t alive;      /* Alive, this node included */
+  uint64_t tombstones; /* Failed or Left */
+  uint64_t published;  /* the others of kind RN_MEMBER_PUBLISHED, without aliases */
+  uint64_t limit;      /* updates refused: all places are taken, none by a tombstone */
+  uint64_t evicted;    /* members removed to make room, most of them tombstones */
+  uint64_t bad_ids;    /* updates refused: id empty, above RN_MEMBER_ID_MAX or not printable */
   uint64_t bad_incarnations; /* updates refused: more than RN_INCARNATION_AHEAD above our clock */
   uint64_t bad_addrs;        /* updates refused: no address, port 0, or an address of zeros */
   uint64_t tags_left_out;    /* tags that did not fit, or were not printable */
@@ -186,6 +190,12 @@ struct rn_member *rn_members_self(const struct rn_members *m);
 /* All members, tombstones included, by place: 0..count-1. */
 uint32_t rn_members_count(const struct rn_members *m);
 struct rn_member *rn_members_at(const struct rn_members *m, uint32_t place);
+/* All members by their places on a ring, 0..RN_KRING-1; and the sums over them. Valid as long as
+ * m. */
+const struct rn_order *rn_members_order(const struct rn_members *m, uint32_t ring);
+const struct rn_digest *rn_members_digest(const struct rn_members *m);
+/* Whether more than four fifths of the places are in use. */
+bool rn_members_nearly_full(const struct rn_members *m);
 const struct rn_members_stats *rn_members_stats(const struct rn_members *m);
 
 /* Writes the member's update. */

@@ -301,10 +301,14 @@ static void message_take(struct rn_cluster *c, struct rn_swim_update *u, struct 
       u->incarnation >= member->incarnation)
     rn_verdict_hearsay(c, member, rn_members_by_id(c->members, sender), changes & RN_MEMBER_STATE,
                        now_ns);
-  /* A new or returned member cannot know what we know: send it the whole table. */
+  /* A new or returned member cannot know what we know: compare tables, or send it ours. */
   if (about_sender && member->state == RN_SWIM_ALIVE &&
-      (was == RN_SWIM_STATE_COUNT || was == RN_SWIM_FAILED || was == RN_SWIM_LEFT))
-    rn_round_sync(c, member, now_ns);
+      (was == RN_SWIM_STATE_COUNT || was == RN_SWIM_FAILED || was == RN_SWIM_LEFT)) {
+    if (member->kind == RN_MEMBER_SWIM_2)
+      c->compare.wish = member;
+    else
+      rn_round_sync(c, member, now_ns);
+  }
 }
 
 struct rn_member *rn_msg_updates(struct rn_cluster *c, const struct rn_swim_msg *msg,
@@ -313,9 +317,11 @@ struct rn_member *rn_msg_updates(struct rn_cluster *c, const struct rn_swim_msg 
   struct rn_swim_update u;
   rn_members_told_by(c->members, at);
   rn_verdict_message(c);
+  c->compare.taking = msg->type == RN_SWIM_SYNC;
   /* An answer begins with the sender's own update, which may make it a member. */
   while (rn_swim_next_update(&updates, &u))
     message_take(c, &u, msg->from, at, a, now_ns);
+  c->compare.taking = false;
   struct rn_member *sender = rn_members_by_id(c->members, msg->from);
   return speaks(c, sender, at, a) ? sender : NULL;
 }

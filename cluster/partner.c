@@ -29,6 +29,6 @@ void rn_partner_round(struct rn_cluster *c, uint64_t now_ns) {
     c->partner = rn_round_draw(c, may_partner, NULL);
     c->partner_round = c->rounds;
   }
-  if (c->partner != NULL && c->rounds % PARTNER_EACH == 0)
+  if (c->partner != NULL && c->partner != c->compare.peer && c->rounds % PARTNER_EACH == 0)
     rn_round_news(c, c->partner, now_ns);
 }

@@ -304,18 +304,21 @@ static void sync_sometimes(struct rn_cluster *c, uint64_t now_ns) {
   if (rn_rng_below(&c->rng, rounds) != 0)
     return;
   struct rn_member *member = rn_round_draw(c, may_help, NULL);
-  if (member != NULL)
+  if (member != NULL && member->kind == RN_MEMBER_SWIM_1)
     rn_round_sync(c, member, now_ns);
 }
 
-/* Asks a member for its whole table. Peers may not send it by themselves: a process that was
- * restarted at once is no news to them, and a seed sends its table to few nodes at a time. */
+/* Asks a member that cannot compare tables for its whole table. Peers may not send it by
+ * themselves: a process that was restarted at once is no news to them, and a seed sends its table
+ * to few nodes at a time. */
 static void pull(struct rn_cluster *c, uint64_t now_ns) {
   const uint32_t members = rn_members_count(c->members);
-  if (c->rounds > PULL_ROUNDS || c->rounds < c->pull_round)
+  if (c->compare.informed || c->rounds > PULL_ROUNDS || c->rounds < c->pull_round)
     return;
   struct rn_member *member = rn_round_draw(c, may_help, NULL);
-  struct ask *a = member != NULL ? rn_ask_open(c, PULL, member, c->cfg.interval_ns, now_ns) : NULL;
+  if (member == NULL || member->kind != RN_MEMBER_SWIM_1)
+    return;
+  struct ask *a = rn_ask_open(c, PULL, member, c->cfg.interval_ns, now_ns);
   if (a == NULL)
     return;
   /* The reply may be incomplete: the peer may be new too. Pull again later, from another. */
@@ -334,6 +337,7 @@ void rn_round_news(struct rn_cluster *c, struct rn_member *member, uint64_t now_
 }
 
 void rn_round_plan(struct rn_cluster *c, uint64_t now_ns) {
+  rn_compare_plan(c, now_ns);
   if (!c->has_news || c->hurry_ns != UINT64_MAX)
     return;
   const uint64_t soon_ns = now_ns + c->cfg.interval_ns / GATHER_PARTS;
@@ -421,9 +425,10 @@ void rn_round(struct rn_cluster *c, uint64_t now_ns) {
     c->watches[i].again = false;
     rn_round_probe(c, c->watches[i].member, now_ns);
   }
+  rn_compare_round(c, now_ns);
   rn_partner_round(c, now_ns);
   ask_seeds(c, now_ns);
-  if (c->rounds % HEAL_ROUNDS == 0) {
+  if (c->rounds % HEAL_ROUNDS == 0 && rn_members_stats(c->members)->tombstones > 0) {
     const struct rn_member *member = rn_round_draw(c, may_heal, NULL);
     if (member != NULL)
       rn_round_address(c, &member->addr, now_ns);

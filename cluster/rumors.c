@@ -58,6 +58,14 @@ void rn_rumors_known(struct rn_rumors *r, struct rn_member *member, const struct
   member->known_by |= bit;
 }
 
+void rn_rumors_shared(struct rn_rumors *r, const struct rn_member *peer) {
+  const uint16_t bit = bit_of(r, peer);
+  for (uint32_t k = RN_RUMOR_USUAL; k < RN_RUMOR_CLASSES; k++)
+    for (uint32_t i = 0; i < RN_RUMOR_ROUNDS_MAX && r->in_class[k] > 0; i++)
+      for (struct rn_list *at = r->by_told[k][i].next; at != &r->by_told[k][i]; at = at->next)
+        RN_LIST_ENTRY(at, struct rn_member, rumor)->known_by |= bit;
+}
+
 void rn_rumors_lost(struct rn_rumors *r, const struct rn_member *peer) {
   for (uint32_t i = 0; i < RN_RUMOR_PEERS && peer != NULL; i++)
     if (r->peers[i].member == peer)

@@ -49,6 +49,8 @@ uint32_t rn_rumors_rounds(uint32_t members);
 void rn_rumors_tell(struct rn_rumors *r, struct rn_member *member, unsigned int changes);
 /* The peer has the present news of the member. Published nodes are told it all the same. */
 void rn_rumors_known(struct rn_rumors *r, struct rn_member *member, const struct rn_member *peer);
+/* The peer has the same Alive members as we have. */
+void rn_rumors_shared(struct rn_rumors *r, const struct rn_member *peer);
 /* Forgets which news the peer has: a message to it may be lost. Call it also before the peer is
  * removed from the table. */
 void rn_rumors_lost(struct rn_rumors *r, const struct rn_member *peer);

@@ -22,9 +22,8 @@ static uint64_t number_of(const struct rn_member *member) {
   return member != NULL ? member->ring[0] : 0;
 }
 
-/* Whether `by`, the sender of the present message, watches the member. To find out what a member
- * watches, all members have to be looked at. A message may have a hundred suspicions, so this is
- * done once for each message (rn_verdict_message). */
+/* Whether `by`, the sender of the present message, watches the member. A message may have a hundred
+ * suspicions, so its subjects are looked up once for each message (rn_verdict_message). */
 static bool sender_watches(struct rn_cluster *c, const struct rn_member *by,
                            const struct rn_member *member) {
   if (!c->subjects_known)
@@ -353,6 +352,10 @@ void rn_verdict_silence(struct rn_cluster *c, struct ask *a, bool empty, uint64_
     if (a->member == c->partner)
       c->partner = NULL;
     break;
+  case COMPARE:
+    rn_ask_close(c, a);
+    rn_compare_ended(c, was.id, NULL, now_ns);
+    return;
   case LATE:
   case ADDRESS:
   case PURPOSE_COUNT:

@@ -372,9 +372,10 @@ cluster:
   # Minimum time that a suspected member gets to refute the suspicion, in multiples of
   # gossip_interval; larger clusters give it more time. Allowed: a whole number from 1 to 100.
   # suspicion_multiplier: 4
-  # Size of the member table, which also holds members that have failed or left. Further members are
-  # refused and counted. Allowed: a whole number from 1 to 1048576.
-  # members: 8192
+  # Size of the member table, which also holds members that have failed or left. The log warns when
+  # it is four fifths full. Further members are refused and counted. Allowed: a whole number from 1
+  # to 1048576.
+  # members: 16384
   # How long members that have failed or left are remembered, so that an old message does not bring
   # them back. Allowed: a duration from 1s to 24h.
   # tombstone: 10m

@@ -7,7 +7,7 @@ scale_variants = {
   'scale': ['ours', cluster_files, []],
   'scale_plain': ['plain', cluster_plain_files + files('plain_kring.c', 'plain_partner.c', 'plain_suspicion.c'), []],
 }
-lean_args = ['-DRN_MEMBER_ID_MAX=31u', '-DRN_TAGS_BYTES=52u']
+lean_args = ['-DRN_MEMBER_ID_MAX=31u', '-DRN_TAGS_BYTES=44u']
 foreach f : ['footprint', 'init', 'put', 'get', 'del', 'count', 'check']
   lean_args += '-Drn_cidmap_@0@=lean_map_@0@'.format(f)
 endforeach

@@ -26,6 +26,7 @@ static const char usage_text[] =
     "                     slow     all members know of a crash within 6 s, and a node begins at\n"
     "                              most 7.2 suspicions an hour (1,000 nodes: 2 a second); from\n"
     "                              100 nodes on\n"
+    "                     restart  all know all again within 6 s (above 1,000 nodes: 12 s)\n"
     "                     others   no healthy node is called failed (except in restart), and\n"
     "                              in slow and jumps no slow one\n"
     "\n"
@@ -70,6 +71,8 @@ static bool aims_met(struct report *r) {
     ok &= expect(r, "first Suspect, p99, s", samples_quantile(&r->first, 0.99), 3);
     ok &= expect(r, "everyone knows, s", samples_quantile(&r->all, 1), r->nodes <= 10 ? 3 : 10);
   }
+  if (is(r, "restart"))
+    ok &= expect(r, "all know all, s", samples_quantile(&r->settled, 1), r->nodes <= 1000 ? 6 : 12);
   if (is(r, "tags"))
     ok &= expect(r, "everyone has the tag, s", samples_quantile(&r->all, 1), 10);
   const double suspicions = (double)(r->wrong.suspected[0] + r->wrong.suspected[1]);
@@ -122,6 +125,8 @@ static bool play_apart(const struct options *o, const struct scenario *sc, struc
 static bool play_anew(const struct options *o, const struct scenario *sc) {
   const struct swarm_config cfg = config(o, sc->loss, sc->zones);
   struct world *w = world_new(&cfg, sc->empty);
+  if (!sc->empty)
+    world_run(w, 5 * SWARM_S);
   const bool ok = play(o, sc, w);
   world_free(w);
   return ok;
@@ -137,7 +142,7 @@ static bool play_all(const struct options *o) {
     if (o->scenario != NULL && strcmp(o->scenario, sc->name) != 0)
       continue;
     played++;
-    if (sc->empty || sc->loss > 0 || sc->zones > 0) {
+    if (o->scenario != NULL || sc->empty || sc->loss > 0 || sc->zones > 0) {
       ok &= play_anew(o, sc);
       continue;
     }

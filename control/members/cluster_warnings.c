@@ -44,8 +44,19 @@ static void warn_of_unmet(struct rn_cluster_warnings *w, const struct rn_cluster
         rn_addr_text(&u->by, by), rn_addr_text(&u->at, at));
 }
 
+static void warn_of_full_table(struct rn_cluster_warnings *w, const struct rn_members *m,
+                               uint64_t now_ns) {
+  uint64_t held_back;
+  if (rn_members_nearly_full(m) && rn_log_may(&w->full_limit, now_ns, 60 * EVERY_NS, 1, &held_back))
+    rn_warn(
+        "cluster: %u members, with those that have failed or left, fill over 80 %% of the table. "
+        "Raise cluster.members",
+        rn_members_count(m));
+}
+
 void rn_cluster_warn(struct rn_cluster_warnings *w, const struct rn_cluster *c, uint64_t now_ns) {
   warn_of_twin(w, rn_cluster_members(c), now_ns);
+  warn_of_full_table(w, rn_cluster_members(c), now_ns);
   warn_of_foreigner(w, c, now_ns);
   warn_of_unmet(w, c, now_ns);
 }

@@ -6,7 +6,7 @@
 
 /* All zeros at first. */
 struct rn_cluster_warnings {
-  struct rn_log_limit twin_limit, foreign_limit, unmet_limit;
+  struct rn_log_limit twin_limit, foreign_limit, unmet_limit, full_limit;
   uint64_t twins_said, foreign_said; /* the cluster's counters at the last warning */
 };
 

@@ -5,7 +5,7 @@
 #include "wire/rpc.h"
 
 #define UNARY_LENGTHS_AT 16 /* the name's offset: after the id and the name's length */
-#define SWIM_TAGS        3u /* Ping, Ack, PingReq */
+#define SWIM_TAGS        4u /* Ping, Ack, PingReq, Sync */
 #define SWIM_NODE_ID_MAX 255u
 
 /* "u32 length, name" of a registered method wins over every other reading of the same bytes. */

@@ -69,7 +69,7 @@ static void heard_give(struct rn_gossip *g, struct heard *h) {
 
 static void answer_ourselves(struct rn_gossip *g, struct rn_call *c, enum rn_swim_type type,
                              struct rn_bin_str to, uint64_t seq) {
-  uint8_t buf[RN_GOSSIP_SEND_MAX];
+  uint8_t buf[OWN_ACK_MAX];
   struct rn_bin_writer w = { .buf = buf, .cap = sizeof(buf) };
   struct rn_swim_update self;
   size_t used;

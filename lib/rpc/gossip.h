@@ -18,8 +18,9 @@
 #include "rpc/server.h"
 #include "util/identity.h"
 
-#define RN_GOSSIP_SELF_MAX 512u  /* bytes of an update about ourselves */
-#define RN_GOSSIP_SEND_MAX 1100u /* of a message that we send: one frame of one packet */
+#define RN_GOSSIP_SELF_MAX 512u /* bytes of an update about ourselves */
+#define RN_GOSSIP_SEND_MAX                                                                         \
+  8192u /* of a message that we send; only a Sync is longer than a packet */
 /* How long control may take to answer a Ping (ACK) and other messages (WAIT). A peer waits 200 ms
  * or more for an Ack, and 400 ms or more for an indirect probe. */
 #define RN_GOSSIP_ACK_NS  UINT64_C(30000000)

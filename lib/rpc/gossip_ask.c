@@ -138,7 +138,7 @@ static void on_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, 
   int err = rn_quic_stream_has_blocks(s) ? rn_block_bytes(a->bytes, a->len, &at) : RN_OK;
   if (err == RN_OK)
     err = at <= a->len ? rn_swim_get(a->bytes + at, a->len - at, &m, &used) : RN_ERR_SHORT;
-  if (err == RN_OK)
+  if (err == RN_OK && used <= RN_GOSSIP_SEND_MAX)
     succeed(a, at, used);
   else if (fin && err == RN_ERR_SHORT && a->len == at)
     succeed(a, at, 0);

@@ -7,8 +7,9 @@
 #include "util/slab.h"
 #include "util/wheel.h"
 
-#define PEER_ID_MAX 255u /* classify.c does not treat longer ids as gossip */
-#define ANSWER_MAX  4096u
+#define PEER_ID_MAX 255u                     /* classify.c does not treat longer ids as gossip */
+#define OWN_ACK_MAX 1100u                    /* one frame of one packet */
+#define ANSWER_MAX  (RN_GOSSIP_SEND_MAX + 1) /* with an empty block in front */
 
 /* A peer's request that waits for control. */
 struct heard {

@@ -57,6 +57,14 @@ static void read_updates(struct rn_bin_reader *r, struct rn_swim_updates *out) {
   *out = (struct rn_swim_updates){ r->buf + start, r->at - start, n };
 }
 
+static struct rn_bin_str read_body(struct rn_bin_reader *r) {
+  const uint64_t n = rn_bin_u64(r);
+  if (r->err == RN_OK && n > r->str_max)
+    r->err = RN_ERR_TOOBIG;
+  const uint8_t *p = rn_bin_take(r, (size_t)n);
+  return (struct rn_bin_str){ (const char *)p, p != NULL ? (size_t)n : 0 };
+}
+
 int rn_swim_get(const uint8_t *buf, size_t len, struct rn_swim_msg *out, size_t *used) {
   size_t need;
   return rn_swim_get_part(buf, len, out, used, &need);
@@ -71,9 +79,11 @@ int rn_swim_get_part(const uint8_t *buf, size_t len, struct rn_swim_msg *out, si
     r.err = RN_ERR_PROTO;
   m.type = (enum rn_swim_type)type;
   m.from = rn_bin_str(&r);
-  if (m.type != RN_SWIM_ACK)
+  if (rn_swim_has_addr(m.type))
     rn_bin_addr(&r, &m.addr);
-  if (m.type != RN_SWIM_PING)
+  if (m.type == RN_SWIM_SYNC)
+    m.to = read_body(&r);
+  else if (m.type != RN_SWIM_PING)
     m.to = rn_bin_str(&r);
   read_updates(&r, &m.updates);
   m.seq = rn_bin_u64(&r);
@@ -127,7 +137,7 @@ void rn_swim_put_head(struct rn_bin_writer *w, enum rn_swim_type type, struct rn
                       const struct rn_addr *addr, struct rn_bin_str to, uint64_t update_count) {
   rn_bin_put_u32(w, type);
   rn_bin_put_str(w, from.p, from.len);
-  if (type != RN_SWIM_ACK)
+  if (rn_swim_has_addr(type))
     rn_bin_put_addr(w, addr);
   if (type != RN_SWIM_PING)
     rn_bin_put_str(w, to.p, to.len);

@@ -7,7 +7,13 @@
 
 #include "wire/bincode.h"
 
-enum rn_swim_type { RN_SWIM_PING, RN_SWIM_ACK, RN_SWIM_PING_REQ, RN_SWIM_TYPE_COUNT };
+enum rn_swim_type {
+  RN_SWIM_PING,
+  RN_SWIM_ACK,
+  RN_SWIM_PING_REQ,
+  RN_SWIM_SYNC, /* ours, not the published crate's: both a request and its answer */
+  RN_SWIM_TYPE_COUNT
+};
 enum rn_swim_state {
   RN_SWIM_ALIVE,
   RN_SWIM_SUSPECT,
@@ -34,11 +40,15 @@ struct rn_swim_tags {
 struct rn_swim_msg {
   enum rn_swim_type type;
   struct rn_bin_str from;
-  struct rn_bin_str to; /* Ack: to; PingReq: target_id */
+  struct rn_bin_str to; /* Ack: to; PingReq: target_id; Sync: body, which is any bytes */
   struct rn_addr addr;  /* Ping: from_addr; PingReq: target */
   struct rn_swim_updates updates;
   uint64_t seq;
 };
+
+static inline bool rn_swim_has_addr(enum rn_swim_type type) {
+  return type == RN_SWIM_PING || type == RN_SWIM_PING_REQ;
+}
 
 struct rn_swim_update {
   struct rn_bin_str node_id;

@@ -25,8 +25,8 @@
  *   - A Failed or Left member comes back only with a higher incarnation. A Failed member may also
  *     come back by a message of its own.
  *   - Events match the table.
- *   - What we send is one message of at most RN_CLUSTER_MSG_MAX bytes, and goes to others only. Its
- *     updates match the table, and none is about an alias.
+ *   - What we send is one message of at most RN_CLUSTER_MSG_MAX bytes, unless it is a Sync. It
+ *     goes to others only. Its updates match the table, and none is about an alias.
  *   - Each request is answered once, in the name of the node that it asked for.
  *   - Our requests have new numbers.
  *   - After a tick nothing is due.
@@ -103,14 +103,18 @@ static void check_updates(struct rn_swim_updates updates, bool has_us) {
   CHECK(told || !has_us);
 }
 
+static size_t longest(const uint8_t *msg) {
+  return msg[0] == RN_SWIM_SYNC ? RN_CLUSTER_SYNC_MAX : RN_CLUSTER_MSG_MAX;
+}
+
 static void on_ask(void *app, uint32_t id, const struct rn_addr *to, uint64_t wait_ns,
                    const uint8_t *msg, size_t len) {
   struct asked *a = &world.asked[id % RN_CLUSTER_ASKS_MAX];
   struct rn_swim_msg m;
   size_t used;
-  CHECK(app == &world && wait_ns > 0 && len > 0 && len <= RN_CLUSTER_MSG_MAX);
+  CHECK(app == &world && wait_ns > 0 && len > 0 && len <= longest(msg));
   CHECK(rn_swim_get(msg, len, &m, &used) == RN_OK && used == len);
-  CHECK(m.type == RN_SWIM_PING || m.type == RN_SWIM_PING_REQ);
+  CHECK(m.type != RN_SWIM_ACK);
   CHECK(m.from.len == me()->id_len && memcmp(m.from.p, me()->id, m.from.len) == 0);
   CHECK(!rn_addr_eq(to, &me()->addr));
   check_updates(m.updates, false);
@@ -119,7 +123,7 @@ static void on_ask(void *app, uint32_t id, const struct rn_addr *to, uint64_t wa
 }
 
 static void on_answer(void *app, uint64_t request, const uint8_t *msg, size_t len) {
-  CHECK(app == &world && request < world.request_count && len <= RN_CLUSTER_MSG_MAX);
+  CHECK(app == &world && request < world.request_count && (len == 0 || len <= longest(msg)));
   struct request *r = &world.requests[request];
   struct rn_swim_msg m;
   size_t used;
@@ -128,6 +132,11 @@ static void on_answer(void *app, uint64_t request, const uint8_t *msg, size_t le
   if (len == 0)
     return;
   CHECK(r->well_formed && rn_swim_get(msg, len, &m, &used) == RN_OK && used == len);
+  if (m.type == RN_SWIM_SYNC) {
+    check_updates(m.updates, false);
+    CHECK(!r->kept || (r->msg.type == RN_SWIM_SYNC && m.seq == r->msg.seq));
+    return;
+  }
   CHECK(m.type == RN_SWIM_ACK);
   const bool ours = m.from.len == me()->id_len && memcmp(m.from.p, me()->id, m.from.len) == 0;
   check_updates(m.updates, ours && m.to.len > 0); /* a lean Ack names no receiver */
@@ -166,8 +175,8 @@ static const struct rn_cluster_io io = { .ask = on_ask, .answer = on_answer, .ev
 /* ---- messages from other members ---- */
 
 /* talk: 1 octet: the sender (low half), and from which address. 1 octet: the number of updates, and
- * the target of a PingReq. For each update 2 octets: member and address; state, incarnation and
- * tags. */
+ * the target of a PingReq. A Sync: 1 octet of length, and the body. For each update 2 octets:
+ * member and address; state, incarnation and tags. */
 
 static uint64_t incarnation_of(const char *id, uint8_t kind) {
   const struct rn_member *who = rn_members_by_id(table(), text(id));
@@ -218,8 +227,14 @@ static size_t talk(struct fuzz_in *in, uint8_t how, const struct asked *answers,
       name = asked->id;
     *from = answers->to;
   }
+  struct rn_bin_str second = text(to);
+  if (answers != NULL ? answers->type == RN_SWIM_SYNC : (how & 0x70) == 0x70) {
+    type = RN_SWIM_SYNC;
+    const uint8_t bytes = fuzz_u8(in);
+    second.p = (const char *)fuzz_bytes(in, bytes, &second.len);
+  }
   rn_swim_put_head(&w, type, text(name), type == RN_SWIM_PING_REQ ? &world.addrs[what & 7] : from,
-                   text(to), updates);
+                   second, updates);
   for (uint32_t i = 0; i < updates; i++)
     put_update(&w, in);
   rn_swim_put_seq(&w, seq);
@@ -249,7 +264,8 @@ static void hear(const uint8_t *data, size_t len, const struct rn_addr *from) {
   if (r->well_formed && m.from.len <= RN_MEMBER_ID_MAX)
     memcpy(world.speaker, m.from.p, m.from.len);
   int err = rn_cluster_heard(world.c, from, number, msg, len, world.now_ns);
-  CHECK((err == RN_OK) == r->well_formed && (err == RN_OK || r->answered));
+  const bool bad_body = r->well_formed && m.type == RN_SWIM_SYNC && err == RN_ERR_PROTO;
+  CHECK((err == RN_OK || bad_body) == r->well_formed && (err == RN_OK || r->answered));
   CHECK(r->answered || (r->well_formed && m.type == RN_SWIM_PING_REQ));
   fuzz_free(msg, len);
 }

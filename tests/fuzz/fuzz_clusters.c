@@ -23,7 +23,7 @@
  *
  *   - rn_cluster_check passes for each node that took part.
  *   - Requests are answered at most once.
- *   - Messages decode, and fit one packet.
+ *   - Messages decode, and fit one packet: with so few members a Sync does too.
  *   - While a node runs, no incarnation in its table gets lower.
  *
  * At the end the network works, every message arrives, and all nodes that do not run are started.

@@ -66,9 +66,9 @@ static void check_fields(const uint8_t *buf, size_t len, const struct rn_swim_ms
   struct rn_swim_update u;
   CHECK(m->type < RN_SWIM_TYPE_COUNT);
   check_text(buf, len, m->from);
-  if (m->type != RN_SWIM_PING)
+  if (m->type != RN_SWIM_PING && m->type != RN_SWIM_SYNC)
     check_text(buf, len, m->to);
-  if (m->type != RN_SWIM_ACK)
+  if (rn_swim_has_addr(m->type))
     CHECK(m->addr.family == 4 || m->addr.family == 6);
   for (uint64_t n = m->updates.left; n > 0; n--) {
     CHECK(rn_swim_next_update(&updates, &u));

@@ -88,7 +88,7 @@ size_t published_heard(struct published *p, const uint8_t *msg, size_t len, uint
   struct rn_swim_update u;
   size_t used;
   int err = rn_swim_get(msg, len, &m, &used);
-  RN_ASSERT(err == RN_OK && len <= RN_CLUSTER_MSG_MAX);
+  RN_ASSERT(err == RN_OK && len <= RN_CLUSTER_MSG_MAX && m.type != RN_SWIM_SYNC);
   if (m.type != RN_SWIM_PING)
     return 0;
   while (rn_swim_next_update(&m.updates, &u))

@@ -185,16 +185,20 @@ static void answer(struct swarm *s, uint32_t node, uint64_t request, const uint8
 
 /* ---- our nodes ---- */
 
+static size_t longest(const uint8_t *msg) {
+  return msg[0] == RN_SWIM_SYNC ? RN_CLUSTER_SYNC_MAX : RN_CLUSTER_MSG_MAX;
+}
+
 static void io_ask(void *app, uint32_t id, const struct rn_addr *to, uint64_t wait_ns,
                    const uint8_t *msg, size_t len) {
   struct swarm *s = app;
-  RN_ASSERT(len > 0 && len <= RN_CLUSTER_MSG_MAX && wait_ns > 0);
+  RN_ASSERT(len > 0 && len <= longest(msg) && wait_ns > 0);
   request(s, s->acting, to, id, msg, len);
 }
 
 static void io_answer(void *app, uint64_t id, const uint8_t *msg, size_t len) {
   struct swarm *s = app;
-  RN_ASSERT(len <= RN_CLUSTER_MSG_MAX);
+  RN_ASSERT(len == 0 || len <= longest(msg));
   answer(s, s->acting, id, msg, len);
 }
 
@@ -456,7 +460,7 @@ void swarm_acquaint(struct swarm *s) {
         continue;
       rn_members_apply(c->members, &u, RN_MEMBER_ITSELF, s->now, NULL);
       c->watches_stale = true;
-      c->pull_round = UINT32_MAX;
+      c->compare.informed = true;
     }
   }
 }

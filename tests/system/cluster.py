@@ -3,7 +3,8 @@
 
 Clusters of real nodes, each in a network namespace of its own. Checks how members see each other,
 and how a node ends. Also what a director does while its workers die, freeze, are cut off, drained
-and joined. --long: 20,000 calls a second for 60 s instead of 2,000 for 32 s.
+and joined. --long: 20,000 calls a second for 60 s instead of 2,000 for 32 s, and a cluster of 100
+nodes.
 
 Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 
@@ -24,7 +25,7 @@ os.chdir(ROOT)
 if not os.environ.get("RPCNET_IN_ENV"):
     os.execv("tools/in-env", ["tools/in-env", "tests/system/cluster.py", *sys.argv[1:]])
 sys.path.insert(0, "tests/harness")
-from cases import case, main, note  # noqa: E402
+from cases import case, long_case, main, note  # noqa: E402
 from nodes import BUILD, check, until  # noqa: E402
 
 # ---- nodes ----
@@ -629,6 +630,40 @@ def faults_once(world, options):
     r = faults(world, options)
     # For each of the three workers, at most the calls of 10 ms, or of the time that calls take here.
     check(r["errors"] <= 3 * (20000 if options.long else 2000) * min(max(0.01, r["p99_us"] / 1e6), 0.1), f"{r['errors']} errors of {r['calls']} calls")
+
+
+@long_case
+def a_hundred_nodes_lose_a_tenth_and_agree(world):
+    limits = {"connections": 256, "streams": 4096, "send_segments": 4096, "bulk_segments": 256, "connection_heap": "32MiB"}
+    nodes = []
+    for i in range(100):
+        cluster = {"enabled": True, "tags": {"role": "worker"}, "seeds": [n.addr for n in nodes[:1]]}
+        nodes.append(world.add(f"n{i}", cluster=cluster, limits=limits))
+        nodes[-1].launch()
+        if i % 10 == 9:
+            for node in nodes[-10:]:
+                node.wait_ready(120)
+    doomed = nodes[5::10]
+    others = [n for n in nodes if n not in doomed]
+
+    def agree(viewers, failed):
+        wanted = {n.id: "failed" if n in failed else "alive" for n in nodes}
+        began = time.monotonic()
+        for viewer in viewers:
+            until(lambda v=viewer: {id: m["state"] for id, m in v.members().items()} == wanted, 180, f"{viewer.name} agrees", 0.5)
+        return time.monotonic() - began
+
+    note(f"all know all {agree(nodes, []):.0f} s after the last start")
+    for node in doomed:
+        node.kill()
+    note(f"all call the tenth failed {agree(others, doomed):.0f} s after the kills")
+    for node in doomed:
+        node.launch()
+    for node in doomed:
+        node.wait_ready(120)
+    note(f"all know all {agree(nodes, []):.0f} s after its return")
+    wrong = {e["id"] for n in others for e in n.events() if e["event"] == "failed"} - {n.id for n in doomed}
+    check(not wrong, f"declared failed: {wrong}")
 
 
 if __name__ == "__main__":

@@ -34,7 +34,7 @@ static void a_node_is_alone_by_default(void **state) {
   assert_int_equal(g->probe_timeout_ns, 500000000);
   assert_int_equal(g->indirect_probes, 3);
   assert_int_equal(g->suspicion_multiplier, 4);
-  assert_int_equal(g->members, 8192);
+  assert_int_equal(g->members, 16384);
   assert_int_equal(g->tombstone_ns, 600000000000);
   assert_string_equal(g->server_name, "localhost");
   assert_int_equal(g->ping_interval_ns, 10000000000);

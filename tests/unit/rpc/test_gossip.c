@@ -10,7 +10,7 @@
 
 struct question {
   uint64_t number;
-  uint8_t msg[2048];
+  uint8_t msg[RN_GOSSIP_SEND_MAX];
   size_t len;
 };
 
@@ -28,7 +28,7 @@ struct node {
   struct question heard[64];
   uint32_t heard_count, answered, failed, pieces;
   int why;
-  uint8_t answer[4096];
+  uint8_t answer[RN_GOSSIP_SEND_MAX];
   size_t answer_len;
 };
 
@@ -312,6 +312,27 @@ static void without_an_own_update_requests_get_no_bytes(void **state) {
 
 /* Only control can probe for others. Control has more time to answer a PingReq. If it does not
  * answer, the stream ends empty. */
+static void the_longest_sync_goes_both_ways(void **state) {
+  (void)state;
+  static char body[RN_GOSSIP_SEND_MAX - 37];
+  static uint8_t buf[RN_GOSSIP_SEND_MAX + 1];
+  struct rn_bin_writer w = { .buf = buf, .cap = sizeof(buf) };
+  memset(body, 0xff, sizeof(body)); /* not UTF-8 */
+  rn_swim_put_head(&w, RN_SWIM_SYNC, str("a"), NULL, (struct rn_bin_str){ body, sizeof(body) }, 0);
+  rn_swim_put_seq(&w, 42);
+  assert_int_equal(w.len, RN_GOSSIP_SEND_MAX);
+  rn_gossip_ask(a.gossip, 7, &b.addr, 1000 * MS, buf, w.len);
+  run_ms(50);
+  assert_int_equal(b.heard_count, 1);
+  assert_int_equal(b.heard[0].len, w.len);
+  assert_int_equal(rn_gossip_answer(b.gossip, b.heard[0].number, buf, w.len), RN_OK);
+  run_ms(50);
+  assert_int_equal(a.answer_len, w.len);
+  assert_memory_equal(a.answer, buf, w.len);
+  rn_gossip_ask(a.gossip, 7, &b.addr, 1000 * MS, buf, w.len + 1);
+  assert_int_equal(a.why, RN_ERR_LIMIT);
+}
+
 static void a_ping_req_waits_longer_and_ends_empty(void **state) {
   (void)state;
   say_self(&b, "node-b");
@@ -442,6 +463,7 @@ int main(void) {
     T(a_late_decider_is_answered_for),
     T(a_full_ring_is_answered_for_at_once),
     T(without_an_own_update_requests_get_no_bytes),
+    T(the_longest_sync_goes_both_ways),
     T(a_ping_req_waits_longer_and_ends_empty),
     T(more_than_may_wait_are_answered_without_the_decider),
     T(too_many_asks_are_refused),

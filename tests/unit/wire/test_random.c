@@ -470,7 +470,7 @@ static void any_gossip_comes_back_and_every_cut_is_short(void **state) {
     assert_int_equal(m.updates.left, want.updates.left);
     assert_int_equal(m.from.len, want.from.len);
     assert_memory_equal(m.from.p, want.from.p, want.from.len);
-    if (m.type != RN_SWIM_ACK)
+    if (rn_swim_has_addr(m.type))
       assert_true(rn_addr_eq(&m.addr, &want.addr));
     if (m.type != RN_SWIM_PING)
       assert_true(m.to.len == want.to.len && memcmp(m.to.p, want.to.p, m.to.len) == 0);

@@ -416,7 +416,11 @@ static void check_decode(yyjson_val *f, size_t len) {
   size_t used, need;
   check_verdict(f, "as_request", rn_wire_request_get(bytes, len, SIZE_LIMIT, &rq, &used, &need));
   check_verdict(f, "as_response", rn_wire_response_get(bytes, len, SIZE_LIMIT, &rs, &used, &need));
-  check_verdict(f, "as_swim", rn_swim_get(bytes, len, &m, &used));
+  const int as_swim = rn_swim_get(bytes, len, &m, &used);
+  if (len >= 4 && rn_wire_u32(bytes) == RN_SWIM_SYNC) /* the published crate has no such tag */
+    assert_int_not_equal(as_swim, RN_OK);
+  else
+    check_verdict(f, "as_swim", as_swim);
 }
 
 /* ---- tests ---- */

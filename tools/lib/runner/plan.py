@@ -175,7 +175,7 @@ LONG_PROGRAMS = [
     "tests/interop/run --driver udp cluster forwarded",
     *(f"tests/system/{name}.py --long" for name in ("slow_links", "client_routine", "bad_workers", "networks", "random_routes", "path_mtu",
                                                      "consumers", "reload", "resume", "doctor", "client_faults", "directors")),
-    "tests/system/cluster.py --long faults_idempotent faults_once",
+    "tests/system/cluster.py --long faults_idempotent faults_once a_hundred_nodes_lose_a_tenth_and_agree",
     "tests/interop/run --long cluster forwarded",
     "tests/interop/random_types.py --types 200",
     "tests/interop/compatible.py",
