@@ -111,11 +111,12 @@ struct rpcnet_client {
   struct rn_peer server; /* of a cluster: its directors */
   struct rn_directors directors;
   struct rn_budget budget;
-  struct rn_list lost; /* calls whose connection is gone; rn_calls_on_closed follows */
-  uint32_t active;     /* calls and streams that count for the option `calls` */
-  uint64_t busy_ns;    /* when there last was something to do */
-  uint64_t left_ns;    /* when a thread last gave back the turn */
-  uint64_t read_ns;    /* when the sockets were last read */
+  struct rn_list lost;         /* calls whose connection is gone; rn_calls_on_closed follows */
+  struct rn_list lost_streams; /* the same for rn_streams_on_closed */
+  uint32_t active;             /* calls and streams that count for the option `calls` */
+  uint64_t busy_ns;            /* when there last was something to do */
+  uint64_t left_ns;            /* when a thread last gave back the turn */
+  uint64_t read_ns;            /* when the sockets were last read */
   /* The last time that no thread ran the client for most of the idle timeout: its end and
    * length. */
   uint64_t neglected_at_ns, neglected_ns;
@@ -191,6 +192,7 @@ struct rpcnet_stream *rn_streams_open(struct rpcnet_client *cl, const struct rn_
                                       rpcnet_ready *ready, void *user);
 /* For the thread that has the turn, as in calls.h: */
 void rn_streams_take(struct rpcnet_client *cl);
+void rn_streams_on_closed(struct rpcnet_client *cl, const struct rn_quic_close *why);
 void rn_streams_end_all(struct rpcnet_client *cl);
 /* Frees the streams that the user has closed. True if there are no others. */
 bool rn_streams_free_closed(struct rpcnet_client *cl);

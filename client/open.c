@@ -133,6 +133,7 @@ static void on_closed(void *user, struct rn_quic_conn *c, const struct rn_quic_c
   if (rn_quic_conn_user(c) != NULL)
     rn_dialler_on_closed(rn_quic_conn_user(c), c, why);
   rn_calls_on_closed(cl, c, why);
+  rn_streams_on_closed(cl, why);
 }
 
 bool rn_library_neglect(const struct rpcnet_client *cl, uint64_t sent_ns, char *out) {
@@ -275,8 +276,9 @@ struct rpcnet_client *rn_library_open(const char *server,
   cl->forks = rn_forks();
   pthread_mutex_init(&cl->lock, NULL);
   pthread_cond_init(&cl->changed, NULL);
-  struct rn_list *const lists[] = { &cl->all,  &cl->started, &cl->cancelled,   &cl->waiters,
-                                    &cl->lost, &cl->streams, &cl->stream_news, &cl->followers };
+  struct rn_list *const lists[] = { &cl->all,         &cl->started,   &cl->cancelled,
+                                    &cl->waiters,     &cl->lost,      &cl->streams,
+                                    &cl->stream_news, &cl->followers, &cl->lost_streams };
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
     rn_list_init(lists[i]);
   cl->epoll = cl->timer = cl->bell = -1;

@@ -6,7 +6,10 @@
  * `in` is full the driver takes no more items, and QUIC's flow control makes the server wait.
  *
  * An item that failed is held back for a moment. If the end follows, the stream has failed, and the
- * user gets only that error. */
+ * user gets only that error.
+ *
+ * A stream that a draining server has not taken is opened again, if the client knows other servers
+ * and still has the stream's items. */
 #include "client/stream.h"
 
 #include <stdarg.h>
@@ -50,6 +53,7 @@ static void wake(struct rn_waiter *w) {
 void rn_stream_free(struct rpcnet_stream *s) {
   queue_clear(&s->in);
   queue_clear(&s->out);
+  queue_clear(&s->kept);
   free(s->held);
   rpcnet_answer_free(s->end);
   free(s->fields);
@@ -62,10 +66,16 @@ static struct rn_wheel *wheel_of(const struct rpcnet_stream *s) {
   return rn_quic_wheel(rn_client_quic(s->cl->io));
 }
 
+static void stop_keeping(struct rpcnet_stream *s) {
+  s->keeps = false;
+  queue_clear(&s->kept);
+}
+
 /* With the lock held. */
 static void release_held(struct rpcnet_stream *s) {
   if (s->held == NULL)
     return;
+  stop_keeping(s);
   rn_wheel_cancel(wheel_of(s), &s->hold);
   queue_put(&s->in, s->held);
   s->held = NULL;
@@ -78,6 +88,7 @@ static void leave_peer(struct rpcnet_stream *s, enum rn_bal_outcome outcome) {
   if (s->taken)
     rn_wheel_cancel(wheel_of(s), &s->late);
   rn_terms_unwatch(&s->job);
+  stop_keeping(s);
   s->cl->streams_unsent -= s->taken && !s->sent;
   s->cl->active -= s->taken;
   s->taken = false;
@@ -196,6 +207,8 @@ static void on_item(void *user, struct rn_rpc_client_call *rpc, const uint8_t *d
     return;
   }
   s->failed = len == sizeof(FAILED_ITEM) - 1 && memcmp(data, FAILED_ITEM, len) == 0;
+  if (!s->failed)
+    stop_keeping(s);
   p->a.failed_item = s->failed;
   p->a.code = s->failed ? RPCNET_CODE_UNKNOWN : RPCNET_CODE_OK;
   pthread_mutex_lock(&s->cl->lock);
@@ -230,6 +243,7 @@ static void on_held_long_enough(struct rn_timer *t) {
 /* The server takes no more items. The user may still have to take many, before the end gives the
  * reason. */
 static void stop_sending(struct rpcnet_stream *s) {
+  stop_keeping(s);
   pthread_mutex_lock(&s->cl->lock);
   const bool wanted = s->refused;
   s->unheard = true;
@@ -267,7 +281,13 @@ static void flush(struct rpcnet_stream *s) {
       wake(s->writer);
     }
     pthread_mutex_unlock(&cl->lock);
-    free(sent);
+    if (s->kept.bytes > 0 && s->kept.bytes + sent->a.len > KEEP_BYTES)
+      stop_keeping(s);
+    sent->next = NULL;
+    if (s->keeps)
+      queue_put(&s->kept, sent);
+    else
+      free(sent);
     if (wanted)
       tell(s);
     if (s->rpc == NULL) /* the user's function has closed the client */
@@ -304,9 +324,57 @@ static void stream_failed(struct rpcnet_stream *s, const struct rn_status *statu
   stream_end_with(s, &a);
 }
 
+/* The server has not run the stream, which waits for a connection again. */
+static void open_again(struct rpcnet_stream *s) {
+  struct rpcnet_client *cl = s->cl;
+  rn_wheel_cancel(wheel_of(s), &s->hold);
+  free(s->held);
+  s->held = NULL;
+  s->sent = s->failed = s->fields_told = s->keeps = false;
+  pthread_mutex_lock(&cl->lock);
+  for (struct piece *p; (p = queue_get(&s->out)) != NULL; queue_put(&s->kept, p))
+    p->next = NULL;
+  s->out = s->kept;
+  pthread_mutex_unlock(&cl->lock);
+  s->kept = (struct queue){ 0 };
+  cl->streams_unsent++;
+  cl->stream_begun_ns = rn_wheel_now(wheel_of(s));
+  rn_job_leave(cl, &s->job, RN_BAL_BAD);
+  rn_job_queue(cl, &s->job, true);
+}
+
+/* Leaves a server that has refused the stream because it drains. True if it was such a refusal. */
+static bool leave_draining(struct rpcnet_stream *s, const struct rn_status *status) {
+  return s->job.choice == NULL && rn_directors_stand_in(&s->cl->directors) &&
+         (status->has & RN_HAS(NOT_RUN)) != 0 &&
+         rn_wire_is_draining(status->text, status->text_bytes) &&
+         rn_dialler_leave(&s->job.peer->dialler, s->conn);
+}
+
+static void stream_lost(struct rpcnet_stream *s, bool closed, const char *why) {
+  char neglect[RN_CLIENT_NEGLECT_BYTES];
+  stream_finish(s, RPCNET_ANSWER_LOST, "%s: the stream broke off: %s", s->method,
+                closed && rn_library_neglect(s->cl, s->sent_ns, neglect) ? neglect : why);
+}
+
+/* The close of the connection will say whether the server has taken the stream. */
+static void await_close(struct rpcnet_stream *s, const char *why) {
+  snprintf(s->broke, sizeof(s->broke), "%s", why);
+  rn_list_push_back(&s->cl->lost_streams, &s->job.node);
+}
+
+void rn_streams_on_closed(struct rpcnet_client *cl, const struct rn_quic_close *why) {
+  while (!rn_list_empty(&cl->lost_streams)) {
+    struct rpcnet_stream *s = RN_LIST_ENTRY(cl->lost_streams.next, struct rpcnet_stream, job.node);
+    if (s->keeps && why->names_untaken && s->stream_id >= why->untaken_id)
+      open_again(s);
+    else
+      stream_lost(s, true, s->broke);
+  }
+}
+
 static void on_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_rpc_result *r) {
   struct rpcnet_stream *s = user;
-  char neglect[RN_CLIENT_NEGLECT_BYTES];
   if (s->rpc != rpc) /* it was given up */
     return;
   static const struct rn_status none;
@@ -314,7 +382,9 @@ static void on_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_
   s->rpc = NULL;
   if (!take_block(s, status))
     return;
-  if (r->err == RN_OK && (s->failed || status->code != RPCNET_CODE_OK))
+  if (leave_draining(s, status) && s->keeps)
+    open_again(s);
+  else if (r->err == RN_OK && (s->failed || status->code != RPCNET_CODE_OK))
     stream_failed(s, status, status->text, status->text_bytes);
   else if (r->err == RN_ERR_REFUSED)
     stream_failed(s, status, r->error, r->error_bytes);
@@ -327,11 +397,10 @@ static void on_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_
   else if (r->err == RN_ERR_TOOBIG)
     stream_finish(s, RPCNET_ANSWER_TOOBIG, "%s: an item is longer than the option max_bytes allows",
                   s->method);
+  else if (r->err == RN_ERR_CLOSED && s->keeps && !rn_quic_conn_is_ready(s->conn))
+    await_close(s, r->text);
   else
-    stream_finish(s, RPCNET_ANSWER_LOST, "%s: the stream broke off: %s", s->method,
-                  r->err == RN_ERR_CLOSED && rn_library_neglect(s->cl, s->sent_ns, neglect)
-                      ? neglect
-                      : r->text);
+    stream_lost(s, r->err == RN_ERR_CLOSED, r->text);
 }
 
 /* ---- the driver's work ---- */
@@ -418,6 +487,9 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
     return false;
   rn_job_sent(job);
   s->sent = true;
+  s->conn = conn;
+  s->stream_id = (uint64_t)rn_rpc_client_stream_id(s->rpc);
+  s->keeps = job->choice == NULL && rn_directors_stand_in(&s->cl->directors);
   s->sent_ns = rn_wheel_now(wheel_of(s));
   s->cl->streams_unsent--;
   flush(s);

@@ -45,6 +45,13 @@ struct rpcnet_stream {
   size_t fields_len;
   bool fields_told; /* an item has had them */
   uint64_t sent_ns;
+  struct rn_quic_conn *conn; /* once it is sent */
+  uint64_t stream_id;
+  /* While `keeps`: all items that were sent, for another server if this one has not taken the
+   * stream. That ends with the server's first item, or after KEEP_BYTES. */
+  struct queue kept;
+  bool keeps;
+  char broke[RN_RPC_TEXT_BYTES]; /* in rpcnet_client.lost_streams: why */
   bool begun, sent;
   bool failed; /* the last item has failed */
   bool taken;  /* counts as active */

@@ -28,7 +28,7 @@ from nodes import BUILD, check, run, until  # noqa: E402
 
 PATIENCE_S = 60
 ROUNDS, RATE = 20, 3000
-LOOP, BLOCKING = 0, 4  # threads that make blocking calls
+LOOP, BLOCKING = 0, 16  # threads that make blocking calls
 KILL_GAP_MS, DRAIN_GAP_MS = 1500, 50
 
 
@@ -96,7 +96,7 @@ class Load:
 
     def read(self):
         report = json.loads(self.process.stdout.readline())
-        check(report["failed"] == 0, f"{report['failed']} calls have failed: {report['error']}")
+        check(report["failed"] == 0, f"{report['failed']} calls have failed after {self.answered} answers, with a gap of {report['gap_ms']} ms: {report['error']}")
         self.answered += report["answered"]
         self.gap_ms = max(self.gap_ms, report["gap_ms"])
         return report["answered"]
@@ -161,7 +161,8 @@ def clients_learn_the_directors_and_outlive_two(world):
             loads = [stack.enter_context(Load(cluster, [named], end is kill, 300, threads, zone)) for threads in (LOOP, BLOCKING)]
             for load in loads:
                 load.goes_on()
-            until(lambda v=victim: cluster.busy() == [v], PATIENCE_S, "the clients move to their zone")
+            # After a slow handshake, a client moves only with its next list.
+            until(lambda v=victim: cluster.busy() == [v], 200, "the clients move to their zone")
             end(victim)
             for load in loads:
                 load.goes_on()

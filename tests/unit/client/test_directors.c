@@ -77,9 +77,10 @@ static void pass(int64_t ms, int64_t step_ms) {
   }
 }
 
+/* Later turns take real time too: a thread may be looking up a name. */
 #define DRIVE(condition)                                                                           \
-  for (int turns = 0; !(condition); turns++, pass(10, 10))                                         \
-  assert_true(turns < 500)
+  for (int turns = 0; !(condition); usleep(++turns > 400 ? 10000 : 0), pass(10, 10))               \
+  assert_true(turns < 1500)
 
 static void on_answer(void *user, const struct rpcnet_answer *a) {
   (void)user;
@@ -221,6 +222,26 @@ static void a_client_stays_where_it_was_sent(void **state) {
   DRIVE(who() == 2);
 }
 
+/* The best director has a certificate that the client does not trust. */
+static void a_listed_director_is_verified_by_the_dialled_name(void **state) {
+  struct fix *f = *state;
+  struct rpcnet_client_options o = { RPCNET_SIZE(o), .zone = "c",
+                                     .directors = RPCNET_DIRECTORS_ALL };
+  struct pki *stranger = pki_new(PKI_P256);
+  server_kill(w.directors[2]);
+  w.directors[2] = server_start(&(struct server_options){ .own = stranger });
+  w.listed[2].addr = addr_of(w.directors[2]);
+  list_first(DIRECTORS);
+  snprintf(f->at, sizeof(f->at), "localhost:%u", server_port(w.directors[0]));
+  f->cl = rpcnet_client_open(f->at, &o);
+  who();
+  DRIVE(server_requests(w.directors[1]) > 0);
+  assert_true(server_sent(w.directors[2]) > 0 && server_requests(w.directors[2]) == 0);
+  server_kill(w.directors[2]);
+  w.directors[2] = NULL;
+  pki_free(stranger);
+}
+
 static void a_listed_address_without_a_director_gets_no_call(void **state) {
   const struct server *other = ((struct fix *)*state)->server;
   w.listed[2].addr = addr_of(other);
@@ -257,6 +278,49 @@ static void a_drain_fails_no_call_and_needs_no_handshake(void **state) {
   assert_int_equal(server_signatures(w.directors[spare]), signatures);
 }
 
+static struct rpcnet_answer *next_item(struct rpcnet_stream *s) {
+  struct rpcnet_answer *a = rpcnet_stream_next(s, 0);
+  for (int turns = 0; a == NULL && turns < 500; turns++) {
+    pass(10, 10);
+    a = rpcnet_stream_next(s, 0);
+  }
+  assert_non_null(a);
+  return a;
+}
+
+/* The director refuses the stream, or closes the connection before it has read the stream. */
+static void a_stream_that_was_not_taken_is_opened_again(void **state) {
+  (void)state;
+  for (int closes = 0; closes < 2; closes++) {
+    start_directors(false);
+    open_with_spare(0);
+    assert_true(rpcnet_client_fd(w.f->cl) >= 0);
+    struct rpcnet_stream *begun = rpcnet_stream_open(w.f->cl, "sink", NULL, NULL);
+    rpcnet_stream_send(begun, "x", 1, 0);
+    DRIVE(server_sunk(w.directors[0]) == 1);
+    server_pause(w.directors[0], true);
+    server_drain(w.directors[0]);
+    struct rpcnet_stream *s = rpcnet_stream_open(w.f->cl, "echo_stream", NULL, NULL);
+    rpcnet_stream_send(s, "one", 3, 0);
+    pass(20, 10);
+    rpcnet_stream_send(s, "two", 3, 0);
+    rpcnet_stream_end(s);
+    rpcnet_stream_end(begun);
+    if (closes) {
+      server_stop(w.directors[0]);
+      w.directors[0] = NULL;
+    } else {
+      server_pause(w.directors[0], false);
+    }
+    expect(next_item(s), RPCNET_ANSWER_OK, 1, "one");
+    expect(next_item(s), RPCNET_ANSWER_OK, 1, "two");
+    expect(next_item(s), RPCNET_ANSWER_END, 1, "");
+    expect(next_item(begun), closes ? RPCNET_ANSWER_LOST : RPCNET_ANSWER_END, 1, "");
+    rpcnet_stream_close(s);
+    rpcnet_stream_close(begun);
+  }
+}
+
 /* More calls are in flight than the retry budget would allow to repeat. */
 static void all_idempotent_calls_leave_a_silent_director(void **state) {
   (void)state;
@@ -268,6 +332,8 @@ static void all_idempotent_calls_leave_a_silent_director(void **state) {
   const uint64_t begun_ms = now_ms();
   DRIVE(w.answers > 0);
   assert_in_range(now_ms() - begun_ms, 1000, 1200);
+  DRIVE(w.answers >= 1000);
+  assert_in_range(now_ms() - begun_ms, 1000, 2000);
   DRIVE(w.answers == 1001);
   assert_int_equal(server_runs(w.directors[spare]), 1000);
   assert_int_equal(w.by[RPCNET_ANSWER_OK], 1000);
@@ -404,9 +470,11 @@ int main(int argc, char **argv) {
     DIRECTORS_CASE(clients_spread_over_all_directors),
     DIRECTORS_CASE(the_list_is_asked_for_every_30_to_90_s),
     DIRECTORS_CASE(a_client_stays_where_it_was_sent),
+    DIRECTORS_CASE(a_listed_director_is_verified_by_the_dialled_name),
     DIRECTORS_CASE(a_listed_address_without_a_director_gets_no_call),
     DIRECTORS_CASE(a_malformed_list_changes_nothing),
     DIRECTORS_CASE(a_drain_fails_no_call_and_needs_no_handshake),
+    DIRECTORS_CASE(a_stream_that_was_not_taken_is_opened_again),
     DIRECTORS_CASE(all_idempotent_calls_leave_a_silent_director),
     DIRECTORS_CASE(all_idempotent_calls_outlive_a_lost_connection),
     DIRECTORS_CASE(a_director_that_was_wrongly_left_finishes_its_calls),
