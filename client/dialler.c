@@ -16,6 +16,7 @@
 #define NS_PER_MS          UINT64_C(1000000)
 #define NEXT_NS            (250 * NS_PER_MS) /* until the next address, RFC 8305 section 8 */
 #define NEXT_LOCAL_NS      (10 * NS_PER_MS)  /* this machine answers at once, or not at all */
+#define NEXT_CHOOSY_NS     (1000 * NS_PER_MS)
 #define PAUSE_NS           (50 * NS_PER_MS)
 #define PAUSE_MOST_NS      (5000 * NS_PER_MS)
 #define SHORT_LIFE_NS      (1000 * NS_PER_MS) /* a connection lost sooner counts as a failure */
@@ -272,7 +273,9 @@ static void dial_next(struct rn_dialler *d) {
     if (d->state == RN_DIALLER_LOOKUP)
       dialler_set_state(d, EV_FOUND);
     if (dial(d, &to)) {
-      set_alarm(d, rn_addr_is_loopback(&to.addr) ? NEXT_LOCAL_NS : NEXT_NS);
+      set_alarm(d, d->choosy                       ? NEXT_CHOOSY_NS
+                   : rn_addr_is_loopback(&to.addr) ? NEXT_LOCAL_NS
+                                                   : NEXT_NS);
       return;
     }
   }
@@ -539,6 +542,8 @@ void rn_dialler_drop(struct rn_dialler *d, bool blames) {
 
 void rn_dialler_hurry(struct rn_dialler *d) {
   d->failures = 0;
+  if (d->state == RN_DIALLER_DIALLING)
+    set_alarm(d, 0);
   if (d->state != RN_DIALLER_PAUSED)
     return;
   clear_alarm(d);

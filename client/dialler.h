@@ -87,7 +87,8 @@ struct rn_dialler {
   bool own_socket; /* also for the first dial; else only later ones get a socket of their own */
   char (*zones)[IF_NAMESIZE]; /* the interface of each link-local target, or ""; may be NULL */
   const struct rn_lookup_more *more; /* of a spare dialler; else NULL */
-  uint64_t silence_ns;               /* rn_dialler_set_silence */
+  bool choosy;         /* set by the owner: the order of the addresses matters more than time */
+  uint64_t silence_ns; /* rn_dialler_set_silence */
 
   enum rn_dialler_state state;
   enum rn_dialler_state seen; /* the state at the last rn_dialler_look */
@@ -173,7 +174,7 @@ bool rn_dialler_doubt(struct rn_dialler *d);
 bool rn_dialler_desert(struct rn_dialler *d);
 /* Closes the connection. blames: if it is young, a pause follows. */
 void rn_dialler_drop(struct rn_dialler *d, bool blames);
-/* Ends a pause, and lets the next ones be short again. */
+/* Ends a pause, also that before the next address, and lets the next ones be short again. */
 void rn_dialler_hurry(struct rn_dialler *d);
 /* Gives d the connection of a spare that is READY. d leaves its own, or ends its dials. False as
  * for rn_dialler_leave. */

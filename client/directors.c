@@ -268,6 +268,7 @@ static bool keep_spare(struct rn_directors *s) {
     ask_soon(s);
   s->spare_connected = spare->conn != NULL;
   s->urgent = is_urgent(s);
+  spare->choosy = !s->urgent;
   if (s->urgent && !was_urgent)
     rn_dialler_hurry(spare);
   if (spare->state == RN_DIALLER_PAUSED && spare->hopeless) {

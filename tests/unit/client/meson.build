@@ -11,7 +11,7 @@ foreach name : ['call', 'cluster', 'context', 'dial', 'directors', 'early', 'pau
     executable('test_client_' + name, 'test_@0@.c'.format(name), include_directories: [inc, include_directories('../..')],
       c_args: client_test_args,
       link_with: client_server, dependencies: [library_dep, rpc_harness_dep, client_dep, sys_dep, dependency('threads')]),
-    suite: 'unit', timeout: 60)
+    suite: 'unit', timeout: name == 'directors' ? 300 : 60)
 endforeach
 
 # The same tests under ThreadSanitizer. Only the tests and library_sources are instrumented: they
