@@ -4,5 +4,5 @@ dep_m = cc.find_library('m', required: false)
 cluster_plain_files = files('cluster.c', 'compare.c', 'compare_answer.c', 'compare_ask.c', 'digest.c', 'members.c', 'message.c', 'name.c', 'order.c',
   'partition.c', 'patience.c', 'phi.c', 'round.c', 'rumors.c', 'verdict.c')
 cluster_files = cluster_plain_files + files('kring.c', 'partner.c', 'suspicion.c')
-cluster_lib = static_library('rn_cluster', cluster_files + files('division.c', 'registry.c', 'registry_why.c', 'worker_tags.c'), include_directories: inc, dependencies: [balance_dep, wire_dep, util_dep, dep_m])
+cluster_lib = static_library('rn_cluster', cluster_files + files('division.c', 'gone.c', 'registry.c', 'registry_why.c', 'worker_tags.c'), include_directories: inc, dependencies: [balance_dep, wire_dep, util_dep, dep_m])
 cluster_dep = declare_dependency(link_with: cluster_lib, include_directories: inc, dependencies: [balance_dep, wire_dep, util_dep, dep_m])

@@ -80,6 +80,14 @@ static void shutdown_lcore(struct rn_lcore *lc, const struct rn_msg_ctl_shutdown
   lc->close_by_ns = lc->now_ns + m->within_ns;
 }
 
+static void take_gone(struct rn_lcore *lc, const struct rn_msg *m) {
+  uint64_t servers[RN_QUIC_GONE_MAX];
+  static_assert(sizeof(servers) == RN_MSG_GONE_TAIL_MAX, "a message has one list");
+  memcpy(servers, m->tail, m->tail_bytes);
+  rn_quic_servers_gone(lc->quic, servers, (uint32_t)(m->tail_bytes / sizeof(servers[0])),
+                       lc->now_ns + m->gone.for_ns);
+}
+
 static void take_keys(struct rn_lcore *lc, const struct rn_msg *m) {
   struct rn_msg_keys_done done = { .step = m->keys.step,
                                    .epoch = m->keys.epoch,
@@ -128,6 +136,9 @@ static bool handle_own(struct rn_lcore *lc, const struct rn_msg *m) {
     return rn_capturer_take(&lc->capturer, &m->capture, lc->now_ns) == RN_OK;
   case RN_MSG_KEYS:
     take_keys(lc, m);
+    return true;
+  case RN_MSG_GONE:
+    take_gone(lc, m);
     return true;
   case RN_MSG_SETTINGS:
     rn_lcore_settings_take(lc, m);

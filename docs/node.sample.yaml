@@ -234,6 +234,10 @@ quic:
   # How long an acknowledgement may be delayed, so that it covers several packets. Allowed: a
   # duration from 1ms to 16383ms.
   # max_ack_delay: 25ms
+  # A number such as 0x0102, of up to 16 hexadecimal digits and not 0, that octets 1 to 8 of each
+  # connection ID carry in clear, for a balancer to route by (balancers.md). Not set: connection IDs
+  # show nothing. Allowed: 1 to 23 letters, digits and . _ : -.
+  # cid_server_id: ""
 
 # Access control, size limits and timeouts of calls
 rpc:
@@ -405,6 +409,10 @@ cluster:
   # may gossip, and this node connects to any node whose certificate is valid for cluster.ca and
   # cluster.server_name. Allowed: true or false.
   # dial_only_peers: true
+  # Send stateless resets in the name of members that have this key too, once they are suspected,
+  # have failed or have left. Their clients then get an error at once when a balancer moves them
+  # here. Needs cluster.peers and a shared node.secret_file (balancers.md). Allowed: true or false.
+  # reset_for_gone: false
 
 # A director sends clients to workers, or forwards their calls to workers. Needs cluster.enabled
 director:

@@ -42,6 +42,7 @@ static void check_with(struct rn_config_load *l, const struct rn_config *running
   rn_config_copy(&l->cfg, running, 1u << START);
   rn_config_check_keys(l);
   rn_config_check_calls(l);
+  rn_config_check_balancing(l);
   if (rn_config_errors_count(l->errs) > 0)
     rn_config_report(l->errs, RN_CONFIG_CONTRADICTION, (struct rn_config_place){ 0 }, "",
                      "fits a start of the node, but not the running node, whose keys for the start "
@@ -68,6 +69,7 @@ static int load(const char *bytes, size_t len, const struct rn_config *running,
     check_required(l);
     rn_config_check_keys(l);
     rn_config_check_calls(l);
+    rn_config_check_balancing(l);
     rn_config_doubt_keys(l);
     rn_config_doubt_access(l);
   }

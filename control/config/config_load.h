@@ -74,6 +74,9 @@ void rn_config_check_port_lists(struct rn_config_load *l);
 /* Reports what cannot work in rpc.rates and in the section tracing. */
 void rn_config_check_calls(struct rn_config_load *l);
 
+/* Reports what cannot work in quic.cid_server_id and cluster.reset_for_gone. */
+void rn_config_check_balancing(struct rn_config_load *l);
+
 /* Warn if the valid value of a text, or a tag, cannot be meant. */
 void rn_config_doubt_text(struct rn_config_errors *errs, const struct rn_config_key *k,
                           struct rn_config_place at, const char *path, const char *text);

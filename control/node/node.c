@@ -140,6 +140,7 @@ static int describe_as(struct rn_node *n, const struct rn_topo *placed, struct r
   const struct rn_cid_config ours = t->cid;
   t->cid = placed->cid;
   t->cid.server_id = ours.server_id;
+  t->cid.clear_id = ours.clear_id;
   t->cid.epoch = ours.epoch;
   t->cid.lcore_count = ours.lcore_count;
   memcpy(t->ticket_keys, placed->ticket_keys, sizeof(t->ticket_keys));

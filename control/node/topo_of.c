@@ -1,6 +1,7 @@
 /* control/node/topo_of.c */
 #include "control/node/topo_of.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "config/table.h"
@@ -12,6 +13,7 @@ static int fill_keys(const struct rn_config *cfg, const struct rn_topo_inputs *i
   t->cid.server_id = (uint16_t)cfg->node.server_id;
   if (t->cid.server_id == 0 && cfg->cluster.advertise_addr.family != 0)
     t->cid.server_id = rn_cid_server_id(&cfg->cluster.advertise_addr);
+  t->cid.clear_id = strtoull(cfg->quic.cid_server_id, NULL, 16);
   t->cid.epoch = in->epoch;
   struct rn_secret_keys keys;
   if (rn_secret_derive(in->secret, in->secret_bytes, in->key_epoch, &keys) != RN_OK)

@@ -66,7 +66,7 @@ static struct rn_quic_conn *slot_take(struct rn_quic *q) {
   } else {
     return NULL;
   }
-  uint32_t gen = (c->gen + 1) & CONN_GEN_MASK;
+  uint32_t gen = (c->gen + 1) & rn_cid_gen_mask(&q->cid_cfg);
   *c = (struct rn_quic_conn){ .q = q, .slot = slot, .gen = gen, .pace_at_ns = UINT64_MAX };
   rn_quic_conn_own(c, &q->ev->stream, q->app);
   c->born_ns = c->heard_ns = clock_ns(q);
@@ -112,6 +112,8 @@ struct rn_quic_conn *conn_find(struct rn_quic *q, uint32_t slot, uint32_t gen) {
 void conn_new_cid(struct rn_quic *q, uint32_t slot, uint32_t gen, ngtcp2_cid *out) {
   uint8_t rnd[6];
   q->rand(q->rand_ctx, rnd, sizeof(rnd));
+  if (q->cid_cfg.clear_id != 0)
+    epochs_serial(q, rnd);
   memset(out, 0, sizeof(*out)); /* pack.c would take old bytes of the stack for a pointer */
   out->datalen = RN_CID_BYTES;
   rn_cid_make(q->cid, slot, gen, rnd, out->data);

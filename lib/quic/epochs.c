@@ -28,6 +28,10 @@ struct epochs {
   struct epoch *newest[RN_SECRET_EPOCHS_MAX]; /* by config id */
   struct epoch *current;
   uint32_t oldest; /* tokens of epochs before this one are refused */
+  uint32_t serial; /* of the last connection ID with a clear server ID */
+  uint32_t gone_count;
+  uint64_t gone_until_ns;
+  uint64_t gone[RN_QUIC_GONE_MAX];
   struct epoch of[RN_QUIC_EPOCHS];
 };
 
@@ -172,6 +176,38 @@ static const struct epoch *maker_of(const struct rn_quic *q, const uint8_t *cid)
 
 void epochs_reset_token(const struct rn_quic *q, const uint8_t cid[RN_CID_BYTES], uint8_t out[16]) {
   (void)rn_cid_reset_token(maker_of(q, cid)->cid, cid, RN_CID_BYTES, out);
+}
+
+void rn_quic_servers_gone(struct rn_quic *q, const uint64_t *servers, uint32_t count,
+                          uint64_t until_ns) {
+  RN_ASSERT(count <= RN_QUIC_GONE_MAX);
+  for (uint32_t i = 0; i < count; i++)
+    q->epochs->gone[i] = servers[i];
+  q->epochs->gone_count = count;
+  q->epochs->gone_until_ns = until_ns;
+}
+
+bool epochs_token_of_gone(const struct rn_quic *q, const uint8_t cid[RN_CID_BYTES],
+                          uint8_t out[16]) {
+  const struct epochs *t = q->epochs;
+  if (t->gone_count == 0 || clock_ns(q) >= t->gone_until_ns)
+    return false;
+  for (const struct epoch *e = newest_with(q, cid[0] >> 5); e != NULL; e = e->older) {
+    const uint64_t server = rn_cid_server(e->cid, cid);
+    for (uint32_t i = 0; i < t->gone_count; i++) {
+      if (t->gone[i] != server)
+        continue;
+      rn_cid_reset_token_of(e->cid, server, cid, RN_CID_BYTES, out);
+      return true;
+    }
+  }
+  return false;
+}
+
+void epochs_serial(struct rn_quic *q, uint8_t rnd[6]) {
+  const uint32_t serial = ++q->epochs->serial;
+  for (uint32_t i = 0; i < 3; i++)
+    rnd[5 - i] = (uint8_t)(serial >> 8 * i);
 }
 
 static const struct epoch *taken(const struct rn_quic *q, uint8_t octet) {

@@ -263,6 +263,12 @@ int rn_quic_keys_add(struct rn_quic *q, uint64_t now_ns, const struct rn_secret_
  * is older than the one in use, or oldest > epoch. */
 int rn_quic_keys_use(struct rn_quic *q, uint32_t epoch, uint32_t oldest);
 
+#define RN_QUIC_GONE_MAX 64u
+/* Until then, answers datagrams for these other nodes, by their rn_cid_server, with stateless
+ * resets that their clients accept. Replaces the earlier list. count <= RN_QUIC_GONE_MAX. */
+void rn_quic_servers_gone(struct rn_quic *q, const uint64_t *servers, uint32_t count,
+                          uint64_t until_ns);
+
 /* Drops every connection and sends nothing to its peer. NULL is fine. */
 void rn_quic_fini(struct rn_quic *q);
 

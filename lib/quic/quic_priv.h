@@ -502,6 +502,11 @@ void epochs_wipe(struct rn_quic *q);
 enum rn_cid_verdict epochs_read(struct rn_quic *q, const uint8_t *cid, size_t len,
                                 struct rn_cid *out, struct rn_quic_conn **conn);
 void epochs_reset_token(const struct rn_quic *q, const uint8_t cid[RN_CID_BYTES], uint8_t out[16]);
+/* The same for a connection ID of a node that is gone. False: it is no such ID. */
+bool epochs_token_of_gone(const struct rn_quic *q, const uint8_t cid[RN_CID_BYTES],
+                          uint8_t out[16]);
+/* Puts the next serial number into the argument rnd of rn_cid_make. */
+void epochs_serial(struct rn_quic *q, uint8_t rnd[6]);
 /* The codec for a token with this first octet; NULL: its epoch is unknown or too old. */
 const struct rn_token_codec *epochs_retry(const struct rn_quic *q, uint8_t octet);
 const struct rn_token_codec *epochs_address(const struct rn_quic *q, uint8_t octet);

@@ -75,6 +75,9 @@ static struct rx_item classify_short(struct rn_quic *q, const struct rn_dgram *d
   }
   case RN_CID_LCORE:
     return (struct rx_item){ .to = TO_LCORE, .lcore_idx = id.lcore_idx };
+  case RN_CID_FOREIGN:
+    q->stats.foreign += rn_cid_has_our_shape(d->data + 1, RN_CID_BYTES);
+    return unknown_short(q, d);
   default:
     return unknown_short(q, d);
   }

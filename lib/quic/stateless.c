@@ -145,10 +145,13 @@ void stateless_reset(struct rn_quic *q, const struct rn_dgram *d,
   struct reply *r = reply_open(q, REPLY_OTHER, &d->path);
   if (r == NULL)
     return;
-  epochs_reset_token(q, dcid, token);
+  const bool is_gone = epochs_token_of_gone(q, dcid, token);
+  if (!is_gone)
+    epochs_reset_token(q, dcid, token);
   q->rand(q->rand_ctx, rnd, sizeof(rnd));
   size_t n = rn_reset_write(d->len, token, rnd, r->bytes, sizeof(r->bytes));
   if (n == 0)
     q->stats.drop_unknown_cid++;
+  q->stats.reset_for_gone += is_gone && n > 0;
   reply_close(q, r, n, &q->stats.reset_sent);
 }

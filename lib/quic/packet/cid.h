@@ -8,7 +8,13 @@
  *         | id,len | server id (2) | epoch (1) | lcore (1) | slot (3) | gen (3) | random (6) |
  *
  * So to read a CID costs one AES block and needs no table, and an observer cannot link two CIDs of
- * one connection. */
+ * one connection.
+ *
+ * With clear_id, a load balancer can read the server. Only half a block is left for the rest, which
+ * four Feistel rounds of AES encrypt. The sizes in that half are bits:
+ *
+ *   octet 0        1              9                                                     17
+ *         | id,len | clear_id (8) | epoch 8 | lcore 5 | slot 17 | gen 16 | serial number 18 | */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -31,8 +37,14 @@ struct rn_cid_config {
   uint8_t reset_key[32];
   uint8_t token_key[32];   /* tokens of Retry; the same on all nodes */
   uint8_t address_key[32]; /* tokens of NEW_TOKEN; the same on all nodes */
+  uint64_t clear_id;       /* not 0: replaces server_id, and is not encrypted */
   uint32_t key_epoch;      /* of the secret that the keys come from, quic/crypto/secret.h */
 };
+
+/* What a CID has room for of a slot's generation. */
+static inline uint32_t rn_cid_gen_mask(const struct rn_cid_config *cfg) {
+  return cfg->clear_id != 0 ? 0xffffu : 0xffffffu;
+}
 
 /* The decrypted content of one CID. */
 struct rn_cid {
@@ -52,7 +64,8 @@ size_t rn_cid_codec_footprint(void);
  * Nothing to release. */
 int rn_cid_codec_init(void *mem, const struct rn_cid_config *cfg, struct rn_cid_codec **out);
 
-/* Writes a fresh CID. rnd: 6 random bytes. */
+/* Writes a fresh CID. rnd: 6 random bytes. With clear_id only the last 18 bits count, which would
+ * collide by chance: give it a counter then. */
 void rn_cid_make(const struct rn_cid_codec *k, uint32_t slot, uint32_t gen, const uint8_t rnd[6],
                  uint8_t out[RN_CID_BYTES]);
 
@@ -71,6 +84,10 @@ enum rn_cid_verdict {
 enum rn_cid_verdict rn_cid_read(const struct rn_cid_codec *k, const uint8_t *cid, size_t len,
                                 struct rn_cid *out);
 
+/* The server_id or clear_id of the node that made a CID of RN_CID_BYTES with k's keys and layout.
+ * For other bytes it is any number. */
+uint64_t rn_cid_server(const struct rn_cid_codec *k, const uint8_t *cid);
+
 /* Makes a server_id, 1..65,535, from the address at which others reach the node: the same after
  * each start. */
 uint16_t rn_cid_server_id(const struct rn_addr *addr);
@@ -80,3 +97,7 @@ uint16_t rn_cid_server_id(const struct rn_addr *addr);
  * tokens (RFC 9000 section 21.11). RN_OK. */
 int rn_cid_reset_token(const struct rn_cid_codec *k, const uint8_t *cid, size_t len,
                        uint8_t out[16]);
+/* The token that another node with k's keys has given out. The token ends the
+ * connection, so use this only for a node that is gone. */
+void rn_cid_reset_token_of(const struct rn_cid_codec *k, uint64_t server, const uint8_t *cid,
+                           size_t len, uint8_t out[16]);

@@ -121,6 +121,38 @@ static void tells_node_and_lcore_of_an_id(void **state) {
   assert_int_equal(read_as(a, b), RN_CID_STALE);
 }
 
+static void a_clear_id_shows_the_server_and_nothing_else(void **state) {
+  (void)state;
+  struct rn_cid_config cfg = config();
+  uint8_t cid[RN_CID_BYTES], next[RN_CID_BYTES], want[9];
+  uint32_t changes[64] = { 0 };
+  cfg.clear_id = UINT64_C(0xf102030405060708);
+  struct rn_cid_codec *k = codec(&cfg);
+  rn_test_unhex("70f102030405060708", want, sizeof(want));
+  for (uint32_t i = 0; i < 1000; i++) {
+    const uint32_t slot = i == 0 ? RN_CID_SLOT_NONE : 65536 - i * 65, gen = 65535 - i * 61;
+    struct rn_cid got;
+    rn_cid_make(k, slot, gen, (const uint8_t[6]){ [5] = 0 }, cid);
+    rn_cid_make(k, slot, gen, (const uint8_t[6]){ [5] = 1 }, next);
+    assert_memory_equal(cid, want, sizeof(want));
+    assert_int_equal(rn_cid_read(k, cid, sizeof(cid), &got), RN_CID_OURS);
+    assert_true(got.slot == slot && got.gen == gen && got.lcore_idx == 2);
+    for (uint32_t bit = 0; bit < 64; bit++)
+      changes[bit] += (cid[9 + bit / 8] ^ next[9 + bit / 8]) >> bit % 8 & 1;
+  }
+  for (uint32_t bit = 0; bit < 64; bit++)
+    assert_in_range(changes[bit], 420, 580);
+  free(k);
+
+  struct rn_cid_config other = cfg;
+  other.lcore_idx = 3;
+  assert_int_equal(read_as(cfg, other), RN_CID_LCORE);
+  other.epoch++;
+  assert_int_equal(read_as(cfg, other), RN_CID_STALE);
+  other.clear_id++;
+  assert_int_equal(read_as(cfg, other), RN_CID_FOREIGN);
+}
+
 static void takes_any_bytes(void **state) {
   (void)state;
   struct rn_cid_config cfg = config();
@@ -308,6 +340,7 @@ int main(void) {
     cmocka_unit_test(has_the_layout_of_the_draft),
     cmocka_unit_test(reads_what_it_made),
     cmocka_unit_test(tells_node_and_lcore_of_an_id),
+    cmocka_unit_test(a_clear_id_shows_the_server_and_nothing_else),
     cmocka_unit_test(takes_any_bytes),
     cmocka_unit_test(two_cids_of_a_connection_share_nothing_but_the_first_octet),
     cmocka_unit_test(reset_token_is_an_hmac_of_node_and_cid),

@@ -171,6 +171,7 @@ LONG_PROGRAMS = [
     "tests/interop/udp.py --long",
     "tests/interop/versions.py",
     "tests/interop/rolling.py",
+    "tests/interop/balancers.py",
     "tests/system/service_context.py --long",
     "tests/interop/rust_app.py --long git_url",
     "tests/interop/run --driver udp cluster forwarded",
