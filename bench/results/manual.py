@@ -60,8 +60,11 @@ def headline() -> str:
 
 # ---- what falls short ----
 
+CONTEXT_MOST_PCT = 20  # the target for the cost of a full context
+
 # Where the time goes, by the start of the command and the text of a missed target.
 CAUSES = {
+    "bench/guard/run": "Decrypting the longer request takes nearly half of these, and reading the context over a third.",
     "bench/run --only outstanding 64": "With so few calls in flight, the node polls for about half of its time, while the client works.",
     "bench/run --only vhost_user 100 KB": "DPDK's copies to and from the other core's memory take about a third of the time.",
     "bench/run --only forwarding": "More than half of the director's time is spent in the kernel.",
@@ -139,6 +142,12 @@ def missed_targets() -> Iterator[tuple[str, str, str, str]]:
         for what, value, order, bound in bars(driver, drivers):
             if value < bound if order == ">=" else value > bound:
                 yield "bench/ports", f"{driver}, {what}", f"{value:.3g}", f"{'at least' if order == '>=' else 'at most'} {bound}"
+    lines = (line.split() for line in (HERE.parent / "guard/limits.txt").read_text().splitlines() if not line.startswith("#"))
+    counted = {words[0]: int(words[1]) for words in lines}
+    more_pct = 100 * (counted["context_64/server"] / counted["unary_64/server"] - 1)
+    if more_pct > CONTEXT_MOST_PCT:
+        yield ("bench/guard/run", "a deadline, a trace and 100 bytes of metadata: further instructions of the node for each of 64 small calls",
+               f"{more_pct:.0f} %", f"at most {CONTEXT_MOST_PCT} %")
     for row in read("cluster.jsonl"):
         known = row.get("everyone", {})
         if row["variant"] == "ours" and known.get("missed"):
