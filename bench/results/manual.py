@@ -73,7 +73,6 @@ CAUSES = {
     "bench/run --only guide": "Five programs share two cores.",
     "bench/client": "About half of the client's time is spent in the kernel.",
     "bench/ports vhost_user": "Our port copies each packet, and writes its headers and checksums.",
-    "bench/cluster/run": "There are more membership updates than the messages can carry.",
 }
 
 

@@ -12,9 +12,9 @@ HERE = Path(__file__).resolve().parent
 # By case, then by who was measured, then by figure: its median, lowest and highest value.
 Cases = dict[str, dict[str, dict[str, Any]]]
 
-# The simulators write no commit into their files. These are the commits that stored them, by the
+# The simulators write no commit into their files. These are the commits that made them, by the
 # start of each file's SHA-256.
-STORED_BY = {"a0cfa30c36f8": "b42317384298", "7466e61755a6": "b42317384298", "ffdebbb4d519": "5b862b9389af"}
+STORED_BY = {"a0cfa30c36f8": "b42317384298", "7466e61755a6": "b42317384298", "ea432d7423a1": "b505332b84f9"}
 
 
 @dataclass(frozen=True)
@@ -240,7 +240,8 @@ def simulated_tables() -> list[Table]:
               "Each call goes to a random director. Half of the 20 workers are three times slower than the others.", "strategy",
               strategies("directors.json"), loads, {}, (P99,)),
         Table("Failure detection, simulated", "bench/cluster/run", "The p99 of the time from a node's crash until every member knows of it, "
-              "with a gossip interval of 1 s. Traffic is that of one node in a quiet cluster, without QUIC's own packets.", "nodes", gossip,
+              "with a gossip interval of 1 s. Traffic is that of one node in a quiet cluster, without QUIC's own packets. "
+              "With 1,000 nodes there are 20 crashes, or 5 with loss or slow nodes; smaller clusters have five times as many.", "nodes", gossip,
               {"ours": "rpcnet"}, {"plain": "plain SWIM"},
               (Quantity("crash", "detection", seconds), Quantity("loss10", "detection with 10 % packet loss", seconds),
                Quantity("slow", "detection with a fifth of the nodes slow", seconds), Quantity("sent", "gossip per second", octets))),

@@ -634,11 +634,10 @@ def faults_once(world, options):
 
 @long_case
 def a_hundred_nodes_lose_a_tenth_and_agree(world):
-    limits = {"connections": 256, "streams": 4096, "send_segments": 4096, "bulk_segments": 256, "connection_heap": "32MiB"}
     nodes = []
     for i in range(100):
         cluster = {"enabled": True, "tags": {"role": "worker"}, "seeds": [n.addr for n in nodes[:1]]}
-        nodes.append(world.add(f"n{i}", cluster=cluster, limits=limits))
+        nodes.append(world.add(f"n{i}", cluster=cluster))
         nodes[-1].launch()
         if i % 10 == 9:
             for node in nodes[-10:]:

@@ -178,7 +178,7 @@ static void tables_larger_than_a_list_are_joined(void **state) {
   assert_true(sums_are_equal());
   assert_int_equal(rn_members_count(peer.c->members), 3002);
   assert_int_equal(asker.updates + peer.updates, 1 + 3000);
-  assert_true(peer.c->rumors.count < 20); /* so many changes go on by comparisons */
+  assert_true(peer.c->rumors.count < 20); /* a burst goes on by comparisons */
   assert_true(peer.c->compare.owed > 0);
 }
 
