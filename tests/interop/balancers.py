@@ -56,6 +56,9 @@ class Client:
         self.process.stdout.readline()
         before = site.connections()
         error = self.call()
+        if error and IN_GUEST:  # the crate's first connection takes seconds of processor time there
+            before = site.connections()
+            error = self.call()
         check(error is None, f"the first call of a client has failed: {error}")
         (self.peer, self.director), = site.connections().items() - before.items()
 
