@@ -38,12 +38,13 @@ class Cluster:
     def __init__(self, world):
         self.world, self.directors = world, []
         for name in ("d0", "d1"):
-            self.directors.append(self.node(name, {"role": "director"}, director={"enabled": True, "routes": [{"method": "*"}]}))
+            self.directors.append(self.node(name, {"role": "director", "zone": name}, director={"enabled": True, "routes": [{"method": "*"}]}))
         self.workers = {name: self.node(name, {"role": "worker", **tags}) for name, tags in
                         {"w0": {"zone": "a", "weight": "4"}, "w1": {"zone": "a", "gpu": "yes"}, "w2": {"zone": "b"}}.items()}
         with open(world.place().path, "rb") as namespace:
             os.setns(namespace)
         os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
+        os.environ["RPCNET_ZONE"] = "d0"  # otherwise each client chooses its director by chance
         self.settle()
 
     def node(self, name, tags, **sections):
