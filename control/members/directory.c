@@ -40,6 +40,7 @@ struct rn_directory {
   bool changed;
   uint64_t hold_until_ns; /* until then we learn the members, and make no snapshots */
   uint64_t not_before_ns; /* of the next refresh by a tick; at least hold_until_ns */
+  uint64_t refresh_ns;    /* the longer pause of a large cluster, which delays no sending */
   /* Until then, an lcore is not told that a route has no workers: we may not know them yet. */
   uint64_t keep_until_ns;
   uint64_t retry_ns; /* when lcores whose ring was full are told again; UINT64_MAX: none was */
@@ -271,9 +272,10 @@ void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint6
     d->starting_until_ns = 0;
     d->changed = true;
   }
-  if (d->changed) {
+  if (d->changed && now_ns >= d->refresh_ns) {
     d->changed = false;
-    d->not_before_ns = now_ns + pause_ns(m);
+    d->not_before_ns = now_ns + REFRESH_NS;
+    d->refresh_ns = now_ns + pause_ns(m);
     if (rn_registry_refresh(d->registry, m) > 0)
       d->retry_ns = 0;
     const uint32_t workers = (uint32_t)rn_registry_stats(d->registry)->chosen;
@@ -304,7 +306,7 @@ void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint6
 
 uint64_t rn_directory_next_ns(const struct rn_directory *d) {
   const uint64_t report_ns = next_report_ns(d);
-  uint64_t at = d->changed ? 0 : d->retry_ns;
+  uint64_t at = d->changed && d->refresh_ns < d->retry_ns ? d->refresh_ns : d->retry_ns;
   at = at < report_ns ? at : report_ns;
   if (d->starting_until_ns != 0 && d->starting_until_ns < at)
     at = d->starting_until_ns;

@@ -97,8 +97,13 @@ static void workers_without_room_are_counted_and_refreshes_become_rarer(void **s
   rn_directory_serving(directory, now_ns, 0);
   rn_directory_tick(directory, members, now_ns);
   assert_int_equal(f.node.stats.workers_left_out, 2 * (1999 - 1024)); /* "*" and get_worker */
+  table_add(members, 5000, RN_SWIM_ALIVE);
   rn_directory_changed(directory);
-  assert_int_equal(rn_directory_next_ns(directory), now_ns + 200 * MS);
+  rn_directory_tick(directory, members, now_ns + 199 * MS);
+  assert_int_equal(f.node.stats.workers_left_out, 2 * (1999 - 1024));
+  assert_true(rn_directory_next_ns(directory) <= now_ns + 200 * MS);
+  rn_directory_tick(directory, members, now_ns + 200 * MS);
+  assert_int_equal(f.node.stats.workers_left_out, 2 * (2000 - 1024));
 }
 
 /* A route without a worker is reported once, but not at the start: the members are unknown then. */
