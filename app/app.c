@@ -47,6 +47,20 @@ static uint32_t or_default(uint32_t value, uint32_t by_default) {
   return value != 0 ? value : by_default;
 }
 
+/* The deployment decides whether a service starts before its node, so its code need not. */
+static bool take_wait_from_environment(struct rpcnet_app *app) {
+  const char *text = getenv("RPCNET_APP_WAIT_MS");
+  if (app->options.wait_ms != 0 || text == NULL)
+    return true;
+  const unsigned long long ms = strtoull(text, NULL, 10);
+  if (text[strspn(text, "0123456789")] != '\0' || ms > UINT32_MAX) {
+    (void)fail(app, "RPCNET_APP_WAIT_MS is not a number of milliseconds, such as 60000");
+    return false;
+  }
+  app->options.wait_ms = (uint32_t)ms;
+  return true;
+}
+
 static bool take_options(struct rpcnet_app *app, const struct rpcnet_app_options *given) {
   struct rpcnet_app_options *o = &app->options;
   if (given != NULL && !rn_app_take_struct(o, sizeof(*o), given, given->size)) {
@@ -64,7 +78,7 @@ static bool take_options(struct rpcnet_app *app, const struct rpcnet_app_options
     o->threads = 1;
     return false;
   }
-  return true;
+  return take_wait_from_environment(app);
 }
 
 static bool take_socket(struct rpcnet_app *app, const char *path) {

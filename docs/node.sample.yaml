@@ -42,9 +42,8 @@ admin:
 # Metrics and health over HTTP, without encryption or authentication: expose them only on a trusted
 # network
 http:
-  # Serve the status page at /, and /status.json, /metrics, /health/live, /health/ready and
-  # /health/accepts. Off by default, so that a node opens no TCP port unless it is told to. Allowed:
-  # true or false.
+  # Serve the status page at /, and /status.json, /metrics and the health checks below /health. Off
+  # by default, so that a node opens no TCP port unless it is told to. Allowed: true or false.
   # enabled: false
   # Address and TCP port of the HTTP server. Allowed: a text of at most 55 bytes.
   # listen: 127.0.0.1:9464

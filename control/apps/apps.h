@@ -16,6 +16,9 @@ struct rn_apps;
  * users: the user ID of each rule in apps.allow, in the same order. RN_OK or RN_ERR_SYS. */
 int rn_apps_new(uv_loop_t *loop, int fd, struct rn_node *n, const uint32_t *users);
 
+/* Whether an application serves a method here now. a may be NULL. */
+bool rn_apps_are_serving(const struct rn_apps *a);
+
 /* Whether an application has ever served a method here. a may be NULL. */
 bool rn_apps_have_served(const struct rn_apps *a);
 

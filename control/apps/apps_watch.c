@@ -53,8 +53,8 @@ void rn_apps_counted(struct rn_apps *a) {
 
 /* ---- the cluster ---- */
 
-static bool is_serving(const struct rn_apps *a) {
-  for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
+bool rn_apps_are_serving(const struct rn_apps *a) {
+  for (uint32_t i = 0; a != NULL && i < RN_ATTACH_APPS_MAX; i++) {
     const struct rn_app *app = a->of[i];
     if (app == NULL || app->state != RN_APP_ATTACHED)
       continue;
@@ -73,7 +73,7 @@ void rn_apps_settle_tags(struct rn_apps *a) {
   char key[RN_TAG_MAX + 1], value[RN_TAG_MAX + 1];
   struct rn_bin_str k, v;
   uint16_t pos = 0;
-  if (is_serving(a))
+  if (rn_apps_are_serving(a))
     a->served_ns = now_ns;
   /* Calls wait up to apps.grace for an application that restarts. So directors may choose this node
    * for that long. */

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "control/apps/apps.h"
 #include "sys/clock.h"
 
 static bool shutting_down(char *why, size_t why_bytes) {
@@ -75,6 +76,15 @@ bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_b
     return false;
   }
   return true;
+}
+
+bool rn_health_serves(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes) {
+  if (!rn_health_ready(n, now_ns, why, why_bytes))
+    return false;
+  if (n->cfg->plugins.load_count > 0 || rn_apps_are_serving(n->apps))
+    return true;
+  snprintf(why, why_bytes, "no application serves a method");
+  return false;
 }
 
 /* ---- READY for rpcnetd ---- */

@@ -20,5 +20,9 @@
  * that is not ready, and those calls would be lost. */
 bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes);
 
-/* The same, but false as soon as a drain begins: whether new clients should come. */
+/* The same, and an application or a plugin serves a method: whether a new worker can replace an old
+ * one. */
+bool rn_health_serves(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes);
+
+/* As rn_health_ready, but false as soon as a drain begins: whether new clients should come. */
 bool rn_health_accepts(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes);

@@ -159,6 +159,12 @@ static enum MHD_Result answer_accepts(struct rn_http *h, struct MHD_Connection *
   return send_health(mhd, well, "accepting", why);
 }
 
+static enum MHD_Result answer_serves(struct rn_http *h, struct MHD_Connection *mhd) {
+  char why[128] = "";
+  const bool well = rn_health_serves(h->node, rn_sys_now_ns(), why, sizeof(why));
+  return send_health(mhd, well, "serving", why);
+}
+
 static const struct page {
   const char *path;
   enum MHD_Result (*answer)(struct rn_http *h, struct MHD_Connection *mhd);
@@ -169,6 +175,7 @@ static const struct page {
   { "/health/live", answer_live },
   { "/health/ready", answer_ready },
   { "/health/accepts", answer_accepts },
+  { "/health/serves", answer_serves },
   { NULL, NULL },
 };
 
@@ -180,8 +187,8 @@ static enum MHD_Result http_answer(struct rn_http *h, struct MHD_Connection *mhd
   if (page->path == NULL) {
     h->node->stats.http_errors++;
     return send_text(mhd, MHD_HTTP_NOT_FOUND, "text/plain",
-                     "There are /, /status.json, /metrics, /health/live, /health/ready and "
-                     "/health/accepts.\n");
+                     "There are /, /status.json, /metrics, /health/live, /health/ready, "
+                     "/health/accepts and /health/serves.\n");
   }
   if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0) {
     h->node->stats.http_errors++;

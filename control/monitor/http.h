@@ -6,6 +6,7 @@
  *   GET /health/live    200: this process runs its loop
  *   GET /health/ready   200, or 503 with the reason: control/monitor/health.h
  *   GET /health/accepts the same, but 503 as soon as a drain begins
+ *   GET /health/serves  as /health/ready, but 503 while no application or plugin serves a method
  *
  * Each connection carries one exchange. It must end within timeout_ms, whichever side is slow. Its
  * request must fit into RN_HTTP_REQUEST_MAX. */

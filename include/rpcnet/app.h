@@ -60,7 +60,8 @@ struct rpcnet_app_options {
    * makes answers faster and uses more CPU. Default: 20 */
   uint32_t spin_us;
 
-  /* Milliseconds that rpcnet_app_open waits for a node that does not run yet. Default: 0 */
+  /* Milliseconds that rpcnet_app_open waits for a node that does not run yet. Default:
+   * $RPCNET_APP_WAIT_MS, or else 0 */
   uint32_t wait_ms;
 
   /* Milliseconds that rpcnet_app_run waits at its end for calls in progress. Default: 8,000 */

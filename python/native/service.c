@@ -98,6 +98,7 @@ static PyObject *app_new(PyTypeObject *class, PyObject *args, PyObject *keywords
   self->events = Py_NewRef(events);
   self->call_class = (PyTypeObject *)Py_NewRef((PyObject *)call_class);
   o.user = self;
+  o.wait_ms = 1; /* Service.start does the waiting, so that its event loop goes on */
   PyThreadState *thread = PyEval_SaveThread();
   self->app = rpcnet_app_open(socket, &o);
   PyEval_RestoreThread(thread);

@@ -134,3 +134,11 @@ def native(given: CallOptions, timeout: float | None = None, metadata: Metadata 
     pairs = (Metadata(entries).pairs if entries else ()) + (metadata.pairs if metadata is not None else ())
     timeout_ms = 0 if timeout is None else math.ceil(min(timeout, TIMEOUT_MAX_S) * 1000)
     return timeout_ms, pairs, get("key"), get("traceparent"), get("tracestate"), parent, tags_text(get("tags")), get("worker")
+
+
+def seconds_of_variable(name: str) -> float:
+    """The time in an environment variable that counts milliseconds; 0 if it is not set."""
+    text = os.environ.get(name) or "0"
+    if not (text.isascii() and text.isdigit() and len(text) <= 10):
+        raise ValueError(f"{name} is not a number of milliseconds, such as 60000")
+    return int(text) / 1000

@@ -124,7 +124,7 @@ class Service:
         threads: the most threads for handlers with `def`. Further calls wait for one.
         calls: the most calls that each lcore of the node gives to one process at a time. Default: the node's limit.
         drain: seconds that calls in progress get at the end.
-        wait: seconds to wait at the start for a node that does not run yet.
+        wait: seconds to wait at the start for a node that does not run yet. Default: $RPCNET_APP_WAIT_MS, or else none.
         """
         if threads < 1:
             raise ValueError("threads: a service needs at least one")
@@ -194,7 +194,7 @@ class Service:
         if self._attachment is not None:
             raise RuntimeError("the service runs already")
         loop = asyncio.get_running_loop()
-        until_s = loop.time() + self._wait_s
+        until_s = loop.time() + (self._wait_s or options.seconds_of_variable("RPCNET_APP_WAIT_MS"))
         events: list[Any] = []
         while (app := _native.App(self._socket, self.name, self._calls, events, Call)).fd() < 0:
             why = app.error()

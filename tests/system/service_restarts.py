@@ -42,8 +42,8 @@ def expect(client, text):
 
 
 @contextlib.contextmanager
-def greeter(node):
-    with subprocess.Popen([f"{BUILD}/examples/example-hello"], env={"RPCNET_APP_SOCKET": f"{node.directory}/run/app.sock"}) as service:
+def greeter(node, **variables):
+    with subprocess.Popen([f"{BUILD}/examples/example-hello"], env={"RPCNET_APP_SOCKET": f"{node.directory}/run/app.sock", **variables}) as service:
         try:
             yield service
         finally:
@@ -76,6 +76,25 @@ def calls_wait_for_the_service(world):
         for restart in (lambda: kill_data_plane(node), lambda: (node.stop(), node.start()), lambda: (node.kill(), node.start())):
             call_after(restart, node, service, place)
     check(file_of(node).read_bytes() == HEAD + b"u greet\n", f"the file has {file_of(node).read_bytes()}")
+
+
+@case
+def a_service_may_start_before_its_node(world):
+    node = world.add("node", http={"enabled": True, "listen": "127.0.0.1:9464"})
+
+    def health(what):
+        return node.place.run("curl", "--silent", "--noproxy", "*", "--write-out", "%{http_code}", f"http://127.0.0.1:9464/health/{what}")
+
+    for text, complaint in (("", "no rpcnet node"), *((bad, "not a number of milliseconds") for bad in ("1m", "-1", " 5", "4294967296", "9" * 30))):
+        said = subprocess.run([f"{BUILD}/examples/example-hello"], capture_output=True, text=True, timeout=PATIENCE_S, check=False,
+                              env={"RPCNET_APP_SOCKET": f"{node.directory}/run/app.sock", "RPCNET_APP_WAIT_MS": text})
+        check(said.returncode != 0 and complaint in said.stderr, f"{text!r}: {said.stderr}")
+    with greeter(node, RPCNET_APP_WAIT_MS="600000"):
+        node.start()
+        until(lambda: health("serves").endswith("200"), PATIENCE_S, "/health/serves says yes")
+        expect(call(world.place(), node.addr, "greet", "Ada"), "Hello, Ada!")
+    until(lambda: 'no application serves a method"}\n503' in health("serves"), PATIENCE_S, "/health/serves says no")
+    until(lambda: health("ready").endswith("200"), PATIENCE_S, "/health/ready says yes without a service")
 
 
 @case

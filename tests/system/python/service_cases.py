@@ -184,6 +184,18 @@ async def starting(scene):
                 node.process.terminate()
                 node.wait()
         program.awaits("attached to the node again")
+    with rpcnet.Client("localhost:8070") as client, script(scene, "told_to_wait", """
+            os.environ.update(RPCNET_DEV="8070", RPCNET_APP_WAIT_MS="300000")
+            service = rpcnet.Service()
+            service.method("here")(lambda: "yes")
+            async def main():
+                asyncio.get_running_loop().call_later(0.3, lambda: print("the loop goes on", flush=True))
+                await service.start()
+                await asyncio.Event().wait()
+            asyncio.run(main())""") as program:
+        program.awaits("the loop goes on")
+        with dev_node(scene.work, "--listen", "8070"):
+            same(once_served(client, "here"), b"yes")
 
 
 def memory(scene):

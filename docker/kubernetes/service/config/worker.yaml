@@ -1,0 +1,19 @@
+# The configuration of workers. docs/configuration.md has every key and its default.
+node:
+  name: ${POD_NAME}
+http:
+  enabled: true
+  listen: "[::]:9464" # the kubelet probes the pod's address, IPv4 or IPv6
+tls:
+  cert: /etc/rpcnet-tls/tls.crt
+  key: /etc/rpcnet-tls/tls.key
+  ca: /etc/rpcnet-tls/ca.crt
+port:
+  driver: udp
+cluster:
+  enabled: true
+  node_id: ${POD_NAME}
+  peers: ["dns:rpcnet"] # clients cannot take part in gossip
+  seeds: ["rpcnet-members:8080"]
+apps:
+  tags: { role: worker } # directors send calls only while the service serves
