@@ -94,6 +94,8 @@ static void on_gone(void *app, struct rn_member *m) {
   rn_compare_gone(c, m);
   if (c->partner == m)
     c->partner = NULL;
+  if (c->sender == m)
+    c->sender = NULL;
   for (struct rn_list *at = c->open.next; at != &c->open; at = at->next) {
     struct ask *a = RN_LIST_ENTRY(at, struct ask, node);
     if (a->member == m)
@@ -147,7 +149,6 @@ int rn_cluster_init(void *mem, const struct rn_cluster_config *cfg,
                     const struct rn_swim_update *self, uint64_t seed, const uint8_t hash_key[16],
                     const struct rn_cluster_io *io, void *app, uint64_t now_ns,
                     struct rn_cluster **out) {
-  static const struct rn_bin_str tag = { RN_CLUSTER_TAG, sizeof(RN_CLUSTER_TAG) - 1 };
   if (!config_ok(cfg))
     return RN_ERR_INVAL;
   const struct layout l = layout(cfg->capacity);
@@ -171,11 +172,9 @@ int rn_cluster_init(void *mem, const struct rn_cluster_config *cfg,
       rn_slab_init((uint8_t *)mem + l.suspects, sizeof(struct suspect), cfg->capacity,
                    &c->suspect_slab) != RN_OK)
     return RN_ERR_INVAL;
-  struct rn_member *me = rn_members_self(c->members);
-  if (rn_tags_set(&me->tags, tag, (struct rn_bin_str){ RN_CLUSTER_VERSION, 1 }) != RN_OK ||
-      rn_member_bytes(me) > RN_CLUSTER_SELF_MAX)
+  if (rn_members_mark_own(c->members) != RN_OK ||
+      rn_member_bytes(rn_members_self(c->members)) > RN_CLUSTER_SELF_MAX)
     return RN_ERR_LIMIT;
-  me->kind = RN_MEMBER_SWIM_2;
   c->quarter_ns = c->hurry_ns = c->compare.due_ns = UINT64_MAX;
   /* A random start, so that nodes that were started together do not act in step. */
   c->round_ns = now_ns + rn_rng_below(&c->rng, cfg->interval_ns);
@@ -254,16 +253,17 @@ static bool is_marker(struct rn_bin_str key) {
   return is_key(key, RN_CLUSTER_TAG) || is_key(key, RN_CLUSTER_NAME_TAG);
 }
 
-static int set_within_limit(struct rn_member *member, struct rn_bin_str key,
+static int set_within_limit(struct rn_member_about *about, struct rn_bin_str key,
                             struct rn_bin_str value) {
-  const int err = rn_tags_set(&member->tags, key, value);
-  return err == RN_OK && rn_member_bytes(member) > RN_CLUSTER_SELF_MAX ? RN_ERR_LIMIT : err;
+  const int err = rn_tags_set(&about->tags, key, value);
+  return err == RN_OK && rn_member_about_bytes(about) > RN_CLUSTER_SELF_MAX ? RN_ERR_LIMIT : err;
 }
 
 int rn_cluster_tag_set(struct rn_cluster *c, struct rn_bin_str key, struct rn_bin_str value) {
   static const struct rn_bin_str offer = { RN_OFFER_TAG, sizeof(RN_OFFER_TAG) - 1 };
   static const struct rn_bin_str director = { RN_DIRECTOR_TAG, sizeof(RN_DIRECTOR_TAG) - 1 };
-  struct rn_member *me = rn_members_self(c->members), after = *me;
+  struct rn_member *me = rn_members_self(c->members);
+  struct rn_member_about after = *me->about;
   if (is_marker(key))
     return RN_ERR_INVAL;
   (void)rn_tags_unset(&after.tags, offer);
@@ -272,10 +272,10 @@ int rn_cluster_tag_set(struct rn_cluster *c, struct rn_bin_str key, struct rn_bi
   int err = set_within_limit(&after, key, value);
   if (err != RN_OK)
     return err;
-  after = *me;
+  after = *me->about;
   if (set_within_limit(&after, key, value) != RN_OK) /* directors can do without the offer */
     rn_members_tag_unset(c->members, offer);
-  after = *me;
+  after = *me->about;
   if (set_within_limit(&after, key, value) != RN_OK)
     rn_members_tag_unset(c->members, director);
   err = rn_members_tag_set(c->members, key, value);
@@ -289,7 +289,7 @@ int rn_cluster_tag_unset(struct rn_cluster *c, struct rn_bin_str key) {
   struct rn_bin_str value;
   if (is_marker(key))
     return RN_ERR_INVAL;
-  if (rn_tags_get(&me->tags, key, &value)) {
+  if (rn_tags_get(&me->about->tags, key, &value)) {
     rn_members_tag_unset(c->members, key);
     rn_cluster_changed(c, me, RN_MEMBER_TAGS);
   }
@@ -297,9 +297,11 @@ int rn_cluster_tag_unset(struct rn_cluster *c, struct rn_bin_str key) {
 }
 
 void rn_cluster_move(struct rn_cluster *c, const struct rn_addr *addr, uint64_t now_ns) {
-  struct rn_member *me = rn_members_self(c->members), after = *me;
+  struct rn_member *me = rn_members_self(c->members);
+  struct rn_member_about after = *me->about;
   after.addr = *addr;
-  if (rn_member_bytes(&after) <= RN_CLUSTER_SELF_MAX && rn_members_move(c->members, addr, now_ns))
+  if (rn_member_about_bytes(&after) <= RN_CLUSTER_SELF_MAX &&
+      rn_members_move(c->members, addr, now_ns))
     rn_cluster_changed(c, me, RN_MEMBER_ADDR);
 }
 
@@ -310,7 +312,7 @@ void rn_cluster_leave(struct rn_cluster *c, uint64_t now_ns) {
   rn_members_leave(c->members, now_ns);
   rn_cluster_changed(c, rn_members_self(c->members), RN_MEMBER_STATE);
   for (uint32_t i = 0; i < c->watch_count; i++)
-    rn_round_address(c, &c->watches[i].member->addr, now_ns);
+    rn_round_address(c, &c->watches[i].member->about->addr, now_ns);
 }
 
 /* ---- time ---- */
@@ -413,7 +415,7 @@ static int on_ping_req(struct rn_cluster *c, const struct rn_swim_msg *msg, uint
   }
   r->used = true;
   a->slot = (uint8_t)(r - c->relays);
-  rn_msg_ping(c, a, &member->addr);
+  rn_msg_ping(c, a, &member->about->addr);
   return RN_OK;
 }
 
@@ -477,7 +479,7 @@ void rn_cluster_answered(struct rn_cluster *c, uint32_t id, const uint8_t *msg, 
   const struct rn_addr at = a->to;
   struct rn_member *from =
       rn_name_refuses_sender(c, &m, &at, a, now_ns) ? NULL : rn_msg_updates(c, &m, &at, a, now_ns);
-  if (from != NULL && rn_addr_eq(&from->addr, &at))
+  if (from != NULL && rn_addr_eq(&from->about->addr, &at))
     rn_members_met(c->members, from);
   const bool compares = a->purpose == COMPARE;
   const bool fits = m.type == RN_SWIM_SYNC && from != NULL && from == a->member;
@@ -527,15 +529,15 @@ int rn_cluster_check(const struct rn_cluster *c) {
   for (const struct rn_list *at = c->suspects.next; at != &c->suspects; at = at->next) {
     const struct suspect *s = RN_LIST_ENTRY(at, struct suspect, node);
     const struct ask *last = &c->asks[s->last % RN_CLUSTER_ASKS_MAX];
-    RN_REQUIRE(is_member(c, s->member) && s->member->user == s &&
+    RN_REQUIRE(is_member(c, s->member) && rn_verdict_suspect(c, s->member) == s &&
                s->member->state == RN_SWIM_SUSPECT);
     RN_REQUIRE(!s->asked || (last->id == s->last && last->purpose == LAST));
     suspects++;
   }
   for (uint32_t i = 0; i < rn_members_count(c->members); i++) {
     const struct rn_member *member = rn_members_at(c->members, i);
-    RN_REQUIRE((member->user != NULL) == (member->state == RN_SWIM_SUSPECT));
-    marked += member->user != NULL;
+    RN_REQUIRE((member->user != 0) == (member->state == RN_SWIM_SUSPECT));
+    marked += member->user != 0;
     rumors += !rn_list_empty(&member->rumor);
   }
   RN_REQUIRE(suspects == marked && suspects == rn_slab_in_use(c->suspect_slab));

@@ -115,7 +115,8 @@ struct rn_cluster {
   uint32_t seed_count;
   struct meet meets[MEETS_MAX]; /* in this round */
   uint32_t meet_count;
-  uint32_t second_looks; /* Pings to Suspect or Failed senders, in this round */
+  uint32_t second_looks;    /* Pings to Suspect or Failed senders, in this round */
+  struct rn_member *sender; /* of the message whose updates are applied; NULL: no member */
   /* Members that the sender of the present message watches; valid if subjects_known. */
   struct rn_kring_subjects subjects;
   bool subjects_known;
@@ -230,6 +231,8 @@ struct watch *rn_round_watch(struct rn_cluster *c, const struct rn_member *membe
 
 /* ---- verdict.c ---- */
 
+/* The suspicion of a member; NULL: there is none. */
+struct suspect *rn_verdict_suspect(const struct rn_cluster *c, const struct rn_member *member);
 /* Request a was answered by `from`; NULL: by an unknown node. Closes a. But if the wrong node
  * answered a probe, that is handled as silence. */
 void rn_verdict_answer(struct rn_cluster *c, struct ask *a, struct rn_member *from,

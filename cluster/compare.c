@@ -28,7 +28,7 @@ size_t rn_compare_put(const struct rn_cluster *c, const struct compare_draft *d,
   const struct rn_member *me = rn_members_self(c->members);
   struct rn_bin_writer w = { .cap = RN_CLUSTER_SYNC_MAX };
   w.buf = buf;
-  rn_swim_put_head(&w, RN_SWIM_SYNC, (struct rn_bin_str){ me->id, me->id_len }, NULL,
+  rn_swim_put_head(&w, RN_SWIM_SYNC, (struct rn_bin_str){ me->about->id, me->about->id_len }, NULL,
                    (struct rn_bin_str){ (const char *)d->body_bytes, d->body.len }, d->count);
   for (uint32_t i = 0; i < d->count; i++)
     rn_member_put(&w, d->tell[i]);
@@ -66,6 +66,7 @@ const struct rn_member *rn_compare_next(const struct rn_members *m, const struct
   if (*pos == UINT32_MAX)
     *pos = position_of(o, *key);
   while (*pos < o->count) {
+    rn_order_prefetch(o, *pos);
     const struct rn_member *member = rn_order_at(o, (*pos)++);
     uint64_t group = rn_digest_key(member) >> shift;
     if (!is_marked(g, group)) {

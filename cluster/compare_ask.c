@@ -95,7 +95,7 @@ static void send_step(struct rn_cluster *c, const struct compare_draft *d, uint6
   }
   s->ask = a->id;
   s->step = d->body_bytes[0];
-  a->to = s->peer->addr;
+  a->to = s->peer->about->addr;
   c->io->ask(c->app, a->id, &a->to, a->wait_ns, buf, rn_compare_put(c, d, a->seq, buf));
 }
 

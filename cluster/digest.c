@@ -4,7 +4,7 @@
 #include "cluster/members.h"
 
 uint64_t rn_digest_key(const struct rn_member *member) {
-  return member->ring[0] >> (64 - RN_DIGEST_KEY_BITS);
+  return member->about->ring[0] >> (64 - RN_DIGEST_KEY_BITS);
 }
 
 uint64_t rn_digest_version(const struct rn_member *member) {
@@ -21,9 +21,9 @@ static uint64_t scramble(uint64_t x) {
 void rn_digest_toggle(struct rn_digest *d, const struct rn_member *member) {
   if (member->alias || member->state > RN_SWIM_SUSPECT)
     return;
-  const uint64_t hash = scramble(member->ring[0] ^ rn_digest_version(member));
+  const uint64_t hash = scramble(member->about->ring[0] ^ rn_digest_version(member));
   d->all ^= hash;
-  d->groups[member->ring[0] >> (64 - RN_DIGEST_BITS)] ^= hash;
+  d->groups[member->about->ring[0] >> (64 - RN_DIGEST_BITS)] ^= hash;
 }
 
 uint64_t rn_digest_sum(const struct rn_digest *d, uint32_t bits, uint32_t group) {

@@ -8,27 +8,27 @@
 
 static bool group_of(const struct rn_member *member, struct rn_bin_str *out) {
   static const struct rn_bin_str key = { RN_DIRECTOR_TAG, sizeof(RN_DIRECTOR_TAG) - 1 };
-  return rn_tags_get(&member->tags, key, out);
+  return rn_tags_get(&member->about->tags, key, out);
 }
 
 static bool is_in_group(const struct rn_member *member, struct rn_bin_str group) {
   struct rn_bin_str its;
   return member->state == RN_SWIM_ALIVE && !member->alias && group_of(member, &its) &&
          its.len == group.len && memcmp(its.p, group.p, group.len) == 0 &&
-         !rn_worker_draining(&member->tags);
+         !rn_worker_draining(&member->about->tags);
 }
 
 void rn_division_find(struct rn_division *d, const struct rn_members *m) {
   const struct rn_member *self = rn_members_self(m);
   struct rn_bin_str group;
-  d->own = rn_bal_key(self->id, self->id_len);
+  d->own = rn_bal_key(self->about->id, self->about->id_len);
   d->other_count = 0;
   if (!group_of(self, &group))
     return;
   for (uint32_t i = 0; i < rn_members_count(m) && d->other_count < RN_DIVISION_MAX - 1; i++) {
     const struct rn_member *member = rn_members_at(m, i);
     if (member != self && is_in_group(member, group))
-      d->others[d->other_count++] = rn_bal_key(member->id, member->id_len);
+      d->others[d->other_count++] = rn_bal_key(member->about->id, member->about->id_len);
   }
 }
 

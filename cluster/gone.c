@@ -9,7 +9,7 @@ static uint64_t server_of(const struct rn_member *member) {
   static const struct rn_bin_str key = { RN_GONE_TAG, sizeof(RN_GONE_TAG) - 1 };
   struct rn_bin_str value;
   char digits[17] = "";
-  if (!rn_tags_get(&member->tags, key, &value) || value.len >= sizeof(digits))
+  if (!rn_tags_get(&member->about->tags, key, &value) || value.len >= sizeof(digits))
     return 0;
   memcpy(digits, value.p, value.len);
   return strspn(digits, "0123456789abcdef") == value.len ? strtoull(digits, NULL, 16) : 0;

@@ -26,7 +26,7 @@ static struct rn_member *nearest_on(const struct rn_members *m, const struct rn_
                                     uint32_t ring, bool after, rn_kring_counts *counts,
                                     struct rn_member *const *some, uint32_t n) {
   const struct rn_order *o = rn_members_order(m, ring);
-  const uint32_t from = rn_order_find(o, of->ring[ring]);
+  const uint32_t from = rn_order_find(o, of->about->ring[ring]);
   for (uint32_t i = 0; i < o->count; i++) {
     struct rn_member *member = rn_order_at(o, (after ? from + i : from + o->count - i) % o->count);
     if (member != of && stands(member) && (counts == NULL || counts(member)) &&
@@ -66,7 +66,7 @@ static void reaches(const struct rn_members *m, const struct rn_member *of, rn_k
                     uint64_t reach[RN_KRING]) {
   for (uint32_t ring = 0; ring < RN_KRING; ring++) {
     const struct rn_member *next = nearest_on(m, of, ring, true, counts, NULL, 0);
-    reach[ring] = next != NULL ? next->ring[ring] - of->ring[ring] : UINT64_MAX;
+    reach[ring] = next != NULL ? next->about->ring[ring] - of->about->ring[ring] : UINT64_MAX;
   }
 }
 
@@ -74,7 +74,7 @@ static void reaches(const struct rn_members *m, const struct rn_member *of, rn_k
 static bool within(const uint64_t at[RN_KRING], const struct rn_member *member,
                    const uint64_t reach[RN_KRING], uint32_t rings) {
   for (uint32_t ring = 0; ring < rings; ring++)
-    if (member->ring[ring] - at[ring] < reach[ring])
+    if (member->about->ring[ring] - at[ring] < reach[ring])
       return true;
   return false;
 }
@@ -86,13 +86,13 @@ uint32_t rn_kring_kept(const struct rn_members *m, const struct rn_member *of,
   reaches(m, of, counts, reach);
   for (uint32_t ring = 0; ring < RN_KRING && counts != NULL; ring++) {
     const struct rn_order *o = rn_members_order(m, ring);
-    const uint32_t from = rn_order_find(o, of->ring[ring]);
+    const uint32_t from = rn_order_find(o, of->about->ring[ring]);
     for (uint32_t i = 0; i < o->count; i++) {
       struct rn_member *member = rn_order_at(o, (from + i) % o->count);
-      if (member->ring[ring] - of->ring[ring] >= reach[ring]) /* wraps around */
+      if (member->about->ring[ring] - of->about->ring[ring] >= reach[ring]) /* wraps around */
         break;
       if (member == of || !stands(member) || counts(member) ||
-          within(of->ring, member, reach, ring))
+          within(of->about->ring, member, reach, ring))
         continue;
       if (n < cap)
         out[n] = member;
@@ -110,20 +110,20 @@ void rn_kring_find_subjects(const struct rn_members *m, const struct rn_member *
     return;
   out->watched_count = rn_kring_watched(m, of, counts, watched);
   for (uint32_t i = 0; i < out->watched_count; i++)
-    out->watched[i] = watched[i]->ring[0];
-  memcpy(out->at, of->ring, sizeof(out->at));
+    out->watched[i] = watched[i]->about->ring[0];
+  memcpy(out->at, of->about->ring, sizeof(out->at));
   if (counts != NULL)
     reaches(m, of, counts, out->reach);
 }
 
 bool rn_kring_is_subject(const struct rn_kring_subjects *e, const struct rn_member *member,
                          rn_kring_counts *counts) {
-  if (!e->takes_part || member->ring[0] == e->at[0] || !stands(member))
+  if (!e->takes_part || member->about->ring[0] == e->at[0] || !stands(member))
     return false;
   if (counts != NULL && !counts(member))
     return within(e->at, member, e->reach, RN_KRING);
   for (uint32_t i = 0; i < e->watched_count; i++)
-    if (e->watched[i] == member->ring[0])
+    if (e->watched[i] == member->about->ring[0])
       return true;
   return false;
 }

@@ -2,12 +2,14 @@
 #include "cluster/members.h"
 
 #include "cluster/kring.h"
+#include "cluster/lookup.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "util/err.h"
 #include "util/hash.h"
+#include "util/layout.h"
 #include "util/require.h"
 #include "util/slab.h"
 #include "util/text.h"
@@ -20,9 +22,12 @@
 struct rn_members {
   uint8_t hash_key[16];
   struct rn_slab *slab;
-  struct rn_cidmap *ids;   /* hash of the id -> index in the slab */
-  struct rn_cidmap *addrs; /* address -> index in the slab; no tombstones */
-  struct rn_member **places;
+  struct rn_member_about *abouts; /* by index in the slab; that of this node is the first */
+  rn_members_keeper *keep;        /* NULL: rn_members_share was not called */
+  void *keep_app;
+  struct rn_lookup ids;
+  struct rn_lookup addrs; /* no tombstones */
+  uint32_t *places;       /* indexes in the slab */
   struct rn_member *self;
   uint32_t count, capacity;
   uint64_t highest;    /* the highest incarnation that is believed */
@@ -36,23 +41,23 @@ struct rn_members {
 };
 
 static const struct rn_addr no_addr;
-static const uint8_t no_key[1];
 
 static bool is_tombstone(const struct rn_member *m) { return m->state >= RN_SWIM_FAILED; }
 
 /* ---- memory ---- */
 
 struct layout {
-  size_t slab, ids, addrs, places, orders, bytes;
+  size_t slab, ids, addrs, places, orders, abouts, bytes;
 };
 
 static struct layout layout(uint32_t capacity) {
   struct layout l = { .slab = (sizeof(struct rn_members) + 63) & ~(size_t)63 };
   l.ids = l.slab + rn_slab_footprint(sizeof(struct rn_member), capacity);
-  l.addrs = l.ids + rn_cidmap_footprint(capacity);
-  l.places = l.addrs + rn_cidmap_footprint(capacity);
-  l.orders = l.places + capacity * sizeof(struct rn_member *);
-  l.bytes = (l.orders + sizeof(uint32_t) * RN_KRING * capacity + 63) & ~(size_t)63;
+  l.addrs = l.ids + rn_lookup_footprint(capacity);
+  l.places = l.addrs + rn_lookup_footprint(capacity);
+  l.orders = l.places + capacity * sizeof(uint32_t);
+  l.abouts = rn_round64(l.orders + sizeof(uint32_t) * RN_KRING * capacity);
+  l.bytes = rn_round64(l.abouts + capacity * sizeof(struct rn_member_about));
   return l;
 }
 
@@ -62,41 +67,55 @@ size_t rn_members_footprint(uint32_t capacity) {
 
 /* ---- finding ---- */
 
-static void id_key(const struct rn_members *m, struct rn_bin_str id, uint8_t key[8]) {
-  uint64_t h = rn_siphash(m->hash_key, id.p, id.len);
-  memcpy(key, &h, 8);
-}
-
 static struct rn_bin_str id_of(const struct rn_member *member) {
-  return (struct rn_bin_str){ member->id, member->id_len };
+  return (struct rn_bin_str){ member->about->id, member->about->id_len };
 }
 
 static bool has_id(const struct rn_member *member, struct rn_bin_str id) {
-  return member->id_len == id.len && memcmp(member->id, id.p, id.len) == 0;
+  return member->about->id_len == id.len && memcmp(member->about->id, id.p, id.len) == 0;
 }
 
-/* Finds a member by the hash of the id alone. After a collision, its id differs from `id`. */
-static struct rn_member *by_hash(const struct rn_members *m, struct rn_bin_str id) {
-  uint8_t key[8];
-  uint32_t idx;
-  id_key(m, id, key);
-  return rn_cidmap_get(m->ids, key, sizeof(key), &no_addr, &idx) ? rn_slab_at(m->slab, idx) : NULL;
+static uint64_t id_hash(const struct rn_members *m, struct rn_bin_str id) {
+  return rn_siphash(m->hash_key, id.p, id.len);
+}
+
+static uint64_t addr_hash(const struct rn_members *m, const struct rn_addr *addr) {
+  return rn_siphash(m->hash_key, addr, sizeof(*addr));
+}
+
+static uint64_t id_hash_at(const void *app, uint32_t idx) {
+  const struct rn_members *m = app;
+  return id_hash(m, id_of(rn_slab_at(m->slab, idx)));
+}
+
+static uint64_t addr_hash_at(const void *app, uint32_t idx) {
+  const struct rn_members *m = app;
+  const struct rn_member *member = rn_slab_at(m->slab, idx);
+  return addr_hash(m, &member->about->addr);
 }
 
 struct rn_member *rn_members_by_id(const struct rn_members *m, struct rn_bin_str id) {
-  struct rn_member *member = by_hash(m, id);
-  return member != NULL && has_id(member, id) ? member : NULL;
+  struct rn_lookup_walk w = rn_lookup_begin(&m->ids, id_hash(m, id));
+  for (uint32_t idx; rn_lookup_next(&m->ids, &w, &idx);)
+    if (has_id(rn_slab_at(m->slab, idx), id))
+      return rn_slab_at(m->slab, idx);
+  return NULL;
 }
 
 struct rn_member *rn_members_by_addr(const struct rn_members *m, const struct rn_addr *addr) {
-  uint32_t idx;
-  return rn_cidmap_get(m->addrs, no_key, 0, addr, &idx) ? rn_slab_at(m->slab, idx) : NULL;
+  struct rn_lookup_walk w = rn_lookup_begin(&m->addrs, addr_hash(m, addr));
+  for (uint32_t idx; rn_lookup_next(&m->addrs, &w, &idx);) {
+    struct rn_member *member = rn_slab_at(m->slab, idx);
+    if (rn_addr_eq(&member->about->addr, addr))
+      return member;
+  }
+  return NULL;
 }
 
 struct rn_member *rn_members_self(const struct rn_members *m) { return m->self; }
 uint32_t rn_members_count(const struct rn_members *m) { return m->count; }
 struct rn_member *rn_members_at(const struct rn_members *m, uint32_t place) {
-  return m->places[place];
+  return rn_slab_at(m->slab, m->places[place]);
 }
 const struct rn_members_stats *rn_members_stats(const struct rn_members *m) { return &m->stats; }
 const struct rn_digest *rn_members_digest(const struct rn_members *m) { return &m->digest; }
@@ -113,6 +132,7 @@ bool rn_members_nearly_full(const struct rn_members *m) {
 static void account(struct rn_members *m, const struct rn_member *member, bool in) {
   const uint64_t one = in ? 1 : UINT64_MAX;
   m->stats.alive += member->state == RN_SWIM_ALIVE ? one : 0;
+  m->stats.by_state[member->state] += member->alias ? 0 : one;
   if (is_tombstone(member))
     m->stats.tombstones += one;
   else if (member->kind == RN_MEMBER_PUBLISHED && !member->alias && member->place != 0)
@@ -135,22 +155,20 @@ static void set_state(struct rn_members *m, struct rn_member *member, enum rn_sw
 }
 
 static void forget_addr(struct rn_members *m, const struct rn_member *member) {
-  if (rn_members_by_addr(m, &member->addr) == member)
-    rn_cidmap_del(m->addrs, no_key, 0, &member->addr);
+  if (rn_members_by_addr(m, &member->about->addr) == member)
+    rn_lookup_remove(&m->addrs, rn_slab_idx(m->slab, member), addr_hash_at, m);
 }
 
 static void remove_member(struct rn_members *m, struct rn_member *member) {
-  uint8_t key[8];
   if (m->events != NULL)
     m->events->gone(m->app, member);
   forget_addr(m, member);
-  id_key(m, id_of(member), key);
-  rn_cidmap_del(m->ids, key, sizeof(key), &no_addr);
+  rn_lookup_remove(&m->ids, rn_slab_idx(m->slab, member), id_hash_at, m);
   account(m, member, false);
   for (uint32_t ring = 0; ring < RN_KRING; ring++)
     rn_order_remove(&m->orders[ring], member);
   m->places[member->place] = m->places[--m->count];
-  m->places[member->place]->place = member->place;
+  rn_members_at(m, member->place)->place = member->place;
   rn_slab_give(m->slab, member);
   m->stats.members = m->count;
 }
@@ -166,25 +184,25 @@ static uint16_t group_of(const struct rn_members *m, const struct rn_addr *host)
 
 void rn_members_met(struct rn_members *m, struct rn_member *member) {
   member->met = true;
-  member->group = group_of(m, &member->addr);
+  member->group = group_of(m, &member->about->addr);
 }
 
 uint64_t rn_members_secret(const struct rn_members *m, const struct rn_member *member) {
-  return rn_siphash(m->hash_key, member->id, member->id_len);
+  return id_hash(m, id_of(member));
 }
 
 /* The youngest member of the largest group. NULL: the newcomer's group would then be larger. */
 static struct rn_member *member_to_evict(const struct rn_members *m, uint16_t newcomer) {
   uint32_t count[GROUPS] = { 0 }, largest = 0;
   for (uint32_t i = 0; i < m->count; i++)
-    count[m->places[i]->group]++;
+    count[rn_members_at(m, i)->group]++;
   for (uint32_t i = 1; i < GROUPS; i++)
     largest = count[i] > count[largest] ? i : largest;
   if (count[largest] < count[newcomer] + 2)
     return NULL;
   struct rn_member *youngest = NULL;
   for (uint32_t i = 0; i < m->count; i++) {
-    struct rn_member *member = m->places[i];
+    struct rn_member *member = rn_members_at(m, i);
     if (member->group == largest && member != m->self &&
         (youngest == NULL || member->since_ns > youngest->since_ns))
       youngest = member;
@@ -197,10 +215,12 @@ static bool make_room(struct rn_members *m, uint16_t newcomer) {
   struct rn_member *oldest = NULL;
   if (m->count < m->capacity)
     return true;
-  for (uint32_t i = 0; i < m->count; i++)
-    if (is_tombstone(m->places[i]) && m->places[i] != m->self &&
-        (oldest == NULL || m->places[i]->since_ns < oldest->since_ns))
-      oldest = m->places[i];
+  for (uint32_t i = 0; i < m->count; i++) {
+    struct rn_member *member = rn_members_at(m, i);
+    if (is_tombstone(member) && member != m->self &&
+        (oldest == NULL || member->since_ns < oldest->since_ns))
+      oldest = member;
+  }
   if (oldest == NULL)
     oldest = member_to_evict(m, newcomer);
   if (oldest == NULL)
@@ -211,9 +231,11 @@ static bool make_room(struct rn_members *m, uint16_t newcomer) {
 }
 
 void rn_members_bury(struct rn_members *m, uint64_t before_ns) {
-  for (uint32_t i = m->count; m->stats.tombstones > 0 && i-- > 0;)
-    if (is_tombstone(m->places[i]) && m->places[i] != m->self && m->places[i]->since_ns < before_ns)
-      remove_member(m, m->places[i]);
+  for (uint32_t i = m->count; m->stats.tombstones > 0 && i-- > 0;) {
+    struct rn_member *member = rn_members_at(m, i);
+    if (is_tombstone(member) && member != m->self && member->since_ns < before_ns)
+      remove_member(m, member);
+  }
 }
 
 /* ---- addresses ---- */
@@ -225,6 +247,8 @@ static bool addr_usable(const struct rn_addr *a) {
 
 static bool is_alias(const struct rn_swim_update *u) {
   char text[RN_ADDR_TEXT_BYTES], alias[RN_ADDR_TEXT_BYTES + 5];
+  if (u->node_id.len < 5 || memcmp(u->node_id.p, "seed-", 5) != 0)
+    return false;
   int n = snprintf(alias, sizeof(alias), "seed-%s", rn_addr_text(&u->addr, text));
   return u->node_id.len == (size_t)n && memcmp(u->node_id.p, alias, u->node_id.len) == 0;
 }
@@ -251,11 +275,28 @@ static bool claim_addr(struct rn_members *m, const struct rn_member *member, boo
   return true;
 }
 
-/* The maps are as large as the table, so there is room. */
+/* No other member may have the address: claim_addr. */
 static void index_addr(struct rn_members *m, const struct rn_member *member) {
-  int err = rn_cidmap_put(m->addrs, no_key, 0, &member->addr, rn_slab_idx(m->slab, member));
-  RN_ASSERT(err == RN_OK);
+  if (rn_members_by_addr(m, &member->about->addr) != member)
+    rn_lookup_add(&m->addrs, addr_hash(m, &member->about->addr), rn_slab_idx(m->slab, member));
 }
+
+/* ---- what members say about themselves ---- */
+
+void rn_members_share(struct rn_members *m, rn_members_keeper *keep, void *app) {
+  m->keep = keep;
+  m->keep_app = app;
+}
+
+static void set_about(struct rn_members *m, struct rn_member *member,
+                      const struct rn_member_about *about) {
+  struct rn_member_about *own = &m->abouts[rn_slab_idx(m->slab, member)];
+  if (m->keep == NULL)
+    *own = *about;
+  member->about = m->keep == NULL ? own : m->keep(m->keep_app, about);
+}
+
+static struct rn_member_about *about_self(struct rn_members *m) { return &m->abouts[0]; }
 
 /* ---- applying ---- */
 
@@ -287,16 +328,15 @@ static uint8_t kind_of(const struct rn_member *member) {
   static const struct rn_bin_str tag = { RN_CLUSTER_TAG, sizeof(RN_CLUSTER_TAG) - 1 };
   struct rn_bin_str value;
   /* An alias stands for an unknown node, so its tags say nothing. */
-  if (member->alias || !rn_tags_get(&member->tags, tag, &value))
+  if (member->alias || !rn_tags_get(&member->about->tags, tag, &value))
     return RN_MEMBER_PUBLISHED;
   return value.len == 1 && value.p[0] == '1' ? RN_MEMBER_SWIM_1 : RN_MEMBER_SWIM_2;
 }
 
 static struct rn_member *members_add(struct rn_members *m, const struct rn_swim_update *u,
                                      bool alias, uint64_t now_ns) {
-  uint8_t key[8];
   const uint16_t group = group_of(m, m->told.family != 0 ? &m->told : &u->addr);
-  if (by_hash(m, u->node_id) != NULL || !make_room(m, group)) {
+  if (!make_room(m, group)) {
     m->stats.limit++;
     return NULL;
   }
@@ -306,27 +346,25 @@ static struct rn_member *members_add(struct rn_members *m, const struct rn_swim_
     return NULL;
   }
   memset(member, 0, sizeof(*member));
-  memcpy(member->id, u->node_id.p, u->node_id.len);
-  member->id_len = (uint8_t)u->node_id.len;
-  member->addr = u->addr;
+  struct rn_member_about about = { .addr = u->addr, .id_len = (uint8_t)u->node_id.len };
+  memcpy(about.id, u->node_id.p, u->node_id.len);
+  rn_kring_places(u->node_id, about.ring);
+  m->stats.tags_left_out += rn_tags_of_wire(&about.tags, u->tags);
+  set_about(m, member, &about);
   member->group = group;
   rn_list_init(&member->rumor);
-  rn_kring_places(u->node_id, member->ring);
   member->incarnation = u->incarnation;
   member->state = (uint8_t)u->state;
   member->since_ns = now_ns;
-  m->stats.tags_left_out += rn_tags_of_wire(&member->tags, u->tags);
   member->alias = alias;
-  member->kind = kind_of(member);
+  member->kind = kind_of(member) & 3u;
   member->place = m->count;
   account(m, member, true);
   for (uint32_t ring = 0; ring < RN_KRING; ring++)
     rn_order_add(&m->orders[ring], member);
-  m->places[m->count++] = member;
+  m->places[m->count++] = rn_slab_idx(m->slab, member);
   m->stats.members = m->count;
-  id_key(m, u->node_id, key);
-  int err = rn_cidmap_put(m->ids, key, sizeof(key), &no_addr, rn_slab_idx(m->slab, member));
-  RN_ASSERT(err == RN_OK);
+  rn_lookup_add(&m->ids, id_hash(m, u->node_id), rn_slab_idx(m->slab, member));
   return member;
 }
 
@@ -368,7 +406,7 @@ static unsigned int refute(struct rn_members *m, const struct rn_swim_update *u)
   }
   raise_own_incarnation(m, u->incarnation);
   m->stats.refuted++;
-  m->stats.twins += u->state == RN_SWIM_ALIVE && !rn_addr_eq(&u->addr, &me->addr);
+  m->stats.twins += u->state == RN_SWIM_ALIVE && !rn_addr_eq(&u->addr, &me->about->addr);
   return RN_MEMBER_REFUTE | RN_MEMBER_INCARNATION;
 }
 
@@ -386,11 +424,13 @@ static unsigned int take_tags(struct rn_members *m, struct rn_member *member,
                               const struct rn_swim_update *u) {
   struct rn_tags tags;
   m->stats.tags_left_out += rn_tags_of_wire(&tags, u->tags);
-  if (rn_tags_eq(&tags, &member->tags))
+  if (rn_tags_eq(&tags, &member->about->tags))
     return 0;
+  struct rn_member_about about = *member->about;
+  about.tags = tags;
   account(m, member, false);
-  member->tags = tags;
-  member->kind = kind_of(member);
+  set_about(m, member, &about);
+  member->kind = kind_of(member) & 3u;
   account(m, member, true);
   return RN_MEMBER_TAGS;
 }
@@ -399,7 +439,8 @@ static unsigned int change(struct rn_members *m, struct rn_member *member,
                            const struct rn_swim_update *u, enum rn_member_source source,
                            uint64_t now_ns) {
   unsigned int changes = 0;
-  const bool keeps_addr = u->state < RN_SWIM_FAILED, moves = !rn_addr_eq(&u->addr, &member->addr);
+  const bool keeps_addr = u->state < RN_SWIM_FAILED,
+             moves = !rn_addr_eq(&u->addr, &member->about->addr);
   if (keeps_addr &&
       !claim_addr(m, member, member->alias,
                   u->incarnation > member->incarnation ? u->incarnation : member->incarnation,
@@ -410,7 +451,9 @@ static unsigned int change(struct rn_members *m, struct rn_member *member,
   if (moves || !keeps_addr)
     forget_addr(m, member);
   if (moves) {
-    member->addr = u->addr;
+    struct rn_member_about about = *member->about;
+    about.addr = u->addr;
+    set_about(m, member, &about);
     changes |= RN_MEMBER_ADDR;
   }
   if (keeps_addr)
@@ -446,7 +489,7 @@ unsigned int rn_members_apply(struct rn_members *m, const struct rn_swim_update 
   if (member == m->self)
     return refute(m, u);
   /* No other member gets our address, not even a Failed one: we would ping it there. */
-  if (rn_addr_eq(&u->addr, &m->self->addr)) {
+  if (rn_addr_eq(&u->addr, &m->self->about->addr)) {
     m->stats.stale++;
     return 0;
   }
@@ -481,7 +524,8 @@ bool rn_members_vouch(struct rn_members *m, struct rn_member *member, uint64_t n
       member->incarnation >= m->highest)
     return false;
   if (is_tombstone(member)) {
-    if (!claim_addr(m, member, member->alias, member->incarnation + 1, &member->addr, now_ns))
+    if (!claim_addr(m, member, member->alias, member->incarnation + 1, &member->about->addr,
+                    now_ns))
       return false;
     index_addr(m, member);
   }
@@ -505,37 +549,47 @@ int rn_members_init(void *mem, uint32_t capacity, const uint8_t hash_key[16],
   m->capacity = capacity;
   m->events = events;
   m->app = app;
-  m->places = (struct rn_member **)(void *)(base + l.places);
+  m->places = (uint32_t *)(void *)(base + l.places);
+  m->abouts = (struct rn_member_about *)(void *)(base + l.abouts);
+  rn_lookup_init(&m->ids, base + l.ids, capacity);
+  rn_lookup_init(&m->addrs, base + l.addrs, capacity);
   rn_members_clock(m, self->incarnation);
   if (rn_slab_init(base + l.slab, sizeof(struct rn_member), capacity, &m->slab) != RN_OK ||
-      rn_cidmap_init(base + l.ids, capacity, hash_key, &m->ids) != RN_OK ||
-      rn_cidmap_init(base + l.addrs, capacity, hash_key, &m->addrs) != RN_OK ||
       !acceptable(m, self) || self->state != RN_SWIM_ALIVE)
     return RN_ERR_INVAL;
   for (uint32_t ring = 0; ring < RN_KRING; ring++)
-    m->orders[ring] =
-        (struct rn_order){ .slab = m->slab,
-                           .idx = (uint32_t *)(void *)(base + l.orders) + (size_t)ring * capacity,
-                           .ring = ring };
+    m->orders[ring] = (struct rn_order){ .slab = m->slab,
+                                         .entries = (uint32_t *)(void *)(base + l.orders) +
+                                                    (size_t)ring * capacity,
+                                         .idx_mask = (uint32_t)rn_double_to(1, capacity) - 1,
+                                         .ring = ring };
   insert(m, self, false, RN_MEMBER_ITSELF, now_ns, &m->self);
   *out = m;
   return RN_OK;
 }
 
+int rn_members_mark_own(struct rn_members *m) {
+  static const struct rn_bin_str tag = { RN_CLUSTER_TAG, sizeof(RN_CLUSTER_TAG) - 1 };
+  const int err =
+      rn_tags_set(&about_self(m)->tags, tag, (struct rn_bin_str){ RN_CLUSTER_VERSION, 1 });
+  m->self->kind = kind_of(m->self) & 3u;
+  return err;
+}
+
 int rn_members_tag_set(struct rn_members *m, struct rn_bin_str key, struct rn_bin_str value) {
-  int err = rn_tags_set(&m->self->tags, key, value);
+  int err = rn_tags_set(&about_self(m)->tags, key, value);
   if (err == RN_OK)
     raise_own_incarnation(m, m->self->incarnation);
   return err;
 }
 
 void rn_members_tag_unset(struct rn_members *m, struct rn_bin_str key) {
-  if (rn_tags_unset(&m->self->tags, key))
+  if (rn_tags_unset(&about_self(m)->tags, key))
     raise_own_incarnation(m, m->self->incarnation);
 }
 
 bool rn_members_move(struct rn_members *m, const struct rn_addr *addr, uint64_t now_ns) {
-  if (m->left || !addr_usable(addr) || rn_addr_eq(addr, &m->self->addr))
+  if (m->left || !addr_usable(addr) || rn_addr_eq(addr, &m->self->about->addr))
     return false;
   /* Peers give the address to the member with the higher incarnation. */
   const struct rn_member *before = rn_members_by_addr(m, addr);
@@ -543,7 +597,7 @@ bool rn_members_move(struct rn_members *m, const struct rn_addr *addr, uint64_t 
   raise_own_incarnation(m, is_newer ? before->incarnation : m->self->incarnation);
   (void)claim_addr(m, m->self, false, UINT64_MAX, addr, now_ns);
   forget_addr(m, m->self);
-  m->self->addr = *addr;
+  about_self(m)->addr = *addr;
   index_addr(m, m->self);
   return true;
 }
@@ -562,35 +616,40 @@ void rn_members_leave(struct rn_members *m, uint64_t now_ns) {
 }
 
 void rn_member_put(struct rn_bin_writer *w, const struct rn_member *member) {
-  rn_swim_put_update(w, id_of(member), &member->addr, member->incarnation,
-                     (enum rn_swim_state)member->state, member->tags.count);
-  rn_tags_put(w, &member->tags);
+  rn_swim_put_update(w, id_of(member), &member->about->addr, member->incarnation,
+                     (enum rn_swim_state)member->state, member->about->tags.count);
+  rn_tags_put(w, &member->about->tags);
 }
 
 /* ---- checking ---- */
 
 static int check_member(const struct rn_members *m, const struct rn_member *member,
                         uint32_t place) {
-  RN_REQUIRE(member->place == place && member->id_len > 0 && member->id[member->id_len] == 0);
+  RN_REQUIRE(member->place == place && member->about->id_len > 0 &&
+             member->about->id[member->about->id_len] == 0);
   RN_REQUIRE(member->state < RN_SWIM_STATE_COUNT && member->incarnation <= RN_INCARNATION_MAX);
-  RN_REQUIRE(rn_members_by_id(m, id_of(member)) == member && rn_tags_check(&member->tags) == RN_OK);
-  const bool at_addr = rn_members_by_addr(m, &member->addr) == member;
+  RN_REQUIRE(rn_members_by_id(m, id_of(member)) == member &&
+             rn_tags_check(&member->about->tags) == RN_OK);
+  const bool at_addr = rn_members_by_addr(m, &member->about->addr) == member;
   return at_addr == (!is_tombstone(member) || member == m->self) ? RN_OK : RN_ERR_STATE;
 }
 
 int rn_members_check(const struct rn_members *m) {
-  uint64_t alive = 0, tombstones = 0;
+  uint64_t alive = 0, tombstones = 0, by_state[RN_SWIM_STATE_COUNT] = { 0 };
   struct rn_digest digest = { 0 };
   RN_REQUIRE(m->count >= 1 && m->count <= m->capacity && m->stats.members == m->count);
-  RN_REQUIRE(rn_slab_in_use(m->slab) == m->count && rn_cidmap_count(m->ids) == m->count);
-  RN_REQUIRE(rn_cidmap_count(m->addrs) <= m->count && m->places[m->self->place] == m->self);
-  RN_REQUIRE(rn_cidmap_check(m->ids) == RN_OK && rn_cidmap_check(m->addrs) == RN_OK);
+  RN_REQUIRE(rn_slab_in_use(m->slab) == m->count && m->ids.count == m->count);
+  RN_REQUIRE(rn_members_at(m, m->self->place) == m->self && m->self->about == m->abouts);
   for (uint32_t i = 0; i < m->count; i++) {
-    RN_REQUIRE(check_member(m, m->places[i], i) == RN_OK);
-    alive += m->places[i]->state == RN_SWIM_ALIVE;
-    tombstones += is_tombstone(m->places[i]);
-    rn_digest_toggle(&digest, m->places[i]);
+    const struct rn_member *member = rn_members_at(m, i);
+    RN_REQUIRE(check_member(m, member, i) == RN_OK);
+    alive += member->state == RN_SWIM_ALIVE;
+    tombstones += is_tombstone(member);
+    by_state[member->state] += !member->alias;
+    rn_digest_toggle(&digest, member);
   }
+  RN_REQUIRE(m->addrs.count == m->count - tombstones + is_tombstone(m->self));
+  RN_REQUIRE(memcmp(by_state, m->stats.by_state, sizeof(by_state)) == 0);
   for (uint32_t ring = 0; ring < RN_KRING; ring++)
     RN_REQUIRE(m->orders[ring].count == m->count && rn_order_check(&m->orders[ring]) == RN_OK);
   RN_REQUIRE(tombstones == m->stats.tombstones && memcmp(&digest, &m->digest, sizeof(digest)) == 0);

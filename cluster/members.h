@@ -32,9 +32,7 @@
 #include "util/list.h"
 #include "wire/swim.h"
 
-#ifndef RN_MEMBER_ID_MAX      /* smaller in simulations of thousands of nodes, bench/cluster */
 #define RN_MEMBER_ID_MAX 255u /* longer ids are not recognised as gossip, docs/protocol.md */
-#endif
 /* Nodes start with the milliseconds since 1970 as their incarnation. An update may be this far
  * above our clock: 70 years, so that a node whose clock starts in 1970 still believes the others.
  * Without this limit one message could raise an incarnation to the last value, and the member could
@@ -59,27 +57,35 @@ enum rn_member_kind {
 
 struct rn_members; /* opaque; members.c */
 
-struct rn_member {
-  char id[RN_MEMBER_ID_MAX + 1]; /* NUL-terminated; unique */
-  uint8_t id_len;
-  uint8_t state;  /* enum rn_swim_state */
-  bool alias;     /* stands for an address whose node id we do not know */
-  bool behind;    /* the member's last update about itself was below `incarnation` */
-  uint32_t place; /* for rn_members_at; changes when other members are removed */
+/* What a member says about itself, and what follows from that. It seldom changes, and is kept apart
+ * so that a walk over all members reads a fourteenth of the bytes. */
+struct rn_member_about {
+  uint64_t ring[RN_KRING]; /* cluster/kring.h: its places, from its id alone */
   struct rn_addr addr;
-  uint8_t kind;                            /* enum rn_member_kind; an alias counts as published */
-  uint8_t flaps, flap_minute, rumor_class; /* cluster/rumors.h */
-  uint64_t incarnation;                    /* 0..RN_INCARNATION_MAX */
-  uint64_t own_incarnation;                /* from the member's last update about itself */
-  uint64_t since_ns;                       /* when the member entered its state */
-  bool met;                                /* has answered us at its address: rn_members_met */
+  uint8_t id_len;
+  char id[RN_MEMBER_ID_MAX + 1]; /* NUL-terminated; unique */
+  struct rn_tags tags;
+};
+
+struct rn_member {
+  const struct rn_member_about *about;
+  uint64_t incarnation;     /* 0..RN_INCARNATION_MAX */
+  uint64_t own_incarnation; /* from the member's last update about itself */
+  uint64_t since_ns;        /* when the member entered its state */
+  struct rn_list rumor;     /* cluster/rumors.h */
+  uint32_t place;           /* for rn_members_at; changes when other members are removed */
+  uint32_t user;            /* the caller's; 0 at first */
   uint16_t group;    /* the same for all members that one host reported: rn_members_told_by */
   uint16_t known_by; /* cluster/rumors.h */
-  struct rn_tags tags;
-  struct rn_list rumor;    /* cluster/rumors.h */
-  uint64_t ring[RN_KRING]; /* cluster/kring.h: its places, from its id alone */
-  void *user;              /* the caller's; NULL at first */
+  uint8_t state;     /* enum rn_swim_state */
+  uint8_t flaps, flap_minute; /* cluster/rumors.h */
+  uint8_t rumor_class : 2;    /* enum rn_rumor_class */
+  uint8_t kind : 2;           /* enum rn_member_kind; an alias counts as published */
+  bool alias : 1;             /* stands for an address whose node id we do not know */
+  bool behind : 1;            /* the member's last update about itself was below `incarnation` */
+  bool met : 1;               /* has answered us at its address: rn_members_met */
 };
+_Static_assert(sizeof(struct rn_member) <= 64, "one cache line");
 
 /* What an update has changed, in one or more bits. */
 enum rn_member_change {
@@ -110,9 +116,10 @@ struct rn_members_stats {
   uint64_t alive;      /* Alive, this node included */
   uint64_t tombstones; /* Failed or Left */
   uint64_t published;  /* the others of kind RN_MEMBER_PUBLISHED, without aliases */
-  uint64_t limit;      /* updates refused: all places are taken, none by a tombstone */
-  uint64_t evicted;    /* members removed to make room, most of them tombstones */
-  uint64_t bad_ids;    /* updates refused: id empty, above RN_MEMBER_ID_MAX or not printable */
+  uint64_t by_state[RN_SWIM_STATE_COUNT]; /* this node included; without aliases */
+  uint64_t limit;   /* updates refused: all places are taken, none by a tombstone */
+  uint64_t evicted; /* members removed to make room, most of them tombstones */
+  uint64_t bad_ids; /* updates refused: id empty, above RN_MEMBER_ID_MAX or not printable */
   uint64_t bad_incarnations; /* updates refused: more than RN_INCARNATION_AHEAD above our clock */
   uint64_t bad_addrs;        /* updates refused: no address, port 0, or an address of zeros */
   uint64_t tags_left_out;    /* tags that did not fit, or were not printable */
@@ -132,6 +139,16 @@ size_t rn_members_footprint(uint32_t capacity);
 int rn_members_init(void *mem, uint32_t capacity, const uint8_t hash_key[16],
                     const struct rn_swim_update *self, const struct rn_members_events *events,
                     void *app, uint64_t now_ns, struct rn_members **out);
+
+/* Gives this node RN_CLUSTER_TAG, at the same incarnation. RN_OK, or RN_ERR_LIMIT: no room. */
+int rn_members_mark_own(struct rn_members *m);
+
+/* Returns a copy of *about that never changes, and lasts as long as the tables that use it. */
+typedef const struct rn_member_about *rn_members_keeper(void *app,
+                                                        const struct rn_member_about *about);
+/* From now on `keep` stores what other members say about themselves, and the table's own room for
+ * that stays untouched. So thousands of tables in one simulation share a copy. */
+void rn_members_share(struct rn_members *m, rn_members_keeper *keep, void *app);
 
 /* Sets the clock that limits incarnations (RN_INCARNATION_AHEAD): milliseconds since 1970. Until
  * the first call it is self's incarnation. It never goes back. */

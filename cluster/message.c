@@ -23,7 +23,7 @@ struct draft {
 };
 
 static struct rn_bin_str id_of(const struct rn_member *member) {
-  return (struct rn_bin_str){ member->id, member->id_len };
+  return (struct rn_bin_str){ member->about->id, member->about->id_len };
 }
 
 static bool same_id(struct rn_bin_str a, struct rn_bin_str b) {
@@ -38,9 +38,9 @@ static void message_add(struct draft *d, const struct rn_member *member) {
 }
 
 static struct draft draft_new(const struct rn_cluster *c, size_t second_id_bytes) {
-  return (struct draft){
-    .left = RN_CLUSTER_MSG_MAX - HEAD_BYTES(rn_members_self(c->members)->id_len + second_id_bytes)
-  };
+  return (struct draft){ .left = RN_CLUSTER_MSG_MAX -
+                                 HEAD_BYTES(rn_members_self(c->members)->about->id_len +
+                                            second_id_bytes) };
 }
 
 /* Adds rumors, but no member twice. */
@@ -85,10 +85,10 @@ static void emit(const struct rn_cluster *c, struct ask *a, const struct rn_addr
   uint8_t buf[RN_CLUSTER_MSG_MAX];
   const struct rn_member *me = rn_members_self(c->members);
   a->to = *to;
-  size_t len =
-      target != NULL
-          ? message_put(c, buf, d, RN_SWIM_PING_REQ, &target->addr, id_of(target), a->seq)
-          : message_put(c, buf, d, RN_SWIM_PING, &me->addr, (struct rn_bin_str){ "", 0 }, a->seq);
+  size_t len = target != NULL ? message_put(c, buf, d, RN_SWIM_PING_REQ, &target->about->addr,
+                                            id_of(target), a->seq)
+                              : message_put(c, buf, d, RN_SWIM_PING, &me->about->addr,
+                                            (struct rn_bin_str){ "", 0 }, a->seq);
   c->io->ask(c->app, a->id, to, a->wait_ns, buf, len);
 }
 
@@ -104,16 +104,16 @@ void rn_msg_ping(struct rn_cluster *c, struct ask *a, const struct rn_addr *to) 
 }
 
 void rn_msg_ping_req(struct rn_cluster *c, struct ask *a, const struct rn_member *target) {
-  struct draft d = draft_new(c, target->id_len);
+  struct draft d = draft_new(c, target->about->id_len);
   add_rumors(c, &d, a->member);
-  emit(c, a, &a->member->addr, &d, target);
+  emit(c, a, &a->member->about->addr, &d, target);
 }
 
 void rn_msg_pull(struct rn_cluster *c, struct ask *a) {
   const struct rn_member *me = rn_members_self(c->members);
-  struct draft d = draft_new(c, me->id_len);
+  struct draft d = draft_new(c, me->about->id_len);
   message_add(&d, me);
-  emit(c, a, &a->member->addr, &d, me);
+  emit(c, a, &a->member->about->addr, &d, me);
 }
 
 void rn_msg_sync(struct rn_cluster *c, struct ask *a) {
@@ -131,7 +131,7 @@ void rn_msg_sync(struct rn_cluster *c, struct ask *a) {
       break;
     message_add(&d, member);
   }
-  emit(c, a, &s->to->addr, &d, NULL);
+  emit(c, a, &s->to->about->addr, &d, NULL);
 }
 
 /* Whether a message says that its sender is a node of this implementation. */
@@ -241,7 +241,7 @@ static bool speaks(const struct rn_cluster *c, const struct rn_member *sender,
   if (sender == NULL || !c->cfg.open || (a != NULL && (a->purpose == HELP || a->member == sender)))
     return sender != NULL;
   return !sender->alias && sender != rn_members_self(c->members) &&
-         rn_addr_same_host(&sender->addr, at);
+         rn_addr_same_host(&sender->about->addr, at);
 }
 
 /* Whether a sender's update about itself counts. The address in it must be the address at which the
@@ -267,8 +267,7 @@ static void message_take(struct rn_cluster *c, struct rn_swim_update *u, struct 
     return;
   /* We refute a wrong update about this node, no matter which node sent it. */
   const bool about_us = !about_sender && before == rn_members_self(c->members);
-  const bool counts = about_sender ? shows_addr(c, u, before, at, a)
-                                   : speaks(c, rn_members_by_id(c->members, sender), at, a);
+  const bool counts = about_sender ? shows_addr(c, u, before, at, a) : speaks(c, c->sender, at, a);
   if (c->cfg.open && !about_us && !counts) {
     c->stats.strangers++;
     if (about_sender)
@@ -286,7 +285,7 @@ static void message_take(struct rn_cluster *c, struct rn_swim_update *u, struct 
     rn_verdict_clear(c, member);
   /* Suspicions by published nodes do not count against our health: they lose members by a defect of
    * their own. */
-  const struct rn_member *by = rn_members_by_id(c->members, sender);
+  struct rn_member *by = c->sender;
   if (changes & RN_MEMBER_REFUTE && u->state != RN_SWIM_ALIVE && by != NULL && rn_cluster_own(by))
     rn_health_bad(&c->health);
   if (changes != 0)
@@ -299,8 +298,7 @@ static void message_take(struct rn_cluster *c, struct rn_swim_update *u, struct 
     rn_rumors_known(&c->rumors, member, by);
   if (member->state == RN_SWIM_SUSPECT && u->state == RN_SWIM_SUSPECT &&
       u->incarnation >= member->incarnation)
-    rn_verdict_hearsay(c, member, rn_members_by_id(c->members, sender), changes & RN_MEMBER_STATE,
-                       now_ns);
+    rn_verdict_hearsay(c, member, by, changes & RN_MEMBER_STATE, now_ns);
   /* A new or returned member cannot know what we know: compare tables, or send it ours. */
   if (about_sender && member->state == RN_SWIM_ALIVE &&
       (was == RN_SWIM_STATE_COUNT || was == RN_SWIM_FAILED || was == RN_SWIM_LEFT)) {
@@ -317,11 +315,11 @@ struct rn_member *rn_msg_updates(struct rn_cluster *c, const struct rn_swim_msg 
   struct rn_swim_update u;
   rn_members_told_by(c->members, at);
   rn_verdict_message(c);
+  c->sender = rn_members_by_id(c->members, msg->from);
   c->compare.taking = msg->type == RN_SWIM_SYNC;
   /* An answer begins with the sender's own update, which may make it a member. */
   while (rn_swim_next_update(&updates, &u))
     message_take(c, &u, msg->from, at, a, now_ns);
   c->compare.taking = false;
-  struct rn_member *sender = rn_members_by_id(c->members, msg->from);
-  return speaks(c, sender, at, a) ? sender : NULL;
+  return speaks(c, c->sender, at, a) ? c->sender : NULL;
 }

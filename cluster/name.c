@@ -16,7 +16,7 @@ static bool is_same(struct rn_bin_str a, struct rn_bin_str b) {
 /* Empty: none. */
 static struct rn_bin_str our_name(const struct rn_cluster *c) {
   struct rn_bin_str name = { "", 0 };
-  (void)rn_tags_get(&rn_members_self(c->members)->tags, name_tag, &name);
+  (void)rn_tags_get(&rn_members_self(c->members)->about->tags, name_tag, &name);
   return name;
 }
 
@@ -107,7 +107,8 @@ bool rn_name_refuses_hearsay(struct rn_cluster *c, const struct rn_swim_update *
   /* A request need not have its sender's own update. A foreign node that takes us for one of its
    * members must not bring its unnamed members in. */
   const struct rn_member *by = rn_members_by_id(c->members, sender);
-  const bool known = by != NULL && by->state != RN_SWIM_FAILED && rn_addr_same_host(&by->addr, at);
+  const bool known =
+      by != NULL && by->state != RN_SWIM_FAILED && rn_addr_same_host(&by->about->addr, at);
   c->stats.strangers += !known;
   return !known;
 }

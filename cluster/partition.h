@@ -1,6 +1,6 @@
 /* cluster/partition.h: whether the network has split. Many members that become unreachable at about
  * the same time are more likely behind a broken link than dead. A node should know when it is on
- * the smaller side. One call looks at the whole table; time is an argument. */
+ * the smaller side. Time is an argument. */
 #pragma once
 #include "cluster/members.h"
 
@@ -27,6 +27,6 @@ struct rn_partition {
 };
 
 /* Updates *p to now_ns. A failure counts for window_ns; aliases and Left members do not count.
- * True: state or minority changed. Slow: it walks the table. */
+ * True: state or minority changed. It walks the table if that has Failed members. */
 bool rn_partition_look(struct rn_partition *p, const struct rn_members *m, uint64_t now_ns,
                        uint64_t window_ns);

@@ -17,7 +17,7 @@ static bool may_partner(const struct rn_cluster *c, const struct rn_member *memb
 static void ping_by_chance(struct rn_cluster *c, uint64_t now_ns) {
   struct rn_member *member = rn_round_draw(c, rn_round_unwatched, NULL);
   if (member != NULL && member->alias)
-    rn_round_address(c, &member->addr, now_ns);
+    rn_round_address(c, &member->about->addr, now_ns);
   else if (member != NULL && !rn_cluster_own(member))
     rn_round_probe(c, member, now_ns);
 }

@@ -148,7 +148,7 @@ static void sweep(struct rn_registry *r, const struct rn_members *m) {
     r->known[i].seen = false;
   for (uint32_t i = 0; i < rn_members_count(m); i++) {
     struct rn_member *member = rn_members_at(m, i);
-    struct known *k = registry_find(r, rn_bal_key(member->id, member->id_len));
+    struct known *k = registry_find(r, rn_bal_key(member->about->id, member->about->id_len));
     if (k == NULL)
       continue;
     if (!k->seen)
@@ -169,7 +169,7 @@ static void sweep(struct rn_registry *r, const struct rn_members *m) {
 /* The slot of a worker, a new one if needed. NULL: no slot is unused, or another worker has the
  * same key. */
 static struct known *known_of(struct rn_registry *r, const struct rn_member *member) {
-  uint64_t key = rn_bal_key(member->id, member->id_len);
+  uint64_t key = rn_bal_key(member->about->id, member->about->id_len);
   struct known *k = registry_find(r, key);
   if (k != NULL) {
     r->stats.collisions += k->member != member;
@@ -197,7 +197,7 @@ static struct known *known_of(struct rn_registry *r, const struct rn_member *mem
  * are taken each time. Where all directors must agree, only the id can count. */
 static uint64_t rank_of(const struct rn_members *m, const struct rn_member *member, bool by_id) {
   if (by_id)
-    return rn_bal_key(member->id, member->id_len);
+    return rn_bal_key(member->about->id, member->about->id_len);
   return rn_members_secret(m, member) >> 1 | (uint64_t)!member->met << 63;
 }
 
@@ -211,7 +211,8 @@ static uint32_t highest(const struct candidate *c, uint32_t count) {
 static bool is_worker(const struct rn_registry *r, uint32_t route, const struct rn_members *m,
                       const struct rn_member *member) {
   return member->state == RN_SWIM_ALIVE && !member->alias && member != rn_members_self(m) &&
-         rn_tags_match(&member->tags, r->want[route]) && !rn_worker_draining(&member->tags);
+         rn_tags_match(&member->about->tags, r->want[route]) &&
+         !rn_worker_draining(&member->about->tags);
 }
 
 /* How many directors each worker of a route belongs to. 0: this one may take them all. */
@@ -222,7 +223,7 @@ static uint32_t copies_of(const struct rn_registry *r, uint32_t route, const str
     return 0;
   for (uint32_t i = 0; i < rn_members_count(m); i++) {
     const struct rn_member *member = rn_members_at(m, i);
-    workers += is_worker(r, route, m, member) && rn_worker_weight(&member->tags, &bad) > 0;
+    workers += is_worker(r, route, m, member) && rn_worker_weight(&member->about->tags, &bad) > 0;
   }
   return rn_division_copies(&r->division, workers, r->lim.workers);
 }
@@ -237,12 +238,12 @@ static uint32_t registry_choose(struct rn_registry *r, uint32_t route, const str
       continue;
     bool bad;
     const struct candidate c = { member, rank_of(m, member, r->same_everywhere[route]),
-                                 rn_worker_weight(&member->tags, &bad) };
+                                 rn_worker_weight(&member->about->tags, &bad) };
     r->stats.bad_weights += bad;
     if (c.weight == 0)
       continue;
-    if (copies > 0 &&
-        !rn_division_takes(&r->division, copies, rn_bal_key(member->id, member->id_len))) {
+    if (copies > 0 && !rn_division_takes(&r->division, copies,
+                                         rn_bal_key(member->about->id, member->about->id_len))) {
       r->stats.elsewhere++;
       continue;
     }
@@ -272,13 +273,13 @@ static uint32_t collect(struct rn_registry *r, uint32_t route, const struct rn_m
     k->chosen = true;
     r->specs[count++] = (struct rn_bal_spec){
       .worker = { .key = k->key,
-                  .zone = rn_worker_zone(&member->tags),
-                  .addr = member->addr,
+                  .zone = rn_worker_zone(&member->about->tags),
+                  .addr = member->about->addr,
                   .weight = r->candidates[i].weight,
                   .slot = k->slot,
-                  .offer = rn_worker_offer(&member->tags) },
-      .id = member->id,
-      .id_len = member->id_len,
+                  .offer = rn_worker_offer(&member->about->tags) },
+      .id = member->about->id,
+      .id_len = member->about->id_len,
     };
   }
   return count;
@@ -288,8 +289,9 @@ static void refresh_route(struct rn_registry *r, uint32_t route, const struct rn
   const struct rn_worker_set *now, *before = rn_registry_snapshot(r, route);
   char *mem = r->pool_mem[r->lim.routes];
   uint32_t count = collect(r, route, m);
-  int err = rn_worker_set_form(mem, r->pool_cap, r->version + 1,
-                               rn_worker_zone(&rn_members_self(m)->tags), r->specs, count, &now);
+  int err =
+      rn_worker_set_form(mem, r->pool_cap, r->version + 1,
+                         rn_worker_zone(&rn_members_self(m)->about->tags), r->specs, count, &now);
   RN_ASSERT(err == RN_OK);
   if (before != NULL && rn_worker_set_eq(before, now))
     return;

@@ -10,7 +10,7 @@ static uint32_t alive_with(const struct rn_members *m, const struct rn_tags *wan
   for (uint32_t i = 0; i < rn_members_count(m); i++) {
     const struct rn_member *member = rn_members_at(m, i);
     n += member != rn_members_self(m) && member->state == RN_SWIM_ALIVE && !member->alias &&
-         rn_tags_match(&member->tags, want);
+         rn_tags_match(&member->about->tags, want);
   }
   return n;
 }
@@ -68,13 +68,13 @@ bool rn_registry_why_not(const struct rn_tags *want, const struct rn_member *mem
   bool bad;
   if (member->alias || member->state == RN_SWIM_LEFT)
     return false;
-  if (why_tags(want, &member->tags, out, bytes))
+  if (why_tags(want, &member->about->tags, out, bytes))
     return true;
-  const char *why = member->state == RN_SWIM_SUSPECT             ? "is suspect"
-                    : member->state == RN_SWIM_FAILED            ? "has failed"
-                    : rn_worker_draining(&member->tags)          ? "has the tag draining"
-                    : rn_worker_weight(&member->tags, &bad) == 0 ? "has the tag weight=0"
-                                                                 : NULL;
+  const char *why = member->state == RN_SWIM_SUSPECT                    ? "is suspect"
+                    : member->state == RN_SWIM_FAILED                   ? "has failed"
+                    : rn_worker_draining(&member->about->tags)          ? "has the tag draining"
+                    : rn_worker_weight(&member->about->tags, &bad) == 0 ? "has the tag weight=0"
+                                                                        : NULL;
   if (why != NULL)
     snprintf(out, bytes, "%s", why);
   return why != NULL;

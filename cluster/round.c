@@ -58,19 +58,19 @@ void rn_round_probe(struct rn_cluster *c, struct rn_member *member, uint64_t now
   const uint64_t late_ns = LATE_ROUNDS * c->cfg.interval_ns;
   if (w != NULL && a->wait_ns < late_ns && !rn_ask_is_open(c, LATE, member))
     a->wait_ns = late_ns;
-  rn_msg_ping(c, a, &member->addr);
+  rn_msg_ping(c, a, &member->about->addr);
 }
 
 struct ask *rn_round_last(struct rn_cluster *c, struct rn_member *member, uint64_t now_ns) {
   const uint64_t wait_ns = rn_health_stretch_ns(&c->health, LAST_ROUNDS * c->cfg.interval_ns);
   struct ask *a = rn_ask_open(c, LAST, member, wait_ns, now_ns);
   if (a != NULL)
-    rn_msg_ping(c, a, &member->addr);
+    rn_msg_ping(c, a, &member->about->addr);
   return a;
 }
 
 void rn_round_address(struct rn_cluster *c, const struct rn_addr *addr, uint64_t now_ns) {
-  if (rn_addr_eq(addr, &rn_members_self(c->members)->addr))
+  if (rn_addr_eq(addr, &rn_members_self(c->members)->about->addr))
     return;
   struct rn_member *member = rn_members_by_addr(c->members, addr);
   struct ask *a = rn_ask_open(c, ADDRESS, member, c->cfg.interval_ns, now_ns);
@@ -333,7 +333,7 @@ void rn_round_news(struct rn_cluster *c, struct rn_member *member, uint64_t now_
     return;
   struct ask *a = rn_ask_open(c, SPREAD, member, SLOW_ROUNDS * c->cfg.interval_ns, now_ns);
   if (a != NULL)
-    rn_msg_ping(c, a, &member->addr);
+    rn_msg_ping(c, a, &member->about->addr);
 }
 
 void rn_round_plan(struct rn_cluster *c, uint64_t now_ns) {
@@ -431,7 +431,7 @@ void rn_round(struct rn_cluster *c, uint64_t now_ns) {
   if (c->rounds % HEAL_ROUNDS == 0 && rn_members_stats(c->members)->tombstones > 0) {
     const struct rn_member *member = rn_round_draw(c, may_heal, NULL);
     if (member != NULL)
-      rn_round_address(c, &member->addr, now_ns);
+      rn_round_address(c, &member->about->addr, now_ns);
   }
   sync_sometimes(c, now_ns);
   pull(c, now_ns);

@@ -114,17 +114,17 @@ void rn_rumors_tell(struct rn_rumors *r, struct rn_member *member, unsigned int 
     r->too_long++;
     return;
   }
-  member->rumor_class = (uint8_t)k;
+  member->rumor_class = k & 3u;
   member->known_by = 0;
   rn_list_push_back(&r->by_told[k][0], &member->rumor);
   r->count++;
   r->in_class[k]++;
 }
 
-size_t rn_member_bytes(const struct rn_member *member) {
-  const size_t addr = 4 + (member->addr.family == 6 ? 16 : 4) + 2;
+size_t rn_member_about_bytes(const struct rn_member_about *about) {
+  const size_t addr = 4 + (about->addr.family == 6 ? 16 : 4) + 2;
   /* On the wire each text has 8 bytes of length; in the table it has one. */
-  return 8 + member->id_len + addr + 8 + 4 + 8 + member->tags.bytes + 14u * member->tags.count;
+  return 8 + about->id_len + addr + 8 + 4 + 8 + about->tags.bytes + 14u * about->tags.count;
 }
 
 /* ---- the news of one message ---- */

@@ -70,4 +70,7 @@ uint32_t rn_rumors_pick(struct rn_rumors *r, uint32_t rounds, const struct rn_me
 bool rn_rumors_pressing(struct rn_rumors *r, const struct rn_member *to);
 
 /* Bytes that rn_member_put writes. */
-size_t rn_member_bytes(const struct rn_member *member);
+size_t rn_member_about_bytes(const struct rn_member_about *about);
+static inline size_t rn_member_bytes(const struct rn_member *member) {
+  return rn_member_about_bytes(member->about);
+}

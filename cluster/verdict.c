@@ -18,8 +18,12 @@
 
 /* ---- suspicion ---- */
 
+struct suspect *rn_verdict_suspect(const struct rn_cluster *c, const struct rn_member *member) {
+  return member->user != 0 ? rn_slab_at(c->suspect_slab, member->user - 1) : NULL;
+}
+
 static uint64_t number_of(const struct rn_member *member) {
-  return member != NULL ? member->ring[0] : 0;
+  return member != NULL ? member->about->ring[0] : 0;
 }
 
 /* Whether `by`, the sender of the present message, watches the member. A message may have a hundred
@@ -59,20 +63,20 @@ static void add_suspect(struct rn_cluster *c, struct rn_member *member, const st
       rn_suspicion_min_ns(c->cfg.suspicion_multiplier, alive > 0 ? alive : 1, c->cfg.interval_ns);
   rn_suspicion_init(&s->suspicion, now_ns, min_ns, SUSPICION_STRETCH * min_ns,
                     watchers_beside(c, member, by, by_watcher), number_of(by));
-  member->user = s;
+  member->user = rn_slab_idx(c->suspect_slab, s) + 1;
 }
 
 void rn_verdict_clear(struct rn_cluster *c, struct rn_member *member) {
-  struct suspect *s = member->user;
+  struct suspect *s = rn_verdict_suspect(c, member);
   if (s == NULL)
     return;
   rn_list_remove(&s->node);
   rn_slab_give(c->suspect_slab, s);
-  member->user = NULL;
+  member->user = 0;
 }
 
 static void confirm(struct rn_cluster *c, struct rn_member *member, const struct rn_member *by) {
-  struct suspect *s = member->user;
+  struct suspect *s = rn_verdict_suspect(c, member);
   if (!rn_suspicion_confirm(&s->suspicion, number_of(by)))
     return;
   c->stats.confirmations++;
@@ -127,7 +131,7 @@ void rn_verdict_expire(struct rn_cluster *c, uint64_t now_ns) {
 /* The last Ping to a suspect has ended. */
 static void last_ended(struct rn_cluster *c, struct rn_member *member, uint32_t last, bool answered,
                        uint64_t now_ns) {
-  struct suspect *s = member != NULL ? member->user : NULL;
+  struct suspect *s = member != NULL ? rn_verdict_suspect(c, member) : NULL;
   if (s == NULL || !s->asked || s->last != last)
     return; /* cleared since then, and perhaps suspected again */
   s->asked = false;
@@ -196,7 +200,7 @@ void rn_verdict_asked(struct rn_cluster *c, struct rn_member *member, uint64_t n
    * it is well: ping it, and its answer counts. */
   else if (member->state != RN_SWIM_ALIVE && member->state != RN_SWIM_LEFT &&
            c->second_looks++ < SECOND_LOOKS)
-    rn_round_address(c, &member->addr, now_ns);
+    rn_round_address(c, &member->about->addr, now_ns);
 }
 
 /* The table transfer that a SYNC request belongs to. NULL: it ended because the member is gone; its

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 
 void samples_add(struct samples *s, uint64_t ns) {
   if (ns == UINT64_MAX)
@@ -71,6 +72,13 @@ void report_print(struct report *r) {
            r->wrong.failed[1], r->wrong.failed_events[0] + r->wrong.failed_events[1]);
   if (r->seconds > 0)
     print_cost(r);
-  printf("}\n");
+  if (r->control.seconds > 0)
+    printf(", \"control_cpu\": {\"seconds\": %.0f, \"member_percent\": %.4f, "
+           "\"director_percent\": %.4f}",
+           r->control.seconds, r->control.member_percent, r->control.director_percent);
+  struct rusage used;
+  getrusage(RUSAGE_SELF, &used);
+  printf(", \"simulator\": {\"cpu_s\": %ld, \"peak_mib\": %ld}}\n",
+         used.ru_utime.tv_sec + used.ru_stime.tv_sec, used.ru_maxrss / 1024);
   fflush(stdout);
 }

@@ -23,6 +23,7 @@ struct report {
   struct cost_sums cost;
   uint64_t conns;
   double cpu_s; /* of the cluster's code and of the simulator */
+  struct meters_reading control;
   size_t node_bytes;
 };
 

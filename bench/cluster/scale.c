@@ -11,22 +11,28 @@
 #include "util/err.h"
 
 static const char usage_text[] =
-    "usage: %s [--nodes N] [--scenario NAME] [--samples N] [--seed N] [--interval-ms N] [--aims]\n"
+    "usage: %s [--nodes N] [--scenario NAME,...] [--samples N] [--seed N] [--interval-ms N]\n"
+    "          [--aims]\n"
     "\n"
-    "Plays scenarios (all, unless one is named) in a simulated cluster and prints a line of\n"
-    "JSON for each.\n"
+    "Plays scenarios (all, unless some are named) in a simulated cluster and prints a line of\n"
+    "JSON for each. Except in join, the nodes know each other from the start. Several named\n"
+    "scenarios follow each other in one cluster, because it takes minutes to set up 10,000\n"
+    "nodes. They need a plain network, and each meets the nodes as the last one left them.\n"
     "\n"
     "  --samples N      failures, or changes, of the scenarios that have them (100)\n"
     "  --interval-ms N  between the rounds of a node (1000)\n"
     "  --aims           fails if one of these is missed, and prints it on stderr:\n"
     "                     crash    99 %% of the dead nodes are suspected within 3 s, and all\n"
-    "                              members know it within 10 s (up to 10 nodes: 3 s)\n"
+    "                              members know it within 10 s (up to 10 nodes: 3 s). From 1,000\n"
+    "                              nodes on: 1.8 s, and 4.5 s (above 1,000 nodes: 5.5 s)\n"
     "                     tags     all members know a changed tag within 10 s\n"
-    "                     steady   no node is suspected; the same in wan\n"
+    "                     steady   no node is suspected; the same in wan. In steady, membership\n"
+    "                              takes at most 0.5 %% of a core, from 1,000 nodes on\n"
     "                     slow     all members know of a crash within 6 s, and a node begins at\n"
     "                              most 7.2 suspicions an hour (1,000 nodes: 2 a second); from\n"
     "                              100 nodes on\n"
-    "                     restart  all know all again within 6 s (above 1,000 nodes: 12 s)\n"
+    "                     restart  all know all again within 6 s (above 1,000 nodes: 12 s);\n"
+    "                              from 1,000 nodes on, at most 30 %% of a core for 10 s\n"
     "                     others   no healthy node is called failed (except in restart), and\n"
     "                              in slow and jumps no slow one\n"
     "\n"
@@ -48,6 +54,7 @@ static struct swarm_config config(const struct options *o, double loss, uint32_t
                                 .far_min = 40 * SWARM_MS,
                                 .far_max = 100 * SWARM_MS,
                                 .loss = loss,
+                                .metered = METERED,
                                 .interval_ns = o->interval_ns };
 }
 
@@ -71,6 +78,13 @@ static bool aims_met(struct report *r) {
     ok &= expect(r, "first Suspect, p99, s", samples_quantile(&r->first, 0.99), 3);
     ok &= expect(r, "everyone knows, s", samples_quantile(&r->all, 1), r->nodes <= 10 ? 3 : 10);
   }
+  if (is(r, "crash") && r->nodes >= 1000) {
+    ok &= expect(r, "first Suspect, p99, s", samples_quantile(&r->first, 0.99), 1.8);
+    ok &= expect(r, "everyone knows, p99, s", samples_quantile(&r->all, 0.99),
+                 r->nodes == 1000 ? 4.5 : 5.5);
+  }
+  if ((is(r, "steady") || is(r, "restart")) && r->nodes >= 1000)
+    ok &= expect(r, "a director's CPU, %", r->control.director_percent, is(r, "steady") ? 0.5 : 30);
   if (is(r, "restart"))
     ok &= expect(r, "all know all, s", samples_quantile(&r->settled, 1), r->nodes <= 1000 ? 6 : 12);
   if (is(r, "tags"))
@@ -122,39 +136,73 @@ static bool play_apart(const struct options *o, const struct scenario *sc, struc
   return waitpid(child, &status, 0) == child && status == 0;
 }
 
-static bool play_anew(const struct options *o, const struct scenario *sc) {
+static struct world *world_for(const struct options *o, const struct scenario *sc) {
   const struct swarm_config cfg = config(o, sc->loss, sc->zones);
   struct world *w = world_new(&cfg, sc->empty);
   if (!sc->empty)
     world_run(w, 5 * SWARM_S);
+  return w;
+}
+
+static bool play_anew(const struct options *o, const struct scenario *sc) {
+  struct world *w = world_for(o, sc);
   const bool ok = play(o, sc, w);
   world_free(w);
   return ok;
 }
 
+static bool is_plain(const struct scenario *sc) {
+  return !sc->empty && sc->loss == 0 && sc->zones == 0;
+}
+
+/* The scenario whose name stands first in a list. Moves *names behind it. NULL: no such name. */
+static const struct scenario *next_named(const char **names) {
+  const char *name = *names;
+  const size_t len = strcspn(name, ",");
+  *names += len + (name[len] == ',');
+  for (uint32_t i = 0; i < scenario_count; i++)
+    if (strlen(scenarios[i].name) == len && memcmp(scenarios[i].name, name, len) == 0)
+      return &scenarios[i];
+  return NULL;
+}
+
+static bool names_ok(const char *names) {
+  const bool several = strchr(names, ',') != NULL;
+  do {
+    const struct scenario *sc = next_named(&names);
+    if (sc == NULL || (several && !is_plain(sc)))
+      return false;
+  } while (*names != '\0');
+  return true;
+}
+
+static bool play_named(const struct options *o) {
+  const char *names = o->scenario;
+  const struct scenario *first = next_named(&names);
+  struct world *w = world_for(o, first);
+  bool ok = play(o, first, w);
+  while (*names != '\0')
+    ok &= play(o, next_named(&names), w);
+  world_free(w);
+  return ok;
+}
+
 static bool play_all(const struct options *o) {
-  const struct swarm_config cfg = config(o, 0, 0);
   struct world *w = NULL;
   bool ok = true;
-  uint32_t played = 0;
   for (uint32_t i = 0; i < scenario_count; i++) {
     const struct scenario *sc = &scenarios[i];
-    if (o->scenario != NULL && strcmp(o->scenario, sc->name) != 0)
-      continue;
-    played++;
-    if (o->scenario != NULL || sc->empty || sc->loss > 0 || sc->zones > 0) {
+    if (!is_plain(sc)) {
       ok &= play_anew(o, sc);
       continue;
     }
-    if (w == NULL) {
-      w = world_new(&cfg, false);
-      world_run(w, 5 * SWARM_S);
-    }
+    if (w == NULL)
+      w = world_for(o, sc);
     ok &= play_apart(o, sc, w);
   }
   if (w != NULL)
     world_free(w);
-  return ok && played > 0;
+  return ok;
 }
 
 static void usage(const char *name, FILE *to) {
@@ -192,9 +240,10 @@ int main(int argc, char **argv) {
       return opt == 'h' ? 0 : 2;
     }
   }
-  if (o.nodes < 3 || o.nodes > SWARM_NODES_MAX || o.interval_ns < 10 * SWARM_MS) {
+  if (o.nodes < 3 || o.nodes > SWARM_NODES_MAX || o.interval_ns < 10 * SWARM_MS ||
+      (o.scenario != NULL && !names_ok(o.scenario))) {
     usage(argv[0], stderr);
     return 2;
   }
-  return play_all(&o) ? 0 : 1;
+  return (o.scenario != NULL ? play_named(&o) : play_all(&o)) ? 0 : 1;
 }

@@ -8,6 +8,7 @@
 
 #define KNOWN_LIMIT   (90 * SWARM_S)
 #define SETTLED_LIMIT (300 * SWARM_S)
+#define BUSY_NS       (10 * SWARM_S) /* CPU time is counted for this long after a restart */
 
 /* ---- parts ---- */
 
@@ -32,8 +33,10 @@ static void take_wrong(struct world *w, struct report *r, uint64_t ns) {
 static void measure(struct world *w, struct report *r, uint64_t ns) {
   memset(&w->wrong, 0, sizeof(w->wrong));
   cost_clear(w->cost);
+  meters_clear(&w->meters, w->swarm);
   const double cpu = cpu_now();
   world_run(w, ns);
+  r->control = meters_read(&w->meters, w->swarm);
   r->cpu_s = cpu_now() - cpu;
   r->seconds = (double)ns / (double)SWARM_S;
   cost_sums(w->cost, swarm_now(w->swarm), &r->cost);
@@ -49,7 +52,7 @@ static uint64_t until_settled(struct world *w) {
   while (!world_settled(w)) {
     if (swarm_now(w->swarm) - from >= SETTLED_LIMIT)
       return UINT64_MAX;
-    world_run(w, w->cfg.nodes > 1000 ? SWARM_S : 100 * SWARM_MS);
+    world_run(w, 100 * SWARM_MS);
   }
   return swarm_now(w->swarm) - from;
 }
@@ -186,11 +189,17 @@ static void restart(struct world *w, struct report *r, uint32_t samples) {
       if (i % 2 == 1)
         swarm_kill(w->swarm, i);
     world_run(w, 2 * SWARM_S);
+    meters_clear(&w->meters, w->swarm);
     for (uint32_t i = 0; i < w->cfg.nodes; i++)
       if (swarm_node(w->swarm, i) == NULL)
         world_start(w, i);
-    samples_add(&r->settled, until_settled(w));
-    world_run(w, 30 * SWARM_S);
+    const uint64_t ns = until_settled(w);
+    samples_add(&r->settled, ns);
+    const uint64_t rest_ns = ns < BUSY_NS ? BUSY_NS - ns : 0;
+    world_run(w, rest_ns);
+    r->control = meters_read(&w->meters, w->swarm);
+    if (w->cfg.nodes <= 1000) /* there may be another restart */
+      world_run(w, 30 * SWARM_S - rest_ns);
   }
   take_wrong(w, r, swarm_now(w->swarm) - from);
 }

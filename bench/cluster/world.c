@@ -45,8 +45,10 @@ static void blamed(struct world *w, uint32_t node, enum rn_cluster_event_type ty
 static void on_event(void *app, uint32_t node, enum rn_cluster_event_type type,
                      const struct rn_member *member, uint64_t now_ns) {
   struct world *w = app;
-  const uint32_t other = swarm_at(&member->addr);
+  const uint32_t other = swarm_at(&member->about->addr);
   (void)now_ns;
+  if (node < w->meters.count)
+    w->meters.of[node].changed = true;
   if (other >= w->cfg.nodes || other == node)
     return;
   const struct subject *s = w->subject_of[other] >= 0 ? &w->subjects[w->subject_of[other]] : NULL;
@@ -79,6 +81,7 @@ struct world *world_new(const struct swarm_config *cfg, bool empty) {
   w->cfg = *cfg;
   w->swarm = swarm_new(cfg, on_event, w);
   w->cost = cost_new(cfg->nodes);
+  meters_init(&w->meters, cfg->nodes);
   rn_rng_init(&w->rng, cfg->seed + 1);
   w->impaired = zeros(cfg->nodes, sizeof(*w->impaired));
   w->failed_with = zeros(cfg->nodes, sizeof(*w->failed_with));
@@ -99,6 +102,7 @@ void world_free(struct world *w) {
   world_subjects(w, NULL, 0, false);
   swarm_free(w->swarm);
   cost_free(w->cost);
+  meters_fini(&w->meters);
   free(w->impaired);
   free(w->failed_with);
   free(w->judged);
@@ -107,7 +111,15 @@ void world_free(struct world *w) {
   free(w);
 }
 
-void world_run(struct world *w, uint64_t ns) { swarm_run(w->swarm, ns); }
+void world_run(struct world *w, uint64_t ns) {
+  for (uint64_t part; ns > 0; ns -= part) {
+    const uint64_t to_second = SWARM_S - swarm_now(w->swarm) % SWARM_S;
+    part = ns < to_second ? ns : to_second;
+    swarm_run(w->swarm, part);
+    if (part == to_second)
+      meters_second(&w->meters, w->swarm);
+  }
+}
 
 void world_start(struct world *w, uint32_t i) {
   const uint32_t seeds[] = { 0, 1, w->cfg.nodes / 2 };
@@ -127,14 +139,15 @@ bool world_knows(const struct world *w, uint32_t i) {
   return true;
 }
 
-bool world_settled(struct world *w) {
-  for (uint32_t n = 0; n < w->cfg.nodes; n++) {
-    const uint32_t i = (w->unsettled + n) % w->cfg.nodes;
-    if (!runs(w, i) || world_knows(w, i))
-      continue;
-    w->unsettled = i;
-    return false;
-  }
+bool world_settled(const struct world *w) {
+  struct rn_digest all = { 0 };
+  for (uint32_t i = 0; i < w->cfg.nodes; i++)
+    if (runs(w, i))
+      rn_digest_toggle(&all, rn_members_self(rn_cluster_members(swarm_node(w->swarm, i))));
+  for (uint32_t i = 0; i < w->cfg.nodes; i++)
+    if (runs(w, i) &&
+        rn_members_digest(rn_cluster_members(swarm_node(w->swarm, i)))->all != all.all)
+      return false;
   return true;
 }
 

@@ -6,6 +6,7 @@
 
 #include "cost.h"
 #include "harness/swarm.h"
+#include "meters.h"
 #include "util/rng.h"
 
 #define DIRECTOR 0u /* the node that shows how long a dead node is still chosen */
@@ -34,6 +35,7 @@ struct world {
   struct swarm *swarm;
   struct swarm_config cfg;
   struct cost *cost;
+  struct meters meters;
   struct rn_rng rng;
   bool *impaired;        /* by node: slow, stalled, cut off, or with a clock that jumps */
   uint32_t *failed_with; /* by node: how many have it as Failed though it runs */
@@ -42,7 +44,6 @@ struct world {
   struct subject *subjects;
   uint32_t subject_count;
   int32_t *subject_of; /* by node; -1: none */
-  uint32_t unsettled;  /* the node where world_settled() stopped last */
 };
 
 /* Makes a cluster whose nodes all run and know each other. If `empty`, no node is started. */
@@ -55,8 +56,9 @@ void world_run(struct world *w, uint64_t ns);
 void world_start(struct world *w, uint32_t i);
 /* True if every running node has i as Alive, with i's own incarnation. */
 bool world_knows(const struct world *w, uint32_t i);
-/* True if world_knows() is true for every running node. Looks at all pairs. */
-bool world_settled(struct world *w);
+/* True if every running node has exactly the running nodes as Alive, with their own incarnations,
+ * and no suspect. Compares the sums of the tables: all pairs would take minutes. */
+bool world_settled(const struct world *w);
 
 /* Makes these nodes the subjects, in place of the earlier subjects. */
 void world_subjects(struct world *w, const uint32_t *nodes, uint32_t count, bool tags);

@@ -55,7 +55,7 @@ static bool holds_member(const struct rn_node *n, const struct rn_config_prefix 
   for (uint32_t i = 0; m != NULL && i < rn_members_count(m); i++) {
     const struct rn_member *member = rn_members_at(m, i);
     if (member->state == RN_SWIM_ALIVE && member != rn_members_self(m) &&
-        holds(p, &member->addr, "a member of the cluster", why, why_bytes))
+        holds(p, &member->about->addr, "a member of the cluster", why, why_bytes))
       return true;
   }
   return false;

@@ -33,14 +33,14 @@ static struct rn_cluster *cluster_of(struct rn_admin_client *c) {
 static void add_member(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn_member *member) {
   yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
   const uint64_t now = rn_sys_now_ns();
-  yyjson_mut_obj_add_strcpy(doc, o, "id", member->id);
-  rn_status_add_addr(doc, o, "addr", &member->addr);
+  yyjson_mut_obj_add_strcpy(doc, o, "id", member->about->id);
+  rn_status_add_addr(doc, o, "addr", &member->about->addr);
   yyjson_mut_obj_add_str(doc, o, "state", state_names[member->state]);
   yyjson_mut_obj_add_uint(doc, o, "incarnation", member->incarnation);
   yyjson_mut_obj_add_real(doc, o, "since_seconds",
                           now > member->since_ns ? (double)(now - member->since_ns) / 1e9 : 0);
   yyjson_mut_obj_add_bool(doc, o, "alias", member->alias);
-  rn_status_add_tags(doc, o, &member->tags);
+  rn_status_add_tags(doc, o, &member->about->tags);
 }
 
 /* If there are more than `most` members, those that are not alive come first. */
@@ -49,7 +49,7 @@ static void add_members(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_
   const struct rn_members *m = rn_cluster_members(cluster);
   const struct rn_partition *p = rn_cluster_partition(cluster);
   const bool all = rn_members_count(m) <= most;
-  yyjson_mut_obj_add_strcpy(doc, r, "self", rn_members_self(m)->id);
+  yyjson_mut_obj_add_strcpy(doc, r, "self", rn_members_self(m)->about->id);
   yyjson_mut_obj_add_uint(doc, r, "alive", rn_members_stats(m)->alive);
   yyjson_mut_obj_add_uint(doc, r, "health", rn_cluster_health(cluster));
   yyjson_mut_obj_add_str(doc, r, "partition", partition_names[p->state]);
@@ -111,12 +111,12 @@ static void add_others(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_t
     for (uint32_t i = 0; i < rn_members_count(m); i++) {
       const struct rn_member *member = rn_members_at(m, i);
       char why[600];
-      if (member == rn_members_self(m) || rn_tags_match(&member->tags, want) != fits ||
+      if (member == rn_members_self(m) || rn_tags_match(&member->about->tags, want) != fits ||
           !rn_registry_why_not(want, member, why, sizeof(why)) || count++ >= OTHERS_MAX)
         continue;
       yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
-      yyjson_mut_obj_add_strcpy(doc, o, "id", member->id);
-      rn_status_add_addr(doc, o, "addr", &member->addr);
+      yyjson_mut_obj_add_strcpy(doc, o, "id", member->about->id);
+      rn_status_add_addr(doc, o, "addr", &member->about->addr);
       yyjson_mut_obj_add_strcpy(doc, o, "why", why);
     }
   }

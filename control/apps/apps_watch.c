@@ -119,7 +119,8 @@ void rn_apps_settle_offer(struct rn_apps *a) {
   if (cluster == NULL || cfg->director.enabled || cfg->plugins.load_count > 0)
     return;
   const struct rn_offer now = offer_of(a), none = { 0 };
-  const struct rn_offer said = rn_worker_offer(&rn_members_self(rn_cluster_members(cluster))->tags);
+  const struct rn_offer said =
+      rn_worker_offer(&rn_members_self(rn_cluster_members(cluster))->about->tags);
   char text[RN_OFFER_TEXT_BYTES + 1];
   if (memcmp(&said, &now, sizeof(now)) == 0 ||
       (a->served_ns == 0 && memcmp(&said, &none, sizeof(none)) == 0))

@@ -15,7 +15,7 @@ static void warn_of_twin(struct rn_cluster_warnings *w, const struct rn_members 
   w->twins_said = rn_members_stats(m)->twins;
   rn_warn("cluster: a node at another address has the id %s too. Give each node a "
           "cluster.node_id of its own",
-          rn_members_self(m)->id);
+          rn_members_self(m)->about->id);
 }
 
 static void warn_of_foreigner(struct rn_cluster_warnings *w, const struct rn_cluster *c,

@@ -53,7 +53,7 @@ struct rn_director_group rn_director_group(const struct rn_config *cfg, const ch
 
 static struct rn_bin_str tag_of(const struct rn_member *member, const char *key) {
   struct rn_bin_str value = { "", 0 };
-  (void)rn_tags_get(&member->tags, (struct rn_bin_str){ key, strlen(key) }, &value);
+  (void)rn_tags_get(&member->about->tags, (struct rn_bin_str){ key, strlen(key) }, &value);
   return value;
 }
 
@@ -105,21 +105,22 @@ static void offer(struct choice *c, const struct rn_member *member, uint64_t ran
     c->ranks[at] = c->ranks[at - 1];
   }
   c->ranks[at] = rank;
-  c->directors[at] = (struct rn_listed_director){ .addr = member->addr,
-                                                  .zone = tag_of(member, "zone"),
-                                                  .draining = member->state == RN_SWIM_LEFT ||
-                                                              rn_worker_draining(&member->tags) };
+  c->directors[at] =
+      (struct rn_listed_director){ .addr = member->about->addr,
+                                   .zone = tag_of(member, "zone"),
+                                   .draining = member->state == RN_SWIM_LEFT ||
+                                               rn_worker_draining(&member->about->tags) };
 }
 
 static void choose(struct choice *c, const struct rn_members *m,
                    const struct rn_director_group *group) {
   const struct rn_member *self = rn_members_self(m);
-  const uint64_t own_key = key_of(self->id);
+  const uint64_t own_key = key_of(self->about->id);
   offer(c, self, UINT64_MAX);
   for (uint32_t i = 0; i < rn_members_count(m); i++) {
     const struct rn_member *member = rn_members_at(m, i);
     if (member != self && is_in_group(member, group))
-      offer(c, member, key_of_pair(own_key, key_of(member->id)));
+      offer(c, member, key_of_pair(own_key, key_of(member->about->id)));
   }
 }
 

@@ -122,7 +122,7 @@ void rn_directory_announce(struct rn_directory *d, struct rn_cluster *c) {
   const struct rn_member *self = rn_members_self(rn_cluster_members(c));
   const bool alone = d->node->cfg->plugins.load_count > 0 || rn_apps_have_served(d->node->apps);
   if (d->route_count > 0 && (d->group.routes[0] == '\0' || alone != d->alone)) {
-    d->group = rn_director_group(d->node->cfg, alone ? self->id : NULL);
+    d->group = rn_director_group(d->node->cfg, alone ? self->about->id : NULL);
     d->alone = alone;
     d->changed = true;
   }

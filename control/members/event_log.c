@@ -10,9 +10,9 @@ void rn_event_log_add(struct rn_event_log *l, uint64_t wall_ns, enum rn_cluster_
                           .wall_ns = wall_ns,
                           .type = (uint8_t)type,
                           .state = member->state,
-                          .addr = member->addr,
+                          .addr = member->about->addr,
                           .incarnation = member->incarnation };
-  memcpy(e->id, member->id, sizeof(e->id));
+  memcpy(e->id, member->about->id, sizeof(e->id));
 }
 
 const struct rn_event *rn_event_log_after(const struct rn_event_log *l, uint64_t number) {

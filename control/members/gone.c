@@ -26,7 +26,7 @@ static void announce(struct rn_cluster *c) {
   const struct rn_bin_str id = { own_id, strlen(own_id) };
   const struct rn_member *self = rn_members_self(rn_cluster_members(c));
   struct rn_bin_str said = { "", 0 };
-  (void)rn_tags_get(&self->tags, key, &said);
+  (void)rn_tags_get(&self->about->tags, key, &said);
   if (self->state == RN_SWIM_LEFT || (said.len == id.len && memcmp(said.p, id.p, id.len) == 0))
     return;
   if (rn_cluster_tag_set(c, key, id) != RN_OK && !has_warned) {

@@ -54,7 +54,7 @@ static void pack_cluster(const struct rn_node *n, struct rn_packing *p) {
   char *members;
   size_t len;
   /* The next program may be an earlier version, which would not keep this tag true. */
-  struct rn_tags tags = self->tags;
+  struct rn_tags tags = self->about->tags;
   (void)rn_tags_unset(&tags, (struct rn_bin_str){ RN_DIRECTOR_TAG, sizeof(RN_DIRECTOR_TAG) - 1 });
   rn_status_add_tags(doc, o, &tags);
   yyjson_mut_obj_add_bool(doc, o, "left", self->state == RN_SWIM_LEFT);

@@ -233,8 +233,8 @@ static void log_event(struct rn_membership *g, enum rn_cluster_event_type type,
     rn_info("cluster: %llu more lines were suppressed; \"rpcnetctl events\" shows "
             "the newest",
             (unsigned long long)held_back);
-  rn_info("cluster: %s %s (%s), incarnation %llu", member->id, rn_event_name(type),
-          rn_addr_text(&member->addr, addr), (unsigned long long)member->incarnation);
+  rn_info("cluster: %s %s (%s), incarnation %llu", member->about->id, rn_event_name(type),
+          rn_addr_text(&member->about->addr, addr), (unsigned long long)member->incarnation);
 }
 
 static void on_event(void *app, enum rn_cluster_event_type type, const struct rn_member *member) {
@@ -387,8 +387,8 @@ void rn_membership_serving(struct rn_membership *g, const struct rn_addr *addr) 
       g->mem = NULL;
       return;
     }
-    rn_info("cluster: taking part as %s at %s", rn_members_self(rn_cluster_members(g->cluster))->id,
-            rn_addr_text(ours, text));
+    rn_info("cluster: taking part as %s at %s",
+            rn_members_self(rn_cluster_members(g->cluster))->about->id, rn_addr_text(ours, text));
     warn_of_strangers(g);
     if (g->node->stopping || yyjson_get_bool(rn_parcel_get(&g->node->parcel, "/cluster/left")))
       (void)rn_membership_leave(g);
@@ -666,7 +666,7 @@ static void drop_tags(struct rn_membership *g) {
   const struct rn_member *me = rn_members_self(rn_cluster_members(g->cluster));
   struct rn_bin_str key, value;
   uint16_t pos = 0;
-  while (rn_tags_next(&me->tags, &pos, &key, &value)) {
+  while (rn_tags_next(&me->about->tags, &pos, &key, &value)) {
     char copy[RN_TAG_MAX + 1];
     memcpy(copy, key.p, key.len);
     copy[key.len] = '\0';

@@ -62,11 +62,11 @@ static char *member_text(const struct rn_member *member, size_t *len) {
   char addr[RN_ADDR_TEXT_BYTES], *text = NULL;
   yyjson_mut_doc *d = yyjson_mut_doc_new(NULL);
   yyjson_mut_val *o = d != NULL ? yyjson_mut_obj(d) : NULL;
-  if (o != NULL && yyjson_mut_obj_add_strn(d, o, "id", member->id, member->id_len) &&
-      yyjson_mut_obj_add_str(d, o, "addr", rn_addr_text(&member->addr, addr)) &&
+  if (o != NULL && yyjson_mut_obj_add_strn(d, o, "id", member->about->id, member->about->id_len) &&
+      yyjson_mut_obj_add_str(d, o, "addr", rn_addr_text(&member->about->addr, addr)) &&
       yyjson_mut_obj_add_uint(d, o, "incarnation", member->incarnation) &&
       yyjson_mut_obj_add_str(d, o, "state", state_words[member->state]) &&
-      add_tags(d, yyjson_mut_obj_add_obj(d, o, "tags"), &member->tags))
+      add_tags(d, yyjson_mut_obj_add_obj(d, o, "tags"), &member->about->tags))
     text = yyjson_mut_val_write(o, YYJSON_WRITE_NOFLAG, len);
   yyjson_mut_doc_free(d);
   return text;

@@ -39,7 +39,8 @@ bool rn_worker_list_make(struct rn_worker_list *l, const struct rn_worker_set *w
     const struct rn_bal_worker *worker = &rn_worker_set_workers(workers)[i];
     const struct rn_bin_str id = { rn_worker_set_text(workers, worker), worker->text_len };
     const struct rn_member *member = rn_members_by_id(m, id);
-    rn_listed_worker_put(&w, member->id, &member->addr, worker->weight, &member->tags);
+    rn_listed_worker_put(&w, member->about->id, &member->about->addr, worker->weight,
+                         &member->about->tags);
   }
   free(l->newer);
   l->newer = w.buf;

@@ -34,6 +34,9 @@ static bool printable(uint32_t c) {
 bool rn_text_printable(const char *text, size_t len) {
   uint32_t c = 0;
   for (size_t i = 0, n; i < len; i += n) {
+    n = 1;
+    if (text[i] >= ' ' && text[i] <= '~') /* nearly always */
+      continue;
     n = rn_text_char(text + i, len - i, &c);
     if (n == 0 || !printable(c))
       return false;

@@ -1,3 +1,2 @@
-tags_files = files('tags.c') # bench/cluster compiles them with less room
-wire_lib = static_library('rn_wire', tags_files + files('context.c', 'describe.c', 'director_list.c', 'msgpack.c', 'rpc.c', 'swim.c', 'worker_list.c'), include_directories: inc, dependencies: util_dep)
+wire_lib = static_library('rn_wire', files('context.c', 'describe.c', 'director_list.c', 'msgpack.c', 'rpc.c', 'swim.c', 'tags.c', 'worker_list.c'), include_directories: inc, dependencies: util_dep)
 wire_dep = declare_dependency(link_with: wire_lib, include_directories: inc, dependencies: util_dep)

@@ -115,8 +115,8 @@ static void on_ask(void *app, uint32_t id, const struct rn_addr *to, uint64_t wa
   CHECK(app == &world && wait_ns > 0 && len > 0 && len <= longest(msg));
   CHECK(rn_swim_get(msg, len, &m, &used) == RN_OK && used == len);
   CHECK(m.type != RN_SWIM_ACK);
-  CHECK(m.from.len == me()->id_len && memcmp(m.from.p, me()->id, m.from.len) == 0);
-  CHECK(!rn_addr_eq(to, &me()->addr));
+  CHECK(m.from.len == me()->about->id_len && memcmp(m.from.p, me()->about->id, m.from.len) == 0);
+  CHECK(!rn_addr_eq(to, &me()->about->addr));
   check_updates(m.updates, false);
   CHECK(a->id != id);
   *a = (struct asked){ .open = true, .id = id, .to = *to, .seq = m.seq, .type = m.type };
@@ -138,7 +138,8 @@ static void on_answer(void *app, uint64_t request, const uint8_t *msg, size_t le
     return;
   }
   CHECK(m.type == RN_SWIM_ACK);
-  const bool ours = m.from.len == me()->id_len && memcmp(m.from.p, me()->id, m.from.len) == 0;
+  const bool ours =
+      m.from.len == me()->about->id_len && memcmp(m.from.p, me()->about->id, m.from.len) == 0;
   check_updates(m.updates, ours && m.to.len > 0); /* a lean Ack names no receiver */
   if (!r->kept)
     return;
@@ -161,7 +162,8 @@ static void on_event(void *app, enum rn_cluster_event_type type, const struct rn
                                                             [RN_CLUSTER_RECOVERED] =
                                                                 RN_SWIM_ALIVE };
   CHECK(app == &world && type < RN_CLUSTER_EVENT_COUNT);
-  CHECK(rn_members_by_id(table(), (struct rn_bin_str){ who->id, who->id_len }) == who);
+  CHECK(rn_members_by_id(table(), (struct rn_bin_str){ who->about->id, who->about->id_len }) ==
+        who);
   if (state_of[type] != 0 || type == RN_CLUSTER_RECOVERED)
     CHECK(who->state == state_of[type]);
   if (type == RN_CLUSTER_JOINED)
@@ -222,9 +224,9 @@ static size_t talk(struct fuzz_in *in, uint8_t how, const struct asked *answers,
     const struct rn_member *asked = rn_members_by_addr(table(), &answers->to);
     type = RN_SWIM_ACK;
     seq = answers->seq + (how >> 6 == 3);
-    to = me()->id;
+    to = me()->about->id;
     if (asked != NULL && how >> 6 != 2)
-      name = asked->id;
+      name = asked->about->id;
     *from = answers->to;
   }
   struct rn_bin_str second = text(to);
@@ -318,7 +320,7 @@ static void acknowledge_all(void) {
     struct rn_bin_writer w = { .buf = buf, .cap = sizeof(buf) };
     if (who == NULL || a->type != RN_SWIM_PING)
       continue;
-    rn_swim_put_head(&w, RN_SWIM_ACK, text(who->id), NULL, text(me()->id), 0);
+    rn_swim_put_head(&w, RN_SWIM_ACK, text(who->about->id), NULL, text(me()->about->id), 0);
     rn_swim_put_seq(&w, a->seq);
     a->open = false;
     answered(a->id, buf, w.len);
@@ -333,7 +335,7 @@ static void remember(void) {
   for (uint32_t i = 0; i < rn_members_count(table()); i++) {
     const struct rn_member *who = rn_members_at(table(), i);
     struct memory *m = &world.before[world.before_count++];
-    memcpy(m->id, who->id, sizeof(m->id));
+    memcpy(m->id, who->about->id, sizeof(m->id));
     m->state = who->state;
     m->alias = who->alias;
     m->incarnation = who->incarnation;

@@ -178,8 +178,8 @@ static void look(uint32_t i) {
 }
 
 static bool same(const struct rn_member *a, const struct rn_member *b) {
-  return a->incarnation == b->incarnation && rn_tags_eq(&a->tags, &b->tags) &&
-         rn_addr_eq(&a->addr, &b->addr);
+  return a->incarnation == b->incarnation && rn_tags_eq(&a->about->tags, &b->about->tags) &&
+         rn_addr_eq(&a->about->addr, &b->about->addr);
 }
 
 static bool agree(void) {
@@ -435,7 +435,7 @@ static void print_views(void) {
         fprintf(stderr, "not known\n");
       else
         fprintf(stderr, "state %u, incarnation %llu, %u octets of tags\n", who->state,
-                (unsigned long long)who->incarnation, who->tags.bytes);
+                (unsigned long long)who->incarnation, who->about->tags.bytes);
     }
 }
 

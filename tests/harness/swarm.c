@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "cluster/cluster_priv.h"
 #include "harness/swarm_priv.h"
@@ -25,7 +26,14 @@ struct event {
   uint8_t *msg;
 };
 
+/* One version of what a node has said about itself. */
+struct said {
+  struct said *earlier;
+  struct rn_member_about about;
+};
+
 struct node {
+  struct said *said;
   struct rn_cluster *c;
   struct published *p;
   uint32_t life;
@@ -210,6 +218,30 @@ static void io_event(void *app, enum rn_cluster_event_type type, const struct rn
 
 static const struct rn_cluster_io io = { .ask = io_ask, .answer = io_answer, .event = io_event };
 
+static const struct rn_member_about *keep_about(void *app, const struct rn_member_about *about) {
+  struct swarm *s = app;
+  struct node *n = &s->nodes[swarm_at(&about->addr)];
+  for (const struct said *said = n->said; said != NULL; said = said->earlier)
+    if (strcmp(said->about.id, about->id) == 0 && rn_tags_eq(&said->about.tags, &about->tags))
+      return &said->about;
+  struct said *said = malloc(sizeof(*said));
+  RN_ASSERT(said != NULL);
+  *said = (struct said){ .earlier = n->said, .about = *about };
+  n->said = said;
+  return &said->about;
+}
+
+uint64_t swarm_cpu_now_ns(void) {
+  struct timespec t;
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+  return (uint64_t)t.tv_sec * SWARM_S + (uint64_t)t.tv_nsec;
+}
+
+/* The CPU time now, or 0 for a node that is not metered: reading it is a system call. */
+static uint64_t meter(const struct swarm *s, uint32_t i) {
+  return i < s->cfg.metered ? swarm_cpu_now_ns() : 0;
+}
+
 /* Queues an event for the node's next tick. An event that comes too early does nothing. */
 static void schedule(struct swarm *s, uint32_t i) {
   struct node *n = &s->nodes[i];
@@ -250,9 +282,13 @@ void swarm_start(struct swarm *s, uint32_t i, const uint32_t *seeds, uint32_t se
   reset_node(s, i);
   void *mem = aligned_alloc(64, rn_cluster_footprint(&cfg));
   RN_ASSERT(mem != NULL);
+  const uint64_t begun_ns = meter(s, i);
   int err = rn_cluster_init(mem, &cfg, &self, rn_rng_next(&s->rng), hash_key, &io, s, s->now,
                             &s->nodes[i].c);
   RN_ASSERT(err == RN_OK);
+  s->nodes[i].cpu_ns += meter(s, i) - begun_ns;
+  if (s->cfg.metered > 0 && i >= s->cfg.metered)
+    rn_members_share(s->nodes[i].c->members, keep_about, s);
   for (uint32_t k = 0; k < seed_count; k++) {
     const struct rn_addr addr = swarm_addr(seeds[k]);
     err = seeds[k] != i ? rn_cluster_seed(s->nodes[i].c, &addr) : RN_OK;
@@ -310,7 +346,7 @@ static void published_step(struct swarm *s, uint32_t i, const struct event *e) {
 static void step(struct swarm *s, uint32_t i, const struct event *e) {
   struct rn_cluster *c = s->nodes[i].c;
   const struct rn_addr from = swarm_addr(e->from);
-  const uint64_t now = s->now + s->nodes[i].ahead_ns;
+  const uint64_t now = s->now + s->nodes[i].ahead_ns, begun_ns = meter(s, i);
   switch (e->kind) {
   case TICK:
     rn_cluster_tick(c, now);
@@ -324,6 +360,7 @@ static void step(struct swarm *s, uint32_t i, const struct event *e) {
     rn_cluster_answered(c, e->id, e->msg, e->len, now);
     break;
   }
+  s->nodes[i].cpu_ns += meter(s, i) - begun_ns;
   /* Only now and then: the check takes time in proportion to the members. */
   if (rn_rng_below(&s->rng, s->cfg.nodes) == 0)
     RN_ASSERT(rn_cluster_check(c) == RN_OK);
@@ -443,26 +480,31 @@ void swarm_jump(struct swarm *s, uint32_t i, uint64_t ns) {
 
 /* Bypasses the protocol, which would need messages between every two nodes. */
 void swarm_acquaint(struct swarm *s) {
+  const size_t room = (size_t)s->cfg.nodes * RN_CLUSTER_SELF_MAX;
+  struct rn_bin_writer w = { .buf = malloc(room), .cap = room };
+  struct rn_swim_update *selves = calloc(s->cfg.nodes, sizeof(*selves));
+  RN_ASSERT(w.buf != NULL && selves != NULL);
   for (uint32_t k = 0; k < s->cfg.nodes; k++) {
-    const struct rn_cluster *known = s->nodes[k].c;
-    uint8_t buf[RN_CLUSTER_MSG_MAX];
-    struct rn_bin_writer w = { .buf = buf, .cap = sizeof(buf) };
-    struct rn_swim_update u;
-    size_t used;
-    if (known == NULL)
+    size_t at = w.len, used;
+    if (s->nodes[k].c == NULL)
       continue;
-    rn_member_put(&w, rn_members_self(known->members));
-    int err = rn_swim_update_get(buf, w.len, &u, &used);
+    rn_member_put(&w, rn_members_self(s->nodes[k].c->members));
+    int err = rn_swim_update_get(w.buf + at, w.len - at, &selves[k], &used);
     RN_ASSERT(err == RN_OK);
-    for (uint32_t i = 0; i < s->cfg.nodes; i++) {
-      struct rn_cluster *c = s->nodes[i].c;
-      if (c == NULL || i == k)
-        continue;
-      rn_members_apply(c->members, &u, RN_MEMBER_ITSELF, s->now, NULL);
-      c->watches_stale = true;
-      c->compare.informed = true;
-    }
   }
+  /* One table after the other, so that each stays in the cache. */
+  for (uint32_t i = 0; i < s->cfg.nodes; i++) {
+    struct rn_cluster *c = s->nodes[i].c;
+    if (c == NULL)
+      continue;
+    for (uint32_t k = 0; k < s->cfg.nodes; k++)
+      if (k != i && s->nodes[k].c != NULL)
+        rn_members_apply(c->members, &selves[k], RN_MEMBER_ITSELF, s->now, NULL);
+    c->watches_stale = true;
+    c->compare.informed = true;
+  }
+  free(selves);
+  free(w.buf);
 }
 
 void swarm_tap(struct swarm *s, swarm_message *on_message) { s->on_message = on_message; }
@@ -485,8 +527,13 @@ struct swarm *swarm_new(const struct swarm_config *cfg, swarm_event *on_event, v
 }
 
 void swarm_free(struct swarm *s) {
-  for (uint32_t i = 0; i < s->cfg.nodes; i++)
+  for (uint32_t i = 0; i < s->cfg.nodes; i++) {
     swarm_kill(s, i);
+    for (struct said *said = s->nodes[i].said, *earlier; said != NULL; said = earlier) {
+      earlier = said->earlier;
+      free(said);
+    }
+  }
   for (uint32_t i = 0; i < s->count; i++)
     free(s->heap[i].msg);
   free(s->heap);
@@ -499,6 +546,7 @@ void swarm_free(struct swarm *s) {
 uint64_t swarm_now(const struct swarm *s) { return s->now; }
 struct rn_cluster *swarm_node(const struct swarm *s, uint32_t i) { return s->nodes[i].c; }
 uint64_t swarm_bytes(const struct swarm *s, uint32_t i) { return s->nodes[i].bytes; }
+uint64_t swarm_cpu_ns(const struct swarm *s, uint32_t i) { return s->nodes[i].cpu_ns; }
 uint64_t swarm_messages(const struct swarm *s, uint32_t i) { return s->nodes[i].messages; }
 
 struct rn_member *swarm_member(const struct swarm *s, uint32_t i, uint32_t k) {

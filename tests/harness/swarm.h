@@ -19,6 +19,9 @@ struct swarm_config {
   double loss; /* of a packet. Its message comes later, or never after several losses */
   uint64_t interval_ns;
   uint32_t suspicion_multiplier; /* 0: the default */
+  /* The CPU time of the nodes below this number is counted. Above 0, the other nodes share what
+   * members say about themselves (rn_members_share), so that thousands of tables fit. */
+  uint32_t metered;
 };
 
 #define SWARM_NODES_MAX 16384u
@@ -90,6 +93,11 @@ struct rn_cluster *swarm_node(const struct swarm *s, uint32_t i);
 enum rn_swim_state swarm_view(const struct swarm *s, uint32_t i, uint32_t k);
 /* The entry for k in the table of i, or NULL. i must not be a published node. */
 struct rn_member *swarm_member(const struct swarm *s, uint32_t i, uint32_t k);
+/* The CPU time that all processes of a metered node have spent in the calls of cluster/cluster.h,
+ * their callbacks included. */
+uint64_t swarm_cpu_ns(const struct swarm *s, uint32_t i);
+/* The CPU time of this thread. */
+uint64_t swarm_cpu_now_ns(void);
 /* The bytes, and the number, of the messages that i has sent. */
 uint64_t swarm_bytes(const struct swarm *s, uint32_t i);
 uint64_t swarm_messages(const struct swarm *s, uint32_t i);

@@ -60,7 +60,7 @@ static void on_event(void *app, uint32_t node, enum rn_cluster_event_type type,
   struct world *w = app;
   struct report *r = &w->reports[w->reported++ % REPORTS];
   *r = (struct report){ .at = now_ns, .node = node, .type = type };
-  snprintf(r->member, sizeof(r->member), "%.60s", member->id);
+  snprintf(r->member, sizeof(r->member), "%.60s", member->about->id);
   if (w->count[type]++ == 0)
     w->first_ns[type] = now_ns;
 }
@@ -259,8 +259,8 @@ static void published(struct world *w) {
   MUST(w,
        swarm_view(w->swarm, 3, 4) == RN_SWIM_ALIVE && swarm_view(w->swarm, 5, 3) == RN_SWIM_ALIVE);
   struct rn_bin_str role;
-  MUST(w,
-       rn_tags_get(&swarm_member(w->swarm, 2, 4)->tags, (struct rn_bin_str){ "role", 4 }, &role));
+  MUST(w, rn_tags_get(&swarm_member(w->swarm, 2, 4)->about->tags, (struct rn_bin_str){ "role", 4 },
+                      &role));
   clear(w);
   run_s(w, 120);
   for (uint32_t i = 0; i < RN_CLUSTER_EVENT_COUNT; i++)
@@ -324,7 +324,7 @@ static bool has_tag(const struct world *w, uint32_t k, const char *key) {
     const struct rn_member *member = swarm_member(w->swarm, i, k);
     struct rn_bin_str value;
     if (member == NULL ||
-        !rn_tags_get(&member->tags, (struct rn_bin_str){ key, strlen(key) }, &value))
+        !rn_tags_get(&member->about->tags, (struct rn_bin_str){ key, strlen(key) }, &value))
       return false;
   }
   return true;

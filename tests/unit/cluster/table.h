@@ -21,6 +21,11 @@ static inline struct rn_swim_update update(const char *id, uint32_t host, uint64
   };
 }
 
+/* For changing a member without an update. */
+static inline struct rn_member_about *about_of(const struct rn_member *member) {
+  return (struct rn_member_about *)(uintptr_t)member->about;
+}
+
 /* The caller frees it. */
 static inline struct rn_members *
 table_new(uint32_t capacity, const struct rn_members_events *events, void *app, uint64_t now_ns) {

@@ -296,7 +296,7 @@ static void a_published_node_without_an_address_becomes_a_member(void **state) {
   const struct rn_member *member = rn_members_by_id(rn_cluster_members(c), u.node_id);
   const struct rn_addr there = addr_of(9);
   assert_non_null(member);
-  assert_true(rn_addr_eq(&member->addr, &there));
+  assert_true(rn_addr_eq(&member->about->addr, &there));
 }
 
 static void a_stranger_cannot_have_others_asked(void **state) {
@@ -359,7 +359,7 @@ static void a_member_that_moved_is_asked_at_its_new_address(void **state) {
   hear_of("n2", 22, &u, true);
   answer_as(last_to(22, RN_SWIM_PING), "n2", &u, 1);
   const struct rn_addr there = addr_of(22);
-  assert_true(rn_addr_eq(&member(2)->addr, &there));
+  assert_true(rn_addr_eq(&member(2)->about->addr, &there));
 }
 
 /* ---- indirect probes for peers ---- */

@@ -29,7 +29,7 @@ static uint32_t calls[WORKERS_MAX];
 static struct rn_member *add(struct rn_members *m, uint32_t host, enum rn_swim_state state,
                              const char *key, const char *value) {
   struct rn_member *member = table_add(m, host, state);
-  assert_int_equal(rn_tags_set(&member->tags, text(key), text(value)), RN_OK);
+  assert_int_equal(rn_tags_set(&about_of(member)->tags, text(key), text(value)), RN_OK);
   return member;
 }
 
@@ -47,7 +47,8 @@ static struct rn_members *members_of(const struct cluster *c, uint32_t idx) {
   void *mem = aligned_alloc(64, rn_members_footprint(capacity));
   assert_int_equal(rn_members_init(mem, capacity, secret, &self, NULL, NULL, 0, &m), RN_OK);
   struct rn_member *own = rn_members_by_id(m, text(id));
-  assert_int_equal(rn_tags_set(&own->tags, text(RN_DIRECTOR_TAG), text(group_of(c, idx))), RN_OK);
+  assert_int_equal(rn_tags_set(&about_of(own)->tags, text(RN_DIRECTOR_TAG), text(group_of(c, idx))),
+                   RN_OK);
   for (uint32_t i = 0; i < c->directors; i++) {
     if (i == idx)
       continue;

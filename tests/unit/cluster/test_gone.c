@@ -21,7 +21,7 @@ static int stop(void **state) {
 }
 
 static void tag(struct rn_member *member, const char *server) {
-  assert_int_equal(rn_tags_set(&member->tags, text(RN_GONE_TAG), text(server)), RN_OK);
+  assert_int_equal(rn_tags_set(&about_of(member)->tags, text(RN_GONE_TAG), text(server)), RN_OK);
 }
 
 static void add(uint32_t host, enum rn_swim_state state, const char *server) {

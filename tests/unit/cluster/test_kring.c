@@ -24,7 +24,7 @@ static uint32_t watched_by(uint32_t host, uint32_t count, uint32_t without, uint
   }
   uint32_t n = rn_kring_watched(m, rn_members_self(m), NULL, found);
   for (uint32_t i = 0; i < n; i++)
-    out[i] = (uint32_t)atoi(found[i]->id + 1);
+    out[i] = (uint32_t)atoi(found[i]->about->id + 1);
   free(mem);
   return n;
 }
@@ -83,7 +83,7 @@ static void few_others_are_watched_once_each(void **state) {
   assert_int_equal(watched_by(1, 3, 2, out), 1);
 }
 
-static bool is_even(const struct rn_member *member) { return member->addr.ip[3] % 2 == 0; }
+static bool is_even(const struct rn_member *member) { return member->about->addr.ip[3] % 2 == 0; }
 
 static void only_members_that_take_part_are_watched(void **state) {
   (void)state;
@@ -115,7 +115,7 @@ static void a_member_that_takes_no_part_is_watched_too(void **state) {
     for (uint32_t k = 0; k < n; k++) {
       assert_true(!is_even(kept[k]) && kept[k]->state == RN_SWIM_ALIVE);
       assert_true(rn_kring_watches(m, of, kept[k], is_even));
-      watchers[kept[k]->addr.ip[3]]++;
+      watchers[kept[k]->about->addr.ip[3]]++;
     }
     for (uint32_t k = 0, also = 0; k < rn_members_count(m); k++) {
       struct rn_member *member = rn_members_at(m, k);

@@ -170,7 +170,7 @@ static void tags_come_from_the_newest_word(void **state) {
   b.state = RN_SWIM_FAILED;
   b.tags.left = 0;
   assert_int_equal(apply(&b, RN_MEMBER_HEARSAY), RN_MEMBER_STATE); /* its tags are still known */
-  assert_true(rn_tags_get(&rn_members_by_id(m, text("a"))->tags, text("role"), &v));
+  assert_true(rn_tags_get(&rn_members_by_id(m, text("a"))->about->tags, text("role"), &v));
   assert_int_equal(v.len, 4);
 }
 
@@ -350,7 +350,7 @@ static void a_member_may_move(void **state) {
 
 static void this_node_may_move_to_the_address_of_another_member(void **state) {
   (void)state;
-  const struct rn_addr old = rn_members_self(m)->addr, taken = addr_of(2), none = { 0 };
+  const struct rn_addr old = rn_members_self(m)->about->addr, taken = addr_of(2), none = { 0 };
   hear("a", 2, 500, RN_SWIM_ALIVE);
   assert_false(rn_members_move(m, &old, now_ns));
   assert_false(rn_members_move(m, &none, now_ns));
@@ -512,6 +512,26 @@ static void any_sequence_leaves_a_sound_table(void **state) {
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static const struct rn_member_about *keep(void *app, const struct rn_member_about *about) {
+  struct rn_member_about **next = app;
+  **next = *about;
+  return (*next)++;
+}
+
+static void a_sharing_table_changes_no_copy_that_it_was_given(void **state) {
+  (void)state;
+  static struct rn_member_about kept[2];
+  struct rn_member_about *next = kept;
+  rn_members_share(m, keep, &next);
+  hear("a", 2, 1, RN_SWIM_ALIVE);
+  hear("a", 2, 2, RN_SWIM_SUSPECT);
+  assert_ptr_equal(rn_members_by_id(m, text("a"))->about, &kept[0]);
+  hear("a", 3, 3, RN_SWIM_ALIVE);
+  assert_ptr_equal(rn_members_by_id(m, text("a"))->about, &kept[1]);
+  assert_int_equal(kept[0].addr.ip[3], 2);
+  assert_int_equal(kept[1].addr.ip[3], 3);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(a_member_is_learned_once),
@@ -538,6 +558,7 @@ int main(void) {
     CASE(tombstones_are_buried_in_time),
     CASE(invalid_updates_are_refused_and_counted),
     CASE(invented_members_keep_out_no_others),
+    CASE(a_sharing_table_changes_no_copy_that_it_was_given),
     CASE(any_sequence_leaves_a_sound_table),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);

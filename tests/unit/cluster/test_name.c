@@ -148,7 +148,7 @@ static void the_name_stays(void **state) {
 
 static void the_offer_gives_its_room_to_other_tags(void **state) {
   (void)state;
-  const struct rn_tags *tags = &rn_members_self(rn_cluster_members(c))->tags;
+  const struct rn_tags *tags = &rn_members_self(rn_cluster_members(c))->about->tags;
   char filler[255];
   struct rn_bin_str value;
   memset(filler, 'x', sizeof(filler));
@@ -173,9 +173,9 @@ static void the_director_tag_gives_its_room_to_other_tags(void **state) {
   assert_int_equal(rn_cluster_tag_set(c, text("b"), text("")), RN_OK);
   const struct rn_bin_str rest = { filler, RN_CLUSTER_SELF_MAX - rn_member_bytes(self) };
   assert_int_equal(rn_cluster_tag_set(c, text(RN_DIRECTOR_TAG), text("1")), RN_OK);
-  assert_true(rn_tags_director(&self->tags));
+  assert_true(rn_tags_director(&self->about->tags));
   assert_int_equal(rn_cluster_tag_set(c, text("b"), rest), RN_OK);
-  assert_false(rn_tags_director(&self->tags));
+  assert_false(rn_tags_director(&self->about->tags));
   assert_int_equal(rn_cluster_tag_set(c, text(RN_DIRECTOR_TAG), text("1")), RN_ERR_LIMIT);
 }
 

@@ -84,7 +84,7 @@ static void newer_news_takes_the_place_of_older(void **state) {
 static void smaller_news_passes_news_that_does_not_fit(void **state) {
   (void)state;
   struct rn_member *big = news(2, RN_SWIM_ALIVE), *small = news(3, RN_SWIM_ALIVE);
-  assert_int_equal(rn_tags_set(&big->tags, text("role"), text("worker")), RN_OK);
+  assert_int_equal(rn_tags_set(&about_of(big)->tags, text("role"), text("worker")), RN_OK);
   assert_int_equal(pick(9, rn_member_bytes(small)), 1);
   assert_ptr_equal(picked[0], small);
   assert_int_equal(pick(9, rn_member_bytes(big)), 1);
@@ -97,13 +97,13 @@ static void member_bytes_is_the_size_written(void **state) {
   for (int family = 4; family <= 6; family += 2) {
     struct rn_bin_writer w = { .buf = buf, .cap = sizeof(buf) };
     struct rn_member *a = news(2, RN_SWIM_ALIVE);
-    a->addr.family = (uint8_t)family;
-    assert_int_equal(rn_tags_set(&a->tags, text("role"), text("worker")), RN_OK);
-    assert_int_equal(rn_tags_set(&a->tags, text(""), text("")), RN_OK);
+    about_of(a)->addr.family = (uint8_t)family;
+    assert_int_equal(rn_tags_set(&about_of(a)->tags, text("role"), text("worker")), RN_OK);
+    assert_int_equal(rn_tags_set(&about_of(a)->tags, text(""), text("")), RN_OK);
     rn_member_put(&w, a);
     assert_int_equal(w.err, RN_OK);
     assert_int_equal(w.len, rn_member_bytes(a));
-    a->addr.family = 4;
+    about_of(a)->addr.family = 4;
   }
 }
 
@@ -121,7 +121,8 @@ static void news_too_long_for_a_message_is_not_sent(void **state) {
     const char key[2] = { (char)('a' + i % 26), (char)('a' + i / 26) };
     rn_rumors_tell(&r, a, RN_MEMBER_TAGS);
     assert_int_equal(r.count, 1);
-    assert_int_equal(rn_tags_set(&a->tags, (struct rn_bin_str){ key, 2 }, text("")), RN_OK);
+    assert_int_equal(rn_tags_set(&about_of(a)->tags, (struct rn_bin_str){ key, 2 }, text("")),
+                     RN_OK);
   }
   rn_rumors_tell(&r, a, RN_MEMBER_TAGS);
   assert_int_equal(r.count, 0);
@@ -158,7 +159,7 @@ static void all_news_gets_its_rounds(void **state) {
       uint32_t n = pick(rounds, budget), least = UINT32_MAX;
       for (uint32_t i = 0; i < n; i++) {
         bytes += rn_member_bytes(picked[i]);
-        told[picked[i]->addr.ip[3]]++;
+        told[picked[i]->about->addr.ip[3]]++;
       }
       assert_true(bytes <= budget && n > 0 && messages < 10000);
       for (uint32_t i = 10; i < 10 + NEWS; i++)
@@ -209,7 +210,7 @@ static void room_that_a_class_does_not_need_goes_to_deaths(void **state) {
 }
 
 static uint8_t class_after(struct rn_member *member, enum rn_swim_state state, uint64_t now_s) {
-  const struct rn_swim_update u = update(member->id, 2, member->incarnation + 1, state);
+  const struct rn_swim_update u = update(member->about->id, 2, member->incarnation + 1, state);
   rn_rumors_tell(&r, member, rn_members_apply(m, &u, RN_MEMBER_HEARSAY, now_s * 1000000000, NULL));
   return member->rumor_class;
 }

@@ -22,7 +22,7 @@ static void reply(const struct asked *a) {
   if (m.type == RN_SWIM_PING_REQ)
     rn_cluster_answered(c, a->id, NULL, 0, now);
   else
-    ack(a, member(a->to.ip[3])->id, 0);
+    ack(a, member(a->to.ip[3])->about->id, 0);
 }
 
 static uint64_t reply_due_ns(const struct asked *a) {
@@ -143,7 +143,7 @@ static void only_one_probe_of_a_member_waits_long(void **state) {
 static bool speaks_for(uint32_t host) {
   answers = 0;
   hear(&(struct said){
-      .type = RN_SWIM_PING_REQ, .from = "n99", .host = host, .to = member(host)->id });
+      .type = RN_SWIM_PING_REQ, .from = "n99", .host = host, .to = member(host)->about->id });
   return answers == 1 && answer_len > 0;
 }
 

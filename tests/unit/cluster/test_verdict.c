@@ -47,7 +47,7 @@ static void a_suspect_that_answers_its_last_ping_does_not_fail(void **state) {
     hear_ping(i, true);
   run_answering(now + 60 * S, 0);
   for (uint32_t host = 2; host <= 9; host++) {
-    const struct rn_swim_update u = update(member(host)->id, host, 1, RN_SWIM_SUSPECT);
+    const struct rn_swim_update u = update(member(host)->about->id, host, 1, RN_SWIM_SUSPECT);
     const uint32_t asks = asked_count;
     hear_of("n2", 2, &u, true);
     hear_of("n3", 3, &u, true);
@@ -171,7 +171,8 @@ static uint64_t fails_after(uint32_t confirmers) {
                           rn_cluster_own))
       whom = member(i);
   assert_non_null(whom);
-  const struct rn_swim_update u = update(whom->id, whom->addr.ip[3], 1, RN_SWIM_SUSPECT);
+  const struct rn_swim_update u =
+      update(whom->about->id, whom->about->addr.ip[3], 1, RN_SWIM_SUSPECT);
   /* Members that do not watch the suspect also pass the suspicion on. That is not a
    * confirmation. */
   for (uint32_t i = 2; i <= 9; i++) {
@@ -179,13 +180,13 @@ static uint64_t fails_after(uint32_t confirmers) {
     if (member(i) == whom || (watches && confirmers == 0))
       continue;
     confirmers -= watches;
-    hear_of(member(i)->id, i, &u, true);
-    hear_of(member(i)->id, i, &u, true);
+    hear_of(member(i)->about->id, i, &u, true);
+    hear_of(member(i)->about->id, i, &u, true);
   }
   assert_int_equal(whom->state, RN_SWIM_SUSPECT);
   const uint64_t from = whom->since_ns;
   while (whom->state != RN_SWIM_FAILED)
-    run_answering(now + S, whom->addr.ip[3]);
+    run_answering(now + S, whom->about->addr.ip[3]);
   return whom->since_ns - from;
 }
 

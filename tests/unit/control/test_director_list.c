@@ -26,7 +26,7 @@ static int teardown(void **state) {
 
 static struct rn_member *add(uint32_t host, enum rn_swim_state state, const char *group) {
   struct rn_member *m = table_add(members, host, state);
-  assert_int_equal(rn_tags_set(&m->tags, text(RN_DIRECTOR_TAG), text(group)), RN_OK);
+  assert_int_equal(rn_tags_set(&about_of(m)->tags, text(RN_DIRECTOR_TAG), text(group)), RN_OK);
   return m;
 }
 
@@ -36,7 +36,7 @@ static uint32_t make(const char *routes, bool starting) {
   snprintf(group.routes, sizeof(group.routes), "%s", routes);
   rn_director_list_make(&list, members, &group, starting);
   assert_int_equal(rn_director_list_get(list.bytes, list.len, got, &count), RN_OK);
-  assert_true(count == 0 || rn_addr_eq(&got[0].addr, &rn_members_self(members)->addr));
+  assert_true(count == 0 || rn_addr_eq(&got[0].addr, &rn_members_self(members)->about->addr));
   return count;
 }
 
@@ -48,11 +48,11 @@ static void only_living_directors_of_the_group_are_listed(void **state) {
   add(5, RN_SWIM_ALIVE, "1 0000abce");
   add(6, RN_SWIM_ALIVE, "1");
   table_add(members, 7, RN_SWIM_ALIVE);
-  rn_tags_set(&add(8, RN_SWIM_ALIVE, GROUP)->tags, text(RN_APART_TAG), text("00000001"));
+  rn_tags_set(&about_of(add(8, RN_SWIM_ALIVE, GROUP))->tags, text(RN_APART_TAG), text("00000001"));
   assert_int_equal(make(GROUP, false), 2);
-  assert_true(rn_addr_eq(&got[1].addr, &suspect->addr) && !got[1].draining);
-  rn_tags_set(&suspect->tags, text("zone"), text("eu"));
-  rn_tags_set(&suspect->tags, text("draining"), text("yes"));
+  assert_true(rn_addr_eq(&got[1].addr, &suspect->about->addr) && !got[1].draining);
+  rn_tags_set(&about_of(suspect)->tags, text("zone"), text("eu"));
+  rn_tags_set(&about_of(suspect)->tags, text("draining"), text("yes"));
   assert_int_equal(make(GROUP, false), 2);
   assert_true(got[1].zone.len == 2 && got[1].draining);
   assert_int_equal(make("", false), 0);

@@ -110,7 +110,7 @@ static void events_without_end_do_not_fill_the_log(void **state) {
 
 static bool says_director(void) {
   return rn_tags_director(
-      &rn_members_self(rn_cluster_members(rn_membership_cluster(t.f.node.gossip)))->tags);
+      &rn_members_self(rn_cluster_members(rn_membership_cluster(t.f.node.gossip)))->about->tags);
 }
 
 static void a_node_says_that_it_directs_while_it_has_routes(void **state) {

@@ -102,12 +102,13 @@ static void written_members_are_read_back(void **state) {
   assert_int_equal(rn_members_check(n), RN_OK);
   for (uint32_t i = 0; i < rn_members_count(m); i++) {
     const struct rn_member *a = rn_members_at(m, i);
-    const struct rn_member *b = rn_members_by_id(n, (struct rn_bin_str){ a->id, a->id_len });
+    const struct rn_member *b =
+        rn_members_by_id(n, (struct rn_bin_str){ a->about->id, a->about->id_len });
     assert_non_null(b);
-    assert_true(rn_addr_eq(&a->addr, &b->addr));
+    assert_true(rn_addr_eq(&a->about->addr, &b->about->addr));
     assert_int_equal(a->incarnation, b->incarnation);
     assert_int_equal(a->state, b->state);
-    assert_true(rn_tags_eq(&a->tags, &b->tags));
+    assert_true(rn_tags_eq(&a->about->tags, &b->about->tags));
   }
   free(text);
   free(mem);

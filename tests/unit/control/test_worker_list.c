@@ -60,15 +60,15 @@ static void it_arrives_while_it_changes_and_leaves_room_in_the_ring(void **state
   fill_tags(&tags[0], "");
   fill_tags(&tags[1], "0123456789abcd");
   for (uint32_t i = 0; i < RN_DIRECTORY_WORKERS; i++)
-    (member = table_add(members, 2 + i, RN_SWIM_ALIVE))->tags = tags[i % 128 > 0];
+    about_of(member = table_add(members, 2 + i, RN_SWIM_ALIVE))->tags = tags[i % 128 > 0];
   struct rn_directory *d = rn_directory_new(&f.node, &f.node.cfg->director, NULL);
   uint64_t now_ns = 100000 * MS;
   rn_directory_serving(d, now_ns, 0);
   for (uint32_t turn = 0, lists = 0; lists < 2; turn++, now_ns += 50 * MS) {
     assert_in_range(turn, 0, 20);
     if (lists == 0 && turn % 3 == 0) { /* the second list has the last of these changes */
-      assert_true(
-          rn_tags_unset(&member->tags, (struct rn_bin_str){ &(char){ (char)('!' + turn) }, 1 }));
+      assert_true(rn_tags_unset(&about_of(member)->tags,
+                                (struct rn_bin_str){ &(char){ (char)('!' + turn) }, 1 }));
       rn_directory_changed(d);
     }
     rn_directory_tick(d, members, now_ns);

@@ -181,7 +181,8 @@ LONG_PROGRAMS = [
     "tests/interop/run --long cluster forwarded",
     "tests/interop/random_types.py --types 200",
     "tests/interop/compatible.py",
-    "bench/cluster/run --sizes 1000 --variants ours --scenarios steady,crash,crash10,tags,slow,restart,join,wan --samples 20 --aims",
+    "bench/cluster/run --sizes 1000 --variants ours --scenarios steady,crash,crash10,tags,slow,restart,join,wan,flap --samples 20 --aims",
+    "bench/cluster/run --sizes 10000 --variants ours --scenarios steady,crash,restart --aims",
 ]
 LONG = [
     replace(meson("long", "sim", "clang", Pace.QUIET, 0), name="all seeds of sim in build/clang"),
