@@ -28,6 +28,7 @@ struct ask *rn_ask_open(struct rn_cluster *c, enum purpose purpose, struct rn_me
                      .due_ns = now_ns + wait_ns,
                      .wait_ns = wait_ns,
                      .seq = c->seq++,
+                     .incarnation = member != NULL ? member->incarnation : 0,
                      .member = member };
   c->stats.asks++;
   return a;

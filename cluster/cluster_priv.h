@@ -45,6 +45,7 @@ struct ask {
   bool ended;            /* no answer can come any more */
   uint8_t slot;          /* RELAY, SYNC: index in c->relays, c->syncs */
   uint64_t sent_ns, due_ns, seq;
+  uint64_t incarnation;     /* of the member, at sent_ns */
   uint64_t wait_ns;         /* for io.ask: from sent_ns until an answer is of no use */
   struct rn_member *member; /* NULL: not known, or removed from the table since */
   uint32_t probe;           /* HELP: id of the PROBE */

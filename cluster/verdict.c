@@ -160,10 +160,24 @@ void rn_verdict_heard(struct rn_cluster *c, struct rn_member *member, uint64_t n
   rn_cluster_changed(c, member, RN_MEMBER_STATE | RN_MEMBER_INCARNATION);
 }
 
+/* Whether the member's answers take too long for an indirect probe. */
+static bool seems_slow(const struct watch *w) {
+  return w->patience.mean_ns > RN_CLUSTER_RELAY_NS / 4 * 3;
+}
+
+/* If several members seem slow and none fast, this node is the slow one. Its last answer from a
+ * member is then old, and would cover up a crash. */
+static bool all_seem_slow(const struct rn_cluster *c) {
+  for (uint32_t i = 0; i < c->watch_count; i++)
+    if (!seems_slow(&c->watches[i]))
+      return false;
+  return c->watch_count >= RN_KRING;
+}
+
 bool rn_verdict_only_slow(struct rn_cluster *c, const struct rn_member *member, uint64_t now_ns) {
   const struct watch *w = rn_round_watch(c, member);
-  return w != NULL && member->state == RN_SWIM_ALIVE && w->misses == 0 &&
-         w->patience.mean_ns > RN_CLUSTER_RELAY_NS / 4 * 3 &&
+  return w != NULL && member->state == RN_SWIM_ALIVE && w->misses == 0 && seems_slow(w) &&
+         !all_seem_slow(c) &&
          now_ns - w->answered_ns < c->cfg.interval_ns + rn_round_timeout_ns(c, w);
 }
 
@@ -268,10 +282,13 @@ void rn_verdict_answer(struct rn_cluster *c, struct ask *a, struct rn_member *fr
 
 /* ---- silence ---- */
 
-/* Whether enough watchers could not reach the member: VOTES, or all that were asked. w: our own
- * watch, or NULL. */
+/* Whether enough watchers could not reach the member: VOTES, or all that were asked. Only its
+ * watchers know whether a member is just slow. If we know it as fast, every helper has a vote.
+ * w: our own watch, or NULL. */
 static bool watchers_agree(const struct ask *probe, const struct watch *w) {
-  return probe->votes == probe->voters || probe->votes + (w != NULL ? 1u : 0) >= VOTES ||
+  const bool fast = w != NULL && w->answered_ns != 0 && !seems_slow(w);
+  const uint32_t votes = fast ? probe->nacked : probe->votes;
+  return probe->votes == probe->voters || votes + (w != NULL ? 1u : 0) >= VOTES ||
          (w != NULL && w->misses >= MISSES_ALONE);
 }
 
@@ -298,6 +315,9 @@ static void nobody_reached(struct rn_cluster *c, struct ask *probe, uint64_t now
   }
   /* A late answer to an earlier probe has come meanwhile. */
   if (w != NULL && w->answered_ns > was.sent_ns)
+    return;
+  /* The member has refuted or restarted since. Beside published nodes, incarnations rise anyway. */
+  if (member->incarnation != was.incarnation && rn_members_stats(c->members)->published == 0)
     return;
   if (w != NULL && w->misses < MISSES_ALONE)
     w->misses++;

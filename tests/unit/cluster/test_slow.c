@@ -113,18 +113,49 @@ static void a_second_watcher_makes_a_doubt_a_suspicion(void **state) {
     assert_true(!watches(host, member(dead)) || others.asked_to_help[host] > 0);
 }
 
-static void other_helpers_have_no_vote_and_silent_watchers_are_replaced(void **state) {
+static void every_helper_has_a_vote_on_a_fast_member(void **state) {
   (void)state;
   const uint32_t dead = quiet_cluster();
   others.delay_ns[dead] = NEVER;
   for (uint32_t host = 2; host < HOSTS; host++)
     others.says_no[host] = !watches(host, member(dead));
+  play(1900 * MS);
+  assert_int_equal(member(dead)->state, RN_SWIM_SUSPECT);
+  assert_int_equal(rn_cluster_stats(c)->doubts, 0);
+}
+
+static void only_watchers_vote_on_a_slow_member_and_silent_ones_are_replaced(void **state) {
+  (void)state;
+  const uint32_t dead = quiet_cluster();
+  others.delay_ns[dead] = 300 * MS;
+  play(30 * S);
+  others.delay_ns[dead] = NEVER;
+  for (uint32_t host = 2; host < HOSTS; host++)
+    others.says_no[host] = !watches(host, member(dead));
   play_until_doubt();
   assert_int_equal(member(dead)->state, RN_SWIM_ALIVE);
-  play(S);
+  for (uint32_t i = 0; i < 300 && member(dead)->state == RN_SWIM_ALIVE; i++)
+    play(10 * MS);
   assert_int_equal(member(dead)->state, RN_SWIM_SUSPECT);
   for (uint32_t host = 2; host < HOSTS; host++)
     assert_true(others.says_no[host] || others.asked_to_help[host] == 1);
+}
+
+static void a_probe_from_before_a_restart_is_no_reason_for_a_suspicion(void **state) {
+  (void)state;
+  const uint32_t host = quiet_cluster();
+  const struct rn_swim_update back = update(member(host)->about->id, host, 2, RN_SWIM_ALIVE);
+  const uint32_t teller = host == 2 ? 3 : 2;
+  others.delay_ns[host] = NEVER;
+  memset(others.says_no, true, sizeof(others.says_no));
+  others.seen = asked_count = 0;
+  while (last_to(host, RN_SWIM_PING) == NULL)
+    play(10 * MS);
+  others.delay_ns[host] = 0;
+  hear_of(member(teller)->about->id, teller, &back, true);
+  play(5 * S);
+  assert_true(rn_cluster_stats(c)->failed > 0);
+  assert_int_equal(events[RN_CLUSTER_SUSPECTED], 0);
 }
 
 /* The end of the shorter wait makes the lcore give up a dead connection. */
@@ -159,14 +190,26 @@ static void a_watcher_speaks_for_a_slow_member_while_that_answers(void **state) 
   assert_false(speaks_for(slow));
 }
 
+static void a_watcher_to_which_all_seem_slow_speaks_for_none(void **state) {
+  (void)state;
+  const uint32_t watched = quiet_cluster();
+  for (uint32_t host = 2; host < HOSTS; host++)
+    others.delay_ns[host] = 450 * MS;
+  play(10 * S);
+  assert_false(speaks_for(watched));
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(the_time_out_rises_at_once_and_falls_gradually),
     CASE(a_late_answer_ends_a_doubt_and_lengthens_the_time_out),
     CASE(a_second_watcher_makes_a_doubt_a_suspicion),
-    CASE(other_helpers_have_no_vote_and_silent_watchers_are_replaced),
+    CASE(every_helper_has_a_vote_on_a_fast_member),
+    CASE(only_watchers_vote_on_a_slow_member_and_silent_ones_are_replaced),
+    CASE(a_probe_from_before_a_restart_is_no_reason_for_a_suspicion),
     CASE(only_one_probe_of_a_member_waits_long),
     CASE(a_watcher_speaks_for_a_slow_member_while_that_answers),
+    CASE(a_watcher_to_which_all_seem_slow_speaks_for_none),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
