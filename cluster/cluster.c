@@ -70,6 +70,8 @@ void rn_cluster_changed(struct rn_cluster *c, struct rn_member *member, unsigned
   if (!rn_compare_changed(c, member, changes)) {
     rn_rumors_tell(&c->rumors, member, changes);
     c->has_news |= member->rumor_class != RN_RUMOR_IDLE;
+  } else {
+    rn_rumors_forget(&c->rumors, member); /* such as the suspicion that this has ended */
   }
   if (member == rn_members_self(c->members))
     c->changed_round = c->rounds;

@@ -182,6 +182,18 @@ static void tables_larger_than_a_list_are_joined(void **state) {
   assert_true(peer.c->compare.owed > 0);
 }
 
+static void a_burst_drops_the_rumors_that_it_has_overtaken(void **state) {
+  (void)state;
+  both_know(10, 110);
+  for (uint32_t host = 10; host < 110; host++) {
+    rn_rumors_tell(&asker.c->rumors, entry(&asker, host), RN_MEMBER_STATE);
+    know(&peer, host, 6, RN_SWIM_ALIVE);
+  }
+  compare();
+  assert_true(sums_are_equal());
+  assert_true(asker.c->rumors.count < 20);
+}
+
 static void only_a_new_node_takes_tombstones_of_unknown_members(void **state) {
   (void)state;
   know(&peer, 10, 1, RN_SWIM_FAILED);
@@ -284,6 +296,7 @@ int main(void) {
     CASE(equal_tables_take_one_request_whatever_their_tombstones),
     CASE(only_what_differs_travels_and_both_ways),
     CASE(tables_larger_than_a_list_are_joined),
+    CASE(a_burst_drops_the_rumors_that_it_has_overtaken),
     CASE(only_a_new_node_takes_tombstones_of_unknown_members),
     CASE(a_quiet_node_goes_on_only_if_the_sums_differ_twice),
     CASE(a_fifth_guest_and_a_stranger_are_told_of_others),
