@@ -10,7 +10,7 @@
  *                      Alive, unless it says that it left. Reason: a suspicion may have any
  *                      incarnation, and a published node never refutes. It believes the suspicion,
  *                      and calls itself Suspect
- *   an asker           the same, but a Suspect or Failed member stays so unless its incarnation is
+ *   a published node   the same, but a Suspect or Failed member stays so unless its incarnation is
  *                      higher
  *   about this node    never; a harmful update is refuted with a higher incarnation
  *
@@ -100,7 +100,7 @@ enum rn_member_change {
 enum rn_member_source {
   RN_MEMBER_HEARSAY,
   RN_MEMBER_ITSELF, /* the member itself, over a connection to or from it */
-  /* The same, in a request of a published node. That does not show that the node answers. */
+  /* The same, from a published node. Only rn_members_vouch ends a suspicion of it. */
   RN_MEMBER_ASKER,
 };
 

@@ -274,14 +274,16 @@ static void message_take(struct rn_cluster *c, struct rn_swim_update *u, struct 
       rn_round_meet(c, &u->addr, at, now_ns);
     return;
   }
-  if (about_sender) {
-    const bool asks = a == NULL && before != NULL && !rn_cluster_own(before);
-    source = asks ? RN_MEMBER_ASKER : RN_MEMBER_ITSELF;
-  }
+  /* A published node does not refute. Alive at the same incarnation would lose against the
+   * suspicion at other members. So rn_verdict_heard vouches for it, if this is an answer. */
+  if (about_sender)
+    source = before != NULL && !rn_cluster_own(before) ? RN_MEMBER_ASKER : RN_MEMBER_ITSELF;
   unsigned int changes = rn_members_apply(c->members, u, source, now_ns, &member);
+  if (about_sender)
+    c->sender = rn_members_by_id(c->members, sender);
   if (member == NULL)
     return;
-  if (member->user != NULL && member->state != RN_SWIM_SUSPECT)
+  if (member->state != RN_SWIM_SUSPECT)
     rn_verdict_clear(c, member);
   /* Suspicions by published nodes do not count against our health: they lose members by a defect of
    * their own. */

@@ -37,8 +37,8 @@ struct node {
   struct rn_cluster *c;
   struct published *p;
   uint32_t life;
-  bool frozen;
-  uint64_t slow_ns, tick_ns, ahead_ns, bytes, messages;
+  bool frozen, swim_1;
+  uint64_t slow_ns, tick_ns, ahead_ns, bytes, messages, cpu_ns;
   struct event *waiting; /* events held back while frozen, in order */
   uint32_t waiting_count, waiting_room;
 };
@@ -64,6 +64,7 @@ struct swarm {
   uint32_t count, room;
   struct request *requests;
   uint32_t request_count, request_room, request_spare;
+  bool has_swim_1; /* such a node was started */
   uint32_t acting; /* the node whose code runs */
   const struct swarm_outside *outside;
   uint32_t outside_node;
@@ -134,6 +135,22 @@ static uint64_t arrival(struct swarm *s, uint32_t from, uint32_t to) {
   return s->cuts[(size_t)from * s->cfg.nodes + to] ? UINT64_MAX : at;
 }
 
+/* Rewrites each RN_CLUSTER_TAG in a message to the value that its receiver is to see. */
+static void relabel(const struct swarm *s, const struct event *e) {
+  const bool to_swim_1 = s->nodes[e->node].swim_1;
+  struct rn_swim_msg m;
+  struct rn_swim_update u;
+  struct rn_bin_str key, value;
+  size_t used;
+  const int err = rn_swim_get(e->msg, e->len, &m, &used);
+  RN_ASSERT(err == RN_OK && !(to_swim_1 && m.type == RN_SWIM_SYNC));
+  while (rn_swim_next_update(&m.updates, &u))
+    while (rn_swim_next_tag(&u.tags, &key, &value))
+      if (key.len == strlen(RN_CLUSTER_TAG) && memcmp(key.p, RN_CLUSTER_TAG, key.len) == 0)
+        e->msg[(const uint8_t *)value.p - e->msg] =
+            to_swim_1 || s->nodes[swarm_at(&u.addr)].swim_1 ? '1' : '2';
+}
+
 static void transmit(struct swarm *s, struct event e, uint32_t from, const uint8_t *msg,
                      size_t len) {
   e.at = arrival(s, from, e.node);
@@ -148,6 +165,8 @@ static void transmit(struct swarm *s, struct event e, uint32_t from, const uint8
   RN_ASSERT(e.msg != NULL);
   if (len > 0)
     memcpy(e.msg, msg, len);
+  if (len > 0 && s->has_swim_1)
+    relabel(s, &e);
   push(s, e);
 }
 
@@ -260,7 +279,7 @@ static void reset_node(struct swarm *s, uint32_t i) {
   RN_ASSERT(n->c == NULL && n->p == NULL);
   n->life++;
   n->tick_ns = n->ahead_ns = 0;
-  n->frozen = false;
+  n->frozen = n->swim_1 = false;
 }
 
 void swarm_start(struct swarm *s, uint32_t i, const uint32_t *seeds, uint32_t seed_count) {
@@ -295,6 +314,11 @@ void swarm_start(struct swarm *s, uint32_t i, const uint32_t *seeds, uint32_t se
     RN_ASSERT(err == RN_OK);
   }
   schedule(s, i);
+}
+
+void swarm_start_swim_1(struct swarm *s, uint32_t i, const uint32_t *seeds, uint32_t seed_count) {
+  swarm_start(s, i, seeds, seed_count);
+  s->nodes[i].swim_1 = s->has_swim_1 = true;
 }
 
 void swarm_start_published(struct swarm *s, uint32_t i, const uint32_t *seeds,

@@ -37,6 +37,9 @@ void swarm_free(struct swarm *s);
 /* Starts a process for node i, which must not be running. The node has the tag role=worker. seeds:
  * node numbers; i itself is skipped. */
 void swarm_start(struct swarm *s, uint32_t i, const uint32_t *seeds, uint32_t seed_count);
+/* The same with a node whose RN_CLUSTER_TAG is 1. It runs today's code, but is told that all our
+ * nodes are of its kind, so it sends only what earlier versions do. It must never get a Sync. */
+void swarm_start_swim_1(struct swarm *s, uint32_t i, const uint32_t *seeds, uint32_t seed_count);
 /* The same with a node of the published crate. */
 void swarm_start_published(struct swarm *s, uint32_t i, const uint32_t *seeds, uint32_t seed_count);
 /* Makes all our running nodes know each other, as after a long time together: no update is left to

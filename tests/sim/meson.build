@@ -23,7 +23,7 @@ endforeach
 
 # Clusters: a test for each scenario.
 sim_cluster = executable('test_cluster', 'test_cluster.c', include_directories: inc, dependencies: swarm_dep, c_args: sim_args)
-foreach name : ['join', 'crash', 'restart', 'loss', 'slow', 'partition', 'one_way', 'frozen', 'published', 'mute', 'mute_5', 'leave', 'tags']
+foreach name : ['join', 'crash', 'restart', 'loss', 'slow', 'partition', 'one_way', 'frozen', 'published', 'mute', 'mute_5', 'leave', 'tags', 'mixed']
   test('sim_cluster_' + name, sim_cluster, args: ['--scenario', name], suite: 'sim', timeout: 300)
 endforeach
 

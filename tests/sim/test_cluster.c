@@ -308,6 +308,54 @@ static void mute(struct world *w) {
   MUST(w, UNTIL(w, agree(w, k, RN_SWIM_ALIVE, k), 5 * SWARM_S));
 }
 
+/* Of each five nodes, two speak protocol 2, two protocol 1, and the last is a published one. */
+static void start_mixed(struct world *w, uint32_t i) {
+  static const uint32_t seeds[] = { 0, 2 };
+  (i % 5 < 2   ? swarm_start
+   : i % 5 < 4 ? swarm_start_swim_1
+               : swarm_start_published)(w->swarm, i, seeds, 2);
+}
+
+static uint32_t count_kind(const struct world *w, uint32_t viewer, enum rn_member_kind kind) {
+  uint32_t count = 0;
+  for (uint32_t k = 0; k < w->cfg.nodes; k++)
+    count += swarm_member(w->swarm, viewer, k)->kind == kind;
+  return count;
+}
+
+/* One node of each kind crashes and returns. Then those of protocol 1 are upgraded one by one. */
+static void mixed(struct world *w) {
+  static const uint32_t seeds[] = { 0, 2 }, crashed[] = { 5, 7, 9 };
+  const uint32_t fifth = w->cfg.nodes / 5;
+  for (uint32_t i = 0; i < w->cfg.nodes; i++)
+    start_mixed(w, i);
+  MUST(w, UNTIL(w, all_alive(w), 20 * SWARM_S));
+  MUST(w, count_kind(w, 0, RN_MEMBER_SWIM_1) == 2 * fifth);
+  MUST(w, count_kind(w, 0, RN_MEMBER_PUBLISHED) == fifth);
+  run_s(w, 60);
+  MUST(w, w->count[RN_CLUSTER_SUSPECTED] == 0 && all_alive(w));
+  for (size_t n = 0; n < sizeof(crashed) / sizeof(crashed[0]); n++) {
+    const uint32_t k = crashed[n];
+    clear(w);
+    swarm_kill(w->swarm, k);
+    MUST(w, UNTIL(w, agree(w, k, RN_SWIM_SUSPECT, k), 4 * SWARM_S));
+    MUST(w, UNTIL(w, agree(w, k, RN_SWIM_FAILED, k), 60 * SWARM_S));
+    start_mixed(w, k);
+    MUST(w, UNTIL(w, all_alive(w), 20 * SWARM_S));
+    MUST(w, w->count[RN_CLUSTER_FAILED] == 4 * fifth - (k % 5 < 4));
+  }
+  clear(w);
+  for (uint32_t i = 0; i < w->cfg.nodes; i++) {
+    if (i % 5 != 2 && i % 5 != 3)
+      continue;
+    swarm_kill(w->swarm, i);
+    run_s(w, 2);
+    swarm_start(w->swarm, i, seeds, 2);
+    MUST(w, UNTIL(w, all_alive(w), 20 * SWARM_S));
+  }
+  MUST(w, w->count[RN_CLUSTER_FAILED] == 0 && count_kind(w, 0, RN_MEMBER_SWIM_2) == 4 * fifth);
+}
+
 static void leave(struct world *w) {
   settle(w);
   rn_cluster_leave(swarm_node(w->swarm, 5), swarm_now(w->swarm));
@@ -351,7 +399,7 @@ static const struct scenario scenarios[] = {
   { "loss", loss, 20, 0.1 },      { "slow", slow, 20, 0 },     { "partition", partition, 20, 0 },
   { "one_way", one_way, 20, 0 },  { "frozen", frozen, 20, 0 }, { "published", published, 6, 0 },
   { "mute", mute, 2, 0 },         { "mute_5", mute, 5, 0 },    { "leave", leave, 20, 0 },
-  { "tags", tags, NODES_MAX, 0 },
+  { "tags", tags, NODES_MAX, 0 }, { "mixed", mixed, 30, 0 },
 };
 
 static void play(const struct scenario *sc, uint64_t seed) {
