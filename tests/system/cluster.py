@@ -632,8 +632,14 @@ def faults_once(world, options):
     check(r["errors"] <= 3 * (20000 if options.long else 2000) * min(max(0.01, r["p99_us"] / 1e6), 0.1), f"{r['errors']} errors of {r['calls']} calls")
 
 
+def cpu_seconds(pids):
+    return sum(int(stat.read_text().split()[0]) for pid in pids for stat in Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
+
+
 @long_case
 def a_hundred_nodes_lose_a_tenth_and_agree(world):
+    """Needs 7 GB of memory and a core of its own. At rest the nodes take over half of that core.
+    With less they queue for it, and later nodes hardly start."""
     nodes = []
     for i in range(100):
         cluster = {"enabled": True, "tags": {"role": "worker"}, "seeds": [n.addr for n in nodes[:1]]}
@@ -653,6 +659,13 @@ def a_hundred_nodes_lose_a_tenth_and_agree(world):
         return time.monotonic() - began
 
     note(f"all know all {agree(nodes, []):.0f} s after the last start")
+    pids = [pid for node in nodes for pid in node.pids().values()]
+    time.sleep(5)
+    before = cpu_seconds(pids)
+    time.sleep(10)
+    percent = (cpu_seconds(pids) - before) / 10 / len(nodes) * 100
+    note(f"a node at rest takes {percent:.2f} % of a core")
+    check(percent < 1.5, f"a node at rest takes {percent:.2f} % of a core")
     for node in doomed:
         node.kill()
     note(f"all call the tenth failed {agree(others, doomed):.0f} s after the kills")
