@@ -14,7 +14,7 @@ Cases = dict[str, dict[str, dict[str, Any]]]
 
 # The simulators write no commit into their files. These are the commits that made them, by the
 # start of each file's SHA-256.
-STORED_BY = {"a0cfa30c36f8": "b42317384298", "7466e61755a6": "b42317384298", "ea432d7423a1": "b505332b84f9"}
+STORED_BY = {"a0cfa30c36f8": "b42317384298", "7466e61755a6": "b42317384298", "6271a7f2f501": "702e19139acc"}
 
 
 @dataclass(frozen=True)
@@ -223,16 +223,29 @@ def strategies(name: str) -> Cases:
     return farm
 
 
+def large_cluster_figures(row: dict[str, Any]) -> dict[str, Any]:
+    if row["scenario"] == "crash":
+        return exact(first=row["first_suspect"]["p99"])
+    if row["scenario"] == "steady":
+        return exact(quiet=row["control_cpu"]["director_percent"])
+    if row["scenario"] == "restart":
+        return exact(settled=row["settled"]["max"], busy=row["control_cpu"]["director_percent"])
+    return {}
+
+
 def simulated_tables() -> list[Table]:
     farm = strategies("farm.json")
     loads = {load: f"{load} % load" for load in next(iter(farm.values()))}
     gossip: Cases = {}
+    large: Cases = {}
     for row in sorted(read("cluster.jsonl"), key=lambda r: int(r["nodes"])):
         figures = gossip.setdefault(f"{row['nodes']:,}", {}).setdefault(row["variant"], {})
         if row["scenario"] == "steady":
             figures.update(exact(sent=row["cost"]["message_bytes_per_s"]))
         elif row["scenario"] in ("crash", "slow", "loss10") and not row["everyone"]["missed"]:
             figures.update(exact(**{row["scenario"]: row["everyone"]["p99"]}))
+        if row["variant"] == "ours" and row["nodes"] >= 1000:
+            large.setdefault(f"{row['nodes']:,}", {}).setdefault("ours", {}).update(large_cluster_figures(row))
     return [
         Table("Balancing strategies, simulated", "bench/micro/balance_farm", "One of five workers is five times slower than the others. "
               "The load is a share of the workers' total capacity, for 20 simulated seconds.", "strategy", farm, loads, {}, (P99,)),
@@ -241,10 +254,21 @@ def simulated_tables() -> list[Table]:
               strategies("directors.json"), loads, {}, (P99,)),
         Table("Failure detection, simulated", "bench/cluster/run", "The p99 of the time from a node's crash until every member knows of it, "
               "with a gossip interval of 1 s. Traffic is that of one node in a quiet cluster, without QUIC's own packets. "
-              "With 1,000 nodes there are 20 crashes, or 5 with loss or slow nodes; smaller clusters have five times as many.", "nodes", gossip,
+              "With 1,000 nodes there are 20 crashes, or 5 with loss or slow nodes; smaller clusters have five times as many. "
+              "10,000 nodes start as a formed cluster, and have 20 crashes.", "nodes", gossip,
               {"ours": "rpcnet"}, {"plain": "plain SWIM"},
               (Quantity("crash", "detection", seconds), Quantity("loss10", "detection with 10 % packet loss", seconds),
                Quantity("slow", "detection with a fifth of the nodes slow", seconds), Quantity("sent", "gossip per second", octets))),
+        Table("Large clusters, simulated", "bench/cluster/run --sizes 1000,10000 --variants ours --scenarios steady,crash,restart --samples 20",
+              "Each cluster starts formed. In the restart, half of the nodes are killed, and start 2 s later with empty tables and three seeds. "
+              "The simulated network has no limit of bandwidth, and simulated nodes take no time to compute. "
+              "CPU time is real, on a shared Xeon at 2 GHz, for the busiest of eight nodes, two of them seeds. "
+              "It covers the gossip code, and a director's choice of workers for one route. "
+              "It leaves out the event loop of `rpcnet-control`, its messages to the lcores, its log and `cluster.state_file`, and QUIC in the data plane.",
+              "nodes", large, {"ours": "rpcnet"}, {},
+              (Quantity("first", "first suspicion after a crash, p99", seconds), Quantity("settled", "all know all after the restart", seconds),
+               Quantity("quiet", "CPU when quiet, of one core", "{:.3f} %".format),
+               Quantity("busy", "CPU in the 10 s after the restart", "{:.1f} %".format))),
     ]
 
 
