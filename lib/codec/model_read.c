@@ -15,6 +15,7 @@ struct reading {
   struct rpcnet_reader *r;
   bool readable;
   struct rpcnet_why wrong;
+  const struct rpcnet_type *lacking; /* the struct or enum that lacks a name; NULL: none */
   char path[80];
 };
 
@@ -36,11 +37,25 @@ static bool expected(struct reading *g, const struct rn_node *n, const char *wan
   return FAIL(g, "expected %s, found %s", wanted, found[n->kind]);
 }
 
-static bool unknown(struct reading *g, const char *what, const struct rn_node *name) {
+static bool unknown(struct reading *g, const struct rpcnet_type *type, const struct rn_node *name) {
+  const char *what = type->kind == RPCNET_KIND_ENUM ? "variant" : "field";
   char shown[SHOWN_BYTES + 1] = "";
+  g->lacking = type;
   for (size_t i = 0; i < name->len && i < SHOWN_BYTES; i++)
     shown[i] = name->data[i] >= ' ' && name->data[i] <= '~' ? name->data[i] : '?';
   return FAIL(g, "unknown %s \"%s\"", what, shown);
+}
+
+/* Adds the names of the type's members to an error, as many as have room. */
+static void add_names(struct rpcnet_why *why, const struct rpcnet_type *type) {
+  bool fits = true;
+  for (size_t i = 0; i < type->count && fits; i++) {
+    const char *front = i > 0 ? ", " : "; allowed: ", *name = rn_model_name(&type->members[i]);
+    const size_t len = strlen(why->text), room = sizeof(why->text) - len;
+    fits = strlen(front) + strlen(name) + (i + 1 < type->count ? strlen(", ...") : 0) < room;
+    if (fits || i > 0)
+      (void)snprintf(why->text + len, room, "%s%s", front, fits ? name : "...");
+  }
 }
 
 /* Adds a place to the path: the member if it has a name, else the index. A path that gets too long
@@ -246,7 +261,7 @@ static bool get_named(struct reading *g, const struct rn_node *n, const struct r
       return expected(g, name, "the name of a field");
     const size_t idx = find(type, name, guess);
     if (idx == type->count && type->strict)
-      return unknown(g, "field", name);
+      return unknown(g, type, name);
     if (idx == type->count)
       continue;
     if (seen[idx])
@@ -288,8 +303,7 @@ static bool get_enum(struct reading *g, const struct rn_node *n, const struct rp
   const struct rn_node *name = has_value ? n->children : n;
   const uint32_t tag = (uint32_t)find(type, name, 0);
   if (tag == type->count)
-    return name->kind == RN_NODE_STRING ? unknown(g, "variant", name)
-                                        : expected(g, name, "a variant");
+    return name->kind == RN_NODE_STRING ? unknown(g, type, name) : expected(g, name, "a variant");
   memcpy(value, &tag, sizeof(tag));
   const struct rpcnet_member *m = &type->members[tag];
   if (m->type == NULL)
@@ -375,10 +389,13 @@ void rn_model_read(struct rpcnet_reader *r, const struct rn_node *root, bool rea
   struct reading g;
   g.r = r;
   g.readable = readable;
+  g.lacking = NULL;
   g.path[0] = '\0';
   if (get(&g, root, type, value) || r->status == RPCNET_TOOBIG)
     return;
   r->status = RPCNET_ERROR;
   rn_codec_why(why, "%s%s%s", g.path + (g.path[0] == '.'), g.path[0] != '\0' ? ": " : "",
                g.wrong.text);
+  if (why != NULL && g.lacking != NULL)
+    add_names(why, g.lacking);
 }

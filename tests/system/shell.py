@@ -9,6 +9,7 @@ example: tests/system/shell.py wrong_json
 """
 import json
 import os
+import pty
 import re
 import struct
 import subprocess
@@ -164,11 +165,11 @@ def wrong_json(s):
     """JSON with a wrong field, type or range names the field, and nothing is sent"""
     before = s.plugins.total("plugins", "calls")
     line = {"Line": [POINT, {**POINT, "xPos": 128}]}
-    wrong = [({"txet": ""}, 'unknown field "txet"'), ({"text": 5}, "text: expected a string, found an integer"),
+    wrong = [({"txet": ""}, f'unknown field "txet"; allowed: {", ".join(EVERYTHING)}'), ({"text": 5}, "text: expected a string, found an integer"),
              ({"shapes": {"rest": ["Dot", line]}}, "shapes.rest[1].Line[1].xPos: the number does not fit i8"),
              ({"shapes": {"rest": [{"Circle": 1e39}]}}, "shapes.rest[0].Circle: the number does not fit f32"),
              ({"data": [1, -1]}, "data[1]: the number does not fit u8"), ({"digest": [1]}, "digest: expected 4 items, found 1"),
-             ({"tree": "Bush"}, 'tree: unknown variant "Bush"'), ({"sparse": {"slots": []}}, 'sparse: the field "marks" is missing')]
+             ({"tree": "Bush"}, 'tree: unknown variant "Bush"; allowed: Leaf, Node, Many'), ({"sparse": {"slots": []}}, 'sparse: the field "marks" is missing')]
     for change, text in wrong:
         s.refuses(s.plugins, ["--json", "Zoo.mirror", {**EVERYTHING, **change}], f"Zoo.mirror: request: {text}\n", 2)
     s.refuses(s.plugins, ["--json", "Zoo.sum", "1", "1.5"], "item 2: expected an integer, found a float", 2)
@@ -176,6 +177,26 @@ def wrong_json(s):
     asked = len(wrong) + 2  # each has fetched a description
     until(lambda: s.plugins.total("plugins", "calls") == before + asked, PATIENCE_S, "only descriptions were asked for")
     s.refuses(s.plugins, ["--json", "Zoo.sum"], "line 3: expected an integer, found a string", 2, stdin='1\n\n"2"\n')
+
+
+def forgotten_options(s):
+    """a call with --json or --stream missing, or too much, is told so"""
+    for node in s.apps, s.director:
+        for words in ["Kv.get", {"key": "a"}], ["Kv.get"], ["Kv.scan", {"prefix": ""}], ["-vs", "Kv.scan", {"prefix": ""}], ["-vs", "Kv.get", "a"]:
+            s.refuses(node, words, "this method is typed: add --json")
+        s.refuses(node, ["echo_stream", "a"], "echo_stream: this method has streams: add --stream")
+        s.refuses(node, ["-vs", "reverse", "a"], "reverse: this method is unary: leave out --stream")
+        s.refuses(node, ["--json", "reverse", "1"], "leave out --json\n")
+        s.refuses(node, ["--json", "echo_stream", "1"], "leave out --json and add --stream")
+    s.refuses(s.apps, ["-s", "reverse", "a"], "--verbose may tell more")
+    check(s.call(s.apps, "nothing") == (1, "", "rpcnet-call: Unknown method: nothing\n"), "a hint for a method that is not there")
+    s.lie({"request": "unit", "response": "u8"}, b"\x07")
+    ends = pty.openpty()
+    for stdout, hinted in (ends[1], True), (subprocess.DEVNULL, False):
+        done = subprocess.run([*s.caller.enter, "rpcnet-call", s.apps.addr, "Liar.ask"], stdout=stdout, stderr=subprocess.PIPE, text=True, check=True)
+        check(("add --json" in done.stderr) == hinted, f"an answer that is no text, on a terminal: {hinted}: {done.stderr}")
+    for end in ends:
+        os.close(end)
 
 
 def bad_descriptions(s):
@@ -280,7 +301,7 @@ def limits(s):
 
 def main():
     enter()
-    cases = [lists, director, access, calls, wrong_json, documented, c_client, bad_descriptions, text_stays_text, definitions, context, limits]
+    cases = [lists, director, access, calls, wrong_json, forgotten_options, documented, c_client, bad_descriptions, text_stays_text, definitions, context, limits]
     with Scene() as scene:
         return not all([report(case.__doc__, case, scene) for case in cases if case.__name__ in sys.argv[1:] or not sys.argv[1:]])
 

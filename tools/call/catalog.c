@@ -10,6 +10,7 @@
 
 #define ASKED_AT_A_TIME 8u
 #define HEAD_BYTES      1024u /* more than an answer has beside its result */
+#define ADVICE_MS       2000u /* how long an answer may take that only adds a hint to an error */
 
 enum form { FORM_NONE, FORM_SIGNATURE, FORM_WHOLE, FORM_JSON };
 
@@ -87,6 +88,43 @@ static bool is_good(const char *about, const struct rpcnet_answer *a) {
   return a->status == RPCNET_ANSWER_OK;
 }
 
+static struct rpcnet_answer *ask_briefly(const struct rn_catalog *c, struct rpcnet_client *cl,
+                                         const char *about) {
+  struct rpcnet_call_options context = c->context;
+  context.timeout_ms = context.timeout_ms < ADVICE_MS ? context.timeout_ms : ADVICE_MS;
+  return rpcnet_client_call_with(cl, RN_DESCRIBE_METHOD, about, strlen(about), &context);
+}
+
+/* The kinds with which the server lists this name, a bit for each. */
+static unsigned int listed_kinds(const struct rn_catalog *c, struct rpcnet_client *cl,
+                                 const char *method) {
+  struct rpcnet_answer *a = ask_briefly(c, cl, "");
+  unsigned int kinds = 0;
+  size_t pos = 0;
+  for (struct rn_listed m;
+       a->status == RPCNET_ANSWER_OK && rn_listed_next(a->data, a->len, &pos, &m);)
+    if (rpcnet_str_is((struct rpcnet_str){ m.name, m.name_bytes }, method))
+      kinds |= 1u << m.kind;
+  rpcnet_answer_free(a);
+  return kinds;
+}
+
+void rn_catalog_advise(const struct rn_catalog *c, const char *method, bool is_stream) {
+  struct rpcnet_client *cl = open_client(c);
+  struct rpcnet_answer *a = ask_briefly(c, cl, method);
+  const unsigned int kinds = a->code == RPCNET_CODE_NOT_FOUND || a->code == RPCNET_CODE_UNKNOWN
+                                 ? listed_kinds(c, cl, method)
+                                 : 0;
+  if (a->status == RPCNET_ANSWER_OK && method[0] != '\0')
+    complain(method, "this method is typed: add --json. --describe shows its request", "", 0, "");
+  else if (kinds == 1u << RN_LISTED_STREAM && !is_stream)
+    complain(method, "this method has streams: add --stream", "", 0, "");
+  else if (kinds == 1u << RN_LISTED_UNARY && is_stream)
+    complain(method, "this method is unary: leave out --stream", "", 0, "");
+  rpcnet_answer_free(a);
+  rpcnet_client_close(cl);
+}
+
 static bool find(const struct rn_catalog *c, const char *method, enum form form,
                  struct rn_typed *out) {
   *out = (struct rn_typed){ 0 };
@@ -96,6 +134,11 @@ static bool find(const struct rn_catalog *c, const char *method, enum form form,
   struct rpcnet_answer *a =
       rpcnet_client_call_with(cl, RN_DESCRIBE_METHOD, method, strlen(method), &c->context);
   const bool good = is_good(method, a) && take(method, a->data, a->len, form, stdout, out);
+  const unsigned int kinds =
+      form == FORM_NONE && a->code == RPCNET_CODE_NOT_FOUND ? listed_kinds(c, cl, method) : 0;
+  if (kinds != 0)
+    complain(method, "if this method takes plain bytes, leave out --json", "", 0,
+             kinds == 1u << RN_LISTED_STREAM ? " and add --stream" : "");
   rpcnet_answer_free(a);
   rpcnet_client_close(cl);
   return good;

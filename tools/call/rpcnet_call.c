@@ -117,7 +117,8 @@ struct call {
   char input[ITEM_MAX]; /* bytes of stdin that have not been sent yet */
   size_t input_bytes;
   bool input_over;
-  bool blocked; /* flow control allows no more items yet */
+  bool blocked;      /* flow control allows no more items yet */
+  bool needs_advice; /* an answer suggests that --json or --stream is wrong */
   bool done;
   int status;
 };
@@ -300,6 +301,14 @@ static void print_typed(struct call *c, const struct rpcnet_answer *a) {
     c->status = EXIT_FAILURE;
 }
 
+/* A script may be waiting for an unknown method to appear, so that alone costs it no further call. */
+static bool suggests_wrong_option(const struct call *c, const struct rpcnet_answer *a) {
+  static const char streams[] = "(it is a streaming method)";
+  return a->code == RPCNET_CODE_INVALID_ARGUMENT ||
+         (a->code == RPCNET_CODE_UNIMPLEMENTED &&
+          (c->explains || memmem(a->data, a->len, streams, strlen(streams)) != NULL));
+}
+
 /* Prints a result or an item as a line, or why there is none. */
 static void print_answer(struct call *c, const struct rpcnet_answer *a) {
   struct rn_message json;
@@ -308,8 +317,10 @@ static void print_answer(struct call *c, const struct rpcnet_answer *a) {
       print_typed(c, a);
     else
       print_line(c, a->data, a->len);
+    c->needs_advice = c->needs_advice || rn_terminal_garbles(a->data, a->len);
     return;
   }
+  c->needs_advice |= suggests_wrong_option(c, a);
   if (c->is_json && rn_typed_error(&c->typed, a, &json))
     print_json(c, json);
   fputs("rpcnet-call: ", stderr);
@@ -317,7 +328,7 @@ static void print_answer(struct call *c, const struct rpcnet_answer *a) {
   if (c->is_stream && a->status == RPCNET_ANSWER_ERROR &&
       rpcnet_str_is((struct rpcnet_str){ a->data, a->len }, FAILED_ITEM))
     fputs(" (a stream does not say why: the method may be unknown, not a streaming one, denied or "
-          "without workers, or its handler has failed)",
+          "without workers, or its handler has failed; --verbose may tell more)",
           stderr);
   if (c->explains)
     fprintf(stderr, " [%s]", rpcnet_code_name(a->code));
@@ -551,6 +562,9 @@ int main(int argc, char **argv) {
   if (!c.done)
     (c.is_stream ? talk : call_once)(&c, cl);
   rpcnet_client_close(cl);
+  if (c.needs_advice && !c.is_json)
+    rn_catalog_advise(&(struct rn_catalog){ NULL, c.server, c.options, with_timeout(&c) }, c.method,
+                      c.is_stream);
   rn_typed_fini(&c.typed);
   for (uint32_t i = 0; i < c.text_count; i++)
     free(c.messages[i].data);

@@ -7,13 +7,28 @@
 
 #include "util/text.h"
 
+/* The bytes of the first character; 0: a terminal would not show it. */
+static size_t shown_bytes(const char *text, size_t len, bool lines) {
+  uint32_t c = 0;
+  const size_t bytes = rn_text_char(text, len, &c);
+  return rn_text_printable(text, bytes) || (lines && (c == '\n' || c == '\t')) ? bytes : 0;
+}
+
+bool rn_terminal_garbles(const void *data, size_t len) {
+  size_t bytes = 1;
+  if (!isatty(STDOUT_FILENO))
+    return false;
+  for (size_t at = 0; at < len && bytes > 0; at += bytes)
+    bytes = shown_bytes((const char *)data + at, len - at, true);
+  return bytes == 0;
+}
+
 void rn_terminal_put(FILE *to, const void *text, size_t len, bool lines) {
   const char *p = text;
   size_t begin = 0; /* of the bytes that are fine, and not written yet */
   for (size_t at = 0; at < len;) {
-    uint32_t c = 0;
-    const size_t bytes = rn_text_char(p + at, len - at, &c);
-    if (bytes > 0 && (rn_text_printable(p + at, bytes) || (lines && (c == '\n' || c == '\t')))) {
+    const size_t bytes = shown_bytes(p + at, len - at, lines);
+    if (bytes > 0) {
       at += bytes;
       continue;
     }

@@ -9,6 +9,9 @@
  * stay as they are. */
 void rn_terminal_put(FILE *to, const void *text, size_t len, bool lines);
 
+/* Whether rn_terminal_result would write "\xNN" for a byte of this result. */
+bool rn_terminal_garbles(const void *data, size_t len);
+
 /* Writes a result to stdout: as rn_terminal_put does to a terminal, and unchanged to anything else.
  * Adds a newline if asked to, and flushes. False: stdout did not take it; the reason is printed on
  * stderr, after the program's name. */

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <rpcnet/generated.h>
+
 #include "zoo/everything.h"
 #include "zoo/types.h"
 
@@ -106,11 +108,11 @@ static void json_and_msgpack_name_the_place_of_an_error(void **state) {
     { "{\"Line\":[{\"xPos\":1.0},{}]}", "expected an integer, found a float" },
     { "{\"Line\":[{},{}]}", "Line[0]: the field \"xPos\" is missing" },
     { "{\"Line\":[{\"yPos\":1,\"height\":1},{}]}", "the field \"yPos\" comes twice" },
-    { "{\"Line\":[{\"z\\n\":1},{}]}", "unknown field \"z?\"" },
+    { "{\"Line\":[{\"z\\n\":1},{}]}", "unknown field \"z?\"; allowed: xPos, yPos, label" },
     { "{\"Line\":[{\"xPos\":0}]}", "expected 2 fields, found 1" },
     { "{\"Text\":{\"letter\":\"ab\",\"default\":true}}", "Text.letter: expected one character" },
     { "\"Circle\"", "the variant \"Circle\" needs a value" },
-    { "\"Square\"", "unknown variant \"Square\"" },
+    { "\"Square\"", "unknown variant \"Square\"; allowed: Dot, Circle, Line, Text" },
     { "\"Dot\" x", "after 6 of 7 bytes: not JSON" },
   };
   for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
@@ -118,6 +120,17 @@ static void json_and_msgpack_name_the_place_of_an_error(void **state) {
   refused(&rpcnet_msgpack, &zoo_point_type, BYTES("\x93\1\2\xa1\xff"), "label: the string is not");
   refused(&rpcnet_msgpack, &zoo_point_type, BYTES("\xdd\xff\xff\xff\xff"), "greater than the data");
   refused(&rpcnet_msgpack, &zoo_point_type, BYTES("\xc1"), "not MessagePack");
+}
+
+static void a_list_of_names_is_cut_between_two_names(void **state) {
+  (void)state;
+  struct rpcnet_member members[40];
+  struct rpcnet_why why;
+  for (size_t i = 0; i < 40; i++)
+    members[i] = (struct rpcnet_member){ .name = "Variant" };
+  const struct rpcnet_type type = { RPCNET_KIND_ENUM, .size = 4, .count = 40, .members = members };
+  assert_null(rpcnet_decode(&rpcnet_json, &type, BYTES("\"x\""), &why));
+  assert_string_equal(why.text + strlen(why.text) - strlen(" Variant, ..."), " Variant, ...");
 }
 
 static void a_message_may_leave_out_what_serde_allows(void **state) {
@@ -244,6 +257,7 @@ int main(void) {
     cmocka_unit_test(each_codec_keeps_the_value_and_refuses_each_part_of_it),
     cmocka_unit_test(bincode_names_what_is_wrong),
     cmocka_unit_test(json_and_msgpack_name_the_place_of_an_error),
+    cmocka_unit_test(a_list_of_names_is_cut_between_two_names),
     cmocka_unit_test(a_message_may_leave_out_what_serde_allows),
     cmocka_unit_test(nesting_has_a_limit),
     cmocka_unit_test(each_type_of_a_circle_counts_as_nesting),
