@@ -46,6 +46,8 @@ endif
 
 # What a public tree of sources may include: lib/ and the root. tests/tidy checks the direction of the edges.
 inc = include_directories('.', 'lib', 'include')
+# For the files of pkg-config in meson-uninstalled. The installed ones do not show it.
+public_headers = declare_dependency(include_directories: include_directories('include'))
 
 subdir('cmake')
 

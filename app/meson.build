@@ -32,5 +32,5 @@ import('pkgconfig').generate(app_lib, name: 'rpcnet-app', filebase: 'rpcnet-app'
 # A plugin links no library: the data plane has the functions.
 import('pkgconfig').generate(name: 'rpcnet-plugin', filebase: 'rpcnet-plugin',
   description: 'Serve methods of your own inside the data plane of an rpcnet node',
-  extra_cflags: ['-DRPCNET_PLUGIN', '-fPIC', '-fvisibility=hidden'], libraries: '-shared',
+  extra_cflags: ['-DRPCNET_PLUGIN', '-fPIC', '-fvisibility=hidden'], libraries: [public_headers, '-shared'],
   variables: 'plugindir=${prefix}/lib/rpcnet/plugins')

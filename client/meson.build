@@ -29,4 +29,5 @@ cluster_manual = custom_target('rpcnet-cluster.3', input: '../include/rpcnet/clu
   install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')
 install_headers('../include/rpcnet/client.h', '../include/rpcnet/cluster.h', '../include/rpcnet/context.h', '../include/rpcnet/status.h', subdir: 'rpcnet')
 import('pkgconfig').generate(name: 'rpcnet', filebase: 'rpcnet', description: 'Call the methods of an rpcnet server',
-  libraries: ['-L${libdir}', '-lrpcnet'], requires_private: ['libssl', 'libcrypto'])
+  variables: 'rpcnet_libdir=${libdir}', uninstalled_variables: 'rpcnet_libdir=' + meson.current_build_dir(),
+  libraries: [public_headers, '-L${rpcnet_libdir}', '-lrpcnet'], requires_private: ['libssl', 'libcrypto'])

@@ -13,4 +13,5 @@ testing_manual = custom_target('rpcnet-testing.3', input: '../include/rpcnet/tes
   install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')
 install_headers('../include/rpcnet/client.h', '../include/rpcnet/testing.h', subdir: 'rpcnet')
 import('pkgconfig').generate(name: 'rpcnet-testing', filebase: 'rpcnet-testing', description: 'Test the handlers of an rpcnet service without a node',
-  extra_cflags: '-DRPCNET_TESTING', libraries: ['-L${libdir}', '-lrpcnet-testing'])
+  variables: 'rpcnet_libdir=${libdir}', uninstalled_variables: 'rpcnet_libdir=' + meson.current_build_dir(),
+  extra_cflags: '-DRPCNET_TESTING', libraries: [public_headers, '-L${rpcnet_libdir}', '-lrpcnet-testing'])

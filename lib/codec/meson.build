@@ -16,4 +16,5 @@ codec_manual = custom_target('rpcnet-codec.3', input: '../../include/rpcnet/code
   install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')
 install_headers('../../include/rpcnet/bincode.h', '../../include/rpcnet/codec.h', '../../include/rpcnet/generated.h', subdir: 'rpcnet')
 import('pkgconfig').generate(name: 'rpcnet-codec', filebase: 'rpcnet-codec', description: 'Encode and decode the values of a typed rpcnet service',
-  libraries: ['-L${libdir}', '-lrpcnet-codec', '-Wl,--push-state,--as-needed,-lyyjson,--pop-state'])
+  variables: 'rpcnet_libdir=${libdir}', uninstalled_variables: 'rpcnet_libdir=' + meson.current_build_dir(),
+  libraries: [public_headers, '-L${rpcnet_libdir}', '-lrpcnet-codec', '-Wl,--push-state,--as-needed,-lyyjson,--pop-state'])

@@ -13,12 +13,13 @@ import sys
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
+from unittest import mock
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from dev import Machine, User  # noqa: E402
-from nodes import Failed, check, run  # noqa: E402
-from toolchain import ROOT, enter, install, report  # noqa: E402
+from nodes import BUILD, Failed, check, run  # noqa: E402
+from toolchain import ROOT, cc, enter, generate, install, report  # noqa: E402
 
 TYPED = """
 rpcnet_generate(greeting greeting.rpc.rs)
@@ -109,6 +110,21 @@ def cmake_mistakes(machine: Machine) -> None:
             raise Failed(f"{text} is accepted")
 
 
+def uninstalled(machine: Machine) -> None:
+    """pkg-config finds the headers and each library in a build that is not installed"""
+    made, examples = generate(ROOT / "examples/greeting.rpc.rs", machine.work), ROOT / "examples"
+    server, client = [examples / "greeting_server.c", made / "server.c"], made / "client.c"
+    with mock.patch.dict(os.environ):
+        not_installed()
+        os.environ["PKG_CONFIG_PATH"] = str(Path(BUILD, "meson-uninstalled").resolve())
+        for package, sources in (("rpcnet-app", server), ("rpcnet-plugin", server), ("rpcnet", [examples / "greeting_client.c", client]),
+                                 ("rpcnet-testing", [examples / "greeting_test.c", client, *server])):
+            run("pkg-config", "--uninstalled", package)
+            check(f"-I{ROOT}/include" in run("pkg-config", "--cflags", package).split(), f"{package} has no headers")
+            cc(machine.work / package, [package], f"-I{made.parent}", *sources, made / "types.c")
+    run(machine.work / "rpcnet-testing")
+
+
 def meson_wrap(machine: Machine) -> None:
     """dependency() builds the libraries from a wrap, which gets the source of ngtcp2 by itself"""
     not_installed()
@@ -136,7 +152,7 @@ def on_a_machine(case: Callable[[Machine], None]) -> None:
 
 def main() -> int:
     enter(stage="--interop")
-    usual, long = [cmake_installed, cmake_mistakes], [meson_wrap, cmake_fetched]
+    usual, long = [cmake_installed, cmake_mistakes, uninstalled], [meson_wrap, cmake_fetched]
     cases = {case.__name__: case for case in usual + long}
     if sys.argv[1:] != ["--long"] and not set(sys.argv[1:]) <= set(cases):
         sys.exit(f"the cases are {', '.join(cases)}")
