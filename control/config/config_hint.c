@@ -59,7 +59,7 @@ void rn_config_report_unknown(struct rn_config_errors *errs, struct rn_config_pl
   len = len < sizeof(lower) ? len : sizeof(lower);
   for (size_t i = 0; i < len; i++)
     lower[i] = (char)tolower((unsigned char)name[i]);
-  const char *dot = memchr(lower, '.', len);
+  const char *dot = memchr(lower, '.', len), *equals = memchr(lower, '=', len);
   const struct guess g = closest(lower, len, here);
   const bool same =
       g.key != NULL && here >= 0 && strcmp(g.section, rn_config_sections[here].name) == 0;
@@ -70,6 +70,11 @@ void rn_config_report_unknown(struct rn_config_errors *errs, struct rn_config_pl
   else if (strcmp(path, "apiVersion") == 0)
     rn_config_report(errs, RN_CONFIG_UNKNOWN, at, path,
                      "%s; this is a manifest for Kubernetes, not the file that it holds", what);
+  else if (equals != NULL && here >= 0)
+    rn_config_report(errs, RN_CONFIG_UNKNOWN, at, path,
+                     "%s; write a colon and a blank after a key, and put a value with a comma in "
+                     "quotes",
+                     what);
   else if (g.section == NULL)
     rn_config_report(errs, RN_CONFIG_UNKNOWN, at, path, "%s", what);
   else

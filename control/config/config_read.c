@@ -10,6 +10,7 @@
 #include "util/err.h"
 
 #define FOUND_BYTES 72 /* of a value that is quoted in an error */
+#define COMMA_HINT  "within {}, a comma ends a value: put the whole value in quotes"
 #define PATH_BYTES  RN_CONFIG_PATH_BYTES
 #define BLANKS      " \t\r\n"
 
@@ -166,8 +167,8 @@ static bool is_missing(const struct rn_yaml *n, enum rn_yaml_kind wanted) {
 
 /* Loops with `key` over the keys of a mapping. The value of each is key->next. */
 #define FOR_KEYS_IN(mapping)                                                                       \
-  for (const struct rn_yaml *key = (mapping)->first; key != NULL && key->next != NULL;             \
-       key = key->next->next)
+  for (const struct rn_yaml *key = (mapping)->first, *before __attribute__((unused)) = NULL;       \
+       key != NULL && key->next != NULL; before = key, key = key->next->next)
 
 /* Sets path to "prefix.key". False: the key is not a text, which was reported. */
 static bool path_of(struct rn_config_load *l, const char *prefix, const struct rn_yaml *key,
@@ -181,24 +182,34 @@ static bool path_of(struct rn_config_load *l, const char *prefix, const struct r
   return true;
 }
 
+/* Within {}, a comma ends a value, and YAML takes the rest for a key without a value:
+ * {device: net_tap,iface=a}. Whether key is such a rest of the entry `before`, which may be NULL. */
+static bool is_cut_off(const struct rn_yaml *before, const struct rn_yaml *key) {
+  const struct rn_yaml *text = before == NULL || before->next->null ? before : before->next;
+  return text != NULL && text->kind == RN_YAML_SCALAR && key->next->null &&
+         key->at.line == text->at.line && key->at.column <= text->at.column + text->len + 1;
+}
+
 /* A tag without a value is left out of the node's own tags. Left out of those that workers must
  * have, it would let more members pass for workers. */
-static bool skip_empty_tag(const struct value *v, const char *name, bool own) {
+static bool skip_empty_tag(const struct value *v, const char *name, bool own, bool cut_off) {
   if (strpbrk(name, ":=") != NULL) {
-    refuse(v, RN_CONFIG_TYPE, "write a colon and a blank between a tag and its value", NULL);
+    refuse(v, RN_CONFIG_TYPE,
+           cut_off ? COMMA_HINT : "write a colon and a blank between a tag and its value", NULL);
     return false;
   }
   if (own)
     rn_config_warn(v->l->errs, RN_CONFIG_DOUBTFUL, v->node->at, v->path,
-                   "found nothing, so this node does not have the tag; write its value, or remove "
-                   "the line");
+                   "found nothing, so this node does not have the tag; %s",
+                   cut_off ? COMMA_HINT : "write its value, or remove the line");
   else
-    refuse(v, RN_CONFIG_TYPE, "wrong type", NULL);
+    refuse(v, RN_CONFIG_TYPE, cut_off ? COMMA_HINT : "wrong type", NULL);
   return own;
 }
 
 /* Reads one tag and its value into *tags. False: an error was reported. */
-static bool read_tag(const struct value *all, const struct rn_yaml *key, struct rn_tags *tags) {
+static bool read_tag(const struct value *all, const struct rn_yaml *key, bool cut_off,
+                     struct rn_tags *tags) {
   static const struct rn_config_key name_key = { .bytes = RN_TAG_MAX + 1, .need = REQUIRED },
                                     value_key = { .bytes = RN_TAG_MAX + 1 };
   char name[RN_TAG_MAX + 1] = "", text[RN_TAG_MAX + 1] = "", path[PATH_BYTES];
@@ -219,7 +230,7 @@ static bool read_tag(const struct value *all, const struct rn_yaml *key, struct 
     return false;
   }
   if (v.node->null)
-    return skip_empty_tag(&v, name, all->k->word[0] == '\0');
+    return skip_empty_tag(&v, name, all->k->word[0] == '\0', cut_off);
   if (is_faulty(all->l, v.node, path) || read_scalar(&v, text) == RN_CONFIG_BAD)
     return false;
   rn_config_doubt_tag(errs, all->k, key->at, path, name, text);
@@ -241,7 +252,7 @@ static enum rn_config_seen read_tags(const struct value *v, struct rn_tags *out)
     return RN_CONFIG_ABSENT;
   if (v->node->kind != RN_YAML_MAPPING)
     return refuse(v, RN_CONFIG_TYPE, "wrong type", NULL);
-  FOR_KEYS_IN(v->node) { ok &= read_tag(v, key, &tags); }
+  FOR_KEYS_IN(v->node) { ok &= read_tag(v, key, is_cut_off(before, key), &tags); }
   *out = tags;
   return ok ? RN_CONFIG_GIVEN : RN_CONFIG_BAD;
 }
@@ -410,6 +421,10 @@ static void read_mapping(struct rn_config_load *l, enum rn_config_section_id sec
     const struct rn_config_old_key *old = rn_config_old_key_find(section, key->text, key->len);
     const struct rn_config_key *k =
         old != NULL ? &old->key : rn_config_key_find(section, key->text, key->len);
+    if (k == NULL && is_cut_off(before, key)) {
+      rn_config_report(l->errs, RN_CONFIG_UNKNOWN, key->at, key_path, "no such key; " COMMA_HINT);
+      continue;
+    }
     if (k == NULL) {
       rn_config_report_unknown(l->errs, key->at, key_path, key->text, key->len, (int)section);
       continue;

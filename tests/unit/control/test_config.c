@@ -160,6 +160,7 @@ static void unknown_keys_get_the_closest_one_suggested(void **state) {
       "did you mean quic.max_idle_timeout?" },
     { "rpc: {request_timeou: 5s}\n", "rpc.request_timeou", "did you mean request_timeout?" },
     { "rpc: {zzzzzzzz: 5s}\n", "rpc.zzzzzzzz", "no such key" },
+    { "rpc: {request_timeout: 5s, method}\n", "rpc.method", "did you mean methods?" },
     { "rpc: {methods: [{name: add, early_data: true}]}\n", "rpc.methods[0].early_data",
       "did you mean early?" },
     { "rpc: {methods: [{name: add, request_timeut: 5s}]}\n", "rpc.methods[0].request_timeut",
@@ -176,6 +177,33 @@ static void unknown_keys_get_the_closest_one_suggested(void **state) {
     assert_int_equal(e->line, 1);
     assert_string_equal(e->key, cases[i].key);
     assert_non_null(strstr(e->text, cases[i].part));
+    config_done(&c);
+  }
+}
+
+static void a_comma_in_a_value_within_braces_gets_a_hint(void **state) {
+  (void)state;
+  static const char *const cases[][2] = {
+    { "port: {driver: nic, device: net_x,iface=y}", "port.iface=y" },
+    { "port: {driver: nic, device: net_x, iface=y}", "port.iface=y" },
+    { "port: {driver: nic, device: 0000:01:00.0,a=1,b}", "port.b" },
+    { CONFIG_PORT "node: {name: a,b}", "node.b" },
+    { CONFIG_PORT "rpc: {methods: [{name: add,sub}]}", "rpc.methods[0].sub" },
+    { CONFIG_PORT "cluster: {tags: {gpu: a,b=1}}", "cluster.tags.b=1" },
+    { CONFIG_PORT "director: {worker_tags: {gpu: a,b}}", "director.worker_tags.b" },
+  };
+  for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    char text[512];
+    struct config_case c;
+    bool hinted = false;
+    snprintf(text, sizeof(text), "%s\n" CONFIG_TLS, cases[i][0]);
+    config_load(&c, text);
+    for (size_t k = 0; k < rn_config_errors_count(c.errs); k++) {
+      const struct rn_config_error *e = rn_config_errors_get(c.errs, k);
+      hinted |= strcmp(e->key, cases[i][1]) == 0 && strstr(e->text, "in quotes") != NULL;
+    }
+    if (!hinted)
+      fail_msg("no hint for %s", cases[i][0]);
     config_done(&c);
   }
 }
@@ -375,6 +403,7 @@ int main(void) {
     cmocka_unit_test(everything_wrong_is_said_at_once_in_the_order_of_the_file),
     cmocka_unit_test(an_empty_file_lacks_the_required_keys),
     cmocka_unit_test(unknown_keys_get_the_closest_one_suggested),
+    cmocka_unit_test(a_comma_in_a_value_within_braces_gets_a_hint),
     cmocka_unit_test(the_value_of_an_unknown_key_is_skipped),
     cmocka_unit_test(wrong_types_say_what_was_found),
     cmocka_unit_test(lists_have_a_limit),
