@@ -68,7 +68,6 @@ static bool take_options(struct rpcnet_app *app, const struct rpcnet_app_options
     return false;
   }
   o->threads = or_default(o->threads, 1);
-  o->spin_us = or_default(o->spin_us, 20);
   o->drain_ms = or_default(o->drain_ms, 8000);
   const char *name = o->name != NULL ? o->name : program_invocation_short_name;
   (void)snprintf(app->name, sizeof(app->name), "%s", name);
@@ -322,7 +321,7 @@ int rpcnet_app_process(struct rpcnet_app *app, uint32_t max) {
   if (w->link != NULL && w->link->in_turn)
     return 0; /* called by a handler */
   app->started = true;
-  rn_app_thread_events(w, 0);
+  rn_app_thread_woken(w);
   if (w->left)
     return RPCNET_CLOSED;
   if (w->link == NULL)

@@ -8,12 +8,15 @@
 #include <string.h>
 
 #include "app/worker.h"
+#include "attach/trial.h"
 #include "sys/clock.h"
 #include "sys/event.h"
 #include "util/err.h"
 
 #define TURN_MESSAGES 64u
 #define LOOK_NS       (4 * RN_NS_PER_MS) /* how often a busy worker handles other events */
+#define SPIN_NS       UINT64_C(20000)    /* the default of spin_us */
+#define SPINS_IN_VAIN 8u                 /* so many in a row are no reason to spin less */
 
 /* --- signals --- */
 
@@ -107,24 +110,52 @@ static int sleep_ms(const struct rn_app_thread *w, uint64_t now_ns, uint64_t *en
   return now_ns < *end_ns ? (int)((*end_ns - now_ns) / RN_NS_PER_MS) + 1 : 0;
 }
 
+/* Waiting awake for the next call. On the core of an lcore it never pays: the lcore cannot run
+ * meanwhile. So by default a worker tries it less and less often while no call comes in time. */
+struct spin {
+  uint64_t until_ns;
+  bool is_tried;    /* the rings were empty, and the worker has not slept since */
+  uint32_t in_vain; /* spins in a row, up to SPINS_IN_VAIN */
+  struct rn_trial trial;
+};
+
+static void spin_ended(struct spin *s, bool paid) {
+  s->is_tried = false;
+  s->in_vain = paid ? 0 : s->in_vain + (s->in_vain < SPINS_IN_VAIN);
+  rn_trial_ended(&s->trial, s->in_vain < SPINS_IN_VAIN);
+}
+
+/* Call after each turn, with the messages that it has handled. False: it is time to sleep. */
+static bool stays_awake(struct spin *s, uint32_t spin_us, uint32_t done, uint64_t now_ns) {
+  if (done > 0) {
+    if (s->is_tried)
+      spin_ended(s, true);
+    s->until_ns = UINT64_MAX;
+  } else if (s->until_ns == UINT64_MAX) {
+    s->is_tried = spin_us == 0 && rn_trial_is_due(&s->trial);
+    s->until_ns = now_ns + (s->is_tried ? SPIN_NS : spin_us * UINT64_C(1000));
+  } else if (s->is_tried && now_ns >= s->until_ns) {
+    spin_ended(s, false);
+  }
+  return now_ns < s->until_ns;
+}
+
 /* Handles calls until rpcnet_app_stop, then until the last one is finished. False: the calls took
  * longer than drain_ms. */
 static bool work(struct rn_app_thread *w) {
-  const uint64_t spin_ns = w->app->options.spin_us * 1000ull;
-  uint64_t busy_ns = rn_sys_now_ns(), looked_ns = busy_ns, end_ns = 0;
+  struct spin spin = { .until_ns = UINT64_MAX };
+  uint64_t looked_ns = rn_sys_now_ns(), end_ns = 0;
   while (!w->left) {
     const uint32_t done = w->link != NULL ? rn_link_turn(w->link, TURN_MESSAGES) : 0;
     const uint64_t now_ns = rn_sys_now_ns();
     const int timeout_ms = sleep_ms(w, now_ns, &end_ns);
-    if (done > 0)
-      busy_ns = now_ns;
+    const bool awake = stays_awake(&spin, w->app->options.spin_us, done, now_ns);
     if (timeout_ms == 0)
       break;
-    if (now_ns - busy_ns < spin_ns && now_ns - looked_ns < LOOK_NS)
+    if (awake && now_ns - looked_ns < LOOK_NS)
       continue;
     print_stale_uses(w->app);
-    const bool asleep = now_ns - busy_ns >= spin_ns &&
-                        (w->link == NULL || (!w->link->broken && rn_link_sleep(w->link)));
+    const bool asleep = !awake && (w->link == NULL || (!w->link->broken && rn_link_sleep(w->link)));
     rn_app_thread_events(w, asleep ? timeout_ms : 0);
     if (w->link != NULL)
       rn_link_awake(w->link);

@@ -331,6 +331,15 @@ static void on_alarm(struct rn_app_thread *w) {
   }
 }
 
+/* Each lcore's ring of the bell is a message of its own, and each rings once for a sleep. So with
+ * one lcore, no read is spent to see that there is no more. A rest would wake the thread again. */
+static bool clear_bell(const struct rn_link *l) {
+  uint32_t count = 0;
+  while (l != NULL && count < l->lcore_count && rn_sys_event_clear(l->bell))
+    count++;
+  return count > 0;
+}
+
 void rn_app_thread_events(struct rn_app_thread *w, int timeout_ms) {
   struct epoll_event ev[4];
   const int n = epoll_wait(w->epoll, ev, 4, timeout_ms);
@@ -340,8 +349,7 @@ void rn_app_thread_events(struct rn_app_thread *w, int timeout_ms) {
       w->over |= w->sock >= 0 && !read_one(w);
       break;
     case BELL:
-      while (w->link != NULL && rn_sys_event_clear(w->link->bell)) {
-      } /* each lcore's ring of the bell is a message of its own */
+      (void)clear_bell(w->link);
       break;
     case POKE:
       (void)rn_sys_event_clear(w->poke);
@@ -359,4 +367,13 @@ void rn_app_thread_events(struct rn_app_thread *w, int timeout_ms) {
   ask(w);
   if (w->state != RN_WORKER_HERE && w->app->stopping)
     w->left = true;
+}
+
+void rn_app_thread_woken(struct rn_app_thread *w) {
+  const uint64_t now_ns = rn_link_coarse_ns();
+  const bool may_be_bell = w->link != NULL && w->link->asleep && now_ns == w->looked_ns;
+  if (may_be_bell && clear_bell(w->link))
+    return;
+  w->looked_ns = now_ns;
+  rn_app_thread_events(w, 0);
 }

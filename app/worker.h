@@ -29,8 +29,9 @@ struct rn_app_thread {
   uint32_t asked_number;
   uint32_t version; /* rpcnet_app.version of the methods that the node knows */
   uint32_t pause_ms;
-  bool over; /* the connection has ended, or is to end */
-  bool left; /* after rpcnet_app_stop: the thread has no calls any more */
+  uint64_t looked_ns; /* coarse time at which rn_app_thread_woken last looked at all events */
+  bool over;          /* the connection has ended, or is to end */
+  bool left;          /* after rpcnet_app_stop: the thread has no calls any more */
 
   int epoll;
   int poke;  /* eventfd: look at everything again */
@@ -86,6 +87,11 @@ int rn_worker_settle(struct rn_app_thread *w, uint32_t timeout_ms);
 /* Waits for a bell or another event, at most timeout_ms (-1: no limit), and handles it. Does not
  * handle calls. */
 void rn_app_thread_events(struct rn_app_thread *w, int timeout_ms);
+
+/* The same without waiting, for a thread that has waited for w->epoll itself. Mostly the bell has
+ * woken it, so that saves a system call by reading the bell first. Other events then keep w->epoll
+ * readable. They wait for the next call, or at most for a step of the coarse clock. */
+void rn_app_thread_woken(struct rn_app_thread *w);
 
 /* Whether the node refuses the method of that number. */
 bool rn_app_thread_is_refused(const struct rn_app_thread *w, uint32_t number);

@@ -18,15 +18,25 @@
  * has yielded, and a busy program keeps the core for a whole time slice. After such a yield the
  * lcore only polls or sleeps for a second.
  *
+ * An application that the lcore has just woken may need the lcore's core. If the lcore sends first,
+ * it pays for two sends: the acknowledgement, and later the answers. So it hands the core over: it
+ * yields once before it sends, or sleeps briefly if it may not yield. While that brings no answers,
+ * it tries less and less often.
+ *
  * Time is an argument. One lcore owns each object. */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "attach/trial.h"
+
 #define RN_IDLE_PATIENCES 5u
 
 /* How long a sleep lasts that measures what being woken costs. */
 #define RN_IDLE_MEASURE_NS UINT64_C(200000)
+
+/* The longest sleep that hands the core over. What the lcore has to send waits meanwhile. */
+#define RN_IDLE_HAND_OVER_NS UINT64_C(200000)
 
 enum rn_idle_way {
   RN_IDLE_POLL,  /* look for work again at once */
@@ -42,6 +52,7 @@ struct rn_idle {
   uint64_t costs_ns[RN_IDLE_PATIENCES]; /* of each patience over recent gaps; old gaps fade */
   uint64_t lost_ns; /* the extra cost of learning, compared with the safe patience */
   bool slept;       /* in this gap */
+  struct rn_trial hand_over;
 
   /* What being woken costs, as measured. */
   uint64_t late_ns; /* from the event to the lcore's next instruction */
@@ -66,6 +77,13 @@ uint64_t rn_idle_nap_ns(const struct rn_idle *s, uint64_t now_ns);
 /* False while a program that never waits shares the core. */
 static inline bool rn_idle_may_yield(const struct rn_idle *s, uint64_t now_ns) {
   return now_ns >= s->crowded_until_ns;
+}
+
+/* Whether to hand the core over to a process that was just woken. If so, tell rn_idle_handed_over afterwards
+ * whether the process has answered. */
+static inline bool rn_idle_hands_over(struct rn_idle *s) { return rn_trial_is_due(&s->hand_over); }
+static inline void rn_idle_handed_over(struct rn_idle *s, bool answered) {
+  rn_trial_ended(&s->hand_over, answered);
 }
 
 /* Call after each look that found no work, with how long it took (RN_IDLE_POLL), and after each

@@ -249,6 +249,20 @@ static void idle(struct rn_lcore *lc, uint64_t took_ns) {
     yield(lc);
 }
 
+/* This wait is no gap between arrivals, so the patience must not learn from it. */
+static void hand_over_core(struct rn_lcore *lc) {
+  const uint64_t before = lc->now_ns;
+  lc->modules.naps = true;
+  if (rn_idle_may_yield(&lc->idle, before))
+    yield(lc);
+  else if (rn_link_fd(lc->link) >= 0 && !rn_link_waiting(lc->link))
+    sleep_lcore(lc, RN_IDLE_HAND_OVER_NS);
+  lc->modules.naps = false;
+  set_now(lc, clock_ns(lc));
+  rn_idle_worked(&lc->idle, before, lc->now_ns);
+  lc->stats.lcore.idle_ns += lc->now_ns - before;
+}
+
 /* ---- the loop ---- */
 
 void rn_lcore_handshake_step(void *ctx, bool begins) {
@@ -371,21 +385,42 @@ static size_t lcore_send(struct rn_lcore *lc, size_t work) {
   return n;
 }
 
+static size_t turn_modules(struct rn_lcore *lc) {
+  const uint32_t work = rn_modules_turn(&lc->modules);
+  if (lc->hands_over)
+    rn_idle_handed_over(&lc->idle, work > 0);
+  return work;
+}
+
+/* False: the lcore first waits for more datagrams, or hands its core over to a process that it has
+ * woken. It never does the latter after two turns in a row. */
+static bool sends_now(struct rn_lcore *lc) {
+  const bool handed_over = lc->hands_over;
+  lc->hands_over = false;
+  if (rn_gather_waits(&lc->gather, rn_quic_tx_pending(lc->quic)))
+    return false;
+  lc->hands_over = lc->modules.awaits_process && !handed_over &&
+                   lc->topo->config.lcores.idle != RN_CONFIG_IDLE_SPIN &&
+                   rn_idle_hands_over(&lc->idle);
+  lc->modules.awaits_process = false;
+  return !lc->hands_over;
+}
+
 /* True when there was work. */
 static bool lcore_turn(struct rn_lcore *lc) {
   rn_turns_begin(&lc->turns, lc->now_ns, lc->blind_ns);
-  if (!lc->gather.waits)
+  if (!lc->gather.waits && !lc->hands_over)
     lc->unsent_ns = lc->now_ns;
   size_t work = lcore_receive(lc);
   work += spent(lc, RN_TURN_QUIC, receive_handed_over(lc));
   work += spent(lc, RN_TURN_QUIC, receive_local(lc));
   work += spent(lc, RN_TURN_CONTROL, rn_control_drain(lc));
-  work += spent(lc, RN_TURN_MODULES, rn_modules_turn(&lc->modules));
+  work += spent(lc, RN_TURN_MODULES, turn_modules(lc));
   work += spent(lc, RN_TURN_TIMERS, fire_timers(lc));
-  if (!rn_gather_waits(&lc->gather, rn_quic_tx_pending(lc->quic)))
+  if (sends_now(lc))
     work += lcore_send(lc, work);
   housekeeping(lc);
-  return work > 0;
+  return work > 0 || lc->hands_over;
 }
 
 /* Records one of the longest turns, and adds the details that are too costly to measure in every
@@ -456,6 +491,8 @@ int rn_lcore_run(struct rn_lcore *lc) {
       lc->stats.lcore.busy_ns += took;
       record_turn(lc, took);
       rn_idle_worked(&lc->idle, start, now);
+      if (lc->hands_over)
+        hand_over_core(lc);
     } else if (lc->gather.waits) {
       lc->stats.lcore.idle_ns += took;
       lc->stats.lcore.gather_ns += took;

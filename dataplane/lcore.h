@@ -77,6 +77,7 @@ struct rn_lcore {
   struct rn_tracer tracer;
   struct rn_idle idle;
   struct rn_gather gather;
+  bool hands_over;    /* the last turn did not send: the core is handed over first (idle.h) */
   uint64_t unsent_ns; /* start of the turn that made the oldest answers that are not sent */
   struct rn_turns turns;
   uint64_t handshake_ns; /* when the current step of a handshake began */

@@ -120,6 +120,10 @@ struct rn_modules {
   void *unmade[RN_MODULES_MAX], *shared[RN_MODULES_MAX]; /* for init, while it is not needed */
   uint32_t watched; /* modules whose turn, sleep and awake are called, a bit for each place */
   const struct rn_module *last; /* the last one that had work in its turn, or got a message */
+  /* A module sets this in its turn if it has woken a process that has not answered yet. The process
+   * may need this core, so the lcore may hand it over before it sends (idle.h). The lcore clears this. */
+  bool awaits_process;
+  bool naps; /* for the modules' sleep: it lasts at most RN_IDLE_HAND_OVER_NS */
 };
 
 /* Allocates the memory that modules share, by place in list. memory: as rn_lcore_memory. RN_OK, or

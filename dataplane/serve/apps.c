@@ -262,13 +262,32 @@ static int take_message(struct apps *a, const struct rn_msg *m) {
 
 /* ---- turns ---- */
 
-static void ring_bells(struct apps *a) {
+/* Returns the attachments that the lcore has woken itself, a bit for each. */
+static uint64_t ring_bells(struct apps *a) {
+  uint64_t woken = 0;
   for (uint64_t left = a->rings; left != 0; left &= left - 1) {
     struct attached *app = &a->apps[__builtin_ctzll(left)];
-    if (rn_ring_must_wake(&app->down) && !rn_app_maps_wake(a->maps, app->idx))
+    if (!rn_ring_must_wake(&app->down))
+      continue;
+    if (rn_app_maps_wake(a->maps, app->idx))
+      woken |= app_bit(app);
+    else
       a->stats.wakes_relayed++;
   }
   a->rings = 0;
+  return woken;
+}
+
+/* The kernel may run an application on the lcore's core as soon as its bell rings. Its answers are
+ * then there already, and go with this turn's send. Returns how many messages were read. */
+static uint32_t wake_and_read(struct apps *a) {
+  uint32_t all = 0;
+  for (uint64_t left = ring_bells(a); left != 0; left &= left - 1) {
+    const uint32_t n = apps_read(a, &a->apps[__builtin_ctzll(left)]);
+    a->env->modules->awaits_process |= n == 0;
+    all += n;
+  }
+  return all;
 }
 
 /* Checks whether the application reads what is sent to it. While it stalls, it gets no new
@@ -301,17 +320,12 @@ static uint32_t linger(struct apps *a, struct attached *app) {
   app->fresh = 0;
   if (rn_ring_sleeps(&app->down)) /* its bell is rung at the end of the turn */
     return 0;
-  if (app->linger_in > 0) {
-    app->linger_in--;
-    return 0;
-  }
-  if (fresh > LINGER_CALLS)
+  if (!rn_trial_is_due(&app->linger) || fresh > LINGER_CALLS)
     return 0;
   const uint64_t end_ns = rn_sys_now_ns() + LINGER_NS;
   while (n < fresh && app->reads_up && rn_sys_now_ns() < end_ns)
     n += apps_read(a, app);
-  app->linger_gap = n > 0 ? 0 : (uint8_t)(app->linger_gap * 2 + 1);
-  app->linger_in = app->linger_gap;
+  rn_trial_ended(&app->linger, n > 0);
   return n;
 }
 
@@ -364,10 +378,12 @@ static uint32_t turn(void *self) {
     a->looked_ns = apps_now(a);
   for (uint64_t left = a->used; left != 0; left &= left - 1)
     work += serve(a, &a->apps[__builtin_ctzll(left)], look);
+  if (work > 0)
+    a->env->modules->awaits_process = false;
   if (!rn_list_empty(&a->hungry))
     work += apps_feed(a);
   if (a->rings != 0)
-    ring_bells(a);
+    work += wake_and_read(a);
   if (a->says_count > 0 || a->job_next != NO_JOB) {
     say_on(a);
     describe_on(a);
@@ -396,14 +412,15 @@ static void awake(void *self, bool rang) {
 static int apps_sleep(void *self) {
   struct apps *a = self;
   if (a->rings != 0)
-    ring_bells(a);
+    (void)ring_bells(a);
   if (is_pending(a) && !rn_timer_is_set(&a->again)) {
     rn_wheel_set(a->wheel, &a->again, apps_now(a) + AGAIN_NS);
     return -1;
   }
   for (uint64_t left = a->used; left != 0; left &= left - 1) {
     struct attached *app = &a->apps[__builtin_ctzll(left)];
-    if (app->state == APP_OPEN && rn_ring_sleep(&app->up))
+    if (app->state == APP_OPEN &&
+        (a->env->modules->naps ? rn_ring_nap(&app->up) : rn_ring_sleep(&app->up)))
       continue;
     awake(self, false);
     return -1;

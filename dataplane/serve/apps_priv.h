@@ -24,6 +24,7 @@
 #include "attach/calls.h"
 #include "attach/hello.h"
 #include "attach/map.h"
+#include "attach/trial.h"
 #include "dataplane/app_maps.h"
 #include "dataplane/module.h"
 #include "rpc/handler.h"
@@ -83,14 +84,11 @@ struct attached {
   uint32_t piece;       /* rn_attach_piece */
   uint32_t idx;         /* its place */
   uint32_t most, in_flight;
-  uint32_t fresh; /* calls that it was given since the last turn */
-  /* After a slow answer the lcore does not wait for answers (linger in apps.c) for linger_gap turns
-   * with new calls. linger_in of these turns are left. */
-  uint8_t linger_gap;
-  uint8_t linger_in;
-  uint8_t state;   /* enum app_state */
-  bool reads_up;   /* its messages may be read */
-  bool wants_room; /* DOWN_ROOM is due */
+  uint32_t fresh;         /* calls that it was given since the last turn */
+  struct rn_trial linger; /* waiting for its answers: apps.c */
+  uint8_t state;          /* enum app_state */
+  bool reads_up;          /* its messages may be read */
+  bool wants_room;        /* DOWN_ROOM is due */
   bool is_stalled;
   bool takes_context; /* its library knows CALL_WITH */
   /* The rest. */

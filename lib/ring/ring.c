@@ -182,7 +182,7 @@ int rn_ring_push(struct rn_ring_tx *tx, uint16_t type, const struct rn_ring_part
 bool rn_ring_must_wake(struct rn_ring_tx *tx) { return ring_take_asleep(tx->hdr); }
 
 bool rn_ring_sleeps(const struct rn_ring_tx *tx) {
-  return atomic_load_explicit(&tx->hdr->asleep, memory_order_relaxed) != 0;
+  return atomic_load_explicit(&tx->hdr->asleep, memory_order_relaxed) == RING_SLEEPS;
 }
 
 bool rn_ring_has_slots(struct rn_ring_tx *tx, uint32_t count) {
@@ -259,13 +259,16 @@ bool rn_ring_holds(const struct rn_ring_rx *rx, uint16_t type, uint64_t first) {
 
 void rn_ring_release(struct rn_ring_rx *rx) { ring_give_back(rx->hdr, rx->tail, rx->bytes_tail); }
 
-bool rn_ring_sleep(struct rn_ring_rx *rx) {
-  ring_set_asleep(rx->hdr);
+static bool fall_asleep(struct rn_ring_rx *rx, uint32_t how) {
+  ring_set_asleep(rx->hdr, how);
   if (!ring_published(&rx->slots[rx->tail & rx->mask], rx->tail))
     return true;
   ring_clear_asleep(rx->hdr);
   return false;
 }
+
+bool rn_ring_sleep(struct rn_ring_rx *rx) { return fall_asleep(rx, RING_SLEEPS); }
+bool rn_ring_nap(struct rn_ring_rx *rx) { return fall_asleep(rx, RING_NAPS); }
 
 void rn_ring_awake(struct rn_ring_rx *rx) { ring_clear_asleep(rx->hdr); }
 

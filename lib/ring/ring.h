@@ -131,6 +131,10 @@ void rn_ring_release(struct rn_ring_rx *rx);
  * rn_ring_must_wake true. False: there is a message; do not sleep. */
 bool rn_ring_sleep(struct rn_ring_rx *rx);
 
+/* The same for a consumer that a timer will wake soon. rn_ring_sleeps stays false, so the producer
+ * finishes its burst before it rings the bell. */
+bool rn_ring_nap(struct rn_ring_rx *rx);
+
 /* Call this when the consumer is awake again, for whatever reason. */
 void rn_ring_awake(struct rn_ring_rx *rx);
 

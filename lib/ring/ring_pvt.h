@@ -62,9 +62,12 @@ static inline void ring_note_bytes_head(struct rn_ring_hdr *hdr, uint64_t bytes_
   atomic_store_explicit(&hdr->bytes_head, bytes_head, memory_order_relaxed);
 }
 
+/* Values of hdr->asleep besides 0. A producer that does not know RING_NAPS takes it for sleep. */
+enum { RING_SLEEPS = 1, RING_NAPS };
+
 /* [sleep], consumer's side. */
-static inline void ring_set_asleep(struct rn_ring_hdr *hdr) {
-  atomic_store_explicit(&hdr->asleep, 1, memory_order_relaxed);
+static inline void ring_set_asleep(struct rn_ring_hdr *hdr, uint32_t how) {
+  atomic_store_explicit(&hdr->asleep, how, memory_order_relaxed);
   atomic_thread_fence(memory_order_seq_cst); /* pairs with the fence of ring_take_asleep */
 }
 

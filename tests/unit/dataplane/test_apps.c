@@ -34,6 +34,29 @@ static void an_error_is_passed_on_as_text(void **state) {
   assert_int_equal(stats().errors, 2);
 }
 
+static void the_lcore_awaits_an_application_that_it_has_woken(void **state) {
+  static struct outcome o;
+  (void)state;
+  struct fake_app *f = attach_app(0);
+  expect_echo("app.echo", 3, 100);
+  assert_false(modules.awaits_process);
+  assert_true(rn_ring_sleep(&f->down));
+  f->is_deaf = true;
+  ask("app.echo", 3, &o);
+  turns(10);
+  assert_true(modules.awaits_process);
+
+  struct pollfd fds[RN_MODULES_MAX];
+  modules.naps = true;
+  assert_int_equal(rn_modules_sleep(&modules, fds), 1);
+  assert_false(rn_ring_sleeps(&f->up)); /* no bell in the middle of a burst, but at its end */
+  assert_true(rn_ring_must_wake(&f->up));
+  f->is_deaf = modules.naps = false;
+  turns(10);
+  assert_int_equal(o.done, 1);
+  assert_false(modules.awaits_process);
+}
+
 static void many_calls_share_two_applications(void **state) {
   enum { CALLS = 250 };
   static struct outcome o[CALLS];
@@ -468,6 +491,7 @@ int main(void) {
     T(calls_of_every_size_come_back),
     T(an_error_is_passed_on_as_text),
     T(many_calls_share_two_applications),
+    T(the_lcore_awaits_an_application_that_it_has_woken),
     T(calls_wait_for_room_up_to_a_limit),
     T(clients_that_wait_take_turns),
     T(methods_that_wait_take_turns),

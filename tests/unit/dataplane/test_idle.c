@@ -277,6 +277,26 @@ static void naps_begin_late_and_stay_short(void **state) {
   assert_int_equal(rn_idle_nap_ns(&s, 5001 * ms), 0);
 }
 
+static unsigned int hand_overs(struct rn_idle *s, bool answered) {
+  unsigned int count = 0;
+  for (unsigned int i = 0; i < 1000; i++) {
+    if (!rn_idle_hands_over(s))
+      continue;
+    rn_idle_handed_over(s, answered);
+    count++;
+  }
+  return count;
+}
+
+static void core_is_handed_over_only_while_that_brings_answers(void **state) {
+  (void)state;
+  struct rn_idle s;
+  rn_idle_init(&s, 0);
+  assert_int_equal(hand_overs(&s, true), 1000);
+  assert_in_range(hand_overs(&s, false), 4, 12);
+  assert_in_range(hand_overs(&s, true), 1000 - 255, 1000);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(naps_begin_late_and_stay_short),
@@ -293,6 +313,7 @@ int main(void) {
     cmocka_unit_test(shared_core_is_offered_to_others),
     cmocka_unit_test(core_that_was_taken_is_shared),
     cmocka_unit_test(busy_program_gets_one_yield_a_second),
+    cmocka_unit_test(core_is_handed_over_only_while_that_brings_answers),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
