@@ -16,7 +16,7 @@
 #define TURN_MESSAGES 64u
 #define LOOK_NS       (4 * RN_NS_PER_MS) /* how often a busy worker handles other events */
 #define SPIN_NS       UINT64_C(20000)    /* the default of spin_us */
-#define SPINS_IN_VAIN 8u                 /* so many in a row are no reason to spin less */
+#define SPINS_IN_VAIN 8u                 /* in a row, before the worker spins less often */
 
 /* --- signals --- */
 

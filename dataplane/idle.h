@@ -79,8 +79,8 @@ static inline bool rn_idle_may_yield(const struct rn_idle *s, uint64_t now_ns) {
   return now_ns >= s->crowded_until_ns;
 }
 
-/* Whether to hand the core over to a process that was just woken. If so, tell rn_idle_handed_over afterwards
- * whether the process has answered. */
+/* Whether to hand the core over to a process that was just woken. If so, tell rn_idle_handed_over
+ * afterwards whether the process has answered. */
 static inline bool rn_idle_hands_over(struct rn_idle *s) { return rn_trial_is_due(&s->hand_over); }
 static inline void rn_idle_handed_over(struct rn_idle *s, bool answered) {
   rn_trial_ended(&s->hand_over, answered);

@@ -121,7 +121,8 @@ struct rn_modules {
   uint32_t watched; /* modules whose turn, sleep and awake are called, a bit for each place */
   const struct rn_module *last; /* the last one that had work in its turn, or got a message */
   /* A module sets this in its turn if it has woken a process that has not answered yet. The process
-   * may need this core, so the lcore may hand it over before it sends (idle.h). The lcore clears this. */
+   * may need this core, so the lcore may hand it over before it sends (idle.h). The lcore clears
+   * this. */
   bool awaits_process;
   bool naps; /* for the modules' sleep: it lasts at most RN_IDLE_HAND_OVER_NS */
 };

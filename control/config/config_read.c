@@ -182,8 +182,8 @@ static bool path_of(struct rn_config_load *l, const char *prefix, const struct r
   return true;
 }
 
-/* Within {}, a comma ends a value, and YAML takes the rest for a key without a value:
- * {device: net_tap,iface=a}. Whether key is such a rest of the entry `before`, which may be NULL. */
+/* Within {}, a comma ends a value, and YAML takes the rest for a key without a value: {device:
+ * net_tap,iface=a}. Whether key is such a rest of the entry `before`, which may be NULL. */
 static bool is_cut_off(const struct rn_yaml *before, const struct rn_yaml *key) {
   const struct rn_yaml *text = before == NULL || before->next->null ? before : before->next;
   return text != NULL && text->kind == RN_YAML_SCALAR && key->next->null &&

@@ -57,8 +57,8 @@ struct rpcnet_app_options {
   uint32_t calls;
 
   /* Microseconds that an idle thread looks for new calls before it sleeps, 1 to 1,000,000. More
-   * makes answers faster and uses more CPU. Default: 20, but left out more and more often while no call
-   * comes in that time, as on a core that the node needs */
+   * makes answers faster and uses more CPU. Default: 20, but left out more and more often while no
+   * call comes in that time, as on a core that the node needs */
   uint32_t spin_us;
 
   /* Milliseconds that rpcnet_app_open waits for a node that does not run yet. Default:

@@ -301,7 +301,8 @@ static void print_typed(struct call *c, const struct rpcnet_answer *a) {
     c->status = EXIT_FAILURE;
 }
 
-/* A script may be waiting for an unknown method to appear, so that alone costs it no further call. */
+/* A script may be waiting for an unknown method to appear, so that alone costs it no further
+ * call. */
 static bool suggests_wrong_option(const struct call *c, const struct rpcnet_answer *a) {
   static const char streams[] = "(it is a streaming method)";
   return a->code == RPCNET_CODE_INVALID_ARGUMENT ||
