@@ -199,12 +199,15 @@ def add_and_drain(kind, site):
     note(f"{len(others)} connections have stayed")
 
 
-def kill_and_reset(site, victim):
+def kill_and_reset(site, victim, balancer=None):
     own = [client for client in site.clients if client.director is victim]
     victim.kill()
     began = time.monotonic()
     for client in own:
         client.begin()
+    if balancer:  # the error needs this, a suspicion, and then a retransmission of the client
+        until(lambda: not balancer.accepts(victim), PATIENCE_S, "the balancer drops the director", 0.2)
+        note(f"the balancer dropped the director {time.monotonic() - began:.1f} s after the kill")
     errors = [client.end() for client in own]
     took_s = time.monotonic() - began
     note(f"{len(own)} clients had their error {took_s:.1f} s after the kill: {errors[0]}")
@@ -217,8 +220,11 @@ def kill_and_reset(site, victim):
 
 
 def kill(kind, site):
-    behind(kind, site, 3)
-    kill_and_reset(site, site.directors[0])
+    balancer = behind(kind, site, 3)
+    began = time.monotonic()
+    site.balancer.run("bash", "-c", "share/balancer/director-state 127.0.0.1 || true")
+    note(f"director-state takes {time.monotonic() - began:.1f} s to find a director down, with its pause of 0.5 s")
+    kill_and_reset(site, site.directors[0], balancer)
 
 
 def wrongly_failed(kind, site):
