@@ -102,9 +102,12 @@ static ssize_t log_write(void *cookie, const char *buf, size_t len) {
   size_t n = len;
   while (n > 0 && (buf[n - 1] == '\n' || buf[n - 1] == '\r'))
     n--;
+  /* On a read-only file system EAL cannot make its runtime directory, which we do not use. */
+  static const char harmless[] = "EAL: Error creating '";
+  const bool matters = rte_log_cur_msg_loglevel() <= (int)RTE_LOG_ERR &&
+                       (n < sizeof(harmless) || memcmp(buf, harmless, sizeof(harmless) - 1) != 0);
   if (n > 0)
-    rn_log(rte_log_cur_msg_loglevel() <= (int)RTE_LOG_ERR ? RN_LOG_WARN : RN_LOG_DEBUG,
-           "dpdk: %.*s", (int)n, buf);
+    rn_log(matters ? RN_LOG_WARN : RN_LOG_DEBUG, "dpdk: %.*s", (int)n, buf);
   return (ssize_t)len;
 }
 
