@@ -52,9 +52,7 @@ class Cluster:
     def __init__(self, network, image, objects, secrets, work):
         self.network, self.name, self.image, self.objects, self.secrets, self.work = network, network.name, image, objects, secrets, work
         self.numbers = itertools.count(10)  # no address is used twice
-        knows_bpf = subprocess.run(["docker", "run", "--rm", "--network", "none", "--cap-add", "BPF", image, "--version"],
-                                   capture_output=True, check=False).returncode == 0
-        self.instead = {} if knows_bpf else {"BPF": "SYS_ADMIN"}
+        self.instead = {"BPF": "SYS_ADMIN"}  # not every Docker grants BPF; real.py runs with it
 
     def all(self, kind):
         return [o for o in self.objects if o["kind"] == kind]

@@ -1,6 +1,7 @@
 /* tests/system/paced.c: a user of librpcnet that makes calls at a steady rate. For each line of its
  * input it prints, as JSON, what has happened since the previous line. It ends with its input.
  * $RPCNET_CA names the servers' certificate, and $RPCNET_ZONE the client's zone. */
+#include <ctype.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -61,7 +62,7 @@ static void *loop(void *unused) {
       run.open +=
           rpcnet_client_start(run.cl, run.method, "paced", 5, TIMEOUT_MS, on_answer, NULL) != 0;
     rpcnet_client_process(run.cl);
-    (void)poll(&fd, 1, 1);
+    (void)poll(&fd, 1, 1 + (int)(run.every_ns / RN_NS_PER_MS));
   }
   return unused;
 }
@@ -100,7 +101,9 @@ int main(int argc, char **argv) {
                 stderr);
     return 2;
   }
-  const struct rpcnet_client_options o = { RPCNET_SIZE(o), .server_name = "localhost" };
+  const bool by_address = isdigit((unsigned char)argv[1][0]) != 0;
+  const struct rpcnet_client_options o = { RPCNET_SIZE(o),
+                                           .server_name = by_address ? "localhost" : NULL };
   const uint64_t count = blocking > 0 ? blocking : 1;
   pthread_t threads[THREADS_MAX];
   run.cl = rpcnet_client_open(argv[1], &o);

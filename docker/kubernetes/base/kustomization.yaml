@@ -1,5 +1,5 @@
 # Three workers, and a director on each machine, on the ordinary pod network.
-# docs/kubernetes.md has the commands. tests/kubernetes/run checks these files.
+# docs/kubernetes.md has the commands. tests/kubernetes has the tests of these files.
 #
 # - The pods wait until the Secret rpcnet-tls exists. Its certificate needs the name rpcnet, by which
 #   members know each other, and each name that clients dial, such as rpcnet.rpcnet. Clients in other
@@ -8,7 +8,7 @@
 #   The overlay ../udp meets the level restricted.
 # - Pods use UDP 8080 to 8095 among themselves. TCP 9464 has metrics and health, without a login:
 #   limit it with a NetworkPolicy of yours.
-# - workers.yaml says where your service goes.
+# - The overlay ../service adds your service to the workers.
 # - See the result: kubectl -n rpcnet exec daemonset/rpcnet-director -- rpcnetctl workers
 # - The overlays ../sriov and ../mlx5 give each worker a virtual function of a card, with addresses that
 #   you have to set. They have no directors, because a Service cannot lead to the card's network.

@@ -27,9 +27,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/component: worker }
     spec: # pod.yaml has the rest
-      # Your service goes under initContainers, with restartPolicy: Always. Such a sidecar is ended
-      # only after the node has drained. It mounts the volume run at /run/rpcnet, has group 0 or
-      # apps.group, and sets the option wait_ms, because it starts before the node.
+      # ../service/workers.yaml shows where your service goes.
       containers:
         - name: node
           securityContext:

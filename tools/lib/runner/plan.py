@@ -156,6 +156,8 @@ LONG_PROGRAMS = [
     "tests/package/python.sh",
     "tests/system/python_package.py --long",
     "tests/kubernetes/run",
+    "tests/kubernetes/real.py base",
+    "tests/kubernetes/real.py service",
     "tests/monitoring/page.py",
     "tests/monitoring/alerts.py",
     "tests/fuzz/seeded_bugs",
