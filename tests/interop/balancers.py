@@ -3,7 +3,7 @@
 
 Clients of the Rust crate, which never reconnect by themselves, call directors behind the recipes of
 share/balancer. The cases with IPVS need the kernel of tests/guest, where this program runs them unless
-this machine has it.
+this machine has it. Times there are those of the guest's own clock, which counts instructions.
 
 Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 
@@ -215,8 +215,7 @@ def kill_and_reset(site, victim, balancer=None):
     until(lambda: sum(director.total("quic", "reset_for_gone") for director in site.living()) >= len(own), PATIENCE_S, "the resets are counted")
     check(all(client.call() is None for client in own), "a client cannot connect again")
     site.check_undisturbed([client for client in site.clients if client not in own])
-    # The emulated machine is too slow for this limit.
-    check(took_s <= ERROR_WITHIN_S or IN_GUEST, f"the error took more than {ERROR_WITHIN_S} s")
+    check(took_s <= ERROR_WITHIN_S, f"the error took more than {ERROR_WITHIN_S} s")
 
 
 def kill(kind, site):
@@ -294,10 +293,10 @@ def here_and_in_guest():
 
     if IN_GUEST:
         run("modprobe", "-a", "veth", "bridge", "ip_vs", "ip_vs_mh")
-        os.environ["RPCNET_HEALTH_TIMEOUT"] = "10"
     needs_guest = not HAS_IPVS and selects(f"ipvs_{scene.__name__}" for scene in SCENES)
     status = main(__doc__) if not needs_guest or selects(one.__name__ for one in CASES) else 0
-    return status or (needs_guest and subprocess.run(["tests/guest/boot", "--memory", "4G", "tests/interop/balancers.py", *sys.argv[1:]], check=False).returncode)
+    guest = ["env", "RPCNET_GUEST_SECONDS=5400", "tests/guest/boot", "--no-iommu", "--own-time", "--memory", "4G", "--qemu", "-smp 1 -cpu max,la57=off"]
+    return status or (needs_guest and subprocess.run([*guest, "tests/interop/balancers.py", *sys.argv[1:]], check=False).returncode)
 
 
 if __name__ == "__main__":
