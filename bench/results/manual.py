@@ -72,7 +72,7 @@ CAUSES = {
     "bench/run --only application": "Each call goes to another core and back.",
     "bench/run --only guide": "Five programs share two cores.",
     "bench/client": "About half of the client's time is spent in the kernel.",
-    "bench/rust-app": "Node and application share a core, and switch at least twice for each 64 calls. The kernel takes nearly half of the time. The machine was busy.",
+    "bench/rust-app": "Node and application share a core, and switch at least twice for each 64 calls. The kernel takes nearly half of the time.",
     "bench/ports vhost_user": "Our port copies each packet, and writes its headers and checksums.",
 }
 
