@@ -221,7 +221,8 @@ def kill_and_reset(site, victim, balancer=None):
 def kill(kind, site):
     balancer = behind(kind, site, 3)
     began = time.monotonic()
-    site.balancer.run("bash", "-c", "share/balancer/director-state 127.0.0.1 || true")
+    said = site.balancer.run("bash", "-c", "share/balancer/director-state 127.0.0.1; echo $?")
+    check(said.split() == ["down", "1"], f"director-state says of an address without a director: {said}")
     note(f"director-state takes {time.monotonic() - began:.1f} s to find a director down, with its pause of 0.5 s")
     kill_and_reset(site, site.directors[0], balancer)
 
