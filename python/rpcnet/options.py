@@ -139,6 +139,6 @@ def native(given: CallOptions, timeout: float | None = None, metadata: Metadata 
 def seconds_of_variable(name: str) -> float:
     """The time in an environment variable that counts milliseconds; 0 if it is not set."""
     text = os.environ.get(name) or "0"
-    if not (text.isascii() and text.isdigit() and len(text) <= 10):
+    if not (text.isascii() and text.isdigit() and len(text) <= 10 and int(text) < 2**32):
         raise ValueError(f"{name} is not a number of milliseconds, such as 60000")
     return int(text) / 1000
