@@ -262,25 +262,29 @@ static int set_within_limit(struct rn_member_about *about, struct rn_bin_str key
   return err == RN_OK && rn_member_about_bytes(about) > RN_CLUSTER_SELF_MAX ? RN_ERR_LIMIT : err;
 }
 
+/* The tags that give their room to others, in this order. RN_DIRECTOR_TAG goes before RN_APART_TAG,
+ * because alone it would put the node into the wrong group. */
+static const char *const dispensable[] = { RN_OFFER_TAG, RN_DIRECTOR_TAG, RN_APART_TAG, NULL };
+
+static struct rn_bin_str dispensable_key(size_t i) {
+  return (struct rn_bin_str){ dispensable[i], strlen(dispensable[i]) };
+}
+
 int rn_cluster_tag_set(struct rn_cluster *c, struct rn_bin_str key, struct rn_bin_str value) {
-  static const struct rn_bin_str offer = { RN_OFFER_TAG, sizeof(RN_OFFER_TAG) - 1 };
-  static const struct rn_bin_str director = { RN_DIRECTOR_TAG, sizeof(RN_DIRECTOR_TAG) - 1 };
   struct rn_member *me = rn_members_self(c->members);
-  struct rn_member_about after = *me->about;
+  struct rn_member_about rest = *me->about, after = rest;
+  size_t gone = 0;
+  int err;
   if (is_marker(key))
     return RN_ERR_INVAL;
-  (void)rn_tags_unset(&after.tags, offer);
-  if (!is_key(key, RN_OFFER_TAG))
-    (void)rn_tags_unset(&after.tags, director);
-  int err = set_within_limit(&after, key, value);
-  if (err != RN_OK)
-    return err;
-  after = *me->about;
-  if (set_within_limit(&after, key, value) != RN_OK) /* directors can do without the offer */
-    rn_members_tag_unset(c->members, offer);
-  after = *me->about;
-  if (set_within_limit(&after, key, value) != RN_OK)
-    rn_members_tag_unset(c->members, director);
+  while ((err = set_within_limit(&after, key, value)) != RN_OK) {
+    if (dispensable[gone] == NULL || is_key(key, dispensable[gone]))
+      return err;
+    (void)rn_tags_unset(&rest.tags, dispensable_key(gone++));
+    after = rest;
+  }
+  for (size_t i = 0; i < gone; i++)
+    rn_members_tag_unset(c->members, dispensable_key(i));
   err = rn_members_tag_set(c->members, key, value);
   if (err == RN_OK)
     rn_cluster_changed(c, me, RN_MEMBER_TAGS);

@@ -11,6 +11,8 @@
  * is the same for directors with the same routes (control/members/director_list.h).
  * Directors of earlier versions lack it, and so does one whose other tags leave no room. */
 #define RN_DIRECTOR_TAG "rpcnet.director"
+/* Tells apart directors that have the same routes, but cannot stand in for each other. */
+#define RN_APART_TAG "rpcnet.apart"
 
 /* True if RN_DIRECTOR_TAG is there, whatever its value. */
 bool rn_tags_director(const struct rn_tags *t);

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "cluster/balance/worker_set.h"
-#include "cluster/worker_tags.h"
 #include "control/node/node.h"
 
 static_assert(RN_MSG_DIRECTOR_LIST_TAIL_MAX == RN_DIRECTOR_LIST_BYTES, "a list is one message");

@@ -11,12 +11,11 @@
 #include <stdint.h>
 
 #include "cluster/cluster.h"
+#include "cluster/worker_tags.h"
 #include "config/config.h"
 #include "wire/director_list.h"
 
 struct rn_node;
-
-#define RN_APART_TAG "rpcnet.apart"
 
 /* The values of both tags; "": the node does not have it. */
 struct rn_director_group {

@@ -179,8 +179,32 @@ static void the_director_tag_gives_its_room_to_other_tags(void **state) {
   assert_int_equal(rn_cluster_tag_set(c, text(RN_DIRECTOR_TAG), text("1")), RN_ERR_LIMIT);
 }
 
+static void the_tag_that_tells_directors_apart_is_the_last_to_go(void **state) {
+  (void)state;
+  const struct rn_member *self = rn_members_self(rn_cluster_members(c));
+  char filler[255];
+  struct rn_bin_str value;
+  memset(filler, 'x', sizeof(filler));
+  assert_int_equal(rn_cluster_tag_set(c, text("a"), (struct rn_bin_str){ filler, 255 }), RN_OK);
+  assert_int_equal(rn_cluster_tag_set(c, text("b"), text("")), RN_OK);
+  const struct rn_bin_str all = { filler, RN_CLUSTER_SELF_MAX - rn_member_bytes(self) };
+  assert_int_equal(rn_cluster_tag_set(c, text(RN_APART_TAG), text("1")), RN_OK);
+  const struct rn_bin_str most = { filler, RN_CLUSTER_SELF_MAX - rn_member_bytes(self) };
+  assert_int_equal(rn_cluster_tag_set(c, text(RN_DIRECTOR_TAG), text("1")), RN_OK);
+
+  assert_int_equal(rn_cluster_tag_set(c, text("b"), most), RN_OK);
+  assert_false(rn_tags_director(&self->about->tags));
+  assert_int_equal(rn_cluster_tag_set(c, text(RN_DIRECTOR_TAG), text("1")), RN_ERR_LIMIT);
+  assert_true(rn_tags_get(&self->about->tags, text(RN_APART_TAG), &value));
+
+  assert_int_equal(rn_cluster_tag_set(c, text("b"), all), RN_OK);
+  assert_false(rn_tags_get(&self->about->tags, text(RN_APART_TAG), &value));
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
+    cmocka_unit_test_setup_teardown(the_tag_that_tells_directors_apart_is_the_last_to_go, start,
+                                    teardown),
     cmocka_unit_test_setup_teardown(only_another_name_is_refused, start, teardown),
     cmocka_unit_test_setup_teardown(the_director_tag_gives_its_room_to_other_tags, start, teardown),
     cmocka_unit_test_setup_teardown(a_node_without_a_name_accepts_all, start, teardown),
