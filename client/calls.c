@@ -305,7 +305,8 @@ void rn_calls_repeat(struct rpcnet_client *cl, const struct rn_quic_conn *conn) 
 static void on_late(struct rn_timer *t) {
   struct rn_client_call *c = RN_LIST_ENTRY(t, struct rn_client_call, timer);
   const struct rn_dialler *d = &(c->job.peer != NULL ? c->job.peer : &c->cl->server)->dialler;
-  char why[RN_CLIENT_ERROR_BYTES];
+  char why[RN_CLIENT_ERROR_BYTES], clause[RN_SERVERS_EXCUSE_BYTES];
+  const char *excuse = d == &c->cl->server.dialler ? rn_servers_excuse(c->cl, clause) : "";
   const uint64_t now_ns = rn_quic_now(rn_client_quic(c->cl->io));
   const uint64_t overdue_ns = now_ns > c->until_ns ? now_ns - c->until_ns : 0;
   const uint32_t timeout_ms = (uint32_t)((c->span_ns + NS_PER_MS - 1) / NS_PER_MS);
@@ -316,8 +317,8 @@ static void on_late(struct rn_timer *t) {
               "%llu ms later",
               c->method, timeout_ms, (unsigned long long)(overdue_ns / NS_PER_MS));
   else if (c->tries > 0)
-    call_fail(c, RPCNET_ANSWER_TIMEOUT, "%s: there was no answer within %u ms", c->method,
-              timeout_ms);
+    call_fail(c, RPCNET_ANSWER_TIMEOUT, "%s: there was no answer within %u ms%s", c->method,
+              timeout_ms, excuse);
   else if (c->job.peer == NULL)
     call_fail(c, RPCNET_ANSWER_UNREACHED, "no worker was reached within %u ms: %s", timeout_ms,
               rn_place_trouble(c->cl->cluster, c->job.choice, why));
@@ -326,8 +327,8 @@ static void on_late(struct rn_timer *t) {
               "%s: the server did not take more calls at a time within %u ms", c->method,
               timeout_ms);
   else
-    call_fail(c, RPCNET_ANSWER_UNREACHED, "there was no connection to %s within %u ms%s%s",
-              d->to.where, timeout_ms, d->trouble[0] != '\0' ? ": " : "", d->trouble);
+    call_fail(c, RPCNET_ANSWER_UNREACHED, "there was no connection to %s within %u ms%s%s%s",
+              d->to.where, timeout_ms, d->trouble[0] != '\0' ? ": " : "", d->trouble, excuse);
 }
 
 /* ---- the driver's work ---- */

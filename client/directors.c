@@ -89,8 +89,10 @@ static void take_list(struct rn_directors *s, const struct rn_listed_director *l
   if (list[0].draining && s->listed.count > count) /* it has just started, or has left */
     return;
   s->listed.count = 0;
+  s->alone = RN_ALONE_INDIRECT;
   if (!s->takes_any && !rn_addr_eq(&list[0].addr, &at->addr))
     return;
+  s->alone = RN_ALONE_ONLY_ONE;
   s->own = list[0].addr;
   s->listed.target_idx = at->target_idx;
   /* The loopback addresses of another machine are not ours. */
@@ -101,12 +103,14 @@ static void take_list(struct rn_directors *s, const struct rn_listed_director *l
   s->may_move = now_of(s) >= s->settled_ns;
 }
 
-static bool has_others(const struct rn_directors *s) {
+bool rn_directors_has_others(const struct rn_directors *s) {
   return s->cl->target_count > 1 || s->listed.count > 1 ||
          (s->listed.count == 1 && !rn_addr_eq(&s->addrs[0], &s->own));
 }
 
-bool rn_directors_stand_in(const struct rn_directors *s) { return s->deserts || has_others(s); }
+bool rn_directors_stand_in(const struct rn_directors *s) {
+  return s->deserts || rn_directors_has_others(s);
+}
 
 static void shun(struct rn_directors *s, const struct rn_addr *addr) {
   s->shunned[s->shunned_count++ % RN_DIRECTORS_SHUNNED] =
@@ -175,7 +179,9 @@ static void on_answer(void *user, struct rn_rpc_client_call *call, const struct 
     return;
   if (count > 0)
     take_list(s, list, count);
-  else if (!never) /* an error says too little to leave a server that takes calls */
+  else if (never)
+    s->alone = RN_ALONE_NO_LIST;
+  else /* an error says too little to leave a server that takes calls */
     st->is = RN_STANDING_UNKNOWN;
   if (!good && !s->answered) /* the director may have just started */
     s->retry_ns = RETRY_NS;
@@ -200,6 +206,8 @@ static bool follow(struct rn_directors *s, struct rn_standing *st) {
   const bool asks = s->asks && rn_quic_conn_has_blocks(d->conn);
   st->connection = d->connections;
   st->ask_ns = asks ? 0 : UINT64_MAX;
+  if (st == &s->used && s->asks)
+    s->alone = asks ? RN_ALONE_UNASKED : RN_ALONE_NO_LIST;
   st->is = asks ? RN_STANDING_UNKNOWN : d->used.unnamed ? RN_STANDING_BAD : RN_STANDING_GOOD;
   return true;
 }
@@ -267,6 +275,8 @@ static bool keep_spare(struct rn_directors *s) {
   if (spare->conn == NULL && s->spare_connected)
     ask_soon(s);
   s->spare_connected = spare->conn != NULL;
+  if (s->spare_connected)
+    spare->trouble[0] = '\0';
   s->urgent = is_urgent(s);
   spare->choosy = !s->urgent;
   if (s->urgent && !was_urgent)
@@ -308,6 +318,7 @@ static bool take_spare(struct rn_directors *s, bool failed) {
     s->retry_ns = RETRY_NS;
   }
   d->impatient = true;
+  s->moves++;
   s->spare_connected = s->may_move = false;
   s->settled_ns = now_of(s) + ASK_LEAST_NS;
   return true;
@@ -318,7 +329,8 @@ static bool leave_silent(struct rn_directors *s) {
   struct rn_quic_conn *silent = d->conn;
   const bool answers =
       rn_directors_has_spare(s) && rn_quic_conn_heard_ns(s->spare.conn) >= d->doubted_ns;
-  if (answers ? !take_spare(s, true) : !s->deserts || has_others(s) || !rn_dialler_desert(d))
+  if (answers ? !take_spare(s, true)
+              : !s->deserts || rn_directors_has_others(s) || !rn_dialler_desert(d))
     return false;
   recall(s, silent);
   return true;
@@ -361,7 +373,8 @@ bool rn_directors_step(struct rn_directors *s) {
   if (!s->active)
     return false;
   struct rn_dialler *d = s->used.dialler;
-  const bool others = has_others(s), spares = others || s->spare.state != RN_DIALLER_IDLE;
+  const bool others = rn_directors_has_others(s),
+             spares = others || s->spare.state != RN_DIALLER_IDLE;
   bool any = spares && rn_dialler_look(&s->spare);
   follow_used(s);
   rn_dialler_set_silence(d, rn_directors_stand_in(s) ? s->silence_ns : 0);
@@ -396,6 +409,7 @@ void rn_directors_init(struct rn_directors *s, struct rpcnet_client *cl, const c
   s->cl = cl;
   s->takes_any = o->directors == RPCNET_DIRECTORS_ALL;
   s->asks = s->takes_any || (o->directors == RPCNET_DIRECTORS_AUTO && !local);
+  s->alone = s->asks ? RN_ALONE_UNASKED : RN_ALONE_NOT_ASKING;
   s->deserts = o->silence_ms != 0;
   s->active = s->asks || s->deserts || cl->target_count > 1;
   s->silence_ns = s->deserts ? o->silence_ms * NS_PER_MS : SILENCE_NS;

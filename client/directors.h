@@ -33,6 +33,15 @@ struct rn_standing {
   enum { RN_STANDING_UNKNOWN, RN_STANDING_GOOD, RN_STANDING_BAD } is;
 };
 
+/* Why the server in use has given the client no other one. */
+enum rn_alone {
+  RN_ALONE_UNASKED,
+  RN_ALONE_NOT_ASKING,
+  RN_ALONE_NO_LIST,
+  RN_ALONE_INDIRECT,
+  RN_ALONE_ONLY_ONE
+};
+
 struct rn_directors {
   struct rpcnet_client *cl;
   bool active;    /* false: the options leave nothing to do */
@@ -52,6 +61,8 @@ struct rn_directors {
   bool is_new;                  /* the spare was not compared with this list yet */
   bool answered;                /* the connection in use has had an answer to rpcnet.directors */
   bool may_move;                /* to a spare with a higher rank */
+  enum rn_alone alone;          /* unless rn_directors_has_others */
+  uint64_t moves;               /* to a spare, so far */
 
   struct rn_shunned {
     struct rn_addr addr;
@@ -81,6 +92,8 @@ bool rn_directors_step(struct rn_directors *s);
 /* No thread has run the client for away_ns. */
 void rn_directors_on_pause(struct rn_directors *s, uint64_t away_ns);
 
+/* Whether the client knows another server than the one in use. */
+bool rn_directors_has_others(const struct rn_directors *s);
 /* Whether the client knows another server, or was told by silence_ms to look for one. */
 bool rn_directors_stand_in(const struct rn_directors *s);
 /* Whether the client could move now. */

@@ -8,6 +8,7 @@
  *   peer.c      a server, and the calls and streams that wait for it
  *   dialler.c   the connection to a server; lookup.c finds its addresses
  *   directors.c other servers that stand in for it, and a spare connection to one
+ *   servers.c   what the user learns of these two
  *   left.c      connections that get no new calls
  *   cluster/    what a client of a cluster has besides
  *   answer.c    answers that the user frees
@@ -30,6 +31,7 @@
 #include "client/directors.h"
 #include "client/socket/client.h"
 #include "client/peer.h"
+#include "client/servers.h"
 #include "client/terms.h"
 #include "client/trust.h"
 #include "cluster/balance/budget.h"
@@ -110,6 +112,7 @@ struct rpcnet_client {
   struct rn_dial_env dial;
   struct rn_peer server; /* of a cluster: its directors */
   struct rn_directors directors;
+  struct rn_servers servers; /* a part of it is guarded by lock */
   struct rn_budget budget;
   struct rn_list lost;         /* calls whose connection is gone; rn_calls_on_closed follows */
   struct rn_list lost_streams; /* the same for rn_streams_on_closed */

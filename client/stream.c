@@ -146,13 +146,15 @@ static void on_late(struct rn_timer *t) {
   struct rpcnet_stream *s = RN_LIST_ENTRY(t, struct rpcnet_stream, late);
   const unsigned timeout_ms = (unsigned)((s->span_ns + NS_PER_MS - 1) / NS_PER_MS);
   const char *trouble = (s->job.peer != NULL ? s->job.peer : &s->cl->server)->dialler.trouble;
+  char clause[RN_SERVERS_EXCUSE_BYTES];
   give_up(s);
   if (s->sent)
     stream_finish(s, RPCNET_ANSWER_TIMEOUT, "%s: the stream did not end within %u ms", s->method,
                   timeout_ms);
   else
-    stream_finish(s, RPCNET_ANSWER_UNREACHED, "%s: no server took the stream within %u ms%s%s",
-                  s->method, timeout_ms, trouble[0] != '\0' ? ": " : "", trouble);
+    stream_finish(s, RPCNET_ANSWER_UNREACHED, "%s: no server took the stream within %u ms%s%s%s",
+                  s->method, timeout_ms, trouble[0] != '\0' ? ": " : "", trouble,
+                  s->cl->cluster == NULL ? rn_servers_excuse(s->cl, clause) : "");
 }
 
 /* ---- the call's events ---- */

@@ -115,6 +115,7 @@ static bool look(struct rpcnet_client *cl) {
   bool changed = rn_dialler_look(&cl->server.dialler);
   if (!cl->closing)
     changed |= rn_directors_step(&cl->directors);
+  rn_servers_look(cl);
   return (cl->cluster != NULL && rn_cluster_client_look(cl->cluster)) || changed;
 }
 

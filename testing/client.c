@@ -138,6 +138,14 @@ int rpcnet_client_early(struct rpcnet_client *cl, const char *method) {
   return rpcnet_client_idempotent(cl, method);
 }
 
+int rpcnet_client_servers(struct rpcnet_client *cl, struct rpcnet_servers *out) {
+  if (cl == NULL || out == NULL || out->size < sizeof(*out))
+    return RPCNET_ERROR;
+  *out = (struct rpcnet_servers){ .size = out->size,
+                                  .no_spare = "the library for tests has no connections" };
+  return RPCNET_OK;
+}
+
 int rpcnet_client_fd(struct rpcnet_client *cl) {
   return cl != NULL && !cl->threaded ? cl->bell : -1;
 }

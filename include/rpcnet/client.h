@@ -56,7 +56,7 @@
  * a spare connection too. The client changes to the spare at once when its server drains or closes
  * the connection, and after a second of silence if the spare answers. Idempotent calls are then
  * made again there. Other calls, and streams, wait for the silent server until 3 s have passed. See
- * the options `directors` and `silence_ms`.
+ * the options `directors` and `silence_ms`, and rpcnet_client_servers.
  *
  * Context: each call tells the server how much time it has left. The functions that end in _with
  * take options for one call: metadata, a hash key, a trace, and a parent. A handler passes on the
@@ -256,6 +256,23 @@ struct rpcnet_client *rpcnet_client_open(const char *server,
 /* Returns what was wrong in rpcnet_client_open, as text for people; "" if all is well. It is valid
  * until the client is closed. */
 const char *rpcnet_client_error(const struct rpcnet_client *cl);
+
+/* The servers that a client is connected to. */
+struct rpcnet_servers {
+  uint32_t size;   /* write RPCNET_SIZE(object) as the first initialiser */
+  uint32_t listed; /* the directors in the last list that the client has taken */
+  uint64_t moves;  /* how often the client has changed to its spare */
+  char server[64]; /* "ADDRESS:PORT" of the server that gets the calls; "": there is none now */
+  char spare[64];  /* the same, of the server that would take them over */
+  /* Why there is no spare, as text for people; "" if there is one */
+  char no_spare[640];
+};
+
+/* Tells which servers the client used when it last ran; for a client of a cluster, which directors.
+ * It finds a spare about 100 ms after its first call. So a program can check that it would outlive
+ * its server. Returns RPCNET_OK, or RPCNET_ERROR if the client is NULL, belongs to the parent of
+ * this process, or out->size is not set. */
+int rpcnet_client_servers(struct rpcnet_client *cl, struct rpcnet_servers *out);
 
 /* Answers all calls in progress with RPCNET_ANSWER_CANCELLED, and frees the client. Waits for
  * functions of yours that run on another thread. None of your functions is called after this one

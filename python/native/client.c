@@ -126,6 +126,15 @@ static PyObject *client_error(PyObject *object, PyObject *unused) {
   return rn_py_text(text, strlen(text));
 }
 
+static PyObject *client_servers(PyObject *object, PyObject *unused) {
+  struct rpcnet_servers s = { RPCNET_SIZE(s) };
+  (void)unused;
+  if (rpcnet_client_servers(((struct client *)object)->cl, &s) != RPCNET_OK)
+    Py_RETURN_NONE;
+  return Py_BuildValue("ssNIK", s.server, s.spare, rn_py_text(s.no_spare, strlen(s.no_spare)),
+                       s.listed, (unsigned long long)s.moves);
+}
+
 static PyObject *client_mark(PyObject *object, PyObject *args) {
   const struct client *self = (struct client *)object;
   const char *method;
@@ -384,17 +393,12 @@ static PyObject *stream_next(PyObject *object, PyObject *unused) {
 /* ---- the classes ---- */
 
 static PyMethodDef client_methods[] = {
-  RN_PY_FAST("call", client_call),
-  RN_PY_FAST("start", client_start),
-  RN_PY_ARGS("cancel", client_cancel),
-  RN_PY_ARGS("stream", client_stream),
-  RN_PY_ARGS("ask", client_ask),
-  RN_PY_ARGS("mark", client_mark),
-  RN_PY_BARE("fd", client_fd),
-  RN_PY_BARE("process", client_process),
-  RN_PY_BARE("error", client_error),
-  RN_PY_BARE("close", client_close),
-  { 0 },
+  RN_PY_FAST("call", client_call),     RN_PY_FAST("start", client_start),
+  RN_PY_ARGS("cancel", client_cancel), RN_PY_ARGS("stream", client_stream),
+  RN_PY_ARGS("ask", client_ask),       RN_PY_ARGS("mark", client_mark),
+  RN_PY_BARE("fd", client_fd),         RN_PY_BARE("process", client_process),
+  RN_PY_BARE("error", client_error),   RN_PY_BARE("servers", client_servers),
+  RN_PY_BARE("close", client_close),   { 0 },
 };
 
 PyType_Spec rn_py_client_spec = {

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Self, Unpack
 
 from rpcnet import _native, errors, options
 from rpcnet.metadata import Metadata
-from rpcnet.options import CallOptions, ClientOptions, Context, Data, Tags, Worker
+from rpcnet.options import CallOptions, ClientOptions, Context, Data, Servers, Tags, Worker
 from rpcnet.streams import AsyncStream, Stream
 
 if TYPE_CHECKING:
@@ -114,6 +114,13 @@ class _Base:
     def early(self, method: str) -> None:
         """Lets calls of this method go with the first packets of a connection (0-RTT). They may then run twice."""
         self._mark(method, True)
+
+    def servers(self) -> Servers:
+        """Tells which server gets the calls, and which one would take them over."""
+        fields = (self._native or self._open()).servers()
+        if fields is None:
+            raise self._refusal()
+        return Servers(*fields)
 
     def _ask(self, lists: bool, given: CallOptions) -> concurrent.futures.Future[Answer]:
         """The library has only a blocking function for this, which neither Ctrl-C nor an event loop can leave."""

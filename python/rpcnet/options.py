@@ -40,6 +40,20 @@ class Worker:
     rtt_us: int
 
 
+@dataclass(frozen=True)
+class Servers:
+    """The servers that a client is connected to, as in struct rpcnet_servers."""
+
+    server: str
+    """The address of the server that gets the calls; empty if there is none now."""
+    spare: str
+    """The address of the server that would take them over; empty if there is none."""
+    no_spare: str
+    """Why there is no spare."""
+    listed: int
+    moves: int
+
+
 class Context(TypedDict, total=False):
     """The keyword arguments of a call or a stream, besides its timeout."""
 

@@ -37,6 +37,18 @@ def results(scene):
         same(list(pool.map(lambda i: int(scene.client.call("same", str(i))), range(200))), list(range(200)))
 
 
+def servers(scene):
+    """a client tells which server it uses, and why it has no spare one"""
+    scene.client.call("same")
+    shown = scene.client.servers()
+    check(shown.server in ("127.0.0.1:8080", "[::1]:8080") and "does not ask for others" in shown.no_spare, str(shown))
+    same((shown.spare, shown.listed, shown.moves), ("", 0, 0))
+    with rpcnet.Client() as unused:
+        same(unused.servers(), rpcnet.Servers("", "", "the client has made no call yet", 0, 0))
+    with raises(rpcnet.Cancelled, "closed"):
+        unused.servers()
+
+
 def mistakes(scene):
     """a wrong argument or option is named at once"""
     call = scene.client.call

@@ -454,6 +454,89 @@ static void a_client_of_the_cluster_follows_another_director(void **state) {
   DRIVE(server_watches(w.directors[0]) + server_watches(w.directors[1]) > before);
 }
 
+/* ---- what the user learns ---- */
+
+static struct rpcnet_servers shown(void) {
+  struct rpcnet_servers s = { RPCNET_SIZE(s) };
+  assert_int_equal(rpcnet_client_servers(w.f->cl, &s), RPCNET_OK);
+  return s;
+}
+
+static bool lacks_spare_as(const char *reason) {
+  const struct rpcnet_servers s = shown();
+  return s.spare[0] == '\0' && strstr(s.no_spare, reason) != NULL;
+}
+
+static void the_user_learns_the_server_and_the_spare(void **state) {
+  (void)state;
+  const char spare[] = { (char)('0' + open_with_spare(0)), '\0' };
+  struct rpcnet_servers s = shown();
+  assert_string_equal(s.server, servers("0"));
+  assert_string_equal(s.spare, servers(spare));
+  assert_string_equal(s.no_spare, "");
+  assert_true(s.listed == DIRECTORS && s.moves == 0);
+  server_stop(w.directors[0]);
+  w.directors[0] = NULL;
+  pass(50, 10);
+  who();
+  s = shown();
+  assert_string_equal(s.server, servers(spare));
+  assert_int_equal(s.moves, 1);
+  s.size = 0;
+  assert_int_equal(rpcnet_client_servers(w.f->cl, &s), RPCNET_ERROR);
+  assert_int_equal(rpcnet_client_servers(NULL, &s), RPCNET_ERROR);
+}
+
+static void expect_alone(const struct rpcnet_client_options *o, const char *reason) {
+  open_at("0", o);
+  assert_true(lacks_spare_as("no call yet"));
+  who();
+  DRIVE(lacks_spare_as(reason));
+}
+
+static void the_user_learns_why_there_is_no_spare(void **state) {
+  expect_alone(OPTIONS(.directors = RPCNET_DIRECTORS_NAMED), "does not ask for others");
+  list_first(1);
+  expect_alone(OPTIONS(), "lists no other one");
+  w.listed[0].addr = addr_of(((struct fix *)*state)->server);
+  list_first(DIRECTORS);
+  expect_alone(OPTIONS(), "not dialled at its own address");
+  start_directors(true);
+  expect_alone(OPTIONS(), "lists no directors");
+}
+
+static void keep_text(void *user, const struct rpcnet_answer *a) {
+  snprintf(user, 1280, "%.*s", (int)a->len, (const char *)a->data);
+}
+
+/* The text of a call that fails. */
+static const char *failure(uint32_t timeout_ms) {
+  static char text[1280];
+  text[0] = '\0';
+  rpcnet_client_start(w.f->cl, "count", "x", 1, timeout_ms, keep_text, text);
+  DRIVE(text[0] != '\0');
+  return text;
+}
+
+static void a_failed_call_names_the_certificate_of_the_other_director(void **state) {
+  (void)state;
+  struct pki *stranger = pki_new(PKI_P256);
+  server_kill(w.directors[1]);
+  w.directors[1] = server_start(&(struct server_options){ .own = stranger });
+  w.listed[1].addr = addr_of(w.directors[1]);
+  list_first(2);
+  expect_alone(OPTIONS(), "certificate is not accepted");
+  server_kill(w.directors[0]);
+  w.directors[0] = NULL;
+  for (int call = 0; call < 2; call++) { /* sent to the silent director, and never sent */
+    const char *text = strstr(failure(2500), "no other director could stand in");
+    assert_true(text != NULL && strstr(text, servers("1")) && strstr(text, "certificate"));
+  }
+  server_kill(w.directors[1]);
+  w.directors[1] = NULL;
+  pki_free(stranger);
+}
+
 static void wrong_options_are_named(void **state) {
   (void)state;
   open_at("0", OPTIONS(.silence_ms = 99));
@@ -485,6 +568,9 @@ int main(int argc, char **argv) {
     DIRECTORS_CASE(older_directors_are_not_asked_and_keep_their_order),
     DIRECTORS_CASE(with_the_option_one_server_is_dialled_anew),
     DIRECTORS_CASE(a_client_of_the_cluster_follows_another_director),
+    DIRECTORS_CASE(the_user_learns_the_server_and_the_spare),
+    DIRECTORS_CASE(the_user_learns_why_there_is_no_spare),
+    DIRECTORS_CASE(a_failed_call_names_the_certificate_of_the_other_director),
     DIRECTORS_CASE(wrong_options_are_named),
   };
   if (argc > 1)
