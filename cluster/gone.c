@@ -48,3 +48,14 @@ uint32_t rn_gone_list(const struct rn_members *m, uint64_t *out, uint32_t room,
   }
   return count;
 }
+
+const struct rn_member *rn_gone_twin(const struct rn_members *m) {
+  const struct rn_member *self = rn_members_self(m);
+  const uint64_t own = server_of(self);
+  for (uint32_t i = 0; i < rn_members_count(m) && own != 0; i++) {
+    const struct rn_member *member = rn_members_at(m, i);
+    if (member != self && member->state == RN_SWIM_ALIVE && server_of(member) == own)
+      return member;
+  }
+  return NULL;
+}

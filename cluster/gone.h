@@ -14,3 +14,6 @@
 /* Writes the IDs of up to `room` members that are not Alive. An ID that an Alive member or this
  * node has too is left out. Returns how many there are; *left_out: those without room. */
 uint32_t rn_gone_list(const struct rn_members *m, uint64_t *out, uint32_t room, uint32_t *left_out);
+
+/* An Alive member that has this node's server ID too; NULL: there is none. */
+const struct rn_member *rn_gone_twin(const struct rn_members *m);

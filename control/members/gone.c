@@ -12,7 +12,8 @@
 #include "sys/log.h"
 #include "util/err.h"
 
-#define LOOK_MS 100u
+#define LOOK_MS    100u
+#define TWIN_LOOKS 50u /* between two searches for a member with this node's server ID */
 /* A list is repeated, and ends by itself. So a lost message, or the end of this process, cannot
  * leave a node on it that has come back. */
 #define HOLDS_NS UINT64_C(1000000000)
@@ -36,6 +37,20 @@ static void announce(struct rn_cluster *c) {
   }
 }
 
+/* Only the second search in a row counts: a node that was started again under another name is Alive
+ * under both for a moment. */
+static void warn_of_twin(const struct rn_members *m) {
+  static uint32_t looks, found;
+  if (++looks % TWIN_LOOKS != 0)
+    return;
+  const struct rn_member *twin = rn_gone_twin(m);
+  found = twin != NULL ? found + 1 : 0;
+  if (found == 2)
+    rn_warn("cluster.reset_for_gone: the member %s has this node's server ID 0x%s too, so neither "
+            "gets resets when it fails; give each a quic.cid_server_id of its own",
+            twin->about->id, own_id);
+}
+
 static void look(uv_timer_t *t) {
   struct rn_node *n = t->data;
   struct rn_cluster *c = rn_membership_cluster(n->gossip);
@@ -45,6 +60,7 @@ static void look(uv_timer_t *t) {
   if (c == NULL || n->state != RN_NODE_SERVING)
     return;
   announce(c);
+  warn_of_twin(rn_cluster_members(c));
   const uint32_t count = rn_gone_list(rn_cluster_members(c), servers, RN_QUIC_GONE_MAX, &left_out);
   n->stats.gone_left_out = left_out;
   for (uint32_t i = 0; i < n->topo.lcore_count && (count > 0 || !was_empty); i++)

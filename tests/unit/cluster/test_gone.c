@@ -67,12 +67,25 @@ static void those_without_room_are_counted(void **state) {
   assert_int_equal(left_out, 2);
 }
 
+static void a_living_member_with_the_own_id_is_found(void **state) {
+  (void)state;
+  add(2, RN_SWIM_ALIVE, NULL);
+  assert_null(rn_gone_twin(members));
+  tag(rn_members_by_id(members, text("me")), "b");
+  add(3, RN_SWIM_ALIVE, "a");
+  add(4, RN_SWIM_FAILED, "b");
+  assert_null(rn_gone_twin(members));
+  add(5, RN_SWIM_ALIVE, "b");
+  assert_ptr_equal(rn_gone_twin(members), rn_members_at(members, 4));
+}
+
 int main(void) {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
   const struct CMUnitTest tests[] = {
     CASE(only_members_that_allow_it_and_are_not_alive_count),
     CASE(an_id_that_a_living_node_has_too_is_left_out),
     CASE(those_without_room_are_counted),
+    CASE(a_living_member_with_the_own_id_is_found),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
