@@ -44,8 +44,10 @@ int rn_file_put(const char *path, const void *bytes, size_t len, bool only_new,
   snprintf(beside, sizeof(beside), "%s.%d.new", path, (int)getpid());
   (void)unlink(beside);
   int fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-  if (fd < 0)
-    return file_fail(beside, why, why_bytes);
+  if (fd < 0) {
+    snprintf(why, why_bytes, "%s: no file can be made in its directory: %s", path, strerror(errno));
+    return RN_ERR_SYS;
+  }
   if (like != NULL && fchown(fd, like->st_uid, like->st_gid) != 0)
     err = file_fail(beside, why, why_bytes);
   if (err == RN_OK && !write_all(fd, bytes, len))

@@ -143,7 +143,7 @@ static void absent_file_is_made_once(void **state) {
   assert_int_equal(load(), RN_OK);
   assert_memory_equal(&s, &first, sizeof(s));
   assert_int_equal(rn_secret_file_make("/nowhere/at/all", why, sizeof(why)), RN_ERR_SYS);
-  assert_non_null(strstr(why, "/nowhere/at/all"));
+  assert_non_null(strstr(why, "/nowhere/at/all: no file can be made in its directory: No such"));
 }
 
 static void rotation_adds_an_epoch_and_keeps_the_others(void **state) {
