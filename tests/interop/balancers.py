@@ -96,11 +96,12 @@ class Site:
         node.wait_ready(PATIENCE_S)
         return node
 
-    def add_director(self):
+    def add_director(self, server_id=None):
         number = len(self.directors) + 1
+        server_id = server_id or f"0x{number:x}0000000000000{number:02x}"
         director = self.start_node(f"d{number}", cluster={"tags": {"role": "director"}, "reset_for_gone": True},
                                    node={"secret_file": f"{self.world.work}/secret"}, http={"enabled": True, "listen": "0.0.0.0:9464"},
-                                   quic={"max_idle_timeout": "600s", **({"cid_server_id": f"0x{number:x}0000000000000{number:02x}"} if self.clear_ids else {})},
+                                   quic={"max_idle_timeout": "600s", **({"cid_server_id": server_id} if self.clear_ids else {})},
                                    director={"enabled": True, "routes": [{"method": "echo"}]})
         self.directors.append(director)
         until(lambda: director.try_ask("workers", "echo").get("workers"), PATIENCE_S, "the director has its worker")
@@ -140,7 +141,7 @@ class Nftables:
         self.file.with_suffix(".new").rename(self.file)
 
     def accepts(self, director):
-        return f"accepts {director.place.ip4} " in "".join(self.log.read_text().splitlines()[-1:])
+        return f"accepts {director.place.ip4} " in "".join([line for line in self.log.read_text().splitlines() if not line.startswith("follow-")][-1:])
 
 
 class Ipvs:
@@ -227,6 +228,35 @@ def kill(kind, site):
     kill_and_reset(site, site.directors[0], balancer)
 
 
+def wrong_file(site):
+    """A mistake in the list of directors is named, moves no flow, and does not stop the failover."""
+    balancer = behind(Nftables, site, 2)
+    good, first = balancer.file.read_text(), site.directors[0].place.ip4
+    mistakes = {"": "it lists no director",
+                f"{good}{first}:8080\n": f"line 3: '{first}:8080' is not an IPv4 address without a port",
+                f"{good}10.88.0.256\n": "line 3: '10.88.0.256' is not an IPv4 address",
+                f"{good}fd00::1\n": "line 3: 'fd00::1' is not an IPv4 address",
+                f"{good}\n{first}": f"line 4: {first} is in line 1 too",
+                "10.88.7.1 0x0A\n10.88.7.2 0xa\n": "line 2: 0xa is in line 1 too",
+                "10.88.7.1 0x0\n": "line 1: only a server ID",
+                f"{good}10.88.7.1 10.88.7.2\n": "line 3: only a server ID",
+                f"\ufeff{good}director-4\n": "line 3: 'director-4' is not an IPv4 address"}
+    for text, why in mistakes.items():
+        balancer.file.write_text(text, encoding="utf-8")
+        until(lambda why=why: why in balancer.log.read_text(), PATIENCE_S, f"the log says: {why}")
+        said = site.balancer.run("bash", "-c", f"timeout 5 share/balancer/follow-directors {ADDRESS} {PORT} {balancer.file} 2>&1; echo $?")
+        check(why in said and said.split()[-1] == "1", f"with this file at the start, it says: {said}")
+    site.check_undisturbed(site.clients)
+    kill_and_reset(site, site.directors[0], balancer)
+
+
+def same_id(site):
+    first = site.add_director()
+    second = site.add_director(server_id=first.sections["quic"]["cid_server_id"])
+    for one, other in (first, second), (second, first):
+        until(lambda one=one, other=other: f"the member {other.id} has this node's server ID" in one.log(), PATIENCE_S, f"{one.name} warns")
+
+
 def wrongly_failed(kind, site):
     """The nodes cannot reach each other, but the balancer reaches them all."""
     behind(kind, site, 3)
@@ -283,6 +313,8 @@ if not IN_GUEST:
         register(f"nftables_{scene.__name__}", scene, Nftables)
     register("nftables_kill_with_clear_ids", kill, Nftables, clear_ids=True)
     register("nftables_rebind_with_clear_ids", rebind, clear_ids=True)
+    register("nftables_wrong_file", wrong_file)
+    register("same_server_id_twice", same_id, clear_ids=True)
     register("vrrp_kill", shared_address)
 for scene in SCENES if HAS_IPVS else ():
     register(f"ipvs_{scene.__name__}", scene, Ipvs)
