@@ -212,10 +212,14 @@ tools/certs --name node-1 "$READER/etc"
 # tests/interop/run has built the worker of docs/cluster.md, and the crates for the client of docs/clients.md.
 FOR_DOCKER = r"""
 attached() { timeout 60 sh -c 'until docker exec rpcnet-node rpcnetctl apps | grep greet; do sleep 0.2; done' || { cat "$READER/log"; return 1; }; }
+# With its old time, cargo does not compile an unchanged program again.
+cp() { command cp --preserve=timestamps "$@"; }
 cargo() {
   if [ "$*" != "run --release" ]; then
+    # The versions that are built already. Other tests download later ones, which cargo would prefer.
+    [ ! -d "$READER/my-client" ] || [ -e "$READER/my-client/Cargo.lock" ] || cp tests/interop/rust/Cargo.lock "$READER/my-client"
     sed -n -e "s,\"unused/,\"$PWD/tests/interop/rust/unused/," -e '/^\[patch/,$p' tests/interop/rust/Cargo.toml >"$READER/config.toml"
-    # The client is compiled in each run, with much generic code of the crates. Optimising that takes minutes.
+    # The client is compiled with much generic code of the crates. Optimising that takes minutes.
     echo 'my-client = { opt-level = 0 }' >>"$READER/config.toml"
     RPCNET_DOCKER_ARGS="--network host -v $READER:$READER -e CARGO_NET_OFFLINE=true -e CARGO_TARGET_DIR=$PWD/build/interop-target" \
       tools/in-env --interop cargo --config "$READER/config.toml" "$@"
