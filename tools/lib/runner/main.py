@@ -89,7 +89,7 @@ def main(words: list[str]) -> int:
     if given and not (given.isdigit() and int(given) > 0):
         say(f"RPCNET_TEST_LANES is {given!r}, but must be a number from 1 up")
         return 2
-    lanes = int(given) if given else min(2 * len(os.sched_getaffinity(0)), 12)
+    lanes = int(given) if given else min(3 * len(os.sched_getaffinity(0)), 12)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     signal.signal(signal.SIGHUP, signal.default_int_handler)
     LOGS.mkdir(parents=True, exist_ok=True)
