@@ -5,6 +5,7 @@
 
 # tell LIST: reads a program's result lines and prints them with LIST/ before the name. When the
 # published crate is tested, skips the cases in known-limits. Adds to results.
+# Other lines go to stderr in one piece, or a result could land between a text and its newline.
 tell() {
   local limits=/dev/null
   case ${real:-$1} in 1 | client) limits=tests/interop/known-limits ;; esac
@@ -18,7 +19,7 @@ tell() {
       else print "not ok " list "/" substr($0, 8)
       fflush(); next
     }
-    { print > "/dev/stderr" }' | tee -a "$results"
+    { printf "%s", $0 "\n" > "/dev/stderr" }' | tee -a "$results"
 }
 
 # told LIST COMMAND...: runs a program, and tells its results. Status 1 is in order after a case that
