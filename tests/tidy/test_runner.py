@@ -93,6 +93,12 @@ class Order(InDirectory):
         got = self.results(job("a", meet.format("a", "b"), limit_s=120), job("b", meet.format("b", "a"), limit_s=120))
         self.assertEqual([(r.passed, r.failed) for r in got.values()], [(1, 0), (1, 0)])
 
+    def test_a_later_job_leaves_a_free_lane_to_a_wide_one(self):
+        runs, wide, later = job("runs", holds="x"), job("wide", lanes=2), job("later")
+        self.assertFalse(may_start(later, [runs], [wide, later], 2))
+        self.assertTrue(may_start(later, [runs, wide], [wide, later], 4))
+        self.assertTrue(may_start(later, [runs], [job("held up", lanes=2, holds="x"), later], 2))
+
     def test_lanes_are_limited_but_one_job_always_fits(self):
         wide, narrow = job("wide", lanes=3), job("narrow")
         self.assertEqual([may_start(narrow, [wide], [], lanes) for lanes in (3, 4)], [False, True])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import queue
 import threading
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
@@ -34,10 +35,14 @@ def in_order(jobs: Iterable[Job], recorded: Mapping[str, float]) -> list[Job]:
     return [job for job in jobs if not job.suite] + tests
 
 
+def is_held_up(job: Job, running: Sequence[Job]) -> bool:
+    return bool(job.holds) and any(other.holds == job.holds for other in running)
+
+
 def may_start(job: Job, running: Sequence[Job], ready: Sequence[Job], lanes: int) -> bool:
-    """ready: the jobs that wait for nothing but their turn, this one included."""
+    """ready: the jobs that wait for nothing but their turn, in order, this one included."""
     paces = [other.pace for other in running]
-    if job.holds and any(other.holds == job.holds for other in running):
+    if is_held_up(job, running):
         return False
     if job.pace is Pace.FIRST:
         return True
@@ -48,6 +53,10 @@ def may_start(job: Job, running: Sequence[Job], ready: Sequence[Job], lanes: int
         return all(pace is Pace.COMPUTES for pace in paces)
     # Quiet jobs come first, while there is still computing to fill the time that they leave.
     if Pace.FIRST in paces or Pace.QUIET in paces or any(other.pace is Pace.QUIET for other in ready):
+        return False
+    # Otherwise narrow jobs would take each lane that becomes free, and a wide one would run last, alone.
+    earlier = itertools.takewhile(lambda other: other is not job, ready)
+    if any(other.pace is Pace.WAITS and other not in running and not is_held_up(other, running) for other in earlier):
         return False
     taken = sum(other.lanes for other in running if other.pace is Pace.WAITS)
     return taken == 0 or taken + job.lanes <= lanes
