@@ -63,10 +63,14 @@ static void open_bond(enum rn_config_bond mode, const char *first, const char *s
 
 static enum rn_port_state port_state(void) { return port->driver->state(port); }
 
-/* A tagged datagram for the bond comes to this card. */
-static void comes(uint16_t card, uint8_t udp_port) {
+/* A tagged datagram for the bond comes to this card. Each of the 32 flows has a bit of its own in
+ * the source's address or port. DPDK draws the RSS key of some cards at random, and flows that
+ * differ in only n bits would all share a queue with one key of 2^n. */
+static void comes(uint16_t card, uint8_t flow) {
+  static const uint8_t varied[] = { 32, 33, 38, 39 };
   uint8_t frame[64] = { [12] = 0x81, 0, 0,  7, 8, 0, 0x45, [27] = 17, [30] = 10, 0,
-                        0,           9, 10, 0, 0, 2, 0x9c, udp_port,  0x1f,      0x90 };
+                        0,           9, 10, 0, 0, 2, 0x9c, 0,         0x1f,      0x90 };
+  frame[varied[flow / 8]] ^= (uint8_t)(1u << flow % 8);
   memcpy(frame, port->info.mac, 6);
   imitated_card_receive(card, frame, sizeof(frame));
 }
@@ -78,7 +82,7 @@ static uint16_t take(uint16_t queue) {
   return n;
 }
 
-/* Bit i: the datagrams from UDP port i come to queue 1. All of them must arrive. */
+/* Bit i: the datagrams of flow i come to queue 1. All of them must arrive. */
 static uint32_t queues_of_flows(uint16_t card) {
   uint32_t bits = 0;
   for (uint8_t i = 0; i < 32; i++) {
