@@ -19,10 +19,10 @@ async def metrics(look, port=9464):
     """The text of /metrics; "" if nothing listens."""
     try:
         reader, writer = await http_connect(look, port)
-    except ConnectionRefusedError:
+        writer.write(b"GET /metrics HTTP/1.1\r\nHost: node\r\n\r\n")
+        return (await reader.read()).decode()
+    except (ConnectionRefusedError, ConnectionResetError):  # a socket that is closed resets what it has not accepted
         return ""
-    writer.write(b"GET /metrics HTTP/1.1\r\nHost: node\r\n\r\n")
-    return (await reader.read()).decode()
 
 
 async def ends_one_of(look, count):
