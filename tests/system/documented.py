@@ -16,6 +16,7 @@ example: tests/system/documented.py
 """
 import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -76,7 +77,7 @@ def typed_into(terminal, commands):
     image = "$(bash -c 'source tools/lib/env.sh; rn_env build')"
     opened = terminal.strip().replace(" -it ", " -i ").replace("debian:trixie", f"{image} bash -ex")
     typed = re.sub("^apt-get .*\n", "", commands, flags=re.M)
-    return f"{opened} >$READER/log 2>&1 <<'TYPED' &\n{typed}TYPED\nattached\n"
+    return f": >$READER/log\n{opened} >$READER/log 2>&1 <<'TYPED' &\n{typed}TYPED\nattached {shlex.quote(typed.splitlines()[-1])}\n"
 
 
 def run(commands, cwd, says):
@@ -211,7 +212,15 @@ tools/certs --name node-1 "$READER/etc"
 """
 # tests/interop/run has built the worker of docs/cluster.md, and the crates for the client of docs/clients.md.
 FOR_DOCKER = r"""
-attached() { timeout 60 sh -c 'until docker exec rpcnet-node rpcnetctl apps | grep greet; do sleep 0.2; done' || { cat "$READER/log"; return 1; }; }
+# attached COMMAND: the container compiles before it gets to COMMAND. How long that takes depends on the tests
+# beside it, so only the block's own limit applies.
+attached() {
+  until grep -qxF "+ $1" "$READER/log"; do
+    kill -0 $! || { cat "$READER/log"; return 1; }
+    sleep 0.2
+  done
+  timeout 60 sh -c 'until docker exec rpcnet-node rpcnetctl apps | grep greet; do sleep 0.2; done' || { cat "$READER/log"; return 1; }
+}
 # With its old time, cargo does not compile an unchanged program again.
 cp() { command cp --preserve=timestamps "$@"; }
 cargo() {
