@@ -149,22 +149,25 @@ class Scene:
             Path(sys.argv[-1], f"{name}.txt").write_text(terminal.screen("-e"), encoding="utf-8")
 
     def same_numbers(self, terminal):
-        """The clock of top is that of the node's sample."""
-        samples = {}
+        """The clock of top is that of the node's sample. A screen may be captured when only its top is drawn."""
+        samples, why = {}, "no sample with calls has the time of the screen"
 
-        def both():
+        def same():
+            nonlocal why
             status = self.director.ask("status")
             samples[time.strftime("%H:%M:%S", time.localtime(status["sampled_unix_ms"] // 1000))] = status
             screen = terminal.screen()
             status = samples.get(screen.split("\n")[0][-8:])
-            return status and status["calls"]["per_s"] > 100 and (screen, status)
+            if not status or status["calls"]["per_s"] <= 100:
+                return False
+            calls, echo = status["calls"], next(m for m in status["methods"] if (m["name"], m["kind"]) == ("echo", "forwarded"))
+            wanted = (f"{short(calls['per_s'])} calls/s", f"p50 {latency(calls['p50_us'])} p99 {latency(calls['p99_us'])} p99.9 {latency(calls['p999_us'])} open {calls['in_flight']}",
+                      f"echo {short(echo['per_s'])} 100 {latency(echo['p50_us'])} {latency(echo['p99_us'])} {echo['in_flight']}")
+            missing = [text for text in wanted if text not in " ".join(screen.split())]
+            why = f"no {missing} in\n{screen}"
+            return not missing
 
-        screen, status = until(both, 15, terminal.screen)[0]
-        calls, echo = status["calls"], next(m for m in status["methods"] if (m["name"], m["kind"]) == ("echo", "forwarded"))
-        words = " ".join(screen.split())
-        for wanted in (f"{short(calls['per_s'])} calls/s", f"p50 {latency(calls['p50_us'])} p99 {latency(calls['p99_us'])} p99.9 {latency(calls['p999_us'])} open {calls['in_flight']}",
-                       f"echo {short(echo['per_s'])} 100 {latency(echo['p50_us'])} {latency(echo['p99_us'])} {echo['in_flight']}"):
-            check(wanted in words, f"no '{wanted}' in\n{screen}")
+        until(same, 15, lambda: why)
 
     def top(self):
         load = subprocess.Popen([f"{BUILD}/tools/bench/rpcnet-bench", "load", self.director.addr, "--rate", "1500", "--duration", "60", "--connections", "30", "--quiet"],
