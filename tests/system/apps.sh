@@ -78,11 +78,13 @@ same 'the archive shows nothing but its own names' "$(nm -g --defined-only "$wor
 in_peer ip address add 172.28.80.10/32 dev lo
 in_peer socat udp4-listen:8080,fork udp4:10.77.0.2:8080 &
 relay=$!
-client() { (cd "$work" && RPCNET_CA=tls/node.crt LD_LIBRARY_PATH=$work/usr/lib in_peer "$@" 2>&1); }
+# socat binds a new socket after each client, and a client gives up where nothing listens.
+client() { within 5 peer_listens 8080; (cd "$work" && RPCNET_CA=tls/node.crt LD_LIBRARY_PATH=$work/usr/lib in_peer "$@" 2>&1); }
 same 'the ten lines of the quickstart get their answer' "$(client ./call)" 'Hello, Ada!'
 same 'also without the shared library' "$(client ./call-static)" 'Hello, Ada!'
 same 'in Python, too' "$(client python3 "$PWD/examples/rpcnet.py" localhost greet Ada)" 'Hello, Ada!'
 same 'a program can send and receive streams' "$(printf 'one\n\ntwo' | client "$work/client/examples/example-talk" localhost echo_stream | xargs)" 'one two'
+within 5 peer_listens 8080
 same 'and rpcnetctl calls it' "$(RPCNET_CA=$work/tls/node.crt in_peer "$build/tools/rpcnetctl" call greet Ada)" 'Hello, Ada!'
 kill "$relay"
 same 'who it is' "$(value apps '[(a["pid"], a["user"], a["state"]) for a in r["applications"]]')" "[($hello, 'root', 'attached')]"

@@ -79,7 +79,7 @@ echo "# owned mode: a neighbour that nobody has heard of"
 for target in 10.77.0.1 fd77::1; do
   peer_udp wait "$target" 9000 >"$work/heard" &
   waiter=$!
-  sleep 0.5
+  within 5 peer_listens 9000
   case $target in *:*) to="[$target]:9000" ;; *) to=$target:9000 ;; esac
   start --owned 10.77.0.2/24 --owned fd77::2/64 --send "$to"
   wait "$waiter"

@@ -54,7 +54,7 @@ between "two idle lcores take less than 3 % of a core each (ticks in 3 s)" $(($(
 
 nsenter -n -t "$peer" tests/system/port_peer rebind 10.77.0.2 8080 9999 &
 nat=$!
-sleep 0.3
+within 5 peer_listens 9999
 in_peer timeout 60 "$build/tools/bench/rpcnet-bench" throughput 127.0.0.1:9999 -o 4 -d 7 -q --json >"$work/bench.json"
 between "no call fails" "$(fields errors <"$work/bench.json")" 0 0
 between "the client's port changed" "$(total quic.path_migrations)" 5 30

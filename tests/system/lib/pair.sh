@@ -40,6 +40,9 @@ handshake() {
     -CAfile "$work/tls/node.crt" -verify_return_error </dev/null >/dev/null 2>&1
 }
 
+# peer_listens PORT: true if a UDP socket on the clients' side waits at this port.
+peer_listens() { [ -n "$(in_peer ss -Hlun "sport = :$1")" ]; }
+
 # Prints a line for each BPF program on the node's interface, and fails if there is none.
 bpf_programs() { in_us bpftool net show dev rn0 | grep -E 'rn_ingress|(driver|generic) id'; }
 # Datagrams for the node that reached the kernel's UDP code, where the guard socket drops them.
