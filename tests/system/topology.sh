@@ -46,7 +46,13 @@ left() {
 }
 mounts() { docker inspect -f '{{range .Mounts}}{{println .Type .Name .Source}}{{end}}' "$1" | sed '/^$/d'; }
 client() { docker ps -q --filter "label=com.docker.compose.project=$box" --filter label=com.docker.compose.service=bench; }
-client_runs() { [ -n "$(client)" ]; }
+# The client's container is removed when its calls end. So this keeps what is checked of it in
+# $work/client: a line with its network and capabilities, then its mounts.
+client_runs() {
+  local id
+  id=$(client) && [ -n "$id" ] &&
+    docker inspect -f '{{println .HostConfig.NetworkMode .HostConfig.CapDrop}}{{range .Mounts}}{{println .Type .Name .Source}}{{end}}' "$id" >"$work/client"
+}
 
 if [ -z "${RPCNET_IMAGE:-}" ]; then
   export RPCNET_IMAGE=$box
@@ -85,8 +91,8 @@ same 'the node is not root, has no capability, and no interface but a loopback' 
   "$user 0000000000000000 0000000000000000 lo"
 virtio bench latency --warmup 0 --duration 1 --quiet >"$work/bench" 2>"$log" &
 check 'its client starts' within 5 client_runs
-same 'they share one volume and nothing else' "$( (mounts "$box-node"; mounts "$(client)") | sort | uniq -d | cut -d ' ' -f 1,2)" "volume ${box}_vhost"
-same 'the client has no network either' "$(docker inspect -f '{{.HostConfig.NetworkMode}} {{.HostConfig.CapDrop}}' "$(client)")" 'none [ALL]'
+same 'they share one volume and nothing else' "$( (mounts "$box-node"; sed '1d;/^$/d' "$work/client") | sort | uniq -d | cut -d ' ' -f 1,2)" "volume ${box}_vhost"
+same 'the client has no network either' "$(head -n 1 "$work/client")" 'none [ALL]'
 wait $!
 same 'and its calls are answered' "$? $(grep -c '^errors  *0 ' "$work/bench")" '0 1'
 
