@@ -25,6 +25,8 @@ load 6 12 &
 loader=$!
 ready() { [ "$(value connections 'len([c for c in r["connections"] if c["phase"] == "ready"])')" = "$1" ]; }
 check 'each connection is listed' within 5 ready 6
+# The turns with the load's handshakes are among the longest, until turns that lose the core replace them.
+turns=$(ctl turns --json)
 same 'by its peer' "$(value connections 'sorted({c["peer"].split(":")[0] for c in r["connections"]})')" "['10.77.0.1']"
 same 'once' "$(value connections 'len({c["connection"] for c in r["connections"]})')" 6
 same 'of one lcore only' "$(value connections --lcore 1 '{c["lcore"] for c in r["connections"]} <= {1}')" True
@@ -56,10 +58,9 @@ TEXT
 
 # ---- turns ----
 
-# The turns with the load's handshakes are among the longest.
 same 'the longest turns, longest first' "$(value turns '(lambda took: took == sorted(took, reverse=True) and len(took) > 1)([t["took_ns"] for t in r["turns"]])')" True
 same 'with what took the time' "$(value turns 'all(0.9 * t["took_ns"] <= sum(t["part_ns"].values()) <= 1.1 * t["took_ns"] for t in r["turns"])')" True
-same 'such as handshakes' "$(value turns 'any(t["handshakes"] > 0 and t["part_ns"]["handshake"] > 50000 for t in r["turns"])')" True
+same 'such as handshakes' "$(json 'any(t["handshakes"] > 0 and t["part_ns"]["handshake"] > 50000 for t in r["turns"])' <<<"$turns")" True
 check 'as a table' grep -Eq '^[01] +[0-9.]+ +[0-9.]+ +[a-z]+ +[0-9]+ +[0-9]+' <(ctl turns)
 
 # ---- qlog ----
