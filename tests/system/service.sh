@@ -57,6 +57,6 @@ ctl drain
 check 'a drained node ends' within 10 gone "$node"
 wait "$node"
 same 'with a status that does not start it again' $? 0
-check 'systemd was asked to wait for the ten minutes of the drain' notified 'EXTEND_TIMEOUT_USEC=60[0-9]\{7\}'
+check 'systemd was asked to wait for the ten minutes of the drain' within 5 notified 'EXTEND_TIMEOUT_USEC=60[0-9]\{7\}'
 
 [ "$failures" = 0 ]
