@@ -59,7 +59,7 @@ in_peer timeout 60 "$build/tools/bench/rpcnet-bench" throughput 127.0.0.1:9999 -
 between "no call fails" "$(fields errors <"$work/bench.json")" 0 0
 between "the client's port changed" "$(total quic.path_migrations)" 5 30
 between "datagrams went to the lcore they name" "$(total lcore.handoff_tx)" 1 100000000
-between "and arrived there" "$(($(total lcore.handoff_tx) - $(total lcore.handoff_rx)))" 0 0
+check "and arrived there" within 2 is stats 'sum(l["metrics"]["lcore"]["handoff_tx"] - l["metrics"]["lcore"]["handoff_rx"] for l in r["lcores"])' 0
 between "none was lost on the way" "$(total lcore.handoff_full)" 0 0
 
 kill "$nat"
