@@ -136,6 +136,8 @@ starts=$(metric rpcnet_control_dataplane_starts)
 kill -KILL "$dataplane"
 started_again() { another dataplane "$dataplane" && answers /health/ready 200; }
 check 'ready when another data plane serves' within 5 started_again
+start_is_counted() { [ "$(metric rpcnet_control_dataplane_starts)" != "$starts" ]; }
+within 2 start_is_counted # the cached answer may be from before the kill
 same 'whose counters start from zero' "$(metric rpc_requests_total)" 0
 same 'it is counted' "$(metric rpcnet_control_dataplane_starts)" $((starts + 1))
 kill -KILL "$(control)"
