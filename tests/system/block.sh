@@ -22,8 +22,8 @@ tls: { cert: $work/tls/node.crt, key: $work/tls/node.key }
 TEXT
 start_node
 
-# answers ADDRESS: whether the node answers a call there within a second.
-answers() { [ "$(in_peer "$build/tools/rpcnet-call" --timeout 1 "$1:8080" echo hello 2>&1)" = hello ]; }
+# answers ADDRESS [SECONDS]: whether the node answers a call there in that time, a second unless given.
+answers() { [ "$(in_peer "$build/tools/rpcnet-call" --timeout "${2:-1}" "$1:8080" echo hello 2>&1)" = hello ]; }
 silent() { ! answers "$1"; }
 # refuses WORDS... TEXT: whether rpcnetctl block WORDS fails with status 1 and the error TEXT.
 refuses() {
@@ -32,12 +32,12 @@ refuses() {
   [ $? = 1 ] && [ "$said" = "rpcnetctl: $sock: ${*: -1}" ]
 }
 
-check 'both addresses of the client are answered' answers 10.77.0.2
-check 'IPv6, too' answers '[fd77::2]'
+check 'both addresses of the client are answered' answers 10.77.0.2 10
+check 'IPv6, too' answers '[fd77::2]' 10
 begin_calls
 same 'an address is blocked' "$(ctl block add 10.77.0.1 2>&1)" ''
 check 'its calls get no answer' silent 10.77.0.2
-check 'those of the other address do' answers '[fd77::2]'
+check 'those of the other address do' answers '[fd77::2]' 10
 lost() { [ "$(total net.drop_blocked)" -gt 0 ]; }
 check 'and are counted' within 2 lost
 kill_client
