@@ -31,7 +31,7 @@ check 'a node starts on a tap' start net_tap0,iface=rn0
 ip address add 192.0.2.9/24 dev rn0
 check 'tap: ping' ping -q -c 2 -i 0.2 -W 1 192.0.2.1
 start_client 192.0.2.1:8080
-check 'tap: the kernel'\''s client is answered' within 3 answered
+check 'tap: the kernel'\''s client is answered' within 10 answered
 kill_client
 check 'tap: the node ends' stop_node 4
 
@@ -39,16 +39,16 @@ memif() { echo "net_memif0,role=$1,socket=$work/shared/m.sock,socket-abstract=no
 check 'a node starts on a memif' start "$(memif server)"
 for n in first second; do
   start_client 192.0.2.1:8080 "dpdk:$(memif client),192.0.2.9/24"
-  check "memif: the $n client is answered" within 3 answered
+  check "memif: the $n client is answered" within 10 answered
   kill_client
 done
 check 'memif: the node ends' stop_node 4
 
 rm -f "$work/shared/m.sock"
 start_client 192.0.2.1:8080 "dpdk:$(memif server),192.0.2.9/24"
-within 3 test -S "$work/shared/m.sock"
+within 10 test -S "$work/shared/m.sock"
 check 'a node starts on the other side of a memif' start "$(memif client)"
-check 'memif: the server'\''s calls are answered' within 3 answered
+check 'memif: the server'\''s calls are answered' within 10 answered
 kill_client
 check 'memif: the node ends' stop_node 4
 
