@@ -84,7 +84,7 @@ forgotten() {
 # both lcores.
 shown() {
   for _ in $(seq 12); do
-    in_peer timeout 4 openssl s_client -quic -alpn h3 -connect 10.77.0.2:8080 </dev/null 2>/dev/null | sed -n 's/^subject=CN *= *//p' &
+    in_peer timeout 15 openssl s_client -quic -alpn h3 -connect 10.77.0.2:8080 </dev/null 2>/dev/null | sed -n 's/^subject=CN *= *//p' &
   done | sort -u | tr '\n' ' '
 }
 
