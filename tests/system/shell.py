@@ -163,6 +163,7 @@ def calls(s):
 
 def wrong_json(s):
     """JSON with a wrong field, type or range names the field, and nothing is sent"""
+    s.call(s.plugins, "echo", "x")  # the lcore has then published its counts of all earlier calls
     before = s.plugins.total("plugins", "calls")
     line = {"Line": [POINT, {**POINT, "xPos": 128}]}
     wrong = [({"txet": ""}, f'unknown field "txet"; allowed: {", ".join(EVERYTHING)}'), ({"text": 5}, "text: expected a string, found an integer"),
