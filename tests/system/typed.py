@@ -69,6 +69,8 @@ class Scene:
         blocks = re.findall(r"^```sh run by tests/system/typed.py\n(.*?)^```", chapter, re.M | re.S)
         commands = re.sub(r"^(docker|apt-get|meson) .*\n|^export RPCNET_CA=.*\n", "", "".join(blocks), flags=re.M)
         commands = commands.replace("/rpcnet/", f"{ROOT}/").replace("172.28.80.10", self.node.place.ip4)
+        attached = f"while kill -0 $! && ! rpcnetctl --socket {self.node.socket} apps --json | grep -q Greeting.greet; do sleep 0.05; done\n"
+        commands = commands.replace("& sleep 1\n", f"& sleep 1\n{attached}")  # a busy machine may need more than that second
         with self.serving():
             printed = self.caller.run("bash", "-c", f"trap 'kill $!' EXIT\n{commands}true", cwd=self.work, timeout=120)
         check(printed.endswith("Hello, Ada!\nStream error: EmptyName\n"), printed)
