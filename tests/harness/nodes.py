@@ -4,6 +4,7 @@ benches that run in the build environment."""
 import contextlib
 import json
 import os
+import select
 import shutil
 import signal
 import subprocess
@@ -213,8 +214,17 @@ class Node:
     def kill(self):
         """Kills all processes at once, as if the machine lost power."""
         self.freeze()  # so that rpcnetd does not restart the others meanwhile
-        self.signal_all(signal.SIGKILL)
-        self.process.wait()
+        with contextlib.ExitStack() as stack:
+            ends, pidfds = select.poll(), []
+            for pid in self.pids().values():
+                with contextlib.suppress(ProcessLookupError):
+                    stack.callback(os.close, pidfd := os.pidfd_open(pid))
+                    ends.register(pidfd, select.POLLIN)
+                    pidfds.append(pidfd)
+            self.signal_all(signal.SIGKILL)
+            self.process.wait()
+            # Until its children have ended too, they hold the node's sockets, and a new rpcnetd refuses to start.
+            until(lambda: len(ends.poll(0)) == len(pidfds), 60, f"all processes of {self.name} end", 0.002)
 
     def stop(self, seconds=45):
         """Sends SIGTERM. Returns the exit status; None if the node does not end in time."""
