@@ -61,10 +61,15 @@ class Log:
             self.expected += 1
             return requests() > self.expected
 
+        def catches_sigterm():
+            caught = Path(f"/proc/{self.process.pid}/status").read_text().split("SigCgt:")[1].split()[0]
+            return int(caught, 16) & 1 << (signal.SIGTERM - 1)
+
         self.expected = requests()
         with self.path.open("wb") as out:
             self.process = subprocess.Popen(self.command, stdout=out)
         await soon(asked, "rpcnetctl calls has asked")
+        await soon(catches_sigterm, "rpcnetctl calls follows the log")
         await soon(lambda: all(lcore["records"]["listening"] for lcore in self.node.counters()), "the lcores record calls")
         return self
 
