@@ -290,9 +290,11 @@ async def one_client_is_held_to_its_rate(scene):
         calls = await log.calls(node.total("rates", "admitted") + node.total("rates", "refused"))
     for method, lcores in (("binary_echo", 2), ("reverse", 1)):
         own = [call for call in calls if call["method"] == method and call["name"].endswith("alice")]
-        times = [datetime.fromisoformat(call["time"]).timestamp() for call in own]
+        times = sorted(datetime.fromisoformat(call["time"]).timestamp() for call in own)
         refused = sum(call["code"] == "RESOURCE_EXHAUSTED" for call in own)
-        rate = (len(own) - refused - BURST) / (max(times) - min(times))
+        # A pause after the first calls fills the bucket again. So count from the last call that found it full.
+        first = min(range(len(times[:BURST])), key=lambda i, t=times: i - RATE * (t[i] - t[0]))
+        rate = (len(own) - first - refused - BURST) / (times[-1] - times[first])
         print(f"# {method} on {lcores} of 2 lcores: {refused} of {len(own)} calls refused; {rate:.1f} a second passed beyond the burst, of {RATE}")
         check(len({call["lcore"] for call in own}) == lcores and abs(rate / RATE - 1) < 0.05, f"{method}: {rate} a second")
 
