@@ -266,7 +266,7 @@ async def a_worker_judges_the_first_caller(scene):
     for table, name in (("methods", "add"), ("workers", scene.worker.id)):
 
         def row(table=table, name=name):
-            return next(row for row in scene.director.ask("status")[table] if row["name"] == name and row.get("kind") != "unary")
+            return next((row for row in scene.director.ask("status")[table] if row["name"] == name and row.get("kind") != "unary"), {"codes": {}})
 
         await soon(lambda: row()["codes"].get("PERMISSION_DENIED") == 1, row)
         check(row()["failures"] == row()["errors"] - 1, row())
