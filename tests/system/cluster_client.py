@@ -140,7 +140,7 @@ def busy_workers_are_avoided(cluster):
             await client.call_all("echo")
             first = requests()
             slow = asyncio.create_task(client.call("sleep", ms(sleep_ms)))
-            await asyncio.sleep(0.1)
+            await asyncio.to_thread(until, lambda: sum(requests()) > sum(first), 30, "a worker has the long call")
             second = requests()
             await asyncio.gather(*[slow] * waits)
             for _ in range(90):
