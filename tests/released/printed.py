@@ -102,7 +102,8 @@ class Scene:
         sources["rpcnet-bench latency"] = bench("latency --duration 0.2")
         sources["rpcnet-bench handshake"] = bench("handshake --duration 0.2")
         sources["GET /status.json"] = [json.loads(self.get("/status.json")[1])]
-        sources["rpcnetctl config --diff"] = list(ctl("config --diff"))  # first: a node reads its file for one client at a time
+        for words in "config --diff", "reload --dry-run":  # first: a node reads its file for one client at a time
+            sources[f"rpcnetctl {words}"] = list(ctl(words))
         sources["rpcnetctl doctor"] = ({"checks": {one["name"]: 0 for one in [*answer["findings"], *answer["others"]]}}
                                        for answer in ctl("doctor --quick --all"))
         with ThreadPoolExecutor(4) as pool:
