@@ -20,7 +20,7 @@ void report_progress(const struct bench_options *o, double at_s, uint64_t calls,
   if (measured <= 0)
     fprintf(stderr, "%s%5.1f s  warming up", isatty(2) ? "\r" : "", at_s);
   else
-    fprintf(stderr, "%s%5.1f s  %12.0f %s/s  %" PRIu64 " errors", isatty(2) ? "\r" : "", at_s,
+    fprintf(stderr, "%s%5.1f s  so far %.0f %s/s, %" PRIu64 " errors", isatty(2) ? "\r" : "", at_s,
             (double)calls / measured, unit(o), errors);
   fprintf(stderr, isatty(2) ? "   " : "\n");
 }
