@@ -55,7 +55,8 @@ def headline() -> str:
     verdict = " ".join(f"{start} {listed(subjects)}." for start, subjects in (("In this table rpcnet leads in", won), ("A peer is better in", lost)) if subjects)
     later = "".join(f" ({part}: {r['commit']})" for part, r in run.get("repeated", {}).items())
     return (f"{verdict}\n\n{markdown(['', *SERVERS.values()], rows)}\n\n"
-            f"Medians of `bench/run` at commit {run['commit']}{later}, on {run['cores']} cores of {run['cpu']}, over a veth pair. The best value is bold.\n")
+            f"Medians of `bench/run` at commit {run['commit']}{later}, on {run['cores']} cores of {run['cpu']}, over a veth pair. "
+            "The best value is bold, and a dash means that it was not measured.\n")
 
 
 # ---- what falls short ----
@@ -91,6 +92,16 @@ def losses(table: Table) -> Iterator[list[str]]:
                 if ahead:
                     column = f" ({table.ours[ours]})" if len(table.ours) > 1 else ""
                     yield [link(table.title) + column, f"{table.case_title}: {case}", q.name, ", ".join(ahead)]
+
+
+def against_grpc(tables: Sequence[Table]) -> str:
+    """Says where gRPC leads, and where it was measured at all. A missing row could mean either."""
+    def names_grpc(text: str) -> bool:
+        return "grpc" in text.lower()
+
+    measured = [table for table in tables if any(names_grpc(who) and who in table.peers for ways in table.cases.values() for who in ways)]
+    leads = [link(table.title) for table in measured if any(names_grpc(row[-1]) for row in losses(table))]
+    return f"gRPC was measured only in {listed([link(table.title) for table in measured])}. It leads in {listed(leads) if leads else 'none of them'}."
 
 
 def use_of_cores() -> dict[str, str]:
@@ -224,7 +235,9 @@ This page has the current measurements of rpcnet, beside its peers. [What falls 
 
 ### Where a peer is better
 
-These rows are computed from the tables below. They are the comparisons of throughput, median latency, p99 under open load, time, memory and traffic that rpcnet loses. The factor is the peer's lead, by medians. `(~)` marks a lead within the spread of the rounds. gRPC is called by its own client, so its factors compare whole stacks.
+These rows are computed from the tables below. They are the comparisons of throughput, median latency, p99 under open load, time, memory and traffic that rpcnet loses. The factor is the peer's lead, by medians. `(~)` marks a lead within the spread of the rounds.
+
+{against_grpc(tables)} It is called by its own client, so its figures compare whole stacks.
 
 {markdown(["benchmark", "case", "figure", "who leads, and by how much"], (row for table in tables for row in losses(table)))}
 

@@ -162,7 +162,7 @@ def targets(medians, left_out=()):
             continue
         good = value.median >= t.bound if t.order == AT_LEAST else value.median <= t.bound
         flawed = any(f"{part}, {case}, {who}" in failed or medians[part][case][who].get("errors", {}).get("max") for part, case, who in found.asked)
-        texts = (spread(vars(value), t.show), value.of, "some calls or rounds failed" if flawed else "")
+        texts = (spread(vars(value), t.show), value.of, "some calls or rounds failed on one of the sides" if flawed else "")
         yield {**row, "found": ", ".join(filter(None, texts)), "met": "met" if good else "missed", "from": found.asked}
 
 
