@@ -1,5 +1,5 @@
 # For CMake projects that take rpcnet by FetchContent or add_subdirectory. Meson builds the libraries while
-# CMake configures, and the targets are those of cmake/rpcnetConfig.cmake.in. rpcnet itself is built with Meson.
+# CMake configures, and the targets are those of sdk/cmake/rpcnetConfig.cmake.in. rpcnet itself is built with Meson.
 cmake_minimum_required(VERSION 3.18)
 project(rpcnet LANGUAGES C)
 

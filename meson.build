@@ -67,16 +67,16 @@ if get_option('fault_injection') # lib/util/refuse.h
   add_project_link_arguments('-Wl,--package-metadata={"fault_injection":true}', language: 'c')
 endif
 
-# What a public tree of sources may include: lib/ and the root. tests/tidy checks the direction of the edges.
-inc = include_directories('.', 'lib', 'include')
+# What a public tree of sources may include: lib/, sdk/ and the root. tests/tidy checks the direction of the edges.
+inc = include_directories('.', 'lib', 'sdk', 'include')
 # For the files of pkg-config in meson-uninstalled. The installed ones do not show it.
 public_headers = declare_dependency(include_directories: include_directories('include'))
 
-subdir('cmake')
+subdir('sdk/cmake')
 
 if parts == 'app'
-  subdir('app')
-  subdir('testing')
+  subdir('sdk/app')
+  subdir('sdk/testing')
   subdir('examples')
   subdir_done()
 endif
@@ -85,7 +85,7 @@ assert(is_x86 or (host_machine.cpu_family() == 'aarch64' and host_machine.endian
 
 python = find_program('python3')
 if parts == 'python'
-  subdir('python/needs')
+  subdir('sdk/python/needs')
 endif
 
 # Third parties, one line each. ngtcp2 is compiled with ours, from the source that tools/ngtcp2 gets, and ipsec-mb is linked statically: they are in the
@@ -112,17 +112,17 @@ summary('X25519', with_s2n_bignum ? 's2n-bignum' : 'OpenSSL')
 if parts != 'all'
   subdir('lib')
   subdir('cluster/balance')
-  subdir('client')
+  subdir('sdk/client')
   if parts != 'client'
-    subdir('app')
-    subdir('testing')
+    subdir('sdk/app')
+    subdir('sdk/testing')
   endif
   if parts in ['libraries', 'python']
     assert(get_option('generator').allowed(), f'-Dparts=@parts@ has rpcnet-gen, so it cannot be built with -Dgenerator=disabled')
     subdir('lib/codec')
     subdir('tools/rpcnet-gen')
   endif
-  subdir(parts == 'python' ? 'python' : 'examples')
+  subdir(parts == 'python' ? 'sdk/python' : 'examples')
   subdir_done()
 endif
 
@@ -146,16 +146,16 @@ subdir('lib')
 subdir('cluster')
 subdir('dataplane')
 subdir('control')
-subdir('client')
-subdir('app')
-subdir('testing')
+subdir('sdk/client')
+subdir('sdk/app')
+subdir('sdk/testing')
 subdir('lib/codec')
 subdir('examples')
 subdir('tools')
 if with_generator
   subdir('tools/rpcnet-gen')
 endif
-subdir('python')
+subdir('sdk/python')
 
 # What runs a node, and what applications load, for tools/image: without the tests, benchmarks and fuzzers.
 programs = [rpcnetd, rpcnet_control, rpcnet_dataplane, rpcnet_resolve, rpcnet_relay, rpcnet_export, rpcnetctl, rpcnet_port_test, rpcnet_call, rpcnet_bench, app_lib.get_shared_lib(), library_shared]

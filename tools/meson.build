@@ -16,6 +16,6 @@ install_data('certs', rename: 'rpcnet-certs', install_dir: get_option('bindir'),
 install_subdir('../share/balancer', install_dir: get_option('datadir') / 'rpcnet', install_tag: 'setup')
 install_data('monitoring/dashboard.json', 'monitoring/rpcnet.rules.yml', install_dir: get_option('datadir') / 'rpcnet', install_tag: 'monitoring')
 
-subdir('gen')
+subdir('docgen')
 subdir('bench')
 subdir('port_test')

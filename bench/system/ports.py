@@ -96,7 +96,7 @@ class Testpmd(Program):
 
 
 class Echo(Program):
-    """Our port and parser without QUIC (tests/system/port_echo.c)."""
+    """Our port and parser without QUIC (tests/system/programs/port_echo.c)."""
 
     def __init__(self, netns, core, build, device):
         super().__init__(netns, "taskset", "-c", str(core), f"{build}/tests/system/port-echo", "--device", device, "--spin", *TARGET)

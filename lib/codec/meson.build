@@ -11,7 +11,7 @@ codec_dep = declare_dependency(link_with: codec_lib, include_directories: includ
 meson.override_dependency('rpcnet-codec', codec_dep)
 
 codec_manual = custom_target('rpcnet-codec.3', input: '../../include/rpcnet/codec.h', output: 'rpcnet-codec.3',
-  command: [files('../../app/man.sh'), 'rpcnet-codec', 'the values of a typed service, and their bytes', 'rpcnet-codec', '@INPUT@'], capture: true,
+  command: [files('../../sdk/app/man.sh'), 'rpcnet-codec', 'the values of a typed service, and their bytes', 'rpcnet-codec', '@INPUT@'], capture: true,
   install: true, install_dir: get_option('mandir') / 'man3', install_tag: 'man')
 install_headers('../../include/rpcnet/bincode.h', '../../include/rpcnet/codec.h', '../../include/rpcnet/generated.h', subdir: 'rpcnet')
 import('pkgconfig').generate(name: 'rpcnet-codec', filebase: 'rpcnet-codec', description: 'Encode and decode the values of a typed rpcnet service',

@@ -22,7 +22,7 @@ mkdir -p "$work/image/usr/bin" build/topology
 mount -t tmpfs none build/topology
 cp "$build"/{control/rpcnetd,control/rpcnet-control,dataplane/rpcnet-dataplane,tools/rpcnetctl} "$work/image/usr/bin"
 ldd "$work"/image/usr/bin/* | grep -oP '\s\K/lib\S*' | sort -u | xargs cp -L --parents -t "$work/image"
-cp -L "$build/client/librpcnet.so.0" "$work/image/lib"
+cp -L "$build/sdk/client/librpcnet.so.0" "$work/image/lib"
 mkdir -p "$work/image/run" "$work/image/var/run"
 docker_answers() { docker version >/dev/null 2>&1; }
 check 'Docker starts' within 10 docker_answers

@@ -20,9 +20,9 @@ def use_package(work):
     check("build/clang" in os.environ.get("RPCNET_NEEDS", "build/clang").split(","), "this program's line in plan.py lacks build/clang")
     site = Path(work, "site")
     (site / "rpcnet").mkdir(parents=True)
-    built = [path for build in (BUILD, "build/clang") if (path := ROOT / build / "python/_native.abi3.so").exists()]
-    check(built, "python/_native.abi3.so is not built in build/clang")
-    for path in built[0], *(ROOT / "python/rpcnet").glob("*.*"):
+    built = [path for build in (BUILD, "build/clang") if (path := ROOT / build / "sdk/python/_native.abi3.so").exists()]
+    check(built, "sdk/python/_native.abi3.so is not built in build/clang")
+    for path in built[0], *(ROOT / "sdk/python/rpcnet").glob("*.*"):
         (site / "rpcnet" / path.name).symlink_to(path)
     os.environ["PYTHONPATH"] = str(site)
     sys.path.insert(0, str(site))

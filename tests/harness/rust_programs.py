@@ -1,4 +1,4 @@
-"""Programs on the crate rpcnet-app (rust/), and on the published crate. They link the libraries that `tests/interop/run --build`
+"""Programs on the crate rpcnet-app (sdk/rust), and on the published crate. They link the libraries that `tests/interop/run --build`
 has made, and the build's librpcnet-app, so each takes seconds. A program is kept until one of its inputs changes."""
 
 import fcntl
@@ -42,9 +42,9 @@ def kept(name, command, inputs, prepare=lambda _: None):
 
 def linking(name="rpcnet_app", options=()):
     """The options of rustc for a program that knows the crate rpcnet-app by this name."""
-    crate = kept(f"librpcnet_app{''.join(options)}.rlib", ["rustc", *OPTIONS, *options, "--crate-type=rlib", "--crate-name=rpcnet_app", ROOT / "rust/src/lib.rs",
-                                                           *libraries("bincode", "futures_core", "libc", "serde", "tokio")], sorted(ROOT.glob("rust/src/*.rs")))
-    directory = Path(BUILD, "app").resolve()
+    crate = kept(f"librpcnet_app{''.join(options)}.rlib", ["rustc", *OPTIONS, *options, "--crate-type=rlib", "--crate-name=rpcnet_app", ROOT / "sdk/rust/src/lib.rs",
+                                                           *libraries("bincode", "futures_core", "libc", "serde", "tokio")], sorted(ROOT.glob("sdk/rust/src/*.rs")))
+    directory = Path(BUILD, "sdk/app").resolve()
     return [*options, f"--extern={name}={crate}", *libraries("async_trait", "bincode", "futures", "serde", "tokio"),
             f"-Clink-arg={directory}/librpcnet-app.so", f"-Clink-arg=-Wl,-rpath,{directory}"]
 

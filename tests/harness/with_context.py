@@ -23,7 +23,7 @@ ClientOptions = structure(size=U32, thread=U32, calls=U32, max_bytes=U32, spin_u
 CallOptions = structure(size=U32, timeout_ms=U32, metadata=C.POINTER(Metadata), metadata_count=SIZE, hash_key=TEXT, hash_key_len=SIZE, trace=TEXT, trace_state=TEXT)
 Done = C.CFUNCTYPE(None, POINTER, C.POINTER(RawAnswer))
 
-lib = C.CDLL(f"{BUILD}/client/librpcnet.so")
+lib = C.CDLL(f"{BUILD}/sdk/client/librpcnet.so")
 for function in (lib.rpcnet_client_open, lib.rpcnet_stream_open_with):
     function.restype = type("Handle", (POINTER,), {})
 lib.rpcnet_client_call_with.restype = lib.rpcnet_stream_next.restype = C.POINTER(RawAnswer)

@@ -17,5 +17,5 @@ os.chdir(ROOT)
 if not os.environ.get("RPCNET_IN_ENV"):
     os.execv("tools/in-env", ["tools/in-env", str(PROGRAM), *sys.argv[1:]])
 sys.path.insert(0, str(ROOT / "examples"))
-ctypes.CDLL(f"{BUILD}/client/librpcnet.so.0")
+ctypes.CDLL(f"{BUILD}/sdk/client/librpcnet.so.0")
 import rpcnet  # noqa: E402, F401

@@ -81,7 +81,7 @@ def build(work, servers, clients):
     generate_python("examples/kv.rpc.rs", use_package(work))
     run(f"{BUILD}/tools/rpcnet-gen/rpcnet-gen", "--input", "examples/kv.rpc.rs", "--output", work)
     in_c = {side: work / f"kv-{side}" for side in ("server", "client")}
-    for side, library in ("server", "app/librpcnet-app.a"), ("client", "client/librpcnet.a"):
+    for side, library in ("server", "sdk/app/librpcnet-app.a"), ("client", "sdk/client/librpcnet.a"):
         run("gcc", "-Iinclude", f"-I{work}", "-o", in_c[side], f"examples/kv_{side}.c", work / "kv/types.c", work / f"kv/{side}.c",
             f"{BUILD}/lib/codec/librpcnet-codec.a", f"{BUILD}/{library}", "-lssl", "-lcrypto", "-lyyjson")
     servers.update({"C": [in_c["server"]], "Python": [sys.executable, "examples/python/kv_server.py"], "Rust": [rust_programs.kv_server()]})

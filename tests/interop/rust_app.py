@@ -64,7 +64,7 @@ class Rig:
 
     @contextlib.contextmanager
     def service(self, *words, **env):
-        with self.serving(rust_programs.application("rust/tests/service.rs"), *words, **env) as process:
+        with self.serving(rust_programs.application("sdk/rust/tests/service.rs"), *words, **env) as process:
             self.await_line("serving")
             yield process
 
@@ -237,7 +237,7 @@ def draining(rig):
 
 
 def node_away(rig):
-    program = rust_programs.application("rust/tests/service.rs")
+    program = rust_programs.application("sdk/rust/tests/service.rs")
     done = subprocess.run([program], env={**rig.env, "RPCNET_APP_SOCKET": "/nowhere/app.sock"}, capture_output=True, text=True, check=False)
     check(done.returncode == 1 and "/nowhere/app.sock" in done.stderr, done)
     with rig.service():

@@ -59,7 +59,7 @@ def redial(world, place, version, node, runs):
     """Calls early in `runs` runs of a client, with that version of librpcnet. Returns the node's new counts."""
     names = "conns_ready", "conns_resumed", "early_accepted"
     before = [node.total("quic", name) for name in names]
-    place.run("env", f"LD_LIBRARY_PATH={BUILDS[version]}/client", f"RPCNET_CA={world.certs}/node.crt",
+    place.run("env", f"LD_LIBRARY_PATH={BUILDS[version]}/sdk/client:{BUILDS[version]}/client", f"RPCNET_CA={world.certs}/node.crt",
               f"{BUILD}/tests/system/redial", node.addr, f"{world.work}/sessions", runs, "echo", "early")
     until(lambda: node.total("quic", "conns_ready") >= before[0] + runs, 20, "the node has counted the connections")
     return [node.total("quic", name) - was for name, was in zip(names, before, strict=True)][1:]

@@ -5,7 +5,7 @@ Makes idempotent calls with one client of librpcnet until its standard input end
 short, and some are in progress at any time. Prints the counts so far as a line of JSON for each line
 of input, and once more after the last answer. It has to find librpcnet.so.0 and examples/rpcnet.py.
 
-example: LD_LIBRARY_PATH=build/release/client PYTHONPATH=examples tests/kubernetes/caller.py 172.28.80.10:8080 node.crt
+example: LD_LIBRARY_PATH=build/release/sdk/client PYTHONPATH=examples tests/kubernetes/caller.py 172.28.80.10:8080 node.crt
 """
 import asyncio
 import json

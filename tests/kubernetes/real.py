@@ -67,7 +67,7 @@ def save_images():
 
 
 class Caller:
-    """A pod in another namespace, which runs tests/system/paced.c."""
+    """A pod in another namespace, which runs tests/system/programs/paced.c."""
 
     def __init__(self, cluster, ca, method):
         self.cluster, self.answered, self.gap_ms = cluster, 0, 0

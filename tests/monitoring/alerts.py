@@ -53,7 +53,7 @@ class Scene(Demo):
         super().__init__()
         plugin = f"{self.world.work}/trial.so"  # its method slow keeps the lcore for 300 ms
         options = run("pkg-config", "--cflags", "--libs", f"{BUILD}/meson-private/rpcnet-plugin.pc").split()
-        run("cc", "-O2", "-Iinclude", "tests/system/plugin_service.c", *options, "-o", plugin)
+        run("cc", "-O2", "-Iinclude", "tests/system/programs/plugin_service.c", *options, "-o", plugin)
         self.single = self.add("single", lcores={"cores": [0]}, plugins={"load": [{"path": plugin}]})
         self.rules = shortened(Path("tools/monitoring/rpcnet.rules.yml").read_text())
         self.calls = contextlib.ExitStack()

@@ -8,7 +8,7 @@ Every other change fails.
 
   --record  for a release: if the comparison passes, this tree becomes the last release
 
-example: tools/in-env tests/released/abi.py build/release/client/librpcnet.so build/release/app/librpcnet-app.so
+example: tools/in-env tests/released/abi.py build/release/sdk/client/librpcnet.so build/release/sdk/app/librpcnet-app.so
 """
 import re
 import shutil

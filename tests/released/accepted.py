@@ -169,13 +169,18 @@ def accepted_scripts(names):
 
 # ---- symbols, and the environment variables that a file reads: "app/librpcnet-app.so rpcnet_call_end" ----
 
+# The lists name each library as the releases built it, without sdk/.
 LINKED = ["client/librpcnet.so", "app/librpcnet-app.so", "lib/codec/librpcnet-codec.a", "testing/librpcnet-testing.a", "dataplane/rpcnet-dataplane"]
+
+
+def placed(file):
+    return f"sdk/{file}" if Path("sdk", file).parent.is_dir() else file
 
 
 def declared_symbols():
     in_headers = set(re.findall(r"\brpcnet_\w+", "".join(path.read_text() for path in Path("include/rpcnet").glob("*.h"))))
     for file in LINKED:
-        table = run("nm", "--defined-only", "--extern-only" if file.endswith(".a") else "--dynamic", f"{BUILD}/{file}")
+        table = run("nm", "--defined-only", "--extern-only" if file.endswith(".a") else "--dynamic", f"{BUILD}/{placed(file)}")
         yield from (f"{file} {name}" for name in re.findall(r" [TDRB] (\w+)", table) if name in in_headers)
 
 
@@ -185,12 +190,12 @@ def accepted_symbols(names):
 
 def declared_variables():
     for file in LINKED[:2]:
-        yield from (f"{file} {name.decode()}" for name in re.findall(rb"(?<=\0)RPCNET_[A-Z_]+(?=\0)", Path(BUILD, file).read_bytes())
-                    if any(name + b'")' in path.read_bytes() for folder in (Path(file).parent, Path("lib/sys")) for path in folder.glob("*.c")))
+        yield from (f"{file} {name.decode()}" for name in re.findall(rb"(?<=\0)RPCNET_[A-Z_]+(?=\0)", Path(BUILD, placed(file)).read_bytes())
+                    if any(name + b'")' in path.read_bytes() for folder in (Path(placed(file)).parent, Path("lib/sys")) for path in folder.glob("*.c")))
 
 
 def accepted_variables(names):
-    return {name for name in names if name.split()[1].encode() + b"\0" in Path(BUILD, name.split()[0]).read_bytes()}
+    return {name for name in names if name.split()[1].encode() + b"\0" in Path(BUILD, placed(name.split()[0])).read_bytes()}
 
 
 # ---- macros: "plugin.h RPCNET_SERVICE(,)", with a comma between parameters ----

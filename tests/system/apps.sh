@@ -41,7 +41,7 @@ install_part() {
 
 # ---- the library ----
 
-library=$build/app/librpcnet-app.so
+library=$build/sdk/app/librpcnet-app.so
 needs=$(readelf -d "$library" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p' | xargs)
 if [[ $needs != *san.so* ]]; then # with sanitizers it is larger and needs their libraries
   same 'it needs nothing but the C library' "$needs" libc.so.6
@@ -143,7 +143,7 @@ check 'and in the log' grep -q 'application example-calculator (pid [0-9]*, user
 
 # ---- an application that is killed again and again ----
 
-# kill_it TIMES: runs tests/system/app_kills.c; its output goes to $work/kills.
+# kill_it TIMES: runs tests/system/programs/app_kills.c; its output goes to $work/kills.
 kill_it() { in_peer "$build/tests/system/app-kills" 10.77.0.2:8080 "$1" >"$work/kills" 2>&1; }
 # says 'EXPRESSION of r': evaluates it with r, the last line of $work/kills.
 says() { tail -n 1 "$work/kills" | json "$1"; }

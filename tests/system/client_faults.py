@@ -34,7 +34,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from nodes import BUILD, PORT, Failed, World, check, run, until  # noqa: E402
 from with_library import rpcnet  # noqa: E402
 
-APP = ctypes.CDLL(f"{BUILD}/app/librpcnet-app.so.0")
+APP = ctypes.CDLL(f"{BUILD}/sdk/app/librpcnet-app.so.0")
 APP.rpcnet_app_open.restype = ctypes.c_void_p
 HANDLER = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t)
 OK, LOST = 0, 4

@@ -131,7 +131,7 @@ def meson_wrap(machine: Machine) -> None:
     wrap = (f"[wrap-git]\nurl = file://{ROOT}\nrevision = {run('git', 'rev-parse', 'HEAD').strip()}\ndepth = 1\n\n"
             "[provide]\ndependency_names = rpcnet, rpcnet-app, rpcnet-plugin, rpcnet-testing, rpcnet-codec\n")
     build = meson(machine, {"subprojects/rpcnet.wrap": wrap})
-    check((build / "subprojects/rpcnet/client/librpcnet.so").exists() and not (build / "subprojects/rpcnet/tests").exists(), "not just the libraries were built")
+    check((build / "subprojects/rpcnet/sdk/client/librpcnet.so").exists() and not (build / "subprojects/rpcnet/tests").exists(), "not just the libraries were built")
     talk(machine, ("hello", "call"), ("hello", "static_call"))
 
 

@@ -86,7 +86,7 @@ class Cluster:
 
 
 class Load:
-    """A process of tests/system/paced.c."""
+    """A process of tests/system/programs/paced.c."""
 
     def __init__(self, cluster, servers, idempotent, rate, threads, zone=""):
         self.process = cluster.place.popen(

@@ -33,7 +33,7 @@ if not os.environ.get("RPCNET_IN_ENV"):
 sys.path.insert(0, "tests/harness")
 from nodes import BUILD, Failed, World, check, run, until  # noqa: E402
 
-PROGRAMS = ("control/rpcnetd", "control/rpcnet-control", "control/rpcnet-resolve", "control/rpcnet-relay", "dataplane/rpcnet-dataplane", "tools/rpcnetctl", "client/librpcnet.so.0")
+PROGRAMS = ("control/rpcnetd", "control/rpcnet-control", "control/rpcnet-resolve", "control/rpcnet-relay", "dataplane/rpcnet-dataplane", "tools/rpcnetctl", "sdk/client/librpcnet.so.0")
 EXIT_STATUS = {"note": 0, "slow": 1, "broken": 2}
 RATE = 1000  # calls a second
 PATIENCE_S = 30

@@ -106,8 +106,8 @@ def library_at_o2(work):
     """librpcnet-app at -O2 is hardened, and injects faults only on request"""
     for name, option, faults in ("shipped", "false", set()), ("tested", "true", {"fault injection"}):
         run("meson", "setup", work / name, "-Dparts=app", "-Doptimization=2", "-Ddebug=false", f"-Dfault_injection={option}")
-        library = (work / name / "app/librpcnet-app.so.0").resolve()
-        run("ninja", "-C", work / name, f"app/{library.name}")
+        library = (work / name / "sdk/app/librpcnet-app.so.0").resolve()
+        run("ninja", "-C", work / name, f"sdk/app/{library.name}")
         run("strip", library)
         check(faults_of(library) == faults, f"with -Dfault_injection={option} it has {faults_of(library)}")
 
@@ -131,10 +131,10 @@ def node_at_o2(work):
 
 def crate(work):
     """the C library in the crate rpcnet-app is hardened"""
-    shutil.copytree(ROOT / "rust", work / "rust", ignore=shutil.ignore_patterns("target"))  # cargo writes a lock file there
-    for folder in "app", "examples", "include", "lib", "tests":
+    shutil.copytree(ROOT / "sdk/rust", work / "sdk/rust", ignore=shutil.ignore_patterns("target"))  # cargo writes a lock file there
+    for folder in "sdk/app", "examples", "include", "lib", "tests":
         (work / folder).symlink_to(ROOT / folder)
-    run("cargo", "check", "--release", "--target-dir", work / "target", cwd=work / "rust")
+    run("cargo", "check", "--release", "--target-dir", work / "target", cwd=work / "sdk/rust")
     read_files(*work.glob("target/release/build/*/out/librpcnet-app.a"))
 
 

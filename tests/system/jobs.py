@@ -41,7 +41,7 @@ def plan() -> list[tuple[str, tuple[str, ...]]]:
 
 def command(style: str) -> list[Any]:
     if style in RUST:
-        return [rust_programs.application("rust/tests/jobs.rs"), style]
+        return [rust_programs.application("sdk/rust/tests/jobs.rs"), style]
     return [ROOT / BUILD / "tests/system/job-service", style] if style in C else [sys.executable, HERE / "jobs/service.py", style]
 
 

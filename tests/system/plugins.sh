@@ -64,7 +64,7 @@ measure() { [ -z "$measuring" ] || echo "# $1, calls/s and p50 in us: $(bench th
 
 # ---- as an application ----
 
-check 'it compiles as a plugin' compile "$plugin" tests/system/plugin_service.c
+check 'it compiles as a plugin' compile "$plugin" tests/system/programs/plugin_service.c
 configure
 start_node
 "$build/tests/system/plugin-service" 2>"$work/app.log" &

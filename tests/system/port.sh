@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The af_packet port on a veth between two network namespaces, through tests/system/port_echo.c:
+# The af_packet port on a veth between two network namespaces, through tests/system/programs/port_echo.c:
 # which side answers what in each mode, and the purpose of the XDP program and the UDP guard.
 # Prints "ok NAME" or "not ok NAME: why" lines.
 set -uo pipefail

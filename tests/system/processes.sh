@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# rpcnetd, rpcnet-control and rpcnetctl as processes, with tests/system/fake_dataplane.c instead of
+# rpcnetd, rpcnet-control and rpcnetctl as processes, with tests/system/programs/fake_dataplane.c instead of
 # the data plane: start, privileges, restarts of either, hostile neighbours, the end.
 # Prints "ok NAME" or "not ok NAME: why" lines.
 set -uo pipefail

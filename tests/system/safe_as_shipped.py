@@ -33,8 +33,8 @@ QUICK = {"enabled": True, "gossip_interval": "200ms", "probe_timeout": "150ms"}
 @contextlib.contextmanager
 def whoami(node):
     program = f"{node.directory}/whoami"
-    run("cc", "-o", program, "-Iinclude", "examples/whoami.c", f"-L{BUILD}/app", "-lrpcnet-app")
-    with subprocess.Popen([program], env={"RPCNET_APP_SOCKET": f"{node.directory}/run/app.sock", "LD_LIBRARY_PATH": f"{BUILD}/app"}) as service:
+    run("cc", "-o", program, "-Iinclude", "examples/whoami.c", f"-L{BUILD}/sdk/app", "-lrpcnet-app")
+    with subprocess.Popen([program], env={"RPCNET_APP_SOCKET": f"{node.directory}/run/app.sock", "LD_LIBRARY_PATH": f"{BUILD}/sdk/app"}) as service:
         try:
             yield service
         finally:

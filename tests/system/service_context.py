@@ -24,7 +24,7 @@ os.chdir(Path(__file__).resolve().parents[2])
 if not os.environ.get("RPCNET_IN_ENV") and not {"-h", "--help"} & set(sys.argv):
     if "--long" in sys.argv:
         os.makedirs(RELEASED, exist_ok=True)
-        archive = subprocess.run(["git", "archive", RELEASE, "app", "include", "lib", "tests/system/plugin_service.c"], stdout=subprocess.PIPE, check=True)
+        archive = subprocess.run(["git", "archive", RELEASE, "app", "include", "lib", "tests/system/programs/plugin_service.c"], stdout=subprocess.PIPE, check=True)
         subprocess.run(["tar", "-x", "-C", RELEASED], input=archive.stdout, check=True)
     os.execv("tools/in-env", ["tools/in-env", "tests/system/service_context.py", *sys.argv[1:]])
 sys.dont_write_bytecode = True
@@ -37,7 +37,7 @@ from quic_peer import END, Stream, Target, frame, request  # noqa: E402
 PATIENCE_S = 60
 TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 PLUGIN = "-DRPCNET_PLUGIN", "-fPIC", "-shared"
-TODAYS_LIBRARY = f"-L{BUILD}/app", "-lrpcnet-app"
+TODAYS_LIBRARY = f"-L{BUILD}/sdk/app", "-lrpcnet-app"
 
 
 def field(kind, value):
@@ -68,7 +68,7 @@ def serving(world, method, application=None, plugin=None):
     node.wait_ready(PATIENCE_S)
     with contextlib.ExitStack() as stack:
         if application:
-            program = stack.enter_context(subprocess.Popen([application], env={**os.environ, "RPCNET_APP_SOCKET": socket, "LD_LIBRARY_PATH": f"{BUILD}/app"}))
+            program = stack.enter_context(subprocess.Popen([application], env={**os.environ, "RPCNET_APP_SOCKET": socket, "LD_LIBRARY_PATH": f"{BUILD}/sdk/app"}))
             stack.callback(program.kill)
             until(lambda: f'"{method}"' in node.ctl("apps", "--json"), PATIENCE_S, f"{method} is served")
         yield node

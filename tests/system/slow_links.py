@@ -71,7 +71,7 @@ def a_late_reader_gets_the_whole_stream_of_an_application_and_of_a_plugin(world)
     """Each handler has to pause in its first item, while the second item and the end wait behind it."""
     plugin, counts = f"{world.work}/trial.so", (20000, 3)
     flags = run("pkg-config", "--cflags", "--libs", f"{BUILD}/meson-private/rpcnet-plugin.pc").split()
-    run("cc", "-Iinclude", "tests/system/plugin_service.c", *flags, "-o", plugin)
+    run("cc", "-Iinclude", "tests/system/programs/plugin_service.c", *flags, "-o", plugin)
     os.chmod(plugin, 0o755)
     director, worker = director_and_worker(world)
     place = world.place()

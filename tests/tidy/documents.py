@@ -10,7 +10,7 @@ from tree import line_of
 FENCE = re.compile(r"^( *)```([^\n]*)\n(.*?)^ *```$", re.M | re.S)
 GENERATED = "<!-- Made from "
 PAGE_BYTES_MAX = 30_000
-ROOMS = ("app", "bench", "client", "cluster", "control", "dataplane", "debian", "docker", "docs", "examples", "include", "lib", "subprojects", "tests", "tools")
+ROOMS = ("bench", "cluster", "control", "dataplane", "debian", "docker", "docs", "examples", "include", "lib", "sdk", "subprojects", "tests", "tools")
 
 
 def documents(tree):
@@ -119,7 +119,7 @@ def check_names(tree):
     """files, configuration keys, counters and metrics that documents name exist"""
     schema, paths = Schema(tree), set(tree.paths)
     yield from names_of_doctor(tree, schema)
-    known = "".join(tree.read(p) for p in tree.paths if p == "docs/metrics.md" or p.startswith(("include/", "cmake/")))
+    known = "".join(tree.read(p) for p in tree.paths if p == "docs/metrics.md" or p.startswith(("include/", "sdk/cmake/")))
     for path, text in documents(tree):
         if GENERATED in text:
             continue

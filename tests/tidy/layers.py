@@ -25,12 +25,12 @@ EDGES = {
     "cluster": {"lib/util", "lib/wire", "cluster/balance"},
     "dataplane": LIB | {"cluster/balance", "include"},
     "control": LIB | {"cluster", "cluster/balance", "include"},
-    "client/failover": {"lib/util", "lib/wire", "cluster/balance"},
-    "client": {"lib/util", "lib/wait", "lib/wire", "lib/codec", "lib/quic", "lib/rpc", "lib/sys", "cluster/balance", "client/failover", "include"},
-    "app": {"lib/util", "lib/wire", "lib/codec", "lib/ring", "lib/attach", "lib/sys", "include"},
-    "testing": {"lib/util", "lib/wire", "lib/ring", "lib/attach", "lib/sys", "app", "client", "include"},
-    "tools": LIB | {"lib/codec", "client", "app", "cluster", "cluster/balance", "control", "dataplane", "include"},
-    "python": {"include", "lib/codec"},
+    "sdk/client/failover": {"lib/util", "lib/wire", "cluster/balance"},
+    "sdk/client": {"lib/util", "lib/wait", "lib/wire", "lib/codec", "lib/quic", "lib/rpc", "lib/sys", "cluster/balance", "sdk/client/failover", "include"},
+    "sdk/app": {"lib/util", "lib/wire", "lib/codec", "lib/ring", "lib/attach", "lib/sys", "include"},
+    "sdk/testing": {"lib/util", "lib/wire", "lib/ring", "lib/attach", "lib/sys", "sdk/app", "sdk/client", "include"},
+    "tools": LIB | {"lib/codec", "sdk/client", "sdk/app", "cluster", "cluster/balance", "control", "dataplane", "include"},
+    "sdk/python": {"include", "lib/codec"},
     "examples": {"include"},
     "include": set(),
 }
@@ -50,7 +50,7 @@ OF_CONTROL = {
     "control/shared": {"config"},
     **{f"control/{folder}": FEATURE_FOLDERS | {"node", "config", "shared"} for folder in FEATURE_FOLDERS | {"node"}},
     "tools/ctl": {"config", "shared", "host"},
-    "tools/gen": {"config"},
+    "tools/docgen": {"config"},
     "tools/bench": {"supervisor/port_attach.h"},
     "tools/port_test": {"config", "supervisor/port_attach.h"},
 }
@@ -79,11 +79,11 @@ SANS_IO = {
     "lib/codec": PLAIN | {"rpcnet/bincode.h"},
     "cluster/balance": PLAIN,
     "cluster": PLAIN,
-    "client/failover": PLAIN,
+    "sdk/client/failover": PLAIN,
 }
 # For each third party, by the prefix of its headers: the folders that may include them.
 THIRD = {
-    "openssl/": {"lib/quic", "control", "tests", "bench", "client", "tools"},
+    "openssl/": {"lib/quic", "control", "tests", "bench", "sdk/client", "tools"},
     "ngtcp2/": {"lib/quic", "tests", "bench"},
     "intel-ipsec-mb.h": {"lib/quic", "tests", "bench"},
     "s2n-bignum.h": {"lib/quic", "tests"},
@@ -144,7 +144,7 @@ INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*(["<])([^">]+)[">]', re.M)
 
 def layer_of(path):
     parts = path.split("/")
-    for n in (2, 1):
+    for n in (3, 2, 1):
         layer = "/".join(parts[:n])
         if len(parts) > n and (layer in EDGES or layer in FREE or layer == "lib/schema"):
             return layer
@@ -153,7 +153,7 @@ def layer_of(path):
 
 def resolve(tree, path, name):
     """The file that #include "name" in path means, or None."""
-    for base in ("lib", "", "include", os.path.dirname(path)):
+    for base in ("lib", "", "sdk", "include", os.path.dirname(path)):
         candidate = os.path.normpath(os.path.join(base, name))
         if os.path.isfile(os.path.join(tree.root, candidate)):
             return candidate

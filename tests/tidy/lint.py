@@ -93,7 +93,7 @@ def flags_of(tree, flags, path):
     include = re.compile(rf'#include ["<](.*/)?{re.escape(Path(path).name)}[">]')
     users = (other for other in nearest if path.endswith(".h") and include.search(tree.read(other)))
     directory, words = flags[next(users, nearest[0])]
-    return directory, [*words, *(f"-I{tree.root}/{folder}" for folder in ("include", "lib", "", "tests"))]
+    return directory, [*words, *(f"-I{tree.root}/{folder}" for folder in ("include", "lib", "sdk", "", "tests"))]
 
 
 def check_clang_tidy(tree, o):

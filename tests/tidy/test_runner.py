@@ -12,7 +12,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(ROOT / "tools/lib/runner"))
+sys.path.insert(0, str(ROOT / "tests/runner"))
 import main  # noqa: E402
 import plan  # noqa: E402
 from jobs import Job, Output, Pace, Result, Run  # noqa: E402

@@ -32,7 +32,7 @@ CORE = {
 VERSIONED = {
     "meson.build": "  version: '1.2.3',\n",
     "debian/changelog": "rpcnet (1.2.3) trixie\n\nrpcnet (1.2.2) trixie\n",
-    "rust/Cargo.toml": 'version = "1.2.3"\n',
+    "sdk/rust/Cargo.toml": 'version = "1.2.3"\n',
     **{f"docker/kubernetes/{name}/kustomization.yaml": "newTag: 1.2.3\n" for name in ("base", "service")},
 }
 
@@ -47,14 +47,14 @@ WRONG = {
         {"cluster/balance/a.c": '#include "cluster/members.h"\n', "cluster/members.h": ""},
         {"cluster/balance/a.c": '#include "wire/swim.h"\n', "lib/wire/swim.h": ""},
         {"lib/rpc/a.c": '  #  include "../../control/x.h"\n', "control/x.h": ""},
-        {"client/a.c": '#include "control/x.h"\n', "control/x.h": ""},
+        {"sdk/client/a.c": '#include "control/x.h"\n', "control/x.h": ""},
         {"lib/quic/a.h": '#include "tests/rn_test.h"\n', "tests/rn_test.h": ""},
     ],
     "programs": [{f"{folder}/a.c": f'#include "control/{other}/x.h"\n', f"control/{other}/x.h": ""} for folder, other in (
         *(("control/supervisor", part) for part in ("node", "keys", "members", "apps", "admin", "monitor", "resolve")),
         *((f"control/{part}", "supervisor") for part in ("node", "keys", "members", "apps", "admin", "monitor", "host", "new")),
         *((f"control/{part}", program) for part in ("config", "shared") for program in ("node", "supervisor", "resolve")),
-        ("control/resolve", "config"), ("tools/ctl/doctor", "node"), ("tools/gen", "host"), ("tools/bench", "supervisor"), ("tools/call", "config"),
+        ("control/resolve", "config"), ("tools/ctl/doctor", "node"), ("tools/docgen", "host"), ("tools/bench", "supervisor"), ("tools/call", "config"),
     )],
     "features": [CORE | change for change in (
         {"control/node/node.c": '#include "control/apps/a.h"\n'},
@@ -84,7 +84,7 @@ WRONG = {
         ("meson.build", "  version: '1.2.4',\n"),
         ("meson.build", "project('a')\n"),
         ("debian/changelog", "rpcnet (1.2.4) trixie\n\nrpcnet (1.2.3) trixie\n"),
-        ("rust/Cargo.toml", 'version = "1.2.30"\n'),
+        ("sdk/rust/Cargo.toml", 'version = "1.2.30"\n'),
         ("docker/kubernetes/base/kustomization.yaml", "newTag: latest\n"),
         ("tools/s2n-bignum", "version=1.0.0\n"),
     )],
@@ -195,7 +195,7 @@ RIGHT = {
                  "```yaml\nnode:\n  name: a\n```\n\n<!-- results -->\n\nnew\n\n<!-- /results -->\n",
     "docs/b.md": "# B, `c`\n\n`bench/micro/a --one`, `rpcnet_generate(NAME)`\n",
     "bench/micro/a.c": '/* { "one", 0 } */\n',
-    "cmake/a.cmake.in": "function(rpcnet_generate name)\n",
+    "sdk/cmake/a.cmake.in": "function(rpcnet_generate name)\n",
     "docs/c.md": "<!-- Made from a by b -->\n" + "c\n" * 60_000,
     "examples/a.c": "/* docs/b.md, \"B, c\" */\nint f(void);\n",
     "bench/results/table": "#!/bin/sh\n[ \"$1\" = --check ]\n",

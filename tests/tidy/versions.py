@@ -10,7 +10,7 @@ VERSIONS = {
     "rpcnet": [
         ("meson.build", rf"^  version: '{NUMBER}'"),
         ("debian/changelog", rf"\Arpcnet \({NUMBER}"),
-        ("rust/Cargo.toml", rf'^version = "{NUMBER}"'),
+        ("sdk/rust/Cargo.toml", rf'^version = "{NUMBER}"'),
         ("docker/kubernetes/base/kustomization.yaml", rf"newTag: {NUMBER}"),
         ("docker/kubernetes/service/kustomization.yaml", rf"newTag: {NUMBER}"),
     ],

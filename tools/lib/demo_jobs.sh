@@ -3,7 +3,7 @@
 
 # demo_jobs [JSON FILE]. The image of a node has no Python, so all runs in the environment of the tests.
 demo_jobs() {
-  local module=python/_native.abi3.so file=${1:+$(realpath -m -- "$1")}
+  local module=sdk/python/_native.abi3.so file=${1:+$(realpath -m -- "$1")}
   if [ -z "${RPCNET_BUILD:-}" ]; then
     rn_say 'building (the first time takes some minutes)'
     tools/in-env true </dev/null

@@ -26,7 +26,7 @@ ERROR, NO_WORKER = 1, 10
 
 def output_of(world, place, *command, libraries=None):
     """Runs a program that trusts the members. libraries: where librpcnet is, if not in the build."""
-    env = {**os.environ, "RPCNET_CA": f"{world.certs}/node.crt", "LD_LIBRARY_PATH": libraries or f"{world.build}/client", "PYTHONPATH": "examples"}
+    env = {**os.environ, "RPCNET_CA": f"{world.certs}/node.crt", "LD_LIBRARY_PATH": libraries or f"{world.build}/sdk/client", "PYTHONPATH": "examples"}
     return place.run(*command, env=env, timeout=60)
 
 

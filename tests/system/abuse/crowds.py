@@ -1,4 +1,4 @@
-"""Attacks by many connections of one client (tests/system/crowd.c), each of which holds little."""
+"""Attacks by many connections of one client (tests/system/programs/crowd.c), each of which holds little."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""Honest clients beside an attack (tests/system/friend.c): the share of their calls that was
+"""Honest clients beside an attack (tests/system/programs/friend.c): the share of their calls that was
 answered in time."""
 
 import asyncio

@@ -22,7 +22,7 @@ def announced(method: str, size: int) -> bytes:
 
 @contextlib.asynccontextmanager
 async def few_places(a: Any) -> AsyncIterator[Peer]:
-    """Runs tests/system/few_places.c. Yields an honest client's connection."""
+    """Runs tests/system/programs/few_places.c. Yields an honest client's connection."""
     path = f"{a.place.node.directory}/run/app.sock"
     service = await asyncio.create_subprocess_exec(f"{a.build}/tests/system/few-places", env={**os.environ, "RPCNET_APP_SOCKET": path})
     try:

@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 BUILD = os.environ.get("RPCNET_BUILD", "build/release")
-lib = ctypes.CDLL(f"{BUILD}/app/librpcnet-app.so.0")
+lib = ctypes.CDLL(f"{BUILD}/sdk/app/librpcnet-app.so.0")
 lib.rpcnet_app_open.restype = ctypes.c_void_p
 
 

@@ -59,7 +59,7 @@ serving() { is status 'r["dataplane"]["state"]' serving; }
 # total GROUP.NAME...: the sum of these counters, over all lcores.
 total() { value stats "sum(l['metrics'][g][n] for l in r['lcores'] for g, n in (c.split('.') for c in '$*'.split()))"; }
 
-# ---- a client that makes calls all the time: tests/system/steady.c ----
+# ---- a client that makes calls all the time: tests/system/programs/steady.c ----
 
 # start_client ADDRESS:PORT [PORT]
 start_client() {

@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 
-lib = ctypes.CDLL(os.environ.get("RPCNET_BUILD", "build/release") + "/app/librpcnet-app.so.0")
+lib = ctypes.CDLL(os.environ.get("RPCNET_BUILD", "build/release") + "/sdk/app/librpcnet-app.so.0")
 HANDLER = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t)
 lib.rpcnet_app_open.restype = ctypes.c_void_p
 lib.rpcnet_app_open.argtypes = [ctypes.c_char_p, ctypes.c_void_p]

@@ -23,7 +23,7 @@ def first_programs(scene):
         once_served(scene.client, "greet")
         same(run(sys.executable, client), "Hello, Ada!\n")
         old = "import rpcnet\nwith rpcnet.Client('localhost:8080') as c:\n print(c.call('greet', b'Ada', 60), hasattr(rpcnet, 'Service'))"
-        same(run(sys.executable, "-Bc", old, cwd=ROOT / "examples", env={**os.environ, "LD_LIBRARY_PATH": str(ROOT / BUILD / "client")}), "b'Hello, Ada!' False\n")
+        same(run(sys.executable, "-Bc", old, cwd=ROOT / "examples", env={**os.environ, "LD_LIBRARY_PATH": str(ROOT / BUILD / "sdk/client")}), "b'Hello, Ada!' False\n")
         greeter.process.terminate()
         same((greeter.wait(), greeter.log()), (0, ""))
 

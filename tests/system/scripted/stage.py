@@ -29,7 +29,7 @@ SERVICES = {
     "c": lambda: [ROOT / BUILD / "tests/system/scripted-service"],
     "python": in_python("service.py", "python"),
     "asyncio": in_python("service.py", "asyncio"),
-    "rust": lambda: [rust_programs.application("rust/tests/scripted.rs")],
+    "rust": lambda: [rust_programs.application("sdk/rust/tests/scripted.rs")],
 }
 
 

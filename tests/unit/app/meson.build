@@ -41,6 +41,6 @@ endif
 test('app_examples', executable('test_app_examples', 'test_examples.c', include_directories: app_test_inc, link_with: app_node,
                                 c_args: ['-DEXAMPLES="@0@"'.format(meson.project_build_root() / 'examples'),
                                          '-DSOURCES="@0@"'.format(meson.project_source_root() / 'examples'),
-                                         '-DLIBRARY="@0@"'.format(meson.project_build_root() / 'app'), '-DPRELOAD="@0@"'.format(preload)],
+                                         '-DLIBRARY="@0@"'.format(meson.project_build_root() / 'sdk/app'), '-DPRELOAD="@0@"'.format(preload)],
                                 dependencies: app_test_deps),
      suite: 'unit', timeout: 60, depends: [examples, app_lib.get_shared_lib()])

@@ -1,4 +1,4 @@
-//! The tables of types and methods. python/rpcnet/table.py reads them.
+//! The tables of types and methods. sdk/python/rpcnet/table.py reads them.
 
 use std::collections::HashMap;
 

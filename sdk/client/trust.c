@@ -1,0 +1,60 @@
+/* sdk/client/trust.c */
+#include "client/trust.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <openssl/x509.h>
+
+#include "util/err.h"
+
+#define FILE_BYTES_MAX ((size_t)4 << 20)
+
+int rn_file_read(const char *name, struct rn_file *out, char *err_text, size_t err_text_bytes) {
+  struct rn_file f = { .text = malloc(FILE_BYTES_MAX + 1) };
+  FILE *from = f.text != NULL ? fopen(name, "re") : NULL;
+  if (from != NULL)
+    f.bytes = fread(f.text, 1, FILE_BYTES_MAX + 1, from);
+  const int err = from == NULL || ferror(from) ? errno : f.bytes > FILE_BYTES_MAX ? EFBIG : 0;
+  if (from != NULL)
+    fclose(from);
+  if (err != 0) {
+    snprintf(err_text, err_text_bytes, "%s: %s", name, strerror(err));
+    free(f.text);
+    return RN_ERR_SYS;
+  }
+  f.text[f.bytes] = '\0';
+  char *less = realloc(f.text, f.bytes + 1);
+  f.text = less != NULL ? less : f.text;
+  snprintf(f.name, sizeof(f.name), "%s", name);
+  *out = f;
+  return RN_OK;
+}
+
+void rn_file_free(struct rn_file *f) {
+  free(f->text);
+  f->text = NULL;
+}
+
+int rn_trust_read(const char *given, struct rn_file *out, char *err_text, size_t err_text_bytes) {
+  if (given == NULL)
+    given = secure_getenv("RPCNET_CA");
+  if (given == NULL && access(RN_TRUST_STANDARD, F_OK) == 0)
+    given = RN_TRUST_STANDARD;
+  if (given != NULL)
+    return rn_file_read(given, out, err_text, err_text_bytes);
+  /* OpenSSL's own file may be missing where it was installed without the system's certificates. */
+  const char *const systems[] = { secure_getenv("SSL_CERT_FILE"), X509_get_default_cert_file(),
+                                  "/etc/ssl/certs/ca-certificates.crt" };
+  for (size_t i = 0; i < sizeof(systems) / sizeof(systems[0]); i++) {
+    if (systems[i] != NULL && access(systems[i], F_OK) == 0)
+      return rn_file_read(systems[i], out, err_text, err_text_bytes);
+  }
+  snprintf(err_text, err_text_bytes,
+           "there is no certificate to trust: set RPCNET_CA, or the option ca, to a file with the "
+           "server's CA, or put that file at " RN_TRUST_STANDARD);
+  return RN_ERR_NOENT;
+}

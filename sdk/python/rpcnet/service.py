@@ -1,0 +1,376 @@
+"""Service: serves methods through the rpcnet node of this machine."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import contextlib
+import functools
+import inspect
+import math
+import os
+import signal
+import sys
+from collections.abc import Callable, Mapping
+from typing import Any, Self, TypeVar, overload
+
+from rpcnet import _native, errors, options, signals
+from rpcnet.call import Call, Items, log
+from rpcnet.handlers import Handler, is_generator
+from rpcnet.places import MOST, Concurrency, Places, places_of
+from rpcnet.pool import Pool
+from rpcnet.processes import Supervisor, end_with
+from rpcnet.typed import TypedServer
+
+F = TypeVar("F", bound=Callable[..., Any])
+
+# enum event of sdk/python/native/service.c
+_REQUEST, _OPEN, _ITEM, _END, _WRITABLE, _CANCEL = range(6)
+_RETRY_S = 0.1
+_THREADS_POLL_S = 0.005
+_CLEAN_UP_S = 1.0  # for tasks that were cancelled at the end
+
+_APPS: set[_native.App] = set()  # those that are attached
+
+
+def _after_fork() -> None:
+    """A child that kept the socket would hide the death of its parent from the node."""
+    while _APPS:
+        _APPS.pop().close()
+
+
+os.register_at_fork(after_in_child=_after_fork)
+
+
+class _Attachment:
+    """A service while it is attached to the node. It belongs to one event loop."""
+
+    def __init__(self, app: _native.App, events: list[Any], handlers: dict[str, Handler]) -> None:
+        self.app, self._events, self._handlers = app, events, handlers
+        self._pools: dict[Places, Pool] = {}
+        self.loop, self._fd, self._trouble = asyncio.get_running_loop(), app.fd(), ""
+        self._cancelled: set[asyncio.Task[None]] = set()
+        self._drained = asyncio.Event()
+        self.loop.add_reader(self._fd, self._process)
+        _APPS.add(app)
+
+    def _process(self) -> None:
+        status = self.app.process()
+        self._dispatch()
+        if status < 0:
+            self.loop.remove_reader(self._fd)
+            self._drained.set()
+        elif status == 0 and (trouble := self.app.error()) != self._trouble:
+            self._trouble = trouble
+            log.warning("%s", trouble or "attached to the node again")
+
+    def _dispatch(self) -> None:
+        events = self._events[:]
+        self._events.clear()
+        for call, event, data in events:
+            if event <= _OPEN:
+                self._begin(call, data)
+            elif event == _CANCEL:
+                self._cancel(call)
+            elif (items := call._items) is not None:
+                if event == _ITEM:
+                    items._queue.append(data)
+                items._ended |= event == _END
+                (items._writable if event == _WRITABLE else items._readable).set()
+
+    def _pool_of(self, handler: Handler) -> Pool:
+        places = handler.places
+        assert places is not None  # each handler with `def` has some
+        return self._pools.get(places) or self._pools.setdefault(places, Pool(places.count))
+
+    def _begin(self, call: Call, data: bytes) -> None:
+        handler = self._handlers[call._method()]
+        if not handler.streaming:
+            if handler.is_async:
+                call._task = self.loop.create_task(handler.answer_async(call, data))
+            else:
+                self._pool_of(handler).submit(handler.answer, call, data)
+            return
+        items = call._items = Items(call, handler.decode, handler.is_async)
+        if handler.is_async:
+            call._task = self.loop.create_task(handler.stream_async(call, items))
+        else:
+            self._pool_of(handler).submit(handler.stream, call, items)
+
+    def _cancel(self, call: Call) -> None:
+        call._tell()
+        if (items := call._items) is not None:
+            items._cancelled = True
+            items._readable.set()
+            items._writable.set()
+        if (task := call._task) is None:
+            for pool in self._pools.values():
+                pool.withdraw(call)
+            return
+
+        def over(_: object) -> None:  # a task that has not begun runs none of its code
+            call._drop()
+            self._cancelled.discard(task)
+
+        self._cancelled.add(task)
+        task.add_done_callback(over)
+        task.cancel()
+
+    async def _handlers_end(self) -> None:
+        """If the node is gone, its calls are over at once, but their threads still have to clean up."""
+        await self._drained.wait()
+        while any(pool.is_busy() for pool in self._pools.values()):
+            await asyncio.sleep(_THREADS_POLL_S)
+
+    async def close(self, drain_s: float) -> bool:
+        """Returns whether all calls were finished in time."""
+        self.app.stop()
+        try:
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(self._handlers_end(), drain_s)
+        finally:
+            self.loop.remove_reader(self._fd)
+            _APPS.discard(self.app)
+            self.app.close()
+            self._dispatch()
+            for pool in self._pools.values():
+                pool.close()
+        if not self._drained.is_set():
+            log.error("the service ends with calls in progress: they took longer than %g s, which rpcnet.Service(drain=...) sets", drain_s)
+        if self._cancelled:
+            await asyncio.wait(self._cancelled, timeout=_CLEAN_UP_S)
+        return self._drained.is_set()
+
+
+class Service:
+    """Methods, and the process that serves them.
+
+    A handler with `async def` runs in the event loop, and one with `def` in a thread, where it may block.
+    """
+
+    process_index: int = 0
+    """Which of the processes of `run` this is, from 0. A new process gets the index of the one that it replaces."""
+
+    def __init__(self, *servers: TypedServer, name: str | None = None, socket: options.Path | None = None, threads: int = 32, calls: int | None = None,
+                 drain: float = 8.0, wait: float = 0.0, concurrency: Concurrency = None) -> None:
+        """
+        servers: implementations of typed services, as for `add`.
+        name: how `rpcnetctl apps` shows the service. Default: the name of the script.
+        socket: that of the node. Default: $RPCNET_APP_SOCKET, the installed node, or this user's `rpcnetd --dev`.
+        threads: the concurrency that the handlers with `def` share if they have no other.
+        calls: the most calls of all methods together that one process runs at once, whatever their concurrency. Default: no limit.
+        drain: seconds that calls in progress get at the end. Make it longer than the longest job.
+        wait: seconds to wait at the start for a node that does not run yet. Default: $RPCNET_APP_WAIT_MS, or else none.
+        concurrency: the most calls that one process runs at once, of all methods that have no concurrency of their own.
+        """
+        if threads < 1:
+            raise ValueError("threads: a service needs at least one")
+        self.name = name or os.path.basename(sys.argv[0]).removesuffix(".py").lstrip("-") or "python"
+        self._socket = None if socket is None else os.fspath(socket)
+        self._places, self._thread_places = places_of(concurrency), Places(math.ceil(min(threads, MOST)))
+        self._calls, self._drain_s, self._wait_s = options.count("calls", calls), drain, wait
+        self._handlers: dict[str, Handler] = {}
+        self._hooks: collections.deque[Callable[[], object]] = collections.deque()  # those of on_start that have not run
+        self._attachment: _Attachment | None = None
+        self._stopped = asyncio.Event()
+        for server in servers:
+            self.add(server)
+
+    # ---- methods ----
+
+    def _add(self, handler: Handler, places: Places | None) -> None:
+        if handler.name in self._handlers:
+            raise ValueError(f"the service has the method {handler.name} already")
+        handler.places = places or (None if handler.is_async else self._thread_places)
+        if self._attachment is not None:
+            self._announce(self._attachment.app, handler)
+        self._handlers[handler.name] = handler
+
+    @staticmethod
+    def _announce(app: _native.App, handler: Handler) -> None:
+        handler.pid = os.getpid()
+        pattern = handler.name + "*" if handler.name.endswith("*") else handler.name  # the library takes a last `*` for a wildcard
+        if (places := handler.places) is not None and not app.concurrency(pattern, places.count, places._group):
+            raise errors.FailedPrecondition(app.error())
+        if handler.description is not None:
+            app.describe(handler.name, handler.description)
+        if not app.add(handler.name, handler.streaming, handler.idempotent):
+            raise errors.FailedPrecondition(app.error())
+
+    def _decorate(self, target: Any, takes_stream: bool, idempotent: bool, concurrency: Concurrency) -> Any:
+        def add(function: F) -> F:
+            name = target if isinstance(target, str) else function.__name__
+            handler = Handler(name, function, takes_stream=takes_stream, gives_stream=is_generator(function), idempotent=idempotent)
+            self._add(handler, places_of(concurrency) or self._places)
+            return function
+
+        return add(target) if callable(target) else add
+
+    @overload
+    def method(self, target: F, /, *, idempotent: bool = False, concurrency: Concurrency = None) -> F: ...
+    @overload
+    def method(self, target: str | None = None, /, *, idempotent: bool = False, concurrency: Concurrency = None) -> Callable[[F], F]: ...
+
+    def method(self, target: Any = None, /, *, idempotent: bool = False, concurrency: Concurrency = None) -> Any:
+        """Decorates a handler that takes one request. It returns the answer, or is a generator of a stream's items.
+
+        The method has the function's name, unless one is given. If it is idempotent, another process gets the calls of one that dies.
+        concurrency is the most calls of the method that one process runs at once, or Places that it shares with other methods.
+        """
+        return self._decorate(target, False, idempotent, concurrency)
+
+    @overload
+    def stream(self, target: F, /, *, concurrency: Concurrency = None) -> F: ...
+    @overload
+    def stream(self, target: str | None = None, /, *, concurrency: Concurrency = None) -> Callable[[F], F]: ...
+
+    def stream(self, target: Any = None, /, *, concurrency: Concurrency = None) -> Any:
+        """Decorates a handler that takes the caller's Items. It is a generator of items, or returns the only one. concurrency is as for `method`."""
+        return self._decorate(target, True, False, concurrency)
+
+    def add(self, server: TypedServer, *, concurrency: Concurrency | Mapping[str, Concurrency] = None) -> None:
+        """Serves the methods that a subclass of a generated server overrides.
+
+        concurrency is shared by all of these methods. A mapping, such as {"render": 2}, gives one to each method that it names.
+        """
+        if not isinstance(server, TypedServer):
+            raise TypeError(f"expected an instance of a server class from rpcnet-gen, not {server!r}")
+        handlers = list(server._handlers())
+        served = [handler.typed.attribute for handler in handlers if handler.typed is not None]
+        if not isinstance(concurrency, Mapping):
+            concurrency = dict.fromkeys(served, places_of(concurrency))
+        if unknown := [name for name in concurrency if name not in served]:
+            raise ValueError(f"concurrency: {type(server).__qualname__} serves {', '.join(served)}, but not {unknown[0]}")
+        places = {name: places_of(concurrency.get(name)) or self._places for name in served}
+        for handler in handlers:
+            self._add(handler, places[handler.typed.attribute] if handler.typed is not None else None)  # the describer takes no place
+
+    # ---- serving ----
+
+    def on_start(self, function: F) -> F:
+        """Decorates a function that runs once in each process, before that process gets calls. Load a model here.
+
+        It has no parameters, and may be a coroutine function. Several run in their order. If one raises, the process does not serve.
+        """
+        if self._attachment is not None:
+            raise RuntimeError("the service runs already")
+        if not callable(function) or is_generator(function):
+            raise TypeError(f"on_start takes a function with `def` or `async def` that is no generator, not {function!r}")
+        self._hooks.append(function)
+        return function
+
+    def _run_plain_hooks(self) -> None:
+        """Runs functions of on_start until one needs an event loop. Outside a loop, Ctrl-C ends them at once."""
+        while self._hooks:
+            if inspect.isawaitable(result := self._hooks[0]()):
+                self._hooks[0] = functools.partial(lambda awaitable: awaitable, result)
+                return
+            self._hooks.popleft()
+
+    async def _run_hooks(self) -> None:
+        while self._hooks:
+            if inspect.isawaitable(result := self._hooks[0]()):
+                await result
+            self._hooks.popleft()
+
+    async def start(self) -> None:
+        """Runs the functions of `on_start`, attaches to the node, and serves in the running event loop until `close`.
+
+        Raises Unavailable if there is no node.
+        """
+        if self._attachment is not None:
+            raise RuntimeError("the service runs already")
+        await self._run_hooks()
+        loop = asyncio.get_running_loop()
+        until_s = loop.time() + (self._wait_s or options.seconds_of_variable("RPCNET_APP_WAIT_MS"))
+        events: list[Any] = []
+        while (app := _native.App(self._socket, self.name, self._calls, events, Call)).fd() < 0:
+            why = app.error()
+            app.close()
+            if loop.time() >= until_s:
+                raise errors.Unavailable(why)
+            await asyncio.sleep(_RETRY_S)
+        try:
+            for handler in self._handlers.values():
+                self._announce(app, handler)
+        except BaseException:
+            app.close()
+            raise
+        self._stopped = asyncio.Event()
+        self._attachment = _Attachment(app, events, self._handlers)
+
+    async def close(self) -> bool:
+        """Takes no new calls, waits for those in progress, and leaves the node. False: some were cancelled after `drain` seconds."""
+        attachment, self._attachment = self._attachment, None
+        self._stopped.set()
+        return attachment is None or await attachment.close(self._drain_s)
+
+    def stop(self) -> None:
+        """Makes `serve` and `run` return, after the calls in progress. Any thread may use it."""
+        if (attachment := self._attachment) is not None:
+            attachment.loop.call_soon_threadsafe(self._stopped.set)
+
+    async def __aenter__(self) -> Self:
+        await self.start()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def serve(self) -> bool:
+        """Serves until SIGTERM, SIGINT or `stop`, and returns as `close` does. The same signal a second time ends the process."""
+        await self.start()
+        return await self._serve((signal.SIGTERM, signal.SIGINT))
+
+    async def _serve(self, numbers: tuple[signal.Signals, ...]) -> bool:
+        loop, stopped = asyncio.get_running_loop(), self._stopped
+
+        def on_signal() -> None:
+            if self._attachment is not None:
+                self._attachment.app.stop()  # at once, so that no job begins before the loop has come to `close`
+            loop.call_soon_threadsafe(stopped.set)
+
+        with signals.handled(numbers, on_signal):
+            try:
+                await stopped.wait()
+            finally:
+                drained = await self.close()
+        return drained
+
+    async def _main(self, leash: int | None = None, ready: Callable[[], object] | None = None) -> int:
+        await self._run_hooks()  # their errors need a traceback
+        try:
+            await self.start()
+        except errors.Error as error:
+            print(f"{self.name}: {error}", file=sys.stderr)
+            return 1
+        if leash is None or ready is None:
+            return 0 if await self._serve((signal.SIGTERM, signal.SIGINT)) else 1
+        loop = asyncio.get_running_loop()
+
+        def on_leash() -> None:
+            loop.remove_reader(leash)
+            self._stopped.set()
+
+        loop.add_reader(leash, on_leash)
+        with contextlib.suppress(BrokenPipeError):
+            ready()
+        return 0 if await self._serve((signal.SIGTERM,)) else 1
+
+    def _process(self, index: int = 0, leash: int | None = None, ready: Callable[[], object] | None = None) -> int:
+        self.process_index = index
+        if leash is not None and self._hooks:
+            end_with(leash, lambda: bool(self._hooks))
+        self._run_plain_hooks()
+        return asyncio.run(self._main(leash, ready))
+
+    def run(self, processes: int = 1) -> None:
+        """Is the main function of a service: `serve` in an event loop of its own. After an error it exits with status 1.
+
+        With several processes, this one forks them, and replaces one that dies. Each has the whole concurrency, and the node spreads the calls.
+        """
+        if processes < 1:
+            raise ValueError("processes: a service needs at least one")
+        status = self._process() if processes == 1 else Supervisor(self._process).run(processes)
+        if status != 0:
+            raise SystemExit(status)

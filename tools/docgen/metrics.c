@@ -1,0 +1,128 @@
+/* tools/docgen/metrics.c: docs/metrics.md from lib/schema/metrics and lib/schema/errors.def. */
+#include <stdbool.h>
+#include <string.h>
+
+#include "tools/docgen/gen.h"
+#include "topo/old_metrics.h"
+#include "topo/stats.h"
+
+static const char intro[] =
+    "# Metrics\n"
+    "\n"
+    "<!-- Made from lib/schema/metrics and lib/schema/errors.def by tools/gen-docs: do not edit. "
+    "-->\n"
+    "\n"
+    "`rpcnetctl stats` shows these metrics, also as JSON with `--json`. [Prometheus](operate.md) "
+    "scrapes them under the names in the column \"for Prometheus\". A counter resets when its "
+    "process restarts.\n\nAn lcore is a thread of the data plane, and a turn is one iteration of "
+    "its loop. A quota is the part of a limit that one client may use. A try is one attempt to "
+    "forward a call to a worker.\n";
+
+static const char exposed[] =
+    "\n## For users of the node\n\nThese metrics cover the whole node.\n\n"
+    "| for Prometheus | rpcnetctl stats | kind | what it says |\n|---|---|---|---|\n";
+
+static const char histograms[] =
+    "\n## Histograms\n\nEach lcore records durations from 64 ns to 73 min, in eight buckets for "
+    "each "
+    "power of two. Prometheus gets the sum of all lcores, in fewer buckets.\n\n| name | for "
+    "Prometheus | what it counts |\n|---|---|---|\n";
+
+static const struct {
+  const char *name;
+  const char *help;
+} groups[] = {
+#define RN_GROUP(name, owner, help) { #name, help },
+#include "schema/metrics/groups.def"
+};
+
+static void write_head(FILE *out, const char *name, const char *help) {
+  fprintf(out,
+          "\n## %s\n\n%s.\n\n| name | for Prometheus | kind | unit | what it counts |\n"
+          "|---|---|---|---|---|\n",
+          name, help);
+}
+
+static const char *kind_name(enum rn_metric_kind kind) {
+  static const char *const names[] = { [RN_METRIC_COUNTER] = "counter",
+                                       [RN_METRIC_GAUGE] = "gauge",
+                                       [RN_METRIC_HISTOGRAM] = "histogram" };
+  return names[kind];
+}
+
+static void write_metric(FILE *out, const char *group, const char *name, enum rn_metric_kind kind,
+                         const char *unit, const char *help) {
+  char prometheus[RN_METRIC_EXPOSED_BYTES];
+  fprintf(out, "| `%s` | `%s` | %s | %s | %s |\n", name,
+          rn_metric_exposed(group, name, kind, prometheus), kind_name(kind), unit, help);
+}
+
+static void write_exposed(FILE *out) {
+  fputs(exposed, out);
+#define RN_EXPOSED_FAMILY(name, kind, help)                                                        \
+  fprintf(out, "| `%s` | | %s | %s |\n", #name, kind_name(RN_METRIC_##kind), help);
+#define RN_EXPOSED(group, name, help)                                                              \
+  fprintf(out, "| `%s_%s` | `%s.%s` | gauge | %s |\n", #group, #name, #group, #name, help);
+#include "schema/metrics/exposed.def"
+  fputs("\nThe gauges of rates, latencies and CPU use cover the last second. `rpc_errors_total` "
+        "has these values of the label `type`:\n\n| type | counter |\n|---|---|\n",
+        out);
+#define RN_EXPOSED_ERROR(type, group, counter)                                                     \
+  fprintf(out, "| `%s` | `%s.%s` |\n", #type, #group, #counter);
+#include "schema/metrics/exposed.def"
+}
+
+static void write_lcore_labels(FILE *out) {
+  fputs(
+      "\n## Lcores and series\n\n`rpcnetctl stats --json` has each value of each lcore. Prometheus "
+      "gets the sum of all lcores, except for these:\n\n",
+      out);
+#define RN_EXPOSED_PER_LCORE(group)                                                                \
+  fprintf(out, "- the group `%s`: each lcore's value, with the label `lcore`\n", #group);
+#define RN_EXPOSED_LARGEST(group, gauge)                                                           \
+  fprintf(out, "- `%s.%s`: the largest value\n", #group, #gauge);
+#include "schema/metrics/exposed.def"
+}
+
+static void write_old(void *out, const struct rn_old_metric *m) {
+  const struct rn_metric_desc *d = &m->desc;
+  char prometheus[RN_METRIC_EXPOSED_BYTES];
+  fprintf(out, "| `%s.%s` | `%s` | %s |\n", d->group, d->name,
+          rn_metric_exposed(d->group, d->name, d->kind, prometheus), d->help);
+}
+
+void gen_metrics(FILE *out) {
+  fputs(intro, out);
+  write_exposed(out);
+  write_lcore_labels(out);
+  for (size_t g = 0; g < sizeof(groups) / sizeof(groups[0]); g++) {
+    write_head(out, groups[g].name, groups[g].help);
+    for (size_t i = 0; i < RN_STATS_VALUES; i++) {
+      const struct rn_metric_desc *d = &rn_metric_descs[i];
+      if (strcmp(d->group, groups[g].name) == 0)
+        write_metric(out, d->group, d->name, d->kind, d->unit, d->help);
+    }
+  }
+  write_head(out, "control", "Metrics of rpcnet-control, the process that holds the private key");
+#define RN_METRIC(name, kind, unit, help)                                                          \
+  write_metric(out, "control", #name, RN_METRIC_##kind, unit, help);
+#include "schema/metrics/control.def"
+#undef RN_METRIC
+  fputs(histograms, out);
+  for (size_t i = 0; i < RN_HIST_COUNT; i++) {
+    const struct rn_hist_desc *d = &rn_hist_descs[i];
+    bool stage = d->stage[0] != '\0';
+    fprintf(out, "| `%s` | `%s%s%s%s` | %s |\n", d->name, d->exposed, stage ? "{stage=\"" : "",
+            d->stage, stage ? "\"}" : "", d->help);
+  }
+  fputs(
+      "\n## Deprecated names\n\nThey keep working. Those of the lcores have the label `lcore`.\n\n"
+      "| rpcnetctl stats --json | for Prometheus | what it says |\n|---|---|---|\n",
+      out);
+  rn_old_metrics(write_old, out);
+  fprintf(out, "\n## Errors\n\nThese error codes are returned by functions and appear in "
+               "logs.\n\n| name | value | meaning |\n|---|---|---|\n");
+#define RN_ERR(name, value, text) fprintf(out, "| `RN_ERR_%s` | %d | %s |\n", #name, value, text);
+#include "schema/errors.def"
+#undef RN_ERR
+}
