@@ -1,6 +1,6 @@
 /* cluster/cluster.h: this node's part in a cluster: SWIM (Das, Gupta, Motivala 2002) with
- * Lifeguard's changes and fixed watchers. docs/protocol.md, "Gossip", has the messages;
- * docs/gossip.md says how it decides which members are alive.
+ * Lifeguard's changes and fixed watchers. docs/reference/protocol.md, "Gossip", has the messages;
+ * docs/operations/gossip.md says how it decides which members are alive.
  *
  * The caller passes in requests, answers and the time. This module says through struct
  * rn_cluster_io what to send. One thread owns each object; the caller owns the memory. A callback
@@ -54,7 +54,7 @@ struct rn_cluster_config {
   .tombstone_ns = 600 * UINT64_C(1000000000)
 
 /* How long a Ping on behalf of a peer may take. The peer would not tolerate a longer silence
- * (docs/protocol.md). */
+ * (docs/reference/protocol.md). */
 #define RN_CLUSTER_RELAY_NS UINT64_C(300000000)
 
 enum rn_cluster_event_type {

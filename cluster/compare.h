@@ -1,6 +1,7 @@
 /* cluster/compare.h: two nodes compare their tables, and exchange only what differs.
- * docs/gossip.md, "Comparing tables", has the steps and their bytes. The node that asks keeps all
- * state (compare_ask.c); the other one only answers (compare_answer.c). Private to cluster/. */
+ * docs/operations/gossip.md, "Comparing tables", has the steps and their bytes. The node that asks
+ * keeps all state (compare_ask.c); the other one only answers (compare_answer.c). Private to
+ * cluster/. */
 #pragma once
 #include "cluster/cluster.h"
 

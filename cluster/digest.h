@@ -1,5 +1,6 @@
 /* cluster/digest.h: sums over the members of a table, by which two nodes find out where their
- * tables differ. docs/gossip.md, "Comparing tables", defines them. cluster/members.c keeps them.
+ * tables differ. docs/operations/gossip.md, "Comparing tables", defines them. cluster/members.c
+ * keeps them.
  *
  * Failed and Left members are in no sum, because each node forgets them at another time. Tags are
  * in none either: only a higher incarnation could correct them. */

@@ -32,7 +32,7 @@
 #include "util/list.h"
 #include "wire/swim.h"
 
-#define RN_MEMBER_ID_MAX 255u /* longer ids are not recognised as gossip, docs/protocol.md */
+#define RN_MEMBER_ID_MAX 255u /* longer ids are not recognised as gossip, protocol.md */
 /* Nodes start with the milliseconds since 1970 as their incarnation. An update may be this far
  * above our clock: 70 years, so that a node whose clock starts in 1970 still believes the others.
  * Without this limit one message could raise an incarnation to the last value, and the member could

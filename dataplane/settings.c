@@ -27,7 +27,7 @@ static struct rn_quic_tls_config tls_config(struct rn_lcore *lc, const struct rn
     .key = rn_settings_key(&texts->cert),
     .cipher_suites = or_null(rn_config_cipher_text(cfg, names->cipher_suites)),
     .groups = or_null(rn_config_group_text(cfg, names->groups)),
-    .alpn = "h3", /* what rpcnet peers offer, docs/protocol.md */
+    .alpn = "h3", /* what rpcnet peers offer, docs/reference/protocol.md */
     .session_tickets = cfg->tls.session_tickets_enabled,
     .step = rn_lcore_handshake_step,
     .step_ctx = lc,

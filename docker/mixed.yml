@@ -1,7 +1,7 @@
 # A director of ours and three workers on the published Rust crate (examples/worker.rs):
 # 172.28.83.10 and 172.28.83.11 to .13, UDP port 8080.
 # tools/topology up mixed makes the image, the certificate and the workers' program
-# (tests/interop/run --build), and starts it. docs/cluster.md has the same with a worker of
+# (tests/interop/run --build), and starts it. docs/operations/cluster.md has the same with a worker of
 # your own.
 
 x-worker: &worker

@@ -1,4 +1,4 @@
-//! Serves kv.rpc.rs behind a node, with a code and the fields of each error. docs/rust.md explains it.
+//! Serves kv.rpc.rs behind a node, with a code and the fields of each error. docs/guide/rust.md explains it.
 use futures::{stream, StreamExt};
 use rpcnet_app::{Code, RpcConfig, RpcError, RpcServer};
 use serde::{Deserialize, Serialize};

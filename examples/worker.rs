@@ -1,4 +1,4 @@
-//! A worker on the published crate rpcnet 0.1.0 that joins a director of ours. docs/cluster.md explains it.
+//! A worker on the published crate rpcnet 0.1.0 that joins a director of ours. docs/operations/cluster.md explains it.
 use futures::StreamExt;
 use rpcnet::{cluster::ClusterConfig, RpcConfig, RpcServer};
 use std::{env::var, error::Error, net::SocketAddr, path::Path, sync::Arc, time::Duration};

@@ -1,4 +1,4 @@
-//! The handlers of worker.rs behind a node, which speaks QUIC and joins the cluster. docs/rust.md explains it.
+//! The handlers of worker.rs behind a node, which speaks QUIC and joins the cluster. docs/guide/rust.md explains it.
 use futures::StreamExt;
 use rpcnet_app::{RpcConfig, RpcServer};
 use std::error::Error;

@@ -261,7 +261,7 @@ def page() -> str:
 
 This page has the latest stored measurements of rpcnet, beside its peers. Most are of commit {run['commit']} of {run['date']}, and [the table of runs](#method) names the commit of each. They include no later change; [limits.md](limits.md#known-weaknesses) names the costs that are known to be missing.
 
-[What falls short](#what-falls-short) lists the losses, [Method](#method) explains how the figures were made, and [Results](#results) has the tables. To measure your own nodes, see [tune.md](tune.md#load-tests).
+[What falls short](#what-falls-short) lists the losses, [Method](#method) explains how the figures were made, and [Results](#results) has the tables. To measure your own nodes, see [tune.md](operations/tune.md#load-tests).
 
 ![Calls per CPU second by calls in flight, and payload per CPU second by payload size, for rpcnet, the Rust crate, s2n-quic and gRPC](benchmarks.svg)
 

@@ -124,7 +124,7 @@ def server_tables() -> list[Table]:
               (P50, TAIL, Quantity("beside_per_s", "large calls per second", count, True)), peers=EARLIER),
         table("clients", "Many clients", "Each client has a connection, a UDP port and one call in flight. One thread plays all clients. Each round "
               "has a new server, and memory is the growth of its resident set for each client. The node has the limits and the longer "
-              "receive queue of [the sizing guide](sizing.md#thousands-of-clients), and the peers have their defaults. The figures are those of the steady "
+              "receive queue of [the sizing guide](operations/sizing.md#thousands-of-clients), and the peers have their defaults. The figures are those of the steady "
               "state. The warm-up leaves out the first seconds, in which a new node is slow if all 10,000 clients begin at once.",
               "clients", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, MEMORY, CLIENT_BUSY), peers={**CRATE, "s2n-quic": "s2n-quic"}),
         table("forwarding", "Many clients through a director", "The director has one core, and CPU time is the director's. Ten workers share "

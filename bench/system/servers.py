@@ -273,7 +273,7 @@ def variant(kind, **changes):
     return type(kind.__name__, (kind,), changes)
 
 
-# The default limits are for 4,096 connections, of which a fifth are busy. These are the settings of docs/tune.md.
+# The default limits are for 4,096 connections, of which a fifth are busy. These are the settings of docs/operations/tune.md.
 CROWD_LIMITS = {"limits": {"connections": 32768, "connection_heap": "1GiB"}, "port": {"rx_descriptors": 32768}}
 
 

@@ -1,6 +1,6 @@
 /* control/apps/apps.h: applications that attach to this node and serve methods (attach/hello.h,
- * docs/services.md). Control accepts them and gives each attachment a region that the data plane
- * maps (attach/map.h). It tells the lcores which application serves which method (APP_* of
+ * docs/guide/services.md). Control accepts them and gives each attachment a region that the data
+ * plane maps (attach/map.h). It tells the lcores which application serves which method (APP_* of
  * schema/messages.def). Calls do not pass through control. On the event loop. */
 #pragma once
 #include <stdbool.h>

@@ -472,7 +472,7 @@ static void check_connection_heap(struct rn_config_load *l) {
 
 /* ---- the cluster ---- */
 
-/* An id that stands for a node whose id is not known yet, docs/gossip.md. */
+/* An id that stands for a node whose id is not known yet, docs/operations/gossip.md. */
 static bool is_alias(const char *id) {
   struct rn_addr a;
   return strncmp(id, "seed-", 5) == 0 && rn_addr_parse(id + 5, &a) == RN_OK && a.port != 0;

@@ -13,7 +13,7 @@
 #include "sys/memfd.h"
 #include "util/err.h"
 
-#define NO_ERROR_CODE 0x0 /* rpcnet peers close with 0 at a regular end, docs/protocol.md */
+#define NO_ERROR_CODE 0x0 /* rpcnet peers close with 0 at a regular end, protocol.md */
 
 static void set_state(struct rn_node *n, enum rn_node_state next) {
   static const char *const names[RN_NODE_STATE_COUNT] = { "none", "starting", "serving" };

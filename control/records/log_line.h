@@ -1,4 +1,5 @@
-/* control/records/log_line.h: a call record as a line of the access log (docs/tracing.md). */
+/* control/records/log_line.h: a call record as a line of the access log
+ * (docs/operations/tracing.md). */
 #pragma once
 #include <stddef.h>
 

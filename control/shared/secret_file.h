@@ -1,6 +1,6 @@
 /* control/shared/secret_file.h: the file of the node's secret. rpcnetd makes and rotates it,
- * rpcnet-control reads it by a descriptor; format in docs/security.md. No cryptography here:
- * quic/crypto/secret.h makes keys of the bytes. */
+ * rpcnet-control reads it by a descriptor; format in docs/operations/security.md. No cryptography
+ * here: quic/crypto/secret.h makes keys of the bytes. */
 #pragma once
 #include <stddef.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
-/* dataplane/serve/builtin.h: the methods every node has (docs/protocol.md, "Built-in methods"). No
- * DPDK here: test servers link it too. */
+/* dataplane/serve/builtin.h: the methods every node has (docs/reference/protocol.md, "Built-in
+ * methods"). No DPDK here: test servers link it too. */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>

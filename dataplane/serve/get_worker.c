@@ -1,5 +1,5 @@
 /* dataplane/serve/get_worker.c: DirectorRegistry.get_worker. A client of the published crate uses
- * it to ask for a worker to call (docs/protocol.md, "Redirects").
+ * it to ask for a worker to call (docs/reference/protocol.md, "Redirects").
  *
  * Such a client does not tell the director when it is done. So it counts as a connection of its
  * worker for director.lease, or until it asks again. It asks again when the worker failed, so it

@@ -1,7 +1,7 @@
 /* dataplane/serve/inference.c: Inference.generate, the worker of the published crate's cluster
- * example (docs/protocol.md, "Redirects"). It sends its name, and sends each prompt back. It stands
- * for work that takes long, so that a director and its clients can be tried out without other
- * software. */
+ * example (docs/reference/protocol.md, "Redirects"). It sends its name, and sends each prompt back.
+ * It stands for work that takes long, so that a director and its clients can be tried out without
+ * other software. */
 #include "dataplane/serve/builtin_pvt.h"
 #include "dataplane/serve/builtin.h"
 #include "util/err.h"

@@ -1,4 +1,4 @@
-# The director of docker/cluster.yml and docker/ten-workers.yml. docs/configuration.md has every key
+# The director of docker/cluster.yml and docker/ten-workers.yml. docs/reference/configuration.md has every key
 # and its default.
 node:
   name: director

@@ -1,4 +1,4 @@
-# The director of docker/mixed.yml. docs/cluster.md explains it, docs/configuration.md has
+# The director of docker/mixed.yml. docs/operations/cluster.md explains it, docs/reference/configuration.md has
 # every key and its default.
 node:
   name: director

@@ -1,4 +1,4 @@
-# The node of docker/single.yml. docs/configuration.md has every key and its default.
+# The node of docker/single.yml. docs/reference/configuration.md has every key and its default.
 node:
   name: single
 

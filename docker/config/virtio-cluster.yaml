@@ -1,4 +1,4 @@
-# The nodes of docker/virtio-cluster.yml, which sets the variables. docs/configuration.md has every
+# The nodes of docker/virtio-cluster.yml, which sets the variables. docs/reference/configuration.md has every
 # key and its default.
 node:
   name: ${LABEL}

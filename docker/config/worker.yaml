@@ -1,5 +1,5 @@
 # A worker of docker/cluster.yml and docker/ten-workers.yml, which set the variable LABEL.
-# docs/configuration.md has every key and its default.
+# docs/reference/configuration.md has every key and its default.
 node:
   name: ${LABEL}
 

@@ -1,4 +1,4 @@
-"""A worker whose jobs take time. docs/jobs.md explains it, and tools/demo --jobs runs it.
+"""A worker whose jobs take time. docs/guide/jobs.md explains it, and tools/demo --jobs runs it.
 
 usage: python3 worker.py [SECONDS OF LOADING]
 """

@@ -1,8 +1,8 @@
 /* lib/codec/description.h: types that are known only at run time.
  *
- * Reads the description of a method (docs/describe.md), and lays its types out in memory as
- * rpcnet/codec.h describes. All functions and codecs of that header work with them. A description
- * may come from a server, so any bytes are safe. */
+ * Reads the description of a method (docs/reference/describe.md), and lays its types out in memory
+ * as rpcnet/codec.h describes. All functions and codecs of that header work with them. A
+ * description may come from a server, so any bytes are safe. */
 #pragma once
 #include "codec/codec.h"
 

@@ -511,7 +511,7 @@ void rn_quic_stream_expect(struct rn_quic_stream *s, uint8_t *at, size_t room);
 
 /* From now on queued bytes begin in a packet of their own, so that as much as fits a packet goes
  * out in one STREAM frame. For readers that mistake the first piece for the whole message
- * (docs/protocol.md, "Gossip"). About 1,140 bytes fit on any path. */
+ * (docs/reference/protocol.md, "Gossip"). About 1,140 bytes fit on any path. */
 void rn_quic_stream_keep_whole(struct rn_quic_stream *s);
 
 /* For forwarded bytes: from now on all bytes queued on s, old and new, count against c's share of

@@ -1,5 +1,5 @@
 /* lib/rpc/classify.h: finds out what a new stream carries, from all bytes that have come so far. No
- * field on the wire says it (docs/protocol.md, "Telling them apart"). */
+ * field on the wire says it (docs/reference/protocol.md, "Telling them apart"). */
 #pragma once
 #include <stddef.h>
 #include <stdint.h>

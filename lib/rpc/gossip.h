@@ -6,10 +6,10 @@
  *
  *   rn_gossip_ask -> stream of a pooled connection -> the peer -> io.answered, or io.failed
  *
- * A published peer that gets no answer in time never asks again (docs/protocol.md, "Gossip"). So
- * when control is late, dead or has no room, this module answers a Ping itself, with the last
- * update about this node that control gave it. If control's answer comes later, it is counted and
- * dropped. */
+ * A published peer that gets no answer in time never asks again (docs/reference/protocol.md,
+ * "Gossip"). So when control is late, dead or has no room, this module answers a Ping itself, with
+ * the last update about this node that control gave it. If control's answer comes later, it is
+ * counted and dropped. */
 #pragma once
 #include <stddef.h>
 #include <stdint.h>

@@ -100,9 +100,10 @@ void rn_rpc_server_trust(struct rn_rpc_server *v, const char (*patterns)[RN_IDEN
  * `early`. The list is kept, not copied: call this again when it has changed. */
 void rn_rpc_server_early(struct rn_rpc_server *v, const struct rn_config_method *methods,
                          uint32_t count);
-/* Sets the handler of SWIM messages, which come on the same port (docs/protocol.md, "Gossip"). h,
- * of kind RN_HANDLER_GOSSIP, is kept, not copied. Its calls have no deadline except those that it
- * sets itself. NULL: SWIM messages are answered with FIN, as by a node without a cluster. */
+/* Sets the handler of SWIM messages, which come on the same port (docs/reference/protocol.md,
+ * "Gossip"). h, of kind RN_HANDLER_GOSSIP, is kept, not copied. Its calls have no deadline except
+ * those that it sets itself. NULL: SWIM messages are answered with FIN, as by a node without a
+ * cluster. */
 void rn_rpc_server_on_gossip(struct rn_rpc_server *v, const struct rn_handler *h);
 
 /* Sets the diversion, which may take calls from the server from now on. d is kept, not copied;

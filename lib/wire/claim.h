@@ -1,7 +1,7 @@
-/* lib/wire/claim.h: a claim, by which a dispatcher waits for a place at a worker (docs/claims.md).
- * It looks like a streaming call of RN_CLAIM_METHOD without items, so a node that knows
- * no claims answers UNIMPLEMENTED. Its parameters are the field CLAIM of its context. The grant is
- * one item: a u32, the calls that the dispatcher may send. */
+/* lib/wire/claim.h: a claim, by which a dispatcher waits for a place at a worker
+ * (docs/reference/claims.md). It looks like a streaming call of RN_CLAIM_METHOD without items, so a
+ * node that knows no claims answers UNIMPLEMENTED. Its parameters are the field CLAIM of its
+ * context. The grant is one item: a u32, the calls that the dispatcher may send. */
 #pragma once
 #include "wire/context.h"
 #include "wire/rpc.h"

@@ -1,5 +1,5 @@
-/* lib/wire/context.h: the blocks of the ALPN name rpcnet/1 (docs/protocol.md, "The context of a
- * call").
+/* lib/wire/context.h: the blocks of the ALPN name rpcnet/1 (docs/reference/protocol.md, "The
+ * context of a call").
  *
  *   caller, any kind    | context | the bytes of h3 ...
  *   callee, unary       | status  | RpcResponse                             FIN

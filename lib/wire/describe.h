@@ -1,4 +1,5 @@
-/* lib/wire/describe.h: the names and the list of the method rpcnet.describe (docs/describe.md).
+/* lib/wire/describe.h: the names and the list of the method rpcnet.describe
+ * (docs/reference/describe.md).
  *
  * The list has a line for each method: its kind, "typed" or "bytes", and its name.
  *

@@ -1,5 +1,6 @@
 /* lib/wire/director_list.h: the result of the method rpcnet.directors, by which a director names
- * those that can stand in for it (docs/protocol.md, "The list of directors"). It is bincode:
+ * those that can stand in for it (docs/reference/protocol.md, "The list of directors"). It is
+ * bincode:
  *
  *   Vec<{ addr: SocketAddr, zone: String, draining: bool }>
  *   { cluster: String, group: u64, with_facts: u64, has_workers: bool }

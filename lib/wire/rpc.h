@@ -1,5 +1,5 @@
-/* lib/wire/rpc.h: the bytes of unary calls and of streaming frames (docs/protocol.md, "Unary" and
- * "Streaming").
+/* lib/wire/rpc.h: the bytes of unary calls and of streaming frames (docs/reference/protocol.md,
+ * "Unary" and "Streaming").
  *
  * bincode 1.3: little endian, lengths u64, Option u8. Decoding points into the caller's bytes and
  * never allocates. As soon as the lengths are there, a decoder says how many bytes it needs in all,

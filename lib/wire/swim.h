@@ -1,6 +1,6 @@
-/* lib/wire/swim.h: the bytes of SWIM gossip (docs/protocol.md, "Gossip"). Decoding points into the
- * caller's bytes and never allocates. A message that rn_swim_get accepted is completely well
- * formed, so the iterators below cannot fail. */
+/* lib/wire/swim.h: the bytes of SWIM gossip (docs/reference/protocol.md, "Gossip"). Decoding points
+ * into the caller's bytes and never allocates. A message that rn_swim_get accepted is completely
+ * well formed, so the iterators below cannot fail. */
 #pragma once
 #include <stddef.h>
 #include <stdint.h>

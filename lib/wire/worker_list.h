@@ -1,5 +1,5 @@
 /* lib/wire/worker_list.h: the items of the streaming method rpcnet.workers, by which a director
- * tells a client its workers (docs/protocol.md, "The list of workers"). They are bincode.
+ * tells a client its workers (docs/reference/protocol.md, "The list of workers"). They are bincode.
  *
  *   client                      director
  *   tags, then the end  --->

@@ -73,7 +73,7 @@ class Collector:
         self.server.server_close()
 
 
-# ---- the blocks of docs/protocol.md ----
+# ---- the blocks of docs/reference/protocol.md ----
 
 TRACE, METADATA, CODE = 1, 5, 9
 

@@ -13,7 +13,7 @@ from aioquic.quic.events import StreamDataReceived
 
 
 def echoed(request):
-    """Returns the response to a complete request (docs/protocol.md); None while bytes are
+    """Returns the response to a complete request (docs/reference/protocol.md); None while bytes are
     missing."""
     if len(request) < 16:
         return None

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """usage: tests/interop/context_client.py [CASE...]
 
-A client of the ALPN name rpcnet/1 on aioquic, written from docs/protocol.md alone. It shows that the
+A client of the ALPN name rpcnet/1 on aioquic, written from docs/reference/protocol.md alone. It shows that the
 page is enough, so it must take nothing from our sources. Each case calls a worker directly, and
 through a director. CASE is a pattern of the names that it prints.
 
@@ -42,7 +42,7 @@ from cryptography.hazmat.primitives.asymmetric import ec  # noqa: E402
 from nodes import PORT, Failed, World, check, until  # noqa: E402
 
 PATIENCE_S = 60
-PAGE = Path("docs/protocol.md").read_text(encoding="utf-8")
+PAGE = Path("docs/reference/protocol.md").read_text(encoding="utf-8")
 
 # ---- the wire format ----
 

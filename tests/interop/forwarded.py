@@ -164,11 +164,11 @@ def worker_slow(world):
     check(0 < calls[2] < count / 10 and sum(calls) == count, f"{count} calls, at the workers {calls}")
 
 
-@case("the worker of docs/cluster.md joins, and its calls are forwarded")
+@case("the worker of docs/operations/cluster.md joins, and its calls are forwarded")
 def example(world):
-    with open(f"{ROOT}/examples/worker.rs", encoding="utf-8") as source, open(f"{ROOT}/docs/cluster.md", encoding="utf-8") as page:
+    with open(f"{ROOT}/examples/worker.rs", encoding="utf-8") as source, open(f"{ROOT}/docs/operations/cluster.md", encoding="utf-8") as page:
         shown = re.search(r"```rust\n(.*?)```", page.read(), re.DOTALL)
-        check(shown and shown[1] in source.read(), "docs/cluster.md shows lines that examples/worker.rs does not have")
+        check(shown and shown[1] in source.read(), "docs/operations/cluster.md shows lines that examples/worker.rs does not have")
     director, _ = cluster(world, {}, [])
     place, certs = world.place(), world.certs
     addr = f"{place.ip4}:9001"
@@ -250,7 +250,7 @@ def run_clients(options, chosen):
     try:
         # The default limit of a route, 10,000 calls, is also what one client may have open. Here
         # several clients run at the same time. A published worker is silent while it reads a large
-        # request, so the timeout for that is raised, as docs/cluster.md says.
+        # request, so the timeout for that is raised, as docs/operations/cluster.md says.
         director, _ = cluster(world, {"timeout": "35s", "max_in_flight": 20000}, silence_timeout="30s")
         for name in CLIENTS:
             cases = [one.removeprefix(f"{name}/") for one in chosen if one.startswith(f"{name}/")]

@@ -42,7 +42,7 @@ def case(shows, limit_s=20, waits=False):
     return register
 
 
-# ---- messages (docs/protocol.md) ----
+# ---- messages (docs/reference/protocol.md) ----
 
 
 def text(value):

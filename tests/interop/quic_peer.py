@@ -26,7 +26,7 @@ def check(condition, why):
         raise Failed(why)
 
 
-# Messages (docs/protocol.md): integers are little-endian; strings and byte strings follow a u64
+# Messages (docs/reference/protocol.md): integers are little-endian; strings and byte strings follow a u64
 # length.
 
 

@@ -107,7 +107,7 @@ class Caller:
 
 
 class Deployment:
-    """The manifests of a folder, applied as docs/kubernetes.md says, and a caller of this method."""
+    """The manifests of a folder, applied as docs/operations/kubernetes.md says, and a caller of this method."""
 
     def __init__(self, cluster, folder, method):
         self.cluster, self.method, self.since_s = cluster, method, time.monotonic()

@@ -133,8 +133,8 @@ def main():
     alerts = [rule for rule in rules if "alert" in rule]
     panels = [p for p in json.loads(DASHBOARD.read_text())["panels"] if p["type"] != "row"]
     used = metrics([rule["expr"] for rule in rules] + [target["expr"] for p in panels for target in p["targets"]])
-    documented = {"up", *re.findall(r"`(\w+)[`{]", (ROOT / "docs/metrics.md").read_text())}
-    anchors = re.findall(r"^## (\w+)$", (ROOT / "docs/alerts.md").read_text().lower(), re.M)
+    documented = {"up", *re.findall(r"`(\w+)[`{]", (ROOT / "docs/reference/metrics.md").read_text())}
+    anchors = re.findall(r"^## (\w+)$", (ROOT / "docs/reference/alerts.md").read_text().lower(), re.M)
     wrong = {
         "each alert has a case": {f"{a['alert']} {a['labels']['severity']}" for a in alerts} ^ set(CASES),
         "each alert fires on its fault, and is silent otherwise": run_cases(rules),

@@ -23,7 +23,7 @@ target=$(address node):8080
 call() { on client "rpcnet-call --timeout 5 $target $*" 2>&1; }
 settings() { on node 'sysctl -a 2>/dev/null | grep -E "^(net\.(core|ipv4\.conf)|vm\.nr_huge)"; ls /etc/sysctl.d /usr/lib/sysctl.d' | sha256sum; }
 
-# ---- the commands of docs/install.md ----
+# ---- the commands of docs/operations/install.md ----
 
 before=$(settings) start=$SECONDS
 must 'the node is installed' on node 'apt install -y /dist/rpcnet_*.deb /dist/librpcnet0_*.deb'

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Three workers behind a director are upgraded one by one, as docs/operate.md says, under 3,000 calls a
+# Three workers behind a director are upgraded one by one, as docs/operations/operate.md says, under 3,000 calls a
 # second. The new version has one more counter. Each worker first gets rpcnetctl upgrade, and then a
 # restart. No call may fail.
 # Prints "ok NAME" or "not ok NAME: why" lines.

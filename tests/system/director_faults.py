@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A client with several directors is never worse off than with one (docs/directors.md).
+"""A client with several directors is never worse off than with one (docs/operations/directors.md).
 
 The workers run an attached service, whose methods `job` and `jobs` no director has itself. --long mixes
 clients and directors of the release 92b97d6 with today's, and builds that release first.

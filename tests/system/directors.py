@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Clients of librpcnet with three directors, of which they are given one (docs/directors.md).
+"""Clients of librpcnet with three directors, of which they are given one (docs/operations/directors.md).
 
 Without --long, one director is killed and one is drained, and no time is judged. --long does each
 20 times under 3,000 calls a second, and judges the longest time without an answer. It also runs

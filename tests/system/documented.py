@@ -46,7 +46,7 @@ INSTEAD = (
     (r"-v /etc/rpcnet:", "-v $READER/etc:"),
 )
 
-INSTALL = "docs/install.md"
+INSTALL = "docs/operations/install.md"
 
 
 def blocks(mark, wanted):
@@ -153,7 +153,7 @@ rpcnet-call() { CLIENTS /usr/bin/rpcnet-call "$@"; }
 
 
 def first_configuration():
-    """The first configuration in docs/install.md."""
+    """The first configuration in docs/operations/install.md."""
     return re.search(r"^```yaml\n(node:.*?)^```", Path(INSTALL).read_text(encoding="utf-8"), re.M | re.S)[1]
 
 
@@ -192,26 +192,26 @@ def on_machine():
 
 
 def shows_mistakes():
-    """Checks that docs/configuration.md shows the errors that rpcnetd prints for these mistakes."""
-    page = Path("docs/configuration.md").read_text(encoding="utf-8")
+    """Checks that docs/reference/configuration.md shows the errors that rpcnetd prints for these mistakes."""
+    page = Path("docs/reference/configuration.md").read_text(encoding="utf-8")
     shown = next(m[3] for m in FENCE.finditer(page) if m[3].startswith("node.yaml:"))
     Path("/tmp/node.yaml").write_text(MISTAKES, encoding="utf-8")
     got = subprocess.run(["rpcnetd", "--check", "--config", "node.yaml"], cwd="/tmp", capture_output=True, text=True, check=False)
     good = shown in got.stderr
-    print("ok docs/configuration.md" if good else f"not ok docs/configuration.md: rpcnetd says\n{got.stderr}")
+    print("ok docs/reference/configuration.md" if good else f"not ok docs/reference/configuration.md: rpcnetd says\n{got.stderr}")
     return good
 
 
 # ---- Docker ----
 
 NAMES = {"rpcnet-node", "rpcnet-director", "my-node", "my-host", "my-director", "my-service", "my-worker"}
-# A container in place of the machine on whose interface docs/install.md starts a node.
+# A container in place of the machine on whose interface docs/operations/install.md starts a node.
 HOST = """
 docker network create --subnet 192.0.2.0/24 --gateway 192.0.2.254 rpcnet-host
 docker run -d --name my-host --network rpcnet-host --ip 192.0.2.1 --entrypoint sleep rpcnet infinity
 tools/certs --name node-1 "$READER/etc"
 """
-# tests/interop/run has built the worker of docs/cluster.md, and the crates for the client of docs/clients.md.
+# tests/interop/run has built the worker of docs/operations/cluster.md, and the crates for the client of docs/guide/clients.md.
 FOR_DOCKER = r"""
 # attached COMMAND: the container compiles before it gets to COMMAND. How long that takes depends on the tests
 # beside it, so only the block's own limit applies.

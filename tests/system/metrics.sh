@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Metrics and health of a running node, as an operator sees them: over HTTP, read by promtool,
-# compared with the calls made and with docs/metrics.md.
+# compared with the calls made and with docs/reference/metrics.md.
 # Prints "ok NAME" or "not ok NAME: why" lines.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
@@ -108,12 +108,12 @@ done
 check 'rpc_latency_seconds is a histogram' is_type rpc_latency_seconds histogram
 grep -o '^# TYPE [a-z0-9_]*' "$work/metrics" | cut -d ' ' -f 3 | sort >"$work/exposed"
 # shellcheck disable=SC2016 # backquotes of Markdown
-grep '^|' docs/metrics.md | grep -Eo '`(rpc[a-z0-9]*|pool|cluster)_[a-z0-9_]*[`{]' | tr -d '`{' | sort -u >"$work/documented"
+grep '^|' docs/reference/metrics.md | grep -Eo '`(rpc[a-z0-9]*|pool|cluster)_[a-z0-9_]*[`{]' | tr -d '`{' | sort -u >"$work/documented"
 same 'no name comes twice' "$(uniq -d "$work/exposed")" ''
-check 'docs/metrics.md has these and no others' diff "$work/documented" "$work/exposed"
+check 'docs/reference/metrics.md has these and no others' diff "$work/documented" "$work/exposed"
 # shellcheck disable=SC2016 # backquotes of Markdown
-sed -En 's/^\| (`[a-z0-9_]+` \| )?`([a-z0-9_]+)` \|( `[a-z0-9_.]+` \|| \|)? (counter|gauge|histogram) \|.*/# TYPE \2 \4/p' docs/metrics.md >"$work/kinds"
-between 'docs/metrics.md gives their kinds' "$(wc -l <"$work/kinds")" 300 1000
+sed -En 's/^\| (`[a-z0-9_]+` \| )?`([a-z0-9_]+)` \|( `[a-z0-9_.]+` \|| \|)? (counter|gauge|histogram) \|.*/# TYPE \2 \4/p' docs/reference/metrics.md >"$work/kinds"
+between 'docs/reference/metrics.md gives their kinds' "$(wc -l <"$work/kinds")" 300 1000
 same 'each kind is the one that Prometheus gets' "$(grep -vxFf "$work/metrics" "$work/kinds")" ''
 
 # ---- the status page; tests/monitoring/page.py has it in a browser ----

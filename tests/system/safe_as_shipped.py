@@ -99,7 +99,7 @@ def compose_handlers_see_their_caller(world):
 
 @case
 def handlers_of_the_manual_see_their_caller(world):
-    with shipped_cluster(world, *re.findall(r"```yaml\n(.*?)```", Path("docs/cluster.md").read_text(), re.DOTALL)[:2]):
+    with shipped_cluster(world, *re.findall(r"```yaml\n(.*?)```", Path("docs/operations/cluster.md").read_text(), re.DOTALL)[:2]):
         pass
 
 

@@ -3,7 +3,7 @@
 
 rpcnet.describe, and typed calls with the installed rpcnet-call. A director has two workers. The first has
 applications: the key-value example, Greeting in JSON, and a service that lies about itself. The second has
-plugins: Zoo, and Greeting in MessagePack. Also runs the commands of docs/shell.md.
+plugins: Zoo, and Greeting in MessagePack. Also runs the commands of docs/guide/shell.md.
 
 example: tests/system/shell.py wrong_json
 """
@@ -28,7 +28,7 @@ from toolchain import ROOT, cc, enter, generate, install, report, side_by_side  
 PATIENCE_S = 60
 KV = ["Kv.get(GetRequest) -> Result<Entry, KvError>", "Kv.put(PutRequest) -> Result<Entry, KvError>",
       "Kv.scan(stream ScanRequest) -> stream Result<Entry, KvError>"]
-BLOCKS = re.findall(r"^```sh run by tests/system/shell.py\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", (ROOT / "docs/shell.md").read_text(encoding="utf-8"), re.M | re.S)
+BLOCKS = re.findall(r"^```sh run by tests/system/shell.py\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", (ROOT / "docs/guide/shell.md").read_text(encoding="utf-8"), re.M | re.S)
 POINT = {"xPos": -128, "yPos": 255, "label": None}
 EVERYTHING = {
     "numbers": [255, -2**15, 2**32 - 1, -2**63, 2**128 - 1, -2**127, 0.1, 2**64 - 1], "text": "Zoë \x1b[2J \x9b \u202e 🦀", "data": [0, 255], "digest": [1, 2, 3, 4],
@@ -322,7 +322,7 @@ def signals(s):
 
 
 def documented(s):
-    """the commands of docs/shell.md print what it says"""
+    """the commands of docs/guide/shell.md print what it says"""
     for commands, printed in BLOCKS[1:]:  # Scene has run the first
         got = s.caller.run("bash", "-c", f"exec 2>&1\n{commands.replace('localhost', s.apps.addr)}true", timeout=PATIENCE_S)
         check(printed in got, f"{commands}printed:\n{got}")

@@ -65,7 +65,7 @@ class Scene:
 
     def quickstart(self):
         """Runs rpcnet-gen, cc, ./server, sleep, export and ./client as written. The installed build stands for docker, apt-get and meson."""
-        chapter = (ROOT / "docs/services.md").read_text(encoding="utf-8").split("## A typed service")[1].split("\n## ")[0]
+        chapter = (ROOT / "docs/guide/services.md").read_text(encoding="utf-8").split("## A typed service")[1].split("\n## ")[0]
         blocks = re.findall(r"^```sh run by tests/system/typed.py\n(.*?)^```", chapter, re.M | re.S)
         commands = re.sub(r"^(docker|apt-get|meson) .*\n|^export RPCNET_CA=.*\n", "", "".join(blocks), flags=re.M)
         commands = commands.replace("/rpcnet/", f"{ROOT}/").replace("172.28.80.10", self.node.place.ip4)
@@ -77,7 +77,7 @@ class Scene:
 
     def without_a_node(self) -> None:
         """Builds and runs ./greeting-test and ./slow-test as written. Then the client of real nodes must get the same answers from librpcnet-testing."""
-        chapter = (ROOT / "docs/services.md").read_text(encoding="utf-8").split("## Test a service")[1]
+        chapter = (ROOT / "docs/guide/services.md").read_text(encoding="utf-8").split("## Test a service")[1]
         commands = chapter.split("```sh run by tests/system/typed.py\n")[1].split("```")[0]
         printed = run("bash", "-ec", commands.replace("/rpcnet/", f"{ROOT}/"), cwd=self.work, timeout=120)
         check(printed == "", printed)

@@ -3,7 +3,7 @@
 
 Says whether FILE is what GENERATOR writes for DOCUMENT, and how it differs.
 
-example: tests/tidy/docs.py build/debug/tools/docgen/rn_gen_docs metrics docs/metrics.md
+example: tests/tidy/docs.py build/debug/tools/docgen/rn_gen_docs metrics docs/reference/metrics.md
 """
 import difflib
 import subprocess

@@ -72,7 +72,7 @@ def check_links(tree):
         if path.startswith("tests/tidy/") or path in texts or not tree.is_text(path):
             continue
         text = tree.read(path)
-        for m in re.finditer(r'\b(docs/[\w-]+\.md)(?:, "([^"\n]+)")?', text):
+        for m in re.finditer(r'\b(docs/[\w/-]+\.md)(?:, "([^"\n]+)")?', text):
             if m[1] not in texts:
                 yield path, line_of(text, m.start()), f"{m[1]} is not there"
             elif m[2] and anchor(m[2]) not in anchors[m[1]]:
@@ -119,7 +119,7 @@ def check_names(tree):
     """files, configuration keys, counters and metrics that documents name exist"""
     schema, paths = Schema(tree), set(tree.paths)
     yield from names_of_doctor(tree, schema)
-    known = "".join(tree.read(p) for p in tree.paths if p == "docs/metrics.md" or p.startswith(("include/", "sdk/cmake/")))
+    known = "".join(tree.read(p) for p in tree.paths if p == "docs/reference/metrics.md" or p.startswith(("include/", "sdk/cmake/")))
     for path, text in documents(tree):
         if GENERATED in text:
             continue

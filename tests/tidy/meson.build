@@ -13,10 +13,10 @@ test('runner', python, args: files('test_runner.py'), suite: 'tidy')
 # Documents that are made from lib/schema; tools/gen-docs writes them.
 foreach name, file : {'configuration': 'configuration.md', 'sample': 'node.sample.yaml', 'metrics': 'metrics.md',
                       'commands': 'rpcnetctl.md', 'findings': 'findings.md'}
-  test('docs_' + name, python, args: [files('docs.py'), gen_docs, name, files('../../docs' / file)], suite: 'tidy')
+  test('docs_' + name, python, args: [files('docs.py'), gen_docs, name, files('../../docs/reference' / file)], suite: 'tidy')
 endforeach
 
-foreach name, file : {'document': 'docs/alerts.md', 'rules': 'tools/monitoring/rpcnet.rules.yml', 'dashboard': 'tools/monitoring/dashboard.json'}
+foreach name, file : {'document': 'docs/reference/alerts.md', 'rules': 'tools/monitoring/rpcnet.rules.yml', 'dashboard': 'tools/monitoring/dashboard.json'}
   test('monitoring_' + name, python, args: [files('docs.py', '../../tools/monitoring/generate'), name, files('../..' / file)], suite: 'tidy')
 endforeach
 

@@ -131,7 +131,7 @@ void rn_ctl_exam_print(FILE *out, const struct rn_ctl_exam *e, bool all) {
       continue;
     print_answer(out, f);
     if (is_finding(f) && ++findings == 1)
-      fprintf(out, "%*smore:    docs/findings.md#%s\n\n", INDENT, "", f->name);
+      fprintf(out, "%*smore:    docs/reference/findings.md#%s\n\n", INDENT, "", f->name);
   }
   if (!all) {
     print_names(out, e, RN_CHECK_FINE);

@@ -1,9 +1,9 @@
-/* tools/docgen/commands.c: docs/rpcnetctl.md and the manual page rpcnetctl(1) from
+/* tools/docgen/commands.c: docs/reference/rpcnetctl.md and the manual page rpcnetctl(1) from
  * lib/schema/commands.def. */
 #include "tools/docgen/gen.h"
 #include "tools/ctl/rpcnetctl_commands.h"
 
-/* ---- docs/rpcnetctl.md ---- */
+/* ---- docs/reference/rpcnetctl.md ---- */
 
 static const char intro[] =
     "# rpcnetctl\n"

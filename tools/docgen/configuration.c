@@ -1,5 +1,5 @@
-/* tools/docgen/configuration.c: docs/configuration.md, docs/node.sample.yaml and rpcnet.yaml(5)
- * from lib/schema/config.def. */
+/* tools/docgen/configuration.c: docs/reference/configuration.md, docs/reference/node.sample.yaml
+ * and rpcnet.yaml(5) from lib/schema/config.def. */
 #include <string.h>
 
 #include "config/table.h"
@@ -119,7 +119,7 @@ static const char intro[] =
     "## When a change takes effect\n"
     "\n"
     "`rpcnetctl reload` reads the file again while the node runs "
-    "([operate.md](operate.md#change-the-configuration)). The column\n"
+    "([operate.md](../operations/operate.md#change-the-configuration)). The column\n"
     "`change` says when a new value takes effect:\n"
     "\n"
     "| change | |\n"
@@ -129,9 +129,10 @@ static const char intro[] =
     "| start | at the next start of the node |\n"
     "\n"
     "Some files are read again although no key changed: certificates when they are replaced\n"
-    "([operate.md](operate.md#renew-a-certificate)), and `node.secret_file` by `rpcnetctl secrets "
+    "([operate.md](../operations/operate.md#renew-a-certificate)), and `node.secret_file` "
+    "by `rpcnetctl secrets "
     "reload`\n"
-    "([security.md](security.md)).\n";
+    "([security.md](../operations/security.md)).\n";
 
 /* The words of the column `change`, by enum rn_config_when. */
 static const char *const takes_effect[] = {
@@ -143,7 +144,9 @@ static void write_choices(FILE *out, enum rn_config_section_id id) {
     if (k->type != RN_CONFIG_ENUM)
       continue;
     if (k->of == rn_config_keys[RN_CONFIG_director_strategy].of) {
-      fputs("\n[cluster.md](cluster.md#choose-a-strategy) explains each `strategy`.\n", out);
+      fputs(
+          "\n[cluster.md](../operations/cluster.md#choose-a-strategy) explains each `strategy`.\n",
+          out);
       continue;
     }
     bool first = true;
@@ -336,12 +339,12 @@ static void write_key(FILE *out, const struct rn_config_key *k) {
 }
 
 void gen_sample(FILE *out) {
-  fputs(
-      "# Every key of a node's configuration. Keys after a # show their defaults. The other keys "
-      "show examples:\n"
-      "# replace their values. docs/configuration.md says more. Made from lib/schema/config.def by "
-      "tools/gen-docs.\n",
-      out);
+  fputs("# Every key of a node's configuration. Keys after a # show their defaults. The other keys "
+        "show examples:\n"
+        "# replace their values. docs/reference/configuration.md says more. Made from "
+        "lib/schema/config.def by "
+        "tools/gen-docs.\n",
+        out);
   for (size_t i = 0; i < RN_CONFIG_SECTION_COUNT; i++) {
     const struct rn_config_section *s = &rn_config_sections[i];
     if (s->item)

@@ -1,4 +1,4 @@
-/* tools/docgen/findings.c: docs/findings.md from lib/schema/findings.def. */
+/* tools/docgen/findings.c: docs/reference/findings.md from lib/schema/findings.def. */
 #include "tools/docgen/gen.h"
 
 static const char findings_intro[] =

@@ -2,11 +2,11 @@
 #pragma once
 #include <stdio.h>
 
-void gen_configuration(FILE *out); /* docs/configuration.md */
-void gen_sample(FILE *out);        /* docs/node.sample.yaml */
-void gen_metrics(FILE *out);       /* docs/metrics.md */
-void gen_commands(FILE *out);      /* docs/rpcnetctl.md */
-void gen_findings(FILE *out);      /* docs/findings.md */
+void gen_configuration(FILE *out); /* docs/reference/configuration.md */
+void gen_sample(FILE *out);        /* docs/reference/node.sample.yaml */
+void gen_metrics(FILE *out);       /* docs/reference/metrics.md */
+void gen_commands(FILE *out);      /* docs/reference/rpcnetctl.md */
+void gen_findings(FILE *out);      /* docs/reference/findings.md */
 void gen_man(FILE *out);           /* rpcnetctl.1 */
 void gen_config_man(FILE *out);    /* rpcnet.yaml.5 */
 void gen_bash(FILE *out);          /* completion for bash */

@@ -1,4 +1,5 @@
-/* tools/docgen/metrics.c: docs/metrics.md from lib/schema/metrics and lib/schema/errors.def. */
+/* tools/docgen/metrics.c: docs/reference/metrics.md from lib/schema/metrics and
+ * lib/schema/errors.def. */
 #include <stdbool.h>
 #include <string.h>
 
@@ -12,7 +13,8 @@ static const char intro[] =
     "<!-- Made from lib/schema/metrics and lib/schema/errors.def by tools/gen-docs: do not edit. "
     "-->\n"
     "\n"
-    "`rpcnetctl stats` shows these metrics, also as JSON with `--json`. [Prometheus](operate.md) "
+    "`rpcnetctl stats` shows these metrics, also as JSON with `--json`. "
+    "[Prometheus](../operations/operate.md) "
     "scrapes them under the names in the column \"for Prometheus\". A counter resets when its "
     "process restarts.\n\nAn lcore is a thread of the data plane, and a turn is one iteration of "
     "its loop. A quota is the part of a limit that one client may use. A try is one attempt to "

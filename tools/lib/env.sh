@@ -207,10 +207,10 @@ rn_build() {
   local release=(-Ddebug=true -Doptimization=3 -Db_lto=true -Db_lto_threads=2 -Dpython=disabled --prefix=/usr "--libdir=lib/$(uname -m)-linux-gnu")
   local for_arm=(--cross-file tools/lib/arm64.ini --prefix=/usr --libdir=lib/aarch64-linux-gnu)
   case $1 in
-  # The sanitizers' reports and abidiff need lines and types, not where variables lie. Use build/clang with a debugger.
+  # The sanitizers' reports and abidiff need lines and types, not where variables lie.
   # It and build/clang have hundreds of test programs, which mold links several times as fast as ld.
   debug) ld=mold env=() options=(-Dfault_injection=true -Ddebug=true -Dc_args=-fno-var-tracking -Doptimization=1 '-Db_sanitize=address,undefined' -Dngtcp2:optimization=2 -Dngtcp2:b_sanitize=none) ;;
-  clang) cc=clang ld=mold env=() options=(-Dfault_injection=true --buildtype=debugoptimized) ;;
+  clang) cc=clang ld=mold env=() options=(-Dfault_injection=true -Ddebug=false -Doptimization=2) ;;
   release) options=("${release[@]}") ;;
   # With a fixed seed, the files with the counts do not depend on the time of compiling.
   train) options=(-Ddebug=false -Doptimization=3 -Dpython=disabled -Db_pgo=generate -Dc_args=-frandom-seed=0) ;;

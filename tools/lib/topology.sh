@@ -55,7 +55,7 @@ prepare_card() {
   [ -n "${RPCNET_NIC:-}" ] && [[ $address =~ ^[0-9.]+/[0-9]+$ && $gateway =~ ^[0-9.]*$ ]] ||
     rn_die 'name the card and its IPv4 address: RPCNET_NIC=0000:3b:00.0 RPCNET_NIC_ADDRESS=192.0.2.1/24 tools/topology up nic'
   [ -e "$card" ] || rn_die "RPCNET_NIC: there is no PCI device $RPCNET_NIC: lspci -D -d ::0200 lists the cards"
-  [[ $(readlink "$card/driver") == */vfio-pci ]] || rn_die "$RPCNET_NIC is not bound to vfio-pci: rpcnetctl port init nic:$RPCNET_NIC (docs/cards.md)"
+  [[ $(readlink "$card/driver") == */vfio-pci ]] || rn_die "$RPCNET_NIC is not bound to vfio-pci: rpcnetctl port init nic:$RPCNET_NIC (docs/operations/cards.md)"
   RPCNET_NIC_GROUP=$(basename "$(readlink "$card/iommu_group")")
   export RPCNET_NIC_GROUP RPCNET_TLS=$tls
   target=${address%/*}:8080

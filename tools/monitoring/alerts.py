@@ -1,5 +1,5 @@
 """The alerts and the recording rule, each declared once. generate makes rpcnet.rules.yml and
-docs/alerts.md from them."""
+docs/reference/alerts.md from them."""
 
 import re
 from typing import NamedTuple
@@ -76,25 +76,25 @@ RECORDS = {BUSY_PER_CALL: "sum without (lcore) (rate(rpcnet_lcore_busy_seconds_t
 ALERTS = [
     Alert("RpcnetDown", f"{NODE} does not answer Prometheus.",
           "Prometheus cannot read the node's metrics. The node or its machine is down, or `http.listen` is unreachable.",
-          "Run `rpcnetctl status` on the machine. If that fails, see [a node does not answer](troubleshoot.md#a-node-does-not-answer).",
+          "Run `rpcnetctl status` on the machine. If that fails, see [a node does not answer](../operations/troubleshoot.md#a-node-does-not-answer).",
           [Rule("page", "1m", "up == 0")]),
     Alert("RpcnetNotReady", f"{NODE} runs, but does not serve calls.",
           "The node answers HTTP, but its data plane does not serve: it is starting, an lcore is stalled, or the port is down.",
-          "`/health/ready` and `rpcnetctl status` give the reason. See [a node does not answer](troubleshoot.md#a-node-does-not-answer).",
+          "`/health/ready` and `rpcnetctl status` give the reason. See [a node does not answer](../operations/troubleshoot.md#a-node-does-not-answer).",
           [Rule("page", "1m", "rpcnet_ready == 0")]),
     Alert("RpcnetDataplaneRestarts", f"The data plane of {NODE} dies again and again.",
           "The data plane was restarted at least twice in 15 minutes. Each time, all connections were lost.",
-          "The log says how it ended. See [a process dies again and again](troubleshoot.md#a-process-dies-again-and-again).",
+          "The log says how it ended. See [a process dies again and again](../operations/troubleshoot.md#a-process-dies-again-and-again).",
           # increase() extrapolates, so one start counts as a little more than 1.
           [Rule("page", "", "increase(rpcnet_control_dataplane_starts[15m]) > 1.5")]),
     Alert("RpcnetCallsFail", f"{SHARE} of the calls to {NODE} fail.",
-          "More than 1 % of the calls [failed](tracing.md#failures-and-declined-calls). Answers such as `NOT_FOUND` do not count. The alert ignores nodes with less than one call a second.",
-          "`rpcnetctl methods` shows which method fails, and `rpcnetctl calls --errors` why. See [calls fail](troubleshoot.md#calls-fail).",
+          "More than 1 % of the calls [failed](../operations/tracing.md#failures-and-declined-calls). Answers such as `NOT_FOUND` do not count. The alert ignores nodes with less than one call a second.",
+          "`rpcnetctl methods` shows which method fails, and `rpcnetctl calls --errors` why. See [calls fail](../operations/troubleshoot.md#calls-fail).",
           [Rule("page", "5m", f"{failures('5m')}\n/ ({HAS_CALLS}) > 0.01")]),
     Alert("RpcnetOverloaded", f"{NODE} is overloaded, and loses {{{{ $value | humanize }}}} calls a second.",
           "Calls keep being refused for overload, or expire while they wait for a place. A director also counts the refusals of its workers. "
           "The alert needs no least rate of calls, so it also covers a few long jobs.",
-          "`rpcnetctl doctor queue` names the method and the cause. Add workers, or send fewer calls. See [calls wait](troubleshoot.md#calls-wait).",
+          "`rpcnetctl doctor queue` names the method and the cause. Add workers, or send fewer calls. See [calls wait](../operations/troubleshoot.md#calls-wait).",
           [Rule("page", "5m", f"sum without (method, kind) ({rates('2m', 'method_refused')})\n+ {rates('2m', 'queue_expired')} > 0")]),
     Alert("RpcnetCallsRefused", f"{NODE} refuses {SHARE} of its calls.",
           "The node itself refused more than 1 % of the calls: by `rpc.access` or `rpc.rates`, or because they were too large, malformed or incomplete. "
@@ -103,16 +103,16 @@ ALERTS = [
           [Rule("ticket", "10m", f'sum without (type) (rate(rpc_errors_total{{type=~"{REFUSALS}"}}[5m]))\n/ ({HAS_CALLS}) > 0.01')]),
     Alert("RpcnetSpansLost", f"{NODE} loses {{{{ $value | humanize }}}} spans a second.",
           "Spans keep getting lost on their way to the collector. Calls are not affected.",
-          "The node's log says what is wrong with the collector. See [lost spans](tracing.md#lost-spans).",
+          "The node's log says what is wrong with the collector. See [lost spans](../operations/tracing.md#lost-spans).",
           [Rule("ticket", "10m", rates("5m", "control_spans_lost", "records_spans_lost") + " > 0")]),
     Alert("RpcnetCallsSlow", f"The p99 of the calls to {NODE} is {TIME}.",
           "More than 1 % of the unary calls took longer than 10.5 ms in the node. That is the bound of the bucket nearest to 10 ms. "
           "If your methods take longer by design, raise the number.",
-          "`rpcnetctl doctor` names the stage, the method or the worker. See [calls are slow](troubleshoot.md#calls-are-slow).",
+          "`rpcnetctl doctor` names the stage, the method or the worker. See [calls are slow](../operations/troubleshoot.md#calls-are-slow).",
           [Rule("ticket", "10m", f"histogram_quantile(0.99, rate(rpc_latency_seconds_bucket[5m])) > 0.0105\nand {HAS_CALLS}")]),
     Alert("RpcnetNoWorker", f"{NODE} has no worker for some calls.",
           "A director refuses calls because their route has no worker, or none that can be reached.",
-          "`rpcnetctl members` shows which members are alive, and with which tags. See [a route has no worker](troubleshoot.md#a-route-has-no-worker).",
+          "`rpcnetctl members` shows which members are alive, and with which tags. See [a route has no worker](../operations/troubleshoot.md#a-route-has-no-worker).",
           [Rule("page", "2m", rates("1m", "forward_errors_no_worker", "call_all_errors_no_worker") + " > 0")]),
     Alert("RpcnetPoolMisses", f"{SHARE} of the calls that {NODE} forwards wait for a connection.",
           "More than 10 % of the forwarded calls found no ready connection to their worker, and waited for a handshake.",
@@ -128,25 +128,25 @@ ALERTS = [
           [Rule("ticket", "10m", "rate(rpcnet_lcore_wait_seconds_total[5m]) > 0.05")]),
     Alert("RpcnetFramesLost", f"{NODE} loses {{{{ $value | humanize }}}} frames a second.",
           "The port keeps losing frames: its receive queue was full, no buffer was free, or the driver sent nothing. QUIC sends them again, which costs time.",
-          "See [packets are lost](troubleshoot.md#packets-are-lost).",
+          "See [packets are lost](../operations/troubleshoot.md#packets-are-lost).",
           [Rule("ticket", "10m", f"sum without (lcore) ({lost_frames('5m')}) > 0")]),
     Alert("RpcnetLimitReached", f"{NODE} keeps reaching {{{{ $labels.limit }}}}.",
           "The node refuses or ends work because of a limit. The label `limit` names the configuration key.",
-          "Raise the limit if your own clients need more. See [a limit is reached](troubleshoot.md#a-limit-is-reached).",
+          "Raise the limit if your own clients need more. See [a limit is reached](../operations/troubleshoot.md#a-limit-is-reached).",
           [Rule("ticket", "10m", limits_reached("5m", " > 0"))]),
     Alert("RpcnetCertificateExpires", f"The certificate of {NODE} has {TIME} left.",
           "The certificate in use expires within 21 days (ticket), or within 3 days (page). After that, clients refuse to connect.",
-          "[Renew the certificate](operate.md#renew-a-certificate). No connection is closed for it.",
+          "[Renew the certificate](../operations/operate.md#renew-a-certificate). No connection is closed for it.",
           [Rule("ticket", "5m", f"{CERTIFICATE_LEFT} < 21 * {DAY_S} >= 3 * {DAY_S}"), Rule("page", "5m", f"{CERTIFICATE_LEFT} < 3 * {DAY_S}")]),
     Alert("RpcnetPartition", f"{NODE} has lost a large part of its cluster.",
           "At least two members, and at least a quarter of all, failed at about the same time. The network has probably split. "
           "`rpcnet_cluster_minority` is 1 on the smaller side.",
-          "Compare `rpcnetctl members` on both sides. See [members come and go](troubleshoot.md#members-come-and-go).",
+          "Compare `rpcnetctl members` on both sides. See [members come and go](../operations/troubleshoot.md#members-come-and-go).",
           [Rule("page", "1m", "rpcnet_cluster_partitioned == 1")]),
     Alert("RpcnetCallsCostMore", f"A call costs {NODE} {{{{ $value | humanize }}}} times as much as yesterday.",
           f"The lcores need more than twice as much time for a call as 24 hours ago, by the recording rule `{BUSY_PER_CALL}`. "
           "This figure depends much less on demand than the call rate or CPU use does. The alert needs 100 calls a second on both days.",
-          "Look for what has changed: larger payloads, clients that reconnect, a new version. Then [profile](tune.md#profiling) the data plane.",
+          "Look for what has changed: larger payloads, clients that reconnect, a new version. Then [profile](../operations/tune.md#profiling) the data plane.",
           [Rule("ticket", "30m", f"{BUSY_PER_CALL}\n/ {BUSY_PER_CALL} offset 1d > 2")]),
 ]
 # fmt: on

@@ -76,7 +76,7 @@ ROWS = {
               {METHOD: f"{rate('rpcnet_method_failures_total', 'method')} / {METHOD_CALLS}"}, 0.01),
         lines("Errors by code", "Failures, and the service's own errors such as NOT_FOUND. Empty while there are none.", "reqps",
               {"{{code}}": rate("rpcnet_method_codes_total", "code") + " > 0"}),
-        lines("Errors by reason", "docs/metrics.md names the counter behind each reason. Empty while no call fails.", "reqps", {"{{type}}": rate("rpc_errors_total", "type") + " > 0"}),
+        lines("Errors by reason", "docs/reference/metrics.md names the counter behind each reason. Empty while no call fails.", "reqps", {"{{type}}": rate("rpc_errors_total", "type") + " > 0"}),
     ], [
         lines("Latency by method, p50", "Median time of a call in the node. The node's own streaming methods are left out.", "s",
               {METHOD: quantile(0.5, METHOD_BUCKETS, "method") + " > 0"}),

@@ -1,5 +1,5 @@
 # Three workers, and a director on each machine, on the ordinary pod network.
-# docs/kubernetes.md has the commands. tests/kubernetes has the tests of these files.
+# docs/operations/kubernetes.md has the commands. tests/kubernetes has the tests of these files.
 #
 # - The pods wait until the Secret rpcnet-tls exists. Its certificate needs the name rpcnet, by which
 #   members know each other, and each name that clients dial, such as rpcnet.rpcnet. Clients in other

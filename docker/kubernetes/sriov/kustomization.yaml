@@ -4,7 +4,7 @@
 # example.org/rpcnet. The machines need an IOMMU and huge pages of 2 MiB.
 #
 # Calls and gossip use the card's network; only probes and metrics use the pod network. A Service
-# cannot lead there, so this has no directors: run them on that network, as in docs/install.md,
+# cannot lead there, so this has no directors: run them on that network, as in docs/operations/install.md,
 # "A dedicated card".
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

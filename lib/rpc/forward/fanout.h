@@ -6,8 +6,8 @@
  *
  * The client's answer holds the id and the result of each worker, in the order in which the owner
  * lists the workers. If a worker gave no result, its entry is an error with the text that a
- * published client would give (docs/protocol.md, "A call to every worker"). The endpoint, the
- * server and the pool belong to the same lcore. The pool's connections must serve only this
+ * published client would give (docs/reference/protocol.md, "A call to every worker"). The endpoint,
+ * the server and the pool belong to the same lcore. The pool's connections must serve only this
  * fan-out. */
 #pragma once
 #include <stdbool.h>

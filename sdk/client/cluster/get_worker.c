@@ -1,4 +1,4 @@
-/* sdk/client/cluster/get_worker.c: DirectorRegistry.get_worker (docs/protocol.md). */
+/* sdk/client/cluster/get_worker.c: DirectorRegistry.get_worker (docs/reference/protocol.md). */
 #include <stdio.h>
 #include <string.h>
 

@@ -18,5 +18,5 @@ foreach package, found : needs
 endforeach
 if missing.length() > 0
   error('building rpcnet needs packages that are missing or too old. On Debian 13, run\n\n    apt install ' + ' '.join(missing) +
-    '\n\nOpenSSL must be 3.5 or later. On an older system, install the wheel that tools/wheel makes: see docs/python.md')
+    '\n\nOpenSSL must be 3.5 or later. On an older system, install the wheel that tools/wheel makes: see docs/guide/python.md')
 endif

@@ -1,6 +1,6 @@
 """What the modules of rpcnet-gen need. Do not use it yourself.
 
-A module has a description of its types (docs/describe.md), in which each type has a row. For some rows it names what
+A module has a description of its types (docs/reference/describe.md), in which each type has a row. For some rows it names what
 makes their objects: a class, an enum's base class with its variants, or a word of _MAKERS.
 """
 

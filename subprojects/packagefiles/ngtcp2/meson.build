@@ -1,5 +1,5 @@
 # ngtcp2's core alone, without its own build system and its TLS helpers, so that it takes part in link-time and profile-guided optimisation
-# (docs/tune.md).
+# (docs/operations/tune.md).
 project('ngtcp2', 'c', version: '1.25.0', default_options: ['c_std=gnu17', 'warning_level=0', 'werror=false'])
 
 fs = import('fs')

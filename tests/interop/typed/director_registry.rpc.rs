@@ -1,4 +1,4 @@
-//! The director's service of the published crate's cluster example: docs/protocol.md.
+//! The director's service of the published crate's cluster example: docs/reference/protocol.md.
 use serde::{Deserialize, Serialize};
 
 #[derive(Serialize, Deserialize, Debug)]

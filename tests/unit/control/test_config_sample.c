@@ -1,4 +1,4 @@
-/* docs/node.sample.yaml loads, and the values in its comments are the defaults. */
+/* docs/reference/node.sample.yaml loads, and the values in its comments are the defaults. */
 #include "tests/unit/control/config_case.h"
 
 #include <ctype.h>
@@ -9,7 +9,7 @@ static char *read_sample(void) {
   const char *root = getenv("RN_SOURCE_ROOT");
   char path[4096];
   assert_non_null(root);
-  snprintf(path, sizeof(path), "%s/docs/node.sample.yaml", root);
+  snprintf(path, sizeof(path), "%s/docs/reference/node.sample.yaml", root);
   FILE *f = fopen(path, "r");
   assert_non_null(f);
   char *text = calloc(1, 65536);

@@ -49,7 +49,7 @@ static int teardown(void **state) {
   return 0;
 }
 
-/* Control follows the same rule as the lcores (docs/cluster.md). */
+/* Control follows the same rule as the lcores (docs/operations/cluster.md). */
 static void calls_about_the_node_itself_are_not_forwarded(void **state) {
   (void)state;
   assert_int_equal(rn_directory_route(directory, "any"), 0);

@@ -196,7 +196,7 @@ static void without_workers_the_answer_has_a_reason(void **state) {
   assert_int_equal(rn_director_stats(director)->redirects_none, 2);
 }
 
-/* The bytes of docs/protocol.md, "Redirects". */
+/* The bytes of docs/reference/protocol.md, "Redirects". */
 static void the_answer_names_address_and_id(void **state) {
   (void)state;
   static const uint8_t asked[] = { 0, 1, 0, 0, 0, 0, 0, 0, 0, 'p' };

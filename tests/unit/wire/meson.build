@@ -14,7 +14,7 @@ test('wire_worker_list',
 test('wire_director_list',
   executable('test_wire_director_list', 'test_director_list.c', include_directories: [inc, harness_inc], dependencies: [wire_dep, util_dep, dep_cmocka]), suite: 'unit')
 test('wire_context',
-  executable('test_wire_context', 'test_context.c', c_args: '-DRN_PROTOCOL_PAGE="@0@"'.format(meson.project_source_root() / 'docs/protocol.md'),
+  executable('test_wire_context', 'test_context.c', c_args: '-DRN_PROTOCOL_PAGE="@0@"'.format(meson.project_source_root() / 'docs/reference/protocol.md'),
     include_directories: [inc, harness_inc], dependencies: [wire_dep, util_dep, dep_cmocka]),
   suite: 'unit')
 test('wire_trace_state',

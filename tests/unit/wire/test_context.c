@@ -1,4 +1,5 @@
-/* The blocks of rpcnet/1. The vectors and the codes of texts are read from docs/protocol.md. */
+/* The blocks of rpcnet/1. The vectors and the codes of texts are read from
+ * docs/reference/protocol.md. */
 #include "rn_test.h"
 
 #include "util/err.h"

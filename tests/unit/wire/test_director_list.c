@@ -1,4 +1,5 @@
-/* The result of rpcnet.directors. The bytes follow docs/protocol.md, "The list of directors". */
+/* The result of rpcnet.directors. The bytes follow docs/reference/protocol.md, "The list of
+ * directors". */
 #include "rn_test.h"
 
 #include "wire/director_list.h"

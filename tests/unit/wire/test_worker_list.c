@@ -1,5 +1,5 @@
-/* The items of rpcnet.workers. The bytes are written by hand from docs/protocol.md, "The list of
- * workers", and the rules of bincode. */
+/* The items of rpcnet.workers. The bytes are written by hand from docs/reference/protocol.md, "The
+ * list of workers", and the rules of bincode. */
 #include "rn_test.h"
 
 #include "wire/worker_list.h"

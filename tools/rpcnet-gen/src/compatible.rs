@@ -1,7 +1,7 @@
 //! --check-compatible: whether the clients of an old definition still work with a server of a new one.
 //!
 //! One side writes a message, and the other reads it. A change breaks the old clients if the reader refuses a
-//! value that the writer can send, or takes it for another value. docs/types.md has the rules as a table.
+//! value that the writer can send, or takes it for another value. docs/reference/types.md has the rules as a table.
 
 use std::collections::HashSet;
 

@@ -1,4 +1,4 @@
-//! The description of a method, as JSON: what `rpcnet.describe` answers. docs/describe.md has the format.
+//! The description of a method, as JSON: what `rpcnet.describe` answers. docs/reference/describe.md has the format.
 
 use std::collections::HashMap;
 use std::fmt::Write;

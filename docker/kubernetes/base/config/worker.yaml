@@ -1,4 +1,4 @@
-# The configuration of workers. docs/configuration.md has every key and its default.
+# The configuration of workers. docs/reference/configuration.md has every key and its default.
 node:
   name: ${POD_NAME}
 http:

@@ -1,4 +1,4 @@
-//! The types of other crates that C has too, by their full paths. docs/types.md lists them for users.
+//! The types of other crates that C has too, by their full paths. docs/reference/types.md lists them for users.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::LazyLock;
