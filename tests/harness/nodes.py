@@ -8,13 +8,16 @@ import select
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 
 BUILD = os.environ.get("RPCNET_BUILD", "build/release")
 DRIVER = os.environ.get("RPCNET_DRIVER")  # of nodes that name none
 PORT = 8080
-START_S = 120  # for a program to become ready: this only ends a hang
+PATIENCE_S = 120  # for anything that has to happen: this only ends a hang
+START_S = PATIENCE_S
+LONG = "--long" in sys.argv
 
 
 class Failed(Exception):
@@ -24,6 +27,11 @@ class Failed(Exception):
 def check(condition, why):
     if not condition:
         raise Failed(why)
+
+
+def timely(limit_s):
+    """The limit for a claim about speed. It holds only with --long, which has the machine to itself."""
+    return limit_s if LONG else PATIENCE_S
 
 
 def until(ready, limit_s, what, every_s=0.05):
@@ -55,7 +63,7 @@ class Namespace:
         self.path = f"/proc/{self.holder.pid}/ns/net"
         self.enter = ["nsenter", f"--net={self.path}"]
         mine = os.readlink("/proc/self/ns/net")
-        until(lambda: os.readlink(self.path) != mine, 5, "a new namespace", 0.002)
+        until(lambda: os.readlink(self.path) != mine, PATIENCE_S, "a new namespace", 0.002)
 
     def popen(self, *command, **options):
         """Starts a program. The PID is that of the program itself."""
@@ -67,6 +75,12 @@ class Namespace:
     def ip(self, *commands):
         """Runs commands of ip(8)."""
         self.run("ip", "-batch", "-", input="\n".join(commands) + "\n")
+
+    def move_in(self):
+        """Moves this thread here, and so all that it starts from now on. Returns the namespace."""
+        with open(self.path, "rb") as namespace:
+            os.setns(namespace, os.CLONE_NEWNET)
+        return self
 
     def end(self):
         self.holder.kill()
@@ -131,6 +145,12 @@ class World:
                     texts += [f"{name[:-4]}: {line.rstrip()}" for line in f.readlines()[-15:]]
         return texts
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.close()
+
     def close(self):
         for node in self.nodes:
             node.end()
@@ -175,7 +195,7 @@ class Node:
             self.log_start = log.tell()
             self.process = self.place.popen(f"{self.world.build}/control/rpcnetd", "--config", f"{self.directory}/node.yaml", *self.options, stdout=log, stderr=log)
 
-    def wait_ready(self, limit_s=START_S):
+    def wait_ready(self, limit_s=PATIENCE_S):
         def ready():
             check(self.process.poll() is None, f"{self.name} ended with {self.process.poll()}: {self.log()[-500:]}")
             return "is ready" in self.log()
@@ -224,9 +244,9 @@ class Node:
             self.signal_all(signal.SIGKILL)
             self.process.wait()
             # Until its children have ended too, they hold the node's sockets, and a new rpcnetd refuses to start.
-            until(lambda: len(ends.poll(0)) == len(pidfds), 60, f"all processes of {self.name} end", 0.002)
+            until(lambda: len(ends.poll(0)) == len(pidfds), PATIENCE_S, f"all processes of {self.name} end", 0.002)
 
-    def stop(self, seconds=45):
+    def stop(self, seconds=PATIENCE_S):
         """Sends SIGTERM. Returns the exit status; None if the node does not end in time."""
         self.process.terminate()
         try:
@@ -270,7 +290,7 @@ class Node:
 
     def counters(self):
         """Of each lcore: group -> name -> value. Waits while the data plane restarts."""
-        lcores, _ = until(lambda: self.try_ask("stats").get("lcores"), 10, f"{self.name} has counters")
+        lcores, _ = until(lambda: self.try_ask("stats").get("lcores"), PATIENCE_S, f"{self.name} has counters")
         return [lcore["metrics"] for lcore in lcores]
 
     def total(self, group, name):

@@ -7,10 +7,9 @@ import sys
 from contextlib import contextmanager
 from pathlib import Path
 
-from nodes import BUILD, check, run, until
+from nodes import BUILD, PATIENCE_S, check, run, until
 
 ROOT = Path(__file__).resolve().parents[2]
-PATIENCE_S = 120
 
 
 def use_package(work):

@@ -5,46 +5,21 @@ import hashlib
 import json
 import os
 import shutil
-import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from nodes import BUILD, Failed, run
+from cases import report  # noqa: F401
+from entry import ROOT, enter  # noqa: F401
+from nodes import BUILD, run
 
-ROOT = Path(__file__).resolve().parents[2]
 WARNINGS = ["-std=c17", "-Wall", "-Wextra", "-Wpedantic", "-Wconversion", "-Wshadow", "-Wmissing-prototypes", "-Werror"]
 RUST_OPTIONS = ["--edition=2021", "--cap-lints=allow", "-Cstrip=debuginfo"]
-
-
-def enter(crate=False, stage=None):
-    """Answers --help, and runs this program again in the environment. crate: it needs the published crate.
-    stage: an option of tools/in-env."""
-    if {"-h", "--help"} & set(sys.argv):
-        sys.exit(print(sys.modules["__main__"].__doc__, end=""))
-    program = Path(sys.argv[0]).resolve()
-    os.chdir(ROOT)
-    if not os.environ.get("RPCNET_IN_ENV"):
-        if crate:
-            subprocess.run(["tests/interop/run", "--build"], check=True)
-        os.execv("tools/in-env", ["tools/in-env", *(["--interop"] if crate else [stage] if stage else []), str(program), *sys.argv[1:]])
 
 
 def side_by_side(*jobs):
     """Returns the results of these functions."""
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         return list(pool.map(lambda job: job(), jobs))
-
-
-def report(name, case, *args):
-    """Runs a case, and prints its line. Returns whether it passed."""
-    try:
-        case(*args)
-    except (Failed, subprocess.TimeoutExpired) as why:
-        print(f"not ok {name}: {why}", flush=True)
-        return False
-    print(f"ok {name}", flush=True)
-    return True
 
 
 def install(work):
