@@ -72,10 +72,12 @@ def check_links(tree):
         if path.startswith("tests/tidy/") or path in texts or not tree.is_text(path):
             continue
         text = tree.read(path)
-        for m in re.finditer(r'\b(docs/[\w/-]+\.md)(?:, "([^"\n]+)")?', text):
-            if m[1] not in texts:
+        # Messages cite a page by its path or by its name alone.
+        for m in re.finditer(r'(\bdocs/[\w/-]+\.md|(?<=[ (])[a-z][\w-]*\.md\b)(?:, "([^"\n]+)")?', text):
+            page = next((p for p in texts if m[1] in (p, os.path.basename(p))), None)
+            if page is None:
                 yield path, line_of(text, m.start()), f"{m[1]} is not there"
-            elif m[2] and anchor(m[2]) not in anchors[m[1]]:
+            elif m[2] and anchor(m[2]) not in anchors[page]:
                 yield path, line_of(text, m.start()), f"{m[1]} has no heading {m[2]}"
 
 

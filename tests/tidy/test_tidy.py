@@ -135,6 +135,8 @@ WRONG = {
         {"docs/a.md": "# One\n\nsee [here](#two)\n"},
         {"docs/a.md": "see [b](b.md#two)\n", "docs/b.md": "# One\n"},
         {"control/a.c": "/* docs/b.md */\n"},
+        {"control/a.c": "/* docs/b.md */\n", "docs/guide/b.md": "# One\n"},
+        {"control/a.c": 'char *help = "a key (c.md)";\n', "docs/guide/b.md": "# One\n"},
         {"control/a.c": '/* docs/b.md, "Two" */\n', "docs/b.md": "# One\n"},
     ],
     "volume": [{"docs/a.md": "a" * 30_001}],

@@ -1,5 +1,5 @@
 # As ../base, with port.driver udp. The pods have no root and no capability, so the namespace has the
-# Pod Security level restricted. docs/operations/security.md, "With driver udp", says what that gives up.
+# Pod Security level restricted. docs/internals/threat-model.md, "With driver udp", says what that gives up.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: rpcnet
