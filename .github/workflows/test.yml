@@ -1,4 +1,4 @@
-# Hosted CI. Each job is one call of tools/test, which sets up all that it needs in Docker.
+# Hosted CI. Each job calls tools/test, which sets up all that it needs in Docker.
 name: test
 
 on:
@@ -53,7 +53,7 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - run: tools/test
+      - run: .ci/run
         timeout-minutes: 90
       - if: failure()
         uses: actions/upload-artifact@v4

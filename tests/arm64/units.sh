@@ -20,10 +20,10 @@ obstacle() {
 }
 
 names=()
-for name in $(meson test -C "$arm" --list --no-rebuild --suite unit --suite sim | awk '{ print $NF }' | grep -E "${1:-.}"); do
+for name in $(meson test -C "$arm" --setup whole --list --no-rebuild --suite unit --suite sim | awk '{ print $NF }' | grep -E "${1:-.}"); do
   why=$(obstacle "$name")
   if [ -n "$why" ]; then echo "# left out $name: $why"; else names+=("$name"); fi
 done
 [ ${#names[@]} != 0 ] || { echo "not ok arm64: no test matches ${1:-}"; exit 1; }
-CCACHE_DEPEND=1 RPCNET_SIM_PART=${RPCNET_SIM_PART:-10} meson test -C "$arm" --print-errorlogs --timeout-multiplier 20 "${names[@]}" |
+CCACHE_DEPEND=1 RPCNET_SIM_PART=${RPCNET_SIM_PART:-10} meson test -C "$arm" --setup whole --print-errorlogs --timeout-multiplier 20 "${names[@]}" |
   sed -uE '/^\[[0-9]+\/[0-9]+\]/d; s,^ *[0-9]+/[0-9]+ .* / (\S+) +OK .*,ok \1,; t; s,^ *[0-9]+/[0-9]+ .* / (\S+) +(FAIL|TIMEOUT|ERROR),not ok \1: \2,; t; s/^/# /'

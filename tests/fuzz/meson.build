@@ -74,4 +74,4 @@ foreach name, dep : fuzz_targets
 endforeach
 
 # Checks that the patches with known bugs (used by tools/test long) still apply to the tree.
-test('fuzz_bugs_apply', find_program('seeded_bugs'), args: '--apply', suite: 'fuzz')
+test('fuzz_bugs_apply', find_program('seeded_bugs'), args: '--apply', suite: ['fuzz', 'whole'])

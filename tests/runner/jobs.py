@@ -16,6 +16,7 @@ from pathlib import Path
 
 GRACE_S = 20  # between SIGTERM and SIGKILL, for a program to remove its containers
 RESULT = re.compile(r"(ok|not ok|skip) ")
+SUMS = re.compile(r"\d+ \d+ \d+")
 
 
 class Pace(enum.Enum):
@@ -81,7 +82,7 @@ def judge(result: Result, status: int) -> Result:
     if output is Output.LINES:
         result.passed = sum(line.startswith("ok ") for line in lines)
         result.skipped = sum(line.startswith("skip ") for line in lines)
-    elif output is Output.SUMS and lines and re.fullmatch(r"\d+ \d+ \d+", lines[-1]):
+    elif output is Output.SUMS and lines and SUMS.fullmatch(lines[-1]):
         result.passed, failed, result.skipped = map(int, lines[-1].split())
         result.failed = failed or result.failed  # the log of a failed test may have such lines too
         result.text = "".join(line + "\n" for line in lines[:-1])

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 import plan
-from jobs import Job, Pace, Result, Run
+from jobs import SUMS, Job, Pace, Result, Run
 from schedule import in_order, run_all, with_needs
 
 LOGS = Path("build/test")
@@ -60,18 +60,19 @@ def summarise(results: Sequence[Result], seconds: float) -> bool:
 
 
 def run_jobs(tests: Sequence[Job], set_up: Sequence[Job], lanes: int, results: list[Result]) -> None:
-    """Adds to results. The output of each job is printed in one piece at its end, or at once if it is the only test."""
+    """Adds to results. The output of a test is printed in one piece at its end, or at once if few tests run beside it."""
     before = read_seconds()
     jobs = in_order(with_needs(tests, set_up), {name: float(seconds) for seconds, name, case in before if not case})
     shown: dict[str, int] = {}
 
     def show(name: str, line: str) -> None:
         shown[name] = shown.get(name, 0) + len(line)
-        print(line, end="", flush=True)
+        if not SUMS.fullmatch(line.strip()):
+            print(line, end="", flush=True)
 
     def start(job: Job) -> Run:
         say(f"{'running' if job.suite else 'setting up'} {job.name}")
-        live = job.suite == "long" or (len(tests) == 1 and job.suite and job.pace is not Pace.COMPUTES)
+        live = job.suite in ("", "quick", "long") or (len(tests) == 1 and job.pace is not Pace.COMPUTES)
         return Run(job, LOGS, (lambda line: show(job.name, line)) if live else None)
 
     with contextlib.closing(run_all(jobs, lanes, start)) as coming:

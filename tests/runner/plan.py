@@ -24,6 +24,7 @@ def set_up(name: str, pace: Pace, script: str, *needs: str) -> Job:
 SET_UP = [
     set_up("ngtcp2", Pace.FIRST, "tools/ngtcp2; tools/s2n-bignum"),
     set_up("build/release", Pace.FIRST, "rn_build release suites", "ngtcp2"),
+    set_up("build/clang for quick", Pace.FIRST, "rn_build clang meson-test-prereq installed tests/system/dev_sessions", "ngtcp2"),
     set_up("benchmarks", Pace.FIRST, "rn_build release", "build/release"),
     # Without Docker there is no image, and the programs that need it skip.
     set_up("runtime", Pace.FIRST, "! docker info >/dev/null 2>&1 || rn_system runtime >/dev/null"),
@@ -35,14 +36,18 @@ SET_UP = [
 ]
 
 
+def counted(build: str, name: str, options: str) -> tuple[str, ...]:
+    """The command that runs meson test, and prints the sums of its cases."""
+    log = f"build/{build}/meson-logs/{name}"
+    return ("bash", "-c", f"rm -f {log}*; meson test -C build/{build} --no-rebuild --logbase {name} --print-errorlogs {options}; "
+                          f"python3 tools/lib/meson_counts.py {log}*.json $?")
+
+
 def meson(suite: str, of_meson: str, build: str, pace: Pace, seconds: float, **more: Any) -> Job:
     """A suite of meson. Its time limits are for a quiet machine, so they are multiplied: a job that
     computes may get no processor time until all others have ended."""
-    factor = 200 if pace is Pace.COMPUTES else 4
-    log = f"build/{build}/meson-logs/{of_meson}"
-    script = (f"rm -f {log}.*; meson test -C build/{build} --no-rebuild --suite {of_meson} --logbase {of_meson} --print-errorlogs "
-              f"--timeout-multiplier {factor}; python3 tools/lib/meson_counts.py {log}.json $?")
-    return Job(f"{of_meson} in build/{build}", suite, ("tools/in-env", "bash", "-c", script), pace, seconds, (f"build/{build}",), Output.SUMS, **more)
+    command = counted(build, of_meson, f"--setup whole --suite {of_meson} --timeout-multiplier {200 if pace is Pace.COMPUTES else 20}")
+    return Job(f"{of_meson} in build/{build}", suite, ("tools/in-env", *command), pace, seconds, (f"build/{build}",), Output.SUMS, **more)
 
 
 def program(suite: str, line: str, seconds: float, *needs: str, pace: Pace = Pace.WAITS, **more: Any) -> Job:
@@ -59,6 +64,12 @@ def system(name: str, seconds: float, *needs: str, **more: Any) -> Job:
 def interop(line: str, seconds: float, *needs: str, **more: Any) -> Job:
     return program("interop", line, seconds, "crate", *needs, **more)
 
+
+QUICK = [
+    Job("meson test", "quick", ("tools/in-env", "--quick", *counted("clang", "quick", "")), Pace.WAITS, 150, ("build/clang for quick",), Output.SUMS),
+    Job("the quickstart", "quick", ("tools/in-env", "--quick", "tests/system/dev.py", "quickstart"), Pace.WAITS, 10, ("build/clang for quick",),
+        limit_s=LIMIT_S, env={"RPCNET_BUILD": "build/clang"}),
+]
 
 MESON = [
     meson("unit", "unit", "debug", Pace.WAITS, 140, lanes=2),
@@ -167,6 +178,7 @@ LONG_PROGRAMS = [
     "tests/package/upgrade.sh",
     "tests/package/python.sh",
     "tests/package/source.py",
+    "tests/package/plain.py",
     "tests/system/hardened.py --long",
     "tests/system/python_package.py --long",
     "tests/system/jobs.py --long",
@@ -216,7 +228,7 @@ LONG = [
     *(program("long", line, 0, "benchmarks", "build/clang", "crate", pace=Pace.QUIET, limit_s=LONG_LIMIT_S) for line in LONG_PROGRAMS),
 ]
 
-TESTS = MESON + SYSTEM + INTEROP + LONG
+TESTS = QUICK + MESON + SYSTEM + INTEROP + LONG
 USUAL = ("unit", "sim", "fuzz", "tidy", "system", "interop")
 
 

@@ -38,13 +38,13 @@ rn_hash() { sha256sum | cut -c 1-12; }
 # rn_sections STAGE: the sections of docker/packages.txt that a stage of docker/Dockerfile.dev has.
 rn_sections() {
   case $1 in
-  build) echo build ;;
-  test) echo build test ;;
+  node | build) echo "$1" ;;
+  quick | test) echo build "$1" ;;
   interop) echo build test interop ;;
   esac
 }
 
-# rn_env_image STAGE: the image name of a stage of docker/Dockerfile.dev (build, test, interop). The
+# rn_env_image STAGE: the image name of a stage of docker/Dockerfile.dev. The
 # name contains a hash of the image's sources, so a change makes a new image.
 rn_env_image() {
   local sections
@@ -107,7 +107,7 @@ rn_make_env() {
   local stage=$1 tag=$2 sections env base
   rn_image_exists "$tag" && return
   read -ra sections <<<"$(rn_sections "$stage")"
-  rn_say "making the environment to ${sections[-1]} in (about a minute each for: ${sections[*]}; once)"
+  rn_say "making the environment \"$stage\" (one to three minutes, once)"
   # The ENV lines of the stage and of the stages below it.
   mapfile -t env < <(awk -v stage="$stage" '
     /^FROM / && last { exit }
@@ -160,7 +160,7 @@ rn_cross_env() {
 # rn_env STAGE: prints the name of the stage's image. Makes it, unless an image of a larger stage
 # exists. Each of the stages peers, guest, kubernetes, monitoring, coverage and package serves one script: tools/in-env --help.
 rn_env() {
-  local tag stage stages=(build test interop)
+  local tag stage stages=(node build quick test interop)
   case $1 in
   peers) rn_extended interop peers; return ;;
   guest | kubernetes | monitoring | coverage) rn_extended test "$1"; return ;;
@@ -168,8 +168,7 @@ rn_env() {
   cross) rn_cross_env; return ;;
   package) rn_extended build package; return ;;
   esac
-  [ "$1" = build ] || stages=("${stages[@]:1}")
-  [ "$1" != interop ] || stages=(interop)
+  while [ "${stages[0]}" != "$1" ]; do stages=("${stages[@]:1}"); done
   for stage in "${stages[@]}"; do
     tag=$(rn_env_image "$stage")
     if rn_image_exists "$tag"; then
@@ -190,28 +189,39 @@ rn_is_native() {
   case ${RPCNET_NATIVE:-} in 1) return 0 ;; 0) return 1 ;; esac
   [ -n "${RPCNET_IN_ENV:-}" ] && return 0
   rn_is_trixie || return
-  case $1 in test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; package) tools+=(dh help2man lintian) ;; monitoring) tools+=(chromium prometheus promtool) ;; coverage) tools+=(gcovr) ;; balancers | kubelet | guest | kubernetes | cross) return 1 ;; esac
+  case $1 in quick) tools+=(clang mold) ;; test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; package) tools+=(dh help2man lintian) ;; monitoring) tools+=(chromium prometheus promtool) ;; coverage) tools+=(gcovr) ;; balancers | kubelet | guest | kubernetes | cross) return 1 ;; esac
   for tool in "${tools[@]}"; do
     PATH=$PATH:/usr/sbin command -v "$tool" >/dev/null || return
   done
-  pkgconf --exists libdpdk libfyaml yyjson cmocka libbpf libuv 2>/dev/null
+  pkgconf --exists libdpdk libfyaml yyjson libbpf libuv 2>/dev/null && { [ "$1" = node ] || pkgconf --exists cmocka; }
 }
 
-# rn_build NAME [TARGET]: builds build/NAME, or only TARGET, and sets the directory up if it does
+# rn_progress NAME: reads the output of ninja, and says every 15 s how far it is.
+rn_progress() {
+  local line said=$SECONDS
+  while IFS= read -r line; do
+    [[ $line =~ ^\[([0-9]+)/([0-9]+)\] ]] && [ $((SECONDS - said)) -ge 15 ] || continue
+    said=$SECONDS
+    rn_say "building $1: step ${BASH_REMATCH[1]} of ${BASH_REMATCH[2]}"
+  done
+}
+
+# rn_build NAME [TARGET...]: builds build/NAME, or only these targets, and sets the directory up if it does
 # not exist or has other options. NAME: debug (gcc, ASan and UBSan for all but ngtcp2), clang, or release (LTO, symbols
-# kept); for tools/pgo also train (programs that count what runs) and pgo (release, optimised by these
+# kept); for tools/demo also demo (a node alone, compiled as quickly as is useful); for tools/pgo also train (programs that count what runs) and pgo (release, optimised by these
 # counts); for tools/coverage also coverage. Cross-compiled: arm64 (for tests) and arm64-release.
 # Prints the errors and returns non-zero if the build fails.
 rn_build() {
-  local cc=gcc ld='' env=(--build) start=$SECONDS options
+  local cc=gcc ld='' env=(--build) start=$SECONDS targets=${*:2} options
   local release=(-Ddebug=true -Doptimization=3 -Db_lto=true -Db_lto_threads=2 -Dpython=disabled --prefix=/usr "--libdir=lib/$(uname -m)-linux-gnu")
   local for_arm=(--cross-file tools/lib/arm64.ini --prefix=/usr --libdir=lib/aarch64-linux-gnu)
   case $1 in
   # The sanitizers' reports and abidiff need lines and types, not where variables lie.
   # It and build/clang have hundreds of test programs, which mold links several times as fast as ld.
   debug) ld=mold env=() options=(-Dfault_injection=true -Ddebug=true -Dc_args=-fno-var-tracking -Doptimization=1 '-Db_sanitize=address,undefined' -Dngtcp2:optimization=2 -Dngtcp2:b_sanitize=none) ;;
-  clang) cc=clang ld=mold env=() options=(-Dfault_injection=true -Ddebug=false -Doptimization=2) ;;
+  clang) cc=clang ld=mold env=(--quick) options=(-Dfault_injection=true -Ddebug=false -Doptimization=2) ;;
   release) options=("${release[@]}") ;;
+  demo) env=(--node) options=(-Ddebug=false -Doptimization=1 -Dtests=disabled -Dgenerator=disabled --prefix=/usr) ;;
   # With a fixed seed, the files with the counts do not depend on the time of compiling.
   train) options=(-Ddebug=false -Doptimization=3 -Dpython=disabled -Db_pgo=generate -Dc_args=-frandom-seed=0) ;;
   # Code that the training did not reach is compiled as in the release build, not for size. With a
@@ -223,31 +233,33 @@ rn_build() {
   arm64-release) env=(--cross) options=("${release[@]}" "${for_arm[@]}") ;;
   *) rn_die "there is no build $1" ;;
   esac
+  [ "$1" = demo ] || options=(-Dtests=enabled "${options[@]}")
   "$RN_ROOT/tools/ngtcp2" || return
   "$RN_ROOT/tools/s2n-bignum" || return
   rn_say "building build/$1 with $cc"
   mkdir -p "$RN_ROOT/build"
   # shellcheck disable=SC2016 # expands in the environment
   (cd "$RN_ROOT" && tools/in-env "${env[@]}" flock "build/$1.lock" bash -euc '
-    dir=build/$1 target=$2 cc=$3
+    dir=build/$1 targets=$2 cc=$3
     [ -z "$4" ] || export CC_LD=$4
     shift 4
     # On a miss ccache then runs the compiler once, and not the preprocessor before it.
     export CCACHE_DEPEND=1
     # Huge pages spare the compilers most page faults, which are slow in a virtual machine.
     export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
-    set -- -Dwerror=true -Dtests=enabled "$@"
+    set -- -Dwerror=true "$@"
     set_up() {
       # A directory with other options has to learn of new ones first.
       [ ! -e "$dir/build.ninja" ] || { ninja -C "$dir" build.ninja && set -- --reconfigure "$@"; } || return
       CC="ccache $cc" meson setup "$dir" "$@"
     }
     if [ ! -e "$dir/build.ninja" ] || [ "$(cat "$dir/options" 2>/dev/null)" != "$*" ]; then
-      set_up "$@" >"$dir.log" 2>&1 || { tail -n 30 "$dir.log"; exit 1; }
+      set_up "$@" >"$dir.log" 2>&1 || { tail -n 30 "$dir.log" >&2; exit 1; }
       echo "$*" >"$dir/options"
     fi
-    ninja -C "$dir" "$target" >"$dir.log" 2>&1 || { grep -E -A 6 "^FAILED|error:|ERROR" "$dir.log" | head -n 60; exit 1; }
-  ' build "$1" "${2:-all}" "$cc" "$ld" "${options[@]}" </dev/null >&2) || return
+    set -o pipefail
+    ninja -C "$dir" $targets 2>&1 | tee "$dir.log" || { grep -E -A 6 "^FAILED|error:|ERROR" "$dir.log" | head -n 60 >&2; exit 1; }
+  ' build "$1" "${targets:-all}" "$cc" "$ld" "${options[@]}" </dev/null | rn_progress "build/$1"; exit "${PIPESTATUS[0]}") || return
   rn_say "built build/$1 in $((SECONDS - start)) s"
 }
 

@@ -10,11 +10,12 @@ endforeach
 # The same tests under ThreadSanitizer. It cannot be combined with other sanitizers, so the library
 # is compiled in. gcc warns that ThreadSanitizer ignores fences. That is harmless: the ring uses
 # fences only for its bells.
+with_races = {'include_directories': app_test_inc, 'dependencies': [dep_cmocka, dependency('threads')],
+              'c_args': cc.get_supported_arguments('-Wno-tsan'), 'override_options': ['b_sanitize=thread', 'b_lto=false']}
+app_races = static_library('test_app_races', 'node.c', app_sources, kwargs: with_races)
 foreach name : ['attach', 'blocking', 'calls', 'streams', 'waiting']
-  test('app_' + name + '_races', executable('test_app_' + name + '_races', 'test_' + name + '.c', 'node.c', app_sources, include_directories: app_test_inc,
-                                            dependencies: [dep_cmocka, dependency('threads')], c_args: cc.get_supported_arguments('-Wno-tsan'),
-                                            override_options: ['b_sanitize=thread', 'b_lto=false']),
-       suite: 'unit', timeout: 60)
+  test('app_' + name + '_races', executable('test_app_' + name + '_races', 'test_' + name + '.c', link_whole: app_races, kwargs: with_races),
+       suite: ['unit', 'whole'], timeout: 60)
 endforeach
 
 test('app_testing', executable('test_app_testing', 'test_testing.c', include_directories: app_test_inc, dependencies: [testing_dep, dep_cmocka]),
@@ -28,10 +29,8 @@ test('app_greeting', executable('test_app_greeting', '../../../examples/greeting
 # tests/system/shell.py links and runs these examples. Here they meet our warnings, and clang-tidy finds their headers.
 subdir('kv')
 static_library('kv_examples', '../../../examples/kv_client.c', '../../../examples/kv_server.c', kv_headers, dependencies: codec_dep)
-test('app_testing_races', executable('test_app_testing_races', 'test_testing.c', testing_sources, include_directories: app_test_inc,
-                                     dependencies: [dep_cmocka, dependency('threads')], c_args: cc.get_supported_arguments('-Wno-tsan'),
-                                     override_options: ['b_sanitize=thread', 'b_lto=false']),
-     suite: 'unit', timeout: 60)
+test('app_testing_races', executable('test_app_testing_races', 'test_testing.c', testing_sources, kwargs: with_races),
+     suite: ['unit', 'whole'], timeout: 60)
 
 # Python has to load the sanitizers' libraries before ours.
 preload = ''

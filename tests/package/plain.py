@@ -1,0 +1,39 @@
+#!/usr/bin/env python3
+"""usage: tests/package/plain.py
+
+Runs `meson setup` and `meson test` on a copy of the tree: as a user, without Docker or a network, in a
+Debian 13 that has only the packages of `tools/deps build`. The copy and its log stay in build/plain-test.
+
+example: tests/package/plain.py
+"""
+import os
+import re
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import report
+from entry import ROOT
+from nodes import check, run
+
+OUT = ROOT / "build/plain-test"
+USER = f"{os.getuid() or 4321}:{os.getgid() or 4321}"
+
+
+def passes():
+    """meson test passes for a user without root"""
+    image = run("bash", "-euc", 'source tools/lib/env.sh; tag=$(rn_env_image build); rn_make_env build "$tag" >&2; echo "$tag"').strip()
+    run("bash", "-euc", 'tools/ngtcp2; tools/s2n-bignum; rm -rf "$0"; mkdir -p "$0"; git ls-files -z | xargs -0 cp -P --parents -t "$0"; '
+        'cp -a subprojects "$0"; chown -R "$1" "$0"', OUT, USER)
+    run("docker", "run", "--rm", "--init", "--network=none", f"--user={USER}", f"--volume={OUT}:/tree", "--workdir=/tree", image,
+        "env", "-i", "PATH=/usr/bin", "HOME=/tmp", "sh", "-c", "{ meson setup build && meson test -C build; } >log 2>&1 || { tail -n 40 log; exit 1; }")
+    sums = re.findall(r"^(Ok|Fail|Skipped|Timeout): +(\d+)", (OUT / "log").read_text(encoding="utf-8"), re.M)
+    print("#", ", ".join(map(" ".join, sums)))
+    check(int(dict(sums)["Ok"]) > 300, "too few tests ran")
+
+
+if __name__ == "__main__":
+    if sys.argv[1:]:
+        sys.exit(print(__doc__, end=""))
+    os.chdir(ROOT)
+    sys.exit(not report(passes.__doc__, passes))
