@@ -76,12 +76,12 @@ rn_compose() {
   COMPOSE_PROJECT_NAME=$project "${compose[@]}" -f "$RN_ROOT/docker/$topology.yml" "$@"
 }
 
-# rn_make_image: makes RPCNET_IMAGE. Prints the steps as they come, and the other output only if it
-# fails.
+# rn_make_image [OPTION of tools/image]: makes RPCNET_IMAGE. Prints the steps as they come,
+# and the other output only if it fails.
 rn_make_image() {
   local log
   log=$(mktemp)
-  "$RN_ROOT/tools/image" --quick "$RPCNET_IMAGE" 2>&1 | tee "$log" | { grep --line-buffered -E '^(base-image|in-env|image|ngtcp2): ' || true; } >&2 || {
+  "$RN_ROOT/tools/image" "${1:---quick}" "$RPCNET_IMAGE" 2>&1 | tee "$log" | { grep --line-buffered -E '^(base-image|in-env|image|ngtcp2|s2n-bignum): ' || true; } >&2 || {
     tail -n 30 "$log" >&2
     rm -f "$log"
     rn_die 'the build failed'
