@@ -2,28 +2,6 @@
 
 #include <string.h>
 
-size_t rn_text_char(const char *p, size_t len, uint32_t *out) {
-  static const uint32_t least[] = { 0, 0, 0x80, 0x800, 0x10000 };
-  const uint8_t first = (uint8_t)p[0];
-  size_t n = first < 0x80             ? 1
-             : (first & 0xe0) == 0xc0 ? 2
-             : (first & 0xf0) == 0xe0 ? 3
-             : (first & 0xf8) == 0xf0 ? 4
-                                      : 0;
-  if (n == 0 || n > len)
-    return 0;
-  uint32_t c = n == 1 ? first : first & (0x7fu >> n);
-  for (size_t i = 1; i < n; i++) {
-    if (((uint8_t)p[i] & 0xc0) != 0x80)
-      return 0;
-    c = c << 6 | ((uint8_t)p[i] & 0x3f);
-  }
-  if (c < least[n] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff))
-    return 0;
-  *out = c;
-  return n;
-}
-
 static bool printable(uint32_t c) {
   const bool control = c < 0x20 || (c >= 0x7f && c <= 0x9f);
   const bool separator = c == 0x2028 || c == 0x2029;

@@ -1,6 +1,7 @@
 /* lib/wire/rpc.c */
 #include "wire/rpc.h"
 #include "util/err.h"
+#include "util/text.h"
 
 #include <string.h>
 
@@ -22,20 +23,11 @@ static const uint8_t *skip_ascii(const uint8_t *p, const uint8_t *end) {
 size_t rn_wire_utf8_prefix(const void *text, size_t len) {
   const uint8_t *p = text, *end = p + len;
   while ((p = skip_ascii(p, end)) < end) {
-    const uint8_t *start = p;
-    uint8_t c = *p++;
-    if (c < 0x80)
-      continue;
-    /* Length, and the range of the second byte: RFC 3629 section 4. */
-    size_t more = c >= 0xf0 ? 3 : c >= 0xe0 ? 2 : 1;
-    uint8_t low = c == 0xe0 ? 0xa0 : c == 0xf0 ? 0x90 : 0x80;
-    uint8_t high = c == 0xed ? 0x9f : c == 0xf4 ? 0x8f : 0xbf;
-    bool ok = c >= 0xc2 && c <= 0xf4 && (size_t)(end - p) >= more && p[0] >= low && p[0] <= high;
-    for (size_t i = 1; ok && i < more; i++)
-      ok = (p[i] & 0xc0) == 0x80;
-    if (!ok)
-      return (size_t)(start - (const uint8_t *)text);
-    p += more;
+    uint32_t c;
+    const size_t bytes = *p < 0x80 ? 1 : rn_text_char((const char *)p, (size_t)(end - p), &c);
+    if (bytes == 0)
+      return (size_t)(p - (const uint8_t *)text);
+    p += bytes;
   }
   return len;
 }

@@ -39,6 +39,40 @@ static void unprintable_bytes_are_replaced(void **state) {
   }
 }
 
+/* RFC 3629, section 4: both sides of each range. */
+static void only_the_shortest_form_of_a_character_is_read(void **state) {
+  (void)state;
+  static const struct {
+    const char *text;
+    uint32_t c; /* 0: refused */
+  } forms[] = {
+    { "\x7f", 0x7f },
+    { "\x80", 0 },
+    { "\xc1\xbf", 0 },
+    { "\xc2\x80", 0x80 },
+    { "\xc2\xc0", 0 },
+    { "\xe0\x9f\xbf", 0 },
+    { "\xe0\xa0\x80", 0x800 },
+    { "\xed\x9f\xbf", 0xd7ff },
+    { "\xed\xa0\x80", 0 },
+    { "\xed\xbf\xbf", 0 },
+    { "\xee\x80\x80", 0xe000 },
+    { "\xf0\x8f\xbf\xbf", 0 },
+    { "\xf0\x90\x80\x80", 0x10000 },
+    { "\xf4\x8f\xbf\xbf", 0x10ffff },
+    { "\xf4\x90\x80\x80", 0 },
+    { "\xf8\x90\x80\x80", 0 },
+  };
+  for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
+    const size_t len = strlen(forms[i].text);
+    uint32_t c = 0;
+    for (size_t cut = 1; cut < len; cut++)
+      assert_int_equal(rn_text_char(forms[i].text, cut, &c), 0);
+    assert_int_equal(rn_text_char(forms[i].text, len, &c), forms[i].c != 0 ? len : 0);
+    assert_int_equal(c, forms[i].c);
+  }
+}
+
 static void nul_is_a_control_character(void **state) {
   (void)state;
   char text[3] = { 'a', 0, 'b' };
@@ -83,6 +117,7 @@ static void distance_of_long_words_is_not_counted(void **state) {
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(unprintable_bytes_are_replaced),
+    cmocka_unit_test(only_the_shortest_form_of_a_character_is_read),
     cmocka_unit_test(nul_is_a_control_character),
     cmocka_unit_test(distance_is_the_number_of_changes),
     cmocka_unit_test(distance_of_long_words_is_not_counted),
