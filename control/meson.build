@@ -7,24 +7,24 @@ from_root = {'implicit_include_directories': false}
 config_lib = static_library('rn_config',
   'config/app_names.c', 'config/config.c', 'config/config_access.c', 'config/config_balancing.c', 'config/config_calls.c', 'config/config_check.c', 'config/config_deprecated.c', 'config/config_diff.c', 'config/config_doubt.c', 'config/config_errors.c', 'config/config_expand.c',
   'config/config_hint.c', 'config/config_number.c', 'config/config_oddity.c', 'config/config_otel.c', 'config/config_port.c', 'config/config_read.c', 'config/config_scan.c', 'config/config_value.c', 'config/config_yaml.c', 'config/otel_env.c', 'config/paths.c', 'config/users.c',
-  include_directories: inc, dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep],
+  include_directories: inc, dependencies: [cluster_dep, config_values_dep, dep_fyaml, sys_dep, util_dep],
   kwargs: from_root)
 config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
-  dependencies: [cluster_dep, config_values_dep, dep_fyaml, util_dep])
+  dependencies: [cluster_dep, config_values_dep, dep_fyaml, sys_dep, util_dep])
 
 # The private key and what it signs. Only rpcnet-control links this.
 control_keys_lib = static_library('rn_control_keys', 'keys/cert_chain.c', 'keys/cert_pem.c', 'keys/keys.c', 'keys/sign.c',
-  include_directories: inc, dependencies: [dep_crypto, quic_dep],
+  include_directories: inc, dependencies: [dep_crypto, quic_dep, sys_dep],
   kwargs: from_root)
 control_keys_dep = declare_dependency(link_with: control_keys_lib, include_directories: inc,
-  dependencies: [dep_crypto, quic_dep])
+  dependencies: [dep_crypto, quic_dep, sys_dep])
 
 version_arg = '-DRN_VERSION="@0@"'.format(meson.project_version())
 
 # Files that rpcnetd writes and rpcnet-control reads.
-secret_file_lib = static_library('rn_secret_file', 'shared/file_put.c', 'shared/secret_file.c', include_directories: inc, dependencies: util_dep,
+secret_file_lib = static_library('rn_secret_file', 'shared/file_put.c', 'shared/secret_file.c', include_directories: inc, dependencies: sys_dep,
   kwargs: from_root)
-secret_file_dep = declare_dependency(link_with: secret_file_lib, include_directories: inc, dependencies: util_dep)
+secret_file_dep = declare_dependency(link_with: secret_file_lib, include_directories: inc, dependencies: sys_dep)
 
 subdir('host')
 

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "control/config/config_load.h"
+#include "sys/read_file.h"
 
 static void check_required(struct rn_config_load *l) {
   for (size_t i = 0; i < RN_CONFIG_KEY_COUNT; i++) {
@@ -101,22 +102,9 @@ static int load_fd(int fd, const char *name, const struct rn_config *running,
   rn_config_errors_start(errs, name, running != NULL);
   size_t cap = RN_CONFIG_BYTES_MAX + 1, len = 0;
   char *text = malloc(cap);
-  if (text == NULL)
-    return unreadable(errs, ENOMEM);
-  while (len < cap) {
-    ssize_t n = read(fd, text + len, cap - len);
-    if (n < 0 && errno == EINTR)
-      continue;
-    if (n < 0) {
-      int sys_err = errno;
-      free(text);
-      return unreadable(errs, sys_err);
-    }
-    if (n == 0)
-      break;
-    len += (size_t)n;
-  }
-  int err = load(text, len, running, file, out, errs);
+  const int err = text != NULL && rn_sys_read(fd, text, cap, &len) == RN_OK
+                      ? load(text, len, running, file, out, errs)
+                      : unreadable(errs, errno);
   free(text);
   return err;
 }

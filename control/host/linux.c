@@ -11,6 +11,9 @@
 #include <unistd.h>
 
 #include "sys/cpuset.h"
+#include "sys/read_file.h"
+
+#define OUTPUT_BYTES_MAX ((size_t)64 << 20)
 
 /* Closes fd, and returns 0 or the errno of the call that failed. */
 static int close_after(int fd, bool ok) {
@@ -38,23 +41,6 @@ static int write_line(const char *path, const char *text) {
   return close_after(fd, fd >= 0 && dprintf(fd, "%s\n", text) > 0);
 }
 
-/* All that can be read from fd, as a text; NULL: nothing. Closes fd. */
-static char *read_to_end(int fd) {
-  FILE *f = fdopen(fd, "r");
-  char *text = NULL;
-  size_t cap = 0;
-  if (f == NULL) {
-    close(fd);
-    return NULL;
-  }
-  if (getdelim(&text, &cap, '\0', f) < 0) {
-    free(text);
-    text = NULL;
-  }
-  fclose(f);
-  return text;
-}
-
 static int run_program(const char *const *argv, char **output) {
   posix_spawn_file_actions_t actions;
   int ends[2], status = -1;
@@ -69,7 +55,13 @@ static int run_program(const char *const *argv, char **output) {
       posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)(uintptr_t)argv, environ);
   posix_spawn_file_actions_destroy(&actions);
   close(ends[1]);
-  *output = read_to_end(ends[0]);
+  size_t bytes = 0;
+  char *text = rn_sys_read_all(ends[0], OUTPUT_BYTES_MAX, &bytes);
+  close(ends[0]);
+  if (bytes > 0)
+    *output = text;
+  else
+    free(text);
   if (error != 0)
     return error;
   return waitpid(pid, &status, 0) == pid && status == 0 ? 0 : EIO;

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include <openssl/bio.h>
 #include <openssl/core_names.h>
@@ -17,6 +16,7 @@
 
 #include "control/keys/cert_pem.h"
 #include "quic/tls/certverify.h"
+#include "sys/read_file.h"
 #include "util/err.h"
 
 #define SECURE_HEAP_BYTES                                                                          \
@@ -96,23 +96,16 @@ bool rn_keys_init(void) {
  * empty. */
 static int read_all(int fd, const char *name, void *buf, size_t cap, size_t *len,
                     const struct why *w) {
-  size_t n = 0;
-  for (;;) {
-    char beyond;
-    ssize_t got = n < cap ? read(fd, (char *)buf + n, cap - n) : read(fd, &beyond, 1);
-    if (got < 0 && errno == EINTR)
-      continue;
-    if (got < 0) {
-      snprintf(w->text, w->bytes, "%s: %s", name, strerror(errno));
-      return RN_ERR_SYS;
-    }
-    if (got == 0)
-      break;
-    if (n == cap) {
-      snprintf(w->text, w->bytes, "%s: longer than %zu bytes", name, cap);
-      return RN_ERR_CONFIG;
-    }
-    n += (size_t)got;
+  size_t n = 0, more = 0;
+  char beyond;
+  if (rn_sys_read(fd, buf, cap, &n) != RN_OK ||
+      (n == cap && rn_sys_read(fd, &beyond, 1, &more) != RN_OK)) {
+    snprintf(w->text, w->bytes, "%s: %s", name, strerror(errno));
+    return RN_ERR_SYS;
+  }
+  if (more > 0) {
+    snprintf(w->text, w->bytes, "%s: longer than %zu bytes", name, cap);
+    return RN_ERR_CONFIG;
   }
   if (n == 0) {
     snprintf(w->text, w->bytes, "%s: is empty", name);

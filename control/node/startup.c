@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -19,6 +18,7 @@
 #include "sys/log.h"
 #include "sys/memfd.h"
 #include "sys/privs.h"
+#include "sys/read_file.h"
 #include "topo/block_table.h"
 #include "util/err.h"
 
@@ -204,27 +204,6 @@ static int load_certs(const struct rn_startup_source *src, struct rn_startup *s)
   return err == RN_OK ? one : err;
 }
 
-/* All of a file that may have up to max bytes. NULL: it has more, or cannot be read. */
-static char *read_all(int fd, size_t max, size_t *bytes) {
-  struct stat st;
-  if (fstat(fd, &st) != 0 || st.st_size < 0 || (size_t)st.st_size > max)
-    return NULL;
-  size_t len = (size_t)st.st_size, at = 0;
-  char *text = malloc(len + 1); /* not NULL for an empty file */
-  while (text != NULL && at < len) {
-    ssize_t n = read(fd, text + at, len - at);
-    if (n < 0 && errno != EINTR) {
-      free(text);
-      return NULL;
-    }
-    if (n == 0)
-      break;
-    at += n > 0 ? (size_t)n : 0;
-  }
-  *bytes = at;
-  return text;
-}
-
 /* Never fails: without the file, a node starts as if for the first time. */
 static int load_state(const struct rn_startup_source *src, struct rn_startup *s) {
   const struct rn_config_cluster *c = &s->config.now.cluster;
@@ -234,7 +213,7 @@ static int load_state(const struct rn_startup_source *src, struct rn_startup *s)
     return RN_OK;
   err = startup_ask(src->channel, s, RN_PARENT_OPEN, RN_PARENT_FILE_STATE, &reply, &fd);
   if (err == RN_OK && fd >= 0)
-    s->state = read_all(fd, RN_PARENT_SAVE_MAX, &s->state_bytes);
+    s->state = rn_sys_read_all(fd, RN_PARENT_SAVE_MAX, &s->state_bytes);
   if (fd >= 0)
     close(fd);
   if (err == RN_ERR_NOENT)
@@ -322,7 +301,7 @@ void rn_startup_methods(const struct rn_startup_source *src, struct rn_startup *
   int fd;
   const int err = startup_ask(src->channel, s, RN_PARENT_OPEN, RN_PARENT_FILE_METHODS, &reply, &fd);
   if (err == RN_OK && fd >= 0)
-    s->methods = read_all(fd, RN_PARENT_SAVE_MAX, &s->methods_bytes);
+    s->methods = rn_sys_read_all(fd, RN_PARENT_SAVE_MAX, &s->methods_bytes);
   else if (err != RN_ERR_NOENT)
     rn_warn("the list of methods beside apps.socket is ignored: %s", reply.text);
   if (fd >= 0)

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "control/shared/file_put.h"
+#include "sys/read_file.h"
 #include "util/err.h"
 
 #define HEX_BYTES (2 * RN_SECRET_BYTES)
@@ -124,21 +125,15 @@ int rn_secret_file_check(int fd, char *why, size_t why_bytes) {
 int rn_secret_file_read(int fd, struct rn_secrets *out, char *why, size_t why_bytes) {
   char text[RN_SECRET_FILE_BYTES_MAX + 1];
   size_t len = 0;
-  ssize_t n = 1;
-  while (len < sizeof(text) && n != 0) {
-    n = read(fd, text + len, sizeof(text) - len);
-    if (n < 0 && errno != EINTR) {
-      snprintf(why, why_bytes, "%s", strerror(errno));
-      explicit_bzero(text, sizeof(text));
-      return RN_ERR_SYS;
-    }
-    len += n > 0 ? (size_t)n : 0;
-  }
   int err = RN_ERR_CONFIG;
-  if (len > RN_SECRET_FILE_BYTES_MAX)
+  if (rn_sys_read(fd, text, sizeof(text), &len) != RN_OK) {
+    snprintf(why, why_bytes, "%s", strerror(errno));
+    err = RN_ERR_SYS;
+  } else if (len > RN_SECRET_FILE_BYTES_MAX) {
     snprintf(why, why_bytes, "is larger than %u bytes", RN_SECRET_FILE_BYTES_MAX);
-  else
+  } else {
     err = rn_secret_file_parse(text, len, out, why, why_bytes);
+  }
   explicit_bzero(text, sizeof(text));
   return err;
 }

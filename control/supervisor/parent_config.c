@@ -14,6 +14,7 @@
 #include "sys/clock.h"
 #include "sys/log.h"
 #include "sys/memfd.h"
+#include "sys/read_file.h"
 #include "util/err.h"
 
 /* ---- the file ---- */
@@ -21,38 +22,22 @@
 /* Copies the file to memory, so that control gets exactly what was checked here. flags: more flags
  * for open(). Returns the descriptor of the copy, or -1 with why. */
 static int copy_config(const char *path, int flags, char *why, size_t why_bytes) {
-  char buf[65536];
-  ssize_t n;
-  size_t total = 0;
-  int from = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | flags);
-  int to = memfd_create("rpcnet-config", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-  if (from < 0 || to < 0) {
-    snprintf(why, why_bytes, "%s: %s", path, strerror(errno));
-    goto fail;
+  size_t len = 0;
+  const int from = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | flags);
+  char *text = from >= 0 ? rn_sys_read_all(from, RN_CONFIG_BYTES_MAX, &len) : NULL;
+  int to = text != NULL ? memfd_create("rpcnet-config", MFD_CLOEXEC | MFD_ALLOW_SEALING) : -1;
+  if (to < 0 || pwrite(to, text, len, 0) != (ssize_t)len ||
+      fcntl(to, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0) {
+    snprintf(why, why_bytes, "%s: %s", path,
+             errno == EFBIG ? "larger than a configuration can be" : strerror(errno));
+    if (to >= 0)
+      close(to);
+    to = -1;
   }
-  while ((n = read(from, buf, sizeof(buf))) != 0) {
-    if (n < 0 && errno == EINTR)
-      continue;
-    total += n > 0 ? (size_t)n : 0;
-    if (n < 0 || total > RN_CONFIG_BYTES_MAX || write(to, buf, (size_t)n) != n) {
-      snprintf(why, why_bytes, "%s: %s", path,
-               n < 0 ? strerror(errno) : "larger than a configuration can be");
-      goto fail;
-    }
-  }
-  if (fcntl(to, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0 ||
-      lseek(to, 0, SEEK_SET) != 0) {
-    snprintf(why, why_bytes, "%s: %s", path, strerror(errno));
-    goto fail;
-  }
-  close(from);
-  return to;
-fail:
+  free(text);
   if (from >= 0)
     close(from);
-  if (to >= 0)
-    close(to);
-  return -1;
+  return to;
 }
 
 int rn_parent_load_config(struct rn_parent *p) {

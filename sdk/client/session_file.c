@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "quic/sessions.h"
+#include "sys/read_file.h"
 #include "util/err.h"
 
 #define FILE_BYTES_MAX (16 << 20)
@@ -27,16 +28,14 @@ static const char *load_from(struct rn_client *c, int fd) {
     return "a file of sessions has to belong to this user alone (chmod 600)";
   if (st.st_size == 0)
     return NULL;
-  uint8_t *bytes = malloc((size_t)st.st_size);
-  const ssize_t len = bytes != NULL ? read(fd, bytes, (size_t)st.st_size) : -1;
-  const char *wrong = len < 0 ? strerror(errno) : NULL;
-  if (len > 0) {
-    if (rn_quic_sessions_load(rn_client_quic(c), bytes, (size_t)len) == RN_ERR_INVAL)
-      wrong = not_sessions;
-    explicit_bzero(bytes, (size_t)len);
-  }
+  size_t len = 0;
+  uint8_t *bytes = (uint8_t *)rn_sys_read_all(fd, FILE_BYTES_MAX, &len);
+  if (bytes == NULL)
+    return strerror(errno);
+  const int err = len > 0 ? rn_quic_sessions_load(rn_client_quic(c), bytes, len) : RN_OK;
+  explicit_bzero(bytes, len);
   free(bytes);
-  return wrong;
+  return err == RN_ERR_INVAL ? not_sessions : NULL;
 }
 
 char *rn_session_file_path(const char *path) {

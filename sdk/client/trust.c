@@ -9,26 +9,18 @@
 
 #include <openssl/x509.h>
 
+#include "sys/read_file.h"
 #include "util/err.h"
 
 #define FILE_BYTES_MAX ((size_t)4 << 20)
 
 int rn_file_read(const char *name, struct rn_file *out, char *err_text, size_t err_text_bytes) {
-  struct rn_file f = { .text = malloc(FILE_BYTES_MAX + 1) };
-  FILE *from = f.text != NULL ? fopen(name, "re") : NULL;
-  if (from != NULL)
-    f.bytes = fread(f.text, 1, FILE_BYTES_MAX + 1, from);
-  const int err = from == NULL || ferror(from) ? errno : f.bytes > FILE_BYTES_MAX ? EFBIG : 0;
-  if (from != NULL)
-    fclose(from);
-  if (err != 0) {
-    snprintf(err_text, err_text_bytes, "%s: %s", name, strerror(err));
-    free(f.text);
+  struct rn_file f = { 0 };
+  f.text = rn_sys_read_path(name, FILE_BYTES_MAX, &f.bytes);
+  if (f.text == NULL) {
+    snprintf(err_text, err_text_bytes, "%s: %s", name, strerror(errno));
     return RN_ERR_SYS;
   }
-  f.text[f.bytes] = '\0';
-  char *less = realloc(f.text, f.bytes + 1);
-  f.text = less != NULL ? less : f.text;
   snprintf(f.name, sizeof(f.name), "%s", name);
   *out = f;
   return RN_OK;

@@ -2,6 +2,7 @@
 #include "bench.h"
 #include "client/socket/udp.h"
 #include "port.h"
+#include "sys/read_file.h"
 #include "util/err.h"
 #include "wire/rpc.h"
 
@@ -10,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FILE_BYTES_MAX ((size_t)1 << 20)
+#define FILE_BYTES_MAX ((size_t)4 << 20)
 #define SLEEP_MS       10 /* argument of the method sleep */
 
 struct file {
@@ -22,18 +23,11 @@ struct file {
 static int read_file(const char *path, struct file *out, char *why, size_t why_bytes) {
   if (path == NULL)
     return RN_OK;
-  FILE *f = fopen(path, "rb");
-  char *text = f != NULL ? calloc(1, FILE_BYTES_MAX) : NULL;
-  size_t n = text != NULL ? fread(text, 1, FILE_BYTES_MAX, f) : 0;
-  if (f == NULL || text == NULL || ferror(f)) {
+  out->text = rn_sys_read_path(path, FILE_BYTES_MAX, &out->bytes);
+  if (out->text == NULL) {
     snprintf(why, why_bytes, "%s: %s", path, strerror(errno));
-    if (f != NULL)
-      fclose(f);
-    free(text);
     return RN_ERR_NOENT;
   }
-  fclose(f);
-  *out = (struct file){ text, n };
   return RN_OK;
 }
 

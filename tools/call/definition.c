@@ -9,33 +9,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "sys/read_file.h"
+
 #define GENERATOR      "rpcnet-gen"
 #define LINE_START     "{\"method\":\""
 #define FILE_BYTES_MAX ((size_t)256 << 20)
 
 bool rn_read_all(int fd, struct rn_message *out) {
-  struct rn_message m = { 0 };
-  for (size_t cap = 0;;) {
-    if (m.len + 1 >= cap) {
-      cap = cap > 0 ? 2 * cap : 65536;
-      errno = EFBIG;
-      char *more = cap <= FILE_BYTES_MAX ? realloc(m.data, cap) : NULL;
-      if (more == NULL)
-        break;
-      m.data = more;
-    }
-    const ssize_t n = read(fd, m.data + m.len, cap - m.len - 1);
-    if (n < 0 && errno != EINTR)
-      break;
-    m.len += n > 0 ? (size_t)n : 0;
-    if (n == 0) {
-      m.data[m.len] = '\0';
-      *out = m;
-      return true;
-    }
-  }
-  free(m.data);
-  return false;
+  out->data = rn_sys_read_all(fd, FILE_BYTES_MAX, &out->len);
+  return out->data != NULL;
 }
 
 /* Prefers the generator that is installed with this program. Returns an error number. */

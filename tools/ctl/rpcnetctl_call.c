@@ -1,10 +1,12 @@
 /* tools/ctl/rpcnetctl_call.c: the command that calls a method. */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include <rpcnet/client.h>
 
+#include "sys/read_file.h"
 #include "tools/ctl/rpcnetctl.h"
 #include "tools/ctl/rpcnetctl_local.h"
 #include "tools/call/terminal.h"
@@ -13,23 +15,13 @@
 
 /* Reads all of a file, or standard input. NULL: that failed, and the reason is printed. */
 static char *read_params(const char *name, size_t *bytes) {
-  FILE *f = strcmp(name, "-") == 0 ? stdin : fopen(name, "rb");
-  char *data = malloc(PARAMS_MAX + 1);
-  if (f != NULL && data != NULL)
-    *bytes = fread(data, 1, PARAMS_MAX + 1, f);
-  if (f != NULL && data != NULL && !ferror(f) && *bytes <= PARAMS_MAX) {
-    if (f != stdin)
-      fclose(f);
-    return data;
-  }
-  if (f != NULL && data != NULL && !ferror(f))
+  char *data = strcmp(name, "-") == 0 ? rn_sys_read_all(STDIN_FILENO, PARAMS_MAX, bytes)
+                                      : rn_sys_read_path(name, PARAMS_MAX, bytes);
+  if (data == NULL && errno == EFBIG)
     fprintf(stderr, "rpcnetctl: %s: is longer than %zu bytes\n", name, PARAMS_MAX);
-  else
+  else if (data == NULL)
     perror(name);
-  if (f != NULL && f != stdin)
-    fclose(f);
-  free(data);
-  return NULL;
+  return data;
 }
 
 static int print_json(const struct rpcnet_answer *a) {
