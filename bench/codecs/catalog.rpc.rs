@@ -1,4 +1,4 @@
-//! The value of bench/serialization: 8 fields, and 60 records of 9 fields.
+//! The value of bench/run --only serialization: 8 fields, and 60 records of 9 fields.
 use serde::{Deserialize, Serialize};
 
 #[derive(Serialize, Deserialize)]

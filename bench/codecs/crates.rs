@@ -1,4 +1,4 @@
-//! The Rust crates' side of bench/serialization, which adds the types of catalog.rpc.rs.
+//! The Rust crates' side of bench/run --only serialization, which adds the types of catalog.rpc.rs.
 //!
 //! usage: crates FILE SECONDS. Writes the value to FILE in bincode. Prints a line for each codec: its name,
 //! the bytes, and the nanoseconds to encode into a new buffer, to encode into a kept one, and to decode.

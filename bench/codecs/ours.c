@@ -1,4 +1,4 @@
-/* bench/codecs/ours.c: our side of bench/serialization.
+/* bench/codecs/ours.c: our side of bench/run --only serialization.
  *
  * usage: ours FILE SECONDS. Reads the value that crates.rs has written, and prints as that does. */
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-"""The servers and clients of bench/python: the same echo of bytes with the package rpcnet, and with grpcio over TLS.
+"""The servers and clients of bench/run --only python: the same echo of bytes with the package rpcnet, and with grpcio over TLS.
 
 usage: python_echo.py serve STACK STYLE CERTS
        python_echo.py call STACK STYLE CERTS AT_A_TIME

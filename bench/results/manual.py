@@ -2,21 +2,17 @@
 docs/benchmarks.md, and its plot. Also targets.md, with the project's own targets."""
 import re
 import runpy
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 import stored
 from charts import HEIGHT, WIDTH, lines, short
-from figures import Figure, count, spread
+from figures import Figure, count, markdown, spread
 from stored import HERE, NODE, P50, PEERS, PER_CPU, Table, read
-from targets import targets
+from targets import LIBRARY_TARGETS, targets
 
 SERVERS = {**NODE, **PEERS}
-
-
-def markdown(titles: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
-    return "\n".join([f"| {' | '.join(titles)} |", "|---" * len(titles) + "|", *(f"| {' | '.join(row)} |" for row in rows)])
 
 
 def link(title: str) -> str:
@@ -72,8 +68,8 @@ CAUSES = {
     "bench/run --only handshakes": "OpenSSL takes over 40 % of the time, and the key exchange about 12 %.",
     "bench/run --only application": "Each call goes to another core and back.",
     "bench/run --only guide": "Five programs share two cores.",
-    "bench/client": "About half of the client's time is spent in the kernel.",
-    "bench/rust-app": "Node and application share a core, and switch at least twice for each 64 calls. The kernel takes nearly half of the time.",
+    "bench/run --only client librpcnet, 64": "About half of the client's time is spent in the kernel.",
+    "bench/run --only rust_app": "Node and application share a core, and switch at least twice for each 64 calls. The kernel takes nearly half of the time.",
     "bench/ports vhost_user": "Our port copies each packet, and writes its headers and checksums.",
 }
 
@@ -130,22 +126,10 @@ def met_targets() -> Iterator[list[str]]:
 
 def missed_targets() -> Iterator[tuple[str, str, str, str]]:
     """Yields (command, what, measured, target). Each bench declares its own targets."""
-    for row in targets(stored.of_run(), read("run.json")["left_out"]):
+    medians, rounds = ({part: of(part) for part in stored.OWN_FILES} for of in (stored.medians_of, stored.rounds_of))
+    for row in (*targets(stored.of_run(), read("run.json")["left_out"]), *targets(medians, (), LIBRARY_TARGETS, rounds)):
         if row["met"] in ("missed", "failed"):
             yield f"bench/run --only {row['part']}", row["what"], row["found"] or "the load failed", row["aim"]
-    least = runpy.run_path(str(HERE.parent / "client"))["TIMES_LEAST"]
-    times = read("client.json")["targets"]["times"]
-    if times["median"] < least:
-        yield "bench/client", "librpcnet, 64 calls at a time: calls per CPU second, against the Rust client", spread(times, "{:.1f}x".format), f"at least {least}x"
-    least = runpy.run_path(str(HERE.parent / "python"))["TIMES_LEAST"]
-    for load, times in read("python.json")["targets"].items():
-        if times["median"] < least:
-            yield "bench/python", f"Python, {load} at a time: calls per CPU second, against grpcio", spread(times, "{:.1f}x".format), f"at least {least}x"
-    rust = runpy.run_path(str(HERE.parent / "rust-app"))
-    times = read("rust-app.json")["times"][rust["TARGET_LOAD"]]
-    if times["median"] < rust["TIMES_LEAST"]:
-        yield ("bench/rust-app", "rpcnet-app, 64 calls at a time: calls per CPU second, against the Rust crate's server", spread(times, "{:.1f}x".format),
-               f"at least {rust['TIMES_LEAST']}x")
     for case, (key, least) in runpy.run_path(str(HERE.parent / "overload"))["LEAST_PCT"].items():
         for way, figures in stored.job_cases().get(case, {}).items():
             if way in stored.JOB_WAYS and figures[key]["median"] < least:

@@ -2,13 +2,14 @@
 from html import escape
 from pathlib import Path
 
+import gossip
 from charts import lines, short, short_time
 from figures import Figure, count, spread, time_of
-from targets import claims, octets, percent, targets
+from targets import claims, octets, of_run, percent
 
 NAMES = {"node": "this node", "published": "Rust crate", "s2n-quic": "s2n-quic alone", "grpc": "gRPC C++, TLS", "forwarded": "through our director", "quic": "QUIC and TLS",
          "calls": "with RPC", "straight": "worker alone", "beside": "worker beside its client", "jumbo": "this node, MTU 9000", "earlier": "earlier build",
-         "udp": "this node, driver udp", "aead": "AES-GCM alone"}
+         "udp": "this node, driver udp", "aead": "AES-GCM alone", "guide": "guide of the Rust crate"}
 BUSY = "this node, busy time"
 DASHED = ("forwarded", "jumbo")  # in the colour of the node
 
@@ -43,12 +44,15 @@ def legend(all_series):
     return "".join(f'<span class="{colour}{" dashed" if dashed else ""}"><i></i>{escape(name)}</span>' for colour, name, dashed, _ in all_series)
 
 
+def plot(title, x_title, all_series, x_text=short, y_text=short, how=count, linear=False):
+    drawn = lines(title, x_title, all_series, x_text, y_text, lambda f: spread(vars(f), how), linear)
+    return f'<figure><figcaption>{escape(title)}</figcaption>{drawn}<p class="legend">{legend(all_series)}</p></figure>'
+
+
 def plots(medians):
-    for title, x_title, part, wanted, x_text, y_text, how, linear in PLOTS:
-        all_series = list(series(medians.get(part, {}), wanted))
-        if all_series:
-            drawn = lines(title, x_title, all_series, x_text, y_text, lambda f, how=how: spread(vars(f), how), linear)
-            yield f'<figure><figcaption>{escape(title)}</figcaption>{drawn}<p class="legend">{legend(all_series)}</p></figure>'
+    for title, x_title, part, wanted, *style in PLOTS:
+        if all_series := list(series(medians.get(part, {}), wanted)):
+            yield plot(title, x_title, all_series, *style)
 
 
 # title, part, case
@@ -56,15 +60,25 @@ BARS = (("Calls per core and second, 64 at a time", "outstanding", "64"), ("Item
         ("Handshakes per core and second", "handshakes", "16"), ("Calls per core and second, 1,000 clients", "clients", "1000"))
 
 
+def bar_chart(title, found):
+    """found: [(class of the colour, name, is dashed, Figure)]."""
+    most = max(f.median for *_, f in found) or 1
+    rows = "".join(f'<dt>{escape(name)}<b>{spread(vars(f), count)}</b></dt><dd class="{colour}{" dashed" if dashed else ""}"><i style="width:{100 * f.median / most:.1f}%"></i></dd>'
+                   for colour, name, dashed, f in found)
+    return f"<figure><figcaption>{title}</figcaption><dl>{rows}</dl></figure>"
+
+
 def bars(medians):
     for title, part, case in BARS:
         ways = medians.get(part, {}).get(case, {})
-        found = [(who, name, Figure(**ways[who][figure])) for who, figure, name in PER_CORE if who in ways]
-        if not found:
-            continue
-        most = max(f.median for _, _, f in found)
-        rows = "".join(f'<dt>{escape(name)}<b>{spread(vars(f), count)}</b></dt><dd class="{who}{" dashed" if name == BUSY else ""}"><i style="width:{100 * f.median / most:.1f}%"></i></dd>' for who, name, f in found)
-        yield f"<figure><figcaption>{title}</figcaption><dl>{rows}</dl></figure>"
+        if found := [(who, name, name == BUSY, Figure(**ways[who][figure])) for who, figure, name in PER_CORE if who in ways]:
+            yield bar_chart(title, found)
+
+
+def gossip_plots(path):
+    records = gossip.read(path)
+    by_size = "".join(plot(title, "nodes", all_series) for title, all_series in gossip.by_size(records))
+    return "".join(f'<section class="plots">{some}</section>' for some in (by_size, "".join(bar_chart(*chart) for chart in gossip.wrong_verdicts(records))))
 
 
 # ---- tables ----
@@ -77,6 +91,12 @@ COLUMNS = {
     "client_busy_pct": ("client busy", percent), "busy_ns": ("busy time", "{:.0f} ns".format), "by_application_ns": ("by an application", "{:.0f} ns".format), "application_pct": ("against built-in", percent),
     "added_p50_us": ("it adds, p50", time_of), "added_p99_us": ("it adds, p99", time_of),
     "bytes_each": ("memory", octets), "worker_mb": ("a worker's memory", "{:.0f} MB".format),
+    "worker_busy_pct": ("worker busy", percent), "sleeps_per_s": ("sleeps a second", count), "datagrams_per_call": ("datagrams of a call", count),
+    "request_stay_us": ("request in the director", time_of), "worker_stay_us": ("in the worker", time_of), "response_stay_us": ("response in the director", time_of),
+    "client_stay_us": ("in the client", time_of), "offered": ("offered", count), "goodput": ("served", count), "refused": ("refused", count),
+    "refused_p50_us": ("a refusal, p50", time_of), "refused_p99_us": ("a refusal, p99", time_of), "not_sent": ("not sent", count), "timeouts": ("timeouts", "{:.0f}".format),
+    "rps_per_cpu": ("per CPU second", count), "client_us": ("client's CPU", time_of), "service_us": ("service's CPU", time_of), "node_us": ("node's CPU", time_of),
+    "bytes": ("bytes", "{:,.0f}".format), "encode_us": ("encode", "{:.2f} us".format), "kept_us": ("into a kept buffer", "{:.2f} us".format), "decode_us": ("decode", "{:.2f} us".format),
 }
 
 
@@ -86,15 +106,15 @@ def table(titles, rows, kind="wide"):
     return f'<div class="{kind}"><table><thead><tr>{"".join(f"<th>{t}</th>" for t in titles)}</tr></thead><tbody>{body}</tbody></table></div>'
 
 
-def figures(cases):
-    """The table of a part: each median with its spread."""
+def figure_rows(cases):
+    """The titles and rows of a part's table: each median with its spread."""
     shown = [k for k in COLUMNS if any(k in m for ways in cases.values() for m in ways.values())]
     rows = [[escape(case), escape(NAMES.get(who, who)), *(spread(m[k], COLUMNS[k][1]) if k in m else "" for k in shown)] for case, ways in cases.items() for who, m in ways.items()]
-    return table(["load", "server", *(COLUMNS[k][0] for k in shown)], rows)
+    return ["load", "server", *(COLUMNS[k][0] for k in shown)], rows
 
 
 def aims(found):
-    for row in targets(found["medians"], found["left_out"]):
+    for row in of_run(found):
         yield [escape(row["what"]), row["found"] or f'<small>bench/run --only {row["part"]}</small>', row["aim"], f'<b class="{row["met"] or "open"}">{row["met"] or "not measured"}</b>']
 
 
@@ -128,10 +148,10 @@ def failures(medians):
                     yield f"<b>{escape(part)}, {escape(case)}, {escape(NAMES.get(who, who))}</b>: up to {m['errors']['max']:,.0f} calls of a round failed, and are not counted"
 
 
-def page(found):
+def page(found, gossip_file):
     medians = found["medians"]
     left_out = [escape(text) for text in LEFT_OUT] + [f'<b>{escape(one["what"])}</b>: {"failed: " if one.get("failed") else ""}{escape(one["why"])}' for one in found["left_out"]] + list(failures(medians))
-    parts = "".join(f"<details><summary>{escape(part)}</summary>{figures(cases)}</details>" for part, cases in medians.items())
+    parts = "".join(f"<details><summary>{escape(part)}</summary>{table(*figure_rows(cases))}</details>" for part, cases in medians.items())
     style = (Path(__file__).parent / "page.css").read_text(encoding="utf-8")
     return f"""<!doctype html>
 <html lang="en">
@@ -147,6 +167,9 @@ def page(found):
 {table(["what", "measured", "target", ""], aims(found), "stack")}
 <h2>What the Rust crate's guide claims</h2>
 {table(["what", "the guide", "Rust cluster here", "ours, called directly", "through our director"], [[escape(what), escape(claim), *ways] for what, claim, ways in claims(medians)], "stack")}
+<h2>Gossip, simulated</h2>
+<p>These figures are not of this run: bench/cluster/run has written them to {escape(gossip_file.name)}.</p>
+{gossip_plots(gossip_file)}
 <h2>What this leaves out</h2>
 <ul>{"".join(f"<li>{text}</li>" for text in left_out)}</ul>
 <h2>All figures</h2>

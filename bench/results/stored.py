@@ -12,6 +12,8 @@ HERE = Path(__file__).resolve().parent
 # By case, then by who was measured, then by figure: its median, lowest and highest value.
 Cases = dict[str, dict[str, dict[str, Any]]]
 
+OWN_FILES = {"client": "client.json", "python": "python.json", "rust_app": "rust-app.json", "serialization": "codecs.json", "director_overload": "overload.json"}
+
 # The simulators write no commit into their files. These are the commits that made them, by the
 # start of each file's SHA-256.
 STORED_BY = {"a0cfa30c36f8": "b42317384298", "7466e61755a6": "b42317384298", "6271a7f2f501": "702e19139acc"}
@@ -93,6 +95,18 @@ def of_run() -> dict[str, Cases]:
     return parts
 
 
+def rounds_of(part: str) -> dict[str, dict[str, list[dict[str, float]]]]:
+    """The rounds of a part that has a file of its own. Older files have no level for the part."""
+    found = read(OWN_FILES[part])["rounds_of"]
+    if "route" in found:
+        return {f"{times}x": {"route": rounds} for times, rounds in found["route"].items()}
+    return dict(found.get(part, found))
+
+
+def medians_of(part: str) -> Cases:
+    return {case: {who: medians(rounds) for who, rounds in ways.items()} for case, ways in rounds_of(part).items()}
+
+
 def exact(**values: float) -> dict[str, Any]:
     """Figures that have no spread."""
     return dict(medians([values]))
@@ -171,10 +185,9 @@ def server_tables() -> list[Table]:
 
 
 def overload_table() -> Table:
-    cases = {f"{times}x": {"node": medians(rounds)} for times, rounds in read("overload.json")["rounds_of"]["route"].items()}
     return Table("Overload", "bench/system/forward_overload --case route",
                  "A route has `max_in_flight: 200`, and each call takes 10 ms, so its capacity is 20,000 calls a second. "
-                 "An open load offers a multiple of that, over `af_packet`.", "load", cases, NODE, {},
+                 "An open load offers a multiple of that, over `af_packet`.", "load", medians_of("director_overload"), {"route": "rpcnet"}, {},
                  (Quantity("goodput", "goodput per second", count), Quantity("refused", "refused per second", count),
                   Quantity("refused_p50_us", "p50 of a refusal", time_of)))
 
@@ -195,23 +208,21 @@ def port_tables() -> list[Table]:
 
 
 def library_tables() -> list[Table]:
-    clients, codecs = read("client.json")["medians"], read("codecs.json")["medians"]
-    python = read("python.json")
     return [
         Table("Client library", "bench/client", "Each client calls the same node over `af_packet`, and CPU time is the client's. With one call in flight, "
-              "the blocking client and `rpcnet-bench` busy-poll, and the others sleep.", "in flight", dict(sorted(clients.items(), key=lambda c: int(c[0]))),
+              "the blocking client and `rpcnet-bench` busy-poll, and the others sleep.", "in flight", dict(sorted(medians_of("client").items(), key=lambda c: int(c[0]))),
               {"loop": "librpcnet, event loop", "thread": "librpcnet, own thread", "blocking": "librpcnet, blocking", "internal": "rpcnet-bench"}, CRATE,
               (Quantity("rps_per_cpu", "per CPU second", count, True), WALL_RATE, P50, P99)),
         Table("Python", "bench/python", "A client in Python calls a service in Python, which returns 64 bytes. CPU time is that of both, and for rpcnet also "
               "that of the node, which is `rpcnetd --dev`. grpcio uses TLS, and passes bytes without protobuf. With `threads`, the client blocks and the handler "
-              "runs in a thread.", "style, in flight", python["medians"], {"rpcnet": "rpcnet"}, {"grpcio": "grpcio"},
+              "runs in a thread.", "style, in flight", medians_of("python"), {"rpcnet": "rpcnet"}, {"grpcio": "grpcio"},
               (Quantity("rps_per_cpu", "per CPU second", count, True), WALL_RATE)),
         Table("Rust behind a node", "bench/rust-app", "The same echo handler runs with the crate `rpcnet-app` behind a node, and in the Rust crate's own server. "
               "Each server has one core, which the application shares with its node. CPU time is that of all their processes.", "connections x in flight",
-              read("rust-app.json")["medians"], {"rpcnet-app": "rpcnet-app"}, {"published": "Rust crate"},
+              medians_of("rust_app"), {"rpcnet-app": "rpcnet-app"}, {"published": "Rust crate"},
               (Quantity("rps_per_core", "per CPU second", count, True), WALL_RATE, P50, P99)),
         Table("Serialization", "bench/serialization", "The code of `rpcnet-gen` and the crates `bincode`, `rmp-serde` and `serde_json` encode and decode "
-              "a struct of 10 KB with 590 fields.", "format", codecs, {"ours": "rpcnet"}, {"crates": "Rust crates"},
+              "a struct of 10 KB with 590 fields.", "format", medians_of("serialization"), {"ours": "rpcnet"}, {"crates": "Rust crates"},
               (Quantity("encode_us", "encode", time_of), Quantity("decode_us", "decode", time_of))),
     ]
 

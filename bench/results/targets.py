@@ -1,5 +1,7 @@
 """The speed targets of this project, and the claims of the published crate's guide. Each is
 declared once, here. bench/run shows them beside its measurements."""
+import operator
+import statistics
 from dataclasses import dataclass, replace
 from typing import Callable
 
@@ -12,8 +14,8 @@ SIZES = {"32": "32 B", "1000": "1 KB", "10000": "10 KB", "100000": "100 KB", "10
 class Found:
     """The medians of a run of bench/run."""
 
-    def __init__(self, medians):
-        self.medians = medians
+    def __init__(self, medians, rounds=None):
+        self.medians, self.rounds = medians, rounds
         self.asked = []  # (part, case, who) of each figure so far
 
     def __call__(self, part, case, who, figure):
@@ -23,6 +25,17 @@ class Found:
 
     def ratio(self, part, case, figure, ours="node", theirs="published"):
         return self(part, case, ours, figure) / self(part, case, theirs, figure)
+
+    def paired(self, part, case, figure, ours, theirs, compare=operator.truediv):
+        """Compares the two within each round."""
+        self.asked += [(part, case, ours), (part, case, theirs)]
+        values = [compare(a[figure], b[figure]) for a, b in zip(self.rounds[part][case][ours], self.rounds[part][case][theirs], strict=True)]
+        return Figure(statistics.median(values), min(values), max(values))
+
+    def sizes_differ(self, theirs):
+        """By how many percent the size of our encoding differs from theirs, in the codec where it differs most."""
+        return max((replace(self.paired("serialization", codec, "bytes", "ours", theirs, lambda a, b: 100 * abs(a / b - 1)), of=codec)
+                    for codec in self.medians["serialization"]), key=lambda f: f.median)
 
     def against_best(self, size):
         """Calls per CPU second, as a multiple of the fastest peer's. Only the Rust crate may be missing:
@@ -69,6 +82,10 @@ class Target:
 def times(x):
     digits = 2 if x < 4 or round(x, 1) == round(x) > x else 1  # a near miss must not read as the target
     return f"{x:.{digits}f}".rstrip("0").removesuffix(".") + "x"
+
+
+def tenths(x):
+    return f"{round(x, 1)}x"
 
 
 def percent(x):
@@ -145,14 +162,30 @@ TARGETS = (
     Target("that cluster with 172,000 calls offered a second: CPU use of the busiest node", AT_MOST, 35, percent, "guide", lambda f: f(*OFFERED, "cpu_pct")),
 )
 
+# Of the parts that run only if they are named.
+LIBRARY_TARGETS = (
+    Target("librpcnet, 64 calls at a time: calls per CPU second, against the Rust client", AT_LEAST, 10, tenths, "client",
+           lambda f: f.paired("client", "64", "rps_per_cpu", "loop", "published")),
+    Target("added by the blocking librpcnet to one call at a time: p50", AT_MOST, 1, time_of, "client", lambda f: f.paired("client", "1", "p50_us", "blocking", "internal", operator.sub)),
+    *(Target(f"Python, {load} at a time: calls per CPU second, against grpcio", AT_LEAST, 3, tenths, "python",
+             lambda f, load=load: f.paired("python", load, "rps_per_cpu", "rpcnet", "grpcio")) for load in ("asyncio, 64", "asyncio, 1", "threads, 16", "threads, 1")),
+    Target("rpcnet-app, 64 calls at a time: calls per CPU second, against the Rust crate's server", AT_LEAST, 3, tenths, "rust_app",
+           lambda f: f.paired("rust_app", "1 x 64", "rps_per_core", "rpcnet-app", "published")),
+    Target("encoded size: difference from the Rust crates", AT_MOST, 0, percent, "serialization", lambda f: f.sizes_differ("crates")),
+    Target("encoded size: difference from the guide", AT_MOST, 10, percent, "serialization", lambda f: f.sizes_differ("guide")),
+    *(Target(f"bincode, {step}: time, against the {theirs}", AT_MOST, bound, times, "serialization",
+             lambda f, step=step, theirs=theirs: f.ratio("serialization", "bincode", f"{step}_us", "ours", theirs))
+      for theirs, bound, steps in (("guide", 0.2, ("encode", "decode")), ("crates", 1, ("encode", "kept", "decode"))) for step in steps),
+)
 
-def targets(medians, left_out=()):
+
+def targets(medians, left_out=(), chosen=TARGETS, rounds=None):
     """Yields for each target its aim and the measured value, as text, and its verdict: met, missed, or
     failed if a load that it needs gave no figure. found and met are None if the target was not measured.
     from: the (part, case, who) of the figures behind a value."""
     failed = {one["what"] for one in left_out if one.get("failed")}
-    for t in TARGETS:
-        found = Found(medians)
+    for t in chosen:
+        found = Found(medians, rounds)
         row = {"what": t.what, "aim": f"{t.order} {t.show(t.bound)}" + (f", stretch {t.show(t.stretch)}" if t.stretch else ""), "part": t.part, "found": None, "met": None}
         try:
             value = t.value(found)
@@ -164,6 +197,12 @@ def targets(medians, left_out=()):
         flawed = any(f"{part}, {case}, {who}" in failed or medians[part][case][who].get("errors", {}).get("max") for part, case, who in found.asked)
         texts = (spread(vars(value), t.show), value.of, "some calls or rounds failed on one of the sides" if flawed else "")
         yield {**row, "found": ", ".join(filter(None, texts)), "met": "met" if good else "missed", "from": found.asked}
+
+
+def of_run(run):
+    """The rows of `targets` for the JSON of a run. Those of the libraries are left out unless their parts ran."""
+    yield from targets(run["medians"], run["left_out"])
+    yield from (row for row in targets(run["medians"], run["left_out"], LIBRARY_TARGETS, run["rounds_of"]) if row["met"])
 
 
 # ---- the published crate's guide ----

@@ -74,7 +74,6 @@ class Farm:
             "rps": rps, "p50_us": result["p50_us"], "p99_us": result["p99_us"], "errors": result["errors"], "client_cpu_pct": result["client_cpu_pct"],
             "cpu_pct": round(called["cpu"] * 100, 1), "rps_per_core": round(rps / called["cpu"]), "busy_pct": round(called["busy"] * 100, 1),
             "rps_per_busy_core": round(rps / called["busy"]), "worker_busy_pct": round(nodes[-1]["busy"] * 100, 1), "sleeps_per_s": round(called["sleeps_per_s"]),
-            "load_average": os.getloadavg()[0],
         }
 
     def hops(self, to, seconds, *args):
@@ -117,5 +116,4 @@ def datagrams(capture, names):
 
 def used(cpu, stats0, stats1, took):
     return {"cpu": cpu, "busy": (stats1["lcore"]["busy_ns"] - stats0["lcore"]["busy_ns"]) / 1e9 / took,
-            "sleeps_per_s": (stats1["lcore"]["sleeps"] - stats0["lcore"]["sleeps"]) / took,
-            "forward": {k: stats1["forward"][k] - v for k, v in stats0.get("forward", {}).items() if k in stats1.get("forward", {})}}
+            "sleeps_per_s": (stats1["lcore"]["sleeps"] - stats0["lcore"]["sleeps"]) / took}

@@ -1,6 +1,11 @@
 """Figures of several rounds, and how they are printed. Shared by the programs of bench."""
 import statistics
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from typing import Any
+
+Round = dict[str, float]  # the figures of one round, by name
+Part = Iterator[tuple[str | None, dict[Any, Any]]]  # see parts.py
 
 
 def medians(rounds):
@@ -49,3 +54,7 @@ def time_of(us):
 def spread(m, how):
     low, middle, high = how(m["min"]), how(m["median"]), how(m["max"])
     return middle if low == high else f"{middle} ({low}-{high})"
+
+
+def markdown(titles: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    return "\n".join([f"| {' | '.join(titles)} |", "|---" * len(titles) + "|", *(f"| {' | '.join(row)} |" for row in rows)])

@@ -11,6 +11,7 @@ import time
 from functools import partial
 from pathlib import Path
 
+from farm import Farm
 from figures import medians
 from loads import CRATE_CLIENT, Load, crate_client, measure, rpcnet_bench
 from servers import CROWD_LIMITS, Grpc, Node, Plain, Published, UdpNode, VhostNode, memory_bytes, resident_bytes, run, variant
@@ -30,14 +31,17 @@ class Bench:
     """What the parts share. found: the rounds so far, by part, case and name. left_out: what could
     not be measured, and why."""
 
-    def __init__(self, build, work, quick, seconds, earlier):
-        self.build, self.work, self.quick, self.seconds = build, Path(work), quick, seconds
-        self.earlier, self.cipher_rounds, self.bit_rounds = earlier, [], []
+    def __init__(self, build, work, options):
+        self.build, self.work, self.options, self.quick, self.seconds = build, Path(work), options, options.quick, options.seconds
+        self.earlier, self.cipher_rounds, self.bit_rounds = options.earlier, [], []
         self.found, self.left_out, self.made = {}, [], {}
         run("ip", "netns", "add", "rnvsc")
 
     def some(self, usual, quick):
         return quick if self.quick else usual
+
+    def chosen(self, cases):
+        return [case for case in cases if case in (self.options.case or cases)]
 
     def leave_out(self, what, why, failed=True):
         self.left_out.append({"what": what, "why": " ".join(str(why).split()), "failed": failed})
@@ -383,7 +387,6 @@ def through(farm, way, seconds, connections, outstanding, payload=32):
 
 def director(b):
     """a worker called through a director"""
-    from farm import Farm
     with contextlib.closing(Farm([0, 1], [1], strategy="least_connections")) as farm:
         yield "1x1", {way: through(farm, way, b.seconds, 1, 1) for way in ("straight", "beside", "forwarded")}
         yield "16x64", {way: through(farm, way, b.seconds, 16, 64) for way in ("straight", "forwarded")}
@@ -392,7 +395,6 @@ def director(b):
 
 def forwarding(b):
     """1,000 clients with one call each, forwarded to 10 workers on the clients' core"""
-    from farm import Farm
     with contextlib.ExitStack() as stack:
         farms = {who: stack.enter_context(contextlib.closing(Farm([1] * 10, range(10), build=build, strategy="least_connections")))
                  for who, build in (("node", b.build), ("earlier", b.earlier)) if build}

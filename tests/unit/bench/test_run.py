@@ -2,6 +2,7 @@
 """bench/run without its measurements: statistics, targets, and the page that it makes from a stored
 run."""
 import importlib.util
+import inspect
 import json
 import os
 import re
@@ -112,6 +113,11 @@ class Targets(unittest.TestCase):
                  "clients": {"1000": {"node": medians([{"rps_per_core": 4, "bytes_each": 1}])}, "10000": {"node": medians([{"rps_per_core": 2, "bytes_each": 2}])}}}
         self.assertEqual([(row["met"], row["found"]) for row in targets.targets(found) if row["met"]], [("missed", "2x")] * 3)
 
+    def test_a_library_is_compared_within_each_round(self):
+        ways = {"rpcnet-app": [{"rps_per_core": n} for n in (4, 10, 60)], "published": [{"rps_per_core": n} for n in (1, 5, 12)]}
+        run = {"rounds_of": {"rust_app": {"1 x 64": ways}}, "medians": {"rust_app": {"1 x 64": {who: medians(r) for who, r in ways.items()}}}, "left_out": []}
+        self.assertEqual([(row["met"], row["found"]) for row in targets.of_run(run)][len(targets.TARGETS):], [("met", "4.0x (2.0x-5.0x)")])
+
     def test_the_guide_has_a_row_for_each_claim(self):
         rows = list(targets.claims(stored()["medians"]))
         self.assertEqual(rows[0][2], ["", "", "210 k"])
@@ -163,6 +169,12 @@ class Page(unittest.TestCase):
             for who, figures in ways.items():
                 self.assertIn(f"{page.NAMES[who]}, {case}: {spread(figures['rps_per_core'], count)}", titles)
         self.assertEqual(len(titles), 4 * len(cases))  # three servers, and the node's busy time
+
+    def test_it_draws_the_simulated_clusters(self):
+        with open(f"{TOP}/bench/results/cluster.jsonl", encoding="utf-8") as f:
+            known = next(r["everyone"] for r in map(json.loads, f) if (r["nodes"], r["scenario"], r["variant"]) == (5, "crash", "plain"))
+        self.assertIn(f"<title>plain SWIM: everyone, 5: {count(known['p99'])} ({count(known['p50'])}-", self.html)
+        self.assertEqual(self.html.count("<dt>20 % loss, ours<b>"), 3)
 
     def test_it_says_what_was_left_out(self):
         self.assertIn("<b>gRPC &amp; others</b>: no &lt;compiler&gt;", self.html)
@@ -221,9 +233,19 @@ class Parts(unittest.TestCase):
 
     def test_each_part_has_a_function(self):
         run = program("run")
-        for name in run.PARTS:
-            self.assertTrue(callable(getattr(parts, name, None) or getattr(guide, name)), name)
+        for name in run.PARTS | run.FURTHER_PARTS:
+            self.assertTrue(inspect.isgeneratorfunction(run.part_named(name)), name)
         self.assertLessEqual({t.part for t in targets.TARGETS}, run.PARTS.keys())
+        self.assertLessEqual({t.part for t in targets.LIBRARY_TARGETS}, run.FURTHER_PARTS.keys())
+
+    def test_a_deprecated_command_becomes_one_of_bench_run(self):
+        for old, new in (("client --rounds=3", "--only client --rounds 9 --rounds 3"), ("python", "--only python"), ("rust-app", "--only rust_app"),
+                         ("serialization", "--only serialization"), ("system/forward --scenario 1x1 --workers 2", "--case 1x1 --workers 2"),
+                         ("system/forward_overload --case route", "--only director_overload"), ("system/memory --calls 5", "--only memory --help"),
+                         ("system/vs_reference --scenario stream", "run --only streams --help"), ("cluster/plot README.md", "--gossip README.md")):
+            done = subprocess.run([*f"bench/{old}".split(), "--help"], cwd=TOP, env={**os.environ, "RN_STARTED_IN": TOP}, capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertRegex(done.stderr, f"is deprecated: use bench/.*{new}")
 
 
 if __name__ == "__main__":
