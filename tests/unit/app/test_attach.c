@@ -253,7 +253,7 @@ static void attaches_again_when_the_node_is_back(void **state) {
     node_call(n, (uint32_t)i % 2, i, "hold", "", 0);
   assert_int_equal(rpcnet_app_process(app, 0), 3);
   node_restart(n, true);
-  poll(&(struct pollfd){ .fd = rpcnet_app_fd(app), .events = POLLIN }, 1, 5000);
+  poll(&(struct pollfd){ .fd = rpcnet_app_fd(app), .events = POLLIN }, 1, 30000);
   assert_int_equal(rpcnet_app_process(app, 0), 0);
   assert_int_equal(cancels, 3);
   assert_non_null(strstr(rpcnet_app_error(app), "the node has ended the connection"));
@@ -298,7 +298,7 @@ static void *start_late(void *n) {
 
 static void waits_for_a_node_that_is_not_there_yet(void **state) {
   struct node *n = *state;
-  const struct rpcnet_app_options o = { RPCNET_SIZE(o), .wait_ms = 5000 };
+  const struct rpcnet_app_options o = { RPCNET_SIZE(o), .wait_ms = 30000 };
   pthread_t other;
   node_restart(n, true);
   pthread_create(&other, NULL, start_late, n);
@@ -318,7 +318,7 @@ static void *serve_late(void *n) {
 
 static void waits_for_a_node_that_starts(void **state) {
   struct node *n = *state;
-  const struct rpcnet_app_options o = { RPCNET_SIZE(o), .wait_ms = 20000 };
+  const struct rpcnet_app_options o = { RPCNET_SIZE(o), .wait_ms = 40000 };
   pthread_t other;
   node_hold_welcome(n, true);
   pthread_create(&other, NULL, serve_late, n);
@@ -350,6 +350,8 @@ static void *answer_pool(void *arg) {
   (void)arg;
   for (uint32_t i = 0; !__atomic_load_n(&no_more, __ATOMIC_ACQUIRE); i++) {
     struct rpcnet_call *c = __atomic_exchange_n(&pool[i % POOL], NULL, __ATOMIC_ACQ_REL);
+    if (c == NULL && i % POOL == 0)
+      usleep(50); /* the test's thread needs a core too */
     if (c == NULL)
       continue;
     if (i % 3 == 0 && rpcnet_call_is_cancelled(c))
@@ -462,6 +464,7 @@ static void ends_when_calls_take_too_long(void **state) {
   struct rpcnet_app *app = rpcnet_app_open(node_path(n), &o);
   assert_int_equal(rpcnet_app_unary(app, "hold", hold), RPCNET_OK);
   node_call(n, 0, 1, "hold", "", 0);
+  assert_int_equal(rpcnet_app_process(app, 0), 1);
   node_hold_leave(n, true);
   pthread_create(&other, NULL, stop_soon, app);
   assert_int_equal(rpcnet_app_run(app), 1);

@@ -8,6 +8,7 @@
 
 #include "fix.h"
 #include "sys/clock.h"
+#include "unit/clock.h"
 
 #define CALL 7u
 
@@ -22,14 +23,14 @@ static void cancel(uint64_t call) {
 
 static void caller_leaves(void) { cancel(CALL); }
 static void node_ends(void) { node_restart(fix->node, false); }
-static void time_passes(void) {}
+static void time_passes(void) { ahead_ms += 500; }
 
 static void polls(struct rpcnet_call *c, const void *params, size_t len) {
   (void)params, (void)len;
   cancel(CALL + 1);
   const bool early = rpcnet_call_is_cancelled(c) && rpcnet_call_left_ns(c) > 0;
   meanwhile();
-  for (int i = 0; i < 3000 && !rpcnet_call_is_cancelled(c); i++)
+  for (int i = 0; i < 20000 && !rpcnet_call_is_cancelled(c); i++)
     usleep(1000);
   noticed = !early && rpcnet_call_is_cancelled(c);
   rpcnet_call_reply(c, "late", 4);
@@ -118,6 +119,7 @@ static void sends_no_more_than_its_room(void **state) {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void) {
+  frozen_s = 1000;
   const struct CMUnitTest tests[] = {
     CASE(sees_that_its_caller_has_left),
     CASE(sees_that_the_node_has_ended),

@@ -360,7 +360,7 @@ static void late_calls_never_reach_the_handler(void **state) {
   assert_true(node_hear(f->node, 0, &said));
   memcpy(&left_ns, said.data, sizeof(left_ns));
   free(said.data);
-  assert_in_range(left_ns, 50 * RN_NS_PER_S, 60 * RN_NS_PER_S);
+  assert_in_range(left_ns, head.value - rn_sys_now_ns(), 60 * RN_NS_PER_S);
 }
 
 static uint32_t cancelled;

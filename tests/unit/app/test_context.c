@@ -3,6 +3,7 @@
 
 #include <semaphore.h>
 #include <string.h>
+#include <time.h>
 
 #include "rn_test.h"
 
@@ -85,6 +86,14 @@ static int end(void **state) {
   return rpcnet_test_close(front) | rpcnet_test_close(back);
 }
 
+/* Gives up long before the deadline of a call would cancel it too. */
+static void await(sem_t *event) {
+  struct timespec until;
+  clock_gettime(CLOCK_MONOTONIC, &until);
+  until.tv_sec += LONG_MS / 2000;
+  assert_int_equal(sem_clockwait(event, CLOCK_MONOTONIC, &until), 0);
+}
+
 static void expect(struct rpcnet_answer *a, enum rpcnet_code code, const char *text) {
   char got[300];
   snprintf(got, sizeof(got), "%.*s", (int)a->len, (const char *)a->data);
@@ -131,7 +140,7 @@ static void another_thread_reads_the_context_and_fails_the_call(void **state) {
   const struct rpcnet_call_options o = full_options();
   char heard[100];
   const uint64_t call = rpcnet_client_start_with(cl, "wait", "", 0, &o, note_failure, heard);
-  sem_wait(&arrived);
+  await(&arrived);
   assert_string_equal(rpcnet_call_metadata(kept, "other", NULL), "x");
   assert_string_equal(rpcnet_call_caller_name(kept, 1), "sha256:00");
   assert_null(rpcnet_call_caller_name(kept, 2));
@@ -145,7 +154,7 @@ static void another_thread_reads_the_context_and_fails_the_call(void **state) {
   assert_string_equal(heard, "NOT_FOUND no key why 6139");
 
   const uint64_t odd = rpcnet_client_start(cl, "wait", "", 0, 0, note_failure, heard);
-  sem_wait(&arrived);
+  await(&arrived);
   rpcnet_call_failf(kept, RPCNET_CODE_OK, "%d", 42);
   assert_int_equal(rpcnet_client_wait(cl, odd, LONG_MS), RPCNET_OK);
   assert_string_equal(heard, "UNKNOWN 42  0");
@@ -154,7 +163,7 @@ static void another_thread_reads_the_context_and_fails_the_call(void **state) {
 static void a_stream_ends_with_code_text_and_all_metadata(void **state) {
   (void)state;
   struct rpcnet_stream *s = rpcnet_stream_open_with(cl, "held", NULL, NULL, NULL);
-  sem_wait(&arrived);
+  await(&arrived);
   assert_true(rpcnet_call_left_ns(kept) == UINT64_MAX);
   rpcnet_call_add_metadata(kept, "head", "1", 1);
   rpcnet_call_send(kept, "item", 4);
@@ -182,16 +191,16 @@ static void a_derived_call_has_the_trace_of_its_parent(void **state) {
 static void a_derived_call_has_its_time_and_is_cancelled_with_it(void **state) {
   (void)state;
   const uint64_t call = rpcnet_client_start(cl, "relay", "wait", 5, 4 * LONG_MS, NULL, NULL);
-  sem_wait(&arrived);
+  await(&arrived);
   assert_in_range(rpcnet_call_left_ns(kept) / 1000000, 2 * LONG_MS, 4 * LONG_MS);
   rpcnet_client_cancel(cl, call);
-  sem_wait(&cancelled);
+  await(&cancelled);
 }
 
 static void a_call_whose_time_ran_out_behind_another_never_runs(void **state) {
   (void)state;
   const uint64_t first = rpcnet_client_start(cl, "relay", "wait", 5, 4 * LONG_MS, NULL, NULL);
-  sem_wait(&arrived);
+  await(&arrived);
   const uint64_t queued = rpcnet_client_start(cl, "wait", "", 0, 1, NULL, NULL);
   assert_int_equal(rpcnet_client_wait(cl, queued, LONG_MS), RPCNET_OK);
   rpcnet_client_cancel(cl, first);

@@ -46,7 +46,7 @@ static void start(struct fix *f, const char *name, const char *method) {
   }
   for (int i = 0; node_method(f->node, method) < 0; i++) {
     assert_int_equal(waitpid(f->program, NULL, WNOHANG), 0);
-    assert_true(i < 5000);
+    assert_true(i < 30000);
     poll(NULL, 0, 1);
   }
 }

@@ -209,11 +209,16 @@ static void time_runs_out_without_waiting(void **state) {
   expect_heard(RPCNET_ANSWER_TIMEOUT, "block: there was no answer within 50000 ms");
 }
 
+/* A call whose time runs out before its handler begins is not cancelled. The next gets more. */
 static void time_also_runs_by_itself(void **state) {
+  char text[64];
   (void)state;
-  expect(rpcnet_client_call(cl, "defer", "x", 1, 5), RPCNET_ANSWER_TIMEOUT,
-         "defer: there was no answer within 5 ms");
-  assert_int_equal(rpcnet_test_wait(t, LONG_MS), 0);
+  for (uint32_t ms = 5; cancels == 0; ms *= 4) {
+    assert_true(ms < LONG_MS);
+    snprintf(text, sizeof(text), "defer: there was no answer within %u ms", ms);
+    expect(rpcnet_client_call(cl, "defer", "x", 1, ms), RPCNET_ANSWER_TIMEOUT, text);
+    assert_int_equal(rpcnet_test_wait(t, LONG_MS), 0);
+  }
   assert_int_equal(cancels, 1);
 }
 

@@ -4,7 +4,7 @@
 
 #include <rpcnet/cluster.h>
 
-#include "clock.h"
+#include "unit/clock.h"
 #include "wire/director_list.h"
 #include "wire/rpc.h"
 #include "wire/worker_list.h"

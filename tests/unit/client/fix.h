@@ -3,11 +3,14 @@
 #pragma once
 #include "rn_test.h"
 
+#include <dirent.h>
 #include <unistd.h>
 
 #include <rpcnet/client.h>
 
 #include "server.h"
+
+#define WAIT_MS 20000u /* only ends a hang, before the default timeout of a call does */
 
 struct fix {
   struct pki *pki;
@@ -23,6 +26,18 @@ static inline void write_file(const char *path, const char *text) {
     abort();
   fputs(text, f);
   fclose(f);
+}
+
+/* Counts the entries of a directory, such as the descriptors in /proc/self/fd. */
+static inline uint32_t entries(const char *path) {
+  uint32_t count = 0;
+  DIR *dir = opendir(path);
+  if (dir == NULL)
+    abort();
+  while (readdir(dir) != NULL)
+    count++;
+  closedir(dir);
+  return count;
 }
 
 static inline void start_server(struct fix *f, uint16_t port) {

@@ -28,6 +28,8 @@ struct item {
 };
 
 struct server {
+  struct rn_list node; /* in `servers` */
+  uint64_t caught_up;  /* at this count of turns */
   struct rpc_peer peer;
   struct rn_quic_tls *tls;
   struct rn_strike strike;
@@ -49,6 +51,8 @@ struct server {
   _Atomic uint32_t watches, script_begin, script_end;
   struct item script[SCRIPT_ITEMS];
 };
+
+static struct rn_list servers = { &servers, &servers }; /* only the test's thread uses it */
 
 static struct server *server_of(const struct rn_call *c) {
   return RN_LIST_ENTRY(rn_call_server_user(c), struct server, peer.info);
@@ -386,12 +390,14 @@ struct server *server_start(const struct server_options *o) {
       rn_rpc_server_add(s->peer.server, &passer) != RN_OK || rn_sys_event(&s->bell) != RN_OK ||
       pthread_create(&s->thread, NULL, serve, s) != 0)
     abort();
+  rn_list_push_back(&servers, &s->node);
   return s;
 }
 
 void server_kill(struct server *s) {
   if (s == NULL)
     return;
+  rn_list_remove(&s->node);
   s->stopping = true;
   rn_sys_event_ring(s->bell);
   pthread_join(s->thread, NULL);
@@ -413,9 +419,29 @@ void server_pause(struct server *s, bool paused) {
     poll(NULL, 0, 1);
 }
 
-void server_catch_up(struct server *s) {
-  for (const uint64_t until = s->turns + 2; !s->pausing && s->turns < until; usleep(20))
+/* The present turn may have read the socket or the clock already. */
+static void begin_catching_up(struct server *s) {
+  s->caught_up = s->turns + 2;
+  rn_sys_event_ring(s->bell);
+}
+
+static void finish_catching_up(struct server *s) {
+  for (; !s->pausing && s->turns < s->caught_up; usleep(20))
     rn_sys_event_ring(s->bell);
+}
+
+void server_catch_up(struct server *s) {
+  begin_catching_up(s);
+  finish_catching_up(s);
+}
+
+uint32_t servers_catch_up(void) {
+  uint32_t count = 0;
+  for (struct rn_list *n = servers.next; n != &servers; n = n->next, count++)
+    begin_catching_up(RN_LIST_ENTRY(n, struct server, node));
+  for (struct rn_list *n = servers.next; n != &servers; n = n->next)
+    finish_catching_up(RN_LIST_ENTRY(n, struct server, node));
+  return count;
 }
 
 void server_list(struct server *s, const void *list, size_t len) {

@@ -52,6 +52,8 @@ bool server_flushed(const struct server *s);
 void server_pause(struct server *s, bool paused);
 /* Waits until the server has read what has come and sent what is due, unless it is paused. */
 void server_catch_up(struct server *s);
+/* The same for all servers of the process. Returns their number. */
+uint32_t servers_catch_up(void);
 /* From now on `count` fails with this code; 0: it does not. */
 void server_fail(struct server *s, uint8_t code);
 /* From now on refuses `count` and `upload` with this text and its code, as not run; NULL: it does

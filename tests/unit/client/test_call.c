@@ -1,26 +1,12 @@
 /* tests/unit/client/test_call.c: blocking calls of librpcnet: results, errors, trust, and servers
  * that go and come back. */
-#include "fix.h"
+#include "simulated.h"
 
 #include <arpa/inet.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <netdb.h>
-#include <pthread.h>
-#include <stdatomic.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
-#include <time.h>
-
-/* The library and the server both read the clock here, so a test can move it forward. */
-static _Atomic int64_t ahead_s;
-
-int clock_gettime(clockid_t clock, struct timespec *out) {
-  const long err = syscall(SYS_clock_gettime, clock, out);
-  if (clock == CLOCK_MONOTONIC)
-    out->tv_sec += ahead_s;
-  return (int)err;
-}
 
 /* The host `two` has two addresses, and nobody answers at the first one. */
 static struct sockaddr_in two_addrs[] = { { .sin_family = AF_INET }, { .sin_family = AF_INET } };
@@ -32,6 +18,8 @@ static struct addrinfo two[] = {
 int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
                 struct addrinfo **out) {
   int (*real)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
+  if (strstr(name, ".invalid") != NULL) /* without asking a name server */
+    return EAI_NONAME;
   if (strcmp(name, "two") != 0) {
     *(void **)&real = dlsym(RTLD_NEXT, "getaddrinfo");
     return real(name, service, hints, out);
@@ -232,21 +220,21 @@ static void children_need_their_own(void **state) {
   struct fix *f = *state;
   int status;
   f->cl = rpcnet_client_open(f->at, NULL);
-  expect(rpcnet_client_call(f->cl, "echo", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
+  expect(rpcnet_client_call(f->cl, "echo", "x", 1, WAIT_MS), RPCNET_ANSWER_OK, 1, "x");
   const pid_t child = fork();
   if (child == 0) {
-    struct rpcnet_answer *a = rpcnet_client_call(f->cl, "echo", "x", 1, 5000);
+    struct rpcnet_answer *a = rpcnet_client_call(f->cl, "echo", "x", 1, WAIT_MS);
     const bool ok = a->status == RPCNET_ANSWER_MISUSE && says(a, "parent") &&
-                    rpcnet_client_start(f->cl, "echo", "x", 1, 5000, NULL, NULL) == 0;
+                    rpcnet_client_start(f->cl, "echo", "x", 1, WAIT_MS, NULL, NULL) == 0;
     rpcnet_answer_free(a);
     rpcnet_client_close(f->cl);
     struct rpcnet_client *own = rpcnet_client_open(f->at, NULL);
-    a = rpcnet_client_call(own, "echo", "x", 1, 5000);
+    a = rpcnet_client_call(own, "echo", "x", 1, WAIT_MS);
     _exit(ok && a->status == RPCNET_ANSWER_OK ? 0 : 1);
   }
   assert_int_equal(waitpid(child, &status, 0), child);
   assert_int_equal(status, 0);
-  expect(rpcnet_client_call(f->cl, "echo", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
+  expect(rpcnet_client_call(f->cl, "echo", "x", 1, WAIT_MS), RPCNET_ANSWER_OK, 1, "x");
 }
 
 /* ---- servers that do not answer ---- */
@@ -274,34 +262,24 @@ static void a_port_where_nothing_listens_is_reported(void **state) {
   struct fix *f = *state;
   struct server *gone = server_start(&(struct server_options){ .own = f->pki });
   char at[64], text[160];
-  struct timespec begun, ended;
   snprintf(at, sizeof(at), "localhost:%u", server_port(gone));
   snprintf(text, sizeof(text), ":%u: nothing listens there. Start a node", server_port(gone));
   server_kill(gone);
   f->cl = rpcnet_client_open(at, NULL);
-  clock_gettime(CLOCK_MONOTONIC, &begun);
+  const uint64_t begun_ms = now_ms();
   for (int i = 0; i < 3; i++)
     expect(rpcnet_client_call(f->cl, "echo", "", 0, 30000), RPCNET_ANSWER_UNREACHED, 0, text);
-  clock_gettime(CLOCK_MONOTONIC, &ended);
-  assert_in_range(ended.tv_sec - begun.tv_sec, 0, 15);
-}
-
-static void *restart_soon(void *arg) {
-  usleep(100000);
-  restart_server(arg);
-  return NULL;
+  assert_in_range(now_ms() - begun_ms, 0, 15000);
 }
 
 static void a_restart_fails_only_calls_in_progress(void **state) {
   struct fix *f = *state;
   const uint64_t ms = 10000;
-  pthread_t thread;
   f->cl = rpcnet_client_open(f->at, NULL);
   expect(rpcnet_client_call(f->cl, "echo", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
-  pthread_create(&thread, NULL, restart_soon, f);
+  plan(f, 100, restart_server);
   expect(rpcnet_client_call(f->cl, "sleep", &ms, sizeof(ms), 20000), RPCNET_ANSWER_LOST, 1,
          "stateless reset");
-  pthread_join(thread, NULL);
   expect(rpcnet_client_call(f->cl, "count", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
   assert_int_equal(server_runs(f->server), 1);
 }
@@ -309,40 +287,29 @@ static void a_restart_fails_only_calls_in_progress(void **state) {
 static void idempotent_calls_are_made_again(void **state) {
   struct fix *f = *state;
   const uint64_t ms = 300;
-  pthread_t thread;
   f->cl = rpcnet_client_open(f->at, NULL);
   assert_int_equal(rpcnet_client_idempotent(f->cl, "sleep"), RPCNET_OK);
-  pthread_create(&thread, NULL, restart_soon, f);
+  plan(f, 100, restart_server);
   expect(rpcnet_client_call(f->cl, "sleep", &ms, sizeof(ms), 20000), RPCNET_ANSWER_OK, 1, "");
-  pthread_join(thread, NULL);
 }
 
-static void *start_soon(void *arg) {
-  struct fix *f = arg;
-  usleep(300000);
-  start_server(f, (uint16_t)atoi(strrchr(f->at, ':') + 1));
-  return NULL;
-}
+static void start_again(struct fix *f) { start_server(f, (uint16_t)atoi(strrchr(f->at, ':') + 1)); }
 
 /* Nothing listens at first: client and server start at the same time. */
 static void the_first_call_waits_for_a_server_that_starts(void **state) {
   struct fix *f = *state;
-  pthread_t thread;
   server_kill(f->server);
   f->cl = rpcnet_client_open(f->at, NULL);
-  pthread_create(&thread, NULL, start_soon, f);
+  plan(f, 300, start_again);
   expect(rpcnet_client_call(f->cl, "count", "x", 1, 20000), RPCNET_ANSWER_OK, 1, "x");
-  pthread_join(thread, NULL);
 }
 
 static void calls_wait_for_a_server_that_starts(void **state) {
   struct fix *f = *state;
-  pthread_t thread;
   f->cl = rpcnet_client_open(f->at, NULL);
   server_lose(f->server, 100);
-  pthread_create(&thread, NULL, restart_soon, f);
+  plan(f, 100, restart_server);
   expect(rpcnet_client_call(f->cl, "count", "x", 1, 20000), RPCNET_ANSWER_OK, 1, "x");
-  pthread_join(thread, NULL);
 }
 
 /* After a long pause, the client sends a call only when it has heard from the server. So the call
@@ -351,17 +318,17 @@ static void a_pause_loses_no_call(void **state) {
   struct fix *f = *state;
   f->cl = rpcnet_client_open(f->at, NULL);
   expect(rpcnet_client_call(f->cl, "count", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
-  ahead_s += 12;
+  jump_ms(12000);
   expect(rpcnet_client_call(f->cl, "count", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
   assert_int_equal(server_runs(f->server), 2);
   /* The last answer was not acknowledged, so the server sent it again. That copy waits in the
    * socket. */
-  usleep(100000);
-  ahead_s += 12;
+  rest_ms(100);
+  jump_ms(12000);
   expect(rpcnet_client_call(f->cl, "count", "x", 1, 500), RPCNET_ANSWER_OK, 1, "x");
   assert_int_equal(server_conns(f->server), 1);
   restart_server(f);
-  ahead_s += 12;
+  jump_ms(12000);
   expect(rpcnet_client_call(f->cl, "count", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
   assert_int_equal(server_runs(f->server), 1);
 }
@@ -371,10 +338,10 @@ static void acknowledges_before_it_rests(void **state) {
   f->cl = rpcnet_client_open(f->at, NULL);
   for (int i = 0; i < 3; i++) {
     expect(rpcnet_client_call(f->cl, "echo", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
-    usleep(30000);
+    rest_ms(30);
   }
   const uint64_t sent = server_sent(f->server);
-  usleep(100000);
+  rest_ms(100);
   assert_int_equal(server_sent(f->server), sent);
 }
 
@@ -405,7 +372,6 @@ int main(void) {
     CASE(finds_what_to_trust),
     CASE(shows_its_certificate),
     CASE(wrong_options_are_remembered),
-    CASE(children_need_their_own),
     CASE(time_runs_out),
     CASE(an_unknown_host_name_is_reported),
     CASE(a_port_where_nothing_listens_is_reported),
@@ -417,5 +383,9 @@ int main(void) {
     CASE(acknowledges_before_it_rests),
     CASE(no_call_is_lost_or_run_twice),
   };
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  const struct CMUnitTest in_real_time[] = {
+    CASE(children_need_their_own),
+  };
+  const int failed = cmocka_run_group_tests(tests, simulate, stop_simulating);
+  return failed + cmocka_run_group_tests(in_real_time, NULL, NULL);
 }

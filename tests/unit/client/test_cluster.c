@@ -1,16 +1,13 @@
 /* tests/unit/client/test_cluster.c: the cluster client of librpcnet, with made-up directors that
  * may lie, and workers that die. */
-#include "fix.h"
+#include "simulated.h"
 
-#include <dirent.h>
-#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <sys/wait.h>
 
 #include <rpcnet/cluster.h>
 
-#include "client/socket/client.h"
 #include "wire/rpc.h"
 #include "wire/worker_list.h"
 
@@ -29,14 +26,7 @@ static struct world {
   _Atomic uint8_t runs[CALL_IDS];
 } *w;
 
-static const uint64_t long_ms = 20000; /* for the method sleep */
-
-static uint64_t now_ms(void) { return rn_client_now() / 1000000; }
-
-/* Waits for the client's thread. */
-#define AWAIT(condition)                                                                           \
-  for (const uint64_t until_ms = now_ms() + 10000; !(condition); poll(NULL, 0, 1))                 \
-  assert_true(now_ms() < until_ms)
+static const uint64_t long_ms = 3600000; /* for the method sleep */
 
 /* ---- the cluster ---- */
 
@@ -146,7 +136,7 @@ static struct rpcnet_client *open_with(uint32_t directors, uint32_t thread, cons
 
 /* Makes a call, and returns the number in the name of the worker that has answered. */
 static uint32_t who(const struct rpcnet_choice *choice) {
-  struct rpcnet_answer *a = rpcnet_cluster_call_worker(w->f->cl, choice, "count", "x", 1, 5000);
+  struct rpcnet_answer *a = rpcnet_cluster_call_worker(w->f->cl, choice, "count", "x", 1, WAIT_MS);
   const uint32_t number = a->worker != NULL ? (uint32_t)atoi(a->worker->id + 1) : 0;
   expect(a, RPCNET_ANSWER_OK, 1, "x");
   return number;
@@ -154,22 +144,12 @@ static uint32_t who(const struct rpcnet_choice *choice) {
 
 /* Counts the workers of a choice, or else their calls in flight. */
 static size_t count_of(const struct rpcnet_choice *choice, bool in_flight) {
-  struct rpcnet_answer *a = rpcnet_cluster_workers(w->f->cl, choice, 10000);
+  struct rpcnet_answer *a = rpcnet_cluster_workers(w->f->cl, choice, WAIT_MS);
   size_t count = 0;
   for (size_t i = 0; i < a->count; i++)
     count += in_flight ? a->each[i]->worker->in_flight : 1;
   expect(a, RPCNET_ANSWER_OK, 0, "workers");
   return count;
-}
-
-/* Runs an event loop for this long, or until the client is closed. Returns how often it woke. */
-static uint32_t loop_ms(uint64_t ms) {
-  struct pollfd p = { .fd = rpcnet_client_fd(w->f->cl), .events = POLLIN };
-  uint32_t wakes = 0;
-  for (const uint64_t until_ms = now_ms() + ms; w->f->cl != NULL && now_ms() < until_ms;)
-    if (poll(&p, 1, 10) > 0 && ++wakes > 0)
-      rpcnet_client_process(w->f->cl);
-  return wakes;
 }
 
 /* ---- choices ---- */
@@ -299,6 +279,11 @@ static uint64_t start_on_all(const char *method) {
   return rpcnet_cluster_start_all_workers(w->f->cl, NULL, method, &long_ms, 8, 0, on_answer, NULL);
 }
 
+static bool is_closed_by_a_turn(void) {
+  assert_true(rpcnet_client_fd(w->f->cl) >= 0);
+  return rpcnet_client_process(w->f->cl) == RPCNET_CLOSED;
+}
+
 static void calls_to_all_are_cancelled_and_closed(void **state) {
   (void)state;
   list(w->directors[0], WORKERS);
@@ -311,13 +296,13 @@ static void calls_to_all_are_cancelled_and_closed(void **state) {
   assert_int_equal(w->by[RPCNET_ANSWER_CANCELLED], 1);
   w->closes = true; /* within the answer of the last worker */
   start_on_all("echo");
-  loop_ms(10000);
+  AWAIT(is_closed_by_a_turn());
   assert_int_equal(w->by[RPCNET_ANSWER_OK], 1);
   assert_int_equal(w->by[RPCNET_ANSWER_CANCELLED], 2);
   open_with(1, 0, NULL);
   w->closes = true; /* within the first event */
   start_on_all("echo");
-  loop_ms(10000);
+  AWAIT(is_closed_by_a_turn());
   assert_int_equal(w->events[RPCNET_WORKER_JOINED], WORKERS + 1);
   assert_int_equal(w->by[RPCNET_ANSWER_CANCELLED], 3);
   assert_int_equal(w->answers + w->wrong, 4);
@@ -328,7 +313,6 @@ static void calls_to_all_are_cancelled_and_closed(void **state) {
 /* Nothing is sent when these calls end, so no datagram wakes the thread. */
 static void a_call_that_waits_for_the_list_ends_in_time(void **state) {
   (void)state;
-  uint64_t least_ms = UINT64_MAX;
   tell(w->directors[0], RN_WORKER_LIST_BEGIN, 0, NULL);
   struct rpcnet_client *cl = open_with(1, 0, NULL);
   for (int i = 0; i < 100 && server_watches(w->directors[0]) == 0; i++)
@@ -336,9 +320,8 @@ static void a_call_that_waits_for_the_list_ends_in_time(void **state) {
   for (int i = 0; i < 3; i++) {
     const uint64_t begun_ms = now_ms();
     expect(rpcnet_client_call(cl, "count", "", 0, 50), RPCNET_ANSWER_UNREACHED, 0, "still finding");
-    least_ms = i > 0 && now_ms() - begun_ms < least_ms ? now_ms() - begun_ms : least_ms;
+    assert_in_range(now_ms() - begun_ms, 50, 60);
   }
-  assert_in_range(least_ms, 50, 400);
 }
 
 static void an_idle_client_sleeps_although_a_worker_is_down(void **state) {
@@ -347,7 +330,12 @@ static void an_idle_client_sleeps_although_a_worker_is_down(void **state) {
   name(w->directors[0], 1, 1, NOBODY, "b");
   open_with(1, 0, "round_robin");
   assert_int_equal(who(NULL) + who(NULL) + who(NULL), 0);
-  assert_in_range(loop_ms(300), 1, 150);
+  struct pollfd p = { .fd = rpcnet_client_fd(w->f->cl), .events = POLLIN };
+  uint32_t wakes = 0;
+  for (const uint64_t until_ms = now_ms() + 300; wakes == 0 || now_ms() < until_ms;)
+    if (poll(&p, 1, 10) > 0 && ++wakes > 0)
+      rpcnet_client_process(w->f->cl);
+  assert_in_range(wakes, 1, 150);
 }
 
 /* ---- directors ---- */
@@ -394,15 +382,6 @@ static void a_director_that_lies_is_not_asked_without_pause(void **state) {
   assert_in_range(server_watches(w->directors[0]) + server_watches(w->directors[1]), 0, 2);
 }
 
-static uint32_t descriptors(void) {
-  uint32_t count = 0;
-  DIR *dir = opendir("/proc/self/fd");
-  while (readdir(dir) != NULL)
-    count++;
-  closedir(dir);
-  return count;
-}
-
 /* A director may name a worker before it says which one has made room for it. */
 static void a_full_list_loses_no_worker(void **state) {
   (void)state;
@@ -414,11 +393,11 @@ static void a_full_list_loses_no_worker(void **state) {
   struct rpcnet_client *cl = open_with(1, 0, NULL);
   assert_int_equal(count_of(NULL, false), 1024);
   /* Many handshakes at a time leave descriptors for the program. */
-  const uint32_t before = descriptors();
+  const uint32_t before = entries("/proc/self/fd");
   server_lose(w->f->server, 100);
   rpcnet_answer_free(
       rpcnet_cluster_call_all_workers(cl, CHOICE(.tags = "zone=a"), "echo", "", 0, 50));
-  assert_in_range(descriptors() - before, 0, 64);
+  assert_in_range(entries("/proc/self/fd") - before, 0, 64);
   tell(d, RN_WORKER_LIST_GONE, 0, NULL);
   server_forget(d);
   tell(d, RN_WORKER_LIST_BEGIN, 0, NULL);
@@ -439,25 +418,25 @@ static void a_client_uses_the_server_that_answers(void **state) {
 /* ---- servers that drain or fall silent ---- */
 
 /* Opens a client of two servers. Returns the index of the server that it uses. */
-static uint32_t open_two(uint32_t thread) {
+static uint32_t open_two(uint32_t thread, uint32_t silence_ms) {
   const struct rpcnet_client_options o = { RPCNET_SIZE(o), .thread = thread,
-                                           .server_name = "localhost", .silence_ms = 3000 };
+                                           .server_name = "localhost", .silence_ms = silence_ms };
   snprintf(w->at, sizeof(w->at), "127.0.0.1:%u,127.0.0.1:%u", server_port(w->workers[0]),
            server_port(w->workers[1]));
   w->f->cl = rpcnet_client_open(w->at, &o);
-  expect(rpcnet_client_call(w->f->cl, "count", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
+  expect(rpcnet_client_call(w->f->cl, "count", "x", 1, WAIT_MS), RPCNET_ANSWER_OK, 1, "x");
   return server_runs(w->workers[1]);
 }
 
 static void a_refused_call_goes_to_the_next_server(void **state) {
   (void)state;
-  const uint32_t used = open_two(1);
+  const uint32_t used = open_two(1, WAIT_MS);
   struct rpcnet_client *cl = w->f->cl;
   rpcnet_client_start(cl, "sleep", &(uint64_t){ 300 }, 8, 0, on_answer, NULL);
-  expect(rpcnet_client_call(cl, "echo", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
+  expect(rpcnet_client_call(cl, "echo", "x", 1, WAIT_MS), RPCNET_ANSWER_OK, 1, "x");
   server_drain(w->workers[used]);
   for (uint32_t id = 0; id < 20; id++)
-    rpcnet_client_start(cl, "count", &id, sizeof(id), 5000, on_answer, NULL);
+    rpcnet_client_start(cl, "count", &id, sizeof(id), WAIT_MS, on_answer, NULL);
   AWAIT(w->answers == 21);
   assert_int_equal(w->by[RPCNET_ANSWER_OK], 21); /* also the call that the old server had */
   assert_int_equal(server_runs(w->workers[!used]), 20);
@@ -478,15 +457,16 @@ static void a_refused_call_waits_for_the_restart(void **state) {
   const struct rpcnet_client_options o = { RPCNET_SIZE(o), .thread = 1 };
   f->cl = rpcnet_client_open(f->at, &o);
   /* Only the node may say that a call has not run. */
-  expect(rpcnet_client_call(f->cl, "pass_on", RN_WIRE_DRAINING, strlen(RN_WIRE_DRAINING), 1000),
+  expect(rpcnet_client_call(f->cl, "pass_on", RN_WIRE_DRAINING, strlen(RN_WIRE_DRAINING), 0),
          RPCNET_ANSWER_ERROR, 1, "(said by the handler)");
   rpcnet_client_idempotent(f->cl, "count"); /* the restart may hit a try */
   server_drain(f->server);
-  const uint64_t sent = server_sent(f->server);
+  const uint64_t sent = server_sent(f->server), begun_ms = now_ms();
   rpcnet_client_start(f->cl, "count", "x", 1, 0, on_answer, NULL);
-  poll(NULL, 0, 200);
+  AWAIT(now_ms() - begun_ms >= 200 && server_sent(f->server) > sent);
   assert_int_equal(w->answers, 0);
-  assert_in_range(server_sent(f->server) - sent, 1, 100); /* the client makes pauses */
+  const uint64_t datagrams = server_sent(f->server) - sent;
+  assert_in_range(datagrams, 1, (now_ms() - begun_ms) / 2); /* the client makes pauses */
   AWAIT(server_conns(f->server) == 0);
   restart_server(f);
   AWAIT(w->answers == 1);
@@ -497,7 +477,7 @@ static void a_refused_call_waits_for_the_restart(void **state) {
 /* Calls with a short time do not begin the 3 s anew. */
 static void a_silent_director_or_server_is_left_in_seconds(void **state) {
   (void)state;
-  const uint32_t used = open_two(1);
+  const uint32_t used = open_two(0, 3000);
   server_lose(w->workers[used], 100);
   const uint64_t begun_ms = now_ms();
   expect(rpcnet_client_call(w->f->cl, "echo", "x", 1, 1500), RPCNET_ANSWER_TIMEOUT, 1, "");
@@ -511,13 +491,20 @@ static void a_silent_director_or_server_is_left_in_seconds(void **state) {
 
 /* ---- fork ---- */
 
+/* A call to all workers does not wait for one whose handshake is slow, but these calls do. */
+static struct rpcnet_client *connected(struct rpcnet_client *cl) {
+  rpcnet_answer_free(rpcnet_cluster_call_worker(cl, CHOICE(.worker = "w0"), "echo", "", 0, 0));
+  rpcnet_answer_free(rpcnet_cluster_call_worker(cl, CHOICE(.worker = "w1"), "echo", "", 0, 0));
+  return cl;
+}
+
 static bool child_calls(struct rpcnet_client *parents) {
-  struct rpcnet_answer *a = rpcnet_cluster_call_all_workers(parents, NULL, "count", "", 0, 5000);
+  struct rpcnet_answer *a = rpcnet_cluster_call_all_workers(parents, NULL, "count", "", 0, 0);
   const bool refused = a->status == RPCNET_ANSWER_MISUSE && says(a, "parent") &&
                        rpcnet_cluster_workers(parents, NULL, 0)->status == RPCNET_ANSWER_MISUSE &&
                        start_on_all("count") == 0;
   /* open_with closes the parent's client. */
-  a = rpcnet_cluster_call_all_workers(open_with(1, 0, NULL), NULL, "count", "", 0, 5000);
+  a = rpcnet_cluster_call_all_workers(connected(open_with(1, 0, NULL)), NULL, "count", "", 0, 0);
   return refused && a->status == RPCNET_ANSWER_OK && a->count == 2;
 }
 
@@ -525,14 +512,14 @@ static void a_child_leaves_the_connections_to_director_and_workers_alone(void **
   (void)state;
   int status;
   list(w->directors[0], 2);
-  struct rpcnet_client *cl = open_with(1, 1, NULL);
-  expect(rpcnet_cluster_call_all_workers(cl, NULL, "count", "", 0, 5000), RPCNET_ANSWER_OK, 1, "");
+  struct rpcnet_client *cl = connected(open_with(1, 1, NULL));
+  expect(rpcnet_cluster_call_all_workers(cl, NULL, "count", "", 0, 0), RPCNET_ANSWER_OK, 1, "");
   const pid_t child = fork();
   if (child == 0)
     _exit(child_calls(cl) ? 0 : 1);
   assert_int_equal(waitpid(child, &status, 0), child);
   assert_int_equal(status, 0);
-  struct rpcnet_answer *a = rpcnet_cluster_call_all_workers(cl, NULL, "count", "", 0, 5000);
+  struct rpcnet_answer *a = rpcnet_cluster_call_all_workers(cl, NULL, "count", "", 0, 0);
   assert_int_equal(a->each[0]->worker->connections + a->each[1]->worker->connections, 2);
   expect(a, RPCNET_ANSWER_OK, 1, "");
   assert_int_equal(server_runs(w->workers[0]), 3);
@@ -667,26 +654,29 @@ int main(int argc, char **argv) {
     CLUSTER_CASE(options_go_to_each_worker),
     CLUSTER_CASE(only_least_load_asks_for_reports),
     CLUSTER_CASE(own_errors_do_not_count_against_a_worker),
-    CLUSTER_CASE(each_change_is_an_event),
     CLUSTER_CASE(a_call_to_all_has_each_answer),
     CLUSTER_CASE(calls_to_all_are_cancelled_and_closed),
     CLUSTER_CASE(a_call_that_waits_for_the_list_ends_in_time),
-    CLUSTER_CASE(an_idle_client_sleeps_although_a_worker_is_down),
-    CLUSTER_CASE(another_director_takes_over),
     CLUSTER_CASE(a_director_that_lies_is_passed_over),
     CLUSTER_CASE(a_director_that_lies_is_not_asked_without_pause),
     CLUSTER_CASE(a_full_list_loses_no_worker),
     CLUSTER_CASE(a_client_uses_the_server_that_answers),
-    CLUSTER_CASE(a_refused_call_goes_to_the_next_server),
     CLUSTER_CASE(a_refused_call_goes_to_another_worker),
-    CLUSTER_CASE(a_refused_call_waits_for_the_restart),
     CLUSTER_CASE(a_silent_director_or_server_is_left_in_seconds),
-    CLUSTER_CASE(a_child_leaves_the_connections_to_director_and_workers_alone),
     CLUSTER_CASE(early_calls_go_to_a_server_or_worker_that_answers),
+  };
+  const struct CMUnitTest in_real_time[] = {
+    CLUSTER_CASE(each_change_is_an_event),
+    CLUSTER_CASE(an_idle_client_sleeps_although_a_worker_is_down),
+    CLUSTER_CASE(another_director_takes_over),
+    CLUSTER_CASE(a_refused_call_goes_to_the_next_server),
+    CLUSTER_CASE(a_refused_call_waits_for_the_restart),
+    CLUSTER_CASE(a_child_leaves_the_connections_to_director_and_workers_alone),
     CLUSTER_CASE(repeats_stay_within_the_budget),
     CLUSTER_CASE(eight_threads_lose_no_call_and_run_none_twice),
   };
   if (argc > 1)
     cmocka_set_skip_filter(argv[1]);
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  const int failed = cmocka_run_group_tests(tests, simulate, stop_simulating);
+  return failed + cmocka_run_group_tests(in_real_time, NULL, NULL);
 }

@@ -1,23 +1,15 @@
 /* librpcnet: the options of a call, codes and metadata of answers, and calls with a parent. */
-#include "fix.h"
+#include "simulated.h"
 
-#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "client/socket/client.h"
-
 #define NS_PER_MS UINT64_C(1000000)
-#define WAIT_MS   20000u
 #define TRACE     "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 #define OTHER     "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"
 
 #define OPTIONS(...)                                                                               \
   (&(struct rpcnet_call_options){ .size = sizeof(struct rpcnet_call_options), __VA_ARGS__ })
-#define AWAIT(condition)                                                                           \
-  for (const uint64_t until_ns = rn_client_now() + WAIT_MS * NS_PER_MS; !(condition);              \
-       poll(NULL, 0, 1))                                                                           \
-  assert_true(rn_client_now() < until_ns)
 
 static const uint64_t long_ms = 25000; /* for the method sleep */
 static const struct rpcnet_metadata token = { "token", "secret", 6 };
@@ -218,7 +210,7 @@ static void a_timeout_has_one_status_whichever_side_notices_it(void **state) {
   struct rpcnet_stream *s =
       rpcnet_stream_open_with(f->cl, "sink", OPTIONS(.timeout_ms = 100), NULL, NULL);
   assert_int_equal(rpcnet_stream_send(s, "x", 1, WAIT_MS), RPCNET_OK);
-  poll(NULL, 0, 150);
+  rest_ms(150);
   AWAIT(server_calls(f->server) == 0);
   expect_code(rpcnet_stream_next(s, WAIT_MS), RPCNET_ANSWER_TIMEOUT, RPCNET_CODE_DEADLINE_EXCEEDED,
               1, "within 100 ms");
@@ -390,9 +382,12 @@ int main(void) {
     OPENED(a_stream_without_a_server_ends_in_its_time),
     OPENED(a_call_gets_the_time_and_the_trace_of_its_parent),
     OPENED(a_parent_that_is_over_makes_no_call),
-    OPENED(cancelling_the_parent_ends_a_blocked_call_and_a_stream),
     OPENED(early_calls_follow_the_alpn_name),
+  };
+  const struct CMUnitTest in_real_time[] = {
+    OPENED(cancelling_the_parent_ends_a_blocked_call_and_a_stream),
     OPENED(a_wait_lasts_until_done_has_returned),
   };
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  const int failed = cmocka_run_group_tests(tests, simulate, stop_simulating);
+  return failed + cmocka_run_group_tests(in_real_time, NULL, NULL);
 }

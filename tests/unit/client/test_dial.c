@@ -3,7 +3,6 @@
 #include "fix.h"
 
 #include <arpa/inet.h>
-#include <dirent.h>
 #include <netdb.h>
 #include <poll.h>
 #include <stdatomic.h>
@@ -84,18 +83,6 @@ static void a_link_local_address_names_its_interface(void **state) {
   expect(call_at(*state, "[::1%lo]:#", NULL), RPCNET_ANSWER_MISUSE, 0, "link-local");
 }
 
-static uint32_t descriptors(void) {
-  uint32_t count = 0;
-  DIR *dir = opendir("/proc/self/fd");
-  assert_non_null(dir);
-  if (dir == NULL) /* clang-tidy does not know that a failed assertion does not return */
-    return 0;
-  while (readdir(dir) != NULL)
-    count++;
-  closedir(dir);
-  return count;
-}
-
 /* A balancer in the socket layer, such as Cilium's, chooses once for a connected socket. */
 static void the_socket_for_one_server_is_connected(void **state) {
   struct fix *f = *state;
@@ -116,7 +103,7 @@ static void each_dial_has_a_new_port_and_old_sockets_are_closed(void **state) {
   struct fix *f = *state;
   uint32_t changes = 0;
   expect(call_at(f, "127.0.0.1:#", NULL), RPCNET_ANSWER_OK, 1, "x");
-  const uint32_t before = descriptors();
+  const uint32_t before = entries("/proc/self/fd");
   for (int i = 0; i < 3; i++) {
     const uint16_t old = server_client_port(f->server), port = server_port(f->server);
     server_stop(f->server);
@@ -126,7 +113,7 @@ static void each_dial_has_a_new_port_and_old_sockets_are_closed(void **state) {
     changes += server_client_port(f->server) != old;
   }
   assert_in_range(changes, 2, 3); /* the kernel may choose a port again */
-  assert_in_range(descriptors(), 0, before);
+  assert_in_range(entries("/proc/self/fd"), 0, before);
 }
 
 static void post_quantum_keys_are_offered_and_can_be_required(void **state) {

@@ -1,5 +1,5 @@
 /* librpcnet: resumed sessions, early calls, and the file of sessions. */
-#include "fix.h"
+#include "simulated.h"
 
 #include <sys/stat.h>
 
@@ -135,5 +135,5 @@ int main(void) {
     EARLY_CASE(an_early_call_without_an_answer_may_have_run),
     EARLY_CASE(the_file_of_sessions_is_private_and_replaces_nothing_else),
   };
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  return cmocka_run_group_tests(tests, simulate, NULL);
 }

@@ -1,15 +1,6 @@
 /* tests/unit/client/test_pauses.c: librpcnet when the program pauses, and when the server pauses,
  * stops, crashes or is cut off. */
-#include "fix.h"
-
-#include <poll.h>
-
-#include "clock.h"
-
-/* Waits without the library, as a blocking program does between its calls. */
-#define AWAIT(condition)                                                                           \
-  for (int waited_ms = 0; !(condition); waited_ms++, poll(NULL, 0, 1))                             \
-  assert_true(waited_ms < 20000)
+#include "simulated.h"
 
 static const uint64_t hour_ms = 3600000; /* for the method sleep */
 
@@ -44,11 +35,11 @@ static void on_answer(void *user, const struct rpcnet_answer *a) {
   snprintf(o->text, sizeof(o->text), "%.*s", (int)a->len, (const char *)a->data);
 }
 
-/* Drives the client while time runs fast, until the call has its answer or most_ms have passed. */
+/* Drives the client in steps of 50 ms, until the call has its answer or most_ms have passed. */
 static void hasten(struct fix *f, const struct outcome *o, int64_t most_ms) {
   for (int64_t ms = 0; ms < most_ms && !o->known; ms += 50) {
     rpcnet_client_process(f->cl);
-    poll(NULL, 0, 1);
+    server_catch_up(f->server);
     rpcnet_client_process(f->cl);
     ahead_ms += 50;
   }
@@ -129,7 +120,7 @@ static void a_crash_between_calls_loses_none(void **state) {
   struct outcome o = { 0 };
   connect_client(f);
   replace_server(f, server_kill, 0);
-  ahead_ms += 9000; /* no PING is due yet, but 100 round trips have passed even on a busy machine */
+  jump_ms(9000); /* no PING is due yet, but 100 round trips have passed */
   rpcnet_client_start(f->cl, "count", "x", 1, 25000, on_answer, &o);
   hasten(f, &o, 25000);
   expect_outcome(&o, RPCNET_ANSWER_OK, "x");
@@ -203,7 +194,7 @@ static void the_servers_idle_timeout_counts(void **state) {
   replace_server(f, server_kill, 5000);
   connect_client(f);
   for (int i = 0; i < 3; i++) {
-    ahead_ms += 6000;
+    jump_ms(6000);
     AWAIT(server_conns(f->server) == 0);
     count(f);
   }
@@ -226,7 +217,7 @@ static void a_slow_reader_keeps_the_connection(void **state) {
   const uint64_t sent = server_sent(f->server);
   for (int i = 0; i < 20; i++) {
     let_server_answer(f);
-    ahead_ms += 4000;
+    jump_ms(4000);
     expect(rpcnet_stream_next(s, 20000), RPCNET_ANSWER_OK, 1, "item");
   }
   assert_true(server_sent(f->server) >= sent + 8); /* a PING at least every 10 s */
@@ -240,7 +231,7 @@ static void a_stream_that_was_left_alone_names_the_program(void **state) {
   struct fix *f = *state;
   connect_client(f);
   struct rpcnet_stream *s = echoed_stream(f);
-  ahead_ms += 40000;
+  jump_ms(40000);
   assert_int_equal(rpcnet_stream_send(s, "two", 3, 0), RPCNET_CLOSED);
   expect(rpcnet_stream_next(s, 20000), RPCNET_ANSWER_LOST, 1, "did not run the client for 4");
   rpcnet_stream_close(s);
@@ -252,14 +243,14 @@ static void a_program_that_seldom_runs_the_client_gets_its_answer(void **state) 
   struct fix *f = *state;
   struct outcome o = { 0 };
   connect_client(f);
-  ahead_ms += 12000;
+  jump_ms(12000);
   rpcnet_client_start(f->cl, "count", "x", 1, 600000, on_answer, &o);
   for (int i = 0; i < 10 && !o.known; i++) {
     const uint64_t sent = server_sent(f->server);
     rpcnet_client_process(f->cl);
     AWAIT(o.known || server_sent(f->server) > sent);
-    poll(NULL, 0, 10);
-    ahead_ms += 12000;
+    rest_ms(10);
+    jump_ms(12000);
   }
   expect_outcome(&o, RPCNET_ANSWER_OK, "x");
   assert_int_equal(server_signatures(f->server), 1);
@@ -267,16 +258,20 @@ static void a_program_that_seldom_runs_the_client_gets_its_answer(void **state) 
 
 /* ---- what is due is sent at once ---- */
 
-/* The program does not enter the library again. */
+/* The program does not enter the library again. Over h3 the server does not know the deadline, so
+ * it cannot end the call by itself. */
 static void the_server_hears_of_a_timeout(void **state) {
   struct fix *f = *state;
+  const struct server_options o = { .own = f->pki,
+                                    .port = server_port(f->server),
+                                    .h3_only = true };
+  server_kill(f->server);
+  f->server = server_start(&o);
   connect_client(f);
   struct rpcnet_answer *a = rpcnet_client_call(f->cl, "sleep", &hour_ms, 8, 300);
   assert_int_equal(a->status, RPCNET_ANSWER_TIMEOUT);
   rpcnet_answer_free(a);
-  server_pause(f->server, true); /* after two turns its count is of all that has arrived */
-  let_server_answer(f);
-  server_pause(f->server, false);
+  assert_int_equal(server_requests(f->server), 2);
   AWAIT(server_calls(f->server) == 0);
 }
 
@@ -362,5 +357,5 @@ int main(void) {
     CASE(a_sender_that_never_waits_gets_on),
     CASE(only_its_own_timeout_ends_a_long_silent_call_or_stream),
   };
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  return cmocka_run_group_tests(tests, simulate, NULL);
 }

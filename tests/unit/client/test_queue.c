@@ -5,7 +5,7 @@
 #include <rpcnet/cluster.h>
 
 #include "client/cluster/lines.h"
-#include "clock.h"
+#include "unit/clock.h"
 #include "wire/director_list.h"
 #include "wire/worker_list.h"
 

@@ -7,7 +7,8 @@
 #include <stdatomic.h>
 #include <sys/wait.h>
 
-#define CALLS 100u
+#define CALLS   100u
+#define HOUR_MS 3600000u
 
 /* Counts answers by their status. */
 struct tally {
@@ -23,11 +24,11 @@ static void on_answer(void *user, const struct rpcnet_answer *a) {
   t->by[a->status]++;
   if (t->more > 0) {
     t->more--;
-    assert_true(rpcnet_client_start(t->cl, "echo", "x", 1, 5000, on_answer, t) != 0);
+    assert_true(rpcnet_client_start(t->cl, "echo", "x", 1, WAIT_MS, on_answer, t) != 0);
   }
   if (t->may_block) {
     t->may_block = false;
-    struct rpcnet_answer *inner = rpcnet_client_call(t->cl, "echo", "x", 1, 5000);
+    struct rpcnet_answer *inner = rpcnet_client_call(t->cl, "echo", "x", 1, WAIT_MS);
     t->by[inner->status]++;
     rpcnet_answer_free(inner);
     assert_true(rpcnet_client_process(t->cl) != RPCNET_CLOSED); /* does nothing */
@@ -42,7 +43,7 @@ static void on_answer(void *user, const struct rpcnet_answer *a) {
 }
 
 static void start_calls(struct tally *t, const char *method, uint32_t n) {
-  const uint64_t ms = 20000;
+  const uint64_t ms = HOUR_MS;
   for (uint32_t i = 0; i < n; i++)
     assert_true(rpcnet_client_start(t->cl, method, &ms, sizeof(ms), 30000, on_answer, t) != 0);
 }
@@ -53,7 +54,7 @@ static int loop(struct tally *t, int fd, uint32_t answers) {
   struct pollfd p = { .fd = fd, .events = POLLIN };
   int result = RPCNET_OK;
   while (t->total < answers && result == RPCNET_OK) {
-    assert_int_equal(poll(&p, 1, 10000), 1);
+    assert_int_equal(poll(&p, 1, WAIT_MS), 1);
     result = rpcnet_client_process(t->cl);
   }
   return result;
@@ -71,17 +72,18 @@ static void an_event_loop_drives_it(void **state) {
   assert_int_equal(t.by[RPCNET_ANSWER_MISUSE], 1);
   /* Nothing to do: the descriptor soon stays quiet. */
   struct pollfd p = { .fd = fd, .events = POLLIN };
-  for (int i = 0; i < 50 && poll(&p, 1, 200) > 0; i++)
+  for (int i = 0; poll(&p, 1, 200) > 0; i++) {
+    assert_true(i < 50);
     rpcnet_client_process(f->cl);
-  assert_int_equal(poll(&p, 1, 0), 0);
+  }
   /* The loop's thread may wait for an answer, too. */
-  expect(rpcnet_client_call(f->cl, "echo", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
+  expect(rpcnet_client_call(f->cl, "echo", "x", 1, WAIT_MS), RPCNET_ANSWER_OK, 1, "x");
   start_calls(&t, "echo", 1);
   assert_int_equal(loop(&t, fd, CALLS + 51), RPCNET_OK);
 }
 
 static void *call_from_elsewhere(void *arg) {
-  struct rpcnet_answer *a = rpcnet_client_call(arg, "echo", "x", 1, 5000);
+  struct rpcnet_answer *a = rpcnet_client_call(arg, "echo", "x", 1, WAIT_MS);
   const bool ok = a->status == RPCNET_ANSWER_OK;
   rpcnet_answer_free(a);
   return ok ? arg : NULL;
@@ -114,7 +116,7 @@ static void its_own_thread_drives_it(void **state) {
   while (t.total < CALLS + 50)
     poll(NULL, 0, 1);
   assert_int_equal(t.by[RPCNET_ANSWER_OK], CALLS + 50);
-  expect(rpcnet_client_call(f->cl, "echo", "x", 1, 5000), RPCNET_ANSWER_OK, 1, "x");
+  expect(rpcnet_client_call(f->cl, "echo", "x", 1, WAIT_MS), RPCNET_ANSWER_OK, 1, "x");
 }
 
 static void errors_come_in_the_same_way(void **state) {
@@ -142,25 +144,25 @@ static void errors_come_in_the_same_way(void **state) {
 
 static void calls_are_cancelled_in_each_state(void **state) {
   struct fix *f = *state;
-  const uint64_t ms = 20000;
+  const uint64_t ms = HOUR_MS;
   f->cl = rpcnet_client_open(f->at, NULL);
   struct tally t = { .cl = f->cl };
   const int fd = rpcnet_client_fd(f->cl);
   /* Cancel a call that the driver has not seen yet. */
-  uint64_t id = rpcnet_client_start(f->cl, "sleep", &ms, 8, 5000, on_answer, &t);
+  uint64_t id = rpcnet_client_start(f->cl, "sleep", &ms, 8, WAIT_MS, on_answer, &t);
   assert_int_equal(rpcnet_client_cancel(f->cl, id), RPCNET_OK);
   assert_int_equal(rpcnet_client_cancel(f->cl, id), RPCNET_OK);
   assert_int_equal(loop(&t, fd, 1), RPCNET_OK);
   assert_int_equal(rpcnet_client_cancel(f->cl, id), RPCNET_CLOSED);
   /* Cancel a call that waits for a connection. */
-  id = rpcnet_client_start(f->cl, "sleep", &ms, 8, 5000, on_answer, &t);
+  id = rpcnet_client_start(f->cl, "sleep", &ms, 8, WAIT_MS, on_answer, &t);
   rpcnet_client_process(f->cl);
   assert_int_equal(rpcnet_client_cancel(f->cl, id), RPCNET_OK);
   assert_int_equal(loop(&t, fd, 2), RPCNET_OK);
   /* Cancel a call that was sent. */
   start_calls(&t, "echo", 1);
   assert_int_equal(loop(&t, fd, 3), RPCNET_OK);
-  id = rpcnet_client_start(f->cl, "sleep", &ms, 8, 5000, on_answer, &t);
+  id = rpcnet_client_start(f->cl, "sleep", &ms, 8, WAIT_MS, on_answer, &t);
   rpcnet_client_process(f->cl);
   assert_int_equal(rpcnet_client_cancel(f->cl, id), RPCNET_OK);
   assert_int_equal(loop(&t, fd, 4), RPCNET_OK);
@@ -196,7 +198,7 @@ static void callbacks_may_close_it(void **state) {
   t = (struct tally){ .cl = rpcnet_client_open(f->at, &o), .closes = true };
   struct rpcnet_client *cl = t.cl;
   for (uint32_t i = 0; i < CALLS - 1; i++)
-    rpcnet_client_start(cl, "sleep", &(uint64_t){ 20000 }, 8, 30000, on_answer, &t);
+    rpcnet_client_start(cl, "sleep", &(uint64_t){ HOUR_MS }, 8, 30000, on_answer, &t);
   rpcnet_client_start(cl, "echo", "x", 1, 30000, on_answer, &t);
   while (t.total < CALLS)
     poll(NULL, 0, 1);
@@ -207,7 +209,7 @@ static void callbacks_may_close_it(void **state) {
   start_calls(&t, "sleep", CALLS - 1);
   cl = t.cl;
   rpcnet_client_start(cl, "echo", "x", 1, 30000, on_answer, &t);
-  expect(rpcnet_client_call(cl, "sleep", &(uint64_t){ 20000 }, 8, 30000), RPCNET_ANSWER_CANCELLED,
+  expect(rpcnet_client_call(cl, "sleep", &(uint64_t){ HOUR_MS }, 8, 30000), RPCNET_ANSWER_CANCELLED,
          1, "closed");
   assert_int_equal(t.total, CALLS);
 }
@@ -261,7 +263,7 @@ static void eight_threads_share_it(void **state) {
 }
 
 static void *call_long(void *arg) {
-  struct rpcnet_answer *a = rpcnet_client_call(arg, "sleep", &(uint64_t){ 20000 }, 8, 30000);
+  struct rpcnet_answer *a = rpcnet_client_call(arg, "sleep", &(uint64_t){ HOUR_MS }, 8, 30000);
   const bool ok = a->status == RPCNET_ANSWER_CANCELLED;
   rpcnet_answer_free(a);
   return ok ? arg : NULL;
@@ -273,7 +275,8 @@ static void closing_ends_blocking_calls(void **state) {
   pthread_t threads[THREADS];
   for (uint32_t i = 0; i < THREADS; i++)
     pthread_create(&threads[i], NULL, call_long, f->cl);
-  poll(NULL, 0, 100);
+  while (server_calls(f->server) < THREADS)
+    poll(NULL, 0, 1);
   rpcnet_client_close(f->cl);
   f->cl = NULL;
   for (uint32_t i = 0; i < THREADS; i++) {

@@ -1,8 +1,7 @@
 /* tests/unit/client/test_stream.c: streaming calls of librpcnet, both ways and against slow
  * readers. */
-#include "fix.h"
+#include "simulated.h"
 
-#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
@@ -12,7 +11,7 @@ static struct rpcnet_client *open_client(struct fix *f, uint32_t thread) {
 }
 
 static void expect_next(struct rpcnet_stream *s, int status, const char *words) {
-  struct rpcnet_answer *a = rpcnet_stream_next(s, 10000);
+  struct rpcnet_answer *a = rpcnet_stream_next(s, WAIT_MS);
   assert_non_null(a);
   expect(a, status, 1, words);
 }
@@ -24,7 +23,7 @@ static void items_go_both_ways(void **state) {
   assert_int_equal(rpcnet_stream_send(s, "two", 3, 0), RPCNET_OK);
   assert_int_equal(rpcnet_stream_send(s, NULL, 0, 0), RPCNET_OK);
   expect_next(s, RPCNET_ANSWER_OK, "two");
-  struct rpcnet_answer *empty = rpcnet_stream_next(s, 10000);
+  struct rpcnet_answer *empty = rpcnet_stream_next(s, WAIT_MS);
   assert_true(empty->status == RPCNET_ANSWER_OK && empty->len == 0);
   rpcnet_answer_free(empty);
   assert_null(rpcnet_stream_next(s, 20));
@@ -63,7 +62,7 @@ static void streams_that_cannot_be(void **state) {
 #define FAILED "Error processing request"
 
 static void expect_item(struct rpcnet_stream *s, int status, uint32_t failed, const char *words) {
-  struct rpcnet_answer *a = rpcnet_stream_next(s, 10000);
+  struct rpcnet_answer *a = rpcnet_stream_next(s, WAIT_MS);
   assert_non_null(a);
   assert_int_equal(a->failed_item, failed);
   expect(a, status, 1, words);
@@ -180,7 +179,7 @@ static void an_event_loop_does_the_same(void **state) {
   struct rpcnet_stream *s = rpcnet_stream_open(f->cl, "echo_stream", on_ready, &t);
   assert_int_equal(rpcnet_stream_send(s, "first", 5, 0), RPCNET_OK);
   while (!t.over) {
-    assert_int_equal(poll(&p, 1, 10000), 1);
+    assert_int_equal(poll(&p, 1, WAIT_MS), 1);
     rpcnet_client_process(f->cl);
   }
   assert_int_equal(t.sent, ITEMS);
@@ -208,6 +207,10 @@ static void streams_that_wait_count_as_calls(void **state) {
   rpcnet_stream_close(s[1]);
 }
 
+static void note_unreached(void *user, const struct rpcnet_answer *a) {
+  *(bool *)user = a->status == RPCNET_ANSWER_UNREACHED && !a->may_have_run;
+}
+
 /* The client holds more than its queue takes, and the connection is gone. */
 static void items_outlive_their_connection(void **state) {
   struct fix *f = *state;
@@ -216,11 +219,13 @@ static void items_outlive_their_connection(void **state) {
   for (uint32_t i = 0; i < 40; i++)
     assert_int_equal(rpcnet_stream_send(s, item, ITEM, 60000), RPCNET_OK);
   rpcnet_stream_end(s);
-  for (int ms = 0; ms < 60000 && !server_flushed(f->server); ms++)
-    poll(NULL, 0, 1);
+  AWAIT(server_flushed(f->server));
   server_stop(f->server);
   f->server = NULL;
-  expect(rpcnet_client_call(f->cl, "echo", "", 0, 50), RPCNET_ANSWER_UNREACHED, 0, "");
+  bool unreached = false;
+  rpcnet_client_wait(
+      f->cl, rpcnet_client_start(f->cl, "echo", "", 0, 50, note_unreached, &unreached), WAIT_MS);
+  assert_true(unreached);
   for (uint32_t i = 0; i < 40; i++)
     expect_next(s, RPCNET_ANSWER_OK, "");
   expect_next(s, RPCNET_ANSWER_END, "");
@@ -237,7 +242,7 @@ static void ready_may_close_the_stream_under_a_sender(void **state) {
   struct rpcnet_stream *s =
       rpcnet_stream_open(open_client(*state, 0), "echo_stream", close_at_the_end, &closed);
   while (!closed && rpcnet_stream_send(s, "x", 1, 0) == RPCNET_OK)
-    poll(NULL, 0, 2);
+    rest_ms(2);
   assert_true(closed);
 }
 
@@ -260,12 +265,15 @@ int main(void) {
     CASE(streams_that_cannot_be),
     CASE(a_stream_that_fails_ends_with_an_error),
     CASE(an_item_that_fails_has_a_flag),
-    CASE(items_outlive_their_connection),
     CASE(ready_may_close_the_stream_under_a_sender),
-    CASE(slow_readers_stop_the_sender),
-    CASE(an_event_loop_does_the_same),
     CASE(streams_that_wait_count_as_calls),
     CASE(lost_connections_end_streams),
   };
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  const struct CMUnitTest in_real_time[] = {
+    CASE(items_outlive_their_connection),
+    CASE(slow_readers_stop_the_sender),
+    CASE(an_event_loop_does_the_same),
+  };
+  const int failed = cmocka_run_group_tests(tests, simulate, stop_simulating);
+  return failed + cmocka_run_group_tests(in_real_time, NULL, NULL);
 }

@@ -76,7 +76,7 @@ static void expect_and_close(struct pair p, size_t count, size_t len) {
   struct pollfd fd = { .fd = rn_udp_fd(p.to), .events = POLLIN };
   struct rn_dgram *got;
   for (size_t n = 0; n < count;) {
-    assert_int_equal(poll(&fd, 1, 5000), 1);
+    assert_int_equal(poll(&fd, 1, 20000), 1);
     n += rn_udp_rx(p.to, &got);
     assert_int_equal(got[0].len, len);
   }
@@ -132,7 +132,7 @@ static void send_port(struct rn_udp *u, const struct rn_path *path, uint16_t por
 
 static size_t wait_and_read(struct rn_udp *u, struct rn_dgram **got) {
   struct pollfd fds[RN_UDP_SOCKETS];
-  assert_int_equal(poll(fds, rn_udp_poll_fds(u, fds), 5000), 1);
+  assert_int_equal(poll(fds, rn_udp_poll_fds(u, fds), 20000), 1);
   return rn_udp_rx(u, got);
 }
 

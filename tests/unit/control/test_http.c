@@ -1,5 +1,5 @@
 /* tests/unit/control/test_http.c: the HTTP server with real connections over loopback. Server and
- * clients share this thread. */
+ * clients share this thread. The clock stands, and each turn of the loop moves it by 1 ms. */
 #include "fake_node.h"
 
 #include <arpa/inet.h>
@@ -12,6 +12,7 @@
 #include "control/supervisor/http_listen.h"
 #include "control/monitor/page.h"
 #include "sys/clock.h"
+#include "unit/clock.h"
 #include "util/err.h"
 
 #define CONNECTIONS 3
@@ -59,13 +60,12 @@ static int dial(void) {
   return fd;
 }
 
-/* Waits until the server or the client has an event, then runs the loop once. */
+/* Waits briefly for an event of the server or the client, then runs the loop once. */
 static void turn(int fd) {
   struct pollfd p[2] = { { .fd = uv_backend_fd(&loop), .events = POLLIN },
                          { .fd = fd, .events = POLLIN } };
-  int wait_ms = uv_backend_timeout(&loop);
-  /* At most 100 ms: the caller has a time limit of its own to check. */
-  poll(p, 2, wait_ms >= 0 && wait_ms < 100 ? wait_ms : 100);
+  poll(p, 2, uv_backend_timeout(&loop) == 0 ? 0 : 3);
+  ahead_ms++;
   uv_run(&loop, UV_RUN_NOWAIT);
 }
 
@@ -134,9 +134,7 @@ static void scrapes_close_together_share_one_text(void **state) {
   uint64_t first_ns = rn_sys_now_ns();
   f.node.stats.sign_done = 6;
   ask("GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  /* Skip the check if this process was delayed. */
-  if (rn_sys_now_ns() - first_ns < RN_HTTP_CACHE_MS * RN_NS_PER_MS / 2)
-    assert_non_null(strstr(answer, "\nrpcnet_control_sign_done_total 0\n"));
+  assert_non_null(strstr(answer, "\nrpcnet_control_sign_done_total 0\n"));
   const char *now = NULL;
   while (now == NULL && rn_sys_now_ns() - first_ns < PATIENCE_NS) {
     ask("GET /metrics?again HTTP/1.0\r\n\r\n");
@@ -350,6 +348,7 @@ static void an_address_that_is_taken_is_an_error(void **state) {
 }
 
 int main(void) {
+  frozen_s = 1000;
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
   const struct CMUnitTest tests[] = {
     TEST(scrapes_get_text),

@@ -6,6 +6,7 @@
 #include "control/members/membership.h"
 #include "control/members/state_file.h"
 #include "sys/clock.h"
+#include "unit/clock.h"
 
 static struct fake_apps t;
 static int parent;                     /* rpcnetd's end of the channel */
@@ -79,7 +80,7 @@ static void the_state_file_is_written_again_after_an_error(void **state) {
   assert_int_equal(rn_membership_tag_set(t.f.node.gossip, "zone", "z1"), RN_OK);
   assert_true(is_saved());
   assert_int_equal(rn_node_on_parent(&t.f.node, &failed, NULL, 0), RN_OK);
-  usleep(RN_STATE_PAUSE_MIN_NS / 1000 + 10000);
+  ahead_ms += RN_STATE_PAUSE_MIN_NS / RN_NS_PER_MS + 10;
   rn_membership_second(&t.f.node, rn_sys_now_ns());
   assert_true(is_saved());
   assert_false(is_saved());
@@ -136,6 +137,8 @@ static void a_node_says_that_it_directs_while_it_has_routes(void **state) {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void) {
+  frozen_s = 1000;
+  reading_ns = 10000; /* gossip has a budget of time */
   rn_log_init("test", RN_LOG_ERROR);
   const struct CMUnitTest tests[] = {
     CASE(answers_without_end_are_not_kept),

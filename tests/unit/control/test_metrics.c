@@ -4,6 +4,7 @@
 #include "control/monitor/metrics.h"
 #include "control/monitor/status.h"
 #include "sys/clock.h"
+#include "unit/clock.h"
 #include "util/err.h"
 
 static struct fake_node f;
@@ -473,6 +474,7 @@ static void a_node_that_drains_is_ready_but_accepts_nothing(void **state) {
 }
 
 int main(void) {
+  frozen_s = 1000;
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
   const struct CMUnitTest tests[] = {
     TEST(every_metric_of_lcores_is_there),

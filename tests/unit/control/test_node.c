@@ -3,6 +3,7 @@
 
 #include "control/members/membership.h"
 #include "control/members/state_file.h"
+#include "unit/clock.h"
 
 static void ask_signature(struct fix *f, uint32_t lcore, uint64_t job, uint16_t scheme) {
   const struct rn_topo_blobs texts = rn_topo_texts(&f->view);
@@ -362,8 +363,7 @@ static void unfinished_calls_get_the_drain_timeout(void **state) {
   assert_int_equal(rn_msg_pop(&f->rx[0], RN_MSG_TO_LCORE, &m), RN_OK);
   rn_drain_tick(&f->node);
   assert_int_equal(rn_msg_pop(&f->rx[0], RN_MSG_TO_LCORE, &m), RN_ERR_AGAIN);
-  const struct timespec ts = { .tv_nsec = 40 * 1000000 };
-  nanosleep(&ts, NULL);
+  ahead_ms += 40;
   rn_drain_tick(&f->node);
   assert_int_equal(rn_msg_pop(&f->rx[0], RN_MSG_TO_LCORE, &m), RN_OK);
   assert_int_equal(m.type, RN_MSG_CTL_SHUTDOWN);
@@ -484,6 +484,7 @@ static void features_get_what_they_want_and_end_in_reverse_order(void **state) {
 }
 
 int main(void) {
+  frozen_s = 1000;
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(features_get_what_they_want_and_end_in_reverse_order),
     cmocka_unit_test(serves_once_every_lcore_is_ready),

@@ -4,6 +4,8 @@
 
 #include <fcntl.h>
 
+#include "unit/clock.h"
+
 /* What the lcores do with SETTINGS. */
 struct lcores {
   uint32_t left; /* messages that the lcores still handle before control is killed */
@@ -611,6 +613,7 @@ static void a_slow_signature_keeps_its_key(void **state) {
 }
 
 int main(void) {
+  frozen_s = 1000;
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(every_lcore_is_ready_before_one_uses_it),
     cmocka_unit_test(no_lcore_changes_if_one_cannot),

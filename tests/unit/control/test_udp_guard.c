@@ -27,8 +27,8 @@ static uint16_t free_port(void) {
 
 static uint32_t own_address = INADDR_LOOPBACK;
 
-/* True if a datagram to the port is answered with ICMP port unreachable. */
-static bool unreachable(uint16_t port) {
+/* Checks whether a datagram to the port is answered with ICMP port unreachable. */
+static void expect_unreachable(uint16_t port, bool expected) {
   struct sockaddr_in a = { .sin_family = AF_INET,
                            .sin_port = htons(port),
                            .sin_addr.s_addr = htonl(own_address) };
@@ -36,11 +36,11 @@ static bool unreachable(uint16_t port) {
   assert_int_equal(connect(fd, (struct sockaddr *)&a, sizeof(a)), 0);
   assert_int_equal(send(fd, "x", 1, 0), 1);
   struct pollfd p = { .fd = fd, .events = POLLIN };
-  (void)poll(&p, 1, 100);
+  (void)poll(&p, 1, expected ? 20000 : 100);
   char c;
   bool refused = recv(fd, &c, 1, MSG_DONTWAIT) < 0 && errno == ECONNREFUSED;
   close(fd);
-  return refused;
+  assert_int_equal(refused, expected);
 }
 
 static void keeps_the_kernel_from_answering_and_takes_nothing(void **state) {
@@ -48,15 +48,15 @@ static void keeps_the_kernel_from_answering_and_takes_nothing(void **state) {
   char why[256], buf[8];
   int fds[2];
   uint16_t port = free_port();
-  assert_true(unreachable(port));
+  expect_unreachable(port, true);
   assert_int_equal(rn_udp_guard_open("lo", port, fds, why, sizeof(why)), RN_OK);
   assert_true(fds[0] >= 0);
-  assert_false(unreachable(port));
+  expect_unreachable(port, false);
   assert_int_equal(recv(fds[0], buf, sizeof(buf), MSG_DONTWAIT), -1);
   assert_int_equal(errno, EAGAIN);
   rn_udp_guard_close(fds);
   assert_int_equal(fds[0], -1);
-  assert_true(unreachable(port));
+  expect_unreachable(port, true);
 }
 
 static void says_when_the_port_is_taken(void **state) {
@@ -97,11 +97,11 @@ static void of_the_further_ports_the_free_ones_are_taken(void **state) {
   assert_int_equal(rn_port_attach(&a, &cfg), RN_OK);
   assert_int_equal(a.udp_ports, 0xfb);
   for (uint16_t i = 0; i < 9; i++)
-    assert_int_equal(unreachable((uint16_t)(cfg.port.listen_port + i)), i == 8);
+    expect_unreachable((uint16_t)(cfg.port.listen_port + i), i == 8);
   rn_udp_guard_close(other);
-  assert_true(unreachable((uint16_t)(cfg.port.listen_port + 2)));
+  expect_unreachable((uint16_t)(cfg.port.listen_port + 2), true);
   rn_port_attach_release(&a);
-  assert_true(unreachable((uint16_t)(cfg.port.listen_port + 7)));
+  expect_unreachable((uint16_t)(cfg.port.listen_port + 7), true);
 
   /* Other nodes reach us at the first port. If that port is taken, attaching fails. */
   assert_int_equal(rn_udp_guard_open("rnt0", (uint16_t)cfg.port.listen_port, other, why, 256),

@@ -6,6 +6,7 @@
 #include "sys/channel.h"
 #include "sys/event.h"
 #include "sys/memfd.h"
+#include "unit/clock.h"
 #include "util/err.h"
 
 #include <fcntl.h>
@@ -42,7 +43,7 @@ static struct rn_attach_map ask(const struct rn_attach_map *m, const int *fds, s
   struct pollfd fd = { .fd = channel[0], .events = POLLIN };
   size_t len = 0, none = 0;
   assert_int_equal(rn_sys_send(channel[0], m, sizeof(*m), fds, fd_count), RN_OK);
-  assert_int_equal(poll(&fd, 1, 5000), 1);
+  assert_int_equal(poll(&fd, 1, 20000), 1);
   assert_int_equal(rn_sys_recv(channel[0], &answer, sizeof(answer), &len, NULL, &none), RN_OK);
   assert_int_equal(len, sizeof(answer));
   assert_int_equal(answer.app, m->app);
@@ -164,9 +165,11 @@ static void the_thread_rings_a_bell_that_was_slow(void **state) {
   assert_int_equal(map(0, 1, &r, 2 + LCORES), RN_OK);
   watch_often(bell, fds);
   assert_true(rn_app_maps_wake(maps, 0));
+  frozen_s = 1; /* the bell stays slow, however long this thread pauses */
   assert_false(rn_app_maps_wake(maps, 0));
+  frozen_s = 0;
   for (int i = 0; i < 2; i++) {
-    assert_int_equal(poll(&(struct pollfd){ .fd = bell, .events = POLLIN }, 1, 5000), 1);
+    assert_int_equal(poll(&(struct pollfd){ .fd = bell, .events = POLLIN }, 1, 20000), 1);
     assert_true(rn_sys_event_clear(bell));
   }
   assert_int_equal(map(1, 2, &next, 2 + LCORES), RN_OK);

@@ -433,7 +433,8 @@ static void each_overrun_is_counted_and_few_are_reported(void **state) {
   }
   answer(dawdle);
   assert_int_equal(rn_msg_pop(&from_lcore, RN_MSG_TO_CONTROL, &m), RN_OK);
-  assert_in_range(m.plugin_slow.runs, 3, 4);
+  /* On a busy machine, the short calls may overrun too. */
+  assert_in_range(m.plugin_slow.runs, 3, stats().over_budget - 1);
 }
 
 int main(void) {

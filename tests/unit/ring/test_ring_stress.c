@@ -18,7 +18,7 @@
 
 #define SCHEMA   7u
 #define MESSAGES 300000u
-#define LIMIT_S  20
+#define LIMIT_S  20 /* without progress */
 
 static const struct rn_ring_size size = { 64, 16384 };
 static uint8_t *mem;
@@ -63,14 +63,17 @@ static void produce(uint64_t from, uint64_t to) {
   uint8_t out[1200];
   if (rn_ring_tx_attach(&tx, mem, &size, SCHEMA) != RN_OK)
     abort();
-  uint64_t end_s = now_s() + LIMIT_S;
+  uint64_t end_s = 0; /* 0: the last message had room */
   for (uint64_t n = from; n < to;) {
     const struct rn_ring_part part = { out, body(n, out) };
     int err = rn_ring_push(&tx, (uint16_t)n, &part, 1);
     if (err == RN_OK) {
       n++;
-    } else if (err != RN_ERR_AGAIN || now_s() > end_s) {
+      end_s = 0;
+    } else if (err != RN_ERR_AGAIN || (end_s != 0 && now_s() > end_s)) {
       abort();
+    } else if (end_s == 0) {
+      end_s = now_s() + LIMIT_S;
     }
     if (err != RN_OK || n % 16 == 0)
       ring_bell(&tx);

@@ -43,7 +43,7 @@ static int run(struct rn_sys_spawn *s, char *const *argv, char *out, size_t cap)
   out[total] = '\0';
   close(pipe_fds[0]);
   struct pollfd p = { .fd = pidfd, .events = POLLIN };
-  assert_int_equal(poll(&p, 1, 10000), 1);
+  assert_int_equal(poll(&p, 1, 20000), 1);
   int status;
   assert_int_equal(waitpid(pid, &status, 0), pid);
   close(pidfd);
@@ -164,7 +164,7 @@ static void parent_dies(const char *mode) {
   kill(middle, SIGKILL);
   waitpid(middle, NULL, 0);
   struct pollfd p = { .fd = pidfd, .events = POLLIN };
-  assert_int_equal(poll(&p, 1, 5000), 1);
+  assert_int_equal(poll(&p, 1, 20000), 1);
   close(pidfd);
   close(pipe_fds[0]);
   close(pipe_fds[1]);

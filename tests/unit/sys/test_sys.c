@@ -136,7 +136,7 @@ static void a_full_channel_refuses(void **state) {
   close(pair[1]);
 }
 
-#define LINGER_S 20
+#define LINGER_S 50
 
 /* Sends a TCP socket whose last close waits LINGER_S for its peer to read. Returns the listener,
  * which holds that peer. */

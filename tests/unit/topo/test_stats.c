@@ -91,10 +91,9 @@ static void *writer(void *arg) {
 static void reader_never_sees_two_publications_mixed(void **state) {
   (void)state;
   pthread_t t;
-  unsigned int reads = 0;
   memset(&page, 0, sizeof(page));
   assert_int_equal(pthread_create(&t, NULL, writer, NULL), 0);
-  for (unsigned int n = 0; n < 20000; n++) {
+  for (unsigned int reads = 0; reads < 20000;) {
     struct rn_lcore_stats out;
     uint64_t at;
     if (rn_stats_read(&page, &out, &at) != RN_OK)
@@ -105,7 +104,6 @@ static void reader_never_sees_two_publications_mixed(void **state) {
   }
   atomic_store(&stop, 1);
   pthread_join(t, NULL);
-  assert_true(reads > 1000);
 }
 
 static void histograms_are_read_where_they_are_written(void **state) {
