@@ -22,7 +22,7 @@ start() {
 
 # calls NAME ADDRESS PREFIX...: runs cases of the published client.
 calls() {
-  "${@:3}" timeout 120 build/interop-target/release/interop-client --addr "$2:8080" --cert "$work/tls/node.crt" \
+  "${@:3}" timeout 600 build/interop-target/release/interop-client --addr "$2:8080" --cert "$work/tls/node.crt" \
     echo_1 echo_1k echo_12m round_robin_4x1k echo_stream_500 >"$work/cases" 2>&1
   sed -nE "s,^(ok|not ok) ,\1 $1/,p" "$work/cases"
   same "$1: all cases passed" "$(grep -c '^ok ' "$work/cases")" 5
@@ -32,7 +32,7 @@ check 'af_xdp: the node starts' start 'driver: af_xdp, interface: rn0'
 head -c 20M /dev/urandom >"$work/sent"
 "${inside[@]}" socat -u TCP-LISTEN:8080 "CREATE:$work/came" & tcp=$!
 "${inside[@]}" socat UDP-LISTEN:8081 PIPE &
-in_peer socat -u "$work/sent" TCP:10.77.0.2:8080,retry=50,interval=0.1 &
+in_peer socat -u "$work/sent" TCP:10.77.0.2:8080,retry=600,interval=0.1 &
 in_peer ping -q -c 50 -i 0.01 10.77.0.2 >"$work/ping" & ping=$!
 calls af_xdp 10.77.0.2 in_peer
 wait $tcp $ping
@@ -45,7 +45,7 @@ stop_node
 
 check 'nic: the node starts' start 'driver: nic, device: "net_tap0,iface=tap0", mode: owned, addresses: [192.0.2.1/24]'
 in_us ip address add 192.0.2.9/24 dev tap0
-check 'nic: ping' in_us ping -q -c 1 -w 3 192.0.2.1
+check 'nic: ping' in_us ping -q -c 1 -w 60 192.0.2.1
 calls nic 192.0.2.1 in_us
 stop_node
 [ "$failures" = 0 ]

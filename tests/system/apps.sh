@@ -30,6 +30,9 @@ apps:
     - { user: root, methods: [greet, plus, times, divided_by, once, again] }
 TEXT
 start_node
+# grace DURATION: sets apps.grace. A restart may take long, but the test also waits for the grace to end.
+grace() { sed -i "s/grace: .*/grace: $1/" "$work/node.yaml" && ctl reload >/dev/null; }
+long_grace=$(if_timed 2s 1m)
 
 call() { in_peer "$build/tools/rpcnet-call" --ca "$work/tls/node.crt" 10.77.0.2:8080 "$@" 2>&1; }
 export PKG_CONFIG_PATH=$work/usr/lib/pkgconfig
@@ -115,11 +118,12 @@ start() {
   "$build/examples/example-calculator" 2>>"$work/calculator" &
   app=$!
 }
+grace "$long_grace"
 start
 check 'another application attaches' within 5 serves divided_by
-bench load --connections 2 --rate 1000 --duration 6 --method divided_by --payload 16 >"$work/bench" &
-loader=$!
-sleep 1
+calls=$(total apps.calls)
+again bench load --connections 2 --rate 1000 --duration 6 --method divided_by --payload 16
+within 5 finds -ge $((calls + 1000)) total apps.calls
 kill -TERM "$app"
 wait "$app"
 sleep 0.5
@@ -134,9 +138,9 @@ for _ in 1 2 3; do
   within 5 serves divided_by
   sleep 0.3
 done
-wait "$loader"
-check 'the load was there' test "$(fields calls <"$work/bench")" -gt 5000
-same 'no call failed' "$(fields errors <"$work/bench")" 0
+enough
+check 'the load was there' test "$(sum_of bench calls)" -gt "$(if_timed 5000 500)"
+same 'no call failed' "$(sum_of bench errors)" 0
 died() { [ "$(value apps 'sum("crashed" in e["why"] for e in r["ended"])')" = 3 ]; }
 check 'the deaths are listed' within 2 died
 check 'and in the log' grep -q 'application example-calculator (pid [0-9]*, user root) is gone: it crashed' "$log"
@@ -144,7 +148,7 @@ check 'and in the log' grep -q 'application example-calculator (pid [0-9]*, user
 # ---- an application that is killed again and again ----
 
 # kill_it TIMES: runs tests/system/programs/app_kills.c; its output goes to $work/kills.
-kill_it() { in_peer "$build/tests/system/app-kills" 10.77.0.2:8080 "$1" >"$work/kills" 2>&1; }
+kill_it() { grace "$long_grace" && in_peer "$build/tests/system/app-kills" 10.77.0.2:8080 "$1" >"$work/kills" 2>&1 && grace 2s; }
 # says 'EXPRESSION of r': evaluates it with r, the last line of $work/kills.
 says() { tail -n 1 "$work/kills" | json "$1"; }
 # Address space and descriptors of the data plane and control. The data plane's heap is left out: it
@@ -179,21 +183,23 @@ echo "# $(says '", ".join(f"{k} {v}" for k, v in r.items())')"
 check 'all is given back again' within 5 idle
 same 'what the clients were told is what the node counted' "$(says 'r["died"] + r["died_thrice"]')" $(($(total apps.lost) - died))
 same 'calls that were given to an application were ended' $(($(total apps.calls) - calls)) $(($(total apps.answered apps.errors apps.cancelled apps.lost apps.given_up) - ended))
-same 'address space (except the heap of the data plane) and descriptors are what they were' "$(holds)" "$before"
-check 'calls of an idempotent method hardly notice' test "$(says 'r["died_thrice"] <= r["died"] / 20')" = True
-# With few deaths a 99th percentile means little, so the median is used. It includes the wait for a core,
-# which only the suite long has for itself.
+becomes 'address space (except the heap of the data plane) and descriptors are what they were' "$before" holds
+# An application that gets no core in its 5 ms answers little. Even then three deaths fail each such call only once.
+check 'calls of an idempotent method hardly notice' test "$(says "r['died_thrice'] <= r['died'] / $(if_timed 20 2)")" = True
+# With few deaths a 99th percentile means little, so the median is used.
 promptly="r['last_p50_ms'] < 40"
 [ "$kills" -lt 1000 ] || promptly="r['last_p99_ms'] < 10"
-check 'calls of the dead are answered at once' test "$(says "$promptly")" = True
+timed check 'calls of the dead are answered at once' test "$(says "$promptly")" = True
 start
 check 'and others attach' within 5 serves divided_by
 
 # ---- a node whose control dies ----
 
+grace "$long_grace"
 kill -KILL "$(control)"
 check 'directors go on choosing the node' test "$(within 5 role)" = True
 check 'applications attach to the next control process' within 5 serves divided_by
+grace 2s
 kill -TERM "$app"
 wait "$app"
 check 'a node without one is no worker after a while' within 5 is_worker False

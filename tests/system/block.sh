@@ -32,12 +32,12 @@ refuses() {
   [ $? = 1 ] && [ "$said" = "rpcnetctl: $sock: ${*: -1}" ]
 }
 
-check 'both addresses of the client are answered' answers 10.77.0.2 10
-check 'IPv6, too' answers '[fd77::2]' 10
+check 'both addresses of the client are answered' answers 10.77.0.2 60
+check 'IPv6, too' answers '[fd77::2]' 60
 begin_calls
 same 'an address is blocked' "$(ctl block add 10.77.0.1 2>&1)" ''
 check 'its calls get no answer' silent 10.77.0.2
-check 'those of the other address do' answers '[fd77::2]' 10
+check 'those of the other address do' answers '[fd77::2]' 60
 lost() { [ "$(total net.drop_blocked)" -gt 0 ]; }
 check 'and are counted' within 2 lost
 kill_client
@@ -90,6 +90,6 @@ sed -i 's/interface: rn0/&, bpf: off/' "$work/node.yaml"
 start_node
 ctl block add 10.77.0.1
 check 'without the XDP program the lcores drop' silent 10.77.0.2
-check 'with the same counter' lost
+check 'with the same counter' within 2 lost
 stop_node
 [ "$failures" = 0 ]

@@ -27,7 +27,7 @@ text=nobody-may-read-this
 # begin FILE [OPTION...]: starts a capture, and waits until it runs.
 begin() {
   : >"$work/said"
-  "$build/tools/rpcnetctl" --socket "$sock" capture "$@" 2>"$work/said" &
+  "$build/tools/rpcnetctl" --socket "$sock" capture --seconds 600 "$@" 2>"$work/said" &
   capturer=$!
   within 3 grep -q '^capturing' "$work/said"
 }
@@ -36,7 +36,7 @@ finish() {
   [ $# = 0 ] || kill "-$1" "$capturer"
   wait "$capturer" 2>/dev/null
 }
-call() { in_peer "$build/tools/rpcnetctl" call --to "$1:8080" --ca "$work/tls/node.crt" --server-name localhost --seconds 3 echo "$text" >/dev/null; }
+call() { in_peer "$build/tools/rpcnetctl" call --to "$1:8080" --ca "$work/tls/node.crt" --server-name localhost --seconds 60 echo "$text" >/dev/null; }
 has() { tests/system/lib/read_capture "$file" "$1"; }
 dump() { tcpdump -n -r - "$@" <"$file" 2>/dev/null; }
 said() { grep -q "$1" "$work/said"; }
@@ -46,6 +46,7 @@ stopped() { [ "$(ctl stats --json | grep -c '"capturing": 0')" = 2 ]; }
 # ---- without secrets ----
 
 seq 100000 >"$file" # a longer file, which everybody may read
+since=$(date +%s)
 begin "$file" --snaplen 0
 same 'a second capture is refused' "$(ctl capture "$file" 2>&1)" "rpcnetctl: $sock: another capture is running; a node makes one at a time"
 check 'a call during a capture' call 10.77.0.2
@@ -53,13 +54,13 @@ finish INT
 same 'Ctrl-C ends it' $? 0
 same 'only its owner may read the file' "$(stat -c %a "$file")" 600
 check 'tcpdump reads as many frames as the summary says' said "^$(dump | wc -l) frames captured$"
-same 'with both directions, the time, and statistics' "$(has "sorted({(f.sent, f.data[29]) for f in frames if f.data[12:14] == b'\x08\0'}), abs(frames[0].seconds - $(date +%s)) < 5, lost")" '([(False, 1), (True, 2)], True, [0, 0])'
+same 'with both directions, the time, and statistics' "$(has "sorted({(f.sent, f.data[29]) for f in frames if f.data[12:14] == b'\x08\0'}), $since - 1 < frames[0].seconds < $(date +%s) + 2, lost")" '([(False, 1), (True, 2)], True, [0, 0])'
 same 'whole frames, but no plaintext and no secret' "$(has "all(len(f.data) == f.length for f in frames), b'$text' in raw, secrets")" '(True, False, [])'
 check 'control logs it' grep -q 'capture began without secrets' "$log"
 
 mkfifo "$work/pipe" && ln -s "$work/node.yaml" "$work/link" && chown -h 1234 "$work/pipe" "$work/link"
 for name in pipe link; do
-  same "another user's $name is refused" "$(timeout 5 "$build/tools/rpcnetctl" --socket "$sock" capture "$work/$name" --seconds 1 2>&1 | grep -c 'belongs to another user')" 1
+  same "another user's $name is refused" "$(timeout 60 "$build/tools/rpcnetctl" --socket "$sock" capture "$work/$name" --seconds 1 2>&1 | grep -c 'belongs to another user')" 1
 done
 
 # ---- with secrets ----
@@ -84,9 +85,9 @@ finish
 same 'no more frames than asked for, and cut by default' "$(has '[(len(f.data), f.length) for f in frames]')" '[(256, 1042)]'
 since=$(now_ms)
 same 'the time ends it' "$(value capture "$file" --seconds 1 'r["ended_by"]')" seconds
-between 'after a second' $(($(now_ms) - since)) 1000 2500
+between 'after a second' $(($(now_ms) - since)) 1000 "$(if_timed 2500 600000)"
 begin_calls
-check 'a pipe is read while the capture runs' timeout 3 bash -c "'$build/tools/rpcnetctl' --socket '$sock' capture - 2>/dev/null | tcpdump -n -c 3 -r - 2>&1"
+check 'a pipe is read while the capture runs' timeout 60 bash -c "'$build/tools/rpcnetctl' --socket '$sock' capture - --seconds 600 2>/dev/null | tcpdump -n -c 3 -r - 2>&1"
 check 'and the capture ends with its reader' within 2 stopped
 check 'a terminal is refused' grep -q 'is not text' <(script -qc "$build/tools/rpcnetctl --socket $sock capture -" /dev/null </dev/null)
 ctl capture "$work/none" --seconds 0 2>/dev/null
@@ -94,12 +95,12 @@ check 'a refused capture leaves no file' test ! -e "$work/none"
 
 # ---- processes that die meanwhile ----
 
-begin "$file" --seconds 60
+begin "$file"
 check 'the lcores capture' within 2 eval '! stopped'
 finish KILL
 check 'until rpcnetctl dies' within 2 stopped
 
-begin "$file" --seconds 60
+begin "$file"
 within 2 eval 'dump | grep -q UDP'
 kill -KILL "$(control)"
 finish
@@ -109,10 +110,12 @@ check 'the lcores stop' within 2 stopped
 
 # ---- a reader that stands still ----
 
-begin "$file" --seconds 60 --snaplen 0
+begin "$file" --snaplen 0
 kill -STOP "$capturer"
-bench throughput --connections 2 --duration 1 --payload 60000 >"$work/bench" 2>&1
-same 'calls go on beside a stopped reader' $? 0
+again bench throughput --connections 2 --duration 1 --payload 60000
+within 5 is stats 'r["control"]["capture_lost"] > 0' True
+enough
+same 'calls go on beside a stopped reader' "$(sum_of bench errors)" 0
 # The file shall hold only what control has kept. So control first empties the lcores' rings, which it does
 # between two requests, and the reader ends the capture before it makes room for new frames.
 ctl status >/dev/null && ctl status >/dev/null
@@ -121,10 +124,10 @@ finish CONT
 lost=$(has 'sum(lost)')
 between 'frames were left out' "$lost" 1 10000000
 check 'as the summary says' said "^$lost frames left out"
-same 'and the counters' "$(value stats 'r["control"]["capture_lost"] + sum(l["metrics"]["lcore"]["capture_lost"] for l in r["lcores"])')" "$lost"
+becomes 'and the counters' "$lost" value stats 'r["control"]["capture_lost"] + sum(l["metrics"]["lcore"]["capture_lost"] for l in r["lcores"])'
 between 'control kept a limited amount' "$(stat -c %s "$file")" 4000000 6000000
 
-begin "$file" --seconds 60
+begin "$file"
 kill -KILL "$(dataplane)"
 finish
 same 'the death of the data plane is an error, and leaves a valid file' "$? $(has 'len(lost)')" '1 2'

@@ -23,7 +23,7 @@ try() { bench "$1" -d 0.3 --ca "$work/ca.crt" "${@:2}" >"$work/said" 2>&1; }
 says() { grep -qF -- "$1" "$work/said" || { cat "$work/said" >&2; return 1; }; }
 for mode in latency handshake; do
   check "$mode with a certificate" try "$mode" --cert "$work/client.crt" --key "$work/client.key"
-  try "$mode" -d 10 # the refusal ends it
+  try "$mode" -d 60 # the refusal ends it
   check "$mode without one: it says which alert, and what to do" says 'certificate_required (116): the server requires a client certificate'
 done
 try latency --cert "$work/tls/node.crt" --key "$work/tls/node.key"

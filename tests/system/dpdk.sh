@@ -29,7 +29,7 @@ TEXT
 
 check 'a node starts on a tap' start net_tap0,iface=rn0
 ip address add 192.0.2.9/24 dev rn0
-check 'tap: ping' ping -q -c 2 -i 0.2 -W 1 192.0.2.1
+check 'tap: ping' ping -q -c 2 -i 0.2 -W 60 192.0.2.1
 start_client 192.0.2.1:8080
 check 'tap: the kernel'\''s client is answered' within 10 answered
 kill_client

@@ -12,8 +12,8 @@ case ${1:-} in
 usage: tests/system/kills.sh [CONTROL DATAPLANE BOTH]
 
 Kills control, the data plane, and both at once, each as often as given (default 15 12 5;
-tools/test long: 200 200 50). From 100 kills of the data plane on, no outage may last longer than a
-second. RN_SEED repeats the pauses of an earlier run.
+tools/test long: 200 200 50). With RPCNET_TIMED=1 no outage may last longer than a second.
+RN_SEED repeats the pauses of an earlier run.
 
 example: RN_SEED=7 tests/system/kills.sh 0 20 0
 TEXT
@@ -24,8 +24,7 @@ esac
 [ -n "${RPCNET_IN_ENV:-}" ] || exec tools/in-env tests/system/kills.sh "$control_kills" "$dataplane_kills" "$both_kills"
 # shellcheck source=tests/system/lib/pair.sh
 source tests/system/lib/pair.sh
-# The suite long has the machine to itself. Beside other tests, the limit only shows that no timeout ends an outage.
-gap_ms=$((dataplane_kills >= 100 ? 1000 : 10000))
+timed export RN_PATIENCE_MS=50
 RANDOM=${RN_SEED:=$RANDOM}
 echo "seed $RN_SEED"
 
@@ -33,7 +32,7 @@ cat >"$work/node.yaml" <<TEXT
 node: { run_dir: $work/run }
 port: { interface: rn0 }
 tls: { cert: $work/tls/node.crt, key: $work/tls/node.key }
-quic: { signature_timeout: 3s }
+quic: { signature_timeout: 1m }
 limits: { signing_queue: 128 }
 TEXT
 start_node
@@ -65,6 +64,7 @@ killed_and_back() {
   kill -KILL "$old"
   within 10 another "$1" "$old"
 }
+has_outages() { [ "$(outages)" -ge "$1" ]; }
 between "handshakes before anything happens" "$(bench handshake -c 4 -d 1 | fields errors)" 0 0
 before=$(held)
 node_rss=$(rss "$node")
@@ -80,8 +80,8 @@ if [ "$control_kills" -gt 0 ]; then
   stop_client
   same "control killed $control_kills times: no call fails" "$(figure failed)" 0
   same "and no established connection is lost" "$(figure resets closed_otherwise)" '0 0'
-  check "and the node serves new ones" bench handshake -d 0.5
-  same "nothing is left behind" "$(held)" "$before"
+  check "and the node serves new ones" handshake
+  becomes "nothing is left behind" "$before" held
 fi
 
 if [ "$dataplane_kills" -gt 0 ]; then
@@ -90,19 +90,19 @@ if [ "$dataplane_kills" -gt 0 ]; then
   for ((i = 0; i < dataplane_kills; i++)); do
     pause 1.2 2
     killed_and_back dataplane
-    within 5 serving
+    within 5 has_outages $((i + 1))
   done
   sleep 2
   echo "# $dataplane_kills kills of the data plane:"
   stop_client
-  # On a busy machine there may be more outages than kills: the client also changes its connection
-  # after 50 ms without an answer.
+  # There may be more outages than kills if the client changes its connection after 50 ms without
+  # an answer.
   between "data plane killed $dataplane_kills times: the client sees as many outages" "$(figure outages)" "$dataplane_kills" $((dataplane_kills * 3))
-  at_most "and none is longer than $gap_ms ms" "$(figure max_ms)" "$gap_ms"
+  timed at_most "and none is longer than 1000 ms" "$(figure max_ms)" 1000
   between "each old connection is told by a stateless reset" "$(figure resets)" "$dataplane_kills" $((dataplane_kills * 3))
   same "and none ends otherwise" "$(figure closed_otherwise)" 0
   same "and loses one call in flight" "$(figure failed)" "$dataplane_kills"
-  same "nothing is left behind" "$(held)" "$before"
+  becomes "nothing is left behind" "$before" held
   at_most "and control, which made as many regions, has not grown (KiB)" "$(rss "$(control)")" $((control_rss + 1024))
 fi
 
@@ -114,14 +114,15 @@ if [ "$both_kills" -gt 0 ]; then
     kill -KILL "$c" "$d"
     within 10 another control "$c"
     within 10 another dataplane "$d"
-    within 5 serving
+    within 5 has_outages $((i + 1))
   done
   sleep 2
   echo "# $both_kills kills of both:"
   stop_client
   between "both killed $both_kills times: as many outages" "$(figure outages)" "$both_kills" $((both_kills * 3))
-  at_most "and none is longer than $gap_ms ms" "$(figure max_ms)" "$gap_ms"
-  same "nothing is left behind" "$(held)" "$before"
+  same "and no timeout ends one" "$(figure closed_otherwise)" 0
+  timed at_most "and none is longer than 1000 ms" "$(figure max_ms)" 1000
+  becomes "nothing is left behind" "$before" held
 fi
 
 # Kills at random moments of a start.
@@ -132,42 +133,47 @@ for ((i = 0; i < 8; i++)); do
   pause 0 0.2
 done
 check "killed while they start, both come back" within 15 serving
-check "and serve" bench handshake -d 0.5
-same "nothing is left behind" "$(held)" "$before"
+check "and serve" handshake
+becomes "nothing is left behind" "$before" held
 
 # Control dies with unanswered signature requests: the lcores repeat them to its successor.
+received() { in_peer nstat -asz UdpInDatagrams | awk '/^Udp/ { print $2 }'; }
 kill -STOP "$(control)"
-bench handshake -c 16 -d 2 >"$work/asked" 2>/dev/null &
+before=$(received)
+bench latency -c 16 -d 0.1 >"$work/asked" &
 asked=$!
-sleep 1 # the counter below shows whether that was long enough
+within 5 finds -ge $((before + 16)) received
+sleep 1 # a connection may get several datagrams; the counter below shows whether all have asked
 killed_and_back control
 wait "$asked"
 same "handshakes that wait while control is killed are signed by the next one: errors" "$(fields errors <"$work/asked")" 0
-between "each was asked for again" "$(total quic.sign_repeats)" 16 100000
+reaches "each was asked for again" 16 100000 total quic.sign_repeats
 
 # Control is stopped. Calls go on. Handshakes wait until signature_timeout, and are then closed with
 # an error.
-begin_calls
+sed -i 's/signature_timeout: 1m/signature_timeout: 3s/' "$work/node.yaml"
+ctl reload >/dev/null
+RN_PATIENCE_MS='' begin_calls
 kill -STOP "$(control)"
-in_peer timeout 20 "$build/tools/bench/rpcnet-bench" handshake 10.77.0.2:8080 -c 16 -d 4 --warmup 0 -q >"$work/standing" 2>&1
+begin=$(now_ms)
+refusals=$(for _ in {1..16}; do bench latency 2>&1 & done | grep -c CONNECTION_REFUSED)
+took=$(($(now_ms) - begin))
 # More handshakes than signing_queue allows, and more requests than the ring to control holds: 256
 # slots, 128 requests every three seconds.
-in_peer timeout 20 "$build/tools/bench/rpcnet-bench" handshake 10.77.0.2:8080 -c 160 -d 6 --warmup 0 -q >"$work/crowd" 2>&1
+bench handshake -c 160 -d 7 >/dev/null 2>&1
 kill -CONT "$(control)"
 check "control stopped for ten seconds goes on" within 5 serving
-check "and signs again" bench handshake -d 0.5
+check "and signs again" handshake
 echo "# control stopped for 10 s:"
 stop_client
-same "each of 16 handshakes meanwhile is closed with CONNECTION_REFUSED when its time is over" \
-  "$(sed -n 's/^errors *\([0-9]*\) .*/\1/p; s/^first error .*\(CONNECTION_REFUSED\).*/\1/p' "$work/standing" | tr '\n' ' ')" '16 CONNECTION_REFUSED '
-between "which is counted" "$(total quic.sign_timeouts)" 16 2000
-between "more handshakes than limits.signing_queue are refused and counted" "$(total quic.sign_limit)" 1 1000000
-between "so are those for which the ring to control has no room" "$(total lcore.ring_full)" 1 1000000
+same "each of 16 handshakes meanwhile is closed with CONNECTION_REFUSED" "$refusals" 16
+between "when its time is over (ms)" "$took" 3000 "$(if_timed 4000 600000)"
+reaches "which is counted" 16 2000 total quic.sign_timeouts
+reaches "more handshakes than limits.signing_queue are refused and counted" 1 1000000 total quic.sign_limit
+reaches "so are those for which the ring to control has no room" 1 1000000 total lcore.ring_full
 same "no call failed meanwhile" "$(figure failed)" 0
 same "no connection was lost" "$(figure resets closed_otherwise)" '0 0'
-none_half_open() { [ "$(total quic.half_open)" = 0 ]; }
-within 15 none_half_open
-same "no handshake is left half open" "$(total quic.half_open quic.sign_jobs)" 0
+patience=3 becomes "no handshake is left half open" 0 total quic.half_open quic.sign_jobs
 at_most "rpcnetd has not grown (KiB)" "$(rss "$node")" $((node_rss + 512))
 
 c=$(control) d=$(dataplane)

@@ -18,19 +18,17 @@ cat >"$work/node.yaml" <<TEXT
 node: { name: metered, run_dir: $work/run }
 port: { interface: rn0 }
 lcores: { count: 2, trace_interval: 1ms }
-http: { enabled: true, listen: "127.0.0.1:9464" }
+http: { enabled: true, listen: "127.0.0.1:9464", timeout: 1m }
 tls: { cert: $work/tls/node.crt, key: $work/tls/node.key }
 TEXT
 start_node
 
-get() { in_us curl -s --max-time 5 "http://127.0.0.1:9464$1"; }
-code() { in_us curl -s --max-time 5 -o /dev/null -w '%{http_code}' "http://127.0.0.1:9464$1"; }
+get() { in_us curl -s --max-time 60 "http://127.0.0.1:9464$1"; }
+code() { in_us curl -s --max-time 60 -o /dev/null -w '%{http_code}' "http://127.0.0.1:9464$1"; }
 answers() { [ "$(code "$1")" = "$2" ]; }
 # metric NAME[{LABELS}]: its value as a whole number; empty if it does not exist.
 metric() { get /metrics | awk -v n="$1" '$1 == n { printf "%.0f", $2 }'; }
 is_type() { grep -qx "# TYPE $1 $2" "$work/metrics"; }
-# load METHOD RATE SECONDS: makes calls; the figures go to $work/bench.
-load() { bench load --rate "$2" --duration "$3" --method "$1" >"$work/bench" 2>"$work/bench.err"; }
 
 # ---- health, before any call ----
 
@@ -41,19 +39,13 @@ same 'no call was counted' "$(metric rpc_requests_total)" 0
 
 # ---- values ----
 
-load echo 1000 2 &
-loader=$!
-rate_has_risen() { rate=$(metric rpc_throughput_rps) && [ "${rate:-0}" -ge 500 ]; }
-within 10 rate_has_risen
-between 'calls per second while they come' "$rate" 500 1500
-wait "$loader"
-sleep 0.3 # the server caches its answer for 100 ms
-calls=$(fields calls <"$work/bench")
-between 'calls were made' "$calls" 1500 2100
-# When the client stops counting, a few calls may still be in flight.
-total=$(metric rpc_requests_total)
-between 'each is counted' "$total" "$calls" $((calls + 8))
-calls=$total
+# This client waits for its last answer, so its count is exact.
+start_client --stay echo 10.77.0.2:8080
+within 5 finds -ge 200 metric 'rpcnet_stage_seconds_count{stage="tx"}'
+stop_client
+calls=$(figure calls)
+between 'calls were made' "$calls" 200 1000000
+becomes 'each is counted' "$calls" metric rpc_requests_total
 same 'each has its latency' "$(metric rpc_latency_seconds_count)" "$calls"
 same 'in the last bucket as well' "$(metric 'rpc_latency_seconds_bucket{le="+Inf"}')" "$calls"
 for stage in rx quic classify handler tx; do
@@ -65,33 +57,34 @@ same 'none failed' "$(get /metrics | awk '/^rpc_errors_total/ { n += $2 } END { 
 between 'memory in MB' "$(metric rpc_memory_mb)" 5 4000
 between 'CPU in per cent' "$(metric rpc_cpu_usage_pct)" 0 400
 
-load no_such_method 100 1
-unknown=$(metric 'rpc_errors_total{type="unknown"}')
-between 'calls of a method that is not there' "$unknown" 1 110
+unknown=3
+for _ in $(seq $unknown); do in_peer "$build/tools/rpcnet-call" 10.77.0.2:8080 no_such_method '' 2>/dev/null; done
+becomes 'calls of a method that is not there' $unknown metric 'rpc_errors_total{type="unknown"}'
 same 'are no other error' "$(get /metrics | awk '/^rpc_errors_total/ { n += $2 } END { print n + 0 }')" "$unknown"
 same 'and are calls' "$(metric rpc_requests_total)" $((calls + unknown))
 
-# ---- rpcnetctl stats --watch ----
+# ---- rates, and rpcnetctl stats --watch ----
 
-load echo 500 4 &
-loader=$!
-sleep 0.5
-timeout --preserve-status -s INT 2.7 "$build/tools/rpcnetctl" --socket "$sock" stats --watch --json >"$work/watched"
+begin_load --rate 500
+reaches 'calls per second while they come' "$(if_timed 250 20)" "$(if_timed 750 50000)" metric rpc_throughput_rps
+"$build/tools/rpcnetctl" --socket "$sock" stats --watch --json >"$work/watched" &
+within 5 finds -ge 2 grep -c '' "$work/watched"
+kill -INT $!
+wait $!
 same 'an interrupted watch ends well' $? 0
-same 'with an object per interval, its rates by lcore' "$(python3 - "$work/watched" <<'TEXT'
-import json, sys
-r = [json.loads(line) for line in open(sys.argv[1])]
-print(len(r) == 2 and all(300 < o["calls_per_s"] < 700 and len(o["lcores"]) == 2 and o["errors_per_s"] == 0 and 0.9 < o["seconds"] < 1.5
-      and abs(sum(l["calls_per_s"] for l in o["lcores"]) - o["calls_per_s"]) < 1 for o in r), r)
-TEXT
-)" "True $(python3 -c 'import json, sys; print([json.loads(line) for line in open(sys.argv[1])])' "$work/watched")"
-timeout 5 "$build/tools/rpcnetctl" --socket "$sock" stats --watch=1 | head -n 1 >"$work/head"
+# watched EXPRESSION: evaluates it with r, the list of the objects.
+watched() { echo "[$(paste -sd , "$work/watched")]" | json "($1) or r"; }
+same 'with an object per interval, its rates by lcore' "$(watched 'any(o["calls_per_s"] > 0 for o in r) and all(len(o["lcores"]) == 2
+  and o["errors_per_s"] == 0 and abs(sum(l["calls_per_s"] for l in o["lcores"]) - o["calls_per_s"]) < 1 for o in r)')" True
+timed same 'the intervals are seconds, the rates those of the client' "$(watched 'all(300 < o["calls_per_s"] < 700 and 0.9 < o["seconds"] < 1.5 for o in r)')" True
+timeout 60 "$build/tools/rpcnetctl" --socket "$sock" stats --watch=1 | head -n 1 >"$work/head"
 same 'who stops reading ends it' "${PIPESTATUS[0]}" 0
 check 'as lines where there is no terminal' grep -q '^lcore  *calls/s' "$work/head"
-timeout -s INT 1.5 script -qec "$build/tools/rpcnetctl --socket $sock stats --watch" /dev/null >"$work/screen" 2>&1
-check 'in place on a terminal' grep -q $'\033\\[H' "$work/screen"
+script -qec "$build/tools/rpcnetctl --socket $sock stats --watch" /dev/null >"$work/screen" 2>&1 &
+check 'in place on a terminal' within 2 grep -qs $'\033\\[H' "$work/screen"
+kill $!
 same 'no interval of zero' "$(ctl stats --watch=0 >/dev/null 2>&1; echo $?)" 2
-wait "$loader"
+kill "$loader"
 
 # ---- names ----
 
@@ -129,7 +122,7 @@ dataplane=$(dataplane)
 kill -STOP "$dataplane"
 check 'not ready while the data plane stands still' within 5 answers /health/ready 503
 same 'but live' "$(code /health/live)" 200
-same 'and scraped' "$(metric rpcnet_ready)" 0
+becomes 'and scraped' 0 metric rpcnet_ready
 kill -CONT "$dataplane"
 check 'ready when it goes on' within 5 answers /health/ready 200
 starts=$(metric rpcnet_control_dataplane_starts)

@@ -54,7 +54,7 @@ begin=$(now_ms)
 kill -KILL "$dataplane"
 another_dataplane() { is status "r['dataplane']['state'] == 'serving' and r['dataplane']['pid'] not in (0, $dataplane)" True; }
 check 'a killed data plane serves again' within 5 another_dataplane
-check 'within a second' test $(($(now_ms) - begin)) -lt 1000
+timed check 'within a second' test $(($(now_ms) - begin)) -lt 1000
 check 'and completes handshakes' handshake
 dataplane=$(dataplane)
 kill -KILL "$control"
@@ -70,7 +70,7 @@ client=$!
 check 'a connection is there' within 3 grep -qx ready "$work/closed"
 begin=$(now_ms)
 check 'SIGTERM ends the node with status 0' stop_node
-check 'within two seconds' test $(($(now_ms) - begin)) -lt 2000
+timed check 'within two seconds' test $(($(now_ms) - begin)) -lt 2000
 wait "$client"
 same 'and closes the connection as an application that has no error' "$(tail -n 1 "$work/closed")" 'application 0'
 

@@ -38,10 +38,10 @@ TEXT
 read -ra plugin_options < <(pkg-config --cflags --libs "$build/meson-private/rpcnet-plugin.pc")
 # compile OUTPUT SOURCE
 compile() { cc -O2 -Iinclude "$2" "${plugin_options[@]}" -o "$1" && chmod 755 "$1"; }
-call() { in_peer timeout 20 "$build/tools/rpcnet-call" --ca "$work/tls/node.crt" 10.77.0.2:8080 "$@" 2>&1; }
+call() { in_peer timeout 120 "$build/tools/rpcnet-call" --ca "$work/tls/node.crt" 10.77.0.2:8080 "$@" 2>&1; }
 cancels() { [ "$(call cancelled '')" = "$1" ]; }
 
-# Prints the answers of the service, one line each.
+# answers COMMAND...: prints the answers of the service, one line each. A reader waits for the command.
 answers() {
   echo "mirror: $(call mirror Ada)"
   echo "error: $(call refuse 4)"
@@ -53,9 +53,11 @@ answers() {
   echo "timeout: $(call never '')"
   within 2 cancels 1 && echo 'the handler learns of the timeout'
   # The reader is late, so the client stops reading, and the service has to wait.
-  printf '20000\n3\n' | call --stream lines | { sleep 0.3 && cat; } >"$work/lines"
+  printf '20000\n3\n' | call --stream lines | { "$@"; cat; } >"$work/lines"
   echo "stream: $(grep -c '^ *[0-9]*$' "$work/lines") $(cksum <"$work/lines")"
-  { echo 1 && sleep 0.3 && printf '%2000s\n' 1; } | call --stream lines >/dev/null
+  : >"$work/first"
+  # shellcheck disable=SC2094 # the second item waits for the answer to the first
+  { echo 1 && within 2 test -s "$work/first" && printf '%2000s\n' 1; } | call --stream lines >"$work/first"
   within 2 cancels 2 && echo 'the handler learns of the reset'
 }
 
@@ -70,7 +72,7 @@ start_node
 "$build/tests/system/plugin-service" 2>"$work/app.log" &
 app=$!
 check 'the application attaches' within 5 cancels 0
-answers >"$work/of-app"
+answers sleep 0.3 >"$work/of-app"
 sed 's/^/# /' "$work/of-app"
 check 'it sends all of a large result' grep -q '^large: 300000[01] ' "$work/of-app"
 check 'and all items of a stream' grep -q '^stream: 20003 ' "$work/of-app"
@@ -84,7 +86,7 @@ stop_node
 configure "$plugin"
 start_node
 check 'the log names the plugin' grep -q "plugin trial loaded from $plugin: 9 method" "$log"
-answers >"$work/of-plugin"
+answers within 2 finds -ge 1 total plugins.held_back >"$work/of-plugin"
 check 'the plugin gives the same answers' diff "$work/of-app" "$work/of-plugin"
 between 'it had to wait for the reader' "$(total plugins.held_back)" 1 20000
 nothing_left() { [ "$(total plugins.in_flight plugins.memory_bytes plugins.misuse)" = 0 ]; }
@@ -121,7 +123,7 @@ bad=$work/bad.so
 # refused NAME REASON: the node must end with status 2, and say this about the file.
 refused() {
   configure "$bad"
-  in_us timeout 10 "$build/control/rpcnetd" --config "$work/node.yaml" >"$log" 2>&1
+  in_us timeout 60 "$build/control/rpcnetd" --config "$work/node.yaml" >"$log" 2>&1
   same "$1" "$? $(grep -cF "plugin $bad: $2" "$log")" '2 1'
 }
 # make_bad MAJOR MINOR BODY: a plugin with this ABI and this body of its setup.

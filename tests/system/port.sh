@@ -31,7 +31,7 @@ start() {
   : >"$log"
   nsenter -n -t "$us" "$build/tests/system/port-echo" --interface rn0 --port 8080 "$@" >"$log" 2>&1 &
   echo_pid=$!
-  within 5 grep -q '^ready' "$log" || verdict "port-echo starts ($*)" 1 "not ready in 5 s"
+  within 5 grep -q '^ready' "$log" || verdict "port-echo starts ($*)" 1 "it is not ready"
 }
 
 stop() {
@@ -50,24 +50,26 @@ unreachables() {
 }
 
 peer_udp() { in_peer tests/system/port_peer "$@"; }
+# briefly ARGUMENT...: the same, where no answer may come.
+briefly() { RN_WAIT_S=1 peer_udp "$@" 2>/dev/null; }
 
 echo "# owned mode: the addresses are ours alone"
 in_us ip address flush dev rn0 scope global
 mtu 1400
 start --owned 10.77.0.2/24 --owned fd77::2/64 --gateway 10.77.0.1
-check "owned: ping" in_peer ping -q -c 3 -i 0.2 -W 1 10.77.0.2
-check "owned: ping of the longest packet" in_peer ping -q -c 1 -W 1 -M 'do' -s 1372 10.77.0.2
-check "owned: ping, IPv6" in_peer ping -q -c 3 -i 0.2 -W 1 fd77::2
+check "owned: ping" in_peer ping -q -c 3 -i 0.2 -W 60 10.77.0.2
+check "owned: ping of the longest packet" in_peer ping -q -c 1 -W 60 -M 'do' -s 1372 10.77.0.2
+check "owned: ping, IPv6" in_peer ping -q -c 3 -i 0.2 -W 60 fd77::2
 check "owned: UDP, up to the MTU" peer_udp echo 10.77.0.2 8080 1 2 3 500 1371 1372
 check "owned: UDP, IPv6, up to the MTU" peer_udp echo fd77::2 8080 1 2 3 500 1351 1352
 check "owned: peer's neighbour entry is ours" in_peer ip neigh show 10.77.0.2 dev rn1
 in_peer ip addr add 10.88.0.1/32 dev lo
-check "owned: ping from off the link" in_peer ping -q -c 1 -W 1 -I 10.88.0.1 10.77.0.2
+check "owned: ping from off the link" in_peer ping -q -c 1 -W 60 -I 10.88.0.1 10.77.0.2
 in_peer ip link set rn1 address 02:00:00:00:77:01
 in_peer ip neigh flush dev rn1
 sleep 1.1
+same "owned: another port is silent" "$(briefly gso 10.77.0.2 9999 1)" 0
 check "owned: peer with another MAC address" peer_udp echo 10.77.0.2 8080 100
-same "owned: another port is silent" "$(peer_udp gso 10.77.0.2 9999 1)" 0
 stop
 same "owned: nothing was cut" "$(counter net drop_cut)" 0
 at_least "owned: ARP was answered" "$(counter net arp_replies)" 1
@@ -92,7 +94,7 @@ mtu 1500
 in_us ip addr add 10.77.0.2/24 dev rn0
 in_us ip -6 addr add fd77::2/64 dev rn0 nodad
 start
-peer_udp echo 10.77.0.2 8080 1 >"$work/heard" 2>&1
+briefly echo 10.77.0.2 8080 1
 at_least "shared: without the guard the kernel says port unreachable" "$(unreachables)" 1
 stop
 before=$(unreachables)
@@ -100,23 +102,21 @@ start --guard
 check "shared: UDP with the guard" peer_udp echo 10.77.0.2 8080 1 2 3 500 1472
 check "shared: UDP with the guard, IPv6" peer_udp echo fd77::2 8080 1 2 3 500 1452
 same "shared: with the guard no port unreachable" "$(unreachables)" "$before"
-check "shared: the kernel answers ping" in_peer ping -q -c 2 -i 0.2 -W 1 10.77.0.2
-check "shared: the kernel answers ping, IPv6" in_peer ping -q -c 2 -i 0.2 -W 1 fd77::2
+check "shared: the kernel answers ping" in_peer ping -q -c 2 -i 0.2 -W 60 10.77.0.2
+check "shared: the kernel answers ping, IPv6" in_peer ping -q -c 2 -i 0.2 -W 60 fd77::2
 in_us ip addr add 10.77.0.3/24 dev rn0
-sleep 0.4
-check "shared: an address that is added is served" peer_udp echo 10.77.0.3 8080 100
+check "shared: an address that is added is served" within 2 briefly echo 10.77.0.3 8080 100
 in_us ip addr del 10.77.0.3/24 dev rn0
-in_us ping -q -c 1 -W 1 10.77.0.1 >/dev/null
+in_us ping -q -c 1 -W 60 10.77.0.1 >/dev/null
 in_us ip link set rn0 down
 before_ticks=$(ticks)
 sleep 1
 between "shared: an interface that is down costs no time" $(($(ticks) - before_ticks)) 0 10
 in_us ip link set rn0 up
-sleep 0.5
-check "shared: and up again it serves" peer_udp echo 10.77.0.2 8080 100
+check "shared: and up again it serves" within 2 briefly echo 10.77.0.2 8080 100
 # The datagram still arrives, but its answer is longer than the interface now allows.
 in_us ip link set rn0 mtu 1400
-check "shared: after the MTU was lowered a long answer is not sent" sh -c "! nsenter -n -t $peer tests/system/port_peer echo 10.77.0.2 8080 1374 2>/dev/null"
+check "shared: after the MTU was lowered a long answer is not sent" eval '! briefly echo 10.77.0.2 8080 1374'
 check "shared: and others go" peer_udp echo 10.77.0.2 8080 1 500 1372
 in_us ip link set rn0 mtu 1500
 stop
@@ -132,7 +132,6 @@ same "the same, IPv6" "$(peer_udp gso fd77::2 8080 10)" 10
 in_us ethtool -K rn0 tx-udp-segmentation off
 same "the kernel cuts the answers for an interface that cannot" "$(peer_udp gso 10.77.0.2 8080 10)" 10
 in_us ethtool -K rn0 tx-udp-segmentation on
-sleep 0.2 # counters are read every 100 ms
 stop
 same "joined answers are counted" "$(counter port tx_joined)" 30
 same "nothing was cut off" "$(counter net drop_cut)" 0

@@ -80,9 +80,9 @@ same 'control has no descriptor of the key' "$(find "/proc/$control/fd" -lname '
 same 'the data plane has its descriptors and no more' \
   "$(find "/proc/$dataplane/fd" -mindepth 1 | sed 's/.*\///' | sort -n | tr '\n' ' ')" '0 1 2 3 4 5 6 7 8 9 '
 check 'one signature of the four schemes was made' within 2 is stats 'r["control"]["sign_done"]' 1
-check 'and seven refused: not a CertificateVerify, or no scheme of the key' is stats 'r["control"]["sign_refused"]' 7
-check 'the data plane got the signature' logged 'job 2027: signed, \(6[4-9]\|7[0-2]\) bytes'
-check 'and the refusals' logged 'job 1002027: refused, 0 bytes'
+check 'and seven refused: not a CertificateVerify, or no scheme of the key' within 2 is stats 'r["control"]["sign_refused"]' 7
+check 'the data plane got the signature' within 2 logged 'job 2027: signed, \(6[4-9]\|7[0-2]\) bytes'
+check 'and the refusals' within 2 logged 'job 1002027: refused, 0 bytes'
 check 'every lcore publishes' within 2 is stats '[l["metrics"]["quic"]["conns"] for l in r["lcores"]]' '[7, 8]'
 check 'busy share is measured' within 4 is status 'round(r["dataplane"]["lcores"][1]["busy_share"], 2)' 0.25
 check 'table of status' grep -q 'data plane   serving' <(ctl status)
@@ -97,10 +97,10 @@ check 'and from rpcnetd' grep -qx "$node absent" <<<"$found"
 
 # ---- a client of the admin socket that behaves badly ----
 
-python3 - "$sock" >"$work/admin" <<'TEXT'
+python3 - "$sock" "$(if_timed 7 inf)" >"$work/admin" <<'TEXT'
 import socket, sys, time
 def dial():
-    s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); s.settimeout(8); return s
+    s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); s.settimeout(120); return s
 def rest(s):
     got = b""
     try:
@@ -118,11 +118,12 @@ def talk(data):
     return rest(s)
 for line in b"{\n", b'{"request": "quit"}\n', b'{"request": ["status"]}\n', b"x" * 5000:
     print(talk(line))
+begin = time.monotonic()
 silent = [dial() for _ in range(40)]
 print("full:", rest(silent[-1]))
-begin = time.monotonic()
-print("silent:", rest(silent[0]), 4 < time.monotonic() - begin < 7)
-time.sleep(1)
+print("silent:", rest(silent[0]), 4 < time.monotonic() - begin < float(sys.argv[2]))
+for s in silent:
+    rest(s)
 print("after:", talk(b'{"request": "status"}\n')[:12])
 TEXT
 same 'malformed requests get an error' "$(grep -c '"ok":false' "$work/admin")" 3
@@ -139,7 +140,7 @@ kill -KILL "$dataplane"
 another_dataplane() { is status "r['dataplane']['state'] == 'serving' and r['dataplane']['pid'] not in (0, $dataplane)" True; }
 check 'a killed data plane is started again' within 5 another_dataplane
 took=$(($(now_ms) - begin))
-check 'within a second' test "$took" -lt 1000
+timed check 'within a second' test "$took" -lt 1000
 check 'with the next epoch' is status 'r["dataplane"]["epoch"]' $(((epoch + 1) % 256))
 same 'by the same control' "$(control)" "$control"
 
@@ -148,7 +149,7 @@ kill -KILL "$control"
 check 'a killed control is started again' within 5 another control "$control"
 check 'it attaches to the running data plane' within 2 serving
 same 'which is the same' "$(dataplane)" "$dataplane"
-check 'and was told' logged 'says hello'
+check 'and was told' within 2 logged 'says hello'
 check 'and its epoch did not change' is status 'r["dataplane"]["epoch"]' $(((epoch + 1) % 256))
 check 'and was started twice in all' is status 'r["dataplane"]["starts"]' 2
 
@@ -177,7 +178,7 @@ same 'SIGHUP to the process group ends neither control nor the data plane' "$(co
 begin=$(now_ms)
 stop_node
 same 'SIGTERM ends the node with status 0' $? 0
-check 'at once' test $(($(now_ms) - begin)) -lt 1500
+timed check 'at once' test $(($(now_ms) - begin)) -lt 1500
 check 'lcores were told to close' logged 'lcore [01]: shutdown with code 0'
 check 'the data plane is gone' gone "$dataplane"
 check 'control is gone' gone "$control"
@@ -206,8 +207,8 @@ start scribble
 within 5 serving
 control=$(control)
 sleep 1.5
-same 'control survives nonsense in its rings' "$(control)" "$control"
-check 'and counts it' within 5 is stats 'r["control"]["ring_corrupt"] > 100' True
+check 'control counts nonsense in its rings' within 5 is stats 'r["control"]["ring_corrupt"] > 100' True
+same 'and survives it' "$(control)" "$control"
 stop_node
 same 'and ends the node as always' $? 0
 
@@ -235,12 +236,13 @@ check 'without rpcnetd control ends' within 2 gone "$control"
 # ---- a data plane that crashes at every start ----
 
 export RN_FAKE_CALM=$work/calm
+begin=$(now_ms)
 start crash
 starts() { grep -c 'rpcnet-dataplane started' "$log"; }
-sleep 6
-# Pauses of 0, 50, 100, 200, 400, 800, 800 ... ms, and 150 ms of life after each: nine starts in six
-# seconds.
-between 'a crash loop is slowed down, and goes on' "$(starts)" 6 11
+check 'a crash loop goes on' within 6 finds -ge 9 starts
+# Pauses of 0, 50, 100, 200, 400, 800, 800 ... ms, and 150 ms of life after each, take 4.3 s. A slow start
+# that makes a life last a second resets the pause; then they take at least 2.5 s.
+between 'and is slowed down: ms for nine starts' $(($(now_ms) - begin)) "$(if_timed 4000 2500)" "$(if_timed 6000 600000)"
 check 'rpcnetd and control stay' test -n "$(control)"
 touch "$RN_FAKE_CALM"
 check 'when what makes it crash is gone, it serves' within 2 serving
@@ -248,7 +250,7 @@ sleep 1
 crashes=$(starts) dataplane=$(dataplane) begin=$(now_ms)
 kill -KILL "$dataplane"
 check 'and after a second of life it is started without a pause again' within 2 another_dataplane
-check 'in less time than the pause was' test $(($(now_ms) - begin)) -lt 700
+timed check 'in less time than the pause was' test $(($(now_ms) - begin)) -lt 700
 same 'once' "$(starts)" $((crashes + 1))
 stop_node
 same 'the node ends as always' $? 0
@@ -305,7 +307,7 @@ config
 
 python3 - "$work/notify" >"$work/notified" <<'TEXT' &
 import socket, sys
-s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM); s.bind(sys.argv[1]); s.settimeout(8)
+s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM); s.bind(sys.argv[1]); s.settimeout(120)
 for _ in range(2):
     print(s.recv(4096).decode(), flush=True)
 TEXT

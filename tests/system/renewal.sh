@@ -25,13 +25,13 @@ renewals=${1:-$renewals}
 source tests/system/lib/pair.sh
 served=$work/served # the directory that the configuration names
 mkdir "$served"
-# A handshake may take 3 s here, and wait 2 s for its signature. So an old key is needed for 5 s.
+# An old key is needed for as long as a handshake may take, and may wait for its signature.
 cat >"$work/node.yaml" <<TEXT
 node: { run_dir: $work/run }
 port: { interface: rn0 }
 lcores: { count: 2 }
 tls: { cert: $served/node.crt, key: $served/node.key }
-quic: { handshake_timeout: 3s, signature_timeout: 2s }
+quic: { handshake_timeout: $(if_timed 3s 6s), signature_timeout: $(if_timed 2s 5s) }
 TEXT
 
 # ---- certificates ----
@@ -52,10 +52,10 @@ link() {
   ln -sfn "../$1" "$served/..next"
   mv -T "$served/..next" "$served/..data"
 }
-# put FILE N: installs this file of certificate N by renaming.
+# put N FILE...: installs these files of certificate N by renaming, with no pause between them.
 put() {
-  cp "$work/$2/$1" "$served/$1.next"
-  mv "$served/$1.next" "$served/$1"
+  mkdir -p "$work/next"
+  (cd "$work/$1" && cp "${@:2}" ../next) && mv "$work"/next/* "$served"
 }
 
 # ---- the node ----
@@ -68,45 +68,32 @@ warnings() { grep -c 'the certificates in use stay' "$log"; }
 # key_in N PROCESS: the forms of key N that are in the memory of that process, or "absent".
 key_in() { tests/system/lib/key_search "$work/$1/node.key" "$("$2")" 2>&1 | cut -d ' ' -f 2-; }
 found() { key_in "$1" control | grep found; }
-# forgotten N: waits until control has forgotten key N. Prints the forms of the key that are left.
-forgotten() {
-  local left
-  for _ in $(seq 10); do
-    left=$(key_in "$1" control)
-    [ "$left" != absent ] || return 0
-    sleep 1
-  done
-  echo "$left"
-  return 1
-}
 
 # shown: the certificates that new connections see, each once. Connections from many ports reach
 # both lcores.
 shown() {
   for _ in $(seq 12); do
-    in_peer timeout 15 openssl s_client -quic -alpn h3 -connect 10.77.0.2:8080 </dev/null 2>/dev/null | sed -n 's/^subject=CN *= *//p' &
+    in_peer timeout 60 openssl s_client -quic -alpn h3 -connect 10.77.0.2:8080 </dev/null 2>/dev/null | sed -n 's/^subject=CN *= *//p' &
   done | sort -u | tr '\n' ' '
 }
 
 # ---- clients ----
 
 check_ca=(--ca "$work/ca.crt")
-# begin_load SECONDS: 1,000 calls and 100 new connections a second.
-begin_load() {
-  bench load "${check_ca[@]}" --connections 20 --rate 1000 --duration "$1" >"$work/load" 2>"$work/load.err" &
-  loader=$!
-  bench handshake "${check_ca[@]}" --connections 50 --rate 100 --duration "$1" >"$work/handshakes" 2>"$work/handshakes.err" &
-  connector=$!
+# begin_clients: 1,000 calls and 100 new connections a second.
+begin_clients() {
+  again load load "${check_ca[@]}" --connections 20 --rate 1000 --duration 3
+  again handshakes handshake "${check_ca[@]}" --connections 50 --rate 100 --duration 3
   begin_calls
 }
-# end_load NAME: ends the clients, and checks that none of them noticed anything.
-end_load() {
-  wait "$loader" "$connector"
+# end_clients NAME: ends the clients, and checks that none of them noticed anything.
+end_clients() {
+  enough
   stop_client
-  echo "# $(fields calls <"$work/load") calls, $(fields calls <"$work/handshakes") handshakes"
+  echo "# $(sum_of load calls) calls, $(sum_of handshakes calls) handshakes"
   ctl turns | sed -n '1,4s/^/# /p'
-  same "$1: no handshake failed" "$(fields errors <"$work/handshakes")" 0
-  same "$1: no call failed" "$(fields errors <"$work/load")" 0
+  same "$1: no handshake failed" "$(sum_of handshakes errors)" 0
+  same "$1: no call failed" "$(sum_of load errors)" 0
   same "$1: no connection was closed" "$(figure failed resets closed_otherwise)" '0 0 0'
 }
 
@@ -120,9 +107,8 @@ start_node
 dataplane=$(dataplane)
 same 'the node shows its first certificate' "$(shown)" 'n-0 '
 check 'the search finds the key in use' found 0
-# The load lasts as long as the renewals. Each renewal waits until the key before the last is
-# forgotten.
-begin_load $((renewals * 8 + 5))
+# Each renewal waits until the key before the last is forgotten.
+begin_clients
 slowest=0
 for n in $(seq "$renewals"); do
   issue "$n"
@@ -130,21 +116,20 @@ for n in $(seq "$renewals"); do
   if [ "$n" -le $((renewals / 2)) ]; then
     link "$n"
   else
-    put node.key "$n"
-    put node.crt "$n"
+    put "$n" node.key node.crt
   fi
   within 20 renewed "$n" || break
   took=$(($(date +%s%3N) - begun))
   [ "$took" -le "$slowest" ] || slowest=$took
 done
 same "$renewals renewals are all in use" "$(control_stat certs_renewed)" "$renewals"
-between 'each within 15 seconds of the change' "$slowest" 1 15000
-end_load 'renewals'
+timed between 'each within 15 seconds of the change' "$slowest" 1 15000
+end_clients 'renewals'
 same 'all lcores show the last one' "$(shown)" "n-$renewals "
 same 'the data plane is the same' "$(dataplane)" "$dataplane"
 same 'nothing was complained about' "$(warnings)" 0
 check 'the key in use is in the memory of control' found "$renewals"
-check 'the key before it is not, seconds later' forgotten $((renewals - 1))
+patience=2 becomes 'the key before it is not, seconds later' absent key_in $((renewals - 1)) control
 same 'nor is the first one' "$(key_in 0 control)" absent
 same 'none was ever in the data plane' "$(key_in "$renewals" dataplane) $(key_in 0 dataplane)" 'absent absent'
 
@@ -152,13 +137,13 @@ same 'none was ever in the data plane' "$(key_in "$renewals" dataplane) $(key_in
 
 n=$((renewals + 1))
 issue "$n"
-begin_load 22
-put node.key "$n"
+begin_clients
+put "$n" node.key
 complained() { [ "$(warnings)" = "$1" ]; }
 check 'half a renewal is noticed' within 5 complained 1
 check 'with its cause' grep -q "node.key: is not the key of the first certificate in $served/node.crt" "$log"
 same 'the old pair serves on' "$(shown)" "n-$renewals "
-put node.crt "$n"
+put "$n" node.crt
 check 'with its other half it is used' within 5 uses "$n"
 head -c 300 "$work/$n/node.crt" >"$served/node.crt.next"
 mv "$served/node.crt.next" "$served/node.crt"
@@ -170,17 +155,16 @@ same 'the old pair serves on' "$(shown)" "n-$n "
 kill -KILL "$(control)"
 check 'also after control was killed' within 10 uses "$n"
 same 'on all lcores' "$(shown)" "n-$n "
-end_load 'broken files'
+end_clients 'broken files'
 
 # ---- control is killed while it renews ----
 
 kills=$((renewals < 10 ? 2 : 5))
-begin_load $((kills * 8))
+begin_clients
 for _ in $(seq $kills); do
   n=$((n + 1))
   issue "$n"
-  put node.key "$n"
-  put node.crt "$n"
+  put "$n" node.key node.crt
   # The files are offered after one or two seconds; it then takes milliseconds until all lcores use
   # them, and seconds until the old key is forgotten.
   sleep "$(awk -v r="$RANDOM" 'BEGIN { printf "%.3f", 0.9 + 1.5 * r / 32768 }')"
@@ -189,9 +173,9 @@ for _ in $(seq $kills); do
 done
 check 'control killed during renewals: the last one is used' uses "$n"
 same 'on all lcores' "$(shown)" "n-$n "
-end_load 'control killed'
+end_clients 'control killed'
 same 'the data plane is the same' "$(dataplane)" "$dataplane"
-check 'the key before is forgotten' forgotten $((n - 1))
+patience=2 becomes 'the key before is forgotten' absent key_in $((n - 1)) control
 stop_node
 same 'the node ends' $? 0
 [ "$failures" = 0 ]

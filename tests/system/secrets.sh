@@ -47,7 +47,7 @@ loader = importlib.machinery.SourceFileLoader("key_search", "tests/system/lib/ke
 module = importlib.util.module_from_spec(importlib.util.spec_from_loader("key_search", loader))
 loader.exec_module(module)
 held = module.needles(sys.argv[1])
-time.sleep(60)
+time.sleep(600)
 PYTHON
   holder=$!
 }

@@ -31,7 +31,7 @@ socat -u "UNIX-RECV:$work/notify" "CREATE:$work/notified" 2>/dev/null &
 within 5 test -S "$work/notify"
 WORK=$work NOTIFY_SOCKET=$work/notify "$work/bin/rpcnetd" --config "$work/node.yaml" >"$log" 2>&1 &
 node=$!
-check 'status waits for the node' grep -q 'data plane   serving' <(ctl status --wait 20 2>&1)
+check 'status waits for the node' grep -q 'data plane   serving' <(ctl status --wait 120 2>&1)
 check 'systemd is told' within 5 notified READY=1
 same 'control has the user of that name' "$(ps -o user= -p "$(control)")" daemon
 check 'no restart is due' is status 'r["restart_due"]' False
@@ -47,7 +47,7 @@ for process in control dataplane; do
   pid=$("$process")
   kill -KILL "$pid"
   check "$process comes back" within 5 another "$process" "$pid"
-  check 'as the old program' ctl status --wait 20
+  check 'as the old program' ctl status --wait 120
 done
 check 'the next control knows that a restart is due' within 5 is status 'r["restart_due"]' True
 

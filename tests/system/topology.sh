@@ -46,8 +46,7 @@ left() {
 }
 mounts() { docker inspect -f '{{range .Mounts}}{{println .Type .Name .Source}}{{end}}' "$1" | sed '/^$/d'; }
 client() { docker ps -q --filter "label=com.docker.compose.project=$box" --filter label=com.docker.compose.service=bench; }
-# The client's container is removed when its calls end. So this keeps what is checked of it in
-# $work/client: a line with its network and capabilities, then its mounts.
+# Writes to $work/client a line with the client's network and capabilities, then its mounts.
 client_runs() {
   local id
   id=$(client) && [ -n "$id" ] &&
@@ -89,11 +88,13 @@ user=$(id -u)
 same 'the node is not root, has no capability, and no interface but a loopback' \
   "$(docker exec "$box-node" sh -c 'stat -c %u /proc/1; sed -n "s/^Cap\(Eff\|Bnd\):.//p" /proc/1/status; ls /sys/class/net' | xargs)" \
   "$user 0000000000000000 0000000000000000 lo"
-virtio bench latency --warmup 0 --duration 1 --quiet >"$work/bench" 2>"$log" &
+virtio bench load --rate 10 --duration 600 --quiet >/dev/null 2>"$log" &
 check 'its client starts' within 5 client_runs
 same 'they share one volume and nothing else' "$( (mounts "$box-node"; sed '1d;/^$/d' "$work/client") | sort | uniq -d | cut -d ' ' -f 1,2)" "volume ${box}_vhost"
 same 'the client has no network either' "$(head -n 1 "$work/client")" 'none [ALL]'
+docker rm -f "$(client)" >/dev/null
 wait $!
+virtio bench latency --warmup 0 --duration 1 --quiet >"$work/bench" 2>"$log"
 same 'and its calls are answered' "$? $(grep -c '^errors  *0 ' "$work/bench")" '0 1'
 
 echo '# a director before workers on the published crate'

@@ -13,7 +13,6 @@ esac
 [ -n "${RPCNET_IN_ENV:-}" ] || exec tools/in-env tests/system/unit.sh
 # shellcheck source=tests/system/lib/pair.sh
 source tests/system/lib/pair.sh
-patience=3
 
 # The package's configuration, with the driver and the UDP port that need the most.
 sed -e "s,/etc/rpcnet/node\.\(crt\|key\),$work/tls/node.\1," -e "s,/var/lib/rpcnet,$work," -e "s,^node:,&\n  run_dir: $work/run," \
@@ -39,14 +38,14 @@ same 'and ends in order' $? 0
 for capability in $granted; do
   # shellcheck disable=SC2086
   only ${granted/$capability/}
-  timeout 10 "${inside[@]}" "$build/control/rpcnetd" --config "$work/node.yaml" 2>"$log"
+  timeout 60 "${inside[@]}" "$build/control/rpcnetd" --config "$work/node.yaml" 2>"$log"
   same "without $capability it does not start, and names it" "$? $(grep -o 'missing: [^;]*' "$log")" "1 missing: $capability"
 done
 
 # shellcheck disable=SC2086
 only $granted
 sed -i 's/interface: rn0/interface: late0/' "$work/node.yaml"
-NOTIFY_SOCKET=$work/notify timeout 10 "${inside[@]}" "$build/control/rpcnetd" --config "$work/node.yaml" 2>"$log"
+NOTIFY_SOCKET=$work/notify timeout 60 "${inside[@]}" "$build/control/rpcnetd" --config "$work/node.yaml" 2>"$log"
 same 'without its interface it ends so that the unit starts it again' "$? $(grep -o 'no network interface late0' "$log")" '1 no network interface late0'
 same 'however often, and with growing pauses' "$(grep -cxE 'Restart=on-failure|StartLimitIntervalSec=0|RestartSteps=[1-9]|RestartMaxDelaySec=[1-9]' debian/rpcnet.service)" 4
 

@@ -21,7 +21,7 @@ esac
 [ -n "${RPCNET_IN_ENV:-}" ] || exec tools/in-env tests/system/upgrade.sh "$@"
 # shellcheck source=tests/system/lib/pair.sh
 source tests/system/lib/pair.sh
-upgrades=${1:-3} disturbed=${2:-3} patience=1
+upgrades=${1:-3} disturbed=${2:-3}
 RANDOM=${RN_SEED:=$RANDOM}
 echo "seed $RN_SEED"
 
@@ -44,11 +44,13 @@ put_all
 
 common="tls: { cert: $work/tls/node.crt, key: $work/tls/node.key }
 limits: { handshakes_per_prefix: 100000 }"
+# The test stops the worker's data plane for the time of an upgrade.
+suspicion="suspicion_multiplier: $(if_timed 4 60)"
 cat >"$work/node.yaml" <<TEXT
 $common
 node: { run_dir: $work/run, drain_timeout: 1s }
 port: { interface: rn0 }
-cluster: { enabled: true }
+cluster: { enabled: true, $suspicion }
 http: { enabled: true }
 apps: { tags: { role: worker } }
 TEXT
@@ -56,8 +58,11 @@ cat >"$work/director.yaml" <<TEXT
 $common
 node: { run_dir: $work/director }
 port: { interface: rn1 }
-cluster: { enabled: true, seeds: ["10.77.0.2:8080"] }
-director: { enabled: true, routes: [{ method: greet, tags: { role: worker } }, { method: lines, tags: { role: worker }, timeout: none }] }
+cluster: { enabled: true, $suspicion, seeds: ["10.77.0.2:8080"] }
+director:
+  enabled: true
+  silence_timeout: $(if_timed 3s 30s)
+  routes: [{ method: greet, tags: { role: worker } }, { method: lines, tags: { role: worker }, timeout: none }]
 TEXT
 start_node
 # The director is PID 1, as in a container.
@@ -83,7 +88,7 @@ remembered() {
   value members 'sorted((m["state"], sorted(m["tags"].items())) for m in r["members"])'
   ctl block | grep -c 198.51.100.0/24
   ctl config node.drain_timeout
-  in_us curl -s --max-time 5 http://127.0.0.1:9464/health/live
+  in_us curl -s --max-time 60 http://127.0.0.1:9464/health/live
   bpf_programs
 }
 descriptors() { find "/proc/$node/fd" -mindepth 1 | wc -l; }
@@ -94,24 +99,18 @@ first_dataplane=$(dataplane)
 
 # ---- upgrades under load ----
 
-# load NAME NAMESPACE ARGUMENT...: runs the client steady until stop_load.
+# load NAME NAMESPACE ARGUMENT...: runs the client steady until it is killed.
 declare -A loads
 load() {
   nsenter -n -t "$2" "$build/tests/system/steady" "${@:3}" >"$work/$1" 2>&1 &
   loads[$1]=$!
   within 5 grep -qs '^answered' "$work/$1"
 }
-# again NAME MODE OPTION...: runs rpcnet-bench again and again, until the file stop is there.
-again() {
-  until [ -e "$work/stop" ]; do bench "${@:2}" -d 0.5 || echo '{"errors": 1}'; done >"$work/$1" &
-  loads[$1]=$!
-}
-sum_of() { python3 -c 'import json, sys; print(sum(json.loads(l).get(sys.argv[1], 0) for l in sys.stdin))' "$2" <"$work/$1"; }
 load built-in "$peer" --stay echo 10.77.0.2:8080
 load application "$peer" --stay greet 10.77.0.2:8080
 load forwarded "$us" --stay greet 10.77.0.1:8080
-again many load -m greet -c 8 -r 10000
-again new handshake -c 4 -r 200
+again many load -m greet -c 8 -r 10000 -d 0.5
+again new handshake -c 4 -r 200 -d 0.5
 # One stream stays open, through the director. The answer to each item has one line "0".
 until [ -e "$work/stop" ]; do echo 1 && sleep 0.05; done | tee "$work/items" | stream >"$work/lines" &
 loads[stream]=$!
@@ -196,21 +195,21 @@ same 'and the old rpcnetd is back' "$(stat -Lc %i "/proc/$node/exe")" "$old_rpcn
 
 # ---- what the clients saw of all this ----
 
-touch "$work/stop"
+enough
 for name in built-in application forwarded; do
   kill "${loads[$name]}"
   wait "${loads[$name]}"
   echo "# $name: $(tail -n 1 "$work/$name")"
   same "$name calls: none failed, no connection ended" "$(tail -n 1 "$work/$name" | json 'r["calls"] > 100, r["failed"], r["resets"], r["closed_otherwise"]')" '(True, 0, 0, 0)'
 done
-wait "${loads[many]}" "${loads[new]}" "${loads[stream]}"
+wait "${loads[stream]}"
 items=$(wc -l <"$work/items")
 same 'the open stream got an answer to each of its items' "$(grep -cx ' *0' "$work/lines") $((items > 10))" "$items 1"
 echo "# $(sum_of many calls) more calls of the application, $(sum_of new calls) new connections"
 same 'none of many calls, and no handshake failed' "$(sum_of many errors) $(sum_of new errors) $(($(sum_of many calls) > 0 && $(sum_of new calls) > 0))" '0 0 1'
 same 'the data plane is the same process' "$(dataplane)" "$first_dataplane"
 same 'each application has attached once' "$(grep -c 'application .* attached' "$log")" 2
-same 'members, tags, block list, configuration, HTTP socket and BPF program have stayed' "$(remembered)" "$before"
+becomes 'members, tags, block list, configuration, HTTP socket and BPF program have stayed' "$before" remembered
 same 'the director has never seen the worker fail' "$(grep -c 'cluster: .* \(failed\|left\)' "$work/director.log")" 0
 at_director ctl leave >/dev/null
 at_director ctl upgrade >/dev/null
@@ -261,6 +260,11 @@ holds_as_before() { [ "$(descriptors) $(pgrep -c -P "$node")" = "${held[0]} 2" ]
 check 'no descriptor or process is left behind' within 5 holds_as_before
 check 'and the application serves' grep -q greet <(within 5 bench latency -m greet -d 0.1 >/dev/null && ctl apps)
 
+# An open stream keeps the drain from ending.
+sed -i 's/drain_timeout: [0-9m]*s/drain_timeout: 10m/' "$work/node.yaml"
+within 5 ctl reload >/dev/null
+{ echo open && within 600 gone "$node"; } | in_peer "$build/tools/rpcnet-call" --timeout 600 --stream 10.77.0.2:8080 echo_stream >"$work/open" 2>/dev/null &
+within 5 grep -qs open "$work/open"
 all=("$node" "$(control)" "$(dataplane)")
 disturb TERM rpcnetd
 check 'SIGTERM in an upgrade drains the node' within 5 grep -q 'ending' "$log"

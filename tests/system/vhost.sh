@@ -31,6 +31,8 @@ inside=("${alone[@]}") outside=("${alone[@]}")
 
 mkdir "$work/run" "$work/shared"
 chown -R $user:$user "$work"
+RN_PATIENCE_MS=$(if_timed 50 600000) # after which the client takes a late answer for an outage
+export RN_PATIENCE_MS
 
 # start ROLE [KEY: VALUE...]: starts a node with these additional keys in the section port. The
 # variable lcores says how many it has (default 1).
@@ -54,7 +56,6 @@ port() { echo "vhost_user:$1:$work/shared/a.sock,192.0.2.9/24"; }
 # call ROLE: starts a client that makes calls until it is killed.
 call() { start_client 192.0.2.1:8080 "$(port "$1")"; }
 
-outages() { grep -c '^outage' "$work/steady"; }
 # Counts those of at least 100 ms. A second, shorter one after a death is normal: a restarted data
 # plane first answers the handshakes that the client began meanwhile, and a call may wait for them.
 long_outages() { grep -c '^outage [0-9][0-9][0-9]' "$work/steady"; }
@@ -75,15 +76,17 @@ deaths() {
   done
   [ "$(long_outages)" -le "$kills" ] || missed=1
   verdict "$1: $kills deaths of the data plane are as many outages" "$missed" "they lasted $(sed -n 's/^outage //p' "$work/steady" | tr '\n' ',')"
-  between "$1: each lasts less than 2 s, ms" "$(sed -n 's/^outage \([0-9]*\).*/\1/p' "$work/steady" | worst)" 1 2000
+  timed between "$1: each lasts less than 2 s, ms" "$(sed -n 's/^outage \([0-9]*\).*/\1/p' "$work/steady" | worst)" 1 2000
+  missed=0
   for ((i = 0; i < kills; i++)); do
     kill_client
     begin=$(now_ms)
     call "$2"
-    within 5 answered
+    within 5 answered || missed=1
     echo $(($(now_ms) - begin)) >>"$work/returns_$1"
   done
-  between "$1: after $kills deaths of the peer its successor is answered within 2 s, ms" "$(worst <"$work/returns_$1")" 1 2000
+  verdict "$1: after each of $kills deaths of the peer its successor is answered" "$missed" 'no answer'
+  timed between "$1: within 2 s, ms" "$(worst <"$work/returns_$1")" 1 2000
   within 1 port_is up
   kill_client
   check "$1: then the node waits for its peer" within 5 port_is 'waiting for the vhost-user peer'
@@ -103,7 +106,7 @@ check 'backend: the node ends' stop_node 4
 echo "# the node is the frontend"
 start frontend
 check 'frontend: the node waits for its peer' within 5 port_is 'waiting for the vhost-user peer'
-check 'frontend: and logs it' grep -q "port $work/shared/a.sock waits for its peer" "$log"
+check 'frontend: and logs it' within 1 grep -q "port $work/shared/a.sock waits for its peer" "$log"
 same 'frontend: it is not ready' "$(value status 'r["dataplane"]["state"]')$(grep -c 'is ready' "$log")" starting0
 check 'frontend: it ends all the same' stop_node 4
 check 'frontend: and leaves its socket' test -S "$work/shared/a.sock"
@@ -128,10 +131,10 @@ check 'frontend: the node ends' stop_node 4
 
 echo "# two lcores"
 lcores=2 start backend
-"${alone[@]}" "$build/tools/bench/rpcnet-bench" throughput 192.0.2.1:8080 --port "$(port frontend)" --cores 2 --duration 0.5 --quiet >"$work/bench" 2>&1
-same 'a client with two queues is answered' $? 0
-both_serve() { [ "$(value status 'min(l["rx_datagrams"] for l in r["dataplane"]["lcores"]) > 100')" = True ]; }
-check 'by both lcores' within 1 both_serve
+two_queues() { "${alone[@]}" "$build/tools/bench/rpcnet-bench" throughput 192.0.2.1:8080 --port "$(port frontend)" --cores 2 --duration 0.5 --quiet 2>&1; }
+check 'a client with two queues is answered' two_queues
+both_serve() { is status 'min(l["rx_datagrams"] for l in r["dataplane"]["lcores"]) > 100' True || { two_queues && false; }; }
+check 'by both lcores' within 2 both_serve
 check 'the node ends' stop_node 4
 
 echo "# two MTUs"

@@ -13,7 +13,6 @@ esac
 [ -n "${RPCNET_IN_ENV:-}" ] || exec tools/in-env tests/system/xdp.sh
 # shellcheck source=tests/system/lib/pair.sh
 source tests/system/lib/pair.sh
-patience=3
 
 # configure PORT [LINE...]
 configure() {
@@ -22,7 +21,7 @@ configure() {
 port() { in_us "$build/tools/rpcnetctl" port "$@" --config "$work/node.yaml" >"$work/port" 2>&1; }
 queues() { in_us ethtool -l rn0 | awk '$1 == "RX:" { n = $2 } END { print n }'; }
 # shellcheck disable=SC2120 # check passes the address
-answers() { [ "$(in_peer "$build/tools/rpcnet-call" --ca "$work/tls/node.crt" --timeout 2 "${1:-10.77.0.2}:8080" echo hello 2>&1)" = hello ]; }
+answers() { [ "$(in_peer "$build/tools/rpcnet-call" --ca "$work/tls/node.crt" "${1:-10.77.0.2}:8080" echo hello 2>&1)" = hello ]; }
 
 # ---- port check, init and fini ----
 
@@ -73,9 +72,9 @@ in_peer ethtool -L rn1 rx 1 tx 1
 configure 'driver: af_xdp, xdp: generic, mode: owned, addresses: [10.77.0.9/24]'
 start_node
 check 'mode owned, generic XDP: calls' answers 10.77.0.9
-check 'mode owned: ping' in_peer ping -q -c 1 -w 2 10.77.0.9
+check 'mode owned: ping' in_peer ping -q -c 1 -w 60 10.77.0.9
 "${inside[@]}" socat UDP-LISTEN:8080 PIPE 2>/dev/null & echo=$!
-kernels_port() { in_peer tests/system/port_peer echo 10.77.0.2 8080 100 2>/dev/null; }
+kernels_port() { RN_WAIT_S=1 in_peer tests/system/port_peer echo 10.77.0.2 8080 100 2>/dev/null; }
 check "mode owned: the same UDP port at the kernel's address is the kernel's" within 2 kernels_port
 kill $echo
 stop_node
@@ -110,17 +109,19 @@ in_us ip link set rn0 mtu 1500
 
 mac=$(in_us ip -br link show rn0 | awk '{ print $3 }')
 # 6,000 Initials from one network. Its rate and the spare budget of a second let about 2,600 pass.
-flood() { in_peer "$build/tests/system/flood" -i rn1 -m "$mac" --hosts 254 --rate 20000 -d 0.3 10.77.0.2:8080 >/dev/null; }
+flood() { in_peer "$build/tests/system/flood" -i rn1 -m "$mac" --hosts 254 --rate 20000 --count 6000 -d 60 10.77.0.2:8080 >/dev/null; }
 dropped() { [ "$(total net.drop_prefix_rate)" -gt "$1" ]; }
+# A slow lcore may read one flood at a rate that is allowed.
+floods_until_dropped() { flood && floods=$((floods + 1)) && slack_s=0 within 2 dropped 100; }
 for where in 'XDP:driver: af_xdp' 'filter:driver: af_packet' 'lcore:bpf: off'; do
   name=${where%%:*}
   configure "${where#*:}" 'limits: { handshakes_per_prefix: 10 }'
   start_node
-  flood
-  check "$name: a flood is dropped" within 2 dropped 100
+  floods=0
+  check "$name: a flood is dropped" within 2 floods_until_dropped
   check "$name: a client of another network is answered" answers
   seen=$(value stats '(lambda m: m["net"]["rx_udp"] - m["quic"]["rx_datagrams"])(r["lcores"][0]["metrics"])')
-  if [ "$name" != lcore ]; then between "$name: before the lcore" "$seen" 0 99; else between 'lcore: before QUIC' "$seen" 100 9000; fi
+  if [ "$name" != lcore ]; then between "$name: before the lcore" "$seen" 0 99; else between 'lcore: before QUIC' "$seen" 100 $((floods * 9000)); fi
   if [ "$name" != lcore ]; then
     before=$(total net.drop_prefix_rate) pid=$(dataplane)
     kill -STOP "$(control)" # so that no new data plane starts

@@ -1,19 +1,27 @@
 # shellcheck shell=bash
 # Shared by the programs of tests/system: a work directory, verdicts, waiting. Sourced from the root
 # of the tree. Everything started in the background ends with the program.
+#
+# No verdict depends on the machine's speed, unless RPCNET_TIMED is set, as in the suite long.
 
 work=$(mktemp -d)
 chmod 755 "$work"
 log=$work/log # the tested program's log; its end is shown when a check fails
 failures=0
-patience=0 # above 0: `within` waits this many times as long, by the clock
+patience=1 # `within` waits this many times as long
+
+# timed COMMAND...: runs it only if claims about speed are checked.
+timed() { [ -z "${RPCNET_TIMED:-}" ] || "$@"; }
+# if_timed THEN ELSE: prints one of them.
+if_timed() { if [ -n "${RPCNET_TIMED:-}" ]; then echo "$1"; else echo "$2"; fi; }
+slack_s=$(if_timed 1 60)
 
 # shellcheck disable=SC2317 # the trap calls it
 cleanup() {
   local pids
   mapfile -t pids < <(jobs -p)
   kill "${pids[@]}" 2>/dev/null
-  within 10 gone "${pids[@]}" || kill -KILL "${pids[@]}"
+  slack_s=0 within 10 gone "${pids[@]}" || kill -KILL "${pids[@]}"
   wait 2>/dev/null
   rm -rf "$work"
 }
@@ -51,15 +59,32 @@ between() {
   verdict "$1" $? "found '$2', wanted $3 to $4"
 }
 
-# within SECONDS COMMAND...: repeats it until it succeeds.
+# within SECONDS COMMAND...: repeats it until it succeeds. The seconds are a claim about speed:
+# without RPCNET_TIMED it waits a minute more, which only ends a hang.
 within() {
-  local tries=$(($1 * 50)) end=$((SECONDS + $1 * patience))
+  local end=$((SECONDS + $1 * patience + slack_s))
   shift
-  while ! "$@"; do
-    tries=$((tries - 1))
-    if [ "$patience" = 0 ]; then [ "$tries" -gt 0 ]; else [ "$SECONDS" -lt "$end" ]; fi || return 1
+  until "$@"; do
+    [ "$SECONDS" -lt "$end" ] || return 1
     sleep 0.02
   done
+}
+
+# finds TEST WANTED COMMAND...: compares its output, which it keeps in the caller's variable found.
+finds() { found=$("${@:3}") && [ -n "$found" ] && test "$found" "$1" "$2"; }
+
+# becomes NAME WANTED COMMAND...: as `same`, but waits until the command prints that.
+becomes() {
+  local found
+  within 5 finds '=' "${@:2}"
+  same "$1" "$found" "$2"
+}
+
+# reaches NAME MIN MAX COMMAND...: as `between`, but waits until the command prints at least MIN.
+reaches() {
+  local found
+  within 10 finds -ge "$2" "${@:4}"
+  between "$1" "$found" "$2" "$3"
 }
 
 gone() { ! kill -0 "$@" 2>/dev/null; } # true if all of these PIDs are gone

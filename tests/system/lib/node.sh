@@ -21,11 +21,12 @@ launch_node() {
 # start_node [OPTION...]: the same, and waits until the node is ready.
 start_node() {
   launch_node "$@"
-  within 10 grep -q 'is ready' "$log"
+  within 10 is_ready_or_gone && ! gone "$node"
 }
+is_ready_or_gone() { grep -q 'is ready' "$log" || gone "$node"; }
 
-# stop_node [SECONDS]: ends the node. Returns its exit status; 99 if it still runs after that time,
-# 8 seconds unless given.
+# stop_node [SECONDS]: ends the node. Returns its exit status; 99 if it is not gone `within`
+# that time, 8 seconds unless given.
 stop_node() {
   kill "$node" 2>/dev/null
   if ! within "${1:-8}" gone "$node"; then
@@ -68,6 +69,7 @@ start_client() {
   client=$!
 }
 answered() { grep -q '^answered' "$work/steady"; }
+outages() { grep -c '^outage' "$work/steady"; }
 # stop_client: ends the client, and prints its report.
 stop_client() {
   kill "$client"

@@ -28,15 +28,42 @@ join in_peer rn1 1
 # bench MODE [OPTION...]: calls the node with rpcnet-bench.
 bench() { in_peer timeout 900 "$build/tools/bench/rpcnet-bench" "$1" 10.77.0.2:8080 --warmup 0 --quiet --json "${@:2}"; }
 
-# begin_calls: starts a client that calls the node until stop_client.
+# again NAME MODE OPTION...: runs rpcnet-bench again and again, until enough.
+benches=()
+again() {
+  rm -f "$work/stop"
+  while :; do
+    bench "${@:2}" || echo '{"errors": 1}'
+    [ ! -e "$work/stop" ] || break
+  done >"$work/$1" &
+  benches+=($!)
+}
+enough() {
+  touch "$work/stop"
+  wait "${benches[@]}"
+  benches=()
+}
+# sum_of NAME FIGURE: over all runs of `again NAME`.
+sum_of() { python3 -c 'import json, sys; print(sum(json.loads(l).get(sys.argv[1], 0) for l in sys.stdin))' "$2" <"$work/$1"; }
+
+# begin_load OPTION...: starts rpcnet-bench, which calls on the same connections until they are lost
+# or $loader is killed.
+begin_load() {
+  "${outside[@]}" "$build/tools/bench/rpcnet-bench" load 10.77.0.2:8080 --duration 3600 --quiet "$@" >/dev/null 2>&1 &
+  # shellcheck disable=SC2034 # for the programs
+  loader=$!
+}
+
+# begin_calls: starts a client that calls the node until stop_client. It does not take a late answer
+# for an outage, unless RN_PATIENCE_MS says so.
 begin_calls() {
-  start_client 10.77.0.2:8080
+  RN_PATIENCE_MS=${RN_PATIENCE_MS:-600000} start_client 10.77.0.2:8080
   within 5 answered
 }
 
 # handshake [ADDRESS]: makes a handshake with OpenSSL's client, which verifies the certificate.
 handshake() {
-  in_peer timeout 8 openssl s_client -quic -alpn h3 -connect "${1:-10.77.0.2}:8080" -servername localhost \
+  in_peer timeout 60 openssl s_client -quic -alpn h3 -connect "${1:-10.77.0.2}:8080" -servername localhost \
     -CAfile "$work/tls/node.crt" -verify_return_error </dev/null >/dev/null 2>&1
 }
 

@@ -45,7 +45,7 @@ struct args {
   int schedstat_fd; /* --match; -1: none */
   struct rn_addr target, source;
   uint8_t mac[6];
-  double rate, seconds;
+  double rate, seconds, count;
   uint32_t hosts, per_network; /* sources in all, and in each /24 */
   enum kind kind;
 };
@@ -231,7 +231,7 @@ static void match_share(int fd, struct share *s, uint64_t sent_ns) {
 static void run(struct flood *f, int fd) {
   struct share share = { 0 };
   uint64_t start = rn_sys_now_ns(), end = start + (uint64_t)(f->a.seconds * 1e9), now, sent = 0;
-  while ((now = rn_sys_now_ns()) < end) {
+  while ((now = rn_sys_now_ns()) < end && (f->a.count == 0 || (double)sent < f->a.count)) {
     double due = f->a.rate * (double)(now - start) / 1e9;
     if (f->a.rate > 0 && (double)sent >= due) {
       const struct timespec ts = { .tv_nsec = 100000 };
@@ -267,6 +267,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     break;
   case 'd':
     a->seconds = atof(arg);
+    break;
+  case 'c':
+    a->count = atof(arg);
     break;
   case 's':
     if (rn_addr_parse(arg, &a->source) != RN_OK || a->source.family != 4)
@@ -322,6 +325,7 @@ int main(int argc, char **argv) {
     { "rate", 'r', "PER_SECOND", 0, "datagrams (default: as many as go)", 0 },
     { "match", 'M', "THREAD", 0, "take no more of a core than this thread gets of its own", 0 },
     { "duration", 'd', "SECONDS", 0, "default 5", 0 },
+    { "count", 'c', "N", 0, "end sooner, after this many datagrams", 0 },
     { 0 }
   };
   static const struct argp argp = {

@@ -261,6 +261,7 @@ int main(int argc, char **argv) {
     send_one(link, &path, 0, text, a.send_bytes);
   }
   loop(link, &kernel, a.spin, &st);
+  rn_link_tidy(link, rn_sys_now_ns()); /* reads the port's counters */
   print_counters(&st);
   rn_link_fini(link);
   free(mem);

@@ -1,6 +1,7 @@
 /* tests/system/programs/steady.c: a client that makes one call after another on one connection.
  * When no answer comes for 50 ms, it dials again, every 50 ms, until the node answers. After
- * SIGTERM it reports the outages, as such a client sees them. RN_PATIENCE_MS replaces the 50 ms.
+ * SIGTERM it reports the outages, as such a client sees them. RN_PATIENCE_MS replaces the first 50 ms, and
+ * the second if it is less.
  *
  * With --stay METHOD it calls that method, and keeps its first connection however late an answer
  * is. After SIGTERM it waits for the answer to its last call. */
@@ -15,6 +16,7 @@
 
 #define MS          UINT64_C(1000000)
 #define PAUSE_NS    (1 * MS) /* between an answer and the next call */
+#define REDIAL_NS   (50 * MS)
 #define CALL_NS     (60000 * MS)
 #define CONNS       256
 #define OUTAGES_MAX 4096
@@ -181,6 +183,7 @@ int main(int argc, char **argv) {
   char why[256];
   const char *patience_ms = getenv("RN_PATIENCE_MS");
   s.patience_ns = (patience_ms != NULL ? strtoull(patience_ms, NULL, 10) : 50) * MS;
+  const uint64_t redial_ns = s.patience_ns < REDIAL_NS ? s.patience_ns : REDIAL_NS;
   s.stays = argc > 2 && strcmp(argv[1], "--stay") == 0;
   s.method = s.stays ? argv[2] : "echo";
   argc -= 2 * s.stays;
@@ -217,7 +220,7 @@ int main(int argc, char **argv) {
   while (!stop || (s.stays && s.current != NULL && s.in_flight)) {
     uint64_t now = rn_client_now();
     bool waits = s.current == NULL || (s.in_flight && now - s.asked_ns > s.patience_ns);
-    if (waits && !s.stays && now - s.dialled_ns > s.patience_ns)
+    if (waits && !s.stays && now - s.dialled_ns > redial_ns)
       dial(&s, now);
     if (s.current != NULL && !s.in_flight && now - s.answered_ns > PAUSE_NS)
       ask(&s, now);
