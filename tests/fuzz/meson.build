@@ -6,8 +6,8 @@
 #   CC=clang meson setup build/fuzz -Db_sanitize=address,undefined -Db_lundef=false \
 #     -Dc_args=-fsanitize=fuzzer-no-link
 # tests/fuzz/seeded_bugs shows that the fuzzers find known bugs.
-fuzz_keys_dep = declare_dependency(link_with: control_pem_files, dependencies: [control_keys_dep, secret_file_dep])
-fuzz_control_dep = declare_dependency(link_with: control_pem_files, dependencies: control_dep)
+fuzz_keys_dep = declare_dependency(dependencies: [control_keys_dep, secret_file_dep, pem_files_dep])
+fuzz_control_dep = declare_dependency(dependencies: [control_dep, pem_files_dep])
 fuzz_apps_dep = declare_dependency(include_directories: include_directories('../unit/control'), dependencies: [control_dep, dep_cmocka])
 fuzz_targets = {
   'apps': fuzz_apps_dep,

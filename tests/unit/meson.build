@@ -1,3 +1,6 @@
+# What every unit test is built with.
+unit_dep = declare_dependency(include_directories: [inc, harness_inc], dependencies: dep_cmocka)
+
 subdir('util')
 subdir('wire')
 subdir('codec')

@@ -45,9 +45,6 @@ foreach name : ['acks', 'admit', 'backlog', 'brief', 'credit', 'dial', 'dial_por
 endforeach
 test('quic_mtu_long', quic_tests['mtu'], args: '--long', suite: 'long', timeout: 600)
 
-test('quic_mtu_forward',
-  executable('test_quic_mtu_forward', 'test_mtu_forward.c', include_directories: inc, dependencies: rpc_harness_dep),
-  suite: 'unit', timeout: 120)
-test('quic_alpn',
-  executable('test_quic_alpn', 'test_alpn.c', include_directories: inc, dependencies: rpc_harness_dep),
-  suite: 'unit', timeout: 120)
+foreach name : ['alpn', 'mtu_forward']
+  test('quic_' + name, executable('test_quic_' + name, 'test_@0@.c'.format(name), dependencies: [rpc_harness_dep, unit_dep]), suite: 'unit', timeout: 120)
+endforeach

@@ -1,21 +1,14 @@
-test('wire_vectors',
-  executable('test_wire_vectors', 'test_vectors.c',
-    c_args: '-DRN_VECTORS="@0@"'.format(meson.project_source_root() / 'tests/vectors/rpcnet-0.1.0.json'),
-    include_directories: [inc, harness_inc], dependencies: [rpc_dep, wire_dep, util_dep, dep_yyjson, dep_cmocka]),
-  suite: 'unit', timeout: 120)
-test('wire_tags',
-  executable('test_wire_tags', 'test_tags.c', include_directories: [inc, harness_inc], dependencies: [wire_dep, util_dep, dep_cmocka]), suite: 'unit')
-test('wire_random',
-  executable('test_wire_random', 'test_random.c', include_directories: [inc, harness_inc],
-    dependencies: [wire_dep, util_dep, dep_cmocka]),
-  suite: 'unit', timeout: 120)
-test('wire_worker_list',
-  executable('test_wire_worker_list', 'test_worker_list.c', include_directories: [inc, harness_inc], dependencies: [wire_dep, util_dep, dep_cmocka]), suite: 'unit')
-test('wire_director_list',
-  executable('test_wire_director_list', 'test_director_list.c', include_directories: [inc, harness_inc], dependencies: [wire_dep, util_dep, dep_cmocka]), suite: 'unit')
-test('wire_context',
-  executable('test_wire_context', 'test_context.c', c_args: '-DRN_PROTOCOL_PAGE="@0@"'.format(meson.project_source_root() / 'docs/reference/protocol.md'),
-    include_directories: [inc, harness_inc], dependencies: [wire_dep, util_dep, dep_cmocka]),
-  suite: 'unit')
-test('wire_trace_state',
-  executable('test_wire_trace_state', 'test_trace_state.c', include_directories: [inc, harness_inc], dependencies: [wire_dep, util_dep, dep_cmocka]), suite: 'unit')
+foreach row : [
+  {'names': ['director_list', 'tags', 'trace_state', 'worker_list'], 'deps': [wire_dep, util_dep]},
+  {'names': ['random'], 'deps': [wire_dep, util_dep], 'timeout': 120},
+  {'names': ['context'], 'deps': [wire_dep, util_dep],
+   'c_args': '-DRN_PROTOCOL_PAGE="@0@"'.format(meson.project_source_root() / 'docs/reference/protocol.md')},
+  {'names': ['vectors'], 'deps': [rpc_dep, wire_dep, util_dep, dep_yyjson], 'timeout': 120,
+   'c_args': '-DRN_VECTORS="@0@"'.format(meson.project_source_root() / 'tests/vectors/rpcnet-0.1.0.json')},
+]
+  foreach name : row['names']
+    program = executable('test_wire_' + name, 'test_@0@.c'.format(name), dependencies: [row['deps'], unit_dep],
+      c_args: row.get('c_args', []))
+    test('wire_' + name, program, suite: 'unit', timeout: row.get('timeout', 30))
+  endforeach
+endforeach
