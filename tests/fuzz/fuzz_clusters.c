@@ -67,7 +67,6 @@ struct node {
   bool left, frozen;
   uint64_t ahead_ns; /* how far its clock is ahead */
   uint64_t incarnation[NODES];
-  uint32_t of_life[NODES];
 };
 
 static struct {

@@ -38,7 +38,7 @@ struct node {
   struct published *p;
   uint32_t life;
   bool frozen, swim_1;
-  uint64_t slow_ns, tick_ns, ahead_ns, bytes, messages, cpu_ns;
+  uint64_t slow_ns, tick_ns, ahead_ns, cpu_ns;
   struct event *waiting; /* events held back while frozen, in order */
   uint32_t waiting_count, waiting_room;
 };
@@ -66,8 +66,6 @@ struct swarm {
   uint32_t request_count, request_room, request_spare;
   bool has_swim_1; /* such a node was started */
   uint32_t acting; /* the node whose code runs */
-  const struct swarm_outside *outside;
-  uint32_t outside_node;
 };
 
 struct rn_addr swarm_addr(uint32_t i) {
@@ -154,8 +152,6 @@ static void relabel(const struct swarm *s, const struct event *e) {
 static void transmit(struct swarm *s, struct event e, uint32_t from, const uint8_t *msg,
                      size_t len) {
   e.at = arrival(s, from, e.node);
-  s->nodes[from].bytes += len;
-  s->nodes[from].messages++;
   if (s->on_message != NULL)
     s->on_message(s->app, from, e.node, e.kind == ANSWER, len, s->now);
   if (e.at == UINT64_MAX)
@@ -390,21 +386,8 @@ static void step(struct swarm *s, uint32_t i, const struct event *e) {
     RN_ASSERT(rn_cluster_check(c) == RN_OK);
 }
 
-static void happen_outside(struct swarm *s, const struct event *e) {
-  const struct rn_addr from = swarm_addr(e->from);
-  if (e->kind == REQUEST)
-    s->outside->request(s->app, request_keep(s, e), &from, e->msg, e->len);
-  else
-    s->outside->answer(s->app, e->id, e->msg, e->len);
-  free(e->msg);
-}
-
 static void happen(struct swarm *s, struct event *e) {
   struct node *n = &s->nodes[e->node];
-  if (s->outside != NULL && e->node == s->outside_node) {
-    happen_outside(s, e);
-    return;
-  }
   const bool there = n->c != NULL || n->p != NULL;
   if (there && n->frozen && n->life == e->life) {
     if (n->waiting_count == n->waiting_room) {
@@ -436,26 +419,6 @@ void swarm_run(struct swarm *s, uint64_t ns) {
     happen(s, &e);
   }
   s->now = until;
-}
-
-uint64_t swarm_next(const struct swarm *s) { return s->count > 0 ? s->heap[0].at : UINT64_MAX; }
-
-/* ---- a node outside the simulation ---- */
-
-void swarm_outside(struct swarm *s, uint32_t i, const struct swarm_outside *o) {
-  RN_ASSERT(s->nodes[i].c == NULL && s->nodes[i].p == NULL);
-  s->outside = o;
-  s->outside_node = i;
-}
-
-void swarm_outside_ask(struct swarm *s, uint32_t i, uint32_t id, const struct rn_addr *to,
-                       const uint8_t *msg, size_t len) {
-  request(s, i, to, id, msg, len);
-}
-
-void swarm_outside_answer(struct swarm *s, uint32_t i, uint64_t number, const uint8_t *msg,
-                          size_t len) {
-  answer(s, i, number, msg, len);
 }
 
 /* ---- what is done to nodes ---- */
@@ -569,10 +532,7 @@ void swarm_free(struct swarm *s) {
 
 uint64_t swarm_now(const struct swarm *s) { return s->now; }
 struct rn_cluster *swarm_node(const struct swarm *s, uint32_t i) { return s->nodes[i].c; }
-uint64_t swarm_bytes(const struct swarm *s, uint32_t i) { return s->nodes[i].bytes; }
 uint64_t swarm_cpu_ns(const struct swarm *s, uint32_t i) { return s->nodes[i].cpu_ns; }
-uint64_t swarm_messages(const struct swarm *s, uint32_t i) { return s->nodes[i].messages; }
-
 struct rn_member *swarm_member(const struct swarm *s, uint32_t i, uint32_t k) {
   char id[64];
   swarm_id(k, id);

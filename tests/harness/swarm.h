@@ -66,26 +66,10 @@ typedef void swarm_message(void *app, uint32_t from, uint32_t to, bool answer, s
 /* Calls on_message for each message from now on, with the app of swarm_new. */
 void swarm_tap(struct swarm *s, swarm_message *on_message);
 
-/* Node i runs outside the simulation, and must have no process in it. These callbacks get the
- * messages that reach the node. The node sends with the two functions below. */
-struct swarm_outside {
-  void (*request)(void *app, uint64_t number, const struct rn_addr *from, const uint8_t *msg,
-                  size_t len);
-  void (*answer)(void *app, uint32_t id, const uint8_t *msg, size_t len);
-};
-void swarm_outside(struct swarm *s, uint32_t i, const struct swarm_outside *o);
-void swarm_outside_ask(struct swarm *s, uint32_t i, uint32_t id, const struct rn_addr *to,
-                       const uint8_t *msg, size_t len);
-/* Call it once for each request's number. */
-void swarm_outside_answer(struct swarm *s, uint32_t i, uint64_t number, const uint8_t *msg,
-                          size_t len);
-
 /* Lets ns pass. After a step, checks that node's tables with a chance of 1 in cfg.nodes. */
 void swarm_run(struct swarm *s, uint64_t ns);
 
 uint64_t swarm_now(const struct swarm *s);
-/* The time of the next event; UINT64_MAX: there is none. */
-uint64_t swarm_next(const struct swarm *s);
 /* The number of the node that has this address, and the address of a node. */
 uint32_t swarm_at(const struct rn_addr *a);
 struct rn_addr swarm_addr(uint32_t i);
@@ -101,6 +85,3 @@ struct rn_member *swarm_member(const struct swarm *s, uint32_t i, uint32_t k);
 uint64_t swarm_cpu_ns(const struct swarm *s, uint32_t i);
 /* The CPU time of this thread. */
 uint64_t swarm_cpu_now_ns(void);
-/* The bytes, and the number, of the messages that i has sent. */
-uint64_t swarm_bytes(const struct swarm *s, uint32_t i);
-uint64_t swarm_messages(const struct swarm *s, uint32_t i);

@@ -7,7 +7,6 @@
 #include "quic/quirks/steady.h"
 
 #define NUMBER_AT  (1u + RN_CID_BYTES)
-#define HEAD_MAX   (NUMBER_AT + 4u)
 #define PACKET_MIN (NUMBER_AT + STEADY_SAMPLE_AFTER + NGTCP2_HP_SAMPLELEN + 1u)
 #define PACKET_MAX 9216u
 #define FRAMES_MAX 64u /* STREAM frames of one packet: as many as brief.c writes */

@@ -476,12 +476,6 @@ uint64_t node_rings(struct node *n, uint32_t lcore) {
 
 void node_hear_taken(struct node *n, bool taken) { n->hears_taken = taken; }
 
-bool node_is_full(struct node *n, uint32_t lcore) {
-  struct attachment *a = used(n);
-  return atomic_load(&a->up[lcore].hdr->head) - atomic_load(&a->up[lcore].hdr->tail) >=
-         NODE_SLOTS - 1;
-}
-
 bool node_await(struct node *n, uint32_t lcore, struct node_said *out) {
   const uint64_t end_ns = rn_sys_now_ns() + WAIT_NS;
   while (!node_hear(n, lcore, out)) {

@@ -77,8 +77,6 @@ bool node_hear(struct node *n, uint32_t lcore, struct node_said *out);
 /* Reads and drops all messages of the application. */
 void node_drop(struct node *n);
 void node_hear_taken(struct node *n, bool taken);
-/* True if the application waits for room in its ring. */
-bool node_is_full(struct node *n, uint32_t lcore);
 /* As node_hear, but waits up to 5 s: for applications with a thread or process of their own. */
 bool node_await(struct node *n, uint32_t lcore, struct node_said *out);
 
