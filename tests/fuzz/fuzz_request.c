@@ -7,33 +7,9 @@
  * and gives the same bytes when written. For each prefix the parser says how many bytes are
  * missing, never more than the message has. A limit one byte below its length refuses the
  * request. An error leaves the outputs unchanged. */
-#include "fuzz.h"
-
-#include "util/err.h"
-#include "wire/rpc.h"
-
-static const size_t limits[] = { 24, 64, 1024, 65536, (size_t)1 << 30, SIZE_MAX };
-
-/* The result of one call of the parser. The outputs are filled with a marker before the call. */
-struct result {
-  int err;
-  struct rn_wire_request r;
-  size_t used, need;
-};
-
-static struct result get(const uint8_t *buf, size_t len, size_t max) {
-  struct result out, marked;
-  memset(&marked, 0xa5, sizeof(marked));
-  out = marked;
-  out.err = rn_wire_request_get(buf, len, max, &out.r, &out.used, &out.need);
-  if (out.err != RN_OK)
-    CHECK(memcmp(&out.r, &marked.r, sizeof(out.r)) == 0 && out.used == marked.used);
-  if (out.err != RN_ERR_SHORT)
-    CHECK(out.need == marked.need);
-  else
-    CHECK(out.need > len && out.need <= max);
-  return out;
-}
+#define MESSAGE     struct rn_wire_request
+#define MESSAGE_GET rn_wire_request_get
+#include "message.h"
 
 static void check_written(const uint8_t *buf, const struct result *g) {
   size_t head = RN_WIRE_REQUEST_HEAD_BYTES(g->r.method_bytes);
@@ -67,18 +43,6 @@ static void check_accepted(const uint8_t *buf, size_t len, size_t max) {
   struct result alone = get(buf, g.used, g.used), above = get(buf, len, g.used - 1);
   CHECK(alone.err == RN_OK && memcmp(&alone.r, &g.r, sizeof(g.r)) == 0);
   CHECK(above.err == RN_ERR_TOOBIG);
-}
-
-/* Given as many bytes as it asked for, the parser must make progress. */
-static void check_short(const uint8_t *buf, size_t len, size_t max, size_t need) {
-  if (need - len > 65536)
-    return;
-  uint8_t *more = calloc(1, need);
-  CHECK(more != NULL);
-  memcpy(more, buf, len);
-  struct result g = get(more, need, max);
-  CHECK(g.err != RN_ERR_SHORT || g.need > need);
-  free(more);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len) {

@@ -6,33 +6,11 @@
  * Checked: an accepted answer lies in the bytes and within the limit, its error is UTF-8, and
  * writing it gives the same bytes. Each prefix needs more bytes, never more than the message has.
  * A limit one byte below its length refuses the answer. An error leaves the outputs unchanged. */
-#include "fuzz.h"
+#define MESSAGE     struct rn_wire_response
+#define MESSAGE_GET rn_wire_response_get
+#include "message.h"
 
-#include "util/err.h"
 #include "wire/bincode.h"
-#include "wire/rpc.h"
-
-static const size_t limits[] = { 24, 64, 1024, 65536, (size_t)1 << 30, SIZE_MAX };
-
-struct result {
-  int err;
-  struct rn_wire_response r;
-  size_t used, need;
-};
-
-static struct result get(const uint8_t *buf, size_t len, size_t max) {
-  struct result out, marked;
-  memset(&marked, 0xa5, sizeof(marked));
-  out = marked;
-  out.err = rn_wire_response_get(buf, len, max, &out.r, &out.used, &out.need);
-  if (out.err != RN_OK)
-    CHECK(memcmp(&out.r, &marked.r, sizeof(out.r)) == 0 && out.used == marked.used);
-  if (out.err != RN_ERR_SHORT)
-    CHECK(out.need == marked.need);
-  else
-    CHECK(out.need > len && out.need <= max);
-  return out;
-}
 
 static void put_option(struct rn_bin_writer *w, const void *data, size_t bytes) {
   rn_bin_put_u8(w, data != NULL);
@@ -79,18 +57,6 @@ static void check_accepted(const uint8_t *buf, size_t len, size_t max) {
   struct result alone = get(buf, g.used, g.used), above = get(buf, len, g.used - 1);
   CHECK(alone.err == RN_OK && memcmp(&alone.r, &g.r, sizeof(g.r)) == 0);
   CHECK(above.err == RN_ERR_TOOBIG);
-}
-
-/* Given as many bytes as it asked for, the parser must make progress. */
-static void check_short(const uint8_t *buf, size_t len, size_t max, size_t need) {
-  if (need - len > 65536)
-    return;
-  uint8_t *more = calloc(1, need);
-  CHECK(more != NULL);
-  memcpy(more, buf, len);
-  struct result g = get(more, need, max);
-  CHECK(g.err != RN_ERR_SHORT || g.need > need);
-  free(more);
 }
 
 /* Bytes are refused for an unknown tag or for text that is not UTF-8, as soon

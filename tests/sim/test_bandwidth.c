@@ -2,10 +2,9 @@
  * than the server allows, and not much slower. A failure prints the seed and the last datagrams. */
 #include "rn_test.h"
 
-#include "harness/peer.h"
 #include "part.h"
+#include "unit/quic/endpoint_world.h"
 
-#define MS    UINT64_C(1000000)
 #define SEEDS (20 / sim_part())
 #define BYTES 2000000u
 #define RATE  UINT64_C(400000) /* bytes/s */
@@ -18,17 +17,6 @@ struct scenario {
   uint64_t limit_ms;    /* for all bytes, there and back */
 };
 
-struct world {
-  struct net *net;
-  struct peer server, client;
-};
-
-static struct pki *pki;
-
-static const struct rn_path path = { .local = { .ip = { 10, 0, 0, 1 }, .port = 4000, .family = 4 },
-                                     .remote = {
-                                         .ip = { 10, 0, 0, 2 }, .port = 8080, .family = 4 } };
-
 static void must(const struct world *w, bool ok, const char *what, const struct scenario *sc,
                  uint64_t seed) {
   if (ok)
@@ -37,24 +25,14 @@ static void must(const struct world *w, bool ok, const char *what, const struct 
   fail_msg("%s, seed=%llu: %s", sc->name, (unsigned long long)seed, what);
 }
 
-static void begin(struct world *w, const struct scenario *sc, uint64_t seed) {
-  *w = (struct world){ .net = net_new(seed) };
-  peer_prepare(&w->server, pki, seed * 2);
-  peer_prepare(&w->client, NULL, seed * 2 + 1);
-  w->server.echo = true;
+static void start(struct world *w, const struct scenario *sc, uint64_t seed) {
+  world_prepare_seeded(w, PKI_P256, seed, seed * 2);
   w->server.params.config.max_stream_bandwidth = RATE;
   if (sc->window != 0)
     w->server.params.config.stream_window = sc->window;
   w->server.params.config.send_bytes = w->client.params.config.send_bytes = 2 * BYTES;
-  peer_start(&w->server, NULL, NULL);
-  peer_start(&w->client, pki, NULL);
-  net_add(w->net, w->client.q, &path.local)->link = sc->link;
-  net_add(w->net, w->server.q, &path.remote)->link = sc->link;
-}
-
-static bool both_ready(void *arg) {
-  const struct world *w = arg;
-  return w->client.ready == 1 && w->server.ready == 1;
+  world_start(w);
+  w->client_host->link = w->server_host->link = sc->link;
 }
 
 static bool all_back(void *arg) { return ((const struct world *)arg)->client.fins == 1; }
@@ -62,16 +40,12 @@ static bool all_back(void *arg) { return ((const struct world *)arg)->client.fin
 static void one_run(const struct scenario *sc, uint64_t seed) {
   static const uint8_t bytes[BYTES];
   struct world w;
-  struct rn_quic_conn *c;
-  struct rn_quic_stream *s;
-  begin(&w, sc, seed);
-  assert_int_equal(rn_quic_connect(w.client.q, net_now(w.net), &path, "localhost", &c), RN_OK);
-  must(&w, net_run(w.net, net_now(w.net) + 10000 * MS, both_ready, &w),
-       "the handshake did not complete", sc, seed);
+  start(&w, sc, seed);
+  world_dial(&w);
+  must(&w, run_ms(&w, 10000, both_ready), "the handshake did not complete", sc, seed);
   const uint64_t from_ns = net_now(w.net);
-  assert_int_equal(rn_quic_stream_open(w.client.conn, &s), RN_OK);
-  assert_int_equal(rn_quic_stream_write(s, bytes, sizeof(bytes), true), RN_OK);
-  while (!net_run(w.net, net_now(w.net) + 10 * MS, all_back, &w)) {
+  call(&w, bytes, sizeof(bytes));
+  while (!run_ms(&w, 10, all_back)) {
     const uint64_t ns = net_now(w.net) - from_ns;
     must(&w, w.server.bytes <= BURST + ns * RATE / 1000000000, "requests are too fast", sc, seed);
     must(&w, w.client.bytes <= BURST + ns * RATE / 1000000000, "answers are too fast", sc, seed);
@@ -79,9 +53,7 @@ static void one_run(const struct scenario *sc, uint64_t seed) {
   }
   assert_int_equal(w.client.bytes, BYTES);
   assert_int_equal(w.client.hash, w.server.hash);
-  peer_stop(&w.client);
-  peer_stop(&w.server);
-  net_free(w.net);
+  world_end(&w);
 }
 
 static void all_seeds(const struct scenario *sc) {
@@ -109,8 +81,5 @@ int main(void) {
     cmocka_unit_test(a_clean_link), cmocka_unit_test(a_long_link),    cmocka_unit_test(reordering),
     cmocka_unit_test(loss),         cmocka_unit_test(a_small_window),
   };
-  pki = pki_new(PKI_P256);
-  int failed = cmocka_run_group_tests(tests, NULL, NULL);
-  pki_free(pki);
-  return failed;
+  return cmocka_run_group_tests(tests, NULL, NULL);
 }

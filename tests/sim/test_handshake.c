@@ -4,58 +4,18 @@
  * nothing is left over. */
 #include "rn_test.h"
 
-#include "harness/peer.h"
-
-#define MS UINT64_C(1000000)
-
-struct world {
-  struct net *net;
-  struct pki *pki;
-  struct peer server, client;
-  struct net_host *server_host, *client_host;
-};
-
-static const struct rn_path path = { .local = { .ip = { 10, 0, 0, 1 }, .port = 4000, .family = 4 },
-                                     .remote = {
-                                         .ip = { 10, 0, 0, 2 }, .port = 8080, .family = 4 } };
+#include "unit/quic/endpoint_world.h"
 
 static const struct rn_quic_tls_config large_hello = { .groups = "X25519MLKEM768:X25519" };
 
-static void begin(struct world *w, enum rn_quic_retry retry) {
-  *w = (struct world){ .net = net_new(1), .pki = pki_new(PKI_P256) };
-  peer_prepare(&w->server, w->pki, 21);
-  peer_prepare(&w->client, NULL, 22);
-  w->server.echo = true;
+static void start(struct world *w, enum rn_quic_retry retry) {
+  world_prepare_seeded(w, PKI_P256, 1, 21);
   w->server.params.config.retry = retry;
-  peer_start(&w->server, NULL, &large_hello);
-  peer_start(&w->client, w->pki, &large_hello);
-  w->client_host = net_add(w->net, w->client.q, &path.local);
-  w->server_host = net_add(w->net, w->server.q, &path.remote);
-  w->client_host->link.delay_ns = w->server_host->link.delay_ns = 5 * MS;
-}
-
-static void end(struct world *w) {
-  peer_stop(&w->client);
-  peer_stop(&w->server);
-  net_free(w->net);
-  pki_free(w->pki);
-}
-
-static bool both_ready(void *arg) {
-  const struct world *w = arg;
-  return w->client.ready == 1 && w->server.ready == 1;
+  w->server_tls = w->client_tls = &large_hello;
+  world_start(w);
 }
 
 static bool answered(void *arg) { return ((struct world *)arg)->client.fins == 1; }
-
-static void dial(struct world *w) {
-  struct rn_quic_conn *c;
-  assert_int_equal(rn_quic_connect(w->client.q, net_now(w->net), &path, "localhost", &c), RN_OK);
-}
-
-static bool run_ms(struct world *w, uint64_t ms, bool (*done)(void *)) {
-  return net_run(w->net, net_now(w->net) + ms * MS, done, w);
-}
 
 static void one_connection_serves(struct world *w) {
   const struct rn_quic_stats *s = rn_quic_stats(w->server.q);
@@ -63,9 +23,7 @@ static void one_connection_serves(struct world *w) {
   if (!ok || s->conns_accepted != 1)
     net_transcript(w->net);
   assert_true(ok);
-  struct rn_quic_stream *st;
-  assert_int_equal(rn_quic_stream_open(w->client.conn, &st), RN_OK);
-  assert_int_equal(rn_quic_stream_write(st, "hello", 5, true), RN_OK);
+  call(w, "hello", 5);
   assert_true(run_ms(w, 1000, answered));
   run_ms(w, 12000, NULL); /* the handshake timeout of any other connection */
   assert_int_equal(s->conns_accepted, 1);
@@ -79,23 +37,23 @@ static void one_connection_serves(struct world *w) {
 /* fate: of the client's datagrams, see net_link in harness/link.h. */
 static void hello_arrives(const char *fate, enum rn_quic_retry retry) {
   struct world w;
-  begin(&w, retry);
+  start(&w, retry);
   w.client_host->link.fate = fate;
   w.client_host->link.late_ns = 2 * MS;
-  dial(&w);
+  world_dial(&w);
   one_connection_serves(&w);
-  end(&w);
+  world_end(&w);
 }
 
 static void hello_takes_two_datagrams(void **state) {
   (void)state;
   struct world w;
-  begin(&w, RN_QUIC_RETRY_NEVER);
-  dial(&w);
+  start(&w, RN_QUIC_RETRY_NEVER);
+  world_dial(&w);
   run_ms(&w, 1, NULL);
   assert_int_equal(w.client_host->link.sent, 2);
   one_connection_serves(&w);
-  end(&w);
+  world_end(&w);
 }
 
 #define CASE(fn, fate)                                                                             \
@@ -129,10 +87,10 @@ static bool server_empty(void *arg) {
 static void half_a_hello_gets_little_and_is_forgotten(void **state) {
   (void)state;
   struct world w;
-  begin(&w, RN_QUIC_RETRY_NEVER);
+  start(&w, RN_QUIC_RETRY_NEVER);
   w.client_host->link.fate = "x";
   w.client_host->link.holes[0] = (struct net_hole){ net_now(w.net) + 1 * MS, UINT64_MAX };
-  dial(&w);
+  world_dial(&w);
   run_ms(&w, 1000, NULL);
   const struct rn_quic_stats *s = rn_quic_stats(w.server.q);
   assert_int_equal(s->conns_accepted, 1);
@@ -142,7 +100,7 @@ static void half_a_hello_gets_little_and_is_forgotten(void **state) {
   assert_int_equal(s->closed_handshake, 1);
   assert_in_range(w.server_host->link.bytes, 1, 3 * 1200);
   assert_int_equal(rn_quic_stats(w.server.q)->heap_bytes, 0);
-  end(&w);
+  world_end(&w);
 }
 
 /* A NAT gives the client another port. Datagrams sent to the old one are lost. */
@@ -156,8 +114,8 @@ static void rebind(struct world *w, uint16_t port) {
 static void rebinding_before_the_answer_starts_anew(void **state) {
   (void)state;
   struct world w;
-  begin(&w, RN_QUIC_RETRY_NEVER);
-  dial(&w);
+  start(&w, RN_QUIC_RETRY_NEVER);
+  world_dial(&w);
   run_ms(&w, 3, NULL);
   rebind(&w, 4001);
   const struct rn_quic_stats *s = rn_quic_stats(w.server.q);
@@ -170,7 +128,7 @@ static void rebinding_before_the_answer_starts_anew(void **state) {
   assert_int_equal(s->conns, 1);
   assert_int_equal(s->closed_handshake, 1);
   assert_true(rn_quic_stats(w.server.q)->heap_bytes < two);
-  end(&w);
+  world_end(&w);
 }
 
 /* The port changes after the answer. RFC 9000 section 9 has no migration before the
@@ -178,8 +136,8 @@ static void rebinding_before_the_answer_starts_anew(void **state) {
 static void rebinding_in_the_handshake_is_dropped_and_counted(void **state) {
   (void)state;
   struct world w;
-  begin(&w, RN_QUIC_RETRY_NEVER);
-  dial(&w);
+  start(&w, RN_QUIC_RETRY_NEVER);
+  world_dial(&w);
   run_ms(&w, 7, NULL); /* the server's flight to the old port still arrives */
   rebind(&w, 4001);
   const struct rn_quic_stats *s = rn_quic_stats(w.server.q);
@@ -197,22 +155,22 @@ static void rebinding_in_the_handshake_is_dropped_and_counted(void **state) {
   assert_int_equal(w.client.closed, 1);
   assert_int_equal(rn_quic_stats(w.client.q)->conns, 0);
   assert_int_equal(rn_quic_stats(w.client.q)->heap_bytes, 0);
-  end(&w);
+  world_end(&w);
 }
 
 /* The client gets its old port back in time: the handshake continues. */
 static void rebinding_back_completes_the_handshake(void **state) {
   (void)state;
   struct world w;
-  begin(&w, RN_QUIC_RETRY_NEVER);
-  dial(&w);
+  start(&w, RN_QUIC_RETRY_NEVER);
+  world_dial(&w);
   run_ms(&w, 7, NULL);
   rebind(&w, 4001);
   run_ms(&w, 200, NULL);
-  rebind(&w, 4000);
+  rebind(&w, w.path.local.port);
   one_connection_serves(&w);
   assert_true(rn_quic_stats(w.server.q)->drop_early_move >= 1);
-  end(&w);
+  world_end(&w);
 }
 
 int main(void) {

@@ -3,10 +3,9 @@
  * prints the seed and the last datagrams. */
 #include "rn_test.h"
 
-#include "harness/peer.h"
 #include "part.h"
+#include "unit/quic/endpoint_world.h"
 
-#define MS    UINT64_C(1000000)
 #define SEEDS (20 / sim_part())
 #define CALLS 60
 #define BYTES 3000
@@ -18,43 +17,14 @@ struct scenario {
   uint64_t limit_ms;
 };
 
-struct world {
-  struct net *net;
-  struct peer server, client;
-  struct net_host *server_host, *client_host;
-};
-
-static struct pki *pki;
-
-static const struct rn_path path = { .local = { .ip = { 10, 0, 0, 1 }, .port = 4000, .family = 4 },
-                                     .remote = {
-                                         .ip = { 10, 0, 0, 2 }, .port = 8080, .family = 4 } };
-
-static void begin(struct world *w, uint64_t seed, const struct scenario *sc) {
-  *w = (struct world){ .net = net_new(seed) };
-  peer_prepare(&w->server, pki, seed * 2);
-  peer_prepare(&w->client, NULL, seed * 2 + 1);
-  w->server.echo = true;
+static void start(struct world *w, uint64_t seed, const struct scenario *sc) {
+  world_prepare_seeded(w, PKI_P256, seed, seed * 2);
   w->client.params.config.handshake_timeout_ns = w->server.params.config.handshake_timeout_ns =
       60000 * MS;
-  peer_start(&w->server, NULL, NULL);
-  peer_start(&w->client, pki, NULL);
-  w->client_host = net_add(w->net, w->client.q, &path.local);
-  w->server_host = net_add(w->net, w->server.q, &path.remote);
+  world_start(w);
   w->client_host->link = w->server_host->link = sc->link;
   if (sc->handshake_loss > 0)
     w->client_host->link.loss = w->server_host->link.loss = sc->handshake_loss;
-}
-
-static void end(struct world *w) {
-  peer_stop(&w->client);
-  peer_stop(&w->server);
-  net_free(w->net);
-}
-
-static bool both_ready(void *arg) {
-  const struct world *w = arg;
-  return w->client.ready == 1 && w->server.ready == 1;
 }
 
 static bool all_answered(void *arg) {
@@ -67,11 +37,6 @@ static bool no_streams(void *arg) {
   return rn_quic_stats(w->server.q)->streams == 0 && rn_quic_stats(w->client.q)->streams == 0;
 }
 
-static bool both_gone(void *arg) {
-  const struct world *w = arg;
-  return rn_quic_stats(w->server.q)->conns == 0 && rn_quic_stats(w->client.q)->conns == 0;
-}
-
 static void must(struct world *w, bool ok, const char *what, const struct scenario *sc,
                  uint64_t seed) {
   if (ok)
@@ -82,28 +47,24 @@ static void must(struct world *w, bool ok, const char *what, const struct scenar
 
 static void one_run(const struct scenario *sc, uint64_t seed) {
   struct world w;
-  struct rn_quic_conn *c;
-  begin(&w, seed, sc);
+  start(&w, seed, sc);
   uint64_t until = net_now(w.net) + sc->limit_ms * MS;
-  assert_int_equal(rn_quic_connect(w.client.q, net_now(w.net), &path, "localhost", &c), RN_OK);
+  world_dial(&w);
   must(&w, net_run(w.net, until, both_ready, &w), "the handshake did not complete", sc, seed);
   w.client_host->link.loss = w.server_host->link.loss = sc->link.loss;
   for (int i = 0; i < CALLS; i++) {
     uint8_t buf[BYTES];
-    struct rn_quic_stream *s;
     memset(buf, i, sizeof(buf));
-    assert_int_equal(rn_quic_stream_open(w.client.conn, &s), RN_OK);
-    assert_int_equal(rn_quic_stream_write(s, buf, sizeof(buf), true), RN_OK);
+    call(&w, buf, sizeof(buf));
   }
   must(&w, net_run(w.net, until, all_answered, &w), "not every call was answered", sc, seed);
   must(&w, net_run(w.net, until, no_streams, &w), "streams are left over", sc, seed);
   rn_quic_conn_close(w.client.conn, 0);
-  must(&w, net_run(w.net, net_now(w.net) + 120000 * MS, both_gone, &w), "a connection is left over",
-       sc, seed);
+  must(&w, run_ms(&w, 120000, both_gone), "a connection is left over", sc, seed);
   assert_int_equal(rn_quic_stats(w.server.q)->heap_bytes, 0);
   assert_int_equal(rn_quic_stats(w.server.q)->segs, 0);
   assert_int_equal(rn_quic_stats(w.client.q)->segs, 0);
-  end(&w);
+  world_end(&w);
 }
 
 static void all_seeds(const struct scenario *sc) {
@@ -151,8 +112,5 @@ int main(void) {
     cmocka_unit_test(five_seconds_of_nothing),
     cmocka_unit_test(all_at_once),
   };
-  pki = pki_new(PKI_P256);
-  int failed = cmocka_run_group_tests(tests, NULL, NULL);
-  pki_free(pki);
-  return failed;
+  return cmocka_run_group_tests(tests, NULL, NULL);
 }

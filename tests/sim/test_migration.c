@@ -3,10 +3,9 @@
  * the connection stays. */
 #include "rn_test.h"
 
-#include "harness/peer.h"
 #include "part.h"
+#include "unit/quic/endpoint_world.h"
 
-#define MS    UINT64_C(1000000)
 #define SEEDS (480 / sim_part())
 
 struct scenario {
@@ -18,77 +17,38 @@ struct scenario {
   uint64_t seed;
 };
 
-struct world {
-  struct net *net;
-  struct peer server, client;
-  struct net_host *server_host, *client_host;
-  uint64_t sent; /* bytes of all calls */
-  uint32_t moved;
-};
-
-static struct pki *pki;
-
-static const struct rn_path path = { .local = { .ip = { 10, 0, 0, 1 }, .port = 4000, .family = 4 },
-                                     .remote = {
-                                         .ip = { 10, 0, 0, 2 }, .port = 8080, .family = 4 } };
-
-static bool run_ms(struct world *w, uint64_t ms, bool (*done)(void *)) {
-  return net_run(w->net, net_now(w->net) + ms * MS, done, w);
-}
-
-static bool both_ready(void *arg) {
-  const struct world *w = arg;
-  return w->client.ready == 1 && w->server.ready == 1;
-}
+static uint64_t sent; /* bytes of all calls */
+static uint32_t moved;
 
 static bool all_answered(void *arg) {
   const struct world *w = arg;
-  return w->client.bytes == w->sent;
+  return w->client.bytes == sent;
 }
 
-static void begin(struct world *w, const struct scenario *sc) {
-  *w = (struct world){ .net = net_new(sc->seed) };
-  peer_prepare(&w->server, pki, sc->seed * 2);
-  peer_prepare(&w->client, NULL, sc->seed * 2 + 1);
-  w->server.echo = true;
-  peer_start(&w->server, NULL, NULL);
-  peer_start(&w->client, pki, NULL);
-  w->client_host = net_add(w->net, w->client.q, &path.local);
-  w->server_host = net_add(w->net, w->server.q, &path.remote);
+static void start(struct world *w, const struct scenario *sc) {
+  sent = moved = 0;
+  world_prepare_seeded(w, PKI_P256, sc->seed, sc->seed * 2);
+  world_start(w);
   w->client_host->link.delay_ns = w->server_host->link.delay_ns = sc->delay_ns;
   w->client_host->link.loss = w->server_host->link.loss = sc->loss;
-  struct rn_quic_conn *c;
-  assert_int_equal(rn_quic_connect(w->client.q, net_now(w->net), &path, "localhost", &c), RN_OK);
-  assert_true(run_ms(w, 5000, both_ready));
+  connect_world(w);
   run_ms(w, 2000, NULL); /* handshake confirmed, spare connection IDs there */
-}
-
-static void end(struct world *w) {
-  peer_stop(&w->client);
-  peer_stop(&w->server);
-  net_free(w->net);
-}
-
-static void call(struct world *w) {
-  static const char body[300];
-  struct rn_quic_stream *s;
-  assert_non_null(w->client.conn);
-  assert_int_equal(rn_quic_stream_open(w->client.conn, &s), RN_OK);
-  assert_int_equal(rn_quic_stream_write(s, body, sizeof(body), true), RN_OK);
-  w->sent += sizeof(body);
 }
 
 /* Changes the port, unless the client is out of connection IDs. Then makes a call. */
 static void move(struct world *w, const struct scenario *sc, uint32_t i) {
+  static const char body[300];
   struct net_host *h = w->client_host;
   struct rn_addr a = { .family = 4, .ip = { 10, 0, 0, 1 }, .port = (uint16_t)(5000 + i) };
   bool nat = sc->by == NAT || (sc->by == EITHER && rn_rng_next(net_rng(w->net)) % 2 == 0);
   if (nat || rn_quic_conn_migrate(w->client.conn, net_now(w->net), &a) == RN_OK) {
     h->nat |= nat;
     h->open_port = a.port;
-    w->moved++;
+    moved++;
   }
-  call(w);
+  assert_non_null(w->client.conn);
+  call(w, body, sizeof(body));
+  sent += sizeof(body);
 }
 
 static void must(struct world *w, bool ok, const char *what, const struct scenario *sc) {
@@ -116,7 +76,7 @@ static void settled_at(struct world *w, uint16_t port, const struct scenario *sc
 
 static void keeps_calls(const struct scenario *sc) {
   struct world w;
-  begin(&w, sc);
+  start(&w, sc);
   for (uint32_t i = 1; i <= sc->moves; i++) {
     move(&w, sc, i);
     run_ms(&w, sc->every_ms, NULL);
@@ -126,13 +86,13 @@ static void keeps_calls(const struct scenario *sc) {
   /* The connection can change again: the next change works as well as the first. */
   run_ms(&w, 2000, NULL);
   must(&w, connected(&w), "the connection is gone", sc);
-  uint32_t before = w.moved;
+  uint32_t before = moved;
   move(&w, sc, sc->moves + 1);
-  must(&w, w.moved == before + 1, "no connection ID came back", sc);
+  must(&w, moved == before + 1, "no connection ID came back", sc);
   must(&w, run_ms(&w, 5000, all_answered), "the connection is stuck", sc);
   run_ms(&w, 2000, NULL);
   settled_at(&w, (uint16_t)(5000 + sc->moves + 1), sc);
-  end(&w);
+  world_end(&w);
 }
 
 #define CASE(fn, ...)                                                                              \
@@ -185,8 +145,5 @@ int main(void) {
     cmocka_unit_test(any_mixture),
     cmocka_unit_test(any_mixture_with_loss),
   };
-  pki = pki_new(PKI_P256);
-  int failed = cmocka_run_group_tests(tests, NULL, NULL);
-  pki_free(pki);
-  return failed;
+  return cmocka_run_group_tests(tests, NULL, NULL);
 }

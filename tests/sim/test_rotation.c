@@ -2,25 +2,13 @@
  * a server that was restarted. */
 #include "rn_test.h"
 
-#include "harness/peer.h"
+#include "unit/quic/endpoint_world.h"
 #include "quic/crypto/secret.h"
 
-#define MS     UINT64_C(1000000)
 #define S      (1000 * MS)
 #define EPOCHS 32 /* epochs whose connection IDs an endpoint understands */
 
-struct world {
-  struct net *net;
-  struct pki *pki;
-  struct peer server, client;
-  struct net_host *server_host, *client_host;
-  struct rn_path path; /* of the next dial */
-  uint32_t wanted;     /* the client's count of FINs, or of ready connections, to wait for */
-};
-
-static struct rn_addr addr(uint8_t last, uint16_t port) {
-  return (struct rn_addr){ .family = 4, .ip = { 10, 0, 0, last }, .port = port };
-}
+static uint32_t wanted; /* the client's count of FINs, or of ready connections, to wait for */
 
 /* The keys of an epoch; all nodes here share the secret. */
 static struct rn_secret_keys keys_of(uint32_t epoch) {
@@ -40,33 +28,19 @@ static void prepare_server(struct world *w, uint32_t epoch, enum rn_quic_retry r
   rn_secret_to_cid(&k, &w->server.params.cid);
 }
 
-static void begin(struct world *w, enum rn_quic_retry retry) {
-  *w = (struct world){ .net = net_new(1),
-                       .pki = pki_new(PKI_P256),
-                       .path = { .local = addr(1, 4000), .remote = addr(2, 443) } };
+static void start(struct world *w, enum rn_quic_retry retry) {
+  world_prepare_seeded(w, PKI_P256, 1, 31);
   prepare_server(w, 1, retry);
-  peer_prepare(&w->client, NULL, 32);
-  peer_start(&w->server, NULL, NULL);
-  peer_start(&w->client, w->pki, NULL);
-  w->client_host = net_add(w->net, w->client.q, &w->path.local);
-  w->server_host = net_add(w->net, w->server.q, &w->path.remote);
-  w->client_host->link.delay_ns = w->server_host->link.delay_ns = 5 * MS;
-}
-
-static void end(struct world *w) {
-  peer_stop(&w->client);
-  peer_stop(&w->server);
-  net_free(w->net);
-  pki_free(w->pki);
+  world_start(w);
 }
 
 /* Replaces the server by a new process. epoch: the newest one that it knows. */
 static void restart_server(struct world *w, uint32_t epoch) {
-  uint8_t start = w->server.params.cid.epoch;
+  uint8_t starts = w->server.params.cid.epoch;
   enum rn_quic_retry retry = w->server.params.config.retry;
   peer_stop(&w->server);
   prepare_server(w, epoch, retry);
-  w->server.params.cid.epoch = (uint8_t)(start + 1);
+  w->server.params.cid.epoch = (uint8_t)(starts + 1);
   peer_start(&w->server, NULL, NULL);
   w->server_host->q = w->server.q;
 }
@@ -82,27 +56,20 @@ static void rotate(struct world *w, uint32_t epoch, uint32_t oldest) {
   assert_int_equal(rn_quic_stats(w->server.q)->key_epoch, epoch);
 }
 
-static bool run_ms(struct world *w, uint64_t ms, bool (*done)(void *)) {
-  return net_run(w->net, net_now(w->net) + ms * MS, done, w);
-}
-
 static bool is_ready(void *arg) {
   const struct world *w = arg;
-  return w->client.ready == w->wanted;
+  return w->client.ready == wanted;
 }
 
 static bool is_answered(void *arg) {
   const struct world *w = arg;
-  return w->client.fins == w->wanted;
+  return w->client.fins == wanted;
 }
 
-static bool client_closed(void *arg) { return ((struct world *)arg)->client.closed == 1; }
-
 /* Dials one more connection, and waits until it is ready. */
-static void connect_world(struct world *w) {
-  struct rn_quic_conn *c;
-  assert_int_equal(rn_quic_connect(w->client.q, net_now(w->net), &w->path, "localhost", &c), RN_OK);
-  w->wanted = w->client.ready + 1;
+static void connect_another(struct world *w) {
+  world_dial(w);
+  wanted = w->client.ready + 1;
   bool ok = run_ms(w, 5000, is_ready);
   if (!ok)
     net_transcript(w->net);
@@ -110,15 +77,9 @@ static void connect_world(struct world *w) {
   run_ms(w, 200, NULL); /* HANDSHAKE_DONE, NEW_TOKEN */
 }
 
-static void write_call(struct world *w) {
-  struct rn_quic_stream *s;
-  assert_int_equal(rn_quic_stream_open(w->client.conn, &s), RN_OK);
-  assert_int_equal(rn_quic_stream_write(s, "hello", 5, true), RN_OK);
-}
-
-static void call(struct world *w) {
-  w->wanted = (uint32_t)w->client.fins + 1;
-  write_call(w);
+static void call_and_wait(struct world *w) {
+  wanted = (uint32_t)w->client.fins + 1;
+  call(w, "hello", 5);
   assert_true(run_ms(w, 1000, is_answered));
 }
 
@@ -127,29 +88,29 @@ static void call(struct world *w) {
 static void a_connection_outlives_31_rotations(void **state) {
   (void)state;
   struct world w;
-  begin(&w, RN_QUIC_RETRY_NEVER);
-  connect_world(&w);
+  start(&w, RN_QUIC_RETRY_NEVER);
+  connect_another(&w);
   for (uint32_t epoch = 2; epoch <= EPOCHS; epoch++) {
     rotate(&w, epoch, epoch > 6 ? epoch - 6 : 1);
-    call(&w);
+    call_and_wait(&w);
   }
   const struct rn_quic_stats *s = rn_quic_stats(w.server.q);
   assert_int_equal(w.client.closed, 0);
   assert_int_equal(s->drop_unknown_cid + s->reset_sent + s->closed_epoch, 0);
-  end(&w);
+  world_end(&w);
 }
 
 /* The server has to close the connection: no frame can force a peer to drop its connection IDs. */
 static void after_32_rotations_it_is_closed_as_at_a_regular_end(void **state) {
   (void)state;
   struct world w;
-  begin(&w, RN_QUIC_RETRY_NEVER);
-  connect_world(&w);
+  start(&w, RN_QUIC_RETRY_NEVER);
+  connect_another(&w);
   for (uint32_t epoch = 2; epoch <= EPOCHS; epoch++)
     rotate(&w, epoch, epoch);
   struct rn_quic_conn *old = w.client.conn;
   w.path.local.port++;
-  connect_world(&w);
+  connect_another(&w);
   assert_ptr_not_equal(w.client.conn, old);
   rotate(&w, EPOCHS + 1, EPOCHS + 1);
   assert_true(run_ms(&w, 1000, client_closed));
@@ -157,15 +118,15 @@ static void after_32_rotations_it_is_closed_as_at_a_regular_end(void **state) {
   assert_true(w.client.why.app);
   assert_int_equal(w.client.why.code, 0);
   assert_int_equal(rn_quic_stats(w.server.q)->closed_epoch, 1);
-  call(&w); /* the newer connection goes on */
-  end(&w);
+  call_and_wait(&w); /* the newer connection goes on */
+  world_end(&w);
 }
 
 /* Checks the errors for keys that conflict with the endpoint's present keys. */
 static void keys_come_once_and_only_forward(void **state) {
   (void)state;
   struct world w;
-  begin(&w, RN_QUIC_RETRY_NEVER);
+  start(&w, RN_QUIC_RETRY_NEVER);
   add(&w, 5);
   add(&w, 5);
   struct rn_secret_keys other = keys_of(5);
@@ -182,7 +143,7 @@ static void keys_come_once_and_only_forward(void **state) {
   other = keys_of(3);
   assert_int_equal(rn_quic_keys_add(w.server.q, 0, &other), RN_ERR_LIMIT);
   assert_int_equal(rn_quic_check(w.server.q), RN_OK);
-  end(&w);
+  world_end(&w);
 }
 
 /* ---- stateless resets ---- */
@@ -192,18 +153,18 @@ static void keys_come_once_and_only_forward(void **state) {
  * restart, the newest last. */
 static bool is_reset(uint32_t made, const uint32_t *known, size_t count) {
   struct world w;
-  begin(&w, RN_QUIC_RETRY_NEVER);
+  start(&w, RN_QUIC_RETRY_NEVER);
   for (uint32_t epoch = 2; epoch <= made; epoch++)
     rotate(&w, epoch, 1);
-  connect_world(&w);
+  connect_another(&w);
   restart_server(&w, known[count - 1]);
   for (size_t i = 0; i + 1 < count; i++)
     add(&w, known[i]);
-  write_call(&w);
+  call(&w, "hello", 5);
   bool closed = run_ms(&w, 5000, client_closed);
   assert_true(rn_quic_stats(w.server.q)->reset_sent > 0);
   bool reset = closed && w.client.why.kind == RN_QUIC_CLOSE_RESET;
-  end(&w);
+  world_end(&w);
   return reset;
 }
 
@@ -224,13 +185,12 @@ static void resets_match_across_restart_and_rotation(void **state) {
  * counters after that. */
 static const struct rn_quic_stats *rotate_in_retry(struct world *w, uint32_t epoch,
                                                    uint32_t oldest) {
-  struct rn_quic_conn *c;
-  begin(w, RN_QUIC_RETRY_ALWAYS);
-  assert_int_equal(rn_quic_connect(w->client.q, net_now(w->net), &w->path, "localhost", &c), RN_OK);
+  start(w, RN_QUIC_RETRY_ALWAYS);
+  world_dial(w);
   run_ms(w, 7, NULL);
   assert_int_equal(rn_quic_stats(w->server.q)->retry_sent, 1);
   rotate(w, epoch, oldest);
-  w->wanted = 1;
+  wanted = 1;
   if (run_ms(w, 1000, is_ready))
     run_ms(w, 50, NULL);
   return rn_quic_stats(w->server.q);
@@ -242,7 +202,7 @@ static void a_retry_from_before_the_rotation_is_taken(void **state) {
   const struct rn_quic_stats *s = rotate_in_retry(&w, 2, 1);
   assert_int_equal(s->conns_ready, 1);
   assert_int_equal(s->retry_sent, 1);
-  end(&w);
+  world_end(&w);
 }
 
 static void a_retry_of_a_retired_epoch_is_refused(void **state) {
@@ -251,7 +211,7 @@ static void a_retry_of_a_retired_epoch_is_refused(void **state) {
   const struct rn_quic_stats *s = rotate_in_retry(&w, 2, 2);
   assert_int_equal(s->conns_ready, 0);
   assert_true(s->drop_bad_token >= 1);
-  end(&w);
+  world_end(&w);
 }
 
 /* Epochs 1 and 8 have the same config id. So the token is read with the key of the
@@ -262,16 +222,16 @@ static void a_retry_is_refused_when_seven_epochs_came(void **state) {
   const struct rn_quic_stats *s = rotate_in_retry(&w, 8, 1);
   assert_int_equal(s->conns_ready, 0);
   assert_true(s->drop_bad_token >= 1);
-  end(&w);
+  world_end(&w);
 }
 
 /* ---- address tokens ---- */
 
 /* A first connection: the client gets a Retry, and then an address token. */
 static const struct rn_quic_stats *first_visit(struct world *w) {
-  begin(w, RN_QUIC_RETRY_ALWAYS);
+  start(w, RN_QUIC_RETRY_ALWAYS);
   rn_quic_set_wall(w->server.q, net_now(w->net), 1000 * S);
-  connect_world(w);
+  connect_another(w);
   const struct rn_quic_stats *s = rn_quic_stats(w->server.q);
   assert_int_equal(s->retry_sent, 1);
   assert_int_equal(s->address_token_sent, 1);
@@ -283,18 +243,18 @@ static void a_returning_client_needs_no_retry(void **state) {
   (void)state;
   struct world w;
   const struct rn_quic_stats *s = first_visit(&w);
-  connect_world(&w);
+  connect_another(&w);
   assert_int_equal(s->retry_sent, 1);
   assert_int_equal(s->address_token_accepted, 1);
   assert_int_equal(s->address_token_sent, 2);
-  call(&w);
+  call_and_wait(&w);
   rotate(&w, 2, 1); /* the token in hand is of epoch 1 */
   w.path.local.port = 4002;
-  connect_world(&w);
+  connect_another(&w);
   assert_int_equal(s->retry_sent, 1);
   assert_int_equal(s->address_token_accepted, 2);
   assert_int_equal(s->address_token_expired + s->address_token_refused, 0);
-  end(&w);
+  world_end(&w);
 }
 
 /* Another node, or the same one after a restart: its monotonic clock differs, but the wall clock
@@ -305,11 +265,11 @@ static void a_token_is_good_at_another_node_with_the_secret(void **state) {
   (void)first_visit(&w);
   restart_server(&w, 1);
   rn_quic_set_wall(w.server.q, net_now(w.net), 1010 * S);
-  connect_world(&w);
+  connect_another(&w);
   const struct rn_quic_stats *s = rn_quic_stats(w.server.q);
   assert_int_equal(s->retry_sent, 0);
   assert_int_equal(s->address_token_accepted, 1);
-  end(&w);
+  world_end(&w);
 }
 
 /* A token says that the client had this address once, not that the client is there now. So a server
@@ -317,16 +277,15 @@ static void a_token_is_good_at_another_node_with_the_secret(void **state) {
 static void a_token_does_not_lift_the_limit(void **state) {
   (void)state;
   struct world w;
-  struct rn_quic_conn *c;
   const struct rn_quic_stats *s = first_visit(&w);
   const uint64_t got = s->rx_bytes, sent = s->tx_bytes;
-  assert_int_equal(rn_quic_connect(w.client.q, net_now(w.net), &w.path, "localhost", &c), RN_OK);
+  world_dial(&w);
   run_ms(&w, 2, NULL); /* the first flight is under way */
   w.client_host->link.loss = 1;
   run_ms(&w, 15000, NULL);
   assert_int_equal(s->address_token_accepted, 1);
   assert_in_range(s->tx_bytes - sent, 1000, 3 * (s->rx_bytes - got));
-  end(&w);
+  world_end(&w);
 }
 
 static void a_token_that_is_no_good_means_a_retry(void **state) {
@@ -334,39 +293,39 @@ static void a_token_that_is_no_good_means_a_retry(void **state) {
   struct world w;
   const struct rn_quic_stats *s = first_visit(&w);
   rn_quic_set_wall(w.server.q, net_now(w.net), 1062 * S);
-  connect_world(&w);
+  connect_another(&w);
   assert_int_equal(s->retry_sent, 2);
   assert_int_equal(s->address_token_expired, 1);
 
   rotate(&w, 2, 2); /* retired */
   w.path.local.port++;
-  connect_world(&w);
+  connect_another(&w);
   assert_int_equal(s->retry_sent, 3);
   assert_int_equal(s->address_token_refused, 1);
 
   w.path.local.port++;
   net_rebind(w.net, w.client_host, true); /* the client has another address */
-  connect_world(&w);
+  connect_another(&w);
   assert_int_equal(s->retry_sent, 4);
   assert_int_equal(s->address_token_refused, 2);
   assert_int_equal(s->address_token_accepted, 0);
   assert_int_equal(s->drop_bad_token, 0);
-  end(&w);
+  world_end(&w);
 }
 
 static void without_a_lifetime_there_are_no_tokens(void **state) {
   (void)state;
   struct world w;
-  begin(&w, RN_QUIC_RETRY_ALWAYS);
+  start(&w, RN_QUIC_RETRY_ALWAYS);
   struct rn_quic_config cfg = w.server.params.config;
   cfg.address_token_ns = 0;
   assert_int_equal(rn_quic_configure(w.server.q, &cfg), RN_OK);
-  connect_world(&w);
+  connect_another(&w);
   w.path.local.port++;
-  connect_world(&w);
+  connect_another(&w);
   assert_int_equal(rn_quic_stats(w.server.q)->retry_sent, 2);
   assert_int_equal(rn_quic_stats(w.server.q)->address_token_sent, 0);
-  end(&w);
+  world_end(&w);
 }
 
 int main(void) {

@@ -226,3 +226,16 @@ static inline struct fix *serve(struct fix *f) {
 static inline struct fix *serving(const char *kind, unsigned int bits, const char *group) {
   return serve(fix_new(kind, bits, group));
 }
+
+static inline int serving_setup(void **state) {
+  *state = serving("EC", 0, "P-256");
+  return 0;
+}
+
+static inline int serving_teardown(void **state) {
+  fix_free(*state);
+  return 0;
+}
+
+/* A case whose state is the fix of a node that serves with a P-256 key. */
+#define SERVING(f) cmocka_unit_test_setup_teardown(f, serving_setup, serving_teardown)

@@ -32,8 +32,7 @@ static void serves_once_every_lcore_is_ready(void **state) {
 }
 
 static void signature_returns_to_the_lcore_that_asked(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct rn_msg m;
   (void)rn_sys_event_clear(f->fds[3]);
   assert_true(rn_ring_sleep(&f->rx[1]));
@@ -53,7 +52,6 @@ static void signature_returns_to_the_lcore_that_asked(void **state) {
   assert_int_equal(m.tail_bytes, 0);
   assert_int_equal(f->node.stats.sign_done, 1);
   assert_int_equal(f->node.stats.sign_refused, 1);
-  fix_free(f);
 }
 
 static void queue_of_slow_signatures_is_bounded(void **state) {
@@ -99,8 +97,7 @@ static void signature_for_a_data_plane_that_ended_is_dropped(void **state) {
 }
 
 static void lcore_that_reads_nothing_only_loses_its_own(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct rn_msg m;
   uint32_t slots = f->view.topo.ring.slot_count;
   for (uint32_t i = 0; i < slots + 10; i++) {
@@ -111,17 +108,14 @@ static void lcore_that_reads_nothing_only_loses_its_own(void **state) {
   ask_signature(f, 1, 1, 0x0403);
   rn_node_drain(&f->node);
   assert_int_equal(rn_msg_pop(&f->rx[1], RN_MSG_TO_LCORE, &m), RN_OK);
-  fix_free(f);
 }
 
 static void message_of_control_itself_is_refused_from_an_lcore(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   const struct rn_msg_ctl_shutdown stop = { .app_code = 1 };
   assert_int_equal(rn_msg_push(&f->tx[0], RN_MSG_CTL_SHUTDOWN, &stop, NULL, 0), RN_OK);
   rn_node_drain(&f->node);
   assert_int_equal(f->node.stats.ring_corrupt, 1);
-  fix_free(f);
 }
 
 /* Control dies; its successor gets the descriptors of the running data plane. */
@@ -138,8 +132,7 @@ static void successor(struct fix *f, uint32_t lcores) {
 }
 
 static void successor_attaches_to_the_running_data_plane(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct rn_msg m;
   ask_signature(f, 0, 5, 0x0403); /* asked while no control process ran */
   successor(f, 2);
@@ -159,13 +152,11 @@ static void successor_attaches_to_the_running_data_plane(void **state) {
   assert_int_equal(f->node.state, RN_NODE_SERVING);
   for (int i = 0; i < 4; i++)
     close(fds[i]);
-  fix_free(f);
 }
 
 /* The lcore's answer was lost: its ring was full, because no control process had read it. */
 static void hello_is_repeated_to_an_lcore_that_has_not_answered(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct rn_msg m;
   rn_node_say_hello(&f->node); /* already serving: no HELLO is needed */
   assert_int_equal(rn_msg_pop(&f->rx[0], RN_MSG_TO_LCORE, &m), RN_ERR_AGAIN);
@@ -186,13 +177,11 @@ static void hello_is_repeated_to_an_lcore_that_has_not_answered(void **state) {
   assert_int_equal(f->node.state, RN_NODE_SERVING);
   for (int i = 0; i < 4; i++)
     close(fds[i]);
-  fix_free(f);
 }
 
 /* The file of the secret no longer has the epoch with which the data plane was started. */
 static void successor_attaches_although_the_epoch_was_retired(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   int fds[4];
   memcpy(fds, f->fds, sizeof(fds));
   f->epoch = 8;
@@ -202,12 +191,10 @@ static void successor_attaches_although_the_epoch_was_retired(void **state) {
   for (int i = 0; i < 4; i++)
     close(fds[i]);
   f->fd_count = 0;
-  fix_free(f);
 }
 
 static void ends_a_data_plane_that_serves_something_else(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   f->cfg.limits.streams++;
   int fds[4];
   memcpy(fds, f->fds, sizeof(fds));
@@ -219,12 +206,10 @@ static void ends_a_data_plane_that_serves_something_else(void **state) {
   (void)expect(f, RN_PARENT_START);
   for (int i = 0; i < 4; i++)
     close(fds[i]);
-  fix_free(f);
 }
 
 static void ends_a_data_plane_whose_region_makes_no_sense(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   memset(f->view.base, 0xff, 64);
   int fds[4];
   memcpy(fds, f->fds, sizeof(fds));
@@ -232,7 +217,6 @@ static void ends_a_data_plane_whose_region_makes_no_sense(void **state) {
   (void)expect(f, RN_PARENT_STOP);
   for (int i = 0; i < 4; i++)
     close(fds[i]);
-  fix_free(f);
 }
 
 static void publish_calls(struct fix *f, uint64_t draining, uint64_t calls) {
@@ -243,8 +227,7 @@ static void publish_calls(struct fix *f, uint64_t draining, uint64_t calls) {
 }
 
 static void shutdown_reaches_every_lcore_and_nothing_is_started_again(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct rn_msg m;
   const struct rn_parent_msg shutdown = { .type = RN_PARENT_SHUTDOWN, .within_ms = 1500 };
   const struct rn_parent_msg ended = { .type = RN_PARENT_ENDED, .starts = 1 };
@@ -268,7 +251,6 @@ static void shutdown_reaches_every_lcore_and_nothing_is_started_again(void **sta
   assert_int_equal(expect(f, RN_PARENT_DRAINING).arg, 0);
   assert_int_equal(rn_node_on_parent(&f->node, &ended, NULL, 0), RN_OK);
   expect_nothing(f);
-  fix_free(f);
 }
 
 static void fill_ring(struct fix *f, uint32_t lcore) {
@@ -288,8 +270,7 @@ static uint32_t read_ring(struct fix *f, uint32_t lcore, enum rn_msg_type type) 
 }
 
 static void an_lcore_with_a_full_ring_is_told_of_the_drain_later(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   const struct rn_parent_msg shutdown = { .type = RN_PARENT_SHUTDOWN, .within_ms = 1500 };
   publish_calls(f, 0, 1);
   fill_ring(f, 0);
@@ -300,7 +281,6 @@ static void an_lcore_with_a_full_ring_is_told_of_the_drain_later(void **state) {
     rn_drain_tick(&f->node);
   assert_int_equal(read_ring(f, 0, RN_MSG_CTL_DRAIN), 1);
   assert_int_equal(read_ring(f, 1, RN_MSG_CTL_DRAIN), 0);
-  fix_free(f);
 }
 
 static void close_handle(uv_handle_t *h, void *arg) {
@@ -309,8 +289,7 @@ static void close_handle(uv_handle_t *h, void *arg) {
 }
 
 static void an_lcore_with_a_full_ring_gets_our_entry_later(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   const struct rn_addr addr = { .family = 4, .ip = { 10, 0, 0, 1 }, .port = 8080 };
   fill_ring(f, 0);
   assert_int_equal(rn_membership_new(&f->loop, &f->node, NULL, 0), RN_OK);
@@ -323,7 +302,6 @@ static void an_lcore_with_a_full_ring_gets_our_entry_later(void **state) {
   assert_int_equal(read_ring(f, 1, RN_MSG_GOSSIP_SELF), 0);
   uv_walk(&f->loop, close_handle, NULL);
   uv_run(&f->loop, UV_RUN_DEFAULT);
-  fix_free(f);
 }
 
 /* On a busy machine, an lcore may get no processor for seconds, before or after it is told. */
@@ -348,10 +326,10 @@ static void a_stalled_lcore_keeps_its_calls_in_a_drain(void **state) {
 }
 
 static void unfinished_calls_get_the_drain_timeout(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct rn_msg m;
-  struct rn_config cfg = *f->node.cfg;
+  static struct rn_config cfg; /* the node outlives this function */
+  cfg = *f->node.cfg;
   cfg.node.drain_timeout_ns = 30 * RN_NS_PER_MS;
   f->node.cfg = &cfg;
   const struct rn_parent_msg shutdown = { .type = RN_PARENT_SHUTDOWN, .within_ms = 1500 };
@@ -367,13 +345,11 @@ static void unfinished_calls_get_the_drain_timeout(void **state) {
   rn_drain_tick(&f->node);
   assert_int_equal(rn_msg_pop(&f->rx[0], RN_MSG_TO_LCORE, &m), RN_OK);
   assert_int_equal(m.type, RN_MSG_CTL_SHUTDOWN);
-  fix_free(f);
 }
 
 /* The statistics pages of these lcores are old, so control does not wait for their calls. */
 static void lcores_that_stand_still_are_not_waited_for(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct rn_msg m;
   const struct rn_lcore_stats s = { .rpc = { .calls = 7 } };
   const struct rn_parent_msg shutdown = { .type = RN_PARENT_SHUTDOWN, .within_ms = 1500 };
@@ -384,7 +360,6 @@ static void lcores_that_stand_still_are_not_waited_for(void **state) {
   assert_int_equal(m.type, RN_MSG_CTL_DRAIN);
   assert_int_equal(rn_msg_pop(&f->rx[0], RN_MSG_TO_LCORE, &m), RN_OK);
   assert_int_equal(m.type, RN_MSG_CTL_SHUTDOWN);
-  fix_free(f);
 }
 
 static void gives_up_when_rpcnetd_cannot_start_it(void **state) {
@@ -402,8 +377,7 @@ static void gives_up_when_rpcnetd_cannot_start_it(void **state) {
 }
 
 static void state_is_saved_one_at_a_time(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct rn_parent_msg saved = { .type = RN_PARENT_REPLY, .arg = RN_PARENT_SAVE };
   static char large[RN_PARENT_SAVE_MAX + 1];
   char text[4];
@@ -431,7 +405,6 @@ static void state_is_saved_one_at_a_time(void **state) {
     snprintf(saved.text, sizeof(saved.text), "no space left");
     drop_dataplane(f);
   }
-  fix_free(f);
 }
 
 static char heard[128];
@@ -488,23 +461,23 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(features_get_what_they_want_and_end_in_reverse_order),
     cmocka_unit_test(serves_once_every_lcore_is_ready),
-    cmocka_unit_test(signature_returns_to_the_lcore_that_asked),
+    SERVING(signature_returns_to_the_lcore_that_asked),
     cmocka_unit_test(queue_of_slow_signatures_is_bounded),
     cmocka_unit_test(signature_for_a_data_plane_that_ended_is_dropped),
-    cmocka_unit_test(lcore_that_reads_nothing_only_loses_its_own),
-    cmocka_unit_test(message_of_control_itself_is_refused_from_an_lcore),
-    cmocka_unit_test(successor_attaches_to_the_running_data_plane),
-    cmocka_unit_test(successor_attaches_although_the_epoch_was_retired),
-    cmocka_unit_test(hello_is_repeated_to_an_lcore_that_has_not_answered),
-    cmocka_unit_test(ends_a_data_plane_that_serves_something_else),
-    cmocka_unit_test(state_is_saved_one_at_a_time),
-    cmocka_unit_test(ends_a_data_plane_whose_region_makes_no_sense),
-    cmocka_unit_test(shutdown_reaches_every_lcore_and_nothing_is_started_again),
-    cmocka_unit_test(an_lcore_with_a_full_ring_is_told_of_the_drain_later),
-    cmocka_unit_test(an_lcore_with_a_full_ring_gets_our_entry_later),
+    SERVING(lcore_that_reads_nothing_only_loses_its_own),
+    SERVING(message_of_control_itself_is_refused_from_an_lcore),
+    SERVING(successor_attaches_to_the_running_data_plane),
+    SERVING(successor_attaches_although_the_epoch_was_retired),
+    SERVING(hello_is_repeated_to_an_lcore_that_has_not_answered),
+    SERVING(ends_a_data_plane_that_serves_something_else),
+    SERVING(state_is_saved_one_at_a_time),
+    SERVING(ends_a_data_plane_whose_region_makes_no_sense),
+    SERVING(shutdown_reaches_every_lcore_and_nothing_is_started_again),
+    SERVING(an_lcore_with_a_full_ring_is_told_of_the_drain_later),
+    SERVING(an_lcore_with_a_full_ring_gets_our_entry_later),
     cmocka_unit_test(a_stalled_lcore_keeps_its_calls_in_a_drain),
-    cmocka_unit_test(unfinished_calls_get_the_drain_timeout),
-    cmocka_unit_test(lcores_that_stand_still_are_not_waited_for),
+    SERVING(unfinished_calls_get_the_drain_timeout),
+    SERVING(lcores_that_stand_still_are_not_waited_for),
     cmocka_unit_test(gives_up_when_rpcnetd_cannot_start_it),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);

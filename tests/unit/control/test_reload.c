@@ -146,8 +146,7 @@ static uint64_t after_s(uint64_t s) { return rn_sys_now_ns() + s * RN_NS_PER_S; 
 /* ---- the tests ---- */
 
 static void every_lcore_is_ready_before_one_uses_it(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct pem_pair next = pair_make("EC", 0, "P-256");
   struct rn_keys *keys = keys_of_pair(&next);
   const uint64_t old = f->settings[0], new = version_of(f, keys);
@@ -177,12 +176,10 @@ static void every_lcore_is_ready_before_one_uses_it(void **state) {
   assert_true(signs(f, &p, keys));
   rn_keys_free(keys);
   pem_pair_close(&next);
-  fix_free(f);
 }
 
 static void no_lcore_changes_if_one_cannot(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct pem_pair next = pair_make("EC", 0, "P-256");
   const uint64_t old = f->settings[0];
   struct lcores p = all_well;
@@ -205,7 +202,6 @@ static void no_lcore_changes_if_one_cannot(void **state) {
   assert_int_not_equal(f->settings[0], old);
   assert_int_equal(f->settings[0], f->settings[1]);
   pem_pair_close(&next);
-  fix_free(f);
 }
 
 /* rpcnetd has both pairs until control has finished. So control's successor gets both. */
@@ -314,8 +310,7 @@ static void lcores_get_the_certificates_of_control(void **state) {
 }
 
 static void an_error_is_logged_once(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct pem_pair a = pair_make("EC", 0, "P-256"), b = pair_make("EC", 0, "P-256");
   const struct pem_pair half = { .cert_fd = a.cert_fd, .key_fd = b.key_fd };
   for (int i = 0; i < 3; i++) {
@@ -333,12 +328,10 @@ static void an_error_is_logged_once(void **state) {
   assert_string_equal(f->node.reload.reported, "a: certificate 2 in it cannot be read");
   pem_pair_close(&a);
   pem_pair_close(&b);
-  fix_free(f);
 }
 
 static void files_with_the_same_content_are_no_news(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct pem_pair next = pair_make("EC", 0, "P-256");
   struct lcores p = all_well;
   offer(f, &next);
@@ -349,13 +342,11 @@ static void files_with_the_same_content_are_no_news(void **state) {
   assert_int_equal(hear(f, RN_PARENT_TAKEN).arg, 1);
   expect_silence(f);
   pem_pair_close(&next);
-  fix_free(f);
 }
 
 /* An lcore's answer was lost, because its ring to control was full. */
 static void a_lost_message_is_repeated(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct pem_pair next = pair_make("EC", 0, "P-256");
   struct lcores p = all_well;
   struct rn_msg m;
@@ -378,7 +369,6 @@ static void a_lost_message_is_repeated(void **state) {
   assert_int_equal(f->node.reload.step, RN_RELOAD_FADE);
   assert_int_equal(f->settings[0], f->settings[1]);
   pem_pair_close(&next);
-  fix_free(f);
 }
 
 /* In the middle of a step an lcore falls silent. Control must still accept later files, and must
@@ -416,8 +406,7 @@ static void a_silent_lcore_is_not_waited_for(void **state) {
 /* An lcore has other certificates than control, and refuses control's. That can happen if a file
  * was overwritten after an earlier control process had read it. */
 static void an_offer_ends_a_correction_that_fails(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct pem_pair next = pair_make("EC", 0, "P-256");
   struct lcores p = all_well;
   p.refusing = 1;
@@ -433,12 +422,10 @@ static void an_offer_ends_a_correction_that_fails(void **state) {
   assert_int_equal(f->node.reload.step, RN_RELOAD_FADE);
   assert_int_equal(f->settings[0], f->settings[1]);
   pem_pair_close(&next);
-  fix_free(f);
 }
 
 static void a_file_that_cannot_be_opened_is_named_once(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   const struct rn_parent_msg m = { .type = RN_PARENT_OFFER, .text = "a: no permission" };
   for (int i = 0; i < 3; i++) {
     rn_feature_reload.parent(&f->node, &m, NULL, 0);
@@ -447,7 +434,6 @@ static void a_file_that_cannot_be_opened_is_named_once(void **state) {
   }
   assert_string_equal(f->node.reload.reported, "a: no permission");
   expect_silence(f);
-  fix_free(f);
 }
 
 /* ---- another configuration ---- */
@@ -499,8 +485,7 @@ static bool renews(struct fix *f, const struct pem_cert *const chain[], struct a
 }
 
 static void a_chain_with_a_fault_does_not_replace_a_good_one(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct pem_cert c[7];
   struct answer a = { 0 };
   c[0] = pem_cert_make("root", NULL, -9, 900, PEM_CA);
@@ -527,7 +512,6 @@ static void a_chain_with_a_fault_does_not_replace_a_good_one(void **state) {
   assert_string_equal(rn_keys_subject(f->node.certs.keys), "CN=renamed");
   for (size_t i = 0; i < sizeof(c) / sizeof(c[0]); i++)
     pem_cert_free(&c[i]);
-  fix_free(f);
 }
 
 static void lcores_and_control_take_another_configuration(void **state) {
@@ -615,18 +599,18 @@ static void a_slow_signature_keeps_its_key(void **state) {
 int main(void) {
   frozen_s = 1000;
   const struct CMUnitTest tests[] = {
-    cmocka_unit_test(every_lcore_is_ready_before_one_uses_it),
-    cmocka_unit_test(no_lcore_changes_if_one_cannot),
+    SERVING(every_lcore_is_ready_before_one_uses_it),
+    SERVING(no_lcore_changes_if_one_cannot),
     cmocka_unit_test(control_may_be_killed_at_each_step),
     cmocka_unit_test(a_data_plane_that_dies_comes_back_with_them),
     cmocka_unit_test(lcores_get_the_certificates_of_control),
-    cmocka_unit_test(an_error_is_logged_once),
-    cmocka_unit_test(files_with_the_same_content_are_no_news),
-    cmocka_unit_test(a_lost_message_is_repeated),
+    SERVING(an_error_is_logged_once),
+    SERVING(files_with_the_same_content_are_no_news),
+    SERVING(a_lost_message_is_repeated),
     cmocka_unit_test(a_silent_lcore_is_not_waited_for),
-    cmocka_unit_test(an_offer_ends_a_correction_that_fails),
-    cmocka_unit_test(a_file_that_cannot_be_opened_is_named_once),
-    cmocka_unit_test(a_chain_with_a_fault_does_not_replace_a_good_one),
+    SERVING(an_offer_ends_a_correction_that_fails),
+    SERVING(a_file_that_cannot_be_opened_is_named_once),
+    SERVING(a_chain_with_a_fault_does_not_replace_a_good_one),
     cmocka_unit_test(lcores_and_control_take_another_configuration),
     cmocka_unit_test(a_configuration_that_an_lcore_refuses_changes_nothing),
     cmocka_unit_test(a_slow_signature_keeps_its_key),

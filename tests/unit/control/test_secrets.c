@@ -2,8 +2,7 @@
 #include "node_fix.h"
 
 static void newest_epoch_is_used_once_all_know_it(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   struct rn_secrets *s = &f->node.secrets;
   s->of[s->count++] = (struct rn_secret_epoch){ .epoch = 9, .bytes = { 1 } };
   rn_feature_secrets.serving(&f->node);
@@ -27,7 +26,6 @@ static void newest_epoch_is_used_once_all_know_it(void **state) {
   rn_feature_secrets.tick(&f->node, 0);
   expect_silence(f);
   drop_dataplane(f);
-  fix_free(f);
 }
 
 static void on_rotated(void *arg, const char *error) {
@@ -35,8 +33,7 @@ static void on_rotated(void *arg, const char *error) {
 }
 
 static void the_client_of_a_rotation_learns_its_end(void **state) {
-  (void)state;
-  struct fix *f = serving("EC", 0, "P-256");
+  struct fix *f = *state;
   char told[128] = "";
   const struct rn_secrets_client who = { .done = on_rotated, .arg = told };
   assert_int_equal(rn_secrets_reload(&f->node, true, &who), RN_ERR_NOENT);
@@ -64,7 +61,6 @@ static void the_client_of_a_rotation_learns_its_end(void **state) {
   fclose(file);
   memcpy(f->fds, keep.fds, sizeof(f->fds));
   f->fd_count = keep.fd_count;
-  fix_free(f);
 }
 
 /* Control asks for the secret's file, which rpcnetd cannot open. */
@@ -81,22 +77,19 @@ static void refuse_secret(struct fix *f) {
 
 /* The file may have changed after rpcnetd opened it. */
 static void a_reload_during_a_reload_follows_it(void **state) {
-  (void)state;
+  struct fix *f = *state;
   const struct rn_parent_msg reload = { .type = RN_PARENT_RELOAD };
-  struct fix *f = serving("EC", 0, "P-256");
   snprintf(f->cfg.node.secret_file, sizeof(f->cfg.node.secret_file), "file");
   for (int i = 0; i < 3; i++)
     assert_int_equal(rn_node_on_parent(&f->node, &reload, NULL, 0), RN_OK);
   refuse_secret(f);
   refuse_secret(f);
   expect_nothing(f);
-  fix_free(f);
 }
 
 static void a_reload_waits_for_room_in_the_channel(void **state) {
-  (void)state;
+  struct fix *f = *state;
   const struct rn_parent_msg reload = { .type = RN_PARENT_RELOAD }, filler = { 0 };
-  struct fix *f = serving("EC", 0, "P-256");
   struct rn_parent_msg m;
   size_t len, no_fds = 0;
   snprintf(f->cfg.node.secret_file, sizeof(f->cfg.node.secret_file), "file");
@@ -109,15 +102,14 @@ static void a_reload_waits_for_room_in_the_channel(void **state) {
   refuse_secret(f);
   rn_feature_secrets.tick(&f->node, 0);
   expect_nothing(f);
-  fix_free(f);
 }
 
 int main(void) {
   const struct CMUnitTest tests[] = {
-    cmocka_unit_test(newest_epoch_is_used_once_all_know_it),
-    cmocka_unit_test(the_client_of_a_rotation_learns_its_end),
-    cmocka_unit_test(a_reload_during_a_reload_follows_it),
-    cmocka_unit_test(a_reload_waits_for_room_in_the_channel),
+    SERVING(newest_epoch_is_used_once_all_know_it),
+    SERVING(the_client_of_a_rotation_learns_its_end),
+    SERVING(a_reload_during_a_reload_follows_it),
+    SERVING(a_reload_waits_for_room_in_the_channel),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

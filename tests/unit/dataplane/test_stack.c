@@ -140,8 +140,7 @@ static size_t percent_with(const char *type, const char *curve, int count) {
   struct rn_quic_tls *client =
       tls_new(&(struct rn_quic_tls_config){ .cert_pem = chain, .cert_pem_bytes = strlen(chain) });
   struct pair p = { .server_key = n.key, .client_key = leaf };
-  assert_true(pair_start(&p, client, server, NULL));
-  pair_run(&p);
+  handshake_try(&p, client, server, NULL);
   assert_completed(&p);
   assert_non_null(p.server.tls.peer);
   const size_t percent = used_percent();

@@ -152,8 +152,7 @@ struct outcome {
 /* Some requests are complete, one is not, and one has not begun. */
 static void send_requests(struct world *w) {
   for (uint32_t i = 0; i < STREAMS; i++) {
-    struct rn_quic_stream *s;
-    assert_int_equal(rn_quic_stream_open(w->client.conn, &s), RN_OK);
+    struct rn_quic_stream *s = open_stream(w);
     if (client_is_told && i > 0)
       assert_int_equal(rn_quic_stream_write(s, "request", 7, i > 1), RN_OK);
   }
@@ -163,8 +162,7 @@ static void send_requests(struct world *w) {
 /* Makes the sender write a packet that is large enough for the frames. */
 static void send_packet(struct world *w) {
   static const uint8_t junk[ROOM + 100];
-  struct rn_quic_stream *s;
-  assert_int_equal(rn_quic_stream_open(w->client.conn, &s), RN_OK);
+  struct rn_quic_stream *s = open_stream(w);
   assert_int_equal(rn_quic_stream_write(s, junk, client_is_told ? 1 : sizeof(junk), client_is_told),
                    RN_OK);
   run_ms(w, 100, NULL);
@@ -257,11 +255,12 @@ static void echo(void *app, struct rn_quic_stream *s, const uint8_t *data, size_
   rn_quic_stream_consume(s, len);
 }
 
-static void begin_echo(struct world *w, struct rn_quic_events *events) {
-  world_prepare(w, PKI_P256);
-  *events = *w->server.params.events;
-  events->stream.data = echo;
-  w->server.params.events = events;
+static struct rn_quic_events events; /* the server's */
+
+static void begin_echo(struct world *w) {
+  events = *w->server.params.events;
+  events.stream.data = echo;
+  w->server.params.events = &events;
   w->server.params.config.max_streams_bidi = 16;
   brief_ones = others = 0;
 }
@@ -269,32 +268,29 @@ static void begin_echo(struct world *w, struct rn_quic_events *events) {
 /* The calls need far more streams than the client may have at a time, and more bytes than the
  * windows hold. */
 static void calls_get_credit_for_streams_and_bytes(void **state) {
-  (void)state;
-  struct rn_quic_events events;
-  struct world w;
-  begin_echo(&w, &events);
-  w.server.params.config.conn_window = w.client.params.config.conn_window = 2000;
-  world_start(&w);
-  connect_world(&w);
-  run_ms(&w, 100, NULL);
+  struct world *w = *state;
+  begin_echo(w);
+  w->server.params.config.conn_window = w->client.params.config.conn_window = 2000;
+  world_start(w);
+  connect_world(w);
+  run_ms(w, 100, NULL);
   uint8_t bytes[300] = { 1 };
   uint32_t sent = 0;
-  for (uint32_t i = 0; i < 4000 && w.client.fins < 1000; i++) {
+  for (uint32_t i = 0; i < 4000 && w->client.fins < 1000; i++) {
     struct rn_quic_stream *s;
-    while (sent < 1000 && rn_quic_stream_open(w.client.conn, &s) == RN_OK) {
+    while (sent < 1000 && rn_quic_stream_open(w->client.conn, &s) == RN_OK) {
       assert_int_equal(rn_quic_stream_write(s, bytes, sizeof(bytes), true), RN_OK);
       sent++;
     }
-    run_ms(&w, 10, NULL);
+    run_ms(w, 10, NULL);
   }
-  assert_int_equal(w.client.fins, 1000);
-  assert_int_equal(w.client.bytes, 1000 * sizeof(bytes));
+  assert_int_equal(w->client.fins, 1000);
+  assert_int_equal(w->client.bytes, 1000 * sizeof(bytes));
   assert_true(brief_ones > 900);
-  run_ms(&w, 1000, NULL);
-  assert_int_equal(rn_quic_conn_stream_count(w.server.conn), 0);
-  assert_int_equal(rn_quic_stats(w.server.q)->segs, 0);
-  assert_int_equal(rn_quic_stats(w.client.q)->segs, 0);
-  world_end(&w);
+  run_ms(w, 1000, NULL);
+  assert_int_equal(rn_quic_conn_stream_count(w->server.conn), 0);
+  assert_int_equal(rn_quic_stats(w->server.q)->segs, 0);
+  assert_int_equal(rn_quic_stats(w->client.q)->segs, 0);
 }
 
 static void answer_first_bytes(void *app, struct rn_quic_stream *s, const uint8_t *data, size_t len,
@@ -307,35 +303,31 @@ static void answer_first_bytes(void *app, struct rn_quic_stream *s, const uint8_
 
 /* The published client sends its FIN this late. */
 static void fin_that_comes_after_the_answer_ends_the_call(void **state) {
-  (void)state;
-  struct rn_quic_events events;
-  struct world w;
-  begin_echo(&w, &events);
+  struct world *w = *state;
+  begin_echo(w);
   events.stream.data = answer_first_bytes;
-  world_start(&w);
-  connect_world(&w);
-  run_ms(&w, 100, NULL);
-  struct rn_quic_stream *s;
-  assert_int_equal(rn_quic_stream_open(w.client.conn, &s), RN_OK);
+  world_start(w);
+  connect_world(w);
+  run_ms(w, 100, NULL);
+  struct rn_quic_stream *s = open_stream(w);
   assert_int_equal(rn_quic_stream_write(s, "call", 4, false), RN_OK);
-  run_ms(&w, 50, NULL);
-  assert_int_equal(w.client.fins, 1);
-  assert_int_equal(w.server.conn->brief_count, 1);
+  run_ms(w, 50, NULL);
+  assert_int_equal(w->client.fins, 1);
+  assert_int_equal(w->server.conn->brief_count, 1);
   assert_int_equal(rn_quic_stream_write(s, NULL, 0, true), RN_OK);
-  run_ms(&w, 50, NULL);
-  assert_int_equal(w.server.conn->brief_count, 0);
-  assert_int_equal(w.server.streams_closed, 1);
-  assert_int_equal(w.client.streams_closed, 1);
-  world_end(&w);
+  run_ms(w, 50, NULL);
+  assert_int_equal(w->server.conn->brief_count, 0);
+  assert_int_equal(w->server.streams_closed, 1);
+  assert_int_equal(w->client.streams_closed, 1);
 }
 
 static bool client_has_fin(void *arg) { return ((struct world *)arg)->client.fins == 1; }
 
 /* How long a call takes whose answer is lost once. */
 static uint64_t lost_answer_ns(bool brief_off) {
-  struct rn_quic_events events;
   struct world w;
-  begin_echo(&w, &events);
+  world_prepare(&w, PKI_P256);
+  begin_echo(&w);
   world_start(&w);
   w.server.q->brief_off = brief_off;
   connect_world(&w);
@@ -360,94 +352,82 @@ static void lost_answer_is_sent_again_as_soon_as_by_ngtcp2(void **state) {
 
 /* Answers were lost in packets that are larger than what the path takes now. */
 static void lost_answers_fit_smaller_packets(void **state) {
-  (void)state;
-  struct rn_quic_events events;
-  struct world w;
-  begin_echo(&w, &events);
-  world_start(&w);
-  connect_world(&w);
-  run_ms(&w, 100, NULL);
+  struct world *w = *state;
+  begin_echo(w);
+  world_start(w);
+  connect_world(w);
+  run_ms(w, 100, NULL);
   uint8_t bytes[190] = { 1 };
   for (int i = 0; i < 16; i++)
-    call(&w, bytes, sizeof(bytes));
-  w.server_host->link.loss = 1;
-  run_ms(&w, 12, NULL);
-  assert_int_equal(w.client.bytes, 0);
-  struct rn_quic_config cfg = w.server.params.config;
+    call(w, bytes, sizeof(bytes));
+  w->server_host->link.loss = 1;
+  run_ms(w, 12, NULL);
+  assert_int_equal(w->client.bytes, 0);
+  struct rn_quic_config cfg = w->server.params.config;
   cfg.max_udp_payload = 1200;
-  assert_int_equal(rn_quic_configure(w.server.q, &cfg), RN_OK);
-  w.server_host->link.loss = 0;
-  run_ms(&w, 2000, NULL);
-  assert_int_equal(w.client.fins, 16);
+  assert_int_equal(rn_quic_configure(w->server.q, &cfg), RN_OK);
+  w->server_host->link.loss = 0;
+  run_ms(w, 2000, NULL);
+  assert_int_equal(w->client.fins, 16);
   assert_int_equal(brief_ones, 16);
-  assert_int_equal(rn_quic_stats(w.server.q)->segs, 0);
-  world_end(&w);
+  assert_int_equal(rn_quic_stats(w->server.q)->segs, 0);
 }
 
 /* The client's window for an answer is smaller than the answer. */
 static void answer_beyond_the_clients_window_waits_for_credit(void **state) {
-  (void)state;
-  struct rn_quic_events events;
-  struct world w;
-  begin_echo(&w, &events);
-  w.client.params.config.stream_window = 100;
-  world_start(&w);
-  connect_world(&w);
-  run_ms(&w, 100, NULL);
+  struct world *w = *state;
+  begin_echo(w);
+  w->client.params.config.stream_window = 100;
+  world_start(w);
+  connect_world(w);
+  run_ms(w, 100, NULL);
   uint8_t bytes[500] = { 1 };
-  call(&w, bytes, sizeof(bytes));
-  run_ms(&w, 1000, NULL);
-  assert_int_equal(w.client.bytes, sizeof(bytes));
-  assert_int_equal(w.client.fins, 1);
-  world_end(&w);
+  call(w, bytes, sizeof(bytes));
+  run_ms(w, 1000, NULL);
+  assert_int_equal(w->client.bytes, sizeof(bytes));
+  assert_int_equal(w->client.fins, 1);
 }
 
 static void client_that_ignores_the_connections_window_is_closed(void **state) {
-  (void)state;
-  struct world w;
-  world_prepare(&w, PKI_P256);
-  w.server.params.config.conn_window = 2000;
-  w.server.no_credit = true;
-  world_start(&w);
-  connect_world(&w);
-  run_ms(&w, 100, NULL);
-  w.client.conn->ng->tx.max_offset = 1 << 20;
+  struct world *w = *state;
+  w->server.params.config.conn_window = 2000;
+  w->server.no_credit = true;
+  world_start(w);
+  connect_world(w);
+  run_ms(w, 100, NULL);
+  w->client.conn->ng->tx.max_offset = 1 << 20;
   uint8_t bytes[500] = { 1 };
   for (int i = 0; i < 10; i++)
-    call(&w, bytes, sizeof(bytes));
-  run_ms(&w, 100, NULL);
-  assert_int_equal(w.server.closed, 1);
-  assert_int_equal(w.server.why.code, 3); /* FLOW_CONTROL_ERROR */
-  assert_int_equal(w.server.bytes, 2000);
-  world_end(&w);
+    call(w, bytes, sizeof(bytes));
+  run_ms(w, 100, NULL);
+  assert_int_equal(w->server.closed, 1);
+  assert_int_equal(w->server.why.code, 3); /* FLOW_CONTROL_ERROR */
+  assert_int_equal(w->server.bytes, 2000);
 }
 
 /* s2n-quic announces its newest stream with an empty frame, and leaves out packet numbers. */
 static void habits_of_the_published_client_keep_the_short_paths(void **state) {
-  (void)state;
-  struct rn_quic_events events;
+  struct world *w = *state;
   struct rn_quic_stream *s;
-  struct world w;
-  begin_echo(&w, &events);
-  world_start(&w);
-  connect_world(&w);
-  run_ms(&w, 1000, NULL);
-  assert_int_equal(rn_quic_stream_open(w.client.conn, &s), RN_OK);
-  w.client.conn->ng->callbacks.encrypt = encrypt;
+  begin_echo(w);
+  world_start(w);
+  connect_world(w);
+  run_ms(w, 1000, NULL);
+  assert_int_equal(rn_quic_stream_open(w->client.conn, &s), RN_OK);
+  w->client.conn->ng->callbacks.encrypt = encrypt;
   client_is_told = false;
   put_data(0, 0, 0, false);
   put_data(0, 0, 10, true);
-  send_packet(&w);
+  send_packet(w);
   assert_int_equal(brief_ones, 1);
   assert_int_equal(others, 0);
 
-  const uint64_t general = w.server.q->stats.rx_datagrams - w.server.q->steady.read;
-  w.client.conn->ng->pktns.tx.last_pkt_num++;
-  call(&w, "call", 4);
-  run_ms(&w, 100, NULL);
+  const uint64_t general = w->server.q->stats.rx_datagrams - w->server.q->steady.read;
+  w->client.conn->ng->pktns.tx.last_pkt_num++;
+  call(w, "call", 4);
+  run_ms(w, 100, NULL);
   assert_int_equal(brief_ones, 2);
-  assert_int_equal(w.server.q->stats.rx_datagrams - w.server.q->steady.read, general);
-  world_end(&w);
+  assert_int_equal(w->server.q->stats.rx_datagrams - w->server.q->steady.read, general);
 }
 
 static void echo_all_but_the_first(void *app, struct rn_quic_stream *s, const uint8_t *data,
@@ -458,40 +438,37 @@ static void echo_all_but_the_first(void *app, struct rn_quic_stream *s, const ui
 
 /* ngtcp2 keeps a packet open after a stream that has no credit, even if the packet is empty. */
 static void small_call_behind_a_blocked_stream_joins_its_packet(void **state) {
-  (void)state;
+  struct world *w = *state;
   static const uint8_t bytes[2000];
-  struct rn_quic_events events;
   struct rn_quic_stream *blocked;
-  struct world w;
-  begin_echo(&w, &events);
+  begin_echo(w);
   events.stream.data = echo_all_but_the_first;
-  w.server.params.config.stream_window = sizeof(bytes);
-  world_start(&w);
-  connect_world(&w);
-  assert_int_equal(rn_quic_stream_open(w.client.conn, &blocked), RN_OK);
+  w->server.params.config.stream_window = sizeof(bytes);
+  world_start(w);
+  connect_world(w);
+  assert_int_equal(rn_quic_stream_open(w->client.conn, &blocked), RN_OK);
   assert_int_equal(rn_quic_stream_write(blocked, bytes, sizeof(bytes), false), RN_OK);
-  run_ms(&w, 1000, NULL);
+  run_ms(w, 1000, NULL);
   assert_int_equal(rn_quic_stream_write(blocked, bytes, 1, false), RN_OK);
-  call(&w, "call", 4);
-  run_ms(&w, 100, NULL);
-  assert_int_equal(w.client.closed, 0);
-  assert_int_equal(w.client.bytes, 4);
-  assert_int_equal(w.client.fins, 1);
-  world_end(&w);
+  call(w, "call", 4);
+  run_ms(w, 100, NULL);
+  assert_int_equal(w->client.closed, 0);
+  assert_int_equal(w->client.bytes, 4);
+  assert_int_equal(w->client.fins, 1);
 }
 
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(odd_frames_of_a_client_do_what_they_do_with_ngtcp2),
     cmocka_unit_test(odd_frames_of_a_server_do_what_they_do_with_ngtcp2),
-    cmocka_unit_test(calls_get_credit_for_streams_and_bytes),
-    cmocka_unit_test(fin_that_comes_after_the_answer_ends_the_call),
+    PREPARED(calls_get_credit_for_streams_and_bytes),
+    PREPARED(fin_that_comes_after_the_answer_ends_the_call),
     cmocka_unit_test(lost_answer_is_sent_again_as_soon_as_by_ngtcp2),
-    cmocka_unit_test(lost_answers_fit_smaller_packets),
-    cmocka_unit_test(answer_beyond_the_clients_window_waits_for_credit),
-    cmocka_unit_test(client_that_ignores_the_connections_window_is_closed),
-    cmocka_unit_test(habits_of_the_published_client_keep_the_short_paths),
-    cmocka_unit_test(small_call_behind_a_blocked_stream_joins_its_packet),
+    PREPARED(lost_answers_fit_smaller_packets),
+    PREPARED(answer_beyond_the_clients_window_waits_for_credit),
+    PREPARED(client_that_ignores_the_connections_window_is_closed),
+    PREPARED(habits_of_the_published_client_keep_the_short_paths),
+    PREPARED(small_call_behind_a_blocked_stream_joins_its_packet),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

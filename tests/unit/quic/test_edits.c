@@ -27,7 +27,6 @@ static int encrypt(uint8_t *dest, const ngtcp2_crypto_aead *aead, const ngtcp2_c
 }
 
 static void start(struct world *w, void (*how)(uint8_t *frames, size_t len)) {
-  world_prepare(w, PKI_P256);
   w->client.params.config.first_stream_window = WINDOW;
   w->client.no_credit = true;
   world_start(w);
@@ -45,24 +44,21 @@ static void name_a_larger_final_size(uint8_t *frames, size_t len) {
 
 /* s2n-quic does this, against RFC 9000 section 4.5. */
 static void final_size_beyond_a_stopped_streams_credit_ends_no_connection(void **state) {
-  (void)state;
+  struct world *w = *state;
   static const uint8_t bytes[2 * WINDOW];
-  struct world w;
-  start(&w, name_a_larger_final_size);
-  connect_world(&w);
-  struct rn_quic_stream *s;
-  assert_int_equal(rn_quic_stream_open(w.client.conn, &s), RN_OK);
+  start(w, name_a_larger_final_size);
+  connect_world(w);
+  struct rn_quic_stream *s = open_stream(w);
   assert_int_equal(rn_quic_stream_write(s, bytes, sizeof(bytes), false), RN_OK);
-  run_ms(&w, 500, NULL);
-  assert_int_equal(w.client.bytes, WINDOW);
+  run_ms(w, 500, NULL);
+  assert_int_equal(w->client.bytes, WINDOW);
   rn_quic_stream_stop(s, 0);
-  run_ms(&w, 500, NULL);
-  assert_int_equal(w.client.resets, 1);
-  assert_int_equal(w.client.closed, 0);
-  call(&w, "more", 4);
-  run_ms(&w, 500, NULL);
-  assert_int_equal(w.client.bytes, WINDOW + 4);
-  world_end(&w);
+  run_ms(w, 500, NULL);
+  assert_int_equal(w->client.resets, 1);
+  assert_int_equal(w->client.closed, 0);
+  call(w, "more", 4);
+  run_ms(w, 500, NULL);
+  assert_int_equal(w->client.bytes, WINDOW + 4);
 }
 
 static void say_handshake_done(uint8_t *frames, size_t len) {
@@ -71,15 +67,12 @@ static void say_handshake_done(uint8_t *frames, size_t len) {
 }
 
 static void handshake_done_before_our_finished_is_a_protocol_violation(void **state) {
-  (void)state;
-  struct world w;
-  start(&w, say_handshake_done);
-  struct rn_quic_conn *c;
-  assert_int_equal(rn_quic_connect(w.client.q, net_now(w.net), &w.path, "localhost", &c), RN_OK);
-  assert_true(run_ms(&w, 1000, client_closed));
-  assert_int_equal(w.client.why.code, 10);
-  assert_int_equal(w.client.ready, 0);
-  world_end(&w);
+  struct world *w = *state;
+  start(w, say_handshake_done);
+  world_dial(w);
+  assert_true(run_ms(w, 1000, client_closed));
+  assert_int_equal(w->client.why.code, 10);
+  assert_int_equal(w->client.ready, 0);
 }
 
 static size_t varint(const uint8_t *at, uint64_t *out) {
@@ -117,26 +110,23 @@ static bool server_closed(void *arg) { return ((struct world *)arg)->server.clos
 /* The client probes from one port after another. The server retires a connection ID for each port,
  * and the client never acknowledges that. */
 static void client_that_acknowledges_no_retired_id_is_closed(void **state) {
-  (void)state;
-  struct world w;
-  world_prepare(&w, PKI_P256);
-  world_start(&w);
+  struct world *w = *state;
+  world_start(w);
   lie = acknowledge_nothing;
-  w.client.q->cb_client.encrypt = encrypt;
-  connect_world(&w);
-  run_ms(&w, 200, NULL);
-  w.client_host->nat = true;
-  for (uint16_t i = 1; i <= 60 && w.server.closed == 0; i++) {
-    w.client_host->open_port = (uint16_t)(41000 + i);
+  w->client.q->cb_client.encrypt = encrypt;
+  connect_world(w);
+  run_ms(w, 200, NULL);
+  w->client_host->nat = true;
+  for (uint16_t i = 1; i <= 60 && w->server.closed == 0; i++) {
+    w->client_host->open_port = (uint16_t)(41000 + i);
     probe = true;
-    call(&w, "probe", 5);
-    run_ms(&w, 1, NULL);
-    w.client_host->open_port = w.path.local.port;
-    run_ms(&w, 100, server_closed);
+    call(w, "probe", 5);
+    run_ms(w, 1, NULL);
+    w->client_host->open_port = w->path.local.port;
+    run_ms(w, 100, server_closed);
   }
-  assert_int_equal(w.server.closed, 1);
-  assert_int_equal(w.server.why.code, 9); /* CONNECTION_ID_LIMIT_ERROR */
-  world_end(&w);
+  assert_int_equal(w->server.closed, 1);
+  assert_int_equal(w->server.why.code, 9); /* CONNECTION_ID_LIMIT_ERROR */
 }
 
 /* ---- a client in a hurry ---- */
@@ -152,19 +142,17 @@ static void give_up_at_once(void *app, struct rn_quic_conn *c) {
 }
 
 static void stream_that_is_reset_before_our_finished_ends(void **state) {
-  (void)state;
-  struct world w;
-  world_prepare(&w, PKI_P256);
-  struct rn_quic_events events = *w.client.params.events;
+  struct world *w = *state;
+  static struct rn_quic_events events;
+  events = *w->client.params.events;
   events.conn_ready = give_up_at_once;
-  w.client.params.events = &events;
-  world_start(&w);
-  connect_world(&w);
-  run_ms(&w, 500, NULL);
-  assert_int_equal(w.client.bytes, 5);
-  assert_int_equal(w.client.streams_closed, 2);
-  assert_int_equal(w.server.streams_closed, 2);
-  world_end(&w);
+  w->client.params.events = &events;
+  world_start(w);
+  connect_world(w);
+  run_ms(w, 500, NULL);
+  assert_int_equal(w->client.bytes, 5);
+  assert_int_equal(w->client.streams_closed, 2);
+  assert_int_equal(w->server.streams_closed, 2);
 }
 
 /* ---- IDs of streams ---- */
@@ -222,10 +210,10 @@ static void cubic_grows_as_fast_with_few_acks(void **state) {
 
 int main(void) {
   const struct CMUnitTest tests[] = {
-    cmocka_unit_test(final_size_beyond_a_stopped_streams_credit_ends_no_connection),
-    cmocka_unit_test(handshake_done_before_our_finished_is_a_protocol_violation),
-    cmocka_unit_test(client_that_acknowledges_no_retired_id_is_closed),
-    cmocka_unit_test(stream_that_is_reset_before_our_finished_ends),
+    PREPARED(final_size_beyond_a_stopped_streams_credit_ends_no_connection),
+    PREPARED(handshake_done_before_our_finished_is_a_protocol_violation),
+    PREPARED(client_that_acknowledges_no_retired_id_is_closed),
+    PREPARED(stream_that_is_reset_before_our_finished_ends),
     cmocka_unit_test(each_stream_id_can_be_opened_once_in_any_order),
     cmocka_unit_test(cubic_grows_as_fast_with_few_acks),
   };

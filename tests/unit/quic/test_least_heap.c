@@ -2,10 +2,9 @@
  * configuration. A smaller heap is refused. */
 #include "rn_test.h"
 
-#include "harness/peer.h"
+#include "endpoint_world.h"
 #include "quic/quic_priv.h"
 
-#define MS    UINT64_C(1000000)
 #define CALLS 20
 #define BYTES 20000
 
@@ -17,62 +16,36 @@ struct variant {
   double loss;
 };
 
-struct world {
-  struct net *net;
-  struct pki *pki;
-  struct peer server, client;
-};
-
-static bool both_ready(void *arg) {
-  const struct world *w = arg;
-  return w->client.ready == 1 && w->server.ready == 1;
-}
-
 static bool all_answered(void *arg) {
   return ((const struct world *)arg)->client.bytes == (uint64_t)CALLS * BYTES;
 }
 
-static struct net_host *start(struct world *w, struct peer *p, const struct variant *v,
-                              const struct rn_addr *at) {
-  static const struct rn_quic_tls_config large_hello = { .groups = "X25519MLKEM768:X25519" };
+static void configure(struct peer *p, const struct variant *v) {
   p->params.limits.heap_bytes = RN_QUIC_HEAP_BYTES_MIN;
   p->params.config.cc = v->cc;
   p->params.config.retry = v->retry;
   p->params.config.pmtud = v->pmtud;
   if (v->jumbo)
     p->params.config.max_udp_payload = 9168;
-  peer_start(p, p->pki != NULL ? NULL : w->pki, v->large_hello ? &large_hello : NULL);
-  struct net_host *h = net_add(w->net, p->q, at);
-  h->link.delay_ns = 5 * MS;
-  h->link.loss = v->loss;
-  return h;
 }
 
 static void is_enough(const struct variant *v, uint64_t seed) {
-  static const struct rn_path path = { .local = { .ip = { 10, 0, 0, 1 }, .port = 1, .family = 4 },
-                                       .remote = {
-                                           .ip = { 10, 0, 0, 2 }, .port = 2, .family = 4 } };
+  static const struct rn_quic_tls_config large_hello = { .groups = "X25519MLKEM768:X25519" };
   static const uint8_t body[BYTES];
-  struct world w = { .net = net_new(seed), .pki = pki_new(PKI_P256) };
-  peer_prepare(&w.server, w.pki, 2 * seed);
-  peer_prepare(&w.client, NULL, 2 * seed + 1);
-  w.server.echo = true;
-  start(&w, &w.client, v, &path.local);
-  start(&w, &w.server, v, &path.remote);
-  struct rn_quic_conn *c;
-  assert_int_equal(rn_quic_connect(w.client.q, net_now(w.net), &path, "localhost", &c), RN_OK);
-  assert_true(net_run(w.net, net_now(w.net) + 10000 * MS, both_ready, &w));
-  for (int i = 0; i < CALLS; i++) {
-    struct rn_quic_stream *s;
-    assert_int_equal(rn_quic_stream_open(w.client.conn, &s), RN_OK);
-    assert_int_equal(rn_quic_stream_write(s, body, sizeof(body), true), RN_OK);
-  }
-  assert_true(net_run(w.net, net_now(w.net) + 30000 * MS, all_answered, &w));
+  struct world w;
+  world_prepare_seeded(&w, PKI_P256, seed, 2 * seed);
+  configure(&w.client, v);
+  configure(&w.server, v);
+  w.client_tls = w.server_tls = v->large_hello ? &large_hello : NULL;
+  world_start(&w);
+  w.client_host->link.loss = w.server_host->link.loss = v->loss;
+  world_dial(&w);
+  assert_true(run_ms(&w, 10000, both_ready));
+  for (int i = 0; i < CALLS; i++)
+    call(&w, body, sizeof(body));
+  assert_true(run_ms(&w, 30000, all_answered));
   assert_int_equal(rn_heap_failures(w.client.q->heap) + rn_heap_failures(w.server.q->heap), 0);
-  peer_stop(&w.client);
-  peer_stop(&w.server);
-  net_free(w.net);
-  pki_free(w.pki);
+  world_end(&w);
 }
 
 static void the_least_is_enough(void **state) {

@@ -5,9 +5,8 @@
 
 #include <openssl/crypto.h>
 
-#include "harness/peer.h"
+#include "endpoint_world.h"
 
-#define MS    UINT64_C(1000000)
 #define CONNS 32
 
 static size_t in_use;
@@ -52,91 +51,50 @@ static void *count_realloc(void *p, size_t bytes, const char *file, int line) {
   return track(realloc(untrack(p), bytes + HEAD), bytes);
 }
 
-struct world {
-  struct net *net;
-  struct pki *pki;
-  struct peer server, client;
-  struct net_host *client_host, *server_host;
-  struct rn_path path;
-};
-
 static bool all_ready(void *arg) {
   const struct world *w = arg;
   return w->client.ready == CONNS && w->server.ready == CONNS;
 }
 
-static bool all_gone(void *arg) {
-  const struct world *w = arg;
-  return rn_quic_stats(w->server.q)->conns == 0 && rn_quic_stats(w->client.q)->conns == 0;
-}
-
-static void begin(struct world *w, bool server_tickets) {
-  const struct rn_quic_tls_config cfg = { .session_tickets = server_tickets };
-  *w = (struct world){ .net = net_new(1), .pki = pki_new(PKI_P256) };
-  peer_prepare(&w->server, w->pki, 41);
-  peer_prepare(&w->client, NULL, 42);
-  w->server.echo = true;
+static void start(struct world *w, const struct rn_quic_tls_config *server_tls) {
+  world_prepare_seeded(w, PKI_P256, 1, 41);
   w->server.params.config.idle_timeout_ns = w->client.params.config.idle_timeout_ns = 0;
-  peer_start(&w->server, NULL, &cfg);
-  peer_start(&w->client, w->pki, NULL);
-  w->path = (struct rn_path){ .local = { .family = 4, .ip = { 10, 0, 0, 1 }, .port = 4000 },
-                              .remote = { .family = 4, .ip = { 10, 0, 0, 2 }, .port = 8080 } };
-  w->client_host = net_add(w->net, w->client.q, &w->path.local);
-  w->server_host = net_add(w->net, w->server.q, &w->path.remote);
+  w->server_tls = server_tls;
+  world_start(w);
   w->client_host->link.delay_ns = w->server_host->link.delay_ns = MS;
-}
-
-static void end(struct world *w) {
-  peer_stop(&w->client);
-  peer_stop(&w->server);
-  net_free(w->net);
-  pki_free(w->pki);
-}
-
-static bool run_ms(struct world *w, uint64_t ms, bool (*done)(void *)) {
-  return net_run(w->net, net_now(w->net) + ms * MS, done, w);
 }
 
 static void dial(struct world *w, uint32_t count, bool (*done)(void *)) {
   for (uint32_t i = 0; i < count; i++) {
-    struct rn_quic_conn *c;
-    assert_int_equal(rn_quic_connect(w->client.q, net_now(w->net), &w->path, "localhost", &c),
-                     RN_OK);
+    world_dial(w);
     w->path.local.port++;
     run_ms(w, 20, NULL);
   }
   assert_true(run_ms(w, 2000, done));
 }
 
-static bool one_ready(void *arg) {
-  const struct world *w = arg;
-  return w->client.ready == 1 && w->server.ready == 1;
-}
-
-static void call(struct world *w) {
-  struct rn_quic_stream *s;
+static void echo(struct world *w) {
   uint64_t before = w->client.bytes;
-  assert_int_equal(rn_quic_stream_open(w->client.conn, &s), RN_OK);
-  assert_int_equal(rn_quic_stream_write(s, "update", 6, true), RN_OK);
+  call(w, "update", 6);
   run_ms(w, 1000, NULL);
   assert_int_equal(w->client.bytes, before + 6);
 }
 
 /* Makes a call first, during which the next keys are prepared. */
 static void update(struct world *w, struct rn_quic_conn *c) {
-  call(w);
+  echo(w);
   assert_int_equal(rn_quic_conn_update_keys(c, net_now(w->net)), RN_OK);
-  call(w);
+  echo(w);
 }
 
 static void idle_connections_hold_little(bool server_tickets) {
   struct world w;
-  begin(&w, server_tickets);
+  start(&w, &(struct rn_quic_tls_config){ .session_tickets = server_tickets });
   /* Memory that OpenSSL allocates once, at the first handshake, belongs to no
    * connection: do not count it. */
-  dial(&w, 1, one_ready);
+  dial(&w, 1, both_ready);
   rn_quic_close_all(w.client.q, net_now(w.net), 0);
-  assert_true(run_ms(&w, 20000, all_gone));
+  assert_true(run_ms(&w, 20000, both_gone));
   w.client.ready = w.server.ready = 0;
   size_t before = in_use;
   dial(&w, CONNS, all_ready);
@@ -152,9 +110,9 @@ static void idle_connections_hold_little(bool server_tickets) {
   }
   assert_int_equal(w.client.closed + w.server.closed, 2); /* both ends of the first connection */
   rn_quic_close_all(w.client.q, net_now(w.net), 0);
-  assert_true(run_ms(&w, 20000, all_gone));
+  assert_true(run_ms(&w, 20000, both_gone));
   assert_int_equal(in_use, before);
-  end(&w);
+  world_end(&w);
 }
 
 static void without_tickets(void **state) {

@@ -10,8 +10,7 @@ static const struct rn_quic_stats *server(const struct world *w) {
 }
 
 static struct rn_quic_stream *ask(struct world *w, const char *text) {
-  struct rn_quic_stream *s;
-  assert_int_equal(rn_quic_stream_open(w->client.conn, &s), RN_OK);
+  struct rn_quic_stream *s = open_stream(w);
   assert_int_equal(rn_quic_stream_write(s, text, strlen(text), false), RN_OK);
   return s;
 }
@@ -29,7 +28,6 @@ static void answer(void *app, struct rn_quic_stream *s, const uint8_t *data, siz
 static struct rn_quic_events answering;
 
 static void begin_answering(struct world *w, uint64_t stream_timeout_ms) {
-  world_prepare(w, PKI_P256);
   answering = *w->server.params.events;
   answering.stream.data = answer;
   w->server.params.events = &answering;
@@ -42,84 +40,75 @@ static void begin_answering(struct world *w, uint64_t stream_timeout_ms) {
 /* The server asks a client to end its half of the stream. It first gives the client time to do so
  * by itself. */
 static void answered_streams_end_without_fin(void **state) {
-  (void)state;
-  struct world w;
-  begin_answering(&w, 0);
+  struct world *w = *state;
+  begin_answering(w, 0);
   for (int i = 0; i < 40; i++)
-    ask(&w, "x");
-  run_ms(&w, 1900, NULL);
-  assert_int_equal(server(&w)->streams, 40);
-  run_ms(&w, 200, NULL);
-  assert_int_equal(w.client.stops, 0); /* our client has nothing to write: its stream ends */
-  assert_int_equal(server(&w)->streams, 0);
-  assert_int_equal(server(&w)->streams_forgotten, 0);
-  assert_in_range(rn_quic_conn_streams_left(w.client.conn), 256 - 15, 256);
-  world_end(&w);
+    ask(w, "x");
+  run_ms(w, 1900, NULL);
+  assert_int_equal(server(w)->streams, 40);
+  run_ms(w, 200, NULL);
+  assert_int_equal(w->client.stops, 0); /* our client has nothing to write: its stream ends */
+  assert_int_equal(server(w)->streams, 0);
+  assert_int_equal(server(w)->streams_forgotten, 0);
+  assert_in_range(rn_quic_conn_streams_left(w->client.conn), 256 - 15, 256);
 }
 
 /* The client makes more calls than it may have streams. It gets new streams at once, without
  * waiting for the time that clients have to end their half. */
 static void a_quick_client_without_fin_is_not_held_up(void **state) {
-  (void)state;
-  struct world w;
-  begin_answering(&w, 0);
-  const uint64_t from_ns = net_now(w.net);
+  struct world *w = *state;
+  begin_answering(w, 0);
+  const uint64_t from_ns = net_now(w->net);
   for (int i = 0; i < 1000; i++) {
-    while (rn_quic_conn_streams_left(w.client.conn) == 0)
-      run_ms(&w, 1, NULL);
-    ask(&w, "x");
+    while (rn_quic_conn_streams_left(w->client.conn) == 0)
+      run_ms(w, 1, NULL);
+    ask(w, "x");
   }
-  assert_in_range(net_now(w.net) - from_ns, 0, 250 * MS);
-  world_end(&w);
+  assert_in_range(net_now(w->net) - from_ns, 0, 250 * MS);
 }
 
 /* The first of three datagrams is lost, and so are all retransmissions. No byte arrives in order,
  * so the server has to buffer the rest. */
 static void streams_without_a_byte_in_order_end(void **state) {
-  (void)state;
-  struct world w;
+  struct world *w = *state;
   static uint8_t bytes[3000];
   char fate[256] = { 0 };
-  begin_answering(&w, 1000);
-  run_ms(&w, 100, NULL);
-  struct net_link *l = &w.client_host->link;
+  begin_answering(w, 1000);
+  run_ms(w, 100, NULL);
+  struct net_link *l = &w->client_host->link;
   assert_in_range(l->sent, 0, sizeof(fate) - 2);
   memset(fate, '.', l->sent);
   fate[l->sent] = LINK_LOST;
   l->fate = fate;
-  l->holes[0] = (struct net_hole){ net_now(w.net) + MS, UINT64_MAX };
-  call(&w, bytes, sizeof(bytes));
-  run_ms(&w, 900, NULL);
-  assert_int_equal(server(&w)->streams, 1);
-  assert_int_equal(server(&w)->streams_silent, 0);
-  run_ms(&w, 600, NULL);
-  assert_int_equal(server(&w)->streams_silent, 1);
-  run_ms(&w, 1100, NULL); /* nothing arrives from the client, not even the end of its half */
-  assert_int_equal(server(&w)->streams_forgotten, 1);
-  assert_int_equal(server(&w)->streams, 0);
-  assert_int_equal(server(&w)->conns, 1);
-  world_end(&w);
+  l->holes[0] = (struct net_hole){ net_now(w->net) + MS, UINT64_MAX };
+  call(w, bytes, sizeof(bytes));
+  run_ms(w, 900, NULL);
+  assert_int_equal(server(w)->streams, 1);
+  assert_int_equal(server(w)->streams_silent, 0);
+  run_ms(w, 600, NULL);
+  assert_int_equal(server(w)->streams_silent, 1);
+  run_ms(w, 1100, NULL); /* nothing arrives from the client, not even the end of its half */
+  assert_int_equal(server(w)->streams_forgotten, 1);
+  assert_int_equal(server(w)->streams, 0);
+  assert_int_equal(server(w)->conns, 1);
 }
 
 /* The client gives no credit, so it gets only one window of the 100 kB. */
 static void unread_answers_end(void **state) {
-  (void)state;
-  struct world w;
+  struct world *w = *state;
   static uint8_t bytes[100000];
-  world_prepare(&w, PKI_P256);
-  w.client.params.config.stream_window = 16384;
-  w.client.no_credit = true;
-  w.server.params.config.stream_timeout_ns = 1000 * MS;
-  world_start(&w);
-  connect_world(&w);
-  call(&w, bytes, sizeof(bytes));
-  run_ms(&w, 900, NULL);
-  assert_in_range(server(&w)->segs, 10, 1000);
-  run_ms(&w, 1000, NULL);
-  assert_int_equal(server(&w)->streams_unread, 1);
-  assert_int_equal(server(&w)->segs, 0);
-  assert_int_equal(w.server.stops, 1); /* the application is told */
-  world_end(&w);
+  w->client.params.config.stream_window = 16384;
+  w->client.no_credit = true;
+  w->server.params.config.stream_timeout_ns = 1000 * MS;
+  world_start(w);
+  connect_world(w);
+  call(w, bytes, sizeof(bytes));
+  run_ms(w, 900, NULL);
+  assert_in_range(server(w)->segs, 10, 1000);
+  run_ms(w, 1000, NULL);
+  assert_int_equal(server(w)->streams_unread, 1);
+  assert_int_equal(server(w)->segs, 0);
+  assert_int_equal(w->server.stops, 1); /* the application is told */
 }
 
 /* ---- shares ---- */
@@ -150,36 +139,33 @@ static void echo(void *app, struct rn_quic_stream *s, const uint8_t *data, size_
 /* A client that reads nothing may take half of the segments, and the next client is still served.
  * If segments run out, the first client is ended in favour of a client that holds few. */
 static void a_client_that_reads_nothing_does_not_block_others(void **state) {
-  (void)state;
-  struct world w;
+  struct world *w = *state;
   struct second x;
   static uint8_t bytes[20000];
-  world_prepare(&w, PKI_P256);
-  answering = *w.server.params.events;
+  answering = *w->server.params.events;
   answering.stream.data = echo;
-  w.server.params.events = &answering;
-  w.server.params.limits.segs = w.server.params.limits.bulk_segs = 64;
-  w.server.params.limits.conns = 8;
-  w.server.params.limits.half_open = w.server.params.limits.sign_jobs = 4;
-  w.client.params.config.stream_window = 4096;
-  w.client.no_credit = true;
-  world_start(&w);
-  connect_world(&w);
+  w->server.params.events = &answering;
+  w->server.params.limits.segs = w->server.params.limits.bulk_segs = 64;
+  w->server.params.limits.conns = 8;
+  w->server.params.limits.half_open = w->server.params.limits.sign_jobs = 4;
+  w->client.params.config.stream_window = 4096;
+  w->client.no_credit = true;
+  world_start(w);
+  connect_world(w);
   for (int i = 0; i < 30; i++)
-    call(&w, bytes, 8000);
-  run_ms(&w, 2000, NULL);
-  const uint64_t taken = server(&w)->segs;
+    call(w, bytes, 8000);
+  run_ms(w, 2000, NULL);
+  const uint64_t taken = server(w)->segs;
   assert_in_range(taken, 40, 100);
-  connect_second(&w, &x);
+  connect_second(w, &x);
   for (int i = 0; i < 50; i++) {
     struct rn_quic_stream *s;
     assert_int_equal(rn_quic_stream_open(x.client.conn, &s), RN_OK);
     assert_int_equal(rn_quic_stream_write(s, bytes, 1000, true), RN_OK);
-    run_ms(&w, 30, NULL);
+    run_ms(w, 30, NULL);
     assert_int_equal(x.client.bytes, 1000 * (i + 1));
   }
   peer_stop(&x.client);
-  world_end(&w);
 }
 
 /* Connects a client of the network 10.net, which is not the network of the world's client. */
@@ -200,7 +186,6 @@ static void hear(void *app, struct rn_quic_stream *s, const uint8_t *data, size_
 }
 
 static void begin_hearing(struct world *w, uint32_t conns, uint32_t streams) {
-  world_prepare(w, PKI_P256);
   answering = *w->server.params.events;
   answering.stream.data = hear;
   w->server.params.events = &answering;
@@ -229,23 +214,21 @@ static void connect_and_ask(struct world *w, int calls) {
 /* Each of these connections has fewer streams than a busy client of another network, but all of
  * them together have many more. */
 static void many_connections_of_one_do_not_end_a_busy_neighbour(void **state) {
-  (void)state;
-  struct world w;
+  struct world *w = *state;
   struct second x;
-  begin_hearing(&w, 32, 640);
-  connect_stranger(&w, &x, 1);
+  begin_hearing(w, 32, 640);
+  connect_stranger(w, &x, 1);
   for (int i = 0; i < 80; i++) {
     struct rn_quic_stream *s;
     assert_int_equal(rn_quic_stream_open(x.client.conn, &s), RN_OK);
     assert_int_equal(rn_quic_stream_write(s, "x", 1, false), RN_OK);
   }
-  run_ms(&w, 50, NULL);
+  run_ms(w, 50, NULL);
   for (int i = 0; i < 20; i++)
-    connect_and_ask(&w, 39);
+    connect_and_ask(w, 39);
   assert_int_equal(x.client.closed, 0);
-  assert_in_range(server(&w)->streams, 500, 640);
+  assert_in_range(server(w)->streams, 500, 640);
   peer_stop(&x.client);
-  world_end(&w);
 }
 
 static void ask_as_stranger(struct world *w, struct second *x, uint8_t net, int calls) {
@@ -262,38 +245,34 @@ static void ask_as_stranger(struct world *w, struct second *x, uint8_t net, int 
 /* The new connection gets the slot of the ended connection. That slot was marked as about to be
  * free. */
 static void a_client_that_was_ended_can_be_ended_again(void **state) {
-  (void)state;
-  struct world w;
+  struct world *w = *state;
   struct second x, y;
-  begin_hearing(&w, 16, 160);
-  connect_and_ask(&w, 80);
-  ask_as_stranger(&w, &x, 1, 40);
-  assert_int_equal(server(&w)->ended_streams, 1);
-  assert_string_equal(w.server.why.pool, "limits.streams"); /* for the log */
-  rn_quic_close_all(x.client.q, net_now(w.net), 0);
-  run_ms(&w, 10000, NULL);
-  assert_int_equal(server(&w)->conns, 0);
-  connect_and_ask(&w, 0);
-  connect_and_ask(&w, 80);
-  ask_as_stranger(&w, &y, 2, 40);
-  assert_int_equal(server(&w)->ended_streams, 2);
+  begin_hearing(w, 16, 160);
+  connect_and_ask(w, 80);
+  ask_as_stranger(w, &x, 1, 40);
+  assert_int_equal(server(w)->ended_streams, 1);
+  assert_string_equal(w->server.why.pool, "limits.streams"); /* for the log */
+  rn_quic_close_all(x.client.q, net_now(w->net), 0);
+  run_ms(w, 10000, NULL);
+  assert_int_equal(server(w)->conns, 0);
+  connect_and_ask(w, 0);
+  connect_and_ask(w, 80);
+  ask_as_stranger(w, &y, 2, 40);
+  assert_int_equal(server(w)->ended_streams, 2);
   peer_stop(&x.client);
   peer_stop(&y.client);
-  world_end(&w);
 }
 
 static void connections_in_use_leave_places_for_others(void **state) {
-  (void)state;
-  struct world w;
+  struct world *w = *state;
   struct second x;
-  begin_hearing(&w, 64, 1024);
+  begin_hearing(w, 64, 1024);
   for (int i = 0; i < 70; i++)
-    connect_and_ask(&w, 1);
-  assert_int_equal(server(&w)->conns, 62);
-  connect_stranger(&w, &x, 1);
+    connect_and_ask(w, 1);
+  assert_int_equal(server(w)->conns, 62);
+  connect_stranger(w, &x, 1);
   assert_int_equal(x.client.ready, 1);
   peer_stop(&x.client);
-  world_end(&w);
 }
 
 static void open_streams(struct peer *p, struct rn_quic_stream **s, uint32_t n) {
@@ -350,14 +329,14 @@ static void withheld_credit_comes_back_without_a_word(void **state) {
 
 int main(void) {
   const struct CMUnitTest tests[] = {
-    cmocka_unit_test(answered_streams_end_without_fin),
-    cmocka_unit_test(a_quick_client_without_fin_is_not_held_up),
-    cmocka_unit_test(streams_without_a_byte_in_order_end),
-    cmocka_unit_test(unread_answers_end),
-    cmocka_unit_test(a_client_that_reads_nothing_does_not_block_others),
-    cmocka_unit_test(many_connections_of_one_do_not_end_a_busy_neighbour),
-    cmocka_unit_test(a_client_that_was_ended_can_be_ended_again),
-    cmocka_unit_test(connections_in_use_leave_places_for_others),
+    PREPARED(answered_streams_end_without_fin),
+    PREPARED(a_quick_client_without_fin_is_not_held_up),
+    PREPARED(streams_without_a_byte_in_order_end),
+    PREPARED(unread_answers_end),
+    PREPARED(a_client_that_reads_nothing_does_not_block_others),
+    PREPARED(many_connections_of_one_do_not_end_a_busy_neighbour),
+    PREPARED(a_client_that_was_ended_can_be_ended_again),
+    PREPARED(connections_in_use_leave_places_for_others),
     cmocka_unit_test(withheld_credit_comes_back_without_a_word),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);

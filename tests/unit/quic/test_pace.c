@@ -40,19 +40,16 @@ static uint64_t upload(struct world *w, size_t len, uint64_t rate, uint64_t burs
 }
 
 static void sending_is_limited(void **state) {
-  (void)state;
-  struct world w;
-  world_prepare(&w, PKI_P256);
-  w.client.params.config.max_stream_bandwidth = RATE;
-  world_start(&w);
-  connect_world(&w);
-  call(&w, bytes, BYTES);
-  run_ms(&w, 1000, NULL);
+  struct world *w = *state;
+  w->client.params.config.max_stream_bandwidth = RATE;
+  world_start(w);
+  connect_world(w);
+  call(w, bytes, BYTES);
+  run_ms(w, 1000, NULL);
   /* The upper limit is 1 s at 100 kB/s, plus the burst and a few packets. */
-  assert_in_range(w.server.bytes, 90000, 105000);
-  run_ms(&w, 3000, NULL);
-  assert_int_equal(w.server.bytes, BYTES);
-  world_end(&w);
+  assert_in_range(w->server.bytes, 90000, 105000);
+  run_ms(w, 3000, NULL);
+  assert_int_equal(w->server.bytes, BYTES);
 }
 
 static void receiving_is_limited(void **state) {
@@ -68,8 +65,7 @@ static void silence_does_not_make_a_burst_larger(void **state) {
   (void)state;
   struct world w;
   begin_with(&w, RATE, 1u << 20);
-  struct rn_quic_stream *s;
-  assert_int_equal(rn_quic_stream_open(w.client.conn, &s), RN_OK);
+  struct rn_quic_stream *s = open_stream(&w);
   for (int i = 1; i <= 3; i++) {
     assert_int_equal(rn_quic_stream_write(s, bytes, 50000, false), RN_OK);
     run_ms(&w, 100, NULL); /* the burst, and what 100 ms allow */
@@ -149,7 +145,7 @@ static void streams_may_end_while_they_are_owed_credit(void **state) {
 
 int main(void) {
   const struct CMUnitTest tests[] = {
-    cmocka_unit_test(sending_is_limited),
+    PREPARED(sending_is_limited),
     cmocka_unit_test(receiving_is_limited),
     cmocka_unit_test(silence_does_not_make_a_burst_larger),
     cmocka_unit_test(a_small_request_never_waits),

@@ -9,7 +9,6 @@
 #define PACK_MS 1000
 
 static void begin_idle(struct world *w, uint64_t keep_alive_ns, uint64_t idle_timeout_ns) {
-  world_prepare(w, PKI_P256);
   for (int i = 0; i < 2; i++) {
     struct rn_quic_config *cfg = &(i == 0 ? &w->client : &w->server)->params.config;
     cfg->pack_after_ns = PACK_MS * MS;
@@ -38,206 +37,182 @@ static void call_and_wait(struct world *w) {
 }
 
 static void calls_work_after_each_pause(void **state) {
-  (void)state;
+  struct world *w = *state;
   static uint8_t body[100000];
-  struct world w;
-  begin_idle(&w, 0, 30000 * MS);
+  begin_idle(w, 0, 30000 * MS);
   for (int round = 0; round < 5; round++) {
-    must_be_packed(&w);
-    call_and_wait(&w);
-    assert_int_equal(packed(&w.client) + packed(&w.server), 0);
-    must_be_packed(&w);
-    const uint64_t before = w.client.bytes;
-    call(&w, body, sizeof(body)); /* with streams of ngtcp2, and many packets */
-    run_ms(&w, 900, NULL);
-    assert_int_equal(w.client.bytes, before + sizeof(body));
+    must_be_packed(w);
+    call_and_wait(w);
+    assert_int_equal(packed(&w->client) + packed(&w->server), 0);
+    must_be_packed(w);
+    const uint64_t before = w->client.bytes;
+    call(w, body, sizeof(body)); /* with streams of ngtcp2, and many packets */
+    run_ms(w, 900, NULL);
+    assert_int_equal(w->client.bytes, before + sizeof(body));
   }
-  assert_int_equal(w.client.closed + w.server.closed, 0);
-  world_end(&w);
+  assert_int_equal(w->client.closed + w->server.closed, 0);
 }
 
 static void keys_and_paths_change_after_a_pause(void **state) {
-  (void)state;
-  struct world w;
-  begin_idle(&w, 0, 30000 * MS);
+  struct world *w = *state;
+  begin_idle(w, 0, 30000 * MS);
   for (int round = 0; round < 3; round++) {
-    must_be_packed(&w);
-    assert_int_equal(rn_quic_conn_update_keys(w.client.conn, net_now(w.net)), RN_OK);
-    call_and_wait(&w);
-    must_be_packed(&w);
-    net_rebind(w.net, w.client_host, false);
-    call_and_wait(&w);
+    must_be_packed(w);
+    assert_int_equal(rn_quic_conn_update_keys(w->client.conn, net_now(w->net)), RN_OK);
+    call_and_wait(w);
+    must_be_packed(w);
+    net_rebind(w->net, w->client_host, false);
+    call_and_wait(w);
   }
-  assert_int_equal(rn_quic_stats(w.server.q)->path_migrations, 3);
-  world_end(&w);
+  assert_int_equal(rn_quic_stats(w->server.q)->path_migrations, 3);
 }
 
 static void the_idle_timeout_ends_both_ends(void **state) {
-  (void)state;
-  struct world w;
-  begin_idle(&w, 0, 10000 * MS);
-  must_be_packed(&w);
-  run_ms(&w, 5000, NULL);
-  assert_int_equal(w.client.closed + w.server.closed, 0);
-  assert_true(run_ms(&w, 5000, both_closed));
-  assert_int_equal(w.client.why.kind, RN_QUIC_CLOSE_IDLE);
-  assert_int_equal(w.server.why.kind, RN_QUIC_CLOSE_IDLE);
-  assert_int_equal(rn_quic_check(w.server.q), RN_OK);
-  world_end(&w);
+  struct world *w = *state;
+  begin_idle(w, 0, 10000 * MS);
+  must_be_packed(w);
+  run_ms(w, 5000, NULL);
+  assert_int_equal(w->client.closed + w->server.closed, 0);
+  assert_true(run_ms(w, 5000, both_closed));
+  assert_int_equal(w->client.why.kind, RN_QUIC_CLOSE_IDLE);
+  assert_int_equal(w->server.why.kind, RN_QUIC_CLOSE_IDLE);
+  assert_int_equal(rn_quic_check(w->server.q), RN_OK);
 }
 
 static void keep_alive_goes_on(void **state) {
-  (void)state;
-  struct world w;
-  begin_idle(&w, 4000 * MS, 10000 * MS);
-  run_ms(&w, 60000, NULL);
-  assert_int_equal(w.client.closed + w.server.closed, 0);
+  struct world *w = *state;
+  begin_idle(w, 4000 * MS, 10000 * MS);
+  run_ms(w, 60000, NULL);
+  assert_int_equal(w->client.closed + w->server.closed, 0);
   /* The connection is unpacked once for each PING, not more often. */
-  assert_in_range(rn_quic_stats(w.server.q)->unpacked, 10, 16);
-  assert_in_range(rn_quic_stats(w.client.q)->unpacked, 10, 32);
+  assert_in_range(rn_quic_stats(w->server.q)->unpacked, 10, 16);
+  assert_in_range(rn_quic_stats(w->client.q)->unpacked, 10, 32);
   /* Keep-alive can be switched off while the connection is packed. */
-  must_be_packed(&w);
-  rn_quic_conn_keep_alive(w.client.conn, 0);
-  assert_true(run_ms(&w, 15000, both_closed));
-  world_end(&w);
+  must_be_packed(w);
+  rn_quic_conn_keep_alive(w->client.conn, 0);
+  assert_true(run_ms(w, 15000, both_closed));
 }
 
 static void packets_every_moment_keep_it_unpacked(void **state) {
-  (void)state;
-  struct world w;
-  begin_idle(&w, 0, 30000 * MS);
+  struct world *w = *state;
+  begin_idle(w, 0, 30000 * MS);
   for (int i = 0; i < 20; i++) {
-    call_and_wait(&w);
-    run_ms(&w, 500, NULL);
+    call_and_wait(w);
+    run_ms(w, 500, NULL);
   }
-  assert_int_equal(rn_quic_stats(w.server.q)->unpacked, 0);
-  world_end(&w);
+  assert_int_equal(rn_quic_stats(w->server.q)->unpacked, 0);
 }
 
 /* As a director's connection to a worker. */
 static void a_busy_connection_gives_back_the_memory_of_a_burst(void **state) {
-  (void)state;
-  struct world w;
-  world_prepare(&w, PKI_P256);
-  w.client.params.config.pack_after_ns = w.server.params.config.pack_after_ns = PACK_MS * MS;
-  w.client.params.config.keep_alive_ns = PACK_MS * MS / 4;
-  w.server.params.config.max_streams_bidi = 4000;
-  world_start(&w);
-  w.client.q->brief_off = true;
-  connect_world(&w);
+  struct world *w = *state;
+  w->client.params.config.pack_after_ns = w->server.params.config.pack_after_ns = PACK_MS * MS;
+  w->client.params.config.keep_alive_ns = PACK_MS * MS / 4;
+  w->server.params.config.max_streams_bidi = 4000;
+  world_start(w);
+  w->client.q->brief_off = true;
+  connect_world(w);
   for (int round = 0; round < 2; round++) {
     for (int i = 0; i < 3000; i++)
-      call(&w, "call", 4);
-    assert_true(rn_heap_in_use(w.client.q->heap) > 512u << 10);
-    run_ms(&w, 3 * PACK_MS, NULL);
-    assert_int_equal(w.client.bytes, (round + 1) * 3000 * 4);
-    assert_int_equal(packed(&w.client), 0);
-    assert_in_range(rn_heap_in_use(w.client.q->heap), 1, 200u << 10);
+      call(w, "call", 4);
+    assert_true(rn_heap_in_use(w->client.q->heap) > 512u << 10);
+    run_ms(w, 3 * PACK_MS, NULL);
+    assert_int_equal(w->client.bytes, (round + 1) * 3000 * 4);
+    assert_int_equal(packed(&w->client), 0);
+    assert_in_range(rn_heap_in_use(w->client.q->heap), 1, 200u << 10);
   }
-  world_end(&w);
 }
 
 static void it_can_be_described_and_closed(void **state) {
-  (void)state;
-  struct world w;
+  struct world *w = *state;
   struct rn_quic_conn_info before, after;
   bool found;
-  begin_idle(&w, 0, 30000 * MS);
-  call_and_wait(&w);
-  const uint64_t left = rn_quic_conn_streams_left(w.client.conn);
-  rn_quic_conns_next(w.server.q, 0, &found, &before);
-  must_be_packed(&w);
-  rn_quic_conns_next(w.server.q, 0, &found, &after);
+  begin_idle(w, 0, 30000 * MS);
+  call_and_wait(w);
+  const uint64_t left = rn_quic_conn_streams_left(w->client.conn);
+  rn_quic_conns_next(w->server.q, 0, &found, &before);
+  must_be_packed(w);
+  rn_quic_conns_next(w->server.q, 0, &found, &after);
   assert_true(found);
   assert_int_equal(after.rtt_ns, before.rtt_ns);
   assert_int_equal(after.rx_packets, before.rx_packets);
   assert_int_equal(after.phase, RN_QUIC_PHASE_READY);
-  assert_int_equal(rn_quic_conn_streams_left(w.client.conn), left);
-  assert_int_equal(packed(&w.client) + packed(&w.server), 2);
-  rn_quic_conn_close(w.server.conn, 7);
-  assert_true(run_ms(&w, 100, both_closed));
-  assert_int_equal(w.client.why.kind, RN_QUIC_CLOSE_PEER);
-  assert_int_equal(w.client.why.code, 7);
-  world_end(&w);
+  assert_int_equal(rn_quic_conn_streams_left(w->client.conn), left);
+  assert_int_equal(packed(&w->client) + packed(&w->server), 2);
+  rn_quic_conn_close(w->server.conn, 7);
+  assert_true(run_ms(w, 100, both_closed));
+  assert_int_equal(w->client.why.kind, RN_QUIC_CLOSE_PEER);
+  assert_int_equal(w->client.why.code, 7);
 }
 
 static void connection_ids_carry_no_old_bytes_that_could_look_like_pointers(void **state) {
-  (void)state;
-  struct world w;
+  struct world *w = *state;
   ngtcp2_cid ids[2];
-  begin(&w);
   memset(ids, 0x7f, sizeof(ids));
-  conn_new_cid(w.server.q, 0, 1, &ids[0]);
+  conn_new_cid(w->server.q, 0, 1, &ids[0]);
   ngtcp2_cid_init(&ids[1], ids[0].data, ids[0].datalen);
   for (size_t at = offsetof(ngtcp2_cid, data) + RN_CID_BYTES; at < sizeof(ids[0]); at++)
     assert_int_equal(((const uint8_t *)&ids[0])[at] | ((const uint8_t *)&ids[1])[at], 0);
-  world_end(&w);
 }
 
 static void all_can_be_closed(void **state) {
-  (void)state;
-  struct world w;
-  begin_idle(&w, 0, 30000 * MS);
-  must_be_packed(&w);
-  rn_quic_close_all(w.server.q, net_now(w.net), 3);
-  assert_true(run_ms(&w, 100, both_closed));
-  assert_int_equal(w.client.why.code, 3);
-  world_end(&w);
+  struct world *w = *state;
+  begin_idle(w, 0, 30000 * MS);
+  must_be_packed(w);
+  rn_quic_close_all(w->server.q, net_now(w->net), 3);
+  assert_true(run_ms(w, 100, both_closed));
+  assert_int_equal(w->client.why.code, 3);
 }
 
 static void without_memory_the_peer_has_to_repeat(void **state) {
-  (void)state;
-  struct world w;
-  begin_idle(&w, 0, 30000 * MS);
-  must_be_packed(&w);
-  rn_quic_fail_every(w.server.q, RN_QUIC_POOL_HEAP, 7);
-  call(&w, "call", 4);
-  run_ms(&w, 300, NULL);
-  assert_int_equal(w.client.bytes, 0);
-  assert_true(rn_quic_stats(w.server.q)->drop_packed > 0);
-  assert_int_equal(rn_quic_check(w.server.q), RN_OK);
-  rn_quic_fail_every(w.server.q, RN_QUIC_POOL_HEAP, 0);
-  run_ms(&w, 3000, NULL);
-  assert_int_equal(w.client.bytes, 4);
-  assert_int_equal(w.client.closed + w.server.closed, 0);
-  world_end(&w);
+  struct world *w = *state;
+  begin_idle(w, 0, 30000 * MS);
+  must_be_packed(w);
+  rn_quic_fail_every(w->server.q, RN_QUIC_POOL_HEAP, 7);
+  call(w, "call", 4);
+  run_ms(w, 300, NULL);
+  assert_int_equal(w->client.bytes, 0);
+  assert_true(rn_quic_stats(w->server.q)->drop_packed > 0);
+  assert_int_equal(rn_quic_check(w->server.q), RN_OK);
+  rn_quic_fail_every(w->server.q, RN_QUIC_POOL_HEAP, 0);
+  run_ms(w, 3000, NULL);
+  assert_int_equal(w->client.bytes, 4);
+  assert_int_equal(w->client.closed + w->server.closed, 0);
 }
 
 /* A peer chooses its connection IDs, so an ID may look like one of our pointers. If packing changed
  * such an ID, the peer would learn that memory address. */
 static void an_address_in_a_peers_number_is_noticed(void **state) {
-  (void)state;
-  struct world w;
-  begin_idle(&w, 0, 30000 * MS);
-  run_ms(&w, 400, NULL); /* until nothing is on its way */
+  struct world *w = *state;
+  begin_idle(w, 0, 30000 * MS);
+  run_ms(w, 400, NULL); /* until nothing is on its way */
   ngtcp2_cid was;
-  ngtcp2_conn *ng = w.server.conn->ng;
+  ngtcp2_conn *ng = w->server.conn->ng;
   ngtcp2_cid *cid = (ngtcp2_cid *)(uintptr_t)ngtcp2_conn_get_dcid(ng);
   was = *cid;
   memcpy(cid->data + 8, &ng, sizeof(ng));
-  run_ms(&w, 3 * PACK_MS, NULL);
-  assert_int_equal(packed(&w.server), 0);
-  assert_true(rn_quic_stats(w.server.q)->not_packed > 0);
+  run_ms(w, 3 * PACK_MS, NULL);
+  assert_int_equal(packed(&w->server), 0);
+  assert_true(rn_quic_stats(w->server.q)->not_packed > 0);
   *cid = was;
-  run_ms(&w, 3 * PACK_MS, NULL);
-  assert_int_equal(packed(&w.server), 1);
-  call_and_wait(&w);
-  world_end(&w);
+  run_ms(w, 3 * PACK_MS, NULL);
+  assert_int_equal(packed(&w->server), 1);
+  call_and_wait(w);
 }
 
 int main(void) {
   const struct CMUnitTest tests[] = {
-    cmocka_unit_test(calls_work_after_each_pause),
-    cmocka_unit_test(keys_and_paths_change_after_a_pause),
-    cmocka_unit_test(the_idle_timeout_ends_both_ends),
-    cmocka_unit_test(keep_alive_goes_on),
-    cmocka_unit_test(packets_every_moment_keep_it_unpacked),
-    cmocka_unit_test(a_busy_connection_gives_back_the_memory_of_a_burst),
-    cmocka_unit_test(it_can_be_described_and_closed),
-    cmocka_unit_test(connection_ids_carry_no_old_bytes_that_could_look_like_pointers),
-    cmocka_unit_test(all_can_be_closed),
-    cmocka_unit_test(without_memory_the_peer_has_to_repeat),
-    cmocka_unit_test(an_address_in_a_peers_number_is_noticed),
+    PREPARED(calls_work_after_each_pause),
+    PREPARED(keys_and_paths_change_after_a_pause),
+    PREPARED(the_idle_timeout_ends_both_ends),
+    PREPARED(keep_alive_goes_on),
+    PREPARED(packets_every_moment_keep_it_unpacked),
+    PREPARED(a_busy_connection_gives_back_the_memory_of_a_burst),
+    PREPARED(it_can_be_described_and_closed),
+    CONNECTED(connection_ids_carry_no_old_bytes_that_could_look_like_pointers),
+    PREPARED(all_can_be_closed),
+    PREPARED(without_memory_the_peer_has_to_repeat),
+    PREPARED(an_address_in_a_peers_number_is_noticed),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

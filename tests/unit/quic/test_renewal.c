@@ -50,8 +50,7 @@ static void two_free(struct two *w) {
 /* Makes a handshake in which key i has to sign. */
 static void handshake_with(struct two *w, int i) {
   struct pair p = { .server_key = w->key[i] };
-  assert_true(pair_start(&p, w->client, w->server, "localhost"));
-  pair_run(&p);
+  handshake_try(&p, w->client, w->server, "localhost");
   assert_completed(&p);
   assert_int_equal(p.server.tls.key, 101 + i);
   pair_end(&p);
@@ -71,8 +70,7 @@ static void a_new_certificate_is_for_new_connections(void **state) {
   /* This handshake has already shown the first certificate when the second certificate replaces
    * it. */
   struct pair p = { .server_key = w.key[0], .hold_signatures = true };
-  assert_true(pair_start(&p, w.client, w.server, "localhost"));
-  pair_run(&p);
+  handshake_try(&p, w.client, w.server, "localhost");
   assert_int_equal(p.sign_requests, 0);
   assert_int_equal(rn_quic_tls_use(w.server), RN_OK);
   handshake_with(&w, 1);

@@ -91,8 +91,7 @@ static void handshake_waits_for_the_signature(void **state) {
   (void)state;
   struct node n = node_new("P-256", &localhost, NULL, NULL);
   struct pair p = { .server_key = n.key, .hold_signatures = true };
-  assert_true(pair_start(&p, n.client, n.server, "localhost"));
-  pair_run(&p);
+  handshake_try(&p, n.client, n.server, "localhost");
   assert_int_equal(p.server.error, 0);
   assert_true(p.server.tls.sign_wanted);
   assert_false(p.client.completed);
@@ -115,8 +114,7 @@ static void bytes_after_the_client_hello_wait_and_are_refused(void **state) {
   (void)state;
   struct node n = node_new("P-256", &localhost, NULL, NULL);
   struct pair p = { .server_key = n.key, .hold_signatures = true };
-  assert_true(pair_start(&p, n.client, n.server, "localhost"));
-  pair_run(&p);
+  handshake_try(&p, n.client, n.server, "localhost");
   assert_int_equal(rn_tls_recv_crypto(p.server.conn, NGTCP2_ENCRYPTION_LEVEL_INITIAL, 0,
                                       (const uint8_t *)"more", 4, NULL),
                    0);
@@ -146,8 +144,7 @@ static void steps_of_a_handshake_are_told(void **state) {
   const struct rn_quic_tls_config cfg = { .step = on_step, .step_ctx = &steps };
   struct node n = node_new("P-256", &localhost, &cfg, NULL);
   struct pair p = { .server_key = n.key, .hold_signatures = true };
-  assert_true(pair_start(&p, n.client, n.server, "localhost"));
-  pair_run(&p);
+  handshake_try(&p, n.client, n.server, "localhost");
   assert_int_equal(steps.begun, 1);
   assert_int_equal(steps.ended, 1);
   pair_sign(&p);
@@ -163,8 +160,7 @@ static void signer_error_fails_the_handshake(void **state) {
   (void)state;
   struct node n = node_new("P-256", &localhost, NULL, NULL);
   struct pair p = { .server_key = NULL };
-  assert_true(pair_start(&p, n.client, n.server, "localhost"));
-  pair_run(&p);
+  handshake_try(&p, n.client, n.server, "localhost");
   assert_int_equal(p.server.error, NGTCP2_ERR_CRYPTO);
   assert_int_equal(p.server.alert, SSL_AD_INTERNAL_ERROR);
   assert_null(p.server.tls.sign);
@@ -177,8 +173,7 @@ static void wrong_signature_is_refused_by_the_client(void **state) {
   (void)state;
   struct node n = node_new("ED25519", &localhost, NULL, NULL);
   struct pair p = { .server_key = n.key, .wrong_signature = true };
-  assert_true(pair_start(&p, n.client, n.server, "localhost"));
-  pair_run(&p);
+  handshake_try(&p, n.client, n.server, "localhost");
   assert_int_equal(p.client.error, NGTCP2_ERR_CRYPTO);
   assert_int_equal(p.client.alert, SSL_AD_DECRYPT_ERROR);
   pair_end(&p);
@@ -192,8 +187,7 @@ static void a_connection_may_end_while_it_waits(void **state) {
   assert_int_equal(rn_tls_thread_init(2), RN_OK);
   for (int i = 0; i < 8; i++) {
     struct pair p = { .server_key = n.key, .hold_signatures = true };
-    assert_true(pair_start(&p, n.client, n.server, "localhost"));
-    pair_run(&p);
+    handshake_try(&p, n.client, n.server, "localhost");
     assert_true(p.server.tls.sign_wanted);
     pair_end(&p);
   }
@@ -209,8 +203,7 @@ static void signatures_come_back_in_any_order(void **state) {
   assert_int_equal(rn_tls_thread_init(N), RN_OK);
   for (int i = 0; i < N; i++) {
     p[i] = (struct pair){ .server_key = n.key, .hold_signatures = true };
-    assert_true(pair_start(&p[i], n.client, n.server, "localhost"));
-    pair_run(&p[i]);
+    handshake_try(&p[i], n.client, n.server, "localhost");
     assert_true(p[i].server.tls.sign_wanted);
   }
   static const int order[N] = { 3, 0, 5, 1, 4, 2 };
@@ -232,8 +225,7 @@ static void jobs_beyond_the_limit_fail_cleanly(void **state) {
   assert_int_equal(rn_tls_thread_init(1), RN_OK); /* makes two jobs, so the third one fails */
   for (int i = 0; i < 3; i++) {
     p[i] = (struct pair){ .server_key = n.key, .hold_signatures = true };
-    assert_true(pair_start(&p[i], n.client, n.server, "localhost"));
-    pair_run(&p[i]);
+    handshake_try(&p[i], n.client, n.server, "localhost");
   }
   assert_true(p[0].server.tls.sign_wanted);
   assert_true(p[1].server.tls.sign_wanted);
@@ -312,8 +304,7 @@ static void hello_retry_request_finds_a_common_group(void **state) {
   cfg.groups = "P-521";
   n = node_new("P-256", &localhost, &cfg, &other);
   p = (struct pair){ .server_key = n.key };
-  assert_true(pair_start(&p, n.client, n.server, "localhost"));
-  pair_run(&p);
+  handshake_try(&p, n.client, n.server, "localhost");
   assert_int_equal(p.server.error, NGTCP2_ERR_CRYPTO);
   assert_int_equal(p.server.alert, SSL_AD_HANDSHAKE_FAILURE);
   pair_end(&p);
@@ -344,8 +335,7 @@ static void alpn_mismatch_is_no_application_protocol(void **state) {
   struct rn_quic_tls_config cfg = { .alpn = "hq-interop" };
   struct node n = node_new("P-256", &localhost, NULL, &cfg);
   struct pair p = { .server_key = n.key };
-  assert_true(pair_start(&p, n.client, n.server, "localhost"));
-  pair_run(&p);
+  handshake_try(&p, n.client, n.server, "localhost");
   assert_int_equal(p.server.error, NGTCP2_ERR_CRYPTO);
   assert_int_equal(p.server.alert, SSL_AD_NO_APPLICATION_PROTOCOL); /* RFC 9001 section 8.1 */
   pair_end(&p);
@@ -356,8 +346,7 @@ static void alpn_mismatch_is_no_application_protocol(void **state) {
 static uint8_t connect_to(const struct pair_cert_opt *cert, const char *name) {
   struct node n = node_new("P-256", cert, NULL, NULL);
   struct pair p = { .server_key = n.key };
-  assert_true(pair_start(&p, n.client, n.server, name));
-  pair_run(&p);
+  handshake_try(&p, n.client, n.server, name);
   uint8_t alert = p.client.alert;
   assert_int_equal(p.client.completed, alert == 0);
   pair_end(&p);
@@ -394,16 +383,14 @@ static void an_unknown_certificate_is_refused_unless_nothing_is_checked(void **s
   struct node a = node_new("P-256", &localhost, NULL, NULL);
   struct node b = node_new("P-256", &localhost, NULL, NULL);
   struct pair p = { .server_key = a.key };
-  assert_true(pair_start(&p, b.client, a.server, "localhost"));
-  pair_run(&p);
+  handshake_try(&p, b.client, a.server, "localhost");
   assert_int_equal(p.client.error, NGTCP2_ERR_CRYPTO);
   assert_true(p.client.alert == SSL_AD_UNKNOWN_CA || p.client.alert == SSL_AD_BAD_CERTIFICATE);
   pair_end(&p);
 
   struct rn_quic_tls *trusting = tls_new(&(struct rn_quic_tls_config){ 0 });
   p = (struct pair){ .server_key = a.key };
-  assert_true(pair_start(&p, trusting, a.server, "whatever.example"));
-  pair_run(&p);
+  handshake_try(&p, trusting, a.server, "whatever.example");
   assert_completed(&p);
   pair_end(&p);
   rn_quic_tls_free(trusting);
@@ -416,15 +403,13 @@ static void client_certificates_are_asked_for_and_signed_elsewhere(void **state)
   struct rn_quic_tls_config require = { .require_client_cert = true };
   struct node n = node_new("P-256", &localhost, &require, NULL);
   struct pair p = { .server_key = n.key };
-  assert_true(pair_start(&p, n.client, n.server, "localhost")); /* without a certificate */
-  pair_run(&p);
+  handshake_try(&p, n.client, n.server, "localhost"); /* without a certificate */
   assert_int_equal(p.server.error, NGTCP2_ERR_CRYPTO);
   assert_int_equal(p.server.alert, SSL_AD_CERTIFICATE_REQUIRED);
   pair_end(&p);
 
   p = (struct pair){ .server_key = n.key, .client_key = n.key };
-  assert_true(pair_start(&p, n.server, n.server, NULL)); /* with a node's certificate */
-  pair_run(&p);
+  handshake_try(&p, n.server, n.server, NULL); /* with a node's certificate */
   assert_completed(&p);
   assert_int_equal(p.sign_requests, 2);
   pair_end(&p);
@@ -443,22 +428,19 @@ static void where_there_is_a_ca_a_certificate_is_asked_for_but_not_required(void
       .ca_pem_bytes = strlen(n.pem),
   });
   struct pair p = { .server_key = n.key };
-  assert_true(pair_start(&p, n.client, asking, "localhost"));
-  pair_run(&p);
+  handshake_try(&p, n.client, asking, "localhost");
   assert_completed(&p);
   assert_null(p.server.tls.peer);
   pair_end(&p);
 
   p = (struct pair){ .server_key = n.key, .client_key = n.key };
-  assert_true(pair_start(&p, n.server, asking, NULL));
-  pair_run(&p);
+  handshake_try(&p, n.server, asking, NULL);
   assert_completed(&p);
   assert_non_null(p.server.tls.peer);
   pair_end(&p);
 
   p = (struct pair){ .server_key = n.key, .client_key = other.key };
-  assert_true(pair_start(&p, other.server, asking, NULL)); /* its certificate does not verify */
-  pair_run(&p);
+  handshake_try(&p, other.server, asking, NULL); /* its certificate does not verify */
   assert_int_equal(p.server.error, NGTCP2_ERR_CRYPTO);
   pair_end(&p);
   rn_quic_tls_free(asking);
@@ -482,8 +464,7 @@ static void a_client_can_insist_on_certain_servers(void **state) {
     static const char *const names[] = { "localhost", "elsewhere", "192.0.2.1" };
     for (size_t i = 0; i < 3; i++) { /* the patterns replace the check of the name */
       p = (struct pair){ .server_key = n.key };
-      assert_true(pair_start(&p, choosy, n.server, names[i]));
-      pair_run(&p);
+      handshake_try(&p, choosy, n.server, names[i]);
       if (known) {
         assert_completed(&p);
       } else {
@@ -587,8 +568,7 @@ static void a_pool_too_small_fails_the_handshake_cleanly(void **state) {
   int failed = 0;
   for (uint32_t count = 1; count <= RN_AEAD_CTX_PER_CONN; count++) {
     struct pair p = { .server_key = n.key, .ctx_count = count };
-    assert_true(pair_start(&p, n.client, n.server, "localhost"));
-    pair_run(&p);
+    handshake_try(&p, n.client, n.server, "localhost");
     failed += p.server.error != 0;
     assert_true(p.server.error != 0 || p.server.completed);
     pair_end(&p);

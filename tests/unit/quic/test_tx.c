@@ -37,21 +37,19 @@ static void write_two(struct world *w, bool whole) {
 }
 
 static void a_whole_stream_is_not_split_over_packets(void **state) {
-  (void)state;
-  struct world w;
-  world_prepare(&w, PKI_P256);
-  struct rn_quic_events counting = *w.server.params.events;
+  struct world *w = *state;
+  static struct rn_quic_events counting;
+  counting = *w->server.params.events;
   counting.stream.data = count_pieces;
-  w.server.params.events = &counting;
-  world_start(&w);
-  w.client.q->brief_off = true; /* brief.c never splits small messages */
-  connect_world(&w);
-  run_ms(&w, 100, NULL);
-  write_two(&w, false);
+  w->server.params.events = &counting;
+  world_start(w);
+  w->client.q->brief_off = true; /* brief.c never splits small messages */
+  connect_world(w);
+  run_ms(w, 100, NULL);
+  write_two(w, false);
   assert_int_equal(pieces, 2);
-  write_two(&w, true);
+  write_two(w, true);
   assert_int_equal(pieces, 1);
-  world_end(&w);
 }
 
 static void small_messages_do_not_wait_for_large_ones(void **state) {
@@ -121,17 +119,14 @@ static void small_pieces_are_written_in_place_into_few_segments(void **state) {
 }
 
 static void pieces_in_place_keep_to_the_limit_of_the_queue(void **state) {
-  (void)state;
-  struct world w;
+  struct world *w = *state;
   struct rn_quic_stream *s;
-  world_prepare(&w, PKI_P256);
-  w.client.params.config.send_bytes = 2000;
-  world_start(&w);
-  connect_world(&w);
-  write_pieces(&w, 50, &s);
+  w->client.params.config.send_bytes = 2000;
+  world_start(w);
+  connect_world(w);
+  write_pieces(w, 50, &s);
   assert_null(rn_quic_stream_more(s, 1));
   assert_int_equal(rn_quic_stream_write(s, "x", 1, false), RN_ERR_AGAIN);
-  world_end(&w);
 }
 
 struct lengths {
@@ -189,40 +184,34 @@ static void a_burst_has_one_length_wherever_its_messages_end(void **state) {
 }
 
 static void a_packet_is_padded_to_the_slightly_longer_one_before_it(void **state) {
-  (void)state;
+  struct world *w = *state;
   static const uint8_t params[850];
   struct lengths l = { .count = 0 };
   const struct rn_quic_sink sink = { .reserve = give_room, .commit = note_length, .ctx = &l };
-  struct world w;
-  begin(&w);
-  run_ms(&w, 1000, NULL);
+  run_ms(w, 1000, NULL);
   for (size_t i = 0; i < 4; i++)
-    call(&w, params, sizeof(params) - 20 * i);
-  assert_int_equal(rn_quic_tx(w.client.q, net_now(w.net), &sink), 4);
+    call(w, params, sizeof(params) - 20 * i);
+  assert_int_equal(rn_quic_tx(w->client.q, net_now(w->net), &sink), 4);
   assert_int_equal(l.of[1], l.of[0]);
   assert_int_equal(l.of[2], l.of[0]);
   assert_true(l.of[3] < l.of[0]);
-  world_end(&w);
 }
 
 static void a_long_ack_that_leaves_no_room_for_calls_is_not_padded(void **state) {
-  (void)state;
+  struct world *w = *state;
   static const uint8_t params[20];
   struct lengths l = { .count = 0 };
   const struct rn_quic_sink sink = { .reserve = give_room, .commit = note_length, .ctx = &l };
-  struct world w;
-  begin(&w);
-  run_ms(&w, 1000, NULL);
+  run_ms(w, 1000, NULL);
   for (uint32_t i = 0; i < 70; i++)
-    call(&w, params, sizeof(params));
-  ngtcp2_conn *ng = w.client.conn->ng;
+    call(w, params, sizeof(params));
+  ngtcp2_conn *ng = w->client.conn->ng;
   for (int64_t number = 1000; number < 31000; number += 1000) /* three bytes for each range */
     assert_int_equal(ngtcp2_acktr_add(&ng->pktns.acktr, number, 1, 0), 0);
   ngtcp2_conn_extend_max_offset(ng, 1u << 30); /* MAX_DATA: the packet needs an ACK itself */
-  rn_quic_tx(w.client.q, net_now(w.net), &sink);
+  rn_quic_tx(w->client.q, net_now(w->net), &sink);
   assert_true(l.count >= 2);
   assert_in_range(l.of[0], 100, 200);
-  world_end(&w);
 }
 
 /* How many datagrams of a large call leave before pacing holds up the next one. */
@@ -251,13 +240,13 @@ static void bursts_are_long_on_fast_paths_only(void **state) {
 
 int main(void) {
   const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_whole_stream_is_not_split_over_packets),
+    PREPARED(a_whole_stream_is_not_split_over_packets),
     cmocka_unit_test(small_pieces_are_written_in_place_into_few_segments),
-    cmocka_unit_test(pieces_in_place_keep_to_the_limit_of_the_queue),
+    PREPARED(pieces_in_place_keep_to_the_limit_of_the_queue),
     cmocka_unit_test(datagrams_of_small_calls_have_one_length_but_the_last),
     cmocka_unit_test(a_burst_has_one_length_wherever_its_messages_end),
-    cmocka_unit_test(a_packet_is_padded_to_the_slightly_longer_one_before_it),
-    cmocka_unit_test(a_long_ack_that_leaves_no_room_for_calls_is_not_padded),
+    CONNECTED(a_packet_is_padded_to_the_slightly_longer_one_before_it),
+    CONNECTED(a_long_ack_that_leaves_no_room_for_calls_is_not_padded),
     cmocka_unit_test(bursts_are_long_on_fast_paths_only),
     cmocka_unit_test(small_messages_do_not_wait_for_large_ones),
   };

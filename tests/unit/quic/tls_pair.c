@@ -327,9 +327,14 @@ void assert_completed(const struct pair *p) {
   assert_true(p->server.completed);
 }
 
+void handshake_try(struct pair *p, struct rn_quic_tls *client, struct rn_quic_tls *server,
+                   const char *name) {
+  assert_true(pair_start(p, client, server, name));
+  pair_run(p);
+}
+
 void handshake_ok(struct node *n, const char *name, struct pair *p) {
   *p = (struct pair){ .server_key = n->key };
-  assert_true(pair_start(p, n->client, n->server, name));
-  pair_run(p);
+  handshake_try(p, n->client, n->server, name);
   assert_completed(p);
 }

@@ -68,7 +68,10 @@ bool pair_start(struct pair *p, struct rn_quic_tls *client, struct rn_quic_tls *
 /* Exchanges datagrams until both completed, one failed, or nothing moves any more. */
 void pair_run(struct pair *p);
 void assert_completed(const struct pair *p);
-/* pair_start and pair_run, which must complete. */
+/* pair_start, which must succeed, and pair_run. */
+void handshake_try(struct pair *p, struct rn_quic_tls *client, struct rn_quic_tls *server,
+                   const char *name);
+/* A handshake of a node with itself, which must complete. */
 void handshake_ok(struct node *n, const char *name, struct pair *p);
 /* Answers a held request of the server. */
 void pair_sign(struct pair *p);
