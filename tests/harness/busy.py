@@ -6,8 +6,8 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from nodes import Node, until
-from python_site import PATIENCE_S, Program, use_package
+from nodes import PATIENCE_S, Node, until
+from python_site import Program, use_package
 
 SERVICE = """
 import sys, time, rpcnet

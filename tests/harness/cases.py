@@ -62,6 +62,11 @@ def choose(usual, others=()):
     return [known[name] for name in names] or list(usual)
 
 
+def matching(options):
+    """The registered cases that options.case and options.long select."""
+    return [one for one in CASES if any(fnmatch.fnmatch(one.__name__, c) for c in options.case) and (options.long or not hasattr(one, "long"))]
+
+
 def run_case(one, options):
     with World() as world:
         return report(one.__name__, one, *(world, options)[:one.__code__.co_argcount], logs=world.logs if options.logs else list)
@@ -90,7 +95,7 @@ def main(description, **environment):
     parser.add_argument("--jobs", type=int, default=1, metavar="N", help="cases that run side by side")
     parser.add_argument("case", nargs="*", default=["*"])
     options = parser.parse_args()
-    chosen = [one for one in CASES if any(fnmatch.fnmatch(one.__name__, c) for c in options.case) and (options.long or not hasattr(one, "long"))]
+    chosen = matching(options)
     if not chosen:
         parser.error(f"no such case, or only with --long: {' '.join(options.case)}")
     enter(**environment)

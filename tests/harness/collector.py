@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 
+from nodes import PATIENCE_S
 from quic_peer import Stream, request, response
 
 
@@ -104,7 +105,7 @@ async def call_with(peer, fields, method, params=b""):
     """Makes a unary call. Returns its code, and its result or the text of its error."""
     stream, status = Stream(peer), {}
     stream.send(sized(fields) + request(1, method, params))
-    block, rest = take_sized(await stream.rest(30))
+    block, rest = take_sized(await stream.rest(PATIENCE_S))
     while block:
         kind = block[0]
         status[kind], block = take_sized(block[1:])

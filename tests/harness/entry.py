@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PROGRAM = os.path.abspath(sys.argv[0])
+PROGRAM = os.path.realpath(sys.argv[0])
 
 
 def enter(crate: bool = False, stage: str | None = None, usage: bool = True) -> None:
@@ -20,4 +20,5 @@ def enter(crate: bool = False, stage: str | None = None, usage: bool = True) -> 
     if crate:
         subprocess.run(["tests/interop/run", "--build"], check=True)
     options = [stage] if stage else ["--interop"] if crate else []
-    os.execv("tools/in-env", ["tools/in-env", *options, os.path.realpath(PROGRAM), *sys.argv[1:]])
+    # -B: the container would leave compiled modules in the tree that belong to root.
+    os.execv("tools/in-env", ["tools/in-env", *options, "python3", "-B", PROGRAM, *sys.argv[1:]])

@@ -7,7 +7,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-from nodes import PORT, Node, Place, World, check, run, until
+from nodes import PATIENCE_S, PORT, Node, Place, World, check, run, until
 
 NOBODY = 65534
 AS_NOBODY = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "--inh-caps=-all", "--bounding-set=-all", "--no-new-privs"]
@@ -15,7 +15,7 @@ LARGE = "".join(map(str, range(100_000)))
 PROGRAMS = ("control/rpcnetd", "control/rpcnet-control", "control/rpcnet-resolve", "dataplane/rpcnet-dataplane")
 
 
-def call(world: World, place: Place, to: str, method: str = "echo", text: str = "hello", seconds: int = 20) -> str:
+def call(world: World, place: Place, to: str, method: str = "echo", text: str = "hello", seconds: int = PATIENCE_S) -> str:
     """The answer, or the error."""
     command = [f"{world.build}/tools/rpcnetctl", "call", "--to", to, "--ca", f"{world.certs}/node.crt", "--server-name", "localhost", "--seconds", seconds, method, "-"]
     return place.popen(*command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).communicate(text)[0]
@@ -27,7 +27,7 @@ def echoes(world: World, place: Place, to: str, text: str = LARGE) -> None:
 
 
 def grows(node: Node, counter: str, least: int = 1) -> None:
-    until(lambda: node.total(*counter.split(".")) >= least, 20, f"{counter} of {node.name} reaches {least}")
+    until(lambda: node.total(*counter.split(".")) >= least, PATIENCE_S, f"{counter} of {node.name} reaches {least}")
 
 
 class Laptop:
@@ -80,4 +80,4 @@ def await_workers(director: Node, count: int) -> list[str]:
         found = sorted(w["addr"] for w in director.try_ask("workers", "echo").get("workers", []))
         return found if len(found) == count else []
 
-    return until(known, 40, "the director knows its workers")[0]
+    return until(known, PATIENCE_S, "the director knows its workers")[0]

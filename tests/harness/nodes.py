@@ -16,7 +16,6 @@ BUILD = os.environ.get("RPCNET_BUILD", "build/release")
 DRIVER = os.environ.get("RPCNET_DRIVER")  # of nodes that name none
 PORT = 8080
 PATIENCE_S = 120  # for anything that has to happen: this only ends a hang
-START_S = PATIENCE_S
 LONG = "--long" in sys.argv
 
 
@@ -135,6 +134,13 @@ class World:
         """Makes a node, which is not started yet."""
         self.nodes.append(Node(self, name, **sections))
         return self.nodes[-1]
+
+    def start(self):
+        """Starts all nodes side by side."""
+        for node in self.nodes:
+            node.launch()
+        for node in self.nodes:
+            node.wait_ready()
 
     def logs(self):
         """The last lines of all logs."""
@@ -292,6 +298,17 @@ class Node:
         """Of each lcore: group -> name -> value. Waits while the data plane restarts."""
         lcores, _ = until(lambda: self.try_ask("stats").get("lcores"), PATIENCE_S, f"{self.name} has counters")
         return [lcore["metrics"] for lcore in lcores]
+
+    def await_counters(self):
+        """Waits until the counters have all that has happened so far. Lcores publish them only now and then."""
+        began = time.monotonic()
+
+        def are_new():
+            waited_ms = 1000 * (time.monotonic() - began)
+            lcores = self.try_ask("stats").get("lcores")
+            return lcores and all(lcore["age_ms"] + 1 < waited_ms for lcore in lcores)
+
+        until(are_new, PATIENCE_S, f"{self.name} has new counters")
 
     def total(self, group, name):
         return sum(lcore[group][name] for lcore in self.counters())

@@ -3,7 +3,7 @@
 import json
 import subprocess
 
-from nodes import BUILD, check
+from nodes import BUILD, PATIENCE_S, check
 
 RPCNETCTL = (f"{BUILD}/tools/rpcnetctl", "port", "test")
 STATUS = {"passed": 0, "failed": 1, "not tried": 3}
@@ -15,7 +15,7 @@ def start_trial(node, *words, program=RPCNETCTL):
 
 def results_of(process):
     """Waits for a test with --json. Returns its results by name."""
-    out, err = process.communicate(timeout=120)
+    out, err = process.communicate(timeout=2 * PATIENCE_S)
     check(out.startswith("{"), f"status {process.returncode}: {out}{err}")
     report = json.loads(out)
     check(process.returncode == STATUS[report["verdict"]], f"status {process.returncode}: {out}")

@@ -1,7 +1,7 @@
 """A network path in a test's hands: it delays datagrams, counts QUIC packets, and keeps first flights."""
 
 import collections
-import select
+import selectors
 import socket
 import threading
 import time
@@ -36,6 +36,7 @@ class Relay:
 
     def __init__(self, server, round_trip_s=0.0):
         self.server, self.delay_s = server, round_trip_s / 2
+        self._selector = selectors.DefaultSelector()  # select() takes only 1,024 descriptors
         self.front = self._socket()
         self.addr = f"127.0.0.1:{self.front.getsockname()[1]}"
         self.early_packets = 0
@@ -45,11 +46,11 @@ class Relay:
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
 
-    @staticmethod
-    def _socket():
+    def _socket(self):
         s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)
         s.bind(("0.0.0.0", 0))
+        self._selector.register(s, selectors.EVENT_READ)
         return s
 
     def _from_client(self, data, client):
@@ -68,7 +69,7 @@ class Relay:
     def _run(self):
         while not self._ending:
             wait_s = max(0, self._queue[0][0] - time.monotonic()) if self._queue else 0.05
-            for s in select.select([self.front, *self._clients], [], [], wait_s)[0]:
+            for s in (key.fileobj for key, _ in self._selector.select(wait_s)):
                 data, sender = s.recvfrom(2048)
                 way = self._from_client(data, sender) if s is self.front else (self.front, self._clients[s])
                 self._queue.append((time.monotonic() + self.delay_s, data, *way))
@@ -82,5 +83,5 @@ class Relay:
     def __exit__(self, *_):
         self._ending = True
         self._thread.join()
-        for s in (self.front, *self._clients):
+        for s in (self._selector, self.front, *self._clients):
             s.close()

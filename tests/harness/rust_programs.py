@@ -7,8 +7,9 @@ import json
 import shutil
 from pathlib import Path
 
+from entry import ROOT
 from nodes import BUILD, run
-from toolchain import ROOT, Crate
+from toolchain import Crate
 
 KEPT = ROOT / "build/rust-programs"
 OPTIONS = ["--edition=2021", "-Cstrip=debuginfo", "-Dwarnings"]

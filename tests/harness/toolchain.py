@@ -8,8 +8,7 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cases import report  # noqa: F401
-from entry import ROOT, enter  # noqa: F401
+from entry import ROOT
 from nodes import BUILD, run
 
 WARNINGS = ["-std=c17", "-Wall", "-Wextra", "-Wpedantic", "-Wconversion", "-Wshadow", "-Wmissing-prototypes", "-Werror"]

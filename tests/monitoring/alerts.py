@@ -25,14 +25,10 @@ import urllib.parse
 from collections.abc import Iterator
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if "-h" in sys.argv or "--help" in sys.argv:
-    print(__doc__)
-    sys.exit(0)
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "--monitoring", "tests/monitoring/alerts.py", *sys.argv[1:]])
-sys.dont_write_bytecode = True
-sys.path[:0] = ["tests/harness"]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from entry import enter
+
+enter(stage="--monitoring")
 import yaml  # noqa: E402
 from busy import one_place  # noqa: E402
 from demo import Demo, get, load, passes, running  # noqa: E402

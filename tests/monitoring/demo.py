@@ -1,12 +1,12 @@
 """The cluster of `tools/demo`, in network namespaces and with HTTP, and what the tests here share."""
 
 import contextlib
-import os
 import subprocess
 import urllib.request
 
 import yaml
-from nodes import BUILD, Failed, World, until
+from cases import report
+from nodes import BUILD, World, until
 
 HTTP_PORT = 9464
 
@@ -27,8 +27,7 @@ class Demo:
 
     def __init__(self):
         self.world = World()
-        with open(self.world.place().path, "rb") as namespace:
-            os.setns(namespace, os.CLONE_NEWNET)
+        self.world.place().move_in()
         config = sections("director")
         self.director = self.add("director", cluster=config["cluster"] | {"node_id": "director"}, director=config["director"])
         member = sections("worker")["cluster"] | {"seeds": [self.director.addr]}
@@ -69,10 +68,4 @@ def load(node, method, rate, *options):
 
 def passes(name, case, *arguments):
     """Runs a case, and prints its line. What the case returns is printed with it."""
-    try:
-        note = case(*arguments)
-    except Failed as why:
-        print(f"not ok {name}: {why}", flush=True)
-        return False
-    print(f"ok {name}" + (f" ({note})" if note else ""), flush=True)
-    return True
+    return report(name, case, *arguments, more=lambda note: f" ({note})" if note else "")

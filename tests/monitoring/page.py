@@ -17,14 +17,13 @@ import sys
 import time
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from entry import enter
+
 if sys.argv[1:] and (len(sys.argv) != 3 or sys.argv[1] != "--pictures"):
     print(__doc__)
     sys.exit(0 if sys.argv[1] in ("-h", "--help") else 2)
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "--monitoring", "tests/monitoring/page.py", *sys.argv[1:]])
-sys.dont_write_bytecode = True
-sys.path[:0] = ["tests/harness"]
+enter(stage="--monitoring")
 from browser import Browser  # noqa: E402
 from busy import one_place  # noqa: E402
 from demo import Demo, get, load, passes  # noqa: E402

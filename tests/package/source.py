@@ -20,8 +20,9 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import report  # noqa: E402
+from entry import ROOT  # noqa: E402
 from nodes import check, run  # noqa: E402
-from toolchain import ROOT, report  # noqa: E402
 
 OUT = ROOT / "build/source-test"
 RELEASE = "92b97d6"

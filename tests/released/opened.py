@@ -6,11 +6,10 @@ import shutil
 import stat
 import sys
 import tempfile
-from contextlib import closing
 from pathlib import Path
 
-from nodes import BUILD, World, check, run, until
-from python_site import PATIENCE_S, Program, be_alone, dev_node, use_package
+from nodes import BUILD, PATIENCE_S, World, check, run, until
+from python_site import Program, be_alone, dev_node, use_package
 
 STORED = Path(__file__).resolve().parent / "stored"
 # The tree holds no key and no certificate. This makes a pair in the format that releases have written.
@@ -70,7 +69,7 @@ def methods_file(world: World) -> None:
 def open_stored() -> None:
     """Leaves this process in a network of its own."""
     os.umask(0o022)
-    with closing(World()) as world:
+    with World() as world:
         methods_file(world)
     with tempfile.TemporaryDirectory() as work:
         be_alone(work)

@@ -6,9 +6,8 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from nodes import BUILD, check, until
+from nodes import BUILD, PATIENCE_S, check, until
 
-PATIENCE_S = 60
 ASKED = ["status", "stats", "connections", "trace", "turns", "secrets", "members", "events", "workers", "workers echo", "route echo",
          "methods", "apps", "config", "reload --dry-run", "log", "block", "top --once", "stats --watch",
          "doctor --quick --all", "port check"]

@@ -24,10 +24,9 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from with_library import rpcnet  # noqa: I001 (it starts this program again in the build environment)
 from cases import case, long_case, main, note
-from nodes import BUILD, check, until
+from nodes import BUILD, PATIENCE_S, check, until
 
 STRATEGIES = ("least_connections", "p2c_ewma", "round_robin", "random", "weighted")
-PATIENCE_S = 60
 CALLERS = 6  # at a time, for each route and each client of the cluster
 
 
@@ -39,12 +38,8 @@ class Farm(contextlib.ExitStack):
         self.director = world.add("director", limits=None, cluster={"enabled": True}, director={"enabled": True, "routes": routes})
         member = {"enabled": True, "seeds": [self.director.addr], "tags": {"role": "worker"}}
         self.workers = [world.add(f"w{i}", limits=None, cluster={**member, "node_id": f"w{i}"}) for i in range(3)]
-        for node in world.nodes:
-            node.launch()
-        for node in world.nodes:
-            node.wait_ready(PATIENCE_S)
-        with open(world.place().path, "rb") as namespace:
-            os.setns(namespace)
+        world.start()
+        world.place().move_in()
         os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
 
     def serve(self, worker, how, methods):
@@ -176,7 +171,7 @@ def a_service_stops_and_comes_back(world):
             before = count()
             with farm.client() as client:
                 check(await failed_share(client, "random.mail", 100, 0) == 0, "calls failed")
-            await asyncio.sleep(1.5)  # counters are published once a second
+            first.await_counters()
             return count() - before
 
         until(offer, PATIENCE_S, "the worker says what it has")

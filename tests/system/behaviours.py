@@ -12,20 +12,19 @@ import contextlib
 import dataclasses
 import fnmatch
 import random
-import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
-sys.dont_write_bytecode = True
 sys.path[:0] = [str(HERE / "scripted"), str(HERE.parent / "harness")]
 import rules  # noqa: E402
 from journal import PATIENT_MS, Order, item  # noqa: E402
-from nodes import Failed, Node, World, check, until  # noqa: E402
+from cases import report  # noqa: E402
+from entry import enter  # noqa: E402
+from nodes import Node, World, check, until  # noqa: E402
 from stage import CALLERS, PATIENCE_S, SERVICES, Program, Stage  # noqa: E402
-from toolchain import enter  # noqa: E402
 
 SERVED = "c,python,asyncio"  # and rust, which needs the crates of the suite interop
 CALLING = "c,python,asyncio,shell"
@@ -54,8 +53,7 @@ class Table:
         self.director.configure(director={"connect_timeout": "1m", "silence_timeout": "30s"})
         for node in self.director, self.worker:  # on a busy machine, they must not take each other for dead
             node.configure(cluster={"gossip_interval": "20s", "probe_timeout": "20s"}, node={"drain_timeout": "1h"})
-            node.launch()
-            node.wait_ready(PATIENCE_S)
+            node.start()
         place = stage.world.place()
         programs = [stage.caller(f"{style}-to-{node.name}", style, place, [node], node.name, "ada") for style in callers for node in (self.worker, self.director)]
         self.cells = [Cell(service, caller, streams) for service in services for caller in programs for streams in (False, True)]
@@ -253,19 +251,12 @@ def drained_nodes(table: Table) -> None:
         table.stage.tell(begun, "go")
         table.expect(begun, "OK", "answered")
         check(node.process.wait(PATIENCE_S) == 0, f"{node.name} has ended with {node.process.poll()}")
-        node.launch()
-        node.wait_ready(PATIENCE_S)
+        node.start()
     table.reach()
 
 
 def passes(one: Callable[[Table], None], table: Table) -> bool:
-    try:
-        one(table)
-    except (Failed, subprocess.TimeoutExpired) as why:
-        print(f"# the journals and logs are in {table.stage.keep(one.__name__)}\nnot ok {one.__name__}: {why}", flush=True)
-        return False
-    print(f"ok {one.__name__}: {one.__doc__}", flush=True)
-    return True
+    return report(one.__name__, one, table, more=f": {one.__doc__}", logs=lambda: [f"the journals and logs are in {table.stage.keep(one.__name__)}"])
 
 
 def main() -> bool:
@@ -280,7 +271,7 @@ def main() -> bool:
     if not chosen or not set(services) <= set(SERVICES) or not set(callers) <= set(CALLERS):
         parser.error("there is no such row, service or caller")
     enter(crate="rust" in services)
-    with contextlib.closing(World()) as world, contextlib.closing(Stage(world, ["ada"])) as stage:
+    with World() as world, contextlib.closing(Stage(world, ["ada"])) as stage:
         table = Table(stage, services, callers)
         print(f"# {len(table.cells)} cells", flush=True)
         return not all([passes(one, table) for one in chosen])

@@ -14,19 +14,14 @@ import signal
 import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-os.chdir(ROOT)
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/cards.py", *sys.argv[1:]])
 os.environ.setdefault("RPCNET_BUILD", "build/clang")
-sys.path.insert(0, "tests/harness")
-from cases import case, main  # noqa: E402
-from nodes import BUILD, check, until  # noqa: E402
-from wiring import add_address, mac_of  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, main
+from nodes import BUILD, PATIENCE_S, check, until
+from wiring import add_address, mac_of
 
 MODELS = ("mlx5", "ice", "i40e", "iavf", "ixgbe", "ena", "gve", "bnxt", "igb")
 IP4, IP6 = "192.0.2.1:8080", "[fd00::1]:8080"
-PATIENCE_S = 60
 
 
 def on_card(world, model, arguments="", wire_mtu=1500, **sections):
@@ -40,11 +35,6 @@ def on_card(world, model, arguments="", wire_mtu=1500, **sections):
     node.configure(port={"driver": "nic", "mode": "owned", "device": device, "addresses": ["192.0.2.1/24", "fd00::1/64"]})
     node.configure(**sections)
     return node
-
-
-def start(node):
-    node.launch()
-    node.wait_ready(PATIENCE_S)
 
 
 def calls(node, address=IP4):
@@ -73,7 +63,7 @@ def restarted(node, pid):
 def serves_and_survives_a_kill(model):
     def one(world):
         node = on_card(world, model, wire_mtu=1460)
-        start(node)
+        node.start()
         calls(node, IP6)
         both_queues_serve(node)
         pid = node.pids()["dataplane"]
@@ -93,8 +83,8 @@ for each in MODELS:
 @case
 def a_reload_from_spin_to_adaptive_takes_effect(world):
     node = on_card(world, "igb", ",faults=fours_until_armed", lcores={"idle": "spin", "count": 1})
-    start(node)
-    node.place.run("ping", "-c", "1", "-W", "20", "192.0.2.1")
+    node.start()
+    node.place.run("ping", "-c", "1", "-W", PATIENCE_S, "192.0.2.1")
     check(node.total("lcore", "sleeps") == 0, "a spinning lcore has slept")
     node.configure(lcores={"idle": "adaptive"})
     node.ctl("reload")
@@ -105,12 +95,12 @@ def a_reload_from_spin_to_adaptive_takes_effect(world):
 @case
 def mtu_9000_carries_datagrams_of_that_size(world):
     node = on_card(world, "ixgbe", wire_mtu=9000, port={"mtu": 9000})
-    start(node)
-    node.place.run("ping", "-c", "1", "-W", "20", "-M", "do", "-s", "8972", "192.0.2.1")
+    node.start()
+    node.place.run("ping", "-c", "1", "-W", PATIENCE_S, "-M", "do", "-s", "8972", "192.0.2.1")
 
     def jumbo():
         before = [node.total("quic", name) for name in ("tx_bytes", "tx_datagrams")]
-        words = "--rate 4 --payload 500000 --duration 1 --connections 1 --method echo --timeout 20 --warmup 0 --json --quiet"
+        words = f"--rate 4 --payload 500000 --duration 1 --connections 1 --method echo --timeout {PATIENCE_S} --warmup 0 --json --quiet"
         figures = json.loads(node.place.run(f"{BUILD}/tools/bench/rpcnet-bench", "load", IP4, *words.split()))
         check(figures["errors"] == 0, f"{figures['errors']} large calls failed")
         return node.total("quic", "tx_bytes") - before[0] > 4500 * (node.total("quic", "tx_datagrams") - before[1])
@@ -122,7 +112,7 @@ def beside_interface(world, arguments="", **sections):
     """mlx5 keeps its interface, for which eth0 stands."""
     node = on_card(world, "mlx5", f",remote=eth0{arguments}", wire_mtu=9000, **sections)
     node.place.ip("link set eth0 mtu 9000")
-    start(node)
+    node.start()
     calls(node)
     return node
 
@@ -130,7 +120,7 @@ def beside_interface(world, arguments="", **sections):
 @case
 def jumbo_buffers_fit_their_plan(world):
     node = beside_interface(world, port={"mtu": 9000}, memory={"packet_buffers": 8192})
-    node.place.run("ping", "-c", "1", "-W", "20", "-M", "do", "-s", "8972", "192.0.2.1")
+    node.place.run("ping", "-c", "1", "-W", PATIENCE_S, "-M", "do", "-s", "8972", "192.0.2.1")
 
 
 @case
@@ -150,7 +140,7 @@ def a_card_without_an_address_takes_its_interfaces(world):
 @case
 def a_silently_reset_card_is_opened_anew(world):
     node = on_card(world, "i40e")
-    start(node)
+    node.start()
     calls(node)
     pid = node.pids()["dataplane"]
     node.panel.write_text("reset")

@@ -18,10 +18,10 @@ import time
 from pathlib import Path
 from types import SimpleNamespace
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import BUILD, World, check, run, until  # noqa: E402
-from toolchain import enter, report  # noqa: E402
+from cases import report
+from entry import enter
+from nodes import BUILD, PATIENCE_S, World, check, run, until
 
 enter()
 from with_context import ERROR, OK, Answer, Client  # noqa: E402
@@ -106,10 +106,7 @@ def set_up(stack):
     fingerprint = run("openssl", "x509", "-in", certs / "node.crt", "-noout", "-fingerprint", "-sha256").split("=")[1].strip()
     trusts = {"trusted_directors": [f"sha256:{fingerprint.replace(':', '').lower()}"]}
     s.a, s.b = (member(world, f"worker-{side}", tls, [director.addr], rpc=trusts) for side, director in (("a", s.first), ("b", second)))
-    for node in world.nodes:
-        node.launch()
-    for node in world.nodes:
-        node.wait_ready(60)
+    world.start()
 
     def serve(node, *command):
         env = {**os.environ, "RPCNET_APP_SOCKET": f"{node.directory}/run/app.sock", "RPCNET_CA": str(certs / "node.crt")}
@@ -119,11 +116,10 @@ def set_up(stack):
     s.b_says = serve(s.b, f"{BUILD}/tests/system/last-service")
     serve(s.a, f"{BUILD}/tests/system/last-service")
     serve(s.a, f"{BUILD}/examples/example-gateway", second.addr)
-    with open(s.place.path, "rb") as namespace:
-        os.setns(namespace)
+    s.place.move_in()
     s.client = Client(s.first.addr, ca=certs / "node.crt", cert=ada / "node.crt", key=ada / "node.key")
     stack.callback(s.client.close)
-    until(lambda: s.client.call("welcome", b"tell").status == OK == s.client.call("caller").status, 60, lambda: f"both services answer: {s.client.call('welcome', b'tell')}")
+    until(lambda: s.client.call("welcome", b"tell").status == OK == s.client.call("caller").status, PATIENCE_S, lambda: f"both services answer: {s.client.call('welcome', b'tell')}")
     return s
 
 

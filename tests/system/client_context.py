@@ -7,17 +7,19 @@ Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 
 example: tests/system/client_context.py
 """
+import contextlib
 import os
+import select
 import statistics
 import subprocess
 import sys
 import time
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import BUILD, World, check, until  # noqa: E402
-from toolchain import enter, report  # noqa: E402
+from cases import report
+from entry import enter
+from nodes import BUILD, PATIENCE_S, Failed, World, check, until
 
 enter()
 from with_context import ERROR, OK, TIMEOUT, Answer, Client  # noqa: E402
@@ -50,32 +52,30 @@ def cancellation_arrives(client, last):
 
 
 def deadline_arrives(client, last):
-    began_ns = time.monotonic_ns()
-    answer = client.call("welcome", b"wait", timeout_ms=1000)
-    check(answer.status == TIMEOUT and last.readline() == "waits\n" and int(last.readline()) - began_ns < 20e9, answer)
+    """A call that is late before it reaches the last service shows nothing, so the next one has more time."""
+    for timeout_ms in 1000, 4000, 16_000:
+        began_ns = time.monotonic_ns()
+        answer = client.call("welcome", b"wait", timeout_ms=timeout_ms)
+        client.call("welcome", b"tell")  # it follows the other call
+        if select.select([last], [], [], 0)[0]:
+            break
+    else:
+        raise Failed("no call has reached the last service")
+    check(answer.status == TIMEOUT and last.readline() == "waits\n" and int(last.readline()) - began_ns < 29e9, answer)
 
 
 def main():
-    world, programs = World(), []
-    try:
+    with World() as world, contextlib.ExitStack() as stack:
         node = world.add("node")
-        node.launch()
-        with open(world.place().path, "rb") as namespace:
-            os.setns(namespace)
-        node.wait_ready(60)
+        node.start()
+        world.place().move_in()
         certs = Path(world.certs)
         env = {**os.environ, "RPCNET_APP_SOCKET": f"{node.directory}/run/app.sock", "RPCNET_CA": str(certs / "node.crt")}
-        programs.append(last := subprocess.Popen([f"{BUILD}/tests/system/last-service"], env=env, stdout=subprocess.PIPE, text=True))
-        programs.append(node.place.popen(f"{BUILD}/examples/example-gateway", "localhost", env=env))
-        client = Client(node.addr, ca=certs / "node.crt")
-        until(lambda: client.call("welcome", b"tell").status == OK, 60, "both services answer")
-        results = [report(case.__name__, case, client, last.stdout) for case in (context_arrives, code_comes_back, cancellation_arrives, deadline_arrives)]
-        client.close()
-        return not all(results)
-    finally:
-        for program in programs:
-            program.kill()
-        world.close()
+        stack.callback((last := subprocess.Popen([f"{BUILD}/tests/system/last-service"], env=env, stdout=subprocess.PIPE, text=True)).kill)
+        stack.callback(node.place.popen(f"{BUILD}/examples/example-gateway", "localhost", env=env).kill)
+        stack.callback((client := Client(node.addr, ca=certs / "node.crt")).close)
+        until(lambda: client.call("welcome", b"tell").status == OK, PATIENCE_S, "both services answer")
+        return not all([report(case.__name__, case, client, last.stdout) for case in (context_arrives, code_comes_back, cancellation_arrives, deadline_arrives)])
 
 
 sys.exit(main())

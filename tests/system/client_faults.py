@@ -31,7 +31,8 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import BUILD, PORT, Failed, World, check, run, until  # noqa: E402
+from cases import choose, note, report  # noqa: E402
+from nodes import BUILD, LONG, PATIENCE_S, PORT, Failed, World, check, run, timely, until  # noqa: E402
 from with_library import rpcnet  # noqa: E402
 
 APP = ctypes.CDLL(f"{BUILD}/sdk/app/librpcnet-app.so.0")
@@ -43,7 +44,7 @@ APPS = 7  # on each node: one application gets only 128 calls at a time
 NAME = "service.test"
 
 
-async def eventually(ready, limit_s, what):
+async def eventually(ready, what, limit_s=PATIENCE_S):
     """As until(), while the event loop goes on. Returns the seconds that it took."""
     return (await asyncio.to_thread(until, ready, limit_s, what, 0.02))[1]
 
@@ -53,7 +54,7 @@ class Service:
     after 20 ms, or hold the answers back."""
 
     def __init__(self, world, name):
-        self.runs, self.held, self.loop = collections.Counter(), None, asyncio.get_running_loop()
+        self.runs, self.held, self.loop = collections.Counter(), None, asyncio.get_event_loop()
         # Without node.secret_file, a node that starts again cannot reset the connections that it has lost.
         self.node = world.add(name, limits=None)
         self.node.start()
@@ -80,14 +81,14 @@ class Service:
         """Starts the node again. Clients reach it when an application is back."""
         self.node.place.cut()
         await asyncio.to_thread(self.node.start)
-        await eventually(lambda: all(f'"{m}"' in json.dumps(self.node.try_ask("apps")) for m in METHODS), 15, "an application is back")
+        await eventually(lambda: all(f'"{m}"' in json.dumps(self.node.try_ask("apps")) for m in METHODS), "an application is back")
         self.node.place.mend()
 
     async def crash(self, calls):
         """Kills the node while it has this many calls without an answer, and starts it again."""
         held = self.held = []
         try:
-            await eventually(lambda: len(held) >= calls, 20, lambda: f"{calls} calls have come, not {len(held)}")
+            await eventually(lambda: len(held) >= calls, lambda: f"{calls} calls have come, not {len(held)}")
             self.node.kill()
         finally:
             self.held = None
@@ -162,10 +163,9 @@ class Rig:
         self.name(self.services[0])
         self.name_server = dns.popen("tests/system/lib/name_server", self.zone)
         Path(world.work, "resolv.conf").write_text(f"nameserver {dns.ip4}\noptions timeout:1 attempts:5\n", encoding="ascii")
-        with open(here.path, "rb") as namespace:
-            os.setns(namespace)
+        here.move_in()
         run("mount", "--bind", f"{world.work}/resolv.conf", "/etc/resolv.conf")
-        until(lambda: ":53 " in dns.run("ss", "-lun"), 10, "the name server listens")
+        until(lambda: ":53 " in dns.run("ss", "-lun"), PATIENCE_S, "the name server listens")
         os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
 
     def name(self, service):
@@ -185,12 +185,12 @@ class Rig:
         self.clients.append(client)
         return client
 
-    async def call(self, client, method, timeout_s=60):
+    async def call(self, client, method, timeout_s=2 * PATIENCE_S):
         number = b"%d" % next(self.numbers)
         client.started += 1
         client.numbers.append(number)
         try:
-            result = await asyncio.wait_for(client.call(method, number, timeout_s), timeout_s + 5)
+            result = await asyncio.wait_for(client.call(method, number, timeout_s), timeout_s + timely(5))
             check(result == number, f"call {number} got the result of {result}")
             self.outcomes[number] = method, OK, True, ""
             client.results += 1
@@ -202,7 +202,7 @@ class Rig:
     async def all_get_results(self, limit_s=30):
         """Waits until each client has got results for calls that it starts from now on."""
         wanted = [(c, c.results + len(METHODS) + 1) for c in self.clients]
-        return await eventually(lambda: all(c.results >= n for c, n in wanted), limit_s, lambda: f"each client gets results: {self.failures()}")
+        return await eventually(lambda: all(c.results >= n for c, n in wanted), lambda: f"each client gets results: {self.failures()}", timely(limit_s))
 
     @contextlib.asynccontextmanager
     async def load(self, count):
@@ -256,7 +256,7 @@ async def loss(rig):
     }""")
     try:
         async with rig.load(20):
-            await eventually(lambda: len(rig.outcomes) > 1000, 30, "1,000 calls are answered")
+            await eventually(lambda: len(rig.outcomes) > 1000, "1,000 calls are answered")
         dropped = int(re.search(r"packets (\d+)", bridge.run("nft", "list", "ruleset"))[1])
     finally:
         bridge.run("nft", "flush", "ruleset")
@@ -311,39 +311,30 @@ async def name_moves_after_power_loss(rig):
     return await move(rig, lambda node: (node.place.cut(), node.kill()), 60)
 
 
-async def run_cases(world, cases):
-    rig, failed = Rig(world), False
-    try:
-        for case in cases:
-            began = time.monotonic()
-            try:
-                print(f"# {await case(rig)}; {rig.verify()}; {time.monotonic() - began:.1f} s")
-                print(f"ok client faults: {case.__name__}", flush=True)
-            except Failed as error:
-                failed = True
-                print(f"not ok client faults: {case.__name__}: {error}", *(f"  | {line}" for line in world.logs()), sep="\n", flush=True)
-            rig.clear()
-    finally:
-        rig.name_server.kill()
-    return failed
+def passes(case, rig, runner):
+    began = time.monotonic()
+    passed = report(f"client faults: {case.__name__}", lambda: note(f"{runner.run(case(rig))}; {rig.verify()}; {time.monotonic() - began:.1f} s"), logs=rig.world.logs)
+    rig.clear()
+    for service in [] if passed else rig.services:  # the case may have left its node dead, or cut off
+        service.node.end()
+        runner.run(service.start())
+    return passed
 
 
 def main():
-    names, quick = [word for word in sys.argv[1:] if word != "--long"], [loss, storm, budget, name_moves]
-    known = {case.__name__: case for case in (*quick, name_moves_after_power_loss)}
-    if set(names) - set(known):
-        sys.exit(f"client_faults.py: the cases are: {', '.join(known)}")
-    cases = [known[name] for name in names] or quick
-    if "--long" in sys.argv:
-        cases = cases * 10 + ([] if names else [name_moves_after_power_loss])
+    quick = [loss, storm, budget, name_moves]
+    cases = choose(quick, [name_moves_after_power_loss])
+    if LONG:
+        cases = cases * 10 + [name_moves_after_power_loss] * (cases == quick)
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     os.unshare(os.CLONE_NEWNS)  # for a resolv.conf that only this program sees
     run("mount", "--make-rprivate", "/")
-    world = World()
-    try:
-        return asyncio.run(run_cases(world, cases))
-    finally:
-        world.close()
+    with World() as world, asyncio.Runner() as runner:
+        rig = Rig(world)
+        try:
+            return not all([passes(case, rig, runner) for case in cases])
+        finally:
+            rig.name_server.kill()
 
 
 sys.exit(main())

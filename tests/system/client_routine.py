@@ -11,7 +11,6 @@ Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 example: tests/system/client_routine.py --long rolling_restarts
 """
 import collections
-import contextlib
 import os
 import pty
 import random
@@ -22,10 +21,10 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import BUILD, Failed, World, check, run, until  # noqa: E402
-from with_library import rpcnet  # noqa: E402
+from cases import choose, note, report
+from nodes import BUILD, LONG, PATIENCE_S, Failed, World, check, run, until
+from with_library import rpcnet
 
-LONG = "--long" in sys.argv
 CALL = f"{BUILD}/tools/rpcnet-call"
 CTL = [f"{BUILD}/tools/rpcnetctl", "call", "--server-name", "localhost", "--to"]
 ERROR = 1
@@ -45,16 +44,13 @@ class Rig:
         for node in self.nodes:
             role = "worker" if node in self.workers else "director"
             node.configure(cluster={"enabled": True, "seeds": [s for s in seeds if s != node.addr], "tags": {"role": role}})
-            node.launch()
-        with open(world.place().path, "rb") as namespace:
-            os.setns(namespace)
+        world.start()
+        world.place().move_in()
         os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
-        for node in self.nodes:
-            node.wait_ready(60)
         self.settle()
 
     def settle(self):
-        until(lambda: all(d.sees(w, "alive") for d in self.directors for w in self.workers), 60, "each director knows each worker")
+        until(lambda: all(d.sees(w, "alive") for d in self.directors for w in self.workers), PATIENCE_S, "each director knows each worker")
 
 
 def slow_readers(rig):
@@ -69,7 +65,7 @@ def slow_readers(rig):
 
 def shell(*command, **options):
     """The exit status, stdout and stderr."""
-    done = subprocess.run(command, **{"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **options}, stderr=subprocess.PIPE, timeout=60, check=False)
+    done = subprocess.run(command, **{"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **options}, stderr=subprocess.PIPE, timeout=PATIENCE_S, check=False)
     return done.returncode, done.stdout, done.stderr
 
 
@@ -159,8 +155,7 @@ def rolling_restarts(rig, rounds=20, clients=24):
     try:
         for node in rig.nodes * rounds:
             check(node.stop() == 0, f"{node.name} has not ended well")
-            node.launch()
-            node.wait_ready(60)
+            node.start()
             rig.settle()
     finally:
         over.set()
@@ -171,23 +166,21 @@ def rolling_restarts(rig, rounds=20, clients=24):
     return f"{total['ok']} calls, {rounds * len(rig.nodes)} restarts, none failed"
 
 
+def passes(case, rig, world):
+    def timed():
+        began = time.monotonic()
+        note(f"{case(rig)}; {time.monotonic() - began:.1f} s")
+
+    return report(f"client routine: {case.__name__}", timed, logs=world.logs)
+
+
 def main():
     quick = [slow_readers, failures_reach_the_shell, escapes_reach_no_terminal, refusals_have_not_run]
-    known = {case.__name__: case for case in (*quick, a_new_address_of_the_client_breaks_no_stream, rolling_restarts)}
-    names, failed = [word for word in sys.argv[1:] if word != "--long"], False
-    if set(names) - set(known):
-        sys.exit(f"client_routine.py: the cases are: {', '.join(known)}")
-    with contextlib.closing(World()) as world:
+    every = [*quick, a_new_address_of_the_client_breaks_no_stream, rolling_restarts]
+    cases = choose(every if LONG else quick, every)
+    with World() as world:
         rig = Rig(world)
-        for case in [known[name] for name in names] or (known.values() if LONG else quick):
-            began = time.monotonic()
-            try:
-                print(f"# {case(rig)}; {time.monotonic() - began:.1f} s")
-                print(f"ok client routine: {case.__name__}", flush=True)
-            except Failed as error:
-                failed = True
-                print(f"not ok client routine: {case.__name__}: {error}", *(f"  | {line}" for line in world.logs()), sep="\n", flush=True)
-    return failed
+        return not all([passes(case, rig, world) for case in cases])
 
 
 sys.exit(main())

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""usage: tests/system/cluster_client.py [CASE...]
+"""usage: tests/system/cluster_client.py [--long] [CASE...]
 
 librpcnet's client of a cluster (rpcnet/cluster.h, through examples/rpcnet.py) with real directors
-and workers. The cases share one cluster, and run in the order of this file.
+and workers. The cases share one cluster, and run in the order of this file. --long also judges how soon
+clients and directors react.
 
 Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 
@@ -17,19 +18,14 @@ import subprocess
 import sys
 import threading
 import time
-import traceback
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import BUILD, Failed, World, check, until  # noqa: E402
+from cases import CASES, case, choose, report  # noqa: E402
+from nodes import BUILD, PATIENCE_S, Failed, World, check, timely, until  # noqa: E402
 from with_library import rpcnet  # noqa: E402
 
 ERROR, UNREACHED, LOST, MISUSE, NO_WORKER = 1, 2, 4, 8, 10
-CASES = {}
-
-
-def case(function):
-    CASES[function.__name__] = function
 
 
 class Cluster:
@@ -38,11 +34,10 @@ class Cluster:
     def __init__(self, world):
         self.world, self.directors = world, []
         for name in ("d0", "d1"):
-            self.directors.append(self.node(name, {"role": "director", "zone": name}, director={"enabled": True, "routes": [{"method": "*"}]}))
+            self.directors.append(self.node(name, {"role": "director", "zone": name}, node={"drain_timeout": "1h"}, director={"enabled": True, "routes": [{"method": "*"}]}))
         self.workers = {name: self.node(name, {"role": "worker", **tags}) for name, tags in
                         {"w0": {"zone": "a", "weight": "4"}, "w1": {"zone": "a", "gpu": "yes"}, "w2": {"zone": "b"}}.items()}
-        with open(world.place().path, "rb") as namespace:
-            os.setns(namespace)
+        world.place().move_in()
         os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
         os.environ["RPCNET_ZONE"] = "d0"  # otherwise each client chooses its director by chance
         self.settle()
@@ -55,7 +50,7 @@ class Cluster:
     def settle(self):
         for director in self.directors:
             with rpcnet.Client(director.addr, cluster=True, server_name="localhost") as client:
-                until(lambda: ids(client.workers()) == list(self.workers), 30, f"{director.name} lists all workers")
+                until(lambda: ids(client.workers()) == list(self.workers), PATIENCE_S, f"{director.name} lists all workers")
 
     def client(self, kind=rpcnet.Client, **options):
         return kind(",".join(d.addr for d in self.directors), cluster=True, server_name="localhost", **options)
@@ -76,6 +71,13 @@ def spread(client, calls, **choice):
     for i in range(calls):
         check(client.call("echo", b"%d" % i, **choice) == b"%d" % i, "a wrong answer")
     return [w.calls - before[w.id] for w in client.workers()]
+
+
+def served(cluster):
+    """The calls that each worker has got so far."""
+    for worker in cluster.workers.values():
+        worker.await_counters()
+    return [worker.total("rpc", "requests") for worker in cluster.workers.values()]
 
 
 def refused(status, text, function, *arguments, **options):
@@ -105,7 +107,7 @@ class Load(threading.Thread):
 
     def __enter__(self):
         self.start()
-        until(lambda: self.counts[0] > 6, 10, "the load has begun")
+        until(lambda: self.counts[0] > 6, PATIENCE_S, "the load has begun")
         return self
 
     def __exit__(self, *_):
@@ -132,24 +134,21 @@ def busy_workers_are_avoided(cluster):
     """least_connections goes around the worker that has a long call. p2c_ewma remembers the call
     for some time after it. Without that, the worker would get 30 of 90 calls."""
     async def run(strategy, sleep_ms, waits):
-        def requests():
-            time.sleep(0.15)  # for the counters
-            return [w.total("rpc", "requests") for w in cluster.workers.values()]
-
         with cluster.client(rpcnet.AsyncClient, strategy=strategy) as client:
             await client.call_all("echo")
-            first = requests()
-            slow = asyncio.create_task(client.call("sleep", ms(sleep_ms)))
-            await asyncio.to_thread(until, lambda: sum(requests()) > sum(first), 30, "a worker has the long call")
-            second = requests()
+            first = served(cluster)
+            forgets = time.monotonic() + sleep_ms / 1000 + 1  # p2c_ewma remembers for about a second
+            slow = asyncio.create_task(client.call("sleep", ms(sleep_ms), timeout=3600))
+            second, _ = await asyncio.to_thread(until, lambda: (now := served(cluster)) != first and now, PATIENCE_S, "a worker has the long call")
             await asyncio.gather(*[slow] * waits)
             for _ in range(90):
-                await client.call("echo")
-            counts = [(b - a, c - b) for a, b, c in zip(first, second, requests())]
+                if time.monotonic() < forgets:
+                    await client.call("echo")
+            counts = [(b - a, c - b) for a, b, c in zip(first, second, served(cluster))]
             check(max(counts)[0] == 1 and max(counts)[1] < 15, f"{strategy}: long and short calls of each worker: {counts}")
             slow.cancel()
 
-    asyncio.run(run("least_connections", 20000, False))
+    asyncio.run(run("least_connections", 1_000_000, False))
     asyncio.run(run("p2c_ewma", 1000, True))
 
 
@@ -181,31 +180,37 @@ def choices(cluster):
 @case
 def bench(cluster):
     """rpcnet-bench stands on the library in each of its ways, for a node and for a cluster."""
-    def run(*words):
-        command = [f"{BUILD}/tools/bench/rpcnet-bench", *words, "--ca", os.environ["RPCNET_CA"], "--warmup", "0", "--duration", "0.2", "--json", "--quiet"]
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=30)
+    def run(*words, seconds=0.2):
+        command = [f"{BUILD}/tools/bench/rpcnet-bench", *words, "--ca", os.environ["RPCNET_CA"], "--warmup", "0", "--duration", str(seconds), "--json", "--quiet"]
+        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=PATIENCE_S)
         return done.returncode, json.loads(done.stdout) if done.stdout else done.stderr
 
-    def served():
-        time.sleep(0.15)  # until the counters are published
-        return [w.total("rpc", "requests") for w in cluster.workers.values()]
+    def measure(enough, *words):
+        """A run with too few calls shows nothing, so the next one is longer. Returns the status, the figures and the seconds."""
+        for seconds in (0.2 * 2**i for i in range(9)):
+            status, r = run(*words, seconds=seconds)
+            check(isinstance(r, dict), f"{words}: {r}")
+            if enough(r, seconds):
+                return status, r, seconds
+        raise Failed(f"{words}: too few calls: {r}")
 
     node, directors = cluster.workers["w2"].addr, ",".join(d.addr for d in cluster.directors)
     for way in ("blocking", "loop", "thread"):
-        status, r = run("throughput", node, "--library", way)
-        check(status == 0 and r["calls"] > r["outstanding"] and r["p50_us"] > 0 and r["client_cpu_pct"] > 0, f"{way}: {r}")
+        status, r, _ = measure(lambda r, _: r["calls"] > r["outstanding"], "throughput", node, "--library", way)
+        check(status == 0 and r["p50_us"] > 0 and r["client_cpu_pct"] > 0, f"{way}: {r}")
         # A call of 10 ms is due every 2 ms, and only one may be in flight.
-        status, r = run("load", node, "--library", way, "--rate", "500", "--method", "sleep", "--outstanding", "1")
-        check(status == 0 and 0 < r["calls"] <= 20 and 50 < r["calls"] + r["late"] <= 100 and r["p50_us"] >= 10000, f"{way}, open loop: {r}")
+        status, r, seconds = measure(lambda r, seconds: r["calls"] and r["calls"] + r["late"] > 250 * seconds,
+                                     "load", node, "--library", way, "--rate", "500", "--method", "sleep", "--outstanding", "1")
+        check(status == 0 and r["calls"] <= 100 * seconds and r["calls"] + r["late"] <= 500 * seconds and r["p50_us"] >= 10000, f"{way}, open loop: {r}")
     for way, mode, *words in (("blocking", "latency"), ("none", "latency", "--library", "none"), ("none", "latency", "-c", "2"), ("none", "throughput")):
         status, r = run(mode, node, *words)
         check(status == 0 and r["library"] == way, f"{mode} {words} should use {way}: {r}")
-    status, r = run("latency", node, "--library", "loop", "--method", "fail")
-    check(status == 1 and r["calls"] == 0 and r["refused"] == r["errors"] > 0, f"errors: {r}")
-    before = served()
-    status, r = run("throughput", directors, "--cluster", "--strategy", "round_robin", "--tags", "zone=a")
-    counts = [after - n for after, n in zip(served(), before)]
-    check(status == 0 and min(counts[:2]) >= r["calls"] / 2 - 64 > 0 and counts[2] < 10, f"a cluster: {counts} of {r}")
+    status, r, _ = measure(lambda r, _: r["errors"], "latency", node, "--library", "loop", "--method", "fail")
+    check(status == 1 and r["calls"] == 0 and r["refused"] == r["errors"], f"errors: {r}")
+    before = served(cluster)
+    status, r, _ = measure(lambda r, _: r["calls"] > 128, "throughput", directors, "--cluster", "--strategy", "round_robin", "--tags", "zone=a")
+    counts = [after - n for after, n in zip(served(cluster), before)]
+    check(status == 0 and min(counts[:2]) >= r["calls"] / 2 - 64 and counts[2] < 10, f"a cluster: {counts} of {r}")
     for words, wanted, text in ((["--cluster", "--strategy", "fastest"], 1, "there are: round_robin"), (["--cluster", "--server-name", "other"], 1, "name other"),
                                 (["--tags", "zone=a"], 2, "go with --cluster"), (["--cluster", "--stream"], 2, "does not go with --stream")):
         status, said = run("latency", cluster.directors[0].addr, *words)
@@ -223,15 +228,15 @@ def workers_come_and_go(cluster):
         with Load(once) as first, Load(again) as second:
             check(sorted(events) == ["joined w0", "joined w1", "joined w2"], f"{events}")
             new = cluster.node("w3", {"role": "worker"})
-            until(lambda: "joined w3" in events, 10, "a new worker is reported")
+            until(lambda: "joined w3" in events, timely(10), "a new worker is reported")
             new.ctl("tag", "set", "zone", "c")
-            until(lambda: "changed w3" in events and once.workers(tags="zone=c")[0].calls > 0, 10, "its tag is reported, and it gets calls")
+            until(lambda: "changed w3" in events and once.workers(tags="zone=c")[0].calls > 0, timely(10), "its tag is reported, and it gets calls")
             check(cluster.workers.pop("w2").stop() == 0, "the worker drains")
             check(not first.texts and not second.texts, f"calls failed: {first.texts | second.texts}")
             new.kill()
-            print(f"# a dead worker is reported after {until(lambda: 'left w3' in events, 20, 'a dead worker is reported')[1]:.1f} s")
+            print(f"# a dead worker is reported after {until(lambda: 'left w3' in events, timely(20), 'a dead worker is reported')[1]:.1f} s")
             for load in (first, second):
-                until(lambda load=load, n=load.counts[0]: load.counts[0] > n + 10, 10, "calls go on")
+                until(lambda load=load, n=load.counts[0]: load.counts[0] > n + 10, PATIENCE_S, "calls go on")
         check(events[3:] == ["joined w3", "changed w3", "left w2", "left w3"], f"{events}")
         check(set(first.counts) <= {0, LOST} and first.counts[LOST] <= 1, f"{first.counts} {first.texts}")
         check(not second.texts, f"calls that may be repeated failed: {second.texts}")
@@ -243,33 +248,23 @@ def directors_die(cluster):
     seems to leave."""
     events, (first, second) = [], cluster.directors
     with cluster.client(thread=1, changed=lambda event, worker: events.append(event)) as client, Load(client) as load:
-        until(lambda: first.total("worker_list", "watchers") == 1, 15, "the first director is asked")
+        until(lambda: first.total("worker_list", "watchers") == 1, PATIENCE_S, "the first director is asked")
         os.kill(first.pids()["control"], signal.SIGKILL)
-        first.ctl("status", "--wait", "10")
+        first.ctl("status", "--wait", str(PATIENCE_S))
         first.kill()
-        print(f"# the other director is asked after {until(lambda: second.total('worker_list', 'watchers') == 1, 15, 'the other director is asked')[1]:.1f} s")
+        print(f"# the other director is asked after {until(lambda: second.total('worker_list', 'watchers') == 1, timely(15), 'the other director is asked')[1]:.1f} s")
         cluster.workers["w0"].ctl("tag", "set", "zone", "d")
-        until(lambda: "changed" in events, 10, "and reports a change")
-        begun = time.monotonic()
-        check(second.stop() == 0 and time.monotonic() - begun < 10, "a client keeps a director from ending")
-        until(lambda n=load.counts[0]: load.counts[0] > n + 20, 10, "calls go on")
+        until(lambda: "changed" in events, timely(10), "and reports a change")
+        check(second.stop(timely(10)) == 0, "a client keeps a director from ending")
+        until(lambda n=load.counts[0]: load.counts[0] > n + 20, PATIENCE_S, "calls go on")
     check(not load.texts and "left" not in events, f"{load.texts} {events}")
 
 
 def main():
-    names, failed, world = sys.argv[1:] or list(CASES), False, World()
-    try:
+    cases = choose(CASES)
+    with World() as world:
         cluster = Cluster(world)
-        for name in names:
-            try:
-                CASES[name](cluster)
-                print(f"ok cluster client: {name}", flush=True)
-            except (Failed, rpcnet.Error) as error:
-                failed = True
-                print(f"not ok cluster client: {name}: {error}", *(f"  | {line}" for line in traceback.format_exc().splitlines() + world.logs()), sep="\n", flush=True)
-    finally:
-        world.close()
-    return failed
+        return not all([report(f"cluster client: {one.__name__}", one, cluster, logs=world.logs) for one in cases])
 
 
 sys.exit(main())

@@ -20,9 +20,10 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import Failed, World, check, until
-from python_site import PATIENCE_S, Program, use_package
-from toolchain import enter, report
+from cases import choose, report
+from entry import enter
+from nodes import PATIENCE_S, Failed, World, check, until
+from python_site import Program, use_package
 
 LARGE = os.urandom(5_000_000)
 
@@ -38,16 +39,12 @@ class Farm(contextlib.ExitStack):
         self.work = Path(self.enter_context(tempfile.TemporaryDirectory()))
         use_package(self.work)
         self.rpcnet = importlib.import_module("rpcnet")
-        world = self.enter_context(contextlib.closing(World()))
+        world = self.enter_context(World())
         self.director = world.add("director", cluster={"enabled": True}, director={"enabled": True, "routes": [{"method": "job", "strategy": "consistent_hash"}]})
         member = {"enabled": True, "seeds": [self.director.addr], "tags": {"role": "worker"}}
         self.workers = {name: world.add(name, limits=None, cluster={**member, "node_id": name}) for name in ("w0", "w1")}
-        for node in world.nodes:
-            node.launch()
-        for node in world.nodes:
-            node.wait_ready(PATIENCE_S)
-        with open(world.place().path, "rb") as namespace:
-            os.setns(namespace)
+        world.start()
+        world.place().move_in()
         os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
         self.programs: list[Program] = []
         self.services: dict[str, Program] = {}
@@ -221,11 +218,10 @@ CASES = [jobs_are_bound_late, waiting_ends, keys_wait_for_their_worker, keys_lea
 
 def main() -> int:
     enter()
-    chosen = [case for case in CASES if case.__name__ in sys.argv[1:] or not sys.argv[1:]]
-    check(chosen, "there is no such case")
+    chosen = choose(CASES)
     with Farm() as farm:
         farm.start()
-        return not all(report(case.__doc__, lambda case=case: asyncio.run(asyncio.wait_for(case(farm), PATIENCE_S))) for case in chosen)
+        return not all(report(case.__doc__, lambda case=case: asyncio.wait_for(case(farm), 2 * PATIENCE_S)) for case in chosen)
 
 
 sys.exit(main())

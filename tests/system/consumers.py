@@ -11,15 +11,15 @@ import os
 import shutil
 import sys
 import tempfile
-from collections.abc import Callable
 from pathlib import Path
 from unittest import mock
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from dev import Machine, User  # noqa: E402
-from nodes import BUILD, Failed, check, run  # noqa: E402
-from toolchain import ROOT, cc, enter, generate, install, report  # noqa: E402
+from dev import Machine, User, on_a_machine
+from cases import choose, report
+from entry import ROOT, enter
+from nodes import BUILD, LONG, Failed, check, run
+from toolchain import cc, generate, install
 
 TYPED = """
 rpcnet_generate(greeting greeting.rpc.rs)
@@ -145,18 +145,10 @@ def cmake_fetched(machine: Machine) -> None:
     talk(machine, ("hello", "call"), ("server", "client localhost Ada"))
 
 
-def on_a_machine(case: Callable[[Machine], None]) -> None:
-    with Machine() as machine:
-        case(machine)
-
-
 def main() -> int:
     enter(stage="--interop")
     usual, long = [cmake_installed, cmake_mistakes, uninstalled], [meson_wrap, cmake_fetched]
-    cases = {case.__name__: case for case in usual + long}
-    if sys.argv[1:] != ["--long"] and not set(sys.argv[1:]) <= set(cases):
-        sys.exit(f"the cases are {', '.join(cases)}")
-    chosen = long if sys.argv[1:] == ["--long"] else [cases[name] for name in sys.argv[1:]] or usual
+    chosen = choose(long if LONG else usual, usual + long)
     with tempfile.TemporaryDirectory(dir="/tmp") as work:  # other users may be unable to read the tree
         os.chmod(work, 0o755)
         os.umask(0o022)

@@ -20,12 +20,12 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import BUILD, Namespace, check, run, until  # noqa: E402
-from toolchain import ROOT, enter, install, report, side_by_side  # noqa: E402
+from cases import choose, report
+from entry import ROOT, enter
+from nodes import BUILD, PATIENCE_S, Namespace, check, run, until
+from toolchain import install, side_by_side
 
-PATIENCE_S = 60
 OUTSIDE = "192.0.2.1"
 REFUSED = "the server's certificate is not accepted"
 UIDS = itertools.count(61000 + os.getpid() % 100 * 20)
@@ -232,16 +232,14 @@ def on_a_machine(case: Callable[[Machine], None]) -> None:
 
 def main() -> int:
     enter()
-    cases = {case.__name__: case for case in (quickstart, cluster, first_call, trust, certificate, odd_machine, mistakes)}
-    if not set(sys.argv[1:]) <= set(cases):
-        sys.exit(f"the cases are {', '.join(cases)}")
+    cases = choose([quickstart, cluster, first_call, trust, certificate, odd_machine, mistakes])
     with tempfile.TemporaryDirectory(dir="/tmp") as work:  # other users may be unable to read the tree
         os.chmod(work, 0o755)
         os.umask(0o022)
         install(work)
         for program in "examples/example-hello", "tests/system/dev_sessions":
             shutil.copy(f"{BUILD}/{program}", os.environ["PATH"].split(":")[0])
-        return not all(side_by_side(*(partial(report, cases[name].__doc__, on_a_machine, cases[name]) for name in sys.argv[1:] or cases)))
+        return not all(side_by_side(*(partial(report, case.__doc__, on_a_machine, case) for case in cases)))
 
 
 if __name__ == "__main__":

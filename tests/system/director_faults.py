@@ -16,12 +16,11 @@ import sys
 from contextlib import ExitStack
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import case, long_case, main  # noqa: E402
-from nodes import BUILD, Node, check, run, until  # noqa: E402
-from python_site import PATIENCE_S, Program, use_package  # noqa: E402
-from toolchain import enter  # noqa: E402
+from cases import case, long_case, main
+from entry import enter
+from nodes import BUILD, PATIENCE_S, Node, check, run, until
+from python_site import Program, use_package
 
 ROUTES = [{"method": "job*"}]
 
@@ -84,7 +83,7 @@ class Shop:
         self.stack.close()
 
     def serve(self, worker):
-        worker.wait_ready(PATIENCE_S)
+        worker.wait_ready()
         env = {**os.environ, "RPCNET_APP_SOCKET": f"{worker.directory}/run/app.sock"}
         self.services[worker] = self.stack.enter_context(Program(f"{worker.directory}-service.log", sys.executable, "tests/released/jobs.py", "serve", env=env))
         until(lambda: worker.total("apps", "methods") >= 2, PATIENCE_S, self.services[worker].log)
@@ -95,7 +94,7 @@ class Shop:
             members = {m["id"]: m for m in director.try_ask("members").get("members", []) if m["state"] == "alive"}
             return all("rpcnet.director" in members.get(o.id, {}).get("tags", {}) for o in others if o is not director)
 
-        director.wait_ready(PATIENCE_S)
+        director.wait_ready()
         until(lambda: knows() and self.answers(director, "job"), PATIENCE_S, f"{director.name} serves")
 
     def answers(self, director, method, timeout_s=10):
@@ -108,7 +107,7 @@ class Shop:
 
 
 def drain(node):
-    check(node.stop(PATIENCE_S) == 0, f"{node.name} has not ended well")
+    check(node.stop() == 0, f"{node.name} has not ended well")
 
 
 def begin_drain(shop, node, holder):

@@ -18,15 +18,10 @@ import sys
 import time
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV") and not {"-h", "--help"} & set(sys.argv):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/directors.py", *sys.argv[1:]])
-sys.dont_write_bytecode = True
-sys.path.insert(0, "tests/harness")
-from cases import case, long_case, main, note  # noqa: E402
-from nodes import BUILD, check, run, until  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, long_case, main, note
+from nodes import BUILD, PATIENCE_S, check, run, until
 
-PATIENCE_S = 60
 ROUNDS, RATE = 20, 3000
 LOOP, BLOCKING = 0, 16  # threads that make blocking calls
 KILL_GAP_MS, DRAIN_GAP_MS = 1500, 50
@@ -46,9 +41,7 @@ class Cluster:
         world.build = build
         for node in world.nodes:
             node.configure(cluster={"enabled": True, "seeds": [d.addr for d in self.directors if d is not node]})
-            node.launch()
-        for node in world.nodes:
-            node.wait_ready(PATIENCE_S)
+        world.start()
         self.settle()
 
     def settle(self):
@@ -60,8 +53,7 @@ class Cluster:
             until(lambda d=director: knows_all(d), PATIENCE_S, f"{director.name} knows the cluster")
 
     def restart(self, node):
-        node.launch()
-        node.wait_ready(PATIENCE_S)
+        node.start()
         self.settle()
 
     def listed(self, node):
@@ -131,7 +123,7 @@ def kill(director):
 
 
 def drain(director):
-    check(director.stop(PATIENCE_S) == 0, f"{director.name} has not ended well")
+    check(director.stop() == 0, f"{director.name} has not ended well")
 
 
 def check_lists(cluster):

@@ -26,26 +26,14 @@ import threading
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-os.chdir(ROOT)
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/doctor.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from nodes import BUILD, Failed, World, check, run, until  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, long_case, matching, report  # noqa: E402
+from entry import enter  # noqa: E402
+from nodes import BUILD, PATIENCE_S, World, check, run, timely, until  # noqa: E402
 
 PROGRAMS = ("control/rpcnetd", "control/rpcnet-control", "control/rpcnet-resolve", "control/rpcnet-relay", "dataplane/rpcnet-dataplane", "tools/rpcnetctl", "sdk/client/librpcnet.so.0")
 EXIT_STATUS = {"note": 0, "slow": 1, "broken": 2}
 RATE = 1000  # calls a second
-PATIENCE_S = 30
-CASES = []
-
-
-def case(always=False):
-    def add(function):
-        CASES.append((function, always))
-        return function
-
-    return add
 
 
 class Scene:
@@ -60,6 +48,10 @@ class Scene:
             os.makedirs(os.path.dirname(f"{world.build}/{program}"), exist_ok=True)
             shutil.copy(f"{BUILD}/{program}", f"{world.build}/{program}")
         run("chmod", "-R", "a+rX", world.build)
+
+    def play(self, one):
+        with contextlib.ExitStack() as self.undo:
+            one(self)
 
     def node(self, **sections):
         node = self.world.add(f"n{len(self.world.nodes)}", **sections)
@@ -110,18 +102,23 @@ class Scene:
         return findings
 
     def names_first(self, node, name, *texts):
-        findings = self.doctor(node)
-        check(findings, "no finding")
-        said = "{verdict} {name}: {found} | {wanted} | {command}".format(**findings[0])
-        check(findings[0]["name"] == name and all(text in said for text in texts), f"named first: {said}")
-        check(findings[0]["command"], f"no command: {said}")
+        """Without --long, other work on the machine may bring findings that rank higher for a while."""
+        def is_first():
+            nonlocal said
+            findings = self.doctor(node)
+            said = "{verdict} {name}: {found} | {wanted} | {command}".format(**findings[0]) if findings else "no finding"
+            return findings and findings[0]["name"] == name and all(text in said for text in texts) and findings[0]
+
+        said = ""
+        finding, _ = until(is_first, timely(0), lambda: f"named first: {said}")
+        check(finding["command"], f"no command: {said}")
         print(f"# {said}")
 
 
 # ---- the eleven faults ----
 
 
-@case()
+@long_case
 def busy_core(scene):
     core = max(os.sched_getaffinity(0))
     node = scene.node(lcores={"cores": [core]})
@@ -130,7 +127,7 @@ def busy_core(scene):
     scene.names_first(node, "pinning", "lcore 0", f"isolcpus={core}")
 
 
-@case()
+@long_case
 def slow_worker(scene):
     """The worker runs for a tenth of each 100 ms, as under the CPU quota of a container."""
     director, workers = scene.cluster()
@@ -150,7 +147,7 @@ def slow_worker(scene):
     scene.names_first(director, "workers", workers[1].id)
 
 
-@case()
+@long_case
 def slow_method(scene):
     node = scene.node()
     scene.load(node)
@@ -158,7 +155,7 @@ def slow_method(scene):
     scene.names_first(node, "latency", "the method sleep", "in its handler")
 
 
-@case(always=True)
+@case
 def clients_reconnect(scene):
     node = scene.node()
     scene.load(node)
@@ -167,14 +164,14 @@ def clients_reconnect(scene):
     scene.names_first(node, "handshakes", "clients keep reconnecting")
 
 
-@case()
+@long_case
 def lcores_spin(scene):
     node = scene.node(lcores={"idle": "spin"})
     scene.load(node)
     scene.names_first(node, "spin", "lcores.idle: adaptive", "rpcnetctl reload")
 
 
-@case(always=True)
+@case
 def four_connections(scene):
     node = scene.node(limits={"connections": 4})
     scene.load(node)
@@ -184,7 +181,7 @@ def four_connections(scene):
     scene.names_first(node, "limits", "limits.connections = 4", "limits.connections: 8", "restart")
 
 
-@case(always=True)
+@case
 def certificate_ends(scene):
     certs = f"{scene.world.work}/two-days"
     run("tools/certs", "--days", 2, certs)
@@ -194,7 +191,7 @@ def certificate_ends(scene):
     check("\nbroken certificate: the certificate expires in 2.0 days\n" in node.ctl("status"), "status lacks the finding")
 
 
-@case()
+@long_case
 def member_lost(scene):
     director, workers = scene.cluster()
     scene.load(director)
@@ -203,7 +200,7 @@ def member_lost(scene):
     scene.names_first(director, "cluster", workers[2].id)
 
 
-@case()
+@long_case
 def small_pool(scene):
     """More than 10 calls are in flight, and the connections to the workers have room for 9."""
     director, _ = scene.cluster(quic={"max_concurrent_streams": 3})
@@ -213,7 +210,7 @@ def small_pool(scene):
     scene.names_first(director, "pool", "director.connections_per_worker: 2", "rpcnetctl reload")
 
 
-@case()
+@long_case
 def file_changed(scene):
     node = scene.node()
     scene.load(node)
@@ -221,7 +218,7 @@ def file_changed(scene):
     scene.names_first(node, "config", "rpc.request_timeout", "rpcnetctl reload")
 
 
-@case()
+@long_case
 def programs_upgraded(scene):
     node, program = scene.node(), f"{scene.world.build}/dataplane/rpcnet-dataplane"
     scene.load(node)
@@ -233,7 +230,7 @@ def programs_upgraded(scene):
 # ---- no fault ----
 
 
-@case()
+@long_case
 def healthy_cluster(scene):
     """Each run looks at all four nodes."""
     director, workers = scene.cluster()
@@ -245,7 +242,7 @@ def healthy_cluster(scene):
     check(not any(runs), [f"{f['name']}: {f['found']}" for findings in runs for f in findings[:1]])
 
 
-@case(always=True)
+@case
 def report_has_no_secret_and_no_client(scene):
     secret, path = f"{scene.world.work}/secret", f"{scene.world.work}/report.txt"
     node = scene.node(node={"secret_file": secret})
@@ -261,7 +258,7 @@ def report_has_no_secret_and_no_client(scene):
     check(len(words) >= 3 and not any(word in full for word in words), "the report has a secret")
 
 
-@case(always=True)
+@case
 def no_node_is_broken_and_no_access_is_not_known(scene):
     node = scene.node()
     done = scene.ctl(node, "doctor", user=65534)
@@ -283,7 +280,7 @@ done
 """
 
 
-@case(always=True)
+@case
 def fix_measures_again_and_undo_puts_back(scene):
     said = run("unshare", "--mount", "sh", "-ec", MADE_UP, f"{scene.world.build}/tools/rpcnetctl")
     steps = ("slow *conntrack --fix*status 1, limit 1000", "echo 2000 > *900 of at most 2000*status 0, limit 2000", "echo 1000 > *status 0, limit 1000")
@@ -298,20 +295,10 @@ def main():
     parser.add_argument("--runs", type=int, default=20, help="of the healthy cluster")
     parser.add_argument("case", nargs="*", default=["*"])
     options = parser.parse_args()
-    failed = 0
-    with contextlib.closing(World()) as world:
+    enter()
+    with World() as world:
         scene = Scene(world, options)
-        for one, always in CASES:
-            if not (always or options.long) or not any(fnmatch.fnmatch(one.__name__, c) for c in options.case):
-                continue
-            try:
-                with contextlib.ExitStack() as scene.undo:
-                    one(scene)
-                print(f"ok {one.__name__}", flush=True)
-            except Failed as why:
-                failed += 1
-                print(f"not ok {one.__name__}: {why}", flush=True)
-    return 1 if failed else 0
+        return not all([report(one.__name__, scene.play, one) for one in matching(options)])
 
 
 if __name__ == "__main__":

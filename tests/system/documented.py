@@ -28,7 +28,10 @@ ROOT = Path(__file__).resolve().parents[2]
 os.chdir(ROOT)
 sys.dont_write_bytecode = True
 sys.path[:0] = ["tests/tidy", "tests/harness"]
+from cases import verdict  # noqa: E402
 from documents import FENCE, documents  # noqa: E402
+from nodes import PATIENCE_S, Namespace  # noqa: E402
+from nodes import run as must  # noqa: E402
 from tree import Tree, line_of  # noqa: E402
 
 ON_MACHINE = "RPCNET_IN_ENV" in os.environ
@@ -86,7 +89,7 @@ def run(commands, cwd, says):
     process = subprocess.Popen(["bash", "-ec", commands], cwd=cwd, text=True, errors="replace", start_new_session=True,
                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     try:
-        out = process.communicate(timeout=3 if endless else 600)[0]
+        out = process.communicate(timeout=3 if endless else 10 * PATIENCE_S)[0]
         why = "it ended by itself" if endless else process.returncode and f"status {process.returncode}"
     except subprocess.TimeoutExpired:
         os.killpg(process.pid, signal.SIGINT if endless else signal.SIGKILL)
@@ -109,8 +112,7 @@ def run_all(mark, functions, cwd_of, wanted=lambda path: True):
             commands = re.sub(documented, instead, commands)
         start = time.monotonic()
         why = run(functions + commands, cwd_of(commands), says)
-        print(f"not ok {place}: {why}" if why else f"ok {place} ({time.monotonic() - start:.0f} s)", flush=True)
-        good = good and not why
+        good = verdict(place, why, f" ({time.monotonic() - start:.0f} s)") and good
     return good
 
 
@@ -145,7 +147,7 @@ systemctl() {
   local pid
   ! pid=$(pidof rpcnetd) || { kill "$pid" && tail -s 0.1 --pid="$pid" -f /dev/null; }
   setsid $(sed -n 's/^ExecStart=//p' UNIT) </dev/null >>/var/log/rpcnet 2>&1 &
-  timeout 20 sh -c 'until rpcnetctl status | grep serving; do sleep 0.1; done' 2>/dev/null || { cat /var/log/rpcnet; return 1; }
+  timeout "$PATIENCE_S" sh -c 'until rpcnetctl status | grep serving; do sleep 0.1; done' 2>/dev/null || { cat /var/log/rpcnet; return 1; }
 }
 rpcnet-bench() { CLIENTS /usr/bin/rpcnet-bench "$@"; }
 rpcnet-call() { CLIENTS /usr/bin/rpcnet-call "$@"; }
@@ -158,9 +160,6 @@ def first_configuration():
 
 
 def on_machine():
-    from nodes import Namespace
-    from nodes import run as must
-
     # An overlay, so that files which the commands write into the tree vanish with this container.
     must("mount", "-t", "tmpfs", "tmpfs", "/mnt")
     must("mkdir", "/mnt/new", "/mnt/work")
@@ -197,9 +196,7 @@ def shows_mistakes():
     shown = next(m[3] for m in FENCE.finditer(page) if m[3].startswith("node.yaml:"))
     Path("/tmp/node.yaml").write_text(MISTAKES, encoding="utf-8")
     got = subprocess.run(["rpcnetd", "--check", "--config", "node.yaml"], cwd="/tmp", capture_output=True, text=True, check=False)
-    good = shown in got.stderr
-    print("ok docs/reference/configuration.md" if good else f"not ok docs/reference/configuration.md: rpcnetd says\n{got.stderr}")
-    return good
+    return verdict("docs/reference/configuration.md", shown not in got.stderr and f"rpcnetd says\n{got.stderr}")
 
 
 # ---- Docker ----
@@ -220,7 +217,7 @@ attached() {
     kill -0 $! || { cat "$READER/log"; return 1; }
     sleep 0.2
   done
-  timeout 60 sh -c 'until docker exec rpcnet-node rpcnetctl apps | grep greet; do sleep 0.2; done' || { cat "$READER/log"; return 1; }
+  timeout "$PATIENCE_S" sh -c 'until docker exec rpcnet-node rpcnetctl apps | grep greet; do sleep 0.2; done' || { cat "$READER/log"; return 1; }
 }
 # With its old time, cargo does not compile an unchanged program again.
 cp() { command cp --preserve=timestamps "$@"; }
@@ -237,7 +234,8 @@ cargo() {
   fi
   docker run -d --name my-worker --network host -e WORKER_ADDR -e DIRECTOR_ADDR -e CERT -e KEY -v "$READER:$READER:ro" \
     -v "$PWD/build/interop-target/release/example-worker:/worker:ro" --entrypoint /worker rpcnet
-  timeout 60 sh -c 'until docker exec my-director rpcnetctl workers | grep "$WORKER_ADDR"; do sleep 0.2; done'
+  timeout "$PATIENCE_S" sh -c 'until docker exec my-director rpcnetctl workers | grep "$WORKER_ADDR"; do sleep 0.2; done' ||
+    { docker logs my-director; docker exec my-director rpcnetctl members; docker ps -a --filter name=my-worker; docker logs my-worker; return 1; }
 }
 """
 CLEAN_UP = """
@@ -266,6 +264,7 @@ def main(args):
         print(__doc__, end="")
         return 0 if args in (["-h"], ["--help"]) else 2
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    os.environ["PATIENCE_S"] = str(PATIENCE_S)
     if ON_MACHINE:
         return 0 if on_machine() else 1
     got = subprocess.run(["docker", "ps", "-a", "--format", "{{.Names}}"], capture_output=True, text=True, check=False)

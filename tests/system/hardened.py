@@ -19,10 +19,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import BUILD, check, run  # noqa: E402
-from toolchain import ROOT, enter, report  # noqa: E402
+from cases import choose, report
+from entry import ROOT, enter
+from nodes import BUILD, LONG, check, run
 
 FLAGS = {"-fstack-protector-strong", "-fstack-clash-protection", "-D_FORTIFY_SOURCE=3",
          "-fcf-protection" if platform.machine() == "x86_64" else "-mbranch-protection=standard"}
@@ -148,11 +148,7 @@ def main():
         return not report("the programs and libraries are hardened, and inject no faults", read_files, *sys.argv[2:])
     enter()
     usual, long = [sees_each_fault, installed, node_alone, subproject, library_at_o2], [node_at_o2, crate]
-    cases = {case.__name__: case for case in usual + long}
-    if sys.argv[1:] != ["--long"] and not set(sys.argv[1:]) <= set(cases):
-        sys.exit(f"the cases are {', '.join(cases)}")
-    chosen = long if sys.argv[1:] == ["--long"] else [cases[name] for name in sys.argv[1:]] or usual
-    return not all([report(case.__doc__, in_a_directory, case) for case in chosen])
+    return not all([report(case.__doc__, in_a_directory, case) for case in choose(long if LONG else usual, usual + long)])
 
 
 sys.exit(main())

@@ -20,17 +20,17 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.dont_write_bytecode = True
 sys.path[:0] = [str(HERE / "history"), str(HERE / "scripted"), str(HERE.parent / "harness")]
 import checker  # noqa: E402
 import load  # noqa: E402
 from cluster import Cluster  # noqa: E402
 from disturbances import KINDS, Disturbance, schedule, spared  # noqa: E402
 from journal import History  # noqa: E402
+from cases import verdict  # noqa: E402
+from entry import enter  # noqa: E402
 from nodes import Failed, World, check  # noqa: E402
 from python_site import Program  # noqa: E402
 from stage import PATIENCE_S, Stage  # noqa: E402
-from toolchain import enter  # noqa: E402
 
 USUAL = "kill,kill_service,pause,drain,reload,upgrade,overload,partition"
 STALL_S = 0.5  # well below the second of silence after which a client leaves its director
@@ -113,12 +113,11 @@ def passes(name: str, history: History, trouble: str = "") -> bool:
         print("".join(f"# {rule} ({len(all_seen)} times): {seen:.700}\n" for seen in all_seen[:3]), end="")
     periods, codes = history.facts["period"], Counter(map(history.code, history.orders.values()))
     print(f"# {len(history.orders):,} calls in {len(periods)} periods, of which {sum(period['stalled'] for period in periods)} stalled: {dict(codes.most_common())}")
-    print(f"not ok {name}: {trouble or ', '.join(found)}" if trouble or found else f"ok {name}", flush=True)
-    return not (trouble or found)
+    return verdict(name, trouble or ", ".join(found))
 
 
 def seed_passes(seed: int, options: argparse.Namespace) -> bool:
-    with contextlib.closing(World()) as world, contextlib.closing(Stage(world, ["ada", "bob", "eve"])) as stage:
+    with World() as world, contextlib.closing(Stage(world, ["ada", "bob", "eve"])) as stage:
         trouble = ""
         try:
             run = Run(stage, seed)

@@ -18,22 +18,18 @@ import subprocess
 import sys
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/hosts.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, main  # noqa: E402
-from laptop import await_workers, echoes, grows  # noqa: E402
-from nodes import BUILD, Node, Place, World, check, until  # noqa: E402
-from wiring import add_address, endpoint, inside  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, main
+from laptop import await_workers, echoes, grows
+from nodes import BUILD, PATIENCE_S, Node, Place, World, check, until
+from wiring import add_address, endpoint, inside
 
-WAIT_S = 60
 UDP = {"driver": "udp"}
 ANY_VERSION = b"\xc0\x1a\x2a\x3a\x4a\x08" + bytes(8) + b"\x08" + bytes(1200)  # gets a Version Negotiation
 
 
 def until_logs(node: Node, *words: str) -> None:
-    until(lambda: any(all(w in line for w in words) for line in node.log().splitlines()), WAIT_S, f"a line of the log has {words}")
+    until(lambda: any(all(w in line for w in words) for line in node.log().splitlines()), PATIENCE_S, f"a line of the log has {words}")
 
 
 def udp_node(world: World, name: str, **sections: dict) -> Node:
@@ -82,7 +78,7 @@ def containers_call_their_gateway_but_cannot_pose_as_other_machines(world: World
     container.ip(add_address(f"{outside.ip6}/128"))
     with inside(container), socket.socket(socket.AF_INET6, socket.SOCK_DGRAM) as s:
         s.bind((outside.ip6, 0))
-        until(lambda: s.sendto(ANY_VERSION, (node.place.ip6, 8080)) and node.total("port", "local_refused"), WAIT_S, "the datagram is refused")
+        until(lambda: s.sendto(ANY_VERSION, (node.place.ip6, 8080)) and node.total("port", "local_refused"), PATIENCE_S, "the datagram is refused")
     check(node.total("port", "local_rx") == 0, "a datagram was taken")
     echoes(world, container, "172.17.0.1:8080")
 
@@ -99,7 +95,7 @@ def a_port_is_shared_only_with_nodes_of_other_interfaces(world: World) -> None:
 
     def is_refused(node: Node) -> None:
         node.launch()
-        check(node.process.wait(WAIT_S) == 2 and "in use" in node.log(), f"{node.name}: {node.log()}")
+        check(node.process.wait(PATIENCE_S) == 2 and "in use" in node.log(), f"{node.name}: {node.log()}")
 
     with inside(host), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as other:
         other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -154,7 +150,7 @@ def workers_advertise_their_address_towards_the_seeds(world: World) -> None:
     for victim in ("dataplane", "control"):
         before = by_address.log().count("serving")
         os.kill(by_address.pids()[victim], signal.SIGKILL)
-        until(lambda n=before: by_address.log().count("serving") > n and own_entry(by_address), WAIT_S, f"{victim} is back")
+        until(lambda n=before: by_address.log().count("serving") > n and own_entry(by_address), PATIENCE_S, f"{victim} is back")
         check(own_entry(by_address) == (by_address.id, by_address.addr), own_entry(by_address))
     check("10.0.2.15" not in director.log(), director.log())
 
@@ -166,11 +162,11 @@ def a_late_seed_and_a_new_route_move_the_address(world: World) -> None:
     give_names(world, worker.place, "")
     director.launch()
     worker.start()
-    until(lambda: own_entry(worker), WAIT_S, "the worker begins without its seeds")
+    until(lambda: own_entry(worker), PATIENCE_S, "the worker begins without its seeds")
     worker.ctl("join", director.addr)
     check(await_workers(director, 1) == [worker.addr], director.members())
     worker.place.ip(add_address("10.88.7.7/16"), f"route add {director.place.ip4} dev eth0 src 10.88.7.7")
-    until(lambda: await_workers(director, 1) == ["10.88.7.7:8080"], WAIT_S, "the worker moves")
+    until(lambda: await_workers(director, 1) == ["10.88.7.7:8080"], PATIENCE_S, "the worker moves")
 
 
 # ---- a full buffer ----
@@ -180,7 +176,7 @@ def a_late_seed_and_a_new_route_move_the_address(world: World) -> None:
 def a_slow_link_costs_other_clients_no_datagram(world: World) -> None:
     node, slow = udp_node(world, "node", port={"tx_descriptors": 64}), world.place()
     node.start()
-    load = slow.popen(f"{BUILD}/tools/bench/rpcnet-bench", "throughput", node.addr, *"--connections 16 --outstanding 2 --payload 200000 --duration 120 --quiet".split(),
+    load = slow.popen(f"{BUILD}/tools/bench/rpcnet-bench", "throughput", node.addr, *"--connections 16 --outstanding 2 --payload 200000 --duration 3600 --quiet".split(),
                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
         grows(node, "port.tx_bytes", 10_000_000)
@@ -189,10 +185,10 @@ def a_slow_link_costs_other_clients_no_datagram(world: World) -> None:
             def answered() -> bool:
                 for _ in range(3):
                     s.sendto(ANY_VERSION, ("127.0.0.1", 8080))
-                    check(select.select([s], [], [], 20)[0] and s.recv(2000), "an answer over lo was dropped")
+                    check(select.select([s], [], [], PATIENCE_S)[0] and s.recv(2000), "an answer over lo was dropped")
                 return node.total("port", "drop_stuck") > 0
 
-            until(answered, WAIT_S, "the socket is crowded")
+            until(answered, PATIENCE_S, "the socket is crowded")
             answered()
     finally:
         load.kill()

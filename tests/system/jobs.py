@@ -17,12 +17,12 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
-sys.dont_write_bytecode = True
 sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "jobs")]
 import rust_programs  # noqa: E402
-from nodes import BUILD, World  # noqa: E402
+from cases import report  # noqa: E402
+from entry import ROOT, enter  # noqa: E402
+from nodes import BUILD, LONG, PATIENCE_S, World  # noqa: E402
 from python_site import use_package  # noqa: E402
-from toolchain import ROOT, enter  # noqa: E402
 
 # The styles of the services of the two workers.
 C, PYTHON, MORE_PYTHON, RUST = ("c", "c-blocking"), ("python-pool", "python-async"), ("python-processes", "python"), ("rust", "rust-all")
@@ -32,7 +32,7 @@ OF_NODES = ["loading", "all_redeployed", "full_queue", "added_worker", "drained_
 
 def plan() -> list[tuple[str, tuple[str, ...]]]:
     pairs = [RUST] if "--rust" in sys.argv else [C, PYTHON, MORE_PYTHON]
-    if "--long" in sys.argv:
+    if LONG:
         runs = [(case, styles) for case in OF_SERVICES + OF_NODES for pair in pairs for styles in (pair, pair[::-1])]
         return [run for run in runs if run != ("open_streams", C[::-1])]  # each stream would take one of its two places
     runs = [(case, pair) for pair in pairs[:2] for case in OF_SERVICES]
@@ -45,18 +45,14 @@ def command(style: str) -> list[Any]:
     return [ROOT / BUILD / "tests/system/job-service", style] if style in C else [sys.executable, HERE / "jobs/service.py", style]
 
 
-async def passes(case: Any, scene: Any) -> bool:
-    with scene:
-        try:
-            async with asyncio.timeout(300):
+def passes(case: Any, scene: Any) -> bool:
+    async def play() -> None:
+        with scene:
+            async with asyncio.timeout(5 * PATIENCE_S):
                 await case(scene)
                 await scene.end()
-        except Exception as why:
-            print("".join(f"# service {n}: {service.log()[-600:]!r}\n" for n, service in enumerate(scene.services)), end="")
-            print(f"not ok {scene.name}: {why!r:.500}", flush=True)
-            return False
-    print(f"ok {scene.name}: {case.__doc__}", flush=True)
-    return True
+
+    return report(scene.name, play, more=f": {case.__doc__}", logs=lambda: [f"service {n}: {service.log()[-600:]!r}" for n, service in enumerate(scene.services)])
 
 
 def main() -> bool:
@@ -66,14 +62,11 @@ def main() -> bool:
     chosen = {name: run for name, run in runs.items() if any(pattern == run[0] or fnmatch.fnmatch(name, pattern) for pattern in patterns)}
     if not chosen:
         sys.exit(f"the cases are {', '.join(runs)}")
-    world = World()
-    try:
+    with World() as world:
         use_package(world.work)
         rig, cases = importlib.import_module("rig"), importlib.import_module("job_cases")
         cluster = rig.Cluster(world)
-        return not all([asyncio.run(passes(getattr(cases, case), rig.Scene(cluster, name, list(map(command, styles))))) for name, (case, styles) in chosen.items()])
-    finally:
-        world.close()
+        return not all([passes(getattr(cases, case), rig.Scene(cluster, name, list(map(command, styles)))) for name, (case, styles) in chosen.items()])
 
 
 sys.exit(main())

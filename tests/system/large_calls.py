@@ -21,11 +21,11 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import BUILD, run  # noqa: E402
-from python_site import PATIENCE_S, Program, be_alone, dev_node, use_package  # noqa: E402
-from toolchain import enter  # noqa: E402
+from cases import choose, report
+from entry import enter
+from nodes import BUILD, LONG, PATIENCE_S, check, run
+from python_site import Program, be_alone, dev_node, use_package
 
 DIRECTOR, WORKER = "9000", "9001"
 DATA = bytes(range(250)) * 40_000
@@ -81,15 +81,18 @@ async def uploads_behind_a_lock(client: Any) -> bool:
     return await upload(client, "locked", 2_500_000)
 
 
-async def passes(case: Case, port: str, client_count: int, calls: int) -> bool:
+async def all_succeed(case: Case, port: str, client_count: int, calls: int) -> None:
     rpcnet = importlib.import_module("rpcnet")
     async with contextlib.AsyncExitStack() as stack:
         clients = [await stack.enter_async_context(rpcnet.AsyncClient(f"localhost:{port}", timeout=5 * PATIENCE_S)) for _ in range(client_count)]
         results = await asyncio.gather(*(case(clients[i % client_count]) for i in range(calls)), return_exceptions=True)
     failures = Counter(repr(result) for result in results if result is not True)
+    check(not failures, dict(failures))
+
+
+def passes(case: Case, port: str, client_count: int, calls: int) -> bool:
     name = f"{case.__name__}: {calls} calls of {client_count} clients, {'direct' if port == WORKER else 'forwarded'}"
-    print(f"not ok {name}: {dict(failures)}" if failures else f"ok {name}", flush=True)
-    return not failures
+    return report(name, all_succeed, case, port, client_count, calls)
 
 
 async def until_served() -> None:
@@ -104,11 +107,8 @@ async def until_served() -> None:
 
 def main() -> bool:
     enter()
-    cases = [requests, answers, uploads_to_one_place, uploads_behind_a_lock]
-    chosen = set(sys.argv[1:]) - {"--long"}
-    if not chosen <= {case.__name__ for case in cases}:
-        sys.exit(f"the cases are {', '.join(case.__name__ for case in cases)}")
-    ways = [(port, clients, 100) for port in (WORKER, DIRECTOR) for clients in (1, 100)] if "--long" in sys.argv else [(DIRECTOR, 12, 12)]
+    cases = choose([requests, answers, uploads_to_one_place, uploads_behind_a_lock])
+    ways = [(port, clients, 100) for port in (WORKER, DIRECTOR) for clients in (1, 100)] if LONG else [(DIRECTOR, 12, 12)]
     with tempfile.TemporaryDirectory(dir="/tmp") as work:
         be_alone(work)
         use_package(work)
@@ -116,7 +116,7 @@ def main() -> bool:
             socket = next(Path(work).glob(f"**/{WORKER}/**/app.sock"))
             with Program(f"{work}/service.log", sys.executable, "-c", SERVICE, env={**os.environ, "RPCNET_APP_SOCKET": str(socket)}):
                 asyncio.run(until_served())
-                passed = [asyncio.run(passes(case, *way)) for case in cases if case.__name__ in chosen or not chosen for way in ways]
+                passed = [passes(case, *way) for case in cases for way in ways]
                 lcores = json.loads(run(f"{BUILD}/tools/rpcnetctl", "--socket", socket.with_name("control.sock"), "stats", "--json"))["lcores"]
                 print(f"# {sum(lcore['metrics']['rpc']['body_waits'] for lcore in lcores)} messages waited for memory at the worker")
                 return all(passed)

@@ -16,14 +16,11 @@ import sys
 from pathlib import Path
 from typing import Any
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/local_calls.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, main  # noqa: E402
-from laptop import call, echoes, grows  # noqa: E402
-from nodes import BUILD, Node, World, check, until  # noqa: E402
-from wiring import endpoint, inside  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, main
+from laptop import call, echoes, grows
+from nodes import BUILD, PATIENCE_S, Node, World, check, until
+from wiring import endpoint, inside
 
 
 def start(world: World, **sections: Any) -> Node:
@@ -48,7 +45,7 @@ def af_packet_answers_at_localhost_and_its_own_addresses(world: World) -> None:
     node, outside = start(world, port={"bpf": "off"}, lcores={"count": 2, "scatter": True}), world.place()
     echoes(world, outside, node.addr)
     check("relay" not in node.pids(), "a call from outside has started the relay")
-    until(lambda: answers_everywhere(node) or all(m["port"]["local_tx"] for m in node.counters()), 30, "both lcores answer")
+    until(lambda: answers_everywhere(node) or all(m["port"]["local_tx"] for m in node.counters()), PATIENCE_S, "both lcores answer")
     echoes(world, outside, node.addr)
     check(node.total("port", "local_refused") == node.total("lcore", "handoff_no_mac") == 0, "datagrams were dropped")
     pids = node.pids()
@@ -68,7 +65,7 @@ def service_calls_its_node(world: World, node: Node) -> None:
     outside = world.place()
     service = node.place.popen("python3", "tests/system/lib/calling_service.py", f"{node.directory}/run/app.sock", f"{world.certs}/node.crt")
     try:
-        until(lambda: call(world, outside, node.addr, "ask_node", "Ada") == "adA", 30, lambda: call(world, outside, node.addr, "ask_node", "Ada"))
+        until(lambda: call(world, outside, node.addr, "ask_node", "Ada") == "adA", PATIENCE_S, lambda: call(world, outside, node.addr, "ask_node", "Ada"))
     finally:
         service.kill()
 
@@ -122,7 +119,7 @@ def doctor_makes_a_call(world: World) -> None:
         said = json.loads(ctl_there(node, "doctor", "call", "--quick", "--json"))
         return (said["findings"] + said["others"])[0]["verdict"]
 
-    until(lambda: verdict() == "fine", 30, "the call is answered")
+    until(lambda: verdict() == "fine", PATIENCE_S, "the call is answered")
     grows(node, "rpc.requests")
     node.place.ip("route replace unreachable 127.0.0.1 table local")
     check(verdict() == "broken", "the call works without a route")

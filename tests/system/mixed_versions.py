@@ -19,12 +19,11 @@ import sys
 from contextlib import ExitStack
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import case, main  # noqa: E402
-from nodes import BUILD, Node, World, check, run, until  # noqa: E402
-from python_site import PATIENCE_S, Program, use_package  # noqa: E402
-from toolchain import enter  # noqa: E402
+from cases import case, main
+from entry import enter
+from nodes import BUILD, PATIENCE_S, Node, World, check, run, until
+from python_site import Program, use_package
 
 VERSIONS = ("old", "new")
 BUILDS = {"new": BUILD}
@@ -44,8 +43,7 @@ def start(world: World, version: str, **sections: object) -> Node:
     view.build = BUILDS[version]
     node = Node(view, f"{version}-{len(world.nodes)}", limits=None, **sections)
     world.nodes.append(node)
-    node.launch()
-    node.wait_ready(PATIENCE_S)
+    node.start()
     return node
 
 

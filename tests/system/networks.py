@@ -10,22 +10,16 @@ example: tests/system/networks.py --logs 'pods_*'
 """
 import contextlib
 import json
-import os
 import subprocess
 import sys
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-os.chdir(ROOT)
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/networks.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, long_case, main, note  # noqa: E402
-from nodes import BUILD, Failed, check, until  # noqa: E402
-from wiring import POD_NETWORKS, Wire, add_address, endpoint, mac_for, mac_of, sysctl, udp_frame, unplug, wire_pod  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, long_case, main, note
+from nodes import BUILD, PATIENCE_S, Failed, check, timely, until
+from wiring import POD_NETWORKS, Wire, add_address, endpoint, mac_for, mac_of, sysctl, udp_frame, unplug, wire_pod
 
-WAIT_S = 30
 DIRECTOR = {"enabled": True, "routes": [{"method": "echo", "tags": {"role": "worker"}}]}
 ANY_VERSION = b"\xc0\x1a\x2a\x3a\x4a\x08" + bytes(8) + b"\x08" + bytes(1200)  # gets a Version Negotiation
 
@@ -34,7 +28,7 @@ def member(role="worker", seeds=()):
     return {"enabled": True, "gossip_interval": "200ms", "probe_timeout": "200ms", "tags": {"role": role}, "seeds": [endpoint(ip) for ip in seeds]}
 
 
-def answers(world, place, ip, timeout_s=1):
+def answers(world, place, ip, timeout_s=3):
     try:
         return place.run(f"{BUILD}/tools/rpcnet-call", "--ca", f"{world.certs}/node.crt", "--timeout", timeout_s, endpoint(ip), "echo", "ok").strip() == "ok"
     except Failed:
@@ -42,11 +36,11 @@ def answers(world, place, ip, timeout_s=1):
 
 
 def until_answers(world, place, ip):
-    until(lambda: answers(world, place, ip), WAIT_S, f"{ip} answers")
+    until(lambda: answers(world, place, ip), PATIENCE_S, f"{ip} answers")
 
 
 def until_logs(node, *words):
-    until(lambda: any(all(w in line for w in words) for line in node.log().splitlines()), WAIT_S, f"a line of the log has {words}")
+    until(lambda: any(all(w in line for w in words) for line in node.log().splitlines()), PATIENCE_S, f"a line of the log has {words}")
 
 
 def workers_of(node):
@@ -75,7 +69,7 @@ def alone(world, peers, *commands, **port):
 def until_sent(wire, peer, source, hop):
     """Waits for a new datagram to the peer through this neighbour."""
     start = len(wire.seen)
-    until(lambda: (source, peer, mac_for(hop).hex()) in wire.seen[start:], WAIT_S, lambda: f"a datagram to {peer} through {hop}: {wire.seen[-3:]}")
+    until(lambda: (source, peer, mac_for(hop).hex()) in wire.seen[start:], PATIENCE_S, lambda: f"a datagram to {peer} through {hop}: {wire.seen[-3:]}")
 
 
 # ---- routes ----
@@ -94,9 +88,9 @@ def pods(world, address_of):
     for node in (director, *workers):
         node.launch()
     wanted = [endpoint(address_of(20 + i)) for i in range(len(workers))]
-    until(lambda: workers_of(director) == wanted, WAIT_S, lambda: f"all workers join: {workers_of(director)}")
+    until(lambda: workers_of(director) == wanted, PATIENCE_S, lambda: f"all workers join: {workers_of(director)}")
     until_answers(world, client, address_of(10))
-    check(director.total("forward", "calls") > 0, "the call was not forwarded")
+    until(lambda: director.total("forward", "calls"), PATIENCE_S, "the call was forwarded")
 
 
 @case
@@ -123,7 +117,7 @@ def routes_of_the_kernel_are_followed(world):
         until_sent(wire, static, "10.0.0.3", "10.0.0.101")
         until_sent(wire, ruled, "10.0.0.2", "10.0.0.104")
         until_sent(wire, "fd01::9", "fd00::2", "fd77::1")
-        until(lambda: several in wire.first(), WAIT_S, "a datagram through one of two uplinks")
+        until(lambda: several in wire.first(), PATIENCE_S, "a datagram through one of two uplinks")
         check(wire.first()[several][1] in (mac_for("10.0.0.102").hex(), mac_for("10.0.0.103").hex()), f"{wire.first()}")
         until_logs(node, f"no route to {other}", "leaves by eth1")
         until_logs(node, f"no route to {nowhere}", "the kernel has no route")
@@ -149,9 +143,9 @@ def a_service_address_is_answered_through_the_router(world):
 
         for count, ip in enumerate((listed, "127.0.0.1"), 1):  # the machine does not have the first one yet
             ask(ip)
-            until(lambda n=count: node.total("net", "stray_address") == n, WAIT_S, f"{ip} is not served")
+            until(lambda n=count: node.total("net", "stray_address") == n, PATIENCE_S, f"{ip} is not served")
         node.place.ip(add_address(listed, "lo"))
-        until(lambda: ask(unlisted) or ask(listed) or (client in wire.first() and unlisted in node.log()), WAIT_S, "an answer and a warning")
+        until(lambda: ask(unlisted) or ask(listed) or (client in wire.first() and unlisted in node.log()), PATIENCE_S, "an answer and a warning")
         sent = {d for d in list(wire.seen) if d[1] == client}
         check(sent == {(listed, client, mac_for("10.0.0.1").hex())}, f"answers: {sent}")
         warnings = [line for line in node.log().splitlines() if "port.service_addresses" in line]
@@ -221,7 +215,7 @@ def owned_routes_skip_a_silent_gateway(world):
         until_sent(wire, "fd01::9", "fd00::2", "fd77::1")
         for wire.silent in (set(), {gateways[0]}, set()):
             wanted = {mac_for(g).hex() for g in gateways if g not in wire.silent}
-            until(lambda w=wanted: used() == w, WAIT_S, lambda w=wanted: f"the gateways {w} are used, not {used()}")
+            until(lambda w=wanted: used() == w, PATIENCE_S, lambda w=wanted: f"the gateways {w} are used, not {used()}")
 
 
 # ---- addresses ----
@@ -248,7 +242,7 @@ def a_director_dials_from_another_port_when_its_flow_is_dead(world):
     ports = ",".join({c["peer"].rpartition(":")[2] for c in worker.ask("connections")["connections"]})
     world.bridge.run("nft", "-f", "-", input=f"""table bridge nat {{ chain stale {{
         type filter hook forward priority 0; ip saddr {director.place.ip4} ip daddr {worker.place.ip4} udp sport {{ {ports} }} drop; }}; }}""")
-    until(lambda: director.total("pool", "silent_closed"), WAIT_S, "the director gives its connection up")
+    until(lambda: director.total("pool", "silent_closed"), PATIENCE_S, "the director gives its connection up")
     until_answers(world, client, director.place.ip4)
 
 
@@ -259,15 +253,16 @@ def a_new_mac_address_is_followed(world):
     until_answers(world, client, node.place.ip4)
     node.place.ip("link set eth0 address 02:00:00:00:88:01")
     until_logs(node, "eth0 has a new MAC address")
-    until(lambda: "02:00:00:00:88:01" in client.run("ip", "neighbour"), WAIT_S, "the client is told")
+    until(lambda: "02:00:00:00:88:01" in client.run("ip", "neighbour"), PATIENCE_S, "the client is told")
     until_answers(world, client, node.place.ip4)
     until_answers(world, client, node.place.ip6)
 
 
 @case
 def a_late_address_and_a_new_one_are_advertised(world):
-    director = world.add("director", cluster=member("director"), director=DIRECTOR)
-    worker, client = world.add("worker", cluster=member(seeds=[director.place.ip4])), world.place()
+    patient = {"max_idle_timeout": "1h"}  # no connection from an old address ends by this timer
+    director = world.add("director", cluster=member("director"), director=DIRECTOR, quic=patient)
+    worker, client = world.add("worker", cluster=member(seeds=[director.place.ip4]), quic=patient), world.place()
     worker.place.ip("address flush dev eth0 scope global")
     director.launch()
     worker.launch()
@@ -275,17 +270,17 @@ def a_late_address_and_a_new_one_are_advertised(world):
     health = worker.ask("status")["health"]
     check(not health["accepts"] and "no IP address" in health["reason"] and "is ready" not in worker.log(), f"without an address: {health}")
     worker.place.ip(add_address("10.88.1.1/16"))
-    worker.wait_ready(WAIT_S)
-    until(lambda: workers_of(director) == ["10.88.1.1:8080"], WAIT_S, "the worker joins")
+    worker.wait_ready()
+    until(lambda: workers_of(director) == ["10.88.1.1:8080"], PATIENCE_S, "the worker joins")
     until_answers(world, client, director.place.ip4)
     before = director.members()["node-10.88.1.1:8080"]["incarnation"]
     worker.place.ip("address del 10.88.1.1/16 dev eth0", add_address("10.88.1.2/16"))
-    until(lambda: workers_of(director) == ["10.88.1.2:8080"], WAIT_S, lambda: f"the worker moves: {director.members()}")
+    until(lambda: workers_of(director) == ["10.88.1.2:8080"], PATIENCE_S, lambda: f"the worker moves: {director.members()}")
     check(director.members()["node-10.88.1.1:8080"]["incarnation"] > before, "the same incarnation")
     until_answers(world, client, director.place.ip4)
     director.place.ip(f"address del {director.place.ip4}/16 dev eth0", add_address("10.88.1.3/16"))
-    until(lambda: worker.members()[director.id]["addr"] == "10.88.1.3:8080", WAIT_S, "the director moves")
-    until(lambda: answers(world, client, "10.88.1.3"), 10, "the director forwards from its new address, before its connections time out")
+    until(lambda: worker.members()[director.id]["addr"] == "10.88.1.3:8080", PATIENCE_S, "the director moves")
+    until(lambda: answers(world, client, "10.88.1.3"), timely(10), "the director forwards from its new address, before its connections time out")
 
 
 @long_case
@@ -296,10 +291,10 @@ def the_advertised_address_is_of_the_seeds_family_and_not_deprecated(world):
     director.launch()
     worker.launch()
     old = worker.place.ip6
-    until(lambda: workers_of(director) == [endpoint(old)], WAIT_S, lambda: f"the worker joins: {director.members()}")
+    until(lambda: workers_of(director) == [endpoint(old)], PATIENCE_S, lambda: f"the worker joins: {director.members()}")
     new = f"{old.split('::')[0]}::77:77"
     worker.place.ip(add_address(f"{new}/64"), f"address change {old}/64 dev eth0 nodad preferred_lft 0")
-    until(lambda: workers_of(director) == [endpoint(new)], WAIT_S, lambda: f"the worker moves: {director.members()}")
+    until(lambda: workers_of(director) == [endpoint(new)], PATIENCE_S, lambda: f"the worker moves: {director.members()}")
 
 
 @long_case
@@ -319,7 +314,7 @@ def a_port_that_carries_no_calls_is_not_ready(world):
         return node.ask("status")["health"]
 
     def until_refuses(reason):
-        until(lambda: reason in (health().get("reason") or ""), WAIT_S, lambda: f"{reason}: {health()}")
+        until(lambda: reason in (health().get("reason") or ""), PATIENCE_S, lambda: f"{reason}: {health()}")
 
     world.bridge.ip(f"link set {node.place.port} down")
     node.launch()
@@ -327,14 +322,14 @@ def a_port_that_carries_no_calls_is_not_ready(world):
     until_refuses("the link of eth0 is down")
     check("is ready" not in node.log(), "ready without a link")
     world.bridge.ip(f"link set {node.place.port} up")
-    node.wait_ready(WAIT_S)
+    node.wait_ready()
     node.place.ip("link set eth0 mtu 1200")
     until_refuses("the MTU of eth0 is 1200")
     check(node.ask("status")["port"]["mtu"] == 1200, "the status has the MTU of the start")
     node.place.ip("link set eth0 mtu 1500", "link set eth0 down")
     until_refuses("the link of eth0 is down")
     node.place.ip("link set eth0 name lan0", "link set lan0 up")
-    until(lambda: health()["accepts"], WAIT_S, lambda: f"the renamed interface is up: {health()}")
+    until(lambda: health()["accepts"], PATIENCE_S, lambda: f"the renamed interface is up: {health()}")
     until_answers(world, client, node.place.ip4)
 
 
@@ -357,7 +352,7 @@ def interfaces_that_cannot_work_are_refused(world):
     for interface, words in (("lo", ("loopback", "veth")), ("tun0", ("tun device", "Ethernet")), ("eth0", ("port of the bridge br7", "port.interface: br7"))):
         node.configure(port={"interface": interface})
         node.launch()
-        until(lambda: node.process.poll() is not None or "is ready" in node.log(), WAIT_S, "the node ends")
+        until(lambda: node.process.poll() is not None or "is ready" in node.log(), PATIENCE_S, "the node ends")
         check(node.process.poll() == 2 and all(w in node.log() for w in words), f"{interface}: status {node.process.poll()}: {node.log()}")
 
 
@@ -370,7 +365,7 @@ def doctor_names_why_a_node_is_mute(world):
         wire.silent = {"10.0.0.1"}
         node.start()
         for counter in ("net.drop_no_route", "net.drop_no_neigh"):
-            found, _ = until(lambda c=counter: c in (text := doctor(node)) and text, WAIT_S, f"doctor names {counter}")
+            found, _ = until(lambda c=counter: c in (text := doctor(node)) and text, PATIENCE_S, f"doctor names {counter}")
             check("port.gateway" not in found, f"advice that shared mode refuses: {found}")
             node.place.ip("route replace default via 10.0.0.1")
 
@@ -383,7 +378,7 @@ def doctor_names_why_a_node_is_deaf(world):
         client.ip(f"neighbour replace {ip} lladdr {mac} dev eth0 nud permanent")
         pings = client.popen("bash", "-c", f"for i in $(seq 600); do echo >/dev/udp/{ip}/8080; sleep 0.1; done")
         try:
-            until(lambda c=counter: c in doctor(node), WAIT_S, f"doctor names {counter}")
+            until(lambda c=counter: c in doctor(node), PATIENCE_S, f"doctor names {counter}")
         finally:
             pings.kill()
             pings.wait()

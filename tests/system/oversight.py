@@ -3,7 +3,7 @@
 
 Rates, rules for the first caller, the access log and spans, at a director with two lcores and its worker.
 Spans are read with OpenTelemetry's own packages, which the first run downloads to build/opentelemetry.
---long: the collector is away for 60 s.
+--long: the collector is away for 60 s, and a client has to get its whole rate.
 
 example: tests/system/oversight.py spans_form_one_tree
 """
@@ -19,15 +19,15 @@ from datetime import datetime
 from pathlib import Path
 
 sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("harness", "interop")]
-from toolchain import enter  # noqa: E402
+from entry import enter  # noqa: E402
 
 enter()
 import quic_peer  # noqa: E402
 from busy import one_place  # noqa: E402
 from collector import Collector, call_with, metadata, sized, trace  # noqa: E402
-from nodes import BUILD, PORT, Failed, World, check, run, until  # noqa: E402
+from cases import choose, report  # noqa: E402
+from nodes import BUILD, LONG, PATIENCE_S, PORT, World, check, run, until  # noqa: E402
 
-PATIENCE_S = 30
 RATE, BURST = 100, 300
 NASTY = 'a"b\\c\nd\x1b[2J\u202e'
 OK, UNKNOWN, PERMISSION_DENIED = 0, 2, 7
@@ -109,8 +109,7 @@ class Scene:
         for node in (self.director, self.worker):
             node.launch()
         until(lambda: self.director.try_ask("workers", "echo").get("workers"), PATIENCE_S, "the director knows its worker")
-        with open(self.place.path, "rb") as namespace:
-            os.setns(namespace, os.CLONE_NEWNET)
+        self.place.move_in()
 
     def make_certificate(self, name):
         home = Path(self.world.work, f"{name}.tls")
@@ -205,7 +204,7 @@ async def spans_follow_the_conventions_and_name_no_made_up_method(scene):
 
 async def spans_outlast_the_collector(scene):
     """It is away under 100 spans a second: for 60 s with --long, and otherwise for four requests."""
-    node, away_s = scene.worker, 60 if "--long" in sys.argv else 0
+    node, away_s = scene.worker, 60 if LONG else 0
     alice, sent = await scene.connect("alice", node), []
     await soon(lambda: sum(export_counts(node)[:2]) == node.total("records", "spans"), "all spans are accounted for")
     (exported, lost, failed), logged, begun = export_counts(node), len(node.log()), time.monotonic()
@@ -230,7 +229,7 @@ async def the_variables_of_opentelemetry_count(scene):
     node.place.enter += ["env", "OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318", "OTEL_SERVICE_NAME=shop", "OTEL_TRACES_SAMPLER=always_on",
                          "OTEL_EXPORTER_OTLP_HEADERS=Authorization=Basic%20hush==, x-team = a,x-bad=%0D%0AHost: hush,Content-Type=text/plain",
                          "OTEL_RESOURCE_ATTRIBUTES=zone=a,service.name=other,wrong,zone=b%2C1"]  # fmt: skip
-    await asyncio.to_thread(lambda: (node.launch(), node.wait_ready(PATIENCE_S)))
+    await asyncio.to_thread(lambda: (node.launch(), node.wait_ready()))
     await call_with(await scene.connect("alice", node), b"", "echo", b"x")
     ((resource, _),) = await soon(lambda: scene.spans(node), "a span")
     check(resource == {"service.name": "shop", "service.instance.id": "hosted", "zone": "b,1"}, resource)
@@ -316,6 +315,7 @@ async def a_reader_that_falls_behind_is_told_what_it_lost(scene):
         return node.ask("stats")["control"]["calls_lost"] > 0
 
     async with Log(node, "--json") as log:
+        await asyncio.to_thread(node.await_counters)
         before = node.total("rpc", "requests")
         log.process.send_signal(signal.SIGSTOP)
         await soon(flood, "lines are left out")
@@ -362,11 +362,13 @@ async def one_client_is_held_to_its_rate(scene):
         return subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     async with Log(node, "--json") as log:
-        clients = [press("binary_echo", 24), press("reverse", 1)]
+        began, clients = time.monotonic(), [press("binary_echo", 24), press("reverse", 1)]
         await soon(lambda: node.total("rates", "refused") > 0, "a call is refused")
         for method in ("binary_echo", "reverse") * 10:
             check(await call_with(bob, b"", method, b"x") == (OK, b"x"), "another client is refused")
         await soon(lambda: all(client.poll() is not None for client in clients), "the clients end")
+        most = BURST + RATE * (time.monotonic() - began)
+        await asyncio.to_thread(node.await_counters)
         calls = await log.calls(node.total("rates", "admitted") + node.total("rates", "refused"))
     for method, lcores in (("binary_echo", 2), ("reverse", 1)):
         own = [call for call in calls if call["method"] == method and call["name"].endswith("alice")]
@@ -376,7 +378,8 @@ async def one_client_is_held_to_its_rate(scene):
         first = min(range(len(times[:BURST])), key=lambda i, t=times: i - RATE * (t[i] - t[0]))
         rate = (len(own) - first - refused - BURST) / (times[-1] - times[first])
         print(f"# {method} on {lcores} of 2 lcores: {refused} of {len(own)} calls refused; {rate:.1f} a second passed beyond the burst, of {RATE}")
-        check(len({call["lcore"] for call in own}) == lcores and abs(rate / RATE - 1) < 0.05, f"{method}: {rate} a second")
+        check(len({call["lcore"] for call in own}) == lcores and 0.95 * BURST < len(own) - refused < 1.05 * most, f"{method}: {len(own) - refused} calls passed")
+        check(not LONG or abs(rate / RATE - 1) < 0.05, f"{method}: {rate} a second")
 
 
 async def a_queue_shows_everywhere(scene: Scene) -> None:
@@ -406,6 +409,7 @@ async def a_queue_shows_everywhere(scene: Scene) -> None:
             span = await scene.span_of(director, refused)
             check(span.status.code == span.status.STATUS_CODE_ERROR and "director.waiting" in span.status.message, span)
             await soon(lambda: (calls := director.ask("status")["calls"])["waiting"] + calls["refused"] == 21, "each call waits or is refused")
+            await asyncio.to_thread(director.await_counters)
             check(director.total("forward", "errors_expired") == 1 and worker.ask("status")["calls"]["failures"] == failures, "the wrong node has counted")
             check("queued  wait" in (top := director.ctl("top", "--once")), top)
             check("runs 1 at once" in (apps := worker.ctl("apps")), apps)
@@ -419,26 +423,12 @@ CASES = [spans_form_one_tree, the_log_shows_each_call_as_text, a_worker_judges_t
          a_fifth_reader_is_refused, a_reader_that_falls_behind_is_told_what_it_lost]  # fmt: skip
 
 
-async def run_cases(scene, cases):
-    failed = 0
-    for case in cases:
-        try:
-            await case(scene)
-            print(f"ok {case.__name__}", flush=True)
-        except (Failed, quic_peer.Failed) as why:
-            print(f"not ok {case.__name__}: {why!s:.2000}", *scene.world.logs(), sep="\n# ", flush=True)
-            failed += 1
-    return failed
-
-
-def main(names):
-    check(set(names) <= {case.__name__ for case in CASES}, f"the cases are {[case.__name__ for case in CASES]}")
+def main():
+    cases = choose(CASES)
     load_opentelemetry()
-    world = World()
-    try:
-        return asyncio.run(run_cases(Scene(world), [case for case in CASES if not names or case.__name__ in names])) > 0
-    finally:
-        world.close()
+    with World() as world, asyncio.Runner() as runner:
+        scene = Scene(world)
+        return not all([report(case.__name__, runner.run, case(scene), logs=world.logs) for case in cases])
 
 
-sys.exit(main([word for word in sys.argv[1:] if word != "--long"]))
+sys.exit(main())

@@ -8,19 +8,14 @@ Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 example: tests/system/path_mtu.py --long 'forwarded_*'
 """
 import json
-import os
 import subprocess
 import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-os.chdir(ROOT)
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/path_mtu.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, long_case, main, note  # noqa: E402
-from nodes import BUILD, check, until  # noqa: E402
-from wiring import add_address, endpoint, sysctl, unplug  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, long_case, main, note
+from nodes import BUILD, PATIENCE_S, check, timely, until
+from wiring import add_address, endpoint, sysctl, unplug
 
 JUMBO = 9000
 LOAD_S = 40
@@ -57,12 +52,12 @@ class Router:
         """Starts calls of 100 KB on one connection."""
         place = self.world.place()
         self.plug(place)
-        words = f"--rate 20 --payload 100000 --duration {seconds} --connections 1 --method echo --timeout 10 --warmup 0 --json --quiet"
+        words = f"--rate 20 --payload 100000 --duration {seconds} --connections 1 --method echo --timeout {timely(10)} --warmup 0 --json --quiet"
         return place.popen(f"{BUILD}/tools/bench/rpcnet-bench", "load", node.addr, *words.split(), stdout=subprocess.PIPE, text=True)
 
 
 def no_call_fails(load):
-    figures = json.loads(load.communicate(timeout=120)[0])
+    figures = json.loads(load.communicate(timeout=2 * PATIENCE_S)[0])
     note(f"{figures['calls']} calls, {figures['errors']} errors")
     check(figures["calls"] > 0 and figures["errors"] == 0, f"{figures['errors']} of {figures['calls']} calls failed")
 
@@ -76,7 +71,7 @@ def mean_datagrams(node):
         grown = {name: now[name] - before[name] for name in now}
         return grown if min(grown["stream_rx_bytes"], grown["stream_tx_bytes"]) >= 500000 else None
 
-    grown, _ = until(moved, 20, f"{node.name} serves calls", 0.2)
+    grown, _ = until(moved, timely(20), f"{node.name} serves calls", 0.2)
     return [grown[f"{way}_bytes"] // grown[f"{way}_datagrams"] for way in ("rx", "tx")]
 
 
@@ -88,7 +83,7 @@ def settles_at(node, mtu):
         means[:] = mean_datagrams(node)
         return all(mtu // 3 < mean <= mtu for mean in means)
 
-    _, took = until(fits, 30, lambda: f"at MTU {mtu}, the mean datagrams of {node.name} have {means} bytes")
+    _, took = until(fits, timely(30), lambda: f"at MTU {mtu}, the mean datagrams of {node.name} have {means} bytes")
     note(f"MTU {mtu}: after {took:.1f} s the mean datagram has {means[0]} bytes in, {means[1]} out")
 
 
@@ -118,7 +113,7 @@ def forwarded(world, icmp):
     routes = [{"method": "echo", "tags": {"role": "worker"}, "timeout": "10s"}]
     director = router.node("director", cluster={"enabled": True}, director={"enabled": True, "routes": routes})
     worker = router.node("worker", cluster={"enabled": True, "tags": {"role": "worker"}, "seeds": [director.addr]})
-    until(lambda: director.try_ask("workers", "echo").get("workers"), 30, "the director knows its worker")
+    until(lambda: director.try_ask("workers", "echo").get("workers"), PATIENCE_S, "the director knows its worker")
     falls_and_rises(router, icmp, director, worker)
 
 
@@ -127,7 +122,7 @@ def jumbo_frames_are_used_both_ways(world):
     router = Router(world, icmp=False)
     node = router.node("node")
     no_call_fails(router.load(node, 1))
-    until(lambda: node.total("quic", "stream_tx_bytes") > 100000, 10, "the counters show the calls")
+    node.await_counters()
     for way in ("rx", "tx"):
         mean = node.total("quic", f"{way}_bytes") // node.total("quic", f"{way}_datagrams")
         check(mean > 1500, f"{way}: the mean datagram has {mean} bytes")

@@ -7,18 +7,14 @@ Prints "ok NAME" or "not ok NAME: why" lines.
 
 example: tests/system/port_test.py '*router*'
 """
-import os
 import sys
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/port_test.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, main  # noqa: E402
-from nodes import check  # noqa: E402
-from port_trial import expect, start_trial, trial  # noqa: E402
-from wiring import sysctl  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, main
+from nodes import check
+from port_trial import expect, start_trial, trial
+from wiring import sysctl
 
 OURS4, OURS6 = "10.88.9.9", "fd88::9:9"
 PASSED, NOT_NEEDED = ["passed"], ["not needed"]

@@ -9,19 +9,16 @@ Prints "ok NAME" or "not ok NAME: why" lines.
 
 example: tests/system/port_test_faults.py 'names_fours*'
 """
-import os
 import re
 import sys
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/port_test_faults.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, long_case, main  # noqa: E402
-from nodes import check  # noqa: E402
-from port_trial import expect, results_of, start_trial  # noqa: E402
-from wiring import add_address, sysctl  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, long_case, main
+from entry import ROOT
+from nodes import check
+from port_trial import expect, results_of, start_trial
+from wiring import add_address, sysctl
 
 PROGRAM = ["build/clang/tests/card/rpcnet-port-test"]
 PEER, NEIGHBOUR = ("--peer", "rn0"), ("--to", "192.0.2.9,2001:db8::9")
@@ -139,7 +136,7 @@ def a_bond_is_tested_through_its_active_member(world):
     expect(trial(bond_with([",faults=no_link", ",faults=one_queue"]), PEER), UNTRIED, flows=["failed", "does not spread"])
 
 
-for name in re.findall(r'^  \{ "(\w+)", "', Path("tests/card/models.c").read_text(), re.M):
+for name in re.findall(r'^  \{ "(\w+)", "', (ROOT / "tests/card/models.c").read_text(), re.M):
     add_model(name)
 for name in NAMED:
     add_fault(name)

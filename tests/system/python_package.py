@@ -9,7 +9,6 @@ numpy, gevent and uvloop to build/python-packages.
 
 example: tests/system/python_package.py handler_raises ctrl_c
 """
-import asyncio
 import faulthandler
 import hashlib
 import importlib
@@ -17,16 +16,15 @@ import inspect
 import os
 import sys
 import tempfile
-import traceback
 from pathlib import Path
 from types import SimpleNamespace
 
 HERE = Path(__file__).resolve().parent
-sys.dont_write_bytecode = True
 sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "python")]
-from nodes import run  # noqa: E402
+from cases import choose, report  # noqa: E402
+from entry import enter  # noqa: E402
+from nodes import LONG, PATIENCE_S, run  # noqa: E402
 from python_site import ROOT, Program, be_alone, dev_node, generate_python, use_package  # noqa: E402
-from toolchain import enter  # noqa: E402
 
 SLOW = {"annotations", "example_of_jobs"}
 
@@ -43,15 +41,8 @@ def other_packages():
 
 
 def passes(case, scene):
-    faulthandler.dump_traceback_later(3600 if scene.long else 300, exit=True)
-    try:
-        asyncio.run(case(scene)) if inspect.iscoroutinefunction(case) else case(scene)
-    except Exception as why:
-        print("".join(f"# {line}\n" for line in (traceback.format_exc() + scene.served.log()[-600:]).splitlines()), end="")
-        print(f"not ok {case.__name__}: {why!r:.300}", flush=True)
-        return False
-    print(f"ok {case.__name__}: {case.__doc__}", flush=True)
-    return True
+    faulthandler.dump_traceback_later(3600 if LONG else 5 * PATIENCE_S, exit=True)
+    return report(case.__name__, case, scene, more=f": {case.__doc__}", logs=lambda: scene.served.log()[-600:].splitlines())
 
 
 def main():
@@ -67,15 +58,13 @@ def main():
         generate_python(ROOT / "examples/kv.rpc.rs", site)
         generate_python(HERE / "python/shapes.rpc.rs", site, "--codec", "json")
         modules = [importlib.import_module(path.stem) for path in sorted((HERE / "python").glob("*_cases.py"))]
-        cases = {name: f for m in modules for name, f in vars(m).items() if inspect.isfunction(f) and f.__module__ == m.__name__ and name[0] != "_"}
-        chosen = [word for word in sys.argv[1:] if word != "--long"]
-        if not set(chosen) <= set(cases):
-            sys.exit(f"the cases are {', '.join(cases)}")
+        cases = [f for m in modules for name, f in vars(m).items() if inspect.isfunction(f) and f.__module__ == m.__name__ and name[0] != "_"]
+        chosen = choose([case for case in cases if LONG or case.__name__ not in SLOW], cases)
         rpcnet = importlib.import_module("rpcnet")
-        with dev_node(work), Program(f"{work}/served.log", sys.executable, HERE / "python/served.py") as served, rpcnet.Client(timeout=120) as client:
+        with dev_node(work), Program(f"{work}/served.log", sys.executable, HERE / "python/served.py") as served, rpcnet.Client(timeout=PATIENCE_S) as client:
             served.awaits("serving")
-            scene = SimpleNamespace(work=Path(work), site=site, served=served, client=client, long="--long" in sys.argv)
-            return not all([passes(cases[name], scene) for name in chosen or [name for name in cases if scene.long or name not in SLOW]])
+            scene = SimpleNamespace(work=Path(work), site=site, served=served, client=client)
+            return not all([passes(case, scene) for case in chosen])
 
 
 sys.exit(main())

@@ -17,14 +17,10 @@ import socket
 import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-os.chdir(ROOT)
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/random_routes.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, main, note  # noqa: E402
-from nodes import PORT, Failed, check, until  # noqa: E402
-from wiring import Wire, add_address, endpoint, inside, sysctl, unplug  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, main, note
+from nodes import PATIENCE_S, PORT, Failed, check, until
+from wiring import Wire, add_address, endpoint, inside, sysctl, unplug
 
 
 class Family:
@@ -154,13 +150,13 @@ def compare(world, seed, tally):
 
     try:
         node.start()
-        until(lambda: not missing(), 20, lambda: f"a datagram or a cause for {missing()}")
+        until(lambda: not missing(), PATIENCE_S, lambda: f"a datagram or a cause for {missing()}")
         node.kill()
         sent = ours.first()
-        until(lambda: port_is_free(node.place), 10, "the node's UDP port is free")
+        until(lambda: port_is_free(node.place), PATIENCE_S, "the node's UDP port is free")
         ours.seen.clear()
         sources = {peer: kernel_sends(node.place, peer) for peer in peers}
-        until(lambda: all(sources[p] is None or p in ours.first() or p in other.first() for p in peers), 20, "the kernel's datagrams")
+        until(lambda: all(sources[p] is None or p in ours.first() or p in other.first() for p in peers), PATIENCE_S, "the kernel's datagrams")
         for peer in peers:
             wanted, cause = ours.first().get(peer), said(peer)
             if sources[peer] is None:  # with our address as the source, a rule may still find a route

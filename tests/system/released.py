@@ -10,14 +10,15 @@ files of tests/released/stored.
 
 example: RPCNET_BUILD=build/clang tests/system/released.py keys metrics
 """
-import os
+import contextlib
 import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/harness"), str(ROOT / "tests/released")]
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("harness", "released")]
 from accepted import KINDS  # noqa: E402
-from nodes import Failed, World, check  # noqa: E402
+from cases import report  # noqa: E402
+from entry import ROOT, enter  # noqa: E402
+from nodes import World, check  # noqa: E402
 from opened import open_stored  # noqa: E402
 from printed import Scene  # noqa: E402
 
@@ -28,17 +29,15 @@ def compare(kind, offered, add):
     """offered: a function that gets the released names, and returns names that work."""
     path = ROOT / "tests/released/names" / f"{kind}.txt"
     released = set(path.read_text().splitlines())
-    try:
+
+    def all_work():
         check(released or add, "the list is empty")
         found = offered(released)
         if add:
             path.write_text("".join(f"{name}\n" for name in sorted(released | found)))
         check(released <= found, "released, but gone: " + "; ".join(sorted(released - found)))
-    except Failed as why:
-        print(f"not ok {kind}: {why}", flush=True)
-        return False
-    print(f"ok {kind}: {len(released)} released names work", flush=True)
-    return True
+
+    return report(kind, all_work, more=f": {len(released)} released names work")
 
 
 def compare_accepted(kind, add):
@@ -47,25 +46,11 @@ def compare_accepted(kind, add):
 
 
 def compare_printed(kinds, add):
-    world = World()
-    scene = Scene(world)
-    try:
+    with World() as world, contextlib.ExitStack() as stack:
+        stack.callback((scene := Scene(world)).end)
         scene.fill()
         offered = {"json": lambda _: scene.json(), "metrics": lambda _: scene.metrics(), "routes": scene.routes}
         return [compare(kind, offered[kind], add) for kind in kinds]
-    finally:
-        scene.end()
-        world.close()
-
-
-def opens_stored() -> bool:
-    try:
-        open_stored()
-    except Failed as why:
-        print(f"not ok stored: {why}", flush=True)
-        return False
-    print("ok stored: the files of releases open", flush=True)
-    return True
 
 
 def main(args):
@@ -75,13 +60,11 @@ def main(args):
         asked = bool({"-h", "--help"} & set(args))
         print(__doc__, file=sys.stdout if asked else sys.stderr)
         return 0 if asked else 2
-    os.chdir(ROOT)
-    if not os.environ.get("RPCNET_IN_ENV"):
-        os.execv("tools/in-env", ["tools/in-env", "tests/system/released.py", *args])
+    enter()
     results = [compare_accepted(kind, add) for kind in kinds if kind in KINDS]
     printed = [kind for kind in kinds if kind in PRINTED]
     results += compare_printed(printed, add) if printed else []
-    results += [opens_stored()] if "stored" in kinds else []
+    results += [report("stored", open_stored, more=": the files of releases open")] if "stored" in kinds else []
     return 0 if all(results) else 1
 
 

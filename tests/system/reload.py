@@ -20,28 +20,21 @@ example: tests/system/reload.py quic.retry "director.routes[].timeout"
 import asyncio
 import copy
 import logging
-import os
 import re
 import sys
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-os.chdir(ROOT)
-if "-h" in sys.argv or "--help" in sys.argv:
-    print(__doc__)
-    sys.exit(0)
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/reload.py", *sys.argv[1:]])
-sys.path[:0] = ["tests/harness", "tests/interop"]
-import quic_peer  # noqa: E402
-from nodes import Failed, World, check  # noqa: E402
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("harness", "interop")]
+from entry import enter  # noqa: E402
+
+enter()
+from cases import note, report, verdict  # noqa: E402
+from nodes import LONG, World, check  # noqa: E402
 
 from reload import apps, cluster, director, node, quic, rpc, tls, tracing  # noqa: E402, F401
 from reload.scene import Look, Scene  # noqa: E402
 from reload.table import PROBES  # noqa: E402
-
-FAILURES = (Failed, quic_peer.Failed)
 
 
 def keys():
@@ -121,50 +114,34 @@ async def try_key(scene, key):
     return looks
 
 
-async def run(world, wanted, long):
-    """Returns the number of failures."""
-    scene, failed = Scene(world, long), 0
+def passes(scene, runner, key):
+    begun = time.monotonic()
+    return report(key, runner.run, try_key(scene, key), more=lambda looked: f"{' and its effect' if looked else ''} ({time.monotonic() - begun:.1f} s)")
+
+
+def all_pass(scene, runner, wanted):
     try:
-        await scene.start()
-        for key in wanted:
-            begun = time.monotonic()
-            try:
-                looked = await try_key(scene, key)
-                print(f"ok {key}{' and its effect' if looked else ''} ({time.monotonic() - begun:.1f} s)", flush=True)
-            except FAILURES as why:
-                failed += 1
-                print(f"not ok {key}: {why}", flush=True)
-        left = await reload(scene.director)
-        own, forwarded = [await client.end() for client in scene.clients]
-        for name, why in (
-            ("nothing is left of the changes", sorted(left)),
-            ("no call to the director failed, and its connection stayed", own.faults),
-            ("no forwarded call failed, and its connection stayed", forwarded.faults),
-        ):
-            failed += bool(why)
-            print(f"not ok {name}: {why}" if why else f"ok {name}")
-        print(f"# {own.calls} calls to the director, {forwarded.calls} calls through it")
+        runner.run(scene.start())
+        passed = [passes(scene, runner, key) for key in wanted]
+        left = runner.run(reload(scene.director))
     finally:
-        for client in scene.clients:
-            await client.end()
-    return failed
+        own, forwarded = [runner.run(client.end()) for client in scene.clients]
+    passed += [verdict("nothing is left of the changes", sorted(left)),
+               verdict("no call to the director failed, and its connection stayed", own.faults),
+               verdict("no forwarded call failed, and its connection stayed", forwarded.faults)]
+    note(f"{own.calls} calls to the director, {forwarded.calls} calls through it")
+    return all(passed)
 
 
 def main():
     wanted = [word for word in sys.argv[1:] if word != "--long"]
-    unknown = sorted({*wanted, *PROBES} - set(keys()))
-    if unknown:
-        print(f"not ok keys: not in config.def, or only for the start: {' '.join(unknown)}")
-        return 1
+    if unknown := sorted({*wanted, *PROBES} - set(keys())):
+        return not verdict("keys", f"not in config.def, or only for the start: {' '.join(unknown)}")
     logging.getLogger("quic").setLevel(logging.ERROR)  # some handshakes are meant to fail
-    world = World()
-    try:
-        failed = asyncio.run(run(world, wanted or keys(), "--long" in sys.argv))
-        if failed:
+    with World() as world, asyncio.Runner() as runner:
+        if not (passed := all_pass(Scene(world, LONG), runner, wanted or keys())):
             print("\n".join(world.logs()))
-    finally:
-        world.close()
-    return 1 if failed else 0
+    return not passed
 
 
 if __name__ == "__main__":

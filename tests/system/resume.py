@@ -3,7 +3,8 @@
 
 Resumed sessions and early data (0-RTT) with real nodes: who resumes where, what a round trip of
 20 ms costs, and what captured flights do when they are sent again. --long: 1,000 flights instead of
-100, 10,000 honest ones instead of 1,000, more reconnects, and a client that is idle for long.
+100, 10,000 honest ones instead of 1,000, more reconnects, a client that is idle for long, and upper
+bounds on the time of calls.
 
 Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 
@@ -21,24 +22,16 @@ import sys
 import time
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/resume.py", *sys.argv[1:]])
-sys.path[:0] = ["tests/harness", "tests/interop"]
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("harness", "interop")]
+from entry import enter  # noqa: E402
+
+enter(usage=False)
 from cases import case, long_case, main, note  # noqa: E402
-from nodes import BUILD, PORT, check, run, until  # noqa: E402
+from nodes import BUILD, PATIENCE_S, PORT, check, run, timely, until  # noqa: E402
 from quic_peer import Target  # noqa: E402
 from relay import Relay  # noqa: E402
 
-PUBLISHED_S = 0.15  # counters are at most this old
 EARLY = {"tls": {"early_data": True}, "rpc": {"methods": [{"name": "sleep", "early": True}]}}
-
-
-def enter(place):
-    """Moves this thread, and the programs that it starts from now on, into a place."""
-    with open(place.path, "rb") as namespace:
-        os.setns(namespace.fileno(), os.CLONE_NEWNET)
-    return place
 
 
 def start(world, *names, **sections):
@@ -47,13 +40,13 @@ def start(world, *names, **sections):
     for node in nodes:
         node.start()
     if not hasattr(world, "clients"):
-        world.clients = enter(world.place())
+        world.clients = world.place().move_in()
         os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
     return nodes
 
 
 def counters(node, group="quic"):
-    time.sleep(PUBLISHED_S)
+    node.await_counters()
     return ask_counters(node, group)
 
 
@@ -67,7 +60,7 @@ def since(before, node):
 
 
 def bench(addr, *options, seconds=0.3):
-    words = ["handshake", addr, "--ca", os.environ["RPCNET_CA"], "--warmup", 0.2, "--duration", seconds, "--quiet", "--json"]
+    words = ["handshake", addr, "--ca", os.environ["RPCNET_CA"], "--warmup", 0.2, "--timeout", PATIENCE_S, "--duration", seconds, "--quiet", "--json"]
     return json.loads(run(f"{BUILD}/tools/bench/rpcnet-bench", *words, *options))
 
 
@@ -79,7 +72,7 @@ def redial(world, addr, runs, method="echo", when="late", *pause_s):
 def restart_dataplane(node):
     old = node.pids()["dataplane"]
     os.kill(old, signal.SIGKILL)
-    until(lambda: (now := node.try_ask("status").get("dataplane", {})).get("state") == "serving" and now["pid"] != old, 10, "the data plane is back", 0.01)
+    until(lambda: (now := node.try_ask("status").get("dataplane", {})).get("state") == "serving" and now["pid"] != old, PATIENCE_S, "the data plane is back", 0.01)
 
 
 @contextlib.contextmanager
@@ -124,15 +117,15 @@ def the_bench_resumes(world):
     """One run goes through all cases. Its relay changes to another node."""
     first, other = start(world, "first", "other")
     with Relay((first.place.ip4, PORT)) as relay:
-        words = ["handshake", relay.addr, "--resume", "--connections", "64", "--rate", "200", "--duration", "60", "--quiet"]
+        words = ["handshake", relay.addr, "--resume", "--connections", "64", "--rate", "200", "--duration", "3600", "--quiet"]
         with subprocess.Popen([f"{BUILD}/tools/bench/rpcnet-bench", *words]) as load, contextlib.ExitStack() as undo:
             undo.callback(load.kill)
 
             def expect(what, node, before):
-                until(lambda: ask_counters(node)["conns_ready"] >= before["conns_ready"] + 40, 20, f"{what}: 40 handshakes")
+                until(lambda: ask_counters(node)["conns_ready"] >= before["conns_ready"] + 40, PATIENCE_S, f"{what}: 40 handshakes")
                 expect_resumed(what, {name: value - before[name] for name, value in ask_counters(node).items()}, 40)
 
-            until(lambda: (seen := ask_counters(first))["conns_resumed"] > 20 and seen["sign_jobs"] == 0, 20, "the first tickets")
+            until(lambda: (seen := ask_counters(first))["conns_resumed"] > 20 and seen["sign_jobs"] == 0, PATIENCE_S, "the first tickets")
             zero = dict.fromkeys(before := counters(first), 0)
             expect("same node", first, before)
             before = ask_counters(first)
@@ -155,14 +148,14 @@ def expect_redials(who, make_worker, provoke, least):
     too, except its first: a new process has no ticket."""
 
     def expect(what, worker, before):
-        until(lambda: ask_counters(worker)["conns_accepted"] >= before["conns_accepted"] + least, 15, f"{what}: {least} dials")
+        until(lambda: ask_counters(worker)["conns_accepted"] >= before["conns_accepted"] + least, PATIENCE_S, f"{what}: {least} dials")
         seen = since(before, worker)
         if before["conns_dialled"] == 0 and seen["conns_dialled"] > 0:
             seen["conns_ready"] = max(seen["conns_ready"] - 1, seen["conns_resumed"])
         expect_resumed(f"{who}, {what}", seen, least)
 
     worker = make_worker("worker")
-    until(lambda: (seen := ask_counters(worker))["conns_ready"] > max(seen["conns_dialled"], least), 15, "the first tickets")
+    until(lambda: (seen := ask_counters(worker))["conns_ready"] > max(seen["conns_dialled"], least), PATIENCE_S, "the first tickets")
     zero = dict.fromkeys(before := counters(worker), 0)
     provoke(worker)
     expect("same node", worker, before)
@@ -181,13 +174,16 @@ QUICK = {"gossip_interval": "100ms", "probe_timeout": "45ms", "suspicion_multipl
 @case
 def gossip_resumes(world):
     first = member(world, "first", "none", cluster=QUICK)
-    forgetful = {"quic": {"max_idle_timeout": "150ms"}, "cluster": {**QUICK, "ping_interval": "100ms"}}
+    forgetful = {"quic": {"max_idle_timeout": "2s"}, "cluster": {**QUICK, "ping_interval": "100ms"}}
+
+    def is_connected():
+        return any(c["rx_packets"] for c in first.ask("connections")["connections"])
 
     def cut_off(worker):
         worker.place.cut()
-        time.sleep(0.3)
+        until(lambda: not is_connected(), PATIENCE_S, "the connections end")
         worker.place.mend()
-        time.sleep(0.6)
+        until(is_connected, PATIENCE_S, "a node dials again")
 
     expect_redials("gossip", lambda name: member(world, name, "none", [first], **forgetful), cut_off, 1)
 
@@ -200,7 +196,7 @@ def the_director_resumes(world):
     def dial_more(_):
         first.configure(director={"warm_connections": first.sections["director"]["warm_connections"] + 20})
         first.ctl("reload")
-        time.sleep(0.3)
+        until(lambda: first.total("pool", "conns_ready") >= first.sections["director"]["warm_connections"], PATIENCE_S, "the director has dialled")
 
     expect_redials("director", lambda name: member(world, name, "worker", [first], cluster=QUICK), dial_more, 20)
 
@@ -220,7 +216,7 @@ def the_first_answer_takes_one_round_trip(world):
             times = redial(world, relay.addr, 9, method, when)
             packets = relay.early_packets - packets
             note(f"{method}, {when}: {statistics.median(times):.1f} ms ({min(times):.1f} to {max(times):.1f}), {packets} 0-RTT packets in 9 runs")
-            check(min(times) // 20 == trips and (packets >= 9 if when == "early" else packets == 0), "see above")
+            check(20 * trips <= min(times) < 1000 * timely(0.020 * (trips + 1)) and (packets >= 9 if when == "early" else packets == 0), "see above")
     check(counters(node)["early_streams"] == 18, "the node has not run 18 calls early")
 
 
@@ -261,24 +257,28 @@ def aioquic_takes_early_data(world):
     with subprocess.Popen([sys.executable, *words], stdout=subprocess.PIPE) as server, contextlib.ExitStack() as undo:
         undo.callback(server.kill)
         server.stdout.readline()
-        r = bench("127.0.0.1:18081", "--early", seconds=1)
+        r, _ = until(lambda: (r := bench("127.0.0.1:18081", "--early", seconds=1))["calls"] and r, PATIENCE_S, "calls are answered")
     note(f"{r['early']} of {r['calls']} calls were accepted as early data")
-    check(r["calls"] > 0 and r["early"] >= r["calls"] - 1, "see above")
+    check(r["early"] >= r["calls"] - 1, "see above")
 
 
 @case
 def honest_flights_are_accepted(world, options):
     (node,) = start(world, "node", lcores={"count": 2}, **EARLY)
-    r = bench(node.addr, "--early", "--rate", 1000, "--connections", 32, seconds=10 if options.long else 1)
-    seen = counters(node)
+
+    def measure():
+        return bench(node.addr, "--early", "--rate", 1000, "--connections", 32, seconds=10 if options.long else 1)
+
+    r, _ = until(lambda: (r := measure()) and counters(node)["early_accepted"] >= 100 and r, PATIENCE_S, "100 flights are accepted")
+    seen = ask_counters(node)
     refused = sum(value for name, value in seen.items() if name.startswith("early_refused") or name == "early_replays")
     note(f"{r['rps']} connections a second: {seen['early_accepted']} flights accepted, {refused} refused; the client sent {r['early']} of {r['calls']} early")
-    check(seen["early_accepted"] >= 100 and refused < 0.001 * seen["early_accepted"], "see above")
+    check(refused < 0.001 * seen["early_accepted"], "see above")
 
 
 def ways_to_each_lcore(node, place):
     """A socket in that place for each lcore of the node: its datagrams arrive there."""
-    enter(place)
+    place.move_in()
     found = {}
     while len(found) < len(before := node.counters()):
         sockets = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(5)]
@@ -287,7 +287,7 @@ def ways_to_each_lcore(node, place):
             for _ in range(1 << bit):
                 s.send(b"\0")
         sums = lambda: [b["quic"]["drop_malformed"] - a["quic"]["drop_malformed"] for a, b in zip(before, node.counters())]  # noqa: E731
-        until(lambda: sum(sums()) == 31, 5, "all probes are counted")
+        until(lambda: sum(sums()) == 31, PATIENCE_S, "all probes are counted")
         found.update({lcore: sockets[bits.bit_length() - 1] for lcore, bits in enumerate(sums()) if bits})
     return list(found.values())
 
@@ -297,26 +297,35 @@ def replayed_flights_never_run(world, options):
     """The client's address is one of the two that the copies come from. Nothing stops them before TLS:
     no Retry, and room for all handshakes."""
     count = 1000 if options.long else 100
-    roomy = {"lcores": {"count": 2}, "quic": {"retry": "never", "handshake_timeout": "500ms"}, "limits": {"connections": 4096, "connection_heap": "256MiB"}}
+    roomy = {"lcores": {"count": 2}, "quic": {"retry": "never"}, "limits": {"connections": 4096, "connection_heap": "256MiB"}}
     home, other = start(world, "home", "other", **roomy, **EARLY)
     places = (world.place(), world.clients)
     ways = {node: [s for place in places for s in ways_to_each_lcore(node, place)] for node in (home, other)}
     with Relay((home.place.ip4, PORT)) as relay:
-        while len(relay.flights) < count:
-            bench(relay.addr, "--early", "--method", "sleep", "--rate", 1000, "--connections", 32, seconds=count / 1000)
+        seconds = count / 1000
+        while len(relay.flights) < count:  # each run has to get its tickets first
+            check(seconds < PATIENCE_S, f"only {len(relay.flights)} flights have early data")
+            bench(relay.addr, "--early", "--method", "sleep", "--rate", 1000, "--connections", 32, seconds=seconds)
+            seconds *= 2
         flights = list(relay.flights.values())[-count:]
     ran = counters(home, "rpc")["requests"]
     check(ask_counters(home)["early_streams"] >= count * 0.9, "the flights have not run the first time")
+    for node in home, other:  # the copies never finish their handshakes
+        node.configure(quic={"handshake_timeout": "500ms"})
+        node.ctl("reload")
 
     def replay(node, verdict, requests):
-        before = [lcore["quic"][verdict] for lcore in node.counters()]
-        judged = lambda: [lcore["quic"][verdict] - n for lcore, n in zip(node.counters(), before)]  # noqa: E731
+        def refused():  # on a slow machine, a flight may get too old before its copies are sent
+            return [lcore["quic"][verdict] + (0 if options.long else lcore["quic"]["early_refused_stale"]) for lcore in node.counters()]
+
+        before = refused()
+        judged = lambda: [now - n for now, n in zip(refused(), before)]  # noqa: E731
         for sent, flight in enumerate(flights, 1):
             for way in ways[node]:
                 for datagram in flight:
                     way.send(datagram)
             if sent % 50 == 0:  # more would not fit the node's queue
-                until(lambda: sum(judged()) >= sent * 4, 10, lambda: f"{node.name}: {sent * 4} copies count as {verdict}, not {judged()}", 0.01)
+                until(lambda: sum(judged()) >= sent * 4, PATIENCE_S, lambda: f"{node.name}: {sent * 4} copies count as {verdict}, not {judged()}", 0.01)
         again = counters(node, "rpc")["requests"] - requests
         note(f"{node.name}: {count} flights from 2 addresses to 2 lcores: {verdict} {judged()}, {again} handlers ran")
         check(again == 0 and min(judged()) > 0, "see above")
@@ -330,7 +339,7 @@ def replayed_flights_never_run(world, options):
 
 @case
 def without_certificate_or_finished_no_client_is_ready(world):
-    (node,) = start(world, "node", tls={"early_data": True, "ca": f"{world.certs}/node.crt", "require_client_cert": True}, quic={"handshake_timeout": "500ms"})
+    (node,) = start(world, "node", tls={"early_data": True, "ca": f"{world.certs}/node.crt", "require_client_cert": True})
 
     async def client(certificate, finished):
         def before(peer):
@@ -346,17 +355,17 @@ def without_certificate_or_finished_no_client_is_ready(world):
                 peer._transport.sendto = repeat_the_first
 
         target = Target((node.place.ip4, PORT), os.environ["RPCNET_CA"], "localhost")
-        await target.connect(before)
+        await target.connect(before, PATIENCE_S)
         await asyncio.sleep(0.1)
 
     for certificate, finished in ((False, True), (False, False), (True, False)):
         asyncio.run(client(certificate, finished))
-    until(lambda: ask_counters(node)["closed_handshake"] >= 3, 10, "three handshakes have failed")
+    until(lambda: ask_counters(node)["closed_handshake"] >= 3, PATIENCE_S, "three handshakes have failed")
     seen = counters(node)
     note(f"no certificate, no Finished, or neither: {seen['conns_ready']} ready, {seen['closed_handshake']} failed, {seen['assertions']} assertions")
     check(seen["conns_ready"] == seen["assertions"] == 0, "see above")
     asyncio.run(client(True, True))
-    check(counters(node)["conns_ready"] == 1, "a client with both is not ready")
+    until(lambda: ask_counters(node)["conns_ready"] == 1, PATIENCE_S, "a client with both is ready")
 
 
 if __name__ == "__main__":

@@ -18,14 +18,13 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from toolchain import enter  # noqa: E402
+from entry import enter
 
 enter()
 import yaml  # noqa: E402
 from cases import case, main  # noqa: E402
-from nodes import BUILD, check, run, until  # noqa: E402
+from nodes import BUILD, PATIENCE_S, check, run, until  # noqa: E402
 
-PATIENCE_S = 60
 WARNING = "is not in rpc.trusted_directors"
 QUICK = {"enabled": True, "gossip_interval": "200ms", "probe_timeout": "150ms"}
 
@@ -65,9 +64,9 @@ def shipped_cluster(world, director_text, worker_text):
         run("tools/certs", "--name", name, f"{world.work}/{name}")
     Path(world.work, "ca.crt").write_text("".join(Path(world.work, name, "node.crt").read_text() for name in ("rpcnet", "web")))
     director = add_shipped(world, "director", director_text, [])
-    director.wait_ready(PATIENCE_S)
+    director.wait_ready()
     worker, client = add_shipped(world, "worker", worker_text, [director.addr]), world.place()
-    worker.wait_ready(PATIENCE_S)
+    worker.wait_ready()
 
     def seen(*options):
         return client.popen(f"{BUILD}/tools/rpcnet-call", director.addr, "whoami", "-H", "tenant=a", *options, stdout=subprocess.PIPE,

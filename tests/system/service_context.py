@@ -18,23 +18,16 @@ import subprocess
 import sys
 from pathlib import Path
 
-RELEASE, RELEASED = "3d5437c", "build/released-services"
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("harness", "interop")]
+from entry import enter  # noqa: E402
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV") and not {"-h", "--help"} & set(sys.argv):
-    if "--long" in sys.argv:
-        os.makedirs(RELEASED, exist_ok=True)
-        archive = subprocess.run(["git", "archive", RELEASE, "app", "include", "lib", "tests/system/programs/plugin_service.c"], stdout=subprocess.PIPE, check=True)
-        subprocess.run(["tar", "-x", "-C", RELEASED], input=archive.stdout, check=True)
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/service_context.py", *sys.argv[1:]])
-sys.dont_write_bytecode = True
-sys.path[:0] = ["tests/harness", "tests/interop"]
+enter(usage=False)
 from aioquic.quic.configuration import QuicConfiguration  # noqa: E402
 from cases import case, long_case, main  # noqa: E402
-from nodes import BUILD, PORT, check, run, until  # noqa: E402
+from nodes import BUILD, LONG, PATIENCE_S, PORT, check, run, until  # noqa: E402
 from quic_peer import END, Stream, Target, frame, request  # noqa: E402
 
-PATIENCE_S = 60
+RELEASE, RELEASED = "3d5437c", "build/released-services"
 TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 PLUGIN = "-DRPCNET_PLUGIN", "-fPIC", "-shared"
 TODAYS_LIBRARY = f"-L{BUILD}/sdk/app", "-lrpcnet-app"
@@ -64,8 +57,7 @@ def serving(world, method, application=None, plugin=None):
     """Yields a node on which this program or plugin serves the method."""
     node = world.add("node", tls={"ca": f"{world.certs}/node.crt"}, rpc={"request_timeout": "1h"}, plugins={"load": [{"path": plugin}] if plugin else []})
     node.configure(apps={"socket": (socket := f"{node.directory}/run/app.sock")})
-    node.launch()
-    node.wait_ready(PATIENCE_S)
+    node.start()
     with contextlib.ExitStack() as stack:
         if application:
             program = stack.enter_context(subprocess.Popen([application], env={**os.environ, "RPCNET_APP_SOCKET": socket, "LD_LIBRARY_PATH": f"{BUILD}/sdk/app"}))
@@ -184,4 +176,7 @@ def an_old_plugin(world):
 
 
 if __name__ == "__main__":
+    if LONG:
+        os.makedirs(RELEASED, exist_ok=True)
+        run("bash", "-eo", "pipefail", "-c", 'git archive "$0" app include lib tests/system/plugin_service.c | tar -xC "$1"', RELEASE, RELEASED)
     sys.exit(main(__doc__))

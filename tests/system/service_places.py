@@ -16,14 +16,10 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/service_places.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, long_case, main  # noqa: E402
-from nodes import BUILD, Node, World, check, until  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, long_case, main
+from nodes import BUILD, PATIENCE_S, Node, World, check, until
 
-PATIENCE_S = 60
 PROGRAM = f"{BUILD}/tests/system/busy-service"
 
 

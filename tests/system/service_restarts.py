@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""usage: tests/system/service_restarts.py [CASE...]
+"""usage: tests/system/service_restarts.py [--long] [CASE...]
 
 A node restarts under a service that keeps running, and is called before the service has attached again.
+--long: the service has to be back within the default apps.grace.
 
 Prints "ok NAME" or "not ok NAME: why" lines.
 
@@ -15,15 +16,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/service_restarts.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, main  # noqa: E402
-from nodes import BUILD, check, until  # noqa: E402
-from python_site import Program, use_package  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, main
+from nodes import BUILD, LONG, PATIENCE_S, check, until
+from python_site import Program, use_package
 
-PATIENCE_S = 30
 HEAD = b"rpcnet methods 1\n"
 
 
@@ -70,7 +67,7 @@ def call_after(restart, node, service, place):
 
 @case
 def calls_wait_for_the_service(world):
-    node, place = world.add("node", limits=None), world.place()
+    node, place = world.add("node", limits=None, apps={"grace": "auto" if LONG else "10m"}), world.place()
     node.start()
     with greeter(node) as service:
         until(lambda: "Hello" in call(place, node.addr, "greet", "Ada").communicate()[0], PATIENCE_S, "the service answers")

@@ -20,12 +20,12 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import World, check, run, until  # noqa: E402
-from toolchain import ROOT, cc, enter, generate, install, report, side_by_side  # noqa: E402
+from cases import choose, report
+from entry import ROOT, enter
+from nodes import PATIENCE_S, World, check, run, until
+from toolchain import cc, generate, install, side_by_side
 
-PATIENCE_S = 60
 KV = ["Kv.get(GetRequest) -> Result<Entry, KvError>", "Kv.put(PutRequest) -> Result<Entry, KvError>",
       "Kv.scan(stream ScanRequest) -> stream Result<Entry, KvError>"]
 BLOCKS = re.findall(r"^```sh run by tests/system/shell.py\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", (ROOT / "docs/guide/shell.md").read_text(encoding="utf-8"), re.M | re.S)
@@ -57,10 +57,7 @@ class Scene(ExitStack):
         self.plugins = world.add("plugins", tls=tls, cluster={**member, "tags": {"role": "plugins"}},
                                  rpc={"access": [{"method": "Zoo.hello", "clients": ["dns:localhost"]}]})
         self.build()
-        for node in world.nodes:
-            node.launch()
-        for node in world.nodes:
-            node.wait_ready(PATIENCE_S)
+        world.start()
         self.socket = f"{self.apps.directory}/run/app.sock"
         self.lie({"request": "unit", "response": "unit"})
         for command in [self.work / "kv-server"], [self.work / "greeting-server"], [sys.executable, "tests/system/lib/lying_service.py", self.socket, self.work]:
@@ -133,7 +130,7 @@ def director(s):
     s.gives(s.director, ["Zoo.mirror", EVERYTHING], [EVERYTHING])
     for method in "Zoo.nothing", "Gone.x", "Greeting.greet", "echo":
         s.refuses(s.director, ["--describe", method], "No description")
-    check(s.director.total("describe", "asked") > 0, "the counter")
+    until(lambda: s.director.total("describe", "asked"), PATIENCE_S, "it is counted")
 
 
 def access(s):
@@ -164,7 +161,7 @@ def calls(s):
 
 def wrong_json(s):
     """JSON with a wrong field, type or range names the field, and nothing is sent"""
-    s.call(s.plugins, "echo", "x")  # the lcore has then published its counts of all earlier calls
+    s.plugins.await_counters()
     before = s.plugins.total("plugins", "calls")
     line = {"Line": [POINT, {**POINT, "xPos": 128}]}
     wrong = [({"txet": ""}, f'unknown field "txet"; allowed: {", ".join(EVERYTHING)}'), ({"text": 5}, "text: expected a string, found an integer"),
@@ -259,7 +256,9 @@ def context(s):
     s.refuses(s.apps, ["-s", "nothing", "x"], "Error processing request (a stream does not say why")
     for option, value in ("--metadata", "Token=a"), ("--metadata", "token"), ("--hash-key", ""), ("--traceparent", "00-0-0-0"), ("--tracestate", "a=b"):
         s.refuses(s.apps, ["echo", option, value], option, 2)
-    s.refuses(s.apps, ["--timeout", "0.25", "-v", "sleep", "\x7f" * 8], "[DEADLINE_EXCEEDED]")
+    late = ["--timeout", "0.25", "-v", "sleep", "\x7f" * 8]  # if the handshake takes that long, the call is UNAVAILABLE instead
+    got, _ = until(lambda: "[UNAVAILABLE]" not in (got := s.call(s.apps, *late))[2] and got, PATIENCE_S, "the call reaches the node")
+    check(got[0] == 1 and "[DEADLINE_EXCEEDED]" in got[2], got)
     for wrong in "500ms", "0", "nan", "":
         s.refuses(s.apps, ["--timeout", wrong, "echo"], "without a unit", 2)
 
@@ -318,7 +317,7 @@ def signals(s):
             else:
                 process.send_signal(number)
             check((process.wait(PATIENCE_S), process.stderr.read()) == (-number, b""), f"{words} ended with {process.returncode}")
-        until(lambda closed=closed: count("quic", "closed_peer") > closed, 25, f"{number.name} closes the connection")
+        until(lambda closed=closed: count("quic", "closed_peer") > closed, PATIENCE_S, f"{number.name} closes the connection")
 
 
 def documented(s):
@@ -360,10 +359,10 @@ def limits(s):
 
 def main():
     enter()
-    cases = [lists, director, access, calls, wrong_json, forgotten_options, documented, c_client, bad_descriptions, text_stays_text, definitions, context, headers, files,
-             signals, limits]
+    cases = choose([lists, director, access, calls, wrong_json, forgotten_options, documented, c_client, bad_descriptions, text_stays_text, definitions, context,
+                    headers, files, signals, limits])
     with Scene() as scene:
-        return not all([report(case.__doc__, case, scene) for case in cases if case.__name__ in sys.argv[1:] or not sys.argv[1:]])
+        return not all([report(case.__doc__, case, scene) for case in cases])
 
 
 sys.exit(main())

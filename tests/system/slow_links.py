@@ -16,12 +16,9 @@ import sys
 import time
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/slow_links.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, long_case, main  # noqa: E402
-from nodes import BUILD, check, run, until  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, long_case, main
+from nodes import BUILD, PATIENCE_S, check, run, timely, until
 
 
 def start(world, name, **sections):
@@ -34,7 +31,7 @@ def director_and_worker(world):
     routes = {"enabled": True, "routes": [{"method": "*"}]}
     director = start(world, "director", cluster={"enabled": True}, director=routes)
     worker = start(world, "worker", cluster={"enabled": True, "seeds": [director.addr], "tags": {"role": "worker"}})
-    until(lambda: director.try_ask("workers", "echo").get("workers"), 15, "the director knows its worker")
+    until(lambda: director.try_ask("workers", "echo").get("workers"), PATIENCE_S, "the director knows its worker")
     return director, worker
 
 
@@ -77,7 +74,7 @@ def a_late_reader_gets_the_whole_stream_of_an_application_and_of_a_plugin(world)
     place = world.place()
 
     def read_late(kind):
-        until(lambda: call(place, director.addr, "cancelled", "x").wait() == 0, 30, f"the {kind} answers")
+        until(lambda: call(place, director.addr, "cancelled", "x").wait() == 0, PATIENCE_S, f"the {kind} answers")
         client = call(place, "--stream", director.addr, "lines", *map(str, counts))
         numbers = []
         for line in client.stdout:
@@ -106,14 +103,14 @@ def a_drain_waits_for_an_answer_on_its_way(world):
     client = begin_count(behind_link(world, "6mbit"), node, 100_000)
     node.process.terminate()
     expect_rest(client, 100_000)
-    check(node.process.wait(20) == 0, "the node ends with an error")
+    check(node.process.wait(timely(20)) == 0, "the node ends with an error")
 
 
 @case
 def a_director_has_its_workers_as_soon_as_it_is_back(world):
     director, worker = director_and_worker(world)
     state = Path(director.directory, "run/members")
-    until(lambda: state.exists() and worker.id in state.read_text(), 20, "the director has saved its members")
+    until(lambda: state.exists() and worker.id in state.read_text(), PATIENCE_S, "the director has saved its members")
     check(director.stop() == 0, "the director ends with an error")
     director.start()
     said, why = call(world.place(), director.addr, "echo", "back").communicate()

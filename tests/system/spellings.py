@@ -19,12 +19,9 @@ from pathlib import Path
 
 import yaml
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/spellings.py", *sys.argv[1:]])
-sys.path[:0] = ["tests/harness"]
-from cases import case, main, note  # noqa: E402
-from nodes import BUILD, check  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, main, note
+from nodes import BUILD, check
 
 SEEDS = ["10.88.9.1:8080", "[fd88::9:1]:8080"]
 SINGLE = {

@@ -13,10 +13,11 @@ import re
 import sys
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import World, check, run, until  # noqa: E402
-from toolchain import ROOT, cc, enter, generate, install, report, side_by_side  # noqa: E402
+from cases import report  # noqa: E402
+from entry import ROOT, enter  # noqa: E402
+from nodes import PATIENCE_S, World, check, run, until  # noqa: E402
+from toolchain import cc, generate, install, side_by_side  # noqa: E402
 
 SOURCES, SANITIZERS = ROOT / "tests/system/typed", ["-fsanitize=address,undefined", "-fno-sanitize-recover"]
 
@@ -42,7 +43,7 @@ class Scene:
     def application(self, program):
         process = self.caller.popen("sh", "-c", f"exec {program} 2>{program}.log")
         try:
-            until(lambda: "Zoo.juggle" in self.node.ctl("apps", "--json"), 10, f"{program} serves its last method")
+            until(lambda: "Zoo.juggle" in self.node.ctl("apps", "--json"), PATIENCE_S, f"{program} serves its last method")
             yield
         finally:
             process.terminate()
@@ -59,9 +60,9 @@ class Scene:
         needed = run("readelf", "--dynamic", application)
         check(("yyjson" in needed) == (codec == "json"), f"only JSON needs a library:\n{needed}")
         with self.serving(), self.application(application):
-            self.caller.run(client, self.node.addr, timeout=120)
+            self.caller.run(client, self.node.addr, timeout=2 * PATIENCE_S)
         with self.serving(plugin):
-            self.caller.run(client, self.node.addr, timeout=120)
+            self.caller.run(client, self.node.addr, timeout=2 * PATIENCE_S)
 
     def quickstart(self):
         """Runs rpcnet-gen, cc, ./server, sleep, export and ./client as written. The installed build stands for docker, apt-get and meson."""
@@ -72,18 +73,18 @@ class Scene:
         attached = f"while kill -0 $! && ! rpcnetctl --socket {self.node.socket} apps --json | grep -q Greeting.greet; do sleep 0.05; done\n"
         commands = commands.replace("& sleep 1\n", f"& sleep 1\n{attached}")  # a busy machine may need more than that second
         with self.serving():
-            printed = self.caller.run("bash", "-c", f"trap 'kill $!' EXIT\n{commands}true", cwd=self.work, timeout=120)
+            printed = self.caller.run("bash", "-c", f"trap 'kill $!' EXIT\n{commands}true", cwd=self.work, timeout=2 * PATIENCE_S)
         check(printed.endswith("Hello, Ada!\nStream error: EmptyName\n"), printed)
 
     def without_a_node(self) -> None:
         """Builds and runs ./greeting-test and ./slow-test as written. Then the client of real nodes must get the same answers from librpcnet-testing."""
         chapter = (ROOT / "docs/guide/services.md").read_text(encoding="utf-8").split("## Test a service")[1]
         commands = chapter.split("```sh run by tests/system/typed.py\n")[1].split("```")[0]
-        printed = run("bash", "-ec", commands.replace("/rpcnet/", f"{ROOT}/"), cwd=self.work, timeout=120)
+        printed = run("bash", "-ec", commands.replace("/rpcnet/", f"{ROOT}/"), cwd=self.work, timeout=2 * PATIENCE_S)
         check(printed == "", printed)
         work = self.work / "bincode"
         sources = [*(SOURCES / f"{name}.c" for name in ("client", "server", "no_node")), work / "zoo/client.c", work / "zoo/server.c", work / "types.o"]
-        run(cc(work / "test", ["rpcnet-testing"], f"-I{work}", f"-I{ROOT}/tests/harness", *sources), "zoo", timeout=120)
+        run(cc(work / "test", ["rpcnet-testing"], f"-I{work}", f"-I{ROOT}/tests/harness", *sources), "zoo", timeout=2 * PATIENCE_S)
 
     def skeleton(self):
         work = self.work / "project"
@@ -100,16 +101,13 @@ class Scene:
 
 def main():
     enter()
-    world = World()
-    try:
+    with World() as world:
         scene = Scene(world)
         results = [report(f"{codec}: an application and a plugin give the right answers", scene.zoo, codec) for codec in ("bincode", "msgpack", "json")]
         results.append(report("the quickstart's typed service greets", scene.quickstart))
         results.append(report("typed services are tested without a node", scene.without_a_node))
         results.append(report("meson builds the skeleton, and it answers", scene.skeleton))
         return not all(results)
-    finally:
-        world.close()
 
 
 sys.exit(main())

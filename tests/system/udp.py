@@ -16,15 +16,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-os.chdir(ROOT)
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/system/udp.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, long_case, main  # noqa: E402
-from laptop import LARGE, NOBODY, Laptop, await_workers, call, echoes, grows  # noqa: E402
-from nodes import BUILD, Node, World, check, run, until  # noqa: E402
-from wiring import add_address, endpoint, inside, mac_of, sysctl, udp_frame, unplug  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, long_case, main
+from laptop import LARGE, NOBODY, Laptop, await_workers, call, echoes, grows
+from nodes import BUILD, PATIENCE_S, Node, World, check, run, until
+from wiring import add_address, endpoint, inside, mac_of, sysctl, udp_frame, unplug
 
 TWO = {"count": 2}
 
@@ -54,7 +50,7 @@ def answers_from_the_address_that_was_called(world: World) -> None:
     laptop, client = Laptop(world), world.place()
     laptop.place.ip(add_address("10.88.7.7/16"), "route add default via 10.88.9.9 src 10.88.7.7")
     node = laptop.start("node", port={"addresses": []}, cluster={"enabled": True})
-    until(lambda: [m["addr"] for m in node.members().values()] == ["10.88.7.7:8080"], 10, node.members)
+    until(lambda: [m["addr"] for m in node.members().values()] == ["10.88.7.7:8080"], PATIENCE_S, node.members)
     laptop.place.ip(add_address("fd88::77/64"))
     for ip in (laptop.place.ip4, "10.88.7.7", laptop.place.ip6, "fd88::77"):
         echoes(world, client, endpoint(ip))
@@ -71,12 +67,12 @@ def taken_port_and_missing_address_are_errors(world: World) -> None:
                                       ("missing", {"addresses": ["192.0.2.1"]}, 1, "does not have that address")):
         node = laptop.add(name, port=port, lcores=TWO)
         node.launch()
-        check(node.process.wait(20) == status and words in node.log(), f"{name}: {node.process.poll()}: {node.log()}")
+        check(node.process.wait(PATIENCE_S) == status and words in node.log(), f"{name}: {node.process.poll()}: {node.log()}")
         check(words in port_check(laptop, node), f"port check: {port_check(laptop, node)}")
     for address, words in (("127.0.0.1/8", "needs port.driver: udp"), ("192.0.2.1", "the prefix of the link is missing")):
         node.configure(port={"driver": "null", "mode": "owned", "addresses": [address]})
         node.launch()
-        check(node.process.wait(20) == 2 and words in node.log(), node.log())
+        check(node.process.wait(PATIENCE_S) == 2 and words in node.log(), node.log())
 
 
 @case
@@ -104,9 +100,9 @@ def drops_are_counted(world: World) -> None:
         send(bytes(1473))
         grows(node, "net.drop_cut")
         s.setsockopt(socket.SOL_UDP, 103, 1200)  # UDP_SEGMENT
-        until(lambda: send(b"\xc0" * 60000, 200) or node.total("net", "drop_prefix_rate"), 30, "the flood is dropped", 0)
+        until(lambda: send(b"\xc0" * 60000, 200) or node.total("net", "drop_prefix_rate"), PATIENCE_S, "the flood is dropped", 0)
         node.ctl("block", "add", "127.0.1.1")
-        until(lambda: send(b"x") or node.total("net", "drop_blocked"), 20, "the source is blocked")
+        until(lambda: send(b"x") or node.total("net", "drop_blocked"), PATIENCE_S, "the source is blocked")
         missed = node.total("port", "rx_missed")
         node.freeze()
         send(bytes(1000), 3000)
@@ -128,7 +124,7 @@ def replies_to_missing_neighbours_leave_room_for_calls(world: World) -> None:
                 s.sendto(udp_frame(*macs, f"10.88.9.{i % 20 + 1}", laptop.place.ip4, unknown_version), ("eth0", 0))
             return node.total("net", "drop_no_neigh") + node.total("port", "tx_full") > 1000
 
-        until(dropped, 30, "replies are dropped", 0)
+        until(dropped, PATIENCE_S, "replies are dropped", 0)
     echoes(world, client, endpoint(laptop.place.ip4), "hello")
     check(node.total("port", "tx_full") == 0, "the socket was full")
 
@@ -137,7 +133,7 @@ def replies_to_missing_neighbours_leave_room_for_calls(world: World) -> None:
 def capture_can_be_decrypted(world: World) -> None:
     laptop, file = Laptop(world), f"{world.work}/calls.pcapng"
     node = laptop.start("node")
-    command = [f"{BUILD}/tools/rpcnetctl", "--socket", node.socket, "capture", "--secrets", "--snaplen", "0", "--seconds", "60", "--client", "127.0.0.1", file]
+    command = [f"{BUILD}/tools/rpcnetctl", "--socket", node.socket, "capture", "--secrets", "--snaplen", "0", "--seconds", "600", "--client", "127.0.0.1", file]
     with subprocess.Popen(command, stderr=subprocess.DEVNULL) as capture:
         try:
             grows(node, "lcore.capturing")
@@ -157,7 +153,7 @@ def icmp_tells_the_path_mtu(world: World) -> None:
         world.bridge.ip(add_address(f"10.89.{i}.1/24", place.port), f"route add 10.89.{i}.2 dev {place.port} mtu lock 1333")
         place.ip(add_address(f"10.89.{i}.2/24"), f"route add default via 10.89.{i}.1")
     node = laptop.start("node", port={"addresses": []}, lcores={**TWO, "scatter": True})
-    until(lambda: echoes(world, client, "10.89.0.2:8080") or node.total("quic", "mtu_hints"), 30, "the node uses an ICMP message")
+    until(lambda: echoes(world, client, "10.89.0.2:8080") or node.total("quic", "mtu_hints"), PATIENCE_S, "the node uses an ICMP message")
 
 
 @case
@@ -166,7 +162,7 @@ def director_and_two_workers_share_localhost(world: World) -> None:
     director = laptop.director()
     workers = [laptop.worker(f"worker{i}", director) for i in (1, 2)]
     check(await_workers(director, 2) == ["127.0.0.1:8081", "127.0.0.1:8082"], "the workers have other addresses")
-    until(lambda: echoes(world, laptop.place, director.addr) or all(w.total("quic", "stream_rx_bytes") > len(LARGE) for w in workers), 30, "both workers get calls")
+    until(lambda: echoes(world, laptop.place, director.addr) or all(w.total("quic", "stream_rx_bytes") > len(LARGE) for w in workers), PATIENCE_S, "both workers get calls")
 
 
 @case
@@ -181,7 +177,7 @@ def director_dials_from_the_ports_of_each_lcore(world: World) -> None:
         peers = [int(c["peer"].rpartition(":")[2]) for c in worker.ask("connections")["connections"]]
         return {port % 2 for port in peers if 9000 < port < 9032}
 
-    until(lambda: len(ports()) == 2, 30, "both lcores dial from ports of their own")
+    until(lambda: len(ports()) == 2, PATIENCE_S, "both lcores dial from ports of their own")
 
 
 @long_case
@@ -201,10 +197,10 @@ def follows_an_interface_that_is_made_anew(world: World) -> None:
     place = laptop.place
     node = laptop.start("node", port={"addresses": [], "interface": "eth0"})
     place.ip("link del eth0")
-    until(lambda: not node.ask("status")["health"]["accepts"], 20, "the node is not ready")
+    until(lambda: not node.ask("status")["health"]["accepts"], PATIENCE_S, "the node is not ready")
     world.bridge.ip(f"link add {place.port} type veth peer name eth0 netns {place.path}", f"link set {place.port} master br0 up")
     place.ip("link set eth0 up", add_address(f"{place.ip4}/16"))
-    until(lambda: call(world, client, endpoint(place.ip4), seconds=2) == "hello", 30, "the node answers again")
+    until(lambda: call(world, client, endpoint(place.ip4), seconds=2) == "hello", PATIENCE_S, "the node answers again")
 
 
 if __name__ == "__main__":

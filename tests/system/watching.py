@@ -9,7 +9,6 @@ against the calls that were made, traces of forwarded and streaming calls, confi
 example: tests/system/watching.py
 """
 import json
-import os
 import re
 import subprocess
 import sys
@@ -18,8 +17,8 @@ import urllib.request
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import BUILD, World, check, run, until  # noqa: E402
-from toolchain import report  # noqa: E402
+from cases import report  # noqa: E402
+from nodes import BUILD, PATIENCE_S, World, check, run, until  # noqa: E402
 from with_library import rpcnet  # noqa: E402
 
 ROUTES = [{"method": method, "tags": {"role": "worker"}, "strategy": "round_robin", "timeout": "10s"} for method in ("ech*", "fail", "sleep")]
@@ -47,7 +46,7 @@ class Terminal:
         self.tmux = ["tmux", "-u", "-S", f"{node.directory}/tmux{width}"]
         run(*self.tmux, "new-session", "-d", "-x", width, "-y", height,
             f"before=$(stty -g); {environment} {BUILD}/tools/rpcnetctl --socket {node.socket} top; status=$?; "
-            '[ "$(stty -g)" = "$before" ] && echo "ended with $status, terminal intact"; sleep 60', ";", "set", "status", "off")
+            '[ "$(stty -g)" = "$before" ] && echo "ended with $status, terminal intact"; sleep 3600', ";", "set", "status", "off")
 
     def screen(self, *options):
         return run(*self.tmux, "capture-pane", "-p", *options)
@@ -55,7 +54,7 @@ class Terminal:
     def shows(self, pattern, *keys):
         if keys:
             run(*self.tmux, "send-keys", *keys)
-        return until(lambda: re.search(pattern, self.screen(), re.M), 10, lambda: f"{pattern} in\n{self.screen()}")[0].string
+        return until(lambda: re.search(pattern, self.screen(), re.M), PATIENCE_S, lambda: f"{pattern} in\n{self.screen()}")[0].string
 
     def __enter__(self):
         return self
@@ -70,11 +69,9 @@ class Scene:
         self.director = world.add("director", cluster={"enabled": True, "node_id": "director"}, director={"enabled": True, "routes": ROUTES},
                                   lcores={"count": 2, "trace_interval": "1ms"}, http={"enabled": True, "listen": "0.0.0.0:9090"})
         self.workers = [world.add(f"w{i}", cluster={"enabled": True, "node_id": f"w{i}", "tags": {"role": "worker"}, "seeds": [self.director.addr]}) for i in (1, 2)]
-        for node in (self.director, *self.workers):
-            node.launch()
-        until(lambda: len(self.director.try_ask("workers", "echo").get("workers", [])) == 2, 20, "the director knows its workers")
-        with open(self.caller.path, "rb") as namespace:
-            os.setns(namespace.fileno(), os.CLONE_NEWNET)
+        world.start()
+        until(lambda: len(self.director.try_ask("workers", "echo").get("workers", [])) == 2, PATIENCE_S, "the director knows its workers")
+        self.caller.move_in()
         self.client = rpcnet.Client(self.director.addr, ca=f"{world.certs}/node.crt", server_name="localhost", directors=1)  # RPCNET_DIRECTORS_NAMED: no calls of its own
 
     def call(self, method, params=b""):
@@ -84,7 +81,7 @@ class Scene:
             return None
 
     def stream(self, method):
-        subprocess.run([f"{BUILD}/tools/rpcnet-call", "--stream", self.director.addr, method, "x"], capture_output=True, check=False, timeout=20)
+        subprocess.run([f"{BUILD}/tools/rpcnet-call", "--stream", self.director.addr, method, "x"], capture_output=True, check=False, timeout=PATIENCE_S)
 
     def rows(self, table):
         return {row["name"]: row for row in self.director.ask("status")[table]}
@@ -106,7 +103,7 @@ class Scene:
         def counted():
             return {m["name"]: (m["calls"], m["errors"]) for m in self.director.ask("methods")["methods"] if m["in_flight"] == 0}
 
-        until(lambda: counted() == wanted, 5, counted)
+        until(lambda: counted() == wanted, PATIENCE_S, counted)
         workers = self.rows("workers").values()
         check((sum(w["calls"] for w in workers), sum(w["errors"] for w in workers)) == (31, 6) and all(w["connections"] > 0 for w in workers), workers)
         series = self.metrics()
@@ -122,7 +119,7 @@ class Scene:
             def found():
                 make()
                 return next((c for c in self.director.ask("trace", "--count", "5")["calls"] if wanted.items() <= c.items()), None)
-            return until(found, 10, f"a trace with {wanted}")[0]
+            return until(found, PATIENCE_S, f"a trace with {wanted}")[0]
 
         t = traced(lambda: self.call("sleep", (30).to_bytes(8, "little")), method="sleep", forwarded=True, outcome="result")
         check(t["worker"] in [w.addr for w in self.workers] and t["stage_ns"]["select"] > 0 and t["stage_ns"]["worker"] > 28e6 and t["request_bytes"] == 8, t)
@@ -140,9 +137,10 @@ class Scene:
         diff = d.ctl("config", "--diff")
         d.configure(lcores={"trace_interval": "1ms"})
         check(re.search(r"lcores.trace_interval +1ms +2ms +with rpcnetctl reload", diff) and d.ask("config")["values"] == values, diff)
-        check(d.ctl("log", "debug", "--seconds", "2").startswith("debug for") and d.try_ask("log", "loud") == {}, "the level")
-        until(lambda: self.call("unheard") or "method other: " in d.log() and "rpc.errors_unknown +" in d.log(), 5, d.log)
-        until(lambda: d.ctl("log") == "info\n", 5, "the level goes back")
+        check(d.ctl("log", "debug", "--seconds", "600").startswith("debug for") and d.try_ask("log", "loud") == {}, "the level")
+        until(lambda: self.call("unheard") or "method other: " in d.log() and "rpc.errors_unknown +" in d.log(), PATIENCE_S, d.log)
+        d.ctl("log", "debug", "--seconds", "1")
+        until(lambda: d.ctl("log") == "info\n", PATIENCE_S, "the level goes back")
 
     def picture(self, name, terminal):
         if "--pictures" in sys.argv:
@@ -167,10 +165,10 @@ class Scene:
             why = f"no {missing} in\n{screen}"
             return not missing
 
-        until(same, 15, lambda: why)
+        until(same, PATIENCE_S, lambda: why)
 
     def top(self):
-        load = subprocess.Popen([f"{BUILD}/tools/bench/rpcnet-bench", "load", self.director.addr, "--rate", "1500", "--duration", "60", "--connections", "30", "--quiet"],
+        load = subprocess.Popen([f"{BUILD}/tools/bench/rpcnet-bench", "load", self.director.addr, "--rate", "1500", "--duration", "3600", "--connections", "30", "--quiet"],
                                 stdout=subprocess.DEVNULL)
         try:
             with Terminal(self.director, 80, 24, "LANG=C NO_COLOR=1") as small, Terminal(self.director, 200, 60, "") as large:
@@ -208,7 +206,7 @@ class Scene:
 
     def ejection(self):
         """The service of one worker hangs."""
-        self.director.configure(director={"routes": [{**ROUTES[0], "timeout": "200ms"}, *ROUTES[1:]]})
+        self.director.configure(director={"routes": [{**ROUTES[0], "timeout": "1s"}, *ROUTES[1:]]})
         self.director.ctl("reload")
         services = [subprocess.Popen([sys.executable, "tests/system/lib/worker_service.py", f"{worker.directory}/run/app.sock", how, "echelon"])
                     for worker, how in zip(self.workers, ("hangs", "works"), strict=True)]
@@ -218,8 +216,8 @@ class Scene:
             return [w for w in self.rows("workers").values() if w["ejected"]]
 
         try:
-            until(lambda: all("echelon" in json.dumps(w.ask("apps")) for w in self.workers), 60, "the services are attached")
-            self.shows_ejected(until(ejected, 60, lambda: self.rows("workers"))[0])
+            until(lambda: all("echelon" in json.dumps(w.ask("apps")) for w in self.workers), PATIENCE_S, "the services are attached")
+            self.shows_ejected(until(ejected, PATIENCE_S, lambda: self.rows("workers"))[0])
         finally:
             for service in services:
                 service.kill()
@@ -232,8 +230,7 @@ class Scene:
 
 
 def main():
-    world = World()
-    try:
+    with World() as world:
         scene = Scene(world)
         return not all([report(name, case) for name, case in (
             ("methods and workers have the counts of the calls, and a client makes no series", scene.counts),
@@ -241,8 +238,6 @@ def main():
             ("config shows what runs and how the file differs; log changes its level for a while", scene.config_and_log),
             ("top shows the numbers of status at 80x24 and 200x60, follows its keys, and leaves the terminal intact", scene.top),
             ("a worker that fails is shown as ejected", scene.ejection))])
-    finally:
-        world.close()
 
 
 sys.exit(main())

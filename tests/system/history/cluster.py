@@ -40,7 +40,7 @@ class Cluster:
             node.launch()
         self.services = {name: self.serve(name) for name in WORKERS}
         for node in self.nodes.values():
-            node.wait_ready(PATIENCE_S)
+            node.wait_ready()
         for service in self.services.values():
             stage.attached(service)
         for director in directors:

@@ -38,16 +38,11 @@ def kind(*targets: tuple[str, ...], planned: bool = False, ends: tuple[str, ...]
     return lambda act: KINDS.setdefault(act.__name__, Kind(act, targets, planned, ends)).act
 
 
-def start(node: Node) -> None:
-    node.launch()
-    node.wait_ready(PATIENCE_S)
-
-
 @kind(NODES, ends=PROCESSES)
 def kill(_: Cluster, hold_s: float, node: Node) -> None:
     node.kill()
     time.sleep(hold_s)
-    start(node)
+    node.start()
 
 
 def kill_process(node: Node, name: str) -> None:
@@ -74,8 +69,8 @@ def pause(_: Cluster, hold_s: float, node: Node) -> None:
 
 @kind(NODES, planned=True, ends=PROCESSES)
 def drain(cluster: Cluster, _: float, node: Node) -> None:
-    cluster.stage.note("exit", name=node.name, status=node.stop(PATIENCE_S))
-    start(node)
+    cluster.stage.note("exit", name=node.name, status=node.stop())
+    node.start()
 
 
 @kind(NODES, planned=True)
@@ -123,12 +118,12 @@ def usurped(cluster: Cluster, node: Node) -> Iterator[None]:
     for one in foreigners:
         one.launch()
     stage.attached(service := stage.serve("c", worker, "Job", PLACES, foreign=True))
-    foreigners[-1].wait_ready(PATIENCE_S)
+    foreigners[-1].wait_ready()
     yield
     stage.kill(service)
     for one in foreigners:
         one.kill()
-    start(node)
+    node.start()
 
 
 @kind(WORKERS[1:], ends=PROCESSES)  # the direct caller knows nothing of clusters

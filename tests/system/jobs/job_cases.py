@@ -2,11 +2,10 @@
 import asyncio
 import os
 import signal
-import sys
 
 import rpcnet
-from nodes import Node, check
-from rig import DIRECTOR, PATIENCE_S, Scene, Service, eventually
+from nodes import LONG, PATIENCE_S, Node, check
+from rig import DIRECTOR, Scene, Service, eventually
 
 
 async def busy(scene: Scene, waiting: int) -> tuple[Service, Service, list[str]]:
@@ -75,7 +74,7 @@ async def loading(scene: Scene) -> None:
 async def uploads(scene: Scene) -> None:
     """large jobs wait without holding up the running ones, or another method"""
     await scene.serve(*scene.cluster.workers)
-    scene.submit(12, pieces=100 if "--long" in sys.argv else 20)
+    scene.submit(12, pieces=100 if LONG else 20)
     await scene.settles([2, 2], 8)
     check(await scene.clients[0].call("echo", "on", PATIENCE_S) == b"on", "the echo")
 

@@ -19,10 +19,9 @@ from pathlib import Path
 from typing import Any
 
 import rpcnet
-from nodes import Failed, Node, World, check, until
+from nodes import PATIENCE_S, Failed, Node, World, check, until
 from python_site import Program
 
-PATIENCE_S = 60
 PLACES = 2
 DIRECTOR = {"enabled": True, "routes": [{"method": "*"}]}
 CLIENTS = 8  # so that both lcores of the director have some
@@ -42,11 +41,10 @@ class Cluster:
         self.world = world
         self.director = self.launch("director", director=DIRECTOR)
         self.workers = [self.launch("worker") for _ in range(2)]
-        with open(world.place().path, "rb") as namespace:
-            os.setns(namespace)
+        world.place().move_in()
         until(lambda: len(self.director.try_ask("workers", "echo").get("workers", [])) == 2, PATIENCE_S, "the director knows its workers")
         for node in world.nodes:
-            node.wait_ready(PATIENCE_S)
+            node.wait_ready()
 
     def launch(self, role: str, tags: dict[str, str] | None = None, **sections: Any) -> Node:
         cluster = {"enabled": True, "tags": {"role": role, **(tags or {})}, "seeds": [node.addr for node in self.world.nodes[:1]]}

@@ -9,8 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import rpcnet
 from helpers import once_served, raises, same, script
-from nodes import BUILD, check, run, until
-from python_site import PATIENCE_S, ROOT, Program, dev_node
+from nodes import BUILD, PATIENCE_S, check, run, until
+from python_site import ROOT, Program, dev_node
 
 TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 

@@ -16,8 +16,8 @@ from unittest import mock
 import rpcnet
 import shapes
 from helpers import once_served, raises, same, script
-from nodes import BUILD, check, run, until
-from python_site import PATIENCE_S, ROOT, dev_node
+from nodes import BUILD, PATIENCE_S, check, run, until
+from python_site import ROOT, dev_node
 
 # The node ends a silent connection after 30 s, which must not be what ends a job.
 SOONER_S = 25

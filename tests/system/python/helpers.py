@@ -5,8 +5,8 @@ from contextlib import contextmanager
 from types import SimpleNamespace
 
 import rpcnet
-from nodes import Failed, check, until
-from python_site import PATIENCE_S, Program
+from nodes import PATIENCE_S, Failed, check, until
+from python_site import Program
 
 
 def same(got, wanted):

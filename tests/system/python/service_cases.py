@@ -12,8 +12,8 @@ from pathlib import Path
 
 import rpcnet
 from helpers import once_served, raises, same, script
-from nodes import BUILD, check, run, until
-from python_site import PATIENCE_S, ROOT, Program, dev_node
+from nodes import BUILD, LONG, PATIENCE_S, check, run, until
+from python_site import ROOT, Program, dev_node
 
 
 def handler_raises(scene):
@@ -302,9 +302,9 @@ def memory(scene):
             await load(client, rounds)
             return before, use()
 
-    rounds = 10_000 if scene.long else 30
+    rounds = 10_000 if LONG else 30
     before, after = asyncio.run(measure(rounds))
     print(f"# {100 * rounds:,} calls: client {before[0]} -> {after[0]} KiB, service {before[1]} -> {after[1]} KiB; "
           f"objects {before[2]} -> {after[2]} and {before[3]} -> {after[3]}")
-    kib = 900 if scene.long else 8000  # a million calls that each lose a byte exceed it; a short run still starts threads
+    kib = 900 if LONG else 8000  # a million calls that each lose a byte exceed it; a short run still starts threads
     check(all(new - old < most for old, new, most in zip(before, after, (kib, kib, 600, 600), strict=True)), f"memory has grown from {before} to {after}")

@@ -66,7 +66,7 @@ async def suspicion_multiplier(look):
     """With the old value, a suspicion lasts at least 20 s."""
     member = await join(look)
     member.delay_s = None
-    return await look.soon(lambda: member.had_event("failed"))
+    return await look.soon(lambda: member.had_event("failed"), 15)
 
 
 @probe("cluster.tombstone", "1s", QUICK, alone=True)
@@ -102,7 +102,7 @@ async def state_file(look):
 @probe("cluster.ping_interval", "100ms", {**QUIET, "cluster.ping_interval": "25s", "quic.pmtud": False}, alone=True)
 async def ping_interval(look):
     member = await join(look)
-    return await look.soon(lambda: any(map(keep_coming, member.pings)))
+    return await look.soon(lambda: any(map(keep_coming, member.pings)), 90)
 
 
 @probe("cluster.dial_only_peers", False, {**QUICK, "tls.ca": "{certs}/node.crt", "cluster.ca": "{certs}/node.crt", "cluster.peers": ["dns:other.example.org"]}, alone=True)

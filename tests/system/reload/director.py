@@ -36,11 +36,11 @@ async def named(look):
     return {worker.name for worker in (look.scene.near, look.scene.far) for result in results if blob(worker.addr.encode()) in (result or b"")}
 
 
-async def rises_by_slow_calls(look, counter, calls=1):
+async def rises_by_slow_calls(look, counter, calls=1, limit_s=PATIENCE_S):
     risen, peer = await look.rise(counter), await look.connect()
     for _ in range(calls):
         begin(peer, "sleep", AN_HOUR)
-    return await look.soon(risen)
+    return await look.soon(risen, limit_s)
 
 
 # ---- routes ----
@@ -194,7 +194,7 @@ async def idle_timeout(look):
 @probe("director.connect_timeout", "50ms", {**COLD, "director.connect_timeout": "60s"}, alone=True)
 async def connect_timeout(look):
     (await own_worker(look)).refuse_connections()
-    return await rises_by_slow_calls(look, "pool.dial_timeouts")
+    return await rises_by_slow_calls(look, "pool.dial_timeouts", limit_s=50)
 
 
 @probe("director.silence_timeout", "2s", {**OWN, "director.silence_timeout": "30s"}, alone=True)
@@ -203,7 +203,7 @@ async def silence_timeout(look):
     await must(lambda: has_connections(look, 1), "the director connects to the worker")
     closed = await look.rise("pool.silent_closed")
     member.server.datagram_received = lambda _data, _addr: None
-    return await look.soon(closed)
+    return await look.soon(closed, 25)
 
 
 @probe("director.grace", "10ms", {**OWN, "director.grace": "1h", "director.routes": [{"method": "sleep", "timeout": NEVER, "max_per_worker": 1}]}, alone=True)

@@ -173,7 +173,7 @@ async def initial_rtt(look):
     """Without an acknowledgement, the node sends its first packets again after three times this
     time (RFC 9002, 6.2.2)."""
     pieces = first_flight(look)
-    return await look.soon(lambda: len(pieces) > len(set(pieces)))
+    return await look.soon(lambda: len(pieces) > len(set(pieces)), 25)
 
 
 @probe("limits.handshakes_per_prefix", 1)

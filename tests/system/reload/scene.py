@@ -4,15 +4,13 @@ import asyncio
 import contextlib
 import inspect
 import json
-import os
 import struct
 import subprocess
 import time
 
-from nodes import BUILD, PORT, Failed, check, run
+from nodes import BUILD, PATIENCE_S, PORT, Failed, check, run
 from quic_peer import Stream, Target, request, response
 
-PATIENCE_S = 15  # for something that has to happen
 GLANCE_S, LONG_GLANCE_S = 0.15, 2  # for something that must not happen
 ROUTE = {"method": "binary_echo", "tags": {"role": "worker"}, "idempotent": True}
 BOTH = {"pool": "both"}  # the tags of both workers
@@ -76,8 +74,7 @@ class Scene:
 
     def __init__(self, world, long):
         self.world, self.long, self.place, self.clients = world, long, world.place(), [Client(), Client()]
-        with open(self.place.path, "rb") as namespace:
-            os.setns(namespace, os.CLONE_NEWNET)
+        self.place.move_in()
         self.other = f"{world.work}/other"  # a second certificate and its key
         run("tools/certs", self.other)
         cert = f"{world.certs}/node.crt"
@@ -132,9 +129,10 @@ class Look:
         async with contextlib.AsyncExitStack() as self.undo:
             return await probe.run(self)
 
-    async def soon(self, ready):
-        """Whether ready() becomes true. Waits long after the change, and briefly before it."""
-        return await within(PATIENCE_S if self.changed else LONG_GLANCE_S if self.scene.long else GLANCE_S, ready)
+    async def soon(self, ready, limit_s=PATIENCE_S):
+        """Whether ready() becomes true. Waits long after the change, and briefly before it. limit_s: less
+        than the old value takes to have the same effect, if it cannot be NEVER."""
+        return await within(limit_s if self.changed else LONG_GLANCE_S if self.scene.long else GLANCE_S, ready)
 
     # ---- rpcnetctl, in a thread: our own connections must go on meanwhile ----
 

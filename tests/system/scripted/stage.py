@@ -13,9 +13,9 @@ from typing import Any
 
 import rust_programs
 from journal import History, Order
+from entry import ROOT
 from nodes import BUILD, Node, Place, World, check, run, until
 from python_site import use_package
-from toolchain import ROOT
 
 HERE = Path(__file__).resolve().parent
 PATIENCE_S = 180  # longer than any deadline
