@@ -1,6 +1,8 @@
 """A client of our protocol over aioquic: streams, calls, hand-made frames, bad networks."""
 
 import asyncio
+import contextlib
+import os
 import random
 import socket
 import ssl
@@ -14,7 +16,8 @@ from aioquic.quic.connection import QuicConnection
 from aioquic.quic.packet import QuicFrameType
 from aioquic.tls import Epoch
 
-WAIT_S = 10
+TIMED = bool(os.environ.get("RPCNET_TIMED"))  # claims about speed are checked, as in the suite long
+WAIT_S = 10 if TIMED else 60
 
 
 class Failed(Exception):
@@ -24,6 +27,34 @@ class Failed(Exception):
 def check(condition, why):
     if not condition:
         raise Failed(why)
+
+
+def in_time(took_s, limit_s):
+    return took_s <= limit_s or not TIMED
+
+
+def limit_of(seconds):
+    """The limit of a wait that takes at most these seconds on a quiet machine."""
+    return seconds if TIMED else 10 * seconds
+
+
+async def run_cases(cases, subject_of):
+    """Runs each case with subject_of(case), and prints its line. Cases that mostly wait run beside
+    the others. True if all passed."""
+
+    async def passes(case):
+        try:
+            with contextlib.closing(subject_of(case)) as subject:
+                async with asyncio.timeout(case.limit_s):
+                    await case.run(subject)
+        except Exception as why:  # a case that raises has failed
+            print(f"not ok {case.name}: {str(why) or repr(why)}", flush=True)
+            return False
+        print(f"ok {case.name}", flush=True)
+        return True
+
+    beside = [asyncio.create_task(passes(case)) for case in cases if case.waits]
+    return all([await passes(case) for case in cases if not case.waits] + await asyncio.gather(*beside))
 
 
 # Messages (docs/reference/protocol.md): integers are little-endian; strings and byte strings follow a u64

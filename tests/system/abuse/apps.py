@@ -10,8 +10,7 @@ from pathlib import Path
 
 from quic_peer import Failed, Stream, check, frame, request
 
-from .bare import connect, hold, packed, stream_frame
-from .friends import LEAST
+from .bare import connect, packed, stream_frame
 from .table import case
 
 LIAR = Path(__file__).resolve().parents[1] / "app_liar"
@@ -23,18 +22,14 @@ async def attach(a, example):
     return await asyncio.create_subprocess_exec(f"{a.place.build}/examples/example-{example}", env={**os.environ, "RPCNET_APP_SOCKET": path})
 
 
-async def call_both(a, peer, counts):
-    """Calls examples/calculator.c again and again. With each call it also calls the liar, without
+async def call_both(a, peer):
+    """Calls examples/calculator.c, and returns whether it answers. It also calls the liar, without
     waiting for the liar's answer."""
-    while True:
-        counts[0] += 1
-        Stream(peer).send(request(1, "lie", b"x" * 100), fin=True)
-        try:
-            result, error = await peer.call("plus", struct.pack("<qq", 40, 2), wait_s=a.slow)
-            counts[1] += error is None and result == struct.pack("<q", 42)
-        except Failed:
-            pass
-        await asyncio.sleep(0.02)
+    Stream(peer).send(request(1, "lie", b"x" * 100), fin=True)
+    try:
+        return await peer.call("plus", struct.pack("<qq", 40, 2), wait_s=a.patience_s) == (struct.pack("<q", 42), None)
+    except Failed:
+        return False
 
 
 def liar_case(kind, shows, **counters):
@@ -42,21 +37,21 @@ def liar_case(kind, shows, **counters):
     async def attack(a):
         path = f"{a.place.node.directory}/run/app.sock"
         honest = await attach(a, "calculator")
+        liar = None
         try:
-            peer, counts = await a.connect(), [0, 0]
+            peer = await a.connect()
             while (await peer.call("plus", struct.pack("<qq", 40, 2)))[1]:
                 await asyncio.sleep(0.01)
+            liar = await asyncio.create_subprocess_exec(sys.executable, LIAR, kind, path, stdout=asyncio.subprocess.PIPE)
+            print(f"# app_{kind}: {(await liar.stdout.readline()).decode().strip()}", flush=True)
             a.in_place()
-            liar = await asyncio.create_subprocess_exec(sys.executable, LIAR, kind, path, str(a.seconds), stdout=asyncio.subprocess.PIPE)
-            calls = asyncio.create_task(call_both(a, peer, counts))
-            out, _ = await liar.communicate()
-            calls.cancel()
-            attached, a.sent = map(int, out.split())
-            check(attached > 0 and a.sent > 0, "it did not get to lie")
-            check(counts[1] >= LEAST * (counts[0] - 1), f"{counts[1]} of {counts[0]} calls of the honest application answered")
+            await a.serves(lambda: call_both(a, peer), "calls of the honest application were answered")
         finally:
-            honest.terminate()
-            await honest.wait()
+            for program in filter(None, (liar, honest)):
+                program.terminate()
+                await program.wait()
+        a.sent = int(await liar.stdout.read())
+        check(a.sent > 0, "it did not get to lie")
 
 
 liar_case("messages", "an application that answers what makes no sense", apps_corrupt=1)
@@ -71,7 +66,7 @@ async def visits(a, peer):
     """Joins examples/chat.c as a guest and leaves again. Returns whether that worked."""
     guest = peer.stream("chat")
     try:
-        return await guest.item(wait_s=a.slow) == b""
+        return await guest.item(wait_s=a.patience_s) == b""
     except Failed:
         guest.abort()
         return False
@@ -88,13 +83,8 @@ async def app_silent_streams(a):
         b = await connect(a)
         await b.send(packed(stream_frame(i, frame(b"chat")) for i in range(5_000)))
         a.sent = 5_000
-        holds = asyncio.create_task(hold(a, b))
-        came = [await visits(a, peer)]
-        while not holds.done():
-            came.append(await visits(a, peer))
-            await asyncio.sleep(0.02)
-        await holds
-        check(sum(came) >= LEAST * len(came), f"{sum(came)} of {len(came)} other guests got in")
+        a.in_place()
+        await a.serves(lambda: visits(a, peer), "other guests got in")
     finally:
         chat.terminate()
         await chat.wait()

@@ -9,7 +9,7 @@ from aioquic.buffer import encode_uint_var as varint
 from aioquic.quic.packet import pull_ack_frame
 from aioquic.tls import Epoch
 
-from quic_peer import Failed
+from quic_peer import Failed, limit_of
 
 ROOM = 1150  # bytes of frames in a datagram
 # Limit of unacknowledged datagrams. The node's port can hold that many, and a connection of the
@@ -124,13 +124,13 @@ class Bare:
         for first, payload in [(n, payload) for n, (payload, at) in self.unacked.items() if at < late]:
             self.write(payload, first)
 
-    async def send(self, payloads, wait_s=3, most_s=8):
+    async def send(self, payloads, most_s=limit_of(8)):
         """Sends these payloads, and repeats lost ones. Ends when all have arrived, when the node
-        has been silent for wait_s, after most_s, or with the connection. False: the connection has
+        has been silent for long, after most_s, or with the connection. False: the connection has
         ended."""
         todo, more = iter(payloads), True
         self.heard = begun = time.monotonic()
-        while (more or self.unacked) and not self.closed and time.monotonic() < min(self.heard + wait_s, begun + most_s):
+        while (more or self.unacked) and not self.closed and time.monotonic() < min(self.heard + limit_of(3), begun + most_s):
             while more and len(self.unacked) < WINDOW:
                 payload = next(todo, None)
                 more = payload is not None
@@ -141,8 +141,8 @@ class Bare:
         return not self.closed
 
     async def pour(self, number, data, patience_s=0.3):
-        """Sends data on the stream as far as flow control allows. Ends when no credit has come for
-        patience_s. Returns the number of bytes sent."""
+        """Sends data on the stream as far as flow control allows. Ends when all has arrived, and no
+        credit has come for patience_s. Returns the number of bytes sent."""
         quic, at, moved = self.quic, 0, time.monotonic()
         while at < len(data) and time.monotonic() - moved < patience_s and not self.closed:
             of_stream = self.credit.get(number, quic._remote_max_stream_data_bidi_remote)
@@ -152,6 +152,7 @@ class Bare:
                 self.poured += upto - at
                 at, moved = upto, time.monotonic()
             else:
+                moved = time.monotonic() if self.unacked else moved
                 await asyncio.sleep(0.001)
                 self._repeat_lost()
         return at
@@ -161,25 +162,29 @@ class Bare:
         if not self.closed:
             write_packet(self.peer, PING)
 
+    async def keep_alive(self, every_s):
+        while not self.closed:
+            await asyncio.sleep(every_s)
+            self.ping()
 
-async def hold(a, *bares, every_s=0.5):
-    """Starts the attack's time, and keeps the connections alive until it is over."""
+
+async def hold(a, *bares):
+    """Starts the attack's time, and sends PINGs on these connections until it is over."""
     a.in_place()
-    while a.on():
-        for b in bares:
-            if not b.closed:
-                b.ping()
-        await asyncio.sleep(every_s)
+    a.tasks += [asyncio.create_task(b.keep_alive(0.5)) for b in bares]
+    await a.rest()
 
 
 async def connect(a, acks=True, **how):
-    return Bare(await a.connect(**how), acks)
+    """The connection lives until the attack ends, however long others take to set up."""
+    b = Bare(await a.connect(**how), acks)
+    a.tasks.append(asyncio.create_task(b.keep_alive(10)))
+    return b
 
 
 async def connect_if_any(a, **how):
-    """Connects. None: the node accepts no new connection within the time that honest clients
-    wait."""
+    """Connects. None: the node accepts no new connection."""
     try:
-        return await connect(a, wait_s=a.slow, **how)
+        return await connect(a, wait_s=limit_of(a.slow), **how)
     except Failed:
         return None

@@ -18,7 +18,8 @@ async def steadily(a, write, per_s):
     """Calls write(n) per_s times a second, evenly, until the attack ends."""
     begun = time.monotonic()
     while a.on():
-        while a.sent < (time.monotonic() - begun) * per_s:
+        due = min((time.monotonic() - begun) * per_s, a.sent + per_s)  # a slow machine never catches up
+        while a.sent < due:
             write(a.sent)
             a.sent += 1
         await asyncio.sleep(0.001)
@@ -60,8 +61,7 @@ async def ticking_streams(a):
         a.sent += STREAMS
         if not a.on():
             break
-    while a.on():
-        await asyncio.sleep(0.1)
+    await a.rest()
 
 
 @case("requests to reverse 30 MB of text, whose last byte comes at once", on="alone")
@@ -77,5 +77,4 @@ async def long_texts(a):
     for b, whole in held:
         b.write(stream_frame(0, whole[-1:], offset=len(whole) - 1))
         a.sent += 1
-    while a.on():
-        await asyncio.sleep(0.1)
+    await a.rest()

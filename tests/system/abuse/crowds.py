@@ -6,6 +6,7 @@ import subprocess
 
 from quic_peer import check
 
+from .bare import hold
 from .table import case
 
 
@@ -30,17 +31,11 @@ class Crowd:
         await self.process.communicate()
 
 
-async def rest(a):
-    a.in_place()
-    while a.on():
-        await asyncio.sleep(0.1)
-
-
 @case("more calls than there is room for", rpc_call_limit=5)
 async def call_limit(a):
     async with Crowd(a, "0.0.0.0", 3, 900):
         a.sent = 2700
-        await rest(a)
+        await hold(a)
 
 
 @case("4,840 connections from 22 networks, each with a call that does not end", on="alone", quic_ended_in_use=1)
@@ -56,7 +51,7 @@ async def many_networks(a):
             if i < 18:
                 await crowd.holds()
         await asyncio.sleep(5)  # the node has no room for all of them
-        await rest(a)
+        await hold(a)
 
 
 @case("960 connections that hold 4 KiB of every 16, and 300 for what is left in one piece", on="alone")
@@ -66,4 +61,4 @@ async def split_memory(a):
         async with Crowd(a, a.place.attacker_address, 300, 4, 4700, 1) as large:
             await large.holds()
             a.sent = 960 * 64 + 1200
-            await rest(a)
+            await hold(a)

@@ -6,10 +6,17 @@ import random
 import socket
 import struct
 
+from quic_peer import TIMED
+
+from .bare import hold
+from .places import LOW_LIMITS
 from .table import case
 
 RNG = random.Random(5)
 BATCH = 32
+# Datagrams a second. What a node does with more than it can read depends on its speed. 0: as many as go.
+RATE = 0 if TIMED else 2000
+PAUSE_S = RATE and BATCH / RATE
 RETRY_TOKEN = 0x52  # the first byte of a Retry token, lib/quic/packet/token.h
 
 
@@ -32,7 +39,7 @@ async def spray(a, make):
                     a.sent += 1
                 except OSError:
                     break
-        await asyncio.sleep(0)
+        await asyncio.sleep(PAUSE_S)
 
 
 def spray_case(name, shows, make, **counters):
@@ -77,7 +84,7 @@ async def frames(a, make):
             for _ in range(BATCH):
                 s.send(head + make())
                 a.sent += 1
-            await asyncio.sleep(0.001)
+            await asyncio.sleep(PAUSE_S or 0.001)
 
 
 def frame_case(name, shows, counter, **how):
@@ -98,18 +105,31 @@ frame_case("loopback_source", "packets from 127.0.0.1", "drop_source", source="1
 # ---- floods from forged sources ----
 
 
+def limit_answers(a, per_s):
+    a.place.node.configure(limits={"stateless_answers": per_s})
+    a.place.node.ctl("reload")
+
+
 def flood_case(kind, shows, **counters):
     @case(shows, "flood_" + kind, **counters)
     async def attack(a):
+        if "quic_drop_answer_rate" in counters and not TIMED:
+            limit_answers(a, 500)  # far below RATE
         flood = await asyncio.create_subprocess_exec(
-            "nice", "-n", "10", a.build + "/tests/system/flood", "-i", a.interface, "-m", a.mac.hex(":"), "-k", kind, "-d", str(a.seconds),
+            "nice", "-n", "10", a.build + "/tests/system/flood", "-i", a.interface, "-m", a.mac.hex(":"), "-k", kind, "-d", "3600", "-r", str(RATE),
             "--match", str(a.place.node.pids()["dataplane"]), f"{a.addr[0]}:{a.addr[1]}", stdout=asyncio.subprocess.DEVNULL)  # fmt: skip
-        await flood.wait()
+        try:
+            await a.wait(lambda: any(name in a.grown() for name in a.entry.counters), "the flood does not begin")
+            await hold(a)
+        finally:
+            flood.kill()
+            await flood.wait()
+            limit_answers(a, LOW_LIMITS["limits"]["stateless_answers"])
 
 
-flood_case("initial", "real first flights from forged sources, as many as go", quic_retry_sent=1000, quic_retry_starts=1)
-flood_case("reset", "short headers from forged sources, as many as go", quic_reset_sent=1000, quic_drop_answer_rate=1)
-flood_case("junk", "junk from forged sources, as many as go", quic_vn_sent=1, quic_drop_answer_rate=1)
+flood_case("initial", "real first flights from forged sources", quic_retry_sent=1000, quic_retry_starts=1)
+flood_case("reset", "short headers from forged sources", quic_reset_sent=1000, quic_drop_answer_rate=1)
+flood_case("junk", "junk from forged sources", quic_vn_sent=1, quic_drop_answer_rate=1)
 
 
 @case("a client's datagrams, each sent eight times more", light=True, quic_rx_datagrams=100)

@@ -6,8 +6,8 @@ import struct
 
 from quic_peer import check, frame, request
 
-from .bare import connect, connect_if_any, packed, stream_frame
-from .crowds import Crowd, rest
+from .bare import connect, connect_if_any, hold, packed, stream_frame
+from .crowds import Crowd
 from .table import case
 
 HALF = request(1, "echo", b"x" * 300)[:140]
@@ -50,7 +50,7 @@ async def full_route(a):
     async with Crowd(a, a.place.attacker_address, 170, 11) as crowd:
         await crowd.holds()
         a.sent = 10_000 + 1_870
-        await rest(a)
+        await hold(a)
 
 
 def bad_case(name, shows, call, **counters):

@@ -3,50 +3,59 @@ answered in time."""
 
 import asyncio
 import json
-import os
 import signal
 
 KINDS = ("small", "large", "streaming", "new")
 LEAST = 0.9
-
-
-def friend_program(build):
-    """The client's program. If the build has none, as with an old commit, that of this tree."""
-    path = f"{build}/tests/system/friend"
-    return path if os.path.exists(path) else "build/release/tests/system/friend"
+FEWEST = 3  # answers of each kind during an attack
 
 
 class Friends:
     """The honest clients of the place (place.honest), all running."""
 
     def __init__(self):
-        self.clients = {}
+        self.clients, self.readers, self.windows = {}, [], 1
+        self.reports = {}  # the last line of each client
 
     @classmethod
     async def start(cls, place, slow):
         found = cls()
         for name, before, own in place.honest:
             found.clients[name] = await asyncio.create_subprocess_exec(
-                "nice", "-n", "-10", *before, friend_program(place.build), f"{place.addr[0]}:{place.addr[1]}", own, str(slow), stdout=asyncio.subprocess.PIPE)  # fmt: skip
-        for client in found.clients.values():
-            await client.stdout.readline()  # it has its connections, and is ready
+                "nice", "-n", "-10", *before, f"{place.build}/tests/system/friend", f"{place.addr[0]}:{place.addr[1]}", own, str(slow), stdout=asyncio.subprocess.PIPE)  # fmt: skip
+        for name, client in found.clients.items():
+            found.reports[name] = await client.stdout.readline()  # it has its connections, and is ready
+            found.readers.append(asyncio.create_task(found.read(name)))
         return found
+
+    async def read(self, name):
+        async for line in self.clients[name].stdout:
+            self.reports[name] = line
+        await self.clients[name].wait()
+
+    def signal(self, number):
+        for client in self.clients.values():
+            if client.returncode is None:
+                client.send_signal(number)
 
     def begin_window(self):
-        for client in self.clients.values():
-            if client.returncode is None:
-                client.send_signal(signal.SIGUSR1)
+        self.windows += 1
+        self.signal(signal.SIGUSR1)
+
+    def so_far(self):
+        """name -> kind -> share answered, share refused, worst_ms, why. A call under way counts as
+        not answered."""
+        return {name: {k: judged([w[k] for w in json.loads(line)]) if line else (0.0, 0.0, 0.0, "no connection") for k in KINDS} for name, line in self.reports.items()}
+
+    def are_served(self):
+        """Whether there is no complaint, and enough calls of the newest window are answered."""
+        newest = [json.loads(line or "[]")[self.windows - 1 :] for line in self.reports.values()]
+        return all(w and all(w[0][k]["good"] >= FEWEST for k in KINDS) for w in newest) and not any(complaints(self.so_far()))
 
     async def result(self):
-        """name -> kind -> share answered, share refused, worst_ms, why."""
-        for client in self.clients.values():
-            if client.returncode is None:
-                client.terminate()
-        found = {}
-        for name, client in self.clients.items():
-            out, _ = await client.communicate()
-            found[name] = {k: judged([w[k] for w in json.loads(out)]) for k in KINDS} if out else dict.fromkeys(KINDS, (0.0, 0.0, 0.0, "no connection"))
-        return found
+        self.signal(signal.SIGTERM)
+        await asyncio.gather(*self.readers)
+        return self.so_far()
 
 
 def share(tallies, what="good", none=1.0):

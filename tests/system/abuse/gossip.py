@@ -21,7 +21,7 @@ async def liar(a):
     await probe.listen()
     peer = await probe.target.connect()
     own = update(probe.id, probe.own, probe.incarnation, tags=probe.tags)
-    for _ in range(20):
+    for _ in range(600):
         probe.seq += 1
         Stream(peer).send(ping(probe.id, probe.own, probe.seq, [own]))
         await asyncio.sleep(0.1)

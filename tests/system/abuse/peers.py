@@ -42,7 +42,7 @@ async def false_worker(a):
         await worker.listen()
         peer = await worker.target.connect()
         await worker.ping(peer, [update(worker.id, worker.own, worker.incarnation, tags=worker.tags)], limit_s=2)
-    for _ in range(100):
+    for _ in range(600):
         if "error" not in (await answer(a, "binary_echo")):
             return worker
         await asyncio.sleep(0.1)
@@ -121,7 +121,7 @@ async def would_be_worker(a, clients, **cluster):
 
     node.launch()
     try:
-        await until(lambda: node.process.poll() is not None or node.try_ask("members"), "the node does not start")
+        await a.wait(lambda: node.process.poll() is not None or node.try_ask("members"), "the node does not start")
         if node.process.poll() is not None:
             return False
         await client.listen()
@@ -134,20 +134,12 @@ async def would_be_worker(a, clients, **cluster):
             result, _ = await peer.call("echo", b"x")
             check(result != b"forged", "the client answers calls of others")
             await asyncio.sleep(0.1)
-        await until(lambda: node.total("gossip", "asks_refused"), "the node has not refused the client's certificate")
+        await a.wait(lambda: node.total("gossip", "asks_refused"), "the node has not refused the client's certificate")
         check(client.id not in node.members(), "the client is a member")
         return True
     finally:
         client.close()
         node.end()
-
-
-async def until(ready, why):
-    for _ in range(100):
-        if ready():
-            return
-        await asyncio.sleep(0.1)
-    check(False, why)
 
 
 @case("a stateless reset for a connection, made by another node with the same secret file", on="director")

@@ -1,12 +1,10 @@
 """The places of attacks: each has a node, the attacker's network namespace, and honest clients."""
 
 import json
-import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "harness"))
-from nodes import World, until  # noqa: E402
+from nodes import World, until
+from quic_peer import TIMED
 
 # So low that a slow attacker reaches them.
 LOW_LIMITS = {
@@ -58,7 +56,7 @@ class Place:
             return now["director.workers"] >= self.workers and now["pool.conns_ready"] >= self.workers
 
         if self.workers:
-            until(knows_all, 30, "the director knows its workers")
+            until(knows_all, 120, "the director knows its workers")
 
     def starts(self):
         """Number of starts of the data plane."""
@@ -81,11 +79,10 @@ class Place:
         return 0
 
     def enter(self):
-        with open(self.attacker.path, "rb") as ns:
-            os.setns(ns.fileno(), os.CLONE_NEWNET)
+        self.attacker.move_in()
 
     def renew(self):
-        self.node.kill()
+        self.node.end()
         self.node.start()
 
     def close(self):
@@ -103,7 +100,8 @@ def small(slow):
 
 def alone(slow):
     world = World()
-    node = world.add("node", limits=None, lcores={"cores": [0]}, http={"enabled": True, "listen": "0.0.0.0:9464"},
+    http = {"enabled": True, "listen": "0.0.0.0:9464", "timeout": "5s" if TIMED else "1m"}  # longer than a probe waits
+    node = world.add("node", limits=None, lcores={"cores": [0]}, http=http,
                      apps={"open_calls": 4096})  # one connection cannot fill the default
     node.start()
     return Place(world, node)

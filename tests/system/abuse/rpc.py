@@ -3,7 +3,7 @@
 import asyncio
 import struct
 
-from quic_peer import Failed, Stream, blob, frame, request
+from quic_peer import Failed, Stream, blob, frame, limit_of, request
 
 from .quic import again_and_again
 from .table import case
@@ -47,7 +47,7 @@ async def half_contexts(a):
         s.send(b"\x60\x00" + bytes(8191))
         a.sent += 1
     for s in streams:  # until rpc.request_timeout has ended them
-        await s._until(lambda s=s: s.reset is not None, 10 * a.slow)
+        await s._until(lambda s=s: s.reset is not None, limit_of(10 * a.slow))
 
 
 @case("streams that are opened and never written", quic_streams_opened=200)

@@ -7,7 +7,7 @@ import struct
 
 from aioquic.buffer import encode_uint_var as varint
 
-from quic_peer import check, frame, request
+from quic_peer import frame, limit_of, request
 
 from .bare import connect, connect_if_any, hold, packed, stream_frame
 from .table import case
@@ -17,14 +17,8 @@ COUNT = frame(b"count_stream") + frame(b"\xff\xff\xff\xff")
 NO_CREDIT = {"max_data": 1 << 30, "max_stream_data": 0}
 
 
-async def nothing(a):
-    a.in_place()
-    while a.on():
-        await asyncio.sleep(0.1)
-
-
-case("no attack: whether the machine has time for honest clients", "calm", "alone")(nothing)
-case("the same through a director", "director_calm", "director")(nothing)
+case("no attack: whether the machine has time for honest clients", "calm", "alone")(hold)
+case("the same through a director", "director_calm", "director")(hold)
 
 
 # ---- answers that stay in the node's send buffers ----
@@ -33,12 +27,11 @@ case("the same through a director", "director_calm", "director")(nothing)
 def unread_items(name, on, shows, streams, acks=True, **how):
     @case(shows, name, on, **({"quic_seg_exhausted": 1} if on == "alone" else {}))
     async def attack(a):
-        short = a.place.counters()["quic.seg_exhausted"]
         b = await connect(a, acks, **how)
         await b.send(packed(stream_frame(i, COUNT) for i in range(streams)))
         a.sent = streams
         if on == "alone":
-            await a.grows("quic.seg_exhausted", short)
+            await a.wait(lambda: "quic.seg_exhausted" in a.grown(), "the send buffers do not fill")
         await hold(a, b)
 
 
@@ -165,11 +158,6 @@ async def never_fin(a):
     b, done = await connect(a), 0
     for wanted in (300, 6300, 12300):
         await b.send(packed(stream_frame(i, request(i, "echo")) for i in range(done, wanted)))
-        for _ in range(100):
-            if len(b.answered) >= wanted:
-                break
-            await asyncio.sleep(0.02)
-        check(len(b.answered) >= wanted, f"{len(b.answered)} of {wanted} calls were answered")
         done = a.sent = wanted
-        open_streams = await a.settles("quic.streams", 50, limit_s=6)
-        check(open_streams <= 50, f"{open_streams} streams are open after {wanted} answered calls")
+        await a.wait(lambda: len(b.answered) >= a.sent, lambda: f"{len(b.answered)} of {a.sent} calls were answered", limit_of(2))
+        await a.wait(lambda: a.place.counters()["quic.streams"] <= 50, f"more than 50 streams are open after {wanted} answered calls", limit_of(6))

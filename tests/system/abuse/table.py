@@ -11,9 +11,8 @@ def case(shows, name=None, on="small", never=(), light=False, lasts=False, **cou
     """Registers an attack: async def attack(a), which runs while a.on(). on: the place that is
     attacked (places.py). counters: group_name=minimum growth, where the first _ stands for a dot; a
     value below 1 is a share of the datagrams or calls sent (a.sent). never: counters that may not
-    grow, written in the same way. light: the attack neither fills the node's core nor
-    races with its timeouts, so the case may run beside other tests. lasts: the node still works on the attack's input
-    afterwards, so what it holds is not checked."""
+    grow, written in the same way. light: the attack does not fill the node's core. lasts: the node still works
+    on the attack's input afterwards, so what it holds is not checked."""
 
     def register(attack):
         wanted = {key.replace("_", ".", 1): least for key, least in counters.items()}

@@ -51,8 +51,7 @@ async def slow_callers(a: Any) -> None:
         uploads = asyncio.create_task(trickle([sender.stream("upload", end=False) for _ in range(2)]))
         await reader.send(packed(stream_frame(i, frame(b"download")) for i in range(2)))
         a.sent = 6
-        while a.place.counters()["apps.places_used"] < a.sent:
-            await asyncio.sleep(0.05)
+        await a.wait(lambda: a.place.counters()["apps.places_used"] >= a.sent, "the places are not taken")
         a.in_place()
         upload, download = peer.stream("upload"), peer.stream("download", end=False)
         answers = await asyncio.gather(peer.call("job", b"x", wait_s=PATIENCE_S), upload.item(PATIENCE_S), download.item(PATIENCE_S))
@@ -72,9 +71,7 @@ async def unused_claims(a: Any) -> None:
             a.sent += 1
         a.in_place()
         check(await peer.call("job", b"x", wait_s=PATIENCE_S) == (b"1", None), "the call that waited failed")
-        async with asyncio.timeout(PATIENCE_S):
-            while a.place.counters()["queue.unused"] == 0:
-                await asyncio.sleep(0.05)
+        await a.wait(lambda: "queue.unused" in a.grown(), "no claim has lapsed", PATIENCE_S)
 
 
 @case("2,000 requests that announce 16 MB and send 1 kB", on="alone", light=True, never=["rpc_body_waits"])

@@ -3,8 +3,11 @@
  *
  * Each kind of call has its own schedule. Three kinds have one connection each, which is made again
  * when it is lost. The fourth makes a new connection for each call. SIGUSR1 starts a new window:
- * the calls of each window are counted separately. SIGTERM ends the schedule; then one line of JSON
- * has the windows. */
+ * the calls of each window are counted separately. A line of JSON has the windows, ten times a
+ * second. SIGTERM ends the schedule; the last line follows when all calls have ended.
+ *
+ * Without RPCNET_TIMED a call has 20 s instead of one, and the schedule pauses while calls of its
+ * kind pile up. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,8 +18,10 @@
 #include "util/err.h"
 
 #define MS          UINT64_C(1000000)
-#define PATIENCE_NS (1000 * MS * slow) /* a later answer counts as late */
+#define PATIENCE_NS ((timed ? 1000 : 20000) * MS * slow) /* a later answer counts as late */
 #define REDIAL_NS   (100 * MS)
+#define REPORT_NS   (100 * MS)
+#define PILE        4 /* calls of one kind that are under way */
 #define ASKS        1024
 #define WINDOWS     8
 #define ITEMS       3 /* items in a streaming call, echoed by the node */
@@ -45,6 +50,7 @@ struct tally {
 struct ask {
   struct friend *f;
   struct tally *t;
+  enum kind kind;
   struct rn_quic_conn *quic; /* only for NEW */
   uint64_t begun_ns;
   uint32_t items;
@@ -64,6 +70,7 @@ struct friend {
   struct line lines[NEW];
   struct ask asks[ASKS];
   uint64_t next_ns[KINDS];
+  uint32_t open[KINDS]; /* calls under way */
   struct tally windows[WINDOWS][KINDS];
   uint32_t window;
 };
@@ -71,6 +78,7 @@ struct friend {
 static uint8_t payload[10000];
 /* Factor for a busy machine: that many times fewer calls, and longer waits. */
 static uint64_t slow = 1;
+static bool timed;
 static volatile sig_atomic_t windows_wanted, stop;
 
 static void on_signal(int sig) {
@@ -95,6 +103,7 @@ static void done(struct ask *a, const char *why) {
     snprintf(t->why, sizeof(t->why), "%s", why);
   }
   a->used = false;
+  a->f->open[a->kind]--;
 }
 
 static void count_refusal(struct ask *a, const struct rn_rpc_result *r) {
@@ -136,7 +145,10 @@ static struct ask *ask_new(struct friend *f, enum kind kind, uint64_t now) {
   struct ask *a = f->asks;
   while (a->used)
     RN_ASSERT(++a < f->asks + ASKS); /* no call lasts much longer than PATIENCE_NS */
-  *a = (struct ask){ .f = f, .t = &f->windows[f->window][kind], .begun_ns = now, .used = true };
+  *a = (struct ask){
+    .f = f, .t = &f->windows[f->window][kind], .kind = kind, .begun_ns = now, .used = true
+  };
+  f->open[kind]++;
   a->t->asked++;
   return a;
 }
@@ -240,11 +252,7 @@ static bool all_ready(const struct friend *f) {
 }
 
 static bool is_waiting(const struct friend *f) {
-  for (const struct ask *a = f->asks; a < f->asks + ASKS; a++) {
-    if (a->used)
-      return true;
-  }
-  return false;
+  return f->open[SMALL] + f->open[LARGE] + f->open[STREAM] + f->open[NEW] > 0;
 }
 
 /* ---- the main loop ---- */
@@ -261,8 +269,10 @@ static void ask_what_is_due(struct friend *f) {
   for (int k = 0; k < KINDS; k++) {
     if (f->next_ns[k] + PATIENCE_NS < now)
       f->next_ns[k] = now;
-    for (; f->next_ns[k] <= now; f->next_ns[k] += plan[k].every_ns * slow)
-      begin(f, (enum kind)k, now);
+    for (; f->next_ns[k] <= now; f->next_ns[k] += plan[k].every_ns * slow) {
+      if (timed || f->open[k] < PILE)
+        begin(f, (enum kind)k, now);
+    }
   }
 }
 
@@ -293,10 +303,13 @@ static int run(struct friend *f) {
     fputs("friend: no connection\n", stderr);
     return 1;
   }
-  puts("ready");
-  while (!stop) {
+  for (uint64_t reported_ns = 0; !stop;) {
     if (f->window < (uint32_t)windows_wanted && f->window + 1 < WINDOWS)
       f->window++;
+    if (rn_client_now() - reported_ns > REPORT_NS) {
+      report(f);
+      reported_ns = rn_client_now();
+    }
     ask_what_is_due(f);
     step(f);
   }
@@ -311,6 +324,8 @@ int main(int argc, char **argv) {
   const struct rn_client_events ev = { .ready = on_ready, .closed = on_closed };
   struct rn_client_config cfg;
   char why[256];
+  const char *timed_text = getenv("RPCNET_TIMED");
+  timed = timed_text != NULL && timed_text[0] != '\0';
   rn_client_defaults(&cfg);
   if (argc == 4)
     slow = strtoul(argv[3], NULL, 10);
