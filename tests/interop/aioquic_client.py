@@ -11,11 +11,12 @@ import ssl
 import struct
 import sys
 import time
+from types import SimpleNamespace
 
 from aioquic.quic.packet import QuicProtocolVersion
 from aioquic.tls import CipherSuite
 
-from quic_peer import END, Failed, Stream, Target, check, frame, request, response
+from quic_peer import END, WAIT_S, Failed, Stream, Target, check, frame, in_time, limit_of, request, response, run_cases
 
 CASES = []
 # A version of the form that is reserved to force version negotiation (RFC 9000, 15).
@@ -28,7 +29,7 @@ def case(shows, name=None, limit_s=30, waits=False, special=False):
     only when it is named."""
 
     def register(run):
-        CASES.append((name or run.__name__, shows, limit_s, waits, special, run))
+        CASES.append(SimpleNamespace(name=name or run.__name__, shows=shows, limit_s=limit_of(limit_s), waits=waits, special=special, run=run))
         return run
 
     return register
@@ -39,7 +40,7 @@ def echo_case(name, size):
     async def run(target):
         peer = await target.connect()
         for _ in range(2):
-            await peer.echo(size, wait_s=50)
+            await peer.echo(size, wait_s=limit_of(50))
 
 
 for short, size in [("0", 0), ("1", 1), ("15", 15), ("100", 100), ("1k", 1000), ("10k", 10_000), ("100k", 100_000),
@@ -51,7 +52,7 @@ for short, size in [("0", 0), ("1", 1), ("15", 15), ("100", 100), ("1k", 1000), 
 async def concurrent_1000(target):
     peer = await target.connect()
     peer.gathers = True
-    await asyncio.gather(*(peer.echo(i % 300, wait_s=30) for i in range(1000)))
+    await asyncio.gather(*(peer.echo(i % 300, wait_s=limit_of(30)) for i in range(1000)))
 
 
 @case("30 connections at once, 10 calls each")
@@ -99,20 +100,20 @@ async def sum_stream_1000(target):
     check(got == frame(struct.pack("<q", 999 * 500 - 100_000)) + END, f"{got!r}")
 
 
-async def twenty_ticks(stream):
-    start, times = time.monotonic(), []
+async def twenty_ticks(stream, start):
+    times = []
     for i in range(20):
-        item = await stream.item(3)
+        item = await stream.item(limit_of(3))
         check(item == b"tick-%d" % i, f"{item!r} for tick {i}")
         times.append(time.monotonic() - start)
-    check(times[0] < 0.5 and 0.15 < times[-1] < 1.5, f"first tick after {times[0]:.2f} s, last after {times[-1]:.2f} s")
-    check(await stream.item(3) == b"", "no end after 20 ticks")
+    check(times[-1] > 0.15 and in_time(times[0], 0.5) and in_time(times[-1], 1.5), f"first tick after {times[0]:.2f} s, last after {times[-1]:.2f} s")
+    check(await stream.item(limit_of(3)) == b"", "no end after 20 ticks")
 
 
 @case("20 ticks arrive while the client sends a frame every 5 ms")
 async def tick_duplex(target):
     peer = await target.connect()
-    stream = peer.stream("tick_stream", end=False)
+    start, stream = time.monotonic(), peer.stream("tick_stream", end=False)
 
     async def send():
         while True:
@@ -121,7 +122,7 @@ async def tick_duplex(target):
 
     sender = asyncio.create_task(send())
     try:
-        await twenty_ticks(stream)
+        await twenty_ticks(stream, start)
         check(not sender.done(), "the client could not send")
     finally:
         sender.cancel()
@@ -132,8 +133,8 @@ async def tick_duplex(target):
 @case("20 ticks arrive while the client sends nothing but the method's name")
 async def tick_idle(target):
     peer = await target.connect()
-    stream = peer.stream("tick_stream", end=False)
-    await twenty_ticks(stream)
+    start, stream = time.monotonic(), peer.stream("tick_stream", end=False)
+    await twenty_ticks(stream, start)
     stream.send(END)
     await stream.rest()
 
@@ -149,7 +150,7 @@ async def err_stream(target):
 async def frames_5mb(target):
     peer = await target.connect()
     item = peer.rng.randbytes(5_000_000)
-    got = await peer.stream("echo_stream", [item, item]).rest(50)
+    got = await peer.stream("echo_stream", [item, item]).rest(limit_of(50))
     check(got == (frame(item) + frame(item) + END), f"{len(got)} bytes differ")
 
 
@@ -205,7 +206,7 @@ async def empty_frames(target):
         empty(stream.id, 20)
         empty(stream.id, 0)
         stream.send(whole[20:])
-        await stream._until(lambda: stream.fin, 5)
+        await stream._until(lambda: stream.fin, WAIT_S)
         empty(stream.id, len(whole), fin=True)
         check(response(stream.data)[1] == b"abc", "other bytes")
         await peer.echo(10)
@@ -214,7 +215,7 @@ async def empty_frames(target):
 @case("a client whose windows are 10,000 and 20,000 bytes gets its megabyte")
 async def small_windows(target):
     peer = await target.connect(max_data=20_000, max_stream_data=10_000)
-    await peer.echo(1 << 20, wait_s=25)
+    await peer.echo(1 << 20, wait_s=limit_of(25))
 
 
 @case("5 % of datagrams lost each way", limit_s=90)
@@ -222,7 +223,7 @@ async def loss_5pct(target):
     peer = await target.connect()
     peer.drop = 0.05
     for size in [100, 100_000, 1_000_000]:
-        await peer.echo(size, wait_s=60)
+        await peer.echo(size, wait_s=limit_of(60))
 
 
 @case("the handshake with 20 % of datagrams lost each way", limit_s=60)
@@ -231,7 +232,7 @@ async def loss_handshake(target):
         peer.drop = 0.2
 
     for _ in range(3):
-        await (await target.connect(before=lossy)).echo(100, wait_s=20)
+        await (await target.connect(before=lossy)).echo(100, wait_s=limit_of(20))
 
 
 @case("every datagram sent twice")
@@ -280,13 +281,13 @@ async def migrate(target, new_cid):
             peer.change_connection_id()
         try:
             for size in [100, 50_000]:
-                await peer.echo(size, wait_s=6)
+                await peer.echo(size, wait_s=limit_of(6))
         except Failed as e:
             raise Failed(f"after change {i + 1}: {e}") from None
         if new_cid:
             # Until the path is validated, ngtcp2 also counts the old path's connection IDs. A
             # client that replaces them meanwhile exceeds the limit.
-            await asyncio.sleep(0.3)
+            await asyncio.sleep(0.3 + 3 * peer._quic._loss.get_probe_timeout())
 
 
 @case("five new source ports with the old connection ID, as behind a NAT", limit_s=60)
@@ -307,7 +308,7 @@ async def port_change_busy(target):
         await asyncio.sleep(0.02)
         await peer.new_port()
 
-    await asyncio.gather(peer.echo(1 << 20, wait_s=40), change())
+    await asyncio.gather(peer.echo(1 << 20, wait_s=limit_of(40)), change())
 
 
 def long_header(version, size, dcid=b"12345678", scid=b"abcdefgh"):
@@ -318,7 +319,7 @@ def long_header(version, size, dcid=b"12345678", scid=b"abcdefgh"):
 @case("an unknown version is answered with Version Negotiation, in 1,200 bytes only, and never Version Negotiation itself")
 async def version_negotiation(target):
     for dcid, scid in [(b"12345678", b"abcdefgh"), (b"D" * 20, b"S"), (b"", b"")]:
-        answer = target.datagram(long_header(UNKNOWN_VERSION, 1200, dcid, scid))
+        answer = target.datagram(long_header(UNKNOWN_VERSION, 1200, dcid, scid), WAIT_S)
         check(answer, f"no answer to connection IDs of {len(dcid)} and {len(scid)} bytes")
         head = b"\0\0\0\0" + bytes([len(scid)]) + scid + bytes([len(dcid)]) + dcid
         check(answer[0] & 0x80 and answer[1 : 1 + len(head)] == head, f"{answer[:60].hex()}")
@@ -362,7 +363,7 @@ def violation(name, shows, code, *frames):
         await peer.echo(10)
         peer.send_raw_frames(*((kind, bytes.fromhex(body)) for kind, body in frames))
         try:
-            async with asyncio.timeout(3):
+            async with asyncio.timeout(limit_of(3)):
                 await peer.wait_closed()
         except TimeoutError:
             raise Failed("the connection stays open") from None
@@ -386,12 +387,12 @@ async def stateless_reset(target):
     check(known, "the node issued no connection ID")
     peer.close()
     loop, packet = asyncio.get_running_loop(), b"\x5a" + known[0].cid + os.urandom(80)
-    for _ in range(8):
+    for _ in range(limit_of(8)):
         await asyncio.sleep(1)
         answer = await loop.run_in_executor(None, target.datagram, packet)
         if answer:
             break
-    check(answer, "no answer within 8 s")
+    check(answer, "no answer")
     check(answer[-16:] == known[0].stateless_reset_token, "not the token that came with the connection ID")
     check(21 <= len(answer) < len(packet) and answer[0] & 0xC0 == 0x40, f"{len(answer)} bytes, {answer[:1].hex()}")
 
@@ -422,30 +423,6 @@ async def idle_40s(target):
     await peer.echo(1000)
 
 
-async def run(name, limit_s, body, args):
-    """Runs one case and prints its line. True if it passed."""
-    target = Target(args.sockaddr, args.cert, args.server_name)
-    try:
-        async with asyncio.timeout(limit_s):
-            await body(target)
-        print(f"ok {name}", flush=True)
-    except TimeoutError:
-        print(f"not ok {name}: not done after {limit_s} s", flush=True)
-        return False
-    except Exception as why:  # a case that raises has failed
-        print(f"not ok {name}: {why or type(why).__name__}", flush=True)
-        return False
-    finally:
-        target.close()
-    return True
-
-
-async def run_all(cases, args):
-    beside = [asyncio.create_task(run(n, limit, body, args)) for n, _, limit, waits, _, body in cases if waits]
-    results = [await run(n, limit, body, args) for n, _, limit, waits, _, body in cases if not waits]
-    return all(results + await asyncio.gather(*beside))
-
-
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, epilog="example: aioquic_client.py --addr 172.28.80.10:8080 --cert docker/tls/node.crt 'echo_*'"
@@ -456,17 +433,17 @@ def main():
     parser.add_argument("--list", action="store_true", help="print the names and what each shows, and exit")
     parser.add_argument("cases", nargs="*", metavar="CASE", help="cases to run, * and ? match (all that need no special node)")
     args = parser.parse_args()
-    chosen = [c for c in CASES if any(fnmatch.fnmatch(c[0], wanted) for wanted in args.cases)]
-    cases = chosen if args.cases else [c for c in CASES if args.list or not c[4]]
+    chosen = [c for c in CASES if any(fnmatch.fnmatch(c.name, wanted) for wanted in args.cases)]
+    cases = chosen if args.cases else [c for c in CASES if args.list or not c.special]
     if args.list:
-        for name, shows, *_ in cases:
-            print(f"{name:<24} {shows}")
+        for c in cases:
+            print(f"{c.name:<24} {c.shows}")
         return 0
     if not args.addr or not args.cert or not cases:
         parser.error("--addr and --cert are needed" if cases else f"no case {args.cases}; --list has them all")
     host, port = args.addr.rsplit(":", 1)
     args.sockaddr = socket.getaddrinfo(host.strip("[]"), int(port), type=socket.SOCK_DGRAM)[0][4]
-    return 0 if asyncio.run(run_all(cases, args)) else 1
+    return 0 if asyncio.run(run_cases(cases, lambda _: Target(args.sockaddr, args.cert, args.server_name))) else 1
 
 
 if __name__ == "__main__":

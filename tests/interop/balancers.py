@@ -12,7 +12,6 @@ example: tests/interop/balancers.py 'nftables*'
 import contextlib
 import fnmatch
 import json
-import os
 import shutil
 import signal
 import subprocess
@@ -20,15 +19,11 @@ import sys
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-os.chdir(ROOT)
-if not os.environ.get("RPCNET_IN_ENV") and not {"-h", "--help"} & set(sys.argv):
-    subprocess.run(["tests/interop/run", "--build"], check=True)
-    os.execv("tools/in-env", ["tools/in-env", "--balancers", "tests/interop/balancers.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import CASES, case, main, note  # noqa: E402
-from nodes import PORT, Namespace, check, run, until  # noqa: E402
-from wiring import sysctl  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import CASES, case, main, note
+from entry import ROOT, enter
+from nodes import PORT, Namespace, check, run, until
+from wiring import sysctl
 
 RUST = "build/interop-target/release/interop-client"
 RECIPES = ROOT / "share/balancer"
@@ -333,4 +328,5 @@ def here_and_in_guest():
 
 
 if __name__ == "__main__":
+    enter(crate=True, stage="--balancers")
     sys.exit(int(here_and_in_guest()))

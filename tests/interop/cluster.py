@@ -11,19 +11,21 @@ import sys
 import tempfile
 import threading
 import time
-import traceback
+from pathlib import Path
 from types import SimpleNamespace
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 import clusters.calls  # registers its cases
 import clusters.everybody  # the same
 import clusters.library  # the same
 import clusters.membership  # the same
 import gossip_probe
+from cases import report
 from clusters.common import CASES, case
-from clusters.world import Failed, World, check
+from clusters.world import World, check
+from entry import ROOT
 
 PARTS = ["director", "worker1", "worker2", "worker3", "node", "client"]
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 # ---- frame by frame: tests/interop/gossip_probe.py ----
 
@@ -51,28 +53,22 @@ for one in gossip_probe.CASES:
 
 def run(one, options):
     """Runs a case and prints its line. True if it passed."""
-    lines, start = [], time.monotonic()
-    world = World(SimpleNamespace(**vars(options), report=lambda text: lines.append(f"# {one.name}: {text}")))
-    watchdog = threading.Timer(one.limit_s, world.end_programs)
-    watchdog.start()
-    try:
-        one.run(world)
-        lines.append(f"ok {one.name}")
-    except Failed as why:
-        late = f" (ended after {one.limit_s} s)" if time.monotonic() - start >= one.limit_s else ""
-        lines.append(f"not ok {one.name}: {why}{late}")
-    except Exception as why:  # a case that raises has failed
-        where = traceback.extract_tb(why.__traceback__)[-1]
-        lines.append(f"not ok {one.name}: {type(why).__name__} {why} ({os.path.basename(where.filename)}:{where.lineno})")
-    finally:
+    def note(text):
+        print(f"# {one.name}: {text}\n", end="", flush=True)  # one write, because other threads print too
+
+    def end():
+        note(f"ended after {one.limit_s} s")
+        world.end_programs()
+
+    start = time.monotonic()
+    with World(SimpleNamespace(**vars(options), report=note)) as world:
+        watchdog = threading.Timer(one.limit_s, end)
+        watchdog.start()
+        passed = report(one.name, one.run, world, logs=world.logs if options.logs else list)
         watchdog.cancel()
-        if options.logs and lines[-1].startswith("not ok"):
-            lines[-1:-1] = [f"# {one.name}: {text}" for text in world.logs()]
-        world.close()
     if options.verbose:
-        lines.insert(-1, f"# {one.name}: {time.monotonic() - start:.0f} s")
-    print("\n".join(lines) + "\n", end="", flush=True)  # one write, because other threads print too
-    return lines[-1].startswith("ok")
+        note(f"{time.monotonic() - start:.0f} s")
+    return passed
 
 
 def chosen_cases(args, ours):

@@ -10,11 +10,12 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-import changes  # noqa: E402
-from nodes import BUILD, check, run  # noqa: E402
-from toolchain import Crate, cached_rustc, enter, report  # noqa: E402
+import changes
+from cases import report
+from entry import enter
+from nodes import BUILD, check, run
+from toolchain import Crate, cached_rustc
 
 MAIN = """
 use serde::{de::DeserializeOwned, Serialize};

@@ -22,26 +22,22 @@ import struct
 import subprocess
 import sys
 import time
-import traceback
 from dataclasses import dataclass, field
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if {"-h", "--help"} & set(sys.argv):
-    print(__doc__)
-    sys.exit()
-if not os.environ.get("RPCNET_IN_ENV"):
-    os.execv("tools/in-env", ["tools/in-env", "tests/interop/context_client.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from aioquic.quic import events  # noqa: E402
-from aioquic.quic.configuration import QuicConfiguration  # noqa: E402
-from aioquic.quic.connection import QuicConnection  # noqa: E402
-from cryptography import x509  # noqa: E402
-from cryptography.hazmat.primitives import hashes, serialization  # noqa: E402
-from cryptography.hazmat.primitives.asymmetric import ec  # noqa: E402
-from nodes import PORT, Failed, World, check, until  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from entry import enter
 
-PATIENCE_S = 60
+enter()
+from aioquic.quic import events
+from aioquic.quic.configuration import QuicConfiguration
+from aioquic.quic.connection import QuicConnection
+from cases import report
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+from nodes import PATIENCE_S, PORT, Failed, World, check, until
+
 PAGE = Path("docs/reference/protocol.md").read_text(encoding="utf-8")
 
 # ---- the wire format ----
@@ -286,10 +282,7 @@ class Lab:
         self.director = self.add("director", director={"enabled": True, "connect_timeout": "1m", "silence_timeout": "30s", "routes": [{"method": "*", "timeout": "none"}]})
         self.worker = self.add("worker", rpc={"trusted_directors": [dns("director")], "access": rules}, tracing={"metadata": ["token"]})
         self.worker.configure(cluster={"seeds": [self.director.addr], "tags": {"role": "worker"}})
-        for node in world.nodes:
-            node.launch()
-        for node in world.nodes:
-            node.wait_ready(PATIENCE_S)
+        world.start()
         self.log = Path(world.work, "calls.json")
         with self.log.open("wb") as out:
             follower = subprocess.Popen([f"{world.build}/tools/rpcnetctl", "--socket", self.worker.socket, "calls", "--follow", "--json"], stdout=out)
@@ -576,19 +569,6 @@ BOTH_WAYS = (
 WAYS = {"direct": (*BOTH_WAYS, load_report, trusted_director_is_believed), "director": BOTH_WAYS}
 
 
-def passes(name, function, *arguments):
-    """Runs a case and prints its line."""
-    try:
-        function(*arguments)
-    except Exception as why:  # a case that raises has failed; the others go on
-        print(f"not ok {name}: {why}", flush=True)
-        if not isinstance(why, Failed):
-            traceback.print_exc()
-        return False
-    print(f"ok {name}", flush=True)
-    return True
-
-
 def with_a_client(lab, way, case):
     with lab.connect(lab.worker if way == "direct" else lab.director) as client:
         case(lab, client)
@@ -598,12 +578,12 @@ def main():
     def chosen(name):
         return any(fnmatch.fnmatch(name, pattern) for pattern in sys.argv[1:] or ["*"])
 
-    results = [passes("page/examples", examples_are_read_and_written)] if chosen("page/examples") else []
+    results = [report("page/examples", examples_are_read_and_written)] if chosen("page/examples") else []
     cases = [(name, way, case) for way, listed in WAYS.items() for case in listed if chosen(name := f"{way}/{case.__name__}")]
     if cases:
         with contextlib.ExitStack() as cleanup:
-            lab = Lab(cleanup.enter_context(contextlib.closing(World())), cleanup)
-            results += [passes(name, with_a_client, lab, way, case) for name, way, case in cases]
+            lab = Lab(cleanup.enter_context(World()), cleanup)
+            results += [report(name, with_a_client, lab, way, case) for name, way, case in cases]
     if not results:
         return f"no such case: {' '.join(sys.argv[1:])}"
     return 0 if all(results) else 1

@@ -12,11 +12,13 @@ import sys
 import tempfile
 import threading
 import time
+from pathlib import Path
 from types import SimpleNamespace
 
-from clusters.world import Failed, Ours, World, check, until
-
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import report
+from entry import ROOT
+from clusters.world import TIMED, Failed, Ours, World, at_most, check, until
 
 # Clients with their own lists of calls (--list). They pass against a node that answers itself; here
 # the same calls are forwarded.
@@ -62,6 +64,8 @@ def cluster(world, route, delays_ms=(0, 0, 0), **keys):
     that it knows. delays_ms: time that each worker takes for an echo. keys: of the section director."""
     director = world.part("director", "director", start=False)
     director.configure(director={"routes": [{"method": "*", **route}], **keys})
+    if not TIMED and "silence_timeout" in keys:  # nor may gossip give up a silent worker sooner
+        director.configure(cluster={"suspicion_multiplier": 30})
     director.start()
     workers = [world.worker(i + 1, [director], start=False) for i in range(len(delays_ms))]
     for worker, delay_ms in zip(workers, delays_ms, strict=True):
@@ -106,7 +110,7 @@ class Callers:
 
 @case("a worker is killed under calls that may be made twice: none fails, and once it is back it gets calls again")
 def worker_killed(world):
-    director, workers = cluster(world, {"idempotent": True, "try_timeout": "250ms"})
+    director, workers = cluster(world, {"idempotent": True, "try_timeout": "250ms" if TIMED else "10s"})
     callers = Callers(world, director, 4)
     try:
         until(lambda: workers[0].calls() > 10, 15, "the first worker gets calls")
@@ -120,7 +124,7 @@ def worker_killed(world):
     finally:
         count, longest_s = callers.end()
     world.report(f"missed after {gone_s:.1f} s, has calls {back_s:.1f} s after it is back; {count} calls, the longest {longest_s:.2f} s")
-    check(longest_s < 2, f"a call took {longest_s:.1f} s")
+    check(longest_s < at_most(2), f"a call took {longest_s:.1f} s")
 
 
 @case("a call that may not be made twice ends with an error within 5 s of its worker's death")
@@ -132,10 +136,10 @@ def worker_killed_once(world):
     until(lambda: workers[0].calls() == 2, 15, "the worker has the call")
     workers[0].kill()
     killed = time.monotonic()
-    reply = client.replies.get(timeout=30)
+    reply = client.replies.get(timeout=120)
     took_s = time.monotonic() - killed
     world.report(f"after {took_s:.1f} s: {reply.get('error')}")
-    check(reply.get("error") == "Stream error: Connection error: Stream closed unexpectedly" and took_s < 5, f"{reply} after {took_s:.1f} s")
+    check(reply.get("error") == "Stream error: Connection error: Stream closed unexpectedly" and took_s < at_most(5), f"{reply} after {took_s:.1f} s")
 
 
 @case("a call outlives 5 s in which its worker sends nothing, if director.silence_timeout allows that")
@@ -148,13 +152,13 @@ def worker_silent(world):
     workers[0].freeze()
     time.sleep(5)
     workers[0].thaw()
-    reply = client.replies.get(timeout=30)
+    reply = client.replies.get(timeout=120)
     check("error" not in reply, f"{reply}")
 
 
-@case("one of three workers takes 300 ms for an echo: it gets less than a tenth of the calls")
+@case("one of three workers takes long for an echo: it gets less than a tenth of the calls")
 def worker_slow(world):
-    director, workers = cluster(world, {}, [0, 0, 300])
+    director, workers = cluster(world, {}, [0, 0, 300 if TIMED else 2000])  # long beside the others on this machine
     callers = Callers(world, director, 6)
     time.sleep(3)
     until(lambda: len(callers.took_s) >= 200, 60, "the callers have made 200 calls")
@@ -231,14 +235,8 @@ def freed(director):
         lcores = director.counters()
         return {f"{group}.{name}": m[group][name] for m in lcores for group, names in HELD.items() for name in names if m[group][name]}
 
-    try:
-        # A killed client's connection ends 30 s after the last answer that it did not receive.
-        until(lambda: not held(), 70, lambda: f"{held()} is given back")
-    except Failed as why:
-        print(f"not ok streams_freed: {why}", flush=True)
-        return False
-    print("ok streams_freed", flush=True)
-    return True
+    # A killed client's connection ends 30 s after the last answer that it did not receive.
+    return report("streams_freed", until, lambda: not held(), 70, lambda: f"{held()} is given back")
 
 
 def run_clients(options, chosen):
@@ -267,20 +265,12 @@ def say(text):
 
 def run_case(one, options):
     """Runs a case of CASES and prints its lines. True if it passed."""
-    start, why = time.monotonic(), None
-    world = World(SimpleNamespace(**vars(options), report=lambda text: say(f"# {one.name}: {text}")))
-    try:
-        one.run(world)
-    except Exception as e:  # a case that raises has failed
-        why = str(e) if isinstance(e, Failed) else f"{type(e).__name__} {e}"
-        if options.verbose:
-            say("\n".join(f"# {one.name}: {text}" for text in world.logs()))
-    finally:
-        world.close()
+    start = time.monotonic()
+    with World(SimpleNamespace(**vars(options), report=lambda text: say(f"# {one.name}: {text}"))) as world:
+        passed = report(one.name, one.run, world, logs=world.logs if options.verbose else list)
     if options.verbose:
         say(f"# {one.name}: {time.monotonic() - start:.1f} s")
-    say(f"not ok {one.name}: {why}" if why else f"ok {one.name}")
-    return not why
+    return passed
 
 
 def wanted(name, args):

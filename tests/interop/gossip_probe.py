@@ -4,7 +4,6 @@ the node pings."""
 
 import argparse
 import asyncio
-import contextlib
 import fnmatch
 import os
 import socket
@@ -19,7 +18,7 @@ from aioquic.quic.configuration import QuicConfiguration
 from aioquic.quic.connection import QuicConnection
 from aioquic.quic.events import StreamDataReceived
 
-from quic_peer import Failed, Stream, Target, blob, check
+from quic_peer import Failed, Stream, Target, blob, check, in_time, limit_of, run_cases
 
 CASES = []
 # A published node gives up after 500 ms; in the crate's example after 200 ms.
@@ -36,7 +35,7 @@ def case(shows, limit_s=20, waits=False):
     parallel with the others."""
 
     def register(run):
-        CASES.append(SimpleNamespace(name=run.__name__, shows=shows, limit_s=limit_s, waits=waits, run=run))
+        CASES.append(SimpleNamespace(name=run.__name__, shows=shows, limit_s=limit_of(limit_s), waits=waits, run=run))
         return run
 
     return register
@@ -208,7 +207,7 @@ class Probe:
         if self.server:
             self.server.close()
 
-    async def exchange(self, peer, message, wait_s=2.0, fin=False, split=None):
+    async def exchange(self, peer, message, fin=False, split=None):
         """Sends a message. Returns the answer's bytes, the seconds until its end, and (packet,
         length, fin) of each STREAM frame."""
         stream = Stream(peer)
@@ -219,7 +218,7 @@ class Probe:
             stream.send(message[split:])
         else:
             stream.send(message, fin=fin)
-        await stream._until(lambda: stream.fin, wait_s)
+        await stream._until(lambda: stream.fin, limit_of(2))
         took = time.monotonic() - start
         if not fin:
             stream.send(b"", fin=True)
@@ -248,9 +247,9 @@ class Probe:
         data, took, frames = await self.exchange(peer, message, **how)
         found = self.check_ack(data, self.seq)
         check(found.to == self.id, f"to {found.to}")
-        parts = [length for _, length, _ in frames if length]
-        check(parts == [len(data)], f"in STREAM frames of {parts} bytes")
-        check(took <= limit_s, f"after {took * 1000:.0f} ms")
+        parts = {length for _, length, _ in frames if length}  # a late ACK of ours brings a copy
+        check(parts == {len(data)}, f"in STREAM frames of {parts} bytes")
+        check(in_time(took, limit_s), f"after {took * 1000:.0f} ms")
         found.took, found.fin = took, frames[0][2]
         return found
 
@@ -291,7 +290,7 @@ async def acks_at_once(probe):
     # be split.
     for seq, (data, took, _) in zip(seqs, answers, strict=True):
         probe.check_ack(data, seq)
-        check(took <= 2 * ACK_S, f"after {took * 1000:.0f} ms")
+        check(in_time(took, 2 * ACK_S), f"after {took * 1000:.0f} ms")
 
 
 @case("a ping with FIN, as no published node sends it, is answered all the same")
@@ -321,7 +320,7 @@ async def ping_req_dead(probe):
     dead = (probe.args.listen, 9)
     data, took, _ = await probe.exchange(peer, ping_req(probe.id, dead, "nobody", 8))
     check(data == b"", f"{len(data)} bytes")
-    check(took <= HELP_S, f"after {took * 1000:.0f} ms")
+    check(in_time(took, HELP_S), f"after {took * 1000:.0f} ms")
     await probe.ping(peer)
 
 
@@ -340,9 +339,9 @@ async def dials_back(probe):
 
 async def heard(probe, count, wait_s):
     """Waits until the probe has been pinged `count` times."""
-    deadline = time.monotonic() + wait_s
+    deadline = time.monotonic() + limit_of(wait_s)
     while sum(m.kind == 0 for _, m in probe.heard) < count:
-        check(time.monotonic() < deadline, f"{len(probe.heard)} pings within {wait_s} s")
+        check(time.monotonic() < deadline, f"{len(probe.heard)} pings within {limit_of(wait_s)} s")
         await asyncio.sleep(0.01)
 
 
@@ -357,7 +356,7 @@ async def ping_req_alive(probe):
         data, took, _ = await other.exchange(peer, ping_req(other.id, probe.own, probe.id, 9))
         found = other.check_ack(data, 9, probe.own)
         check(found.sender == probe.id, f"from {found.sender}")
-        check(took <= HELP_S, f"after {took * 1000:.0f} ms")
+        check(in_time(took, HELP_S), f"after {took * 1000:.0f} ms")
     finally:
         other.close()
 
@@ -400,30 +399,6 @@ async def idle_pings(probe):
 # ---- running them ----
 
 
-async def run(one, args):
-    """Runs a case and prints its line. True if it passed."""
-    probe = Probe(args, one.name.replace("_", "-"))
-    try:
-        async with asyncio.timeout(one.limit_s):
-            await one.run(probe)
-        print(f"ok {one.name}", flush=True)
-        return True
-    except TimeoutError:
-        print(f"not ok {one.name}: not done after {one.limit_s} s", flush=True)
-    except Exception as why:  # a case that raises has failed
-        print(f"not ok {one.name}: {why or type(why).__name__}", flush=True)
-    finally:
-        with contextlib.suppress(Exception):
-            probe.close()
-    return False
-
-
-async def run_all(cases, args):
-    beside = [asyncio.create_task(run(c, args)) for c in cases if c.waits]
-    results = [await run(c, args) for c in cases if not c.waits]
-    return all(results + await asyncio.gather(*beside))
-
-
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, epilog="example: gossip_probe.py --addr 172.28.80.10:8080 --cert docker/tls/node.crt --key docker/tls/node.key acks"
@@ -448,7 +423,7 @@ def main():
         with socket.socket(family, socket.SOCK_DGRAM) as s:
             s.connect(args.sockaddr[:2])
             args.listen = s.getsockname()[0]
-    return 0 if asyncio.run(run_all(cases, args)) else 1
+    return 0 if asyncio.run(run_cases(cases, lambda one: Probe(args, one.name.replace("_", "-")))) else 1
 
 
 if __name__ == "__main__":

@@ -15,12 +15,12 @@ import tempfile
 from functools import partial
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-import rust_programs  # noqa: E402
-from nodes import BUILD, check, run, until  # noqa: E402
-from python_site import PATIENCE_S, ROOT, Program, be_alone, dev_node, generate_python, use_package  # noqa: E402
-from toolchain import enter, report  # noqa: E402
+import rust_programs
+from cases import report
+from entry import ROOT, enter
+from nodes import BUILD, PATIENCE_S, check, run, until
+from python_site import Program, be_alone, dev_node, generate_python, use_package
 
 NODE = "127.0.0.1:8080"
 # The words for a client, and the lines that it has to print. Each client has keys of its own, with its name for the "@".

@@ -22,11 +22,12 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import run  # noqa: E402
-from python_site import generate_python, use_package  # noqa: E402
-from toolchain import ROOT, cached_rustc, cc, enter, generate, install, report, side_by_side  # noqa: E402
+from cases import report
+from entry import ROOT, enter
+from nodes import run
+from python_site import generate_python, use_package
+from toolchain import cached_rustc, cc, generate, install, side_by_side
 
 HERE = ROOT / "tests/interop/typed"
 SERDE = ROOT / "tests/interop/serde"

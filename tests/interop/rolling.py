@@ -23,16 +23,13 @@ import threading
 import time
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if {"-h", "--help"} & set(sys.argv):
-    sys.exit(print(__doc__))
-if not os.environ.get("RPCNET_IN_ENV"):
-    subprocess.run(["tests/interop/run", "--build"], check=True)
-    os.execv("tools/in-env", ["tools/in-env", "--interop", "tests/interop/rolling.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, main, note  # noqa: E402
-from nodes import BUILD, PORT, Node, check, run, until  # noqa: E402
-from with_library import rpcnet  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, main, note
+from entry import enter
+
+enter(crate=True)
+from nodes import BUILD, PORT, Node, check, run, until
+from with_library import rpcnet
 
 RUST = "build/interop-target/release/interop-client"
 BUILDS = {"new": BUILD}

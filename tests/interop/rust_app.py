@@ -17,16 +17,16 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import World, check, run, until  # noqa: E402
-from toolchain import ROOT, Crate, enter, report  # noqa: E402
+from cases import choose, report
+from entry import ROOT, enter
+from nodes import PATIENCE_S, World, check, run, until
+from toolchain import Crate
 
 enter(crate=True)
-import rust_programs  # noqa: E402
-from with_context import CANCELLED, END, ERROR, OK, TIMEOUT, Answer, Client  # noqa: E402
+import rust_programs
+from with_context import CANCELLED, END, ERROR, OK, TIMEOUT, Answer, Client
 
-PATIENCE_S = 60
 TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 FAILED_ITEM = b"Error processing request"
 
@@ -43,10 +43,8 @@ class Rig:
         self.node.configure(tls={"ca": self.cert})
         self.node.launch()
         self.home = os.open("/proc/self/ns/net", os.O_RDONLY)
-        self.place = world.place()
-        with open(self.place.path, "rb") as namespace:
-            os.setns(namespace)
-        self.node.wait_ready(PATIENCE_S)
+        self.place = world.place().move_in()
+        self.node.wait_ready()
         self.client = Client(self.node.addr, ca=self.cert, cert=self.cert, key=f"{world.certs}/node.key")
         self.env = {**os.environ, "RPCNET_APP_SOCKET": f"{self.node.directory}/run/app.sock", "RPCNET_CA": self.cert, "RUST_BACKTRACE": "0"}
 
@@ -246,7 +244,7 @@ def node_away(rig):
         rig.node.kill()
         rig.await_line("dropped hang")
         rig.node.launch()
-        rig.node.wait_ready(PATIENCE_S)
+        rig.node.wait_ready()
         rig.await_line("attached to the node again")
         until(lambda: rig.client.call("same", timeout_ms=2000).status == OK, PATIENCE_S, "calls work again")
 
@@ -315,16 +313,12 @@ tokio = {{ version = "1", features = ["macros", "rt-multi-thread"] }}
 
 def main():
     cases = [answers_and_errors, context, panics, cancellation, quick_calls, streams, cut_uploads, flow_control, draining, worker, key_value, generated, node_away]
-    named = [word for word in sys.argv[1:] if word != "--long"]
-    world = World()
-    try:
+    chosen = choose(cases + [git_url] * ("--long" in sys.argv), [git_url])
+    with World() as world:
         rig = Rig(world)
-        chosen = [globals()[name] for name in named] or cases + [git_url] * ("--long" in sys.argv)
         results = [report(case.__name__, case, rig) for case in chosen]
         rig.client.close()
         return not all(results)
-    finally:
-        world.close()
 
 
 sys.exit(main())

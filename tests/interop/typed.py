@@ -14,10 +14,11 @@ import re
 import sys
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from nodes import World, check, run, until  # noqa: E402
-from toolchain import ROOT, WARNINGS, Crate, cached_rustc, cc, enter, generate, install, report, side_by_side  # noqa: E402
+from cases import report
+from entry import ROOT, enter
+from nodes import PATIENCE_S, World, check, run, until
+from toolchain import WARNINGS, Crate, cached_rustc, cc, generate, install, side_by_side
 
 HERE = ROOT / "tests/interop/typed"
 ODD = "\"Zoë\" 'n'\t\\ \u0301\u200b\x7f 🦀"
@@ -114,8 +115,8 @@ class Scene:
             process = self.host.popen(self.peers[server], "serve", self.script, *words, stdout=out, stderr=out,
                                       env={**os.environ, "RPCNET_APP_SOCKET": f"{self.node.directory}/run/app.sock"})
         try:
-            until(lambda: b"listening" in log.read_bytes(), 10, log.read_bytes)
-            answers = self.caller.run(self.peers[client], "call", self.script, self.cert, addr, timeout=60)
+            until(lambda: b"listening" in log.read_bytes(), PATIENCE_S, log.read_bytes)
+            answers = self.caller.run(self.peers[client], "call", self.script, self.cert, addr, timeout=PATIENCE_S)
         finally:
             process.terminate()
             check(process.wait() == 0 or server == "Rust", log.read_bytes()[-1000:])
@@ -134,15 +135,12 @@ class Scene:
 
 def main():
     enter(crate=True)
-    world = World()
-    try:
+    with World() as world:
         scene = Scene(world)
         if not (report("seven definitions compile without a warning", scene.build) and report(f"Rust calls Rust: {len(SCRIPT)} answers", scene.reference)):
             return 1
         return not all([report(f"{client} calls {server}: the same requests, responses and errors", scene.same, client, server)
                         for client, server in (("Rust", "C"), ("C", "Rust"), ("C", "C"))])
-    finally:
-        world.close()
 
 
 sys.exit(main())

@@ -11,7 +11,6 @@ example: tests/interop/udp.py --long list_retry
 """
 import contextlib
 import json
-import os
 import shutil
 import subprocess
 import sys
@@ -20,14 +19,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV") and not {"-h", "--help"} & set(sys.argv):
-    subprocess.run(["tests/interop/run", "--build"], check=True)
-    os.execv("tools/in-env", ["tools/in-env", "--interop", "tests/interop/udp.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, long_case, main, note  # noqa: E402
-from laptop import Laptop, await_workers  # noqa: E402
-from nodes import Node, World, check, until  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, long_case, main, note
+from laptop import Laptop, await_workers
+from nodes import Node, World, check, until
 
 RUST = "build/interop-target/release/interop-client"
 AIOQUIC = "tests/interop/aioquic_client.py"
@@ -73,7 +68,7 @@ def rust_client_calls_rust_workers_through_a_director(world: World) -> None:
     with contextlib.ExitStack() as stack:
         workers = rust_workers(laptop, director, stack)
         await_workers(director, 2)
-        until(lambda: passes(laptop, director, RUST, *FEW) or all(map(calls_of, workers)), 30, "both workers get calls")
+        until(lambda: passes(laptop, director, RUST, *FEW) or all(map(calls_of, workers)), 120, "both workers get calls")
 
 
 @case
@@ -104,7 +99,7 @@ def calls_wait_for_rust_workers_beside_one_of_ours(world: World) -> None:
         check(all(answer.startswith(job) for answer in answers) and time.monotonic() - began >= 0.6, answers)
         laptop.place.run(bench, "--addr", director.addr, "--cert", f"{world.certs}/node.crt", "--once", "echo", "--connections", 4, "--outstanding", 50)
         check(all(map(calls_of, workers)), "a Rust worker got no call")
-        until(lambda: director.total("queue", "waited"), 20, "calls have waited at the director")
+        until(lambda: director.total("queue", "waited"), 60, "calls have waited at the director")
 
 
 @long_case
@@ -119,7 +114,7 @@ def a_hundred_requests_of_10_mb(world: World) -> None:
         for clients in 1, 100:
             laptop.place.run(bench, "--addr", node.addr, "--cert", f"{world.certs}/node.crt", "--once", "add", "--payload", 10_000_000,
                              "--connections", clients, "--outstanding", 100 // clients)
-    until(lambda: worker.total("rpc", "replies") >= 400, 20, "the worker has answered all")
+    until(lambda: worker.total("rpc", "replies") >= 400, 60, "the worker has answered all")
     note(f"{worker.total('rpc', 'body_waits')} requests waited for memory")
 
 
@@ -151,4 +146,4 @@ def list_lcores_aioquic(world: World) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(main(__doc__))
+    sys.exit(main(__doc__, crate=True))

@@ -11,19 +11,15 @@ example: tests/interop/versions.py 'new_director_*'
 """
 import contextlib
 import copy
-import os
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
-os.chdir(Path(__file__).resolve().parents[2])
-if not os.environ.get("RPCNET_IN_ENV") and not {"-h", "--help"} & set(sys.argv):
-    subprocess.run(["tests/interop/run", "--build"], check=True)
-    os.execv("tools/in-env", ["tools/in-env", "--interop", "tests/interop/versions.py", *sys.argv[1:]])
-sys.path.insert(0, "tests/harness")
-from cases import case, main, note  # noqa: E402
-from nodes import BUILD, PORT, Node, check, run, until  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, main, note
+from entry import enter
+from nodes import BUILD, PORT, Node, check, run, until
 
 RUST = "build/interop-target/release/interop-client"
 RUST_CASES = ("echo_1", "echo_100k", "round_robin_4x1k", "echo_stream_500")
@@ -111,6 +107,6 @@ for version_of_director in None, "old", "new":
         mix(version_of_director, version_of_worker)
 
 if __name__ == "__main__":
-    if not {"-h", "--help"} & set(sys.argv):
-        BUILDS["old"] = run("tests/released/build").split()[-1]
+    enter(crate=True)
+    BUILDS["old"] = run("tests/released/build").split()[-1]
     sys.exit(main(__doc__))

@@ -3,7 +3,7 @@
 import time
 
 from .common import case, pool
-from .world import check, until
+from .world import at_most, check, until
 
 # ---- the client of the director ----
 
@@ -36,7 +36,7 @@ def fails_over(world, make_ill, limit_s, **options):
     gap = again - max(t for t, _ in client.events("token") if t < again)
     world.report(f"{gap:.1f} s without a token, {len(client.events('failed', now))} failures, then from {token['label']}")
     check(token["label"] != ill.id, "tokens from the one that failed")
-    check(gap <= limit_s, f"{gap:.1f} s without a token")
+    check(gap <= at_most(limit_s), f"{gap:.1f} s without a token")
 
 
 @case("its worker is killed: the client gets the rest from another", "client director worker1 worker2 worker3", limit_s=150)
@@ -78,11 +78,15 @@ def caller(world, strategy):
     until(lambda: calls.worker_ids() == {w.id for w in workers}, 20, "three workers in the registry")
     for _ in range(6):
         calls.ask("call", "echo", "warm-up")
+    until(lambda: sum(w.calls() for w in workers) >= 6, 2, "the workers have counted the calls")
     return calls, workers, [w.calls() for w in workers]
 
 
-def spread(workers, before):
-    return [w.calls() - b for w, b in zip(workers, before, strict=True)]
+def check_spread(workers, before, wanted):
+    def spread():
+        return [w.calls() - b for w, b in zip(workers, before, strict=True)]
+
+    until(lambda: spread() == wanted, 2, lambda: f"the calls are {wanted}, not {spread()}")
 
 
 @case("round robin: 300 selections are 100 each, 30 calls are 10 each", "worker1 worker2 worker3")
@@ -93,7 +97,7 @@ def round_robin(world):
     check(counts == [100, 100, 100], f"selections {counts}")
     for i in range(30):
         check(calls.ask("call", "echo", f"call-{i}") == {"ok": f"call-{i}"}, f"call {i}")
-    check(spread(workers, before) == [10, 10, 10], f"calls {spread(workers, before)}")
+    check_spread(workers, before, [10, 10, 10])
 
 
 @case("random: of 300 selections each gets 60 to 140", "worker1 worker2 worker3")
@@ -118,7 +122,7 @@ def least_connections(world):
         for _ in range(30):
             reply = calls.replies.get(timeout=10)
             check("ok" in reply.get("value", {}), f"{reply}")
-    check(spread(workers, before) == [10, 10, 10], f"calls {spread(workers, before)}")
+    check_spread(workers, before, [10, 10, 10])
 
 
 @case("a filter by tag chooses the one that has it; without any there is an error", "worker1 worker2 worker3")
@@ -126,7 +130,7 @@ def tag_filter(world):
     calls, workers, before = caller(world, "round_robin")
     for _ in range(10):
         check(calls.ask("call", "echo", "x", "role=worker", "label=worker2") == {"ok": "x"}, "no echo")
-    check(spread(workers, before) == [0, 10, 0], f"calls {spread(workers, before)}")
+    check_spread(workers, before, [0, 10, 0])
     answer = calls.ask("call", "echo", "x", "label=nobody")
     check(answer == {"error": "Connection error: No available workers"}, f"{answer}")
 
@@ -136,7 +140,7 @@ def call_all(world):
     calls, workers, before = caller(world, "round_robin")
     check(calls.ask("call_all", "echo", "all") == [{"ok": "all"}] * 3, "not three echoes")
     check(calls.ask("call_all", "echo", "one", "label=worker3") == [{"ok": "one"}], "not one echo")
-    check(spread(workers, before) == [1, 1, 2], f"calls {spread(workers, before)}")
+    check_spread(workers, before, [1, 1, 2])
     # Must come after the counts above, because a node of ours counts this as a call too.
     unknown = calls.ask("call_all", "nobody.home", "x")
     check(unknown == [{"error": "Stream error: Unknown method: nobody.home"}] * 3, f"{unknown}")

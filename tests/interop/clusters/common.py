@@ -7,7 +7,7 @@ import re
 import time
 from types import SimpleNamespace
 
-from .world import check, until
+from .world import SLACK_S, at_most, check, until
 
 CASES = []
 # Time for a director of ours to notice a change, at default intervals.
@@ -21,7 +21,7 @@ def case(shows, parts, limit_s=120, long=False, mixed=False):
     runs only with --long. mixed: needs at least one member of ours among `parts`."""
 
     def register(run):
-        CASES.append(SimpleNamespace(name=run.__name__, shows=shows, parts=parts.split(), limit_s=limit_s, long=long, mixed=mixed, run=run))
+        CASES.append(SimpleNamespace(name=run.__name__, shows=shows, parts=parts.split(), limit_s=limit_s + 5 * SLACK_S, long=long, mixed=mixed, run=run))
         return run
 
     return register
@@ -30,7 +30,7 @@ def case(shows, parts, limit_s=120, long=False, mixed=False):
 def limit(world):
     """The time within which the director has to notice a change. It is long for a published
     director in a cluster with nodes of ours."""
-    return SOON_S if world.is_ours("director") or not world.options.ours else SLOW_S
+    return at_most(SOON_S if world.is_ours("director") or not world.options.ours else SLOW_S)
 
 
 def in_time(world, what, seconds):

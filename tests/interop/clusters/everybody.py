@@ -4,7 +4,7 @@ client."""
 import time
 
 from .common import case
-from .world import check, until
+from .world import at_most, check, until
 
 
 def from_each(text):
@@ -52,5 +52,5 @@ def director_call_all(world):
     took = time.monotonic() - start
     dead = answer.pop(workers[1].id)
     world.report(f"one killed: after {took:.1f} s, {dead[0]}: {dead[1]}")
-    check(dead[0] == "error" and took < 3, f"{dead} after {took:.1f} s")
+    check(dead[0] == "error" and took < at_most(3), f"{dead} after {took:.1f} s")
     check(answer == {w.id: ("ok", "again") for w in (workers[0], workers[2])}, f"{answer}")

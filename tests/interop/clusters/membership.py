@@ -10,7 +10,7 @@ import time
 from types import SimpleNamespace
 
 from .common import SLOW_S, SOON_S, alive_share, at_once, case, check_pools, entry_of, in_time, limit, pool, state_of, tags_of
-from .world import check, rejoin, separate, until
+from .world import at_most, check, rejoin, separate, until
 
 # ---- joining ----
 
@@ -25,11 +25,11 @@ def join(world):
         ping = worker.first_ping(20)
         seen = sampler.wait_for(worker.addr, 20, since=0.0)
         world.report(f"{worker.name} selected {seen - worker.ready_at:.1f} s after it was ready, {seen - ping:.1f} s after its first ping")
-        slow += [worker.name] * (seen - ping > SOON_S)
+        slow += [worker.name] * (seen - ping > at_most(SOON_S))
         tags = tags_of(director, worker)
         check(tags.get("role") == "worker" and tags.get("label") == worker.name, f"{worker.name} has the tags {tags}")
         check(director.members()[worker.id]["addr"] == worker.addr, f"{director.members()[worker.id]}")
-    check(director.worker_ids() == {w.id for w in workers}, f"the registry has {director.worker_ids()}")
+    until(lambda: director.worker_ids() == {w.id for w in workers}, 0, lambda: f"the registry has all, not {director.worker_ids()}")
     check(not slow, f"{', '.join(slow)} later than {SOON_S} s after the first ping")
 
 
@@ -54,7 +54,7 @@ def no_worker(world):
     took = time.monotonic() - start
     want = {"success": False, "worker_addr": None, "worker_label": None, "connection_id": "conn-8", "message": "No workers available"}
     check(answer == want, f"{answer}")
-    check(took < 0.2, f"after {took:.2f} s")
+    check(took < at_most(0.2), f"after {took:.2f} s")
 
 
 @case("a worker bound to the wildcard address is selected by the address that its packets come from", "director")
@@ -87,7 +87,7 @@ def join_late(world):
     worker.wait_ready()
     took = sampler.wait_for(worker.addr, 20, since=there) - there
     world.report(f"selected {took:.1f} s after its network was there")
-    check(took <= SOON_S + 2, f"selected after {took:.1f} s")
+    check(took <= at_most(SOON_S + 2), f"selected after {took:.1f} s")
 
 
 # ---- failures and recovery ----
@@ -311,7 +311,7 @@ def our_drain(world):
     time.sleep(5)
     check(sampler.last(workers[0].addr) == gone, "selected again")
     world.report(f"not selected after {gone - started:.1f} s, ended {took:.1f} s later")
-    check(gone - started <= SOON_S, f"selected for another {gone - started:.1f} s")
+    check(gone - started <= at_most(SOON_S), f"selected for another {gone - started:.1f} s")
 
 
 # ---- several nodes ----

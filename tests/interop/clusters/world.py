@@ -16,7 +16,19 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "harness"))
 import nodes  # noqa: E402
-from nodes import PORT, START_S, Failed, check, until  # noqa: E402
+from nodes import PATIENCE_S, PORT, Failed, check  # noqa: E402
+
+TIMED = bool(os.environ.get("RPCNET_TIMED"))  # claims about speed are checked, as in the suite long
+SLACK_S = 0 if TIMED else 60  # is added to each limit of a wait, which then only ends a hang
+
+
+def until(ready, limit_s, what, every_s=0.05):
+    return nodes.until(ready, limit_s + SLACK_S, what, every_s)
+
+
+def at_most(seconds):
+    """An upper bound on real time."""
+    return seconds if TIMED else float("inf")
 
 
 class World(nodes.World):
@@ -63,7 +75,7 @@ class World(nodes.World):
         program = Program(self, role, self.place(), "--director", director.addr, *args)
         self.extras.append(program)
         program.launch()
-        program.event("ready", START_S)
+        program.event("ready", PATIENCE_S)
         return program
 
     def sampler(self, director):
@@ -135,6 +147,7 @@ class Program:
 
     def event(self, name, limit_s, since=0.0, count=1):
         """Waits for the count-th event of this name since `since`. Returns (time, line)."""
+        limit_s += SLACK_S
         deadline = time.monotonic() + limit_s
         while True:
             found = self.events(name, since)
@@ -151,9 +164,9 @@ class Program:
         with self.asking:
             self.send(*words)
             try:
-                reply = self.replies.get(timeout=wait_s)
+                reply = self.replies.get(timeout=wait_s + SLACK_S)
             except queue.Empty:
-                raise Failed(f"{self.role} did not answer to {' '.join(words)} within {wait_s} s") from None
+                raise Failed(f"{self.role} did not answer to {' '.join(words)} in time") from None
         check(reply["reply"] == words[0], f"answer to {reply['reply']} in place of {words[0]}")
         if "error" in reply:
             raise Failed(f"{words[0]}: {reply['error']}")
@@ -190,6 +203,8 @@ class Real(Program):
             args += ["--seed", seed.addr]
         for key, value in (tags or {}).items():
             args += ["--tag", f"{key}={value}"]
+        if not TIMED:  # a published node never again uses a connection on which it waited in vain
+            args += ["--ack-timeout", 5000]
         if period_ms:
             args += ["--period", period_ms]
         super().__init__(world, role, place, *args)
@@ -199,7 +214,7 @@ class Real(Program):
         self.wait_ready()
 
     def wait_ready(self):
-        self.ready_at = self.event("ready", START_S)[0]
+        self.ready_at = self.event("ready", PATIENCE_S)[0]
 
     def first_ping(self, limit_s):
         """Waits for this member's first ping to any member. Returns the ping's time."""
@@ -321,9 +336,9 @@ class Sampler:
         """Waits until the worker has not been named for quiet_s, although the director still
         answered. Returns the last time when it was named."""
         def gone():
-            now, last = time.monotonic(), self.last(addr) or 0.0
-            asked = [t for t, _ in self.samples[-5:]]
-            return len(asked) == 5 and asked[0] > now - quiet_s and last < now - quiet_s
+            last = self.last(addr) or 0.0
+            others = [t for t, _ in list(self.samples) if t > last]
+            return len(others) >= 20 and others[-1] - last > quiet_s
 
         until(gone, limit_s + quiet_s, lambda: f"{addr} is no longer selected (answers now: {self.recent()})")
         return self.last(addr) or 0.0

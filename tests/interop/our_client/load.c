@@ -101,7 +101,7 @@ static bool outstanding_10k(const struct target *t) {
   if (!all(&r, t, 30 * S_NS))
     return false;
   uint64_t took_ms = (rn_client_now() - start_ns) / MS_NS;
-  return (r.most == 10000 && took_ms < 16000) ||
+  return (r.most == 10000 && (!timed() || took_ms < 16000)) ||
          fail("%u outstanding at most, %llu ms in all", r.most, (unsigned long long)took_ms);
 }
 
@@ -112,7 +112,7 @@ static bool calls_100k(const struct target *t) {
                    .total = 100000,
                    .ahead = 10000,
                    .conns = 1 };
-  return all(&r, t, 60 * S_NS);
+  return all(&r, t, (timed() ? 60 : 600) * S_NS);
 }
 
 static bool round_robin(const struct target *t) {

@@ -15,7 +15,7 @@ static bool sleep_31s(const struct target *t) {
   if (ok) {
     uint64_t took_ms = (rn_client_now() - start_ns) / MS_NS;
     free(a.data);
-    ok = (a.err == RN_ERR_TIMEOUT && took_ms >= 29500 && took_ms < 32000) ||
+    ok = (a.err == RN_ERR_TIMEOUT && took_ms >= 29500 && (!timed() || took_ms < 32000)) ||
          fail("%s after %llu ms", rn_err_text(a.err), (unsigned long long)took_ms);
     ok = ok && same("error text", a.text, strlen(a.text), "Request timeout", 15);
   }

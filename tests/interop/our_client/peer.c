@@ -42,6 +42,11 @@ static void on_closed(void *user, struct rn_quic_conn *c, const struct rn_quic_c
            (unsigned long long)why->code);
 }
 
+bool timed(void) {
+  const char *value = getenv("RPCNET_TIMED");
+  return value != NULL && value[0] != '\0';
+}
+
 bool peer_open(struct peer *p, const struct target *t, uint32_t conns, uint32_t calls) {
   return peer_open_within(p, t, conns, calls, 12 * S_NS);
 }

@@ -10,6 +10,7 @@
 #define PEER_CONNS 4
 #define S_NS       UINT64_C(1000000000)
 #define MS_NS      UINT64_C(1000000)
+#define HANG_NS    (20 * S_NS) /* ends a wait for an item */
 
 /* The server under test. */
 struct target {
@@ -34,6 +35,8 @@ extern const struct kase unary_cases[], streaming_cases[], load_cases[], network
 bool fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Returns the note, and clears it. */
 const char *fail_take(void);
+/* Whether claims about speed are checked, as in the suite long: RPCNET_TIMED is set. */
+bool timed(void);
 
 /* A client with up to PEER_CONNS connections. */
 struct peer {

@@ -176,7 +176,7 @@ static bool ping_pong(const struct target *t) {
   bool ok = peer_open(&p, t, 1, 64) && begin(&p, "echo_stream", &x);
   for (uint32_t i = 0; ok && i < 100; i++) {
     ok = rn_rpc_client_send(x.call, x.out, numbered(i, x.out)) == RN_OK || fail("send %u", i);
-    ok = ok && peer_until(&p, &x.got, i + 1, 3 * S_NS);
+    ok = ok && peer_until(&p, &x.got, i + 1, HANG_NS);
   }
   x.held = false;
   if (ok)
@@ -193,19 +193,21 @@ static bool tick_duplex(const struct target *t) {
   struct exchange x = { .want_count = 20, .make = numbered, .want = tick, .held = true };
   struct peer p;
   uint32_t sent = 0;
-  bool ok = peer_open(&p, t, 1, 64) && begin(&p, "tick_stream", &x);
+  bool ok = peer_open(&p, t, 1, 64);
   uint64_t start_ns = rn_client_now();
-  while (ok && x.got < 20 && rn_client_now() < start_ns + 3 * S_NS) {
+  ok = ok && begin(&p, "tick_stream", &x);
+  while (ok && x.got < 20 && rn_client_now() < start_ns + HANG_NS) {
     if (x.done == 0 && rn_rpc_client_send(x.call, x.out, numbered(sent, x.out)) == RN_OK)
       sent++;
     ok = peer_idle(&p, 5 * MS_NS);
   }
   uint64_t took_ms = (rn_client_now() - start_ns) / MS_NS;
+  ok = ok && (x.got == 20 || fail("%u ticks came while the client was sending", x.got));
   x.held = false;
   if (ok && x.done == 0)
     pump(&x);
   ok = finish(&p, &x, ok);
-  if (ok && (sent < 15 || took_ms < 150 || took_ms > 1500))
+  if (ok && (took_ms < 150 || (timed() && (sent < 15 || took_ms > 1500))))
     ok = fail("%u frames sent, 20 ticks in %llu ms", sent, (unsigned long long)took_ms);
   peer_close(&p);
   return ok;
@@ -216,7 +218,7 @@ static bool tick_idle(const struct target *t) {
   struct exchange x = { .want_count = 20, .make = numbered, .want = tick, .held = true };
   struct peer p;
   bool ok = peer_open(&p, t, 1, 64) && begin(&p, "tick_stream", &x) &&
-            peer_until(&p, &x.got, 20, 3 * S_NS);
+            peer_until(&p, &x.got, 20, HANG_NS);
   x.held = false;
   if (ok && x.done == 0)
     pump(&x);
@@ -237,7 +239,7 @@ static bool early_cancel(const struct target *t) {
   bool ok = peer_open(&p, t, 1, 64);
   for (uint32_t i = 0; ok && i < 50; i++) {
     struct exchange x = { .send_count = 1, .want_count = 1, .make = count_1m, .want = token };
-    ok = begin(&p, "count_stream", &x) && peer_until(&p, &x.got, 1, 5 * S_NS);
+    ok = begin(&p, "count_stream", &x) && peer_until(&p, &x.got, 1, HANG_NS);
     if (x.call != NULL && p.client != NULL)
       rn_rpc_client_cancel(x.call);
     if (ok && x.err != RN_ERR_CANCEL)

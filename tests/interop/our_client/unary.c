@@ -87,7 +87,7 @@ static bool sleep_300ms(const struct target *t) {
   uint64_t start_ns = rn_client_now();
   ok = ok && ask_for(&p, "sleep", &ms, sizeof(ms), &ms, sizeof(ms));
   uint64_t took_ms = (rn_client_now() - start_ns) / MS_NS;
-  if (ok && (took_ms < 295 || took_ms > 1500))
+  if (ok && (took_ms < 295 || (timed() && took_ms > 1500)))
     ok = fail("took %llu ms", (unsigned long long)took_ms);
   peer_close(&p);
   return ok;

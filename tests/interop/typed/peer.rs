@@ -86,6 +86,7 @@ async fn run(args: Vec<String>) {
     SCRIPT.lock().unwrap().extend(script.lines().map(|line| line.split('\t').map(String::from).collect()));
     if args[1] == "call" {
         let (addr, config) = (args[4].parse().unwrap(), RpcConfig::new(&args[3], "0.0.0.0:0").with_server_name("localhost"));
+        let config = config.with_default_stream_timeout(std::time::Duration::from_secs(60));
         call(addr, &config).await;
         return call_inference(addr, config).await;
     }

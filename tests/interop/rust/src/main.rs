@@ -8,6 +8,11 @@ mod methods;
 mod plain;
 mod server;
 
+/// Whether claims about speed are checked, as in the suite `long`.
+fn timed() -> bool {
+    std::env::var_os("RPCNET_TIMED").is_some_and(|value| !value.is_empty())
+}
+
 /// usage: interop-gen DIRECTORY DEFINITION... Runs the crate's generator.
 fn generate() {
     let mut args = std::env::args().skip(1);

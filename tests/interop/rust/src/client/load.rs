@@ -1,10 +1,7 @@
 //! Many calls at once.
-use super::{case, check, pattern, same, unary, Case, Outcome, Target};
+use super::{case, check, in_time, pattern, same, unary, Case, Outcome, Target};
 use futures::{stream, TryStreamExt};
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{sync::Arc, time::Instant};
 
 type T = Arc<Target>;
 
@@ -31,7 +28,7 @@ async fn outstanding_10k(t: T) -> Outcome {
     stream::iter((0..CALLS).map(Ok)).try_for_each_concurrent(None, one).await?;
     // If the last call was sent before the first answer came, all were open at once.
     let took = start.elapsed();
-    check(took < Duration::from_millis(2 * SLEEP_MS), || format!("took {took:?}: not all were outstanding at once"))
+    check(in_time(took, 2 * SLEEP_MS), || format!("took {took:?}: not all were outstanding at once"))
 }
 
 async fn calls_100k(t: T) -> Outcome {

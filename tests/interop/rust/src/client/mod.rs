@@ -26,6 +26,9 @@ begin so; one that begins with - takes cases away again. Cases that mostly wait 
 
 example: interop-client --addr 172.28.80.10:8080 --cert docker/tls/node.crt 'echo_*' fail_text";
 
+/// Ends a hang. It is below the node's timeouts, which would end the wait too.
+pub const PATIENCE: Duration = Duration::from_secs(25);
+
 /// Why a case failed.
 pub type Outcome = Result<(), String>;
 type Run = fn(Arc<Target>) -> Pin<Box<dyn Future<Output = Outcome> + Send>>;
@@ -40,7 +43,7 @@ pub struct Target {
 pub struct Case {
     pub name: &'static str,
     pub shows: &'static str,
-    /// The case fails after this time.
+    /// With RPCNET_TIMED the case fails after this time, otherwise after ten times as long.
     pub limit_s: u64,
     /// The case mostly waits, so it runs in parallel with the others.
     pub waits: bool,
@@ -61,7 +64,7 @@ pub(crate) use case;
 impl Target {
     pub fn config(&self) -> RpcConfig {
         let any = if self.addr.is_ipv6() { "[::]:0" } else { "0.0.0.0:0" };
-        RpcConfig::new(&self.cert, any).with_server_name(&self.server_name)
+        RpcConfig::new(&self.cert, any).with_server_name(&self.server_name).with_default_stream_timeout(PATIENCE)
     }
 
     pub async fn client(&self) -> Result<RpcClient, String> {
@@ -108,6 +111,11 @@ pub fn check(condition: bool, why: impl FnOnce() -> String) -> Outcome {
     } else {
         Err(why())
     }
+}
+
+/// An upper bound on real time, which holds only with RPCNET_TIMED.
+pub fn in_time(took: Duration, limit_ms: u64) -> bool {
+    !crate::timed() || took < Duration::from_millis(limit_ms)
 }
 
 struct Options {
@@ -181,10 +189,10 @@ fn chosen(cases: Vec<Case>, wanted: &[String]) -> Vec<Case> {
 
 /// Runs one case and prints its line. True if it passed.
 async fn run(case: Case, target: Arc<Target>) -> bool {
-    let limit = Duration::from_secs(case.limit_s);
+    let limit = Duration::from_secs(case.limit_s * if crate::timed() { 1 } else { 10 });
     let outcome = match tokio::spawn(tokio::time::timeout(limit, (case.run)(target))).await {
         Ok(Ok(outcome)) => outcome,
-        Ok(Err(_)) => Err(format!("not done after {} s", case.limit_s)),
+        Ok(Err(_)) => Err(format!("not done after {limit:?}")),
         Err(e) => Err(format!("{e}")),
     };
     match &outcome {

@@ -84,10 +84,7 @@ async fn calls(c: &rpcnet::RpcClient, what: &str) -> Outcome {
         }
         Outcome::Ok(())
     };
-    timeout(Duration::from_secs(8), all)
-        .await
-        .unwrap_or(Err("no answer for 8 s".into()))
-        .map_err(|e: String| format!("{what}: {e}"))
+    timeout(super::PATIENCE, all).await.unwrap_or(Err("no answer".into())).map_err(|e: String| format!("{what}: {e}"))
 }
 
 async fn changes(t: T, n: usize) -> Outcome {

@@ -1,5 +1,5 @@
 //! The three kinds of streaming, errors inside a stream, full duplex, early ends.
-use super::{case, check, pattern, same, unary, Case, Outcome, Target};
+use super::{case, check, in_time, pattern, same, unary, Case, Outcome, Target};
 use futures::{stream, Stream, StreamExt};
 use rpcnet::{streaming::StreamError, RpcClient, RpcError};
 use std::{
@@ -128,8 +128,7 @@ async fn sum(t: T, n: i64) -> Outcome {
     same("sum", &got, &want.to_le_bytes())
 }
 
-/// Receives the 20 ticks and the end; counts them in `seen`. The first has to come within 0.5 s of
-/// the call, the last 0.15 to 1.5 s after the call.
+/// Receives the 20 ticks and the end; counts them in `seen`. The last takes at least 0.15 s.
 async fn ticks<S>(c: &RpcClient, send: S, seen: Arc<AtomicUsize>) -> Outcome
 where
     S: Stream<Item = Vec<u8>> + Send + 'static,
@@ -148,8 +147,8 @@ where
     }
     let last = start.elapsed();
     check(items.next().await.is_none(), || "more than 20 ticks".into())?;
-    let in_time = first < Duration::from_millis(500) && (150..1500).contains(&last.as_millis());
-    check(in_time, || format!("first tick after {first:?}, last after {last:?}"))
+    let paced = last.as_millis() >= 150 && in_time(first, 500) && in_time(last, 1500);
+    check(paced, || format!("first tick after {first:?}, last after {last:?}"))
 }
 
 async fn tick_duplex(t: T) -> Outcome {
@@ -166,7 +165,8 @@ async fn tick_duplex(t: T) -> Outcome {
     };
     ticks(&c, send, Arc::default()).await?;
     let sent = sent.load(Ordering::SeqCst);
-    check((15..1_999).contains(&sent), || format!("the client had sent {sent} items by the last tick"))
+    let least = if crate::timed() { 15 } else { 0 };
+    check((least..1_999).contains(&sent), || format!("the client had sent {sent} items by the last tick"))
 }
 
 async fn tick_idle(t: T) -> Outcome {
@@ -199,9 +199,7 @@ async fn empty_item_ends(t: T) -> Outcome {
 }
 
 async fn frames_5mb(t: T) -> Outcome {
-    // One item may take longer than the crate's default timeout of 3 s.
-    let config = t.config().with_default_stream_timeout(Duration::from_secs(25));
-    let c = RpcClient::connect(t.addr, config).await.map_err(|e| e.to_string())?;
+    let c = t.client().await?;
     let send: Items = vec![pattern(5_000_000, 1), pattern(5_000_000, 2)];
     exchange(&c, "echo_stream", stream::iter(send.clone()), &send).await
 }
@@ -254,7 +252,7 @@ async fn early_drop(t: T) -> Outcome {
     let start = Instant::now();
     unary::echo_one(&c, 1 << 20, 1).await?;
     let took = start.elapsed();
-    check(took < Duration::from_secs(5), || format!("an echo of 1 MiB then took {took:?}"))
+    check(in_time(took, 5_000), || format!("an echo of 1 MiB then took {took:?}"))
 }
 
 async fn unknown(t: T) -> Outcome {
@@ -263,7 +261,7 @@ async fn unknown(t: T) -> Outcome {
     let items = c.call_streaming("no.such_stream", stream::iter(messages(2))).await.map_err(|e| e.to_string())?;
     let (got, end) = collect(items).await;
     let took = start.elapsed();
-    check(end == End::Marker && got.len() == 1 && took < Duration::from_secs(1), || {
+    check(end == End::Marker && got.len() == 1 && in_time(took, 1_000), || {
         format!("{} items, end {end:?} after {took:?}; expected one error frame and the end within 1 s", got.len())
     })?;
     unary::echo_one(&c, 100, 1).await

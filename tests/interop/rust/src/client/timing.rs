@@ -1,5 +1,5 @@
 //! Cases that mostly wait.
-use super::{case, check, same, unary, Case, Outcome, Target};
+use super::{case, check, in_time, same, unary, Case, Outcome, Target};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -21,8 +21,8 @@ async fn sleep_31s(t: T) -> Outcome {
         Ok(_) => return Err("answered".into()),
         Err(e) => same("error text", e.to_string().as_bytes(), b"Request timeout")?,
     }
-    let took_s = start.elapsed().as_secs_f64();
-    check((29.5..32.0).contains(&took_s), || format!("took {took_s:.1} s"))?;
+    let took = start.elapsed();
+    check(took.as_millis() >= 29_500 && in_time(took, 32_000), || format!("took {took:?}"))?;
     unary::echo_one(&c, 100, 1).await
 }
 
@@ -33,5 +33,5 @@ async fn idle_65s(t: T) -> Outcome {
     let start = Instant::now();
     unary::echo_one(&c, 100, 2).await?;
     let took = start.elapsed();
-    check(took < Duration::from_secs(2), || format!("the call after it took {took:?}"))
+    check(in_time(took, 2_000), || format!("the call after it took {took:?}"))
 }

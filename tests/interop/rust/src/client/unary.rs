@@ -140,8 +140,8 @@ async fn sleep(t: T) -> Outcome {
     let start = std::time::Instant::now();
     let params = 300u64.to_le_bytes();
     same("sleep", &call(&c, "sleep", &params).await?, &params)?;
-    let took_ms = start.elapsed().as_millis();
-    check((295..1500).contains(&took_ms), || format!("took {took_ms} ms"))
+    let took = start.elapsed();
+    check(took.as_millis() >= 295 && super::in_time(took, 1500), || format!("took {took:?}"))
 }
 
 async fn health(t: T) -> Outcome {

@@ -11,12 +11,14 @@ use std::{net::SocketAddr, time::Duration};
 use tokio::time::timeout;
 
 /// Limit for a new connection, and for an answer.
-pub const PATIENCE: Duration = Duration::from_secs(5);
+fn patience() -> Duration {
+    Duration::from_secs(if crate::timed() { 5 } else { 30 })
+}
 
 pub async fn connect(o: &Options, to: SocketAddr) -> Result<RpcClient, String> {
-    match timeout(PATIENCE, RpcClient::connect(to, o.rpc(&to))).await {
+    match timeout(patience(), RpcClient::connect(to, o.rpc(&to))).await {
         Ok(client) => client.map_err(|e| e.to_string()),
-        Err(_) => Err(format!("no connection to {to} within {PATIENCE:?}")),
+        Err(_) => Err(format!("no connection to {to} within {:?}", patience())),
     }
 }
 
@@ -27,7 +29,7 @@ pub async fn get_worker(
 ) -> Result<GetWorkerResponse, String> {
     let request = GetWorkerRequest { connection_id, prompt: prompt.to_string() };
     let params = bincode::serialize(&request).map_err(|e| e.to_string())?;
-    let answer = timeout(PATIENCE, c.call(GET_WORKER, params)).await.map_err(|_| "no answer".to_string())?;
+    let answer = timeout(patience(), c.call(GET_WORKER, params)).await.map_err(|_| "no answer".to_string())?;
     bincode::deserialize(&answer.map_err(|e| e.to_string())?).map_err(|e| e.to_string())
 }
 

@@ -78,7 +78,8 @@ pub fn any_like(addr: &SocketAddr) -> &'static str {
 impl Options {
     /// The configuration of a client that dials `to`.
     pub fn rpc(&self, to: &SocketAddr) -> RpcConfig {
-        RpcConfig::new(&self.cert, any_like(to)).with_server_name("localhost")
+        let silence = Duration::from_secs(if crate::timed() { 3 } else { 15 }); // the crate's default is 3 s
+        RpcConfig::new(&self.cert, any_like(to)).with_server_name("localhost").with_default_stream_timeout(silence)
     }
 }
 
