@@ -28,6 +28,13 @@ PYTHON_WARMUP_S = 0.5
 GUIDE_CODECS = {"bincode": (10_240, 12, 18), "msgpack": (9_800, 28, 35), "json": (15_300, 85, 120)}
 
 
+def without_errors(b: Bench, server: Any, load: Load, caller: Any = None) -> Round:
+    figures: Round = b.call(server, load, caller)
+    if figures["errors"]:
+        sys.exit(f"{figures['errors']} calls failed")
+    return figures
+
+
 def client(b: Bench) -> Part:
     """Several clients call the same node: the Rust crate's (published), librpcnet in an event loop, with its
     own thread, and blocking, and rpcnet-bench without the library (internal).
@@ -39,7 +46,7 @@ def client(b: Bench) -> Part:
         return lambda build, certs, addr, load, seconds: [*rpcnet_bench(build, certs, addr, replace(load, **changes), seconds), *words]
 
     def one(node: Node, outstanding: int, caller: Any) -> Round:
-        m = b.call(node, Load(outstanding=outstanding), caller)
+        m = without_errors(b, node, Load(outstanding=outstanding), caller)
         return {**m, "rps_per_cpu": 100 * m["rps"] / m["client_cpu_pct"]}
 
     always = {"published": crate_client, "loop": ours("--library=loop")}
@@ -76,7 +83,7 @@ def rust_app(b: Bench) -> Part:
     The application shares core 0 with its node. CPU time is that of all their processes."""
     loads = {"1 x 1": Load(outstanding=1), "1 x 64": Load(), "1 x 1,024": Load(outstanding=1024), "100 x 1": Load(connections=100, outstanding=1)}
     with b.servers(Published, Behind) as servers:
-        yield in_turn({name: {s.name: partial(b.call, s, replace(load, method="worker.echo") if isinstance(s, Behind) else load) for s in servers}
+        yield in_turn({name: {s.name: partial(without_errors, b, s, replace(load, method="worker.echo") if isinstance(s, Behind) else load) for s in servers}
                        for name, load in loads.items()})
 
 
