@@ -24,15 +24,12 @@ lcores: { count: 2 }
 tls: { cert: $work/tls/node.crt, key: $work/tls/node.key }
 cluster: { enabled: true }
 apps:
-  grace: 2s
+  grace: $(if_timed 2s 15s)
   tags: { role: worker }
   allow:
     - { user: root, methods: [greet, plus, times, divided_by, once, again] }
 TEXT
 start_node
-# grace DURATION: sets apps.grace. A restart may take long, but the test also waits for the grace to end.
-grace() { sed -i "s/grace: .*/grace: $1/" "$work/node.yaml" && ctl reload >/dev/null; }
-long_grace=$(if_timed 2s 1m)
 
 call() { in_peer "$build/tools/rpcnet-call" --ca "$work/tls/node.crt" 10.77.0.2:8080 "$@" 2>&1; }
 export PKG_CONFIG_PATH=$work/usr/lib/pkgconfig
@@ -118,7 +115,6 @@ start() {
   "$build/examples/example-calculator" 2>>"$work/calculator" &
   app=$!
 }
-grace "$long_grace"
 start
 check 'another application attaches' within 5 serves divided_by
 calls=$(total apps.calls)
@@ -148,7 +144,7 @@ check 'and in the log' grep -q 'application example-calculator (pid [0-9]*, user
 # ---- an application that is killed again and again ----
 
 # kill_it TIMES: runs tests/system/programs/app_kills.c; its output goes to $work/kills.
-kill_it() { grace "$long_grace" && in_peer "$build/tests/system/app-kills" 10.77.0.2:8080 "$1" >"$work/kills" 2>&1 && grace 2s; }
+kill_it() { in_peer "$build/tests/system/app-kills" 10.77.0.2:8080 "$1" >"$work/kills" 2>&1; }
 # says 'EXPRESSION of r': evaluates it with r, the last line of $work/kills.
 says() { tail -n 1 "$work/kills" | json "$1"; }
 # Address space and descriptors of the data plane and control. The data plane's heap is left out: it
@@ -195,11 +191,9 @@ check 'and others attach' within 5 serves divided_by
 
 # ---- a node whose control dies ----
 
-grace "$long_grace"
 kill -KILL "$(control)"
 check 'directors go on choosing the node' test "$(within 5 role)" = True
 check 'applications attach to the next control process' within 5 serves divided_by
-grace 2s
 kill -TERM "$app"
 wait "$app"
 check 'a node without one is no worker after a while' within 5 is_worker False

@@ -1,7 +1,7 @@
 /* tests/system/programs/steady.c: a client that makes one call after another on one connection.
  * When no answer comes for 50 ms, it dials again, every 50 ms, until the node answers. After
- * SIGTERM it reports the outages, as such a client sees them. RN_PATIENCE_MS replaces the first 50 ms, and
- * the second if it is less.
+ * SIGTERM it reports the outages, as such a client sees them. RN_PATIENCE_MS replaces the first
+ * 50 ms, and the second if it is less.
  *
  * With --stay METHOD it calls that method, and keeps its first connection however late an answer
  * is. After SIGTERM it waits for the answer to its last call. */
