@@ -28,8 +28,8 @@ from cases import case, main, note
 from entry import enter
 
 enter(crate=True)
-from nodes import BUILD, PORT, Node, check, run, until
-from with_library import rpcnet
+from nodes import BUILD, PORT, Node, check, run, until  # noqa: E402
+from with_library import rpcnet  # noqa: E402
 
 RUST = "build/interop-target/release/interop-client"
 BUILDS = {"new": BUILD}

@@ -24,8 +24,8 @@ from nodes import PATIENCE_S, World, check, run, until
 from toolchain import Crate
 
 enter(crate=True)
-import rust_programs
-from with_context import CANCELLED, END, ERROR, OK, TIMEOUT, Answer, Client
+import rust_programs  # noqa: E402
+from with_context import CANCELLED, END, ERROR, OK, TIMEOUT, Answer, Client  # noqa: E402
 
 TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 FAILED_ITEM = b"Error processing request"
