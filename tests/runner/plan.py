@@ -53,6 +53,8 @@ def meson(suite: str, of_meson: str, build: str, pace: Pace, seconds: float, **m
 def program(suite: str, line: str, seconds: float, *needs: str, pace: Pace = Pace.WAITS, **more: Any) -> Job:
     """A program that runs on this machine, and enters the build environment by itself."""
     env = {**BUILT, "RPCNET_NEEDS": ",".join(needs), **({"RPCNET_IMAGE": IMAGE} if "image" in needs else {}), **({"RPCNET_CRATE_BUILT": "1"} if "crate" in needs else {})}
+    if suite == "long":
+        env["RPCNET_TIMED"] = "1"  # its jobs run alone, so they check claims about speed too
     more.setdefault("limit_s", 3 * LIMIT_S if pace is Pace.COMPUTES else LIMIT_S)  # such a job may wait for all others
     return Job(line, suite, tuple(shlex.split(line)), pace, seconds, ("build/release", *needs), env=env, **more)
 
@@ -84,7 +86,7 @@ SYSTEM = [
     system("abuse.py --only heavy", 280, pace=Pace.QUIET),
     system("abuse.py --only light", 120, timed=True),
     system("abuse.py --driver udp replayed unknown_frame", 5, timed=True),
-    system("apps.sh", 120, timed=True),
+    system("apps.sh", 150, timed=True),
     system("bad_workers.py", 10),
     system("behaviours.py", 15, "build/clang"),
     system("block.sh", 10),
@@ -131,7 +133,7 @@ SYSTEM = [
     system("random_routes.py", 10),
     system("released.py", 15, "build/clang"),
     system("reload.py", 70),
-    system("renewal.sh", 90, timed=True),
+    system("renewal.sh", 120, timed=True),
     system("resume.py", 25, pace=Pace.QUIET),
     system("rotation.sh", 20),
     system("safe_as_shipped.py", 10),
@@ -208,14 +210,18 @@ LONG_PROGRAMS = [
     "tests/interop/rolling.py",
     "tests/interop/balancers.py",
     "tests/system/director_faults.py --long releases_stand_in_for_each_other",
-    "tests/system/oversight.py --long spans_outlast_the_collector",
+    "tests/system/oversight.py --long spans_outlast_the_collector one_client_is_held_to_its_rate",
     "tests/system/service_context.py --long",
     "tests/system/service_places.py --long",
     "tests/interop/rust_app.py --long git_url",
     "tests/interop/run --driver udp cluster forwarded",
     *(f"tests/system/{name}.py --long" for name in ("slow_links", "client_routine", "bad_workers", "networks", "random_routes", "path_mtu",
                                                      "consumers", "reload", "resume", "doctor", "client_faults", "directors")),
-    "tests/system/cluster.py --long faults_idempotent faults_once a_hundred_nodes_lose_a_tenth_and_agree",
+    "tests/system/cluster.py --long",
+    "tests/system/cluster_client.py --long",
+    "tests/system/service_restarts.py --long calls_wait_for_the_service",
+    *(f"tests/system/{name}.sh" for name in ("node", "processes", "metrics", "capture", "port_lcores", "container")),
+    "tests/interop/run rust aioquic client",
     "tests/interop/run --long cluster forwarded",
     "tests/interop/random_types.py --types 200",
     "tests/interop/compatible.py",
