@@ -25,6 +25,7 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from call_all import from_each  # noqa: E402
 from cases import case, long_case, main, note  # noqa: E402
 from nodes import BUILD, LONG, PATIENCE_S, check, timely, until  # noqa: E402
 
@@ -107,31 +108,6 @@ def ask(world, to, method, text):
     out, err = from_client(world, "tests/system/ask", to.addr, method, text).communicate(timeout=PATIENCE_S)
     check(out.startswith("{"), f"ask: {err[-300:]}")
     return json.loads(out)
-
-
-def from_each(answer):
-    """Decodes the answer to a call to every worker, Vec<(String, Result<Vec<u8>, String>)>, into id
-    -> ("ok", bytes) or ("error", text)."""
-    check("ok" in answer, f"no answer but {answer}")
-    octets, at = bytes.fromhex(answer["ok"]), 0
-
-    def take(count):
-        nonlocal at
-        check(at + count <= len(octets), f"ends at {len(octets)}")
-        at += count
-        return octets[at - count:at]
-
-    def number(size=8):
-        return int.from_bytes(take(size), "little")
-
-    found = {}
-    for _ in range(number()):
-        name = take(number()).decode()
-        tag, value = number(4), take(number())
-        check(tag <= 1 and name not in found, f"{name}: {tag}")
-        found[name] = ("error", value.decode()) if tag else ("ok", value)
-    check(at == len(octets), f"{len(octets) - at} octets more")
-    return found
 
 
 # ---- membership ----
