@@ -7,8 +7,6 @@
  * and gives the same bytes when written. For each prefix the parser says how many bytes are
  * missing, never more than the message has. A limit one byte below its length refuses the
  * request. An error leaves the outputs unchanged. */
-#define MESSAGE     struct rn_wire_request
-#define MESSAGE_GET rn_wire_request_get
 #include "message.h"
 
 static void check_written(const uint8_t *buf, const struct result *g) {

@@ -1,10 +1,16 @@
 /* tests/fuzz/message.h: what the fuzzers of requests and of answers share. Define MESSAGE, the
- * parser's output, and MESSAGE_GET, the parser, before including this file. */
+ * parser's output, and MESSAGE_GET, the parser, before including this file. Without them it is for
+ * requests. */
 #pragma once
 #include "fuzz.h"
 
 #include "util/err.h"
 #include "wire/rpc.h"
+
+#ifndef MESSAGE
+#define MESSAGE     struct rn_wire_request
+#define MESSAGE_GET rn_wire_request_get
+#endif
 
 static const size_t limits[] = { 24, 64, 1024, 65536, (size_t)1 << 30, SIZE_MAX };
 

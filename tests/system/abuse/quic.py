@@ -46,7 +46,7 @@ def refused_case(name, shows, counter, **how):
             finally:
                 a.forget()
 
-        await again_and_again(a, once)
+        await again_and_again(a, once, at_a_time=1)  # forget() would close the other attempts before their refusal
 
 
 refused_case("wrong_alpn", "another protocol", "quic_closed_handshake", alpn_protocols=["hq-interop"])
