@@ -231,7 +231,8 @@ LONG_PROGRAMS = [
 LONG = [
     replace(meson("long", "sim", "clang", Pace.QUIET, 0), name="all seeds of sim in build/clang"),
     meson("long", "long", "clang", Pace.QUIET, 0),
-    *(program("long", line, 0, "benchmarks", "build/clang", "crate", pace=Pace.QUIET, limit_s=LONG_LIMIT_S) for line in LONG_PROGRAMS),
+    *(replace(program("long", line, 0, "benchmarks", "build/clang", "crate", pace=Pace.QUIET, limit_s=LONG_LIMIT_S), name=f"{line}, alone")
+      for line in LONG_PROGRAMS),  # some are jobs of system too, and a name chooses the log
 ]
 
 TESTS = QUICK + MESON + SYSTEM + INTEROP + LONG
