@@ -164,9 +164,8 @@ def target_rows() -> Iterator[list[str]]:
 
 # ---- the page ----
 
-FILES = (("run.json", "bench/run"), ("overload.json", "bench/system/forward_overload"), ("ports.json", "bench/ports"),
-         ("client.json", "bench/client"), ("python.json", "bench/python"), ("rust-app.json", "bench/rust-app"),
-         ("codecs.json", "bench/serialization"), ("jobs.json", "bench/overload"))
+FILES = (("run.json", "bench/run"), *((name, f"bench/run --only {part}") for part, name in stored.OWN_FILES.items()),
+         ("ports.json", "bench/ports"), ("jobs.json", "bench/overload"))
 SIMULATIONS = (("farm.json", "bench/micro/balance_farm"), ("directors.json", "bench/micro/balance_farm --directors 16"),
                ("cluster.jsonl", "bench/cluster/run"))
 

@@ -185,7 +185,7 @@ def server_tables() -> list[Table]:
 
 
 def overload_table() -> Table:
-    return Table("Overload", "bench/system/forward_overload --case route",
+    return Table("Overload", "bench/run --only director_overload --case route",
                  "A route has `max_in_flight: 200`, and each call takes 10 ms, so its capacity is 20,000 calls a second. "
                  "An open load offers a multiple of that, over `af_packet`.", "load", medians_of("director_overload"), {"route": "rpcnet"}, {},
                  (Quantity("goodput", "goodput per second", count), Quantity("refused", "refused per second", count),
@@ -209,19 +209,19 @@ def port_tables() -> list[Table]:
 
 def library_tables() -> list[Table]:
     return [
-        Table("Client library", "bench/client", "Each client calls the same node over `af_packet`, and CPU time is the client's. With one call in flight, "
+        Table("Client library", "bench/run --only client", "Each client calls the same node over `af_packet`, and CPU time is the client's. With one call in flight, "
               "the blocking client and `rpcnet-bench` busy-poll, and the others sleep.", "in flight", dict(sorted(medians_of("client").items(), key=lambda c: int(c[0]))),
               {"loop": "librpcnet, event loop", "thread": "librpcnet, own thread", "blocking": "librpcnet, blocking", "internal": "rpcnet-bench"}, CRATE,
               (Quantity("rps_per_cpu", "per CPU second", count, True), WALL_RATE, P50, P99)),
-        Table("Python", "bench/python", "A client in Python calls a service in Python, which returns 64 bytes. CPU time is that of both, and for rpcnet also "
+        Table("Python", "bench/run --only python", "A client in Python calls a service in Python, which returns 64 bytes. CPU time is that of both, and for rpcnet also "
               "that of the node, which is `rpcnetd --dev`. grpcio uses TLS, and passes bytes without protobuf. With `threads`, the client blocks and the handler "
               "runs in a thread.", "style, in flight", medians_of("python"), {"rpcnet": "rpcnet"}, {"grpcio": "grpcio"},
               (Quantity("rps_per_cpu", "per CPU second", count, True), WALL_RATE)),
-        Table("Rust behind a node", "bench/rust-app", "The same echo handler runs with the crate `rpcnet-app` behind a node, and in the Rust crate's own server. "
+        Table("Rust behind a node", "bench/run --only rust_app", "The same echo handler runs with the crate `rpcnet-app` behind a node, and in the Rust crate's own server. "
               "Each server has one core, which the application shares with its node. CPU time is that of all their processes.", "connections x in flight",
               medians_of("rust_app"), {"rpcnet-app": "rpcnet-app"}, {"published": "Rust crate"},
               (Quantity("rps_per_core", "per CPU second", count, True), WALL_RATE, P50, P99)),
-        Table("Serialization", "bench/serialization", "The code of `rpcnet-gen` and the crates `bincode`, `rmp-serde` and `serde_json` encode and decode "
+        Table("Serialization", "bench/run --only serialization", "The code of `rpcnet-gen` and the crates `bincode`, `rmp-serde` and `serde_json` encode and decode "
               "a struct of 10 KB with 590 fields.", "format", medians_of("serialization"), {"ours": "rpcnet"}, {"crates": "Rust crates"},
               (Quantity("encode_us", "encode", time_of), Quantity("decode_us", "decode", time_of))),
     ]

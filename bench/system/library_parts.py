@@ -53,6 +53,7 @@ def client(b: Bench) -> Part:
     callers = {64: {**always, "thread": ours("--library=thread", spin_us=20), "internal": ours(spin_us=0)},
                1024: {**always, "internal": ours(spin_us=0)},
                1: {**always, "blocking": ours("--library=blocking"), "internal": ours()}}
+    b.fields["payload_bytes"] = Load.payload
     with b.servers(Node) as (node,):
         yield in_turn({str(n): {name: partial(one, node, n, caller) for name, caller in some.items()} for n, some in callers.items()})
 
@@ -82,6 +83,7 @@ def rust_app(b: Bench) -> Part:
     """The same echo handler runs in the Rust crate's own server, and with the crate rpcnet-app behind a node.
     The application shares core 0 with its node. CPU time is that of all their processes."""
     loads = {"1 x 1": Load(outstanding=1), "1 x 64": Load(), "1 x 1,024": Load(outstanding=1024), "100 x 1": Load(connections=100, outstanding=1)}
+    b.fields["payload_bytes"] = Load.payload
     with b.servers(Published, Behind) as servers:
         yield in_turn({name: {s.name: partial(without_errors, b, s, replace(load, method="worker.echo") if isinstance(s, Behind) else load) for s in servers}
                        for name, load in loads.items()})
@@ -124,6 +126,7 @@ def python(b: Bench) -> Part:
     threads: a blocking client in each thread, and a handler with def. asyncio: a task for each call at a time,
     and a handler with async def."""
     program = [with_wheels(b.work, b.options.wheel), "bench/peers/python_echo.py"]
+    b.fields.update(python=sys.version.split()[0], peer=GRPCIO, node=b.build)
     cases: dict[str, dict[str, Any]] = {}
     with mock.patch.dict(os.environ), ExitStack() as stack:
         be_alone(b.work)

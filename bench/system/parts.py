@@ -29,12 +29,12 @@ Roomy = variant(Node, sections=CROWD_LIMITS)
 
 class Bench:
     """What the parts share. found: the rounds so far, by part, case and name. left_out: what could
-    not be measured, and why."""
+    not be measured, and why. fields: what the parts add to the JSON of the run."""
 
     def __init__(self, build, work, options):
         self.build, self.work, self.options, self.quick, self.seconds = build, Path(work), options, options.quick, options.seconds
         self.earlier, self.cipher_rounds, self.bit_rounds = options.earlier, [], []
-        self.found, self.left_out, self.made = {}, [], {}
+        self.found, self.left_out, self.made, self.fields = {}, [], {}, {}
         run("ip", "netns", "add", "rnvsc")
 
     def some(self, usual, quick):

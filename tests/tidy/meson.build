@@ -9,6 +9,7 @@ endforeach
 test('tidy_itself', python, args: files('test_tidy.py'), suite: 'tidy')
 test('ngtcp2_diffs', python, args: files('test_diffs.py'), suite: 'tidy', timeout: 120)
 test('runner', python, args: files('test_runner.py'), suite: 'tidy')
+test('bench_aliases', python, args: files('test_bench_aliases.py'), suite: 'tidy')
 
 # Documents that are made from lib/schema; tools/gen-docs writes them.
 foreach name, file : {'configuration': 'configuration.md', 'sample': 'node.sample.yaml', 'metrics': 'metrics.md',
