@@ -6,7 +6,7 @@
 #include "codec/codec.h"
 #include "codec/decimal.h"
 #include "codec/form.h"
-#include "codec/utf8.h"
+#include "util/text.h"
 
 static const struct {
   uint32_t first, last;
@@ -44,7 +44,7 @@ static void put_string(struct rn_out *out, struct rn_items s) {
   rn_out_char(out, '"');
   for (size_t at = 0; at < s.len;) {
     uint32_t c = 0xfffd; /* stands for a byte that is not UTF-8 */
-    const size_t bytes = rn_utf8_get(s.items + at, s.len - at, &c);
+    const size_t bytes = rn_text_char(s.items + at, s.len - at, &c);
     put_char(out, c, '"');
     at += bytes > 0 ? bytes : 1;
   }

@@ -10,7 +10,7 @@
 #include "codec/decimal.h"
 #include "codec/description.h"
 #include "codec/form.h"
-#include "codec/utf8.h"
+#include "util/text.h"
 
 #define DEPTH_MAX      256u
 #define TEXT_BYTES_MAX 4096u /* an error has at most 1,000 */
@@ -86,7 +86,7 @@ static bool get_char(struct reading *g, uint32_t *c) {
     return !wrong && word(g, "}");
   }
   const bool escaped = word(g, "\\");
-  const size_t bytes = rn_utf8_get((const uint8_t *)g->s.at, left(g), c);
+  const size_t bytes = rn_text_char(g->s.at, left(g), c);
   g->s.at += bytes;
   if (bytes > 0 && escaped)
     *c = *c == '0' ? '\0' : *c == 't' ? '\t' : *c == 'r' ? '\r' : *c == 'n' ? '\n' : *c;

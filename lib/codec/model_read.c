@@ -7,7 +7,7 @@
 #include "codec/decimal.h"
 #include "codec/form.h"
 #include "codec/model.h"
-#include "codec/utf8.h"
+#include "util/text.h"
 
 #define SHOWN_BYTES 40 /* of a name that the peer has sent */
 
@@ -136,7 +136,7 @@ static bool get_string(struct reading *g, const struct rn_node *n, struct rpcnet
 static bool get_char(struct reading *g, const struct rn_node *n, uint32_t *value) {
   if (n->kind != RN_NODE_STRING)
     return expected(g, n, "a string");
-  return (n->len > 0 && rn_utf8_get((const uint8_t *)n->data, n->len, value) == n->len) ||
+  return (n->len > 0 && rn_text_char(n->data, n->len, value) == n->len) ||
          FAIL(g, "expected one character");
 }
 

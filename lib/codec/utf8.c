@@ -1,7 +1,7 @@
-/* lib/codec/utf8.c */
-#include "codec/utf8.h"
-
+/* lib/codec/utf8.c: the functions of include/rpcnet/bincode.h for UTF-8 (RFC 3629). */
 #include <rpcnet/bincode.h>
+
+#include "util/text.h"
 
 #define HIGH_BITS UINT64_C(0x8080808080808080)
 
@@ -10,24 +10,6 @@ static size_t bytes_of(uint32_t c) {
   if (c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff))
     return 0;
   return c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-}
-
-size_t rn_utf8_get(const uint8_t *p, size_t len, uint32_t *c) {
-  if (len == 0)
-    return 0;
-  const size_t bytes = p[0] < 0x80 ? 1 : p[0] < 0xe0 ? 2 : p[0] < 0xf0 ? 3 : 4;
-  if (bytes > len || (p[0] & 0xc0) == 0x80 || p[0] >= 0xf8)
-    return 0;
-  uint32_t found = bytes == 1 ? p[0] : p[0] & (0x7fu >> bytes);
-  for (size_t i = 1; i < bytes; i++) {
-    if ((p[i] & 0xc0) != 0x80)
-      return 0;
-    found = found << 6 | (p[i] & 0x3fu);
-  }
-  if (bytes_of(found) != bytes) /* also refuses forms that are longer than needed */
-    return 0;
-  *c = found;
-  return bytes;
 }
 
 static uint64_t word_at(const uint8_t *p) {
@@ -56,7 +38,7 @@ bool rpcnet_is_utf8(const uint8_t *p, size_t len) {
     uint32_t c;
     if (len - at >= 8 && (word_at(p + at) & HIGH_BITS) == 0)
       bytes = 8;
-    else if ((bytes = rn_utf8_get(p + at, len - at, &c)) == 0)
+    else if ((bytes = rn_text_char(p + at, len - at, &c)) == 0)
       return false;
   }
   return true;
@@ -78,7 +60,7 @@ uint8_t *rpcnet_put_char(uint8_t *p, uint32_t c) {
 
 uint32_t rpcnet_get_char(struct rpcnet_reader *r) {
   uint32_t c = 0;
-  const size_t bytes = rn_utf8_get(r->at, (size_t)(r->end - r->at), &c);
+  const size_t bytes = rn_text_char(r->at, (size_t)(r->end - r->at), &c);
   if (bytes == 0)
     rpcnet_reader_fail(r, "a char is not UTF-8");
   r->at += bytes;

@@ -79,8 +79,6 @@ static inline void rn_meter_begin(struct rn_meter *m) { rn_tally_bump(&m->begun,
 static inline void rn_meter_code(struct rn_meter *m, uint32_t code) {
   rn_tally_bump(&m->codes[rn_code_known(code)], 1);
 }
-/* Counts an error without a code. */
-static inline void rn_meter_error(struct rn_meter *m) { rn_meter_code(m, RN_CODES); }
 
 /* Marks an error that is counted as RESOURCE_EXHAUSTED as a refusal for overload. */
 static inline void rn_meter_refused(struct rn_meter *m) { rn_tally_bump(&m->refused, 1); }

@@ -5,11 +5,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Reads one UTF-8 character (RFC 3629) of p[0..len), len at least 1. Returns its bytes, 1..4, and
- * the character in *out; 0 if there is none. */
-static inline size_t rn_text_char(const char *p, size_t len, uint32_t *out) {
+/* Reads one UTF-8 character (RFC 3629) of text[0..len). Returns its bytes, 1..4, and the character
+ * in *out; 0 if there is none. */
+static inline size_t rn_text_char(const void *text, size_t len, uint32_t *out) {
   static const uint32_t least[] = { 0, 0, 0x80, 0x800, 0x10000 };
-  const uint8_t first = (uint8_t)p[0];
+  const uint8_t *p = text, first = len > 0 ? p[0] : 0;
   size_t n = first < 0x80             ? 1
              : (first & 0xe0) == 0xc0 ? 2
              : (first & 0xf0) == 0xe0 ? 3
@@ -19,9 +19,9 @@ static inline size_t rn_text_char(const char *p, size_t len, uint32_t *out) {
     return 0;
   uint32_t c = n == 1 ? first : first & (0x7fu >> n);
   for (size_t i = 1; i < n; i++) {
-    if (((uint8_t)p[i] & 0xc0) != 0x80)
+    if ((p[i] & 0xc0) != 0x80)
       return 0;
-    c = c << 6 | ((uint8_t)p[i] & 0x3f);
+    c = c << 6 | (p[i] & 0x3f);
   }
   if (c < least[n] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff))
     return 0;

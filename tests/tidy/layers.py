@@ -20,7 +20,7 @@ EDGES = {
     "lib/rpc": {"lib/util", "lib/wait", "lib/wire", "lib/quic", "lib/config"},
     "lib/topo": {"lib/util", "lib/ring", "lib/quic", "lib/config"},
     "lib/sys": {"lib/util"},
-    "lib/codec": {"include"},
+    "lib/codec": {"lib/util", "include"},
     "cluster/balance": {"lib/util"},
     "cluster": {"lib/util", "lib/wire", "cluster/balance"},
     "dataplane": LIB | {"cluster/balance", "include"},
