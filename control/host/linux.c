@@ -57,6 +57,7 @@ static int run_program(const char *const *argv, char **output) {
   close(ends[1]);
   size_t bytes = 0;
   char *text = rn_sys_read_all(ends[0], OUTPUT_BYTES_MAX, &bytes);
+  const bool whole = text != NULL;
   close(ends[0]);
   if (bytes > 0)
     *output = text;
@@ -64,7 +65,7 @@ static int run_program(const char *const *argv, char **output) {
     free(text);
   if (error != 0)
     return error;
-  return waitpid(pid, &status, 0) == pid && status == 0 ? 0 : EIO;
+  return waitpid(pid, &status, 0) == pid && status == 0 && whole ? 0 : EIO;
 }
 
 static int ask_cpuset(cpu_set_t *out) { return rn_sys_cpuset(out) ? 0 : ENOSYS; }

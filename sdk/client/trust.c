@@ -18,7 +18,8 @@ int rn_file_read(const char *name, struct rn_file *out, char *err_text, size_t e
   struct rn_file f = { 0 };
   f.text = rn_sys_read_path(name, FILE_BYTES_MAX, &f.bytes);
   if (f.text == NULL) {
-    snprintf(err_text, err_text_bytes, "%s: %s", name, strerror(errno));
+    snprintf(err_text, err_text_bytes, "%s: %s", name,
+             errno == EFBIG ? "larger than 4 MiB, the limit for such a file" : strerror(errno));
     return RN_ERR_SYS;
   }
   snprintf(f.name, sizeof(f.name), "%s", name);

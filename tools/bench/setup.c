@@ -25,7 +25,8 @@ static int read_file(const char *path, struct file *out, char *why, size_t why_b
     return RN_OK;
   out->text = rn_sys_read_path(path, FILE_BYTES_MAX, &out->bytes);
   if (out->text == NULL) {
-    snprintf(why, why_bytes, "%s: %s", path, strerror(errno));
+    snprintf(why, why_bytes, "%s: %s", path,
+             errno == EFBIG ? "larger than 4 MiB, the limit for such a file" : strerror(errno));
     return RN_ERR_NOENT;
   }
   return RN_OK;

@@ -145,6 +145,10 @@ static void refuses_a_server_that_it_does_not_trust(void **state) {
 
 static void finds_what_to_trust(void **state) {
   struct fix *f = *state;
+  setenv("RPCNET_CA", "/dev/zero", 1);
+  f->cl = rpcnet_client_open(f->at, NULL);
+  assert_non_null(strstr(rpcnet_client_error(f->cl), "/dev/zero: larger than 4 MiB"));
+  rpcnet_client_close(f->cl);
   setenv("RPCNET_CA", "/nowhere/ca.crt", 1);
   f->cl = rpcnet_client_open(f->at, NULL);
   assert_string_equal(rpcnet_client_error(f->cl), "/nowhere/ca.crt: No such file or directory");
