@@ -268,12 +268,14 @@ int main(int argc, char **argv) {
     return 2;
   fixed_seed(0);
   world_keys_init(&keys);
+  int status = 77; /* skipped, unless a scenario can run in this build */
   for (size_t i = 0; i < SCENARIOS; i++) {
-    if (!seeds_wanted(&asked, scenarios[i].name))
+    if (!seeds_wanted(&asked, scenarios[i].name) ||
+        (scenarios[i].trouble == STARVED && !RN_REFUSALS_BUILT))
       continue;
-    if (scenarios[i].trouble != STARVED || RN_REFUSALS_BUILT)
-      run_seeds(&scenarios[i], asked.from, asked.to);
+    run_seeds(&scenarios[i], asked.from, asked.to);
+    status = 0;
   }
   world_keys_fini(&keys);
-  return 0;
+  return status;
 }

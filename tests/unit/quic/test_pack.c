@@ -5,6 +5,7 @@
 #include "endpoint_world.h"
 #include "quic/inspect.h"
 #include "quic/quic_priv.h"
+#include "util/refuse.h"
 
 #define PACK_MS 1000
 
@@ -165,6 +166,8 @@ static void all_can_be_closed(void **state) {
 }
 
 static void without_memory_the_peer_has_to_repeat(void **state) {
+  if (!RN_REFUSALS_BUILT)
+    skip();
   struct world *w = *state;
   begin_idle(w, 0, 30000 * MS);
   must_be_packed(w);

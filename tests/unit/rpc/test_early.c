@@ -3,6 +3,7 @@
 
 #include "quic/quic_priv.h"
 #include "quic/tls/tls_pvt.h"
+#include "util/refuse.h"
 
 /* ---- a first flight in an attacker's hands ---- */
 
@@ -449,6 +450,8 @@ static void each_call_runs_once_on_a_bad_network(void **state) {
 
 static void too_little_memory_ends_the_connection_and_cuts_no_call_short(void **state) {
   (void)state;
+  if (!RN_REFUSALS_BUILT)
+    skip();
   uint64_t failures = 0;
   for (uint32_t every = 20; every < 60; every++) {
     world_prepare(every);

@@ -279,6 +279,8 @@ static void long_request_is_made_once(void **state) {
 
 static void reset_of_the_worker_is_passed_on(void **state) {
   (void)state;
+  if (!RN_REFUSALS_BUILT)
+    skip();
   rn_rpc_server_fail_calls(world->workers[0].server, 1); /* STOP_SENDING and RESET_STREAM */
   struct outcome o = { 0 };
   call(&o, "echo", "hi", 2);
