@@ -3,7 +3,7 @@
  * The lcore, its signer and the clients' machine each take time for their work. Datagrams wait in
  * receive queues meanwhile. A client whose handshake fails dials again. The sizes are an eighth of
  * a node's limits and of 3,000 clients. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <inttypes.h>
 
@@ -164,20 +164,11 @@ static void crowd_connects(uint64_t lcore_ns, uint64_t sign_ns, uint64_t client_
   assert_in_range(w.now_ns / MS, 0, 2 * CLIENTS * 4);
 }
 
-static void the_lcore_is_slow(void **state) {
-  (void)state;
-  crowd_connects(4 * MS, 0, 0);
-}
+TEST_WITH(the_lcore_is_slow, NULL, end) { crowd_connects(4 * MS, 0, 0); }
 
-static void the_signer_is_slow(void **state) {
-  (void)state;
-  crowd_connects(MS, 4 * MS, 0);
-}
+TEST_WITH(the_signer_is_slow, NULL, end) { crowd_connects(MS, 4 * MS, 0); }
 
-static void the_clients_are_slow(void **state) {
-  (void)state;
-  crowd_connects(MS, 0, 4 * MS);
-}
+TEST_WITH(the_clients_are_slow, NULL, end) { crowd_connects(MS, 0, 4 * MS); }
 
 static uint64_t ms_to_connect(enum role r) {
   const uint64_t from_ns = w.now_ns;
@@ -188,8 +179,7 @@ static uint64_t ms_to_connect(enum role r) {
 }
 
 /* A dropped Initial would be repeated after 60 ms. */
-static void a_crowd_delays_no_other_network(void **state) {
-  (void)state;
+TEST_WITH(a_crowd_delays_no_other_network, NULL, end) {
   begin(200 * US, 0, 4 * MS, RN_QUIC_RETRY_AUTO);
   w.of[CROWD].wanted = CLIENTS;
   while (stats(SERVER)->drop_half_open == 0 && w.now_ns < LONGEST)
@@ -200,8 +190,7 @@ static void a_crowd_delays_no_other_network(void **state) {
 }
 
 /* Only without Retry can forged Initials fill the table. */
-static void forged_handshakes_earn_no_patience(void **state) {
-  (void)state;
+TEST_WITH(forged_handshakes_earn_no_patience, NULL, end) {
   begin(100 * US, 0, 0, RN_QUIC_RETRY_NEVER);
   for (int i = 0; i < 40; i++) {
     w.of[FORGER].wanted += 10;
@@ -211,24 +200,11 @@ static void forged_handshakes_earn_no_patience(void **state) {
   assert_int_equal(stats(SERVER)->drop_half_open, 0);
 }
 
-static void forged_initials_cannot_keep_the_signer_busy(void **state) {
-  (void)state;
+TEST_WITH(forged_initials_cannot_keep_the_signer_busy, NULL, end) {
   begin(100 * US, 4 * MS, 0, RN_QUIC_RETRY_AUTO);
   w.of[FORGER].wanted = CLIENTS;
   while (w.now_ns < 300 * MS)
     step();
   assert_in_range(stats(SERVER)->conns_accepted, 1, HALF_OPEN / 2 + 1);
   assert_in_range(ms_to_connect(CROWD), 1, 59);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test_teardown(the_lcore_is_slow, end),
-    cmocka_unit_test_teardown(the_signer_is_slow, end),
-    cmocka_unit_test_teardown(the_clients_are_slow, end),
-    cmocka_unit_test_teardown(a_crowd_delays_no_other_network, end),
-    cmocka_unit_test_teardown(forged_handshakes_earn_no_patience, end),
-    cmocka_unit_test_teardown(forged_initials_cannot_keep_the_signer_busy, end),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

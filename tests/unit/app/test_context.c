@@ -5,7 +5,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #define LONG_MS 50000u
 #define TRACE   "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
@@ -116,8 +116,7 @@ static struct rpcnet_call_options full_options(void) {
                                        .trace_state = "a=b" };
 }
 
-static void a_handler_sees_caller_trace_and_metadata(void **state) {
-  (void)state;
+TEST_WITH(a_handler_sees_caller_trace_and_metadata, begin, end) {
   static char many[3 << 20]; /* more than a piece of the ring */
   const struct rpcnet_call_options o = full_options();
   expect(rpcnet_client_call_with(cl, "describe", many, sizeof(many), &o), RPCNET_CODE_OK,
@@ -134,8 +133,7 @@ static void note_failure(void *user, const struct rpcnet_answer *a) {
            a->details_len > 0 ? (const char *)a->details : "", value != NULL ? len : 0);
 }
 
-static void another_thread_reads_the_context_and_fails_the_call(void **state) {
-  (void)state;
+TEST_WITH(another_thread_reads_the_context_and_fails_the_call, begin, end) {
   static char value[RPCNET_METADATA_BYTES];
   const struct rpcnet_call_options o = full_options();
   char heard[100];
@@ -160,8 +158,7 @@ static void another_thread_reads_the_context_and_fails_the_call(void **state) {
   assert_string_equal(heard, "UNKNOWN 42  0");
 }
 
-static void a_stream_ends_with_code_text_and_all_metadata(void **state) {
-  (void)state;
+TEST_WITH(a_stream_ends_with_code_text_and_all_metadata, begin, end) {
   struct rpcnet_stream *s = rpcnet_stream_open_with(cl, "held", NULL, NULL, NULL);
   await(&arrived);
   assert_true(rpcnet_call_left_ns(kept) == UINT64_MAX);
@@ -178,8 +175,7 @@ static void a_stream_ends_with_code_text_and_all_metadata(void **state) {
   expect(last, RPCNET_CODE_ABORTED, "conflict");
 }
 
-static void a_derived_call_has_the_trace_of_its_parent(void **state) {
-  (void)state;
+TEST_WITH(a_derived_call_has_the_trace_of_its_parent, begin, end) {
   const struct rpcnet_call_options o = full_options();
   expect(rpcnet_client_call_with(cl, "relay", "describe", 9, &o), RPCNET_CODE_OK,
          "127.0.0.1:49152 nobody " TRACE " [a=b] first 0");
@@ -188,8 +184,7 @@ static void a_derived_call_has_the_trace_of_its_parent(void **state) {
   assert_int_equal(kept_parent.left_ns(kept_parent.call), 0);
 }
 
-static void a_derived_call_has_its_time_and_is_cancelled_with_it(void **state) {
-  (void)state;
+TEST_WITH(a_derived_call_has_its_time_and_is_cancelled_with_it, begin, end) {
   const uint64_t call = rpcnet_client_start(cl, "relay", "wait", 5, 4 * LONG_MS, NULL, NULL);
   await(&arrived);
   assert_in_range(rpcnet_call_left_ns(kept) / 1000000, 2 * LONG_MS, 4 * LONG_MS);
@@ -197,8 +192,7 @@ static void a_derived_call_has_its_time_and_is_cancelled_with_it(void **state) {
   await(&cancelled);
 }
 
-static void a_call_whose_time_ran_out_behind_another_never_runs(void **state) {
-  (void)state;
+TEST_WITH(a_call_whose_time_ran_out_behind_another_never_runs, begin, end) {
   const uint64_t first = rpcnet_client_start(cl, "relay", "wait", 5, 4 * LONG_MS, NULL, NULL);
   await(&arrived);
   const uint64_t queued = rpcnet_client_start(cl, "wait", "", 0, 1, NULL, NULL);
@@ -206,18 +200,4 @@ static void a_call_whose_time_ran_out_behind_another_never_runs(void **state) {
   rpcnet_client_cancel(cl, first);
   assert_int_equal(rpcnet_test_wait(front, LONG_MS), 0);
   assert_int_equal(sem_trywait(&arrived), -1);
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(a_handler_sees_caller_trace_and_metadata),
-    CASE(another_thread_reads_the_context_and_fails_the_call),
-    CASE(a_stream_ends_with_code_text_and_all_metadata),
-    CASE(a_derived_call_has_the_trace_of_its_parent),
-    CASE(a_derived_call_has_its_time_and_is_cancelled_with_it),
-    CASE(a_call_whose_time_ran_out_behind_another_never_runs),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

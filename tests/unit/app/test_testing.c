@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #define LONG_MS   50000u
 #define HOUR_MS   3600000u
@@ -154,8 +154,7 @@ static struct rpcnet_stream *talk(const char *letters) {
 
 /* ---- cases ---- */
 
-static void answers_results_errors_and_unknown_methods(void **state) {
-  (void)state;
+TEST_WITH(answers_results_errors_and_unknown_methods, begin, end) {
   expect(call("mirror", "Ada"), RPCNET_ANSWER_OK, "Ada");
   expect(rpcnet_client_call(cl, "mirror", NULL, 0, 0), RPCNET_ANSWER_OK, "");
   expect(call("complain", "way"), RPCNET_ANSWER_ERROR, "no way");
@@ -164,7 +163,7 @@ static void answers_results_errors_and_unknown_methods(void **state) {
   expect(call("", ""), RPCNET_ANSWER_MISUSE, "this method's name must have 1 to 1023 bytes");
 }
 
-static void carries_more_than_its_rings_hold(void **state) {
+TEST_WITH(carries_more_than_its_rings_hold, begin, end) {
   static uint32_t big[1500000];
   (void)state;
   for (uint32_t i = 0; i < sizeof(big) / sizeof(big[0]); i += 100)
@@ -174,8 +173,7 @@ static void carries_more_than_its_rings_hold(void **state) {
   rpcnet_answer_free(a);
 }
 
-static void another_thread_finishes_a_deferred_call(void **state) {
-  (void)state;
+TEST_WITH(another_thread_finishes_a_deferred_call, begin, end) {
   start_and_see_it_arrive("defer", 0);
   assert_int_equal(rpcnet_test_wait(t, 1), 1);
   rpcnet_call_reply(kept, "late", 4);
@@ -183,8 +181,7 @@ static void another_thread_finishes_a_deferred_call(void **state) {
   expect_heard(RPCNET_ANSWER_OK, "late");
 }
 
-static void a_handler_that_blocks_sees_the_cancellation(void **state) {
-  (void)state;
+TEST_WITH(a_handler_that_blocks_sees_the_cancellation, begin, end) {
   const uint64_t number = start_and_see_it_arrive("block", HOUR_MS);
   assert_int_equal(rpcnet_client_cancel(cl, number), RPCNET_OK);
   expect_heard(RPCNET_ANSWER_CANCELLED, "block: the call was cancelled");
@@ -193,8 +190,7 @@ static void a_handler_that_blocks_sees_the_cancellation(void **state) {
   assert_int_equal(heard.count, 1);
 }
 
-static void time_runs_out_without_waiting(void **state) {
-  (void)state;
+TEST_WITH(time_runs_out_without_waiting, begin, end) {
   start_and_see_it_arrive("defer", 2 * HOUR_MS);
   rpcnet_test_advance(t, HOUR_MS / 2);
   assert_in_range(rpcnet_call_left_ns(kept) / NS_PER_MS, HOUR_MS / 4, HOUR_MS / 2);
@@ -210,7 +206,7 @@ static void time_runs_out_without_waiting(void **state) {
 }
 
 /* A call whose time runs out before its handler begins is not cancelled. The next gets more. */
-static void time_also_runs_by_itself(void **state) {
+TEST_WITH(time_also_runs_by_itself, begin, end) {
   char text[64];
   (void)state;
   for (uint32_t ms = 5; cancels == 0; ms *= 4) {
@@ -222,8 +218,7 @@ static void time_also_runs_by_itself(void **state) {
   assert_int_equal(cancels, 1);
 }
 
-static void streams_end_as_with_a_node(void **state) {
-  (void)state;
+TEST_WITH(streams_end_as_with_a_node, begin, end) {
   struct rpcnet_stream *all[] = { talk("?a"), talk("!"), talk("?"),
                                   rpcnet_stream_open(cl, "mirror", NULL, NULL), talk("?") };
   rpcnet_stream_end(all[0]);
@@ -243,7 +238,7 @@ static void streams_end_as_with_a_node(void **state) {
   }
 }
 
-static void a_caller_that_does_not_read_is_held_back(void **state) {
+TEST_WITH(a_caller_that_does_not_read_is_held_back, begin, end) {
   static const char item[8192] = "item";
   struct rpcnet_stream *s = talk("");
   (void)state;
@@ -265,7 +260,7 @@ static void take_one(void *user, struct rpcnet_stream *s) {
   rpcnet_stream_close(s);
 }
 
-static void an_event_loop_drives_the_client(void **state) {
+TEST_WITH(an_event_loop_drives_the_client, begin, end) {
   struct pollfd p = { .fd = rpcnet_client_fd(cl), .events = POLLIN };
   (void)state;
   rpcnet_stream_send(rpcnet_stream_open(cl, "talk", take_one, NULL), "a", 1, 0);
@@ -275,7 +270,7 @@ static void an_event_loop_drives_the_client(void **state) {
   assert_int_equal(poll(&p, 1, 0), 0);
 }
 
-static void a_second_test_stands_in_for_another_server(void **state) {
+TEST_WITH(a_second_test_stands_in_for_another_server, begin, end) {
   const struct rpcnet_test_options o = { RPCNET_SIZE(o), .server = "other:8080", .max_bytes = 5 };
   const struct rpcnet_client_options threaded = { RPCNET_SIZE(threaded), .thread = 1 };
   (void)state;
@@ -291,8 +286,7 @@ static void a_second_test_stands_in_for_another_server(void **state) {
   expect(call("relay", "hello"), RPCNET_ANSWER_OK, "2 other");
 }
 
-static void refuses_calls_beyond_its_limit(void **state) {
-  (void)state;
+TEST_WITH(refuses_calls_beyond_its_limit, begin, end) {
   for (int i = 0; i < 4096; i++)
     rpcnet_client_start(cl, "defer", "x", 1, HOUR_MS, NULL, NULL);
   expect(call("mirror", ""), RPCNET_ANSWER_LIMIT, "mirror: 4096 calls are not finished");
@@ -302,7 +296,7 @@ static int take_a_built_in_name(struct rpcnet_app *app) {
   return rpcnet_app_unary(app, "echo", mirror);
 }
 
-static void without_examples_their_names_are_free(void **state) {
+TEST_WITH(without_examples_their_names_are_free, begin, end) {
   const struct rpcnet_test_options o = { RPCNET_SIZE(o), .no_examples = 1 };
   (void)state;
   struct rpcnet_test *other = rpcnet_test_open(take_a_built_in_name, &o);
@@ -311,7 +305,7 @@ static void without_examples_their_names_are_free(void **state) {
 }
 
 /* There are more of them than a window takes. */
-static void items_may_be_empty_or_look_failed(void **state) {
+TEST_WITH(items_may_be_empty_or_look_failed, begin, end) {
   static const char text[] = "Error processing request";
   struct rpcnet_stream *s = rpcnet_stream_open(cl, "talk", NULL, NULL);
   (void)state;
@@ -326,7 +320,7 @@ static void items_may_be_empty_or_look_failed(void **state) {
   rpcnet_stream_close(s);
 }
 
-static void an_aborted_call_fails_at_once_and_is_cancelled(void **state) {
+TEST_WITH(an_aborted_call_fails_at_once_and_is_cancelled, begin, end) {
   static const char *const scripts[] = { "a#", "a#b", "a#!" };
   (void)state;
   for (size_t i = 0; i < 3; i++) {
@@ -343,7 +337,7 @@ static void an_aborted_call_fails_at_once_and_is_cancelled(void **state) {
   }
 }
 
-static void close_reports_the_mistakes_of_a_service(void **state) {
+TEST_WITH(close_reports_the_mistakes_of_a_service, begin, end) {
   const struct rpcnet_test_options o = { RPCNET_SIZE(o), .drain_ms = 1 };
   (void)state;
   struct rpcnet_test *bad = rpcnet_test_open(take_a_built_in_name, NULL);
@@ -373,16 +367,14 @@ static int answer_twice(struct rpcnet_app *app) {
   return rpcnet_app_unary(app, "twice", forget_to_return);
 }
 
-static void close_reports_a_second_answer(void **state) {
-  (void)state;
+TEST(close_reports_a_second_answer) {
   struct rpcnet_test *bad = rpcnet_test_open(answer_twice, NULL);
   cl = rpcnet_test_client(bad);
   expect(call("twice", "first"), RPCNET_ANSWER_OK, "first");
   assert_int_equal(rpcnet_test_close(bad), 1);
 }
 
-static void a_declared_concurrency_holds(void **state) {
-  (void)state;
+TEST_WITH(a_declared_concurrency_holds, begin, end) {
   rpcnet_client_start(cl, "one.defer", "", 0, 0, hear, NULL);
   const uint64_t second = rpcnet_client_start(cl, "one.mirror", "second", 6, 0, hear, NULL);
   sem_wait(&arrived);
@@ -392,29 +384,4 @@ static void a_declared_concurrency_holds(void **state) {
   rpcnet_call_reply(kept, "first", 5);
   rpcnet_client_wait(cl, second, LONG_MS);
   assert_string_equal(heard.text, "second");
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(answers_results_errors_and_unknown_methods),
-    CASE(carries_more_than_its_rings_hold),
-    CASE(another_thread_finishes_a_deferred_call),
-    CASE(a_handler_that_blocks_sees_the_cancellation),
-    CASE(time_runs_out_without_waiting),
-    CASE(time_also_runs_by_itself),
-    CASE(streams_end_as_with_a_node),
-    CASE(a_caller_that_does_not_read_is_held_back),
-    CASE(an_event_loop_drives_the_client),
-    CASE(a_second_test_stands_in_for_another_server),
-    CASE(refuses_calls_beyond_its_limit),
-    CASE(a_declared_concurrency_holds),
-    CASE(without_examples_their_names_are_free),
-    CASE(items_may_be_empty_or_look_failed),
-    CASE(an_aborted_call_fails_at_once_and_is_cancelled),
-    CASE(close_reports_the_mistakes_of_a_service),
-    cmocka_unit_test(close_reports_a_second_answer),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

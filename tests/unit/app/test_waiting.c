@@ -1,6 +1,6 @@
 /* tests/unit/app/test_waiting.c: calls that wait for a place, answers that wait for the node's
  * memory, and the drain. The fake node counts no places, like a node before version 3. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <pthread.h>
 #include <unistd.h>
@@ -72,7 +72,7 @@ static void expect_silence(void) { (void)expect(0, 0); }
 
 /* ---- places ---- */
 
-static void the_most_exact_declaration_holds(void **state) {
+TEST_WITH(the_most_exact_declaration_holds, begin_case, teardown) {
   static const char *const names[] = { "M.a", "train", "M.b", "other", "M.rpcnet.describe" };
   static const uint32_t places[] = { 2, 2, 3, 9, 0 };
   uint64_t keys[5];
@@ -95,8 +95,7 @@ static void expect_refusal(const char *methods, uint32_t places, const char *gro
   assert_non_null(strstr(rpcnet_app_error(fix->app), why));
 }
 
-static void refuses_declarations_that_cannot_hold(void **state) {
-  (void)state;
+TEST_WITH(refuses_declarations_that_cannot_hold, begin_case, teardown) {
   rpcnet_app_concurrency(fix->app, "a", 1, "gpu");
   rpcnet_app_unary(fix->app, "a", hold);
   rpcnet_app_unary(fix->app, "early", hold);
@@ -108,8 +107,7 @@ static void refuses_declarations_that_cannot_hold(void **state) {
   assert_int_equal(rpcnet_app_concurrency(fix->app, "a", 1, "gpu"), RPCNET_OK);
 }
 
-static void calls_beyond_the_places_wait_in_order(void **state) {
-  (void)state;
+TEST_WITH(calls_beyond_the_places_wait_in_order, begin_case, teardown) {
   rpcnet_app_concurrency(fix->app, "job.*", 1, NULL);
   rpcnet_app_unary(fix->app, "job.hold", hold);
   rpcnet_app_unary(fix->app, "job.echo", rpcnet_call_reply);
@@ -140,7 +138,7 @@ static void *finish_first(void *unused) {
   return unused;
 }
 
-static void a_job_keeps_its_place_beyond_its_attachment(void **state) {
+TEST_WITH(a_job_keeps_its_place_beyond_its_attachment, begin_case, teardown) {
   pthread_t thread;
   (void)state;
   for (uint64_t i = 1; i <= 2; i++) {
@@ -157,8 +155,7 @@ static void a_job_keeps_its_place_beyond_its_attachment(void **state) {
   expect(RN_UP_REPLY, 2);
 }
 
-static void serves_10000_streams_and_calls_beside_them(void **state) {
-  (void)state;
+TEST_WITH(serves_10000_streams_and_calls_beside_them, begin_case, teardown) {
   node_allow_calls(fix->node, 16384);
   rpcnet_app_close(fix->app);
   fix->app = rpcnet_app_open(node_path(fix->node), NULL);
@@ -186,8 +183,7 @@ static void stops_and_blocks(struct rpcnet_call *c, const void *params, size_t l
   rpcnet_call_reply(c, params, len);
 }
 
-static void a_drain_gives_back_what_has_not_begun(void **state) {
-  (void)state;
+TEST_WITH(a_drain_gives_back_what_has_not_begun, begin_case, teardown) {
   node_hold_leave(fix->node, true);
   rpcnet_app_unary(fix->app, "stop", stops_and_blocks);
   rpcnet_app_unary(fix->app, "echo", rpcnet_call_reply);
@@ -219,7 +215,7 @@ static void sends_long(struct rpcnet_call *c) {
   rpcnet_call_end(c);
 }
 
-static void long_answers_wait_for_their_grants(void **state) {
+TEST_WITH(long_answers_wait_for_their_grants, begin_case, teardown) {
   const struct rpcnet_stream_events events = { RPCNET_SIZE(events), .open = sends_long };
   (void)state;
   node_annex(fix->node)->unasked_bytes[0] = LONG_BYTES - 1;
@@ -252,8 +248,7 @@ static void sees_answer_under_way(struct rpcnet_call *c, const void *params, siz
   rpcnet_call_reply(c, params, len);
 }
 
-static void a_granted_answer_goes_before_the_next_job(void **state) {
-  (void)state;
+TEST_WITH(a_granted_answer_goes_before_the_next_job, begin_case, teardown) {
   node_annex(fix->node)->unasked_bytes[0] = LONG_BYTES - 1;
   rpcnet_app_unary(fix->app, "long", answers_long);
   rpcnet_app_unary(fix->app, "next", sees_answer_under_way);
@@ -267,7 +262,7 @@ static void a_granted_answer_goes_before_the_next_job(void **state) {
 
 /* ---- descriptions ---- */
 
-static void the_node_gets_the_descriptions_that_fit(void **state) {
+TEST_WITH(the_node_gets_the_descriptions_that_fit, begin_case, teardown) {
   struct rn_annex *x = node_annex(fix->node);
   size_t len = 0;
   (void)state;
@@ -286,8 +281,7 @@ static void the_node_gets_the_descriptions_that_fit(void **state) {
   assert_null(rn_annex_find(x, "S.a", 3, &len));
 }
 
-static void runs_no_call_that_the_node_has_taken_back(void **state) {
-  (void)state;
+TEST_WITH(runs_no_call_that_the_node_has_taken_back, begin_case, teardown) {
   rpcnet_app_unary(fix->app, "job", hold);
   call(1, "job");
   node_call(fix->node, 0, 2, "job", "params", 6);
@@ -296,22 +290,4 @@ static void runs_no_call_that_the_node_has_taken_back(void **state) {
   turn();
   assert_int_equal(begun, 1);
   rpcnet_call_reply(held[0], "", 0);
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, begin_case, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(the_most_exact_declaration_holds),
-    CASE(refuses_declarations_that_cannot_hold),
-    CASE(calls_beyond_the_places_wait_in_order),
-    CASE(a_job_keeps_its_place_beyond_its_attachment),
-    CASE(serves_10000_streams_and_calls_beside_them),
-    CASE(a_drain_gives_back_what_has_not_begun),
-    CASE(long_answers_wait_for_their_grants),
-    CASE(a_granted_answer_goes_before_the_next_job),
-    CASE(the_node_gets_the_descriptions_that_fit),
-    CASE(runs_no_call_that_the_node_has_taken_back),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,7 @@
 /* tests/unit/client/test_dial.c: which addresses librpcnet dials, from which sockets, and with
  * which groups of TLS. All addresses are this machine's own. */
+#include "rn_cases.h"
+
 #include "fix.h"
 
 #include <arpa/inet.h>
@@ -62,20 +64,20 @@ static struct rpcnet_answer *call_at(struct fix *f, const char *servers, const c
   return rpcnet_client_call(f->cl, "echo", "x", 1, 20000);
 }
 
-static void every_address_of_every_server_is_tried(void **state) {
+TEST_WITH(every_address_of_every_server_is_tried, setup, teardown) {
   expect(call_at(*state, "four:#", NULL), RPCNET_ANSWER_OK, 1, "x");
   expect(call_at(*state, "six:#", NULL), RPCNET_ANSWER_OK, 1, "x");
   expect(call_at(*state, "dead:#,dead:#,four:#", NULL), RPCNET_ANSWER_OK, 1, "x");
 }
 
-static void a_silent_name_holds_up_no_other_server(void **state) {
+TEST_WITH(a_silent_name_holds_up_no_other_server, setup, teardown) {
   silent = true;
   expect(call_at(*state, "127.0.0.1:#,silent:#", NULL), RPCNET_ANSWER_OK, 1, "x");
   expect(call_at(*state, "silent:#,four:#", NULL), RPCNET_ANSWER_OK, 1, "x");
   silent = false;
 }
 
-static void a_link_local_address_names_its_interface(void **state) {
+TEST_WITH(a_link_local_address_names_its_interface, setup, teardown) {
   expect(call_at(*state, "[fe80::1%no-such]:#,127.0.0.1:#", NULL), RPCNET_ANSWER_OK, 1, "x");
   expect(call_at(*state, "fe80::1%no-such", NULL), RPCNET_ANSWER_UNREACHED, 0,
          "has no interface no-such");
@@ -84,7 +86,7 @@ static void a_link_local_address_names_its_interface(void **state) {
 }
 
 /* A balancer in the socket layer, such as Cilium's, chooses once for a connected socket. */
-static void the_socket_for_one_server_is_connected(void **state) {
+TEST_WITH(the_socket_for_one_server_is_connected, setup, teardown) {
   struct fix *f = *state;
   uint32_t connected = 0;
   expect(call_at(f, "127.0.0.1:#", NULL), RPCNET_ANSWER_OK, 1, "x");
@@ -99,7 +101,7 @@ static void the_socket_for_one_server_is_connected(void **state) {
   assert_int_equal(connected, 1);
 }
 
-static void each_dial_has_a_new_port_and_old_sockets_are_closed(void **state) {
+TEST_WITH(each_dial_has_a_new_port_and_old_sockets_are_closed, setup, teardown) {
   struct fix *f = *state;
   uint32_t changes = 0;
   expect(call_at(f, "127.0.0.1:#", NULL), RPCNET_ANSWER_OK, 1, "x");
@@ -116,7 +118,7 @@ static void each_dial_has_a_new_port_and_old_sockets_are_closed(void **state) {
   assert_in_range(entries("/proc/self/fd"), 0, before);
 }
 
-static void post_quantum_keys_are_offered_and_can_be_required(void **state) {
+TEST_WITH(post_quantum_keys_are_offered_and_can_be_required, setup, teardown) {
   struct fix *f = *state;
   expect(call_at(f, "127.0.0.1:#", "X25519MLKEM768"), RPCNET_ANSWER_UNREACHED, 0, "TLS alert");
   expect(call_at(f, "127.0.0.1:#", "X25519MLKEM768, P-256"), RPCNET_ANSWER_OK, 1, "x");
@@ -125,16 +127,4 @@ static void post_quantum_keys_are_offered_and_can_be_required(void **state) {
   f->server = server_start(&(struct server_options){ .own = f->pki, .groups = "X25519MLKEM768" });
   expect(call_at(f, "127.0.0.1:#", NULL), RPCNET_ANSWER_OK, 1, "x");
   expect(call_at(f, "127.0.0.1:#", "X25519MLKEM768"), RPCNET_ANSWER_OK, 1, "x");
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(every_address_of_every_server_is_tried),
-    CASE(a_silent_name_holds_up_no_other_server),
-    CASE(a_link_local_address_names_its_interface),
-    CASE(the_socket_for_one_server_is_connected),
-    CASE(each_dial_has_a_new_port_and_old_sockets_are_closed),
-    CASE(post_quantum_keys_are_offered_and_can_be_required),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,6 @@
 /* tests/unit/client/test_many.c: many clients in one process. */
+#include "rn_cases.h"
+
 #include "fix.h"
 
 #include <pthread.h>
@@ -42,7 +44,7 @@ static bool limit_descriptors(rlim_t count) {
 }
 
 /* Each client shows a certificate, so the threads also sign at the same time. */
-static void threads_open_1200_clients(void **state) {
+TEST_WITH(threads_open_1200_clients, setup, teardown) {
   static struct opener openers[THREADS];
   struct fix *f = *state;
   char key[64];
@@ -72,7 +74,7 @@ static void threads_open_1200_clients(void **state) {
   }
 }
 
-static void each_client_trusts_only_its_own_ca(void **state) {
+TEST_WITH(each_client_trusts_only_its_own_ca, setup, teardown) {
   struct fix *f = *state;
   struct pki *other = pki_new(PKI_P256);
   size_t bytes;
@@ -87,7 +89,7 @@ static void each_client_trusts_only_its_own_ca(void **state) {
   pki_free(other);
 }
 
-static void the_error_names_the_limit_of_descriptors(void **state) {
+TEST_WITH(the_error_names_the_limit_of_descriptors, setup, teardown) {
   struct fix *f = *state;
   for (rlim_t limit = 40; limit < 42; limit++) { /* each descriptor of a client is the last once */
     struct rpcnet_client *clients[32];
@@ -102,13 +104,4 @@ static void the_error_names_the_limit_of_descriptors(void **state) {
       rpcnet_client_close(clients[i]);
     }
   }
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(threads_open_1200_clients),
-    CASE(each_client_trusts_only_its_own_ca),
-    CASE(the_error_names_the_limit_of_descriptors),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,7 @@
 /* tests/unit/client/test_queue.c: the cluster client of librpcnet, with workers that are full or
  * refuse calls. The test drives the client, and the clock stands unless the test moves it. */
+#include "rn_cases.h"
+
 #include "fix.h"
 
 #include <rpcnet/cluster.h>
@@ -129,8 +131,7 @@ static void expect_end(struct rpcnet_stream *s, int status, uint32_t may_have_ru
   rpcnet_stream_close(s);
 }
 
-static void waiting_calls_keep_their_order_and_do_not_poll(void **state) {
-  (void)state;
+TEST_WITH(waiting_calls_keep_their_order_and_do_not_poll, start, stop) {
   queue_job(HOUR_MS);
   for (const char *name = "bcdef"; *name != '\0'; name++)
     job(*name, HOUR_MS);
@@ -146,8 +147,7 @@ static void waiting_calls_keep_their_order_and_do_not_poll(void **state) {
   AWAIT(claims() == 0);
 }
 
-static void a_new_worker_gets_waiting_jobs_even_if_it_knows_no_claims(void **state) {
-  (void)state;
+TEST_WITH(a_new_worker_gets_waiting_jobs_even_if_it_knows_no_claims, start, stop) {
   queue_job(HOUR_MS);
   struct rpcnet_stream *s = upload(0);
   AWAIT(claims() == 4);
@@ -158,8 +158,7 @@ static void a_new_worker_gets_waiting_jobs_even_if_it_knows_no_claims(void **sta
   assert_int_equal(server_sunk(w.workers[2]), 4);
 }
 
-static void waiting_calls_outlast_workers_that_die_or_leave(void **state) {
-  (void)state;
+TEST_WITH(waiting_calls_outlast_workers_that_die_or_leave, start, stop) {
   queue_job(HOUR_MS);
   server_kill(w.workers[0]);
   w.workers[0] = NULL;
@@ -172,8 +171,7 @@ static void waiting_calls_outlast_workers_that_die_or_leave(void **state) {
   AWAIT(w.by[RPCNET_ANSWER_OK] == 1);
 }
 
-static void a_job_that_ends_while_it_waits_has_not_run_and_leaves_no_claim(void **state) {
-  (void)state;
+TEST_WITH(a_job_that_ends_while_it_waits_has_not_run_and_leaves_no_claim, start, stop) {
   rpcnet_client_cancel(w.f->cl, queue_job(HOUR_MS));
   AWAIT(claims() == 0 && w.by[RPCNET_ANSWER_CANCELLED] == 1);
   queue_job(200);
@@ -185,8 +183,7 @@ static void a_job_that_ends_while_it_waits_has_not_run_and_leaves_no_claim(void 
 }
 
 /* The refusal comes from a timer of the line, and closes the client. */
-static void calls_wait_only_a_while_for_a_service_that_has_gone(void **state) {
-  (void)state;
+TEST_WITH(calls_wait_only_a_while_for_a_service_that_has_gone, start, stop) {
   queue_job(HOUR_MS);
   job('b', HOUR_MS);
   const int64_t begun_ms = ahead_ms;
@@ -198,8 +195,7 @@ static void calls_wait_only_a_while_for_a_service_that_has_gone(void **state) {
   assert_int_equal(w.by[RPCNET_ANSWER_CANCELLED], 1);
 }
 
-static void overload_refuses_early(void **state) {
-  (void)state;
+TEST_WITH(overload_refuses_early, start, stop) {
   queue_job(HOUR_MS);
   for (uint32_t i = 0; i < 600; i++) {
     job('x', 100);
@@ -210,8 +206,7 @@ static void overload_refuses_early(void **state) {
   assert_in_range(w.by[RPCNET_ANSWER_LIMIT], 300, 480);
 }
 
-static void too_many_queues_are_refused_by_name(void **state) {
-  (void)state;
+TEST_WITH(too_many_queues_are_refused_by_name, start, stop) {
   char tags[RN_LINES + 8];
   queue_job(HOUR_MS);
   for (int i = 0; i < (int)RN_LINES; i++) {
@@ -223,8 +218,7 @@ static void too_many_queues_are_refused_by_name(void **state) {
   assert_non_null(strstr(w.error, "at most 1024 queues"));
 }
 
-static void a_job_that_has_not_run_goes_elsewhere_if_that_can_help(void **state) {
-  (void)state;
+TEST_WITH(a_job_that_has_not_run_goes_elsewhere_if_that_can_help, start, stop) {
   server_refuse(w.workers[0], RPCNET_CODE_UNAVAILABLE);
   server_tickets(w.workers[1], 100);
   for (uint32_t i = 0; i < 4; i++)
@@ -245,8 +239,7 @@ static void a_job_that_has_not_run_goes_elsewhere_if_that_can_help(void **state)
   assert_int_equal(w.may_have_run, 4);
 }
 
-static void a_hung_worker_is_ejected_at_a_short_deadline(void **state) {
-  (void)state;
+TEST_WITH(a_hung_worker_is_ejected_at_a_short_deadline, start, stop) {
   server_tickets(w.workers[0], 1000);
   server_tickets(w.workers[1], 1000);
   rpcnet_cluster_start_all_workers(w.f->cl, NULL, "job", "x", 1, HOUR_MS, on_answer, NULL);
@@ -321,37 +314,16 @@ static void expect_only_the_shop_is_called(void) {
   }
 }
 
-static void a_worker_has_to_be_of_the_cluster_in_its_tags(void **state) {
-  (void)state;
+TEST_WITH(a_worker_has_to_be_of_the_cluster_in_its_tags, start, stop) {
   w.cluster = "shop";
   expect_only_the_shop_is_called();
 }
 
-static void a_worker_without_that_tag_has_to_be_of_the_directors_cluster(void **state) {
-  (void)state;
+TEST_WITH(a_worker_without_that_tag_has_to_be_of_the_directors_cluster, start, stop) {
   const struct rn_listed_director self = {
     .addr = { .family = 4, .ip = { 127, 0, 0, 1 }, .port = server_port(w.director) },
     .has_facts = true
   };
   name_cluster(w.director, "shop", &self);
   expect_only_the_shop_is_called();
-}
-
-#define QUEUE_CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    QUEUE_CASE(waiting_calls_keep_their_order_and_do_not_poll),
-    QUEUE_CASE(a_new_worker_gets_waiting_jobs_even_if_it_knows_no_claims),
-    QUEUE_CASE(waiting_calls_outlast_workers_that_die_or_leave),
-    QUEUE_CASE(a_job_that_ends_while_it_waits_has_not_run_and_leaves_no_claim),
-    QUEUE_CASE(calls_wait_only_a_while_for_a_service_that_has_gone),
-    QUEUE_CASE(overload_refuses_early),
-    QUEUE_CASE(too_many_queues_are_refused_by_name),
-    QUEUE_CASE(a_job_that_has_not_run_goes_elsewhere_if_that_can_help),
-    QUEUE_CASE(a_hung_worker_is_ejected_at_a_short_deadline),
-    QUEUE_CASE(a_worker_has_to_be_of_the_cluster_in_its_tags),
-    QUEUE_CASE(a_worker_without_that_tag_has_to_be_of_the_directors_cluster),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* tests/unit/cluster/test_compare.c: two nodes compare their tables. Only their Syncs arrive, so no
  * rumor helps. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "cluster/cluster_priv.h"
 #include "table.h"
@@ -144,16 +144,14 @@ static void both_know(uint32_t from, uint32_t to) {
   }
 }
 
-static void equal_tables_take_one_request_whatever_their_tombstones(void **state) {
-  (void)state;
+TEST_WITH(equal_tables_take_one_request_whatever_their_tombstones, setup, teardown) {
   both_know(10, 100);
   know(&asker, 200, 1, RN_SWIM_FAILED);
   know(&peer, 201, 1, RN_SWIM_LEFT);
   assert_int_equal(compare(), 1);
 }
 
-static void only_what_differs_travels_and_both_ways(void **state) {
-  (void)state;
+TEST_WITH(only_what_differs_travels_and_both_ways, setup, teardown) {
   both_know(10, 2000);
   know(&asker, 10, 6, RN_SWIM_ALIVE);
   know(&asker, 11, 5, RN_SWIM_FAILED);
@@ -170,8 +168,7 @@ static void only_what_differs_travels_and_both_ways(void **state) {
   assert_int_equal(entry(&asker, 20)->incarnation, 6);
 }
 
-static void tables_larger_than_a_list_are_joined(void **state) {
-  (void)state;
+TEST_WITH(tables_larger_than_a_list_are_joined, setup, teardown) {
   for (uint32_t host = 10; host < 3010; host++)
     know(host % 3 == 0 ? &peer : &asker, host, 1, RN_SWIM_ALIVE);
   compare();
@@ -182,8 +179,7 @@ static void tables_larger_than_a_list_are_joined(void **state) {
   assert_true(peer.c->compare.owed > 0);
 }
 
-static void a_burst_drops_the_rumors_that_it_has_overtaken(void **state) {
-  (void)state;
+TEST_WITH(a_burst_drops_the_rumors_that_it_has_overtaken, setup, teardown) {
   both_know(10, 110);
   for (uint32_t host = 10; host < 110; host++) {
     rn_rumors_tell(&asker.c->rumors, entry(&asker, host), RN_MEMBER_STATE);
@@ -194,8 +190,7 @@ static void a_burst_drops_the_rumors_that_it_has_overtaken(void **state) {
   assert_true(asker.c->rumors.count < 20);
 }
 
-static void only_a_new_node_takes_tombstones_of_unknown_members(void **state) {
-  (void)state;
+TEST_WITH(only_a_new_node_takes_tombstones_of_unknown_members, setup, teardown) {
   know(&peer, 10, 1, RN_SWIM_FAILED);
   know(&peer, 11, 1, RN_SWIM_ALIVE);
   compare();
@@ -206,8 +201,7 @@ static void only_a_new_node_takes_tombstones_of_unknown_members(void **state) {
   assert_int_equal(entry(&asker, 10)->state, RN_SWIM_FAILED);
 }
 
-static void a_quiet_node_goes_on_only_if_the_sums_differ_twice(void **state) {
-  (void)state;
+TEST_WITH(a_quiet_node_goes_on_only_if_the_sums_differ_twice, setup, teardown) {
   know(&peer, 10, 1, RN_SWIM_ALIVE);
   rn_compare_round(asker.c, S);
   assert_int_equal(play(), 1);
@@ -231,8 +225,7 @@ static int step_for(uint32_t host, const char *body, size_t len, uint64_t now_ns
   return answer_len > 0 ? parsed(answer, answer_len).to.p[0] : -1;
 }
 
-static void a_fifth_guest_and_a_stranger_are_told_of_others(void **state) {
-  (void)state;
+TEST_WITH(a_fifth_guest_and_a_stranger_are_told_of_others, setup, teardown) {
   both_know(10, 20);
   for (uint32_t i = 0; i < COMPARE_GUESTS; i++)
     assert_int_equal(step_for(10 + i, "\1\0", 2, S), COMPARE_SUMS);
@@ -244,8 +237,7 @@ static void a_fifth_guest_and_a_stranger_are_told_of_others(void **state) {
   assert_int_equal(step_for(99, "\0", 1, 2 * S), COMPARE_BUSY);
 }
 
-static void a_request_that_makes_no_sense_gets_no_bytes(void **state) {
-  (void)state;
+TEST_WITH(a_request_that_makes_no_sense_gets_no_bytes, setup, teardown) {
   assert_int_equal(step_for(1, "", 0, S), -1);
   assert_int_equal(step_for(1, "\4", 1, S), -1);
   assert_int_equal(step_for(1, "\1", 1, S), -1);
@@ -256,8 +248,7 @@ static void a_request_that_makes_no_sense_gets_no_bytes(void **state) {
 }
 
 /* Changes each byte of the bodies in turn. The comparison has to end, and the next one to work. */
-static void a_damaged_answer_does_no_harm(void **state) {
-  (void)state;
+TEST_WITH(a_damaged_answer_does_no_harm, setup, teardown) {
   both_know(10, 14);
   for (uint32_t step = 0; step <= COMPARE_TRADE; step++)
     for (uint32_t at = 0; at < 9 + 6 * COMPARE_ENTRY_BYTES; at++) {
@@ -278,8 +269,7 @@ static void a_damaged_answer_does_no_harm(void **state) {
   assert_true(rn_cluster_stats(asker.c)->bad_messages > 0);
 }
 
-static void a_table_is_nearly_full_above_four_fifths(void **state) {
-  (void)state;
+TEST_WITH(a_table_is_nearly_full_above_four_fifths, setup, teardown) {
   struct rn_members *m = table_new(10, NULL, NULL, 0);
   for (uint32_t host = 2; host <= 8; host++)
     table_add(m, host, RN_SWIM_ALIVE);
@@ -287,22 +277,4 @@ static void a_table_is_nearly_full_above_four_fifths(void **state) {
   table_add(m, 9, RN_SWIM_FAILED);
   assert_true(rn_members_nearly_full(m));
   free(m);
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(equal_tables_take_one_request_whatever_their_tombstones),
-    CASE(only_what_differs_travels_and_both_ways),
-    CASE(tables_larger_than_a_list_are_joined),
-    CASE(a_burst_drops_the_rumors_that_it_has_overtaken),
-    CASE(only_a_new_node_takes_tombstones_of_unknown_members),
-    CASE(a_quiet_node_goes_on_only_if_the_sums_differ_twice),
-    CASE(a_fifth_guest_and_a_stranger_are_told_of_others),
-    CASE(a_request_that_makes_no_sense_gets_no_bytes),
-    CASE(a_damaged_answer_does_no_harm),
-    CASE(a_table_is_nearly_full_above_four_fifths),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

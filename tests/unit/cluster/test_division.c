@@ -1,6 +1,6 @@
 /* tests/unit/cluster/test_division.c: directors with thousands of workers, each with the registry
  * and the balancers of a real node. All of them know the same members. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "balance/some.h"
 #include "cluster/registry.h"
@@ -129,8 +129,7 @@ static uint32_t with_copies(const struct cluster *c, int copies) {
   return n;
 }
 
-static void of_5000_workers_with_10_directors_none_is_idle_or_much_busier(void **state) {
-  (void)state;
+TEST(of_5000_workers_with_10_directors_none_is_idle_or_much_busier) {
   const struct cluster c = { .workers = 5000, .directors = 10 };
   for (uint16_t lcores = 1; lcores <= 8; lcores *= 8) {
     const struct rn_registry_stats sum = divide(&c, lcores);
@@ -148,8 +147,7 @@ static void of_5000_workers_with_10_directors_none_is_idle_or_much_busier(void *
   }
 }
 
-static void a_worker_has_as_many_directors_as_there_is_room_for(void **state) {
-  (void)state;
+TEST(a_worker_has_as_many_directors_as_there_is_room_for) {
   static const uint32_t rows[][3] = { { 1024, 4, 4 }, { 1025, 4, 3 }, { 2000, 5, 2 } };
   for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
     const struct cluster c = { .workers = rows[i][0], .directors = rows[i][1] };
@@ -158,8 +156,7 @@ static void a_worker_has_as_many_directors_as_there_is_room_for(void **state) {
   }
 }
 
-static void only_the_workers_of_a_failed_director_move(void **state) {
-  (void)state;
+TEST(only_the_workers_of_a_failed_director_move) {
   static uint16_t before[WORKERS_MAX];
   struct cluster c = { .workers = 3000, .directors = 5 };
   divide(&c, 0);
@@ -171,23 +168,20 @@ static void only_the_workers_of_a_failed_director_move(void **state) {
     assert_true(owners[i] == before[i] || before[i] == c.failed);
 }
 
-static void each_group_of_directors_has_all_workers(void **state) {
-  (void)state;
+TEST(each_group_of_directors_has_all_workers) {
   const struct cluster c = { .workers = 1500, .directors = 4, .other_group = 0xc };
   divide(&c, 0);
   for (uint32_t i = 0; i < c.workers; i++)
     assert_true((owners[i] & 0x3) != 0 && (owners[i] & 0xc) != 0);
 }
 
-static void too_few_directors_count_what_they_leave_out(void **state) {
-  (void)state;
+TEST(too_few_directors_count_what_they_leave_out) {
   const struct cluster c = { .workers = 2500, .directors = 2 };
   assert_int_equal(divide(&c, 0).left_out, 2500 - 2 * 1024);
   assert_int_equal(with_copies(&c, 1), 2 * 1024);
 }
 
-static void for_a_hash_key_all_directors_have_the_same_workers(void **state) {
-  (void)state;
+TEST(for_a_hash_key_all_directors_have_the_same_workers) {
   const struct cluster c = { .workers = 1500, .directors = 3, .same_everywhere = true };
   divide(&c, 0);
   assert_int_equal(with_copies(&c, 3), 1024);
@@ -214,8 +208,7 @@ static uint32_t called_by(struct rn_bal_config cfg, uint32_t workers) {
   return count;
 }
 
-static void each_worker_has_the_same_number_of_lcores(void **state) {
-  (void)state;
+TEST(each_worker_has_the_same_number_of_lcores) {
   /* Workers, lcores, and the lcores of each worker. */
   static const uint16_t rows[][3] = {
     { 255, 8, 8 }, { 256, 8, 1 }, { 1000, 7, 1 }, { 300, 12, 2 }, { 256, 32, 4 }
@@ -230,23 +223,8 @@ static void each_worker_has_the_same_number_of_lcores(void **state) {
   }
 }
 
-static void lcores_do_not_divide_the_ring_of_hash_keys(void **state) {
-  (void)state;
+TEST(lcores_do_not_divide_the_ring_of_hash_keys) {
   struct rn_bal_config cfg = rn_bal_defaults(&rn_bal_consistent_hash);
   cfg.parts = 8;
   assert_true(called_by(cfg, 256) > 250);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(of_5000_workers_with_10_directors_none_is_idle_or_much_busier),
-    cmocka_unit_test(a_worker_has_as_many_directors_as_there_is_room_for),
-    cmocka_unit_test(only_the_workers_of_a_failed_director_move),
-    cmocka_unit_test(each_group_of_directors_has_all_workers),
-    cmocka_unit_test(too_few_directors_count_what_they_leave_out),
-    cmocka_unit_test(for_a_hash_key_all_directors_have_the_same_workers),
-    cmocka_unit_test(each_worker_has_the_same_number_of_lcores),
-    cmocka_unit_test(lcores_do_not_divide_the_ring_of_hash_keys),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

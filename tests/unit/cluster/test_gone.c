@@ -1,5 +1,5 @@
 /* tests/unit/cluster/test_gone.c */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "cluster/gone.h"
 #include "table.h"
@@ -34,8 +34,7 @@ static void add(uint32_t host, enum rn_swim_state state, const char *server) {
 
 static uint32_t gone(void) { return rn_gone_list(members, list, 4, &left_out); }
 
-static void only_members_that_allow_it_and_are_not_alive_count(void **state) {
-  (void)state;
+TEST_WITH(only_members_that_allow_it_and_are_not_alive_count, start, stop) {
   add(2, RN_SWIM_ALIVE, "1");
   add(3, RN_SWIM_FAILED, NULL);
   add(4, RN_SWIM_FAILED, "0x4");
@@ -47,8 +46,7 @@ static void only_members_that_allow_it_and_are_not_alive_count(void **state) {
   assert_int_equal(list[0] + list[1], UINT64_C(0xf000000000000076));
 }
 
-static void an_id_that_a_living_node_has_too_is_left_out(void **state) {
-  (void)state;
+TEST_WITH(an_id_that_a_living_node_has_too_is_left_out, start, stop) {
   add(2, RN_SWIM_FAILED, "a");
   add(3, RN_SWIM_FAILED, "a");
   add(4, RN_SWIM_FAILED, "b");
@@ -59,16 +57,14 @@ static void an_id_that_a_living_node_has_too_is_left_out(void **state) {
   assert_int_equal(list[0], 0xc);
 }
 
-static void those_without_room_are_counted(void **state) {
-  (void)state;
+TEST_WITH(those_without_room_are_counted, start, stop) {
   for (uint32_t host = 2; host < 8; host++)
     add(host, RN_SWIM_FAILED, (const char[]){ (char)('0' + host), '\0' });
   assert_int_equal(gone(), 4);
   assert_int_equal(left_out, 2);
 }
 
-static void a_living_member_with_the_own_id_is_found(void **state) {
-  (void)state;
+TEST_WITH(a_living_member_with_the_own_id_is_found, start, stop) {
   add(2, RN_SWIM_ALIVE, NULL);
   assert_null(rn_gone_twin(members));
   tag(rn_members_by_id(members, text("me")), "b");
@@ -77,15 +73,4 @@ static void a_living_member_with_the_own_id_is_found(void **state) {
   assert_null(rn_gone_twin(members));
   add(5, RN_SWIM_ALIVE, "b");
   assert_ptr_equal(rn_gone_twin(members), rn_members_at(members, 4));
-}
-
-int main(void) {
-#define CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
-  const struct CMUnitTest tests[] = {
-    CASE(only_members_that_allow_it_and_are_not_alive_count),
-    CASE(an_id_that_a_living_node_has_too_is_left_out),
-    CASE(those_without_room_are_counted),
-    CASE(a_living_member_with_the_own_id_is_found),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* tests/unit/cluster/test_lookup.c */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "cluster/lookup.h"
 #include "util/rng.h"
@@ -45,26 +45,8 @@ static void churn(uint64_t common) {
   }
 }
 
-static void finds_what_was_added_and_not_removed(void **state) {
-  (void)state;
-  churn(0);
-}
+TEST(finds_what_was_added_and_not_removed) { churn(0); }
 
-static void walks_go_on_at_the_start_of_the_table(void **state) {
-  (void)state;
-  churn(UINT64_C(7) << 61);
-}
+TEST(walks_go_on_at_the_start_of_the_table) { churn(UINT64_C(7) << 61); }
 
-static void all_members_may_have_one_hash(void **state) {
-  (void)state;
-  churn(UINT64_MAX);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(finds_what_was_added_and_not_removed),
-    cmocka_unit_test(walks_go_on_at_the_start_of_the_table),
-    cmocka_unit_test(all_members_may_have_one_hash),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST(all_members_may_have_one_hash) { churn(UINT64_MAX); }

@@ -1,4 +1,6 @@
 /* Nodes of other clusters, and the tags that a node sets itself. This node's cluster is "shop". */
+#include "rn_cases.h"
+
 #include "one_node.h"
 
 #include "cluster/worker_tags.h"
@@ -67,8 +69,7 @@ static void joins(uint32_t host, const char *name) {
 
 static uint64_t refused(void) { return rn_cluster_stats(c)->foreign; }
 
-static void only_another_name_is_refused(void **state) {
-  (void)state;
+TEST_WITH(only_another_name_is_refused, start, teardown) {
   struct rn_swim_update told;
   joins(2, "shop");
   joins(3, NULL);
@@ -84,8 +85,7 @@ static void only_another_name_is_refused(void **state) {
   assert_null(last_to(4, RN_SWIM_PING));
 }
 
-static void a_node_without_a_name_accepts_all(void **state) {
-  (void)state;
+TEST_WITH(a_node_without_a_name_accepts_all, start, teardown) {
   begin_as(NULL);
   joins(2, "shop");
   joins(3, "mail");
@@ -93,8 +93,7 @@ static void a_node_without_a_name_accepts_all(void **state) {
   assert_non_null(member(3));
 }
 
-static void hearsay_and_the_state_file_bring_no_foreign_node(void **state) {
-  (void)state;
+TEST_WITH(hearsay_and_the_state_file_bring_no_foreign_node, start, teardown) {
   const struct rn_swim_update heard[] = { named(3, 5, "mail"), named(4, 5, "shop"),
                                           named(5, 5, NULL), named(1, 900, "mail") };
   joins(2, NULL);
@@ -110,8 +109,7 @@ static void hearsay_and_the_state_file_bring_no_foreign_node(void **state) {
   assert_int_equal(refused(), 3);
 }
 
-static void a_foreign_node_brings_no_unnamed_member(void **state) {
-  (void)state;
+TEST_WITH(a_foreign_node_brings_no_unnamed_member, start, teardown) {
   const struct rn_swim_update heard[] = { named(3, 5, NULL), named(2, 5, "mail") };
   sends(2, NULL, heard, 2);
   sends(2, NULL, heard, 1); /* as to a node that it takes for a member */
@@ -119,8 +117,7 @@ static void a_foreign_node_brings_no_unnamed_member(void **state) {
 }
 
 /* A default id is made of the address, so the foreign node has the member's id too. */
-static void a_member_fails_when_a_foreign_node_answers_at_its_address(void **state) {
-  (void)state;
+TEST_WITH(a_member_fails_when_a_foreign_node_answers_at_its_address, start, teardown) {
   joins(2, "shop");
   joins(3, NULL);
   const struct rn_swim_update foreign = named(2, 50, "mail");
@@ -140,14 +137,12 @@ static void a_member_fails_when_a_foreign_node_answers_at_its_address(void **sta
   assert_int_equal(member(2)->state, RN_SWIM_ALIVE);
 }
 
-static void the_name_stays(void **state) {
-  (void)state;
+TEST_WITH(the_name_stays, start, teardown) {
   assert_int_equal(rn_cluster_tag_set(c, text(RN_CLUSTER_NAME_TAG), text("mail")), RN_ERR_INVAL);
   assert_int_equal(rn_cluster_tag_unset(c, text(RN_CLUSTER_NAME_TAG)), RN_ERR_INVAL);
 }
 
-static void the_offer_gives_its_room_to_other_tags(void **state) {
-  (void)state;
+TEST_WITH(the_offer_gives_its_room_to_other_tags, start, teardown) {
   const struct rn_tags *tags = &rn_members_self(rn_cluster_members(c))->about->tags;
   char filler[255];
   struct rn_bin_str value;
@@ -164,8 +159,7 @@ static void the_offer_gives_its_room_to_other_tags(void **state) {
 }
 
 /* Tags that had room before there was this one still have it. */
-static void the_director_tag_gives_its_room_to_other_tags(void **state) {
-  (void)state;
+TEST_WITH(the_director_tag_gives_its_room_to_other_tags, start, teardown) {
   const struct rn_member *self = rn_members_self(rn_cluster_members(c));
   char filler[255];
   memset(filler, 'x', sizeof(filler));
@@ -179,8 +173,7 @@ static void the_director_tag_gives_its_room_to_other_tags(void **state) {
   assert_int_equal(rn_cluster_tag_set(c, text(RN_DIRECTOR_TAG), text("1")), RN_ERR_LIMIT);
 }
 
-static void the_tag_that_tells_directors_apart_is_the_last_to_go(void **state) {
-  (void)state;
+TEST_WITH(the_tag_that_tells_directors_apart_is_the_last_to_go, start, teardown) {
   const struct rn_member *self = rn_members_self(rn_cluster_members(c));
   char filler[255];
   struct rn_bin_str value;
@@ -199,22 +192,4 @@ static void the_tag_that_tells_directors_apart_is_the_last_to_go(void **state) {
 
   assert_int_equal(rn_cluster_tag_set(c, text("b"), all), RN_OK);
   assert_false(rn_tags_get(&self->about->tags, text(RN_APART_TAG), &value));
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test_setup_teardown(the_tag_that_tells_directors_apart_is_the_last_to_go, start,
-                                    teardown),
-    cmocka_unit_test_setup_teardown(only_another_name_is_refused, start, teardown),
-    cmocka_unit_test_setup_teardown(the_director_tag_gives_its_room_to_other_tags, start, teardown),
-    cmocka_unit_test_setup_teardown(a_node_without_a_name_accepts_all, start, teardown),
-    cmocka_unit_test_setup_teardown(hearsay_and_the_state_file_bring_no_foreign_node, start,
-                                    teardown),
-    cmocka_unit_test_setup_teardown(a_foreign_node_brings_no_unnamed_member, start, teardown),
-    cmocka_unit_test_setup_teardown(a_member_fails_when_a_foreign_node_answers_at_its_address,
-                                    start, teardown),
-    cmocka_unit_test_setup_teardown(the_name_stays, start, teardown),
-    cmocka_unit_test_setup_teardown(the_offer_gives_its_room_to_other_tags, start, teardown),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

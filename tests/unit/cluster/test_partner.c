@@ -1,4 +1,6 @@
 /* tests/unit/cluster/test_partner.c: which members a node pings, and what its Acks leave out. */
+#include "rn_cases.h"
+
 #include "one_node.h"
 
 /* Lets rounds pass, and counts the requests to each host. Returns to how many hosts they went. */
@@ -27,8 +29,7 @@ static uint32_t settle_with_partner(uint32_t to[256]) {
   return partner;
 }
 
-static void a_partner_is_kept_for_minutes_unless_it_is_silent(void **state) {
-  (void)state;
+TEST_WITH(a_partner_is_kept_for_minutes_unless_it_is_silent, setup, teardown) {
   uint32_t to[256];
   const uint32_t partner = settle_with_partner(to);
   assert_in_range(count_requests(40, 0, to), RN_KRING + 1, RN_KRING + 2); /* and a whole table */
@@ -38,8 +39,7 @@ static void a_partner_is_kept_for_minutes_unless_it_is_silent(void **state) {
   assert_int_equal(events[RN_CLUSTER_SUSPECTED], 0); /* that is for its watchers to say */
 }
 
-static void much_news_goes_to_the_same_members_more_often(void **state) {
-  (void)state;
+TEST_WITH(much_news_goes_to_the_same_members_more_often, setup, teardown) {
   uint32_t to[256];
   const uint32_t partner = settle_with_partner(to);
   for (uint32_t i = 200; i < 250; i++) {
@@ -52,8 +52,7 @@ static void much_news_goes_to_the_same_members_more_often(void **state) {
   assert_in_range(to[partner], 3, 5);
 }
 
-static void a_published_node_that_we_do_not_watch_is_pinged_by_chance(void **state) {
-  (void)state;
+TEST_WITH(a_published_node_that_we_do_not_watch_is_pinged_by_chance, setup, teardown) {
   uint32_t to[256];
   for (uint32_t i = 2; i < 30; i++)
     hear_ping(i, i < 24);
@@ -74,8 +73,7 @@ static bool ack_is_lean(const char *from, uint32_t host, const struct rn_swim_up
   return !tells(answer_msg, answer_len, "me", &u);
 }
 
-static void our_own_update_is_left_out_for_a_node_that_has_it(void **state) {
-  (void)state;
+TEST_WITH(our_own_update_is_left_out_for_a_node_that_has_it, setup, teardown) {
   const struct rn_swim_update us = update("me", 1, 7, RN_SWIM_SUSPECT);
   const struct rn_swim_update asker = update("n2", 2, 1, RN_SWIM_ALIVE);
   hear_ping(3, true);
@@ -91,14 +89,4 @@ static void our_own_update_is_left_out_for_a_node_that_has_it(void **state) {
   assert_int_equal(rn_cluster_tag_set(c, text("zone"), text("b")), RN_OK);
   assert_false(ack_is_lean("n2", 2, NULL));
   assert_false(ack_is_lean("n2", 2, NULL)); /* the first one may be lost */
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(a_partner_is_kept_for_minutes_unless_it_is_silent),
-    CASE(much_news_goes_to_the_same_members_more_often),
-    CASE(a_published_node_that_we_do_not_watch_is_pinged_by_chance),
-    CASE(our_own_update_is_left_out_for_a_node_that_has_it),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,6 @@
 /* tests/unit/cluster/test_slow.c: members that answer late, and the votes of watchers. */
+#include "rn_cases.h"
+
 #include "one_node.h"
 
 #include "cluster/patience.h"
@@ -72,8 +74,7 @@ static void play_until_doubt(void) {
   assert_int_equal(rn_cluster_stats(c)->doubts, 1);
 }
 
-static void the_time_out_rises_at_once_and_falls_gradually(void **state) {
-  (void)state;
+TEST_WITH(the_time_out_rises_at_once_and_falls_gradually, setup, teardown) {
   struct rn_patience p = { 0 };
   rn_patience_add(&p, S, S / 2);
   assert_true(rn_patience_timeout_ns(&p, NEVER) > S);
@@ -85,8 +86,7 @@ static void the_time_out_rises_at_once_and_falls_gradually(void **state) {
   assert_in_range(rn_patience_timeout_ns(&p, NEVER), MS, 10 * MS);
 }
 
-static void a_late_answer_ends_a_doubt_and_lengthens_the_time_out(void **state) {
-  (void)state;
+TEST_WITH(a_late_answer_ends_a_doubt_and_lengthens_the_time_out, setup, teardown) {
   const uint32_t slow = quiet_cluster();
   others.delay_ns[slow] = 1400 * MS;
   play(60 * S);
@@ -98,8 +98,7 @@ static void a_late_answer_ends_a_doubt_and_lengthens_the_time_out(void **state) 
   assert_int_equal(member(slow)->state, RN_SWIM_SUSPECT);
 }
 
-static void a_second_watcher_makes_a_doubt_a_suspicion(void **state) {
-  (void)state;
+TEST_WITH(a_second_watcher_makes_a_doubt_a_suspicion, setup, teardown) {
   const uint32_t dead = quiet_cluster();
   uint32_t second = 2;
   while (!watches(second, member(dead)))
@@ -113,8 +112,7 @@ static void a_second_watcher_makes_a_doubt_a_suspicion(void **state) {
     assert_true(!watches(host, member(dead)) || others.asked_to_help[host] > 0);
 }
 
-static void every_helper_has_a_vote_on_a_fast_member(void **state) {
-  (void)state;
+TEST_WITH(every_helper_has_a_vote_on_a_fast_member, setup, teardown) {
   const uint32_t dead = quiet_cluster();
   others.delay_ns[dead] = NEVER;
   for (uint32_t host = 2; host < HOSTS; host++)
@@ -124,8 +122,7 @@ static void every_helper_has_a_vote_on_a_fast_member(void **state) {
   assert_int_equal(rn_cluster_stats(c)->doubts, 0);
 }
 
-static void only_watchers_vote_on_a_slow_member_and_silent_ones_are_replaced(void **state) {
-  (void)state;
+TEST_WITH(only_watchers_vote_on_a_slow_member_and_silent_ones_are_replaced, setup, teardown) {
   const uint32_t dead = quiet_cluster();
   others.delay_ns[dead] = 300 * MS;
   play(30 * S);
@@ -141,8 +138,7 @@ static void only_watchers_vote_on_a_slow_member_and_silent_ones_are_replaced(voi
     assert_true(others.says_no[host] || others.asked_to_help[host] == 1);
 }
 
-static void a_probe_from_before_a_restart_is_no_reason_for_a_suspicion(void **state) {
-  (void)state;
+TEST_WITH(a_probe_from_before_a_restart_is_no_reason_for_a_suspicion, setup, teardown) {
   const uint32_t host = quiet_cluster();
   const struct rn_swim_update back = update(member(host)->about->id, host, 2, RN_SWIM_ALIVE);
   const uint32_t teller = host == 2 ? 3 : 2;
@@ -159,8 +155,7 @@ static void a_probe_from_before_a_restart_is_no_reason_for_a_suspicion(void **st
 }
 
 /* The end of the shorter wait makes the lcore give up a dead connection. */
-static void only_one_probe_of_a_member_waits_long(void **state) {
-  (void)state;
+TEST_WITH(only_one_probe_of_a_member_waits_long, setup, teardown) {
   const uint32_t dead = quiet_cluster();
   others.delay_ns[dead] = NEVER;
   others.seen = asked_count = 0;
@@ -178,8 +173,7 @@ static bool speaks_for(uint32_t host) {
   return answers == 1 && answer_len > 0;
 }
 
-static void a_watcher_speaks_for_a_slow_member_while_that_answers(void **state) {
-  (void)state;
+TEST_WITH(a_watcher_speaks_for_a_slow_member_while_that_answers, setup, teardown) {
   const uint32_t slow = quiet_cluster();
   assert_false(speaks_for(slow));
   others.delay_ns[slow] = 450 * MS;
@@ -190,26 +184,10 @@ static void a_watcher_speaks_for_a_slow_member_while_that_answers(void **state) 
   assert_false(speaks_for(slow));
 }
 
-static void a_watcher_to_which_all_seem_slow_speaks_for_none(void **state) {
-  (void)state;
+TEST_WITH(a_watcher_to_which_all_seem_slow_speaks_for_none, setup, teardown) {
   const uint32_t watched = quiet_cluster();
   for (uint32_t host = 2; host < HOSTS; host++)
     others.delay_ns[host] = 450 * MS;
   play(10 * S);
   assert_false(speaks_for(watched));
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(the_time_out_rises_at_once_and_falls_gradually),
-    CASE(a_late_answer_ends_a_doubt_and_lengthens_the_time_out),
-    CASE(a_second_watcher_makes_a_doubt_a_suspicion),
-    CASE(every_helper_has_a_vote_on_a_fast_member),
-    CASE(only_watchers_vote_on_a_slow_member_and_silent_ones_are_replaced),
-    CASE(a_probe_from_before_a_restart_is_no_reason_for_a_suspicion),
-    CASE(only_one_probe_of_a_member_waits_long),
-    CASE(a_watcher_speaks_for_a_slow_member_while_that_answers),
-    CASE(a_watcher_to_which_all_seem_slow_speaks_for_none),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

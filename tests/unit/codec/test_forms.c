@@ -2,7 +2,7 @@
  *
  * Here are the fields in C, and the errors. tests/interop/random_types.py compares the bytes with
  * those of the Rust crates. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -18,8 +18,7 @@ static void parse(const struct rpcnet_type *type, const char *text, void *value)
   assert_int_equal(rpcnet_parse(type, rpcnet_text(text), value), RPCNET_OK);
 }
 
-static void a_text_gives_the_fields(void **state) {
-  (void)state;
+TEST(a_text_gives_the_fields) {
   struct rpcnet_date_time at;
   parse(&rpcnet_date_time_offset_type, "2001-09-09T03:16:40.25+01:30", &at);
   assert_true(at.secs == 1000000000 && at.nanos == 250000000 && at.offset_minutes == 90);
@@ -42,8 +41,7 @@ static void a_text_gives_the_fields(void **state) {
   }
 }
 
-static void a_wrong_text_changes_nothing(void **state) {
-  (void)state;
+TEST(a_wrong_text_changes_nothing) {
   struct rpcnet_naive_date date = { 1, 2, 3 };
   static const char *const texts[] = { NULL, "1900-02-29", "2000-01-01x", "+99999999999-01-01" };
   for (size_t i = 0; i < COUNT(texts); i++)
@@ -53,8 +51,7 @@ static void a_wrong_text_changes_nothing(void **state) {
   assert_true(date.year == 1 && date.month == 2 && date.day == 3);
 }
 
-static void the_longest_text_fits(void **state) {
-  (void)state;
+TEST(the_longest_text_fits) {
   static const char json[] = "\"[ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff%4294967295]:65535\"";
   char again[sizeof(json)] = "";
   size_t len;
@@ -65,16 +62,14 @@ static void the_longest_text_fits(void **state) {
   free(addr);
 }
 
-static void whole_seconds_among_the_nanoseconds_are_carried(void **state) {
-  (void)state;
+TEST(whole_seconds_among_the_nanoseconds_are_carried) {
   struct rpcnet_duration *d = rpcnet_decode(&rpcnet_json, &rpcnet_duration_type,
                                             BYTES("{\"secs\":1,\"nanos\":2000000003}"), NULL);
   assert_true(d != NULL && d->secs == 3 && d->nanos == 3);
   free(d);
 }
 
-static void a_message_that_rust_refuses_is_refused(void **state) {
-  (void)state;
+TEST(a_message_that_rust_refuses_is_refused) {
   const struct rpcnet_codec *b = &rpcnet_bincode, *m = &rpcnet_msgpack, *j = &rpcnet_json;
   const struct {
     const struct rpcnet_codec *codec;
@@ -108,8 +103,7 @@ static void a_message_that_rust_refuses_is_refused(void **state) {
   }
 }
 
-static void a_value_that_rust_cannot_have_is_not_encoded(void **state) {
-  (void)state;
+TEST(a_value_that_rust_cannot_have_is_not_encoded) {
   const struct rpcnet_codec *const codecs[] = { &rpcnet_bincode, &rpcnet_msgpack, &rpcnet_json };
   const struct {
     const struct rpcnet_type *type;
@@ -139,25 +133,11 @@ static void a_value_that_rust_cannot_have_is_not_encoded(void **state) {
 }
 
 /* Users link object files of every rpcnet-gen of this RPCNET_GENERATED_VERSION with the library. */
-static void descriptions_keep_their_layout(void **state) {
-  (void)state;
+TEST(descriptions_keep_their_layout) {
   assert_int_equal(RPCNET_GENERATED_VERSION, 1);
   assert_int_equal(RPCNET_KIND_ENUM, 17);
   assert_int_equal(sizeof(struct rpcnet_member), 48);
   assert_int_equal(sizeof(struct rpcnet_type), 80);
   assert_int_equal(offsetof(struct rpcnet_type, strict), 5);
   assert_int_equal(offsetof(struct rpcnet_type, item_offset), 48);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_text_gives_the_fields),
-    cmocka_unit_test(a_wrong_text_changes_nothing),
-    cmocka_unit_test(the_longest_text_fits),
-    cmocka_unit_test(whole_seconds_among_the_nanoseconds_are_carried),
-    cmocka_unit_test(a_message_that_rust_refuses_is_refused),
-    cmocka_unit_test(a_value_that_rust_cannot_have_is_not_encoded),
-    cmocka_unit_test(descriptions_keep_their_layout),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,6 @@
 /* Keys and values of lib/schema/deprecated_keys.def keep working, with a warning. */
+#include "rn_cases.h"
+
 #include "tests/unit/control/config_case.h"
 
 #include "util/err.h"
@@ -6,8 +8,7 @@
 #define TLS_CA "tls: {cert: a.crt, key: a.key, ca: ca.crt}\n"
 #define DIGITS "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
-static void numbers_of_users_and_groups_give_the_users(void **state) {
-  (void)state;
+TEST(numbers_of_users_and_groups_give_the_users) {
   static const char *const cases[][4] = {
     { "control_uid: 7, control_gid: 8", "7:8", "rpcnet-dataplane", "node.control_gid" },
     { "control_uid: 7, dataplane_gid: 9", "7:59801", "59802:9", "node.control_uid" },
@@ -26,8 +27,7 @@ static void numbers_of_users_and_groups_give_the_users(void **state) {
   }
 }
 
-static void wrong_uses_are_refused(void **state) {
-  (void)state;
+TEST(wrong_uses_are_refused) {
   config_one_error("node: {control_uid: keep}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_CONTRADICTION, 1,
                    21, "node.control_uid", "keep goes for control_uid and control_gid together");
   config_one_error("node: {control_uid: 0}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_VALUE, 1, 21,
@@ -40,8 +40,7 @@ static void wrong_uses_are_refused(void **state) {
                    RN_CONFIG_CONTRADICTION, 1, 26, "cluster.peers", "needs tls.ca");
 }
 
-static void allowed_certs_limit_who_may_gossip_but_not_whom_the_node_dials(void **state) {
-  (void)state;
+TEST(allowed_certs_limit_who_may_gossip_but_not_whom_the_node_dials) {
   struct config_case c;
   config_load_good(&c,
                    "cluster: {enabled: true, allowed_certs: [" DIGITS "]}\n" CONFIG_PORT TLS_CA);
@@ -55,8 +54,7 @@ static void allowed_certs_limit_who_may_gossip_but_not_whom_the_node_dials(void 
       RN_CONFIG_CONTRADICTION, 3, 36, "cluster.ca", "could pass for a node");
 }
 
-static void values_of_wider_ranges_count_as_the_nearest(void **state) {
-  (void)state;
+TEST(values_of_wider_ranges_count_as_the_nearest) {
   struct config_case c;
   config_load_good(&c,
                    "node: {server_id: 0}\nlimits: {request_buffer: 4GiB}\n"
@@ -71,14 +69,4 @@ static void values_of_wider_ranges_count_as_the_nearest(void **state) {
   config_done(&c);
   config_one_error("rpc: {max_item_bytes: 2049MiB}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_VALUE, 1,
                    23, "rpc.max_item_bytes", "too large");
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(numbers_of_users_and_groups_give_the_users),
-    cmocka_unit_test(wrong_uses_are_refused),
-    cmocka_unit_test(allowed_certs_limit_who_may_gossip_but_not_whom_the_node_dials),
-    cmocka_unit_test(values_of_wider_ranges_count_as_the_nearest),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,6 @@
 /* Values that are valid but can never match get a warning, and access rules fail closed. */
+#include "rn_cases.h"
+
 #include "tests/unit/control/config_case.h"
 
 #include "util/err.h"
@@ -28,8 +30,7 @@ static bool may_call(const struct rn_config *cfg, const char *client, const char
          (rule->callers_count == 0 || rn_identity_fits(&id, rule->callers, rule->callers_count));
 }
 
-static void an_odd_access_rule_closes_the_methods_that_it_names(void **state) {
-  (void)state;
+TEST(an_odd_access_rule_closes_the_methods_that_it_names) {
   static const struct {
     const char *method, *cause, *closed[2];
   } cases[] = {
@@ -83,8 +84,7 @@ static void an_odd_access_rule_closes_the_methods_that_it_names(void **state) {
   }
 }
 
-static void closing_lets_no_further_client_in(void **state) {
-  (void)state;
+TEST(closing_lets_no_further_client_in) {
   struct config_case c;
   config_load_good(&c,
                    "rpc: {access: [{method: '*', clients: ['dns:*.a.org']},\n"
@@ -98,8 +98,7 @@ static void closing_lets_no_further_client_in(void **state) {
   config_done(&c);
 }
 
-static void closing_lets_no_further_caller_in(void **state) {
-  (void)state;
+TEST(closing_lets_no_further_caller_in) {
   struct config_case c;
   config_load_good(
       &c, "rpc: {access: [{method: 'e*', clients: [dns:a, dns:b], callers: [dns:a]},\n"
@@ -112,8 +111,7 @@ static void closing_lets_no_further_caller_in(void **state) {
   config_done(&c);
 }
 
-static void a_full_list_of_rules_fails_closed_too(void **state) {
-  (void)state;
+TEST(a_full_list_of_rules_fails_closed_too) {
   struct config_case c;
   char text[4096] = REST "rpc:\n  access:\n  - {method: 'A.a, A.b, echo', clients: [dns:admin]}\n";
   for (int i = 0; i < 31; i++)
@@ -126,8 +124,7 @@ static void a_full_list_of_rules_fails_closed_too(void **state) {
   config_done(&c);
 }
 
-static void texts_that_never_match_get_a_warning(void **state) {
-  (void)state;
+TEST(texts_that_never_match_get_a_warning) {
   static const char *const cases[][3] = {
     { "cluster: {node_id: $(POD_NAME)}", "cluster.node_id", "write ${NAME}" },
     { "cluster: {node_id: w-$HOSTNAME}", "cluster.node_id", "write ${NAME}" },
@@ -178,8 +175,7 @@ static void texts_that_never_match_get_a_warning(void **state) {
   }
 }
 
-static void ordinary_texts_get_none(void **state) {
-  (void)state;
+TEST(ordinary_texts_get_none) {
   struct config_case c;
   config_load_good(
       &c,
@@ -193,8 +189,7 @@ static void ordinary_texts_get_none(void **state) {
   config_done(&c);
 }
 
-static void warnings_have_a_limit(void **state) {
-  (void)state;
+TEST(warnings_have_a_limit) {
   struct config_case c;
   char text[4096] = REST "rpc:\n  methods:\n";
   for (int i = 0; i < 40; i++)
@@ -203,17 +198,4 @@ static void warnings_have_a_limit(void **state) {
   assert_int_equal(rn_config_errors_warnings(c.errs)->count, RN_CONFIG_WARNINGS_MAX);
   assert_int_equal(rn_config_errors_warnings(c.errs)->dropped, 40 - RN_CONFIG_WARNINGS_MAX);
   config_done(&c);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(an_odd_access_rule_closes_the_methods_that_it_names),
-    cmocka_unit_test(closing_lets_no_further_client_in),
-    cmocka_unit_test(closing_lets_no_further_caller_in),
-    cmocka_unit_test(a_full_list_of_rules_fails_closed_too),
-    cmocka_unit_test(texts_that_never_match_get_a_warning),
-    cmocka_unit_test(ordinary_texts_get_none),
-    cmocka_unit_test(warnings_have_a_limit),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

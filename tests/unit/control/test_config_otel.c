@@ -1,5 +1,5 @@
 /* OpenTelemetry's environment variables as the defaults of the section tracing. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,8 +31,7 @@ static size_t load_with(const char *name, const char *value, const char *keys) {
   return warnings;
 }
 
-static void the_file_comes_first_and_then_the_variable_for_traces(void **state) {
-  (void)state;
+TEST_WITH(the_file_comes_first_and_then_the_variable_for_traces, clear, NULL) {
   assert_int_equal(load_with(ENDPOINT, "https://a.example/otlp", ""), 0);
   assert_string_equal(cfg.tracing.endpoint, "https://a.example/otlp/v1/traces");
   load_with(ENDPOINT, "http://a.example/", "ca: /unused.crt");
@@ -54,8 +53,7 @@ static void the_file_comes_first_and_then_the_variable_for_traces(void **state) 
   assert_int_equal(cfg.tracing.timeout_ns, 1000000000);
 }
 
-static void a_sampler_sets_which_calls_begin_a_trace(void **state) {
-  (void)state;
+TEST_WITH(a_sampler_sets_which_calls_begin_a_trace, clear, NULL) {
   load_with(ENDPOINT, "http://a.example", "");
   load_with("OTEL_TRACES_SAMPLER", "parentbased_always_on", "");
   assert_int_equal(cfg.tracing.sample_one_in, 1);
@@ -68,7 +66,7 @@ static void a_sampler_sets_which_calls_begin_a_trace(void **state) {
   assert_int_equal(cfg.tracing.sample_one_in, 1000);
 }
 
-static void a_variable_that_does_not_fit_never_stops_the_node(void **state) {
+TEST_WITH(a_variable_that_does_not_fit_never_stops_the_node, clear, NULL) {
   static const struct {
     const char *name, *value;
     size_t warnings;
@@ -98,7 +96,7 @@ static void a_variable_that_does_not_fit_never_stops_the_node(void **state) {
   }
 }
 
-static void lists_are_decoded_and_hold_no_control_character(void **state) {
+TEST(lists_are_decoded_and_hold_no_control_character) {
   const char *list = " a = Basic%20eA== ,,b=1%2c2%,c,=d,e=%0D%0AHost: x,f=%00,g=\n";
   char all[128] = "";
   (void)state;
@@ -108,14 +106,4 @@ static void lists_are_decoded_and_hold_no_control_character(void **state) {
              pair.valid ? pair.value : "");
   }
   assert_string_equal(all, "a:Basic eA==|b:1,2%|:|:|:|:|g:|");
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test_setup(the_file_comes_first_and_then_the_variable_for_traces, clear),
-    cmocka_unit_test_setup(a_sampler_sets_which_calls_begin_a_trace, clear),
-    cmocka_unit_test_setup(a_variable_that_does_not_fit_never_stops_the_node, clear),
-    cmocka_unit_test(lists_are_decoded_and_hold_no_control_character),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,6 @@
 /* YAML as people and programs write it has its one meaning, or the error names the cause. */
+#include "rn_cases.h"
+
 #include "tests/unit/control/config_case.h"
 
 #include <stdlib.h>
@@ -24,8 +26,7 @@ static void expect_same(const char *bytes, size_t len, const char *plain) {
   config_done(&a);
 }
 
-static void other_spellings_mean_the_same(void **state) {
-  (void)state;
+TEST(other_spellings_mean_the_same) {
   static const char *const cases[][2] = {
     { "\ufeff" REST, REST },
     { "\ufeff# a\r\n" CONFIG_PORT "\ufeff" CONFIG_TLS "\x1a", CONFIG_PORT CONFIG_TLS },
@@ -73,8 +74,7 @@ static void other_spellings_mean_the_same(void **state) {
     expect_same(cases[i][0], strlen(cases[i][0]), cases[i][1]);
 }
 
-static void utf16_and_utf32_are_read(void **state) {
-  (void)state;
+TEST(utf16_and_utf32_are_read) {
   static const uint_least16_t narrow[] = u"\ufeffcluster: {node_id: \u00e4\U0001f600}\r\n" REST;
   static const uint_least32_t wide[] = U"\ufeffcluster: {node_id: \u00e4\U0001f600}\r\n" REST;
   static const char plain[] = "cluster: {node_id: \u00e4\U0001f600}\n" REST;
@@ -88,8 +88,7 @@ static void utf16_and_utf32_are_read(void **state) {
   expect_same((const char *)wide, sizeof(wide) - 4, plain);
 }
 
-static void texts_keep_their_brackets_and_stars(void **state) {
-  (void)state;
+TEST(texts_keep_their_brackets_and_stars) {
   struct config_case c;
   config_load_good(&c, "cluster: {node_id: \"a, [::1]:80 * b\", tags: {<<: 'yes'}}\n" REST);
   assert_string_equal(c.cfg.cluster.node_id, "a, [::1]:80 * b");
@@ -97,8 +96,7 @@ static void texts_keep_their_brackets_and_stars(void **state) {
   config_done(&c);
 }
 
-static void errors_name_the_cause(void **state) {
-  (void)state;
+TEST(errors_name_the_cause) {
   static const char *const cases[][2] = {
     { "node:\n\tname: a\n", "line 2 has a tab" },
     { "node:\n  name: a\n\tsandbox: true\n", "line 3 has a tab" },
@@ -156,14 +154,4 @@ static void errors_name_the_cause(void **state) {
     config_done(&c);
   }
   assert_true(all);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(other_spellings_mean_the_same),
-    cmocka_unit_test(utf16_and_utf32_are_read),
-    cmocka_unit_test(texts_keep_their_brackets_and_stars),
-    cmocka_unit_test(errors_name_the_cause),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

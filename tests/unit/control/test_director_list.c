@@ -1,5 +1,5 @@
 /* tests/unit/control/test_director_list.c: which directors a director lists. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "../cluster/table.h"
 #include "cluster/worker_tags.h"
@@ -43,8 +43,7 @@ static uint32_t make(const char *routes, bool starting) {
 }
 
 /* A director without the tag is of release 92b97d6. */
-static void other_terms_keep_a_director_out_of_the_list(void **state) {
-  (void)state;
+TEST_WITH(other_terms_keep_a_director_out_of_the_list, setup, teardown) {
   struct rn_member *other = add(2, RN_SWIM_ALIVE, GROUP);
   assert_true(make(GROUP, false) == 2 && got[0].has_facts && !got[1].has_facts);
   rn_tags_set(&about_of(other)->tags, text(RN_TERMS_TAG), text(TERMS));
@@ -53,8 +52,7 @@ static void other_terms_keep_a_director_out_of_the_list(void **state) {
   assert_int_equal(make(GROUP, false), 1);
 }
 
-static void only_living_directors_of_the_group_are_listed(void **state) {
-  (void)state;
+TEST_WITH(only_living_directors_of_the_group_are_listed, setup, teardown) {
   struct rn_member *suspect = add(2, RN_SWIM_SUSPECT, GROUP);
   add(3, RN_SWIM_FAILED, GROUP);
   add(4, RN_SWIM_LEFT, GROUP);
@@ -71,8 +69,7 @@ static void only_living_directors_of_the_group_are_listed(void **state) {
   assert_int_equal(make("", false), 0);
 }
 
-static void a_director_that_starts_or_leaves_turns_clients_away(void **state) {
-  (void)state;
+TEST_WITH(a_director_that_starts_or_leaves_turns_clients_away, setup, teardown) {
   assert_true(make(GROUP, true) == 1 && got[0].draining);
   assert_true(make(GROUP, false) == 1 && !got[0].draining);
   list.unsent = 0;
@@ -81,8 +78,7 @@ static void a_director_that_starts_or_leaves_turns_clients_away(void **state) {
   assert_true(make(GROUP, false) == 1 && got[0].draining && list.unsent != 0);
 }
 
-static void too_many_directors_are_left_out(void **state) {
-  (void)state;
+TEST_WITH(too_many_directors_are_left_out, setup, teardown) {
   for (uint32_t host = 2; host <= 100; host++)
     add(host, RN_SWIM_ALIVE, GROUP);
   assert_int_equal(make(GROUP, false), 64);
@@ -99,8 +95,7 @@ static bool same_group(const struct rn_config *a, const struct rn_config *b, con
   return strcmp(of_a.routes, of_b.routes) == 0 && strcmp(of_a.apart, of_b.apart) == 0;
 }
 
-static void a_group_has_the_same_routes_and_rules(void **state) {
-  (void)state;
+TEST_WITH(a_group_has_the_same_routes_and_rules, setup, teardown) {
   static struct rn_config a = {
     .director = { .routes_count = 2, .routes = { { .method = "A.*" }, { .method = "B.*" } } }
   };
@@ -128,8 +123,7 @@ static void a_group_has_the_same_routes_and_rules(void **state) {
 }
 
 /* The tags of release 92b97d6 stay as they are, so that its directors go on listing today's. */
-static void the_terms_are_what_a_caller_notices(void **state) {
-  (void)state;
+TEST_WITH(the_terms_are_what_a_caller_notices, setup, teardown) {
   static const struct rn_config a = {
     .director = { .routes_count = 1, .routes = { { .method = "A.*" } } },
     .rpc = { .rates_count = 1, .rates = { { .method = "A.*", .calls_per_second = 5 } } }
@@ -161,18 +155,4 @@ static void the_terms_are_what_a_caller_notices(void **state) {
   EXPECT(false, b.director.routes[0].near_first = true);
   EXPECT(false, b.director.routes[0].strategy = RN_STRATEGY_least_connections);
   EXPECT(false, b.director.connections_per_worker++);
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(only_living_directors_of_the_group_are_listed),
-    CASE(a_director_that_starts_or_leaves_turns_clients_away),
-    CASE(other_terms_keep_a_director_out_of_the_list),
-    CASE(the_terms_are_what_a_caller_notices),
-    CASE(too_many_directors_are_left_out),
-    CASE(a_group_has_the_same_routes_and_rules),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* Control's count of the spans that it has given to rpcnet-export. The test plays that process. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <unistd.h>
 
@@ -27,7 +27,7 @@ static int retire_with_spans(void) {
   return pair[1];
 }
 
-static void a_reload_counts_no_span_as_lost_that_still_arrives(void **state) {
+TEST(a_reload_counts_no_span_as_lost_that_still_arrives) {
   const struct rn_export_report last = { .exported = 2 };
   (void)state;
   rn_exporter_init(&e, -1, &stats);
@@ -43,11 +43,4 @@ static void a_reload_counts_no_span_as_lost_that_still_arrives(void **state) {
   rn_exporter_tend(&e, false, 10 * RN_NS_PER_S);
   assert_true(stats.spans_exported == 2 && stats.spans_lost == 4 && e.fd == -1);
   close(fd);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_reload_counts_no_span_as_lost_that_still_arrives),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

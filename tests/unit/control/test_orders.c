@@ -1,5 +1,5 @@
 /* The operator's orders, from one control process to the next. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -11,7 +11,7 @@
 
 static struct rn_order_book first, next;
 
-static void the_next_process_reads_the_last_record_or_none(void **state) {
+TEST(the_next_process_reads_the_last_record_or_none) {
   const struct rn_bin_str key = { "draining", 8 };
   int fd = -1;
   (void)state;
@@ -39,11 +39,4 @@ static void the_next_process_reads_the_last_record_or_none(void **state) {
   }
   close(fd);
   assert_int_equal(rn_orders_open(&next, -1), RN_ERR_SYS);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(the_next_process_reads_the_last_record_or_none),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

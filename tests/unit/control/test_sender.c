@@ -1,6 +1,6 @@
 /* tests/unit/control/test_sender.c: the spans that wait for the collector, and what its answers
  * mean for them. tests/system/oversight.py has the requests. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +14,7 @@
 #define BODY(of) of, sizeof(of) - 1
 
 /* Nothing is posted, because the test never lets the sender work. */
-static void spans_beyond_a_full_queue_are_counted_as_lost(void **state) {
+TEST(spans_beyond_a_full_queue_are_counted_as_lost) {
   const struct rn_sender_config cfg = {
     .url = "http://127.0.0.1:4318", .ca = "", .timeout_ms = 1000, .resource = { "s", "n", NULL }
   };
@@ -37,7 +37,7 @@ static void spans_beyond_a_full_queue_are_counted_as_lost(void **state) {
   rn_sender_free(s);
 }
 
-static void a_full_queue_keeps_the_newest_spans_whole_and_in_order(void **state) {
+TEST(a_full_queue_keeps_the_newest_spans_whole_and_in_order) {
   static uint8_t span[10007], out[3 * sizeof(span)];
   struct rn_span_queue *q = calloc(1, sizeof(*q));
   uint64_t oldest = 0;
@@ -57,7 +57,7 @@ static void a_full_queue_keeps_the_newest_spans_whole_and_in_order(void **state)
   free(q);
 }
 
-static void only_a_success_of_otlp_counts_as_one(void **state) {
+TEST(only_a_success_of_otlp_counts_as_one) {
   static const struct {
     long status;
     const char *type, *body;
@@ -106,13 +106,4 @@ static void only_a_success_of_otlp_counts_as_one(void **state) {
     a.cut = true;
     assert_int_not_equal(rn_otlp_judge(&a).fate, RN_OTLP_ACCEPTED);
   }
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(spans_beyond_a_full_queue_are_counted_as_lost),
-    cmocka_unit_test(a_full_queue_keeps_the_newest_spans_whole_and_in_order),
-    cmocka_unit_test(only_a_success_of_otlp_counts_as_one),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

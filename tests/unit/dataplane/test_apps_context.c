@@ -1,5 +1,7 @@
 /* What an lcore and an application of version 2 tell each other about a call's context. The test
  * reads and writes the application's rings itself. */
+#include "rn_cases.h"
+
 #include "apps_world.h"
 
 static struct fake_app *app;
@@ -77,8 +79,7 @@ static void say(uint16_t type, uint64_t value, const void *bytes, uint32_t len) 
   turns(10);
 }
 
-static void code_details_and_metadata_reach_the_caller(void **state) {
-  (void)state;
+TEST_WITH(code_details_and_metadata_reach_the_caller, begin_with_blocks, stop) {
   attach_deaf(0);
   ask_with("app.echo", 500, 100000);
   assert_in_range(expect_call(), 30000, app->piece);
@@ -89,8 +90,7 @@ static void code_details_and_metadata_reach_the_caller(void **state) {
   assert_int_equal(heard.code, RPCNET_CODE_NOT_FOUND);
 }
 
-static void a_call_keeps_its_context_in_the_queue_unless_its_time_runs_out(void **state) {
-  (void)state;
+TEST_WITH(a_call_keeps_its_context_in_the_queue_unless_its_time_runs_out, begin_with_blocks, stop) {
   struct rn_ring_msg msg;
   const uint8_t *p;
   most_calls = 1;
@@ -107,8 +107,7 @@ static void a_call_keeps_its_context_in_the_queue_unless_its_time_runs_out(void 
   assert_int_equal(rn_ring_look(&app->down, &msg, &p), RN_ERR_AGAIN);
 }
 
-static void a_repeated_call_loses_the_metadata_of_its_first_try(void **state) {
-  (void)state;
+TEST_WITH(a_repeated_call_loses_the_metadata_of_its_first_try, begin_with_blocks, stop) {
   attach_deaf(0);
   serve_method(0, 9, RN_ATTACH_UNARY, "app.again", true, RN_OK);
   ask_with("app.again", 1000, 5);
@@ -122,8 +121,7 @@ static void a_repeated_call_loses_the_metadata_of_its_first_try(void **state) {
   assert_true(heard.done == 1 && heard.code == RPCNET_CODE_OK && heard.entries == 0);
 }
 
-static void an_application_of_version_1_gets_the_time_but_no_context(void **state) {
-  (void)state;
+TEST_WITH(an_application_of_version_1_gets_the_time_but_no_context, begin_with_blocks, stop) {
   next_version = 1;
   app = attach_app(0);
   ask_with("app.echo", 500, 5); /* the fake application knows only the old messages */
@@ -139,8 +137,7 @@ static void an_application_of_version_1_gets_the_time_but_no_context(void **stat
   assert_int_equal(heard.code, RPCNET_CODE_INVALID_ARGUMENT);
 }
 
-static void bad_metadata_or_details_end_the_attachment(void **state) {
-  (void)state;
+TEST_WITH(bad_metadata_or_details_end_the_attachment, begin_with_blocks, stop) {
   static uint8_t many[RPCNET_METADATA_BYTES + 4];
   for (size_t at = 0; at < sizeof(many); at += 4)
     memcpy(many + at, (const uint8_t[]){ 5, 2, 1, 'k' }, 4);
@@ -167,17 +164,4 @@ static void bad_metadata_or_details_end_the_attachment(void **state) {
     assert_true(heard.done == 1 && heard.code == RPCNET_CODE_UNAVAILABLE && !heard.not_run);
     unmap(0);
   }
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, begin_with_blocks, stop)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(code_details_and_metadata_reach_the_caller),
-    CASE(a_call_keeps_its_context_in_the_queue_unless_its_time_runs_out),
-    CASE(a_repeated_call_loses_the_metadata_of_its_first_try),
-    CASE(an_application_of_version_1_gets_the_time_but_no_context),
-    CASE(bad_metadata_or_details_end_the_attachment),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

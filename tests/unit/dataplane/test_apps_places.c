@@ -1,5 +1,7 @@
 /* Places of an application, as a dispatcher sees them on the wire: calls that are turned back, and
  * claims. */
+#include "rn_cases.h"
+
 #include "apps_world.h"
 #include "quic/window.h"
 #include "wire/claim.h"
@@ -92,8 +94,7 @@ static void finish(void) {
   turns(10);
 }
 
-static void a_full_worker_turns_a_call_back_and_counts_no_error(void **state) {
-  (void)state;
+TEST_WITH(a_full_worker_turns_a_call_back_and_counts_no_error, begin_with_one_place, stop) {
   const struct heard *first = job(dispatcher, "app.echo", 5);
   for (size_t len = 5; len < 1u << 20; len *= 200) {
     const struct heard *h = job(dispatcher, "app.echo", len);
@@ -107,8 +108,7 @@ static void a_full_worker_turns_a_call_back_and_counts_no_error(void **state) {
   assert_int_equal(module->admission.stats.turned_back, 3);
 }
 
-static void an_older_claim_comes_first_and_keeps_its_place(void **state) {
-  (void)state;
+TEST_WITH(an_older_claim_comes_first_and_keeps_its_place, begin_with_one_place, stop) {
   job(other, "app.echo", 5);
   const struct heard *waits = job(other, "app.echo", 5), *c = claim("app.echo", 200);
   assert_int_equal(c->granted, 0);
@@ -122,8 +122,7 @@ static void an_older_claim_comes_first_and_keeps_its_place(void **state) {
   assert_int_equal(waits->done, 1);
 }
 
-static void a_cancelled_claim_frees_its_place(void **state) {
-  (void)state;
+TEST_WITH(a_cancelled_claim_frees_its_place, begin_with_one_place, stop) {
   const struct heard *c = claim("app.echo", 0);
   job(other, "app.echo", 5);
   assert_true(c->granted == 1 && app->count == 0);
@@ -133,8 +132,7 @@ static void a_cancelled_claim_frees_its_place(void **state) {
   assert_int_equal(rn_rpc_server_stats(w->rpc_server)->cancelled, 0);
 }
 
-static void an_unused_grant_expires_and_the_next_reserves_nothing(void **state) {
-  (void)state;
+TEST_WITH(an_unused_grant_expires_and_the_next_reserves_nothing, begin_with_one_place, stop) {
   const struct heard *c = claim("app.echo", 0);
   job(other, "app.echo", 5);
   turns(RN_GRANT_NS / MS);
@@ -147,8 +145,8 @@ static void an_unused_grant_expires_and_the_next_reserves_nothing(void **state) 
   rn_rpc_client_cancel(c->call);
 }
 
-static void a_claim_says_whether_its_method_is_missing_or_needs_no_place(void **state) {
-  (void)state;
+TEST_WITH(a_claim_says_whether_its_method_is_missing_or_needs_no_place, begin_with_one_place,
+          stop) {
   assert_int_equal(claim("nothing", 0)->flags, TURNED_BACK);
   assert_int_equal(claim("echo", 0)->code, RPCNET_CODE_UNIMPLEMENTED);
   close_app(0);
@@ -158,8 +156,7 @@ static void a_claim_says_whether_its_method_is_missing_or_needs_no_place(void **
   assert_true(c->done == 1 && c->flags == TURNED_BACK);
 }
 
-static void a_large_request_stays_with_its_client_until_it_has_a_place(void **state) {
-  (void)state;
+TEST_WITH(a_large_request_stays_with_its_client_until_it_has_a_place, begin_with_one_place, stop) {
   job(other, "app.echo", 5);
   const struct heard *h = job(other, "app.echo", 1u << 20),
                      *gone = job(other, "app.echo", 1u << 20);
@@ -171,8 +168,7 @@ static void a_large_request_stays_with_its_client_until_it_has_a_place(void **st
   assert_true(h->done == 1 && h->code == RPCNET_CODE_OK && stats().calls == 2);
 }
 
-static void a_cancelled_job_keeps_its_place_until_its_handler_ends(void **state) {
-  (void)state;
+TEST_WITH(a_cancelled_job_keeps_its_place_until_its_handler_ends, begin_with_one_place, stop) {
   rn_rpc_client_cancel(job(other, "app.echo", 5)->call);
   app->is_deaf = true;
   topo.config.apps.stall_ns = 0;
@@ -180,16 +176,14 @@ static void a_cancelled_job_keeps_its_place_until_its_handler_ends(void **state)
   assert_true(stats().places == 1 && stats().places_used == 1);
 }
 
-static void an_idempotent_call_goes_back_when_its_application_dies(void **state) {
-  (void)state;
+TEST_WITH(an_idempotent_call_goes_back_when_its_application_dies, begin_with_one_place, stop) {
   serve_method(0, 9, RN_ATTACH_UNARY, "app.again", true, RN_OK);
   const struct heard *h = job(dispatcher, "app.again", 5);
   close_app(0);
   assert_true(h->done == 1 && h->flags == RN_HAS(NO_PLACE));
 }
 
-static void a_large_request_of_an_unknown_method_is_refused_at_its_head(void **state) {
-  (void)state;
+TEST_WITH(a_large_request_of_an_unknown_method_is_refused_at_its_head, begin_with_one_place, stop) {
   assert_int_equal(job(dispatcher, "nothing", 1u << 20)->code, RPCNET_CODE_UNIMPLEMENTED);
   assert_int_equal(rn_rpc_server_stats(w->rpc_server)->requests, 0);
 }
@@ -199,8 +193,7 @@ static void drain(uint64_t timeout_ms) {
   assert_int_equal(tell(&m), RN_OK);
 }
 
-static void a_draining_node_refuses_its_queue_before_it_stops(void **state) {
-  (void)state;
+TEST_WITH(a_draining_node_refuses_its_queue_before_it_stops, begin_with_one_place, stop) {
   job(other, "app.echo", 5);
   const struct heard *h = job(other, "app.echo", 5);
   drain(200);
@@ -211,8 +204,7 @@ static void a_draining_node_refuses_its_queue_before_it_stops(void **state) {
   finish();
 }
 
-static void a_draining_node_keeps_no_place_for_a_claim(void **state) {
-  (void)state;
+TEST_WITH(a_draining_node_keeps_no_place_for_a_claim, begin_with_one_place, stop) {
   job(other, "app.echo", 5);
   const struct heard *waits = job(other, "app.echo", 5), *c = claim("app.echo", 1000);
   drain(10000);
@@ -222,8 +214,8 @@ static void a_draining_node_keeps_no_place_for_a_claim(void **state) {
   assert_true(waits->done == 1 && waits->code == RPCNET_CODE_OK);
 }
 
-static void a_draining_node_refuses_the_calls_that_come_back_to_its_queue(void **state) {
-  (void)state;
+TEST_WITH(a_draining_node_refuses_the_calls_that_come_back_to_its_queue, begin_with_one_place,
+          stop) {
   topo.config.apps.grace_ns = 1000 * MS;
   serve_method(0, 9, RN_ATTACH_UNARY, "app.again", true, RN_OK);
   const struct heard *h = job(other, "app.again", 5);
@@ -245,8 +237,7 @@ static void redeploy_with_a_gap(void) {
   close_app(0);
 }
 
-static void direct_jobs_that_wait_outlast_the_loading_of_a_successor(void **state) {
-  (void)state;
+TEST_WITH(direct_jobs_that_wait_outlast_the_loading_of_a_successor, begin_with_one_place, stop) {
   const struct rn_rpc_server_config untimed = { .max_request_bytes = 4096, .max_item_bytes = 4096 };
   assert_int_equal(rn_rpc_server_configure(w->rpc_server, &untimed), RN_OK);
   topo.config.apps.grace_ns = RN_CONFIG_AUTO_NS;
@@ -266,8 +257,7 @@ static void direct_jobs_that_wait_outlast_the_loading_of_a_successor(void **stat
   assert_true(waits->done == 1 && waits->code == RPCNET_CODE_UNAVAILABLE);
 }
 
-static void the_place_of_a_dead_application_is_free_only_for_the_next(void **state) {
-  (void)state;
+TEST_WITH(the_place_of_a_dead_application_is_free_only_for_the_next, begin_with_one_place, stop) {
   job(other, "app.echo", 5);
   close_app(0);
   assert_int_equal(rn_places_used(&module->admission.places, 0), 1);
@@ -277,8 +267,7 @@ static void the_place_of_a_dead_application_is_free_only_for_the_next(void **sta
 }
 
 /* The limit is as an overload leaves it. The call under it is a subscription, or a long poll. */
-static void a_learnt_limit_ends_if_the_calls_under_it_do_not(void **state) {
-  (void)state;
+TEST_WITH(a_learnt_limit_ends_if_the_calls_under_it_do_not, begin_with_one_place, stop) {
   close_app(0);
   next_places = 0;
   app = attach_app(0);
@@ -297,7 +286,7 @@ static void a_learnt_limit_ends_if_the_calls_under_it_do_not(void **state) {
 }
 
 /* A handler that blocks answers first, and only then releases its call's slot in the ring. */
-static void a_thread_that_has_blocked_gets_the_next_job_at_once(void **state) {
+TEST_WITH(a_thread_that_has_blocked_gets_the_next_job_at_once, begin_with_one_place, stop) {
   struct rn_ring_msg msg;
   struct rn_attach_head head;
   const uint8_t *bytes;
@@ -331,7 +320,7 @@ static struct rn_annex *attach_counting(void) {
   return module->apps[0].annex;
 }
 
-static void a_crash_fails_only_the_calls_that_the_application_has_taken(void **state) {
+TEST_WITH(a_crash_fails_only_the_calls_that_the_application_has_taken, begin_with_one_place, stop) {
   static const struct rn_rpc_stream_events events = { .item = hear_grant, .done = hear_end };
   (void)state;
   struct rn_annex *annex = attach_counting();
@@ -352,8 +341,7 @@ static void a_crash_fails_only_the_calls_that_the_application_has_taken(void **s
   assert_true(items->code == RPCNET_CODE_UNAVAILABLE && items->flags == RN_HAS(NOT_RUN));
 }
 
-static void a_direct_job_behind_a_crashed_one_goes_to_the_successor(void **state) {
-  (void)state;
+TEST_WITH(a_direct_job_behind_a_crashed_one_goes_to_the_successor, begin_with_one_place, stop) {
   struct rn_annex *annex = attach_counting();
   const struct heard *begun = job(other, "app.echo", 5), *behind = job(other, "app.echo", 5);
   assert_true(rn_annex_take_call(annex, 0));
@@ -364,7 +352,8 @@ static void a_direct_job_behind_a_crashed_one_goes_to_the_successor(void **state
   assert_true(behind->done == 1 && behind->code == RPCNET_CODE_OK);
 }
 
-static void a_count_that_makes_no_sense_says_that_all_calls_may_have_run(void **state) {
+TEST_WITH(a_count_that_makes_no_sense_says_that_all_calls_may_have_run, begin_with_one_place,
+          stop) {
   static const uint64_t counts[] = { 0, 3, UINT64_MAX };
   (void)state;
   for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
@@ -374,31 +363,4 @@ static void a_count_that_makes_no_sense_says_that_all_calls_may_have_run(void **
     assert_true(h->code == RPCNET_CODE_UNAVAILABLE && h->flags == 0);
     attach_app(0);
   }
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, begin_with_one_place, stop)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(a_full_worker_turns_a_call_back_and_counts_no_error),
-    CASE(an_older_claim_comes_first_and_keeps_its_place),
-    CASE(a_cancelled_claim_frees_its_place),
-    CASE(an_unused_grant_expires_and_the_next_reserves_nothing),
-    CASE(a_claim_says_whether_its_method_is_missing_or_needs_no_place),
-    CASE(a_large_request_stays_with_its_client_until_it_has_a_place),
-    CASE(a_cancelled_job_keeps_its_place_until_its_handler_ends),
-    CASE(an_idempotent_call_goes_back_when_its_application_dies),
-    CASE(a_large_request_of_an_unknown_method_is_refused_at_its_head),
-    CASE(a_draining_node_refuses_its_queue_before_it_stops),
-    CASE(a_draining_node_keeps_no_place_for_a_claim),
-    CASE(a_draining_node_refuses_the_calls_that_come_back_to_its_queue),
-    CASE(direct_jobs_that_wait_outlast_the_loading_of_a_successor),
-    CASE(the_place_of_a_dead_application_is_free_only_for_the_next),
-    CASE(a_learnt_limit_ends_if_the_calls_under_it_do_not),
-    CASE(a_thread_that_has_blocked_gets_the_next_job_at_once),
-    CASE(a_crash_fails_only_the_calls_that_the_application_has_taken),
-    CASE(a_direct_job_behind_a_crashed_one_goes_to_the_successor),
-    CASE(a_count_that_makes_no_sense_says_that_all_calls_may_have_run),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,7 @@
 /* tests/unit/dataplane/test_apps_room.c: answers of applications that wait for the server's memory.
  * The test writes the application's messages itself. */
+#include "rn_cases.h"
+
 #include "apps_world.h"
 
 #define HUGE_BYTES (30u << 20) /* while one is granted, no other long answer has room */
@@ -46,8 +48,7 @@ static uint64_t fill_memory(struct fake_app *f) {
   return number;
 }
 
-static void offers_are_granted_in_order_and_hold_up_nothing(void **state) {
-  (void)state;
+TEST_WITH(offers_are_granted_in_order_and_hold_up_nothing, begin, stop) {
   struct fake_app *f = attach_silent(0, 3, "app.new");
   const uint64_t first = fill_memory(f), second = offer(f, HUGE_BYTES, &outcomes[1]);
   const uint64_t third = offer(f, HUGE_BYTES, &outcomes[2]);
@@ -62,8 +63,7 @@ static void offers_are_granted_in_order_and_hold_up_nothing(void **state) {
   assert_int_equal(next(f, RN_DOWN_GRANT), third);
 }
 
-static void an_answer_that_waits_frees_its_place(void **state) {
-  (void)state;
+TEST_WITH(an_answer_that_waits_frees_its_place, begin, stop) {
   struct fake_app *f = attach_silent(0, 3, "app.new");
   static struct rn_msg serve = { .type = RN_MSG_APP_SERVE, .tail = "one", .tail_bytes = 3 };
   serve.app_serve = (struct rn_msg_app_serve){
@@ -82,8 +82,7 @@ static void an_answer_that_waits_frees_its_place(void **state) {
   next(f, 0); /* three answers are more than limits.request_buffer */
 }
 
-static void a_thread_that_hangs_leaves_memory_to_others(void **state) {
-  (void)state;
+TEST_WITH(a_thread_that_hangs_leaves_memory_to_others, begin, stop) {
   struct fake_app *hung = attach_silent(1, 3, "app.hung"), *f = attach_silent(0, 3, "app.new");
   const uint64_t first = fill_memory(f);
   for (uint32_t i = 1; i <= 3; i++) {
@@ -98,8 +97,7 @@ static void a_thread_that_hangs_leaves_memory_to_others(void **state) {
   assert_int_equal(next(f, RN_DOWN_GRANT), number);
 }
 
-static void an_answer_that_can_never_fit_names_the_limit(void **state) {
-  (void)state;
+TEST_WITH(an_answer_that_can_never_fit_names_the_limit, begin, stop) {
   struct fake_app *f = attach_silent(0, 3, "app.new");
   const uint64_t number = offer(f, 100u << 20, &outcomes[0]);
   assert_int_equal(next(f, RN_DOWN_CANCEL), number);
@@ -107,8 +105,7 @@ static void an_answer_that_can_never_fit_names_the_limit(void **state) {
   assert_int_equal(stats().no_memory, 1);
 }
 
-static void a_piece_before_its_grant_ends_the_attachment(void **state) {
-  (void)state;
+TEST_WITH(a_piece_before_its_grant_ends_the_attachment, begin, stop) {
   struct fake_app *f = attach_silent(0, 3, "app.new");
   fill_memory(f);
   const uint64_t number = offer(f, HUGE_BYTES, &outcomes[1]);
@@ -121,8 +118,7 @@ static void a_piece_before_its_grant_ends_the_attachment(void **state) {
   unmap(0);
 }
 
-static void the_ring_of_an_older_library_waits(void **state) {
-  (void)state;
+TEST_WITH(the_ring_of_an_older_library_waits, begin, stop) {
   struct fake_app *f = attach_silent(0, 3, "app.new"), *old = attach_silent(1, 1, "app.old");
   old->is_deaf = false;
   old->holds = true;
@@ -136,18 +132,4 @@ static void the_ring_of_an_older_library_waits(void **state) {
   turns(200);
   assert_string_equal(outcomes[1].text, "");
   assert_int_equal(outcomes[1].len, LONG_BYTES);
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, begin, stop)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(offers_are_granted_in_order_and_hold_up_nothing),
-    CASE(a_thread_that_hangs_leaves_memory_to_others),
-    CASE(an_answer_that_waits_frees_its_place),
-    CASE(an_answer_that_can_never_fit_names_the_limit),
-    CASE(a_piece_before_its_grant_ends_the_attachment),
-    CASE(the_ring_of_an_older_library_waits),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

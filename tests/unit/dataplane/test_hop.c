@@ -2,7 +2,7 @@
  * MAC address is named by its last byte. */
 #include "dataplane/net/hop.h"
 #include "frames.h"
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #define MS         1000000ull
 #define NEIGHBOURS 1024u
@@ -107,8 +107,7 @@ static int dial(struct rn_addr peer) {
 
 /* ---- with a kernel ---- */
 
-static void the_kernel_is_asked_once_and_again_after_a_change(void **state) {
-  (void)state;
+TEST_WITH(the_kernel_is_asked_once_and_again_after_a_change, shared, teardown) {
   for (int i = 0; i < 50; i++, now += 100 * MS)
     assert_int_equal(via(client(1)), 5);
   assert_int_equal(kernel.routes_asked, 1);
@@ -121,8 +120,7 @@ static void the_kernel_is_asked_once_and_again_after_a_change(void **state) {
   assert_int_equal(via(client(1)), 7);
 }
 
-static void old_routes_are_used_until_all_are_asked_for_again(void **state) {
-  (void)state;
+TEST_WITH(old_routes_are_used_until_all_are_asked_for_again, shared, teardown) {
   enum { PATHS = 500 };
   uint32_t moved = 0;
   for (uint32_t i = 0; i < PATHS; i++, now += MS)
@@ -142,8 +140,7 @@ static void old_routes_are_used_until_all_are_asked_for_again(void **state) {
   assert_int_equal(moved, PATHS);
 }
 
-static void a_flood_of_peers_is_answered_and_holds_no_dial_up(void **state) {
-  (void)state;
+TEST_WITH(a_flood_of_peers_is_answered_and_holds_no_dial_up, shared, teardown) {
   const struct rn_addr worker = addr("10.9.0.1:8080");
   assert_int_equal(dial(worker), RN_OK);
   assert_int_equal(via(worker), 5);
@@ -160,8 +157,7 @@ static void a_flood_of_peers_is_answered_and_holds_no_dial_up(void **state) {
   assert_int_equal(kernel.routes_asked, asked + 3);
 }
 
-static void dials_beyond_the_limit_wait_but_not_their_datagrams(void **state) {
-  (void)state;
+TEST_WITH(dials_beyond_the_limit_wait_but_not_their_datagrams, shared, teardown) {
   assert_int_equal(dial(client(0)), RN_OK);
   assert_int_equal(via(client(0)), 5);
   uint32_t n = 1;
@@ -174,8 +170,7 @@ static void dials_beyond_the_limit_wait_but_not_their_datagrams(void **state) {
   assert_int_equal(dial(client(n)), RN_OK);
 }
 
-static void without_a_route_only_answers_go_back_and_the_cause_is_said_once(void **state) {
-  (void)state;
+TEST_WITH(without_a_route_only_answers_go_back_and_the_cause_is_said_once, shared, teardown) {
   kernel.route = (struct rn_route){ .verdict = RN_ROUTE_ELSEWHERE, .elsewhere = 7 };
   for (int i = 0; i < 5; i++, now += 1000 * MS)
     assert_int_equal(dial(client(1)), RN_ERR_NOENT);
@@ -188,8 +183,7 @@ static void without_a_route_only_answers_go_back_and_the_cause_is_said_once(void
   assert_int_equal(via(client(2)), RN_ERR_NOENT);
 }
 
-static void an_answer_waits_a_moment_for_the_router(void **state) {
-  (void)state;
+TEST_WITH(an_answer_waits_a_moment_for_the_router, shared, teardown) {
   kernel.trust = RN_NEIGH_NOTHING;
   heard(client(1), 9);
   assert_int_equal(via(client(1)), RN_ERR_AGAIN);
@@ -200,8 +194,7 @@ static void an_answer_waits_a_moment_for_the_router(void **state) {
   assert_int_equal(via(client(1)), 5);
 }
 
-static void a_permanent_neighbour_is_neither_asked_nor_replaced(void **state) {
-  (void)state;
+TEST_WITH(a_permanent_neighbour_is_neither_asked_nor_replaced, shared, teardown) {
   const struct rn_addr peer = addr("10.0.0.5:8080");
   kernel.trust = RN_NEIGH_FIXED;
   kernel.mac = 77;
@@ -217,8 +210,7 @@ static void a_permanent_neighbour_is_neither_asked_nor_replaced(void **state) {
   assert_int_equal(kernel.solicited, 1);
 }
 
-static void a_stale_neighbour_is_used_and_checked(void **state) {
-  (void)state;
+TEST_WITH(a_stale_neighbour_is_used_and_checked, shared, teardown) {
   kernel.trust = RN_NEIGH_STALE;
   kernel.mac = 77;
   assert_int_equal(via(client(1)), 77);
@@ -228,8 +220,7 @@ static void a_stale_neighbour_is_used_and_checked(void **state) {
   assert_int_equal(via(client(1)), 5);
 }
 
-static void a_peer_that_sends_from_another_mac_address_is_asked_again(void **state) {
-  (void)state;
+TEST_WITH(a_peer_that_sends_from_another_mac_address_is_asked_again, shared, teardown) {
   const struct rn_addr peer = addr("10.0.0.5:8080");
   assert_int_equal(via(peer), 5); /* the kernel goes on saying so */
   now += 2000 * MS;
@@ -262,8 +253,7 @@ static void gateways_answer(int seconds, const char *which) {
   }
 }
 
-static void the_longest_prefix_counts(void **state) {
-  (void)state;
+TEST_WITH(the_longest_prefix_counts, owned, teardown) {
   add_route("0.0.0.0", 0, "172.31.0.1", NULL);
   add_route("11.0.1.0", 24, "172.31.0.2", NULL);
   add_route("11.0.0.0", 8, "172.31.0.3", NULL);
@@ -278,8 +268,7 @@ static void the_longest_prefix_counts(void **state) {
   assert_int_equal(via(addr("10.0.0.9:1")), 9);
 }
 
-static void peers_share_the_gateways_that_answer(void **state) {
-  (void)state;
+TEST_WITH(peers_share_the_gateways_that_answer, owned, teardown) {
   int first[1000], ones = 0;
   add_route("11.0.0.0", 8, "172.31.0.1", "172.31.0.2");
   gateways_answer(1, "12");
@@ -298,8 +287,7 @@ static void peers_share_the_gateways_that_answer(void **state) {
     assert_int_equal(via(client(i)), first[i]);
 }
 
-static void many_addresses_are_found_through_the_index(void **state) {
-  (void)state;
+TEST_WITH(many_addresses_are_found_through_the_index, owned, teardown) {
   for (uint32_t n = 0; nif.addr_count < RN_NET_ADDRS_ROOM; n += 2)
     nif.addrs[nif.addr_count++] = (struct rn_net_addr){ .addr = client(n), .prefix_bits = 32 };
   rn_net_index(&nif);
@@ -311,24 +299,4 @@ static void many_addresses_are_found_through_the_index(void **state) {
   assert_true(rn_net_is_ours(&nif, 6, nif.addrs[1].addr.ip));
   assert_true(rn_net_on_link(&nif, &near));
   assert_false(rn_net_on_link(&nif, &far));
-}
-
-#define CASE(f, mode) cmocka_unit_test_setup_teardown(f, mode, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(the_kernel_is_asked_once_and_again_after_a_change, shared),
-    CASE(old_routes_are_used_until_all_are_asked_for_again, shared),
-    CASE(a_flood_of_peers_is_answered_and_holds_no_dial_up, shared),
-    CASE(dials_beyond_the_limit_wait_but_not_their_datagrams, shared),
-    CASE(without_a_route_only_answers_go_back_and_the_cause_is_said_once, shared),
-    CASE(an_answer_waits_a_moment_for_the_router, shared),
-    CASE(a_permanent_neighbour_is_neither_asked_nor_replaced, shared),
-    CASE(a_stale_neighbour_is_used_and_checked, shared),
-    CASE(a_peer_that_sends_from_another_mac_address_is_asked_again, shared),
-    CASE(the_longest_prefix_counts, owned),
-    CASE(peers_share_the_gateways_that_answer, owned),
-    CASE(many_addresses_are_found_through_the_index, owned),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "control/relay/relay.h"
-#include "rn_test.h"
+#include "rn_cases.h"
 #include "sys/clock.h"
 
 static struct rn_relay *relay;
@@ -127,7 +127,7 @@ static void caller_gets(size_t len) {
   assert_true(buf[0] == len && buf[len - 1] == len);
 }
 
-static void datagrams_keep_their_bounds_both_ways(void **state) {
+TEST_WITH(datagrams_keep_their_bounds_both_ways, setup, teardown) {
   static const size_t sizes[] = { 20, 20, 10, 10, 30 };
   (void)state;
   caller_sends();
@@ -145,8 +145,7 @@ static void datagrams_keep_their_bounds_both_ways(void **state) {
     caller_gets(sizes[i]);
 }
 
-static void relay_sends_only_to_a_socket_that_has_called(void **state) {
-  (void)state;
+TEST_WITH(relay_sends_only_to_a_socket_that_has_called, setup, teardown) {
   lcore_sends(relayed(path), 11);
   rn_relay_outwards(relay);
   caller_sends();
@@ -160,7 +159,7 @@ static void relay_sends_only_to_a_socket_that_has_called(void **state) {
   assert_int_equal(stats.local_refused, 2);
 }
 
-static void lcore_takes_only_paths_within_the_machine(void **state) {
+TEST_WITH(lcore_takes_only_paths_within_the_machine, setup, teardown) {
   static const uint8_t bytes[RN_RELAY_PAYLOAD_BYTES + 1];
   struct rn_path wrong[] = { path, path, path, path };
   (void)state;
@@ -187,7 +186,7 @@ static bool takes(uint8_t first, uint32_t number, uint64_t now_ns) {
   return rn_local_rx(&local, now_ns) == 1 && rn_local_has(&local.dgrams[0].path);
 }
 
-static void containers_call_the_port_but_cannot_pose_as_its_peers(void **state) {
+TEST_WITH(containers_call_the_port_but_cannot_pose_as_its_peers, setup, teardown) {
   struct rn_path p = path;
   (void)state;
   assert_true(takes(172, 1, 1) && takes(172, 1, 2));
@@ -201,8 +200,7 @@ static void containers_call_the_port_but_cannot_pose_as_its_peers(void **state) 
   assert_true(rn_addr_eq(&stray, &p.local));
 }
 
-static void new_sources_cost_few_questions_and_known_ones_go_on(void **state) {
-  (void)state;
+TEST_WITH(new_sources_cost_few_questions_and_known_ones_go_on, setup, teardown) {
   assert_true(takes(172, 0, 1));
   for (uint32_t i = 1; i <= 1000; i++)
     assert_false(takes(198, i, 2 * RN_NS_PER_S));
@@ -212,7 +210,7 @@ static void new_sources_cost_few_questions_and_known_ones_go_on(void **state) {
   assert_true(takes(172, 1, 3 * RN_NS_PER_S));
 }
 
-static void many_callers_may_have_the_same_port(void **state) {
+TEST_WITH(many_callers_may_have_the_same_port, setup, teardown) {
   struct sockaddr_storage ss;
   struct rn_path p = path;
   int fds[32];
@@ -240,8 +238,7 @@ static void many_callers_may_have_the_same_port(void **state) {
   }
 }
 
-static void full_rings_drop_and_count(void **state) {
-  (void)state;
+TEST_WITH(full_rings_drop_and_count, setup, teardown) {
   for (uint32_t i = 0; i <= RN_RELAY_RING_SIZE->slot_count; i++) {
     lcore_sends(relayed(path), 1);
     (void)rn_relay_push(relay->lcores, &path, 0, (uint8_t[]){ 0 }, 1);
@@ -252,28 +249,11 @@ static void full_rings_drop_and_count(void **state) {
   assert_int_equal(stats.local_full, 1 + 3);
 }
 
-static void callers_are_forgotten_only_after_their_connections(void **state) {
-  (void)state;
+TEST_WITH(callers_are_forgotten_only_after_their_connections, setup, teardown) {
   caller_sends();
   (void)rn_local_rx(&local, 1);
   rn_local_tidy(&local, 2000 * RN_NS_PER_S, 1000 * RN_NS_PER_S);
   assert_int_equal(local.heard_ns, 1);
   rn_local_tidy(&local, 3000 * RN_NS_PER_S, 1000 * RN_NS_PER_S);
   assert_int_equal(local.heard_ns, 0);
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(datagrams_keep_their_bounds_both_ways),
-    CASE(relay_sends_only_to_a_socket_that_has_called),
-    CASE(lcore_takes_only_paths_within_the_machine),
-    CASE(containers_call_the_port_but_cannot_pose_as_its_peers),
-    CASE(new_sources_cost_few_questions_and_known_ones_go_on),
-    CASE(many_callers_may_have_the_same_port),
-    CASE(full_rings_drop_and_count),
-    CASE(callers_are_forgotten_only_after_their_connections),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

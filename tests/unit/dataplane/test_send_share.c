@@ -1,5 +1,5 @@
 /* tests/unit/dataplane/test_send_share.c: peers that send into one socket's buffer. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "dataplane/net/send_share.h"
 
@@ -26,13 +26,12 @@ static int half_full(void **state) {
   return 0;
 }
 
-static void only_the_first_half_is_common(void **state) {
-  (void)state;
+TEST(only_the_first_half_is_common) {
   assert_int_equal(rn_send_common_room((struct rn_send_level){ 100, CAP }), CAP / 2 - 100);
   assert_int_equal(rn_send_common_room((struct rn_send_level){ CAP / 2 + 1, CAP }), 0);
 }
 
-static void a_peer_that_takes_nothing_leaves_the_others_their_speed(void **state) {
+TEST_WITH(a_peer_that_takes_nothing_leaves_the_others_their_speed, half_full, NULL) {
   struct rn_send_share gone = { 0 }, quick = { 0 };
   (void)state;
   assert_int_equal(fill(&gone, MS), CAP / 8 / COST);
@@ -45,7 +44,7 @@ static void a_peer_that_takes_nothing_leaves_the_others_their_speed(void **state
 }
 
 /* 16 peers send without end, over a link that takes one datagram in a millisecond. */
-static void peers_behind_a_slow_link_all_go_on_and_leave_room(void **state) {
+TEST_WITH(peers_behind_a_slow_link_all_go_on_and_leave_room, half_full, NULL) {
   struct rn_send_share slow[16] = { 0 };
   uint32_t sent[16] = { 0 };
   (void)state;
@@ -59,13 +58,4 @@ static void peers_behind_a_slow_link_all_go_on_and_leave_room(void **state) {
   }
   for (size_t i = 0; i < 16; i++)
     assert_true(sent[i] >= 10);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(only_the_first_half_is_common),
-    cmocka_unit_test_setup(a_peer_that_takes_nothing_leaves_the_others_their_speed, half_full),
-    cmocka_unit_test_setup(peers_behind_a_slow_link_all_go_on_and_leave_room, half_full),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

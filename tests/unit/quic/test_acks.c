@@ -1,5 +1,5 @@
 /* When acknowledgements travel alone, and when a connection's timer fires. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "quic/quic_priv.h"
 
@@ -29,8 +29,7 @@ static uint64_t ms_until_acknowledged(struct world *w) {
   return (net_now(w->net) - start_ns) / MS;
 }
 
-static void a_small_message_is_acknowledged_late_but_before_a_probe(void **state) {
-  (void)state;
+TEST(a_small_message_is_acknowledged_late_but_before_a_probe) {
   static const uint64_t allowed_and_taken_ms[][2] = { { 4, 3 }, { 25, 18 }, { 2000, 20 } };
   for (size_t i = 0; i < 3; i++) {
     struct world w;
@@ -44,8 +43,7 @@ static void a_small_message_is_acknowledged_late_but_before_a_probe(void **state
   }
 }
 
-static void a_second_packet_or_a_part_of_a_stream_is_acknowledged_soon(void **state) {
-  (void)state;
+TEST(a_second_packet_or_a_part_of_a_stream_is_acknowledged_soon) {
   struct world w;
   struct rn_quic_stream *s;
   begin_near(&w, 25 * MS);
@@ -58,8 +56,7 @@ static void a_second_packet_or_a_part_of_a_stream_is_acknowledged_soon(void **st
   world_end(&w);
 }
 
-static void calls_with_pauses_take_one_datagram_each_way(void **state) {
-  (void)state;
+TEST(calls_with_pauses_take_one_datagram_each_way) {
   struct world w;
   begin_near(&w, 25 * MS);
   w.server.echo = true;
@@ -73,22 +70,11 @@ static void calls_with_pauses_take_one_datagram_each_way(void **state) {
   world_end(&w);
 }
 
-static void no_timer_fires_for_pacing_when_all_is_sent(void **state) {
-  (void)state;
+TEST(no_timer_fires_for_pacing_when_all_is_sent) {
   struct world w;
   begin_near(&w, 25 * MS);
   call(&w, params, 32);
   run_ms(&w, 15, NULL);
   assert_true(w.client.conn->ng->tx.pacing.next_ts < net_now(w.net)); /* a timer would clear it */
   world_end(&w);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_small_message_is_acknowledged_late_but_before_a_probe),
-    cmocka_unit_test(a_second_packet_or_a_part_of_a_stream_is_acknowledged_soon),
-    cmocka_unit_test(calls_with_pauses_take_one_datagram_each_way),
-    cmocka_unit_test(no_timer_fires_for_pacing_when_all_is_sent),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

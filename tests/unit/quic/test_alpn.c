@@ -1,4 +1,6 @@
 /* Which ALPN name a connection gets, and what a ticket of one name is good for under the other. */
+#include "rn_cases.h"
+
 #include "../rpc/resume_world.h"
 
 #include "quic/sessions.h"
@@ -32,8 +34,7 @@ static struct seen connect_once(bool offer) {
   return s;
 }
 
-static void both_sides_have_to_want_the_new_name(void **state) {
-  (void)state;
+TEST_WITH(both_sides_have_to_want_the_new_name, setup, teardown) {
   for (int i = 0; i < 4; i++) {
     accept_blocks(i & 1);
     assert_int_equal(connect_once(i & 2).blocks, i == 3);
@@ -41,8 +42,7 @@ static void both_sides_have_to_want_the_new_name(void **state) {
 }
 
 /* RFC 8446 section 4.2.10. */
-static void early_data_belongs_to_the_name_of_its_ticket(void **state) {
-  (void)state;
+TEST_WITH(early_data_belongs_to_the_name_of_its_ticket, setup, teardown) {
   accept_blocks(false);
   connect_once(true);
   for (int i = 0; i < 4; i++) { /* the server is upgraded, and rolled back, twice */
@@ -57,8 +57,7 @@ static void early_data_belongs_to_the_name_of_its_ticket(void **state) {
   }
 }
 
-static void a_dial_without_the_new_name_resumes_but_is_not_early(void **state) {
-  (void)state;
+TEST_WITH(a_dial_without_the_new_name_resumes_but_is_not_early, setup, teardown) {
   accept_blocks(true);
   connect_once(true);
   const struct seen s = connect_once(false);
@@ -66,8 +65,7 @@ static void a_dial_without_the_new_name_resumes_but_is_not_early(void **state) {
   assert_true(connect_once(false).early_accepted);
 }
 
-static void saved_sessions_keep_their_name(void **state) {
-  (void)state;
+TEST_WITH(saved_sessions_keep_their_name, setup, teardown) {
   static uint8_t saved[8192];
   for (int blocks = 0; blocks < 2; blocks++) {
     accept_blocks(blocks);
@@ -80,14 +78,4 @@ static void saved_sessions_keep_their_name(void **state) {
     assert_true(s.early_accepted);
     assert_int_equal(s.early_blocks, blocks);
   }
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(both_sides_have_to_want_the_new_name),
-    CASE(early_data_belongs_to_the_name_of_its_ticket),
-    CASE(a_dial_without_the_new_name_resumes_but_is_not_early),
-    CASE(saved_sessions_keep_their_name),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* When a connection sends its probes: lib/quic/backlog.h. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "ngtcp2_conn.h"
 
@@ -37,8 +37,7 @@ static uint64_t ms_until_probe(struct world *w, uint64_t behind_ms, size_t frame
   return ms;
 }
 
-static void a_probe_is_on_time_if_the_queue_is_empty_or_moves_fast(void **state) {
-  (void)state;
+TEST(a_probe_is_on_time_if_the_queue_is_empty_or_moves_fast) {
   for (uint64_t behind_ms = 0; behind_ms <= 5000; behind_ms += 5000) {
     struct world w;
     begin_settled(&w, 0);
@@ -47,32 +46,28 @@ static void a_probe_is_on_time_if_the_queue_is_empty_or_moves_fast(void **state)
   }
 }
 
-static void a_probe_waits_until_the_queue_was_read(void **state) {
-  (void)state;
+TEST(a_probe_waits_until_the_queue_was_read) {
   struct world w;
   begin_settled(&w, 0);
   assert_in_range(ms_until_probe(&w, 100, 0), 100, 151);
   world_end(&w);
 }
 
-static void a_queue_that_never_ends_delays_a_probe_by_two_seconds(void **state) {
-  (void)state;
+TEST(a_queue_that_never_ends_delays_a_probe_by_two_seconds) {
   struct world w;
   begin_settled(&w, 0);
   assert_in_range(ms_until_probe(&w, 5000, 0), 2010, 2040);
   world_end(&w);
 }
 
-static void a_lone_packet_waits_twice_for_a_standing_queue(void **state) {
-  (void)state;
+TEST(a_lone_packet_waits_twice_for_a_standing_queue) {
   struct world w;
   begin_settled(&w, 100);
   assert_in_range(ms_until_probe(&w, 0, 0), 210, 245);
   world_end(&w);
 }
 
-static void later_probes_wait_for_the_queue_too(void **state) {
-  (void)state;
+TEST(later_probes_wait_for_the_queue_too) {
   struct world w;
   begin_settled(&w, 0);
   (void)ms_until_probe(&w, 0, 0);
@@ -83,15 +78,4 @@ static void later_probes_wait_for_the_queue_too(void **state) {
   run_ms(&w, 300, NULL);
   assert_true(w.client.conn->ng->cstat.pto_count > 1);
   world_end(&w);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_probe_is_on_time_if_the_queue_is_empty_or_moves_fast),
-    cmocka_unit_test(a_probe_waits_until_the_queue_was_read),
-    cmocka_unit_test(a_queue_that_never_ends_delays_a_probe_by_two_seconds),
-    cmocka_unit_test(a_lone_packet_waits_twice_for_a_standing_queue),
-    cmocka_unit_test(later_probes_wait_for_the_queue_too),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

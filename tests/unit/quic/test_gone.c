@@ -1,5 +1,5 @@
 /* A client whose datagrams a balancer moves to another node with the same keys. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "endpoint_world.h"
 
@@ -47,28 +47,14 @@ static bool moves(bool clear, uint16_t gone, uint64_t for_ms) {
   return reset;
 }
 
-static void the_client_of_a_node_that_is_gone_is_reset(void **state) {
-  (void)state;
+TEST(the_client_of_a_node_that_is_gone_is_reset) {
   assert_true(moves(false, FIRST, 1000));
   assert_true(moves(true, FIRST, 1000));
 }
 
-static void the_client_of_another_node_is_left_alone(void **state) {
-  (void)state;
+TEST(the_client_of_another_node_is_left_alone) {
   assert_false(moves(false, 9, 1000));
   assert_false(moves(true, 9, 1000));
 }
 
-static void a_list_that_is_not_repeated_ends(void **state) {
-  (void)state;
-  assert_false(moves(false, FIRST, 50));
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(the_client_of_a_node_that_is_gone_is_reset),
-    cmocka_unit_test(the_client_of_another_node_is_left_alone),
-    cmocka_unit_test(a_list_that_is_not_repeated_ends),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST(a_list_that_is_not_repeated_ends) { assert_false(moves(false, FIRST, 50)); }

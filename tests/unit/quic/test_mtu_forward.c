@@ -1,4 +1,6 @@
 /* The MTU changes around a director, which is a server to its client and a client of its worker. */
+#include "rn_cases.h"
+
 #include "../rpc/forward_world.h"
 
 #define PAYLOAD(mtu) ((mtu) - 48u)
@@ -53,20 +55,6 @@ static void falls_and_rises(bool icmp) {
   assert_int_equal(world->dir.asked, 0);                              /* no call was repeated */
 }
 
-static void forwarded_calls_follow_the_mtu_without_icmp(void **state) {
-  (void)state;
-  falls_and_rises(false);
-}
+TEST_WITH(forwarded_calls_follow_the_mtu_without_icmp, NULL, teardown) { falls_and_rises(false); }
 
-static void forwarded_calls_follow_the_mtu_with_icmp(void **state) {
-  (void)state;
-  falls_and_rises(true);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test_teardown(forwarded_calls_follow_the_mtu_without_icmp, teardown),
-    cmocka_unit_test_teardown(forwarded_calls_follow_the_mtu_with_icmp, teardown),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_WITH(forwarded_calls_follow_the_mtu_with_icmp, NULL, teardown) { falls_and_rises(true); }

@@ -1,5 +1,5 @@
 /* Tests our edit of ngtcp2's hash table, which holds the streams of a connection. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
@@ -16,8 +16,7 @@ static void release(void *p, void *is_full) {
 }
 
 /* A table grows after an insertion if too many keys want the same slot. */
-static void failed_insertion_leaves_no_entry(void **state) {
-  (void)state;
+TEST(failed_insertion_leaves_no_entry) {
   enum { KEYS = 200 }; /* too few to fill 256 slots */
   bool is_full = false;
   const ngtcp2_mem mem = { .user_data = &is_full, .calloc = calloc_unless, .free = release };
@@ -43,9 +42,4 @@ static void failed_insertion_leaves_no_entry(void **state) {
   assert_null(ngtcp2_map_find(&map, of_first_slot[count]));
   assert_int_equal(ngtcp2_map_size(&map), count);
   ngtcp2_map_free(&map);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = { cmocka_unit_test(failed_insertion_leaves_no_entry) };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* The order in which the streams of one connection send: lib/quic/order.h. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "quic/order.h"
 
@@ -47,8 +47,7 @@ static void begin_at(struct world *w, uint64_t delay_ns) {
 
 static void begin_noting(struct world *w) { begin_at(w, 5 * MS); }
 
-static void the_oldest_large_message_ends_first(void **state) {
-  (void)state;
+TEST(the_oldest_large_message_ends_first) {
   struct world w;
   begin_noting(&w);
   for (int i = 0; i < 4; i++)
@@ -61,8 +60,7 @@ static void the_oldest_large_message_ends_first(void **state) {
   world_end(&w);
 }
 
-static void smaller_messages_overtake_large_ones_and_keep_their_order(void **state) {
-  (void)state;
+TEST(smaller_messages_overtake_large_ones_and_keep_their_order) {
   struct world w;
   begin_noting(&w);
   for (int i = 0; i < 50; i++)
@@ -77,8 +75,7 @@ static void smaller_messages_overtake_large_ones_and_keep_their_order(void **sta
   world_end(&w);
 }
 
-static void small_messages_cannot_starve_a_large_one(void **state) {
-  (void)state;
+TEST(small_messages_cannot_starve_a_large_one) {
   for (size_t bytes = 1000; bytes <= 3000; bytes += 2000) { /* brief.c's, and ngtcp2's */
     struct world w;
     begin_noting(&w);
@@ -115,19 +112,8 @@ static uint64_t most_in_flight(uint64_t delay_ns, bool mixed) {
   return most;
 }
 
-static void large_messages_keep_the_queue_short_beside_small_ones(void **state) {
-  (void)state;
+TEST(large_messages_keep_the_queue_short_beside_small_ones) {
   assert_in_range(most_in_flight(MS / 100, true), ORDER_QUEUE_BYTES, 260000);
   assert_in_range(most_in_flight(MS / 100, false), 500000, 9000000);
   assert_in_range(most_in_flight(5 * MS, true), 900000, 9000000);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(the_oldest_large_message_ends_first),
-    cmocka_unit_test(smaller_messages_overtake_large_ones_and_keep_their_order),
-    cmocka_unit_test(small_messages_cannot_starve_a_large_one),
-    cmocka_unit_test(large_messages_keep_the_queue_short_beside_small_ones),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

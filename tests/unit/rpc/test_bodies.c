@@ -1,4 +1,6 @@
 /* Large requests and answers: how their memory grows, and params that are lent. */
+#include "rn_cases.h"
+
 #include "world.h"
 
 #define POOL_BYTES (64u << 20) /* of world.h */
@@ -26,8 +28,7 @@ static int lend(size_t len, struct rn_rpc_client_call **out) {
                                  out);
 }
 
-static void lent_params_come_back_unchanged_and_are_released_once(void **state) {
-  (void)state;
+TEST_WITH(lent_params_come_back_unchanged_and_are_released_once, setup, teardown) {
   answers = released = 0;
   for (size_t i = 0; i < 3000000; i++)
     params[i] = (uint8_t)(i % 251);
@@ -41,8 +42,7 @@ static void lent_params_come_back_unchanged_and_are_released_once(void **state) 
 }
 
 /* Otherwise a client would begin more large calls at a time than a server has room for. */
-static void lent_params_count_against_the_send_buffers(void **state) {
-  (void)state;
+TEST_WITH(lent_params_count_against_the_send_buffers, setup, teardown) {
   enum { CALLS = 256 }; /* 128 KiB of each count, and world.h has 32 MiB */
   struct rn_rpc_client_call *calls[CALLS];
   for (int round = 1; round <= 2; round++) {
@@ -66,8 +66,7 @@ static uint64_t claim(size_t sent, struct rn_quic_stream **s) {
   return rn_rpc_server_stats(w->rpc_server)->body_bytes;
 }
 
-static void false_lengths_take_an_eighth_of_the_pool_and_then_little(void **state) {
-  (void)state;
+TEST_WITH(false_lengths_take_an_eighth_of_the_pool_and_then_little, setup, teardown) {
   struct rn_quic_stream *s[200];
   uint64_t held = claim(100, &s[0]);
   assert_in_range(held, 100, 512);
@@ -78,15 +77,4 @@ static void false_lengths_take_an_eighth_of_the_pool_and_then_little(void **stat
   for (int i = 0; i < 200; i++)
     rn_quic_stream_reset(s[i], 0);
   run_ms(20);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test_setup_teardown(lent_params_come_back_unchanged_and_are_released_once, setup,
-                                    teardown),
-    cmocka_unit_test_setup_teardown(lent_params_count_against_the_send_buffers, setup, teardown),
-    cmocka_unit_test_setup_teardown(false_lengths_take_an_eighth_of_the_pool_and_then_little, setup,
-                                    teardown),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* lib/rpc/client_answer.c: answers with blocks, in pieces of every size. The test plays
  * lib/quic. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "quic/window.h"
 #include "rpc/client.h"
@@ -145,7 +145,7 @@ static void play(const struct row *row, size_t piece, void *mem,
 #define INVALID     "Stream error: Invalid status"
 #define CUT_SHORT   "Connection error: Stream closed unexpectedly"
 
-static void each_answer_is_read_in_pieces_of_any_size(void **state) {
+TEST(each_answer_is_read_in_pieces_of_any_size) {
   static const struct row rows[] = {
     { BYTES("\0" RESULT), false, OPEN, "hi ok" },
     { BYTES("\5" ENTRY RESULT), false, OPEN, "[0 k=v] hi ok" },
@@ -177,9 +177,4 @@ static void each_answer_is_read_in_pieces_of_any_size(void **state) {
     }
   }
   free(mem);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = { cmocka_unit_test(each_answer_is_read_in_pieces_of_any_size) };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

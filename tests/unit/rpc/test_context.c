@@ -1,4 +1,6 @@
 /* The server under the ALPN name rpcnet/1, as a client that writes its own bytes sees it. */
+#include "rn_cases.h"
+
 #include "resume_world.h"
 
 #include "wire/rpc.h"
@@ -248,16 +250,14 @@ static int begin_certified(void **state) { return (void)state, begin_with(true);
 
 /* ---- blocks ---- */
 
-static void a_small_call_has_one_more_byte_each_way(void **state) {
-  (void)state;
+TEST_WITH(a_small_call_has_one_more_byte_each_way, begin, teardown) {
   ask(NULL, "mirror", 3);
   assert_int_equal(raw.len, 1 + RN_WIRE_RESULT_HEAD_BYTES + 3 + 1);
   assert_int_equal(next_status().has, 0);
   assert_int_equal(last_response().result_bytes, 3);
 }
 
-static void metadata_goes_both_ways_with_answers_of_any_size(void **state) {
-  (void)state;
+TEST_WITH(metadata_goes_both_ways_with_answers_of_any_size, begin, teardown) {
   const size_t params[] = { 0, 300, 2000, BIG_BYTES }, values[] = { 1, 70, 6000 };
   for (size_t i = 0; i < 12; i++) {
     const struct rn_context x = with_value(values[i % 3]);
@@ -270,8 +270,7 @@ static void metadata_goes_both_ways_with_answers_of_any_size(void **state) {
   }
 }
 
-static void a_call_may_be_cut_anywhere(void **state) {
-  (void)state;
+TEST_WITH(a_call_may_be_cut_anywhere, begin, teardown) {
   const struct rn_context x = with_value(70);
   const size_t len = put_call(&x, "mirror", 5);
   for (size_t piece = 1; piece < len; piece++) {
@@ -283,8 +282,7 @@ static void a_call_may_be_cut_anywhere(void **state) {
   }
 }
 
-static void the_context_lasts_as_long_as_its_call(void **state) {
-  (void)state;
+TEST_WITH(the_context_lasts_as_long_as_its_call, begin, teardown) {
   struct rn_context x = with_value(70);
   ask(&x, "wait", 0);
   struct rn_quic_stream *first = raw.s;
@@ -302,8 +300,7 @@ static void the_context_lasts_as_long_as_its_call(void **state) {
   assert_memory_equal(last_response().error, "gone", 4);
 }
 
-static void a_call_whose_context_finds_no_memory_fails(void **state) {
-  (void)state;
+TEST_WITH(a_call_whose_context_finds_no_memory_fails, begin, teardown) {
   const struct rn_context x = with_value(70);
   rn_rpc_server_fail_bodies(server(), 1);
   ask(&x, "wait", 0);
@@ -313,8 +310,7 @@ static void a_call_whose_context_finds_no_memory_fails(void **state) {
   assert_int_equal(seen.cancels, 1);
 }
 
-static void a_block_above_the_limit_is_refused_at_its_length(void **state) {
-  (void)state;
+TEST_WITH(a_block_above_the_limit_is_refused_at_its_length, begin, teardown) {
   open_raw();
   send_raw("\x60\x01", 2, 1, false);
   run_ms(25);
@@ -328,8 +324,7 @@ static void a_block_above_the_limit_is_refused_at_its_length(void **state) {
   assert_non_null(last_response().result);
 }
 
-static void malformed_blocks_are_refused(void **state) {
-  (void)state;
+TEST_WITH(malformed_blocks_are_refused, begin, teardown) {
   const char *const bad[] = { "\x02\x05\x01", "\x04\x05\x02\x01K", "\x09\x07\x01" };
   for (size_t i = 0; i < 3; i++) {
     open_raw();
@@ -343,8 +338,7 @@ static void malformed_blocks_are_refused(void **state) {
 
 /* ---- codes ---- */
 
-static void the_errors_of_the_node_have_codes(void **state) {
-  (void)state;
+TEST_WITH(the_errors_of_the_node_have_codes, begin, teardown) {
   static const struct rn_config_access nobody = { .method = "reverse" };
   rn_rpc_server_access(server(), &nobody, 1);
   assert_int_equal(rn_rpc_server_limit(server(), "wait", 100 * MS, 8), RN_OK);
@@ -368,8 +362,7 @@ static void the_errors_of_the_node_have_codes(void **state) {
   expect_error(RPCNET_CODE_UNAVAILABLE, true);
 }
 
-static void a_stream_has_metadata_at_both_ends_and_says_why_it_failed(void **state) {
-  (void)state;
+TEST_WITH(a_stream_has_metadata_at_both_ends_and_says_why_it_failed, begin, teardown) {
   const struct rn_context x = with_value(70);
   for (int in_pieces = 0; in_pieces < 2; in_pieces++) {
     ask_stream(&x, "held");
@@ -396,8 +389,7 @@ static void a_stream_has_metadata_at_both_ends_and_says_why_it_failed(void **sta
   assert_memory_equal(raw.bytes, "\0\0\0\0\0\0", 6);
 }
 
-static void gossip_has_blocks_too(void **state) {
-  (void)state;
+TEST_WITH(gossip_has_blocks_too, begin, teardown) {
   /* A Ping of node "a" at 0.0.0.0:0, without updates. */
   const uint8_t ping[1 + 4 + 9 + 10 + 8 + 8] = { [5] = 1, [13] = 'a' };
   open_raw();
@@ -409,8 +401,7 @@ static void gossip_has_blocks_too(void **state) {
 
 /* ---- time and load ---- */
 
-static void calls_end_when_the_time_of_their_caller_does(void **state) {
-  (void)state;
+TEST_WITH(calls_end_when_the_time_of_their_caller_does, begin, teardown) {
   const struct rn_context x = with_time(500);
   ask(&x, "wait", 0);
   assert_in_range(rn_call_deadline(seen.kept) - net_now(w.net), 480 * MS, 490 * MS);
@@ -427,8 +418,7 @@ static void calls_end_when_the_time_of_their_caller_does(void **state) {
                  "Request timeout: the caller's deadline has passed");
 }
 
-static void a_call_whose_time_has_run_out_never_runs(void **state) {
-  (void)state;
+TEST_WITH(a_call_whose_time_has_run_out_never_runs, begin, teardown) {
   struct rn_context x = with_time(0);
   ask(&x, "mirror", 0);
   expect_error(RPCNET_CODE_DEADLINE_EXCEEDED, true);
@@ -445,8 +435,7 @@ static void a_call_whose_time_has_run_out_never_runs(void **state) {
   assert_int_equal(counters()->errors_expired, 3);
 }
 
-static void the_load_is_that_of_all_servers_of_the_node(void **state) {
-  (void)state;
+TEST_WITH(the_load_is_that_of_all_servers_of_the_node, begin, teardown) {
   static struct rn_rpc_load loads[2];
   const struct rn_context x = { .has = RN_HAS(WANTS_LOAD) };
   rn_rpc_server_share_load(server(), loads, 2, 1);
@@ -467,8 +456,7 @@ static void the_load_is_that_of_all_servers_of_the_node(void **state) {
 
 static const char trusted[][RN_IDENTITY_TEXT_BYTES] = { "dns:other", "dns:localhost" };
 
-static void a_client_without_a_certificate_cannot_name_a_caller(void **state) {
-  (void)state;
+TEST_WITH(a_client_without_a_certificate_cannot_name_a_caller, begin, teardown) {
   rn_rpc_server_trust(server(), trusted, 2);
   ask(&claim, "mirror", 0);
   assert_string_equal(seen.address, "10.0.0.1:4000");
@@ -476,8 +464,7 @@ static void a_client_without_a_certificate_cannot_name_a_caller(void **state) {
   assert_int_equal(counters()->callers_ignored, 1);
 }
 
-static void only_a_trusted_peer_can_name_a_caller(void **state) {
-  (void)state;
+TEST_WITH(only_a_trusted_peer_can_name_a_caller, begin_certified, teardown) {
   for (uint32_t round = 0; round < 4; round++) { /* the list changes under the same connection */
     const bool believed = round == 2;
     rn_rpc_server_trust(server(), trusted, round % 3);
@@ -489,8 +476,7 @@ static void only_a_trusted_peer_can_name_a_caller(void **state) {
   assert_int_equal(counters()->callers_ignored, 3);
 }
 
-static void a_caller_without_names_does_not_get_those_of_its_director(void **state) {
-  (void)state;
+TEST_WITH(a_caller_without_names_does_not_get_those_of_its_director, begin_certified, teardown) {
   struct rn_context nameless = claim;
   nameless.has = RN_HAS(CALLER_ADDR);
   rn_rpc_server_trust(server(), trusted, 2);
@@ -499,8 +485,7 @@ static void a_caller_without_names_does_not_get_those_of_its_director(void **sta
   assert_string_equal(seen.names, "");
 }
 
-static void a_rule_for_callers_ignores_a_name_that_is_not_believed(void **state) {
-  (void)state;
+TEST_WITH(a_rule_for_callers_ignores_a_name_that_is_not_believed, begin_certified, teardown) {
   static const struct rn_config_access rule = { .method = "mirror",
                                                 .clients = { "dns:localhost" },
                                                 .clients_count = 1,
@@ -517,8 +502,7 @@ static void a_rule_for_callers_ignores_a_name_that_is_not_believed(void **state)
   assert_int_equal(seen.runs, 2);
 }
 
-static void over_h3_the_node_fills_in_the_caller(void **state) {
-  (void)state;
+TEST_WITH(over_h3_the_node_fills_in_the_caller, begin_certified, teardown) {
   hang_up();
   connect_with(false);
   run_ms(100);
@@ -528,8 +512,7 @@ static void over_h3_the_node_fills_in_the_caller(void **state) {
   assert_non_null(strstr(seen.names, "dns:localhost"));
 }
 
-static void an_early_call_runs_at_once_unless_it_names_a_caller(void **state) {
-  (void)state;
+TEST_WITH(an_early_call_runs_at_once_unless_it_names_a_caller, begin, teardown) {
   const struct rn_context x = with_value(5);
   hang_up();
   connect_with(true);
@@ -570,8 +553,7 @@ static void expect_end(uint32_t number, const char *method, enum rpcnet_code cod
   assert_int_equal(seen.ending.code, code);
 }
 
-static void the_hooks_see_each_call_once(void **state) {
-  (void)state;
+TEST_WITH(the_hooks_see_each_call_once, begin, teardown) {
   rn_rpc_server_hooks(server(), &hooks);
   ask(NULL, "mirror", 3);
   expect_end(1, "mirror", RPCNET_CODE_OK);
@@ -610,8 +592,7 @@ static void take(void *ctx, void *route, const struct rn_rpc_arrival *a, const u
   assert_int_equal(rn_rpc_write_failure(a->s, a->kind, 7, &not_found), RN_OK);
 }
 
-static void the_diversion_gets_admitted_calls_with_the_believed_caller(void **state) {
-  (void)state;
+TEST_WITH(the_diversion_gets_admitted_calls_with_the_believed_caller, begin_certified, teardown) {
   static const struct rn_rpc_diversion diversion = { route_all, take, &seen };
   struct rn_context x = claim;
   x.has |= RN_HAS(TIME_LEFT);
@@ -639,34 +620,4 @@ static void the_diversion_gets_admitted_calls_with_the_believed_caller(void **st
   next_status();
   expect_failure(RPCNET_CODE_RESOURCE_EXHAUSTED, "too fast");
   assert_true(seen.taken == 6 && seen.ends == 2);
-}
-
-#define PLAIN(name)     cmocka_unit_test_setup_teardown(name, begin, teardown)
-#define CERTIFIED(name) cmocka_unit_test_setup_teardown(name, begin_certified, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    PLAIN(a_small_call_has_one_more_byte_each_way),
-    PLAIN(metadata_goes_both_ways_with_answers_of_any_size),
-    PLAIN(a_call_may_be_cut_anywhere),
-    PLAIN(the_context_lasts_as_long_as_its_call),
-    PLAIN(a_call_whose_context_finds_no_memory_fails),
-    PLAIN(a_block_above_the_limit_is_refused_at_its_length),
-    PLAIN(malformed_blocks_are_refused),
-    PLAIN(the_errors_of_the_node_have_codes),
-    PLAIN(a_stream_has_metadata_at_both_ends_and_says_why_it_failed),
-    PLAIN(gossip_has_blocks_too),
-    PLAIN(calls_end_when_the_time_of_their_caller_does),
-    PLAIN(a_call_whose_time_has_run_out_never_runs),
-    PLAIN(the_load_is_that_of_all_servers_of_the_node),
-    PLAIN(a_client_without_a_certificate_cannot_name_a_caller),
-    CERTIFIED(only_a_trusted_peer_can_name_a_caller),
-    CERTIFIED(a_caller_without_names_does_not_get_those_of_its_director),
-    CERTIFIED(a_rule_for_callers_ignores_a_name_that_is_not_believed),
-    CERTIFIED(over_h3_the_node_fills_in_the_caller),
-    PLAIN(an_early_call_runs_at_once_unless_it_names_a_caller),
-    PLAIN(the_hooks_see_each_call_once),
-    CERTIFIED(the_diversion_gets_admitted_calls_with_the_believed_caller),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,7 @@
 /* Which timer ends a call, what its error says, and how director and worker count it. All timeouts
  * are auto, unless a case sets one. */
+#include "rn_cases.h"
+
 #include "forward_world.h"
 
 #include "rpc/deadline.h"
@@ -154,8 +156,7 @@ static void both_have_failures(uint64_t count) {
 
 /* ---- which timer holds ---- */
 
-static void a_deadline_outlasts_the_defaults(void **state) {
-  (void)state;
+TEST_WITH(a_deadline_outlasts_the_defaults, setup, teardown) {
   job(120000, 1);
   run_ms(100);
   assert_int_equal(rn_call_limit_ns(t.held), rn_call_deadline(t.held));
@@ -165,8 +166,7 @@ static void a_deadline_outlasts_the_defaults(void **state) {
   both_have_failures(2);
 }
 
-static void calls_without_a_deadline_have_the_defaults(void **state) {
-  (void)state;
+TEST_WITH(calls_without_a_deadline_have_the_defaults, setup, teardown) {
   job(0, 1);
   times_out_after(
       30000, "no answer within 30 s (director.routes[].timeout, for a call without a deadline)");
@@ -179,8 +179,7 @@ static void calls_without_a_deadline_have_the_defaults(void **state) {
                   "no answer within 35 s (rpc.request_timeout, for a call without a deadline)");
 }
 
-static void a_timeout_that_is_set_to_its_default_holds(void **state) {
-  (void)state;
+TEST_WITH(a_timeout_that_is_set_to_its_default_holds, setup, teardown) {
   configure(worker(), RN_CONFIG_REQUEST_TIMEOUT_NS, SECOND_NS);
   job(120000, 1);
   times_out_after(35000, "no answer within 35 s (rpc.request_timeout)");
@@ -189,8 +188,7 @@ static void a_timeout_that_is_set_to_its_default_holds(void **state) {
   times_out_after(30000, "no answer within 30 s (director.routes[].timeout)");
 }
 
-static void the_ceiling_holds_on_each_node(void **state) {
-  (void)state;
+TEST_WITH(the_ceiling_holds_on_each_node, setup, teardown) {
   configure(worker(), RN_CONFIG_AUTO_NS, 50 * SECOND_NS);
   job(120000, 1);
   times_out_after(50000, "no answer within 50 s (rpc.max_deadline)");
@@ -222,8 +220,7 @@ static void half_a_request_gets(const char *text) {
   forget(&t.o);
 }
 
-static void a_deadline_gives_no_time_to_a_client_that_stops_sending(void **state) {
-  (void)state;
+TEST_WITH(a_deadline_gives_no_time_to_a_client_that_stops_sending, setup, teardown) {
   half_a_request_gets("no more of the request came within 30 s (director.routes[].timeout)");
   world->dir.routes[0].cfg.timeout_ns = 0;
   half_a_request_gets("no more of the request came within 35 s (rpc.request_timeout)");
@@ -237,8 +234,7 @@ static void cancel_after(struct rn_rpc_client_call *c, uint64_t ms) {
   rn_rpc_client_cancel(c);
 }
 
-static void only_a_cancellation_at_the_deadline_is_a_failure(void **state) {
-  (void)state;
+TEST_WITH(only_a_cancellation_at_the_deadline_is_a_failure, setup, teardown) {
   cancel_after(job(500, 1), 400);
   both_have_failures(0);
   assert_true(!t.timed_out && t.logged == RPCNET_CODE_CANCELLED);
@@ -251,16 +247,14 @@ static void only_a_cancellation_at_the_deadline_is_a_failure(void **state) {
   assert_true(worker_stats(0)->cancelled == 1 && worker_stats(0)->errors_timeout == 2);
 }
 
-static void a_caller_can_say_that_its_time_is_over(void **state) {
-  (void)state;
+TEST_WITH(a_caller_can_say_that_its_time_is_over, setup, teardown) {
   struct rn_rpc_client_call *c = job(500, 1);
   run_ms(100);
   rn_rpc_client_expire(c);
   both_have_failures(1);
 }
 
-static void the_fixed_timeout_of_the_rust_crate_is_a_deadline(void **state) {
-  (void)state;
+TEST_WITH(the_fixed_timeout_of_the_rust_crate_is_a_deadline, setup_h3, teardown) {
   world->dir.routes[0].cfg.timeout_ns = 0;
   cancel_after(job(0, 1), 29000);
   cancel_after(job(0, 1), 31000);
@@ -269,8 +263,7 @@ static void the_fixed_timeout_of_the_rust_crate_is_a_deadline(void **state) {
   both_have_failures(1);
 }
 
-static void the_worker_counts_the_timeout_of_the_route(void **state) {
-  (void)state;
+TEST_WITH(the_worker_counts_the_timeout_of_the_route, setup, teardown) {
   world->dir.routes[0].cfg.timeout_ns = 200 * MS;
   job(0, 1);
   job(0, LARGE_BYTES);
@@ -279,8 +272,7 @@ static void the_worker_counts_the_timeout_of_the_route(void **state) {
   both_have_failures(3);
 }
 
-static void a_call_that_expires_while_it_waits_has_not_run(void **state) {
-  (void)state;
+TEST_WITH(a_call_that_expires_while_it_waits_has_not_run, setup, teardown) {
   configure(worker(), SECOND_NS, 0);
   job(0, 1);
   run_ms(50);
@@ -305,8 +297,7 @@ static void a_call_that_expires_while_it_waits_has_not_run(void **state) {
   assert_true((t.status.has & RN_HAS(NOT_RUN)) == 0);
 }
 
-static void overload_is_a_failure_and_a_handlers_quota_is_not(void **state) {
-  (void)state;
+TEST_WITH(overload_is_a_failure_and_a_handlers_quota_is_not, setup, teardown) {
   job(0, 1);
   run_ms(50);
   rn_call_fail(t.held, &(struct rn_status){ .code = RPCNET_CODE_RESOURCE_EXHAUSTED,
@@ -320,24 +311,4 @@ static void overload_is_a_failure_and_a_handlers_quota_is_not(void **state) {
   assert_true(t.status.code == RPCNET_CODE_RESOURCE_EXHAUSTED &&
               (t.status.has & RN_HAS(NOT_RUN)) != 0);
   assert_int_equal(sum_of(&t.director_meters).refused, 1);
-}
-
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(a_deadline_outlasts_the_defaults),
-    CASE(calls_without_a_deadline_have_the_defaults),
-    CASE(a_timeout_that_is_set_to_its_default_holds),
-    CASE(the_ceiling_holds_on_each_node),
-    CASE(a_deadline_gives_no_time_to_a_client_that_stops_sending),
-    CASE(only_a_cancellation_at_the_deadline_is_a_failure),
-    CASE(a_caller_can_say_that_its_time_is_over),
-    cmocka_unit_test_setup_teardown(the_fixed_timeout_of_the_rust_crate_is_a_deadline, setup_h3,
-                                    teardown),
-    CASE(the_worker_counts_the_timeout_of_the_route),
-    CASE(a_call_that_expires_while_it_waits_has_not_run),
-    CASE(overload_is_a_failure_and_a_handlers_quota_is_not),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

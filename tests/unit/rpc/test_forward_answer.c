@@ -1,5 +1,5 @@
 /* What the forwarder makes of an answer, wherever the answer is split. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <stdio.h>
 
@@ -44,8 +44,7 @@ static void expect(enum rn_handler_kind kind, const void *answer, size_t len, co
   }
 }
 
-static void a_unary_answer(void **state) {
-  (void)state;
+TEST(a_unary_answer) {
   uint8_t answer[RN_WIRE_ERROR_HEAD_BYTES + 300] = { 0 };
   char wanted[256];
   rn_wire_result_head(answer, 0, 20);
@@ -61,8 +60,7 @@ static void a_unary_answer(void **state) {
 
 #define STREAM(bytes, wanted) expect(RN_HANDLER_STREAMING, bytes, sizeof(bytes) - 1, wanted)
 
-static void a_stream_fails_only_by_its_last_item(void **state) {
-  (void)state;
+TEST(a_stream_fails_only_by_its_last_item) {
   STREAM(END, "result;");
   STREAM(ITEM ITEM END, "result;");
   STREAM(SIMILAR END, "result;");
@@ -72,12 +70,4 @@ static void a_stream_fails_only_by_its_last_item(void **state) {
   STREAM(FAILED, "error ;");
   STREAM(FAILED END ITEM, "error ;");
   STREAM(ITEM FAILED END, "result;error ;");
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_unary_answer),
-    cmocka_unit_test(a_stream_fails_only_by_its_last_item),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,7 @@
 /* What a director does with the context of a call and the status of its answer, for each ALPN name
  * of client and worker. */
+#include "rn_cases.h"
+
 #include "forward_world.h"
 
 #include "wire/context.h"
@@ -168,7 +170,7 @@ static struct rn_context full(size_t token_bytes, uint64_t left_ns) {
 /* ---- cases ---- */
 
 /* The sizes lie around the call's own room, a packet and a buffer. */
-static void context_and_status_of_any_size_pass(void **state) {
+TEST_WITH(context_and_status_of_any_size_pass, setup, teardown) {
   static const size_t sizes[] = { 0, 40, 140, 150, 160, 1100, 1500, 4200, 6000 };
   (void)state;
   start(CLIENT | WORKERS);
@@ -190,8 +192,7 @@ static void context_and_status_of_any_size_pass(void **state) {
   }
 }
 
-static void the_director_subtracts_its_own_time(void **state) {
-  (void)state;
+TEST_WITH(the_director_subtracts_its_own_time, setup, teardown) {
   start(CLIENT | WORKERS);
   const struct rn_context x = full(0, 1000 * MS);
   tell(&x, "a"); /* waits for the handshake with the worker */
@@ -200,7 +201,7 @@ static void the_director_subtracts_its_own_time(void **state) {
   assert_int_equal(seen.left_ns, 1000 * MS);
 }
 
-static void the_route_limits_the_time_of_a_small_request_alone(void **state) {
+TEST_WITH(the_route_limits_the_time_of_a_small_request_alone, setup, teardown) {
   static uint8_t large[100000];
   (void)state;
   start(WORKERS);
@@ -214,8 +215,7 @@ static void the_route_limits_the_time_of_a_small_request_alone(void **state) {
   assert_int_equal(seen.left_ns, UINT64_MAX);
 }
 
-static void a_client_over_h3_gets_no_blocks(void **state) {
-  (void)state;
+TEST_WITH(a_client_over_h3_gets_no_blocks, setup, teardown) {
   world->dir.routes[0].r.wants_load = true;
   start(WORKERS);
   tell(NULL, "fail");
@@ -230,8 +230,7 @@ static void a_client_over_h3_gets_no_blocks(void **state) {
                    RN_WIRE_ERROR_HEAD_BYTES + 6 + (4 + 3) + (4 + strlen(RN_WIRE_FAILED_TEXT)) + 4);
 }
 
-static void a_worker_over_h3_gets_no_blocks(void **state) {
-  (void)state;
+TEST_WITH(a_worker_over_h3_gets_no_blocks, setup, teardown) {
   start(CLIENT);
   const struct rn_context x = full(3000, 1000 * MS);
   tell(&x, "hello");
@@ -258,7 +257,7 @@ static void name_worker(uint32_t idx, const char *name, uint32_t directors) {
   info->directors_bytes = (uint32_t)len;
 }
 
-static void a_node_of_another_cluster_gets_no_call(void **state) {
+TEST_WITH(a_node_of_another_cluster_gets_no_call, setup, teardown) {
   static const struct {
     const char *name;
     uint32_t directors;
@@ -279,8 +278,7 @@ static void a_node_of_another_cluster_gets_no_call(void **state) {
   }
 }
 
-static void a_load_report_is_for_the_director_alone(void **state) {
-  (void)state;
+TEST_WITH(a_load_report_is_for_the_director_alone, setup, teardown) {
   start(CLIENT | WORKERS);
   tell(&(struct rn_context){ .has = RN_HAS(WANTS_LOAD) }, "a");
   assert_int_equal(world->dir.reports, 0);
@@ -302,18 +300,11 @@ static void expires(uint64_t who) {
   assert_int_equal(world->dir.workers[0].ended[RN_FORWARD_LATE], 1);
 }
 
-static void the_callers_time_ends_a_call(void **state) {
-  (void)state;
-  expires(CLIENT | WORKERS);
-}
+TEST_WITH(the_callers_time_ends_a_call, setup, teardown) { expires(CLIENT | WORKERS); }
 
-static void the_callers_time_ends_a_call_to_a_worker_over_h3(void **state) {
-  (void)state;
-  expires(CLIENT);
-}
+TEST_WITH(the_callers_time_ends_a_call_to_a_worker_over_h3, setup, teardown) { expires(CLIENT); }
 
-static void a_stream_that_expires_ends_with_its_trailer(void **state) {
-  (void)state;
+TEST_WITH(a_stream_that_expires_ends_with_its_trailer, setup, teardown) {
   start(CLIENT | WORKERS);
   const struct rn_context x = full(SILENT_TOKEN_BYTES, 100 * MS);
   tell_items(&x);
@@ -322,8 +313,7 @@ static void a_stream_that_expires_ends_with_its_trailer(void **state) {
   assert_int_equal(got.st.code, RPCNET_CODE_DEADLINE_EXCEEDED);
 }
 
-static void a_call_that_expires_while_it_waits_for_a_connection_never_runs(void **state) {
-  (void)state;
+TEST_WITH(a_call_that_expires_while_it_waits_for_a_connection_never_runs, setup, teardown) {
   start(CLIENT);
   const struct rn_context x = full(0, LINK_NS);
   tell(&x, "a");
@@ -332,8 +322,7 @@ static void a_call_that_expires_while_it_waits_for_a_connection_never_runs(void 
   assert_int_equal(seen.calls, 0);
 }
 
-static void a_retry_has_the_context_and_the_time_that_is_left_then(void **state) {
-  (void)state;
+TEST_WITH(a_retry_has_the_context_and_the_time_that_is_left_then, setup, teardown) {
   world->dir.routes[0].cfg.idempotent = true;
   world->dir.routes[0].cfg.try_timeout_ns = 200 * MS;
   start(CLIENT | WORKERS);
@@ -350,8 +339,7 @@ static void a_retry_has_the_context_and_the_time_that_is_left_then(void **state)
 }
 
 /* The only worker that the call has not tried is known to be unreachable. */
-static void a_call_that_has_lost_two_tries_still_waits_for_a_place(void **state) {
-  (void)state;
+TEST_WITH(a_call_that_has_lost_two_tries_still_waits_for_a_place, NULL, teardown) {
   world_prepare_with(4);
   world->dir.routes[0].cfg.idempotent = true;
   start(CLIENT | WORKERS | 1u << 4);
@@ -368,8 +356,7 @@ static void a_call_that_has_lost_two_tries_still_waits_for_a_place(void **state)
   assert_int_equal(world->dir.workers[3].ended[RN_FORWARD_UNREACHED], 2);
 }
 
-static void the_directors_own_errors_have_codes(void **state) {
-  (void)state;
+TEST_WITH(the_directors_own_errors_have_codes, setup, teardown) {
   set_there(false, false, false);
   start(CLIENT | WORKERS);
   tell(NULL, "a");
@@ -381,7 +368,7 @@ static void the_directors_own_errors_have_codes(void **state) {
 }
 
 /* The director has none of these methods. The shorter names are less than the head of a request. */
-static void a_draining_director_refuses_each_stream_as_not_run(void **state) {
+TEST_WITH(a_draining_director_refuses_each_stream_as_not_run, setup, teardown) {
   static const char *const names[] = { "J.a", "tell_items", "Inference.of_a_service" };
   static const struct rn_rpc_stream_events ev = { .item = on_item, .done = on_result };
   static const uint8_t zeros[40];
@@ -403,8 +390,7 @@ static void a_draining_director_refuses_each_stream_as_not_run(void **state) {
   }
 }
 
-static void a_context_without_room_for_the_caller_is_refused(void **state) {
-  (void)state;
+TEST_WITH(a_context_without_room_for_the_caller_is_refused, setup, teardown) {
   start(CLIENT | WORKERS);
   const struct rn_context x = { .has = RN_HAS(METADATA),
                                 .fields = metadata(RN_BLOCK_FIELDS_MAX - 20) };
@@ -427,7 +413,7 @@ static void answer_raw(void *ctx, void *route, const struct rn_rpc_arrival *a, c
   assert_int_equal(rn_quic_stream_write(a->s, bytes + head, len - head, true), RN_OK);
 }
 
-static void a_malformed_status_is_the_workers_failure(void **state) {
+TEST_WITH(a_malformed_status_is_the_workers_failure, setup, teardown) {
   static const char *const answers[] = { "\x7f\xff", "\x02\x09\x05", "\x30\x09", "\x03\x09\x01\x05",
                                          "" };
   static const struct rn_rpc_diversion raw = { .route = route_all,
@@ -443,8 +429,7 @@ static void a_malformed_status_is_the_workers_failure(void **state) {
   }
 }
 
-static void a_call_to_all_workers_has_the_context(void **state) {
-  (void)state;
+TEST_WITH(a_call_to_all_workers_has_the_context, setup, teardown) {
   world->dir.fan.method = "tell";
   set_there(true, true, true);
   start(CLIENT | WORKERS);
@@ -455,7 +440,7 @@ static void a_call_to_all_workers_has_the_context(void **state) {
   assert_in_range(seen.left_ns, 900 * MS, 1000 * MS - 2 * LINK_NS);
 }
 
-static void only_methods_that_exist_get_meters(void **state) {
+TEST_WITH(only_methods_that_exist_get_meters, setup, teardown) {
   static struct rn_meter meters[8];
   static struct rn_metering metering;
   (void)state;
@@ -502,7 +487,7 @@ static void wait_ends(struct rn_call *c) {
     rn_call_end(c);
 }
 
-static void a_worker_does_not_count_a_call_that_it_turns_back_from_its_queue(void **state) {
+TEST_WITH(a_worker_does_not_count_a_call_that_it_turns_back_from_its_queue, setup, teardown) {
   static const struct rn_handler queued[] = {
     { .name = "queued",
       .admit = lets_wait,
@@ -534,32 +519,4 @@ static void a_worker_does_not_count_a_call_that_it_turns_back_from_its_queue(voi
   call_for("queued", &x, "", 0, 300);
   assert_true(got.st.code == RPCNET_CODE_DEADLINE_EXCEEDED && seen.calls == 0);
   assert_true(m->begun == 3 && m->ended == 3);
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(context_and_status_of_any_size_pass),
-    CASE(the_director_subtracts_its_own_time),
-    CASE(the_route_limits_the_time_of_a_small_request_alone),
-    CASE(a_client_over_h3_gets_no_blocks),
-    CASE(a_worker_over_h3_gets_no_blocks),
-    CASE(a_node_of_another_cluster_gets_no_call),
-    CASE(a_load_report_is_for_the_director_alone),
-    CASE(the_callers_time_ends_a_call),
-    CASE(the_callers_time_ends_a_call_to_a_worker_over_h3),
-    CASE(a_stream_that_expires_ends_with_its_trailer),
-    CASE(a_call_that_expires_while_it_waits_for_a_connection_never_runs),
-    CASE(a_retry_has_the_context_and_the_time_that_is_left_then),
-    cmocka_unit_test_teardown(a_call_that_has_lost_two_tries_still_waits_for_a_place, teardown),
-    CASE(the_directors_own_errors_have_codes),
-    CASE(a_draining_director_refuses_each_stream_as_not_run),
-    CASE(a_context_without_room_for_the_caller_is_refused),
-    CASE(a_malformed_status_is_the_workers_failure),
-    CASE(a_call_to_all_workers_has_the_context),
-    CASE(only_methods_that_exist_get_meters),
-    CASE(a_worker_does_not_count_a_call_that_it_turns_back_from_its_queue),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,7 @@
 /* Empty and failed items on their way through a director, between peers that know their frames and
  * peers that do not. */
+#include "rn_cases.h"
+
 #include "forward_world.h"
 
 #include "rpc/flow/tuning.h"
@@ -158,7 +160,7 @@ static void talk(uint32_t has, const char *up, const char *down) {
 
 /* ---- cases ---- */
 
-static void any_bytes_are_an_item_in_both_directions(void **state) {
+TEST_WITH(any_bytes_are_an_item_in_both_directions, setup, teardown) {
   static const char *const scripts[] = { "0", "T", "x0T", "00L0x0", "LLLL0T0" };
   (void)state;
   start(CLIENT | WORKERS);
@@ -171,8 +173,7 @@ static void any_bytes_are_an_item_in_both_directions(void **state) {
   assert_int_equal(stats()->answered_errors, 0);
 }
 
-static void a_failed_item_differs_from_its_text(void **state) {
-  (void)state;
+TEST_WITH(a_failed_item_differs_from_its_text, setup, teardown) {
   start(CLIENT | WORKERS);
   talk(RN_HAS(BARE_ITEMS), "", "FTLLLF0");
   assert_string_equal(client.items, "FTLLLF0");
@@ -182,8 +183,7 @@ static void a_failed_item_differs_from_its_text(void **state) {
   assert_int_equal(stats()->answered_errors, 1);
 }
 
-static void the_directors_own_failure_uses_the_workers_frames(void **state) {
-  (void)state;
+TEST_WITH(the_directors_own_failure_uses_the_workers_frames, setup, teardown) {
   start(CLIENT | WORKERS);
   talk(RN_HAS(BARE_ITEMS), "", "T0.");
   assert_string_equal(client.items, "T0F");
@@ -200,15 +200,13 @@ static void an_older_caller_gets_an_error_for_an_empty_item(uint64_t who, uint8_
   assert_int_equal(worker_stats(0)->errors_empty, 2);
 }
 
-static void a_caller_without_the_field_gets_an_error(void **state) {
-  (void)state;
+TEST_WITH(a_caller_without_the_field_gets_an_error, setup, teardown) {
   an_older_caller_gets_an_error_for_an_empty_item(CLIENT | WORKERS,
                                                   RPCNET_CODE_FAILED_PRECONDITION);
   assert_non_null(strstr(client.text, "empty"));
 }
 
-static void a_caller_over_h3_gets_an_error(void **state) {
-  (void)state;
+TEST_WITH(a_caller_over_h3_gets_an_error, setup, teardown) {
   an_older_caller_gets_an_error_for_an_empty_item(WORKERS, RPCNET_CODE_OK);
   struct rn_rpc_client_call *c = open_talk(RN_HAS(BARE_ITEMS), "");
   assert_int_equal(rn_rpc_client_send(c, "", 0), RN_ERR_INVAL);
@@ -216,7 +214,7 @@ static void a_caller_over_h3_gets_an_error(void **state) {
 }
 
 /* The first call waits for the connection. The others meet an open stream. */
-static void a_worker_over_h3_gets_no_part_for_the_whole(void **state) {
+TEST_WITH(a_worker_over_h3_gets_no_part_for_the_whole, setup, teardown) {
   static const char *const scripts[] = { "0x", "0", "xL0x" };
   (void)state;
   start(CLIENT);
@@ -231,18 +229,4 @@ static void a_worker_over_h3_gets_no_part_for_the_whole(void **state) {
   talk(RN_HAS(BARE_ITEMS), "xLx", "xFx");
   assert_string_equal(worker.items, "xLx");
   assert_string_equal(client.items, "xFx");
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(any_bytes_are_an_item_in_both_directions),
-    CASE(a_failed_item_differs_from_its_text),
-    CASE(the_directors_own_failure_uses_the_workers_frames),
-    CASE(a_caller_without_the_field_gets_an_error),
-    CASE(a_caller_over_h3_gets_an_error),
-    CASE(a_worker_over_h3_gets_no_part_for_the_whole),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* The meters of forwarded methods, and errors by their code. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -13,7 +13,7 @@ static uint16_t meter_of(const char *method, uint16_t route_idx) {
   return rn_metering_forwarded(&m, method, strlen(method), route_idx);
 }
 
-static void forwarded_methods_get_meters_up_to_the_limit(void **state) {
+TEST(forwarded_methods_get_meters_up_to_the_limit) {
   char name[RN_METERING_NAME_BYTES + 2] = "";
   struct rn_meter_copy copy;
   (void)state;
@@ -34,7 +34,7 @@ static void forwarded_methods_get_meters_up_to_the_limit(void **state) {
   assert_int_not_equal(rn_metering_find(&m, RN_METER_UNARY, "local"), RN_METER_OTHER);
 }
 
-static void failures_are_apart_from_other_errors(void **state) {
+TEST(failures_are_apart_from_other_errors) {
   static struct rn_meter meter;
   const struct rn_meter_label label = rn_meter_label(RN_METER_UNARY, "get", 3);
   const uint32_t not_found = 5, unavailable = 14, unknown = 2;
@@ -50,12 +50,4 @@ static void failures_are_apart_from_other_errors(void **state) {
   rn_meter_merge(&sum, &copy);
   assert_true(sum.errors == 10 && sum.failures == 4);
   assert_true(sum.codes[not_found] == 6 && sum.codes[unavailable] == 2 && sum.codes[unknown] == 2);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(forwarded_methods_get_meters_up_to_the_limit),
-    cmocka_unit_test(failures_are_apart_from_other_errors),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* The rates of clients: which rule counts, how exactly it holds, and what a crowd can do. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <pthread.h>
 #include <string.h>
@@ -45,7 +45,7 @@ static int passing(const char *method, const char *from, struct rn_rate_client c
 
 static const struct rn_rate_client nameless;
 
-static void the_longest_pattern_for_the_client_counts(void **state) {
+TEST_WITH(the_longest_pattern_for_the_client_counts, clear, NULL) {
   const struct rn_rate_client batch = { NAMES("dns:batch.a.org") }, web = { NAMES("dns:web") };
   (void)state;
   rules[0] = (struct rn_config_rate){
@@ -71,7 +71,7 @@ static void the_longest_pattern_for_the_client_counts(void **state) {
   assert_int_equal(lcores[0].stats.refused + lcores[1].stats.refused, 448);
 }
 
-static void a_client_is_an_identity_an_address_or_a_network(void **state) {
+TEST_WITH(a_client_is_an_identity_an_address_or_a_network, clear, NULL) {
   const struct rn_rate_client web = { NAMES("dns:web") };
   const struct rn_rate_client renewed = { .names = "sha256:11\0dns:web", .names_bytes = 18 };
   (void)state;
@@ -116,7 +116,7 @@ static uint64_t steady(uint32_t rate, uint64_t second_every, uint64_t start_ns) 
   return passed;
 }
 
-static void the_rate_holds_however_calls_are_spread_over_lcores(void **state) {
+TEST_WITH(the_rate_holds_however_calls_are_spread_over_lcores, clear, NULL) {
   const uint64_t spreads[] = { 1, 2, 10, UINT64_MAX };
   (void)state;
   rules[0] = (struct rn_config_rate){ .method = "*", .calls_per_second = 700 };
@@ -132,7 +132,7 @@ static void *take_all(void *lcore) {
   return NULL;
 }
 
-static void threads_never_take_the_same_token(void **state) {
+TEST_WITH(threads_never_take_the_same_token, clear, NULL) {
   const struct rn_addr a = { .family = 4 };
   pthread_t threads[2];
   (void)state;
@@ -146,8 +146,7 @@ static void threads_never_take_the_same_token(void **state) {
   assert_int_equal(lcores[0].stats.admitted + lcores[1].stats.admitted, 200000);
 }
 
-static void a_crowd_refuses_nobody_and_frees_no_client_over_its_rate(void **state) {
-  (void)state;
+TEST_WITH(a_crowd_refuses_nobody_and_frees_no_client_over_its_rate, clear, NULL) {
   rules[0] = (struct rn_config_rate){ .method = "*", .calls_per_second = 10 };
   set_rules(1);
   assert_int_equal(passing("m", "192.0.2.1", nameless), 10);
@@ -166,8 +165,7 @@ static int passing_as(const char *names, size_t bytes) {
 }
 #define PASSING_AS(names) passing_as(names, sizeof(names))
 
-static void certificates_that_share_some_names_share_no_rate(void **state) {
-  (void)state;
+TEST_WITH(certificates_that_share_some_names_share_no_rate, clear, NULL) {
   rules[0] = (struct rn_config_rate){ .method = "m", .calls_per_second = 10 };
   set_rules(1);
   assert_int_equal(PASSING_AS("sha256:01\0dns:localhost\0dns:batch"), 10);
@@ -184,8 +182,7 @@ static void certificates_that_share_some_names_share_no_rate(void **state) {
   assert_int_equal(PASSING_AS("sha256:17\0spiffe://a.org/web\0dns:pod-2"), 0);
 }
 
-static void a_reload_keeps_the_buckets_of_unchanged_rules(void **state) {
-  (void)state;
+TEST_WITH(a_reload_keeps_the_buckets_of_unchanged_rules, clear, NULL) {
   rules[0] = (struct rn_config_rate){ .method = "m", .calls_per_second = 10 };
   set_rules(1);
   assert_int_equal(passing("m", "192.0.2.1", nameless), 10);
@@ -196,17 +193,4 @@ static void a_reload_keeps_the_buckets_of_unchanged_rules(void **state) {
   rules[1].calls_per_second = 20;
   set_rules(2);
   assert_int_equal(passing("m", "192.0.2.1", nameless), 20);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test_setup(the_longest_pattern_for_the_client_counts, clear),
-    cmocka_unit_test_setup(a_client_is_an_identity_an_address_or_a_network, clear),
-    cmocka_unit_test_setup(the_rate_holds_however_calls_are_spread_over_lcores, clear),
-    cmocka_unit_test_setup(threads_never_take_the_same_token, clear),
-    cmocka_unit_test_setup(a_crowd_refuses_nobody_and_frees_no_client_over_its_rate, clear),
-    cmocka_unit_test_setup(certificates_that_share_some_names_share_no_rate, clear),
-    cmocka_unit_test_setup(a_reload_keeps_the_buckets_of_unchanged_rules, clear),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

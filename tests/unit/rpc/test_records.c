@@ -1,5 +1,5 @@
 /* Which calls are recorded, what their records hold, and which trace context goes on. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -92,7 +92,7 @@ static struct rn_context call(struct rn_rpc_arrival a, uint64_t took_ns, struct 
   return a.context;
 }
 
-static void the_log_gets_what_its_filter_asks_for(void **state) {
+TEST_WITH(the_log_gets_what_its_filter_asks_for, begin_world, end_world) {
   const struct rn_rpc_ending missing = { .code = RPCNET_CODE_NOT_FOUND };
   (void)state;
   call(arrival(1), 5, missing);
@@ -118,7 +118,7 @@ static bool is_unknown(const char *method, bool forwarded, struct rn_rpc_ending 
   return (w.last.head.flags & RN_RECORD_UNKNOWN_METHOD) != 0;
 }
 
-static void a_span_says_whether_its_method_may_be_made_up(void **state) {
+TEST_WITH(a_span_says_whether_its_method_may_be_made_up, begin_world, end_world) {
   const struct rn_rpc_ending denied = { .code = RPCNET_CODE_PERMISSION_DENIED, .not_run = true };
   const struct rn_rpc_ending missing = { .code = RPCNET_CODE_UNIMPLEMENTED };
   const struct rn_rpc_ending late = { .code = RPCNET_CODE_DEADLINE_EXCEEDED };
@@ -130,7 +130,7 @@ static void a_span_says_whether_its_method_may_be_made_up(void **state) {
   assert_false(is_unknown("xyz", true, (struct rn_rpc_ending){ .shows_method = true }));
 }
 
-static void a_span_comes_between_the_caller_and_the_handler(void **state) {
+TEST_WITH(a_span_comes_between_the_caller_and_the_handler, begin_world, end_world) {
   const struct rpcnet_trace sent = arrival(1).context.trace;
   (void)state;
   use_collector(0);
@@ -146,8 +146,7 @@ static void a_span_comes_between_the_caller_and_the_handler(void **state) {
   assert_int_equal(w.count, 1);
 }
 
-static void one_call_in_n_begins_a_trace(void **state) {
-  (void)state;
+TEST_WITH(one_call_in_n_begins_a_trace, begin_world, end_world) {
   for (int listening = 0; listening < 2; listening++) {
     uint32_t roots = 0;
     use_collector(4);
@@ -161,7 +160,7 @@ static void one_call_in_n_begins_a_trace(void **state) {
   }
 }
 
-static void one_connection_leaves_spans_and_records_to_others(void **state) {
+TEST_WITH(one_connection_leaves_spans_and_records_to_others, begin_world, end_world) {
   uint32_t got[3] = { 0 };
   (void)state;
   w.cfg.spans_per_second = 100;
@@ -180,7 +179,7 @@ static void one_connection_leaves_spans_and_records_to_others(void **state) {
   assert_true(w.r->stats.lost == 1 && begin(&a, 3) != 0);
 }
 
-static void only_named_metadata_is_recorded_and_long_texts_are_cut(void **state) {
+TEST_WITH(only_named_metadata_is_recorded_and_long_texts_are_cut, begin_world, end_world) {
   static uint8_t fields[4096];
   char text[400];
   struct rn_rpc_arrival a = arrival(-1);
@@ -209,18 +208,4 @@ static void only_named_metadata_is_recorded_and_long_texts_are_cut(void **state)
     assert_true(rn_record_next_entry(&w.last.texts[RN_RECORD_METADATA], &key, &value));
     assert_true(key.p[0] == name && key.len == 63 && value.len == 63);
   }
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, begin_world, end_world)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(the_log_gets_what_its_filter_asks_for),
-    CASE(a_span_comes_between_the_caller_and_the_handler),
-    CASE(one_call_in_n_begins_a_trace),
-    CASE(a_span_says_whether_its_method_may_be_made_up),
-    CASE(one_connection_leaves_spans_and_records_to_others),
-    CASE(only_named_metadata_is_recorded_and_long_texts_are_cut),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,10 @@
 /* Requests that a server refuses: the limit is the one that is documented, and the answer names the
  * cause in a form that the caller can read. */
+#include "rn_cases.h"
+
 #include "outcome.h"
 
-static void the_limit_of_a_request_counts_only_its_params(void **state) {
-  (void)state;
+TEST_WITH(the_limit_of_a_request_counts_only_its_params, setup, teardown) {
   static const uint8_t params[65537];
   static const size_t limits[] = { 1024, 65536 };
   static const char *const methods[] = { "echo", "binary_echo" };
@@ -17,15 +18,13 @@ static void the_limit_of_a_request_counts_only_its_params(void **state) {
   }
 }
 
-static void a_unary_call_of_a_streaming_method_is_told_so(void **state) {
-  (void)state;
+TEST_WITH(a_unary_call_of_a_streaming_method_is_told_so, setup, teardown) {
   expect_error("echo_stream", "", 0,
                "Stream error: Unknown method: echo_stream (it is a streaming method)");
 }
 
 /* With or without its end marker, the call has fewer bytes than tell it from a unary one. */
-static void a_short_unknown_stream_without_items_fails(void **state) {
-  (void)state;
+TEST_WITH(a_short_unknown_stream_without_items_fails, setup, teardown) {
   for (int ends = 0; ends < 2; ends++) {
     struct outcome o = { 0 };
     struct rn_rpc_client_call *c = stream("S.nope", &o);
@@ -54,8 +53,7 @@ static void send_raw(const char *bytes, size_t len, size_t step) {
 
 #define BYTES(text) text, sizeof(text) - 1
 
-static void messagepack_gets_an_error_in_messagepack(void **state) {
-  (void)state;
+TEST_WITH(messagepack_gets_an_error_in_messagepack, setup, teardown) {
   static const struct {
     const char *bytes;
     size_t len;
@@ -82,8 +80,7 @@ static void messagepack_gets_an_error_in_messagepack(void **state) {
   assert_int_equal(rn_rpc_server_stats(w->rpc_server)->msgpack, 2 * count);
 }
 
-static void an_id_that_begins_like_messagepack_is_still_bincode(void **state) {
-  (void)state;
+TEST_WITH(an_id_that_begins_like_messagepack_is_still_bincode, setup, teardown) {
   static const uint64_t ids[] = { 0x93, 0x83, 0x81, 0x78a10193, 0x9078a10193 };
   for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
     uint8_t request[RN_WIRE_REQUEST_HEAD_BYTES(4)];
@@ -92,17 +89,4 @@ static void an_id_that_begins_like_messagepack_is_still_bincode(void **state) {
     assert_int_equal(raw.len, RN_WIRE_RESULT_HEAD_BYTES + 1);
     assert_int_equal(rn_wire_u64(raw.bytes), ids[i]);
   }
-}
-
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(the_limit_of_a_request_counts_only_its_params),
-    CASE(a_unary_call_of_a_streaming_method_is_told_so),
-    CASE(a_short_unknown_stream_without_items_fails),
-    CASE(messagepack_gets_an_error_in_messagepack),
-    CASE(an_id_that_begins_like_messagepack_is_still_bincode),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,7 @@
 /* Stall timers end a call on which nothing moves. They end no call that is only slow, and they
  * blame no peer for a pause of our own. All of them are set to three seconds here. */
+#include "rn_cases.h"
+
 #include "forward_world.h"
 
 #define STALL_NS (3000 * MS)
@@ -61,8 +63,7 @@ static void expect_result(struct outcome *o, size_t len) {
 
 /* ---- slow, but moving ---- */
 
-static void a_stream_goes_on_over_a_slow_link(void **state) {
-  (void)state;
+TEST_WITH(a_stream_goes_on_over_a_slow_link, setup, teardown) {
   struct outcome o = { 0 };
   echoes("warm", 4);
   /* The simulated link carries the director's PINGs too, and its full queue drops them. */
@@ -74,8 +75,7 @@ static void a_stream_goes_on_over_a_slow_link(void **state) {
   expect_it_goes_on(&o, c);
 }
 
-static void a_stream_goes_on_while_its_reader_shows_progress(void **state) {
-  (void)state;
+TEST_WITH(a_stream_goes_on_while_its_reader_shows_progress, setup, teardown) {
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = count_to_a_million(&o);
   rn_rpc_client_pause(c);
@@ -86,8 +86,7 @@ static void a_stream_goes_on_while_its_reader_shows_progress(void **state) {
   expect_it_goes_on(&o, c);
 }
 
-static void a_stream_ends_when_its_reader_shows_none(void **state) {
-  (void)state;
+TEST_WITH(a_stream_ends_when_its_reader_shows_none, setup, teardown) {
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = count_to_a_million(&o);
   rn_rpc_client_pause(c);
@@ -100,8 +99,7 @@ static void a_stream_ends_when_its_reader_shows_none(void **state) {
   forget(&o);
 }
 
-static void a_large_request_comes_over_a_slow_link(void **state) {
-  (void)state;
+TEST_WITH(a_large_request_comes_over_a_slow_link, setup, teardown) {
   struct outcome o = { 0 };
   slow_down(world->client.host);
   call(&o, "binary_echo", large, sizeof(large));
@@ -109,8 +107,7 @@ static void a_large_request_comes_over_a_slow_link(void **state) {
   expect_result(&o, sizeof(large));
 }
 
-static void a_large_call_reaches_its_worker_and_returns_over_a_slow_link(void **state) {
-  (void)state;
+TEST_WITH(a_large_call_reaches_its_worker_and_returns_over_a_slow_link, setup, teardown) {
   struct outcome o = { 0 };
   slow_down(world->dir.host);
   call(&o, "binary_echo", large, sizeof(large));
@@ -131,8 +128,7 @@ static int sink_item(struct rn_call *c, const uint8_t *data, size_t len) {
 }
 
 /* All items have reached the worker long before its handler takes them. */
-static void a_stream_goes_on_while_its_handler_takes_items(void **state) {
-  (void)state;
+TEST_WITH(a_stream_goes_on_while_its_handler_takes_items, setup, teardown) {
   static const struct rn_handler sink = { .name = "slow.sink",
                                           .kind = RN_HANDLER_STREAMING,
                                           .item = sink_item };
@@ -156,8 +152,7 @@ static void a_stream_goes_on_while_its_handler_takes_items(void **state) {
 
 /* ---- our own pause ---- */
 
-static void a_stream_outlives_a_pause_of_its_director(void **state) {
-  (void)state;
+TEST_WITH(a_stream_outlives_a_pause_of_its_director, setup, teardown) {
   struct outcome o = { 0 };
   struct rn_rpc_server_config patient = world->workers[0].server_config;
   patient.stream_item_timeout_ns = 0;
@@ -173,8 +168,7 @@ static void a_stream_outlives_a_pause_of_its_director(void **state) {
   expect_it_goes_on(&o, c);
 }
 
-static void a_dead_worker_is_found_after_the_pause(void **state) {
-  (void)state;
+TEST_WITH(a_dead_worker_is_found_after_the_pause, setup, teardown) {
   echoes("warm", 4);
   cut_off(0);
   stand_still(world->dir.host, 4000);
@@ -182,8 +176,7 @@ static void a_dead_worker_is_found_after_the_pause(void **state) {
   assert_int_equal(rn_pool_stats(world->dir.pool)->silent_closed, 1);
 }
 
-static void a_dial_outlives_a_pause(void **state) {
-  (void)state;
+TEST_WITH(a_dial_outlives_a_pause, setup, teardown) {
   struct outcome o = { 0 };
   call(&o, "binary_echo", "hi", 2);
   run_ms(3);
@@ -193,8 +186,7 @@ static void a_dial_outlives_a_pause(void **state) {
   assert_int_equal(rn_pool_stats(world->dir.pool)->dial_timeouts, 0);
 }
 
-static void an_item_is_not_late_for_a_pause_of_its_server(void **state) {
-  (void)state;
+TEST_WITH(an_item_is_not_late_for_a_pause_of_its_server, setup, teardown) {
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = stream(&o, "echo_stream");
   run_ms(100);
@@ -203,22 +195,4 @@ static void an_item_is_not_late_for_a_pause_of_its_server(void **state) {
   run_ms(500);
   assert_int_equal(worker_stats(0)->item_timeouts, 0);
   expect_it_goes_on(&o, c);
-}
-
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(a_stream_goes_on_over_a_slow_link),
-    CASE(a_stream_goes_on_while_its_reader_shows_progress),
-    CASE(a_stream_ends_when_its_reader_shows_none),
-    CASE(a_large_request_comes_over_a_slow_link),
-    CASE(a_large_call_reaches_its_worker_and_returns_over_a_slow_link),
-    CASE(a_stream_goes_on_while_its_handler_takes_items),
-    CASE(a_stream_outlives_a_pause_of_its_director),
-    CASE(a_dead_worker_is_found_after_the_pause),
-    CASE(a_dial_outlives_a_pause),
-    CASE(an_item_is_not_late_for_a_pause_of_its_server),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

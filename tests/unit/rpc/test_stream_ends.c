@@ -1,5 +1,7 @@
 /* How streaming calls end. What has arrived whole is delivered, whatever happens to the stream or
  * the connection afterwards, and a stream that was cut short never looks complete. */
+#include "rn_cases.h"
+
 #include "forward_world.h"
 #include "rpc/server_priv.h"
 
@@ -58,8 +60,7 @@ static void expect_end(struct outcome *o, size_t count, int err) {
   forget(o);
 }
 
-static void items_outlive_their_stream(void **state) {
-  (void)state;
+TEST_WITH(items_outlive_their_stream, setup, teardown) {
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = count_unread(&o, ITEMS);
   assert_int_equal(rn_quic_stats(world->client.base.q)->streams, 0);
@@ -67,8 +68,7 @@ static void items_outlive_their_stream(void **state) {
   expect_end(&o, ITEMS, RN_OK);
 }
 
-static void items_outlive_their_connection(void **state) {
-  (void)state;
+TEST_WITH(items_outlive_their_connection, setup, teardown) {
   struct outcome o = { 0 }, dropped = { 0 };
   struct rn_rpc_client_call *c = stream(&o, "echo_stream"), *d = stream(&dropped, "echo_stream");
   rn_rpc_client_pause(c);
@@ -87,8 +87,7 @@ static void items_outlive_their_connection(void **state) {
 
 /* The worker has asked the client to stop. That reaches the client with its next item, while the
  * director still keeps the end of the answer. */
-static void a_client_that_still_sends_gets_the_whole_answer(void **state) {
-  (void)state;
+TEST_WITH(a_client_that_still_sends_gets_the_whole_answer, setup, teardown) {
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = count_unread(&o, 6 * ITEMS);
   assert_true(stats()->buffers > 0);
@@ -101,8 +100,7 @@ static void a_client_that_still_sends_gets_the_whole_answer(void **state) {
 }
 
 /* The crate's client drops the items that it has not read when one of its sends fails. */
-static void a_client_is_stopped_only_after_it_could_read_the_answer(void **state) {
-  (void)state;
+TEST_WITH(a_client_is_stopped_only_after_it_could_read_the_answer, setup, teardown) {
   const struct rn_quic *client = world->client.base.q;
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = stream(&o, "held.stream");
@@ -122,8 +120,7 @@ static void a_client_is_stopped_only_after_it_could_read_the_answer(void **state
 }
 
 /* Such a program waits for a send to fail before it reads. */
-static void a_client_that_sends_and_does_not_read_is_stopped(void **state) {
-  (void)state;
+TEST_WITH(a_client_that_sends_and_does_not_read_is_stopped, setup, teardown) {
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = count_unread(&o, 6 * ITEMS);
   int sent = 0;
@@ -135,8 +132,7 @@ static void a_client_that_sends_and_does_not_read_is_stopped(void **state) {
   expect_end(&o, (size_t)6 * ITEMS, RN_OK);
 }
 
-static void items_that_reached_the_director_outlive_their_worker(void **state) {
-  (void)state;
+TEST_WITH(items_that_reached_the_director_outlive_their_worker, setup, teardown) {
   static const uint8_t item[10000];
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = stream(&o, "held.stream");
@@ -155,8 +151,7 @@ static void items_that_reached_the_director_outlive_their_worker(void **state) {
 }
 
 /* As a server of the crate does when its handler panics. */
-static void fin_without_the_end_marker_is_a_failure(void **state) {
-  (void)state;
+TEST_WITH(fin_without_the_end_marker_is_a_failure, setup, teardown) {
   static const struct {
     const char *bytes;
     size_t len, items;
@@ -172,8 +167,7 @@ static void fin_without_the_end_marker_is_a_failure(void **state) {
   }
 }
 
-static void an_upload_that_is_given_up_has_no_end(void **state) {
-  (void)state;
+TEST_WITH(an_upload_that_is_given_up_has_no_end, setup, teardown) {
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = stream(&o, "held.stream");
   assert_int_equal(rn_rpc_client_send(c, "abc", 3), RN_OK);
@@ -185,8 +179,7 @@ static void an_upload_that_is_given_up_has_no_end(void **state) {
   assert_int_equal(cancels, 1);
 }
 
-static void an_upload_that_stops_within_an_item_has_no_end(void **state) {
-  (void)state;
+TEST_WITH(an_upload_that_stops_within_an_item_has_no_end, setup, teardown) {
   static const char bytes[] = "\x0b\0\0\0held.stream\1\0\0\0a\5\0\0\0ab";
   struct rn_quic_stream *s;
   assert_int_equal(rn_quic_stream_open(world->conn, &s), RN_OK);
@@ -199,8 +192,7 @@ static void an_upload_that_stops_within_an_item_has_no_end(void **state) {
 }
 
 /* A blocking program sends one packet and then does other work: it acknowledges nothing. */
-static void one_packet_cancels_a_call(void **state) {
-  (void)state;
+TEST_WITH(one_packet_cancels_a_call, setup, teardown) {
   uint8_t ms[8];
   rn_wire_put_u64(ms, 4000);
   struct outcome o = { 0 };
@@ -215,8 +207,7 @@ static void one_packet_cancels_a_call(void **state) {
 }
 
 /* The connection from a director carries the calls of all its clients. */
-static void items_that_wait_for_their_handler_hold_up_no_other_call(void **state) {
-  (void)state;
+TEST_WITH(items_that_wait_for_their_handler_hold_up_no_other_call, setup, teardown) {
   static const uint8_t item[10000];
   struct outcome o = { 0 };
   refuses = true;
@@ -232,8 +223,7 @@ static void items_that_wait_for_their_handler_hold_up_no_other_call(void **state
   rn_rpc_client_cancel(c);
 }
 
-static void an_answer_counts_as_unsent_until_its_last_byte_has_left(void **state) {
-  (void)state;
+TEST_WITH(an_answer_counts_as_unsent_until_its_last_byte_has_left, setup, teardown) {
   struct outcome o = { 0 };
   struct rn_rpc_client_call *c = count_unread(&o, 6 * ITEMS);
   assert_int_equal(worker_stats(0)->calls, 0);
@@ -242,24 +232,4 @@ static void an_answer_counts_as_unsent_until_its_last_byte_has_left(void **state
   run_ms(1000);
   assert_int_equal(rn_quic_stats(world->workers[0].base.q)->answers_unsent, 0);
   expect_end(&o, (size_t)6 * ITEMS, RN_OK);
-}
-
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(items_outlive_their_stream),
-    CASE(items_outlive_their_connection),
-    CASE(a_client_that_still_sends_gets_the_whole_answer),
-    CASE(a_client_is_stopped_only_after_it_could_read_the_answer),
-    CASE(a_client_that_sends_and_does_not_read_is_stopped),
-    CASE(items_that_reached_the_director_outlive_their_worker),
-    CASE(fin_without_the_end_marker_is_a_failure),
-    CASE(an_upload_that_is_given_up_has_no_end),
-    CASE(an_upload_that_stops_within_an_item_has_no_end),
-    CASE(one_packet_cancels_a_call),
-    CASE(items_that_wait_for_their_handler_hold_up_no_other_call),
-    CASE(an_answer_counts_as_unsent_until_its_last_byte_has_left),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

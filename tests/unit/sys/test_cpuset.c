@@ -1,9 +1,9 @@
 /* tests/unit/sys/test_cpuset.c: the cores that the kernel grants, and their text. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "sys/cpuset.h"
 
-static void the_cpuset_is_not_the_affinity_and_leaves_it_alone(void **state) {
+TEST(the_cpuset_is_not_the_affinity_and_leaves_it_alone) {
   cpu_set_t before, one, cpuset, both;
   (void)state;
   assert_int_equal(sched_getaffinity(0, sizeof(before), &before), 0);
@@ -22,7 +22,7 @@ static void the_cpuset_is_not_the_affinity_and_leaves_it_alone(void **state) {
   }
 }
 
-static void a_long_list_is_cut_between_its_ranges(void **state) {
+TEST(a_long_list_is_cut_between_its_ranges) {
   static const size_t cores[] = { 0, 1, 2, 8, 10, 11, 1022, 1023 };
   cpu_set_t set;
   char text[64];
@@ -32,12 +32,4 @@ static void a_long_list_is_cut_between_its_ranges(void **state) {
     CPU_SET(cores[i], &set);
   assert_string_equal(rn_sys_cpuset_text(&set, text, sizeof(text)), "0-2,8,10-11,1022-1023");
   assert_string_equal(rn_sys_cpuset_text(&set, text, 20), "0-2,8,...");
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(the_cpuset_is_not_the_affinity_and_leaves_it_alone),
-    cmocka_unit_test(a_long_list_is_cut_between_its_ranges),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* tests/unit/sys/test_netlink.c: the other end of a socket pair stands in for the kernel. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <string.h>
 #include <sys/socket.h>
@@ -34,8 +34,7 @@ static struct rn_netlink_interface described(const char *kind, uint16_t mode) {
   return it;
 }
 
-static void tells_mode_l3s_from_the_other_modes(void **state) {
-  (void)state;
+TEST(tells_mode_l3s_from_the_other_modes) {
   assert_true(described("ipvlan", IPVLAN_MODE_L3S).is_l3s);
   assert_true(described("ipvtap", IPVLAN_MODE_L3S).is_l3s);
   assert_false(described("ipvlan", IPVLAN_MODE_L2).is_l3s);
@@ -43,15 +42,4 @@ static void tells_mode_l3s_from_the_other_modes(void **state) {
 }
 
 /* VLAN 2 has the same attribute with the same value. */
-static void reads_the_mode_only_of_ipvlan(void **state) {
-  (void)state;
-  assert_false(described("vlan", IPVLAN_MODE_L3S).is_l3s);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(tells_mode_l3s_from_the_other_modes),
-    cmocka_unit_test(reads_the_mode_only_of_ipvlan),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST(reads_the_mode_only_of_ipvlan) { assert_false(described("vlan", IPVLAN_MODE_L3S).is_l3s); }

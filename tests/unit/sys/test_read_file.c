@@ -1,5 +1,5 @@
 /* tests/unit/sys/test_read_file.c */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -10,8 +10,7 @@
 #include "sys/read_file.h"
 #include "util/err.h"
 
-static void a_file_is_read_up_to_the_limit_and_refused_above(void **state) {
-  (void)state;
+TEST(a_file_is_read_up_to_the_limit_and_refused_above) {
   static const size_t sizes[] = { 0, 1, 65535, 65536, 65537, 131072, 300000 };
   static char bytes[300000];
   for (size_t i = 0; i < sizeof(bytes); i++)
@@ -34,8 +33,7 @@ static void a_file_is_read_up_to_the_limit_and_refused_above(void **state) {
   }
 }
 
-static void a_short_read_is_not_the_end(void **state) {
-  (void)state;
+TEST(a_short_read_is_not_the_end) {
   char text[8];
   size_t len;
   int ends[2];
@@ -51,16 +49,14 @@ static void a_short_read_is_not_the_end(void **state) {
   close(ends[0]);
 }
 
-static void a_file_of_proc_has_more_than_its_size(void **state) {
-  (void)state;
+TEST(a_file_of_proc_has_more_than_its_size) {
   size_t len;
   char *text = rn_sys_read_path("/proc/sys/kernel/ostype", 100, &len);
   assert_string_equal(text, "Linux\n");
   free(text);
 }
 
-static void errno_says_why_a_path_is_not_read(void **state) {
-  (void)state;
+TEST(errno_says_why_a_path_is_not_read) {
   size_t len;
   assert_null(rn_sys_read_path("/", 100, &len));
   assert_int_equal(errno, EISDIR);
@@ -68,14 +64,4 @@ static void errno_says_why_a_path_is_not_read(void **state) {
   assert_int_equal(errno, ENOENT);
   assert_null(rn_sys_read_path("/dev/zero", 100000, &len));
   assert_int_equal(errno, EFBIG);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_file_is_read_up_to_the_limit_and_refused_above),
-    cmocka_unit_test(a_short_read_is_not_the_end),
-    cmocka_unit_test(a_file_of_proc_has_more_than_its_size),
-    cmocka_unit_test(errno_says_why_a_path_is_not_read),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

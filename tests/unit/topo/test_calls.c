@@ -1,5 +1,5 @@
 /* tests/unit/topo/test_calls.c: the ring of call records keeps room for spans. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <stdlib.h>
 
@@ -27,31 +27,17 @@ static uint32_t fill(size_t len, bool is_span) {
   return count;
 }
 
-static void a_log_of_small_records_leaves_slots_for_spans(void **state) {
-  (void)state;
+TEST_WITH(a_log_of_small_records_leaves_slots_for_spans, setup, teardown) {
   assert_int_equal(fill(160, false), 7168);
   assert_int_equal(fill(160, true), 1024);
 }
 
-static void a_log_of_large_records_leaves_bytes_for_spans(void **state) {
-  (void)state;
+TEST_WITH(a_log_of_large_records_leaves_bytes_for_spans, setup, teardown) {
   assert_in_range(fill(1024, false), 1790, 1792);
   assert_in_range(fill(1024, true), 254, 258);
 }
 
-static void spans_can_take_the_whole_ring(void **state) {
-  (void)state;
+TEST_WITH(spans_can_take_the_whole_ring, setup, teardown) {
   assert_int_equal(fill(160, true), 8192);
   assert_int_equal(fill(160, false), 0);
-}
-
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    CASE(a_log_of_small_records_leaves_slots_for_spans),
-    CASE(a_log_of_large_records_leaves_bytes_for_spans),
-    CASE(spans_can_take_the_whole_ring),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* tests/unit/wait/test_places.c */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -43,8 +43,7 @@ static bool is_placed(struct rn_places *p, uint32_t most, uint64_t turn_ns) {
   return got;
 }
 
-static void a_place_is_left_to_the_earliest_turn_until_that_withdraws(void **state) {
-  (void)state;
+TEST_WITH(a_place_is_left_to_the_earliest_turn_until_that_withdraws, setup, NULL) {
   assert_true(is_placed(&lcores[0], 1, 10));
   assert_false(is_placed(&lcores[1], 1, 30));
   assert_false(is_placed(&lcores[2], 1, 20));
@@ -80,7 +79,7 @@ static void *compete(void *arg) {
   return NULL;
 }
 
-static void threads_keep_the_limit_and_miss_no_bell(void **state) {
+TEST_WITH(threads_keep_the_limit_and_miss_no_bell, setup, NULL) {
   pthread_t threads[LCORES];
   (void)state;
   pthread_barrier_init(&all, NULL, LCORES);
@@ -90,12 +89,4 @@ static void threads_keep_the_limit_and_miss_no_bell(void **state) {
     pthread_join(threads[i], NULL);
   assert_int_equal(too_many, 0);
   assert_int_equal(rn_places_used(&lcores[0], 0), 0);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test_setup(a_place_is_left_to_the_earliest_turn_until_that_withdraws, setup),
-    cmocka_unit_test_setup(threads_keep_the_limit_and_miss_no_bell, setup),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* tests/unit/wait/test_queue.c */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "util/err.h"
 #include "util/rng.h"
@@ -28,23 +28,20 @@ static void are_served_as(const char *order) {
   assert_null(rn_queue_next(&q, NULL));
 }
 
-static void clients_take_turns(void **state) {
-  (void)state;
+TEST(clients_take_turns) {
   come("aaaabbc");
   assert_int_equal(rn_queue_ahead(&q, 'd'), 3);
   assert_int_equal(rn_queue_ahead(&q, 'a'), 7);
   are_served_as("0461523");
 }
 
-static void a_client_keeps_its_turn_if_a_call_gives_up(void **state) {
-  (void)state;
+TEST(a_client_keeps_its_turn_if_a_call_gives_up) {
   come("aba");
   rn_queue_leave(&waiters[0]);
   are_served_as("21");
 }
 
-static void a_call_that_comes_back_keeps_its_turn(void **state) {
-  (void)state;
+TEST(a_call_that_comes_back_keeps_its_turn) {
   come("abac");
   rn_queue_serve(&waiters[0], 50);
   rn_queue_join(&q, &waiters[0], waiters[0].turn_ns);
@@ -52,7 +49,7 @@ static void a_call_that_comes_back_keeps_its_turn(void **state) {
 }
 
 /* Half of the clients have the same chain of the index. */
-static void two_queues_share_an_index(void **state) {
+TEST(two_queues_share_an_index) {
   struct rn_queue both[2];
   struct rn_rng rng;
   uint32_t waiting = 0;
@@ -75,14 +72,4 @@ static void two_queues_share_an_index(void **state) {
     assert_int_equal(rn_queue_check(&both[0]) + rn_queue_check(&both[1]), RN_OK);
     assert_int_equal(both[0].count + both[1].count, waiting);
   }
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(clients_take_turns),
-    cmocka_unit_test(a_client_keeps_its_turn_if_a_call_gives_up),
-    cmocka_unit_test(a_call_that_comes_back_keeps_its_turn),
-    cmocka_unit_test(two_queues_share_an_index),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* The blocks of rpcnet/1. The vectors and the codes of texts are read from
  * docs/reference/protocol.md. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "util/err.h"
 #include "wire/context.h"
@@ -17,8 +17,7 @@ static int context_of(const uint8_t *buf, size_t len, struct rn_context *x) {
   return err;
 }
 
-static void a_length_above_the_limit_is_refused_with_its_first_bytes(void **state) {
-  (void)state;
+TEST(a_length_above_the_limit_is_refused_with_its_first_bytes) {
   size_t bytes = 0;
   assert_int_equal(rn_block_bytes(BYTES(0x60, 0x00), &bytes), RN_OK);
   assert_int_equal(bytes, RN_BLOCK_BYTES_MAX);
@@ -28,8 +27,7 @@ static void a_length_above_the_limit_is_refused_with_its_first_bytes(void **stat
     assert_int_equal(rn_block_bytes(BYTES((uint8_t)first), &bytes), RN_ERR_TOOBIG);
 }
 
-static void a_director_passes_on_odd_types_only(void **state) {
-  (void)state;
+TEST(a_director_passes_on_odd_types_only) {
   struct rn_context x;
   uint8_t out[64];
   assert_int_equal(context_of(BYTES(11, 0x20, 1, 'e', 0x41, 0x01, 1, 'o', 5, 2, 1, 'k'), &x),
@@ -39,8 +37,7 @@ static void a_director_passes_on_odd_types_only(void **state) {
   assert_memory_equal(out, "\x08\x41\x01\x01o\x05\x02\x01k", 9);
 }
 
-static void a_caller_that_was_dropped_is_not_written_again(void **state) {
-  (void)state;
+TEST(a_caller_that_was_dropped_is_not_written_again) {
   struct rn_context x;
   uint8_t out[64];
   assert_int_equal(context_of(BYTES(16, 4, 6, 1, 2, 3, 4, 0, 0, 6, 2, 'x', 0, 5, 2, 1, 'k'), &x),
@@ -49,8 +46,7 @@ static void a_caller_that_was_dropped_is_not_written_again(void **state) {
   assert_int_equal(rn_context_put(&x, out, sizeof(out)), 5);
 }
 
-static void a_trace_that_is_not_valid_is_left_out_with_its_state(void **state) {
-  (void)state;
+TEST(a_trace_that_is_not_valid_is_left_out_with_its_state) {
   struct rn_context x;
   const uint8_t zeros[] = { 30, 3, 1, 'a', 1, 25, [30] = 1 };
   assert_int_equal(context_of(zeros, sizeof(zeros), &x), RN_OK);
@@ -60,8 +56,7 @@ static void a_trace_that_is_not_valid_is_left_out_with_its_state(void **state) {
   assert_int_equal(x.has, RN_HAS(TRACE));
 }
 
-static void the_longest_context_of_the_libraries_fits_behind_a_director(void **state) {
-  (void)state;
+TEST(the_longest_context_of_the_libraries_fits_behind_a_director) {
   static uint8_t fields[RPCNET_METADATA_BYTES], out[RN_BLOCK_BYTES_MAX], filler[8192];
   size_t len = 0;
   assert_int_equal(rn_metadata_add(fields, sizeof(fields), &len, "k", filler, sizeof(fields) - 5),
@@ -85,8 +80,7 @@ static void the_longest_context_of_the_libraries_fits_behind_a_director(void **s
   assert_int_equal(rn_context_put(&x, out, sizeof(out)), 0);
 }
 
-static void keys_are_checked_and_entries_keep_their_order(void **state) {
-  (void)state;
+TEST(keys_are_checked_and_entries_keep_their_order) {
   uint8_t fields[64];
   _Alignas(16) uint8_t mem[256];
   size_t len = 0, count = 0;
@@ -104,8 +98,7 @@ static void keys_are_checked_and_entries_keep_their_order(void **state) {
   assert_string_equal(list[1].value, "");
 }
 
-static void every_byte_of_a_key_is_checked_whatever_follows_it(void **state) {
-  (void)state;
+TEST(every_byte_of_a_key_is_checked_whatever_follows_it) {
   for (uint32_t n = 0; n < 256 * 18 * 2; n++) {
     const uint8_t c = (uint8_t)n, key_bytes = (uint8_t)(1 + n / 256 % 18);
     const uint8_t len = (uint8_t)(1 + key_bytes + (n < 256 * 18 ? 0 : 20));
@@ -118,8 +111,7 @@ static void every_byte_of_a_key_is_checked_whatever_follows_it(void **state) {
   }
 }
 
-static void traceparents_are_read_as_w3c_says(void **state) {
-  (void)state;
+TEST(traceparents_are_read_as_w3c_says) {
   struct rpcnet_trace t;
   char text[RPCNET_TRACE_TEXT_BYTES];
   assert_true(rpcnet_trace_parse(traceparent, &t));
@@ -232,8 +224,7 @@ static int check_row_of_texts(char *line) {
   return count > 0 ? count - 1 : 0;
 }
 
-static void the_page_is_right_about_blocks_and_codes(void **state) {
-  (void)state;
+TEST(the_page_is_right_about_blocks_and_codes) {
   FILE *page = fopen(RN_PROTOCOL_PAGE, "r");
   char line[2048];
   int vectors = 0, written_alike = 0, texts = 0;
@@ -258,19 +249,4 @@ static void the_page_is_right_about_blocks_and_codes(void **state) {
   assert_int_equal(rn_code_of_text(RN_WIRE_DRAINING, sizeof(RN_WIRE_DRAINING) - 1),
                    RPCNET_CODE_UNAVAILABLE);
   assert_int_equal(rn_code_of_text("Request timeout", 7), RPCNET_CODE_UNKNOWN);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_length_above_the_limit_is_refused_with_its_first_bytes),
-    cmocka_unit_test(a_director_passes_on_odd_types_only),
-    cmocka_unit_test(a_caller_that_was_dropped_is_not_written_again),
-    cmocka_unit_test(a_trace_that_is_not_valid_is_left_out_with_its_state),
-    cmocka_unit_test(the_longest_context_of_the_libraries_fits_behind_a_director),
-    cmocka_unit_test(keys_are_checked_and_entries_keep_their_order),
-    cmocka_unit_test(every_byte_of_a_key_is_checked_whatever_follows_it),
-    cmocka_unit_test(traceparents_are_read_as_w3c_says),
-    cmocka_unit_test(the_page_is_right_about_blocks_and_codes),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

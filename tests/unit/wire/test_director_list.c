@@ -1,6 +1,6 @@
 /* The result of rpcnet.directors. The bytes follow docs/reference/protocol.md, "The list of
  * directors". */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "wire/director_list.h"
 
@@ -20,8 +20,7 @@ static struct rn_director_list_view got;
 static uint8_t out[RN_DIRECTOR_LIST_BYTES];
 
 /* As release 92b97d6 writes it. */
-static void a_list_is_read_and_written(void **state) {
-  (void)state;
+TEST(a_list_is_read_and_written) {
   const struct rn_listed_director *list = got.directors;
   char text[RN_ADDR_TEXT_BYTES];
   size_t len;
@@ -35,8 +34,7 @@ static void a_list_is_read_and_written(void **state) {
   assert_memory_equal(out, two, len);
 }
 
-static void facts_follow_the_list(void **state) {
-  (void)state;
+TEST(facts_follow_the_list) {
   uint8_t both[TWO_BYTES + FACTS_BYTES];
   size_t len;
   memcpy(both, two, TWO_BYTES);
@@ -53,14 +51,12 @@ static void facts_follow_the_list(void **state) {
   assert_memory_equal(out, both, len);
 }
 
-static void a_list_that_is_cut_is_refused(void **state) {
-  (void)state;
+TEST(a_list_that_is_cut_is_refused) {
   for (size_t len = 0; len < TWO_BYTES; len++)
     assert_int_equal(rn_director_list_get((const uint8_t *)two, len, &got), RN_ERR_PROTO);
 }
 
-static void only_whole_entries_are_written(void **state) {
-  (void)state;
+TEST(only_whole_entries_are_written) {
   static const char zone[] = "a zone whose name has thirty-seven by";
   static struct rn_listed_director list[RN_DIRECTOR_LIST_MAX + 1];
   size_t len;
@@ -78,14 +74,4 @@ static void only_whole_entries_are_written(void **state) {
   assert_int_equal(rn_director_list_put(out, &len, list, RN_DIRECTOR_LIST_MAX, &long_name), 34);
   assert_int_equal(rn_director_list_get(out, len, &got), RN_OK);
   assert_true(got.count == 34 && got.facts.cluster.len == 37);
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_list_is_read_and_written),
-    cmocka_unit_test(facts_follow_the_list),
-    cmocka_unit_test(a_list_that_is_cut_is_refused),
-    cmocka_unit_test(only_whole_entries_are_written),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

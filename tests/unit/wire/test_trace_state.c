@@ -1,5 +1,5 @@
 /* A tracestate that is too long, or has other bytes: W3C Trace Context, section 3.3.1. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,20 +14,18 @@ static void expect(const char *header, size_t cap, const char *wanted) {
   assert_string_equal(out, wanted);
 }
 
-static void what_fits_stays_as_it_is(void **state) {
-  (void)state;
+TEST(what_fits_stays_as_it_is) {
   expect("", 0, "");
   expect("a=1, b@c= 2,,", 13, "a=1, b@c= 2,,");
 }
 
-static void tabs_and_entries_with_other_bytes_are_left_out(void **state) {
-  (void)state;
+TEST(tabs_and_entries_with_other_bytes_are_left_out) {
   expect("\ta=1\t,\t, b= 2 ,", 512, "a=1,b= 2");
   expect("a=\n,b=2,c=\xc3\xa9,d=\x7f,e=x\ty", 512, "b=2");
   expect("\t", 512, "");
 }
 
-static void long_entries_go_first_and_then_the_last_ones(void **state) {
+TEST(long_entries_go_first_and_then_the_last_ones) {
   char header[1024], wanted[1024];
   (void)state;
   snprintf(header, sizeof(header), "a=%0200d,b=%0200d,c=%0200d,d=4", 1, 2, 3);
@@ -41,7 +39,7 @@ static void long_entries_go_first_and_then_the_last_ones(void **state) {
   expect("a=1,bb=22,c=3", 8, "a=1");
 }
 
-static void any_bytes_give_printable_text_within_the_room(void **state) {
+TEST(any_bytes_give_printable_text_within_the_room) {
   struct rn_rng rng = { { 1, 2, 3, 4 } };
   char header[2000];
   (void)state;
@@ -57,14 +55,4 @@ static void any_bytes_give_printable_text_within_the_room(void **state) {
       assert_in_range(out[i], ' ', '~');
     free(out);
   }
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(what_fits_stays_as_it_is),
-    cmocka_unit_test(tabs_and_entries_with_other_bytes_are_left_out),
-    cmocka_unit_test(long_entries_go_first_and_then_the_last_ones),
-    cmocka_unit_test(any_bytes_give_printable_text_within_the_room),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

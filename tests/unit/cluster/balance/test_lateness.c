@@ -1,6 +1,6 @@
 /* Workers that are hung, and workers that are only busy. Each worker runs one job at a time, in the
  * order of arrival, and refuses nothing. Time advances in steps of 1 ms. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "some.h"
 #include "util/rng.h"
@@ -110,8 +110,7 @@ static void run(uint32_t ms, uint32_t per_s) {
 
 /* ---- hung workers ---- */
 
-static void a_hung_worker_is_ejected_at_any_deadline_and_comes_back(void **state) {
-  (void)state;
+TEST(a_hung_worker_is_ejected_at_any_deadline_and_comes_back) {
   static const uint32_t times_ms[][2] = {
     { 1, 2 }, { 1, 30 }, { 25, 30 }, { 20, 2000 }, { 400, 500 }
   };
@@ -132,8 +131,7 @@ static void a_hung_worker_is_ejected_at_any_deadline_and_comes_back(void **state
   }
 }
 
-static void several_hung_workers_and_half_hung_ones_are_ejected(void **state) {
-  (void)state;
+TEST(several_hung_workers_and_half_hung_ones_are_ejected) {
   static const uint32_t hangs[][WORKERS] = { { 100, 100 }, { 100, 100, 100 }, { 60 } };
   for (uint32_t i = 0; i < 6 * SEEDS; i++) {
     start(i % 2 == 0 ? RN_STRATEGY_round_robin : RN_STRATEGY_random, WORKERS, i, 1, 100);
@@ -145,8 +143,7 @@ static void several_hung_workers_and_half_hung_ones_are_ejected(void **state) {
   }
 }
 
-static void a_worker_that_hangs_in_a_surge_is_ejected_after_it(void **state) {
-  (void)state;
+TEST(a_worker_that_hangs_in_a_surge_is_ejected_after_it) {
   start(RN_STRATEGY_round_robin, WORKERS, 0, 25, 500);
   run(2000, 480);
   f.hangs[0] = 100;
@@ -157,8 +154,7 @@ static void a_worker_that_hangs_in_a_surge_is_ejected_after_it(void **state) {
   stop();
 }
 
-static void a_hung_worker_with_few_hash_keys_is_ejected(void **state) {
-  (void)state;
+TEST(a_hung_worker_with_few_hash_keys_is_ejected) {
   start(RN_STRATEGY_consistent_hash, 3, 0, 1, 30);
   f.keys = 8;
   f.hangs[0] = 100;
@@ -167,8 +163,7 @@ static void a_hung_worker_with_few_hash_keys_is_ejected(void **state) {
   stop();
 }
 
-static void a_probe_that_never_ends_does_not_keep_a_worker_out(void **state) {
-  (void)state;
+TEST(a_probe_that_never_ends_does_not_keep_a_worker_out) {
   struct rn_bal_ticket probe;
   start(RN_STRATEGY_round_robin, 3, 0, 1, 30);
   f.hangs[0] = 100;
@@ -205,8 +200,7 @@ static bool is_ejected_when_full(uint32_t unanswered, bool pinned, bool has_job)
   return ejected;
 }
 
-static void a_full_worker_is_ejected_only_if_it_seems_to_hang(void **state) {
-  (void)state;
+TEST(a_full_worker_is_ejected_only_if_it_seems_to_hang) {
   assert_true(is_ejected_when_full(8, false, false));
   assert_true(is_ejected_when_full(0, true, false));
   assert_false(is_ejected_when_full(2, false, false));
@@ -217,8 +211,7 @@ static void a_full_worker_is_ejected_only_if_it_seems_to_hang(void **state) {
 /* ---- busy workers ---- */
 
 /* The workers can serve 160 calls a second. */
-static void a_surge_ejects_no_worker(void **state) {
-  (void)state;
+TEST(a_surge_ejects_no_worker) {
   static const uint32_t rates[] = { 240, 480, 1000 };
   EACH_STRATEGY(s) {
     for (uint32_t i = 0; i < 4 * SEEDS; i++) {
@@ -236,8 +229,7 @@ static void a_surge_ejects_no_worker(void **state) {
 }
 
 /* Its calls would overload the next worker. */
-static void a_worker_whose_queue_grows_for_a_while_is_not_ejected(void **state) {
-  (void)state;
+TEST(a_worker_whose_queue_grows_for_a_while_is_not_ejected) {
   start(RN_STRATEGY_round_robin, WORKERS, 0, 25, 500);
   f.stubborn = true;
   for (uint32_t i = 0; i < 30; i++) { /* other callers load it too */
@@ -251,8 +243,7 @@ static void a_worker_whose_queue_grows_for_a_while_is_not_ejected(void **state) 
 }
 
 /* They have waited in a queue, or are the second try of a hedge. */
-static void calls_with_too_little_time_do_not_count(void **state) {
-  (void)state;
+TEST(calls_with_too_little_time_do_not_count) {
   start(RN_STRATEGY_round_robin, 3, 0, 20, 1000);
   for (uint32_t i = 0; i < 200; i++) {
     struct rn_bal_ticket t[3];
@@ -269,8 +260,7 @@ static void calls_with_too_little_time_do_not_count(void **state) {
   stop();
 }
 
-static void long_jobs_that_time_out_at_one_worker_do_not_eject_it(void **state) {
-  (void)state;
+TEST(long_jobs_that_time_out_at_one_worker_do_not_eject_it) {
   struct rn_bal_ticket jobs[40];
   start(RN_STRATEGY_round_robin, 3, 0, 1, 1000);
   for (uint32_t i = 0; i < 40; i++)
@@ -284,8 +274,7 @@ static void long_jobs_that_time_out_at_one_worker_do_not_eject_it(void **state) 
   stop();
 }
 
-static void a_short_pause_ejects_no_worker(void **state) {
-  (void)state;
+TEST(a_short_pause_ejects_no_worker) {
   start(RN_STRATEGY_round_robin, 3, 1, 1, 5);
   f.free_ns[0] = f.now_ns + 200 * MS;
   run(2000, 1000);
@@ -295,8 +284,7 @@ static void a_short_pause_ejects_no_worker(void **state) {
 }
 
 /* Until the job ends, nothing tells this worker from a hung one. */
-static void a_worker_that_a_long_job_has_blocked_is_back_when_the_job_ends(void **state) {
-  (void)state;
+TEST(a_worker_that_a_long_job_has_blocked_is_back_when_the_job_ends) {
   struct rn_bal_ticket job;
   start(RN_STRATEGY_round_robin, 3, 0, 1, 100);
   pick_first_worker(&job);
@@ -306,22 +294,4 @@ static void a_worker_that_a_long_job_has_blocked_is_back_when_the_job_ends(void 
   run(500, 100);
   assert_in_range(f.got[0], f.calls / 4, f.calls);
   stop();
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_hung_worker_is_ejected_at_any_deadline_and_comes_back),
-    cmocka_unit_test(several_hung_workers_and_half_hung_ones_are_ejected),
-    cmocka_unit_test(a_worker_that_hangs_in_a_surge_is_ejected_after_it),
-    cmocka_unit_test(a_probe_that_never_ends_does_not_keep_a_worker_out),
-    cmocka_unit_test(a_hung_worker_with_few_hash_keys_is_ejected),
-    cmocka_unit_test(a_full_worker_is_ejected_only_if_it_seems_to_hang),
-    cmocka_unit_test(a_surge_ejects_no_worker),
-    cmocka_unit_test(a_worker_whose_queue_grows_for_a_while_is_not_ejected),
-    cmocka_unit_test(calls_with_too_little_time_do_not_count),
-    cmocka_unit_test(long_jobs_that_time_out_at_one_worker_do_not_eject_it),
-    cmocka_unit_test(a_short_pause_ejects_no_worker),
-    cmocka_unit_test(a_worker_that_a_long_job_has_blocked_is_back_when_the_job_ends),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* Workers that fail a method or lack it. Calls arrive at a steady rate; a result takes 20 ms, and
  * an error 1 ms. */
-#include "rn_test.h"
+#include "rn_cases.h"
 
 #include "some.h"
 #include "util/rng.h"
@@ -101,8 +101,7 @@ static void all_fail(uint32_t percent) {
 
 /* ---- errors ---- */
 
-static void a_failing_worker_is_ejected_and_comes_back(void **state) {
-  (void)state;
+TEST(a_failing_worker_is_ejected_and_comes_back) {
   static const uint32_t faults[] = { 100, 60, LACKS };
   EACH_STRATEGY(s) {
     for (uint32_t i = 0; i < 6; i++) {
@@ -122,8 +121,7 @@ static void a_failing_worker_is_ejected_and_comes_back(void **state) {
 }
 
 /* The worker answers its other method meanwhile, so it is not late as a whole. */
-static void a_worker_at_which_one_method_times_out_is_ejected_from_it(void **state) {
-  (void)state;
+TEST(a_worker_at_which_one_method_times_out_is_ejected_from_it) {
   start(RN_STRATEGY_round_robin, 3, 1);
   uint32_t late = 0;
   for (uint32_t i = 0; i < 60; i++) {
@@ -145,8 +143,7 @@ static void a_worker_at_which_one_method_times_out_is_ejected_from_it(void **sta
   stop();
 }
 
-static void a_few_calls_are_enough(void **state) {
-  (void)state;
+TEST(a_few_calls_are_enough) {
   EACH_STRATEGY(s) {
     for (uint32_t workers = 2; workers <= 3; workers++) {
       start(s, workers, s);
@@ -160,8 +157,7 @@ static void a_few_calls_are_enough(void **state) {
   }
 }
 
-static void errors_that_all_give_alike_eject_nobody(void **state) {
-  (void)state;
+TEST(errors_that_all_give_alike_eject_nobody) {
   static const uint32_t percents[] = { 2, 30, 70, 100 };
   EACH_STRATEGY(s) {
     for (uint32_t i = 0; i < 8; i++) {
@@ -175,8 +171,7 @@ static void errors_that_all_give_alike_eject_nobody(void **state) {
   }
 }
 
-static void a_worker_stands_out_among_common_errors(void **state) {
-  (void)state;
+TEST(a_worker_stands_out_among_common_errors) {
   start(RN_STRATEGY_least_connections, 3, 1);
   all_fail(40);
   run(10, 300);
@@ -190,8 +185,7 @@ static void a_worker_stands_out_among_common_errors(void **state) {
   stop();
 }
 
-static void a_key_that_fails_everywhere_does_not_eject_its_worker(void **state) {
-  (void)state;
+TEST(a_key_that_fails_everywhere_does_not_eject_its_worker) {
   start(RN_STRATEGY_consistent_hash, 3, 1);
   f.hot_percent = 50;
   run(10, 300);
@@ -200,8 +194,7 @@ static void a_key_that_fails_everywhere_does_not_eject_its_worker(void **state) 
 }
 
 /* Half of the workers stay, unless they give no result at all. */
-static void a_failing_worker_that_stays_gets_no_more_than_its_share(void **state) {
-  (void)state;
+TEST(a_failing_worker_that_stays_gets_no_more_than_its_share) {
   start(RN_STRATEGY_least_connections, 3, 1);
   f.errors[0][0] = f.errors[1][0] = 100;
   run(1, 500);
@@ -245,8 +238,7 @@ static uint32_t offer_waiting(uint32_t ms, enum rn_bal_reply reply) {
 }
 
 /* The others run long jobs, so there are no answers to compare with. */
-static void a_worker_that_fails_at_once_does_not_empty_the_queue(void **state) {
-  (void)state;
+TEST(a_worker_that_fails_at_once_does_not_empty_the_queue) {
   start(RN_STRATEGY_least_connections, 3, 1);
   assert_in_range(offer_waiting(40000, RN_BAL_ERROR), 6, 12);
   assert_true(offer_waiting(9000, RN_BAL_RESULT) >= 1000);
@@ -256,8 +248,7 @@ static void a_worker_that_fails_at_once_does_not_empty_the_queue(void **state) {
   stop();
 }
 
-static void the_other_methods_of_the_worker_go_on(void **state) {
-  (void)state;
+TEST(the_other_methods_of_the_worker_go_on) {
   EACH_STRATEGY(s) {
     for (uint32_t i = 0; i < 4; i++) {
       start(s, 2 + i % 2, i);
@@ -288,8 +279,7 @@ static uint32_t troubles(void) {
   return count;
 }
 
-static void a_method_that_nobody_has_still_gets_a_worker(void **state) {
-  (void)state;
+TEST(a_method_that_nobody_has_still_gets_a_worker) {
   start(RN_STRATEGY_round_robin, 3, 1);
   all_fail(LACKS);
   run(10, 100);
@@ -302,8 +292,7 @@ static void a_method_that_nobody_has_still_gets_a_worker(void **state) {
   stop();
 }
 
-static void made_up_names_do_not_displace_what_is_known(void **state) {
-  (void)state;
+TEST(made_up_names_do_not_displace_what_is_known) {
   start(RN_STRATEGY_round_robin, 3, 1);
   f.errors[0][0] = LACKS;
   run(1, 30);
@@ -323,8 +312,7 @@ static void made_up_names_do_not_displace_what_is_known(void **state) {
   stop();
 }
 
-static void too_many_methods_with_errors_are_counted(void **state) {
-  (void)state;
+TEST(too_many_methods_with_errors_are_counted) {
   start(RN_STRATEGY_round_robin, 3, 1);
   for (uint32_t i = 0; i < RN_BAL_METHODS + 1; i++) {
     struct rn_bal_ticket t;
@@ -342,8 +330,7 @@ static bool first_is_near(struct rn_bal_spec *s, uint32_t i) {
   return true;
 }
 
-static void a_method_leaves_a_zone_that_lacks_it(void **state) {
-  (void)state;
+TEST(a_method_leaves_a_zone_that_lacks_it) {
   struct rn_bal_config cfg = rn_bal_defaults(&rn_bal_round_robin);
   cfg.near_first = true;
   start_with(&cfg, 3, 1);
@@ -374,8 +361,7 @@ static void let_offer(uint32_t workers) {
   some_adopt(&f.s, 3, 0, offers);
 }
 
-static void a_worker_gets_only_what_it_offers(void **state) {
-  (void)state;
+TEST(a_worker_gets_only_what_it_offers) {
   EACH_STRATEGY(s) {
     start(s, 3, 1);
     f.methods = 2;
@@ -393,8 +379,7 @@ static void a_worker_gets_only_what_it_offers(void **state) {
 }
 
 /* Its node keeps the calls for apps.grace. The others would answer Unknown method. */
-static void the_only_worker_of_a_method_keeps_it_through_a_restart(void **state) {
-  (void)state;
+TEST(the_only_worker_of_a_method_keeps_it_through_a_restart) {
   start(RN_STRATEGY_round_robin, 3, 1);
   let_offer(2);
   let_offer(0);
@@ -404,8 +389,7 @@ static void the_only_worker_of_a_method_keeps_it_through_a_restart(void **state)
 }
 
 /* A stream to an unknown method fails like any other stream: its answer names no cause. */
-static void no_worker_is_blamed_for_a_method_that_none_offers(void **state) {
-  (void)state;
+TEST(no_worker_is_blamed_for_a_method_that_none_offers) {
   start(RN_STRATEGY_round_robin, 3, 1);
   let_offer(0);
   all_fail(100);
@@ -414,8 +398,7 @@ static void no_worker_is_blamed_for_a_method_that_none_offers(void **state) {
   stop();
 }
 
-static void a_new_offer_ends_what_was_learned(void **state) {
-  (void)state;
+TEST(a_new_offer_ends_what_was_learned) {
   start(RN_STRATEGY_round_robin, 3, 1);
   f.errors[0][0] = LACKS;
   run(1, 30);
@@ -426,8 +409,7 @@ static void a_new_offer_ends_what_was_learned(void **state) {
   stop();
 }
 
-static void a_text_that_is_no_offer_says_nothing(void **state) {
-  (void)state;
+TEST(a_text_that_is_no_offer_says_nothing) {
   static const char *const texts[] = { "", "yes", "BBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBB!" };
   for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
     const struct rn_offer offer = rn_offer_read(texts[i], strlen(texts[i]));
@@ -435,8 +417,7 @@ static void a_text_that_is_no_offer_says_nothing(void **state) {
   }
 }
 
-static void a_probe_that_is_given_up_is_made_again(void **state) {
-  (void)state;
+TEST(a_probe_that_is_given_up_is_made_again) {
   struct rn_bal_ticket t;
   start(RN_STRATEGY_round_robin, 2, 1);
   f.errors[0][0] = LACKS;
@@ -453,8 +434,7 @@ static void a_probe_that_is_given_up_is_made_again(void **state) {
   stop();
 }
 
-static void only_the_calls_own_name_counts_as_unknown(void **state) {
-  (void)state;
+TEST(only_the_calls_own_name_counts_as_unknown) {
   static const struct {
     const char *text;
     enum rn_bal_reply reply;
@@ -474,30 +454,4 @@ static void only_the_calls_own_name_counts_as_unknown(void **state) {
     assert_int_equal(rn_bal_reply_of_error(f.s.b, &t, rows[i].text, strlen(rows[i].text)),
                      rows[i].reply);
   stop();
-}
-
-int main(void) {
-  const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_failing_worker_is_ejected_and_comes_back),
-    cmocka_unit_test(a_worker_at_which_one_method_times_out_is_ejected_from_it),
-    cmocka_unit_test(a_few_calls_are_enough),
-    cmocka_unit_test(errors_that_all_give_alike_eject_nobody),
-    cmocka_unit_test(a_worker_stands_out_among_common_errors),
-    cmocka_unit_test(a_key_that_fails_everywhere_does_not_eject_its_worker),
-    cmocka_unit_test(a_failing_worker_that_stays_gets_no_more_than_its_share),
-    cmocka_unit_test(a_worker_that_fails_at_once_does_not_empty_the_queue),
-    cmocka_unit_test(the_other_methods_of_the_worker_go_on),
-    cmocka_unit_test(a_method_that_nobody_has_still_gets_a_worker),
-    cmocka_unit_test(made_up_names_do_not_displace_what_is_known),
-    cmocka_unit_test(too_many_methods_with_errors_are_counted),
-    cmocka_unit_test(a_method_leaves_a_zone_that_lacks_it),
-    cmocka_unit_test(a_worker_gets_only_what_it_offers),
-    cmocka_unit_test(the_only_worker_of_a_method_keeps_it_through_a_restart),
-    cmocka_unit_test(a_new_offer_ends_what_was_learned),
-    cmocka_unit_test(no_worker_is_blamed_for_a_method_that_none_offers),
-    cmocka_unit_test(a_text_that_is_no_offer_says_nothing),
-    cmocka_unit_test(a_probe_that_is_given_up_is_made_again),
-    cmocka_unit_test(only_the_calls_own_name_counts_as_unknown),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }
