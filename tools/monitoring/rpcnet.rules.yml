@@ -15,7 +15,7 @@ groups:
           severity: page
         annotations:
           summary: "{{ $labels.instance }} does not answer Prometheus."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetdown
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetdown
 
       - alert: RpcnetNotReady
         expr: |-
@@ -25,7 +25,7 @@ groups:
           severity: page
         annotations:
           summary: "{{ $labels.instance }} runs, but does not serve calls."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetnotready
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetnotready
 
       - alert: RpcnetDataplaneRestarts
         expr: |-
@@ -34,7 +34,7 @@ groups:
           severity: page
         annotations:
           summary: "The data plane of {{ $labels.instance }} dies again and again."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetdataplanerestarts
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetdataplanerestarts
 
       - alert: RpcnetCallsFail
         expr: |-
@@ -46,7 +46,7 @@ groups:
           severity: page
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.instance }} fail."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetcallsfail
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetcallsfail
 
       - alert: RpcnetOverloaded
         expr: |-
@@ -57,7 +57,7 @@ groups:
           severity: page
         annotations:
           summary: "{{ $labels.instance }} is overloaded, and loses {{ $value | humanize }} calls a second."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetoverloaded
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetoverloaded
 
       - alert: RpcnetCallsRefused
         expr: |-
@@ -68,7 +68,7 @@ groups:
           severity: ticket
         annotations:
           summary: "{{ $labels.instance }} refuses {{ $value | humanizePercentage }} of its calls."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetcallsrefused
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetcallsrefused
 
       - alert: RpcnetSpansLost
         expr: |-
@@ -78,7 +78,7 @@ groups:
           severity: ticket
         annotations:
           summary: "{{ $labels.instance }} loses {{ $value | humanize }} spans a second."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetspanslost
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetspanslost
 
       - alert: RpcnetCallsSlow
         expr: |-
@@ -89,7 +89,7 @@ groups:
           severity: ticket
         annotations:
           summary: "The p99 of the calls to {{ $labels.instance }} is {{ $value | humanizeDuration }}."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetcallsslow
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetcallsslow
 
       - alert: RpcnetNoWorker
         expr: |-
@@ -99,7 +99,7 @@ groups:
           severity: page
         annotations:
           summary: "{{ $labels.instance }} has no worker for some calls."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetnoworker
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetnoworker
 
       - alert: RpcnetPoolMisses
         expr: |-
@@ -110,7 +110,7 @@ groups:
           severity: ticket
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls that {{ $labels.instance }} forwards wait for a connection."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetpoolmisses
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetpoolmisses
 
       - alert: RpcnetLcoreBusy
         expr: |-
@@ -120,7 +120,7 @@ groups:
           severity: ticket
         annotations:
           summary: "Lcore {{ $labels.lcore }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} busy."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetlcorebusy
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetlcorebusy
 
       - alert: RpcnetCoreTaken
         expr: |-
@@ -130,7 +130,7 @@ groups:
           severity: ticket
         annotations:
           summary: "Lcore {{ $labels.lcore }} of {{ $labels.instance }} waits for its core {{ $value | humanizePercentage }} of the time."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetcoretaken
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetcoretaken
 
       - alert: RpcnetFramesLost
         expr: |-
@@ -140,7 +140,7 @@ groups:
           severity: ticket
         annotations:
           summary: "{{ $labels.instance }} loses {{ $value | humanize }} frames a second."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetframeslost
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetframeslost
 
       - alert: RpcnetLimitReached
         expr: |-
@@ -160,7 +160,7 @@ groups:
           severity: ticket
         annotations:
           summary: "{{ $labels.instance }} keeps reaching {{ $labels.limit }}."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetlimitreached
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetlimitreached
 
       - alert: RpcnetCertificateExpires
         expr: |-
@@ -170,7 +170,7 @@ groups:
           severity: ticket
         annotations:
           summary: "The certificate of {{ $labels.instance }} has {{ $value | humanizeDuration }} left."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetcertificateexpires
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetcertificateexpires
 
       - alert: RpcnetCertificateExpires
         expr: |-
@@ -180,7 +180,7 @@ groups:
           severity: page
         annotations:
           summary: "The certificate of {{ $labels.instance }} has {{ $value | humanizeDuration }} left."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetcertificateexpires
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetcertificateexpires
 
       - alert: RpcnetPartition
         expr: |-
@@ -190,7 +190,7 @@ groups:
           severity: page
         annotations:
           summary: "{{ $labels.instance }} has lost a large part of its cluster."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetpartition
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetpartition
 
       - alert: RpcnetCallsCostMore
         expr: |-
@@ -201,4 +201,4 @@ groups:
           severity: ticket
         annotations:
           summary: "A call costs {{ $labels.instance }} {{ $value | humanize }} times as much as yesterday."
-          runbook_url: file:///usr/share/doc/rpcnet/alerts.md#rpcnetcallscostmore
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetcallscostmore
