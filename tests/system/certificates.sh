@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Certificates made with the commands of docs/operations/install.md: a node that requires them, and
+# Certificates made with the commands of docs/operations/certificates.md: a node that requires them, and
 # rpcnet-bench with the right certificate, without one, and with wrong ones. Then what a node says
 # about its own chain.
 # Prints "ok NAME" or "not ok NAME: why" lines.
@@ -9,8 +9,8 @@ cd "$(dirname "$0")/../.." || exit 1
 # shellcheck source=tests/system/lib/pair.sh
 source tests/system/lib/pair.sh
 
-sed -n '/^<!-- tests.system.certificates.sh/,/^```$/{/^```\|^<!--/!p}' docs/operations/install.md >"$work/commands"
-check "the commands of docs/operations/install.md work" bash -c "cd '$work' && bash -e commands"
+sed -n '/^<!-- tests.system.certificates.sh/,/^```$/{/^```\|^<!--/!p}' docs/operations/certificates.md >"$work/commands"
+check "the commands of docs/operations/certificates.md work" bash -c "cd '$work' && bash -e commands"
 cat >"$work/node.yaml" <<TEXT
 node: {name: test, run_dir: $work/run}
 port: {interface: rn0, listen_port: 8080}
