@@ -1,7 +1,7 @@
 /* lib/attach/service_impl.h: the functions of include/rpcnet/service.h that are the same for an
  * attached application and for a plugin. So callers get the same answers from both.
  *
- * app/call.c and dataplane/serve/plugins_call.c each include this file once, at their end. They
+ * sdk/app/call.c and dataplane/serve/plugins_call.c each include this file once, at their end. They
  * define SERVICE_CALL as their call structure, and the static functions declared below. */
 #pragma once
 #include <stdarg.h>

@@ -18,6 +18,6 @@ demo_mixed() {
 
 What to try next
   tools/topology up mixed                              keep them running, the director at 172.28.83.10:8080
-  docs/operations/cluster.md                                      the same with a worker of your own
+  docs/operations/cluster.md                           the same with a worker of your own
 NEXT
 }

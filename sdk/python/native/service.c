@@ -12,7 +12,7 @@
 #define UNREAD_BYTES  (64u << 10) /* of a stream: with more, flow control holds the caller back */
 #define ITEM_BYTES    64u         /* what an item costs in Python besides its bytes */
 
-/* python/rpcnet/service.py has the same numbers. */
+/* sdk/python/rpcnet/service.py has the same numbers. */
 enum event { EVENT_REQUEST, EVENT_OPEN, EVENT_ITEM, EVENT_END, EVENT_WRITABLE, EVENT_CANCEL };
 
 struct app {

@@ -4,7 +4,7 @@
  *   Python object <--from_c.c-- value in C <--librpcnet-codec-- bytes
  *
  * So Python has no codec of its own. types.c binds the types of a description to the classes
- * that rpcnet-gen has written. python/rpcnet/table.py makes the table for that. */
+ * that rpcnet-gen has written. sdk/python/rpcnet/table.py makes the table for that. */
 #pragma once
 #include "python/native/native.h"
 
