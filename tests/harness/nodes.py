@@ -17,6 +17,7 @@ DRIVER = os.environ.get("RPCNET_DRIVER")  # of nodes that name none
 PORT = 8080
 PATIENCE_S = 120  # for anything that has to happen: this only ends a hang
 LONG = "--long" in sys.argv
+TIMED = LONG or bool(os.environ.get("RPCNET_TIMED"))  # claims about speed are checked, as in the suite long
 
 
 class Failed(Exception):
@@ -29,8 +30,8 @@ def check(condition, why):
 
 
 def timely(limit_s):
-    """The limit for a claim about speed. It holds only with --long, which has the machine to itself."""
-    return limit_s if LONG else PATIENCE_S
+    """The limit for a claim about speed. It holds only in a timed run, which has the machine to itself."""
+    return limit_s if TIMED else PATIENCE_S
 
 
 def until(ready, limit_s, what, every_s=0.05):

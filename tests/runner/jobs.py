@@ -46,7 +46,7 @@ class Job:
     needs: tuple[str, ...] = ()  # names of set-up jobs
     output: Output = Output.LINES
     lanes: int = 1  # of a job that waits: how many cases it runs at a time
-    timed: bool = False  # of a job that waits: it checks how long something takes, so it gets the processor first
+    timed: bool = False  # of a job that waits: it overloads a node or a cluster by itself, so it gets the processor first
     holds: str = ""  # jobs that hold the same thing run in turn
     limit_s: float | None = None
     env: Mapping[str, str] = field(default_factory=dict)

@@ -74,9 +74,9 @@ class Attack:
     def on(self):
         """Whether the attack goes on. Once that is false, it stays so."""
         now = time.monotonic()
-        if self.until <= now < self.latest:
+        if self.latest and self.until <= now:
             self.was_served = self.friends.are_served()
-            if self.was_served and not any(self.missing(self.grown())):
+            if now >= self.latest or (self.was_served and not any(self.missing(self.grown()))):
                 self.latest = 0
             else:
                 self.until = time.monotonic() + 0.25

@@ -27,7 +27,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from call_all import from_each  # noqa: E402
 from cases import case, long_case, main, note  # noqa: E402
-from nodes import BUILD, LONG, PATIENCE_S, check, timely, until  # noqa: E402
+from nodes import BUILD, PATIENCE_S, TIMED, check, timely, until  # noqa: E402
 
 # ---- nodes ----
 
@@ -41,6 +41,11 @@ def start(world, name, seeds=(), role="worker", **sections):
 
 def all_see(nodes, state="alive"):
     return all(a.sees(b, state) for a in nodes for b in nodes if a is not b)
+
+
+def are_even(calls):
+    """A director gives fewer calls to an lcore that has to wait for a processor."""
+    return min(calls) / sum(calls) > (0.35 if TIMED else 0.1)
 
 
 def three(world):
@@ -456,8 +461,9 @@ def calls_reach_every_lcore(world):
         calls, handed, datagrams, forwarded = [[b - a for a, b in zip(*both)] for both in zip(before[node], after[node])]
         note(f"{node.name}: calls by lcore {forwarded if node is first else calls}, {sum(handed)} of {sum(datagrams)} datagrams handed over")
         # Gossip is handed over at a fixed rate, while a busy machine packs more calls into a datagram.
-        check(sum(datagrams) > 500 and sum(handed) < min(0.02 * max(sum(datagrams), sum(calls)), 0.1 * sum(datagrams)), f"{node.name}: {handed} of {datagrams} datagrams were handed over")
-        check(node is first or 0.35 < calls[0] / sum(calls) < 0.65, f"{node.name}: calls {calls}")
+        few = sum(handed) < 0.1 * sum(datagrams) and (not TIMED or sum(handed) < 0.02 * max(sum(datagrams), sum(calls)))
+        check(sum(datagrams) > 500 and few, f"{node.name}: {handed} of {datagrams} datagrams were handed over")
+        check(node is first or are_even(calls), f"{node.name}: calls {calls}")
 
 
 @case
@@ -472,7 +478,7 @@ def one_lcore_reaches_both_of_a_worker(world):
     worker.await_counters()
     calls = [lcore["rpc"]["requests"] for lcore in worker.counters()]
     note(f"calls by lcore {calls}")
-    check(r["errors"] == 0 and 0.35 < calls[0] / sum(calls) < 0.65, f"{r['errors']} errors, calls {calls}")
+    check(r["errors"] == 0 and are_even(calls), f"{r['errors']} errors, calls {calls}")
 
 
 @case
@@ -494,7 +500,7 @@ def nobody_there_is_said_at_once(world):
 def call_all_asks_everybody(world):
     """A call to every worker returns an answer from each. A dead worker gives an error within the
     route's timeout, and the others answer. Other methods are forwarded."""
-    every = [{"method": "echo", "call_all": True, "timeout": "2s" if LONG else "30s"}, {"method": "rev*"}]
+    every = [{"method": "echo", "call_all": True, "timeout": "2s" if TIMED else "30s"}, {"method": "rev*"}]
     first = start(world, "director", role="director", director={"enabled": True, "routes": every})
     check(ask(world, first, "echo", "x").get("error", "").endswith("No workers available"), "an answer without workers")
     nodes = [start(world, f"w{i}", [first]) for i in range(3)]

@@ -141,15 +141,14 @@ def busy_workers_are_avoided(cluster):
             slow = asyncio.create_task(client.call("sleep", ms(sleep_ms), timeout=3600))
             second, _ = await asyncio.to_thread(until, lambda: (now := served(cluster)) != first and now, PATIENCE_S, "a worker has the long call")
             await asyncio.gather(*[slow] * waits)
-            for _ in range(90):
-                if time.monotonic() < forgets:
-                    await client.call("echo")
+            made = len([await client.call("echo") for _ in range(90) if time.monotonic() < forgets])
             counts = [(b - a, c - b) for a, b, c in zip(first, second, served(cluster))]
             check(max(counts)[0] == 1 and max(counts)[1] < 15, f"{strategy}: long and short calls of each worker: {counts}")
             slow.cancel()
+            return made >= 60  # fewer calls show nothing
 
-    asyncio.run(run("least_connections", 1_000_000, False))
-    asyncio.run(run("p2c_ewma", 1000, True))
+    check(asyncio.run(run("least_connections", 1_000_000, False)), "too few calls")
+    until(lambda: asyncio.run(run("p2c_ewma", 1000, True)), PATIENCE_S, "60 calls fit into the time for which the worker is avoided")
 
 
 @case

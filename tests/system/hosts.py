@@ -117,7 +117,7 @@ def a_port_is_shared_only_with_nodes_of_other_interfaces(world: World) -> None:
 
 def behind_nat(world: World, name: str, seed: str) -> Node:
     """A worker whose default route leaves by an address that all such machines have."""
-    node = udp_node(world, name, cluster={"enabled": True, "gossip_interval": "200ms", "probe_timeout": "200ms", "seeds": [seed], "tags": {"role": "worker"}})
+    node = udp_node(world, name, cluster={"enabled": True, "gossip_interval": "200ms", "probe_timeout": "200ms", "suspicion_multiplier": 100, "seeds": [seed], "tags": {"role": "worker"}})
     node.place.ip("link add nat up type veth peer name far", "link set far up", add_address("10.0.2.15/24", "nat"), "route add default via 10.0.2.2")
     return node
 

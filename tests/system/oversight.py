@@ -26,7 +26,7 @@ import quic_peer  # noqa: E402
 from busy import one_place  # noqa: E402
 from collector import Collector, call_with, metadata, sized, trace  # noqa: E402
 from cases import choose, report  # noqa: E402
-from nodes import BUILD, LONG, PATIENCE_S, PORT, World, check, run, until  # noqa: E402
+from nodes import BUILD, LONG, PATIENCE_S, PORT, TIMED, World, check, run, until  # noqa: E402
 
 RATE, BURST = 100, 300
 NASTY = 'a"b\\c\nd\x1b[2J\u202e'
@@ -379,7 +379,7 @@ async def one_client_is_held_to_its_rate(scene):
         rate = (len(own) - first - refused - BURST) / (times[-1] - times[first])
         print(f"# {method} on {lcores} of 2 lcores: {refused} of {len(own)} calls refused; {rate:.1f} a second passed beyond the burst, of {RATE}")
         check(len({call["lcore"] for call in own}) == lcores and 0.95 * BURST < len(own) - refused < 1.05 * most, f"{method}: {len(own) - refused} calls passed")
-        check(not LONG or abs(rate / RATE - 1) < 0.05, f"{method}: {rate} a second")
+        check(not TIMED or abs(rate / RATE - 1) < 0.05, f"{method}: {rate} a second")
 
 
 async def a_queue_shows_everywhere(scene: Scene) -> None:

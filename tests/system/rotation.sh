@@ -54,9 +54,10 @@ cp -p "$work/first" "$secret"
 # ---- rotation under load ----
 
 start_node
+begin_calls # on a slow machine, the rotations may outlast the load
 bench load --connections 20 --rate 4000 --duration 8 >"$work/bench.json" 2>"$work/bench.err" &
 loader=$!
-all_call() { [ "$(total quic.conns_ready)" -ge 20 ] && [ "$(total rpc.requests)" -ge 100 ]; } 2>/dev/null
+all_call() { [ "$(total quic.conns_ready)" -ge 21 ] && [ "$(total rpc.requests)" -ge 100 ]; } 2>/dev/null
 check 'the clients are connected, and call' within 10 all_call
 before=$(total quic.conns_accepted)
 for epoch in 2 3 4 5; do
@@ -72,7 +73,8 @@ wait "${pids[@]}"
 same 'twelve at once: those that come too early are told, no epoch is lost' \
   "$(value secrets 'r["epochs"] == list(range(1, r["newest"] + 1)) and r["newest"] > 5 and set(r["lcores"]) == {r["newest"]}')" True
 wait "$loader"
-same 'no call failed' "$(fields errors <"$work/bench.json")" 0
+stop_client
+same 'no call failed' "$(fields errors <"$work/bench.json") $(figure failed)" '0 0'
 same 'no connection was made anew' "$(total quic.conns_accepted)" "$before"
 same 'none was ended by an epoch' "$(total quic.closed_epoch)" 0
 

@@ -18,7 +18,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import case, main
-from nodes import BUILD, LONG, PATIENCE_S, check, until
+from nodes import BUILD, PATIENCE_S, TIMED, check, until
 from python_site import Program, use_package
 
 HEAD = b"rpcnet methods 1\n"
@@ -67,7 +67,7 @@ def call_after(restart, node, service, place):
 
 @case
 def calls_wait_for_the_service(world):
-    node, place = world.add("node", limits=None, apps={"grace": "auto" if LONG else "10m"}), world.place()
+    node, place = world.add("node", limits=None, apps={"grace": "auto" if TIMED else "10m"}), world.place()
     node.start()
     with greeter(node) as service:
         until(lambda: "Hello" in call(place, node.addr, "greet", "Ada").communicate()[0], PATIENCE_S, "the service answers")

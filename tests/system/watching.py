@@ -18,7 +18,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import report  # noqa: E402
-from nodes import BUILD, PATIENCE_S, World, check, run, until  # noqa: E402
+from nodes import BUILD, PATIENCE_S, World, check, run, timely, until  # noqa: E402
 from with_library import rpcnet  # noqa: E402
 
 ROUTES = [{"method": method, "tags": {"role": "worker"}, "strategy": "round_robin", "timeout": "10s"} for method in ("ech*", "fail", "sleep")]
@@ -140,7 +140,7 @@ class Scene:
         check(d.ctl("log", "debug", "--seconds", "600").startswith("debug for") and d.try_ask("log", "loud") == {}, "the level")
         until(lambda: self.call("unheard") or "method other: " in d.log() and "rpc.errors_unknown +" in d.log(), PATIENCE_S, d.log)
         d.ctl("log", "debug", "--seconds", "1")
-        until(lambda: d.ctl("log") == "info\n", PATIENCE_S, "the level goes back")
+        until(lambda: d.ctl("log") == "info\n", timely(5), "the level goes back")
 
     def picture(self, name, terminal):
         if "--pictures" in sys.argv:

@@ -16,9 +16,8 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "harness"))
 import nodes  # noqa: E402
-from nodes import PATIENCE_S, PORT, Failed, check  # noqa: E402
+from nodes import PATIENCE_S, PORT, TIMED, Failed, check  # noqa: E402
 
-TIMED = bool(os.environ.get("RPCNET_TIMED"))  # claims about speed are checked, as in the suite long
 SLACK_S = 0 if TIMED else 60  # is added to each limit of a wait, which then only ends a hang
 
 

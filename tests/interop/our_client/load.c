@@ -37,7 +37,7 @@ static void start_next(struct run *r, struct run_call *slot) {
   r->params(slot->i, params);
   struct rn_quic_conn *conn = r->p->conn[slot->i % r->conns];
   int err = rn_rpc_client_call(rn_client_rpc(r->p->client), conn, r->method, params,
-                               r->params_bytes, 30 * S_NS, on_answer, slot, NULL);
+                               r->params_bytes, limit_ns(30), on_answer, slot, NULL);
   if (err != RN_OK) {
     r->wrong = err != RN_ERR_AGAIN && !fail("call %u: %s", slot->i, rn_err_text(err));
     slot->run = NULL;
@@ -98,7 +98,7 @@ static bool outstanding_10k(const struct target *t) {
                    .ahead = 10000,
                    .conns = 1 };
   uint64_t start_ns = rn_client_now();
-  if (!all(&r, t, 30 * S_NS))
+  if (!all(&r, t, limit_ns(30)))
     return false;
   uint64_t took_ms = (rn_client_now() - start_ns) / MS_NS;
   return (r.most == 10000 && (!timed() || took_ms < 16000)) ||
@@ -112,7 +112,7 @@ static bool calls_100k(const struct target *t) {
                    .total = 100000,
                    .ahead = 10000,
                    .conns = 1 };
-  return all(&r, t, (timed() ? 60 : 600) * S_NS);
+  return all(&r, t, limit_ns(60));
 }
 
 static bool round_robin(const struct target *t) {
@@ -122,7 +122,7 @@ static bool round_robin(const struct target *t) {
                    .total = 4000,
                    .ahead = 4000,
                    .conns = 4 };
-  return all(&r, t, 30 * S_NS);
+  return all(&r, t, limit_ns(30));
 }
 
 const struct kase load_cases[] = {

@@ -47,8 +47,10 @@ bool timed(void) {
   return value != NULL && value[0] != '\0';
 }
 
+uint64_t limit_ns(uint64_t seconds) { return (timed() ? 1 : 8) * seconds * S_NS; }
+
 bool peer_open(struct peer *p, const struct target *t, uint32_t conns, uint32_t calls) {
-  return peer_open_within(p, t, conns, calls, 12 * S_NS);
+  return peer_open_within(p, t, conns, calls, limit_ns(12));
 }
 
 bool peer_open_within(struct peer *p, const struct target *t, uint32_t conns, uint32_t calls,

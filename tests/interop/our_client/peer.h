@@ -10,7 +10,6 @@
 #define PEER_CONNS 4
 #define S_NS       UINT64_C(1000000000)
 #define MS_NS      UINT64_C(1000000)
-#define HANG_NS    (20 * S_NS) /* ends a wait for an item */
 
 /* The server under test. */
 struct target {
@@ -37,6 +36,8 @@ bool fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 const char *fail_take(void);
 /* Whether claims about speed are checked, as in the suite long: RPCNET_TIMED is set. */
 bool timed(void);
+/* A limit of so many seconds if they are checked. Otherwise a longer one, which only ends a hang. */
+uint64_t limit_ns(uint64_t seconds);
 
 /* A client with up to PEER_CONNS connections. */
 struct peer {

@@ -176,7 +176,7 @@ static bool ping_pong(const struct target *t) {
   bool ok = peer_open(&p, t, 1, 64) && begin(&p, "echo_stream", &x);
   for (uint32_t i = 0; ok && i < 100; i++) {
     ok = rn_rpc_client_send(x.call, x.out, numbered(i, x.out)) == RN_OK || fail("send %u", i);
-    ok = ok && peer_until(&p, &x.got, i + 1, HANG_NS);
+    ok = ok && peer_until(&p, &x.got, i + 1, limit_ns(3));
   }
   x.held = false;
   if (ok)
@@ -196,7 +196,7 @@ static bool tick_duplex(const struct target *t) {
   bool ok = peer_open(&p, t, 1, 64);
   uint64_t start_ns = rn_client_now();
   ok = ok && begin(&p, "tick_stream", &x);
-  while (ok && x.got < 20 && rn_client_now() < start_ns + HANG_NS) {
+  while (ok && x.got < 20 && rn_client_now() < start_ns + limit_ns(3)) {
     if (x.done == 0 && rn_rpc_client_send(x.call, x.out, numbered(sent, x.out)) == RN_OK)
       sent++;
     ok = peer_idle(&p, 5 * MS_NS);
@@ -218,7 +218,7 @@ static bool tick_idle(const struct target *t) {
   struct exchange x = { .want_count = 20, .make = numbered, .want = tick, .held = true };
   struct peer p;
   bool ok = peer_open(&p, t, 1, 64) && begin(&p, "tick_stream", &x) &&
-            peer_until(&p, &x.got, 20, HANG_NS);
+            peer_until(&p, &x.got, 20, limit_ns(3));
   x.held = false;
   if (ok && x.done == 0)
     pump(&x);
@@ -239,7 +239,7 @@ static bool early_cancel(const struct target *t) {
   bool ok = peer_open(&p, t, 1, 64);
   for (uint32_t i = 0; ok && i < 50; i++) {
     struct exchange x = { .send_count = 1, .want_count = 1, .make = count_1m, .want = token };
-    ok = begin(&p, "count_stream", &x) && peer_until(&p, &x.got, 1, HANG_NS);
+    ok = begin(&p, "count_stream", &x) && peer_until(&p, &x.got, 1, limit_ns(5));
     if (x.call != NULL && p.client != NULL)
       rn_rpc_client_cancel(x.call);
     if (ok && x.err != RN_ERR_CANCEL)

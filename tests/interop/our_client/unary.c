@@ -28,7 +28,7 @@ static bool request_ids(const struct target *t) {
   uint64_t last = 0;
   bool ok = peer_open(&p, t, 1, 64);
   for (int i = 0; ok && i < 100; i++) {
-    ok = ask(&p, "echo", "abc", 3, 10 * S_NS, &a);
+    ok = ask(&p, "echo", "abc", 3, limit_ns(10), &a);
     if (ok && i > 0 && a.id != last + 1)
       ok = fail("id %llu after %llu", (unsigned long long)a.id, (unsigned long long)last);
     last = a.id;
@@ -96,13 +96,13 @@ static bool sleep_300ms(const struct target *t) {
 static bool health_ready(const struct target *t) {
   struct peer p;
   struct answer a;
-  bool ok = peer_open(&p, t, 1, 64) && ask(&p, "health", "", 0, 10 * S_NS, &a);
+  bool ok = peer_open(&p, t, 1, 64) && ask(&p, "health", "", 0, limit_ns(10), &a);
   if (ok) {
     ok = (a.err == RN_OK && a.len > 17 && a.data[0] == 1) ||
          fail("health: %zu bytes %s", a.len, a.text);
     free(a.data);
   }
-  ok = ok && ask(&p, "ready", "", 0, 10 * S_NS, &a);
+  ok = ok && ask(&p, "ready", "", 0, limit_ns(10), &a);
   if (ok) {
     ok = (a.err == RN_OK && a.len == 17 && a.data[0] == 1) ||
          fail("ready: %zu bytes %s", a.len, a.text);

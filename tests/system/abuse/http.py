@@ -57,7 +57,7 @@ async def unread_metrics(a):
                 await asyncio.get_running_loop().sock_connect(s, (a.addr[0], 9464))
                 await asyncio.get_running_loop().sock_sendall(s, b"GET /metrics HTTP/1.1\r\nHost: node\r\n\r\n")
                 a.sent += 1
-                await asyncio.sleep(5.1)  # longer than a node allows by default
+                await asyncio.sleep(a.patience_s + 4.1)  # longer than a node allows by default, and than a probe waits
             await asyncio.sleep(0.005)
 
     await probe_beside(a, hold_one)

@@ -26,8 +26,10 @@ begin so; one that begins with - takes cases away again. Cases that mostly wait 
 
 example: interop-client --addr 172.28.80.10:8080 --cert docker/tls/node.crt 'echo_*' fail_text";
 
-/// Ends a hang. It is below the node's timeouts, which would end the wait too.
-pub const PATIENCE: Duration = Duration::from_secs(25);
+/// So many seconds with RPCNET_TIMED. Otherwise it only ends a hang, sooner than the node's timeouts would.
+pub fn patience(seconds: u64) -> Duration {
+    Duration::from_secs(if crate::timed() { seconds } else { 25 })
+}
 
 /// Why a case failed.
 pub type Outcome = Result<(), String>;
@@ -64,7 +66,7 @@ pub(crate) use case;
 impl Target {
     pub fn config(&self) -> RpcConfig {
         let any = if self.addr.is_ipv6() { "[::]:0" } else { "0.0.0.0:0" };
-        RpcConfig::new(&self.cert, any).with_server_name(&self.server_name).with_default_stream_timeout(PATIENCE)
+        RpcConfig::new(&self.cert, any).with_server_name(&self.server_name).with_default_stream_timeout(patience(3))
     }
 
     pub async fn client(&self) -> Result<RpcClient, String> {

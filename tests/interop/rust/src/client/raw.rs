@@ -94,7 +94,7 @@ async fn send(s: &mut BidirectionalStream, data: &[u8]) -> Outcome {
 async fn read_to_end(s: &mut BidirectionalStream) -> Result<Vec<u8>, String> {
     let mut all = Vec::new();
     loop {
-        match timeout(super::PATIENCE, s.receive()).await {
+        match timeout(super::patience(5), s.receive()).await {
             Ok(Ok(Some(data))) => all.extend_from_slice(&data),
             Ok(Ok(None)) => return Ok(all),
             Ok(Err(e)) => return Err(format!("receive after {} bytes: {e}", all.len())),
@@ -295,7 +295,7 @@ where
     let raw = Raw::connect(t).await?;
     let (r, f) = (&raw, &one);
     let opened = stream::iter(0..10_500).map(|i| async move {
-        let s = timeout(super::PATIENCE, r.open()).await.map_err(|_| format!("stream {i}: no credit"))??;
+        let s = timeout(super::patience(10), r.open()).await.map_err(|_| format!("stream {i}: no credit"))??;
         f(s).await.map_err(|e| format!("stream {i}: {e}"))
     });
     opened.buffer_unordered(100).try_collect::<()>().await?;

@@ -84,7 +84,7 @@ async fn calls(c: &rpcnet::RpcClient, what: &str) -> Outcome {
         }
         Outcome::Ok(())
     };
-    timeout(super::PATIENCE, all).await.unwrap_or(Err("no answer".into())).map_err(|e: String| format!("{what}: {e}"))
+    timeout(super::patience(8), all).await.unwrap_or(Err("no answer".into())).map_err(|e: String| format!("{what}: {e}"))
 }
 
 async fn changes(t: T, n: usize) -> Outcome {

@@ -199,7 +199,9 @@ async fn empty_item_ends(t: T) -> Outcome {
 }
 
 async fn frames_5mb(t: T) -> Outcome {
-    let c = t.client().await?;
+    // One item may take longer than the crate's default timeout of 3 s.
+    let config = t.config().with_default_stream_timeout(Duration::from_secs(25));
+    let c = RpcClient::connect(t.addr, config).await.map_err(|e| e.to_string())?;
     let send: Items = vec![pattern(5_000_000, 1), pattern(5_000_000, 2)];
     exchange(&c, "echo_stream", stream::iter(send.clone()), &send).await
 }
