@@ -212,7 +212,7 @@ rn_progress() {
 # counts); for tools/coverage also coverage. Cross-compiled: arm64 (for tests) and arm64-release.
 # Prints the errors and returns non-zero if the build fails.
 rn_build() {
-  local cc=gcc ld='' env=(--build) start=$SECONDS targets=${*:2} options
+  local cc=gcc cache=ccache ld='' env=(--build) start=$SECONDS targets=${*:2} options
   local release=(-Ddebug=true -Doptimization=3 -Db_lto=true -Db_lto_threads=2 -Dpython=disabled --prefix=/usr "--libdir=lib/$(uname -m)-linux-gnu")
   local for_arm=(--cross-file tools/lib/arm64.ini --prefix=/usr --libdir=lib/aarch64-linux-gnu)
   case $1 in
@@ -221,7 +221,8 @@ rn_build() {
   debug) ld=mold env=() options=(-Dfault_injection=true -Ddebug=true -Dc_args=-fno-var-tracking -Doptimization=1 '-Db_sanitize=address,undefined' -Dngtcp2:optimization=2 -Dngtcp2:b_sanitize=none) ;;
   clang) cc=clang ld=mold env=(--quick) options=(-Dfault_injection=true -Ddebug=false -Doptimization=2) ;;
   release) options=("${release[@]}") ;;
-  demo) env=(--node) options=(-Ddebug=false -Doptimization=1 -Dtests=disabled -Dgenerator=disabled --prefix=/usr) ;;
+  # Looking for warnings and filling the cache would each take a tenth of the time or more.
+  demo) env=(--node) cache='' options=(-Dc_args=-w -Ddebug=false -Doptimization=1 -Dtests=disabled -Dgenerator=disabled --prefix=/usr) ;;
   # With a fixed seed, the files with the counts do not depend on the time of compiling.
   train) options=(-Ddebug=false -Doptimization=3 -Dpython=disabled -Db_pgo=generate -Dc_args=-frandom-seed=0) ;;
   # Code that the training did not reach is compiled as in the release build, not for size. With a
@@ -251,7 +252,7 @@ rn_build() {
     set_up() {
       # A directory with other options has to learn of new ones first.
       [ ! -e "$dir/build.ninja" ] || { ninja -C "$dir" build.ninja && set -- --reconfigure "$@"; } || return
-      CC="ccache $cc" meson setup "$dir" "$@"
+      CC=$cc meson setup "$dir" "$@"
     }
     if [ ! -e "$dir/build.ninja" ] || [ "$(cat "$dir/options" 2>/dev/null)" != "$*" ]; then
       set_up "$@" >"$dir.log" 2>&1 || { tail -n 30 "$dir.log" >&2; exit 1; }
@@ -259,7 +260,7 @@ rn_build() {
     fi
     set -o pipefail
     ninja -C "$dir" $targets 2>&1 | tee "$dir.log" || { grep -E -A 6 "^FAILED|error:|ERROR" "$dir.log" | head -n 60 >&2; exit 1; }
-  ' build "$1" "${targets:-all}" "$cc" "$ld" "${options[@]}" </dev/null | rn_progress "build/$1"; exit "${PIPESTATUS[0]}") || return
+  ' build "$1" "${targets:-all}" "${cache:+$cache }$cc" "$ld" "${options[@]}" </dev/null | rn_progress "build/$1"; exit "${PIPESTATUS[0]}") || return
   rn_say "built build/$1 in $((SECONDS - start)) s"
 }
 
