@@ -36,7 +36,7 @@ bool fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 const char *fail_take(void);
 /* Whether claims about speed are checked, as in the suite long: RPCNET_TIMED is set. */
 bool timed(void);
-/* A limit of so many seconds if they are checked. Otherwise a longer one, which only ends a hang. */
+/* So many seconds if they are checked. Otherwise a longer limit, which only ends a hang. */
 uint64_t limit_ns(uint64_t seconds);
 
 /* A client with up to PEER_CONNS connections. */
