@@ -8,19 +8,16 @@ LEFT, RIGHT, TOP, BOTTOM = 66, 28, 12, 48
 LABEL = 50  # room for a label of the x axis
 
 
-def short(x):
+def short(x, units=(" M", " k", "")):
     """An axis label: 2, 50 k, 1 M."""
-    for unit, size in ((" M", 1e6), (" k", 1e3)):
+    for unit, size in zip(units, (1e6, 1e3)):
         if x >= size:
             return f"{x / size:g}{unit}"
-    return f"{x:g}"
+    return f"{x:g}{units[-1]}"
 
 
 def short_time(us):
-    for unit, size in ((" s", 1e6), (" ms", 1e3)):
-        if us >= size:
-            return f"{us / size:g}{unit}"
-    return f"{us:g} us"
+    return short(us, (" s", " ms", " us"))
 
 
 def steps(low, high):

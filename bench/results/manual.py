@@ -172,7 +172,7 @@ SIMULATIONS = (("farm.json", "bench/micro/balance_farm"), ("directors.json", "be
 
 def conditions() -> Iterator[list[str]]:
     """In run.json, "repeated" has the conditions of each part whose figures come from a later run."""
-    runs = [(command, read(name)) for name, command in FILES if (HERE / name).exists()]
+    runs = [(command, read(name)) for name, command in FILES]
     runs[1:1] = [(f"bench/run --only {part}", r) for part, r in read("run.json").get("repeated", {}).items()]
     for command, r in runs:
         yield [f"`{command}`", r["commit"], r["date"], f"{r['cores']} cores of {r['cpu']}, Linux {r['kernel']}",
@@ -350,7 +350,6 @@ def plot() -> str:
 
 
 def overload_plot() -> str:
-    """Empty if no run is stored."""
     classes = {"direct": "node", "forwarded": "node far", "grpcio": "grpc", "haproxy": "published", "haproxy-tuned": "s2n-quic"}
     names, cases = stored.JOB_WAYS | stored.JOB_PEERS, stored.job_cases()
 
@@ -359,7 +358,5 @@ def overload_plot() -> str:
                   for who, name in names.items()]
         return titled(left, title, lines(title, "offered load, times the capacity", series, how=lambda f: spread(vars(f), count), linear_y=True))
 
-    if not cases:
-        return ""
     return sheet([by_load(0, "Answered in time, % of the capacity", "goodput_pct"), by_load(WIDTH, "Mean time until a call fails, ms", "failure_ms")],
                  {classes[who]: name for who, name in names.items()}, STYLE + ".far .line { stroke-dasharray: 6 5 }\n")

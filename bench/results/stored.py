@@ -288,8 +288,7 @@ JOB_PEERS = {"grpcio": "grpcio", "haproxy": "HAProxy", "haproxy-tuned": "HAProxy
 
 
 def job_cases() -> Cases:
-    """Empty if no run is stored."""
-    return dict(read("jobs.json")["medians"]) if (HERE / "jobs.json").exists() else {}
+    return dict(read("jobs.json")["medians"])
 
 
 def job_tables() -> list[Table]:
@@ -305,7 +304,7 @@ def job_tables() -> list[Table]:
     quantities = (Quantity("goodput_pct", "answered in time, of the capacity", "{:.0f} %".format, True),
                   Quantity("failure_ms", "mean time until a call fails", "{:.0f} ms".format), Quantity("succeeded_pct", "calls that succeed", "{:.1f} %".format, True),
                   Quantity("client_lag_ms", "longest delay of the client itself", "{:.0f} ms".format, compared=False))
-    return [Table("Slow handlers under overload", "bench/overload", method, "load", cases, JOB_WAYS, JOB_PEERS, quantities)] if cases else []
+    return [Table("Slow handlers under overload", "bench/overload", method, "load", cases, JOB_WAYS, JOB_PEERS, quantities)]
 
 
 def tables() -> list[Table]:

@@ -24,12 +24,13 @@ def result_file(text):
 
 
 class Parser(argparse.ArgumentParser):
-    """A mistake gives one short error, a hint at --help, and exit status 2. With -h or --help the
-    option `help` is true: the program prints its help itself."""
+    """A mistake gives one short error, a hint at --help, and exit status 2. -h and --help print `text`, if there is one."""
 
-    def __init__(self):
-        super().__init__(prog=sys.argv[0], add_help=False)
-        self.add_argument("-h", "--help", action="store_true")
+    def __init__(self, text=None):
+        super().__init__(prog=sys.argv[0], description=text, add_help=bool(text))
+
+    def format_help(self):
+        return self.description
 
     def error(self, message):
         self.exit(2, f"{self.prog}: {message}\nTry '{self.prog} --help' for more information.\n")

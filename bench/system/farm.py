@@ -6,10 +6,8 @@ import subprocess
 import sys
 import time
 
-from servers import ROOT, counters, cue, sampled
-
-sys.path.insert(0, str(ROOT / "tests/harness"))
-from nodes import BUILD, World, until  # noqa: E402
+from servers import counters, cue, sampled
+from nodes import BUILD, World, until  # servers.py has put tests/harness on the path
 
 WARMUP_S = 0.25
 CLIENT = f"{BUILD}/tools/bench/rpcnet-bench"

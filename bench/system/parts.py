@@ -9,7 +9,6 @@ import subprocess
 import sys
 import time
 from functools import partial
-from pathlib import Path
 
 from farm import Farm
 from figures import medians
@@ -32,7 +31,7 @@ class Bench:
     not be measured, and why. fields: what the parts add to the JSON of the run."""
 
     def __init__(self, build, work, options):
-        self.build, self.work, self.options, self.quick, self.seconds = build, Path(work), options, options.quick, options.seconds
+        self.build, self.work, self.options, self.quick, self.seconds = build, work, options, options.quick, options.seconds
         self.earlier, self.cipher_rounds, self.bit_rounds = options.earlier, [], []
         self.found, self.left_out, self.made, self.fields = {}, [], {}, {}
         run("ip", "netns", "add", "rnvsc")

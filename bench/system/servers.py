@@ -9,6 +9,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from pathlib import Path
@@ -29,6 +30,15 @@ COUNTERS_AHEAD_S, CPU_AHEAD_S = 0.02, 0.003
 
 def run(*args, **kwargs):
     return subprocess.run(args, check=True, text=True, **kwargs)
+
+
+@contextlib.contextmanager
+def with_certificates():
+    """Yields a temporary directory that has a certificate, and that the nodes' users can read."""
+    with tempfile.TemporaryDirectory() as work:
+        os.chmod(work, 0o755)
+        run("tools/certs", work, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        yield Path(work)
 
 
 def cpu_s(pids):
@@ -148,6 +158,7 @@ class Server:
     def spawn(self, *args):
         log = open(self.work / f"{self.netns}.log", "w", encoding="utf-8")
         self.process = self.popen(*args, stdout=log, stderr=log)
+        self.wait_for(lambda: "listening on" in (self.work / f"{self.netns}.log").read_text(encoding="utf-8"))
 
     def wait_for(self, ready):
         for _ in range(1200):
@@ -184,7 +195,6 @@ class Published(Server):
     def start(self):
         self.spawn("taskset", "-c", "0", "env", f"LD_PRELOAD={ALLOCATOR}", PUBLISHED, "--bind", self.addr, "--port", "8080", "--threads", "1",
                    "--cert", str(self.work / "node.crt"), "--key", str(self.work / "node.key"), *self.options)
-        self.wait_for(lambda: "listening on" in (self.work / f"{self.netns}.log").read_text(encoding="utf-8"))
 
     def pids(self):
         return [self.process.pid]  # ip and taskset exec the server
@@ -205,7 +215,6 @@ class Grpc(Published):
 
     def start(self):
         self.spawn("taskset", "-c", "0", GRPC, "server", f"{self.addr}:8080", str(self.work / "node.crt"), str(self.work / "node.key"))
-        self.wait_for(lambda: "listening on" in (self.work / f"{self.netns}.log").read_text(encoding="utf-8"))
 
 
 class Node(Server):
