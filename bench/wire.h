@@ -2,10 +2,17 @@
  * use. */
 #pragma once
 #include "quic/quic.h"
+#include "util/err.h"
 
+#include <err.h>
 #include <stdint.h>
 
 #define WIRE_QUEUE_MAX 4096
+
+static inline void must(int err, const char *what) {
+  if (err != RN_OK)
+    errx(1, "%s: %s", what, rn_err_text(err));
+}
 
 /* Empty when zeroed. A full wire refuses datagrams, and the endpoint keeps them. */
 struct wire {

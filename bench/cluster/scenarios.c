@@ -2,7 +2,6 @@
 #include "scenarios.h"
 
 #include <string.h>
-#include <time.h>
 
 #include "util/err.h"
 
@@ -18,12 +17,6 @@ static uint64_t span(const struct world *w) {
   return (w->cfg.nodes <= 200 ? 300 : w->cfg.nodes <= 1000 ? 120 : 30) * SWARM_S;
 }
 
-static double cpu_now(void) {
-  struct timespec t;
-  clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &t);
-  return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
-}
-
 static void take_wrong(struct world *w, struct report *r, uint64_t ns) {
   r->wrong = w->wrong;
   r->node_hours = (double)w->cfg.nodes * (double)ns / (double)SWARM_S / 3600;
@@ -34,10 +27,10 @@ static void measure(struct world *w, struct report *r, uint64_t ns) {
   memset(&w->wrong, 0, sizeof(w->wrong));
   cost_clear(w->cost);
   meters_clear(&w->meters, w->swarm);
-  const double cpu = cpu_now();
+  const uint64_t cpu_ns = swarm_cpu_now_ns();
   world_run(w, ns);
   r->control = meters_read(&w->meters, w->swarm);
-  r->cpu_s = cpu_now() - cpu;
+  r->cpu_s = (double)(swarm_cpu_now_ns() - cpu_ns) / 1e9;
   r->seconds = (double)ns / (double)SWARM_S;
   cost_sums(w->cost, swarm_now(w->swarm), &r->cost);
   r->conns = cost_conns(w->cost);
@@ -98,8 +91,6 @@ static void steady(struct world *w, struct report *r, uint32_t samples) {
   world_run(w, 75 * SWARM_S); /* by then unused connections are closed */
   measure(w, r, span(w));
 }
-
-static void crash(struct world *w, struct report *r, uint32_t samples) { crashes(w, r, samples); }
 
 static void crash_tenth(struct world *w, struct report *r, uint32_t samples) {
   uint32_t nodes[SWARM_NODES_MAX];
@@ -247,10 +238,10 @@ static void join(struct world *w, struct report *r, uint32_t samples) {
   cost_clear(w->cost);
   for (uint32_t i = 0; i < w->cfg.nodes; i++)
     swarm_start(w->swarm, i, &seed, 1);
-  const double cpu = cpu_now();
+  const uint64_t cpu_ns = swarm_cpu_now_ns();
   const uint64_t ns = until_settled(w);
   samples_add(&r->settled, ns);
-  r->cpu_s = cpu_now() - cpu;
+  r->cpu_s = (double)(swarm_cpu_now_ns() - cpu_ns) / 1e9;
   r->seconds = (double)(ns != UINT64_MAX ? ns : SETTLED_LIMIT) / (double)SWARM_S;
   cost_sums(w->cost, swarm_now(w->swarm), &r->cost);
   r->conns = cost_conns(w->cost);
@@ -258,7 +249,7 @@ static void join(struct world *w, struct report *r, uint32_t samples) {
 
 const struct scenario scenarios[] = {
   { .name = "steady", .play = steady },
-  { .name = "crash", .play = crash },
+  { .name = "crash", .play = crashes },
   { .name = "crash10", .play = crash_tenth },
   { .name = "tags", .play = tags },
   { .name = "slow", .play = slow },

@@ -31,16 +31,6 @@ struct world {
   const struct rn_context *context; /* NULL: the ALPN name is h3 */
 };
 
-static void fail(const char *what) {
-  fprintf(stderr, "script: %s\n", what);
-  exit(1);
-}
-
-static void must(int err, const char *what) {
-  if (err != RN_OK)
-    fail(what);
-}
-
 /* ---- calls ---- */
 
 static uint8_t payload[BULK_BYTES] = { 1, 2, 3 };
@@ -49,7 +39,7 @@ static void call_done(void *user, struct rn_rpc_client_call *call, const struct 
   struct world *w = user;
   (void)call;
   if (r->err != RN_OK || r->len != w->call_bytes)
-    fail(r->text);
+    errx(1, "%s", r->text);
   w->done++;
   w->in_flight--;
 }
@@ -59,7 +49,7 @@ static void stream_item(void *user, struct rn_rpc_client_call *call, const uint8
   struct world *w = user;
   (void)call, (void)data;
   if (len != CALL_BYTES)
-    fail("an item of another length");
+    errx(1, "an item of another length");
   w->done++;
   w->in_flight--;
 }
@@ -67,7 +57,7 @@ static void stream_item(void *user, struct rn_rpc_client_call *call, const uint8
 static void stream_done(void *user, struct rn_rpc_client_call *call,
                         const struct rn_rpc_result *r) {
   (void)user, (void)call;
-  fail(r->err == RN_OK ? "the stream ended" : r->text);
+  errx(1, "%s", r->err == RN_OK ? "the stream ended" : r->text);
 }
 
 static void top_up_calls(struct world *w) {
@@ -175,7 +165,7 @@ static void close_one(struct world *w) { rn_quic_conn_close(w->pair.client.base.
 
 static bool is_connected(const struct world *w) {
   if (w->pair.client.base.closed > 0 && w->pair.client.base.why.kind != RN_QUIC_CLOSE_LOCAL)
-    fail("the connection was lost");
+    errx(1, "the connection was lost");
   return w->pair.client.base.conn != NULL;
 }
 
@@ -188,7 +178,7 @@ static uint64_t run_calls(struct world *w, void (*app)(struct world *), uint64_t
   while (!is_connected(w))
     turn(w, NULL);
   if (rn_quic_conn_has_blocks(w->pair.client.base.conn) != (w->context != NULL))
-    fail("the other ALPN name was chosen");
+    errx(1, "the other ALPN name was chosen");
   while (w->done < warmup)
     turn(w, app);
   uint64_t before = w->done;
@@ -253,7 +243,7 @@ int main(int argc, char **argv) {
   else if (strcmp(argv[1], "handshake") == 0)
     counted = run_handshakes(w, 4, times * 40);
   else
-    fail("no such script");
+    errx(1, "no such script");
   printf("%" PRIu64 "\n", counted);
   return 0;
 }

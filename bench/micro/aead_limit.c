@@ -1,23 +1,17 @@
 /* bench/micro/aead_limit.c: how much payload one core could move if it did nothing but AES-128-GCM.
  * It calls the cipher's functions that a node uses, on one datagram that stays in the cache. */
+#include "bench/micro/rounds.h"
 #include "quic/crypto/ciphers.h"
 
 #include <math.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define PAYLOAD_BYTES 1400
 #define HEADER_BYTES  20
 #define BATCH         1000 /* datagrams between two readings of the clock */
 #define BATCHES       60
-
-static double now_ns(void) {
-  struct timespec ts;
-  clock_gettime(CLOCK_MONOTONIC, &ts);
-  return (double)ts.tv_sec * 1e9 + (double)ts.tv_nsec;
-}
 
 /* Of the fastest batch: other work on the machine must not lower the limit. */
 static double ns_per_datagram(struct rn_ciphers c, const struct rn_gcm_key *key, bool encrypts) {
@@ -26,14 +20,14 @@ static double ns_per_datagram(struct rn_ciphers c, const struct rn_gcm_key *key,
   const struct rn_cipher_text t = { out, in, PAYLOAD_BYTES, nonce, header, sizeof(header) };
   double least_ns = INFINITY;
   for (int batch = 0; batch < BATCHES; batch++) {
-    const double start_ns = now_ns();
+    const uint64_t start_ns = clock_ns();
     for (int i = 0; i < BATCH; i++) {
       if (encrypts)
         rn_gcm_encrypt(c, 0, key, &t);
       else
         (void)rn_gcm_decrypt(c, 0, key, &t);
     }
-    const double took_ns = now_ns() - start_ns;
+    const double took_ns = (double)(clock_ns() - start_ns);
     least_ns = took_ns < least_ns ? took_ns : least_ns;
   }
   return least_ns / BATCH;

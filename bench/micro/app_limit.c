@@ -76,13 +76,6 @@ struct bench {
   struct sums slice;
 };
 
-static void must(int err, const char *what) {
-  if (err == RN_OK)
-    return;
-  fprintf(stderr, "app_limit: %s: %s\n", what, rn_err_text(err));
-  exit(1);
-}
-
 static void *zeroed(size_t bytes) { return region_new((bytes + 63) & ~(size_t)63); }
 
 static void pin(int cpu) {
@@ -134,8 +127,6 @@ static void start_app(struct bench *b, char *path) {
 
 static void call_done(void *user, struct rn_rpc_client_call *call, const struct rn_rpc_result *r);
 
-/* All calls that start in one turn have the same start time. */
-static uint64_t started_ns;
 struct sent {
   uint64_t at_ns;
   struct bench *b;
@@ -146,7 +137,7 @@ static uint32_t next_sent;
 static void start_calls(struct bench *b) {
   static const uint8_t params[BYTES_MAX] = { 1 };
   struct rn_quic_conn *conn = b->pair.client.base.conn;
-  started_ns = clock_ns();
+  const uint64_t started_ns = clock_ns(); /* the same for all calls of a turn */
   for (; conn != NULL && b->in_flight < b->outstanding; b->in_flight++) {
     struct sent *s = &sent[next_sent++ % 4096];
     *s = (struct sent){ started_ns, b };
@@ -160,10 +151,8 @@ static void call_done(void *user, struct rn_rpc_client_call *call, const struct 
   const struct sent *s = user;
   struct bench *b = s->b;
   (void)call;
-  if (b->ends ? r->err == RN_OK : r->err != RN_OK || r->len != b->bytes) {
-    fprintf(stderr, "app_limit: a call ended with \"%s\"\n", r->text);
-    exit(1);
-  }
+  if (b->ends ? r->err == RN_OK : r->err != RN_OK || r->len != b->bytes)
+    errx(1, "a call ended with \"%s\"", r->text);
   b->slice.calls++;
   b->in_flight--;
   if (s->at_ns >= b->start.at_ns + SETTLE_NS)
@@ -310,24 +299,18 @@ static void start_module(struct bench *b) {
 
 /* ---- time without a core ---- */
 
-static uint64_t cpu_ns(clockid_t clock) {
-  struct timespec ts;
-  clock_gettime(clock, &ts);
-  return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
-}
-
 /* Reads the clock last, so that this function's own time does not count. */
 static void start(struct bench *b) {
-  b->start.app_ns = cpu_ns(b->app_clock);
-  b->start.cpu_ns = cpu_ns(CLOCK_THREAD_CPUTIME_ID);
+  b->start.app_ns = ns_of(b->app_clock);
+  b->start.cpu_ns = ns_of(CLOCK_THREAD_CPUTIME_ID);
   b->start.at_ns = clock_ns();
 }
 
 /* Whether this thread, or the application's if app_too, had to wait for its core since start. */
 static bool waited(const struct bench *b, bool app_too) {
   const uint64_t ns = clock_ns() - b->start.at_ns;
-  return cpu_ns(CLOCK_THREAD_CPUTIME_ID) - b->start.cpu_ns + WAIT_NS < ns ||
-         (app_too && cpu_ns(b->app_clock) - b->start.app_ns + WAIT_NS < ns);
+  return ns_of(CLOCK_THREAD_CPUTIME_ID) - b->start.cpu_ns + WAIT_NS < ns ||
+         (app_too && ns_of(b->app_clock) - b->start.app_ns + WAIT_NS < ns);
 }
 
 /* ---- counted calls ---- */
@@ -412,10 +395,8 @@ static int run_round(struct bench *b, double seconds, struct figure out[WAYS]) {
   }
   for (int way = 0; way < WAYS; way++) {
     const struct sums *s = &sums[way];
-    if (s->calls == 0) {
-      fprintf(stderr, "app_limit: other work had one of the two cores all the time\n");
-      exit(1);
-    }
+    if (s->calls == 0)
+      errx(1, "other work had one of the two cores all the time");
     out[way] = (struct figure){ (double)s->server_ns / (double)s->calls,
                                 (double)rn_hist_quantile(&s->latency, 0.5),
                                 (double)rn_hist_quantile(&s->latency, 0.99) };
@@ -539,6 +520,7 @@ int main(int argc, char **argv) {
     { "calls", 'n', "N", 0, "measures nothing, and makes N calls for bench/guard/run", 0 },
     { 0 },
   };
+  static const struct argp rounds_argp = { .options = rounds_options + 1, .parser = rounds_parse };
   static const struct argp_child children[] = { { &rounds_argp, 0, NULL, 0 }, { 0 } };
   static const struct argp argp = { opts,
                                     parse,

@@ -11,7 +11,6 @@
 #include "bench/micro/rounds.h"
 #include "bench/wire.h"
 #include "harness/director.h"
-#include "util/err.h"
 #include "wire/rpc.h"
 
 #define PARAM_BYTES 4
@@ -62,13 +61,6 @@ static int worker_sign(void *app, const struct rn_quic_sign_req *req) {
   return peer_sign(&((struct bench *)app)->worker, req);
 }
 
-static void must(int err) {
-  if (err != RN_OK) {
-    fprintf(stderr, "%s\n", rn_err_text(err));
-    exit(1);
-  }
-}
-
 /* ---- turns ---- */
 
 static void client_turn(struct bench *b) {
@@ -78,7 +70,7 @@ static void client_turn(struct bench *b) {
     struct rn_quic_stream *s;
     if (rn_quic_stream_open(b->conn, &s) != RN_OK)
       break;
-    must(rn_quic_stream_write(s, b->request, sizeof(b->request), true));
+    must(rn_quic_stream_write(s, b->request, sizeof(b->request), true), "a request");
     b->in_flight++;
   }
   wire_send(&b->to_director, b->client.q, now);
@@ -192,7 +184,7 @@ static struct bench *bench_new(const struct pki *pki, uint32_t outstanding, bool
   start_peer(&b->worker, pki, 3, &b->worker_events, b);
   start_director(b, pki, idempotent);
   struct rn_quic_conn *c;
-  must(rn_quic_connect(b->client.q, clock_ns(), &b->to_client.seen_as, "localhost", &c));
+  must(rn_quic_connect(b->client.q, clock_ns(), &b->to_client.seen_as, "localhost", &c), "dial");
   return b;
 }
 
@@ -226,15 +218,13 @@ static double run_once(const struct pki *pki, const struct options *o, uint32_t 
 
 static error_t parse(int key, char *arg, struct argp_state *state) {
   struct options *o = state->input;
+  (void)arg;
   switch (key) {
   case ARGP_KEY_INIT:
     state->child_inputs[0] = &o->r;
     return 0;
   case 'i':
     o->idempotent = true;
-    return 0;
-  case 'c':
-    rounds_of_calls(&o->r, arg);
     return 0;
   default:
     return ARGP_ERR_UNKNOWN;
@@ -244,9 +234,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
 int main(int argc, char **argv) {
   static const struct argp_option opts[] = {
     { "idempotent", 'i', NULL, 0, "calls that may be made again: the request is kept", 0 },
-    ROUNDS_CALLS,
     { 0 },
   };
+  static const struct argp rounds_argp = { .options = rounds_options, .parser = rounds_parse };
   static const struct argp_child children[] = { { &rounds_argp, 0, NULL, 0 }, { 0 } };
   static const struct argp argp = {
     opts, parse, "[OUTSTANDING...]", "Director's time per forwarded call, in memory.", children,

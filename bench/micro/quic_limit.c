@@ -16,7 +16,7 @@ struct bench {
   struct rn_quic_events client_events, server_events;
   struct wire to_server, to_client;
   uint32_t outstanding, in_flight;
-  uint64_t calls, server_ns, server_rx, server_tx;
+  uint64_t calls, server_ns, server_rx;
   struct rn_quic_conn *conn;
 };
 
@@ -45,11 +45,7 @@ static void client_data(void *app, struct rn_quic_stream *s, const uint8_t *data
 }
 
 static int sign(void *app, const struct rn_quic_sign_req *req) {
-  struct bench *b = app;
-  uint8_t sig[RN_QUIC_SIG_BYTES_MAX];
-  size_t n = pki_sign(b->server.pki, req->scheme, req->tbs, req->tbs_bytes, sig, sizeof(sig));
-  rn_quic_sign_done(b->server.q, rn_quic_now(b->server.q), req->job, RN_OK, sig, n);
-  return RN_OK;
+  return peer_sign(&((struct bench *)app)->server, req);
 }
 
 /* ---- turns ---- */
@@ -72,7 +68,7 @@ static void client_turn(struct bench *b) {
 static void server_turn(struct bench *b) {
   uint64_t now = clock_ns();
   b->server_rx += wire_receive(&b->to_server, b->server.q, now);
-  b->server_tx += wire_send(&b->to_client, b->server.q, now);
+  wire_send(&b->to_client, b->server.q, now);
   b->server_ns += clock_ns() - now;
 }
 
@@ -121,7 +117,7 @@ static double run_once(const struct pki *pki, const struct rounds *o, uint32_t o
   struct bench *b = bench_new(pki, outstanding);
   /* warm up: handshake, congestion window */
   turns(b, clock_ns() + 300000000u, o->calls != 0 ? 1 : UINT64_MAX);
-  b->calls = b->server_ns = b->server_rx = b->server_tx = 0;
+  b->calls = b->server_ns = b->server_rx = 0;
   turns(b, o->calls != 0 ? UINT64_MAX : clock_ns() + (uint64_t)(o->seconds * 1e9),
         o->calls != 0 ? o->calls : UINT64_MAX);
   double ns = (double)b->server_ns / (double)b->calls;
@@ -130,29 +126,12 @@ static double run_once(const struct pki *pki, const struct rounds *o, uint32_t o
   return ns;
 }
 
-static error_t parse(int key, char *arg, struct argp_state *state) {
-  switch (key) {
-  case ARGP_KEY_INIT:
-    state->child_inputs[0] = state->input;
-    return 0;
-  case 'c':
-    rounds_of_calls(state->input, arg);
-    return 0;
-  default:
-    return ARGP_ERR_UNKNOWN;
-  }
-}
-
 int main(int argc, char **argv) {
-  static const struct argp_option opts[] = { ROUNDS_CALLS, { 0 } };
-  static const struct argp_child children[] = { { &rounds_argp, 0, NULL, 0 }, { 0 } };
-  static const struct argp argp = { opts,
-                                    parse,
-                                    "[OUTSTANDING...]",
-                                    "Server time per call of QUIC and TLS alone, in memory.",
-                                    children,
-                                    NULL,
-                                    NULL };
+  static const struct argp argp = { .options = rounds_options,
+                                    .parser = rounds_parse,
+                                    .args_doc = "[OUTSTANDING...]",
+                                    .doc =
+                                        "Server time per call of QUIC and TLS alone, in memory." };
   struct rounds o;
   argp_parse(&argp, argc, argv, 0, NULL, &o);
   struct pki *pki = pki_new(PKI_P256);

@@ -14,7 +14,7 @@
 
 /* ---- the command line ---- */
 
-/* The options that rounds_argp reads. Defaults: five rounds of a second for 1, 16, 64 and 256
+/* The options that rounds_parse reads. Defaults: five rounds of a second for 1, 16, 64 and 256
  * outstanding calls. */
 struct rounds {
   double seconds; /* length of a round */
@@ -28,15 +28,6 @@ struct rounds {
 /* A fake clock for --calls: each clock_ns() adds 1 us to it. 0: clock_ns reads the real clock. */
 static uint64_t counted_ns;
 
-/* The option --calls, for benches that run in one thread. It makes runs repeat exactly. */
-#define ROUNDS_CALLS                                                                               \
-  { "calls", 'c', "N", 0, "one round of N calls, always the same; times mean nothing then", 0 }
-static inline void rounds_of_calls(struct rounds *r, const char *calls) {
-  r->calls = strtoull(calls, NULL, 10);
-  r->rounds = 1;
-  counted_ns = 1;
-}
-
 static inline error_t rounds_parse(int key, char *arg, struct argp_state *state) {
   static const uint32_t usual[] = { 1, 16, 64, 256 };
   struct rounds *r = state->input;
@@ -49,6 +40,11 @@ static inline error_t rounds_parse(int key, char *arg, struct argp_state *state)
     break;
   case 'r':
     r->rounds = atoi(arg);
+    break;
+  case 'c':
+    r->calls = strtoull(arg, NULL, 10);
+    r->rounds = 1;
+    counted_ns = 1;
     break;
   case 'j':
     r->json = true;
@@ -72,24 +68,25 @@ static inline error_t rounds_parse(int key, char *arg, struct argp_state *state)
   return 0;
 }
 
+/* --calls makes runs repeat exactly. A bench with several threads skips this first entry. */
 static const struct argp_option rounds_options[] = {
+  { "calls", 'c', "N", 0, "one round of N calls, always the same; times mean nothing then", 0 },
   { "seconds", 's', "S", 0, "length of a round (default 1)", 0 },
   { "rounds", 'r', "N", 0, "rounds of each (default 5)", 0 },
   { "json", 'j', NULL, 0, "print JSON", 0 },
   { 0 },
 };
-static const struct argp rounds_argp = {
-  rounds_options, rounds_parse, NULL, NULL, NULL, NULL, NULL
-};
 
 /* ---- figures ---- */
 
-static inline uint64_t clock_ns(void) {
+static inline uint64_t ns_of(clockid_t clock) {
   struct timespec ts;
-  if (counted_ns != 0)
-    return counted_ns += 1000;
-  clock_gettime(CLOCK_MONOTONIC, &ts);
+  clock_gettime(clock, &ts);
   return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
+}
+
+static inline uint64_t clock_ns(void) {
+  return counted_ns != 0 ? counted_ns += 1000 : ns_of(CLOCK_MONOTONIC);
 }
 
 static inline int rounds_by_value(const void *a, const void *b) {
