@@ -65,7 +65,7 @@ def mistakes(values):
 def accepted_keys(names):
     """One file tries many names, but fewer than rpcnetd reports mistakes. A key gets a value that is
     wrong for all keys: only its name matters."""
-    found, left = set(), sorted(names, key=lambda name: " " in name)
+    found, left = set(), sorted(names, key=lambda name: (" " in name, name))
     while left:
         batch = {}
         for name in left:
@@ -75,7 +75,7 @@ def accepted_keys(names):
                 batch[path] = name, word or [[0]]
         last = {f"plugins.{MADE_UP}": 0} | ({} if "plugins.memory" in batch else {"plugins.memory": MADE_UP})
         told = mistakes({path: value for path, (_, value) in batch.items()} | last)
-        unknown = {path for path, text in told if "no such key" in text}
+        unknown = {path for path, text in told if re.search("(?<!has )no such key", text)}  # a driver may lack a known key
 
         def refused(path, word, told=told, unknown=unknown):
             return any(re.match(re.escape(key) + r"($|[.\[])", path) for key in unknown) or any(

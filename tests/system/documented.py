@@ -49,7 +49,7 @@ INSTEAD = (
     (r"-v /etc/rpcnet:", "-v $READER/etc:"),
 )
 
-INSTALL = "docs/operations/install.md"
+INSTALL, CERTIFICATES = "docs/operations/install.md", "docs/operations/certificates.md"
 
 
 def blocks(mark, wanted):
@@ -184,9 +184,10 @@ def on_machine():
 
     must("bash", "-ec", f"{functions} systemctl restart rpcnet")
     good = run_all("sh", functions, cwd_of, lambda path: path == INSTALL)
+    good = run_all("sh", functions, cwd_of, lambda path: path == CERTIFICATES) and good  # it makes ca.crt
     (home / "node.yaml").write_text(CONFIGURATION, encoding="utf-8")
     must("bash", "-ec", f"{functions} systemctl restart rpcnet")
-    good = run_all("sh", functions, cwd_of, lambda path: path != INSTALL) and good
+    good = run_all("sh", functions, cwd_of, lambda path: path not in (INSTALL, CERTIFICATES)) and good
     return shows_mistakes() and good
 
 
