@@ -97,6 +97,9 @@ offline = get_option('wrap_mode') == 'nodownload' ? ['--offline'] : []
 if not import('fs').exists('subprojects/ngtcp2/.version')
   message('Getting the pinned sources of ngtcp2 and s2n-bignum')
 endif
+foreach ours : ['ngtcp2/edits.py', 'ngtcp2/meson.build', 's2n-bignum/meson.build']
+  import('fs').read('subprojects/packagefiles' / ours) # after a change, meson configures again, and the scripts copy it
+endforeach
 fetched = run_command('tools/ngtcp2', offline, check: false)
 assert(fetched.returncode() == 0, 'cannot get the source of ngtcp2:\n' + fetched.stderr())
 dep_ngtcp2 = subproject('ngtcp2', default_options: {'hardening': meson.is_subproject() ? hardening : []}).get_variable('ngtcp2_dep')

@@ -15,7 +15,8 @@ fn main() {
     for flag in ["-fstack-protector-strong", "-fstack-clash-protection", branches] {
         build.flag_if_supported(flag);
     }
-    if env::var("OPT_LEVEL").is_ok_and(|level| level != "0") {
+    let is_chosen = build.get_compiler().args().iter().any(|flag| flag.to_string_lossy().contains("_FORTIFY_SOURCE"));
+    if !is_chosen && env::var("OPT_LEVEL").is_ok_and(|level| level != "0") {
         build.flag("-U_FORTIFY_SOURCE").flag("-D_FORTIFY_SOURCE=3");
     }
     build

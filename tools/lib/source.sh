@@ -79,6 +79,7 @@ get_source() {
     add_ours
     return
   fi
+  [ -w subprojects ] || rn_die "cannot write to $RN_ROOT/subprojects: run tools/$name once as the owner of this tree"
   rn_say "getting the source of $name $version"
   if [ -n "$1" ]; then
     pick_checked "$1" || exit

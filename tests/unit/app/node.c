@@ -190,7 +190,8 @@ struct node *node_new(void) {
   struct node *n = calloc(1, sizeof(*n));
   assert_non_null(n);
   const char *tmp = getenv("TMPDIR");
-  snprintf(n->dir, sizeof(n->dir), "%s/rpcnet-XXXXXX", tmp != NULL ? tmp : "/tmp");
+  const bool fits = tmp != NULL && strlen(tmp) < 48; /* the path of a socket is short */
+  snprintf(n->dir, sizeof(n->dir), "%.48s/rpcnet-XXXXXX", fits ? tmp : "/tmp");
   assert_non_null(mkdtemp(n->dir));
   snprintf(n->path, sizeof(n->path), "%s/app.sock", n->dir);
   pthread_mutex_init(&n->lock, NULL);
