@@ -37,7 +37,8 @@ async def main(server, ca):
     import rpcnet
 
     counts, ended = {"answered": 0, "failed": 0, "slowest_echo_s": 0}, asyncio.Event()
-    with rpcnet.AsyncClient(server, ca=ca) as client:
+    options = {} if server[0].isalpha() else {"server_name": "localhost"}  # the certificate does not have the address
+    with rpcnet.AsyncClient(server, ca=ca, **options) as client:
         for method, _ in CALLS:
             client.idempotent(method)
         callers = asyncio.gather(*(call_until(ended, client, method, params, counts) for method, params in CALLS))

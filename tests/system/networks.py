@@ -9,7 +9,9 @@ Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 example: tests/system/networks.py --logs 'pods_*'
 """
 import contextlib
+import itertools
 import json
+import os
 import subprocess
 import sys
 import time
@@ -194,6 +196,123 @@ def many_new_peers_cost_no_memory_and_few_questions(world):
         check(questions <= 2000 * seconds + 300, f"{questions} questions")
         check(kib[1] - kib[0] <= 2048, f"memory grew: {kib} KiB")
         check(node.total("net", "drop_no_route") + node.total("net", "drop_no_neigh") == 0, "answers were lost")
+
+
+# ---- rolling updates ----
+
+
+class Rollout:
+    """Three workers and a director on one pod network, as in docker/kubernetes/base. A DNAT stands for the Service."""
+
+    def __init__(self, world, layout, version):
+        self.world, self.layout, self.family = world, layout, "ip6" if version == 6 else "ip"
+        self.addresses = (f"fd89::{n}" if version == 6 else f"10.89.0.{n}" for n in itertools.count(10))
+        self.service, self.client, self.ips = next(self.addresses), world.place(), {}
+        sysctl(world.bridge, ipv4__ip_forward=1, ipv6__conf__all__forwarding=1)
+        wire_pod(self.client, layout, next(self.addresses))
+        self.workers = [self.start(f"worker{i}") for i in range(3)]
+        self.director = self.start_director("first")
+        self.lead_to(self.director)
+
+    def start(self, node_id, role="worker", **sections):
+        """Each pod gets a new address, and the running pods as its seeds."""
+        cluster = {"enabled": True, "node_id": node_id, "tags": {"role": role}, "seeds": [endpoint(ip) for ip in self.ips.values()]}
+        node = self.world.add(f"{node_id}-{len(self.world.nodes)}", cluster=cluster, http={"enabled": True, "listen": "[::]:9464"}, **sections)
+        self.ips[node] = next(self.addresses)
+        wire_pod(node.place, self.layout, self.ips[node])
+        node.start()
+        until(lambda: self.health(node, "ready") == "200", PATIENCE_S, f"{node.name} is ready")
+        return node
+
+    def start_director(self, node_id):
+        director = self.start(node_id, "director", director={"enabled": True, "routes": [{"method": "*"}]})
+        self.until_knows_workers(director, timely(0))
+        return director
+
+    def health(self, node, page):
+        return self.client.run("curl", "--silent", "--noproxy", "*", "--output", "/dev/null", "--write-out", "%{http_code}",
+                               f"http://{endpoint(self.ips[node], 9464)}/health/{page}")
+
+    def until_knows_workers(self, director, limit_s):
+        wanted = sorted(endpoint(self.ips[worker]) for worker in self.workers)
+        until(lambda: workers_of(director) == wanted, limit_s, lambda: f"{director.name} has the workers {wanted}, not {workers_of(director)}")
+
+    def lead_to(self, director):
+        """Only new flows follow. Those of the old director stay in conntrack, as with a proxy that does not delete them."""
+        self.world.bridge.run("nft", "-f", "-", input=f"""
+            add table {self.family} proxy
+            add chain {self.family} proxy services {{ type nat hook prerouting priority dstnat; }}
+            flush chain {self.family} proxy services
+            add rule {self.family} proxy services {self.family} daddr {self.service} dnat to {self.ips[director]}
+        """)
+
+    def begin_delete(self, node):
+        node.process.terminate()
+        until(lambda: self.health(node, "accepts") == "503", timely(2), f"{node.name} accepts no clients")
+
+    def end_delete(self, node):
+        status = node.process.wait(PATIENCE_S)
+        check(status == 0, f"{node.name} has ended with {status}")
+        self.world.bridge.ip(f"link del {node.place.port}")
+        del self.ips[node]
+
+    def replace_director(self, node_id):
+        old, self.director = self.director, self.start_director(node_id)
+        self.begin_delete(old)
+        time.sleep(1)  # a proxy learns of the deletion later than the pod
+        self.lead_to(self.director)
+        self.end_delete(old)
+
+    def replace_worker(self, i):
+        """The load's calls are not idempotent, so no retry hides a lost one."""
+        before = self.director.total("forward", "calls")
+        with self.client.popen(f"{BUILD}/tools/bench/rpcnet-bench", "load", endpoint(self.ips[self.director]), "--method", "sleep", "--rate", 3000,
+                               "--connections", 4, "--duration", 6, "--warmup", 0, "--json", "--quiet", stdout=subprocess.PIPE, text=True) as load:
+            until(lambda: self.director.total("forward", "calls") > before + 1000, PATIENCE_S, "the load has begun")
+            self.begin_delete(self.workers[i])
+            self.end_delete(self.workers[i])
+            self.workers[i] = self.start(f"worker{i}")
+            self.until_knows_workers(self.director, timely(5))  # minReadySeconds
+            result = json.loads(load.stdout.read())
+        check(result["errors"] == result["timeouts"] == result["refused"] == 0, f"calls have failed: {result}")
+
+    def until_each_worker_gets_calls(self):
+        def calls():
+            return {w["addr"]: w.get("calls", 0) for w in self.director.ask("workers", "echo")["workers"]}  # a new worker has no count yet
+
+        before = calls()
+        until(lambda: all(calls()[worker] > n for worker, n in before.items()), PATIENCE_S, lambda: f"each worker gets calls: {calls()}")
+
+
+def update(world, layout, version):
+    """A client of librpcnet calls the Service, while the director, each worker and the director again are replaced."""
+    rollout = Rollout(world, layout, version)
+    with rollout.client.popen("python3", "-B", "tests/kubernetes/caller.py", endpoint(rollout.service), f"{world.certs}/node.crt",
+                              env={**os.environ, "LD_LIBRARY_PATH": f"{BUILD}/sdk/client", "PYTHONPATH": "examples"},
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as caller:
+        rollout.until_each_worker_gets_calls()
+        rollout.replace_director("second")
+        rollout.until_each_worker_gets_calls()
+        for i in reversed(range(len(rollout.workers))):
+            rollout.replace_worker(i)
+        rollout.until_each_worker_gets_calls()
+        rollout.replace_director("third")
+        rollout.until_each_worker_gets_calls()
+        counts = json.loads(caller.communicate(timeout=PATIENCE_S)[0])
+    check(counts["failed"] == 0, f"calls have failed: {counts}")
+    note(f"{counts['answered']} calls through the Service, the slowest echo in {counts['slowest_echo_s']:.2f} s")
+
+
+def add_update(layout, version):
+    def one(world):
+        update(world, layout, version)
+
+    one.__name__ = f"update_on_{layout}_ipv{version}"
+    long_case(one)
+
+
+for network in itertools.product(POD_NETWORKS, (4, 6)):
+    add_update(*network)
 
 
 # ---- owned mode ----
