@@ -1,5 +1,6 @@
 /* tests/rn_cases.h: the main function of a unit test whose cases are defined with TEST or
- * TEST_WITH. They run in the order of the file, and each gets cmocka's `void **state`. */
+ * TEST_WITH. They run in the order of the file, and each gets cmocka's `void **state`. An argument
+ * chooses cases by a pattern. */
 #pragma once
 #include "rn_test.h"
 
@@ -15,4 +16,8 @@ static struct CMUnitTest cases_by_line[1000];
   }                                                                                                \
   static void name(void **state __attribute__((unused)))
 
-int main(void) { return cmocka_run_group_tests_name("tests", cases_by_line, NULL, NULL); }
+int main(int argc, char **argv) {
+  if (argc > 1)
+    cmocka_set_test_filter(argv[1]);
+  return cmocka_run_group_tests_name("tests", cases_by_line, NULL, NULL);
+}
