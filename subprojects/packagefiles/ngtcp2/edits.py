@@ -95,6 +95,12 @@ FIXES = [
         upstream="Nothing: its commit 42d626f8 counts the acknowledged bytes too, without our cap.",
     ),
     Edit(
+        "ngtcp2_cc.c", "ngtcp2_cc_cubic_cc_congestion_event", r"if \(cubic->undo\.cwnd < cstat->cwnd\) \{", "{",
+        why="CUBIC kept the state before its largest window for an undo. So one packet that was only"
+        " late brought back the overshoot of slow start, and flooded the link.",
+        upstream="Save the state at each congestion event: RFC 9438, 4.9.2.",
+    ),
+    Edit(
         "ngtcp2_cid.c", "ngtcp2_cid_init", r"cid->datalen = datalen;",
         """memset(cid, 0, sizeof(*cid));
   cid->datalen = datalen;""",
