@@ -44,6 +44,11 @@ int rn_lcore_dial(void *ctx, const struct rn_addr *peer, uint32_t nth, bool urge
   return err;
 }
 
+uint32_t rn_lcore_dial_spread(void *ctx, const struct rn_addr *peer) {
+  const struct rn_lcore *lc = ctx;
+  return lc->dial != NULL ? rn_dial_port_spread(lc->dial, peer) : 1;
+}
+
 void rn_lcore_dial_closed(struct rn_lcore *lc, const struct rn_quic_conn *c) {
   struct rn_path path;
   rn_quic_conn_path(c, &path);
@@ -68,6 +73,7 @@ int rn_lcore_dial_setup(struct rn_lcore *lc) {
   struct rn_dial_port_config cfg = { .first_port = rn_link_if(lc->link)->udp_port,
                                      .ports = rn_link_if(lc->link)->udp_ports,
                                      .lcore_idx = lc->idx,
+                                     .lcore_count = lc->topo->lcore_count,
                                      .rss = lc->port->rss.entries > 0 ? &lc->port->rss : NULL,
                                      .ask = dial_ask,
                                      .ctx = lc };

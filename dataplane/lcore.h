@@ -132,6 +132,7 @@ int rn_lcore_source(void *ctx, const struct rn_addr *peer, uint32_t nth, bool ur
                     struct rn_addr *out);
 int rn_lcore_dial(void *ctx, const struct rn_addr *peer, uint32_t nth, bool urgent,
                   struct rn_addr *out);
+uint32_t rn_lcore_dial_spread(void *ctx, const struct rn_addr *peer);
 /* Call when a connection that the lcore has dialled ends. */
 void rn_lcore_dial_closed(struct rn_lcore *lc, const struct rn_quic_conn *c);
 /* Closes the connections that were dialled from an address that is gone. Their pools dial anew. */

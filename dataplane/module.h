@@ -39,6 +39,7 @@ struct rn_module_env {
                 struct rn_addr *out);
   int (*dial)(void *ctx, const struct rn_addr *peer, uint32_t nth, bool urgent,
               struct rn_addr *out);
+  uint32_t (*dial_spread)(void *ctx, const struct rn_addr *peer); /* as rn_pool_params.spread */
   void *source_ctx;
   /* As in struct rn_quic_params; ctx is not used. */
   void (*rand)(void *ctx, uint8_t *out, size_t n);

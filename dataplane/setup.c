@@ -209,6 +209,7 @@ static int make_modules(struct rn_lcore *lc, const struct rn_lcore_shared *share
                                      .tracer = &lc->tracer,
                                      .source = rn_lcore_source,
                                      .dial = rn_lcore_dial,
+                                     .dial_spread = rn_lcore_dial_spread,
                                      .source_ctx = lc,
                                      .rand = fill_random };
   return rn_modules_init(&lc->modules, rn_module_list, &env, rn_lcore_memory, shared->modules, why,

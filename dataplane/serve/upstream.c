@@ -60,6 +60,7 @@ int rn_upstream_init(void *mem, const struct rn_module_env *env, uint32_t waiter
                               .config = config(env, waiters),
                               .quic = env->quic,
                               .local = env->dial,
+                              .spread = env->dial_spread,
                               .ctx = env->source_ctx };
   env->rand(NULL, p.hash_key, sizeof(p.hash_key));
   return rn_pool_init(mem, &p, out);

@@ -449,9 +449,10 @@ director:
   # How get_worker chooses a worker. Allowed: round_robin, random, least_connections, p2c_ewma,
   # weighted, consistent_hash, consistent_hash_bounded, least_load.
   # strategy: least_connections
-  # Maximum number of connections from one lcore to each worker, for forwarded calls. Allowed: a
-  # whole number from 1 to 64.
-  # connections_per_worker: 4
+  # Maximum number of connections from one lcore to each worker, for forwarded calls. An lcore opens
+  # more than one to reach all lcores of the worker, or when each has 256 calls. Allowed: a whole
+  # number from 1 to 64.
+  # connections_per_worker: 16
   # Connections to each worker that an lcore opens before there is a call, and again when they are
   # lost. Applies only if an lcore calls at most 1,024 workers in total. Allowed: a whole number
   # from 0 to 64.

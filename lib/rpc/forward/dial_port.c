@@ -97,8 +97,18 @@ uint32_t rn_dial_port_choose(uint64_t good, const struct rn_dial_lcores *peer, u
 
 /* ---- peers ---- */
 
+static size_t place_idx(const struct rn_dial_port *d, const struct rn_addr *remote) {
+  return rn_siphash(d->cfg.hash_key, remote, sizeof(*remote)) & (PLACES - 1);
+}
+
 static struct place *place_of(struct rn_dial_port *d, const struct rn_addr *remote) {
-  return &d->places[rn_siphash(d->cfg.hash_key, remote, sizeof(*remote)) & (PLACES - 1)];
+  return &d->places[place_idx(d, remote)];
+}
+
+uint32_t rn_dial_port_spread(const struct rn_dial_port *d, const struct rn_addr *remote) {
+  const struct place *p = &d->places[place_idx(d, remote)];
+  const uint32_t ours = d->cfg.lcore_count;
+  return ours != 0 && rn_addr_eq(&p->path.remote, remote) ? (p->lcores.count + ours - 1) / ours : 1;
 }
 
 static struct rn_path without_port(const struct rn_path *path) {
@@ -140,7 +150,6 @@ uint64_t rn_dial_port_id(const struct rn_dial_port *d, const struct rn_path *pat
 
 int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urgent,
                  struct rn_path *path) {
-  const uint32_t turn = d->cfg.lcore_idx + nth;
   if (count_of(d->cfg.ports) == 1)
     return dial_port_take(d, nth_bit(d->cfg.ports, 0), path);
   struct place *p = place_of(d, &path->remote);
@@ -153,6 +162,7 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
       .path = of, .ports = maybe_good(d, &of), .begun_ns = now_ns, .asking = true, .lcores.count = 1
     };
   const uint32_t count = count_of(p->ports);
+  const uint32_t turn = d->cfg.lcore_idx * rn_dial_port_spread(d, &path->remote) + nth;
   const bool known = ports_to(p->good, &p->lcores, turn % p->lcores.count) != 0;
   if (p->next < count && !(known && urgent)) {
     ask_some(d, p, now_ns);

@@ -33,7 +33,8 @@ struct rn_dial_port_config {
   /* Bit i: first_port + i may be used. Not 0. With a single bit set there is no choice, and no
    * probe. */
   uint64_t ports;
-  uint32_t lcore_idx; /* index of the owning lcore, and of its queue */
+  uint32_t lcore_idx;   /* index of the owning lcore, and of its queue */
+  uint32_t lcore_count; /* of this node; 0: as many as any peer has */
   /* How the device chooses the queue; NULL: not known. Kept, not copied. */
   const struct rn_rss *rss;
   /* Random. Peers are kept in a hash table: nobody shall be able to choose addresses that
@@ -58,6 +59,10 @@ int rn_dial_port_init(void *mem, const struct rn_dial_port_config *cfg, struct r
  * may be good. */
 int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urgent,
                  struct rn_path *path);
+
+/* How many connections to the peer this lcore needs, so that the node's lcores together reach all
+ * lcores of the peer. 1 if the peer's lcores are not known. */
+uint32_t rn_dial_port_spread(const struct rn_dial_port *d, const struct rn_addr *remote);
 
 /* Call when a connection to this peer has ended, or its dial has failed. The next dial takes the
  * next port that reaches its lcore: a NAT or a firewall may have a stale entry for the last one. */

@@ -52,6 +52,7 @@ int rn_pool_init(void *mem, const struct rn_pool_params *params, struct rn_pool 
                          .wheel = rn_quic_wheel(params->quic),
                          .cfg = params->config,
                          .local = params->local,
+                         .spread = params->spread,
                          .ctx = params->ctx };
   rn_timer_init(&p->dial_timer, pool_on_dial_timer);
   rn_cidmap_init(base + l.by_addr, params->limits.peers, params->hash_key, &p->by_addr);
@@ -312,8 +313,9 @@ int rn_pool_get(struct rn_pool *p, const struct rn_addr *addr, struct rn_pool_wa
   }
   p->stats.hits++;
   l = link_for_turn(p, peer, l);
-  if (p->cfg.streams_per_conn != 0 && l->streams >= p->cfg.streams_per_conn &&
-      peer->link_count < p->cfg.conns_per_peer) {
+  const uint32_t busy =
+      peer->link_count < peer->spread ? RN_POOL_SPREAD_STREAMS : p->cfg.streams_per_conn;
+  if (busy != 0 && l->streams >= busy && peer->link_count < p->cfg.conns_per_peer) {
     peer->more = true;
     peer_wants_dial(p, peer);
   }

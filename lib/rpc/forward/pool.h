@@ -17,7 +17,8 @@
 #include "quic/quic.h"
 #include "util/list.h"
 
-#define RN_POOL_IDLE_PINGS 16u
+#define RN_POOL_IDLE_PINGS     16u
+#define RN_POOL_SPREAD_STREAMS 8u
 
 struct rn_pool;
 
@@ -75,6 +76,9 @@ struct rn_pool_params {
    * NULL: an address of family 0 will do. */
   int (*local)(void *ctx, const struct rn_addr *peer, uint32_t nth, bool urgent,
                struct rn_addr *out);
+  /* How many connections to the peer reach different lcores of it. The pool dials that many as soon
+   * as one has RN_POOL_SPREAD_STREAMS streams. NULL: one. */
+  uint32_t (*spread)(void *ctx, const struct rn_addr *peer);
   void *ctx;
   uint8_t hash_key[16]; /* random, because others choose the addresses */
 };

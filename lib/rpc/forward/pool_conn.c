@@ -297,6 +297,7 @@ void link_is_ready(struct pool_link *l) {
   struct rn_pool *p = l->pool;
   struct pool_peer *peer = l->peer;
   link_set_state(l, LINK_EV_READY);
+  peer->spread = p->spread != NULL ? p->spread(p->ctx, &peer->addr) : 1;
   peer->dialling--;
   p->stats.conns_dialling--;
   p->stats.conns_ready++;

@@ -23,12 +23,17 @@ static void ask(void *ctx, const struct rn_path *path) {
   w.asked[w.asks++] = *path;
 }
 
+static uint32_t own_lcores;
 static const struct rn_rss *card; /* NULL: the device does not say how it chooses queues */
 
 static void start(uint64_t ports, uint32_t lcore_idx) {
-  const struct rn_dial_port_config cfg = {
-    .first_port = FIRST, .ports = ports, .lcore_idx = lcore_idx, .rss = card, .ask = ask, .ctx = &w
-  };
+  const struct rn_dial_port_config cfg = { .first_port = FIRST,
+                                           .ports = ports,
+                                           .lcore_idx = lcore_idx,
+                                           .lcore_count = own_lcores,
+                                           .rss = card,
+                                           .ask = ask,
+                                           .ctx = &w };
   w = (struct world){ .now_ns = 1000 * MS };
   void *mem = test_calloc(1, rn_dial_port_footprint());
   assert_int_equal(rn_dial_port_init(mem, &cfg, &w.d), RN_OK);
@@ -141,6 +146,30 @@ static void an_lcore_of_the_peer_that_answers_late_gets_its_connection(void **st
     assert_int_equal(port / 2 % 2, late);
     test_free(w.d);
   }
+}
+
+static void the_lcores_of_a_node_together_reach_all_of_a_peer(void **state) {
+  (void)state;
+  for (own_lcores = 1; own_lcores <= 9; own_lcores++) {
+    uint32_t reached = 0, conns = 0;
+    for (uint32_t idx = 0; idx < own_lcores; idx++) {
+      uint16_t port;
+      start(0xff, idx);
+      assert_int_equal(rn_dial_port_spread(w.d, &peer), 1);
+      assert_int_equal(dial(&peer, 0, &port), RN_ERR_AGAIN);
+      for (uint32_t i = 0; i < w.asks; i++)
+        rn_dial_port_heard(w.d, &w.asked[i],
+                           (struct rn_vneg_lcore){ w.asked[i].local.port % 8, 8 });
+      for (uint32_t nth = 0; nth < rn_dial_port_spread(w.d, &peer); nth++, conns++) {
+        assert_int_equal(dial(&peer, nth, &port), RN_OK);
+        reached |= 1u << port % 8;
+      }
+      test_free(w.d);
+    }
+    assert_int_equal(reached, 0xff);
+    assert_true(conns < 8 + own_lcores);
+  }
+  own_lcores = 0;
 }
 
 /* It can happen that no port reaches one of the peer's lcores. The connection meant for that lcore
@@ -341,6 +370,7 @@ int main(void) {
     cmocka_unit_test(a_peer_that_does_not_answer_is_dialled_all_the_same),
     cmocka_unit_test(a_late_answer_counts),
     cmocka_unit_test(an_lcore_of_the_peer_that_answers_late_gets_its_connection),
+    cmocka_unit_test(the_lcores_of_a_node_together_reach_all_of_a_peer),
     cmocka_unit_test(an_lcore_that_no_port_reaches_is_not_waited_for_long),
     cmocka_unit_test(an_urgent_connection_takes_the_first_port_that_will_do),
     cmocka_unit_test(unexpected_answers_are_ignored),
