@@ -203,9 +203,10 @@ quic:
   # Largest flow control window of a stream: bytes that a peer may send beyond those that this node
   # has consumed. A stream begins with at most 63 KiB. Allowed: a size from 16KiB to 1GiB.
   # stream_window: 8MiB
-  # Bytes of one stream that may be queued or not yet acknowledged before its handler has to wait.
-  # Allowed: a size from 4KiB to 1GiB.
-  # send_buffer: 2MiB
+  # Bytes of one stream that may be queued or not yet acknowledged before its handler has to
+  # wait; auto: 2 MiB, and up to 32 MiB while the path and the reader take that much. Allowed: a
+  # size from 4KiB to 1GiB, or auto.
+  # send_buffer: auto
   # Rate limit of one stream, in each direction. A client may send a burst of a quarter of a second
   # at this rate, or of 16 KiB if that is more. Allowed: a rate from 1KiB/s to 100GiB/s, or
   # unlimited.

@@ -205,6 +205,8 @@ struct rn_quic_config {
    * peer does not read; 0: for ever. */
   uint64_t stream_timeout_ns;
   uint32_t send_bytes; /* a stream's bytes queued and not yet acknowledged; above: RN_ERR_AGAIN */
+  /* Above send_bytes: the queue of a stream grows up to this, as window.h says. */
+  uint32_t send_bytes_most;
   uint32_t max_udp_payload; /* largest datagram the path's first link carries, 1200..65,527 */
   bool pmtud;               /* follow the path's MTU, RFC 8899; false: at most 1,200 bytes */
   /* Version Negotiation, Retry and stateless resets; 0: no limit; <= 1,000,000. */

@@ -150,7 +150,8 @@ static int writable(struct rn_quic_stream *s, size_t len, bool fin) {
   if (s->write_closed || s->fin_queued || s->breaks_off || s->conn->ng == NULL)
     return RN_ERR_CLOSED;
   uint64_t queued = s->queued_end - s->acked;
-  if (queued != 0 && queued + len > s->conn->q->cfg.send_bytes && !(fin && len <= SMALL_ROOM)) {
+  if (queued != 0 && queued + len > s->conn->q->cfg.send_bytes && !(fin && len <= SMALL_ROOM) &&
+      queued + len > rn_quic_stream_send_limit(s)) {
     s->conn->q->stats.send_limit++;
     s->want_writable = true;
     return RN_ERR_AGAIN;
@@ -427,8 +428,8 @@ void stream_tell_reset(struct rn_quic_stream *s, uint64_t code) {
 
 /* before: what the peer had acknowledged until now. */
 static void look_if_writable(struct rn_quic_stream *s, uint64_t before) {
-  const size_t most = s->conn->q->cfg.send_bytes;
-  const bool has_room = s->want_writable && (s->queued_end - s->acked) * 2 <= most;
+  const bool has_room =
+      s->want_writable && (s->queued_end - s->acked) * 2 <= rn_quic_stream_send_limit(s);
   const bool has_news =
       s->watched && (s->acked == s->queued_end || s->acked / WATCH_BYTES != before / WATCH_BYTES);
   if ((!has_room && !has_news) || s->write_closed)

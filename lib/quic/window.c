@@ -43,13 +43,30 @@ uint64_t rn_quic_stream_credit_left(const struct rn_quic_stream *s) {
 
 void rn_quic_stream_watch(struct rn_quic_stream *s) { s->watched = true; }
 
+/* Twice, because a writer is woken when half of its queue has left. */
 uint32_t rn_quic_stream_send_limit(const struct rn_quic_stream *s) {
-  return s->conn->q->cfg.send_bytes;
+  const struct rn_quic_config *cfg = &s->conn->q->cfg;
+  const ngtcp2_conn *ng = s->conn->ng;
+  if (ng == NULL || s->brief || ng->cstat.cwnd <= cfg->send_bytes / 2 ||
+      !rn_quic_stream_has_plenty(s, 0))
+    return cfg->send_bytes;
+  const uint64_t end = rn_quic_stream_credit_end(s), credit = end > s->acked ? end - s->acked : 0;
+  const uint64_t wanted = 2 * ngtcp2_min(ng->cstat.cwnd, credit);
+  return (uint32_t)ngtcp2_max(cfg->send_bytes, ngtcp2_min(wanted, cfg->send_bytes_most));
 }
 
 bool rn_quic_stream_has_plenty(const struct rn_quic_stream *s, size_t len) {
   const struct rn_share *bulk = s->conn->q->bulk_share;
   return bulk->used + (len + s->conn->q->lent_bytes) / BULK_ROOM <= bulk->total / 2;
+}
+
+bool rn_quic_stream_awaits_credit(struct rn_quic_stream *s) {
+  const struct rn_share *bulk = s->conn->q->bulk_share, *small = s->conn->q->seg_share;
+  if ((bulk->used <= bulk->total / 8 && small->used <= small->total / 8) ||
+      s->queued_end == s->acked || rn_quic_stream_credit_left(s) > 0)
+    return false;
+  rn_quic_stream_watch(s);
+  return true;
 }
 
 /* A loan takes no send buffers. It counts so that we begin no more large calls than the peer has

@@ -10,6 +10,10 @@
 /* A node's rn_quic_config.first_stream_window. With a header, the bytes fit a block of 64 KiB. */
 #define RN_QUIC_FIRST_WINDOW 64512u
 
+/* The usual rn_quic_config.send_bytes and send_bytes_most. */
+#define RN_QUIC_SEND_BYTES      (2u << 20)
+#define RN_QUIC_SEND_BYTES_MOST (32u << 20)
+
 struct rn_quic_window {
   uint32_t first; /* what the peer may send without any credit */
   uint32_t most;  /* the widest window that the configuration allows, >= first */
@@ -33,11 +37,17 @@ uint64_t rn_quic_stream_credit_left(const struct rn_quic_stream *s);
  * acknowledged another 16 KiB, or all that was queued. */
 void rn_quic_stream_watch(struct rn_quic_stream *s);
 
-/* rn_quic_config.send_bytes of the stream's endpoint. */
+/* How many bytes s may have queued now: rn_quic_config.send_bytes, or twice what both the path and
+ * the peer's credit let it have in flight. That needs send_bytes_most, and plenty of buffers. */
 uint32_t rn_quic_stream_send_limit(const struct rn_quic_stream *s);
 
 /* Whether half of the endpoint's large send buffers would stay free after a write of len bytes. */
 bool rn_quic_stream_has_plenty(const struct rn_quic_stream *s, size_t len);
+
+/* Whether a writer should wait for the event `writable`, which then follows: s has queued all that
+ * it has credit for, and an eighth of the send buffers is in use. Slow readers so leave the buffers
+ * to other streams, also to those that share a director's connection with them. */
+bool rn_quic_stream_awaits_credit(struct rn_quic_stream *s);
 
 /* How many bytes of a loan of len bytes count for rn_quic_conn_has_room. */
 size_t rn_quic_conn_loan_bytes(const struct rn_quic_conn *c, size_t len);

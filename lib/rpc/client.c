@@ -73,6 +73,8 @@ void rn_rpc_client_call_free(struct rn_rpc_client_call *c) {
   rn_buddy_free(v->bodies, c->body);
   if (c->booked != 0)
     rn_rpc_client_unbook(c);
+  if (c->streaming)
+    v->widened -= c->widened;
   rn_slab_give(v->calls, c);
 }
 
@@ -306,6 +308,9 @@ int rn_rpc_client_stream_with(struct rn_rpc_client *v, struct rn_quic_conn *conn
   c->item = ev->item;
   c->writable = ev->writable;
   c->streaming = true;
+  c->tuning = (struct rn_tuning){ .window = rn_quic_stream_window(c->s).first,
+                                  .since_ns = rn_wheel_now(v->wheel) };
+  c->taken = c->wanted = c->widened = 0;
   /* The method's name has the form of an item. */
   rn_wire_put_u32(f.bytes + f.len, (uint32_t)method_bytes);
   const struct rn_quic_part parts[] = { { f.bytes, f.len + 4 }, { method, method_bytes } };
@@ -413,7 +418,7 @@ uint64_t rn_rpc_client_fail_bodies(struct rn_rpc_client *v, uint32_t n) {
 
 int rn_rpc_client_check(const struct rn_rpc_client *v) {
   /* Bodies belong to calls: without calls there are none. */
-  if (rn_slab_in_use(v->calls) == 0 && rn_buddy_in_use(v->bodies) != 0)
+  if (rn_slab_in_use(v->calls) == 0 && (rn_buddy_in_use(v->bodies) != 0 || v->widened != 0))
     return RN_ERR_STATE;
   return rn_buddy_check(v->bodies);
 }

@@ -17,6 +17,10 @@
 struct rn_rpc_client;
 struct rn_rpc_client_call; /* one call; valid until its done callback returns */
 
+/* A user's client: the first window of a stream, and the widest of a stream or connection. */
+#define RN_RPC_CLIENT_FIRST_WINDOW (2u << 20)
+#define RN_RPC_CLIENT_WINDOW       (16u << 20)
+
 struct rn_rpc_client_limits {
   uint32_t calls;    /* calls outstanding, 1..16,777,216 */
   size_t body_bytes; /* for answers that span datagrams, >= 64 KiB */

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "rpc/flow/tuning.h"
+#include "quic/liveness.h"
 #include "rpc/growth.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -84,7 +84,7 @@ static bool may_book(const struct rn_rpc_client *v, size_t bytes) {
 static void book(struct rn_rpc_client_call *c) {
   const struct rn_quic_window window = rn_quic_stream_window(c->s);
   c->v->booked += c->booked;
-  rn_quic_stream_grant(c->s, c->owed + window.most - window.first);
+  rn_quic_stream_grant(c->s, c->owed + (c->need > window.first ? window.most - window.first : 0));
   c->owed = 0;
 }
 
@@ -113,6 +113,27 @@ void rn_rpc_client_unbook(struct rn_rpc_client_call *c) {
     leave_line(next);
     book(next);
   }
+}
+
+/* ---- the window of a stream follows its reader ---- */
+
+/* Gives credit for n bytes of items that the user has taken, and more or less to change the window.
+ * All of a window has to be kept in a pause, so the calls share a limit for their growth. */
+static void credit_items(struct rn_rpc_client_call *c, size_t n) {
+  struct rn_rpc_client *v = c->v;
+  struct rn_tuning *t = &c->tuning;
+  c->taken += (uint32_t)n;
+  if (rn_tuning_is_due(t, c->taken)) {
+    const struct rn_quic_window range = rn_quic_stream_window(c->s);
+    rn_tuning_adjust(t, range, c->taken, rn_wheel_now(v->wheel),
+                     rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(c->s)), 0);
+    c->wanted = (uint32_t)rn_least(t->window - range.first,
+                                   c->widened + rn_beyond(v->body_bytes / 8, v->widened) / 2);
+  }
+  const size_t credit = rn_beyond(n + c->wanted, c->widened);
+  v->widened += credit - n;
+  c->widened += (uint32_t)(credit - n);
+  rn_quic_stream_consume_own(c->s, credit);
 }
 
 /* ---- reading ---- */
@@ -367,7 +388,7 @@ void rn_rpc_client_resume(struct rn_rpc_client_call *call) {
   if (!c->over && c->s != NULL) {
     /* Bytes that are still kept get no credit, unless they are the start of one incomplete item. */
     const size_t kept = !c->paused ? 0 : c->body_len < c->owed ? c->body_len : c->owed;
-    rn_quic_stream_consume_own(c->s, c->owed - kept);
+    credit_items(c, c->owed - kept);
     c->owed = kept;
   }
   read_last(c);
@@ -387,6 +408,8 @@ void rn_rpc_client_stream_data(void *owner, struct rn_quic_stream *s, const uint
   rn_quic_stream_consume_conn(s, len); /* other calls do not have to wait for this one */
   if (c->paused || c->in_line)
     c->owed += len;
+  else if (c->streaming)
+    credit_items(c, len);
   else
     rn_quic_stream_consume_own(s, len);
   c->busy = true;

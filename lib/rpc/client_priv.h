@@ -1,6 +1,7 @@
 /* lib/rpc/client_priv.h: what client.c and client_answer.c share. Only they include it. */
 #pragma once
 #include "rpc/client.h"
+#include "rpc/flow/tuning.h"
 #include "util/buddy.h"
 #include "util/slab.h"
 #include "util/wheel.h"
@@ -44,6 +45,10 @@ struct rn_rpc_client_call {
   uint64_t timeout_ns;
   struct rn_timer timer;
   struct rn_list node; /* in_line: in rn_rpc_client.line */
+  /* streaming: its window, and the bytes that have got credit again, modulo 2^32 */
+  struct rn_tuning tuning;
+  uint32_t taken;
+  uint32_t wanted, widened; /* credit beyond the first window: what it should have, and has */
 };
 
 struct rn_rpc_client {
@@ -55,6 +60,7 @@ struct rn_rpc_client {
   struct rn_timer drip; /* set while `line` has calls */
   size_t booked;        /* memory that the large answers which are under way will need */
   struct rn_list line;  /* calls whose answers wait for that, oldest first */
+  size_t widened;       /* the sum of the calls' field of this name */
   const struct rn_quic_conn *payer; /* NULL: none */
 };
 

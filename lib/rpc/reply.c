@@ -1,6 +1,7 @@
 /* lib/rpc/reply.c: turns a handler's answers into bytes. FIN goes on the answer's last STREAM
  * frame: a client that gets it separately sends a STOP_SENDING as well. */
 #include "quic/overdue.h"
+#include "quic/window.h"
 #include "rpc/item.h"
 #include "rpc/server_priv.h"
 #include "util/err.h"
@@ -316,15 +317,21 @@ __attribute__((noinline)) static int write_bare(struct rn_call *c, bool failed) 
   return frame_written(c, f.len, write_with_head(c, f.length, f.data, f.len));
 }
 
+__attribute__((noinline)) static int write_item(struct rn_quic_stream *s, const void *data,
+                                                size_t len) {
+  return rn_quic_stream_awaits_credit(s) ? RN_ERR_AGAIN : rn_rpc_item_write(s, data, len);
+}
+
 int rn_call_item(struct rn_call *c, const void *data, size_t len) {
   if (len - 1 >= RN_WIRE_FAILED_ITEM - 1)
     return len == 0 ? write_bare(c, false) : RN_ERR_INVAL;
   if (c->state != CALL_STREAMING)
     return RN_ERR_CLOSED;
   RN_ASSERT(c->answer == NULL);
+  if (c->blocks && !c->head_sent)
+    return frame_written(c, len, write_with_head(c, (uint32_t)len, data, len));
   return frame_written(c, len,
-                       c->blocks && !c->head_sent ? write_with_head(c, (uint32_t)len, data, len)
-                                                  : rn_rpc_item_write(c->s, data, len));
+                       rn_rpc_item_append(c->s, data, len) ? RN_OK : write_item(c->s, data, len));
 }
 
 int rn_call_item_error(struct rn_call *c) { return write_bare(c, true); }

@@ -26,7 +26,6 @@
 #define CALLS_SPARE    64u
 #define ENVELOPE       1024u /* bytes of an answer around its result */
 #define TICKET_WAIT_NS UINT64_C(1000000000)
-#define STREAM_WINDOW  (UINT64_C(2) << 20)
 
 bool rn_library_fail(struct rpcnet_client *cl, const char *format, ...) {
   if (cl->error[0] != '\0')
@@ -224,7 +223,8 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, bool is_clu
   cfg.conns = CONNS + (is_cluster ? RN_CLUSTER_CLIENT_CONNS : 0);
   cfg.calls = cl->options.calls + CALLS_SPARE + (is_cluster ? RN_LINES_CLAIMS : 0);
   cfg.max_body_bytes = cl->options.max_bytes + ENVELOPE;
-  cfg.stream_window = STREAM_WINDOW;
+  cfg.first_stream_window = RN_RPC_CLIENT_FIRST_WINDOW;
+  cfg.stream_window = RN_RPC_CLIENT_WINDOW;
   cfg.huge_pages = false;
   cfg.resume = true;
   cfg.offer_blocks = true;

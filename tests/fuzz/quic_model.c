@@ -123,6 +123,11 @@ struct rn_quic_window rn_quic_stream_window(const struct rn_quic_stream *s) {
   return (struct rn_quic_window){ RN_QUIC_FIRST_WINDOW, 1u << 20 };
 }
 
+bool rn_quic_stream_awaits_credit(struct rn_quic_stream *s) {
+  CHECK(s->open);
+  return false;
+}
+
 uint64_t rn_quic_stream_queued(const struct rn_quic_stream *s) { return s->queued; }
 uint64_t rn_quic_stream_acked(const struct rn_quic_stream *s) { return s->out.len - s->queued; }
 uint8_t rn_quic_stream_peer_code(const struct rn_quic_stream *s) {

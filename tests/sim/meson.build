@@ -40,6 +40,11 @@ sim_streams = executable('test_streams', 'test_streams.c', 'paced_stream.c', 'se
 foreach name : ['direct', 'forwarded']
   test('sim_streams_' + name, sim_streams, args: ['--scenario', name], suite: 'sim', timeout: 300)
 endforeach
+# Streams on long, fast and reordering links, with the product's defaults.
+test('sim_long_links',
+  executable('test_sim_long_links', 'test_long_links.c', '../../dataplane/quic_of.c', include_directories: inc,
+    dependencies: [rpc_harness_dep, topo_dep, dep_cmocka], c_args: sim_args),
+  suite: 'sim', timeout: 300)
 # The short paths against the general path.
 sim_steady = executable('test_steady', 'test_steady.c', 'seeds.c', include_directories: inc, dependencies: rpc_harness_dep, c_args: sim_args)
 foreach name : ['honest', 'forged']

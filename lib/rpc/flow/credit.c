@@ -153,7 +153,7 @@ static void credit_items(struct rn_call *c) {
   const uint64_t taken = c->received - body_kept(c);
   if (rn_tuning_is_due(&f->tuning, taken))
     rn_tuning_adjust(&f->tuning, f->range, taken, server_now(c->v),
-                     rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(c->s)));
+                     rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(c->s)), RN_TUNING_SLICE_NS);
   const bool reads = !c->paused && !c->stalled && !c->peer_ended && body_kept(c) > 0;
   const size_t least = reads ? c->need + f->range.first / 4 + 1 : 0;
   const size_t whole = reads ? c->need + f->range.first : 0;

@@ -26,9 +26,11 @@ static inline bool rn_tuning_is_due(const struct rn_tuning *t, uint64_t taken) {
   return (uint32_t)taken - t->taken >= t->window / 2;
 }
 
+/* slice_ns: RN_TUNING_SLICE_NS, or 0 if the first window already covers it. */
 static inline void rn_tuning_adjust(struct rn_tuning *t, struct rn_quic_window range,
-                                    uint64_t taken, uint64_t now_ns, uint64_t rtt_ns) {
-  const uint64_t span_us = (4 * rtt_ns + RN_TUNING_SLICE_NS) / 1000;
+                                    uint64_t taken, uint64_t now_ns, uint64_t rtt_ns,
+                                    uint64_t slice_ns) {
+  const uint64_t span_us = (4 * rtt_ns + slice_ns) / 1000;
   const uint64_t wanted =
       ((uint32_t)taken - t->taken) * span_us / ((now_ns - t->since_ns) / 1000 + 1);
   uint64_t window = t->window;

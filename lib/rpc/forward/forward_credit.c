@@ -2,12 +2,15 @@
  *
  * The sender may be one window ahead of what the receiver has acknowledged, so a call holds at most
  * that much here. It may be only half a first window ahead of the receiver's own credit, so a call
- * whose receiver waits holds next to nothing. Credit beyond the first window is borrowed from
+ * whose receiver waits holds next to nothing. But a receiver sizes its window for its own round
+ * trip. So a more distant sender gets a lead, which follows the rate at which the receiver gives
+ * credit. Credit beyond the first window is borrowed from
  * rn_forward.window_share; without it a call is slower, but goes on. */
 #include "quic/liveness.h"
 #include "rpc/forward/forward_priv.h"
 
 #define FAR_NS       UINT64_C(5000000)
+#define LEAD_FROM_NS UINT64_C(500000)
 #define UNARY_WINDOW (256u << 10) /* at the start: a large message comes as fast as it can */
 
 /* One direction of a call. Offsets are those of its fwd_buf. */
@@ -38,7 +41,23 @@ static void tune_leg(const struct fwd_call *k, const struct leg *l, struct rn_qu
   if (from_ns < FAR_NS || chunks->used > chunks->total / 8)
     range.most = (uint32_t)send_bytes;
   rn_tuning_adjust(t, range, acked, forward_now(k->f),
-                   from_ns + rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(l->to)));
+                   from_ns + rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(l->to)),
+                   RN_TUNING_SLICE_NS);
+}
+
+/* How far the sender may be ahead of the receiver's credit, which ends at `allowed`. */
+static uint64_t lead_of(const struct fwd_call *k, const struct leg *l, struct rn_quic_window range,
+                        uint64_t allowed) {
+  struct rn_tuning *t = &l->window->lead;
+  if (t->window == 0)
+    *t = (struct rn_tuning){ range.first, (uint32_t)allowed, forward_now(k->f) };
+  if (rn_tuning_is_due(t, allowed)) {
+    const uint64_t further_ns = rn_beyond(rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(l->from)),
+                                          rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(l->to)));
+    rn_tuning_adjust(t, range, allowed, forward_now(k->f),
+                     further_ns >= LEAD_FROM_NS ? further_ns : 0, 0);
+  }
+  return t->window - range.first;
 }
 
 static void borrow(const struct fwd_call *k, struct fwd_window *w, uint64_t bytes) {
@@ -51,7 +70,7 @@ static void credit_leg(struct fwd_call *k, const struct leg *l) {
   const struct rn_quic_window range = rn_quic_stream_window(l->from);
   const uint64_t acked = rn_beyond(rn_quic_stream_acked(l->to), l->head_bytes);
   const uint64_t allowed = rn_beyond(rn_quic_stream_credit_end(l->to), l->head_bytes);
-  uint64_t extra = 0;
+  uint64_t extra = 0, lead = 0;
   if (!k->has_windows)
     k->up = k->down = (struct fwd_window){ 0 };
   k->has_windows = true;
@@ -59,9 +78,10 @@ static void credit_leg(struct fwd_call *k, const struct leg *l) {
     tune_leg(k, l, range, acked);
     extra = rn_least(l->window->tuning.window - range.first,
                      l->window->borrowed + rn_share_room(k->f->window_share, k->holder) / 2);
+    lead = lead_of(k, l, range, allowed);
   }
-  const uint64_t bound =
-      rn_beyond(allowed, l->taken ? rn_least(range.first, RN_QUIC_FIRST_WINDOW) / 2 : range.first);
+  const uint64_t bound = rn_beyond(
+      allowed + lead, l->taken ? rn_least(range.first, RN_QUIC_FIRST_WINDOW) / 2 : range.first);
   const uint64_t more = rn_beyond(rn_least(acked + extra, bound), *l->credited);
   if (more > extra / 8 || (more > 0 && bound <= acked + extra)) {
     rn_quic_stream_grant(l->from, (size_t)more);

@@ -89,7 +89,7 @@ struct fwd_reading {
 
 /* The window of one direction of a call. */
 struct fwd_window {
-  struct rn_tuning tuning;
+  struct rn_tuning tuning, lead;
   uint64_t borrowed; /* bytes of rn_forward.window_share */
 };
 

@@ -6,6 +6,7 @@
 #include "client/socket/udp.h"
 #include "quic/backlog.h"
 #include "quic/tls/certverify.h"
+#include "quic/window.h"
 #include "util/err.h"
 
 #include <errno.h>
@@ -164,10 +165,12 @@ static void fill_params(const struct rn_client_config *cfg, struct rn_client *c,
                 .handshake_timeout_ns = 10 * NS_PER_S,
                 .initial_rtt_ns = 20 * NS_PER_MS,
                 .max_ack_delay_ns = 5 * NS_PER_MS,
-                .conn_window = 16u << 20,
+                .conn_window = RN_RPC_CLIENT_WINDOW,
                 .stream_window = cfg->stream_window,
+                .first_stream_window = cfg->first_stream_window,
                 .max_streams_bidi = 100,
-                .send_bytes = 2u << 20,
+                .send_bytes = RN_QUIC_SEND_BYTES,
+                .send_bytes_most = RN_QUIC_SEND_BYTES_MOST,
                 .max_udp_payload = cfg->max_udp_payload,
                 .pmtud = true },
     .wheel = &c->wheel,

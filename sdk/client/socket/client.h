@@ -38,10 +38,11 @@ struct rn_client_config {
   uint32_t calls;                     /* outstanding, over all connections */
   uint64_t keep_alive_ns, idle_timeout_ns;
   enum rn_quic_cc cc;
-  uint64_t max_body_bytes;  /* of a request or an answer */
-  uint64_t stream_window;   /* bytes that a peer may send on a stream before they are taken */
-  bool huge_pages;          /* faster under load, but even an idle client then uses MiBs */
-  uint32_t max_udp_payload; /* largest datagram to send, 1200..65,527 */
+  uint64_t max_body_bytes;      /* of a request or an answer */
+  uint64_t stream_window;       /* bytes that a peer may send on a stream before they are taken */
+  uint64_t first_stream_window; /* not 0: a window begins with this, and grows as it is needed */
+  bool huge_pages;              /* faster under load, but even an idle client then uses MiBs */
+  uint32_t max_udp_payload;     /* largest datagram to send, 1200..65,527 */
   /* A step sleeps only after there was nothing to do for this long. For a local peer, waking a
    * sleeping client costs more than sending the datagram. 0 for a program that shares its core. */
   uint64_t spin_ns;

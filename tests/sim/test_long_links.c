@@ -1,0 +1,264 @@
+/* Streams fill long and fast links, directly and through a director, and slow readers take little
+ * memory. Nodes have the default configuration, and the client that of librpcnet. */
+#include "rn_cases.h"
+
+#include "dataplane/quic_of.h"
+#include "harness/director_world.h"
+#include "harness/fixed.h"
+#include "quic/quic_priv.h"
+#include "quic/window.h"
+#include "util/err.h"
+#include "wire/context.h"
+
+#define US         UINT64_C(1000)
+#define MS         UINT64_C(1000000)
+#define MBIT       UINT64_C(125000) /* bytes a second */
+#define ITEM_BYTES 16384u
+#define READERS    1000u
+
+/* The director sends without delay, so a host's delay is the round trip between it and the
+ * director. */
+struct path {
+  uint64_t rate_bytes_s, client_ns, worker_ns;
+  bool direct, up;
+};
+
+struct reader {
+  struct rn_rpc_client_call *call;
+  struct rn_timer timer;
+  uint64_t pause_ns, bytes; /* after each item; taken so far */
+};
+
+static struct world_keys keys;
+static struct director_world world;
+static struct rn_quic_conn *conn;
+static struct reader readers[READERS + 1];
+static uint64_t uploaded;
+static const uint8_t item[ITEM_BYTES];
+
+/* ---- a source and a sink ---- */
+
+static void source_write(struct rn_call *c) {
+  while (rn_call_item(c, item, sizeof(item)) == RN_OK) {
+  }
+}
+
+static int sink_take(struct rn_call *c, const uint8_t *data, size_t len) {
+  (void)c, (void)data;
+  uploaded += len;
+  return RN_OK;
+}
+
+static const struct rn_handler source = {
+  .name = "source", .kind = RN_HANDLER_STREAMING, .open = source_write, .writable = source_write
+};
+static const struct rn_handler sink = { .name = "sink",
+                                        .kind = RN_HANDLER_STREAMING,
+                                        .item = sink_take };
+
+static void client_write(void *user, struct rn_rpc_client_call *call) {
+  (void)user;
+  while (rn_rpc_client_send(call, item, sizeof(item)) == RN_OK) {
+  }
+}
+
+static void client_take(void *user, struct rn_rpc_client_call *call, const uint8_t *data,
+                        size_t len) {
+  struct reader *r = user;
+  (void)data;
+  r->bytes += len;
+  if (r->pause_ns == 0)
+    return;
+  rn_rpc_client_pause(call);
+  rn_wheel_set(&world.client.base.wheel, &r->timer, net_now(world.net) + r->pause_ns);
+}
+
+static void client_go_on(struct rn_timer *t) {
+  rn_rpc_client_resume(RN_LIST_ENTRY(t, struct reader, timer)->call);
+}
+
+static void client_done(void *user, struct rn_rpc_client_call *call,
+                        const struct rn_rpc_result *result) {
+  struct reader *r = user;
+  (void)call;
+  r->call = NULL;
+  rn_wheel_cancel(&world.client.base.wheel, &r->timer);
+  if (result->status != NULL)
+    fail_msg("a call has ended: %.*s", (int)result->status->text_bytes, result->status->text);
+  if (result->err != RN_ERR_CANCEL)
+    fail_msg("a call has ended: %s", result->text);
+}
+
+static void open_stream(struct reader *r, bool up, uint64_t pause_ns) {
+  static const struct rn_rpc_stream_events down_events = { .item = client_take,
+                                                           .done = client_done };
+  static const struct rn_rpc_stream_events up_events = { .item = client_take,
+                                                         .writable = client_write,
+                                                         .done = client_done };
+  *r = (struct reader){ .pause_ns = pause_ns };
+  rn_timer_init(&r->timer, client_go_on);
+  assert_int_equal(rn_rpc_client_stream(world.client.client, conn, up ? "sink" : "source", 0,
+                                        up ? &up_events : &down_events, r, &r->call),
+                   RN_OK);
+  if (up)
+    client_write(r, r->call);
+}
+
+/* ---- the world ---- */
+
+static void run_for(uint64_t ns) { net_run(world.net, net_now(world.net) + ns, NULL, NULL); }
+
+static void as_a_node(struct peer *p, const struct rn_config *cfg) {
+  struct rn_quic_limits limits;
+  rn_quic_of_config(cfg, &limits, &p->params.config);
+  p->params.config.listen_port = 0;
+  p->params.config.max_udp_payload = 1452;
+  p->params.limits.streams = 8 * READERS;
+  p->params.limits.segs = limits.segs;
+  p->params.limits.bulk_segs = limits.bulk_segs;
+  p->params.limits.heap_bytes = limits.heap_bytes;
+}
+
+static void as_a_client(struct rpc_peer *p) {
+  struct rn_quic_config *cfg = &p->base.params.config;
+  cfg->first_stream_window = RN_RPC_CLIENT_FIRST_WINDOW;
+  cfg->stream_window = cfg->conn_window = RN_RPC_CLIENT_WINDOW;
+  cfg->send_bytes = RN_QUIC_SEND_BYTES;
+  cfg->send_bytes_most = RN_QUIC_SEND_BYTES_MOST;
+  cfg->max_ack_delay_ns = 5 * MS;
+  cfg->pmtud = true;
+  p->base.params.limits.streams = 2 * READERS;
+  p->base.params.limits.bulk_segs = 20000;
+  p->base.params.limits.heap_bytes = 64u << 20;
+  p->client_limits = (struct rn_rpc_client_limits){ .calls = 2 * READERS, .body_bytes = 1u << 30 };
+}
+
+static void prepare(void) {
+  static struct rn_config cfg;
+  rn_config_defaults(&cfg);
+  fixed_seed(1);
+  world_keys_init(&keys);
+  director_world_prepare(&world, &keys, 1, 1);
+  director_world_speak(&world, 3);
+  net_unchecked(world.net);
+  as_a_client(&world.client);
+  as_a_node(&world.dir.base, &cfg);
+  as_a_node(&world.workers[0].base, &cfg);
+  world.workers[0].server_limits.calls = world.dir.forward_params.limits.calls = 4 * READERS;
+  world.workers[0].server_limits.body_bytes = cfg.limits.request_buffer;
+  world.workers[0].server_limits.methods += 2;
+  world.dir.forward_params.limits.buffers = (80u << 20) / RN_FORWARD_BUFFER_BYTES;
+  world.dir.pool_params.config.waiters = world.dir.forward_params.limits.waits = 16 * READERS;
+  world.dir.routes[0] = (struct director_route){ "", { .timeout_ns = 60000 * MS }, { .tries = 1 } };
+}
+
+/* The queue in front of each link holds a round trip of the whole path. */
+static void start(const struct path *p) {
+  struct net_link link = { .rate_bytes_s = p->rate_bytes_s,
+                           .queue_ns = p->client_ns + p->worker_ns,
+                           .delay_ns = p->client_ns };
+  assert_true(director_world_start(&world, &link, 2000 * MS));
+  world.dir.host->link.delay_ns = 0;
+  world.workers[0].host->link.delay_ns = p->worker_ns;
+  assert_int_equal(rn_rpc_server_add(world.workers[0].server, &source), RN_OK);
+  assert_int_equal(rn_rpc_server_add(world.workers[0].server, &sink), RN_OK);
+  const struct rn_path path = { .local = world_addr(1, 4000), .remote = world.dir.workers[0].addr };
+  const struct rn_quic_dial dial = { .path = &path,
+                                     .server_name = "localhost",
+                                     .offer_blocks = true };
+  conn = world.conn;
+  if (p->direct)
+    assert_int_equal(rn_quic_connect_with(world.client.base.q, net_now(world.net), &dial, &conn),
+                     RN_OK);
+  run_for(1000 * MS);
+}
+
+static int end(void **state) {
+  (void)state;
+  for (size_t i = 0; i <= READERS; i++) {
+    if (readers[i].call != NULL)
+      rn_rpc_client_cancel(readers[i].call);
+  }
+  const char *left = director_world_end(&world, 10000 * MS, 60000 * MS);
+  if (left != NULL)
+    print_error("%s\n", left);
+  director_world_free(&world);
+  world_keys_fini(&keys);
+  return left != NULL;
+}
+
+/* The percentage of the link's rate that the items of one stream take, after its start. */
+static uint64_t filled(const struct path *p, uint64_t start_ns, uint64_t span_ns) {
+  struct reader *r = &readers[READERS];
+  open_stream(r, p->up, 0);
+  run_for(start_ns);
+  const uint64_t before = r->bytes + uploaded;
+  run_for(span_ns);
+  const uint64_t percent =
+      (r->bytes + uploaded - before) * 100000 / (span_ns / MS) / p->rate_bytes_s;
+  print_message("%u %% of the link\n", (unsigned)percent);
+  return percent;
+}
+
+static void fills(const struct path *p, uint64_t start_ns, uint64_t span_ns) {
+  prepare();
+  start(p);
+  assert_in_range(filled(p, start_ns, span_ns), 85, 100);
+}
+
+/* ---- cases ---- */
+
+#define FAR(name, ...)                                                                             \
+  TEST_WITH(name, NULL, end) {                                                                     \
+    fills(&(struct path){ .rate_bytes_s = 200 * MBIT, __VA_ARGS__ }, 3000 * MS, 2000 * MS);        \
+  }
+FAR(a_far_download, .client_ns = 50 * MS, .worker_ns = 50 * MS, .direct = true)
+FAR(a_far_upload, .client_ns = 50 * MS, .worker_ns = 50 * MS, .direct = true, .up = true)
+FAR(a_download_from_a_far_worker, .client_ns = 100 * US, .worker_ns = 100 * MS)
+FAR(an_upload_to_a_far_worker, .client_ns = 100 * US, .worker_ns = 100 * MS, .up = true)
+FAR(a_download_from_a_far_director, .client_ns = 100 * MS, .worker_ns = 100 * US)
+FAR(an_upload_to_a_far_director, .client_ns = 100 * MS, .worker_ns = 100 * US, .up = true)
+
+#define FAST(name, ...)                                                                            \
+  TEST_WITH(name, NULL, end) {                                                                     \
+    fills(                                                                                         \
+        &(struct path){                                                                            \
+            .rate_bytes_s = 25000 * MBIT, .client_ns = MS, .worker_ns = MS, __VA_ARGS__ },         \
+        40 * MS, 20 * MS);                                                                         \
+  }
+FAST(a_forwarded_download_at_25_gbit, .up = false)
+FAST(a_forwarded_upload_at_25_gbit, .up = true)
+
+TEST_WITH(late_packets_do_not_make_cubic_flood_the_link, NULL, end) {
+  const struct path p = { 20 * MBIT, 10 * MS, 10 * MS, .direct = true };
+  prepare();
+  start(&p);
+  struct net_link *link = &world.workers[0].host->link;
+  link->late = 0.01;
+  link->late_ns = 8 * MS;
+  assert_in_range(filled(&p, 1000 * MS, 13000 * MS), 50, 100);
+  print_message("%u of %u packets dropped\n", (unsigned)link->lost, (unsigned)link->sent);
+  assert_in_range(link->lost, 1, link->sent / 50);
+}
+
+/* Each reader takes an item in 10 s. The client's window is small only to spare the test's memory. */
+TEST_WITH(a_thousand_slow_readers_leave_room_for_a_fast_one, NULL, end) {
+  const struct path p = { 1000 * MBIT, 100 * US, 20 * MS, .direct = false };
+  prepare();
+  world.client.base.params.config.first_stream_window = 128u << 10;
+  start(&p);
+  for (size_t i = 0; i < READERS; i++)
+    open_stream(&readers[i], false, 10000 * MS);
+  run_for(3000 * MS);
+  for (size_t i = 0; i < READERS; i++)
+    assert_int_equal(readers[i].bytes, ITEM_BYTES);
+  const struct rn_quic *q = world.dir.base.q;
+  const struct rn_forward_stats *forward = rn_forward_stats(world.dir.forward);
+  const uint64_t held = (uint64_t)rn_slab_in_use(q->segs) * RN_QUIC_SEG_BYTES +
+                        (uint64_t)rn_slab_in_use(q->bulk_segs) * RN_QUIC_BULK_SEG_BYTES +
+                        forward->buffers * RN_FORWARD_BUFFER_BYTES;
+  print_message("the director holds %u bytes for each\n", (unsigned)(held / READERS));
+  assert_in_range(held / READERS, 1, RN_QUIC_FIRST_WINDOW);
+  assert_int_equal(forward->buffer_limit, 0);
+  assert_in_range(filled(&p, 500 * MS, 500 * MS), 85, 100);
+}
