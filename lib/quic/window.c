@@ -52,7 +52,8 @@ uint32_t rn_quic_stream_send_limit(const struct rn_quic_stream *s) {
     return cfg->send_bytes;
   const uint64_t end = rn_quic_stream_credit_end(s), credit = end > s->acked ? end - s->acked : 0;
   const uint64_t wanted = 2 * ngtcp2_min(ng->cstat.cwnd, credit);
-  return (uint32_t)ngtcp2_max(cfg->send_bytes, ngtcp2_min(wanted, cfg->send_bytes_most));
+  const uint32_t most = wanted < cfg->send_bytes_most ? (uint32_t)wanted : cfg->send_bytes_most;
+  return most > cfg->send_bytes ? most : cfg->send_bytes;
 }
 
 bool rn_quic_stream_has_plenty(const struct rn_quic_stream *s, size_t len) {
