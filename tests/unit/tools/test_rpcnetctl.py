@@ -47,6 +47,7 @@ class Node(threading.Thread):
         super().__init__(daemon=True)
         self.requests = []
         self.prefixes = []
+        self.refuses_repeats = True
         self.result = result or {}
         self.listener = socket.socket(socket.AF_UNIX)
         self.listener.bind(path)
@@ -67,7 +68,7 @@ class Node(threading.Thread):
             with client, client.makefile("rw") as stream:
                 asked = json.loads(stream.readline())
                 request = asked["request"]
-                again = request in self.requests and "prefix" not in asked
+                again = self.refuses_repeats and request in self.requests and "prefix" not in asked
                 self.requests.append(request)
                 if "prefix" in asked:
                     self.prefixes.append(asked["prefix"])
@@ -105,6 +106,16 @@ class CommandLine(unittest.TestCase):
         self.assertEqual((got.returncode, node.requests, json.loads(got.stdout)), (0, ["workers"], {"route": "echo"}))
         self.assertEqual(got.stderr, "rpcnetctl: warning: route is deprecated: use workers\n")
         self.assertEqual(run("--usage").stdout, run("--help").stdout)
+
+    def test_top_tells_a_queue_from_a_slow_connection(self):
+        trace = {"method": "job", "forwarded": True, "stage_ns": {"connect": 9e9, "worker": 1e9}}
+        for waiting, stage in (28, "queue"), (0, "connect"):
+            with tempfile.TemporaryDirectory() as where:
+                node = Node(f"{where}/socket", {"methods": [{"name": "job", "kind": "forwarded", "calls": 1, "waiting": waiting}], "calls": [trace]})
+                node.refuses_repeats = False
+                got = run("--socket", f"{where}/socket", "top", "--once")
+                node.close()
+            self.assertRegex(got.stdout, rf"job .* {stage} +forwarded")
 
     def test_calls_refuses_a_time_without_its_unit(self):
         for text in ("20", "ms", "-1s", "1e3ms", "nans", "2 s", "90000s"):

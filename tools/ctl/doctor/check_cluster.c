@@ -65,7 +65,9 @@ static bool is_alone(const struct rn_span *s, yyjson_val *cluster, struct rn_fin
   if (rn_json_number(cluster, "alive") != 1 || strlen(seeds) <= strlen("[]"))
     return false;
   rn_found(f, RN_CHECK_SLOW, "this node has found no other member at its seeds");
-  rn_wanted(f, "a node of the same cluster.name at one of %s, and UDP that passes both ways",
+  rn_wanted(f,
+            "UDP that passes both ways, certificates that both nodes trust and that cluster.peers "
+            "allows, and a node of the same cluster.name at one of %s",
             seeds);
   rn_command(f, "journalctl -u rpcnet -n 50");
   return true;

@@ -46,8 +46,8 @@ static void explain_workers(const struct rn_span *s, struct rn_finding *f, const
     rn_wanted(f, "healthy workers: the command says why each one is ejected");
   } else if (calls_at_workers(s) == 0) {
     rn_found_more(f, "no worker takes calls of %s from this director", name);
-    rn_wanted(f,
-              "a running service on the workers; if it is busy with other callers, more workers");
+    rn_wanted(f, "a running service on the workers: rpcnetctl apps on one of them shows it. If "
+                 "it runs, other callers hold all its places, so more workers");
   } else {
     rn_found_more(f, "the workers have no free place for %s", name);
     rn_wanted(f, "more workers, a faster method, or fewer calls. If workers idle, raise the "

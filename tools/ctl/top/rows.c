@@ -71,8 +71,11 @@ static void add_stage(yyjson_mut_doc *doc, yyjson_mut_val *row, yyjson_val *meth
       worst = sum_ns[s] > sum_ns[worst] ? s : worst;
     }
   }
+  /* The stage connect includes the wait for a place. */
+  const bool queues =
+      strcmp(stages[worst], "connect") == 0 && rn_top_number(method, "/waiting") > 0;
   if (sum_ns[worst] > 0)
-    yyjson_mut_obj_add_str(doc, row, "slowest_stage", stages[worst]);
+    yyjson_mut_obj_add_str(doc, row, "slowest_stage", queues ? "queue" : stages[worst]);
 }
 
 static const char *fill_methods(const struct rn_top_watch *w, yyjson_mut_doc *doc,
