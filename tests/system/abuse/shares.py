@@ -25,13 +25,15 @@ case("the same through a director", "director_calm", "director")(hold)
 
 
 def unread_items(name, on, shows, streams, acks=True, **how):
-    @case(shows, name, on, **({"quic_seg_exhausted": 1} if on == "alone" else {}))
+    counter = "rpc.stream_stalls" if acks else "quic.seg_exhausted"  # items without credit stop before the buffers are full
+
+    @case(shows, name, on, **({counter.replace(".", "_"): 1} if on == "alone" else {}))
     async def attack(a):
         b = await connect(a, acks, **how)
         await b.send(packed(stream_frame(i, COUNT) for i in range(streams)))
         a.sent = streams
         if on == "alone":
-            await a.wait(lambda: "quic.seg_exhausted" in a.grown(), "the send buffers do not fill")
+            await a.wait(lambda: counter in a.grown(), f"{counter} does not grow")
         await hold(a, b)
 
 
