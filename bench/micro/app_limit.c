@@ -37,6 +37,8 @@
 #include <unistd.h>
 
 #define BYTES_MAX  16384
+/* The application reads the real clock, and bench/guard may wait long for a processor. */
+#define TIMEOUT_NS UINT64_C(10800000000000)
 #define SLICE_NS   UINT64_C(1000000) /* the built-in echo and the application take turns */
 #define WARM_UP_NS UINT64_C(200000)
 #define SETTLE_NS  UINT64_C(20000) /* calls in this time after `start` are not counted */
@@ -279,7 +281,7 @@ static void start_module(struct bench *b) {
   b->topo = (struct rn_topo){
     .lcore_count = 1,
     .config = { .limits = { .calls = 4096, .connections = 64, .request_buffer = 64u << 20 },
-                .rpc.request_timeout_ns = 30000000000u,
+                .rpc.request_timeout_ns = TIMEOUT_NS,
                 .apps = { .grace_ns = 1000000000, .stall_ns = 1000000000, .waiting = 4096 } }
   };
   must(rn_ring_format(mem, &ring, rn_msg_schema(), 1), "ring");
@@ -538,6 +540,7 @@ int main(int argc, char **argv) {
   char path[64];
   b->bytes = o.bytes;
   pair_prepare(&b->pair, pki);
+  b->pair.server.server_config.request_timeout_ns = TIMEOUT_NS;
   pair_start(&b->pair, pki);
   start_module(b);
   listen_at(b, path, sizeof(path));
