@@ -241,7 +241,7 @@ TEST_WITH(late_packets_do_not_make_cubic_flood_the_link, NULL, end) {
   assert_in_range(link->lost, 1, link->sent / 50);
 }
 
-/* Each reader takes an item in 10 s. The client's window is small only to spare the test's memory. */
+/* Each reader takes an item in 10 s. A small window in the client spares the memory of the test. */
 TEST_WITH(a_thousand_slow_readers_leave_room_for_a_fast_one, NULL, end) {
   const struct path p = { 1000 * MBIT, 100 * US, 20 * MS, .direct = false };
   prepare();

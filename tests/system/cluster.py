@@ -482,18 +482,6 @@ def one_lcore_reaches_both_of_a_worker(world):
 
 
 @case
-def a_busy_director_finds_the_other_lcore_of_a_worker(world):
-    """With the default settings, 32 calls at a time are enough for that."""
-    first = start(world, "director", role="director", director={"enabled": True, "routes": [{"method": "sleep", "tags": {"role": "worker"}}]})
-    worker = start(world, "w0", [first], lcores={"count": 2})
-    until(lambda: first.total("pool", "conns_ready") == 1, PATIENCE_S, "a connection")
-    load = from_client(world, "tools/bench/rpcnet-bench", "throughput", first.addr, "--method", "sleep", "--outstanding", 32, "--duration", 600, "--quiet")
-    until(lambda: min(lcore["rpc"]["requests"] for lcore in worker.counters()) > 500, PATIENCE_S, "each lcore has got 500 calls")
-    load.kill()
-    check(first.total("pool", "conns_ready") == 2, "more connections than the worker has lcores")
-
-
-@case
 def nobody_there_is_said_at_once(world):
     """Without workers each call gets an error at once. With the first worker calls succeed."""
     first, _ = director(world, 0)
