@@ -36,7 +36,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define BYTES_MAX  16384
+#define BYTES_MAX 16384
 /* The application reads the real clock, and bench/guard may wait long for a processor. */
 #define TIMEOUT_NS UINT64_C(10800000000000)
 #define SLICE_NS   UINT64_C(1000000) /* the built-in echo and the application take turns */
