@@ -58,6 +58,10 @@ def wire_pod(place, layout, ip):
     network = ipaddress.ip_network(f"{ip}/{bits}", strict=False)
     router = str(network[1])
     nobody = "fe80::1" if six else "169.254.1.1"
+    if layout == "bridge":
+        host.ip(add_address(f"{router}/{bits}", "br0").replace("add ", "replace "))
+        place.ip("address flush dev eth0 scope global", add_address(f"{ip}/{bits}"), f"route add default via {router}")
+        return
     unplug(place)
     host.ip(f"route add {ip} dev {port}")
     if six:  # for the host's own solicitations

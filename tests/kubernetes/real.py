@@ -7,6 +7,8 @@ librpcnet, while the workers are scaled from 3 to 6 to 2, and workers and direct
   base      docker/kubernetes/base; the CNI plugin bridge; kube-proxy with iptables
   service   docker/kubernetes/service, on top of udp; the plugin ptp; kube-proxy with nftables. One update
             brings a service that never serves
+  drains    docker/kubernetes/base; the plugin bridge; kube-proxy with nftables. Instead of the scaling, pods
+            are deleted during a streaming call
 
   --shell   instead of the test, a shell with kubectl for the empty cluster of the case
 
@@ -18,6 +20,7 @@ Prints "ok NAME" or "not ok NAME: why" lines, and what happens after "#".
 
 example: tests/kubernetes/real.py base
 """
+import http.client
 import json
 import os
 import re
@@ -179,6 +182,73 @@ def is_ready(pod):
     return any(c["type"] == "Ready" and c["status"] == "True" for c in pod["status"].get("conditions", []))
 
 
+class Drain:
+    """Deletes a pod during a streaming call to it. A finalizer keeps the pod's status after its end."""
+
+    def __init__(self, deployment, pod, delete=None):
+        self.deployment, self.name, self.ip = deployment, pod["metadata"]["name"], pod["status"]["podIP"]
+        self.call = subprocess.Popen([*deployment.cluster.command, "exec", "--stdin", "caller", "--", "rpcnet-call", "--server-name", "rpcnet.rpcnet",
+                                      "--ca", "/ca/ca.crt", "--timeout", "600", "--stream", f"{self.ip}:8080", "echo_stream"],
+                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, bufsize=1)
+        deployment.cluster.callback(self.call.kill)
+        check(self.echoes() and self.health("accepts") == 200, f"{self.name} does not serve before its drain")
+        self.finalizers(["example.org/keep"])
+        deployment.kubectl(*(delete or ["delete", "pod", self.name, "--wait=false"]))
+        deployment.cluster.wait(lambda: self.echoes() and self.health("accepts") == 503, f"/health/accepts of {self.name} says no")
+
+    def finalizers(self, names):
+        self.deployment.kubectl("patch", "pod", self.name, "--type=merge", "--patch", json.dumps({"metadata": {"finalizers": names}}))
+
+    def health(self, page):
+        connection = http.client.HTTPConnection(self.ip, 9464, timeout=60)
+        connection.request("GET", f"/health/{page}")
+        return connection.getresponse().status
+
+    def echoes(self):
+        print("item", file=self.call.stdin)
+        return self.call.stdout.readline() == "item\n"
+
+    def outlast_the_announcement(self):
+        """The pod passes its probes, long after it has stopped taking new calls. Then the call ends."""
+        for _ in range(3):
+            self.deployment.caller.goes_on()
+            check([self.health(page) for page in ("ready", "live", "accepts")] == [200, 200, 503], f"{self.name} has the wrong health during its last call")
+            check(self.echoes(), f"the call to {self.name} was cut off")
+        out = self.call.communicate()[0]
+        check(self.call.returncode == 0, f"the call ended with {out}")
+
+    def end(self):
+        """Returns the pod's log. The kubelet would kill the node after the grace period, and the status would then be 137."""
+        cluster = self.deployment.cluster
+        ended = cluster.wait(lambda: cluster.get("pod", self.name, "--namespace", "rpcnet")["status"]["containerStatuses"][0]["state"].get("terminated"),
+                             f"{self.name} ends")
+        check(ended["exitCode"] == 0, f"{self.name} ended with {ended}")
+        self.finalizers([])
+        return "".join(log.read_text() for log in cluster.keep_pod_logs() if self.name in log.name)
+
+
+def drain(deployment, component, delete=None):
+    pod = Drain(deployment, deployment.pods(component)[0], delete)
+    if delete:
+        (new,) = (p for p in deployment.pods(component) if p["metadata"]["name"] != pod.name)
+        listed = json.loads(deployment.kubectl("exec", new["metadata"]["name"], "--", "rpcnetctl", "workers", deployment.method, "--json"))["workers"]
+        check(is_ready(new) and len(listed) == 3, f"the old director drains, and the new one has the workers {listed}")
+    pod.outlast_the_announcement()
+    pod.end()
+    deployment.wait_for_rollout()
+    deployment.check_calls(f"a {component} has drained", 3)
+
+
+def drains(cluster):
+    deployment = Deployment(cluster, "base", "reverse")
+    drain(deployment, "worker")
+    drain(deployment, "director", ["rollout", "restart", DIRECTORS])
+    deployment.caller.end()
+    endless = Drain(deployment, deployment.pods("worker")[1])
+    cluster.wait(lambda: not endless.echoes(), "the drain ends an endless call")
+    check("have not finished in time" in endless.end(), "the log does not say that a call was cut off")
+
+
 def base(cluster):
     deployment = Deployment(cluster, "base", "reverse")
     deployment.scale_and_update()
@@ -190,6 +260,9 @@ def service(cluster):
     of_base = cluster.kubectl("kustomize", "docker/kubernetes/base")
     warnings = cluster.kubectl("apply", "--dry-run=server", "--filename", "-", input=of_base)
     check('violate PodSecurity "restricted' in warnings, f"the level restricted is not in force: {warnings}")
+    status = deployment.kubectl("exec", DIRECTORS, "--", "cat", "/proc/1/status")
+    check(all(line in status for line in ("Uid:\t59800", "CapBnd:\t0000000000000000", "Seccomp:\t2")), status)
+    drain(deployment, "director", ["rollout", "restart", DIRECTORS])
     deployment.scale_and_update()
     old = {p["metadata"]["uid"] for p in deployment.pods("worker")}
     deployment.kubectl("set", "image", WORKERS, f"service={PAUSE_IMAGE}")
@@ -204,7 +277,7 @@ def service(cluster):
 
 
 # case: its function, CNI plugin, and mode of kube-proxy
-CASES = {"base": (base, "bridge", "iptables"), "service": (service, "ptp", "nftables")}
+CASES = {"base": (base, "bridge", "iptables"), "service": (service, "ptp", "nftables"), "drains": (drains, "bridge", "nftables")}
 
 
 def play(name, shell):

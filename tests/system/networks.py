@@ -209,7 +209,7 @@ class Rollout:
         self.addresses = (f"fd89::{n}" if version == 6 else f"10.89.0.{n}" for n in itertools.count(10))
         self.service, self.client, self.ips = next(self.addresses), world.place(), {}
         sysctl(world.bridge, ipv4__ip_forward=1, ipv6__conf__all__forwarding=1)
-        wire_pod(self.client, layout, next(self.addresses))
+        wire_pod(self.client, "ptp" if layout == "bridge" else layout, next(self.addresses))  # a bridge would bypass the DNAT
         self.workers = [self.start(f"worker{i}") for i in range(3)]
         self.director = self.start_director("first")
         self.lead_to(self.director)
@@ -311,7 +311,7 @@ def add_update(layout, version):
     long_case(one)
 
 
-for network in itertools.product(POD_NETWORKS, (4, 6)):
+for network in itertools.product((*POD_NETWORKS, "bridge"), (4, 6)):
     add_update(*network)
 
 
