@@ -453,13 +453,7 @@ static bool is_finished(const struct rn_lcore *lc) {
                           lc->now_ns >= lc->close_by_ns));
 }
 
-int rn_lcore_run(struct rn_lcore *lc) {
-  /* OpenSSL keeps paused handshakes per thread, so setup.c cannot do this. */
-  int err = rn_tls_thread_init(lc->topo->config.limits.signing_queue);
-  if (err != RN_OK) {
-    atomic_store_explicit(lc->stop, true, memory_order_relaxed);
-    return err;
-  }
+void rn_lcore_begin(struct rn_lcore *lc) {
   lc->stats.lcore.tls_jobs_max = rn_tls_thread_jobs();
   const struct rn_tsc_pair first = rn_tsc_read();
   rn_tsc_init(&lc->tsc, lc->tsc_hz, first.tsc, first.ns);
@@ -481,27 +475,40 @@ int rn_lcore_run(struct rn_lcore *lc) {
   say_state(lc, RN_PORT_STATE_NONE);
   publish(lc);
   rn_control_ready(lc);
-  while (!is_finished(lc)) {
-    bool busy = lcore_turn(lc);
-    const uint64_t start = lc->now_ns, now = clock_ns(lc), took = now - start;
-    set_now(lc, now);
-    lc->stats.lcore.turns++;
-    if (busy) {
-      lc->stats.lcore.busy_turns++;
-      lc->stats.lcore.busy_ns += took;
-      record_turn(lc, took);
-      rn_idle_worked(&lc->idle, start, now);
-      if (lc->hands_over)
-        hand_over_core(lc);
-    } else if (lc->gather.waits) {
-      lc->stats.lcore.idle_ns += took;
-      lc->stats.lcore.gather_ns += took;
-    } else {
-      idle(lc, took);
-      set_now(lc, clock_ns(lc));
-      lc->stats.lcore.idle_ns += took + (lc->now_ns - now);
-    }
+}
+
+void rn_lcore_step(struct rn_lcore *lc) {
+  bool busy = lcore_turn(lc);
+  const uint64_t start = lc->now_ns, now = clock_ns(lc), took = now - start;
+  set_now(lc, now);
+  lc->stats.lcore.turns++;
+  if (busy) {
+    lc->stats.lcore.busy_turns++;
+    lc->stats.lcore.busy_ns += took;
+    record_turn(lc, took);
+    rn_idle_worked(&lc->idle, start, now);
+    if (lc->hands_over)
+      hand_over_core(lc);
+  } else if (lc->gather.waits) {
+    lc->stats.lcore.idle_ns += took;
+    lc->stats.lcore.gather_ns += took;
+  } else {
+    idle(lc, took);
+    set_now(lc, clock_ns(lc));
+    lc->stats.lcore.idle_ns += took + (lc->now_ns - now);
   }
+}
+
+int rn_lcore_run(struct rn_lcore *lc) {
+  /* OpenSSL keeps paused handshakes per thread, so setup.c cannot do this. */
+  int err = rn_tls_thread_init(lc->topo->config.limits.signing_queue);
+  if (err != RN_OK) {
+    atomic_store_explicit(lc->stop, true, memory_order_relaxed);
+    return err;
+  }
+  rn_lcore_begin(lc);
+  while (!is_finished(lc))
+    rn_lcore_step(lc);
   publish(lc);
   return is_lost(lc) ? RN_ERR_NOENT : RN_OK;
 }

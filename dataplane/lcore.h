@@ -164,6 +164,10 @@ void rn_lcore_handshake_step(void *ctx, bool begins);
  * RN_ERR_CRYPTO: TLS cannot be set up on the thread. *stop is set then: a node does not run without
  * one of its lcores. */
 int rn_lcore_run(struct rn_lcore *lc);
+/* The parts of rn_lcore_run, for bench/micro/path, where several lcores take turns in one thread.
+ * A step is one turn, and the wait for work after an idle turn. */
+void rn_lcore_begin(struct rn_lcore *lc);
+void rn_lcore_step(struct rn_lcore *lc);
 
 /* eal_start.c: turn them on before EAL starts, and off afterwards. */
 void rn_eal_shortcuts(bool on);
