@@ -77,7 +77,8 @@ struct bench_options {
   uint64_t p99_ns;   /* capacity: highest p99 that is allowed */
   uint64_t timeout_ns;
   uint64_t spin_ns;
-  bool stream; /* one streaming call per connection, items instead of calls */
+  uint64_t tick_ns; /* open loop: sleep after each burst; 0: none */
+  bool stream;      /* one streaming call per connection, items instead of calls */
   /* handshake: offer tickets; make one call on each connection; make it as early data */
   bool resume, call, early;
   bool json, quiet, cue;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define NS_PER_S     UINT64_C(1000000000)
 #define CONNECT_NS   (15 * NS_PER_S)
@@ -335,6 +336,17 @@ static void note_idle(struct engine *e, uint64_t began_ns, uint64_t wait_ns) {
     e->r->client_idle_s += (double)(took_ns < wait_ns ? took_ns : wait_ns) / 1e9;
 }
 
+/* Sends the calls that are due, reads all answers, and then sleeps whatever comes. */
+static void tick(struct engine *e) {
+  do
+    rn_client_step(e->client, 0);
+  while (rn_client_behind(e->client) && rn_client_now() < e->part->end_ns);
+  const uint64_t began_ns = rn_client_now();
+  nanosleep(&(struct timespec){ .tv_nsec = (long)e->o->tick_ns }, NULL);
+  e->looked_ns = began_ns;
+  note_idle(e, began_ns, e->o->tick_ns);
+}
+
 static void one_turn(struct engine *e) {
   const uint64_t began_ns = e->now_ns;
   uint64_t wait = IDLE_WAIT_NS;
@@ -350,6 +362,10 @@ static void one_turn(struct engine *e) {
   }
   if (e->o->beside_bytes > 0)
     top_up_beside(e);
+  if (e->o->tick_ns > 0) {
+    tick(e);
+    return;
+  }
   /* A turn with nothing to do lasts until something comes. Only the time beyond that is the
    * client's own. */
   if (!rn_client_step(e->client, wait)) {

@@ -31,6 +31,7 @@ enum {
   OPT_STREAM,
   OPT_PORT,
   OPT_SPIN,
+  OPT_TICK,
   OPT_CORES,
   OPT_P99,
   OPT_TIME,
@@ -95,6 +96,10 @@ static const struct argp_option options[] = {
   { "timeout", OPT_TIMEOUT, "SECONDS", 0, "how long a call may take, or the next item (default 30)",
     0 },
   { "spin", OPT_SPIN, "US", 0, "busy-poll for answers this long before sleeping (default 50)", 0 },
+  { "tick", OPT_TICK, "US", 0,
+    "load, capacity: sleep this long after each burst of calls and answers, so that other programs "
+    "on the core can run. The latency includes the sleep (default 0)",
+    0 },
   { "ca", OPT_CA, "FILE", 0,
     "verify the server with this PEM certificate (default: only your own rpcnetd --dev is "
     "verified)",
@@ -243,6 +248,9 @@ static void check_together(const struct bench_options *o, struct argp_state *sta
     argp_error(state, "--port has %u queues at most, one for each of --cores", BENCH_QUEUES_MAX);
   if (o->mtu != 0 && o->port == NULL)
     argp_error(state, "--mtu goes with --port; a UDP socket finds the MTU by itself");
+  if (o->tick_ns != 0 &&
+      ((o->mode != BENCH_LOAD && o->mode != BENCH_CAPACITY) || o->library != BENCH_NO_LIBRARY))
+    argp_error(state, "--tick goes with load and capacity, without --library or --cluster");
   if (o->cue && o->mode == BENCH_CAPACITY)
     argp_error(state, "--cue does not go with capacity");
   if (o->beside_bytes != 0 && (o->mode == BENCH_HANDSHAKE || o->mode == BENCH_CAPACITY ||
@@ -371,6 +379,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     break;
   case OPT_SPIN:
     o->spin_ns = (uint64_t)(number(state, "--spin", arg, 0, 1e6) * 1e3);
+    break;
+  case OPT_TICK:
+    o->tick_ns = (uint64_t)(number(state, "--tick", arg, 0, 1e5) * 1e3);
     break;
   case OPT_CA:
     o->ca_file = arg;
