@@ -263,6 +263,24 @@ static void hand_over_core(struct rn_lcore *lc) {
   lc->stats.lcore.idle_ns += lc->now_ns - before;
 }
 
+/* Sleeps for the rest of the tick, after a turn that has received `frames`. That is no gap between
+ * arrivals either. */
+static void wait_for_tick(struct rn_lcore *lc, uint32_t frames, uint64_t took_ns) {
+  const uint64_t before = lc->now_ns;
+  const bool has_more = frames == FULL_BURST || frames >= RN_LINK_BURST / 2;
+  if (has_more || lc->gather.waits || rn_quic_tx_pending(lc->quic) || rn_link_waiting(lc->link))
+    return;
+  const uint64_t ns = rn_tick_sleep_ns(&lc->tick, lc->topo->config.lcores.tick_ns, took_ns);
+  if (ns == 0)
+    return;
+  (void)ppoll(NULL, 0, &(struct timespec){ .tv_nsec = (long)ns }, NULL);
+  set_now(lc, clock_ns(lc));
+  rn_idle_worked(&lc->idle, before, lc->now_ns);
+  lc->stats.lcore.ticks++;
+  lc->stats.lcore.idle_ns += lc->now_ns - before;
+  lc->stats.lcore.sleep_ns += lc->now_ns - before;
+}
+
 /* ---- the loop ---- */
 
 void rn_lcore_handshake_step(void *ctx, bool begins) {
@@ -318,6 +336,7 @@ static size_t lcore_receive(struct rn_lcore *lc) {
   size_t frames, n = rn_link_rx(lc->link, lc->now_ns, &dgrams, &frames);
   spent(lc, RN_TURN_RX, frames);
   lc->turns.turn.frames = (uint32_t)frames;
+  rn_tick_received(&lc->tick, (uint32_t)frames);
   if (frames >= FULL_BURST)
     rn_quic_behind(lc->quic, lc->now_ns, frames);
   else
@@ -483,12 +502,15 @@ void rn_lcore_step(struct rn_lcore *lc) {
   set_now(lc, now);
   lc->stats.lcore.turns++;
   if (busy) {
+    const uint32_t frames = lc->turns.turn.frames;
     lc->stats.lcore.busy_turns++;
     lc->stats.lcore.busy_ns += took;
     record_turn(lc, took);
     rn_idle_worked(&lc->idle, start, now);
     if (lc->hands_over)
       hand_over_core(lc);
+    else if (lc->topo->config.lcores.tick_ns != 0)
+      wait_for_tick(lc, frames, took);
   } else if (lc->gather.waits) {
     lc->stats.lcore.idle_ns += took;
     lc->stats.lcore.gather_ns += took;

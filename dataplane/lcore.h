@@ -36,6 +36,7 @@
 #include "dataplane/port/link.h"
 #include "dataplane/settings.h"
 #include "dataplane/steer.h"
+#include "dataplane/tick.h"
 #include "dataplane/trace.h"
 #include "dataplane/tsc.h"
 #include "dataplane/turns.h"
@@ -78,6 +79,7 @@ struct rn_lcore {
   struct rn_tracer tracer;
   struct rn_idle idle;
   struct rn_gather gather;
+  struct rn_tick tick;
   bool hands_over;    /* the last turn did not send: the core is handed over first (idle.h) */
   uint64_t unsent_ns; /* start of the turn that made the oldest answers that are not sent */
   struct rn_turns turns;

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "cluster/balance/batching.h"
 #include "cluster/balance/methods_priv.h"
 #include "util/err.h"
 #include "util/layout.h"
@@ -162,6 +163,7 @@ int rn_bal_adopt(struct rn_bal *b, const struct rn_worker_set *snapshot) {
   carry_over(b, snapshot);
   b->snapshot = snapshot;
   b->version = snapshot->version;
+  b->batch_count = 0;
   b->dirty = true;
   return RN_OK;
 }
@@ -398,6 +400,10 @@ __attribute__((noinline)) static uint32_t choose_filtered(struct rn_bal *b, stru
 
 /* ---- calls ---- */
 
+static bool may_batch(const struct rn_bal *b, const struct rn_bal_ask *ask) {
+  return b->cfg.batch > 1 && b->cfg.strategy->batches && ask->method != NULL && !ask->streaming;
+}
+
 static void balance_begin(struct rn_bal *b, uint32_t idx, const struct rn_bal_ask *ask,
                           uint64_t method, struct rn_bal_ticket *t) {
   struct item *it = &b->items[idx];
@@ -409,7 +415,12 @@ static void balance_begin(struct rn_bal *b, uint32_t idx, const struct rn_bal_as
                                .affinity = (uint16_t)(ask->affinity >> 48 ^ ask->affinity),
                                .idx = (uint16_t)idx,
                                .slot = b->slots[idx] };
-  t->counted = rn_load_begin(b->load, t->slot, it->key, &t->generation);
+  t->may_be_slow = !may_batch(b, ask) || batch_most(b, idx, method, ask->now_ns) == 0;
+  t->counted = rn_load_begin(b->load, t->slot, it->key, t->may_be_slow, &t->generation);
+  if (it->open_count == 0)
+    it->moved_ns = ask->now_ns;
+  if (may_batch(b, ask))
+    t->among = it->open_count < UINT16_MAX ? (uint16_t)(it->open_count + 1) : UINT16_MAX;
   b->stats.uncounted += !t->counted;
   it->open_count++;
   b->open_count++;
@@ -459,11 +470,21 @@ int rn_bal_pick(struct rn_bal *b, const struct rn_bal_ask *ask, struct rn_bal_ti
     b->stats.none++;
     return RN_ERR_NOENT;
   }
-  uint32_t idx;
-  if (ask->filter == NULL)
+  uint32_t idx = b->batch_idx;
+  b->epoch = b->is_quick ? rn_load_epoch(ask->now_ns) : RN_LOAD_EXACT;
+  if (ask->filter != NULL) {
+    if ((idx = choose_filtered(b, m, set, ask)) == UINT32_MAX)
+      return RN_ERR_AGAIN;
+  } else if (!may_batch(b, ask)) {
     idx = m != NULL ? choose_for_method(b, m, set, ask) : choose(b, set, ask);
-  else if ((idx = choose_filtered(b, m, set, ask)) == UINT32_MAX)
-    return RN_ERR_AGAIN;
+  } else if (batch_goes_on(b, set, key, ask->now_ns) &&
+             (m == NULL || !method_has_had_share(b, m, set, idx))) {
+    b->batch_count++;
+    b->stats.batched++;
+  } else {
+    idx = m != NULL ? choose_for_method(b, m, set, ask) : choose(b, set, ask);
+    batch_begin(b, idx, ask->now_ns);
+  }
   b->stats.picks++;
   b->stats.panic += b->panic;
   /* Without b->away, the usual set holds the near workers, if the snapshot has any. */
@@ -510,6 +531,10 @@ void rn_bal_answered(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t now_ns)
     return;
   const uint64_t took_ns = now_ns > t->begin_ns ? now_ns - t->begin_ns : 0;
   ewma_add(b, it, took_ns, now_ns);
+  it->moved_ns = now_ns;
+  b->is_quick = b->typical_ns < (double)RN_BATCH_QUICK_NS;
+  if (t->among > 0)
+    batch_answered(b, it, t, took_ns, now_ns);
   if (b->cfg.strategy->uses_reports)
     least_load_answered(b, it, took_ns, now_ns);
   result(b, it, t, true, now_ns);
@@ -527,7 +552,7 @@ void rn_bal_replied(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_reply
 void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome outcome,
                  uint64_t now_ns) {
   if (t->counted)
-    rn_load_end(b->load, t->slot, t->generation);
+    rn_load_end(b->load, t->slot, t->may_be_slow, t->generation);
   RN_ASSERT(b->in_flight > 0);
   b->in_flight--;
   struct item *it = item_of(b, t);
@@ -540,12 +565,15 @@ void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome 
   const bool bad = outcome == RN_BAL_BAD;
   if (outcome == RN_BAL_LATE || (outcome == RN_BAL_GIVEN_UP && !t->answered))
     method_silent(b, t, now_ns);
-  else if (outcome == RN_BAL_CANCELLED && load_of(b, idx) == 0)
+  else if (outcome == RN_BAL_CANCELLED && rn_load_sum(b->load, t->slot) == 0)
     method_reconsider(b, t, now_ns);
   if (t->method_probe)
     method_probe_lost(b, it, t, now_ns);
   if (outcome == RN_BAL_GOOD)
     rn_bal_answered(b, t, now_ns);
+  else if (t->among > 0 && !t->answered &&
+           (outcome != RN_BAL_GIVEN_UP || now_ns > t->begin_ns + RN_BATCH_SLOW_NS))
+    batch_unanswered(b, it, t, now_ns);
   it->open_count--;
   b->open_count--;
   b->set_open -= set_has(&b->set, idx) && !b->dirty;
@@ -566,7 +594,7 @@ void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome 
 }
 
 bool rn_bal_starved(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t since_ns, uint64_t now_ns) {
-  const bool counts = load_of(b, t->idx) <= 1;
+  const bool counts = rn_load_sum(b->load, t->slot) <= 1;
   t->begin_ns = since_ns;
   rn_bal_done(b, t, counts ? RN_BAL_GIVEN_UP : RN_BAL_CANCELLED, now_ns);
   return counts;

@@ -21,6 +21,8 @@
  *   6  with a filter, rule 5 gives way if the filter allows no other worker. But a suspect with
  *      errors in a row then gets its calls after growing pauses: it is always free, and would
  *      empty the queue
+ *   7  with `batch`, a quick unary call follows the last one of the same now_ns to its worker
+ *      (util/batch.h), unless that worker has a call of any route or lcore that may be slow
  *
  * If rules 1 to 3 leave RN_BAL_DIVIDE_FROM workers or more, the lcores divide them, so that each
  * needs connections only to its part. A call goes outside the part only if it has no worker left
@@ -78,6 +80,7 @@ struct rn_bal_strategy {
   void (*changed)(struct rn_bal *b);
   bool uses_affinity; /* pick reads ask->affinity */
   bool uses_reports;  /* pick reads what rn_bal_reported was told */
+  bool batches;       /* rule 7 applies */
 };
 
 /* rn_bal_round_robin and so on. The index of the table is enum rn_strategy. */
@@ -90,6 +93,7 @@ const char *rn_bal_strategy_name(const struct rn_bal_strategy *strategy);
 struct rn_bal_config {
   const struct rn_bal_strategy *strategy;
   bool near_first;
+  uint8_t batch;        /* the most calls of a batch; 0 or 1: no batches */
   uint16_t part, parts; /* this lcore, and how many divide the workers; parts 0: none do */
   uint32_t max_open;    /* calls of this route on this lcore; 0: no limit */
   uint64_t decay_ns;    /* p2c_ewma, least_load: how long a slow answer is remembered; above 0 */
@@ -107,9 +111,11 @@ struct rn_bal_ticket {
   uint16_t slot;
   uint16_t method_bytes;
   uint16_t affinity; /* a part of rn_bal_ask.affinity */
-  bool counted;      /* in struct rn_load */
-  bool probe, method_probe;
-  bool answered;
+  uint16_t among;    /* the worker's open calls with this one; 0: it teaches nothing on batches */
+  bool counted : 1;  /* in struct rn_load */
+  bool may_be_slow : 1;
+  bool probe : 1, method_probe : 1;
+  bool answered : 1;
 };
 
 enum rn_bal_reply {
@@ -135,10 +141,11 @@ enum rn_bal_outcome {
 
 struct rn_bal_stats {
   uint64_t picks;
-  uint64_t none;  /* RN_ERR_NOENT */
-  uint64_t limit; /* RN_ERR_LIMIT */
-  uint64_t again; /* picks that left out a worker that the call had tried */
-  uint64_t panic; /* picks with ejection ignored */
+  uint64_t batched; /* picks by rule 7 */
+  uint64_t none;    /* RN_ERR_NOENT */
+  uint64_t limit;   /* RN_ERR_LIMIT */
+  uint64_t again;   /* picks that left out a worker that the call had tried */
+  uint64_t panic;   /* picks with ejection ignored */
   /* Picks outside our zone with near_first, although the snapshot has workers in our zone. */
   uint64_t spilled;
   uint64_t ejected;

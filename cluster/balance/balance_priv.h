@@ -1,9 +1,11 @@
 /* cluster/balance/balance_priv.h: what balance.c and the strategies share. */
 #pragma once
 #include "cluster/balance/balance.h"
+#include "util/batch.h"
 #include "util/rng.h"
 
 #define SET_WORDS (RN_BAL_WORKERS_MAX / 64)
+#define PAIRS     256U
 
 /* A set of indices in the snapshot, stored twice: in order, and as bits. */
 struct rn_bal_set {
@@ -28,6 +30,7 @@ struct item {
   uint64_t since;     /* version of the snapshot that added the worker */
   double ewma_ns;     /* 0: nothing yet */
   uint64_t heard_ns;  /* when ewma_ns was last updated */
+  uint64_t moved_ns;  /* when it last answered, or got a call while it had none */
   uint64_t result_ns; /* how long its last result took */
   uint64_t turn;      /* weighted.c: its next turn */
   uint32_t open_count;
@@ -37,6 +40,12 @@ struct item {
   /* Differs when the worker has come back, or has another offer: it runs other programs then. */
   uint64_t life;
   struct rn_offer offered; /* all that the worker has offered since it was added */
+};
+
+/* batching.h: how quick a method is at a worker. */
+struct pair {
+  uint64_t tag;
+  struct rn_batch batch;
 };
 
 /* weighted.c: a binary heap by turn. */
@@ -59,6 +68,8 @@ struct rn_bal {
   bool divided;       /* set holds only this lcore's part */
   bool watching;      /* `methods` is in use */
   bool offers_differ; /* not all workers have, and have had, the same offer */
+  bool is_quick;      /* the route's answers are, so old counts of other lcores do no harm */
+  uint32_t epoch;     /* of the last pick, for rn_load_recent */
   uint64_t method_seed;
   uint32_t open_count; /* calls of the workers in the snapshot */
   uint32_t set_open;   /* calls of the workers in set */
@@ -71,8 +82,10 @@ struct rn_bal {
   struct rn_rng rng;
   /* round_robin.c: index of the next worker. least_connections.c: where to begin in the set. */
   uint32_t cursor;
-  uint64_t turn_now; /* weighted.c: the turn of the last pick */
-  double typical_ns; /* an average answer of this route; 0: there was none */
+  uint64_t turn_now;               /* weighted.c: the turn of the last pick */
+  double typical_ns;               /* an average answer of this route; 0: there was none */
+  uint64_t batch_ns;               /* the turn of the present batch */
+  uint32_t batch_idx, batch_count; /* count 0: there is none */
   struct rn_bal_stats stats;
 
   struct rn_bal_set rest;   /* for a pick that leaves out workers */
@@ -85,11 +98,12 @@ struct rn_bal {
   uint64_t *ring;     /* consistent_hash.c: the snapshot's ring with the points of set alone */
   uint16_t *ring_first;
   struct item *spare; /* second array for items: the two are swapped at each adopt */
+  struct pair pairs[PAIRS];
 };
 
-/* Calls that the worker has open over all lcores. */
+/* Calls that the worker has open over all lcores, for a strategy. */
 static inline uint32_t load_of(const struct rn_bal *b, uint32_t idx) {
-  return rn_load_sum(b->load, b->slots[idx]);
+  return rn_load_recent(b->load, b->slots[idx], b->epoch).open_count;
 }
 
 static inline bool set_has(const struct rn_bal_set *s, uint32_t idx) {

@@ -26,4 +26,4 @@ static uint32_t pick(struct rn_bal *b, const struct rn_bal_set *set, const struc
   return set->at[best_at];
 }
 
-const struct rn_bal_strategy rn_bal_least_connections = { .pick = pick };
+const struct rn_bal_strategy rn_bal_least_connections = { .pick = pick, .batches = true };

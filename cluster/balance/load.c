@@ -46,9 +46,25 @@ int rn_load_init(void *mem, void *shared, uint32_t lcores, uint32_t slots, uint3
   return RN_OK;
 }
 
+static uint32_t shown(const struct rn_load_slot *s) {
+  return s->open_count | (s->slow_count > 0 ? RN_LOAD_SLOW : 0);
+}
+
 /* Publishes the slot's count. Only this lcore writes it, so no locked instruction is needed. */
 static void show(struct rn_load *l, uint32_t slot) {
-  atomic_store_explicit(&l->mine[slot], l->slot[slot].open_count, memory_order_relaxed);
+  atomic_store_explicit(&l->mine[slot], shown(&l->slot[slot]), memory_order_relaxed);
+}
+
+void rn_load_read(struct rn_load *l, uint32_t slot, uint32_t epoch) {
+  uint32_t sum = 0, any = 0;
+  for (uint32_t i = 0; i < l->lcores; i++) {
+    const _Atomic uint32_t *at = &l->all[(size_t)i * l->stride + slot];
+    const uint32_t count = i != l->lcore_idx ? atomic_load_explicit(at, memory_order_relaxed) : 0;
+    sum += count;
+    any |= count;
+  }
+  l->slot[slot].epoch = epoch;
+  l->slot[slot].others = (struct rn_load_calls){ sum & ~RN_LOAD_SLOW, (any & RN_LOAD_SLOW) != 0 };
 }
 
 void rn_load_claim(struct rn_load *l, uint32_t slot, uint64_t key) {
@@ -57,22 +73,24 @@ void rn_load_claim(struct rn_load *l, uint32_t slot, uint64_t key) {
     return;
   l->taken_over += s->open_count > 0;
   s->key = key;
-  s->open_count = 0;
+  s->open_count = s->slow_count = 0;
   s->generation++;
   show(l, slot);
 }
 
-bool rn_load_begin(struct rn_load *l, uint32_t slot, uint64_t key, uint32_t *generation) {
+bool rn_load_begin(struct rn_load *l, uint32_t slot, uint64_t key, bool may_be_slow,
+                   uint32_t *generation) {
   struct rn_load_slot *s = &l->slot[slot];
   if (s->key != key)
     return false;
   s->open_count++;
+  s->slow_count += may_be_slow;
   show(l, slot);
   *generation = s->generation;
   return true;
 }
 
-void rn_load_end(struct rn_load *l, uint32_t slot, uint32_t generation) {
+void rn_load_end(struct rn_load *l, uint32_t slot, bool may_be_slow, uint32_t generation) {
   struct rn_load_slot *s = &l->slot[slot];
   if (s->generation != generation) {
     l->stale++;
@@ -80,6 +98,7 @@ void rn_load_end(struct rn_load *l, uint32_t slot, uint32_t generation) {
   }
   RN_ASSERT(s->open_count > 0);
   s->open_count--;
+  s->slow_count -= may_be_slow;
   show(l, slot);
 }
 
@@ -89,7 +108,8 @@ int rn_load_check(const struct rn_load *l) {
     return RN_ERR_STATE;
   for (uint32_t i = 0; i < l->slots; i++) {
     const struct rn_load_slot *s = &l->slot[i];
-    if (atomic_load_explicit(&l->mine[i], memory_order_relaxed) != s->open_count ||
+    if (atomic_load_explicit(&l->mine[i], memory_order_relaxed) != shown(s) ||
+        s->slow_count > s->open_count ||
         (s->generation == 0 && (s->key != 0 || s->open_count != 0)))
       return RN_ERR_STATE;
   }

@@ -4,7 +4,8 @@
  *            lcore 1   [slot 0][slot 1] ...       written by lcore 1 alone
  *
  * A worker's sum is one relaxed load per lcore: it can be a call behind, never torn. Each lcore
- * begins on a cache line of its own.
+ * begins on a cache line of its own. Reading a count that has changed takes that line from another
+ * core, so for quick calls an lcore reads the others' counts only once in each epoch.
  *
  * A slot is a place in these arrays, the same for all routes. Control gives a slot to a worker for
  * as long as it knows the worker. When another worker gets the slot, each lcore counts from 0
@@ -17,6 +18,14 @@
 
 #define RN_LOAD_LCORES_MAX 256u
 #define RN_LOAD_SLOTS_MAX  8192u
+#define RN_LOAD_SLOW       0x80000000u /* in a shared count: one of these calls may be slow */
+#define RN_LOAD_EXACT      0u          /* in place of an epoch */
+
+/* A worker's calls. */
+struct rn_load_calls {
+  uint32_t open_count;
+  bool has_slow;
+};
 
 /* Private to an lcore. The lcore uses the shared memory for sums only, and never relies on it
  * otherwise. */
@@ -24,6 +33,9 @@ struct rn_load_slot {
   uint64_t key; /* of the worker; 0: none yet */
   uint32_t open_count;
   uint32_t generation; /* number of workers that this lcore has seen in the slot */
+  uint32_t slow_count; /* of open_count */
+  uint32_t epoch;      /* in which `others` was read */
+  struct rn_load_calls others;
 };
 
 /* The counts of one lcore. */
@@ -54,16 +66,34 @@ void rn_load_claim(struct rn_load *l, uint32_t slot, uint64_t key);
 
 /* A call begins. Pass *generation to rn_load_end. False, and nothing is counted, when another
  * worker has the slot. slot < slots. */
-bool rn_load_begin(struct rn_load *l, uint32_t slot, uint64_t key, uint32_t *generation);
-/* The call ends. slot and generation: as in rn_load_begin. */
-void rn_load_end(struct rn_load *l, uint32_t slot, uint32_t generation);
+bool rn_load_begin(struct rn_load *l, uint32_t slot, uint64_t key, bool may_be_slow,
+                   uint32_t *generation);
+/* The call ends. The arguments are those of rn_load_begin. */
+void rn_load_end(struct rn_load *l, uint32_t slot, bool may_be_slow, uint32_t generation);
 
 /* Open calls of the slot's worker, over all lcores. slot < slots. */
 static inline uint32_t rn_load_sum(const struct rn_load *l, uint32_t slot) {
   uint32_t sum = 0;
   for (uint32_t i = 0; i < l->lcores; i++)
     sum += atomic_load_explicit(&l->all[(size_t)i * l->stride + slot], memory_order_relaxed);
-  return sum;
+  return sum & ~RN_LOAD_SLOW;
+}
+
+/* An epoch lasts 131 us. Never RN_LOAD_EXACT. */
+static inline uint32_t rn_load_epoch(uint64_t now_ns) { return (uint32_t)(now_ns >> 16) | 1; }
+
+/* Internal: reads the other lcores' counts of a slot. */
+void rn_load_read(struct rn_load *l, uint32_t slot, uint32_t epoch);
+
+/* The calls of the slot's worker: those of this lcore as they are now, and those of the others as
+ * they were in this epoch. slot < slots. */
+static inline struct rn_load_calls rn_load_recent(struct rn_load *l, uint32_t slot,
+                                                  uint32_t epoch) {
+  const struct rn_load_slot *s = &l->slot[slot];
+  if (l->lcores > 1 && (s->epoch != epoch || epoch == RN_LOAD_EXACT))
+    rn_load_read(l, slot, epoch);
+  return (struct rn_load_calls){ s->open_count + s->others.open_count,
+                                 s->slow_count > 0 || s->others.has_slow };
 }
 
 /* Checks that the shared counts are our own counts. RN_OK or RN_ERR_STATE. Slow. */

@@ -535,7 +535,7 @@ static int message(void *self, const struct rn_msg *m) {
 }
 
 static void configure(void *self, const struct rn_module_env *env) {
-  (void)env;
+  ((struct apps *)self)->admission.batch = env->topo->config.apps.batch;
   apps_methods_configure(self);
 }
 

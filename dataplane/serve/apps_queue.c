@@ -281,6 +281,10 @@ static bool keeps_up(void *ctx, uint32_t runner) {
   return rn_list_empty(&app->ready) && rn_ring_used(&app->down) < a->admission.runners[runner].easy;
 }
 
+static bool sleeps(void *ctx, uint32_t runner) {
+  return rn_ring_sleeps(&((struct apps *)ctx)->apps[runner].down);
+}
+
 static bool has_many(void *ctx, struct rn_entry *e, uint32_t most) {
   struct apps *a = ctx;
   struct app_call *c = call_at(e);
@@ -305,6 +309,7 @@ void apps_queue_init(struct apps *a, void *places, uint64_t *distrusted) {
                                                .end = on_end,
                                                .rtt_ns = rtt_ns,
                                                .keeps_up = keeps_up,
+                                               .sleeps = sleeps,
                                                .has_many = has_many,
                                                .is_demoted = is_demoted };
   rn_timer_init(&a->slow, on_slow);
@@ -318,6 +323,7 @@ void apps_queue_init(struct apps *a, void *places, uint64_t *distrusted) {
                                                    .distrusted = distrusted,
                                                    .ops = &ops,
                                                    .ctx = a });
+  a->admission.batch = a->env->topo->config.apps.batch;
 }
 
 /* ---- metrics ---- */

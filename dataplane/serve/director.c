@@ -132,6 +132,7 @@ void add_balancer(struct rn_director_stats *s, const struct rn_bal *b) {
   const struct rn_bal_stats *from = rn_bal_stats(b);
   s->picks += from->picks;
   s->picks_none += from->none;
+  s->batched += from->batched;
   s->ejected += from->ejected;
   s->spared += from->spared;
   s->readmitted += from->readmitted;
@@ -143,6 +144,7 @@ const struct rn_director_stats *rn_director_stats(struct rn_director *d) {
   struct rn_director_stats *s = &d->stats;
   s->picks = d->past.picks;
   s->picks_none = d->past.picks_none;
+  s->batched = d->past.batched;
   s->ejected = d->past.ejected;
   s->spared = d->past.spared;
   s->readmitted = d->past.readmitted;

@@ -30,6 +30,7 @@ static struct rn_bal_config bal_config(const struct rn_director *d,
                                        const struct rn_config_route *r) {
   struct rn_bal_config c = rn_bal_defaults(rn_bal_strategies[r->strategy]);
   c.near_first = r->near_first;
+  c.batch = (uint8_t)r->batch;
   /* get_worker opens no connections, so dividing would save it nothing. */
   if (d->cfg->divide_workers && !is_get_worker(r)) {
     c.part = (uint16_t)d->env->lcore_idx;

@@ -145,6 +145,10 @@ lcores:
   # cores: []
   # What an lcore does when it has no work. Allowed: adaptive, spin.
   # idle: adaptive
+  # Interrupt moderation: after a small burst, an lcore sleeps until this long after the burst
+  # began, and no frame wakes it. This saves processor time at high rates, and adds to the latency
+  # (tune.md); none: no such sleep. Allowed: a duration from 50us to 2ms, or none.
+  # tick: none
   # For tests of the hand-off between lcores: treat every other datagram as if it had arrived at the
   # next lcore. Allowed: true or false.
   # scatter: false
@@ -489,6 +493,7 @@ director:
   #     try_timeout: none
   #     max_in_flight: 12000
   #     max_per_worker: unlimited
+  #     batch: 16
   #     hedge: none
   #     call_all: false
 
@@ -507,6 +512,10 @@ apps:
   # How long an application may read nothing while calls wait in its ring. After that it gets no new
   # calls until it reads again. Allowed: a duration from 10ms to 1h, or none.
   # stall: 1s
+  # How many quick unary calls that arrive together may go to one sleeping thread of an application,
+  # so that no other thread is woken. 1: each call goes to the least busy thread (tune.md). Allowed:
+  # a whole number from 1 to 16.
+  # batch: 16
   # Calls and streams that each lcore may have open at one thread of an application. Further calls
   # wait. A thread whose librpcnet-app lacks rpcnet_app_concurrency takes at most 128. Allowed: a
   # whole number from 1 to 1048576.

@@ -90,6 +90,10 @@ static struct rn_limit_sample sample_of(const struct rn_entry *e) {
 
 void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e) {
   struct rn_desk *d = e->desk;
+  if (e->at_runner > 0)
+    rn_batch_answered(&d->batch, admission_now(a) - e->placed_ns, e->at_runner,
+                      d->runners != 0 ? (uint32_t)__builtin_popcountll(d->runners) : 1,
+                      admission_now(a));
   /* Of the quick calls that end in one turn, the first stands for all. */
   if (d->freed_ns == admission_now(a) && d->freed_ns - e->placed_ns < QUICK_NS &&
       d->limit.most == 0)
@@ -110,6 +114,8 @@ void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {
   const bool missed =
       rn_overload_given_up(&d->overload, &e->w, ran ? e->placed_ns : now_ns, now_ns);
   a->stats.expired += missed && !ran;
+  if (ran && now_ns - e->placed_ns > RN_BATCH_SLOW_NS)
+    rn_batch_forget(&d->batch, now_ns);
   /* A hidden queue of short jobs moves, and its calls are mute. Subscriptions and long polls differ
    * in that. */
   const bool is_still =

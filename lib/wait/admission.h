@@ -16,8 +16,11 @@
  *
  * Where jobs are about as short as a round trip, a few of the dispatcher's calls do wait here, the
  * backlog. Claims are then granted before a place is free, and reserve none, so that no place
- * idles. */
+ * idles.
+ *
+ * Quick calls of one turn go to one runner (util/batch.h), if that sleeps and has no other call. */
 #pragma once
+#include "util/batch.h"
 #include "util/share.h"
 #include "util/wheel.h"
 #include "wait/limit.h"
@@ -43,6 +46,7 @@ struct rn_desk {
   uint32_t promised; /* calls that the present grants allow */
   struct rn_limit limit;
   struct rn_overload overload;
+  struct rn_batch batch; /* kept only while it has several runners */
   struct rn_queue queue;
   uint64_t freed_ns; /* when its last call was answered */
   struct rn_admission *admission;
@@ -64,9 +68,10 @@ struct rn_entry {
   uint8_t state;  /* enum rn_entry_state */
   uint8_t runner; /* if has_runner */
   bool has_runner, has_place /* of the runner */;
-  uint16_t group; /* whose place it has */
-  uint16_t room;  /* claim: calls that its grant allows */
-  uint32_t among; /* rn_limit_sample */
+  uint16_t group;     /* whose place it has */
+  uint16_t room;      /* claim: calls that its grant allows */
+  uint16_t at_runner; /* open calls of its runner, with itself; 0: the desk had one runner */
+  uint32_t among;     /* rn_limit_sample */
   uint64_t placed_ns;
   struct rn_waiter w;
   struct rn_timer timer; /* WAITING and GRANTED */
@@ -88,6 +93,8 @@ struct rn_admission_ops {
   bool (*keeps_up)(void *ctx, uint32_t runner);
   /* Only `left` more calls can be opened. Whether e's client has that many streams already. */
   bool (*has_many)(void *ctx, struct rn_entry *e, uint32_t left);
+  /* Whether the runner's thread sleeps, so that no handler runs there. Asked only with `batch`. */
+  bool (*sleeps)(void *ctx, uint32_t runner);
   /* Whether e's client has lately been too slow with a place. Its turn comes later. May be NULL. */
   bool (*is_demoted)(void *ctx, const struct rn_entry *e);
 };
@@ -108,8 +115,11 @@ struct rn_admission_params {
 };
 
 struct rn_admission {
-  uint64_t open; /* runners that take calls, a bit for each */
-  bool is_tight; /* a runner does not keep up. No event tells the end of that: feed again soon */
+  uint64_t open;  /* runners that take calls, a bit for each */
+  bool is_tight;  /* a runner does not keep up. No event tells the end of that: feed again soon */
+  uint32_t batch; /* the most calls of a batch; 0 or 1: no batches. The owner sets it */
+  uint32_t batch_runner, batch_count; /* of the present batch */
+  uint64_t batch_ns;                  /* its turn */
   struct rn_list hungry;
   struct rn_timer look; /* at the limits that calls wait for */
   struct rn_places places;

@@ -28,6 +28,7 @@ void rn_desk_serve(struct rn_desk *d, uint32_t runner, uint32_t group, uint32_t 
   d->runners |= bit_of(runner);
   d->groups[runner] = has_group ? (uint16_t)group : 0;
   d->limit.most = 0; /* it was learnt for other runners */
+  rn_batch_forget(&d->batch, admission_now(a));
   if (has_group)
     a->group_places[group] = places;
   if (has_group || (group == 0 && a->runners[runner].places != 0))
@@ -95,6 +96,28 @@ static inline uint32_t least_busy(struct rn_admission *a, const struct rn_desk *
   return best;
 }
 
+/* The runner of the present batch, if e may follow it there; else the least busy one. */
+static inline uint32_t choose_runner(struct rn_admission *a, const struct rn_entry *e,
+                                     uint64_t turn_ns) {
+  const struct rn_desk *d = e->desk;
+  const uint64_t now_ns = admission_now(a);
+  const uint32_t last = a->batch_runner, most = fewer(a->batch, rn_batch_most(&d->batch, now_ns));
+  if (most < 2 || e->is_stream || e->is_claim)
+    return least_busy(a, d, turn_ns);
+  if (a->batch_ns == now_ns && a->batch_count < most && a->runners[last].open == a->batch_count &&
+      (d->runners & a->open & bit_of(last)) != 0 && a->p.ops->sleeps(a->p.ctx, last) &&
+      can_take(a, d, last, turn_ns)) {
+    a->batch_count++;
+    a->stats.batched++;
+    return last;
+  }
+  const uint32_t runner = least_busy(a, d, turn_ns);
+  a->batch_ns = now_ns;
+  a->batch_runner = runner % RN_RUNNERS;
+  a->batch_count = runner < RN_RUNNERS && a->runners[runner].open == 0 ? 1 : UINT32_MAX;
+  return runner;
+}
+
 /* counts: the runner's count is raised even if it limits nothing. */
 static inline bool take_places(struct rn_admission *a, struct rn_entry *e, uint32_t runner,
                                bool counts) {
@@ -127,9 +150,10 @@ static __attribute__((noinline)) bool take_any(struct rn_admission *a, struct rn
     return false;
   uint32_t runner = (uint32_t)__builtin_ctzll(runners);
   if ((runners & (runners - 1)) != 0) {
-    runner = least_busy(a, d, turn_ns);
+    runner = choose_runner(a, e, turn_ns);
     if (runner == RN_RUNNERS || !take_places(a, e, runner, is_shared(a, d)))
       return false;
+    e->at_runner = (uint16_t)fewer(a->runners[runner].open + 1, UINT16_MAX);
   } else if (d->declared == 0
                  ? !has_room(a, runner)
                  : !can_take(a, d, runner, turn_ns) || !take_places(a, e, runner, false)) {

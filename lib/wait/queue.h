@@ -52,7 +52,7 @@ struct rn_queue {
 
 /* The counters that both sides keep: lib/schema/metrics/queue.def. */
 struct rn_wait_stats {
-  uint64_t waiting, waited, shed, full, expired, turned_back, claims, unused;
+  uint64_t waiting, waited, shed, full, expired, turned_back, batched, claims, unused;
 };
 
 /* Makes q empty. The index must outlive it. */

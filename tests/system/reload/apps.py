@@ -70,6 +70,20 @@ async def stall(look):
     return await look.soon(one_more)
 
 
+@probe("apps.batch", 16, {"apps.batch": 1}, alone=True)
+async def batch(look):
+    async def both_serve():
+        return await look.total("apps.attached") == 2
+
+    environment = {**os.environ, "RPCNET_APP_SOCKET": f"{look.node.directory}/run/app.sock"}
+    await started(look)
+    second = await asyncio.create_subprocess_exec(f"{BUILD}/examples/example-calculator", env=environment)
+    look.undo.push_async_callback(second.wait)
+    look.undo.callback(second.kill)
+    await must(both_serve, "two applications serve")
+    return await look.rises_under_bursts("queue.batched", "plus")
+
+
 @probe("apps.tags", {"app": "calculator"})
 async def tags(look):
     await started(look)

@@ -106,6 +106,11 @@ async def max_per_worker(look):
     return await rises_by_slow_calls(look, "queue.waited", 3)
 
 
+@probe("director.routes[].batch", 16, {"director.routes": [{**ROUTE, "batch": 1}, {"method": "reverse", "tags": BOTH, "batch": 1}]})
+async def batch(look):
+    return await look.rises_under_bursts("director.batched", "reverse")
+
+
 @probe("director.routes[].hedge", "50ms", route("sleep", idempotent=True))
 async def hedge(look):
     return await rises_by_slow_calls(look, "forward.hedges")

@@ -86,6 +86,11 @@ async def idle(look):
     return await look.soon(await look.rise("lcore.sleeps"))
 
 
+@probe("lcores.tick", "200us")
+async def tick(look):
+    return await look.soon(await look.rise("lcore.ticks"))
+
+
 @probe("lcores.trace_interval", "1ms", {"lcores.trace_interval": "none"})
 async def trace_interval(look):
     async def traced():

@@ -181,6 +181,17 @@ class Look:
         _, error = await (await self.connect(shows=shows)).call(method, params, PATIENCE_S)
         return (error or b"").decode()
 
+    async def rises_under_bursts(self, counter, method):
+        """Whether the counter rises while calls come in bursts, one each millisecond."""
+        risen = await self.rise(counter)
+        load = await asyncio.create_subprocess_exec(f"{BUILD}/tools/bench/rpcnet-bench", "load", self.node.addr, "--method", method, "--payload", "16",
+                                                    "--rate", "20000", "--tick", "1000", "--duration", "600", "--quiet", stdout=subprocess.DEVNULL)
+        try:
+            return await self.soon(risen)
+        finally:
+            load.terminate()
+            await load.wait()
+
     async def times_out(self):
         """Whether a call that would take an hour gets the error for a timeout."""
         call = begin(await self.connect(), "sleep", AN_HOUR)

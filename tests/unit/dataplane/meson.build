@@ -3,7 +3,7 @@ frames_dep = declare_dependency(link_with: static_library('rn_test_frames', 'fra
 foreach row : [
   {'names': ['answers', 'build', 'hop', 'joined', 'neigh', 'parse', 'send_share'], 'deps': frames_dep},
   # Parts of the lcore that need no DPDK.
-  {'names': ['gather', 'idle', 'steer', 'turns'], 'deps': lcore_parts_dep},
+  {'names': ['gather', 'idle', 'steer', 'tick', 'turns'], 'deps': lcore_parts_dep},
   {'names': ['tsc'], 'deps': lcore_parts_dep, 'link_args': '-Wl,--wrap=rn_sys_now_ns'},
   {'names': ['stack'], 'deps': lcore_parts_dep, 'sources': '../quic/tls_pair.c'},
   # Ports.

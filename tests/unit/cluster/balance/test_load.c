@@ -36,13 +36,13 @@ static void a_sum_is_over_all_lcores(void **state) {
   }
   for (uint32_t i = 0; i < 3; i++)
     for (uint32_t k = 0; k <= i; k++)
-      assert_true(rn_load_begin(l[i], 7, 77, &generation[i]));
+      assert_true(rn_load_begin(l[i], 7, 77, false, &generation[i]));
   for (uint32_t i = 0; i < 3; i++) {
     assert_int_equal(rn_load_sum(l[i], 7), 6);
     assert_int_equal(rn_load_sum(l[i], 8), 0);
     assert_int_equal(rn_load_check(l[i]), RN_OK);
   }
-  rn_load_end(l[2], 7, generation[2]);
+  rn_load_end(l[2], 7, false, generation[2]);
   assert_int_equal(rn_load_sum(l[0], 7), 5);
   /* An lcore that starts again has no open calls. */
   free(l[1]);
@@ -59,18 +59,18 @@ static void a_slot_with_a_new_owner_counts_anew(void **state) {
   struct rn_load *l = load_new(shared, 1, 0);
   uint32_t old, now;
   rn_load_claim(l, 3, 1);
-  assert_true(rn_load_begin(l, 3, 1, &old));
+  assert_true(rn_load_begin(l, 3, 1, false, &old));
   rn_load_claim(l, 3, 1);
   assert_int_equal(rn_load_sum(l, 3), 1);
   rn_load_claim(l, 3, 2);
   assert_int_equal(rn_load_sum(l, 3), 0);
   assert_int_equal(l->taken_over, 1);
-  assert_false(rn_load_begin(l, 3, 1, &now));
-  assert_true(rn_load_begin(l, 3, 2, &now));
-  rn_load_end(l, 3, old);
+  assert_false(rn_load_begin(l, 3, 1, false, &now));
+  assert_true(rn_load_begin(l, 3, 2, false, &now));
+  rn_load_end(l, 3, false, old);
   assert_int_equal(l->stale, 1);
   assert_int_equal(rn_load_sum(l, 3), 1);
-  rn_load_end(l, 3, now);
+  rn_load_end(l, 3, false, now);
   assert_int_equal(rn_load_sum(l, 3), 0);
   assert_int_equal(rn_load_check(l), RN_OK);
   free(l);
@@ -85,11 +85,11 @@ static void shared_memory_is_not_believed(void **state) {
   struct rn_load *l = load_new(shared, 2, 0);
   uint32_t generation;
   rn_load_claim(l, 5, 9);
-  assert_true(rn_load_begin(l, 5, 9, &generation));
+  assert_true(rn_load_begin(l, 5, 9, false, &generation));
   memset(shared, 0xff, bytes);
   rn_load_sum(l, 5);
   assert_int_equal(rn_load_check(l), RN_ERR_STATE);
-  rn_load_end(l, 5, generation);
+  rn_load_end(l, 5, false, generation);
   assert_int_equal(l->slot[5].open_count, 0);
   free(l);
   free(shared);
@@ -105,9 +105,9 @@ static int begins_and_ends(void *arg) {
   while (!atomic_load(c->stop)) {
     uint32_t g[5];
     for (uint32_t i = 0; i < 5; i++)
-      rn_load_begin(c->l, 0, 1, &g[i]);
+      rn_load_begin(c->l, 0, 1, false, &g[i]);
     for (uint32_t i = 0; i < 5; i++)
-      rn_load_end(c->l, 0, g[i]);
+      rn_load_end(c->l, 0, false, g[i]);
   }
   return 0;
 }

@@ -1,0 +1,99 @@
+/* Batches for the threads of an application. */
+#include "rn_cases.h"
+
+#include <string.h>
+
+#include "wait/admission.h"
+
+#define US      UINT64_C(1000)
+#define THREADS 4U
+#define BURST   16U
+
+static struct rn_admission a;
+static struct rn_wheel wheel;
+static struct rn_desk quick, job;
+static _Alignas(64) uint8_t shared[1U << 17];
+static bool are_asleep;
+
+static bool sleeps(void *ctx, uint32_t runner) { return (void)ctx, (void)runner, are_asleep; }
+static void pass(uint64_t ns) { rn_wheel_set_now(&wheel, rn_wheel_now(&wheel) + ns); }
+
+static void begin(uint32_t places) {
+  static const struct rn_admission_ops ops = { .sleeps = sleeps };
+  assert_true(rn_places_shared_bytes(1, RN_ADMISSION_COUNTS) <= sizeof(shared));
+  memset(&a, 0, sizeof(a));
+  memset(shared, 0, sizeof(shared));
+  rn_wheel_init(&wheel, 1000000 * US);
+  rn_admission_init(&a, &(struct rn_admission_params){ .places = { .shared = shared, .lcores = 1 },
+                                                       .wheel = &wheel,
+                                                       .ops = &ops });
+  rn_desk_init(&quick, &a);
+  rn_desk_init(&job, &a);
+  for (uint32_t i = 0; i < THREADS; i++) {
+    rn_admission_runner(&a, i, (struct rn_runner){ .open_most = 99, .easy = 99, .places = places });
+    rn_admission_open(&a, i, true);
+    rn_desk_serve(&quick, i, 0, 0);
+    rn_desk_serve(&job, i, 0, 0);
+  }
+  a.batch = RN_BATCH_MOST;
+  are_asleep = true;
+}
+
+static uint32_t call(struct rn_desk *d, struct rn_entry *e) {
+  *e = (struct rn_entry){ .desk = d };
+  assert_int_equal(rn_admission_call(&a, e), RN_PLACED);
+  return e->runner;
+}
+
+/* BURST calls that end after took_ns. Returns the most that one thread got. */
+static uint32_t turn(struct rn_desk *d, uint64_t took_ns) {
+  struct rn_entry e[BURST];
+  uint32_t got[THREADS] = { 0 }, most = 0;
+  for (uint32_t i = 0; i < BURST; i++) {
+    const uint32_t n = ++got[call(d, &e[i])];
+    most = n > most ? n : most;
+  }
+  pass(took_ns);
+  for (uint32_t i = 0; i < BURST; i++) {
+    rn_admission_answered(&a, &e[i]);
+    rn_admission_leave(&a, &e[i]);
+  }
+  pass(100 * US);
+  return most;
+}
+
+static uint32_t teach(struct rn_desk *d, uint64_t took_ns) {
+  for (uint32_t i = 0; i < 100; i++)
+    turn(d, took_ns);
+  return turn(d, took_ns);
+}
+
+TEST(quick_calls_of_a_turn_wake_one_thread) {
+  begin(0);
+  assert_int_equal(turn(&quick, 20 * US), BURST / THREADS);
+  assert_int_equal(teach(&quick, 20 * US), BURST);
+  assert_int_equal(teach(&job, 3000 * US), BURST / THREADS);
+  turn(&quick, 20000 * US);
+  assert_int_equal(turn(&quick, 20 * US), BURST / THREADS);
+}
+
+TEST(a_thread_that_is_awake_may_run_a_job_of_another_lcore) {
+  begin(0);
+  teach(&quick, 20 * US);
+  are_asleep = false;
+  assert_int_equal(turn(&quick, 20 * US), BURST / THREADS);
+}
+
+TEST(no_batch_goes_behind_a_job_that_still_lies_in_the_ring) {
+  struct rn_entry jobs[THREADS];
+  begin(0);
+  teach(&quick, 20 * US);
+  for (uint32_t i = 0; i < THREADS; i++)
+    call(&job, &jobs[i]);
+  assert_int_equal(turn(&quick, 20 * US), BURST / THREADS);
+}
+
+TEST(a_batch_takes_only_free_places) {
+  begin(6);
+  assert_int_equal(teach(&quick, 20 * US), 6);
+}
