@@ -31,7 +31,7 @@ struct out {
 };
 
 static void put_bytes(struct out *o, const void *data, size_t len) {
-  if (len > 0 && o->len + len <= o->cap)
+  if (len > 0 && o->len <= o->cap && len <= o->cap - o->len)
     memcpy(o->buf + o->len, data, len);
   o->len += len;
 }
