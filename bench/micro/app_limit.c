@@ -19,21 +19,14 @@
  * in which one of them had to wait for its core. "left out" says how many. */
 #include <rpcnet/app.h>
 
-#include "attach/hello.h"
+#include "bench/micro/attachment.h"
 #include "bench/micro/rounds.h"
 #include "bench/pair.h"
-#include "dataplane/app_maps.h"
 #include "dataplane/module.h"
-#include "sys/channel.h"
-#include "sys/event.h"
-#include "sys/memfd.h"
 #include "util/hist.h"
 
-#include <poll.h>
 #include <pthread.h>
 #include <sched.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #define BYTES_MAX 16384
@@ -65,10 +58,8 @@ struct bench {
   struct rn_control_ring control;
   struct rn_stats_lcore control_stats;
   struct rn_ring_rx from_lcore;
-  struct rn_app_maps *maps;
-  int listener, app; /* app: the application's connection */
+  struct attachment attachment;
   clockid_t app_clock;
-  uint32_t generation;
   const char *method;
   size_t bytes;
   uint32_t outstanding, in_flight;
@@ -196,66 +187,8 @@ static void turns(struct bench *b, uint64_t for_ns) {
 
 /* ---- the node's side of an attachment, as rpcnet-control does it ---- */
 
-static void listen_at(struct bench *b, char *path, size_t path_bytes) {
-  struct sockaddr_un at = { .sun_family = AF_UNIX };
-  snprintf(path, path_bytes, "/tmp/app_limit.%d", (int)getpid());
-  snprintf(at.sun_path, sizeof(at.sun_path), "%s", path);
-  b->listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
-  if (bind(b->listener, (struct sockaddr *)&at, sizeof(at)) != 0 || listen(b->listener, 1) != 0)
-    must(RN_ERR_SYS, path);
-}
-
-static struct rn_attach_msg hear(const struct bench *b) {
-  struct pollfd p = { .fd = b->app, .events = POLLIN };
-  struct rn_attach_msg m;
-  size_t len, no_fds = 0;
-  (void)poll(&p, 1, 5000);
-  must(rn_sys_recv(b->app, &m, sizeof(m), &len, NULL, &no_fds), "the application");
-  return m;
-}
-
-static void serve_method(struct bench *b) {
-  static struct rn_msg serve = { .type = RN_MSG_APP_SERVE };
-  const struct rn_attach_msg m = hear(b), done = { .type = RN_ATTACH_DONE };
-  serve.app_serve = (struct rn_msg_app_serve){ .generation = b->generation, .number = m.number };
-  serve.tail_bytes = (uint16_t)strlen(m.text);
-  memcpy(serve.tail, m.text, serve.tail_bytes);
-  must(rn_modules_message(&b->modules, &serve), m.text);
-  must(rn_sys_send(b->app, &done, sizeof(done), NULL, 0), "the application");
-}
-
-static void attach(struct bench *b) {
-  const struct rn_attach_map map = {
-    .type = RN_ATTACH_MAP,
-    .version = RN_ATTACH_VERSION,
-    .generation = ++b->generation,
-    .size = { .lcore_count = 1, .ring = { .slot_count = 2 * HELD, .bytes_cap = 1u << 18 } }
-  };
-  const struct rn_msg open = { .type = RN_MSG_APP_OPEN,
-                               .app_open = { .generation = b->generation, .calls = HELD } };
-  const struct rn_attach_msg welcome = { .type = RN_ATTACH_WELCOME,
-                                         .version = RN_ATTACH_VERSION,
-                                         .calls = HELD,
-                                         .lcore_count = 1,
-                                         .slot_count = map.size.ring.slot_count,
-                                         .bytes_cap = map.size.ring.bytes_cap,
-                                         .text = "app_limit" };
-  struct rn_attach_map answer;
-  int fds[3], its_fds[3];
-  b->app = accept4(b->listener, NULL, NULL, SOCK_CLOEXEC);
-  (void)hear(b);
-  must(rn_sys_memfd("app_limit", rn_attach_bytes(&map.size), &fds[0]), "memory");
-  must(rn_sys_event_pair(&fds[1], &its_fds[1]) + rn_sys_event(&fds[2]), "bells");
-  its_fds[0] = dup(fds[0]);
-  its_fds[2] = dup(fds[2]);
-  (void)rn_app_maps_handle(b->maps, &map, fds, 3, &answer);
-  must(answer.status, "the application's memory");
-  must(rn_sys_send(b->app, &welcome, sizeof(welcome), its_fds, 3), "the application");
-  for (int i = 0; i < 3; i++)
-    close(its_fds[i]);
-  must(rn_modules_message(&b->modules, &open), "the application");
-  serve_method(b);
-  serve_method(b);
+static void tell_lcore(void *modules, const struct rn_msg *m) {
+  must(rn_modules_message(modules, m), "the application");
 }
 
 /* Reads the lcore's messages to control. True once the lcore has closed the attachment. */
@@ -275,7 +208,6 @@ static const struct rn_module *const module_list[] = { &rn_module_apps, NULL };
 /* Sets up the module as on an lcore. */
 static void start_module(struct bench *b) {
   const struct rn_ring_size ring = { .slot_count = 256, .bytes_cap = 1u << 16 };
-  const int32_t cpu = -1;
   void *mem = zeroed(rn_ring_footprint(&ring)), *shared[RN_MODULES_MAX];
   char why[64];
   b->topo = (struct rn_topo){
@@ -294,8 +226,10 @@ static void start_module(struct bench *b) {
                                      .rpc = b->pair.server.server,
                                      .control = &b->control };
   must(rn_modules_share(module_list, &b->topo, zeroed, shared), "module");
-  b->maps = shared[0];
-  must(rn_app_maps_start(b->maps, 1, &cpu, -1), "maps");
+  b->attachment = (struct attachment){
+    .maps = shared[0], .calls = HELD, .tell = tell_lcore, .ctx = &b->modules
+  };
+  attachment_listen(&b->attachment);
   must(rn_modules_init(&b->modules, module_list, &env, zeroed, shared, why, sizeof(why)), "module");
 }
 
@@ -442,8 +376,9 @@ static void run(struct bench *b, const struct options *o, uint32_t outstanding, 
  * have their error. all_ns: the time until then. False: this measurement is left out. */
 static bool end_once(struct bench *b, struct rn_hist *turn_ns, struct rn_hist *all_ns) {
   const struct rn_msg close_app = { .type = RN_MSG_APP_CLOSE,
-                                    .app_close = { .generation = b->generation } };
-  const struct rn_attach_map unmap = { .type = RN_ATTACH_UNMAP, .generation = b->generation };
+                                    .app_close = { .generation = b->attachment.generation } };
+  const struct rn_attach_map unmap = { .type = RN_ATTACH_UNMAP,
+                                       .generation = b->attachment.generation };
   struct rn_attach_map answer;
   b->method = "app.hold";
   b->outstanding = HELD;
@@ -451,7 +386,7 @@ static bool end_once(struct bench *b, struct rn_hist *turn_ns, struct rn_hist *a
   b->outstanding = 0;
   b->ends = true;
   b->turn_max_ns = 0;
-  close(b->app);
+  close(b->attachment.app);
   start(b);
   must(rn_modules_message(&b->modules, &close_app), "the end");
   while (b->in_flight > 0) {
@@ -466,10 +401,10 @@ static bool end_once(struct bench *b, struct rn_hist *turn_ns, struct rn_hist *a
   }
   while (!is_closed(b))
     server_turn(b);
-  (void)rn_app_maps_handle(b->maps, &unmap, NULL, 0, &answer);
+  (void)rn_app_maps_handle(b->attachment.maps, &unmap, NULL, 0, &answer);
   must(answer.status, "the application's memory");
   b->ends = false;
-  attach(b); /* the library attaches again by itself */
+  attachment_accept(&b->attachment, 2); /* the library attaches again by itself */
   return counts;
 }
 
@@ -537,18 +472,17 @@ int main(int argc, char **argv) {
   pin(0);
   struct pki *pki = pki_new(PKI_P256); /* freed by the exit of the process */
   struct bench *b = zeroed(sizeof(*b));
-  char path[64];
+  char *const path = b->attachment.path;
   b->bytes = o.bytes;
   pair_prepare(&b->pair, pki);
   b->pair.server.server_config.request_timeout_ns = TIMEOUT_NS;
   pair_start(&b->pair, pki);
   start_module(b);
-  listen_at(b, path, sizeof(path));
   static pthread_barrier_t both;
   if (o.calls > 0 && pthread_barrier_init(&both, NULL, 2) == 0)
     in_step = &both;
   start_app(b, path);
-  attach(b);
+  attachment_accept(&b->attachment, 2);
   must(pair_connect(&b->pair, clock_ns()), "dial");
   if (o.calls > 0) {
     run_counted(b, o.calls, o.r.outstanding[0]);

@@ -77,6 +77,29 @@ static const struct argp_option rounds_options[] = {
   { 0 },
 };
 
+/* The number that an option was given. Ends the program unless it is least..most. */
+static inline uint32_t rounds_number(struct argp_state *state, const char *option, const char *arg,
+                                     uint32_t least, uint32_t most) {
+  char *end;
+  const unsigned long value = strtoul(arg, &end, 10);
+  if (end == arg || *end != '\0' || value < least || value > most)
+    argp_error(state, "%s is a number of %u to %u: %s", option, least, most, arg);
+  return (uint32_t)value;
+}
+
+/* The values of an option that may be repeated. */
+struct rounds_list {
+  int count;
+  uint32_t values[16];
+};
+
+static inline void rounds_add(struct argp_state *state, struct rounds_list *l, uint32_t value) {
+  if (l->count == 16)
+    argp_error(state, "an option may be given at most 16 times");
+  else
+    l->values[l->count++] = value;
+}
+
 /* ---- figures ---- */
 
 static inline uint64_t ns_of(clockid_t clock) {

@@ -1,0 +1,99 @@
+/* bench/micro/path/lan.c */
+#include "bench/micro/path/lan.h"
+
+#include <err.h>
+
+#include <rte_mbuf.h>
+
+#include "dataplane/net/net.h"
+#include "dataplane/port/eal.h"
+#include "dataplane/port/link.h"
+#include "harness/peer.h"
+#include "util/layout.h"
+#include "util/list.h"
+
+#define FRAMES 4096u /* on their way, at most; a sender then waits for a buffer */
+
+static struct lan_host *hosts;
+static uint32_t host_count;
+static uint64_t queue_mask; /* a queue has room for all buffers */
+
+struct lan_host *lan_host(uint32_t idx) { return &hosts[idx]; }
+
+struct rn_addr lan_addr(uint32_t host_idx, uint32_t nth, uint32_t port) {
+  return (struct rn_addr){
+    .ip = { 10, (uint8_t)(host_idx >> 8), (uint8_t)host_idx, (uint8_t)(1 + nth) },
+    .port = (uint16_t)port,
+    .family = 4,
+  };
+}
+
+/* Goes by the IP address, so that an ARP request needs no broadcast. */
+static struct lan_host *receiver_of(const struct rte_mbuf *m) {
+  const uint8_t *frame = rte_pktmbuf_mtod(m, const uint8_t *);
+  const bool is_arp = frame[RN_ETH_BYTES - 1] == (uint8_t)RN_ETHERTYPE_ARP;
+  const uint8_t *ip = frame + RN_ETH_BYTES + (is_arp ? 24 : 16);
+  const uint32_t idx = (uint32_t)ip[1] << 8 | ip[2];
+  RN_ASSERT(idx < host_count);
+  return &hosts[idx];
+}
+
+static uint16_t tx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
+  struct lan_host *from = RN_LIST_ENTRY(p, struct lan_host, port);
+  (void)queue;
+  for (uint16_t i = 0; i < n; i++) {
+    struct lan_host *to = receiver_of(m[i]);
+    if (to == from) /* it announces its own address */
+      rte_pktmbuf_free(m[i]);
+    else
+      to->queue[to->arrived++ & queue_mask] = m[i];
+  }
+  from->sent += n;
+  return n;
+}
+
+static uint16_t rx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
+  struct lan_host *h = RN_LIST_ENTRY(p, struct lan_host, port);
+  uint16_t count = 0;
+  (void)queue;
+  while (count < n && count < h->burst && lan_has_frames(h))
+    m[count++] = h->queue[h->received++ & queue_mask];
+  return count;
+}
+
+static uint64_t missed(struct rn_port *p, uint16_t queue) { return (void)p, (void)queue, 0; }
+
+static enum rn_port_state state(struct rn_port *p) { return (void)p, RN_PORT_UP; }
+
+static const struct rn_port_driver driver = {
+  .flows_stay = true, .rx_burst = rx_burst, .tx_burst = tx_burst, .missed = missed, .state = state
+};
+
+void lan_start(uint32_t count) {
+  const uint32_t cache = 256, mbufs = FRAMES + 2 * cache + count * RN_LINK_BURST;
+  const struct rn_eal_config eal = { .lcore_count = 1,
+                                     .cpus = { -1 },
+                                     .memory_mb = 16 + mbufs / 256 };
+  char why[256];
+  if (rn_eal_init(&eal, why, sizeof(why)) != RN_OK)
+    errx(1, "%s", why);
+  struct rte_mempool *pool =
+      rte_pktmbuf_pool_create("lan", mbufs, cache, 0, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
+  if (pool == NULL)
+    errx(1, "there is no memory for %u packet buffers", mbufs);
+  queue_mask = rn_double_to(FRAMES, mbufs) - 1;
+  host_count = count;
+  hosts = region_new(rn_round64(count * sizeof(*hosts)));
+  for (uint32_t i = 0; i < count; i++) {
+    hosts[i] = (struct lan_host){
+      .port = { .driver = &driver,
+                .info = { .mtu = 1500, .mac = { 2, 0, 0, 0, (uint8_t)(i >> 8), (uint8_t)i } },
+                .queues = 1,
+                .makes_sums = true,
+                .fds = { -1 },
+                .pools = { pool } },
+      .burst = RN_LINK_BURST,
+      .queue = region_new((queue_mask + 1) * sizeof(struct rte_mbuf *)),
+    };
+  }
+}

@@ -1,0 +1,28 @@
+/* bench/micro/path/lan.h: an Ethernet in memory, without loss or delay. Each host has a port with
+ * one queue, like a card that makes UDP checksums. Frames change hands without a copy. */
+#pragma once
+#include <stdint.h>
+
+#include "dataplane/port/port.h"
+#include "util/addr.h"
+
+#define LAN_PREFIX_BITS 8
+
+struct lan_host {
+  struct rn_port port;
+  uint32_t burst;    /* most frames that one rx_burst returns */
+  uint64_t received; /* frames that it has returned */
+  uint64_t arrived;  /* frames that were sent to the host */
+  uint64_t sent;
+  struct rte_mbuf **queue;
+};
+
+/* Starts DPDK, and makes the hosts 0..count-1. Call it before machine_start: DPDK measures time. */
+void lan_start(uint32_t count);
+
+struct lan_host *lan_host(uint32_t idx);
+
+/* One of the 250 addresses of a host. */
+struct rn_addr lan_addr(uint32_t host_idx, uint32_t nth, uint32_t port);
+
+static inline bool lan_has_frames(const struct lan_host *h) { return h->arrived > h->received; }

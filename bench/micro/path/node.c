@@ -1,0 +1,221 @@
+/* bench/micro/path/node.c */
+#include "bench/micro/path/node.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "bench/micro/path/machine.h"
+#include "bench/wire.h"
+#include "cluster/balance/worker_set.h"
+#include "control/node/topo_of.h"
+#include "harness/peer.h"
+#include "quic/crypto/secret.h"
+#include "quic/tls/strike.h"
+#include "sys/clock.h"
+#include "util/layout.h"
+
+#define STRIKE_CELLS 1024u
+#define ID_BYTES     16u
+
+static void *zeroed(size_t bytes) { return region_new(rn_round64(bytes)); }
+
+/* The real module has functions with the names of those of librpcnet-app. */
+static size_t no_bytes(const struct rn_topo *t) { return (void)t, 0; }
+const struct rn_module rn_module_plugins = { .name = "plugins", .footprint = no_bytes };
+
+/* ---- the start ---- */
+
+/* Keys that are not named have their defaults. No file is opened. */
+static const struct rn_config *configure(uint32_t host_idx, const char *of_role) {
+  static struct rn_config cfg;
+  const struct rn_addr a = lan_addr(host_idx, 0, 0);
+  struct rn_config_errors *errors = rn_config_errors_new();
+  char text[1024];
+  snprintf(text, sizeof(text),
+           "port: { driver: \"null\", mode: owned, addresses: [%u.%u.%u.%u/%d], listen_port: %d }\n"
+           "lcores: { count: 1 }\n"
+           "cluster: { enabled: true, ca: /ca.crt }\n%s",
+           a.ip[0], a.ip[1], a.ip[2], a.ip[3], LAN_PREFIX_BITS, NODE_PORT, of_role);
+  if (rn_config_load_text("the configuration", text, strlen(text), &cfg, errors) != RN_OK) {
+    rn_config_errors_print(errors, stderr);
+    errx(1, "a node refuses its configuration");
+  }
+  rn_config_errors_free(errors);
+  return &cfg;
+}
+
+static void make_region(struct node *n, const struct rn_config *cfg) {
+  static const uint8_t secret[RN_SECRET_BYTES_MIN] = { 1 };
+  static struct rn_topo topo;
+  const struct rn_topo_inputs inputs = { .secret = secret,
+                                         .secret_bytes = sizeof(secret),
+                                         .key_epoch = 1,
+                                         .epoch = 1,
+                                         .start_unix_ns = rn_sys_wall_ns() };
+  struct rn_topo_blobs texts = { 0 };
+  char why[256] = "";
+  texts.cert.p = pki_cert_pem(n->pki, &texts.cert.bytes);
+  texts.peer_ca = texts.cert;
+  if (cfg->tls.ca[0] != '\0')
+    texts.ca = texts.cert;
+  must(rn_topo_of_config(cfg, &inputs, &topo), "the keys");
+  const size_t bytes = rn_topo_place(&topo, &texts);
+  void *region = zeroed(bytes);
+  must(rn_topo_build(region, bytes, &topo, &texts, 1, why, sizeof(why)), why);
+  must(rn_topo_attach(region, bytes, &n->view, why, sizeof(why)), why);
+  must(rn_topo_control_rings(&n->view, 0, &n->from_lcore, &n->to_lcore), "the rings");
+}
+
+static struct rn_strike *strike_new(void) {
+  static const uint8_t home[RN_STRIKE_HOME_BYTES] = { 1 };
+  struct rn_strike *strike = zeroed(sizeof(*strike));
+  rn_strike_init(strike, zeroed(STRIKE_CELLS * sizeof(rn_strike_cell)), STRIKE_CELLS, home);
+  return strike;
+}
+
+static struct node *node_new(uint32_t host_idx, const struct pki *pki, const char *of_role) {
+  static _Atomic bool never;
+  struct node *n = zeroed(sizeof(*n));
+  char why[256] = "";
+  n->host = lan_host(host_idx);
+  n->pki = pki;
+  make_region(n, configure(host_idx, of_role));
+  n->shared = (struct rn_lcore_shared){ .view = &n->view,
+                                        .port = &n->host->port,
+                                        .udp_ports = 1,
+                                        .tsc_hz = UINT64_MAX, /* a tick takes no time */
+                                        .strike = strike_new(),
+                                        .stop = &never };
+  must(rn_modules_share(rn_module_list, &n->view.topo, rn_lcore_memory, n->shared.modules),
+       "the modules");
+  must(rn_lcore_setup(&n->lcore, &n->shared, 0, why, sizeof(why)), why);
+  rn_lcore_begin(&n->lcore);
+  return n;
+}
+
+static void tell(struct node *n, enum rn_msg_type type, const void *fixed, const void *tail,
+                 size_t tail_bytes) {
+  must(rn_msg_push(&n->to_lcore, type, fixed, tail, tail_bytes), "a message to an lcore");
+  n->has_news = true;
+}
+
+/* ---- a worker ---- */
+
+static void echo(struct rpcnet_call *c, const void *params, size_t len) {
+  rpcnet_call_reply(c, params, len);
+}
+
+static void tell_of_app(void *node, const struct rn_msg *m) {
+  tell(node, m->type, &m->app_open, m->tail, m->tail_bytes);
+}
+
+static void *accept_app(void *attachment) {
+  attachment_accept(attachment, 1);
+  return NULL;
+}
+
+/* The application belongs to the thread that opens it, so control's part needs another thread. */
+static void attach_app(struct node *n) {
+  size_t module_idx = 0;
+  pthread_t control;
+  while (rn_module_list[module_idx] != &rn_module_apps)
+    module_idx++;
+  n->attachment = (struct attachment){ .maps = n->shared.modules[module_idx],
+                                       .calls = n->view.topo.config.apps.open_calls,
+                                       .tell = tell_of_app,
+                                       .ctx = n };
+  attachment_listen(&n->attachment);
+  if (pthread_create(&control, NULL, accept_app, &n->attachment) != 0)
+    errx(1, "cannot start a thread");
+  n->app = rpcnet_app_open(n->attachment.path, NULL);
+  unlink(n->attachment.path);
+  if (rpcnet_app_unary(n->app, NODE_METHOD, echo) != RPCNET_OK)
+    errx(1, "%s", rpcnet_app_error(n->app));
+  pthread_join(control, NULL);
+  close(n->attachment.listener);
+}
+
+struct node *node_new_worker(uint32_t host_idx, const struct pki *pki) {
+  struct node *n = node_new(host_idx, pki,
+                            "tls: { cert: /node.crt, key: /node.key, ca: /ca.crt }\n"
+                            "rpc: { trusted_directors: [\"dns:localhost\"] }\n");
+  attach_app(n);
+  return n;
+}
+
+/* ---- a director ---- */
+
+static void tell_workers(struct node *n, uint32_t first_host_idx, uint32_t count) {
+  static struct rn_bal_spec specs[RN_BAL_WORKERS_MAX];
+  static char ids[RN_BAL_WORKERS_MAX][ID_BYTES];
+  const size_t cap = rn_worker_set_bytes(count, (size_t)count * ID_BYTES);
+  const struct rn_worker_set *set;
+  for (uint32_t i = 0; i < count; i++) {
+    const uint8_t len = (uint8_t)snprintf(ids[i], ID_BYTES, "w%u", i);
+    specs[i] = (struct rn_bal_spec){ .worker = { .key = rn_bal_key(ids[i], len),
+                                                 .addr = lan_addr(first_host_idx + i, 0, NODE_PORT),
+                                                 .weight = 1,
+                                                 .slot = (uint16_t)i },
+                                     .id = ids[i],
+                                     .id_len = len };
+    rn_offer_add(&specs[i].worker.offer, rn_bal_key(NODE_METHOD, strlen(NODE_METHOD)));
+  }
+  must(rn_worker_set_form(zeroed(cap), cap, 1, 0, specs, count, &set), "the workers");
+  struct rn_msg_workers m = { .version = set->version, .bytes = set->bytes };
+  for (; m.offset < m.bytes; m.offset += RN_MSG_WORKERS_TAIL_MAX) {
+    const uint32_t left = m.bytes - m.offset;
+    tell(n, RN_MSG_WORKERS, &m, (const uint8_t *)set + m.offset,
+         left < RN_MSG_WORKERS_TAIL_MAX ? left : RN_MSG_WORKERS_TAIL_MAX);
+  }
+}
+
+struct node *node_new_director(uint32_t host_idx, const struct pki *pki, uint32_t workers,
+                               uint32_t clients, uint32_t calls) {
+  char text[512];
+  snprintf(text, sizeof(text),
+           "tls: { cert: /node.crt, key: /node.key }\n"
+           "limits: { connections: %u }\n"
+           "director: { enabled: true, routes: [{ method: \"Shop.*\", max_in_flight: %u }] }\n",
+           4096 + clients + workers, 12000 + calls);
+  struct node *n = node_new(host_idx, pki, text);
+  tell_workers(n, host_idx + 1, workers);
+  return n;
+}
+
+/* ---- turns ---- */
+
+bool node_is_due(const struct node *n) {
+  return n->has_news || lan_has_frames(n->host) || rn_quic_tx_pending(n->lcore.quic) ||
+         rn_wheel_next_expiry(&n->lcore.wheel) <= machine_now_ns();
+}
+
+void node_set_clock(struct node *n) {
+  struct rn_lcore *lc = &n->lcore;
+  n->has_news = false;
+  if (lc->now_ns < machine_now_ns())
+    lc->now_ns = machine_now_ns();
+  rn_wheel_set_now(&lc->wheel, lc->now_ns);
+  /* Without a rate the counter has no effect, and seen_tsc keeps rn_tsc_adjust from giving one. */
+  lc->tsc = (struct rn_tsc){ .base_ns = lc->now_ns + NODE_TURN_NS, .seen_tsc = UINT64_MAX };
+}
+
+static void sign(struct node *n, const struct rn_msg *m) {
+  uint8_t signature[RN_MSG_SIGN_RSP_TAIL_MAX];
+  const size_t len =
+      pki_sign(n->pki, m->sign_req.scheme, m->tail, m->tail_bytes, signature, sizeof(signature));
+  tell(n, RN_MSG_SIGN_RSP, &(struct rn_msg_sign_rsp){ .job = m->sign_req.job }, signature, len);
+}
+
+void node_control(struct node *n) {
+  static struct rn_msg m;
+  while (rn_msg_pop(&n->from_lcore, RN_MSG_TO_CONTROL, &m) == RN_OK) {
+    if (m.type == RN_MSG_SIGN_REQ)
+      sign(n, &m);
+    else if (m.type == RN_MSG_APP_DONE)
+      must(m.app_done.status, "a worker refuses its application");
+  }
+  rn_ring_release(&n->from_lcore);
+  n->has_news |= rn_ring_used(&n->to_lcore) > 0;
+}

@@ -1,0 +1,305 @@
+/* bench/micro/path_limit.c: what each stage of the whole path costs, without kernel and driver.
+ *
+ *   clients -> director -> workers -> attached applications, which echo
+ *
+ * Each node is an lcore of the product, from its loop down to the Ethernet frames. All stages take
+ * turns in one thread, so they share its cache. The director is the bottleneck: after each of its
+ * bursts, the other stages answer what it has sent. Their clock is simulated, so the work is the
+ * same in each run. The only system calls of a call are the doorbells of an application. */
+#include "bench/micro/path/clients.h"
+#include "bench/micro/path/machine.h"
+#include "bench/micro/path/node.h"
+#include "bench/micro/rounds.h"
+#include "cluster/balance/worker_set.h"
+#include "sys/clock.h"
+#include "sys/log.h"
+
+#include <err.h>
+
+#define SETTLE_NS (100 * RN_NS_PER_MS) /* for the probes of the path MTU, and delayed ACKs */
+#define IDLE_NS   UINT64_C(100000)     /* a turn in which no frame was sent */
+#define HANG_NS   (60 * RN_NS_PER_S)
+
+enum { CLIENTS_HOST, DIRECTOR_HOST, FIRST_WORKER_HOST };
+enum stage { CLIENT, DIRECTOR, WORKER, APPLICATION, STAGES };
+static const char *const stage_names[STAGES] = { "client", "director", "worker", "application" };
+
+struct path {
+  struct clients *clients;
+  struct node *director, *workers[RN_BAL_WORKERS_MAX];
+  uint32_t worker_count;
+  uint64_t read_ns;          /* the last reading of the real clock */
+  uint64_t spent_ns[STAGES]; /* real time */
+};
+
+/* ---- turns ---- */
+
+/* bench/guard/run counts by the names of these functions, so they must not be inlined, merged or
+ * left by a tail call. */
+#ifdef __clang__
+#define COUNTED __attribute__((noinline)) /* clang has no noipa */
+#else
+#define COUNTED __attribute__((noipa))
+#endif
+COUNTED void client_counted(struct path *p);
+COUNTED void director_counted(struct path *p);
+COUNTED void worker_counted(struct path *p, struct node *n);
+COUNTED void application_counted(struct path *p, struct node *n);
+COUNTED void round_counted(struct path *p, uint64_t calls, uint64_t until_ns);
+
+static void charge(struct path *p, enum stage stage) {
+  const uint64_t before_ns = p->read_ns;
+  p->read_ns = machine_real_ns();
+  p->spent_ns[stage] += p->read_ns - before_ns;
+}
+
+void client_counted(struct path *p) {
+  clients_turn(p->clients);
+  charge(p, CLIENT);
+}
+
+void director_counted(struct path *p) {
+  rn_lcore_step(&p->director->lcore);
+  charge(p, DIRECTOR);
+}
+
+void worker_counted(struct path *p, struct node *n) {
+  rn_lcore_step(&n->lcore);
+  charge(p, WORKER);
+}
+
+void application_counted(struct path *p, struct node *n) {
+  const int messages = rpcnet_app_process(n->app, 0);
+  if (messages < 0)
+    errx(1, "%s", rpcnet_app_error(n->app));
+  n->has_news |= messages > 0;
+  charge(p, APPLICATION);
+}
+
+/* The bench's own work since the last stage is charged to none. */
+static void prepare(struct path *p, struct node *n) {
+  node_set_clock(n);
+  p->read_ns = machine_real_ns();
+}
+
+static void worker_turn(struct path *p, struct node *n) {
+  prepare(p, n);
+  worker_counted(p, n);
+  application_counted(p, n);
+  if (node_is_due(n)) {
+    prepare(p, n);
+    worker_counted(p, n);
+  }
+  node_control(n);
+}
+
+static void turn(struct path *p) {
+  const struct lan_host *host = p->director->host;
+  const uint64_t received = host->received;
+  p->read_ns = machine_real_ns();
+  client_counted(p);
+  if (node_is_due(p->director)) {
+    prepare(p, p->director);
+    director_counted(p);
+    node_control(p->director);
+  }
+  for (uint32_t i = 0; i < p->worker_count; i++) {
+    if (node_is_due(p->workers[i]))
+      worker_turn(p, p->workers[i]);
+  }
+  const uint64_t frames = host->received - received;
+  const bool idle = frames == 0 && !lan_has_frames(host) && !lan_has_frames(p->clients->host);
+  machine_advance(idle ? IDLE_NS : (1 + frames) * NODE_TURN_NS);
+}
+
+/* Runs until this many more calls are answered, or until a time of the real clock. */
+void round_counted(struct path *p, uint64_t calls, uint64_t until_ns) {
+  const uint64_t before = p->clients->answered;
+  do
+    turn(p);
+  while (p->clients->answered - before < calls && p->read_ns < until_ns);
+}
+
+/* Runs until all clients are connected, no call is open, and nothing is left to send. */
+static void settle(struct path *p) {
+  struct clients *c = p->clients;
+  const uint64_t hang_ns = machine_now_ns() + HANG_NS;
+  c->outstanding = 0;
+  while (c->ready < c->count || c->open > 0) {
+    if (machine_now_ns() > hang_ns)
+      errx(1, "%u of %u clients are connected, and %u calls are open", c->ready, c->count, c->open);
+    turn(p);
+  }
+  for (const uint64_t end_ns = machine_now_ns() + SETTLE_NS; machine_now_ns() < end_ns;)
+    turn(p);
+}
+
+static struct path *path_new(uint32_t clients, uint32_t workers, uint32_t calls) {
+  static struct path p;
+  const struct rn_addr director = lan_addr(DIRECTOR_HOST, 0, NODE_PORT);
+  lan_start(FIRST_WORKER_HOST + workers);
+  machine_start();
+  const struct pki *pki = pki_new(PKI_P256);
+  p.worker_count = workers;
+  for (uint32_t i = 0; i < workers; i++)
+    p.workers[i] = node_new_worker(FIRST_WORKER_HOST + i, pki);
+  p.director = node_new_director(DIRECTOR_HOST, pki, workers, clients, calls);
+  p.clients = clients_new(CLIENTS_HOST, clients, &director);
+  return &p;
+}
+
+/* ---- loads ---- */
+
+struct options {
+  struct rounds r;
+  uint32_t clients, workers;
+  uint32_t calls_max; /* open, of all clients */
+  struct rounds_list bytes, bursts;
+};
+
+struct load {
+  uint32_t outstanding, bytes, burst;
+};
+
+struct result {
+  double ns[STAGES][ROUNDS_MAX]; /* for each call */
+  uint64_t calls;
+  uint64_t received, sent; /* frames of the director */
+};
+
+static void measure(struct path *p, const struct options *o, struct load load, struct result *out) {
+  const struct lan_host *host = p->director->host;
+  const uint64_t warm_up = (uint64_t)o->clients * load.outstanding * 4 + 256;
+  settle(p);
+  p->director->host->burst = load.burst;
+  clients_call(p->clients, load.outstanding, load.bytes);
+  for (const uint64_t end = p->clients->answered + warm_up; p->clients->answered < end;)
+    turn(p);
+  *out = (struct result){ 0 };
+  for (int r = 0; r < o->r.rounds; r++) {
+    const uint64_t answered = p->clients->answered, received = host->received, sent = host->sent;
+    memset(p->spent_ns, 0, sizeof(p->spent_ns));
+    if (o->r.calls != 0)
+      round_counted(p, o->r.calls, UINT64_MAX);
+    else
+      round_counted(p, UINT64_MAX, machine_real_ns() + (uint64_t)(o->r.seconds * 1e9));
+    const uint64_t calls = p->clients->answered - answered;
+    if (calls == 0)
+      errx(1, "no call was answered in a round: raise --seconds");
+    for (int s = 0; s < STAGES; s++)
+      out->ns[s][r] = (double)p->spent_ns[s] / (double)calls;
+    out->calls += calls;
+    out->received += host->received - received;
+    out->sent += host->sent - sent;
+  }
+}
+
+static void print_json(const struct options *o, struct load load, struct result *r, bool first) {
+  printf("%s  {\"clients\": %u, \"workers\": %u, \"outstanding\": %u, \"bytes\": %u, "
+         "\"burst\": %u, \"calls\": %" PRIu64,
+         first ? "[\n" : ",\n", o->clients, o->workers, load.outstanding, load.bytes, load.burst,
+         r->calls);
+  for (int s = 0; s < STAGES; s++) {
+    const char *name = stage_names[s];
+    const double median = rounds_median(r->ns[s], o->r.rounds);
+    printf(", \"%s_ns\": %.1f, \"%s_min_ns\": %.1f, \"%s_max_ns\": %.1f", name, median, name,
+           r->ns[s][0], name, r->ns[s][o->r.rounds - 1]);
+  }
+  printf(", \"director_received_per_call\": %.2f, \"director_sent_per_call\": %.2f}",
+         (double)r->received / (double)r->calls, (double)r->sent / (double)r->calls);
+}
+
+static void print_row(const struct options *o, struct load load, struct result *r, bool first) {
+  if (first)
+    printf("%11s %7s %5s %9s %14s %14s %14s %14s %10s %10s\n", "outstanding", "bytes", "burst",
+           "calls", "client ns", "director ns", "worker ns", "application ns", "frames in",
+           "frames out");
+  printf("%11u %7u %5u %9" PRIu64, load.outstanding, load.bytes, load.burst, r->calls);
+  for (int s = 0; s < STAGES; s++)
+    printf(" %14.1f", rounds_median(r->ns[s], o->r.rounds));
+  printf(" %10.2f %10.2f\n", (double)r->received / (double)r->calls,
+         (double)r->sent / (double)r->calls);
+}
+
+/* ---- the command line ---- */
+
+static void complete(struct argp_state *state, struct options *o) {
+  if (o->bytes.count == 0)
+    rounds_add(state, &o->bytes, 32);
+  if (o->bursts.count == 0)
+    rounds_add(state, &o->bursts, RN_LINK_BURST);
+  for (int i = 0; i < o->r.count; i++) {
+    if (o->clients * o->r.outstanding[i] > o->calls_max)
+      o->calls_max = o->clients * o->r.outstanding[i];
+  }
+  if (o->calls_max > CLIENTS_CALLS_MAX)
+    argp_error(state, "--clients times OUTSTANDING is at most %u", CLIENTS_CALLS_MAX);
+}
+
+static error_t parse(int key, char *arg, struct argp_state *state) {
+  struct options *o = state->input;
+  switch (key) {
+  case ARGP_KEY_INIT:
+    state->child_inputs[0] = &o->r;
+    return 0;
+  case 'n':
+    o->clients = rounds_number(state, "--clients", arg, 1, CLIENTS_MAX);
+    return 0;
+  case 'w':
+    o->workers = rounds_number(state, "--workers", arg, 1, RN_BAL_WORKERS_MAX);
+    return 0;
+  case 'b':
+    rounds_add(state, &o->bytes, rounds_number(state, "--bytes", arg, 0, CLIENTS_BYTES_MAX));
+    return 0;
+  case 'u':
+    rounds_add(state, &o->bursts, rounds_number(state, "--burst", arg, 1, RN_LINK_BURST));
+    return 0;
+  case ARGP_KEY_NO_ARGS:
+    if (o->r.count == 0)
+      o->r.outstanding[o->r.count++] = 1;
+    return 0;
+  case ARGP_KEY_END:
+    complete(state, o);
+    return 0;
+  default:
+    return ARGP_ERR_UNKNOWN;
+  }
+}
+
+int main(int argc, char **argv) {
+  static const struct argp_option opts[] = {
+    { "clients", 'n', "N", 0, "each with a connection and a port of its own (default 120)", 0 },
+    { "workers", 'w', "N", 0, "each with one lcore and one application (default 10)", 0 },
+    { "bytes", 'b', "N", 0, "of params and of answer (default 32); may be repeated", 0 },
+    { "burst", 'u', "N", 0, "most frames in a turn of the director (default 64); may be repeated",
+      0 },
+    { 0 },
+  };
+  static const struct argp rounds_argp = { .options = rounds_options, .parser = rounds_parse };
+  static const struct argp_child children[] = { { .argp = &rounds_argp }, { 0 } };
+  static const struct argp argp = {
+    .options = opts,
+    .parser = parse,
+    .args_doc = "[OUTSTANDING...]",
+    .doc = "Time per call of clients, director, workers and applications, in memory. OUTSTANDING: "
+           "calls that each client keeps open (default 1). Frames are the director's, per call."
+           "\vexample: path_limit --clients 1000 --bytes 32 --bytes 1000 --burst 4 --burst 64",
+    .children = children
+  };
+  static struct result result;
+  struct options o = { .clients = 120, .workers = 10 };
+  argp_parse(&argp, argc, argv, 0, NULL, &o);
+  rn_log_init("path_limit", RN_LOG_WARN);
+  struct path *p = path_new(o.clients, o.workers, o.calls_max);
+  for (int i = 0; i < o.r.count * o.bytes.count * o.bursts.count; i++) {
+    const struct load load = { .outstanding = o.r.outstanding[i / o.bursts.count / o.bytes.count],
+                               .bytes = o.bytes.values[i / o.bursts.count % o.bytes.count],
+                               .burst = o.bursts.values[i % o.bursts.count] };
+    measure(p, &o, load, &result);
+    (o.r.json ? print_json : print_row)(&o, load, &result, i == 0);
+    fflush(stdout);
+  }
+  if (o.r.json)
+    printf("\n]\n");
+  return 0;
+}
