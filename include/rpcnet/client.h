@@ -245,6 +245,10 @@ struct rpcnet_client_options {
   /* enum rpcnet_directors. The certificate of a listed director must be valid for server_name;
    * without that, for the name that you dial, or for its own address if you dial an address. */
   uint32_t directors;
+
+  /* The congestion controller for what this client sends: "cubic", "newreno" or "bbr". For the
+   * answers, the node's quic.congestion_control chooses. Default: "cubic" */
+  const char *congestion;
 };
 
 /* Makes a client for one server: "NAME:PORT", "ADDRESS:PORT" or "[IPV6]:PORT". Without a port it is

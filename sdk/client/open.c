@@ -12,6 +12,7 @@
 
 #include "client/calls.h"
 #include "client/cluster/cluster.h"
+#include "client/socket/congestion.h"
 #include "client/socket/io.h"
 #include "client/session_file.h"
 #include "client/socket/udp.h"
@@ -206,9 +207,12 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, bool is_clu
   char why[RN_CLIENT_ERROR_BYTES] = "", groups[GROUPS_BYTES] = "";
   if (cl->options.groups != NULL && !take_groups(cl, groups))
     return false;
+  rn_client_defaults(&cfg);
+  if (cl->options.congestion != NULL && !rn_congestion_parse(cl->options.congestion, &cfg.cc))
+    return rn_library_fail(cl, "the option congestion is \"%.64s\": it has to be one of %s",
+                           cl->options.congestion, RN_CONGESTION_NAMES);
   if (rn_udp_open(&any, &cl->udp) != RN_OK)
     return rn_library_fail(cl, "there is no UDP socket: %s", strerror(errno));
-  rn_client_defaults(&cfg);
   cfg.ca_pem = f->ca.text;
   cfg.ca_pem_bytes = f->ca.bytes;
   cfg.trusts_dev = cl->options.unverified == 0 && cl->options.ca == NULL;

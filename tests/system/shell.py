@@ -256,6 +256,8 @@ def context(s):
     s.refuses(s.apps, ["-s", "nothing", "x"], "Error processing request (a stream does not say why")
     for option, value in ("--metadata", "Token=a"), ("--metadata", "token"), ("--hash-key", ""), ("--traceparent", "00-0-0-0"), ("--tracestate", "a=b"):
         s.refuses(s.apps, ["echo", option, value], option, 2)
+    s.refuses(s.apps, ["echo", "--congestion", "reno"], "--congestion is one of cubic, newreno, bbr", 2)
+    check(s.call(s.apps, "-s", "--congestion", "bbr", "echo_stream", "x") == (0, "x\n", ""), "a call with BBR")
     late = ["--timeout", "0.25", "-v", "sleep", "\x7f" * 8]  # if the handshake takes that long, the call is UNAVAILABLE instead
     got, _ = until(lambda: "[UNAVAILABLE]" not in (got := s.call(s.apps, *late))[2] and got, PATIENCE_S, "the call reaches the node")
     check(got[0] == 1 and "[DEADLINE_EXCEEDED]" in got[2], got)

@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "client/socket/client.h"
+#include "client/socket/congestion.h"
 #include "quic/close_text.h"
 #include "util/hist.h"
 
@@ -53,6 +54,7 @@ struct bench_options {
   enum bench_library library;
   bool library_given;
   enum bench_context context;
+  enum rn_quic_cc congestion;
   bool cluster;                /* target_text names directors; calls go to their workers */
   const char *strategy, *tags; /* of the cluster; NULL: the library's defaults */
   struct rn_addr target;       /* not with the library, which looks up names itself */

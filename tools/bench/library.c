@@ -223,6 +223,7 @@ static struct rpcnet_client *open_client(const struct bench_options *o) {
     .server_name = o->server_name,
     .cert = o->cert_file,
     .key = o->key_file,
+    .congestion = rn_congestion_names[o->congestion],
     .directors = RPCNET_DIRECTORS_NAMED /* the load is for the named node */
   };
   const struct rpcnet_cluster_options cluster = { RPCNET_SIZE(cluster), .strategy = o->strategy,

@@ -46,6 +46,7 @@ enum {
   OPT_MTU,
   OPT_BESIDE,
   OPT_CONTEXT,
+  OPT_CONGESTION,
   OPT_CUE
 };
 
@@ -74,6 +75,8 @@ static const struct argp_option options[] = {
     "and 100 bytes of metadata in each call. Default: the protocol of the Rust crate; but "
     "--library always sends its deadline",
     0 },
+  { "congestion", OPT_CONGESTION, "NAME", 0,
+    "congestion controller for what the client sends: " RN_CONGESTION_NAMES " (default cubic)", 0 },
   { "duration", 'd', "SECONDS", 0,
     "measured time (default 10). With capacity it is the time of one trial (default 0.1, or up to "
     "1 to fit 1,000 calls)",
@@ -306,6 +309,10 @@ static error_t parse_setting(int key, const char *arg, struct argp_state *state)
     o->context = strcmp(arg, "full") == 0 ? BENCH_FULL_CONTEXT : BENCH_EMPTY_CONTEXT;
     if (o->context == BENCH_EMPTY_CONTEXT && strcmp(arg, "empty") != 0)
       argp_error(state, "--context: \"%s\" is not one of empty, full", arg);
+    break;
+  case OPT_CONGESTION:
+    if (!rn_congestion_parse(arg, &o->congestion))
+      argp_error(state, "--congestion: \"%s\" is not one of " RN_CONGESTION_NAMES, arg);
     break;
   case OPT_CUE:
     o->cue = true;

@@ -109,6 +109,7 @@ int bench_client_new(const struct bench_options *o, uint32_t conns, uint32_t cal
   cfg.local.family = o->target.family;
   cfg.conns = conns;
   cfg.calls = calls;
+  cfg.cc = o->congestion;
   cfg.resume = o->resume;
   cfg.offer_blocks = o->context != BENCH_NO_CONTEXT;
   cfg.spin_ns = o->spin_ns;

@@ -15,6 +15,7 @@
 
 #include <rpcnet/client.h>
 
+#include "client/socket/congestion.h"
 #include "sys/dev.h"
 #include "tools/call/catalog.h"
 #include "tools/call/definition.h"
@@ -31,6 +32,7 @@ enum {
   OPT_CA = 256,
   OPT_CERT,
   OPT_CODEC,
+  OPT_CONGESTION,
   OPT_DEFINITION,
   OPT_DESCRIBE,
   OPT_HASH_KEY,
@@ -65,6 +67,8 @@ static const struct argp_option options[] = {
   { "server-name", OPT_NAME, "NAME", 0, "Name the certificate must carry (default localhost)", 0 },
   { "timeout", OPT_TIMEOUT, "SECONDS", 0, "How long the answer may take, such as 0.5 (default 30)",
     0 },
+  { "congestion", OPT_CONGESTION, "NAME", 0,
+    "Congestion controller for what is sent: " RN_CONGESTION_NAMES " (default cubic)", 0 },
   { "verbose", 'v', NULL, 0, "Print the answer's status code and metadata on stderr", 0 },
   { NULL, 0, NULL, 0, "The context of the call:", 1 },
   { "metadata", 'H', "KEY=VALUE", 0,
@@ -276,6 +280,11 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return 0;
   case OPT_NAME:
     c->options.server_name = arg;
+    return 0;
+  case OPT_CONGESTION:
+    c->options.congestion = arg;
+    if (!rn_congestion_parse(arg, &(enum rn_quic_cc){ 0 }))
+      argp_error(state, "--congestion is one of " RN_CONGESTION_NAMES);
     return 0;
   case OPT_TIMEOUT:
     s = strtod(arg, &end);

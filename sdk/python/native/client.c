@@ -57,11 +57,11 @@ static PyObject *client_new(PyTypeObject *class, PyObject *args, PyObject *keywo
   const char *server;
   int is_cluster;
   (void)keywords;
-  if (!PyArg_ParseTuple(args, "sO!(pIIIpzzzzzzzII)p(zzz)O", &server, &PyList_Type, &events,
+  if (!PyArg_ParseTuple(args, "sO!(pIIIpzzzzzzzIIz)p(zzz)O", &server, &PyList_Type, &events,
                         &o.thread, &o.calls, &o.max_bytes, &o.spin_us, &o.unverified, &o.ca,
                         &o.server_name, &o.cert, &o.key, &o.sessions, &o.groups, &o.zone,
-                        &o.silence_ms, &o.directors, &is_cluster, &co.strategy, &co.tags,
-                        &co.worker_name, &changed))
+                        &o.silence_ms, &o.directors, &o.congestion, &is_cluster, &co.strategy,
+                        &co.tags, &co.worker_name, &changed))
     return NULL;
   struct client *self = (struct client *)PyType_GenericAlloc(class, 0);
   if (self == NULL)

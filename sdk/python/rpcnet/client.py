@@ -102,7 +102,8 @@ class _Base:
                 context.copy().run(changed, _EVENTS[event], Worker(*worker))
 
         native = _native.Client(self._server, events,
-                                (with_thread and get("thread"), *numbers, get("unverified"), ca, get("server_name"), cert, key, sessions, get("groups"), *failover),
+                                (with_thread and get("thread"), *numbers, get("unverified"), ca, get("server_name"), cert, key, sessions, get("groups"), *failover,
+                                 get("congestion")),
                                 bool(get("cluster")), (get("strategy"), options.tags_text(get("tags")), get("worker_name")), tell if changed else None)
         if native.error():
             raise errors.not_run(errors.InvalidArgument(native.error()))

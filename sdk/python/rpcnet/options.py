@@ -92,6 +92,7 @@ class ClientOptions(TypedDict, total=False):
     unverified: bool
     sessions: Path | None
     groups: str | None
+    congestion: Literal["cubic", "newreno", "bbr"] | None
     calls: int
     max_bytes: int
     spin_us: int

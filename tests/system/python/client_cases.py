@@ -61,6 +61,7 @@ def mistakes(scene):
             (rpcnet.InvalidArgument, "metadata", lambda: call("same", metadata={"Not Valid": "x"})),
             (rpcnet.ResourceExhausted, "metadata", lambda: call("same", metadata={"a": bytes(7000)})),
             (rpcnet.DeadlineExceeded, "not made", lambda: call("same", timeout=0)),
+            (rpcnet.InvalidArgument, "one of cubic, newreno, bbr", lambda: rpcnet.Client(congestion="reno")),
             (rpcnet.InvalidArgument, "missing.crt", lambda: rpcnet.Client(ca=scene.work / "missing.crt")),
             (ValueError, "calls", lambda: rpcnet.Client(calls=2**32 + 1)),
             (TypeError, "cluster=True", lambda: rpcnet.Client(strategy="random"))):
