@@ -23,7 +23,10 @@ set(prefix "${CMAKE_CURRENT_BINARY_DIR}/${RPCNET_PARTS}")
 _rpcnet_meson(setup --reconfigure "${build}" "${CMAKE_CURRENT_SOURCE_DIR}" "--prefix=${prefix}" "-Dparts=${RPCNET_PARTS}" -Doptimization=3 -Dwerror=false)
 _rpcnet_meson(install -C "${build}" --only-changed --destdir /)
 
-file(GLOB_RECURSE sources cluster/* include/* lib/* sdk/app/* sdk/client/* sdk/testing/* subprojects/packagefiles/*)
+file(GLOB_RECURSE sources cluster/* include/* lib/* sdk/app/* sdk/client/* sdk/cmake/* sdk/testing/* subprojects/packagefiles/*
+  tools/rpcnet-gen/src/*)
+list(APPEND sources meson.options examples/meson.build tools/ngtcp2 tools/s2n-bignum tools/rpcnet-gen/Cargo.toml tools/rpcnet-gen/build
+  tools/rpcnet-gen/meson.build)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS meson.build ${sources})
 
 set(_rpcnet_scope GLOBAL)

@@ -97,8 +97,8 @@ offline = get_option('wrap_mode') == 'nodownload' ? ['--offline'] : []
 if not import('fs').exists('subprojects/ngtcp2/.version')
   message('Getting the pinned sources of ngtcp2 and s2n-bignum')
 endif
-foreach ours : ['ngtcp2/edits.py', 'ngtcp2/meson.build', 's2n-bignum/meson.build']
-  import('fs').read('subprojects/packagefiles' / ours) # after a change, meson configures again, and the scripts copy it
+foreach ours : run_command('find', 'subprojects/packagefiles', '-name', 'meson.*', '-o', '-name', '*.py', check: true).stdout().split()
+  import('fs').read(ours) # after a change, meson configures again, and the scripts copy it
 endforeach
 fetched = run_command('tools/ngtcp2', offline, check: false)
 assert(fetched.returncode() == 0, 'cannot get the source of ngtcp2:\n' + fetched.stderr())
