@@ -182,6 +182,7 @@ LONG_PROGRAMS = [
     "tests/package/python.sh",
     "tests/package/source.py",
     "tests/package/plain.py",
+    "tests/package/surroundings.sh",
     "tests/system/hardened.py --long",
     "tests/system/python_package.py --long",
     "tests/system/jobs.py --long",
