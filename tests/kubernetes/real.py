@@ -20,6 +20,7 @@ Prints "ok NAME" or "not ok NAME: why" lines, and what happens after "#".
 
 example: tests/kubernetes/real.py base
 """
+import contextlib
 import http.client
 import json
 import os
@@ -205,7 +206,8 @@ class Drain:
         return connection.getresponse().status
 
     def echoes(self):
-        print("item", file=self.call.stdin)
+        with contextlib.suppress(BrokenPipeError):
+            os.write(self.call.stdin.fileno(), b"item\n")
         return self.call.stdout.readline() == "item\n"
 
     def outlast_the_announcement(self):
@@ -294,7 +296,7 @@ def play(name, shell):
             if shell:
                 return subprocess.call("bash", env={**os.environ, "PATH": f"{PROGRAMS}:{os.environ['PATH']}", "KUBECONFIG": f"{cluster.work}/kubeconfig"})
             function(cluster)
-        except Failed as why:
+        except (Failed, OSError) as why:
             with (work / "objects.log").open("w") as log:
                 subprocess.run([*cluster.command, "describe", "pods,nodes", "--all-namespaces"], stdout=log, stderr=log, check=False)
             print(f"not ok {name}: {why} (logs: {work})")
