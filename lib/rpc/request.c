@@ -2,6 +2,7 @@
  * request is complete when its bytes are, not when FIN comes: a client holds its FIN back until it
  * has the answer. */
 #include "rpc/classify.h"
+#include "rpc/clear.h"
 #include "rpc/server_priv.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -231,7 +232,12 @@ static uint64_t streaming_rules(const struct rn_rpc_server *v, const uint8_t *bu
 /* Whether the diversion may be asked about these bytes as a name. A route's pattern may match any
  * name, so lengths from other messages must not be mistaken for a name. */
 static bool is_name(const uint8_t *name, size_t len) {
-  for (size_t i = 0; i < len; i++) {
+  size_t i = 0;
+  while (i < len && name[i] >= 0x20 && name[i] < 0x7f)
+    i++;
+  if (i == len)
+    return true;
+  for (; i < len; i++) {
     if (name[i] < 0x20 || name[i] == 0x7f)
       return false;
   }
@@ -303,8 +309,12 @@ static void leave_with(struct rn_call *c, void *route, enum rn_handler_kind kind
 
 bool request_divert(struct rn_rpc_server *v, struct rn_quic_stream *s, const uint8_t *data,
                     size_t len, bool fin) {
-  struct rn_rpc_arrival a = { .kind = RN_HANDLER_UNARY, .meter_idx = RN_METER_OTHER, .s = s };
+  struct rn_rpc_arrival a;
   size_t block = 0;
+  rn_clear(&a, sizeof(a));
+  a.kind = RN_HANDLER_UNARY;
+  a.meter_idx = RN_METER_OTHER;
+  a.s = s;
   if (!diverts(v) ||
       (rn_quic_stream_has_blocks(s) && rn_context_get(data, len, &a.context, &block) != RN_OK) ||
       len - block < RN_WIRE_REQUEST_HEAD_BYTES(1) || rn_wire_u32(data + block + 4) != 0)

@@ -1,6 +1,7 @@
 /* lib/rpc/forward/forward_try.c: tries workers, one after another or two at a time, until one
  * answers. */
 #include "config/config.h"
+#include "rpc/clear.h"
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -143,11 +144,12 @@ static bool has_tries(const struct fwd_call *k) {
 static inline void take_picked(struct fwd_call *k, struct fwd_try *t, uint32_t count) {
   struct rn_forward *f = k->f;
   k->tried[k->tried_count++] = f->picked;
-  *t = (struct fwd_try){ .call = k,
-                         .worker = f->picked,
-                         .count = count,
-                         .addr = f->picked_addr,
-                         .begun_ns = forward_now(f) };
+  rn_clear(t, sizeof(*t));
+  t->call = k;
+  t->worker = f->picked;
+  t->count = count;
+  t->addr = f->picked_addr;
+  t->begun_ns = forward_now(f);
   k->last = t;
   rn_pool_waiter_init(&t->w, connected);
   try_set_state(t, TRY_EV_PICKED);
