@@ -13,6 +13,7 @@
 #include "cluster/balance/worker_set.h"
 #include "sys/clock.h"
 #include "sys/log.h"
+#include "util/batch.h"
 
 #include <err.h>
 
@@ -120,8 +121,8 @@ void round_counted(struct path *p, uint64_t calls, uint64_t until_ns) {
   while (p->clients->answered - before < calls && p->read_ns < until_ns);
 }
 
-/* Runs until all clients are connected, no call is open, and nothing is left to send. */
-static void settle(struct path *p) {
+/* Runs until all clients are connected, and no call is open. */
+static void finish(struct path *p) {
   struct clients *c = p->clients;
   const uint64_t hang_ns = machine_now_ns() + HANG_NS;
   c->outstanding = 0;
@@ -130,8 +131,6 @@ static void settle(struct path *p) {
       errx(1, "%u of %u clients are connected, and %u calls are open", c->ready, c->count, c->open);
     turn(p);
   }
-  for (const uint64_t end_ns = machine_now_ns() + SETTLE_NS; machine_now_ns() < end_ns;)
-    turn(p);
 }
 
 static struct path *path_new(uint32_t clients, uint32_t workers, uint32_t calls) {
@@ -145,6 +144,9 @@ static struct path *path_new(uint32_t clients, uint32_t workers, uint32_t calls)
     p.workers[i] = node_new_worker(FIRST_WORKER_HOST + i, pki);
   p.director = node_new_director(DIRECTOR_HOST, pki, workers, clients, calls);
   p.clients = clients_new(CLIENTS_HOST, clients, &director);
+  finish(&p);
+  for (const uint64_t end_ns = machine_now_ns() + SETTLE_NS; machine_now_ns() < end_ns;)
+    turn(&p);
   return &p;
 }
 
@@ -169,13 +171,17 @@ struct result {
 
 static void measure(struct path *p, const struct options *o, struct load load, struct result *out) {
   const struct lan_host *host = p->director->host;
-  const uint64_t warm_up = (uint64_t)o->clients * load.outstanding * 4 + 256;
-  settle(p);
+  /* A director makes batches only after a block of answers from each worker. */
+  const bool learns = p->clients->answered == 0 || o->r.calls == 0;
+  const uint64_t warm_up = (uint64_t)o->clients * load.outstanding * 4 +
+                           (learns ? o->workers * RN_BATCH_BLOCK * 5 / 4 : 0);
+  finish(p);
   p->director->host->burst = load.burst;
   clients_call(p->clients, load.outstanding, load.bytes);
   for (const uint64_t end = p->clients->answered + warm_up; p->clients->answered < end;)
     turn(p);
   *out = (struct result){ 0 };
+  machine_instrument();
   for (int r = 0; r < o->r.rounds; r++) {
     const uint64_t answered = p->clients->answered, received = host->received, sent = host->sent;
     memset(p->spent_ns, 0, sizeof(p->spent_ns));

@@ -4,7 +4,8 @@
  * The main thread is lcore 0. It keeps four calls open for each worker: it ends the oldest, and
  * picks for a new one. Meanwhile a second thread does the same for all other lcores in turn, so
  * their counts change. Both work for about a microsecond between two picks, as a director does.
- * One thread makes fewer changes than many lcores would, so the figures are lower bounds. */
+ * One thread makes fewer changes than many lcores would, so the figures are lower bounds.
+ * No call joins a batch: the strategy chooses each time. */
 #include "bench/micro/rounds.h"
 #include "bench/wire.h"
 #include "cluster/balance/balance.h"
@@ -25,7 +26,6 @@ struct lcore {
   struct rn_bal_ticket *tickets;
   uint32_t open; /* tickets, once all are used */
   uint64_t picks;
-  uint64_t now_ns;
 };
 
 struct director {
@@ -42,11 +42,13 @@ static void *zeroed(size_t bytes) { return region_new(rn_round64(bytes)); }
 
 /* ---- picks ---- */
 
+/* Each lcore's time follows its picks, so its calls take the same time on any machine. */
 static void pick(struct lcore *l) {
+  const uint64_t now_ns = (1 + l->picks / TURN) * TURN * WORK_NS;
   struct rn_bal_ticket *t = &l->tickets[l->picks % l->open];
   if (l->picks++ >= l->open)
-    rn_bal_done(l->bal, t, RN_BAL_GOOD, l->now_ns);
-  must(rn_bal_pick(l->bal, &(struct rn_bal_ask){ .now_ns = l->now_ns }, t), "a pick");
+    rn_bal_done(l->bal, t, RN_BAL_GOOD, now_ns);
+  must(rn_bal_pick(l->bal, &(struct rn_bal_ask){ .now_ns = now_ns }, t), "a pick");
 }
 
 static void work_from(uint64_t began_ns) {
@@ -58,11 +60,9 @@ static void *run_others(void *arg) {
   struct director *d = arg;
   uint64_t picks = 0;
   for (uint32_t i = 0; !atomic_load_explicit(&d->stops, memory_order_relaxed); i++) {
-    struct lcore *l = &d->lcores[1 + i % (d->lcore_count - 1)];
-    l->now_ns = clock_ns();
-    pick(l);
+    pick(&d->lcores[1 + i % (d->lcore_count - 1)]);
     picks++;
-    work_from(l->now_ns);
+    work_from(clock_ns());
   }
   d->other_picks += picks;
   return NULL;
@@ -73,19 +73,16 @@ static double time_picks(struct director *d, double seconds) {
   struct lcore l = d->lcores[0];
   const uint64_t end_ns = clock_ns() + (uint64_t)(seconds * 1e9);
   uint64_t count = 0, sum_ns = 0, reading_ns = 0;
-  while (count == 0 || l.now_ns < end_ns) {
-    l.now_ns = clock_ns();
-    for (uint32_t i = 0; i < TURN; i++) {
-      const uint64_t first_ns = clock_ns(), began_ns = clock_ns();
-      pick(&l);
-      const uint64_t ended_ns = clock_ns();
-      if (ended_ns - first_ns < STOLEN_NS) {
-        count++;
-        sum_ns += ended_ns - began_ns;
-        reading_ns += began_ns - first_ns;
-      }
-      work_from(ended_ns);
+  while (count == 0 || clock_ns() < end_ns) {
+    const uint64_t first_ns = clock_ns(), began_ns = clock_ns();
+    pick(&l);
+    const uint64_t ended_ns = clock_ns();
+    if (ended_ns - first_ns < STOLEN_NS) {
+      count++;
+      sum_ns += ended_ns - began_ns;
+      reading_ns += began_ns - first_ns;
     }
+    work_from(ended_ns);
   }
   d->lcores[0] = l;
   d->picks += count;
@@ -152,7 +149,7 @@ static void director_init(struct director *d, uint32_t workers, uint32_t lcores)
   for (uint32_t i = 0; i < lcores; i++) {
     struct lcore *l = &d->lcores[i];
     struct rn_load *load;
-    *l = (struct lcore){ .open = OPEN * workers, .now_ns = clock_ns() };
+    *l = (struct lcore){ .open = OPEN * workers };
     l->tickets = zeroed(l->open * sizeof(struct rn_bal_ticket));
     must(rn_load_init(zeroed(rn_load_footprint(RN_LOAD_SLOTS_MAX)), shared, lcores,
                       RN_LOAD_SLOTS_MAX, i, &load),

@@ -153,7 +153,7 @@ struct clients *clients_new(uint32_t host_idx, uint32_t count, const struct rn_a
   c->host = lan_host(host_idx);
   c->server = *server;
   c->all = region_new(rn_round64(count * sizeof(struct client)));
-  c->due = region_new(rn_round64(count * sizeof(struct client *)));
+  c->due = (struct client **)region_new(rn_round64(count * sizeof(struct client *)));
   for (uint32_t i = 0; i < CLIENTS_BYTES_MAX; i++)
     c->params[i] = (uint8_t)(i + (i >> 8));
   make_link(c);

@@ -93,7 +93,7 @@ void lan_start(uint32_t count) {
                 .fds = { -1 },
                 .pools = { pool } },
       .burst = RN_LINK_BURST,
-      .queue = region_new((queue_mask + 1) * sizeof(struct rte_mbuf *)),
+      .queue = (struct rte_mbuf **)region_new((queue_mask + 1) * sizeof(struct rte_mbuf *)),
     };
   }
 }

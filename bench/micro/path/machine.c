@@ -39,6 +39,19 @@ uint64_t machine_real_ns(void) {
   return (uint64_t)t.tv_sec * RN_NS_PER_S + (uint64_t)t.tv_nsec;
 }
 
+/* CALLGRIND_START_INSTRUMENTATION of valgrind/callgrind.h, which the build does not require. */
+void machine_instrument(void) {
+#ifdef __x86_64__
+  const uint64_t request[6] = { (uint64_t)'C' << 24 | (uint64_t)'T' << 16 | 4 };
+  uint64_t result = 0;
+  __asm__ volatile("rolq $3, %%rdi; rolq $13, %%rdi; rolq $61, %%rdi; rolq $51, %%rdi;"
+                   "xchgq %%rbx, %%rbx"
+                   : "+d"(result)
+                   : "a"(request)
+                   : "cc", "memory");
+#endif
+}
+
 /* ---- in place of libc ---- */
 
 int clock_gettime(clockid_t clock, struct timespec *out) {

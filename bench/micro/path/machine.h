@@ -12,3 +12,7 @@ void machine_advance(uint64_t ns);
 
 /* The real clock. */
 uint64_t machine_real_ns(void);
+
+/* Under callgrind --instr-atstart=no on x86-64: starts the instrumentation, without which the
+ * start of the nodes and the handshakes run several times as fast. Otherwise it does nothing. */
+void machine_instrument(void);
