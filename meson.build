@@ -174,11 +174,11 @@ subdir('tests')
 subdir('bench')
 
 # What bench/run measures.
-alias_target('benches', programs, quic_limit, forward_limit, app_limit, path_limit, pick_limit, aead_limit, echo_app)
+alias_target('benches', programs, quic_limit, forward_limit, app_limit, path_limit, pick_limit, aead_limit, echo_app, link_emulator)
 # What bench/guard/run counts.
 guarded = [guard_script, forward_limit, app_limit, path_limit]
 alias_target('guarded', guarded)
 # All that is installed, and what the suites system and interop run besides.
-alias_target('suites', installed, system_programs, interop_programs, guarded, balance_farm, congestion, bench_scale, examples)
+alias_target('suites', installed, system_programs, interop_programs, guarded, balance_farm, congestion, bench_scale, link_emulator, examples)
 # What tools/pgo runs to learn how often each line runs.
 alias_target('trainers', guard_script, quic_limit, forward_limit, path_limit)

@@ -6,38 +6,22 @@
  * Both use one thread and one completion queue, which is gRPC's quickest way on one core. RATE: calls
  * offered a second; 0: a call is made as soon as another has its answer. The client prints the same
  * figures as rpcnet-bench --json, and has the same option --cue. */
-#include "echo.grpc.pb.h"
+#include "grpc_setup.hh"
 
-#include <grpcpp/grpcpp.h>
 #include <sys/resource.h>
 
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
 #include <iostream>
-#include <iterator>
 #include <memory>
 #include <string>
 #include <vector>
 
 namespace {
 
-using Clock = std::chrono::steady_clock;
-using Seconds = std::chrono::duration<double>;
-
 constexpr int kWaitingCalls = 256; // requests that can arrive at once
-
-std::string read_file(const char *path) {
-  std::ifstream file(path);
-  std::string text((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
-  if (text.empty()) {
-    std::cerr << "grpc-echo: cannot read " << path << "\n";
-    exit(1);
-  }
-  return text;
-}
 
 /* ---- the server ---- */
 
@@ -69,11 +53,9 @@ class Served {
 };
 
 int serve(const char *address, const char *cert, const char *key) {
-  grpc::SslServerCredentialsOptions tls;
-  tls.pem_key_cert_pairs.push_back({ read_file(key), read_file(cert) });
   peers::Echo::AsyncService service;
   grpc::ServerBuilder builder;
-  builder.AddListeningPort(address, grpc::SslServerCredentials(tls));
+  builder.AddListeningPort(address, server_tls(cert, key));
   builder.RegisterService(&service);
   auto queue = builder.AddCompletionQueue();
   auto server = builder.BuildAndStart();
@@ -111,32 +93,6 @@ double cpu_s() {
   rusage u;
   getrusage(RUSAGE_SELF, &u);
   return double(u.ru_utime.tv_sec + u.ru_stime.tv_sec) + double(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
-}
-
-/* Opens a separate connection. Channels with equal arguments would share a connection. */
-std::unique_ptr<peers::Echo::Stub> connect(const char *address, const std::string &cert) {
-  grpc::SslCredentialsOptions tls;
-  tls.pem_root_certs = cert;
-  grpc::ChannelArguments args;
-  args.SetSslTargetNameOverride("localhost");
-  args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  auto channel = grpc::CreateCustomChannel(address, grpc::SslCredentials(tls), args);
-  if (!channel->WaitForConnected(std::chrono::system_clock::now() + std::chrono::seconds(10))) {
-    std::cerr << "grpc-echo: no connection to " << address << "\n";
-    exit(1);
-  }
-  return peers::Echo::NewStub(channel);
-}
-
-/* Asks for the Unix time at which the measured time begins. Returns the time until then. */
-Seconds until_cue() {
-  double at_s;
-  std::cout << "connected" << std::endl;
-  if (!(std::cin >> at_s)) {
-    std::cerr << "grpc-echo: --cue: the input has no Unix time\n";
-    exit(1);
-  }
-  return Seconds(at_s) - std::chrono::system_clock::now().time_since_epoch();
 }
 
 int call(char **args, bool cue) {

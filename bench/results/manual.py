@@ -62,12 +62,9 @@ CONTEXT_MOST_PCT = 20  # the target for the cost of a full context
 # Where the time goes, by the start of the command and the text of a missed target.
 CAUSES = {
     "bench/guard/run": "Decrypting the longer request takes nearly half of these, and reading the context over a third.",
-    "bench/run --only outstanding 64": "With so few calls in flight, the node polls for about half of its time, while the client works.",
     "bench/run --only vhost_user 100 KB": "DPDK's copies to and from the other core's memory take about a third of the time.",
-    "bench/run --only forwarding": "More than half of the director's time is spent in the kernel.",
     "bench/run --only handshakes": "OpenSSL takes over 40 % of the time, and the key exchange about 12 %.",
-    "bench/run --only application": "Each call goes to another core and back.",
-    "bench/run --only guide": "Five programs share two cores.",
+    "bench/run --only guide": "The clients and eleven nodes share two cores.",
     "bench/run --only client librpcnet, 64": "About half of the client's time is spent in the kernel.",
     "bench/run --only rust_app": "Node and application share a core, and switch at least twice for each 64 calls. The kernel takes nearly half of the time.",
     "bench/ports vhost_user": "Our port copies each packet, and writes its headers and checksums.",
@@ -114,20 +111,20 @@ def use_of_cores() -> dict[str, str]:
 
 def target_summary() -> str:
     run = read("run.json")
-    verdicts = [row["met"] for row in targets(run["medians"], run["left_out"])]
+    verdicts = [row["met"] for row in targets(run["medians"], run["left_out"], rounds=run["rounds_of"])]
     counts = [f"{verdicts.count(v)} {v or 'not measured'}" for v in ("met", "missed", "failed", None) if v in verdicts]
     return f"`bench/run` has {len(verdicts)} of them: {listed(counts)}."
 
 
 def met_targets() -> Iterator[list[str]]:
     run = read("run.json")
-    return ([row["what"], row["found"], row["aim"]] for row in targets(run["medians"], run["left_out"]) if row["met"] == "met")
+    return ([row["what"], row["found"], row["aim"]] for row in targets(run["medians"], run["left_out"], rounds=run["rounds_of"]) if row["met"] == "met")
 
 
 def missed_targets() -> Iterator[tuple[str, str, str, str]]:
     """Yields (command, what, measured, target). Each bench declares its own targets."""
     medians, rounds = ({part: of(part) for part in stored.OWN_FILES} for of in (stored.medians_of, stored.rounds_of))
-    for row in (*targets(stored.of_run(), read("run.json")["left_out"]), *targets(medians, (), LIBRARY_TARGETS, rounds)):
+    for row in (*targets(stored.of_run(), read("run.json")["left_out"], rounds=read("run.json")["rounds_of"]), *targets(medians, (), LIBRARY_TARGETS, rounds)):
         if row["met"] in ("missed", "failed"):
             yield f"bench/run --only {row['part']}", row["what"], row["found"] or "the load failed", row["aim"]
     for case, (key, least) in runpy.run_path(str(HERE.parent / "overload"))["LEAST_PCT"].items():

@@ -5,17 +5,18 @@ from pathlib import Path
 import gossip
 from charts import lines, short, short_time
 from figures import Figure, count, spread, time_of
-from targets import claims, octets, of_run, percent
+from targets import PROXIES, WAYS, claims, octets, of_run, percent
 
 NAMES = {"node": "this node", "published": "Rust crate", "s2n-quic": "s2n-quic alone", "grpc": "gRPC C++, TLS", "forwarded": "through our director", "quic": "QUIC and TLS",
          "calls": "with RPC", "straight": "worker alone", "beside": "worker beside its client", "jumbo": "this node, MTU 9000", "earlier": "earlier build",
-         "udp": "this node, driver udp", "aead": "AES-GCM alone", "guide": "guide of the Rust crate"}
+         "udp": "this node, driver udp", "aead": "AES-GCM alone", "guide": "guide of the Rust crate", **PROXIES,
+         "tick": "this node, lcores.tick", "bbr": "this node, BBR", "grpc, bbr": "gRPC C++, BBR"}
 BUSY = "this node, busy time"
 DASHED = ("forwarded", "jumbo")  # in the colour of the node
 
 # ---- plots ----
 
-PER_CORE = [("node", "rps_per_busy_core", BUSY)] + [(who, "rps_per_core", NAMES[who]) for who in ("node", "published", "s2n-quic", "grpc")]
+PER_CORE = [("node", "rps_per_busy_core", BUSY)] + [(who, "rps_per_core", NAMES[who]) for who in ("node", "published", "s2n-quic", "grpc", *PROXIES)]
 PEERS = ("node", "published", "s2n-quic", "grpc")
 # Each plot: its title, the title of the x axis, the part of the run, [(server, figure, name)], the
 # functions that format x labels, y labels and a point's value, and whether the axes are linear.
@@ -56,7 +57,8 @@ def plots(medians):
 
 
 # title, part, case
-BARS = (("Calls per core and second, 64 at a time", "outstanding", "64"), ("Items of a stream per core and second", "streams", "256"),
+BARS = (("Forwarded calls per core and second, 1 KB", "path", "1x16, 1 KB"), ("Forwarded calls per core and second, 1,000 clients", "path", "1000x1, 32 B"),
+        ("Calls per core and second, 64 at a time", "outstanding", "64"), ("Items of a stream per core and second", "streams", "256"),
         ("Handshakes per core and second", "handshakes", "16"), ("Calls per core and second, 1,000 clients", "clients", "1000"))
 
 
@@ -71,7 +73,7 @@ def bar_chart(title, found):
 def bars(medians):
     for title, part, case in BARS:
         ways = medians.get(part, {}).get(case, {})
-        if found := [(who, name, name == BUSY, Figure(**ways[who][figure])) for who, figure, name in PER_CORE if who in ways]:
+        if found := [(who, name, name == BUSY, Figure(**ways[who][figure])) for who, figure, name in PER_CORE if figure in ways.get(who, {})]:
             yield bar_chart(title, found)
 
 
@@ -94,6 +96,9 @@ COLUMNS = {
     "worker_busy_pct": ("worker busy", percent), "sleeps_per_s": ("sleeps a second", count), "offered": ("offered", count), "goodput": ("served", count), "refused": ("refused", count),
     "refused_p50_us": ("a refusal, p50", time_of), "refused_p99_us": ("a refusal, p99", time_of), "not_sent": ("not sent", count), "timeouts": ("timeouts", "{:.0f}".format),
     "rps_per_cpu": ("per CPU second", count), "client_us": ("client's CPU", time_of), "service_us": ("service's CPU", time_of), "node_us": ("node's CPU", time_of),
+    "director_us": ("director's CPU", time_of), "director_user_us": ("in user space", time_of), "worker_us": ("worker's CPU", time_of), "application_us": ("application's CPU", time_of),
+    "servers_us": ("all servers' CPU", time_of), "capacity": ("capacity", count), "busiest_pct": ("busiest lcore", percent), "heap_bytes_each": ("heap", octets),
+    "mbit_per_s": ("Mbit/s", count), "link_pct": ("of the link", percent), "dropped_pct": ("dropped by its queue", percent), "emulator_late_us": ("emulator's own delay", time_of),
     "bytes": ("bytes", "{:,.0f}".format), "encode_us": ("encode", "{:.2f} us".format), "kept_us": ("into a kept buffer", "{:.2f} us".format), "decode_us": ("decode", "{:.2f} us".format),
 }
 
@@ -116,13 +121,18 @@ def aims(found):
         yield [escape(row["what"]), row["found"] or f'<small>bench/run --only {row["part"]}</small>', row["aim"], f'<b class="{row["met"] or "open"}">{row["met"] or "not measured"}</b>']
 
 
+def claimed(medians):
+    for what, claim, ways in claims(medians):
+        yield [escape(what), escape(claim), *("" if not way else way[0] if way[1] else f'{way[0]} <b class="missed">missed</b>' for way in ways)]
+
+
 # ---- the page ----
 
 LEFT_OUT = (
-    "Network cards, wires and lost packets: client and server are on one machine, joined by a virtual link, each with a core of its own. Clusters share all cores with their clients.",
+    "Network cards and wires: client and server are on one machine, joined by a virtual or an emulated link, each with a core of its own. Clusters share all cores with their clients.",
     "How calls are spread over time within a cluster: where clients call several workers, latencies are the means of the workers', weighted by calls.",
     "What the kernel does for a server while its client's process runs, such as delivery over the virtual link. It is in no server's processor time.",
-    "gRPC has its own client. So a ratio to it compares whole stacks. All others are called by the same client, rpcnet-bench, with a UDP port for each connection.",
+    "gRPC has its own client, and the proxies have h2load. So a ratio to them compares whole stacks. All others are called by the same client, rpcnet-bench, with a UDP port for each connection.",
     "Headers: Gbit/s count the payload, in one direction. The limit of AES-GCM alone is the median of its rounds in the whole run, on datagrams of 1,400 bytes.",
     "A node polls while it waits, which counts as processor time. Busy time counts only the turns that found work: it shows what a core can do when its clients are fast enough.",
 )
@@ -164,7 +174,7 @@ def page(found, gossip_file):
 <h2>Targets</h2>
 {table(["what", "measured", "target", ""], aims(found), "stack")}
 <h2>What the Rust crate's guide claims</h2>
-{table(["what", "the guide", "Rust cluster here", "ours, called directly", "through our director"], [[escape(what), escape(claim), *ways] for what, claim, ways in claims(medians)], "stack")}
+{table(["what", "the guide", *WAYS.values()], claimed(medians), "stack")}
 <h2>Gossip, simulated</h2>
 <p>These figures are not of this run: bench/cluster/run has written them to {escape(gossip_file.name)}.</p>
 {gossip_plots(gossip_file)}

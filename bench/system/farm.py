@@ -15,11 +15,11 @@ CLIENT = f"{BUILD}/tools/bench/rpcnet-bench"
 
 class Farm:
     """workers: the core of each worker's lcore. behind: the workers that the director forwards to;
-    the others can only be called directly."""
+    the others can only be called directly. worker_lcores: the workers' section lcores, in place of their cores."""
 
-    def __init__(self, workers, behind, client_core=1, director_core=0, idle="adaptive", build=BUILD, **route):
+    def __init__(self, workers, behind, client_core=1, director_core=0, idle="adaptive", build=BUILD, worker_lcores=None, **route):
         self.world, self.client_core = World(build=build), client_core
-        routes = [{"method": m, "tags": {"role": "worker"}, "timeout": "10s", **route} for m in ("echo", "echo_stream", "sleep")]
+        routes = [{"method": m, "tags": {"role": "worker"}, "timeout": "10s", **route} for m in ("echo", "echo_stream", "sleep", "app.*")]
         cluster = {"enabled": True, "tags": {"role": "director"}}
         try:
             self.director = self.world.add("director", limits=None, cluster=cluster, lcores={"cores": [director_core], "idle": idle}, director={"enabled": True, "routes": routes})
@@ -28,7 +28,8 @@ class Farm:
             self.workers = []
             for i, core in enumerate(workers):
                 tags = {"role": "worker" if i in behind else "apart"}
-                self.workers.append(self.world.add(f"worker{i}", limits=None, cluster={"enabled": True, "tags": tags, "seeds": seeds}, lcores={"cores": [core], "idle": idle}))
+                self.workers.append(self.world.add(f"worker{i}", limits=None, cluster={"enabled": True, "tags": tags, "seeds": seeds},
+                                                   lcores=worker_lcores or {"cores": [core], "idle": idle}))
                 self.workers[-1].launch()
             for worker in self.workers:
                 worker.wait_ready(30)
@@ -38,8 +39,21 @@ class Farm:
             self.world.close()
             raise
 
-    def chosen(self):
-        return self.director.try_ask("workers", "echo").get("workers", [])
+    def chosen(self, director=None):
+        return (director or self.director).try_ask("workers", "echo").get("workers", [])
+
+    def another_director(self, name, **sections):
+        """Starts a director of the same workers, with these further keys."""
+        first = self.director.sections
+        node = self.world.add(name, limits=None, cluster={**first["cluster"], "seeds": [self.director.addr]}, lcores=first["lcores"], director=first["director"])
+        node.configure(**sections)
+        node.start()
+        until(lambda: len(self.chosen(node)) == len(self.chosen()), 30, f"{name} knows its workers")
+        return node
+
+    def command(self, to, mode, *args):
+        """The command line of rpcnet-bench, without its core and its times."""
+        return [CLIENT, *cue(CLIENT), mode, to.addr, *map(str, args), "--ca", f"{self.world.certs}/node.crt", "--quiet", "--json"]
 
     def close(self):
         self.world.close()
@@ -53,8 +67,7 @@ class Farm:
             return [counters(n)[0] for n in watched]
 
         all_pids = [list(n.pids().values()) for n in watched]
-        command = [*self.client.enter, "taskset", "-c", str(self.client_core), CLIENT, *cue(CLIENT), args[0],
-                   to.addr, *args[1:], "--ca", f"{self.world.certs}/node.crt", "--quiet", "--json", "--duration", str(seconds), "--warmup", str(warmup_s)]
+        command = [*self.client.enter, "taskset", "-c", str(self.client_core), *self.command(to, *args), "--duration", str(seconds), "--warmup", str(warmup_s)]
         (result,), cpu, (before, after, took) = sampled([command], warmup_s, seconds, all_pids, count)
         return result, [used(*of_node, took) for of_node in zip(cpu, before, after)]
 

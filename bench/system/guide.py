@@ -11,11 +11,13 @@ from functools import partial
 from types import SimpleNamespace
 
 from loads import Load, of_client, rpcnet_bench
+from parts import GUIDE_PER_S, NODE_TICK
 from servers import PUBLISHED, ROOT, memory_bytes, sampled
 
 sys.path.insert(0, str(ROOT / "tests/interop"))
 from clusters.world import World, until  # noqa: E402
 
+CLIENT_TICK_US = 200  # an open-loop client that never sleeps would delay the workers on its core
 SLOW_MS = 5  # time of an echo at a slow worker
 EVERYBODY = {"director", *(f"worker{i}" for i in range(10))}
 
@@ -37,12 +39,14 @@ class Cluster:
         self.place = self.world.place()
         self.asks = self.world.client("ask", self.director)
 
-    def grow(self, count, slow=()):
-        """Starts workers until there are `count`, and waits until the director knows them."""
+    def grow(self, count, slow=(), **sections):
+        """Starts workers until there are `count`, and waits until the director knows them. sections: further keys of our workers."""
         more = [self.world.worker(i, [self.director], start=False) for i in range(len(self.workers), count)]
         for i, worker in enumerate(more, len(self.workers)):
             if i in slow:
                 worker.args += ["--delay", SLOW_MS]
+            if sections:
+                worker.configure(**sections)
             worker.launch()
         for worker in more:
             worker.wait_ready()
@@ -63,7 +67,8 @@ class Cluster:
         to = {self.director.addr: load.connections} if forwarded else self.named(load.connections)
         shares = [(addr, replace(load, connections=n, rate=load.rate * n / load.connections)) for addr, n in to.items()]
         nodes = [self.pids(n) for n in (self.director, *self.workers)]
-        results, cpu, _ = sampled([self.place.enter + rpcnet_bench(self.b.build, self.b.work, addr, share, self.b.seconds) for addr, share in shares],
+        tick = ["--tick", str(CLIENT_TICK_US)] if load.rate else []
+        results, cpu, _ = sampled([self.place.enter + rpcnet_bench(self.b.build, self.b.work, addr, share, self.b.seconds) + tick for addr, share in shares],
                                   load.settle_s(), self.b.seconds, nodes)
         return {**together([of_client(r) for r in results]), "cpu_pct": 100 * max(cpu), "worker_mb": memory_bytes(nodes[1]) / 1e6}
 
@@ -86,9 +91,13 @@ def guide(b):
         for count in (3, 5, 10):
             for cluster in (ours, published):
                 cluster.grow(count)
-            yield f"{count} workers", ways(Load(connections=4 * count, outstanding=16))
+            if count < 10 or b.named:
+                yield f"{count} workers", ways(Load(connections=4 * count, outstanding=16))
             if count == 3:
-                yield "3 workers, 172,000 calls/s", ways(Load(connections=12, outstanding=1024, rate=172_000))
+                with contextlib.ExitStack() as world:
+                    ticking, offered = Cluster(b, world, EVERYBODY), Load(connections=12, outstanding=1024, rate=GUIDE_PER_S)
+                    ticking.grow(count, lcores={"tick": NODE_TICK})
+                    yield "3 workers, 172,000 calls/s", {**ways(offered), "tick": partial(ticking.measure, offered)}
         yield "10 workers, 1,000 clients", ways(Load(connections=1000, outstanding=1))
 
 

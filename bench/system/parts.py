@@ -10,19 +10,23 @@ import sys
 import time
 from functools import partial
 
+from applications import attached
 from farm import Farm
 from figures import medians
 from loads import CRATE_CLIENT, Load, crate_client, measure, rpcnet_bench
-from servers import CROWD_LIMITS, Grpc, Node, Plain, Published, UdpNode, VhostNode, memory_bytes, resident_bytes, run, variant
+from servers import CROWD_LIMITS, Grpc, Node, Plain, Published, UdpNode, VhostNode, counters, memory_bytes, resident_bytes, run, variant
 
 IDLE_S = 12  # until an idle connection has freed the memory that it does not need
 KEEP_ALIVE_S = 10  # of rpcnet-bench
 BUSY_S = 3  # until all calls are in flight
+NODE_TICK = "200us"
+GUIDE_PER_S = 172_000  # what the guide of the published crate promises
 SIZES = (32, 1000, 10_000, 100_000, 1_000_000)
 
 Earlier = variant(Node, name="earlier")  # of the build that --earlier names
 Jumbo = variant(Node, name="jumbo", mtu=9000)
 VhostJumbo = variant(VhostNode, name="jumbo", mtu=9000)
+Ticking = variant(Node, name="tick", sections={"lcores": {"tick": NODE_TICK}})
 Roomy = variant(Node, sections=CROWD_LIMITS)
 
 
@@ -33,11 +37,19 @@ class Bench:
     def __init__(self, build, work, options):
         self.build, self.work, self.options, self.quick, self.seconds = build, work, options, options.quick, options.seconds
         self.earlier, self.cipher_rounds, self.bit_rounds = options.earlier, [], []
+        self.named = options.named
         self.found, self.left_out, self.made, self.fields = {}, [], {}, {}
         run("ip", "netns", "add", "rnvsc")
 
     def some(self, usual, quick):
         return quick if self.quick else usual
+
+    def if_named(self, *further):
+        """Loads or servers for which the default run has no time. They run if --only names their part."""
+        return further if self.named else ()
+
+    def builds(self):
+        return {who: build for who, build in (("node", self.build), ("earlier", self.earlier)) if build}
 
     def chosen(self, cases):
         return [case for case in cases if case in (self.options.case or cases)]
@@ -82,6 +94,11 @@ class Bench:
     def calls(self, servers, load, client=None, longer=1):
         return {s.name: partial(self.call, s, load, client, longer) for s in servers}
 
+    def micro(self, name, cores, *args):
+        """What a program of bench/micro prints after one round."""
+        command = ["taskset", "-c", cores, f"{self.build}/bench/micro/{name}", "--json", "--rounds", "1", "--seconds", str(self.seconds / 2), *map(str, args)]
+        return json.loads(run(*command, stdout=subprocess.PIPE, timeout=60 + 10 * self.seconds).stdout)
+
     def in_bits(self, payload, ways, limit="echo"):
         """Adds the payload's Gbit/s to the figures of each way. AES-GCM alone takes the first turn of each
         round, on the server's core."""
@@ -123,7 +140,7 @@ def without(servers, *names):
 def outstanding(b):
     """calls in flight on one connection"""
     with b.servers(Node, Published, Plain, Grpc) as servers:
-        for n in b.some((1, 8, 64, 256), (1, 64)):
+        for n in (1, 8, 64, 256) if b.named and not b.quick else (1, 64):
             yield str(n), b.calls(servers, Load(outstanding=n))
 
 
@@ -151,21 +168,28 @@ def clients(b):
         server.restart()
         measure(server, Load(), 0.1)
         pids = server.pids()
-        held = [resident_bytes(pids)]
+        held, heap = [resident_bytes(pids)], {}
+
+        def at_edge():
+            held.append(resident_bytes(pids))
+            if isinstance(server, Node):
+                quic = counters(server.node)[0]["quic"]
+                heap["heap_bytes_each"] = quic["heap_bytes"] / max(quic["conns"], 1)
+
         try:
-            figures = measure(server, Load(connections=count, outstanding=1), b.seconds * (2 if count <= 1000 else 4), at_edge=lambda: held.append(resident_bytes(pids)))
+            figures = measure(server, Load(connections=count, outstanding=1), b.seconds * (2 if count <= 1000 else 4), at_edge=at_edge)
         finally:
             server.stop()  # connections whose close was lost would keep it busy
-        return {**figures, "bytes_each": (held[-1] - held[0]) / count}
+        return {**figures, **heap, "bytes_each": (held[-1] - held[0]) / count}
 
     with b.servers(Roomy, Plain, Published) as servers:
-        called = {1000: servers, 10_000: b.some(without(servers, "published"), [])}
+        called = {1000: servers, 10_000: b.some(without(servers, "published") if b.named else servers[:1], [])}
         yield in_turn({str(n): {s.name: partial(one, s, n) for s in some} for n, some in called.items()})
 
 
 def payloads(b):
     """bytes of a call, 16 calls in flight; large calls also at an MTU of 9000"""
-    with b.servers(Node, Jumbo, Plain, Grpc, Published) as servers:
+    with b.servers(Node, Earlier, *b.if_named(Jumbo), Plain, Grpc, Published) as servers:
         for n in b.some(SIZES, (1000, 100_000)):
             called = servers if n >= 100_000 else without(servers, "jumbo")
             # Large calls tend to end together, so a short round would count them badly.
@@ -213,11 +237,14 @@ def load(b):
             # A p99 needs at least 1,000 calls.
             return {s.name: partial(b.call, s, open_load(rates[s.name]), longer=2 if rates[s.name] <= 1000 else 1) for s in servers if s.name in rates}
 
-        yield "70 % of peak", offered({name: round(0.7 * most) for name, most in peak.items() if name in ("node", "published")})
-        for rate in b.some((1000, 10_000, 50_000, 200_000), (1000, 10_000)):
+        if b.named:
+            yield "70 % of peak", offered({name: round(0.7 * most) for name, most in peak.items() if name in ("node", "published")})
+        for rate in b.some((1000, 10_000, *b.if_named(50_000, 200_000)), (1000, 10_000)):
             able = {name: rate for name, most in peak.items() if rate < most}
             if able:
                 yield str(rate), offered(able)
+    with b.servers(Node, Ticking, Earlier) as servers:
+        yield str(GUIDE_PER_S), b.calls(servers, open_load(GUIDE_PER_S))
 
 
 def streams(b):
@@ -263,29 +290,9 @@ def application(b):
     def ways(node, **load):
         return {who: partial(measure, node, Load(method=method, **load), b.seconds, shares_core=True) for who, method in (("built-in", "echo"), ("application", "app.echo"))}
 
-    with b.servers(Node) as (node,):
-        env = {**os.environ, "RPCNET_APP_SOCKET": f"{node.node.directory}/run/app.sock"}
-        with subprocess.Popen(["taskset", "-c", "1", f"{b.build}/bench/echo-app"], env=env) as app:
-            try:
-                node.wait_for(lambda: "app.echo" in json.dumps(node.ask("apps")))
-                yield "1x64", ways(node)
-                yield "1x16, 100 KB", b.in_bits(100_000, ways(node, outstanding=16, payload=100_000))
-            finally:
-                app.kill()
-
-
-class TwoLcores(Node):
-    name, cores = "two lcores", [0, 1]
-
-
-def lcores(b):
-    """one lcore and two, 16 connections"""
-    if os.cpu_count() < 4:
-        b.leave_out("two lcores", f"they and their client need 4 cores, and there are {os.cpu_count()}", failed=False)
-        return
-    with b.servers(Node, TwoLcores) as servers:
-        # The kernel chooses an lcore by the client's port.
-        yield "16x64", b.calls(servers, Load(connections=16, threads=8))
+    with b.servers(Node) as (node,), attached(node.node):
+        yield "1x64", ways(node)
+        yield "1x16, 100 KB", b.in_bits(100_000, ways(node, outstanding=16, payload=100_000))
 
 
 def settled_bytes(server):
@@ -337,11 +344,17 @@ def memory(b):
     # A node ends idle connections when nearly all of its 4,096 places are taken.
     count, calls = b.some(3000, 1000), 100_000
     with b.servers(Node, Published) as servers:
-        start = {s.name: settled_bytes(s) for s in servers}
-        yield "start", each(start, dict.fromkeys(start, 0), 1)
+        start = {}
+
+        def restarted(server):
+            server.restart()
+            start[server.name] = settled_bytes(server)
+            return {"bytes_each": start[server.name]}
+
+        yield "start", {s.name: partial(restarted, s) for s in servers}
         idle = under(b, servers, Load(connections=count, rate=1))
         yield "idle connection", each(idle, start, count)
-    if not b.quick:
+    if b.named and not b.quick:
         with b.servers(Node, Published) as servers:
             hundred = {s.name: settled_bytes(s) + 100 * (idle[s.name] - start[s.name]) / count for s in servers}
             yield "call in flight", each(under(b, servers, Load(connections=100, outstanding=calls // 100, method="sleep")), hundred, calls)
@@ -352,23 +365,19 @@ def memory(b):
 
 def vhost_user(b):
     """calls over shared memory, as between virtual machines"""
-    with b.servers(VhostNode, VhostJumbo) as servers:
-        for n in (1, 64):
+    with b.servers(VhostNode, *b.if_named(VhostJumbo)) as servers:
+        for n in b.if_named(1, 64):
             yield str(n), b.calls(without(servers, "jumbo"), Load(outstanding=n))
         yield "16, 100 KB", b.in_bits(100_000, b.calls(servers, Load(payload=100_000, outstanding=16), longer=2))
 
 
 def limits(b):
     """our own code without a network, in memory"""
-    def said(name, n, *more):
-        command = ["taskset", "-c", "0,1" if name == "app_limit" else "0", f"{b.build}/bench/micro/{name}", "--json", "--rounds", "1", "--seconds", str(b.seconds / 2), *more, str(n)]
-        return json.loads(subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=60 + 10 * b.seconds).stdout)
-
     def busy(name, n):
-        return {"busy_ns": said(name, n)[0]["ns_per_call"]}
+        return {"busy_ns": b.micro(name, "0", n)[0]["ns_per_call"]}
 
     def served(n):
-        found = said("app_limit", n, "--ends", "1")["calls"][0]
+        found = b.micro("app_limit", "0,1", "--ends", 1, n)["calls"][0]
         return {"busy_ns": found["builtin_ns"], "by_application_ns": found["app_ns"], "application_pct": found["share_pct"],
                 "added_p50_us": found["added_p50_ns"] / 1e3, "added_p99_us": found["added_p99_ns"] / 1e3}
 
@@ -396,5 +405,5 @@ def forwarding(b):
     """1,000 clients with one call each, forwarded to 10 workers on the clients' core"""
     with contextlib.ExitStack() as stack:
         farms = {who: stack.enter_context(contextlib.closing(Farm([1] * 10, range(10), build=build, strategy="least_connections")))
-                 for who, build in (("node", b.build), ("earlier", b.earlier)) if build}
+                 for who, build in b.builds().items()}
         yield "1000", {who: through(farm, "forwarded", 2 * b.seconds, 1000, 1) for who, farm in farms.items()}

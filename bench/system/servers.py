@@ -22,6 +22,7 @@ from command_line import RESULT_FILES  # noqa: E402
 
 PUBLISHED = "build/interop-target/release/interop-server"
 GRPC = "build/peers/grpc-echo"
+GRPC_STREAM = "build/peers/grpc-stream"
 ALLOCATOR = "libjemalloc.so.2"  # as in the crate's own benchmarks
 PATIENCE_S = 90  # for a client to connect and to end
 # How long before the measured time a server is sampled, so that the sampling is over by then.

@@ -116,6 +116,7 @@ SYSTEM = [
     system("kills.sh", 95),
     system("large_calls.py", 8, "build/clang"),
     system("hosts.py", 10),
+    system("link_emulator.py", 5),
     system("local_calls.py", 10),
     system("metrics.sh", 20),
     system("networks.py", 10),

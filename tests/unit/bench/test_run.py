@@ -16,15 +16,21 @@ from types import SimpleNamespace
 
 TOP = os.path.realpath(os.path.join(os.path.dirname(__file__), "../../.."))
 RUN = f"{TOP}/bench/run"
+RELEASED_PARTS = """outstanding payloads vhost_user udp clients forwarding load neighbour handshakes crate_sizes mixed growth upload streams
+resumption crate limits application director guide connections memory strategies lcores"""
 sys.dont_write_bytecode = True
 sys.path[:0] = [f"{TOP}/bench/results", f"{TOP}/bench/system"]
 
 import charts  # noqa: E402
 import guide  # noqa: E402
+import links  # noqa: E402
 import loads  # noqa: E402
 import page  # noqa: E402
 import parts  # noqa: E402
+import proxies  # noqa: E402
+import scaling  # noqa: E402
 import targets  # noqa: E402
+import whole_path  # noqa: E402
 from figures import Figure, count, medians, spread, time_of  # noqa: E402
 
 
@@ -40,7 +46,9 @@ def stored():
         "outstanding": {str(n): {"node": rounds(20_000 * n, busy=0.1 * n / 16, us=5), "published": rounds(4000 * n, us=50), "grpc": rounds(900 * n, us=200)} for n in (1, 16, 64)},
         "load": {"peak": {"node": rounds(1e6)}, "70 % of peak": {"node": rounds(7e5, us=20)}, "10000": {"node": rounds(1e4), "published": rounds(1e4, us=60)}},
         "guide": {f"{n} workers": {"forwarded": [{"rps": 70e3 * n, "p99_us": 2500.0, "cpu_pct": 44.0, "worker_mb": 61.0}]} for n in (3, 5)},
-        "memory": {"idle connection": {"node": [{"bytes_each": 46100.0}]}},
+        "path": {"1x16, 1 KB": {who: [{"director_us": us * f, "servers_us": 3 * us * f} for f in drift]
+                                for who, us, drift in (("node", 10, (1, 2, 4)), ("earlier", 25, (1, 2, 4)), ("haproxy", 40, (1, 2, 5)))}},
+        "clients": {"1000": {"node": [{"heap_bytes_each": 46100.0}]}},
     }
     return {"commit": "0123456789ab", "date": "2026-01-31", "cpu": "A <fast> one", "cores": 2, "kernel": "6.12", "rounds": 3, "seconds": 0.5, "load_average_before": 0.1,
             "left_out": [{"what": "gRPC & others", "why": "no <compiler>"}], "rounds_of": found,
@@ -75,32 +83,58 @@ class Statistics(unittest.TestCase):
         self.assertEqual((both["rps"], both["p50_us"], both["p99_us"], both["errors"], both["client_cpu_pct"]), (400, 25, 20, 1, 10))
 
 
+class Stages(unittest.TestCase):
+    def test_each_stage_has_its_time_for_a_call(self):
+        result = {"calls": 10_000, "seconds": 0.5, "p50_us": 1, "p99_us": 2, "errors": 0, "client_cpu_pct": 20}
+        found = whole_path.stages(result, [0.5, 0.4, 0.1], 0.6)
+        self.assertEqual([found[f"{stage}_us"] for stage in ("client", "director", "director_user", "worker", "application", "servers")], [10, 25, 15, 20, 5, 50])
+        self.assertLessEqual(found.keys(), page.COLUMNS.keys())
+        self.assertRaises(SystemExit, whole_path.stages, {**result, "calls": 0}, [1, 1, 1], 1)
+
+    def test_only_requests_of_h2load_that_succeeded_count(self):
+        report = "finished in 0.80s\nrequests: 30 total, 46 started, 30 done, {} succeeded, 5 failed, 0 errored, 0 timeout\n"
+        self.assertEqual(proxies.counts(report.format(25)), (25, 5))
+        self.assertRaises(SystemExit, proxies.counts, report.format(0))
+
+    def test_the_busiest_lcore_is_that_of_the_measured_time(self):
+        self.assertEqual(scaling.calls_between([900, 0], [910, 30]), (40, 75))
+
+    def test_ways_that_run_side_by_side_run_once_in_each_round_and_fail_alone(self):
+        numbers = iter(range(9))
+        ways = links.side_by_side({"bad": lambda: sys.exit("no answer"), "good": lambda: next(numbers)})
+        for number in range(2):
+            self.assertRaises(SystemExit, ways["bad"])
+            self.assertEqual(ways["good"](), number)
+        self.assertEqual(ways["good"](), 2)
+
+
 class Targets(unittest.TestCase):
-    def rows(self):
-        return {row["what"]: row for row in targets.targets(stored()["medians"])}
+    def row(self, start, run):
+        return next((row["found"], row["met"]) for row in targets.of_run(run) if row["what"].startswith(start))
 
     def test_each_is_met_missed_or_not_measured(self):
-        rows = self.rows()
-        self.assertEqual(len(rows), len(targets.TARGETS))
-        busy = rows["64 calls at a time: calls per busy second, against the Rust server"]
-        self.assertEqual((busy["found"], busy["met"]), ("12.5x (9.4x-16.7x)", "met"))
-        self.assertEqual(rows["64 calls at a time: calls per CPU second, against the Rust server"]["met"], "missed")
-        self.assertEqual(rows["memory of an idle connection"]["found"], "46.1 KB")
-        self.assertEqual((rows["two lcores: calls a second, against one"]["found"], rows["two lcores: calls a second, against one"]["met"]), (None, None))
+        self.assertEqual(len({row["what"] for row in targets.of_run(stored())}), len(targets.TARGETS))
+        self.assertEqual(self.row("whole path, 1 KB", stored()), ("2.5x", "met"))
+        self.assertEqual(self.row("director, 1 KB", stored()), ("4x (4x-5x)", "missed"))
+        self.assertEqual(self.row("heap of a busy connection", stored()), ("46.1 KB", "missed"))
+        self.assertEqual(self.row("two lcores", stored()), (None, None))
 
-    def test_the_worst_latency_is_found_in_all_parts(self):
-        # The node takes 5 us and the published server 50 us; at 10,000 calls a second, 10 and 60.
-        worst = targets.Found(stored()["medians"]).worst("outstanding", "load")
-        self.assertAlmostEqual(worst.median, 1 / 6)
-        self.assertEqual(worst.of, "load 10000: p50")
+    def test_rounds_are_not_paired_after_one_has_failed(self):
+        run = stored()
+        run["rounds_of"]["path"]["1x16, 1 KB"]["earlier"].pop()
+        self.assertEqual(self.row("whole path, 1 KB", run), ("2.5x (0.62x-10x)", "met"))
+
+    def test_a_node_that_answers_half_of_the_load_does_not_look_idle(self):
+        run = {"left_out": [], "rounds_of": {}, "medians": {"load": {"172000": {"node": medians([loads.of_server(86_000, 0.4, 0.4)])}}}}
+        self.assertEqual(self.row("172,000 direct calls a second: use", run), ("80 %", "missed"))
 
     def verdict(self, ways, left_out=()):
         found = {"payloads": {"1000": {who: medians(rounds(rps)) for who, rps in ways.items()}}}
-        row = next(row for row in targets.targets(found, left_out) if row["what"].startswith("1 KB"))
+        row = next(row for row in targets.targets(found, left_out) if row["what"] == "direct echo, 1 KB: calls per CPU second, against the best peer")
         return row["met"], row["found"]
 
     def test_the_best_peer_is_the_fastest(self):
-        self.assertEqual(self.verdict({"node": 600, "published": 100, "s2n-quic": 200, "grpc": 300}), ("missed", "2x (1.5x-2.67x), gRPC"))
+        self.assertEqual(self.verdict({"node": 240, "published": 100, "s2n-quic": 200, "grpc": 300}), ("missed", "0.8x (0.6x-1.07x), gRPC"))
 
     def test_a_peer_that_failed_gives_no_win(self):
         ways, failed = {"node": 600, "s2n-quic": 200}, [{"what": "payloads, 1000, grpc", "failed": True}]
@@ -111,7 +145,7 @@ class Targets(unittest.TestCase):
     def test_growth_is_a_cost_above_one(self):
         found = {"growth": {"1000000": {"node": medians([{"gbit_per_core": 4}])}, "10000000": {"node": medians([{"gbit_per_core": 2}])}},
                  "clients": {"1000": {"node": medians([{"rps_per_core": 4, "bytes_each": 1}])}, "10000": {"node": medians([{"rps_per_core": 2, "bytes_each": 2}])}}}
-        self.assertEqual([(row["met"], row["found"]) for row in targets.targets(found) if row["met"]], [("missed", "2x")] * 3)
+        self.assertEqual([(row["met"], row["found"]) for row in targets.targets(found) if row["met"]], [("missed", "2x")] * 2)
 
     def test_a_library_is_compared_within_each_round(self):
         ways = {"rpcnet-app": [{"rps_per_core": n} for n in (4, 10, 60)], "published": [{"rps_per_core": n} for n in (1, 5, 12)]}
@@ -120,8 +154,12 @@ class Targets(unittest.TestCase):
 
     def test_the_guide_has_a_row_for_each_claim(self):
         rows = list(targets.claims(stored()["medians"]))
-        self.assertEqual(rows[0][2], ["", "", "210 k"])
-        self.assertEqual(len(rows), len(targets.CLAIMS) + 1)
+        self.assertEqual(rows[0][2], [None, None, ("210 k", True), None])
+        self.assertEqual(len(rows), len(targets.CLAIMS))
+
+    def test_a_claim_that_is_missed_is_marked(self):
+        slow = {"guide": {"5 workers": {"node": medians([{"rps": 249e3}])}}}
+        self.assertIn(["five workers: calls a second", "250,000", '249 k <b class="missed">missed</b>', "", "", ""], list(page.claimed(slow)))
 
 
 class Plots(unittest.TestCase):
@@ -235,7 +273,8 @@ class Parts(unittest.TestCase):
         run = program("run")
         for name in run.PARTS | run.FURTHER_PARTS:
             self.assertTrue(inspect.isgeneratorfunction(run.part_named(name)), name)
-        self.assertLessEqual({t.part for t in targets.TARGETS}, run.PARTS.keys())
+        self.assertLessEqual({t.part for t in targets.TARGETS} | set(run.DEPRECATED_PARTS.values()), run.DEFAULT_PARTS.keys())
+        self.assertLessEqual(set(RELEASED_PARTS.split()), run.PARTS.keys())
         self.assertLessEqual({t.part for t in targets.LIBRARY_TARGETS}, run.FURTHER_PARTS.keys())
 
     def test_a_deprecated_command_becomes_one_of_bench_run(self):
