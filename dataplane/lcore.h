@@ -49,8 +49,8 @@
 #define RN_LCORE_MESSAGES 64 /* from control, per turn */
 
 struct rn_lcore {
-  /* Set once, in setup. */
-  const struct rn_topo_view *view;
+  /* Set once, in setup. Two lcores share no cache line. */
+  _Alignas(64) const struct rn_topo_view *view;
   struct rn_topo *topo; /* this lcore's own copy, whose configuration settings.c changes */
   uint32_t idx;
   uint64_t tsc_hz; /* ticks a second of the time-stamp counter */

@@ -274,13 +274,13 @@ struct start {
 
 /* NULL: there is no memory, or there are no random bytes. */
 static struct rn_strike *make_strike(uint32_t lcore_count) {
-  static struct rn_strike strike;
+  struct rn_strike *strike = rn_lcore_memory(sizeof(*strike)); /* every handshake writes it */
   uint8_t home[RN_STRIKE_HOME_BYTES];
   rn_strike_cell *cells = rn_lcore_memory(lcore_count * STRIKE_CELLS * sizeof(*cells));
-  if (cells == NULL || getrandom(home, sizeof(home), 0) != (ssize_t)sizeof(home))
+  if (strike == NULL || cells == NULL || getrandom(home, sizeof(home), 0) != (ssize_t)sizeof(home))
     return NULL;
-  rn_strike_init(&strike, cells, lcore_count * STRIKE_CELLS, home);
-  return &strike;
+  rn_strike_init(strike, cells, lcore_count * STRIKE_CELLS, home);
+  return strike;
 }
 
 /* Memory and objects of all lcores. */

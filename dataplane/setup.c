@@ -253,7 +253,7 @@ static int make_steer(struct rn_lcore *lc, void *rings) {
 static int make_local(struct rn_lcore *lc, const struct rn_local_relay *relay) {
   if (relay->page == NULL)
     return RN_OK;
-  lc->local = calloc(1, sizeof(*lc->local));
+  lc->local = rn_lcore_memory(sizeof(*lc->local));
   return lc->local != NULL ? rn_local_init(lc->local, relay, lc->idx, lc->link, &lc->stats.port)
                            : RN_ERR_SYS;
 }

@@ -119,12 +119,12 @@ static uint16_t write_batch(struct rn_port *p, uint16_t queue, struct rte_mbuf *
   for (uint16_t i = 0; i < n; i++) {
     if (!rn_send_ring_add(r, how_to_send(m[i]), rte_pktmbuf_mtod(m[i], const uint8_t *),
                           m[i]->data_len)) {
-      p->ring_full[queue]++;
+      p->tx[queue].ring_full++;
       break;
     }
   }
   const uint32_t sent = rn_send_ring_flush(r);
-  p->batched[queue] += sent;
+  p->tx[queue].batched += sent;
   return (uint16_t)sent;
 }
 
@@ -154,9 +154,9 @@ static uint16_t tx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m,
                   p->interface, strerror(errno));
         continue;
       }
-      p->refused[queue]++;
+      p->tx[queue].refused++;
     } else if (count > 1) {
-      p->joined[queue] += count;
+      p->tx[queue].joined += count;
     }
     sent = (uint16_t)(sent + count);
   }
@@ -234,7 +234,6 @@ static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *
 
 /* The kernel's counter starts again with each reading; tp_packets counts the lost ones, too. */
 static uint64_t missed(struct rn_port *p, uint16_t queue) {
-  static bool was_empty[RN_TOPO_LCORES_MAX]; /* the ring, at the last reading */
   static _Atomic bool told;
   struct tpacket_stats st = { 0 };
   socklen_t len = sizeof(st);
@@ -242,12 +241,12 @@ static uint64_t missed(struct rn_port *p, uint16_t queue) {
     return 0;
   /* The ring was empty at the last reading, so it had room. If all frames since then were lost, the
    * kernel is at fault. */
-  if (was_empty[queue] && st.tp_drops > 0 && st.tp_drops == st.tp_packets &&
+  if (rings[queue].was_empty && st.tp_drops > 0 && st.tp_drops == st.tp_packets &&
       !atomic_exchange(&told, true))
     rn_error("%s: the kernel no longer fills the receive ring of queue %u, because of a fault with "
              "joined frames (GSO) that newer kernels do not have: restart the node",
              p->interface, queue);
-  was_empty[queue] = rn_packet_ring_is_empty(&rings[queue]);
+  rings[queue].was_empty = rn_packet_ring_is_empty(&rings[queue]);
   return st.tp_drops + rn_packet_ring_missed(&rings[queue]);
 }
 

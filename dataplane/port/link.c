@@ -528,10 +528,10 @@ static void follow_kernel(struct rn_link *l) {
 void rn_link_tidy(struct rn_link *l, uint64_t now_ns) {
   l->now_ns = now_ns;
   l->ps->rx_missed += l->driver->missed(l->port, l->queue);
-  l->ps->tx_refused = l->port->refused[l->queue];
-  l->ps->tx_joined = l->port->joined[l->queue];
-  l->ps->tx_batched = l->port->batched[l->queue];
-  l->ps->tx_ring_full = l->port->ring_full[l->queue];
+  l->ps->tx_refused = l->port->tx[l->queue].refused;
+  l->ps->tx_joined = l->port->tx[l->queue].joined;
+  l->ps->tx_batched = l->port->tx[l->queue].batched;
+  l->ps->tx_ring_full = l->port->tx[l->queue].ring_full;
   l->ps->state = l->driver->state(l->port);
   if (l->ps->state != RN_PORT_UP && l->stuck_since_ns != 0) /* without a link, queues fill up */
     l->stuck_since_ns = now_ns | 1;

@@ -208,7 +208,7 @@ static void count_sent(struct rn_link *l, const struct rn_sys_udp_batch *b) {
   l->ps->tx_frames += b->segs;
   l->ps->tx_bytes += b->bytes + b->segs * (RN_ETH_BYTES + ip_udp_bytes(&b->path.remote));
   if (b->segs > 1)
-    l->port->joined[l->queue] += b->segs;
+    l->port->tx[l->queue].joined += b->segs;
 }
 
 static void count_refused(struct rn_link *l, int fd, const struct rn_sys_udp_batch *one,
@@ -222,7 +222,7 @@ static void count_refused(struct rn_link *l, int fd, const struct rn_sys_udp_bat
   } else if (cause == ENETUNREACH || cause == EHOSTUNREACH) {
     l->ns->drop_no_route++;
   } else {
-    l->port->refused[l->queue]++;
+    l->port->tx[l->queue].refused++;
   }
 }
 
@@ -257,7 +257,7 @@ static void send_singly(struct rn_link *l, int fd, const struct rn_sys_udp_batch
 /* Deals with a batch that the kernel has refused, for this cause. False: its socket is full. */
 static bool settle_refused(struct rn_link *l, int fd, const struct rn_sys_udp_batch *b, int cause) {
   if (cause == ENOBUFS) /* the interface's queue has dropped it */
-    l->port->refused[l->queue] += b->segs;
+    l->port->tx[l->queue].refused += b->segs;
   else if (cause != EAGAIN)
     send_singly(l, fd, b);
   return cause != EAGAIN;

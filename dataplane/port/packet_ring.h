@@ -25,6 +25,7 @@ struct rn_packet_ring {
   uint32_t frame_bytes; /* no frame that is given out is longer */
   uint32_t next;        /* offset of the slot that the kernel fills next */
   bool has_full_buffer; /* net.core.rmem_max has not limited the socket's buffer */
+  bool was_empty;       /* for the owner: the ring, when it last read the kernel's counters */
   uint64_t missed;      /* datagrams that found that buffer full */
   /* A joined frame in joined[]: the payloads in frame[at..len) are not given out yet. */
   const uint8_t *frame;

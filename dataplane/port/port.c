@@ -133,9 +133,10 @@ int rn_port_open(const struct rn_port_config *cfg, struct rn_port **out, char *w
   const struct rn_port_driver *driver = cfg->profile->bond != RN_CONFIG_BOND_NONE
                                             ? &rn_port_bond
                                             : drivers[cfg->profile->driver].driver;
-  struct rn_port *p = calloc(1, sizeof(*p));
+  struct rn_port *p = aligned_alloc(_Alignof(struct rn_port), sizeof(*p));
   if (p == NULL)
     return RN_ERR_LIMIT;
+  memset(p, 0, sizeof(*p));
   p->driver = driver;
   p->needs = drivers[cfg->profile->driver].needs;
   p->queues = cfg->queues;

@@ -49,6 +49,14 @@ struct rn_port_info {
   bool copies;          /* as in struct rn_port_driver, where that depends on the configuration */
 };
 
+/* What one queue has sent, in frames. Only its lcore uses this cache line. */
+struct rn_port_tx {
+  _Alignas(64) uint64_t refused; /* cannot be sent, such as too long ones */
+  uint64_t joined;               /* sent together with others, see dataplane/net/joined.h */
+  uint64_t batched;              /* port.tx_batched */
+  uint64_t ring_full;            /* port.tx_ring_full */
+};
+
 struct rn_port {
   const struct rn_port_driver *driver;
   const char *needs; /* lib/schema/drivers.def: for errors */
@@ -67,16 +75,11 @@ struct rn_port {
   uint16_t ethdev;             /* DPDK's number of the device */
   struct rn_rss rss;           /* how the device chooses the queue; entries 0: it does not say */
   int fds[RN_TOPO_LCORES_MAX]; /* per queue: readable when frames wait; -1: cannot be waited for */
-  /* Per queue; only its lcore uses them. refused: frames that cannot be sent, such as too long
-   * ones. joined: frames that were sent together with others, see dataplane/net/joined.h. */
-  uint64_t refused[RN_TOPO_LCORES_MAX];
-  uint64_t joined[RN_TOPO_LCORES_MAX];
-  uint64_t batched[RN_TOPO_LCORES_MAX];   /* port.tx_batched */
-  uint64_t ring_full[RN_TOPO_LCORES_MAX]; /* port.tx_ring_full */
-  int send_fds[RN_TOPO_LCORES_MAX];       /* further descriptors that close slowly */
+  int send_fds[RN_TOPO_LCORES_MAX]; /* further descriptors that close slowly */
   uint16_t send_fd_count;
   struct rte_mempool *pools[RN_TOPO_LCORES_MAX];
   struct rn_port_sockets *sockets; /* of driver udp (udp.h), which has no frames and no pools */
+  struct rn_port_tx tx[RN_TOPO_LCORES_MAX];
 };
 
 /* Datagrams that came joined with a frame's own one (dataplane/net/joined.h), and have its headers.

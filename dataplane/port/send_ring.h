@@ -17,7 +17,7 @@
 #define RN_SEND_RING_SLOTS     192u
 
 struct rn_send_ring {
-  uint8_t *slots; /* NULL: the ring is not open */
+  _Alignas(64) uint8_t *slots; /* NULL: the ring is not open */
   int fd;
   uint32_t next;  /* the slot that the kernel sends next */
   uint32_t added; /* frames since the last flush */

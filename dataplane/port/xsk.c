@@ -59,7 +59,7 @@ static bool make_umem(struct rn_xsk *x, const struct rn_xsk_config *cfg) {
   struct xdp_umem_reg umem = { .len = (uint64_t)(cfg->rx_descs + cfg->tx_descs) * x->chunk_bytes,
                                .chunk_size = x->chunk_bytes };
   x->umem = map_part(x, umem.len, -1, 0);
-  x->free = calloc(cfg->tx_descs, sizeof(x->free[0]));
+  x->free = aligned_alloc(64, cfg->tx_descs * sizeof(x->free[0]));
   umem.addr = (uintptr_t)x->umem;
   return x->umem != NULL && x->free != NULL &&
          setsockopt(x->fd, SOL_XDP, XDP_UMEM_REG, &umem, sizeof(umem)) == 0;

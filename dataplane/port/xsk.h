@@ -27,7 +27,7 @@ struct rn_xsk_config {
 };
 
 struct rn_xsk {
-  int fd;
+  _Alignas(64) int fd; /* the sockets of two lcores share no cache line */
   struct xsk_ring_cons rx, completion;
   struct xsk_ring_prod tx, fill;
   uint8_t *umem; /* first the chunks for receiving, then those for sending */

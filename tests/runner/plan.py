@@ -92,6 +92,7 @@ SYSTEM = [
     system("block.sh", 10),
     system("capture.sh", 10),
     replace(system("cards.py", 45, "build/clang"), env={"RPCNET_BUILD": "build/clang"}),
+    system("cache_lines.py", 5),
     system("certificates.sh", 10),
     system("client_context.py", 5),
     system("chain.py", 10),

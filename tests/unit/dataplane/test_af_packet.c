@@ -156,9 +156,9 @@ static void sends_datagrams_of_a_path_as_one_frame(void **state) {
     struct rte_mbuf *m[] = { datagram(family, 40000, 1, 1200), datagram(family, 40000, 2, 1200),
                              datagram(family, 40000, 3, 700), datagram(family, 40000, 4, 1200),
                              datagram(family, 40001, 5, 1200) };
-    const uint64_t before = port->joined[0];
+    const uint64_t before = port->tx[0].joined;
     assert_int_equal(port->driver->tx_burst(port, 0, m, 5), 5);
-    assert_int_equal(port->joined[0] - before, 3);
+    assert_int_equal(port->tx[0].joined - before, 3);
     assert_int_equal(next_frame(), hdr + 3100);
     assert_int_equal(seen.how.gso_type, VIRTIO_NET_HDR_GSO_UDP_L4);
     assert_int_equal(seen.how.gso_size, 1200);
@@ -298,12 +298,12 @@ static const uint16_t mixed[] = { 30, 1252, 50, 1400, 60, 70, 1253, 80 };
 
 static void frames_for_many_peers_share_a_call_and_keep_their_order(void **state) {
   (void)state;
-  const uint64_t before = port->batched[0];
+  const uint64_t before = port->tx[0].batched;
   for (int i = 0; i < 100; i++) {
     assert_int_equal(offer(mixed, 8), 8);
     expect_sent(mixed, 8);
   }
-  assert_int_equal(port->batched[0] - before, 500);
+  assert_int_equal(port->tx[0].batched - before, 500);
 }
 
 static void no_frame_stays_in_the_ring_while_the_link_is_down(void **state) {
@@ -318,18 +318,18 @@ static void no_frame_stays_in_the_ring_while_the_link_is_down(void **state) {
 
 static void a_frame_that_can_never_go_does_not_stop_the_ring(void **state) {
   (void)state;
-  const uint64_t batched = port->batched[0];
+  const uint64_t batched = port->tx[0].batched;
   struct rte_mbuf *m[] = { datagram(4, 1, 0, mixed[0]), datagram(4, 2, 0, 9),
                            datagram(4, 3, 0, mixed[1]) };
   m[1]->ol_flags = RTE_MBUF_F_TX_UDP_CKSUM;
   m[1]->l3_len = 500; /* the checksum lies outside the frame */
   assert_int_equal(port->driver->tx_burst(port, 0, m, 3), 3);
-  assert_int_equal(port->refused[0], 1);
+  assert_int_equal(port->tx[0].refused, 1);
   expect_sent(mixed, 2);
   assert_int_equal(offer(mixed, 3), 3);
   expect_sent(mixed, 3);
-  assert_int_equal(port->batched[0] - batched, 4);
-  port->refused[0] = 0;
+  assert_int_equal(port->tx[0].batched - batched, 4);
+  port->tx[0].refused = 0;
 }
 
 /* The queueing discipline holds the frames, and so their slots. */
@@ -339,7 +339,7 @@ static void frames_pass_a_full_ring(void **state) {
     skip();
   for (uint32_t i = 0; i < RN_SEND_RING_SLOTS / 2 + 10; i++)
     assert_int_equal(offer(mixed + 4, 2), 2);
-  assert_in_range(port->ring_full[0], 1, 10);
+  assert_in_range(port->tx[0].ring_full, 1, 10);
   assert_int_equal(system("tc qdisc del dev rn0 root"), 0);
 }
 
@@ -474,10 +474,10 @@ static void sends_alone_where_the_kernel_refuses_joined_frames(void **state) {
   (void)state;
   old_kernel = true;
   struct rte_mbuf *m[] = { datagram(4, 40000, 1, 500), datagram(4, 40000, 2, 500) };
-  const uint64_t before = port->joined[0];
+  const uint64_t before = port->tx[0].joined;
   assert_int_equal(port->driver->tx_burst(port, 0, m, 2), 2);
-  assert_int_equal(port->joined[0], before);
-  assert_int_equal(port->refused[0], 0);
+  assert_int_equal(port->tx[0].joined, before);
+  assert_int_equal(port->tx[0].refused, 0);
   for (uint8_t fill = 1; fill <= 2; fill++) {
     assert_int_equal(next_frame(), 542);
     assert_int_equal(seen.frame[42], fill);
