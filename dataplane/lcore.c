@@ -14,7 +14,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-#include <sys/mman.h>
 
 #define HOUSEKEEPING_NS  UINT64_C(100000)
 #define TIDY_NS          UINT64_C(200000000)
@@ -70,23 +69,6 @@ static void say_state(const struct rn_lcore *lc, uint64_t before) {
          rn_config_port_place(&lc->topo->config.port, place), texts[state]);
 }
 
-/* The heap counts in pages of 4 KiB. A kernel with larger pages would round the length up, and so
- * clear memory that is in use. */
-static void give_back(void *mem, size_t bytes) {
-  const size_t page = (size_t)getpagesize(), skip = -(uintptr_t)mem % page;
-  if (bytes >= skip + page)
-    (void)madvise((uint8_t *)mem + skip, (bytes - skip) / page * page, MADV_DONTNEED);
-}
-
-/* Gives memory back to the system that connections needed only for a while. */
-static void give_back_memory(struct rn_lcore *lc) {
-  if (rn_quic_give_back(lc->quic, give_back) == 0 || lc->small_pages)
-    return;
-  /* Otherwise the kernel would fill the holes again, to make huge pages. */
-  (void)madvise(lc->quic, lc->quic_bytes, MADV_NOHUGEPAGE);
-  lc->small_pages = true;
-}
-
 /* Housekeeping that needs system calls: of the driver, and for the kernel's changes. */
 static void tidy(struct rn_lcore *lc) {
   const uint64_t state = lc->stats.port.state;
@@ -104,7 +86,7 @@ static void tidy(struct rn_lcore *lc) {
   /* What was announced while the link was down has reached nobody. */
   if (lc->idx == 0 && state == RN_PORT_DOWN && lc->stats.port.state == RN_PORT_UP)
     rn_link_announce(lc->link, lc->now_ns);
-  give_back_memory(lc);
+  rn_lcore_memory_tidy(lc);
   if (lc->kernel.reads != reads)
     rn_lcore_redial(lc);
   rn_control_address(lc);

@@ -12,6 +12,7 @@
  *   settings.c configuration and certificates, which may change while the lcore serves
  *   stack.c    stacks for handshakes
  *   setup.c    memory and objects of an lcore, from the description of the node
+ *   memory.c   small or huge pages for that memory, and pages that go back to the system
  *   trace.c    measures how long calls take
  *   turns.c    keeps the longest turns, with what took the time
  *   steer.c    datagrams that arrived at the wrong lcore
@@ -58,11 +59,13 @@ struct rn_lcore {
   struct rn_quic *quic;
   size_t quic_bytes; /* its memory */
   struct rn_rpc_server *rpc;
+  size_t rpc_bytes;
   struct rn_quic_tls *tls;
   struct rn_quic_tls *peer_tls; /* of connections that we dial; NULL: we dial none */
   struct rn_strike *strike;     /* of all lcores */
   struct rn_modules modules;
   struct rn_link *link;
+  size_t link_bytes;
   struct rn_kernel kernel; /* shared mode: the link's watch on the interface; fd -1: none */
   struct rn_stats_page *page;
   int bell_fd;            /* control rings it */
@@ -89,6 +92,8 @@ struct rn_lcore {
   uint64_t now_ns;
   uint64_t published_ns; /* when the statistics were last published */
   uint64_t tidied_ns;    /* when the link was last tidied */
+  uint64_t tidied_calls; /* rpc.requests at that time */
+  bool was_busy;         /* the lcore has asked for huge pages */
   bool small_pages;      /* quic's memory gets no more huge pages */
   uint64_t scattered;    /* datagrams looked at for lcores.scatter */
   struct rn_quic_qlog qlog;
@@ -111,7 +116,7 @@ struct rn_lcore_shared {
   uint64_t udp_ports;             /* rn_mandate.udp_ports */
   uint64_t tsc_hz;                /* rn_tsc_hz */
   const struct rn_blocks *blocks; /* NULL: none */
-  void *rings;                    /* what rn_steer_format made; NULL for a single lcore */
+  void *rings;                    /* of rn_steer_footprint; NULL for a single lcore */
   void *modules[RN_MODULES_MAX];  /* rn_modules_share */
   uint8_t spread_key[16];         /* rn_quic_spread.key */
   struct rn_strike *strike;       /* rn_quic_tls_config.strike */
@@ -155,9 +160,15 @@ void rn_lcore_overhear(void *ctx, enum rn_net_kind kind, const struct rn_dgram *
  * if there is no room for it. */
 void rn_lcore_hand_over(struct rn_lcore *lc, uint32_t to, const struct rn_dgram *d);
 
-/* Zeroed private memory, in huge pages where the kernel has them; pages are touched only when used.
- * Never DPDK's memory, which some drivers share with their peer. NULL: there is none. */
+/* memory.c: zeroed private memory, which begins a page; pages are touched only when used. Never
+ * DPDK's memory, which some drivers share with their peer. NULL: there is none. */
 void *rn_lcore_memory(size_t bytes);
+/* memory.c: gives back the pages that the setup has only cleared, such as those of empty tables.
+ * Call before the sandbox is entered. */
+void rn_lcore_memory_trim(struct rn_lcore *lc);
+/* memory.c: asks for huge pages once the lcore is busy, and gives memory back to the system that
+ * connections needed only for a while. Call it five times a second. */
+void rn_lcore_memory_tidy(struct rn_lcore *lc);
 
 /* lcore.c: struct rn_quic_tls_config.step; ctx: the lcore. */
 void rn_lcore_handshake_step(void *ctx, bool begins);

@@ -221,6 +221,13 @@ static bool go_on_waiting(void *ctx) {
   return !atomic_load_explicit(&stop, memory_order_relaxed);
 }
 
+/* These drivers keep frames in memory of their own, so only the link holds packet buffers. */
+static uint32_t packet_buffers(const struct rn_config *c) {
+  return c->port.driver == RN_CONFIG_DRIVER_af_packet || c->port.driver == RN_CONFIG_DRIVER_af_xdp
+             ? RN_LINK_BUFFERS
+             : rn_config_packet_buffers(c);
+}
+
 static int open_port(const struct rn_topo_view *view, const struct args *args, struct rn_port **out,
                      char *why, size_t why_bytes) {
   const struct rn_topo *t = &view->topo;
@@ -231,7 +238,7 @@ static int open_port(const struct rn_topo_view *view, const struct args *args, s
                                 .queues = (uint16_t)t->lcore_count,
                                 .rx_descs = (uint16_t)p->rx_descriptors,
                                 .tx_descs = (uint16_t)p->tx_descriptors,
-                                .mbufs = rn_config_packet_buffers(&t->config),
+                                .mbufs = packet_buffers(&t->config),
                                 .spins = t->config.lcores.idle == RN_CONFIG_IDLE_SPIN,
                                 .mtu_planned = rn_config_planned_mtu(&t->config),
                                 .go_on = go_on_waiting,
@@ -304,8 +311,6 @@ static int set_up_all(const struct start *start, struct rn_port *port, struct rn
     snprintf(why, why_bytes, "out of memory");
     return RN_ERR_SYS;
   }
-  if (count > 1)
-    rn_steer_format(shared.rings, count);
   if (getrandom(shared.spread_key, sizeof(shared.spread_key), 0) !=
       (ssize_t)sizeof(shared.spread_key)) {
     snprintf(why, why_bytes, "the kernel gives no random bytes");
@@ -319,6 +324,7 @@ static int set_up_all(const struct start *start, struct rn_port *port, struct rn
     int err = rn_lcore_setup(&lcores[i], &shared, i, why, why_bytes);
     if (err != RN_OK)
       return err;
+    rn_lcore_memory_trim(&lcores[i]);
   }
   *out = lcores;
   return rn_modules_start(rn_module_list, &view->topo, shared.modules, why, why_bytes);

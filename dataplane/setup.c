@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/random.h>
 
 #define NEIGHBOURS 1024u
@@ -29,15 +28,6 @@ static void fill_random(void *ctx, uint8_t *out, size_t n) {
       n -= (size_t)got;
     }
   }
-}
-
-void *rn_lcore_memory(size_t bytes) {
-  void *p =
-      mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  if (p == MAP_FAILED)
-    return NULL;
-  (void)madvise(p, bytes, MADV_HUGEPAGE); /* fewer TLB misses with many connections; only a hint */
-  return p;
 }
 
 static void on_too_big(void *ctx, const struct rn_dgram *quoted, uint32_t most_bytes) {
@@ -88,7 +78,8 @@ static int make_link(struct rn_lcore *lc, const struct rn_lcore_shared *shared, 
   }
   cfg.nif.udp_ports = shared->udp_ports;
   cfg.nif.blocks = shared->blocks;
-  void *mem = rn_lcore_memory(rn_link_footprint(cfg.neighbours));
+  lc->link_bytes = rn_link_footprint(cfg.neighbours);
+  void *mem = rn_lcore_memory(lc->link_bytes);
   err = mem != NULL ? rn_link_init(mem, &cfg, &lc->link) : RN_ERR_SYS;
   if (err == RN_OK)
     rn_link_limit(lc->link, lc->topo->config.limits.handshakes_per_prefix);
@@ -172,6 +163,7 @@ static int make_rpc(struct rn_lcore *lc) {
   int err = mem != NULL ? rn_rpc_server_init(mem, &lim, &cfg, &lc->wheel, &lc->rpc) : RN_ERR_SYS;
   if (err != RN_OK)
     return err;
+  lc->rpc_bytes = bytes;
   rn_rpc_server_on(lc->rpc, lc->quic);
   rn_rpc_server_meter(lc->rpc, &lc->page->methods);
   rn_rpc_server_share_load(lc->rpc, loads, lc->topo->lcore_count, lc->idx);

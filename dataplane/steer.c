@@ -2,6 +2,7 @@
  * content is not checked. */
 #include "dataplane/steer.h"
 
+#include <stdatomic.h>
 #include <string.h>
 
 #define SCHEMA   0x73746565u
@@ -20,38 +21,48 @@ struct head {
 };
 static_assert(sizeof(struct head) <= RN_STEER_HEAD_BYTES, "a slot holds head and payload");
 
+/* The memory begins with one of these for each lcore. The rings follow. */
+struct senders {
+  _Alignas(64) _Atomic uint32_t bits; /* bit i: lcore i has made its ring to this lcore */
+};
+static_assert(RN_TOPO_LCORES_MAX <= 32, "a bit for each");
+
+static _Atomic uint32_t *senders_of(const struct rn_steer *s, uint32_t idx) {
+  return &((struct senders *)s->mem)[idx].bits;
+}
+
+static size_t ring_offset(uint32_t count, size_t nth) {
+  return count * sizeof(struct senders) + nth * rn_ring_footprint(&ring_size);
+}
+
 /* The ring from lcore a to lcore b; the diagonal is unused. */
-static void *ring_at(void *mem, uint32_t count, uint32_t a, uint32_t b) {
-  return (uint8_t *)mem + (size_t)(a * count + b) * rn_ring_footprint(&ring_size);
+static void *ring_at(const struct rn_steer *s, uint32_t a, uint32_t b) {
+  return (uint8_t *)s->mem + ring_offset(s->count, a * s->count + b);
 }
 
-size_t rn_steer_footprint(uint32_t count) {
-  return (size_t)count * count * rn_ring_footprint(&ring_size);
-}
-
-void rn_steer_format(void *mem, uint32_t count) {
-  for (uint32_t a = 0; a < count; a++) {
-    for (uint32_t b = 0; b < count; b++) {
-      if (a != b)
-        RN_ASSERT(rn_ring_format(ring_at(mem, count, a, b), &ring_size, SCHEMA, 1) == RN_OK);
-    }
-  }
-}
+size_t rn_steer_footprint(uint32_t count) { return ring_offset(count, (size_t)count * count); }
 
 void rn_steer_attach(struct rn_steer *s, void *mem, uint32_t count, uint32_t idx, uint8_t *slots) {
   RN_ASSERT(count >= 1 && count <= RN_TOPO_LCORES_MAX && idx < count);
-  memset(s, 0, sizeof(*s));
-  s->idx = idx;
-  s->count = count;
-  s->slots = slots;
-  for (uint32_t i = 0; i < count; i++) {
-    if (i == idx)
-      continue;
-    RN_ASSERT(rn_ring_tx_attach(&s->to[i], ring_at(mem, count, idx, i), &ring_size, SCHEMA) ==
-              RN_OK);
-    RN_ASSERT(rn_ring_rx_attach(&s->from[i], ring_at(mem, count, i, idx), &ring_size, SCHEMA) ==
-              RN_OK);
+  *s = (struct rn_steer){ .idx = idx, .count = count, .mem = mem, .slots = slots };
+}
+
+static void make_ring(struct rn_steer *s, uint32_t to) {
+  void *ring = ring_at(s, s->idx, to);
+  RN_ASSERT(rn_ring_format_zeroed(ring, &ring_size, SCHEMA, 1) == RN_OK);
+  RN_ASSERT(rn_ring_tx_attach(&s->to[to], ring, &ring_size, SCHEMA) == RN_OK);
+  s->made |= 1u << to;
+  atomic_fetch_or(senders_of(s, to), 1u << s->idx); /* pairs with the load in find_rings */
+}
+
+/* Attaches to the rings that other lcores have made since the last call. */
+static void find_rings(struct rn_steer *s) {
+  const uint32_t fresh = atomic_load(senders_of(s, s->idx)) & ~s->attached;
+  for (uint32_t left = fresh; left != 0; left &= left - 1) {
+    const uint32_t i = (uint32_t)__builtin_ctz(left);
+    RN_ASSERT(rn_ring_rx_attach(&s->from[i], ring_at(s, i, s->idx), &ring_size, SCHEMA) == RN_OK);
   }
+  s->attached |= fresh;
 }
 
 int rn_steer_send(struct rn_steer *s, uint32_t to, enum rn_net_kind kind, const struct rn_dgram *d,
@@ -67,9 +78,12 @@ int rn_steer_send(struct rn_steer *s, uint32_t to, enum rn_net_kind kind, const 
                     .dst_multicast = m->dst_multicast };
   memcpy(h.mac, m->src_mac, 6);
   const struct rn_ring_part parts[] = { { &h, sizeof(h) }, { d->data, d->len } };
+  const bool is_first = (s->made >> to & 1) == 0;
+  if (is_first)
+    make_ring(s, to);
   int err = rn_ring_push(&s->to[to], MSG_TYPE, parts, 2);
-  if (err == RN_OK)
-    *wake = rn_ring_must_wake(&s->to[to]);
+  if (err == RN_OK) /* a consumer that fell asleep before the ring was made has not marked it */
+    *wake = rn_ring_must_wake(&s->to[to]) || is_first;
   return err;
 }
 
@@ -93,9 +107,10 @@ static bool take_one(struct rn_steer *s, struct rn_ring_rx *from, size_t at) {
 
 size_t rn_steer_receive(struct rn_steer *s) {
   size_t n = 0;
-  for (uint32_t k = 0; k < s->count && n < RN_STEER_BURST; k++) {
+  find_rings(s);
+  for (uint32_t k = 0; k < s->count && s->attached != 0 && n < RN_STEER_BURST; k++) {
     uint32_t i = (s->first + k) % s->count;
-    if (i == s->idx)
+    if ((s->attached >> i & 1) == 0)
       continue;
     size_t before = n;
     while (n < RN_STEER_BURST && take_one(s, &s->from[i], n))
@@ -108,15 +123,14 @@ size_t rn_steer_receive(struct rn_steer *s) {
 }
 
 void rn_steer_awake(struct rn_steer *s) {
-  for (uint32_t i = 0; i < s->count; i++) {
-    if (i != s->idx)
-      rn_ring_awake(&s->from[i]);
-  }
+  for (uint32_t left = s->attached; left != 0; left &= left - 1)
+    rn_ring_awake(&s->from[__builtin_ctz(left)]);
 }
 
 bool rn_steer_sleep(struct rn_steer *s) {
-  for (uint32_t i = 0; i < s->count; i++) {
-    if (i != s->idx && !rn_ring_sleep(&s->from[i])) {
+  find_rings(s);
+  for (uint32_t left = s->attached; left != 0; left &= left - 1) {
+    if (!rn_ring_sleep(&s->from[__builtin_ctz(left)])) {
       rn_steer_awake(s);
       return false;
     }

@@ -2,7 +2,10 @@
  *
  * The kernel, or a network card's hash, brings a packet to some lcore. Its connection ID may name
  * another lcore, after a client changed its port. Then the bytes go to that lcore over a ring. Each
- * pair of lcores has a ring in each direction, so each ring has one producer and one consumer. */
+ * pair of lcores has a ring in each direction, so each ring has one producer and one consumer.
+ *
+ * The producer makes its ring for the first datagram. Until then the ring takes no memory, and the
+ * consumer does not look at it. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,7 +25,10 @@
 struct rn_steer {
   uint32_t idx;
   uint32_t count;
-  uint32_t first; /* the lcore whose ring is read first next time */
+  uint32_t first;    /* the lcore whose ring is read first next time */
+  uint32_t made;     /* bit i: to[i] is attached */
+  uint32_t attached; /* bit i: from[i] is attached */
+  void *mem;
   struct rn_ring_tx to[RN_TOPO_LCORES_MAX];
   struct rn_ring_rx from[RN_TOPO_LCORES_MAX];
   struct rn_dgram dgrams[RN_STEER_BURST];
@@ -33,15 +39,13 @@ struct rn_steer {
 
 /* Bytes of memory for the rings between count lcores, 1..RN_TOPO_LCORES_MAX; 64-byte aligned. */
 size_t rn_steer_footprint(uint32_t count);
-/* Makes all rings in mem. Before any lcore runs. */
-void rn_steer_format(void *mem, uint32_t count);
-/* Attaches lcore idx to its ends of the rings. slots: RN_STEER_BURST * RN_STEER_SLOT_BYTES bytes.
- * mem and slots stay the caller's. */
+/* Attaches lcore idx to mem, which is all zeros before any lcore sends.
+ * slots: RN_STEER_BURST * RN_STEER_SLOT_BYTES bytes. mem and slots stay the caller's. */
 void rn_steer_attach(struct rn_steer *s, void *mem, uint32_t count, uint32_t idx, uint8_t *slots);
 
 /* Hands a parsed frame to lcore `to`, which is never idx itself. RN_NET_UDP: a datagram for one of
  * that lcore's connections. RN_NET_ARP or RN_NET_NDP: maybe the answer to a request of that lcore,
- * which learns from it. RN_OK, with *wake true if the lcore sleeps and its bell must be rung. Else
+ * which learns from it. RN_OK, with *wake true if the lcore may sleep and its bell must be rung. Else
  * the frame is dropped: RN_ERR_AGAIN: the ring is full; RN_ERR_TOOBIG; RN_ERR_INVAL: there is no
  * such lcore. */
 int rn_steer_send(struct rn_steer *s, uint32_t to, enum rn_net_kind kind, const struct rn_dgram *d,

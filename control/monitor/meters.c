@@ -59,8 +59,10 @@ struct rn_meter_rows *rn_meters_read(const struct rn_node *n, enum rn_meter_tabl
     struct rn_meter_copy copy;
     for (uint32_t i = 0, seen = 0; i < RN_METERS; i++) {
       const bool used = rn_meter_read(&meters[i], &copy);
-      if (!used && table == RN_METERS_OF_METHODS)
-        break; /* it has no gaps, and a look at the rest would give them memory */
+      /* Meters are taken in order, and a look at the rest would give them memory. The table of
+       * workers has gaps where a worker has left, and those meters have been written. */
+      if (!used && (table == RN_METERS_OF_METHODS || (i != RN_METER_OTHER && meters[i].seq == 0)))
+        break;
       struct rn_meter_row *row = used ? find(rows, &copy.label, seen++) : NULL;
       if (row != NULL)
         rn_meter_merge(&row->total, &copy);

@@ -26,6 +26,8 @@
 #define RN_LINK_BURST      64u
 #define RN_LINK_PARKED_MAX 8u
 #define RN_LINK_PARKED_ALL 64u
+/* Twice the packet buffers that a link can hold: received, to send, in stock, and parked. */
+#define RN_LINK_BUFFERS (2 * (3 * RN_LINK_BURST + RN_LINK_PARKED_ALL))
 
 struct rn_kernel;
 struct rn_link;

@@ -48,7 +48,7 @@ static const char *new_pool_name(char name[RTE_MEMPOOL_NAMESIZE]) {
 
 static void unmap_buffers(struct rte_mempool_memhdr *chunk, void *mem) { munmap(mem, chunk->len); }
 
-/* Makes a pool in transparent huge pages. Without reserved huge pages, DPDK's own memory comes in
+/* Makes a pool, in transparent huge pages if it fills one. Without reserved huge pages, DPDK's own memory comes in
  * pages of 4 KiB, and their page faults are a third of the time in which a node does not serve. */
 static struct rte_mempool *make_private_pool(uint32_t mbufs, uint32_t room) {
   char name[RTE_MEMPOOL_NAMESIZE];
@@ -59,9 +59,9 @@ static struct rte_mempool *make_private_pool(uint32_t mbufs, uint32_t room) {
       CACHE, sizeof(sizes), SOCKET_ID_ANY, RTE_MEMPOOL_F_NO_IOVA_CONTIG);
   if (pool == NULL)
     return NULL;
-  const size_t bytes = RTE_ALIGN_CEIL(((size_t)mbufs + 1) *
-                                          (pool->header_size + pool->elt_size + pool->trailer_size),
-                                      RTE_PGSIZE_2M);
+  size_t bytes = ((size_t)mbufs + 1) * (pool->header_size + pool->elt_size + pool->trailer_size);
+  if (bytes > RTE_PGSIZE_2M)
+    bytes = RTE_ALIGN_CEIL(bytes, RTE_PGSIZE_2M);
   void *mem = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   if (mem != MAP_FAILED &&
       rte_mempool_set_ops_byname(pool, rte_mbuf_best_mempool_ops(), NULL) == 0) {

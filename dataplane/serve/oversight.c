@@ -2,7 +2,6 @@
  * their rates (rpc/rates.h), and put records of calls on a ring (rpc/records.h, topo/calls.h). */
 #include <assert.h>
 #include <string.h>
-#include <sys/mman.h>
 
 #include "dataplane/module.h"
 #include "rpc/rates.h"
@@ -132,9 +131,6 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
                                  .put = put,
                                  .knows = knows,
                                  .ctx = o };
-  /* Most nodes use only the first bytes of both, which must not cost a huge page each. */
-  (void)madvise(self, footprint(env->topo), MADV_NOHUGEPAGE);
-  (void)madvise(shared, shared_bytes(env->topo), MADV_NOHUGEPAGE);
   o->rates.table = shared;
   o->rpc = env->rpc;
   o->hooks = (struct rn_rpc_hooks){

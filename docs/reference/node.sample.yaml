@@ -168,7 +168,8 @@ memory:
   # packet_memory: auto
   # Packet buffers per lcore; at least as many as the lcore's receive and transmit queues hold. The
   # receive queue of af_packet counts as at most 1024. A bond adds buffers for the queues of its
-  # other members. Allowed: a whole number from 1024 to 1048576.
+  # other members. Drivers af_packet and af_xdp take only 512, because their queues hold copies.
+  # Allowed: a whole number from 1024 to 1048576.
   # packet_buffers: 4096
 
 # Certificates, and what TLS may negotiate

@@ -137,10 +137,10 @@ int rn_topo_build(void *mem, size_t bytes, const struct rn_topo *t,
   put_blob(base, &t->peer_ca, &blobs->peer_ca);
   for (uint32_t i = 0; i < t->lcore_count; i++) {
     /* Cannot fail: sizes and alignment are right by now. */
-    (void)rn_ring_format(base + t->lcores[i].to_control.off, &t->ring, rn_msg_schema(),
-                         t->start_unix_ns);
-    (void)rn_ring_format(base + t->lcores[i].from_control.off, &t->ring, rn_msg_schema(),
-                         t->start_unix_ns);
+    (void)rn_ring_format_zeroed(base + t->lcores[i].to_control.off, &t->ring, rn_msg_schema(),
+                                t->start_unix_ns);
+    (void)rn_ring_format_zeroed(base + t->lcores[i].from_control.off, &t->ring, rn_msg_schema(),
+                                t->start_unix_ns);
     (void)rn_ring_format_zeroed(base + t->lcores[i].capture.off, RN_CAPTURE_RING_SIZE,
                                 RN_CAPTURE_RING_SCHEMA, t->start_unix_ns);
     (void)rn_ring_format_zeroed(base + t->lcores[i].calls.off, RN_CALLS_RING_SIZE,

@@ -146,6 +146,7 @@ SYSTEM = [
     system("shell.py", 15),
     system("slow_links.py", 10),
     system("spellings.py", 10),
+    system("start_memory.py", 5),
     system("topology.sh", 30, "image", "crate", holds=TOPOLOGIES),
     system("typed.py", 15),
     system("udp.py", 10),

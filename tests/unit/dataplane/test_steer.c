@@ -3,6 +3,8 @@
 #include "dataplane/steer.h"
 #include "rn_test.h"
 
+#include <sys/mman.h>
+
 #define LCORES 3u
 
 static struct rn_steer ends[LCORES];
@@ -11,9 +13,9 @@ static uint8_t *slots;
 
 static int setup(void **state) {
   (void)state;
-  rings = aligned_alloc(64, rn_steer_footprint(LCORES));
+  rings = mmap(NULL, rn_steer_footprint(LCORES), PROT_READ | PROT_WRITE,
+               MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   slots = malloc(LCORES * RN_STEER_BURST * RN_STEER_SLOT_BYTES);
-  rn_steer_format(rings, LCORES);
   for (uint32_t i = 0; i < LCORES; i++)
     rn_steer_attach(&ends[i], rings, LCORES, i, slots + i * RN_STEER_BURST * RN_STEER_SLOT_BYTES);
   return 0;
@@ -21,7 +23,7 @@ static int setup(void **state) {
 
 static int teardown(void **state) {
   (void)state;
-  free(rings);
+  munmap(rings, rn_steer_footprint(LCORES));
   free(slots);
   return 0;
 }
@@ -107,10 +109,29 @@ static void takes_turns_between_lcores(void **state) {
   assert_true(seen[0] && seen[1]);
 }
 
+static void only_a_datagram_makes_a_ring(void **state) {
+  (void)state;
+  const size_t ring_bytes = rn_steer_footprint(LCORES) / (LCORES * LCORES);
+  const uint8_t *bytes = rings;
+  struct rn_dgram d = dgram(10, 1);
+  bool wake;
+  assert_int_equal(rn_steer_send(&ends[0], 1, RN_NET_UDP, &d, &meta, &wake), RN_OK);
+  for (uint32_t i = 0; i < LCORES; i++) {
+    assert_int_equal(rn_steer_receive(&ends[i]), i == 1);
+    assert_true(rn_steer_sleep(&ends[i]));
+  }
+  size_t written = 0; /* behind the ring from lcore 0 to lcore 1, which is the second one */
+  for (size_t i = 2 * ring_bytes; i < rn_steer_footprint(LCORES); i++)
+    written += bytes[i] != 0;
+  assert_int_equal(written, 0);
+}
+
 static void rings_no_bell_of_an_awake_lcore(void **state) {
   (void)state;
   bool wake = true;
   struct rn_dgram d = dgram(10, 1);
+  assert_int_equal(rn_steer_send(&ends[1], 2, RN_NET_UDP, &d, &meta, &wake), RN_OK);
+  assert_int_equal(rn_steer_receive(&ends[2]), 1);
   assert_true(rn_steer_sleep(&ends[2]));
   rn_steer_awake(&ends[2]);
   assert_int_equal(rn_steer_send(&ends[1], 2, RN_NET_UDP, &d, &meta, &wake), RN_OK);
@@ -130,6 +151,8 @@ static void wakes_a_sleeper_once(void **state) {
   assert_false(rn_steer_sleep(&ends[2])); /* messages are waiting */
   assert_int_equal(rn_steer_receive(&ends[2]), 2);
   assert_true(rn_steer_sleep(&ends[2]));
+  assert_int_equal(rn_steer_send(&ends[1], 2, RN_NET_UDP, &d, &meta, &wake), RN_OK);
+  assert_true(wake); /* this time the sleeper knew the ring */
 }
 
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -139,6 +162,7 @@ int main(void) {
     CASE(arrives_whole_at_the_lcore_it_names), CASE(refuses_frames_that_cannot_be_handed_over),
     CASE(a_full_ring_refuses_and_recovers),    CASE(takes_turns_between_lcores),
     CASE(rings_no_bell_of_an_awake_lcore),     CASE(wakes_a_sleeper_once),
+    CASE(only_a_datagram_makes_a_ring),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
