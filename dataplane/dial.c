@@ -68,6 +68,16 @@ static void dial_ask(void *ctx, const struct rn_path *path) {
   lc->stats.lcore.dial_asks++;
 }
 
+/* Of `ports`, those that come to this lcore whatever the peer. */
+static uint64_t own_ports(const struct rn_lcore *lc, uint64_t ports) {
+  uint64_t own = 0;
+  if (lc->port->sockets != NULL) /* the link has only the ports of its own sockets */
+    return ports & ~UINT64_C(1);
+  for (uint32_t nth = 1; lc->port->dealt && nth < RN_DIAL_PORTS_MAX; nth++)
+    own |= (uint64_t)(rn_port_queue_of(nth, lc->port->queues) == lc->idx) << nth;
+  return ports & own;
+}
+
 int rn_lcore_dial_setup(struct rn_lcore *lc) {
   const struct rn_config *c = &lc->topo->config;
   struct rn_dial_port_config cfg = { .first_port = rn_link_if(lc->link)->udp_port,
@@ -82,6 +92,9 @@ int rn_lcore_dial_setup(struct rn_lcore *lc) {
   /* If the port does not decide which lcore gets a datagram, one source port is enough. */
   if (c->lcores.scatter || !lc->port->driver->flows_stay)
     cfg.ports = 1;
+  cfg.own_ports = own_ports(lc, cfg.ports);
+  if (cfg.own_ports != 0)
+    cfg.ports = cfg.own_ports | 1;
   if (getrandom(cfg.hash_key, sizeof(cfg.hash_key), 0) != (ssize_t)sizeof(cfg.hash_key))
     return RN_ERR_SYS;
   void *mem = rn_lcore_memory(rn_dial_port_footprint());

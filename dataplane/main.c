@@ -228,6 +228,12 @@ static uint32_t packet_buffers(const struct rn_config *c) {
              : rn_config_packet_buffers(c);
 }
 
+/* With 16 UDP ports for each lcore, a hash leaves practically no lcore without one. */
+static bool deals_ports(uint32_t lcore_count, uint64_t udp_ports) {
+  const uint32_t count = (uint32_t)__builtin_popcountll(udp_ports);
+  return lcore_count > 1 && count > lcore_count && count < 16 * lcore_count;
+}
+
 static int open_port(const struct rn_topo_view *view, const struct args *args, struct rn_port **out,
                      char *why, size_t why_bytes) {
   const struct rn_topo *t = &view->topo;
@@ -235,6 +241,7 @@ static int open_port(const struct rn_topo_view *view, const struct args *args, s
   struct rn_port_config cfg = { .profile = p,
                                 .grant = args->grant,
                                 .udp_ports = args->mandate.udp_ports,
+                                .deals_ports = deals_ports(t->lcore_count, args->mandate.udp_ports),
                                 .queues = (uint16_t)t->lcore_count,
                                 .rx_descs = (uint16_t)p->rx_descriptors,
                                 .tx_descs = (uint16_t)p->tx_descriptors,

@@ -211,6 +211,7 @@ static int open_sockets(struct rn_port *p, const struct rn_port_config *cfg, cha
     if (!rings[i].has_vnet_hdr)
       atomic_store(&joins, false);
   }
+  p->dealt = cfg->deals_ports;
   p->makes_sums = rings[0].has_vnet_hdr;
   return RN_OK;
 }
@@ -263,7 +264,7 @@ static const struct rn_sys_call calls[] = {
 };
 
 const struct rn_port_driver rn_port_af_packet = {
-  .flows_stay = true, /* PACKET_FANOUT_HASH */
+  .flows_stay = true, /* the fanout group */
   .sends_are_dear = true,
   .closes_slowly = true, /* it waits for RCU grace periods */
   .opens_first = true,

@@ -198,7 +198,7 @@ int rn_ethdev_start(struct rn_port *p, const struct rn_port_config *cfg, char *w
   /* For neighbour discovery. A card gets its groups from rn_nic_filter. */
   if (cfg->profile->mode == RN_CONFIG_MODE_OWNED && cfg->profile->driver != RN_CONFIG_DRIVER_nic)
     (void)rte_eth_allmulticast_enable(p->ethdev);
-  rn_ethdev_read_rss(p);
+  rn_ethdev_read_rss(p, cfg);
   return RN_OK;
 }
 

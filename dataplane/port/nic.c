@@ -88,6 +88,7 @@ static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *
     choose_mac(p);
   if (shared || card.model->needs_rules)
     p->rss.entries = 0; /* a rule has a table of its own, which cannot be read */
+  p->dealt = shared && cfg->deals_ports;
   if (rn_nic_started(&card, p, cfg, why, why_bytes) != RN_OK ||
       (shared && rn_side_socket_open(&side, p, cfg, why, why_bytes) != RN_OK))
     goto fail;

@@ -13,21 +13,21 @@
 #define UDP4 RTE_ETH_RSS_NONFRAG_IPV4_UDP
 #define UDP6 RTE_ETH_RSS_NONFRAG_IPV6_UDP
 
-/* Spreads the frames that match over our queues, by these types of hash. With none, all go to the
- * first queue. */
+/* Spreads the frames that match over our queues, by these types of hash. With none, all go to
+ * `queue`. */
 static bool add_rule(const struct rn_nic *nic, const struct rte_flow_item *pattern, uint64_t types,
-                     struct rte_flow_error *error) {
+                     uint16_t queue, struct rte_flow_error *error) {
   uint16_t queues[RN_TOPO_LCORES_MAX];
   for (uint16_t i = 0; i < nic->queues; i++)
     queues[i] = i;
   const struct rte_flow_attr ingress = { .ingress = 1 };
-  const struct rte_flow_action_queue first = { .index = 0 };
+  const struct rte_flow_action_queue one = { .index = queue };
   const struct rte_flow_action_rss spread = { .types = types,
                                               .queue_num = nic->queues,
                                               .queue = queues };
   const struct rte_flow_action actions[] = {
     nic->queues > 1 && types != 0 ? (struct rte_flow_action){ RTE_FLOW_ACTION_TYPE_RSS, &spread }
-                                  : (struct rte_flow_action){ RTE_FLOW_ACTION_TYPE_QUEUE, &first },
+                                  : (struct rte_flow_action){ RTE_FLOW_ACTION_TYPE_QUEUE, &one },
     { .type = RTE_FLOW_ACTION_TYPE_END },
   };
   return rte_flow_create(nic->ethdev, &ingress, pattern, actions, error) != NULL;
@@ -39,8 +39,10 @@ static const char *reason_of(const struct rte_flow_error *error) {
 
 /* ---- mode shared ---- */
 
-static bool take_udp_port(const struct rn_nic *nic, enum rte_flow_item_type ip, uint16_t udp_port,
-                          struct rte_flow_error *error) {
+/* Takes port.listen_port + nth. */
+static bool take_udp_port(const struct rn_nic *nic, const struct rn_port_config *cfg,
+                          enum rte_flow_item_type ip, uint32_t nth, struct rte_flow_error *error) {
+  const uint16_t udp_port = (uint16_t)(cfg->profile->listen_port + nth);
   const struct rte_flow_item_udp udp = { .hdr.dst_port = rte_cpu_to_be_16(udp_port) },
                                  mask = { .hdr.dst_port = UINT16_MAX };
   const struct rte_flow_item pattern[] = {
@@ -49,17 +51,18 @@ static bool take_udp_port(const struct rn_nic *nic, enum rte_flow_item_type ip, 
     { .type = RTE_FLOW_ITEM_TYPE_UDP, .spec = &udp, .mask = &mask },
     { .type = RTE_FLOW_ITEM_TYPE_END },
   };
-  return add_rule(nic, pattern, ip == RTE_FLOW_ITEM_TYPE_IPV4 ? UDP4 : UDP6, error);
+  if (cfg->deals_ports && nth > 0)
+    return add_rule(nic, pattern, 0, rn_port_queue_of(nth, nic->queues), error);
+  return add_rule(nic, pattern, ip == RTE_FLOW_ITEM_TYPE_IPV4 ? UDP4 : UDP6, 0, error);
 }
 
 static int filter_shared(const struct rn_nic *nic, const struct rn_port_config *cfg, char *why,
                          size_t why_bytes) {
   struct rte_flow_error error = { 0 };
   for (uint64_t left = cfg->udp_ports; left != 0; left &= left - 1) {
-    const uint16_t udp_port =
-        (uint16_t)(cfg->profile->listen_port + (uint32_t)__builtin_ctzll(left));
-    if (!take_udp_port(nic, RTE_FLOW_ITEM_TYPE_IPV4, udp_port, &error) ||
-        !take_udp_port(nic, RTE_FLOW_ITEM_TYPE_IPV6, udp_port, &error)) {
+    const uint32_t nth = (uint32_t)__builtin_ctzll(left);
+    if (!take_udp_port(nic, cfg, RTE_FLOW_ITEM_TYPE_IPV4, nth, &error) ||
+        !take_udp_port(nic, cfg, RTE_FLOW_ITEM_TYPE_IPV6, nth, &error)) {
       snprintf(why, why_bytes, "%s cannot be shared with the kernel: %s; try port.driver af_xdp",
                nic->interface, reason_of(&error));
       return RN_ERR_SYS;
@@ -84,7 +87,7 @@ static bool take_mac(const struct rn_nic *nic, const uint8_t *mac, size_t bytes,
       .mask = &rte_flow_item_vlan_mask },
     { .type = RTE_FLOW_ITEM_TYPE_END },
   };
-  return add_rule(nic, pattern, types, error);
+  return add_rule(nic, pattern, types, 0, error);
 }
 
 static bool take_by_rules(const struct rn_nic *nic, const uint8_t mac[6], uint16_t vlan,

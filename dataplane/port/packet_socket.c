@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
+#include <sys/random.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -144,13 +145,72 @@ static int take_all_frames(int fd, unsigned int ifindex) {
                                                                                  : RN_ERR_SYS;
 }
 
+#define NET(offset) ((uint32_t)SKF_NET_OFF + (offset))
+/* X = a hash of X and A. */
+#define MIX                                                                                        \
+  BPF_STMT(BPF_ALU | BPF_XOR | BPF_X, 0), BPF_STMT(BPF_ALU | BPF_MUL | BPF_K, 0x9e3779b1u),        \
+      BPF_STMT(BPF_MISC | BPF_TAX, 0), BPF_STMT(BPF_ALU | BPF_RSH | BPF_K, 15),                    \
+      BPF_STMT(BPF_ALU | BPF_XOR | BPF_X, 0), BPF_STMT(BPF_MISC | BPF_TAX, 0)
+#define MIX_WORD(offset) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, NET(offset)), MIX
+#define WORD_STEPS       7 /* of MIX_WORD */
+
+/* Gives the group a program that chooses the socket: rn_port_queue_of for the UDP ports after the
+ * first, and else a hash of the source address and the ports. The kernel takes its result modulo
+ * the number of sockets, which are in the order of their making. */
+static int deal_ports(int fd, const struct rn_config_port *profile) {
+  uint32_t seed;
+  if (getrandom(&seed, sizeof(seed), 0) != (ssize_t)sizeof(seed))
+    return RN_ERR_SYS;
+  const struct sock_filter code[] = {
+    BPF_STMT(BPF_LDX | BPF_IMM, seed),
+    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PROTOCOL)),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_IP6, WORD_STEPS + 6, 0), /* to IPv6 */
+    /* IPv4, and ARP, for which any socket will do. A frame that is too short goes to the first. */
+    MIX_WORD(12),
+    BPF_STMT(BPF_STX, 0),
+    BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, NET(0)),
+    BPF_STMT(BPF_LD | BPF_W | BPF_IND, NET(0)),
+    BPF_STMT(BPF_LDX | BPF_MEM, 0),
+    BPF_STMT(BPF_ST, 0),
+    BPF_STMT(BPF_JMP | BPF_JA, 4 * WORD_STEPS + 6), /* to the ports */
+    /* IPv6. Behind extension headers the ports count as 0. */
+    MIX_WORD(8),
+    MIX_WORD(12),
+    MIX_WORD(16),
+    MIX_WORD(20),
+    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, NET(6)),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_UDP, 2, 0),
+    BPF_STMT(BPF_LD | BPF_IMM, 0),
+    BPF_STMT(BPF_JMP | BPF_JA, 1),
+    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, NET(40)),
+    BPF_STMT(BPF_ST, 0),
+    /* The ports are in A and in M[0]. */
+    BPF_STMT(BPF_ALU | BPF_AND | BPF_K, UINT16_MAX),
+    BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, profile->listen_port + 1),
+    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, profile->dial_ports - 1, 1, 0),
+    BPF_STMT(BPF_RET | BPF_A, 0),
+    BPF_STMT(BPF_LD | BPF_MEM, 0),
+    MIX,
+    BPF_STMT(BPF_LD | BPF_IMM, seed),
+    MIX,
+    BPF_STMT(BPF_RET | BPF_A, 0),
+  };
+  const struct sock_fprog prog = { .len = sizeof(code) / sizeof(code[0]),
+                                   .filter = (struct sock_filter *)code };
+  return setsockopt(fd, SOL_PACKET, PACKET_FANOUT_DATA, &prog, sizeof(prog)) == 0 ? RN_OK
+                                                                                  : RN_ERR_SYS;
+}
+
 /* Frames of one pair of addresses and ports always come to the same socket of the group. *group is
  * 0 for the first socket, for which the kernel makes a new group. */
-static int join_group(int fd, int *group) {
-  const unsigned int kind = PACKET_FANOUT_HASH | PACKET_FANOUT_FLAG_IGNORE_OUTGOING;
+static int join_group(int fd, const struct rn_port_config *cfg, int *group) {
+  const unsigned int kind = (cfg->deals_ports ? PACKET_FANOUT_CBPF : PACKET_FANOUT_HASH) |
+                            PACKET_FANOUT_FLAG_IGNORE_OUTGOING;
   const int first = (int)((kind | PACKET_FANOUT_FLAG_UNIQUEID) << 16);
   socklen_t len = sizeof(*group);
   if (setsockopt(fd, SOL_PACKET, PACKET_FANOUT, *group != 0 ? group : &first, sizeof(first)) != 0)
+    return RN_ERR_SYS;
+  if (*group == 0 && cfg->deals_ports && deal_ports(fd, cfg->profile) != RN_OK)
     return RN_ERR_SYS;
   return getsockopt(fd, SOL_PACKET, PACKET_FANOUT, group, &len) == 0 ? RN_OK : RN_ERR_SYS;
 }
@@ -169,7 +229,7 @@ static int start_socket(int fd, const struct rn_port *p, const struct rn_port_co
   const bool ok = ifindex != 0 && attach_filter(fd, p, cfg) &&
                   setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes)) == 0 &&
                   bind(fd, (const struct sockaddr *)&at, sizeof(at)) == 0 &&
-                  (group == NULL || join_group(fd, group) == RN_OK) &&
+                  (group == NULL || join_group(fd, cfg, group) == RN_OK) &&
                   (profile->mode != RN_CONFIG_MODE_OWNED || take_all_frames(fd, ifindex) == RN_OK);
   return ok ? RN_OK : RN_ERR_SYS;
 }

@@ -29,6 +29,9 @@ struct rn_port_config {
   const struct rn_config_port *profile; /* not needed after open */
   struct rn_port_grant grant;           /* its descriptors stay the caller's */
   uint64_t udp_ports;                   /* bit i: profile->listen_port + i is ours */
+  /* These ports are so few that a hash may leave a queue without one. The driver should give each
+   * queue one of them for every peer, if it can. */
+  bool deals_ports;
   uint16_t queues;   /* receive and transmit pairs, one per lcore: 1..RN_TOPO_LCORES_MAX */
   uint16_t rx_descs; /* per queue */
   uint16_t tx_descs;
@@ -65,6 +68,7 @@ struct rn_port {
   unsigned int ifindex; /* of that device */
   uint16_t queues;
   bool zero_copy; /* of af_xdp */
+  bool dealt; /* each UDP port after the first comes to its rn_port_queue_of, whatever the peer */
   /* The kernel or the device completes the UDP checksum of frames with RTE_MBUF_F_TX_UDP_CKSUM. */
   _Atomic bool makes_sums;
   _Atomic uint32_t mbit_per_s; /* of the link; 0: not known */
@@ -133,6 +137,11 @@ struct rn_port_driver {
   void (*close)(struct rn_port *p);
   struct rn_sys_calls calls; /* system calls that it makes after the port was opened */
 };
+
+/* The queue of port.listen_port + nth, nth >= 1, where the driver has dealt the ports. */
+static inline uint16_t rn_port_queue_of(uint32_t nth, uint16_t queues) {
+  return (uint16_t)((nth - 1) % queues);
+}
 
 /* Opens a port by its profile: finds the driver, probes, makes a pool per queue. RN_OK and *out,
  * which is the caller's to close; else RN_ERR_NOENT, RN_ERR_LIMIT (memory), RN_ERR_SYS or

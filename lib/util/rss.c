@@ -31,3 +31,28 @@ uint32_t rn_rss_hash(const uint8_t key[RN_RSS_KEY_MIN], const struct rn_path *pa
 uint16_t rn_rss_queue(const struct rn_rss *rss, const struct rn_path *path) {
   return rss->table[rn_rss_hash(rss->key, path) & (rss->entries - 1)];
 }
+
+/* The hash is linear. So the 32 ports that differ only in their low five bits select the entries
+ * e ^ steps[i], where only e depends on the peer. Each such set of entries gets the queues in turn. */
+bool rn_rss_cover(struct rn_rss *rss, uint16_t queues, uint8_t family) {
+  bool is_step[RN_RSS_TABLE_MAX] = { false }, is_set[RN_RSS_TABLE_MAX] = { false };
+  uint32_t steps[32], count = 0, turn = 0;
+  for (uint16_t port = 0; port < 32; port++) {
+    const struct rn_path path = { .local.port = port, .remote.family = family };
+    const uint32_t step = rn_rss_hash(rss->key, &path) & (rss->entries - 1);
+    if (!is_step[step])
+      steps[count++] = step;
+    is_step[step] = true;
+  }
+  if (count < queues)
+    return false;
+  for (uint32_t e = 0; e < rss->entries; e++) {
+    if (is_set[e])
+      continue;
+    for (uint32_t i = 0; i < count; i++) {
+      is_set[e ^ steps[i]] = true;
+      rss->table[e ^ steps[i]] = (uint16_t)(turn++ % queues);
+    }
+  }
+  return true;
+}

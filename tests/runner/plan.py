@@ -154,7 +154,7 @@ SYSTEM = [
     system("upgrade.sh", 25),
     system("vhost.sh", 50, pace=Pace.QUIET),
     system("watching.py", 15),
-    system("worker_lcores.py", 5),
+    system("worker_lcores.py", 12),
     system("xdp.sh", 15, pace=Pace.QUIET),
 ]
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """usage: tests/system/worker_lcores.py [CASE...]
 
-A director with the default settings uses the lcores of its workers.
+A director with the default settings uses the lcores of its workers, and their answers reach its own lcores.
 
 Prints "ok NAME" or "not ok NAME: why" lines.
 
@@ -14,7 +14,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import case, main
-from nodes import BUILD, PATIENCE_S, check, until
+from nodes import BUILD, PATIENCE_S, PORT, check, until
 
 
 @case
@@ -31,6 +31,49 @@ def a_busy_director_finds_the_other_lcore(world):
         finally:
             load.kill()
     check(director.total("pool", "conns_ready") <= 2, "more connections than the worker has lcores")
+
+
+@case
+def each_of_32_lcores_has_a_dial_port(world):
+    """A hash over 64 ports would leave about four lcores without one, for each worker."""
+    director = world.add("director", cluster={"enabled": True}, lcores={"count": 32},
+                         director={"enabled": True, "routes": [{"method": "echo", "tags": {"role": "worker"}}]})
+    director.start()
+    for name in ("first", "second"):
+        world.add(name, cluster={"enabled": True, "tags": {"role": "worker"}, "seeds": [director.addr]}).start()
+    until(lambda: director.total("pool", "conns_ready") == 64, PATIENCE_S, "each lcore has a connection to each worker")
+    blind = director.total("lcore", "dial_blind")
+    check(blind <= director.total("pool", "dial_failures"), f"{blind} connections were dialled blind")  # a busy machine may fail dials
+
+
+SEND = """
+import socket, sys
+for _ in range(60):
+    socket.socket(socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET, socket.SOCK_DGRAM).sendto(b"x", (sys.argv[1], int(sys.argv[2])))
+"""
+
+
+@case
+def few_dial_ports_are_dealt_to_the_lcores(world):
+    node = world.add("node", port={"driver": "af_packet", "dial_ports": 5}, lcores={"count": 3})
+    node.start()
+    peer = world.place()
+
+    def received():
+        return [lcore["net"]["rx_udp"] for lcore in node.counters()]
+
+    def reached(ip, port):
+        """The lcores that get datagrams from 60 source ports."""
+        before = received()
+        peer.run(sys.executable, "-c", SEND, ip, port)
+        until(lambda: sum(received()) == sum(before) + 60, PATIENCE_S, "the datagrams arrive")
+        return [idx for idx, count in enumerate(received()) if count > before[idx]]
+
+    for ip in (node.place.ip4, node.place.ip6):
+        found = [reached(ip, PORT + nth) for nth in range(5)]
+        check(found == [[0, 1, 2], [0], [1], [2], [0]], f"the ports of {ip} reach the lcores {found}")
+        node.place.ip("link set eth0 down", "link set eth0 up", f"address replace {node.place.ip6}/64 dev eth0 nodad")  # the kernel makes the group anew
+        node.await_counters()
 
 
 sys.exit(main(__doc__))

@@ -18,7 +18,7 @@
 
 struct place {
   struct rn_path path; /* local.port 0; remote.family 0: unused */
-  uint64_t ports;      /* ports that may be good */
+  uint64_t ports;      /* ports that may be good; 0: the next dial probes again */
   uint64_t good;       /* ports whose answers came to us */
   uint64_t begun_ns;
   uint64_t asked_ns; /* time of the last probe */
@@ -144,6 +144,13 @@ static uint64_t maybe_good(const struct rn_dial_port *d, const struct rn_path *p
   return good != 0 ? good : d->cfg.ports;
 }
 
+/* The ports to choose from if the peer has answered no probe. */
+static uint64_t unheard_ports(const struct rn_dial_port *d, const struct place *p) {
+  if (d->cfg.own_ports == 0)
+    return p->ports;
+  return p->closed % 2 == 0 ? d->cfg.own_ports : 1;
+}
+
 uint64_t rn_dial_port_id(const struct rn_dial_port *d, const struct rn_path *path) {
   return rn_siphash(d->cfg.hash_key, path, sizeof(*path));
 }
@@ -157,10 +164,13 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
   const bool same = rn_path_eq(&p->path, &of);
   if (!same && p->asking && now_ns - p->asked_ns < SILENT_NS)
     return RN_ERR_AGAIN; /* another peer is using the place, but not for long */
-  if (!same || (!p->asking && now_ns - p->begun_ns >= FRESH_NS))
-    *p = (struct place){
-      .path = of, .ports = maybe_good(d, &of), .begun_ns = now_ns, .asking = true, .lcores.count = 1
-    };
+  if (!same || p->ports == 0 || (!p->asking && now_ns - p->begun_ns >= FRESH_NS))
+    *p = (struct place){ .path = of,
+                         .ports = maybe_good(d, &of),
+                         .begun_ns = now_ns,
+                         .closed = same && p->ports == 0 ? p->closed : 0,
+                         .asking = true,
+                         .lcores.count = 1 };
   const uint32_t count = count_of(p->ports);
   const uint32_t turn = d->cfg.lcore_idx * rn_dial_port_spread(d, &path->remote) + nth;
   const bool known = ports_to(p->good, &p->lcores, turn % p->lcores.count) != 0;
@@ -169,17 +179,18 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
     return RN_ERR_AGAIN;
   }
   const uint64_t patience_ns = p->good == 0 ? SILENT_NS : urgent ? URGENT_NS : SLOW_NS;
-  if (!known && now_ns - p->asked_ns < patience_ns)
+  const bool all_heard = d->cfg.own_ports != 0 && (d->cfg.own_ports & ~p->good) == 0;
+  if (!known && !all_heard && now_ns - p->asked_ns < patience_ns)
     return RN_ERR_AGAIN;
   if (p->good != 0) {
     p->asking = false;
     const uint32_t later = turn + (uint32_t)p->closed * p->lcores.count; /* the same lcore */
     return dial_port_take(d, rn_dial_port_choose(p->good, &p->lcores, later), path);
   }
-  const uint32_t port = nth_bit(p->ports, turn % count);
-  d->blind += p->ports == d->cfg.ports;
-  *p = (struct place){ 0 }; /* the next dial probes again */
-  return dial_port_take(d, port, path);
+  const uint64_t ports = unheard_ports(d, p);
+  d->blind += (ports & ~d->cfg.own_ports) != 0 && p->ports == d->cfg.ports;
+  *p = (struct place){ .path = of, .closed = p->closed, .lcores.count = 1 };
+  return dial_port_take(d, nth_bit(ports, turn % count_of(ports)), path);
 }
 
 void rn_dial_port_closed(struct rn_dial_port *d, const struct rn_addr *remote) {

@@ -4,7 +4,7 @@
  * A port is good if the peer's answers to it arrive at the lcore's own queue. Among the good ports,
  * the choice spreads our connections over the lcores of the peer. At both ends a hash over
  * addresses and ports selects the queue. We know this hash for a network card (rss), but not for
- * the kernel, and not for the peer.
+ * the kernel, and not for the peer. Some drivers give each lcore ports of its own instead.
  *
  * So the lcore probes every port that may be good, with a datagram of a QUIC version that does not
  * exist. Any server answers it without a handshake (Version Negotiation, RFC 9000 section 6.1). The
@@ -33,6 +33,8 @@ struct rn_dial_port_config {
   /* Bit i: first_port + i may be used. Not 0. With a single bit set there is no choice, and no
    * probe. */
   uint64_t ports;
+  /* 0, or all of these but the first one: the driver brings them to this lcore, whatever the peer. */
+  uint64_t own_ports;
   uint32_t lcore_idx;   /* index of the owning lcore, and of its queue */
   uint32_t lcore_count; /* of this node; 0: as many as any peer has */
   /* How the device chooses the queue; NULL: not known. Kept, not copied. */
@@ -56,7 +58,8 @@ int rn_dial_port_init(void *mem, const struct rn_dial_port_config *cfg, struct r
  * urgent: calls wait for the connection. RN_OK, or RN_ERR_AGAIN: the port is not known yet. While
  * its intended lcore has not answered, the connection waits 1 s (20 ms if urgent) and then takes
  * another good port. If no port is known to be good, it waits 100 ms and then takes any port that
- * may be good. */
+ * may be good. With own_ports that is one of these, or the first port if the last such dial has
+ * failed: a firewall may allow no other. */
 int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urgent,
                  struct rn_path *path);
 

@@ -24,11 +24,13 @@ static void ask(void *ctx, const struct rn_path *path) {
 }
 
 static uint32_t own_lcores;
+static uint64_t own_ports;
 static const struct rn_rss *card; /* NULL: the device does not say how it chooses queues */
 
 static void start(uint64_t ports, uint32_t lcore_idx) {
   const struct rn_dial_port_config cfg = { .first_port = FIRST,
                                            .ports = ports,
+                                           .own_ports = own_ports,
                                            .lcore_idx = lcore_idx,
                                            .lcore_count = own_lcores,
                                            .rss = card,
@@ -114,6 +116,35 @@ static void a_peer_that_does_not_answer_is_dialled_all_the_same(void **state) {
   assert_int_equal(rn_dial_port_blind(w.d), 1);
   assert_int_equal(dial(&peer, 0, &port), RN_ERR_AGAIN); /* it is asked again next time */
   assert_int_equal(w.asks, 16);
+  test_free(w.d);
+}
+
+static void a_silent_peer_is_dialled_from_an_own_port_and_then_from_the_first(void **state) {
+  (void)state;
+  own_ports = 0x10;
+  start(0x11, 3);
+  for (uint32_t failed = 0; failed < 4; failed++) {
+    uint16_t port;
+    while (dial(&peer, 0, &port) == RN_ERR_AGAIN) {
+    }
+    assert_int_equal(port, failed % 2 == 0 ? FIRST + 4 : FIRST);
+    assert_int_equal(rn_dial_port_blind(w.d), (failed + 1) / 2);
+    rn_dial_port_closed(w.d, &peer);
+  }
+  own_ports = 0;
+  test_free(w.d);
+}
+
+static void nothing_is_waited_for_once_all_own_ports_have_answered(void **state) {
+  (void)state;
+  uint16_t port;
+  own_ports = 0x10;
+  start(0x11, 1); /* meant for lcore 1 of the peer, which no port reaches */
+  assert_int_equal(dial(&peer, 0, &port), RN_ERR_AGAIN);
+  rn_dial_port_heard(w.d, &w.asked[w.asked[0].local.port == FIRST], (struct rn_vneg_lcore){ 0, 2 });
+  assert_int_equal(dial(&peer, 0, &port), RN_OK);
+  assert_int_equal(port, FIRST + 4);
+  own_ports = 0;
   test_free(w.d);
 }
 
@@ -368,6 +399,8 @@ int main(void) {
     cmocka_unit_test(dials_from_a_port_whose_answers_come_back),
     cmocka_unit_test(each_own_port_is_probed_once),
     cmocka_unit_test(a_peer_that_does_not_answer_is_dialled_all_the_same),
+    cmocka_unit_test(a_silent_peer_is_dialled_from_an_own_port_and_then_from_the_first),
+    cmocka_unit_test(nothing_is_waited_for_once_all_own_ports_have_answered),
     cmocka_unit_test(a_late_answer_counts),
     cmocka_unit_test(an_lcore_of_the_peer_that_answers_late_gets_its_connection),
     cmocka_unit_test(the_lcores_of_a_node_together_reach_all_of_a_peer),

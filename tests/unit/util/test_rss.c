@@ -47,10 +47,37 @@ static void the_table_says_the_queue(void **state) {
   }
 }
 
+static void a_covering_table_gives_each_queue_a_port_for_every_peer(void **state) {
+  (void)state;
+  struct rn_rss rss = { .entries = 128 };
+  memcpy(rss.key, key, sizeof(key));
+  for (uint16_t queues = 1; queues <= 32; queues++) {
+    for (uint32_t peer = 0; peer < 50; peer++) {
+      struct rn_path p = path_of(peer % 5);
+      uint64_t reached = 0;
+      assert_true(rn_rss_cover(&rss, queues, p.remote.family));
+      p.remote.ip[3] = (uint8_t)peer;
+      for (uint32_t i = 0; i < 63; i++) {
+        p.local.port = (uint16_t)(8080 + peer + i);
+        reached |= UINT64_C(1) << rn_rss_queue(&rss, &p);
+      }
+      assert_int_equal(reached, (UINT64_C(1) << queues) - 1);
+    }
+    uint32_t shares[32] = { 0 };
+    for (uint32_t e = 0; e < rss.entries; e++)
+      shares[rss.table[e]]++;
+    for (uint32_t q = 0; q < queues; q++)
+      assert_in_range(shares[q], rss.entries / queues, rss.entries / queues + 1);
+  }
+  memset(rss.key, 0, sizeof(rss.key));
+  assert_false(rn_rss_cover(&rss, 2, 4));
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(hashes_as_cards_do),
     cmocka_unit_test(the_table_says_the_queue),
+    cmocka_unit_test(a_covering_table_gives_each_queue_a_port_for_every_peer),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
