@@ -9,7 +9,10 @@
 #include "topo/settings.h"
 #include "util/err.h"
 
-/* A slow signature, on its way through a worker thread. */
+/* A quick signature is an eighth of a handshake's work, so a thread keeps up with seven lcores. */
+#define LCORES_PER_THREAD 4u
+
+/* A signature, on its way through a worker thread. */
 struct slow {
   uv_work_t work;
   struct rn_signer *signer;
@@ -70,40 +73,42 @@ static void on_loop(uv_work_t *work, int status) {
   free(slow);
 }
 
-void rn_signer_submit(struct rn_signer *s, const struct rn_sign_job *j) {
-  struct rn_sign_job now = *j;
-  struct slow *slow = NULL;
-  struct rn_keys *keys = keys_of(s, j->key);
-  now.sig_bytes = 0;
-  if (keys == NULL) {
-    now.status = RN_ERR_REFUSED;
-    signer_finish(s, &now);
-    return;
-  }
-  /* A request that will be refused needs no thread. */
-  bool wait = rn_keys_slow(keys) && rn_keys_can(keys, j->scheme) &&
-              rn_sign_is_certificate_verify(keys, j->tbs, j->tbs_bytes);
-  if (!wait) {
-    sign(keys, &now);
-    signer_finish(s, &now);
-    return;
-  }
-  if (s->queued < s->queued_max)
-    slow = malloc(sizeof(*slow));
-  if (slow != NULL) {
-    slow->work.data = slow;
-    slow->signer = s;
-    slow->keys = rn_keys_hold(keys);
-    slow->j = now;
-    if (uv_queue_work(s->loop, &slow->work, on_worker, on_loop) == 0) {
-      s->stats->sign_queue = ++s->queued;
-      return;
-    }
+/* False: the queue is full. */
+static bool hand_to_thread(struct rn_signer *s, struct rn_keys *keys, const struct rn_sign_job *j) {
+  struct slow *slow = s->queued < s->queued_max ? malloc(sizeof(*slow)) : NULL;
+  if (slow == NULL)
+    return false;
+  *slow = (struct slow){ .work.data = slow, .signer = s, .keys = rn_keys_hold(keys), .j = *j };
+  if (uv_queue_work(s->loop, &slow->work, on_worker, on_loop) != 0) {
     rn_keys_free(keys);
     free(slow);
+    return false;
   }
-  now.status = RN_ERR_LIMIT;
+  s->stats->sign_queue = ++s->queued;
+  s->stats->sign_threaded++;
+  return true;
+}
+
+void rn_signer_submit(struct rn_signer *s, const struct rn_sign_job *j) {
+  struct rn_sign_job now = *j;
+  struct rn_keys *keys = keys_of(s, j->key);
+  now.sig_bytes = 0;
+  if (keys == NULL || !rn_keys_can(keys, j->scheme) ||
+      !rn_sign_is_certificate_verify(keys, j->tbs, j->tbs_bytes))
+    now.status = RN_ERR_REFUSED;
+  else if ((s->is_parallel || rn_keys_slow(keys)) && hand_to_thread(s, keys, &now))
+    return;
+  else if (rn_keys_slow(keys))
+    now.status = RN_ERR_LIMIT;
+  else
+    sign(keys, &now);
   signer_finish(s, &now);
+}
+
+/* At least two, for slow signatures. More would crowd the lcores out of a small machine. */
+uint32_t rn_signer_threads(uint32_t lcore_count) {
+  const uint32_t threads = (lcore_count + LCORES_PER_THREAD - 1) / LCORES_PER_THREAD;
+  return threads > 2 ? threads : 2;
 }
 
 static void on_signed(void *arg, const struct rn_sign_job *j) {
@@ -132,7 +137,9 @@ static void signer_init(struct rn_node *n) {
   n->signer.stats = &n->stats;
   n->signer.done = on_signed;
   n->signer.arg = n;
-  n->signer.queued_max = n->cfg->limits.signing_queue * 2;
+  const uint32_t lcores = n->cfg->lcores.count;
+  n->signer.is_parallel = lcores > LCORES_PER_THREAD;
+  n->signer.queued_max = n->cfg->limits.signing_queue * rn_signer_threads(lcores);
 }
 
 static void signer_fini(struct rn_node *n) {

@@ -1,5 +1,8 @@
-/* control/keys/signer.h: signatures on rpcnet-control's event loop: quick ones at once, slow ones
- * (RSA) on worker threads behind a bounded queue. */
+/* control/keys/signer.h: signatures for the handshakes of all lcores.
+ *
+ * rpcnet-control's event loop makes a quick signature at once, which is enough for a few lcores.
+ * Slow signatures (RSA), and all those of a node with more lcores, go to worker threads behind a
+ * bounded queue. Only the loop touches rings, counters and references to keys. */
 #pragma once
 #include <stddef.h>
 #include <stdint.h>
@@ -31,12 +34,16 @@ struct rn_signer {
     uint32_t name; /* rn_settings_key of its certificate */
   } of[2];
   struct rn_control_stats *stats;
+  bool is_parallel; /* quick signatures go to the threads too, while the queue has room */
   uint32_t queued_max;
   uint32_t queued;
   /* Called on the loop, once for each request, perhaps before rn_signer_submit returns. */
   void (*done)(void *arg, const struct rn_sign_job *j);
   void *arg;
 };
+
+/* How many worker threads sign for a node with this many lcores. */
+uint32_t rn_signer_threads(uint32_t lcore_count);
 
 /* Signs with these keys from now on, which stay the caller's. NULL: none. A signature in progress
  * keeps a reference to its key. */

@@ -57,7 +57,7 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(mremap, "the allocator grows a block"),
   RN_SYS_CALL(brk, "the allocator"),
   RN_SYS_CALL(munlock, "memory for secrets is freed at the end"),
-  /* worker threads for slow signatures */
+  /* worker threads for signatures */
   RN_SYS_CALLS_FOR_THREADS,
   RN_SYS_CALL(sched_getaffinity, "the same, in newer libuv"),
   RN_SYS_CALL(prctl, "the same: its name"),

@@ -144,6 +144,7 @@ SYSTEM = [
     system("service_restarts.py", 15, "build/clang"),
     system("service_places.py", 10),
     system("shell.py", 15),
+    system("signing_threads.py", 4),
     system("slow_links.py", 10),
     system("spellings.py", 10),
     system("start_memory.py", 5),

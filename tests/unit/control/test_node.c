@@ -76,6 +76,25 @@ static void queue_of_slow_signatures_is_bounded(void **state) {
   fix_free(f);
 }
 
+static void loop_makes_the_quick_signatures_that_the_queue_cannot_take(void **state) {
+  struct fix *f = *state;
+  struct rn_msg m;
+  uint32_t jobs = 0;
+  f->node.signer.is_parallel = true;
+  for (uint64_t job = 0; job < 10; job++)
+    ask_signature(f, 1, job, 0x0403);
+  rn_node_drain(&f->node);
+  assert_int_equal(f->node.stats.sign_queue, 4);
+  assert_int_equal(f->node.stats.sign_done, 6);
+  while (f->node.signer.queued > 0)
+    uv_run(&f->loop, UV_RUN_ONCE);
+  while (rn_msg_pop(&f->rx[1], RN_MSG_TO_LCORE, &m) == RN_OK)
+    jobs |= (uint32_t)(m.sign_rsp.status == RN_OK && m.tail_bytes > 60) << m.sign_rsp.job;
+  assert_int_equal(jobs, 0x3ff);
+  assert_int_equal(f->node.stats.sign_threaded, 4);
+  assert_int_equal(f->node.stats.sign_limit, 0);
+}
+
 static void signature_for_a_data_plane_that_ended_is_dropped(void **state) {
   (void)state;
   struct fix *f = serving("RSA", 2048, NULL);
@@ -463,6 +482,7 @@ int main(void) {
     cmocka_unit_test(serves_once_every_lcore_is_ready),
     SERVING(signature_returns_to_the_lcore_that_asked),
     cmocka_unit_test(queue_of_slow_signatures_is_bounded),
+    SERVING(loop_makes_the_quick_signatures_that_the_queue_cannot_take),
     cmocka_unit_test(signature_for_a_data_plane_that_ended_is_dropped),
     SERVING(lcore_that_reads_nothing_only_loses_its_own),
     SERVING(message_of_control_itself_is_refused_from_an_lcore),
