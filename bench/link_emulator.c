@@ -34,8 +34,8 @@ static const char usage[] =
     "usage: link-emulator INTERFACE INTERFACE RTT_MS MBIT LOSS_PERCENT REORDER_PERCENT\n\n"
     "Carries frames of up to 1,514 bytes between the interfaces, alike in each direction. The\n"
     "queue holds one bandwidth-delay product, and at least 100 full frames. A reordered frame\n"
-    "comes 2 ms late. For each line of its input, the program prints its counts so far as JSON.\n"
-    "It ends with its input.\n\n"
+    "comes 2 ms late, and ARP passes at once. For each line of its input, the program prints its\n"
+    "counts so far as JSON. It ends with its input.\n\n"
     "example: link-emulator near far 100 200 0 0\n";
 
 struct frame {
@@ -72,10 +72,13 @@ static bool happens(struct link *l, double chance) {
 
 static void admit(struct link *l, struct direction *d, const uint8_t *bytes, size_t len,
                   uint64_t at_ns) {
-  const bool is_arp = (bytes[12] << 8 | bytes[13]) == ETH_P_ARP; /* its loss would cost a second */
+  if ((bytes[12] << 8 | bytes[13]) == ETH_P_ARP) { /* a real long link has a router nearby */
+    l->missed += send(d->to_fd, bytes, len, 0) < 0;
+    return;
+  }
   struct line *line = happens(l, l->reorder) ? &d->reordered : &d->punctual;
   l->frames++;
-  if (!is_arp && happens(l, l->loss)) {
+  if (happens(l, l->loss)) {
     l->lost++;
   } else if (d->free_ns > at_ns + l->queue_ns) {
     l->dropped++;

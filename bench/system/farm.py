@@ -18,7 +18,7 @@ class Farm:
     the others can only be called directly. worker_lcores: the workers' section lcores, in place of their cores."""
 
     def __init__(self, workers, behind, client_core=1, director_core=0, idle="adaptive", build=BUILD, worker_lcores=None, **route):
-        self.world, self.client_core = World(build=build), client_core
+        self.world, self.client_core, self.behind = World(build=build), client_core, behind
         routes = [{"method": m, "tags": {"role": "worker"}, "timeout": "10s", **route} for m in ("echo", "echo_stream", "sleep", "app.*")]
         cluster = {"enabled": True, "tags": {"role": "director"}}
         try:
@@ -48,7 +48,7 @@ class Farm:
         node = self.world.add(name, limits=None, cluster={**first["cluster"], "seeds": [self.director.addr]}, lcores=first["lcores"], director=first["director"])
         node.configure(**sections)
         node.start()
-        until(lambda: len(self.chosen(node)) == len(self.chosen()), 30, f"{name} knows its workers")
+        until(lambda: len(self.chosen(node)) == len(self.behind), 30, f"{name} knows its workers")
         return node
 
     def command(self, to, mode, *args):

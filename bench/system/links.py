@@ -3,7 +3,8 @@ explains what a part is.
 
     client and director --- emulated link --- worker with an application, or gRPC's server
 
-The links limit the rates, and not the processors. So each server has a link of its own, and all run side by side."""
+The links limit the rates, and not the processors. So each server has a link of its own, and they run side by side:
+two at a time on the fast link, and all on the slower ones."""
 import os
 import subprocess
 import sys
@@ -56,28 +57,37 @@ class Site:
 
 
 class Ours(Site):
-    def __init__(self, stack: ExitStack, b: Bench, build: str, congestion: str, forwarded: bool = False) -> None:
+    def __init__(self, stack: ExitStack, b: Bench, build: str, congestion: str) -> None:
         self.farm = stack.enter_context(closing(Farm([1], [0], build=build)))
-        self.client, (worker,) = self.farm.client, self.farm.workers
+        self.client, (self.worker,) = self.farm.client, self.farm.workers
         self.options = ["--congestion", congestion, "--context", "empty", "--spin", 0]
-        worker.configure(quic={"congestion_control": congestion})
-        worker.ctl("reload")
-        stack.enter_context(attached(worker, "0,1"))
-        self.link = stack.enter_context(closing(Link(self.farm.world, f"{b.build}/bench/link-emulator", worker.place)))
+        self.worker.configure(quic={"congestion_control": congestion})
+        self.worker.ctl("reload")
+        stack.enter_context(attached(self.worker, "0,1"))
+        self.link = stack.enter_context(closing(Link(self.farm.world, f"{b.build}/bench/link-emulator", self.worker.place)))
         self.link.reshape(LONG)  # or else the director would miss its worker
-        # The farm's first director has met the worker without the link, and would size its windows for that round trip.
-        self.called = self.farm.another_director("later") if forwarded else worker
 
-    def stream(self, up: bool, shape: Shape, seconds: float) -> Round:
+    def stream(self, up: bool, shape: Shape, seconds: float, director: Any = None) -> Round:
         ahead = round(AHEAD_S * shape.mbit * 1e6 / 8 / ITEM_BYTES)
         items = ["--method", "app.sink", "--payload", ITEM_BYTES] if up else ["--method", "app.source", "--payload", 1]
-        return self.goodput(self.farm.command(self.called, "throughput", "--stream", *items, "--outstanding", ahead,
+        return self.goodput(self.farm.command(director or self.worker, "throughput", "--stream", *items, "--outstanding", ahead,
                                               "--duration", seconds, *self.options), shape, seconds)
 
     def calls(self, load: Load, shape: Shape, seconds: float) -> Round:
         mode = ["load", "--rate", load.rate] if load.rate else ["throughput"]
-        return self.latency(self.farm.command(self.called, *mode, "--method", "app.echo", "--connections", load.connections, "--outstanding", load.outstanding,
+        return self.latency(self.farm.command(self.worker, *mode, "--method", "app.echo", "--connections", load.connections, "--outstanding", load.outstanding,
                                               "--duration", seconds, *self.options), shape, seconds)
+
+
+class Forwarded(Ours):
+    def stream(self, up: bool, shape: Shape, seconds: float, director: Any = None) -> Round:
+        """Each round has a new director. So the connection over the link is new, as that of the other clients is:
+        it has neither the congestion window nor the round-trip time of the past."""
+        director = self.farm.another_director(f"director{len(self.farm.world.nodes)}")
+        try:
+            return super().stream(up, shape, seconds, director)
+        finally:
+            director.end()
 
 
 class Grpc(Site):
@@ -101,13 +111,13 @@ class Grpc(Site):
         return self.latency(grpc_client(None, self.certs, f"{self.server.ip4}:8080", load, seconds), shape, seconds)
 
 
-def side_by_side(ways: dict[str, Way]) -> dict[str, Way]:
-    """The same ways, but the first that is called in a round runs them all, at the same time."""
+def side_by_side(ways: dict[str, Way], most: int = 8) -> dict[str, Way]:
+    """The same ways, but the first that is called in a round runs them all, `most` at the same time."""
     done: dict[str, Future[Round]] = {}
 
     def one(who: str) -> Round:
         if who not in done:
-            with ThreadPoolExecutor(len(ways)) as pool:
+            with ThreadPoolExecutor(most) as pool:
                 done.update({name: pool.submit(way) for name, way in ways.items()})
         return done.pop(who).result()
 
@@ -117,7 +127,7 @@ def side_by_side(ways: dict[str, Way]) -> dict[str, Way]:
 def links(b: Bench) -> Part:
     with ExitStack() as stack:
         sites: dict[str, Ours | Grpc] = {"node": Ours(stack, b, b.build, "cubic"), "bbr": Ours(stack, b, b.build, "bbr"),
-                                         "forwarded": Ours(stack, b, b.build, "cubic", forwarded=True)}
+                                         "forwarded": Forwarded(stack, b, b.build, "cubic")}
         if b.earlier and b.named:
             sites["earlier"] = Ours(stack, b, b.earlier, "cubic")
         for who, congestion in (("grpc", "cubic"), ("grpc, bbr", "bbr")) if os.access(GRPC_STREAM, os.X_OK) else ():
@@ -135,7 +145,7 @@ def links(b: Bench) -> Part:
         seconds = 6 * b.seconds
         called = shaped(LONG, "forwarded", "bbr")
         for way, up in b.some((("down", False), ("up", True)), (("down", False),)):
-            yield f"100 ms, {way}", side_by_side({who: partial(site.stream, up, LONG, seconds) for who, site in called.items()})
+            yield f"100 ms, {way}", side_by_side({who: partial(site.stream, up, LONG, seconds) for who, site in called.items()}, 2)
         for case, shape in b.some((("1 % reordering, down", REORDERING), ("2 % loss, down", LOSSY)), ()):
             yield case, side_by_side({who: partial(site.stream, False, shape, 4 * b.seconds) for who, site in shaped(shape, "bbr", "grpc, bbr").items()})
         called = shaped(LOSSY, "bbr")  # gRPC's client takes a whole core in an open loop, so there is only one
