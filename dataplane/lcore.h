@@ -12,7 +12,6 @@
  *   settings.c configuration and certificates, which may change while the lcore serves
  *   stack.c    stacks for handshakes
  *   setup.c    memory and objects of an lcore, from the description of the node
- *   memory.c   small or huge pages for that memory, and pages that go back to the system
  *   trace.c    measures how long calls take
  *   turns.c    keeps the longest turns, with what took the time
  *   steer.c    datagrams that arrived at the wrong lcore
@@ -160,13 +159,13 @@ void rn_lcore_overhear(void *ctx, enum rn_net_kind kind, const struct rn_dgram *
  * if there is no room for it. */
 void rn_lcore_hand_over(struct rn_lcore *lc, uint32_t to, const struct rn_dgram *d);
 
-/* memory.c: zeroed private memory, which begins a page; pages are touched only when used. Never
+/* setup.c: zeroed private memory, which begins a page; pages are touched only when used. Never
  * DPDK's memory, which some drivers share with their peer. NULL: there is none. */
 void *rn_lcore_memory(size_t bytes);
-/* memory.c: gives back the pages that the setup has only cleared, such as those of empty tables.
+/* setup.c: gives back the pages that the setup has only cleared, such as those of empty tables.
  * Call before the sandbox is entered. */
 void rn_lcore_memory_trim(struct rn_lcore *lc);
-/* memory.c: asks for huge pages once the lcore is busy, and gives memory back to the system that
+/* setup.c: asks for huge pages once the lcore is busy, and gives memory back to the system that
  * connections needed only for a while. Call it five times a second. */
 void rn_lcore_memory_tidy(struct rn_lcore *lc);
 

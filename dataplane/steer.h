@@ -45,9 +45,9 @@ void rn_steer_attach(struct rn_steer *s, void *mem, uint32_t count, uint32_t idx
 
 /* Hands a parsed frame to lcore `to`, which is never idx itself. RN_NET_UDP: a datagram for one of
  * that lcore's connections. RN_NET_ARP or RN_NET_NDP: maybe the answer to a request of that lcore,
- * which learns from it. RN_OK, with *wake true if the lcore may sleep and its bell must be rung. Else
- * the frame is dropped: RN_ERR_AGAIN: the ring is full; RN_ERR_TOOBIG; RN_ERR_INVAL: there is no
- * such lcore. */
+ * which learns from it. RN_OK, with *wake true if the lcore may sleep and its bell must be rung.
+ * Else the frame is dropped: RN_ERR_AGAIN: the ring is full; RN_ERR_TOOBIG; RN_ERR_INVAL: there is
+ * no such lcore. */
 int rn_steer_send(struct rn_steer *s, uint32_t to, enum rn_net_kind kind, const struct rn_dgram *d,
                   const struct rn_net_meta *m, bool *wake);
 

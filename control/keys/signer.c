@@ -1,6 +1,7 @@
 /* control/keys/signer.c */
 #include "control/keys/signer.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -106,7 +107,7 @@ void rn_signer_submit(struct rn_signer *s, const struct rn_sign_job *j) {
 }
 
 /* At least two, for slow signatures. More would crowd the lcores out of a small machine. */
-uint32_t rn_signer_threads(uint32_t lcore_count) {
+static uint32_t threads_for(uint32_t lcore_count) {
   const uint32_t threads = (lcore_count + LCORES_PER_THREAD - 1) / LCORES_PER_THREAD;
   return threads > 2 ? threads : 2;
 }
@@ -139,7 +140,10 @@ static void signer_init(struct rn_node *n) {
   n->signer.arg = n;
   const uint32_t lcores = n->cfg->lcores.count;
   n->signer.is_parallel = lcores > LCORES_PER_THREAD;
-  n->signer.queued_max = n->cfg->limits.signing_queue * rn_signer_threads(lcores);
+  n->signer.queued_max = n->cfg->limits.signing_queue * threads_for(lcores);
+  char threads[12]; /* libuv starts them for the first signature that needs one */
+  snprintf(threads, sizeof(threads), "%u", threads_for(lcores));
+  setenv("UV_THREADPOOL_SIZE", threads, 0);
 }
 
 static void signer_fini(struct rn_node *n) {

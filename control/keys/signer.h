@@ -42,9 +42,6 @@ struct rn_signer {
   void *arg;
 };
 
-/* How many worker threads sign for a node with this many lcores. */
-uint32_t rn_signer_threads(uint32_t lcore_count);
-
 /* Signs with these keys from now on, which stay the caller's. NULL: none. A signature in progress
  * keeps a reference to its key. */
 void rn_signer_use(struct rn_signer *s, struct rn_keys *keys, struct rn_keys *other);

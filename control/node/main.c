@@ -255,9 +255,6 @@ static int run(const char *config, bool only_try) {
    * io_uring. It does not see operations that go through an io_uring. */
   if (startup.config.now.node.sandbox && rn_control_sandbox() != RN_OK)
     rn_warn("system calls are not filtered: %s", strerror(errno));
-  char threads[12]; /* libuv starts them for the first signature that needs one */
-  snprintf(threads, sizeof(threads), "%u", rn_signer_threads(startup.config.now.lcores.count));
-  setenv("UV_THREADPOOL_SIZE", threads, 0);
   setenv("UV_USE_IO_URING", "0",
          1); /* a filter of system calls does not see what goes through io_uring */
   if (uv_loop_init(&loop) != 0)

@@ -48,8 +48,9 @@ static const char *new_pool_name(char name[RTE_MEMPOOL_NAMESIZE]) {
 
 static void unmap_buffers(struct rte_mempool_memhdr *chunk, void *mem) { munmap(mem, chunk->len); }
 
-/* Makes a pool, in transparent huge pages if it fills one. Without reserved huge pages, DPDK's own memory comes in
- * pages of 4 KiB, and their page faults are a third of the time in which a node does not serve. */
+/* Makes a pool, in transparent huge pages if it fills one. Without reserved huge pages, DPDK's own
+ * memory comes in pages of 4 KiB, and their page faults are a third of the time in which a node
+ * does not serve. */
 static struct rte_mempool *make_private_pool(uint32_t mbufs, uint32_t room) {
   char name[RTE_MEMPOOL_NAMESIZE];
   struct rte_pktmbuf_pool_private sizes = { .mbuf_data_room_size =

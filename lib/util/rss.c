@@ -33,7 +33,7 @@ uint16_t rn_rss_queue(const struct rn_rss *rss, const struct rn_path *path) {
 }
 
 /* The hash is linear. So the 32 ports that differ only in their low five bits select the entries
- * e ^ steps[i], where only e depends on the peer. Each such set of entries gets the queues in turn. */
+ * e ^ steps[i], where only e depends on the peer. Each such set gets the queues in turn. */
 bool rn_rss_cover(struct rn_rss *rss, uint16_t queues, uint8_t family) {
   bool is_step[RN_RSS_TABLE_MAX] = { false }, is_set[RN_RSS_TABLE_MAX] = { false };
   uint32_t steps[32], count = 0, turn = 0;

@@ -33,7 +33,7 @@ struct rn_dial_port_config {
   /* Bit i: first_port + i may be used. Not 0. With a single bit set there is no choice, and no
    * probe. */
   uint64_t ports;
-  /* 0, or all of these but the first one: the driver brings them to this lcore, whatever the peer. */
+  /* 0, or all of these but the first: the driver brings them to this lcore, whatever the peer. */
   uint64_t own_ports;
   uint32_t lcore_idx;   /* index of the owning lcore, and of its queue */
   uint32_t lcore_count; /* of this node; 0: as many as any peer has */
