@@ -2,8 +2,8 @@
  * datagram and a wake. Calls of a batch wait for each other, so only quick methods get batches.
  *
  * Answers are judged in blocks of RN_BATCH_BLOCK. A method is quick if its last block had no slow
- * answer, and one within RN_BATCH_QUICK_NS. A slow answer ends the batches at once, and begins a new
- * block. A batch has at most
+ * answer, and one within RN_BATCH_QUICK_NS. A slow answer ends the batches at once, and begins a
+ * new block. A batch has at most
  *
  *   - the calls that the receiver answers in RN_BATCH_WAIT_NS at its best, and one more;
  *   - the calls that it has lately answered in RN_BATCH_RATE_NS, which limits methods whose calls
