@@ -70,6 +70,8 @@ class Cluster:
         tick = ["--tick", str(CLIENT_TICK_US)] if load.rate else []
         results, cpu, _ = sampled([self.place.enter + rpcnet_bench(self.b.build, self.b.work, addr, share, self.b.seconds) + tick for addr, share in shares],
                                   load.settle_s(), self.b.seconds, nodes)
+        if not any(r["calls"] for r in results):  # its latency of 0 would meet the guide's
+            sys.exit(f"no call was answered within {self.b.seconds:.1f} s")
         return {**together([of_client(r) for r in results]), "cpu_pct": 100 * max(cpu), "worker_mb": memory_bytes(nodes[1]) / 1e6}
 
 
