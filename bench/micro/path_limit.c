@@ -13,7 +13,7 @@
 #include "cluster/balance/worker_set.h"
 #include "sys/clock.h"
 #include "sys/log.h"
-#include "util/batch.h"
+#include "wait/batch.h"
 
 #include <err.h>
 

@@ -1,8 +1,8 @@
 /* cluster/balance/balance_priv.h: what balance.c and the strategies share. */
 #pragma once
 #include "cluster/balance/balance.h"
-#include "util/batch.h"
 #include "util/rng.h"
+#include "wait/batch.h"
 
 #define SET_WORDS (RN_BAL_WORKERS_MAX / 64)
 #define PAIRS     256U

@@ -18,11 +18,11 @@
  * backlog. Claims are then granted before a place is free, and reserve none, so that no place
  * idles.
  *
- * Quick calls of one turn go to one runner (util/batch.h), if that sleeps and has no other call. */
+ * Quick calls of one turn go to one runner (wait/batch.h), if that sleeps and has no other call. */
 #pragma once
-#include "util/batch.h"
 #include "util/share.h"
 #include "util/wheel.h"
+#include "wait/batch.h"
 #include "wait/limit.h"
 #include "wait/overload.h"
 #include "wait/places.h"

@@ -21,7 +21,7 @@ EDGES = {
     "lib/topo": {"lib/util", "lib/ring", "lib/quic", "lib/config"},
     "lib/sys": {"lib/util"},
     "lib/codec": {"lib/util", "include"},
-    "cluster/balance": {"lib/util"},
+    "cluster/balance": {"lib/util", "lib/wait"},
     "cluster": {"lib/util", "lib/wire", "cluster/balance"},
     "dataplane": LIB | {"cluster/balance", "include"},
     "control": LIB | {"cluster", "cluster/balance", "include"},

@@ -2,7 +2,7 @@
 #include "rn_cases.h"
 
 #include "some.h"
-#include "util/batch.h"
+#include "wait/batch.h"
 
 #define US      UINT64_C(1000)
 #define WORKERS 4U

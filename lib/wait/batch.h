@@ -1,4 +1,4 @@
-/* lib/util/batch.h: how many calls of one turn may go to one receiver, so that they share a
+/* lib/wait/batch.h: how many calls of one turn may go to one receiver, so that they share a
  * datagram and a wake. Calls of a batch wait for each other, so only quick methods get batches.
  *
  * Answers are judged in blocks of RN_BATCH_BLOCK. A method is quick if its last block had no slow
@@ -30,8 +30,17 @@ struct rn_batch {
   uint8_t most;
 };
 
+static inline uint64_t rn_batch_fewer(uint64_t a, uint64_t b) { return a < b ? a : b; }
+
 /* Internal: judges a full block. */
-void rn_batch_judge(struct rn_batch *b, uint32_t receivers, uint64_t now_ns);
+static inline void rn_batch_judge(struct rn_batch *b, uint32_t receivers, uint64_t now_ns) {
+  const uint64_t block_ns = now_ns > b->began_ns ? now_ns - b->began_ns : 1;
+  const uint64_t by_rate = RN_BATCH_BLOCK * RN_BATCH_RATE_NS / block_ns / receivers;
+  const uint64_t by_wait = 1 + RN_BATCH_WAIT_NS / (b->each_ns + UINT64_C(1));
+  const uint64_t most =
+      rn_batch_fewer(rn_batch_fewer(by_rate > 0 ? by_rate : 1, by_wait), RN_BATCH_MOST);
+  *b = (struct rn_batch){ .began_ns = now_ns, .most = b->saw_quick ? (uint8_t)most : 0 };
+}
 
 /* There are no batches until another whole block has passed. */
 static inline void rn_batch_forget(struct rn_batch *b, uint64_t now_ns) {
