@@ -25,6 +25,7 @@ struct place {
   uint32_t next;     /* next port to probe, counted from the first one probed */
   uint16_t closed;   /* connections to the peer that have ended */
   bool asking;       /* rn_dial_port has not returned a port yet */
+  bool was_heard;    /* at any time, at an own port */
   struct rn_dial_lcores lcores;
 };
 
@@ -148,7 +149,9 @@ static uint64_t maybe_good(const struct rn_dial_port *d, const struct rn_path *p
 static uint64_t unheard_ports(const struct rn_dial_port *d, const struct place *p) {
   if (d->cfg.own_ports == 0)
     return p->ports;
-  return p->closed % 2 == 0 ? d->cfg.own_ports : 1;
+  /* A firewall may pass only the first port. But a peer that was heard is more likely down. */
+  const uint32_t every = p->was_heard ? 16 : 2;
+  return p->closed % every == every - 1 ? 1 : d->cfg.own_ports;
 }
 
 uint64_t rn_dial_port_id(const struct rn_dial_port *d, const struct rn_path *path) {
@@ -170,6 +173,7 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
                          .begun_ns = now_ns,
                          .closed = same && p->ports == 0 ? p->closed : 0,
                          .asking = true,
+                         .was_heard = same && p->was_heard,
                          .lcores.count = 1 };
   const uint32_t count = count_of(p->ports);
   const uint32_t turn = d->cfg.lcore_idx * rn_dial_port_spread(d, &path->remote) + nth;
@@ -189,7 +193,9 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
   }
   const uint64_t ports = unheard_ports(d, p);
   d->blind += (ports & ~d->cfg.own_ports) != 0 && p->ports == d->cfg.ports;
-  *p = (struct place){ .path = of, .closed = p->closed, .lcores.count = 1 };
+  *p = (struct place){
+    .path = of, .closed = p->closed, .was_heard = p->was_heard, .lcores.count = 1
+  };
   return dial_port_take(d, nth_bit(ports, turn % count_of(ports)), path);
 }
 
@@ -211,5 +217,6 @@ void rn_dial_port_heard(struct rn_dial_port *d, const struct rn_path *path,
   if (p->lcores.count < count)
     p->lcores.count = count < RN_DIAL_PORTS_MAX ? count : RN_DIAL_PORTS_MAX;
   p->good |= UINT64_C(1) << port;
+  p->was_heard |= (p->good & d->cfg.own_ports) != 0;
   p->lcores.reached[port] = idx;
 }

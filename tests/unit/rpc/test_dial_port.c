@@ -144,6 +144,13 @@ static void nothing_is_waited_for_once_all_own_ports_have_answered(void **state)
   rn_dial_port_heard(w.d, &w.asked[w.asked[0].local.port == FIRST], (struct rn_vneg_lcore){ 0, 2 });
   assert_int_equal(dial(&peer, 0, &port), RN_OK);
   assert_int_equal(port, FIRST + 4);
+  w.now_ns += UINT64_C(3600000000000); /* the peer restarts */
+  for (uint32_t failed = 0; failed < 4; failed++) {
+    rn_dial_port_closed(w.d, &peer);
+    while (dial(&peer, 0, &port) == RN_ERR_AGAIN) {
+    }
+    assert_int_equal(port, FIRST + 4);
+  }
   own_ports = 0;
   test_free(w.d);
 }
