@@ -36,6 +36,8 @@ static struct rn_call *end_call(struct apps *a, struct app_call *c, bool failed)
       rn_admission_answered(&a->admission, &c->entry);
     else if (c->entry.w.deadline_ns - 1 < apps_now(a)) /* the library ends a call that is late */
       rn_admission_given_up(&a->admission, &c->entry);
+    else
+      rn_admission_failed(&a->admission, &c->entry);
     a->stats.answered += !failed;
     a->stats.errors += failed;
     app->errors += failed;

@@ -105,6 +105,11 @@ void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e) {
   rn_limit_answered(&d->limit, sample_of(e), d->freed_ns);
 }
 
+void rn_admission_failed(struct rn_admission *a, const struct rn_entry *e) {
+  if (admission_now(a) - e->placed_ns > RN_BATCH_SLOW_NS)
+    rn_batch_forget(&e->desk->batch, admission_now(a));
+}
+
 void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {
   const uint64_t now_ns = admission_now(a);
   const bool ran = e->state == RN_ENTRY_PLACED;
@@ -114,8 +119,8 @@ void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {
   const bool missed =
       rn_overload_given_up(&d->overload, &e->w, ran ? e->placed_ns : now_ns, now_ns);
   a->stats.expired += missed && !ran;
-  if (ran && now_ns - e->placed_ns > RN_BATCH_SLOW_NS)
-    rn_batch_forget(&d->batch, now_ns);
+  if (ran)
+    rn_admission_failed(a, e);
   /* A hidden queue of short jobs moves, and its calls are mute. Subscriptions and long polls differ
    * in that. */
   const bool is_still =

@@ -153,6 +153,7 @@ enum rn_verdict rn_admission_claim(struct rn_admission *a, struct rn_entry *e, u
  * caller, and so keeps its place. */
 void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e);
 void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e);
+void rn_admission_failed(struct rn_admission *a, const struct rn_entry *e); /* by its handler */
 /* The handler has finished, but the call is still open. Gives back its places. */
 void rn_admission_vacate(struct rn_admission *a, struct rn_entry *e);
 /* Gives back all that e has, in any state. It is NEW then. */

@@ -17,7 +17,7 @@
 #define RN_BATCH_MOST     16u
 #define RN_BATCH_BLOCK    512u
 #define RN_BATCH_QUICK_NS UINT64_C(2000000)
-#define RN_BATCH_SLOW_NS  UINT64_C(5000000) /* and RN_BATCH_WAIT_NS for each open call */
+#define RN_BATCH_SLOW_NS  UINT64_C(5000000) /* and RN_BATCH_WAIT_NS for each of 32 open calls */
 #define RN_BATCH_WAIT_NS  UINT64_C(500000)
 #define RN_BATCH_RATE_NS  UINT64_C(10000000)
 #define RN_BATCH_STALE_NS UINT64_C(3000000000) /* a block is judged for this long */
@@ -51,7 +51,7 @@ static inline void rn_batch_forget(struct rn_batch *b, uint64_t now_ns) {
  * one, at least 1. receivers: how many share *b, at least 1. */
 static inline void rn_batch_answered(struct rn_batch *b, uint64_t took_ns, uint16_t among,
                                      uint32_t receivers, uint64_t now_ns) {
-  if (took_ns > RN_BATCH_SLOW_NS + among * RN_BATCH_WAIT_NS) {
+  if (took_ns > RN_BATCH_SLOW_NS + rn_batch_fewer(among, 32) * RN_BATCH_WAIT_NS) {
     rn_batch_forget(b, now_ns);
     return;
   }

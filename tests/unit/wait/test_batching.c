@@ -77,6 +77,19 @@ TEST(quick_calls_of_a_turn_wake_one_thread) {
   assert_int_equal(turn(&quick, 20 * US), BURST / THREADS);
 }
 
+TEST(a_call_that_fails_slowly_ends_the_batches) {
+  struct rn_entry e;
+  begin(0);
+  teach(&quick, 20 * US);
+  for (uint32_t is_slow = 0; is_slow < 2; is_slow++) {
+    call(&quick, &e);
+    pass(is_slow ? 20000 * US : 20 * US);
+    rn_admission_failed(&a, &e);
+    rn_admission_leave(&a, &e);
+    assert_int_equal(turn(&quick, 20 * US), is_slow ? BURST / THREADS : BURST);
+  }
+}
+
 TEST(a_thread_that_is_awake_may_run_a_job_of_another_lcore) {
   begin(0);
   teach(&quick, 20 * US);
