@@ -47,7 +47,7 @@ def count(x):
 def time_of(us):
     for unit, size in (("s", 1e6), ("ms", 1e3)):
         if us >= size:
-            return f"{us / size:.2g} {unit}" if us < 100 * size else f"{us / size:.0f} {unit}"
+            return f"{us / size:.2g} {unit}" if us < 99.5 * size else f"{us / size:.0f} {unit}"
     return f"{us:.0f} us" if us >= 10 else f"{us:.1f} us"
 
 

@@ -75,7 +75,7 @@ class Statistics(unittest.TestCase):
 
     def test_texts_have_the_unit_that_fits(self):
         self.assertEqual([count(x) for x in (0.5, 999, 1000, 2.5e6)], ["0.5", "999", "1.00 k", "2.50 M"])
-        self.assertEqual([time_of(x) for x in (7.25, 250, 1500, 2e6)], ["7.2 us", "250 us", "1.5 ms", "2 s"])
+        self.assertEqual([time_of(x) for x in (7.25, 250, 1500, 99_800, 2e6)], ["7.2 us", "250 us", "1.5 ms", "100 ms", "2 s"])
 
     def test_clients_that_run_side_by_side_count_together(self):
         one = {"rps": 100, "p50_us": 10, "p99_us": 20, "p999_us": 30, "errors": 1, "client_cpu_pct": 5}
