@@ -298,6 +298,9 @@ struct rn_quic_conn {
   struct rn_list complete;         /* brief.c: streams that end before the next frame is sent */
   uint64_t brief_ns;               /* brief.c: when it last took a frame */
   uint32_t brief_count;            /* streams that only brief.c knows */
+  uint32_t unacked_bytes;          /* brief.c: of the packets that wait for our ACK */
+  uint16_t missing;                /* brief.c: changes with each gap in the peer's packet numbers */
+  uint16_t wary_packets;           /* brief.c: until the last gap is forgotten */
 
   struct rn_list linger_node; /* CLOSING, DRAINING: in rn_quic.lingering */
   uint32_t free_next;         /* FREE: next free slot */

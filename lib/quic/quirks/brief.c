@@ -15,6 +15,9 @@
 #define HELD_MOST    1000u /* A larger first frame without FIN is a part of a large message. */
 #define PADDING_MOST 200u  /* bytes that a packet of frames may be filled up with */
 #define ACK_WAIT_NS  UINT64_C(20000000) /* at most, whatever max_ack_delay allows */
+#define ACK_SOON_NS  UINT64_C(250000)   /* the same for several packets */
+#define ACK_PACKETS  8u
+#define GAP_PACKETS  256u /* after a gap, so many are acknowledged in pairs */
 #define VECS         64u
 #define ACK_BYTES    32u /* room for the frames that ngtcp2 puts ahead of ours */
 #define SHORT_HEAD   5u  /* of a packet, without the connection ID: first byte, packet number */
@@ -246,15 +249,38 @@ ngtcp2_ssize brief_read(ngtcp2_conn *ng, const uint8_t *from, size_t len) {
 }
 
 /* ngtcp2 calls this for the time that an acknowledgement may wait for other frames; 0: as usual.
- * The sender of a small message does not wait for it, unlike that of a large one. A second packet
- * is still acknowledged at once. The last quarter of max_ack_delay is left for late timers. */
+ * The sender of a small message does not wait for it, unlike that of a large one. Several packets
+ * wait only for a moment, however long the path is, so congestion control hardly notices. The last
+ * quarter of max_ack_delay is left for late timers. */
 ngtcp2_duration brief_ack_delay(const ngtcp2_conn *ng);
 ngtcp2_duration brief_ack_delay(const ngtcp2_conn *ng) {
   const struct rn_quic_conn *c = ng->user_data;
   const uint64_t since_ns = ng->pktns.acktr.first_unacked_ts;
-  if (ng->callbacks.ack_datagram != brief_acked || since_ns != c->brief_ns)
+  const bool several = ng->pktns.acktr.rx_npkt > 1;
+  if (ng->callbacks.ack_datagram != brief_acked || (!several && since_ns != c->brief_ns))
     return 0;
-  return ngtcp2_min(ng->local.transport_params.max_ack_delay / 4 * 3, ACK_WAIT_NS);
+  return ngtcp2_min(ng->local.transport_params.max_ack_delay / 4 * 3,
+                    several ? ACK_SOON_NS : ACK_WAIT_NS);
+}
+
+/* Small messages are soon followed by others in the opposite direction, which take the ACK along.
+ * But the packets that wait must not fill the least congestion window (RFC 9002 section 7.2). And
+ * after a gap the sender's window is small, so that one lost ACK of a few would stall it. */
+size_t brief_ack_threshold(ngtcp2_conn *ng, size_t packet_bytes) {
+  struct rn_quic_conn *c = ng->user_data;
+  if (ng->callbacks.ack_datagram != brief_acked)
+    return ng->local.settings.ack_thresh;
+  const ngtcp2_acktr *acks = &ng->pktns.acktr;
+  const uint16_t missing = (uint16_t)((uint64_t)acks->max_pkt_num - ng->cstat.pkt_recv);
+  if (missing != c->missing && (acks->flags & NGTCP2_ACKTR_FLAG_IMMEDIATE_ACK) != 0)
+    c->wary_packets = GAP_PACKETS;
+  else if (c->wary_packets > 0)
+    c->wary_packets--;
+  c->missing = missing;
+  c->unacked_bytes = (acks->rx_npkt > 0 ? c->unacked_bytes : 0) + (uint32_t)packet_bytes;
+  const bool waits = c->brief_ns == clock_ns(c->q) && c->wary_packets == 0 &&
+                     c->unacked_bytes < 2 * RN_QUIC_MIN_INITIAL;
+  return waits ? ACK_PACKETS : ng->local.settings.ack_thresh;
 }
 
 /* ---- sending ---- */

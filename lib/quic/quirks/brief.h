@@ -39,6 +39,10 @@ struct frame;
 /* Offers a STREAM frame. 1: it is done with; 0: it is ngtcp2's; else an error of ngtcp2. */
 int brief_take(ngtcp2_conn *ng, const struct frame *f);
 
+/* Call this for each packet that has to be acknowledged, after its frames are taken, and before
+ * ngtcp2 counts it. Returns the number of such packets at which the ACK may wait no longer. */
+size_t brief_ack_threshold(ngtcp2_conn *ng, size_t packet_bytes);
+
 /* If s is brief and has a whole message with FIN queued, makes it a frame in c->frames. False: s
  * has to wait, or ngtcp2 has to send its bytes. */
 bool brief_finish(struct rn_quic_stream *s);

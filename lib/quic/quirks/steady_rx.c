@@ -181,10 +181,11 @@ static inline int note_packet(struct rn_quic_conn *c, const struct rn_dgram *d, 
   ngtcp2_conn *ng = c->ng;
   ngtcp2_acktr *acks = &ng->pktns.acktr;
   const int err = note_number(&ng->pktns, number, d->ecn, elicits, clock_ns(c->q));
-  acks->rx_npkt += elicits;
-  if (elicits && (acks->rx_npkt >= ng->local.settings.ack_thresh ||
-                  (d->ecn & NGTCP2_ECN_MASK) == NGTCP2_ECN_CE))
-    ngtcp2_acktr_immediate_ack(acks);
+  if (elicits) {
+    const size_t threshold = brief_ack_threshold(ng, d->len);
+    if (++acks->rx_npkt >= threshold || (d->ecn & NGTCP2_ECN_MASK) == NGTCP2_ECN_CE)
+      ngtcp2_acktr_immediate_ack(acks);
+  }
   ng->dcid.current.bytes_recv += d->len;
   ng->cstat.bytes_recv += d->len;
   ng->cstat.pkt_recv++;

@@ -190,6 +190,19 @@ HOOKS = [
         upstream="A function that says that the last packet's acknowledgement is not urgent.",
     ),
     Edit(
+        "ngtcp2_conn.c", "conn_recv_pkt",
+        r"if \(require_ack &&\s+\(\+\+pktns->acktr\.rx_npkt >= conn->local\.settings\.ack_thresh \|\|",
+        """extern size_t brief_ack_threshold(ngtcp2_conn *, size_t) __attribute__((weak));
+  const size_t ack_thresh = require_ack && brief_ack_threshold
+                              ? brief_ack_threshold(conn, pktlen)
+                              : conn->local.settings.ack_thresh;
+  if (require_ack &&
+      (++pktns->acktr.rx_npkt >= ack_thresh ||""",
+        why="Each second packet got an acknowledgement at once, also if it was small and its answer"
+        " came a moment later.",
+        upstream="A callback that gives the threshold for each packet.",
+    ),
+    Edit(
         "ngtcp2_conn.c", "conn_write_pkt", r"conn_compute_ack_delay\(conn\)",
         "vmsg ? 0 : conn_compute_ack_delay(conn)",
         why="An acknowledgement that was not due yet was left out of a packet with data. It then"

@@ -56,6 +56,68 @@ TEST(a_second_packet_or_a_part_of_a_stream_is_acknowledged_soon) {
   world_end(&w);
 }
 
+static void run_us(struct world *w, uint64_t us) {
+  net_run(w->net, net_now(w->net) + us * 1000, NULL, NULL);
+}
+
+/* Sends calls 20 us apart, and returns how many datagrams the server has sent by the last one. */
+static uint64_t acks_of(struct world *w, int calls, size_t bytes) {
+  const uint64_t sent = w->server_host->link.sent;
+  for (int i = 0; i < calls; i++) {
+    call(w, params, bytes);
+    run_us(w, 20);
+  }
+  run_us(w, w->client_host->link.delay_ns / 1000 + 20);
+  return w->server_host->link.sent - sent;
+}
+
+/* Both the short path and ngtcp2's own read the packets. */
+static void expect_acks(int calls, size_t bytes, const char *fate, uint64_t at_once) {
+  for (int general = 0; general < 2; general++) {
+    struct world w;
+    begin_near(&w, 25 * MS);
+    w.server.q->steady_off = general;
+    w.server.conn->steady = false;
+    call(&w, params, 32); /* after it, the short path knows the connection ID */
+    run_ms(&w, 100, NULL);
+    w.client_host->link.sent = 0;
+    w.client_host->link.fate = fate;
+    assert_int_equal(acks_of(&w, calls, bytes), at_once);
+    if (fate == NULL)
+      assert_int_equal(ms_until_acknowledged(&w), 0);
+    world_end(&w);
+  }
+}
+
+TEST(seven_small_packets_wait_for_a_moment_and_the_eighth_does_not) {
+  expect_acks(7, 32, NULL, 0);
+  expect_acks(8, 32, NULL, 1);
+}
+
+TEST(packets_that_may_fill_the_least_congestion_window_do_not_wait) {
+  expect_acks(3, 700, NULL, 0);
+  expect_acks(4, 700, NULL, 1);
+}
+
+TEST(a_gap_is_reported_at_once_and_then_each_second_packet) {
+  expect_acks(3, 32, ".x.", 1);
+  expect_acks(7, 32, ".x.....", 3);
+}
+
+TEST(several_packets_wait_no_longer_on_a_long_path) {
+  struct world w;
+  begin(&w);
+  w.server.echo = false;
+  run_ms(&w, 1000, NULL);
+  const uint64_t sent = w.server_host->link.sent;
+  call(&w, params, 1);
+  run_us(&w, 100);
+  call(&w, params, 1);
+  run_us(&w, 5000 + 200);
+  assert_int_equal(w.server_host->link.sent - sent, 1);
+  world_end(&w);
+}
+
 TEST(calls_with_pauses_take_one_datagram_each_way) {
   struct world w;
   begin_near(&w, 25 * MS);
