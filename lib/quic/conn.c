@@ -160,6 +160,7 @@ static void fill_params(const struct rn_quic_config *cfg, bool server, const str
 static int conn_start(struct rn_quic_conn *c, const struct rn_path *path, struct rn_quic_tls *tls,
                       const char *server_name) {
   struct rn_quic *q = c->q;
+  c->ng->crypto.decrypt_buf = (ngtcp2_vec){ q->plain, RN_QUIC_PLAIN_BYTES };
   int err = rn_tls_conn_init(&c->tls, tls, q->aead, c->ng, c->server, server_name);
   if (err != RN_OK)
     return err;

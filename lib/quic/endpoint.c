@@ -18,7 +18,7 @@
 struct layout {
   size_t conns, replies, admit, epochs, retry, aead, heap, streams, segs, bulk_segs, initials,
       reset_tokens, stream_share, seg_share, bulk_share, heap_share, conn_share, opening_share,
-      queue_share, sign_share, prefix_of, brief, kept_tokens, total;
+      queue_share, sign_share, prefix_of, brief, kept_tokens, plain, total;
 };
 
 static uint32_t aead_count(const struct rn_quic_limits *lim) {
@@ -58,6 +58,7 @@ static struct layout layout_of(const struct rn_quic_limits *lim) {
   l.prefix_of = rn_place(&at, lim->conns * sizeof(uint16_t));
   l.brief = rn_place(&at, brief_footprint(lim->streams));
   l.kept_tokens = rn_place(&at, newtoken_footprint(lim->conns));
+  l.plain = rn_place(&at, RN_QUIC_PLAIN_BYTES);
   l.total = rn_round64(at);
   return l;
 }
@@ -156,6 +157,7 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
     .replies = (struct reply *)(void *)(base + l.replies),
     .kept_tokens = (struct kept_token *)(void *)(base + l.kept_tokens),
     .prefix_of = (uint16_t *)(void *)(base + l.prefix_of),
+    .plain = base + l.plain,
   };
   int err = epochs_init(q, base + l.epochs);
   if (err != RN_OK)

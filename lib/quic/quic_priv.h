@@ -64,6 +64,7 @@
 #define RN_QUIC_KEPT_TOKEN_BYTES 256
 #define RN_QUIC_MTU_PROBES       16u /* sizes that one search may try */
 #define RN_QUIC_MTU_HINTS        128u
+#define RN_QUIC_PLAIN_BYTES      65536u
 
 /* A connection's sockaddr form of a path, as ngtcp2 wants it. */
 union sockaddr_any {
@@ -338,6 +339,7 @@ struct rn_quic {
   struct rn_retry_codec *retry;
   struct rn_aead_pool *aead;
   struct rn_heap *heap;
+  uint8_t *plain; /* conn_mem.c: RN_QUIC_PLAIN_BYTES, to which ngtcp2 decrypts */
   ngtcp2_callbacks cb_server, cb_client;
 
   struct backlog backlog;

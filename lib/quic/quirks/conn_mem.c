@@ -1,7 +1,10 @@
 /* lib/quic/quirks/conn_mem.c: ngtcp2's memory, by connection.
  *
  * Each connection has a list of its blocks. When an assertion of ngtcp2 fails, ngtcp2 may lose
- * track of some: these are given back with the connection. */
+ * track of some: these are given back with the connection.
+ *
+ * ngtcp2 needs its buffer for a decrypted packet only while it reads that packet. So all
+ * connections share one, rn_quic.plain, which is no block. */
 #include "quic/quic_priv.h"
 
 #include <assert.h>
@@ -76,8 +79,9 @@ static void block_free(struct rn_quic_conn *c, struct block *b) {
 }
 
 static void mem_free(void *ptr, void *conn) {
-  if (ptr != NULL)
-    block_free(conn, give_up(ptr));
+  struct rn_quic_conn *c = conn;
+  if (ptr != NULL && ptr != c->q->plain)
+    block_free(c, give_up(ptr));
 }
 
 static void *mem_calloc(size_t n, size_t size, void *conn) {
@@ -91,7 +95,7 @@ static void *mem_calloc(size_t n, size_t size, void *conn) {
 static void *mem_realloc(void *ptr, size_t size, void *conn) {
   struct rn_quic_conn *c = conn;
   struct rn_heap *h = c->q->heap;
-  if (ptr == NULL)
+  if (ptr == NULL || ptr == c->q->plain)
     return mem_malloc(size, conn);
   const size_t before = rn_heap_in_use(h), whole = sizeof(struct block) + size;
   if (!may_have(c, whole))

@@ -1,6 +1,6 @@
 /* lib/quic/quirks/pack.c: an idle connection takes little memory.
  *
- * ngtcp2 has some 30 KB for a connection, and most of that is empty when no call is in progress.
+ * ngtcp2 has some 20 KB for a connection, and most of that is empty when no call is in progress.
  * After some silence we free the parts that ngtcp2 can rebuild by itself, and pack the rest into
  * one block, without the zero bytes. The next datagram, timer or call unpacks it.
  *
@@ -264,7 +264,6 @@ static void empty_pools(ngtcp2_conn *ng) {
   ngtcp2_map_init(&ng->strms, ng->strms.seed, ng->mem);
   empty_queue(&ng->tx.strmq);
   empty_queue(&ng->scid.used);
-  empty_buffer(ng, &ng->crypto.decrypt_buf);
   empty_buffer(ng, &ng->crypto.decrypt_hp_buf);
   memset(ng->rx.path_challenge.buf, 0, sizeof(ng->rx.path_challenge.buf));
 }

@@ -18,7 +18,7 @@
  *       A small call touches a hundred cache lines of ngtcp2's state. We prefetch them, with
  *       private headers. Ends with a function that does so.
  *   pack.c
- *       ngtcp2 keeps 30 KB for a connection on which nothing happens. We pack that, with private
+ *       ngtcp2 keeps 20 KB for a connection on which nothing happens. We pack that, with private
  *       headers. Ends with functions that write a connection to a buffer and read it back.
  *   mtu.c
  *       ngtcp2 searches for the path's MTU once, and never lowers the size. Ends when it detects

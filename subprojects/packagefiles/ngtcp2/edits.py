@@ -153,6 +153,12 @@ HOOKS = [
         upstream="A setting for the size of the buffers in which reordered stream data waits.",
     ),
     Edit(
+        "ngtcp2_conn.c", "conn_new", r"_objalloc, 16, mem\);", "_objalloc, 2, mem);", times=3,
+        why="The pools of frames, sent packets and streams grew by 16 objects. A client that makes"
+        " one call at a time needs two.",
+        upstream="A setting for the size of these steps.",
+    ),
+    Edit(
         "ngtcp2_conn.c", "conn_read_handshake", r"return NGTCP2_ERR_RETRY;", "return nread;",
         why="It asked for a Retry when the parts of a ClientHello came out of order. A client that has seen an answer ignores a Retry, and"
         " admit.c decides about it before that.",
