@@ -18,6 +18,7 @@
 /* Datagrams of one connection in a row, before others get their turn. On a fast path there may be
  * more, up to what fits 64 KiB at MTU 1500: see may_go_on. */
 #define TX_BURST     16
+#define TX_BURST_BBR 6
 #define TX_BURST_MAX 44
 
 enum written {
@@ -212,11 +213,14 @@ static enum written write_close_pkt(struct rn_quic_conn *c, struct visit *v) {
 }
 
 /* The kernel takes a burst in one piece, so long bursts save time. But they overflow the queues of
- * slow paths. The send quantum is what pacing allows in a millisecond, and at most 64 KiB. */
+ * slow paths. The send quantum is what pacing allows in a millisecond, and at most 64 KiB. The
+ * window of BBR is twice what the path holds, so only pacing limits its bursts. But with fewer than
+ * TX_BURST_BBR, it finds too little bandwidth on links that lose packets. */
 static bool may_go_on(const struct rn_quic_conn *c, unsigned burst) {
-  if (burst < TX_BURST)
-    return true;
   const ngtcp2_conn *ng = c->ng;
+  if (burst < TX_BURST_BBR ||
+      (burst < TX_BURST && (ng == NULL || ng->cc_algo != NGTCP2_CC_ALGO_BBR)))
+    return true;
   return burst < TX_BURST_MAX && ng != NULL &&
          ng->tx.pacing.pktlen + ng->dcid.current.max_udp_payload_size <= ng->cstat.send_quantum;
 }
