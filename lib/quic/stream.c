@@ -151,7 +151,7 @@ static int writable(struct rn_quic_stream *s, size_t len, bool fin) {
     return RN_ERR_CLOSED;
   uint64_t queued = s->queued_end - s->acked;
   if (queued != 0 && queued + len > s->conn->q->cfg.send_bytes && !(fin && len <= SMALL_ROOM) &&
-      queued + len > rn_quic_stream_send_limit(s)) {
+      !rn_quic_stream_may_queue(s, len)) {
     s->conn->q->stats.send_limit++;
     s->want_writable = true;
     return RN_ERR_AGAIN;

@@ -56,6 +56,13 @@ uint32_t rn_quic_stream_send_limit(const struct rn_quic_stream *s) {
   return most > cfg->send_bytes ? most : cfg->send_bytes;
 }
 
+bool rn_quic_stream_may_queue(const struct rn_quic_stream *s, size_t len) {
+  const uint64_t queued = s->queued_end - s->acked, limit = rn_quic_stream_send_limit(s);
+  return queued + len <= limit ||
+         (s->conn->q->cfg.send_bytes_most != 0 && 2 * queued <= limit &&
+          rn_quic_stream_credit_left(s) > 0 && rn_quic_stream_has_plenty(s, len));
+}
+
 bool rn_quic_stream_has_plenty(const struct rn_quic_stream *s, size_t len) {
   const struct rn_share *bulk = s->conn->q->bulk_share;
   return bulk->used + (len + s->conn->q->lent_bytes) / BULK_ROOM <= bulk->total / 2;

@@ -310,7 +310,7 @@ int rn_rpc_client_stream_with(struct rn_rpc_client *v, struct rn_quic_conn *conn
   c->streaming = true;
   c->tuning = (struct rn_tuning){ .window = rn_quic_stream_window(c->s).first,
                                   .since_ns = rn_wheel_now(v->wheel) };
-  c->taken = c->wanted = c->widened = 0;
+  c->taken = c->wanted = c->widened = c->body_read = 0;
   /* The method's name has the form of an item. */
   rn_wire_put_u32(f.bytes + f.len, (uint32_t)method_bytes);
   const struct rn_quic_part parts[] = { { f.bytes, f.len + 4 }, { method, method_bytes } };
@@ -408,6 +408,7 @@ uint64_t rn_rpc_client_call_limit(const struct rn_rpc_client *v) {
 uint64_t rn_rpc_client_body_limit(const struct rn_rpc_client *v) {
   return rn_buddy_failures(v->bodies);
 }
+uint64_t rn_rpc_client_window_limit(const struct rn_rpc_client *v) { return v->window_limit; }
 
 uint64_t rn_rpc_client_fail_calls(struct rn_rpc_client *v, uint32_t n) {
   return rn_slab_fail_every(v->calls, n);
@@ -420,5 +421,5 @@ int rn_rpc_client_check(const struct rn_rpc_client *v) {
   /* Bodies belong to calls: without calls there are none. */
   if (rn_slab_in_use(v->calls) == 0 && (rn_buddy_in_use(v->bodies) != 0 || v->widened != 0))
     return RN_ERR_STATE;
-  return rn_buddy_check(v->bodies);
+  return v->widened <= v->body_bytes / 8 ? rn_buddy_check(v->bodies) : RN_ERR_STATE;
 }

@@ -162,6 +162,9 @@ uint32_t rn_rpc_client_calls(const struct rn_rpc_client *v); /* outstanding */
 uint64_t rn_rpc_client_call_limit(const struct rn_rpc_client *v); /* calls not started */
 /* Answers for which there was no memory. */
 uint64_t rn_rpc_client_body_limit(const struct rn_rpc_client *v);
+/* Times that a stream's window stayed smaller than its reader needs. The streams share an eighth of
+ * body_bytes for their growth. */
+uint64_t rn_rpc_client_window_limit(const struct rn_rpc_client *v);
 /* For tests: from now on, refuses every n-th call object (or body) as if the limit were reached;
  * 0: none. Returns how many were refused since the last call. Only in builds with RN_REFUSALS, see
  * util/refuse.h. */

@@ -118,7 +118,8 @@ void rn_rpc_client_unbook(struct rn_rpc_client_call *c) {
 /* ---- the window of a stream follows its reader ---- */
 
 /* Gives credit for n bytes of items that the user has taken, and more or less to change the window.
- * All of a window has to be kept in a pause, so the calls share a limit for their growth. */
+ * All of a window has to be kept in a pause, so the calls share a limit for their growth. A
+ * window shrinks by at most half of n, or the server would see no reader at all: rpc.min_rate. */
 static void credit_items(struct rn_rpc_client_call *c, size_t n) {
   struct rn_rpc_client *v = c->v;
   struct rn_tuning *t = &c->tuning;
@@ -129,8 +130,9 @@ static void credit_items(struct rn_rpc_client_call *c, size_t n) {
                      rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(c->s)), 0);
     c->wanted = (uint32_t)rn_least(t->window - range.first,
                                    c->widened + rn_beyond(v->body_bytes / 8, v->widened) / 2);
+    v->window_limit += c->wanted < t->window - range.first;
   }
-  const size_t credit = rn_beyond(n + c->wanted, c->widened);
+  const size_t credit = rn_most(rn_beyond(n + c->wanted, c->widened), n - n / 2);
   v->widened += credit - n;
   c->widened += (uint32_t)(credit - n);
   rn_quic_stream_consume_own(c->s, credit);
@@ -162,6 +164,23 @@ static int gather(struct rn_rpc_client_call *c, const uint8_t *data, size_t len)
     memcpy(c->body + c->body_len, data, len);
   c->body_len = total;
   return RN_OK;
+}
+
+/* Drops the first `used` bytes of a stream's buffer. Gives back a block that only an earlier item,
+ * or a window that has shrunk since, has needed. */
+static void drop_front(struct rn_rpc_client_call *c, size_t used) {
+  const size_t rest = c->body_len - used;
+  const size_t needed = rn_most(rest + c->need, RN_RPC_CLIENT_FIRST_WINDOW + c->widened);
+  size_t cap = 0;
+  uint8_t *smaller = c->body_cap / 2 > needed ? rn_buddy_alloc(c->v->bodies, rest + 1, &cap) : NULL;
+  memmove(smaller != NULL ? smaller : c->body, c->body + used, rest);
+  if (smaller != NULL) {
+    rn_buddy_free(c->v->bodies, c->body);
+    c->body = smaller;
+    c->body_cap = cap;
+  }
+  c->body_len = rest;
+  c->body_read = 0;
 }
 
 static void finish_response(struct rn_rpc_client_call *c, const struct rn_wire_response *w,
@@ -335,8 +354,7 @@ static void client_feed(struct rn_rpc_client_call *c, const uint8_t *data, size_
     return;
   if (kept) {
     if (used > 0)
-      memmove(c->body, c->body + used, n - used);
-    c->body_len = n - used;
+      drop_front(c, used);
   } else if (n > used && gather(c, buf + used, n - used) != RN_OK) {
     rn_rpc_client_drop_stream(c);
     rn_rpc_client_fail(c, RN_ERR_LIMIT, "Stream error: Out of memory for the response");
@@ -380,14 +398,17 @@ void rn_rpc_client_resume(struct rn_rpc_client_call *call) {
   c->paused = false;
   restart_timer(c);
   c->busy = true;
-  const size_t used = read_items(c, c->body, c->body_len);
-  if (!c->over && used > 0) {
-    memmove(c->body, c->body + used, c->body_len - used);
-    c->body_len -= used;
-  }
+  const uint8_t *unread = c->body_read > 0 ? c->body + c->body_read : c->body;
+  const size_t used = c->body_read + read_items(c, unread, c->body_len - c->body_read);
+  const size_t rest = c->body_len - used;
+  /* A wide window is not moved for each few items of a slow reader. */
+  if (c->paused && rest > RN_RPC_CLIENT_FIRST_WINDOW && used < rest / 4)
+    c->body_read = (uint32_t)used;
+  else if (!c->over && used > 0)
+    drop_front(c, used);
   if (!c->over && c->s != NULL) {
     /* Bytes that are still kept get no credit, unless they are the start of one incomplete item. */
-    const size_t kept = !c->paused ? 0 : c->body_len < c->owed ? c->body_len : c->owed;
+    const size_t kept = c->paused ? rn_least(rest, c->owed) : 0;
     credit_items(c, c->owed - kept);
     c->owed = kept;
   }

@@ -49,6 +49,7 @@ struct rn_rpc_client_call {
   struct rn_tuning tuning;
   uint32_t taken;
   uint32_t wanted, widened; /* credit beyond the first window: what it should have, and has */
+  uint32_t body_read;       /* paused: bytes at the front of `body` that are delivered already */
 };
 
 struct rn_rpc_client {
@@ -61,6 +62,7 @@ struct rn_rpc_client {
   size_t booked;        /* memory that the large answers which are under way will need */
   struct rn_list line;  /* calls whose answers wait for that, oldest first */
   size_t widened;       /* the sum of the calls' field of this name */
+  uint64_t window_limit;
   const struct rn_quic_conn *payer; /* NULL: none */
 };
 

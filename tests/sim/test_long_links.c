@@ -7,6 +7,7 @@
 #include "harness/fixed.h"
 #include "quic/quic_priv.h"
 #include "quic/window.h"
+#include "rpc/client_priv.h"
 #include "util/err.h"
 #include "wire/context.h"
 
@@ -14,6 +15,7 @@
 #define MS         UINT64_C(1000000)
 #define MBIT       UINT64_C(125000) /* bytes a second */
 #define ITEM_BYTES 16384u
+#define ITEM_MOST  (16u << 20)
 #define READERS    1000u
 
 /* The director sends without delay, so a host's delay is the round trip between it and the
@@ -21,6 +23,7 @@
 struct path {
   uint64_t rate_bytes_s, client_ns, worker_ns;
   bool direct, up;
+  uint32_t item_bytes; /* 0: ITEM_BYTES */
 };
 
 struct reader {
@@ -34,31 +37,57 @@ static struct director_world world;
 static struct rn_quic_conn *conn;
 static struct reader readers[READERS + 1];
 static uint64_t uploaded;
-static const uint8_t item[ITEM_BYTES];
+static uint8_t item[ITEM_MOST];
+static size_t item_bytes;
+
+/* The handler of one upload. */
+static struct {
+  struct rn_call *call;
+  struct rn_timer timer;
+  uint64_t pause_ns; /* after each item */
+  bool busy;
+} taker;
 
 /* ---- a source and a sink ---- */
 
 static void source_write(struct rn_call *c) {
-  while (rn_call_item(c, item, sizeof(item)) == RN_OK) {
+  while (rn_call_item(c, item, item_bytes) == RN_OK) {
   }
 }
 
 static int sink_take(struct rn_call *c, const uint8_t *data, size_t len) {
-  (void)c, (void)data;
+  (void)data;
+  if (taker.busy)
+    return RN_ERR_AGAIN;
   uploaded += len;
+  taker.call = c;
+  taker.busy = taker.pause_ns != 0;
+  if (taker.busy)
+    rn_wheel_set(&world.workers[0].base.wheel, &taker.timer, net_now(world.net) + taker.pause_ns);
   return RN_OK;
+}
+
+static void sink_go_on(struct rn_timer *t) {
+  (void)t;
+  taker.busy = false;
+  rn_call_resume(taker.call);
+}
+
+static void sink_cancel(struct rn_call *c) {
+  (void)c;
+  rn_wheel_cancel(&world.workers[0].base.wheel, &taker.timer);
 }
 
 static const struct rn_handler source = {
   .name = "source", .kind = RN_HANDLER_STREAMING, .open = source_write, .writable = source_write
 };
-static const struct rn_handler sink = { .name = "sink",
-                                        .kind = RN_HANDLER_STREAMING,
-                                        .item = sink_take };
+static const struct rn_handler sink = {
+  .name = "sink", .kind = RN_HANDLER_STREAMING, .item = sink_take, .cancel = sink_cancel
+};
 
 static void client_write(void *user, struct rn_rpc_client_call *call) {
   (void)user;
-  while (rn_rpc_client_send(call, item, sizeof(item)) == RN_OK) {
+  while (rn_rpc_client_send(call, item, item_bytes) == RN_OK) {
   }
 }
 
@@ -131,12 +160,16 @@ static void as_a_client(struct rpc_peer *p) {
   p->base.params.limits.bulk_segs = 20000;
   p->base.params.limits.heap_bytes = 64u << 20;
   p->client_limits = (struct rn_rpc_client_limits){ .calls = 2 * READERS, .body_bytes = 1u << 30 };
+  p->max_response_bytes = ITEM_MOST;
 }
 
 static void prepare(void) {
   static struct rn_config cfg;
   rn_config_defaults(&cfg);
   fixed_seed(1);
+  taker.pause_ns = 0;
+  taker.busy = false;
+  rn_timer_init(&taker.timer, sink_go_on);
   world_keys_init(&keys);
   director_world_prepare(&world, &keys, 1, 1);
   director_world_speak(&world, 3);
@@ -147,6 +180,7 @@ static void prepare(void) {
   world.workers[0].server_limits.calls = world.dir.forward_params.limits.calls = 4 * READERS;
   world.workers[0].server_limits.body_bytes = cfg.limits.request_buffer;
   world.workers[0].server_limits.methods += 2;
+  world.workers[0].server_config.max_item_bytes = ITEM_MOST;
   world.dir.forward_params.limits.buffers = (80u << 20) / RN_FORWARD_BUFFER_BYTES;
   world.dir.pool_params.config.waiters = world.dir.forward_params.limits.waits = 16 * READERS;
   world.dir.routes[0] = (struct director_route){ "", { .timeout_ns = 60000 * MS }, { .tries = 1 } };
@@ -157,6 +191,7 @@ static void start(const struct path *p) {
   struct net_link link = { .rate_bytes_s = p->rate_bytes_s,
                            .queue_ns = p->client_ns + p->worker_ns,
                            .delay_ns = p->client_ns };
+  item_bytes = p->item_bytes != 0 ? p->item_bytes : ITEM_BYTES;
   assert_true(director_world_start(&world, &link, 2000 * MS));
   world.dir.host->link.delay_ns = 0;
   world.workers[0].host->link.delay_ns = p->worker_ns;
@@ -229,6 +264,82 @@ FAR(an_upload_to_a_far_director, .client_ns = 100 * MS, .worker_ns = 100 * US, .
 FAST(a_forwarded_download_at_25_gbit, .up = false)
 FAST(a_forwarded_upload_at_25_gbit, .up = true)
 
+TEST_WITH(a_far_download_of_items_that_are_larger_than_the_send_buffer, NULL, end) {
+  fills(&(struct path){ 200 * MBIT, 50 * MS, 50 * MS, .direct = true, .item_bytes = 12000000 },
+        3000 * MS, 3000 * MS);
+}
+
+/* The handler takes 50 items a second. */
+TEST_WITH(a_handler_that_slows_down_gets_all_that_it_can_take, NULL, end) {
+  prepare();
+  start(&(struct path){ 200 * MBIT, 100 * MS, 100 * US, .up = true, .item_bytes = 100000 });
+  open_stream(&readers[0], true, 0);
+  run_for(2000 * MS);
+  taker.pause_ns = 20 * MS;
+  const uint64_t before = uploaded;
+  run_for(6000 * MS);
+  assert_in_range((uploaded - before) / item_bytes, 295, 301);
+  assert_int_equal(rn_forward_stats(world.dir.forward)->buffer_limit, 0);
+}
+
+TEST_WITH(the_streams_of_a_client_share_a_limit_for_their_windows, NULL, end) {
+  const struct path p = { 200 * MBIT, 100 * MS, 100 * MS, .direct = true };
+  prepare();
+  world.client.base.params.config.first_stream_window = 128u << 10;
+  world.client.client_limits.body_bytes = 8u << 20;
+  start(&p);
+  const struct rn_rpc_client *client = world.client.client;
+  for (size_t i = 0; i < 3; i++)
+    open_stream(&readers[i], false, 0);
+  run_for(400 * MS);
+  assert_int_equal(rn_rpc_client_window_limit(client), 0);
+  run_for(3000 * MS);
+  assert_int_not_equal(rn_rpc_client_window_limit(client), 0);
+  assert_in_range(client->widened, 900u << 10, 1u << 20);
+  for (size_t i = 0; i < 3; i++) { /* each goes on, and has room for all of its window */
+    readers[i].pause_ns = 100 * MS;
+    readers[i].bytes = 0;
+  }
+  run_for(1000 * MS);
+  for (size_t i = 0; i < 3; i++)
+    assert_in_range(readers[i].bytes / ITEM_BYTES, 8, 11);
+}
+
+/* The worker must see that its items are read all along, or rpc.min_rate would end the call. */
+static void read_slowly(unsigned int seconds) {
+  for (unsigned int s = 0; s < seconds; s += 5) {
+    const uint64_t before = world.workers[0].host->link.bytes;
+    run_for(5000 * MS);
+    assert_in_range(world.workers[0].host->link.bytes - before, 5 * 16384, UINT32_MAX);
+  }
+}
+
+TEST_WITH(a_far_worker_gets_credit_while_the_windows_of_a_director_shrink, NULL, end) {
+  prepare();
+  start(&(struct path){ 200 * MBIT, 100 * US, 100 * MS, .direct = false });
+  open_stream(&readers[0], false, 0);
+  run_for(2000 * MS);
+  readers[0].pause_ns = 50 * MS;
+  run_for(2000 * MS);
+  read_slowly(80);
+}
+
+TEST_WITH(a_reader_that_slows_down_gives_back_its_window_and_its_memory, NULL, end) {
+  const struct path p = { 200 * MBIT, 50 * MS, 50 * MS, .direct = true };
+  prepare();
+  start(&p);
+  const struct rn_rpc_client *client = world.client.client;
+  open_stream(&readers[0], false, 0);
+  run_for(2000 * MS);
+  readers[0].pause_ns = 50 * MS;
+  run_for(2000 * MS);
+  assert_in_range(rn_buddy_in_use(client->bodies), 8u << 20, 32u << 20);
+  assert_int_not_equal(readers[0].call->body_read, 0); /* the window was not moved for each item */
+  read_slowly(130);
+  assert_int_equal(client->widened, 0);
+  assert_in_range(rn_buddy_in_use(client->bodies), 1, 4u << 20);
+}
+
 TEST_WITH(late_packets_do_not_make_cubic_flood_the_link, NULL, end) {
   const struct path p = { 20 * MBIT, 10 * MS, 10 * MS, .direct = true };
   prepare();
@@ -239,6 +350,15 @@ TEST_WITH(late_packets_do_not_make_cubic_flood_the_link, NULL, end) {
   assert_in_range(filled(&p, 1000 * MS, 13000 * MS), 50, 100);
   print_message("%u of %u packets dropped\n", (unsigned)link->lost, (unsigned)link->sent);
   assert_in_range(link->lost, 1, link->sent / 50);
+}
+
+TEST_WITH(bbr_paces_its_packets_through_a_short_queue, NULL, end) {
+  const struct path p = { 50 * MBIT, 10 * MS, 10 * MS, .direct = true };
+  prepare();
+  world.workers[0].base.params.config.cc = RN_QUIC_CC_BBR;
+  start(&p);
+  world.workers[0].host->link.queue_ns = 2 * MS; /* 8 packets */
+  assert_in_range(filled(&p, 2000 * MS, 3000 * MS), 85, 100);
 }
 
 /* Each reader takes an item in 10 s. A small window in the client spares the memory of the test. */

@@ -45,6 +45,15 @@ static void tune_leg(const struct fwd_call *k, const struct leg *l, struct rn_qu
                    RN_TUNING_SLICE_NS);
 }
 
+/* Follows `bytes`, but shrinks by at most half of what the offset has moved. Without any credit for
+ * a long time, a worker would take a slow reader for one that is below rpc.min_rate. */
+static uint64_t ease(struct fwd_eased *e, uint32_t bytes, uint64_t offset) {
+  const uint32_t moved = (uint32_t)offset - e->offset;
+  *e = (struct fwd_eased){ (uint32_t)rn_most(bytes, rn_beyond(e->bytes, moved / 2)),
+                           (uint32_t)offset };
+  return e->bytes;
+}
+
 /* How far the sender may be ahead of the receiver's credit, which ends at `allowed`. */
 static uint64_t lead_of(const struct fwd_call *k, const struct leg *l, struct rn_quic_window range,
                         uint64_t allowed) {
@@ -57,7 +66,7 @@ static uint64_t lead_of(const struct fwd_call *k, const struct leg *l, struct rn
     rn_tuning_adjust(t, range, allowed, forward_now(k->f),
                      further_ns >= LEAD_FROM_NS ? further_ns : 0, 0);
   }
-  return t->window - range.first;
+  return ease(&l->window->eased_lead, t->window - range.first, allowed);
 }
 
 static void borrow(const struct fwd_call *k, struct fwd_window *w, uint64_t bytes) {
@@ -76,7 +85,7 @@ static void credit_leg(struct fwd_call *k, const struct leg *l) {
   k->has_windows = true;
   if (l->widens && l->taken) {
     tune_leg(k, l, range, acked);
-    extra = rn_least(l->window->tuning.window - range.first,
+    extra = rn_least(ease(&l->window->eased, l->window->tuning.window - range.first, acked),
                      l->window->borrowed + rn_share_room(k->f->window_share, k->holder) / 2);
     lead = lead_of(k, l, range, allowed);
   }

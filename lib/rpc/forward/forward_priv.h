@@ -87,9 +87,15 @@ struct fwd_reading {
   bool done : 1;
 };
 
+/* What is in force of a tuned window, and since which offset, modulo 2^32. */
+struct fwd_eased {
+  uint32_t bytes, offset;
+};
+
 /* The window of one direction of a call. */
 struct fwd_window {
   struct rn_tuning tuning, lead;
+  struct fwd_eased eased, eased_lead;
   uint64_t borrowed; /* bytes of rn_forward.window_share */
 };
 
