@@ -5,13 +5,8 @@
  *   rx.c         datagram -> connection, or a stateless answer
  *   admit.c      Initials that may start a connection
  *   conn.c       life of one connection; the only place that writes conn->state
- *   ack.c        acknowledgements that may not wait
- *   brief.c      small calls, whose frames ngtcp2 does not see
- *   steady*.c    short paths for the usual packets
  *   callbacks.c  callbacks that ngtcp2 calls
  *   check.c      checks all invariants
- *   conn_mem.c   ngtcp2's memory, by connection
- *   contain.c    assertions of ngtcp2 end a connection, not the process
  *   early.c      streams before the end of the handshake
  *   newtoken.c   address tokens
  *   stream.c     streams and their send queues
@@ -21,9 +16,8 @@
  *   seg.c        send segments
  *   segwait.c    streams that wait for send segments
  *   room.c       ends connections that hold most of a pool that is short
- *   quirks.h     what we do because of ngtcp2
+ *   quirks/      what we do because of ngtcp2: quirks.h lists the files
  *   overdue.c    streams on which nothing moves any more
- *   pack.c       idle connections take little memory
  *   tx.c         ready streams -> packets
  *   path.c       addresses, migration
  *   mtu.c        the size of datagrams follows the path
