@@ -42,7 +42,7 @@ void rn_quic_stream_watch(struct rn_quic_stream *s);
 uint32_t rn_quic_stream_send_limit(const struct rn_quic_stream *s);
 
 /* Whether len more bytes fit that limit. If the limit may grow, a longer write also fits a queue
- * that is at most half full, and has credit. Else the path would run empty after each large item. */
+ * that is at most half full, and has credit. Else the path runs empty after each large item. */
 bool rn_quic_stream_may_queue(const struct rn_quic_stream *s, size_t len);
 
 /* Whether half of the endpoint's large send buffers would stay free after a write of len bytes. */

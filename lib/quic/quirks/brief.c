@@ -17,7 +17,7 @@
 #define ACK_WAIT_NS  UINT64_C(20000000) /* at most, whatever max_ack_delay allows */
 #define ACK_SOON_NS  UINT64_C(250000)   /* the same for several packets */
 #define ACK_PACKETS  8u
-#define GAP_PACKETS  256u /* after a gap, so many are acknowledged in pairs */
+#define GAP_PACKETS  256u /* packets after a gap that are acknowledged in pairs */
 #define VECS         64u
 #define ACK_BYTES    32u /* room for the frames that ngtcp2 puts ahead of ours */
 #define SHORT_HEAD   5u  /* of a packet, without the connection ID: first byte, packet number */

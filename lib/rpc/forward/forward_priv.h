@@ -87,7 +87,7 @@ struct fwd_reading {
   bool done : 1;
 };
 
-/* What is in force of a tuned window, and since which offset, modulo 2^32. */
+/* A tuned window while it shrinks: its size at an offset, which counts modulo 2^32. */
 struct fwd_eased {
   uint32_t bytes, offset;
 };
