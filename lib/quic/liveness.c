@@ -17,9 +17,24 @@ uint64_t rn_quic_conn_idle_ns(struct rn_quic_conn *c) {
 
 uint64_t rn_quic_conn_born_ns(const struct rn_quic_conn *c) { return c->born_ns; }
 
-uint64_t rn_quic_conn_min_rtt_ns(const struct rn_quic_conn *c) {
+#define FLOOR_NS    UINT64_C(1000000000)
+#define FLOOR_LOOKS 4u
+
+uint64_t rn_quic_conn_min_rtt_ns(struct rn_quic_conn *c) {
+  struct rn_quic_floor *f = &c->floor;
+  const uint64_t now_ns = rn_wheel_now(c->q->wheel);
   ngtcp2_conn_info info;
-  return conn_info(c, &info) && info.min_rtt != UINT64_MAX ? info.min_rtt : 0;
+  if (!conn_info(c, &info) || info.min_rtt == UINT64_MAX)
+    return 0;
+  const uint64_t rtt_ns = info.latest_rtt < info.smoothed_rtt ? info.latest_rtt : info.smoothed_rtt;
+  if (now_ns - f->since_ns >= FLOOR_NS) {
+    const bool was_watched = f->looks >= FLOOR_LOOKS && now_ns - f->since_ns < 2 * FLOOR_NS;
+    *f = (struct rn_quic_floor){ was_watched ? f->next_ns : f->rtt_ns, rtt_ns, now_ns, 0 };
+  }
+  f->looks++;
+  f->next_ns = rtt_ns < f->next_ns ? rtt_ns : f->next_ns;
+  f->rtt_ns = rtt_ns < f->rtt_ns ? rtt_ns : f->rtt_ns;
+  return f->rtt_ns > info.min_rtt ? f->rtt_ns : info.min_rtt;
 }
 
 uint64_t rn_quic_stream_credit_end(const struct rn_quic_stream *s) {

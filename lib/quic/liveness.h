@@ -13,8 +13,16 @@ uint64_t rn_quic_conn_idle_ns(struct rn_quic_conn *c);
 /* When c began. Its index may have belonged to another connection before. */
 uint64_t rn_quic_conn_born_ns(const struct rn_quic_conn *c);
 
-/* The shortest round trip so far, which no pause of the peer inflates; 0 before the first one. */
-uint64_t rn_quic_conn_min_rtt_ns(const struct rn_quic_conn *c);
+/* Internal: the shortest round trip of the last second, and of the present one. */
+struct rn_quic_floor {
+  uint64_t rtt_ns, next_ns, since_ns;
+  uint32_t looks;
+};
+
+/* The shortest round trip, which no pause of the peer inflates; 0 before the first one. It rises
+ * when a longer one has been seen for a whole second of calls to this function: the route may have
+ * changed. */
+uint64_t rn_quic_conn_min_rtt_ns(struct rn_quic_conn *c);
 
 /* The limit that the peer's credit sets to the bytes of s; 0: not known. It grows while the peer
  * reads, and with each rn_quic_stream_nudge of the peer. */

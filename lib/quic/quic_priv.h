@@ -27,6 +27,7 @@
 #pragma once
 #include <ngtcp2/ngtcp2.h>
 
+#include "quic/liveness.h"
 #include "quic/backlog.h"
 #include "quic/crypto/aead.h"
 #include "quic/inspect.h"
@@ -254,6 +255,7 @@ struct rn_quic_conn {
   struct rn_path path; /* the one in use; sockaddr form beside it to compare quickly */
   union sockaddr_any path_local, path_remote;
   struct conn_mtu mtu;
+  struct rn_quic_floor floor;
 
   ngtcp2_cid client_dcid; /* DCID of the Initial that made the connection */
   struct rn_addr client_addr;

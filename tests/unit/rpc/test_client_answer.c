@@ -43,7 +43,7 @@ int rn_quic_stream_lend(struct rn_quic_stream *s, const struct rn_quic_part *hea
 uint8_t *rn_quic_stream_more(struct rn_quic_stream *s, size_t len) { return NULL; }
 int64_t rn_quic_stream_id(const struct rn_quic_stream *s) { return 0; }
 struct rn_quic_conn *rn_quic_stream_conn(const struct rn_quic_stream *s) { return NULL; }
-uint64_t rn_quic_conn_min_rtt_ns(const struct rn_quic_conn *c) { return 0; }
+uint64_t rn_quic_conn_min_rtt_ns(struct rn_quic_conn *c) { return 0; }
 bool rn_quic_stream_was_refused(const struct rn_quic_stream *s) { return false; }
 void rn_quic_stream_expect(struct rn_quic_stream *s, uint8_t *at, size_t room) {}
 void rn_quic_stream_paid_by(struct rn_quic_stream *s, const struct rn_quic_conn *c) {}
