@@ -17,7 +17,8 @@
 #define RN_BATCH_MOST     16u
 #define RN_BATCH_BLOCK    512u
 #define RN_BATCH_QUICK_NS UINT64_C(2000000)
-#define RN_BATCH_SLOW_NS  UINT64_C(5000000) /* and RN_BATCH_WAIT_NS for each of 32 open calls */
+/* On a busy core, the scheduler alone delays some answers by 5 ms. */
+#define RN_BATCH_SLOW_NS  UINT64_C(10000000) /* and RN_BATCH_WAIT_NS for each of 32 open calls */
 #define RN_BATCH_WAIT_NS  UINT64_C(500000)
 #define RN_BATCH_RATE_NS  UINT64_C(10000000)
 #define RN_BATCH_STALE_NS UINT64_C(3000000000) /* a block is judged for this long */

@@ -109,7 +109,7 @@ static uint64_t side_by_side(uint32_t worker, uint32_t nth) {
 }
 static uint64_t one_in_50_slowly(uint32_t worker, uint32_t nth) {
   static uint32_t calls[WORKERS];
-  return ++calls[worker] % 50 == 0 ? 8000 * US : quickly(worker, nth);
+  return ++calls[worker] % 50 == 0 ? 13000 * US : quickly(worker, nth);
 }
 
 TEST_WITH(methods_that_take_time_get_no_batches, begin, end) {
