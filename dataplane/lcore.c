@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #define HOUSEKEEPING_NS  UINT64_C(100000)
+#define PUBLISH_NS       UINT64_C(1000000) /* and before each sleep */
 #define TIDY_NS          UINT64_C(200000000)
 #define SLEEP_MAX_NS     UINT64_C(100000000)
 #define DEFAULT_CLOSE_NS UINT64_C(1000000000)
@@ -51,6 +52,7 @@ static void publish(struct rn_lcore *lc) {
   if (lc->dial != NULL)
     lc->stats.lcore.dial_blind = rn_dial_port_blind(lc->dial);
   rn_stats_publish(lc->page, &lc->stats, lc->now_ns);
+  lc->published_ns = lc->now_ns;
 }
 
 /* Logs a change of the port's state. It is the same for all lcores, so only lcore 0 logs it. */
@@ -93,14 +95,15 @@ static void tidy(struct rn_lcore *lc) {
 }
 
 static void housekeeping(struct rn_lcore *lc) {
-  if (lc->now_ns - lc->published_ns < HOUSEKEEPING_NS)
+  if (lc->now_ns - lc->kept_ns < HOUSEKEEPING_NS)
     return;
-  lc->published_ns = lc->now_ns;
+  lc->kept_ns = lc->now_ns;
   if (lc->now_ns - lc->tidied_ns >= TIDY_NS)
     tidy(lc);
   if (lc->idx == 0)
     rn_link_announce_if_wanted(lc->link, lc->now_ns);
-  publish(lc);
+  if (lc->now_ns - lc->published_ns >= PUBLISH_NS)
+    publish(lc);
   if (!lc->closing && atomic_load_explicit(lc->stop, memory_order_relaxed)) {
     rn_quic_close_all(lc->quic, lc->now_ns, SHUTDOWN_CODE);
     lc->closing = true;
@@ -462,7 +465,7 @@ void rn_lcore_begin(struct rn_lcore *lc) {
   rn_idle_init(&lc->idle, lc->now_ns);
   rn_turns_init(&lc->turns, &lc->page->turns);
   lc->taken = rn_sys_core_taken();
-  lc->published_ns = lc->now_ns;
+  lc->kept_ns = lc->now_ns;
   atomic_store_explicit(&lc->page->tid, (uint64_t)gettid(), memory_order_relaxed);
   rn_tracer_init(&lc->tracer, lc->rpc, lc->page, lc->topo->config.lcores.trace_interval_ns,
                  lc->now_ns);

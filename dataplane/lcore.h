@@ -89,6 +89,7 @@ struct rn_lcore {
   uint64_t blind_ns;     /* duration of the last poll or yield: packets may have waited */
   uint64_t taken;        /* rn_sys_core_taken, when it was last called */
   uint64_t now_ns;
+  uint64_t kept_ns;      /* of the last housekeeping */
   uint64_t published_ns; /* when the statistics were last published */
   uint64_t tidied_ns;    /* when the link was last tidied */
   uint64_t tidied_calls; /* rpc.requests at that time */
