@@ -6,7 +6,7 @@
 
 #include "control/node/node.h"
 
-/* Longest silence of a healthy lcore. It publishes every 100 us, and every 100 ms while it
+/* Longest silence of a healthy lcore. It publishes every 1 ms, and every 100 ms while it
  * sleeps. */
 #define RN_HEALTH_SILENT_NS 1000000000ull
 
