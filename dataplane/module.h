@@ -84,7 +84,8 @@ struct rn_module {
   int (*message)(void *self, const struct rn_msg *m);
 
   /* Copies the module's counters to its groups of *out, which start at zero. Adds them if modules
-   * share the group. Called each millisecond, and before each sleep. NULL: the module has no counters. */
+   * share the group. Called each millisecond, and before each sleep. NULL: the module has no
+   * counters. */
   void (*publish)(void *self, struct rn_lcore_stats *out);
 
   /* For modules that poll rings or the like. Set all three, or none of them. Called only while
