@@ -44,7 +44,7 @@ put_all
 
 common="tls: { cert: $work/tls/node.crt, key: $work/tls/node.key }
 limits: { handshakes_per_prefix: 100000 }"
-# The test stops the worker's data plane for the time of an upgrade.
+# The test stops the worker's data plane for the time of an upgrade. A director gives a suspect no calls.
 suspicion="suspicion_multiplier: $(if_timed 4 60)"
 cat >"$work/node.yaml" <<TEXT
 $common
@@ -58,7 +58,7 @@ cat >"$work/director.yaml" <<TEXT
 $common
 node: { run_dir: $work/director }
 port: { interface: rn1 }
-cluster: { enabled: true, $suspicion, seeds: ["10.77.0.2:8080"] }
+cluster: { enabled: true, $suspicion, gossip_interval: $(if_timed 1s 20s), probe_timeout: $(if_timed 500ms 15s), seeds: ["10.77.0.2:8080"] }
 director:
   enabled: true
   silence_timeout: $(if_timed 3s 30s)
@@ -199,7 +199,7 @@ enough
 for name in built-in application forwarded; do
   kill "${loads[$name]}"
   wait "${loads[$name]}"
-  echo "# $name: $(tail -n 1 "$work/$name")"
+  grep -v ^answered "$work/$name" | sed "s/^/# $name: /"
   same "$name calls: none failed, no connection ended" "$(tail -n 1 "$work/$name" | json 'r["calls"] > 100, r["failed"], r["resets"], r["closed_otherwise"]')" '(True, 0, 0, 0)'
 done
 wait "${loads[stream]}"

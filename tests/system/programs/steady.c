@@ -79,7 +79,8 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
   uint64_t now = rn_client_now();
   (void)call;
   if (res->err != RN_OK) {
-    s->failed++;
+    if (s->failed++ == 0)
+      fprintf(stderr, "the first failure: %s\n", res->text);
     s->in_flight &= !s->stays; /* otherwise a new line repeats the call */
     return;
   }
