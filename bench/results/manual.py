@@ -218,7 +218,7 @@ The earlier build is a node of the build {Path(run['earlier']).name}, named with
 
 This page compares the stored results with the project's own targets. [benchmarks.md](../../docs/benchmarks.md) has the method, the commits and the peers.
 
-{target_summary()} A target is judged by medians, and a ratio has the widest spread that the rounds allow. `bench/compare --profile` shows where the time goes.
+{target_summary()} A target is judged by its median. A ratio of two servers is taken within each round; other ratios have the widest spread that the rounds allow. `bench/compare --profile` shows where the time goes.
 
 ## Targets that are missed
 
