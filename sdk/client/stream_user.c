@@ -184,8 +184,10 @@ void rpcnet_stream_close(struct rpcnet_stream *s) {
   struct rpcnet_client *cl = s->cl;
   rn_library_enter(cl);
   s->closed = true;
+  s->inside++; /* or the driver could free it before this thread has the lock again */
   while (cl->told == s && !rn_turn_is_mine(cl))
     pthread_cond_wait(&cl->changed, &cl->lock);
+  s->inside--;
   if (cl->parted) {
     rn_list_remove(&s->all_node);
     rn_list_remove(&s->news_node);

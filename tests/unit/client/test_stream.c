@@ -246,6 +246,24 @@ static void ready_may_close_the_stream_under_a_sender(void **state) {
   assert_true(closed);
 }
 
+/* Gives the driver more to do for the stream, and stays until the other thread closes it. */
+static void end_and_stay(void *user, struct rpcnet_stream *s) {
+  (void)rpcnet_stream_end(s);
+  atomic_store((atomic_bool *)user, true);
+  rest_ms(3);
+}
+
+static void a_stream_outlives_a_close_that_waits_for_ready(void **state) {
+  struct rpcnet_client *cl = open_client(*state, 1);
+  for (int i = 0; i < 50; i++) {
+    atomic_bool is_told = false;
+    struct rpcnet_stream *s = rpcnet_stream_open(cl, "echo_stream", end_and_stay, &is_told);
+    assert_int_equal(rpcnet_stream_send(s, "x", 1, WAIT_MS), RPCNET_OK);
+    AWAIT(atomic_load(&is_told));
+    rpcnet_stream_close(s);
+  }
+}
+
 static void lost_connections_end_streams(void **state) {
   struct fix *f = *state;
   struct rpcnet_stream *s = rpcnet_stream_open(open_client(f, 0), "echo_stream", NULL, NULL);
@@ -270,6 +288,7 @@ int main(void) {
     CASE(lost_connections_end_streams),
   };
   const struct CMUnitTest in_real_time[] = {
+    CASE(a_stream_outlives_a_close_that_waits_for_ready),
     CASE(items_outlive_their_connection),
     CASE(slow_readers_stop_the_sender),
     CASE(an_event_loop_does_the_same),
