@@ -266,23 +266,31 @@ FAST(a_forwarded_upload_at_25_gbit, .up = true)
 
 /* A director keeps its connections for longer than routes last. CUBIC has left its slow start by
  * then, and takes some 20 s for the larger window. */
-static void fills_after_a_change_of_route(bool up) {
-  const struct path p = { 200 * MBIT, 100 * US, 100 * US, .up = up };
+static void fills_after_a_change_of_route(bool up, bool direct, bool of_client) {
+  const struct path p = { 200 * MBIT, 100 * US, 100 * US, .direct = direct, .up = up };
   prepare();
   start(&p);
   open_stream(&readers[0], up, 0);
   run_for(50 * MS);
   rn_rpc_client_cancel(readers[0].call);
   run_for(500 * MS);
-  world.workers[0].host->link.delay_ns = 100 * MS;
+  (of_client ? world.client.host : world.workers[0].host)->link.delay_ns = 100 * MS;
   world.workers[0].host->link.queue_ns = world.dir.host->link.queue_ns = 100 * MS;
   world.client.host->link.queue_ns = 100 * MS;
   assert_in_range(filled(&p, 22000 * MS, 1000 * MS), 85, 100);
 }
 TEST_WITH(a_download_from_a_worker_that_was_near, NULL, end) {
-  fills_after_a_change_of_route(false);
+  fills_after_a_change_of_route(false, false, false);
 }
-TEST_WITH(an_upload_to_a_worker_that_was_near, NULL, end) { fills_after_a_change_of_route(true); }
+TEST_WITH(an_upload_to_a_worker_that_was_near, NULL, end) {
+  fills_after_a_change_of_route(true, false, false);
+}
+TEST_WITH(a_download_from_a_director_that_was_near, NULL, end) {
+  fills_after_a_change_of_route(false, false, true);
+}
+TEST_WITH(a_direct_download_from_a_node_that_was_near, NULL, end) {
+  fills_after_a_change_of_route(false, true, false);
+}
 
 TEST_WITH(a_far_download_of_items_that_are_larger_than_the_send_buffer, NULL, end) {
   fills(&(struct path){ 200 * MBIT, 50 * MS, 50 * MS, .direct = true, .item_bytes = 12000000 },

@@ -255,10 +255,14 @@ static void end_and_stay(void *user, struct rpcnet_stream *s) {
 
 static void a_stream_outlives_a_close_that_waits_for_ready(void **state) {
   struct rpcnet_client *cl = open_client(*state, 1);
-  for (int i = 0; i < 50; i++) {
+  for (int i = 0; i < 60; i++) { /* ready tells of an item, of an error, or of the end */
     atomic_bool is_told = false;
-    struct rpcnet_stream *s = rpcnet_stream_open(cl, "echo_stream", end_and_stay, &is_told);
-    assert_int_equal(rpcnet_stream_send(s, "x", 1, WAIT_MS), RPCNET_OK);
+    struct rpcnet_stream *s =
+        rpcnet_stream_open(cl, i % 3 == 1 ? "unknown" : "echo_stream", end_and_stay, &is_told);
+    if (i % 3 == 0)
+      assert_int_equal(rpcnet_stream_send(s, "x", 1, WAIT_MS), RPCNET_OK);
+    else
+      (void)rpcnet_stream_end(s);
     AWAIT(atomic_load(&is_told));
     rpcnet_stream_close(s);
   }
