@@ -7,6 +7,7 @@
  * One thread makes fewer changes than many lcores would, so the figures are lower bounds.
  * No call joins a batch: the strategy chooses each time. */
 #include "bench/micro/rounds.h"
+#include "bench/micro/workers.h"
 #include "bench/wire.h"
 #include "cluster/balance/balance.h"
 #include "harness/peer.h"
@@ -19,7 +20,6 @@
 #define TURN      16u             /* picks that have the same time, as in a turn of an lcore */
 #define WORK_NS   UINT64_C(1000)  /* between two picks */
 #define STOLEN_NS UINT64_C(50000) /* a longer pick has lost its core, and is left out */
-#define ID_BYTES  16u
 
 struct lcore {
   struct rn_bal *bal;
@@ -122,26 +122,9 @@ static double run_round(struct director *d, double seconds) {
 
 /* ---- a director ---- */
 
-static const struct rn_worker_set *workers_new(uint32_t count) {
-  static struct rn_bal_spec specs[RN_BAL_WORKERS_MAX];
-  static char ids[RN_BAL_WORKERS_MAX][ID_BYTES];
-  const size_t cap = rn_worker_set_bytes(count, (size_t)count * ID_BYTES);
-  const struct rn_worker_set *set;
-  for (uint32_t i = 0; i < count; i++) {
-    const uint8_t len = (uint8_t)snprintf(ids[i], ID_BYTES, "w%u", i);
-    specs[i] = (struct rn_bal_spec){
-      .worker = { .key = rn_bal_key(ids[i], len), .weight = 1, .slot = (uint16_t)i },
-      .id = ids[i],
-      .id_len = len,
-    };
-  }
-  must(rn_worker_set_form(zeroed(cap), cap, 1, 0, specs, count, &set), "the workers");
-  return set;
-}
-
 static void director_init(struct director *d, uint32_t workers, uint32_t lcores) {
   const struct rn_bal_config cfg = rn_bal_defaults(&rn_bal_least_connections);
-  const struct rn_worker_set *set = workers_new(workers);
+  const struct rn_worker_set *set = workers_new(workers, NULL, NULL);
   void *shared = zeroed(rn_load_shared_bytes(lcores, RN_LOAD_SLOTS_MAX));
   d->worker_count = workers;
   d->lcore_count = lcores;

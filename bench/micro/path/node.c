@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "bench/micro/path/machine.h"
+#include "bench/micro/workers.h"
 #include "bench/wire.h"
 #include "cluster/balance/worker_set.h"
 #include "control/node/topo_of.h"
@@ -17,7 +18,6 @@
 #include "util/layout.h"
 
 #define STRIKE_CELLS 1024u
-#define ID_BYTES     16u
 
 static void *zeroed(size_t bytes) { return region_new(rn_round64(bytes)); }
 
@@ -147,22 +147,13 @@ struct node *node_new_worker(uint32_t host_idx, const struct pki *pki) {
 
 /* ---- a director ---- */
 
+static void place_worker(const void *first_host_idx, struct rn_bal_worker *w) {
+  w->addr = lan_addr(*(const uint32_t *)first_host_idx + w->slot, 0, NODE_PORT);
+  rn_offer_add(&w->offer, rn_bal_key(NODE_METHOD, strlen(NODE_METHOD)));
+}
+
 static void tell_workers(struct node *n, uint32_t first_host_idx, uint32_t count) {
-  static struct rn_bal_spec specs[RN_BAL_WORKERS_MAX];
-  static char ids[RN_BAL_WORKERS_MAX][ID_BYTES];
-  const size_t cap = rn_worker_set_bytes(count, (size_t)count * ID_BYTES);
-  const struct rn_worker_set *set;
-  for (uint32_t i = 0; i < count; i++) {
-    const uint8_t len = (uint8_t)snprintf(ids[i], ID_BYTES, "w%u", i);
-    specs[i] = (struct rn_bal_spec){ .worker = { .key = rn_bal_key(ids[i], len),
-                                                 .addr = lan_addr(first_host_idx + i, 0, NODE_PORT),
-                                                 .weight = 1,
-                                                 .slot = (uint16_t)i },
-                                     .id = ids[i],
-                                     .id_len = len };
-    rn_offer_add(&specs[i].worker.offer, rn_bal_key(NODE_METHOD, strlen(NODE_METHOD)));
-  }
-  must(rn_worker_set_form(zeroed(cap), cap, 1, 0, specs, count, &set), "the workers");
+  const struct rn_worker_set *set = workers_new(count, place_worker, &first_host_idx);
   struct rn_msg_workers m = { .version = set->version, .bytes = set->bytes };
   for (; m.offset < m.bytes; m.offset += RN_MSG_WORKERS_TAIL_MAX) {
     const uint32_t left = m.bytes - m.offset;
