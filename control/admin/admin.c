@@ -20,6 +20,7 @@
 #define CONNECTIONS_DEFAULT 1000u
 #define QLOG_SECONDS        10u
 #define QLOG_SECONDS_MAX    3600u
+#define SIGN_OF_LIFE_MS     2000u      /* between the blanks that say that work is under way */
 #define STREAM_END_MS       60000u     /* for a slow reader to take the rest of a capture */
 #define QLOG_BACKLOG_MAX    (8u << 20) /* bytes that a slow reader may leave unread */
 
@@ -30,7 +31,9 @@ struct rn_admin_client {
   size_t len;   /* of line */
   uint32_t job; /* its job of node->inspect; 0: none */
   uint32_t writes;
+  uint32_t waited_ms;        /* for work that is under way */
   bool asked;                /* its request has been read */
+  bool overdue;              /* its time for the request is over, but the socket has more bytes */
   bool log;                  /* the first text of a log was sent: no error can follow */
   bool streams;              /* rn_admin_stream was called */
   bool ending;               /* closed when all is written */
@@ -86,8 +89,21 @@ static void end_when_written(struct rn_admin_client *c) {
     close_client(c);
 }
 
+static bool has_input(const struct rn_admin_client *c) {
+  int fd = -1;
+  char byte;
+  return uv_fileno((const uv_handle_t *)&c->pipe, &fd) == 0 &&
+         recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+}
+
 static void on_timeout(uv_timer_t *t) {
   struct rn_admin_client *c = t->data;
+  /* After a pause of this process, timers run before the request is read. */
+  if (!c->asked && !c->overdue && has_input(c)) {
+    c->overdue = true;
+    uv_timer_start(&c->timer, on_timeout, SIGN_OF_LIFE_MS, 0);
+    return;
+  }
   if (c->ending || (!c->log && c->job == 0)) {
     admin_refuse(c);
     return;
@@ -158,6 +174,7 @@ void rn_admin_answer(struct rn_admin_client *c, char *json, size_t len) {
   }
   line[len] = '\n';
   c->ending = true;
+  uv_timer_start(&c->timer, on_timeout, c->streams ? STREAM_END_MS : RN_ADMIN_TIMEOUT_MS, 0);
   say(c, line, len + 1);
 }
 
@@ -184,8 +201,22 @@ void rn_admin_stream(struct rn_admin_client *c, const void *bytes, size_t len) {
 }
 
 void rn_admin_stream_end(struct rn_admin_client *c, yyjson_mut_doc *doc) {
-  uv_timer_start(&c->timer, on_timeout, STREAM_END_MS, 0);
+  c->streams = true;
   rn_admin_answer_doc(c, doc);
+}
+
+/* Work that changes the node cannot be taken back, so its client waits for the result. */
+static void on_under_way(uv_timer_t *t) {
+  struct rn_admin_client *c = t->data;
+  c->waited_ms += SIGN_OF_LIFE_MS;
+  if (c->waited_ms < RN_ADMIN_WORK_MS) {
+    say(c, strdup(" "), 1);
+    return;
+  }
+  rn_secrets_forget(c->admin->node, c);
+  rn_reload_forget(c->admin->node, c);
+  rn_admin_error(c,
+                 "timed out: the request is still under way; the node's log will say how it ends");
 }
 
 size_t rn_admin_backlog(struct rn_admin_client *c) {
@@ -384,6 +415,7 @@ static void respond(struct rn_admin_client *c, size_t line_len) {
   const char *name = yyjson_get_str(yyjson_obj_get(root, "request"));
   const struct rn_admin_request *found = name != NULL ? admin_find(name) : NULL;
   c->admin->node->stats.admin_requests++;
+  uv_timer_start(&c->timer, on_timeout, RN_ADMIN_TIMEOUT_MS, 0);
   if (found != NULL && found->json_of != NULL)
     answer_with(c, found->json_of);
   else if (found != NULL)
@@ -391,6 +423,8 @@ static void respond(struct rn_admin_client *c, size_t line_len) {
   else
     unknown(c, name != NULL);
   yyjson_doc_free(doc);
+  if (!c->ending && !c->streams && c->job == 0)
+    uv_timer_start(&c->timer, on_under_way, SIGN_OF_LIFE_MS, SIGN_OF_LIFE_MS);
 }
 
 /* ---- the socket ---- */

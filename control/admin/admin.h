@@ -5,6 +5,7 @@
  *   {"request": NAME, ...}  -->  {"ok": true, "result": ...} or {"ok": false, "error": "..."}
  *                              and "more": [further lines], if there are any
  *
+ * While a request that changes the node is under way, a blank goes ahead of the answer every 2 s.
  * The answer to qlog has no result: the log follows its line, for the time that was requested.
  *
  *   status, stats, turns
@@ -29,7 +30,8 @@
 
 #define RN_ADMIN_LINE_MAX    4096u
 #define RN_ADMIN_CLIENTS_MAX 16u
-#define RN_ADMIN_TIMEOUT_MS  5000u
+#define RN_ADMIN_TIMEOUT_MS  5000u  /* for the request, an answer of the lcores, and its reading */
+#define RN_ADMIN_WORK_MS     60000u /* for a request that changes the node */
 
 struct rn_admin;
 

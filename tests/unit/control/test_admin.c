@@ -1,5 +1,5 @@
 /* tests/unit/control/test_admin.c: each command of rpcnetctl has a request of the admin socket, and
- * the reverse. Also: how many clients the socket serves at a time. */
+ * the reverse. Also: how many clients the socket serves at a time, and for how long. */
 #include "rn_test.h"
 
 #include <stdio.h>
@@ -62,14 +62,15 @@ static uv_loop_t loop;
 static struct fake_node fake;
 static struct sockaddr_un at = { .sun_family = AF_UNIX };
 
-static void listen_to_clients(void) {
+static int listen_to_clients(void **state) {
+  (void)state;
   struct rn_admin *admin;
   const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   snprintf(at.sun_path + 1, sizeof(at.sun_path) - 1, "rpcnet-test-admin-%d", (int)getpid());
   assert_int_equal(bind(fd, (struct sockaddr *)&at, sizeof(at)), 0);
   fake_node_init(&fake);
   assert_int_equal(uv_loop_init(&loop), 0);
-  assert_int_equal(rn_admin_new(&loop, fd, &fake.node, &admin), RN_OK);
+  return rn_admin_new(&loop, fd, &fake.node, &admin);
 }
 
 static int dial(void) {
@@ -98,7 +99,6 @@ static void serves_again_after_a_crowd(void **state) {
   (void)state;
   int fds[RN_ADMIN_CLIENTS_MAX], more[8];
   char byte;
-  listen_to_clients();
   for (uint32_t round = 0; round < 2; round++) {
     for (size_t i = 0; i < RN_ADMIN_CLIENTS_MAX; i++)
       fds[i] = dial();
@@ -118,11 +118,67 @@ static void serves_again_after_a_crowd(void **state) {
   }
 }
 
+static void expire(uv_handle_t *h, void *arg) {
+  (void)arg;
+  if (h->type == UV_TIMER && uv_is_active(h))
+    ((uv_timer_t *)h)->timer_cb((uv_timer_t *)h);
+}
+
+static int ask_for_a_reload(void) {
+  static const char request[] = "{\"request\": \"reload\"}\n";
+  int parent[2];
+  assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, parent), 0);
+  fake.node.channel = parent[0];
+  fake.node.reload.asked_ns = 0;
+  const int fd = dial();
+  run_loop();
+  assert_int_equal(send(fd, request, sizeof(request) - 1, 0), sizeof(request) - 1);
+  return fd;
+}
+
+static const char *answer_of(int fd) {
+  static char answer[512];
+  run_loop();
+  memset(answer, 0, sizeof(answer));
+  assert_true(recv(fd, answer, sizeof(answer) - 1, 0) > 0);
+  close(fd);
+  return answer;
+}
+
+/* The node pauses before it reads the request, and the reload then outlasts three timers. */
+static void a_slow_reload_is_answered(void **state) {
+  (void)state;
+  const int fd = ask_for_a_reload();
+  for (int i = 0; i < 4; i++) {
+    uv_walk(&loop, expire, NULL);
+    run_loop();
+  }
+  const struct rn_reload_client client = fake.node.reload.client;
+  fake.node.reload.client = (struct rn_reload_client){ 0 };
+  assert_non_null(client.done);
+  client.done(client.arg, NULL, strdup("{}"), 2);
+  assert_string_equal(answer_of(fd), "   {}\n");
+}
+
+static void a_reload_without_end_is_reported(void **state) {
+  (void)state;
+  const int fd = ask_for_a_reload();
+  run_loop();
+  for (int i = 0; i < 30; i++) {
+    assert_non_null(fake.node.reload.client.done);
+    uv_walk(&loop, expire, NULL);
+  }
+  assert_null(fake.node.reload.client.done);
+  assert_non_null(strstr(answer_of(fd), "still under way"));
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(each_command_has_a_request),
     cmocka_unit_test(each_request_has_a_command),
     cmocka_unit_test(serves_again_after_a_crowd),
+    cmocka_unit_test(a_slow_reload_is_answered),
+    cmocka_unit_test(a_reload_without_end_is_reported),
   };
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  return cmocka_run_group_tests(tests, listen_to_clients, NULL);
 }
