@@ -3,6 +3,7 @@
  * A batch is classified first, so that its connections can be prefetched while it is read.
  * Consecutive datagrams with one path and connection ID are a run: they are classified once, and
  * read in one go. */
+#include "quic/quirks/brief.h"
 #include "quic/quirks/contain.h"
 #include "quic/qlog_priv.h"
 #include "quic/quic_priv.h"
@@ -178,6 +179,7 @@ static int read_by_ngtcp2(struct rn_quic_conn *c, const struct rn_dgram *d) {
     qlog_datagram(c, "received", d->len, d->ecn);
   const int err = ngtcp2_conn_read_pkt(c->ng, &np.path, &pi, d->data, d->len, clock_ns(c->q));
   c->steady = false;
+  brief_datagram_read(c, d->len);
   if (c->confirmed && (d->data[0] & 0x80) == 0 && c->ng->cstat.pkt_recv > before) {
     memcpy(c->cid, d->data + 1, RN_CID_BYTES);
     c->cid_known = true;
@@ -221,8 +223,6 @@ size_t conn_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n) {
   struct run r = { .d = d, .count = n };
   if (!contain_run(c, read_guarded, &r))
     conn_abandon(c);
-  if (d->len >= RN_QUIC_MIN_INITIAL) /* its sender has more, and may wait for the ACK */
-    c->brief_ns = 0;
   return r.taken;
 }
 

@@ -43,6 +43,13 @@ int brief_take(ngtcp2_conn *ng, const struct frame *f);
  * ngtcp2 counts it. Returns the number of such packets at which the ACK may wait no longer. */
 size_t brief_ack_threshold(ngtcp2_conn *ng, size_t packet_bytes);
 
+/* Call this after each datagram, also within a run. The sender of a full one has more, and may wait
+ * for the ACK. */
+static inline void brief_datagram_read(struct rn_quic_conn *c, size_t bytes) {
+  if (bytes >= RN_QUIC_MIN_INITIAL)
+    c->brief_ns = 0;
+}
+
 /* If s is brief and has a whole message with FIN queued, makes it a frame in c->frames. False: s
  * has to wait, or ngtcp2 has to send its bytes. */
 bool brief_finish(struct rn_quic_stream *s);

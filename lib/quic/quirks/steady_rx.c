@@ -186,6 +186,7 @@ static inline int note_packet(struct rn_quic_conn *c, const struct rn_dgram *d, 
     if (++acks->rx_npkt >= threshold || (d->ecn & NGTCP2_ECN_MASK) == NGTCP2_ECN_CE)
       ngtcp2_acktr_immediate_ack(acks);
   }
+  brief_datagram_read(c, d->len);
   ng->dcid.current.bytes_recv += d->len;
   ng->cstat.bytes_recv += d->len;
   ng->cstat.pkt_recv++;
