@@ -1,5 +1,6 @@
 """The Python package of a build, and a node of `rpcnetd --dev` for it. For tests and benches."""
 
+import hashlib
 import os
 import signal
 import subprocess
@@ -21,11 +22,21 @@ def use_package(work):
     (site / "rpcnet").mkdir(parents=True)
     built = [path for build in (BUILD, "build/clang") if (path := ROOT / build / "sdk/python/_native.abi3.so").exists()]
     check(built, "sdk/python/_native.abi3.so is not built in build/clang")
-    for path in built[0], *(ROOT / "sdk/python/rpcnet").glob("*.*"):
+    for path in built[0], ROOT / "sdk/python/rpcnet/grpc", *(ROOT / "sdk/python/rpcnet").glob("*.*"):
         (site / "rpcnet" / path.name).symlink_to(path)
     os.environ["PYTHONPATH"] = str(site)
     sys.path.insert(0, str(site))
     return site
+
+
+def other_packages(requirements):
+    """Returns the directory with the packages of a requirements.txt. The first use downloads them."""
+    home = ROOT / "build/python-packages" / f"{sys.implementation.cache_tag}-{hashlib.sha256(requirements.read_bytes()).hexdigest()[:16]}"
+    if not home.exists():
+        run(sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--only-binary=:all:", "--no-compile", "--upgrade", "--target", f"{home}.part",
+            "--requirement", requirements, timeout=900)
+        os.rename(f"{home}.part", home)
+    return home
 
 
 def generate_python(definition, directory, *options):

@@ -10,7 +10,6 @@ numpy, gevent and uvloop to build/python-packages.
 example: tests/system/python_package.py handler_raises ctrl_c
 """
 import faulthandler
-import hashlib
 import importlib
 import inspect
 import os
@@ -23,21 +22,10 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "python")]
 from cases import choose, report  # noqa: E402
 from entry import enter  # noqa: E402
-from nodes import LONG, PATIENCE_S, run  # noqa: E402
-from python_site import ROOT, Program, be_alone, dev_node, generate_python, use_package  # noqa: E402
+from nodes import LONG, PATIENCE_S  # noqa: E402
+from python_site import ROOT, Program, be_alone, dev_node, generate_python, other_packages, use_package  # noqa: E402
 
 SLOW = {"annotations", "example_of_jobs"}
-
-
-def other_packages():
-    """Returns the directory with the packages of requirements.txt."""
-    requirements = HERE / "python/requirements.txt"
-    home = ROOT / "build/python-packages" / f"{sys.implementation.cache_tag}-{hashlib.sha256(requirements.read_bytes()).hexdigest()[:16]}"
-    if not home.exists():
-        run(sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--only-binary=:all:", "--no-compile", "--upgrade", "--target", f"{home}.part",
-            "--requirement", requirements, timeout=900)
-        os.rename(f"{home}.part", home)
-    return home
 
 
 def passes(case, scene):
@@ -47,7 +35,7 @@ def passes(case, scene):
 
 def main():
     enter()
-    packages = other_packages()
+    packages = other_packages(HERE / "python/requirements.txt")
     with tempfile.TemporaryDirectory(dir="/tmp") as work:
         be_alone(work)
         site = use_package(work)

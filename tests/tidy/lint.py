@@ -96,6 +96,16 @@ def flags_of(tree, flags, path):
     return directory, [*words, *(f"-I{tree.root}/{folder}" for folder in ("include", "lib", "sdk", "", "tests"))]
 
 
+def protobuf_flags(tree, o, path):
+    """A source with a .proto file of the same name includes that file's header, which the build does not make."""
+    definition, directory = Path(tree.root, path).with_suffix(".proto"), (o.cache / "lint/protobuf-c" / path).resolve()
+    if not definition.exists():
+        return []
+    directory.mkdir(parents=True, exist_ok=True)
+    tool("protoc", f"-I{definition.parent}", f"--c_out={directory}", definition)
+    return ["-isystem", str(directory)]
+
+
 def check_clang_tidy(tree, o):
     """clang-tidy has nothing to say about new C files"""
     version = tool("clang-tidy", "--version").stdout
@@ -105,7 +115,7 @@ def check_clang_tidy(tree, o):
 
     def lint(path):
         directory, words = flags_of(tree, flags, path)
-        file, words = f"{tree.root}/{path}", [*words, "-w", "-xc", "-D__clang_analyzer__"]
+        file, words = f"{tree.root}/{path}", [*words, *protobuf_flags(tree, o, path), "-w", "-xc", "-D__clang_analyzer__"]
         # The analyzer takes seconds for a file, so a file that has passed is not analysed again.
         options = [directory, *words]
         if passed.holds(path, options):

@@ -13,7 +13,7 @@ and in another program:
     with rpcnet.Client("localhost:8080") as client:
         print(client.call("greet", b"Ada"))
 
-`rpcnet-gen --lang python` makes classes, clients and a server for a typed service.
+`rpcnet-gen --lang python` makes classes, clients and a server for a typed service. `rpcnet.grpc` runs the servicers of grpcio.
 """
 
 from rpcnet._native import VERSION as __version__

@@ -133,6 +133,16 @@ class Items(Generic[T_co]):
         event: Any = asyncio.Event if is_async else threading.Event
         self._readable, self._writable, self._is_async = event(), event(), is_async
 
+    def _cancel(self) -> None:
+        """Ends all reading and sending, and wakes what waits for either."""
+        self._cancelled = True
+        self._readable.set()
+        self._writable.set()
+
+    def _move_to_thread(self) -> None:
+        """For a task that gives its call to a thread, before anything has waited."""
+        self._readable, self._writable, self._is_async = threading.Event(), threading.Event(), False
+
     def _refuse_more(self) -> None:
         """For a method that takes one request, after it has taken that."""
         if self._queue:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import abc
 import asyncio
 import contextlib
 import inspect
@@ -17,6 +18,7 @@ from rpcnet.processes import end_child
 
 if TYPE_CHECKING:
     from rpcnet.places import Places
+    from rpcnet.service import _Attachment
     from rpcnet.table import Method
 
 # A handler with one request may end before the caller's end has come. A surplus item may be on its way then, which has to fail the call.
@@ -68,17 +70,33 @@ def _fail(call: Call, code: Code, text: str, details: bytes = b"") -> None:
     call._fail(code, text.replace("\0", "\ufffd").encode(errors="replace"), details)
 
 
-class Handler:
+class Served(abc.ABC):
+    """What a service knows of a method."""
+
+    name: str
+    streaming: bool
+    idempotent = False
+    description: str | None = None
+    holds_thread: bool
+    """Each call has a thread until it ends, so the method needs places."""
+    pid: int  # the service sets it in each process
+    places: Places | None = None  # the service sets them; None: no limit
+
+    @abc.abstractmethod
+    def begin(self, host: _Attachment, call: Call, data: bytes) -> None:
+        """Gives a new call to a task or a thread. It runs in the event loop. Only a unary call has data."""
+
+
+class Handler(Served):
     """A method and its function."""
 
     def __init__(self, name: str, function: Callable[..., Any], *, takes_stream: bool, gives_stream: bool, idempotent: bool = False,
                  typed: Method | None = None, description: str | None = None) -> None:
         self.name, self.function, self.typed, self.idempotent = name, function, typed, idempotent
         self.description = description
-        self.pid = os.getpid()  # the service sets it in each process
-        self.places: Places | None = None  # the service sets them; None: no limit
         self.takes_stream, self.gives_stream, self.streaming = takes_stream, gives_stream, takes_stream or gives_stream
         self.is_async = _is(inspect.iscoroutinefunction, function) or _is(inspect.isasyncgenfunction, function)
+        self.holds_thread = not self.is_async
         self._count = _arguments(name, function)
         self._encode = (flat if gives_stream else _raw) if typed is None else typed.encode_response
         if idempotent and self.streaming:
@@ -96,6 +114,19 @@ class Handler:
 
     def _invoke(self, request: Any, call: Call) -> Any:
         return self.function(request) if self._count == 1 else self.function(request, call) if self._count == 2 else self.function()
+
+    def begin(self, host: _Attachment, call: Call, data: bytes) -> None:
+        if not self.streaming:
+            if self.is_async:
+                call._task = host.loop.create_task(self.answer_async(call, data))
+            else:
+                host.pool_of(self.places).submit(self.answer, call, data)
+            return
+        items = call._items = Items(call, self.decode, self.is_async)
+        if self.is_async:
+            call._task = host.loop.create_task(self.stream_async(call, items))
+        else:
+            host.pool_of(self.places).submit(self.stream, call, items)
 
     # ---- unary calls ----
 

@@ -11,12 +11,12 @@ import math
 import os
 import signal
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Self, TypeVar, overload
 
 from rpcnet import _native, errors, options, signals
-from rpcnet.call import Call, Items, log
-from rpcnet.handlers import Handler, is_generator
+from rpcnet.call import Call, log
+from rpcnet.handlers import Handler, Served, is_generator
 from rpcnet.places import MOST, Concurrency, Places, places_of
 from rpcnet.pool import Pool
 from rpcnet.processes import Supervisor, end_with
@@ -45,12 +45,15 @@ os.register_at_fork(after_in_child=_after_fork)
 class _Attachment:
     """A service while it is attached to the node. It belongs to one event loop."""
 
-    def __init__(self, app: _native.App, events: list[Any], handlers: dict[str, Handler]) -> None:
+    def __init__(self, app: _native.App, events: list[Any], handlers: dict[str, Served]) -> None:
         self.app, self._events, self._handlers = app, events, handlers
         self._pools: dict[Places, Pool] = {}
         self.loop, self._fd, self._trouble = asyncio.get_running_loop(), app.fd(), ""
         self._cancelled: set[asyncio.Task[None]] = set()
         self._drained = asyncio.Event()
+        self._until_s = math.inf  # of the drain
+        self._limit: tuple[float, str] | None = None
+        self._timeout: asyncio.Timeout | None = None
         self.loop.add_reader(self._fd, self._process)
         _APPS.add(app)
 
@@ -69,7 +72,7 @@ class _Attachment:
         self._events.clear()
         for call, event, data in events:
             if event <= _OPEN:
-                self._begin(call, data)
+                self._handlers[call._method()].begin(self, call, data)
             elif event == _CANCEL:
                 self._cancel(call)
             elif (items := call._items) is not None:
@@ -78,31 +81,14 @@ class _Attachment:
                 items._ended |= event == _END
                 (items._writable if event == _WRITABLE else items._readable).set()
 
-    def _pool_of(self, handler: Handler) -> Pool:
-        places = handler.places
+    def pool_of(self, places: Places | None) -> Pool:
         assert places is not None  # each handler with `def` has some
         return self._pools.get(places) or self._pools.setdefault(places, Pool(places.count))
 
-    def _begin(self, call: Call, data: bytes) -> None:
-        handler = self._handlers[call._method()]
-        if not handler.streaming:
-            if handler.is_async:
-                call._task = self.loop.create_task(handler.answer_async(call, data))
-            else:
-                self._pool_of(handler).submit(handler.answer, call, data)
-            return
-        items = call._items = Items(call, handler.decode, handler.is_async)
-        if handler.is_async:
-            call._task = self.loop.create_task(handler.stream_async(call, items))
-        else:
-            self._pool_of(handler).submit(handler.stream, call, items)
-
     def _cancel(self, call: Call) -> None:
-        call._tell()
         if (items := call._items) is not None:
-            items._cancelled = True
-            items._readable.set()
-            items._writable.set()
+            items._cancel()  # first: a function of on_cancel may need a lock that a waiting thread holds
+        call._tell()
         if (task := call._task) is None:
             for pool in self._pools.values():
                 pool.withdraw(call)
@@ -122,21 +108,31 @@ class _Attachment:
         while any(pool.is_busy() for pool in self._pools.values()):
             await asyncio.sleep(_THREADS_POLL_S)
 
-    async def close(self, drain_s: float) -> bool:
+    def limit_drain(self, drain_s: float, setting: str | None) -> None:
+        """The drain ends in that time from now, unless it has to end sooner. If that cancels calls, the log names the setting, unless it is None."""
+        if (until_s := self.loop.time() + drain_s) < self._until_s:
+            self._until_s, self._limit = until_s, None if setting is None else (drain_s, setting)
+        if self._timeout is not None and not self._timeout.expired():
+            self._timeout.reschedule(self._until_s)
+
+    async def close(self, drain_s: float, setting: str | None) -> bool:
         """Returns whether all calls were finished in time."""
         self.app.stop()
         try:
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(self._handlers_end(), drain_s)
+                async with asyncio.timeout(None) as self._timeout:
+                    self.limit_drain(drain_s, setting)
+                    await self._handlers_end()
         finally:
+            self._timeout = None
             self.loop.remove_reader(self._fd)
             _APPS.discard(self.app)
             self.app.close()
             self._dispatch()
             for pool in self._pools.values():
                 pool.close()
-        if not self._drained.is_set():
-            log.error("the service ends with calls in progress: they took longer than %g s, which rpcnet.Service(drain=...) sets", drain_s)
+        if self._limit is not None and not self._drained.is_set():
+            log.error("the service ends with calls in progress: they took longer than %g s, which %s sets", *self._limit)
         if self._cancelled:
             await asyncio.wait(self._cancelled, timeout=_CLEAN_UP_S)
         return self._drained.is_set()
@@ -169,7 +165,7 @@ class Service:
         self._socket = None if socket is None else os.fspath(socket)
         self._places, self._thread_places = places_of(concurrency), Places(math.ceil(min(threads, MOST)))
         self._calls, self._drain_s, self._wait_s = options.count("calls", calls), drain, wait
-        self._handlers: dict[str, Handler] = {}
+        self._handlers: dict[str, Served] = {}
         self._hooks: collections.deque[Callable[[], object]] = collections.deque()  # those of on_start that have not run
         self._attachment: _Attachment | None = None
         self._stopped = asyncio.Event()
@@ -178,16 +174,16 @@ class Service:
 
     # ---- methods ----
 
-    def _add(self, handler: Handler, places: Places | None) -> None:
+    def _add(self, handler: Served, places: Places | None) -> None:
         if handler.name in self._handlers:
             raise ValueError(f"the service has the method {handler.name} already")
-        handler.places = places or (None if handler.is_async else self._thread_places)
+        handler.places = places or (self._thread_places if handler.holds_thread else None)
         if self._attachment is not None:
             self._announce(self._attachment.app, handler)
         self._handlers[handler.name] = handler
 
     @staticmethod
-    def _announce(app: _native.App, handler: Handler) -> None:
+    def _announce(app: _native.App, handler: Served) -> None:
         handler.pid = os.getpid()
         pattern = handler.name + "*" if handler.name.endswith("*") else handler.name  # the library takes a last `*` for a wildcard
         if (places := handler.places) is not None and not app.concurrency(pattern, places.count, places._group):
@@ -244,6 +240,18 @@ class Service:
         places = {name: places_of(concurrency.get(name)) or self._places for name in served}
         for handler in handlers:
             self._add(handler, places[handler.typed.attribute] if handler.typed is not None else None)  # the describer takes no place
+
+    def add_generic_rpc_handlers(self, generic_rpc_handlers: Iterable[Any]) -> None:
+        """Serves the methods of a servicer of grpcio. Its generated function `add_..._to_server` calls this."""
+        from rpcnet.grpc import methods  # it needs grpcio
+
+        methods.add(self, methods.of_generic(generic_rpc_handlers))
+
+    def add_registered_method_handlers(self, service_name: str, method_handlers: Mapping[str, Any]) -> None:
+        """The code of later releases of grpcio calls this too, with the same methods."""
+        from rpcnet.grpc import methods
+
+        methods.add(self, methods.of_registered(service_name, method_handlers))
 
     # ---- serving ----
 
@@ -303,7 +311,7 @@ class Service:
         """Takes no new calls, waits for those in progress, and leaves the node. False: some were cancelled after `drain` seconds."""
         attachment, self._attachment = self._attachment, None
         self._stopped.set()
-        return attachment is None or await attachment.close(self._drain_s)
+        return attachment is None or await attachment.close(self._drain_s, "rpcnet.Service(drain=...)")
 
     def stop(self) -> None:
         """Makes `serve` and `run` return, after the calls in progress. Any thread may use it."""

@@ -43,11 +43,11 @@ def pass_over(number: signal.Signals) -> None:
 
 @contextlib.contextmanager
 def handled(numbers: tuple[signal.Signals, ...], function: Callable[[], object]) -> Iterator[None]:
-    """Calls the function for each of these signals, also if a handler blocks the loop. The same signal a second time ends the process.
+    """Calls the function for each of these signals, also if a handler blocks the running loop. The same signal a second time ends the process.
 
     It leaves ignored signals alone, and does nothing outside the main thread.
     """
-    loop, is_main = asyncio.get_running_loop(), threading.current_thread() is threading.main_thread()
+    loop, is_main = asyncio._get_running_loop(), threading.current_thread() is threading.main_thread()
     before = {number: signal.getsignal(number) for number in numbers if is_main and signal.getsignal(number) not in (signal.SIG_IGN, None)}
 
     def on_signal(number: int, _: object) -> None:
@@ -56,12 +56,14 @@ def handled(numbers: tuple[signal.Signals, ...], function: Callable[[], object])
 
     _taken.update(before)
     for number in before:
-        loop.add_signal_handler(number, lambda: None)  # wakes the loop if another thread gets the signal
+        if loop is not None:
+            loop.add_signal_handler(number, lambda: None)  # wakes the loop if another thread gets the signal
         signal.signal(number, on_signal)
     try:
         yield
     finally:
         for number, handler in before.items():
-            loop.remove_signal_handler(number)
+            if loop is not None:
+                loop.remove_signal_handler(number)
             signal.signal(number, handler)
         _taken.difference_update(before)
