@@ -34,6 +34,21 @@ def a_busy_director_finds_the_other_lcore(world):
 
 
 @case
+def no_lcore_gets_two_connections_when_others_are_out_of_reach(world):
+    """Four ports reach at most four of the eight lcores."""
+    director = world.add("director", cluster={"enabled": True}, port={"dial_ports": 4},
+                         director={"enabled": True, "routes": [{"method": "sleep", "tags": {"role": "worker"}}]})
+    world.add("worker", cluster={"enabled": True, "tags": {"role": "worker"}, "seeds": [director.addr]}, lcores={"count": 8})
+    world.start()
+    until(lambda: director.total("pool", "conns_ready") == 1, PATIENCE_S, "the director has a connection")
+    options = ["--method", "sleep", "--outstanding", 100, "--duration", 2, "--quiet"]
+    world.place().run(f"{BUILD}/tools/bench/rpcnet-bench", "throughput", director.addr, *options)
+    director.await_counters()
+    conns = director.total("pool", "conns_ready")
+    check(conns <= 4, f"{conns} connections from 4 ports")
+
+
+@case
 def each_of_32_lcores_has_a_dial_port(world):
     """A hash over 64 ports would leave about four lcores without one, for each worker."""
     director = world.add("director", cluster={"enabled": True}, lcores={"count": 32},

@@ -5,6 +5,8 @@
 #include "util/err.h"
 #include "util/hash.h"
 
+#include <string.h>
+
 #define PLACES 4096u /* a power of two */
 /* Ports probed at a time. That many datagrams can wait for the MAC address of a neighbour. */
 #define BATCH 8u
@@ -27,6 +29,8 @@ struct place {
   bool asking;       /* rn_dial_port has not returned a port yet */
   bool was_heard;    /* at any time, at an own port */
   struct rn_dial_lcores lcores;
+  /* By the number of a connection: 1 + the lcore of our part that it took last; 0: none. */
+  uint8_t taken[RN_DIAL_PORTS_MAX];
 };
 
 struct rn_dial_port {
@@ -106,10 +110,48 @@ static struct place *place_of(struct rn_dial_port *d, const struct rn_addr *remo
   return &d->places[place_idx(d, remote)];
 }
 
+/* Our lcores divide those of the peer among them, into parts of this many successive ones. */
+static uint32_t part_count(const struct rn_dial_port *d, const struct place *p) {
+  const uint32_t ours = d->cfg.lcore_count;
+  return ours != 0 ? (p->lcores.count + ours - 1) / ours : 1;
+}
+
+static bool is_reached(const struct place *p, uint32_t turn) {
+  return ports_to(p->good, &p->lcores, turn % p->lcores.count) != 0;
+}
+
 uint32_t rn_dial_port_spread(const struct rn_dial_port *d, const struct rn_addr *remote) {
   const struct place *p = &d->places[place_idx(d, remote)];
-  const uint32_t ours = d->cfg.lcore_count;
-  return ours != 0 && rn_addr_eq(&p->path.remote, remote) ? (p->lcores.count + ours - 1) / ours : 1;
+  if (!rn_addr_eq(&p->path.remote, remote))
+    return 1;
+  const uint32_t part = part_count(d, p);
+  if (p->next < count_of(p->ports)) /* the next dial probes the other ports */
+    return part;
+  uint32_t reached = 0;
+  for (uint32_t i = 0; i < part; i++)
+    reached += is_reached(p, d->cfg.lcore_idx * part + i);
+  return reached > 0 ? reached : 1;
+}
+
+/* The turn of rn_dial_port_choose for a connection. The first connections take the lcores of our
+ * part that no other one has taken, and those within reach before the rest. */
+static uint32_t turn_of(const struct rn_dial_port *d, const struct place *p, uint32_t nth) {
+  const uint32_t part = part_count(d, p), first = d->cfg.lcore_idx * part;
+  uint32_t turn = first + nth;
+  uint64_t taken = 0;
+  if (nth >= part)
+    return turn;
+  for (uint32_t i = 0; i < part; i++)
+    taken |= i != nth && p->taken[i] != 0 ? UINT64_C(1) << (p->taken[i] - 1) : 0;
+  for (uint32_t i = 0; i < part; i++) {
+    const uint32_t next = first + (nth + i) % part;
+    if ((taken >> next % p->lcores.count & 1) != 0)
+      continue;
+    turn = next;
+    if (is_reached(p, turn))
+      break;
+  }
+  return turn;
 }
 
 static struct rn_path without_port(const struct rn_path *path) {
@@ -145,6 +187,20 @@ static uint64_t maybe_good(const struct rn_dial_port *d, const struct rn_path *p
   return good != 0 ? good : d->cfg.ports;
 }
 
+/* Forgets the answers, so that the ports are probed. The connections to the same peer remain. */
+static void begin_asking(const struct rn_dial_port *d, struct place *p, const struct rn_path *of,
+                         uint64_t now_ns) {
+  const struct place before = rn_path_eq(&p->path, of) ? *p : (struct place){ 0 };
+  *p = (struct place){ .path = *of,
+                       .ports = maybe_good(d, of),
+                       .begun_ns = now_ns,
+                       .closed = before.ports == 0 ? before.closed : 0,
+                       .asking = true,
+                       .was_heard = before.was_heard,
+                       .lcores.count = 1 };
+  memcpy(p->taken, before.taken, sizeof(p->taken));
+}
+
 /* The ports to choose from if the peer has answered no probe. */
 static uint64_t unheard_ports(const struct rn_dial_port *d, const struct place *p) {
   if (d->cfg.own_ports == 0)
@@ -168,16 +224,9 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
   if (!same && p->asking && now_ns - p->asked_ns < SILENT_NS)
     return RN_ERR_AGAIN; /* another peer is using the place, but not for long */
   if (!same || p->ports == 0 || (!p->asking && now_ns - p->begun_ns >= FRESH_NS))
-    *p = (struct place){ .path = of,
-                         .ports = maybe_good(d, &of),
-                         .begun_ns = now_ns,
-                         .closed = same && p->ports == 0 ? p->closed : 0,
-                         .asking = true,
-                         .was_heard = same && p->was_heard,
-                         .lcores.count = 1 };
-  const uint32_t count = count_of(p->ports);
-  const uint32_t turn = d->cfg.lcore_idx * rn_dial_port_spread(d, &path->remote) + nth;
-  const bool known = ports_to(p->good, &p->lcores, turn % p->lcores.count) != 0;
+    begin_asking(d, p, &of, now_ns);
+  const uint32_t count = count_of(p->ports), turn = turn_of(d, p, nth);
+  const bool known = is_reached(p, turn);
   if (p->next < count && !(known && urgent)) {
     ask_some(d, p, now_ns);
     return RN_ERR_AGAIN;
@@ -188,6 +237,8 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
     return RN_ERR_AGAIN;
   if (p->good != 0) {
     p->asking = false;
+    if (nth < RN_DIAL_PORTS_MAX)
+      p->taken[nth] = known && nth < part_count(d, p) ? (uint8_t)(1 + turn % p->lcores.count) : 0;
     const uint32_t later = turn + (uint32_t)p->closed * p->lcores.count; /* the same lcore */
     return dial_port_take(d, rn_dial_port_choose(p->good, &p->lcores, later), path);
   }

@@ -54,7 +54,7 @@ size_t rn_dial_port_footprint(void);
 int rn_dial_port_init(void *mem, const struct rn_dial_port_config *cfg, struct rn_dial_port **out);
 
 /* Sets path->local.port for a connection to path->remote. nth: number of the connection among those
- * to this peer, from 0. Connections with successive numbers reach successive lcores of the peer.
+ * to this peer, from 0. Connections with successive numbers reach different lcores of the peer.
  * urgent: calls wait for the connection. RN_OK, or RN_ERR_AGAIN: the port is not known yet. While
  * its intended lcore has not answered, the connection waits 1 s (20 ms if urgent) and then takes
  * another good port. If no port is known to be good, it waits 100 ms and then takes any port that
@@ -64,7 +64,9 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
                  struct rn_path *path);
 
 /* How many connections to the peer this lcore needs, so that the node's lcores together reach all
- * lcores of the peer. 1 if the peer's lcores are not known. */
+ * lcores of the peer. An lcore that no good port reaches does not count: its connection would
+ * double the calls of another lcore. A late answer can raise the number. 1 if the peer's lcores are
+ * not known. */
 uint32_t rn_dial_port_spread(const struct rn_dial_port *d, const struct rn_addr *remote);
 
 /* Call when a connection to this peer has ended, or its dial has failed. The next dial takes the

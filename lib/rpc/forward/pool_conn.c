@@ -293,11 +293,15 @@ void rn_pool_conn_ready(struct rn_pool *p, struct rn_quic_conn *c) {
     link_give_up(l, RN_ERR_LIMIT);
 }
 
+static void ask_spread(const struct rn_pool *p, struct pool_peer *peer) {
+  peer->spread = p->spread != NULL ? p->spread(p->ctx, &peer->addr) : 1;
+}
+
 void link_is_ready(struct pool_link *l) {
   struct rn_pool *p = l->pool;
   struct pool_peer *peer = l->peer;
   link_set_state(l, LINK_EV_READY);
-  peer->spread = p->spread != NULL ? p->spread(p->ctx, &peer->addr) : 1;
+  ask_spread(p, peer);
   peer->dialling--;
   p->stats.conns_dialling--;
   p->stats.conns_ready++;
@@ -391,6 +395,8 @@ static void look_at(struct rn_pool *p, struct pool_link *l) {
   }
   if (l->streams == 0)
     link_rest(l);
+  else
+    ask_spread(p, peer); /* an lcore of the peer may have answered late */
   if (l->streams > 0 || cfg->idle_timeout_ns == 0 ||
       pool_now(p) - l->used_ns >= cfg->idle_timeout_ns)
     l->used_ns = pool_now(p); /* in use, or kept warm: check again a timeout later */

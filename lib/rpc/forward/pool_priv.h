@@ -47,7 +47,7 @@ struct pool_peer {
   struct pool_link *last; /* connection that the turn at last_ns used; NULL: none, or it is gone */
   uint64_t last_ns;
   uint32_t link_count, dialling, warm, failures;
-  uint32_t spread;     /* what rn_pool.spread said when a connection last became ready */
+  uint32_t spread;     /* what rn_pool.spread said last */
   uint32_t warm_round; /* rn_pool.warm_round when it was last named */
   bool more : 1;       /* one more connection is wanted */
   bool busy : 1;       /* its waiters are being called: it must stay */

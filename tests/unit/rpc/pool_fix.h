@@ -34,6 +34,7 @@ struct world {
   uint32_t again;
   bool urgent;                /* the last dial was urgent */
   uint32_t numbers[8], dials; /* of the connections that were dialled */
+  uint32_t spread;
 };
 
 static struct world *w;
@@ -81,6 +82,11 @@ static int local_addr(void *ctx, const struct rn_addr *peer, uint32_t nth, bool 
   return w->local_err;
 }
 
+static uint32_t spread_of(void *ctx, const struct rn_addr *peer) {
+  (void)ctx, (void)peer;
+  return w->spread;
+}
+
 static bool pool_check(void *ctx) { return (void)ctx, rn_pool_check(w->pool) == RN_OK; }
 
 static void start_server(unsigned int i) {
@@ -122,6 +128,7 @@ static int setup(void **state) {
                 .backoff_most_ns = 1000 * MS },
     .quic = w->node.q,
     .local = local_addr,
+    .spread = spread_of,
   };
   fill_key(w->params.hash_key);
   w->mem_bytes = rn_pool_footprint(&w->params.limits);

@@ -210,6 +210,65 @@ static void the_lcores_of_a_node_together_reach_all_of_a_peer(void **state) {
   own_lcores = 0;
 }
 
+/* The peer has eight lcores. Those in `lcores` answer the probes that reach them. */
+static void answer_of_eight(uint32_t lcores) {
+  for (uint32_t i = 0; i < w.asks; i++) {
+    const uint8_t idx = w.asked[i].local.port % 8;
+    if ((lcores >> idx & 1) != 0)
+      rn_dial_port_heard(w.d, &w.asked[i], (struct rn_vneg_lcore){ idx, 8 });
+  }
+}
+
+/* The lcore of those eight that a connection reaches, as a bit. It waits only for its probes. */
+static uint32_t reached_by(uint32_t nth, uint32_t lcores) {
+  uint16_t port;
+  for (int waits = 0; dial(&peer, nth, &port) != RN_OK; waits++) {
+    assert_in_range(waits, 0, 1);
+    answer_of_eight(lcores);
+  }
+  return 1u << port % 8;
+}
+
+/* A second connection to an lcore would give that lcore twice the calls of the others. */
+static void each_lcore_within_reach_gets_one_connection(void **state) {
+  (void)state;
+  for (own_lcores = 1; own_lcores <= 2; own_lcores++) {
+    const uint32_t ours = own_lcores == 1 ? 0xff : 0xf0;
+    for (uint32_t lcores = 0x10; lcores <= 0xff; lcores++) {
+      uint32_t reached = 0, nth = 0;
+      start(0xffff, own_lcores - 1);
+      for (; nth < rn_dial_port_spread(w.d, &peer); nth++)
+        reached |= reached_by(nth, lcores);
+      assert_int_equal(reached, lcores & ours);
+      assert_int_equal(nth, __builtin_popcount(reached));
+      test_free(w.d);
+    }
+  }
+  own_lcores = 0;
+}
+
+static void a_later_connection_takes_the_lcore_that_has_none(void **state) {
+  (void)state;
+  uint32_t reached[7];
+  own_lcores = 1;
+  start(0xffff, 0);
+  for (uint32_t nth = 0; nth < 6; nth++)
+    reached[nth] = reached_by(nth, 0xee);
+  assert_int_equal(rn_dial_port_spread(w.d, &peer), 6);
+  answer_of_eight(0xef); /* lcore 0 was only late */
+  assert_int_equal(rn_dial_port_spread(w.d, &peer), 7);
+  reached[6] = reached_by(6, 0xef);
+  assert_int_equal(reached[6], 1);
+  for (uint32_t nth = 0; nth < 7; nth++) { /* each is lost, when the probes have grown old */
+    rn_dial_port_closed(w.d, &peer);
+    w.now_ns += 60000 * MS;
+    w.asks = 0;
+    assert_int_equal(reached_by(nth, 0xef), reached[nth]);
+  }
+  own_lcores = 0;
+  test_free(w.d);
+}
+
 /* It can happen that no port reaches one of the peer's lcores. The connection meant for that lcore
  * then goes to another lcore: after a second, or after 20 ms if calls wait for it. */
 static void an_lcore_that_no_port_reaches_is_not_waited_for_long(void **state) {
@@ -411,6 +470,8 @@ int main(void) {
     cmocka_unit_test(a_late_answer_counts),
     cmocka_unit_test(an_lcore_of_the_peer_that_answers_late_gets_its_connection),
     cmocka_unit_test(the_lcores_of_a_node_together_reach_all_of_a_peer),
+    cmocka_unit_test(each_lcore_within_reach_gets_one_connection),
+    cmocka_unit_test(a_later_connection_takes_the_lcore_that_has_none),
     cmocka_unit_test(an_lcore_that_no_port_reaches_is_not_waited_for_long),
     cmocka_unit_test(an_urgent_connection_takes_the_first_port_that_will_do),
     cmocka_unit_test(unexpected_answers_are_ignored),

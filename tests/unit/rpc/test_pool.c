@@ -37,6 +37,25 @@ static void busy_connection_gets_a_second_beside_it(void **state) {
   run_ms(100);
 }
 
+static void an_lcore_of_the_peer_that_is_found_late_gets_a_connection(void **state) {
+  (void)state;
+  w->servers[0].params.config.max_streams_bidi = CALLERS;
+  assert_int_equal(rn_quic_configure(w->servers[0].q, &w->servers[0].params.config), RN_OK);
+  w->params.config.streams_per_conn = CALLERS;
+  configure();
+  unsigned int calls = 0;
+  for (w->spread = 1; w->spread <= 2; w->spread++) {
+    for (unsigned int i = 0; i < 12; i++) {
+      get(calls++, 0);
+      run_ms(100);
+    }
+    assert_int_equal(stats()->dials, w->spread);
+  }
+  while (calls > 0)
+    finish(--calls);
+  run_ms(100);
+}
+
 /* Calls on one connection can share datagrams. */
 static void calls_of_one_turn_share_a_connection(void **state) {
   (void)state;
@@ -489,6 +508,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(first_caller_waits_for_the_dial_others_find_it),
     CASE(busy_connection_gets_a_second_beside_it),
+    CASE(an_lcore_of_the_peer_that_is_found_late_gets_a_connection),
     CASE(calls_of_one_turn_share_a_connection),
     CASE(a_new_connection_gets_the_number_of_the_lost_one),
     CASE(callers_wait_for_streams_of_the_peer),
