@@ -249,6 +249,15 @@ struct rpcnet_client_options {
   /* The congestion controller for what this client sends: "cubic", "newreno" or "bbr". For the
    * answers, the node's quic.congestion_control chooses. Default: "cubic" */
   const char *congestion;
+
+  /* Milliseconds that calls wait while there is no connection, 100 to 86,400,000. Then all that
+   * wait end with RPCNET_ANSWER_UNREACHED. Default: as long as their time allows */
+  uint32_t connect_ms;
+
+  /* The bytes that a stream queues in each direction, 32,768 to 1,048,576. Its window begins at
+   * twice that, and grows to 16 times that. Less saves memory with many streams, and slows each of
+   * them on a long link. Default: 1,048,576 */
+  uint32_t stream_bytes;
 };
 
 /* Makes a client for one server: "NAME:PORT", "ADDRESS:PORT" or "[IPV6]:PORT". Without a port it is
@@ -296,6 +305,18 @@ struct rpcnet_answer *rpcnet_client_call(struct rpcnet_client *cl, const char *m
 
 struct rpcnet_choice; /* rpcnet/cluster.h */
 
+/* The client of a proxy. A node believes it if the proxy's certificate is in rpc.trusted_directors.
+ * The node's access rules, rates and records then see this client as the caller. */
+struct rpcnet_origin {
+  uint8_t address[16]; /* in network order; IPv4 takes the first 4 bytes */
+  uint16_t port;
+  uint8_t family; /* 4 or 6 */
+  /* The names of its verified certificate, such as "dns:a.example.org", each with a NUL behind it.
+   * 328 bytes at most; 0: it has no certificate. */
+  const char *names;
+  size_t names_len;
+};
+
 /* Options for one call or stream. A field that is 0 or NULL has its default. All of it is copied.
  * If an option is wrong, the answer is RPCNET_ANSWER_MISUSE, and its text names the option. */
 struct rpcnet_call_options {
@@ -328,6 +349,9 @@ struct rpcnet_call_options {
 
   /* For a client of a cluster: where the call may go. Default: to any worker */
   const struct rpcnet_choice *choice;
+
+  /* For a proxy: the client for which it makes this call. Default: none */
+  const struct rpcnet_origin *origin;
 };
 
 /* rpcnet_client_call with options, which may be NULL. */
@@ -435,6 +459,10 @@ int rpcnet_stream_end(struct rpcnet_stream *s);
  * rpcnet_stream_open_with and the server has sent a better one. A good item may have any bytes,
  * also none or that text. Only the Rust crate and release 0.1.0 cannot tell the two apart. */
 struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_ms);
+
+/* Returns about how many bytes of memory the stream holds for items that the user has not taken, or
+ * that the server has not. The number is up to date when `ready` is called. */
+size_t rpcnet_stream_memory(struct rpcnet_stream *s);
 
 /* Frees the stream, and gives up the call if it is not over. `ready` is not called after this has
  * returned. Each stream has to be closed, before or after its client. s may be NULL. */

@@ -127,6 +127,9 @@ uint64_t rn_rpc_client_acked(const struct rn_rpc_client_call *call);
  * more window and then has to wait. May be called from within `item`. A paused call outlives its
  * stream and its connection, until it is resumed or cancelled. */
 void rn_rpc_client_pause(struct rn_rpc_client_call *call);
+/* Streaming: the memory for bytes that are not delivered yet. pauses: counts what the peer may
+ * still send in a pause. */
+size_t rn_rpc_client_memory(const struct rn_rpc_client_call *call, bool pauses);
 /* While paused: tells the peer that the reader is making progress with the items that it has, so
  * that the peer does not give the call up. Call it a few times a second at most. */
 void rn_rpc_client_nudge(struct rn_rpc_client_call *call);

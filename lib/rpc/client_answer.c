@@ -166,11 +166,19 @@ static int gather(struct rn_rpc_client_call *c, const uint8_t *data, size_t len)
   return RN_OK;
 }
 
+static size_t window_of(const struct rn_rpc_client_call *c) {
+  return c->s != NULL ? rn_quic_stream_window(c->s).first + c->widened : 0;
+}
+
+size_t rn_rpc_client_memory(const struct rn_rpc_client_call *call, bool pauses) {
+  return rn_most(call->body_cap, pauses ? window_of(call) : 0);
+}
+
 /* Drops the first `used` bytes of a stream's buffer. Gives back a block that only an earlier item,
  * or a window that has shrunk since, has needed. */
 static void drop_front(struct rn_rpc_client_call *c, size_t used) {
   const size_t rest = c->body_len - used;
-  const size_t needed = rn_most(rest + c->need, RN_RPC_CLIENT_FIRST_WINDOW + c->widened);
+  const size_t needed = rn_most(rest + c->need, window_of(c));
   size_t cap = 0;
   uint8_t *smaller = c->body_cap / 2 > needed ? rn_buddy_alloc(c->v->bodies, rest + 1, &cap) : NULL;
   memmove(smaller != NULL ? smaller : c->body, c->body + used, rest);

@@ -111,7 +111,8 @@ struct rpcnet_client {
   struct rn_client *io; /* NULL: the client has an error */
   struct rn_udp *udp;   /* io closes it */
   struct rn_dial_env dial;
-  struct rn_peer server; /* of a cluster: its directors */
+  struct rn_peer server;    /* of a cluster: its directors */
+  struct rn_timer patience; /* the option connect_ms */
   struct rn_directors directors;
   struct rn_servers servers; /* a part of it is guarded by lock */
   struct rn_budget budget;
@@ -218,5 +219,7 @@ void rn_turn_take_last(struct rpcnet_client *cl);
 void rn_turn_visit(struct rpcnet_client *cl, uint32_t linger_ms);
 /* rn_turn_visit, unless the client has just run and has no news, or was never connected. */
 void rn_turn_keep_up(struct rpcnet_client *cl);
+/* The function of rpcnet_client.patience. */
+void rn_turn_on_impatient(struct rn_timer *t);
 /* The client's own thread; without the lock. */
 void *rn_turn_thread(void *cl);

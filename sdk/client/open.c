@@ -26,6 +26,7 @@
 #define GROUPS_BYTES   256u
 #define CALLS_SPARE    64u
 #define ENVELOPE       1024u /* bytes of an answer around its result */
+#define STREAM_BYTES   (1u << 20)
 #define TICKET_WAIT_NS UINT64_C(1000000000)
 
 bool rn_library_fail(struct rpcnet_client *cl, const char *format, ...) {
@@ -76,6 +77,8 @@ static bool take_options(struct rpcnet_client *cl, const struct rpcnet_client_op
   ok &= take_number(cl, "spin_us", &o->spin_us, 1, 1000000, 20);
   ok &= take_number(cl, "silence_ms", &o->silence_ms, 100, 20000, 0);
   ok &= take_number(cl, "directors", &o->directors, 0, RPCNET_DIRECTORS_ALL, 0);
+  ok &= take_number(cl, "connect_ms", &o->connect_ms, 100, 86400000, 0);
+  ok &= take_number(cl, "stream_bytes", &o->stream_bytes, 32768, STREAM_BYTES, STREAM_BYTES);
   if ((o->cert == NULL) != (o->key == NULL))
     return rn_library_fail(cl, "the options cert and key belong together: one of them is missing");
   return ok && known;
@@ -227,8 +230,8 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, bool is_clu
   cfg.conns = CONNS + (is_cluster ? RN_CLUSTER_CLIENT_CONNS : 0);
   cfg.calls = cl->options.calls + CALLS_SPARE + (is_cluster ? RN_LINES_CLAIMS : 0);
   cfg.max_body_bytes = cl->options.max_bytes + ENVELOPE;
-  cfg.first_stream_window = RN_RPC_CLIENT_FIRST_WINDOW;
-  cfg.stream_window = RN_RPC_CLIENT_WINDOW;
+  cfg.first_stream_window = RN_RPC_CLIENT_FIRST_WINDOW / STREAM_BYTES * cl->options.stream_bytes;
+  cfg.stream_window = RN_RPC_CLIENT_WINDOW / STREAM_BYTES * cl->options.stream_bytes;
   cfg.huge_pages = false;
   cfg.resume = true;
   cfg.offer_blocks = true;
@@ -313,6 +316,7 @@ struct rpcnet_client *rn_library_open(const char *server,
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
     rn_list_init(lists[i]);
   cl->epoll = cl->timer = cl->bell = -1;
+  rn_timer_init(&cl->patience, rn_turn_on_impatient);
   (void)rn_budget_init(&cl->budget, &(struct rn_budget_config){
                                         .percent = 20, .reserve = 100, .window_ns = 10000000000u });
   if (rn_sys_event(&cl->bell) != RN_OK)

@@ -2,8 +2,8 @@
  *
  *   rpcnet_stream_send --out--> driver --rpc--> server --rpc--> driver --in--> rpcnet_stream_next
  *
- * Each queue holds up to KEEP_BYTES, or one longer item. When `out` is full its writer waits. When
- * `in` is full the driver takes no more items, and QUIC's flow control makes the server wait.
+ * Each queue holds up to stream_bytes, or one longer item. When `out` is full its writer waits.
+ * When `in` is full the driver takes no more items, and QUIC's flow control makes the server wait.
  *
  * An item that failed is held back for a moment. If the end follows, the stream has failed, and the
  * user gets only that error.
@@ -243,8 +243,9 @@ static void take_item(struct rpcnet_stream *s, struct rn_rpc_client_call *rpc, c
   release_held(s);
   if (!s->failed)
     queue_put(&s->in, p);
-  const bool paused = news && s->in.bytes >= KEEP_BYTES;
+  const bool paused = news && s->in.bytes >= keep_bytes(s);
   s->paused = paused;
+  s->beside_bytes = s->kept.bytes + rn_rpc_client_memory(rpc, paused);
   if (news)
     wake(s->reader);
   pthread_mutex_unlock(&s->cl->lock);
@@ -290,7 +291,7 @@ static bool may_get_other_servers(const struct rpcnet_stream *s) {
 /* Whether an item of len bytes is one too many to keep. The send buffers bound what is kept while
  * the stream waits at its server, which may then still give it back. */
 static bool keeps_too_much(const struct rpcnet_stream *s, size_t len) {
-  return (s->kept.bytes + len > KEEP_BYTES || s->kept_count > KEPT_ITEMS) &&
+  return (s->kept.bytes + len > keep_bytes(s) || s->kept_count > KEPT_ITEMS) &&
          rn_rpc_client_acked(s->rpc) > WAITS_BYTES;
 }
 
@@ -336,7 +337,9 @@ static void flush(struct rpcnet_stream *s) {
       return; /* on_writable follows, or the end */
     pthread_mutex_lock(&cl->lock);
     struct piece *sent = queue_get(&s->out);
-    const bool room = s->out.bytes <= KEEP_BYTES / 2, wanted = room && s->refused;
+    if (s->keeps)
+      s->beside_bytes = s->kept.bytes + sent->a.len;
+    const bool room = s->out.bytes <= keep_bytes(s) / 2, wanted = room && s->refused;
     if (room) {
       s->refused = false;
       wake(s->writer);
@@ -532,7 +535,7 @@ void rn_streams_take(struct rpcnet_client *cl) {
     struct rn_list *n = cl->stream_news.next;
     struct rpcnet_stream *s = RN_LIST_ENTRY(n, struct rpcnet_stream, news_node);
     const bool none = n == &cl->stream_news, closed = !none && s->closed,
-               resume = !none && s->paused && s->in.bytes <= KEEP_BYTES / 2;
+               resume = !none && s->paused && s->in.bytes <= keep_bytes(s) / 2;
     rn_list_remove(n);
     const bool nudge = !none && s->nudge;
     if (nudge)

@@ -5,8 +5,7 @@
 
 #include "client/library.h"
 
-#define NS_PER_MS  UINT64_C(1000000)
-#define KEEP_BYTES ((size_t)1 << 20) /* of each queue */
+#define NS_PER_MS UINT64_C(1000000)
 
 /* An item, or how the stream ended. The answer comes first: rpcnet_answer_free frees the piece. */
 struct piece {
@@ -33,7 +32,8 @@ struct rpcnet_stream {
   bool paused;               /* `in` was full */
   bool nudge; /* the user has taken items during a pause: the server has to hear of it */
   uint64_t nudged_ns;
-  bool refused; /* an item was refused, because `out` was full */
+  bool refused;        /* an item was refused, because `out` was full */
+  size_t beside_bytes; /* the memory in `kept` and in `rpc`, when the driver last looked */
 
   /* Used by the thread that has the turn. */
   struct rn_job job;
@@ -74,6 +74,11 @@ void rn_stream_init(struct rpcnet_stream *s);
 void rn_stream_free(struct rpcnet_stream *s);
 
 /* ---- queues ---- */
+
+/* The limit of each queue. */
+static inline size_t keep_bytes(const struct rpcnet_stream *s) {
+  return s->cl->options.stream_bytes;
+}
 
 /* What an item counts in a queue. An empty one takes room too. */
 static inline size_t queued_bytes(size_t len) { return len > 0 ? len : sizeof(struct piece); }

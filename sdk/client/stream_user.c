@@ -91,7 +91,7 @@ static bool await(struct rpcnet_client *cl, struct rn_waiter **slot, uint64_t be
 
 /* With the lock held. */
 static bool has_room(const struct rpcnet_stream *s, size_t len) {
-  return s->out.bytes == 0 || s->out.bytes + queued_bytes(len) <= KEEP_BYTES;
+  return s->out.bytes == 0 || s->out.bytes + queued_bytes(len) <= keep_bytes(s);
 }
 
 int rpcnet_stream_send(struct rpcnet_stream *s, const void *data, size_t len, uint32_t wait_ms) {
@@ -171,11 +171,20 @@ struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_
     s->nudge = true;
     s->nudged_ns = began_ns;
   }
-  if (s->paused && (s->nudge || s->in.bytes <= KEEP_BYTES / 2) && !cl->parted)
+  if (s->paused && (s->nudge || s->in.bytes <= keep_bytes(s) / 2) && !cl->parted)
     poke(s);
   rn_turn_keep_up(cl); /* a slow reader may find items for a long time */
   stream_leave(s);
   return a;
+}
+
+size_t rpcnet_stream_memory(struct rpcnet_stream *s) {
+  if (s == NULL || s->cl->forks != rn_forks())
+    return 0;
+  pthread_mutex_lock(&s->cl->lock);
+  const size_t bytes = s->in.bytes + s->out.bytes + s->beside_bytes;
+  pthread_mutex_unlock(&s->cl->lock);
+  return bytes;
 }
 
 void rpcnet_stream_close(struct rpcnet_stream *s) {

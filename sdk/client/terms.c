@@ -7,9 +7,11 @@
 #include <string.h>
 
 #include "util/err.h"
+#include "util/identity.h"
 #include "wire/trace_state.h"
 
 #define NS_PER_MS    UINT64_C(1000000)
+#define NAMES_MOST   (RN_IDENTITY_SHA256_BYTES + RN_IDENTITY_NAMES_BYTES)
 #define OPTIONS_MOST 4096u /* upper limit for the bytes of any version's options */
 
 bool rn_library_take_sized(void *out, size_t bytes, const void *given) {
@@ -129,6 +131,23 @@ static void put_trace(struct rn_terms *t, const struct rpcnet_call_options *o, c
   t->context.trace_state_bytes = (uint16_t)state_bytes;
 }
 
+static void put_origin(struct rn_terms *t, const struct rpcnet_origin *from, char *at) {
+  const size_t len = from->names_len;
+  if ((from->family != 4 && from->family != 6) || len > NAMES_MOST ||
+      (len > 0 && (from->names == NULL || from->names[len - 1] != '\0'))) {
+    refuse(t, RPCNET_ANSWER_MISUSE,
+           "the option origin needs the family 4 or 6, and names of at most %u bytes with a NUL "
+           "behind each",
+           NAMES_MOST);
+    return;
+  }
+  t->context.has |= RN_HAS(CALLER_ADDR) | (len > 0 ? RN_HAS(CALLER_NAMES) : 0);
+  t->context.caller_addr = (struct rn_addr){ .port = from->port, .family = from->family };
+  memcpy(t->context.caller_addr.ip, from->address, from->family == 6 ? 16 : 4);
+  t->context.caller_names = len > 0 ? memcpy(at, from->names, len) : NULL;
+  t->context.caller_names_bytes = (uint16_t)len;
+}
+
 /* Shortens *span_ns to the parent's time. */
 static void put_parent(struct rn_terms *t, const struct rpcnet_parent *p, uint64_t *span_ns) {
   const uint64_t left_ns = p->left_ns != NULL ? p->left_ns(p->call) : UINT64_MAX;
@@ -162,17 +181,21 @@ bool rn_terms_new(const struct rn_options *options, struct rn_terms **out, uint6
                        out);
   if (o->parent != NULL && o->parent->size < sizeof(*o->parent))
     return terms_wrong("the option parent has to come from rpcnet_call_parent", out);
-  if (o->metadata_count == 0 && o->hash_key_len == 0 && o->trace == NULL && o->parent == NULL)
+  if (o->metadata_count == 0 && o->hash_key_len == 0 && o->trace == NULL && o->parent == NULL &&
+      o->origin == NULL)
     return true;
   const char *state = trace_state_of(o);
   const size_t room = metadata_room(o), state_room = strnlen(state, RPCNET_TRACE_STATE_BYTES);
   const size_t key_bytes = o->hash_key_len <= RN_HASH_KEY_MAX ? o->hash_key_len : 0;
-  struct rn_terms *t = terms_alloc(room + key_bytes + state_room);
+  struct rn_terms *t =
+      terms_alloc(room + key_bytes + state_room + (o->origin != NULL ? NAMES_MOST : 0));
   if (t == NULL)
     return false;
   put_metadata(t, o, room);
   put_hash_key(t, o, t->bytes + room);
   put_trace(t, o, state, (char *)t->bytes + room + key_bytes, state_room);
+  if (o->origin != NULL)
+    put_origin(t, o->origin, (char *)t->bytes + room + key_bytes + state_room);
   if (o->parent != NULL)
     put_parent(t, o->parent, span_ns);
   *out = t;

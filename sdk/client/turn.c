@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
 #include <time.h>
@@ -101,6 +102,26 @@ static bool step_directors(struct rpcnet_client *cl) {
                           .has_early = has_early });
 }
 
+void rn_turn_on_impatient(struct rn_timer *t) {
+  struct rpcnet_client *cl = RN_LIST_ENTRY(t, struct rpcnet_client, patience);
+  struct rn_dialler *d = &cl->server.dialler;
+  if (d->state == RN_DIALLER_READY)
+    return;
+  if (d->trouble[0] == '\0')
+    snprintf(d->trouble, sizeof(d->trouble), "%s does not answer", cl->where);
+  (void)rn_peer_fail_all(&cl->server, &cl->server.queued);
+}
+
+/* The option connect_ms. */
+static void limit_patience(struct rpcnet_client *cl) {
+  struct rn_wheel *wheel = rn_quic_wheel(rn_client_quic(cl->io));
+  if (rn_list_empty(&cl->server.queued) || cl->server.dialler.state == RN_DIALLER_READY)
+    rn_wheel_cancel(wheel, &cl->patience);
+  else if (!rn_timer_is_set(&cl->patience))
+    rn_wheel_set(wheel, &cl->patience,
+                 rn_wheel_now(wheel) + cl->options.connect_ms * (NS_PER_S / 1000));
+}
+
 /* Puts new calls and streams on their connections. Returns whether there was something to do. */
 static bool take_jobs(struct rpcnet_client *cl) {
   bool busy = rn_calls_take(cl);
@@ -115,6 +136,8 @@ static bool take_jobs(struct rpcnet_client *cl) {
   busy |= rn_peer_send(&cl->server);
   if (rn_peer_is_hopeless(&cl->server))
     busy |= rn_peer_fail_all(&cl->server, &cl->server.queued);
+  if (cl->options.connect_ms != 0)
+    limit_patience(cl);
   return busy;
 }
 
