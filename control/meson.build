@@ -42,7 +42,7 @@ rpcnetd = executable('rpcnetd', 'supervisor/rpcnetd.c', c_args: version_arg, dep
 page_c = custom_target('page_text.c', input: ['monitor/page/embed.py', 'monitor/page/page.html', 'monitor/page/page.css', 'monitor/page/page.js'], output: 'page_text.c',
   capture: true, command: [python, '@INPUT@'])
 
-control_deps = [attach_dep, blocks_dep, cluster_dep, config_dep, control_keys_dep, secret_file_dep, ring_dep, sys_dep, topo_dep, quic_dep, util_dep, dep_microhttpd, dep_uv, dep_yyjson, dep_crypto]
+control_deps = [attach_dep, blocks_dep, cluster_dep, config_dep, control_keys_dep, http_dep, secret_file_dep, ring_dep, sys_dep, topo_dep, quic_dep, util_dep, dep_microhttpd, dep_uv, dep_yyjson, dep_crypto]
 # Each line of features.def names a file.
 control_features = []
 foreach line : import('fs').read('node/features.def').split('\n')

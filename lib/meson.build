@@ -1,6 +1,7 @@
 subdir('schema')
 subdir('util')
 subdir('wire')
+subdir('http')
 subdir('wait')
 subdir('ring')
 subdir('attach')

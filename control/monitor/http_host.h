@@ -1,7 +1,4 @@
-/* control/monitor/http_host.h: which Host headers the HTTP server answers.
- *
- * A web page can point a name of its own at an address that only its visitor's browser reaches, and
- * then read the answers (DNS rebinding). Such requests have that name as their Host. */
+/* control/monitor/http_host.h: which Host headers the HTTP server answers. http/host.h says why. */
 #pragma once
 #include <stdbool.h>
 

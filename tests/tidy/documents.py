@@ -122,6 +122,7 @@ def check_names(tree):
     schema, paths = Schema(tree), set(tree.paths)
     yield from names_of_doctor(tree, schema)
     known = "".join(tree.read(p) for p in tree.paths if p == "docs/reference/metrics.md" or p.startswith(("include/", "sdk/cmake/")))
+    known += " ".join(f"rpcnet_gateway_{name}" for p in paths & {"tools/gateway/metrics.def"} for name in ("calls_total", *re.findall(r'^RN_GW_METRIC\(\w+, +"(\w+)"', tree.read(p), re.M)))
     for path, text in documents(tree):
         if GENERATED in text:
             continue

@@ -8,10 +8,11 @@ from tree import Tree, code_only, line_of
 
 # For each layer: the layers whose headers it may include, besides its own. A file's layer is the
 # longest key here that is a prefix of its path.
-LIB = {"lib/util", "lib/wait", "lib/wire", "lib/ring", "lib/attach", "lib/quic", "lib/config", "lib/rpc", "lib/topo", "lib/sys"}
+LIB = {"lib/util", "lib/wait", "lib/wire", "lib/http", "lib/ring", "lib/attach", "lib/quic", "lib/config", "lib/rpc", "lib/topo", "lib/sys"}
 EDGES = {
     "lib/util": set(),
     "lib/wire": {"lib/util"},
+    "lib/http": {"lib/util", "lib/wire", "include"},
     "lib/wait": {"lib/util"},
     "lib/ring": {"lib/util"},
     "lib/attach": {"lib/util", "lib/wire", "lib/ring"},
@@ -51,6 +52,7 @@ OF_CONTROL = {
     **{f"control/{folder}": FEATURE_FOLDERS | {"node", "config", "shared"} for folder in FEATURE_FOLDERS | {"node"}},
     "tools/ctl": {"config", "shared", "host"},
     "tools/docgen": {"config"},
+    "tools/gateway": {"config/config_number.h", "shared/lookup_calls.h"},
     "tools/bench": {"supervisor/port_attach.h"},
     "tools/port_test": {"config", "supervisor/port_attach.h"},
 }
@@ -69,6 +71,7 @@ PLAIN = {
 SANS_IO = {
     "lib/util": PLAIN,
     "lib/wire": PLAIN,
+    "lib/http": PLAIN,
     "lib/wait": PLAIN,
     "lib/ring": PLAIN,
     "lib/attach": PLAIN,
@@ -90,6 +93,9 @@ THIRD = {
     "rte_": {"dataplane", "bench", "tools", "tests/unit/dataplane", "tests/card"},
     "uv.h": {"control"},
     "microhttpd.h": {"control"},
+    "nghttp2/": {"tools/gateway"},
+    "llhttp.h": {"tools/gateway"},
+    "zlib.h": {"tools/gateway"},
     "curl/": {"control/export"},
     "libfyaml.h": {"control"},
     "bpf/": {"control", "tests", "bench"},

@@ -1,4 +1,5 @@
 /* lib/quic/tls/peer.c: reads the names in the peer's certificate. */
+#include "quic/tls/peer.h"
 #include "quic/tls/tls_pvt.h"
 
 #include <openssl/err.h>
@@ -44,19 +45,25 @@ static void add_names(struct rn_identity *id, X509 *cert) {
   GENERAL_NAMES_free(names);
 }
 
+int rn_tls_identity(X509 *cert, struct rn_identity *out) {
+  uint8_t sha256[EVP_MAX_MD_SIZE];
+  if (X509_digest(cert, EVP_sha256(), sha256, NULL) != 1)
+    return RN_ERR_CRYPTO;
+  rn_identity_init(out, sha256);
+  add_names(out, cert);
+  ERR_clear_error(); /* errors of unreadable names; SSL_get_error would see them */
+  return RN_OK;
+}
+
 int rn_tls_note_peer(struct rn_tls_conn *tc) {
   X509 *cert = SSL_get0_peer_certificate(tc->ssl);
-  uint8_t sha256[EVP_MAX_MD_SIZE];
   if (cert == NULL)
     return RN_OK;
   struct rn_identity *id = OPENSSL_malloc(sizeof(*id));
-  if (id == NULL || X509_digest(cert, EVP_sha256(), sha256, NULL) != 1) {
+  if (id == NULL || rn_tls_identity(cert, id) != RN_OK) {
     OPENSSL_free(id);
     return RN_ERR_CRYPTO;
   }
-  rn_identity_init(id, sha256);
-  add_names(id, cert);
   tc->peer = id;
-  ERR_clear_error(); /* errors of unreadable names; SSL_get_error would see them */
   return RN_OK;
 }

@@ -1,0 +1,355 @@
+#!/usr/bin/env python3
+"""usage: tests/system/gateway.py [CASE...]
+
+grpcio, curl and Python's HTTP client call a Python service through rpcnet-gateway and a director: the mapping, the
+callers, the guards, reloads and drains.
+
+example: tests/system/gateway.py replaced_under_load
+"""
+import base64
+import gzip
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "gateways")]
+from entry import enter  # noqa: E402
+
+enter()
+import grpc  # noqa: E402
+from nodes import BUILD, PATIENCE_S, check, run, until  # noqa: E402
+from python_site import Program, dev_node  # noqa: E402
+from scene import Frames, channel, connect, envelope, failure, is_closed, messages, order, post, run_cases, same  # noqa: E402
+
+CASES = []
+case = CASES.append
+Code = grpc.StatusCode
+TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
+STREAM = {"Content-Type": "application/connect+json"}
+HEALTH = "/grpc.health.v1.Health/Check"
+
+
+@case
+def four_kinds_with_any_bytes(scene):
+    large = os.urandom(4 << 20)
+    with scene.own(tls=True) as secure:
+        for gateway in scene.gateway, secure:
+            with channel(gateway) as ch:
+                for request in b"", bytes(range(256)), large:
+                    same(ch.unary_unary("/echo")(request, timeout=PATIENCE_S), request)
+                same(list(ch.unary_stream("/t.T/Items")(order(count=3, bytes=70_000, sleep=0.01))), [bytes(70_000)] * 3)
+                same(ch.stream_unary("/t.T/Items")(iter([order(count=0), order(bytes=0)])), b"")
+                items = [b"a", b"", large, b"Error processing request", *[b"b"] * 2000]
+                same(list(ch.stream_stream("/echo_stream")(iter(items))), items)
+                same(list(ch.stream_stream("/echo_stream")(iter([]))), [])
+                for compression in grpc.Compression.Gzip, grpc.Compression.Deflate:
+                    same(ch.unary_unary("/echo")(b"z" * (4 << 20), compression=compression), b"z" * (4 << 20))
+
+
+@case
+def the_context_reaches_the_handler(scene):
+    with channel(scene.gateway) as ch:
+        metadata = ("tenant", "blue"), ("tenant", "red"), ("key-bin", b"\0\xff"), ("traceparent", TRACE), ("tracestate", "a=1")
+        who = json.loads(ch.unary_unary("/t.T/Who")(b"", timeout=1000, metadata=metadata))
+    entries = [(key, bytes.fromhex(value)) for key, value in who["metadata"] if key != "user-agent"]
+    same(sorted(entries), [("content-type", b"application/grpc"), ("key-bin", b"\0\xff"), ("tenant", b"blue"), ("tenant", b"red")])
+    check(who["trace"][:35] == TRACE[:35] and who["state"] == "a=1" and 1000 - PATIENCE_S < who["left"] <= 1010, who)
+    who = json.loads(post(scene.gateway, "/t.T/Who", b"", {"Connect-Timeout-Ms": "500000", "Connection": "X-Hop", "X-Hop": "1", "X-End": "2"})[2])
+    check([key for key, _ in who["metadata"]] == ["content-type", "x-end"] and 300 < who["left"] <= 500, who)
+
+
+@case
+def errors_and_metadata_reach_the_client(scene):
+    told = {"metadata": [("a", "1"), ("b-bin", "\0\xff"), ("trailer-c", "3")], "code": 5, "text": " not\r\nhere: 100% ☺ ", "details": "0805"}
+    with channel(scene.gateway) as ch:
+        error = failure(ch.unary_unary("/t.T/Answer"), order(**told))
+        same((error.code(), error.details()), (Code.NOT_FOUND, told["text"]))
+        same(list(error.initial_metadata()), [("a", "1"), ("b-bin", b"\0\xff")])
+        same(sorted(error.trailing_metadata()), [("c", "3"), ("grpc-status-details-bin", b"\x08\x05")])
+        call = ch.stream_stream("/t.T/Items")(iter([order(metadata=[("early", "1")]), order(metadata=[("late", "2")], code=10, text="cut")]))
+        same([next(call), next(call)], [b"\0", b"\0"])
+        error = failure(lambda **_: call)
+        same((error.code(), error.details(), list(call.initial_metadata()), list(call.trailing_metadata())), (Code.ABORTED, "cut", [("early", "1")], [("late", "2")]))
+        same(failure(ch.unary_unary("/t.T/Absent"), b"").code(), Code.UNIMPLEMENTED)
+        for requests in [], [b"a", b"b"]:
+            check("one message" in failure(ch.stream_unary("/echo"), iter(requests)).details(), requests)
+    status, headers, body = post(scene.gateway, "/t.T/Answer", order(**told))
+    same((status, headers["a"], headers["b-bin"], headers["trailer-c"]), (404, "1", "AP8", "3"))
+    same(json.loads(body), {"code": "not_found", "message": told["text"], "details": [{"type": "rpcnet.Details", "value": "CAU"}]})
+    status, _, body = post(scene.gateway, "/t.T/Items", envelope(order(metadata=[("trailer-c", "3")], code=7, text="no")), STREAM)
+    same((status, messages(body)), (200, [(0, b"\0"), (2, b'{"error":{"code":"permission_denied","message":"no"},"metadata":{"c":["3"]}}')]))
+
+
+@case
+def an_unknown_stream_is_refused_before_its_end(scene):
+    """grpcurl asks for a newer reflection service first, and waits."""
+    with Frames(scene.gateway) as client:
+        same(client.status(client.open("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", envelope(b""), end=False))[0], 12)
+
+
+@case
+def typed_methods_take_json(scene):
+    same(post(scene.gateway, "/Kv/put", '{"key": "k", "value": "é"}'.encode())[::2], (200, '{"key":"k","value":"é","version":1}'.encode()))
+    same(post(scene.gateway, "/Kv.get", gzip.compress(b'{"key":') + gzip.compress(b'"k"}'), {"Content-Encoding": "gzip", "Content-Type": "Application/JSON; charset=utf-8"})[0], 200)
+    status, _, body = post(scene.gateway, "/Kv/get", b'{"key": "absent"}')
+    detail = json.loads(body)["details"][0]
+    same((status, detail["debug"], json.loads(base64.b64decode(detail["value"] + "=="))), (404, *[{"Err": {"NotFound": "absent"}}] * 2))
+    status, _, body = post(scene.gateway, "/Kv/get", b'{"kee": "k"}')
+    check(status == 400 and b"kee" in body, body)
+    body = post(scene.gateway, "/Kv/scan", envelope(b'{"prefix": "k"}') + envelope(b'{"prefix": "x"}'), STREAM)[2]
+    same([json.loads(message) for _, message in messages(body)], [{"Ok": {"key": "k", "value": "é", "version": 1}}, {"Err": {"NotFound": "x"}}, {}])
+    same(post(scene.gateway, "/Kv/get", b"\1\0\0\0\0\0\0\0k", {"Content-Type": "application/octet-stream"})[2][:9], b"\1\0\0\0\0\0\0\0k")
+    for path, headers, text in ("/Kv/scan", {}, b"streaming method"), ("/Kv/get", STREAM, b"unary method"):
+        status, _, body = post(scene.gateway, path, b"{}", headers)
+        check(status == 415 and text in body, body)
+    with channel(scene.gateway) as ch:
+        check("takes no protobuf" in failure(ch.unary_unary("/Kv/get"), b"\n\1k").details(), "protobuf is not refused")
+
+
+@case
+def a_caller_that_leaves_cancels(scene):
+    with channel(scene.gateway) as ch:
+        for call, name in (ch.unary_unary("/t.T/Hang").future(b"unary"), "unary"), (ch.unary_stream("/t.T/Deaf")(b"stream"), "stream"):
+            scene.service.awaits(f"began {name}")
+            call.cancel()
+            scene.service.awaits(f"cancelled {name}")
+    with connect(scene.gateway) as sock:
+        sock.sendall(b"POST /t.T/Hang HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 6\r\n\r\nclosed")
+        scene.service.awaits("began closed")
+    scene.service.awaits("cancelled closed")
+    with Frames(scene.gateway) as client:  # this client does not watch its own deadline
+        for path, body in ("/t.T/Hang", envelope(b"late")), ("/t.T/Deaf", envelope(b"late")), ("/t.T/Hang", None):
+            same(client.status(client.open(path, body, [("grpc-timeout", "200m")]))[0], 4, path)
+
+
+@case
+def requests_of_http_1_follow_each_other(scene):
+    head = b"POST /reverse HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+    with connect(scene.gateway) as sock:
+        sock.sendall(head + b"Expect: 100-continue\r\nUpgrade: h2c\r\nConnection: upgrade\r\nContent-Length: 2\r\n\r\n")
+        same(sock.recv(100), b"HTTP/1.1 100 Continue\r\n\r\n")
+        sock.sendall(b"ab" + head + b"Transfer-Encoding: chunked\r\n\r\n1\r\nc\r\n1\r\nd\r\n0\r\nX-Late: 1\r\n\r\n" + b"HEAD / HTTP/1.1\r\nX-Empty:\r\n\r\n"
+                     + head + b"Content-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n" + head + b"\r\n")
+        text = sock.makefile("rb").read()
+    same(re.findall(rb"HTTP/1.1 (\d+).*?\r\n\r\n(ba|dc|)", text, re.DOTALL), [(b"200", b"ba"), (b"200", b"dc"), (b"405", b""), (b"400", b"")])
+    same(post(scene.gateway, "/echo", iter([b"x" * 100_000] * 30))[2], b"x" * 3_000_000)
+
+
+@case
+def strangers_gain_nothing(scene):
+    page = {"Origin": "https://app.example.org"}
+    with scene.own("--origin", "HTTPS://app.example.org:443/", "--host", "api.example.org", allow=["t.T.Who", "/Kv/*"]) as gateway:
+        for wanted, path, headers in [
+            (200, "/t.T/Who", page), (200, "/t.T/Who", {"Host": "API.example.org.:1"}), (200, "/t.T/Who", {"Host": "[::1]:1"}),
+            *((403, "/t.T/Who", {"Origin": origin}) for origin in ("https://evil.example", "null", "", "https://app.example.org.evil.example", "http://app.example.org")),
+            *((421, "/t.T/Who", {"Host": host}) for host in ("evil.example", "localhost.evil.example", "127.0.0.1.evil.example", "x" * 300)),
+            *((415, "/t.T/Who", {"Content-Type": kind}) for kind in (None, "text/plain", "text/plain; application/json", "multipart/form-data")),
+            *((403, path, {}) for path in ("/t.T/Hang", "/t.T/Whoever", "/echo", "/rpcnet.describe", "/KvX/get")),
+            *((404, path, {}) for path in ("/t.T/Who?a", "/Kv/../echo", "/Kv/%2e", "/Kv/a/b", "//t.T.Who", "/Kv/", "/")),
+        ]:
+            status, answer, _ = post(gateway, path, b"", headers)
+            same((status, answer["access-control-allow-origin"]), (wanted, page["Origin"] if headers is page else None), f"the answer to {path} {headers}")
+        same(post(gateway, "/t.T/Who", None, verb="GET")[0], 405)
+        asks = {"Access-Control-Request-Headers": "content-type, tenant", "Content-Type": None}
+        status, headers, _ = post(gateway, "/t.T/Who", None, {**page, **asks}, "OPTIONS")
+        same((status, headers["access-control-allow-headers"]), (204, "content-type,tenant"))
+        same(post(gateway, "/t.T/Who", None, {"Origin": "https://evil.example", **asks}, "OPTIONS")[0], 403)
+        with channel(gateway) as ch:
+            same(failure(ch.unary_unary("/echo"), b"").code(), Code.PERMISSION_DENIED)
+        with channel(gateway, **{"grpc.default_authority": "evil.example"}) as ch:
+            same(failure(ch.unary_unary("/t.T/Who"), b"").code(), Code.PERMISSION_DENIED)
+        counted = gateway.metrics()
+        same([counted[f'refused_total{{reason="{reason}"}}'] for reason in ("origin", "host", "method")], [6, 5, 6])
+
+
+@case
+def a_handler_adds_no_header_of_the_protocol(scene):
+    entries = [("x-split", "a\r\nx-added: 1"), ("x-nul", "a\0b"), ("content-length", "0"), ("transfer-encoding", "chunked"), ("access-control-allow-origin", "*"),
+               ("grpc-status", "0"), ("trailer-grpc-status", "0"), ("trailer-", "1"), ("x-good", " fine ")]
+    before = scene.gateway.metrics()["metadata_dropped_total"]
+    status, headers, body = post(scene.gateway, "/t.T/Answer", order(metadata=entries, code=3, text="a\r\nx-added: 1\r\n\r\n\x1b[2J"))
+    same((status, sorted(headers.keys()), headers["x-good"], b"\x1b" in body), (400, ["content-length", "content-type", "x-good"], "fine", False))
+    same(scene.gateway.metrics()["metadata_dropped_total"] - before, 8)
+    with Frames(scene.gateway) as client:
+        same(client.status(client.open("/t.T/Answer", envelope(order(metadata=entries, code=3, text="a\r\nb")))), (3, "a%0D%0Ab"))
+
+
+def certificate(scene, name):
+    run("tools/certs", "--name", name, directory := f"{scene.world.work}/{name}")
+    return f"{directory}/node.crt", f"{directory}/node.key"
+
+
+@case
+def the_node_sees_the_real_caller(scene):
+    ada, eve = certificate(scene, "ada"), certificate(scene, "eve")
+    own = "--cert", scene.gateway.ca, "--key", f"{scene.world.certs}/node.key"
+    forged = {"X-Forwarded-For": "192.0.2.1", "Forwarded": "for=192.0.2.1", "X-Forwarded-Client-Cert": "DNS=ada"}
+    with scene.own(*own, "--client-ca", ada[0], tls=True) as gateway:
+        scene.place.ip("address add 10.88.9.9/16 dev eth0")
+        who = json.loads(post(gateway, "/t.T/Who", b"", cert=ada, source="10.88.9.9")[2])
+        check(who["address"].startswith("10.88.9.9:") and "dns:ada" in who["names"], who)
+        who = json.loads(post(gateway, "/t.T/Who", b"", forged, source="10.88.9.9")[2])
+        check(who["address"].startswith("10.88.9.9:") and who["names"] == [], who)
+    with scene.own("--client-ca", ada[0], "--require-client-cert", tls=True) as gateway:
+        for cert in (), eve:
+            with connect(gateway, cert=cert) as sock:
+                is_closed(sock)
+        same(post(gateway, "/reverse", b"ab", cert=ada)[2], b"ba")
+        same(gateway.metrics()['refused_total{reason="tls"}'], 2)
+
+
+@case
+def a_reload_takes_all_files_or_none(scene):
+    first, second = certificate(scene, "first"), certificate(scene, "second")
+    with scene.own("--tls-cert", first[0], "--tls-key", first[1], tls=True) as gateway:
+        gateway.ca = shutil.copy(first[0], f"{first[0]}.old")
+        with channel(gateway) as ch:
+            call = ch.unary_unary("/t.T/Hang").future(b"reloaded")
+            scene.service.awaits("began reloaded")
+            for source, target, said, trusted in (second[0], first[0], "in use stay", gateway.ca), (second[1], first[1], "read again", second[0]):
+                shutil.copy(source, target)
+                gateway.process.send_signal(signal.SIGHUP)
+                until(lambda said=said: said in gateway.log(), PATIENCE_S, gateway.log)
+                gateway.ca = trusted
+                same(post(gateway, "/reverse", b"ab")[2], b"ba")
+            check("not the key of --tls-cert" in gateway.log() and not call.done(), gateway.log())
+            call.cancel()
+            scene.service.awaits("cancelled reloaded")
+
+
+@case
+def health_follows_the_server(scene):
+    def ready(gateway):
+        return run("curl", "-s", "--noproxy", "*", "-w", "%{http_code}", f"http://{gateway.http}/health/ready")
+
+    with scene.own(allow=["none"]) as gateway, channel(gateway) as ch:
+        until(lambda: ch.unary_unary(HEALTH)(b"") == ch.unary_unary(HEALTH)(b"\n\3t.T") == b"\x08\x01" and ready(gateway) == "ready\n200", PATIENCE_S, "it serves")
+        same(failure(ch.unary_unary(HEALTH), b"\n\2t.").code(), Code.NOT_FOUND)
+        same(post(gateway, HEALTH, b'{"service": "absent"}')[0], 404)
+    with scene.own("--server-name", "another") as gateway, channel(gateway) as ch:
+        same(ch.unary_unary(HEALTH)(b""), b"\x08\x02")
+        error = failure(ch.unary_unary("/echo"), b"")
+        check(error.code() == Code.UNAVAILABLE and "certificate" in error.details(), error)
+        check(ready(gateway).endswith("503") and "cannot be used" in gateway.log(), gateway.log())
+
+
+@case
+def streams_of_a_server_that_lists_nothing(scene):
+    node = scene.world.add("silent", tls={"ca": scene.gateway.ca}, rpc={"access": [{"method": "rpcnet.describe", "clients": ["dns:nobody"]}]})
+    node.start()
+    with scene.own("--stream", "echo_*", servers=[node]) as gateway, channel(gateway) as ch:
+        same(list(ch.stream_stream("/echo_stream")(iter([b"a", b"b"]))), [b"a", b"b"])
+        for _ in range(30):
+            same(ch.unary_unary("/reverse")(b"ab"), b"ba")
+        check(gateway.metrics()["lists_total"] < 30, "each call has waited for a list")
+    node.end()
+
+
+@case
+def a_drain_takes_the_calls_that_cross_it(scene):
+    with scene.own() as gateway, Frames(gateway) as client:
+        gateway.process.terminate()
+        data = b""
+        while b"\0\0\x08\x06\0" not in data:  # up to the PING; h2 would send nothing after a GOAWAY
+            data += client.sock.recv(4096)
+        check(b"\0\0\x08\x07\0\0\0\0\0\x7f\xff\xff\xff" in data.partition(b"\0\0\x08\x06\0")[0], f"no GOAWAY with the highest ID came first: {data}")
+        client.open("/reverse", envelope(b"ab"))
+        client.sock.sendall(client.h2.data_to_send() + b"\0\0\x08\x06\1\0\0\0\0" + bytes(8))
+        data += client.sock.makefile("rb").read()
+        last = data.rpartition(b"\0\0\x08\x07\0\0\0\0\0")[2][:4]
+        same(envelope(b"ba") in data, last == b"\0\0\0\1", f"whether the call is answered, after a GOAWAY with {last}")  # the grace ends on a slow machine
+        client.sock.close()
+        same(gateway.process.wait(PATIENCE_S), 0)
+    with scene.own("--drain-timeout", "100ms") as gateway, channel(gateway) as ch:
+        call = ch.unary_unary("/t.T/Hang").future(b"cut")
+        scene.service.awaits("began cut")
+        gateway.process.terminate()
+        check(call.code() == Code.UNAVAILABLE and "--drain-timeout" in call.details(), call.details())
+        scene.service.awaits("cancelled cut")
+        same(gateway.process.wait(PATIENCE_S), 0)
+
+
+@case
+def replaced_under_load(scene):
+    """Calls that take time, without retries, while gateway and service are replaced twice."""
+    stop, answers, errors = threading.Event(), [], []
+
+    def load(streams):
+        with channel(gateway) as ch:
+            while not stop.is_set():
+                try:
+                    if streams:
+                        same(len(list(ch.unary_stream("/t.T/Items")(order(count=5, sleep=0.02), timeout=PATIENCE_S))), 5)
+                    else:
+                        answers.extend(call.result() for call in [ch.unary_unary("/t.T/Answer").future(order(sleep=0.05), timeout=PATIENCE_S) for _ in range(8)])
+                except Exception as error:
+                    errors.append(error)
+
+    def go_on():
+        count = len(answers)
+        until(lambda: errors or answers[count:].count(f"service{scene.services}".encode()) > 100, PATIENCE_S, "calls go on")
+
+    gateway = scene.another("--drain-timeout", "1h", tls=True)
+    threads = [threading.Thread(target=load, args=[i % 2]) for i in range(8)]
+    for thread in threads:
+        thread.start()
+    try:
+        for _ in range(2):
+            go_on()
+            old, gateway = gateway, scene.another("--drain-timeout", "1h", tls=True, port=gateway.port)
+            same(old.stop(), 0)
+            scene.service.process.terminate()
+            same(scene.service.wait(), 0)
+            scene.service = scene.serve()
+        go_on()
+    finally:
+        stop.set()
+        for thread in threads:
+            thread.join()
+    print(f"# {len(answers)} unary calls, {len(errors)} errors")
+    same((errors, gateway.stop()), ([], 0))
+
+
+@case
+def it_has_no_privileges(scene):
+    for task in Path(f"/proc/{scene.gateway.process.pid}/task").iterdir():
+        status = dict(line.split(":\t") for line in (task / "status").read_text().splitlines() if ":\t" in line)
+        same((status["Seccomp"], status["NoNewPrivs"], int(status["CapPrm"], 16)), ("2", "1", 0))
+
+
+@case
+def a_wrong_start_names_its_cause(scene):
+    usual, crt = ["--listen", "127.0.0.1:7000", "--allow", "*", "--ca", scene.gateway.ca], scene.gateway.ca
+    for status, text, words in [
+        (2, "--allow is missing", ["--listen", "127.0.0.1:7000"]), (2, "--allow a*b", [*usual, "--allow", "a*b"]), (2, "--origin example.org", [*usual, "--origin", "example.org"]),
+        (2, "--memory has to be", [*usual, "--memory", "8MiB"]), (2, "--timeout 5", [*usual, "--timeout", "5"]), (2, "belong together", [*usual, "--tls-cert", crt]),
+        (1, "not on loopback", [*usual, "--listen", "0.0.0.0:7001"]), (1, "--listen is missing", usual[2:]), (1, "given twice", [*usual, "--http", "127.0.0.1:7000"]),
+        (1, "no private key", [*usual, "--tls-cert", crt, "--tls-key", crt]), (1, "No such file", [*usual, "--ca", "/absent"]), (1, "no such user", [*usual, "--user", "absent"]),
+    ]:
+        done = subprocess.run([scene.gateway.command[0], *words, "localhost"], capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        check(done.returncode == status and text in done.stderr, f"{words}: {done.returncode}, {done.stderr}")
+
+
+@case
+def the_manual_works(scene):
+    """The blocks of the page start rpcnet-gateway, and call it with curl."""
+    blocks = re.findall(r"```sh run by tests/system/gateway.py\n(.*?)```", Path("docs/guide/gateway.md").read_text(encoding="utf-8"), re.DOTALL)
+    start, *calls = "".join(blocks).splitlines()
+    for name in "XDG_RUNTIME_DIR", "XDG_STATE_HOME":
+        os.environ[name] = scene.world.work
+    env = {**os.environ, "PATH": f"{Path(BUILD, 'tools/gateway').resolve()}:{os.environ['PATH']}", "no_proxy": "*"}
+    with dev_node(scene.world.work), Program(f"{scene.world.work}/manual.log", "bash", "-c", f"exec {start.removesuffix('&')}", env=env) as gateway, \
+            Program(f"{scene.world.work}/kv.log", sys.executable, "-B", "-m", "kv_server"):
+        gateway.awaits("serves at")
+        until(lambda: "Kv.put" in run(f"{BUILD}/tools/rpcnet-call", "localhost", "--list"), PATIENCE_S, "the store attaches")
+        same([run("bash", "-c", f"{line} -s", env=env) for line in calls], ["olleh", '{"key":"a","value":"1","version":1}'])
+
+
+sys.exit(run_cases([CASES]))

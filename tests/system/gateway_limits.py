@@ -1,0 +1,303 @@
+#!/usr/bin/env python3
+"""usage: tests/system/gateway_limits.py [--long] [CASE...]
+
+Each limit of rpcnet-gateway refuses the client that exceeds it, and is counted. Meanwhile another client is served, and
+the process stays below twice its --memory. --long adds the limit of 60 s, and opens 10,000 idle connections in place of 500.
+
+example: tests/system/gateway_limits.py unread_streams
+"""
+import contextlib
+import gzip
+import resource
+import struct
+import sys
+import threading
+import time
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "gateways")]
+from entry import enter  # noqa: E402
+
+enter()
+import grpc  # noqa: E402
+import h2.events  # noqa: E402
+from nodes import LONG, PATIENCE_S, check, timely, until  # noqa: E402
+from python_site import Program  # noqa: E402
+from scene import Frames, channel, connect, envelope, failure, is_closed, order, post, resident_bytes, run_cases, same  # noqa: E402
+
+CASES, LONG_CASES = [], []
+case = CASES.append
+MEMORY = 64 << 20
+MOST = 4 << 20
+EXHAUSTED = grpc.StatusCode.RESOURCE_EXHAUSTED
+HEAD = b"POST /echo HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+
+
+@contextlib.contextmanager
+def capped(scene, *options, limits):
+    """A gateway with one thread, at which a friend makes calls and streams all the time. limits: those that have to be counted."""
+    stop, errors = threading.Event(), []
+
+    def call(ch):
+        same(ch.unary_unary("/t.T/Answer")(order(bytes=20_000, sleep=0.01), timeout=timely(2)), bytes(20_000))
+        same(list(ch.stream_stream("/echo_stream")(iter([b"a" * 20_000] * 2), timeout=timely(2))), [b"a" * 20_000] * 2)
+
+    def friend(ch):
+        try:
+            while not stop.wait(0.02):
+                call(ch)
+            call(ch)
+        except Exception as error:
+            errors.append(error)
+
+    with scene.own("--threads", "1", "--memory", str(MEMORY), "--drain-timeout", "1s", *options) as gateway, channel(gateway) as ch:
+        call(ch)
+        (thread := threading.Thread(target=friend, args=[ch])).start()
+        try:
+            yield gateway
+        finally:
+            stop.set()
+            thread.join()
+        same(errors, [], "what the friend has met")
+        counted = {name.split('"')[1]: value for name, value in gateway.metrics().items() if name.startswith("limit_total") and value}
+        peak = resident_bytes(gateway, "VmHWM")
+        print(f"# {counted}, {peak >> 20} MiB at most")
+        check(set(limits) <= set(counted) and peak < 2 * MEMORY, f"{counted}, {peak} bytes")
+        until(lambda: gateway.metrics()["open_calls"] == 0, PATIENCE_S, "all calls have ended")
+
+
+def frame(kind, flags, stream, payload=b""):
+    return struct.pack(">IBI", len(payload) << 8 | kind, flags, stream) + payload
+
+
+def flood(sock, data):
+    """Sends until the gateway closes the connection."""
+    deadline = time.monotonic() + PATIENCE_S
+    with contextlib.suppress(ConnectionError):
+        while time.monotonic() < deadline:
+            sock.sendall(data)
+        check(False, "the flood goes on")
+
+
+@case
+def large_headers(scene):
+    with capped(scene, limits=["headers"]) as gateway:
+        for headers in {"X-Large": "a" * 7000}, {"X-Large": "a" * 100_000}, {f"X-{i}": "" for i in range(600)}, {"Rpcnet-Hash-Key": "k" * 1025}:
+            same(post(gateway, "/echo", b"", headers)[0], 431)
+        same(post(gateway, "/" + "a" * 100_000, b"")[0], 431)
+        same(post(gateway, "/echo", b"", {"X-Large": "a" * 6000})[0], 200)
+        with Frames(gateway) as client:  # a few bytes stand for each repetition
+            same(client.status(client.open("/echo", envelope(b""), [("x-large", "a" * 3000)] * 2000))[0], 8)
+            same(client.status(client.open("/echo", envelope(b"")))[0], 0)
+
+
+@case
+def large_messages(scene):
+    with capped(scene, limits=["message"]) as gateway, channel(gateway) as ch, Frames(gateway) as client:
+        for path in "/echo", "/echo_stream":  # the length alone is enough
+            for length in MOST + 1, 0xffffffff:
+                same(client.status(client.open(path, envelope(b"", length=length), end=False))[0], 8)
+        with connect(gateway) as sock:
+            sock.sendall(HEAD + b"Content-Length: 1000000000000\r\nExpect: 100-continue\r\n\r\n")
+            same(sock.recv(12), b"HTTP/1.1 429")
+        with connect(gateway) as sock:
+            sock.sendall(HEAD + b"Transfer-Encoding: chunked\r\n\r\nfffffff\r\n" + bytes(MOST + 1))
+            same(sock.recv(12), b"HTTP/1.1 429")
+        for error in failure(ch.unary_unary("/t.T/Answer"), order(bytes=MOST + 1)), failure(ch.unary_stream("/t.T/Items"), order(bytes=MOST + 1)):
+            check(error.code() == EXHAUSTED and "--max-message" in error.details(), error)
+
+
+@case
+def gzip_that_inflates(scene):
+    bomb, zipped = gzip.compress(bytes(16 << 20)), [("grpc-encoding", "gzip")]
+    with capped(scene, limits=["inflated"]) as gateway, Frames(gateway) as client:
+        same(post(gateway, "/echo", bomb * 60, {"Content-Encoding": "gzip"})[0], 429)
+        same(post(gateway, "/echo", gzip.compress(bytes(MOST + 1)), {"Content-Encoding": "gzip"})[0], 429)
+        same(post(gateway, "/echo", gzip.compress(b"cut")[:-3], {"Content-Encoding": "gzip"})[0], 400)
+        same(client.status(client.open("/echo_stream", envelope(bomb, 1), zipped))[0], 8)
+        small = envelope(gzip.compress(bytes(MOST + 1)), 1)
+        while gateway.limited("inflated") < 500 and gateway.metrics()["connections"] > 2:
+            with contextlib.suppress(ConnectionError):
+                client.h2.outbound_flow_control_window = 1 << 20
+                for _ in range(16):
+                    client.open("/echo", small, zipped)
+                client.flush()
+        is_closed(client.sock)
+
+
+@case
+def floods_of_frames(scene):
+    with capped(scene, limits=["resets", "frames", "streams"]) as gateway:
+        with Frames(gateway) as client:
+            kept = client.open("/t.T/Hang", envelope(b"kept"))
+            client.flush()
+            scene.service.awaits("began kept")
+            for _ in range(3000):
+                client.h2.reset_stream(client.open("/echo", envelope(b"")), 8)
+            same(client.awaits(h2.events.ConnectionTerminated).error_code, 11)
+            check("cancelled kept" not in scene.service.log(), f"the call on stream {kept} has not gone on")
+        with Frames(gateway) as client:
+            client.sock.sendall(frame(1, 0, 1, b"\x83"))
+            flood(client.sock, frame(9, 0, 1) * 100)
+        for data in frame(6, 0, 0, bytes(8)), frame(4, 0, 0):
+            with Frames(gateway) as client:
+                flood(client.sock, data * 2000)
+        with Frames(gateway) as client:
+            client.h2.remote_settings.max_concurrent_streams = 1000
+            client.h2.remote_settings.acknowledge()
+            for _ in range(129):
+                client.open("/echo")
+            client.awaits(h2.events.ConnectionTerminated)
+
+
+@case
+def slow_senders(scene):
+    with capped(scene, limits=["head_time", "send_rate"]) as gateway, Frames(gateway) as client, contextlib.ExitStack() as stack:
+        silent, head, body, block = (stack.enter_context(connect(gateway)) for _ in range(4))
+        head.sendall(HEAD + b"X-Slow: ")
+        body.sendall(HEAD + b"Content-Length: 100000\r\n\r\n")
+        block.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0) + frame(1, 0, 1, b"\x83"))
+        unary, stream, idle = client.open("/echo"), client.open("/echo_stream", envelope(b"", length=100_000), end=False), client.open("/echo_stream", envelope(b""), end=False)
+
+        def drip():
+            client.h2.send_data(stream, b"a")
+            client.flush()
+            for sock in head, body:
+                with contextlib.suppress(ConnectionError):
+                    sock.sendall(b"a")
+            return gateway.limited("head_time") + gateway.limited("send_rate") >= 6
+
+        until(drip, timely(12), "the slow senders are refused", 0.3)
+        same((client.status(unary)[0], client.status(stream)[0], body.recv(12)), (4, 4, b"HTTP/1.1 408"))
+        check(all(map(is_closed, (silent, head, block))), "a connection is open")
+        client.h2.end_stream(idle)  # between two messages a stream may rest
+        same(client.status(idle)[0], 0)
+
+
+@case
+def unread_streams(scene):
+    with capped(scene, limits=["memory"]) as gateway:
+        for path, told in ("/t.T/Items", order(count=10**9, bytes=60_000)), ("/t.T/Items", order(count=10**9, bytes=MOST)), ("/t.T/Answer", order(bytes=MOST)):
+            before = gateway.limited("memory")
+            with Frames(gateway) as first, Frames(gateway) as second:
+                for client in first, second:
+                    for _ in range(128 if b"60000" in told else 32):
+                        client.open(path, envelope(told))
+                    client.flush()
+                until(lambda before=before: gateway.limited("memory") > before + (0 if b"60000" in told else 20), PATIENCE_S, "streams are refused")  # noqa: B023
+
+
+@case
+def uploads_that_nobody_reads(scene):
+    """The client is held up, and none of them fails."""
+    sent = [0]
+
+    def items():
+        while True:
+            sent[0] += 60_000
+            yield b"deaf".ljust(60_000, b"\0")
+
+    def stands():
+        before = sent[0]
+        time.sleep(0.3)
+        return before == sent[0]
+
+    with capped(scene, limits=[]) as gateway, channel(gateway) as ch:
+        calls = [ch.stream_unary("/t.T/Deaf").future(items()) for _ in range(32)]
+        scene.service.awaits("began deaf", len(calls))
+        until(stands, PATIENCE_S, "the uploads stand still")
+        same(post(gateway, "/echo", bytes(MOST))[2], bytes(MOST))
+        check(not any(call.done() for call in calls), "an upload has ended")
+        for call in calls:
+            call.cancel()
+
+
+@case
+def many_calls(scene):
+    with capped(scene, "--calls", "96", limits=["calls"]) as gateway, Frames(gateway) as client:
+        streams = [client.open("/t.T/Hang", envelope(b"many")) for _ in range(100)]
+        status, text = client.status(streams[-1])
+        check(status == 8 and "--calls" in text, text)
+
+
+@case
+def many_connections(scene):
+    with capped(scene, "--connections", "20", limits=["connections"]) as gateway, contextlib.ExitStack() as stack:
+        idle = [stack.enter_context(Frames(gateway, source="127.0.0.2")) for _ in range(40)]
+        is_closed(idle[0].sock)
+        same(idle[-1].status(idle[-1].open("/echo", envelope(b"")))[0], 0)
+        for client in idle[-19:]:
+            client.open("/t.T/Hang", envelope(b"crowd"))
+            client.flush()
+        scene.service.awaits("began crowd", 19)
+        is_closed(stack.enter_context(connect(gateway, source="127.0.0.2")))
+        same(post(gateway, "/reverse", b"ab", source="127.0.0.3")[2], b"ba")
+
+
+@case
+def idle_connections(scene):
+    count = 10_000 if LONG else 500
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with scene.own(tls=True) as gateway, contextlib.ExitStack() as stack:
+        def open_some(how_many):
+            for _ in range(how_many):
+                with contextlib.ExitStack() as one:
+                    client = one.enter_context(Frames(gateway))
+                    same(client.status(client.open("/echo", envelope(bytes(16_000))))[0], 0)
+                    one.pop_all()
+                stack.enter_context(client.sock)
+
+        open_some(20)
+        before = resident_bytes(gateway)
+        open_some(count)
+        each = (resident_bytes(gateway) - before) / count
+        print(f"# {count} idle connections with TLS take {each / 1000:.1f} KB each")
+        check(each <= 64_000 and gateway.metrics()["connections"] > count, each)
+
+
+MANY_METHODS = """
+import sys, rpcnet
+service = rpcnet.Service(socket=sys.argv[1])
+for i in range(250):
+    service.method(f"m{sys.argv[2]}.M{i}")(lambda request: b"")
+service.run()
+"""
+
+
+@LONG_CASES.append
+def many_methods(scene):
+    with scene.own("--threads", "1", servers=[scene.worker]) as gateway:
+        for number in range(34):
+            with Program(f"{scene.world.work}/methods.log", sys.executable, "-c", MANY_METHODS, f"{scene.worker.directory}/run/app.sock", number) as service:
+                until(lambda number=number: post(gateway, f"/m{number}/M249", b"")[0] == 200, PATIENCE_S, service.log)
+                lists = gateway.metrics()["lists_total"]
+                until(lambda lists=lists: post(gateway, "/absent", b"") and gateway.metrics()["lists_total"] > lists, PATIENCE_S, "a new list")
+                service.process.terminate()
+                service.wait()
+        same((gateway.limited("methods"), post(gateway, "/t.T/Answer", order())[0]), (1, 200))
+
+
+@LONG_CASES.append
+def answers_that_nobody_reads(scene):
+    with capped(scene, limits=["read_time"]) as gateway, Frames(gateway) as client, connect(gateway) as sock:
+        body = envelope(order(count=10**9, bytes=60_000))
+        sock.sendall(HEAD.replace(b"/echo", b"/t.T/Items").replace(b"json", b"connect+json") + b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
+        client.awaits(h2.events.StreamReset, client.open("/t.T/Answer", envelope(order(bytes=1 << 20))))
+        until(lambda: gateway.limited("read_time") == 2, 30, "the connection that is not read is closed", 0.5)
+
+
+@LONG_CASES.append
+def a_server_that_is_gone(scene):
+    node = scene.world.add("gone")
+    node.start()
+    with scene.own(servers=[node]) as gateway:
+        same(post(gateway, "/reverse", b"ab")[0], 200)
+        node.kill()
+        time.sleep(1.5)  # so that the gateway doubts its connection, and does not send the call
+        same(post(gateway, "/reverse", b"ab")[0], 503)
+        node.start()
+        until(lambda: post(gateway, "/reverse", b"ab")[0] == 200, 30, "calls succeed again")
+
+
+sys.exit(run_cases([CASES + LONG_CASES] if LONG else [CASES, LONG_CASES]))

@@ -1,0 +1,76 @@
+"""usage: service.py SOCKET NAME
+
+The service of the gateway's tests. Its typed methods are those of examples/python/kv_server.py.
+"""
+
+import asyncio
+import json
+import sys
+
+import rpcnet
+from kv_server import Store
+
+service = rpcnet.Service(Store(), socket=sys.argv[1], drain=120, wait=120)
+
+
+def say(text):
+    print(text, flush=True)
+
+
+@service.method("t.T.Who")
+async def who(request: bytes, call: rpcnet.Call) -> str:
+    return json.dumps({"address": call.caller.address, "names": call.caller.names, "trace": call.traceparent, "state": call.tracestate, "left": call.time_left,
+                       "metadata": [(key, value.hex()) for key, value in call.metadata.pairs]})
+
+
+def add_entries(call, entries):
+    for key, value in entries:
+        call.add_metadata(key, value.encode("latin-1"))
+
+
+def end_as_told(order):
+    if "code" in order:
+        error = rpcnet.Error(order["text"], details=bytes.fromhex(order.get("details", "")))
+        error.code = rpcnet.Code(order["code"])
+        raise error
+
+
+@service.method("t.T.Answer")
+async def answer(request: bytes, call: rpcnet.Call) -> bytes:
+    order = json.loads(request)
+    add_entries(call, order.get("metadata", []))
+    await asyncio.sleep(order.get("sleep", 0))
+    end_as_told(order)
+    return bytes(order["bytes"]) if "bytes" in order else sys.argv[2].encode()
+
+
+@service.stream("t.T.Items")
+async def items(requests: rpcnet.Items[bytes], call: rpcnet.Call):
+    async for request in requests:
+        order = json.loads(request)
+        add_entries(call, order.get("metadata", []))
+        for _ in range(order.get("count", 1)):
+            await asyncio.sleep(order.get("sleep", 0))
+            yield bytes(order.get("bytes", 1))
+        end_as_told(order)
+
+
+async def hang(name):
+    say(f"began {name}")
+    try:
+        await asyncio.Event().wait()
+    finally:
+        say(f"cancelled {name}")
+
+
+@service.method("t.T.Hang")
+async def hang_unary(request: bytes) -> bytes:
+    await hang(request.decode())
+
+
+@service.stream("t.T.Deaf")
+async def deaf(requests: rpcnet.Items[bytes]) -> bytes:
+    await hang((await anext(requests))[:16].rstrip(b"\0").decode())
+
+
+service.run()
