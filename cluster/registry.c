@@ -34,6 +34,7 @@ struct rn_registry {
   struct rn_routes routes;
   const struct rn_tags *want[RN_ROUTES_MAX];
   bool same_everywhere[RN_ROUTES_MAX];
+  bool takes_suspects[RN_ROUTES_MAX];
   struct rn_division division;
   uint64_t version;
   uint64_t changed; /* a bit per route */
@@ -112,6 +113,7 @@ int rn_registry_set_routes(struct rn_registry *r, const struct rn_registry_route
   for (uint32_t i = 0; i < count; i++) {
     r->want[i] = routes[i].want;
     r->same_everywhere[i] = routes[i].same_everywhere;
+    r->takes_suspects[i] = routes[i].takes_suspects;
   }
   for (uint32_t i = count; i < RN_ROUTES_MAX; i++)
     r->formed[i] = false;
@@ -209,32 +211,35 @@ static uint32_t highest(const struct candidate *c, uint32_t count) {
 }
 
 static bool is_worker(const struct rn_registry *r, uint32_t route, const struct rn_members *m,
-                      const struct rn_member *member) {
-  return member->state == RN_SWIM_ALIVE && !member->alias && member != rn_members_self(m) &&
+                      const struct rn_member *member, enum rn_swim_state state) {
+  return member->state == state && !member->alias && member != rn_members_self(m) &&
          rn_tags_match(&member->about->tags, r->want[route]) &&
          !rn_worker_draining(&member->about->tags);
 }
 
 /* How many directors each worker of a route belongs to. 0: this one may take them all. */
-static uint32_t copies_of(const struct rn_registry *r, uint32_t route, const struct rn_members *m) {
+static uint32_t copies_of(const struct rn_registry *r, uint32_t route, const struct rn_members *m,
+                          enum rn_swim_state state) {
   uint32_t workers = 0;
   bool bad;
   if (r->same_everywhere[route] || r->division.other_count == 0)
     return 0;
   for (uint32_t i = 0; i < rn_members_count(m); i++) {
     const struct rn_member *member = rn_members_at(m, i);
-    workers += is_worker(r, route, m, member) && rn_worker_weight(&member->about->tags, &bad) > 0;
+    workers +=
+        is_worker(r, route, m, member, state) && rn_worker_weight(&member->about->tags, &bad) > 0;
   }
   return rn_division_copies(&r->division, workers, r->lim.workers);
 }
 
 /* Fills r->candidates with the workers of a route, as many as there is room for. */
-static uint32_t registry_choose(struct rn_registry *r, uint32_t route, const struct rn_members *m) {
-  const uint32_t copies = rn_members_count(m) > r->lim.workers ? copies_of(r, route, m) : 0;
+static uint32_t registry_choose(struct rn_registry *r, uint32_t route, const struct rn_members *m,
+                                enum rn_swim_state state) {
+  const uint32_t copies = rn_members_count(m) > r->lim.workers ? copies_of(r, route, m, state) : 0;
   uint32_t count = 0, last = 0;
   for (uint32_t i = 0; i < rn_members_count(m); i++) {
     const struct rn_member *member = rn_members_at(m, i);
-    if (!is_worker(r, route, m, member))
+    if (!is_worker(r, route, m, member, state))
       continue;
     bool bad;
     const struct candidate c = { member, rank_of(m, member, r->same_everywhere[route]),
@@ -261,15 +266,16 @@ static uint32_t registry_choose(struct rn_registry *r, uint32_t route, const str
   return count;
 }
 
-static uint32_t collect(struct rn_registry *r, uint32_t route, const struct rn_members *m) {
-  const uint32_t chosen = registry_choose(r, route, m);
+static uint32_t collect(struct rn_registry *r, uint32_t route, const struct rn_members *m,
+                        enum rn_swim_state state) {
+  const uint32_t chosen = registry_choose(r, route, m, state);
   uint32_t count = 0;
   for (uint32_t i = 0; i < chosen; i++) {
     const struct rn_member *member = r->candidates[i].member;
     struct known *k = known_of(r, member);
     if (k == NULL)
       continue;
-    r->stats.chosen += !k->chosen;
+    r->stats.chosen += !k->chosen && state == RN_SWIM_ALIVE;
     k->chosen = true;
     r->specs[count++] = (struct rn_bal_spec){
       .worker = { .key = k->key,
@@ -277,6 +283,7 @@ static uint32_t collect(struct rn_registry *r, uint32_t route, const struct rn_m
                   .addr = member->about->addr,
                   .weight = r->candidates[i].weight,
                   .slot = k->slot,
+                  .flags = state == RN_SWIM_ALIVE ? 0 : RN_BAL_EJECTED,
                   .offer = rn_worker_offer(&member->about->tags) },
       .id = member->about->id,
       .id_len = member->about->id_len,
@@ -288,7 +295,9 @@ static uint32_t collect(struct rn_registry *r, uint32_t route, const struct rn_m
 static void refresh_route(struct rn_registry *r, uint32_t route, const struct rn_members *m) {
   const struct rn_worker_set *now, *before = rn_registry_snapshot(r, route);
   char *mem = r->pool_mem[r->lim.routes];
-  uint32_t count = collect(r, route, m);
+  uint32_t count = collect(r, route, m, RN_SWIM_ALIVE);
+  if (count == 0 && r->takes_suspects[route])
+    count = collect(r, route, m, RN_SWIM_SUSPECT);
   int err =
       rn_worker_set_form(mem, r->pool_cap, r->version + 1,
                          rn_worker_zone(&rn_members_self(m)->about->tags), r->specs, count, &now);

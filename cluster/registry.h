@@ -34,6 +34,9 @@ struct rn_registry_route {
   const char *method;         /* a pattern for rn_routes_add */
   const struct rn_tags *want; /* tags of its workers */
   bool same_everywhere;       /* of too many workers, every director takes the same ones */
+  /* Without any worker, the route gets those that would be workers if they were not Suspect. They
+   * have the flag RN_BAL_EJECTED. */
+  bool takes_suspects;
 };
 
 /* Except for `refreshes`, these are values of the last refresh. A worker counts once per route,
@@ -41,7 +44,7 @@ struct rn_registry_route {
 struct rn_registry_stats {
   uint64_t refreshes;
   uint64_t workers;   /* workers with a slot, whatever their state */
-  uint64_t chosen;    /* workers in the snapshot of at least one route */
+  uint64_t chosen;    /* workers in the snapshot of at least one route, without suspects */
   uint64_t left_out;  /* workers without room in a route's snapshot */
   uint64_t elsewhere; /* workers that belong only to other directors */
   uint64_t no_slot;   /* workers without a free slot */

@@ -87,6 +87,12 @@ static inline const struct rn_bal_worker *rn_worker_set_workers(const struct rn_
   return (const struct rn_bal_worker *)(const void *)(p + 1);
 }
 
+/* Whether the workers of p are a last resort: gossip suspects them all (cluster/registry.h). Such a
+ * snapshot has no other workers. */
+static inline bool rn_worker_set_is_suspect(const struct rn_worker_set *p) {
+  return p != NULL && p->count > 0 && (rn_worker_set_workers(p)->flags & RN_BAL_EJECTED) != 0;
+}
+
 /* The node id of a worker of p, text_len bytes. */
 static inline const char *rn_worker_set_text(const struct rn_worker_set *p,
                                              const struct rn_bal_worker *w) {

@@ -101,10 +101,16 @@ static void add_why_empty(struct rn_admin_client *c, yyjson_mut_doc *doc, yyjson
   yyjson_mut_obj_add_strcpy(doc, r, "no_worker", why);
 }
 
+static bool is_last_resort(const struct rn_worker_set *snapshot, const struct rn_member *member) {
+  return rn_worker_set_is_suspect(snapshot) &&
+         rn_worker_set_find(snapshot, rn_bal_key(member->about->id, member->about->id_len)) <
+             snapshot->count;
+}
+
 /* Lists the members that get no calls of the route, each with the reason. Members with the route's
  * tags come first. others_count also counts members that the list has no room for. */
 static void add_others(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_tags *want,
-                       const struct rn_members *m) {
+                       const struct rn_worker_set *snapshot, const struct rn_members *m) {
   yyjson_mut_val *list = yyjson_mut_obj_add_arr(doc, r, "others");
   uint32_t count = 0;
   for (int fits = 1; fits >= 0; fits--) {
@@ -112,6 +118,7 @@ static void add_others(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_t
       const struct rn_member *member = rn_members_at(m, i);
       char why[600];
       if (member == rn_members_self(m) || rn_tags_match(&member->about->tags, want) != fits ||
+          is_last_resort(snapshot, member) ||
           !rn_registry_why_not(want, member, why, sizeof(why)) || count++ >= OTHERS_MAX)
         continue;
       yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
@@ -159,7 +166,7 @@ static void answer_workers(struct rn_admin_client *c, const struct rn_directory 
     add_why_empty(c, doc, r, rn_directory_tags(d, route), snapshot != NULL);
   const struct rn_cluster *cluster = rn_membership_cluster(rn_admin_node(c)->gossip);
   if (cluster != NULL)
-    add_others(doc, r, rn_directory_tags(d, route), rn_cluster_members(cluster));
+    add_others(doc, r, rn_directory_tags(d, route), snapshot, rn_cluster_members(cluster));
   if (all)
     add_routes(doc, r, d);
   rn_admin_answer_doc(c, doc);

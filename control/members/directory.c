@@ -63,15 +63,21 @@ static int set_routes(struct rn_directory *d) {
   uint32_t count = 0;
   for (; count < cfg->routes_count; count++) {
     const struct rn_config_route *r = &cfg->routes[count];
-    routes[count] =
-        (struct rn_registry_route){ r->method, &r->tags,
-                                    r->call_all || rn_bal_strategies[r->strategy]->uses_affinity };
+    routes[count] = (struct rn_registry_route){
+      .method = r->method,
+      .want = &r->tags,
+      .same_everywhere = r->call_all || rn_bal_strategies[r->strategy]->uses_affinity,
+      .takes_suspects = true,
+    };
   }
   d->get_worker = RN_ROUTE_NONE;
   if (cfg->get_worker) {
     d->get_worker = count;
-    routes[count++] = (struct rn_registry_route){ RN_ROUTE_GET_WORKER, &cfg->worker_tags,
-                                                  rn_bal_strategies[cfg->strategy]->uses_affinity };
+    routes[count++] = (struct rn_registry_route){
+      .method = RN_ROUTE_GET_WORKER,
+      .want = &cfg->worker_tags,
+      .same_everywhere = rn_bal_strategies[cfg->strategy]->uses_affinity,
+    };
   }
   d->route_count = count;
   return rn_registry_set_routes(d->registry, routes, count);
@@ -152,7 +158,8 @@ static bool publish(struct rn_directory *d, uint32_t lcore_idx, uint32_t route) 
 
 /* True while the lcores keep the old snapshot of a route, because no worker for it is known yet. */
 static bool kept(const struct rn_directory *d, uint32_t route, uint64_t now_ns) {
-  return now_ns < d->keep_until_ns && rn_registry_snapshot(d->registry, route)->count == 0;
+  const struct rn_worker_set *snapshot = rn_registry_snapshot(d->registry, route);
+  return now_ns < d->keep_until_ns && (snapshot->count == 0 || rn_worker_set_is_suspect(snapshot));
 }
 
 static void send_unsent(struct rn_directory *d, uint64_t now_ns) {

@@ -148,12 +148,20 @@ static uint64_t affinity_of(const struct rn_forward_question *q) {
   return n > 0 ? h ^ rn_bal_key((const char *)b + at, n) : h;
 }
 
+/* A call that can wait in the queue for director.grace is not risked on a suspect. */
+static bool awaits_better(const struct rn_bal *b, const struct rn_choice *c) {
+  return c != NULL && (c->job->has_waited || c->job->refusals > 0) &&
+         rn_worker_set_is_suspect(rn_worker_set(b));
+}
+
 static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_t *worker,
                 struct rn_addr *addr) {
   struct route *r = route_of(q->route);
   struct rn_bal *b = r->bal;
   const uint64_t now_ns = rn_wheel_now(f->wheel);
   struct rn_bal_tried tried = { 0 };
+  if (awaits_better(b, q->choice))
+    return RN_ERR_NOENT;
   for (uint32_t i = 0; i < q->tried_count; i++) {
     const struct slot *s = slot_of(f, q->tried[i]);
     if (s != NULL)

@@ -13,6 +13,7 @@ import shutil
 import signal
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -143,6 +144,24 @@ def a_draining_worker_moves_no_client(world):
             now = caller.does(how, method, PATIENCE_S)
             check(now["error"] and now["server"] == a.addr and now["moves"] == 0, f"after a {how}: {now}")
         until(lambda: shop.worker.total("rpc", "errors_draining") > refused, PATIENCE_S, "the worker has refused none of these")
+
+
+@case
+def a_suspect_gets_calls_if_there_is_no_other_worker(world):
+    """The worker stands still until the director has chosen it for the call."""
+    shop = Shop(world, "a")
+    (director,) = shop.directors
+    director.configure(cluster={"suspicion_multiplier": 100}, director={"silence_timeout": "30s", "connect_timeout": "60s"})
+    with ThreadPoolExecutor(1) as pool, shop:
+        caller = Caller(shop, [director], "a").comes_to(director)
+        shop.worker.freeze()
+        until(lambda: director.sees(shop.worker, "suspect") and director.total("director", "workers") == 0, PATIENCE_S, "get_worker names no suspect")
+        listed, picks = director.ask("workers", "job"), director.total("director", "picks")
+        call = pool.submit(caller.must, "call", "job")
+        until(lambda: call.done() or director.total("director", "picks") > picks, PATIENCE_S, "the director takes the call")
+        shop.worker.thaw()
+        call.result()
+        check([w["id"] for w in listed["workers"]] == [shop.worker.id] and not listed["others"], f"{listed}")
 
 
 @case

@@ -44,7 +44,7 @@ put_all
 
 common="tls: { cert: $work/tls/node.crt, key: $work/tls/node.key }
 limits: { handshakes_per_prefix: 100000 }"
-# The test stops the worker's data plane for the time of an upgrade. A director gives a suspect no calls.
+# The test stops the worker's data plane for the time of an upgrade.
 suspicion="suspicion_multiplier: $(if_timed 4 60)"
 cat >"$work/node.yaml" <<TEXT
 $common

@@ -65,7 +65,7 @@ static void start(struct director *d, const struct cluster *c, uint32_t idx) {
   static const struct rn_registry_limits lim = { 1, RN_BAL_WORKERS_MAX, SOME_SLOTS };
   *d = (struct director){ .members = members_of(c, idx) };
   assert_int_equal(rn_tags_set(&d->want, text("role"), text("worker")), RN_OK);
-  const struct rn_registry_route route = { "*", &d->want, c->same_everywhere };
+  const struct rn_registry_route route = { "*", &d->want, c->same_everywhere, false };
   assert_int_equal(rn_registry_init(some_mem(rn_registry_footprint(&lim)), &lim, 0, &d->registry),
                    RN_OK);
   assert_int_equal(rn_registry_set_routes(d->registry, &route, 1), RN_OK);

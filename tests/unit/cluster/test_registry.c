@@ -141,6 +141,33 @@ static void only_the_alive_others_with_the_tags_are_workers(void **state) {
   assert_memory_equal(rn_worker_set_text(p, worker(0, 9)), "n9", 2);
 }
 
+static void suspects_are_the_last_resort_of_a_route_that_takes_them(void **state) {
+  (void)state;
+  struct rn_registry_route r[2] = { route("A.*", "a=1"), route("B.*", "a=1") };
+  r[0].takes_suspects = true;
+  assert_int_equal(rn_registry_set_routes(reg, r, 2), RN_OK);
+  put(2, RN_SWIM_SUSPECT, "a=1");
+  put(3, RN_SWIM_ALIVE, "a=1");
+  put(4, RN_SWIM_SUSPECT, "a=1 draining=1");
+  put(5, RN_SWIM_SUSPECT, "a=2");
+  refresh();
+  assert_null(worker(0, 2));
+  assert_false(rn_worker_set_is_suspect(rn_registry_snapshot(reg, 0)));
+  put(3, RN_SWIM_ALIVE, "a=1 weight=0");
+  refresh();
+  assert_non_null(worker(0, 2));
+  assert_int_equal(rn_registry_snapshot(reg, 0)->count, 1);
+  assert_true(rn_worker_set_is_suspect(rn_registry_snapshot(reg, 0)));
+  assert_int_equal(rn_registry_snapshot(reg, 1)->count, 0);
+  assert_int_equal(rn_registry_stats(reg)->chosen, 0);
+  put(2, RN_SWIM_ALIVE, "a=1");
+  refresh();
+  assert_false(rn_worker_set_is_suspect(rn_registry_snapshot(reg, 0)));
+  put(2, RN_SWIM_FAILED, "a=1");
+  refresh();
+  assert_int_equal(rn_registry_snapshot(reg, 0)->count, 0);
+}
+
 static void without_a_filter_all_others_are_workers(void **state) {
   (void)state;
   one_route(NULL);
@@ -159,7 +186,7 @@ static void each_route_has_its_own_workers(void **state) {
   assert_int_equal(set_tag(&two, "model=e5"), RN_OK);
   assert_int_equal(set_tag(&two, "role=worker"), RN_OK);
   struct rn_registry_route r[3] = { route("Inference.*", "role=worker"),
-                                    { "Embed.*", &two, false },
+                                    { .method = "Embed.*", .want = &two },
                                     route("*", "zone=b") };
   assert_int_equal(rn_registry_set_routes(reg, r, 3), RN_OK);
   put(2, RN_SWIM_ALIVE, "role=worker model=e5");
@@ -454,6 +481,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     CASE(limits_out_of_range_are_refused),
     CASE(only_the_alive_others_with_the_tags_are_workers),
+    CASE(suspects_are_the_last_resort_of_a_route_that_takes_them),
     CASE(without_a_filter_all_others_are_workers),
     CASE(each_route_has_its_own_workers),
     CASE(only_changed_snapshots_are_told_of),

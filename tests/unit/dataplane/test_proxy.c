@@ -14,6 +14,7 @@ static uint32_t per_worker; /* max_per_worker of the next test */
 static uint32_t most = 64;  /* the route's max_in_flight; there are 16 connections */
 static enum rn_strategy strategy;
 static bool idempotent = true;
+static uint8_t worker_flags;
 
 static void *part(uint32_t i, size_t n) {
   bytes[i] = n;
@@ -42,7 +43,8 @@ static void workers_are(uint32_t first, uint32_t count) {
     specs[i] = (struct rn_bal_spec){ .worker = { .key = i + 1,
                                                  .addr = world->dir.workers[i].addr,
                                                  .weight = 1,
-                                                 .slot = (uint16_t)i } };
+                                                 .slot = (uint16_t)i,
+                                                 .flags = worker_flags } };
   assert_int_equal(rn_worker_set_form(mem, sizeof(mem), ++version, 0, specs + first, count, &pool),
                    RN_OK);
   const struct rn_msg_workers m = { .version = version, .route = 0, .bytes = pool->bytes };
@@ -90,7 +92,7 @@ static int start(void **state) {
   assert_int_equal(
       rn_proxy_init(mem, &env, director, part(3, rn_module_proxy.shared_bytes(&topo)), &forwarding),
       RN_OK);
-  per_worker = 0;
+  per_worker = worker_flags = 0;
   world->dir.pool = rn_proxy_pool(forwarding);
   world->dir.forward = rn_proxy_forward(forwarding);
   workers_are(0, world->worker_count);
@@ -521,6 +523,21 @@ static void queued_calls_outlast_the_last_worker_by_the_grace(void **state) {
   assert_int_equal(count_good(o, 4), 3);
 }
 
+static void suspects_get_new_calls_but_none_that_can_wait_for_a_better_worker(void **state) {
+  struct outcome o[4] = { 0 };
+  (void)state;
+  worker_flags = RN_BAL_EJECTED;
+  workers_are(0, 3);
+  begin_jobs(o, 4, 50);
+  run_ms(200);
+  assert_int_equal(o[0].done + o[1].done + o[2].done, 3);
+  assert_int_equal(queue_stats()->waiting, 1);
+  worker_flags = 0;
+  workers_are(0, 1);
+  run_ms(100);
+  assert_int_equal(count_good(o, 4), 4);
+}
+
 static void a_draining_director_refuses_its_queue_before_it_stops(void **state) {
   struct outcome o[4] = { 0 };
   (void)state;
@@ -659,6 +676,7 @@ int main(void) {
         &strategy),
     cmocka_unit_test_prestate_setup_teardown(
         calls_whose_worker_has_left_do_not_wait_behind_each_other, start_queueing, stop, &strategy),
+    CASE(suspects_get_new_calls_but_none_that_can_wait_for_a_better_worker, start_queueing),
     CASE(queued_calls_outlast_the_last_worker_by_the_grace, start_queueing),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
