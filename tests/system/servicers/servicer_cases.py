@@ -7,15 +7,16 @@ import signal
 import sys
 import threading
 from concurrent import futures
+from types import SimpleNamespace
 
 import grpc
 import rpcnet.grpc
 import shop_pb2
 from helpers import raises, same
-from nodes import BUILD, PATIENCE_S, check, run, until
+from nodes import BUILD, LONG, PATIENCE_S, check, run, until
 from probe_pb2 import Note
 from python_site import ROOT
-from stage import KINDS
+from stage import HERE, KINDS
 
 PLAYS = ("ok", "abort", "abort_silently", "abort_with_status", "abort_suppressed", "set_code", "set_code_none", "set_code_number", "set_code_raise", "raise", "none",
          "wrong_type", "empty", "large", "metadata", "headers_abort", "context")
@@ -48,16 +49,20 @@ def _calls(style):
 
 def as_grpcio(stage):
     """each call ends as on grpcio's own server: code, details, responses, headers and trailers"""
-    check(stage.probe, "the servicers run")
-    codes, wrong = set(), []
-    for style, original in stage.originals.items():
-        for method, kind, requests, metadata in _calls(style):
-            wanted = original.outcome(f"/probe.{style}/{method}", kind, requests, metadata)
-            wanted = wanted._replace(details=re.sub("^\"b'.*'\"", f'"/probe.{style}/{method}"', wanted.details))  # grpcio garbles the path
-            codes.add(wanted.code)
-            for way, caller in stage.callers.items():
-                if (got := caller.outcome(f"/probe.{style}/{method}", kind, requests, metadata)) != wanted:
-                    wrong.append(f"{style} {method} {metadata[:1] or requests}, {way}: {got!r:.300} in place of {wanted!r:.300}")
+    def compare(number, call):
+        style, method, kind, requests, metadata = call
+        path, ways = f"/probe.{style}/{method}", list(stage.callers)
+        wanted = stage.originals[style].outcome(path, kind, requests, metadata)
+        wanted = wanted._replace(details=re.sub("^\"b'.*'\"", f'"{path}"', wanted.details))  # grpcio garbles the path
+        for way in ways if LONG else ways[number % 2::2]:  # each client, directly or through the director
+            if (got := stage.callers[way].outcome(path, kind, requests, metadata)) != wanted:
+                wrong.append(f"{style} {method} {metadata[:1] or requests}, {way}: {got!r:.300} in place of {wanted!r:.300}")
+        return wanted.code
+
+    check(stage.probe and stage.originals, "the servicers run")
+    wrong = []
+    with futures.ThreadPoolExecutor(16) as pool:
+        codes = set(pool.map(compare, itertools.count(), [(style, *call) for style in stage.originals for call in _calls(style)]))
     check(not wrong, f"{len(wrong)} differ:\n# " + "\n# ".join(wrong[:60]))
     check(len(codes) >= 12, f"the calls end only with {codes}")
 
@@ -84,6 +89,82 @@ def callbacks(stage):
     for method in "Unary", "Chat":
         same(_ask(stage, "plain", "cancel", method)[::2], ("CANCELLED", [], []))
     same(stage.probe.log().count("called back by ipv4"), before + 2)
+
+
+def _cancel(stage, caller, style, method, name):
+    """Begins a call that never ends, and cancels it."""
+    more = threading.Event()
+
+    def requests():
+        yield _note("held")
+        more.wait()
+
+    call = caller.start(f"/probe.{style}/{method}", KINDS[method], requests() if method == "Upload" else [_note("endless")], (("hold", name),))
+    if method == "Download":
+        next(call)
+    else:
+        stage.probe.awaits(f"{name} began")
+    call.cancel()
+    more.set()
+    stage.probe.awaits(f"{name} ended False False" if method == "Unary" else f"{name} ended")
+
+
+def cancellations(stage):
+    """a client's cancel runs the callbacks, breaks off a stream of requests with an exception, and closes a generator that waits for room"""
+    errors = stage.probe.log().count("Traceback")
+    for number, (way, style, method) in enumerate(itertools.product(("grpcio directly", "grpcio through the director"), ("plain", "aio", "mixed-intercepted"),
+                                                                    ("Unary", "Upload", "Download"))):
+        _cancel(stage, stage.callers[way], style, method, f"{style}-{method}-{number}")
+    until(lambda: stage.worker.total("apps", "in_flight") == 0, PATIENCE_S, "all calls have ended")
+    same(stage.probe.log().count("Traceback"), errors)
+
+
+def deadlines(stage):
+    """a client's deadline ends the call in the servicer too"""
+    for style in "plain", "aio":
+        name, timeout = f"late-{style}", 0.1
+        while f"{name} began" not in stage.probe.log():  # on a busy machine the time may run out on the way
+            call = stage.callers["grpcio through the director"].start(f"/probe.{style}/Unary", "unary_unary", [b""], (("hold", name),), timeout := 2 * timeout)
+            same(call.code(), grpc.StatusCode.DEADLINE_EXCEEDED)
+        stage.probe.awaits(f"{name} ended False False")
+
+
+def callers(stage):
+    """a servicer sees the trace context as metadata, and the names of the caller's certificate"""
+    trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+    got = Note.FromString(_ask(stage, "plain", "peer", way="grpcio directly", more=[("traceparent", trace)]).responses[0]).text
+    check(re.fullmatch(rf"ipv4:[\d.]+:\d+ None None {trace[:36]}\w{{16}}-01", got), got)
+    call = SimpleNamespace(caller=rpcnet.Caller("[2001:db8::1]:443", ("spiffe://shop/web", "dns:web.example", "sha256:00")), _items=None)
+    context = rpcnet.grpc.Context(None, call, None)
+    same((context.peer(), context.peer_identity_key(), context.peer_identities(), context.auth_context()["peer_dns"]),
+         ("ipv6:%5B2001:db8::1%5D:443", "x509_subject_alternative_name", [b"spiffe://shop/web", b"web.example"], [b"web.example"]))
+
+
+def redeployed_under_grpcio(stage):
+    """while clients of grpcio make jobs through the director, each worker's servicer is replaced, and no job fails"""
+    def serve(style, node):
+        return stage.program(sys.executable, HERE / "jobs_servicer.py", style, "moved.Jobs.unary", node=node)
+
+    def began():
+        return [name for service in services for name in re.findall(r"(?m)^began (moved\d+)$", service.log())]
+
+    def job(number):
+        method, kind = (("unary", "unary_unary"), ("stream", "stream_unary"))[number % 2]
+        return stage.callers["grpcio through the director"].start(f"/moved.Jobs/{method}", kind, [b"moved%03d" % number])
+
+    workers = stage.cluster.workers
+    services = [serve("plain", workers[0]), serve("aio", workers[1])]
+    stage.await_method("/moved.Jobs/ping", "unary_unary")
+    jobs = [job(number) for number in range(12)]
+    until(lambda: len(began()) == 4, PATIENCE_S, "each servicer runs two jobs")
+    for old, node in zip(services[:], workers, strict=True):
+        old.process.terminate()
+        services.append(serve("plain", node))
+        services[-1].awaits("works", 2)
+    same((len(began()), [old.process.poll() for old in services[:2]]), (8, [None, None]))
+    (stage.work / "all").touch()
+    same(([call.result() for call in jobs], len(began())), ([b"8"] * 12, 12))
+    same([old.wait() for old in services[:2]], [0, 0])
 
 
 def what_it_lacks(stage):

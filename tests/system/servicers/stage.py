@@ -8,6 +8,7 @@ from pathlib import Path
 
 import grpc
 import rpcnet
+from gateway import Gateway
 from nodes import PATIENCE_S, until
 from python_site import Program
 
@@ -72,7 +73,8 @@ class Stage:
         return f"{(node or self.worker).directory}/run/app.sock"
 
     def program(self, *command, node=None):
-        self.programs.append(Program(self.work / f"program-{len(self.programs)}.txt", *command, env={**os.environ, "RPCNET_APP_SOCKET": self.socket(node)}))
+        self.programs.append(Program(self.work / f"program-{len(self.programs)}.txt", *command, cwd=self.work,
+                                     env={**os.environ, "RPCNET_APP_SOCKET": self.socket(node)}))
         return self.stack.enter_context(self.programs[-1])
 
     def logs(self):
@@ -86,7 +88,10 @@ class Stage:
 
     @cached_property
     def callers(self):
-        return {"librpcnet directly": self.native(self.worker), "librpcnet through the director": self.native(self.director)}
+        world = self.cluster.world
+        direct, forwarded = (Gateway(world, world.places[-1], [node], port=port, name=f"gateway-{port}").start() for node, port in ((self.worker, 9090), (self.director, 9092)))
+        return {"librpcnet directly": self.native(self.worker), "librpcnet through the director": self.native(self.director),
+                "grpcio directly": self.standard(direct.addr), "grpcio through the director": self.standard(forwarded.addr)}
 
     def await_method(self, path, kind):
         """Until gossip has brought a method's offer, a director may answer that it is unknown."""
