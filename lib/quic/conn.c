@@ -373,6 +373,14 @@ static void await_ticket(struct rn_quic_conn *c) {
   rn_tls_conn_release(&c->tls);
 }
 
+/* A lost packet of the handshake ends slow start at a threshold of two packets, and a long link
+ * then stays nearly empty for many seconds. As in TCP after a lost SYN (RFC 5681 section 3.1), only
+ * the window stays reduced. */
+static void resume_slow_start(ngtcp2_conn *ng) {
+  if (ng != NULL && ng->cc_algo != NGTCP2_CC_ALGO_BBR)
+    ng->cstat.ssthresh = UINT64_MAX;
+}
+
 void conn_settle(struct rn_quic_conn *c) {
   if (c->ng == NULL)
     return;
@@ -388,6 +396,7 @@ void conn_settle(struct rn_quic_conn *c) {
   if (c->confirmed_pending) {
     c->confirmed_pending = false;
     c->confirmed = true;
+    resume_slow_start(c->ng);
     rn_tls_conn_confirmed(&c->tls);
   }
   if (c->tls.wants_ticket && c->confirmed)

@@ -292,6 +292,27 @@ TEST_WITH(a_direct_download_from_a_node_that_was_near, NULL, end) {
   fills_after_a_change_of_route(false, true, false);
 }
 
+/* The loss hits the director's connection to the worker, before there is a call. */
+static void fills_after_a_loss_in_the_handshake(const char *fate) {
+  const struct path p = { 200 * MBIT, 100 * US, 100 * MS, .up = true };
+  prepare();
+  world.dir.pool_params.config.dial_timeout_ns = 2000 * MS;
+  start(&p);
+  struct net_link *link = &world.dir.host->link;
+  link->sent = 0;
+  link->fate = fate;
+  assert_int_equal(rn_pool_warm(world.dir.pool, &world.dir.workers[0].addr, 1), RN_OK);
+  run_for(2000 * MS);
+  assert_int_equal(link->lost, 1);
+  assert_in_range(filled(&p, 3000 * MS, 500 * MS), 85, 100);
+}
+TEST_WITH(a_lost_initial_does_not_end_slow_start, NULL, end) {
+  fills_after_a_loss_in_the_handshake("x");
+}
+TEST_WITH(a_lost_finished_does_not_end_slow_start, NULL, end) {
+  fills_after_a_loss_in_the_handshake(".x");
+}
+
 TEST_WITH(a_far_download_of_items_that_are_larger_than_the_send_buffer, NULL, end) {
   fills(&(struct path){ 200 * MBIT, 50 * MS, 50 * MS, .direct = true, .item_bytes = 12000000 },
         3000 * MS, 3000 * MS);
