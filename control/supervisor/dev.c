@@ -20,13 +20,14 @@
 
 #define HTTP_PORT  9464u
 #define HTTP_PORTS 500u
+#define WHY_BYTES  256u
 
 static const struct rn_addr loopback4 = { .ip = { 127, 0, 0, 1 }, .family = 4 },
                             loopback6 = { .ip = { [15] = 1 }, .family = 6 };
 
 /* ---- options ---- */
 
-enum { OPT_DEV = 512, OPT_LISTEN, OPT_HTTP, OPT_DIRECTOR, OPT_JOIN };
+enum { OPT_DEV = 512, OPT_LISTEN, OPT_HTTP, OPT_DIRECTOR, OPT_JOIN, OPT_GATEWAY, OPT_ORIGIN };
 
 static const struct argp_option options[] = {
   { "dev", OPT_DEV, NULL, 0,
@@ -40,6 +41,13 @@ static const struct argp_option options[] = {
   { "director", OPT_DIRECTOR, NULL, 0, "Forward all calls to the nodes that join this one", 0 },
   { "join", OPT_JOIN, "PORT", 0,
     "Join the cluster of your node on this port: as a worker, unless --director is given", 0 },
+  { "gateway", OPT_GATEWAY, "PORT", 0,
+    "Serve gRPC and HTTP clients at this TCP port of localhost; off: nowhere (default: the number "
+    "of the UDP port)",
+    0 },
+  { "origin", OPT_ORIGIN, "ORIGIN", 0,
+    "Let web pages of this origin, such as http://localhost:5173, call the gateway; repeatable",
+    0 },
   { 0 },
 };
 
@@ -58,6 +66,25 @@ static struct rn_addr take_address(const char *option, const char *arg, struct a
 
 static bool is_localhost(const struct rn_addr *a) {
   return a->family == 0 || rn_addr_same_ip(a, &loopback4) || rn_addr_same_ip(a, &loopback6);
+}
+
+static void take_gateway(struct rn_dev *d, const char *arg, struct argp_state *state) {
+  d->no_gateway = strcmp(arg, "off") == 0;
+  if (d->no_gateway)
+    return;
+  const struct rn_addr at = take_address("--gateway", arg, state);
+  if (!is_localhost(&at))
+    argp_error(state, "--gateway %s: it serves only at localhost; run rpcnet-gateway yourself",
+               arg);
+  d->gateway_port = at.port;
+}
+
+static void take_origin(struct rn_dev_origins *o, const char *arg, struct argp_state *state) {
+  if (o->count == RN_DEV_ORIGINS_MAX || strlen(arg) >= RN_DEV_ORIGIN_BYTES)
+    argp_error(state, "--origin: at most %u origins of %u bytes each", RN_DEV_ORIGINS_MAX,
+               RN_DEV_ORIGIN_BYTES - 1);
+  else
+    snprintf(o->of[o->count++], RN_DEV_ORIGIN_BYTES, "%s", arg);
 }
 
 static error_t parse(int key, char *arg, struct argp_state *state) {
@@ -85,9 +112,17 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
       argp_error(state, "--join %s: only nodes of this machine share the certificate", arg);
     d->join_port = seed.port;
     break;
+  case OPT_GATEWAY:
+    take_gateway(d, arg, state);
+    break;
+  case OPT_ORIGIN:
+    take_origin(&d->origins, arg, state);
+    break;
   case ARGP_KEY_END:
     if (d->has_options && !d->on)
-      argp_error(state, "--listen, --http, --director and --join need --dev");
+      argp_error(state, "--listen, --http, --director, --join, --gateway and --origin need --dev");
+    if (d->no_gateway && d->origins.count > 0)
+      argp_error(state, "--origin needs a gateway, but --gateway is off");
     if (d->join_port == d->listen.port)
       argp_error(state, "--join %u is this node's own port: choose a free port with --listen",
                  d->join_port);
@@ -159,6 +194,10 @@ static int open_page(struct rn_dev *d, int *out_fd) {
   return RN_OK;
 }
 
+static uint16_t gateway_port(const struct rn_dev *d) {
+  return d->gateway_port != 0 ? d->gateway_port : d->listen.port;
+}
+
 /* ---- the configuration ---- */
 
 /* Quotes the path, so that it is read as neither YAML nor a variable. */
@@ -225,6 +264,7 @@ static int write_config(struct rn_dev *d, const struct addresses *at) {
 
 int rn_dev_prepare(struct rn_dev *d, struct rn_parent *p) {
   struct addresses at;
+  char why[WHY_BYTES];
   if (rn_dev_runs(d->listen.port)) {
     rn_error("your node on port %u runs already; --listen PORT starts a new node", d->listen.port);
     return RN_ERR_EXIST;
@@ -239,16 +279,34 @@ int rn_dev_prepare(struct rn_dev *d, struct rn_parent *p) {
   /* DPDK would make /tmp/dpdk, and warn every other user that it cannot write there. */
   (void)setenv("RUNTIME_DIRECTORY", d->files.node, 1);
   err = open_page(d, &p->http_fd);
+  p->gateway.origins = d->origins;
+  if (!d->no_gateway) /* now, so that the port takes connections before anything says "ready" */
+    (void)rn_parent_gateway_open(&p->gateway, gateway_port(d), why, sizeof(why));
   return err == RN_OK ? write_config(d, &at) : err;
 }
 
-void rn_dev_greet(const struct rn_dev *d) {
+/* Returns whether the node has a gateway. */
+static bool tell_of_gateway(const struct rn_dev *d, struct rn_parent_gateway *g) {
+  char why[WHY_BYTES];
+  if (d->no_gateway)
+    return false;
+  /* The gateway of a node that was killed may have had the port at the first try. */
+  if (g->fds[0] < 0 && !rn_parent_gateway_open(g, gateway_port(d), why, sizeof(why))) {
+    printf("  no gateway     %s\n", why);
+    return false;
+  }
+  printf("  gRPC and HTTP  localhost:%u (TCP, without TLS)\n", gateway_port(d));
+  return true;
+}
+
+void rn_dev_greet(const struct rn_dev *d, struct rn_parent_gateway *gateway) {
   char text[RN_ADDR_TEXT_BYTES];
   const uint16_t port = d->listen.port;
   printf("\nrpcnetd --dev serves at localhost:%u (UDP)\n", port);
   if (!is_localhost(&d->listen))
     printf("  also at        %s, whose callers need --ca %s/" RN_DEV_CERT ", or a copy\n",
            rn_addr_text(&d->listen, text), d->files.tls);
+  const bool has_gateway = tell_of_gateway(d, gateway);
   printf("  status page    http://%s/\n  configuration  %s\n", rn_addr_text(&d->http, text),
          d->config);
   if (port != RN_DEV_PORT || access(RN_ATTACH_SOCKET, W_OK) == 0)
@@ -257,6 +315,11 @@ void rn_dev_greet(const struct rn_dev *d) {
   if (d->director)
     printf("  add a worker   rpcnetd --dev --listen %u --join %u\n",
            port < UINT16_MAX ? port + 1u : port - 1u, port);
-  printf("  try            rpcnet-call localhost:%u reverse hello\n\n", port);
+  printf("  try            rpcnet-call localhost:%u reverse hello\n", port);
+  if (has_gateway)
+    printf("  or             curl -H 'Content-Type: application/json' -d hello "
+           "http://localhost:%u/reverse\n",
+           gateway_port(d));
+  putchar('\n');
   fflush(stdout);
 }

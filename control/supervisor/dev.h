@@ -5,6 +5,7 @@
 #include <stdbool.h>
 
 #include "control/supervisor/dev_files.h"
+#include "control/supervisor/parent_gateway.h"
 #include "util/addr.h"
 
 struct rn_parent;
@@ -17,6 +18,9 @@ struct rn_dev {
   struct rn_addr listen; /* family 0: only loopback */
   struct rn_addr http;   /* port 0: the first that is free */
   uint16_t join_port;    /* 0: none */
+  bool no_gateway;
+  uint16_t gateway_port; /* 0: the node's number */
+  struct rn_dev_origins origins;
   struct rn_dev_files files;
   char config[RN_DEV_PATH_BYTES];
 };
@@ -24,9 +28,9 @@ struct rn_dev {
 /* The options. Its input is a struct rn_dev. */
 extern const struct argp rn_dev_argp;
 
-/* Makes the node's files, and sets p->config_name, p->http_fd and p->dev. d has to outlive p.
- * RN_OK, or an error, logged. */
+/* Makes the node's files, and sets p->config_name, p->http_fd, p->gateway and p->dev. d has to
+ * outlive p. RN_OK, or an error, logged. */
 int rn_dev_prepare(struct rn_dev *d, struct rn_parent *p);
 
-/* Prints how to use the node, which is ready now. */
-void rn_dev_greet(const struct rn_dev *d);
+/* Prints how to use the node, which is ready now. Opens the gateway, if that has failed before. */
+void rn_dev_greet(const struct rn_dev *d, struct rn_parent_gateway *gateway);

@@ -255,6 +255,19 @@ static void walk_relay(struct walk *w, struct rn_parent_relay *r) {
   }
 }
 
+static void walk_gateway(struct walk *w, struct rn_parent_gateway *g) {
+  struct rn_dev_origins *o = &g->origins;
+  g->child.pid = (pid_t)number(at(w, "gateway.pid"), (uint64_t)g->child.pid, INT32_MAX);
+  if (g->child.pid != 0)
+    walk_needed_fd(at(w, "fd.gateway"), &g->child.pidfd);
+  for (uint32_t i = 0; i < 2; i++)
+    walk_fd(at(w, "fd.gateway.socket.%u", i), &g->fds[i]);
+  walk_text(at(w, "gateway.path"), g->path, sizeof(g->path));
+  o->count = (uint32_t)number(at(w, "gateway.origins"), o->count, RN_DEV_ORIGINS_MAX);
+  for (uint32_t i = 0; i < o->count; i++)
+    walk_text(at(w, "gateway.origin.%u", i), o->of[i], sizeof(o->of[i]));
+}
+
 static void walk_upgrade(struct walk *w, struct rn_upgrade *u) {
   bool proving = u->step == RN_UPGRADE_PROVING;
   walk_bool(at(w, "upgrade.proving"), &proving);
@@ -299,6 +312,7 @@ static void walk_state(struct walk *w, struct rn_parent *p) {
   walk_port(w, &p->port);
   walk_dataplane(w, p);
   walk_relay(w, &p->relay);
+  walk_gateway(w, &p->gateway);
   walk_upgrade(w, &p->upgrade);
 }
 

@@ -31,6 +31,7 @@ void rn_parent_init(struct rn_parent *p, const char *config_name) {
   rn_child_init(&p->resolve, "rpcnet-resolve");
   rn_child_init(&p->exporter, "rpcnet-export");
   rn_parent_relay_init(&p->relay);
+  rn_parent_gateway_init(&p->gateway);
   rn_port_attach_init(&p->port);
   rn_cert_files_init(&p->certs);
 }
@@ -365,6 +366,7 @@ void rn_parent_shutdown(struct rn_parent *p, int exit_status) {
   p->exit_status = exit_status;
   rn_sys_notify("STOPPING=1\nSTATUS=draining");
   rn_upgrade_fail(p, "the node is ending");
+  rn_parent_gateway_drain(&p->gateway);
   if (!rn_child_running(&p->dataplane)) {
     rn_parent_drop_fds(p);
     end_control(p, now_ns);
@@ -475,6 +477,8 @@ static void reap(struct rn_parent *p) {
       dataplane_ended(p, status, rn_sys_now_ns());
     else if (pid == p->relay.child.pid)
       relay_ended(p, status, rn_sys_now_ns());
+    else if (pid == p->gateway.child.pid)
+      rn_parent_gateway_ended(&p->gateway, status, rn_sys_now_ns());
     else if (pid == p->resolve.pid) /* control asks for the next one */
       rn_child_ended(&p->resolve, rn_sys_now_ns());
     else if (pid == p->exporter.pid)
@@ -568,6 +572,8 @@ static void on_time(struct rn_parent *p, uint64_t now_ns) {
   if (p->start_wanted && now_ns >= p->dataplane.start_from_ns &&
       rn_parent_start_dataplane(p, now_ns) != RN_OK && !p->ready_once)
     rn_parent_shutdown(p, 1);
+  if (p->ready_once)
+    rn_parent_gateway_tend(p, now_ns);
   if (looks_at_files(p) && now_ns >= p->certs.look_ns) {
     look_at_certs(p, now_ns);
     rn_parent_look_at_programs(p);
@@ -585,6 +591,7 @@ static int timeout_ms(const struct rn_parent *p, uint64_t now_ns) {
     p->start_wanted ? p->dataplane.start_from_ns + 1 : 0,
     p->upgrade.until_ns,
     p->relay.child.start_from_ns > now_ns ? p->relay.child.start_from_ns : 0,
+    p->ready_once && rn_parent_gateway_is_missing(&p->gateway) ? p->gateway.child.start_from_ns : 0,
     looks_at_files(p) ? p->certs.look_ns + 1 : 0,
   };
   for (size_t i = 0; i < sizeof(set) / sizeof(set[0]); i++) {
@@ -622,6 +629,7 @@ int rn_parent_run(struct rn_parent *p) {
     on_time(p, rn_sys_now_ns());
   }
   rn_parent_relay_end(&p->relay);
+  rn_parent_gateway_end(&p->gateway);
   if (rn_child_running(&p->exporter))
     (void)poll(&(struct pollfd){ .fd = p->exporter.pidfd, .events = POLLIN }, 1, RN_EXPORT_END_MS);
   rn_parent_end_helper(&p->exporter, rn_sys_now_ns());

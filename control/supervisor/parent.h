@@ -9,6 +9,7 @@
 #include "control/supervisor/child.h"
 #include "control/config/config.h"
 #include "control/shared/parent_msg.h"
+#include "control/supervisor/parent_gateway.h"
 #include "control/supervisor/parent_relay.h"
 #include "control/supervisor/plugin_files.h"
 #include "control/supervisor/port_attach.h"
@@ -64,6 +65,7 @@ struct rn_parent {
   struct rn_child control;
   struct rn_child dataplane;
   struct rn_parent_relay relay;
+  struct rn_parent_gateway gateway;
   struct rn_child resolve;  /* runs only while control wants it */
   struct rn_child exporter; /* the same */
   int channel;              /* -1: control is not running */

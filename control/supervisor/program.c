@@ -21,8 +21,31 @@ bool rn_program_open_self(struct rn_program *p) {
   return p->fd >= 0;
 }
 
+static bool own_directory(struct rn_program *self) {
+  if (!rn_program_open_self(self))
+    return false;
+  close(self->fd);
+  strrchr(self->path, '/')[1] = '\0';
+  return true;
+}
+
+static bool find_from(const char *dir, const char *name, char out[PATH_MAX]) {
+  static const char *const places[] = { "", "../libexec/rpcnet/", "../control/", "../dataplane/",
+                                        "../tools/gateway/" };
+  for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+    const int len = snprintf(out, PATH_MAX, "%s%s%s", dir, places[i], name);
+    if (len > 0 && len < PATH_MAX && access(out, X_OK) == 0)
+      return true;
+  }
+  return false;
+}
+
+bool rn_program_find(const char *name, char out[PATH_MAX]) {
+  struct rn_program self;
+  return own_directory(&self) && find_from(self.path, name, out);
+}
+
 bool rn_program_open(struct rn_program *p, const char *name, const char *given) {
-  static const char *const places[] = { "", "../libexec/rpcnet/", "../control/", "../dataplane/" };
   struct rn_program self;
   p->fd = -1;
   if (given != NULL) {
@@ -32,15 +55,10 @@ bool rn_program_open(struct rn_program *p, const char *name, const char *given) 
     rn_error("%s: %s", given, strerror(errno));
     return false;
   }
-  if (!rn_program_open_self(&self))
+  if (!own_directory(&self))
     return false;
-  close(self.fd);
-  strrchr(self.path, '/')[1] = '\0';
-  for (size_t i = 0; i < sizeof(places) / sizeof(places[0]) && p->fd < 0; i++) {
-    const int len = snprintf(p->path, sizeof(p->path), "%s%s%s", self.path, places[i], name);
-    if (len > 0 && (size_t)len < sizeof(p->path) && access(p->path, X_OK) == 0)
-      p->fd = open(p->path, O_PATH | O_CLOEXEC);
-  }
+  if (find_from(self.path, name, p->path))
+    p->fd = open(p->path, O_PATH | O_CLOEXEC);
   if (p->fd < 0)
     rn_error("%s is not installed beside this program (%s) nor in ../libexec/rpcnet", name,
              self.path);

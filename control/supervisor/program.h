@@ -29,6 +29,9 @@ struct rn_program_file {
  * program. */
 bool rn_program_open(struct rn_program *p, const char *name, const char *given);
 
+/* Writes the path that rn_program_open would use. False: there is no such program. */
+bool rn_program_find(const char *name, char out[PATH_MAX]);
+
 /* Opens the running program itself. False, with an error logged: /proc is missing. */
 bool rn_program_open_self(struct rn_program *p);
 

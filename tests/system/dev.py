@@ -28,6 +28,7 @@ from toolchain import install, side_by_side
 
 OUTSIDE = "192.0.2.1"
 REFUSED = "the server's certificate is not accepted"
+POST = "curl -sS -H Content-Type:application/json -d"
 UIDS = itertools.count(61000 + os.getpid() % 100 * 20)
 
 
@@ -104,11 +105,13 @@ def first_call(machine: Machine) -> None:
     check(waiting.wait(PATIENCE_S) == 0, its_log.read_text(encoding="utf-8"))
     ada.sees(re.findall("try +(.*)", printed)[0], "olleh")
     ada.sees(f"curl -fsS {re.findall('status page +(.*)', printed)[0]}", "<title>")
+    ada.sees(re.findall("or +(curl .*)", printed)[0], "olleh")
     ada.start("example-hello")
     ada.awaits("rpcnet-call localhost:8080 greet Ada", "Hello, Ada!")
     ada.sees("rpcnetctl call greet Ada", "Hello, Ada!")
     for address in "127.0.0.1", "[::1]":
         ada.sees(f"rpcnetctl call --to {address}:8080 greet Ada", "Hello, Ada!")
+        ada.awaits(f"{POST} Ada http://{address}:8080/greet", "Hello, Ada!")
     check(not re.search(rf"(0\.0\.0\.0|\*|\[::\]|{OUTSIDE}):\d", machine.net.run("ss", "-Hlntu")), "it listens beyond loopback")
     ada.sees("rpcnetd --dev", "runs already", 1)
     User(machine).sees("rpcnetd --dev", "127.0.0.1:8080: Address already in use; --listen", 1)
@@ -174,6 +177,7 @@ def odd_machine(machine: Machine) -> None:
     check(printed.count("is not used") == 2 and "/dev/shm/" in printed and "http://127.0.0.1:8091/" in printed, printed)
     check(not os.listdir(machine.work / "state/rpcnet"), "it has used a directory that others can write")
     ada.sees("rpcnetctl call reverse hello", "olleh")
+    ada.sees(f"{POST} hello http://localhost:8090/reverse", "olleh")
     ada.sees(f"rpcnet-call {OUTSIDE}:8090 reverse hello", "olleh")
     machine.net.enter += ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none /etc/ssl/certs && exec "$@"', "sh"]
     ada.sees("rpcnet-call localhost:8090 reverse hello", "olleh")
@@ -196,11 +200,90 @@ def cluster(machine: Machine) -> None:
     ada.awaits("rpcnetctl status", "dev-8081")
 
 
+def gateway_of(node: subprocess.Popen[bytes]) -> int | None:
+    children = Path(f"/proc/{node.pid}/task/{node.pid}/children").read_text(encoding="ascii").split()
+    return next((int(pid) for pid in children if command_line(pid).startswith(b"rpcnet-gateway")), None)
+
+
+def command_line(pid: str | int | None) -> bytes:
+    """Empty for a process that has ended."""
+    try:
+        return Path(f"/proc/{pid}/cmdline").read_bytes()
+    except OSError:
+        return b""
+
+
+def gateway_life(machine: Machine) -> None:
+    """the gateway outlasts an upgrade, comes back with its options, and ends with the node"""
+    ada, call = User(machine), f"{POST} hello http://localhost:8080/reverse"
+    node, _ = ada.node("--origin http://a.test --origin http://b.test")
+    ada.sees(call, "olleh")
+    first = gateway_of(node)
+    ada.sees("rpcnetctl upgrade", "")
+    check(gateway_of(node) == first, "the upgrade has replaced the gateway")
+    os.kill(first, signal.SIGKILL)
+    until(lambda: not command_line(first), PATIENCE_S, "the gateway dies")
+    ada.sees(f"{call} -H Origin:http://b.test", "olleh")  # it waits for the next gateway
+    ada.sees(f"{call} --fail -H Origin:http://c.test", "403", 22)
+    for end in signal.SIGTERM, signal.SIGKILL:
+        gateway = gateway_of(node)
+        node.send_signal(end)
+        node.wait(PATIENCE_S)
+        if end == signal.SIGKILL:  # the kernel tells the children
+            until(lambda pid=gateway: not machine.net.run("ss", "-Hlntu").strip() and not command_line(pid), PATIENCE_S, "the node's processes end")
+        check(gateway and not command_line(gateway), f"the gateway has outlasted {end.name}")
+        node, _ = ada.node()
+        ada.sees(call, "olleh")
+
+
+def gateway_of_root(machine: Machine) -> None:
+    """root's gateway gives up root, and follows a renewed certificate"""
+    ada, call = User(machine), f"{POST} hello http://localhost:8080/reverse"
+    node, log = machine.start("env", *(f"{name}={machine.work}" for name in ("XDG_RUNTIME_DIR", "XDG_STATE_HOME")), "rpcnetd", "--dev")
+    until(lambda: "curl" in log.read_text(encoding="utf-8"), PATIENCE_S, log.read_text)
+    ada.sees(call, "olleh")
+    first = gateway_of(node)
+    status = Path(f"/proc/{first}/status").read_text(encoding="ascii")
+    check(re.search(r"Uid:(\s+65534){4}", status) and re.search(r"CapPrm:\s+0+\n", status), status)
+    run("sh", "-c", 'openssl x509 -in node.crt -key node.key -days 200 -subj /CN=renewed -out new && mv new node.crt', cwd=machine.work / "rpcnet")
+    until(lambda: not command_line(first), PATIENCE_S, log.read_text)
+    ada.sees(call, "olleh")
+
+
+def without_gateway(machine: Machine) -> None:
+    """the node serves if the gateway's port is taken, or the gateway is off, missing or failing"""
+    ada = User(machine)
+    _, printed = ada.node("--listen 0.0.0.0:8080 --gateway 8081 --http [::1]:8082")
+    ada.sees(re.findall("or +(curl .*:8081/.*)", printed)[0], "olleh")
+    ada.sees(f"{POST} hello http://{OUTSIDE}:8081/reverse", "connect", 7)
+    for port, options, said in (8081, "", ["127.0.0.1:8081: Address already in use"]), (8082, "", ["[::1]:8082: Address already in use"]), (8083, "--gateway off", []):
+        node, printed = ada.node(f"--listen {port} {options}")
+        check(re.findall("no gateway +TCP (.*);", printed) == said and "curl" not in printed and not gateway_of(node), printed)
+        ada.sees(f"rpcnet-call localhost:{port} reverse hello", "olleh")
+        stop(node)
+    programs = machine.work / "bin"
+    programs.mkdir()
+    installed = Path(shutil.which("rpcnetd"))
+    shutil.copy(installed, programs)
+    (machine.work / "libexec").symlink_to(installed.parents[1] / "libexec")
+    ada.env["PATH"] = f"{programs}:{ada.env['PATH']}"
+    node, printed = ada.node("--listen 8084")
+    check("rpcnet-gateway is not installed" in printed and "curl" not in printed, printed)
+    stop(node)
+    shutil.copy("/usr/bin/false", programs / "rpcnet-gateway")
+    _, log = ada.start("rpcnetd --dev --listen 8084")
+    until(lambda: "serves without a gateway" in log.read_text(encoding="utf-8"), PATIENCE_S, log.read_text)
+    ada.sees(f"{POST} hello http://localhost:8084/reverse", "connect", 7)
+    ada.sees("rpcnet-call localhost:8084 reverse hello", "olleh")
+
+
 def mistakes(machine: Machine) -> None:
     """a wrong command line names its mistake, and without a node, programs say how to start one"""
     ada = User(machine)
     for options, text in (("--listen 8081", "need --dev"), ("--dev --config x", "no --config"), ("--dev --listen 0", "expected a port"),
                           ("--dev --listen 65536", "expected a port"), ("--dev --http name:80", "expected a port"),
+                          ("--gateway 8081", "need --dev"), ("--dev --gateway none", "expected a port"), ("--dev --gateway 0.0.0.0:80", "only at localhost"),
+                          ("--dev --gateway off --origin http://a", "needs a gateway"), (f"--dev {'--origin http://a ' * 17}", "at most 16"),
                           ("--dev --join 8080", "own port"), (f"--dev --join {OUTSIDE}:8081", "only nodes of this machine")):
         ada.sees(f"rpcnetd {options}", text, 2)
     for line in "example-hello", "rpcnet-call localhost reverse hello", "rpcnetctl status":
@@ -210,7 +293,7 @@ def mistakes(machine: Machine) -> None:
 
 def quickstart(machine: Machine) -> None:
     """the commands of the quickstart print what it says"""
-    # tools/shell, and in it rpcnetd, rpcnet-call, cc, pkg-config, ./hello, rpcnetctl, rpcnet-bench, kill, jobs and wait.
+    # tools/shell, and in it rpcnetd, rpcnet-call, curl, cc, pkg-config, ./hello, rpcnetctl, rpcnet-bench, kill, jobs and wait.
     text = (ROOT / "docs/quickstart.md").read_text(encoding="utf-8")
     (shell, _), *blocks = re.findall(r"^```sh run by tests/system/dev.py\n(.*?)^```\s*(?:It prints `([^`]+)`)?", text, re.M | re.S)
     script = "".join(commands for commands, _ in blocks).replace("--duration 3", "--duration 0.2 --warmup 0")
@@ -232,7 +315,7 @@ def on_a_machine(case: Callable[[Machine], None]) -> None:
 
 def main() -> int:
     enter()
-    cases = choose([quickstart, cluster, first_call, trust, certificate, odd_machine, mistakes])
+    cases = choose([quickstart, cluster, first_call, trust, certificate, odd_machine, gateway_life, gateway_of_root, without_gateway, mistakes])
     with tempfile.TemporaryDirectory(dir="/tmp") as work:  # other users may be unable to read the tree
         os.chmod(work, 0o755)
         os.umask(0o022)

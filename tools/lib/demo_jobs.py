@@ -60,7 +60,7 @@ class Cluster:
 
     def start_node(self, port: int) -> None:
         role = ["--director"] if port == DIRECTOR else ["--join", str(DIRECTOR)]
-        self.nodes[port] = self.stack.enter_context(dev_node(self.work, "--listen", str(port), *role))
+        self.nodes[port] = self.stack.enter_context(dev_node(self.work, "--listen", str(port), "--gateway", "off", *role))
 
     def start_service(self, port: int, loading_s: float) -> Program:
         earlier = self.services.setdefault(port, [])

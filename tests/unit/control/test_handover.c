@@ -54,6 +54,11 @@ static int setup(void **state) {
   p->dataplane.backoff_ns = RN_CHILD_PAUSE_LAST_NS;
   for (p->dp_fd_count = 0; p->dp_fd_count < 3;)
     p->dp_fds[p->dp_fd_count++] = any_fd();
+  p->gateway.child.pid = 4712;
+  p->gateway.child.pidfd = any_fd();
+  p->gateway.fds[0] = any_fd();
+  strcpy(p->gateway.path, "/usr/bin/rpcnet-gateway");
+  p->gateway.origins = (struct rn_dev_origins){ { "http://a", "http://b" }, 2 };
   p->upgrade.step = RN_UPGRADE_PROVING;
   p->upgrade.other = p->programs;
   p->upgrade.news = (struct rn_upgrade_news){ .number = 3, .from = "0.1.0" };
@@ -109,6 +114,7 @@ static void a_state_that_cannot_be_used_is_refused(void **state) {
     { "\nseed 00", "\nseed 0", "seed" },
     { "dataplane.pid 4711", "dataplane.pid -1", "dataplane.pid" },
     { "start.count 3", "start.count 1000", "start.count" },
+    { "gateway.origins 2", "gateway.origins 17", "gateway.origins" },
     { "plugin.count 1", "plugin.count 2", "fd.plugin.1" },
     { "port.interface ", "port.interface 616161616161616161616161", "port.interface" },
     { "\ncapabilities ", "\ncapabilities 18446744073709551615\nwas ", "fewer capabilities" },
