@@ -258,6 +258,11 @@ struct rpcnet_client_options {
    * twice that, and grows to 16 times that. Less saves memory with many streams, and slows each of
    * them on a long link. Default: 1,048,576 */
   uint32_t stream_bytes;
+
+  /* The memory for large answers of unary calls that arrive at the same time, 1,048,576 to
+   * 536,870,912 bytes. Further ones wait at the server, but one may always come. The client keeps
+   * about as much for later answers. Default: 536,870,912, or twice max_bytes if that is more */
+  uint32_t answer_bytes;
 };
 
 /* Makes a client for one server: "NAME:PORT", "ADDRESS:PORT" or "[IPV6]:PORT". Without a port it is
@@ -461,7 +466,7 @@ int rpcnet_stream_end(struct rpcnet_stream *s);
 struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_ms);
 
 /* Returns about how many bytes of memory the stream holds for items that the user has not taken, or
- * that the server has not. The number is up to date when `ready` is called. */
+ * that the server has not. `ready` is also called when an item above `stream_bytes` begins to come. */
 size_t rpcnet_stream_memory(struct rpcnet_stream *s);
 
 /* Frees the stream, and gives up the call if it is not over. `ready` is not called after this has

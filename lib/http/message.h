@@ -40,7 +40,7 @@ static inline bool rn_http_varint(struct rn_http_bytes *rest, uint64_t *out) {
 }
 
 /* Finds the next field with this number that has a length, and moves *rest past it. False: there
- * is none, or the bytes before it are not protobuf. */
+ * is no such field, or the bytes before it are not protobuf. */
 static inline bool rn_http_protobuf_next(struct rn_http_bytes *rest, uint32_t number,
                                          struct rn_http_bytes *out) {
   enum { VARINT = 0, FIXED64 = 1, LENGTH = 2, FIXED32 = 5 };

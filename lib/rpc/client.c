@@ -51,9 +51,13 @@ int rn_rpc_client_init(void *mem, const struct rn_rpc_client_limits *lim, size_t
   const struct layout l = layout_of(lim);
   uint8_t *base = mem;
   struct rn_rpc_client *v = mem;
-  *v = (struct rn_rpc_client){
-    .wheel = wheel, .max_response_bytes = max_response_bytes, .body_bytes = l.region, .next_id = 1
-  };
+  *v = (struct rn_rpc_client){ .wheel = wheel,
+                               .max_response_bytes = max_response_bytes,
+                               .body_bytes = l.region,
+                               .unary_bytes =
+                                   lim->unary_bytes != 0 ? lim->unary_bytes : l.region / 2,
+                               .give_back = lim->give_back,
+                               .next_id = 1 };
   rn_list_init(&v->line);
   rn_slab_init(base + l.calls, sizeof(struct rn_rpc_client_call), lim->calls, &v->calls);
   rn_buddy_init(base + l.bodies, l.region, BODY_BLOCK_BYTES, &v->bodies);
@@ -70,7 +74,7 @@ void rn_rpc_client_configure(struct rn_rpc_client *v, size_t max_response_bytes)
 void rn_rpc_client_call_free(struct rn_rpc_client_call *c) {
   struct rn_rpc_client *v = c->v;
   rn_wheel_cancel(v->wheel, &c->timer);
-  rn_buddy_free(v->bodies, c->body);
+  rn_rpc_client_free_body(c);
   if (c->booked != 0)
     rn_rpc_client_unbook(c);
   if (c->streaming)
@@ -301,6 +305,8 @@ int rn_rpc_client_stream_with(struct rn_rpc_client *v, struct rn_quic_conn *conn
   c->sends_bare = c->blocks && context != NULL && (context->has & RN_HAS(BARE_ITEMS)) != 0;
   c->head = ev->head;
   c->failed = ev->failed;
+  c->coming = ev->coming;
+  c->coming_bytes = 0;
   c->id = 0;
   c->done = ev->done;
   c->user = user;

@@ -22,8 +22,11 @@ struct rn_rpc_client_call; /* one call; valid until its done callback returns */
 #define RN_RPC_CLIENT_WINDOW       (16u << 20)
 
 struct rn_rpc_client_limits {
-  uint32_t calls;    /* calls outstanding, 1..16,777,216 */
-  size_t body_bytes; /* for answers that span datagrams, >= 64 KiB */
+  uint32_t calls;     /* calls outstanding, 1..16,777,216 */
+  size_t body_bytes;  /* for answers that span datagrams, >= 64 KiB */
+  size_t unary_bytes; /* of these, for large unary ones, which wait for it; 0: half */
+  /* Gets the pages of large answers that end while more than unary_bytes are in use. May be NULL. */
+  void (*give_back)(void *pages, size_t bytes);
 };
 
 #define RN_RPC_TEXT_BYTES 256
@@ -62,6 +65,9 @@ struct rn_rpc_stream_events {
   void (*head)(void *user, const struct rn_status *status);
   /* An item that failed. May be NULL: `item` then gets RN_WIRE_FAILED_TEXT. */
   void (*failed)(void *user, struct rn_rpc_client_call *call);
+  /* An item of more than RN_QUIC_FIRST_WINDOW bytes has begun to come; 0: it is no longer coming.
+   * May be NULL. */
+  void (*coming)(void *user, size_t bytes);
 };
 
 /* Bytes needed, 64-byte aligned; 0 if a limit is out of range. */
@@ -127,9 +133,8 @@ uint64_t rn_rpc_client_acked(const struct rn_rpc_client_call *call);
  * more window and then has to wait. May be called from within `item`. A paused call outlives its
  * stream and its connection, until it is resumed or cancelled. */
 void rn_rpc_client_pause(struct rn_rpc_client_call *call);
-/* Streaming: the memory for bytes that are not delivered yet. pauses: counts what the peer may
- * still send in a pause. */
-size_t rn_rpc_client_memory(const struct rn_rpc_client_call *call, bool pauses);
+/* Streaming: how many bytes the peer may send in a pause. */
+size_t rn_rpc_client_window(const struct rn_rpc_client_call *call);
 /* While paused: tells the peer that the reader is making progress with the items that it has, so
  * that the peer does not give the call up. Call it a few times a second at most. */
 void rn_rpc_client_nudge(struct rn_rpc_client_call *call);

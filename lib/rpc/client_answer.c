@@ -78,7 +78,7 @@ static void leave_line(struct rn_rpc_client_call *c) {
 }
 
 static bool may_book(const struct rn_rpc_client *v, size_t bytes) {
-  return v->booked == 0 || v->booked + bytes <= v->body_bytes / 2;
+  return v->booked == 0 || v->booked + bytes <= v->unary_bytes;
 }
 
 static void book(struct rn_rpc_client_call *c) {
@@ -156,7 +156,7 @@ static int gather(struct rn_rpc_client_call *c, const uint8_t *data, size_t len)
       return RN_ERR_LIMIT;
     if (c->body_len > 0)
       memcpy(bigger, c->body, c->body_len);
-    rn_buddy_free(c->v->bodies, c->body);
+    rn_rpc_client_free_body(c);
     c->body = bigger;
     c->body_cap = want;
   }
@@ -166,24 +166,28 @@ static int gather(struct rn_rpc_client_call *c, const uint8_t *data, size_t len)
   return RN_OK;
 }
 
-static size_t window_of(const struct rn_rpc_client_call *c) {
-  return c->s != NULL ? rn_quic_stream_window(c->s).first + c->widened : 0;
+size_t rn_rpc_client_window(const struct rn_rpc_client_call *call) {
+  return call->s != NULL ? rn_quic_stream_window(call->s).first + call->widened : 0;
 }
 
-size_t rn_rpc_client_memory(const struct rn_rpc_client_call *call, bool pauses) {
-  return rn_most(call->body_cap, pauses ? window_of(call) : 0);
+static void tell_coming(struct rn_rpc_client_call *c) {
+  const size_t bytes = !c->paused && c->need > RN_QUIC_FIRST_WINDOW ? c->need : 0;
+  if (bytes == c->coming_bytes || c->over || c->coming == NULL)
+    return;
+  c->coming_bytes = bytes;
+  c->coming(c->user, bytes);
 }
 
 /* Drops the first `used` bytes of a stream's buffer. Gives back a block that only an earlier item,
  * or a window that has shrunk since, has needed. */
 static void drop_front(struct rn_rpc_client_call *c, size_t used) {
   const size_t rest = c->body_len - used;
-  const size_t needed = rn_most(rest + c->need, window_of(c));
+  const size_t needed = rn_most(rest + c->need, rn_rpc_client_window(c));
   size_t cap = 0;
   uint8_t *smaller = c->body_cap / 2 > needed ? rn_buddy_alloc(c->v->bodies, rest + 1, &cap) : NULL;
   memmove(smaller != NULL ? smaller : c->body, c->body + used, rest);
   if (smaller != NULL) {
-    rn_buddy_free(c->v->bodies, c->body);
+    rn_rpc_client_free_body(c);
     c->body = smaller;
     c->body_cap = cap;
   }
@@ -420,6 +424,7 @@ void rn_rpc_client_resume(struct rn_rpc_client_call *call) {
     credit_items(c, c->owed - kept);
     c->owed = kept;
   }
+  tell_coming(c);
   read_last(c);
   c->busy = false;
   if (c->over)
@@ -446,6 +451,8 @@ void rn_rpc_client_stream_data(void *owner, struct rn_quic_stream *s, const uint
     if (c->streaming)
       restart_timer(c);
     client_feed(c, data, len);
+    if (c->streaming)
+      tell_coming(c);
   }
   if (fin && !c->over)
     no_more(c, &cut_short);

@@ -21,6 +21,8 @@ struct rn_rpc_client_call {
   void (*writable)(void *user, struct rn_rpc_client_call *call);
   void (*head)(void *user, const struct rn_status *status);
   void (*failed)(void *user, struct rn_rpc_client_call *call);
+  void (*coming)(void *user, size_t bytes);
+  size_t coming_bytes; /* what `coming` was told last */
   /* No more bytes will come: how the call ends if those that are kept do not end it. NULL: more
    * may come. */
   const struct rn_rpc_result *last;
@@ -56,7 +58,8 @@ struct rn_rpc_client {
   struct rn_slab *calls;
   struct rn_buddy *bodies;
   struct rn_wheel *wheel;
-  size_t max_response_bytes, body_bytes;
+  size_t max_response_bytes, body_bytes, unary_bytes;
+  void (*give_back)(void *pages, size_t bytes);
   uint64_t next_id;
   struct rn_timer drip; /* set while `line` has calls */
   size_t booked;        /* memory that the large answers which are under way will need */
@@ -86,4 +89,17 @@ static inline void send_fin(struct rn_rpc_client_call *c) {
 static inline void restart_timer(struct rn_rpc_client_call *c) {
   if (c->timeout_ns != 0 && !c->paused)
     rn_wheel_set(c->v->wheel, &c->timer, rn_wheel_now(c->v->wheel) + c->timeout_ns);
+}
+
+/* Frees c->body, and leaves the pointer as it is. */
+static inline void rn_rpc_client_free_body(const struct rn_rpc_client_call *c) {
+  const size_t page = 65536; /* a multiple of each machine's */
+  const struct rn_rpc_client *v = c->v;
+  if (c->body == NULL)
+    return;
+  if (v->give_back != NULL && c->body_cap > page && rn_buddy_in_use(v->bodies) > v->unary_bytes) {
+    const size_t skipped = -(uintptr_t)c->body % page;
+    v->give_back(c->body + skipped, (c->body_cap - skipped) / page * page);
+  }
+  rn_buddy_free(v->bodies, c->body);
 }

@@ -79,6 +79,7 @@ static bool take_options(struct rpcnet_client *cl, const struct rpcnet_client_op
   ok &= take_number(cl, "directors", &o->directors, 0, RPCNET_DIRECTORS_ALL, 0);
   ok &= take_number(cl, "connect_ms", &o->connect_ms, 100, 86400000, 0);
   ok &= take_number(cl, "stream_bytes", &o->stream_bytes, 32768, STREAM_BYTES, STREAM_BYTES);
+  ok &= take_number(cl, "answer_bytes", &o->answer_bytes, 1u << 20, 1u << 29, 0);
   if ((o->cert == NULL) != (o->key == NULL))
     return rn_library_fail(cl, "the options cert and key belong together: one of them is missing");
   return ok && known;
@@ -232,6 +233,7 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, bool is_clu
   cfg.max_body_bytes = cl->options.max_bytes + ENVELOPE;
   cfg.first_stream_window = RN_RPC_CLIENT_FIRST_WINDOW / STREAM_BYTES * cl->options.stream_bytes;
   cfg.stream_window = RN_RPC_CLIENT_WINDOW / STREAM_BYTES * cl->options.stream_bytes;
+  cfg.unary_bytes = cl->options.answer_bytes;
   cfg.huge_pages = false;
   cfg.resume = true;
   cfg.offer_blocks = true;

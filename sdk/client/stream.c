@@ -245,7 +245,7 @@ static void take_item(struct rpcnet_stream *s, struct rn_rpc_client_call *rpc, c
     queue_put(&s->in, p);
   const bool paused = news && s->in.bytes >= keep_bytes(s);
   s->paused = paused;
-  s->beside_bytes = s->kept.bytes + rn_rpc_client_memory(rpc, paused);
+  s->beside_bytes = s->kept.bytes + (paused ? rn_rpc_client_window(rpc) : 0);
   if (news)
     wake(s->reader);
   pthread_mutex_unlock(&s->cl->lock);
@@ -267,6 +267,15 @@ static void on_item(void *user, struct rn_rpc_client_call *rpc, const uint8_t *d
 
 static void on_failed_item(void *user, struct rn_rpc_client_call *rpc) {
   take_item(user, rpc, RN_WIRE_FAILED_TEXT, strlen(RN_WIRE_FAILED_TEXT), true);
+}
+
+static void on_coming(void *user, size_t bytes) {
+  struct rpcnet_stream *s = user;
+  pthread_mutex_lock(&s->cl->lock);
+  s->coming_bytes = bytes;
+  pthread_mutex_unlock(&s->cl->lock);
+  if (bytes > keep_bytes(s))
+    tell(s);
 }
 
 static void on_held_long_enough(struct rn_timer *t) {
@@ -562,7 +571,8 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
                                                       .writable = on_writable,
                                                       .done = on_done,
                                                       .head = on_head,
-                                                      .failed = on_failed_item };
+                                                      .failed = on_failed_item,
+                                                      .coming = on_coming };
   struct rpcnet_stream *s = RN_LIST_ENTRY(job, struct rpcnet_stream, job);
   struct rn_context context;
   rn_terms_context(job, rn_wheel_now(wheel_of(s)), s->until_ns, s->span_ns, &context);

@@ -34,6 +34,7 @@ struct rpcnet_stream {
   uint64_t nudged_ns;
   bool refused;        /* an item was refused, because `out` was full */
   size_t beside_bytes; /* the memory in `kept` and in `rpc`, when the driver last looked */
+  size_t coming_bytes; /* of a large item that is not whole yet */
 
   /* Used by the thread that has the turn. */
   struct rn_job job;

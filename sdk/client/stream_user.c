@@ -182,7 +182,7 @@ size_t rpcnet_stream_memory(struct rpcnet_stream *s) {
   if (s == NULL || s->cl->forks != rn_forks())
     return 0;
   pthread_mutex_lock(&s->cl->lock);
-  const size_t bytes = s->in.bytes + s->out.bytes + s->beside_bytes;
+  const size_t bytes = s->in.bytes + s->out.bytes + s->beside_bytes + s->coming_bytes;
   pthread_mutex_unlock(&s->cl->lock);
   return bytes;
 }

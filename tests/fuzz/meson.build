@@ -23,6 +23,7 @@ fuzz_targets = {
   'endpoint': harness_dep,
   'frame': wire_dep,
   'handover': declare_dependency(dependencies: parent_dep, link_args: '-Wl,--wrap=close'),
+  'http': declare_dependency(dependencies: [http_dep, dep_yyjson]),
   'identity': [],
   'keys': fuzz_keys_dep,
   'net': dep_net,

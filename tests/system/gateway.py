@@ -151,7 +151,7 @@ def strangers_gain_nothing(scene):
             *((403, "/t.T/Who", {"Origin": origin}) for origin in ("https://evil.example", "null", "", "https://app.example.org.evil.example", "http://app.example.org")),
             *((421, "/t.T/Who", {"Host": host}) for host in ("evil.example", "localhost.evil.example", "127.0.0.1.evil.example", "x" * 300)),
             *((415, "/t.T/Who", {"Content-Type": kind}) for kind in (None, "text/plain", "text/plain; application/json", "multipart/form-data")),
-            *((403, path, {}) for path in ("/t.T/Hang", "/t.T/Whoever", "/echo", "/rpcnet.describe", "/KvX/get")),
+            *((403, path, {}) for path in ("/t.T/Hang", "/t.T/WhoElse", "/echo", "/rpcnet.describe", "/KvX/get")),
             *((404, path, {}) for path in ("/t.T/Who?a", "/Kv/../echo", "/Kv/%2e", "/Kv/a/b", "//t.T.Who", "/Kv/", "/")),
         ]:
             status, answer, _ = post(gateway, path, b"", headers)

@@ -7,6 +7,7 @@ the process stays below twice its --memory. --long adds the limit of 60 s, and o
 example: tests/system/gateway_limits.py unread_streams
 """
 import contextlib
+import functools
 import gzip
 import resource
 import struct
@@ -177,15 +178,29 @@ def slow_senders(scene):
 
 @case
 def unread_streams(scene):
+    """Two clients ask for more than the memory holds, and read nothing."""
+    def refusals_are_over(before):
+        count = gateway.limited("memory")
+        time.sleep(0.5)
+        return before < count == gateway.limited("memory")
+
     with capped(scene, limits=["memory"]) as gateway:
-        for path, told in ("/t.T/Items", order(count=10**9, bytes=60_000)), ("/t.T/Items", order(count=10**9, bytes=MOST)), ("/t.T/Answer", order(bytes=MOST)):
+        for path, size, count in ("/t.T/Items", 60_000, 128), ("/t.T/Items", MOST, 32), ("/t.T/Answer", MOST, 32):
             before = gateway.limited("memory")
             with Frames(gateway) as first, Frames(gateway) as second:
                 for client in first, second:
-                    for _ in range(128 if b"60000" in told else 32):
-                        client.open(path, envelope(told))
+                    for _ in range(count):
+                        client.open(path, envelope(order(count=10**9, bytes=size)))
                     client.flush()
-                until(lambda before=before: gateway.limited("memory") > before + (0 if b"60000" in told else 20), PATIENCE_S, "streams are refused")  # noqa: B023
+                until(functools.partial(refusals_are_over, before), PATIENCE_S, f"calls of {path} with {size} bytes are refused", 0.1)
+
+
+@case
+def large_answers_take_turns(scene):
+    with capped(scene, limits=[]) as gateway, channel(gateway) as ch:
+        for _ in range(2):
+            calls = [ch.unary_unary("/t.T/Answer").future(order(bytes=MOST), timeout=PATIENCE_S) for _ in range(6)]
+            same([len(call.result()) for call in calls], [MOST] * 6)
 
 
 @case

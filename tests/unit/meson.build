@@ -3,6 +3,7 @@ unit_dep = declare_dependency(include_directories: [inc, harness_inc], dependenc
 
 subdir('util')
 subdir('wire')
+subdir('http')
 subdir('codec')
 subdir('ring')
 subdir('wait')

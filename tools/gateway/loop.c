@@ -2,6 +2,7 @@
 #include "tools/gateway/loop.h"
 
 #include <fcntl.h>
+#include <malloc.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -163,6 +164,16 @@ static int wait_ms(struct rn_gw_loop *l) {
   return next_ns - now_ns > 3600 * RN_NS_PER_S ? -1 : (int)((next_ns - now_ns) / RN_NS_PER_MS) + 1;
 }
 
+/* Or else the small buffers of one burst would add to the large ones of the next. */
+static void trim(struct rn_gw_loop *l) {
+  const uint64_t used = l->memory->used;
+  const bool has_shrunk = used + l->memory->total / 4 < l->most_bytes;
+  if (has_shrunk)
+    (void)malloc_trim(0);
+  if (has_shrunk || used > l->most_bytes)
+    l->most_bytes = used;
+}
+
 static void turn(struct rn_gw_loop *l) {
   struct epoll_event events[EVENTS];
   const int count = epoll_wait(l->epoll, events, EVENTS, wait_ms(l));
@@ -181,6 +192,7 @@ static void turn(struct rn_gw_loop *l) {
     (void)end_largest(l, 0);
   while (!rn_list_empty(&l->doomed))
     rn_gw_conn_free(RN_LIST_ENTRY(l->doomed.next, struct rn_gw_conn, work_node));
+  trim(l);
   rn_gw_metric_set(l->metrics, RN_GW_CONNECTIONS, l->open_count);
   rn_gw_metric_set(l->metrics, RN_GW_CALLS, l->calls->used);
   rn_gw_metric_set(l->metrics, RN_GW_MEMORY, l->memory->used);

@@ -54,6 +54,7 @@ struct rn_gw_loop {
   struct rn_timer drain_timer;
 
   struct rn_share *memory, *calls; /* a holder is the slot of a connection */
+  uint64_t most_bytes;             /* in use since free memory last went back to the kernel */
   struct rn_gw_conn **slots;
   uint32_t *free_slots, free_count;
   uint32_t open_count; /* of connections that are not doomed */

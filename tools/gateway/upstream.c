@@ -6,9 +6,11 @@
 
 #include "sys/log.h"
 
-#define CONNECT_MS   10000u      /* a node restarts in less */
-#define STREAM_BYTES (64u << 10) /* the server is near, and streams are many */
-#define CALLS_MOST   65536u
+#define CONNECT_MS    10000u      /* a node restarts in less */
+#define STREAM_BYTES  (64u << 10) /* the server is near, and streams are many */
+#define ANSWERS_LEAST (1u << 20)
+#define ANSWERS_MOST  (1u << 29)
+#define CALLS_MOST    65536u
 
 struct rpcnet_client *rn_gw_client_open(const struct rn_gw_options *o) {
   struct rpcnet_client_options options = o->client;
@@ -18,6 +20,10 @@ struct rpcnet_client *rn_gw_client_open(const struct rn_gw_options *o) {
   options.max_bytes =
       (uint32_t)(o->message_bytes > RN_DESCRIPTION_BYTES_MAX ? o->message_bytes
                                                              : RN_DESCRIPTION_BYTES_MAX);
+  const uint64_t answers = rn_gw_part(o, o->memory_bytes) / 4;
+  options.answer_bytes = (uint32_t)(answers < ANSWERS_LEAST  ? ANSWERS_LEAST
+                                    : answers < ANSWERS_MOST ? answers
+                                                             : ANSWERS_MOST);
   options.connect_ms = CONNECT_MS;
   options.stream_bytes = STREAM_BYTES;
   struct rpcnet_client *client = rpcnet_client_open(o->server, &options);

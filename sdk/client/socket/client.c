@@ -188,11 +188,15 @@ static void fill_params(const struct rn_client_config *cfg, struct rn_client *c,
 /* Room for many large answers at a time. This is address space: only what they use takes memory. */
 #define BODIES_LEAST (UINT64_C(1) << 30)
 
+static void give_back(void *pages, size_t bytes) { (void)madvise(pages, bytes, MADV_DONTNEED); }
+
 static int make_endpoint(struct rn_client *c, const struct rn_client_config *cfg) {
   struct rn_quic_params params;
   fill_params(cfg, c, &params);
   const uint64_t bodies = (uint64_t)cfg->max_body_bytes * 4;
   const struct rn_rpc_client_limits limits = { .calls = cfg->calls,
+                                               .unary_bytes = cfg->unary_bytes,
+                                               .give_back = give_back,
                                                .body_bytes =
                                                    bodies > BODIES_LEAST ? bodies : BODIES_LEAST };
   c->quic_bytes = rn_quic_footprint(&params.limits);

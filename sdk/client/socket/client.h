@@ -39,6 +39,7 @@ struct rn_client_config {
   uint64_t keep_alive_ns, idle_timeout_ns;
   enum rn_quic_cc cc;
   uint64_t max_body_bytes;      /* of a request or an answer */
+  size_t unary_bytes;           /* as in struct rn_rpc_client_limits */
   uint64_t stream_window;       /* bytes that a peer may send on a stream before they are taken */
   uint64_t first_stream_window; /* not 0: a window begins with this, and grows as it is needed */
   bool huge_pages;              /* faster under load, but even an idle client then uses MiBs */
