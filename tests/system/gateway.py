@@ -244,8 +244,10 @@ def health_follows_the_server(scene):
 def streams_of_a_server_that_lists_nothing(scene):
     node = scene.world.add("silent", tls={"ca": scene.gateway.ca}, rpc={"access": [{"method": "rpcnet.describe", "clients": ["dns:nobody"]}]})
     node.start()
-    with scene.own("--stream", "echo_*", servers=[node]) as gateway, channel(gateway) as ch:
+    with scene.own("--stream", "echo_*", "--threads", "1", servers=[node]) as gateway, channel(gateway) as ch:
         same(list(ch.stream_stream("/echo_stream")(iter([b"a", b"b"]))), [b"a", b"b"])
+        same(ch.unary_unary("/reverse")(b"ab"), b"ba")
+        check(b"unimplemented" in post(gateway, "/reverse", envelope(b""), STREAM)[2], "a stream of a unary method is not refused")
         for _ in range(30):
             same(ch.unary_unary("/reverse")(b"ab"), b"ba")
         check(gateway.metrics()["lists_total"] < 30, "each call has waited for a list")

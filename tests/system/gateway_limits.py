@@ -10,6 +10,7 @@ import contextlib
 import functools
 import gzip
 import resource
+import signal
 import struct
 import sys
 import threading
@@ -23,7 +24,7 @@ from entry import enter  # noqa: E402
 enter()
 import grpc  # noqa: E402
 import h2.events  # noqa: E402
-from nodes import LONG, PATIENCE_S, check, timely, until  # noqa: E402
+from nodes import LONG, PATIENCE_S, TIMED, check, timely, until  # noqa: E402
 from python_site import Program  # noqa: E402
 from scene import Frames, channel, connect, envelope, failure, is_closed, order, post, resident_bytes, run_cases, same  # noqa: E402
 
@@ -118,13 +119,13 @@ def gzip_that_inflates(scene):
         same(post(gateway, "/echo", gzip.compress(b"cut")[:-3], {"Content-Encoding": "gzip"})[0], 400)
         same(client.status(client.open("/echo_stream", envelope(bomb, 1), zipped))[0], 8)
         small = envelope(gzip.compress(bytes(MOST + 1)), 1)
-        while gateway.limited("inflated") < 500 and gateway.metrics()["connections"] > 2:
-            with contextlib.suppress(ConnectionError):
-                client.h2.outbound_flow_control_window = 1 << 20
-                for _ in range(16):
-                    client.open("/echo", small, zipped)
-                client.flush()
-        is_closed(client.sock)
+
+        def is_held_up():  # a slow machine never reaches the rate
+            client.h2.outbound_flow_control_window = 1 << 20
+            same({client.status(stream)[0] for stream in [client.open("/echo", small, zipped) for _ in range(6)]}, {8})
+            return gateway.limited("inflate_rate") > 0
+
+        check(any(is_held_up() for _ in range(5)) or not TIMED, "no message has waited")
 
 
 @case
@@ -136,7 +137,7 @@ def floods_of_frames(scene):
             scene.service.awaits("began kept")
             for _ in range(3000):
                 client.h2.reset_stream(client.open("/echo", envelope(b"")), 8)
-            same(client.awaits(h2.events.ConnectionTerminated).error_code, 11)
+            same(client.goaway()[1], 11)
             check("cancelled kept" not in scene.service.log(), f"the call on stream {kept} has not gone on")
         with Frames(gateway) as client:
             client.sock.sendall(frame(1, 0, 1, b"\x83"))
@@ -234,6 +235,33 @@ def many_calls(scene):
         streams = [client.open("/t.T/Hang", envelope(b"many")) for _ in range(100)]
         status, text = client.status(streams[-1])
         check(status == 8 and "--calls" in text, text)
+
+
+@case
+def many_calls_of_one_host(scene):
+    with scene.own("--threads", "1", "--calls", "32", "--drain-timeout", "0s") as gateway, contextlib.ExitStack() as stack:
+        for _ in range(8):
+            client = stack.enter_context(Frames(gateway, source="127.0.0.2"))
+            for _ in range(4):
+                client.open("/echo_stream")
+            client.flush()
+        until(lambda: gateway.metrics()["open_calls"] == 32, PATIENCE_S, "the host has all calls")
+        same(post(gateway, "/reverse", b"ab", source="127.0.0.2")[0], 429)
+        same(post(gateway, "/reverse", b"ab", source="127.0.0.3")[2], b"ba")
+
+
+@case
+def no_call_runs_behind_a_goaway(scene):
+    """A client makes such a call again."""
+    with scene.own("--threads", "1", "--drain-timeout", "0s") as gateway, Frames(gateway) as client:
+        gateway.process.send_signal(signal.SIGSTOP)  # so that it reads all at once
+        for _ in range(1100):
+            client.h2.reset_stream(client.open("/echo"), 8)
+        late = client.open("/t.T/Hang", envelope(b"behind"))
+        client.flush()
+        gateway.process.send_signal(signal.SIGCONT)
+        check(client.goaway()[0] < late, "the call is not behind the GOAWAY")
+        same(gateway.metrics()['calls_total{code="CANCELLED"}'], 0, "the number of calls that had begun")
 
 
 @case

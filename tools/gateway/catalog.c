@@ -250,6 +250,7 @@ bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
   *out = (struct rn_gw_found){ .unary = m != NULL && m->unary && !named,
                                .streaming = named || (m != NULL && m->streaming),
                                .listed = m != NULL && m->listed,
+                               .doubted = m != NULL && m->doubted,
                                .trouble = m == NULL && waits ? q->trouble : NULL };
   return m == NULL || !m->typed || !wish->types || find_types(m, wish->since_ns, out);
 }
@@ -257,7 +258,7 @@ bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
 void rn_gw_catalog_learn(struct rn_gw_loop *l, const char *method) {
   struct rn_gw_method *m = method_of(l, method, strlen(method));
   if (m != NULL && !m->listed) {
-    m->unary = true;
+    m->unary = m->unary || !m->streaming;
     m->doubted = false;
   }
 }

@@ -48,6 +48,7 @@ struct rn_gw_wish {
 struct rn_gw_found {
   bool unary, streaming;     /* neither: the method is not known */
   bool listed;               /* by the latest list */
+  bool doubted;              /* see rn_gw_catalog_doubt */
   struct rn_gw_types *types; /* NULL: plain bytes. Not counted for the caller */
   const char *trouble;       /* not NULL: the server cannot be asked. Valid until the next turn */
 };
@@ -59,7 +60,7 @@ void rn_gw_catalog_refresh(struct rn_gw_loop *l);
 bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
                         struct rn_gw_found *out);
 
-/* A unary call of a method that is not listed has been served. Its later calls do not wait. */
+/* A call of a method that is not listed has been served. Its later calls do not wait. */
 void rn_gw_catalog_learn(struct rn_gw_loop *l, const char *method);
 /* The server has refused the method as unknown. Its next call waits for a new list. */
 void rn_gw_catalog_doubt(struct rn_gw_loop *l, const char *method);

@@ -26,7 +26,6 @@
 #define GRACE_NS      (2 * RN_NS_PER_S) /* for requests that cross the start of a drain */
 #define KEEP_ALIVE_S  30
 #define NOT_SENT_MOST (128 << 10) /* in the kernel: a small answer waits behind no more */
-#define BOMBS         8u
 
 void rn_gw_conn_doom(struct rn_gw_conn *c) {
   if (c->doomed)
@@ -398,7 +397,6 @@ bool rn_gw_conn_open(struct rn_gw_loop *l, const struct rn_gw_order *o, uint32_t
     return false;
   }
   memcpy(c->origin.address, o->peer.ip, sizeof(c->origin.address));
-  (void)rn_bucket_init(&c->bombs, 1, BOMBS);
   rn_list_init(&c->work_node);
   rn_list_init(&c->exchanges);
   rn_timer_init(&c->timer, on_timer);

@@ -6,7 +6,6 @@
 #include "sys/clock.h"
 #include "tools/gateway/buffer.h"
 #include "tools/gateway/loop.h"
-#include "util/bucket.h"
 #include "util/identity.h"
 
 #define RN_GW_CONN_BYTES (32u << 10)        /* about what an idle connection takes in all */
@@ -52,9 +51,9 @@ struct rn_gw_conn {
   void *session;                         /* of the protocol */
   struct rn_gw_buffer unsent;
   struct rn_timer timer, drain_timer;
-  uint64_t used_ns;  /* when it opened, or its last call ended */
-  uint64_t received; /* bytes */
-  struct rn_bucket bombs;
+  uint64_t used_ns;     /* when it opened, or its last call ended */
+  uint64_t received;    /* bytes */
+  uint64_t inflated_ns; /* when its messages so far are paid for: input.c */
   struct rpcnet_origin origin;
   struct rn_identity *identity; /* of its certificate; NULL: it has none */
   bool monitors;                /* it came to --http */

@@ -94,7 +94,8 @@ void rn_gw_exchange_drop(struct rn_gw_exchange *x) {
   rn_gw_buffer_clear(c, &x->out);
   rn_gw_buffer_clear(c, &x->trailers);
   rn_gw_conn_refund(c, sizeof(*x));
-  rn_share_give(x->loop->calls, c->slot, x->is_counted);
+  if (x->is_counted)
+    rn_gw_loop_give_call(c);
   rn_wheel_cancel(&x->loop->wheel, &x->timer);
   rn_list_remove(&x->run_node);
   rn_list_remove(&x->conn_node);
@@ -165,7 +166,8 @@ static uint64_t deadline_due_ns(const struct rn_gw_exchange *x) {
 }
 
 static void set_timer(struct rn_gw_exchange *x) {
-  const uint64_t sender_ns = sender_due_ns(x), deadline_ns = deadline_due_ns(x);
+  const uint64_t sender_ns = x->resume_ns != 0 ? x->resume_ns : sender_due_ns(x),
+                 deadline_ns = deadline_due_ns(x);
   const uint64_t due_ns = sender_ns < deadline_ns ? sender_ns : deadline_ns;
   if (due_ns == UINT64_MAX || x->state == RN_GW_CALLED)
     rn_wheel_cancel(&x->loop->wheel, &x->timer);
@@ -187,6 +189,8 @@ static void on_timer(struct rn_timer *t) {
     x->conn->protocol->reset(x, RPCNET_CODE_CANCELLED);
   } else if (now_ns >= deadline_due_ns(x)) {
     fail_for_time(x);
+  } else if (x->resume_ns != 0) {
+    rn_gw_exchange_wake(x);
   } else if (now_ns >= sender_due_ns(x)) {
     rn_gw_count(x->loop, RN_GW_LIMIT_SEND_RATE);
     rn_gw_fail(x, RPCNET_CODE_DEADLINE_EXCEEDED, 408,
@@ -249,8 +253,9 @@ static void note_end(struct rn_gw_exchange *x, const struct rpcnet_answer *a) {
     return;
   if (a->code == RPCNET_CODE_UNIMPLEMENTED)
     rn_gw_catalog_doubt(x->loop, x->method);
-  else if (!x->is_known && x->state == RN_GW_CALLED && a->status <= RPCNET_ANSWER_ERROR &&
-           a->may_have_run != 0 && a->code != RPCNET_CODE_UNAVAILABLE)
+  else if ((x->is_doubted || (!x->is_known && x->state == RN_GW_CALLED)) && a->may_have_run != 0 &&
+           a->code != RPCNET_CODE_UNAVAILABLE &&
+           (a->status <= RPCNET_ANSWER_ERROR || a->status == RPCNET_ANSWER_END))
     rn_gw_catalog_learn(x->loop, x->method);
 }
 
@@ -309,7 +314,7 @@ static void gather(struct rn_gw_exchange *x) {
   struct rn_http_bytes message;
   struct context context;
   const enum rn_gw_input found = rn_gw_input_peek(x, &message);
-  if (found == RN_GW_INPUT_FAILED)
+  if (found == RN_GW_INPUT_NONE)
     return;
   if (found == RN_GW_INPUT_END)
     fail_for_count(x, "none");
@@ -319,15 +324,18 @@ static void gather(struct rn_gw_exchange *x) {
     await_input(x, true);
   else if (x->is_health)
     rn_gw_health_check(x, message);
-  else if (fill_context(x, x->loop->options->timeout_ns, &context))
+  else if (fill_context(x, x->is_patient ? DAY_MS * RN_NS_PER_MS : x->loop->options->timeout_ns,
+                        &context))
     rn_gw_exchange_call(x, x->request->method, message, &context.options);
 }
 
 /* ---- streams ---- */
 
 static void on_ready(void *user, struct rpcnet_stream *s) {
+  struct rn_gw_exchange *x = user;
   (void)s;
-  rn_gw_exchange_wake(user);
+  x->is_blocked = false;
+  rn_gw_exchange_wake(x);
 }
 
 static void open_stream(struct rn_gw_exchange *x) {
@@ -356,10 +364,13 @@ static void stop_sending(struct rn_gw_exchange *x) {
 static void send_items(struct rn_gw_exchange *x) {
   struct rn_http_bytes item;
   enum rn_gw_input found = RN_GW_INPUT_PART;
+  if (x->is_blocked) /* each try would copy the message */
+    return;
   while (!x->is_deaf && (found = rn_gw_input_peek(x, &item)) == RN_GW_INPUT_MESSAGE) {
     const int result = rpcnet_stream_send(x->stream, item.data, item.len, 0);
     x->awaited_ns = 0;
-    if (result == RPCNET_AGAIN)
+    x->is_blocked = result == RPCNET_AGAIN;
+    if (x->is_blocked)
       return;
     x->upstream->is_due = true;
     if (result == RPCNET_OK) {
@@ -375,7 +386,7 @@ static void send_items(struct rn_gw_exchange *x) {
     x->upstream->is_due = true;
     (void)rpcnet_stream_end(x->stream);
     stop_sending(x);
-  } else if (found != RN_GW_INPUT_FAILED && (x->owed > 0 || x->in.len > 0 || !x->responded)) {
+  } else if (found != RN_GW_INPUT_NONE && (x->owed > 0 || x->in.len > 0 || !x->responded)) {
     await_input(x, x->in.len > 0);
   }
 }
@@ -426,11 +437,13 @@ static void answer_preflight(struct rn_gw_exchange *x) {
 static void admit(struct rn_gw_exchange *x) {
   const struct rn_http_request *r = x->request;
   x->zipped = rn_http_request_is_zipped(r);
-  if (r->timeout_ms != RN_HTTP_NO_TIMEOUT && r->timeout_ms < DAY_MS)
+  /* librpcnet allows a day at most. A stream that asks for more gets no limit. */
+  x->is_patient = r->timeout_ms != RN_HTTP_NO_TIMEOUT && r->timeout_ms >= DAY_MS;
+  if (r->timeout_ms < DAY_MS)
     x->deadline_ns = x->since_ns + r->timeout_ms * RN_NS_PER_MS;
   if (x->form->protocol == RN_HTTP_UNARY && r->length != RN_HTTP_NO_LENGTH)
     x->need = r->length;
-  x->is_counted = rn_share_take(x->loop->calls, x->conn->slot, 1);
+  x->is_counted = rn_gw_loop_take_call(x->conn);
   if (!x->is_counted) {
     rn_gw_count(x->loop, RN_GW_LIMIT_CALLS);
     rn_gw_fail(x, RPCNET_CODE_RESOURCE_EXHAUSTED, 0,
@@ -498,6 +511,7 @@ static void look_up(struct rn_gw_exchange *x) {
   }
   x->is_health = checks && (!m.listed || rn_routes_match(&x->loop->options->policy.allow, method,
                                                          strlen(method)) == RN_ROUTE_NONE);
+  x->is_doubted = m.doubted;
   x->is_known = m.unary || m.streaming || x->is_health;
   if (x->is_health) {
     x->state = RN_GW_GATHER;

@@ -34,15 +34,17 @@ struct rn_gw_exchange {
   const char *origin;
   char *method; /* from then on */
   struct rn_gw_types *types;
-  bool zipped, is_known, is_health, is_counted;
+  bool zipped, is_known, is_doubted, is_patient, is_health, is_counted;
   uint64_t since_ns, deadline_ns; /* UINT64_MAX: none */
 
   struct rn_gw_buffer in;
   struct rn_gw_buffer decoded; /* the first message of `in`, inflated or converted */
   bool is_decoded, input_ended, input_lost;
-  bool is_deaf; /* the server takes no more items */
-  size_t owed;  /* bytes for which the client has got no credit */
-  size_t need;  /* the length of the message that is coming, with its envelope; 0: not known */
+  bool is_blocked;    /* the stream has had no room for that message */
+  uint64_t resume_ns; /* until then it waits to be inflated; 0: it does not */
+  bool is_deaf;       /* the server takes no more items */
+  size_t owed;        /* bytes for which the client has got no credit */
+  size_t need; /* the length of the message that is coming, with its envelope; 0: not known */
   uint64_t awaited_ns, awaited_from; /* when that began, and conn->received then; 0: none is */
 
   struct rn_gw_upstream *upstream;
@@ -89,8 +91,8 @@ void rn_gw_exchange_stop(struct rn_gw_exchange *x);
 void rn_gw_exchange_call(struct rn_gw_exchange *x, const char *method, struct rn_http_bytes params,
                          const struct rpcnet_call_options *options);
 
-/* input.c: finds the first message of the input. */
-enum rn_gw_input { RN_GW_INPUT_MESSAGE, RN_GW_INPUT_PART, RN_GW_INPUT_END, RN_GW_INPUT_FAILED };
+/* input.c: finds the first message of the input. NONE: x has failed, or waits for resume_ns. */
+enum rn_gw_input { RN_GW_INPUT_MESSAGE, RN_GW_INPUT_PART, RN_GW_INPUT_END, RN_GW_INPUT_NONE };
 enum rn_gw_input rn_gw_input_peek(struct rn_gw_exchange *x, struct rn_http_bytes *out);
 /* Removes the message that was found. */
 void rn_gw_input_next(struct rn_gw_exchange *x);

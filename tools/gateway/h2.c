@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "tools/gateway/exchange.h"
+#include "util/bucket.h"
 #include "util/err.h"
 
 #define CONN_WINDOW   (16 << 20) /* its credit is returned at once: only streams wait */
@@ -75,6 +76,11 @@ static int on_begin_headers(nghttp2_session *s, const nghttp2_frame *f, void *us
   struct rn_gw_conn *c = user;
   if (f->headers.cat != NGHTTP2_HCAT_REQUEST)
     return 0;
+  /* nghttp2 takes streams until the GOAWAY is sent. The client will make their calls again. */
+  if (h2_of(c)->said_last) {
+    must(c, nghttp2_submit_rst_stream(s, 0, f->hd.stream_id, NGHTTP2_REFUSED_STREAM));
+    return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+  }
   struct rn_gw_exchange *x = h2_of(c)->opening = rn_gw_exchange_new(c);
   if (x == NULL)
     return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;

@@ -4,9 +4,11 @@
 #include <zlib.h>
 
 #include "tools/gateway/exchange.h"
-#include "util/err.h"
 
 #define GZIP_OR_ZLIB (MAX_WBITS + 32)
+#define USUAL_RATIO  32u
+#define BYTE_NS      25u /* 40 MB a second */
+#define BURST_NS     (RN_NS_PER_S / 4)
 #define STEP_BYTES   4096u
 
 /* Returns the last result of zlib; Z_BUF_ERROR also if the message is too large. */
@@ -28,19 +30,32 @@ static int inflate_all(struct rn_gw_exchange *x, z_stream *z) {
   return result;
 }
 
-/* Each such message costs much time and few bytes, so a connection may send only a few. */
-static void fail_for_bomb(struct rn_gw_exchange *x) {
-  rn_gw_fail_for_size(x, RN_GW_LIMIT_INFLATED, "after inflating, a message of the request");
-  if (rn_bucket_take(&x->conn->bombs, 1, rn_gw_now(x->loop)) != RN_OK)
-    rn_gw_conn_doom(x->conn);
+/* A few bytes can cost much time. So what a connection's messages grow by, beyond the usual, comes
+ * at a limited rate. False: x has to wait. */
+static bool may_unzip(struct rn_gw_exchange *x) {
+  const bool waits = x->conn->inflated_ns > rn_gw_now(x->loop) + BURST_NS;
+  if (waits && x->resume_ns == 0)
+    rn_gw_count(x->loop, RN_GW_LIMIT_INFLATE_RATE);
+  x->resume_ns = waits ? x->conn->inflated_ns - BURST_NS : 0;
+  x->awaited_ns = 0;
+  return !waits;
+}
+
+static void note_growth(struct rn_gw_exchange *x, size_t used) {
+  struct rn_gw_conn *c = x->conn;
+  if (c->inflated_ns < rn_gw_now(x->loop))
+    c->inflated_ns = rn_gw_now(x->loop);
+  if (x->decoded.len > USUAL_RATIO * used)
+    c->inflated_ns += (x->decoded.len - USUAL_RATIO * used) * BYTE_NS;
 }
 
 static bool unzip(struct rn_gw_exchange *x, struct rn_http_bytes from) {
   z_stream z = { .next_in = from.data, .avail_in = (uInt)from.len };
   const int result = inflateInit2(&z, GZIP_OR_ZLIB) == Z_OK ? inflate_all(x, &z) : Z_MEM_ERROR;
   (void)inflateEnd(&z);
+  note_growth(x, from.len - z.avail_in);
   if (x->decoded.len > x->loop->options->message_bytes)
-    fail_for_bomb(x);
+    rn_gw_fail_for_size(x, RN_GW_LIMIT_INFLATED, "after inflating, a message of the request");
   else if (result == Z_MEM_ERROR)
     rn_gw_fail_for_memory(x);
   else if (result != Z_STREAM_END)
@@ -79,9 +94,9 @@ static struct rn_http_bytes decoded_of(const struct rn_gw_exchange *x) {
 static enum rn_gw_input decode(struct rn_gw_exchange *x, struct rn_http_bytes raw, bool is_zipped,
                                struct rn_http_bytes *out) {
   is_zipped = is_zipped && raw.len > 0;
-  if (!x->is_decoded && ((is_zipped && !unzip(x, raw)) ||
+  if (!x->is_decoded && ((is_zipped && (!may_unzip(x) || !unzip(x, raw))) ||
                          (x->types != NULL && !convert(x, is_zipped ? decoded_of(x) : raw))))
-    return RN_GW_INPUT_FAILED;
+    return RN_GW_INPUT_NONE;
   x->is_decoded = is_zipped || x->types != NULL;
   *out = x->is_decoded ? decoded_of(x) : raw;
   return RN_GW_INPUT_MESSAGE;
@@ -89,7 +104,7 @@ static enum rn_gw_input decode(struct rn_gw_exchange *x, struct rn_http_bytes ra
 
 static enum rn_gw_input too_large(struct rn_gw_exchange *x) {
   rn_gw_fail_for_size(x, RN_GW_LIMIT_MESSAGE, "a message of the request");
-  return RN_GW_INPUT_FAILED;
+  return RN_GW_INPUT_NONE;
 }
 
 static enum rn_gw_input malformed(struct rn_gw_exchange *x, const char *why) {
@@ -97,7 +112,7 @@ static enum rn_gw_input malformed(struct rn_gw_exchange *x, const char *why) {
   rn_gw_fail(
       x, x->form->protocol == RN_HTTP_GRPC ? RPCNET_CODE_INTERNAL : RPCNET_CODE_INVALID_ARGUMENT, 0,
       "%s", why);
-  return RN_GW_INPUT_FAILED;
+  return RN_GW_INPUT_NONE;
 }
 
 enum rn_gw_input rn_gw_input_peek(struct rn_gw_exchange *x, struct rn_http_bytes *out) {

@@ -46,6 +46,39 @@ static bool make_room(void *ctx, struct rn_share *s, uint32_t holder, uint64_t w
   return end_largest(ctx, 2 * wants);
 }
 
+/* The reserve is for small connections, but one host may have many of them. */
+static bool end_caller_for(const struct rn_gw_conn *needy) {
+  struct rn_gw_loop *l = needy->loop;
+  const uint64_t least = 2 * (l->calls_of_host[needy->cell] + UINT64_C(1));
+  struct rn_gw_conn *found = NULL;
+  uint64_t found_rank = 0;
+  if (l->calls->used < l->calls->total || least > l->calls->used)
+    return false;
+  EACH_CONN(c, l) {
+    const uint64_t held = l->calls->held[c->slot], count = l->calls_of_host[c->cell];
+    if (!c->doomed && held > 0 && count >= least && (count << 32 | held) > found_rank) {
+      found = c;
+      found_rank = count << 32 | held;
+    }
+  }
+  if (found != NULL)
+    rn_gw_conn_doom_for(found, RN_GW_LIMIT_CALLS);
+  return found != NULL;
+}
+
+bool rn_gw_loop_take_call(struct rn_gw_conn *c) {
+  if (!rn_share_may(c->loop->calls, c->slot, 1) && !end_caller_for(c))
+    return false;
+  rn_share_add(c->loop->calls, c->slot, 1);
+  c->loop->calls_of_host[c->cell]++;
+  return true;
+}
+
+void rn_gw_loop_give_call(struct rn_gw_conn *c) {
+  rn_share_give(c->loop->calls, c->slot, 1);
+  c->loop->calls_of_host[c->cell]--;
+}
+
 /* The connection that gives way to a new one from this cell; NULL: none does. It belongs to the
  * host that has the most, and is the one that has been idle longest, if that host has such. */
 static struct rn_gw_conn *victim_for(struct rn_gw_loop *l, uint32_t cell) {

@@ -58,7 +58,7 @@ struct rn_gw_loop {
   struct rn_gw_conn **slots;
   uint32_t *free_slots, free_count;
   uint32_t open_count; /* of connections that are not doomed */
-  uint32_t of_host[RN_GW_HOST_CELLS];
+  uint32_t of_host[RN_GW_HOST_CELLS], calls_of_host[RN_GW_HOST_CELLS];
   uint8_t host_key[16];
 
   struct rn_list conns, dirty, doomed; /* connections */
@@ -83,6 +83,10 @@ struct rn_gw_loop *rn_gw_loop_new(const struct rn_gw_options *o, struct rn_gw_me
 void *rn_gw_loop_run(void *loop);
 /* For the main thread. */
 void rn_gw_loop_order(struct rn_gw_loop *l, const struct rn_gw_order *order);
+
+/* Counts a call of this connection. False: it may have no more. */
+bool rn_gw_loop_take_call(struct rn_gw_conn *c);
+void rn_gw_loop_give_call(struct rn_gw_conn *c);
 
 static inline uint64_t rn_gw_now(const struct rn_gw_loop *l) { return rn_wheel_now(&l->wheel); }
 

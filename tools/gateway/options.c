@@ -15,7 +15,8 @@
 #define EXIT_USAGE        2
 #define MIB               (UINT64_C(1) << 20)
 #define DAY_NS            (86400 * RN_NS_PER_S)
-#define THREADS_DEFAULT   8u /* at most */
+#define THREADS_DEFAULT   8u    /* at most */
+#define CALLS_EACH        8192u /* below a node's default for the streams of a connection */
 #define CALLS_EACH_MOST   32768u
 #define MESSAGES_IN_SHARE 8u /* of the largest size, that a thread's memory has to hold */
 
@@ -84,7 +85,7 @@ static const struct argp_option options[] = {
     "They divide the next three limits (default: one for each core, 8 at most)", 0 },
   { "memory", OPT_MEMORY, "SIZE", 0, "For connections and calls (default 1GiB)", 0 },
   { "connections", OPT_CONNECTIONS, "N", 0, "At a time (default 16384)", 0 },
-  { "calls", OPT_CALLS, "N", 0, "At a time (default 16384)", 0 },
+  { "calls", OPT_CALLS, "N", 0, "At a time (default 8192 for each thread)", 0 },
   { "streams", OPT_STREAMS, "N", 0, "Calls at a time on one connection (default 128)", 0 },
   { "max-message", OPT_MESSAGE, "SIZE", 0, "In both directions, after inflating (default 4MiB)",
     0 },
@@ -196,8 +197,9 @@ static uint64_t default_threads(const struct rn_gw_options *o) {
                        ? (uint64_t)CPU_COUNT(&cores)
                        : 1;
   count = count < THREADS_DEFAULT ? count : THREADS_DEFAULT;
-  while (count > 1 && (o->memory_bytes / count < 4 * o->message_bytes * MESSAGES_IN_SHARE ||
-                       o->connections / count < 256 || o->calls / count < 2 * o->streams))
+  while (count > 1 &&
+         (o->memory_bytes / count < 4 * o->message_bytes * MESSAGES_IN_SHARE ||
+          o->connections / count < 256 || (o->calls != 0 && o->calls / count < 2 * o->streams)))
     count--;
   const uint64_t needed = (o->calls + CALLS_EACH_MOST - 1) / CALLS_EACH_MOST;
   return count > needed ? count : needed;
@@ -206,6 +208,8 @@ static uint64_t default_threads(const struct rn_gw_options *o) {
 static void check(struct argp_state *state, struct rn_gw_options *o) {
   if (o->threads == 0)
     o->threads = default_threads(o);
+  if (o->calls == 0)
+    o->calls = CALLS_EACH * o->threads;
   if (o->server == NULL)
     argp_error(state, "SERVER is missing: the node or director to call");
   if (o->policy.allow.count == 0)
@@ -327,7 +331,6 @@ void rn_gw_options_read(int argc, char **argv, struct rn_gw_options *out) {
                                  .policy.origins = out->origins,
                                  .memory_bytes = 1024 * MIB,
                                  .connections = 16384,
-                                 .calls = 16384,
                                  .streams = 128,
                                  .message_bytes = 4 * MIB,
                                  .timeout_ns = DAY_NS,

@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import socket
 import ssl
 import struct
@@ -165,6 +166,15 @@ class Frames:
             self.read()
         self.flush()
         return found[0]
+
+    def goaway(self):
+        """Its last stream and its code. h2 cannot read the frames that may follow."""
+        self.flush()
+        data = b""
+        while not (found := re.search(rb"\0\0\x08\x07\0{5}(.{8})", data, re.DOTALL)):
+            check(more := self.sock.recv(1 << 16), "the connection is closed without a GOAWAY")
+            data += more
+        return struct.unpack(">II", found[1])
 
     def status(self, stream):
         self.awaits(h2.events.StreamEnded, stream)
