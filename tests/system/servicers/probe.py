@@ -200,20 +200,23 @@ def intercepted(handler, details, refuse):
             return grpc.unary_unary_rpc_method_handler(lambda *_: Note(text=details.method).SerializeToString())
         case "break":
             raise KeyError("in an interceptor")
-        case "user":
-            USER.set(USER.get() + " inner")
     return handler
+
+
+def sign(details, name):
+    if dict(details.invocation_metadata).get("play") == "user":
+        USER.set(f"{USER.get()} {name}")
 
 
 class Outer(grpc.ServerInterceptor):
     def intercept_service(self, continuation, details):
-        if dict(details.invocation_metadata).get("play") == "user":
-            USER.set(USER.get() + " outer")
+        sign(details, "outer")
         return continuation(details)
 
 
 class Inner(grpc.ServerInterceptor):
     def intercept_service(self, continuation, details):
+        sign(details, "inner")
         return intercepted(continuation(details), details, deny)
 
 
@@ -225,6 +228,7 @@ class AsyncOuter(grpc.aio.ServerInterceptor):
 
 class AsyncInner(grpc.aio.ServerInterceptor):
     async def intercept_service(self, continuation, details):
+        sign(details, "inner")
         return intercepted(await continuation(details), details, deny_async)
 
 
