@@ -89,6 +89,7 @@ SYSTEM = [
     system("apps.sh", 150),
     system("bad_workers.py", 10),
     system("behaviours.py", 15, "build/clang"),
+    system("behaviours.py --callers grpcio", 20, "build/clang"),
     system("block.sh", 10),
     system("capture.sh", 10),
     replace(system("cards.py", 45, "build/clang"), env={"RPCNET_BUILD": "build/clang"}),
@@ -176,6 +177,7 @@ INTEROP = [
     interop("tests/interop/rust_app.py", 20),
     interop("tests/system/jobs.py --rust", 10, "build/clang"),
     interop("tests/system/behaviours.py --services rust", 15, "build/clang"),
+    interop("tests/system/behaviours.py --services rust --callers grpcio", 15, "build/clang"),
     interop("tests/system/documented.py interop", 30, "image", holds=TOPOLOGIES),
 ]
 

@@ -27,7 +27,7 @@ from nodes import Node, World, check, until  # noqa: E402
 from stage import CALLERS, PATIENCE_S, SERVICES, Program, Stage  # noqa: E402
 
 SERVED = "c,python,asyncio"  # and rust, which needs the crates of the suite interop
-CALLING = "c,python,asyncio,shell"
+CALLING = "c,python,asyncio,shell"  # and grpcio, which is slow and so has jobs of its own
 PLACES = 100
 HOUR_MS = 3_600_000
 EVERY_BYTE = bytes(range(256))
@@ -150,7 +150,8 @@ def whole_error_text(table: Table) -> None:
 def empty_items(table: Table) -> None:
     """an item may have no bytes, wherever it stands, and many of them obey flow control"""
     for items in [b""], [b"", 10, b"", b"", 70_000, b""], [b""] * 1500:
-        table.expect(table.call(items, table.streams), "OK", "answered")
+        # grpcio switches threads for each item, which takes minutes in all on a busy machine.
+        table.expect(table.call(items, table.streams, timeout_ms=HOUR_MS), "OK", "answered")
     table.expect(table.call([10, b""], table.streams, then="fail"), "ABORTED", "failed")
 
 
@@ -263,7 +264,7 @@ def main() -> bool:
     rows = "\n".join(f"  {one.__name__:18}{one.__doc__}" for one in ROWS)
     parser = argparse.ArgumentParser(description=__doc__, epilog=f"rows:\n{rows}", formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--services", default=SERVED, metavar="NAME,NAME", help=f"of {', '.join(SERVICES)}; default: {SERVED}")
-    parser.add_argument("--callers", default=CALLING, metavar="NAME,NAME", help=f"default: {CALLING}")
+    parser.add_argument("--callers", default=CALLING, metavar="NAME,NAME", help=f"of {', '.join(CALLERS)}; default: {CALLING}")
     parser.add_argument("row", nargs="*", default=["*"])
     options = parser.parse_args()
     services, callers = options.services.split(","), options.callers.split(",")

@@ -9,6 +9,7 @@ import sys
 import threading
 import time
 import traceback
+from pathlib import Path
 
 import rpcnet
 from journal import POLL_S, Order, digest, write
@@ -27,6 +28,14 @@ class Call:
 
     def got(self, item):
         write("item", self.order.id, digest(item))
+
+    def items(self):
+        for item in self.order.data():
+            yield item
+            if self.order.gap_ms:
+                time.sleep(self.order.gap_ms / 1000)
+        if self.order.holds:
+            self.over.wait()
 
     def report(self, code, has_run, by, text=""):
         self.over.set()
@@ -69,16 +78,9 @@ def in_threads(obey):
 def blocking():
     shared = rpcnet.Client(SERVER, **OPTIONS)
 
-    def items(call):
-        for item in call.order.data():
-            yield item
-            time.sleep(call.order.gap_ms / 1000)
-        if call.order.holds:
-            call.over.wait()
-
     def obey(call, order):
         if order.streams:
-            with shared.stream(order.method, items(call), **call.options) as stream:
+            with shared.stream(order.method, call.items(), **call.options) as stream:
                 call.when_cancelled(stream.close)
                 for item in stream:
                     call.got(item)
@@ -149,11 +151,33 @@ def shell(call, order):
     call.report(code if (status == 0) == (code == "OK") else f"{code}_WITH_STATUS_{status}", "?", by[1] if by else "-", said)
 
 
+def grpcio():
+    """SERVER is a gateway. gRPC does not tell whether a call has run."""
+    import grpc
+
+    credentials = grpc.ssl_channel_credentials(*(Path(path).read_bytes() for path in (os.environ["RPCNET_CA"], *reversed(IDENTITY))))
+    channel = grpc.secure_channel(SERVER, credentials, [("grpc.ssl_target_name_override", "localhost"), ("grpc.enable_http_proxy", 0)])
+
+    def obey(call, order):
+        # grpcio rounds the time that it sends up to three digits: 120 s become 121 s, and 119.1 s become 120 s.
+        timeout_ms = order.timeout_ms - min(900, order.timeout_ms / 4)
+        path, options = "/" + "/".join(order.method.rsplit(".", 1)), {"timeout": timeout_ms / 1000, "metadata": tuple(order.metadata().items())}
+        rpc = channel.stream_stream(path)(call.items(), **options) if order.streams else channel.unary_unary(path).future(*order.data(), **options)
+        call.when_cancelled(rpc.cancel)
+        with contextlib.suppress(grpc.RpcError, grpc.FutureCancelledError):
+            for item in rpc if order.streams else [rpc.result()]:
+                call.got(item)
+        call.report(rpc.code().name, "?", dict((*(rpc.initial_metadata() or ()), *(rpc.trailing_metadata() or ()))).get("by", "-"), rpc.details() or "")
+
+    in_threads(obey)
+
+
 STYLES = {
     "python": blocking,
     "asyncio": lambda: asyncio.run(in_asyncio()),
     "cluster": lambda: asyncio.run(in_asyncio(cluster=True)),
     "shell": lambda: in_threads(shell),
+    "grpcio": grpcio,
 }
 signal.signal(signal.SIGINT, signal.default_int_handler)  # children would inherit that a background job ignores it
 STYLES[STYLE]()

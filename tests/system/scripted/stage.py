@@ -14,6 +14,7 @@ from typing import Any
 import rust_programs
 from journal import History, Order
 from entry import ROOT
+from gateway import Gateway
 from nodes import BUILD, Node, Place, World, check, run, until
 from python_site import use_package
 
@@ -41,6 +42,7 @@ class Style:
     longest: int = 2**26  # request or item
     lacks: bytes = b""  # bytes that a request or an item cannot have
     stream_deadlines: bool = True
+    needs_gateway: bool = False
 
 
 CALLERS = {
@@ -49,6 +51,7 @@ CALLERS = {
     "asyncio": Style(in_python("caller.py", "asyncio")),
     "cluster": Style(in_python("caller.py", "cluster")),
     "shell": Style(in_python("caller.py", "shell"), longest=120_000, lacks=b"\0\n", stream_deadlines=False),
+    "grpcio": Style(in_python("caller.py", "grpcio"), longest=4 * 2**20, needs_gateway=True),
 }
 
 
@@ -121,11 +124,19 @@ class Stage:
         service.process.kill()
         service.process.wait()
 
+    def gateway(self, name: str, place: Place, servers: list[Node]) -> Gateway:
+        """A gateway with default limits, which the nodes trust to say who calls."""
+        with self.lock:
+            gateway = Gateway(self.world, place, servers, f"--client-ca={self.ca}", f"--cert={self.world.certs}/node.crt", f"--key={self.world.certs}/node.key",
+                              tls=True, port=9000 + 2 * len(self.world.nodes), name=name)
+        return gateway.start()
+
     def caller(self, name: str, style: str, place: Place, servers: list[Node], via: str, identity: str | None) -> Program:
         files = [f"{self.world.work}/{identity}.tls/node.{end}" for end in ("crt", "key")] if identity else []
         self.note("caller", name=name, address=place.ip4, identity=identity and f"dns:{identity}", via=via, stream_deadlines=CALLERS[style].stream_deadlines)
+        dialled = [self.gateway(f"gateway-of-{name}", place, servers)] if CALLERS[style].needs_gateway else servers
         # Callers have a thread for each call. With an arena for each, malloc would keep the sum of their peaks, which hides what is in use.
-        process = self._start(name, [*place.enter, *CALLERS[style].command(), ",".join(node.addr for node in servers), *files],
+        process = self._start(name, [*place.enter, *CALLERS[style].command(), ",".join(server.addr for server in dialled), *files],
                               MALLOC_ARENA_MAX="1", MALLOC_MMAP_THRESHOLD_="65536",
                               RPCNET_CA=f"{self.world.certs}/node.crt", RPCNET_CALL=str(ROOT / BUILD / "tools/rpcnet-call"))
         self.programs[name] = Program(name, style, process, via=via)
@@ -158,14 +169,20 @@ class Stage:
             return self.history
 
     def awaits(self, orders: list[Order], what: str, holds: Callable[[Order], object]) -> None:
+        """Waits for as long as the callers of these orders get items."""
         left = list(orders)
+
+        def received() -> int:
+            return sum(len(self.history.received[order.id]) for order in orders)
 
         def all_hold() -> bool:
             self.look()
             left[:] = [order for order in left if not holds(order)]
             return not left
 
-        until(all_hold, PATIENCE_S, lambda: f"{what}, for {len(left)} calls such as {self.history.story(left[0])}", 0.02)
+        while left:
+            before = received()
+            until(lambda n=before: all_hold() or received() > n, PATIENCE_S, lambda: f"{what}, for {len(left)} calls such as {self.history.story(left[0])}", 0.02)
 
     def finish(self, orders: list[Order]) -> None:
         """Waits until these calls have their outcomes, and their handlers have ended."""
