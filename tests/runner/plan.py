@@ -200,6 +200,7 @@ LONG_PROGRAMS = [
     "tests/system/jobs.py --long --rust",
     "tests/system/jobs/demo.sh",
     "tests/system/gateway_limits.py --long",
+    "tests/system/gateway_clients.py",
     "tests/system/history.py --seed 100 --seeds 20 --kinds all",
     "tests/system/history.py --minutes 30 --kinds all",
     "tests/kubernetes/run",
