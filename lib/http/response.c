@@ -164,6 +164,18 @@ bool rn_http_is_trailers_only(const struct rn_http_answer *a) {
   return a->code != RPCNET_CODE_OK;
 }
 
+/* A service's text is cut, but not its copy in field 2 of a google.rpc.Status. Clients compare the
+ * two. */
+static void put_text(const struct rn_http_answer *a, struct rn_http_bytes status,
+                     struct rn_http_text *out) {
+  struct rn_http_bytes whole;
+  if (rn_http_protobuf_next(&status, 2, &whole) && whole.len >= a->text_bytes &&
+      memcmp(whole.data, a->text, a->text_bytes) == 0)
+    rn_http_put_percent(out, (const char *)whole.data, whole.len, SIZE_MAX);
+  else
+    rn_http_put_percent(out, a->text, a->text_bytes, TEXT_MOST);
+}
+
 void rn_http_trailers(const struct rn_http_answer *a, struct rn_http_text *out, uint64_t *dropped) {
   const struct rn_http_bytes details = details_of(a);
   rn_http_put(out, "grpc-status", sizeof("grpc-status"));
@@ -171,7 +183,7 @@ void rn_http_trailers(const struct rn_http_answer *a, struct rn_http_text *out, 
   rn_http_put(out, "", 1);
   if (a->code != RPCNET_CODE_OK && a->text_bytes > 0) {
     rn_http_put(out, "grpc-message", sizeof("grpc-message"));
-    rn_http_put_percent(out, a->text, a->text_bytes, TEXT_MOST);
+    put_text(a, details, out);
     rn_http_put(out, "", 1);
   }
   if (details.len > 0)

@@ -232,6 +232,7 @@ def health_follows_the_server(scene):
     with scene.own(allow=["none"]) as gateway, channel(gateway) as ch:
         until(lambda: ch.unary_unary(HEALTH)(b"") == ch.unary_unary(HEALTH)(b"\n\3t.T") == b"\x08\x01" and ready(gateway) == "ready\n200", PATIENCE_S, "it serves")
         same(failure(ch.unary_unary(HEALTH), b"\n\2t.").code(), Code.NOT_FOUND)
+        same(failure(ch.unary_stream("/grpc.health.v1.Health/Watch"), b"").code(), Code.UNIMPLEMENTED)
         same(post(gateway, HEALTH, b'{"service": "absent"}')[0], 404)
     with scene.own("--server-name", "another") as gateway, channel(gateway) as ch:
         same(ch.unary_unary(HEALTH)(b""), b"\x08\x02")

@@ -334,11 +334,13 @@ def answers_that_nobody_reads(scene):
 def a_server_that_is_gone(scene):
     node = scene.world.add("gone")
     node.start()
-    with scene.own(servers=[node]) as gateway:
+    with scene.own("--threads", "1", servers=[node]) as gateway:
         same(post(gateway, "/reverse", b"ab")[0], 200)
         node.kill()
         time.sleep(1.5)  # so that the gateway doubts its connection, and does not send the call
         same(post(gateway, "/reverse", b"ab")[0], 503)
+        for _ in range(3):
+            same(post(gateway, "/reverse", b"ab", {"Connect-Timeout-Ms": "3000"})[0], 503)
         node.start()
         until(lambda: post(gateway, "/reverse", b"ab")[0] == 200, 30, "calls succeed again")
 

@@ -10,6 +10,7 @@
 #include "wire/describe.h"
 
 #define ASK_EVERY_NS RN_NS_PER_S
+#define DOUBT_NS     (RN_NS_PER_S / 2)
 #define OLD_NS       (2 * RN_NS_PER_S)
 #define STALE_NS     (10 * RN_NS_PER_S)
 #define ANSWER_MS    15000u /* longer than the wait for a connection, whose error says more */
@@ -152,17 +153,24 @@ static bool is_passing(const struct rpcnet_answer *a) {
          a->code == RPCNET_CODE_RESOURCE_EXHAUSTED || a->code == RPCNET_CODE_DEADLINE_EXCEEDED;
 }
 
+/* Only the first thread logs, because all have the same news. */
+static void warn(const struct rn_gw_loop *l, const char *what, const char *why, size_t len) {
+  if (l->metrics == l->all_metrics)
+    rn_warn("%s: %.*s", what, (int)(len < RN_LOG_LINE_BYTES ? len : RN_LOG_LINE_BYTES), why);
+}
+
 /* A server that lacks rpcnet.describe, or denies it, lists nothing. */
 static void on_list(void *user, const struct rpcnet_answer *a) {
   struct rn_gw_loop *l = user;
   struct rn_gw_question *q = &l->catalog.list;
   const bool good = a->status == RPCNET_ANSWER_OK, troubled = !good && is_passing(a);
-  const bool is_first = l->metrics == l->all_metrics && a->status != RPCNET_ANSWER_CANCELLED;
-  if (is_first && !good && (troubled ? q->trouble == NULL : q->answered_ns == 0))
-    rn_warn("%s: %.*s", troubled ? "the server cannot be used" : "the server lists no methods",
-            (int)(a->len < RN_LOG_LINE_BYTES ? a->len : RN_LOG_LINE_BYTES), (const char *)a->data);
-  else if (is_first && !troubled && q->trouble != NULL)
+  if (!good && a->status != RPCNET_ANSWER_CANCELLED &&
+      (troubled ? q->trouble == NULL : q->answered_ns == 0))
+    warn(l, troubled ? "the server cannot be used" : "the server lists no methods", a->data,
+         a->len);
+  else if (!troubled && q->trouble != NULL && l->metrics == l->all_metrics)
     rn_info("the server answers again");
+  l->catalog.is_unreached = a->status == RPCNET_ANSWER_UNREACHED;
   if (!troubled)
     take_list(l, a->data, good ? a->len : 0);
   note_answer(l, q, troubled ? a->data : NULL, a->len);
@@ -185,9 +193,28 @@ static void on_timer(struct rn_timer *t) {
   rn_gw_catalog_refresh(RN_LIST_ENTRY(t, struct rn_gw_loop, catalog.timer));
 }
 
+static void on_doubt_over(struct rn_timer *t) {
+  struct rn_gw_loop *l = RN_LIST_ENTRY(t, struct rn_gw_loop, catalog.doubt_timer);
+  rn_list_append(&l->runnable, &l->catalog.waiting);
+}
+
+/* For a server that was out of reach: whether it still is. It gets a moment to show that it is back.
+ * Later calls fail at once, so that their clients can go elsewhere before their deadlines. */
+static bool is_still_away(struct rn_gw_loop *l, uint64_t since_ns) {
+  struct rn_gw_catalog *c = &l->catalog;
+  if (is_final(&c->list, since_ns) ||
+      (c->list.upstream != NULL && rn_gw_now(l) >= c->list.asked_ns + DOUBT_NS))
+    return true;
+  rn_gw_catalog_refresh(l);
+  if (!rn_timer_is_set(&c->doubt_timer))
+    rn_wheel_set(&l->wheel, &c->doubt_timer, rn_gw_now(l) + DOUBT_NS / 4);
+  return false;
+}
+
 void rn_gw_catalog_init(struct rn_gw_catalog *c) {
   *c = (struct rn_gw_catalog){ 0 };
   rn_timer_init(&c->timer, on_timer);
+  rn_timer_init(&c->doubt_timer, on_doubt_over);
   rn_list_init(&c->waiting);
 }
 
@@ -237,6 +264,10 @@ static bool find_types(struct rn_gw_method *m, uint64_t since_ns, struct rn_gw_f
 bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
                         struct rn_gw_found *out) {
   const struct rn_gw_question *q = &l->catalog.list;
+  if (l->catalog.is_unreached && q->trouble != NULL) {
+    *out = (struct rn_gw_found){ .trouble = q->trouble };
+    return is_still_away(l, wish->since_ns);
+  }
   const size_t len = strlen(wish->method);
   struct rn_gw_method *m = look_up(&l->catalog, wish->method, len);
   const bool named = (m == NULL || !m->listed) &&
@@ -270,6 +301,16 @@ void rn_gw_catalog_doubt(struct rn_gw_loop *l, const char *method) {
     m->doubted = true;
   else if (m != NULL)
     rn_gw_catalog_refresh(l);
+}
+
+void rn_gw_catalog_unreached(struct rn_gw_loop *l, const char *why, size_t len) {
+  struct rn_gw_catalog *c = &l->catalog;
+  if (c->is_unreached)
+    return;
+  free(c->list.trouble);
+  c->list.trouble = strndup(why, len);
+  c->is_unreached = c->list.trouble != NULL;
+  warn(l, "the server cannot be used", why, len);
 }
 
 bool rn_gw_catalog_has_service(const struct rn_gw_loop *l, const char *name, size_t len) {

@@ -32,7 +32,8 @@ struct rn_gw_question {
 
 struct rn_gw_catalog {
   struct rn_gw_question list;
-  struct rn_timer timer;
+  struct rn_timer timer, doubt_timer;
+  bool is_unreached;             /* a call has found no connection, and no list has come since */
   struct rn_gw_method **methods; /* by name */
   size_t count;
   struct rn_list waiting; /* exchanges, by their run_node */
@@ -64,6 +65,9 @@ bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
 void rn_gw_catalog_learn(struct rn_gw_loop *l, const char *method);
 /* The server has refused the method as unknown. Its next call waits for a new list. */
 void rn_gw_catalog_doubt(struct rn_gw_loop *l, const char *method);
+
+/* A call has waited long for a connection, in vain. */
+void rn_gw_catalog_unreached(struct rn_gw_loop *l, const char *why, size_t len);
 
 /* Whether the latest list has a method that begins with the service's name and a dot. */
 bool rn_gw_catalog_has_service(const struct rn_gw_loop *l, const char *name, size_t len);

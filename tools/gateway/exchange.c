@@ -251,7 +251,10 @@ static bool fill_context(struct rn_gw_exchange *x, uint64_t otherwise_ns, struct
 static void note_end(struct rn_gw_exchange *x, const struct rpcnet_answer *a) {
   if (x->method == NULL)
     return;
-  if (a->code == RPCNET_CODE_UNIMPLEMENTED)
+  if (a->status == RPCNET_ANSWER_UNREACHED &&
+      rn_gw_now(x->loop) - x->since_ns > (RN_GW_CONNECT_MS - 1000) * RN_NS_PER_MS)
+    rn_gw_catalog_unreached(x->loop, a->data, a->len);
+  else if (a->code == RPCNET_CODE_UNIMPLEMENTED)
     rn_gw_catalog_doubt(x->loop, x->method);
   else if ((x->is_doubted || (!x->is_known && x->state == RN_GW_CALLED)) && a->may_have_run != 0 &&
            a->code != RPCNET_CODE_UNAVAILABLE &&
@@ -509,8 +512,9 @@ static void look_up(struct rn_gw_exchange *x) {
     rn_list_push_back(&x->loop->catalog.waiting, &x->run_node);
     return;
   }
-  x->is_health = checks && (!m.listed || rn_routes_match(&x->loop->options->policy.allow, method,
-                                                         strlen(method)) == RN_ROUTE_NONE);
+  x->is_health = checks && (!m.listed || x->form->codec == RN_HTTP_JSON ||
+                            rn_routes_match(&x->loop->options->policy.allow, method,
+                                            strlen(method)) == RN_ROUTE_NONE);
   x->is_doubted = m.doubted;
   x->is_known = m.unary || m.streaming || x->is_health;
   if (x->is_health) {

@@ -6,7 +6,6 @@
 
 #include "sys/log.h"
 
-#define CONNECT_MS    10000u      /* a node restarts in less */
 #define STREAM_BYTES  (64u << 10) /* the server is near, and streams are many */
 #define ANSWERS_LEAST (1u << 20)
 #define ANSWERS_MOST  (1u << 29)
@@ -24,7 +23,7 @@ struct rpcnet_client *rn_gw_client_open(const struct rn_gw_options *o) {
   options.answer_bytes = (uint32_t)(answers < ANSWERS_LEAST  ? ANSWERS_LEAST
                                     : answers < ANSWERS_MOST ? answers
                                                              : ANSWERS_MOST);
-  options.connect_ms = CONNECT_MS;
+  options.connect_ms = RN_GW_CONNECT_MS;
   options.stream_bytes = STREAM_BYTES;
   struct rpcnet_client *client = rpcnet_client_open(o->server, &options);
   if (client != NULL && rpcnet_client_error(client)[0] == '\0')

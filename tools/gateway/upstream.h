@@ -3,6 +3,8 @@
 #pragma once
 #include "tools/gateway/loop.h"
 
+#define RN_GW_CONNECT_MS 10000u /* that calls wait for a connection. A node restarts in less */
+
 struct rn_gw_upstream {
   struct rn_gw_watch watch;
   struct rn_list node;

@@ -94,3 +94,18 @@ TEST(an_error_without_headers_is_one_block) {
   a.metadata_count = 2;
   assert_false(rn_http_is_trailers_only(&a));
 }
+
+TEST(a_text_that_was_cut_is_taken_from_its_status) {
+  static const char status[] = "\x08\x03\x12\x05whole", wanted[] = "grpc-message\0whole";
+  struct rn_http_answer a = { .code = RPCNET_CODE_INVALID_ARGUMENT,
+                              .text = "who",
+                              .text_bytes = 3,
+                              .details = status,
+                              .details_bytes = sizeof(status) - 1 };
+  uint64_t dropped = 0;
+  rn_http_trailers(&a, fresh(), &dropped);
+  assert_non_null(memmem(room, text.len, wanted, sizeof(wanted)));
+  a.text = "why";
+  rn_http_trailers(&a, fresh(), &dropped);
+  assert_null(memmem(room, text.len, wanted, sizeof(wanted)));
+}
