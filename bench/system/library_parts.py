@@ -12,6 +12,7 @@ from typing import Any
 from unittest import mock
 
 from figures import Part, Round
+from guide_codecs import GUIDE_CODECS
 from loads import Load, crate_client, rpcnet_bench
 from parts import Bench, in_turn
 from servers import ALLOCATOR, ROOT, Node, Published
@@ -24,8 +25,6 @@ from toolchain import Crate, cc, generate, install, side_by_side
 
 GRPCIO = "grpcio==1.86.1"
 PYTHON_WARMUP_S = 0.5
-# What the published crate's guide says: bytes, encode us, decode us.
-GUIDE_CODECS = {"bincode": (10_240, 12, 18), "msgpack": (9_800, 28, 35), "json": (15_300, 85, 120)}
 
 
 def without_errors(b: Bench, server: Any, load: Load, caller: Any = None) -> Round:
@@ -172,5 +171,5 @@ def serialization(b: Bench) -> Part:
 
     with mock.patch.dict(os.environ):
         programs = codec_programs(b.work)
-        yield in_turn({codec: {**{program.name: partial(one, program, codec) for program in programs}, "guide": partial(dict, bytes=size, encode_us=encode, decode_us=decode)}
-                       for codec, (size, encode, decode) in GUIDE_CODECS.items()})
+        yield in_turn({codec: {**{program.name: partial(one, program, codec) for program in programs}, "guide": claimed.copy}
+                       for codec, claimed in GUIDE_CODECS.items()})

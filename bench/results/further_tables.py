@@ -1,0 +1,188 @@
+"""The tables of docs/benchmarks-further.md: results that are not of the default run, each with the method that made it."""
+import hashlib
+from dataclasses import dataclass
+from typing import Any
+
+from figures import count, medians, time_of
+from guide_codecs import GUIDE_CODECS
+from stored import BUSY_NS, CRATE, HERE, P50, P99, PER_BUSY, PER_CPU, WALL_RATE, Cases, Quantity, Table, octets, read, seconds
+
+# The simulators write no commit into their files. These are the commits that made them, by the
+# start of each file's SHA-256.
+STORED_BY = {"a0cfa30c36f8": "b42317384298", "7466e61755a6": "b42317384298", "6271a7f2f501": "702e19139acc"}
+
+
+@dataclass(frozen=True)
+class OwnPart:
+    """A part of bench/run whose results have a file of their own. The fields from `title` on are those of its Table."""
+    name: str
+    file: str
+    title: str
+    method: str
+    case_title: str
+    ours: dict[str, str]
+    peers: dict[str, str]
+    quantities: tuple[Quantity, ...]
+    options: str = ""
+
+    @property
+    def command(self) -> str:
+        return f"bench/run --only {self.name} {self.options}".rstrip()
+
+    def rounds(self) -> dict[str, dict[str, list[dict[str, float]]]]:
+        """By case, and by who was measured. Older files have no level for the part, and lack the guide's figures."""
+        found = read(self.file)["rounds_of"]
+        if "route" in found:
+            return {f"{times}x": {"route": rounds} for times, rounds in found["route"].items()}
+        cases = found.get(self.name, found)
+        if self.name == "serialization":
+            return {codec: {"guide": [GUIDE_CODECS[codec]] * len(ways["ours"]), **ways} for codec, ways in cases.items()}
+        return {case: cases[case] for case in (sorted(cases, key=int) if all(map(str.isdigit, cases)) else cases)}
+
+    def cases(self) -> Cases:
+        return {case: {who: medians(rounds) for who, rounds in ways.items()} for case, ways in self.rounds().items()}
+
+    def table(self) -> Table:
+        return Table(self.title, self.command, self.method, self.case_title, self.cases(), self.ours, self.peers, self.quantities)
+
+
+OF_ALL_CPU = Quantity("rps_per_cpu", "per CPU second", count, True)
+# An entry gives a part its table, its losses and its row among the runs, and has its LIBRARY_TARGETS judged.
+OWN_PARTS = (
+    OwnPart("client", "client.json", "Client library",
+            "Each client calls the same node over `af_packet`, and CPU time is the client's. With one call in flight, "
+            "the blocking client and `rpcnet-bench` busy-poll, and the others sleep.", "in flight",
+            {"loop": "librpcnet, event loop", "thread": "librpcnet, own thread", "blocking": "librpcnet, blocking", "internal": "rpcnet-bench"}, CRATE,
+            (OF_ALL_CPU, WALL_RATE, P50, P99)),
+    OwnPart("python", "python.json", "Python",
+            "A client in Python calls a service in Python, which returns 64 bytes. CPU time is that of both, and for rpcnet also "
+            "that of the node, which is `rpcnetd --dev`. grpcio uses TLS, and passes bytes without protobuf. With `threads`, the client blocks and the handler "
+            "runs in a thread.", "style, in flight", {"rpcnet": "rpcnet"}, {"grpcio": "grpcio"}, (OF_ALL_CPU, WALL_RATE)),
+    OwnPart("rust_app", "rust-app.json", "Rust behind a node",
+            "The same echo handler runs with the crate `rpcnet-app` behind a node, and in the Rust crate's own server. "
+            "Each server has one core, which the application shares with its node. CPU time is that of all their processes.", "connections x in flight",
+            {"rpcnet-app": "rpcnet-app"}, CRATE, (PER_CPU, WALL_RATE, P50, P99)),
+    OwnPart("serialization", "codecs.json", "Serialization",
+            "The code of `rpcnet-gen` and the crates `bincode`, `rmp-serde` and `serde_json` encode and decode a struct of 10 KB with 590 fields. "
+            "The last column is not measured: it has the figures in the guide of the Rust crate `rpcnet`.", "format",
+            {"ours": "rpcnet"}, {"crates": "Rust crates", "guide": "the crate's guide"},
+            (Quantity("encode_us", "encode", time_of), Quantity("decode_us", "decode", time_of), Quantity("bytes", "encoded size", octets, compared=False))),
+    OwnPart("udp", "udp.json", "The kernel's sockets",
+            "The same node with the drivers `udp` and `af_packet`. The peers use sockets too, so their distance from `udp` is due to "
+            "QUIC and RPC, and the distance between the drivers is what bypassing the kernel's UDP stack buys on a veth pair.", "connections x in flight",
+            {"udp": "rpcnet, udp", "node": "rpcnet, af_packet"}, {**CRATE, "s2n-quic": "s2n-quic"}, (PER_CPU, PER_BUSY, WALL_RATE, P50, P99)),
+    OwnPart("director_overload", "overload.json", "Overload",
+            "A route has `max_in_flight: 200`, and each call takes 10 ms, so its capacity is 20,000 calls a second. "
+            "An open load offers a multiple of that, over `af_packet`.", "load", {"route": "rpcnet"}, {},
+            (Quantity("goodput", "goodput per second", count), Quantity("refused", "refused per second", count),
+             Quantity("refused_p50_us", "p50 of a refusal", time_of)), "--case route"),
+)
+
+
+def stored_by(name: str) -> str:
+    """The commit that stored the results of a simulator."""
+    return STORED_BY.get(hashlib.sha256((HERE / name).read_bytes()).hexdigest()[:12], "not recorded")
+
+
+def exact(**values: float) -> dict[str, Any]:
+    """Figures that have no spread."""
+    return dict(medians([values]))
+
+
+def port_tables() -> list[Table]:
+    drivers = read("ports.json")["medians"]
+    echoes = {f"{driver}, {size}": {who: loads[f"{who}, {size}"] for who in ("ours", "testpmd")}
+              for driver, loads in drivers.items() for size in ("64 B", "1,200 B") if f"ours, {size}" in loads}
+    calls = {load: {driver: loads[load] for driver, loads in drivers.items()} for load in ("calls, 1 at a time", "calls, 64 at a time", "idle")}
+    rate = Quantity("per_s", "per second", count, True)
+    return [
+        Table("Port drivers: UDP echo", "bench/ports", "Our port layer returns each datagram without QUIC, and DPDK's testpmd does the same on the same "
+              "device. 64 B is the size of the frame, and 1,200 B that of the UDP payload.", "driver, size", echoes,
+              {"ours": "rpcnet"}, {"testpmd": "testpmd"}, (rate, BUSY_NS)),
+        Table("Port drivers: calls", "bench/ports", "A node answers calls on one connection. The idle node gets one call a second.", "load", calls,
+              {driver: driver for driver in drivers}, {}, (rate, BUSY_NS, P50, P99, Quantity("cpu_pct", "use of a core", "{:.1f} %".format))),
+    ]
+
+
+def strategies(name: str) -> Cases:
+    farm: Cases = {}
+    for row in read(name):
+        farm.setdefault(row["strategy"], {})[str(row["load_percent"])] = exact(p99_us=1e3 * row["p99_ms"])
+    return farm
+
+
+def large_cluster_figures(row: dict[str, Any]) -> dict[str, Any]:
+    if row["scenario"] == "crash":
+        return exact(first=row["first_suspect"]["p99"])
+    if row["scenario"] == "steady":
+        return exact(quiet=row["control_cpu"]["director_percent"])
+    if row["scenario"] == "restart":
+        return exact(settled=row["settled"]["max"], busy=row["control_cpu"]["director_percent"])
+    return {}
+
+
+def simulated_tables() -> list[Table]:
+    farm = strategies("farm.json")
+    loads = {load: f"{load} % load" for load in next(iter(farm.values()))}
+    gossip: Cases = {}
+    large: Cases = {}
+    for row in sorted(read("cluster.jsonl"), key=lambda r: int(r["nodes"])):
+        figures = gossip.setdefault(f"{row['nodes']:,}", {}).setdefault(row["variant"], {})
+        if row["scenario"] == "steady":
+            figures.update(exact(sent=row["cost"]["message_bytes_per_s"]))
+        elif row["scenario"] in ("crash", "slow", "loss10") and not row["everyone"]["missed"]:
+            figures.update(exact(**{row["scenario"]: row["everyone"]["p99"]}))
+        if row["variant"] == "ours" and row["nodes"] >= 1000:
+            large.setdefault(f"{row['nodes']:,}", {}).setdefault("ours", {}).update(large_cluster_figures(row))
+    return [
+        Table("Balancing strategies, simulated", "bench/micro/balance_farm", "One of five workers is five times slower than the others. "
+              "The load is a share of the workers' total capacity, for 20 simulated seconds.", "strategy", farm, loads, {}, (P99,)),
+        Table("Sixteen directors, simulated", "bench/micro/balance_farm --directors 16 --workers 20 --slow-workers 10 --slow 3 --seconds 10",
+              "Each call goes to a random director. Half of the 20 workers are three times slower than the others.", "strategy",
+              strategies("directors.json"), loads, {}, (P99,)),
+        Table("Failure detection, simulated", "bench/cluster/run", "The p99 of the time from a node's crash until every member knows of it, "
+              "with a gossip interval of 1 s. Traffic is that of one node in a quiet cluster, without QUIC's own packets. "
+              "With 1,000 nodes there are 20 crashes, or 5 with loss or slow nodes; smaller clusters have five times as many. "
+              "10,000 nodes start as a formed cluster, and have 20 crashes.", "nodes", gossip,
+              {"ours": "rpcnet"}, {"plain": "plain SWIM"},
+              (Quantity("crash", "detection", seconds), Quantity("loss10", "detection with 10 % packet loss", seconds),
+               Quantity("slow", "detection with a fifth of the nodes slow", seconds), Quantity("sent", "gossip per second", octets))),
+        Table("Large clusters, simulated", "bench/cluster/run --sizes 1000,10000 --variants ours --scenarios steady,crash,restart --samples 20",
+              "Each cluster starts formed. In the restart, half of the nodes are killed, and start 2 s later with empty tables and three seeds. "
+              "The simulated network has no limit of bandwidth, and simulated nodes take no time to compute. "
+              "CPU time is real, on a shared Xeon at 2 GHz, for the busiest of eight nodes, two of them seeds. "
+              "It covers the gossip code, and a director's choice of workers for one route. "
+              "It leaves out the event loop of `rpcnet-control`, its messages to the lcores, its log and `cluster.state_file`, and QUIC in the data plane.",
+              "nodes", large, {"ours": "rpcnet"}, {},
+              (Quantity("first", "first suspicion after a crash, p99", seconds), Quantity("settled", "all know all after the restart", seconds),
+               Quantity("quiet", "CPU when quiet, of one core", "{:.3f} %".format),
+               Quantity("busy", "CPU in the 10 s after the restart", "{:.1f} %".format))),
+    ]
+
+
+JOB_WAYS = {"direct": "rpcnet", "forwarded": "with a director"}
+JOB_PEERS = {"grpcio": "grpcio", "haproxy": "HAProxy", "haproxy-tuned": "HAProxy, tuned"}
+
+
+def job_cases() -> Cases:
+    return dict(read("jobs.json")["medians"])
+
+
+def job_tables() -> list[Table]:
+    cases = {case if case.isalpha() else f"{case}x the capacity": ways for case, ways in job_cases().items() if case != "0.5"}
+    method = ("![Calls answered in time by offered load, for rpcnet, grpcio and HAProxy](overload.svg)\n\n"
+              "Four Python threads sleep for 50 ms in each call, so the capacity is 80 calls a second. Calls come at random times from 16 connections, "
+              "in an open loop, with a deadline of 500 ms. All programs share the machine, and use TLS on loopback. "
+              "The director and HAProxy have two workers with two threads each. The nodes are `rpcnetd --dev`, without any setting. "
+              "HAProxy stands in front of grpcio, with `maxconn 2`, `leastconn` and `abortonclose`. "
+              "Tuned, it also has `timeout queue 300ms`, which suits this deadline and this job.\n\n"
+              "The surge is 2 s at five times the capacity, within a load of 70 %, and callers try three times. Its figure is for the calls that begin "
+              "2 s after it or later. The batch is 160 calls at once, which need 2 s and have a deadline of 2.5 s.")
+    quantities = (Quantity("goodput_pct", "answered in time, of the capacity", "{:.0f} %".format, True),
+                  Quantity("failure_ms", "mean time until a call fails", "{:.0f} ms".format), Quantity("succeeded_pct", "calls that succeed", "{:.1f} %".format, True),
+                  Quantity("client_lag_ms", "longest delay of the client itself", "{:.0f} ms".format, compared=False))
+    return [Table("Slow handlers under overload", "bench/overload", method, "load", cases, JOB_WAYS, JOB_PEERS, quantities)]
+
+
+def tables() -> list[Table]:
+    return [*(part.table() for part in OWN_PARTS), *job_tables(), *port_tables(), *simulated_tables()]

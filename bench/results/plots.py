@@ -1,0 +1,84 @@
+"""The plots of the manual, as SVG files."""
+from collections.abc import Sequence
+from typing import Any
+
+import further_tables
+from charts import HEIGHT, WIDTH, lines
+from figures import Figure, count, spread
+from stored import NODE, PEERS, PER_CPU, Run, octets
+from targets import PROXIES
+
+# The plot has a background of its own, so it is legible even where its viewer's theme is not the system's.
+STYLE = """
+.back { fill: #fff }
+text { font: 14px sans-serif; fill: #1f2328 }
+.title { font-weight: bold }
+.grid { stroke: #d8dee4 }
+.line { fill: none; stroke-width: 2 }
+.spread { stroke-width: 1.5 }
+.node { stroke: #2f7fe0; fill: #2f7fe0 }
+.node .line { stroke-width: 3.5 }
+.published { stroke: #d9730d; fill: #d9730d }
+.published .line { stroke-dasharray: 8 4 }
+.s2n-quic { stroke: #1a9e77; fill: #1a9e77 }
+.s2n-quic .line { stroke-dasharray: 2 3 }
+.grpc { stroke: #c060b8; fill: #c060b8 }
+@media (prefers-color-scheme: dark) { .back { fill: #0d1117 } text { fill: #e6edf3 } .grid { stroke: #30363d } }
+"""
+PROXY_STYLE = """.haproxy { stroke: #d1434b; fill: #d1434b }
+.nginx { stroke: #7d8590; fill: #7d8590 }
+.nginx .line { stroke-dasharray: 8 4 }
+"""
+SERVERS = {**NODE, **PROXIES, **PEERS}
+SIZE_AXIS = "payload of a call, 16 in flight"
+TITLE, LEGEND = 36, 36  # heights, in pixels
+
+
+def panel(left: int, title: str, x_title: str, by_size: dict[int, dict[str, Any]], in_gigabits: bool) -> str:
+    """Calls per CPU second over the payload's size, or the Gbit of their payload."""
+    def point(size: int, figures: dict[str, dict[str, float]]) -> tuple[int, Figure]:
+        scale = 8 * size / 1e9 if in_gigabits else 1
+        rate = figures[PER_CPU.key]
+        return size, Figure(scale * rate["median"], scale * rate["min"], scale * rate["max"])
+
+    series = [(who, name, False, points) for who, name in SERVERS.items() if (points := [point(size, ways[who]) for size, ways in by_size.items() if who in ways])]
+    if not series:
+        return f'<text x="{left + WIDTH // 2}" y="{TITLE + HEIGHT // 2}" text-anchor="middle">{title}: no result</text>'
+    return titled(left, title, lines(title, x_title, series, octets, how=lambda f: spread(vars(f), count), linear_y=in_gigabits))
+
+
+def titled(left: int, title: str, drawn: str) -> str:
+    placed = drawn.replace("<svg ", f'<svg x="{left}" y="{TITLE}" width="{WIDTH}" height="{HEIGHT}" ', 1)
+    return f'<text class="title" x="{left + WIDTH // 2}" y="26" text-anchor="middle">{title}</text>\n{placed}'
+
+
+def sheet(panels: Sequence[str], names: dict[str, str], style: str) -> str:
+    """Two panels above a legend. names: of the series, by their classes."""
+    width, height = 2 * WIDTH, TITLE + HEIGHT + LEGEND
+    x, y = 510 - 80 * len(names), height - LEGEND // 2
+    legend = [f'<g class="{who}"><path class="line" d="M{x + 160 * i} {y}h36"/></g><text x="{x + 44 + 160 * i}" y="{y + 5}">{name}</text>'
+              for i, (who, name) in enumerate(names.items())]
+    return "\n".join([
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}">',
+        f'<style>{style}</style>\n<rect class="back" width="{width}" height="{height}" rx="6"/>', *panels, *legend, "</svg>\n"])
+
+
+def run_plot(run: Run) -> str:
+    path, payloads = (run["medians"].get(part, {}) for part in ("path", "payloads"))
+    forwarded = {size: path.get(f"1x16, {octets(size)}", {}) for size in (1000, 10_000, 100_000)}
+    direct = {int(size): ways for size, ways in payloads.items()}
+    return sheet([panel(0, "Calls forwarded per CPU second (log scale)", SIZE_AXIS, forwarded, False),
+                  panel(WIDTH, "Direct calls: Gbit echoed per CPU second", SIZE_AXIS, direct, True)], SERVERS, STYLE + PROXY_STYLE)
+
+
+def overload_plot() -> str:
+    classes = {"direct": "node", "forwarded": "node far", "grpcio": "grpc", "haproxy": "published", "haproxy-tuned": "s2n-quic"}
+    names, cases = further_tables.JOB_WAYS | further_tables.JOB_PEERS, further_tables.job_cases()
+
+    def by_load(left: int, title: str, key: str) -> str:
+        series = [(classes[who], name, False, [(float(load), Figure(**ways[who][key])) for load, ways in cases.items() if key in ways.get(who, {})])
+                  for who, name in names.items()]
+        return titled(left, title, lines(title, "offered load, times the capacity", series, how=lambda f: spread(vars(f), count), linear_y=True))
+
+    return sheet([by_load(0, "Answered in time, % of the capacity", "goodput_pct"), by_load(WIDTH, "Mean time until a call fails, ms", "failure_ms")],
+                 {classes[who]: name for who, name in names.items()}, STYLE + ".far .line { stroke-dasharray: 6 5 }\n")

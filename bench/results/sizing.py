@@ -1,0 +1,73 @@
+"""The block of docs/operations/sizing.md that has figures: the cost of a call by load, and the worked example."""
+from math import ceil
+
+from figures import count, markdown
+from run_tables import STAGES
+from stored import PER_CPU, Run, median, octets
+from targets import CROWD, KILO
+
+# The title of each row, with its case of the part path and who was measured.
+LOADS = (
+    ("1,000 clients with one call each, 32 B", CROWD, "node"),
+    ("The same, with a [tick](tune.md#ticks) of 500 us at the director", CROWD, "tick"),
+    ("1,000 clients with one call each, 1 KB", "1000x1, 1 KB", "node"),
+    ("1,000 clients with one call each, 10 KB", "1000x1, 10 KB", "node"),
+    ("One client with 64 calls in flight, 32 B", "1x64, 32 B", "node"),
+    ("One client with 16 calls in flight, 1 KB", KILO, "node"),
+    ("One client with 16 calls in flight, 10 KB", "1x16, 10 KB", "node"),
+    ("One client with 16 calls in flight, 100 KB", "1x16, 100 KB", "node"),
+)
+# What the example assumes. ASSUMED_PER_S stands in for an lcore's rate if the run has none.
+PEAK_PER_S, WORKER_PER_S, ASSUMED_PER_S, CLIENTS, RESPONSE_S = 200_000, 2000, 30_000, 20_000, 0.05
+USED_PCT, BUSY_KIB, IDLE_KIB = 70, 45, 4
+
+
+def costs(run: Run) -> str:
+    shown = (*STAGES[:3], PER_CPU)
+    rows = [[title, *("-" if (value := median(run, "path", case, who, q.key)) is None else q.show(value) for q in shown)] for title, case, who in LOADS]
+    return markdown(["load", "director", "worker's node", "application", "calls per CPU second of the director"], rows)
+
+
+def further_costs(run: Run) -> str:
+    handshakes, heap = median(run, "handshakes", "16", "node", PER_CPU.key), median(run, "clients", "1000", "node", "heap_bytes_each")
+    return ((f" Short-lived clients also cost their handshakes, of which a node makes [{count(handshakes)} per CPU second](../benchmarks.md#handshakes)." if handshakes else "")
+            + (f" A connection with one small call in flight takes {octets(heap)} of heap." if heap else ""))
+
+
+def example(run: Run) -> str:
+    measured = median(run, "path", CROWD, "node", PER_CPU.key)
+    lcore_per_s = int(float(f"{measured:.2g}")) if measured else ASSUMED_PER_S
+    forwards = f"By the first row, an lcore forwards about {lcore_per_s:,}." if measured else f"Assume also that an lcore forwards {lcore_per_s:,}."
+    of_worker, of_lcore = (per_s * USED_PCT // 100 for per_s in (WORKER_PER_S, lcore_per_s))
+    workers, lcores = ceil(PEAK_PER_S / of_worker), ceil(PEAK_PER_S / of_lcore)
+    each = ceil(lcores / 3)
+    left = 3 * each
+    idle = ceil(CLIENTS / left)
+    busy = idle + 4 * workers
+    limits = markdown(["limit", "must exceed", f"in the example, with {CLIENTS:,} clients and responses within {1000 * RESPONSE_S:.0f} ms"], [
+        ["`director.routes[].max_in_flight`", "The lcore's calls a second, times the slowest usual response time",
+         f"{PEAK_PER_S:,} / {left} × {RESPONSE_S} = {ceil(PEAK_PER_S * RESPONSE_S / left):,}"],
+        ["`limits.connections`", "Two for each of its clients, because a client of `librpcnet` has a [standby connection](directors.md); and about four for each worker "
+         "that it calls, or [more](cluster.md#connections-to-a-worker) if that has many more lcores", f"2 × {idle:,} + 4 × {workers} = {busy + idle:,}"],
+        ["`limits.connection_heap`", f"{BUSY_KIB} KiB for each busy connection, and {IDLE_KIB} KiB for each idle one",
+         f"{busy:,} busy and {idle:,} idle: {ceil((BUSY_KIB * busy + IDLE_KIB * idle) / 1024)} MiB"]])
+    return f"""For example, assume that a worker sustains {WORKER_PER_S:,} calls a second. {forwards} For {PEAK_PER_S:,} small calls a second from many clients, you need \
+{PEAK_PER_S:,} / {of_worker:,} = {workers} workers, and {PEAK_PER_S:,} / {of_lcore:,} = {lcores} lcores, both rounded up. That makes four directors with {each} \
+{'lcore' if each == 1 else 'lcores'} each, of which any three can carry the load.
+
+Then check the limits, which hold for each lcore. Divide the load by the lcores that are left when one director has failed. In the example, {left} are left, with {idle:,} clients each:
+
+{limits}"""
+
+
+def block(run: Run) -> str:
+    return f"""{costs(run)}
+
+The times are CPU time for one call, whose request and response each have the given size. They are medians of [the benchmark of the whole path](../benchmarks.md#whole-path), \
+with commit {run['commit']} on {run['cpu']}. The benchmark's application only returns the request, so add the time of your handler.{further_costs(run)}
+
+The lcores that you need are the peak load, divided by {USED_PCT} % of the last column. Spread them over at least three directors, and add one director, so that the others can \
+carry the load of a failed one. All of them take calls. A connection stays on one lcore, so a director needs several times as many client connections as it has lcores.
+
+{example(run)}
+"""
