@@ -56,6 +56,29 @@ status_as() { on node "setpriv --reuid nobody --regid $1 --clear-groups rpcnetct
 same 'the group rpcnet may use rpcnetctl, others may not' "$(status_as rpcnet) $(status_as nogroup)" 'yes no'
 check 'a secret that root has restored is rotated' on node 'chown root:root /var/lib/rpcnet/secret && rpcnetctl secrets rotate 2>&1'
 
+# ---- the gateway, by the commands of docs/guide/gateway.md ----
+
+post() { on client "curl -sS --max-time 60 --cacert /tmp/gateway.crt -H 'Content-Type: application/json' -d hello https://node:8443/$1" 2>&1; }
+certify_gateway() {
+  on node 'rm -rf /etc/rpcnet-gateway/node.* && rpcnet-certs --name node /etc/rpcnet-gateway && chown rpcnet-gateway /etc/rpcnet-gateway/node.key' &&
+    on node 'cat /etc/rpcnet-gateway/node.crt' | docker exec -i "$us-client" tee /tmp/gateway.crt
+}
+answers() { [ "$(post echo)" = hello ]; }
+same 'the gateway does not start by itself' "$(on node 'systemctl is-enabled rpcnet-gateway.{service,socket} | xargs; pidof rpcnet-gateway')" 'disabled disabled'
+same 'systemd finds no mistake in its units' "$(on node 'systemd-analyze verify --man=no rpcnet-gateway.{service,socket}' 2>&1)" ''
+check 'its exposure is at most 2.0' on node 'systemd-analyze security --threshold=20 rpcnet-gateway'
+echo "# $(tail -n 1 "$work/why")"
+must 'the client has curl' on client 'apt install -y curl'
+must 'the gateway gets a certificate' certify_gateway
+must 'and starts' on node 'systemctl enable --now rpcnet-gateway || { journalctl -u rpcnet-gateway; false; }'
+same 'curl calls the node through it' "$(post echo)" hello
+same 'it has its own user' "$(on node 'ps -o user:20= -p "$(pidof rpcnet-gateway)"')" rpcnet-gateway
+must 'its certificate is replaced' certify_gateway
+check 'reload succeeds' on node 'systemctl reload rpcnet-gateway'
+check 'and takes the new certificate' within 10 answers
+on node 'systemctl stop rpcnet-gateway.service' 2>/dev/null
+same 'a call between two gateways waits for the next one' "$(post echo)" hello
+
 # Older versions of Docker cannot grant CAP_BPF, so CAP_SYS_ADMIN stands in from here on.
 on node 'printf "[Service]\nCapabilityBoundingSet=CAP_SYS_ADMIN\n" | systemctl edit --stdin rpcnet' 2>/dev/null
 for driver in af_xdp af_packet; do

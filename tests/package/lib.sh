@@ -25,7 +25,7 @@ must() {
   : >"$log"
 }
 
-# make_image: a machine has $dist as /dist. What those packages need is in apt's cache, and so is a
+# make_image: a machine has $dist as /dist. What those packages need is in apt's cache, and so are curl and a
 # compiler. So no machine needs a way out of its network.
 make_image() {
   local base
@@ -35,7 +35,7 @@ make_image() {
 FROM $base
 COPY init /
 COPY dist /dist
-RUN rm -f /usr/sbin/policy-rc.d && apt-get update && apt-get install -y --download-only /dist/*.deb gcc libc6-dev pkgconf
+RUN rm -f /usr/sbin/policy-rc.d && apt-get update && apt-get install -y --download-only /dist/*.deb curl gcc libc6-dev pkgconf
 CMD ["/init"]
 TEXT
   (rn_docker_build "$us" "$work") && docker network create --internal "$us"
