@@ -12,6 +12,7 @@ VERSIONS = {
         ("debian/changelog", rf"\Arpcnet \({NUMBER}"),
         ("sdk/rust/Cargo.toml", rf'^version = "{NUMBER}"'),
         ("docker/kubernetes/base/kustomization.yaml", rf"newTag: {NUMBER}"),
+        ("docker/kubernetes/gateway/kustomization.yaml", rf"newTag: {NUMBER}"),
         ("docker/kubernetes/service/kustomization.yaml", rf"newTag: {NUMBER}"),
     ],
     "ngtcp2": [
