@@ -88,14 +88,14 @@ def rust_app(b: Bench) -> Part:
                        for name, load in loads.items()})
 
 
-def with_wheels(work: Path, wheel: str) -> Path:
-    """Returns a Python that has our package and grpcio. The first run downloads grpcio."""
-    kept, interpreter = ROOT / "build" / GRPCIO.replace("==", "-"), work / "venv/bin/python"
+def with_wheels(work: Path, wheel: str, peer: str = GRPCIO) -> Path:
+    """Returns a Python that has our package, grpcio and the peer. The first run downloads them."""
+    kept, interpreter = ROOT / "build" / peer.replace("==", "-"), work / "venv/bin/python"
     if not kept.exists():
-        run("pip", "download", "--quiet", "--only-binary=:all:", "--dest", f"{kept}.part", GRPCIO)
+        run("pip", "download", "--quiet", "--only-binary=:all:", "--dest", f"{kept}.part", GRPCIO, peer)
         Path(f"{kept}.part").rename(kept)
     run("python3", "-m", "venv", "--without-pip", work / "venv")
-    run("pip", "--python", interpreter, "install", "--quiet", "--no-index", "--find-links", kept, GRPCIO, wheel)
+    run("pip", "--python", interpreter, "install", "--quiet", "--no-index", "--find-links", kept, GRPCIO, peer, wheel)
     return interpreter
 
 
