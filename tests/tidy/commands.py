@@ -6,7 +6,7 @@ import re
 PROGRAMS = {"rpcnetd": "control/supervisor/rpcnetd.c control/supervisor/dev.c", "rpcnet-bench": "tools/bench/main.c",
             "rpcnet-call": "tools/call/rpcnet_call.c", "rpcnet-gateway": "tools/gateway/options.c"}
 # Programs of others. Their options are not checked.
-OTHERS = set("""apt apt-get bash buf cargo cat cc cd clang-format coredumpctl cp curl dmesg docker dpkg dpkg-buildpackage dpkg-source echo git grep grpcurl kill kubectl ls meson ninja nstat openssl perf pgrep pmap
+OTHERS = set("""apt apt-get bash buf cargo cat cc cd chown clang-format coredumpctl cp curl dmesg docker dpkg dpkg-buildpackage dpkg-source echo git grep grpcurl kill kubectl ls meson ninja nstat openssl perf pgrep pmap
                 mv pkg-config python3 sed sleep sort source ssh sysctl systemctl tail valgrind jobs wait""".split())
 ALWAYS = {"--help", "-h", "--version", "--usage", "-V", "-?"}
 OURS = re.compile(r"(rpcnet(d|ctl|-bench|-call)|\.ci/\w+|(tools|bench|tests|build)/\S+)$")
