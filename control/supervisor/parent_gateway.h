@@ -40,13 +40,13 @@ bool rn_parent_gateway_is_missing(const struct rn_parent_gateway *g);
 /* Starts the process if that is due. It trusts only the node's present certificate. */
 void rn_parent_gateway_tend(struct rn_parent *p, uint64_t now_ns);
 
-/* Lets the process finish its calls and end. While the sockets are open, another one follows. */
+/* Lets the process finish its calls and end. If the sockets are open, a new process starts. */
 void rn_parent_gateway_retire(struct rn_parent_gateway *g);
 
 /* Call it when the process has ended. Gives up on one that keeps failing. */
 void rn_parent_gateway_ended(struct rn_parent_gateway *g, int status, uint64_t now_ns);
 
-/* Closes the sockets, and lets the process finish its calls. No other one is started. */
+/* Closes the sockets, and lets the process finish its calls. No new process is started. */
 void rn_parent_gateway_drain(struct rn_parent_gateway *g);
 
 /* Returns when the process is gone. Call it when the node answers no more calls. */
