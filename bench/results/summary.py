@@ -46,7 +46,7 @@ NO_RESULT = "no result"
 
 
 def verdict(ours: float | None, theirs: Sequence[float | None], more_is_better: bool) -> str:
-    """There is none unless all were measured: the missing peer might be the best."""
+    """All have to be measured: the missing peer might be the best."""
     known = [value for value in theirs if value is not None]
     if ours is None or not known or len(known) < len(theirs):
         return "-"

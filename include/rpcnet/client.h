@@ -466,7 +466,8 @@ int rpcnet_stream_end(struct rpcnet_stream *s);
 struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_ms);
 
 /* Returns about how many bytes of memory the stream holds for items that the user has not taken, or
- * that the server has not. `ready` is also called when an item above `stream_bytes` begins to come. */
+ * that the server has not. `ready` is also called when an item above `stream_bytes` begins to
+ * come. */
 size_t rpcnet_stream_memory(struct rpcnet_stream *s);
 
 /* Frees the stream, and gives up the call if it is not over. `ready` is not called after this has

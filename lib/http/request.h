@@ -7,8 +7,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include <rpcnet/context.h>
-
 #include "util/routes.h"
 #include "wire/context.h"
 

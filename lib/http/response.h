@@ -7,8 +7,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include <rpcnet/context.h>
-
 #include "http/request.h"
 #include "http/text.h"
 

@@ -17,8 +17,8 @@ static inline uint8_t *rn_gw_buffer_data(const struct rn_gw_buffer *b) {
 }
 
 /* Returns room for `more` > 0 bytes at the end; add what you use to b->len. whole: the length that
- * the buffer is expected to reach, or 0. NULL: there is no memory, or the connection's share is used
- * up. */
+ * the buffer is expected to reach, or 0. NULL: there is no memory, or the connection's share is
+ * used up. */
 uint8_t *rn_gw_buffer_room(struct rn_gw_conn *c, struct rn_gw_buffer *b, size_t more, size_t whole);
 
 /* Appends a few bytes that HTTP needs, whatever the share says. If there is no memory at all, it

@@ -198,7 +198,7 @@ static void on_doubt_over(struct rn_timer *t) {
   rn_list_append(&l->runnable, &l->catalog.waiting);
 }
 
-/* For a server that was out of reach: whether it still is. It gets a moment to show that it is back.
+/* For a server that was out of reach: whether it still is. It gets a moment to prove itself.
  * Later calls fail at once, so that their clients can go elsewhere before their deadlines. */
 static bool is_still_away(struct rn_gw_loop *l, uint64_t since_ns) {
   struct rn_gw_catalog *c = &l->catalog;

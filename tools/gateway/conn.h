@@ -9,7 +9,7 @@
 #include "util/identity.h"
 
 #define RN_GW_CONN_BYTES (32u << 10)        /* about what an idle connection takes in all */
-#define RN_GW_HEAD_NS    (10 * RN_NS_PER_S) /* for the handshake, and for the headers of a request */
+#define RN_GW_HEAD_NS    (10 * RN_NS_PER_S) /* for the handshake, and for a request's headers */
 #define RN_GW_READ_NS    (60 * RN_NS_PER_S) /* for which a client may read nothing */
 #define RN_GW_WINDOW     (256u << 10)       /* of a request, beyond what its call has taken */
 

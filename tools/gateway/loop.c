@@ -17,7 +17,7 @@
 #include "util/hash.h"
 
 #define EVENTS      256
-#define ORDERS      64u /* of one turn. Each may take the slot of a connection that is not freed yet */
+#define ORDERS      64u          /* of one turn. Each needs a slot before its victim is freed */
 #define SMALL_BYTES (256u << 10) /* a connection with no more than this may use the reserve */
 #define SMALL_CALLS 8u
 #define FAREWELL_NS (RN_NS_PER_S / 2) /* to send the errors of calls that a drain has cut off */

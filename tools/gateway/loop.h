@@ -1,4 +1,4 @@
-/* tools/gateway/loop.h: one thread of the gateway, with its connections and its client of librpcnet.
+/* tools/gateway/loop.h: one thread of the gateway, with its connections and its client.
  * Threads share nothing but the options and their metrics.
  *
  *   client --> conn --> h1, h2 --> exchange --> upstream --> server
