@@ -61,7 +61,7 @@ class Scene(contextlib.ExitStack):
         self.worker.configure(cluster={"seeds": [self.director.addr], "tags": {"role": "worker"}})
         for node in self.director, self.worker:
             node.configure(cluster={"ca": f"{world.certs}/node.crt"})
-        world.start()
+            node.start()  # in this order, or the worker might miss its seed for a whole interval
         self.service = self.serve()
         self.place = world.place().move_in()
         self.gateway = self.another()
