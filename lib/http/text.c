@@ -35,7 +35,7 @@ bool rn_http_take_base64(struct rn_http_text *t, const char *text, size_t len) {
     len--;
   uint32_t bits = 0, count = 0;
   for (size_t i = 0; i < len; i++) {
-    const char *digit = memchr(base64, text[i], 64);
+    const char *digit = text[i] != '\0' ? strchr(base64, text[i]) : NULL;
     if (digit == NULL)
       return false;
     bits = (bits & 0xff) << 6 | (uint32_t)(digit - base64);

@@ -10,9 +10,7 @@
 
 /* A peer may lie about `whole`, so a block is at most four times what has come. */
 static size_t next_cap(const struct rn_gw_buffer *b, size_t need, size_t whole) {
-  if (whole >= need)
-    return whole < 4 * need ? whole : 4 * need;
-  const size_t cap = need + b->len / 2;
+  const size_t cap = whole < need ? need + b->len / 2 : whole < 4 * need ? whole : 4 * need;
   return cap > LEAST_BYTES ? cap : LEAST_BYTES;
 }
 

@@ -7,6 +7,7 @@
 #include "sys/clock.h"
 #include "sys/log.h"
 #include "tools/gateway/upstream.h"
+#include "util/err.h"
 #include "wire/describe.h"
 
 #define ASK_EVERY_NS RN_NS_PER_S
@@ -56,6 +57,7 @@ static void forget_unlisted(struct rn_gw_catalog *c) {
   size_t kept = 0;
   for (size_t i = 0; i < c->count; i++) {
     struct rn_gw_method *m = c->methods[i];
+    RN_ASSERT(m != NULL);
     if (m->listed || m->description.upstream != NULL) {
       c->methods[kept++] = m;
       continue;

@@ -2,6 +2,7 @@
  * the older ones last until their calls have ended. */
 #pragma once
 #include "tools/gateway/loop.h"
+#include "util/err.h"
 
 #define RN_GW_CONNECT_MS 10000u /* that calls wait for a connection. A node restarts in less */
 
@@ -31,4 +32,7 @@ static inline struct rn_gw_upstream *rn_gw_upstream_take(struct rn_gw_loop *l) {
   return u;
 }
 
-static inline void rn_gw_upstream_give(struct rn_gw_upstream *u) { u->users--; }
+static inline void rn_gw_upstream_give(struct rn_gw_upstream *u) {
+  RN_ASSERT(u != NULL && u->users > 0);
+  u->users--;
+}

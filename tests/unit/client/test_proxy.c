@@ -49,7 +49,8 @@ TEST_WITH(connect_ms_ends_the_wait_for_a_server, setup, teardown) {
   server_kill(f->server);
   f->server = NULL;
   const int fd = socket(AF_INET, SOCK_DGRAM, 0);
-  assert_int_equal(bind(fd, (struct sockaddr *)&silent, sizeof(silent)), 0);
+  if (fd < 0 || bind(fd, (struct sockaddr *)&silent, sizeof(silent)) != 0)
+    abort();
   struct rpcnet_stream *s = rpcnet_stream_open(cl, "echo_stream", NULL, NULL);
   expect_status(rpcnet_stream_next(s, WAIT_MS), RPCNET_ANSWER_UNREACHED);
   rpcnet_stream_close(s);
