@@ -241,7 +241,8 @@ static void whole_requests_that_wait_leave_room_for_others(void **state) {
 
 static void a_client_lets_answers_wait_for_its_memory(void **state) {
   (void)state;
-  world->client.client->body_bytes = 2u << 20; /* half of it holds one answer */
+  world->client.client->body_bytes = 2u << 20;
+  world->client.client->unary_bytes = 1u << 20; /* it holds one answer */
   for (int i = 0; i < 4; i++)
     convert(&outcomes[i], 1);
   while (rn_rpc_client_calls(world->client.client) == 4)
@@ -310,6 +311,7 @@ static void a_batch_on_a_narrow_link_is_not_slow(void **state) {
 static void answers_that_wait_in_their_client_are_not_slow(void **state) {
   (void)state;
   world->client.client->body_bytes = 2u << 20;
+  world->client.client->unary_bytes = 1u << 20;
   world->client.client->booked += 1u << 20; /* as by a long answer of another server */
   for (int i = 0; i < 6; i++)
     convert(&outcomes[i], 1);
