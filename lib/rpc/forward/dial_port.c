@@ -238,7 +238,7 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
   if (p->good != 0) {
     p->asking = false;
     if (nth < RN_DIAL_PORTS_MAX)
-      p->taken[nth] = known && nth < part_count(d, p) ? (uint8_t)(1 + turn % p->lcores.count) : 0;
+      p->taken[nth] = (uint8_t)(known && nth < part_count(d, p) ? 1 + turn % p->lcores.count : 0);
     const uint32_t later = turn + (uint32_t)p->closed * p->lcores.count; /* the same lcore */
     return dial_port_take(d, rn_dial_port_choose(p->good, &p->lcores, later), path);
   }
