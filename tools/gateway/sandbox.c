@@ -37,6 +37,7 @@ static const struct rn_sys_call own_calls[] = {
   RN_SYS_CALL(sched_yield, "locks"),
   RN_SYS_CALLS_FOR_THREADS,
   RN_SYS_CALL(exit, "a thread ends"),
+  RN_SYS_CALL(sigaltstack, "each thread under AddressSanitizer"),
   RN_SYS_CALL(gettid, "abort"),
   RN_SYS_CALL_IF(tgkill, 2, SIGABRT, "the same"),
 };
