@@ -71,6 +71,14 @@ OWN_PARTS = (
             "The same node with the drivers `udp` and `af_packet`. The peers use sockets too, so their distance from `udp` is due to "
             "QUIC and RPC, and the distance between the drivers is what bypassing the kernel's UDP stack buys on a veth pair.", "connections x in flight",
             {"udp": "rpcnet, udp", "node": "rpcnet, af_packet"}, {**CRATE, "s2n-quic": "s2n-quic"}, (PER_CPU, PER_BUSY, WALL_RATE, P50, P99)),
+    OwnPart("gateway", "gateway.json", "Gateway",
+            "The client of gRPC C++ calls an echo of protobuf messages, with TLS, on one connection. CPU time is that of all server processes, which share one core: "
+            "for rpcnet those of the gateway, a node with the driver `udp`, and a service in C.", "in flight, size",
+            {"gateway, C": "gateway, node and service"}, {"grpc": "gRPC C++"}, (PER_CPU, WALL_RATE, P50, P99)),
+    OwnPart("gateway", "gateway.json", "Gateway with Python servicers",
+            "The same run with the same two servicers behind a node, and in grpcio's own servers.", "in flight, size",
+            {"gateway, threads": "rpcnet, threads", "gateway, asyncio": "rpcnet, asyncio"}, {"grpcio, threads": "grpcio, threads", "grpcio, asyncio": "grpcio, asyncio"},
+            (PER_CPU, WALL_RATE, P50, P99)),
     OwnPart("director_overload", "overload.json", "Overload",
             "A route has `max_in_flight: 200`, and each call takes 10 ms, so its capacity is 20,000 calls a second. "
             "An open load offers a multiple of that, over `af_packet`.", "load", {"route": "rpcnet"}, {},
