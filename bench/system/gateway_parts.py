@@ -2,10 +2,12 @@
 import json
 import subprocess
 import sys
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import Any
 
+import h2load
 from figures import Part, Round
 from library_parts import GRPCIO, with_wheels
 from loads import Load, grpc_client
@@ -16,6 +18,7 @@ from servers import GRPC, ROOT, Grpc, UdpNode, cpu_s, variant
 from nodes import run
 
 LOADS = {"64, 32 B": Load(), "1, 32 B": Load(outstanding=1), "16, 100 KB": Load(outstanding=16, payload=100_000)}
+LIGHT_CLIENT = "64, 32 B, h2load"
 LONGER = 2  # than the usual round, because grpcio answers few calls
 PROTO = ("-Ibench/peers", "bench/peers/echo.proto")
 
@@ -87,16 +90,32 @@ def service_in_python(b: Bench) -> tuple[str, ...]:
     return "env", f"PYTHONPATH={b.work}", str(python), "bench/peers/python_servicer.py"
 
 
-def one_round(b: Bench, server: Any, load: Load) -> Round:
+def with_grpc(b: Bench, server: Any, load: Load, at_edge: Callable[[], None]) -> Round:
+    figures: Round = b.call(server, load, grpc_client, LONGER, at_edge=at_edge)
+    del figures["busy_pct"], figures["rps_per_busy_core"]
+    return figures
+
+
+def with_h2load(b: Bench, server: Any, load: Load, at_edge: Callable[[], None]) -> Round:
+    """It sends the same message as the client of gRPC C++, which takes more time for a call than some of the servers."""
+    def popen(*command: str, **options: Any) -> Any:
+        return subprocess.Popen(["ip", "netns", "exec", "rnvsc", *command], **options)
+
+    message, body = bytes([0x0A, load.payload]) + b"x" * load.payload, b.work / "message"  # field 1, of fewer than 128 bytes
+    body.write_bytes(len(message).to_bytes(5) + message)
+    return h2load.measure(popen, f"https://{server.addr}:8080/peers.Echo/Call", body, load, (load.settle_s(), LONGER * b.seconds), server.pids(),
+                          ("content-type: application/grpc", "te: trailers"), at_edge)
+
+
+def one_round(b: Bench, server: Any, load: Load, client: Callable[..., Round]) -> Round:
     """Also says how the processor time of a call is shared among the programs behind a gateway."""
     programs = server.programs() if isinstance(server, BehindGateway) else {}
     edges: list[dict[str, float]] = []
-    figures: Round = b.call(server, load, grpc_client, LONGER, at_edge=lambda: edges.append({key: cpu_s(pids) for key, pids in programs.items()}))
+    figures = client(b, server, load, lambda: edges.append({key: cpu_s(pids) for key, pids in programs.items()}))
     if figures["errors"]:
         sys.exit(f"{figures['errors']} calls failed")
     used_s = {key: edges[1][key] - edges[0][key] for key in programs}
     servers_us = 1e6 / figures["rps_per_core"]
-    del figures["busy_pct"], figures["rps_per_busy_core"]
     return {**figures, "servers_us": servers_us, **{key: servers_us * s / sum(used_s.values()) for key, s in used_s.items()}}
 
 
@@ -111,4 +130,5 @@ def gateway(b: Bench) -> Part:
                   variant(Grpcio, name=f"grpcio, {style}", service=(*python, "grpcio", style))]
     b.fields.update(python=sys.version.split()[0], peer=GRPCIO)
     with b.servers(*kinds) as servers:
-        yield in_turn({name: {s.name: partial(one_round, b, s, load) for s in servers} for name, load in LOADS.items()})
+        cases = {LIGHT_CLIENT: (Load(), with_h2load), **{name: (load, with_grpc) for name, load in LOADS.items()}}
+        yield in_turn({name: {s.name: partial(one_round, b, s, *case) for s in servers} for name, case in cases.items()})

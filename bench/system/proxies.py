@@ -1,23 +1,20 @@
 """HAProxy and nginx at a director's work: they forward a POST and an answer of one size, with HTTP/2 and
 AES-128-GCM on both sides. The proxy has one thread on core 0. h2load and the servers, nghttpd, share core 1."""
-import re
 import shutil
-import subprocess
 import sys
-import time
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
+import h2load
 from figures import Round
-from loads import Load, wait_until_idle
-from servers import PATIENCE_S, cpu_s
+from loads import Load
+from servers import PATIENCE_S
 
 # servers.py has put tests/harness on the path.
 from nodes import until
 
 CIPHER = "TLS_AES_128_GCM_SHA256"
-HANDSHAKES_S = 0.003  # for each client: h2load's warm-up includes its handshake, and nginx's with a server
 HAPROXY = """global
   nbthread 1
   maxconn 4000
@@ -70,14 +67,6 @@ def missing() -> list[str]:
     return [program for program in (*PROXIES, "h2load", "nghttpd") if shutil.which(program) is None]
 
 
-def counts(report: str) -> tuple[int, int]:
-    """The requests that succeeded and that failed, from h2load's report. A status of 400 or more is a failure."""
-    found = re.search(r"^requests: .* (\d+) succeeded, (\d+) failed", report, re.M)
-    if found is None or found[1] == "0":
-        sys.exit(f"no request of h2load succeeded: {report.strip()[-300:]}")
-    return int(found[1]), int(found[2])
-
-
 class Proxies:
     """Both proxies and their servers, on the bridge of a farm. They end with the stack."""
 
@@ -107,21 +96,7 @@ class Proxies:
         return int(process.pid)
 
     def measure(self, name: str, load: Load, warmup_s: float, seconds: float) -> Round:
-        body, pids = self.work / str(load.payload), [self.pids[name]]
+        body = self.work / str(load.payload)
         body.write_bytes(bytes(load.payload))
-        warmup_s = max(warmup_s, load.connections * HANDSHAKES_S)
-        command = ["timeout", PATIENCE_S, "taskset", "-c", 1, "h2load", "-c", load.connections, "-m", load.outstanding, "-d", body, "-D", f"{1000 * seconds:.0f}ms",
-                   "--warm-up-time", f"{1000 * warmup_s:.0f}ms", f"https://{self.front.ip4}:{PROXIES[name][0]}/{body.name}"]
-        edges, report = [], ""
-        with self.client.popen(*command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as h2load:
-            for line in h2load.stdout:
-                report += line
-                if line.startswith("Main benchmark duration is"):  # started, and then over
-                    edges.append((cpu_s(pids), time.monotonic()))
-        succeeded, failed = counts(report)
-        if succeeded < 2 * load.connections:  # the time would be that of handshakes, and flatter the director
-            sys.exit(f"only {succeeded} requests succeeded: the clients were still connecting")
-        (cpu0, t0), (cpu1, t1) = edges
-        wait_until_idle(pids)
-        rps, cpu = succeeded / seconds, (cpu1 - cpu0) / (t1 - t0)
-        return {"rps": rps, "errors": failed, "cpu_pct": 100 * cpu, "director_us": 1e6 * cpu / rps, "rps_per_core": rps / cpu}
+        figures = h2load.measure(self.client.popen, f"https://{self.front.ip4}:{PROXIES[name][0]}/{body.name}", body, load, (warmup_s, seconds), [self.pids[name]])
+        return {**figures, "director_us": 1e6 / figures["rps_per_core"]}

@@ -23,11 +23,11 @@ sys.path[:0] = [f"{TOP}/bench/results", f"{TOP}/bench/system"]
 
 import charts  # noqa: E402
 import guide  # noqa: E402
+import h2load  # noqa: E402
 import links  # noqa: E402
 import loads  # noqa: E402
 import page  # noqa: E402
 import parts  # noqa: E402
-import proxies  # noqa: E402
 import scaling  # noqa: E402
 import targets  # noqa: E402
 import whole_path  # noqa: E402
@@ -93,8 +93,13 @@ class Stages(unittest.TestCase):
 
     def test_only_requests_of_h2load_that_succeeded_count(self):
         report = "finished in 0.80s\nrequests: 30 total, 46 started, 30 done, {} succeeded, 5 failed, 0 errored, 0 timeout\n"
-        self.assertEqual(proxies.counts(report.format(25)), (25, 5))
-        self.assertRaises(SystemExit, proxies.counts, report.format(0))
+        self.assertEqual(h2load.counts(report.format(25)), (25, 5))
+        self.assertRaises(SystemExit, h2load.counts, report.format(0))
+
+    def test_answers_without_a_body_spoil_a_round_of_h2load(self):
+        report = "traffic: 1.2KB (1234) total, 100B (100) headers (space savings 90.00%), 390B (390) data\n"
+        h2load.check_bodies(report, 10, 39)
+        self.assertRaises(SystemExit, h2load.check_bodies, report, 11, 39)
 
     def test_the_busiest_lcore_is_that_of_the_measured_time(self):
         self.assertEqual(scaling.calls_between([900, 0], [910, 30]), (40, 75))
