@@ -195,12 +195,20 @@ bool rn_app_maps_wake(struct rn_app_maps *m, uint32_t app) {
     rn_sys_event_ring(m->relay_fd);
     return false;
   }
+  const bool doubts = now < atomic_load_explicit(&m->doubt_until_ns, memory_order_relaxed);
+  const uint64_t cpu_before = doubts ? rn_sys_cpu_ns() : 0;
   rn_sys_event_knock(p->region.bell_fd);
-  const uint64_t took = rn_sys_now_ns() - now;
+  const uint64_t passed = rn_sys_now_ns() - now;
+  if (passed <= SLOW_BELL_NS)
+    return true;
+  const uint64_t took = doubts ? rn_sys_cpu_ns() - cpu_before : 0;
   if (took > SLOW_BELL_NS) {
     atomic_store(&p->relay_until_ns, now + took * RELAY_FACTOR);
     atomic_store(&m->relay_until_ns, now + took * RELAY_FACTOR);
   }
+  const uint64_t until = now + 2 * passed * RELAY_FACTOR; /* beyond the end of the relay */
+  if (until > atomic_load(&m->doubt_until_ns))
+    atomic_store(&m->doubt_until_ns, until);
   return true;
 }
 

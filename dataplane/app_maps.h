@@ -43,6 +43,7 @@ struct rn_app_maps {
   int relay_fd;                    /* wakes the thread */
   _Atomic uint64_t relays;         /* places whose bell is to be rung, a bit for each */
   _Atomic uint64_t relay_until_ns; /* set by the last slow bell; new places begin with it */
+  _Atomic uint64_t doubt_until_ns; /* until then lcores measure the processor time of a ring */
   struct rn_app_place places[RN_ATTACH_APPS_MAX];
 };
 
@@ -73,8 +74,10 @@ void rn_app_maps_give(struct rn_app_maps *m, uint32_t lcore_idx, uint32_t app);
 
 /* Wakes the application of a place that this lcore has taken. An application can make its bell
  * slow: the kernel visits each epoll watch on it, and there may be 100,000. So after a slow ring
- * the thread rings that bell, for a hundred times as long as the ring took. False: the thread rings
- * it this time. */
+ * the thread rings that bell, for a hundred times as long as the ring took. A ring also takes long
+ * if the application gets the lcore's core at once. So only processor time counts. Reading that is
+ * a system call, which the lcores make only for a while after a long ring. False: the thread rings
+ * the bell this time. */
 bool rn_app_maps_wake(struct rn_app_maps *m, uint32_t app);
 
 /* Call when the lcore was woken by its descriptor: the next bell then wakes it again. */

@@ -68,7 +68,7 @@ static int unmap(uint32_t app, uint32_t generation) {
 }
 
 static int start(void **state) {
-  static struct rn_app_maps all[5]; /* threads of earlier cases may still use theirs */
+  static struct rn_app_maps all[6]; /* threads of earlier cases may still use theirs */
   static uint32_t next;
   static const int32_t cpus[LCORES] = { -1, -1 };
   (void)state;
@@ -164,8 +164,11 @@ static void the_thread_rings_a_bell_that_was_slow(void **state) {
   assert_int_equal(rn_sys_event_pair(&r.fds[1], &bell), RN_OK);
   assert_int_equal(map(0, 1, &r, 2 + LCORES), RN_OK);
   watch_often(bell, fds);
-  assert_true(rn_app_maps_wake(maps, 0));
   frozen_s = 1; /* the bell stays slow, however long this thread pauses */
+  reading_ns = 1000000;
+  assert_true(rn_app_maps_wake(maps, 0));
+  assert_true(rn_app_maps_wake(maps, 0)); /* this one is measured */
+  reading_ns = 0;
   assert_false(rn_app_maps_wake(maps, 0));
   frozen_s = 0;
   for (int i = 0; i < 2; i++) {
@@ -180,6 +183,29 @@ static void the_thread_rings_a_bell_that_was_slow(void **state) {
   close(bell);
   region_close(&r);
   region_close(&next);
+}
+
+/* Each ring takes a millisecond, as if the application had run on this core. A virtual machine may
+ * count a pause of its own as processor time, so the test allows a few. */
+static void a_ring_that_only_lost_the_core_is_not_slow(void **state) {
+  struct region r;
+  int bell, relayed = 0;
+  (void)state;
+  region_make(&r, rn_attach_bytes(&size));
+  close(r.fds[1]);
+  assert_int_equal(rn_sys_event_pair(&r.fds[1], &bell), RN_OK);
+  assert_int_equal(map(0, 1, &r, 2 + LCORES), RN_OK);
+  frozen_s = 1;
+  reading_ns = 1000000;
+  for (int i = 0; i < 100; i++) {
+    (void)rn_app_maps_wake(maps, 0);
+    relayed += atomic_exchange(&maps->places[0].relay_until_ns, 0) != 0;
+  }
+  frozen_s = reading_ns = 0;
+  assert_in_range(relayed, 0, 10);
+  assert_int_equal(unmap(0, 1), RN_OK);
+  close(bell);
+  region_close(&r);
 }
 
 static void invalid_regions_are_refused(void **state) {
@@ -227,7 +253,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     T(an_lcore_gets_the_mapped_region),       T(each_ring_of_a_bell_wakes_its_lcore),
     T(the_thread_rings_a_bell_that_was_slow), T(invalid_regions_are_refused),
-    T(a_new_control_process_gives_all_back),
+    T(a_new_control_process_gives_all_back),  T(a_ring_that_only_lost_the_core_is_not_slow),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
