@@ -321,6 +321,17 @@ def replaced_under_load(scene):
 
 
 @case
+def a_tick_loses_nothing(scene):
+    with scene.own("--tick", "2ms", "--threads", "1") as gateway, channel(gateway) as ch:
+        sent = [b"%d" % i * (1 if i % 50 else 50_000) for i in range(300)]
+        calls = [ch.unary_unary("/echo").future(message, timeout=PATIENCE_S) for message in sent]
+        same([call.result() for call in calls], sent)
+        same(len(list(ch.unary_stream("/t.T/Items")(order(count=5, sleep=0.02), timeout=PATIENCE_S))), 5)
+        check(gateway.metrics()["ticks_total"] > 0, "there was no tick")
+    same(scene.gateway.metrics()["ticks_total"], 0, "the ticks of a gateway without the option")
+
+
+@case
 def it_has_no_privileges(scene):
     for task in Path(f"/proc/{scene.gateway.process.pid}/task").iterdir():
         status = dict(line.split(":\t") for line in (task / "status").read_text().splitlines() if ":\t" in line)
@@ -332,7 +343,7 @@ def a_wrong_start_names_its_cause(scene):
     usual, crt = ["--listen", "127.0.0.1:7000", "--allow", "*", "--ca", scene.gateway.ca], scene.gateway.ca
     for status, text, words in [
         (2, "--allow is missing", ["--listen", "127.0.0.1:7000"]), (2, "--allow a*b", [*usual, "--allow", "a*b"]), (2, "--origin example.org", [*usual, "--origin", "example.org"]),
-        (2, "--memory has to be", [*usual, "--memory", "8MiB"]), (2, "--timeout 5", [*usual, "--timeout", "5"]), (2, "belong together", [*usual, "--tls-cert", crt]),
+        (2, "--memory has to be", [*usual, "--memory", "8MiB"]), (2, "--tick 1s", [*usual, "--tick", "1s"]), (2, "--timeout 5", [*usual, "--timeout", "5"]), (2, "belong together", [*usual, "--tls-cert", crt]),
         (1, "not on loopback", [*usual, "--listen", "0.0.0.0:7001"]), (1, "--listen is missing", usual[2:]), (1, "given twice", [*usual, "--http", "127.0.0.1:7000"]),
         (1, "no private key", [*usual, "--tls-cert", crt, "--tls-key", crt]), (1, "No such file", [*usual, "--ca", "/absent"]), (1, "no such user", [*usual, "--user", "absent"]),
     ]:

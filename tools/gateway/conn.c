@@ -294,6 +294,7 @@ static void on_event(struct rn_gw_watch *w, uint32_t events) {
   if (got <= 0 || c->finishing)
     return;
   c->received += (size_t)got;
+  c->loop->has_bulk |= (size_t)got >= RN_GW_RECORD_BYTES;
   if (c->ssl != NULL)
     take_records(c, (size_t)got);
   else

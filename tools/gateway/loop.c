@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <malloc.h>
 #include <openssl/ssl.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/random.h>
@@ -167,16 +168,18 @@ static void on_orders(struct rn_gw_watch *w, uint32_t events) {
 
 /* ---- turns ---- */
 
-/* Work that these functions add waits for the next call. */
-static void run_exchanges(struct rn_gw_loop *l) {
+/* Work that these functions add waits for the next call. Returns how many have run. */
+static uint32_t run_exchanges(struct rn_gw_loop *l) {
   struct rn_list all;
+  uint32_t count = 0;
   rn_list_init(&all);
   rn_list_append(&all, &l->runnable);
-  while (!rn_list_empty(&all)) {
+  for (; !rn_list_empty(&all); count++) {
     struct rn_gw_exchange *x = RN_LIST_ENTRY(all.next, struct rn_gw_exchange, run_node);
     rn_list_remove(&x->run_node);
     rn_gw_exchange_run(x);
   }
+  return count;
 }
 
 static void write_conns(struct rn_gw_loop *l) {
@@ -207,18 +210,46 @@ static void trim(struct rn_gw_loop *l) {
     l->most_bytes = used;
 }
 
+/* The option --tick: the clients' requests gather in the kernel, and answers go out at once. So a
+ * call waits for one tick at most. True: the server has sent something, and the tick goes on. */
+static bool await_server(struct rn_gw_loop *l) {
+  const uint64_t now_ns = l->tick_end_ns != 0 ? rn_sys_now_ns() : 0;
+  struct rn_gw_upstream *u = RN_LIST_ENTRY(l->upstreams.next, struct rn_gw_upstream, node);
+  if (now_ns + RN_TICK_LEAST_NS <= l->tick_end_ns && wait_ms(l) != 0 &&
+      ppoll(&(struct pollfd){ .fd = u->fd, .events = POLLIN }, 1,
+            &(struct timespec){ .tv_nsec = (long)(l->tick_end_ns - now_ns) }, NULL) > 0) {
+    u->is_due = true;
+    return true;
+  }
+  l->tick_end_ns = 0;
+  return false;
+}
+
+/* A turn has read the requests of this many exchanges. */
+static void begin_tick(struct rn_gw_loop *l, uint32_t exchanges) {
+  rn_tick_received(&l->tick, exchanges);
+  if (exchanges > 0 && !l->has_bulk && rn_tick_sleep_ns(&l->tick, l->options->tick_ns, 0) > 0) {
+    l->tick_end_ns = rn_gw_now(l) + l->options->tick_ns;
+    rn_gw_count(l, RN_GW_TICKS);
+  }
+  l->has_bulk = false;
+}
+
 static void turn(struct rn_gw_loop *l) {
   struct epoll_event events[EVENTS];
-  const int count = epoll_wait(l->epoll, events, EVENTS, wait_ms(l));
+  const bool ticks = await_server(l);
+  const int count = ticks ? 0 : epoll_wait(l->epoll, events, EVENTS, wait_ms(l));
   rn_wheel_set_now(&l->wheel, rn_sys_now_ns());
   for (int i = 0; i < count; i++) {
     struct rn_gw_watch *w = events[i].data.ptr;
     w->on_event(w, events[i].events);
   }
   (void)rn_wheel_fire(&l->wheel, rn_gw_now(l));
-  run_exchanges(l);
+  const uint32_t exchanges = run_exchanges(l);
+  if (!ticks)
+    begin_tick(l, exchanges);
   rn_gw_upstreams_drive(l);
-  run_exchanges(l);
+  (void)run_exchanges(l);
   write_conns(l);
   /* The memory of HTTP itself is counted, but never refused. */
   if (l->memory->used > l->memory->total)

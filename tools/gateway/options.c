@@ -45,6 +45,7 @@ enum {
   OPT_MESSAGE,
   OPT_TIMEOUT,
   OPT_DRAIN,
+  OPT_TICK,
   OPT_USER,
   OPT_LOG,
   OPT_DEV,
@@ -67,6 +68,10 @@ static const struct argp_option options[] = {
   { "client-ca", OPT_CLIENT_CA, "FILE", 0, "Ask clients for certificates of these CAs", 0 },
   { "require-client-cert", OPT_REQUIRE, NULL, 0, "Refuse clients without such a certificate", 0 },
   { "plaintext", OPT_PLAINTEXT, NULL, 0, "Serve without TLS at other addresses than loopback", 0 },
+  { "tick", OPT_TICK, "DURATION", 0,
+    "Under load, read small calls only once in this time, from 50us to 2ms. It saves processor "
+    "time, and adds to the latency (default: read them at once)",
+    0 },
   { "origin", OPT_ORIGIN, "ORIGIN", 0,
     "Let web pages of this origin call, such as https://app.example.org; may be repeated", 0 },
   { "host", OPT_HOST, "NAME", 0,
@@ -248,6 +253,7 @@ static error_t parse_limit(int key, char *arg, struct argp_state *state) {
     { OPT_MESSAGE, RN_CONFIG_SIZE, &o->message_bytes, 1024, 512 * MIB },
     { OPT_TIMEOUT, RN_CONFIG_DURATION, &o->timeout_ns, RN_NS_PER_MS, DAY_NS },
     { OPT_DRAIN, RN_CONFIG_DURATION, &o->drain_ns, 0, DAY_NS },
+    { OPT_TICK, RN_CONFIG_DURATION, &o->tick_ns, RN_NS_PER_MS / 20, 2 * RN_NS_PER_MS },
     { OPT_DEV, RN_CONFIG_UINT, &o->dev_fds, 1, RN_GW_LIST_MOST },
   };
   for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {

@@ -33,6 +33,7 @@ struct rn_gw_options {
   /* The first three are for all threads together. */
   uint64_t memory_bytes, connections, calls;
   uint64_t threads, streams, message_bytes, timeout_ns, drain_ns;
+  uint64_t tick_ns; /* 0: none */
   enum rn_log_level log_level;
 };
 

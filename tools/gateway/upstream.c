@@ -48,7 +48,7 @@ bool rn_gw_upstream_add(struct rn_gw_loop *l, struct rpcnet_client *client) {
     free(u);
     return false;
   }
-  *u = (struct rn_gw_upstream){ .watch.on_event = on_event, .client = client };
+  *u = (struct rn_gw_upstream){ .watch.on_event = on_event, .client = client, .fd = fd };
   rn_list_push_front(&l->upstreams, &u->node);
   return true;
 }

@@ -10,6 +10,7 @@ struct rn_gw_upstream {
   struct rn_gw_watch watch;
   struct rn_list node;
   struct rpcnet_client *client;
+  int fd; /* of the client */
   uint32_t users;
   bool is_due; /* rpcnet_client_process has work */
 };
