@@ -72,9 +72,10 @@ OWN_PARTS = (
             "QUIC and RPC, and the distance between the drivers is what bypassing the kernel's UDP stack buys on a veth pair.", "connections x in flight",
             {"udp": "rpcnet, udp", "node": "rpcnet, af_packet"}, {**CRATE, "s2n-quic": "s2n-quic"}, (PER_CPU, PER_BUSY, WALL_RATE, P50, P99)),
     OwnPart("gateway", "gateway.json", "Gateway",
-            "The client of gRPC C++ calls an echo of protobuf messages, with TLS, on one connection. CPU time is that of all server processes, which share one core: "
+            "One connection calls an echo of protobuf messages, with TLS. In the first row the client is h2load, which keeps its calls at the server. "
+            "In the others it is the client of gRPC C++. That one is itself the limit for small calls, so they reach the server a few at a time. CPU time is that of all server processes, which share one core: "
             "for rpcnet those of the gateway, a node with the driver `udp`, and a service in C.", "in flight, size",
-            {"gateway, C": "gateway, node and service"}, {"grpc": "gRPC C++"}, (PER_CPU, WALL_RATE, P50, P99)),
+            {"gateway, C": "gateway, node and service", "gateway, C, tick": "the same, --tick 1ms"}, {"grpc": "gRPC C++"}, (PER_CPU, WALL_RATE, P50, P99)),
     OwnPart("gateway", "gateway.json", "Gateway with Python servicers",
             "The same run with the same two servicers behind a node, and in grpcio's own servers.", "in flight, size",
             {"gateway, threads": "rpcnet, threads", "gateway, asyncio": "rpcnet, asyncio"}, {"grpcio, threads": "grpcio, threads", "grpcio, asyncio": "grpcio, asyncio"},

@@ -31,6 +31,7 @@ NOTES = (
 |---|---|
 | Batches for workers and for an application's threads | The servers' time for a call fell from between 61 and 66 us to 45 us. They are on by default |
 | `lcores.tick` at the director | With batches, the time fell to 22 us. A tick delays each call, so it is off by default |
+| Waking an application directly, also where it shares the lcore's core | It is built in: a worker's time fell from 28 us to 22 us |
 | Fewer ACKs for small packets | It is built in, and gains little beside batches |
 | Less heap for a connection | It is built in: 18.8 KB instead of 26.3 KB in the simulator |
 | PGO that trains on the whole path | It is built in |
@@ -40,6 +41,14 @@ By callgrind, a director spends these instructions on a call: 2,930 on processin
     Note("172,000 direct calls", ("bench/run --only load 172,000",),
          "At this rate an lcore spends most of its time on waking and sending. The lever is `lcores.tick`, which trades latency for processor time. "
          "Both targets therefore have a row with a tick, and one without."),
+    Note("Large direct calls", ("bench/run --only payloads direct echo, 100 KB", "bench/run --only payloads direct echo, 1 MB"),
+         "The machine's speed moves by a quarter between rounds, which is more than this target allows. Two measures do not depend on that speed. "
+         "A bulk echo takes 0.8 % more instructions than in the earlier build. The loops of AES-GCM, which are the same code in both builds, have the same share of the time: "
+         "29 % in both at 100 KB, and 37 % against 31 % at 1 MB. The kernel has 21 to 26 %. No function of ours has more than 5 %, so no lever is known."),
+    Note("Gateway with a slow client", ("bench/run --only gateway",),
+         "The client of gRPC C++ takes more time for a call than the servers, so its calls arrive a few at a time. Each such group wakes gateway, node and service in turn, "
+         "which costs about as much as a lone call. The kernel then takes 42 % of the servers' time, the node's own code 11 %, nghttp2 9 %, librpcnet 8 %, OpenSSL 7 % and the gateway's own code 5 %. "
+         "While the servers keep their core busy, a cheaper wake only makes the groups smaller. So the lever is to wait for larger groups, which `--tick` does. It delays calls, so it is off by default."),
     Note("Lone calls under loss", ("bench/run --only links lone small calls",),
          "The time to repair a lost packet sets this p99, so a profile of the processor does not explain it. "
          "[The table](../../docs/benchmarks.md#small-calls-on-a-lossy-link) also has the result with BBR."),

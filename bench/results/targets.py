@@ -90,6 +90,7 @@ AT_MOST, AT_LEAST = "at most", "at least"
 KILO, CROWD = "1x16, 1 KB", "1000x1, 32 B"  # cases of the part path
 TICKS = {"node": "", "tick": ", lcores.tick 500us"}
 STYLES = ("threads", "asyncio")  # of a servicer
+CLIENTS = {"64, 32 B, h2load": "h2load", "64, 32 B": "the client of gRPC C++"}  # of the gateway, by case
 NODE_TICKS = {"node": "", "tick": ", lcores.tick 200us"}
 
 TARGETS = (
@@ -137,11 +138,12 @@ LIBRARY_TARGETS = (
              lambda f, load=load: f.paired("python", load, "rps_per_cpu", "rpcnet", "grpcio")) for load in ("asyncio, 64", "asyncio, 1", "threads, 16", "threads, 1")),
     Target("rpcnet-app, 64 calls at a time: calls per CPU second, against the Rust crate's server", AT_LEAST, 3, tenths, "rust_app",
            lambda f: f.paired("rust_app", "1 x 64", "rps_per_core", "rpcnet-app", "published")),
-    Target("gateway, node and a C service, 64 small calls at a time: calls per CPU second, against gRPC C++", AT_LEAST, 2, tenths, "gateway",
-           lambda f: f.beside("gateway", "64, 32 B", "rps_per_core", "gateway, C", "grpc")),
-    *(Target(f"gateway, node and a Python servicer with {style}, 64 small calls at a time: calls per CPU second, against the better server of grpcio", AT_LEAST, 5, tenths, "gateway",
-             lambda f, style=style: min((f.beside("gateway", "64, 32 B", "rps_per_core", f"gateway, {style}", f"grpcio, {theirs}") for theirs in STYLES), key=lambda x: x.median), 10)
-      for style in STYLES),
+    *(Target(f"gateway{tick}, node and a C service, 64 small calls at a time from {CLIENTS[case]}: calls per CPU second, against gRPC C++", AT_LEAST, 2, tenths, "gateway",
+             lambda f, case=case, way=way: f.beside("gateway", case, "rps_per_core", way, "grpc"))
+      for case, way, tick in (*((case, "gateway, C", "") for case in CLIENTS), ("64, 32 B", "gateway, C, tick", " with --tick 1ms"))),
+    *(Target(f"gateway, node and a Python servicer with {style}, 64 small calls at a time from {client}: calls per CPU second, against the better server of grpcio", AT_LEAST, 5, tenths, "gateway",
+             lambda f, case=case, style=style: min((f.beside("gateway", case, "rps_per_core", f"gateway, {style}", f"grpcio, {theirs}") for theirs in STYLES), key=lambda x: x.median), 10)
+      for case, client in CLIENTS.items() for style in STYLES),
     Target("encoded size: difference from the Rust crates", AT_MOST, 0, percent, "serialization", lambda f: f.sizes_differ("crates")),
     Target("encoded size: difference from the guide", AT_MOST, 10, percent, "serialization", lambda f: f.sizes_differ("guide")),
     *(Target(f"bincode, {step}: time, against the {theirs}", AT_MOST, bound, times, "serialization",

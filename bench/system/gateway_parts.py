@@ -19,6 +19,7 @@ from nodes import run
 
 LOADS = {"64, 32 B": Load(), "1, 32 B": Load(outstanding=1), "16, 100 KB": Load(outstanding=16, payload=100_000)}
 LIGHT_CLIENT = "64, 32 B, h2load"
+TICK = "1ms"
 LONGER = 2  # than the usual round, because grpcio answers few calls
 PROTO = ("-Ibench/peers", "bench/peers/echo.proto")
 
@@ -27,6 +28,7 @@ class BehindGateway(UdpNode):
     """A gateway, a node and a service, all on core 0. The gateway calls the node over loopback."""
     program: Any = GRPC  # its client
     service: tuple[str, ...] = ()
+    options: tuple[str, ...] = ()  # of the gateway
     others: tuple[subprocess.Popen[bytes], ...] = ()
 
     def launch(self, *command: str | Path) -> None:
@@ -47,7 +49,7 @@ class BehindGateway(UdpNode):
         self.launch("env", f"RPCNET_APP_SOCKET={self.node.directory}/run/app.sock", *self.service)
         self.wait_for(lambda: self.said() is not None and '"peers.Echo.Call"' in json.dumps(self.ask("apps")))
         self.launch(f"{self.build}/tools/gateway/rpcnet-gateway", "--listen", f"{self.addr}:8080", "--allow", "peers.Echo.*",
-                    "--tls-cert", cert, "--tls-key", key, "--ca", cert, "127.0.0.1:8080")
+                    "--tls-cert", cert, "--tls-key", key, "--ca", cert, *self.options, "127.0.0.1:8080")
         self.wait_for(lambda: "serves at" in self.said())
 
     def stop(self) -> None:
@@ -120,11 +122,12 @@ def one_round(b: Bench, server: Any, load: Load, client: Callable[..., Round]) -
 
 
 def gateway(b: Bench) -> Part:
-    """The client of gRPC C++ calls an echo of protobuf messages, with TLS, on one connection. The servers are
+    """h2load, or the client of gRPC C++, calls an echo of protobuf messages, with TLS, on one connection. The servers are
     gRPC C++, grpcio with threads and with asyncio, and a gateway with a node and a service: in C, or the same
     servicers as grpcio's. Each server has core 0, and the processor time of all its processes counts."""
     python = service_in_python(b)
-    kinds = [variant(BehindGateway, name="gateway, C", service=service_in_c(b)), Grpc]
+    in_c = variant(BehindGateway, name="gateway, C", service=service_in_c(b))
+    kinds = [in_c, variant(in_c, name="gateway, C, tick", options=("--tick", TICK)), Grpc]
     for style in "threads", "asyncio":
         kinds += [variant(BehindGateway, name=f"gateway, {style}", service=(*python, "rpcnet", style)),
                   variant(Grpcio, name=f"grpcio, {style}", service=(*python, "grpcio", style))]
