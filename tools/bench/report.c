@@ -45,6 +45,18 @@ static double busy_pct(const struct bench_options *o, const struct bench_result 
   return pct(r, r->seconds - r->client_idle_s / o->cores);
 }
 
+/* Busy time includes the wait for a core after each sleep, whether or not there was work. So it
+ * shows a limit only if the threads have run for most of it. */
+static const char *client_verdict(const struct bench_options *o, const struct bench_result *r) {
+  /* The library does not tell how much of its time it only waits awake. */
+  const bool may_spin = o->library == BENCH_BLOCKING || o->library == BENCH_THREAD;
+  if (may_spin || busy_pct(o, r) < FULL_PCT)
+    return "";
+  return 2 * pct(r, r->client_cpu_s / o->cores) >= busy_pct(o, r)
+             ? ": " BENCH_CLIENT_LIMIT
+             : ": the machine is busy, and this client mostly waited for a core";
+}
+
 static void print_json(const struct bench_options *o, const struct bench_result *r, double rps) {
   static const char *const modes[] = { "throughput", "latency", "load", "handshake" };
   printf("{\"mode\": \"%s\", \"target\": \"%s\", \"method\": \"%s\", \"stream\": %s, "
@@ -98,10 +110,8 @@ static void print_table(const struct bench_options *o, const struct bench_result
   if (o->mode == BENCH_LOAD)
     printf("%-22s %" PRIu64 "\n", "not sent, all in flight", r->late);
   printf("%-22s %.0f us\n", "handshake, median", handshake_us(r));
-  /* The library does not tell how much of its time it only waits awake. */
-  const bool may_spin = o->library == BENCH_BLOCKING || o->library == BENCH_THREAD;
   printf("%-22s %.0f %% of a core%s\n", "client CPU", pct(r, r->client_cpu_s),
-         busy_pct(o, r) >= FULL_PCT && !may_spin ? ": " BENCH_CLIENT_LIMIT : "");
+         client_verdict(o, r));
   if (r->first_error[0] != '\0')
     printf("%-22s %s\n", "first error", r->first_error);
 }

@@ -41,7 +41,7 @@ static void a_run_that_ended_early_has_numbers(void **state) {
 static void a_client_without_idle_time_was_the_limit(void **state) {
   (void)state;
   static const enum bench_mode modes[] = { BENCH_THROUGHPUT, BENCH_LOAD };
-  static struct bench_result r = { .seconds = 2, .calls = 1 };
+  static struct bench_result r = { .seconds = 2, .calls = 1, .client_cpu_s = 3.5 };
   static char text[4096];
   struct bench_options o = { .target_text = "a", .method = "echo", .cores = 2, .quiet = true };
   for (int i = 0; i < 2; i++) {
@@ -55,8 +55,31 @@ static void a_client_without_idle_time_was_the_limit(void **state) {
   }
 }
 
+/* On a loaded machine each short sleep lasts long, and that does not count as idle time. */
+static void a_client_that_hardly_ran_was_not_the_limit(void **state) {
+  (void)state;
+  static struct bench_result r = { .seconds = 10, .calls = 20, .client_idle_s = 1 };
+  static char text[4096];
+  const struct bench_options o = {
+    .target_text = "a", .method = "echo", .cores = 2, .quiet = true
+  };
+  r.client_cpu_s = 0.1;
+  print(&o, &r, text, sizeof(text));
+  assert_null(strstr(text, "limit"));
+  assert_non_null(strstr(text, " 1 % of a core: the machine is busy"));
+  r.client_cpu_s = 9; /* one core for two threads */
+  print(&o, &r, text, sizeof(text));
+  assert_null(strstr(text, "limit"));
+  r.client_idle_s = 19; /* the same service on an idle machine */
+  r.client_cpu_s = 0.1;
+  print(&o, &r, text, sizeof(text));
+  assert_non_null(strstr(text, " 1 % of a core\n"));
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = { cmocka_unit_test(a_run_that_ended_early_has_numbers),
-                                      cmocka_unit_test(a_client_without_idle_time_was_the_limit) };
+                                      cmocka_unit_test(a_client_without_idle_time_was_the_limit),
+                                      cmocka_unit_test(
+                                          a_client_that_hardly_ran_was_not_the_limit) };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
