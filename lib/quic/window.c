@@ -36,8 +36,16 @@ static uint64_t peer_window(const struct rn_quic_conn *c, bool local) {
 
 uint64_t rn_quic_conn_peer_window(const struct rn_quic_conn *c) { return peer_window(c, true); }
 
+uint64_t rn_quic_stream_allowed(const struct rn_quic_stream *s) {
+  return s->brief ? peer_window(s->conn, s->local) : rn_quic_stream_credit_end(s);
+}
+
+uint64_t rn_quic_conn_cwnd(const struct rn_quic_conn *c) {
+  return c->ng != NULL ? c->ng->cstat.cwnd : 0;
+}
+
 uint64_t rn_quic_stream_credit_left(const struct rn_quic_stream *s) {
-  const uint64_t end = s->brief ? peer_window(s->conn, s->local) : rn_quic_stream_credit_end(s);
+  const uint64_t end = rn_quic_stream_allowed(s);
   return end > s->queued_end ? end - s->queued_end : 0;
 }
 

@@ -30,6 +30,12 @@ extern const struct rn_quic_stream_events rn_quic_stream_unwanted;
 /* What we may send without any credit on a stream that we open; 0: not known. */
 uint64_t rn_quic_conn_peer_window(const struct rn_quic_conn *c);
 
+/* As rn_quic_stream_credit_end, but also known for a stream that has sent nothing yet. */
+uint64_t rn_quic_stream_allowed(const struct rn_quic_stream *s);
+
+/* The congestion window: the bytes that all streams of c may have in flight. */
+uint64_t rn_quic_conn_cwnd(const struct rn_quic_conn *c);
+
 /* How far the peer's credit reaches beyond the bytes that are queued. */
 uint64_t rn_quic_stream_credit_left(const struct rn_quic_stream *s);
 

@@ -1,5 +1,6 @@
 /* Streams fill long and fast links, directly and through a director, and slow readers take little
- * memory. Nodes have the default configuration, and the client that of librpcnet. */
+ * memory. A forwarded call takes the round trips of a direct one. Nodes have the default
+ * configuration, and the client that of librpcnet. */
 #include "rn_cases.h"
 
 #include "dataplane/quic_of.h"
@@ -8,6 +9,7 @@
 #include "quic/quic_priv.h"
 #include "quic/window.h"
 #include "rpc/client_priv.h"
+#include "rpc/forward/forward_priv.h"
 #include "util/err.h"
 #include "wire/context.h"
 
@@ -24,6 +26,8 @@ struct path {
   uint64_t rate_bytes_s, client_ns, worker_ns;
   bool direct, up;
   uint32_t item_bytes; /* 0: ITEM_BYTES */
+  bool idempotent;
+  bool bursts; /* behind a director, the worker's datagrams come all at once */
 };
 
 struct reader {
@@ -179,9 +183,10 @@ static void prepare(void) {
   as_a_node(&world.workers[0].base, &cfg);
   world.workers[0].server_limits.calls = world.dir.forward_params.limits.calls = 4 * READERS;
   world.workers[0].server_limits.body_bytes = cfg.limits.request_buffer;
-  world.workers[0].server_limits.methods += 2;
+  world.workers[0].server_limits.methods += 5;
   world.workers[0].server_config.max_item_bytes = ITEM_MOST;
   world.dir.forward_params.limits.buffers = (80u << 20) / RN_FORWARD_BUFFER_BYTES;
+  world.dir.forward_params.config.replay_bytes = 65536;
   world.dir.pool_params.config.waiters = world.dir.forward_params.limits.waits = 16 * READERS;
   world.dir.routes[0] = (struct director_route){ "", { .timeout_ns = 60000 * MS }, { .tries = 1 } };
 }
@@ -192,9 +197,15 @@ static void start(const struct path *p) {
                            .queue_ns = p->client_ns + p->worker_ns,
                            .delay_ns = p->client_ns };
   item_bytes = p->item_bytes != 0 ? p->item_bytes : ITEM_BYTES;
+  if (p->idempotent)
+    world.dir.routes[0] = (struct director_route){ "",
+                                                   { .idempotent = true, .timeout_ns = 60000 * MS },
+                                                   { .tries = 3 } };
   assert_true(director_world_start(&world, &link, 2000 * MS));
   world.dir.host->link.delay_ns = 0;
   world.workers[0].host->link.delay_ns = p->worker_ns;
+  if (p->bursts && !p->direct)
+    world.workers[0].host->link.rate_bytes_s = 0;
   assert_int_equal(rn_rpc_server_add(world.workers[0].server, &source), RN_OK);
   assert_int_equal(rn_rpc_server_add(world.workers[0].server, &sink), RN_OK);
   const struct rn_path path = { .local = world_addr(1, 4000), .remote = world.dir.workers[0].addr };
@@ -430,4 +441,165 @@ TEST_WITH(a_thousand_slow_readers_leave_room_for_a_fast_one, NULL, end) {
   assert_in_range(held / READERS, 1, RN_QUIC_FIRST_WINDOW);
   assert_int_equal(forward->buffer_limit, 0);
   assert_in_range(filled(&p, 500 * MS, 500 * MS), 85, 100);
+}
+
+/* ---- a forwarded call against a direct one ---- */
+
+enum shape { RESPONSE, DOWNLOAD, REQUEST, UPLOAD };
+
+static struct transfer {
+  size_t bytes, sent, received;
+  uint64_t done_ns;
+} transfer;
+
+static size_t next_item(void) { return rn_least(item_bytes, transfer.bytes - transfer.sent); }
+
+static void exchange_request(struct rn_call *c, const uint8_t *params, size_t len) {
+  (void)params;
+  transfer.received += len;
+  rn_call_reply(c, item, transfer.bytes - len);
+}
+
+static void download_write(struct rn_call *c) {
+  while (next_item() > 0 && rn_call_item(c, item, next_item()) == RN_OK)
+    transfer.sent += next_item();
+  if (next_item() == 0)
+    rn_call_end(c);
+}
+
+static int upload_take(struct rn_call *c, const uint8_t *data, size_t len) {
+  (void)c, (void)data;
+  transfer.received += len;
+  return RN_OK;
+}
+
+static void upload_write(void *user, struct rn_rpc_client_call *call) {
+  (void)user;
+  while (next_item() > 0 && rn_rpc_client_send(call, item, next_item()) == RN_OK)
+    transfer.sent += next_item();
+  if (next_item() == 0)
+    (void)rn_rpc_client_send_end(call);
+}
+
+static void download_take(void *user, struct rn_rpc_client_call *call, const uint8_t *data,
+                          size_t len) {
+  (void)user, (void)call, (void)data;
+  transfer.received += len;
+}
+
+static void transfer_done(void *user, struct rn_rpc_client_call *call,
+                          const struct rn_rpc_result *result) {
+  (void)user, (void)call;
+  assert_int_equal(result->err, RN_OK);
+  transfer.received += result->len;
+  transfer.done_ns = net_now(world.net);
+}
+
+static bool transfer_is_done(void *arg) {
+  (void)arg;
+  return transfer.done_ns != 0;
+}
+
+static uint64_t time_of(enum shape shape, size_t bytes) {
+  static const struct rn_rpc_stream_events down = { .item = download_take, .done = transfer_done };
+  static const struct rn_rpc_stream_events up = { .item = download_take,
+                                                  .writable = upload_write,
+                                                  .done = transfer_done };
+  struct rn_rpc_client *client = world.client.client;
+  struct rn_rpc_client_call *call = NULL;
+  const uint64_t begun_ns = net_now(world.net);
+  transfer = (struct transfer){ .bytes = bytes };
+  assert_int_equal(shape == RESPONSE || shape == REQUEST
+                       ? rn_rpc_client_call(client, conn, "exchange", item,
+                                            shape == REQUEST ? bytes : 0, 0, transfer_done, NULL,
+                                            NULL)
+                       : rn_rpc_client_stream(client, conn, shape == UPLOAD ? "upload" : "download",
+                                              0, shape == UPLOAD ? &up : &down, NULL, &call),
+                   RN_OK);
+  if (shape == UPLOAD)
+    upload_write(NULL, call);
+  net_run(world.net, begun_ns + 10000 * MS, transfer_is_done, NULL);
+  assert_true(transfer_is_done(NULL));
+  assert_int_equal(transfer.received, bytes);
+  run_for(200 * MS);
+  return transfer.done_ns - begun_ns;
+}
+
+static const size_t sizes[] = { 64000, 100000, 300000, 1000000, 2000000, 4000000 };
+#define SIZES (sizeof(sizes) / sizeof(sizes[0]))
+
+/* Both ways have the same round trip, and have carried the largest size before. */
+static void time_sizes(struct path p, enum shape shape, uint64_t ns[SIZES]) {
+  static const struct rn_handler handlers[] = {
+    { .name = "exchange", .kind = RN_HANDLER_UNARY, .request = exchange_request },
+    { "download", RN_HANDLER_STREAMING, .open = download_write, .writable = download_write },
+    { "upload", RN_HANDLER_STREAMING, .item = upload_take, .end = rn_call_end },
+  };
+  prepare();
+  world.workers[0].server_config.max_request_bytes = ITEM_MOST;
+  start(&p);
+  for (size_t i = 0; i < 3; i++)
+    assert_int_equal(rn_rpc_server_add(world.workers[0].server, &handlers[i]), RN_OK);
+  for (size_t i = 0; i < 3; i++)
+    (void)time_of(shape, sizes[SIZES - 1]);
+  for (size_t i = 0; i < SIZES; i++)
+    ns[i] = time_of(shape, sizes[i]);
+}
+
+/* more_ns: how much longer a forwarded call may take. */
+static void takes_as_long(struct path p, enum shape shape, uint64_t more_ns) {
+  uint64_t direct_ns[SIZES], forwarded_ns[SIZES];
+  p.rate_bytes_s = 1000 * MBIT;
+  p.direct = true;
+  time_sizes(p, shape, direct_ns);
+  assert_int_equal(end(NULL), 0);
+  p.direct = false;
+  time_sizes(p, shape, forwarded_ns);
+  for (size_t i = 0; i < SIZES; i++)
+    print_message("%7zu bytes: direct %u ms, forwarded %u ms\n", sizes[i],
+                  (unsigned)(direct_ns[i] / MS), (unsigned)(forwarded_ns[i] / MS));
+  for (size_t i = 0; i < SIZES; i++)
+    assert_in_range(forwarded_ns[i], 1, direct_ns[i] + more_ns);
+}
+
+#define AS_LONG(name, shape, more_ns, ...)                                                         \
+  TEST_WITH(name, NULL, end) { takes_as_long((struct path){ __VA_ARGS__ }, shape, more_ns); }
+#define FAR_CLIENT .client_ns = 100 * MS, .worker_ns = 100 * US
+#define FAR_WORKER .client_ns = 100 * US, .worker_ns = 100 * MS
+AS_LONG(a_response_to_a_far_client, RESPONSE, 30 * MS, FAR_CLIENT)
+AS_LONG(a_response_in_bursts_to_a_far_client, RESPONSE, 30 * MS, FAR_CLIENT, .bursts = true)
+AS_LONG(items_to_a_far_client, DOWNLOAD, 30 * MS, FAR_CLIENT)
+AS_LONG(a_large_item_to_a_far_client, DOWNLOAD, 30 * MS, FAR_CLIENT, .item_bytes = ITEM_MOST)
+AS_LONG(a_request_of_a_far_client, REQUEST, 30 * MS, FAR_CLIENT)
+AS_LONG(an_idempotent_request_of_a_far_client, REQUEST, 30 * MS, FAR_CLIENT, .idempotent = true)
+AS_LONG(items_of_a_far_client, UPLOAD, 30 * MS, FAR_CLIENT)
+AS_LONG(a_large_item_of_a_far_client, UPLOAD, 30 * MS, FAR_CLIENT, .item_bytes = ITEM_MOST)
+AS_LONG(a_request_to_a_far_worker, REQUEST, 30 * MS, FAR_WORKER)
+AS_LONG(items_to_a_far_worker, UPLOAD, 30 * MS, FAR_WORKER)
+/* A call may wait at its worker, so the worker gets no credit before its answer has begun. */
+AS_LONG(a_response_of_a_far_worker, RESPONSE, 130 * MS, FAR_WORKER)
+AS_LONG(items_of_a_far_worker, DOWNLOAD, 130 * MS, FAR_WORKER)
+
+/* The client has given 2 MiB of credit to each stream, and acknowledges nothing. */
+TEST_WITH(a_far_client_that_stands_still_holds_only_its_share, NULL, end) {
+  const size_t streams = 100;
+  prepare();
+  start(&(struct path){ 1000 * MBIT, FAR_CLIENT });
+  open_stream(&readers[READERS], false, 0);
+  run_for(1200 * MS);
+  rn_rpc_client_cancel(readers[READERS].call);
+  run_for(500 * MS);
+  for (size_t i = 0; i < streams; i++)
+    open_stream(&readers[i], false, 0);
+  run_for(50 * MS);
+  world.client.host->still_until_ns = net_now(world.net) + 1000 * MS;
+  run_for(900 * MS);
+  const struct rn_share *windows = world.dir.forward->window_share;
+  const uint64_t held =
+      (uint64_t)rn_slab_in_use(world.dir.base.q->bulk_segs) * RN_QUIC_BULK_SEG_BYTES;
+  print_message("%u bytes of windows, %u held\n", (unsigned)windows->used, (unsigned)held);
+  assert_in_range(windows->used, windows->total / 8, windows->total / 4 + 1000);
+  assert_in_range(held, 1, windows->total / 4 + streams * 80000);
+  assert_int_equal(rn_forward_stats(world.dir.forward)->buffers, 0);
+  run_for(200 * MS);
 }

@@ -4,13 +4,20 @@
  * that much here. It may be only half a first window ahead of the receiver's own credit, so a call
  * whose receiver waits holds next to nothing. But a receiver sizes its window for its own round
  * trip. So a more distant sender gets a lead, which follows the rate at which the receiver gives
- * credit. Credit beyond the first window is borrowed from
- * rn_forward.window_share; without it a call is slower, but goes on. */
+ * credit.
+ *
+ * A window takes round trips to grow, which a direct call does not need. So on a long path a fast
+ * sender gets a head start, up to the receiver's credit, while we have memory to spare.
+ *
+ * Credit beyond the first window is borrowed from rn_forward.window_share; without it a call is
+ * slower, but goes on. */
 #include "quic/liveness.h"
 #include "rpc/forward/forward_priv.h"
 
 #define FAR_NS       UINT64_C(5000000)
 #define LEAD_FROM_NS UINT64_C(500000)
+#define LONG_FROM_US 1000u
+#define NEAR_PARTS   16u /* a sender is near if its round trip is this part of the receiver's */
 #define UNARY_WINDOW (256u << 10) /* at the start: a large message comes as fast as it can */
 
 /* One direction of a call. Offsets are those of its fwd_buf. */
@@ -18,17 +25,36 @@ struct leg {
   struct rn_quic_stream *from, *to;
   struct fwd_window *window;
   uint64_t *credited;
+  uint64_t end;        /* of the bytes that have come */
+  uint64_t last;       /* where they will end; UINT64_MAX: not known */
   uint64_t head_bytes; /* that `to` has before offset 0 */
   bool widens;
   bool taken; /* the receiver does not let the call wait for a place */
 };
 
+static uint64_t rtt_of(const struct rn_quic_stream *s) {
+  return rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(s));
+}
+
+static void note_path(struct fwd_window *w, uint64_t from_ns, uint64_t to_ns) {
+  w->from_us = (uint32_t)(from_ns / 1000);
+  w->to_us = (uint32_t)(to_ns / 1000);
+  w->is_long = w->from_us + w->to_us >= LONG_FROM_US;
+}
+
+/* What the send queue cannot hold may have to be kept. Only a distant sender is worth that. */
+static uint32_t widest(const struct fwd_call *k, const struct leg *l, struct rn_quic_window range) {
+  const struct rn_share *chunks = k->f->chunk_share;
+  if (l->window->from_us >= FAR_NS / 1000 && chunks->used <= chunks->total / 8)
+    return range.most;
+  return (uint32_t)rn_least(rn_quic_stream_send_limit(l->to), range.most);
+}
+
 static void tune_leg(const struct fwd_call *k, const struct leg *l, struct rn_quic_window range,
                      uint64_t acked) {
   struct rn_tuning *t = &l->window->tuning;
-  const struct rn_share *chunks = k->f->chunk_share;
-  const uint64_t send_bytes = rn_least(rn_quic_stream_send_limit(l->to), range.most);
   if (t->window == 0) {
+    const uint64_t send_bytes = rn_least(rn_quic_stream_send_limit(l->to), range.most);
     const uint64_t start = k->kind == RN_HANDLER_UNARY ? rn_least(UNARY_WINDOW, send_bytes) : 0;
     *t = (struct rn_tuning){ .window = (uint32_t)rn_most(start, range.first),
                              .taken = (uint32_t)acked,
@@ -36,13 +62,42 @@ static void tune_leg(const struct fwd_call *k, const struct leg *l, struct rn_qu
   }
   if (!rn_tuning_is_due(t, acked))
     return;
-  const uint64_t from_ns = rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(l->from));
-  /* What the send queue cannot hold may have to be kept. Only a distant sender is worth that. */
-  if (from_ns < FAR_NS || chunks->used > chunks->total / 8)
-    range.most = (uint32_t)send_bytes;
-  rn_tuning_adjust(t, range, acked, forward_now(k->f),
-                   from_ns + rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(l->to)),
-                   RN_TUNING_SLICE_NS);
+  const uint64_t from_ns = rtt_of(l->from), to_ns = rtt_of(l->to), before = t->window;
+  note_path(l->window, from_ns, to_ns);
+  range.most = widest(k, l, range);
+  rn_tuning_adjust(t, range, acked, forward_now(k->f), from_ns + to_ns, RN_TUNING_SLICE_NS);
+  l->window->grows = t->window > before;
+}
+
+/* The most that l may borrow for a head start. Half of the share stays for windows that have grown.
+ * Of the other half, a connection may hold as much as it leaves to others. */
+static uint64_t spare_for(const struct fwd_call *k, const struct leg *l) {
+  const struct rn_share *s = k->f->window_share, *chunks = k->f->chunk_share;
+  if (chunks->used > chunks->total / 8)
+    return 0;
+  const uint64_t own = l->window->borrowed;
+  return rn_beyond(s->total / 2, s->used - own + s->held[k->holder] - own) / 2;
+}
+
+/* How far the sender's window may reach beyond the first one, whatever its tuning says. Credit
+ * cannot be taken back, so a stream gets none that it shows no need for. */
+static uint64_t head_start(const struct fwd_call *k, const struct leg *l,
+                           struct rn_quic_window range, uint64_t acked, uint64_t allowed) {
+  const struct fwd_window *w = l->window;
+  const uint64_t unacked = rn_beyond(l->end, acked), half = range.first / 2;
+  if (!w->is_long || l->end < half)
+    return 0;
+  uint64_t window = rn_beyond(rn_least(allowed, l->last) + half, acked);
+  if (w->from_us <= w->to_us / NEAR_PARTS) /* it can ask again at little cost */
+    window = rn_least(window, 4 * unacked);
+  else if (k->kind != RN_HANDLER_UNARY && !w->grows && (acked >= half || unacked < half))
+    return 0;
+  /* Twice what the receiver's link carries in a round trip of the whole path: it may double. */
+  const uint64_t carried =
+      2 * rn_quic_conn_cwnd(rn_quic_stream_conn(l->to)) * (1 + w->from_us / (w->to_us + 1));
+  window = rn_least(rn_least(window, carried), widest(k, l, range));
+  const uint64_t extra = rn_least(rn_beyond(window, range.first), spare_for(k, l));
+  return rn_quic_stream_has_plenty(l->to, rn_beyond(extra, unacked)) ? extra : 0;
 }
 
 /* Follows `bytes`, but shrinks by at most half of what the offset has moved. Without any credit for
@@ -61,8 +116,7 @@ static uint64_t lead_of(const struct fwd_call *k, const struct leg *l, struct rn
   if (t->window == 0)
     *t = (struct rn_tuning){ range.first, (uint32_t)allowed, forward_now(k->f) };
   if (rn_tuning_is_due(t, allowed)) {
-    const uint64_t further_ns = rn_beyond(rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(l->from)),
-                                          rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(l->to)));
+    const uint64_t further_ns = rn_beyond(rtt_of(l->from), rtt_of(l->to));
     rn_tuning_adjust(t, range, allowed, forward_now(k->f),
                      further_ns >= LEAD_FROM_NS ? further_ns : 0, 0);
   }
@@ -78,21 +132,27 @@ static void borrow(const struct fwd_call *k, struct fwd_window *w, uint64_t byte
 static void credit_leg(struct fwd_call *k, const struct leg *l) {
   const struct rn_quic_window range = rn_quic_stream_window(l->from);
   const uint64_t acked = rn_beyond(rn_quic_stream_acked(l->to), l->head_bytes);
-  const uint64_t allowed = rn_beyond(rn_quic_stream_credit_end(l->to), l->head_bytes);
+  const uint64_t allowed = rn_beyond(rn_quic_stream_allowed(l->to), l->head_bytes);
   uint64_t extra = 0, lead = 0;
   if (!k->has_windows)
     k->up = k->down = (struct fwd_window){ 0 };
   k->has_windows = true;
+  if (l->window->tuning.window == 0)
+    note_path(l->window, rtt_of(l->from), rtt_of(l->to));
   if (l->widens && l->taken) {
     tune_leg(k, l, range, acked);
     extra = rn_least(ease(&l->window->eased, l->window->tuning.window - range.first, acked),
                      l->window->borrowed + rn_share_room(k->f->window_share, k->holder) / 2);
+    extra = rn_most(extra, head_start(k, l, range, acked, allowed));
     lead = lead_of(k, l, range, allowed);
   }
   const uint64_t bound = rn_beyond(
       allowed + lead, l->taken ? rn_least(range.first, RN_QUIC_FIRST_WINDOW) / 2 : range.first);
   const uint64_t more = rn_beyond(rn_least(acked + extra, bound), *l->credited);
-  if (more > extra / 8 || (more > 0 && bound <= acked + extra)) {
+  /* Credit moves in large steps, unless it reaches the receiver's, or completes the message. */
+  const uint64_t enough = rn_beyond(l->last, range.first - range.first / 2);
+  const bool completes = *l->credited < enough && *l->credited + more >= enough;
+  if (more > extra / 8 || (more > 0 && bound <= acked + extra) || completes) {
     rn_quic_stream_grant(l->from, (size_t)more);
     *l->credited += more;
   }
@@ -106,7 +166,18 @@ static bool worker_has_taken(const struct fwd_try *t) {
   return rn_quic_stream_credit_end(t->s) > rn_least(first, RN_QUIC_FIRST_WINDOW);
 }
 
+/* A request that is kept for a retry has a small window, because it may have to wait again. But one
+ * that a single worker has taken, and that may outgrow what we keep, does not wait for that. */
+static bool request_widens(const struct fwd_call *k, const struct fwd_try *t) {
+  if (!k->keep)
+    return true;
+  const bool may_outgrow =
+      k->kind == RN_HANDLER_UNARY ? k->params_bytes > k->f->cfg.replay_bytes : !k->req_fin;
+  return may_outgrow && !try_is_live(&k->tries[t == k->tries]) && worker_has_taken(t);
+}
+
 void credit_client(struct fwd_call *k) {
+  const bool has_length = k->kind == RN_HANDLER_UNARY || k->req_fin;
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     const struct fwd_try *t = &k->tries[i];
     if (t->state == TRY_OPEN && !t->closed) {
@@ -117,8 +188,10 @@ void credit_client(struct fwd_call *k) {
                                    .to = t->s,
                                    .window = &k->up,
                                    .credited = &k->req_credited,
+                                   .end = k->req.end,
+                                   .last = has_length ? call_request_bytes(k) : UINT64_MAX,
                                    .head_bytes = t->context_bytes,
-                                   .widens = !k->keep,
+                                   .widens = request_widens(k, t),
                                    .taken = !t->blocks || worker_has_taken(t) });
     } else if (t == k->from && k->req.end > k->req_credited) { /* the bytes are dropped */
       rn_quic_stream_grant(k->client, (size_t)(k->req.end - k->req_credited));
@@ -133,6 +206,8 @@ void credit_worker(struct fwd_call *k) {
                                .to = k->client,
                                .window = &k->down,
                                .credited = &k->resp_credited,
+                               .end = k->resp.end,
+                               .last = UINT64_MAX,
                                .widens = true,
                                .taken = true });
 }

@@ -96,7 +96,10 @@ struct fwd_eased {
 struct fwd_window {
   struct rn_tuning tuning, lead;
   struct fwd_eased eased, eased_lead;
-  uint64_t borrowed; /* bytes of rn_forward.window_share */
+  uint64_t borrowed;       /* bytes of rn_forward.window_share */
+  uint32_t from_us, to_us; /* the round trips to the sender and to the receiver */
+  bool is_long;            /* together they are worth a head start */
+  bool grows;              /* the last step of `tuning` has widened it */
 };
 
 struct fwd_call {

@@ -6,11 +6,15 @@
 #include "util/err.h"
 
 #define CREDIT_FROM 4096u /* bytes of a direction: small calls need no credit */
+#define CREDIT_STEP 16384u
 
 /* Whether the last len bytes before `end` have made a direction large enough to need credit. After
- * that, only the receiver's events can make more credit due. */
-static bool begins_to_need_credit(uint64_t end, size_t len) {
-  return end >= CREDIT_FROM && end - len < CREDIT_FROM;
+ * that, the receiver's events make more credit due. On a long path they come too late for a head
+ * start, so the sender's bytes count too. */
+static bool makes_credit_due(const struct fwd_call *k, const struct fwd_window *w, uint64_t end,
+                             size_t len) {
+  return end >= CREDIT_FROM &&
+         (end - len < CREDIT_FROM || (end % CREDIT_STEP < len && k->has_windows && w->is_long));
 }
 
 /* ---- requests ---- */
@@ -139,7 +143,7 @@ void pump_request(struct fwd_call *k, const uint8_t *data, size_t len, bool fin)
       (k->req.end + len > f->cfg.replay_bytes || (!has_room_to_keep(k, len) && !k->in_queue)))
     keep_no_more(k);
   if (pass_to_worker(k, data, len, fin)) {
-    if (begins_to_need_credit(k->req.end, len))
+    if (makes_credit_due(k, &k->up, k->req.end, len))
       credit_client(k);
     if (arms && call_is_asked(k))
       call_arm(k);
@@ -224,7 +228,7 @@ void pump_response(struct fwd_call *k, const struct rn_quic_part *parts, size_t 
       buf_pass(&k->resp, len);
       f->stats.response_bytes += len;
       k->resp_done = fin;
-      answer_passed(k, begins_to_need_credit(k->resp.end, len));
+      answer_passed(k, makes_credit_due(k, &k->down, k->resp.end, len));
       return;
     }
     if (client_refused(k, err))
