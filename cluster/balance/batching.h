@@ -38,7 +38,27 @@ static inline void batch_begin(struct rn_bal *b, uint32_t idx, uint64_t now_ns) 
   b->batch_count = it->open_count == 0 || now_ns < it->moved_ns + RN_BATCH_SLOW_NS;
 }
 
-/* A pair that is in use keeps its place. */
+static inline bool has_pair(struct rn_bal *b, uint32_t idx, uint64_t method) {
+  return pair_at(b, method, b->slots[idx])->tag == pair_tag(&b->items[idx], method);
+}
+
+/* A method that is rarely slow at one worker is likely to be slow at the others too. So it pauses
+ * at all of them, and they share the answers of the pause. */
+__attribute__((noinline)) static void batch_slow(struct rn_bal *b, struct pair *p, uint64_t method,
+                                                 uint64_t took_ns, uint64_t now_ns) {
+  const uint32_t blocks = rn_batch_slow(&p->batch, took_ns, now_ns);
+  uint32_t workers = 0;
+  for (uint32_t i = 0; blocks > 0 && i < b->snapshot->count; i++)
+    workers += has_pair(b, i, method);
+  if (workers == 0 || blocks < workers)
+    return;
+  for (uint32_t i = 0; i < b->snapshot->count; i++)
+    if (has_pair(b, i, method))
+      rn_batch_pause(&pair_at(b, method, b->slots[i])->batch, (uint8_t)(blocks / workers), now_ns);
+}
+
+/* A pair that is in use keeps its place. A pause stays with the place, so that a call of another
+ * method does not end it. */
 static inline void batch_answered(struct rn_bal *b, const struct item *it,
                                   const struct rn_bal_ticket *t, uint64_t took_ns,
                                   uint64_t now_ns) {
@@ -47,15 +67,22 @@ static inline void batch_answered(struct rn_bal *b, const struct item *it,
     if (rn_batch_most(&p->batch, now_ns) > 1)
       return;
     p->tag = pair_tag(it, t->method);
-    rn_batch_forget(&p->batch, now_ns);
+    p->batch = (struct rn_batch){ .began_ns = now_ns, .pause = p->batch.pause };
   }
-  rn_batch_answered(&p->batch, took_ns, t->among, 1, now_ns);
+  if (rn_batch_is_slow(took_ns, t->among))
+    batch_slow(b, p, t->method, took_ns, now_ns);
+  else
+    rn_batch_answered(&p->batch, took_ns, t->among, 1, now_ns);
 }
 
 /* The call has failed, was turned back, or was given up before its answer. */
 static inline void batch_unanswered(struct rn_bal *b, const struct item *it,
                                     const struct rn_bal_ticket *t, uint64_t now_ns) {
   struct pair *p = pair_at(b, t->method, t->slot);
-  if (p->tag == pair_tag(it, t->method))
+  if (p->tag != pair_tag(it, t->method))
+    return;
+  if (now_ns > t->begin_ns + RN_BATCH_SLOW_NS)
+    batch_slow(b, p, t->method, now_ns - t->begin_ns, now_ns);
+  else
     rn_batch_forget(&p->batch, now_ns);
 }

@@ -88,9 +88,16 @@ static struct rn_limit_sample sample_of(const struct rn_entry *e) {
   return (struct rn_limit_sample){ e->among, e->placed_ns, e->desk->overload.job_ns };
 }
 
+static __attribute__((noinline)) void pause_batches(const struct rn_entry *e, uint64_t now_ns) {
+  struct rn_batch *b = &e->desk->batch;
+  rn_batch_pause(b, rn_batch_slow(b, now_ns - e->placed_ns, now_ns), now_ns);
+}
+
 void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e) {
   struct rn_desk *d = e->desk;
-  if (e->at_runner > 0)
+  if (e->at_runner > 0 && rn_batch_is_slow(admission_now(a) - e->placed_ns, e->at_runner))
+    pause_batches(e, admission_now(a));
+  else if (e->at_runner > 0)
     rn_batch_answered(&d->batch, admission_now(a) - e->placed_ns, e->at_runner,
                       d->runners != 0 ? (uint32_t)__builtin_popcountll(d->runners) : 1,
                       admission_now(a));
@@ -107,7 +114,7 @@ void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e) {
 
 void rn_admission_failed(struct rn_admission *a, const struct rn_entry *e) {
   if (admission_now(a) - e->placed_ns > RN_BATCH_SLOW_NS)
-    rn_batch_forget(&e->desk->batch, admission_now(a));
+    pause_batches(e, admission_now(a));
 }
 
 void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {

@@ -110,3 +110,79 @@ TEST(a_batch_takes_only_free_places) {
   begin(6);
   assert_int_equal(teach(&quick, 20 * US), 6);
 }
+
+/* A turn whose first call blocks its thread for slow_ns. Returns the calls that it held up. */
+static uint32_t turn_with_a_miss(uint64_t slow_ns, bool fails) {
+  struct rn_entry e[BURST];
+  uint32_t at[BURST], behind = 0;
+  for (uint32_t i = 0; i < BURST; i++)
+    at[i] = call(&quick, &e[i]);
+  pass(20 * US);
+  for (uint32_t i = 1; i < BURST; i++) {
+    if (at[i] != at[0]) {
+      rn_admission_answered(&a, &e[i]);
+      rn_admission_leave(&a, &e[i]);
+    }
+  }
+  pass(slow_ns);
+  for (uint32_t i = 0; i < BURST; i++) {
+    if (at[i] == at[0]) {
+      (fails ? rn_admission_failed : rn_admission_answered)(&a, &e[i]);
+      rn_admission_leave(&a, &e[i]);
+      behind += i > 0;
+    }
+  }
+  return behind;
+}
+
+/* Returns the calls until the next batch. */
+static uint32_t calls_without_batches(void) {
+  uint32_t calls = 0;
+  while (calls < 1000000 && turn(&quick, 20 * US) < BURST)
+    calls += BURST;
+  return calls;
+}
+
+TEST(a_method_that_is_rarely_slow_holds_up_only_one_batch) {
+  const struct {
+    uint32_t ms, one_in;
+  } methods[] = { { 200, 1000 }, { 200, 2000 }, { 200, 90000 }, { 30, 2000 }, { 5000, 2000 } };
+  for (uint32_t i = 0; i < 2 * sizeof(methods) / sizeof(*methods); i++) {
+    begin(0);
+    teach(&quick, 20 * US);
+    for (uint32_t miss = 0; miss < 5; miss++) {
+      assert_int_equal(turn_with_a_miss(1000 * US * methods[i / 2].ms, i % 2),
+                       miss == 0 ? BURST - 1 : BURST / THREADS - 1);
+      for (uint32_t calls = 0; calls < methods[i / 2].one_in; calls += BURST)
+        turn(&quick, 20 * US);
+    }
+    assert_in_range(calls_without_batches(), 1, RN_BATCH_PAUSE_MOST);
+  }
+}
+
+TEST(stalls_of_the_machine_cost_few_batches_and_do_not_add_up) {
+  begin(0);
+  teach(&quick, 20 * US);
+  for (uint32_t i = 0; i < 20; i++) {
+    turn(&quick, 20000 * US);
+    assert_in_range(calls_without_batches(), RN_BATCH_BLOCK, 1600);
+    turn(&quick, 50000 * US);
+    turn(&quick, 50000 * US);
+    assert_in_range(calls_without_batches(), 9000, 10000);
+  }
+}
+
+TEST(neither_a_short_stall_nor_a_new_thread_ends_a_pause) {
+  begin(0);
+  teach(&quick, 20 * US);
+  turn_with_a_miss(200000 * US, false);
+  turn(&quick, 20000 * US);
+  rn_desk_serve(&quick, 0, 0, 0);
+  assert_int_equal(calls_without_batches(), RN_BATCH_PAUSE_MOST);
+}
+
+TEST(a_slow_start_begins_no_pause) {
+  begin(0);
+  turn(&quick, 500000 * US);
+  assert_int_equal(calls_without_batches(), RN_BATCH_BLOCK);
+}

@@ -135,6 +135,100 @@ TEST_WITH(a_worker_that_becomes_slow_gets_no_more_batches, begin, end) {
   }
 }
 
+/* A turn whose first call blocks its worker for 200 ms. Returns the calls that it held up. */
+static uint32_t turn_with_a_miss(enum rn_bal_outcome outcome) {
+  struct rn_bal_ticket t[BURST];
+  uint32_t at[BURST], behind = 0;
+  for (uint32_t i = 0; i < BURST; i++)
+    at[i] = pick(s, "quick", &t[i]);
+  for (uint32_t i = 1; i < BURST; i++)
+    if (at[i] != at[0])
+      rn_bal_done(s->b, &t[i], RN_BAL_GOOD, now_ns + 50 * US);
+  now_ns += 200000 * US;
+  for (uint32_t i = 0; i < BURST; i++) {
+    if (at[i] == at[0]) {
+      rn_bal_done(s->b, &t[i], outcome, now_ns);
+      behind += i > 0;
+    }
+  }
+  return behind;
+}
+
+/* Makes quick calls. Returns how many of them followed another. */
+static uint64_t batched_of(uint32_t calls) {
+  const uint64_t before = rn_bal_stats(s->b)->batched;
+  uint32_t got[WORKERS];
+  for (uint32_t i = 0; i < calls; i += BURST)
+    turn("quick", BURST, quickly, got);
+  return rn_bal_stats(s->b)->batched - before;
+}
+
+static void expect_one_batch_held_up(enum rn_bal_outcome outcome) {
+  teach("quick", quickly);
+  assert_int_equal(turn_with_a_miss(outcome), BURST - 1);
+  for (uint32_t gap = 1000; gap < RN_BATCH_PAUSE_MOST; gap *= 3) {
+    assert_int_equal(batched_of(gap), 0);
+    assert_int_equal(turn_with_a_miss(outcome), BURST / WORKERS - 1);
+  }
+  batched_of(RN_BATCH_PAUSE_MOST + 1000);
+  assert_int_equal(batched_of(BURST), BURST - 1);
+}
+
+TEST_WITH(a_method_that_is_rarely_slow_holds_up_only_one_batch, begin, end) {
+  expect_one_batch_held_up(RN_BAL_GOOD);
+}
+
+TEST_WITH(slow_calls_that_are_cancelled_hold_up_only_one_batch, begin, end) {
+  expect_one_batch_held_up(RN_BAL_CANCELLED);
+}
+
+TEST_WITH(other_methods_do_not_end_a_pause, begin, end) {
+  uint32_t got[WORKERS];
+  teach("quick", quickly);
+  turn_with_a_miss(RN_BAL_GOOD);
+  for (uint32_t i = 0; i < 2000; i++) { /* they take each place of the table */
+    const char name[] = { (char)('0' + i % 64), (char)('0' + i / 64), 0 };
+    turn(name, WORKERS, quickly, got);
+  }
+  assert_int_equal(batched_of(50000), 0);
+}
+
+static uint64_t all_stalled(uint32_t worker, uint32_t nth) {
+  return (void)worker, (void)nth, 40000 * US;
+}
+
+TEST_WITH(stalls_of_the_machine_cost_few_batches_and_do_not_add_up, begin, end) {
+  uint32_t got[WORKERS];
+  teach("quick", quickly);
+  for (uint32_t i = 0; i < 20; i++) {
+    turn("quick", WORKERS * BURST, all_stalled, got);
+    batched_of(6400);
+    assert_int_equal(batched_of(BURST), BURST - 1);
+  }
+}
+
+/* The first worker answers after 200 ms. Returns the calls that followed another. */
+static uint64_t batched_beside_a_slow_worker(uint64_t for_ns) {
+  const uint64_t before = rn_bal_stats(s->b)->batched, until_ns = now_ns + for_ns;
+  struct rn_bal_ticket t[BURST];
+  uint32_t at[BURST];
+  for (; now_ns < until_ns; now_ns += 250 * US) {
+    for (uint32_t i = 0; i < BURST; i++)
+      at[i] = pick(s, "quick", &t[i]);
+    for (uint32_t i = 0; i < BURST; i++) {
+      t[i].begin_ns -= at[i] == 0 ? 200000 * US : 0;
+      rn_bal_done(s->b, &t[i], RN_BAL_GOOD, now_ns + 50 * US);
+    }
+  }
+  return rn_bal_stats(s->b)->batched - before;
+}
+
+TEST_WITH(a_worker_that_stays_slow_leaves_the_others_their_batches, begin, end) {
+  teach("quick", quickly);
+  batched_beside_a_slow_worker(6 * SECOND);
+  assert_true(batched_beside_a_slow_worker(1000 * US) > 0);
+}
+
 /* Each worker has one such call, so the strategy sees no difference between them. */
 static void expect_no_batch_behind(struct some *at, const char *method, uint64_t for_ns) {
   struct rn_bal_ticket t[WORKERS];
