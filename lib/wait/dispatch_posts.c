@@ -163,8 +163,11 @@ static void await_place(const struct rn_choice *c, struct rn_post *post, uint32_
 
 bool rn_dispatch_may(void *choice, uint64_t key, uint32_t slot, const struct rn_addr *addr) {
   const struct rn_choice *c = choice;
-  if (c->job->is_pinned)
+  if (c->job->is_pinned && c->job->pin != key) {
     c->job->pin = key;
+    if (c->line != NULL) /* only that worker's own line knows whether it rests */
+      return false;
+  }
   if (c->line == NULL)
     return !line_is_ahead(c->d, c->job, key) && is_below_most(c, slot);
   struct rn_post *post = post_of(c->line, key);

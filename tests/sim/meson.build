@@ -61,6 +61,8 @@ sim_wait = executable('test_wait', 'test_wait.c', 'wait/director.c', 'wait/worke
 foreach name : ['ideal', 'short', 'goodput', 'surge', 'batch', 'calm', 'hits', 'troubles']
   test('sim_wait_' + name, sim_wait, args: ['--scenario', name], suite: 'sim', timeout: 300)
 endforeach
+# A bounded hash moves waiting calls to a worker without a service, which must not get them again and again.
+test('sim_wait_moving_key', sim_wait, args: ['--scenario', 'troubles', '--seed', '1265'], suite: 'sim')
 # The client's choice among several directors.
 test('sim_failover',
   executable('test_sim_failover', 'test_failover.c', 'failover/line.c', 'failover/world.c', 'seeds.c', failover_sources, include_directories: inc,
