@@ -93,6 +93,7 @@ class Scene(contextlib.ExitStack):
 
 def connect(gateway, alpn="h2", cert=(), source=None):
     sock = socket.create_connection((gateway.host, gateway.port), PATIENCE_S, source and (source, 0))
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     if not gateway.tls:
         return sock
     context = ssl.create_default_context(cafile=gateway.ca)
