@@ -50,7 +50,7 @@ server.wait_for_termination()
 def download():
     if ARCHIVE.exists() and hashlib.sha256(ARCHIVE.read_bytes()).hexdigest() == SHA256:
         return
-    mirror = os.environ["RPCNET_MIRROR"]
+    mirror = run("bash", "-c", 'source "$0" && rn_mirror', ROOT / "tools/lib/env.sh").strip()
     check(mirror, "apt knows no Debian archive: set RPCNET_MIRROR")
     with urllib.request.urlopen(f"{mirror.rstrip('/')}/{SOURCE}", timeout=PATIENCE_S) as response:
         data = response.read()
@@ -86,8 +86,6 @@ def official_client():
 def main():
     if not {"-h", "--help"} & set(sys.argv):
         download()  # outside the environment, whose apt may know no mirror
-    # Outside the container, whose apt has no lists.
-    os.environ["RPCNET_MIRROR"] = run("bash", "-c", 'source "$0" && rn_mirror', ROOT / "tools/lib/env.sh").strip()
     enter()
     chosen = sys.argv[1:] or CASES
     if not set(chosen) <= set(CASES):
