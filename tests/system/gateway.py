@@ -7,6 +7,7 @@ callers, the guards, reloads and drains.
 example: tests/system/gateway.py replaced_under_load
 """
 import base64
+import contextlib
 import gzip
 import json
 import os
@@ -329,6 +330,21 @@ def a_tick_loses_nothing(scene):
         same(len(list(ch.unary_stream("/t.T/Items")(order(count=5, sleep=0.02), timeout=PATIENCE_S))), 5)
         check(gateway.metrics()["ticks_total"] > 0, "there was no tick")
     same(scene.gateway.metrics()["ticks_total"], 0, "the ticks of a gateway without the option")
+
+
+@case
+def no_tick_begins_while_clients_are_unread(scene):
+    """A thread reads at most 256 connections in a turn."""
+    with scene.own("--tick", "2ms", "--threads", "1") as gateway, contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(Frames(gateway)) for _ in range(600)]
+        gateway.process.send_signal(signal.SIGSTOP)  # so that all calls arrive at once
+        os.waitpid(gateway.process.pid, os.WUNTRACED)
+        for client in clients:
+            client.open("/echo", envelope(b""))
+            client.flush()
+        gateway.process.send_signal(signal.SIGCONT)
+        same({client.status(1)[0] for client in clients}, {0})
+        same(gateway.metrics()["ticks_total"], 1, "the number of ticks")
 
 
 @case

@@ -232,7 +232,6 @@ static void begin_tick(struct rn_gw_loop *l, uint32_t exchanges) {
     l->tick_end_ns = rn_gw_now(l) + l->options->tick_ns;
     rn_gw_count(l, RN_GW_TICKS);
   }
-  l->has_bulk = false;
 }
 
 static void turn(struct rn_gw_loop *l) {
@@ -240,6 +239,7 @@ static void turn(struct rn_gw_loop *l) {
   const bool ticks = await_server(l);
   const int count = ticks ? 0 : epoll_wait(l->epoll, events, EVENTS, wait_ms(l));
   rn_wheel_set_now(&l->wheel, rn_sys_now_ns());
+  l->has_bulk = count == EVENTS; /* more connections may be waiting */
   for (int i = 0; i < count; i++) {
     struct rn_gw_watch *w = events[i].data.ptr;
     w->on_event(w, events[i].events);

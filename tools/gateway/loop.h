@@ -55,7 +55,7 @@ struct rn_gw_loop {
   struct rn_timer drain_timer;
   struct rn_tick tick;
   uint64_t tick_end_ns; /* until then only the server wakes the loop */
-  bool has_bulk;        /* a client has sent much in this turn, so no tick follows */
+  bool has_bulk;        /* this turn may have left input unread, so no tick follows */
 
   struct rn_share *memory, *calls; /* a holder is the slot of a connection */
   uint64_t most_bytes;             /* in use since free memory last went back to the kernel */
