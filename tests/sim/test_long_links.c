@@ -598,8 +598,34 @@ TEST_WITH(a_far_client_that_stands_still_holds_only_its_share, NULL, end) {
   const uint64_t held =
       (uint64_t)rn_slab_in_use(world.dir.base.q->bulk_segs) * RN_QUIC_BULK_SEG_BYTES;
   print_message("%u bytes of windows, %u held\n", (unsigned)windows->used, (unsigned)held);
-  assert_in_range(windows->used, windows->total / 8, windows->total / 4 + 1000);
-  assert_in_range(held, 1, windows->total / 4 + streams * 80000);
+  assert_in_range(windows->used, windows->total / 16, windows->total / 8 + 1000);
+  assert_in_range(held, 1, windows->total / 8 + streams * 80000);
   assert_int_equal(rn_forward_stats(world.dir.forward)->buffers, 0);
   run_for(200 * MS);
+}
+
+static void snapshot_write(struct rn_call *c) {
+  for (int i = 0; i < 3; i++)
+    assert_int_equal(rn_call_item(c, item, 16384), RN_OK);
+}
+
+/* As subscriptions do. Their credit cannot be taken back. */
+TEST_WITH(streams_that_rest_after_a_burst_leave_a_head_start_to_calls, NULL, end) {
+  static const struct rn_handler snapshot = { "snapshot", RN_HANDLER_STREAMING,
+                                              .open = snapshot_write };
+  static const struct rn_rpc_stream_events events = { .item = client_take, .done = client_done };
+  uint64_t ns[SIZES];
+  time_sizes((struct path){ 1000 * MBIT, .client_ns = 100 * MS, .worker_ns = 10 * MS }, RESPONSE,
+             ns);
+  assert_int_equal(rn_rpc_server_add(world.workers[0].server, &snapshot), RN_OK);
+  for (size_t i = 0; i < 12; i++) {
+    readers[i] = (struct reader){ 0 };
+    rn_timer_init(&readers[i].timer, client_go_on);
+    assert_int_equal(rn_rpc_client_stream(world.client.client, conn, "snapshot", 0, &events,
+                                          &readers[i], &readers[i].call),
+                     RN_OK);
+    run_for(500 * MS);
+  }
+  for (size_t i = 0; i < SIZES; i++)
+    assert_in_range(time_of(RESPONSE, sizes[i]), 1, ns[i] + 30 * MS);
 }

@@ -70,13 +70,15 @@ static void tune_leg(const struct fwd_call *k, const struct leg *l, struct rn_qu
 }
 
 /* The most that l may borrow for a head start. Half of the share stays for windows that have grown.
- * Of the other half, a connection may hold as much as it leaves to others. */
+ * Of the other half, a connection may hold as much as it leaves to others. A stream may rest and
+ * keep its credit for good, so streams leave another quarter to unary calls. */
 static uint64_t spare_for(const struct fwd_call *k, const struct leg *l) {
   const struct rn_share *s = k->f->window_share, *chunks = k->f->chunk_share;
   if (chunks->used > chunks->total / 8)
     return 0;
   const uint64_t own = l->window->borrowed;
-  return rn_beyond(s->total / 2, s->used - own + s->held[k->holder] - own) / 2;
+  const uint64_t most = s->total / (k->kind == RN_HANDLER_UNARY ? 2 : 4);
+  return rn_beyond(most, s->used - own + s->held[k->holder] - own) / 2;
 }
 
 /* How far the sender's window may reach beyond the first one, whatever its tuning says. Credit
