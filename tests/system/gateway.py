@@ -115,6 +115,17 @@ def typed_methods_take_json(scene):
 
 
 @case
+def a_typed_upload_has_one_response_or_an_error(scene):
+    def upload(*values):
+        body = post(scene.gateway, "/Tally/sum", b"".join(envelope(b'{"value": %d}' % value) for value in values), STREAM)[2]
+        return [json.loads(message) for _, message in messages(body)]
+
+    same(upload(1, 2), [{"value": 3}, {}])
+    end, = upload(1, -2)
+    same(end["error"]["details"][0]["debug"], {"Err": {"Negative": -1}})
+
+
+@case
 def a_caller_that_leaves_cancels(scene):
     with channel(scene.gateway) as ch:
         for call, name in (ch.unary_unary("/t.T/Hang").future(b"unary"), "unary"), (ch.unary_stream("/t.T/Deaf")(b"stream"), "stream"):

@@ -52,7 +52,8 @@ class Scene(contextlib.ExitStack):
         super().__init__()
         self.world, self.port, self.services = world, 9000, 0
         site = use_package(world.work)
-        generate_python(ROOT / "examples/kv.rpc.rs", site)
+        for source in "examples/kv.rpc.rs", "tests/system/gateways/tally.rpc.rs":
+            generate_python(ROOT / source, site)
         (site / "kv_server.py").symlink_to(ROOT / "examples/python/kv_server.py")
         trust = {"tls": {"ca": f"{world.certs}/node.crt"}, "rpc": {"trusted_directors": ["dns:localhost"]}}
         self.director = world.add("director", **PATIENT, **trust, director={

@@ -1,6 +1,6 @@
 """usage: service.py SOCKET NAME
 
-The service of the gateway's tests. Its typed methods are those of examples/python/kv_server.py.
+The service of the gateway's tests. Its typed methods are those of examples/python/kv_server.py, and that of tally.rpc.rs.
 """
 
 import asyncio
@@ -9,8 +9,18 @@ import sys
 
 import rpcnet
 from kv_server import Store
+from tally import Amount, TallyError, TallyServer
 
-service = rpcnet.Service(Store(), socket=sys.argv[1], drain=120, wait=120)
+
+class Adder(TallyServer):
+    async def sum(self, requests, call):
+        total = sum([amount.value async for amount in requests])
+        if total < 0:
+            raise TallyError.Negative(total)
+        return Amount(total)
+
+
+service = rpcnet.Service(Store(), Adder(), socket=sys.argv[1], drain=120, wait=120)
 
 
 def say(text):
