@@ -1,5 +1,6 @@
 """The part of bench/run that measures rpcnet-gateway. parts.py explains what a part is."""
 import json
+import re
 import subprocess
 import sys
 from collections.abc import Callable
@@ -20,6 +21,8 @@ from nodes import run
 LOADS = {"64, 32 B": Load(), "1, 32 B": Load(outstanding=1), "16, 100 KB": Load(outstanding=16, payload=100_000)}
 LIGHT_CLIENT = "64, 32 B, h2load"
 TICK = "1ms"
+MONITOR = "127.0.0.1:9090"
+FETCH = "import sys, http.client; c = http.client.HTTPConnection(sys.argv[1]); c.request('GET', '/metrics'); print(c.getresponse().read().decode())"
 LONGER = 2  # than the usual round, because grpcio answers few calls
 PROTO = ("-Ibench/peers", "bench/peers/echo.proto")
 
@@ -48,7 +51,7 @@ class BehindGateway(UdpNode):
         super().start()
         self.launch("env", f"RPCNET_APP_SOCKET={self.node.directory}/run/app.sock", *self.service)
         self.wait_for(lambda: self.said() is not None and '"peers.Echo.Call"' in json.dumps(self.ask("apps")))
-        self.launch(f"{self.build}/tools/gateway/rpcnet-gateway", "--listen", f"{self.addr}:8080", "--allow", "peers.Echo.*",
+        self.launch(f"{self.build}/tools/gateway/rpcnet-gateway", "--listen", f"{self.addr}:8080", "--http", MONITOR, "--allow", "peers.Echo.*",
                     "--tls-cert", cert, "--tls-key", key, "--ca", cert, *self.options, "127.0.0.1:8080")
         self.wait_for(lambda: "serves at" in self.said())
 
@@ -58,6 +61,12 @@ class BehindGateway(UdpNode):
             process.wait()
         self.others = ()
         super().stop()
+
+    def failed_calls(self) -> int:
+        """By the gateway's count. A client cancels its open calls when a round ends."""
+        codes = dict(re.findall(r'calls_total\{code="(\w+)"\} (\d+)', run("ip", "netns", "exec", self.netns, sys.executable, "-c", FETCH, MONITOR)))
+        del codes["OK"]
+        return sum(int(count) for code, count in codes.items() if code != "CANCELLED")
 
     def programs(self) -> dict[str, list[int]]:
         service, gateway = self.others
@@ -114,8 +123,8 @@ def one_round(b: Bench, server: Any, load: Load, client: Callable[..., Round]) -
     programs = server.programs() if isinstance(server, BehindGateway) else {}
     edges: list[dict[str, float]] = []
     figures = client(b, server, load, lambda: edges.append({key: cpu_s(pids) for key, pids in programs.items()}))
-    if figures["errors"]:
-        sys.exit(f"{figures['errors']} calls failed")
+    if failed := figures["errors"] or (isinstance(server, BehindGateway) and server.failed_calls()):
+        sys.exit(f"{failed} calls failed")
     used_s = {key: edges[1][key] - edges[0][key] for key in programs}
     servers_us = 1e6 / figures["rps_per_core"]
     return {**figures, "servers_us": servers_us, **{key: servers_us * s / sum(used_s.values()) for key, s in used_s.items()}}

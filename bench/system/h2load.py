@@ -24,7 +24,7 @@ def counts(report: str) -> tuple[int, int]:
 
 def check_bodies(report: str, whole: int, each_bytes: int) -> None:
     """An error of gRPC has the status 200, and no body. whole: how many answers have to have theirs.
-    h2load also counts the bodies of its warm-up, so as many errors as the warm-up had answers go unnoticed."""
+    h2load also counts the bodies of its warm-up, so as many errors as the warm-up had answers go unnoticed here."""
     found = re.search(r"^traffic: .* \((\d+)\) data", report, re.M)
     if found is None or int(found[1]) < whole * each_bytes:
         sys.exit(f"some answers have no body: {report.strip()[-300:]}")
