@@ -273,7 +273,8 @@ def a_drain_takes_the_calls_that_cross_it(scene):
         gateway.process.terminate()
         data = b""
         while b"\0\0\x08\x06\0" not in data:  # up to the PING; h2 would send nothing after a GOAWAY
-            data += client.sock.recv(4096)
+            check(more := client.sock.recv(4096), f"the connection is closed without a PING: {data}")
+            data += more
         check(b"\0\0\x08\x07\0\0\0\0\0\x7f\xff\xff\xff" in data.partition(b"\0\0\x08\x06\0")[0], f"no GOAWAY with the highest ID came first: {data}")
         client.open("/reverse", envelope(b"ab"))
         client.sock.sendall(client.h2.data_to_send() + b"\0\0\x08\x06\1\0\0\0\0" + bytes(8))
