@@ -41,10 +41,15 @@ By callgrind, a director spends these instructions on a call: 2,930 on processin
     Note("172,000 direct calls", ("bench/run --only load 172,000",),
          "At this rate an lcore spends most of its time on waking and sending. The lever is `lcores.tick`, which trades latency for processor time. "
          "Both targets therefore have a row with a tick, and one without."),
-    Note("Large direct calls", ("bench/run --only payloads direct echo, 100 KB", "bench/run --only payloads direct echo, 1 MB"),
-         "The machine's speed moves by a quarter between rounds, which is more than this target allows. Two measures do not depend on that speed. "
-         "A bulk echo takes 0.8 % more instructions than in the earlier build. The loops of AES-GCM, which are the same code in both builds, have the same share of the time: "
-         "29 % in both at 100 KB, and 37 % against 31 % at 1 MB. The kernel has 21 to 26 %. No function of ours has more than 5 %, so no lever is known."),
+    Note("A director beside proxies", ("bench/run --only path director, 1 KB", "bench/run --only path director, 100 KB"),
+         """These ratios depend much on the machine: a slower Xeon meets both targets. The levers for [a thousand clients](#a-thousand-clients) are built in. \
+A director that never polls takes about the same time for a call at both sizes, and a lone call then takes over twice as long.
+
+At 1 KB, the kernel takes 66 % of the director's time. Sending takes 41 %, of which 24 points go to waking the client and the workers on the other core: over a veth pair, the sender pays for the receiver's stack. \
+Yields take 9 %, sleeps 5 %, and receiving and forwarding the calls 22 %. At 100 KB, the kernel takes 41 %, and none of our functions takes more than 6 %."""),
+    Note("Two lcores", ("bench/run --only lcores two lcores",),
+         "The rounds of one lcore alone differ by more than this target allows. All levers are built in: lcores share no cache lines for sending, each has its own dial port, and each reads the others' counts of calls only now and then. "
+         "The profiles of one and of two lcores have the same shape, so they show no contention: the kernel takes 29 % in both, our own code 64 %, and the five largest functions are the same."),
     Note("Gateway with a slow client", ("bench/run --only gateway",),
          "The client of gRPC C++ takes more time for a call than the servers, so its calls arrive a few at a time. Each such group wakes gateway, node and service in turn, "
          "which costs about as much as a lone call. The kernel then takes 42 % of the servers' time, the node's own code 11 %, nghttp2 9 %, librpcnet 8 %, OpenSSL 7 % and the gateway's own code 5 %. "
