@@ -15,5 +15,8 @@ pub enum TallyError {
 
 #[rpcnet::service]
 pub trait Tally {
-    async fn sum(&self, request: Pin<Box<dyn Stream<Item = Amount> + Send>>) -> Result<Amount, TallyError>;
+    async fn sum(
+        &self,
+        request: Pin<Box<dyn Stream<Item = Amount> + Send>>,
+    ) -> Result<Amount, TallyError>;
 }
