@@ -81,10 +81,19 @@ def few_dial_ports_are_dealt_to_the_lcores(world):
         """The lcores that get datagrams from 60 source ports."""
         before = received()
         peer.run(sys.executable, "-c", SEND, ip, port)
-        until(lambda: sum(received()) == sum(before) + 60, PATIENCE_S, "the datagrams arrive")
+        until(lambda: sum(received()) == sum(before) + 60, PATIENCE_S, lambda: f"the datagrams for {ip} arrive: {before}, then {received()}")
         return [idx for idx, count in enumerate(received()) if count > before[idx]]
 
+    def gets_through(ip):
+        """The kernel takes its time until a link that is up again carries frames."""
+        before = sum(received())
+        peer.run(sys.executable, "-c", SEND, ip, PORT)
+        node.await_counters()
+        return sum(received()) > before
+
     for ip in (node.place.ip4, node.place.ip6):
+        until(lambda ip=ip: gets_through(ip), PATIENCE_S, f"datagrams reach {ip}")
+        node.await_counters()
         found = [reached(ip, PORT + nth) for nth in range(5)]
         check(found == [[0, 1, 2], [0], [1], [2], [0]], f"the ports of {ip} reach the lcores {found}")
         node.place.ip("link set eth0 down", "link set eth0 up", f"address replace {node.place.ip6}/64 dev eth0 nodad")  # the kernel makes the group anew
