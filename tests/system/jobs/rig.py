@@ -89,17 +89,17 @@ class Scene(contextlib.ExitStack):
                                                             env={**os.environ, "RPCNET_APP_SOCKET": f"{node.directory}/run/app.sock"})))
         await eventually(lambda: all(method in apps for apps in (node.ctl("apps", "--json") for node in nodes) for method in methods), True, "the services attach")
         if len(self.services) == 1:
-            await self.learns_of_only_service()
+            await self.learns_of_only_service(nodes[0])
         return self.services[-len(nodes):]
 
-    async def learns_of_only_service(self) -> None:
+    async def learns_of_only_service(self, worker: Node) -> None:
         """Until gossip has brought the method's first offer, the director may answer that it is unknown."""
+        await asyncio.sleep(1.1)  # a node renews its offer once a second. An earlier one may lack some of the methods
         async with asyncio.timeout(PATIENCE_S):
             while True:
-                members = self.cluster.director.members()
-                offers = {members[node.id]["tags"].get("rpcnet.methods") for node in self.cluster.workers}
+                offers = {node.members()[worker.id]["tags"].get("rpcnet.methods") for node in (self.cluster.director, worker)}
                 answers = await asyncio.gather(*(client.call(f"{self.name}.ping", "on") for client in self.clients * 4), return_exceptions=True)
-                if len(offers) == 2 and set(answers) == {b"on"}:
+                if len(offers) == 1 and None not in offers and set(answers) == {b"on"}:
                     return
                 await asyncio.sleep(0.1)
 
