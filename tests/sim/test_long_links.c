@@ -604,21 +604,25 @@ TEST_WITH(a_far_client_that_stands_still_holds_only_its_share, NULL, end) {
   run_for(200 * MS);
 }
 
+static size_t snapshot_items;
+
 static void snapshot_write(struct rn_call *c) {
-  for (int i = 0; i < 3; i++)
+  for (size_t i = 0; i < snapshot_items; i++)
     assert_int_equal(rn_call_item(c, item, 16384), RN_OK);
 }
 
-/* As subscriptions do. Their credit cannot be taken back. */
-TEST_WITH(streams_that_rest_after_a_burst_leave_a_head_start_to_calls, NULL, end) {
+/* Streams rest after a burst, as subscriptions do. Their credit cannot be taken back.
+ * more_ns: how much longer a call may then take. */
+static void calls_beside_resting_streams(size_t streams, size_t items, uint64_t more_ns) {
   static const struct rn_handler snapshot = { "snapshot", RN_HANDLER_STREAMING,
                                               .open = snapshot_write };
   static const struct rn_rpc_stream_events events = { .item = client_take, .done = client_done };
   uint64_t ns[SIZES];
+  snapshot_items = items;
   time_sizes((struct path){ 1000 * MBIT, .client_ns = 100 * MS, .worker_ns = 10 * MS }, RESPONSE,
              ns);
   assert_int_equal(rn_rpc_server_add(world.workers[0].server, &snapshot), RN_OK);
-  for (size_t i = 0; i < 12; i++) {
+  for (size_t i = 0; i < streams; i++) {
     readers[i] = (struct reader){ 0 };
     rn_timer_init(&readers[i].timer, client_go_on);
     assert_int_equal(rn_rpc_client_stream(world.client.client, conn, "snapshot", 0, &events,
@@ -626,6 +630,17 @@ TEST_WITH(streams_that_rest_after_a_burst_leave_a_head_start_to_calls, NULL, end
                      RN_OK);
     run_for(500 * MS);
   }
-  for (size_t i = 0; i < SIZES; i++)
-    assert_in_range(time_of(RESPONSE, sizes[i]), 1, ns[i] + 30 * MS);
+  for (size_t i = 0; i < SIZES; i++) {
+    const uint64_t took_ns = time_of(RESPONSE, sizes[i]);
+    print_message("%7zu bytes: %u ms\n", sizes[i], (unsigned)(took_ns / MS));
+    assert_in_range(took_ns, 1, ns[i] + more_ns);
+  }
+}
+
+TEST_WITH(streams_that_rest_after_a_burst_leave_a_head_start_to_calls, NULL, end) {
+  calls_beside_resting_streams(12, 3, 30 * MS);
+}
+
+TEST_WITH(streams_that_rest_with_grown_windows_let_those_of_calls_grow, NULL, end) {
+  calls_beside_resting_streams(40, 20, 500 * MS);
 }

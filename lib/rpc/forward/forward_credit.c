@@ -125,6 +125,13 @@ static uint64_t lead_of(const struct fwd_call *k, const struct leg *l, struct rn
   return ease(&l->window->eased_lead, t->window - range.first, allowed);
 }
 
+/* How much more the tuning of a window may borrow. Streams leave some of it to unary calls. */
+static uint64_t room_to_grow(const struct fwd_call *k) {
+  const struct rn_share *s = k->f->window_share;
+  const uint64_t left = k->kind == RN_HANDLER_UNARY ? 0 : s->total / 16;
+  return rn_beyond(rn_share_room(s, k->holder), left) / 2;
+}
+
 static void borrow(const struct fwd_call *k, struct fwd_window *w, uint64_t bytes) {
   rn_share_give(k->f->window_share, k->holder, w->borrowed);
   rn_share_add(k->f->window_share, k->holder, bytes);
@@ -144,7 +151,7 @@ static void credit_leg(struct fwd_call *k, const struct leg *l) {
   if (l->widens && l->taken) {
     tune_leg(k, l, range, acked);
     extra = rn_least(ease(&l->window->eased, l->window->tuning.window - range.first, acked),
-                     l->window->borrowed + rn_share_room(k->f->window_share, k->holder) / 2);
+                     l->window->borrowed + room_to_grow(k));
     extra = rn_most(extra, head_start(k, l, range, acked, allowed));
     lead = lead_of(k, l, range, allowed);
   }
