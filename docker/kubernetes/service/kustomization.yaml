@@ -10,7 +10,7 @@ resources:
 images:
   - name: service
     newName: example.org/service # your program, in any language, with its library of rpcnet
-    newTag: 0.1.1
+    newTag: 0.1.2
 
 patches:
   - path: workers.yaml
