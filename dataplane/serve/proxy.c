@@ -149,7 +149,7 @@ static uint64_t affinity_of(const struct rn_forward_question *q) {
 }
 
 /* A call that can wait in the queue for director.grace is not risked on a suspect. */
-static bool awaits_better(const struct rn_bal *b, const struct rn_choice *c) {
+static bool awaits_better(const struct rn_bal *b, const struct rn_dispatch_choice *c) {
   return c != NULL && (c->job->has_waited || c->job->refusals > 0) &&
          rn_worker_set_is_suspect(rn_worker_set(b));
 }

@@ -339,7 +339,7 @@ static bool refill_backlog(struct rn_admission *a, struct rn_desk *d) {
 
 /* Handles one entry of the desk. False: all of them have to wait. */
 static bool feed_desk(struct rn_admission *a, struct rn_desk *d) {
-  for (struct rn_waiter *w = NULL; (w = rn_queue_next(&d->queue, w)) != NULL;) {
+  for (struct rn_queue_entry *w = NULL; (w = rn_queue_next(&d->queue, w)) != NULL;) {
     struct rn_entry *e = RN_LIST_ENTRY(w, struct rn_entry, w);
     if (!e->is_claim && rn_overload_refuses_old(&d->overload, w, admission_now(a))) {
       send_away(a, e, refusal(a, e, RN_SHED));

@@ -73,7 +73,7 @@ struct rn_entry {
   uint16_t at_runner; /* open calls of its runner, with itself; 0: the desk had one runner */
   uint32_t among;     /* rn_limit_sample */
   uint64_t placed_ns;
-  struct rn_waiter w;
+  struct rn_queue_entry w;
   struct rn_timer timer; /* WAITING and GRANTED */
   struct rn_list node;   /* claim: in a list of its desk */
 };
@@ -108,7 +108,7 @@ struct rn_runner {
 struct rn_admission_params {
   struct rn_places_params places;
   struct rn_wheel *wheel;
-  struct rn_share *waiting; /* limits the entries that wait, by rn_waiter.client */
+  struct rn_share *waiting; /* limits the entries that wait, by rn_queue_entry.client */
   uint64_t *distrusted;     /* zeroed, one for each client */
   const struct rn_admission_ops *ops;
   void *ctx;
@@ -168,7 +168,7 @@ static inline bool rn_admission_is_due(const struct rn_admission *a) {
 
 /* An entry that waits at the desk; NULL: none does. */
 static inline struct rn_entry *rn_desk_first(const struct rn_desk *d) {
-  struct rn_waiter *w = rn_queue_next(&d->queue, NULL);
+  struct rn_queue_entry *w = rn_queue_next(&d->queue, NULL);
   return w != NULL ? RN_LIST_ENTRY(w, struct rn_entry, w) : NULL;
 }
 

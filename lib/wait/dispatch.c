@@ -81,7 +81,7 @@ static bool has_many_counted(const struct rn_dispatch *d) {
 
 /* Jobs wait for `most` before any worker has seen them, so their names may be made up. If many such
  * lines stand, further methods share one line of their route. */
-static uint64_t line_id_of(struct rn_dispatch *d, const struct rn_job *job) {
+static uint64_t line_id_of(struct rn_dispatch *d, const struct rn_dispatch_job *job) {
   const uint64_t own = job->method + job->pin + (job->most != 0);
   const bool shares = job->most != 0 && !job->was_full && !stands(d, own) && has_many_counted(d);
   return shares ? job->counts + job->pin : own;
@@ -90,7 +90,7 @@ static uint64_t line_id_of(struct rn_dispatch *d, const struct rn_job *job) {
 static void on_timer(struct rn_timer *t) { line_run(RN_LIST_ENTRY(t, struct rn_line, timer)); }
 
 /* Finds or makes the line; NULL: all lines stand. */
-static struct rn_line *line_of(struct rn_dispatch *d, const struct rn_job *job) {
+static struct rn_line *line_of(struct rn_dispatch *d, const struct rn_dispatch_job *job) {
   const uint64_t id = line_id_of(d, job);
   struct rn_line *l = *line_link(d, id);
   if (l != NULL)
@@ -157,19 +157,19 @@ void rn_dispatch_changed(struct rn_dispatch *d) {
 
 /* ---- jobs ---- */
 
-bool line_is_ahead(struct rn_dispatch *d, struct rn_job *job, uint64_t key) {
+bool line_is_ahead(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key) {
   return key == job->refused_by || (job->is_pinned && stands(d, line_id_of(d, job)));
 }
 
-int rn_dispatch_choose(struct rn_dispatch *d, struct rn_job *job, struct rn_choice *c) {
-  *c = (struct rn_choice){ .count = RN_PLACES_NONE, .d = d, .job = job };
+int rn_dispatch_choose(struct rn_dispatch *d, struct rn_dispatch_job *job, struct rn_dispatch_choice *c) {
+  *c = (struct rn_dispatch_choice){ .count = RN_PLACES_NONE, .d = d, .job = job };
   if (!job->is_pinned && (job->refusals >= REFUSALS_MOST || stands(d, line_id_of(d, job))))
     return RN_ERR_AGAIN;
   const int err = d->p.ops->pick(d->p.ctx, job, c);
   return err == RN_ERR_NOENT && (job->refusals > 0 || job->has_waited) ? RN_ERR_AGAIN : err;
 }
 
-void rn_dispatch_refused(struct rn_dispatch *d, struct rn_job *job, uint64_t key, bool was_full) {
+void rn_dispatch_refused(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key, bool was_full) {
   d->stats.turned_back += was_full;
   job->refused_by = key;
   job->was_full = was_full;
@@ -179,7 +179,7 @@ void rn_dispatch_refused(struct rn_dispatch *d, struct rn_job *job, uint64_t key
     job->refusals++;
 }
 
-enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_job *job) {
+enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_dispatch_job *job) {
   const uint64_t now_ns = dispatch_now(d);
   struct rn_line *l = line_of(d, job);
   if (l != NULL && job->has_waited) { /* newer jobs must not have taken its room */
@@ -210,7 +210,7 @@ enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_job *job) {
   return RN_WAITS;
 }
 
-static void waits_no_more(struct rn_dispatch *d, struct rn_job *job) {
+static void waits_no_more(struct rn_dispatch *d, struct rn_dispatch_job *job) {
   if (rn_job_waits(job))
     rn_queue_leave(&job->w);
   rn_share_give(d->waiting, job->w.client, 1);
@@ -218,7 +218,7 @@ static void waits_no_more(struct rn_dispatch *d, struct rn_job *job) {
   job->started_ns = dispatch_now(d);
 }
 
-void rn_dispatch_end(struct rn_dispatch *d, struct rn_job *job, bool was_answered) {
+void rn_dispatch_end(struct rn_dispatch *d, struct rn_dispatch_job *job, bool was_answered) {
   struct rn_line *l = job->has_waited ? *line_link(d, job->line_id) : NULL;
   const uint64_t now_ns = dispatch_now(d);
   const bool waited = rn_job_waits(job);
@@ -245,7 +245,7 @@ void rn_dispatch_give(struct rn_dispatch *d, uint32_t count) {
 
 /* ---- running ---- */
 
-static void refuse(struct rn_dispatch *d, struct rn_job *job, enum rn_verdict why) {
+static void refuse(struct rn_dispatch *d, struct rn_dispatch_job *job, enum rn_verdict why) {
   waits_no_more(d, job);
   job->has_waited = false;
   d->stats.shed += why == RN_SHED;
@@ -253,7 +253,7 @@ static void refuse(struct rn_dispatch *d, struct rn_job *job, enum rn_verdict wh
 }
 
 /* Moves a job of l to the line in which it belongs now. It keeps its turn. False: it stays. */
-static bool change_line(struct rn_line *l, struct rn_job *job) {
+static bool change_line(struct rn_line *l, struct rn_dispatch_job *job) {
   struct rn_line *own = line_of(l->d, job);
   if (own == NULL || own == l)
     return false;
@@ -267,8 +267,8 @@ static bool change_line(struct rn_line *l, struct rn_job *job) {
 /* Starts, moves or refuses the line's first job. False: it has to wait. */
 static bool step(struct rn_line *l) {
   struct rn_dispatch *d = l->d;
-  struct rn_job *job = RN_LIST_ENTRY(rn_queue_next(&l->queue, NULL), struct rn_job, w);
-  struct rn_choice c = { .count = RN_PLACES_NONE, .d = d, .job = job, .line = l };
+  struct rn_dispatch_job *job = RN_LIST_ENTRY(rn_queue_next(&l->queue, NULL), struct rn_dispatch_job, w);
+  struct rn_dispatch_choice c = { .count = RN_PLACES_NONE, .d = d, .job = job, .line = l };
   const uint64_t now_ns = dispatch_now(d), pin = job->pin;
   if (l->is_of_route && stands(d, line_id_of(d, job)) && change_line(l, job))
     return true; /* its method has got a line meanwhile */

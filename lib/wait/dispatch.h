@@ -9,10 +9,10 @@
  * While a line stands, new jobs of its method join it, and it has a post at each worker. A post
  * keeps one claim in that worker's queue (admission.h). So the workers alone know their places, and
  * dispatchers need no agreement. A worker that knows no claims gets any number of jobs, or as many
- * as rn_job.most allows.
+ * as rn_dispatch_job.most allows.
  *
  * While rn_dispatch_is_idle, the owner may send a job without `most` to a worker by itself, and
- * fill in the rn_job only if the call comes back. */
+ * fill in the rn_dispatch_job only if the call comes back. */
 #pragma once
 #include "util/addr.h"
 #include "util/wheel.h"
@@ -23,8 +23,8 @@ struct rn_dispatch;
 struct rn_line;
 
 /* Zeroed at first. The owner sets its part of `w`, and the first group of fields. */
-struct rn_job {
-  struct rn_waiter w;
+struct rn_dispatch_job {
+  struct rn_queue_entry w;
   uint64_t method; /* a keyed hash of the route, and of the method's name and kind */
   uint32_t most;   /* jobs that one worker may have, over all lcores; 0: any number */
   uint32_t counts; /* with `most`: a worker's count in the places is this plus its slot */
@@ -50,17 +50,17 @@ struct rn_post {
   uint8_t state;
   bool has_places; /* the worker has turned a job back, so it knows claims for sure */
   bool has_failed, was_used;
-  bool lacked_count; /* a grant came while the worker had rn_job.most jobs */
+  bool lacked_count; /* a grant came while the worker had rn_dispatch_job.most jobs */
 };
 
 /* The choice of a worker for one job. */
-struct rn_choice {
+struct rn_dispatch_choice {
   /* The result. */
   struct rn_post *post; /* send the job on the connection of its claim; NULL: on any */
   uint32_t count;       /* for rn_dispatch_give, when the worker has the job no more */
 
   struct rn_dispatch *d;
-  struct rn_job *job;
+  struct rn_dispatch_job *job;
   struct rn_line *line;
   bool claims;
 };
@@ -70,14 +70,14 @@ struct rn_dispatch_ops {
    * rn_dispatch_may, and the chosen one of those allowed to rn_dispatch_take. rn_bal_pick does so
    * with a filter. RN_OK; RN_ERR_AGAIN: either said no; RN_ERR_NOENT: there is no worker now. After
    * any other error a job that waits is refused. */
-  int (*pick)(void *ctx, struct rn_job *job, struct rn_choice *c);
+  int (*pick)(void *ctx, struct rn_dispatch_job *job, struct rn_dispatch_choice *c);
   /* A job has left its line, for the worker just picked, or for the reason RN_SHED or RN_UNSERVED.
    * These two may call every function but rn_dispatch_granted. */
-  void (*start)(void *ctx, struct rn_job *job, const struct rn_choice *c);
-  void (*refuse)(void *ctx, struct rn_job *job, enum rn_verdict why);
+  void (*start)(void *ctx, struct rn_dispatch_job *job, const struct rn_dispatch_choice *c);
+  void (*refuse)(void *ctx, struct rn_dispatch_job *job, enum rn_verdict why);
   /* Opens a claim for the job's method, and sets post->claim. RN_OK; RN_ERR_AGAIN: a connection is
    * being made; RN_ERR_PROTO: the worker knows no claims; else it cannot be reached. */
-  int (*claim)(void *ctx, struct rn_post *post, struct rn_job *job, const struct rn_addr *worker,
+  int (*claim)(void *ctx, struct rn_post *post, struct rn_dispatch_job *job, const struct rn_addr *worker,
                uint64_t age_ns);
   /* Forgets post->claim. If a job was sent for it, the worker ends the claim. If not, cancel it. */
   void (*release)(void *ctx, struct rn_post *post, bool was_used);
@@ -121,20 +121,20 @@ struct rn_dispatch *rn_dispatch_init(void *mem, const struct rn_dispatch_params 
 static inline bool rn_dispatch_is_idle(const struct rn_dispatch *d) {
   return d->stats.waiting == 0;
 }
-static inline bool rn_job_waits(const struct rn_job *job) { return job->w.queue != NULL; }
+static inline bool rn_job_waits(const struct rn_dispatch_job *job) { return job->w.queue != NULL; }
 
 /* ---- jobs ---- */
 
 /* Picks a worker for a job that does not wait, unless others come first. Returns as ops.pick.
  * After RN_ERR_AGAIN the job may call rn_dispatch_wait. */
-int rn_dispatch_choose(struct rn_dispatch *d, struct rn_job *job, struct rn_choice *c);
+int rn_dispatch_choose(struct rn_dispatch *d, struct rn_dispatch_job *job, struct rn_dispatch_choice *c);
 /* RN_WAITS, RN_SHED or RN_QUEUE_FULL. No function of ops is called before it returns. */
-enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_job *job);
+enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_dispatch_job *job);
 /* The worker with this key has not run the job: it was full, or else it cannot serve the method
  * now. Go on with rn_dispatch_choose. */
-void rn_dispatch_refused(struct rn_dispatch *d, struct rn_job *job, uint64_t key, bool was_full);
+void rn_dispatch_refused(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key, bool was_full);
 /* The job is over, whether it waits or not. */
-void rn_dispatch_end(struct rn_dispatch *d, struct rn_job *job, bool was_answered);
+void rn_dispatch_end(struct rn_dispatch *d, struct rn_dispatch_job *job, bool was_answered);
 /* count: of a choice, not RN_PLACES_NONE. */
 void rn_dispatch_give(struct rn_dispatch *d, uint32_t count);
 /* Whether a job of any lcore waits for this count. */
@@ -144,7 +144,7 @@ static inline bool rn_dispatch_is_wanted(const struct rn_dispatch *d, uint32_t c
 
 /* ---- workers ---- */
 
-/* For ops.pick; choice is its rn_choice. */
+/* For ops.pick; choice is its rn_dispatch_choice. */
 bool rn_dispatch_may(void *choice, uint64_t key, uint32_t slot, const struct rn_addr *addr);
 bool rn_dispatch_take(void *choice, uint64_t key, uint32_t slot);
 

@@ -76,7 +76,7 @@ void posts_drop(struct rn_line *l, uint64_t before_ns) {
   }
 }
 
-void posts_refused(struct rn_line *l, const struct rn_job *job) {
+void posts_refused(struct rn_line *l, const struct rn_dispatch_job *job) {
   struct rn_post *post = post_of(l, job->refused_by);
   if (post == NULL || has_claim(post->state))
     return;
@@ -88,7 +88,7 @@ void posts_refused(struct rn_line *l, const struct rn_job *job) {
 
 /* ---- claims ---- */
 
-static void claim(struct rn_post *post, struct rn_job *job, const struct rn_addr *addr) {
+static void claim(struct rn_post *post, struct rn_dispatch_job *job, const struct rn_addr *addr) {
   struct rn_line *l = post->line;
   struct rn_dispatch *d = l->d;
   const uint64_t now_ns = dispatch_now(d), doublings = (now_ns - l->stands_ns) / CLAIMS_DOUBLE_NS;
@@ -134,17 +134,17 @@ void posts_settle(struct rn_line *l) {
 
 /* ---- the filter ---- */
 
-static bool is_below_most(const struct rn_choice *c, uint32_t slot) {
-  const struct rn_job *job = c->job;
+static bool is_below_most(const struct rn_dispatch_choice *c, uint32_t slot) {
+  const struct rn_dispatch_job *job = c->job;
   return job->most == 0 || rn_places_free(&c->d->places, job->counts + slot, job->most,
                                           c->line != NULL ? job->w.turn_ns : job->w.since_ns) > 0;
 }
 
 /* The job could not start. Sees to it that its line learns when this worker has a place. */
-static void await_place(const struct rn_choice *c, struct rn_post *post, uint32_t slot,
+static void await_place(const struct rn_dispatch_choice *c, struct rn_post *post, uint32_t slot,
                         const struct rn_addr *addr) {
   const uint64_t now_ns = dispatch_now(c->d);
-  struct rn_job *job = c->job;
+  struct rn_dispatch_job *job = c->job;
   post->seen_ns = now_ns;
   if (post->state == POST_RESTING && now_ns >= post->at_ns)
     post_set_state(post, first_state(c->line));
@@ -162,7 +162,7 @@ static void await_place(const struct rn_choice *c, struct rn_post *post, uint32_
 }
 
 bool rn_dispatch_may(void *choice, uint64_t key, uint32_t slot, const struct rn_addr *addr) {
-  const struct rn_choice *c = choice;
+  const struct rn_dispatch_choice *c = choice;
   if (c->job->is_pinned && c->job->pin != key) {
     c->job->pin = key;
     if (c->line != NULL) /* only that worker's own line knows whether it rests */
@@ -181,7 +181,7 @@ bool rn_dispatch_may(void *choice, uint64_t key, uint32_t slot, const struct rn_
 }
 
 bool rn_dispatch_take(void *choice, uint64_t key, uint32_t slot) {
-  struct rn_choice *c = choice;
+  struct rn_dispatch_choice *c = choice;
   struct rn_post *post = c->line != NULL ? *post_link(c->line, key) : NULL;
   if (c->job->most != 0) {
     if (!rn_places_take(&c->d->places, c->job->counts + slot, c->job->most))

@@ -23,7 +23,7 @@ struct rn_line {
   uint32_t claims;
   bool is_counted;
   bool has_places;  /* a worker has turned one of its jobs back, so claims are worth making */
-  bool is_of_route; /* its jobs wait only for rn_job.most, and may have any method */
+  bool is_of_route; /* its jobs wait only for rn_dispatch_job.most, and may have any method */
 };
 
 static inline uint64_t dispatch_now(const struct rn_dispatch *d) {
@@ -36,11 +36,11 @@ void line_wake(struct rn_line *l, uint64_t after_ns);
 /* Starts the line's jobs as far as workers allow, and makes claims for the others. */
 void line_run(struct rn_line *l);
 /* Whether a job that does not wait has to leave this worker to others. */
-bool line_is_ahead(struct rn_dispatch *d, struct rn_job *job, uint64_t key);
+bool line_is_ahead(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key);
 
 /* dispatch_posts.c */
 /* The job has joined l after a refusal. */
-void posts_refused(struct rn_line *l, const struct rn_job *job);
+void posts_refused(struct rn_line *l, const struct rn_dispatch_job *job);
 /* Ends the grants of l: each lasts for one run. */
 void posts_settle(struct rn_line *l);
 /* Frees the posts that were not seen since before_ns. */

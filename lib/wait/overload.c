@@ -9,7 +9,7 @@
 static uint64_t larger(uint64_t a, uint64_t b) { return a > b ? a : b; }
 static uint64_t smaller(uint64_t a, uint64_t b) { return a < b ? a : b; }
 
-uint64_t rn_overload_budget_ns(const struct rn_overload *o, const struct rn_waiter *w) {
+uint64_t rn_overload_budget_ns(const struct rn_overload *o, const struct rn_queue_entry *w) {
   const uint64_t own_ns =
       w->deadline_ns == 0 ? UINT64_MAX : larger(w->deadline_ns, w->since_ns) - w->since_ns;
   const bool is_known = w->is_silent && o->gave_up >= GAVE_UP_SURE &&
@@ -40,7 +40,7 @@ static void learn_patience(struct rn_overload *o, uint64_t age_ns, uint64_t plac
   o->gave_up_ns = now_ns;
 }
 
-bool rn_overload_given_up(struct rn_overload *o, const struct rn_waiter *w, uint64_t placed_ns,
+bool rn_overload_given_up(struct rn_overload *o, const struct rn_queue_entry *w, uint64_t placed_ns,
                           uint64_t now_ns) {
   const uint64_t age_ns = now_ns - w->since_ns, ran_ns = now_ns - placed_ns;
   if (w->is_silent)
@@ -58,7 +58,7 @@ bool rn_overload_given_up(struct rn_overload *o, const struct rn_waiter *w, uint
   return true;
 }
 
-void rn_overload_served(struct rn_overload *o, const struct rn_queue *q, const struct rn_waiter *w,
+void rn_overload_served(struct rn_overload *o, const struct rn_queue *q, const struct rn_queue_entry *w,
                         uint64_t now_ns) {
   if (o->served_ns >= w->since_ns)
     o->gap_ns = (31 * o->gap_ns + now_ns - o->served_ns) / 32;
@@ -71,7 +71,7 @@ static bool are_alike(const struct rn_overload *o) { return o->job_spread_ns < o
 /* How long w may wait; UINT64_MAX: until its deadline. The rest of its time is for a job on the
  * long side, and for the way back. If jobs differ much, w may be a short one, and gets at least
  * a quarter of its time. */
-static uint64_t allowed_ns(const struct rn_overload *o, const struct rn_waiter *w,
+static uint64_t allowed_ns(const struct rn_overload *o, const struct rn_queue_entry *w,
                            uint64_t now_ns) {
   if (now_ns >= o->until_ns)
     return UINT64_MAX;
@@ -85,7 +85,7 @@ static uint64_t allowed_ns(const struct rn_overload *o, const struct rn_waiter *
 }
 
 bool rn_overload_refuses_new(struct rn_overload *o, const struct rn_queue *q,
-                             const struct rn_waiter *w, uint64_t now_ns) {
+                             const struct rn_queue_entry *w, uint64_t now_ns) {
   const uint64_t most_ns = allowed_ns(o, w, now_ns);
   /* A pause of the service spoils the forecast, so real waits have to confirm it. */
   if (most_ns == UINT64_MAX || q->count < 2 || o->waited_ns < most_ns / 2 || o->gap_ns == 0 ||
@@ -95,7 +95,7 @@ bool rn_overload_refuses_new(struct rn_overload *o, const struct rn_queue *q,
   return true;
 }
 
-bool rn_overload_refuses_old(struct rn_overload *o, const struct rn_waiter *w, uint64_t now_ns) {
+bool rn_overload_refuses_old(struct rn_overload *o, const struct rn_queue_entry *w, uint64_t now_ns) {
   const uint64_t age_ns = now_ns - w->since_ns;
   if (w->is_silent && age_ns > o->patience_ns + o->patience_ns / 4) /* it has more patience */
     o->gave_up = 0;

@@ -25,7 +25,7 @@ struct rn_overload {
 };
 
 /* The whole time that a call has; UINT64_MAX: no limit is known. */
-uint64_t rn_overload_budget_ns(const struct rn_overload *o, const struct rn_waiter *w);
+uint64_t rn_overload_budget_ns(const struct rn_overload *o, const struct rn_queue_entry *w);
 
 /* A call was answered took_ns after it got its place. */
 static inline void rn_overload_answered(struct rn_overload *o, uint64_t took_ns) {
@@ -39,16 +39,16 @@ static inline void rn_overload_answered(struct rn_overload *o, uint64_t took_ns)
 
 /* A call has ended without an answer. placed_ns: when it got its place; now_ns if it never did.
  * True: it has missed its deadline. */
-bool rn_overload_given_up(struct rn_overload *o, const struct rn_waiter *w, uint64_t placed_ns,
+bool rn_overload_given_up(struct rn_overload *o, const struct rn_queue_entry *w, uint64_t placed_ns,
                           uint64_t now_ns);
 
 /* w has left q for a place. */
-void rn_overload_served(struct rn_overload *o, const struct rn_queue *q, const struct rn_waiter *w,
+void rn_overload_served(struct rn_overload *o, const struct rn_queue *q, const struct rn_queue_entry *w,
                         uint64_t now_ns);
 
 /* Whether to refuse w, which is about to join q. */
 bool rn_overload_refuses_new(struct rn_overload *o, const struct rn_queue *q,
-                             const struct rn_waiter *w, uint64_t now_ns);
+                             const struct rn_queue_entry *w, uint64_t now_ns);
 
 /* Whether to refuse w, whose turn has come. */
-bool rn_overload_refuses_old(struct rn_overload *o, const struct rn_waiter *w, uint64_t now_ns);
+bool rn_overload_refuses_old(struct rn_overload *o, const struct rn_queue_entry *w, uint64_t now_ns);

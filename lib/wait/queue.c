@@ -7,12 +7,12 @@
 /* A call that comes back is sorted in among this many of its client's first calls. */
 #define SORTED_MOST 64u
 
-static struct rn_waiter *of_turn(const struct rn_list *n) {
-  return RN_LIST_ENTRY(n, struct rn_waiter, turn);
+static struct rn_queue_entry *of_turn(const struct rn_list *n) {
+  return RN_LIST_ENTRY(n, struct rn_queue_entry, turn);
 }
 
-static struct rn_waiter *of_same(const struct rn_list *n) {
-  return RN_LIST_ENTRY(n, struct rn_waiter, same);
+static struct rn_queue_entry *of_same(const struct rn_list *n) {
+  return RN_LIST_ENTRY(n, struct rn_queue_entry, same);
 }
 
 void rn_queue_init(struct rn_queue *q, struct rn_queue_index *index) {
@@ -21,16 +21,16 @@ void rn_queue_init(struct rn_queue *q, struct rn_queue_index *index) {
 }
 
 /* The link that points to the client's first waiter, or the NULL at the end of its chain. */
-static struct rn_waiter **link_of(const struct rn_queue *q, uint32_t client) {
+static struct rn_queue_entry **link_of(const struct rn_queue *q, uint32_t client) {
   const uint32_t salt = (uint32_t)((uintptr_t)q * UINT64_C(0x9e3779b97f4a7c15) >> 32);
-  struct rn_waiter **link = &q->index->chains[(salt + client) % RN_QUEUE_CHAINS];
+  struct rn_queue_entry **link = &q->index->chains[(salt + client) % RN_QUEUE_CHAINS];
   while (*link != NULL && ((*link)->queue != q || (*link)->client != client))
     link = &(*link)->chain;
   return link;
 }
 
 /* Searches from both ends: new turns belong at the back, and old ones near the front. */
-static void sort_in(struct rn_queue *q, struct rn_waiter *w, uint64_t turn_ns) {
+static void sort_in(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns) {
   struct rn_list *front = q->turns.next, *back = q->turns.prev;
   w->turn_ns = turn_ns;
   for (; back != &q->turns && of_turn(back)->turn_ns > turn_ns; back = back->prev) {
@@ -44,8 +44,8 @@ static void sort_in(struct rn_queue *q, struct rn_waiter *w, uint64_t turn_ns) {
 }
 
 /* w becomes its client's first waiter, with the turn of the present one. */
-static void succeed(struct rn_waiter **link, struct rn_waiter *w) {
-  struct rn_waiter *first = *link;
+static void succeed(struct rn_queue_entry **link, struct rn_queue_entry *w) {
+  struct rn_queue_entry *first = *link;
   w->chain = first->chain;
   w->count = first->count;
   w->turn_ns = first->turn_ns;
@@ -54,8 +54,8 @@ static void succeed(struct rn_waiter **link, struct rn_waiter *w) {
   *link = w;
 }
 
-void rn_queue_join(struct rn_queue *q, struct rn_waiter *w, uint64_t turn_ns) {
-  struct rn_waiter **link = link_of(q, w->client), *first = *link, *before = first;
+void rn_queue_join(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns) {
+  struct rn_queue_entry **link = link_of(q, w->client), *first = *link, *before = first;
   w->queue = q;
   w->turn_ns = turn_ns;
   q->count++;
@@ -84,9 +84,9 @@ void rn_queue_join(struct rn_queue *q, struct rn_waiter *w, uint64_t turn_ns) {
   }
 }
 
-void rn_queue_leave(struct rn_waiter *w) {
+void rn_queue_leave(struct rn_queue_entry *w) {
   struct rn_queue *q = w->queue;
-  struct rn_waiter **link = link_of(q, w->client);
+  struct rn_queue_entry **link = link_of(q, w->client);
   RN_ASSERT(*link != NULL);
   if (--(*link)->count == 0) {
     *link = w->chain;
@@ -100,10 +100,10 @@ void rn_queue_leave(struct rn_waiter *w) {
   q->count--;
 }
 
-void rn_queue_serve(struct rn_waiter *w, uint64_t now_ns) {
+void rn_queue_serve(struct rn_queue_entry *w, uint64_t now_ns) {
   struct rn_queue *q = w->queue;
   rn_queue_leave(w);
-  struct rn_waiter *next = *link_of(q, w->client);
+  struct rn_queue_entry *next = *link_of(q, w->client);
   if (next == NULL)
     return;
   rn_list_remove(&next->turn);
@@ -111,7 +111,7 @@ void rn_queue_serve(struct rn_waiter *w, uint64_t now_ns) {
 }
 
 uint32_t rn_queue_ahead(const struct rn_queue *q, uint32_t client) {
-  const struct rn_waiter *first = *link_of(q, client);
+  const struct rn_queue_entry *first = *link_of(q, client);
   const uint64_t ahead = (uint64_t)q->clients * (first != NULL ? first->count + 1 : 1);
   return ahead < q->count ? (uint32_t)ahead : q->count;
 }
@@ -119,7 +119,7 @@ uint32_t rn_queue_ahead(const struct rn_queue *q, uint32_t client) {
 int rn_queue_check(const struct rn_queue *q) {
   uint32_t count = 0, clients = 0;
   uint64_t turn_ns = 0;
-  for (const struct rn_waiter *w = NULL; (w = rn_queue_next(q, w)) != NULL; clients++) {
+  for (const struct rn_queue_entry *w = NULL; (w = rn_queue_next(q, w)) != NULL; clients++) {
     uint32_t own = 1;
     for (const struct rn_list *n = w->same.next; n != &w->same; n = n->next, own++)
       RN_REQUIRE(of_same(n)->queue == q && of_same(n)->client == w->client);

@@ -24,7 +24,7 @@ enum rn_verdict {
   RN_UNSERVED, /* no worker serves its method any more */
 };
 
-struct rn_waiter {
+struct rn_queue_entry {
   /* Set by the owner. */
   uint64_t since_ns;    /* when the call came */
   uint64_t deadline_ns; /* when it will be ended; 0: never */
@@ -35,13 +35,13 @@ struct rn_waiter {
   uint64_t turn_ns;
   struct rn_list turn;     /* the client's first: in queue->turns */
   struct rn_list same;     /* a ring of the client's waiters */
-  struct rn_waiter *chain; /* the client's first: in the index */
+  struct rn_queue_entry *chain; /* the client's first: in the index */
   uint32_t count;          /* the client's first: waiters in the ring */
 };
 
 /* Finds a client's first waiter. Any number of queues may share one. All zeros: empty. */
 struct rn_queue_index {
-  struct rn_waiter *chains[RN_QUEUE_CHAINS];
+  struct rn_queue_entry *chains[RN_QUEUE_CHAINS];
 };
 
 struct rn_queue {
@@ -59,19 +59,19 @@ struct rn_wait_stats {
 void rn_queue_init(struct rn_queue *q, struct rn_queue_index *index);
 
 /* w waits from now on. turn_ns may lie in the past: a call that comes back keeps its turn. */
-void rn_queue_join(struct rn_queue *q, struct rn_waiter *w, uint64_t turn_ns);
+void rn_queue_join(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns);
 
 /* w gives up or is refused. Its client keeps its turn. */
-void rn_queue_leave(struct rn_waiter *w);
+void rn_queue_leave(struct rn_queue_entry *w);
 
 /* w is served. Its client's next turn is at now_ns. */
-void rn_queue_serve(struct rn_waiter *w, uint64_t now_ns);
+void rn_queue_serve(struct rn_queue_entry *w, uint64_t now_ns);
 
 /* The first waiter of the client whose turn follows that of w. w NULL: of the first client. NULL:
  * there is none. */
-static inline struct rn_waiter *rn_queue_next(const struct rn_queue *q, const struct rn_waiter *w) {
+static inline struct rn_queue_entry *rn_queue_next(const struct rn_queue *q, const struct rn_queue_entry *w) {
   const struct rn_list *n = w != NULL ? w->turn.next : q->turns.next;
-  return n != &q->turns ? RN_LIST_ENTRY(n, struct rn_waiter, turn) : NULL;
+  return n != &q->turns ? RN_LIST_ENTRY(n, struct rn_queue_entry, turn) : NULL;
 }
 
 /* At most this many of the present waiters are served before a new one of this client. */

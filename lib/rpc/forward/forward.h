@@ -48,7 +48,7 @@ struct rn_forward_route {
   /* The route's configuration; stays in place as long as the route. The forwarder uses:
    *   idempotent       a call may be made again although a worker may have started on it. The value
    *                    at the start of the call counts
-   *   max_per_worker   rn_job.most
+   *   max_per_worker   rn_dispatch_job.most
    *   timeout_ns       the longest time in which nothing moves: forward_time.c says what counts
    *   try_timeout_ns   idempotent: another worker is tried if no byte of an answer has come this
    *                    long after the last byte of the request */
@@ -66,7 +66,7 @@ struct rn_forward_route {
   bool has_many;   /* the route's pattern fits more than one method */
   bool wants_load; /* workers are asked for load reports */
   bool is_pinned;  /* its strategy has one worker for each call */
-  uint32_t counts; /* rn_job.counts: differs between routes */
+  uint32_t counts; /* rn_dispatch_job.counts: differs between routes */
   void *user;      /* the owner's */
   uint32_t calls;  /* being forwarded; written by the forwarder; 0 at first */
 };
@@ -87,7 +87,7 @@ struct rn_forward_question {
   const uint32_t *tried; /* workers that must not be chosen again */
   uint32_t tried_count;
   bool is_first;            /* no worker was chosen for the call before */
-  struct rn_choice *choice; /* as in rn_dispatch_ops.pick; NULL: any worker will do */
+  struct rn_dispatch_choice *choice; /* as in rn_dispatch_ops.pick; NULL: any worker will do */
   uint8_t watched;          /* the number that rn_forward_ops.watch gave the call, or 0 */
 };
 

@@ -60,7 +60,7 @@ struct fwd_try {
   uint64_t latency_ns;
   uint64_t sent;   /* offset of the next byte to write to it */
   uint32_t worker; /* the owner's number for it */
-  uint32_t count;  /* rn_choice.count */
+  uint32_t count;  /* rn_dispatch_choice.count */
   struct rn_addr addr;
   uint16_t context_bytes; /* that its stream has before the request */
   uint8_t state;          /* enum try_state; written by try_set_state only */
@@ -167,7 +167,7 @@ struct fwd_call {
   char text[RN_FORWARD_TEXT_BYTES];  /* the beginning of the answer's error */
   char name[RN_METERING_NAME_BYTES]; /* of its method, until that has a meter */
   struct rn_waited wait;
-  struct rn_job job;
+  struct rn_dispatch_job job;
   struct rn_gauge gauge; /* valid with `job` */
   struct fwd_window up, down;
 };
@@ -302,9 +302,9 @@ int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *fir
 struct rn_forward_question try_question(struct fwd_call *k, const struct fwd_first *first,
                                         uint8_t head[HEAD_BYTES]);
 /* Asks ops->pick, and returns as it does. */
-int try_pick(struct fwd_call *k, const struct fwd_first *first, struct rn_choice *c);
+int try_pick(struct fwd_call *k, const struct fwd_first *first, struct rn_dispatch_choice *c);
 /* Gives a call that has waited to the worker just picked. The call may be gone then. */
-void try_start(struct fwd_call *k, const struct rn_choice *c);
+void try_start(struct fwd_call *k, const struct rn_dispatch_choice *c);
 /* The workers that have not run the call may be chosen again. */
 void try_forgive(struct fwd_call *k);
 /* Ends a try that failed, and tries another worker or ends the call with `why`. The call may be

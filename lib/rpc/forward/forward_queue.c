@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-static struct fwd_call *call_of(const struct rn_job *job) {
+static struct fwd_call *call_of(const struct rn_dispatch_job *job) {
   return RN_LIST_ENTRY(job, struct fwd_call, job);
 }
 
@@ -27,7 +27,7 @@ void queue_make_job(struct fwd_call *k, const struct fwd_first *first) {
   const bool has_end = end_ns != UINT64_MAX && (unary || has_deadline);
   k->is_job = true;
   k->gauge = (struct rn_gauge){ 0 };
-  k->job = (struct rn_job){ .w = { .since_ns = k->begun_ns,
+  k->job = (struct rn_dispatch_job){ .w = { .since_ns = k->begun_ns,
                                    .deadline_ns = has_end ? end_ns : 0,
                                    .client = k->holder,
                                    .is_silent = unary && !has_deadline },
@@ -50,7 +50,7 @@ void queue_wait(struct fwd_call *k) {
 }
 
 /* A call that workers have failed does not wait for a new one. */
-static int on_pick(void *ctx, struct rn_job *job, struct rn_choice *c) {
+static int on_pick(void *ctx, struct rn_dispatch_job *job, struct rn_dispatch_choice *c) {
   struct rn_forward *f = ctx;
   struct fwd_call *k = call_of(job);
   const int err = try_pick(k, f->first, c);
@@ -58,7 +58,7 @@ static int on_pick(void *ctx, struct rn_job *job, struct rn_choice *c) {
                                                                                 : err;
 }
 
-static void on_start(void *ctx, struct rn_job *job, const struct rn_choice *c) {
+static void on_start(void *ctx, struct rn_dispatch_job *job, const struct rn_dispatch_choice *c) {
   const struct rn_forward *f = ctx;
   struct fwd_call *k = call_of(job);
   if (f->ops->waited != NULL)
@@ -74,7 +74,7 @@ void queue_starved(struct fwd_call *k) {
     f->ops->starved(f->ctx, f->picked, k->begun_ns);
 }
 
-static void on_refuse(void *ctx, struct rn_job *job, enum rn_verdict why) {
+static void on_refuse(void *ctx, struct rn_dispatch_job *job, enum rn_verdict why) {
   (void)ctx;
   queue_starved(call_of(job));
   end_failed(call_of(job), why == RN_SHED ? WHY_SHED : WHY_UNSERVED);
@@ -218,7 +218,7 @@ static int write_claim(struct rn_quic_stream *s, struct fwd_call *k, uint64_t ag
   return rn_quic_stream_writev(s, parts, sizeof(parts) / sizeof(parts[0]), true);
 }
 
-static int on_claim(void *ctx, struct rn_post *post, struct rn_job *job,
+static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *job,
                     const struct rn_addr *worker, uint64_t age_ns) {
   static const struct rn_quic_stream_events events = { .data = claim_data,
                                                        .reset = claim_reset,

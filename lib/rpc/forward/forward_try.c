@@ -114,7 +114,7 @@ struct rn_forward_question try_question(struct fwd_call *k, const struct fwd_fir
                                        .watched = k->watched };
 }
 
-int try_pick(struct fwd_call *k, const struct fwd_first *first, struct rn_choice *c) {
+int try_pick(struct fwd_call *k, const struct fwd_first *first, struct rn_dispatch_choice *c) {
   struct rn_forward *f = k->f;
   uint8_t head[HEAD_BYTES];
   struct rn_forward_question q = try_question(k, first, head);
@@ -122,10 +122,10 @@ int try_pick(struct fwd_call *k, const struct fwd_first *first, struct rn_choice
   return f->ops->pick(f->ctx, &q, &f->picked, &f->picked_addr);
 }
 
-/* *count: as in struct rn_choice. */
+/* *count: as in struct rn_dispatch_choice. */
 static __attribute__((noinline)) int pick_as_job(struct fwd_call *k, const struct fwd_first *first,
                                                  uint32_t *count) {
-  struct rn_choice c;
+  struct rn_dispatch_choice c;
   queue_make_job(k, first);
   k->f->first = first;
   const int err = rn_dispatch_choose(k->f->dispatch, &k->job, &c);
@@ -192,7 +192,7 @@ int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *fir
   return err;
 }
 
-void try_start(struct fwd_call *k, const struct rn_choice *c) {
+void try_start(struct fwd_call *k, const struct rn_dispatch_choice *c) {
   struct fwd_try *t = &k->tries[0];
   take_picked(k, t, c->count);
   /* The place is reserved for the connection of the claim. */

@@ -19,7 +19,7 @@ struct rn_lines {
 };
 
 struct rn_lined {
-  struct rn_job job;
+  struct rn_dispatch_job job;
   struct rn_lined_job is;
   struct rn_lines *lines;
 };
@@ -34,7 +34,7 @@ struct claim {
   void *worker;
 };
 
-static struct rn_lined *lined_of(struct rn_job *job) {
+static struct rn_lined *lined_of(struct rn_dispatch_job *job) {
   return RN_LIST_ENTRY(job, struct rn_lined, job);
 }
 
@@ -81,7 +81,7 @@ static int open_claim(const struct claim *from, const struct rn_lined_job *job, 
   return RN_OK;
 }
 
-static int on_claim(void *ctx, struct rn_post *post, struct rn_job *job, const struct rn_addr *addr,
+static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *job, const struct rn_addr *addr,
                     uint64_t age_ns) {
   struct rn_lines *l = ctx;
   struct claim k = { .lines = l, .post = post };
@@ -108,13 +108,13 @@ static void on_release(void *ctx, struct rn_post *post, bool was_used) {
 
 /* ---- jobs ---- */
 
-static int on_pick(void *ctx, struct rn_job *job, struct rn_choice *c) {
+static int on_pick(void *ctx, struct rn_dispatch_job *job, struct rn_dispatch_choice *c) {
   const struct rn_lines *l = ctx;
   return l->ops->pick(l->ctx, lined_of(job)->is.job,
                       &(struct rn_bal_filter){ rn_dispatch_may, rn_dispatch_take, c });
 }
 
-static void on_start(void *ctx, struct rn_job *job, const struct rn_choice *c) {
+static void on_start(void *ctx, struct rn_dispatch_job *job, const struct rn_dispatch_choice *c) {
   struct rn_lines *l = ctx;
   const struct claim *k = c->post != NULL ? c->post->claim : NULL;
   l->streams -= lined_of(job)->is.streaming;
@@ -126,7 +126,7 @@ static void starve(const struct rn_lined *j) {
     j->lines->ops->starved(j->lines->ctx, j->is.job);
 }
 
-static void on_refuse(void *ctx, struct rn_job *job, enum rn_verdict why) {
+static void on_refuse(void *ctx, struct rn_dispatch_job *job, enum rn_verdict why) {
   static const enum rn_lines_refusal refusals[] = {
     [RN_SHED] = RN_LINES_SHED, [RN_QUEUE_FULL] = RN_LINES_FULL, [RN_UNSERVED] = RN_LINES_UNSERVED
   };
@@ -153,7 +153,7 @@ struct rn_lined *rn_lined_new(struct rn_lines *l, const struct rn_lined_job *job
 
 bool rn_lined_place(struct rn_lined *j) {
   struct rn_lines *l = j->lines;
-  struct rn_choice c;
+  struct rn_dispatch_choice c;
   const int err = rn_dispatch_choose(l->dispatch, &j->job, &c);
   if (err == RN_OK)
     l->ops->start(l->ctx, j->is.job, NULL);

@@ -18,7 +18,7 @@ static void *sets[2];
 
 /* ---- jobs ---- */
 
-static int on_pick(void *ctx, struct rn_job *job, struct rn_choice *choice) {
+static int on_pick(void *ctx, struct rn_dispatch_job *job, struct rn_dispatch_choice *choice) {
   const struct dispatcher *d = ctx;
   struct call *c = OWNER(job, call, job);
   const struct rn_bal_filter filter = { rn_dispatch_may, rn_dispatch_take, choice };
@@ -28,7 +28,7 @@ static int on_pick(void *ctx, struct rn_job *job, struct rn_choice *choice) {
   return rn_bal_pick(d->bal, &ask, &c->ticket);
 }
 
-static void on_start(void *ctx, struct rn_job *job, const struct rn_choice *choice) {
+static void on_start(void *ctx, struct rn_dispatch_job *job, const struct rn_dispatch_choice *choice) {
   const struct dispatcher *d = ctx;
   struct call *c = OWNER(job, call, job);
   const uint32_t has = ++sent[d->director][c->ticket.slot];
@@ -38,14 +38,14 @@ static void on_start(void *ctx, struct rn_job *job, const struct rn_choice *choi
   c->stream->call = c;
 }
 
-static void on_refuse(void *ctx, struct rn_job *job, enum rn_verdict why) {
+static void on_refuse(void *ctx, struct rn_dispatch_job *job, enum rn_verdict why) {
   (void)ctx;
   call_end(OWNER(job, call, job), why == RN_SHED ? ANSWER_REFUSED : ANSWER_UNSERVED);
 }
 
 static void place(struct call *c, bool is_new) {
   struct dispatcher *d = c->at;
-  struct rn_choice choice = { .count = RN_PLACES_NONE };
+  struct rn_dispatch_choice choice = { .count = RN_PLACES_NONE };
   int err = RN_ERR_AGAIN;
   if (is_new && c->job.most == 0 && rn_dispatch_is_idle(d->dispatch))
     err = on_pick(d, &c->job, NULL);
@@ -63,7 +63,7 @@ void director_call(struct call *c) {
   const struct plan *p = &world.plan;
   const bool is_silent = p->is_silent || p->deadline_ns == 0;
   c->at = &dispatchers[c->client % count];
-  c->job = (struct rn_job){
+  c->job = (struct rn_dispatch_job){
     .w = { .since_ns = now(),
            .deadline_ns = is_silent ? 0 : now() + p->deadline_ns,
            .client = c->client,
@@ -111,7 +111,7 @@ void director_answer(struct stream *s) {
 
 /* ---- claims ---- */
 
-static int on_claim(void *ctx, struct rn_post *post, struct rn_job *job,
+static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *job,
                     const struct rn_addr *worker, uint64_t age_ns) {
   const struct dispatcher *d = ctx;
   if (!worker_knows_claims(worker->port))

@@ -27,7 +27,7 @@ struct call {
   struct stream *stream;
   /* At a director. */
   struct dispatcher *at;
-  struct rn_job job;
+  struct rn_dispatch_job job;
   struct rn_bal_ticket ticket;
   uint32_t count;
   uint32_t unserved; /* after two such answers it waits */

@@ -9,13 +9,13 @@
 
 static struct rn_queue_index chains;
 static struct rn_queue q;
-static struct rn_waiter waiters[WAITERS];
+static struct rn_queue_entry waiters[WAITERS];
 
 /* Waiter i comes at the time i, from the client with the i-th letter. */
 static void come(const char *clients) {
   rn_queue_init(&q, &chains);
   for (uint32_t i = 0; clients[i] != '\0'; i++) {
-    waiters[i] = (struct rn_waiter){ .since_ns = i, .client = (uint8_t)clients[i] };
+    waiters[i] = (struct rn_queue_entry){ .since_ns = i, .client = (uint8_t)clients[i] };
     rn_queue_join(&q, &waiters[i], i);
   }
 }
@@ -58,7 +58,7 @@ TEST(two_queues_share_an_index) {
   rn_queue_init(&both[0], &chains);
   rn_queue_init(&both[1], &chains);
   for (uint64_t now_ns = 100; now_ns < 20000; now_ns++) {
-    struct rn_waiter *w = &waiters[rn_rng_below(&rng, WAITERS)];
+    struct rn_queue_entry *w = &waiters[rn_rng_below(&rng, WAITERS)];
     waiting = w->queue == NULL ? waiting + 1 : waiting - 1;
     if (w->queue == NULL) {
       w->since_ns = now_ns - rn_rng_below(&rng, 100);
