@@ -13,7 +13,7 @@
 #define TRACE_BYTES 25u
 #define KEY_MAX     255u
 /* The most that a block needs besides the values of its variable members. */
-#define FIXED_BYTES 80u
+#define FIXED_BYTES 96u
 
 static_assert(sizeof(struct rpcnet_trace) == TRACE_BYTES, "it is copied as it is");
 
@@ -138,10 +138,11 @@ static inline int block_get(const uint8_t *buf, size_t len, struct rn_fields *ou
 
 #define CONTEXT_FIELDS                                                                             \
   (RN_HAS(TRACE) | RN_HAS(TIME_LEFT) | RN_HAS(TRACE_STATE) | RN_HAS_CALLER | RN_HAS(METADATA) |    \
-   RN_HAS(HASH_KEY) | RN_HAS(WANTS_LOAD) | RN_HAS(NO_QUEUE) | RN_HAS(CLAIM) | RN_HAS(BARE_ITEMS))
+   RN_HAS(HASH_KEY) | RN_HAS(WANTS_LOAD) | RN_HAS(NO_QUEUE) | RN_HAS(CLAIM) | RN_HAS(BARE_ITEMS) | \
+   RN_HAS(CALLER_KEY) | RN_HAS(ATTEMPTS))
 #define STATUS_FIELDS                                                                              \
   (RN_HAS(METADATA) | RN_HAS(CODE) | RN_HAS_LOAD | RN_HAS(TEXT) | RN_HAS(DETAILS) |                \
-   RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE) | RN_HAS(BARE_ITEMS))
+   RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE) | RN_HAS(BARE_ITEMS) | RN_HAS(ATTEMPTS))
 /* The types that are written from `fields`. */
 #define PASSED_FIELDS (RN_HAS(METADATA) | RN_HAS(CLAIM) | RN_HAS_OTHERS)
 
@@ -159,6 +160,8 @@ static inline bool note(uint32_t *has, uint32_t bit) {
 }
 
 static inline bool context_field(struct rn_context *x, const struct field *f) {
+  uint64_t v = 0;
+  bool ok = true;
   switch (f->type) {
   case RN_FIELD_TRACE:
     if (f->len == TRACE_BYTES)
@@ -184,6 +187,14 @@ static inline bool context_field(struct rn_context *x, const struct field *f) {
     x->hash_key = f->value;
     x->hash_key_bytes = (uint16_t)f->len;
     return true;
+  case RN_FIELD_CALLER_KEY:
+    ok = integer_get(f, UINT32_MAX, &v);
+    x->caller_key = (uint32_t)v;
+    return ok;
+  case RN_FIELD_ATTEMPTS:
+    ok = integer_get(f, UINT8_MAX, &v);
+    x->attempts = (uint8_t)v;
+    return ok;
   default:
     return true;
   }
@@ -285,6 +296,10 @@ static bool status_field(struct rn_status *x, const struct field *f) {
   case RN_FIELD_OPEN_CALLS:
     ok = integer_get(f, UINT32_MAX, &v);
     x->open_calls = (uint32_t)v;
+    return ok;
+  case RN_FIELD_ATTEMPTS:
+    ok = integer_get(f, UINT8_MAX, &v);
+    x->attempts = (uint8_t)v;
     return ok;
   case RN_FIELD_TEXT:
     x->text = (const char *)f->value;
@@ -436,6 +451,10 @@ size_t rn_context_put(const struct rn_context *x, uint8_t *out, size_t cap) {
     field_put(&w, RN_FIELD_NO_QUEUE, NULL, 0);
   if ((x->has & RN_HAS(BARE_ITEMS)) != 0)
     field_put(&w, RN_FIELD_BARE_ITEMS, NULL, 0);
+  if ((x->has & RN_HAS(CALLER_KEY)) != 0)
+    integer_put(&w, RN_FIELD_CALLER_KEY, x->caller_key);
+  if ((x->has & RN_HAS(ATTEMPTS)) != 0)
+    integer_put(&w, RN_FIELD_ATTEMPTS, x->attempts);
   pass_on(&w, &x->fields, x->has, CONTEXT_FIELDS);
   return block_end(&w, out);
 }
@@ -469,6 +488,8 @@ size_t rn_status_put(const struct rn_status *x, uint8_t *out, size_t cap) {
     field_put(&w, RN_FIELD_NO_PLACE, NULL, 0);
   if ((x->has & RN_HAS(BARE_ITEMS)) != 0)
     field_put(&w, RN_FIELD_BARE_ITEMS, NULL, 0);
+  if ((x->has & RN_HAS(ATTEMPTS)) != 0)
+    integer_put(&w, RN_FIELD_ATTEMPTS, x->attempts);
   pass_on(&w, &x->fields, x->has, STATUS_FIELDS);
   return block_end(&w, out);
 }

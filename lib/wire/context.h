@@ -57,6 +57,8 @@ enum rn_field {
   /* The caller of a stream knows the frames of empty and failed items (wire/rpc.h). In the first
    * status: the callee knows them too, and uses them. */
   RN_FIELD_BARE_ITEMS = 22,
+  RN_FIELD_CALLER_KEY = 24, /* tells apart the callers that share a proxy's connection */
+  RN_FIELD_ATTEMPTS = 26,   /* how many the call has used, over all hops; of a status too */
   /* of a status */
   RN_FIELD_CODE = 9,
   RN_FIELD_OPEN_CALLS = 10,
@@ -86,7 +88,9 @@ struct rn_context {
   uint32_t has;
   uint16_t trace_state_bytes, hash_key_bytes, caller_names_bytes;
   struct rpcnet_trace trace;
+  uint8_t attempts;
   struct rn_addr caller_addr;
+  uint32_t caller_key;     /* opaque; 0 is as good as none */
   uint64_t time_left_ns;   /* whole microseconds on the wire; read as at most 2^62 */
   const char *trace_state; /* printable ASCII, no NUL at the end */
   const uint8_t *hash_key;
@@ -99,6 +103,7 @@ struct rn_context {
 struct rn_status {
   uint32_t has;
   uint8_t code; /* enum rpcnet_code. A later code is read as UNKNOWN */
+  uint8_t attempts;
   uint16_t text_bytes, details_bytes;
   uint32_t open_calls; /* of the callee, without this one */
   uint64_t latency_ns; /* of its recent unary calls; whole microseconds on the wire */
