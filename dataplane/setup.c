@@ -212,12 +212,13 @@ static int make_quic(struct rn_lcore *lc, const struct rn_lcore_shared *shared) 
 
 static struct rn_rpc_server_config rpc_config(const struct rn_config *cfg) {
   const struct rn_config_rpc *r = &cfg->rpc;
+  const uint64_t least = r->min_rate != RN_CONFIG_AUTO ? r->min_rate : 16384;
   const uint64_t paced =
       cfg->quic.max_stream_bandwidth / 2; /* our own limit makes no caller slow */
   return (struct rn_rpc_server_config){ .max_request_bytes = r->max_request_bytes,
                                         .max_item_bytes = r->max_item_bytes,
                                         .min_bytes_per_s =
-                                            paced != 0 && paced < r->min_rate ? paced : r->min_rate,
+                                            paced != 0 && paced < least ? paced : least,
                                         .request_timeout_ns = r->request_timeout_ns,
                                         .max_deadline_ns = r->max_deadline_ns,
                                         .max_response_bytes = r->max_response_bytes,

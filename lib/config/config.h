@@ -25,9 +25,11 @@
 #define RN_CONFIG_PLUGINS_MAX   8u
 #define RN_CONFIG_MEMBERS_MAX   4u /* port.members */
 
+#define RN_CONFIG_AUTO (UINT64_C(1) << 62) /* the word auto, of a key that has it as its default */
+
 /* The value of a timeout that is auto: the caller's deadline holds (rpc/deadline.h). Calls without
  * a deadline then get one of the two times below. */
-#define RN_CONFIG_AUTO_NS            (UINT64_C(1) << 62)
+#define RN_CONFIG_AUTO_NS            RN_CONFIG_AUTO
 #define RN_CONFIG_REQUEST_TIMEOUT_NS UINT64_C(35000000000)
 #define RN_CONFIG_ROUTE_TIMEOUT_NS   UINT64_C(30000000000)
 
