@@ -46,7 +46,9 @@ static struct rn_pool_config config(const struct rn_module_env *env, uint32_t wa
                                   .keep_alive_ns = KEEP_ALIVE_NS,
                                   .keep_alive_most_ns =
                                       ends_sooner ? half_idle_ns : KEEP_ALIVE_MOST_NS,
-                                  .silence_ns = d->silence_timeout_ns != RN_CONFIG_AUTO_NS ? d->silence_timeout_ns : 3 * KEEP_ALIVE_NS,
+                                  .silence_ns = d->silence_timeout_ns != RN_CONFIG_AUTO_NS
+                                                    ? d->silence_timeout_ns
+                                                    : 3 * KEEP_ALIVE_NS,
                                   .backoff_first_ns = BACKOFF_NS,
                                   .backoff_most_ns = BACKOFF_MOST,
                                   .server_name = env->topo->config.cluster.server_name,

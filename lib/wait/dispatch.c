@@ -161,7 +161,8 @@ bool line_is_ahead(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t 
   return key == job->refused_by || (job->is_pinned && stands(d, line_id_of(d, job)));
 }
 
-int rn_dispatch_choose(struct rn_dispatch *d, struct rn_dispatch_job *job, struct rn_dispatch_choice *c) {
+int rn_dispatch_choose(struct rn_dispatch *d, struct rn_dispatch_job *job,
+                       struct rn_dispatch_choice *c) {
   *c = (struct rn_dispatch_choice){ .count = RN_PLACES_NONE, .d = d, .job = job };
   if (!job->is_pinned && (job->refusals >= REFUSALS_MOST || stands(d, line_id_of(d, job))))
     return RN_ERR_AGAIN;
@@ -169,7 +170,8 @@ int rn_dispatch_choose(struct rn_dispatch *d, struct rn_dispatch_job *job, struc
   return err == RN_ERR_NOENT && (job->refusals > 0 || job->has_waited) ? RN_ERR_AGAIN : err;
 }
 
-void rn_dispatch_refused(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key, bool was_full) {
+void rn_dispatch_refused(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key,
+                         bool was_full) {
   d->stats.turned_back += was_full;
   job->refused_by = key;
   job->was_full = was_full;
@@ -267,7 +269,8 @@ static bool change_line(struct rn_line *l, struct rn_dispatch_job *job) {
 /* Starts, moves or refuses the line's first job. False: it has to wait. */
 static bool step(struct rn_line *l) {
   struct rn_dispatch *d = l->d;
-  struct rn_dispatch_job *job = RN_LIST_ENTRY(rn_queue_next(&l->queue, NULL), struct rn_dispatch_job, w);
+  struct rn_dispatch_job *job =
+      RN_LIST_ENTRY(rn_queue_next(&l->queue, NULL), struct rn_dispatch_job, w);
   struct rn_dispatch_choice c = { .count = RN_PLACES_NONE, .d = d, .job = job, .line = l };
   const uint64_t now_ns = dispatch_now(d), pin = job->pin;
   if (l->is_of_route && stands(d, line_id_of(d, job)) && change_line(l, job))

@@ -77,8 +77,8 @@ struct rn_dispatch_ops {
   void (*refuse)(void *ctx, struct rn_dispatch_job *job, enum rn_verdict why);
   /* Opens a claim for the job's method, and sets post->claim. RN_OK; RN_ERR_AGAIN: a connection is
    * being made; RN_ERR_PROTO: the worker knows no claims; else it cannot be reached. */
-  int (*claim)(void *ctx, struct rn_post *post, struct rn_dispatch_job *job, const struct rn_addr *worker,
-               uint64_t age_ns);
+  int (*claim)(void *ctx, struct rn_post *post, struct rn_dispatch_job *job,
+               const struct rn_addr *worker, uint64_t age_ns);
   /* Forgets post->claim. If a job was sent for it, the worker ends the claim. If not, cancel it. */
   void (*release)(void *ctx, struct rn_post *post, bool was_used);
 };
@@ -127,12 +127,14 @@ static inline bool rn_job_waits(const struct rn_dispatch_job *job) { return job-
 
 /* Picks a worker for a job that does not wait, unless others come first. Returns as ops.pick.
  * After RN_ERR_AGAIN the job may call rn_dispatch_wait. */
-int rn_dispatch_choose(struct rn_dispatch *d, struct rn_dispatch_job *job, struct rn_dispatch_choice *c);
+int rn_dispatch_choose(struct rn_dispatch *d, struct rn_dispatch_job *job,
+                       struct rn_dispatch_choice *c);
 /* RN_WAITS, RN_SHED or RN_QUEUE_FULL. No function of ops is called before it returns. */
 enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_dispatch_job *job);
 /* The worker with this key has not run the job: it was full, or else it cannot serve the method
  * now. Go on with rn_dispatch_choose. */
-void rn_dispatch_refused(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key, bool was_full);
+void rn_dispatch_refused(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key,
+                         bool was_full);
 /* The job is over, whether it waits or not. */
 void rn_dispatch_end(struct rn_dispatch *d, struct rn_dispatch_job *job, bool was_answered);
 /* count: of a choice, not RN_PLACES_NONE. */

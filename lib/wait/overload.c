@@ -58,8 +58,8 @@ bool rn_overload_given_up(struct rn_overload *o, const struct rn_queue_entry *w,
   return true;
 }
 
-void rn_overload_served(struct rn_overload *o, const struct rn_queue *q, const struct rn_queue_entry *w,
-                        uint64_t now_ns) {
+void rn_overload_served(struct rn_overload *o, const struct rn_queue *q,
+                        const struct rn_queue_entry *w, uint64_t now_ns) {
   if (o->served_ns >= w->since_ns)
     o->gap_ns = (31 * o->gap_ns + now_ns - o->served_ns) / 32;
   o->served_ns = q->count > 0 ? now_ns : 0;
@@ -95,7 +95,8 @@ bool rn_overload_refuses_new(struct rn_overload *o, const struct rn_queue *q,
   return true;
 }
 
-bool rn_overload_refuses_old(struct rn_overload *o, const struct rn_queue_entry *w, uint64_t now_ns) {
+bool rn_overload_refuses_old(struct rn_overload *o, const struct rn_queue_entry *w,
+                             uint64_t now_ns) {
   const uint64_t age_ns = now_ns - w->since_ns;
   if (w->is_silent && age_ns > o->patience_ns + o->patience_ns / 4) /* it has more patience */
     o->gave_up = 0;

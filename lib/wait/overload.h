@@ -43,12 +43,13 @@ bool rn_overload_given_up(struct rn_overload *o, const struct rn_queue_entry *w,
                           uint64_t now_ns);
 
 /* w has left q for a place. */
-void rn_overload_served(struct rn_overload *o, const struct rn_queue *q, const struct rn_queue_entry *w,
-                        uint64_t now_ns);
+void rn_overload_served(struct rn_overload *o, const struct rn_queue *q,
+                        const struct rn_queue_entry *w, uint64_t now_ns);
 
 /* Whether to refuse w, which is about to join q. */
 bool rn_overload_refuses_new(struct rn_overload *o, const struct rn_queue *q,
                              const struct rn_queue_entry *w, uint64_t now_ns);
 
 /* Whether to refuse w, whose turn has come. */
-bool rn_overload_refuses_old(struct rn_overload *o, const struct rn_queue_entry *w, uint64_t now_ns);
+bool rn_overload_refuses_old(struct rn_overload *o, const struct rn_queue_entry *w,
+                             uint64_t now_ns);

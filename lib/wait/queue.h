@@ -33,10 +33,10 @@ struct rn_queue_entry {
   /* The queue's. Only `queue` must be NULL at first. */
   struct rn_queue *queue; /* NULL: it does not wait */
   uint64_t turn_ns;
-  struct rn_list turn;     /* the client's first: in queue->turns */
-  struct rn_list same;     /* a ring of the client's waiters */
+  struct rn_list turn;          /* the client's first: in queue->turns */
+  struct rn_list same;          /* a ring of the client's waiters */
   struct rn_queue_entry *chain; /* the client's first: in the index */
-  uint32_t count;          /* the client's first: waiters in the ring */
+  uint32_t count;               /* the client's first: waiters in the ring */
 };
 
 /* Finds a client's first waiter. Any number of queues may share one. All zeros: empty. */
@@ -69,7 +69,8 @@ void rn_queue_serve(struct rn_queue_entry *w, uint64_t now_ns);
 
 /* The first waiter of the client whose turn follows that of w. w NULL: of the first client. NULL:
  * there is none. */
-static inline struct rn_queue_entry *rn_queue_next(const struct rn_queue *q, const struct rn_queue_entry *w) {
+static inline struct rn_queue_entry *rn_queue_next(const struct rn_queue *q,
+                                                   const struct rn_queue_entry *w) {
   const struct rn_list *n = w != NULL ? w->turn.next : q->turns.next;
   return n != &q->turns ? RN_LIST_ENTRY(n, struct rn_queue_entry, turn) : NULL;
 }

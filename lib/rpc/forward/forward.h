@@ -86,9 +86,9 @@ struct rn_forward_question {
   uint16_t method_bytes;
   const uint32_t *tried; /* workers that must not be chosen again */
   uint32_t tried_count;
-  bool is_first;            /* no worker was chosen for the call before */
+  bool is_first;                     /* no worker was chosen for the call before */
   struct rn_dispatch_choice *choice; /* as in rn_dispatch_ops.pick; NULL: any worker will do */
-  uint8_t watched;          /* the number that rn_forward_ops.watch gave the call, or 0 */
+  uint8_t watched;                   /* the number that rn_forward_ops.watch gave the call, or 0 */
 };
 
 /* How a try ended, for the worker's statistics. */

@@ -27,15 +27,16 @@ void queue_make_job(struct fwd_call *k, const struct fwd_first *first) {
   const bool has_end = end_ns != UINT64_MAX && (unary || has_deadline);
   k->is_job = true;
   k->gauge = (struct rn_gauge){ 0 };
-  k->job = (struct rn_dispatch_job){ .w = { .since_ns = k->begun_ns,
-                                   .deadline_ns = has_end ? end_ns : 0,
-                                   .client = k->holder,
-                                   .is_silent = unary && !has_deadline },
-                            .method = rn_siphash(k->f->hash_key, q.method, q.method_bytes) +
-                                      r->counts + (unary ? 0 : 2),
-                            .most = r->cfg->max_per_worker,
-                            .counts = r->counts,
-                            .is_pinned = r->is_pinned };
+  k->job =
+      (struct rn_dispatch_job){ .w = { .since_ns = k->begun_ns,
+                                       .deadline_ns = has_end ? end_ns : 0,
+                                       .client = k->holder,
+                                       .is_silent = unary && !has_deadline },
+                                .method = rn_siphash(k->f->hash_key, q.method, q.method_bytes) +
+                                          r->counts + (unary ? 0 : 2),
+                                .most = r->cfg->max_per_worker,
+                                .counts = r->counts,
+                                .is_pinned = r->is_pinned };
 }
 
 void queue_wait(struct fwd_call *k) {

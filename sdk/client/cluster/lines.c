@@ -81,8 +81,8 @@ static int open_claim(const struct claim *from, const struct rn_lined_job *job, 
   return RN_OK;
 }
 
-static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *job, const struct rn_addr *addr,
-                    uint64_t age_ns) {
+static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *job,
+                    const struct rn_addr *addr, uint64_t age_ns) {
   struct rn_lines *l = ctx;
   struct claim k = { .lines = l, .post = post };
   (void)addr;

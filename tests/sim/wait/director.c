@@ -28,7 +28,8 @@ static int on_pick(void *ctx, struct rn_dispatch_job *job, struct rn_dispatch_ch
   return rn_bal_pick(d->bal, &ask, &c->ticket);
 }
 
-static void on_start(void *ctx, struct rn_dispatch_job *job, const struct rn_dispatch_choice *choice) {
+static void on_start(void *ctx, struct rn_dispatch_job *job,
+                     const struct rn_dispatch_choice *choice) {
   const struct dispatcher *d = ctx;
   struct call *c = OWNER(job, call, job);
   const uint32_t has = ++sent[d->director][c->ticket.slot];
