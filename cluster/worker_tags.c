@@ -24,21 +24,29 @@ bool rn_worker_draining(const struct rn_tags *t) {
          !is_text(v, "false");
 }
 
+/* Reads digits until the number is above `most`. False: v is no number. */
+static bool read_number(struct rn_bin_str v, uint32_t most, uint32_t *out) {
+  *out = 0;
+  for (size_t i = 0; i < v.len && *out <= most; i++) {
+    if (v.p[i] < '0' || v.p[i] > '9')
+      return false;
+    *out = *out * 10 + (uint32_t)(v.p[i] - '0');
+  }
+  return v.len > 0;
+}
+
 uint32_t rn_worker_weight(const struct rn_tags *t, bool *bad) {
   struct rn_bin_str v;
-  uint32_t weight = 0;
-  *bad = false;
-  if (!get(t, "weight", &v))
-    return 1;
-  for (size_t i = 0; i < v.len && weight <= RN_BAL_WEIGHT_MAX; i++) {
-    if (v.p[i] < '0' || v.p[i] > '9') {
-      *bad = true;
-      return 1;
-    }
-    weight = weight * 10 + (uint32_t)(v.p[i] - '0');
-  }
-  *bad = v.len == 0 || weight > RN_BAL_WEIGHT_MAX;
-  return !*bad ? weight : v.len > 0 ? RN_BAL_WEIGHT_MAX : 1;
+  uint32_t weight = 1;
+  const bool is_number = !get(t, "weight", &v) || read_number(v, RN_BAL_WEIGHT_MAX, &weight);
+  *bad = !is_number || weight > RN_BAL_WEIGHT_MAX;
+  return !*bad ? weight : is_number ? RN_BAL_WEIGHT_MAX : 1;
+}
+
+uint32_t rn_worker_drain_s(const struct rn_tags *t) {
+  struct rn_bin_str v;
+  uint32_t seconds = 0;
+  return get(t, RN_DRAIN_TAG, &v) && read_number(v, UINT16_MAX, &seconds) ? seconds : 0;
 }
 
 struct rn_offer rn_worker_offer(const struct rn_tags *t) {

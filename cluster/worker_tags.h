@@ -15,6 +15,8 @@
 #define RN_APART_TAG "rpcnet.apart"
 /* The same, by the settings that release 92b97d6 does not compare. Its directors lack this tag. */
 #define RN_TERMS_TAG "rpcnet.terms"
+/* The seconds that the node's services need to drain, if that is more than a node gives anyway. */
+#define RN_DRAIN_TAG "rpcnet.drain"
 
 /* True if RN_DIRECTOR_TAG is there, whatever its value. */
 bool rn_tags_director(const struct rn_tags *t);
@@ -25,6 +27,9 @@ bool rn_worker_draining(const struct rn_tags *t);
 /* The tag "weight", 0..RN_BAL_WEIGHT_MAX; 1 without it. *bad: it is no number, and counts as 1, or
  * it is too high, and counts as RN_BAL_WEIGHT_MAX. */
 uint32_t rn_worker_weight(const struct rn_tags *t, bool *bad);
+
+/* The seconds of RN_DRAIN_TAG; 0 without it, or if it is no number. */
+uint32_t rn_worker_drain_s(const struct rn_tags *t);
 
 /* What the tag RN_OFFER_TAG says; all zeros without it. */
 struct rn_offer rn_worker_offer(const struct rn_tags *t);

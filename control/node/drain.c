@@ -35,7 +35,7 @@ static void tell_parent(const struct rn_node *n, uint64_t within_ns) {
 
 /* Tells the lcores to refuse new calls. An lcore whose ring is full is told in a later tick. */
 static void tell_lcores(struct rn_node *n) {
-  const struct rn_msg_ctl_drain m = { n->cfg->node.drain_timeout_ns };
+  const struct rn_msg_ctl_drain m = { n->drain.timeout_ns };
   for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
     const uint32_t bit = 1u << i;
     if ((n->drain.untold & bit) != 0 && rn_node_try(n, i, RN_MSG_CTL_DRAIN, &m, NULL, 0) == RN_OK)
@@ -101,7 +101,8 @@ static void rn_drain_begin(struct rn_node *n, const struct rn_parent_msg *m, con
   if (n->drain.phase != RN_DRAIN_NONE)
     return;
   n->drain.within_ms = m->within_ms;
-  tell_parent(n, n->cfg->node.drain_timeout_ns + (n->gossip != NULL ? RN_DRAIN_ANNOUNCE_NS : 0));
+  n->drain.timeout_ns = rn_config_drain_ns(n->cfg->node.drain_timeout_ns, 0);
+  tell_parent(n, n->drain.timeout_ns + (n->gossip != NULL ? RN_DRAIN_ANNOUNCE_NS : 0));
   /* A control process that was started for this drain leaves as soon as its gossip begins. */
   const bool later = n->gossip != NULL && n->adopted && rn_membership_cluster(n->gossip) == NULL;
   if (later || (n->gossip != NULL && rn_membership_leave(n->gossip) == RN_OK))
@@ -120,14 +121,14 @@ void rn_drain_tick(struct rn_node *n) {
   } else if (d->phase == RN_DRAIN_FINISHING) {
     tell_lcores(n);
     uint64_t unacked = 0;
-    const uint64_t left = n->cfg->node.drain_timeout_ns > 0 ? calls_left(n, &unacked) : 0;
+    const uint64_t left = n->drain.timeout_ns > 0 ? calls_left(n, &unacked) : 0;
     if (left == 0 && (d->answered_ns == 0 || unacked < d->unacked)) {
       n->drain.answered_ns = rn_sys_now_ns();
       n->drain.unacked = unacked;
     }
     const bool waits =
         left > 0 || (unacked > 0 && rn_sys_now_ns() < n->drain.answered_ns + ACKED_NS);
-    if (!waits || took_ns >= n->cfg->node.drain_timeout_ns)
+    if (!waits || took_ns >= n->drain.timeout_ns)
       drain_end(n, left);
   }
 }

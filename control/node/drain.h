@@ -18,6 +18,9 @@ enum rn_drain_phase { RN_DRAIN_NONE, RN_DRAIN_ANNOUNCING, RN_DRAIN_FINISHING, RN
 struct rn_drain {
   uint8_t phase; /* enum rn_drain_phase */
   uint32_t within_ms;
+  uint64_t timeout_ns; /* what node.drain_timeout stands for in this drain */
+  /* When the drain times of all services end, counted from when each was last seen. */
+  uint64_t needed_until_ns;
   uint64_t since_ns;    /* of the phase */
   uint64_t answered_ns; /* when the last open call ended, or `unacked` fell; 0: not yet */
   uint64_t unacked;     /* send buffers in use at that time */

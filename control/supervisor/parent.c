@@ -329,7 +329,8 @@ static void end_control(struct rn_parent *p, uint64_t now_ns) {
 
 /* Longest time in which control may announce that we leave, and then let calls finish. */
 static uint64_t drain_ns(const struct rn_parent *p) {
-  return p->cfg.node.drain_timeout_ns + (p->cfg.cluster.enabled ? RN_DRAIN_ANNOUNCE_NS : 0);
+  return rn_config_drain_ns(p->cfg.node.drain_timeout_ns, UINT64_MAX) +
+         (p->cfg.cluster.enabled ? RN_DRAIN_ANNOUNCE_NS : 0);
 }
 
 /* Without this, systemd kills a node whose drain takes longer than the unit's TimeoutStopSec. */

@@ -39,6 +39,14 @@ static inline uint64_t rn_config_grace_ns(uint64_t set_ns, bool has_queue) {
   return set_ns != RN_CONFIG_AUTO_NS ? set_ns : (has_queue ? 60 : 5) * UINT64_C(1000000000);
 }
 
+/* The time that a value of node.drain_timeout stands for, if services ask for declared_ns. */
+static inline uint64_t rn_config_drain_ns(uint64_t set_ns, uint64_t declared_ns) {
+  const uint64_t least_ns = UINT64_C(30000000000), most_ns = UINT64_C(3600000000000);
+  if (set_ns != RN_CONFIG_AUTO_NS)
+    return set_ns;
+  return declared_ns < least_ns ? least_ns : declared_ns < most_ns ? declared_ns : most_ns;
+}
+
 /* RN_CONFIG_DRIVER_af_packet and so on. */
 enum rn_config_driver {
 #define RN_DRIVER(name, opens, needs, help) RN_CONFIG_DRIVER_##name,
