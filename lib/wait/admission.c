@@ -171,7 +171,7 @@ static void on_timer(struct rn_timer *t) {
     send_away(a, e, refusal(a, e, RN_TURNED_BACK));
   } else if (!rn_wheel_excuse(a->p.wheel, t, RN_GRANT_NS)) {
     a->stats.unused++;
-    a->p.distrusted[e->w.client] = now_ns + RN_DISTRUST_NS;
+    a->lapsed[e->w.client % RN_LAPSED] = true;
     send_away(a, e, RN_SHED);
   }
 }
@@ -235,7 +235,7 @@ static void use_grant(struct rn_admission *a, struct rn_entry *e, struct rn_entr
     e->has_runner = true;
     claim->has_runner = false;
   }
-  a->p.distrusted[e->w.client] = 0;
+  a->lapsed[e->w.client % RN_LAPSED] = false;
   send_away(a, claim, RN_PLACED);
 }
 
@@ -287,7 +287,7 @@ enum rn_verdict rn_admission_call(struct rn_admission *a, struct rn_entry *e) {
 static void grant(struct rn_admission *a, struct rn_entry *e, uint32_t room) {
   const uint64_t now_ns = admission_now(a), rtt_ns = a->p.ops->rtt_ns(a->p.ctx, e);
   if (e->has_runner &&
-      (e->only_asks || backlog_most(a, e) > 0 || now_ns < a->p.distrusted[e->w.client] ||
+      (e->only_asks || backlog_most(a, e) > 0 || a->lapsed[e->w.client % RN_LAPSED] ||
        grant_of(e->desk, e->w.client) != NULL))
     admission_give(a, e);
   e->state = RN_ENTRY_GRANTED;

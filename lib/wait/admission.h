@@ -28,12 +28,12 @@
 #include "wait/places.h"
 
 #define RN_RUNNERS          64u
+#define RN_LAPSED           4096u                    /* further clients share these marks */
 #define RN_GROUPS           1025u                    /* 0 is no group */
 #define RN_GROUP_FREE       UINT32_MAX               /* the method needs no place at all */
 #define RN_ADMISSION_COUNTS (RN_RUNNERS + RN_GROUPS) /* for rn_places_shared_bytes */
 
 #define RN_GRANT_NS     UINT64_C(1000000000)  /* a grant lasts this long, and four round trips */
-#define RN_DISTRUST_NS  UINT64_C(30000000000) /* after that, its client gets no place reserved */
 #define RN_CLAIM_AGE_NS UINT64_C(60000000000) /* a claim overtakes calls by at most this much */
 
 enum rn_entry_state { RN_ENTRY_NEW, RN_ENTRY_WAITING, RN_ENTRY_GRANTED, RN_ENTRY_PLACED };
@@ -97,6 +97,8 @@ struct rn_admission_ops {
   bool (*sleeps)(void *ctx, uint32_t runner);
   /* Whether e's client has lately been too slow with a place. Its turn comes later. May be NULL. */
   bool (*is_demoted)(void *ctx, const struct rn_entry *e);
+  /* Whether e's caller has stalled in a place, and so gets no other for now. May be NULL. */
+  bool (*is_stalled)(void *ctx, const struct rn_entry *e);
 };
 
 struct rn_runner {
@@ -115,9 +117,10 @@ struct rn_admission_params {
 };
 
 struct rn_admission {
-  uint64_t open;  /* runners that take calls, a bit for each */
-  bool is_tight;  /* a runner does not keep up. No event tells the end of that: feed again soon */
-  uint32_t batch; /* the most calls of a batch; 0 or 1: no batches. The owner sets it */
+  uint64_t open;    /* runners that take calls, a bit for each */
+  bool is_tight;    /* a runner does not keep up. No event tells the end of that: feed again soon */
+  bool is_adaptive; /* desks without declared places may learn a limit. The owner sets it */
+  uint32_t batch;   /* the most calls of a batch; 0 or 1: no batches. The owner sets it */
   uint32_t batch_runner, batch_count; /* of the present batch */
   uint64_t batch_ns;                  /* its turn */
   struct rn_list hungry;
@@ -127,6 +130,8 @@ struct rn_admission {
   struct rn_wait_stats stats;
   struct rn_runner runners[RN_RUNNERS];
   uint32_t group_places[RN_GROUPS];
+  /* By client: it has let a grant expire, and gets no place reserved until it uses one. */
+  bool lapsed[RN_LAPSED];
   struct rn_queue_index index;
 };
 
@@ -174,6 +179,8 @@ static inline struct rn_entry *rn_desk_first(const struct rn_desk *d) {
 
 /* Whether another call, of any lcore, waits for what e holds. */
 bool rn_admission_is_wanted(const struct rn_admission *a, const struct rn_entry *e);
+/* The same, but calls of e's own caller do not count. */
+bool rn_admission_others_wait(const struct rn_admission *a, const struct rn_entry *e);
 
 /* Walks all entries that wait. RN_OK or RN_ERR_STATE. */
 int rn_admission_check(const struct rn_admission *a);

@@ -230,6 +230,10 @@ bool rn_admission_is_wanted(const struct rn_admission *a, const struct rn_entry 
          (e->group != 0 && rn_places_is_wanted(p, RN_RUNNERS + e->group));
 }
 
+bool rn_admission_others_wait(const struct rn_admission *a, const struct rn_entry *e) {
+  return rn_admission_is_wanted(a, e);
+}
+
 struct desk_size admission_size(const struct rn_admission *a, const struct rn_desk *d) {
   const uint64_t now_ns = admission_now(a);
   struct desk_size s = { 0 };

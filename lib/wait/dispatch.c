@@ -167,7 +167,9 @@ int rn_dispatch_choose(struct rn_dispatch *d, struct rn_dispatch_job *job,
   if (!job->is_pinned && (job->refusals >= REFUSALS_MOST || stands(d, line_id_of(d, job))))
     return RN_ERR_AGAIN;
   const int err = d->p.ops->pick(d->p.ctx, job, c);
-  return err == RN_ERR_NOENT && (job->refusals > 0 || job->has_waited) ? RN_ERR_AGAIN : err;
+  return err == RN_ERR_NOENT && (job->refusals > 0 || job->has_waited || job->gone_ns != 0)
+             ? RN_ERR_AGAIN
+             : err;
 }
 
 void rn_dispatch_refused(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key,
@@ -243,6 +245,12 @@ void rn_dispatch_give(struct rn_dispatch *d, uint32_t count) {
   rn_places_give(&d->places, count);
   if (d->places.is_due)
     want_pass(d);
+}
+
+bool rn_dispatch_others_wait(struct rn_dispatch *d, const struct rn_dispatch_job *job,
+                             uint32_t count) {
+  return stands(d, line_id_of(d, job)) ||
+         (count != RN_PLACES_NONE && rn_dispatch_is_wanted(d, count));
 }
 
 /* ---- running ---- */

@@ -25,10 +25,11 @@ struct rn_line;
 /* Zeroed at first. The owner sets its part of `w`, and the first group of fields. */
 struct rn_dispatch_job {
   struct rn_queue_entry w;
-  uint64_t method; /* a keyed hash of the route, and of the method's name and kind */
-  uint32_t most;   /* jobs that one worker may have, over all lcores; 0: any number */
-  uint32_t counts; /* with `most`: a worker's count in the places is this plus its slot */
-  bool is_pinned;  /* the strategy has only one worker for it */
+  uint64_t method;  /* a keyed hash of the route, and of the method's name and kind */
+  uint32_t most;    /* jobs that one worker may have, over all lcores; 0: any number */
+  uint32_t counts;  /* with `most`: a worker's count in the places is this plus its slot */
+  uint64_t gone_ns; /* when a service of its method last went; 0: not known. ops.pick may set it */
+  bool is_pinned;   /* the strategy has only one worker for it */
 
   bool was_full, has_waited;
   uint8_t refusals;
@@ -81,6 +82,8 @@ struct rn_dispatch_ops {
                const struct rn_addr *worker, uint64_t age_ns);
   /* Forgets post->claim. If a job was sent for it, the worker ends the claim. If not, cancel it. */
   void (*release)(void *ctx, struct rn_post *post, bool was_used);
+  /* Whether the job's caller has stalled in a place, and so gets no other for now. May be NULL. */
+  bool (*is_stalled)(void *ctx, const struct rn_dispatch_job *job);
 };
 
 struct rn_dispatch_limits {
@@ -143,6 +146,9 @@ void rn_dispatch_give(struct rn_dispatch *d, uint32_t count);
 static inline bool rn_dispatch_is_wanted(const struct rn_dispatch *d, uint32_t count) {
   return rn_places_is_wanted(&d->places, count);
 }
+/* Whether another caller waits for the place of a job that runs. count: of its choice. */
+bool rn_dispatch_others_wait(struct rn_dispatch *d, const struct rn_dispatch_job *job,
+                             uint32_t count);
 
 /* ---- workers ---- */
 

@@ -28,7 +28,8 @@ struct rn_queue_entry {
   /* Set by the owner. */
   uint64_t since_ns;    /* when the call came */
   uint64_t deadline_ns; /* when it will be ended; 0: never */
-  uint32_t client;
+  uint64_t rtt_ns;      /* to its caller */
+  uint32_t client, caller_key;
   bool is_silent; /* the caller has named no deadline, but may have one */
   /* The queue's. Only `queue` must be NULL at first. */
   struct rn_queue *queue; /* NULL: it does not wait */
