@@ -1,0 +1,77 @@
+/* lib/wait/turns.h: round robin between clients, and between the keys of each client.
+ *
+ *   clients --> Ax1 --> B1 --> C1     The clients are in the order of turn_ns. When Ax1 is served,
+ *              /   \           |      A gets its next turn behind C, and uses it for Ay1.
+ *            Ax2   Ay1         C2
+ *
+ * A client is a connection, and a caller is one key of a client, such as a user of a gateway. More
+ * keys give a client no more turns. turn_ns is a time, so the first calls of several queues can be
+ * compared, also between lcores and nodes. */
+#pragma once
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "util/list.h"
+#include "util/wheel.h"
+
+#define RN_TURNS_CHAINS 2048U
+#define RN_TURNS_KEYS   256U /* of one client; further ones share the turns of the key 0 */
+#define RN_TURNS_SORTED 64U  /* a call that is out of order is sorted in among this many */
+
+struct rn_queue_entry {
+  /* Set by the owner. */
+  uint64_t since_ns;    /* when the call came */
+  uint64_t deadline_ns; /* when it will be ended; 0: never */
+  uint32_t client, caller_key;
+  bool is_silent;  /* the caller has named no deadline, but may have one */
+  uint64_t rtt_ns; /* to its caller */
+  /* For queue.c. Only `queue` must be NULL at first. */
+  struct rn_queue *queue; /* NULL: it does not wait */
+  struct rn_list node;
+  struct rn_timer timer;
+  uint64_t end_ns; /* once passed over: when its caller gives up */
+  uint8_t state;
+  /* For turns.c. */
+  uint32_t key;   /* under which it takes turns */
+  uint32_t count; /* a caller's first: calls in `same` */
+  uint64_t turn_ns;
+  struct rn_list same; /* a ring of the caller's calls */
+  struct rn_list keys; /* a caller's first: a ring of those of its client */
+  struct rn_list turn; /* a client's first: in rn_turns.clients. Out of turn: the queue's */
+  struct rn_queue_entry *chain; /* a client's first: in the index */
+  const struct rn_turns *turns;
+};
+
+/* Finds a client's first call. Any number of queues may share one. All zeros: empty. */
+struct rn_turns_index {
+  struct rn_queue_entry *chains[RN_TURNS_CHAINS];
+};
+
+struct rn_turns {
+  uint32_t count, callers;
+  struct rn_list clients;
+  struct rn_turns_index *index;
+};
+
+static inline struct rn_queue_entry *rn_turns_entry(const struct rn_list *turn) {
+  return RN_LIST_ENTRY(turn, struct rn_queue_entry, turn);
+}
+
+/* The call whose turn it is; NULL: there is none. */
+static inline struct rn_queue_entry *rn_turns_first(const struct rn_turns *t) {
+  return t->count > 0 ? rn_turns_entry(t->clients.next) : NULL;
+}
+
+void rn_turns_join(struct rn_turns *t, struct rn_queue_entry *w, uint64_t turn_ns);
+/* w's caller keeps its turn. */
+void rn_turns_leave(struct rn_turns *t, struct rn_queue_entry *w);
+/* The first caller has had its turn. Its client's next one is at now_ns. */
+void rn_turns_advance(struct rn_turns *t, uint64_t now_ns);
+
+/* How many calls the caller of w has in t. w itself need not be there. */
+uint32_t rn_turns_count(const struct rn_turns *t, const struct rn_queue_entry *w);
+/* The newest call of the client's largest caller; NULL: that has at most `spared` calls. */
+struct rn_queue_entry *rn_turns_newest(const struct rn_turns *t, uint32_t client, uint32_t spared);
+
+/* Walks all calls. RN_OK or RN_ERR_STATE. */
+int rn_turns_check(const struct rn_turns *t);
