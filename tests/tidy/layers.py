@@ -13,7 +13,7 @@ EDGES = {
     "lib/util": set(),
     "lib/wire": {"lib/util"},
     "lib/http": {"lib/util", "lib/wire", "include"},
-    "lib/wait": {"lib/util"},
+    "lib/wait": {"lib/util", "lib/wire"},
     "lib/ring": {"lib/util"},
     "lib/attach": {"lib/util", "lib/wire", "lib/ring"},
     "lib/quic": {"lib/util"},
