@@ -10,6 +10,8 @@
     <elf-symbol name='the_rpcnet_answer_free' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_answer_metadata' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_close' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_app_concurrency' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_app_describe' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_error' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_fd' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_idempotent' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -21,6 +23,7 @@
     <elf-symbol name='the_rpcnet_app_stream' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_unary' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_bincode' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_call_abort' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_add_metadata' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_all_metadata' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_alloc' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -145,6 +148,7 @@
     <elf-symbol name='the_rpcnet_str_is' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_close' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_end' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_stream_memory' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_next' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_open' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_open_with' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -191,6 +195,7 @@
     <elf-symbol name='the_struct_rpcnet_method' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_struct_rpcnet_naive_date' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_struct_rpcnet_naive_time' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_struct_rpcnet_origin' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_struct_rpcnet_parent' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_struct_rpcnet_plugin' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_struct_rpcnet_reader' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -487,7 +492,7 @@
         <var-decl name='len' type-id='b59d7dce' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='rpcnet_call_options' is-struct='yes' visibility='default' size-in-bits='576' id='57ca8905'>
+    <class-decl name='rpcnet_call_options' is-struct='yes' visibility='default' size-in-bits='640' id='57ca8905'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='size' type-id='8f92235e' visibility='default'/>
       </data-member>
@@ -518,6 +523,9 @@
       <data-member access='public' layout-offset-in-bits='512'>
         <var-decl name='choice' type-id='83b1e702' visibility='default'/>
       </data-member>
+      <data-member access='public' layout-offset-in-bits='576'>
+        <var-decl name='origin' type-id='1c8f0f91' visibility='default'/>
+      </data-member>
     </class-decl>
     <class-decl name='rpcnet_choice' is-struct='yes' visibility='default' size-in-bits='256' id='e233f063'>
       <data-member access='public' layout-offset-in-bits='0'>
@@ -533,7 +541,7 @@
         <var-decl name='key' type-id='80f4b756' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='rpcnet_client_options' is-struct='yes' visibility='default' size-in-bits='704' id='2e241ca6'>
+    <class-decl name='rpcnet_client_options' is-struct='yes' visibility='default' size-in-bits='896' id='2e241ca6'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='size' type-id='8f92235e' visibility='default'/>
       </data-member>
@@ -578,6 +586,18 @@
       </data-member>
       <data-member access='public' layout-offset-in-bits='672'>
         <var-decl name='directors' type-id='8f92235e' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='704'>
+        <var-decl name='congestion' type-id='80f4b756' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='768'>
+        <var-decl name='connect_ms' type-id='8f92235e' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='800'>
+        <var-decl name='stream_bytes' type-id='8f92235e' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='832'>
+        <var-decl name='answer_bytes' type-id='8f92235e' visibility='default'/>
       </data-member>
     </class-decl>
     <class-decl name='rpcnet_cluster_options' is-struct='yes' visibility='default' size-in-bits='384' id='92fbc43b'>
@@ -720,6 +740,23 @@
       </data-member>
       <data-member access='public' layout-offset-in-bits='32'>
         <var-decl name='nanos' type-id='8f92235e' visibility='default'/>
+      </data-member>
+    </class-decl>
+    <class-decl name='rpcnet_origin' is-struct='yes' visibility='default' size-in-bits='320' id='eb09637a'>
+      <data-member access='public' layout-offset-in-bits='0'>
+        <var-decl name='address' type-id='fa9986a5' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='128'>
+        <var-decl name='port' type-id='149c6638' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='144'>
+        <var-decl name='family' type-id='b96825af' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='192'>
+        <var-decl name='names' type-id='80f4b756' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='256'>
+        <var-decl name='names_len' type-id='b59d7dce' visibility='default'/>
       </data-member>
     </class-decl>
     <class-decl name='rpcnet_parent' is-struct='yes' visibility='default' size-in-bits='576' id='cf81f668'>
@@ -874,7 +911,7 @@
         <var-decl name='cancel' type-id='f8eb71c8' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='rpcnet_test_options' is-struct='yes' visibility='default' size-in-bits='384' id='7cb9a6c1'>
+    <class-decl name='rpcnet_test_options' is-struct='yes' visibility='default' size-in-bits='448' id='7cb9a6c1'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='size' type-id='8f92235e' visibility='default'/>
       </data-member>
@@ -898,6 +935,9 @@
       </data-member>
       <data-member access='public' layout-offset-in-bits='320'>
         <var-decl name='caller_names' type-id='13956559' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='384'>
+        <var-decl name='no_examples' type-id='9c313c2d' visibility='default'/>
       </data-member>
     </class-decl>
     <class-decl name='rpcnet_time_delta' is-struct='yes' visibility='default' size-in-bits='128' id='d9a19c1c'>
@@ -1158,6 +1198,8 @@
     <pointer-type-def type-id='444060e0' size-in-bits='64' id='92e5e33f'/>
     <qualified-type-def type-id='b7e49c29' const='yes' id='92935dc6'/>
     <pointer-type-def type-id='92935dc6' size-in-bits='64' id='a9fcda84'/>
+    <qualified-type-def type-id='eb09637a' const='yes' id='cc1cf0e1'/>
+    <pointer-type-def type-id='cc1cf0e1' size-in-bits='64' id='1c8f0f91'/>
     <qualified-type-def type-id='cf81f668' const='yes' id='eb2748ff'/>
     <pointer-type-def type-id='eb2748ff' size-in-bits='64' id='03d7a74f'/>
     <pointer-type-def type-id='f8508c9f' size-in-bits='64' id='514401f8'/>
@@ -1188,8 +1230,10 @@
     <pointer-type-def type-id='c3683a81' size-in-bits='64' id='c64a9e96'/>
     <pointer-type-def type-id='11c9155d' size-in-bits='64' id='7d0bab66'/>
     <pointer-type-def type-id='f34f6f8e' size-in-bits='64' id='06d1a203'/>
+    <pointer-type-def type-id='0305b225' size-in-bits='64' id='fe225f06'/>
     <pointer-type-def type-id='d4e9088e' size-in-bits='64' id='4ff53671'/>
     <pointer-type-def type-id='c08a9327' size-in-bits='64' id='0c0ab278'/>
+    <pointer-type-def type-id='f5f698dd' size-in-bits='64' id='d8f2dc5e'/>
     <pointer-type-def type-id='3c7318a7' size-in-bits='64' id='8142cf30'/>
     <pointer-type-def type-id='baa68154' size-in-bits='64' id='11c05bbd'/>
     <pointer-type-def type-id='c48ee783' size-in-bits='64' id='687b11b2'/>
@@ -1248,6 +1292,7 @@
     <pointer-type-def type-id='b7e49c29' size-in-bits='64' id='e0faed71'/>
     <pointer-type-def type-id='01e7d0aa' size-in-bits='64' id='ed9006f8'/>
     <pointer-type-def type-id='816c3c97' size-in-bits='64' id='1125feff'/>
+    <pointer-type-def type-id='eb09637a' size-in-bits='64' id='2d4d1938'/>
     <pointer-type-def type-id='cf81f668' size-in-bits='64' id='2fc74a5e'/>
     <pointer-type-def type-id='cbac0a9b' size-in-bits='64' id='aaa9427b'/>
     <pointer-type-def type-id='8899dfdb' size-in-bits='64' id='c7e5d2eb'/>
@@ -1282,6 +1327,7 @@
     <pointer-type-def type-id='e5c9c716' size-in-bits='64' id='49002f31'/>
     <pointer-type-def type-id='7636358a' size-in-bits='64' id='aae87421'/>
     <pointer-type-def type-id='2ec6bd34' size-in-bits='64' id='d5940fe3'/>
+    <pointer-type-def type-id='66b92de3' size-in-bits='64' id='9f06968c'/>
     <pointer-type-def type-id='fc550a98' size-in-bits='64' id='bd566f01'/>
     <pointer-type-def type-id='eb714e28' size-in-bits='64' id='d976a8a7'/>
     <pointer-type-def type-id='b59d7dce' size-in-bits='64' id='78c01427'/>
@@ -1390,6 +1436,8 @@
     <var-decl name='the_rpcnet_answer_free' type-id='b4acac5a' mangled-name='the_rpcnet_answer_free' visibility='default' elf-symbol-id='the_rpcnet_answer_free'/>
     <var-decl name='the_rpcnet_answer_metadata' type-id='550a3f1d' mangled-name='the_rpcnet_answer_metadata' visibility='default' elf-symbol-id='the_rpcnet_answer_metadata'/>
     <var-decl name='the_rpcnet_app_close' type-id='65c64769' mangled-name='the_rpcnet_app_close' visibility='default' elf-symbol-id='the_rpcnet_app_close'/>
+    <var-decl name='the_rpcnet_app_concurrency' type-id='d8f2dc5e' mangled-name='the_rpcnet_app_concurrency' visibility='default' elf-symbol-id='the_rpcnet_app_concurrency'/>
+    <var-decl name='the_rpcnet_app_describe' type-id='fe225f06' mangled-name='the_rpcnet_app_describe' visibility='default' elf-symbol-id='the_rpcnet_app_describe'/>
     <var-decl name='the_rpcnet_app_error' type-id='3166ff7b' mangled-name='the_rpcnet_app_error' visibility='default' elf-symbol-id='the_rpcnet_app_error'/>
     <var-decl name='the_rpcnet_app_fd' type-id='7d0bab66' mangled-name='the_rpcnet_app_fd' visibility='default' elf-symbol-id='the_rpcnet_app_fd'/>
     <var-decl name='the_rpcnet_app_idempotent' type-id='0c0ab278' mangled-name='the_rpcnet_app_idempotent' visibility='default' elf-symbol-id='the_rpcnet_app_idempotent'/>
@@ -1401,6 +1449,7 @@
     <var-decl name='the_rpcnet_app_stream' type-id='4ff53671' mangled-name='the_rpcnet_app_stream' visibility='default' elf-symbol-id='the_rpcnet_app_stream'/>
     <var-decl name='the_rpcnet_app_unary' type-id='0c0ab278' mangled-name='the_rpcnet_app_unary' visibility='default' elf-symbol-id='the_rpcnet_app_unary'/>
     <var-decl name='the_rpcnet_bincode' type-id='3fa73cb7' mangled-name='the_rpcnet_bincode' visibility='default' elf-symbol-id='the_rpcnet_bincode'/>
+    <var-decl name='the_rpcnet_call_abort' type-id='9bf8d9a1' mangled-name='the_rpcnet_call_abort' visibility='default' elf-symbol-id='the_rpcnet_call_abort'/>
     <var-decl name='the_rpcnet_call_add_metadata' type-id='687b11b2' mangled-name='the_rpcnet_call_add_metadata' visibility='default' elf-symbol-id='the_rpcnet_call_add_metadata'/>
     <var-decl name='the_rpcnet_call_all_metadata' type-id='92e5e33f' mangled-name='the_rpcnet_call_all_metadata' visibility='default' elf-symbol-id='the_rpcnet_call_all_metadata'/>
     <var-decl name='the_rpcnet_call_alloc' type-id='fdf8ea4a' mangled-name='the_rpcnet_call_alloc' visibility='default' elf-symbol-id='the_rpcnet_call_alloc'/>
@@ -1525,6 +1574,7 @@
     <var-decl name='the_rpcnet_str_is' type-id='0cc0c7bf' mangled-name='the_rpcnet_str_is' visibility='default' elf-symbol-id='the_rpcnet_str_is'/>
     <var-decl name='the_rpcnet_stream_close' type-id='331004c4' mangled-name='the_rpcnet_stream_close' visibility='default' elf-symbol-id='the_rpcnet_stream_close'/>
     <var-decl name='the_rpcnet_stream_end' type-id='4a6cf9ed' mangled-name='the_rpcnet_stream_end' visibility='default' elf-symbol-id='the_rpcnet_stream_end'/>
+    <var-decl name='the_rpcnet_stream_memory' type-id='9f06968c' mangled-name='the_rpcnet_stream_memory' visibility='default' elf-symbol-id='the_rpcnet_stream_memory'/>
     <var-decl name='the_rpcnet_stream_next' type-id='ff25e9c9' mangled-name='the_rpcnet_stream_next' visibility='default' elf-symbol-id='the_rpcnet_stream_next'/>
     <var-decl name='the_rpcnet_stream_open' type-id='b0e82fa7' mangled-name='the_rpcnet_stream_open' visibility='default' elf-symbol-id='the_rpcnet_stream_open'/>
     <var-decl name='the_rpcnet_stream_open_with' type-id='6c439524' mangled-name='the_rpcnet_stream_open_with' visibility='default' elf-symbol-id='the_rpcnet_stream_open_with'/>
@@ -1571,6 +1621,7 @@
     <var-decl name='the_struct_rpcnet_method' type-id='e0faed71' mangled-name='the_struct_rpcnet_method' visibility='default' elf-symbol-id='the_struct_rpcnet_method'/>
     <var-decl name='the_struct_rpcnet_naive_date' type-id='ed9006f8' mangled-name='the_struct_rpcnet_naive_date' visibility='default' elf-symbol-id='the_struct_rpcnet_naive_date'/>
     <var-decl name='the_struct_rpcnet_naive_time' type-id='1125feff' mangled-name='the_struct_rpcnet_naive_time' visibility='default' elf-symbol-id='the_struct_rpcnet_naive_time'/>
+    <var-decl name='the_struct_rpcnet_origin' type-id='2d4d1938' mangled-name='the_struct_rpcnet_origin' visibility='default' elf-symbol-id='the_struct_rpcnet_origin'/>
     <var-decl name='the_struct_rpcnet_parent' type-id='2fc74a5e' mangled-name='the_struct_rpcnet_parent' visibility='default' elf-symbol-id='the_struct_rpcnet_parent'/>
     <var-decl name='the_struct_rpcnet_plugin' type-id='aaa9427b' mangled-name='the_struct_rpcnet_plugin' visibility='default' elf-symbol-id='the_struct_rpcnet_plugin'/>
     <var-decl name='the_struct_rpcnet_reader' type-id='c7e5d2eb' mangled-name='the_struct_rpcnet_reader' visibility='default' elf-symbol-id='the_struct_rpcnet_reader'/>
@@ -1740,6 +1791,13 @@
       <parameter type-id='80f4b756'/>
       <return type-id='95e97e5e'/>
     </function-type>
+    <function-type size-in-bits='64' id='0305b225'>
+      <parameter type-id='e13f4713'/>
+      <parameter type-id='80f4b756'/>
+      <parameter type-id='80f4b756'/>
+      <parameter type-id='b59d7dce'/>
+      <return type-id='95e97e5e'/>
+    </function-type>
     <function-type size-in-bits='64' id='d4e9088e'>
       <parameter type-id='e13f4713'/>
       <parameter type-id='80f4b756'/>
@@ -1750,6 +1808,13 @@
       <parameter type-id='e13f4713'/>
       <parameter type-id='80f4b756'/>
       <parameter type-id='4e40e902'/>
+      <return type-id='95e97e5e'/>
+    </function-type>
+    <function-type size-in-bits='64' id='f5f698dd'>
+      <parameter type-id='e13f4713'/>
+      <parameter type-id='80f4b756'/>
+      <parameter type-id='8f92235e'/>
+      <parameter type-id='80f4b756'/>
       <return type-id='95e97e5e'/>
     </function-type>
     <function-type size-in-bits='64' id='3c7318a7'>
@@ -1980,6 +2045,10 @@
       <parameter type-id='eaa32e2f'/>
       <parameter type-id='26a90f95'/>
       <parameter type-id='b59d7dce'/>
+      <return type-id='b59d7dce'/>
+    </function-type>
+    <function-type size-in-bits='64' id='66b92de3'>
+      <parameter type-id='c0a7fd3e'/>
       <return type-id='b59d7dce'/>
     </function-type>
     <function-type size-in-bits='64' id='fc550a98'>
