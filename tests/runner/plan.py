@@ -221,6 +221,7 @@ LONG_PROGRAMS = [
     "tests/interop/udp.py --long",
     "tests/interop/versions.py",
     "tests/system/mixed_versions.py",
+    "tests/system/mixed_versions.py --92b97d6",
     "tests/interop/rolling.py",
     "tests/interop/balancers.py",
     "tests/system/director_faults.py --long releases_stand_in_for_each_other",

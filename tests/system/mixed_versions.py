@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""usage: tests/system/mixed_versions.py [--logs] [CASE...]
+"""usage: tests/system/mixed_versions.py [--92b97d6] [--logs] [CASE...]
 
-Jobs that have to wait, in every mix of this tree ("new") and the release 92b97d6 ("old"), which knows
-no places. A case names the versions of the director, the workers and their services. Clients of both
+Jobs that have to wait, in every mix of this tree ("new") and a release ("old"). That is da1da1a0, or with
+the option 92b97d6, which knows no slots. A case names the versions of the director, the workers and their services. Clients of both
 versions then call at the same time: a worker, the director, and as cluster clients. Each job has to
 succeed, and to run once. The Python package of a version has that version's libraries in it.
 
@@ -27,13 +27,14 @@ from python_site import Program, use_package
 
 VERSIONS = ("old", "new")
 BUILDS = {"new": BUILD}
+RELEASE, PYTHON = ("92b97d6", "python") if "--92b97d6" in sys.argv else ("da1da1a0", "sdk/python")
 
 
 def programs(world: World, script: str = "jobs.py") -> dict[str, list[str]]:
     """The command of a script of tests/released for each version."""
     old = Path(world.work, "old")
-    shutil.copytree(f"{BUILDS['old']}/../python/rpcnet", old / "rpcnet")
-    shutil.copy(f"{BUILDS['old']}/python/_native.abi3.so", old / "rpcnet")
+    shutil.copytree(f"{BUILDS['old']}/../{PYTHON}/rpcnet", old / "rpcnet")
+    shutil.copy(f"{BUILDS['old']}/{PYTHON}/_native.abi3.so", old / "rpcnet")
     sites = {"old": old, "new": use_package(world.work)}
     return {version: ["env", f"PYTHONPATH={site}", sys.executable, f"tests/released/{script}"] for version, site in sites.items()}
 
@@ -93,7 +94,7 @@ def pass_items(world: World, director_version: str, node_version: str, service_v
             def fails_clearly(said: list[str]) -> bool:
                 return said[-1].startswith("FAILED_PRECONDITION") and "empty" in said[-1] and "b'c'" not in said
 
-            carries = "old" not in (version, node_version, service_version, director_version if server is director else "new")
+            carries = RELEASE != "92b97d6" or "old" not in (version, node_version, service_version, director_version if server is director else "new")
             way = f"the {version} client of {server.name}"
             check((said := lines("split", "a,b")) == ["b'a'", "b'b'", "OK"], f"{way}: {said}")
             if service_version == "new":  # else the handler gets an exception
@@ -124,5 +125,6 @@ mix("all_workers_with_a_maximum", "new", PAIRS, max_per_worker=1)
 
 if __name__ == "__main__":
     enter()
-    BUILDS["old"] = run("tests/released/build", "92b97d6").split()[-1]
+    BUILDS["old"] = run("tests/released/build", RELEASE).split()[-1]
+    sys.argv = [word for word in sys.argv if word != "--92b97d6"]
     sys.exit(main(__doc__))
