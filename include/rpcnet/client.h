@@ -357,6 +357,11 @@ struct rpcnet_call_options {
 
   /* For a proxy: the client for which it makes this call. Default: none */
   const struct rpcnet_origin *origin;
+
+  /* For a proxy: any number that tells its clients apart. In a node's queues, the keys of one
+   * connection take turns, and divide its share. That needs no trust. Only the low 32 bits are
+   * sent. Default: none */
+  uint64_t caller_key;
 };
 
 /* rpcnet_client_call with options, which may be NULL. */

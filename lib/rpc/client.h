@@ -14,6 +14,8 @@
 #include "quic/quic.h"
 #include "wire/context.h"
 
+struct rn_claim;
+struct rn_post;
 struct rn_rpc_client;
 struct rn_rpc_client_call; /* one call; valid until its done callback returns */
 
@@ -156,6 +158,13 @@ void rn_rpc_client_abandon(struct rn_rpc_client_call *call);
 /* The requests of later calls count against c's share of the send segments (quic.h,
  * rn_quic_stream_paid_by), until they end. c must not end before them. NULL: against none. */
 void rn_rpc_client_paid_by(struct rn_rpc_client *v, const struct rn_quic_conn *c);
+
+/* For `claim` and `release` of struct rn_dispatch_ops; they need no client. post->claim is the
+ * claim's stream in between, and its grant or its end goes to the post's dispatcher. RN_OK;
+ * RN_ERR_AGAIN: there is no stream or buffer now; RN_ERR_PROTO: the worker knows no claims. */
+int rn_rpc_claim_open(struct rn_quic_conn *conn, struct rn_post *post,
+                      const struct rn_claim *claim);
+void rn_rpc_claim_release(struct rn_post *post, bool was_used);
 
 /* For struct rn_quic_stream_events. They find their call through the stream and ignore owner. There
  * is no `stop`: the answer may still come, and it tells what became of the request. */

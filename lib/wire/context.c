@@ -139,10 +139,11 @@ static inline int block_get(const uint8_t *buf, size_t len, struct rn_fields *ou
 #define CONTEXT_FIELDS                                                                             \
   (RN_HAS(TRACE) | RN_HAS(TIME_LEFT) | RN_HAS(TRACE_STATE) | RN_HAS_CALLER | RN_HAS(METADATA) |    \
    RN_HAS(HASH_KEY) | RN_HAS(WANTS_LOAD) | RN_HAS(NO_QUEUE) | RN_HAS(CLAIM) | RN_HAS(BARE_ITEMS) | \
-   RN_HAS(CALLER_KEY) | RN_HAS(ATTEMPTS))
+   RN_HAS(CALLER_KEY) | RN_HAS(ATTEMPTS) | RN_HAS(STANDBY))
 #define STATUS_FIELDS                                                                              \
   (RN_HAS(METADATA) | RN_HAS(CODE) | RN_HAS_LOAD | RN_HAS(TEXT) | RN_HAS(DETAILS) |                \
-   RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE) | RN_HAS(BARE_ITEMS) | RN_HAS(ATTEMPTS))
+   RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE) | RN_HAS(BARE_ITEMS) | RN_HAS(ATTEMPTS) |                    \
+   RN_HAS(IDEMPOTENT) | RN_HAS(NO_ROOM))
 /* The types that are written from `fields`. */
 #define PASSED_FIELDS (RN_HAS(METADATA) | RN_HAS(CLAIM) | RN_HAS_OTHERS)
 
@@ -455,6 +456,8 @@ size_t rn_context_put(const struct rn_context *x, uint8_t *out, size_t cap) {
     integer_put(&w, RN_FIELD_CALLER_KEY, x->caller_key);
   if ((x->has & RN_HAS(ATTEMPTS)) != 0)
     integer_put(&w, RN_FIELD_ATTEMPTS, x->attempts);
+  if ((x->has & RN_HAS(STANDBY)) != 0)
+    field_put(&w, RN_FIELD_STANDBY, NULL, 0);
   pass_on(&w, &x->fields, x->has, CONTEXT_FIELDS);
   return block_end(&w, out);
 }
@@ -490,6 +493,10 @@ size_t rn_status_put(const struct rn_status *x, uint8_t *out, size_t cap) {
     field_put(&w, RN_FIELD_BARE_ITEMS, NULL, 0);
   if ((x->has & RN_HAS(ATTEMPTS)) != 0)
     integer_put(&w, RN_FIELD_ATTEMPTS, x->attempts);
+  if ((x->has & RN_HAS(IDEMPOTENT)) != 0)
+    field_put(&w, RN_FIELD_IDEMPOTENT, NULL, 0);
+  if ((x->has & RN_HAS(NO_ROOM)) != 0)
+    field_put(&w, RN_FIELD_NO_ROOM, NULL, 0);
   pass_on(&w, &x->fields, x->has, STATUS_FIELDS);
   return block_end(&w, out);
 }

@@ -59,6 +59,9 @@ enum rn_field {
   RN_FIELD_BARE_ITEMS = 22,
   RN_FIELD_CALLER_KEY = 24, /* tells apart the callers that share a proxy's connection */
   RN_FIELD_ATTEMPTS = 26,   /* how many the call has used, over all hops; of a status too */
+  /* The caller has another server to try. It would rather have the call back than have it wait
+   * while nobody serves the method. */
+  RN_FIELD_STANDBY = 28,
   /* of a status */
   RN_FIELD_CODE = 9,
   RN_FIELD_OPEN_CALLS = 10,
@@ -66,7 +69,9 @@ enum rn_field {
   RN_FIELD_LATENCY = 12,
   RN_FIELD_DETAILS = 13, /* of an error, in the service's own encoding */
   RN_FIELD_NOT_RUN = 14,
-  RN_FIELD_NO_PLACE = 20, /* answers NO_QUEUE: the call may go to another worker */
+  RN_FIELD_IDEMPOTENT = 15, /* the call was lost, and its service or route lets it run again */
+  RN_FIELD_NO_PLACE = 20,   /* answers NO_QUEUE: the call may go to another worker */
+  RN_FIELD_NO_ROOM = 30,    /* with NOT_RUN: there was no buffer, so the caller holds the request */
 };
 
 /* The bits of `has`: RN_HAS(TRACE). */
@@ -75,7 +80,8 @@ enum rn_field {
 #define RN_HAS_CALLER (RN_HAS(CALLER_ADDR) | RN_HAS(CALLER_NAMES))
 #define RN_HAS_LOAD   (RN_HAS(OPEN_CALLS) | RN_HAS(LATENCY))
 /* What a director never takes over from its client. */
-#define RN_HAS_ONE_HOP (RN_HAS(TIME_LEFT) | RN_HAS(WANTS_LOAD) | RN_HAS(NO_QUEUE) | RN_HAS(CLAIM))
+#define RN_HAS_ONE_HOP                                                                             \
+  (RN_HAS(TIME_LEFT) | RN_HAS(WANTS_LOAD) | RN_HAS(NO_QUEUE) | RN_HAS(CLAIM) | RN_HAS(STANDBY))
 
 /* Encoded fields, without a block's length. */
 struct rn_fields {
@@ -187,7 +193,7 @@ const struct rpcnet_metadata *rn_metadata_list(struct rn_fields fields, size_t c
 
 /* The code of an error that has only a text: over h3, or without the field CODE. Never OK. text is
  * as on the wire, without the "Stream error: " that a client puts before it. Whether such a call
- * has run: rn_wire_is_draining and its neighbours in wire/rpc.h. */
+ * has run: wire/setback.h. */
 enum rpcnet_code rn_code_of_text(const char *text, size_t len);
 
 /* A callee that cannot read a context resets the stream, and stops it, with one of these as the

@@ -65,3 +65,28 @@ int rn_director_list_get(const uint8_t *data, size_t len, struct rn_director_lis
     get_facts(&r, out);
   return RN_OK;
 }
+
+/* A director that has just started does not know its name yet. A draining node runs nothing. */
+static enum rn_vet_verdict vet_error(const struct rn_status *st, const char *text, size_t len) {
+  const enum rpcnet_code code = st != NULL && st->code != RPCNET_CODE_OK
+                                    ? (enum rpcnet_code)st->code
+                                    : rn_code_of_text(text, len);
+  const bool is_transient = code == RPCNET_CODE_UNAVAILABLE ||
+                            code == RPCNET_CODE_RESOURCE_EXHAUSTED ||
+                            code == RPCNET_CODE_DEADLINE_EXCEEDED;
+  return is_transient && !rn_wire_is_draining(text, len) ? RN_VET_LATER : RN_VET_PASSES;
+}
+
+enum rn_vet_verdict rn_director_list_vet(const char *cluster, const struct rn_status *st,
+                                         const struct rn_wire_response *r,
+                                         struct rn_bin_str *said) {
+  struct rn_director_list_view list;
+  *said = (struct rn_bin_str){ "", 0 };
+  if (r->result == NULL)
+    return vet_error(st, r->error, r->error_bytes);
+  if (rn_director_list_get(r->result, r->result_bytes, &list) != RN_OK)
+    return RN_VET_LATER;
+  *said = list.facts.cluster;
+  const bool is_same = said->len == strlen(cluster) && memcmp(said->p, cluster, said->len) == 0;
+  return said->len == 0 || is_same ? RN_VET_PASSES : RN_VET_FOREIGN;
+}

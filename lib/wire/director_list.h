@@ -13,6 +13,8 @@
 #include <stdint.h>
 
 #include "wire/bincode.h"
+#include "wire/context.h"
+#include "wire/rpc.h"
 
 #define RN_DIRECTOR_LIST_METHOD "rpcnet.directors"
 #define RN_DIRECTOR_LIST_MAX    64u   /* entries */
@@ -47,3 +49,17 @@ uint32_t rn_director_list_put(uint8_t *out, size_t *len, const struct rn_listed_
 /* Reads the first RN_DIRECTOR_LIST_MAX entries, and the facts if they follow these. Any bytes are
  * safe, and further ones are ignored. RN_OK, or RN_ERR_PROTO: then *out may be half written. */
 int rn_director_list_get(const uint8_t *data, size_t len, struct rn_director_list_view *out);
+
+/* A node of another cluster may have taken a worker's address, with a certificate that is as good.
+ * So directors and cluster clients call the method on each new connection to a worker. */
+enum rn_vet_verdict {
+  RN_VET_LATER,  /* the response decides nothing: ask again */
+  RN_VET_PASSES, /* the server may get calls */
+  RN_VET_FOREIGN
+};
+
+/* Judges the response of a server that should belong to `cluster`. st may be NULL. A server that
+ * gives no name passes, as it does in gossip: earlier releases have none to give. *said is the name
+ * that it gave, and points into the response. */
+enum rn_vet_verdict rn_director_list_vet(const char *cluster, const struct rn_status *st,
+                                         const struct rn_wire_response *r, struct rn_bin_str *said);

@@ -182,7 +182,7 @@ bool rn_terms_new(const struct rn_options *options, struct rn_terms **out, uint6
   if (o->parent != NULL && o->parent->size < sizeof(*o->parent))
     return terms_wrong("the option parent has to come from rpcnet_call_parent", out);
   if (o->metadata_count == 0 && o->hash_key_len == 0 && o->trace == NULL && o->parent == NULL &&
-      o->origin == NULL)
+      o->origin == NULL && o->caller_key == 0)
     return true;
   const char *state = trace_state_of(o);
   const size_t room = metadata_room(o), state_room = strnlen(state, RPCNET_TRACE_STATE_BYTES);
@@ -191,6 +191,8 @@ bool rn_terms_new(const struct rn_options *options, struct rn_terms **out, uint6
       terms_alloc(room + key_bytes + state_room + (o->origin != NULL ? NAMES_MOST : 0));
   if (t == NULL)
     return false;
+  t->context.caller_key = (uint32_t)o->caller_key;
+  t->context.has = t->context.caller_key != 0 ? RN_HAS(CALLER_KEY) : 0;
   put_metadata(t, o, room);
   put_hash_key(t, o, t->bytes + room);
   put_trace(t, o, state, (char *)t->bytes + room + key_bytes, state_room);
