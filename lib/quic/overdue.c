@@ -117,24 +117,29 @@ static void end_answered(struct rn_quic_conn *c) {
 
 static bool has_moved(struct rn_quic_stream *s) {
   const bool waits = !s->heard || s->head != NULL;
-  const bool moved = (uint32_t)s->acked != s->seen_acked;
-  s->seen_acked = (uint32_t)s->acked;
+  const bool moved = (s->acked & 0xffffff) != s->seen_acked;
+  s->seen_acked = s->acked & 0xffffff;
   return !waits || moved;
+}
+
+/* The reset comes first, or the owner would send its own without a code. */
+static void give_up(struct rn_quic_stream *s, uint64_t code) {
+  const bool was_told = s->write_closed;
+  rn_quic_stream_reset(s, rn_quic_stream_has_blocks(s) ? code : 0);
+  if (!s->heard) {
+    s->reset_told = true;
+    stream_tell_reset(s, 0);
+  } else if (!was_told && s->ev->stop != NULL) {
+    s->ev->stop(s->owner, s);
+  }
+  if (!s->rx_done && rn_list_empty(&s->wait_node))
+    ask_to_end(s);
 }
 
 static void end_still(struct rn_quic_stream *s) {
   struct rn_quic *q = s->conn->q;
-  if (!s->heard) {
-    q->stats.streams_silent++;
-    s->reset_told = true;
-    stream_tell_reset(s, 0);
-  } else {
-    q->stats.streams_unread++;
-    stream_stopped(s);
-  }
-  rn_quic_stream_reset(s, 0);
-  if (!s->rx_done && rn_list_empty(&s->wait_node))
-    ask_to_end(s);
+  ++*(s->heard ? &q->stats.streams_unread : &q->stats.streams_silent);
+  give_up(s, s->heard ? RN_QUIC_RESET_UNREAD : RN_QUIC_RESET_SILENT);
 }
 
 static void look_at_all(struct rn_quic_conn *c) {
@@ -143,7 +148,7 @@ static void look_at_all(struct rn_quic_conn *c) {
     next = n->next;
     if (s->local || s->reset_sent)
       continue;
-    s->still = has_moved(s) ? 0 : s->still + 1;
+    s->still = has_moved(s) ? 0 : (s->still + 1u) & 7;
     if (s->still > LOOKS)
       end_still(s);
   }

@@ -1,6 +1,13 @@
-/* lib/quic/overdue.h: ends the peer's half of a stream that we have answered. */
+/* lib/quic/overdue.h: streams of the peer that the endpoint ends by itself. */
 #pragma once
 #include "quic/quic.h"
+
+/* The codes of its resets over rpcnet/1. rpc/flow/reset.h has all others. */
+enum {
+  RN_QUIC_RESET_NO_STREAM = 32, /* the stream was refused */
+  RN_QUIC_RESET_SILENT = 33,    /* no byte came for stream_timeout_ns */
+  RN_QUIC_RESET_UNREAD = 34,    /* no byte was acknowledged for that time */
+};
 
 /* For a stream of the peer whose answer ends: sends STOP_SENDING(0) once the peer has had time to
  * read the whole answer. The crate's client drops what it has not read when its send fails. Data

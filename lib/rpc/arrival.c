@@ -1,13 +1,15 @@
 /* lib/rpc/arrival.c: the context of a call: its block, its caller, and what the hooks see. */
 #include <string.h>
 
-#include "rpc/deadline.h"
 #include "rpc/server_priv.h"
 #include "util/err.h"
 
 /* Members of a context that point into its block. */
 #define POINTS_TO_BLOCK                                                                            \
   (RN_HAS(TRACE_STATE) | RN_HAS(HASH_KEY) | RN_HAS(CALLER_NAMES) | RN_HAS(METADATA) | RN_HAS_OTHERS)
+
+#define NOT_FOR_HANDLERS                                                                           \
+  (RN_HAS_ONE_HOP | RN_HAS(BARE_ITEMS) | RN_HAS(CALLER_KEY) | RN_HAS(ATTEMPTS))
 
 /* ---- the caller ---- */
 
@@ -74,12 +76,10 @@ bool call_may(const struct rn_call *c, const char *method, size_t len) {
 /* ---- the block ---- */
 
 static void refuse_block(struct rn_call *c, int err) {
-  const bool large = err == RN_ERR_TOOBIG;
-  const uint64_t code = large ? RN_RESET_BLOCK_TOO_LARGE : RN_RESET_BLOCK_MALFORMED;
-  ++*(large ? &c->v->stats.contexts_too_large : &c->v->stats.contexts_bad);
-  rn_quic_stream_stop(c->s, code);
-  rn_quic_stream_reset(c->s, code);
-  call_done(c);
+  if (err == RN_ERR_TOOBIG)
+    call_refuse(c, RN_REASON_LARGE_CONTEXT, &c->v->stats.contexts_too_large);
+  else
+    call_refuse(c, RN_REASON_BAD_CONTEXT, &c->v->stats.contexts_bad);
 }
 
 /* c->context was read. */
@@ -123,7 +123,7 @@ static size_t read_in_pieces(struct rn_call *c, const uint8_t *data, size_t len,
     return used;
   }
   if (err == RN_ERR_LIMIT) {
-    call_refuse(c, NULL);
+    call_refuse(c, RN_REASON_NO_MEMORY_FOR_HEAD, NULL);
   } else if (err != RN_ERR_SHORT || fin) {
     refuse_block(c, err);
   } else {
@@ -172,12 +172,16 @@ void rn_call_context(const struct rn_call *c, struct rn_context *out) {
 bool rn_call_only_caller(const struct rn_call *c, struct rn_addr *out) {
   const struct rn_quic_conn *conn = rn_quic_stream_conn(c->s);
   struct rn_path path;
-  if ((c->has_context && (c->context.has & ~(RN_HAS_ONE_HOP | RN_HAS(BARE_ITEMS))) != 0) ||
+  if ((c->has_context && (c->context.has & ~NOT_FOR_HANDLERS) != 0) ||
       rn_quic_conn_peer(conn) != NULL)
     return false;
   rn_quic_conn_path(conn, &path);
   *out = path.remote;
   return true;
+}
+
+uint32_t rn_call_caller_key(const struct rn_call *c) {
+  return c->has_context ? c->context.caller_key : 0;
 }
 
 uint64_t rn_call_deadline(const struct rn_call *c) { return c->deadline_ns; }
@@ -221,10 +225,13 @@ void arrival_of(const struct rn_call *c, enum rn_handler_kind kind, const char *
 
 bool arrival_admit(struct rn_rpc_server *v, struct rn_rpc_arrival *a, struct rn_status *why) {
   const struct rn_rpc_hooks *h = v->hooks;
-  struct rn_rpc_refusal refusal = { RPCNET_CODE_DEADLINE_EXCEEDED, RN_DEADLINE_PASSED };
-  if (a->deadline_ns != 0 && a->deadline_ns <= server_now(v))
+  struct rn_rpc_refusal refusal = { 0 };
+  if (a->deadline_ns != 0 && a->deadline_ns <= server_now(v)) {
     v->stats.errors_expired++;
-  else if (h == NULL || h->admit == NULL || h->admit(h->ctx, a, &refusal))
+    *why = rn_reason_status(RN_REASON_DEADLINE, RN_HAS(NOT_RUN));
+    return false;
+  }
+  if (h == NULL || h->admit == NULL || h->admit(h->ctx, a, &refusal))
     return true;
   *why = status_of(refusal.code, refusal.text, strlen(refusal.text));
   why->has |= RN_HAS(NOT_RUN);

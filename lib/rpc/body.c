@@ -44,7 +44,7 @@ static bool make_room(const struct rn_call *c, size_t bytes) {
   if (found == NULL)
     return false;
   v->stats.displaced++;
-  call_end_for_room(found);
+  call_evict(found, RN_REASON_NO_MEMORY);
   return true;
 }
 

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #define MS_NS            UINT64_C(1000000)
 #define CRATE_TIMEOUT_NS (30000 * MS_NS)
@@ -19,6 +20,14 @@ const char *rn_deadline_text(char out[RN_DEADLINE_TEXT_BYTES], const char *what,
   snprintf(out, RN_DEADLINE_TEXT_BYTES, "Request timeout: %s within %" PRIu64 " %s (%s)", what,
            seconds ? ms / 1000 : ms, seconds ? "s" : "ms", key);
   return out;
+}
+
+struct rn_status rn_deadline_status(char out[RN_DEADLINE_TEXT_BYTES], enum rn_reason why,
+                                    uint64_t ns, const char *key) {
+  struct rn_status st = rn_reason_status(why, 0);
+  st.text = rn_deadline_text(out, st.text + strlen("Request timeout: "), ns, key);
+  st.text_bytes = (uint16_t)strlen(out);
+  return st;
 }
 
 uint64_t rn_deadline_slack(uint64_t span_ns, uint64_t rtt_ns) {

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "config/config.h"
+#include "wire/reason.h"
 
 #define RN_DEADLINE_PASSED         "Request timeout: the caller's deadline has passed"
 #define RN_DEADLINE_PASSED_WAITING RN_DEADLINE_PASSED " while the call waited for a place"
@@ -25,6 +26,10 @@ static inline uint64_t rn_deadline_timeout(uint64_t set_ns, bool has_deadline, u
 /* Writes "Request timeout: WHAT within TIME (KEY)", and returns out. */
 const char *rn_deadline_text(char out[RN_DEADLINE_TEXT_BYTES], const char *what, uint64_t ns,
                              const char *key);
+
+/* The status of a timeout. Its text is that of the reason and " within TIME (KEY)", in out. */
+struct rn_status rn_deadline_status(char out[RN_DEADLINE_TEXT_BYTES], enum rn_reason why,
+                                    uint64_t ns, const char *key);
 
 /* How much earlier than a node the caller may see the end of a deadline of span_ns. The node's time
  * began later, by as long as the request was on its way. */

@@ -42,7 +42,7 @@ static void turn_back(struct rn_call *c, enum rpcnet_code code, const char *text
   c->count_due = false;
   if (rn_rpc_write_failure(c->s, c->h->kind, c->id, &st) != RN_OK) {
     c->v->stats.unanswered++;
-    rn_quic_stream_reset(c->s, 0);
+    rn_reset_stream(c->s, RN_REASON_NO_SEND_BUFFER);
   }
   if (c->state == CALL_RUNNING)
     call_end(c, RN_RPC_CANCELLED, 0);
@@ -76,7 +76,7 @@ static void refuse_claim(struct rn_call *c, enum rpcnet_code code, uint32_t has)
   struct rn_status st = status_of(code, "", 0);
   st.has |= RN_HAS(NOT_RUN) | has;
   if (rn_rpc_write_failure(c->s, RN_HANDLER_STREAMING, 0, &st) != RN_OK)
-    rn_quic_stream_reset(c->s, 0);
+    rn_reset_stream(c->s, RN_REASON_NO_SEND_BUFFER);
   call_done(c);
 }
 
@@ -84,7 +84,7 @@ void gate_claim(struct rn_call *c) {
   struct rn_rpc_server *v = c->v;
   struct rn_claim claim;
   if (!rn_claim_get(&c->context, &claim)) {
-    call_refuse(c, &v->stats.contexts_bad);
+    call_refuse(c, RN_REASON_BAD_CONTEXT, &v->stats.contexts_bad);
     return;
   }
   const enum rn_handler_kind kind = claim.streaming ? RN_HANDLER_STREAMING : RN_HANDLER_UNARY;
@@ -121,6 +121,6 @@ void rn_claim_end(struct rn_call *c) {
     return;
   }
   if (rn_quic_stream_write(c->s, end, sizeof(end), true) != RN_OK)
-    rn_quic_stream_reset(c->s, 0);
+    rn_reset_stream(c->s, RN_REASON_NO_SEND_BUFFER);
   call_done(c);
 }

@@ -77,6 +77,8 @@ uint64_t rn_call_count(const struct rn_call *c);
 void rn_call_context(const struct rn_call *c, struct rn_context *out);
 /* A shortcut. True: all that the context tells a handler is the caller's address, in *out. */
 bool rn_call_only_caller(const struct rn_call *c, struct rn_addr *out);
+/* Tells apart the callers on the connection of a director or gateway; 0: there is no key. */
+uint32_t rn_call_caller_key(const struct rn_call *c);
 /* When the caller's own time runs out, in ns as rn_call_now; 0: never. The server ends the call
  * then, also a streaming one. */
 uint64_t rn_call_deadline(const struct rn_call *c);
@@ -98,6 +100,8 @@ void rn_call_has_run(struct rn_call *c);
 /* Refuses a call with RESOURCE_EXHAUSTED and NOT_RUN, and counts a failure. The request may be
  * incomplete. text begins with RN_WIRE_OVERLOADED, and names the limit. */
 void rn_call_overloaded(struct rn_call *c, const char *text);
+/* The same with any status of the node's own, which is sent as it is. */
+void rn_call_reject(struct rn_call *c, const struct rn_status *st);
 
 /* Adds fields that rn_metadata_add has written to the next block of the answer. For a result in
  * pieces, do that before rn_call_begin. Over h3 they are dropped. RN_OK; RN_ERR_TOOBIG: more than

@@ -118,8 +118,7 @@ int rn_call_add(struct rn_call *c, const void *data, size_t len) {
   c->v->stats.stream_items_tx++;
   if (pieces_flush(c) != RN_ERR_CLOSED)
     return RN_OK;
-  rn_quic_stream_stop(c->s, 0);
-  reply_give_up(c);
+  reply_give_up(c, RN_REASON_NO_SEND_BUFFER);
   return RN_ERR_CLOSED;
 }
 
@@ -151,7 +150,7 @@ void pieces_end(struct rn_call *c, const void *bytes, size_t len) {
     b->left = 0;
   }
   if (pieces_room(c, len) != RN_OK) {
-    reply_give_up(c);
+    reply_give_up(c, RN_REASON_NO_SEND_BUFFER);
     return;
   }
   b = c->answer;
@@ -165,5 +164,5 @@ void pieces_end(struct rn_call *c, const void *bytes, size_t len) {
   rn_wheel_cancel(c->v->wheel, &c->deadline);
   rn_wheel_cancel(c->v->wheel, &c->timer);
   if (pieces_flush(c) == RN_ERR_CLOSED)
-    reply_give_up(c);
+    reply_give_up(c, RN_REASON_NO_SEND_BUFFER);
 }

@@ -54,11 +54,11 @@ void rn_call_drop_params(struct rn_call *c) {
 
 /* ---- unary ---- */
 
-void reply_give_up(struct rn_call *c) {
+void reply_give_up(struct rn_call *c, enum rn_reason why) {
   c->v->stats.unanswered++;
   c->outcome = RN_RPC_UNANSWERED;
-  c->code = c->code != RPCNET_CODE_OK ? c->code : RPCNET_CODE_UNAVAILABLE;
-  rn_quic_stream_reset(c->s, 0);
+  c->code = c->code != RPCNET_CODE_OK ? c->code : (uint8_t)rn_reason_code(why);
+  rn_reset_stream(c->s, why);
   if (c->state == CALL_RUNNING)
     call_end(c, RN_RPC_UNANSWERED, 0);
   else
@@ -83,43 +83,41 @@ void reply_failure(struct rn_call *c, const struct rn_status *st) {
   if (status_write_error(c, st) == RN_OK)
     call_end(c, RN_RPC_ERROR, st->text_bytes);
   else
-    reply_give_up(c);
+    reply_give_up(c, RN_REASON_NO_SEND_BUFFER);
 }
 
-static void reply_coded(struct rn_call *c, const char *text, size_t len, uint32_t has) {
-  struct rn_status st = status_of(rn_code_of_text(text, len), text, len);
-  st.has |= has;
+static void reply_reason(struct rn_call *c, enum rn_reason why, uint32_t has, uint64_t *counter) {
+  const struct rn_status st = rn_reason_status(why, has);
+  ++*counter;
   reply_failure(c, &st);
 }
 
-void reply_text(struct rn_call *c, const char *text, uint64_t *counter) {
-  ++*counter;
-  reply_coded(c, text, strlen(text), 0);
+void reply_refusal(struct rn_call *c, enum rn_reason why, uint64_t *counter) {
+  reply_reason(c, why, RN_HAS(NOT_RUN), counter);
 }
 
-void reply_refusal(struct rn_call *c, const char *text, uint64_t *counter) {
-  ++*counter;
-  reply_coded(c, text, strlen(text), RN_HAS(NOT_RUN));
-}
-
-/* Refuses the call with a text that has the name of its method between two short ones. */
-static void refuse_about(struct rn_call *c, const char *before, const char *method, size_t len,
+/* Refuses the call with the reason's text, the name of its method, and a short text after it. */
+static void refuse_about(struct rn_call *c, enum rn_reason why, const char *method, size_t len,
                          const char *after) {
+  struct rn_status st = rn_reason_status(why, RN_HAS(NOT_RUN));
   char text[COPY_MAX + 64];
   const size_t most = c->state == CALL_RUNNING ? COPY_MAX : RN_WIRE_NAME_BYTES_MAX;
   const size_t name_bytes = rn_text_cut(method, len, most);
   c->asked.name = method;
   c->asked.bytes = len;
-  char *name = stpcpy(text, before);
+  char *name = stpcpy(text, st.text);
   memcpy(name, method, name_bytes);
-  reply_coded(c, text, (size_t)(stpcpy(name + name_bytes, after) - text), RN_HAS(NOT_RUN));
+  st.text = text;
+  st.text_bytes = (uint16_t)(stpcpy(name + name_bytes, after) - text);
+  reply_failure(c, &st);
 }
 
 void reply_unknown_method(struct rn_call *c, const char *method, size_t len) {
   const bool streams =
       rn_rpc_methods_find(c->v->methods, RN_HANDLER_STREAMING, method, len) != NULL;
   c->v->stats.errors_unknown++;
-  refuse_about(c, "Unknown method: ", method, len, streams ? " (it is a streaming method)" : "");
+  refuse_about(c, RN_REASON_UNKNOWN_METHOD, method, len,
+               streams ? " (it is a streaming method)" : "");
 }
 
 void reply_msgpack(struct rn_call *c, const uint8_t *buf, size_t len) {
@@ -132,16 +130,16 @@ void reply_msgpack(struct rn_call *c, const uint8_t *buf, size_t len) {
       rn_quic_stream_write(c->s, refusal, rn_msgpack_refusal(refusal, id), true) == RN_OK)
     call_done(c);
   else
-    call_refuse(c, NULL);
+    call_refuse(c, RN_REASON_MSGPACK, NULL);
 }
 
 void reply_denied(struct rn_call *c, const char *method, size_t len) {
   c->v->stats.errors_denied++;
-  refuse_about(c, "Permission denied: ", method, len, "");
+  refuse_about(c, RN_REASON_DENIED, method, len, "");
 }
 
 static void overloaded(struct rn_call *c) {
-  reply_text(c, "Internal error: server overloaded", &c->v->stats.errors_overload);
+  reply_reason(c, RN_REASON_NO_MEMORY_TO_FINISH, 0, &c->v->stats.errors_overload);
 }
 
 void reply_from_body(struct rn_call *c, struct body *b, uint8_t *from, size_t bytes,
@@ -149,7 +147,7 @@ void reply_from_body(struct rn_call *c, struct body *b, uint8_t *from, size_t by
   int err = rn_quic_stream_write_ref(c->s, from, bytes, true, body_free, b);
   if (err != RN_OK) {
     body_free(b);
-    reply_give_up(c);
+    reply_give_up(c, RN_REASON_NO_SEND_BUFFER);
     return;
   }
   c->v->stats.replies++;
@@ -168,8 +166,7 @@ bool reply_too_large(struct rn_call *c, size_t len) {
   size_t most = c->v->cfg.max_response_bytes;
   if (most == 0 || len <= most)
     return false;
-  reply_text(c, "Internal error: response is larger than the server allows",
-             &c->v->stats.errors_response);
+  reply_reason(c, RN_REASON_LARGE_RESPONSE, 0, &c->v->stats.errors_response);
   return true;
 }
 
@@ -281,15 +278,14 @@ static int frame_written(struct rn_call *c, size_t len, int err) {
     c->v->stats.stream_stalls++;
   } else if (err == RN_ERR_LIMIT) {
     /* There will never be room for the item, and without it the answer would be wrong. */
-    rn_quic_stream_stop(c->s, 0);
-    reply_give_up(c);
+    reply_give_up(c, RN_REASON_NO_SEND_BUFFER);
     err = RN_ERR_CLOSED;
   }
   return err;
 }
 
 void rn_call_no_empty(struct rn_call *c, const char *text) {
-  const struct rn_status st = status_of(RPCNET_CODE_FAILED_PRECONDITION, text, strlen(text));
+  const struct rn_status st = status_of(rn_reason_code(RN_REASON_EMPTY_ITEM), text, strlen(text));
   RN_ASSERT(c->state == CALL_STREAMING);
   c->v->stats.errors_empty++;
   reply_failure(c, &st);
@@ -352,7 +348,7 @@ static void end_stream(struct rn_call *c, const struct rn_status *st) {
   else if (rn_quic_stream_write(c->s, bytes, len, true) == RN_OK)
     call_done(c);
   else
-    reply_give_up(c);
+    reply_give_up(c, RN_REASON_NO_SEND_BUFFER);
 }
 
 void rn_call_end(struct rn_call *c) {
@@ -360,16 +356,14 @@ void rn_call_end(struct rn_call *c) {
   end_stream(c, NULL);
 }
 
-void reply_refused_stream(struct rn_call *c, enum refusal why) {
+void reply_refused_stream(struct rn_call *c, enum rn_reason why) {
   struct rn_rpc_stats *st = &c->v->stats;
   struct rn_meter *other = &c->v->metering.of[RN_METER_OTHER];
-  if (why == REFUSED_DRAINING || (why == REFUSED_UNKNOWN && st->draining != 0)) {
-    reply_refusal(c, RN_WIRE_DRAINING, &st->errors_draining);
+  if (why == RN_REASON_DRAINING || (why == RN_REASON_UNKNOWN_METHOD && st->draining != 0)) {
+    reply_refusal(c, RN_REASON_DRAINING, &st->errors_draining);
   } else {
-    ++*(why == REFUSED_DENIED ? &st->errors_denied : &st->errors_unknown);
-    refuse_about(c,
-                 why == REFUSED_DENIED ? "Permission denied: " : "Unknown method: ", c->asked.name,
-                 c->asked.bytes, "");
+    ++*(why == RN_REASON_DENIED ? &st->errors_denied : &st->errors_unknown);
+    refuse_about(c, why, c->asked.name, c->asked.bytes, "");
   }
   rn_meter_begin(other);
   rn_meter_code(other, c->code); /* c is busy, so it is still there */
@@ -428,7 +422,8 @@ void rn_call_error(struct rn_call *c, const char *text, size_t len) {
 }
 
 void rn_call_refuse(struct rn_call *c, const char *text) {
+  struct rn_status st = status_of(rn_code_of_text(text, strlen(text)), text, strlen(text));
+  st.has |= RN_HAS(NOT_RUN);
   call_begin_unread(c);
-  RN_ASSERT(c->state == CALL_RUNNING || c->state == CALL_STREAMING);
-  reply_refusal(c, text, &c->v->stats.errors_handler);
+  rn_call_fail(c, &st);
 }

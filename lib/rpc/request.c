@@ -17,8 +17,6 @@
  * once. */
 #define SHORT_NAME_NS UINT64_C(500000000)
 
-static const char too_large[] = RN_WIRE_REQUEST_TOO_LARGE;
-
 /* The request is complete. r NULL: it is too large to be read to its end. */
 static void request_begin(struct rn_call *c, const struct rn_wire_request *r, uint16_t meter_idx) {
   struct rn_rpc_server *v = c->v;
@@ -45,7 +43,7 @@ static void refuse_unserved(struct rn_call *c, const struct rn_wire_request *r) 
   c->asked.name = r->method;
   c->asked.bytes = r->method_bytes;
   if (c->v->stats.draining != 0)
-    reply_refusal(c, RN_WIRE_DRAINING, &c->v->stats.errors_draining);
+    reply_refusal(c, RN_REASON_DRAINING, &c->v->stats.errors_draining);
   else
     reply_unknown_method(c, r->method, r->method_bytes);
 }
@@ -71,7 +69,7 @@ static inline void dispatch(struct rn_call *c, const struct rn_wire_request *r,
   }
   c->h = m->h;
   if (m->lim.max_request_bytes != 0 && r->params_bytes > m->lim.max_request_bytes) {
-    reply_refusal(c, too_large, &v->stats.too_large);
+    reply_refusal(c, RN_REASON_LARGE_REQUEST, &v->stats.too_large);
     return;
   }
   if (!call_admit(c))
@@ -157,9 +155,9 @@ static int read_unary(struct rn_call *c, const uint8_t *buf, size_t len, uint64_
   } else if (err == RN_ERR_TOOBIG) {
     c->id = rn_wire_u64(buf);
     request_begin(c, NULL, RN_METER_OTHER);
-    reply_refusal(c, too_large, &c->v->stats.too_large);
+    reply_refusal(c, RN_REASON_LARGE_REQUEST, &c->v->stats.too_large);
   } else if (err != RN_ERR_SHORT) {
-    call_refuse(c, &c->v->stats.bad_requests);
+    call_refuse(c, RN_REASON_BAD_REQUEST, &c->v->stats.bad_requests);
     err = RN_OK;
   } else if (*need + RN_BLOCK_BYTES_MAX > RN_QUIC_FIRST_WINDOW && len >= head &&
              name_bytes <= RN_WIRE_NAME_BYTES_MAX && !c->gated && !admit_head(c, buf, head)) {
@@ -201,7 +199,7 @@ static int read_gossip(struct rn_call *c, const uint8_t *buf, size_t len, size_t
   if (err == RN_OK && used <= RN_RPC_GOSSIP_MAX)
     hand_to_gossip(c, buf, used);
   else
-    call_refuse(c, &c->v->stats.gossip_bad);
+    call_refuse(c, RN_REASON_BAD_REQUEST, &c->v->stats.gossip_bad);
   return RN_OK;
 }
 
@@ -401,23 +399,16 @@ static void await_rest(struct rn_call *c, size_t len) {
   call_start_deadline(c, is_short ? SHORT_NAME_NS : 0);
 }
 
-void request_turn_away(struct rn_call *c, const uint8_t *data, size_t len, const char *text) {
-  struct rn_status st = status_of(RPCNET_CODE_RESOURCE_EXHAUSTED, text, strlen(text));
+void request_turn_away(struct rn_call *c, const uint8_t *data, size_t len, enum rn_reason why) {
   const struct rn_handler *h;
   size_t name_bytes;
   if (rn_rpc_classify(c->v->methods, data, len, &h, &name_bytes) != RN_RPC_UNARY) {
-    call_refuse(c, NULL);
+    call_refuse(c, RN_REASON_NO_MEMORY_FOR_HEAD, NULL);
     return;
   }
   c->id = rn_wire_u64(data);
   request_begin(c, NULL, c->meter_idx);
-  st.has |= RN_HAS(NOT_RUN);
-  c->v->stats.errors_overload++;
-  reply_failure(c, &st);
-}
-
-void request_no_room(struct rn_call *c, const uint8_t *data, size_t len) {
-  request_turn_away(c, data, len, NO_ROOM_TEXT);
+  reply_refusal(c, why, &c->v->stats.errors_overload);
 }
 
 /* The bytes begin a unary request. RN_OK: it was handled or refused; RN_ERR_SHORT with *need. */
@@ -438,7 +429,7 @@ static int feed_unary(struct rn_call *c, const uint8_t *buf, size_t len, bool fi
 }
 
 /* buf begins with the whole name of the method. */
-static void refuse_stream(struct rn_call *c, const uint8_t *buf, enum refusal why) {
+static void refuse_stream(struct rn_call *c, const uint8_t *buf, enum rn_reason why) {
   c->asked.name = (const char *)buf + STREAM_NAME_AT;
   c->asked.bytes = rn_wire_u32(buf);
   reply_refused_stream(c, why);
@@ -448,11 +439,11 @@ static void refuse_stream(struct rn_call *c, const uint8_t *buf, enum refusal wh
 static void divert_stream(struct rn_call *c, void *route, const uint8_t *buf, size_t len,
                           bool fin) {
   if (c->v->stats.draining != 0)
-    refuse_stream(c, buf, REFUSED_DRAINING);
+    refuse_stream(c, buf, RN_REASON_DRAINING);
   else if (call_passes(c, streaming_rules(c->v, buf, rn_wire_u32(buf), true)))
     leave_with(c, route, RN_HANDLER_STREAMING, buf, len, fin);
   else
-    refuse_stream(c, buf, REFUSED_DENIED);
+    refuse_stream(c, buf, RN_REASON_DENIED);
 }
 
 /* The items begin at buf[at]. buf may be the call's body: the name came in pieces then. */
@@ -478,7 +469,7 @@ void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin) 
   }
   if (c->body != NULL) {
     if (body_append(c, data, len, c->need) != RN_OK) {
-      request_no_room(c, c->body->bytes, c->body->len);
+      request_turn_away(c, c->body->bytes, c->body->len, RN_REASON_NO_MEMORY);
       return;
     }
     buf = c->body->bytes;
@@ -502,11 +493,11 @@ void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin) 
     break;
   case RN_RPC_STREAM:
     if (c->v->stats.draining != 0) {
-      refuse_stream(c, buf, REFUSED_DRAINING);
+      refuse_stream(c, buf, RN_REASON_DRAINING);
       return;
     }
     if (!call_passes(c, streaming_rules(c->v, buf, name_bytes, false))) {
-      refuse_stream(c, buf, REFUSED_DENIED);
+      refuse_stream(c, buf, RN_REASON_DENIED);
       return;
     }
     streaming_open(c, h);
@@ -514,7 +505,7 @@ void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin) 
       feed_items(c, buf, n, STREAM_NAME_AT + name_bytes, fin);
     return;
   case RN_RPC_STREAM_UNKNOWN:
-    refuse_stream(c, buf, REFUSED_UNKNOWN);
+    refuse_stream(c, buf, RN_REASON_UNKNOWN_METHOD);
     return;
   case RN_RPC_SWIM:
     if (read_gossip(c, buf, n, &need) == RN_OK)
@@ -525,18 +516,18 @@ void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin) 
     reply_msgpack(c, buf, n);
     return;
   case RN_RPC_BAD:
-    call_refuse(c, &c->v->stats.bad_requests);
+    call_refuse(c, RN_REASON_BAD_REQUEST, &c->v->stats.bad_requests);
     return;
   case RN_RPC_MORE:
     break;
   }
 keep:
   if (fin) { /* no more can come */
-    call_refuse(c, &c->v->stats.bad_requests);
+    call_refuse(c, RN_REASON_BAD_REQUEST, &c->v->stats.bad_requests);
     return;
   }
   if (c->body == NULL && body_append(c, data, len, need) != RN_OK) {
-    request_no_room(c, data, len);
+    request_turn_away(c, data, len, RN_REASON_NO_MEMORY);
     return;
   }
   await_rest(c, len);

@@ -314,27 +314,16 @@ void call_end(struct rn_call *c, enum rn_rpc_outcome how, size_t bytes) {
   call_done(c);
 }
 
-void call_refuse(struct rn_call *c, uint64_t *counter) {
+void call_refuse(struct rn_call *c, enum rn_reason why, uint64_t *counter) {
   if (counter != NULL)
     ++*counter;
-  rn_quic_stream_stop(c->s, 0);
-  rn_quic_stream_reset(c->s, 0);
+  rn_reset_stream(c->s, why);
   call_done(c);
 }
 
 void call_no_room(struct rn_call *c) {
-  struct rn_status st =
-      status_of(RPCNET_CODE_RESOURCE_EXHAUSTED, NO_ROOM_TEXT, strlen(NO_ROOM_TEXT));
-  if (!c->waits) {
-    call_abort(c, RPCNET_CODE_RESOURCE_EXHAUSTED, NO_ROOM_TEXT);
-    return;
-  }
-  st.has |= RN_HAS(NOT_RUN);
-  c->v->stats.errors_overload++;
-  if (c->h->cancel != NULL)
-    c->h->cancel(c);
-  rn_call_wait_ends(c);
-  reply_failure(c, &st);
+  c->v->stats.errors_overload += c->waits;
+  call_abort(c, rn_reason_status(RN_REASON_NO_MEMORY, 0));
 }
 
 /* c goes on after the event at work. Most calls never get here, and so need no timer and no copy of
@@ -356,17 +345,18 @@ static void outlast(struct rn_call *c) {
     return;
   v->stats.errors_overload++;
   if (c->state == CALL_READING)
-    call_refuse(c, NULL);
+    call_refuse(c, RN_REASON_NO_MEMORY_FOR_HEAD, NULL);
   else
-    call_take_away(c, RPCNET_CODE_UNAVAILABLE, "Internal error: server overloaded");
+    call_take_away(c, rn_reason_status(RN_REASON_NO_MEMORY_TO_FINISH, 0));
 }
 
-void call_end_for_room(struct rn_call *c) {
+void call_evict(struct rn_call *c, enum rn_reason why) {
+  RN_ASSERT(!c->busy);
   server_enter(c);
   if (c->state == CALL_READING)
-    request_no_room(c, c->body->bytes, c->body->len);
+    request_turn_away(c, c->body->bytes, c->body->len, why);
   else
-    call_no_room(c);
+    call_abort(c, rn_reason_status(why, 0));
   server_leave(c);
 }
 
@@ -415,8 +405,7 @@ void rn_rpc_server_stream_data(struct rn_rpc_server *v, struct rn_quic_stream *s
     if (c == NULL) {
       rn_quic_stream_own(s, &rn_quic_stream_ignored, NULL);
       rn_quic_stream_consume(s, len);
-      rn_quic_stream_stop(s, 0);
-      rn_quic_stream_reset(s, 0);
+      rn_reset_stream(s, RN_REASON_NO_CALL);
       return;
     }
   }

@@ -15,6 +15,7 @@
 #pragma once
 #include "rpc/access.h"
 #include "rpc/flow/flow.h"
+#include "rpc/flow/reset.h"
 #include "rpc/methods.h"
 #include "rpc/server.h"
 #include "util/buddy.h"
@@ -24,8 +25,6 @@
 #include "util/slab.h"
 #include "util/wheel.h"
 #include "wire/rpc.h"
-
-#define NO_ROOM_TEXT "Internal error: server overloaded: limits.request_buffer is full"
 
 /* A call from its first byte to its answer:
  *
@@ -171,16 +170,15 @@ void call_done(struct rn_call *c);
 /* call_done for a unary call whose request was complete; bytes: of its answer. c->code is set. */
 void call_end(struct rn_call *c, enum rn_rpc_outcome how, size_t bytes);
 void call_free(struct rn_call *c);
-/* The bytes are not a valid request: ends both directions. counter may be NULL. */
-void call_refuse(struct rn_call *c, uint64_t *counter);
+/* Ends a call that can get no status, by a reset. counter may be NULL. */
+void call_refuse(struct rn_call *c, enum rn_reason why, uint64_t *counter);
 void call_cancel(struct rn_call *c);
-/* Streaming: the server gives the call up. Over h3 that is a reset, as no reason can be sent. */
-void call_abort(struct rn_call *c, enum rpcnet_code code, const char *text);
-/* Ends a streaming call whose item finds no memory, or a call that has no memory to wait in. */
+/* The server gives the call up. Over h3 a running stream is reset, as no reason can be sent. */
+void call_abort(struct rn_call *c, struct rn_status st);
+/* Ends a call whose request or item is not complete. Not for the call that is being worked on. */
+void call_evict(struct rn_call *c, enum rn_reason why);
+/* The same for the call that is being worked on, whose bytes find no memory. */
 void call_no_room(struct rn_call *c);
-/* Ends a call whose request or item is not complete, for lack of memory. Not for the call that is
- * being worked on. */
-void call_end_for_room(struct rn_call *c);
 void call_credit(struct rn_call *c);
 /* Call this after c->waits has changed. c may be busy. */
 void call_go_on(struct rn_call *c);
@@ -188,7 +186,7 @@ void call_go_on(struct rn_call *c);
 void call_start_deadline(struct rn_call *c, uint64_t own_ns);
 
 /* Tells the handler that its call is over, and answers with an error in its place. */
-void call_take_away(struct rn_call *c, enum rpcnet_code code, const char *text);
+void call_take_away(struct rn_call *c, struct rn_status st);
 /* Makes a unary call whose request is incomplete RUNNING, so that it can get an error. Its id is at
  * the start of c->body, or else in c->id. Does nothing in another state. */
 void call_begin_unread(struct rn_call *c);
@@ -292,10 +290,8 @@ void status_turn_away(struct rn_rpc_server *v, const struct rn_rpc_arrival *a, u
 
 /* request.c: new bytes of a READING call. */
 void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin);
-/* There is no memory for the rest of a request that begins with these bytes: ends the call. */
-void request_no_room(struct rn_call *c, const uint8_t *data, size_t len);
-/* The same with another text. */
-void request_turn_away(struct rn_call *c, const uint8_t *data, size_t len, const char *text);
+/* Refuses an incomplete request that begins with these bytes. */
+void request_turn_away(struct rn_call *c, const uint8_t *data, size_t len, enum rn_reason why);
 /* Whether the diversion took the stream with its first bytes, so that it needs no rn_call. This
  * fast path handles most calls: unary ones with an id below 2^32, whose bytes are unambiguous
  * (classify.c). */
@@ -327,18 +323,16 @@ void streaming_await_item(struct rn_call *c);
 void streaming_go_on(struct rn_call *c);
 
 /* reply.c */
-enum refusal { REFUSED_UNKNOWN, REFUSED_DENIED, REFUSED_DRAINING };
 void reply_unknown_method(struct rn_call *c, const char *method, size_t len);
 /* The stream begins with these bytes of MessagePack. */
 void reply_msgpack(struct rn_call *c, const uint8_t *buf, size_t len);
 void reply_denied(struct rn_call *c, const char *method, size_t len);
 /* A streaming call that gets no handler. Its name, if known, is in c->asked. */
-void reply_refused_stream(struct rn_call *c, enum refusal why);
+void reply_refused_stream(struct rn_call *c, enum rn_reason why);
 /* Ends a call of either kind with an error. */
 void reply_failure(struct rn_call *c, const struct rn_status *st);
-/* The same with the code of a text. reply_refusal: the call has not run. */
-void reply_text(struct rn_call *c, const char *text, uint64_t *counter);
-void reply_refusal(struct rn_call *c, const char *text, uint64_t *counter);
+/* The same for a call that has not run. */
+void reply_refusal(struct rn_call *c, enum rn_reason why, uint64_t *counter);
 /* A frame of a stream: its length field, and its bytes. */
 struct reply_frame {
   uint32_t length, len;
@@ -348,7 +342,7 @@ struct reply_frame {
  * because the caller cannot take the item. */
 bool reply_bare_frame(struct rn_call *c, bool failed, struct reply_frame *out);
 /* Resets the stream without an answer, because nothing more can be queued. */
-void reply_give_up(struct rn_call *c);
+void reply_give_up(struct rn_call *c, enum rn_reason why);
 /* If a result of len bytes is above the limit, answers with an error instead, and returns true. */
 bool reply_too_large(struct rn_call *c, size_t len);
 /* Sends `bytes` bytes of b, from `from` on, as the whole answer. The stream owns b then. */

@@ -186,6 +186,6 @@ void status_turn_away(struct rn_rpc_server *v, const struct rn_rpc_arrival *a, u
     rn_quic_stream_stop_after_answer(a->s);
   if (rn_rpc_write_failure(a->s, a->kind, id, why) != RN_OK) {
     v->stats.unanswered++;
-    rn_quic_stream_reset(a->s, 0);
+    rn_reset_stream(a->s, RN_REASON_NO_SEND_BUFFER);
   }
 }

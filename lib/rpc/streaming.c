@@ -71,7 +71,7 @@ static void end_at_fin(struct rn_call *c) {
     return;
   }
   c->v->stats.bad_requests++;
-  call_abort(c, RPCNET_CODE_INVALID_ARGUMENT, "Stream error: the stream ends within an item");
+  call_abort(c, rn_reason_status(RN_REASON_BAD_ITEM, 0));
 }
 
 /* Gives an item to the handler. False: the handler did not take it. The timeout stops then: a peer
@@ -104,7 +104,7 @@ static size_t streaming_deliver(struct rn_call *c, const uint8_t *buf, size_t le
       used = 4;
     } else if (err != RN_OK) {
       c->v->stats.too_large++;
-      call_abort(c, RPCNET_CODE_RESOURCE_EXHAUSTED, RN_WIRE_REQUEST_TOO_LARGE);
+      call_abort(c, rn_reason_status(RN_REASON_LARGE_REQUEST, 0));
       break;
     } else if (item_bytes == 0) {
       at += used;

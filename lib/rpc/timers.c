@@ -128,12 +128,10 @@ void call_begin_unread(struct rn_call *c) {
 bool rn_call_timed_out(const struct rn_call *c) { return c->code == RPCNET_CODE_DEADLINE_EXCEEDED; }
 
 /* Tells the handler that its call is over. Returns the status with which the call ends. */
-static struct rn_status take_from_handler(struct rn_call *c, enum rpcnet_code code,
-                                          const char *text) {
-  struct rn_status st = status_of(code, text, strlen(text));
+static struct rn_status take_from_handler(struct rn_call *c, struct rn_status st) {
   if (c->state == CALL_READING || (c->in_queue && !c->has_run))
     st.has |= RN_HAS(NOT_RUN);
-  c->code = (uint8_t)code;
+  c->code = st.code;
   if (c->h->cancel != NULL)
     c->h->cancel(c);
   rn_call_wait_ends(c);
@@ -141,8 +139,8 @@ static struct rn_status take_from_handler(struct rn_call *c, enum rpcnet_code co
   return st;
 }
 
-static const char *expiry_text(const struct rn_call *c) {
-  return c->in_queue ? RN_DEADLINE_PASSED_WAITING : RN_DEADLINE_PASSED;
+static struct rn_status expiry_status(const struct rn_call *c) {
+  return rn_reason_status(c->in_queue ? RN_REASON_DEADLINE_WAITING : RN_REASON_DEADLINE, 0);
 }
 
 static bool is_at_deadline(const struct rn_call *c) {
@@ -160,13 +158,12 @@ static bool is_at_deadline(const struct rn_call *c) {
 
 /* The caller's timer has beaten ours. The call counts as the error that the caller saw. */
 static void cancel_at_deadline(struct rn_call *c) {
-  const struct rn_status st = take_from_handler(c, RPCNET_CODE_DEADLINE_EXCEEDED, expiry_text(c));
+  const struct rn_status st = take_from_handler(c, expiry_status(c));
   c->v->stats.errors++;
   c->v->stats.errors_timeout++;
   c->outcome = RN_RPC_ERROR;
   call_tell_end(c, &st, c->state == CALL_STREAMING ? c->items_tx_bytes : 0);
-  rn_quic_stream_stop(c->s, 0);
-  rn_quic_stream_reset(c->s, 0);
+  rn_reset_stream(c->s, RN_REASON_NONE);
   if (c->state == CALL_RUNNING)
     call_end(c, RN_RPC_ERROR, 0);
   else
@@ -184,38 +181,41 @@ void call_cancel(struct rn_call *c) {
   if (c->h != NULL && c->h->cancel != NULL)
     c->h->cancel(c);
   rn_call_wait_ends(c);
-  rn_quic_stream_stop(c->s, 0);
-  rn_quic_stream_reset(c->s, 0);
+  rn_reset_stream(c->s, RN_REASON_NONE);
   if (c->state == CALL_RUNNING && c->h->kind != RN_HANDLER_GOSSIP)
     call_end(c, RN_RPC_CANCELLED, 0);
   else
     call_done(c);
 }
 
-void call_take_away(struct rn_call *c, enum rpcnet_code code, const char *text) {
-  const struct rn_status st = take_from_handler(c, code, text);
+void call_take_away(struct rn_call *c, struct rn_status st) {
+  st = take_from_handler(c, st);
   reply_failure(c, &st);
 }
 
-void call_abort(struct rn_call *c, enum rpcnet_code code, const char *text) {
-  if (c->blocks && !c->ending) {
-    call_take_away(c, code, text);
+void call_abort(struct rn_call *c, struct rn_status st) {
+  if ((c->blocks || c->waits) && !c->ending) {
+    call_take_away(c, st);
     return;
   }
-  if (code == RPCNET_CODE_RESOURCE_EXHAUSTED && rn_wire_is_overloaded(text, strlen(text)))
+  if (st.code == RPCNET_CODE_RESOURCE_EXHAUSTED && rn_wire_is_overloaded(st.text, st.text_bytes))
     rn_meter_refused(&c->v->metering.of[c->meter_idx]);
   c->outcome = RN_RPC_UNANSWERED;
-  c->code = (uint8_t)code;
+  c->code = st.code;
   call_cancel(c);
+}
+
+void rn_call_reject(struct rn_call *c, const struct rn_status *st) {
+  rn_call_wait_ends(c);
+  call_begin_unread(c);
+  c->v->stats.errors_overload++;
+  reply_failure(c, st);
 }
 
 void rn_call_overloaded(struct rn_call *c, const char *text) {
   struct rn_status st = status_of(RPCNET_CODE_RESOURCE_EXHAUSTED, text, strlen(text));
   st.has |= RN_HAS(NOT_RUN);
-  rn_call_wait_ends(c);
-  call_begin_unread(c);
-  c->v->stats.errors_overload++;
-  reply_failure(c, &st);
+  rn_call_reject(c, &st);
 }
 
 /* ---- timers ---- */
@@ -237,15 +237,15 @@ static void end_unread(struct rn_call *c) {
   char text[RN_DEADLINE_TEXT_BYTES];
   const struct rn_rpc_method *m = c->blocks ? method_being_read(c) : NULL;
   if (m == NULL) {
-    call_refuse(c, &c->v->stats.read_timeouts);
+    call_refuse(c, RN_REASON_HEAD_STOPPED, &c->v->stats.read_timeouts);
     return;
   }
-  rn_deadline_text(text, "no more of the request came", read_timeout(c->v), "rpc.request_timeout");
-  const struct rn_status st = status_of(RPCNET_CODE_CANCELLED, text, strlen(text));
+  const struct rn_status st = rn_deadline_status(text, RN_REASON_REQUEST_STOPPED,
+                                                 read_timeout(c->v), "rpc.request_timeout");
   c->v->stats.read_timeouts++;
   c->meter_idx = m->meter_idx;
   if (c->h != NULL) /* it holds a place */
-    (void)take_from_handler(c, RPCNET_CODE_CANCELLED, text);
+    (void)take_from_handler(c, st);
   call_begin_unread(c);
   reply_failure(c, &st);
 }
@@ -261,29 +261,28 @@ static void end_silent_stream(struct rn_call *c) {
   }
   c->v->stats.item_timeouts++;
   call_abort(
-      c, RPCNET_CODE_DEADLINE_EXCEEDED,
-      rn_deadline_text(text, "the next item did not come", timeout_ns, "rpc.stream_item_timeout"));
+      c, rn_deadline_status(text, RN_REASON_NO_NEXT_ITEM, timeout_ns, "rpc.stream_item_timeout"));
 }
 
 static void end_expired(struct rn_call *c) {
   c->v->stats.errors_timeout++;
-  call_take_away(c, RPCNET_CODE_DEADLINE_EXCEEDED, expiry_text(c));
+  call_take_away(c, expiry_status(c));
 }
 
 static void end_unanswered(struct rn_call *c) {
   char text[RN_DEADLINE_TEXT_BYTES];
   const uint64_t own_ns = c->h->kind == RN_HANDLER_UNARY ? own_timeout(c) : 0;
   c->v->stats.errors_timeout++;
-  call_take_away(c, RPCNET_CODE_DEADLINE_EXCEEDED,
-                 rn_deadline_text(text, c->in_queue ? "no place was free" : "no answer",
-                                  answer_timeout(c, own_ns), answer_key(c, own_ns)));
+  call_take_away(c,
+                 rn_deadline_status(text, c->in_queue ? RN_REASON_NO_SLOT : RN_REASON_NO_RESPONSE,
+                                    answer_timeout(c, own_ns), answer_key(c, own_ns)));
 }
 
 static void end_late(struct rn_call *c) {
   if (c->state == CALL_READING && c->short_name) {
     c->asked.name = (const char *)c->body->bytes + 4;
     c->asked.bytes = rn_wire_u32(c->body->bytes);
-    reply_refused_stream(c, REFUSED_UNKNOWN);
+    reply_refused_stream(c, RN_REASON_UNKNOWN_METHOD);
   } else if (c->state == CALL_READING && !c->in_queue) {
     end_unread(c);
   } else if (c->state == CALL_STREAMING) {

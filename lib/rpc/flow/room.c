@@ -224,7 +224,7 @@ static void end_wait(struct rn_call *c, enum body_use use, struct body *b) {
   leave_line(c->v, use == USE_INPUT ? &f->node : &f->answer_node);
   if (use == USE_INPUT && b == NULL) {
     c->v->stats.body_limit++;
-    call_end_for_room(c);
+    call_evict(c, RN_REASON_NO_MEMORY);
     return;
   }
   server_enter(c);

@@ -89,16 +89,10 @@ bool rn_call_is_demoted(const struct rn_call *c) {
 }
 
 void rn_call_end_slow(struct rn_call *c) {
-  RN_ASSERT(!c->busy);
   c->v->stats.slow_callers++;
-  server_enter(c);
-  if (c->state == CALL_READING) {
+  if (c->state == CALL_READING)
     rn_quic_stream_stop_after_answer(c->s);
-    request_turn_away(c, c->body->bytes, c->body->len, RN_TOO_SLOW_TEXT);
-  } else {
-    call_abort(c, RPCNET_CODE_RESOURCE_EXHAUSTED, RN_TOO_SLOW_TEXT);
-  }
-  server_leave(c);
+  call_evict(c, RN_REASON_TOO_SLOW);
 }
 
 /* No error can overtake an answer that is not read, so its stream is reset. */

@@ -9,6 +9,8 @@
 #define CALLS 40
 #define RATE  16384u
 
+#define NO_ROOM_TEXT "Internal error: server overloaded: limits.request_buffer is full"
+
 static uint8_t bytes[LARGE];
 static struct outcome outcomes[2 * CALLS];
 static struct rn_call *served[2 * CALLS]; /* of "upload" and "queued", in their order */
@@ -33,12 +35,12 @@ static void on_convert(struct rn_call *c, const uint8_t *params, size_t len) {
 static void on_parked(struct rn_call *c, const uint8_t *params, size_t len) {
   (void)len;
   assert_int_equal(rn_call_hold(c, &params), RN_OK);
-  c->waits = true;
+  rn_call_wait(c);
 }
 
 static void on_open(struct rn_call *c) { served[opened++] = c; }
 static void on_queued(struct rn_call *c) {
-  c->waits = true;
+  rn_call_wait(c);
   on_open(c);
 }
 static bool takes(struct rn_call *c) { return c == running; }
@@ -163,8 +165,7 @@ static struct rn_rpc_client_call *open_upload(struct outcome *o, const char *met
 
 static void run_upload(unsigned int i) {
   running = served[i];
-  running->waits = false;
-  call_go_on(running);
+  rn_call_proceed(running);
   rn_call_resume(running);
   succeeds(&outcomes[i], 0, 900);
 }
