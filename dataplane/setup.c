@@ -219,6 +219,7 @@ static struct rn_rpc_server_config rpc_config(const struct rn_config *cfg) {
                                         .max_item_bytes = r->max_item_bytes,
                                         .min_bytes_per_s =
                                             paced != 0 && paced < least ? paced : least,
+                                        .min_rate_is_auto = r->min_rate == RN_CONFIG_AUTO,
                                         .request_timeout_ns = r->request_timeout_ns,
                                         .max_deadline_ns = r->max_deadline_ns,
                                         .max_response_bytes = r->max_response_bytes,

@@ -13,3 +13,6 @@ enum {
  * read the whole answer. The crate's client drops what it has not read when its send fails. Data
  * events go on until then. If the peer sends while it gives s no credit, it is stopped at once. */
 void rn_quic_stream_stop_after_answer(struct rn_quic_stream *s);
+
+/* As rn_quic_stream_break_off, with a code for the reset. */
+void rn_quic_stream_break_off_with(struct rn_quic_stream *s, uint32_t code);

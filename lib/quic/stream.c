@@ -8,6 +8,7 @@
  *
  * A small answer takes one segment of RN_QUIC_SEG_BYTES; small writes that follow fill it up. */
 #include "quic/order.h"
+#include "quic/overdue.h"
 #include "quic/quirks/brief.h"
 #include "quic/quirks/contain.h"
 #include "quic/liveness.h"
@@ -456,7 +457,7 @@ void stream_acked(struct rn_quic_stream *s, uint64_t upto) {
   if (!s->breaks_off)
     look_if_writable(s, before);
   else if (upto == s->queued_end)
-    rn_quic_stream_reset(s, 0);
+    rn_quic_stream_reset(s, s->fin_queued ? 0 : s->wait_bytes);
 }
 
 void stream_stopped(struct rn_quic_stream *s) {
@@ -642,11 +643,17 @@ void rn_quic_stream_reset(struct rn_quic_stream *s, uint64_t code) {
 
 uint8_t rn_quic_stream_peer_code(const struct rn_quic_stream *s) { return s->peer_code; }
 
-void rn_quic_stream_break_off(struct rn_quic_stream *s) {
+void rn_quic_stream_break_off_with(struct rn_quic_stream *s, uint32_t code) {
   s->breaks_off = true;
-  if (s->head == NULL)
-    rn_quic_stream_reset(s, 0);
+  if (s->head == NULL) {
+    rn_quic_stream_reset(s, code);
+  } else if (!s->fin_queued) { /* it writes nothing more, so that field is free for the code */
+    segwait_leave(s);
+    s->wait_bytes = code;
+  }
 }
+
+void rn_quic_stream_break_off(struct rn_quic_stream *s) { rn_quic_stream_break_off_with(s, 0); }
 
 void rn_quic_stream_stop(struct rn_quic_stream *s, uint64_t code) {
   if (s->stop_sent || s->rx_done || s->conn->ng == NULL)

@@ -54,7 +54,7 @@ struct rn_handler {
 
   /* Either kind; each may be NULL. */
   void (*timer)(struct rn_call *c);
-  /* rn_call_reserve, which returned RN_ERR_AGAIN before, has another result now. */
+  /* rn_call_reserve or rn_call_takes, which let the call wait, may have another result now. */
   void (*room)(struct rn_call *c);
   /* The call was reset or stopped, is too late, or its connection is gone. c is invalid when this
    * returns. */
@@ -161,6 +161,12 @@ void rn_call_resume(struct rn_call *c);
  * on. The server does this by itself for items that it has kept. Cheap, and limited in rate. */
 void rn_call_nudge(struct rn_call *c);
 
+/* Ends c if its caller is stalled or too slow: flow/slow.c. Call it about once a second while any
+ * call waits for the slot of c. others_wait: one of them has another caller. A handler that has the
+ * call gets `cancel`. Not from within a function of the handler. */
+void rn_call_judge(struct rn_call *c, bool others_wait);
+/* Whether c should get no slot now: it needs more bytes from a client that has stalled. */
+bool rn_call_is_stalled(const struct rn_call *c);
 /* Whether the caller has sent or read too slowly for some seconds: flow/slow.c. Call it about once
  * a second, while c holds something that other calls wait for. */
 bool rn_call_is_slow(struct rn_call *c);
@@ -186,6 +192,13 @@ void rn_call_unreserve(struct rn_call *c);
  * RN_ERR_CLOSED: the result is longer than the server allows, the peer got an error and the call is
  * over. */
 int rn_call_begin(struct rn_call *c, size_t len);
+/* Streaming: how many of the `left` bytes of an item to take from their source now. That is all of
+ * them while memory is plentiful, else about what the reader has credit for. So a paused reader
+ * holds next to no memory. After 0, `room` follows. */
+size_t rn_call_takes(struct rn_call *c, size_t left);
+/* As rn_call_begin, for the next `part` of those bytes, which is sent when it is complete. If the
+ * call ends before the last part, its stream is reset. */
+int rn_call_begin_part(struct rn_call *c, size_t left, size_t part);
 /* Adds the next bytes, not more than are missing. The last bytes of a result end the call. RN_OK,
  * or RN_ERR_CLOSED: the item can never be sent, and the call is over. */
 int rn_call_add(struct rn_call *c, const void *data, size_t len);

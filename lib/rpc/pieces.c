@@ -88,6 +88,36 @@ int rn_call_begin(struct rn_call *c, size_t len) {
   return begin_piecewise(c, len, (uint32_t)len);
 }
 
+size_t rn_call_takes(struct rn_call *c, size_t left) {
+  struct call_flow *f = flow_of(c);
+  if (f->part > 0 && (f->reserved != NULL || !rn_list_empty(&f->answer_node)))
+    return rn_least(left, f->part); /* a larger part would have to wait for memory again */
+  const uint64_t credit = c->answer == NULL ? rn_quic_stream_credit_left(c->s) : 0;
+  const uint64_t wanted = credit > 0 ? rn_most(credit, FLOW_COPY_BYTES) : 0;
+  f->part = (uint32_t)(room_is_plentiful(c->v, left) ? left : rn_least(left, wanted));
+  f->awaits_reader = f->part == 0;
+  if (f->awaits_reader)
+    rn_quic_stream_watch(c->s);
+  return f->part;
+}
+
+int rn_call_begin_part(struct rn_call *c, size_t left, size_t part) {
+  RN_ASSERT(part > 0 && part <= left);
+  if (left >= RN_WIRE_FAILED_ITEM)
+    return RN_ERR_LIMIT;
+  if (!pieces_within_item(c)) {
+    const int err = begin_piecewise(c, part, (uint32_t)left);
+    if (err == RN_OK && part < left)
+      flow_of(c)->item_left = (uint32_t)left;
+    return err;
+  }
+  if (pieces_room(c, part) != RN_OK)
+    return RN_ERR_LIMIT;
+  c->answer->left = part;
+  c->items_tx_bytes += part;
+  return RN_OK;
+}
+
 int rn_call_bare_item(struct rn_call *c, bool failed) {
   struct reply_frame f;
   int err = RN_ERR_AGAIN;
@@ -107,6 +137,8 @@ int rn_call_add(struct rn_call *c, const void *data, size_t len) {
   memcpy(b->bytes + b->len, data, len);
   b->len += len;
   b->left -= len;
+  if (pieces_within_item(c))
+    c->flow.item_left -= (uint32_t)len;
   if (b->left > 0)
     return RN_OK;
   if (c->state == CALL_RUNNING) {
@@ -115,7 +147,7 @@ int rn_call_add(struct rn_call *c, const void *data, size_t len) {
     reply_from_body(c, b, b->bytes, b->len, b->len - b->used - RN_WIRE_RESULT_HEAD_BYTES - 1);
     return RN_OK;
   }
-  c->v->stats.stream_items_tx++;
+  c->v->stats.stream_items_tx += !pieces_within_item(c);
   if (pieces_flush(c) != RN_ERR_CLOSED)
     return RN_OK;
   reply_give_up(c, RN_REASON_NO_SEND_BUFFER);
@@ -130,6 +162,12 @@ int pieces_flush(struct rn_call *c) {
     return RN_OK;
   if (b->left > 0)
     return RN_ERR_AGAIN;
+  /* Bytes that stay here hold back their source, which would otherwise fill the whole queue. */
+  if (!c->ending && !room_is_plentiful(c->v, 0) && rn_quic_stream_queued(c->s) > 0 &&
+      rn_quic_stream_credit_left(c->s) == 0) {
+    rn_quic_stream_watch(c->s);
+    return RN_ERR_AGAIN;
+  }
   int err = rn_quic_stream_write_ref(c->s, b->bytes, b->len, c->ending, body_free, b);
   if (err == RN_OK) {
     c->answer = NULL;

@@ -343,7 +343,9 @@ static void end_stream(struct rn_call *c, const struct rn_status *st) {
    * the same. */
   if (c->state == CALL_STREAMING && !c->peer_ended && !c->peer_fin)
     rn_quic_stream_stop_after_answer(c->s);
-  if (c->answer != NULL)
+  if (pieces_within_item(c))
+    reply_give_up(c, rn_call_timed_out(c) ? RN_REASON_DEADLINE : RN_REASON_ITEM_CUT);
+  else if (c->answer != NULL)
     pieces_end(c, bytes, len);
   else if (rn_quic_stream_write(c->s, bytes, len, true) == RN_OK)
     call_done(c);

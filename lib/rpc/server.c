@@ -461,7 +461,8 @@ void rn_rpc_server_stream_closed(void *owner, struct rn_quic_stream *s) {
 void rn_rpc_server_stream_writable(void *owner, struct rn_quic_stream *s) {
   (void)owner;
   struct rn_call *c = rn_quic_stream_user(s);
-  if (c == NULL || c->state != CALL_STREAMING || (!c->stalled && c->answer == NULL))
+  if (c == NULL || c->state != CALL_STREAMING ||
+      (!c->stalled && c->answer == NULL && !pieces_await_reader(c)))
     return;
   server_enter(c);
   streaming_resume(c);

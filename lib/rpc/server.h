@@ -39,7 +39,8 @@ struct rn_rpc_server_config {
   /* How long a peer may be silent before the end of its stream; 0: no limit. */
   uint64_t stream_item_timeout_ns;
   uint64_t max_deadline_ns; /* what auto gives a call with a deadline; 0: no limit */
-  uint64_t min_bytes_per_s; /* rn_call_is_slow; 0: no caller is slow */
+  uint64_t min_bytes_per_s; /* rpc.min_rate; 0: no caller is slow or stalled */
+  bool min_rate_is_auto;    /* the rate ends no call that has begun: flow/slow.c */
 };
 
 /* The longest SWIM message in bytes; a longer one is refused. */

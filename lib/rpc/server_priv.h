@@ -352,6 +352,12 @@ void reply_from_body(struct rn_call *c, struct body *b, uint8_t *from, size_t by
 /* pieces.c: gives the kept bytes to the stream. RN_OK: no bytes are kept any more; RN_ERR_AGAIN:
  * the stream does not take them yet; RN_ERR_CLOSED: it never will. */
 int pieces_flush(struct rn_call *c);
+static inline bool pieces_await_reader(const struct rn_call *c) {
+  return c->has_flow && c->flow.awaits_reader;
+}
+static inline bool pieces_within_item(const struct rn_call *c) {
+  return c->has_flow && c->flow.item_left > 0;
+}
 /* Streaming, while bytes are kept: appends the last bytes to them. The call is over for its
  * handler. */
 void pieces_end(struct rn_call *c, const void *bytes, size_t len);

@@ -15,9 +15,7 @@ void rn_call_nudge(struct rn_call *c) {
   if (c->state != CALL_STREAMING || c->waits || server_now(c->v) - c->nudged_ns < NUDGE_NS)
     return;
   c->nudged_ns = server_now(c->v);
-  flow_of(c)->granted++;
-  rn_quic_stream_grant(c->s, 1);
-  rn_quic_stream_nudge(c->s);
+  credit_nudge(c);
 }
 
 void streaming_await_item(struct rn_call *c) {
@@ -171,7 +169,11 @@ void streaming_resume(struct rn_call *c) {
     return;
   c->stalled = false;
   streaming_await_item(c);
-  if (c->h->writable != NULL)
+  if (pieces_await_reader(c)) {
+    c->flow.awaits_reader = false;
+    c->h->room(c);
+  }
+  if (c->state == CALL_STREAMING && c->h->writable != NULL)
     c->h->writable(c);
   if (c->state == CALL_STREAMING && !c->stalled && c->body != NULL)
     deliver_kept(c);

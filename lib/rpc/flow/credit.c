@@ -121,6 +121,12 @@ static void grant(struct rn_call *c, size_t more) {
   rn_quic_stream_grant(c->s, more);
 }
 
+void credit_nudge(struct rn_call *c) {
+  flow_of(c)->granted++;
+  rn_quic_stream_grant(c->s, 1);
+  rn_quic_stream_nudge(c->s);
+}
+
 /* Lets the bytes that are kept or may come be `goal`. Wide windows move in large steps, unless the
  * message cannot be completed without the credit: it needs `least`. */
 static void grant_up_to(struct rn_call *c, size_t goal, size_t least) {

@@ -2,7 +2,7 @@
  *
  *   credit.c  gives a stream credit for as much as the call's buffer holds
  *   room.c    divides the memory for bodies, and lets calls wait for it
- *   slow.c    finds callers that send or read too slowly */
+ *   slow.c    judges callers that are stalled or slow */
 #pragma once
 #include <stddef.h>
 
@@ -37,8 +37,16 @@ struct hold {
   struct rn_list node;      /* in room.holds */
   struct rn_quic_stream *s; /* outlives the block; its user is the call, or NULL after the call */
   struct rn_gauge gauge;    /* after the call */
+  uint32_t key; /* tells apart the callers on a proxy's connection; 0: the call is direct */
   uint8_t use;
-  bool relayed; /* the call came from a director */
+  uint8_t order; /* the block has 2^order bytes */
+  bool lags;     /* at the last look */
+};
+
+/* The last look at which a call of a connection was stalled. */
+struct stall {
+  uint64_t at_ns; /* 0: never */
+  uint32_t moved; /* rn_quic_conn_moved_bytes then */
 };
 
 struct call_flow {
@@ -47,19 +55,22 @@ struct call_flow {
   struct body *reserved; /* rn_call_reserve */
   struct rn_list answer_node; /* in the line of answers, or linked to itself */
   size_t answer_block;
-  uint64_t granted; /* the peer may send up to this offset */
+  uint32_t part;      /* the last result of rn_call_takes */
+  uint32_t item_left; /* bytes that an item in parts still lacks */
+  uint64_t granted;   /* the peer may send up to this offset */
   struct rn_quic_window range;
   struct rn_tuning tuning;
   struct rn_gauge gauge;
-  bool has_whole; /* the body was given for one whole message, and goes back after it */
-  bool is_begun;  /* in line: it has filled a step */
-  bool untimed;   /* we withhold credit, so the peer's silence is not timed */
-  bool hopeless;  /* there will be no room for its answer */
+  bool has_whole;     /* the body was given for one whole message, and goes back after it */
+  bool is_begun;      /* in line: it has filled a step */
+  bool untimed;       /* we withhold credit, so the peer's silence is not timed */
+  bool awaits_reader; /* rn_call_takes has returned 0 */
+  bool hopeless;      /* there will be no room for its answer */
 };
 
 struct room {
   struct rn_share *shares[USE_COUNT]; /* by connection */
-  uint64_t *lagged_ns; /* by connection: when one of its calls was last found to lag; 0: never */
+  struct stall *stalls;               /* by connection */
   size_t bytes;
   struct rn_list inputs, answers; /* the lines */
   struct rn_list holds;
@@ -73,6 +84,8 @@ struct call_flow *flow_of(struct rn_call *c);
 void credit_stream(struct rn_call *c);
 /* Whether the peer cannot send because the call waits for a place or for memory. */
 bool credit_is_withheld(const struct rn_call *c);
+/* Gives one byte of credit, and tells the peer at once. */
+void credit_nudge(struct rn_call *c);
 /* Streaming: items were delivered from c->body. It may be replaced, or freed. */
 void credit_delivered(struct rn_call *c);
 
@@ -89,6 +102,8 @@ struct body *room_for_message(struct rn_call *c, enum body_use use, size_t block
 bool room_lets_wait(struct rn_call *c);
 /* Whether there is so much room that an announced length may be believed. */
 bool room_is_ample(const struct rn_rpc_server *v, size_t block);
+/* Whether there is so much room that more bytes may be kept for a reader without credit. */
+bool room_is_plentiful(const struct rn_rpc_server *v, size_t bytes);
 /* Lets c wait until its body can be replaced with a block of one of these sizes. */
 void room_await(struct rn_call *c, size_t block, size_t step);
 void room_await_no_more(struct rn_call *c);
@@ -102,4 +117,4 @@ void room_leave(struct rn_call *c);
 /* slow.c */
 bool slow_is_relayed(const struct rn_call *c);
 /* Looks at the caller that has this block, and ends its call or answer if it is too slow. */
-void slow_look(struct rn_rpc_server *v, struct hold *h);
+void slow_look(struct rn_rpc_server *v, struct hold *h, bool others_wait);

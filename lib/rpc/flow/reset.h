@@ -24,6 +24,12 @@ static const uint8_t rn_reset_codes[RN_REASON_COUNT] = {
   [RN_REASON_NO_SEND_BUFFER] = 45,
   [RN_REASON_MEMORY_UNREAD] = 46,
   [RN_REASON_ITEM_CUT] = 47,
+  [RN_REASON_FWD_BROKEN] = 64,
+  [RN_REASON_FWD_BUFFERS] = 65,
+  [RN_REASON_FWD_LATE] = 66,
+  [RN_REASON_FWD_EXPIRED] = 67,
+  [RN_REASON_FWD_CUT] = 68,
+  [RN_REASON_FWD_UNREAD] = 69,
 };
 
 /* 0: the reason has no code. */

@@ -4,18 +4,21 @@
  * neither waits for the other. A message gets its whole block, and then needs nothing more to
  * finish. No connection is ended for the sake of a message that can wait.
  *
- * A line is served in order, with two exceptions. The last third of its memory is for connections
- * that hold none, and a connection whose calls lag comes last. */
+ * A line is served in order, but the last third of its memory is for connections that hold none.
+ * If a line stands because its memory is with callers that lag, the largest of them loses. */
 #include "rpc/server_priv.h"
 #include "util/layout.h"
 
-#define LOOKED_AT 2048u /* calls of a line, for each choice */
+#define LOOKED_AT       2048u /* calls of a line, for each choice */
+#define EVICTED_AT_ONCE 256u
+#define CALLER_BITS     10u /* callers with the same hash of this length count as one holder */
 
 /* Limits, in sixteenths of the memory. */
 enum {
   AMPLE_PARTS = 2,
   WINDOW_PARTS = 3, /* of the spare parts: the rest lets smaller messages pass the lines */
   SPARE_PARTS = 4,
+  LAGGING_PARTS = 4, /* while a line stands */
   WAITING_PARTS = 5,
   LINE_PARTS = 6,
   BOTH_LINES_PARTS = 8,
@@ -54,6 +57,12 @@ static void resize_small_share(struct rn_rpc_server *v) {
 
 static struct hold *hold_of(struct body *b) { return (struct hold *)(void *)(b->bytes + b->cap); }
 
+/* A director of an earlier version sends no keys, so each of its calls counts as a caller. */
+static uint32_t key_of(const struct rn_call *c) {
+  const uint32_t key = rn_call_caller_key(c);
+  return key == 0 && slow_is_relayed(c) ? (uint32_t)rn_quic_stream_id(c->s) | 1 : key;
+}
+
 static struct body *take_block(struct rn_call *c, enum body_use use, size_t block) {
   struct body *b = body_alloc(c, use, block);
   c->v->stats.body_limit += b == NULL;
@@ -62,7 +71,9 @@ static struct body *take_block(struct rn_call *c, enum body_use use, size_t bloc
   resize_small_share(c->v);
   if (use >= USE_SPARE) {
     b->cap -= sizeof(struct hold);
-    *hold_of(b) = (struct hold){ .s = c->s, .use = (uint8_t)use, .relayed = slow_is_relayed(c) };
+    *hold_of(b) = (struct hold){
+      .s = c->s, .key = key_of(c), .use = (uint8_t)use, .order = (uint8_t)__builtin_ctzll(block)
+    };
     rn_list_push_back(&c->v->room.holds, &hold_of(b)->node);
   }
   return b;
@@ -135,6 +146,10 @@ struct body *room_for_message(struct rn_call *c, enum body_use use, size_t block
 bool room_is_ample(const struct rn_rpc_server *v, size_t block) {
   const struct room *r = &v->room;
   return !has_waiters(r) && r->shares[USE_INPUT]->used + block <= parts(r, AMPLE_PARTS);
+}
+
+bool room_is_plentiful(const struct rn_rpc_server *v, size_t bytes) {
+  return stays_within(v, bytes, AMPLE_PARTS);
 }
 
 /* ---- the lines ---- */
@@ -242,16 +257,12 @@ static void end_wait(struct rn_call *c, enum body_use use, struct body *b) {
 
 static struct rn_call *next_in_line(struct room *r, enum body_use use) {
   struct rn_list *line = line_of(r, use), *n = line->next;
-  struct rn_call *demoted = NULL;
   for (uint32_t i = 0; i < LOOKED_AT && n != line; i++, n = n->next) {
     struct rn_call *c = waiter_of(n, use);
-    if (has_its_share(c, use))
-      continue;
-    if (!rn_call_is_demoted(c))
+    if (!has_its_share(c, use))
       return c;
-    demoted = demoted != NULL ? demoted : c;
   }
-  return demoted;
+  return NULL;
 }
 
 static void serve_line(struct rn_rpc_server *v, enum body_use use) {
@@ -285,12 +296,83 @@ static void on_serve(struct rn_timer *t) {
 
 /* ---- lines that stand ---- */
 
-/* Whether a block of this use comes back without the help of a handler. */
+#define MANY_CALLERS UINT64_MAX
+
+static uint64_t caller_of(const struct rn_quic_stream *s, uint32_t key) {
+  return (uint64_t)rn_quic_conn_idx(rn_quic_stream_conn(s)) << 32 | key;
+}
+
+/* The one caller that waits in a line, which is not empty, or MANY_CALLERS. */
+static uint64_t caller_in_line(struct room *r, enum body_use use) {
+  struct rn_list *line = line_of(r, use);
+  const struct rn_call *first = waiter_of(line->next, use);
+  for (struct rn_list *n = line->next; n != line; n = n->next) {
+    const struct rn_call *c = waiter_of(n, use);
+    if (c->holder != first->holder || key_of(c) != key_of(first))
+      return MANY_CALLERS;
+  }
+  return caller_of(first->s, key_of(first));
+}
+
+static size_t bucket_of(const struct hold *h) {
+  return (caller_of(h->s, h->key) * UINT64_C(0x9e3779b97f4a7c15)) >> (64 - CALLER_BITS);
+}
+
+struct laggards {
+  size_t bytes;
+  struct hold
+      *largest; /* the newest block of the caller that holds most; NULL: none may be ended */
+};
+
+/* A caller loses nothing for the sake of its own calls, so `spared` is left out of the choice. */
+static struct laggards find_laggards(const struct room *r, uint64_t spared) {
+  size_t sums[1u << CALLER_BITS] = { 0 }, most = 0;
+  struct laggards found = { 0 };
+  for (const struct rn_list *n = r->holds.next; n != &r->holds; n = n->next) {
+    struct hold *h = RN_LIST_ENTRY(n, struct hold, node);
+    if (!h->lags)
+      continue;
+    const size_t sum = sums[bucket_of(h)] += (size_t)1 << h->order;
+    found.bytes += (size_t)1 << h->order;
+    if (sum >= most && caller_of(h->s, h->key) != spared) {
+      most = sum;
+      found.largest = h;
+    }
+  }
+  return found;
+}
+
+/* No status can overtake bytes that are not read, so such a stream is reset. */
+static void evict_hold(struct rn_rpc_server *v, struct hold *h) {
+  struct rn_quic_stream *s = h->s;
+  struct rn_call *c = rn_quic_stream_user(s);
+  v->stats.displaced++;
+  if (c != NULL && rn_quic_stream_queued(s) == 0) {
+    call_evict(c, RN_REASON_NO_MEMORY);
+    return;
+  }
+  rn_reset_stream(s, RN_REASON_MEMORY_UNREAD);
+  rn_rpc_server_stream_stop(NULL, s);
+}
+
+/* Ends one laggard, and more while calls wait and the laggards exceed their limit. */
+static void evict_laggards(struct rn_rpc_server *v, enum body_use use) {
+  struct room *r = &v->room;
+  for (uint32_t i = 0; i < EVICTED_AT_ONCE && !rn_list_empty(line_of(r, use)); i++) {
+    const struct laggards l = find_laggards(r, caller_in_line(r, use));
+    if (l.largest == NULL || (i > 0 && l.bytes < parts(r, LAGGING_PARTS)))
+      return;
+    evict_hold(v, l.largest);
+    serve_line(v, use);
+  }
+}
+
+/* Whether a block of this use comes back without the help of a handler or a laggard. */
 static bool any_returns(const struct room *r, enum body_use use) {
   for (const struct rn_list *n = r->holds.next; n != &r->holds; n = n->next) {
     const struct hold *h = RN_LIST_ENTRY(n, struct hold, node);
     const struct rn_call *c = rn_quic_stream_user(h->s);
-    if (h->use == use &&
+    if (h->use == use && !h->lags &&
         (c == NULL || use == USE_OUTPUT || (c->state != CALL_RUNNING && !c->paused && !c->waits)))
       return true;
   }
@@ -306,12 +388,20 @@ static void unblock_line(struct rn_rpc_server *v, enum body_use use) {
   struct rn_call *c = waiter_of(line_of(r, use)->next, use);
   const size_t block = awaited_by(c, use);
   const bool alone = r->shares[use]->used == 0;
-  struct body *b = alone || stays_within(v, block, LARGE_PARTS) ? take_block(c, use, block) : NULL;
-  if (b == NULL && (!alone || any_returns(r, use == USE_INPUT ? USE_OUTPUT : USE_INPUT)))
+  const size_t lagging = find_laggards(r, MANY_CALLERS).bytes;
+  const bool crowded = !alone && lagging >= parts(r, LAGGING_PARTS);
+  const bool may = alone || (!crowded && stays_within(v, block, LARGE_PARTS));
+  struct body *b = may ? take_block(c, use, block) : NULL;
+  if (b == NULL && !crowded && any_returns(r, use == USE_INPUT ? USE_OUTPUT : USE_INPUT))
     return;
-  if (b == NULL)
+  if (b != NULL) {
+    end_wait(c, use, b);
+  } else if (lagging > 0) {
+    evict_laggards(v, use);
+  } else if (alone) {
     rn_share_empty(v->body_share, c->holder, block);
-  end_wait(c, use, b);
+    end_wait(c, use, NULL);
+  }
 }
 
 static void on_look(struct rn_timer *t) {
@@ -320,6 +410,7 @@ static void on_look(struct rn_timer *t) {
   if (!has_waiters(r))
     return;
   rn_wheel_set(v->wheel, t, server_now(v) + FLOW_LOOK_NS);
+  const uint64_t waiter = caller_in_line(r, rn_list_empty(&r->inputs) ? USE_OUTPUT : USE_INPUT);
   struct rn_list unseen; /* a look may free any of the blocks */
   rn_list_init(&unseen);
   rn_list_append(&unseen, &r->holds);
@@ -327,7 +418,7 @@ static void on_look(struct rn_timer *t) {
     struct hold *h = RN_LIST_ENTRY(unseen.next, struct hold, node);
     rn_list_remove(&h->node);
     rn_list_push_back(&r->holds, &h->node);
-    slow_look(v, h);
+    slow_look(v, h, caller_of(h->s, h->key) != waiter);
   }
   on_serve(&r->serve);
   unblock_line(v, USE_OUTPUT);
@@ -337,7 +428,7 @@ static void on_look(struct rn_timer *t) {
 /* ---- memory ---- */
 
 size_t room_footprint(uint32_t conns) {
-  return (USE_COUNT - 1) * rn_share_footprint(conns) + rn_round64(conns * sizeof(uint64_t));
+  return (USE_COUNT - 1) * rn_share_footprint(conns) + rn_round64(conns * sizeof(struct stall));
 }
 
 void room_init(struct rn_rpc_server *v, void *mem) {
@@ -350,7 +441,7 @@ void room_init(struct rn_rpc_server *v, void *mem) {
     rn_share_init(at, &(struct rn_share_config){ .total = total, .holders = v->lim.conns },
                   &r->shares[use]);
   }
-  r->lagged_ns = (uint64_t *)(void *)at;
+  r->stalls = (void *)at;
   rn_list_init(&r->inputs);
   rn_list_init(&r->answers);
   rn_list_init(&r->holds);

@@ -1,35 +1,26 @@
-/* lib/rpc/flow/slow.c: finds callers that hold a place or memory, and send or read too slowly.
+/* lib/rpc/flow/slow.c: judges callers that hold a slot or memory while other calls wait.
  *
- * Calls are looked at only while others wait. The time between two looks counts against a caller
- * if the next bytes are up to it, and each byte that it moves pays some of that time back:
+ * A caller is stalled if it owes the rest of a message, and sends none of it. It lags if it is
+ * behind rpc.min_rate: time counts against it while the next bytes are up to it, and each byte pays
+ * some of that time back. An unread response counts half, as readers give credit in large steps.
  *
- *   a request or an item is incomplete, and has credit        the time counts
- *   small items come, and the handler sends nothing           the time counts
- *   an answer waits for the caller                            half of it: readers give credit in
- *                                                             large steps
- *   the stream is idle, or waits for its handler or for us    no time counts */
+ *                                     rpc.min_rate is auto              it is set
+ *   stalled                           ends, at the first hop only       ends, because it lags
+ *   lags, and no handler has it yet   ends, at the first hop only       ends
+ *   lags otherwise                    may lose its memory: room.c       ends */
 #include "quic/liveness.h"
 #include "quic/overdue.h"
 #include "rpc/server_priv.h"
 
-#define SECOND_NS  INT64_C(1000000000)
-#define LAGS_NS    (3 * SECOND_NS / 2)
-#define SLOW_NS    (5 * SECOND_NS)
-#define AHEAD_NS   (2 * SECOND_NS)  /* the most that a sender can save up */
-#define READ_NS    (16 * SECOND_NS) /* and a reader */
-#define DEMOTED_NS (10 * FLOW_LOOK_NS)
+#define SECOND_NS INT64_C(1000000000)
+#define SLOW_NS   (5 * SECOND_NS)
+#define AHEAD_NS  (2 * SECOND_NS)  /* the most that a sender can save up */
+#define READ_NS   (16 * SECOND_NS) /* and a reader */
 /* A client may finish one message before the next. A connection that moves this many times the
- * rate excuses its messages, unless it is a director's, which carries those of many clients. */
+ * rate excuses its messages, unless it is a proxy's, which carries those of many clients. */
 #define BUSY_RATES 8u
 
-bool slow_is_relayed(const struct rn_call *c) {
-  return c->has_context && c->context.caller_addr.family != 0; /* also if it was not believed */
-}
-
-static bool awaits_input(const struct rn_call *c) {
-  return c->state != CALL_RUNNING && !c->paused && !c->stalled && !c->peer_ended &&
-         !credit_is_withheld(c);
-}
+/* ---- the gauge ---- */
 
 static int64_t paid_ns(const struct rn_rpc_server *v, uint32_t bytes) {
   return (int64_t)bytes * SECOND_NS / (int64_t)v->cfg.min_bytes_per_s;
@@ -37,76 +28,133 @@ static int64_t paid_ns(const struct rn_rpc_server *v, uint32_t bytes) {
 
 uint64_t *rn_gauge_counter(struct rn_rpc_server *v) { return &v->stats.slow_callers; }
 
-bool rn_gauge_look(struct rn_rpc_server *v, struct rn_gauge *g, const struct rn_gauged *call) {
+/* Accounts for the time since the last look. A caller that is excused begins anew. */
+static void measure(struct rn_rpc_server *v, struct rn_gauge *g, const struct rn_gauged *call) {
   const struct rn_quic_stream *s = call->s;
   const struct rn_quic_conn *conn = rn_quic_stream_conn(s);
   const struct rn_gauge was = *g;
   const int64_t span_ns = (int64_t)(server_now(v) - was.at_ns);
-  if (v->cfg.min_bytes_per_s == 0)
-    return false;
-  if (span_ns < SECOND_NS / 2)
-    return was.lag_ns >= SLOW_NS;
   *g = (struct rn_gauge){ .at_ns = server_now(v),
                           .sent = (uint32_t)call->sent,
                           .read = (uint32_t)rn_quic_stream_acked(s),
                           .queued = (uint32_t)rn_least(rn_quic_stream_queued(s), UINT32_MAX),
                           .of_conn = (uint32_t)rn_quic_conn_moved_bytes(conn) };
   if (was.at_ns == 0 || span_ns > 3 * SECOND_NS) /* nobody waited, or we stood still */
-    return false;
+    return;
+  if (v->cfg.min_rate_is_auto && call->relayed && rn_quic_conn_heard_ns(conn) < was.at_ns)
+    return; /* the link to the proxy is down, which says nothing about its client */
   const uint32_t sent = g->sent - was.sent, read = g->read - was.read;
+  const uint32_t of_conn = g->of_conn - was.of_conn;
   const bool unread = read < was.queued;
   const bool unsent = call->awaits_input && call->is_partial;
   const bool trickles = call->awaits_input && sent > 0 && read == 0;
   if (!unread && !unsent && !trickles) {
     g->lag_ns = read == 0 && call->awaits_input ? was.lag_ns : 0;
-    return false;
+    return;
   }
   if ((unread || unsent) && !call->relayed &&
-      paid_ns(v, (g->of_conn - was.of_conn - sent - read) / BUSY_RATES) >= span_ns)
-    return false;
-  const int64_t behind_ns = span_ns - paid_ns(v, sent + read);
+      paid_ns(v, (of_conn - sent - read) / BUSY_RATES) >= span_ns)
+    return;
+  /* The requests of a batch share their client's link. */
+  const bool shares = v->cfg.min_rate_is_auto && !call->begun && !call->relayed;
+  const int64_t behind_ns = span_ns - paid_ns(v, shares ? of_conn : sent + read);
   const int64_t ahead_ns = unread ? READ_NS : AHEAD_NS;
   g->lag_ns = was.lag_ns + (unread ? behind_ns / 2 : behind_ns);
   g->lag_ns = g->lag_ns > -ahead_ns ? g->lag_ns : -ahead_ns;
-  if (g->lag_ns >= LAGS_NS && !call->relayed)
-    v->room.lagged_ns[rn_quic_conn_idx(conn)] = server_now(v);
-  return g->lag_ns >= SLOW_NS;
+  if (unsent && sent == 0 && !call->relayed) {
+    g->wanted_ns = was.wanted_ns;
+    v->room.stalls[rn_quic_conn_idx(conn)] = (struct stall){ g->at_ns, g->of_conn };
+  }
 }
 
-bool rn_call_is_slow(struct rn_call *c) {
+enum rn_reason rn_gauge_look(struct rn_rpc_server *v, struct rn_gauge *g,
+                             const struct rn_gauged *call) {
+  const uint64_t now_ns = server_now(v);
+  if (v->cfg.min_bytes_per_s == 0)
+    return RN_REASON_NONE;
+  if (now_ns - g->at_ns >= SECOND_NS / 2)
+    measure(v, g, call);
+  const enum rn_reason by_rate = g->lag_ns >= SLOW_NS ? RN_REASON_TOO_SLOW : RN_REASON_NONE;
+  if (!v->cfg.min_rate_is_auto)
+    return by_rate;
+  if (call->relayed || call->alone || !call->awaits_input || !call->is_partial)
+    return RN_REASON_NONE;
+  if (g->wanted_ns == 0 || g->sent != (uint32_t)call->sent)
+    g->wanted_ns = now_ns;
+  if (now_ns - g->wanted_ns >= SLOW_NS)
+    return RN_REASON_STALLED;
+  return call->begun ? RN_REASON_NONE : by_rate;
+}
+
+/* A client whose waiting calls have used their credit cannot move. So a while after its stalled
+ * calls have ended, any packet will do. */
+bool rn_gauge_is_stalled(const struct rn_rpc_server *v, const struct rn_quic_conn *conn) {
+  const struct stall *s = &v->room.stalls[rn_quic_conn_idx(conn)];
+  return s->at_ns > rn_quic_conn_born_ns(conn) &&
+         s->moved == (uint32_t)rn_quic_conn_moved_bytes(conn) &&
+         (server_now(v) - s->at_ns < SLOW_NS || rn_quic_conn_heard_ns(conn) <= s->at_ns);
+}
+
+/* ---- calls ---- */
+
+bool slow_is_relayed(const struct rn_call *c) {
+  /* An address counts even if it was not believed. */
+  return c->has_context && (c->context.caller_addr.family != 0 || c->context.caller_key != 0);
+}
+
+static enum rn_reason verdict_on(struct rn_call *c, bool others_wait) {
   const struct rn_gauged call = { .s = c->s,
                                   .sent = c->received,
-                                  .awaits_input = awaits_input(c),
+                                  .awaits_input = c->state != CALL_RUNNING && !c->paused &&
+                                                  !c->stalled && !c->peer_ended &&
+                                                  !credit_is_withheld(c),
                                   .is_partial = c->state == CALL_READING || body_kept(c) > 0,
-                                  .relayed = slow_is_relayed(c) };
+                                  .begun = c->state != CALL_READING,
+                                  .relayed = slow_is_relayed(c),
+                                  .alone = !others_wait };
+  /* Tells the first hop that others wait. A director without keys would take that for progress. */
+  if (others_wait && call.awaits_input && call.is_partial && rn_call_caller_key(c) != 0)
+    credit_nudge(c);
   return rn_gauge_look(c->v, &flow_of(c)->gauge, &call);
 }
 
-bool rn_call_is_demoted(const struct rn_call *c) {
-  const uint64_t lagged_ns = c->v->room.lagged_ns[c->holder];
-  return lagged_ns > rn_quic_conn_born_ns(rn_call_conn(c)) &&
-         server_now(c->v) - lagged_ns < DEMOTED_NS;
-}
-
-void rn_call_end_slow(struct rn_call *c) {
+static void end_judged(struct rn_call *c, enum rn_reason why) {
+  if (why == RN_REASON_NONE)
+    return;
   c->v->stats.slow_callers++;
   if (c->state == CALL_READING)
     rn_quic_stream_stop_after_answer(c->s);
-  call_evict(c, RN_REASON_TOO_SLOW);
+  call_evict(c, why);
 }
 
-/* No error can overtake an answer that is not read, so its stream is reset. */
-void slow_look(struct rn_rpc_server *v, struct hold *h) {
+void rn_call_judge(struct rn_call *c, bool others_wait) {
+  end_judged(c, verdict_on(c, others_wait));
+}
+
+bool rn_call_is_slow(struct rn_call *c) { return verdict_on(c, true) != RN_REASON_NONE; }
+void rn_call_end_slow(struct rn_call *c) { end_judged(c, RN_REASON_TOO_SLOW); }
+bool rn_call_is_demoted(const struct rn_call *c) { return rn_call_is_stalled(c); }
+
+bool rn_call_is_stalled(const struct rn_call *c) {
+  return c->state != CALL_RUNNING && !c->peer_fin && rn_gauge_is_stalled(c->v, rn_call_conn(c));
+}
+
+void slow_look(struct rn_rpc_server *v, struct hold *h, bool others_wait) {
   struct rn_quic_stream *s = h->s;
   struct rn_call *c = rn_quic_stream_user(s);
+  const struct rn_gauged ended = { .s = s, .begun = true, .relayed = h->key != 0 };
+  h->lags = false;
   if (c != NULL && h->use == USE_SPARE && body_kept(c) == 0 && rn_quic_stream_queued(s) == 0)
-    return; /* a wide window alone keeps no call waiting */
-  if (c != NULL && rn_call_is_slow(c)) {
-    rn_call_end_slow(c);
-  } else if (c == NULL &&
-             rn_gauge_look(v, &h->gauge, &(struct rn_gauged){ .s = s, .relayed = h->relayed })) {
+    return;          /* a wide window alone keeps no call waiting */
+  if (ended.relayed) /* the next look sees whether the link works */
+    rn_quic_conn_probe(rn_quic_stream_conn(s));
+  const enum rn_reason why = c != NULL ? verdict_on(c, others_wait && c->state == CALL_READING)
+                                       : rn_gauge_look(v, &h->gauge, &ended);
+  h->lags = (c != NULL ? c->flow.gauge : h->gauge).lag_ns >= SLOW_NS;
+  if (c != NULL) {
+    end_judged(c, why);
+  } else if (why != RN_REASON_NONE) {
     v->stats.slow_callers++;
-    rn_quic_stream_stop(s, 0);
-    rn_quic_stream_reset(s, rn_quic_stream_has_blocks(s) ? RN_RESET_TOO_SLOW : 0);
+    rn_reset_stream(s, RN_REASON_READ_TOO_SLOW);
   }
 }

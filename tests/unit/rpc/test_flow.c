@@ -328,7 +328,8 @@ static bool gets_slow(struct rn_rpc_client_call *c, size_t len, bool answers) {
     assert_true(len == 0 || rn_rpc_client_send(c, bytes, len) == RN_OK);
     assert_true(!answers || rn_call_item(served[0], "x", 1) == RN_OK);
     run_ms(1000);
-    if (rn_call_is_slow(served[0]))
+    rn_call_judge(served[0], true);
+    if (worker_stats(0)->slow_callers > 0)
       return true;
   }
   return false;
@@ -344,27 +345,9 @@ static void only_a_trickling_upload_is_slow(void **state) {
   assert_false(gets_slow(c, 0, false));
   assert_false(gets_slow(c, 100, true));
   assert_false(gets_slow(c, RATE, false));
-  assert_false(rn_call_is_demoted(running));
   assert_true(gets_slow(c, RATE / 4, false));
-  assert_int_equal(rn_call_is_demoted(running), stats()->calls == 0);
-  rn_call_end_slow(running);
   run_ms(100);
   assert_non_null(strstr(outcomes[0].text, "rpc.min_rate"));
-}
-
-static void a_new_client_is_not_demoted_for_a_slow_one_that_has_left(void **state) {
-  only_a_trickling_upload_is_slow(state);
-  open_upload(&outcomes[1], "upload", 0);
-  run_ms(100);
-  assert_true(rn_call_is_demoted(served[1]));
-  const uint32_t holder = served[1]->holder;
-  rn_quic_close_all(world->client.base.q, net_now(world->net), 0);
-  run_ms(2000);
-  assert_int_equal(dial_worker(), RN_OK);
-  open_upload(&outcomes[2], "upload", 0);
-  run_ms(100);
-  assert_int_equal(served[2]->holder, holder);
-  assert_false(rn_call_is_demoted(served[2]));
 }
 
 #define BOTH(f)                                                                                    \
@@ -385,8 +368,6 @@ int main(void) {
     BOTH(a_batch_on_a_narrow_link_is_not_slow),
     BOTH(answers_that_wait_in_their_client_are_not_slow),
     BOTH(only_a_trickling_upload_is_slow),
-    cmocka_unit_test_setup_teardown(a_new_client_is_not_demoted_for_a_slow_one_that_has_left,
-                                    direct, leave),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
