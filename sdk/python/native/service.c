@@ -87,7 +87,7 @@ static PyObject *app_new(PyTypeObject *class, PyObject *args, PyObject *keywords
   PyTypeObject *call_class;
   const char *socket;
   (void)keywords;
-  if (!PyArg_ParseTuple(args, "zsIO!O!", &socket, &o.name, &o.calls, &PyList_Type, &events,
+  if (!PyArg_ParseTuple(args, "zsIIO!O!", &socket, &o.name, &o.calls, &o.drain_ms, &PyList_Type, &events,
                         &PyType_Type, &call_class))
     return NULL;
   if (!PyType_IsSubtype(call_class, rn_py_call_class))

@@ -292,7 +292,8 @@ class Service:
         loop = asyncio.get_running_loop()
         until_s = loop.time() + (self._wait_s or options.seconds_of_variable("RPCNET_APP_WAIT_MS"))
         events: list[Any] = []
-        while (app := _native.App(self._socket, self.name, self._calls, events, Call)).fd() < 0:
+        drain_ms = int(min(max(self._drain_s, 0), 86400) * 1000)
+        while (app := _native.App(self._socket, self.name, self._calls, drain_ms, events, Call)).fd() < 0:
             why = app.error()
             app.close()
             if loop.time() >= until_s:
