@@ -25,6 +25,7 @@
 #define CLOSE_REPEAT_MASK 7u /* while closing, answer the 1st, 9th, 17th ... datagram */
 #define DEFAULT_RTT_NS    (333u * NS_PER_MS)
 #define TICKET_WAIT_NS    UINT64_C(1000000000)
+#define LONG_IDLE_NS      UINT64_C(86400000000000) /* rn_quic_dial.defers_idle */
 #define CIDS_OF_PEER      6u /* connection IDs that the peer may give us at a time */
 #define DCIDS_IN_USE      5u /* at most: the path in use, two in validation, two just retired */
 
@@ -273,6 +274,8 @@ int rn_quic_connect_with(struct rn_quic *q, uint64_t now_ns, const struct rn_qui
   ngtcp2_transport_params params;
   fill_settings(q, &settings);
   fill_params(&q->cfg, false, path, &params);
+  if (dial->defers_idle)
+    params.max_idle_timeout = LONG_IDLE_NS;
   if (dial->small_datagrams) {
     settings.no_pmtud = 1;
     params.max_udp_payload_size = NGTCP2_MAX_UDP_PAYLOAD_SIZE;
@@ -358,6 +361,8 @@ static void become_ready(struct rn_quic_conn *c) {
   q->stats.conns_resumed += rn_tls_conn_resumed(&c->tls);
   if (c->server)
     newtoken_send(c);
+  else
+    liveness_dialled(c);
   q->ev->conn_ready(q->app, c);
   early_release(c);
 }
@@ -496,9 +501,10 @@ void conn_close_now(struct rn_quic_conn *c, bool app, uint64_t code) {
     ngtcp2_ccerr_set_transport_error(&ccerr, code, NULL, 0);
   liveness_close_reason(c, &ccerr);
   write_close(c, &ccerr);
-  struct rn_quic_close why = {
-    .kind = RN_QUIC_CLOSE_LOCAL, .app = app, .code = code, .pool = c->close_pool
-  };
+  struct rn_quic_close why = { .kind = c->got_reset ? RN_QUIC_CLOSE_RESET : RN_QUIC_CLOSE_LOCAL,
+                               .app = app,
+                               .code = code,
+                               .pool = c->close_pool };
   conn_end(c, EV_CLOSE, &why);
 }
 
@@ -631,6 +637,7 @@ uint32_t rn_quic_conn_stream_count(const struct rn_quic_conn *c) {
 
 struct rn_identity *rn_quic_conn_peer(const struct rn_quic_conn *c) { return c->tls.peer; }
 bool rn_quic_conn_has_blocks(const struct rn_quic_conn *c) { return c->tls.blocks; }
+bool rn_quic_conn_has_claims(const struct rn_quic_conn *c) { return c->tls.peer_has_claims; }
 bool rn_quic_conn_is_server(const struct rn_quic_conn *c) { return c->server; }
 bool rn_quic_conn_is_ready(const struct rn_quic_conn *c) {
   /* Stream events of the datagram that completes the handshake come before conn_ready. */

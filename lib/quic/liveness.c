@@ -1,15 +1,16 @@
 /* lib/quic/liveness.c */
 #include "quic/liveness.h"
 #include "quic/quic_priv.h"
+#include "quic/quirks/brief.h"
 
 #include <stdio.h>
 
 #include "ngtcp2_conn.h"
 
 uint64_t rn_quic_conn_idle_ns(struct rn_quic_conn *c) {
-  const uint64_t ours = c->q->cfg.idle_timeout_ns;
   if (!conn_is_alive(c) || !conn_awake(c))
-    return ours;
+    return c->q->cfg.idle_timeout_ns;
+  const uint64_t ours = c->ng->local.transport_params.max_idle_timeout;
   const ngtcp2_transport_params *peer = ngtcp2_conn_get_remote_transport_params(c->ng);
   const uint64_t theirs = peer != NULL ? peer->max_idle_timeout : 0;
   return theirs != 0 && (ours == 0 || theirs < ours) ? theirs : ours;
@@ -60,6 +61,91 @@ bool rn_quic_has_unsent(const struct rn_quic *q) {
       return true;
   }
   return false;
+}
+
+/* ---- silent servers ---- */
+
+#define PING_PAUSE_NS UINT64_C(100000000)
+#define SILENT_PINGS  10u
+#define PROOF_PINGS   5u
+/* ngtcp2 keeps each PING until an ACK comes, so pauses grow to this part of the silence. */
+#define PAUSE_PART 64u
+
+static struct restart_sign *sign_of(struct rn_quic *q, const struct rn_path *path) {
+  const struct rn_addr *a = &path->remote;
+  return &q->signs[(a->ip[a->family == 4 ? 3 : 15] + a->port + 7u * path->local.port) %
+                   RN_QUIC_SIGNS];
+}
+
+void liveness_note_sign(struct rn_quic *q, const struct rn_path *path) {
+  *sign_of(q, path) = (struct restart_sign){ *path, clock_ns(q) };
+}
+
+static bool has_sign(struct rn_quic *q, const struct rn_path *path, uint64_t since_ns) {
+  const struct restart_sign *sign = sign_of(q, path);
+  return sign->at_ns >= since_ns && rn_path_eq(&sign->path, path);
+}
+
+void liveness_dialled(struct rn_quic_conn *c) {
+  if (ngtcp2_conn_get_remote_transport_params(c->ng)->max_idle_timeout == 0)
+    c->ng->local.transport_params.max_idle_timeout = c->q->cfg.idle_timeout_ns;
+  liveness_note_sign(c->q, &(struct rn_path){ .remote = c->path.remote });
+}
+
+/* Counts what has come in place of an answer to the last PING. */
+static void count_signs(struct rn_quic_doubt *d, const struct rn_quic_conn *c) {
+  struct rn_quic *q = c->q;
+  const struct rn_path anew = { .remote = c->path.remote };
+  d->reset_pings += has_sign(q, &c->path, d->last_ns);
+  d->alone_pings += q->answered_ns > d->first_ns;
+  if (!c->tls.blocks || q->cid_cfg.lcore_count > 1)
+    d->replaced_pings += d->replaced_pings > 0 || has_sign(q, &anew, d->last_ns);
+}
+
+enum rn_quic_verdict rn_quic_doubt_ping(struct rn_quic_doubt *d, struct rn_quic_conn *c) {
+  const uint64_t now_ns = clock_ns(c->q), silent_ns = now_ns - c->heard_ns;
+  if (d->pings == 0 || d->heard_ns != c->heard_ns)
+    *d = (struct rn_quic_doubt){ .heard_ns = c->heard_ns, .first_ns = now_ns };
+  else
+    count_signs(d, c);
+  if (d->reset_pings >= PROOF_PINGS || d->replaced_pings > SILENT_PINGS) {
+    c->got_reset = true;
+    rn_quic_conn_close(c, 0);
+  }
+  rn_quic_conn_probe(c);
+  const uint64_t least_ns = ngtcp2_max(PING_PAUSE_NS, rn_quic_conn_rtt_ns(c) / 2);
+  const bool nears_proof = d->replaced_pings > 0 || has_sign(c->q, &c->path, d->last_ns);
+  const uint64_t grown_ns = nears_proof ? 0 : (now_ns - d->first_ns) / PAUSE_PART;
+  d->next_ns = now_ns + ngtcp2_max(least_ns, grown_ns);
+  d->last_ns = now_ns;
+  if (++d->pings <= SILENT_PINGS || silent_ns < RN_QUIC_SILENT_NS || c->close_wanted)
+    return RN_QUIC_DOUBTED;
+  return d->alone_pings > PROOF_PINGS ? RN_QUIC_SILENT_ALONE : RN_QUIC_SILENT;
+}
+
+enum rn_quic_verdict rn_quic_doubt_watch(struct rn_quic_doubt *d, struct rn_quic_conn *c) {
+  d->next_ns = c->heard_ns + 2 * RN_QUIC_BUSY_PING_NS;
+  return clock_ns(c->q) < d->next_ns ? RN_QUIC_HEARD : rn_quic_doubt_ping(d, c);
+}
+
+/* s->acked also covers a brief frame that is still on its way. */
+bool rn_quic_stream_is_acknowledged(const struct rn_quic_stream *s) {
+  if (s->heard || s->acked > 0)
+    return s->heard || !brief_stream_waits(s);
+  const ngtcp2_strm *strm =
+      s->conn->ng != NULL && !s->brief ? ngtcp2_conn_find_stream(s->conn->ng, s->id) : NULL;
+  return strm != NULL && (strm->flags & NGTCP2_STRM_FLAG_ANY_ACKED) != 0;
+}
+
+/* No function that an event may call frees a stream. */
+void rn_quic_conn_tell_silent(struct rn_quic_conn *c, enum rn_quic_verdict verdict) {
+  for (struct rn_list *n = c->streams.next; n != &c->streams; n = n->next) {
+    struct rn_quic_stream *s = RN_LIST_ENTRY(n, struct rn_quic_stream, conn_node);
+    if (s->ev->silent != NULL)
+      s->ev->silent(s->owner, s,
+                    verdict == RN_QUIC_SILENT_ALONE && !s->reset_sent &&
+                        !rn_quic_stream_is_acknowledged(s));
+  }
 }
 
 /* ---- a close that names the streams that were not taken ---- */

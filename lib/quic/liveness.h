@@ -43,3 +43,53 @@ void rn_quic_take_no_streams(struct rn_quic *q);
 /* Whether any connection has frames that wait only for pacing or for the congestion window. Bytes
  * that wait for the peer's credit do not count. Looks at each connection. */
 bool rn_quic_has_unsent(const struct rn_quic *q);
+
+/* ---- silent servers ----
+ *
+ * Clients and directors share this rule. Silence proves nothing: the server may be paused, or a
+ * link may be down. So a silent connection gets no new calls, but stays open until its idle timeout,
+ * and gets PINGs. The verdicts count PINGs, so a pause of this program leads to none.
+ *
+ * Only proof of a restart closes the connection sooner, with RN_QUIC_CLOSE_RESET:
+ *
+ * - A stateless reset, as always.
+ * - Several PINGs are answered by what looks like a stateless reset, but has another token. A node
+ *   without node.secret_file sends these. A forger would have to know both ports, and could end
+ *   only a connection that is silent already.
+ * - The server's address completes a new handshake, and still ignores the PINGs. Behind a balancer
+ *   that may be another server, so it counts only where no reset can be expected. The Rust crate
+ *   sends none, and on a node with several lcores a reset may reach the wrong one. */
+
+/* The keep-alive interval while calls wait. A server is doubted after twice that time. */
+#define RN_QUIC_BUSY_PING_NS UINT64_C(1000000000)
+#define RN_QUIC_SILENT_NS    (3 * RN_QUIC_BUSY_PING_NS)
+
+enum rn_quic_verdict {
+  RN_QUIC_HEARD,
+  RN_QUIC_DOUBTED,
+  RN_QUIC_SILENT,      /* for RN_QUIC_SILENT_NS and ten PINGs */
+  RN_QUIC_SILENT_ALONE /* the same, while another server answers this endpoint */
+};
+
+/* Of one connection. It begins as zero, and begins anew by itself when the server is heard. */
+struct rn_quic_doubt {
+  uint64_t next_ns;           /* when the owner calls again */
+  uint64_t heard_ns;          /* when the silence began */
+  uint64_t first_ns, last_ns; /* of its PINGs */
+  uint32_t pings;
+  uint32_t reset_pings;    /* those that a reset with an unknown token has answered */
+  uint32_t alone_pings;    /* those since another server was heard */
+  uint32_t replaced_pings; /* those since a new handshake with the same address */
+};
+
+/* Judges the earlier PINGs, and sends another one. May close c, which we must have dialled. Never
+ * returns RN_QUIC_HEARD. */
+enum rn_quic_verdict rn_quic_doubt_ping(struct rn_quic_doubt *d, struct rn_quic_conn *c);
+/* The same, but only once the answer to a keep-alive PING is overdue. */
+enum rn_quic_verdict rn_quic_doubt_watch(struct rn_quic_doubt *d, struct rn_quic_conn *c);
+
+/* Gives each stream of c the event `silent`. Not from within events. */
+void rn_quic_conn_tell_silent(struct rn_quic_conn *c, enum rn_quic_verdict verdict);
+
+/* Whether the peer has acknowledged or answered any part of s. Slow. */
+bool rn_quic_stream_is_acknowledged(const struct rn_quic_stream *s);

@@ -62,7 +62,7 @@ struct rn_quic_close {
     RN_QUIC_CLOSE_HANDSHAKE, /* handshake took longer than handshake_timeout_ns */
     RN_QUIC_CLOSE_LOCAL,     /* we closed it, or our transport found an error: code says which */
     RN_QUIC_CLOSE_PEER,      /* CONNECTION_CLOSE received: code */
-    RN_QUIC_CLOSE_RESET,     /* stateless reset received */
+    RN_QUIC_CLOSE_RESET,     /* stateless reset, or other proof of a restart: liveness.h */
   } kind;
   bool app;      /* code is an application code (frame 0x1d), else a transport code (0x1c) */
   uint64_t code; /* RFC 9000 section 20 */
@@ -113,6 +113,9 @@ struct rn_quic_stream_events {
   void (*writable)(void *owner, struct rn_quic_stream *s);
   /* Last event of a stream; s is invalid when this returns. */
   void (*closed)(void *owner, struct rn_quic_stream *s);
+  /* The peer is silent (liveness.h), and the event comes again while that lasts. may_fail: it has
+   * acknowledged nothing of s, and another peer answers. */
+  void (*silent)(void *owner, struct rn_quic_stream *s, bool may_fail);
 };
 
 /* For rn_quic_stream_own: drops the data that still arrives, and gives its credit back. */
@@ -351,6 +354,9 @@ struct rn_quic_dial {
   /* Announce that we take datagrams of only 1,200 bytes. Then neither end probes the path's MTU,
    * which is half the bytes of a short connection. */
   bool small_datagrams;
+  /* Offer an idle timeout of a day, so that the server's decides. idle_timeout_ns then holds only
+   * against a server that names none. */
+  bool defers_idle;
 };
 /* rn_quic_connect with all choices. */
 int rn_quic_connect_with(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_dial *dial,
@@ -361,6 +367,8 @@ int rn_quic_connect_with(struct rn_quic *q, uint64_t now_ns, const struct rn_qui
  * chosen the other name: ask again for each new stream. */
 bool rn_quic_conn_has_blocks(const struct rn_quic_conn *c);
 bool rn_quic_stream_has_blocks(const struct rn_quic_stream *s);
+/* Whether the server has announced that it takes claims (docs/reference/claims.md). */
+bool rn_quic_conn_has_claims(const struct rn_quic_conn *c);
 
 /* Client role, before the next rn_quic_tx after the dial: lets streams be opened at once, and their
  * bytes go with the first flight (0-RTT, RFC 9001 section 4.6). False: there is no unused ticket of

@@ -58,6 +58,7 @@
 #define RN_QUIC_KEPT_TOKENS_MAX  1024u
 #define RN_QUIC_KEPT_TOKEN_BYTES 256
 #define RN_QUIC_MTU_PROBES       16u /* sizes that one search may try */
+#define RN_QUIC_SIGNS            64u
 #define RN_QUIC_MTU_HINTS        128u
 #define RN_QUIC_PLAIN_BYTES      65536u
 
@@ -114,24 +115,27 @@ struct rn_quic_stream {
   bool shares : 1; /* its segments count against the share of payer, and are refused above it */
   bool reset_sent : 1;
   bool stop_sent : 1;
-  bool whole : 1;      /* rn_quic_stream_keep_whole */
-  bool brief : 1;      /* ngtcp2 does not know it: brief.c */
-  bool owing : 1;      /* pace.c: in conn->owing */
-  bool early : 1;      /* client: it was opened before the handshake was complete */
-  bool held : 1;       /* server: early.c keeps its bytes until the handshake is complete */
-  bool breaks_off : 1; /* rn_quic_stream_break_off */
-  bool heard : 1;      /* bytes of it have come in order */
-  bool reset_told : 1; /* overdue.c: the application was told that the peer has reset it */
-  bool unsent : 1;     /* counted in the gauge answers_unsent */
-  bool stops : 1;      /* rn_quic_stream_stop_after_answer */
-  bool overtook : 1;   /* order.c: it went ahead of a stream with much more to send */
-  bool watched : 1;    /* rn_quic_stream_watch */
-  uint8_t still;       /* overdue.c: checks since anything moved */
-  uint16_t payer;      /* slot of the connection whose share its segments count against */
-  uint8_t peer_code;   /* rn_quic_stream_peer_code */
-  uint32_t seen_acked; /* overdue.c: `acked` at the last check, modulo 2^32 */
-  uint64_t queued_end; /* stream offset after the last byte queued */
-  uint64_t acked;      /* stream offset below which all is acknowledged */
+  bool whole : 1;             /* rn_quic_stream_keep_whole */
+  bool brief : 1;             /* ngtcp2 does not know it: brief.c */
+  bool owing : 1;             /* pace.c: in conn->owing */
+  bool early : 1;             /* client: it was opened before the handshake was complete */
+  bool held : 1;              /* server: early.c keeps its bytes until the handshake is complete */
+  bool breaks_off : 1;        /* rn_quic_stream_break_off */
+  bool heard : 1;             /* bytes of it have come in order */
+  bool reset_told : 1;        /* overdue.c: the application was told that the peer has reset it */
+  bool unsent : 1;            /* counted in the gauge answers_unsent */
+  bool stops : 1;             /* rn_quic_stream_stop_after_answer */
+  bool overtook : 1;          /* order.c: it went ahead of a stream with much more to send */
+  bool watched : 1;           /* rn_quic_stream_watch */
+  bool evicted : 1;           /* room.c: it ends with the next rn_quic_tx */
+  unsigned int still : 3;     /* overdue.c: checks since anything moved */
+  unsigned int kept_bits : 5; /* rn_quic_stream_keeps: the logarithm of the bytes */
+  uint16_t payer;             /* slot of the connection whose share its segments count against */
+  uint16_t caller;            /* rn_quic_stream_set_caller: a hash of the key; 0: none */
+  unsigned int peer_code : 8; /* rn_quic_stream_peer_code */
+  unsigned int seen_acked : 24; /* overdue.c: `acked` at the last check, modulo 2^24 */
+  uint64_t queued_end;          /* stream offset after the last byte queued */
+  uint64_t acked;               /* stream offset below which all is acknowledged */
   void *user;
   uint64_t pace_ns;    /* max_stream_bandwidth: nothing is sent before this time */
   uint64_t credit_ns;  /* pace.c: the credit given so far uses up the rate until this time */
@@ -193,6 +197,13 @@ struct mtu_hint {
   uint8_t dcid[NGTCP2_MAX_CIDLEN];
 };
 
+/* liveness.c: a sign that the server at path.remote has restarted. It is a stateless reset with an
+ * unknown token, or a completed handshake, for which path.local is zero. */
+struct restart_sign {
+  struct rn_path path;
+  uint64_t at_ns;
+};
+
 #define CONN_GEN_MASK 0xffffffu /* of rn_quic_conn.gen: what a connection ID has room for */
 
 struct rn_quic_conn {
@@ -225,7 +236,7 @@ struct rn_quic_conn {
   bool sign_pending : 1;
   bool confirmed_pending : 1; /* handshake confirmed; TLS not yet told */
   bool confirmed : 1;
-  bool got_reset : 1; /* a stateless reset arrived */
+  bool got_reset : 1; /* a stateless reset arrived, or other proof of a restart */
   bool logged : 1;    /* qlog.c wants to know what happens to it */
   /* An assertion of ngtcp2 failed in a call by the application: rn_quic_tx abandons the
    * connection. */
@@ -238,6 +249,7 @@ struct rn_quic_conn {
   bool got_token : 1;     /* client: the server's NEW_TOKEN is kept */
   bool steady : 1;        /* steady.h: found to be so, and nothing has happened since */
   bool cid_known : 1;     /* ngtcp2 has taken a packet for `cid`, and still has that ID */
+  bool evicts : 1;        /* room.c: some of its streams are `evicted` */
   uint8_t cid[RN_CID_BYTES];
   int64_t untaken_id; /* server: rn_quic_close.untaken_id */
   uint64_t close_code;
@@ -339,6 +351,7 @@ struct rn_quic {
   ngtcp2_callbacks cb_server, cb_client;
 
   struct backlog backlog;
+  uint64_t answered_ns;     /* when any connection that we dialled last read a datagram */
   struct rn_list dirty;     /* connections that may have something to send, oldest first */
   struct rn_list lingering; /* connections that ended and keep their slot for 3 PTO, oldest first */
   struct rn_list signing;   /* connections that wait for a signature */
@@ -405,6 +418,7 @@ struct rn_quic {
 
   struct rn_quic_stats stats;
   struct mtu_hint mtu_hints[RN_QUIC_MTU_HINTS]; /* by a hash of the peer's address */
+  struct restart_sign signs[RN_QUIC_SIGNS];     /* by a hash of the path; the newest one stays */
 };
 
 /* The time of the call in progress. */
@@ -445,7 +459,11 @@ static inline uint64_t conn_streams(const struct rn_quic_conn *c) {
   return c->q->stream_share->held[c->slot];
 }
 
-/* liveness.c: writes and reads rn_quic_close.untaken_id, as the reason phrase of a close. */
+/* liveness.c */
+void liveness_note_sign(struct rn_quic *q, const struct rn_path *path);
+/* The handshake of a connection that we dialled is complete. */
+void liveness_dialled(struct rn_quic_conn *c);
+/* These write and read rn_quic_close.untaken_id, as the reason phrase of a close. */
 void liveness_close_reason(const struct rn_quic_conn *c, ngtcp2_ccerr *out);
 void liveness_read_close(const struct rn_quic_conn *c, const ngtcp2_ccerr *e,
                          struct rn_quic_close *why);

@@ -5,6 +5,7 @@
  * read in one go. */
 #include "quic/quirks/brief.h"
 #include "quic/quirks/contain.h"
+#include "quic/packet/reset.h"
 #include "quic/qlog_priv.h"
 #include "quic/quic_priv.h"
 #include "quic/quirks/prefetch.h"
@@ -15,6 +16,7 @@
 #include "ngtcp2_conn.h"
 
 #define MIN_RESET_BYTES 21 /* RFC 9000 section 10.3 */
+#define OUTAGE_NS       UINT64_C(500000000)
 
 enum target {
   TO_CONN,
@@ -79,6 +81,8 @@ static struct rx_item classify_short(struct rn_quic *q, const struct rn_dgram *d
     return (struct rx_item){ .to = TO_LCORE, .lcore_idx = id.lcore_idx };
   case RN_CID_FOREIGN:
     q->stats.foreign += rn_cid_has_our_shape(d->data + 1, RN_CID_BYTES);
+    if (d->len <= RN_RESET_BYTES_MAX)
+      liveness_note_sign(q, &d->path);
     return unknown_short(q, d);
   default:
     return unknown_short(q, d);
@@ -209,7 +213,12 @@ static void read_guarded(struct rn_quic_conn *c, void *arg) {
       conn_fail(c, err);
       return;
     }
+    /* After an outage, the probe timeout has grown to the length of that outage. */
+    if (c->ng->cstat.pto_count > 1 && clock_ns(q) - c->heard_ns > OUTAGE_NS)
+      rn_quic_conn_probe(c);
     c->heard_ns = clock_ns(q);
+    if (!c->server)
+      q->answered_ns = c->heard_ns;
     conn_settle(c);
     conn_mark_dirty(c);
   } while (r->taken < r->count && c->ng != NULL);

@@ -65,6 +65,8 @@ void brief_probe(struct rn_quic_conn *c);
 static inline bool brief_waits(const struct rn_quic_conn *c) {
   return !rn_list_empty(&c->flights) || c->frames != NULL;
 }
+/* The same for the frame of one stream. Looks at each frame. */
+bool brief_stream_waits(const struct rn_quic_stream *s);
 /* True while ngtcp2 has credit for new streams to send. */
 bool brief_credit_waits(const struct rn_quic_conn *c);
 

@@ -173,7 +173,8 @@ struct rn_tls_conn {
   bool ending;                        /* in fini: callbacks leave conn alone */
   /* Set when TLS needs a signature: the endpoint then calls rn_tls_sign_request. */
   bool sign_wanted;
-  bool blocks_allowed; /* rn_tls_allow_blocks */
+  bool peer_has_claims; /* rn_quic_conn_has_claims */
+  bool blocks_allowed;  /* rn_tls_allow_blocks */
   bool blocks; /* the ALPN name is rpcnet/1; of a client that is early: that of its ticket */
 };
 

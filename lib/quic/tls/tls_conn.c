@@ -8,6 +8,7 @@
 #include <openssl/x509v3.h>
 
 #include "quic/inspect.h"
+#include "quic/quirks/frame.h"
 #include "quic/tls/tls_pvt.h"
 #include "util/err.h"
 
@@ -144,15 +145,32 @@ struct level_keys {
   uint8_t iv[RN_AEAD_IV_BYTES];
 };
 
+/* The empty transport parameter 0x3e63: a server of rpcnet/1 takes claims. */
+static const uint8_t claims_param[] = { 0x7e, 0x63, 0 };
+
+static bool has_claims_param(const uint8_t *at, const uint8_t *end) {
+  for (uint64_t id, len; (size_t)(end - at) >= sizeof(claims_param); at += len) {
+    if (memcmp(at, claims_param, sizeof(claims_param)) == 0)
+      return true;
+    if (!read_varint(&at, end, &id) || !read_varint(&at, end, &len) || len > (size_t)(end - at))
+      break;
+  }
+  return false;
+}
+
 static int set_local_params(struct rn_tls_conn *tc) {
   if (tc->local_tp == NULL)
     tc->local_tp = OPENSSL_malloc(LOCAL_TP_BYTES); /* OpenSSL points to it until SSL_free */
   if (tc->local_tp == NULL)
     return NGTCP2_ERR_NOMEM;
-  ngtcp2_ssize n =
-      ngtcp2_conn_encode_local_transport_params(tc->conn, tc->local_tp, LOCAL_TP_BYTES);
+  ngtcp2_ssize n = ngtcp2_conn_encode_local_transport_params(tc->conn, tc->local_tp,
+                                                             LOCAL_TP_BYTES - sizeof(claims_param));
   if (n < 0)
     return (int)n;
+  if (tc->server && tc->blocks) {
+    memcpy(tc->local_tp + n, claims_param, sizeof(claims_param));
+    n += (ngtcp2_ssize)sizeof(claims_param);
+  }
   return SSL_set_quic_tls_transport_params(tc->ssl, tc->local_tp, (size_t)n) == 1
              ? 0
              : NGTCP2_ERR_INTERNAL;
@@ -263,6 +281,7 @@ static int got_params(SSL *ssl, const unsigned char *params, size_t bytes, void 
   (void)ssl;
   if (tc->ending)
     return 0;
+  tc->peer_has_claims = bytes > 0 && has_claims_param(params, params + bytes);
   int rv = ngtcp2_conn_decode_and_set_remote_transport_params(tc->conn, params, bytes);
   if (rv != 0)
     ngtcp2_conn_set_tls_error(tc->conn, rv);

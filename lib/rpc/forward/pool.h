@@ -51,6 +51,9 @@ struct rn_pool_config {
   /* Close when the peer was silent for this time, not counting a pause of our own; 0: never. Needs
    * a keep_alive_ns of at most half this time. A longer wait for a PING is added. */
   uint64_t silence_ns;
+  /* A connection with streams is not closed then, but left: it gets no new ones, and ends with the
+   * last one. Meanwhile the rule of quic/liveness.h holds, with its event `silent`. */
+  bool keeps_silent;
   /* Back-off after a failed dial; > 0. It doubles with each further failure, until a connection has
    * lasted for a second. */
   uint64_t backoff_first_ns;
@@ -62,7 +65,7 @@ struct rn_pool_config {
   /* A connection of rpcnet/1 is ready only once its peer has been asked for its cluster.name. The
    * dial fails if that is not this name. NULL or "": no peer is asked. Kept, not copied. */
   const char *cluster;
-  bool offer_blocks, small_datagrams; /* as in struct rn_quic_dial */
+  bool offer_blocks, small_datagrams, defers_idle; /* as in struct rn_quic_dial */
 };
 
 struct rn_pool_params {

@@ -12,9 +12,10 @@
 
 #define NOT_ALLOWED 0xff
 static const uint8_t link_next[LINK_STATE_COUNT][LINK_EV_COUNT] = {
-  [LINK_DIALLING] = { LINK_READY, LINK_CLOSING },
-  [LINK_READY] = { NOT_ALLOWED, LINK_CLOSING },
-  [LINK_CLOSING] = { NOT_ALLOWED, NOT_ALLOWED },
+  [LINK_DIALLING] = { LINK_READY, NOT_ALLOWED, LINK_CLOSING },
+  [LINK_READY] = { NOT_ALLOWED, LINK_LEFT, LINK_CLOSING },
+  [LINK_LEFT] = { NOT_ALLOWED, NOT_ALLOWED, LINK_CLOSING },
+  [LINK_CLOSING] = { NOT_ALLOWED, NOT_ALLOWED, NOT_ALLOWED },
 };
 
 static void link_set_state(struct pool_link *l, enum link_event ev) {
@@ -46,6 +47,7 @@ static void set_idle(struct pool_link *l, bool idle) {
 static void link_detach(struct pool_link *l) {
   struct rn_pool *p = l->pool;
   struct pool_peer *peer = l->peer;
+  rn_wheel_cancel(p->wheel, &l->timer);
   if (peer == NULL)
     return;
   set_idle(l, false);
@@ -62,13 +64,13 @@ static void link_detach(struct pool_link *l) {
   if (peer->last == l)
     peer->last = NULL;
   rn_list_remove(&l->peer_node);
-  rn_wheel_cancel(p->wheel, &l->timer);
   l->peer = NULL;
 }
 
 void link_close(struct pool_link *l) {
   link_detach(l);
   link_set_state(l, LINK_EV_CLOSE);
+  l->pool->closing++;
   rn_quic_conn_close(l->c, CLOSE_CODE);
 }
 
@@ -135,8 +137,8 @@ static bool wants_dial(const struct rn_pool *p, const struct pool_peer *peer) {
  * RN_ERR_AGAIN: try again when that connection is gone; RN_ERR_LIMIT. */
 static int take_room(struct rn_pool *p, struct pool_link **out) {
   bool full = rn_slab_free_count(p->links) == 0;
-  if (full && p->stats.conns > p->stats.conns_ready + p->stats.conns_dialling)
-    return RN_ERR_AGAIN; /* one is being closed */
+  if (full && p->closing > 0)
+    return RN_ERR_AGAIN;
   if (full && !rn_list_empty(&p->idle)) {
     struct pool_link *oldest = RN_LIST_ENTRY(p->idle.next, struct pool_link, idle_node);
     struct pool_peer *owner = oldest->peer;
@@ -165,8 +167,9 @@ static int pool_dial(struct rn_pool *p, struct pool_peer *peer) {
     return err;
   *l = (struct pool_link){ .pool = p, .peer = peer, .nth = nth };
   const char *name = p->cfg.server_name != NULL ? p->cfg.server_name : DEFAULT_NAME;
-  const struct rn_quic_dial dial = { &path, name, p->cfg.tls, p->cfg.offer_blocks,
-                                     p->cfg.small_datagrams };
+  const struct rn_quic_dial dial = {
+    &path, name, p->cfg.tls, p->cfg.offer_blocks, p->cfg.small_datagrams, p->cfg.defers_idle
+  };
   err = rn_quic_connect_with(p->quic, pool_now(p), &dial, &l->c);
   if (err != RN_OK) {
     rn_slab_give(p->links, l);
@@ -245,6 +248,10 @@ static uint64_t silent_at_ns(const struct pool_link *l) {
   return silent_since_ns(l) + l->rest_ns + l->pool->cfg.silence_ns;
 }
 
+static bool is_watched(const struct pool_link *l) {
+  return l->pool->cfg.silence_ns != 0 && l->rest_ns == 0;
+}
+
 static uint64_t look_at_ns(const struct pool_link *l) {
   const struct rn_pool_config *cfg = &l->pool->cfg;
   uint64_t at = pool_now(l->pool) + cfg->dial_timeout_ns; /* limits may change while it runs */
@@ -252,6 +259,8 @@ static uint64_t look_at_ns(const struct pool_link *l) {
     at = l->used_ns + cfg->idle_timeout_ns;
   if (cfg->silence_ns != 0 && silent_at_ns(l) < at)
     at = silent_at_ns(l);
+  if (is_watched(l) && l->doubt.next_ns < at)
+    at = l->doubt.next_ns;
   return at;
 }
 
@@ -306,6 +315,7 @@ void link_is_ready(struct pool_link *l) {
   p->stats.conns_dialling--;
   p->stats.conns_ready++;
   l->ready_ns = l->used_ns = pool_now(p);
+  (void)rn_quic_doubt_watch(&l->doubt, l->c);
   set_idle(l, true);
   rn_wheel_set(p->wheel, &l->timer, look_at_ns(l));
   peer_serve(p, peer);
@@ -318,10 +328,11 @@ void rn_pool_conn_closed(struct rn_pool *p, struct rn_quic_conn *c) {
   uint64_t ready_ns = l->ready_ns;
   link_detach(l);
   RN_ASSERT(l->streams == 0);
+  p->closing -= l->state == LINK_CLOSING;
   rn_slab_give(p->links, l);
   p->stats.conns--;
   rn_quic_conn_set_user(c, NULL);
-  if (peer == NULL) /* we closed it */
+  if (peer == NULL) /* we closed or left it */
     return;
   if (!was_ready) {
     dial_failed(p, peer, RN_ERR_REFUSED);
@@ -378,21 +389,49 @@ static bool is_spare(const struct rn_pool *p, const struct pool_link *l) {
          l->nth >= peer->warm && peer->link_count - peer->dialling > peer->warm;
 }
 
+static void look_at_left(struct rn_pool *p, struct pool_link *l) {
+  const enum rn_quic_verdict verdict = rn_quic_doubt_watch(&l->doubt, l->c);
+  struct rn_path path;
+  rn_quic_conn_path(l->c, &path);
+  if (verdict == RN_QUIC_HEARD)
+    rn_pool_revive(p, &path.remote);
+  else if (verdict >= RN_QUIC_SILENT)
+    rn_quic_conn_tell_silent(l->c, verdict);
+  if (l->streams == 0)
+    link_close(l);
+  else
+    rn_wheel_set(p->wheel, &l->timer, l->doubt.next_ns);
+}
+
+/* The peer is dialled again, from another port: only this flow may be dead. */
+static void on_silence(struct rn_pool *p, struct pool_link *l) {
+  struct pool_peer *peer = l->peer;
+  p->stats.silent_closed++;
+  link_detach(l);
+  link_set_state(l, LINK_EV_LEAVE);
+  back_off(p, peer);
+  dial_again(p, peer);
+  if (p->cfg.keeps_silent)
+    look_at_left(p, l);
+  else
+    link_close(l);
+}
+
 static void look_at(struct rn_pool *p, struct pool_link *l) {
   const struct rn_pool_config *cfg = &p->cfg;
   struct pool_peer *peer = l->peer;
-  bool silent = cfg->silence_ns != 0 && pool_now(p) >= silent_at_ns(l);
-  if (silent || is_spare(p, l)) {
-    if (silent)
-      p->stats.silent_closed++;
-    else
-      p->stats.idle_closed++;
+  if (cfg->silence_ns != 0 && pool_now(p) >= silent_at_ns(l)) {
+    on_silence(p, l);
+    return;
+  }
+  if (is_spare(p, l)) {
+    p->stats.idle_closed++;
     link_close(l);
-    if (silent)
-      back_off(p, peer);
     dial_again(p, peer);
     return;
   }
+  if (is_watched(l))
+    (void)rn_quic_doubt_watch(&l->doubt, l->c);
   if (l->streams == 0)
     link_rest(l);
   else
@@ -405,7 +444,9 @@ static void look_at(struct rn_pool *p, struct pool_link *l) {
 
 static void link_on_timer(struct rn_timer *t) {
   struct pool_link *l = RN_LIST_ENTRY(t, struct pool_link, timer);
-  if (l->state != LINK_DIALLING)
+  if (l->state == LINK_LEFT)
+    look_at_left(l->pool, l);
+  else if (l->state == LINK_READY)
     look_at(l->pool, l);
   else if (!rn_wheel_excuse(l->pool->wheel, t, l->pool->cfg.dial_timeout_ns))
     dial_too_late(l->pool, l);

@@ -4,23 +4,23 @@
  *   pool_conn.c  the life of a connection: dialled, ready, closed; timers
  *   pool_vet.c   asks the peer of a new connection for its cluster */
 #pragma once
+#include "quic/liveness.h"
 #include "rpc/forward/pool.h"
 #include "util/hash.h"
 #include "util/slab.h"
 #include "util/wheel.h"
 #include "wire/director_list.h"
 
-/*   DIALLING --conn_ready--> READY --we close it--> CLOSING
- *       \--failed, too late--------------------------^
- * and from each of them conn_closed frees it. */
-enum link_state { LINK_DIALLING, LINK_READY, LINK_CLOSING, LINK_STATE_COUNT };
-enum link_event { LINK_EV_READY, LINK_EV_CLOSE, LINK_EV_COUNT };
+/*   DIALLING --conn_ready--> READY --silent, with streams--> LEFT
+ * Each of them becomes CLOSING when we close it, and in any state conn_closed frees it. */
+enum link_state { LINK_DIALLING, LINK_READY, LINK_LEFT, LINK_CLOSING, LINK_STATE_COUNT };
+enum link_event { LINK_EV_READY, LINK_EV_LEAVE, LINK_EV_CLOSE, LINK_EV_COUNT };
 
 /* One connection; the rn_quic_conn's user. */
 struct pool_link {
   struct rn_pool *pool;
   struct rn_quic_conn *c;
-  struct pool_peer *peer;   /* NULL: CLOSING, detached from its peer */
+  struct pool_peer *peer;   /* NULL: LEFT or CLOSING, detached from its peer */
   struct rn_list peer_node; /* in peer->links */
   struct rn_list idle_node; /* READY without streams: in rn_pool.idle, longest idle first */
   struct rn_timer timer;    /* the dial's timeout; then checks for idleness and silence */
@@ -28,6 +28,7 @@ struct pool_link {
   uint64_t used_ns; /* when its last stream ended */
   uint64_t rest_ns; /* how much longer than keep_alive_ns it waits for a PING */
   uint64_t woke_ns; /* when a stream last ended such a rest */
+  struct rn_quic_doubt doubt;
   uint32_t streams;
   uint8_t nth;   /* its number among the links of the peer, 0..63 */
   uint8_t state; /* enum link_state; written by link_set_state only */
@@ -86,6 +87,7 @@ struct rn_pool {
   struct rn_list spare;
   struct rn_list warm;
   uint32_t warm_round;
+  uint32_t closing; /* links in that state */
   struct rn_pool_stats stats;
   struct pool_answer answers[SPLIT_ANSWERS];
 };
