@@ -168,7 +168,7 @@ static void add_route(struct describe *d, const char *pattern, const uint8_t *al
           rn_rpc_describe_may(d->asker, m.name, m.name_bytes))
         add(d, &m);
   }
-  m = (struct rn_listed){ RN_LISTED_ROUTE, false, pattern, strlen(pattern) };
+  m = (struct rn_listed){ RN_LISTED_ROUTE, false, pattern, strlen(pattern), false };
   if (!is_listed && rn_rpc_describe_may(d->asker, m.name, m.name_bytes))
     add(d, &m);
 }

@@ -48,7 +48,7 @@ void rn_rpc_describe_each(const struct rn_call *c, void (*fn)(void *ctx, const s
     const size_t len = strlen(h->name);
     if (rn_rpc_describe_may(c, h->name, len))
       fn(ctx, &(struct rn_listed){ h->kind == RN_HANDLER_UNARY ? RN_LISTED_UNARY : RN_LISTED_STREAM,
-                                   describer_of(c, h->name, len) != NULL, h->name, len });
+                                   describer_of(c, h->name, len) != NULL, h->name, len, false });
   }
 }
 

@@ -4,18 +4,22 @@
 #include "util/text.h"
 #include "wire/rpc.h"
 
+#define ABSENT "absent "
+
 const char *rn_listed_head(const struct rn_listed *m) {
   static const char *const heads[RN_LISTED_KIND_COUNT][2] = {
-    [RN_LISTED_UNARY] = { "unary bytes ", "unary typed " },
-    [RN_LISTED_STREAM] = { "stream bytes ", "stream typed " },
-    [RN_LISTED_ROUTE] = { "route bytes ", "route bytes " },
+    [RN_LISTED_UNARY] = { ABSENT "unary bytes ", ABSENT "unary typed " },
+    [RN_LISTED_STREAM] = { ABSENT "stream bytes ", ABSENT "stream typed " },
+    [RN_LISTED_ROUTE] = { ABSENT "route bytes ", ABSENT "route bytes " },
   };
-  return heads[m->kind][m->typed];
+  return heads[m->kind][m->typed] + (m->absent ? 0 : strlen(ABSENT));
 }
 
 static bool read_line(const char *line, size_t len, struct rn_listed *out) {
-  for (unsigned int i = 0; i < 2 * RN_LISTED_KIND_COUNT; i++) {
-    struct rn_listed m = { .kind = (enum rn_listed_kind)(i / 2), .typed = i % 2 != 0 };
+  for (unsigned int i = 0; i < 4 * RN_LISTED_KIND_COUNT; i++) {
+    struct rn_listed m = { .kind = (enum rn_listed_kind)(i / 4),
+                           .typed = (i & 1) != 0,
+                           .absent = (i & 2) != 0 };
     const char *head = rn_listed_head(&m);
     const size_t head_bytes = strlen(head);
     if (len <= head_bytes || memcmp(line, head, head_bytes) != 0)

@@ -5,6 +5,7 @@
  *
  *   unary typed Kv.get
  *   stream bytes echo_stream
+ *   absent stream bytes render    its service has gone, and may come back
  *   route bytes Legacy.*          a route whose workers did not say what they have */
 #pragma once
 #include <stdbool.h>
@@ -25,6 +26,7 @@ struct rn_listed {
   bool typed;       /* its service has a describer */
   const char *name; /* not NUL-terminated */
   size_t name_bytes;
+  bool absent; /* no service has it now; earlier releases skip such a line */
 };
 
 static inline bool rn_is_describer(const char *name, size_t len) {
