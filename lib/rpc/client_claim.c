@@ -39,6 +39,11 @@ static void on_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
   rn_dispatch_lost(rn_post_dispatch(owner), owner, false);
 }
 
+static void on_silent(void *owner, struct rn_quic_stream *s, bool may_fail) {
+  (void)may_fail;
+  on_reset(owner, s, 0);
+}
+
 static void on_closed(void *owner, struct rn_quic_stream *s) {
   rn_quic_stream_set_user(s, (void *)STREAM_CLOSED);
   on_reset(owner, s, 0);
@@ -75,9 +80,9 @@ static bool knows_claims(const struct rn_quic_conn *c, const struct rn_post *pos
 
 int rn_rpc_claim_open(struct rn_quic_conn *conn, struct rn_post *post,
                       const struct rn_claim *claim) {
-  static const struct rn_quic_stream_events events = { .data = on_data,
-                                                       .reset = on_reset,
-                                                       .closed = on_closed };
+  static const struct rn_quic_stream_events events = {
+    .data = on_data, .reset = on_reset, .silent = on_silent, .closed = on_closed
+  };
   struct rn_quic_stream *s;
   if (!knows_claims(conn, post))
     return RN_ERR_PROTO;
