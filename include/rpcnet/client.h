@@ -36,18 +36,22 @@
  *
  * Silence: after a second without a word from the server, a new call first waits for the answer to
  * a PING, because the server may have crashed. On long paths the silence must last 100 round trips.
- * If calls wait and the server is silent for 3 s, the client connects anew, from a new UDP port. It
- * gives the calls up only when the server answers there and not on the old connection, or after the
- * idle timeout. That is 30 s, unless the server's is shorter. So a server that is slow or paused
- * fails no call.
+ * If calls wait and the server is silent for 3 s, the client connects anew, from a new UDP port.
+ * Calls of which the server has acknowledged a part go on waiting, until it proves to have
+ * restarted, or until the idle timeout. The server sets that; it is 30 s if the server names none.
  *
  * Later connections resume the TLS session of an earlier one, also with another node of the same
  * cluster. See also rpcnet_client_early and the option `sessions`.
  *
  * A node that is shutting down refuses new calls without running them. The client then connects
  * anew, to the next server if there is one, and makes such calls again. Earlier calls finish on the
- * old connection. A call that crosses the node's close is made again too. So is a stream, if the
- * client knows a second server and has sent at most 1 MiB of items, or the stream still waits.
+ * old connection. A call that crosses the node's close is made again too. If a node has no buffer
+ * for a request, the client holds the call back, and sends it again until its deadline.
+ *
+ * A stream is retried as a call is, until the program has got an item. For that the client keeps
+ * the items that it has sent: all while the stream waits at its server, and then stream_bytes of
+ * them, besides those that were queued when the program ended its input. rpcnet_client_idempotent
+ * adds max_bytes to that limit.
  *
  * Several directors: a client of a director asks it for the others that can stand in for it, and
  * again every 30 to 90 s. It ranks them at random, those of its own `zone` first. Its first calls
@@ -55,8 +59,9 @@
  * to the second. If you name several servers that list no directors, it keeps their order, and has
  * a spare connection too. The client changes to the spare at once when its server drains or closes
  * the connection, and after a second of silence if the spare answers. Idempotent calls are then
- * made again there. Other calls, and streams, wait for the silent server until 3 s have passed. See
- * the options `directors` and `silence_ms`, and rpcnet_client_servers.
+ * made again there. Other calls, and streams, wait for the silent server. Only those that it has
+ * never acknowledged end after 3 s. See the options `directors` and `silence_ms`, and
+ * rpcnet_client_servers.
  *
  * A call that a director refuses for lack of workers is tried at the spare, and the client moves
  * there if it is answered. Once a director has told the client its cluster.name, the client calls
@@ -369,11 +374,11 @@ struct rpcnet_answer *rpcnet_client_call_with(struct rpcnet_client *cl, const ch
                                               const void *params, size_t len,
                                               const struct rpcnet_call_options *options);
 
-/* Says that the server may run calls of this method more than once. The client then makes such a
- * call again when its connection is lost: at most three times. In any 10 seconds, it repeats at
- * most 100 calls plus a fifth of all such calls. That limit does not hold for the calls of a lost
- * server if the client knows a second server, or has the option silence_ms. Calls of other methods
- * are never run twice.
+/* Says that the server may run calls and streams of this method more than once. They are then
+ * retried when a process that holds them dies or cannot be reached. A call has three attempts in
+ * all, which client, director and worker share. A call that a living server resets is retried too,
+ * but in any 10 seconds only 100 calls plus a fifth of the marked ones. Calls of other methods
+ * never run twice, unless their service or their route is marked as idempotent.
  * Returns RPCNET_OK, or RPCNET_ERROR if there is no memory. */
 int rpcnet_client_idempotent(struct rpcnet_client *cl, const char *method);
 

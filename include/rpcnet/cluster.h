@@ -25,17 +25,17 @@
  * When workers are full: a worker without a free place turns a call or stream back. It then waits
  * in the client, and goes to the first worker that has a place. With consistent_hash it waits for
  * its own worker. A call for a named worker, or for all, waits at the worker. The option `calls`
- * bounds the queue. Once waiting calls miss their deadlines, those that would be late too end early
- * with RPCNET_ANSWER_LIMIT. A waiting call moves on only while a thread drives the client.
+ * bounds the queue. A call that can no longer meet its deadline ends with RPCNET_ANSWER_LIMIT. A
+ * waiting call moves on only while a thread drives the client.
  *
- * A call that a node has not run, as when its service is not there, goes to another worker. Calls
- * that wait outlast their last service by 60 s, and then end with RPCNET_ANSWER_NO_WORKER.
+ * A call that a node has not run, as when its service is not there, goes to another worker. If the
+ * client has seen the last worker of a method go, calls wait until 60 s after that, and then end
+ * with RPCNET_ANSWER_NO_WORKER.
  *
  * When a worker fails: a call that was not sent yet goes to another worker, after 500 ms at most.
- * A call that was sent ends as RPCNET_ANSWER_LOST after some 3 s, or after 30 s at most if no
- * director can report the failure. If its method is marked with rpcnet_client_idempotent, it goes
- * to another worker instead. A worker that leaves the cluster gets no new calls, and finishes those
- * that it has.
+ * One that is marked with rpcnet_client_idempotent does so after 3 s of silence. Any other call
+ * that the worker has acknowledged waits for it, until its deadline or the idle timeout. A worker
+ * that leaves the list gets no new calls, and finishes those that it has.
  *
  * A worker that answers a method with far more errors than the others do, or says that it lacks the
  * method, gets no calls of that method for 5 to 30 s. So does a worker that leaves calls unanswered

@@ -3,6 +3,7 @@
  * A unary request carries FIN, so that the call costs one STREAM frame each way. A streaming call
  * sends FIN when the answer has ended. client_answer.c reads the answers. */
 #include "rpc/client.h"
+#include "quic/liveness.h"
 #include "rpc/client_priv.h"
 #include "rpc/flow/tuning.h"
 #include "rpc/deadline.h"
@@ -26,13 +27,14 @@ char rn_rpc_client_answered;
 /* ---- memory ---- */
 
 struct layout {
-  size_t calls, bodies, total, region;
+  size_t windows, calls, bodies, total, region;
 };
 
 static struct layout layout_of(const struct rn_rpc_client_limits *lim) {
   struct layout l;
   l.region = (lim->body_bytes + BODY_BLOCK_BYTES - 1) / BODY_BLOCK_BYTES * BODY_BLOCK_BYTES;
-  l.calls = (sizeof(struct rn_rpc_client) + 63) & ~(size_t)63;
+  l.windows = (sizeof(struct rn_rpc_client) + 63) & ~(size_t)63;
+  l.calls = l.windows + rn_share_footprint(1);
   l.bodies = l.calls + rn_slab_footprint(sizeof(struct rn_rpc_client_call), lim->calls);
   l.total = (l.bodies + rn_buddy_footprint(l.region, BODY_BLOCK_BYTES) + 63) & ~(size_t)63;
   return l;
@@ -58,6 +60,10 @@ int rn_rpc_client_init(void *mem, const struct rn_rpc_client_limits *lim, size_t
                                    lim->unary_bytes != 0 ? lim->unary_bytes : l.region / 2,
                                .give_back = lim->give_back,
                                .next_id = 1 };
+  const struct rn_share_config windows = { .total = l.region / 8, .holders = 1, .whole = true };
+  struct rn_share *share;
+  rn_share_init(memset(base + l.windows, 0, rn_share_footprint(1)), &windows, &share);
+  rn_credit_pool_init(&v->windows, share, wheel, NULL);
   rn_list_init(&v->line);
   rn_slab_init(base + l.calls, sizeof(struct rn_rpc_client_call), lim->calls, &v->calls);
   rn_buddy_init(base + l.bodies, l.region, BODY_BLOCK_BYTES, &v->bodies);
@@ -78,7 +84,7 @@ void rn_rpc_client_call_free(struct rn_rpc_client_call *c) {
   if (c->booked != 0)
     rn_rpc_client_unbook(c);
   if (c->streaming)
-    v->widened -= c->widened;
+    rn_credit_return(&v->windows, &c->credit);
   rn_slab_give(v->calls, c);
 }
 
@@ -316,7 +322,8 @@ int rn_rpc_client_stream_with(struct rn_rpc_client *v, struct rn_quic_conn *conn
   c->streaming = true;
   c->tuning = (struct rn_tuning){ .window = rn_quic_stream_window(c->s).first,
                                   .since_ns = rn_wheel_now(v->wheel) };
-  c->taken = c->wanted = c->widened = c->body_read = 0;
+  c->credit = (struct rn_credit){ 0 };
+  c->taken = c->body_read = 0;
   /* The method's name has the form of an item. */
   rn_wire_put_u32(f.bytes + f.len, (uint32_t)method_bytes);
   const struct rn_quic_part parts[] = { { f.bytes, f.len + 4 }, { method, method_bytes } };
@@ -406,6 +413,10 @@ uint64_t rn_rpc_client_acked(const struct rn_rpc_client_call *call) {
   return call->s != NULL ? rn_quic_stream_acked(call->s) : 0;
 }
 
+bool rn_rpc_client_is_acknowledged(const struct rn_rpc_client_call *call) {
+  return call->s == NULL || rn_quic_stream_is_acknowledged(call->s);
+}
+
 uint32_t rn_rpc_client_calls(const struct rn_rpc_client *v) { return rn_slab_in_use(v->calls); }
 
 uint64_t rn_rpc_client_call_limit(const struct rn_rpc_client *v) {
@@ -425,7 +436,8 @@ uint64_t rn_rpc_client_fail_bodies(struct rn_rpc_client *v, uint32_t n) {
 
 int rn_rpc_client_check(const struct rn_rpc_client *v) {
   /* Bodies belong to calls: without calls there are none. */
-  if (rn_slab_in_use(v->calls) == 0 && (rn_buddy_in_use(v->bodies) != 0 || v->widened != 0))
+  if (rn_slab_in_use(v->calls) == 0 &&
+      (rn_buddy_in_use(v->bodies) != 0 || v->windows.share->used != 0))
     return RN_ERR_STATE;
-  return v->widened <= v->body_bytes / 8 ? rn_buddy_check(v->bodies) : RN_ERR_STATE;
+  return rn_buddy_check(v->bodies);
 }

@@ -31,7 +31,8 @@ struct rn_rpc_client_limits {
   void (*give_back)(void *pages, size_t bytes);
 };
 
-#define RN_RPC_TEXT_BYTES 256
+#define RN_RPC_TEXT_BYTES  256
+#define RN_RPC_CLOSED_TEXT "Connection error: The connection was closed"
 
 /* How a call ended. err RN_OK: data is the result. Else text is the error text that a published
  * client would give ("Stream error: ...", "Request timeout", ...). All fields are valid only during
@@ -51,6 +52,7 @@ struct rn_rpc_result {
   /* RN_OK and RN_ERR_REFUSED: the block of a unary answer, or a stream's trailer. NULL: it is
    * empty, or there is none. A stream that has failed ends with RN_OK, and has its code here. */
   const struct rn_status *status;
+  const char *cause; /* RN_ERR_CLOSED: what the code of the peer's reset says; NULL: nothing */
 };
 
 typedef void (*rn_rpc_done)(void *user, struct rn_rpc_client_call *call,
@@ -130,6 +132,8 @@ int64_t rn_rpc_client_stream_id(const struct rn_rpc_client_call *call);
 
 /* How many bytes of the call the peer has acknowledged; 0 once its stream is closed. */
 uint64_t rn_rpc_client_acked(const struct rn_rpc_client_call *call);
+/* Whether the peer has acknowledged or answered any part of the call. Slow. */
+bool rn_rpc_client_is_acknowledged(const struct rn_rpc_client_call *call);
 
 /* Streaming: delivers no more items, and no end, until rn_rpc_client_resume. The peer may send one
  * more window and then has to wait. May be called from within `item`. A paused call outlives its

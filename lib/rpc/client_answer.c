@@ -8,40 +8,22 @@
 #include <string.h>
 
 #include "quic/liveness.h"
+#include "rpc/flow/reset.h"
 #include "rpc/growth.h"
 #include "util/err.h"
 #include "wire/rpc.h"
+
+#define RESET_TEXT "Connection error: The stream was reset by the peer"
 
 static const struct rn_rpc_result stream_ended = { .err = RN_OK, .text = "" };
 static const struct rn_rpc_result cut_short = {
   .err = RN_ERR_CLOSED, .text = "Connection error: Stream closed unexpectedly"
 };
-static const struct rn_rpc_result was_reset = {
-  .err = RN_ERR_CLOSED, .text = "Connection error: The stream was reset by the peer"
-};
-static const struct rn_rpc_result was_too_slow = {
-  .err = RN_ERR_CLOSED,
-  .text = "Connection error: The answer was read more slowly than the server's rpc.min_rate"
-};
-static const struct rn_rpc_result was_closed = {
-  .err = RN_ERR_CLOSED, .text = "Connection error: The connection was closed"
-};
+static const struct rn_rpc_result was_reset = { .err = RN_ERR_CLOSED, .text = RESET_TEXT };
+static const struct rn_rpc_result was_closed = { .err = RN_ERR_CLOSED, .text = RN_RPC_CLOSED_TEXT };
 static const struct rn_rpc_result was_refused = { .err = RN_ERR_AGAIN,
                                                   .text =
                                                       "Connection error: Early data was refused" };
-
-/* The peer has refused the call's context, and has said so by a reset. */
-#define CONTEXT_REFUSED(the_code, why)                                                             \
-  {                                                                                                \
-    .err = RN_ERR_REFUSED, .text = "Stream error: " why, .error = (why),                           \
-    .error_bytes = sizeof(why) - 1, .status = &(const struct rn_status) {                          \
-      .has = RN_HAS(CODE) | RN_HAS(NOT_RUN), .code = (the_code)                                    \
-    }                                                                                              \
-  }
-static const struct rn_rpc_result context_too_large =
-    CONTEXT_REFUSED(RN_RESET_BLOCK_TOO_LARGE, "The context of the call is too large");
-static const struct rn_rpc_result context_malformed =
-    CONTEXT_REFUSED(RN_RESET_BLOCK_MALFORMED, "The context of the call is malformed");
 
 /* ---- large answers wait for memory ---- */
 
@@ -117,25 +99,33 @@ void rn_rpc_client_unbook(struct rn_rpc_client_call *c) {
 
 /* ---- the window of a stream follows its reader ---- */
 
-/* Gives credit for n bytes of items that the user has taken, and more or less to change the window.
- * All of a window has to be kept in a pause, so the calls share a limit for their growth. A
- * window shrinks by at most half of n, or the server would see no reader at all: rpc.min_rate. */
+/* extra: the stream's credit beyond its first window. */
+static void book_window(struct rn_rpc_client_call *c, uint64_t extra) {
+  const uint64_t first = rn_quic_stream_window(c->s).first, taken = c->taken;
+  rn_credit_book(&c->v->windows, &c->credit, 0,
+                 (struct rn_offsets){ first, taken, taken + c->owed, taken + first + extra });
+}
+
+/* Gives credit for n bytes of items that the user has taken, and more or less to change the window
+ * (flow/tuning.h). A window shrinks by at most half of n, or a server with rpc.min_rate would see no
+ * reader at all. */
 static void credit_items(struct rn_rpc_client_call *c, size_t n) {
   struct rn_rpc_client *v = c->v;
   struct rn_tuning *t = &c->tuning;
   c->taken += (uint32_t)n;
-  if (rn_tuning_is_due(t, c->taken)) {
+  const bool is_due = rn_tuning_is_due(t, c->taken);
+  if (is_due || c->credit.bytes != 0) {
     const struct rn_quic_window range = rn_quic_stream_window(c->s);
-    rn_tuning_adjust(t, range, c->taken, rn_wheel_now(v->wheel),
-                     rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(c->s)), 0);
-    c->wanted = (uint32_t)rn_least(t->window - range.first,
-                                   c->widened + rn_beyond(v->body_bytes / 8, v->widened) / 2);
-    v->window_limit += c->wanted < t->window - range.first;
+    if (is_due)
+      rn_tuning_adjust(t, range, c->taken, rn_wheel_now(v->wheel),
+                       rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(c->s)), 0);
+    const uint64_t allowed = rn_credit_allow(&v->windows, &c->credit, 0, t->window - range.first);
+    const uint64_t extra = rn_most(allowed, rn_beyond(c->credit.bytes, n / 2));
+    v->window_limit += is_due && allowed < t->window - range.first;
+    n = n + extra - c->credit.bytes;
+    book_window(c, extra);
   }
-  const size_t credit = rn_most(rn_beyond(n + c->wanted, c->widened), n - n / 2);
-  v->widened += credit - n;
-  c->widened += (uint32_t)(credit - n);
-  rn_quic_stream_consume_own(c->s, credit);
+  rn_quic_stream_consume_own(c->s, n);
 }
 
 /* ---- reading ---- */
@@ -167,7 +157,7 @@ static int gather(struct rn_rpc_client_call *c, const uint8_t *data, size_t len)
 }
 
 size_t rn_rpc_client_window(const struct rn_rpc_client_call *call) {
-  return call->s != NULL ? rn_quic_stream_window(call->s).first + call->widened : 0;
+  return call->s != NULL ? rn_quic_stream_window(call->s).first + call->credit.bytes : 0;
 }
 
 static void tell_coming(struct rn_rpc_client_call *c) {
@@ -373,6 +363,26 @@ static void client_feed(struct rn_rpc_client_call *c, const uint8_t *data, size_
   }
 }
 
+/* The code of the peer's reset names a reason. Some of these prove that the call has not run. */
+static void finish_reset(struct rn_rpc_client_call *c, enum rn_reason why) {
+  const bool has_no_room = rn_reset_is_not_run(rn_reset_code(why));
+  const struct rn_status st =
+      rn_reason_status(why, RN_HAS(NOT_RUN) | (has_no_room ? RN_HAS(NO_ROOM) : 0));
+  struct rn_rpc_result r = { .err = RN_ERR_CLOSED, .text = RESET_TEXT, .id = c->id };
+  if (why == RN_REASON_BAD_CONTEXT || why == RN_REASON_LARGE_CONTEXT || has_no_room) {
+    finish_response(
+        c,
+        &(struct rn_wire_response){ .id = c->id, .error = st.text, .error_bytes = st.text_bytes },
+        &st);
+    return;
+  }
+  if (why == RN_REASON_READ_TOO_SLOW)
+    r.text = st.text;
+  else
+    r.cause = st.text + (strstr(st.text, RESET_TEXT ": ") == st.text ? strlen(RESET_TEXT ": ") : 0);
+  rn_rpc_client_finish(c, &r);
+}
+
 /* Ends the call if all its bytes were read, and no more can come. Every server ends a good answer
  * with a whole response or an end marker. FIN alone comes from a handler that has panicked. A
  * trailer may be missing, but not cut short. */
@@ -382,8 +392,8 @@ static void read_last(struct rn_rpc_client_call *c) {
   send_fin(c);
   if (c->part == PART_TRAILER && c->body_len == 0)
     rn_rpc_client_finish(c, &stream_ended);
-  else if (c->last->err == RN_ERR_REFUSED)
-    rn_rpc_client_finish(c, c->last);
+  else if (c->last == &was_reset && c->reset_reason != RN_REASON_NONE)
+    finish_reset(c, (enum rn_reason)c->reset_reason);
   else
     rn_rpc_client_fail(c, c->last->err, c->last->text);
 }
@@ -421,8 +431,9 @@ void rn_rpc_client_resume(struct rn_rpc_client_call *call) {
   if (!c->over && c->s != NULL) {
     /* Bytes that are still kept get no credit, unless they are the start of one incomplete item. */
     const size_t kept = c->paused ? rn_least(rest, c->owed) : 0;
-    credit_items(c, c->owed - kept);
+    const size_t taken = c->owed - kept;
     c->owed = kept;
+    credit_items(c, taken);
   }
   tell_coming(c);
   read_last(c);
@@ -446,6 +457,8 @@ void rn_rpc_client_stream_data(void *owner, struct rn_quic_stream *s, const uint
     credit_items(c, len);
   else
     rn_quic_stream_consume_own(s, len);
+  if (c->streaming && c->paused)
+    book_window(c, c->credit.bytes);
   c->busy = true;
   if (len > 0) {
     if (c->streaming)
@@ -476,12 +489,9 @@ void rn_rpc_client_stream_reset(void *owner, struct rn_quic_stream *s, uint64_t 
   struct rn_rpc_client_call *c = call_of(s);
   if (c == NULL)
     return;
-  if (c->blocks && code == RN_RESET_BLOCK_TOO_LARGE)
-    no_more(c, &context_too_large);
-  else if (c->blocks && code == RN_RESET_BLOCK_MALFORMED)
-    no_more(c, &context_malformed);
-  else
-    no_more(c, c->blocks && code == RN_RESET_TOO_SLOW ? &was_too_slow : &was_reset);
+  if (c->blocks)
+    c->reset_reason = (uint16_t)rn_reset_reason(code);
+  no_more(c, &was_reset);
 }
 
 void rn_rpc_client_stream_writable(void *owner, struct rn_quic_stream *s) {

@@ -72,10 +72,11 @@ static int write_claim(struct rn_quic_stream *s, const struct rn_claim *claim) {
   return rn_quic_stream_writev(s, parts, sizeof(parts) / sizeof(parts[0]), true);
 }
 
-/* A node with slots has a small first window. Another one would count the claim as an error. */
+/* Release da1da1a0 takes claims without announcing it, but it has a small first window. An earlier
+ * one would count the claim as an error. */
 static bool knows_claims(const struct rn_quic_conn *c, const struct rn_post *post) {
-  return rn_quic_conn_has_blocks(c) &&
-         (post->has_places || rn_quic_conn_peer_window(c) <= RN_QUIC_FIRST_WINDOW);
+  return rn_quic_conn_has_blocks(c) && (rn_quic_conn_has_claims(c) || post->has_places ||
+                                        rn_quic_conn_peer_window(c) <= RN_QUIC_FIRST_WINDOW);
 }
 
 int rn_rpc_claim_open(struct rn_quic_conn *conn, struct rn_post *post,

@@ -37,7 +37,8 @@ struct rn_rpc_client_call {
   bool sends_bare : 1; /* its context has BARE_ITEMS */
   bool reads_bare : 1; /* so has the first block of the answer */
   bool sent_empty : 1;
-  uint8_t part; /* streaming: enum answer_part */
+  uint8_t part;          /* streaming: enum answer_part */
+  uint16_t reset_reason; /* enum rn_reason */
 
   struct rn_rpc_client *v;
   struct rn_quic_stream *s; /* NULL: it was closed during a pause */
@@ -50,8 +51,8 @@ struct rn_rpc_client_call {
   /* streaming: its window, and the bytes that have got credit again, modulo 2^32 */
   struct rn_tuning tuning;
   uint32_t taken;
-  uint32_t wanted, widened; /* credit beyond the first window: what it should have, and has */
-  uint32_t body_read;       /* paused: bytes at the front of `body` that are delivered already */
+  struct rn_credit credit;
+  uint32_t body_read; /* paused: bytes at the front of `body` that are delivered already */
 };
 
 struct rn_rpc_client {
@@ -61,10 +62,10 @@ struct rn_rpc_client {
   size_t max_response_bytes, body_bytes, unary_bytes;
   void (*give_back)(void *pages, size_t bytes);
   uint64_t next_id;
-  struct rn_timer drip; /* set while `line` has calls */
-  size_t booked;        /* memory that the large answers which are under way will need */
-  struct rn_list line;  /* calls whose answers wait for that, oldest first */
-  size_t widened;       /* the sum of the calls' field of this name */
+  struct rn_timer drip;          /* set while `line` has calls */
+  size_t booked;                 /* memory that the large answers which are under way will need */
+  struct rn_list line;           /* calls whose answers wait for that, oldest first */
+  struct rn_credit_pool windows; /* an eighth of body_bytes: a pause has to keep a whole window */
   uint64_t window_limit;
   const struct rn_quic_conn *payer; /* NULL: none */
 };

@@ -8,6 +8,7 @@
 
 #define RN_RETRY_ATTEMPTS 3u  /* that may run, over all hops: a call may be what ends a process */
 #define RN_RETRY_REFUSALS 32u /* on one hop, besides those for lack of a slot or a buffer */
+#define RN_RETRY_PAUSE_NS UINT64_C(25000000) /* at least, before a client asks a server again */
 
 /* The counts of one call. `attempts` begins as the field ATTEMPTS of its context, or as zero. Above
  * zero it goes into the context of each further attempt, and into the status of a loss. */

@@ -10,23 +10,13 @@ struct rn_client_call {
   struct rn_ask *ask; /* the thread that waits; NULL: there is none, or it has gone */
 
   /* Used by the thread that has the turn. */
-  struct rn_job job; /* its node is also for the client's lists of started and of lost calls */
-  struct rn_timer timer;
-  struct rn_rpc_client_call *rpc; /* NULL: not SENT */
-  struct rn_quic_conn *conn;      /* SENT */
-  struct rn_gather *gather;       /* a call to all workers, once it has begun; else NULL */
-  uint64_t sent_ns;               /* SENT */
-  uint64_t stream_id;             /* SENT */
-  uint32_t loans;                 /* streams that still send its params */
-  bool over;                      /* only the loans keep it */
-  uint8_t tries;                  /* how often it was sent, and may have run */
-  bool went_early;                /* SENT: as early data */
-  bool taken;                     /* counts as active */
+  struct rn_job job;        /* its node is also for the client's list of started calls */
+  struct rn_gather *gather; /* a call to all workers, once it has begun; else NULL */
+  uint32_t loans;           /* streams that still send its params */
+  bool over;                /* only the loans keep it */
 
   /* Not changed once the driver has taken the call. */
-  struct rpcnet_client *cl;
-  uint64_t id, until_ns;
-  uint64_t span_ns;  /* its whole time */
+  uint64_t id;
   rpcnet_done *done; /* NULL: a thread waits */
   void *user;
   size_t len;
@@ -45,23 +35,16 @@ struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method
                                     const void *params, size_t len, uint64_t span_ns);
 /* Frees a call that was not started, with its choice and its terms. */
 void rn_calls_free(struct rn_client_call *c);
+/* With the lock held: whether the user has marked the method. */
+bool rn_calls_is_idempotent(const struct rpcnet_client *cl, const char *method);
 
 /* For the thread that has the turn. A call's answer may run a function of the user, and that may
  * close the client. */
 
 /* Looks at calls that were started or cancelled. True if there were any. */
 bool rn_calls_take(struct rpcnet_client *cl);
-/* Queues a call of rn_calls_new, or answers it. */
-void rn_calls_take_one(struct rn_client_call *c);
-/* Gives the call its answer, and frees it. Sets a->worker, and a->code unless the server has. */
+/* Gives the call its answer, and frees it. Sets a->worker. */
 void rn_calls_answer(struct rn_client_call *c, struct rpcnet_answer *a);
-/* The same, with RPCNET_ANSWER_CANCELLED. */
-void rn_calls_cancel(struct rn_client_call *c, const char *why);
-/* After a connection has ended: queues each of its calls again, or fails it. */
-void rn_calls_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *c,
-                        const struct rn_quic_close *why);
-/* Takes the idempotent calls back from a connection that was left, and queues them again. */
-void rn_calls_repeat(struct rpcnet_client *cl, const struct rn_quic_conn *conn);
 void rn_calls_end_all(struct rpcnet_client *cl);
 /* Frees what rpcnet_client_idempotent and rpcnet_client_early have allocated. */
 void rn_calls_forget_names(struct rpcnet_client *cl);

@@ -5,13 +5,12 @@
 #include <string.h>
 
 #include "client/cluster/cluster.h"
+#include "sys/clock.h"
 
-#define NS_PER_MS          UINT64_C(1000000)
 #define TIMEOUT_DEFAULT_MS 30000u
-#define TIMEOUT_MOST_MS    86400000u
 /* After the call's timeout, a waiting thread waits this long twice, and then gives up. The whole
  * program may have been stopped during the first wait. */
-#define STUCK_NS (500 * NS_PER_MS)
+#define STUCK_NS (500 * RN_NS_PER_MS)
 
 enum mark { MARK_IDEMPOTENT = 1, MARK_EARLY = 2 };
 
@@ -28,6 +27,10 @@ static unsigned marks_of(const struct rpcnet_client *cl, const char *method) {
   for (const struct rn_name *n = cl->marked; n != NULL; n = n->next)
     marks |= strcmp(n->text, method) == 0 ? n->mark : 0u;
   return marks;
+}
+
+bool rn_calls_is_idempotent(const struct rpcnet_client *cl, const char *method) {
+  return (marks_of(cl, method) & MARK_IDEMPOTENT) != 0;
 }
 
 static int mark_method(struct rpcnet_client *cl, const char *method, enum mark mark) {
@@ -62,12 +65,12 @@ void rn_calls_forget_names(struct rpcnet_client *cl) {
 
 /* Gives the call to the driver, with the lock held. */
 static uint64_t call_start(struct rn_client_call *c) {
-  struct rpcnet_client *cl = c->cl;
+  struct rpcnet_client *cl = c->job.cl;
   const uint64_t id = ++cl->next_id;
   c->id = id;
   /* Calls that callbacks start share one look at the clock, in rn_calls_take. */
   if (!rn_turn_is_mine(cl))
-    c->until_ns = rn_client_now() + c->span_ns;
+    c->job.until_ns = rn_client_now() + c->job.span_ns;
   const unsigned marks = marks_of(cl, c->method);
   c->job.idempotent = (marks & MARK_IDEMPOTENT) != 0;
   c->job.early = (marks & MARK_EARLY) != 0;
@@ -79,13 +82,13 @@ static uint64_t call_start(struct rn_client_call *c) {
 
 /* NULL: no memory. */
 static struct rn_client_call *call_of(struct rpcnet_client *cl, const struct rn_request *r) {
-  const uint32_t ms = r->timeout_ms < TIMEOUT_MOST_MS ? r->timeout_ms : TIMEOUT_MOST_MS;
-  struct rn_client_call *c = rn_calls_new(cl, r->method, r->params, r->len, ms * NS_PER_MS);
+  struct rn_client_call *c =
+      rn_calls_new(cl, r->method, r->params, r->len, rn_terms_span_ns(r->timeout_ms));
   if (c == NULL)
     return NULL;
-  if ((r->options == NULL || rn_terms_new(r->options, &c->job.terms, &c->span_ns)) &&
+  if ((r->options == NULL || rn_terms_new(r->options, &c->job.terms, &c->job.span_ns)) &&
       rn_choice_new(cl, r, &c->job.choice)) {
-    c->span_ns = c->span_ns != 0 ? c->span_ns : TIMEOUT_DEFAULT_MS * NS_PER_MS;
+    c->job.span_ns = c->job.span_ns != 0 ? c->job.span_ns : TIMEOUT_DEFAULT_MS * RN_NS_PER_MS;
     return c;
   }
   rn_calls_free(c);
@@ -120,7 +123,7 @@ struct rpcnet_answer *rn_calls_await(struct rpcnet_client *cl, const struct rn_r
   rn_library_enter(cl);
   if (!cl->closing) {
     (void)call_start(c);
-    rn_turn_await(cl, &ask.waiter, c->until_ns + STUCK_NS);
+    rn_turn_await(cl, &ask.waiter, c->job.until_ns + STUCK_NS);
     if (ask.call != NULL)
       rn_turn_await(cl, &ask.waiter, rn_client_now() + STUCK_NS);
     if (ask.call != NULL) /* the thread that has the turn is stuck in a user's function */
@@ -132,10 +135,9 @@ struct rpcnet_answer *rn_calls_await(struct rpcnet_client *cl, const struct rn_r
   rn_library_leave(cl);
   if (ask.answer != NULL)
     return ask.answer;
-  static const char stuck[] =
-      "the thread that drives the client is busy in a function of the program";
+  const char *stuck = rn_reason_text(RN_REASON_CLIENT_STUCK);
   return rn_answer_copy(&(struct rpcnet_answer){ .data = stuck,
-                                                 .len = sizeof(stuck) - 1,
+                                                 .len = strlen(stuck),
                                                  .status = RPCNET_ANSWER_TIMEOUT,
                                                  .may_have_run = 1,
                                                  .code = RPCNET_CODE_DEADLINE_EXCEEDED });
@@ -190,7 +192,7 @@ int rpcnet_client_wait(struct rpcnet_client *cl, uint64_t call, uint32_t wait_ms
   cl->follower_count++;
   const bool over = call == 0 || (find_call(cl, call) == NULL && cl->answering != call);
   if (!over && !rn_turn_is_mine(cl))
-    rn_turn_await(cl, &f.waiter, rn_client_now() + wait_ms * NS_PER_MS);
+    rn_turn_await(cl, &f.waiter, rn_client_now() + wait_ms * RN_NS_PER_MS);
   cl->follower_count--;
   rn_list_remove(&f.node);
   rn_library_leave(cl);

@@ -301,8 +301,8 @@ static uint32_t serial_of(const struct rn_directors *s, const struct rn_quic_con
 }
 
 bool rn_directors_refused(struct rn_directors *s, struct rn_detour *d, struct rn_quic_conn *conn,
-                          enum rn_refusal why, uint64_t deadline_ns) {
-  enum rn_ruling ruling = why == RN_REFUSAL_DRAINS ? RN_RULING_LEAVE : RN_RULING_FINAL;
+                          enum rn_setback_kind why, uint64_t deadline_ns) {
+  enum rn_ruling ruling = why == RN_SETBACK_DRAINING ? RN_RULING_LEAVE : RN_RULING_FINAL;
   if (s->active)
     ruling = rn_detour_refused(&s->machine, d, serial_of(s, conn), why, deadline_ns, now_of(s));
   return ruling == RN_RULING_LEAVE ? rn_dialler_leave(s->of[RN_USED], conn)

@@ -82,7 +82,7 @@ static inline bool rn_directors_stand_in(const struct rn_directors *s) {
 /* The server at conn has refused a job. True: the job is to be queued again. deadline_ns 0: it has
  * none. This may be called within events of the client. */
 bool rn_directors_refused(struct rn_directors *s, struct rn_detour *d, struct rn_quic_conn *conn,
-                          enum rn_refusal why, uint64_t deadline_ns);
+                          enum rn_setback_kind why, uint64_t deadline_ns);
 /* rn_detour_next. */
 enum rn_role rn_directors_place(struct rn_directors *s, struct rn_detour *d);
 /* rn_detour_served. */

@@ -1,9 +1,10 @@
 /* sdk/client/library.h: what the files of librpcnet share. Only they include it.
  *
  *   open.c      options; open and close
+ *   job.c       what calls and streams share; job_retry.c and holdback.c: their retries
  *   calls.c     calls, from their start to their one answer; calls_user.c: the user's functions
  *   stream.c    streaming calls; stream_user.c: the user's functions
- *   terms.c     the options of one call or stream; terms_job.c: its parent and its context
+ *   terms.c     the options of one call or stream; terms_job.c: its parent
  *   turn.c      which thread drives the client, and how the others wait
  *   peer.c      a server, and the calls and streams that wait for it
  *   dialler.c   the connection to a server; lookup.c finds its addresses
@@ -116,12 +117,12 @@ struct rpcnet_client {
   struct rn_directors directors;
   struct rn_servers servers; /* a part of it is guarded by lock */
   struct rn_budget budget;
-  struct rn_list lost;         /* calls whose connection is gone; rn_calls_on_closed follows */
-  struct rn_list lost_streams; /* the same for rn_streams_on_closed */
-  uint32_t active;             /* calls and streams that count for the option `calls` */
-  uint64_t busy_ns;            /* when there last was something to do */
-  uint64_t left_ns;            /* when a thread last gave back the turn */
-  uint64_t read_ns;            /* when the sockets were last read */
+  struct rn_list sent;      /* jobs on any connection */
+  struct rn_list held_back; /* the queues of holdback.c */
+  uint32_t active;          /* calls and streams that count for the option `calls` */
+  uint64_t busy_ns;         /* when there last was something to do */
+  uint64_t left_ns;         /* when a thread last gave back the turn */
+  uint64_t read_ns;         /* when the sockets were last read */
   /* The last time that no thread ran the client for most of the idle timeout: its end and
    * length. */
   uint64_t neglected_at_ns, neglected_ns;
@@ -130,6 +131,14 @@ struct rpcnet_client {
   int timer;                /* timerfd of the event loop */
   uint64_t timer_ns;        /* when the timer expires; 0: not set */
 };
+
+/* For the thread that has the turn, if the client has no error. */
+static inline struct rn_wheel *rn_library_wheel(const struct rpcnet_client *cl) {
+  return rn_quic_wheel(rn_client_quic(cl->io));
+}
+static inline uint64_t rn_library_now(const struct rpcnet_client *cl) {
+  return rn_quic_now(rn_client_quic(cl->io));
+}
 
 /* A call or a stream, as the user asks for it. */
 struct rn_request {
@@ -197,7 +206,6 @@ struct rpcnet_stream *rn_streams_open(struct rpcnet_client *cl, const struct rn_
                                       rpcnet_ready *ready, void *user);
 /* For the thread that has the turn, as in calls.h: */
 void rn_streams_take(struct rpcnet_client *cl);
-void rn_streams_on_closed(struct rpcnet_client *cl, const struct rn_quic_close *why);
 void rn_streams_end_all(struct rpcnet_client *cl);
 /* Frees the streams that the user has closed. True if there are no others. */
 bool rn_streams_free_closed(struct rpcnet_client *cl);

@@ -12,6 +12,7 @@
 
 #include "client/calls.h"
 #include "client/cluster/cluster.h"
+#include "client/holdback.h"
 #include "client/socket/congestion.h"
 #include "client/socket/io.h"
 #include "client/session_file.h"
@@ -149,14 +150,11 @@ static void on_closed(void *user, struct rn_quic_conn *c, const struct rn_quic_c
   rn_udp_give(cl->udp, &path.local);
   if (rn_quic_conn_user(c) != NULL)
     rn_dialler_on_closed(rn_quic_conn_user(c), c, why);
-  rn_calls_on_closed(cl, c, why);
-  rn_streams_on_closed(cl, why);
+  rn_jobs_on_closed(cl, c, why);
 }
 
-static bool on_silent(void *user, const struct rn_quic_conn *c) {
-  struct rpcnet_client *cl = user;
-  rn_calls_repeat(cl, c);
-  return cl->server.sent > 0;
+static bool on_silent(void *cl, const struct rn_quic_conn *c) {
+  return rn_jobs_divert(cl, c, false);
 }
 
 bool rn_library_neglect(const struct rpcnet_client *cl, uint64_t sent_ns, char *out) {
@@ -313,8 +311,8 @@ struct rpcnet_client *rn_library_open(const char *server,
   pthread_mutex_init(&cl->lock, NULL);
   pthread_cond_init(&cl->changed, NULL);
   struct rn_list *const lists[] = { &cl->all,         &cl->started,   &cl->cancelled,
-                                    &cl->waiters,     &cl->lost,      &cl->streams,
-                                    &cl->stream_news, &cl->followers, &cl->lost_streams };
+                                    &cl->waiters,     &cl->sent,      &cl->streams,
+                                    &cl->stream_news, &cl->followers, &cl->held_back };
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
     rn_list_init(lists[i]);
   cl->epoll = cl->timer = cl->bell = -1;
@@ -375,6 +373,7 @@ static void library_free(struct rpcnet_client *cl) {
   if (cl->sessions != NULL)
     write_sessions(cl);
   if (cl->io != NULL) {
+    rn_holdback_free(cl);
     rn_cluster_client_free(cl->cluster);
     rn_directors_fini(&cl->directors);
     rn_dialler_fini(&cl->server.dialler);

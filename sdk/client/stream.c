@@ -8,12 +8,10 @@
  * An item that failed is held back for a moment. If the end follows, the stream has failed, and the
  * user gets only that error.
  *
- * A stream that a draining server has not taken is opened again, if the client knows other servers
- * by then, and still has the stream's items. So is a stream that a worker has not run
- * (cluster/again.c). */
+ * A stream is a job (client/job.h). It keeps the items that it has sent, so that it can be retried,
+ * until the user has seen a response or they are too many. */
 #include "client/stream.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +20,7 @@
 #include "util/err.h"
 #include "wire/rpc.h"
 
-#define HOLD_NS     (20 * NS_PER_MS)
+#define HOLD_NS     (20 * RN_NS_PER_MS)
 #define KEPT_ITEMS  16384u
 #define WAITS_BYTES 65536u /* a node takes no more of a stream that has no place */
 
@@ -30,7 +28,7 @@
 
 /* Calls the user's function, unless the stream is closed. rpcnet_stream_close waits for it. */
 static void tell(struct rpcnet_stream *s) {
-  struct rpcnet_client *cl = s->cl;
+  struct rpcnet_client *cl = s->job.cl;
   if (s->ready == NULL)
     return;
   pthread_mutex_lock(&cl->lock);
@@ -59,110 +57,47 @@ void rn_stream_free(struct rpcnet_stream *s) {
   free(s->held);
   rpcnet_answer_free(s->end);
   free(s->fields);
-  free(s->job.choice);
-  free(s->job.terms);
+  rn_job_fini(&s->job);
   free(s);
 }
 
-static struct rn_wheel *wheel_of(const struct rpcnet_stream *s) {
-  return rn_quic_wheel(rn_client_quic(s->cl->io));
-}
-
-static void stop_keeping(struct rpcnet_stream *s) {
-  s->keeps = false;
-  queue_clear(&s->kept);
+/* Takes the item that is held back from the stream. NULL: there is none. */
+static struct piece *take_held(struct rpcnet_stream *s) {
+  struct piece *p = s->held;
+  if (p != NULL)
+    rn_wheel_cancel(rn_library_wheel(s->job.cl), &s->hold);
+  s->held = NULL;
+  return p;
 }
 
 /* With the lock held. */
 static void release_held(struct rpcnet_stream *s) {
   if (s->held == NULL)
     return;
-  stop_keeping(s);
-  rn_wheel_cancel(wheel_of(s), &s->hold);
-  queue_put(&s->in, s->held);
-  s->held = NULL;
+  queue_put(&s->in, take_held(s));
   wake(s->reader);
 }
 
-static void leave_peer(struct rpcnet_stream *s, enum rn_bal_outcome outcome) {
-  if (s->held != NULL)
-    rn_wheel_cancel(wheel_of(s), &s->hold);
-  if (s->taken)
-    rn_wheel_cancel(wheel_of(s), &s->late);
-  rn_terms_unwatch(&s->job);
-  stop_keeping(s);
-  s->cl->streams_unsent -= s->taken && !s->sent;
-  s->cl->active -= s->taken;
-  s->taken = false;
-  s->rpc = NULL;
-  rn_job_end(s->cl, &s->job, outcome);
-}
-
 /* The last event of a stream. It gives the answer the stream's metadata. */
-static void stream_end_with(struct rpcnet_stream *s, struct rpcnet_answer *a) {
-  const int32_t status = a->status;
-  const bool replaces = status == RPCNET_ANSWER_ERROR && s->held != NULL;
+static void job_answer(struct rn_job *job, struct rpcnet_answer *a) {
+  struct rpcnet_stream *s = RN_LIST_ENTRY(job, struct rpcnet_stream, job);
   void *metadata = NULL;
-  a->failed_item |= replaces;
   struct rpcnet_answer *end =
       rn_answer_set_metadata(a, (struct rn_fields){ s->fields, s->fields_len }, &metadata)
           ? rn_answer_copy(a)
           : rn_answer_text(RPCNET_ANSWER_LIMIT, "there is no memory for the stream's metadata");
   free(metadata);
-  leave_peer(s, status == RPCNET_ANSWER_END || status == RPCNET_ANSWER_ERROR ? RN_BAL_GOOD
-                : status == RPCNET_ANSWER_LOST                               ? RN_BAL_BAD
-                                                                             : RN_BAL_CANCELLED);
-  pthread_mutex_lock(&s->cl->lock);
-  if (!replaces)
-    release_held(s);
+  rn_job_end(job, a->status);
+  queue_clear(&s->kept);
+  pthread_mutex_lock(&s->job.cl->lock);
+  release_held(s);
   s->end = end;
+  s->beside_bytes = 0;
   queue_clear(&s->out);
   wake(s->reader);
   wake(s->writer);
-  pthread_mutex_unlock(&s->cl->lock);
+  pthread_mutex_unlock(&s->job.cl->lock);
   tell(s);
-}
-
-__attribute__((format(printf, 3, 4))) static void
-stream_finish(struct rpcnet_stream *s, int32_t status, const char *format, ...) {
-  char text[RN_CLIENT_ERROR_BYTES];
-  va_list args;
-  va_start(args, format);
-  (void)vsnprintf(text, sizeof(text), format, args);
-  va_end(args);
-  stream_end_with(s, &(struct rpcnet_answer){ .data = text,
-                                              .len = strlen(text),
-                                              .status = status,
-                                              .may_have_run = s->ran || (s->sent && !s->not_run),
-                                              .code = rn_answer_code(status) });
-}
-
-static void give_up(struct rpcnet_stream *s, enum rn_bal_outcome outcome) {
-  struct rn_rpc_client_call *rpc = s->rpc;
-  leave_peer(s, outcome);
-  if (rpc != NULL && outcome == RN_BAL_LATE)
-    rn_rpc_client_expire(rpc);
-  else if (rpc != NULL)
-    rn_rpc_client_cancel(rpc);
-}
-
-static void on_late(struct rn_timer *t) {
-  struct rpcnet_stream *s = RN_LIST_ENTRY(t, struct rpcnet_stream, late);
-  const unsigned timeout_ms = (unsigned)((s->span_ns + NS_PER_MS - 1) / NS_PER_MS);
-  const char *trouble = (s->job.peer != NULL ? s->job.peer : &s->cl->server)->dialler.trouble;
-  char clause[RN_SERVERS_EXCUSE_BYTES];
-  const char *timer = rn_terms_timer(&s->job, s->span_ns);
-  const bool waited = rn_again_has_waited(s->job.choice);
-  give_up(s, s->sent ? RN_BAL_LATE : RN_BAL_CANCELLED);
-  if (s->sent)
-    stream_finish(s, RPCNET_ANSWER_TIMEOUT, "%s: the stream did not end within %u ms%s", s->method,
-                  timeout_ms, timer);
-  else if (waited)
-    stream_finish(s, RPCNET_ANSWER_TIMEOUT, RN_NO_PLACE_IN_TIME, s->method, timeout_ms, timer);
-  else
-    stream_finish(s, RPCNET_ANSWER_UNREACHED, "%s: no server took the stream within %u ms%s%s%s%s",
-                  s->method, timeout_ms, trouble[0] != '\0' ? ": " : "", trouble,
-                  s->cl->cluster == NULL ? rn_servers_excuse(s->cl, clause) : "", timer);
 }
 
 /* ---- the call's events ---- */
@@ -170,15 +105,15 @@ static void on_late(struct rn_timer *t) {
 /* Takes what a block says, and keeps its metadata. False: there was no memory, and the stream is
  * over. */
 static bool take_block(struct rpcnet_stream *s, const struct rn_status *status) {
-  s->not_run |= (status->has & RN_HAS(NOT_RUN)) != 0;
+  if ((status->has & RN_HAS(NOT_RUN)) != 0)
+    rn_job_not_run(&s->job);
   if (s->job.choice != NULL)
-    rn_place_reported(s->cl->cluster, s->job.choice, status);
+    rn_place_reported(s->job.cl->cluster, s->job.choice, status);
   if ((status->has & RN_HAS(METADATA)) == 0)
     return true;
   uint8_t *all = realloc(s->fields, s->fields_len + status->fields.len);
   if (all == NULL) {
-    give_up(s, RN_BAL_GIVEN_UP);
-    stream_finish(s, RPCNET_ANSWER_LIMIT, "%s: there is no memory for the metadata", s->method);
+    rn_job_fail(&s->job, RN_REASON_CLIENT_NO_MEMORY, "for the metadata");
     return false;
   }
   memcpy(all + s->fields_len, status->fields.data, status->fields.len);
@@ -207,57 +142,65 @@ static struct piece *first_piece_new(struct rn_fields fields, const void *data, 
 /* The server takes no more items. The user may still have to take many, before the end gives the
  * reason. */
 static void stop_sending(struct rpcnet_stream *s) {
-  stop_keeping(s);
-  pthread_mutex_lock(&s->cl->lock);
-  const bool wanted = s->refused;
-  s->unheard = true;
-  s->refused = false;
+  pthread_mutex_lock(&s->job.cl->lock);
+  const bool wanted = s->input == INPUT_BLOCKED;
+  s->input = INPUT_UNWANTED;
   queue_clear(&s->out);
   wake(s->writer);
-  pthread_mutex_unlock(&s->cl->lock);
+  pthread_mutex_unlock(&s->job.cl->lock);
   if (wanted)
     tell(s);
 }
 
+/* With the lock held. True: stop_sending is due. */
+static bool stop_keeping(struct rpcnet_stream *s) {
+  const bool was_stopped = s->replay == REPLAY_STOPPED;
+  s->replay = REPLAY_SPENT;
+  s->beside_bytes = 0;
+  queue_clear(&s->kept);
+  return was_stopped;
+}
+
+static void hold(struct rpcnet_stream *s, struct piece *p) {
+  s->held = p;
+  if (s->job.state != RN_JOB_REFUSED)
+    rn_wheel_set(rn_library_wheel(s->job.cl), &s->hold, rn_library_now(s->job.cl) + HOLD_NS);
+}
+
 static void take_item(struct rpcnet_stream *s, struct rn_rpc_client_call *rpc, const void *data,
                       size_t len, bool failed) {
-  struct piece *p = s->fields != NULL && !s->fields_told
+  struct piece *p = s->fields != NULL && s->response == RESPONSE_NONE
                         ? first_piece_new((struct rn_fields){ s->fields, s->fields_len }, data, len)
                         : piece_new(data, len);
-  s->fields_told = true;
+  s->response = failed ? RESPONSE_FAILED_ITEM : RESPONSE_ITEM;
   if (s->job.choice != NULL)
-    rn_place_answered(s->cl->cluster, s->job.choice, failed);
+    rn_place_answered(s->job.cl->cluster, s->job.choice, failed);
   if (p == NULL) {
-    give_up(s, RN_BAL_GIVEN_UP);
-    stream_finish(s, RPCNET_ANSWER_LIMIT, "%s: there is no memory for an item", s->method);
+    rn_job_fail(&s->job, RN_REASON_CLIENT_NO_MEMORY, "for an item");
     return;
   }
-  s->failed = failed;
-  if (!s->failed)
-    stop_keeping(s);
-  p->a.failed_item = s->failed;
-  p->a.code = s->failed ? RPCNET_CODE_UNKNOWN : RPCNET_CODE_OK;
-  pthread_mutex_lock(&s->cl->lock);
-  /* The first of several items that failed does not pause the call: the end may follow. */
-  const bool news = !s->failed || s->held != NULL;
+  p->a.failed_item = failed;
+  p->a.code = failed ? RPCNET_CODE_UNKNOWN : RPCNET_CODE_OK;
+  if (failed && s->held == NULL) { /* it does not pause the call: the end may follow */
+    hold(s, p);
+    return;
+  }
+  pthread_mutex_lock(&s->job.cl->lock);
+  const bool stops = stop_keeping(s);
   release_held(s);
-  if (!s->failed)
+  if (failed)
+    hold(s, p);
+  else
     queue_put(&s->in, p);
-  const bool paused = news && s->in.bytes >= keep_bytes(s);
-  s->paused = paused;
-  s->beside_bytes = s->kept.bytes + (paused ? rn_rpc_client_window(rpc) : 0);
-  if (news)
-    wake(s->reader);
-  pthread_mutex_unlock(&s->cl->lock);
-  if (s->failed)
-    s->held = p;
-  if (s->failed && !s->not_run)
-    rn_wheel_set(wheel_of(s), &s->hold, rn_wheel_now(wheel_of(s)) + HOLD_NS);
-  if (paused)
+  if (s->in.bytes >= keep_bytes(s)) {
+    s->output = OUTPUT_PAUSED;
+    s->beside_bytes = rn_rpc_client_window(rpc);
     rn_rpc_client_pause(rpc);
-  if (news)
-    tell(s);
-  if (s->stopped && !s->keeps)
+  }
+  wake(s->reader);
+  pthread_mutex_unlock(&s->job.cl->lock);
+  tell(s);
+  if (stops)
     stop_sending(s);
 }
 
@@ -271,102 +214,80 @@ static void on_failed_item(void *user, struct rn_rpc_client_call *rpc) {
 
 static void on_coming(void *user, size_t bytes) {
   struct rpcnet_stream *s = user;
-  pthread_mutex_lock(&s->cl->lock);
+  pthread_mutex_lock(&s->job.cl->lock);
   s->coming_bytes = bytes;
-  pthread_mutex_unlock(&s->cl->lock);
+  pthread_mutex_unlock(&s->job.cl->lock);
   if (bytes > keep_bytes(s))
     tell(s);
 }
 
 static void on_held_long_enough(struct rn_timer *t) {
   struct rpcnet_stream *s = RN_LIST_ENTRY(t, struct rpcnet_stream, hold);
-  pthread_mutex_lock(&s->cl->lock);
+  pthread_mutex_lock(&s->job.cl->lock);
+  const bool stops = s->replay != REPLAY_SPENT && stop_keeping(s);
   release_held(s);
-  pthread_mutex_unlock(&s->cl->lock);
+  pthread_mutex_unlock(&s->job.cl->lock);
   tell(s);
+  if (stops)
+    stop_sending(s);
 }
 
-static bool has_other_servers(const struct rpcnet_stream *s) {
-  return s->job.choice != NULL ? rn_job_may_move(&s->job)
-                               : rn_directors_stand_in(&s->cl->directors);
+/* With the lock held: keeps an item that was sent. Flow control bounds what is kept while the stream
+ * waits at its server. Once the user has ended its input, keeping the rest takes no more memory. */
+static void keep(struct rpcnet_stream *s, struct piece *p) {
+  const size_t most = keep_bytes(s) + (s->job.idempotent ? s->job.cl->options.max_bytes : 0);
+  p->next = NULL;
+  queue_put(&s->kept, p);
+  s->kept_count++;
+  s->beside_bytes = s->kept.bytes;
+  if ((s->kept.bytes > most || s->kept_count > KEPT_ITEMS) && s->input != INPUT_ENDED &&
+      rn_rpc_client_acked(s->job.rpc) > WAITS_BYTES)
+    (void)stop_keeping(s);
 }
 
-/* A stream may wait for a long time, and a director's next list may name another one. */
-static bool may_get_other_servers(const struct rpcnet_stream *s) {
-  return has_other_servers(s) ||
-         (s->job.choice == NULL && rn_failover_may_learn(&s->cl->directors.machine));
+/* The first item of `out` was sent. */
+static void take_sent(struct rpcnet_stream *s) {
+  const bool keeps = s->replay != REPLAY_SPENT;
+  pthread_mutex_lock(&s->job.cl->lock);
+  struct piece *sent = queue_get(&s->out);
+  if (keeps)
+    keep(s, sent);
+  const bool room = s->out.bytes <= keep_bytes(s) / 2, wanted = room && s->input == INPUT_BLOCKED;
+  if (wanted)
+    s->input = INPUT_OPEN;
+  if (room)
+    wake(s->writer);
+  pthread_mutex_unlock(&s->job.cl->lock);
+  if (!keeps)
+    free(sent);
+  if (wanted)
+    tell(s);
 }
 
-/* Whether an item of len bytes is one too many to keep. The send buffers bound what is kept while
- * the stream waits at its server, which may then still give it back. */
-static bool keeps_too_much(const struct rpcnet_stream *s, size_t len) {
-  return (s->kept.bytes + len > keep_bytes(s) || s->kept_count > KEPT_ITEMS) &&
-         rn_rpc_client_acked(s->rpc) > WAITS_BYTES;
-}
-
-/* The stream is reset, so that the server does not take the items before for all. */
-static void fail_for_empty(struct rpcnet_stream *s) {
-  static const char text[] = RN_WIRE_NO_EMPTY("the server");
-  give_up(s, RN_BAL_GIVEN_UP);
-  pthread_mutex_lock(&s->cl->lock);
-  release_held(s);
-  pthread_mutex_unlock(&s->cl->lock);
-  stream_end_with(s, &(struct rpcnet_answer){ .data = text,
-                                              .len = sizeof(text) - 1,
-                                              .status = RPCNET_ANSWER_ERROR,
-                                              .may_have_run = 1,
-                                              .failed_item = 1,
-                                              .code = RPCNET_CODE_FAILED_PRECONDITION });
-}
-
-/* Sends what is queued, as far as the server takes it. */
+/* Sends what is queued, as far as the server takes it. on_writable follows then, or the end. */
 static void flush(struct rpcnet_stream *s) {
-  struct rpcnet_client *cl = s->cl;
-  for (;;) {
-    pthread_mutex_lock(&cl->lock);
+  int err = RN_OK;
+  while (err == RN_OK && s->job.rpc != NULL) { /* the user's function may close the client */
+    pthread_mutex_lock(&s->job.cl->lock);
     const struct piece *next = s->out.first;
-    const bool ending = s->ending;
-    pthread_mutex_unlock(&cl->lock);
+    const bool ends = s->input == INPUT_ENDED;
+    pthread_mutex_unlock(&s->job.cl->lock);
     if (next == NULL) {
-      if (ending)
-        (void)rn_rpc_client_send_end(s->rpc);
+      if (ends)
+        (void)rn_rpc_client_send_end(s->job.rpc);
       return;
     }
-    const int err = rn_rpc_client_send(s->rpc, next->a.data, next->a.len);
-    if (err == RN_ERR_INVAL) {
-      fail_for_empty(s);
-      return;
-    }
-    if (s->keeps && !may_get_other_servers(s))
-      stop_keeping(s);
-    s->stopped = err == RN_ERR_CLOSED && s->keeps;
-    if (err == RN_ERR_CLOSED && !s->stopped)
-      stop_sending(s);
-    if (err != RN_OK)
-      return; /* on_writable follows, or the end */
-    pthread_mutex_lock(&cl->lock);
-    struct piece *sent = queue_get(&s->out);
-    if (s->keeps)
-      s->beside_bytes = s->kept.bytes + sent->a.len;
-    const bool room = s->out.bytes <= keep_bytes(s) / 2, wanted = room && s->refused;
-    if (room) {
-      s->refused = false;
-      wake(s->writer);
-    }
-    pthread_mutex_unlock(&cl->lock);
-    if (s->keeps && keeps_too_much(s, sent->a.len))
-      stop_keeping(s);
-    s->kept_count += s->keeps;
-    sent->next = NULL;
-    if (s->keeps)
-      queue_put(&s->kept, sent);
-    else
-      free(sent);
-    if (wanted)
-      tell(s);
-    if (s->rpc == NULL) /* the user's function has closed the client */
-      return;
+    err = rn_rpc_client_send(s->job.rpc, next->a.data, next->a.len);
+    if (err == RN_OK)
+      take_sent(s);
   }
+  if (err == RN_ERR_INVAL) /* that resets the stream, or the server would take the items for all */
+    rn_job_fail_as(&s->job, RN_REASON_CLIENT_EMPTY_ITEM, "%s",
+                   rn_reason_text(RN_REASON_CLIENT_EMPTY_ITEM));
+  else if (err == RN_ERR_CLOSED && s->replay == REPLAY_SPENT)
+    stop_sending(s);
+  else if (err == RN_ERR_CLOSED)
+    s->replay = REPLAY_STOPPED;
 }
 
 static void on_writable(void *user, struct rn_rpc_client_call *rpc) {
@@ -374,168 +295,63 @@ static void on_writable(void *user, struct rn_rpc_client_call *rpc) {
   flush(user);
 }
 
-/* The server has ended the stream with an error. text may be NULL. */
-static void stream_failed(struct rpcnet_stream *s, const struct rn_status *status, const char *text,
-                          size_t len) {
-  const bool tells = s->own_text && text != NULL;
+/* The server has ended the stream with an error, which replaces a held item. text may be NULL. */
+static void stream_failed(struct rpcnet_stream *s, struct rn_rpc_client_call *rpc,
+                          const struct rn_status *status, const char *text, size_t len) {
+  const bool tells = s->own_text && text != NULL, replaces = s->held != NULL;
+  free(take_held(s));
+  if (rn_job_takes_error(&s->job, rpc, status, text, len))
+    return;
   struct rpcnet_answer a = { .data = tells ? text : RN_WIRE_FAILED_TEXT,
                              .len = tells ? len : strlen(RN_WIRE_FAILED_TEXT),
                              .status = RPCNET_ANSWER_ERROR,
-                             .may_have_run = s->ran || !s->own_text || !s->not_run,
+                             .may_have_run = !s->own_text || rn_job_may_have_run(&s->job),
                              /* The user may have had the item already, but not its cause. */
-                             .failed_item = tells,
+                             .failed_item = tells || replaces,
                              .code = rn_answer_error_code(status, text, len),
                              .details = status->details,
                              .details_len = status->details_bytes };
-  /* The server knows our deadline, and may notice it first. Programs get one status for that. */
-  if (a.code == RPCNET_CODE_DEADLINE_EXCEEDED && rn_terms_is_due(rn_client_now(), s->until_ns)) {
-    rn_wheel_cancel(wheel_of(s), &s->hold);
-    free(s->held);
-    s->held = NULL;
-    on_late(&s->late);
-    return;
-  }
-  stream_end_with(s, &a);
+  job_answer(&s->job, &a);
 }
 
-/* Makes the stream as it was before it was sent. */
-static void rewind_items(struct rpcnet_stream *s) {
-  struct rpcnet_client *cl = s->cl;
-  rn_wheel_cancel(wheel_of(s), &s->hold);
-  free(s->held);
-  s->held = NULL;
-  s->sent = s->failed = s->fields_told = s->keeps = s->not_run = s->stopped = false;
-  s->fields_len = s->kept_count = 0;
-  pthread_mutex_lock(&cl->lock);
-  for (struct piece *p; (p = queue_get(&s->out)) != NULL; queue_put(&s->kept, p))
-    p->next = NULL;
-  s->out = s->kept;
-  pthread_mutex_unlock(&cl->lock);
-  s->kept = (struct queue){ 0 };
-  cl->streams_unsent++;
-  cl->stream_begun_ns = rn_wheel_now(wheel_of(s));
-}
-
-/* The server has not run the stream, which waits for a connection again. */
-static void open_again(struct rpcnet_stream *s) {
-  rewind_items(s);
-  rn_job_leave(s->cl, &s->job, RN_BAL_BAD);
-  rn_job_queue(s->cl, &s->job, true);
-}
-
-/* The stream goes to another worker. The old one gives no credit for the items on their way. */
-static void stream_moves(struct rpcnet_stream *s, struct rn_rpc_client_call *rpc) {
-  s->ran |= !s->not_run;
-  rewind_items(s);
-  rn_rpc_client_abandon(rpc);
-}
-
-/* Whether the server has refused the stream in a way that lets a second server take it. */
-static bool is_passed_on(struct rpcnet_stream *s, const struct rn_status *status) {
-  return has_other_servers(s) && (status->has & RN_HAS(NOT_RUN)) != 0 &&
-         rn_job_is_passed_on(&s->job, s->conn, status, status->text, status->text_bytes,
-                             s->until_ns);
-}
-
-static void stream_lost(struct rpcnet_stream *s, bool closed, const char *why) {
-  char neglect[RN_CLIENT_NEGLECT_BYTES];
-  stream_finish(s, RPCNET_ANSWER_LOST, "%s: the stream broke off: %s", s->method,
-                closed && rn_library_neglect(s->cl, s->sent_ns, neglect) ? neglect : why);
-}
-
-/* The close of the connection will say whether the server has taken the stream. */
-static void await_close(struct rpcnet_stream *s, const char *why) {
-  snprintf(s->broke, sizeof(s->broke), "%s", why);
-  rn_list_push_back(&s->cl->lost_streams, &s->job.node);
-}
-
-void rn_streams_on_closed(struct rpcnet_client *cl, const struct rn_quic_close *why) {
-  while (!rn_list_empty(&cl->lost_streams)) {
-    struct rpcnet_stream *s = RN_LIST_ENTRY(cl->lost_streams.next, struct rpcnet_stream, job.node);
-    if (s->keeps && why->names_untaken && s->stream_id >= why->untaken_id)
-      open_again(s);
-    else
-      stream_lost(s, true, s->broke);
-  }
+static void stream_ended(struct rpcnet_stream *s) {
+  char text[RN_CLIENT_ERROR_BYTES];
+  (void)snprintf(text, sizeof(text), "%.1023s: the server has sent all items", s->method);
+  struct rpcnet_answer a = {
+    .data = text, .len = strlen(text), .status = RPCNET_ANSWER_END, .may_have_run = 1
+  };
+  job_answer(&s->job, &a);
 }
 
 static void on_done(void *user, struct rn_rpc_client_call *rpc, const struct rn_rpc_result *r) {
   struct rpcnet_stream *s = user;
-  if (s->rpc != rpc) /* it was given up */
+  if (s->job.rpc != rpc) /* it was given up */
     return;
   static const struct rn_status none;
   const struct rn_status *status = r->status != NULL ? r->status : &none;
-  s->rpc = NULL;
+  s->job.rpc = NULL;
   if (!take_block(s, status))
     return;
-  if (is_passed_on(s, status) && s->keeps) {
-    rn_rpc_client_abandon(rpc);
-    open_again(s);
-  } else if (s->keeps &&
-             rn_again_takes(s->cl->cluster, &s->job, status, status->text, status->text_bytes))
-    stream_moves(s, rpc);
-  else if (r->err == RN_OK && (s->failed || status->code != RPCNET_CODE_OK))
-    stream_failed(s, status, status->text, status->text_bytes);
-  else if (r->err == RN_ERR_REFUSED)
-    stream_failed(s, status, r->error, r->error_bytes);
-  else if (r->err == RN_ERR_CLOSED && rn_terms_is_due(rn_client_now(), s->until_ns))
-    on_late(&s->late);
-  else if (r->err == RN_OK)
-    stream_finish(s, RPCNET_ANSWER_END, "%s: the server has sent all items", s->method);
-  else if (r->err == RN_ERR_LIMIT)
-    stream_finish(s, RPCNET_ANSWER_LIMIT, "%s: there is no memory left for an item", s->method);
-  else if (r->err == RN_ERR_TOOBIG)
-    stream_finish(s, RPCNET_ANSWER_TOOBIG, "%s: an item is longer than the option max_bytes allows",
-                  s->method);
-  else if (r->err == RN_ERR_CLOSED && s->keeps && has_other_servers(s) &&
-           !rn_quic_conn_is_ready(s->conn))
-    await_close(s, r->text);
+  if (r->err == RN_ERR_REFUSED)
+    stream_failed(s, rpc, status, r->error, r->error_bytes);
+  else if (r->err != RN_OK)
+    rn_job_broke(&s->job, rpc, r);
+  else if (s->response == RESPONSE_FAILED_ITEM || status->code != RPCNET_CODE_OK)
+    stream_failed(s, rpc, status, status->text, status->text_bytes);
   else
-    stream_lost(s, r->err == RN_ERR_CLOSED, r->text);
+    stream_ended(s);
 }
 
 /* ---- the driver's work ---- */
 
-static void begin(struct rpcnet_stream *s) {
-  struct rpcnet_client *cl = s->cl;
-  const size_t name_bytes = strlen(s->method);
-  s->begun = true;
-  if (cl->error[0] != '\0') {
-    stream_finish(s, RPCNET_ANSWER_MISUSE, "%s", cl->error);
-  } else if (s->job.choice != NULL && s->job.choice->wrong != NULL) {
-    stream_finish(s, RPCNET_ANSWER_MISUSE, "%s", s->job.choice->wrong);
-  } else if (s->job.terms != NULL && s->job.terms->wrong[0] != '\0') {
-    stream_finish(s, s->job.terms->wrong_status, "%s: %s", s->method, s->job.terms->wrong);
-  } else if (name_bytes < 3 || name_bytes > RN_WIRE_NAME_BYTES_MAX) {
-    stream_finish(s, RPCNET_ANSWER_MISUSE, "the name of a streaming method has 3 to %u bytes",
-                  (unsigned int)RN_WIRE_NAME_BYTES_MAX);
-  } else if (cl->active >= cl->options.calls) {
-    stream_finish(s, RPCNET_ANSWER_LIMIT,
-                  "%s: %u calls are in progress, and the option calls allows no more", s->method,
-                  cl->active);
-  } else {
-    if (s->job.choice != NULL)
-      s->job.choice->streaming = true;
-    rn_job_begin(cl, &s->job, s->until_ns);
-    s->taken = true;
-    cl->active++;
-    cl->streams_unsent++;
-    cl->stream_begun_ns = rn_wheel_now(wheel_of(s));
-    if (s->until_ns != 0)
-      rn_wheel_set(wheel_of(s), &s->late, s->until_ns);
-    rn_terms_watch(&s->job, wheel_of(s), s->until_ns);
-  }
-}
-
 static void serve(struct rpcnet_stream *s, bool resume, bool nudge) {
-  if (!s->begun && s->end == NULL)
-    begin(s);
-  if (s->rpc != NULL)
-    flush(s);
-  if (s->rpc != NULL && resume)
-    rn_rpc_client_resume(s->rpc);
-  if (s->rpc != NULL && nudge)
-    rn_rpc_client_nudge(s->rpc);
+  if (s->job.state == RN_JOB_NEW)
+    rn_job_admit(&s->job, 0);
+  flush(s);
+  if (s->job.rpc != NULL && resume)
+    rn_rpc_client_resume(s->job.rpc);
+  if (s->job.rpc != NULL && nudge)
+    rn_rpc_client_nudge(s->job.rpc);
 }
 
 void rn_streams_take(struct rpcnet_client *cl) {
@@ -544,23 +360,23 @@ void rn_streams_take(struct rpcnet_client *cl) {
     struct rn_list *n = cl->stream_news.next;
     struct rpcnet_stream *s = RN_LIST_ENTRY(n, struct rpcnet_stream, news_node);
     const bool none = n == &cl->stream_news, closed = !none && s->closed,
-               resume = !none && s->paused && s->in.bytes <= keep_bytes(s) / 2;
+               resume = !none && may_resume(s);
     rn_list_remove(n);
-    const bool nudge = !none && s->nudge;
-    if (nudge)
-      s->nudge = false;
-    if (resume)
-      s->paused = false;
+    const bool nudge = !none && s->output == OUTPUT_NUDGED;
+    if (resume || nudge)
+      s->output = resume ? OUTPUT_FLOWS : OUTPUT_PAUSED;
     const bool unused = closed && s->inside == 0;
     if (unused)
       rn_list_remove(&s->all_node);
     pthread_mutex_unlock(&cl->lock);
     if (none)
       return;
-    if (closed)
-      give_up(s, RN_BAL_GIVEN_UP);
-    else
+    if (closed) {
+      free(take_held(s));
+      rn_job_end(&s->job, RPCNET_ANSWER_CANCELLED);
+    } else {
       serve(s, resume, nudge);
+    }
     if (unused)
       rn_stream_free(s);
   }
@@ -575,40 +391,48 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
                                                       .coming = on_coming };
   struct rpcnet_stream *s = RN_LIST_ENTRY(job, struct rpcnet_stream, job);
   struct rn_context context;
-  rn_terms_context(job, rn_wheel_now(wheel_of(s)), s->until_ns, s->span_ns, &context);
+  rn_job_context(job, &context);
   context.has |= RN_HAS(BARE_ITEMS);
-  if (rn_rpc_client_stream_with(rn_client_rpc(s->cl->io), conn, s->method, &context, 0, &events, s,
-                                &s->rpc) != RN_OK)
+  if (rn_rpc_client_stream_with(rn_client_rpc(s->job.cl->io), conn, s->method, &context, 0, &events,
+                                s, &job->rpc) != RN_OK)
     return false;
-  rn_job_sent(job);
-  s->sent = true;
-  s->conn = conn;
-  s->stream_id = (uint64_t)rn_rpc_client_stream_id(s->rpc);
-  s->keeps = may_get_other_servers(s);
-  s->sent_ns = rn_wheel_now(wheel_of(s));
-  s->cl->streams_unsent--;
+  rn_job_sent(job, conn);
   flush(s);
   return true;
 }
 
-static void job_fail(struct rn_job *job, int32_t status, const char *text) {
-  stream_finish(RN_LIST_ENTRY(job, struct rpcnet_stream, job), status, "%s", text);
+static bool job_can_replay(const struct rn_job *job) {
+  return RN_LIST_ENTRY(job, struct rpcnet_stream, job)->replay != REPLAY_SPENT;
 }
 
-static void job_cancel(struct rn_job *job, const char *why) {
+/* Makes the stream as it was before it was sent. */
+static void job_rewind(struct rn_job *job, struct rn_rpc_client_call *ended) {
   struct rpcnet_stream *s = RN_LIST_ENTRY(job, struct rpcnet_stream, job);
-  give_up(s, RN_BAL_GIVEN_UP);
-  stream_finish(s, RPCNET_ANSWER_CANCELLED, "%s: %s", s->method, why);
+  if (ended != NULL) /* the server gives no credit for the items on their way */
+    rn_rpc_client_abandon(ended);
+  free(take_held(s));
+  s->response = RESPONSE_NONE;
+  s->replay = REPLAY_KEEPS;
+  s->fields_len = s->kept_count = 0;
+  pthread_mutex_lock(&s->job.cl->lock);
+  for (struct piece *p; (p = queue_get(&s->out)) != NULL; queue_put(&s->kept, p))
+    p->next = NULL;
+  s->out = s->kept;
+  s->beside_bytes = s->coming_bytes = 0;
+  pthread_mutex_unlock(&s->job.cl->lock);
+  s->kept = (struct queue){ 0 };
 }
 
-void rn_stream_init(struct rpcnet_stream *s) {
-  static const struct rn_job_ops ops = { .send = job_send, .fail = job_fail, .cancel = job_cancel };
-  s->job.ops = &ops;
+void rn_stream_init(struct rpcnet_stream *s, struct rpcnet_client *cl) {
+  static const struct rn_job_ops ops = { .is_stream = true,
+                                         .send = job_send,
+                                         .can_replay = job_can_replay,
+                                         .rewind = job_rewind,
+                                         .answer = job_answer };
+  rn_job_init(&s->job, cl, &ops, s->method);
   rn_list_init(&s->all_node);
   rn_list_init(&s->news_node);
-  rn_list_init(&s->job.node);
   rn_timer_init(&s->hold, on_held_long_enough);
-  rn_timer_init(&s->late, on_late);
 }
 
 void rn_streams_end_all(struct rpcnet_client *cl) {
@@ -620,7 +444,7 @@ void rn_streams_end_all(struct rpcnet_client *cl) {
     pthread_mutex_unlock(&cl->lock);
     if (n == &cl->streams)
       return;
-    job_cancel(&RN_LIST_ENTRY(n, struct rpcnet_stream, all_node)->job, "the client was closed");
+    rn_job_cancel(&RN_LIST_ENTRY(n, struct rpcnet_stream, all_node)->job, RN_REASON_CLIENT_CLOSED);
   }
 }
 

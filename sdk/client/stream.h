@@ -4,8 +4,7 @@
 #include <string.h>
 
 #include "client/library.h"
-
-#define NS_PER_MS UINT64_C(1000000)
+#include "sys/clock.h"
 
 /* An item, or how the stream ended. The answer comes first: rpcnet_answer_free frees the piece. */
 struct piece {
@@ -18,6 +17,30 @@ struct queue {
   size_t bytes;
 };
 
+/* The user's items. */
+enum input_state {
+  INPUT_OPEN,
+  INPUT_BLOCKED, /* `out` had no room for an item: the user is told when it has */
+  INPUT_ENDED,   /* by the user */
+  INPUT_UNWANTED /* the server takes no more items */
+};
+
+/* The server's items. */
+enum output_state {
+  OUTPUT_FLOWS,
+  OUTPUT_PAUSED, /* `in` was full */
+  OUTPUT_NUDGED  /* the same, and the server has to hear that the user still takes items */
+};
+
+/* What the present attempt has brought last. */
+enum response_state { RESPONSE_NONE, RESPONSE_ITEM, RESPONSE_FAILED_ITEM };
+
+enum replay_state {
+  REPLAY_KEEPS,   /* `kept` has all items that were sent */
+  REPLAY_STOPPED, /* the same; this server takes no more of them, but another one may */
+  REPLAY_SPENT    /* the user has seen a response, or the items were too many to keep */
+};
+
 struct rpcnet_stream {
   /* Guarded by the client's lock. */
   struct rn_list all_node;  /* in rpcnet_client.streams */
@@ -26,59 +49,45 @@ struct rpcnet_stream {
   struct rn_waiter *reader, *writer;
   uint32_t inside; /* threads that send or take items: `ready` may close the stream under them */
   struct rpcnet_answer *end; /* how it ended; NULL: it has not */
-  bool ending;               /* rpcnet_stream_end was called */
-  bool unheard;              /* the server takes no more items */
-  bool closed;               /* by the user */
-  bool paused;               /* `in` was full */
-  bool nudge; /* the user has taken items during a pause: the server has to hear of it */
+  enum input_state input;
+  enum output_state output;
+  bool closed; /* by the user */
   uint64_t nudged_ns;
-  bool refused;        /* an item was refused, because `out` was full */
   size_t beside_bytes; /* the memory in `kept` and in `rpc`, when the driver last looked */
   size_t coming_bytes; /* of a large item that is not whole yet */
 
   /* Used by the thread that has the turn. */
   struct rn_job job;
-  struct rn_rpc_client_call *rpc;
+  enum response_state response;
   struct piece *held; /* an item that failed; NULL: none */
   struct rn_timer hold;
-  struct rn_timer late;
   uint8_t *fields; /* of the server's blocks, for their metadata; NULL: none */
   size_t fields_len;
-  bool fields_told; /* an item has had them */
-  uint64_t sent_ns;
-  struct rn_quic_conn *conn; /* once it is sent */
-  uint64_t stream_id;
-  /* While `keeps`: all items that were sent, for another server if this one has not taken the
-   * stream. That ends with the server's first item, or when they are too many. */
-  struct queue kept;
+  enum replay_state replay;
   uint32_t kept_count;
-  bool keeps;
-  char broke[RN_RPC_TEXT_BYTES]; /* in rpcnet_client.lost_streams: why */
-  bool begun, sent;
-  bool ran;     /* an earlier worker may have run it */
-  bool not_run; /* as its server reports */
-  bool stopped; /* its server takes no more items, but another server may */
-  bool failed;  /* the last item has failed */
-  bool taken;   /* counts as active */
+  struct queue kept;
 
   /* Never changed. */
-  struct rpcnet_client *cl;
   rpcnet_ready *ready;
   void *user;
-  uint64_t until_ns, span_ns; /* its deadline and its whole time; 0: no limit */
-  bool own_text;              /* its end has the server's text, and may say that it has not run */
+  bool own_text; /* its end has the server's text, and may say that it has not run */
   char method[];
 };
 
 /* Prepares the lists, timers and job of a stream that is zero. */
-void rn_stream_init(struct rpcnet_stream *s);
+void rn_stream_init(struct rpcnet_stream *s, struct rpcnet_client *cl);
 void rn_stream_free(struct rpcnet_stream *s);
 
 /* ---- queues ---- */
 
 /* The limit of each queue. */
 static inline size_t keep_bytes(const struct rpcnet_stream *s) {
-  return s->cl->options.stream_bytes;
+  return s->job.cl->options.stream_bytes;
+}
+
+/* With the lock held. */
+static inline bool may_resume(const struct rpcnet_stream *s) {
+  return s->output != OUTPUT_FLOWS && s->in.bytes <= keep_bytes(s) / 2;
 }
 
 /* What an item counts in a queue. An empty one takes room too. */

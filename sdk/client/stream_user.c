@@ -2,17 +2,18 @@
  * them. */
 #include "client/stream.h"
 
+#include "client/calls.h"
 #include "client/cluster/cluster.h"
 #include "sys/forks.h"
 
-#define NUDGE_NS      (250 * NS_PER_MS)
+#define NUDGE_NS      (250 * RN_NS_PER_MS)
 #define END_LINGER_MS 1000u
 
 /* With the lock held. */
 static void poke(struct rpcnet_stream *s) {
   if (rn_list_empty(&s->news_node))
-    rn_list_push_back(&s->cl->stream_news, &s->news_node);
-  rn_turn_poke(s->cl);
+    rn_list_push_back(&s->job.cl->stream_news, &s->news_node);
+  rn_turn_poke(s->job.cl);
 }
 
 struct rpcnet_stream *rn_streams_open(struct rpcnet_client *cl, const struct rn_request *r,
@@ -23,20 +24,20 @@ struct rpcnet_stream *rn_streams_open(struct rpcnet_client *cl, const struct rn_
   if (s == NULL)
     return NULL;
   if (!rn_choice_new(cl, r, &s->job.choice) ||
-      (r->options != NULL && !rn_terms_new(r->options, &s->job.terms, &s->span_ns))) {
+      (r->options != NULL && !rn_terms_new(r->options, &s->job.terms, &s->job.span_ns))) {
     rn_stream_free(s);
     return NULL;
   }
-  rn_stream_init(s);
-  s->until_ns = s->span_ns != 0 ? rn_client_now() + s->span_ns : 0;
+  rn_stream_init(s, cl);
+  s->job.until_ns = s->job.span_ns != 0 ? rn_client_now() + s->job.span_ns : 0;
   s->own_text = r->options != NULL;
-  s->cl = cl;
   s->ready = ready;
   s->user = user;
   memcpy(s->method, r->method, bytes);
   rn_library_enter(cl);
   const bool closing = cl->closing;
   if (!closing) {
+    s->job.idempotent = rn_calls_is_idempotent(cl, s->method);
     rn_list_push_back(&cl->streams, &s->all_node);
     poke(s);
   }
@@ -64,14 +65,14 @@ struct rpcnet_stream *rpcnet_stream_open_with(struct rpcnet_client *cl, const ch
 }
 
 static void stream_enter(struct rpcnet_stream *s) {
-  rn_library_enter(s->cl);
+  rn_library_enter(s->job.cl);
   s->inside++;
 }
 
 static void stream_leave(struct rpcnet_stream *s) {
   if (--s->inside == 0 && s->closed)
     poke(s); /* the driver frees it */
-  rn_library_leave(s->cl);
+  rn_library_leave(s->job.cl);
 }
 
 /* Waits until *slot is woken. Call stream_enter first. False: wait_ms have passed since
@@ -79,7 +80,7 @@ static void stream_leave(struct rpcnet_stream *s) {
 static bool await(struct rpcnet_client *cl, struct rn_waiter **slot, uint64_t began_ns,
                   uint32_t wait_ms) {
   struct rn_waiter w;
-  const uint64_t until_ns = began_ns + wait_ms * NS_PER_MS;
+  const uint64_t until_ns = began_ns + wait_ms * RN_NS_PER_MS;
   if (wait_ms == 0 || cl->parted || rn_turn_is_mine(cl) || rn_client_now() >= until_ns)
     return false;
   rn_waiter_init(&w);
@@ -95,14 +96,14 @@ static bool has_room(const struct rpcnet_stream *s, size_t len) {
 }
 
 int rpcnet_stream_send(struct rpcnet_stream *s, const void *data, size_t len, uint32_t wait_ms) {
-  if (s == NULL || rn_library_refusal(s->cl, false) != NULL)
+  if (s == NULL || rn_library_refusal(s->job.cl, false) != NULL)
     return RPCNET_CLOSED;
-  if (len > s->cl->options.max_bytes)
+  if (len > s->job.cl->options.max_bytes)
     return RPCNET_TOOBIG;
   struct piece *p = piece_new(data, len);
   if (p == NULL)
     return RPCNET_ERROR;
-  struct rpcnet_client *cl = s->cl;
+  struct rpcnet_client *cl = s->job.cl;
   const uint64_t began_ns = rn_client_now();
   int result = RPCNET_OK;
   stream_enter(s);
@@ -111,18 +112,18 @@ int rpcnet_stream_send(struct rpcnet_stream *s, const void *data, size_t len, ui
   else
     rn_turn_visit(cl, 0);
   while (result == RPCNET_OK) {
-    if (s->end != NULL || s->ending || s->unheard || s->closed) {
+    if (s->end != NULL || s->input >= INPUT_ENDED || s->closed) {
       result = RPCNET_CLOSED;
     } else if (has_room(s, len)) {
       queue_put(&s->out, p);
       poke(s);
       break;
     } else if (!await(cl, &s->writer, began_ns, wait_ms)) {
-      s->refused = true;
+      s->input = INPUT_BLOCKED;
       result = RPCNET_AGAIN;
     }
   }
-  const uint64_t waited_ms = (rn_client_now() - began_ns) / NS_PER_MS;
+  const uint64_t waited_ms = (rn_client_now() - began_ns) / RN_NS_PER_MS;
   if (result == RPCNET_OK)
     rn_turn_visit(cl, waited_ms < wait_ms ? wait_ms - (uint32_t)waited_ms : 0);
   stream_leave(s);
@@ -132,12 +133,13 @@ int rpcnet_stream_send(struct rpcnet_stream *s, const void *data, size_t len, ui
 }
 
 int rpcnet_stream_end(struct rpcnet_stream *s) {
-  if (s == NULL || rn_library_refusal(s->cl, false) != NULL)
+  if (s == NULL || rn_library_refusal(s->job.cl, false) != NULL)
     return RPCNET_CLOSED;
-  struct rpcnet_client *cl = s->cl;
+  struct rpcnet_client *cl = s->job.cl;
   rn_library_enter(cl);
   const bool over = s->end != NULL;
-  s->ending = true;
+  if (s->input != INPUT_UNWANTED)
+    s->input = INPUT_ENDED;
   if (!over) {
     poke(s);
     rn_turn_visit(cl, END_LINGER_MS);
@@ -148,10 +150,10 @@ int rpcnet_stream_end(struct rpcnet_stream *s) {
 
 struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_ms) {
   const char *refusal = s == NULL ? "there is no memory for the stream, or the client is closed"
-                                  : rn_library_refusal(s->cl, false);
+                                  : rn_library_refusal(s->job.cl, false);
   if (refusal != NULL)
     return rn_answer_text(RPCNET_ANSWER_MISUSE, refusal);
-  struct rpcnet_client *cl = s->cl;
+  struct rpcnet_client *cl = s->job.cl;
   const uint64_t began_ns = rn_client_now();
   struct rpcnet_answer *a = NULL;
   stream_enter(s);
@@ -167,11 +169,11 @@ struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_
         s->end->failed_item = 0;
     }
   } while (a == NULL && !s->closed && await(cl, &s->reader, began_ns, wait_ms));
-  if (s->paused && began_ns - s->nudged_ns >= NUDGE_NS) {
-    s->nudge = true;
+  if (s->output == OUTPUT_PAUSED && began_ns - s->nudged_ns >= NUDGE_NS) {
+    s->output = OUTPUT_NUDGED;
     s->nudged_ns = began_ns;
   }
-  if (s->paused && (s->nudge || s->in.bytes <= keep_bytes(s) / 2) && !cl->parted)
+  if ((s->output == OUTPUT_NUDGED || may_resume(s)) && !cl->parted)
     poke(s);
   rn_turn_keep_up(cl); /* a slow reader may find items for a long time */
   stream_leave(s);
@@ -179,18 +181,18 @@ struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_
 }
 
 size_t rpcnet_stream_memory(struct rpcnet_stream *s) {
-  if (s == NULL || s->cl->forks != rn_forks())
+  if (s == NULL || s->job.cl->forks != rn_forks())
     return 0;
-  pthread_mutex_lock(&s->cl->lock);
+  pthread_mutex_lock(&s->job.cl->lock);
   const size_t bytes = s->in.bytes + s->out.bytes + s->beside_bytes + s->coming_bytes;
-  pthread_mutex_unlock(&s->cl->lock);
+  pthread_mutex_unlock(&s->job.cl->lock);
   return bytes;
 }
 
 void rpcnet_stream_close(struct rpcnet_stream *s) {
-  if (s == NULL || s->cl->forks != rn_forks())
+  if (s == NULL || s->job.cl->forks != rn_forks())
     return;
-  struct rpcnet_client *cl = s->cl;
+  struct rpcnet_client *cl = s->job.cl;
   rn_library_enter(cl);
   s->closed = true;
   s->inside++; /* or the driver could free it before this thread has the lock again */

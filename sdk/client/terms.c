@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "sys/clock.h"
 #include "util/err.h"
 #include "util/identity.h"
 #include "wire/trace_state.h"
 
-#define NS_PER_MS    UINT64_C(1000000)
 #define NAMES_MOST   (RN_IDENTITY_SHA256_BYTES + RN_IDENTITY_NAMES_BYTES)
 #define OPTIONS_MOST 4096u /* upper limit for the bytes of any version's options */
 
@@ -53,7 +53,7 @@ static struct rn_terms *terms_alloc(size_t bytes) {
   t->wrong[0] = '\0';
   t->context = (struct rn_context){ 0 };
   t->is_cancelled = NULL;
-  t->wheel = NULL;
+  t->job = NULL;
   t->has_parents_time = false;
   return t;
 }
@@ -170,10 +170,14 @@ static bool terms_wrong(const char *why, struct rn_terms **out) {
   return *out != NULL;
 }
 
+uint64_t rn_terms_span_ns(uint32_t timeout_ms) {
+  const uint64_t span_ns = timeout_ms * RN_NS_PER_MS;
+  return span_ns < RN_TERMS_SPAN_MOST_NS ? span_ns : RN_TERMS_SPAN_MOST_NS;
+}
+
 bool rn_terms_new(const struct rn_options *options, struct rn_terms **out, uint64_t *span_ns) {
   const struct rpcnet_call_options *o = &options->given;
-  *span_ns = o->timeout_ms * NS_PER_MS < RN_TERMS_SPAN_MOST_NS ? o->timeout_ms * NS_PER_MS
-                                                               : RN_TERMS_SPAN_MOST_NS;
+  *span_ns = rn_terms_span_ns(o->timeout_ms);
   *out = NULL;
   if (!options->known)
     return terms_wrong("options of the call: begin with RPCNET_SIZE, and set nothing that this "

@@ -26,9 +26,7 @@ struct rn_terms {
   bool has_parents_time;
   int (*is_cancelled)(const struct rpcnet_call *parent); /* NULL: there is no parent */
   struct rn_timer poll;
-  struct rn_wheel *wheel; /* NULL: the parent is not watched */
-  struct rn_job *job;
-  uint64_t until_ns;
+  struct rn_job *job; /* while the parent is watched */
 
   uint8_t bytes[];
 };
@@ -49,6 +47,9 @@ bool rn_library_take_sized(void *out, size_t bytes, const void *given);
 /* options may be NULL. */
 void rn_options_take(const struct rpcnet_call_options *options, struct rn_options *out);
 
+/* The time that a job with this option has. */
+uint64_t rn_terms_span_ns(uint32_t timeout_ms);
+
 /* Sets *out to the terms, which free() frees; NULL if there are none. Sets *span_ns to the time
  * that the job has; 0: the options set no limit. False: no memory. */
 bool rn_terms_new(const struct rn_options *o, struct rn_terms **out, uint64_t *span_ns);
@@ -59,17 +60,17 @@ bool rn_terms_copy(const struct rn_terms *from, struct rn_terms **out);
 
 /* For the thread that has the turn. */
 
-/* From now on cancels the job when its parent is cancelled. until_ns: when the job's own timer ends
- * it; 0: never. */
-void rn_terms_watch(struct rn_job *job, struct rn_wheel *wheel, uint64_t until_ns);
+/* From now on cancels the job when its parent is cancelled. */
+void rn_terms_watch(struct rn_job *job);
 void rn_terms_unwatch(struct rn_job *job);
 
-/* Names what has set the job's time, span_ns, for the end of an error's text. */
-const char *rn_terms_timer(const struct rn_job *job, uint64_t span_ns);
+/* Names what has set the job's time, for the end of an error's text. */
+const char *rn_terms_timer(const struct rn_job *job);
 
-/* The context with which a job is sent now. until_ns is as above, and span_ns its whole time. */
-void rn_terms_context(const struct rn_job *job, uint64_t now_ns, uint64_t until_ns,
-                      uint64_t span_ns, struct rn_context *out);
+/* t may be NULL. */
+static inline uint32_t rn_terms_caller_key(const struct rn_terms *t) {
+  return t != NULL ? t->context.caller_key : 0;
+}
 
 /* Whether a job's time is over, or so nearly that it may be over by the server's clock or the
  * parent's. */

@@ -273,8 +273,8 @@ static void acknowledge(struct rpcnet_client *cl) {
 static uint64_t due_until(const struct rpcnet_client *cl, uint64_t until_ns, bool connects) {
   if (cl->news || (cl->io != NULL && rn_quic_has_unsent(rn_client_quic(cl->io))))
     return until_ns;
-  const struct rn_lines *lines = cl->cluster != NULL ? cl->cluster->lines : NULL;
-  if (!connects || cl->streams_unsent == (lines != NULL ? rn_lines_streams(lines) : 0) ||
+  const uint32_t in_line = cl->cluster != NULL ? cl->cluster->streams_in_line : 0;
+  if (!connects || cl->streams_unsent == in_line ||
       (cl->cluster == NULL && cl->server.dialler.state == RN_DIALLER_READY &&
        !rn_peer_is_held(&cl->server)))
     return 0;

@@ -217,7 +217,7 @@ static void answer_ask(enum rn_role role) {
 
 /* ---- calls ---- */
 
-static void refuse(struct call *k, enum rn_refusal why) {
+static void refuse(struct call *k, enum rn_setback_kind why) {
   const enum rn_ruling ruling =
       rn_detour_refused(&sim.f, &k->detour, k->conn.serial, why, k->deadline_ns, sim.w.now_ns);
   if (ruling == RN_RULING_LEAVE && k->conn.host->trouble == TROUBLE_WORKER_DRAINS)
@@ -253,12 +253,12 @@ static void answer_call(struct call *k) {
   if (l != NULL)
     l->view.heard_ns = sim.w.now_ns;
   if (trouble == TROUBLE_DRAINS || trouble == TROUBLE_WORKER_DRAINS)
-    refuse(k, RN_REFUSAL_DRAINS);
+    refuse(k, RN_SETBACK_DRAINING);
   else if (trouble == TROUBLE_CUT_OFF || trouble == TROUBLE_NO_WORKERS ||
            trouble == TROUBLE_STARTING)
-    refuse(k, RN_REFUSAL_NO_WORKER);
+    refuse(k, RN_SETBACK_UNSERVED);
   else if (k->group != 0 && k->group != k->conn.host->group)
-    refuse(k, RN_REFUSAL_NO_METHOD);
+    refuse(k, RN_SETBACK_NO_METHOD);
   else
     run(k);
 }

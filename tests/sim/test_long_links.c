@@ -355,7 +355,7 @@ TEST_WITH(the_streams_of_a_client_share_a_limit_for_their_windows, NULL, end) {
   assert_int_equal(rn_rpc_client_window_limit(client), 0);
   run_for(3000 * MS);
   assert_int_not_equal(rn_rpc_client_window_limit(client), 0);
-  assert_in_range(client->widened, 900u << 10, 1u << 20);
+  assert_in_range(client->windows.share->used, 600u << 10, 1u << 20);
   for (size_t i = 0; i < 3; i++) { /* each goes on, and has room for all of its window */
     readers[i].pause_ns = 100 * MS;
     readers[i].bytes = 0;
@@ -396,7 +396,7 @@ TEST_WITH(a_reader_that_slows_down_gives_back_its_window_and_its_memory, NULL, e
   assert_in_range(rn_buddy_in_use(client->bodies), 8u << 20, 32u << 20);
   assert_int_not_equal(readers[0].call->body_read, 0); /* the window was not moved for each item */
   read_slowly(130);
-  assert_int_equal(client->widened, 0);
+  assert_int_equal(client->windows.share->used, 0);
   assert_in_range(rn_buddy_in_use(client->bodies), 1, 4u << 20);
 }
 

@@ -26,7 +26,7 @@ EDGES = {
     "cluster": {"lib/util", "lib/wire", "cluster/balance"},
     "dataplane": LIB | {"cluster/balance", "include"},
     "control": LIB | {"cluster", "cluster/balance", "include"},
-    "sdk/client/failover": {"lib/util", "lib/wire", "cluster/balance"},
+    "sdk/client/failover": {"lib/util", "lib/wait", "lib/wire", "cluster/balance"},
     "sdk/client": {"lib/util", "lib/wait", "lib/wire", "lib/codec", "lib/quic", "lib/rpc", "lib/sys", "cluster/balance", "sdk/client/failover", "include"},
     "sdk/app": {"lib/util", "lib/wire", "lib/codec", "lib/ring", "lib/attach", "lib/sys", "include"},
     "sdk/testing": {"lib/util", "lib/wire", "lib/ring", "lib/attach", "lib/sys", "sdk/app", "sdk/client", "include"},

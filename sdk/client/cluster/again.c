@@ -1,167 +1,174 @@
-/* sdk/client/cluster/again.c: jobs that a worker has not run. They go to another worker, or wait in
- * a line (lines.h) until a worker has a place. A client that meets no full worker has no lines. */
+/* sdk/client/cluster/again.c: jobs that a worker has not run, or whose service has gone. They go to
+ * another worker, or wait until one has a slot. lib/wait/dispatch.h has the policy, which directors
+ * share. A client whose jobs never wait has no dispatcher. */
 #include "client/cluster/cluster.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "util/err.h"
-#include "wire/rpc.h"
-
-#define REFUSALS_MOST 32u /* of one job, besides those for lack of a place */
-#define RUNS_MOST     4u
+#include "wait/dispatch.h"
+#include "wire/claim.h"
 
 struct rn_again {
-  struct rn_lined *lined;
+  struct rn_dispatch_job waits;
+  struct rn_job *job;
   struct rn_bal_tried tried; /* workers that could not serve the job */
-  uint32_t refusals, runs;
 };
 
-/* ---- what the lines ask ---- */
-
-static int on_pick(void *ctx, void *user, const struct rn_bal_filter *filter) {
-  struct rn_choice *choice = ((struct rn_job *)user)->choice;
-  struct rn_again *again = choice->again;
-  /* A line knows by itself which workers to leave alone, and for how long. */
-  if (rn_lined_has_waited(again->lined))
-    again->tried.count = 0;
-  const int err = rn_place_pick(ctx, choice, &again->tried, filter);
-  return err == RN_ERR_NOENT && again->tried.count > 0 ? rn_place_pick(ctx, choice, NULL, filter)
-                                                       : err;
+static struct rn_job *job_of(const struct rn_dispatch_job *waits) {
+  return RN_LIST_ENTRY(waits, struct rn_again, waits)->job;
 }
 
-static void on_start(void *ctx, void *user, struct rn_quic_conn *granted) {
+/* ---- what the dispatcher asks ---- */
+
+static int on_pick(void *ctx, struct rn_dispatch_job *waits, struct rn_dispatch_choice *c) {
+  const struct rn_bal_filter filter = { rn_dispatch_may, rn_dispatch_take, c };
+  struct rn_choice *choice = job_of(waits)->choice;
+  struct rn_bal_tried *tried = &choice->again->tried;
+  if (waits->has_waited) /* a line knows by itself which workers to leave alone, and for how long */
+    tried->count = 0;
+  waits->gone_ns = rn_place_gone_ns(ctx, choice);
+  const int err = rn_place_pick(ctx, choice, tried, &filter);
+  return err == RN_ERR_NOENT && tried->count > 0 ? rn_place_pick(ctx, choice, NULL, &filter) : err;
+}
+
+/* The slot is reserved for the connection of the claim, and is used before the next claim. */
+static void on_start(void *ctx, struct rn_dispatch_job *waits,
+                     const struct rn_dispatch_choice *chosen) {
   struct rn_cluster_client *c = ctx;
-  struct rn_job *job = user;
+  struct rn_job *job = job_of(waits);
   struct rn_worker *w = c->by_slot[job->choice->ticket.slot];
-  rn_place_bind(job, w);
+  struct rn_quic_conn *conn =
+      chosen->post != NULL ? rn_quic_stream_conn(chosen->post->claim) : NULL;
+  c->streams_in_line -= job->ops->is_stream;
   c->rang = true;
-  if (granted != NULL && granted == w->peer.dialler.conn) /* before the line's next claim */
-    (void)job->ops->send(job, granted);
+  rn_place_bind(job, w);
+  if (conn != NULL && rn_quic_conn_user(conn) == &w->peer.dialler)
+    (void)job->ops->send(job, conn);
 }
 
-static void on_refuse(void *ctx, void *user, enum rn_lines_refusal why) {
-  struct rn_job *job = user;
-  const char *method = job->choice->method;
-  char text[RN_CLIENT_ERROR_BYTES];
-  (void)ctx;
-  if (why == RN_LINES_SHED)
-    snprintf(text, sizeof(text),
-             RN_WIRE_OVERLOADED " (%s would get no place at a worker within its timeout)", method);
-  else if (why == RN_LINES_FULL)
-    snprintf(text, sizeof(text),
-             RN_WIRE_OVERLOADED " (%s cannot wait: a cluster client has at most %u queues)", method,
-             RN_LINES);
+/* The job leaves its line without a slot. */
+static void starve(struct rn_cluster_client *c, const struct rn_dispatch_job *waits) {
+  c->streams_in_line -= job_of(waits)->ops->is_stream;
+  if (waits->is_pinned && waits->line_id != 0)
+    rn_place_starved(c, job_of(waits)->choice);
+}
+
+static void on_refuse(void *ctx, struct rn_dispatch_job *waits, enum rn_verdict why) {
+  struct rn_job *job = job_of(waits);
+  starve(ctx, waits);
+  if (why == RN_SHED)
+    rn_job_fail_as(job, RN_REASON_CLIENT_SHED,
+                   "%s (%s would get no place at a worker within its timeout)",
+                   rn_reason_text(RN_REASON_CLIENT_SHED), job->method);
+  else if (why == RN_QUEUE_FULL)
+    rn_job_fail_as(job, RN_REASON_CLIENT_QUEUES,
+                   "%s (%s cannot wait: a cluster client has at most %u queues)",
+                   rn_reason_text(RN_REASON_CLIENT_QUEUES), job->method, RN_LINES);
   else
-    snprintf(text, sizeof(text), "%s: no worker has served the method for %u s", method,
-             RN_LINES_GRACE_S);
-  job->ops->fail(job, why == RN_LINES_UNSERVED ? RPCNET_ANSWER_NO_WORKER : RPCNET_ANSWER_LIMIT,
-                 text);
+    rn_job_fail(job, RN_REASON_CLIENT_UNSERVED, "%u s", RN_LINES_GRACE_S);
 }
 
-static void on_starved(void *ctx, void *job) {
-  rn_place_starved(ctx, ((struct rn_job *)job)->choice);
-}
-
-/* A claim counts as a job on the connection, so that the client notices when the worker dies. */
-static void *on_hold(void *ctx, uint64_t key, struct rn_quic_conn **conn) {
+static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *waits,
+                    const struct rn_addr *addr, uint64_t age_ns) {
   struct rn_cluster_client *c = ctx;
-  struct rn_worker *w = rn_workers_find(c, key);
-  struct rn_dialler *d = &w->peer.dialler;
+  const struct rn_job *job = job_of(waits);
+  const struct rn_claim claim = { job->method, strlen(job->method), job->ops->is_stream, age_ns };
+  struct rn_worker *w = rn_workers_find(c, post->key);
+  const struct rn_dialler *d = &w->peer.dialler;
+  (void)addr;
   c->rang = true;
   w->sought =
       d->state != RN_DIALLER_READY || !rn_quic_conn_is_ready(d->conn) || rn_peer_is_held(&w->peer);
-  if (w->sought)
-    return NULL;
-  *conn = d->conn;
-  w->claims++;
-  w->peer.sent++;
-  return w;
+  return w->sought ? RN_ERR_AGAIN : rn_rpc_claim_open(d->conn, post, &claim);
 }
 
-static void on_drop(void *worker) {
-  struct rn_worker *w = worker;
-  w->claims--;
-  rn_dialler_watch(&w->peer.dialler, --w->peer.sent > 0);
+static void on_release(void *ctx, struct rn_post *post, bool was_used) {
+  (void)ctx;
+  rn_rpc_claim_release(post, was_used);
+}
+
+/* False: no memory. */
+static bool make_dispatcher(struct rn_cluster_client *c) {
+  static const uint64_t grace_ns = RN_LINES_GRACE_S * UINT64_C(1000000000);
+  static const struct rn_dispatch_ops ops = { .pick = on_pick,
+                                              .start = on_start,
+                                              .refuse = on_refuse,
+                                              .claim = on_claim,
+                                              .release = on_release };
+  /* A part of `waiting` is reserved for other clients, and there are none. */
+  const struct rn_dispatch_params params = { .limits = { .waiting = 4 * c->cl->options.calls,
+                                                         .clients = 1,
+                                                         .lines = RN_LINES,
+                                                         .posts = RN_LINES_CLAIMS - RN_LINES },
+                                             .grace_ns = &grace_ns,
+                                             .wheel = rn_library_wheel(c->cl),
+                                             .ops = &ops,
+                                             .ctx = c };
+  char *mem = c->dispatch_mem = calloc(1, 64 + rn_dispatch_footprint(&params.limits));
+  if (mem != NULL)
+    c->dispatch = rn_dispatch_init(mem + -(uintptr_t)mem % 64, &params);
+  return mem != NULL;
 }
 
 /* ---- jobs ---- */
 
-/* Makes job->choice->again, unless it is there. False: no memory. */
-static bool enrol(struct rn_cluster_client *c, struct rn_job *job) {
-  static const struct rn_lines_ops ops = { .pick = on_pick,
-                                           .start = on_start,
-                                           .refuse = on_refuse,
-                                           .starved = on_starved,
-                                           .hold = on_hold,
-                                           .drop = on_drop };
+static uint64_t key_of(const char *text) { return rn_bal_key(text, strlen(text)); }
+
+/* Finds or makes job->choice->again. NULL: no memory. */
+static struct rn_again *enrol(struct rn_job *job) {
+  struct rn_cluster_client *c = job->cl->cluster;
   struct rn_choice *choice = job->choice;
+  if (choice->again != NULL || (c->dispatch == NULL && !make_dispatcher(c)))
+    return choice->again;
+  choice->again = malloc(sizeof(*choice->again));
   if (choice->again != NULL)
-    return true;
-  if (c->lines == NULL)
-    c->lines = rn_lines_new(rn_client_rpc(c->cl->io), rn_quic_wheel(rn_client_quic(c->cl->io)),
-                            c->cl->options.calls, &ops, c);
-  struct rn_again *again = c->lines != NULL ? calloc(1, sizeof(*again)) : NULL;
-  if (again == NULL)
-    return false;
-  again->lined =
-      rn_lined_new(c->lines, &(struct rn_lined_job){ .job = job,
-                                                     .method = choice->method,
-                                                     .tags = choice->tags,
-                                                     .streaming = choice->streaming,
-                                                     .is_pinned = c->strategy->uses_affinity,
-                                                     .since_ns = choice->since_ns,
-                                                     .until_ns = choice->until_ns });
-  if (again->lined == NULL)
-    free(again);
-  else
-    choice->again = again;
-  return choice->again != NULL;
+    *choice->again = (struct rn_again){
+      .waits = { .w = { .since_ns = choice->since_ns,
+                        .deadline_ns = job->until_ns,
+                        .caller_key = rn_terms_caller_key(job->terms) },
+                 .method = key_of(job->method) + 3 * key_of(choice->tags) + choice->streaming,
+                 .is_pinned = c->strategy->uses_affinity },
+      .job = job
+    };
+  return choice->again;
 }
 
-bool rn_again_place(struct rn_cluster_client *c, struct rn_job *job) {
-  if (job->choice->worker_key != 0 ||
-      (job->choice->again == NULL && rn_lines_jobs(c->lines) == 0) || !enrol(c, job))
+bool rn_again_place(struct rn_job *job) {
+  struct rn_cluster_client *c = job->cl->cluster;
+  struct rn_again *again = rn_job_may_move(job) ? enrol(job) : NULL;
+  struct rn_dispatch_choice chosen;
+  if (again == NULL)
     return false;
   rn_list_remove(&job->node);
-  return rn_lined_place(job->choice->again->lined);
+  const int err = rn_dispatch_choose(c->dispatch, &again->waits, &chosen);
+  if (err == RN_OK)
+    rn_place_bind(job, c->by_slot[job->choice->ticket.slot]);
+  if (err != RN_ERR_AGAIN)
+    return err == RN_OK;
+  const enum rn_verdict verdict = rn_dispatch_wait(c->dispatch, &again->waits);
+  c->streams_in_line += job->ops->is_stream;
+  if (verdict != RN_WAITS)
+    on_refuse(c, &again->waits, verdict);
+  return true;
 }
 
 bool rn_again_has_waited(const struct rn_choice *choice) {
-  return choice != NULL && choice->again != NULL && rn_lined_has_waited(choice->again->lined);
+  return choice != NULL && choice->again != NULL && choice->again->waits.has_waited;
 }
 
-void rn_again_end(struct rn_choice *choice, bool was_answered) {
-  rn_lined_end(choice->again->lined, was_answered);
-  free(choice->again);
-  choice->again = NULL;
+void rn_again_end(struct rn_job *job, bool was_answered) {
+  struct rn_cluster_client *c = job->cl->cluster;
+  struct rn_again *again = job->choice->again;
+  if (rn_job_waits(&again->waits))
+    starve(c, &again->waits);
+  rn_dispatch_end(c->dispatch, &again->waits, was_answered);
+  job->choice->again = NULL;
+  free(again);
 }
 
 /* ---- refusals ---- */
-
-enum refusal {
-  REFUSAL_NONE, /* an answer, or a refusal that every worker would give */
-  REFUSAL_FULL,
-  REFUSAL_UNABLE, /* the worker cannot serve the method now */
-  REFUSAL_DIED,   /* its application has died with the job, which may run twice */
-};
-
-static enum refusal refusal_of(const struct rn_job *job, const struct rn_status *s,
-                               const char *text, size_t len) {
-  const bool may_move = (s->has & RN_HAS(NO_PLACE)) != 0;
-  if ((s->has & RN_HAS(NOT_RUN)) == 0)
-    return may_move || (job->idempotent && len == strlen(RN_WIRE_LOST) &&
-                        memcmp(text, RN_WIRE_LOST, len) == 0)
-               ? REFUSAL_DIED
-               : REFUSAL_NONE;
-  if (may_move)
-    return REFUSAL_FULL;
-  return rn_wire_is_overloaded(text, len) || s->code == RPCNET_CODE_UNAVAILABLE ||
-                 s->code == RPCNET_CODE_UNIMPLEMENTED
-             ? REFUSAL_UNABLE
-             : REFUSAL_NONE;
-}
 
 static bool allow_none(void *ctx, uint64_t key, uint32_t slot, const struct rn_addr *addr) {
   (void)ctx, (void)key, (void)slot, (void)addr;
@@ -171,33 +178,30 @@ static bool allow_none(void *ctx, uint64_t key, uint32_t slot, const struct rn_a
 /* Whether a job that a worker cannot serve has hope elsewhere, or later. */
 static bool has_hope(struct rn_cluster_client *c, struct rn_choice *choice) {
   static const struct rn_bal_filter none = { .may = allow_none };
-  struct rn_again *again = choice->again;
-  return ++again->refusals <= REFUSALS_MOST &&
-         (rn_lined_has_waited(again->lined) ||
-          rn_place_pick(c, choice, &again->tried, &none) == RN_ERR_AGAIN);
+  return rn_again_has_waited(choice) || rn_place_gone_ns(c, choice) != 0 ||
+         rn_place_pick(c, choice, &choice->again->tried, &none) == RN_ERR_AGAIN;
 }
 
-bool rn_again_takes(struct rn_cluster_client *c, struct rn_job *job, const struct rn_status *s,
-                    const char *text, size_t len) {
+bool rn_again_takes(struct rn_job *job, enum rn_setback_kind kind, enum rn_retry_verdict verdict,
+                    int32_t code) {
+  struct rn_cluster_client *c = job->cl->cluster;
   struct rn_choice *choice = job->choice;
-  const enum refusal why =
-      rn_job_may_move(job) && s != NULL ? refusal_of(job, s, text, len) : REFUSAL_NONE;
-  if (why == REFUSAL_NONE || !enrol(c, job))
-    return false;
   struct rn_worker *w = rn_worker_of(job->peer);
-  if (why != REFUSAL_FULL)
-    rn_bal_tried_add(&choice->again->tried, w->key);
-  if ((why == REFUSAL_UNABLE && !has_hope(c, choice)) ||
-      (why == REFUSAL_DIED && ++choice->again->runs >= RUNS_MOST))
+  struct rn_again *again = enrol(job);
+  const bool was_full = kind == RN_SETBACK_FULL;
+  if (again == NULL)
     return false;
-  if (s->code != RPCNET_CODE_RESOURCE_EXHAUSTED)
-    rn_place_tell(c, choice,
-                  s->code == RPCNET_CODE_UNIMPLEMENTED ? RN_BAL_UNKNOWN_METHOD : RN_BAL_ERROR);
-  w->shown.calls -= why == REFUSAL_FULL;
-  w->shown.waits -= why == REFUSAL_FULL && choice->dialled;
+  if (again->waits.gone_ns != 0) /* the grace limits these refusals */
+    job->retry.refusals = 0;
+  if (!was_full)
+    rn_bal_tried_add(&again->tried, w->key);
+  if (verdict == RN_RETRY_ELSEWHERE && !has_hope(c, choice))
+    return false;
+  if (code != RPCNET_CODE_RESOURCE_EXHAUSTED)
+    rn_place_tell(c, choice, kind == RN_SETBACK_NO_METHOD ? RN_BAL_UNKNOWN_METHOD : RN_BAL_ERROR);
+  w->shown.calls -= was_full;
+  w->shown.waits -= was_full && choice->dialled;
   choice->failed_item = false;
-  rn_lined_refused(choice->again->lined, w->key, why == REFUSAL_FULL);
-  rn_job_leave(c->cl, job, RN_BAL_CANCELLED);
-  rn_job_queue(c->cl, job, false);
+  rn_dispatch_refused(c->dispatch, &again->waits, w->key, was_full);
   return true;
 }

@@ -56,7 +56,8 @@ bool rn_choice_new(const struct rpcnet_client *cl, const struct rn_request *r,
   c->method = memcpy(c->tags + tags_bytes + worker_bytes, r->method, method_bytes);
   c->worker_key = given.worker != NULL ? key_of(worker) : 0;
   if (cl->cluster == NULL)
-    c->wrong = "this client knows no workers: open it with rpcnet_cluster_open";
+    c->wrong = "this client knows no workers: open it with rpcnet_cluster_open, or in Python with "
+               "cluster=True";
   else if (!known)
     c->wrong = "choice: begin with RPCNET_SIZE, and set nothing that this version of librpcnet "
                "does not know";

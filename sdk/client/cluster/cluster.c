@@ -86,7 +86,7 @@ void rn_cluster_client_free(struct rn_cluster_client *c) {
     return;
   rn_wheel_cancel(rn_quic_wheel(rn_client_quic(c->cl->io)), &c->alarm);
   rn_watch_fini(c);
-  rn_lines_free(c->lines);
+  free(c->dispatch_mem);
   rn_place_free(c);
   rn_workers_free(c);
   free(c->load_mem);

@@ -6,16 +6,17 @@
  *   vet.c         whether the server at a worker's address is of its cluster
  *   choice.c      where a call may go; the functions that users call
  *   place.c       chooses a worker for each job
- *   again.c       jobs that a worker has not run; lines.c: where they wait for a place
+ *   again.c       jobs that a worker has not run, and where they wait for a slot
  *   gather.c      calls to all workers, and lists of them
  *   get_worker.c  lets the director choose
  *
  * All of it belongs to the thread that has the turn, unless a function says otherwise. A function
  * of the user may close the client at any time. That ends all jobs, but frees nothing here. */
 #pragma once
-#include "client/cluster/lines.h"
 #include "client/library.h"
 #include "cluster/balance/balance.h"
+#include "wait/dispatch.h"
+#include "wire/director_list.h"
 #include "wire/worker_list.h"
 
 /* Workers that are listed, and those that have left but still have calls. */
@@ -24,15 +25,16 @@
 
 #define RN_NO_NUMBER UINT32_MAX
 
-/* For a job that expires in a line: its method, its time, and rn_terms_timer. */
-#define RN_NO_PLACE_IN_TIME "%s: no worker had a place for the call within %u ms%s"
+#define RN_LINES         1024u /* methods, sets of tags and hashed workers for which jobs wait */
+#define RN_LINES_CLAIMS  (2 * RN_LINES)
+#define RN_LINES_GRACE_S 60u /* for which jobs wait while no worker serves their method */
 
 /* The client's call of rpcnet.directors at a worker. */
 struct rn_vetting {
   struct rn_cluster_client *of;
   struct rn_rpc_client_call *call; /* NULL: none is open */
   uint32_t serial;                 /* of the connection that was asked last; 0: none was */
-  enum rn_told told;
+  enum rn_vet_verdict verdict;
   uint64_t asked_ns;
   char cluster[RN_FAILOVER_NAME_BYTES]; /* as the worker's tags name it; "": they do not */
   char said[RN_FAILOVER_NAME_BYTES];    /* as the answer does */
@@ -48,7 +50,6 @@ struct rn_worker {
   bool listed;        /* false: it has left, and is freed after its last job */
   bool down;          /* it cannot be reached: not chosen, and dialled until it can */
   bool sought;        /* a claim waits for its connection */
-  uint32_t claims;    /* of peer.sent */
   uint64_t wanted_ns; /* since when jobs wait for its connection; 0: none does */
   uint64_t ready_ns;  /* of the last connection that was counted */
   uint32_t failures;  /* of its dialler, when it was last looked at */
@@ -88,8 +89,10 @@ struct rn_cluster_client {
   struct rn_list unplaced; /* jobs without a worker that were not looked at */
   struct rn_list waiting;  /* jobs whose workers were all down at waiting_version */
   uint64_t waiting_version;
-  struct rn_lines *lines; /* NULL until a worker refuses a job */
-  struct rn_list pools;   /* place.c; the last one used comes first */
+  struct rn_dispatch *dispatch; /* again.c; NULL until a job has to wait */
+  void *dispatch_mem;
+  uint32_t streams_in_line;
+  struct rn_list pools; /* place.c; the last one used comes first */
   struct rn_load *load;
   void *load_mem;
 
@@ -112,7 +115,7 @@ struct rn_choice {
   bool own_error;               /* the worker has answered with an error that is no failure */
   bool timed_out;               /* the worker has answered that the call's time is over */
   bool dialled;                 /* it has had to wait for a connection to its worker */
-  uint64_t since_ns, until_ns;  /* when the job began; its deadline, or 0 */
+  uint64_t since_ns;            /* when the job began */
   struct rn_again *again;       /* NULL: it was not refused, and has met no line */
   struct rn_pool_of_tags *pool; /* that has given the ticket; NULL: there is no ticket */
   struct rn_bal_ticket ticket;
@@ -208,6 +211,10 @@ bool rn_place_jobs(struct rn_cluster_client *c);
  * worker. */
 int rn_place_pick(struct rn_cluster_client *c, struct rn_choice *choice,
                   const struct rn_bal_tried *tried, const struct rn_bal_filter *filter);
+/* When a worker of the choice last stopped serving its method; 0: not in the last ten minutes. */
+uint64_t rn_place_gone_ns(struct rn_cluster_client *c, const struct rn_choice *choice);
+/* Whether a sent job could go to another worker that is up, or to its own on a new connection. */
+bool rn_place_has_other(struct rn_cluster_client *c, const struct rn_job *job);
 /* rn_bal_starved, for a job without a worker. */
 void rn_place_starved(struct rn_cluster_client *c, struct rn_choice *choice);
 /* The job waits for the connection to this worker. */
@@ -236,16 +243,19 @@ void rn_place_free(struct rn_cluster_client *c);
 
 /* ---- again.c ---- */
 
-/* A worker has ended a job with an error; s may be NULL. True: the job has left that worker, and
- * will be placed again. */
-bool rn_again_takes(struct rn_cluster_client *c, struct rn_job *job, const struct rn_status *s,
-                    const char *text, size_t len);
-/* For a client with lines. True: the job has got a worker, waits in a line, or is over. */
-bool rn_again_place(struct rn_cluster_client *c, struct rn_job *job);
+static inline bool rn_again_any_waits(const struct rn_cluster_client *c) {
+  return c->dispatch != NULL && !rn_dispatch_is_idle(c->dispatch);
+}
+/* A worker has ended a job that may move, and the policy allows a retry. code: of the error. False:
+ * no other worker can help. Else the caller takes the job from that worker, and queues it. */
+bool rn_again_takes(struct rn_job *job, enum rn_setback_kind kind, enum rn_retry_verdict verdict,
+                    int32_t code);
+/* True: the job has got a worker, waits in a line, or is over. */
+bool rn_again_place(struct rn_job *job);
 /* Whether the job is or was in a line. choice may be NULL. */
 bool rn_again_has_waited(const struct rn_choice *choice);
 /* A job with choice->again is over. */
-void rn_again_end(struct rn_choice *choice, bool was_answered);
+void rn_again_end(struct rn_job *job, bool was_answered);
 
 /* ---- gather.c ---- */
 

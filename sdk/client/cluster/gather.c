@@ -66,9 +66,9 @@ static void start_part(struct part *p, const struct rn_worker *w) {
   const struct rpcnet_choice choice = { RPCNET_SIZE(choice), .worker = w->is.id };
   const struct rn_request r = { .to = RN_TO_ONE, .choice = &choice, .method = whole->method };
   struct rn_client_call *call =
-      rn_calls_new(whole->cl, whole->method, whole->params, whole->len, whole->span_ns);
+      rn_calls_new(whole->job.cl, whole->method, whole->params, whole->len, whole->job.span_ns);
   p->gather->open++;
-  if (call == NULL || !rn_choice_new(whole->cl, &r, &call->job.choice) ||
+  if (call == NULL || !rn_choice_new(whole->job.cl, &r, &call->job.choice) ||
       !rn_terms_copy(whole->job.terms, &call->job.terms)) {
     if (call != NULL)
       rn_calls_free(call);
@@ -78,31 +78,30 @@ static void start_part(struct part *p, const struct rn_worker *w) {
                                         .code = RPCNET_CODE_RESOURCE_EXHAUSTED });
     return;
   }
-  call->until_ns = whole->until_ns;
+  call->job.until_ns = whole->job.until_ns;
   call->job.idempotent = whole->job.idempotent;
   call->job.early = whole->job.early;
   call->done = on_part;
   call->user = p;
   p->call = call;
-  rn_calls_take_one(call);
+  rn_job_admit(&call->job, call->len);
 }
 
 void rn_gather_begin(struct rn_job *job, const struct rn_tags *tags) {
   struct rn_client_call *call = RN_LIST_ENTRY(job, struct rn_client_call, job);
-  struct rn_cluster_client *c = call->cl->cluster;
+  struct rn_cluster_client *c = call->job.cl->cluster;
   struct rn_gather *g = calloc(1, sizeof(*g) + c->listed * sizeof(g->parts[0]));
   if (g == NULL || (g->each = calloc(c->listed + 1, sizeof(*g->each))) == NULL) {
     free(g);
-    job->ops->fail(job, RPCNET_ANSWER_LIMIT, "there is no memory for the call");
+    rn_job_fail(job, RN_REASON_CLIENT_NO_MEMORY, "for the call");
     return;
   }
   g->call = call;
   g->open = 1;
   call->gather = g;
-  call->tries = job->choice->to == RN_TO_ALL;
+  job->retry.attempts = job->choice->to == RN_TO_ALL; /* its parts may run */
   rn_list_remove(&job->node);
-  rn_wheel_cancel(rn_quic_wheel(rn_client_quic(call->cl->io)),
-                  &call->timer); /* parts have theirs */
+  rn_wheel_cancel(rn_library_wheel(job->cl), &job->timer); /* parts have theirs */
   RN_FOR_WORKERS(w, c) {
     if (!rn_place_allows(job->choice, tags, w))
       continue;
@@ -121,7 +120,7 @@ void rn_gather_abandon(struct rn_client_call *call) {
   g->open++;
   for (size_t i = 0; i < g->count; i++)
     if (g->parts[i].call != NULL)
-      rn_calls_cancel(g->parts[i].call, "the call was cancelled");
+      rn_job_cancel(&g->parts[i].call->job, RN_REASON_CLIENT_CANCELLED);
   call->gather = NULL;
   gather_free(g);
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/balance/departures.h"
 #include "rpc/handler.h"
 #include "util/code.h"
 #include "util/err.h"
@@ -18,6 +19,7 @@ struct rn_pool_of_tags {
   uint64_t version; /* of the client when the snapshot was made */
   void *snapshot;
   struct rn_bal *bal;
+  struct rn_departures departures;
   char text[]; /* the tags as the user wrote them */
 };
 
@@ -117,6 +119,7 @@ static int pool_refresh(struct rn_cluster_client *c, struct rn_pool_of_tags *p) 
   if (err == RN_OK)
     err = rn_bal_adopt(p->bal, snapshot);
   RN_ASSERT(err == RN_OK); /* listed workers have different keys, and are not too many */
+  rn_departures_note(&p->departures, p->snapshot, snapshot, rn_cluster_client_now(c));
   free(specs);
   free(p->snapshot);
   p->snapshot = mem;
@@ -124,7 +127,23 @@ static int pool_refresh(struct rn_cluster_client *c, struct rn_pool_of_tags *p) 
   return RN_OK;
 }
 
+/* A pool has to see each departure when it happens, also before the first call. */
+static void refresh_pools(struct rn_cluster_client *c) {
+  struct rn_pool_of_tags *all;
+  (void)pool_for(c, "", &all);
+  for (struct rn_list *n = c->pools.next; n != &c->pools; n = n->next)
+    (void)pool_refresh(c, RN_LIST_ENTRY(n, struct rn_pool_of_tags, node));
+}
+
 /* ---- jobs that get no worker ---- */
+
+uint64_t rn_place_gone_ns(struct rn_cluster_client *c, const struct rn_choice *choice) {
+  struct rn_pool_of_tags *p;
+  if (pool_for(c, choice->tags, &p) != RN_OK || pool_refresh(c, p) != RN_OK)
+    return 0;
+  return rn_departures_gone_ns(&p->departures, p->snapshot, choice->method, strlen(choice->method),
+                               rn_cluster_client_now(c));
+}
 
 bool rn_place_allows(const struct rn_choice *choice, const struct rn_tags *tags,
                      const struct rn_worker *w) {
@@ -143,6 +162,19 @@ static const struct rn_worker *best_hope(struct rn_cluster_client *c,
       found = w;
   }
   return found;
+}
+
+bool rn_place_has_other(struct rn_cluster_client *c, const struct rn_job *job) {
+  const uint64_t own = rn_worker_of(job->peer)->key;
+  struct rn_tags tags;
+  (void)rn_choice_read_tags(job->choice->tags, &tags);
+  RN_FOR_WORKERS(w, c) {
+    const struct rn_dialler *d = &w->peer.dialler;
+    const bool is_other = w->key != own || (d->state == RN_DIALLER_READY && d->conn != job->conn);
+    if (is_other && !w->down && rn_place_allows(job->choice, &tags, w))
+      return true;
+  }
+  return false;
 }
 
 static void say_no_list(const struct rn_cluster_client *c, char *out) {
@@ -182,9 +214,9 @@ const char *rn_place_trouble(struct rn_cluster_client *c, const struct rn_choice
   return out;
 }
 
-static void fail_job(struct rn_cluster_client *c, struct rn_job *job, int32_t status) {
-  char why[RN_CLIENT_ERROR_BYTES];
-  job->ops->fail(job, status, rn_place_trouble(c, job->choice, why));
+static void fail_job(struct rn_cluster_client *c, struct rn_job *job, enum rn_reason why) {
+  char text[RN_CLIENT_ERROR_BYTES];
+  rn_job_fail_as(job, why, "%s", rn_place_trouble(c, job->choice, text));
 }
 
 /* The choice has no worker that is up. A job for one worker does not wait for a worker that is
@@ -192,10 +224,11 @@ static void fail_job(struct rn_cluster_client *c, struct rn_job *job, int32_t st
 static void wait_or_fail(struct rn_cluster_client *c, struct rn_job *job) {
   const struct rn_worker *w = best_hope(c, job->choice);
   if (w == NULL) {
-    fail_job(c, job, RPCNET_ANSWER_NO_WORKER);
+    if (rn_place_gone_ns(c, job->choice) == 0 || !rn_again_place(job))
+      fail_job(c, job, RN_REASON_CLIENT_NO_WORKER);
   } else if (w->peer.dialler.hopeless ||
              (job->choice->worker_key != 0 && w->peer.dialler.failures > 0)) {
-    fail_job(c, job, RPCNET_ANSWER_UNREACHED);
+    fail_job(c, job, RN_REASON_CLIENT_UNREACHABLE);
   } else {
     rn_list_remove(&job->node);
     rn_list_push_back(&c->waiting, &job->node);
@@ -257,14 +290,14 @@ static void place(struct rn_cluster_client *c, struct rn_job *job) {
   struct rn_worker *w;
   const int err = pool_for(c, job->choice->tags, &p);
   if (err == RN_ERR_INVAL) {
-    job->ops->fail(job, RPCNET_ANSWER_MISUSE, "choice: write tags as KEY=VALUE,KEY=VALUE");
+    rn_job_fail_as(job, RN_REASON_CLIENT_MISUSE, "choice: write tags as KEY=VALUE,KEY=VALUE");
   } else if (err != RN_OK || pool_refresh(c, p) != RN_OK) {
-    job->ops->fail(job, RPCNET_ANSWER_LIMIT, "there is no memory to choose a worker");
+    rn_job_fail(job, RN_REASON_CLIENT_NO_MEMORY, "to choose a worker");
   } else if (job->choice->to == RN_TO_ALL && best_hope(c, job->choice) == NULL) {
-    fail_job(c, job, RPCNET_ANSWER_NO_WORKER);
+    fail_job(c, job, RN_REASON_CLIENT_NO_WORKER);
   } else if (job->choice->to == RN_TO_ALL || job->choice->to == RN_TO_NONE) {
     rn_gather_begin(job, &p->tags);
-  } else if (c->lines != NULL && rn_again_place(c, job)) {
+  } else if ((job->choice->again != NULL || rn_again_any_waits(c)) && rn_again_place(job)) {
     return;
   } else if ((w = pick(c, p, job->choice)) == NULL) {
     wait_or_fail(c, job);
@@ -281,14 +314,15 @@ bool rn_place_jobs(struct rn_cluster_client *c) {
     rn_list_append(&c->waiting, &c->unplaced);
     rn_list_append(&c->unplaced, &c->waiting);
     c->waiting_version = c->version;
-    if (c->lines != NULL)
-      rn_lines_changed(c->lines);
+    refresh_pools(c);
+    if (c->dispatch != NULL)
+      rn_dispatch_changed(c->dispatch);
   }
   const bool any = !rn_list_empty(&c->unplaced);
   while (!rn_list_empty(&c->unplaced)) {
     struct rn_job *job = RN_LIST_ENTRY(c->unplaced.next, struct rn_job, node);
     if (refused)
-      fail_job(c, job, RPCNET_ANSWER_NO_WORKER);
+      fail_job(c, job, RN_REASON_CLIENT_NO_WORKER);
     else
       place(c, job);
   }
@@ -353,7 +387,7 @@ static enum rn_bal_outcome judge_end(struct rn_cluster_client *c, const struct r
     rn_place_tell(c, choice, RN_BAL_ERROR);
   else if (choice->streaming && outcome == RN_BAL_GOOD && !choice->good_item)
     rn_place_tell(c, choice, RN_BAL_RESULT);
-  return outcome == RN_BAL_GIVEN_UP && !job->sent ? RN_BAL_CANCELLED : outcome;
+  return outcome == RN_BAL_GIVEN_UP && !rn_job_is_sent(job) ? RN_BAL_CANCELLED : outcome;
 }
 
 void rn_place_undo(struct rn_cluster_client *c, struct rn_job *job, enum rn_bal_outcome outcome) {
@@ -366,6 +400,6 @@ void rn_place_undo(struct rn_cluster_client *c, struct rn_job *job, enum rn_bal_
   choice->failed_item = false;
   w->shown.failures += outcome == RN_BAL_BAD || outcome == RN_BAL_LATE;
   /* The connection was lost with the job on it. A call that is made again should go elsewhere. */
-  if (outcome == RN_BAL_BAD && job->sent && w->peer.dialler.conn == NULL)
+  if (outcome == RN_BAL_BAD && rn_job_is_sent(job) && w->peer.dialler.conn == NULL)
     rn_worker_mark_down(c, w, true);
 }

@@ -2,8 +2,7 @@
  * worker's address. Its certificate may be as good as the worker's, and the list may be old.
  *
  * If the client knows the name of the worker's cluster, it calls rpcnet.directors on each new
- * connection, and holds the jobs back until the answer. A server that gives no name passes, as it
- * does in gossip: Rust workers and earlier releases have none to give. */
+ * connection, and holds the jobs back until the answer. */
 #include "client/cluster/cluster.h"
 
 #include <stdio.h>
@@ -27,12 +26,17 @@ void rn_vet_describe(struct rn_worker *w) {
 static void on_answer(void *user, struct rn_rpc_client_call *call, const struct rn_rpc_result *r) {
   struct rn_worker *w = user;
   struct rn_vetting *v = &w->vetting;
-  struct rn_director_list_view list;
+  const struct rn_wire_response response = {
+    .result = r->data, .result_bytes = r->len, .error = r->error, .error_bytes = r->error_bytes
+  };
+  struct rn_bin_str said = { "", 0 };
   (void)call;
   v->call = NULL;
-  v->told = rn_directors_told(r, &list);
-  rn_failover_name(v->said,
-                   v->told == RN_TOLD_LIST ? list.facts.cluster : (struct rn_bin_str){ 0 });
+  if (r->err == RN_OK || r->err == RN_ERR_REFUSED)
+    v->verdict = rn_director_list_vet(expected(v->of, w), r->status, &response, &said);
+  rn_failover_name(v->said, said);
+  if (v->verdict == RN_VET_FOREIGN && strcmp(v->said, expected(v->of, w)) == 0)
+    v->verdict = RN_VET_PASSES; /* the client keeps only the start of a long name */
   v->of->rang = true;
 }
 
@@ -48,7 +52,7 @@ static void ask(struct rn_cluster_client *c, struct rn_worker *w) {
   v->of = c;
   v->serial = d->serial;
   v->asked_ns = rn_cluster_client_now(c);
-  v->told = RN_TOLD_NOT_YET;
+  v->verdict = RN_VET_LATER;
   rn_dialler_note(d, "the server has not said to which cluster it belongs");
   c->rang = true; /* the call has to be sent */
   (void)rn_rpc_client_call(rn_client_rpc(c->cl->io), d->conn, RN_DIRECTOR_LIST_METHOD, "", 0,
@@ -73,16 +77,15 @@ static bool passes(struct rn_cluster_client *c, struct rn_worker *w) {
     ask(c, w);
   if (v->call != NULL)
     return false;
-  if (v->told == RN_TOLD_NOT_YET || v->told == RN_TOLD_DRAINS) {
+  if (v->verdict == RN_VET_LATER) {
     rn_worker_mark_down(c, w, true);
     if (rn_cluster_client_due(c, v->asked_ns + AGAIN_NS))
       ask(c, w);
     return false;
   }
-  if (v->said[0] == '\0' || strcmp(v->said, expected(c, w)) == 0)
-    return true;
-  turn_away(c, w);
-  return false;
+  if (v->verdict == RN_VET_FOREIGN)
+    turn_away(c, w);
+  return v->verdict == RN_VET_PASSES;
 }
 
 bool rn_vet_connection(struct rn_cluster_client *c, struct rn_worker *w) {

@@ -124,6 +124,8 @@ void rn_watch_ask(struct rn_cluster_client *c) {
   }
   if (w->call == NULL && conn != NULL && rn_cluster_client_due(c, next_call_ns(c)))
     begin_call(c, conn);
+  if (w->call != NULL && !w->begun && !rn_rpc_client_is_acknowledged(w->call))
+    w->asked_ns = rn_cluster_client_now(c); /* a silent director has refused nothing */
   if (w->call != NULL && !w->begun && rn_cluster_client_due(c, w->asked_ns + BEGIN_NS))
     rn_rpc_client_cancel(w->call);
   /* The director names a worker only once. It may do so before it says which one has made room. */
@@ -137,10 +139,7 @@ bool rn_watch_is_refused(const struct rn_cluster_client *c) {
          rn_cluster_client_now(c) < c->watch.asked_ns + AGAIN_NS;
 }
 
-void rn_watch_init(struct rn_cluster_client *c) {
-  rn_timer_init(&c->watch.grace, on_grace);
-  c->cl->server.dialler.impatient = true;
-}
+void rn_watch_init(struct rn_cluster_client *c) { rn_timer_init(&c->watch.grace, on_grace); }
 
 void rn_watch_fini(struct rn_cluster_client *c) {
   if (c->watch.call != NULL)

@@ -12,7 +12,7 @@
 
 const struct rpcnet_worker *rn_worker_show(struct rn_worker *w) {
   const struct rn_dialler *d = &w->peer.dialler;
-  w->shown.in_flight = w->peer.sent - w->claims;
+  w->shown.in_flight = w->peer.sent;
   w->shown.connected = d->conn != NULL;
   w->shown.down = w->down;
   w->shown.rtt_us = d->conn != NULL ? (uint32_t)(rn_quic_conn_rtt_ns(d->conn) / 1000) : 0;
@@ -112,11 +112,10 @@ bool rn_workers_put(struct rn_cluster_client *c, uint32_t number,
   return true;
 }
 
-/* The worker may only be draining, so its calls go on for as long as it is heard. */
+/* The worker may only be draining or cut off, so its calls go on. */
 void rn_workers_drop(struct rn_cluster_client *c, struct rn_worker *w) {
   set_number(c, w, RN_NO_NUMBER);
   w->listed = false;
-  w->peer.dialler.impatient = true;
   c->listed--;
   tell_user(c, RPCNET_WORKER_LEFT, w);
 }
@@ -173,13 +172,13 @@ static void look_at_worker(struct rn_cluster_client *c, struct rn_worker *w) {
 }
 
 /* The jobs that wait at this worker are placed again, in their order. True if there were any. */
-static bool give_back(struct rn_cluster_client *c, struct rn_worker *w) {
+static bool give_back(struct rn_worker *w) {
   const bool any = !rn_list_empty(&w->peer.queued);
   rn_peer_recall_early(&w->peer);
   while (!rn_list_empty(&w->peer.queued)) {
     struct rn_job *job = RN_LIST_ENTRY(w->peer.queued.prev, struct rn_job, node);
-    rn_job_leave(c->cl, job, w->listed ? RN_BAL_BAD : RN_BAL_CANCELLED);
-    rn_job_queue(c->cl, job, true);
+    rn_job_leave(job, w->listed ? RN_BAL_BAD : RN_BAL_CANCELLED);
+    rn_job_queue(job, true);
   }
   return any;
 }
@@ -194,7 +193,8 @@ bool rn_workers_send(struct rn_cluster_client *c) {
     else
       rn_dialler_suspect(&w->peer.dialler);
     if (!w->listed || w->down)
-      moved |= give_back(c, w);
+      moved |= give_back(w);
+    w->peer.may_have_claims = rn_again_any_waits(c);
     moved |= rn_peer_send(&w->peer);
     if (!w->listed && w->peer.sent == 0)
       worker_free(c, w);

@@ -2,13 +2,11 @@
 #include "client/failover/detour.h"
 
 #include "client/failover/failover_priv.h"
+#include "wait/retry.h"
 
-#define WAIT_NS    (1000 * MS)
-#define PAUSE_NS   (25 * MS)    /* times the refusals: a director soon learns of a worker's drain */
-#define OUTAGE_NS  (10000 * MS) /* refusals that are closer together are one outage */
-#define GROUP_NS   (2000 * MS)  /* for this long, a director's group is not doubted again */
-#define DRAINS_MAX 4u
-#define OTHERS_MAX 4u
+#define WAIT_NS   (1000 * MS)
+#define OUTAGE_NS (10000 * MS) /* refusals that are closer together are one outage */
+#define GROUP_NS  (2000 * MS)  /* for this long, a director's group is not doubted again */
 
 static enum rn_ruling wait_as(struct rn_failover *f, struct rn_detour *d,
                               enum rn_detour_state state, uint64_t most_ns, uint64_t deadline_ns) {
@@ -24,17 +22,14 @@ static enum rn_ruling on_drains(struct rn_failover *f, struct rn_detour *d, uint
   if (used->told == RN_TOLD_NO_LIST || is_no_director)
     return RN_RULING_LEAVE;
   rn_failover_question(f);
-  if (++d->drains >= DRAINS_MAX)
-    return RN_RULING_FINAL;
-  return d->drains == 1 ? RN_RULING_AGAIN
-                        : wait_as(f, d, RN_DETOUR_PAUSES, d->drains * PAUSE_NS, deadline_ns);
+  return wait_as(f, d, RN_DETOUR_PAUSES, RN_RETRY_PAUSE_NS, deadline_ns);
 }
 
 static bool has_untried_spare(const struct rn_failover *f, const struct rn_detour *d) {
   return rn_search_may_serve(f, &f->of[RN_SPARE]) && f->of[RN_SPARE].serial != d->spare;
 }
 
-/* Only the first calls of an outage wait for the scout. The others fail as fast as ever. */
+/* Only the first calls of an outage wait for the scout.  */
 static enum rn_ruling on_no_worker(struct rn_failover *f, struct rn_detour *d, enum rn_role role,
                                    uint64_t deadline_ns) {
   struct rn_standing *s = &f->of[role];
@@ -44,7 +39,7 @@ static enum rn_ruling on_no_worker(struct rn_failover *f, struct rn_detour *d, e
   if (!failover_is_recent(f, f->lacking_ns, OUTAGE_NS))
     f->patience_ns = f->now_ns + WAIT_NS;
   f->lacking_ns = f->now_ns;
-  if (d->others >= OTHERS_MAX || (!has_untried_spare(f, d) && f->now_ns >= f->patience_ns))
+  if (d->is_over || (!has_untried_spare(f, d) && f->now_ns >= f->patience_ns))
     return RN_RULING_FINAL;
   return wait_as(f, d, RN_DETOUR_AWAITS_SPARE, WAIT_NS, deadline_ns);
 }
@@ -52,7 +47,7 @@ static enum rn_ruling on_no_worker(struct rn_failover *f, struct rn_detour *d, e
 static enum rn_ruling on_no_method(struct rn_failover *f, struct rn_detour *d,
                                    uint64_t deadline_ns) {
   struct rn_standing *used = &f->of[RN_USED];
-  if (!used->at.unnamed || d->others >= OTHERS_MAX || failover_is_recent(f, f->group_ns, GROUP_NS))
+  if (!used->at.unnamed || d->is_over || failover_is_recent(f, f->group_ns, GROUP_NS))
     return RN_RULING_FINAL;
   if (!f->doubts_group)
     used->ask_ns = 0;
@@ -61,29 +56,25 @@ static enum rn_ruling on_no_method(struct rn_failover *f, struct rn_detour *d,
 }
 
 enum rn_ruling rn_detour_refused(struct rn_failover *f, struct rn_detour *d, uint32_t serial,
-                                 enum rn_refusal why, uint64_t deadline_ns, uint64_t now_ns) {
+                                 enum rn_setback_kind why, uint64_t deadline_ns, uint64_t now_ns) {
   const enum rn_role role = failover_role_of(f, serial);
   d->state = RN_DETOUR_NONE;
-  if (why != RN_REFUSAL_DRAINS && !rn_failover_knows_others(f))
+  if (why != RN_SETBACK_DRAINING && !rn_failover_knows_others(f))
     return RN_RULING_FINAL;
   failover_enter(f, now_ns);
-  if (d->used != f->of[RN_USED].serial)
-    d->drains = 0;
   d->used = f->of[RN_USED].serial;
-  if (why == RN_REFUSAL_DRAINS && role != RN_SPARE)
-    return role == RN_USED ? on_drains(f, d, deadline_ns) : RN_RULING_AGAIN;
-  if (d->others < OTHERS_MAX)
-    d->others++;
   if (role == RN_ROLES) /* the client has moved on meanwhile */
-    return d->others < OTHERS_MAX ? RN_RULING_AGAIN : RN_RULING_FINAL;
-  if (why == RN_REFUSAL_NO_METHOD && role == RN_USED)
+    return RN_RULING_AGAIN;
+  if (role == RN_USED && why == RN_SETBACK_DRAINING)
+    return on_drains(f, d, deadline_ns);
+  if (role == RN_USED && why != RN_SETBACK_UNSERVED)
     return on_no_method(f, d, deadline_ns);
-  if (why == RN_REFUSAL_DRAINS && f->view.roles[RN_SPARE].may_be_asked)
+  if (why == RN_SETBACK_DRAINING && f->view.roles[RN_SPARE].may_be_asked)
     f->of[RN_SPARE].ask_ns = 0;
   const enum rn_ruling ruling = on_no_worker(f, d, role, deadline_ns);
-  if (ruling != RN_RULING_FINAL || why == RN_REFUSAL_NO_WORKER)
+  if (ruling != RN_RULING_FINAL || why == RN_SETBACK_UNSERVED)
     return ruling;
-  d->others = OTHERS_MAX; /* the spare's excuse would mislead the user */
+  d->is_over = true; /* the spare's excuse would mislead the user */
   return RN_RULING_AGAIN;
 }
 
@@ -113,7 +104,7 @@ enum rn_role rn_detour_next(struct rn_failover *f, struct rn_detour *d, uint64_t
   if (!has_moved && goes_on_waiting(f, d))
     return RN_ROLES;
   if (!has_moved && d->state != RN_DETOUR_PAUSES)
-    d->others = OTHERS_MAX;
+    d->is_over = true;
   d->state = RN_DETOUR_NONE;
   return RN_USED;
 }

@@ -1,20 +1,18 @@
-/* sdk/client/failover/detour.h: what becomes of a call or a stream that a server has refused, and
- * so has not run. A client with several directors must not fail a call that one of them would
- * serve.
+/* sdk/client/failover/detour.h: finds another server for a call or a stream that the retry policy
+ * (wait/retry.h) sends elsewhere. The policy counts the refusals.
  *
- *   DRAINS      The director may only have passed on a worker's words. The client asks it, and the
+ *   DRAINING    The director may only have passed on a worker's words. The client asks it, and the
  *               call goes again to whichever server is used then.
- *   NO_WORKER   The call is tried at the spare. If the spare answers it, the client moves there.
+ *   UNSERVED    The call is tried at the spare. If the spare answers it, the client moves there.
  *               Else the scout looks for a third director.
- *   NO_METHOD   A director that the user has not named may no longer be like the named ones. The
- *               client finds that out, and the call goes again to whichever server is used then.
+ *   NO_METHOD,  A director that the user has not named may no longer be like the named ones. The
+ *   DENIED      client finds that out, and the call goes again to whichever server is used then.
  *
  * A call waits for a second at most, and for half of its time. After that it goes to the used
- * server for the last time, so that it fails with that server's own words. */
+ * server for the last time, to wait there or to fail with that server's own words. */
 #pragma once
 #include "client/failover/failover.h"
-
-enum rn_refusal { RN_REFUSAL_DRAINS, RN_REFUSAL_NO_WORKER, RN_REFUSAL_NO_METHOD };
+#include "wire/setback.h"
 
 enum rn_detour_state {
   RN_DETOUR_NONE,
@@ -29,8 +27,7 @@ struct rn_detour {
   uint64_t until_ns;
   uint32_t used, spare; /* serials: of `used` at the last refusal; of the spare that was tried */
   uint8_t state;        /* enum rn_detour_state */
-  uint8_t drains;       /* such refusals on the connection `used` */
-  uint8_t others;       /* all other refusals */
+  bool is_over;         /* no other server was found */
 };
 
 enum rn_ruling {
@@ -41,7 +38,7 @@ enum rn_ruling {
 
 /* serial: of the connection, which may have no role any more. deadline_ns 0: the call has none. */
 enum rn_ruling rn_detour_refused(struct rn_failover *f, struct rn_detour *d, uint32_t serial,
-                                 enum rn_refusal why, uint64_t deadline_ns, uint64_t now_ns);
+                                 enum rn_setback_kind why, uint64_t deadline_ns, uint64_t now_ns);
 
 static inline bool rn_detour_waits(const struct rn_detour *d) {
   return d->state != RN_DETOUR_NONE && d->state != RN_DETOUR_AT_SPARE;

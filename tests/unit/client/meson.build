@@ -6,7 +6,7 @@ client_server = static_library('test_client_server', 'server.c', include_directo
   dependencies: [rpc_harness_dep, client_dep, sys_dep])
 client_test_args = ['-DSOURCES="@0@"'.format(meson.project_source_root() / 'examples'),
                     '-DLIBRARY="@0@"'.format(meson.project_build_root() / 'sdk/client'), '-DPRELOAD="@0@"'.format(preload)]
-foreach name : ['call', 'cluster', 'congestion', 'context', 'dial', 'directors', 'early', 'many', 'pauses', 'proxy', 'queue', 'start', 'stream']
+foreach name : ['call', 'cluster', 'congestion', 'context', 'dial', 'directors', 'early', 'many', 'pauses', 'proxy', 'queue', 'retry', 'start', 'stream']
   test('client_' + name,
     executable('test_client_' + name, 'test_@0@.c'.format(name), include_directories: [inc, include_directories('../..')],
       c_args: client_test_args,

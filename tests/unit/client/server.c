@@ -44,6 +44,8 @@ struct server {
   _Atomic uint64_t sent, turns;
   _Atomic uint8_t code, refusal;
   const char *_Atomic excuse;
+  const struct rn_status *_Atomic setback;
+  _Atomic uint32_t setbacks, attempts;
   _Atomic uint32_t tickets, claim_count;
   struct rn_call *claims[CLAIMS];
   _Atomic uint16_t shift, shunned, client_port;
@@ -58,6 +60,25 @@ static struct server *server_of(const struct rn_call *c) {
   return RN_LIST_ENTRY(rn_call_server_user(c), struct server, peer.info);
 }
 
+static bool has_setback(struct rn_call *c) {
+  struct server *s = server_of(c);
+  struct rn_context x;
+  rn_call_context(c, &x);
+  s->attempts = x.attempts;
+  if (s->setbacks == 0 || x.caller_key == SERVER_SPARED_KEY)
+    return false;
+  s->setbacks--;
+  rn_call_reject(c, s->setback);
+  return true;
+}
+
+void server_set_back(struct server *s, const struct rn_status *st, uint32_t times) {
+  s->setback = st;
+  s->setbacks = times;
+}
+
+uint32_t server_attempts(const struct server *s) { return s->attempts; }
+
 static bool is_excused(struct rn_call *c) {
   const char *text = server_of(c)->excuse;
   if (text != NULL)
@@ -67,7 +88,7 @@ static bool is_excused(struct rn_call *c) {
 
 static void count(struct rn_call *c, const uint8_t *params, size_t len) {
   struct server *s = server_of(c);
-  if (is_excused(c))
+  if (is_excused(c) || has_setback(c))
     return;
   s->runs++;
   if (s->ran != NULL)
@@ -180,7 +201,7 @@ static void job(struct rn_call *c, const uint8_t *params, size_t len) {
 static void upload(struct rn_call *c) { (void)(is_excused(c) || admit(c)); }
 
 static void upload_ends(struct rn_call *c) {
-  if (!is_excused(c) && server_of(c)->refusal != SERVER_HANGS)
+  if (!is_excused(c) && !has_setback(c) && server_of(c)->refusal != SERVER_HANGS)
     rn_call_end(c);
 }
 

@@ -7,6 +7,7 @@
 
 #include "harness/pki.h"
 
+struct rn_status;
 struct server;
 
 struct server_options {
@@ -59,6 +60,11 @@ void server_fail(struct server *s, uint8_t code);
 /* From now on refuses `count` and `upload` with this text and its code, as not run; NULL: it does
  * not. An open `upload` is refused at its end. The text is not copied. */
 void server_excuse(struct server *s, const char *text);
+/* Ends the next calls of `count` and `upload` with this status, once their requests are complete. It
+ * is not copied. Calls with the caller key SERVER_SPARED_KEY are served. */
+void server_set_back(struct server *s, const struct rn_status *st, uint32_t times);
+#define SERVER_SPARED_KEY 7u
+uint32_t server_attempts(const struct server *s); /* in the context of the last of those calls */
 /* `job` is as `count`, and the stream `upload` as `sink`. But each call uses up a ticket, and is
  * turned back if there is none. This adds tickets; there are none at first. */
 void server_tickets(struct server *s, uint32_t count);

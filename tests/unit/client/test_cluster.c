@@ -535,7 +535,7 @@ static void on_unmarked(void *user, const struct rpcnet_answer *a) {
   on_answer(user, a);
 }
 
-static void repeats_stay_within_the_budget(void **state) {
+static void all_idempotent_calls_of_a_dead_worker_are_retried(void **state) {
   (void)state;
   list(w->directors[0], 1);
   struct rpcnet_client *cl = open_with(1, 1, NULL);
@@ -549,7 +549,7 @@ static void repeats_stay_within_the_budget(void **state) {
   assert_int_equal(who(CHOICE(.worker = "w1")), 1); /* it has a connection now */
   start_worker(0, server_port(w->workers[0]));
   AWAIT(w->by[RPCNET_ANSWER_LOST] > 0 && count_of(NULL, true) + w->answers == 201);
-  assert_int_equal(count_of(CHOICE(.worker = "w1"), true), 100 + 200 / 5);
+  assert_int_equal(count_of(CHOICE(.worker = "w1"), true), 200);
   rpcnet_client_close(cl);
   w->f->cl = NULL;
   assert_int_equal(w->wrong, 0);
@@ -672,7 +672,7 @@ int main(int argc, char **argv) {
     CLUSTER_CASE(a_refused_call_goes_to_the_next_server),
     CLUSTER_CASE(a_refused_call_waits_for_the_restart),
     CLUSTER_CASE(a_child_leaves_the_connections_to_director_and_workers_alone),
-    CLUSTER_CASE(repeats_stay_within_the_budget),
+    CLUSTER_CASE(all_idempotent_calls_of_a_dead_worker_are_retried),
     CLUSTER_CASE(eight_threads_lose_no_call_and_run_none_twice),
   };
   if (argc > 1)

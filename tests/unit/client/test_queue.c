@@ -6,7 +6,7 @@
 
 #include <rpcnet/cluster.h>
 
-#include "client/cluster/lines.h"
+#include "client/cluster/cluster.h"
 #include "unit/clock.h"
 #include "wire/director_list.h"
 #include "wire/worker_list.h"
