@@ -6,7 +6,10 @@
  * The first window fits a small block, which is taken when the bytes come. For anything more, the
  * block is taken first. The length of a message may be a lie. So while memory is short, its buffer
  * grows in steps, each after the peer has filled half of the last step. A call that gets no step
- * waits for a block for the whole message, with which it is sure to finish. */
+ * waits for a block for the whole message, with which it is sure to finish.
+ *
+ * An idle stream gives its block back, and keeps its credit: tuning.h. Bytes that come on that
+ * credit take memory as those of the first window do. */
 #include "quic/liveness.h"
 #include "rpc/growth.h"
 #include "rpc/server_priv.h"
@@ -47,6 +50,11 @@ static size_t promised_to(const struct rn_call *c) {
   return body_kept(c) + rn_beyond(c->flow.granted, c->received);
 }
 
+/* The bytes that c can keep without a new block. */
+static size_t reach_of(const struct rn_call *c) {
+  return c->state == CALL_STREAMING ? rn_most(capacity_of(c), promised_to(c)) : capacity_of(c);
+}
+
 static bool handler_takes(struct rn_call *c) {
   if (c->state != CALL_STREAMING || c->h->takes == NULL || c->h->takes(c))
     return true;
@@ -57,7 +65,7 @@ static bool handler_takes(struct rn_call *c) {
 
 /* The message needs a buffer of this many bytes, which is more than c has. */
 static void grow_for_message(struct rn_call *c, size_t bytes) {
-  const size_t whole = block_for(bytes), kept = body_kept(c), capacity = capacity_of(c);
+  const size_t whole = block_for(bytes), kept = body_kept(c), capacity = reach_of(c);
   const bool believed = kept >= RN_GROWTH_FAR_FROM && room_is_ample(c->v, whole);
   if ((!believed && kept < capacity / 2) || c->flow.has_whole || !handler_takes(c))
     return;
@@ -114,6 +122,14 @@ void credit_delivered(struct rn_call *c) {
   }
 }
 
+void credit_on_idle(struct rn_credit *credit) {
+  struct rn_call *c = RN_LIST_ENTRY(credit, struct rn_call, flow.credit);
+  if (!has_block(c) || body_kept(c) > RN_QUIC_FIRST_WINDOW || c->need > RN_QUIC_FIRST_WINDOW)
+    return;
+  c->flow.tuning.window = c->flow.range.first;
+  leave_block(c);
+}
+
 /* ---- credit ---- */
 
 static void grant(struct rn_call *c, size_t more) {
@@ -157,17 +173,27 @@ static void credit_request(struct rn_call *c) {
 static void credit_items(struct rn_call *c) {
   struct call_flow *f = &c->flow;
   const uint64_t taken = c->received - body_kept(c);
-  if (rn_tuning_is_due(&f->tuning, taken))
-    rn_tuning_adjust(&f->tuning, f->range, taken, server_now(c->v),
+  struct rn_credit_pool *windows = &c->v->room.windows;
+  if (rn_tuning_is_due(&f->tuning, taken)) {
+    struct rn_quic_window range = f->range;
+    range.most = range.first + (uint32_t)rn_credit_allow(windows, &f->credit, c->holder,
+                                                         range.most - range.first);
+    rn_tuning_adjust(&f->tuning, range, taken, server_now(c->v),
                      rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(c->s)), RN_TUNING_SLICE_NS);
+  }
   const bool reads = !c->paused && !c->stalled && !c->peer_ended && body_kept(c) > 0;
   const size_t least = reads ? c->need + f->range.first / 4 + 1 : 0;
   const size_t whole = reads ? c->need + f->range.first : 0;
   fit_window(c, least);
-  if (least > capacity_of(c))
+  if (least > reach_of(c))
     grow_for_message(c, whole);
   const size_t goal = f->has_whole || least > f->tuning.window ? whole : f->tuning.window;
   grant_up_to(c, rn_least(goal, capacity_of(c)), least);
+  if (f->has_whole) /* the credit is that of a message, which has memory of its own */
+    rn_credit_return(windows, &f->credit);
+  else
+    rn_credit_book(windows, &f->credit, c->holder,
+                   (struct rn_offsets){ f->range.first, taken, c->received, f->granted });
 }
 
 bool credit_is_withheld(const struct rn_call *c) {

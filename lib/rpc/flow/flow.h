@@ -60,6 +60,7 @@ struct call_flow {
   uint64_t granted;   /* the peer may send up to this offset */
   struct rn_quic_window range;
   struct rn_tuning tuning;
+  struct rn_credit credit;
   struct rn_gauge gauge;
   bool has_whole;     /* the body was given for one whole message, and goes back after it */
   bool is_begun;      /* in line: it has filled a step */
@@ -71,6 +72,7 @@ struct call_flow {
 struct room {
   struct rn_share *shares[USE_COUNT]; /* by connection */
   struct stall *stalls;               /* by connection */
+  struct rn_credit_pool windows;
   size_t bytes;
   struct rn_list inputs, answers; /* the lines */
   struct rn_list holds;
@@ -88,6 +90,8 @@ bool credit_is_withheld(const struct rn_call *c);
 void credit_nudge(struct rn_call *c);
 /* Streaming: items were delivered from c->body. It may be replaced, or freed. */
 void credit_delivered(struct rn_call *c);
+/* For room.windows: frees the buffer behind the window of an idle stream. */
+void credit_on_idle(struct rn_credit *credit);
 
 /* room.c. Sizes of blocks are powers of two. */
 size_t room_footprint(uint32_t conns);

@@ -198,6 +198,7 @@ void room_await_no_more(struct rn_call *c) { leave_line(c->v, &c->flow.node); }
 
 void room_leave(struct rn_call *c) {
   leave_line(c->v, &c->flow.node);
+  rn_credit_return(&c->v->room.windows, &c->flow.credit);
   rn_call_unreserve(c);
 }
 
@@ -428,7 +429,7 @@ static void on_look(struct rn_timer *t) {
 /* ---- memory ---- */
 
 size_t room_footprint(uint32_t conns) {
-  return (USE_COUNT - 1) * rn_share_footprint(conns) + rn_round64(conns * sizeof(struct stall));
+  return USE_COUNT * rn_share_footprint(conns) + rn_round64(conns * sizeof(struct stall));
 }
 
 void room_init(struct rn_rpc_server *v, void *mem) {
@@ -441,7 +442,12 @@ void room_init(struct rn_rpc_server *v, void *mem) {
     rn_share_init(at, &(struct rn_share_config){ .total = total, .holders = v->lim.conns },
                   &r->shares[use]);
   }
-  r->stalls = (void *)at;
+  struct rn_share *windows;
+  rn_share_init(
+      at, &(struct rn_share_config){ .total = parts(r, WINDOW_PARTS), .holders = v->lim.conns },
+      &windows);
+  rn_credit_pool_init(&r->windows, windows, v->wheel, credit_on_idle);
+  r->stalls = (void *)(at + rn_share_footprint(v->lim.conns));
   rn_list_init(&r->inputs);
   rn_list_init(&r->answers);
   rn_list_init(&r->holds);
