@@ -84,9 +84,11 @@ static void refuse_block(struct rn_call *c, int err) {
 
 /* c->context was read. */
 static void accept_block(struct rn_call *c) {
-  c->has_context = c->context.has != 0;
-  c->borrows = (c->context.has & POINTS_TO_BLOCK) != 0 && c->block == NULL;
-  c->says_more = (c->context.has & RN_HAS(WANTS_LOAD)) != 0;
+  if ((c->context.has & POINTS_TO_BLOCK) != 0 && c->block == NULL)
+    c->context_is = CONTEXT_BORROWED;
+  else
+    c->context_is = c->context.has != 0 ? CONTEXT_KEPT : CONTEXT_EMPTY;
+  c->head = (c->context.has & RN_HAS(WANTS_LOAD)) != 0 ? FIRST_BLOCK_FILLED : FIRST_BLOCK_EMPTY;
   c->deadline_ns = arrival_deadline(c->v, &c->context);
   if ((c->context.has & RN_HAS_CALLER) != 0)
     c->v->stats.callers_ignored += arrival_doubt(c->v, c->s, &c->context);
@@ -153,7 +155,7 @@ size_t arrival_read(struct rn_call *c, const uint8_t *data, size_t len, bool fin
 
 int arrival_keep(struct rn_call *c) {
   const struct rn_fields *fields = &c->context.fields;
-  c->borrows = false;
+  c->context_is = CONTEXT_KEPT;
   c->block = body_new(c, fields->len);
   if (c->block == NULL)
     return RN_ERR_LIMIT;
@@ -163,7 +165,7 @@ int arrival_keep(struct rn_call *c) {
 }
 
 void rn_call_context(const struct rn_call *c, struct rn_context *out) {
-  *out = c->has_context ? c->context : (struct rn_context){ 0 };
+  *out = call_has_context(c) ? c->context : (struct rn_context){ 0 };
   if ((out->has & POINTS_TO_BLOCK) == 0) /* they were not kept */
     out->fields = (struct rn_fields){ 0 };
   fill_caller(c->s, out);
@@ -172,7 +174,7 @@ void rn_call_context(const struct rn_call *c, struct rn_context *out) {
 bool rn_call_only_caller(const struct rn_call *c, struct rn_addr *out) {
   const struct rn_quic_conn *conn = rn_quic_stream_conn(c->s);
   struct rn_path path;
-  if ((c->has_context && (c->context.has & ~NOT_FOR_HANDLERS) != 0) ||
+  if ((call_has_context(c) && (c->context.has & ~NOT_FOR_HANDLERS) != 0) ||
       rn_quic_conn_peer(conn) != NULL)
     return false;
   rn_quic_conn_path(conn, &path);
@@ -181,7 +183,7 @@ bool rn_call_only_caller(const struct rn_call *c, struct rn_addr *out) {
 }
 
 uint32_t rn_call_caller_key(const struct rn_call *c) {
-  return c->has_context ? c->context.caller_key : 0;
+  return call_has_context(c) ? c->context.caller_key : 0;
 }
 
 uint64_t rn_call_deadline(const struct rn_call *c) { return c->deadline_ns; }
@@ -210,7 +212,7 @@ void arrival_of(const struct rn_call *c, enum rn_handler_kind kind, const char *
   const bool begun = c->state != CALL_READING;
   a->kind = kind;
   a->forwarded = false;
-  a->relayed = c->has_context && (c->context.has & RN_HAS(CALLER_ADDR)) != 0;
+  a->relayed = call_has_context(c) && (c->context.has & RN_HAS(CALLER_ADDR)) != 0;
   a->meter_idx = c->meter_idx;
   a->s = c->s;
   a->method = method != NULL ? method : "";
@@ -246,9 +248,10 @@ bool call_admit_slowly(struct rn_call *c) {
   c->note[0] = a.note[0];
   c->note[1] = a.note[1];
   if ((a.context.has & RN_HAS(TRACE)) != 0) {
-    if (!c->has_context)
+    if (!call_has_context(c)) {
       c->context = (struct rn_context){ 0 };
-    c->has_context = true;
+      c->context_is = CONTEXT_KEPT;
+    }
     c->context.has |= RN_HAS(TRACE);
     c->context.trace = a.context.trace;
   }
@@ -289,6 +292,6 @@ void call_tell_end(struct rn_call *c, const struct rn_status *st, uint64_t answe
   struct rn_rpc_ending e = arrival_ending(
       c->v, st != NULL ? st : &plain,
       c->state == CALL_STREAMING ? c->items_rx_bytes : c->params_bytes, answer_bytes);
-  e.wait = c->has_waited ? &c->wait : NULL;
+  e.wait = c->turn != TURN_AT_ONCE ? &c->wait : NULL;
   c->v->hooks->ended(c->v->hooks->ctx, &a, &e);
 }

@@ -14,7 +14,7 @@
 /* ---- room ---- */
 
 static bool is_unfinished(const struct rn_call *c) {
-  return (c->state == CALL_READING || (c->state == CALL_STREAMING && !c->ending)) &&
+  return (c->state == CALL_READING || (c->state == CALL_STREAMING && c->output != OUTPUT_ENDING)) &&
          c->body != NULL && c->body->use == USE_SMALL && c->body->cap >= LARGE_BYTES;
 }
 
@@ -120,11 +120,11 @@ static struct body *larger_body(struct rn_call *c, size_t total, size_t need) {
   const size_t bytes =
       rn_growth_next(total + more, whole, c->v->stats.body_bytes, c->v->room.bytes);
   const size_t cap = rn_most(bytes - more, FIRST_CAP) + 1;
-  const bool may_wait = c->waits || (c->state == CALL_READING && need > RN_QUIC_FIRST_WINDOW);
+  const bool may_wait = call_waits(c) || (c->state == CALL_READING && need > RN_QUIC_FIRST_WINDOW);
   if (!may_wait || !is_first || bytes <= FLOW_TINY_BLOCK)
     return body_new(c, cap);
   struct body *b = room_for_waiting(c, rn_double_to(FLOW_TINY_BLOCK, bytes));
-  if (b == NULL && !c->waits && body_has_plenty(c, bytes))
+  if (b == NULL && !call_waits(c) && body_has_plenty(c, bytes))
     return body_try(c, cap);
   c->v->stats.body_limit += b == NULL;
   return b;

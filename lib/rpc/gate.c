@@ -14,19 +14,14 @@ void gate_release(struct rn_call *c) {
 }
 
 bool rn_call_may_turn_back(const struct rn_call *c) {
-  return c->has_context && (c->context.has & RN_HAS(NO_QUEUE)) != 0;
-}
-
-void rn_call_wait(struct rn_call *c) {
-  c->waits = true;
-  rn_call_wait_begins(c);
+  return call_has_context(c) && (c->context.has & RN_HAS(NO_QUEUE)) != 0;
 }
 
 void rn_call_proceed(struct rn_call *c) {
-  c->waits = false;
   call_count(c);
   rn_call_wait_ends(c);
-  call_go_on(c);
+  if (!c->busy)
+    call_credit(c);
 }
 
 /* The caller sees no error, so none is counted or logged. */
@@ -38,8 +33,8 @@ static void turn_back(struct rn_call *c, enum rpcnet_code code, const char *text
     call_tell_end(c, &st, 0);
   c->unwanted = c->end_told = true; /* credit would tell the dispatcher that the call has a place */
   c->outcome = RN_RPC_CANCELLED;
-  c->uncounted = c->count_due;
-  c->count_due = false;
+  if (c->count == COUNT_DUE)
+    c->count = COUNT_NEVER;
   if (rn_rpc_write_failure(c->s, c->h->kind, c->id, &st) != RN_OK) {
     c->v->stats.unanswered++;
     rn_reset_stream(c->s, RN_REASON_NO_SEND_BUFFER);
@@ -91,7 +86,7 @@ void gate_claim(struct rn_call *c) {
   const struct rn_rpc_method *m =
       rn_rpc_methods_find(v->methods, kind, claim.method, claim.method_bytes);
   const uint64_t rule = rn_rpc_access_rule(&v->access, claim.method, claim.method_bytes);
-  c->has_context = c->borrows = false;
+  c->context_is = CONTEXT_EMPTY;
   c->deadline_ns = 0;
   c->h = &gate_claims;
   call_set_state(c, CALL_EV_REQUEST);
@@ -110,13 +105,15 @@ void gate_claim(struct rn_call *c) {
 bool rn_claim_grant(struct rn_call *c, uint32_t calls) {
   uint8_t bytes[1 + 4 + RN_CLAIM_GRANT_BYTES] = { RN_BLOCK_EMPTY, RN_CLAIM_GRANT_BYTES };
   rn_wire_put_u32(bytes + 1 + 4, calls);
-  c->head_sent = rn_quic_stream_write(c->s, bytes, sizeof(bytes), false) == RN_OK;
-  return c->head_sent;
+  if (rn_quic_stream_write(c->s, bytes, sizeof(bytes), false) != RN_OK)
+    return false;
+  c->head = FIRST_BLOCK_SENT;
+  return true;
 }
 
 void rn_claim_end(struct rn_call *c) {
   static const uint8_t end[4 + 1]; /* the end marker, and an empty trailer */
-  if (!c->head_sent) {
+  if (c->head != FIRST_BLOCK_SENT) {
     refuse_claim(c, RPCNET_CODE_UNAVAILABLE, RN_HAS(NO_PLACE));
     return;
   }

@@ -91,9 +91,9 @@ bool rn_call_timed_out(const struct rn_call *c);
 
 /* The call begins to wait for a place, or stops waiting; a repetition does nothing. The time counts
  * in its method's meter and in its record. A timer that ends it meanwhile says that it has not run.
- * The request may be incomplete: the timer for reading it then pauses. End the wait before you
- * answer the call. */
-void rn_call_wait_begins(struct rn_call *c);
+ * The request may be incomplete: its peer then gets no credit, and is not timed. End the wait
+ * before you answer the call. */
+void rn_call_wait(struct rn_call *c);
 void rn_call_wait_ends(struct rn_call *c);
 /* Marks a call that waits to be repeated: no timer may say that it has not run. */
 void rn_call_has_run(struct rn_call *c);
@@ -211,8 +211,7 @@ size_t rn_call_kept(const struct rn_call *c);
 
 /* For handlers with `admit`. */
 
-/* c has no place: its peer gets no credit until rn_call_proceed. c may be over after that. */
-void rn_call_wait(struct rn_call *c);
+/* Ends the wait of c, which has its slot now. c may be over after that. */
 void rn_call_proceed(struct rn_call *c);
 /* Whether the peer is a dispatcher that keeps the request until it gets credit. */
 bool rn_call_may_turn_back(const struct rn_call *c);

@@ -78,7 +78,7 @@ static int begin_piecewise(struct rn_call *c, size_t len, uint32_t length) {
     rn_wire_put_u32(b->bytes + b->len, length);
     b->len += 4;
     /* If rn_call_item refused this item before, the stall is over: the item is kept here now. */
-    c->stalled = false;
+    c->output = OUTPUT_OPEN;
   }
   return RN_OK;
 }
@@ -163,15 +163,16 @@ int pieces_flush(struct rn_call *c) {
   if (b->left > 0)
     return RN_ERR_AGAIN;
   /* Bytes that stay here hold back their source, which would otherwise fill the whole queue. */
-  if (!c->ending && !room_is_plentiful(c->v, 0) && rn_quic_stream_queued(c->s) > 0 &&
-      rn_quic_stream_credit_left(c->s) == 0) {
+  if (c->output != OUTPUT_ENDING && !room_is_plentiful(c->v, 0) &&
+      rn_quic_stream_queued(c->s) > 0 && rn_quic_stream_credit_left(c->s) == 0) {
     rn_quic_stream_watch(c->s);
     return RN_ERR_AGAIN;
   }
-  int err = rn_quic_stream_write_ref(c->s, b->bytes, b->len, c->ending, body_free, b);
+  int err =
+      rn_quic_stream_write_ref(c->s, b->bytes, b->len, c->output == OUTPUT_ENDING, body_free, b);
   if (err == RN_OK) {
     c->answer = NULL;
-    if (c->ending)
+    if (c->output == OUTPUT_ENDING)
       call_done(c);
     return RN_OK;
   }
@@ -197,8 +198,9 @@ void pieces_end(struct rn_call *c, const void *bytes, size_t len) {
   if (c->has_flow)
     room_leave(c);
   c->h = &nobody;
-  c->ending = c->peer_ended = true;
-  c->stalled = c->paused = false;
+  c->output = OUTPUT_ENDING;
+  c->input = INPUT_ENDED;
+  c->paused = false;
   rn_wheel_cancel(c->v->wheel, &c->deadline);
   rn_wheel_cancel(c->v->wheel, &c->timer);
   if (pieces_flush(c) == RN_ERR_CLOSED)

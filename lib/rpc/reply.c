@@ -196,8 +196,9 @@ static int write_result(struct rn_call *c, const void *data, size_t len) {
   const size_t block = c->blocks; /* an empty one */
   uint8_t *at = NULL;
   const int err =
-      c->says_more ? RN_ERR_TOOBIG
-                   : rn_quic_stream_message(c->s, block + RN_WIRE_RESULT_HEAD_BYTES + len + 1, &at);
+      c->head != FIRST_BLOCK_EMPTY
+          ? RN_ERR_TOOBIG
+          : rn_quic_stream_message(c->s, block + RN_WIRE_RESULT_HEAD_BYTES + len + 1, &at);
   if (err != RN_OK)
     return err == RN_ERR_TOOBIG ? write_result_in_parts(c, data, len) : err;
   at[0] = RN_BLOCK_EMPTY;
@@ -273,8 +274,8 @@ static int frame_written(struct rn_call *c, size_t len, int err) {
     c->v->stats.stream_items_tx++;
     if (len > COPY_MAX) /* the item did not need what was reserved for it */
       rn_call_unreserve(c);
-  } else if (err == RN_ERR_AGAIN && !c->stalled) {
-    c->stalled = true;
+  } else if (err == RN_ERR_AGAIN && c->output != OUTPUT_FULL) {
+    c->output = OUTPUT_FULL;
     c->v->stats.stream_stalls++;
   } else if (err == RN_ERR_LIMIT) {
     /* There will never be room for the item, and without it the answer would be wrong. */
@@ -324,7 +325,7 @@ int rn_call_item(struct rn_call *c, const void *data, size_t len) {
   if (c->state != CALL_STREAMING)
     return RN_ERR_CLOSED;
   RN_ASSERT(c->answer == NULL);
-  if (c->blocks && !c->head_sent)
+  if (c->blocks && c->head != FIRST_BLOCK_SENT)
     return frame_written(c, len, write_with_head(c, (uint32_t)len, data, len));
   return frame_written(c, len,
                        rn_rpc_item_append(c->s, data, len) ? RN_OK : write_item(c->s, data, len));
@@ -341,7 +342,7 @@ static void end_stream(struct rn_call *c, const struct rn_status *st) {
   c->end_told = true; /* whatever becomes of these bytes */
   /* Asks the client to stop if it still sends: it could go on for ever. The published server does
    * the same. */
-  if (c->state == CALL_STREAMING && !c->peer_ended && !c->peer_fin)
+  if (c->state == CALL_STREAMING && c->input == INPUT_OPEN)
     rn_quic_stream_stop_after_answer(c->s);
   if (pieces_within_item(c))
     reply_give_up(c, rn_call_timed_out(c) ? RN_REASON_DEADLINE : RN_REASON_ITEM_CUT);

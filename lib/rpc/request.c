@@ -170,7 +170,7 @@ static void hand_to_gossip(struct rn_call *c, const uint8_t *buf, size_t len) {
   static const struct rn_handler nobody = { .kind = RN_HANDLER_GOSSIP };
   struct rn_rpc_server *v = c->v;
   v->stats.gossip++;
-  c->has_context = c->borrows = false;
+  c->context_is = CONTEXT_EMPTY;
   c->deadline_ns = 0;
   c->h = v->gossip != NULL ? v->gossip : &nobody;
   call_set_state(c, CALL_EV_REQUEST);
@@ -463,7 +463,7 @@ void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin) 
     dispatch(c, &r, m);
     return;
   }
-  if (c->has_context && (c->context.has & RN_HAS(CLAIM)) != 0) {
+  if (call_has_context(c) && (c->context.has & RN_HAS(CLAIM)) != 0) {
     gate_claim(c);
     return;
   }

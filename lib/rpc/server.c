@@ -185,7 +185,8 @@ static struct rn_call *call_new(struct rn_rpc_server *v, struct rn_quic_stream *
   c->v = v;
   c->s = s;
   c->holder = holder;
-  c->blocks = c->awaits_block = rn_quic_stream_has_blocks(s);
+  c->blocks = rn_quic_stream_has_blocks(s);
+  c->context_is = c->blocks ? CONTEXT_AWAITED : CONTEXT_EMPTY;
   rn_timer_init(&c->deadline, call_on_deadline);
   rn_timer_init(&c->timer, call_on_handler_timer);
   rn_quic_stream_set_user(s, c);
@@ -225,7 +226,7 @@ void call_free(struct rn_call *c) {
 void call_credit(struct rn_call *c) {
   /* Until the method is known, the call may still go to the diversion, which then gives the credit
    * for all bytes. */
-  if (c->state == CALL_READING && c->v->diversion != NULL && c->body != NULL && !c->waits &&
+  if (c->state == CALL_READING && c->v->diversion != NULL && c->body != NULL && !call_waits(c) &&
       c->received == 0 && c->body->len < RN_WIRE_REQUEST_HEAD_BYTES(RN_WIRE_NAME_BYTES_MAX))
     return;
   rn_quic_stream_consume_conn(c->s, c->uncredited);
@@ -233,11 +234,6 @@ void call_credit(struct rn_call *c) {
   c->uncredited = 0;
   if (c->state != CALL_RUNNING)
     credit_stream(c);
-}
-
-void call_go_on(struct rn_call *c) {
-  if (!c->busy)
-    call_credit(c);
 }
 
 /* Leaves the stream its first window: the peer may read the answer only after its last byte. But a
@@ -262,7 +258,7 @@ static void count_stream(struct rn_call *c) {
   struct rn_rpc_server *v = c->v;
   struct rn_meter *m = &v->metering.of[c->meter_idx];
   call_count(c);
-  if (!c->uncounted)
+  if (c->count != COUNT_NEVER)
     rn_meter_answered(m, server_now(v) - c->begun_ns, 1);
   if (c->outcome == RN_RPC_ERROR || c->outcome == RN_RPC_UNANSWERED)
     rn_meter_code(m, c->code);
@@ -305,7 +301,7 @@ static inline void count_unary(struct rn_call *c, enum rn_rpc_outcome how) {
 
 void call_end(struct rn_call *c, enum rn_rpc_outcome how, size_t bytes) {
   struct rn_rpc_server *v = c->v;
-  if (!c->uncounted)
+  if (c->count != COUNT_NEVER)
     count_unary(c, how);
   if (v->hooks != NULL)
     call_tell_end(c, NULL, bytes);
@@ -322,7 +318,7 @@ void call_refuse(struct rn_call *c, enum rn_reason why, uint64_t *counter) {
 }
 
 void call_no_room(struct rn_call *c) {
-  c->v->stats.errors_overload += c->waits;
+  c->v->stats.errors_overload += call_waits(c);
   call_abort(c, rn_reason_status(RN_REASON_NO_MEMORY, 0));
 }
 
@@ -335,13 +331,14 @@ static void outlast(struct rn_call *c) {
     rn_timer_init(&c->expiry, call_on_expiry);
     count_lasting(v, v->lasting + 1);
   }
-  if (c->deadline_ns != 0 && c->state != CALL_READING && !c->ending && !rn_timer_is_set(&c->expiry))
+  if (c->deadline_ns != 0 && c->state != CALL_READING && c->output != OUTPUT_ENDING &&
+      !rn_timer_is_set(&c->expiry))
     rn_wheel_set(v->wheel, &c->expiry, c->deadline_ns);
-  if (c->waits && c->state == CALL_RUNNING && !room_lets_wait(c)) {
+  if (call_waits(c) && c->state == CALL_RUNNING && !room_lets_wait(c)) {
     call_no_room(c);
     return;
   }
-  if (!c->borrows || arrival_keep(c) == RN_OK || c->ending)
+  if (c->context_is != CONTEXT_BORROWED || arrival_keep(c) == RN_OK || c->output == OUTPUT_ENDING)
     return;
   v->stats.errors_overload++;
   if (c->state == CALL_READING)
@@ -391,7 +388,8 @@ static inline void block_feed(struct rn_call *c, const uint8_t *data, size_t len
   const size_t used = empty ? 1 : arrival_read(c, data, len, fin);
   if (used == 0)
     return;
-  c->awaits_block = false;
+  if (empty)
+    c->context_is = CONTEXT_EMPTY;
   request_feed(c, data + used, len - used, fin);
 }
 
@@ -411,7 +409,7 @@ void rn_rpc_server_stream_data(struct rn_rpc_server *v, struct rn_quic_stream *s
   }
   server_enter(c);
   c->uncredited += len;
-  if (c->awaits_block)
+  if (c->context_is == CONTEXT_AWAITED)
     block_feed(c, data, len, fin);
   else if (c->state == CALL_READING)
     request_feed(c, data, len, fin);
@@ -445,7 +443,8 @@ void rn_rpc_server_stream_reset(void *owner, struct rn_quic_stream *s, uint64_t 
   if (c == NULL) {
     rn_quic_stream_own(s, &rn_quic_stream_ignored, NULL);
     rn_quic_stream_reset(s, 0);
-  } else if (!c->ending) { /* ending: the peer answers our STOP_SENDING, and still reads */
+  } else if (c->output !=
+             OUTPUT_ENDING) { /* ending: the peer answers our STOP_SENDING, and still reads */
     cancel_stream(s);
   }
 }
@@ -462,7 +461,7 @@ void rn_rpc_server_stream_writable(void *owner, struct rn_quic_stream *s) {
   (void)owner;
   struct rn_call *c = rn_quic_stream_user(s);
   if (c == NULL || c->state != CALL_STREAMING ||
-      (!c->stalled && c->answer == NULL && !pieces_await_reader(c)))
+      (c->output != OUTPUT_FULL && c->answer == NULL && !pieces_await_reader(c)))
     return;
   server_enter(c);
   streaming_resume(c);

@@ -36,6 +36,39 @@
 enum call_state { CALL_READING, CALL_RUNNING, CALL_STREAMING, CALL_DONE, CALL_STATE_COUNT };
 enum call_event { CALL_EV_REQUEST, CALL_EV_STREAM, CALL_EV_DONE, CALL_EV_COUNT };
 
+/* Each of the following is one aspect of a call, and begins with its first value. */
+
+enum call_context {
+  CONTEXT_EMPTY,
+  CONTEXT_AWAITED,  /* over rpcnet/1, until its block is complete */
+  CONTEXT_BORROWED, /* `context` is valid, but points into the bytes of this event */
+  CONTEXT_KEPT,
+};
+
+enum call_turn {
+  TURN_AT_ONCE,
+  TURN_AWAITED, /* it has no slot: its stream gets no credit, and its peer is not timed */
+  TURN_OVER,    /* it has waited, as `wait` says */
+};
+
+/* Whether a call that has begun is in its meter. */
+enum call_count { COUNT_DONE, COUNT_DUE, COUNT_NEVER /* it was turned back while that was due */ };
+
+/* The first block of the answer. */
+enum call_head { FIRST_BLOCK_EMPTY, FIRST_BLOCK_FILLED, FIRST_BLOCK_SENT };
+
+/* The two directions of a streaming call. */
+enum call_input {
+  INPUT_OPEN,
+  INPUT_FIN,   /* all bytes have come, but the handler has not taken them */
+  INPUT_ENDED, /* the handler was told of the end marker or FIN */
+};
+enum call_output {
+  OUTPUT_OPEN,
+  OUTPUT_FULL,   /* an item was refused; the handler gets no further item until writable */
+  OUTPUT_ENDING, /* the call is over for its handler; `answer` holds the last bytes */
+};
+
 /* Bytes gathered over several datagrams. Freed by body_free, or by the stream once it was queued by
  * reference. */
 struct body {
@@ -57,30 +90,22 @@ struct rn_call {
   uint16_t meter_idx;  /* from RUNNING or STREAMING on; not for gossip */
   uint8_t outcome;     /* streaming: enum rn_rpc_outcome */
   uint8_t code;        /* enum rpcnet_code: how it has ended */
+  uint8_t context_is;  /* enum call_context */
+  uint8_t turn;        /* enum call_turn */
+  uint8_t count;       /* enum call_count */
+  uint8_t head;        /* enum call_head */
+  uint8_t input;       /* enum call_input */
+  uint8_t output;      /* enum call_output */
   bool blocks;         /* its ALPN name is rpcnet/1 */
-  bool awaits_block;   /* reading: the block of its context is not complete */
-  bool has_context;    /* `context` is valid; else it is empty */
-  bool borrows;        /* `context` points into the bytes of this event */
-  bool says_more;      /* the answer's first block may not be empty */
-  bool head_sent;      /* streaming: that block is queued */
   bool gated;          /* its handler has seen it in `admit`, but not in `request` or `open` */
   bool lasts : 1;      /* it has outlasted an event: `expiry` is initialised */
-  bool count_due : 1;  /* it has begun, but is not in its meter yet: call_count */
-  bool uncounted : 1;  /* it was turned back before that */
   bool end_told : 1;   /* to the hooks */
-  bool in_queue : 1;   /* between rn_call_wait_begins and rn_call_wait_ends */
-  bool has_waited : 1; /* `wait` is valid */
   bool has_run : 1;    /* rn_call_has_run */
   bool held : 1;       /* rn_call_hold keeps the params */
   bool busy : 1;       /* between server_enter and leave: DONE does not free it yet */
-  bool stalled : 1;    /* streaming: an item was refused; no further item until writable */
   bool paused : 1;     /* streaming: the handler refused an item; no more until rn_call_resume */
-  bool ending : 1;     /* streaming: over for the handler; `answer` holds the last bytes */
-  bool peer_ended : 1; /* the handler was told of the end marker or FIN */
-  bool peer_fin : 1;
   bool short_name : 1; /* reading: its few bytes name a streaming method that nobody serves */
   bool is_large : 1;   /* in rn_rpc_server.large */
-  bool waits : 1;      /* it has no place: its stream gets no credit, and its peer is not timed */
   bool has_flow : 1;   /* `flow` is initialised */
   bool unwanted : 1;   /* it was refused before its last byte: its stream gets no more credit */
   bool bare_items : 1; /* streaming: the caller has sent that field */
@@ -163,6 +188,15 @@ struct rn_rpc_server {
 
 static inline uint64_t server_now(const struct rn_rpc_server *v) { return rn_wheel_now(v->wheel); }
 
+static inline bool call_has_context(const struct rn_call *c) {
+  return c->context_is >= CONTEXT_BORROWED;
+}
+static inline bool call_waits(const struct rn_call *c) { return c->turn == TURN_AWAITED; }
+/* Whether the handler of a streaming call is offered items now. */
+static inline bool call_delivers(const struct rn_call *c) {
+  return c->output != OUTPUT_FULL && !c->paused;
+}
+
 /* server.c */
 void call_set_state(struct rn_call *c, enum call_event ev);
 /* Ends the call and detaches it from its stream: later bytes are credited and dropped. */
@@ -180,8 +214,6 @@ void call_evict(struct rn_call *c, enum rn_reason why);
 /* The same for the call that is being worked on, whose bytes find no memory. */
 void call_no_room(struct rn_call *c);
 void call_credit(struct rn_call *c);
-/* Call this after c->waits has changed. c may be busy. */
-void call_go_on(struct rn_call *c);
 /* own_ns: the method's own timeout; 0: as configured for all. */
 void call_start_deadline(struct rn_call *c, uint64_t own_ns);
 
@@ -212,17 +244,17 @@ static inline void call_begin(struct rn_call *c, enum call_event ev, uint16_t me
   call_set_state(c, ev);
   c->begun_ns = server_now(c->v);
   c->meter_idx = meter_idx;
-  if (c->waits && rn_call_may_turn_back(c))
-    c->count_due = true;
+  if (call_waits(c) && rn_call_may_turn_back(c))
+    c->count = COUNT_DUE;
   else
     rn_meter_begin(&c->v->metering.of[meter_idx]);
 }
 
 /* Makes up for what call_begin has put off. */
 static inline void call_count(struct rn_call *c) {
-  if (!c->count_due)
+  if (c->count != COUNT_DUE)
     return;
-  c->count_due = false;
+  c->count = COUNT_DONE;
   rn_meter_begin(&c->v->metering.of[c->meter_idx]);
 }
 
@@ -246,7 +278,7 @@ static inline uint64_t arrival_deadline(const struct rn_rpc_server *v, const str
 bool arrival_passes(const struct rn_rpc_server *v, const struct rn_quic_stream *s,
                     const struct rn_context *x, uint64_t rules);
 static inline bool call_passes(const struct rn_call *c, uint64_t rules) {
-  return rules == 0 || arrival_passes(c->v, c->s, c->has_context ? &c->context : NULL, rules);
+  return rules == 0 || arrival_passes(c->v, c->s, call_has_context(c) ? &c->context : NULL, rules);
 }
 /* Whether rpc.access would let c call this method. */
 bool call_may(const struct rn_call *c, const char *method, size_t len);

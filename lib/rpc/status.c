@@ -64,7 +64,8 @@ int rn_call_add_metadata(struct rn_call *c, const uint8_t *fields, size_t len) {
   }
   memcpy(b->bytes + have, fields, len);
   b->len = have + len;
-  c->says_more = true;
+  if (c->head == FIRST_BLOCK_EMPTY)
+    c->head = FIRST_BLOCK_FILLED;
   return RN_OK;
 }
 
@@ -88,13 +89,13 @@ static struct rn_status with_extras(struct rn_call *c, const struct rn_status *s
     all.has |= RN_HAS(METADATA);
     all.fields = (struct rn_fields){ c->metadata->bytes, c->metadata->len };
   }
-  if (c->has_context && (c->context.has & RN_HAS(WANTS_LOAD)) != 0)
+  if (call_has_context(c) && (c->context.has & RN_HAS(WANTS_LOAD)) != 0)
     add_load(c, &all);
   return all;
 }
 
 size_t status_head(struct rn_call *c, uint8_t out[RN_BLOCK_BYTES_MAX]) {
-  if (!c->blocks || c->head_sent)
+  if (!c->blocks || c->head == FIRST_BLOCK_SENT)
     return 0;
   struct rn_status all = with_extras(c, NULL);
   all.has |= c->bare_items ? RN_HAS(BARE_ITEMS) : 0;
@@ -102,7 +103,7 @@ size_t status_head(struct rn_call *c, uint8_t out[RN_BLOCK_BYTES_MAX]) {
 }
 
 void status_head_sent(struct rn_call *c) {
-  c->head_sent = true;
+  c->head = FIRST_BLOCK_SENT;
   rn_call_drop_metadata(c);
 }
 
@@ -154,7 +155,7 @@ size_t status_end(struct rn_call *c, const struct rn_status *st, uint8_t out[STA
   struct rn_status all = with_extras(c, st);
   if ((all.has & RN_HAS(NOT_RUN)) != 0 && rn_call_may_turn_back(c))
     all.has |= RN_HAS(NO_QUEUE); /* for put_end; no status has this field */
-  return put_end(c->blocks, c->head_sent, c->bare_items, &all, out);
+  return put_end(c->blocks, c->head == FIRST_BLOCK_SENT, c->bare_items, &all, out);
 }
 
 int rn_rpc_write_failure(struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id,

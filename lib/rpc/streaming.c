@@ -12,15 +12,15 @@
 #define NUDGE_NS UINT64_C(250000000)
 
 void rn_call_nudge(struct rn_call *c) {
-  if (c->state != CALL_STREAMING || c->waits || server_now(c->v) - c->nudged_ns < NUDGE_NS)
+  if (c->state != CALL_STREAMING || call_waits(c) || server_now(c->v) - c->nudged_ns < NUDGE_NS)
     return;
   c->nudged_ns = server_now(c->v);
   credit_nudge(c);
 }
 
 void streaming_await_item(struct rn_call *c) {
-  if (c->v->cfg.stream_item_timeout_ns != 0 && c->state == CALL_STREAMING && !c->peer_ended &&
-      !c->paused)
+  if (c->v->cfg.stream_item_timeout_ns != 0 && c->state == CALL_STREAMING &&
+      c->input != INPUT_ENDED && !c->paused)
     rn_wheel_set(c->v->wheel, &c->deadline, server_now(c->v) + c->v->cfg.stream_item_timeout_ns);
 }
 
@@ -31,7 +31,7 @@ void streaming_open(struct rn_call *c, const struct rn_handler *h) {
   };
   c->h = h;
   c->need = 0;
-  c->bare_items = c->has_context && (c->context.has & RN_HAS(BARE_ITEMS)) != 0;
+  c->bare_items = call_has_context(c) && (c->context.has & RN_HAS(BARE_ITEMS)) != 0;
   c->nudged_ns = server_now(v);
   const struct rn_rpc_method *m =
       rn_rpc_methods_find(v->methods, h->kind, b.method, b.method_bytes);
@@ -51,9 +51,9 @@ void streaming_open(struct rn_call *c, const struct rn_handler *h) {
 }
 
 static void peer_end(struct rn_call *c) {
-  if (c->peer_ended)
+  if (c->input == INPUT_ENDED)
     return;
-  c->peer_ended = true;
+  c->input = INPUT_ENDED;
   rn_wheel_cancel(c->v->wheel, &c->deadline);
   if (c->h->end != NULL)
     c->h->end(c);
@@ -62,7 +62,7 @@ static void peer_end(struct rn_call *c) {
 /* FIN without the end marker is an end as well. Any bytes that are left then are an incomplete
  * item: the handler must not take the items before it for all. */
 static void end_at_fin(struct rn_call *c) {
-  if (c->state != CALL_STREAMING || !c->peer_fin || c->stalled || c->paused || c->peer_ended)
+  if (c->state != CALL_STREAMING || c->input != INPUT_FIN || !call_delivers(c))
     return;
   if (c->body == NULL || c->body->len == c->body->used) {
     peer_end(c);
@@ -77,7 +77,7 @@ static void end_at_fin(struct rn_call *c) {
 static bool streaming_give(struct rn_call *c, const uint8_t *item, size_t len) {
   if (c->h->item == NULL || c->h->item(c, item, len) != RN_ERR_AGAIN)
     return true;
-  if (c->stalled || c->state != CALL_STREAMING)
+  if (c->output == OUTPUT_FULL || c->state != CALL_STREAMING)
     return false;
   c->paused = true;
   rn_wheel_cancel(c->v->wheel, &c->deadline);
@@ -87,10 +87,10 @@ static bool streaming_give(struct rn_call *c, const uint8_t *item, size_t len) {
 /* Delivers complete items until the call stalls or ends. Returns the bytes used up. */
 static size_t streaming_deliver(struct rn_call *c, const uint8_t *buf, size_t len, size_t *need) {
   size_t at = 0;
-  while (c->state == CALL_STREAMING && !c->stalled && !c->paused) {
+  while (c->state == CALL_STREAMING && call_delivers(c)) {
     const uint8_t *item;
     size_t item_bytes, used;
-    if (c->peer_ended)
+    if (c->input == INPUT_ENDED)
       return len; /* bytes after the end marker are ignored */
     int err = rn_wire_frame_get(buf + at, len - at, c->v->cfg.max_item_bytes, &item, &item_bytes,
                                 &used, need);
@@ -129,7 +129,7 @@ static void deliver_kept(struct rn_call *c) {
   b->used += used;
   if (c->state != CALL_STREAMING)
     return;
-  if (used > 0 && (c->paused || c->stalled))
+  if (used > 0 && !call_delivers(c))
     rn_call_nudge(c);
   c->need = need;
   if (used > 0)
@@ -157,7 +157,8 @@ void streaming_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin
   }
   if (used == 0 && c->body != NULL && c->body->len - c->body->used >= c->need)
     deliver_kept(c);
-  c->peer_fin |= fin;
+  if (fin && c->input == INPUT_OPEN)
+    c->input = INPUT_FIN;
   end_at_fin(c);
 }
 
@@ -167,7 +168,7 @@ void streaming_resume(struct rn_call *c) {
     call_cancel(c);
   if (err != RN_OK || c->state != CALL_STREAMING)
     return;
-  c->stalled = false;
+  c->output = OUTPUT_OPEN;
   streaming_await_item(c);
   if (pieces_await_reader(c)) {
     c->flow.awaits_reader = false;
@@ -175,7 +176,7 @@ void streaming_resume(struct rn_call *c) {
   }
   if (c->state == CALL_STREAMING && c->h->writable != NULL)
     c->h->writable(c);
-  if (c->state == CALL_STREAMING && !c->stalled && c->body != NULL)
+  if (c->state == CALL_STREAMING && c->output != OUTPUT_FULL && c->body != NULL)
     deliver_kept(c);
   end_at_fin(c);
 }
@@ -183,7 +184,7 @@ void streaming_resume(struct rn_call *c) {
 void streaming_go_on(struct rn_call *c) {
   c->paused = false;
   streaming_await_item(c);
-  if (!c->stalled && c->body != NULL)
+  if (c->output != OUTPUT_FULL && c->body != NULL)
     deliver_kept(c);
   end_at_fin(c);
 }

@@ -47,7 +47,7 @@ static const char *answer_key(const struct rn_call *c, uint64_t own_ns) {
 static uint64_t since_ns(const struct rn_call *c) {
   if (c->state != CALL_READING)
     return c->begun_ns;
-  return c->has_waited ? c->wait.first_ns : server_now(c->v);
+  return c->turn != TURN_AT_ONCE ? c->wait.first_ns : server_now(c->v);
 }
 
 uint64_t rn_call_limit_ns(const struct rn_call *c) {
@@ -72,7 +72,7 @@ static void set_deadline(struct rn_call *c, uint64_t at_ns) {
 
 static void start_reading_time(struct rn_call *c, uint64_t own_ns) {
   const uint64_t timeout_ns = own_ns != 0 ? own_ns : read_timeout(c->v);
-  if (c->in_queue)
+  if (call_waits(c))
     set_deadline(c, rn_call_limit_ns(c));
   else
     set_deadline(c, timeout_ns != 0 ? server_now(c->v) + timeout_ns : 0);
@@ -90,11 +90,12 @@ void call_start_deadline(struct rn_call *c, uint64_t own_ns) {
 
 /* ---- waiting ---- */
 
-void rn_call_wait_begins(struct rn_call *c) {
-  if (c->in_queue)
+void rn_call_wait(struct rn_call *c) {
+  if (call_waits(c))
     return;
-  rn_waited_begin(&c->wait, !c->has_waited, &c->v->metering.of[c->meter_idx], server_now(c->v));
-  c->in_queue = c->has_waited = true;
+  rn_waited_begin(&c->wait, c->turn == TURN_AT_ONCE, &c->v->metering.of[c->meter_idx],
+                  server_now(c->v));
+  c->turn = TURN_AWAITED;
   if (c->state == CALL_READING)
     start_reading_time(c, 0);
 }
@@ -102,9 +103,9 @@ void rn_call_wait_begins(struct rn_call *c) {
 void rn_call_has_run(struct rn_call *c) { c->has_run = true; }
 
 void rn_call_wait_ends(struct rn_call *c) {
-  if (!c->in_queue)
+  if (!call_waits(c))
     return;
-  c->in_queue = false;
+  c->turn = TURN_OVER;
   rn_waited_end(&c->wait, server_now(c->v));
   if (c->state == CALL_READING)
     start_reading_time(c, 0);
@@ -129,7 +130,7 @@ bool rn_call_timed_out(const struct rn_call *c) { return c->code == RPCNET_CODE_
 
 /* Tells the handler that its call is over. Returns the status with which the call ends. */
 static struct rn_status take_from_handler(struct rn_call *c, struct rn_status st) {
-  if (c->state == CALL_READING || (c->in_queue && !c->has_run))
+  if (c->state == CALL_READING || (call_waits(c) && !c->has_run))
     st.has |= RN_HAS(NOT_RUN);
   c->code = st.code;
   if (c->h->cancel != NULL)
@@ -140,11 +141,12 @@ static struct rn_status take_from_handler(struct rn_call *c, struct rn_status st
 }
 
 static struct rn_status expiry_status(const struct rn_call *c) {
-  return rn_reason_status(c->in_queue ? RN_REASON_DEADLINE_WAITING : RN_REASON_DEADLINE, 0);
+  return rn_reason_status(call_waits(c) ? RN_REASON_DEADLINE_WAITING : RN_REASON_DEADLINE, 0);
 }
 
 static bool is_at_deadline(const struct rn_call *c) {
-  if (c->code != RPCNET_CODE_OK || c->ending || c->h == NULL || c->h->kind == RN_HANDLER_GOSSIP)
+  if (c->code != RPCNET_CODE_OK || c->output == OUTPUT_ENDING || c->h == NULL ||
+      c->h->kind == RN_HANDLER_GOSSIP)
     return false;
   if (c->blocks && rn_quic_stream_peer_code(c->s) == RN_RESET_DEADLINE)
     return true;
@@ -194,7 +196,7 @@ void call_take_away(struct rn_call *c, struct rn_status st) {
 }
 
 void call_abort(struct rn_call *c, struct rn_status st) {
-  if ((c->blocks || c->waits) && !c->ending) {
+  if ((c->blocks || call_waits(c)) && c->output != OUTPUT_ENDING) {
     call_take_away(c, st);
     return;
   }
@@ -224,7 +226,7 @@ void rn_call_overloaded(struct rn_call *c, const char *text) {
 static const struct rn_rpc_method *method_being_read(const struct rn_call *c) {
   const size_t name_at = 16;
   const struct body *b = c->body;
-  if (c->awaits_block || b == NULL || b->len < name_at ||
+  if (c->context_is == CONTEXT_AWAITED || b == NULL || b->len < name_at ||
       rn_wire_u64(b->bytes + 8) > b->len - name_at)
     return NULL;
   return rn_rpc_methods_find(c->v->methods, RN_HANDLER_UNARY, (const char *)b->bytes + name_at,
@@ -253,9 +255,10 @@ static void end_unread(struct rn_call *c) {
 static void end_silent_stream(struct rn_call *c) {
   char text[RN_DEADLINE_TEXT_BYTES];
   const uint64_t timeout_ns = c->v->cfg.stream_item_timeout_ns;
-  if (c->stalled) /* we hold its items back; the endpoint watches whether the peer reads */
+  if (c->output ==
+      OUTPUT_FULL) /* we hold its items back; the endpoint watches whether the peer reads */
     return;
-  if (c->in_queue) { /* the peer gets no credit meanwhile */
+  if (call_waits(c)) { /* the peer gets no credit meanwhile */
     set_deadline(c, timeout_ns != 0 ? server_now(c->v) + timeout_ns : 0);
     return;
   }
@@ -274,7 +277,7 @@ static void end_unanswered(struct rn_call *c) {
   const uint64_t own_ns = c->h->kind == RN_HANDLER_UNARY ? own_timeout(c) : 0;
   c->v->stats.errors_timeout++;
   call_take_away(c,
-                 rn_deadline_status(text, c->in_queue ? RN_REASON_NO_SLOT : RN_REASON_NO_RESPONSE,
+                 rn_deadline_status(text, call_waits(c) ? RN_REASON_NO_SLOT : RN_REASON_NO_RESPONSE,
                                     answer_timeout(c, own_ns), answer_key(c, own_ns)));
 }
 
@@ -283,7 +286,7 @@ static void end_late(struct rn_call *c) {
     c->asked.name = (const char *)c->body->bytes + 4;
     c->asked.bytes = rn_wire_u32(c->body->bytes);
     reply_refused_stream(c, RN_REASON_UNKNOWN_METHOD);
-  } else if (c->state == CALL_READING && !c->in_queue) {
+  } else if (c->state == CALL_READING && !call_waits(c)) {
     end_unread(c);
   } else if (c->state == CALL_STREAMING) {
     end_silent_stream(c);
@@ -296,7 +299,7 @@ static void end_late(struct rn_call *c) {
 
 void call_on_expiry(struct rn_timer *t) {
   struct rn_call *c = RN_LIST_ENTRY(t, struct rn_call, expiry);
-  if (c->ending) /* its last bytes only wait for the peer */
+  if (c->output == OUTPUT_ENDING) /* its last bytes only wait for the peer */
     return;
   server_enter(c);
   end_expired(c);
@@ -314,7 +317,7 @@ void call_on_handler_timer(struct rn_timer *t) {
 void call_on_deadline(struct rn_timer *t) {
   struct rn_call *c = RN_LIST_ENTRY(t, struct rn_call, deadline);
   /* The time of a handler or a queue is a deadline. The other two wait for the peer. */
-  if (c->state != CALL_RUNNING && !c->in_queue &&
+  if (c->state != CALL_RUNNING && !call_waits(c) &&
       rn_wheel_excuse(c->v->wheel, t,
                       c->state == CALL_READING ? read_timeout(c->v)
                                                : c->v->cfg.stream_item_timeout_ns))

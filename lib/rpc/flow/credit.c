@@ -181,7 +181,7 @@ static void credit_items(struct rn_call *c) {
     rn_tuning_adjust(&f->tuning, range, taken, server_now(c->v),
                      rn_quic_conn_min_rtt_ns(rn_quic_stream_conn(c->s)), RN_TUNING_SLICE_NS);
   }
-  const bool reads = !c->paused && !c->stalled && !c->peer_ended && body_kept(c) > 0;
+  const bool reads = call_delivers(c) && c->input != INPUT_ENDED && body_kept(c) > 0;
   const size_t least = reads ? c->need + f->range.first / 4 + 1 : 0;
   const size_t whole = reads ? c->need + f->range.first : 0;
   fit_window(c, least);
@@ -197,14 +197,14 @@ static void credit_items(struct rn_call *c) {
 }
 
 bool credit_is_withheld(const struct rn_call *c) {
-  return c->waits || (c->has_flow && !rn_list_empty(&c->flow.node));
+  return call_waits(c) || (c->has_flow && !rn_list_empty(&c->flow.node));
 }
 
 __attribute__((noinline)) void credit_stream(struct rn_call *c) {
   struct call_flow *f = flow_of(c);
-  if (c->waits)
+  if (call_waits(c))
     room_await_no_more(c);
-  if (!credit_is_withheld(c) && !c->awaits_block) {
+  if (!credit_is_withheld(c) && c->context_is != CONTEXT_AWAITED) {
     if (c->state == CALL_READING)
       credit_request(c);
     else
@@ -212,7 +212,7 @@ __attribute__((noinline)) void credit_stream(struct rn_call *c) {
   }
   const bool was_untimed = f->untimed;
   f->untimed = credit_is_withheld(c);
-  if (c->in_queue) /* its timer is that of the wait */
+  if (call_waits(c)) /* its timer is that of the wait */
     return;
   if (f->untimed)
     rn_wheel_cancel(c->v->wheel, &c->deadline);

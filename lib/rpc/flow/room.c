@@ -374,7 +374,8 @@ static bool any_returns(const struct room *r, enum body_use use) {
     const struct hold *h = RN_LIST_ENTRY(n, struct hold, node);
     const struct rn_call *c = rn_quic_stream_user(h->s);
     if (h->use == use && !h->lags &&
-        (c == NULL || use == USE_OUTPUT || (c->state != CALL_RUNNING && !c->paused && !c->waits)))
+        (c == NULL || use == USE_OUTPUT ||
+         (c->state != CALL_RUNNING && !c->paused && !call_waits(c))))
       return true;
   }
   return false;

@@ -99,15 +99,14 @@ bool rn_gauge_is_stalled(const struct rn_rpc_server *v, const struct rn_quic_con
 
 bool slow_is_relayed(const struct rn_call *c) {
   /* An address counts even if it was not believed. */
-  return c->has_context && (c->context.caller_addr.family != 0 || c->context.caller_key != 0);
+  return call_has_context(c) && (c->context.caller_addr.family != 0 || c->context.caller_key != 0);
 }
 
 static enum rn_reason verdict_on(struct rn_call *c, bool others_wait) {
   const struct rn_gauged call = { .s = c->s,
                                   .sent = c->received,
-                                  .awaits_input = c->state != CALL_RUNNING && !c->paused &&
-                                                  !c->stalled && !c->peer_ended &&
-                                                  !credit_is_withheld(c),
+                                  .awaits_input = c->state != CALL_RUNNING && call_delivers(c) &&
+                                                  c->input != INPUT_ENDED && !credit_is_withheld(c),
                                   .is_partial = c->state == CALL_READING || body_kept(c) > 0,
                                   .begun = c->state != CALL_READING,
                                   .relayed = slow_is_relayed(c),
@@ -136,7 +135,8 @@ void rn_call_end_slow(struct rn_call *c) { end_judged(c, RN_REASON_TOO_SLOW); }
 bool rn_call_is_demoted(const struct rn_call *c) { return rn_call_is_stalled(c); }
 
 bool rn_call_is_stalled(const struct rn_call *c) {
-  return c->state != CALL_RUNNING && !c->peer_fin && rn_gauge_is_stalled(c->v, rn_call_conn(c));
+  return c->state != CALL_RUNNING && c->input == INPUT_OPEN &&
+         rn_gauge_is_stalled(c->v, rn_call_conn(c));
 }
 
 void slow_look(struct rn_rpc_server *v, struct hold *h, bool others_wait) {

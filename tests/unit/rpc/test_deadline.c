@@ -276,7 +276,7 @@ TEST_WITH(a_call_that_expires_while_it_waits_has_not_run, setup, teardown) {
   configure(worker(), SECOND_NS, 0);
   job(0, 1);
   run_ms(50);
-  rn_call_wait_begins(t.held);
+  rn_call_wait(t.held);
   assert_int_equal(sum_of(&t.worker_meters).waiting, 1);
   times_out_after(950, "no place was free within 1 s (rpc.request_timeout)");
   assert_true((t.status.has & RN_HAS(NOT_RUN)) != 0);
@@ -285,14 +285,14 @@ TEST_WITH(a_call_that_expires_while_it_waits_has_not_run, setup, teardown) {
   assert_in_range(m.waited_ns, 900 * MS, SECOND_NS);
   job(0, 1);
   run_ms(50);
-  rn_call_wait_begins(t.held);
+  rn_call_wait(t.held);
   rn_call_wait_ends(t.held);
   times_out_after(950, "no answer within 1 s (rpc.request_timeout)");
   assert_true((t.status.has & RN_HAS(NOT_RUN)) == 0);
   job(0, 1);
   run_ms(50);
   rn_call_has_run(t.held);
-  rn_call_wait_begins(t.held);
+  rn_call_wait(t.held);
   times_out_after(950, "no place was free within 1 s (rpc.request_timeout)");
   assert_true((t.status.has & RN_HAS(NOT_RUN)) == 0);
 }
