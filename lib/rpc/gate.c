@@ -25,9 +25,8 @@ void rn_call_proceed(struct rn_call *c) {
 }
 
 /* The caller sees no error, so none is counted or logged. */
-static void turn_back(struct rn_call *c, enum rpcnet_code code, const char *text, uint32_t has) {
-  struct rn_status st = status_of(code, text, strlen(text));
-  st.has |= RN_HAS(NO_PLACE) | has;
+void rn_call_turn_back_with(struct rn_call *c, struct rn_status st) {
+  st.has |= RN_HAS(NO_PLACE);
   rn_call_wait_ends(c);
   if ((c->note[0] | c->note[1]) != 0) /* the hooks have admitted it, and may hold a record */
     call_tell_end(c, &st, 0);
@@ -43,6 +42,12 @@ static void turn_back(struct rn_call *c, enum rpcnet_code code, const char *text
     call_end(c, RN_RPC_CANCELLED, 0);
   else
     call_done(c);
+}
+
+static void turn_back(struct rn_call *c, enum rpcnet_code code, const char *text, uint32_t has) {
+  struct rn_status st = status_of(code, text, strlen(text));
+  st.has |= has;
+  rn_call_turn_back_with(c, st);
 }
 
 void rn_call_turn_back(struct rn_call *c, const char *lost) {

@@ -126,7 +126,7 @@ void rn_call_reply(struct rn_call *c, const void *data, size_t len);
 /* Unary: answers with the request's own params, without a copy where they were gathered in a
  * buffer. */
 void rn_call_reply_params(struct rn_call *c);
-/* Ends the call with an error. Of st it takes code, text, and DETAILS and NOT_RUN if `has` names
+/* Ends the call with an error. Of st it takes code, text, and DETAILS, NOT_RUN, NO_ROOM, IDEMPOTENT and ATTEMPTS if `has` names
  * them. The text is UTF-8; above 1,000 bytes it is cut after the last character that fits. The peer
  * of a streaming call gets one error item and the end, and over h3 no text. A text that says that
  * the call has not run gets a few words added, unless NOT_RUN is set too: RN_WIRE_DRAINING,
@@ -218,6 +218,8 @@ bool rn_call_may_turn_back(const struct rn_call *c);
 /* Ends such a call, so that it goes to another worker. lost NULL: it has not run. Else it may have,
  * but can be repeated, and lost is its error if it is not. */
 void rn_call_turn_back(struct rn_call *c, const char *lost);
+/* The same with this status. */
+void rn_call_turn_back_with(struct rn_call *c, struct rn_status st);
 /* The same for a call that has not run because its service hangs. It counts against the worker. */
 void rn_call_turn_back_hung(struct rn_call *c);
 /* Tells the dispatcher how many calls it may send. False: there is no memory for that. */

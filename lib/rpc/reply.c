@@ -93,7 +93,8 @@ static void reply_reason(struct rn_call *c, enum rn_reason why, uint32_t has, ui
 }
 
 void reply_refusal(struct rn_call *c, enum rn_reason why, uint64_t *counter) {
-  reply_reason(c, why, RN_HAS(NOT_RUN), counter);
+  reply_reason(c, why, RN_HAS(NOT_RUN) | (why == RN_REASON_NO_MEMORY ? RN_HAS(NO_ROOM) : 0),
+               counter);
 }
 
 /* Refuses the call with the reason's text, the name of its method, and a short text after it. */
@@ -398,7 +399,8 @@ void rn_call_fail(struct rn_call *c, const struct rn_status *st) {
   const bool is_code = st->code != RPCNET_CODE_OK && st->code < RN_CODE_COUNT;
   struct rn_status out = status_of(is_code ? st->code : RPCNET_CODE_UNKNOWN, st->text,
                                    rn_text_cut(st->text, st->text_bytes, RN_STATUS_TEXT_MAX));
-  out.has |= st->has & RN_HAS(NOT_RUN);
+  out.has |= st->has & STATUS_FOR_RETRY & ~RN_HAS(NO_PLACE);
+  out.attempts = st->attempts;
   if ((st->has & RN_HAS(DETAILS)) != 0 && st->details_bytes <= RN_STATUS_DETAILS_MAX) {
     out.has |= RN_HAS(DETAILS);
     out.details = st->details;

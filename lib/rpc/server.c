@@ -319,7 +319,7 @@ void call_refuse(struct rn_call *c, enum rn_reason why, uint64_t *counter) {
 
 void call_no_room(struct rn_call *c) {
   c->v->stats.errors_overload += call_waits(c);
-  call_abort(c, rn_reason_status(RN_REASON_NO_MEMORY, 0));
+  call_abort(c, rn_reason_status(RN_REASON_NO_MEMORY, call_waits(c) ? RN_HAS(NO_ROOM) : 0));
 }
 
 /* c goes on after the event at work. Most calls never get here, and so need no timer and no copy of

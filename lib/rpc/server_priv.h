@@ -300,7 +300,9 @@ void arrival_tell_end(const struct rn_rpc_server *v, const struct rn_rpc_arrival
 void call_tell_end(struct rn_call *c, const struct rn_status *st, uint64_t answer_bytes);
 
 /* status.c: a failed item, the end marker, and a block before and behind them. */
-#define STATUS_END_BYTES (16 + 4 + sizeof(RN_WIRE_FAILED_TEXT) + 4 + RN_BLOCK_BYTES_MAX)
+#define STATUS_END_BYTES (32 + 4 + sizeof(RN_WIRE_FAILED_TEXT) + 4 + RN_BLOCK_BYTES_MAX)
+#define STATUS_FOR_RETRY                                                                           \
+  (RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE) | RN_HAS(NO_ROOM) | RN_HAS(IDEMPOTENT) | RN_HAS(ATTEMPTS))
 /* len: at most UINT16_MAX. */
 static inline struct rn_status status_of(enum rpcnet_code code, const char *text, size_t len) {
   return (struct rn_status){ .has = RN_HAS(CODE) | RN_HAS(TEXT),

@@ -131,12 +131,10 @@ static size_t put_end(bool blocks, bool head_sent, bool bare_items, const struct
                       uint8_t out[STATUS_END_BYTES]) {
   static const char item[] = RN_WIRE_FAILED_TEXT;
   uint8_t *at = out;
-  if (blocks && !head_sent) { /* a dispatcher decides by the first block */
-    const uint32_t said = RN_HAS(CODE) | RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE);
-    const bool is_for_dispatcher = (st->has & (RN_HAS(NO_PLACE) | RN_HAS(NO_QUEUE))) != 0;
-    const uint32_t has =
-        (is_for_dispatcher ? st->has & said : 0) | (bare_items ? RN_HAS(BARE_ITEMS) : 0);
-    at += put(&(struct rn_status){ .has = has, .code = st->code }, at);
+  if (blocks && !head_sent) { /* the caller decides by the first block whether to retry */
+    const uint32_t said = (st->has & STATUS_FOR_RETRY) != 0 ? STATUS_FOR_RETRY | RN_HAS(CODE) : 0;
+    const uint32_t has = (st->has & said) | (bare_items ? RN_HAS(BARE_ITEMS) : 0);
+    at += put(&(struct rn_status){ .has = has, .code = st->code, .attempts = st->attempts }, at);
   }
   if (st->code != RPCNET_CODE_OK && bare_items) {
     rn_wire_put_u32(at, RN_WIRE_FAILED_ITEM);
@@ -152,9 +150,7 @@ static size_t put_end(bool blocks, bool head_sent, bool bare_items, const struct
 }
 
 size_t status_end(struct rn_call *c, const struct rn_status *st, uint8_t out[STATUS_END_BYTES]) {
-  struct rn_status all = with_extras(c, st);
-  if ((all.has & RN_HAS(NOT_RUN)) != 0 && rn_call_may_turn_back(c))
-    all.has |= RN_HAS(NO_QUEUE); /* for put_end; no status has this field */
+  const struct rn_status all = with_extras(c, st);
   return put_end(c->blocks, c->head == FIRST_BLOCK_SENT, c->bare_items, &all, out);
 }
 

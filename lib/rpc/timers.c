@@ -29,9 +29,14 @@ static uint64_t answer_timeout(const struct rn_call *c, uint64_t own_ns) {
                                            RN_CONFIG_REQUEST_TIMEOUT_NS, cfg->max_deadline_ns);
 }
 
-/* A deadline gives no more time to a client that has stopped sending. */
-static uint64_t read_timeout(const struct rn_rpc_server *v) {
-  return rn_deadline_timeout(v->cfg.request_timeout_ns, false, RN_CONFIG_REQUEST_TIMEOUT_NS, 0);
+/* How long the rest of a request may take. Under auto, a longer deadline holds here too. */
+static uint64_t read_timeout(const struct rn_call *c) {
+  const struct rn_rpc_server_config *cfg = &c->v->cfg;
+  if (cfg->request_timeout_ns != RN_CONFIG_AUTO_NS)
+    return cfg->request_timeout_ns;
+  const uint64_t own_ns = c->deadline_ns != 0 ? c->context.time_left_ns : 0;
+  const uint64_t most_ns = cfg->max_deadline_ns != 0 ? cfg->max_deadline_ns : UINT64_MAX;
+  return rn_most(RN_CONFIG_REQUEST_TIMEOUT_NS, rn_least(own_ns, most_ns));
 }
 
 static const char *answer_key(const struct rn_call *c, uint64_t own_ns) {
@@ -71,7 +76,7 @@ static void set_deadline(struct rn_call *c, uint64_t at_ns) {
 }
 
 static void start_reading_time(struct rn_call *c, uint64_t own_ns) {
-  const uint64_t timeout_ns = own_ns != 0 ? own_ns : read_timeout(c->v);
+  const uint64_t timeout_ns = own_ns != 0 ? own_ns : read_timeout(c);
   if (call_waits(c))
     set_deadline(c, rn_call_limit_ns(c));
   else
@@ -242,8 +247,8 @@ static void end_unread(struct rn_call *c) {
     call_refuse(c, RN_REASON_HEAD_STOPPED, &c->v->stats.read_timeouts);
     return;
   }
-  const struct rn_status st = rn_deadline_status(text, RN_REASON_REQUEST_STOPPED,
-                                                 read_timeout(c->v), "rpc.request_timeout");
+  const struct rn_status st =
+      rn_deadline_status(text, RN_REASON_REQUEST_STOPPED, read_timeout(c), "rpc.request_timeout");
   c->v->stats.read_timeouts++;
   c->meter_idx = m->meter_idx;
   if (c->h != NULL) /* it holds a place */
@@ -319,7 +324,7 @@ void call_on_deadline(struct rn_timer *t) {
   /* The time of a handler or a queue is a deadline. The other two wait for the peer. */
   if (c->state != CALL_RUNNING && !call_waits(c) &&
       rn_wheel_excuse(c->v->wheel, t,
-                      c->state == CALL_READING ? read_timeout(c->v)
+                      c->state == CALL_READING ? read_timeout(c)
                                                : c->v->cfg.stream_item_timeout_ns))
     return;
   server_enter(c);

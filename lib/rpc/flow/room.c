@@ -240,7 +240,7 @@ static void end_wait(struct rn_call *c, enum body_use use, struct body *b) {
   leave_line(c->v, use == USE_INPUT ? &f->node : &f->answer_node);
   if (use == USE_INPUT && b == NULL) {
     c->v->stats.body_limit++;
-    call_evict(c, RN_REASON_NO_MEMORY);
+    call_evict(c, f->block >= c->v->room.bytes ? RN_REASON_NEVER_FITS : RN_REASON_NO_MEMORY);
     return;
   }
   server_enter(c);

@@ -206,25 +206,26 @@ static void keep_bytes(void *owner, struct rn_quic_stream *s, const uint8_t *dat
     rn_quic_stream_reset(s, 0);
 }
 
-static void half_a_request_gets(const char *text) {
+static void half_a_request_gets(uint64_t deadline_ms, const char *text) {
   static const struct rn_quic_stream_events events = { .data = keep_bytes };
-  const struct rn_context x = deadline(120000);
+  const struct rn_context x = deadline_ms != 0 ? deadline(deadline_ms) : (struct rn_context){ 0 };
   uint8_t bytes[2000] = { 0 };
   struct rn_quic_stream *s = NULL;
   rn_wire_request_head(bytes + rn_context_put(&x, bytes, sizeof(bytes)), 1, "job", 3, 4000);
   assert_int_equal(rn_quic_stream_open(world->conn, &s), RN_OK);
   rn_quic_stream_own(s, &events, NULL);
   assert_int_equal(rn_quic_stream_write(s, bytes, sizeof(bytes), false), RN_OK);
-  run_ms(37000);
+  run_ms(deadline_ms + 37000);
   assert_true(t.o.len > 0 && memmem(t.o.data, t.o.len, text, strlen(text)) != NULL);
   forget(&t.o);
 }
 
-TEST_WITH(a_deadline_gives_no_time_to_a_client_that_stops_sending, setup, teardown) {
-  half_a_request_gets("no more of the request came within 30 s (director.routes[].timeout)");
+TEST_WITH(a_client_that_stops_sending_has_its_deadline_or_the_default, setup, teardown) {
+  half_a_request_gets(0, "no more of the request came within 30 s (director.routes[].timeout)");
   world->dir.routes[0].cfg.timeout_ns = 0;
-  half_a_request_gets("no more of the request came within 35 s (rpc.request_timeout)");
+  half_a_request_gets(0, "no more of the request came within 35 s (rpc.request_timeout)");
   both_have_failures(0);
+  half_a_request_gets(50000, "deadline has passed");
 }
 
 /* ---- how calls count ---- */
