@@ -154,8 +154,22 @@ static void look_at_all(struct rn_quic_conn *c) {
   }
 }
 
+static __attribute__((noinline, cold)) void end_evicted(struct rn_quic_conn *c) {
+  c->evicts = false;
+  for (struct rn_list *n = c->streams.next, *next; n != &c->streams; n = next) {
+    struct rn_quic_stream *s = RN_LIST_ENTRY(n, struct rn_quic_stream, conn_node);
+    next = n->next;
+    if (s->evicted && !s->reset_sent) {
+      c->q->stats.streams_evicted++;
+      give_up(s, RN_QUIC_RESET_EVICTED);
+    }
+  }
+}
+
 uint64_t overdue_watch(struct rn_quic_conn *c, uint64_t at_ns) {
   const uint64_t now_ns = clock_ns(c->q), every_ns = c->q->cfg.stream_timeout_ns / LOOKS;
+  if (c->evicts)
+    end_evicted(c);
   if (conn_streams(c) == 0 || every_ns == 0)
     c->look_ns = 0;
   else if (c->look_ns == 0)

@@ -1,6 +1,7 @@
 /* lib/quic/room.c: chooses the connection that ends when a pool that all share is short
- * (util/share.h). */
+ * (util/share.h). A proxy keeps its connection, and loses calls of its largest caller. */
 #include "quic/quic_priv.h"
+#include "quic/window.h"
 
 #include <string.h>
 
@@ -32,6 +33,84 @@ static bool does_not_read(const struct rn_quic *q, uint32_t slot) {
   return !reads;
 }
 
+/* ---- which caller of a proxy ---- */
+
+#define EVICTED_SHARE 4u /* a caller loses this part of what it holds at a time */
+
+void rn_quic_stream_set_caller(struct rn_quic_stream *s, uint32_t key) {
+  s->caller = (uint16_t)(key % UINT16_MAX + 1);
+}
+
+void rn_quic_stream_keeps(struct rn_quic_stream *s, size_t bytes) {
+  s->kept_bits = (63u - (unsigned int)__builtin_clzll(bytes | 1)) & 31;
+}
+
+typedef uint64_t weigh_fn(const struct rn_quic_stream *s);
+
+static uint64_t by_calls(const struct rn_quic_stream *s) {
+  (void)s;
+  return 1;
+}
+static uint64_t by_queue(const struct rn_quic_stream *s) { return rn_quic_stream_queued(s); }
+static uint64_t by_bytes(const struct rn_quic_stream *s) {
+  return by_queue(s) + (UINT64_C(1) << s->kept_bits);
+}
+
+static struct rn_quic_stream *stream_at(struct rn_list *n) {
+  return RN_LIST_ENTRY(n, struct rn_quic_stream, conn_node);
+}
+
+/* What would come back if s ended. */
+static uint64_t weight_of(const struct rn_quic_stream *s, weigh_fn *weigh) {
+  return s->local || s->reset_sent || s->evicted || (s->fin_sent && s->head == NULL) ? 0 : weigh(s);
+}
+
+static bool is_proxy(struct rn_quic_conn *c) {
+  for (struct rn_list *n = c->streams.next; n != &c->streams; n = n->next) {
+    if (stream_at(n)->caller != 0)
+      return true;
+  }
+  return false;
+}
+
+/* Sets *caller to the largest caller, among equals to that of the newest call, and returns its
+ * weight. A table of all callers would not fit the stack. So the first pass finds the low byte of
+ * its number, and the second the high byte. */
+static uint64_t largest_caller(struct rn_quic_conn *c, weigh_fn *weigh, uint16_t *caller) {
+  uint64_t most = 0;
+  for (unsigned int shift = 0; shift <= 8; shift += 8) {
+    uint64_t sums[256] = { 0 };
+    most = 0;
+    for (struct rn_list *n = c->streams.next; n != &c->streams; n = n->next) {
+      const struct rn_quic_stream *s = stream_at(n);
+      if (shift > 0 && (uint8_t)s->caller != (uint8_t)*caller)
+        continue;
+      const uint64_t sum = sums[(uint8_t)(s->caller >> shift)] += weight_of(s, weigh);
+      if (sum >= most) {
+        most = sum;
+        *caller = s->caller;
+      }
+    }
+  }
+  return most;
+}
+
+/* Marks the newest calls of the largest caller, for overdue.c to end. False: there are none. */
+static bool evict_caller(struct rn_quic_conn *c, weigh_fn *weigh) {
+  uint16_t caller = 0;
+  const uint64_t held = largest_caller(c, weigh, &caller);
+  uint64_t freed = 0;
+  for (struct rn_list *n = c->streams.prev; freed * EVICTED_SHARE < held; n = n->prev) {
+    struct rn_quic_stream *s = stream_at(n);
+    const uint64_t weight = s->caller == caller ? weight_of(s, weigh) : 0;
+    if (weight > 0)
+      s->evicted = c->evicts = true;
+    freed += weight;
+  }
+  conn_mark_dirty(c);
+  return held > 0;
+}
+
 /* ---- which connection ---- */
 
 /* Adds up what each prefix of clients holds, and returns the largest sum. Connections alone would
@@ -53,6 +132,7 @@ static uint64_t add_up(struct rn_quic *q, const struct rn_share *s) {
 struct rule {
   bool (*fits)(const struct rn_quic *q, uint32_t slot);
   bool anywhere;
+  weigh_fn *weigh;
 };
 
 /* Finds the largest connection of the largest prefix; UINT32_MAX: no connection may be ended. That
@@ -71,7 +151,9 @@ static uint32_t find_largest(struct rn_quic *q, const struct rn_share *s, uint32
       continue;
     const uint64_t sum = q->prefix_sums[prefix];
     const bool has_more = prefix == own ? s->held[i] >= 2 * wants : sum >= 2 * own_sum;
-    const bool is_next = sum > most_sum || (sum == most_sum && s->held[i] > most);
+    const bool is_newer =
+        found != UINT32_MAX && s->held[i] == most && q->conns[i].born_ns > q->conns[found].born_ns;
+    const bool is_next = sum > most_sum || (sum == most_sum && (s->held[i] > most || is_newer));
     if (!has_more || !is_next || sum < least_sum || !rule->fits(q, i))
       continue;
     found = i;
@@ -84,7 +166,8 @@ static uint32_t find_largest(struct rn_quic *q, const struct rn_share *s, uint32
 /* The connection was told to end and has not ended yet. Later its slot may be another
  * connection's. */
 static bool is_leaving(const struct rn_quic *q, uint32_t slot) {
-  return slot != UINT32_MAX && conn_is_alive(&q->conns[slot]) && q->conns[slot].close_wanted;
+  return slot != UINT32_MAX && conn_is_alive(&q->conns[slot]) &&
+         (q->conns[slot].close_wanted || q->conns[slot].evicts);
 }
 
 static bool make_room(struct rn_quic *q, struct rn_share *s, uint32_t holder, uint64_t wants,
@@ -97,6 +180,9 @@ static bool make_room(struct rn_quic *q, struct rn_share *s, uint32_t holder, ui
   s->leaving = find_largest(q, s, holder, wants, rule);
   if (s->leaving == UINT32_MAX)
     return false;
+  /* The state of a stream stays in the heap for as long as the peer ignores its reset. */
+  if (s != q->heap_share && is_proxy(&q->conns[s->leaving]))
+    return evict_caller(&q->conns[s->leaving], rule->weigh);
   s->ended++;
   q->conns[s->leaving].close_pool = s->name;
   rn_quic_conn_close(&q->conns[s->leaving], RN_QUIC_EXCESSIVE_LOAD);
@@ -104,11 +190,16 @@ static bool make_room(struct rn_quic *q, struct rn_share *s, uint32_t holder, ui
 }
 
 bool rn_quic_make_room(void *ctx, struct rn_share *s, uint32_t holder, uint64_t wants) {
-  static const struct rule rule = { may_end, false };
+  static const struct rule rule = { may_end, false, by_calls };
+  return make_room(ctx, s, holder, wants, &rule);
+}
+
+bool rn_quic_make_room_for_bytes(void *ctx, struct rn_share *s, uint32_t holder, uint64_t wants) {
+  static const struct rule rule = { may_end, false, by_bytes };
   return make_room(ctx, s, holder, wants, &rule);
 }
 
 bool room_of_segs(void *ctx, struct rn_share *s, uint32_t holder, uint64_t wants) {
-  static const struct rule rule = { does_not_read, true };
+  static const struct rule rule = { does_not_read, true, by_queue };
   return make_room(ctx, s, holder, wants, &rule);
 }

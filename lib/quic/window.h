@@ -64,3 +64,13 @@ size_t rn_quic_conn_loan_bytes(const struct rn_quic_conn *c, size_t len);
 
 /* Bytes of all streams that the peer has sent or acknowledged. */
 uint64_t rn_quic_conn_moved_bytes(const struct rn_quic_conn *c);
+
+/* Says that s belongs to one of several callers on a proxy's connection. A short pool then ends
+ * calls of the largest caller, and not the connection. Their owners get `stop`. */
+void rn_quic_stream_set_caller(struct rn_quic_stream *s, uint32_t key);
+
+/* Says how many bytes of memory the owner holds for s, beside the send queue. */
+void rn_quic_stream_keeps(struct rn_quic_stream *s, size_t bytes);
+
+/* As rn_quic_make_room, for a pool of bytes: callers are compared by bytes, not by calls. */
+rn_share_make_room rn_quic_make_room_for_bytes;

@@ -90,6 +90,8 @@ static void accept_block(struct rn_call *c) {
     c->context_is = c->context.has != 0 ? CONTEXT_KEPT : CONTEXT_EMPTY;
   c->head = (c->context.has & RN_HAS(WANTS_LOAD)) != 0 ? FIRST_BLOCK_FILLED : FIRST_BLOCK_EMPTY;
   c->deadline_ns = arrival_deadline(c->v, &c->context);
+  if (c->context.caller_key != 0)
+    rn_quic_stream_set_caller(c->s, c->context.caller_key);
   if ((c->context.has & RN_HAS_CALLER) != 0)
     c->v->stats.callers_ignored += arrival_doubt(c->v, c->s, &c->context);
 }

@@ -165,6 +165,7 @@ int pieces_flush(struct rn_call *c) {
   /* Bytes that stay here hold back their source, which would otherwise fill the whole queue. */
   if (c->output != OUTPUT_ENDING && !room_is_plentiful(c->v, 0) &&
       rn_quic_stream_queued(c->s) > 0 && rn_quic_stream_credit_left(c->s) == 0) {
+    body_tell_kept(c);
     rn_quic_stream_watch(c->s);
     return RN_ERR_AGAIN;
   }

@@ -327,6 +327,8 @@ bool request_divert(struct rn_rpc_server *v, struct rn_quic_stream *s, const uin
   if (rule != 0 && !arrival_passes(v, s, &a.context, rule))
     return false;
   v->stats.callers_ignored += doubted;
+  if (a.context.caller_key != 0)
+    rn_quic_stream_set_caller(s, a.context.caller_key);
   a.method = (const char *)data + UNARY_NAME_AT;
   a.method_bytes = (size_t)rn_wire_u64(data + 8);
   a.deadline_ns = arrival_deadline(v, &a.context);

@@ -78,7 +78,7 @@ int rn_rpc_server_init(void *mem, const struct rn_rpc_server_limits *lim,
 
 void rn_rpc_server_on(struct rn_rpc_server *v, struct rn_quic *q) {
   rn_share_end_by(v->call_share, rn_quic_make_room, q);
-  rn_share_end_by(v->body_share, rn_quic_make_room, q);
+  rn_share_end_by(v->body_share, rn_quic_make_room_for_bytes, q);
 }
 
 int rn_rpc_server_configure(struct rn_rpc_server *v, const struct rn_rpc_server_config *cfg) {
@@ -232,6 +232,7 @@ void call_credit(struct rn_call *c) {
   rn_quic_stream_consume_conn(c->s, c->uncredited);
   c->received += c->uncredited;
   c->uncredited = 0;
+  body_tell_kept(c);
   if (c->state != CALL_RUNNING)
     credit_stream(c);
 }

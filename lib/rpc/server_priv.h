@@ -415,6 +415,10 @@ static inline size_t body_kept(const struct rn_call *c) {
 static inline size_t body_block(const struct body *b) {
   return sizeof(*b) + b->cap + (b->use >= USE_SPARE ? sizeof(struct hold) : 0);
 }
+/* Lets the endpoint compare the callers of a proxy. */
+static inline void body_tell_kept(const struct rn_call *c) {
+  rn_quic_stream_keeps(c->s, body_kept(c) + rn_call_kept(c));
+}
 /* The size of a block that holds cap bytes in any use. */
 static inline size_t body_block_for(size_t cap) {
   return rn_double_to(256, sizeof(struct body) + cap + sizeof(struct hold));
