@@ -11,6 +11,11 @@
 #include <string.h>
 
 #define FRAME_BYTES 256u /* around an answer or item: a block without metadata, a head, an end */
+#define LEAST_PART  512u /* of an item, if its reader has any credit */
+
+static size_t framing_of(const struct rn_call *c) {
+  return (c->metadata != NULL ? c->metadata->len : 0) + FRAME_BYTES;
+}
 
 static struct body *answer_body(struct rn_call *c, size_t cap) {
   struct body *b = c->has_flow ? c->flow.reserved : NULL;
@@ -27,8 +32,7 @@ int rn_call_reserve(struct rn_call *c, size_t len) {
   const size_t most = c->state == CALL_RUNNING ? c->v->cfg.max_response_bytes : 0;
   if (len <= FLOW_COPY_BYTES || (most != 0 && len > most)) /* rn_call_begin reports that */
     return RN_OK;
-  const size_t bytes =
-      rn_call_kept(c) + (c->metadata != NULL ? c->metadata->len : 0) + FRAME_BYTES + len;
+  const size_t bytes = rn_call_kept(c) + framing_of(c) + len;
   return c->answer != NULL && bytes <= c->answer->cap ? RN_OK : room_reserve(c, bytes);
 }
 
@@ -93,7 +97,9 @@ size_t rn_call_takes(struct rn_call *c, size_t left) {
   if (f->part > 0 && (f->reserved != NULL || !rn_list_empty(&f->answer_node)))
     return rn_least(left, f->part); /* a larger part would have to wait for memory again */
   const uint64_t credit = c->answer == NULL ? rn_quic_stream_credit_left(c->s) : 0;
-  const uint64_t wanted = credit > 0 ? rn_most(credit, FLOW_COPY_BYTES) : 0;
+  /* One byte beyond the credit would keep the whole part in memory. */
+  const uint64_t fits = rn_beyond(credit, f->item_left > 0 ? 0 : framing_of(c));
+  const uint64_t wanted = credit > 0 ? rn_most(fits, LEAST_PART) : 0;
   f->part = (uint32_t)(room_is_plentiful(c->v, left) ? left : rn_least(left, wanted));
   f->awaits_reader = f->part == 0;
   if (f->awaits_reader)
