@@ -47,8 +47,9 @@ void rn_rpc_describe_each(const struct rn_call *c, void (*fn)(void *ctx, const s
   for (uint32_t place = 0; (h = rn_rpc_methods_next(c->v->methods, &place)) != NULL;) {
     const size_t len = strlen(h->name);
     if (rn_rpc_describe_may(c, h->name, len))
-      fn(ctx, &(struct rn_listed){ h->kind == RN_HANDLER_UNARY ? RN_LISTED_UNARY : RN_LISTED_STREAM,
-                                   describer_of(c, h->name, len) != NULL, h->name, len, false });
+      fn(ctx,
+         &(struct rn_listed){ h->kind == RN_HANDLER_UNARY ? RN_LISTED_UNARY : RN_LISTED_STREAM,
+                              describer_of(c, h->name, len) != NULL, h->name, len, h->is_absent });
   }
 }
 

@@ -25,7 +25,8 @@ void rn_call_proceed(struct rn_call *c) {
 }
 
 /* The caller sees no error, so none is counted or logged. */
-void rn_call_turn_back_with(struct rn_call *c, struct rn_status st) {
+void rn_call_send_back(struct rn_call *c, const struct rn_status *why) {
+  struct rn_status st = *why;
   st.has |= RN_HAS(NO_PLACE);
   rn_call_wait_ends(c);
   if ((c->note[0] | c->note[1]) != 0) /* the hooks have admitted it, and may hold a record */
@@ -47,7 +48,7 @@ void rn_call_turn_back_with(struct rn_call *c, struct rn_status st) {
 static void turn_back(struct rn_call *c, enum rpcnet_code code, const char *text, uint32_t has) {
   struct rn_status st = status_of(code, text, strlen(text));
   st.has |= has;
-  rn_call_turn_back_with(c, st);
+  rn_call_send_back(c, &st);
 }
 
 void rn_call_turn_back(struct rn_call *c, const char *lost) {

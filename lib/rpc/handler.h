@@ -25,6 +25,8 @@ struct rn_handler {
   bool stands_in;
   /* Unary: it has no side effects, so it may run on early data whatever the configuration says. */
   bool early;
+  /* Its service has gone, and may come back: rn_listed.absent. */
+  bool is_absent;
 
   /* Unary: the request. Gossip: the message, which lib/wire/swim.h can read. params are valid
    * during this function. To keep them until the answer, call rn_call_hold before it returns. */
@@ -219,7 +221,7 @@ bool rn_call_may_turn_back(const struct rn_call *c);
  * but can be repeated, and lost is its error if it is not. */
 void rn_call_turn_back(struct rn_call *c, const char *lost);
 /* The same with this status. */
-void rn_call_turn_back_with(struct rn_call *c, struct rn_status st);
+void rn_call_send_back(struct rn_call *c, const struct rn_status *why);
 /* The same for a call that has not run because its service hangs. It counts against the worker. */
 void rn_call_turn_back_hung(struct rn_call *c);
 /* Tells the dispatcher how many calls it may send. False: there is no memory for that. */

@@ -215,7 +215,8 @@ void call_abort(struct rn_call *c, struct rn_status st) {
 void rn_call_reject(struct rn_call *c, const struct rn_status *st) {
   rn_call_wait_ends(c);
   call_begin_unread(c);
-  c->v->stats.errors_overload++;
+  ++*(st->code == RPCNET_CODE_RESOURCE_EXHAUSTED ? &c->v->stats.errors_overload
+                                                 : &c->v->stats.errors_handler);
   reply_failure(c, st);
 }
 

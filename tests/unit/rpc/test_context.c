@@ -354,7 +354,7 @@ TEST_WITH(the_errors_of_the_node_have_codes, begin, teardown) {
   run_ms(110);
   expect_error(RPCNET_CODE_DEADLINE_EXCEEDED, false);
   ask_stream(NULL, "no_stream");
-  assert_int_equal(next_status().has, 0);
+  assert_int_equal(next_status().has, RN_HAS(CODE) | RN_HAS(NOT_RUN));
   assert_true(expect_failure(RPCNET_CODE_UNIMPLEMENTED, "Unknown method: no_stream").has &
               RN_HAS(NOT_RUN));
   rn_rpc_server_drain(server());

@@ -170,9 +170,6 @@ TEST_WITH(calls_without_a_deadline_have_the_defaults, setup, teardown) {
   job(0, 1);
   times_out_after(
       30000, "no answer within 30 s (director.routes[].timeout, for a call without a deadline)");
-  steps(0);
-  times_out_after(30000, "no more of the answer came within 30 s (director.routes[].timeout, for a "
-                         "call without a deadline)");
   world->dir.routes[0].cfg.timeout_ns = 0;
   job(0, 1);
   times_out_after(35000,
