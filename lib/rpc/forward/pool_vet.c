@@ -31,18 +31,12 @@ void vet_end(struct pool_link *l) {
 static bool passes(const char *cluster, const uint8_t *bytes, size_t len) {
   struct rn_status st;
   struct rn_wire_response r;
-  struct rn_director_list_view list;
+  struct rn_bin_str said;
   size_t at = 0, used, need;
   if (rn_status_get(bytes, len, &st, &at) != RN_OK ||
       rn_wire_response_get(bytes + at, len - at, len, &r, &used, &need) != RN_OK)
     return false;
-  /* A director that has just started does not know its name yet. A draining node runs nothing. */
-  if (r.result == NULL)
-    return st.code != RPCNET_CODE_UNAVAILABLE || rn_wire_is_draining(r.error, r.error_bytes);
-  if (rn_director_list_get(r.result, r.result_bytes, &list) != RN_OK)
-    return false;
-  const struct rn_bin_str said = list.facts.cluster;
-  return said.len == 0 || (said.len == strlen(cluster) && memcmp(said.p, cluster, said.len) == 0);
+  return rn_director_list_vet(cluster, &st, &r, &said) == RN_VET_PASSES;
 }
 
 static void decide(struct pool_link *l, struct rn_quic_stream *s, bool is_ours) {

@@ -1,4 +1,4 @@
-/* tests/unit/rpc/pool_fix.h: for test_pool.c: a node with a pool, its servers and its callers. */
+/* tests/unit/rpc/pool_fix.h: for the pool's tests: a node with a pool, its servers and its callers. */
 #pragma once
 #include "rn_test.h"
 
@@ -29,6 +29,7 @@ struct world {
   void *mem;
   struct caller callers[CALLERS];
   int local_err;
+  uint16_t local_port;
   /* For this server, local_addr returns RN_ERR_AGAIN the next `again` times. */
   struct rn_addr undecided;
   uint32_t again;
@@ -77,7 +78,7 @@ static int local_addr(void *ctx, const struct rn_addr *peer, uint32_t nth, bool 
     w->again--;
     return RN_ERR_AGAIN;
   }
-  *out = (struct rn_addr){ .family = 4, .ip = { 10, 0, 0, 1 }, .port = 4000 };
+  *out = (struct rn_addr){ .family = 4, .ip = { 10, 0, 0, 1 }, .port = w->local_port };
   w->numbers[w->dials++ % 8] = nth;
   return w->local_err;
 }
@@ -113,6 +114,7 @@ static int setup(void **state) {
   w->node.params.events = &node_events;
   peer_start(&w->node, w->pki, NULL);
   const struct rn_addr at = { .family = 4, .ip = { 10, 0, 0, 1 }, .port = 4000 };
+  w->local_port = at.port;
   w->host = net_add(w->net, w->node.q, &at);
   w->host->link.delay_ns = 5 * MS;
   for (unsigned int i = 0; i < SERVERS; i++)
