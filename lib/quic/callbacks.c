@@ -5,6 +5,7 @@
  * a flag, and conn_settle acts on that. */
 #include "quic/quirks/brief.h"
 #include "quic/qlog_priv.h"
+#include "quic/overdue.h"
 #include "quic/quic_priv.h"
 
 #include <string.h>
@@ -25,7 +26,7 @@ static int on_stream_open(ngtcp2_conn *ng, int64_t id, void *user) {
     ngtcp2_conn_set_stream_user_data(ng, id, NULL);
   }
   q->stats.streams_refused++;
-  ngtcp2_conn_shutdown_stream(ng, 0, id, 0);
+  ngtcp2_conn_shutdown_stream(ng, 0, id, c->tls.blocks ? RN_QUIC_RESET_NO_STREAM : 0);
   return 0;
 }
 

@@ -1,5 +1,6 @@
 /* lib/quic/quirks/brief.c */
 #include "quic/quirks/brief.h"
+#include "quic/overdue.h"
 #include "quic/quirks/frame.h"
 #include "quic/quirks/steady.h"
 #include "quic/seg.h"
@@ -156,7 +157,7 @@ static struct rn_quic_stream *accept_stream(struct rn_quic_conn *c, int64_t id, 
     return NULL;
   }
   c->q->stats.streams_refused++;
-  ngtcp2_conn_shutdown_stream(c->ng, 0, id, 0);
+  ngtcp2_conn_shutdown_stream(c->ng, 0, id, c->tls.blocks ? RN_QUIC_RESET_NO_STREAM : 0);
   return NULL;
 }
 
