@@ -7,6 +7,7 @@ plugins: Zoo, and Greeting in MessagePack. Also runs the commands of docs/guide/
 
 example: tests/system/shell.py wrong_json
 """
+import io
 import json
 import os
 import pty
@@ -295,6 +296,33 @@ def files(s):
     s.refuses(s.apps, ["-s", "echo_stream", "-f", path], "longer than 64 MiB")
 
 
+def raw(s):
+    """--raw pipes any bytes both ways at once, in constant memory, and fails if the stream is cut"""
+    def start(*words):
+        process = s.caller.popen("rpcnet-call", s.apps.addr, "--raw", *words, bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        s.callback(process.kill)
+        return process
+
+    data, path = os.urandom(1 << 20), s.work / "raw.bin"
+    path.write_bytes(data)
+    for words, status, wanted in ((["echo", "-f", path], 0, data), (["-s", "echo_stream", "a", "-f", path, "", "-f", "-"], 0, b"a" + data + b"\n\0\n"),
+                                  (["-s", "echo_stream", "-f", "/dev/null"], 0, b""), (["-s", "absent", "-f", "/dev/zero"], 1, b""),
+                                  (["-s", "echo_stream", "-f", s.work], 2, b""), (["--json", "Kv.scan"], 2, b"")):
+        process = start(*words)
+        output, errors = process.communicate(b"\n\0\n", PATIENCE_S)
+        check((process.returncode, output) == (status, wanted), f"{words}: {process.returncode} with {len(output)} bytes, {errors}")
+    process = start("-s", "echo_stream", *["-f", path] * 80, "-f", "-")
+    output = io.BufferedReader(process.stdout)
+    check(all(output.read(len(data)) == data for _ in range(80)), "the bytes differ")
+    process.stdin.write(b"live")
+    check(output.read(4) == b"live", "input waits for more")
+    peak_kib = int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8"))[1])
+    check(peak_kib < 64 << 10, f"80 MiB took {peak_kib} KiB of memory")
+    os.kill(s.apps.pids()["dataplane"], signal.SIGKILL)
+    process.stdin.write(b"more")
+    check(process.wait(PATIENCE_S) == 1 and b"[UNAVAILABLE]" in process.stderr.read(), f"a cut stream ends with {process.returncode}")
+
+
 def signals(s):
     """a signal or a closed pipe closes the connection, also if the output is stuck, and then ends the program"""
     def count(group, name):
@@ -302,6 +330,7 @@ def signals(s):
 
     (s.work / "large").write_bytes(bytes(300_000))
     for number, words in ((signal.SIGINT, ["-s", "echo_stream"]), (signal.SIGPIPE, ["-s", "echo_stream"]), (signal.SIGHUP, ["echo", "-f", s.work / "large"]),
+                          (signal.SIGINT, ["-s", "--raw", "echo_stream"]), (signal.SIGPIPE, ["-s", "--raw", "echo_stream"]),
                           (signal.SIGTERM, ["sleep", "-f", "-", "--timeout", "600"])):
         closed, requests = count("quic", "closed_peer"), count("rpc", "requests")
         with subprocess.Popen([*s.caller.enter, "env", "--default-signal", "rpcnet-call", s.plugins.addr, *words], bufsize=0,
@@ -362,7 +391,7 @@ def limits(s):
 def main():
     enter()
     cases = choose([lists, director, access, calls, wrong_json, forgotten_options, documented, c_client, bad_descriptions, text_stays_text, definitions, context,
-                    headers, files, signals, limits])
+                    headers, files, signals, limits, raw])
     with Scene() as scene:
         return not all([report(case.__doc__, case, scene) for case in cases])
 

@@ -231,6 +231,8 @@ static void read_list(struct listing *l, const struct rpcnet_answer *a) {
   static const char too_long[] = "it has more than 4,096 methods";
   size_t pos = 0;
   for (struct rn_listed m; !l->failed && rn_listed_next(a->data, a->len, &pos, &m);) {
+    if (m.absent)
+      continue;
     if (l->count == RN_DESCRIBE_LINES_MAX) {
       complain("--list", "the list is refused: ", too_long, strlen(too_long), "");
       l->failed = true;

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,14 +20,17 @@
 #include "sys/dev.h"
 #include "tools/call/catalog.h"
 #include "tools/call/definition.h"
+#include "tools/call/feeder.h"
 #include "tools/call/interrupt.h"
 #include "tools/call/terminal.h"
 #include "wire/rpc.h"
 
-#define ITEM_MAX     ((size_t)1 << 20)
-#define EXIT_USAGE   2
-#define HASH_KEY_MAX 1024u
-#define SLICE_MS     100u /* of waiting for an answer, between two looks for a signal */
+#define ITEM_MAX      ((size_t)1 << 20)
+#define ITEMS_IN_TURN 64u
+#define EXIT_USAGE    2
+#define HASH_KEY_MAX  1024u
+#define SLICE_MS      100u   /* of waiting for an answer, between two looks for a signal */
+#define DEFAULT_MS    30000u /* for a unary call, and for the connection of a stream */
 
 enum {
   OPT_CA = 256,
@@ -41,6 +45,7 @@ enum {
   OPT_KEY,
   OPT_LIST,
   OPT_NAME,
+  OPT_RAW,
   OPT_TIMEOUT,
   OPT_TRACEPARENT,
   OPT_TRACESTATE,
@@ -52,6 +57,10 @@ static const struct argp_option options[] = {
   { "file", 'f', "FILE", 0,
     "Send all bytes of FILE in place of a TEXT; - is standard input. For a stream it may be "
     "repeated",
+    0 },
+  { "raw", OPT_RAW, NULL, 0,
+    "Add no newline to what comes back. With --stream, also send standard input or each FILE in "
+    "pieces, whatever its bytes and size",
     0 },
   { "keep-empty", OPT_KEEP_EMPTY, NULL, 0,
     "With --stream, empty lines and an only TEXT that is empty are items too", 0 },
@@ -65,7 +74,9 @@ static const struct argp_option options[] = {
     "Present this PEM certificate to a server that asks for one; needs --key", 0 },
   { "key", OPT_KEY, "FILE", 0, "Private key of --cert, PEM", 0 },
   { "server-name", OPT_NAME, "NAME", 0, "Name the certificate must carry (default localhost)", 0 },
-  { "timeout", OPT_TIMEOUT, "SECONDS", 0, "How long the answer may take, such as 0.5 (default 30)",
+  { "timeout", OPT_TIMEOUT, "SECONDS", 0,
+    "How long the answer may take, such as 0.5 (default 30). For a stream, the longest wait for an "
+    "item (default: no limit)",
     0 },
   { "congestion", OPT_CONGESTION, "NAME", 0,
     "Congestion controller for what is sent: " RN_CONGESTION_NAMES " (default cubic)", 0 },
@@ -99,7 +110,8 @@ static const char doc[] =
     "one. Without --keep-empty, empty lines are left out. The items that come back are "
     "printed a line each. A terminal gets control characters as \\xNN. Exit status: 1 if the call "
     "or an item failed, with the reason on stderr; 2 for a wrong command line. The reason ends "
-    "with its status code, unless stderr is no terminal and none of --verbose, --json and the "
+    "with its status code, unless stderr is no terminal and none of --verbose, --json, --raw and "
+    "the "
     "options of the context is given.\n\n"
     "With --json, the method's description says whether it has streams, and the TEXT - stands for "
     "standard input. An error of the service is printed as {\"Err\":...}. The exit status is 2 if "
@@ -107,17 +119,11 @@ static const char doc[] =
     "Examples: rpcnet-call 172.28.80.10:8080 reverse hello\n"
     "          rpcnet-call --stream 172.28.80.10:8080 echo_stream one two three\n"
     "          rpcnet-call localhost classify --file cat.jpg -H 'Tenant: blue'\n"
+    "          rpcnet-call localhost --stream --raw transcode <in.mkv >out.mp4\n"
     "          rpcnet-call localhost --list\n"
     "          rpcnet-call localhost --json Kv.get '{\"key\":\"a\"}'";
 
 const char *argp_program_version = "rpcnet-call " RN_VERSION;
-
-/* A TEXT, or a --file. */
-struct text {
-  const char *path; /* NULL: a TEXT */
-  struct rpcnet_str bytes;
-  char *memory; /* of a file */
-};
 
 struct call {
   const char *server, *method;
@@ -126,18 +132,18 @@ struct call {
   struct rpcnet_metadata *metadata;
   struct rpcnet_trace trace;
   bool is_verbose;
-  bool explains;      /* errors say all that is known. Else they are as scripts may expect them */
-  struct text *texts; /* the parameters, or items */
+  bool explains; /* errors say all that is known. Else they are as scripts may expect them */
+  struct rn_source *texts;     /* the parameters, or items */
   struct rn_message *messages; /* with --json: the texts in the method's codec */
   uint32_t text_count, next_text;
-  bool is_stream, keeps_empty, lists, describes, is_json;
+  bool is_stream, is_raw, keeps_empty, lists, describes, is_json;
   const char *definition, *codec;
   struct rn_typed typed; /* with --json */
   uint64_t line_count;   /* of stdin, sent so far */
-  uint32_t timeout_ms;
-  uint32_t still_ms;    /* time of waiting since an item came or went */
-  int bell;             /* eventfd: the stream has news */
-  char input[ITEM_MAX]; /* bytes of stdin that have not been sent yet */
+  uint32_t timeout_ms;   /* 0: not given */
+  uint32_t still_ms;     /* time of waiting since an item came or went */
+  int bell;              /* eventfd: the stream has news */
+  char input[ITEM_MAX];  /* bytes of stdin that have not been sent yet */
   size_t input_bytes;
   bool input_over;
   bool blocked;      /* flow control allows no more items yet */
@@ -168,6 +174,8 @@ static void check_call(const struct call *c, struct argp_state *state) {
     argp_error(state, "a unary method has one TEXT or --file: put it in quotes, or use --stream");
   if (c->keeps_empty && (!c->is_stream || c->is_json))
     argp_error(state, "--keep-empty needs --stream, without --json");
+  if (c->is_raw && (c->is_json || c->keeps_empty))
+    argp_error(state, "--raw excludes --json and --keep-empty");
   if (state->arg_num < 2)
     argp_error(state, "the server's ADDRESS:PORT and a method are needed");
 }
@@ -256,6 +264,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   case OPT_KEEP_EMPTY:
     c->keeps_empty = true;
     return 0;
+  case OPT_RAW:
+    c->is_raw = true;
+    return 0;
   case OPT_JSON:
     c->is_json = true;
     return 0;
@@ -334,7 +345,7 @@ static void fail_typed(struct call *c, const char *what, const struct rpcnet_why
 }
 
 static void print_line(struct call *c, const void *data, size_t len) {
-  if (!rn_terminal_result("rpcnet-call", data, len, true)) {
+  if (!rn_terminal_result("rpcnet-call", data, len, !c->is_raw)) {
     c->status = EXIT_FAILURE;
     c->done = true;
   }
@@ -410,7 +421,7 @@ static void print_status(const struct call *c, const struct rpcnet_answer *a) {
 
 static struct rpcnet_call_options with_timeout(const struct call *c) {
   struct rpcnet_call_options o = c->context;
-  o.timeout_ms = c->timeout_ms;
+  o.timeout_ms = c->timeout_ms != 0 ? c->timeout_ms : DEFAULT_MS;
   return o;
 }
 
@@ -421,22 +432,40 @@ static struct rpcnet_str bytes_of(const struct call *c, uint32_t idx) {
   return idx < c->text_count ? c->texts[idx].bytes : rpcnet_text("");
 }
 
+static void fail_to_read(struct call *c, const char *path, int error) {
+  const char *name = strcmp(path, "-") == 0 ? "standard input" : path;
+  fputs("rpcnet-call: ", stderr);
+  rn_terminal_put(stderr, name, strlen(name), false);
+  fprintf(stderr, ": %s\n", strerror(error));
+  c->status = EXIT_USAGE;
+  c->done = true;
+}
+
+/* Opens each --file for the feeder. They stay open until the program ends. */
+static void open_files(struct call *c) {
+  const int input = fcntl(STDIN_FILENO, F_GETFD) >= 0 ? STDIN_FILENO : -1;
+  if (c->text_count == 0)
+    c->texts[c->text_count++].path = "-";
+  for (struct rn_source *t = c->texts; t < c->texts + c->text_count && !c->done; t++) {
+    if (t->path == NULL)
+      continue;
+    const bool is_input = strcmp(t->path, "-") == 0;
+    t->fd = is_input ? input : open(t->path, O_RDONLY | O_CLOEXEC);
+    if (t->fd < 0)
+      fail_to_read(c, t->path, is_input ? EBADF : errno);
+  }
+}
+
 /* Reads each --file before anything is sent. */
 static void read_files(struct call *c) {
-  for (struct text *t = c->texts; t < c->texts + c->text_count && !c->done; t++) {
+  for (struct rn_source *t = c->texts; t < c->texts + c->text_count && !c->done; t++) {
     if (t->path == NULL)
       continue;
     const bool is_input = strcmp(t->path, "-") == 0;
     const int fd = is_input ? STDIN_FILENO : open(t->path, O_RDONLY | O_CLOEXEC);
     struct rn_message file = { 0 };
-    if (fd < 0 || !rn_read_all(fd, &file)) {
-      const char *why = strerror(errno), *name = is_input ? "standard input" : t->path;
-      fputs("rpcnet-call: ", stderr);
-      rn_terminal_put(stderr, name, strlen(name), false);
-      fprintf(stderr, ": %s\n", why);
-      c->status = EXIT_USAGE;
-      c->done = true;
-    }
+    if (fd < 0 || !rn_read_all(fd, &file))
+      fail_to_read(c, t->path, errno);
     if (fd >= 0 && !is_input)
       close(fd);
     t->memory = file.data;
@@ -468,10 +497,14 @@ static void on_ready(void *user, struct rpcnet_stream *s) {
   (void)eventfd_write(((struct call *)user)->bell, 1);
 }
 
+/* Prints a few items, so that the input gets its turn too. Raw output ends at a failed item, which
+ * would leave a gap. */
 static void print_items(struct call *c, struct rpcnet_stream *s) {
-  struct rpcnet_answer *a;
-  while (!c->done && !rn_is_interrupted() && (a = rpcnet_stream_next(s, 0)) != NULL) {
-    c->done = a->status != RPCNET_ANSWER_OK;
+  for (uint32_t i = 0; i < ITEMS_IN_TURN && !c->done && !rn_is_interrupted(); i++) {
+    struct rpcnet_answer *a = rpcnet_stream_next(s, 0);
+    if (a == NULL)
+      return;
+    c->done = a->status != RPCNET_ANSWER_OK || (c->is_raw && a->failed_item != 0);
     if (a->status != RPCNET_ANSWER_END)
       print_answer(c, a);
     if (a->status != RPCNET_ANSWER_OK)
@@ -479,6 +512,7 @@ static void print_items(struct call *c, struct rpcnet_stream *s) {
     rpcnet_answer_free(a);
     c->still_ms = 0;
   }
+  on_ready(c, s);
 }
 
 /* The length of the next line of standard input, without its end. The caller then removes *used
@@ -559,27 +593,61 @@ static void send_items(struct call *c, struct rpcnet_stream *s) {
     (void)rpcnet_stream_end(s);
 }
 
-/* The library's thread keeps the connection alive while this one waits for a slow stdout. Only
- * waits for the server count for the timeout. */
+/* Waits for the bell, or for `input` unless that is -1, and prints what has come. is_timed: the
+ * program waits only for the server, so the time counts for --timeout. */
+static void await_items(struct call *c, struct rpcnet_stream *s, int input, bool is_timed) {
+  struct pollfd fds[] = { { .fd = c->bell, .events = POLLIN }, { .fd = input, .events = POLLIN } };
+  const uint32_t left_ms = c->timeout_ms != 0 ? c->timeout_ms - c->still_ms : UINT32_MAX;
+  const uint32_t wait_ms = left_ms < 1000 ? left_ms : 1000;
+  eventfd_t rings;
+  if (!c->done && left_ms == 0) {
+    fprintf(stderr, "rpcnet-call: nothing came for %.8g seconds\n", c->timeout_ms / 1000.0);
+    c->status = EXIT_FAILURE;
+    c->done = true;
+  }
+  if (!c->done && poll(fds, 2, (int)wait_ms) == 0 && is_timed)
+    c->still_ms += wait_ms;
+  (void)eventfd_read(c->bell, &rings);
+  print_items(c, s);
+}
+
+static void pipe_lines(struct call *c, struct rpcnet_stream *s) {
+  while (!c->done && !rn_is_interrupted()) {
+    send_items(c, s);
+    const bool reads = !c->input_over && !c->blocked;
+    await_items(c, s, reads ? STDIN_FILENO : -1, !reads);
+  }
+}
+
+/* This thread gets the signals, so only it can tell the end of the input from Ctrl-C. */
+static void pipe_bytes(struct call *c, struct rpcnet_stream *s) {
+  struct rn_feeder f = {
+    .stream = s, .sources = c->texts, .source_count = c->text_count, .bell = c->bell
+  };
+  const int error = rn_feeder_start(&f);
+  if (error != 0) {
+    fail(c, "cannot start a thread", strerror(error));
+    return;
+  }
+  for (enum rn_feeder_state state = f.state; !c->done && !rn_is_interrupted(); state = f.state) {
+    if (state == RN_FEEDER_FAILED)
+      fail_to_read(c, f.source->path != NULL ? f.source->path : "TEXT", f.error);
+    else if (state == RN_FEEDER_DONE && !c->input_over)
+      (void)rpcnet_stream_end(s);
+    c->input_over = state == RN_FEEDER_DONE;
+    if (atomic_exchange(&f.has_sent, false))
+      c->still_ms = 0;
+    await_items(c, s, -1, state != RN_FEEDER_READS);
+  }
+  rn_feeder_stop(&f);
+}
+
+/* The library's thread keeps the connection alive while this one waits for a slow stdout. */
 static void talk(struct call *c, struct rpcnet_client *cl) {
-  struct pollfd fds[] = { { .fd = c->bell, .events = POLLIN }, { .events = POLLIN } };
   struct rpcnet_stream *s = c->explains
                                 ? rpcnet_stream_open_with(cl, c->method, &c->context, on_ready, c)
                                 : rpcnet_stream_open(cl, c->method, on_ready, c);
-  while (!c->done && !rn_is_interrupted() && c->still_ms < c->timeout_ms) {
-    const uint32_t left_ms = c->timeout_ms - c->still_ms, wait_ms = left_ms < 1000 ? left_ms : 1000;
-    eventfd_t rings;
-    send_items(c, s);
-    fds[1].fd = c->input_over || c->blocked ? -1 : STDIN_FILENO;
-    if (!c->done && poll(fds, 2, (int)wait_ms) == 0 && fds[1].fd < 0)
-      c->still_ms += wait_ms;
-    (void)eventfd_read(c->bell, &rings);
-    print_items(c, s);
-  }
-  if (!c->done) {
-    fprintf(stderr, "rpcnet-call: nothing came for %.8g seconds\n", c->timeout_ms / 1000.0);
-    c->status = EXIT_FAILURE;
-  }
+  (c->is_raw ? pipe_bytes : pipe_lines)(c, s);
   rpcnet_stream_close(s);
 }
 
@@ -632,8 +700,7 @@ int main(int argc, char **argv) {
   static struct call c = { .options = { RPCNET_SIZE(c.options), .unverified = 1,
                                         .directors = RPCNET_DIRECTORS_NAMED,
                                         .server_name = "localhost" },
-                           .context = { RPCNET_SIZE(c.context) },
-                           .timeout_ms = 30000 };
+                           .context = { RPCNET_SIZE(c.context) } };
   const struct argp argp = { options, parse, usage, doc, NULL, NULL, NULL };
   argp_err_exit_status = EXIT_USAGE;
   c.texts = calloc((size_t)argc, sizeof(c.texts[0]));
@@ -642,7 +709,7 @@ int main(int argc, char **argv) {
   if (c.texts == NULL || c.messages == NULL || c.metadata == NULL)
     return EXIT_FAILURE;
   argp_parse(&argp, argc, argv, ARGP_IN_ORDER, NULL, &c);
-  c.explains |= c.is_json || isatty(STDERR_FILENO);
+  c.explains |= c.is_json || c.is_raw || isatty(STDERR_FILENO);
   struct rn_target server;
   if (c.server != NULL &&
       rn_target_parse(c.server, strlen(c.server), RN_DEV_PORT, &server) == NULL &&
@@ -650,6 +717,8 @@ int main(int argc, char **argv) {
     c.options.unverified = 0;
   if (fcntl(STDOUT_FILENO, F_GETFD) < 0) /* a descriptor of the client would get its number */
     fail(&c, "standard output", strerror(errno));
+  else if (c.is_raw && c.is_stream)
+    open_files(&c);
   else
     read_files(&c);
   if (!c.done && (c.lists || c.describes || c.is_json))
@@ -659,6 +728,7 @@ int main(int argc, char **argv) {
   else if (!c.done && c.is_stream && (c.bell = eventfd(0, EFD_NONBLOCK)) < 0)
     fail(&c, "eventfd", strerror(errno));
   c.options.thread = c.is_stream;
+  c.options.connect_ms = c.is_stream && c.timeout_ms == 0 ? DEFAULT_MS : 0;
   struct rpcnet_client *cl = !c.done ? rpcnet_client_open(c.server, &c.options) : NULL;
   rn_interrupt_watch();
   if (!c.done)
