@@ -2,13 +2,14 @@
 """usage: tests/system/gateway_limits.py [--long] [CASE...]
 
 Each limit of rpcnet-gateway refuses the client that exceeds it, and is counted. Meanwhile another client is served, and
-the process stays below twice its --memory. --long adds the limit of 60 s, and opens 10,000 idle connections in place of 500.
+the process stays below twice its --memory. --long adds the cases that wait, and opens 10,000 idle connections in place of 500.
 
 example: tests/system/gateway_limits.py unread_streams
 """
 import contextlib
 import functools
 import gzip
+import http.client
 import resource
 import signal
 import struct
@@ -26,7 +27,8 @@ import grpc  # noqa: E402
 import h2.events  # noqa: E402
 from nodes import LONG, PATIENCE_S, TIMED, check, timely, until  # noqa: E402
 from python_site import Program  # noqa: E402
-from scene import Frames, channel, connect, envelope, failure, is_closed, order, post, resident_bytes, run_cases, same  # noqa: E402
+from scene import Frames, channel, connect, envelope, failure, is_closed, messages, order, post, resident_bytes, run_cases, same  # noqa: E402
+from wiring import inside  # noqa: E402
 
 CASES, LONG_CASES = [], []
 case = CASES.append
@@ -197,7 +199,7 @@ def unread_streams(scene):
 
 
 @case
-def large_answers_take_turns(scene):
+def large_answers_all_arrive(scene):
     with capped(scene, limits=[]) as gateway, channel(gateway) as ch:
         for _ in range(2):
             calls = [ch.unary_unary("/t.T/Answer").future(order(bytes=MOST), timeout=PATIENCE_S) for _ in range(6)]
@@ -227,6 +229,20 @@ def uploads_that_nobody_reads(scene):
         check(not any(call.done() for call in calls), "an upload has ended")
         for call in calls:
             call.cancel()
+
+
+@case
+def large_requests_are_held_back(scene):
+    """A batch that exceeds the connection's memory loses nothing, and another client passes it."""
+    with capped(scene, limits=["uploads"]) as gateway, channel(gateway) as ch:
+        for name in b"Turn", b"TurnOfStream":
+            wanted = gateway.limited("uploads") + 14
+            calls = [ch.unary_unary(f"/t.T/{name.decode()}").future(name.ljust(2 << 20, b"\0"), timeout=PATIENCE_S) for _ in range(20)]
+            until(lambda wanted=wanted: gateway.limited("uploads") >= wanted or gateway.limited("memory"), PATIENCE_S, "all but six are held back")
+            same(post(gateway, "/echo", iter([bytes(1 << 20)]))[2], bytes(1 << 20))  # chunked, so without a length
+            calls.pop().cancel()
+            post(gateway, "/t.T/Open", name)
+            same({call.code() for call in calls}, {grpc.StatusCode.OK})
 
 
 @case
@@ -323,11 +339,35 @@ def many_methods(scene):
 
 @LONG_CASES.append
 def answers_that_nobody_reads(scene):
-    with capped(scene, limits=["read_time"]) as gateway, Frames(gateway) as client, connect(gateway) as sock:
-        body = envelope(order(count=10**9, bytes=60_000))
-        sock.sendall(HEAD.replace(b"/echo", b"/t.T/Items").replace(b"json", b"connect+json") + b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
+    with capped(scene, "--read-timeout", "2s", limits=["read_time"]) as gateway, Frames(gateway) as client, connect(gateway) as sock:
+        body = order(bytes=MOST)
+        sock.sendall(HEAD.replace(b"/echo", b"/t.T/Answer") + b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
         client.awaits(h2.events.StreamReset, client.open("/t.T/Answer", envelope(order(bytes=1 << 20))))
         until(lambda: gateway.limited("read_time") == 2, 30, "the connection that is not read is closed", 0.5)
+
+
+@LONG_CASES.append
+def paused_readers_outlast_a_dead_client(scene):
+    """They also outlast the start of a drain."""
+    far = scene.world.place()
+    with scene.own(tls=True) as gateway, contextlib.ExitStack() as stack:
+        def download(**fields):
+            client = stack.enter_context(contextlib.closing(http.client.HTTPConnection("localhost")))
+            client.sock = connect(gateway, "http/1.1")
+            client.request("POST", "/t.T/Items", envelope(order(**fields)), {"Content-Type": "application/connect+json"})
+            return client.getresponse()
+
+        paused = {count: download(count=count, bytes=1 << 20) for count in (1, 20)}
+        with inside(far):
+            stack.enter_context(download(count=10**9, sleep=0.5))
+        far.cut()
+        until(lambda: gateway.limited("read_time"), PATIENCE_S, "the dead client is noticed", 1)
+        gateway.process.terminate()
+        time.sleep(35)
+        for count, response in paused.items():
+            same(messages(response.read()), [(0, bytes(1 << 20))] * count + [(2, b"{}")])
+        stack.close()
+        gateway.process.wait(PATIENCE_S)
 
 
 @LONG_CASES.append

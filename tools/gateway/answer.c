@@ -73,13 +73,8 @@ static void finish(struct rn_gw_exchange *x, const struct rn_http_answer *a) {
 
 /* ---- the gateway's own errors ---- */
 
-void rn_gw_fail(struct rn_gw_exchange *x, enum rpcnet_code code, uint16_t status,
-                const char *format, ...) {
-  char text[TEXT_BYTES];
-  va_list args;
-  va_start(args, format);
-  (void)vsnprintf(text, sizeof(text), format, args);
-  va_end(args);
+static void fail(struct rn_gw_exchange *x, enum rpcnet_code code, uint16_t status,
+                 const char *text) {
   struct rn_http_answer a = answer_for(x, NULL);
   a.code = code;
   a.status = status;
@@ -88,12 +83,36 @@ void rn_gw_fail(struct rn_gw_exchange *x, enum rpcnet_code code, uint16_t status
   finish(x, &a);
 }
 
+void rn_gw_refuse(struct rn_gw_exchange *x, const struct rn_http_refusal *why) {
+  static const enum rn_gw_metric metrics[] = { [RN_HTTP_MALFORMED] = RN_GW_MALFORMED,
+                                               [RN_HTTP_TOO_LARGE] = RN_GW_LIMIT_HEADERS,
+                                               [RN_HTTP_FOREIGN_HOST] = RN_GW_FOREIGN_HOST,
+                                               [RN_HTTP_FOREIGN_ORIGIN] = RN_GW_FOREIGN_ORIGIN,
+                                               [RN_HTTP_NOT_ALLOWED] = RN_GW_NOT_ALLOWED };
+  rn_gw_count(x->loop, metrics[why->fault]);
+  fail(x, why->code, why->status, why->text);
+}
+
+void rn_gw_fail(struct rn_gw_exchange *x, enum rn_reason why) {
+  fail(x, rn_reason_code(why), 0, rn_reason_text(why));
+}
+
+void rn_gw_failf(struct rn_gw_exchange *x, enum rn_reason why, uint16_t status, const char *format,
+                 ...) {
+  char text[TEXT_BYTES];
+  const size_t len = (size_t)snprintf(text, sizeof(text), "%s", rn_reason_text(why));
+  va_list args;
+  va_start(args, format);
+  (void)vsnprintf(text + len, sizeof(text) - len, format, args);
+  va_end(args);
+  fail(x, rn_reason_code(why), status, text);
+}
+
 /* A status would wait behind the messages that the client does not read. */
 void rn_gw_fail_for_memory(struct rn_gw_exchange *x) {
   rn_gw_count(x->loop, RN_GW_LIMIT_MEMORY);
   if (x->out.len == 0) {
-    rn_gw_fail(x, RPCNET_CODE_RESOURCE_EXHAUSTED, 0,
-               "this connection has as much of the gateway's --memory as it may");
+    rn_gw_fail(x, RN_REASON_GATEWAY_MEMORY);
     return;
   }
   rn_gw_exchange_stop(x);
@@ -103,9 +122,9 @@ void rn_gw_fail_for_memory(struct rn_gw_exchange *x) {
 
 void rn_gw_fail_for_size(struct rn_gw_exchange *x, enum rn_gw_metric limit, const char *what) {
   rn_gw_count(x->loop, limit);
-  rn_gw_fail(x, RPCNET_CODE_RESOURCE_EXHAUSTED, 0,
-             "%s has more than %" PRIu64 " bytes: see the gateway's --max-message", what,
-             x->loop->options->message_bytes);
+  rn_gw_failf(x, RN_REASON_GATEWAY_SIZE, 0,
+              "%s has more than %" PRIu64 " bytes: see the gateway's --max-message", what,
+              x->loop->options->message_bytes);
 }
 
 void rn_gw_answer_page(struct rn_gw_exchange *x, uint16_t status, struct rn_http_bytes headers,
@@ -162,7 +181,7 @@ static bool put_result(struct rn_gw_exchange *x, const struct rpcnet_answer *a) 
   if (x->types == NULL)
     return put_message(x, a->data, a->len);
   if (!rn_typed_response(&x->types->typed, a->data, a->len, &json, &is_error, &why)) {
-    rn_gw_fail(x, RPCNET_CODE_INTERNAL, 0, "the answer does not fit its description: %s", why.text);
+    rn_gw_failf(x, RN_REASON_GATEWAY_BAD_RESPONSE, 0, ": %s", why.text);
     return false;
   }
   if (is_error && !x->types->typed.wire->gives_stream)

@@ -14,12 +14,13 @@
 #define DOUBT_NS     (RN_NS_PER_S / 2)
 #define OLD_NS       (2 * RN_NS_PER_S)
 #define STALE_NS     (10 * RN_NS_PER_S)
-#define ANSWER_MS    15000u /* longer than the wait for a connection, whose error says more */
+#define ANSWER_MS    (RN_GW_CONNECT_MS + 5000) /* the error of the connection says more */
 #define METHODS_MOST (2 * (size_t)RN_DESCRIBE_LINES_MAX)
 
 struct rn_gw_method {
   struct rn_gw_loop *loop;
   bool unary, streaming, typed, listed, doubted;
+  bool absent; /* the latest list says only that its service has gone */
   struct rn_gw_question description;
   struct rn_gw_types *types;
   char name[];
@@ -136,16 +137,17 @@ static void take_list(struct rn_gw_loop *l, const char *list, size_t len) {
   struct rn_gw_catalog *c = &l->catalog;
   size_t pos = 0;
   for (size_t i = 0; i < c->count; i++)
-    c->methods[i]->listed = false;
+    c->methods[i]->listed = c->methods[i]->absent = false;
   for (struct rn_listed line; rn_listed_next(list, len, &pos, &line);) {
     struct rn_gw_method *m =
         line.kind != RN_LISTED_ROUTE ? method_of(l, line.name, line.name_bytes) : NULL;
-    if (m == NULL)
+    if (m == NULL || (line.absent && m->listed))
       continue;
     m->unary = (m->listed && m->unary) || line.kind == RN_LISTED_UNARY;
     m->streaming = (m->listed && m->streaming) || line.kind == RN_LISTED_STREAM;
-    m->typed = line.typed;
-    m->listed = true;
+    m->typed = line.typed || (line.absent && m->typed);
+    m->absent = line.absent;
+    m->listed = !line.absent;
     m->doubted = false;
   }
 }
@@ -200,9 +202,8 @@ static void on_doubt_over(struct rn_timer *t) {
   rn_list_append(&l->runnable, &l->catalog.waiting);
 }
 
-/* For a server that was out of reach: whether it still is. It gets a moment to prove itself.
- * Later calls fail at once, so that their clients can go elsewhere before their deadlines. */
-static bool is_still_away(struct rn_gw_loop *l, uint64_t since_ns) {
+/* Gives a new list a moment to come. False: the call waits, and is woken to ask again. */
+static bool has_waited_briefly(struct rn_gw_loop *l, uint64_t since_ns) {
   struct rn_gw_catalog *c = &l->catalog;
   if (is_final(&c->list, since_ns) ||
       (c->list.upstream != NULL && rn_gw_now(l) >= c->list.asked_ns + DOUBT_NS))
@@ -261,6 +262,17 @@ static bool find_types(struct rn_gw_method *m, uint64_t since_ns, struct rn_gw_f
   return !waits || q->upstream == NULL;
 }
 
+/* Only a service describes its methods. So without an earlier description, JSON waits here for the
+ * successor, which must not get it unconverted. */
+static bool find_absent_types(struct rn_gw_method *m, uint64_t since_ns, struct rn_gw_found *out) {
+  out->types = m->types;
+  if (m->types != NULL)
+    return true;
+  out->trouble = "the service of this typed method has gone, and has not come back";
+  rn_gw_catalog_refresh(m->loop);
+  return rn_gw_now(m->loop) >= since_ns + RN_GW_CONNECT_MS * RN_NS_PER_MS;
+}
+
 /* ---- for calls ---- */
 
 bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
@@ -268,7 +280,7 @@ bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
   const struct rn_gw_question *q = &l->catalog.list;
   if (l->catalog.is_unreached && q->trouble != NULL) {
     *out = (struct rn_gw_found){ .trouble = q->trouble };
-    return is_still_away(l, wish->since_ns);
+    return has_waited_briefly(l, wish->since_ns); /* its client may then go elsewhere in time */
   }
   const size_t len = strlen(wish->method);
   struct rn_gw_method *m = look_up(&l->catalog, wish->method, len);
@@ -278,14 +290,17 @@ bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
   const bool waits = misses || is_stale(q, wish->since_ns);
   if (!is_final(q, wish->since_ns) && (waits || is_old(l, q)))
     rn_gw_catalog_refresh(l);
-  if (waits && !is_final(q, wish->since_ns))
+  const bool needs_list = !wish->may_lack && (misses || wish->is_json);
+  if (waits && !(needs_list ? is_final(q, wish->since_ns) : has_waited_briefly(l, wish->since_ns)))
     return false;
   *out = (struct rn_gw_found){ .unary = m != NULL && m->unary && !named,
                                .streaming = named || (m != NULL && m->streaming),
                                .listed = m != NULL && m->listed,
                                .doubted = m != NULL && m->doubted,
-                               .trouble = m == NULL && waits ? q->trouble : NULL };
-  return m == NULL || !m->typed || !wish->types || find_types(m, wish->since_ns, out);
+                               .trouble = m == NULL && waits && needs_list ? q->trouble : NULL };
+  if (m == NULL || !m->typed || !wish->types)
+    return true;
+  return (m->absent ? find_absent_types : find_types)(m, wish->since_ns, out);
 }
 
 void rn_gw_catalog_learn(struct rn_gw_loop *l, const char *method) {

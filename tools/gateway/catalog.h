@@ -2,7 +2,8 @@
  * does not say whether a call is unary, and JSON has to be converted for a typed method.
  *
  * A call that finds the list older than 2 s has it fetched again. It waits for that only if the
- * list is older than 10 s, or lacks its method. A list is asked for at most once a second, and
+ * list is older than 10 s, or lacks its method. Only a call that cannot be made without a new list
+ * waits for more than half a second. A list is asked for at most once a second, and
  * never without a call. A method is remembered while its workers are away. */
 #pragma once
 #include <stdbool.h>
@@ -43,6 +44,7 @@ struct rn_gw_wish {
   const char *method;
   uint64_t since_ns; /* when its call has come */
   bool types;        /* it needs the description, if there is one */
+  bool is_json;      /* it is converted if the method has become a typed one */
   bool may_lack;     /* it does not wait just because the list lacks the method */
 };
 

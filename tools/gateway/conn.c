@@ -2,8 +2,6 @@
 #include "tools/gateway/conn.h"
 
 #include <errno.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -17,15 +15,15 @@
 #include "sys/log.h"
 #include "sys/udp.h"
 #include "tools/gateway/exchange.h"
+#include "tools/gateway/tcp.h"
 #include "util/err.h"
 
-#define TURN_BYTES    (256u << 10) /* written to one connection, before others get their turn */
-#define TLS_BYTES     (16u << 10)  /* about what OpenSSL keeps for a connection */
-#define UNSENT_MOST   (1u << 20) /* only a client that floods us with requests of TLS gets there */
-#define LINGER_NS     (2 * RN_NS_PER_S)
-#define GRACE_NS      (2 * RN_NS_PER_S) /* for requests that cross the start of a drain */
-#define KEEP_ALIVE_S  30
-#define NOT_SENT_MOST (128 << 10) /* in the kernel: a small answer waits behind no more */
+#define TURN_BYTES  (256u << 10) /* written to one connection, before others get their turn */
+#define TLS_BYTES   (16u << 10)  /* about what OpenSSL keeps for a connection */
+#define UNSENT_MOST (1u << 20)   /* only a client that floods us with requests of TLS gets there */
+#define LINGER_NS   (2 * RN_NS_PER_S)
+#define GRACE_NS    (2 * RN_NS_PER_S) /* for requests that cross the start of a drain */
+#define LOOK_NS     (RN_GW_SILENCE_S * RN_NS_PER_S / 6) /* between two looks for silence */
 
 void rn_gw_conn_doom(struct rn_gw_conn *c) {
   if (c->doomed)
@@ -43,7 +41,7 @@ void rn_gw_conn_doom_for(struct rn_gw_conn *c, enum rn_gw_metric why) {
   rn_gw_conn_doom(c);
 }
 
-/* The kernel gives up a client that reads nothing, or is gone: TCP_USER_TIMEOUT. */
+/* ETIMEDOUT: the client has answered no keep-alive. */
 static void on_socket_error(struct rn_gw_conn *c) {
   if (errno == ETIMEDOUT)
     rn_gw_conn_doom_for(c, RN_GW_LIMIT_READ_TIME);
@@ -57,6 +55,8 @@ static size_t send_some(struct rn_gw_conn *c, const uint8_t *data, size_t len) {
   const ssize_t sent = len > 0 && !c->doomed ? send(c->fd, data, len, MSG_NOSIGNAL) : 0;
   if (sent < 0)
     on_socket_error(c);
+  if (sent > 0 && !rn_timer_is_set(&c->silence_timer))
+    rn_wheel_set(&c->loop->wheel, &c->silence_timer, rn_gw_now(c->loop) + LOOK_NS);
   return sent > 0 ? (size_t)sent : 0;
 }
 
@@ -320,10 +320,23 @@ bool rn_gw_conn_knows_host(struct rn_gw_conn *c, const char *host) {
 
 static void on_timer(struct rn_timer *t) {
   struct rn_gw_conn *c = RN_LIST_ENTRY(t, struct rn_gw_conn, timer);
-  if (c->finishing)
+  const uint64_t now_ns = rn_gw_now(c->loop);
+  if (c->lingers && now_ns < c->used_ns + c->loop->options->read_ns &&
+      rn_gw_tcp_delivery(c->fd) == RN_GW_PENDING)
+    rn_wheel_set(&c->loop->wheel, t, now_ns + LINGER_NS);
+  else if (c->finishing)
     rn_gw_conn_doom(c);
   else if (!rn_wheel_excuse(&c->loop->wheel, t, RN_GW_HEAD_NS))
     rn_gw_conn_doom_for(c, RN_GW_LIMIT_HEAD_TIME);
+}
+
+static void on_silence_timer(struct rn_timer *t) {
+  struct rn_gw_conn *c = RN_LIST_ENTRY(t, struct rn_gw_conn, silence_timer);
+  const enum rn_gw_delivery delivery = rn_gw_tcp_delivery(c->fd);
+  if (delivery == RN_GW_SILENT)
+    rn_gw_conn_doom_for(c, RN_GW_LIMIT_READ_TIME);
+  else if (delivery == RN_GW_PENDING)
+    rn_wheel_set(&c->loop->wheel, t, rn_gw_now(c->loop) + LOOK_NS);
 }
 
 void rn_gw_conn_await_head(struct rn_gw_conn *c, bool awaits) {
@@ -350,21 +363,6 @@ void rn_gw_conn_drain(struct rn_gw_conn *c) {
 }
 
 /* ---- begin and end ---- */
-
-static void tune(int fd) {
-  static const struct {
-    int level, name, value;
-  } options[] = {
-    { IPPROTO_TCP, TCP_NODELAY, 1 },
-    { IPPROTO_TCP, TCP_NOTSENT_LOWAT, NOT_SENT_MOST },
-    { IPPROTO_TCP, TCP_USER_TIMEOUT, RN_GW_READ_NS / RN_NS_PER_MS },
-    { SOL_SOCKET, SO_KEEPALIVE, 1 },
-    { IPPROTO_TCP, TCP_KEEPIDLE, KEEP_ALIVE_S },
-    { IPPROTO_TCP, TCP_KEEPINTVL, KEEP_ALIVE_S / 3 },
-  };
-  for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
-    (void)setsockopt(fd, options[i].level, options[i].name, &options[i].value, sizeof(int));
-}
 
 /* If that cannot be told, the stricter rules of loopback hold. */
 static bool is_on_loopback(int fd) {
@@ -402,6 +400,8 @@ bool rn_gw_conn_open(struct rn_gw_loop *l, const struct rn_gw_order *o, uint32_t
   rn_list_init(&c->exchanges);
   rn_timer_init(&c->timer, on_timer);
   rn_timer_init(&c->drain_timer, on_grace_over);
+  rn_timer_init(&c->silence_timer, on_silence_timer);
+  c->caller_key = l->last_caller_key = l->last_caller_key % UINT32_MAX + 1;
   c->slot = l->free_slots[--l->free_count];
   l->slots[c->slot] = c;
   l->open_count++;
@@ -409,7 +409,7 @@ bool rn_gw_conn_open(struct rn_gw_loop *l, const struct rn_gw_order *o, uint32_t
   rn_list_push_back(&l->conns, &c->node);
   rn_gw_conn_charge(c, own_bytes(c));
   rn_gw_count(l, RN_GW_ACCEPTED);
-  tune(c->fd);
+  rn_gw_tcp_tune(c->fd);
   rn_gw_conn_await_head(c, true);
   watch(c);
   return true;
@@ -423,9 +423,11 @@ void rn_gw_conn_free(struct rn_gw_conn *c) {
     rn_gw_exchange_drop(RN_LIST_ENTRY(c->exchanges.next, struct rn_gw_exchange, conn_node));
   rn_gw_buffer_clear(c, &c->unsent);
   rn_gw_conn_refund(c, own_bytes(c));
-  RN_ASSERT(l->memory->held[c->slot] == 0 && l->calls->held[c->slot] == 0);
+  RN_ASSERT(l->memory->held[c->slot] == 0 && l->calls->held[c->slot] == 0 &&
+            c->admitted_bytes == 0);
   rn_wheel_cancel(&l->wheel, &c->timer);
   rn_wheel_cancel(&l->wheel, &c->drain_timer);
+  rn_wheel_cancel(&l->wheel, &c->silence_timer);
   rn_list_remove(&c->node);
   rn_list_remove(&c->work_node);
   l->slots[c->slot] = NULL;

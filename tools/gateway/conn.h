@@ -10,7 +10,6 @@
 
 #define RN_GW_CONN_BYTES (32u << 10)        /* about what an idle connection takes in all */
 #define RN_GW_HEAD_NS    (10 * RN_NS_PER_S) /* for the handshake, and for a request's headers */
-#define RN_GW_READ_NS    (60 * RN_NS_PER_S) /* for which a client may read nothing */
 #define RN_GW_WINDOW     (256u << 10)       /* of a request, beyond what its call has taken */
 
 struct rn_gw_exchange;
@@ -46,14 +45,16 @@ struct rn_gw_conn {
   struct rn_list exchanges;
   int fd;
   uint32_t slot, cell, events;
+  uint32_t caller_key; /* gives its calls their own turns and shares at the server; never 0 */
   SSL *ssl;
   const struct rn_gw_protocol *protocol; /* NULL: not known yet */
   void *session;                         /* of the protocol */
   struct rn_gw_buffer unsent;
-  struct rn_timer timer, drain_timer;
-  uint64_t used_ns;     /* when it opened, or its last call ended */
-  uint64_t received;    /* bytes */
-  uint64_t inflated_ns; /* when its messages so far are paid for: input.c */
+  struct rn_timer timer, drain_timer, silence_timer;
+  uint64_t used_ns;                       /* when it opened, or its last call ended */
+  uint64_t received;                      /* bytes */
+  uint64_t inflated_ns;                   /* when its messages so far are paid for: input.c */
+  uint64_t admitted_bytes, admitted_turn; /* uploads.h */
   struct rpcnet_origin origin;
   struct rn_identity *identity; /* of its certificate; NULL: it has none */
   bool monitors;                /* it came to --http */

@@ -30,6 +30,7 @@ struct rn_gw_exchange *rn_gw_exchange_new(struct rn_gw_conn *c) {
   };
   rn_http_request_init(r);
   rn_list_init(&x->run_node);
+  rn_list_init(&x->held_node);
   rn_timer_init(&x->timer, on_timer);
   rn_list_push_back(&c->exchanges, &x->conn_node);
   rn_gw_conn_charge(c, sizeof(*x) + sizeof(*r));
@@ -73,11 +74,12 @@ void rn_gw_exchange_stop(struct rn_gw_exchange *x) {
     (void)rpcnet_client_cancel(x->upstream->client, x->call);
   }
   (void)lend(x, 0);
+  rn_gw_upload_release(x, 0);
   free_request(x);
   rn_gw_buffer_clear(x->conn, &x->in);
   rn_gw_buffer_clear(x->conn, &x->decoded);
   rn_list_remove(&x->run_node);
-  rn_wheel_set(&x->loop->wheel, &x->timer, rn_gw_now(x->loop) + RN_GW_READ_NS);
+  rn_wheel_set(&x->loop->wheel, &x->timer, rn_gw_now(x->loop) + x->loop->options->read_ns);
 }
 
 static void exchange_free(struct rn_gw_exchange *x) {
@@ -109,7 +111,7 @@ void rn_gw_exchange_cut_off(struct rn_gw_exchange *x) {
   if (x->state == RN_GW_HEAD || x->state == RN_GW_OVER)
     return;
   rn_gw_count(x->loop, RN_GW_LIMIT_DRAIN);
-  rn_gw_fail(x, RPCNET_CODE_UNAVAILABLE, 0, "the gateway has stopped: its --drain-timeout is over");
+  rn_gw_fail(x, RN_REASON_GATEWAY_DRAIN);
 }
 
 /* ---- from the protocol ---- */
@@ -129,7 +131,9 @@ void rn_gw_exchange_input(struct rn_gw_exchange *x, const uint8_t *data, size_t 
   if (x->state == RN_GW_OVER || x->input_lost || len == 0)
     return;
   x->owed += len;
-  uint8_t *to = !x->is_deaf ? rn_gw_buffer_room(x->conn, &x->in, len, x->need) : NULL;
+  const bool has_one_window = x->state != RN_GW_STREAM && x->admitted_bytes == 0;
+  const size_t whole = has_one_window && x->need > RN_GW_WINDOW ? RN_GW_WINDOW : x->need;
+  uint8_t *to = !x->is_deaf ? rn_gw_buffer_room(x->conn, &x->in, len, whole) : NULL;
   if (to != NULL) {
     memcpy(to, data, len);
     x->in.len += len;
@@ -175,40 +179,58 @@ static void set_timer(struct rn_gw_exchange *x) {
     rn_wheel_set(&x->loop->wheel, &x->timer, due_ns);
 }
 
-static void fail_for_time(struct rn_gw_exchange *x) {
-  rn_gw_fail(x, RPCNET_CODE_DEADLINE_EXCEEDED, 0, "the deadline of the call has passed");
-}
-
 static void on_timer(struct rn_timer *t) {
   struct rn_gw_exchange *x = RN_LIST_ENTRY(t, struct rn_gw_exchange, timer);
   const uint64_t now_ns = rn_gw_now(x->loop);
-  if (x->state == RN_GW_OVER && now_ns < x->read_ns + RN_GW_READ_NS) {
-    rn_wheel_set(&x->loop->wheel, t, x->read_ns + RN_GW_READ_NS);
+  if (x->state == RN_GW_OVER && now_ns < x->read_ns + x->loop->options->read_ns) {
+    rn_wheel_set(&x->loop->wheel, t, x->read_ns + x->loop->options->read_ns);
   } else if (x->state == RN_GW_OVER) {
     rn_gw_count(x->loop, RN_GW_LIMIT_READ_TIME);
-    x->conn->protocol->reset(x, RPCNET_CODE_CANCELLED);
+    x->conn->protocol->reset(x, rn_reason_code(RN_REASON_GATEWAY_UNREAD));
   } else if (now_ns >= deadline_due_ns(x)) {
-    fail_for_time(x);
+    rn_gw_fail(x, RN_REASON_GATEWAY_DEADLINE);
   } else if (x->resume_ns != 0) {
     rn_gw_exchange_wake(x);
   } else if (now_ns >= sender_due_ns(x)) {
     rn_gw_count(x->loop, RN_GW_LIMIT_SEND_RATE);
-    rn_gw_fail(x, RPCNET_CODE_DEADLINE_EXCEEDED, 408,
-               "the request has come too slowly: a message has 10 s, and 1 s for each 10 KB");
+    rn_gw_failf(x, RN_REASON_GATEWAY_SLOW_REQUEST, 408,
+                ": a message has 10 s, and 1 s for each 10 KB");
   } else {
     set_timer(x);
   }
 }
 
-/* The call has taken all that has come. is_owed: the client has to send more. */
-static void await_input(struct rn_gw_exchange *x, bool is_owed) {
-  if (is_owed && x->awaited_ns == 0) {
+static void time_sender(struct rn_gw_exchange *x) {
+  if (x->awaited_ns == 0) {
     x->awaited_ns = rn_gw_now(x->loop);
     x->awaited_from = x->conn->received;
   }
+}
+
+/* The call has taken all that has come. is_owed: the client has to send more. */
+static void await_input(struct rn_gw_exchange *x, bool is_owed) {
+  if (is_owed)
+    time_sender(x);
   if (!x->input_ended)
     x->conn->protocol->credit(x, x->owed, x->need);
   x->owed = 0;
+}
+
+/* For a first message that is incomplete: whether it must stay within its first window for now. A
+ * client uses half of that before it gets memory, so a mere length reserves nothing. */
+static bool is_held_back(struct rn_gw_exchange *x) {
+  const bool lacks_length = x->need == 0 && x->form->protocol == RN_HTTP_UNARY;
+  const size_t bytes = lacks_length ? x->loop->options->message_bytes : x->need;
+  if (bytes <= RN_GW_WINDOW || x->admitted_bytes > 0)
+    return false;
+  if (x->in.len < RN_GW_WINDOW / 2) {
+    time_sender(x);
+    x->conn->protocol->credit(x, 0, 0); /* 100 Continue */
+  } else {
+    x->awaited_ns = 0;
+    rn_gw_upload_hold(x, bytes);
+  }
+  return x->admitted_bytes == 0;
 }
 
 /* ---- the call ---- */
@@ -228,7 +250,7 @@ static bool fill_context(struct rn_gw_exchange *x, uint64_t otherwise_ns, struct
   const uint64_t now_ns = rn_gw_now(x->loop);
   struct rpcnet_call_options *o = &out->options;
   if (now_ns >= x->deadline_ns) {
-    fail_for_time(x);
+    rn_gw_fail(x, RN_REASON_GATEWAY_DEADLINE);
     return false;
   }
   const uint64_t left_ns = x->deadline_ns != UINT64_MAX ? x->deadline_ns - now_ns : otherwise_ns;
@@ -239,6 +261,7 @@ static bool fill_context(struct rn_gw_exchange *x, uint64_t otherwise_ns, struct
     .hash_key_len = r->hash_key_bytes,
     .trace = &r->trace,
     .trace_state = r->trace_state,
+    .caller_key = x->conn->caller_key,
     /* A node believes only a proxy that has a certificate. */
     .origin = x->loop->options->client.cert != NULL ? &x->conn->origin : NULL,
   };
@@ -298,17 +321,17 @@ void rn_gw_exchange_call(struct rn_gw_exchange *x, const char *method, struct rn
     return;
   }
   enter(x, RN_GW_CALLED);
+  rn_gw_upload_release(x, params.len);
   x->awaited_ns = 0;
   rn_gw_buffer_clear(x->conn, &x->in);
   rn_gw_buffer_clear(x->conn, &x->decoded);
 }
 
 static void fail_for_count(struct rn_gw_exchange *x, const char *how_many) {
-  rn_gw_fail(x, RPCNET_CODE_UNIMPLEMENTED, 0, "a unary call has one message, and this one has %s%s",
-             how_many,
-             x->is_known ? ""
-                         : ". The server does not list the method: if it has streams, give its "
-                           "name to the gateway's --stream");
+  rn_gw_failf(x, RN_REASON_GATEWAY_MESSAGE_COUNT, 0, ", and this one has %s%s", how_many,
+              x->is_known ? ""
+                          : ". The server does not list the method: if it has streams, give its "
+                            "name to the gateway's --stream");
 }
 
 /* A method that is not known is called before the request has ended. Its client may take it for a
@@ -317,7 +340,7 @@ static void gather(struct rn_gw_exchange *x) {
   struct rn_http_bytes message;
   struct context context;
   const enum rn_gw_input found = rn_gw_input_peek(x, &message);
-  if (found == RN_GW_INPUT_NONE)
+  if (found == RN_GW_INPUT_NONE || (found == RN_GW_INPUT_PART && is_held_back(x)))
     return;
   if (found == RN_GW_INPUT_END)
     fail_for_count(x, "none");
@@ -342,8 +365,11 @@ static void on_ready(void *user, struct rpcnet_stream *s) {
 }
 
 static void open_stream(struct rn_gw_exchange *x) {
+  struct rn_http_bytes first;
   struct context context;
-  if (!fill_context(x, 0, &context))
+  const enum rn_gw_input found = rn_gw_input_peek(x, &first);
+  if (found == RN_GW_INPUT_NONE || (found == RN_GW_INPUT_PART && is_held_back(x)) ||
+      !fill_context(x, 0, &context))
     return;
   x->upstream = rn_gw_upstream_take(x->loop);
   x->stream = rpcnet_stream_open_with(x->upstream->client, x->request->method, &context.options,
@@ -414,21 +440,13 @@ static void take_items(struct rn_gw_exchange *x) {
 static void serve_stream(struct rn_gw_exchange *x) {
   send_items(x);
   take_items(x);
+  if (x->responded)
+    rn_gw_upload_release(x, 0);
   if (x->state == RN_GW_STREAM && !lend(x, STREAM_BYTES + rpcnet_stream_memory(x->stream)))
     rn_gw_fail_for_memory(x);
 }
 
 /* ---- before the call ---- */
-
-static void refuse(struct rn_gw_exchange *x, const struct rn_http_refusal *why) {
-  static const enum rn_gw_metric metrics[] = { [RN_HTTP_MALFORMED] = RN_GW_MALFORMED,
-                                               [RN_HTTP_TOO_LARGE] = RN_GW_LIMIT_HEADERS,
-                                               [RN_HTTP_FOREIGN_HOST] = RN_GW_FOREIGN_HOST,
-                                               [RN_HTTP_FOREIGN_ORIGIN] = RN_GW_FOREIGN_ORIGIN,
-                                               [RN_HTTP_NOT_ALLOWED] = RN_GW_NOT_ALLOWED };
-  rn_gw_count(x->loop, metrics[why->fault]);
-  rn_gw_fail(x, why->code, why->status, "%s", why->text);
-}
 
 static void answer_preflight(struct rn_gw_exchange *x) {
   struct rn_http_text headers = rn_gw_scratch(x->loop);
@@ -449,8 +467,7 @@ static void admit(struct rn_gw_exchange *x) {
   x->is_counted = rn_gw_loop_take_call(x->conn);
   if (!x->is_counted) {
     rn_gw_count(x->loop, RN_GW_LIMIT_CALLS);
-    rn_gw_fail(x, RPCNET_CODE_RESOURCE_EXHAUSTED, 0,
-               "the gateway has as many open calls as its --calls allows");
+    rn_gw_fail(x, RN_REASON_GATEWAY_CALLS);
   } else if (!rn_share_may(x->loop->memory, x->conn->slot, 0)) {
     rn_gw_fail_for_memory(x);
   } else {
@@ -470,7 +487,7 @@ static void judge(struct rn_gw_exchange *x) {
   x->form = r->form;
   x->origin = r->allowed_origin;
   if (x->refusal != NULL || why != NULL)
-    refuse(x, x->refusal != NULL ? x->refusal : why);
+    rn_gw_refuse(x, x->refusal != NULL ? x->refusal : why);
   else if (r->verb == RN_HTTP_OPTIONS)
     answer_preflight(x);
   else
@@ -482,20 +499,20 @@ static bool fits(struct rn_gw_exchange *x, const struct rn_gw_found *m) {
   const char *method = x->request->method;
   const enum rn_http_protocol protocol = x->form->protocol;
   if (m->types != NULL && x->form->codec == RN_HTTP_PROTO)
-    rn_gw_fail(x, RPCNET_CODE_UNIMPLEMENTED, 415,
-               "%s is a typed method, which takes no protobuf: send JSON, or its %s as "
-               "application/octet-stream",
-               method, m->types->typed.wire->codec_name);
+    rn_gw_failf(x, RN_REASON_GATEWAY_CONTENT_TYPE, 415,
+                "%s is a typed method, which takes no protobuf: send JSON, or its %s as "
+                "application/octet-stream",
+                method, m->types->typed.wire->codec_name);
   else if (protocol == RN_HTTP_UNARY && m->streaming && !m->unary)
-    rn_gw_fail(x, RPCNET_CODE_UNIMPLEMENTED, 415,
-               "%s is a streaming method: call it with gRPC, or as application/connect+json or "
-               "application/connect+proto",
-               method);
+    rn_gw_failf(x, RN_REASON_GATEWAY_CONTENT_TYPE, 415,
+                "%s is a streaming method: call it with gRPC, or as application/connect+json or "
+                "application/connect+proto",
+                method);
   else if (protocol == RN_HTTP_STREAM && m->unary && !m->streaming && m->listed)
-    rn_gw_fail(x, RPCNET_CODE_UNIMPLEMENTED, 415,
-               "%s is a unary method: call it with gRPC, or as application/json or "
-               "application/proto",
-               method);
+    rn_gw_failf(x, RN_REASON_GATEWAY_CONTENT_TYPE, 415,
+                "%s is a unary method: call it with gRPC, or as application/json or "
+                "application/proto",
+                method);
   return x->state != RN_GW_OVER;
 }
 
@@ -507,27 +524,28 @@ static void look_up(struct rn_gw_exchange *x) {
                           &(struct rn_gw_wish){ .method = method,
                                                 .since_ns = x->since_ns,
                                                 .types = x->form->codec != RN_HTTP_BYTES,
+                                                .is_json = x->form->codec == RN_HTTP_JSON,
                                                 .may_lack = checks },
                           &m)) {
     rn_list_push_back(&x->loop->catalog.waiting, &x->run_node);
     return;
   }
-  x->is_health = checks && (!m.listed || x->form->codec == RN_HTTP_JSON ||
-                            rn_routes_match(&x->loop->options->policy.allow, method,
-                                            strlen(method)) == RN_ROUTE_NONE);
+  x->is_health =
+      checks &&
+      (!m.listed || x->form->codec == RN_HTTP_JSON || !rn_gw_upstream_is_connected(x->loop) ||
+       rn_routes_match(&x->loop->options->policy.allow, method, strlen(method)) == RN_ROUTE_NONE);
   x->is_doubted = m.doubted;
   x->is_known = m.unary || m.streaming || x->is_health;
   if (x->is_health) {
     x->state = RN_GW_GATHER;
   } else if (m.trouble != NULL) {
-    rn_gw_fail(x, RPCNET_CODE_UNAVAILABLE, 0, "%s", m.trouble);
+    rn_gw_failf(x, RN_REASON_GATEWAY_NO_SERVER, 0, "%s", m.trouble);
   } else if (fits(x, &m)) {
     x->types = m.types;
     if (x->types != NULL)
       x->types->holders++;
-    x->state = RN_GW_GATHER;
-    if (x->form->protocol == RN_HTTP_STREAM || (m.streaming && !m.unary))
-      open_stream(x);
+    const bool streams = x->form->protocol == RN_HTTP_STREAM || (m.streaming && !m.unary);
+    x->state = streams ? RN_GW_OPEN : RN_GW_GATHER;
   }
 }
 
@@ -537,11 +555,13 @@ void rn_gw_exchange_run(struct rn_gw_exchange *x) {
   if (x->state == RN_GW_JUDGE)
     judge(x);
   if (x->state != RN_GW_OVER && x->refusal != NULL)
-    refuse(x, x->refusal);
+    rn_gw_refuse(x, x->refusal);
   if (x->state != RN_GW_OVER && x->input_lost)
     rn_gw_fail_for_memory(x);
   if (x->state == RN_GW_LOOK_UP)
     look_up(x);
+  if (x->state == RN_GW_OPEN)
+    open_stream(x);
   if (x->state == RN_GW_GATHER)
     gather(x);
   else if (x->state == RN_GW_STREAM)
@@ -551,5 +571,5 @@ void rn_gw_exchange_run(struct rn_gw_exchange *x) {
   if (x->state != RN_GW_OVER)
     set_timer(x);
   else if (x->is_abandoned)
-    x->conn->protocol->reset(x, RPCNET_CODE_RESOURCE_EXHAUSTED);
+    x->conn->protocol->reset(x, rn_reason_code(RN_REASON_GATEWAY_MEMORY));
 }

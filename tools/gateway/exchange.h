@@ -1,7 +1,7 @@
 /* tools/gateway/exchange.h: one request of HTTP with its answer, and the call that it makes.
  *
  *   HEAD --> JUDGE --> LOOK_UP --> GATHER --> CALLED --+--> OVER
- *                              \-> STREAM -------------/
+ *                              \-> OPEN ----> STREAM --/
  *
  * Each state may go to OVER. Events of the protocol only wake the exchange; rn_gw_exchange_run
  * does the work. exchange.c has the states, input.c reads messages, and answer.c writes them. */
@@ -9,6 +9,7 @@
 #include "http/message.h"
 #include "http/response.h"
 #include "tools/gateway/conn.h"
+#include "wire/reason.h"
 
 enum rn_gw_state {
   RN_GW_HEAD,    /* its headers are coming */
@@ -16,6 +17,7 @@ enum rn_gw_state {
   RN_GW_LOOK_UP, /* it waits for the catalog */
   RN_GW_GATHER,  /* the one message of a unary call is coming */
   RN_GW_CALLED,
+  RN_GW_OPEN, /* a stream that may have to wait for memory: uploads.h */
   RN_GW_STREAM,
   RN_GW_OVER, /* all of its answer is in `out` and `trailers` */
 };
@@ -23,7 +25,7 @@ enum rn_gw_state {
 struct rn_gw_exchange {
   struct rn_gw_loop *loop;
   struct rn_gw_conn *conn; /* NULL: it only waits for the answer of its cancelled call */
-  struct rn_list conn_node, run_node;
+  struct rn_list conn_node, run_node, held_node;
   struct rn_timer timer;
   enum rn_gw_state state;
   int32_t id; /* of its stream in HTTP/2 */
@@ -45,7 +47,8 @@ struct rn_gw_exchange {
   bool is_deaf;       /* the server takes no more items */
   size_t owed;        /* bytes for which the client has got no credit */
   size_t need; /* the length of the message that is coming, with its envelope; 0: not known */
-  uint64_t awaited_ns, awaited_from; /* when that began, and conn->received then; 0: none is */
+  uint64_t awaited_ns, awaited_from;   /* when that began, and conn->received then; 0: none is */
+  size_t wanted_bytes, admitted_bytes; /* uploads.h */
 
   struct rn_gw_upstream *upstream;
   uint64_t call;
@@ -101,9 +104,11 @@ void rn_gw_input_next(struct rn_gw_exchange *x);
 void rn_gw_answer_unary(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
 void rn_gw_answer_item(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
 void rn_gw_answer_end(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
-/* status: of HTTP, for a request that is no call; else 0. */
-void rn_gw_fail(struct rn_gw_exchange *x, enum rpcnet_code code, uint16_t status,
-                const char *format, ...) __attribute__((format(printf, 4, 5)));
+void rn_gw_refuse(struct rn_gw_exchange *x, const struct rn_http_refusal *why);
+void rn_gw_fail(struct rn_gw_exchange *x, enum rn_reason why);
+/* Appends to the reason's text. status: of HTTP, for a request that is no call; else 0. */
+void rn_gw_failf(struct rn_gw_exchange *x, enum rn_reason why, uint16_t status, const char *format,
+                 ...) __attribute__((format(printf, 4, 5)));
 void rn_gw_fail_for_memory(struct rn_gw_exchange *x);
 void rn_gw_fail_for_size(struct rn_gw_exchange *x, enum rn_gw_metric limit, const char *what);
 /* An answer that is not that of a call. headers: a list as in http/response.h. */

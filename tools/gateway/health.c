@@ -67,12 +67,13 @@ static bool has_service(const struct rn_gw_exchange *x, struct rn_http_bytes req
 }
 
 void rn_gw_health_check(struct rn_gw_exchange *x, struct rn_http_bytes request) {
+  const struct rn_gw_question *list = &x->loop->catalog.list;
   if (x->loop->catalog.is_unreached)
     rn_gw_health_answer(x, &(struct rpcnet_answer){ .status = RPCNET_ANSWER_UNREACHED });
-  else if (x->loop->catalog.list.trouble != NULL || has_service(x, request))
+  else if (list->answered_ns == 0 || list->trouble != NULL || has_service(x, request))
     ask_server(x);
   else
-    rn_gw_fail(x, RPCNET_CODE_NOT_FOUND, 0, "the server lists no such service");
+    rn_gw_fail(x, RN_REASON_GATEWAY_NO_SERVICE);
 }
 
 /* A server of the Rust crate has no such method. It is ready if it answers. */

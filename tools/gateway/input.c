@@ -59,7 +59,7 @@ static bool unzip(struct rn_gw_exchange *x, struct rn_http_bytes from) {
   else if (result == Z_MEM_ERROR)
     rn_gw_fail_for_memory(x);
   else if (result != Z_STREAM_END)
-    rn_gw_fail(x, RPCNET_CODE_INVALID_ARGUMENT, 0, "a compressed message is damaged");
+    rn_gw_fail(x, RN_REASON_GATEWAY_BAD_GZIP);
   return x->state != RN_GW_OVER;
 }
 
@@ -70,8 +70,7 @@ static bool convert(struct rn_gw_exchange *x, struct rn_http_bytes json) {
       &x->types->typed, json.len > 0 ? (const char *)json.data : NULL, json.len, &m, &why);
   rn_gw_buffer_clear(x->conn, &x->decoded);
   if (!fits) {
-    rn_gw_fail(x, RPCNET_CODE_INVALID_ARGUMENT, 0, "the JSON does not fit the method: %s",
-               why.text);
+    rn_gw_failf(x, RN_REASON_GATEWAY_BAD_JSON, 0, ": %s", why.text);
   } else if (m.len > x->loop->options->message_bytes) {
     rn_gw_fail_for_size(x, RN_GW_LIMIT_MESSAGE, "in the method's codec, a message of the request");
   } else if (m.len > 0) {
@@ -109,9 +108,10 @@ static enum rn_gw_input too_large(struct rn_gw_exchange *x) {
 
 static enum rn_gw_input malformed(struct rn_gw_exchange *x, const char *why) {
   rn_gw_count(x->loop, RN_GW_MALFORMED);
-  rn_gw_fail(
-      x, x->form->protocol == RN_HTTP_GRPC ? RPCNET_CODE_INTERNAL : RPCNET_CODE_INVALID_ARGUMENT, 0,
-      "%s", why);
+  rn_gw_failf(x,
+              x->form->protocol == RN_HTTP_GRPC ? RN_REASON_GATEWAY_BAD_FRAMING
+                                                : RN_REASON_GATEWAY_BAD_REQUEST,
+              0, "%s", why);
   return RN_GW_INPUT_NONE;
 }
 

@@ -244,10 +244,10 @@ static void turn(struct rn_gw_loop *l) {
     struct rn_gw_watch *w = events[i].data.ptr;
     w->on_event(w, events[i].events);
   }
-  (void)rn_wheel_fire(&l->wheel, rn_gw_now(l));
   const uint32_t exchanges = run_exchanges(l);
   if (!ticks)
     begin_tick(l, exchanges);
+  (void)rn_wheel_fire(&l->wheel, rn_gw_now(l));
   rn_gw_upstreams_drive(l);
   (void)run_exchanges(l);
   write_conns(l);
@@ -256,6 +256,7 @@ static void turn(struct rn_gw_loop *l) {
     (void)end_largest(l, 0);
   while (!rn_list_empty(&l->doomed))
     rn_gw_conn_free(RN_LIST_ENTRY(l->doomed.next, struct rn_gw_conn, work_node));
+  rn_gw_uploads_admit(l);
   trim(l);
   rn_gw_metric_set(l->metrics, RN_GW_CONNECTIONS, l->open_count);
   rn_gw_metric_set(l->metrics, RN_GW_CALLS, l->calls->used);
@@ -318,7 +319,8 @@ struct rn_gw_loop *rn_gw_loop_new(const struct rn_gw_options *o, struct rn_gw_me
   l->order_watch.on_event = on_orders;
   rn_wheel_init(&l->wheel, rn_sys_now_ns());
   rn_timer_init(&l->drain_timer, on_drain_over);
-  struct rn_list *const lists[] = { &l->conns, &l->dirty, &l->doomed, &l->runnable, &l->upstreams };
+  struct rn_list *const lists[] = { &l->conns,    &l->dirty,     &l->doomed,
+                                    &l->runnable, &l->upstreams, &l->uploads.held };
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
     rn_list_init(lists[i]);
   rn_gw_catalog_init(&l->catalog);

@@ -15,6 +15,7 @@
 #include "tools/gateway/catalog.h"
 #include "tools/gateway/metrics.h"
 #include "tools/gateway/options.h"
+#include "tools/gateway/uploads.h"
 #include "util/list.h"
 #include "util/share.h"
 #include "util/wheel.h"
@@ -64,11 +65,13 @@ struct rn_gw_loop {
   uint32_t open_count; /* of connections that are not doomed */
   uint32_t of_host[RN_GW_HOST_CELLS], calls_of_host[RN_GW_HOST_CELLS];
   uint8_t host_key[16];
+  uint32_t last_caller_key;
 
   struct rn_list conns, dirty, doomed; /* connections */
   struct rn_list runnable;             /* exchanges */
   struct rn_list upstreams;            /* the first one gets new calls */
   struct rn_gw_catalog catalog;
+  struct rn_gw_uploads uploads;
 
   /* The connection that is read from or written to has these buffers for the moment. */
   struct rn_gw_conn *writer;

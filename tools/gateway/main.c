@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "sys/clock.h"
 #include "sys/log.h"
 #include "sys/process.h"
 #include "sys/udp.h"
@@ -191,6 +192,15 @@ static bool take_signals(struct gateway *g) {
   return g->signals >= 0 && g->ended >= 0;
 }
 
+/* At an inherited socket, new connections wait for the successor, which starts after the drain. */
+static uint64_t default_drain_ns(const struct rn_gw_listeners *all) {
+  for (size_t i = 0; i < all->count; i++) {
+    if (all->of[i].is_inherited)
+      return 30 * RN_NS_PER_S;
+  }
+  return 3600 * RN_NS_PER_S;
+}
+
 static bool start_loops(struct gateway *g) {
   for (size_t i = 0; i < g->options.threads; i++) {
     struct rpcnet_client *client = rn_gw_client_open(&g->options);
@@ -214,6 +224,8 @@ static bool start(struct gateway *g) {
   if (!rn_gw_listen(o, &g->listeners) || !fit_descriptors(&g->options) || !take_signals(g) ||
       !rn_gw_drop_privileges(o->user))
     return false;
+  if (o->drain_ns == UINT64_MAX)
+    g->options.drain_ns = default_drain_ns(&g->listeners);
   g->tls = o->tls_cert != NULL ? rn_gw_tls_new(o) : NULL;
   if ((o->tls_cert != NULL && g->tls == NULL) || !start_loops(g))
     return false;

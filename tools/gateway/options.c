@@ -44,6 +44,7 @@ enum {
   OPT_STREAMS,
   OPT_MESSAGE,
   OPT_TIMEOUT,
+  OPT_READ,
   OPT_DRAIN,
   OPT_TICK,
   OPT_USER,
@@ -95,7 +96,10 @@ static const struct argp_option options[] = {
   { "max-message", OPT_MESSAGE, "SIZE", 0, "In both directions, after inflating (default 4MiB)",
     0 },
   { "timeout", OPT_TIMEOUT, "DURATION", 0, "For unary calls without a deadline (default 24h)", 0 },
-  { "drain-timeout", OPT_DRAIN, "DURATION", 0, "For open calls after SIGTERM (default 30s)", 0 },
+  { "read-timeout", OPT_READ, "DURATION", 0,
+    "For a client that reads nothing of a complete response (default 10m)", 0 },
+  { "drain-timeout", OPT_DRAIN, "DURATION", 0,
+    "For open calls after SIGTERM (default 1h; 30s with the sockets of systemd)", 0 },
   { 0 },
 };
 
@@ -252,6 +256,7 @@ static error_t parse_limit(int key, char *arg, struct argp_state *state) {
     { OPT_STREAMS, RN_CONFIG_UINT, &o->streams, 1, 16384 },
     { OPT_MESSAGE, RN_CONFIG_SIZE, &o->message_bytes, 1024, 512 * MIB },
     { OPT_TIMEOUT, RN_CONFIG_DURATION, &o->timeout_ns, RN_NS_PER_MS, DAY_NS },
+    { OPT_READ, RN_CONFIG_DURATION, &o->read_ns, RN_NS_PER_S, DAY_NS },
     { OPT_DRAIN, RN_CONFIG_DURATION, &o->drain_ns, 0, DAY_NS },
     { OPT_TICK, RN_CONFIG_DURATION, &o->tick_ns, RN_NS_PER_MS / 20, 2 * RN_NS_PER_MS },
     { OPT_DEV, RN_CONFIG_UINT, &o->dev_fds, 1, RN_GW_LIST_MOST },
@@ -340,7 +345,8 @@ void rn_gw_options_read(int argc, char **argv, struct rn_gw_options *out) {
                                  .streams = 128,
                                  .message_bytes = 4 * MIB,
                                  .timeout_ns = DAY_NS,
-                                 .drain_ns = 30 * RN_NS_PER_S,
+                                 .read_ns = 600 * RN_NS_PER_S,
+                                 .drain_ns = UINT64_MAX,
                                  .log_level = RN_LOG_LEVEL_COUNT };
   argp_err_exit_status = EXIT_USAGE;
   (void)argp_parse(&argp, argc, argv, 0, NULL, out);

@@ -5,6 +5,7 @@
 #include <sys/epoll.h>
 
 #include "sys/log.h"
+#include "wire/describe.h"
 
 #define STREAM_BYTES  (64u << 10) /* the server is near, and streams are many */
 #define ANSWERS_LEAST (1u << 20)
@@ -26,6 +27,7 @@ struct rpcnet_client *rn_gw_client_open(const struct rn_gw_options *o) {
   options.connect_ms = RN_GW_CONNECT_MS;
   options.stream_bytes = STREAM_BYTES;
   struct rpcnet_client *client = rpcnet_client_open(o->server, &options);
+  (void)rpcnet_client_idempotent(client, RN_DESCRIBE_METHOD); /* other calls wait for its answer */
   if (client != NULL && rpcnet_client_error(client)[0] == '\0')
     return client;
   rn_error("%s", rpcnet_client_error(client));
@@ -51,6 +53,12 @@ bool rn_gw_upstream_add(struct rn_gw_loop *l, struct rpcnet_client *client) {
   *u = (struct rn_gw_upstream){ .watch.on_event = on_event, .client = client, .fd = fd };
   rn_list_push_front(&l->upstreams, &u->node);
   return true;
+}
+
+bool rn_gw_upstream_is_connected(const struct rn_gw_loop *l) {
+  const struct rn_gw_upstream *u = RN_LIST_ENTRY(l->upstreams.next, struct rn_gw_upstream, node);
+  struct rpcnet_servers servers = { RPCNET_SIZE(servers) };
+  return rpcnet_client_servers(u->client, &servers) == RPCNET_OK && servers.server[0] != '\0';
 }
 
 static void upstream_free(struct rn_gw_upstream *u) {

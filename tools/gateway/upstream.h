@@ -4,7 +4,7 @@
 #include "tools/gateway/loop.h"
 #include "util/err.h"
 
-#define RN_GW_CONNECT_MS 10000u /* that calls wait for a connection. A node restarts in less */
+#define RN_GW_CONNECT_MS 60000u /* that calls wait for a connection, as they do for a service */
 
 struct rn_gw_upstream {
   struct rn_gw_watch watch;
@@ -24,6 +24,9 @@ bool rn_gw_upstream_add(struct rn_gw_loop *l, struct rpcnet_client *client);
 
 void rn_gw_upstreams_drive(struct rn_gw_loop *l);
 void rn_gw_upstreams_close(struct rn_gw_loop *l);
+
+/* Whether the client for new calls has a connection. */
+bool rn_gw_upstream_is_connected(const struct rn_gw_loop *l);
 
 /* The client for a new call or stream. rn_gw_upstream_give follows when that has ended. */
 static inline struct rn_gw_upstream *rn_gw_upstream_take(struct rn_gw_loop *l) {

@@ -4,6 +4,8 @@ The service of the gateway's tests. Its typed methods are those of examples/pyth
 """
 
 import asyncio
+import collections
+import itertools
 import json
 import sys
 
@@ -63,6 +65,27 @@ async def items(requests: rpcnet.Items[bytes], call: rpcnet.Call):
             await asyncio.sleep(order.get("sleep", 0))
             yield bytes(order.get("bytes", 1))
         end_as_told(order)
+
+
+gates = collections.defaultdict(asyncio.Event)
+turns = itertools.count()
+
+
+@service.method("t.T.Open")
+async def open_gate(name: bytes) -> None:
+    gates[name].set()
+
+
+@service.method("t.T.Turn", concurrency=1)
+async def turn(request: bytes) -> str:
+    """Waits for the gate that the request names, and tells how many calls have run before."""
+    await gates[request[:16].rstrip(b"\0")].wait()
+    return str(next(turns))
+
+
+@service.stream("t.T.TurnOfStream", concurrency=1)
+async def turn_of_stream(requests: rpcnet.Items[bytes]) -> str:
+    return await turn(await anext(requests))
 
 
 async def hang(name):
