@@ -1,0 +1,131 @@
+/* A healthy call never fails: well-behaved callers, routine events and one bad neighbour, with the
+ * product's nodes and libraries on simulated machines. harmless/plan.c draws each seed, and
+ * harmless/reference.c says which of its calls must succeed. */
+#include <inttypes.h>
+#include <rpcnet/context.h>
+#include <rpcnet/status.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "harmless/machine.h"
+#include "harmless/play.h"
+#include "harness/fixed.h"
+#include "seeds.h"
+#include "sys/log.h"
+
+#define SEEDS         2000u
+#define SECONDS       120u
+#define QUALIFY_LEAST 0.8
+#define CPU_MOST_S    300u /* for one seed: ends a loop that never stops */
+
+static const char usage[] =
+    "usage: test_harmless [--seed FIRST] [--seeds LAST]\n"
+    "A single seed prints its plan, each call's steps, and the nodes' logs.\n"
+    "example: test_harmless --seed 7\n";
+
+/* Returns what is wrong with a call, or NULL. */
+static const char *fault_of(const struct record *r) {
+  const struct plan_burst *b = r->burst;
+  if (r->runs > 1 && b->kind != KIND_IDEMPOTENT)
+    return "it ran twice";
+  if (r->code == RPCNET_CODE_DATA_LOSS)
+    return r->text;
+  const bool had_begun = r->runs > 0 && r->begun_ns <= machine_time_ns(b->begun_by_ms);
+  if (b->verdict == VERDICT_MAY ||
+      (b->verdict == VERDICT_BEGUN && !had_begun && r->code == RPCNET_CODE_UNAVAILABLE))
+    return NULL;
+  if (r->ended_ns == 0)
+    return "it hangs";
+  return r->code != RPCNET_CODE_OK ? r->text : NULL;
+}
+
+/* Prints the first fault of the burst. */
+static bool burst_passes(const struct plan *p, const struct plan_burst *b,
+                         const struct record *records) {
+  const struct record *first = NULL;
+  uint32_t faults = 0;
+  for (const struct record *r = records + b->first; r < records + b->first + b->count; r++) {
+    if (fault_of(r) != NULL && faults++ == 0)
+      first = r;
+  }
+  if (first == NULL)
+    return true;
+  const uint64_t took_ns =
+      (first->ended_ns != 0 ? first->ended_ns : machine_now_ns) - machine_time_ns(b->at_ms);
+  printf("seed=%" PRIu64
+         " call %td (%u of %u, %s, %s, reference %u ms, runs %u) after %llu ms, code %d: %s\n",
+         p->seed, first - records, faults, b->count, plan_method(b->kind, b->takes_slot),
+         plan_path_name(p->callers[b->caller].path), b->reference_ms, first->runs,
+         took_ns / RN_NS_PER_MS, first->code, fault_of(first));
+  return false;
+}
+
+/* Each seed has a process of its own, so that no seed depends on earlier ones. */
+static bool seed_passes(uint64_t seed, const struct pki *pki, const char *dir) {
+  static struct plan plan;
+  int status = 0;
+  const pid_t child = fork();
+  if (child == 0) {
+    must(setrlimit(RLIMIT_CPU, &(struct rlimit){ CPU_MOST_S, CPU_MOST_S }), "a limit");
+    plan_draw(&plan, seed, SECONDS, 1);
+    if (machine_traces)
+      plan_print(&plan);
+    const struct record *records = play(&plan, pki, dir);
+    for (uint32_t i = 0; i < plan.burst_count; i++)
+      status |= !burst_passes(&plan, &plan.bursts[i], records);
+    _exit(status);
+  }
+  must(child < 0 || waitpid(child, &status, 0) != child, "a process");
+  if (WIFSIGNALED(status))
+    printf("seed=%" PRIu64 " ended by signal %d\n", seed, WTERMSIG(status));
+  return status == 0;
+}
+
+/* An oracle that excuses many calls proves little. */
+static bool enough_qualify(void) {
+  static struct plan plan;
+  double drawn = 0, qualified = 0;
+  for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+    plan_draw(&plan, seed, SECONDS, 1);
+    for (const struct plan_burst *b = plan.bursts; b < plan.bursts + plan.burst_count; b++) {
+      drawn += plan.callers[b->caller].manner == MANNER_HARMLESS ? b->count : 0;
+      qualified += b->verdict == VERDICT_MUST ? b->count : 0;
+    }
+  }
+  printf("%.1f %% of the %.0f harmless calls in %u plans must succeed\n", 100 * qualified / drawn,
+         drawn, SEEDS);
+  return qualified >= QUALIFY_LEAST * drawn;
+}
+
+static void remove_sockets(const char *dir) {
+  char path[64];
+  for (uint32_t i = 0; i < PLAN_HOSTS; i++) {
+    snprintf(path, sizeof(path), "%s/%u", dir, i);
+    (void)unlink(path);
+  }
+  (void)rmdir(dir);
+}
+
+int main(int argc, char **argv) {
+  char dir[] = "/tmp/rpcnet-harmless-XXXXXX";
+  struct seeds seeds;
+  uint32_t failed = 0;
+  if (!seeds_asked_for(argc, argv, usage, SEEDS, &seeds))
+    return 2;
+  machine_traces = seeds.from == seeds.to;
+  setvbuf(stdout, NULL, _IOLBF, 0);
+  setenv("UV_USE_IO_URING", "0", 1);
+  rn_log_init("node", machine_traces ? RN_LOG_INFO : RN_LOG_ERROR);
+  must(mkdtemp(dir) == NULL, dir);
+  fixed_seed(0);
+  struct pki *pki = pki_new(PKI_P256);
+  for (uint64_t seed = seeds.from; seed <= seeds.to; seed++)
+    failed += !seed_passes(seed, pki, dir);
+  printf("%u of %" PRIu64 " seeds failed\n", failed, seeds.to - seeds.from + 1);
+  pki_free(pki);
+  remove_sockets(dir);
+  return (machine_traces || enough_qualify()) && failed == 0 ? 0 : 1;
+}
