@@ -11,7 +11,8 @@
 #define RN_RETRY_PAUSE_NS UINT64_C(25000000) /* at least, before a client asks a server again */
 
 /* The counts of one call. `attempts` begins as the field ATTEMPTS of its context, or as zero. Above
- * zero it goes into the context of each further attempt, and into the status of a loss. */
+ * zero it goes into the context of each further attempt, and into the status of a loss. A client
+ * also sends zero with a large request, to say that it keeps all of it. */
 struct rn_retry {
   uint8_t attempts; /* that have failed, and may have run */
   uint8_t refusals;

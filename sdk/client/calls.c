@@ -8,6 +8,8 @@
 #include "client/cluster/cluster.h"
 #include "util/err.h"
 
+#define SMALL_BYTES 16384u /* a director keeps all of such a request */
+
 void rn_calls_free(struct rn_client_call *c) {
   rn_job_fini(&c->job);
   c->over = true;
@@ -156,6 +158,9 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
   const struct rn_quic_loan params = { c->params, c->len, on_params_released, c };
   struct rn_context context;
   rn_job_context(job, &context);
+  if (c->len >
+      SMALL_BYTES) /* a worker may then give the call back, although no director keeps it */
+    context.has |= RN_HAS(ATTEMPTS);
   c->loans++;
   if (rn_rpc_client_call_with(rn_client_rpc(job->cl->io), conn, c->method, &context, &params, 0,
                               on_rpc_done, c, &job->rpc) != RN_OK)
