@@ -14,6 +14,8 @@
 #include "harness/rpc_peer.h"
 #include "quic/liveness.h"
 #include "quic/tls/strike.h"
+#include "rpc/flow/reset.h"
+#include "rpc/server_priv.h"
 #include "sys/event.h"
 #include "util/err.h"
 #include "wire/context.h"
@@ -67,8 +69,14 @@ static bool has_setback(struct rn_call *c) {
   s->attempts = x.attempts;
   if (s->setbacks == 0 || x.caller_key == SERVER_SPARED_KEY)
     return false;
+  const struct rn_status *st = s->setback;
+  if (st != NULL && (st->has & ~x.has & RN_HAS(STANDBY)) != 0)
+    return false;
   s->setbacks--;
-  rn_call_reject(c, s->setback);
+  if (st != NULL)
+    rn_call_reject(c, st);
+  else
+    rn_reset_stream(c->s, RN_REASON_NO_SEND_BUFFER);
   return true;
 }
 
@@ -387,6 +395,8 @@ struct server *server_start(const struct server_options *o) {
   s->peer.server_limits.body_bytes = 64u << 20;
   s->peer.server_limits.methods = 32;
   s->peer.server_limits.calls = o->roomy ? 4 * CLAIMS : 512;
+  if (o->wide)
+    s->peer.base.params.config.first_stream_window = 0;
   if (o->roomy)
     s->peer.base.params.config.max_streams_bidi = s->peer.base.params.limits.streams =
         s->peer.base.params.limits.segs = 4 * CLAIMS;

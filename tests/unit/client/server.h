@@ -19,6 +19,7 @@ struct server_options {
   bool h3_only;              /* as a server of the Rust crate, or an older node */
   bool director;             /* see server_tell; get_worker is never answered */
   bool roomy;                /* takes thousands of calls at a time */
+  bool wide;                 /* its streams begin with their whole window */
   uint32_t secret;    /* servers with different secrets cannot reset each other's connections */
   uint32_t idle_ms;   /* 0: 30 s */
   const char *groups; /* of TLS; NULL: the default */
@@ -61,7 +62,8 @@ void server_fail(struct server *s, uint8_t code);
  * not. An open `upload` is refused at its end. The text is not copied. */
 void server_excuse(struct server *s, const char *text);
 /* Ends the next calls of `count` and `upload` with this status, once their requests are complete. It
- * is not copied. Calls with the caller key SERVER_SPARED_KEY are served. */
+ * is not copied. Calls with the caller key SERVER_SPARED_KEY are served, and so are those
+ * without the field STANDBY if st->has names it. st NULL: the calls are reset. */
 void server_set_back(struct server *s, const struct rn_status *st, uint32_t times);
 #define SERVER_SPARED_KEY 7u
 uint32_t server_attempts(const struct server *s); /* in the context of the last of those calls */

@@ -3,8 +3,7 @@
 
 #include "simulated.h"
 
-#include "wire/context.h"
-#include "wire/rpc.h"
+#include "wire/reason.h"
 
 #define LARGE 300000u /* more than a director keeps, and more than stream_bytes */
 
@@ -114,6 +113,45 @@ TEST_WITH(a_lost_request_is_sent_again_only_with_a_mark, start, stop) {
 TEST_WITH(the_attempts_of_all_hops_count, start, stop) {
   expect_both(*state, &lost_marked, 3, false, 2);
   expect_both(*state, &lost_thrice, 1, false, 0);
+}
+
+TEST_WITH(resets_are_named_and_retried_within_the_budget, start, stop) {
+  struct fix *f = *state;
+  const char *cause = strrchr(rn_reason_text(RN_REASON_NO_SEND_BUFFER), ':');
+  static uint32_t results;
+  uint64_t id = 0;
+  server_set_back(f->server, NULL, 2);
+  expect(run(f, false, 1, WAIT_MS), RPCNET_ANSWER_LOST, 1, cause);
+  expect(run(f, true, 1, WAIT_MS), RPCNET_ANSWER_LOST, 1, cause);
+  rpcnet_client_idempotent(f->cl, "count");
+  server_set_back(f->server, NULL, UINT32_MAX);
+  const uint32_t before = server_requests(f->server);
+  for (uint32_t i = 0; i < 200; i++)
+    id = rpcnet_client_start(f->cl, "count", "x", 1, WAIT_MS, count_results, &results);
+  for (; id > 0; id--)
+    rpcnet_client_wait(f->cl, id, WAIT_MS);
+  server_catch_up(f->server);
+  assert_int_equal(server_requests(f->server) - before, 200 + 100 + 200 / 5);
+}
+
+TEST_WITH(a_call_tries_the_other_server_before_it_waits_at_its_own, start, stop) {
+  static const struct rn_status away = STATUS(UNAVAILABLE, RN_HAS(NOT_RUN) | RN_HAS(STANDBY), 0);
+  struct fix *f = *state;
+  struct server *other = server_start(&(struct server_options){ .own = f->pki });
+  char both[128];
+  snprintf(both, sizeof(both), "%s,localhost:%u", f->at, server_port(other));
+  rpcnet_client_close(f->cl);
+  f->cl = rpcnet_client_open(both, NULL);
+  server_set_back(f->server, &away, UINT32_MAX);
+  server_set_back(other, &away, UINT32_MAX);
+  for (uint32_t i = 0; i < 3; i++)
+    expect(run(f, false, 1, WAIT_MS), RPCNET_ANSWER_OK, 1, "");
+  struct server *spare = server_runs(other) == 0 ? other : f->server;
+  assert_int_equal(server_runs(spare), 0);
+  server_set_back(spare, &away, 0);
+  expect(run(f, false, 1, WAIT_MS), RPCNET_ANSWER_OK, 1, "");
+  assert_int_equal(server_runs(spare), 1);
+  server_kill(other);
 }
 
 static void replace_server(struct fix *f) {

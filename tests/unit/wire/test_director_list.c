@@ -75,3 +75,24 @@ TEST(only_whole_entries_are_written) {
   assert_int_equal(rn_director_list_get(out, len, &got), RN_OK);
   assert_true(got.count == 34 && got.facts.cluster.len == 37);
 }
+
+static enum rn_vet_verdict vet_name(const char *name) {
+  const struct rn_director_facts named = { .cluster = { name, strlen(name) } };
+  struct rn_wire_response r = { .result = out };
+  rn_director_list_put(out, &r.result_bytes, NULL, 0, &named);
+  return rn_director_list_vet("shop", NULL, &r, &(struct rn_bin_str){ 0 });
+}
+
+static enum rn_vet_verdict vet_error(const char *text) {
+  const struct rn_wire_response r = { .error = text, .error_bytes = strlen(text) };
+  return rn_director_list_vet("shop", NULL, &r, &(struct rn_bin_str){ 0 });
+}
+
+TEST(only_another_name_makes_a_worker_foreign) {
+  assert_int_equal(vet_name("shop"), RN_VET_PASSES);
+  assert_int_equal(vet_name(""), RN_VET_PASSES);
+  assert_int_equal(vet_name("sho"), RN_VET_FOREIGN);
+  assert_int_equal(vet_error("Unknown method: " RN_DIRECTOR_LIST_METHOD), RN_VET_PASSES);
+  assert_int_equal(vet_error(RN_WIRE_DRAINING), RN_VET_PASSES);
+  assert_int_equal(vet_error(RN_WIRE_OVERLOADED), RN_VET_LATER);
+}
