@@ -22,6 +22,14 @@ bool rn_apps_are_serving(const struct rn_apps *a);
 /* Whether an application has ever served a method here. a may be NULL. */
 bool rn_apps_have_served(const struct rn_apps *a);
 
+/* The longest drain time that an attached application has declared; 0: none. a may be NULL. */
+uint64_t rn_apps_drain_ns(const struct rn_apps *a);
+
+/* The name of a method that has no slot left but those of abandoned calls, whose handlers run on
+ * long after their callers have gone. NULL: there is none. The name is valid until the event loop
+ * goes on. a may be NULL. */
+const char *rn_apps_hung_method(const struct rn_apps *a);
+
 /* Returns the JSON answer that lists the attached applications and those that ended recently. The
  * caller must free() it. NULL: out of memory. */
 char *rn_apps_json(struct rn_node *n, size_t *len);

@@ -65,6 +65,7 @@ static void on_hello(struct rn_app *app, const struct rn_attach_msg *m) {
   snprintf(app->name, sizeof(app->name), "%.*s", (int)sizeof(app->name) - 1, m->text);
   rn_text_mask(app->name, strlen(app->name), '?');
   app->places = m->calls;
+  app->drain_ms = m->number;
   app->calls = app->apps->node->cfg->apps.open_calls;
   if (app->version < 3 && app->calls > RN_APP_OLD_CALLS_MAX)
     app->calls = RN_APP_OLD_CALLS_MAX;

@@ -294,7 +294,7 @@ void rn_apps_on_message(struct rn_node *n, uint32_t lcore_idx, const struct rn_m
   if (a == NULL)
     return;
   if (m->type == RN_MSG_APP)
-    rn_apps_on_app(a, &m->app);
+    rn_apps_on_app(a, m);
   else if (m->type == RN_MSG_APPS_END)
     on_apps_end(a, bit, &m->apps_end);
   else if (m->type == RN_MSG_APP_DONE &&

@@ -55,7 +55,9 @@ enum rn_app_state {
 /* Statistics of an attachment, over all lcores. */
 struct rn_app_use {
   uint64_t calls, errors, full, stalled; /* as in APP of schema/messages.def */
-  uint64_t in_flight;
+  uint64_t in_flight, abandoned;
+  uint32_t abandoned_of[RN_ATTACH_METHODS_MAX]; /* by the method's number */
+  bool is_stalled;
   uint64_t p50_ns; /* of the lcore with most calls */
   uint64_t p99_ns; /* of the slowest lcore */
   uint64_t most;   /* calls of the lcore that p50_ns is from */
@@ -95,6 +97,7 @@ struct rn_app {
   uint16_t version; /* of attach/calls.h; only needed until WELCOME */
   uint32_t calls;   /* at most this many are open, on each lcore */
   uint32_t places;  /* over all lcores; 0: not declared */
+  uint32_t drain_ms; /* 0: not declared */
   /* Until WELCOME: the region, the lcores' end of the application's bell, and the bell of each
    * lcore. A bell is a descriptor that wakes a thread. */
   int fds[2 + RN_TOPO_LCORES_MAX];
@@ -228,7 +231,7 @@ void rn_apps_remember(struct rn_node *n, const struct rn_app_method *m);
 
 /* ---- apps_watch.c ---- */
 
-void rn_apps_on_app(struct rn_apps *a, const struct rn_msg_app *m);
+void rn_apps_on_app(struct rn_apps *a, const struct rn_msg *msg);
 /* All lcores have answered APPS: publishes the new statistics. */
 void rn_apps_counted(struct rn_apps *a);
 /* Announces apps.tags in the cluster while applications serve methods, and withdraws them later.

@@ -14,7 +14,8 @@
 
 /* ---- numbers, once a second ---- */
 
-void rn_apps_on_app(struct rn_apps *a, const struct rn_msg_app *m) {
+void rn_apps_on_app(struct rn_apps *a, const struct rn_msg *msg) {
+  const struct rn_msg_app *m = &msg->app;
   struct rn_app *app = m->app < RN_ATTACH_APPS_MAX ? a->of[m->app] : NULL;
   if (m->job != a->job || app == NULL || app->generation != m->generation)
     return;
@@ -24,6 +25,14 @@ void rn_apps_on_app(struct rn_apps *a, const struct rn_msg_app *m) {
   u->full += m->full;
   u->stalled += m->stalled;
   u->in_flight += m->in_flight;
+  u->abandoned += m->abandoned;
+  u->is_stalled |= m->is_stalled != 0;
+  static_assert(sizeof(u->abandoned_of) == RN_MSG_APP_TAIL_MAX, "the tail has a count for each");
+  for (size_t i = 0; i < msg->tail_bytes / sizeof(uint32_t); i++) {
+    uint32_t count;
+    memcpy(&count, msg->tail + i * sizeof(count), sizeof(count));
+    u->abandoned_of[i] += count;
+  }
   if (m->calls >= u->most) {
     u->most = m->calls;
     u->p50_ns = m->p50_ns;
@@ -49,6 +58,78 @@ void rn_apps_counted(struct rn_apps *a) {
               rn_app_who(app, who));
     app->use = app->next;
   }
+}
+
+uint64_t rn_apps_drain_ns(const struct rn_apps *a) {
+  uint32_t longest_ms = 0;
+  for (uint32_t i = 0; a != NULL && i < RN_ATTACH_APPS_MAX; i++) {
+    if (a->of[i] != NULL && a->of[i]->drain_ms > longest_ms)
+      longest_ms = a->of[i]->drain_ms;
+  }
+  return longest_ms * RN_NS_PER_MS;
+}
+
+/* ---- handlers that hang ---- */
+
+struct abandoned {
+  uint64_t of_group[RN_ATTACH_GROUPS_MAX];
+};
+
+static bool has_group(const struct rn_app_method *m) {
+  return m->group.key != 0 && m->group.number < RN_ATTACH_GROUPS_MAX;
+}
+
+static struct abandoned count_abandoned(const struct rn_apps *a) {
+  struct abandoned all = { 0 };
+  for (uint32_t i = 0; a != NULL && i < RN_ATTACH_APPS_MAX; i++) {
+    const struct rn_app *app = a->of[i];
+    if (app == NULL)
+      continue;
+    for (const struct rn_list *n = app->methods.next; n != &app->methods; n = n->next) {
+      const struct rn_app_method *m = RN_LIST_ENTRY(n, const struct rn_app_method, node);
+      if (has_group(m))
+        all.of_group[m->group.number] += app->use.abandoned_of[m->number];
+    }
+  }
+  return all;
+}
+
+/* Whether abandoned calls hold all slots that the method has at this thread. A thread that reads
+ * nothing has no slots beyond the calls that it has. */
+static bool is_hung(const struct rn_app *app, const struct rn_app_method *m,
+                    const struct abandoned *all) {
+  const uint64_t slots = app->use.is_stalled ? app->use.in_flight : app->places;
+  if (m->group.number == RN_ATTACH_GROUP_FREE)
+    return false;
+  return (slots > 0 && app->use.abandoned >= slots) ||
+         (has_group(m) && all->of_group[m->group.number] >= m->group.places);
+}
+
+static bool is_hung_everywhere(const struct rn_apps *a, const char *name,
+                               const struct abandoned *all) {
+  for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
+    const struct rn_app *app = a->of[i];
+    const struct rn_app_method *m =
+        app != NULL && app->state == RN_APP_ATTACHED ? rn_app_method(app, name) : NULL;
+    if (m != NULL && !is_hung(app, m, all))
+      return false;
+  }
+  return true;
+}
+
+const char *rn_apps_hung_method(const struct rn_apps *a) {
+  const struct abandoned all = count_abandoned(a);
+  for (uint32_t i = 0; a != NULL && i < RN_ATTACH_APPS_MAX; i++) {
+    const struct rn_app *app = a->of[i];
+    if (app == NULL || app->state != RN_APP_ATTACHED)
+      continue;
+    for (const struct rn_list *n = app->methods.next; n != &app->methods; n = n->next) {
+      const struct rn_app_method *m = RN_LIST_ENTRY(n, const struct rn_app_method, node);
+      if (app->use.abandoned_of[m->number] > 0 && is_hung_everywhere(a, m->name, &all))
+        return m->name;
+    }
+  }
+  return NULL;
 }
 
 /* ---- the cluster ---- */
@@ -193,7 +274,7 @@ static const char *state_name(const struct rn_app *app) {
   }
 }
 
-static void add_app(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn_app *app) {
+static void add_app(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn_app *app, const struct abandoned *all) {
   yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
   const uint64_t now_ns = rn_sys_now_ns();
   add_who(doc, o, app->name, app->pid, app->uid);
@@ -210,6 +291,8 @@ static void add_app(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn_a
     yyjson_mut_obj_add_bool(doc, method, "idempotent", m->idempotent != 0);
     yyjson_mut_obj_add_uint(doc, method, "group", m->group.key != 0 ? m->group.number : 0);
     yyjson_mut_obj_add_uint(doc, method, "places", m->group.places);
+    yyjson_mut_obj_add_uint(doc, method, "abandoned", app->use.abandoned_of[m->number]);
+    yyjson_mut_obj_add_bool(doc, method, "hung", is_hung(app, m, all));
   }
   yyjson_mut_obj_add_uint(doc, o, "calls", app->use.calls);
   yyjson_mut_obj_add_real(doc, o, "calls_per_s", app->calls_per_s);
@@ -221,6 +304,8 @@ static void add_app(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn_a
   yyjson_mut_obj_add_uint(doc, o, "stalled", app->use.stalled);
   yyjson_mut_obj_add_real(doc, o, "p50_us", (double)app->use.p50_ns / 1e3);
   yyjson_mut_obj_add_real(doc, o, "p99_us", (double)app->use.p99_ns / 1e3);
+  yyjson_mut_obj_add_uint(doc, o, "abandoned", app->use.abandoned);
+  yyjson_mut_obj_add_real(doc, o, "drain_seconds", app->drain_ms / 1e3);
 }
 
 static void add_ended(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn_app_ended *e) {
@@ -235,12 +320,13 @@ static void add_ended(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn
 
 char *rn_apps_json(struct rn_node *n, size_t *len) {
   const struct rn_apps *a = n->apps;
+  const struct abandoned all = count_abandoned(a);
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
   yyjson_mut_val *list = yyjson_mut_obj_add_arr(doc, r, "applications");
   for (uint32_t i = 0; a != NULL && i < RN_ATTACH_APPS_MAX; i++) {
     if (a->of[i] != NULL)
-      add_app(doc, list, a->of[i]);
+      add_app(doc, list, a->of[i], &all);
   }
   yyjson_mut_obj_add_uint(doc, r, "waiting", a != NULL ? a->waiting : 0);
   yyjson_mut_val *ended = yyjson_mut_obj_add_arr(doc, r, "ended");

@@ -16,6 +16,7 @@
 #define LINGER_CALLS   4u
 #define LAST_TURNS     4u /* turns that are enough to empty a full ring */
 #define LINGER_NS      2000u
+#define ABANDONED_NS (10 * RN_NS_PER_S) /* a handler has this long to notice a cancellation */
 
 /* ---- to control ---- */
 
@@ -46,20 +47,38 @@ static void say_done(struct apps *a, uint32_t app, uint32_t generation, uint32_t
                                   .done = { app, generation, number, status } });
 }
 
-static void describe(struct apps *a, const struct attached *app) {
+static void count_abandoned(const struct apps *a, struct attached *app, uint32_t *by_method) {
+  app->has_callerless = false;
+  app->abandoned = 0;
+  for (const struct rn_list *n = app->calls.next; n != &app->calls; n = n->next) {
+    const struct app_call *c = RN_LIST_ENTRY(n, struct app_call, node);
+    app->has_callerless |= c->rpc == NULL;
+    if (c->rpc == NULL && apps_now(a) - c->detached_ns >= ABANDONED_NS) {
+      by_method[c->method->numbers[app->idx]]++;
+      app->abandoned++;
+    }
+  }
+}
+
+static void describe(struct apps *a, struct attached *app) {
+  uint32_t abandoned[RN_ATTACH_METHODS_MAX] = { 0 };
   struct rn_tally_copy times;
+  if (app->has_callerless)
+    count_abandoned(a, app, abandoned);
   rn_tally_read(&app->times, &times);
   const struct rn_msg_app m = { .job = a->job,
                                 .app = app->idx,
                                 .generation = app->generation,
                                 .in_flight = app->in_flight,
+.abandoned = app->abandoned,
+.is_stalled = app->is_stalled,
                                 .calls = app->given,
                                 .errors = app->errors,
                                 .full = app->full,
                                 .stalled = app->stalls,
                                 .p50_ns = rn_tally_quantile(&times, 0.5),
                                 .p99_ns = rn_tally_quantile(&times, 0.99) };
-  rn_control_push(a->env->control, RN_MSG_APP, &m, NULL, 0);
+  rn_control_push(a->env->control, RN_MSG_APP, &m, abandoned, m.abandoned > 0 ? sizeof(abandoned) : 0);
 }
 
 /* Describes a few attachments to control in each turn. */
@@ -544,9 +563,11 @@ static void publish(void *self, struct rn_lcore_stats *out) {
   a->stats.attached = (uint64_t)__builtin_popcountll(a->used);
   apps_queue_publish(a, out);
   a->stats.ended = a->waiting->ended;
-  a->stats.in_flight = 0;
-  for (uint64_t left = a->used; left != 0; left &= left - 1)
+  a->stats.in_flight = a->stats.abandoned = 0;
+  for (uint64_t left = a->used; left != 0; left &= left - 1) {
     a->stats.in_flight += a->apps[__builtin_ctzll(left)].in_flight;
+    a->stats.abandoned += a->apps[__builtin_ctzll(left)].abandoned;
+  }
   out->apps = a->stats;
 }
 

@@ -38,7 +38,7 @@ static inline struct app_call *app_call_new(struct app_method *m, struct rn_call
   return c;
 }
 
-void apps_call_detach(struct app_call *c) {
+static inline void leave_caller(struct app_call *c) {
   if (c->rpc == NULL)
     return;
   if (!c->has_request) /* on_cancel may still be called */
@@ -46,6 +46,12 @@ void apps_call_detach(struct app_call *c) {
   c->rpc = NULL;
   if (c->is_stream && c->app != NULL)
     --*apps_streams(c->method->apps, c->app, c->entry.w.client);
+}
+
+void apps_call_detach(struct app_call *c) {
+  leave_caller(c);
+  c->detached_ns = apps_now(c->method->apps);
+  c->app->has_callerless = true;
 }
 
 /* c no longer has a place in its attachment. */
@@ -58,7 +64,7 @@ static void leave_app(struct app_call *c) {
 }
 
 void apps_call_free(struct apps *a, struct app_call *c) {
-  apps_call_detach(c);
+  leave_caller(c);
   if (c->app != NULL)
     leave_app(c);
   else

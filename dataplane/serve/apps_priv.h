@@ -109,6 +109,8 @@ struct attached {
   bool is_leaving;         /* it gets no new calls */
   bool says_idle;          /* control waits for APP_IDLE */
   bool has_place;          /* rn_app_maps_take */
+  bool has_callerless; /* false: each of its calls has a caller */
+  uint32_t abandoned; /* calls, at the last count */
   uint32_t lost;           /* calls that got an error because it ended */
   uint64_t sent;           /* messages sent to it */
   uint64_t read;           /* messages that it had read at the last check */
@@ -161,6 +163,7 @@ struct app_call {
   struct rn_entry entry;     /* its client is the caller's connection */
                              /* Not zeroed. */
   uint8_t small[APPS_SMALL]; /* params that are kept, if they fit */
+  uint64_t detached_ns; /* valid while `rpc` is NULL */
   struct rn_list deferred;   /* in app->deferred; valid while `offered` is not 0 */
 };
 
@@ -265,7 +268,7 @@ void apps_call_orphan(struct apps *a, struct app_call *c, bool is_untaken);
 int apps_call_returned(struct apps *a, struct app_call *c);
 /* c's handler has finished, although its answer has not come yet. May be called again. */
 void apps_call_free_place(struct apps *a, struct app_call *c);
-/* The client is gone, or has its answer. c stays until the application ends it. */
+/* The RPC call is over, but c stays until its application ends it. */
 void apps_call_detach(struct app_call *c);
 /* Removes c from all lists and frees it. */
 void apps_call_free(struct apps *a, struct app_call *c);

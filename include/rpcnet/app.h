@@ -67,7 +67,7 @@ struct rpcnet_app_options {
   uint32_t wait_ms;
 
   /* Milliseconds that rpcnet_app_run waits at its end for calls in progress. Set it above the
-   * time of your longest job. Default: 8,000 */
+   * time of your longest job. By default, a node that stops waits that long too. Default: 8,000 */
   uint32_t drain_ms;
 
   /* How `rpcnetctl apps` shows this application. Default: the name of the program */

@@ -44,7 +44,8 @@ struct rn_attach_msg {
   uint16_t version; /* HELLO: the highest that the library speaks; WELCOME: the version to use */
   uint16_t version_least; /* HELLO: the lowest */
   /* SERVE, FORGET and their answers: number of the method, 0..RN_ATTACH_METHODS_MAX - 1, chosen by
-   * the application. WELCOME: number of the attachment. */
+   * the application. WELCOME: number of the attachment. HELLO: the application's drain time in
+   * milliseconds; 0: not declared. */
   uint32_t number;
   uint16_t kind; /* SERVE: enum rn_attach_kind */
   /* SERVE: 1: a call may be handled more than once. So if the application dies, another application

@@ -151,6 +151,7 @@ int rn_app_thread_connect(struct rn_app_thread *w) {
   struct rn_attach_msg hello = { .type = RN_ATTACH_HELLO,
                                  .version = RN_ATTACH_VERSION,
                                  .version_least = RN_ATTACH_VERSION_LEAST,
+                                 .number = app->options.drain_ms,
                                  .calls = app->options.calls };
   (void)snprintf(hello.text, sizeof(hello.text), "%s", app->name);
   const bool given = app->connected >= 0;

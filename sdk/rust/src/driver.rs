@@ -108,7 +108,7 @@ impl App {
             calls: config.max_calls,
             spin_us: 0,
             wait_ms: config.wait_for_node.as_millis().try_into().unwrap_or(u32::MAX),
-            drain_ms: 0,
+            drain_ms: config.drain_timeout.as_millis().try_into().unwrap_or(u32::MAX),
             name: name.as_deref().map_or(ptr::null(), CStr::as_ptr),
             user: ptr::null_mut(),
         };
