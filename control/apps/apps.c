@@ -120,7 +120,8 @@ static void close_connection(struct rn_app *app) {
   close_handle(app, (uv_handle_t *)&app->socket);
   close_handle(app, (uv_handle_t *)&app->process);
   close_handle(app, (uv_handle_t *)&app->silence);
-  rn_sys_close_untrusted(app->fd);
+  rn_parcel_hang_up(app->fd);
+  rn_apps_deposit(app->apps);
   if (app->pidfd >= 0)
     close(app->pidfd);
   app->fd = app->pidfd = -1;
@@ -184,7 +185,10 @@ void rn_app_end(struct rn_app *app, bool tell, const char *fmt, ...) {
 /* ---- a connection ---- */
 
 void rn_app_answer(struct rn_app *app, struct rn_attach_msg *m, const int *fds, uint32_t fd_count) {
-  if (app->fd >= 0 && rn_sys_send(app->fd, m, sizeof(*m), fds, fd_count) != RN_OK)
+  if (app->fd < 0)
+    return;
+  rn_app_changes(app);
+  if (rn_sys_send(app->fd, m, sizeof(*m), fds, fd_count) != RN_OK)
     rn_app_end(app, false, "it did not read the answers to its requests");
 }
 
@@ -214,6 +218,7 @@ static void on_socket(uv_poll_t *h, int status, int events) {
     on_gone(app);
     return;
   }
+  rn_app_changes(app);
   int err = rn_sys_recv_untrusted(app->fd, &m, sizeof(m), &len);
   if (err == RN_ERR_AGAIN)
     return;
@@ -388,6 +393,8 @@ static void rn_apps_second(struct rn_node *n, uint64_t now_ns) {
   if (!a->paused)
     uv_poll_start(&a->listener, UV_READABLE, on_listener);
   rn_apps_serving(n);
+  if (a->deposit_is_due)
+    rn_apps_deposit(a);
   if (a->ready && a->node->stats.apps > 0)
     (void)rn_apps_ask_lcores(a);
   rn_apps_settle_tags(a);
@@ -421,12 +428,12 @@ int rn_apps_new(uv_loop_t *loop, int fd, struct rn_node *n, const uint32_t *user
   a->users = users;
   a->fd = fd;
   a->silence_ms = SILENCE_MS;
-  a->listener.data = a->retry.data = a;
+  a->listener.data = a->retry.data = a->deposit.data = a;
   /* generation and job start at random values, to differ from those of earlier control processes.
    * Late messages may still be about the attachments of those processes. */
   if (getrandom(&a->generation, sizeof(a->generation), 0) != sizeof(a->generation) ||
       getrandom(&a->job, sizeof(a->job), 0) != sizeof(a->job) ||
-      uv_timer_init(loop, &a->retry) != 0 || uv_poll_init(loop, &a->listener, fd) != 0 ||
+      uv_timer_init(loop, &a->retry) != 0 || uv_timer_init(loop, &a->deposit) != 0 || uv_poll_init(loop, &a->listener, fd) != 0 ||
       uv_poll_start(&a->listener, UV_READABLE, on_listener) != 0)
     return RN_ERR_SYS;
   n->apps = a;

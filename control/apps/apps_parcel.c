@@ -4,9 +4,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "control/apps/apps_priv.h"
 #include "control/node/parcel.h"
+#include "sys/channel.h"
+#include "sys/clock.h"
+#include "util/err.h"
+
+/* The pause before a parcel, in multiples of the time that the last one took. Applications that
+ * change their methods all the time thus cannot keep control busy. */
+#define PAUSE_FACTOR 8u
 
 /* ---- the old process ---- */
 
@@ -35,6 +43,7 @@ bool rn_apps_pause(struct rn_node *n) {
 static void pack_app(const struct rn_app *app, yyjson_mut_doc *doc, yyjson_mut_val *o) {
   yyjson_mut_obj_add_uint(doc, o, "place", app->place);
   yyjson_mut_obj_add_uint(doc, o, "generation", app->generation);
+  yyjson_mut_obj_add_int(doc, o, "revision", rn_parcel_revision(app->fd));
   yyjson_mut_obj_add_str(doc, o, "name", app->name);
   yyjson_mut_obj_add_uint(doc, o, "since_ns", app->since_ns);
   yyjson_mut_obj_add_uint(doc, o, "calls", app->use.calls);
@@ -63,7 +72,7 @@ void rn_apps_pack(const struct rn_node *n, struct rn_packing *p) {
   yyjson_mut_doc *doc = p->doc;
   yyjson_mut_val *o = yyjson_mut_obj_add_obj(doc, p->root, "apps");
   yyjson_mut_val *attached = yyjson_mut_obj_add_arr(doc, o, "attached");
-  yyjson_mut_obj_add_bool(doc, o, "tagged", a->tagged);
+  yyjson_mut_obj_add_bool(doc, o, "tagged", a->tagged && a->paused); /* a crash loses the tags */
   yyjson_mut_obj_add_uint(doc, o, "served_ns", a->served_ns);
   yyjson_mut_obj_add_uint(doc, o, "counted_ns", a->counted_ns);
   yyjson_mut_obj_add_uint(doc, o, "last_group", a->last_group);
@@ -73,6 +82,39 @@ void rn_apps_pack(const struct rn_node *n, struct rn_packing *p) {
     pack_app(a->of[i], doc, yyjson_mut_arr_add_obj(doc, attached));
     p->app_fds[p->app_count++] = a->of[i]->fd;
   }
+}
+
+/* ---- for the case of a crash ---- */
+
+static void on_deposit(uv_timer_t *t) {
+  struct rn_apps *a = t->data;
+  const struct rn_parent_msg m = { .type = RN_PARENT_PARCEL };
+  const uint64_t begun_ns = rn_sys_now_ns();
+  int fds[RN_PARENT_PARCEL_FDS] = { -1, -1 };
+  size_t count = 0;
+  if (!a->ready || a->paused) /* rpcnetd has no data plane, or gets the parcel of an upgrade */
+    return;
+  for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
+    if (is_attached(a->of[i]))
+      count = RN_PARENT_PARCEL_FDS;
+  }
+  if (count > 0 && rn_parcel_pack_only(a->node, rn_apps_pack, fds) != RN_OK)
+    return;
+  a->deposit_is_due = rn_sys_send(a->node->channel, &m, sizeof(m), fds, count) != RN_OK;
+  while (count > 0)
+    close(fds[--count]);
+  a->deposit_ns = rn_sys_now_ns() - begun_ns;
+}
+
+void rn_apps_deposit(struct rn_apps *a) {
+  a->deposit_is_due = true;
+  if (!uv_is_active((uv_handle_t *)&a->deposit))
+    uv_timer_start(&a->deposit, on_deposit, PAUSE_FACTOR * a->deposit_ns / RN_NS_PER_MS, 0);
+}
+
+void rn_app_changes(struct rn_app *app) {
+  rn_parcel_outdate(app->fd);
+  rn_apps_deposit(app->apps);
 }
 
 /* ---- the new process ---- */
@@ -137,8 +179,15 @@ void rn_apps_unpack_tags(struct rn_apps *a) {
 void rn_apps_unpack(struct rn_apps *a) {
   struct rn_parcel *p = &a->node->parcel;
   yyjson_val *attached = rn_parcel_get(p, "/apps/attached");
-  for (size_t i = 0; i < p->app_count; i++)
-    unpack_app(a, yyjson_arr_get(attached, i), p->app_fds[i]);
+  for (size_t i = 0; i < p->app_count; i++) {
+    yyjson_val *o = yyjson_arr_get(attached, i);
+    if ((p->places >> uint_in(o, "place") & 1) != 0)
+      unpack_app(a, o, p->app_fds[i]);
+    else
+      rn_parcel_hang_up(p->app_fds[i]);
+  }
+  if (a->node->adopted) /* replaces the parcel of the last process */
+    rn_apps_deposit(a);
   p->app_count = 0;
   p->places = 0;
 }

@@ -4,7 +4,7 @@
  *   apps_ask.c     requests of the applications
  *   apps_groups.c  numbers for groups of methods
  *   apps_lcores.c  messages to and from the lcores, and the thread that maps regions
- *   apps_parcel.c  attachments that outlast an upgrade
+ *   apps_parcel.c  attachments that outlast an upgrade or a crash of control
  *   apps_watch.c   statistics of each application; the cluster's tags; answers for people
  *   expected.c     their methods, remembered over a restart
  *
@@ -138,6 +138,9 @@ struct rn_apps {
   uv_poll_t listener;
   uv_poll_t *channel; /* NULL: closed */
   uv_timer_t retry;   /* runs while something is unsent or untold */
+  uv_timer_t deposit;
+  uint64_t deposit_ns; /* the time that the last parcel took to pack */
+  bool deposit_is_due; /* rpcnetd's parcel is out of date */
   bool ready;         /* the data plane takes regions */
   bool paused;        /* rn_apps_pause was called */
   uint32_t generation;
@@ -219,6 +222,11 @@ bool rn_apps_ask_lcores(struct rn_apps *a);
 
 /* ---- apps_parcel.c ---- */
 
+/* Soon gives rpcnetd a parcel with the attachments, for the control process after a crash. */
+void rn_apps_deposit(struct rn_apps *a);
+/* Call it before a request is read or answered. A crash before the next parcel then ends this
+ * attachment, whose application would otherwise wait for an answer for ever. */
+void rn_app_changes(struct rn_app *app);
 /* Takes from the node's parcel whether apps.tags are announced. */
 void rn_apps_unpack_tags(struct rn_apps *a);
 /* Takes over the attachments in the node's parcel. Call it when the data plane takes regions. */

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "control/node/node.h"
@@ -28,7 +29,7 @@ static int put_json(const yyjson_mut_doc *doc, int *out_fd) {
   return ok ? RN_OK : RN_ERR_SYS;
 }
 
-int rn_parcel_pack(const struct rn_node *n, int out[RN_PARENT_PARCEL_FDS]) {
+int rn_parcel_pack_only(const struct rn_node *n, rn_parcel_packer *pack, int out[RN_PARENT_PARCEL_FDS]) {
   int pair[2];
   yyjson_mut_doc *doc = yyjson_mut_doc_new(NULL);
   if (doc == NULL || rn_sys_channel(pair) != RN_OK) {
@@ -38,8 +39,7 @@ int rn_parcel_pack(const struct rn_node *n, int out[RN_PARENT_PARCEL_FDS]) {
   struct rn_packing p = { .doc = doc, .root = yyjson_mut_obj(doc) };
   yyjson_mut_doc_set_root(doc, p.root);
   yyjson_mut_obj_add_uint(doc, p.root, "version", PARCEL_VERSION);
-  RN_FEATURES_WITH (n, pack)
-    (*f)->pack(n, &p);
+  pack(n, &p);
   int err = rn_sys_send(pair[0], "", 1, p.app_fds, p.app_count);
   if (err == RN_OK)
     err = put_json(doc, &out[0]);
@@ -50,6 +50,34 @@ int rn_parcel_pack(const struct rn_node *n, int out[RN_PARENT_PARCEL_FDS]) {
   else
     close(pair[1]);
   return err == RN_OK ? RN_OK : RN_ERR_SYS;
+}
+
+static void pack_all(const struct rn_node *n, struct rn_packing *p) {
+  RN_FEATURES_WITH (n, pack)
+    (*f)->pack(n, p);
+}
+
+int rn_parcel_pack(const struct rn_node *n, int out[RN_PARENT_PARCEL_FDS]) {
+  return rn_parcel_pack_only(n, pack_all, out);
+}
+
+/* SO_RCVLOWAT holds the number: all copies of the descriptor share the option, and a SEQPACKET
+ * socket does not act on it. */
+int rn_parcel_revision(int app_fd) {
+  int revision = 0;
+  (void)getsockopt(app_fd, SOL_SOCKET, SO_RCVLOWAT, &revision, &(socklen_t){ sizeof(revision) });
+  return revision;
+}
+
+void rn_parcel_outdate(int app_fd) {
+  const int next = rn_parcel_revision(app_fd) % INT32_MAX + 1;
+  (void)setsockopt(app_fd, SOL_SOCKET, SO_RCVLOWAT, &next, sizeof(next));
+}
+
+void rn_parcel_hang_up(int app_fd) {
+  rn_parcel_outdate(app_fd);
+  (void)shutdown(app_fd, SHUT_RDWR);
+  rn_sys_close_untrusted(app_fd);
 }
 
 static yyjson_doc *get_json(int fd) {
@@ -94,6 +122,15 @@ static bool find_places(struct rn_parcel *p) {
   return count == p->app_count && count == (size_t)__builtin_popcountll(p->places);
 }
 
+static void leave_out_outdated(struct rn_parcel *p) {
+  for (size_t i = 0; i < p->app_count; i++) {
+    yyjson_val *app = yyjson_arr_get(rn_parcel_get(p, "/apps/attached"), i);
+    yyjson_val *revision = yyjson_obj_get(app, "revision"); /* earlier releases have none */
+    if (revision != NULL && yyjson_get_int(revision) != rn_parcel_revision(p->app_fds[i]))
+      p->places &= ~(UINT64_C(1) << yyjson_get_uint(yyjson_obj_get(app, "place")));
+  }
+}
+
 int rn_parcel_open(const int fds[RN_PARENT_PARCEL_FDS], struct rn_parcel *out) {
   struct rn_parcel p = { .doc = get_json(fds[0]), .app_count = RN_ATTACH_APPS_MAX };
   size_t len;
@@ -104,6 +141,7 @@ int rn_parcel_open(const int fds[RN_PARENT_PARCEL_FDS], struct rn_parcel *out) {
     rn_parcel_close(&p);
     return RN_ERR_CORRUPT;
   }
+  leave_out_outdated(&p);
   *out = p;
   return RN_OK;
 }

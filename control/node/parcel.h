@@ -1,6 +1,6 @@
 /* control/node/parcel.h: what rpcnet-control leaves to its successor in an upgrade
  * (control/supervisor/upgrade.h). With it, applications stay attached, and the node keeps its place
- * in the cluster.
+ * in the cluster. For the case of a crash, rpcnetd always has a parcel with the attachments alone.
  *
  * A parcel is two descriptors, which rpcnetd keeps and does not read:
  *
@@ -40,6 +40,18 @@ struct rn_packing {
 
 /* Packs the node's parcel. The caller must close out. RN_OK or RN_ERR_SYS. */
 int rn_parcel_pack(const struct rn_node *n, int out[RN_PARENT_PARCEL_FDS]);
+/* The same with the part of one feature. */
+typedef void rn_parcel_packer(const struct rn_node *n, struct rn_packing *p);
+int rn_parcel_pack_only(const struct rn_node *n, rn_parcel_packer *pack,
+                        int out[RN_PARENT_PARCEL_FDS]);
+
+/* Control may crash between a change of an attachment and the next parcel. So each connection has
+ * a revision, which the kernel keeps, and which a parcel repeats. Call rn_parcel_outdate before a
+ * change. An attachment with another revision than its parcel's is left out of `places`. */
+int rn_parcel_revision(int app_fd);
+void rn_parcel_outdate(int app_fd);
+/* Ends an application's connection, although rpcnetd may have a copy of it. Closes app_fd. */
+void rn_parcel_hang_up(int app_fd);
 
 /* Reads a parcel; fds stay the caller's. Any bytes are safe. RN_OK, or RN_ERR_CORRUPT. */
 int rn_parcel_open(const int fds[RN_PARENT_PARCEL_FDS], struct rn_parcel *out);

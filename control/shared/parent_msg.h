@@ -24,6 +24,7 @@
  *                              <---  EXPORT               -> REPLY: a channel to rpcnet-export
  *   REPLACED                   --->  the status says that a restart is due
  *                              <---  UPGRADE              -> NEWS, at its end (upgrade.h)
+ *                              <---  PARCEL               (attachments have changed; no reply)
  *   HAND_OVER                  --->  control sends PARCEL, and ends
  *   RELOAD                     --->  control reads node.secret_file again
  *   SHUTDOWN                   --->  control lets calls finish, then tells the lcores to end
@@ -99,7 +100,7 @@ enum rn_parent_type {
   /* the messages of an upgrade */
   RN_PARENT_UPGRADE,   /* control asks for one. arg 1: only try the installed programs */
   RN_PARENT_HAND_OVER, /* rpcnetd asks for PARCEL */
-  RN_PARENT_PARCEL,    /* descriptors: those of control/node/parcel.h. No reply */
+  RN_PARENT_PARCEL,    /* descriptors: those of control/node/parcel.h, or none. No reply */
   RN_PARENT_NEWS,      /* rpcnetd says how the last one went: news */
   /* Control asks: as SAVE, for the methods of applications (control/apps/expected.c). */
   RN_PARENT_METHODS,

@@ -48,7 +48,7 @@ void rn_parent_send(struct rn_parent *p, const struct rn_parent_msg *m, const in
 
 void rn_parent_drop_parcel(struct rn_parent *p) {
   while (p->parcel_count > 0)
-    close(p->parcel_fds[--p->parcel_count]);
+    rn_sys_close_untrusted(p->parcel_fds[--p->parcel_count]); /* it holds applications' sockets */
 }
 
 void rn_parent_drop_fds(struct rn_parent *p) {
@@ -468,7 +468,7 @@ static void reap(struct rn_parent *p) {
   int status;
   pid_t pid;
   while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-    if (pid == p->control.pid && p->upgrade.step == RN_UPGRADE_HANDING)
+    if (pid == p->control.pid)
       on_channel(p); /* PARCEL may have come since the last poll */
     if (pid == p->control.pid)
       control_ended(p, status, rn_sys_now_ns());

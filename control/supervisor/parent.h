@@ -77,7 +77,7 @@ struct rn_parent {
    * none. */
   int dp_keeper;
   struct rn_program_file dp_file;       /* what the data plane runs */
-  int parcel_fds[RN_PARENT_PARCEL_FDS]; /* of PARCEL, until the next control process is ready */
+  int parcel_fds[RN_PARENT_PARCEL_FDS]; /* of the last PARCEL */
   uint32_t parcel_count;                /* 0: none */
   bool start_wanted;                    /* START came, but the back-off is not over */
   uint64_t dp_kill_at_ns;               /* 0: not set */

@@ -225,20 +225,18 @@ static void do_ready(struct rn_parent *p) {
   }
   p->ready_once = true;
   rn_cert_files_serve(&p->certs);
-  if (p->upgrade.step != RN_UPGRADE_HANDING) /* else this is still the old control */
-    rn_parent_drop_parcel(p);
   rn_upgrade_ready(p);
 }
 
-/* A parcel is about the running data plane, and ends with it. It may come when the upgrade has just
- * failed. After an error the caller must close fds. */
+/* A parcel is about the running data plane, and ends with it. It replaces the last one. After an error the caller must close fds. */
 static int do_parcel(struct rn_parent *p, const int *fds, size_t fd_count) {
-  if (fd_count != RN_PARENT_PARCEL_FDS)
+  if (fd_count != 0 && fd_count != RN_PARENT_PARCEL_FDS)
     return RN_ERR_INVAL;
-  if (!rn_child_running(&p->dataplane) || p->parcel_count != 0)
+  if (!rn_child_running(&p->dataplane))
     return RN_ERR_STATE;
-  memcpy(p->parcel_fds, fds, sizeof(p->parcel_fds));
-  p->parcel_count = RN_PARENT_PARCEL_FDS;
+  rn_parent_drop_parcel(p);
+  for (size_t i = 0; i < fd_count; i++)
+    p->parcel_fds[p->parcel_count++] = fds[i];
   return RN_OK;
 }
 

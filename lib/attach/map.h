@@ -12,10 +12,9 @@
  *                                               no answer
  *
  * Each data plane has a channel of its own. A control process that dies leaves attachments behind.
- * The next control process sends CTL_HELLO to the lcores (lib/schema/messages.def). They end the
- * attachments, and then answer READY. After that the new control process sends UNMAP_ALL, before
- * any other message here. In an upgrade the lcores keep the attachments that CTL_HELLO names, and
- * UNMAP_ALL leaves their regions alone.
+ * The next control process sends CTL_HELLO to the lcores (lib/schema/messages.def). They keep the
+ * attachments that it names, end the others, and then answer READY. After that the new control
+ * process sends UNMAP_ALL, before any other message here. It leaves the kept regions alone.
  *
  * MAP comes with the same descriptors as WELCOME (attach/hello.h). The data plane then owns its
  * copies of them. The application rings the eventfds on which the lcores wait, and the lcores ring
