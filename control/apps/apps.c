@@ -433,7 +433,8 @@ int rn_apps_new(uv_loop_t *loop, int fd, struct rn_node *n, const uint32_t *user
    * Late messages may still be about the attachments of those processes. */
   if (getrandom(&a->generation, sizeof(a->generation), 0) != sizeof(a->generation) ||
       getrandom(&a->job, sizeof(a->job), 0) != sizeof(a->job) ||
-      uv_timer_init(loop, &a->retry) != 0 || uv_timer_init(loop, &a->deposit) != 0 || uv_poll_init(loop, &a->listener, fd) != 0 ||
+      uv_timer_init(loop, &a->retry) != 0 || uv_timer_init(loop, &a->deposit) != 0 ||
+      uv_poll_init(loop, &a->listener, fd) != 0 ||
       uv_poll_start(&a->listener, UV_READABLE, on_listener) != 0)
     return RN_ERR_SYS;
   n->apps = a;

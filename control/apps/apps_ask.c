@@ -296,6 +296,7 @@ static void served(struct rn_app *app) {
 static void forgotten(struct rn_app *app) {
   struct rn_app_method *m = app->method;
   const bool undo = app->undo;
+  rn_apps_forget(m);
   rn_list_remove(&m->node);
   app->method = NULL;
   app->undo = false;

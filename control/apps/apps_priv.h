@@ -94,9 +94,9 @@ struct rn_app {
   uint32_t open_handles;
   struct rn_bucket asks; /* limits its requests */
 
-  uint16_t version; /* of attach/calls.h; only needed until WELCOME */
-  uint32_t calls;   /* at most this many are open, on each lcore */
-  uint32_t places;  /* over all lcores; 0: not declared */
+  uint16_t version;  /* of attach/calls.h; only needed until WELCOME */
+  uint32_t calls;    /* at most this many are open, on each lcore */
+  uint32_t places;   /* over all lcores; 0: not declared */
   uint32_t drain_ms; /* 0: not declared */
   /* Until WELCOME: the region, the lcores' end of the application's bell, and the bell of each
    * lcore. A bell is a descriptor that wakes a thread. */
@@ -141,8 +141,8 @@ struct rn_apps {
   uv_timer_t deposit;
   uint64_t deposit_ns; /* the time that the last parcel took to pack */
   bool deposit_is_due; /* rpcnetd's parcel is out of date */
-  bool ready;         /* the data plane takes regions */
-  bool paused;        /* rn_apps_pause was called */
+  bool ready;          /* the data plane takes regions */
+  bool paused;         /* rn_apps_pause was called */
   uint32_t generation;
   uint32_t last_group; /* apps_groups.c */
   struct rn_app *of[RN_ATTACH_APPS_MAX];
@@ -236,6 +236,8 @@ void rn_apps_unpack(struct rn_apps *a);
 
 /* Call it when an application begins to serve a method. */
 void rn_apps_remember(struct rn_node *n, const struct rn_app_method *m);
+/* Call it when an application has removed a method: no successor is expected. */
+void rn_apps_forget(const struct rn_app_method *removed);
 
 /* ---- apps_watch.c ---- */
 

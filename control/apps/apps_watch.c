@@ -156,10 +156,10 @@ void rn_apps_settle_tags(struct rn_apps *a) {
   uint16_t pos = 0;
   if (rn_apps_are_serving(a))
     a->served_ns = now_ns;
-  /* Calls wait up to apps.grace for an application that restarts. So directors may choose this node
-   * for that long. */
-  const bool wanted =
-      a->served_ns != 0 && now_ns - a->served_ns <= rn_config_grace_ns(cfg->grace_ns, false);
+  /* The tags outlast a quick restart of the application. */
+  const uint64_t kept_ns =
+      cfg->grace_ns != RN_CONFIG_AUTO_NS ? cfg->grace_ns : RN_CONFIG_RESTART_NS;
+  const bool wanted = a->served_ns != 0 && now_ns - a->served_ns <= kept_ns;
   if (wanted == a->tagged || a->node->gossip == NULL)
     return;
   while (rn_tags_next(&cfg->tags, &pos, &k, &v)) {
@@ -274,7 +274,8 @@ static const char *state_name(const struct rn_app *app) {
   }
 }
 
-static void add_app(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn_app *app, const struct abandoned *all) {
+static void add_app(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct rn_app *app,
+                    const struct abandoned *all) {
   yyjson_mut_val *o = yyjson_mut_arr_add_obj(doc, list);
   const uint64_t now_ns = rn_sys_now_ns();
   add_who(doc, o, app->name, app->pid, app->uid);

@@ -12,6 +12,7 @@
  * removes the example, whose made-up answers would look like the service's. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "control/apps/apps_priv.h"
 #include "control/config/app_names.h"
@@ -27,7 +28,7 @@
 #define LINES_BYTES (24u << 10) /* less than half of the smallest ring to an lcore */
 
 struct method {
-  uint64_t missed_ns; /* since when applications could have served it, but do not; else 0 */
+  uint64_t forget_ns; /* when it leaves the list, unless an application serves it; 0: not set */
   uint16_t kind;      /* enum rn_attach_kind */
   uint16_t len;
   char name[RN_MSG_APP_SERVE_TAIL_MAX + 1];
@@ -45,7 +46,7 @@ static struct {
 static void add(struct rn_node *n, uint16_t kind, const char *name, size_t len) {
   for (struct method *m = known.of; m < known.of + known.count; m++) {
     if (m->kind == kind && m->len == len && memcmp(m->name, name, len) == 0) {
-      m->missed_ns = 0;
+      m->forget_ns = 0;
       return;
     }
   }
@@ -124,8 +125,7 @@ static void tell_kind(struct rn_node *n, uint16_t kind) {
   while (m < end) {
     size_t at = 0;
     for (; m < end && at + m->len < sizeof(names); m++) {
-      if (m->kind != kind || rn_app_name_taken(n->cfg, m->name) != NULL ||
-          (n->cfg->apps.grace_ns == 0 && !hides_example(n, m)))
+      if (m->kind != kind || rn_app_name_taken(n->cfg, m->name) != NULL)
         continue;
       memcpy(names + at, m->name, m->len + 1u);
       at += m->len + 1u;
@@ -152,14 +152,21 @@ void rn_apps_remember(struct rn_node *n, const struct rn_app_method *m) {
   save(n);
 }
 
+void rn_apps_forget(const struct rn_app_method *removed) {
+  for (struct method *m = known.of; m < known.of + known.count; m++) {
+    if (m->kind == removed->kind && strcmp(m->name, removed->name) == 0)
+      m->forget_ns = 1;
+  }
+}
+
 static void forget_missing(struct rn_node *n, uint64_t now_ns) {
   for (uint32_t i = known.count; i-- > 0;) {
     struct method *m = &known.of[i];
     if (n->apps == NULL || !n->apps->ready || is_served(n->apps, m) || hides_example(n, m)) {
-      m->missed_ns = 0;
-    } else if (m->missed_ns == 0) {
-      m->missed_ns = now_ns;
-    } else if (now_ns - m->missed_ns >= rn_config_grace_ns(n->cfg->apps.grace_ns, false)) {
+      m->forget_ns = 0;
+    } else if (m->forget_ns == 0) {
+      m->forget_ns = now_ns + MAX(RN_CONFIG_KNOWN_NS, rn_config_grace_ns(n->cfg->apps.grace_ns));
+    } else if (now_ns >= m->forget_ns) {
       known.bytes -= m->len + LINE_EXTRA;
       known.changed = true;
       *m = known.of[--known.count];

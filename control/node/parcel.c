@@ -29,7 +29,8 @@ static int put_json(const yyjson_mut_doc *doc, int *out_fd) {
   return ok ? RN_OK : RN_ERR_SYS;
 }
 
-int rn_parcel_pack_only(const struct rn_node *n, rn_parcel_packer *pack, int out[RN_PARENT_PARCEL_FDS]) {
+int rn_parcel_pack_only(const struct rn_node *n, rn_parcel_packer *pack,
+                        int out[RN_PARENT_PARCEL_FDS]) {
   int pair[2];
   yyjson_mut_doc *doc = yyjson_mut_doc_new(NULL);
   if (doc == NULL || rn_sys_channel(pair) != RN_OK) {

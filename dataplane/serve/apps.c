@@ -16,7 +16,7 @@
 #define LINGER_CALLS   4u
 #define LAST_TURNS     4u /* turns that are enough to empty a full ring */
 #define LINGER_NS      2000u
-#define ABANDONED_NS (10 * RN_NS_PER_S) /* a handler has this long to notice a cancellation */
+#define ABANDONED_NS   (10 * RN_NS_PER_S) /* a handler has this long to notice a cancellation */
 
 /* ---- to control ---- */
 
@@ -70,15 +70,16 @@ static void describe(struct apps *a, struct attached *app) {
                                 .app = app->idx,
                                 .generation = app->generation,
                                 .in_flight = app->in_flight,
-.abandoned = app->abandoned,
-.is_stalled = app->is_stalled,
+                                .abandoned = app->abandoned,
+                                .is_stalled = app->is_stalled,
                                 .calls = app->given,
                                 .errors = app->errors,
                                 .full = app->full,
                                 .stalled = app->stalls,
                                 .p50_ns = rn_tally_quantile(&times, 0.5),
                                 .p99_ns = rn_tally_quantile(&times, 0.99) };
-  rn_control_push(a->env->control, RN_MSG_APP, &m, abandoned, m.abandoned > 0 ? sizeof(abandoned) : 0);
+  rn_control_push(a->env->control, RN_MSG_APP, &m, abandoned,
+                  m.abandoned > 0 ? sizeof(abandoned) : 0);
 }
 
 /* Describes a few attachments to control in each turn. */
@@ -306,7 +307,7 @@ static int take_message(struct apps *a, const struct rn_msg *m) {
   case RN_MSG_APPS:
     return take_apps(a, &m->apps);
   case RN_MSG_CTL_DRAIN:
-    apps_queue_drain(a, m);
+    apps_queue_drain(a);
     return RN_OK;
   default: /* CTL_HELLO */
     forget_others(a, m->ctl_hello.apps);

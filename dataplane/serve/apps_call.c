@@ -78,17 +78,6 @@ void apps_call_free_place(struct apps *a, struct app_call *c) {
   rn_admission_vacate(&a->admission, &c->entry);
 }
 
-void apps_call_refuse(struct apps *a, struct app_call *c, const char *text) {
-  struct rn_call *rpc = c->rpc;
-  const bool may_have_run = c->tries > 0;
-  apps_call_free(a, c);
-  rn_call_wait_ends(rpc);
-  if (may_have_run)
-    rn_call_error(rpc, text, strlen(text));
-  else
-    rn_call_refuse(rpc, text);
-}
-
 __attribute__((noinline)) int apps_call_keep(struct app_call *c) {
   if (c->is_kept || c->is_stream)
     return RN_OK;
@@ -107,7 +96,7 @@ __attribute__((noinline)) int apps_call_keep(struct app_call *c) {
 static bool may_repeat(const struct apps *a, const struct app_call *c) {
   /* An application runs no call whose params it has only in part. */
   const bool is_safe = (c->method->idempotent & app_bit(c->app)) != 0 || c->sent < c->params_bytes;
-  return is_safe && c->method->is_served && c->is_kept && c->up_left == c->offered &&
+  return is_safe && c->method->state == METHOD_SERVED && c->is_kept && c->up_left == c->offered &&
          c->tries < APPS_TRIES_MAX && c->entry.w.deadline_ns - 1 >= apps_now(a);
 }
 
@@ -115,7 +104,7 @@ static bool may_repeat(const struct apps *a, const struct app_call *c) {
  * and takes the refusal as a reason to go elsewhere. */
 static bool may_move(const struct app_call *c) {
   return !c->is_stream && c->up_left == 0 &&
-         (c->entry.no_queue || (c->is_kept && c->method->is_served));
+         (c->entry.no_queue || (c->is_kept && c->method->state == METHOD_SERVED));
 }
 
 static void take_back(struct apps *a, struct app_call *c) {
@@ -142,7 +131,7 @@ void apps_call_orphan(struct apps *a, struct app_call *c, bool is_untaken) {
   }
   a->stats.lost++;
   c->app->lost++;
-  apps_call_refuse(a, c, RN_WIRE_LOST);
+  apps_queue_refuse(a, c, RN_REASON_APP_LOST);
 }
 
 int apps_call_returned(struct apps *a, struct app_call *c) {
@@ -164,7 +153,7 @@ static void on_admit(struct rn_call *rpc, bool is_whole) {
   struct app_call *c = app_call_new(m, rpc);
   if (c == NULL) {
     a->stats.refused++;
-    rn_call_overloaded(rpc, RN_WIRE_OVERLOADED ": too many calls are open (limits.calls)");
+    rn_call_overloaded(rpc, rn_reason_text(RN_REASON_APP_OPEN_CALLS));
     return;
   }
   struct rn_entry *e = &c->entry;
@@ -187,7 +176,8 @@ static void on_claim(struct rn_call *rpc, const struct rn_handler *h, uint64_t a
   if (c != NULL) {
     c->entry.is_stream = h->kind == RN_HANDLER_STREAMING;
     c->entry.only_asks = !may_reserve;
-    if (rn_admission_claim(&a->admission, &c->entry, age_ns) == RN_WAITS)
+    if (c->method->state == METHOD_SERVED &&
+        rn_admission_claim(&a->admission, &c->entry, age_ns) == RN_WAITS)
       return;
     apps_call_free(a, c);
   }
@@ -207,7 +197,7 @@ static void on_request(struct rn_call *rpc, const uint8_t *params, size_t len) {
   if (c->entry.state == RN_ENTRY_PLACED)
     apps_queue_give(a, c);
   else if (apps_call_keep(c) != RN_OK)
-    apps_queue_no_memory(a, c);
+    apps_queue_refuse(a, c, RN_REASON_APP_QUEUE_MEMORY);
 }
 
 static void on_open(struct rn_call *rpc) { on_request(rpc, NULL, 0); }

@@ -7,8 +7,10 @@
 #include "wire/rpc.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define ENDS_PER_TURN 32u
+#define HEALTH_PREFIX "grpc.health.v1.Health."
 
 static_assert(RN_ATTACH_APPS_MAX <= 64, "app_method.leavers has a bit for each");
 static_assert(RN_ATTACH_METHODS_MAX < APPS_NUMBER_NONE, "app_method.numbers holds each");
@@ -28,7 +30,7 @@ void apps_methods_init(struct apps *a) {
 static struct app_method *find(const struct apps *a, enum rn_handler_kind kind, const char *name) {
   for (const struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
     struct app_method *m = RN_LIST_ENTRY(n, struct app_method, node);
-    if (m->is_served && m->handler.kind == kind && strcmp(m->name, name) == 0)
+    if (m->state != METHOD_UNKNOWN && m->handler.kind == kind && strcmp(m->name, name) == 0)
       return m;
   }
   return NULL;
@@ -48,9 +50,18 @@ static void limit(struct app_method *m) {
 void apps_methods_configure(struct apps *a) {
   for (struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
     struct app_method *m = RN_LIST_ENTRY(n, struct app_method, node);
-    if (m->is_served)
+    if (m->state != METHOD_UNKNOWN)
       limit(m);
   }
+}
+
+static void set_state(struct app_method *m, enum app_method_state state) {
+  struct apps *a = m->apps;
+  if (state == METHOD_UNKNOWN && m->state != METHOD_UNKNOWN)
+    rn_rpc_server_remove(a->env->rpc, &m->handler);
+  a->stats.methods -= m->state == METHOD_SERVED;
+  a->stats.methods += state == METHOD_SERVED;
+  m->state = (uint8_t)state;
 }
 
 static int make(struct apps *a, enum rn_handler_kind kind, const char *name,
@@ -69,13 +80,12 @@ static int make(struct apps *a, enum rn_handler_kind kind, const char *name,
   int err = rn_rpc_server_add(a->env->rpc, &m->handler);
   if (err != RN_OK)
     return err;
-  m->is_served = true;
+  set_state(m, METHOD_SERVED);
   rn_list_remove(&m->node);
   rn_list_push_back(&a->methods, &m->node);
   rn_desk_init(&m->desk, &a->admission);
   rn_timer_init(&m->gone, on_gone);
   limit(m);
-  a->stats.methods++;
   *out = m;
   return RN_OK;
 }
@@ -83,7 +93,7 @@ static int make(struct apps *a, enum rn_handler_kind kind, const char *name,
 /* Frees m if nothing uses it. The memory is reused only when control asks for another method, so
  * never while a call of m is being handled. */
 static void free_if_unused(struct app_method *m) {
-  if (m->is_served || m->calls > 0)
+  if (m->state != METHOD_UNKNOWN || m->calls > 0)
     return;
   rn_wheel_cancel(m->apps->wheel, &m->gone);
   rn_list_remove(&m->node);
@@ -95,24 +105,42 @@ void apps_method_release(struct app_method *m) {
   free_if_unused(m);
 }
 
-/* Takes the method away from the RPC server. Calls that wait for it get an error, a few at a
- * time. */
-static void end_method(struct app_method *m) {
+/* Calls that wait for the method get an error, a few at a time. */
+static void end_method(struct app_method *m, enum app_method_state state) {
   struct apps *a = m->apps;
-  if (m->is_served) {
-    m->is_served = false;
-    a->stats.methods--;
-    rn_rpc_server_remove(a->env->rpc, &m->handler);
-  }
+  set_state(m, state);
+  if (state == METHOD_UNKNOWN)
+    rn_wheel_cancel(a->wheel, &m->gone);
   m->calls++; /* keeps m until the end of this function */
   struct app_call *c = apps_queue_first(m);
   for (uint32_t n = 0; n < ENDS_PER_TURN && c != NULL; n++) {
-    apps_queue_unserved(a, c);
+    apps_queue_refuse(a, c, RN_REASON_APP_GONE);
     c = apps_queue_first(m);
   }
   if (c != NULL)
     rn_wheel_set(a->wheel, &m->gone, apps_now(a));
   apps_method_release(m);
+}
+
+/* Whether a successor runs that does without m: it serves the name as the other kind, or m's
+ * service without a describer. Clients would go on choosing their encoding by m. */
+static bool is_replaced(const struct app_method *m) {
+  const size_t len = strlen(m->name);
+  const size_t same = rn_is_describer(m->name, len) ? len - strlen(RN_DESCRIBE_METHOD) : len + 1;
+  for (const struct rn_list *n = m->apps->methods.next; n != &m->apps->methods; n = n->next) {
+    const struct app_method *other = RN_LIST_ENTRY(n, struct app_method, node);
+    if (other->desk.runners != 0 && strncmp(other->name, m->name, same) == 0)
+      return true;
+  }
+  return false;
+}
+
+static bool is_health_check(const struct app_method *m) {
+  return strncmp(m->name, HEALTH_PREFIX, strlen(HEALTH_PREFIX)) == 0;
+}
+
+static uint64_t grace_of(const struct app_method *m) {
+  return is_health_check(m) ? 0 : rn_config_grace_ns(m->apps->env->topo->config.apps.grace_ns);
 }
 
 /* Ends at most one method in each turn: an application may have served hundreds, and their timers
@@ -126,14 +154,18 @@ static void on_gone(struct rn_timer *t) {
     return;
   }
   a->method_gone_ns = now;
-  end_method(m);
+  const bool waits = m->state == METHOD_SERVED && now - m->gone_ns < grace_of(m);
+  const uint64_t until_ns = m->gone_ns + (waits ? grace_of(m) : RN_CONFIG_KNOWN_NS);
+  rn_wheel_set(a->wheel, t, MIN(until_ns, now + RN_CONFIG_RESTART_NS));
+  if (m->state == METHOD_UNKNOWN || now >= until_ns || is_replaced(m))
+    end_method(m, METHOD_UNKNOWN);
+  else if (!waits)
+    end_method(m, METHOD_GONE);
 }
 
-/* Claims are left out: their calls wait at a dispatcher, which has a grace of its own. */
-static bool has_queue(const struct app_method *m) { return m->desk.queue.count > m->desk.claims; }
-
-static uint64_t grace_of(const struct app_method *m) {
-  return rn_config_grace_ns(m->apps->env->topo->config.apps.grace_ns, m->had_queue && has_queue(m));
+static void begin_grace(struct app_method *m) {
+  m->gone_ns = apps_now(m->apps);
+  rn_wheel_set(m->apps->wheel, &m->gone, m->gone_ns + MIN(grace_of(m), RN_CONFIG_RESTART_NS));
 }
 
 /* ---- which applications serve a method ---- */
@@ -153,7 +185,7 @@ static void make_room(struct apps *a) {
   for (uint32_t i = 0; i < APPS_METHODS && rn_list_empty(&a->free_methods); i++) {
     struct app_method *m = &a->all_methods[i];
     if (m->desk.runners == 0 && m->calls == 0)
-      end_method(m);
+      end_method(m, METHOD_UNKNOWN);
   }
 }
 
@@ -168,7 +200,7 @@ int apps_method_expect(struct apps *a, const struct rn_msg *msg) {
     len = strlen(name);
     if (len <= RN_MSG_APP_SERVE_TAIL_MAX && name_ok(kind, name, len) &&
         make(a, kind, name, &m) == RN_OK)
-      rn_wheel_set(a->wheel, &m->gone, apps_now(a) + grace_of(m));
+      begin_grace(m);
   }
   return RN_OK;
 }
@@ -193,7 +225,7 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
   if (err != RN_OK)
     return err;
   rn_wheel_cancel(a->wheel, &m->gone);
-  m->had_queue = false;
+  set_state(m, METHOD_SERVED);
   rn_desk_serve(&m->desk, app->idx, s->group, s->places);
   a->apps[app->idx].has_declared |= (m->desk.declared & app_bit(app)) != 0;
   m->idempotent = s->idempotent ? m->idempotent | app_bit(app) : m->idempotent & ~app_bit(app);
@@ -201,19 +233,16 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
   return RN_OK;
 }
 
-/* When the last application of a method has ended, the method is still known for apps.grace: its
- * calls wait. They also wait while it drains, because its successor may start only afterwards. */
+/* When the last application of a method has ended, its calls wait for apps.grace. They also wait while it drains, because its successor may start only afterwards. */
 static void leave(struct app_method *m, const struct attached *app) {
   if (((m->desk.runners | m->leavers) & app_bit(app)) == 0)
     return;
   rn_desk_forget(&m->desk, app->idx);
   m->leavers &= ~app_bit(app);
-  if (app->state == APP_OPEN && app->is_leaving) {
+  if (app->state == APP_OPEN && app->is_leaving && !is_health_check(m))
     m->leavers |= app_bit(app);
-    m->had_queue |= has_queue(m);
-  }
-  if ((m->desk.runners | m->leavers) == 0 && m->is_served)
-    rn_wheel_set(m->apps->wheel, &m->gone, apps_now(m->apps) + grace_of(m));
+  if ((m->desk.runners | m->leavers) == 0 && m->state == METHOD_SERVED)
+    begin_grace(m);
 }
 
 int apps_method_forget(struct apps *a, const struct attached *app, uint32_t number) {
@@ -222,10 +251,8 @@ int apps_method_forget(struct apps *a, const struct attached *app, uint32_t numb
     if ((m->desk.runners & app_bit(app)) == 0 || m->numbers[app->idx] != number)
       continue;
     leave(m, app);
-    if (m->desk.runners == 0) { /* at once: the application is told that it is done */
-      rn_wheel_cancel(a->wheel, &m->gone);
-      end_method(m);
-    }
+    if (m->desk.runners == 0) /* at once: the application is told that it is done */
+      end_method(m, METHOD_UNKNOWN);
     return RN_OK;
   }
   return RN_ERR_NOENT;

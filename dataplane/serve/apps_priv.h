@@ -36,6 +36,7 @@
 #include "util/tally.h"
 #include "util/wheel.h"
 #include "wait/admission.h"
+#include "wire/reason.h"
 
 #define APPS_METHODS     512u   /* most of the METHODS of setup.c */
 #define APPS_SHORT_BYTES 16384u /* an answer of this length needs no rn_call_reserve */
@@ -50,6 +51,12 @@ struct apps;
 
 /* ---- methods ---- */
 
+enum app_method_state {
+  METHOD_UNKNOWN, /* to the RPC server */
+  METHOD_SERVED,  /* or within apps.grace, so that its calls wait */
+  METHOD_GONE,    /* its calls are refused as not run */
+};
+
 /* A method that applications serve: a name and a kind. Its memory outlives every call that uses its
  * handler. */
 struct app_method {
@@ -60,10 +67,10 @@ struct app_method {
 
   struct rn_list node;                  /* apps.methods; free ones: apps.free_methods */
   struct rn_desk desk;                  /* which attachments serve it, and what waits for them */
-  struct rn_timer gone;                 /* no attachment serves it: the time when it ends */
+  struct rn_timer gone;                 /* runs while no attachment serves it */
+  uint64_t gone_ns;                     /* since when */
   uint32_t calls;                       /* calls that use the handler */
-  bool is_served;                       /* the RPC server knows it */
-  bool had_queue;                       /* calls waited when an attachment began to drain */
+  uint8_t state;                        /* enum app_method_state */
   uint16_t numbers[RN_ATTACH_APPS_MAX]; /* the attachments' numbers for it, by place */
   char name[RN_MSG_APP_SERVE_TAIL_MAX + 1];
 };
@@ -109,8 +116,8 @@ struct attached {
   bool is_leaving;         /* it gets no new calls */
   bool says_idle;          /* control waits for APP_IDLE */
   bool has_place;          /* rn_app_maps_take */
-  bool has_callerless; /* false: each of its calls has a caller */
-  uint32_t abandoned; /* calls, at the last count */
+  bool has_callerless;     /* false: each of its calls has a caller */
+  uint32_t abandoned;      /* calls, at the last count */
   uint32_t lost;           /* calls that got an error because it ended */
   uint64_t sent;           /* messages sent to it */
   uint64_t read;           /* messages that it had read at the last check */
@@ -163,7 +170,7 @@ struct app_call {
   struct rn_entry entry;     /* its client is the caller's connection */
                              /* Not zeroed. */
   uint8_t small[APPS_SMALL]; /* params that are kept, if they fit */
-  uint64_t detached_ns; /* valid while `rpc` is NULL */
+  uint64_t detached_ns;      /* valid while `rpc` is NULL */
   struct rn_list deferred;   /* in app->deferred; valid while `offered` is not 0 */
 };
 
@@ -196,9 +203,9 @@ struct apps {
   uint64_t counted_ns;     /* when the places were last counted */
   struct rn_timer again;   /* wakes the lcore while something waits for room in a ring */
   struct rn_timer slow;    /* looks for slow clients that hold places */
-  struct rn_timer drain;   /* of the node: ends the queues */
   struct rn_timer release; /* of the withheld places of groups */
   struct rn_list methods, free_methods;
+  bool is_draining;
   uint32_t says_first, says_count;
   uint32_t job; /* control's number for the list of attachments that it asked for */
   /* The next attachment of that list; RN_ATTACH_APPS_MAX: the end; above: no list is asked for. */
@@ -251,16 +258,13 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
 int apps_method_expect(struct apps *a, const struct rn_msg *m);
 /* The attachment no longer serves its method `number`. RN_OK or RN_ERR_NOENT. */
 int apps_method_forget(struct apps *a, const struct attached *app, uint32_t number);
-/* The attachment no longer serves any method. Methods that only this attachment served end
- * apps.grace after it has ended. */
+/* The attachment no longer serves any method. apps.grace begins when it has ended. */
 void apps_method_leave(struct apps *a, const struct attached *app);
 /* A call no longer needs the method's handler. */
 void apps_method_release(struct app_method *m);
 
 /* apps_call.c */
 extern const struct rn_handler apps_unary, apps_streaming; /* templates: only the name is missing */
-/* Answers c with this error, and frees c. */
-void apps_call_refuse(struct apps *a, struct app_call *c, const char *text);
 /* The attachment that had c has ended: c goes to another attachment, or gets an error.
  * is_untaken: the application has left it in the ring, so it has not run there. */
 void apps_call_orphan(struct apps *a, struct app_call *c, bool is_untaken);
@@ -297,11 +301,10 @@ void apps_queue_release(struct apps *a, uint32_t count);
 void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict verdict);
 /* c, which no attachment has, loses its place and needs another. It may be gone then. */
 void apps_queue_again(struct apps *a, struct app_call *c);
-/* Refuse and free c: its params cannot be kept; no application serves its method. */
-void apps_queue_no_memory(struct apps *a, struct app_call *c);
-void apps_queue_unserved(struct apps *a, struct app_call *c);
-/* Handles CTL_DRAIN: claims end at once, and calls that wait end before the node stops. */
-void apps_queue_drain(struct apps *a, const struct rn_msg *m);
+/* Ends a claim, or fails a call, as not run if no handler has seen it. Frees c. */
+void apps_queue_refuse(struct apps *a, struct app_call *c, enum rn_reason why);
+/* Handles CTL_DRAIN: ends the claims, and refuses the waiting calls that can go elsewhere. */
+void apps_queue_drain(struct apps *a);
 /* A call or claim that waits for m; NULL: none does. */
 struct app_call *apps_queue_first(const struct app_method *m);
 /* Brings a->stats up to date, and adds to out->queue. */

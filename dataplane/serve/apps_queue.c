@@ -4,10 +4,9 @@
 #include "util/err.h"
 #include "wire/rpc.h"
 
-#define SLOW_LOOK_NS  UINT64_C(1000000000)
-#define DRAIN_LOOK_NS UINT64_C(250000000)
-#define WITHHELD_NS   UINT64_C(1000000000)
-#define COUNT_NS      UINT64_C(50000000) /* between two counts of the places, for the metrics */
+#define SLOW_LOOK_NS UINT64_C(1000000000)
+#define WITHHELD_NS  UINT64_C(1000000000)
+#define COUNT_NS     UINT64_C(50000000) /* between two counts of the places, for the metrics */
 
 static_assert(RN_ATTACH_APPS_MAX <= RN_RUNNERS && RN_ATTACH_GROUPS_MAX < RN_GROUPS,
               "each has a count");
@@ -41,7 +40,7 @@ static __attribute__((noinline)) void await_ring(struct apps *a, struct attached
   if (apps_call_keep(c) == RN_OK)
     rn_list_push_back(&app->ready, &c->node);
   else
-    apps_queue_no_memory(a, c);
+    apps_queue_refuse(a, c, RN_REASON_APP_QUEUE_MEMORY);
 }
 
 void apps_queue_give(struct apps *a, struct app_call *c) {
@@ -118,21 +117,25 @@ static void on_release(struct rn_timer *t) {
 
 /* ---- calls without one ---- */
 
-static void refuse(struct apps *a, struct app_call *c, const char *text) {
+void apps_queue_refuse(struct apps *a, struct app_call *c, enum rn_reason why) {
   struct rn_call *rpc = c->rpc;
-  if (c->tries > 0) { /* it may have run */
-    apps_call_refuse(a, c, RN_WIRE_LOST);
+  const bool is_claim = c->entry.is_claim, may_have_run = c->tries > 0;
+  const struct rn_status loss = rn_reason_status(RN_REASON_APP_LOST, 0);
+  apps_call_free(a, c);
+  if (is_claim) {
+    rn_claim_end(rpc);
     return;
   }
-  apps_call_free(a, c);
-  rn_call_overloaded(rpc, text);
-}
-
-void apps_queue_no_memory(struct apps *a, struct app_call *c) {
-  a->admission.stats.full++;
-  a->stats.refused++;
-  refuse(a, c,
-         RN_WIRE_OVERLOADED ": no memory for another call that waits (limits.request_buffer)");
+  a->stats.given_up += why == RN_REASON_APP_GONE;
+  a->stats.refused += why == RN_REASON_APP_QUEUE_FULL || why == RN_REASON_APP_QUEUE_MEMORY;
+  a->admission.stats.full += why == RN_REASON_APP_QUEUE_MEMORY;
+  rn_call_wait_ends(rpc);
+  if (may_have_run)
+    rn_call_fail(rpc, &loss);
+  else if (rn_reason_code(why) == RPCNET_CODE_RESOURCE_EXHAUSTED)
+    rn_call_overloaded(rpc, rn_reason_text(why));
+  else
+    rn_call_refuse(rpc, rn_reason_text(why));
 }
 
 #define HUNG_CALLS 5u
@@ -158,34 +161,38 @@ static bool hangs(const struct apps *a, const struct rn_desk *d) {
 static void send_away(struct apps *a, struct app_call *c, enum rn_verdict why) {
   struct rn_call *rpc = c->rpc;
   const char *lost = c->tries > 0 ? RN_WIRE_LOST : NULL;
-  if (c->entry.is_claim) {
-    apps_call_free(a, c);
-    rn_claim_end(rpc);
-  } else if (why == RN_TURNED_BACK && lost == NULL && hangs(a, &c->method->desk)) {
-    apps_call_free(a, c);
-    rn_call_turn_back_hung(rpc);
-  } else if (why == RN_TURNED_BACK) {
-    apps_call_free(a, c);
-    rn_call_turn_back(rpc, lost);
-  } else {
-    a->stats.refused += why != RN_SHED; /* it counts the limit, for which an alert watches */
-    refuse(a, c,
-           why == RN_SHED ? RN_WIRE_SHED
-                          : RN_WIRE_OVERLOADED ": too many calls wait (apps.waiting)");
+  if (c->entry.is_claim || why != RN_TURNED_BACK) {
+    apps_queue_refuse(a, c, why == RN_SHED ? RN_REASON_APP_SHED : RN_REASON_APP_QUEUE_FULL);
+    return;
   }
+  const bool is_hung = lost == NULL && hangs(a, &c->method->desk);
+  apps_call_free(a, c);
+  if (is_hung)
+    rn_call_turn_back_hung(rpc);
+  else
+    rn_call_turn_back(rpc, lost);
+}
+
+/* A client that speaks only the Rust crate's protocol does not retry a call that has not run. */
+static bool can_go_elsewhere(const struct app_call *c) {
+  return rn_quic_conn_has_blocks(rn_call_conn(c->rpc));
 }
 
 void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict verdict) {
   for (uint64_t left = c->method->desk.runners & a->admission.open; left != 0; left &= left - 1)
     a->apps[__builtin_ctzll(left)].full++;
-  if (verdict != RN_WAITS) {
+  if (c->method->state != METHOD_SERVED) {
+    apps_queue_refuse(a, c, RN_REASON_APP_GONE);
+  } else if (verdict != RN_WAITS) {
     send_away(a, c, verdict);
-    return;
+  } else if (a->is_draining && can_go_elsewhere(c)) {
+    apps_queue_refuse(a, c, RN_REASON_DRAINING);
+  } else {
+    a->stats.waited += c->tries == 0;
+    if (c->tries > 0)
+      rn_call_has_run(c->rpc);
+    rn_call_wait(c->rpc);
   }
-  a->stats.waited += c->tries == 0;
-  if (c->tries > 0)
-    rn_call_has_run(c->rpc);
-  rn_call_wait(c->rpc);
 }
 
 void apps_queue_again(struct apps *a, struct app_call *c) {
@@ -193,14 +200,15 @@ void apps_queue_again(struct apps *a, struct app_call *c) {
     apps_queue_withhold(a, c);
   rn_list_remove(&c->node);
   rn_admission_leave(&a->admission, &c->entry);
-  const bool can_stay = c->method->is_served && (c->is_kept || c->is_stream || !c->has_request);
+  const bool can_stay =
+      c->method->state == METHOD_SERVED && (c->is_kept || c->is_stream || !c->has_request);
   if (!can_stay && c->entry.no_queue) {
     a->admission.stats.turned_back++;
     send_away(a, c, RN_TURNED_BACK);
     return;
   }
   if (!can_stay) {
-    apps_queue_unserved(a, c);
+    apps_queue_refuse(a, c, RN_REASON_APP_GONE);
     return;
   }
   const enum rn_verdict verdict = rn_admission_call(&a->admission, &c->entry);
@@ -210,43 +218,15 @@ void apps_queue_again(struct apps *a, struct app_call *c) {
     apps_queue_unplaced(a, c, verdict);
 }
 
-void apps_queue_unserved(struct apps *a, struct app_call *c) {
-  if (c->entry.is_claim) {
-    send_away(a, c, RN_UNSERVED);
-    return;
+/* The call after a grant would be refused, so its place would idle until the grant expires. */
+void apps_queue_drain(struct apps *a) {
+  a->is_draining = true;
+  for (uint32_t i = 0; i < a->calls->fresh; i++) {
+    struct app_call *c = rn_slab_at(a->calls, i);
+    const bool waits = c->entry.state == RN_ENTRY_WAITING || c->entry.state == RN_ENTRY_GRANTED;
+    if (waits && can_go_elsewhere(c))
+      apps_queue_refuse(a, c, RN_REASON_DRAINING);
   }
-  a->stats.given_up++;
-  apps_call_refuse(a, c, "Internal error: no application serves this method any more (apps.grace)");
-}
-
-static void on_drain(struct rn_timer *t) {
-  struct apps *a = RN_LIST_ENTRY(t, struct apps, drain);
-  while (!rn_list_empty(&a->admission.hungry)) {
-    struct app_call *c =
-        call_at(rn_desk_first(RN_LIST_ENTRY(a->admission.hungry.next, struct rn_desk, hungry)));
-    if (c->entry.is_claim)
-      send_away(a, c, RN_UNSERVED);
-    else
-      apps_call_refuse(a, c, c->tries > 0 ? RN_WIRE_LOST : RN_WIRE_DRAINING);
-  }
-  rn_wheel_set(a->wheel, t, apps_now(a) + DRAIN_LOOK_NS); /* applications may give calls back */
-}
-
-/* The node refuses the call that would follow a grant, so the place would idle until the grant
- * expires. */
-static void end_claims(struct apps *a, struct rn_list *claims) {
-  while (!rn_list_empty(claims))
-    send_away(a, call_at(RN_LIST_ENTRY(claims->next, struct rn_entry, node)), RN_UNSERVED);
-}
-
-void apps_queue_drain(struct apps *a, const struct rn_msg *m) {
-  for (struct rn_list *n = a->methods.next; n != &a->methods;) {
-    struct rn_desk *d = &RN_LIST_ENTRY(n, struct app_method, node)->desk;
-    n = n->next; /* the method may end with its last claim */
-    end_claims(a, &d->waiting_claims);
-    end_claims(a, &d->granted);
-  }
-  rn_module_drain_queue(a->env, m, &a->drain);
 }
 
 /* ---- what the admission asks ---- */
@@ -313,7 +293,6 @@ void apps_queue_init(struct apps *a, void *places, uint64_t *distrusted) {
                                                .has_many = has_many,
                                                .is_demoted = is_demoted };
   rn_timer_init(&a->slow, on_slow);
-  rn_timer_init(&a->drain, on_drain);
   rn_timer_init(&a->release, on_release);
   rn_admission_init(&a->admission,
                     &(struct rn_admission_params){ .places = { places, a->env->topo->lcore_count,

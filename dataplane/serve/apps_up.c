@@ -11,9 +11,6 @@
 #define READ_PER_TURN  128u
 #define BYTES_PER_TURN (128u << 10)
 
-static const char no_memory[] =
-    "Internal error: server overloaded: limits.request_buffer has no room for the answer";
-
 /* The attachment's call with this number; NULL: there is none. */
 static struct app_call *find_call(const struct apps *a, const struct attached *app,
                                   uint64_t number) {
@@ -87,9 +84,10 @@ void apps_up_ended(struct app_call *c) {
 
 void apps_up_fail(struct apps *a, struct app_call *c) {
   struct rn_call *rpc = c->rpc;
+  const struct rn_status st = rn_reason_status(RN_REASON_APP_RESPONSE_MEMORY, 0);
   a->stats.no_memory++;
   apps_up_ended(c);
-  rn_call_error(rpc, no_memory, sizeof(no_memory) - 1);
+  rn_call_fail(rpc, &st);
 }
 
 bool apps_up_begin(struct apps *a, struct app_call *c, uint32_t total) {

@@ -11,6 +11,7 @@
 #include "sys/cpu.h"
 #include "util/err.h"
 #include "util/text.h"
+#include "wire/reason.h"
 
 /*  63        32 31    26 25      0
  * | generation | lcore  | slot    |      a handle. The generation is never 0 while in use. */
@@ -21,8 +22,6 @@ static_assert(RN_CONFIG_LCORES_MAX <= GENERATION >> SLOT_BITS, "a handle names i
 
 #define COPIED_ITEM_MAX  16384u /* a longer item goes to the server's memory for bodies */
 #define DELIVER_PER_TURN 64u
-
-static const char overloaded[] = "Internal error: server overloaded";
 
 struct plugin_block {
   struct plugin_block *next;
@@ -89,7 +88,7 @@ static struct plugin_call *plugin_call_new(struct rn_call *rpc) {
   struct plugin_call *c = rn_slab_take(p->calls);
   if (c == NULL) {
     p->stats.refused++;
-    rn_call_refuse(rpc, overloaded);
+    rn_call_refuse(rpc, rn_reason_text(RN_REASON_APP_PLUGIN_CALLS));
     return NULL;
   }
   uint64_t handle = c->handle + GENERATION;
@@ -352,7 +351,8 @@ static int send_item(struct plugin_call *c, const void *data, size_t len, bool f
     return RPCNET_OK;
   if (err == RN_ERR_LIMIT && c->rpc != NULL) {
     here->stats.no_memory++;
-    rn_call_error(c->rpc, overloaded, sizeof(overloaded) - 1);
+    const struct rn_status st = rn_reason_status(RN_REASON_APP_PLUGIN_MEMORY, 0);
+    rn_call_fail(c->rpc, &st);
   }
   cancel(c);
   return RPCNET_CLOSED;

@@ -13,6 +13,7 @@
 #include "attach/calls.h"
 #include "util/text.h"
 #include "wire/context.h"
+#include "wire/reason.h"
 
 #define TEXT_BYTES 512u /* a longer formatted answer needs memory of the call */
 
@@ -105,9 +106,9 @@ void rpcnet_call_reply(struct rpcnet_call *handle, const void *data, size_t len)
   if (c == NULL)
     return;
   if (is_stream(c))
-    rpcnet_call_error(handle, "Internal error: an answer to a streaming call");
+    rpcnet_call_error(handle, rn_reason_text(RN_REASON_APP_WRONG_KIND));
   else if (is_too_long(c, len))
-    rpcnet_call_error(handle, "Internal error: response is larger than the server allows");
+    rpcnet_call_error(handle, rn_reason_text(RN_REASON_APP_RESPONSE_SIZE));
   else
     finish_reply(c, data, len);
 }
@@ -121,14 +122,14 @@ void rpcnet_call_replyf(struct rpcnet_call *c, const char *format, ...) {
   va_end(args);
   char *room = len >= (int)sizeof(text) ? rpcnet_call_alloc(c, (size_t)len + 1) : NULL;
   if (len < 0) {
-    rpcnet_call_error(c, "Internal error: the answer's format is wrong");
+    rpcnet_call_error(c, rn_reason_text(RN_REASON_APP_BAD_FORMAT));
   } else if ((size_t)len < sizeof(text)) {
     rpcnet_call_reply(c, text, (size_t)len);
   } else if (room != NULL) {
     (void)vsnprintf(room, (size_t)len + 1, format, again);
     rpcnet_call_reply(c, room, (size_t)len);
   } else {
-    rpcnet_call_error(c, "Internal error: the application has no memory for the answer");
+    rpcnet_call_error(c, rn_reason_text(RN_REASON_APP_RESPONSE_HEAP));
   }
   va_end(again);
 }
@@ -146,7 +147,7 @@ void rpcnet_call_done(struct rpcnet_call *handle, size_t used) {
   const SERVICE_CALL *c = call_of(handle);
   if (c != NULL && used > c->room_bytes) { /* the rest is memory that is not the call's */
     count_misuse();
-    rpcnet_call_error(handle, "Internal error: the answer is longer than its room");
+    rpcnet_call_error(handle, rn_reason_text(RN_REASON_APP_OVERRUN));
   } else if (c != NULL) {
     rpcnet_call_reply(handle, c->room, used);
   }
@@ -157,7 +158,7 @@ void rpcnet_call_end(struct rpcnet_call *handle) {
   if (c != NULL && is_stream(c))
     finish_end(c);
   else if (c != NULL)
-    rpcnet_call_error(handle, "Internal error: the service ended the call without an answer");
+    rpcnet_call_error(handle, rn_reason_text(RN_REASON_APP_NO_RESPONSE));
 }
 
 /* ---- items ---- */

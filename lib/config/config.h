@@ -33,10 +33,15 @@
 #define RN_CONFIG_REQUEST_TIMEOUT_NS UINT64_C(35000000000)
 #define RN_CONFIG_ROUTE_TIMEOUT_NS   UINT64_C(30000000000)
 
-/* The time that a value of apps.grace stands for. has_queue: the method's last application has
- * drained while calls waited, so its successor gets time to load. */
-static inline uint64_t rn_config_grace_ns(uint64_t set_ns, bool has_queue) {
-  return set_ns != RN_CONFIG_AUTO_NS ? set_ns : (has_queue ? 60 : 5) * UINT64_C(1000000000);
+/* Times after a method's last service has gone. With apps.grace auto, the node keeps apps.tags for
+ * the first, and calls wait for the second. The method is known for the third, or a longer grace. */
+#define RN_CONFIG_RESTART_NS UINT64_C(5000000000)
+#define RN_CONFIG_GRACE_NS   UINT64_C(60000000000)
+#define RN_CONFIG_KNOWN_NS   UINT64_C(600000000000)
+
+/* The time that a value of apps.grace stands for. */
+static inline uint64_t rn_config_grace_ns(uint64_t set_ns) {
+  return set_ns != RN_CONFIG_AUTO_NS ? set_ns : RN_CONFIG_GRACE_NS;
 }
 
 /* The time that a value of node.drain_timeout stands for, if services ask for declared_ns. */

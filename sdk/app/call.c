@@ -30,8 +30,8 @@ static void say_abort(struct rpcnet_call *c, uint16_t type) {
 }
 
 static void say_given_up(struct rpcnet_call *c) {
-  const char *text =
-      c->link->hung_up ? "Internal error: the application has lost its node" : RN_CALL_LATE_TEXT;
+  const char *text = c->link->hung_up ? rn_reason_text(RN_REASON_APP_DETACHED)
+                                      : rn_reason_text(RN_REASON_APP_LATE);
   if (c->abort_text != NULL)
     say_abort(c, RN_UP_ERROR);
   else

@@ -27,12 +27,9 @@
 #include "ring/ring.h"
 #include "sys/forks.h"
 #include "util/list.h"
+#include "wire/reason.h"
 
 #include <rpcnet/app.h>
-
-#define RN_CALL_LATE_TEXT                                                                          \
-  "Request timeout: the call's time ran out in its application (the caller's deadline, or "        \
-  "rpc.request_timeout)"
 
 #define RN_LINK_BUCKETS 128u /* of a table that has not grown; power of two */
 

@@ -3,7 +3,7 @@
 app_clockless_sources = files('app.c', 'call.c', 'declared.c', 'group.c', 'link.c', 'memory.c', 'run.c', 'say.c', 'turn.c', 'worker.c',
   '../../lib/attach/annex.c', '../../lib/attach/calls.c', '../../lib/ring/ring.c',
   '../../lib/sys/channel.c', '../../lib/sys/dev.c', '../../lib/sys/event.c', '../../lib/sys/forks.c', '../../lib/sys/memfd.c',
-  '../../lib/util/addr.c', '../../lib/wire/context.c', '../../lib/wire/rpc.c')
+  '../../lib/util/addr.c', '../../lib/wire/context.c', '../../lib/wire/reason.c', '../../lib/wire/rpc.c')
 app_sources = [app_clockless_sources, files('../../lib/sys/clock.c')]
 app_version_script = meson.current_source_dir() / 'rpcnet-app.map'
 app_lib = both_libraries('rpcnet-app', app_sources,

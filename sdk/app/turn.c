@@ -15,8 +15,6 @@
 #define TICK_NS    (10 * RN_NS_PER_MS) /* more than a step of the coarse clock */
 #define BLOCKS_NS  (60 * RN_NS_PER_S)  /* for how long one handler that blocked is a warning */
 
-static const char no_memory[] = "Internal error: the application has no memory for the request";
-
 uint64_t rn_link_coarse_ns(void) {
   struct timespec ts;
   clock_gettime(CLOCK_MONOTONIC_COARSE, &ts);
@@ -163,7 +161,7 @@ static bool goes_back(const struct rpcnet_call *c) {
 /* False: the call is finished, because its handler is not to run. */
 static inline bool may_start(struct rpcnet_call *c) {
   if (is_late(c))
-    rpcnet_call_error(rn_call_handle(c), RN_CALL_LATE_TEXT);
+    rpcnet_call_error(rn_call_handle(c), rn_reason_text(RN_REASON_APP_LATE));
   else if (goes_back(c))
     rn_call_return(c);
   else
@@ -191,8 +189,7 @@ static inline void start(struct rpcnet_call *c, const void *params, size_t len) 
 
 static void begin(struct rpcnet_call *c, uint32_t total, const uint8_t *data, uint32_t len) {
   if (c->served == NULL) {
-    rpcnet_call_error(rn_call_handle(c),
-                      "Internal error: the application does not serve this method any more");
+    rpcnet_call_error(rn_call_handle(c), rn_reason_text(RN_REASON_APP_REMOVED));
     return;
   }
   if (!may_start(c))
@@ -202,7 +199,7 @@ static void begin(struct rpcnet_call *c, uint32_t total, const uint8_t *data, ui
   } else if (!c->streaming) {
     c->gather = item_new(total, data, len);
     if (c->gather == NULL)
-      rpcnet_call_error(rn_call_handle(c), no_memory);
+      rpcnet_call_error(rn_call_handle(c), rn_reason_text(RN_REASON_APP_REQUEST_HEAP));
   }
 }
 
@@ -250,7 +247,7 @@ static bool call_down(struct rn_link *l, struct rn_lcore *lc, const struct rn_at
   if (!with || keep_context(c, &x, data, skip))
     begin(c, head->total, data + skip, len - (uint32_t)skip);
   else
-    rpcnet_call_error(rn_call_handle(c), no_memory);
+    rpcnet_call_error(rn_call_handle(c), rn_reason_text(RN_REASON_APP_REQUEST_HEAP));
   if (c->over) {
     rn_call_recycle(c);
     return true;
@@ -463,7 +460,7 @@ static void start_placed(struct rn_link *l) {
   const bool given_up = rn_call_is_given_up(c);
   pthread_mutex_unlock(&l->lock);
   if (given_up)
-    rpcnet_call_error(rn_call_handle(c), RN_CALL_LATE_TEXT);
+    rpcnet_call_error(rn_call_handle(c), rn_reason_text(RN_REASON_APP_LATE));
   else if (may_start(c))
     start(c, c->streaming ? NULL : c->gather->data, c->streaming ? 0 : c->gather->len);
   if (c->streaming)

@@ -26,7 +26,7 @@ from python_site import use_package  # noqa: E402
 
 # The styles of the services of the two workers.
 C, PYTHON, MORE_PYTHON, RUST = ("c", "c-blocking"), ("python-pool", "python-async"), ("python-processes", "python"), ("rust", "rust-all")
-OF_SERVICES = ["no_idle_place", "cancelled", "redeployed", "crashed", "uploads", "open_streams"]
+OF_SERVICES = ["no_idle_place", "cancelled", "redeployed", "crashed", "control_crashed", "uploads", "open_streams"]
 OF_NODES = ["loading", "all_redeployed", "full_queue", "added_worker", "drained_director"]
 
 

@@ -96,12 +96,12 @@ def a_service_may_start_before_its_node(world):
 
 
 @case
-def a_service_that_stays_away_is_forgotten(world):
+def a_service_that_stays_away_is_unavailable(world):
     node = world.add("node", apps={"grace": "100ms"})
     file_of(node).write_bytes(HEAD + b"u greet\ns chat_room\n")
     node.start()
-    until(lambda: file_of(node).read_bytes() == HEAD, PATIENCE_S, "the file is emptied")
-    expect(call(world.place(), node.addr, "greet", "Ada"), "Unknown method")
+    for words in ["greet"], ["greet"], ["--stream", "chat_room"]:
+        expect(call(world.place(), node.addr, *words, "Ada"), "no application serves this method")
 
 
 def python_service(node, *names):
@@ -125,8 +125,7 @@ def the_example_never_stands_in_for_a_service_that_was_there(world):
         for restart in (lambda: None, lambda n=node: kill_data_plane(n), lambda n=node: (n.stop(), n.start())):
             restart()
             until(lambda n=node: n.total("apps", "methods") == 0, PATIENCE_S, "the grace ends")
-            until(lambda: "UNAVAILABLE" not in generate(), PATIENCE_S, "the grace ends")
-            check("UNIMPLEMENTED" in (said := generate()), f"with the grace {grace}: {said!r}")
+            check("UNAVAILABLE" in (said := generate()), f"with the grace {grace}: {said!r}")
 
 
 @case

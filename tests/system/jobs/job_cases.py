@@ -62,6 +62,15 @@ async def crashed(scene: Scene) -> None:
         check(isinstance(error, rpcnet.Unavailable) and error.may_have_run, f"a job that had begun ends with {error!r}")
 
 
+async def control_crashed(scene: Scene) -> None:
+    """a crash of the workers' rpcnet-control ends no job, and the services still drain afterwards"""
+    first, _, _ = await busy(scene, 4)
+    for node in scene.cluster.workers:
+        os.kill(node.pids()["control"], signal.SIGKILL)
+    await eventually(lambda: [sum(app["in_flight"] for app in node.try_ask("apps").get("applications", [])) for node in scene.cluster.workers], [2, 2], "running jobs")
+    await drain(scene, first, scene.cluster.workers[0])
+
+
 async def loading(scene: Scene) -> None:
     """a worker whose service has not attached fails no job, and gets waiting jobs once it has"""
     await scene.serve(scene.cluster.workers[0])

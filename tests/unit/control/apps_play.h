@@ -6,6 +6,8 @@
 #include "attach/annex.h"
 #include "sys/memfd.h"
 
+#define DRAIN_MS 90000u /* that `attach` declares */
+
 static struct fake_apps t;
 
 static inline int setup(void **state) {
@@ -137,7 +139,7 @@ static inline void all_do(const struct rn_attach_map *who, enum rn_msg_type type
 /* Attaches an application. */
 static inline int attach(struct rn_attach_map *who) {
   int fd = dial();
-  ask(fd, RN_ATTACH_HELLO, 0, "hello");
+  ask(fd, RN_ATTACH_HELLO, DRAIN_MS, "hello");
   *who = mapped(RN_ATTACH_MAP);
   say_map(*who, RN_ATTACH_MAPPED, RN_OK);
   all_do(who, RN_MSG_APP_OPEN, RN_APP_OPENED);

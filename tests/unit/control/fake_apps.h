@@ -52,7 +52,7 @@ static inline void fake_apps_init(struct fake_apps *t) {
   memset(t, 0, sizeof(*t));
   fake_node_init(&t->f);
   t->f.cfg.apps.open_calls = 16384;
-  t->f.node.apps_fd = -1;
+  t->f.node.apps_fd = t->f.node.channel = -1;
   t->addr.sun_family = AF_UNIX;
   t->addr_len = sizeof(t->addr);
   int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);

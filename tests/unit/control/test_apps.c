@@ -421,12 +421,16 @@ static void a_new_control_process_waits_until_no_lcore_looks_at_old_memory(void 
   close(fd);
 }
 
-/* Replaces control as an upgrade does. The lcores keep the attachments in the parcel. */
-static void upgrade_control(void) {
+/* Replaces control. The lcores keep the attachments in the parcel. */
+static void replace_control(const int parcel[RN_PARENT_PARCEL_FDS]) {
   struct rn_msg end = { .type = RN_MSG_APPS_END };
-  int parcel[RN_PARENT_PARCEL_FDS];
-  assert_true(rn_feature_apps.pause(&t.f.node));
-  assert_int_equal(rn_parcel_pack(&t.f.node, parcel), RN_OK);
+  for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) { /* a process that ends hangs up on nobody */
+    if (t.apps->of[i] == NULL || t.apps->of[i]->fd < 0)
+      continue;
+    uv_poll_stop(&t.apps->of[i]->socket);
+    close(t.apps->of[i]->fd);
+    t.apps->of[i]->fd = socket(AF_UNIX, SOCK_SEQPACKET, 0);
+  }
   fake_apps_fini(&t);
   fake_apps_init(&t);
   fake_apps_lose(&t);
@@ -445,6 +449,51 @@ static void upgrade_control(void) {
     rn_feature_apps.message(&t.f.node, i, &end);
   (void)mapped(RN_ATTACH_UNMAP_ALL);
   rn_parcel_close(&t.f.node.parcel);
+}
+
+static void upgrade_control(void) {
+  int parcel[RN_PARENT_PARCEL_FDS];
+  assert_true(rn_feature_apps.pause(&t.f.node));
+  assert_int_equal(rn_parcel_pack(&t.f.node, parcel), RN_OK);
+  replace_control(parcel);
+}
+
+/* Plays rpcnetd, which gets the parcel that is due. */
+static void take_parcel(int parcel[RN_PARENT_PARCEL_FDS]) {
+  struct rn_parent_msg m;
+  size_t len, count = RN_PARENT_PARCEL_FDS;
+  int pair[2];
+  assert_int_equal(rn_sys_channel(pair), RN_OK);
+  t.f.node.channel = pair[0];
+  assert_true(t.apps->deposit_is_due);
+  rn_apps_deposit(t.apps);
+  while (t.apps->deposit_is_due)
+    turn();
+  assert_int_equal(rn_sys_recv(pair[1], &m, sizeof(m), &len, parcel, &count), RN_OK);
+  assert_true(m.type == RN_PARENT_PARCEL && count == RN_PARENT_PARCEL_FDS);
+  t.f.node.channel = -1;
+  close(pair[0]);
+  close(pair[1]);
+}
+
+static void a_crash_ends_only_an_attachment_whose_request_it_loses(void **state) {
+  (void)state;
+  struct rn_attach_map who, other;
+  int parcel[RN_PARENT_PARCEL_FDS];
+  const int fd = attach(&who), asks = attach(&other), ended = attach(&other);
+  serves(fd, &who, 7, "greet");
+  take_parcel(parcel);
+  ask(asks, RN_ATTACH_SERVE, 1, "late");
+  rn_app_end(t.apps->of[other.app], false, "test");
+  expect_end(ended); /* although the parcel has its connection */
+  replace_control(parcel);
+  expect_end(asks);
+  expect_silence(fd);
+  assert_int_equal(t.f.node.stats.apps, 1);
+  assert_int_equal(rn_apps_drain_ns(t.apps), DRAIN_MS * UINT64_C(1000000));
+  ask(fd, RN_ATTACH_SERVE, 8, "greet");
+  refused(fd, "served by this application already");
+  close(fd);
 }
 
 static void an_attachment_outlasts_an_upgrade(void **state) {
@@ -533,6 +582,39 @@ static void statistics_are_summed_over_lcores(void **state) {
   close(fd);
 }
 
+/* The first `lcores` each report one abandoned call of the attachment's method 0. */
+static void report_abandoned(const struct rn_attach_map *who, uint32_t lcores) {
+  rn_feature_apps.tick(&t.f.node, 0);
+  for (uint32_t i = 0; i < FAKE_LCORES; i++) {
+    const uint32_t job = told(i, RN_MSG_APPS).apps.job, count = i < lcores;
+    struct rn_msg m = { .type = RN_MSG_APP, .tail_bytes = sizeof(count) };
+    m.app = (struct rn_msg_app){
+      .job = job, .app = who->app, .generation = who->generation, .in_flight = 1, .abandoned = count
+    };
+    memcpy(m.tail, &count, sizeof(count));
+    rn_feature_apps.message(&t.f.node, i, &m);
+    rn_feature_apps.message(&t.f.node, i,
+                            &(struct rn_msg){ .type = RN_MSG_APPS_END, .apps_end.job = job });
+  }
+}
+
+static void a_method_hangs_if_all_of_its_slots_are_abandoned(void **state) {
+  (void)state;
+  struct rn_attach_map who, other;
+  const int fd = attach(&who), spare = attach(&other);
+  ask_in_group(fd, 0, "job", 1, 2);
+  all_do(&who, RN_MSG_APP_SERVE, 0);
+  report_abandoned(&who, 1);
+  assert_null(rn_apps_hung_method(t.apps));
+  report_abandoned(&who, 2);
+  assert_non_null(rn_apps_hung_method(t.apps));
+  listed("\"abandoned\":2,\"hung\":true");
+  serves(spare, &other, 0, rn_apps_hung_method(t.apps));
+  assert_null(rn_apps_hung_method(t.apps));
+  close(fd);
+  close(spare);
+}
+
 int main(void) {
   rn_log_init("test", RN_LOG_ERROR);
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -559,6 +641,8 @@ int main(void) {
     CASE(a_new_control_process_waits_until_no_lcore_looks_at_old_memory),
     CASE(a_user_has_its_share_of_places),
     CASE(statistics_are_summed_over_lcores),
+    CASE(a_crash_ends_only_an_attachment_whose_request_it_loses),
+    CASE(a_method_hangs_if_all_of_its_slots_are_abandoned),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

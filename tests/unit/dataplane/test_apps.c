@@ -160,8 +160,8 @@ static void calls_wait_until_an_application_comes_back(void **state) {
   assert_string_equal(
       o[2].text,
       "Stream error: Internal error: no application serves this method any more (apps.grace)");
-  expect_error("app.echo", "Stream error: Unknown method: app.echo");
-  assert_int_equal(stats().given_up, 1);
+  expect_error("app.echo", o[2].text);
+  assert_int_equal(stats().given_up, 2);
 }
 
 /* ---- the end of an application ---- */

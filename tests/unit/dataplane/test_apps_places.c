@@ -9,7 +9,7 @@
 #define TURNED_BACK (RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE))
 
 static struct fake_app *app;
-static struct rn_quic_conn *dispatcher, *other;
+static struct rn_quic_conn *dispatcher, *other, *crate;
 
 struct heard {
   struct rn_rpc_client_call *call;
@@ -33,6 +33,7 @@ static int begin_with_one_place(void **state) {
   w->server.params.config.accept_blocks = true;
   w->server.params.config.first_stream_window = RN_QUIC_FIRST_WINDOW;
   assert_int_equal(rn_quic_configure(w->server.q, &w->server.params.config), RN_OK);
+  crate = w->client.conn;
   dispatcher = dial_from(4001);
   other = dial_from(4002);
   next_places = 1;
@@ -57,9 +58,9 @@ static void hear_grant(void *user, struct rn_rpc_client_call *c, const uint8_t *
 }
 
 static struct heard *fresh(void) {
-  static struct heard all[64];
+  static struct heard all[128];
   static size_t count;
-  assert_true(count < 64);
+  assert_true(count < 128);
   return &all[count++];
 }
 
@@ -188,30 +189,26 @@ TEST_WITH(a_large_request_of_an_unknown_method_is_refused_at_its_head, begin_wit
   assert_int_equal(rn_rpc_server_stats(w->rpc_server)->requests, 0);
 }
 
-static void drain(uint64_t timeout_ms) {
-  const struct rn_msg m = { .type = RN_MSG_CTL_DRAIN, .ctl_drain = { timeout_ms * MS } };
-  assert_int_equal(tell(&m), RN_OK);
+static void drain(void) {
+  assert_int_equal(tell(&(struct rn_msg){ .type = RN_MSG_CTL_DRAIN }), RN_OK);
+  turns(10);
 }
 
-TEST_WITH(a_draining_node_refuses_its_queue_before_it_stops, begin_with_one_place, stop) {
-  job(other, "app.echo", 5);
-  const struct heard *h = job(other, "app.echo", 5);
-  drain(200);
-  turns(90);
-  assert_int_equal(h->done, 0);
-  turns(20);
-  assert_true(h->code == RPCNET_CODE_UNAVAILABLE && h->flags == RN_HAS(NOT_RUN));
-  finish();
+static bool is_unavailable(const struct heard *h) {
+  return h->done == 1 && h->code == RPCNET_CODE_UNAVAILABLE && h->flags == RN_HAS(NOT_RUN);
 }
 
-TEST_WITH(a_draining_node_keeps_no_place_for_a_claim, begin_with_one_place, stop) {
-  job(other, "app.echo", 5);
-  const struct heard *waits = job(other, "app.echo", 5), *c = claim("app.echo", 1000);
-  drain(10000);
-  finish();
+TEST_WITH(a_draining_node_begins_only_what_cannot_go_elsewhere, begin_with_one_place, stop) {
+  const struct heard *begun = job(other, "app.echo", 5), *small = job(other, "app.echo", 5);
+  const struct heard *large = job(other, "app.echo", 1u << 20);
+  const struct heard *of_crate = job(crate, "app.echo", 5), *c = claim("app.echo", 1000);
+  drain();
+  assert_true(is_unavailable(small) && is_unavailable(large));
   assert_true(c->done == 1 && c->granted == 0 && c->flags == TURNED_BACK);
   finish();
-  assert_true(waits->done == 1 && waits->code == RPCNET_CODE_OK);
+  finish();
+  assert_true(begun->done == 1 && begun->code == RPCNET_CODE_OK);
+  assert_true(of_crate->done == 1 && of_crate->code == RPCNET_CODE_OK);
 }
 
 TEST_WITH(a_draining_node_refuses_the_calls_that_come_back_to_its_queue, begin_with_one_place,
@@ -219,12 +216,21 @@ TEST_WITH(a_draining_node_refuses_the_calls_that_come_back_to_its_queue, begin_w
   topo.config.apps.grace_ns = 1000 * MS;
   serve_method(0, 9, RN_ATTACH_UNARY, "app.again", true, RN_OK);
   const struct heard *h = job(other, "app.again", 5);
-  drain(20);
-  turns(20);
+  drain();
   close_app(0);
   turns(300);
   assert_true(h->done == 1 && h->code == RPCNET_CODE_UNAVAILABLE && h->flags == 0);
   turns(1000);
+}
+
+/* Lets time pass in large steps, and keeps the connections alive. */
+static void pass_s(uint32_t seconds) {
+  rn_quic_conn_keep_alive(dispatcher, 10000 * MS);
+  rn_quic_conn_keep_alive(other, 10000 * MS);
+  for (uint32_t i = 0; i < seconds; i++) {
+    run_ms(999);
+    turns(1);
+  }
 }
 
 static void redeploy_with_a_gap(void) {
@@ -249,12 +255,64 @@ TEST_WITH(direct_jobs_that_wait_outlast_the_loading_of_a_successor, begin_with_o
   turns(20);
   assert_true(waits->done == 1 && waits->code == RPCNET_CODE_OK);
 
-  app->holds = true;
-  job(other, "app.echo", 5);
-  redeploy_with_a_gap(); /* without a queue */
+  close_app(0); /* a crash, without a queue */
+  pass_s(58);
   waits = job(other, "app.echo", 5);
-  turns(5000);
-  assert_true(waits->done == 1 && waits->code == RPCNET_CODE_UNAVAILABLE);
+  assert_int_equal(waits->done, 0);
+  pass_s(2);
+  assert_true(is_unavailable(waits));
+}
+
+TEST_WITH(a_method_is_unavailable_for_ten_minutes_and_then_unknown, begin_with_one_place, stop) {
+  close_app(0);
+  pass_s(300);
+  attach_app(0);
+  const struct heard *h = job(other, "app.echo", 5);
+  assert_true(h->done == 1 && h->code == RPCNET_CODE_OK);
+  close_app(0);
+  pass_s(598);
+  assert_true(is_unavailable(job(other, "app.echo", 5)));
+  assert_true(is_unavailable(job(other, "app.echo", 1u << 20)));
+  assert_true(is_unavailable(job(dispatcher, "app.echo", 5)));
+  assert_int_equal(claim("app.echo", 0)->flags, TURNED_BACK);
+  pass_s(2);
+  assert_int_equal(job(other, "app.echo", 5)->code, RPCNET_CODE_UNIMPLEMENTED);
+}
+
+TEST_WITH(a_method_that_comes_back_as_a_stream_is_no_longer_unary, begin_with_one_place, stop) {
+  close_app(0);
+  open_app(0);
+  serve_method(0, 1, RN_ATTACH_STREAMING, "app.echo", false, RN_OK);
+  pass_s(6);
+  assert_int_equal(job(other, "app.echo", 5)->code, RPCNET_CODE_UNIMPLEMENTED);
+}
+
+TEST_WITH(a_health_check_does_not_wait_for_a_service, begin_with_one_place, stop) {
+  serve_method(0, 9, RN_ATTACH_UNARY, "grpc.health.v1.Health.Check", false, RN_OK);
+  close_app(0);
+  assert_true(is_unavailable(job(other, "grpc.health.v1.Health.Check", 5)));
+}
+
+/* The lcore's count of the abandoned calls of app.echo. */
+static uint32_t abandoned(void) {
+  uint32_t by_method[RN_ATTACH_METHODS_MAX] = { 0 };
+  assert_int_equal(tell(&(struct rn_msg){ .type = RN_MSG_APPS }), RN_OK);
+  const struct rn_msg m = hear(RN_MSG_APP);
+  hear(RN_MSG_APPS_END);
+  memcpy(by_method, m.tail, m.tail_bytes);
+  assert_true(m.app.abandoned == by_method[7] && stats().abandoned == by_method[7]);
+  return by_method[7];
+}
+
+TEST_WITH(a_handler_is_abandoned_ten_seconds_after_its_caller, begin_with_one_place, stop) {
+  job(other, "app.echo", 5);
+  app->is_deaf = true;
+  pass_s(TIMEOUT_MS / 1000 + 9);
+  assert_int_equal(abandoned(), 0);
+  pass_s(1);
+  assert_int_equal(abandoned(), 1);
+  finish();
+  assert_int_equal(abandoned(), 0);
 }
 
 TEST_WITH(the_place_of_a_dead_application_is_free_only_for_the_next, begin_with_one_place, stop) {
