@@ -218,6 +218,7 @@ static int attach(struct apps *a, struct attached *app, const struct rn_msg_app_
   app->idx = m->app;
   app->generation = m->generation;
   app->takes_empty = r.version >= 4;
+  app->sends_parts = r.version >= 5;
   app->gives_back = r.version >= 3 && app->takes_context;
   apps_queue_release(a, m->app);
   rn_admission_runner(&a->admission, m->app,
@@ -413,8 +414,7 @@ static bool is_pending(const struct apps *a) {
     return true;
   for (uint64_t left = a->used; left != 0; left &= left - 1) {
     const struct attached *app = &a->apps[__builtin_ctzll(left)];
-    if (!rn_list_empty(&app->due) || app->wants_room || app->paused_type != 0 ||
-        !rn_list_empty(&app->ready) || (app->is_stalled && a->waiting->used > 0))
+    if (!rn_list_empty(&app->due) || app->wants_room || !rn_list_empty(&app->ready) || (app->is_stalled && a->waiting->used > 0))
       return true;
   }
   return false;
@@ -477,8 +477,7 @@ static int apps_sleep(void *self) {
   for (uint64_t left = a->used; left != 0; left &= left - 1) {
     struct attached *app = &a->apps[__builtin_ctzll(left)];
     if (app->state == APP_OPEN &&
-        (app->paused_type != 0 ||
-         (a->env->modules->naps ? rn_ring_nap(&app->up) : rn_ring_sleep(&app->up))))
+        (a->env->modules->naps ? rn_ring_nap(&app->up) : rn_ring_sleep(&app->up)))
       continue;
     awake(self, false);
     return -1;

@@ -184,6 +184,11 @@ static int say_plain(struct apps *a, struct app_call *c, enum rn_attach_down typ
   return apps_push(a, c->app, type, &head, NULL, 0);
 }
 
+static int say_grant(struct apps *a, struct app_call *c) {
+  const struct rn_attach_head head = { .call = c->number, .value = c->gathers };
+  return apps_push(a, c->app, c->offered > 0 ? RN_DOWN_PART : RN_DOWN_GRANT, &head, NULL, 0);
+}
+
 static int say_params(struct apps *a, struct app_call *c, size_t *bytes) {
   const size_t left = c->params_bytes - c->sent, n = left < c->app->piece ? left : c->app->piece;
   const struct rn_attach_head head = { .call = c->number, .total = (uint32_t)left };
@@ -211,7 +216,7 @@ static int say_one(struct apps *a, struct app_call *c, size_t *bytes) {
   }
   if (c->rpc == NULL)
     return RN_OK;
-  if (c->says_grant && (err = say_plain(a, c, RN_DOWN_GRANT)) != RN_OK)
+  if (c->says_grant && (err = say_grant(a, c)) != RN_OK)
     return err;
   c->says_grant = false;
   if (!c->is_stream)

@@ -103,10 +103,10 @@ struct attached {
   bool reads_up;          /* its messages may be read */
   bool wants_room;        /* DOWN_ROOM is due */
   bool is_stalled;
-  uint16_t paused_type; /* of `paused`; 0: the ring is read */
   bool takes_context;   /* its library knows CALL_WITH */
   bool gives_back;      /* its library knows RETURN */
   bool takes_empty;     /* its library knows empty items */
+  bool sends_parts; /* its library knows PART */
   bool has_declared;    /* places, for itself or for a method */
   /* The rest. */
   uint32_t generation;
@@ -124,9 +124,7 @@ struct attached {
   uint64_t gathered;       /* bytes of answers that are coming in pieces */
   uint64_t offered;        /* bytes of answers that wait in the application */
   struct rn_annex *annex;  /* NULL: its library is older than version 3 */
-  struct up_msg paused;    /* the ring's next message, which waits for memory */
   struct rn_list deferred; /* calls whose offers wait for `gathered` to fall */
-  uint64_t pause_end_ns;   /* of that wait, or of the last one if it was in vain */
   uint64_t given, errors, full, stalls;
   struct rn_tally times; /* from sending a call to reading its answer */
 };
@@ -151,7 +149,7 @@ struct app_call {
   uint64_t down_open; /* bytes of items sent and not TAKEN */
   uint64_t up_open;   /* bytes of items that came and that no WINDOW has confirmed */
   size_t up_left;     /* bytes still to come of an answer or item in pieces */
-  uint32_t offered;   /* the call's part of app->offered, until its GRANT */
+  uint32_t offered;   /* the call's part of app->offered: bytes that are not granted yet */
   uint32_t gathers;   /* the call's part of app->gathered */
 
   uint16_t metadata_bytes; /* that its attachment has sent */
@@ -165,7 +163,7 @@ struct app_call {
   bool was_held_back;        /* already counted in stats.held_back */
   bool is_refused;           /* streaming: an item waits in the server for rn_call_resume */
   bool says_cancel;          /* CANCEL is due */
-  bool says_grant;           /* GRANT is due */
+  bool says_grant;           /* GRANT or PART is due */
   bool says_end;             /* END is due: the client sends no more items */
   struct rn_entry entry;     /* its client is the caller's connection */
                              /* Not zeroed. */
@@ -334,8 +332,8 @@ uint32_t apps_read(struct apps *a, struct attached *app);
 void apps_up_ended(struct app_call *c);
 /* The same, after an error to the client: there is no memory for the answer. */
 void apps_up_fail(struct apps *a, struct app_call *c);
-/* Begins an answer or item in pieces. False: the RPC call is over. */
-bool apps_up_begin(struct apps *a, struct app_call *c, uint32_t total);
+/* Begins `part` of the `total` bytes that an answer or item has left. False: the RPC call is over. */
+bool apps_up_begin(struct apps *a, struct app_call *c, uint32_t total, uint32_t part);
 
 /* apps_room.c */
 /* Tells the application from which length on it has to offer answers and items. */
@@ -347,8 +345,6 @@ int apps_room_finished(struct apps *a, struct app_call *c);
 uint32_t apps_room_resume(struct apps *a, struct attached *app);
 /* As rn_handler.room. */
 void apps_room_came(struct rn_call *rpc);
-/* For a long answer or item that was not offered. True: stop reading the ring, and ask again. */
-bool apps_room_pauses(struct apps *a, struct app_call *c, size_t total);
 
 /* apps_describe.c */
 /* The function `request` of a service's describer (wire/describe.h). */

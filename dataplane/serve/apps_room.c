@@ -3,14 +3,12 @@
  * An application offers such a message, and keeps it until the lcore grants it (attach/calls.h).
  * That costs a round trip, so it is left out for shorter messages while memory is plentiful.
  *
- * A library before version 3 sends without asking. The lcore then stops reading its ring. That
- * holds up the thread's other calls, so it lasts only a short time. */
+ * An item is granted only as its reader gives credit, so the item of a paused reader stays in the
+ * application. A library before version 3 sends without asking. */
 #include "dataplane/serve/apps_priv.h"
 #include "util/err.h"
 
 #define UNASKED_BYTES    (256u << 10) /* what a ring takes at once */
-#define PAUSE_NS         UINT64_C(2000000000)
-#define NO_PAUSE_NS      (10 * PAUSE_NS) /* after a pause in vain */
 #define RESUMED_PER_TURN 64u
 
 static uint64_t memory_bytes(const struct apps *a) {
@@ -30,8 +28,6 @@ void apps_room_announce(const struct apps *a, struct attached *app) {
     atomic_store_explicit(told, bytes, memory_order_relaxed);
 }
 
-/* ---- offers ---- */
-
 /* A thread that blocks or hangs does not fill what it is granted. So each gets only a small part of
  * the memory at a time, or one message. */
 static bool is_within_share(const struct apps *a, const struct app_call *c) {
@@ -39,20 +35,22 @@ static bool is_within_share(const struct apps *a, const struct app_call *c) {
 }
 
 static void try_to_grant(struct apps *a, struct app_call *c) {
-  const int err = rn_call_reserve(c->rpc, c->offered);
+  const uint32_t wanted = c->is_stream ? (uint32_t)rn_call_takes(c->rpc, c->offered) : c->offered;
+  const uint32_t part = c->app->sends_parts ? wanted : c->offered;
+  const int err = wanted > 0 ? rn_call_reserve(c->rpc, part) : RN_ERR_AGAIN;
   if (err == RN_ERR_LIMIT)
     apps_up_fail(a, c);
-  if (err != RN_OK || !apps_up_begin(a, c, c->offered))
+  if (err != RN_OK || !apps_up_begin(a, c, c->offered, part))
     return;
-  c->app->offered -= c->offered;
-  c->offered = 0;
+  c->app->offered -= part;
+  c->offered -= part;
   c->says_grant = true;
   apps_due(c);
 }
 
 void apps_room_came(struct rn_call *rpc) {
   struct app_call *c = *(struct app_call **)rn_call_scratch(rpc);
-  const bool is_awaited = c->offered > 0 && rn_list_empty(&c->deferred);
+  const bool is_awaited = c->offered > 0 && c->gathers == 0 && rn_list_empty(&c->deferred);
   if (is_awaited && is_within_share(c->method->apps, c)) {
     try_to_grant(c->method->apps, c);
   } else if (is_awaited) {
@@ -95,23 +93,4 @@ int apps_room_offer(struct apps *a, struct app_call *c, const struct up_msg *m) 
   (void)apps_room_resume(a, c->app);
   apps_room_announce(a, c->app);
   return m->head.value != 0 ? apps_room_finished(a, c) : RN_OK;
-}
-
-/* ---- messages that come unasked ---- */
-
-bool apps_room_pauses(struct apps *a, struct app_call *c, size_t total) {
-  struct attached *app = c->app;
-  const uint64_t now_ns = apps_now(a);
-  apps_room_announce(a, app);
-  if (c->rpc == NULL || c->up_left > 0 || rn_call_reserve(c->rpc, total) != RN_ERR_AGAIN) {
-    if (now_ns < app->pause_end_ns)
-      app->pause_end_ns = 0;
-    return false;
-  }
-  /* The memory of incomplete answers comes back only if the ring is read. */
-  if (app->state != APP_OPEN || app->gathered >= memory_bytes(a) / 8)
-    return false;
-  if (app->pause_end_ns == 0 || now_ns >= app->pause_end_ns + NO_PAUSE_NS)
-    app->pause_end_ns = now_ns + PAUSE_NS;
-  return now_ns < app->pause_end_ns;
 }

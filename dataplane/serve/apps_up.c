@@ -90,11 +90,12 @@ void apps_up_fail(struct apps *a, struct app_call *c) {
   rn_call_fail(rpc, &st);
 }
 
-bool apps_up_begin(struct apps *a, struct app_call *c, uint32_t total) {
-  const int err = rn_call_begin(c->rpc, total);
+bool apps_up_begin(struct apps *a, struct app_call *c, uint32_t total, uint32_t part) {
+  const int err = rn_call_begin_part(c->rpc, total, part);
+  apps_room_announce(a, c->app);
   if (err == RN_OK) {
-    c->gathers = total;
-    c->app->gathered += total;
+    c->gathers = part;
+    c->app->gathered += part;
   } else if (err == RN_ERR_LIMIT) {
     apps_up_fail(a, c);
   } else {
@@ -103,10 +104,12 @@ bool apps_up_begin(struct apps *a, struct app_call *c, uint32_t total) {
   return err == RN_OK;
 }
 
-/* An item that came in pieces is complete: no longer counts it in app->gathered. */
+/* The pieces of an item, or of its granted part, are all there. */
 static void settle(struct apps *a, struct app_call *c) {
   c->app->gathered -= c->gathers;
   c->gathers = 0;
+  if (c->offered > 0)
+    rn_list_push_back(&c->app->deferred, &c->deferred);
   apps_tell_window(a, c);
 }
 
@@ -114,14 +117,14 @@ static void settle(struct apps *a, struct app_call *c) {
  * are there. Whole items come here too if the client reads too slowly: the server keeps them until
  * it reads again. */
 static void begin_pieces(struct apps *a, struct app_call *c, const struct up_msg *m) {
-  if (apps_up_begin(a, c, m->head.total) && rn_call_add(c->rpc, m->bytes, m->len) != RN_OK)
+  if (apps_up_begin(a, c, m->head.total, m->head.total) && rn_call_add(c->rpc, m->bytes, m->len) != RN_OK)
     apps_up_ended(c);
   if (c->up_left == 0)
     settle(a, c);
 }
 
 static int on_more(struct apps *a, struct app_call *c, const struct up_msg *m) {
-  if (m->len == 0 || m->len > c->up_left || m->head.total != c->up_left || c->offered > 0)
+  if (m->len == 0 || m->len > c->up_left - c->offered || m->head.total != c->up_left)
     return RN_ERR_CORRUPT;
   c->up_left -= m->len;
   if (c->up_left == 0 && !c->is_stream) {
@@ -132,7 +135,7 @@ static int on_more(struct apps *a, struct app_call *c, const struct up_msg *m) {
   }
   if (c->rpc != NULL && rn_call_add(c->rpc, m->bytes, m->len) != RN_OK)
     apps_up_ended(c);
-  if (c->up_left == 0)
+  if (c->up_left == c->offered)
     settle(a, c);
   return RN_OK;
 }
@@ -239,13 +242,6 @@ static int on_taken(struct app_call *c, const struct up_msg *m) {
 
 /* ---- all ---- */
 
-/* The message stays in the ring, which is not released meanwhile. */
-static int pause_at(struct attached *app, uint16_t type, const struct up_msg *m) {
-  app->paused_type = type;
-  app->paused = *m;
-  return RN_ERR_AGAIN;
-}
-
 static int take(struct apps *a, struct attached *app, uint16_t type, const struct up_msg *m) {
   if (type == RN_UP_ROOM && m->len == 0) {
     app->wants_room = true;
@@ -256,16 +252,14 @@ static int take(struct apps *a, struct attached *app, uint16_t type, const struc
     return RN_ERR_CORRUPT;
   switch (type) {
   case RN_UP_REPLY:
-    if (m->head.total > APPS_SHORT_BYTES && apps_room_pauses(a, c, m->head.total))
-      return pause_at(app, type, m);
+    if (m->len > APPS_SHORT_BYTES)
+      apps_room_announce(a, app);
     return on_reply(a, c, m);
   case RN_UP_ERROR:
     return on_error(a, c, m, true);
   case RN_UP_ABORT:
     return c->is_stream && c->up_left == 0 ? on_error(a, c, m, false) : RN_ERR_CORRUPT;
   case RN_UP_ITEM:
-    if (m->head.total > m->len && apps_room_pauses(a, c, m->head.total))
-      return pause_at(app, type, m);
     return on_item(a, c, m);
   case RN_UP_ITEM_ERROR:
     return on_bare_item(a, c, m, true);
@@ -291,12 +285,6 @@ static int take(struct apps *a, struct attached *app, uint16_t type, const struc
 /* Takes the next message. RN_OK; RN_ERR_AGAIN: there is none; RN_ERR_CORRUPT. */
 static inline int next_message(struct attached *app, uint16_t *type, struct up_msg *m) {
   struct rn_ring_msg msg;
-  if (app->paused_type != 0) {
-    *type = app->paused_type;
-    *m = app->paused;
-    app->paused_type = 0;
-    return RN_OK;
-  }
   const int err = rn_ring_look(&app->up, &msg, &m->bytes);
   if (err != RN_OK || msg.len < sizeof(m->head))
     return err != RN_OK ? err : RN_ERR_CORRUPT;
@@ -319,7 +307,7 @@ uint32_t apps_read(struct apps *a, struct attached *app) {
     n++;
     bytes += m.len;
   }
-  if (n > 0 && app->paused_type == 0)
+  if (n > 0)
     rn_ring_release(&app->up);
   if (err != RN_OK && err != RN_ERR_AGAIN)
     apps_end_attached(a, app, RN_ERR_CORRUPT);

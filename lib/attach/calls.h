@@ -39,6 +39,11 @@
  *                                    <---  ABORT text   the caller gets this error
  *   CANCEL                           --->
  *
+ * From version 5 on, the lcore may take an offered item in parts, as its reader gives credit:
+ *
+ *   PART bytes                       --->
+ *                                    <---  MORE ... MORE   that many bytes; the rest stays offered
+ *
  * RN_ATTACH_WINDOW limits the items of each direction.
  *
  * The application ends each call, exactly once. If the bytes are longer than a piece
@@ -61,7 +66,7 @@
 
 /* Raise it with every change of this file that an application with an older library would not
  * understand. */
-#define RN_ATTACH_VERSION       4u
+#define RN_ATTACH_VERSION       5u
 #define RN_ATTACH_VERSION_LEAST 1u /* node and library still speak it */
 
 #define RN_ATTACH_LCORES_MAX 32u
@@ -90,6 +95,7 @@ enum rn_attach_down {
   RN_DOWN_CALL_WITH,
   RN_DOWN_OPEN_WITH,
   RN_DOWN_GRANT,
+  RN_DOWN_PART, /* value: bytes of the offered item, above 0 and below its rest */
   RN_DOWN_COUNT
 };
 

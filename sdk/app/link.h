@@ -71,6 +71,7 @@ struct rn_out {
   uint64_t value;
   uint32_t len;
   uint32_t at; /* bytes that were sent */
+  uint32_t part; /* bytes that RN_DOWN_PART still allows; 0: no limit */
   uint16_t type;
   bool begun;
   bool offered; /* it waits for RN_DOWN_GRANT */
@@ -323,6 +324,8 @@ void rn_say(struct rpcnet_call *c, uint16_t type, uint64_t value, const void *da
 void rn_say_waiting(struct rn_link *l, struct rn_lcore *lc);
 /* Handles RN_DOWN_GRANT. */
 void rn_say_granted(struct rpcnet_call *c);
+/* Handles RN_DOWN_PART. */
+void rn_say_part(struct rpcnet_call *c, uint64_t bytes);
 /* Call this when a call with waiting messages is finished: the node may free its place. */
 void rn_say_finished(struct rpcnet_call *c);
 /* Handles RN_DOWN_CANCEL: of the call's waiting messages, only its end is still sent. */

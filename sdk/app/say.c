@@ -58,13 +58,18 @@ static bool push_piece(struct rpcnet_call *c, struct rn_out *o) {
   if (o->len > RN_ANNEX_UNASKED_LEAST && needs_offer(c, o))
     return push_offer(c, o);
   const uint32_t left = o->len - o->at;
-  const uint32_t len = left < c->link->piece ? left : c->link->piece;
+  const uint32_t allowed = o->part != 0 ? o->part : left;
+  const uint32_t len = allowed < c->link->piece ? allowed : c->link->piece;
   const struct rn_attach_head head = { .call = c->number, .value = o->value, .total = left };
   if (!rn_ring_has_slots(&c->lcore->up, SLOTS_NEEDED) ||
       !push(c->lcore, o->begun ? RN_UP_MORE : o->type, &head, o->data + o->at, len))
     return false;
   o->begun = true;
   o->at += len;
+  if (o->part != 0) {
+    o->part -= len;
+    o->offered = o->part == 0;
+  }
   return true;
 }
 
@@ -212,6 +217,16 @@ void rn_say_granted(struct rpcnet_call *c) {
     grant(c);
     (void)say_more(c->link, c->lcore);
   }
+}
+
+void rn_say_part(struct rpcnet_call *c, uint64_t bytes) {
+  struct rn_out *o = c->out;
+  if (o == NULL || !o->offered || bytes >= o->len - o->at)
+    return;
+  o->part = (uint32_t)bytes;
+  o->offered = false;
+  line_up(c);
+  (void)say_more(c->link, c->lcore);
 }
 
 /* If the ring is full, the call keeps its place until its end. */

@@ -340,13 +340,19 @@ static void window_down(struct rpcnet_call *c, uint64_t bytes) {
   offer_again(c);
 }
 
-/* CANCEL and GRANT also concern a finished call whose messages still wait. */
-static void verdict_down(struct rpcnet_call *c, uint16_t type) {
+/* These also concern a finished call whose messages still wait. */
+static bool is_verdict(uint16_t type) {
+  return type == RN_DOWN_CANCEL || type == RN_DOWN_GRANT || type == RN_DOWN_PART;
+}
+
+static void verdict_down(struct rpcnet_call *c, uint16_t type, uint64_t value) {
   if (type == RN_DOWN_CANCEL)
     rn_call_cancel(c);
   pthread_mutex_lock(&c->link->lock);
   if (type == RN_DOWN_CANCEL)
     rn_say_cancelled(c);
+  else if (type == RN_DOWN_PART)
+    rn_say_part(c, value);
   else
     rn_say_granted(c);
   pthread_mutex_unlock(&c->link->lock);
@@ -367,8 +373,8 @@ static bool message_down(struct rn_link *l, struct rn_lcore *lc, uint16_t type,
   if (type == 0 || type >= RN_DOWN_COUNT)
     return false;
   struct rpcnet_call *c = visit(l, lc, head->call);
-  if (c != NULL && (type == RN_DOWN_CANCEL || type == RN_DOWN_GRANT)) {
-    verdict_down(c, type);
+  if (c != NULL && is_verdict(type)) {
+    verdict_down(c, type, head->value);
     return true;
   }
   if (c == NULL || is_over(c))
@@ -430,8 +436,7 @@ static bool next_message(struct rn_link *l, struct rn_lcore *lc) {
     return true;
   }
   memcpy(&head, payload, sizeof(head));
-  if (l->has_unsent && msg.type != RN_DOWN_ROOM && msg.type != RN_DOWN_GRANT &&
-      msg.type != RN_DOWN_CANCEL && msg.type != RN_DOWN_WINDOW)
+  if (l->has_unsent && msg.type != RN_DOWN_ROOM && !is_verdict(msg.type) && msg.type != RN_DOWN_WINDOW)
     send_before_blocking(l);
   if (!message_down(l, lc, msg.type, &head, payload + sizeof(head),
                     msg.len - (uint32_t)sizeof(head)))

@@ -241,6 +241,25 @@ TEST_WITH(long_answers_wait_for_their_grants, begin_case, teardown) {
   expect_silence();
 }
 
+TEST_WITH(an_item_goes_only_as_far_as_its_parts_are_granted, begin_case, teardown) {
+  const struct rpcnet_stream_events events = { RPCNET_SIZE(events), .open = sends_long };
+  const struct rn_attach_head part = { .call = 1, .value = LONG_BYTES / 2 - 1 };
+  node_annex(fix->node)->unasked_bytes[0] = LONG_BYTES - 1;
+  rpcnet_app_stream(fix->app, "items", &events);
+  send_call(RN_DOWN_OPEN_WITH, 1, "items", 0);
+  expect(RN_UP_OFFER, 1);
+  expect(RN_UP_FINISHED, 1);
+  for (int parts = 0; parts < 2; parts++) {
+    assert_true(node_say(fix->node, 0, RN_DOWN_PART, &part, "", 0));
+    for (uint32_t rings = 0; rings <= 2 * LONG_BYTES / NODE_BYTES; rings++)
+      expect_silence();
+    assert_int_equal(node_under_way(fix->node), 1);
+  }
+  say(RN_DOWN_GRANT, 1, "");
+  assert_int_equal(expect(RN_UP_MORE, 1), LONG_BYTES);
+  expect(RN_UP_END, 1);
+}
+
 static void sees_answer_under_way(struct rpcnet_call *c, const void *params, size_t len) {
   struct node_said said;
   assert_false(node_hear(fix->node, 0, &said));

@@ -118,17 +118,14 @@ TEST_WITH(a_piece_before_its_grant_ends_the_attachment, begin, stop) {
   unmap(0);
 }
 
-TEST_WITH(the_ring_of_an_older_library_waits, begin, stop) {
+TEST_WITH(an_older_library_answers_without_an_offer, begin, stop) {
   struct fake_app *f = attach_silent(0, 3, "app.new"), *old = attach_silent(1, 1, "app.old");
   old->is_deaf = false;
   old->holds = true;
   ask("app.old", LONG_BYTES, &outcomes[1]);
   turns(200);
-  const uint64_t first = fill_memory(f);
+  fill_memory(f);
   old->holds = false;
-  turns(200);
-  assert_int_equal(outcomes[1].done, 0);
-  say(f, RN_UP_ERROR, first, 0, 0);
   turns(200);
   assert_string_equal(outcomes[1].text, "");
   assert_int_equal(outcomes[1].len, LONG_BYTES);
