@@ -414,7 +414,8 @@ static bool is_pending(const struct apps *a) {
     return true;
   for (uint64_t left = a->used; left != 0; left &= left - 1) {
     const struct attached *app = &a->apps[__builtin_ctzll(left)];
-    if (!rn_list_empty(&app->due) || app->wants_room || !rn_list_empty(&app->ready) || (app->is_stalled && a->waiting->used > 0))
+    if (!rn_list_empty(&app->due) || app->wants_room || !rn_list_empty(&app->ready) ||
+        (app->is_stalled && a->waiting->used > 0))
       return true;
   }
   return false;
@@ -488,7 +489,7 @@ static int apps_sleep(void *self) {
 /* ---- the object ---- */
 
 struct layout {
-  size_t calls, waiting, streams, distrusted, total;
+  size_t calls, waiting, streams, total;
 };
 
 static uint32_t call_count(const struct rn_topo *t) {
@@ -502,7 +503,6 @@ static struct layout layout_of(const struct rn_topo *t) {
   l.waiting = rn_place(&at, rn_share_footprint(t->config.limits.connections));
   l.streams =
       rn_place(&at, (size_t)RN_ATTACH_APPS_MAX * t->config.limits.connections * sizeof(uint32_t));
-  l.distrusted = rn_place(&at, t->config.limits.connections * sizeof(uint64_t));
   l.total = rn_round64(at);
   return l;
 }
@@ -531,8 +531,7 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
                                          .name = "apps.waiting" };
   rn_share_init((uint8_t *)self + l.waiting, &share, &a->waiting);
   a->streams = (uint32_t *)(void *)((uint8_t *)self + l.streams);
-  apps_queue_init(a, (uint8_t *)shared + rn_round64(sizeof(struct rn_app_maps)),
-                  (uint64_t *)(void *)((uint8_t *)self + l.distrusted));
+  apps_queue_init(a, (uint8_t *)shared + rn_round64(sizeof(struct rn_app_maps)));
   return rn_slab_init((uint8_t *)self + l.calls, sizeof(struct app_call), call_count(env->topo),
                       &a->calls);
 }
@@ -554,8 +553,10 @@ static int message(void *self, const struct rn_msg *m) {
 }
 
 static void configure(void *self, const struct rn_module_env *env) {
-  ((struct apps *)self)->admission.batch = env->topo->config.apps.batch;
-  apps_methods_configure(self);
+  struct apps *a = self;
+  a->admission.batch = env->topo->config.apps.batch;
+  a->admission.is_adaptive = env->topo->config.apps.adaptive_limit;
+  apps_methods_configure(a);
 }
 
 static void publish(void *self, struct rn_lcore_stats *out) {

@@ -32,6 +32,7 @@ static inline struct app_call *app_call_new(struct app_method *m, struct rn_call
   m->calls++;
   c->entry.desk = &m->desk;
   c->entry.w.client = rn_quic_conn_idx(rn_call_conn(rpc));
+  c->entry.w.caller_key = rn_call_caller_key(rpc);
   rn_list_init(&c->node);
   rn_list_init(&c->due);
   *(struct app_call **)rn_call_scratch(rpc) = c;
@@ -93,11 +94,21 @@ __attribute__((noinline)) int apps_call_keep(struct app_call *c) {
 
 /* ---- calls that an attachment does not finish ---- */
 
-static bool may_repeat(const struct apps *a, const struct app_call *c) {
-  /* An application runs no call whose params it has only in part. */
-  const bool is_safe = (c->method->idempotent & app_bit(c->app)) != 0 || c->sent < c->params_bytes;
-  return is_safe && c->method->state == METHOD_SERVED && c->is_kept && c->up_left == c->offered &&
-         c->tries < APPS_TRIES_MAX && c->entry.w.deadline_ns - 1 >= apps_now(a);
+/* Counts the attempt that c's application has taken with it. Returns whether to make another. */
+static bool retries(const struct apps *a, struct app_call *c) {
+  struct rn_context x;
+  rn_call_context(c->rpc, &x);
+  if (c->retry.attempts == 0)
+    c->retry.attempts = x.attempts;
+  if (c->sent >= c->params_bytes) /* an application runs no call that it has only in part */
+    c->past = (c->method->idempotent & app_bit(c->app)) != 0 ? PAST_RAN_IDEMPOTENT : PAST_RAN;
+  const struct rn_retry_call call = {
+    .can_resend = c->method->state == METHOD_SERVED && c->is_kept && c->up_left == c->offered &&
+                  c->entry.w.deadline_ns - 1 >= apps_now(a),
+    .is_idempotent = c->past != PAST_RAN,
+  };
+  return rn_retry_decide(&c->retry, (struct rn_setback){ .kind = RN_SETBACK_LOST }, call) !=
+         RN_RETRY_NO;
 }
 
 /* For a call that has not run. A stream's items are gone, but its dispatcher may still have them,
@@ -111,7 +122,8 @@ static void take_back(struct apps *a, struct app_call *c) {
   leave_app(c);
   c->sent = 0;
   c->metadata_bytes = 0;
-  c->was_given = true;
+  if (c->past == PAST_NONE)
+    c->past = PAST_GIVEN;
   rn_call_drop_metadata(c->rpc);
   rn_call_unreserve(c->rpc);
   apps_queue_again(a, c);
@@ -123,8 +135,7 @@ void apps_call_orphan(struct apps *a, struct app_call *c, bool is_untaken) {
     apps_call_free(a, c);
     return;
   }
-  c->tries += !is_untaken;
-  if (is_untaken ? may_move(c) : may_repeat(a, c)) {
+  if (is_untaken ? may_move(c) : retries(a, c)) {
     a->stats.repeated += !is_untaken;
     take_back(a, c);
     return;
@@ -153,7 +164,8 @@ static void on_admit(struct rn_call *rpc, bool is_whole) {
   struct app_call *c = app_call_new(m, rpc);
   if (c == NULL) {
     a->stats.refused++;
-    rn_call_overloaded(rpc, rn_reason_text(RN_REASON_APP_OPEN_CALLS));
+    const struct rn_status st = rn_reason_status(RN_REASON_APP_OPEN_CALLS, RN_HAS(NOT_RUN));
+    rn_call_reject(rpc, &st);
     return;
   }
   struct rn_entry *e = &c->entry;

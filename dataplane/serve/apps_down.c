@@ -132,7 +132,7 @@ __attribute__((flatten)) int apps_give(struct apps *a, struct attached *app, str
     ++*apps_streams(a, app, c->entry.w.client);
     apps_queue_watch(a);
   }
-  a->stats.calls += !c->was_given;
+  a->stats.calls += c->past == PAST_NONE;
   if (c->sent < c->params_bytes || c->says_end || c->is_refused)
     apps_due(c);
   else if (c->is_kept)

@@ -36,14 +36,12 @@
 #include "util/tally.h"
 #include "util/wheel.h"
 #include "wait/admission.h"
+#include "wait/retry.h"
 #include "wire/reason.h"
 
 #define APPS_METHODS     512u   /* most of the METHODS of setup.c */
 #define APPS_SHORT_BYTES 16384u /* an answer of this length needs no rn_call_reserve */
 #define APPS_CANCELLED   65536u /* calls that applications still have, beyond limits.calls */
-/* A call is not repeated once this many attachments have ended while they had it: it may be the
- * cause. */
-#define APPS_TRIES_MAX   3u
 #define APPS_NUMBER_NONE UINT16_MAX
 #define APPS_SMALL       80u /* bytes of params that fit into struct app_call */
 
@@ -103,11 +101,11 @@ struct attached {
   bool reads_up;          /* its messages may be read */
   bool wants_room;        /* DOWN_ROOM is due */
   bool is_stalled;
-  bool takes_context;   /* its library knows CALL_WITH */
-  bool gives_back;      /* its library knows RETURN */
-  bool takes_empty;     /* its library knows empty items */
-  bool sends_parts; /* its library knows PART */
-  bool has_declared;    /* places, for itself or for a method */
+  bool takes_context; /* its library knows CALL_WITH */
+  bool gives_back;    /* its library knows RETURN */
+  bool takes_empty;   /* its library knows empty items */
+  bool sends_parts;   /* its library knows PART */
+  bool has_declared;  /* places, for itself or for a method */
   /* The rest. */
   uint32_t generation;
   int32_t status;          /* why it ends */
@@ -131,6 +129,9 @@ struct attached {
 
 /* ---- calls ---- */
 
+/* The furthest that a call has got at attachments that no longer have it. */
+enum app_call_past { PAST_NONE, PAST_GIVEN, PAST_RAN_IDEMPOTENT, PAST_RAN };
+
 struct app_call {
   void *slab; /* the slab's while it is free */
   /* The call's number in messages: its place in the slab, and in the upper 32 bits how often that
@@ -153,10 +154,10 @@ struct app_call {
   uint32_t gathers;   /* the call's part of app->gathered */
 
   uint16_t metadata_bytes; /* that its attachment has sent */
-  uint8_t tries;
+  struct rn_retry retry;
+  uint8_t past; /* enum app_call_past */
   bool is_stream;
   bool is_kept;              /* the params are kept, so the call can go to another attachment */
-  bool was_given;            /* to an attachment before this one */
   bool stays_kept;           /* the params are not dropped when they are sent */
   bool has_request;          /* its params have come, or its stream is open */
   bool is_returnable;        /* its attachment may give it back */
@@ -279,8 +280,8 @@ void apps_call_free(struct apps *a, struct app_call *c);
 int apps_call_keep(struct app_call *c);
 
 /* apps_queue.c */
-/* places, distrusted: as in struct rn_admission_params. */
-void apps_queue_init(struct apps *a, void *places, uint64_t *distrusted);
+/* places: as in struct rn_admission_params. */
+void apps_queue_init(struct apps *a, void *places);
 /* c has a place, and its request. Gives it to its attachment, now or when the ring has room. It is
  * refused only if its params are not kept yet, and cannot be. */
 void apps_queue_give(struct apps *a, struct app_call *c);
@@ -288,7 +289,7 @@ void apps_queue_give(struct apps *a, struct app_call *c);
 uint32_t apps_queue_give_ready(struct apps *a, struct attached *app);
 /* c has a place, but its request is not complete. */
 void apps_queue_await_request(struct apps *a, struct app_call *c);
-/* A client holds a place for as long as it sends or reads: watches its rate. */
+/* A client holds a place for as long as it sends or reads: watches for stalls. */
 void apps_queue_watch(struct apps *a);
 /* c's attachment has ended. Its places stay taken: other lcores, or other attachments of its
  * process, may not know of the end yet, and would give them to calls that are then lost. */

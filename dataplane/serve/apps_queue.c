@@ -70,14 +70,13 @@ static void go_on(struct apps *a, struct app_call *c) {
     apps_queue_await_request(a, c);
 }
 
-/* Ends the calls whose clients hold a place that others wait for, and hardly send or read. */
+/* Ends the calls whose clients hold a place that others wait for, and have stalled. */
 static void end_slow(struct apps *a, struct rn_list *calls) {
   for (struct rn_list *n = calls->next; n != calls;) {
     struct app_call *c = RN_LIST_ENTRY(n, struct app_call, node);
     n = n->next;
-    if (c->rpc != NULL && rn_admission_is_wanted(&a->admission, &c->entry) &&
-        rn_call_is_slow(c->rpc))
-      rn_call_end_slow(c->rpc);
+    if (c->rpc != NULL && rn_admission_is_wanted(&a->admission, &c->entry))
+      rn_call_judge(c->rpc, rn_admission_others_wait(&a->admission, &c->entry));
   }
 }
 
@@ -117,10 +116,28 @@ static void on_release(struct rn_timer *t) {
 
 /* ---- calls without one ---- */
 
+/* Whether the caller should keep a call that has not run, and send it here again. */
+static bool may_come_again(const struct app_call *c, enum rn_reason why) {
+  if (why == RN_REASON_APP_LOST)
+    return !c->entry.no_queue && c->retry.attempts < RN_RETRY_ATTEMPTS;
+  return why == RN_REASON_APP_QUEUE_MEMORY ||
+         (why == RN_REASON_APP_QUEUE_FULL && c->entry.w.caller_key != 0);
+}
+
+/* A call that may have run ends as lost, whatever keeps it from another attempt. */
+static struct rn_status status_for(const struct app_call *c, enum rn_reason why) {
+  if (c->past <= PAST_GIVEN)
+    return rn_reason_status(why, RN_HAS(NOT_RUN) | (may_come_again(c, why) ? RN_HAS(NO_ROOM) : 0));
+  struct rn_status st = rn_reason_status(RN_REASON_APP_LOST, RN_HAS(ATTEMPTS));
+  st.has |= c->past == PAST_RAN_IDEMPOTENT ? RN_HAS(IDEMPOTENT) : 0;
+  st.attempts = c->retry.attempts;
+  return st;
+}
+
 void apps_queue_refuse(struct apps *a, struct app_call *c, enum rn_reason why) {
   struct rn_call *rpc = c->rpc;
-  const bool is_claim = c->entry.is_claim, may_have_run = c->tries > 0;
-  const struct rn_status loss = rn_reason_status(RN_REASON_APP_LOST, 0);
+  const bool is_claim = c->entry.is_claim;
+  const struct rn_status st = status_for(c, why);
   apps_call_free(a, c);
   if (is_claim) {
     rn_claim_end(rpc);
@@ -129,13 +146,8 @@ void apps_queue_refuse(struct apps *a, struct app_call *c, enum rn_reason why) {
   a->stats.given_up += why == RN_REASON_APP_GONE;
   a->stats.refused += why == RN_REASON_APP_QUEUE_FULL || why == RN_REASON_APP_QUEUE_MEMORY;
   a->admission.stats.full += why == RN_REASON_APP_QUEUE_MEMORY;
-  rn_call_wait_ends(rpc);
-  if (may_have_run)
-    rn_call_fail(rpc, &loss);
-  else if (rn_reason_code(why) == RPCNET_CODE_RESOURCE_EXHAUSTED)
-    rn_call_overloaded(rpc, rn_reason_text(why));
-  else
-    rn_call_refuse(rpc, rn_reason_text(why));
+  a->admission.stats.turned_back += why == RN_REASON_APP_AWAY;
+  rn_call_reject(rpc, &st);
 }
 
 #define HUNG_CALLS 5u
@@ -160,7 +172,7 @@ static bool hangs(const struct apps *a, const struct rn_desk *d) {
 
 static void send_away(struct apps *a, struct app_call *c, enum rn_verdict why) {
   struct rn_call *rpc = c->rpc;
-  const char *lost = c->tries > 0 ? RN_WIRE_LOST : NULL;
+  const char *lost = c->past > PAST_GIVEN ? RN_WIRE_LOST : NULL;
   if (c->entry.is_claim || why != RN_TURNED_BACK) {
     apps_queue_refuse(a, c, why == RN_SHED ? RN_REASON_APP_SHED : RN_REASON_APP_QUEUE_FULL);
     return;
@@ -178,6 +190,12 @@ static bool can_go_elsewhere(const struct app_call *c) {
   return rn_quic_conn_has_blocks(rn_call_conn(c->rpc));
 }
 
+static bool has_standby(const struct app_call *c) {
+  struct rn_context x;
+  rn_call_context(c->rpc, &x);
+  return (x.has & RN_HAS(STANDBY)) != 0;
+}
+
 void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict verdict) {
   for (uint64_t left = c->method->desk.runners & a->admission.open; left != 0; left &= left - 1)
     a->apps[__builtin_ctzll(left)].full++;
@@ -187,9 +205,11 @@ void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict ver
     send_away(a, c, verdict);
   } else if (a->is_draining && can_go_elsewhere(c)) {
     apps_queue_refuse(a, c, RN_REASON_DRAINING);
+  } else if (c->method->desk.runners == 0 && has_standby(c)) {
+    apps_queue_refuse(a, c, RN_REASON_APP_AWAY);
   } else {
-    a->stats.waited += c->tries == 0;
-    if (c->tries > 0)
+    a->stats.waited += c->retry.attempts == 0;
+    if (c->past > PAST_GIVEN)
       rn_call_has_run(c->rpc);
     rn_call_wait(c->rpc);
   }
@@ -276,14 +296,14 @@ static bool has_many(void *ctx, struct rn_entry *e, uint32_t most) {
   return streams >= most;
 }
 
-static bool is_demoted(void *ctx, const struct rn_entry *e) {
+static bool is_stalled(void *ctx, const struct rn_entry *e) {
   (void)ctx;
-  return rn_call_is_demoted(call_at(e)->rpc);
+  return rn_call_is_stalled(call_at(e)->rpc);
 }
 
 static void wake(void *ctx, uint32_t lcore_idx) { rn_app_maps_wake_lcore(ctx, lcore_idx); }
 
-void apps_queue_init(struct apps *a, void *places, uint64_t *distrusted) {
+void apps_queue_init(struct apps *a, void *places) {
   static const struct rn_admission_ops ops = { .start = on_start,
                                                .grant = on_grant,
                                                .end = on_end,
@@ -291,7 +311,7 @@ void apps_queue_init(struct apps *a, void *places, uint64_t *distrusted) {
                                                .keeps_up = keeps_up,
                                                .sleeps = sleeps,
                                                .has_many = has_many,
-                                               .is_demoted = is_demoted };
+                                               .is_stalled = is_stalled };
   rn_timer_init(&a->slow, on_slow);
   rn_timer_init(&a->release, on_release);
   rn_admission_init(&a->admission,
@@ -299,10 +319,10 @@ void apps_queue_init(struct apps *a, void *places, uint64_t *distrusted) {
                                                                a->env->lcore_idx, wake, a->maps },
                                                    .wheel = a->wheel,
                                                    .waiting = a->waiting,
-                                                   .distrusted = distrusted,
                                                    .ops = &ops,
                                                    .ctx = a });
   a->admission.batch = a->env->topo->config.apps.batch;
+  a->admission.is_adaptive = a->env->topo->config.apps.adaptive_limit;
 }
 
 /* ---- metrics ---- */

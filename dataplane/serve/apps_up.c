@@ -117,7 +117,8 @@ static void settle(struct apps *a, struct app_call *c) {
  * are there. Whole items come here too if the client reads too slowly: the server keeps them until
  * it reads again. */
 static void begin_pieces(struct apps *a, struct app_call *c, const struct up_msg *m) {
-  if (apps_up_begin(a, c, m->head.total, m->head.total) && rn_call_add(c->rpc, m->bytes, m->len) != RN_OK)
+  if (apps_up_begin(a, c, m->head.total, m->head.total) &&
+      rn_call_add(c->rpc, m->bytes, m->len) != RN_OK)
     apps_up_ended(c);
   if (c->up_left == 0)
     settle(a, c);

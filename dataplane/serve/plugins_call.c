@@ -6,7 +6,6 @@
 
 #include "attach/calls.h"
 #include "dataplane/serve/plugins_priv.h"
-#include "rpc/deadline.h"
 #include "sys/clock.h"
 #include "sys/cpu.h"
 #include "util/err.h"
@@ -82,7 +81,7 @@ static struct plugin_call *plugin_call_new(struct rn_call *rpc) {
   struct plugin_method *m = method_of(rpc);
   struct plugins *p = m->plugins;
   if (is_late(rpc)) {
-    rn_call_refuse(rpc, RN_DEADLINE_PASSED);
+    rn_call_refuse(rpc, rn_reason_text(RN_REASON_DEADLINE));
     return NULL;
   }
   struct plugin_call *c = rn_slab_take(p->calls);

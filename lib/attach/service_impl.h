@@ -108,7 +108,7 @@ void rpcnet_call_reply(struct rpcnet_call *handle, const void *data, size_t len)
   if (is_stream(c))
     rpcnet_call_error(handle, rn_reason_text(RN_REASON_APP_WRONG_KIND));
   else if (is_too_long(c, len))
-    rpcnet_call_error(handle, rn_reason_text(RN_REASON_APP_RESPONSE_SIZE));
+    rpcnet_call_error(handle, rn_reason_text(RN_REASON_LARGE_RESPONSE));
   else
     finish_reply(c, data, len);
 }

@@ -70,7 +70,7 @@ struct rn_out {
   const uint8_t *data;
   uint64_t value;
   uint32_t len;
-  uint32_t at; /* bytes that were sent */
+  uint32_t at;   /* bytes that were sent */
   uint32_t part; /* bytes that RN_DOWN_PART still allows; 0: no limit */
   uint16_t type;
   bool begun;

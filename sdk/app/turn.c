@@ -436,7 +436,8 @@ static bool next_message(struct rn_link *l, struct rn_lcore *lc) {
     return true;
   }
   memcpy(&head, payload, sizeof(head));
-  if (l->has_unsent && msg.type != RN_DOWN_ROOM && !is_verdict(msg.type) && msg.type != RN_DOWN_WINDOW)
+  if (l->has_unsent && msg.type != RN_DOWN_ROOM && !is_verdict(msg.type) &&
+      msg.type != RN_DOWN_WINDOW)
     send_before_blocking(l);
   if (!message_down(l, lc, msg.type, &head, payload + sizeof(head),
                     msg.len - (uint32_t)sizeof(head)))

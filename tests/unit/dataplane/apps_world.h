@@ -180,6 +180,7 @@ static inline int begin(void **state) {
                 .rpc.request_timeout_ns = TIMEOUT_MS * MS,
                 .apps = { .grace_ns = GRACE_MS * MS,
                           .stall_ns = STALL_MS * MS,
+                          .adaptive_limit = true,
                           .waiting = WAITING } }
   };
   const struct rn_rpc_server_config cfg = { .max_request_bytes = 16u << 20,
