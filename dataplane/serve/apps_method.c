@@ -154,6 +154,7 @@ static void on_gone(struct rn_timer *t) {
     return;
   }
   a->method_gone_ns = now;
+  m->handler.is_absent = true;
   const bool waits = m->state == METHOD_SERVED && now - m->gone_ns < grace_of(m);
   const uint64_t until_ns = m->gone_ns + (waits ? grace_of(m) : RN_CONFIG_KNOWN_NS);
   rn_wheel_set(a->wheel, t, MIN(until_ns, now + RN_CONFIG_RESTART_NS));
@@ -226,6 +227,7 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
     return err;
   rn_wheel_cancel(a->wheel, &m->gone);
   set_state(m, METHOD_SERVED);
+  m->handler.is_absent = false;
   rn_desk_serve(&m->desk, app->idx, s->group, s->places);
   a->apps[app->idx].has_declared |= (m->desk.declared & app_bit(app)) != 0;
   m->idempotent = s->idempotent ? m->idempotent | app_bit(app) : m->idempotent & ~app_bit(app);

@@ -21,6 +21,12 @@ struct app_call *apps_queue_first(const struct app_method *m) {
   return e != NULL ? call_at(e) : NULL;
 }
 
+static bool context_has(const struct app_call *c, uint32_t field) {
+  struct rn_context x;
+  rn_call_context(c->rpc, &x);
+  return (x.has & field) != 0;
+}
+
 /* ---- calls with a place ---- */
 
 void apps_queue_watch(struct apps *a) {
@@ -29,7 +35,8 @@ void apps_queue_watch(struct apps *a) {
 }
 
 void apps_queue_await_request(struct apps *a, struct app_call *c) {
-  c->entry.no_queue = false; /* its dispatcher will send more than it keeps */
+  /* A director will send more than it keeps. ATTEMPTS says that an earlier hop keeps it all. */
+  c->entry.no_queue &= context_has(c, RN_HAS(ATTEMPTS));
   rn_list_push_back(&a->apps[c->entry.runner].coming, &c->node);
   apps_queue_watch(a);
 }
@@ -172,28 +179,19 @@ static bool hangs(const struct apps *a, const struct rn_desk *d) {
 
 static void send_away(struct apps *a, struct app_call *c, enum rn_verdict why) {
   struct rn_call *rpc = c->rpc;
-  const char *lost = c->past > PAST_GIVEN ? RN_WIRE_LOST : NULL;
   if (c->entry.is_claim || why != RN_TURNED_BACK) {
     apps_queue_refuse(a, c, why == RN_SHED ? RN_REASON_APP_SHED : RN_REASON_APP_QUEUE_FULL);
     return;
   }
-  const bool is_hung = lost == NULL && hangs(a, &c->method->desk);
+  const struct rn_status st =
+      status_for(c, hangs(a, &c->method->desk) ? RN_REASON_APP_HUNG : RN_REASON_APP_BUSY);
   apps_call_free(a, c);
-  if (is_hung)
-    rn_call_turn_back_hung(rpc);
-  else
-    rn_call_turn_back(rpc, lost);
+  rn_call_send_back(rpc, &st);
 }
 
 /* A client that speaks only the Rust crate's protocol does not retry a call that has not run. */
 static bool can_go_elsewhere(const struct app_call *c) {
   return rn_quic_conn_has_blocks(rn_call_conn(c->rpc));
-}
-
-static bool has_standby(const struct app_call *c) {
-  struct rn_context x;
-  rn_call_context(c->rpc, &x);
-  return (x.has & RN_HAS(STANDBY)) != 0;
 }
 
 void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict verdict) {
@@ -205,7 +203,7 @@ void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict ver
     send_away(a, c, verdict);
   } else if (a->is_draining && can_go_elsewhere(c)) {
     apps_queue_refuse(a, c, RN_REASON_DRAINING);
-  } else if (c->method->desk.runners == 0 && has_standby(c)) {
+  } else if (c->method->desk.runners == 0 && context_has(c, RN_HAS(STANDBY))) {
     apps_queue_refuse(a, c, RN_REASON_APP_AWAY);
   } else {
     a->stats.waited += c->retry.attempts == 0;
