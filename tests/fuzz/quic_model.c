@@ -128,6 +128,22 @@ bool rn_quic_stream_awaits_credit(struct rn_quic_stream *s) {
   return false;
 }
 
+/* The peer's credit ends where a full queue would. */
+uint64_t rn_quic_stream_credit_left(const struct rn_quic_stream *s) {
+  return s->queued < s->conn->q->queue_bytes ? s->conn->q->queue_bytes - s->queued : 0;
+}
+void rn_quic_stream_watch(struct rn_quic_stream *s) { s->want_writable = true; }
+void rn_quic_stream_set_caller(struct rn_quic_stream *s, uint32_t key) {
+  CHECK(s->open && key != 0);
+}
+void rn_quic_stream_keeps(struct rn_quic_stream *s, size_t bytes) {
+  (void)bytes;
+  CHECK(s->open);
+}
+int64_t rn_quic_stream_id(const struct rn_quic_stream *s) { return (void)s, 0; }
+void rn_quic_conn_probe(struct rn_quic_conn *c) { (void)c; }
+uint64_t rn_quic_conn_heard_ns(const struct rn_quic_conn *c) { return rn_quic_now(c->q); }
+
 uint64_t rn_quic_stream_queued(const struct rn_quic_stream *s) { return s->queued; }
 uint64_t rn_quic_stream_acked(const struct rn_quic_stream *s) { return s->out.len - s->queued; }
 uint8_t rn_quic_stream_peer_code(const struct rn_quic_stream *s) {
@@ -206,6 +222,9 @@ uint32_t rn_quic_conn_idx(const struct rn_quic_conn *c) { return (void)c, 0; }
 struct rn_identity *rn_quic_conn_peer(const struct rn_quic_conn *c) { return (void)c, NULL; }
 bool rn_quic_make_room(void *q, struct rn_share *s, uint32_t holder, uint64_t wants) {
   return (void)q, (void)s, (void)holder, (void)wants, false;
+}
+bool rn_quic_make_room_for_bytes(void *q, struct rn_share *s, uint32_t holder, uint64_t wants) {
+  return rn_quic_make_room(q, s, holder, wants);
 }
 struct rn_quic *rn_quic_conn_endpoint(const struct rn_quic_conn *c) { return c->q; }
 struct rn_wheel *rn_quic_wheel(const struct rn_quic *q) {
