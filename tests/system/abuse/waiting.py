@@ -36,7 +36,19 @@ async def few_places(a: Any) -> AsyncIterator[Peer]:
         await service.wait()
 
 
-@case("half requests, trickling uploads and unread downloads in all places", on="alone", light=True, rpc_slow_callers=3)
+@contextlib.asynccontextmanager
+async def least_rate(a: Any) -> AsyncIterator[None]:
+    """Sets rpc.min_rate, as a node for strangers does."""
+    a.place.node.configure(rpc={"min_rate": "16KiB/s"})
+    a.place.node.ctl("reload")
+    try:
+        yield
+    finally:
+        a.place.node.configure(rpc={"min_rate": "auto"})
+        a.place.node.ctl("reload")
+
+
+@case("half requests, trickling uploads and unread downloads in all slots, with rpc.min_rate set", on="alone", light=True, rpc_slow_callers=3)
 async def slow_callers(a: Any) -> None:
     async def trickle(streams: list[Stream]) -> None:
         while True:
@@ -44,7 +56,7 @@ async def slow_callers(a: Any) -> None:
                 s.send(frame(b"x"))
             await asyncio.sleep(0.3)
 
-    async with few_places(a) as peer:
+    async with least_rate(a), few_places(a) as peer:
         sender, reader = await a.connect(), await connect(a, **NO_CREDIT)
         for _ in range(2):
             Stream(sender).send(announced("job", 10_000_000) + bytes(2000))
