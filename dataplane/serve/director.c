@@ -88,12 +88,21 @@ static int adopt(struct rn_director *d, struct place *p, uint64_t *adopted) {
   if (p->version <= *adopted) /* older than ours: from a control process that is ending */
     return RN_OK;
   next->version = ++d->version;
+  const struct rn_worker_set *before = rn_worker_set(p->bal);
   if (rn_bal_adopt(p->bal, next) != RN_OK)
     return bad(d, p);
+  rn_departures_note(&p->departures, before, next, rn_wheel_now(d->wheel));
   *adopted = p->version;
   p->current = !p->current;
   d->stats.snapshots++;
   return RN_OK;
+}
+
+uint64_t rn_director_gone_ns(const struct rn_director *d, uint32_t place, const char *method,
+                             size_t len) {
+  const struct place *p = &d->places[place];
+  return rn_departures_gone_ns(&p->departures, rn_worker_set(p->bal), method, len,
+                               rn_wheel_now(d->wheel));
 }
 
 /* Pieces come in order, because the ring keeps their order. A new version starts at offset 0. The

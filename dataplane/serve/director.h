@@ -63,6 +63,9 @@ const struct rn_config_route *rn_director_cfg(const struct rn_director *d, uint3
 /* The workers of a route. Call this and rn_director_share only for places that the functions above
  * have returned, or that still have calls. */
 struct rn_bal *rn_director_bal(struct rn_director *d, uint32_t place);
+/* As rn_departures_gone_ns, for the workers of a route. */
+uint64_t rn_director_gone_ns(const struct rn_director *d, uint32_t place, const char *method,
+                             size_t len);
 /* Divides the route's max_in_flight among the clients' connections. */
 struct rn_share *rn_director_share(struct rn_director *d, uint32_t place);
 /* Connections that were ended to make room in those shares. */

@@ -1,6 +1,7 @@
 /* dataplane/serve/director_priv.h: what director.c (memory, snapshots), director_routes.c (which
  * routes there are) and get_worker.c (redirects and their leases) share. */
 #pragma once
+#include "cluster/balance/departures.h"
 #include "dataplane/serve/director.h"
 #include "util/share.h"
 #include "util/wheel.h"
@@ -34,6 +35,7 @@ struct place {
   uint32_t bytes;      /* of the next snapshot, in all */
   uint64_t version;    /* of the next snapshot */
   uint64_t adopted[2]; /* the last version, by struct rn_msg_workers.next */
+  struct rn_departures departures;
 };
 
 /* Where the routes of a configuration are. */

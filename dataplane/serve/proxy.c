@@ -7,6 +7,7 @@
 #include "dataplane/serve/worker_meters.h"
 #include "dataplane/trace.h"
 #include "util/err.h"
+#include "wait/retry.h"
 #include "wire/rpc.h"
 
 #include <assert.h>
@@ -18,7 +19,6 @@
 #define BUFFERS        20480u /* of 4 KiB */
 #define WAITERS        20480u
 #define REPLAY_BYTES   65536u
-#define TRIES          3u
 #define WARM_WORKERS   1024u /* with more workers, none is dialled before there is a call */
 #define AFFINITY_BYTES 64u   /* first bytes of the parameters that go into the affinity key */
 #define REFRESH_NS     UINT64_C(250000000) /* of the workers' meters */
@@ -67,7 +67,6 @@ struct rn_proxy {
   uint32_t in_use_count;
   struct rn_worker_meters meters;
   uint64_t refreshed_ns;
-  struct rn_timer drain;
 };
 
 /* ---- slots ---- */
@@ -208,6 +207,29 @@ static int on_pick(void *ctx, const struct rn_forward_question *q, uint32_t *wor
   if (q->watched != 0 && err == RN_OK)
     rn_tracer_selected(f->env->tracer, q->watched, since_ns, addr);
   return err;
+}
+
+static uint64_t on_gone(void *ctx, const struct rn_forward_question *q) {
+  struct rn_proxy *f = ctx;
+  return rn_director_gone_ns(f->director, (uint32_t)(route_of(q->route) - f->routes), q->method,
+                             q->method_bytes);
+}
+
+/* Dials workers without a connection, so that a later question finds them. */
+static bool on_has_worker(void *ctx, const struct rn_forward_question *q,
+                          const struct rn_addr *except) {
+  struct rn_proxy *f = ctx;
+  const struct rn_worker_set *set = rn_worker_set(route_of(q->route)->bal);
+  const uint64_t key = q->method != NULL ? rn_bal_key(q->method, q->method_bytes) : 0;
+  struct rn_quic_conn *c;
+  for (uint32_t i = 0; set != NULL && i < set->count; i++) {
+    const struct rn_bal_worker *w = &rn_worker_set_workers(set)[i];
+    if ((w->flags & (RN_BAL_DRAINING | RN_BAL_EJECTED)) == 0 && !rn_addr_eq(&w->addr, except) &&
+        (key == 0 || !rn_offer_lacks(&w->offer, key)) &&
+        rn_pool_get(f->pool, &w->addr, NULL, &c) == RN_OK)
+      return true;
+  }
+  return false;
 }
 
 static uint64_t on_key(void *ctx, uint32_t worker) {
@@ -358,6 +380,8 @@ static void on_answered(void *ctx, const struct rn_forward_times *t) {
 
 static const struct rn_forward_ops ops = { .route = on_route,
                                            .pick = on_pick,
+                                           .gone_ns = on_gone,
+                                           .has_worker = on_has_worker,
                                            .key_of = on_key,
                                            .waited = on_waited,
                                            .starved = on_starved,
@@ -447,7 +471,7 @@ static void begin_route(struct rn_proxy *f, uint32_t place, const struct rn_conf
   /* A call whose worker answered before the request was complete may still be here. */
   const uint32_t calls = r->to.calls;
   *r = (struct route){ .to = { .cfg = cfg,
-                               .tries = TRIES,
+                               .tries = RN_RETRY_ATTEMPTS,
                                .counts = place * RN_LOAD_SLOTS_MAX,
                                .in_flight = rn_director_share(f->director, place),
                                .metering = metering,
@@ -499,12 +523,6 @@ static void take_routes(struct rn_proxy *f) {
 
 /* ---- the object ---- */
 
-static void on_drain(struct rn_timer *t) {
-  struct rn_proxy *f = RN_LIST_ENTRY(t, struct rn_proxy, drain);
-  rn_forward_give_back(f->forward);
-  rn_wheel_set(f->wheel, t, rn_wheel_now(f->wheel) + REFRESH_NS); /* more may be turned back */
-}
-
 int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director *director,
                   void *shared, struct rn_proxy **out) {
   if (rn_proxy_footprint(env->topo) == 0)
@@ -519,7 +537,6 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
                           .slots = (struct slot *)(void *)(base + l.slots),
                           .free_first = UINT32_MAX,
                           .free_last = UINT32_MAX };
-  rn_timer_init(&f->drain, on_drain);
   rn_worker_meters_init(&f->meters, &env->page->workers);
   int err = rn_upstream_init(base + l.pool, env, WAITERS, &f->pool);
   struct rn_forward_params fp = {
@@ -588,7 +605,7 @@ static void configure(void *self, const struct rn_module_env *env) {
 static int message(void *self, const struct rn_msg *m) {
   struct rn_proxy *f = self;
   if (m->type == RN_MSG_CTL_DRAIN) {
-    rn_module_drain_queue(f->env, m, &f->drain);
+    rn_forward_drain(f->forward);
     return RN_OK;
   }
   const uint32_t place = rn_director_changed(f->director, m);

@@ -128,6 +128,19 @@ static int pick(void *ctx, const struct rn_forward_question *q, uint32_t *worker
   return err;
 }
 
+static bool has_worker(void *ctx, const struct rn_forward_question *q,
+                       const struct rn_addr *except) {
+  const struct director *d = ctx;
+  struct rn_quic_conn *c;
+  (void)q;
+  for (uint32_t i = 0; i < DIRECTOR_WORKERS; i++) {
+    if (d->workers[i].there && !rn_addr_eq(&d->workers[i].addr, except) &&
+        rn_pool_get(d->pool, &d->workers[i].addr, NULL, &c) == RN_OK)
+      return true;
+  }
+  return false;
+}
+
 static uint64_t key_of(void *ctx, uint32_t worker) {
   (void)ctx;
   return worker + 1;
@@ -174,6 +187,7 @@ static const struct rn_forward_ops ops = { .route = route,
                                            .replied = replied,
                                            .reported = reported,
                                            .pick = pick,
+                                           .has_worker = has_worker,
                                            .key_of = key_of,
                                            .begun = begun,
                                            .ended = ended,

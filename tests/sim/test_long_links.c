@@ -365,7 +365,7 @@ TEST_WITH(the_streams_of_a_client_share_a_limit_for_their_windows, NULL, end) {
     assert_in_range(readers[i].bytes / ITEM_BYTES, 8, 11);
 }
 
-/* The worker must see that its items are read all along, or rpc.min_rate would end the call. */
+/* The worker must see that its items are read all along, or a set rpc.min_rate would end the call. */
 static void read_slowly(unsigned int seconds) {
   for (unsigned int s = 0; s < seconds; s += 5) {
     const uint64_t before = world.workers[0].host->link.bytes;
@@ -598,8 +598,8 @@ TEST_WITH(a_far_client_that_stands_still_holds_only_its_share, NULL, end) {
   const uint64_t held =
       (uint64_t)rn_slab_in_use(world.dir.base.q->bulk_segs) * RN_QUIC_BULK_SEG_BYTES;
   print_message("%u bytes of windows, %u held\n", (unsigned)windows->used, (unsigned)held);
-  assert_in_range(windows->used, windows->total / 16, windows->total / 8 + 1000);
-  assert_in_range(held, 1, windows->total / 8 + streams * 80000);
+  assert_in_range(windows->used, windows->total / 16, rn_share_most(windows) + 1000);
+  assert_in_range(held, 1, rn_share_most(windows) + streams * 80000);
   assert_int_equal(rn_forward_stats(world.dir.forward)->buffers, 0);
   run_for(200 * MS);
 }
@@ -641,6 +641,6 @@ TEST_WITH(streams_that_rest_after_a_burst_leave_a_head_start_to_calls, NULL, end
   calls_beside_resting_streams(12, 3, 30 * MS);
 }
 
-TEST_WITH(streams_that_rest_with_grown_windows_let_those_of_calls_grow, NULL, end) {
-  calls_beside_resting_streams(40, 20, 500 * MS);
+TEST_WITH(streams_that_rest_with_grown_windows_cost_calls_nothing, NULL, end) {
+  calls_beside_resting_streams(60, 20, 30 * MS);
 }

@@ -1,10 +1,11 @@
 /* lib/rpc/forward/fanout.c: memory, clients' calls and their answers. */
 #include "config/config.h"
+#include "rpc/flow/reset.h"
 #include "rpc/forward/fanout_priv.h"
 #include "util/err.h"
 #include "util/layout.h"
 #include "wire/bincode.h"
-#include "wire/rpc.h"
+#include "wire/reason.h"
 
 #include <string.h>
 
@@ -58,11 +59,18 @@ static void on_closed(void *owner, struct rn_quic_stream *s) {
   rn_rpc_client_stream_closed(owner, s);
 }
 
+/* One dead worker must not hold up the results of the others. */
+static void on_silent(void *owner, struct rn_quic_stream *s, bool may_fail) {
+  if (may_fail)
+    rn_rpc_client_stream_reset(owner, s, rn_reset_code(RN_REASON_FWD_BROKEN));
+}
+
 /* No stop event: the worker's answer tells what became of the request. */
 static const struct rn_quic_stream_events worker_streams = { .data = rn_rpc_client_stream_data,
                                                              .reset = rn_rpc_client_stream_reset,
                                                              .writable =
                                                                  rn_rpc_client_stream_writable,
+                                                             .silent = on_silent,
                                                              .closed = on_closed };
 
 int rn_fanout_init(void *mem, const struct rn_fanout_params *p, struct rn_fanout **out) {
@@ -113,15 +121,15 @@ void rn_fanout_configure(struct rn_fanout *f, size_t answer_bytes) {
 
 /* ---- refused calls ---- */
 
-static void fanout_refuse(struct rn_fanout *f, struct rn_call *c, const char *text,
+static void fanout_refuse(struct rn_fanout *f, struct rn_call *c, enum rn_reason why,
                           uint64_t *counter) {
   ++*counter;
   f->stats.errors++;
-  rn_call_refuse(c, text);
+  rn_call_refuse(c, rn_reason_text(why));
 }
 
 static void refuse_overloaded(struct rn_fanout *f, struct rn_call *c) {
-  fanout_refuse(f, c, "Internal error: server overloaded", &f->stats.errors_overload);
+  fanout_refuse(f, c, RN_REASON_FWD_ALL_OVERLOAD, &f->stats.errors_overload);
 }
 
 /* ---- clients' calls ---- */
@@ -235,8 +243,7 @@ static void fanout_begin(struct rn_fanout *f, struct rn_fanout_route *r, struct 
   if (err != RN_OK) {
     fan_free(k);
     if (err == RN_ERR_TOOBIG)
-      fanout_refuse(f, c, "Internal error: too many workers for one answer",
-                    &f->stats.errors_workers);
+      fanout_refuse(f, c, RN_REASON_FWD_ALL_WORKERS, &f->stats.errors_workers);
     else
       refuse_overloaded(f, c);
     return;
@@ -261,9 +268,9 @@ static void on_request(struct rn_call *c, const uint8_t *params, size_t len) {
   (void)params; /* rn_call_hold returns them */
   f->stats.calls++;
   if (count == 0) {
-    fanout_refuse(f, c, RN_WIRE_NO_WORKERS, &f->stats.errors_no_worker);
+    fanout_refuse(f, c, RN_REASON_FWD_ALL_NO_WORKER, &f->stats.errors_no_worker);
   } else if (r->in_flight != NULL && !rn_share_may(r->in_flight, holder, 1)) {
-    fanout_refuse(f, c, "Internal error: server overloaded", &f->stats.errors_route);
+    fanout_refuse(f, c, RN_REASON_FWD_ALL_ROUTE, &f->stats.errors_route);
   } else if (count > rn_slab_free_count(f->asks) || !rn_share_may(f->ask_share, holder, count)) {
     f->stats.ask_limit++;
     refuse_overloaded(f, c);

@@ -1,6 +1,7 @@
 /* lib/rpc/forward/forward.c: memory, new calls and stream events. */
 #include "config/config.h"
 #include "quic/overdue.h"
+#include "rpc/flow/reset.h"
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
 #include "util/layout.h"
@@ -87,6 +88,7 @@ int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forw
                                          .name = "limits.calls (forwarded ones)" };
   struct rn_share_config chunks = calls;
   chunks.total = p->limits.buffers;
+  chunks.make_room = rn_quic_make_room_for_bytes;
   chunks.name = "the buffers for forwarded bytes";
   const struct rn_share_config waits = { .total = p->limits.waits, .holders = p->limits.conns };
   rn_share_init(base + l.wait_share, &waits, &f->wait_share);
@@ -94,6 +96,7 @@ int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forw
     .total = (uint64_t)p->limits.buffers * RN_FORWARD_BUFFER_BYTES / 2, .holders = p->limits.conns
   };
   rn_share_init(base + l.window_share, &windows, &f->window_share);
+  rn_credit_pool_init(&f->credits, f->window_share, f->wheel, NULL);
   rn_share_init(base + l.call_share, &calls, &f->call_share);
   rn_share_init(base + l.chunk_share, &chunks, &f->chunk_share);
   memcpy(f->hash_key, p->hash_key, sizeof(f->hash_key));
@@ -133,31 +136,32 @@ static void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forwar
   k->route = route;
   k->from = k->last = NULL;
   k->holder = holder;
-  k->req = k->resp = k->context = k->status = (struct fwd_buf){ .holder = holder };
+  k->req = k->resp = k->context = k->status = (struct fwd_buf){ 0 };
   k->expires_ns = a->deadline_ns != 0 ? a->deadline_ns : UINT64_MAX;
   k->memo = 0;
   k->note[0] = a->note[0];
   k->note[1] = a->note[1];
-  k->blocks = rn_quic_stream_has_blocks(a->s);
   k->req_credited = k->resp_credited = 0;
   k->id = k->length_at = k->params_bytes = 0;
   k->length_bytes = 0;
   k->reading = (struct fwd_reading){ 0 };
   k->begun_ns = k->asked_ns = k->moved_ns = forward_now(f);
-  k->up_seen = k->down_seen = 0;
-  k->tried_count = k->watched = k->name_bytes = 0;
+  k->caller_key = a->context.caller_key;
+  k->item_bytes = k->chunks = 0;
+  k->retry = (struct rn_retry){ .attempts = a->context.attempts };
+  k->events = k->tried_count = k->try_count = k->reset_code = k->watched = k->name_bytes = 0;
   k->kind = (uint8_t)a->kind;
-  k->req_fin = k->resp_fin = k->counted = k->alone = k->is_error = k->resp_done = false;
-  k->broke = k->stopped = k->up_waited = k->may_have_run = false;
-  k->in_queue = k->has_waited = k->held_up = false;
-  k->has_windows = k->has_empty = false;
-  k->bare_items = k->follows_items =
-      (a->context.has & RN_HAS(BARE_ITEMS)) != 0 && a->kind == RN_HANDLER_STREAMING;
-  k->item_bytes = 0;
-  k->excused = k->refusals = k->losses = 0;
-  k->is_job = false;
-  k->keep = true;
+  k->blocks = rn_quic_stream_has_blocks(a->s);
+  k->bare_items = (a->context.has & RN_HAS(BARE_ITEMS)) != 0 && a->kind == RN_HANDLER_STREAMING;
+  k->has_standby = (a->context.has & RN_HAS(STANDBY)) != 0;
+  k->resends = (a->context.has & RN_HAS(ATTEMPTS)) != 0;
+  k->relayed = a->relayed || k->caller_key != 0;
   k->repeats = route->cfg->idempotent && route->tries > 1;
+  k->may_have_run = k->counted = k->has_empty = k->has_flow = false;
+  k->request = REQUEST_PARTIAL;
+  k->response = RESPONSE_AWAITED;
+  k->place = PLACE_PLAIN;
+  k->replay = k->repeats ? REPLAY_HEDGE : REPLAY_RETRY;
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     k->tries[i].state = TRY_NONE;
     k->tries[i].s = NULL;
@@ -192,34 +196,40 @@ static void learn_length(struct fwd_call *k, uint64_t at, const uint8_t *data, s
   }
 }
 
-/* Looks for an empty item in the next bytes of a stream. Its name has the form of an item. */
-static __attribute__((noinline)) void follow_items(struct fwd_call *k, const uint8_t *data,
-                                                   size_t len) {
-  for (size_t at = 0; at < len && k->follows_items;) {
-    if (k->length_bytes == 4) {
-      const size_t n = rn_least(len - at, k->item_bytes);
-      at += n;
-      k->item_bytes -= (uint32_t)n;
-      k->length_bytes = k->item_bytes > 0 ? 4 : 0;
-      continue;
+/* The state of a stream's request after its next bytes. Its name has the form of an item. */
+static __attribute__((noinline)) enum fwd_request follow_items(struct fwd_call *k,
+                                                               const uint8_t *data, size_t len) {
+  for (size_t at = 0; at < len;) {
+    if (k->length_bytes < 4) {
+      for (; at < len && k->length_bytes < 4; at++)
+        k->item_bytes |= (uint32_t)data[at] << (8 * k->length_bytes++);
+      if (k->length_bytes < 4)
+        break;
+      if (k->item_bytes == 0)
+        return REQUEST_WHOLE;
+      if (k->item_bytes == RN_WIRE_EMPTY_ITEM && k->bare_items) {
+        k->item_bytes = 0;
+        k->has_empty = true;
+      }
     }
-    k->item_bytes |= (uint32_t)data[at++] << (8 * k->length_bytes++);
-    k->has_empty = k->item_bytes == RN_WIRE_EMPTY_ITEM;
-    k->follows_items = k->length_bytes < 4 || (k->item_bytes > 0 && !k->has_empty);
+    const size_t n = rn_least(len - at, k->item_bytes);
+    at += n;
+    k->item_bytes -= (uint32_t)n;
+    k->length_bytes = k->item_bytes > 0 ? 4 : 0;
   }
-  if (pump_meets_empty(k))
-    call_arm(k);
+  return k->length_bytes > 0 ? REQUEST_PARTIAL : REQUEST_BETWEEN;
 }
 
-/* Whether the request is whole once `end` bytes of it have come. */
-static bool is_whole_at(const struct fwd_call *k, uint64_t end) {
-  const uint64_t params_at = k->length_at + 8;
-  return k->length_bytes == 8 && end >= params_at && end - params_at >= k->params_bytes;
+/* The same for a unary request. */
+static enum fwd_request follow_params(struct fwd_call *k, const uint8_t *data, size_t len) {
+  const uint64_t params_at = k->length_at + 8, end = k->req.end + len;
+  learn_length(k, k->req.end, data, len);
+  return k->length_bytes == 8 && end >= params_at && end - params_at >= k->params_bytes
+             ? REQUEST_WHOLE
+             : REQUEST_PARTIAL;
 }
 
-bool call_is_whole(const struct fwd_call *k) {
-  return k->kind == RN_HANDLER_STREAMING ? k->req_fin : is_whole_at(k, k->req.end);
-}
+bool call_is_whole(const struct fwd_call *k) { return k->request >= REQUEST_WHOLE; }
 
 uint64_t call_request_bytes(const struct fwd_call *k) {
   return k->kind == RN_HANDLER_STREAMING ? k->req.end : k->length_at + 8 + k->params_bytes;
@@ -241,22 +251,22 @@ static bool count_in_flight(struct fwd_call *k) {
   return k->counted;
 }
 
-bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
-  const bool unary = k->kind == RN_HANDLER_UNARY;
-  const bool was_whole = unary && is_whole_at(k, k->req.end);
-  if (unary)
-    learn_length(k, k->req.end, data, len);
-  else if (k->follows_items)
-    follow_items(k, data, len);
-  const bool whole = !unary || is_whole_at(k, k->req.end + len);
-  /* Bytes after a complete request do not give the worker more time to answer. */
-  if (!was_whole && (whole || rn_wire_is_progress(k->req.end, len)))
-    k->asked_ns = k->moved_ns = forward_now(k->f);
-  if (whole && count_in_flight(k))
-    return true;
-  if (whole || fin)
-    end_failed(k, whole ? WHY_ROUTE : WHY_CUT);
-  return !whole && !fin;
+/* Moves k->request on for new bytes, before they are passed on. False: k has ended, because its
+ * route has too many calls, or because fin came too soon. */
+static bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
+  if (!call_is_whole(k)) { /* bytes behind a request do not give the worker more time */
+    k->request = (uint8_t)(k->kind == RN_HANDLER_UNARY ? follow_params(k, data, len)
+                                                       : follow_items(k, data, len));
+    if (call_is_asked(k) || rn_wire_is_progress(k->req.end, len))
+      k->asked_ns = k->moved_ns = forward_now(k->f);
+  }
+  if (fin && call_is_asked(k))
+    k->request = REQUEST_FIN;
+  else if (fin)
+    end_failed(k, RN_REASON_FWD_CUT);
+  if (call_is_asked(k) && !count_in_flight(k))
+    end_failed(k, RN_REASON_FWD_ROUTE);
+  return k->place != PLACE_ENDED;
 }
 
 /* bytes: the first ones of the call, with the whole name of its method. */
@@ -294,6 +304,24 @@ static void keep_name(struct fwd_call *k, const struct rn_rpc_arrival *a) {
   }
 }
 
+static void call_begin(struct fwd_call *k, const struct fwd_first *first) {
+  offer_to_watch(k, first->bytes);
+  int err = context_keep(k, first->context);
+  if (err != RN_OK) {
+    end_failed(k, err == RN_ERR_TOOBIG ? RN_REASON_FWD_CONTEXT : RN_REASON_FWD_BUFFERS);
+    return;
+  }
+  err = try_begin(k, &k->tries[0], first);
+  if (!call_is_whole(k)) /* queue_judge needs the job, and the method's name is gone by then */
+    queue_make_job(k, first);
+  if (err == RN_OK)
+    pump_request(k, first->bytes, first->len);
+  else if (err != RN_ERR_AGAIN)
+    end_failed(k, err == RN_ERR_LIMIT ? RN_REASON_FWD_OVERLOAD : RN_REASON_FWD_NO_WORKER);
+  else if (pump_keep(k, first->bytes, first->len))
+    queue_wait(k);
+}
+
 static void forward_take(void *ctx, void *route, const struct rn_rpc_arrival *a,
                          const uint8_t *bytes, size_t len, bool fin) {
   struct rn_forward *f = ctx;
@@ -308,12 +336,12 @@ static void forward_take(void *ctx, void *route, const struct rn_rpc_arrival *a,
     rn_meter_begin(meter);
   rn_quic_stream_consume_conn(s, len);
   if (r->in_flight != NULL && !rn_share_may(r->in_flight, holder, 1)) {
-    end_refused(f, meter, a, id, WHY_ROUTE, fin);
+    end_refused(f, meter, a, id, RN_REASON_FWD_ROUTE, fin);
     return;
   }
   struct fwd_call *k = call_new(f, holder);
   if (k == NULL) {
-    end_refused(f, meter, a, id, WHY_OVERLOAD, fin);
+    end_refused(f, meter, a, id, RN_REASON_FWD_OVERLOAD, fin);
     return;
   }
   call_init(k, f, r, a, holder);
@@ -321,24 +349,10 @@ static void forward_take(void *ctx, void *route, const struct rn_rpc_arrival *a,
   keep_name(k, a);
   k->id = id;
   k->length_at = unary ? RN_WIRE_REQUEST_HEAD_BYTES(rn_wire_u64(bytes + 8)) - 8 : 0;
-  k->req_fin = fin;
-  if (!call_hears(k, bytes, len, fin))
-    return;
-  offer_to_watch(k, bytes);
-  int err = context_keep(k, &a->context);
-  if (err == RN_OK)
-    err = try_begin(k, &k->tries[0], &(struct fwd_first){ bytes, len, &a->context });
-  if (err == RN_ERR_AGAIN &&
-      (!pump_has_room_to_wait(k, len) || buf_append(f, &k->req, &k->small, bytes, len) != RN_OK))
-    end_failed(k, WHY_BUFFERS);
-  else if (err == RN_ERR_AGAIN)
-    queue_wait(k);
-  else if (err == RN_ERR_TOOBIG)
-    end_failed(k, WHY_CONTEXT);
-  else if (err != RN_OK)
-    end_failed(k, err == RN_ERR_LIMIT ? WHY_OVERLOAD : WHY_NO_WORKER);
-  else
-    pump_request(k, bytes, len, fin);
+  call_enter(k);
+  if (call_hears(k, bytes, len, fin))
+    call_begin(k, &(struct fwd_first){ bytes, len, &a->context });
+  call_leave(k);
 }
 
 /* ---- events of clients' streams ---- */
@@ -347,28 +361,39 @@ static void client_data(void *owner, struct rn_quic_stream *s, const uint8_t *da
                         bool fin) {
   rn_quic_stream_consume_conn(s, len);
   struct fwd_call *k = owner;
+  const bool was_asked = call_is_asked(k);
+  call_enter(k);
   if (call_hears(k, data, len, fin))
-    pump_request(k, data, len, fin);
+    pump_request(k, data, len);
+  /* The time until a hedge runs from the end of the request. */
+  if (k->place != PLACE_ENDED &&
+      ((!was_asked && call_is_asked(k) && k->replay == REPLAY_HEDGE) || pump_meets_empty(k)))
+    call_arm(k);
+  call_leave(k);
 }
 static void client_stop(void *owner, struct rn_quic_stream *s) {
   (void)s;
+  call_enter(owner);
   end_cancelled(owner);
+  call_leave(owner);
 }
+/* A client that worker_stop has asked to send no more answers with a reset. */
 static void client_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
   const struct fwd_call *k = owner;
   (void)code;
-  if (!k->stopped)
+  if (k->from == NULL || !k->from->closed)
     client_stop(owner, s);
 }
 static void client_writable(void *owner, struct rn_quic_stream *s) {
   (void)s;
+  call_enter(owner);
   pump_to_client(owner);
+  call_leave(owner);
 }
 static void client_closed(void *owner, struct rn_quic_stream *s) {
   struct fwd_call *k = owner;
-  (void)s;
   k->client = NULL;
-  end_cancelled(k);
+  client_stop(k, s);
 }
 
 const struct rn_quic_stream_events fwd_client_streams = { .data = client_data,
@@ -379,33 +404,32 @@ const struct rn_quic_stream_events fwd_client_streams = { .data = client_data,
 
 /* ---- events of workers' streams ---- */
 
-void call_unary_failed(struct fwd_try *t, enum fwd_why why) {
-  if (call_waits_for_worker(t->call))
-    try_failed(t, RN_FORWARD_BROKEN, why);
-  else
-    try_rejected(t);
-}
-
 static void worker_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, size_t len,
                         bool fin) {
   struct fwd_try *t = rn_quic_stream_user(s);
   (void)owner;
   rn_quic_stream_consume_conn(s, len);
-  if (t != NULL && (len > 0 || fin))
-    status_translate(t, data, len, fin);
+  if (t == NULL || (len == 0 && !fin))
+    return;
+  call_enter(t->call);
+  status_translate(t, data, len, fin);
+  call_leave(t->call);
 }
 
-/* Workers reset a streaming call when an item is invalid or too large, and we do not read items. So
- * only the reset of a unary call says that the worker has failed. */
 static void worker_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
   struct fwd_try *t = rn_quic_stream_user(s);
-  (void)owner, (void)code;
-  if (t == NULL)
+  (void)owner;
+  if (t == NULL || t->call->response == RESPONSE_FIN)
     return;
-  if (t->call->kind == RN_HANDLER_UNARY)
-    call_unary_failed(t, WHY_RESET);
+  struct fwd_call *k = t->call;
+  call_enter(k);
+  k->reset_code = t->blocks && rn_reset_reason(code) != RN_REASON_NONE ? (uint8_t)code : 0;
+  k->reading.refused = k->response == RESPONSE_AWAITED && rn_reset_is_not_run(k->reset_code);
+  if (k->reading.refused)
+    try_failed(t, RN_SETBACK_OVERLOADED, RN_FORWARD_DROPPED, RN_REASON_FWD_RESET);
   else
-    try_rejected(t);
+    try_rejected(t, RN_REASON_FWD_RESET);
+  call_leave(k);
 }
 
 /* Does not cancel the call: a published worker sends STOP_SENDING along with its answer, too. */
@@ -416,10 +440,8 @@ static void worker_stop(void *owner, struct rn_quic_stream *s) {
     return;
   struct fwd_call *k = t->call;
   t->closed = true;
-  if (k->from == t && k->client != NULL) {
-    k->stopped = true;
+  if (k->from == t)
     rn_quic_stream_stop_after_answer(k->client);
-  }
   pump_settle(k);
 }
 
@@ -437,16 +459,29 @@ static void worker_closed(void *owner, struct rn_quic_stream *s) {
   (void)owner;
   if (t == NULL)
     return;
-  if (t->call->from == t && t->call->resp_fin)
+  call_enter(t->call);
+  if (t->call->response == RESPONSE_FIN)
     try_spent(t);
   else
     try_lost(t);
+  call_leave(t->call);
+}
+
+static void worker_silent(void *owner, struct rn_quic_stream *s, bool may_fail) {
+  struct fwd_try *t = rn_quic_stream_user(s);
+  (void)owner;
+  if (t == NULL || t->call->response != RESPONSE_AWAITED)
+    return;
+  call_enter(t->call);
+  try_silent(t, may_fail);
+  call_leave(t->call);
 }
 
 const struct rn_quic_stream_events fwd_worker_streams = { .data = worker_data,
                                                           .reset = worker_reset,
                                                           .stop = worker_stop,
                                                           .writable = worker_writable,
+                                                          .silent = worker_silent,
                                                           .closed = worker_closed };
 
 /* ---- counters ---- */

@@ -13,10 +13,9 @@
  * no other stream waits. If a worker fails in the middle of a streaming answer, the client gets
  * all bytes that have come, and then a reset.
  *
- * A call goes to another worker if there is no connection to the first, or if that says that the
- * call has not run. If no worker has a place, the call waits here (wait/dispatch.h). If the route
- * is idempotent, it also goes on when a worker fails or is late before the first byte of its
- * answer. The owner chooses the workers, through struct rn_forward_ops. */
+ * wait/retry.h decides whether a call goes to another worker. If no worker has a free slot, or the
+ * method's workers are away for a while, the call waits here (wait/dispatch.h). The owner chooses
+ * the workers, through struct rn_forward_ops. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -53,7 +52,7 @@ struct rn_forward_route {
    *   try_timeout_ns   idempotent: another worker is tried if no byte of an answer has come this
    *                    long after the last byte of the request */
   const struct rn_config_route *cfg;
-  uint8_t tries; /* workers that a call may be given to, 1..RN_FORWARD_TRIES_MAX */
+  uint8_t tries; /* 1: no call runs twice, whatever cfg says. Else wait/retry.h has the limits */
   /* Hedge, if idempotent: after this time a second worker is tried in parallel; 0: never. */
   uint64_t hedge_ns;
   /* Limit of calls in progress per client connection (rn_quic_conn_idx). Calls above it are
@@ -137,6 +136,10 @@ struct rn_forward_ops {
   /* Chooses a worker. RN_OK with the worker and its address, or an error: there is none. */
   int (*pick)(void *ctx, const struct rn_forward_question *q, uint32_t *worker,
               struct rn_addr *addr);
+  /* When a worker last stopped serving q's method; 0: not lately. May be NULL. */
+  uint64_t (*gone_ns)(void *ctx, const struct rn_forward_question *q);
+  /* Whether a worker other than the one at `except` answers, and may have q's method. */
+  bool (*has_worker)(void *ctx, const struct rn_forward_question *q, const struct rn_addr *except);
   /* The key that `pick` gives to rn_dispatch_may for this worker, between begun and ended. */
   uint64_t (*key_of)(void *ctx, uint32_t worker);
   /* A call has got a place after this time. May be NULL. */
@@ -200,8 +203,8 @@ const struct rn_rpc_diversion *rn_forward_diversion(const struct rn_forward *f);
 /* The routes have changed. Calls that wait for a place go on with the present ones. */
 void rn_forward_reroute(struct rn_forward *f);
 
-/* Refuses the calls that wait for a place and have not run, as a draining node refuses new ones. */
-void rn_forward_give_back(struct rn_forward *f);
+/* From now on, calls that would wait go back to clients that can send them elsewhere. */
+void rn_forward_drain(struct rn_forward *f);
 
 /* For its counters, and for rn_dispatch_changed. */
 struct rn_dispatch *rn_forward_dispatch(struct rn_forward *f);

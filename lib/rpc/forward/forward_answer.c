@@ -37,7 +37,6 @@ static bool tell_error(const struct fwd_try *t) {
 void answer_has_status(struct fwd_call *k, const struct rn_status *st) {
   struct fwd_reading *r = &k->reading;
   r->code = st->code;
-  r->no_place = (st->has & RN_HAS(NO_PLACE)) != 0;
   r->bare_items |= !r->head && k->bare_items && (st->has & RN_HAS(BARE_ITEMS)) != 0;
   r->refused = (st->has & RN_HAS(NOT_RUN)) != 0;
   if (st->text_bytes > 0 && r->marked) {
@@ -72,7 +71,7 @@ static bool read_unary(const struct fwd_try *t, const uint8_t *data, size_t len,
   /* The text is whole when its length is reached, which may be before FIN comes. */
   const bool whole = at == 0 && len >= RN_WIRE_ERROR_HEAD_BYTES &&
                      len - RN_WIRE_ERROR_HEAD_BYTES >= rn_wire_u64(data + RESULT_TAG_AT + 2);
-  k->is_error = true;
+  k->reading.is_error = true;
   keep_text(k, at, data, len);
   k->reading.done = fin || whole;
   return k->reading.done && tell_error(t) && at == 0;
@@ -81,7 +80,7 @@ static bool read_unary(const struct fwd_try *t, const uint8_t *data, size_t len,
 /* ---- streaming ---- */
 
 static void tell_good(const struct fwd_try *t) {
-  t->call->is_error = false;
+  t->call->reading.is_error = false;
   if (!t->call->reading.good)
     tell_result(t);
   t->call->reading.good = true;
@@ -89,8 +88,8 @@ static void tell_good(const struct fwd_try *t) {
 
 void answer_stream_ends(const struct fwd_try *t) {
   t->call->reading.done = true;
-  t->call->is_error |= t->call->reading.code != RPCNET_CODE_OK;
-  if (t->call->is_error)
+  t->call->reading.is_error |= t->call->reading.code != RPCNET_CODE_OK;
+  if (t->call->reading.is_error)
     (void)tell_error(t);
   else
     tell_good(t);
@@ -106,7 +105,7 @@ static size_t read_item(const struct fwd_try *t, const uint8_t *data, size_t len
   if (r->differs)
     tell_good(t);
   else if (r->item_bytes == 0)
-    t->call->is_error = true;
+    t->call->reading.is_error = true;
   if (r->item_bytes == 0)
     r->length_at = 0;
   return n;
@@ -117,7 +116,7 @@ static void read_bare(const struct fwd_try *t) {
   if (r->item_bytes == RN_WIRE_EMPTY_ITEM)
     tell_good(t);
   else
-    t->call->is_error = true;
+    t->call->reading.is_error = true;
   r->item_bytes = 0;
   r->length_at = 0;
 }

@@ -1,11 +1,20 @@
 /* lib/rpc/forward/forward_buf.c: keeps bytes for a slow receiver or for a retry. */
+#include "quic/window.h"
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
 
 #include <string.h>
 
-static struct fwd_chunk *chunk_new(struct rn_forward *f, uint32_t holder, uint64_t at) {
-  struct fwd_chunk *c = rn_share_may(f->chunk_share, holder, 1) ? rn_slab_take(f->chunks) : NULL;
+static void set_chunks(struct fwd_call *k, uint32_t chunks) {
+  k->f->key_chunks[call_key(k) % KEY_CELLS] += chunks - k->chunks;
+  k->chunks = chunks;
+  if (k->client != NULL)
+    rn_quic_stream_keeps(k->client, (size_t)chunks * RN_FORWARD_BUFFER_BYTES);
+}
+
+static struct fwd_chunk *chunk_new(struct fwd_call *k, uint64_t at) {
+  struct rn_forward *f = k->f;
+  struct fwd_chunk *c = rn_share_may(f->chunk_share, k->holder, 1) ? rn_slab_take(f->chunks) : NULL;
   if (c == NULL) {
     f->stats.buffer_limit++;
     return NULL;
@@ -13,18 +22,19 @@ static struct fwd_chunk *chunk_new(struct rn_forward *f, uint32_t holder, uint64
   *c = (struct fwd_chunk){ .at = at,
                            .cap = RN_FORWARD_BUFFER_BYTES - (uint32_t)sizeof(*c),
                            .bytes = (uint8_t *)(c + 1) };
-  rn_share_add(f->chunk_share, holder, 1);
+  rn_share_add(f->chunk_share, k->holder, 1);
   f->stats.buffers++;
+  set_chunks(k, k->chunks + 1);
   return c;
 }
 
-static struct fwd_chunk *next_chunk(struct rn_forward *f, struct fwd_buf *b,
+static struct fwd_chunk *next_chunk(struct fwd_call *k, struct fwd_buf *b,
                                     struct fwd_chunk *small) {
   struct fwd_chunk *c = small;
   if (small != NULL && b->head == NULL)
     *small = (struct fwd_chunk){ .at = b->end, .cap = small->cap, .bytes = small->bytes };
   else
-    c = chunk_new(f, b->holder, b->end);
+    c = chunk_new(k, b->end);
   if (c == NULL)
     return NULL;
   if (b->tail != NULL)
@@ -35,12 +45,12 @@ static struct fwd_chunk *next_chunk(struct rn_forward *f, struct fwd_buf *b,
   return c;
 }
 
-static __attribute__((noinline)) int append_chunks(struct rn_forward *f, struct fwd_buf *b,
+static __attribute__((noinline)) int append_chunks(struct fwd_call *k, struct fwd_buf *b,
                                                    struct fwd_chunk *small, const uint8_t *data,
                                                    size_t len) {
   while (len > 0) {
     struct fwd_chunk *c = b->tail;
-    if ((c == NULL || c->len == c->cap) && (c = next_chunk(f, b, small)) == NULL)
+    if ((c == NULL || c->len == c->cap) && (c = next_chunk(k, b, small)) == NULL)
       return RN_ERR_LIMIT;
     size_t room = c->cap - c->len, n = len < room ? len : room;
     memcpy(c->bytes + c->len, data, n);
@@ -52,10 +62,10 @@ static __attribute__((noinline)) int append_chunks(struct rn_forward *f, struct 
   return RN_OK;
 }
 
-int buf_append(struct rn_forward *f, struct fwd_buf *b, struct fwd_chunk *small,
-               const uint8_t *data, size_t len) {
+int buf_append(struct fwd_call *k, struct fwd_buf *b, struct fwd_chunk *small, const uint8_t *data,
+               size_t len) {
   if (small == NULL || b->head != NULL || len - 1 >= small->cap)
-    return append_chunks(f, b, small, data, len);
+    return append_chunks(k, b, small, data, len);
   small->next = NULL; /* most requests and contexts fit */
   small->at = b->end;
   small->len = (uint32_t)len;
@@ -73,8 +83,7 @@ const uint8_t *buf_at(const struct fwd_buf *b, uint64_t at, size_t *len) {
   return c->bytes + (at - c->at);
 }
 
-void buf_trim(struct rn_forward *f, struct fwd_buf *b, const struct fwd_chunk *small,
-              uint64_t upto) {
+void buf_trim(struct fwd_call *k, struct fwd_buf *b, const struct fwd_chunk *small, uint64_t upto) {
   if (upto <= b->base)
     return;
   b->base = upto;
@@ -85,8 +94,9 @@ void buf_trim(struct rn_forward *f, struct fwd_buf *b, const struct fwd_chunk *s
       b->tail = NULL;
     if (c == small)
       continue;
-    rn_share_give(f->chunk_share, b->holder, 1);
-    rn_slab_give(f->chunks, c);
-    f->stats.buffers--;
+    rn_share_give(k->f->chunk_share, k->holder, 1);
+    rn_slab_give(k->f->chunks, c);
+    k->f->stats.buffers--;
+    set_chunks(k, k->chunks - 1);
   }
 }

@@ -24,7 +24,7 @@ static int check_try(const struct fwd_call *k, const struct fwd_try *t) {
   RN_REQUIRE((t->state == TRY_OPEN) == (t->s != NULL));
   RN_REQUIRE(t->s == NULL || rn_quic_stream_user(t->s) == t);
   RN_REQUIRE(t->state != TRY_WAITING || !rn_list_empty(&t->w.node));
-  RN_REQUIRE(t->state != TRY_SPENT || (k->from == t && k->resp_fin));
+  RN_REQUIRE(t->state != TRY_SPENT || (k->from == t && k->response == RESPONSE_FIN));
   if (t->state == TRY_NONE)
     return RN_OK;
   RN_REQUIRE(t->sent <= k->req.end);
@@ -39,20 +39,21 @@ static int check_call(const struct rn_forward *f, const struct fwd_call *k, uint
   RN_REQUIRE(k->f == f);
   RN_REQUIRE(k->client != NULL && rn_quic_stream_owner(k->client) == k);
   RN_REQUIRE(k->route->calls > 0);
-  RN_REQUIRE(!k->resp_done);
-  RN_REQUIRE(k->req_credited <= k->req.end + (k->has_windows ? k->up.borrowed : 0));
-  RN_REQUIRE(k->resp_credited <= k->resp.end + (k->has_windows ? k->down.borrowed : 0));
-  RN_REQUIRE(k->tried_count - __builtin_popcount(k->excused) <= k->route->tries);
-  RN_REQUIRE(!k->keep || (k->req.base == 0 && k->req.end <= f->cfg.replay_bytes));
+  RN_REQUIRE(k->place != PLACE_ENDED && k->events == 0);
+  RN_REQUIRE((k->response == RESPONSE_AWAITED) == (k->from == NULL));
+  RN_REQUIRE(k->response < RESPONSE_FIN || !buf_empty(&k->resp));
+  RN_REQUIRE(k->req_credited <= k->req.end + rn_quic_stream_window(k->client).most);
+  RN_REQUIRE(k->has_flow || (k->req_credited <= k->req.end && k->resp_credited <= k->resp.end));
+  RN_REQUIRE(k->replay == REPLAY_NONE || (k->req.base == 0 && k->req.end <= f->cfg.replay_bytes));
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     int err = check_try(k, &k->tries[i]);
     if (err != RN_OK)
       return err;
     live |= try_is_live(&k->tries[i]);
   }
-  RN_REQUIRE(k->broke ? !live && !buf_empty(&k->resp) : live != k->in_queue);
-  RN_REQUIRE(k->in_queue == (k->is_job && rn_job_waits(&k->job)));
-  RN_REQUIRE(!k->in_queue || (k->req.base == 0 && k->context.base == 0));
+  RN_REQUIRE(live == (k->response != RESPONSE_BROKEN && k->place != PLACE_QUEUED));
+  RN_REQUIRE(k->place == PLACE_PLAIN || (k->place == PLACE_QUEUED) == rn_job_waits(&k->job));
+  RN_REQUIRE(k->place != PLACE_QUEUED || (k->req.base == 0 && k->context.base == 0));
   int err = check_buf(&k->req, &k->small, chunks);
   err = err == RN_OK ? check_buf(&k->context, &k->small_context, chunks) : err;
   err = err == RN_OK ? check_buf(&k->status, NULL, chunks) : err;

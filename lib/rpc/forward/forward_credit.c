@@ -7,15 +7,13 @@
  * credit.
  *
  * A window takes round trips to grow, which a direct call does not need. So on a long path a fast
- * sender gets a head start, up to the receiver's credit, while we have memory to spare.
+ * sender gets a head start, up to the receiver's credit.
  *
- * Credit beyond the first window is borrowed from rn_forward.window_share; without it a call is
- * slower, but goes on. */
+ * The client's share of rn_forward.credits caps each window (flow/tuning.h). Without any of it a
+ * call is slower, but goes on. */
 #include "quic/liveness.h"
 #include "rpc/forward/forward_priv.h"
 
-#define FAR_NS       UINT64_C(5000000)
-#define LEAD_FROM_NS UINT64_C(500000)
 #define LONG_FROM_US 1000u
 #define NEAR_PARTS   16u /* a sender is near if its round trip is this part of the receiver's */
 #define UNARY_WINDOW (256u << 10) /* at the start: a large message comes as fast as it can */
@@ -42,12 +40,11 @@ static void note_path(struct fwd_window *w, uint64_t from_ns, uint64_t to_ns) {
   w->is_long = w->from_us + w->to_us >= LONG_FROM_US;
 }
 
-/* What the send queue cannot hold may have to be kept. Only a distant sender is worth that. */
+/* What the send queue cannot hold may have to be kept. Only a long path is worth that. */
 static uint32_t widest(const struct fwd_call *k, const struct leg *l, struct rn_quic_window range) {
-  const struct rn_share *chunks = k->f->chunk_share;
-  if (l->window->from_us >= FAR_NS / 1000 && chunks->used <= chunks->total / 8)
-    return range.most;
-  return (uint32_t)rn_least(rn_quic_stream_send_limit(l->to), range.most);
+  const uint64_t buffers = l->window->is_long ? rn_share_room(k->f->chunk_share, k->holder) / 4 : 0;
+  const uint64_t bytes = rn_quic_stream_send_limit(l->to) + buffers * RN_FORWARD_BUFFER_BYTES;
+  return (uint32_t)rn_least(bytes, range.most);
 }
 
 static void tune_leg(const struct fwd_call *k, const struct leg *l, struct rn_quic_window range,
@@ -69,19 +66,7 @@ static void tune_leg(const struct fwd_call *k, const struct leg *l, struct rn_qu
   l->window->grows = t->window > before;
 }
 
-/* The most that l may borrow for a head start. Half of the share stays for windows that have grown.
- * Of the other half, a connection may hold as much as it leaves to others. A stream may rest and
- * keep its credit for good, so streams leave another quarter to unary calls. */
-static uint64_t spare_for(const struct fwd_call *k, const struct leg *l) {
-  const struct rn_share *s = k->f->window_share, *chunks = k->f->chunk_share;
-  if (chunks->used > chunks->total / 8)
-    return 0;
-  const uint64_t own = l->window->borrowed;
-  const uint64_t most = s->total / (k->kind == RN_HANDLER_UNARY ? 2 : 4);
-  return rn_beyond(most, s->used - own + s->held[k->holder] - own) / 2;
-}
-
-/* How far the sender's window may reach beyond the first one, whatever its tuning says. Credit
+/* How wide the sender's window may be, whatever its tuning says. Credit
  * cannot be taken back, so a stream gets none that it shows no need for. */
 static uint64_t head_start(const struct fwd_call *k, const struct leg *l,
                            struct rn_quic_window range, uint64_t acked, uint64_t allowed) {
@@ -97,18 +82,7 @@ static uint64_t head_start(const struct fwd_call *k, const struct leg *l,
   /* Twice what the receiver's link carries in a round trip of the whole path: it may double. */
   const uint64_t carried =
       2 * rn_quic_conn_cwnd(rn_quic_stream_conn(l->to)) * (1 + w->from_us / (w->to_us + 1));
-  window = rn_least(rn_least(window, carried), widest(k, l, range));
-  const uint64_t extra = rn_least(rn_beyond(window, range.first), spare_for(k, l));
-  return rn_quic_stream_has_plenty(l->to, rn_beyond(extra, unacked)) ? extra : 0;
-}
-
-/* Follows `bytes`, but shrinks by at most half of what the offset has moved. Without any credit for
- * a long time, a worker would take a slow reader for one that is below rpc.min_rate. */
-static uint64_t ease(struct fwd_eased *e, uint32_t bytes, uint64_t offset) {
-  const uint32_t moved = (uint32_t)offset - e->offset;
-  *e = (struct fwd_eased){ (uint32_t)rn_most(bytes, rn_beyond(e->bytes, moved / 2)),
-                           (uint32_t)offset };
-  return e->bytes;
+  return rn_least(rn_least(window, carried), widest(k, l, range));
 }
 
 /* How far the sender may be ahead of the receiver's credit, which ends at `allowed`. */
@@ -117,25 +91,10 @@ static uint64_t lead_of(const struct fwd_call *k, const struct leg *l, struct rn
   struct rn_tuning *t = &l->window->lead;
   if (t->window == 0)
     *t = (struct rn_tuning){ range.first, (uint32_t)allowed, forward_now(k->f) };
-  if (rn_tuning_is_due(t, allowed)) {
-    const uint64_t further_ns = rn_beyond(rtt_of(l->from), rtt_of(l->to));
+  if (rn_tuning_is_due(t, allowed))
     rn_tuning_adjust(t, range, allowed, forward_now(k->f),
-                     further_ns >= LEAD_FROM_NS ? further_ns : 0, 0);
-  }
-  return ease(&l->window->eased_lead, t->window - range.first, allowed);
-}
-
-/* How much more the tuning of a window may borrow. Streams leave some of it to unary calls. */
-static uint64_t room_to_grow(const struct fwd_call *k) {
-  const struct rn_share *s = k->f->window_share;
-  const uint64_t left = k->kind == RN_HANDLER_UNARY ? 0 : s->total / 16;
-  return rn_beyond(rn_share_room(s, k->holder), left) / 2;
-}
-
-static void borrow(const struct fwd_call *k, struct fwd_window *w, uint64_t bytes) {
-  rn_share_give(k->f->window_share, k->holder, w->borrowed);
-  rn_share_add(k->f->window_share, k->holder, bytes);
-  w->borrowed = bytes;
+                     l->window->is_long ? rn_beyond(rtt_of(l->from), rtt_of(l->to)) : 0, 0);
+  return t->window - range.first;
 }
 
 static void credit_leg(struct fwd_call *k, const struct leg *l) {
@@ -143,30 +102,40 @@ static void credit_leg(struct fwd_call *k, const struct leg *l) {
   const uint64_t acked = rn_beyond(rn_quic_stream_acked(l->to), l->head_bytes);
   const uint64_t allowed = rn_beyond(rn_quic_stream_allowed(l->to), l->head_bytes);
   uint64_t extra = 0, lead = 0;
-  if (!k->has_windows)
-    k->up = k->down = (struct fwd_window){ 0 };
-  k->has_windows = true;
   if (l->window->tuning.window == 0)
     note_path(l->window, rtt_of(l->from), rtt_of(l->to));
   if (l->widens && l->taken) {
     tune_leg(k, l, range, acked);
-    extra = rn_least(ease(&l->window->eased, l->window->tuning.window - range.first, acked),
-                     l->window->borrowed + room_to_grow(k));
-    extra = rn_most(extra, head_start(k, l, range, acked, allowed));
+    const uint64_t wanted =
+        rn_most(l->window->tuning.window, head_start(k, l, range, acked, allowed));
+    extra = rn_credit_allow(&k->f->credits, &l->window->credit, k->holder, wanted - range.first);
     lead = lead_of(k, l, range, allowed);
   }
   const uint64_t bound = rn_beyond(
       allowed + lead, l->taken ? rn_least(range.first, RN_QUIC_FIRST_WINDOW) / 2 : range.first);
-  const uint64_t more = rn_beyond(rn_least(acked + extra, bound), *l->credited);
+  uint64_t more = rn_beyond(rn_least(acked + extra, bound), *l->credited);
+  /* While a wide window shrinks, the sender gets half of what the reader takes. A worker that
+   * applies rpc.min_rate would otherwise see no reader for a long time. */
+  const uint64_t read =
+      rn_least(rn_beyond(acked, l->window->acked), rn_beyond(allowed, l->window->allowed));
+  const bool shrinks = more == 0 && *l->credited > acked + range.first && read >= range.first;
+  if (shrinks)
+    more = read / 2;
   /* Credit moves in large steps, unless it reaches the receiver's, or completes the message. */
   const uint64_t enough = rn_beyond(l->last, range.first - range.first / 2);
   const bool completes = *l->credited < enough && *l->credited + more >= enough;
-  if (more > extra / 8 || (more > 0 && bound <= acked + extra) || completes) {
+  if (more > extra / 8 || (more > 0 && bound <= acked + extra) || completes || shrinks) {
     rn_quic_stream_grant(l->from, (size_t)more);
     *l->credited += more;
+    l->window->acked = acked;
+    l->window->allowed = allowed;
   }
   if (l->widens)
-    borrow(k, l->window, rn_beyond(*l->credited, acked));
+    rn_credit_book(&k->f->credits, &l->window->credit, k->holder,
+                   (struct rn_offsets){ .first = range.first,
+                                        .taken = acked,
+                                        .received = l->end,
+                                        .granted = *l->credited + range.first });
 }
 
 /* A worker with a small first window gives credit only to a call that has its place. */
@@ -178,24 +147,24 @@ static bool worker_has_taken(const struct fwd_try *t) {
 /* A request that is kept for a retry has a small window, because it may have to wait again. But one
  * that a single worker has taken, and that may outgrow what we keep, does not wait for that. */
 static bool request_widens(const struct fwd_call *k, const struct fwd_try *t) {
-  if (!k->keep)
+  if (k->replay == REPLAY_NONE)
     return true;
-  const bool may_outgrow =
-      k->kind == RN_HANDLER_UNARY ? k->params_bytes > k->f->cfg.replay_bytes : !k->req_fin;
+  const bool may_outgrow = k->kind == RN_HANDLER_UNARY ? k->params_bytes > k->f->cfg.replay_bytes
+                                                       : k->request != REQUEST_FIN;
   return may_outgrow && !try_is_live(&k->tries[t == k->tries]) && worker_has_taken(t);
 }
 
 void credit_client(struct fwd_call *k) {
-  const bool has_length = k->kind == RN_HANDLER_UNARY || k->req_fin;
+  const bool has_length = k->kind == RN_HANDLER_UNARY || k->request == REQUEST_FIN;
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     const struct fwd_try *t = &k->tries[i];
     if (t->state == TRY_OPEN && !t->closed) {
       rn_quic_stream_watch(t->s);
       if (!k->repeats && k->params_bytes > k->f->cfg.replay_bytes && worker_has_taken(t))
-        k->keep = false;
+        k->replay = REPLAY_NONE;
       credit_leg(k, &(struct leg){ .from = k->client,
                                    .to = t->s,
-                                   .window = &k->up,
+                                   .window = &call_flow(k)->up,
                                    .credited = &k->req_credited,
                                    .end = k->req.end,
                                    .last = has_length ? call_request_bytes(k) : UINT64_MAX,
@@ -213,7 +182,7 @@ void credit_worker(struct fwd_call *k) {
   rn_quic_stream_watch(k->client);
   credit_leg(k, &(struct leg){ .from = k->from->s,
                                .to = k->client,
-                               .window = &k->down,
+                               .window = &call_flow(k)->down,
                                .credited = &k->resp_credited,
                                .end = k->resp.end,
                                .last = UINT64_MAX,
@@ -222,6 +191,6 @@ void credit_worker(struct fwd_call *k) {
 }
 
 void credit_return(struct fwd_call *k) {
-  borrow(k, &k->up, 0);
-  borrow(k, &k->down, 0);
+  rn_credit_return(&k->f->credits, &k->flow.up.credit);
+  rn_credit_return(&k->f->credits, &k->flow.down.credit);
 }

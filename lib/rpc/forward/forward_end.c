@@ -2,6 +2,7 @@
 #include "config/config.h"
 #include "quic/overdue.h"
 #include "rpc/deadline.h"
+#include "rpc/flow/reset.h"
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -10,80 +11,53 @@
 
 /* ---- error answers ---- */
 
-static const struct {
-  enum rpcnet_code code;
-  const char *text;
-  bool resets; /* the client gets a reset in place of the text */
-} errors[WHY_COUNT] = {
-  [WHY_NO_WORKER] = { RPCNET_CODE_UNAVAILABLE, RN_WIRE_NO_WORKERS, false },
-  [WHY_LATE] = { RPCNET_CODE_DEADLINE_EXCEEDED, "Request timeout", false },
-  [WHY_EXPIRED] = { RPCNET_CODE_DEADLINE_EXCEEDED, RN_DEADLINE_PASSED, false },
-  [WHY_BROKEN] = { RPCNET_CODE_UNAVAILABLE, "Connection error: Stream closed unexpectedly", false },
-  [WHY_ROUTE] = { RPCNET_CODE_UNAVAILABLE,
-                  RN_WIRE_OVERLOADED
-                  ": the route has too many calls (director.routes[].max_in_flight)",
-                  false },
-  [WHY_OVERLOAD] = { RPCNET_CODE_UNAVAILABLE, "Internal error: server overloaded", false },
-  [WHY_BUFFERS] = { RPCNET_CODE_RESOURCE_EXHAUSTED,
-                    "Internal error: server overloaded: the buffers for forwarded bytes are full "
-                    "(limits.request_buffer)",
-                    false },
-  [WHY_CONTEXT] = { RPCNET_CODE_RESOURCE_EXHAUSTED,
-                    "The context of the call is too large to be forwarded", false },
-  [WHY_SLOW] = { RPCNET_CODE_RESOURCE_EXHAUSTED, RN_TOO_SLOW_TEXT, true },
-  [WHY_EMPTY] = { RPCNET_CODE_FAILED_PRECONDITION, RN_WIRE_NO_EMPTY("the worker"), false },
-  [WHY_SHED] = { RPCNET_CODE_RESOURCE_EXHAUSTED, RN_WIRE_SHED, false },
-  [WHY_QUEUE] = { RPCNET_CODE_RESOURCE_EXHAUSTED,
-                  RN_WIRE_OVERLOADED ": too many calls wait (director.waiting)", false },
-  [WHY_UNSERVED] = { RPCNET_CODE_UNAVAILABLE,
-                     RN_WIRE_NO_WORKERS " (none came back within director.grace)", false },
-  [WHY_DRAINING] = { RPCNET_CODE_UNAVAILABLE, RN_WIRE_DRAINING, false },
-  [WHY_RESET] = { RPCNET_CODE_UNAVAILABLE, "The worker reset the call", true },
-  [WHY_UNREAD] = { RPCNET_CODE_CANCELLED, "Request timeout", true },
-  [WHY_CUT] = { RPCNET_CODE_INVALID_ARGUMENT, "The client ended its request too soon", true },
-};
-
-static struct rn_status status_for(enum fwd_why why, bool may_have_run) {
-  return (struct rn_status){ .has =
-                                 RN_HAS(CODE) | RN_HAS(TEXT) | (may_have_run ? 0 : RN_HAS(NOT_RUN)),
-                             .code = (uint8_t)errors[why].code,
-                             .text = errors[why].text,
-                             .text_bytes = (uint16_t)strlen(errors[why].text) };
+/* The fields of a call that has not run. With NO_ROOM, the client holds the call back and sends it
+ * again. A gateway also does that for a user's share of the queue. */
+static uint32_t refusal_fields(enum rn_reason why, uint32_t caller_key) {
+  const bool resends = why == RN_REASON_FWD_BUFFERS || why == RN_REASON_FWD_BROKEN ||
+                       (why == RN_REASON_FWD_QUEUE && caller_key != 0);
+  return RN_HAS(NOT_RUN) | (resends ? RN_HAS(NO_ROOM) : 0);
 }
 
-static void forward_count(struct rn_forward *f, enum fwd_why why) {
+static void forward_count(struct rn_forward *f, enum rn_reason why) {
   struct rn_forward_stats *st = &f->stats;
-  uint64_t *const by_why[WHY_COUNT] = {
-    [WHY_NO_WORKER] = &st->errors_no_worker,
-    [WHY_LATE] = &st->errors_timeout,
-    [WHY_BROKEN] = &st->errors_broken,
-    [WHY_ROUTE] = &st->errors_route,
-    [WHY_OVERLOAD] = &st->errors_overload,
-    [WHY_RESET] = &st->errors_broken,
-    [WHY_UNREAD] = &st->unread,
-    [WHY_CUT] = &st->cut,
-    [WHY_EXPIRED] = &st->errors_expired,
-    [WHY_CONTEXT] = &st->errors_context,
-    [WHY_SLOW] = rn_gauge_counter(f->server),
-    [WHY_EMPTY] = &st->errors_empty,
-    [WHY_SHED] = &st->errors_overload,
-    [WHY_QUEUE] = &st->errors_overload,
-    [WHY_UNSERVED] = &st->errors_no_worker,
-    [WHY_DRAINING] = &st->errors_no_worker,
-    [WHY_BUFFERS] = &st->errors_overload,
+  uint64_t *const by_why[RN_REASON_COUNT] = {
+    [RN_REASON_FWD_NO_WORKER] = &st->errors_no_worker,
+    [RN_REASON_FWD_LATE] = &st->errors_timeout,
+    [RN_REASON_FWD_BROKEN] = &st->errors_broken,
+    [RN_REASON_FWD_ROUTE] = &st->errors_route,
+    [RN_REASON_FWD_OVERLOAD] = &st->errors_overload,
+    [RN_REASON_FWD_RESET] = &st->errors_broken,
+    [RN_REASON_FWD_UNREAD] = &st->unread,
+    [RN_REASON_FWD_CUT] = &st->cut,
+    [RN_REASON_FWD_EXPIRED] = &st->errors_expired,
+    [RN_REASON_FWD_CONTEXT] = &st->errors_context,
+    [RN_REASON_TOO_SLOW] = rn_gauge_counter(f->server),
+    [RN_REASON_STALLED] = rn_gauge_counter(f->server),
+    [RN_REASON_FWD_EMPTY] = &st->errors_empty,
+    [RN_REASON_FWD_SHED] = &st->errors_overload,
+    [RN_REASON_FWD_QUEUE] = &st->errors_overload,
+    [RN_REASON_FWD_UNSERVED] = &st->errors_no_worker,
+    [RN_REASON_FWD_DRAINING] = &st->errors_no_worker,
+    [RN_REASON_FWD_BUFFERS] = &st->errors_overload,
   };
   st->errors++;
   ++*by_why[why];
 }
 
-/* st NULL: a reset. fin: the client has ended its half. */
+/* fin: the client has ended its half. */
+static void forward_reset(struct rn_quic_stream *s, uint64_t code, bool fin) {
+  if (!fin)
+    rn_quic_stream_stop_after_answer(s);
+  rn_quic_stream_reset(s, code);
+}
+
 static void forward_answer(struct rn_quic_stream *s, enum rn_handler_kind kind, uint64_t id,
                            const struct rn_status *st, bool fin) {
-  const int err = st != NULL ? rn_rpc_write_failure(s, kind, id, st) : RN_ERR_CLOSED;
-  if (!fin && (err != RN_OK || kind == RN_HANDLER_STREAMING))
+  if (rn_rpc_write_failure(s, kind, id, st) != RN_OK)
+    forward_reset(s, 0, fin);
+  else if (!fin && kind == RN_HANDLER_STREAMING)
     rn_quic_stream_stop_after_answer(s);
-  if (err != RN_OK)
-    rn_quic_stream_reset(s, 0);
 }
 
 static struct rn_rpc_ending ending_of(const struct rn_forward *f, const struct rn_status *st) {
@@ -103,14 +77,14 @@ static void meter_error(const struct rn_forward *f, struct rn_meter *m,
 }
 
 void end_refused(struct rn_forward *f, struct rn_meter *meter, const struct rn_rpc_arrival *a,
-                 uint64_t id, enum fwd_why why, bool fin) {
+                 uint64_t id, enum rn_reason why, bool fin) {
   const struct rn_rpc_hooks *hooks = rn_rpc_server_hooks_of(f->server);
-  const struct rn_status st = status_for(why, false);
+  const struct rn_status st = rn_reason_status(why, refusal_fields(why, a->context.caller_key));
   if (meter != NULL) {
     meter_error(f, meter, &st);
     rn_meter_end(meter);
   }
-  if (rn_rpc_hooks_want(hooks, errors[why].code, a->note)) {
+  if (rn_rpc_hooks_want(hooks, rn_reason_code(why), a->note)) {
     const struct rn_rpc_ending e = ending_of(f, &st);
     hooks->ended(hooks->ctx, a, &e);
   }
@@ -123,7 +97,7 @@ void end_refused(struct rn_forward *f, struct rn_meter *meter, const struct rn_r
 /* Whether the answer shows that the worker has the method. Made-up names must not take meters. */
 static bool shows_method(const struct fwd_call *k) {
   const struct fwd_reading *r = &k->reading;
-  if (!k->is_error || r->good)
+  if (!k->reading.is_error || r->good)
     return true;
   if (k->from->blocks)
     return !r->refused;
@@ -143,11 +117,11 @@ static void tell_hooks(const struct fwd_call *k, const struct rn_rpc_hooks *hook
                                     .note = { k->note[0], k->note[1] } };
   struct rn_rpc_ending e = ending_of(k->f, st);
   e.request_bytes = unary ? k->params_bytes : k->req.end;
-  if (k->reading.at > frame_bytes && !(unary && k->is_error))
+  if (k->reading.at > frame_bytes && !(unary && k->reading.is_error))
     e.answer_bytes = k->reading.at - frame_bytes;
   e.worker = t != NULL ? &t->addr : NULL;
-  e.tries = k->tried_count;
-  e.wait = k->has_waited ? &k->wait : NULL;
+  e.tries = k->try_count;
+  e.wait = k->place == PLACE_WAITED ? &k->wait : NULL;
   e.shows_method = k->reading.good || (k->reading.done && k->from != NULL && shows_method(k));
   e.not_run |= k->reading.refused && !k->may_have_run;
   hooks->ended(hooks->ctx, &a, &e);
@@ -174,7 +148,7 @@ static void tell_outcome(const struct fwd_call *k, enum rn_rpc_outcome how,
     meter_error(f, m, st);
 }
 
-/* Ends and frees the call. how: the outcome of the tries that are still live. */
+/* Gives back all that the call holds. how: the outcome of the tries that are still live. */
 static void end(struct fwd_call *k, enum rn_forward_outcome how) {
   struct rn_forward *f = k->f;
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
@@ -183,18 +157,17 @@ static void end(struct fwd_call *k, enum rn_forward_outcome how) {
   }
   if (k->client != NULL) {
     rn_quic_stream_own(k->client, &rn_quic_stream_ignored, NULL);
-    if (!k->req_fin) /* else a client that still sends would get stuck before it reads our answer */
+    if (k->request !=
+        REQUEST_FIN) /* else a client that still sends would get stuck before it reads our answer */
       rn_quic_stream_consume_own(k->client, (size_t)rn_beyond(k->req.end, k->req_credited));
   }
-  if (k->has_windows)
+  if (k->has_flow)
     credit_return(k);
-  if (k->is_job && rn_job_waits(&k->job))
-    queue_starved(k);
-  if (k->is_job)
+  if (k->place != PLACE_PLAIN)
     rn_dispatch_end(f->dispatch, &k->job, how == RN_FORWARD_ANSWERED);
-  buf_trim(f, &k->req, &k->small, k->req.end);
-  buf_trim(f, &k->resp, NULL, k->resp.end);
-  buf_trim(f, &k->status, NULL, k->status.end);
+  buf_trim(k, &k->req, &k->small, k->req.end);
+  buf_trim(k, &k->resp, NULL, k->resp.end);
+  buf_trim(k, &k->status, NULL, k->status.end);
   context_drop(k);
   rn_wheel_cancel(f->wheel, &k->timer);
   rn_list_remove(&k->node);
@@ -203,7 +176,7 @@ static void end(struct fwd_call *k, enum rn_forward_outcome how) {
   k->route->calls--;
   f->stats.in_flight--;
   rn_share_give(f->call_share, k->holder, 1);
-  rn_slab_give(f->slab, k);
+  k->place = PLACE_ENDED;
 }
 
 static void tell_times(const struct fwd_call *k) {
@@ -215,7 +188,7 @@ static void tell_times(const struct fwd_call *k) {
     .kind = (enum rn_handler_kind)k->kind,
     .worker = t->worker,
     .watched = k->watched,
-    .is_error = k->is_error,
+    .is_error = k->reading.is_error,
     .connect_ns = t->begun_ns - k->begun_ns,
     .worker_ns = t->latency_ns,
     .answer_ns = forward_now(f) - t->begun_ns - t->latency_ns,
@@ -226,29 +199,30 @@ static void tell_times(const struct fwd_call *k) {
 
 void end_answered(struct fwd_call *k) {
   k->f->stats.answered++;
-  k->f->stats.answered_errors += k->is_error;
+  k->f->stats.answered_errors += k->reading.is_error;
   tell_times(k);
   const struct fwd_reading *r = &k->reading;
-  const struct rn_status st = { .code = k->is_error ? r->code : RPCNET_CODE_OK,
+  const struct rn_status st = { .code = k->reading.is_error ? r->code : RPCNET_CODE_OK,
                                 .text = k->text,
                                 .text_bytes =
                                     (uint16_t)rn_wire_utf8_prefix(k->text, r->text_bytes) };
-  tell_outcome(k, k->is_error ? RN_RPC_ERROR : RN_RPC_RESULT, &st);
+  tell_outcome(k, k->reading.is_error ? RN_RPC_ERROR : RN_RPC_RESULT, &st);
   if (k->name_bytes > 0 && shows_method(k))
     rn_metering_learn(k->route->metering, k->name, k->name_bytes);
   /* Asks the client to stop if it still sends: it could go on for ever. The published server does
    * the same. */
-  if (k->kind == RN_HANDLER_STREAMING && !k->req_fin)
+  if (k->kind == RN_HANDLER_STREAMING && k->request != REQUEST_FIN)
     rn_quic_stream_stop_after_answer(k->client);
   end(k, RN_FORWARD_ANSWERED);
 }
 
 void end_cancelled(struct fwd_call *k) {
   if (call_is_at_deadline(k)) { /* the client's timer has beaten ours */
-    end_failed(k, WHY_EXPIRED);
+    end_failed(k, RN_REASON_FWD_EXPIRED);
     return;
   }
-  call_wait_ends(k);
+  if (k->place == PLACE_QUEUED)
+    queue_give_up(k);
   k->f->stats.cancelled++;
   tell_outcome(k, RN_RPC_CANCELLED, &(struct rn_status){ .code = RPCNET_CODE_CANCELLED });
   if (k->client != NULL) {
@@ -261,11 +235,11 @@ void end_cancelled(struct fwd_call *k) {
 /* Ends an answer that has begun as a worker does, with a failed item and a trailer. False: the
  * answer is not a stream, or the client has only part of an item, or is behind. */
 static bool end_between_items(struct fwd_call *k, const struct rn_status *st) {
-  if (k->kind != RN_HANDLER_STREAMING || k->reading.length_at != 0 || k->resp_fin ||
+  if (k->kind != RN_HANDLER_STREAMING || k->reading.length_at != 0 || k->response == RESPONSE_FIN ||
       !buf_empty(&k->resp) ||
       rn_rpc_write_late_failure(k->client, k->reading.bare_items, st) != RN_OK)
     return false;
-  if (!k->req_fin)
+  if (k->request != REQUEST_FIN)
     rn_quic_stream_stop_after_answer(k->client);
   return true;
 }
@@ -281,50 +255,75 @@ static void expire_tries(const struct fwd_call *k) {
 }
 
 /* The text of a failure, where it depends on the call. */
-static const char *text_for(const struct fwd_call *k, enum fwd_why why,
+static const char *text_for(const struct fwd_call *k, enum rn_reason why,
                             char room[RN_DEADLINE_TEXT_BYTES]) {
-  if (why == WHY_LATE || why == WHY_UNREAD)
+  if (why == RN_REASON_FWD_LATE || why == RN_REASON_FWD_UNREAD)
     return call_late_text(k, room);
-  if (why == WHY_EXPIRED && k->in_queue)
+  if (why == RN_REASON_FWD_EXPIRED && k->place == PLACE_QUEUED)
     return RN_DEADLINE_PASSED_WAITING;
   /* Only a call that may run twice looks for a worker after one has got it. */
-  if (why == WHY_NO_WORKER && k->tried_count > 0 && k->route->cfg->idempotent)
+  if (why == RN_REASON_FWD_NO_WORKER && k->may_have_run)
     return RN_WIRE_NO_WORKERS " (after a try that failed)";
-  return errors[why].text;
+  return rn_reason_text(why);
 }
 
-void end_failed(struct fwd_call *k, enum fwd_why why) {
-  char text[RN_DEADLINE_TEXT_BYTES];
-  /* Over h3 a failed item has no text, and only a reset tells the client that a stream is cut. */
-  const bool tells_why = why == WHY_EXPIRED || why == WHY_EMPTY ||
-                         (k->blocks && (why == WHY_LATE || why == WHY_UNREAD || why == WHY_SLOW));
-  const bool resets = errors[why].resets && !tells_why;
-  forward_count(k->f, why);
-  bool begun = k->resp.end > 0, may_have_run = k->may_have_run || k->client == NULL;
-  for (uint32_t i = 0; i < TRIES_AT_ONCE; i++)
-    may_have_run |= try_is_live(&k->tries[i]) && k->tries[i].sent > 0 && !k->reading.refused;
-  struct rn_status st = status_for(why, may_have_run);
-  st.text = text_for(k, why, text);
-  st.text_bytes = (uint16_t)strlen(st.text);
-  call_wait_ends(k);
-  tell_outcome(k, RN_RPC_ERROR, &st);
-  if (why == WHY_LATE || why == WHY_EXPIRED)
-    expire_tries(k);
-  k->f->stats.errors_begun += begun && (why == WHY_BROKEN || why == WHY_RESET);
-  if (k->client != NULL && k->broke && why == WHY_BROKEN) {
-    rn_quic_stream_stop(k->client, 0);
-    rn_quic_stream_break_off(k->client);
-  } else if (k->client != NULL && !(begun && tells_why && end_between_items(k, &st))) {
-    forward_answer(k->client, k->kind, k->id, begun || resets ? NULL : &st, k->req_fin);
+/* The status also tells the client whether to send the call again (wire/setback.h). */
+static struct rn_status status_for(const struct fwd_call *k, enum rn_reason why,
+                                   char room[RN_DEADLINE_TEXT_BYTES]) {
+  struct rn_status st = rn_reason_status(why, 0);
+  bool may_have_run = k->may_have_run || k->client == NULL;
+  for (const struct fwd_try *t = k->tries; t < k->tries + TRIES_AT_ONCE; t++)
+    may_have_run |= try_is_live(t) && try_may_have_run(t);
+  if (!may_have_run) {
+    st.has |= refusal_fields(why, k->caller_key);
+  } else if (why == RN_REASON_FWD_BROKEN) {
+    st.has |= RN_HAS(ATTEMPTS) | (k->repeats && k->replay == REPLAY_NONE ? RN_HAS(IDEMPOTENT) : 0);
+    st.attempts = (uint8_t)rn_least(k->retry.attempts + 1u, UINT8_MAX);
   }
-  end(k, (why == WHY_LATE || why == WHY_EXPIRED) && call_waits_for_worker(k) ? RN_FORWARD_LATE
-                                                                             : RN_FORWARD_DROPPED);
+  st.text = text_for(k, why, room);
+  st.text_bytes = (uint16_t)strlen(st.text);
+  return st;
 }
 
-void end_by_worker(struct fwd_call *k, enum fwd_why why) {
-  k->broke = k->kind == RN_HANDLER_STREAMING && k->resp.end > 0;
-  if (!k->broke)
-    end_failed(k, why);
-  else if (buf_empty(&k->resp))
-    end_failed(k, WHY_BROKEN);
+static uint32_t reset_code_for(const struct fwd_call *k, enum rn_reason why) {
+  const bool of_worker =
+      (why == RN_REASON_FWD_RESET || why == RN_REASON_FWD_BROKEN) && k->reset_code != 0;
+  const uint32_t code = of_worker ? k->reset_code : (uint32_t)rn_reset_code(why);
+  return k->blocks && !(k->may_have_run && rn_reset_is_not_run(code)) ? code : 0;
+}
+
+/* Over h3 a failed item has no text, and only a reset tells the client that a stream is cut. */
+static void tell_client(struct fwd_call *k, enum rn_reason why, const struct rn_status *st) {
+  const bool fin = k->request == REQUEST_FIN;
+  const bool is_slow =
+      why == RN_REASON_FWD_UNREAD || why == RN_REASON_TOO_SLOW || why == RN_REASON_STALLED;
+  const bool resets =
+      why == RN_REASON_FWD_RESET || why == RN_REASON_FWD_CUT || (is_slow && !k->blocks);
+  const bool has_trailer = why == RN_REASON_FWD_EXPIRED || why == RN_REASON_FWD_EMPTY ||
+                           (k->blocks && (is_slow || why == RN_REASON_FWD_LATE));
+  if (k->response == RESPONSE_BROKEN && buf_empty(&k->resp)) {
+    rn_quic_stream_stop(k->client, 0);
+    rn_quic_stream_break_off_with(k->client, reset_code_for(k, why));
+  } else if (!resets && k->resp.end == 0) {
+    forward_answer(k->client, k->kind, k->id, st, fin);
+  } else if (resets || !has_trailer || !end_between_items(k, st)) {
+    forward_reset(k->client, reset_code_for(k, why), fin);
+  }
+}
+
+void end_failed(struct fwd_call *k, enum rn_reason why) {
+  char text[RN_DEADLINE_TEXT_BYTES];
+  const struct rn_status st = status_for(k, why, text);
+  const bool timed_out = why == RN_REASON_FWD_LATE || why == RN_REASON_FWD_EXPIRED;
+  forward_count(k->f, why);
+  k->f->stats.errors_begun +=
+      k->resp.end > 0 && (why == RN_REASON_FWD_BROKEN || why == RN_REASON_FWD_RESET);
+  if (k->place == PLACE_QUEUED)
+    queue_give_up(k);
+  tell_outcome(k, RN_RPC_ERROR, &st);
+  if (timed_out)
+    expire_tries(k);
+  if (k->client != NULL)
+    tell_client(k, why, &st);
+  end(k, timed_out && call_waits_for_worker(k) ? RN_FORWARD_LATE : RN_FORWARD_DROPPED);
 }

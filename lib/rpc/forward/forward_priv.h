@@ -20,11 +20,14 @@
 #include "util/share.h"
 #include "util/slab.h"
 #include "util/wheel.h"
+#include "wait/retry.h"
+#include "wire/reason.h"
 
 #define TRIES_AT_ONCE 2u    /* the first try and its hedge */
 #define SMALL_BYTES   128u  /* of a request, kept without a buffer */
 #define CONTEXT_BYTES 192u  /* of a context, the same */
 #define HEAD_BYTES    1152u /* of a request: enough for any name, and for a hash key behind it */
+#define KEY_CELLS     4096u /* callers that are told apart in rn_forward.key_chunks */
 /* A worker may notice this much before our timer that a call's time has run out. */
 #define EARLY_NS UINT64_C(1000000)
 
@@ -41,7 +44,6 @@ struct fwd_chunk {
 struct fwd_buf {
   struct fwd_chunk *head, *tail;
   uint64_t base, end;
-  uint32_t holder; /* in rn_forward.chunk_share */
 };
 
 /* ---- one worker's part in a call ---- */
@@ -77,8 +79,8 @@ struct fwd_reading {
   uint8_t length_at;   /* streaming: how many bytes of that item's length have come */
   uint8_t text_bytes;  /* in fwd_call.text */
   uint8_t code;        /* enum rpcnet_code; OK: none was given so far */
+  bool is_error : 1;   /* the answer is an error, or its last item so far has failed */
   bool refused : 1;    /* the status says that no handler has run */
-  bool no_place : 1;   /* the status says NO_PLACE */
   bool head : 1;       /* the first block has come, or was made up */
   bool marked : 1;     /* streaming: the end marker has come */
   bool differs : 1;    /* streaming: the present item is not the failed item */
@@ -87,19 +89,57 @@ struct fwd_reading {
   bool done : 1;
 };
 
-/* A tuned window while it shrinks: its size at an offset, which counts modulo 2^32. */
-struct fwd_eased {
-  uint32_t bytes, offset;
-};
-
 /* The window of one direction of a call. */
 struct fwd_window {
   struct rn_tuning tuning, lead;
-  struct fwd_eased eased, eased_lead;
-  uint64_t borrowed;       /* bytes of rn_forward.window_share */
+  struct rn_credit credit;
+  uint64_t acked, allowed; /* by the receiver, when the sender last got credit */
   uint32_t from_us, to_us; /* the round trips to the sender and to the receiver */
   bool is_long;            /* together they are worth a head start */
   bool grows;              /* the last step of `tuning` has widened it */
+  uint32_t seen;           /* the receiver's progress at the last look, modulo 2^32 */
+};
+
+/* What only a large or lasting call needs: call_flow. */
+struct fwd_flow {
+  struct fwd_window up, down;
+  struct rn_gauge gauge;
+  uint32_t worker_credit; /* at the last look, modulo 2^32 */
+  bool up_waited;         /* at the last look, bytes of the request were on their way to a worker */
+};
+
+/* ---- the states of a call ---- */
+
+/* How far the client's request has come. A stream goes back and forth between the first two. */
+enum fwd_request {
+  REQUEST_PARTIAL, /* the client owes the rest of a unary request, or of an item */
+  REQUEST_BETWEEN, /* between two items */
+  REQUEST_WHOLE,   /* up to its last byte, or its end marker */
+  REQUEST_FIN,
+};
+
+/* In the last two states, the call ends when the client's stream has taken the kept bytes. */
+enum fwd_response {
+  RESPONSE_AWAITED,
+  RESPONSE_PASSING, /* from fwd_call.from */
+  RESPONSE_FIN,
+  RESPONSE_BROKEN, /* streaming: the worker was lost, or has reset the call */
+};
+
+/*   PLAIN --> JOB --> QUEUED <--> WAITED        Each of them may go to ENDED. */
+enum fwd_place {
+  PLACE_PLAIN,  /* the dispatcher does not know the call */
+  PLACE_JOB,    /* fwd_call.job is valid from here on */
+  PLACE_QUEUED, /* the call has no try; fwd_call.wait is valid from here on */
+  PLACE_WAITED,
+  PLACE_ENDED, /* it holds nothing but its own memory, which call_leave frees */
+};
+
+/* What the request is kept for. It only falls. */
+enum fwd_replay {
+  REPLAY_NONE,  /* bytes are dropped once the worker's stream has them */
+  REPLAY_RETRY, /* another worker, after the present one has failed or refused */
+  REPLAY_HEDGE, /* also a second worker beside a slow one */
 };
 
 struct fwd_call {
@@ -117,48 +157,39 @@ struct fwd_call {
   uint64_t note[2];         /* rn_rpc_arrival.note */
   uint64_t req_credited, resp_credited; /* up to these offsets the stream got credit */
   uint64_t id;                          /* unary */
-  uint32_t item_bytes;                  /* if follows_items: as in fwd_reading, of the request */
+  uint32_t item_bytes;                  /* streaming: as in fwd_reading, of the request */
   uint64_t length_at;                   /* unary: offset of the 8-byte length of the parameters */
   uint64_t params_bytes;                /* unary: that length, as far as it has come */
   struct fwd_reading reading;
   uint64_t begun_ns;
   uint64_t asked_ns; /* when bytes of the request came last */
   uint64_t moved_ns; /* when the call last made progress */
-  /* Acknowledged bytes at the last look of forward_time.c, modulo 2^32: of workers, of the
-   * client. */
-  uint32_t up_seen, down_seen;
   struct rn_timer timer;
-  struct rn_list node; /* in rn_forward.calls */
-  uint32_t tried[RN_FORWARD_TRIES_MAX];
-  uint32_t holder; /* index of the client's connection, in all shares */
+  struct rn_list node;                  /* in rn_forward.calls */
+  uint32_t tried[RN_FORWARD_TRIES_MAX]; /* workers to avoid, until the call waits in the queue */
+  uint32_t holder;                      /* index of the client's connection, in all shares */
+  uint32_t caller_key;                  /* of the client's context */
+  uint32_t chunks;                      /* buffers that the call holds */
+  struct rn_retry retry;
+  uint8_t request, response, place, replay; /* enum fwd_request, and so on */
+  uint8_t events;                           /* that are being handled: call_enter */
   uint8_t tried_count;
-  uint8_t excused;       /* entries of `tried` that have not run the call, a bit for each */
-  uint8_t refusals;      /* by such workers */
-  uint8_t losses;        /* applications that have ended while they had the call */
+  uint8_t try_count;     /* for the log; without those that found no free slot */
+  uint8_t reset_code;    /* of the worker's reset, to be passed on */
   uint8_t watched;       /* rn_rpc_watch.begun's number for it, or 0 */
   uint8_t length_bytes;  /* unary: how many of the eight have come; streaming: of an item's four */
   uint8_t kind;          /* enum rn_handler_kind */
   uint8_t name_bytes;    /* in `name`; 0: its method needs no meter */
   bool blocks : 1;       /* the client speaks rpcnet/1 */
+  bool bare_items : 1;   /* streaming: the client's context has that field */
+  bool has_standby : 1;  /* the same */
+  bool resends : 1;      /* its context has ATTEMPTS: the client keeps the whole request */
+  bool relayed : 1;      /* the client is a gateway or a director */
+  bool repeats : 1;      /* the route lets it run twice */
   bool may_have_run : 1; /* a try that has ended may have started a handler */
-  bool req_fin : 1, resp_fin : 1;
-  bool keep : 1;        /* the request is kept, so that another worker can get it */
-  bool repeats : 1;     /* it may run twice */
-  bool is_job : 1;      /* `job` is valid */
-  bool counted : 1;     /* in route->in_flight */
-  bool alone : 1;       /* begin no second try, however slow the first one is */
-  bool is_error : 1;    /* the answer is an error, or its last item so far has failed */
-  bool resp_done : 1;   /* FIN was queued for the client */
-  bool broke : 1;       /* the answer broke off: the call ends when the client has the kept bytes */
-  bool stopped : 1;     /* the client was asked to send no more: its reset cancels nothing */
-  bool up_waited : 1;   /* at the last look, bytes of the request were on their way to a worker */
-  bool in_queue : 1;    /* between call_wait_begins and call_wait_ends */
-  bool has_waited : 1;  /* `wait` is valid */
-  bool held_up : 1;     /* at the last look, the client could not send the rest of its request */
-  bool has_windows : 1; /* `up` and `down` are initialised */
-  bool bare_items : 1;  /* streaming: the client's context has that field */
-  bool follows_items : 1; /* of such a request, until its end marker or its first empty item */
-  bool has_empty : 1;     /* the request has an empty item */
+  bool counted : 1;      /* in route->in_flight */
+  bool has_empty : 1;    /* the request has an empty item */
+  bool has_flow : 1;     /* `flow` is initialised */
   struct fwd_try tries[TRIES_AT_ONCE];
   struct fwd_chunk small;         /* its bytes are small_bytes */
   struct fwd_chunk small_context; /* its bytes are context_bytes */
@@ -168,8 +199,7 @@ struct fwd_call {
   char name[RN_METERING_NAME_BYTES]; /* of its method, until that has a meter */
   struct rn_waited wait;
   struct rn_dispatch_job job;
-  struct rn_gauge gauge; /* valid with `job` */
-  struct fwd_window up, down;
+  struct fwd_flow flow;
 };
 
 struct rn_forward {
@@ -194,34 +224,32 @@ struct rn_forward {
   struct rn_list calls;
   struct rn_forward_stats stats;
   struct rn_share *window_share; /* credit beyond first windows, in bytes */
-};
-
-/* Why the client gets an answer from us and not from a worker. ROUTE: too many calls of the route;
- * RESET: the worker's reset is passed on; UNREAD: the client did not finish its request in time;
- * CUT: the client sent FIN before the request was complete; EXPIRED: the caller's own time ran out;
- * CONTEXT: it is too large for the worker. */
-enum fwd_why {
-  WHY_NO_WORKER,
-  WHY_LATE,
-  WHY_BROKEN,
-  WHY_ROUTE,
-  WHY_OVERLOAD,
-  WHY_RESET,
-  WHY_UNREAD,
-  WHY_CUT,
-  WHY_EXPIRED,
-  WHY_CONTEXT,
-  WHY_SHED, /* the verdicts of wait/queue.h */
-  WHY_QUEUE,
-  WHY_UNSERVED,
-  WHY_DRAINING,
-  WHY_BUFFERS,
-  WHY_SLOW,  /* rpc.min_rate */
-  WHY_EMPTY, /* the worker cannot take an empty item */
-  WHY_COUNT
+  struct rn_credit_pool credits; /* keeps the books of window_share */
+  bool drains;
+  uint32_t key_chunks[KEY_CELLS]; /* buffers, by call_key */
 };
 
 static inline uint64_t forward_now(const struct rn_forward *f) { return rn_wheel_now(f->wheel); }
+
+/* Each event of a call stands between these two. Any step may end the call, but none frees it. */
+static inline void call_enter(struct fwd_call *k) { k->events++; }
+static inline void call_leave(struct fwd_call *k) {
+  if (--k->events == 0 && k->place == PLACE_ENDED)
+    rn_slab_give(k->f->slab, k);
+}
+
+static inline struct fwd_flow *call_flow(struct fwd_call *k) {
+  if (!k->has_flow)
+    k->flow = (struct fwd_flow){ 0 };
+  k->has_flow = true;
+  return &k->flow;
+}
+
+/* Tells the call's caller from all others of the forwarder, except by chance. Never 0. */
+static inline uint32_t call_key(const struct fwd_call *k) {
+  const uint32_t key = k->caller_key * UINT32_C(0x9e3779b1) + k->holder + 1;
+  return key != 0 ? key : UINT32_MAX;
+}
 
 /* forward.c */
 /* Events of clients' streams (their owner is the fwd_call) and of streams to workers (their owner
@@ -231,19 +259,11 @@ extern const struct rn_quic_stream_events fwd_client_streams, fwd_worker_streams
 uint64_t call_request_bytes(const struct fwd_call *k);
 /* Whether the client's request is complete. */
 bool call_is_whole(const struct fwd_call *k);
-/* Whether the worker has what it needs to answer. A streaming call needs no complete request: it
- * ends when neither side has sent a byte for the route's timeout. */
+/* Whether the worker has what it needs to answer. A streaming call needs no complete request. */
 bool call_is_asked(const struct fwd_call *k);
 /* Whether the next bytes have to come from the worker. If not, a failure is not the worker's fault:
  * the request is not complete, or the client does not read the answer. */
 bool call_waits_for_worker(const struct fwd_call *k);
-/* Accounts for len new bytes of the request; call it before they are passed on. False: k has ended,
- * because its route has too many calls, or because fin came too soon. */
-bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin);
-
-/* A worker gave up a unary call. It is to blame only if it had the whole request. k may be gone
- * then. */
-void call_unary_failed(struct fwd_try *t, enum fwd_why why);
 
 /* forward_time.c */
 /* When the route's timeout ends the call if nothing moves; UINT64_MAX: never. */
@@ -252,9 +272,6 @@ uint64_t call_late_ns(const struct fwd_call *k);
 const char *call_late_text(const struct fwd_call *k, char *out);
 /* Whether a client that gives the call up now does so because its time has run out. */
 bool call_is_at_deadline(const struct fwd_call *k);
-/* As rn_call_wait_begins and rn_call_wait_ends. The end of the call also ends its wait. */
-void call_wait_begins(struct fwd_call *k);
-void call_wait_ends(struct fwd_call *k);
 static inline bool call_has_expired(const struct fwd_call *k) {
   return k->expires_ns <= forward_now(k->f);
 }
@@ -264,13 +281,12 @@ void call_on_timer(struct rn_timer *t);
 
 /* forward_buf.c: appends len bytes to b. small: a chunk to use first, with its cap and bytes, or
  * NULL. RN_OK or RN_ERR_LIMIT. */
-int buf_append(struct rn_forward *f, struct fwd_buf *b, struct fwd_chunk *small,
-               const uint8_t *data, size_t len);
+int buf_append(struct fwd_call *k, struct fwd_buf *b, struct fwd_chunk *small, const uint8_t *data,
+               size_t len);
 /* The bytes at offset `at`, base <= at < end; *len: how many, at least 1. */
 const uint8_t *buf_at(const struct fwd_buf *b, uint64_t at, size_t *len);
 /* Frees everything before offset upto. */
-void buf_trim(struct rn_forward *f, struct fwd_buf *b, const struct fwd_chunk *small,
-              uint64_t upto);
+void buf_trim(struct fwd_call *k, struct fwd_buf *b, const struct fwd_chunk *small, uint64_t upto);
 static inline size_t buf_bytes(const struct fwd_buf *b) { return (size_t)(b->end - b->base); }
 /* Counts bytes that were passed on without being kept; b is empty. */
 static inline void buf_pass(struct fwd_buf *b, size_t len) { b->base = b->end += len; }
@@ -283,8 +299,7 @@ void context_drop(struct fwd_call *k);
 /* Writes the context and the first bytes of the request to t. Errors as rn_quic_stream_write. */
 int context_write(struct fwd_try *t, const uint8_t *data, size_t len, bool fin);
 
-/* forward_status.c: passes on the next bytes of t's stream, in the form that the client speaks. k
- * may be gone then. */
+/* forward_status.c: passes on the next bytes of t's stream, in the form that the client speaks. */
 void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool fin);
 
 /* forward_try.c */
@@ -293,43 +308,38 @@ struct fwd_first {
   size_t len;
   const struct rn_context *context;
 };
-/* Picks a worker for try t: the call has none, or t is its hedge. first: what the call
- * came with; NULL: use the bytes that are kept. RN_OK: a worker is being asked. RN_ERR_AGAIN: none
- * has a place, see queue_wait. Else the reason, and nothing has changed but the list of workers
- * tried. */
+/* Picks a worker for try t: the call has none, or t is its hedge. first: what the call came with;
+ * NULL: use the bytes that are kept. RN_OK: a worker is being asked. RN_ERR_AGAIN: the call may wait
+ * for one, see queue_wait. RN_ERR_LIMIT, or RN_ERR_NOENT: there is no worker. */
 int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *first);
 /* The call as ops->pick sees it. Kept bytes are copied to head. */
 struct rn_forward_question try_question(struct fwd_call *k, const struct fwd_first *first,
                                         uint8_t head[HEAD_BYTES]);
 /* Asks ops->pick, and returns as it does. */
 int try_pick(struct fwd_call *k, const struct fwd_first *first, struct rn_dispatch_choice *c);
-/* Gives a call that has waited to the worker just picked. The call may be gone then. */
+/* Gives a call that has waited to the worker just picked. */
 void try_start(struct fwd_call *k, const struct rn_dispatch_choice *c);
-/* The workers that have not run the call may be chosen again. */
-void try_forgive(struct fwd_call *k);
-/* Ends a try that failed, and tries another worker or ends the call with `why`. The call may be
- * gone then. */
-void try_failed(struct fwd_try *t, enum rn_forward_outcome how, enum fwd_why why);
-/* The worker reset the stream, perhaps through the client's fault. The client gets a reset, because
- * another worker would do the same. The call may be gone then. */
-void try_rejected(struct fwd_try *t);
+/* t has failed, and no byte of its answer was passed on. True: t has ended as `how`, and the call
+ * has another worker, waits for one, or has ended. ops->replied has then got reply, unless that is
+ * NULL. False: the call cannot go on without t, which stays as it is. */
+bool try_again(struct fwd_try *t, struct rn_setback s, enum rn_forward_outcome how,
+               const struct rn_forward_reply *reply);
+/* The same for a failure without an answer. A call that cannot go on ends with `why`. */
+void try_failed(struct fwd_try *t, enum rn_setback_kind kind, enum rn_forward_outcome how,
+                enum rn_reason why);
+/* A worker that is alive has given the call up. */
+void try_rejected(struct fwd_try *t, enum rn_reason why);
+/* As the event `silent` of t's stream. */
+void try_silent(struct fwd_try *t, bool may_fail);
+/* Whether t's worker may have started a handler. */
+bool try_may_have_run(const struct fwd_try *t);
 /* Ends t in any state. Its stream, if still open, is given up unless its answer is complete. */
 void try_end(struct fwd_try *t, enum rn_forward_outcome how);
-/* t's stream was closed: try_spent after the end of the answer, try_lost before it. After try_lost
- * the call may be gone. */
+/* t's stream was closed: try_spent after the end of the answer, try_lost before it. */
 void try_spent(struct fwd_try *t);
 void try_lost(struct fwd_try *t);
 /* t is the first to answer: ends the other try. No more tries will begin. */
 void try_wins(struct fwd_try *t);
-/* Why an answer is no reason to end the call. */
-enum fwd_excuse {
-  EXCUSE_FULL,   /* the worker has turned it back */
-  EXCUSE_UNABLE, /* the worker cannot serve the method now */
-  EXCUSE_LOST,   /* the worker's application has ended, and the route is idempotent */
-};
-/* No byte of t's answer was passed on. True: t has ended, and the call has another worker, waits
- * for one, or is gone. ops->replied has then got reply, unless that is NULL. */
-bool try_elsewhere(struct fwd_try *t, enum fwd_excuse excuse, const struct rn_forward_reply *reply);
 /* No byte of an answer has come for long: begins a hedge, or replaces a worker that is late. */
 void try_look(struct fwd_call *k);
 /* When to call try_look; UINT64_MAX: never. */
@@ -340,13 +350,12 @@ bool try_is_live(const struct fwd_try *t);
 extern const struct rn_dispatch_ops fwd_dispatch_ops;
 /* Fills in k->job, once. first: as in try_begin. */
 void queue_make_job(struct fwd_call *k, const struct fwd_first *first);
-/* The call has no try, and waits for a place. It may be gone then. */
+/* The call has no try, and waits for a place. */
 void queue_wait(struct fwd_call *k);
-/* k has waited, and ends without a place. */
-void queue_starved(struct fwd_call *k);
-/* Whether k holds a place of max_per_worker that others wait for, and its client is too slow. Call
- * it about once a second. */
-bool queue_finds_slow(struct fwd_call *k);
+/* k is PLACE_QUEUED, and ends. */
+void queue_give_up(struct fwd_call *k);
+/* Why k has to give its slot to a call that waits, if it has to. Call it about once a second. */
+enum rn_reason queue_judge(struct fwd_call *k);
 
 /* forward_answer.c: reads the next bytes of t's answer, before they are passed on, and calls
  * ops->replied. Lowers *len to leave out what follows a stream's end marker. True: they are a whole
@@ -358,16 +367,15 @@ void answer_has_status(struct fwd_call *k, const struct rn_status *st);
 void answer_stream_ends(const struct fwd_try *t);
 
 /* forward_pump.c */
-/* Passes on bytes of the request. k may be gone then. */
-void pump_request(struct fwd_call *k, const uint8_t *data, size_t len, bool fin);
-/* Whether len more bytes may be kept. A call that no worker has leaves buffers to the running
- * calls, and ends no connection. */
-bool pump_has_room_to_wait(struct fwd_call *k, size_t len);
-/* Passes on bytes of the answer, from k->from. k may be gone then. */
+/* Passes on bytes of the request. */
+void pump_request(struct fwd_call *k, const uint8_t *data, size_t len);
+/* Keeps bytes of the request that no worker takes now. False: there is no room, and k has ended. */
+bool pump_keep(struct fwd_call *k, const uint8_t *data, size_t len);
+/* Passes on bytes of the answer, from k->from. */
 void pump_response(struct fwd_call *k, const struct rn_quic_part *parts, size_t count, bool fin);
 /* Writes the kept part of the request that t has not got yet, as far as its stream takes it. */
 void pump_to_worker(struct fwd_try *t);
-/* Writes the kept part of the answer. k may be gone then. */
+/* Writes the kept part of the answer. */
 void pump_to_client(struct fwd_call *k);
 /* Frees the part of the request that no try needs any more, and gives the client credit. */
 void pump_settle(struct fwd_call *k);
@@ -377,7 +385,7 @@ bool pump_meets_empty(const struct fwd_call *k);
 /* forward_credit.c: give the credit that is due for the request, and for the answer of k->from. */
 void credit_client(struct fwd_call *k);
 void credit_worker(struct fwd_call *k);
-/* k has windows, and ends. */
+/* k has a flow, and ends. */
 void credit_return(struct fwd_call *k);
 
 /* forward_end.c */
@@ -387,10 +395,7 @@ void end_answered(struct fwd_call *k);
 void end_cancelled(struct fwd_call *k);
 /* The call failed: the client gets an error text, or a reset if part of an answer was already
  * passed on. */
-void end_failed(struct fwd_call *k, enum fwd_why why);
-/* The same after the last try has failed. A streaming call lasts until its client has the bytes
- * that are kept for it. */
-void end_by_worker(struct fwd_call *k, enum fwd_why why);
+void end_failed(struct fwd_call *k, enum rn_reason why);
 /* The same for a call that is refused at once and has no fwd_call. */
 void end_refused(struct rn_forward *f, struct rn_meter *meter, const struct rn_rpc_arrival *a,
-                 uint64_t id, enum fwd_why why, bool fin);
+                 uint64_t id, enum rn_reason why, bool fin);

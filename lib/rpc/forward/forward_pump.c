@@ -14,7 +14,7 @@
 static bool makes_credit_due(const struct fwd_call *k, const struct fwd_window *w, uint64_t end,
                              size_t len) {
   return end >= CREDIT_FROM &&
-         (end - len < CREDIT_FROM || (end % CREDIT_STEP < len && k->has_windows && w->is_long));
+         (end - len < CREDIT_FROM || (end % CREDIT_STEP < len && k->has_flow && w->is_long));
 }
 
 /* ---- requests ---- */
@@ -49,11 +49,11 @@ static uint64_t needed_from(const struct fwd_call *k) {
     if (try_is_live(t) && !t->closed && t->state != TRY_SPENT && t->sent < done)
       done = t->sent;
   }
-  return !any || k->keep ? k->req.base : done;
+  return !any || k->replay != REPLAY_NONE ? k->req.base : done;
 }
 
 void pump_settle(struct fwd_call *k) {
-  buf_trim(k->f, &k->req, &k->small, needed_from(k));
+  buf_trim(k, &k->req, &k->small, needed_from(k));
   if (k->req.end >= CREDIT_FROM && k->client != NULL)
     credit_client(k);
 }
@@ -63,7 +63,7 @@ void pump_to_worker(struct fwd_try *t) {
   while (is_behind(k, t)) {
     size_t n;
     const uint8_t *data = buf_at(&k->req, t->sent, &n);
-    bool fin = k->req_fin && t->sent + n == k->req.end;
+    bool fin = k->request == REQUEST_FIN && t->sent + n == k->req.end;
     int err = write_to_worker(t, data, n, fin);
     if (err == RN_ERR_AGAIN)
       return;
@@ -72,22 +72,31 @@ void pump_to_worker(struct fwd_try *t) {
     t->fin_sent |= err == RN_OK && fin;
     k->f->stats.request_bytes += err == RN_OK ? n : 0;
   }
-  if (k->req_fin && !t->fin_sent && !t->closed && t->state == TRY_OPEN)
+  if (k->request == REQUEST_FIN && !t->fin_sent && !t->closed && t->state == TRY_OPEN)
     t->fin_sent = rn_quic_stream_write(t->s, NULL, 0, true) == RN_OK;
 }
 
-/* A retry is not worth the last buffers of the client's share: the call would fail without them. */
+/* Whether len more bytes may be kept that the client could send again. They leave buffers to the
+ * running calls, and end no connection. A large request leaves more, for the small ones. A caller
+ * behind a proxy may hold as much as it leaves to the others of that connection. */
 static bool has_room_to_keep(const struct fwd_call *k, size_t len) {
-  const struct rn_share *s = k->f->chunk_share;
-  return k->req.end + len <= SMALL_BYTES ||
-         rn_share_room(s, k->holder) > len / (RN_FORWARD_BUFFER_BYTES / 2);
+  const struct rn_forward *f = k->f;
+  if (k->req.end + len <= SMALL_BYTES)
+    return true;
+  uint64_t left =
+      (len + f->window_share->held[k->holder]) / RN_FORWARD_BUFFER_BYTES + f->lim.buffers / 128;
+  if (k->req.end + len > RN_FORWARD_BUFFER_BYTES || k->request == REQUEST_PARTIAL)
+    left += f->lim.buffers / 128;
+  if (k->caller_key != 0)
+    left += f->key_chunks[call_key(k) % KEY_CELLS];
+  return rn_share_room(f->chunk_share, k->holder) > left;
 }
 
 /* The request cannot be kept for a retry. If there are two tries, ends the slower one:
  * otherwise the request would still have to be kept for it. */
 static void keep_no_more(struct fwd_call *k) {
   struct fwd_try *a = &k->tries[0], *b = &k->tries[1];
-  k->keep = false;
+  k->replay = REPLAY_NONE;
   k->f->stats.replay_lost += k->repeats;
   if (try_is_live(a) && try_is_live(b))
     try_end(a->sent < b->sent ? a : b, RN_FORWARD_DROPPED);
@@ -105,24 +114,22 @@ static bool pass_to_worker(struct fwd_call *k, const uint8_t *data, size_t len, 
   t->sent += len;
   t->fin_sent = fin;
   k->f->stats.request_bytes += len;
-  if (k->keep && buf_append(k->f, &k->req, &k->small, data, len) == RN_OK)
+  if (k->replay != REPLAY_NONE && buf_append(k, &k->req, &k->small, data, len) == RN_OK)
     return true;
-  if (k->keep)
+  if (k->replay != REPLAY_NONE)
     keep_no_more(k);
-  buf_trim(k->f, &k->req, &k->small, k->req.end);
+  buf_trim(k, &k->req, &k->small, k->req.end);
   buf_pass(&k->req, (size_t)(t->sent - k->req.end));
   return true;
 }
 
-bool pump_has_room_to_wait(struct fwd_call *k, size_t len) {
-  struct rn_forward *f = k->f;
-  if (k->req.end + len <= SMALL_BYTES || k->tries[0].state == TRY_OPEN ||
-      k->tries[1].state == TRY_OPEN)
+bool pump_keep(struct fwd_call *k, const uint8_t *data, size_t len) {
+  if (k->tries[0].state != TRY_OPEN && k->tries[1].state != TRY_OPEN && !has_room_to_keep(k, len))
+    k->f->stats.buffer_limit++;
+  else if (buf_append(k, &k->req, &k->small, data, len) == RN_OK)
     return true;
-  const uint64_t wanted = (len + f->window_share->held[k->holder]) / RN_FORWARD_BUFFER_BYTES;
-  const bool has_room = rn_share_room(f->chunk_share, k->holder) > wanted + f->lim.buffers / 64;
-  f->stats.buffer_limit += !has_room;
-  return has_room;
+  end_failed(k, RN_REASON_FWD_BUFFERS);
+  return false;
 }
 
 static bool nobody_listens(const struct fwd_call *k) {
@@ -134,31 +141,24 @@ static bool nobody_listens(const struct fwd_call *k) {
   return true;
 }
 
-void pump_request(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
+void pump_request(struct fwd_call *k, const uint8_t *data, size_t len) {
   struct rn_forward *f = k->f;
-  /* The worker's time runs from when it has the whole request. */
-  const bool arms = k->repeats && k->keep && !call_is_asked(k);
-  k->req_fin |= fin;
-  if (k->keep &&
-      (k->req.end + len > f->cfg.replay_bytes || (!has_room_to_keep(k, len) && !k->in_queue)))
+  if (k->replay != REPLAY_NONE && (k->req.end + len > f->cfg.replay_bytes ||
+                                   (!has_room_to_keep(k, len) && k->place != PLACE_QUEUED)))
     keep_no_more(k);
-  if (pass_to_worker(k, data, len, fin)) {
-    if (makes_credit_due(k, &k->up, k->req.end, len))
+  if (pass_to_worker(k, data, len, k->request == REQUEST_FIN)) {
+    if (makes_credit_due(k, &k->flow.up, k->req.end, len))
       credit_client(k);
-    if (arms && call_is_asked(k))
-      call_arm(k);
     return;
   }
-  if (!k->keep && !k->in_queue && nobody_listens(k)) {
-    buf_trim(f, &k->req, &k->small, k->req.end);
+  if (k->replay == REPLAY_NONE && k->place != PLACE_QUEUED && nobody_listens(k)) {
+    buf_trim(k, &k->req, &k->small, k->req.end);
     buf_pass(&k->req, len);
     pump_settle(k);
     return;
   }
-  if (!pump_has_room_to_wait(k, len) || buf_append(f, &k->req, &k->small, data, len) != RN_OK) {
-    end_failed(k, WHY_BUFFERS);
+  if (!pump_keep(k, data, len))
     return;
-  }
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     struct fwd_try *t = &k->tries[i];
     if (t->state == TRY_OPEN)
@@ -166,51 +166,37 @@ void pump_request(struct fwd_call *k, const uint8_t *data, size_t len, bool fin)
     f->stats.stalls += is_behind(k, t);
   }
   pump_settle(k);
-  if (arms && call_is_asked(k))
-    call_arm(k);
 }
 
 /* ---- answers ---- */
 
-static void answer_passed(struct fwd_call *k, bool credit_is_due) {
-  if (credit_is_due && k->from->state == TRY_OPEN)
-    credit_worker(k);
-  if (k->resp_done)
-    end_answered(k);
-  else if (k->broke && buf_empty(&k->resp))
-    end_failed(k, WHY_BROKEN);
-}
-
-/* Handles a write that the client's stream did not take. True: k is gone. */
-static bool client_refused(struct fwd_call *k, int err) {
-  if (err == RN_ERR_AGAIN)
-    return false;
+/* Follows a write to the client's stream, whose result was err. */
+static void after_write(struct fwd_call *k, int err, bool credit_is_due) {
   if (err == RN_ERR_CLOSED)
     end_cancelled(k);
-  else
-    end_failed(k, WHY_OVERLOAD);
-  return true;
+  else if (err != RN_OK && err != RN_ERR_AGAIN)
+    end_failed(k, RN_REASON_FWD_OVERLOAD);
+  else if (k->response == RESPONSE_FIN && buf_empty(&k->resp))
+    end_answered(k);
+  else if (k->response == RESPONSE_BROKEN && buf_empty(&k->resp))
+    end_failed(k, RN_REASON_FWD_BROKEN);
+  else if (k->response == RESPONSE_PASSING && credit_is_due)
+    credit_worker(k);
 }
 
 void pump_to_client(struct fwd_call *k) {
-  struct rn_forward *f = k->f;
+  int err = RN_OK;
   while (!buf_empty(&k->resp)) {
     size_t n;
     const uint8_t *data = buf_at(&k->resp, k->resp.base, &n);
-    bool fin = k->resp_fin && k->resp.base + n == k->resp.end;
-    int err = rn_quic_stream_write(k->client, data, n, fin);
-    if (err != RN_OK) {
-      if (client_refused(k, err))
-        return;
+    const bool fin = k->response == RESPONSE_FIN && k->resp.base + n == k->resp.end;
+    err = rn_quic_stream_write(k->client, data, n, fin);
+    if (err != RN_OK)
       break;
-    }
-    f->stats.response_bytes += n;
-    buf_trim(f, &k->resp, NULL, k->resp.base + n);
-    k->resp_done = fin;
+    k->f->stats.response_bytes += n;
+    buf_trim(k, &k->resp, NULL, k->resp.base + n);
   }
-  if (k->resp_fin && !k->resp_done && buf_empty(&k->resp))
-    k->resp_done = rn_quic_stream_write(k->client, NULL, 0, true) == RN_OK;
-  answer_passed(k, k->resp.end >= CREDIT_FROM);
+  after_write(k, err, k->resp.end >= CREDIT_FROM);
 }
 
 void pump_response(struct fwd_call *k, const struct rn_quic_part *parts, size_t count, bool fin) {
@@ -219,25 +205,25 @@ void pump_response(struct fwd_call *k, const struct rn_quic_part *parts, size_t 
   for (size_t i = 0; i < count; i++)
     len += parts[i].len;
   k->moved_ns = forward_now(f);
-  k->resp_fin |= fin;
-  if (len == 0 && !fin)
+  if (fin)
+    k->response = RESPONSE_FIN;
+  else if (len == 0)
     return;
   if (buf_empty(&k->resp)) {
-    int err = rn_quic_stream_writev(k->client, parts, count, fin);
+    const int err = rn_quic_stream_writev(k->client, parts, count, fin);
     if (err == RN_OK) {
       buf_pass(&k->resp, len);
       f->stats.response_bytes += len;
-      k->resp_done = fin;
-      answer_passed(k, makes_credit_due(k, &k->down, k->resp.end, len));
+    }
+    if (err != RN_ERR_AGAIN) { /* a FIN alone is always taken */
+      after_write(k, err, makes_credit_due(k, &k->flow.down, k->resp.end, len));
       return;
     }
-    if (client_refused(k, err))
-      return;
     f->stats.stalls++;
   }
   for (size_t i = 0; i < count; i++) {
-    if (buf_append(f, &k->resp, NULL, parts[i].data, parts[i].len) != RN_OK) {
-      end_failed(k, WHY_BUFFERS);
+    if (buf_append(k, &k->resp, NULL, parts[i].data, parts[i].len) != RN_OK) {
+      end_failed(k, RN_REASON_FWD_BUFFERS);
       return;
     }
   }

@@ -19,6 +19,7 @@ struct passage {
   size_t len;
   bool fin;
   struct rn_quic_part parts[PART_COUNT];
+  struct rn_setback setback; /* of the block that was read last */
   uint8_t head[RN_BLOCK_BYTES_MAX], trailer[RN_BLOCK_BYTES_MAX];
 };
 
@@ -52,27 +53,46 @@ static int gather(struct passage *p, uint8_t whole[RN_BLOCK_BYTES_MAX], size_t *
     const size_t n = *bytes - have < p->len ? *bytes - have : p->len;
     if (n == 0)
       return p->fin ? RN_ERR_PROTO : RN_ERR_SHORT;
-    err = buf_append(k->f, &k->status, NULL, p->data, n);
+    err = buf_append(k, &k->status, NULL, p->data, n);
     if (err != RN_OK)
       return err;
     rn_quic_stream_consume_own(p->t->s, n);
     skip(p, n);
   }
   (void)copy_kept(&k->status, whole);
-  buf_trim(k->f, &k->status, NULL, k->status.end);
+  buf_trim(k, &k->status, NULL, k->status.end);
   return RN_OK;
 }
 
-/* Writes the client's form of st to out, and returns its length. */
-static size_t rewrite(const struct fwd_call *k, struct rn_status *st, uint8_t *out) {
-  if (!k->blocks)
-    return 0;
-  if (k->kind == RN_HANDLER_STREAMING && !k->reading.head) /* the trailer has these too */
-    st->has &= ~(RN_HAS(CODE) | RN_HAS(NOT_RUN));
+/* The text of the error that st announces, as far as p has it. p stands behind st. */
+static struct rn_quic_part text_of(const struct passage *p, const struct rn_status *st) {
+  if (p->t->call->kind == RN_HANDLER_UNARY && p->len > RN_WIRE_ERROR_HEAD_BYTES)
+    return (
+        struct rn_quic_part){ p->data + RN_WIRE_ERROR_HEAD_BYTES,
+                              rn_least(p->len - RN_WIRE_ERROR_HEAD_BYTES, RN_FORWARD_TEXT_BYTES) };
+  return (struct rn_quic_part){ st->text != NULL ? st->text : "", st->text_bytes };
+}
+
+static struct rn_setback setback_of(const struct passage *p, const struct rn_status *st) {
+  const struct rn_quic_part text = text_of(p, st);
+  return rn_setback_of(st, text.data, text.len);
+}
+
+/* Makes the client's form of st. If we cannot retry the call, the client may do so. */
+static void rewrite(const struct fwd_call *k, struct rn_status *st, struct rn_setback s) {
+  if (s.kind == RN_SETBACK_LOST) {
+    st->has |= RN_HAS(ATTEMPTS) | (k->repeats || s.is_idempotent ? RN_HAS(IDEMPOTENT) : 0);
+    st->attempts = (uint8_t)rn_most(s.attempts, rn_least(k->retry.attempts + 1U, UINT8_MAX));
+  } else if (k->replay == REPLAY_NONE && k->response == RESPONSE_AWAITED &&
+             (s.kind == RN_SETBACK_FULL || s.kind == RN_SETBACK_DRAINING ||
+              s.kind == RN_SETBACK_UNSERVED)) {
+    st->has |= k->may_have_run ? RN_HAS(ATTEMPTS) | RN_HAS(IDEMPOTENT) : RN_HAS(NO_ROOM);
+    st->code = k->may_have_run ? RPCNET_CODE_UNAVAILABLE : st->code; /* it stays a loss */
+    st->attempts = k->retry.attempts;
+  }
   if (!k->reading.bare_items)
     st->has &= ~RN_HAS(BARE_ITEMS);
   st->has &= ~(RN_HAS_LOAD | RN_HAS(NO_PLACE) | (k->may_have_run ? RN_HAS(NOT_RUN) : 0));
-  return rn_status_put(st, out, RN_BLOCK_BYTES_MAX); /* no longer than it was */
 }
 
 /* Reads the block at the front of p into part. RN_OK; RN_ERR_SHORT: more of it has to come;
@@ -100,8 +120,13 @@ static __attribute__((noinline)) int read_block(struct passage *p, uint8_t *out,
   answer_has_status(k, &st);
   /* The other try of a hedged call may be running. */
   k->may_have_run |= try_is_live(&k->tries[0]) && try_is_live(&k->tries[1]);
-  *part = (struct rn_quic_part){ out, rewrite(k, &st, out) };
-  return RN_OK;
+  if (st.code != RPCNET_CODE_OK)
+    p->setback = setback_of(p, &st);
+  if (!k->blocks)
+    return RN_OK;
+  rewrite(k, &st, p->setback);
+  *part = (struct rn_quic_part){ out, rn_status_put(&st, out, RN_BLOCK_BYTES_MAX) };
+  return part->len > 0 ? RN_OK : RN_ERR_TOOBIG;
 }
 
 /* ---- the parts of an answer ---- */
@@ -134,68 +159,60 @@ static bool ran_out(struct fwd_call *k) {
   const uint64_t soon_ns = forward_now(k->f) + EARLY_NS;
   if (k->expires_ns > soon_ns && call_late_ns(k) > soon_ns)
     return false;
-  end_failed(k, k->expires_ns <= soon_ns ? WHY_EXPIRED : WHY_LATE);
+  end_failed(k, k->expires_ns <= soon_ns ? RN_REASON_FWD_EXPIRED : RN_REASON_FWD_LATE);
   return true;
 }
 
 /* ---- answers after which the call goes on ---- */
 
-/* The error with which p begins, behind the first block. Its text is there if p has it. */
-static struct rn_status peek_error(const struct passage *p) {
+/* Whether a stream fails right behind its first block, and p has its trailer *st. */
+static bool peek_trailer(const struct passage *p, struct rn_status *st) {
   /* A failed item and the end marker, whose last byte is the NUL. */
   static const char as_text[] = "\x18\0\0\0" RN_WIRE_FAILED_TEXT "\0\0\0";
   static const char as_bare[] = "\xfe\xff\xff\xff\0\0\0";
   static_assert(sizeof(RN_WIRE_FAILED_TEXT) - 1 == 0x18, "the item's length");
   const struct fwd_call *k = p->t->call;
   const size_t end = k->reading.bare_items ? sizeof(as_bare) : sizeof(as_text);
-  struct rn_status st;
   size_t bytes;
-  if (k->kind == RN_HANDLER_STREAMING && p->len > end &&
-      memcmp(p->data, k->reading.bare_items ? as_bare : as_text, end) == 0 &&
-      rn_status_get(p->data + end, p->len - end, &st, &bytes) == RN_OK)
-    return st;
-  st = (struct rn_status){ .has = k->reading.refused ? RN_HAS(NOT_RUN) : 0,
-                           .code = k->reading.code };
-  if (k->kind == RN_HANDLER_UNARY && p->len > RN_WIRE_ERROR_HEAD_BYTES) {
-    bytes = p->len - RN_WIRE_ERROR_HEAD_BYTES;
-    st.text = (const char *)p->data + RN_WIRE_ERROR_HEAD_BYTES;
-    st.text_bytes = (uint16_t)(bytes < RN_FORWARD_TEXT_BYTES ? bytes : RN_FORWARD_TEXT_BYTES);
-  }
-  return st;
+  return k->kind == RN_HANDLER_STREAMING && p->len > end &&
+         memcmp(p->data, k->reading.bare_items ? as_bare : as_text, end) == 0 &&
+         rn_status_get(p->data + end, p->len - end, st, &bytes) == RN_OK;
 }
 
-static bool says(const struct rn_status *st, const char *start) {
-  return st->text != NULL && st->text_bytes >= strlen(start) &&
-         memcmp(st->text, start, strlen(start)) == 0;
-}
-
-/* True: the call has gone on without this answer, and may be gone. A call refused for its caller's
- * own sake, such as its rate or its rights, would be refused anywhere. */
-static __attribute__((noinline)) bool goes_elsewhere(const struct passage *p) {
+/* True: the call has gone on without the answer with which p begins. */
+static __attribute__((noinline)) bool is_retried(const struct passage *p) {
   struct fwd_call *k = p->t->call;
-  static const struct rn_forward_reply unwell = { .code = RPCNET_CODE_UNAVAILABLE, .text = "" };
-  if (k->reading.no_place)
-    return try_elsewhere(p->t, EXCUSE_FULL, k->reading.code == unwell.code ? &unwell : NULL);
-  const struct rn_status st = peek_error(p);
+  struct rn_setback s = p->setback;
+  struct rn_status st;
+  if (s.kind != RN_SETBACK_FULL && peek_trailer(p, &st))
+    s = setback_of(p, &st);
+  else
+    st = (struct rn_status){ .code = k->reading.code };
+  if (s.kind == RN_SETBACK_NONE)
+    return false;
+  const struct rn_quic_part text = text_of(p, &st);
   const struct rn_forward_reply reply = { .code = (enum rpcnet_code)st.code,
-                                          .lacks = st.code == RPCNET_CODE_UNIMPLEMENTED,
-                                          .text = st.text != NULL ? st.text : "",
-                                          .text_bytes = st.text_bytes };
-  if ((st.has & RN_HAS(NOT_RUN)) == 0)
-    return k->repeats && says(&st, RN_WIRE_LOST) && try_elsewhere(p->t, EXCUSE_LOST, &reply);
-  k->reading.refused = true;
-  return (reply.lacks || st.code == RPCNET_CODE_UNAVAILABLE || says(&st, RN_WIRE_OVERLOADED)) &&
-         try_elsewhere(p->t, EXCUSE_UNABLE, &reply);
+                                          .lacks = s.kind == RN_SETBACK_NO_METHOD,
+                                          .text = text.data,
+                                          .text_bytes = text.len };
+  const bool is_full = s.kind == RN_SETBACK_FULL;
+  const bool is_well =
+      (is_full || s.kind == RN_SETBACK_NO_ROOM) && st.code != RPCNET_CODE_UNAVAILABLE;
+  k->reading.refused = !rn_setback_may_have_run(s);
+  if (try_again(p->t, s,
+                is_full || s.kind == RN_SETBACK_LOST ? RN_FORWARD_TURNED_BACK : RN_FORWARD_ANSWERED,
+                is_well ? NULL : &reply))
+    return true;
+  if (reply.lacks && k->place != PLACE_PLAIN && k->job.gone_ns != 0) /* the method was served */
+    end_failed(k, RN_REASON_FWD_NO_WORKER);
+  return k->place == PLACE_ENDED;
 }
 
 static void fail(struct fwd_try *t, int err) {
-  struct fwd_call *k = t->call;
-  if (err == RN_ERR_LIMIT) {
-    end_failed(k, WHY_OVERLOAD);
-    return;
-  }
-  buf_trim(k->f, &k->status, NULL, k->status.end);
-  try_failed(t, RN_FORWARD_BROKEN, WHY_BROKEN);
+  if (err == RN_ERR_LIMIT)
+    end_failed(t->call, RN_REASON_FWD_OVERLOAD);
+  else
+    try_failed(t, RN_SETBACK_DROPPED, RN_FORWARD_BROKEN, RN_REASON_FWD_BROKEN);
 }
 
 void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
@@ -206,36 +223,39 @@ void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool f
   p.data = data;
   p.len = len;
   p.fin = fin;
+  p.setback = (struct rn_setback){ 0 };
   memset(p.parts, 0, sizeof(p.parts));
   int err = r->head ? RN_OK : read_head(&p);
   if (k->kind == RN_HANDLER_UNARY && r->at == 0 && p.len == 0 && fin) {
     *r = (struct fwd_reading){ 0 }; /* no answer: a Rust worker's handler has panicked */
-    buf_trim(k->f, &k->status, NULL, k->status.end);
-    call_unary_failed(t, WHY_BROKEN);
+    try_rejected(t, RN_REASON_FWD_BROKEN);
     return;
   }
-  if (err == RN_ERR_SHORT && k->from == NULL &&
+  if (err == RN_ERR_SHORT && k->response == RESPONSE_AWAITED &&
       try_is_live(&k->tries[0]) != try_is_live(&k->tries[1])) {
-    k->alone = true; /* the rest of the block may still send the call elsewhere */
+    /* The rest of the block may still send the call elsewhere, but no hedge may answer meanwhile. */
+    k->replay = (uint8_t)rn_least(k->replay, REPLAY_RETRY);
     return;
   }
   if (err == RN_OK) {
     r->head = true;
     if (r->at == 0 && ran_out(k))
       return;
-    if ((r->code != RPCNET_CODE_OK || k->kind == RN_HANDLER_STREAMING) && k->from == NULL &&
-        t->blocks && goes_elsewhere(&p))
+    if ((r->code != RPCNET_CODE_OK || k->kind == RN_HANDLER_STREAMING) &&
+        k->response == RESPONSE_AWAITED && t->blocks && is_retried(&p))
       return;
     size_t body_bytes = p.len;
     if (answer_read(t, p.data, &body_bytes, fin) && k->repeats && !r->refused &&
-        try_elsewhere(t, EXCUSE_UNABLE, NULL))
+        k->response == RESPONSE_AWAITED &&
+        try_again(t, (struct rn_setback){ .kind = RN_SETBACK_NO_METHOD }, RN_FORWARD_ANSWERED,
+                  NULL))
       return;
     p.parts[PART_BODY] = (struct rn_quic_part){ p.data, body_bytes };
     skip(&p, body_bytes);
     if (r->marked && !r->done)
       err = read_trailer(&p);
   }
-  if (k->from == NULL && (err == RN_OK || err == RN_ERR_SHORT || r->head))
+  if (k->response == RESPONSE_AWAITED && (err == RN_OK || err == RN_ERR_SHORT || r->head))
     try_wins(t);
   if (err != RN_OK && err != RN_ERR_SHORT) {
     fail(t, err);

@@ -8,9 +8,6 @@
 
 #include <string.h>
 
-#define REFUSALS_MOST 16u /* by workers that cannot serve the method; then the client gets one */
-#define LOSSES_MOST   2u  /* a call may be what ends its applications */
-
 /* ---- state ---- */
 
 #define NOT_ALLOWED 0xff
@@ -48,8 +45,8 @@ static int open_stream(struct fwd_try *t, struct rn_quic_conn *c) {
   if (err != RN_OK)
     return err;
   t->blocks = rn_quic_conn_has_blocks(c);
-  if (!t->blocks) /* such a worker cannot prove that a call has not run */
-    t->call->keep &= t->call->repeats;
+  if (!t->blocks && !t->call->repeats) /* such a worker cannot prove that a call has not run */
+    t->call->replay = REPLAY_NONE;
   rn_quic_stream_set_user(t->s, t);
   rn_quic_stream_paid_by(t->s, rn_quic_stream_conn(t->call->client));
   rn_pool_stream_opened(c);
@@ -58,29 +55,36 @@ static int open_stream(struct fwd_try *t, struct rn_quic_conn *c) {
   return RN_OK;
 }
 
+/* Sends the kept request to a new try. */
+static void catch_up(struct fwd_try *t) {
+  pump_to_worker(t);
+  pump_settle(t->call);
+  call_arm(t->call);
+}
+
 /* A call that has waited has its stream, or err says why not. */
 static void opened(struct fwd_try *t, int err) {
   struct fwd_call *k = t->call;
   if (call_has_expired(k)) { /* its timer is due; a Rust worker would run the call */
     try_end(t, RN_FORWARD_DROPPED);
-    end_failed(k, WHY_EXPIRED);
+    end_failed(k, RN_REASON_FWD_EXPIRED);
     return;
   }
-  if (err == RN_ERR_LIMIT)
-    try_failed(t, RN_FORWARD_DROPPED, WHY_OVERLOAD);
-  else if (err != RN_OK)
-    try_failed(t, RN_FORWARD_UNREACHED, WHY_NO_WORKER);
-  if (err != RN_OK)
-    return;
-  pump_to_worker(t);
-  pump_settle(k);
-  call_arm(k);
+  k->f->stats.unreached += err != RN_OK;
+  if (err == RN_OK)
+    catch_up(t);
+  else if (err == RN_ERR_LIMIT)
+    try_failed(t, RN_SETBACK_OVERLOADED, RN_FORWARD_DROPPED, RN_REASON_FWD_OVERLOAD);
+  else
+    try_failed(t, RN_SETBACK_UNSENT, RN_FORWARD_UNREACHED, RN_REASON_FWD_NO_WORKER);
 }
 
 static void connected(struct rn_pool_waiter *w, int err, struct rn_quic_conn *c) {
   struct fwd_try *t = RN_LIST_ENTRY(w, struct fwd_try, w);
   waits_no_longer(t);
+  call_enter(t->call);
   opened(t, err == RN_OK && !call_has_expired(t->call) ? open_stream(t, c) : err);
+  call_leave(t->call);
 }
 
 static size_t copy_head(const struct fwd_buf *b, uint8_t head[HEAD_BYTES]) {
@@ -134,16 +138,11 @@ static __attribute__((noinline)) int pick_as_job(struct fwd_call *k, const struc
   return err;
 }
 
-static bool has_tries(const struct fwd_call *k) {
-  return k->tried_count < k->route->tries ||
-         (k->tried_count < RN_FORWARD_TRIES_MAX &&
-          k->tried_count - __builtin_popcount(k->excused) < k->route->tries);
-}
-
 /* t goes to the worker just picked. */
 static inline void take_picked(struct fwd_call *k, struct fwd_try *t, uint32_t count) {
   struct rn_forward *f = k->f;
   k->tried[k->tried_count++] = f->picked;
+  k->try_count++;
   rn_clear(t, sizeof(*t));
   t->call = k;
   t->worker = f->picked;
@@ -172,13 +171,16 @@ static int reach(struct fwd_try *t, const struct rn_addr *addr) {
 int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *first) {
   struct rn_forward *f = k->f;
   int err = RN_ERR_NOENT;
-  while (has_tries(k)) {
-    const bool is_plain =
-        !k->is_job && rn_dispatch_is_idle(f->dispatch) && k->route->cfg->max_per_worker == 0;
+  while (k->tried_count < RN_FORWARD_TRIES_MAX) {
+    const bool is_plain = k->place == PLACE_PLAIN && rn_dispatch_is_idle(f->dispatch) &&
+                          k->route->cfg->max_per_worker == 0;
     uint32_t count = RN_PLACES_NONE;
-    const int picked = is_plain ? try_pick(k, first, NULL) : pick_as_job(k, first, &count);
+    const int picked =
+        is_plain && try_pick(k, first, NULL) == RN_OK ? RN_OK : pick_as_job(k, first, &count);
+    if (picked == RN_ERR_AGAIN)
+      return picked;
     if (picked != RN_OK)
-      return picked == RN_ERR_AGAIN ? picked : err;
+      break;
     take_picked(k, t, count);
     err = reach(t, &t->addr);
     if (err == RN_OK) {
@@ -189,7 +191,10 @@ int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *fir
     err = err == RN_ERR_AGAIN ? RN_ERR_LIMIT : err; /* the connection allows no more streams */
     try_end(t, err == RN_ERR_LIMIT ? RN_FORWARD_DROPPED : RN_FORWARD_UNREACHED);
   }
-  return err;
+  if (err == RN_ERR_NOENT || err == RN_ERR_LIMIT)
+    return err;
+  queue_make_job(k, first); /* the workers that cannot be reached may come back */
+  return RN_ERR_AGAIN;
 }
 
 void try_start(struct fwd_call *k, const struct rn_dispatch_choice *c) {
@@ -229,6 +234,13 @@ static void give_up_stream(struct fwd_try *t, enum rn_forward_outcome how) {
     rn_quic_stream_reset(t->s, 0);
 }
 
+bool try_may_have_run(const struct fwd_try *t) {
+  const struct fwd_call *k = t->call;
+  if (t->sent == 0 || k->reading.refused)
+    return false;
+  return k->kind == RN_HANDLER_STREAMING || (call_is_whole(k) && t->sent >= call_request_bytes(k));
+}
+
 void try_end(struct fwd_try *t, enum rn_forward_outcome how) {
   struct rn_forward *f = t->call->f;
   if (t->state == TRY_WAITING)
@@ -238,7 +250,7 @@ void try_end(struct fwd_try *t, enum rn_forward_outcome how) {
     give_up_stream(t, how);
   detach_stream(t);
   try_set_state(t, TRY_EV_ENDED);
-  t->call->may_have_run |= t->sent > 0 && !t->call->reading.refused;
+  t->call->may_have_run |= try_may_have_run(t);
   f->stats.broken += how == RN_FORWARD_BROKEN;
   f->stats.late += how == RN_FORWARD_LATE;
   if (t->count != RN_PLACES_NONE)
@@ -251,9 +263,13 @@ void try_spent(struct fwd_try *t) {
   try_set_state(t, TRY_EV_SPENT);
 }
 
+static enum rn_setback_kind loss_of(const struct fwd_try *t) {
+  return try_may_have_run(t) ? RN_SETBACK_LOST : RN_SETBACK_UNSENT;
+}
+
 void try_lost(struct fwd_try *t) {
   detach_stream(t);
-  try_failed(t, RN_FORWARD_BROKEN, WHY_BROKEN);
+  try_failed(t, loss_of(t), RN_FORWARD_BROKEN, RN_REASON_FWD_BROKEN);
 }
 
 void try_wins(struct fwd_try *t) {
@@ -261,7 +277,8 @@ void try_wins(struct fwd_try *t) {
   struct rn_forward *f = k->f;
   struct fwd_try *other = other_of(t);
   k->from = t;
-  k->keep = false;
+  k->response = RESPONSE_PASSING;
+  k->replay = REPLAY_NONE;
   t->closed |= t->sent == 0; /* it answers what it was never asked */
   context_drop(k);
   t->latency_ns = forward_now(f) - t->begun_ns;
@@ -275,12 +292,6 @@ void try_wins(struct fwd_try *t) {
 
 /* ---- retries ---- */
 
-/* Whether another worker can be tried: the request is kept from its start, no answer has begun, and
- * the route allows more tries. */
-static bool can_repeat(const struct fwd_call *k) {
-  return k->from == NULL && k->req.base == 0 && has_tries(k) && !call_has_expired(k);
-}
-
 static bool allowed(const struct fwd_call *k) {
   struct rn_forward *f = k->f;
   if (f->ops->may_retry(f->ctx, k->route))
@@ -289,129 +300,120 @@ static bool allowed(const struct fwd_call *k) {
   return false;
 }
 
-/* If nothing was sent, no worker has started on the call, and another try adds no load: no budget
- * needed. */
-static bool may_repeat(const struct fwd_call *k, bool was_sent) {
-  return can_repeat(k) && (!was_sent || (k->keep && k->repeats && allowed(k)));
-}
-
-void try_failed(struct fwd_try *t, enum rn_forward_outcome how, enum fwd_why why) {
-  struct fwd_call *k = t->call;
-  struct rn_forward *f = k->f;
-  bool was_sent = t->state != TRY_WAITING;
-  f->stats.unreached += !was_sent;
-  try_end(t, how);
-  if (k->from != NULL && k->from != t) /* the other try is answering */
-    return;
-  if (k->from == NULL && try_is_live(other_of(t)))
-    return;
-  if (!may_repeat(k, was_sent)) {
-    end_by_worker(k, why);
-    return;
-  }
-  f->stats.retries++;
-  buf_trim(f, &k->status, NULL, k->status.end);
-  int err = try_begin(k, t, NULL);
-  if (err == RN_ERR_AGAIN) {
-    queue_wait(k);
-    return;
-  }
-  if (err != RN_OK) {
-    end_failed(k, err == RN_ERR_LIMIT ? WHY_OVERLOAD : why);
-    return;
-  }
-  pump_to_worker(t);
-  pump_settle(k);
-}
-
-void try_rejected(struct fwd_try *t) {
-  struct fwd_call *k = t->call;
-  try_end(t, RN_FORWARD_DROPPED);
-  if (k->from == t || (k->from == NULL && !try_is_live(other_of(t))))
-    end_by_worker(k, WHY_RESET);
-}
-
-/* ---- calls that a worker has not served ---- */
-
-/* Removes entries of k->tried, a bit for each. */
-static void untry(struct fwd_call *k, uint32_t entries) {
-  uint32_t count = 0, excused = 0;
+/* Removes a worker from k->tried. */
+static void untry(struct fwd_call *k, uint32_t worker) {
+  uint8_t count = 0;
   for (uint32_t i = 0; i < k->tried_count; i++) {
-    if ((entries >> i & 1) != 0)
-      continue;
-    excused |= ((uint32_t)k->excused >> i & 1) << count;
-    k->tried[count++] = k->tried[i];
+    if (k->tried[i] != worker)
+      k->tried[count++] = k->tried[i];
   }
-  k->tried_count = (uint8_t)count;
-  k->excused = (uint8_t)excused;
+  k->tried_count = count;
 }
 
-void try_forgive(struct fwd_call *k) { untry(k, k->excused); }
+/* Whether the worker that caused s, or its successor, may soon serve the call. */
+static bool is_passing(struct rn_setback s) {
+  return s.kind == RN_SETBACK_UNSENT || s.kind == RN_SETBACK_DRAINING || s.kind == RN_SETBACK_LOST;
+}
 
-/* Whether the call may go on. One that has not run spends neither a try nor the retry budget. */
-static bool is_excused(struct fwd_try *t, enum fwd_excuse excuse) {
+/* Begins the try that follows t, and returns as try_begin. only_full: t's worker is well, and lacks
+ * only a free slot or a new process of its service. */
+static int begin_next(struct fwd_try *t, struct rn_setback s, enum rn_retry_verdict verdict,
+                      bool only_full) {
   struct fwd_call *k = t->call;
   const struct rn_forward *f = k->f;
-  uint32_t entry = 0;
-  if (!k->keep || call_has_expired(k))
-    return false;
-  if (excuse == EXCUSE_UNABLE ? k->refusals++ == REFUSALS_MOST
-                              : !k->reading.refused && k->losses++ == LOSSES_MOST)
-    return false;
-  if (excuse == EXCUSE_LOST && !allowed(k))
-    return false;
-  for (uint32_t i = 0; i < k->tried_count; i++)
-    entry |= (uint32_t)(k->tried[i] == t->worker) << i;
-  if (excuse == EXCUSE_UNABLE)
-    k->excused |= (uint8_t)entry;
-  else /* the worker may soon have a place, or a new application */
-    untry(k, entry);
-  if (k->tried_count == RN_FORWARD_TRIES_MAX) /* the balancer remembers what the first one lacks */
-    untry(k, k->excused & (0u - k->excused));
+  if (verdict == RN_RETRY_NO || (verdict == RN_RETRY_BUDGETED && !allowed(k)))
+    return RN_ERR_NOENT;
+  if (only_full)
+    untry(k, t->worker);
+  else if (verdict == RN_RETRY_ELSEWHERE && k->tried_count == RN_FORWARD_TRIES_MAX)
+    untry(k, k->tried[0]); /* the balancer remembers what that one lacks */
   queue_make_job(k, NULL);
-  rn_dispatch_refused(f->dispatch, &k->job, f->ops->key_of(f->ctx, t->worker),
-                      excuse != EXCUSE_UNABLE);
-  return true;
+  rn_dispatch_refused(f->dispatch, &k->job, f->ops->key_of(f->ctx, t->worker), only_full);
+  const int err = try_begin(k, other_of(t), NULL);
+  return err != RN_OK && (verdict == RN_RETRY_WAIT || is_passing(s)) ? RN_ERR_AGAIN : err;
 }
 
-/* Begins the next try of an excused call, and returns as try_begin. The worker that has sent the
- * call back may soon have a place. So others that cannot be reached must not use up its tries. */
-static int begin_or_wait(struct fwd_call *k, struct fwd_try *t, enum fwd_excuse excuse) {
-  const uint32_t before = k->tried_count;
-  const int err = try_begin(k, t, NULL);
-  if (err == RN_OK || err == RN_ERR_AGAIN || excuse == EXCUSE_UNABLE || k->tried_count == before)
-    return err;
-  untry(k, UINT32_MAX << before);
-  return RN_ERR_AGAIN;
-}
-
-bool try_elsewhere(struct fwd_try *t, enum fwd_excuse excuse,
-                   const struct rn_forward_reply *reply) {
+bool try_again(struct fwd_try *t, struct rn_setback s, enum rn_forward_outcome how,
+               const struct rn_forward_reply *reply) {
   struct fwd_call *k = t->call;
   struct rn_forward *f = k->f;
-  struct fwd_try *other = other_of(t);
+  struct rn_retry retry = k->retry;
+  const bool has_request = k->replay != REPLAY_NONE || (k->req.base == 0 && t->sent == 0);
+  const enum rn_retry_verdict verdict =
+      rn_retry_decide(&retry, s,
+                      (struct rn_retry_call){ .can_resend = has_request && !call_has_expired(k),
+                                              .is_idempotent = k->repeats,
+                                              .picks_worker = true });
+  const bool is_full = s.kind == RN_SETBACK_FULL;
   int err = RN_OK;
-  if (try_is_live(other)) {
-    k->alone |= excuse == EXCUSE_FULL; /* workers are too busy for hedges */
-  } else {
-    err = is_excused(t, excuse) ? begin_or_wait(k, other, excuse) : RN_ERR_NOENT;
+  if (!try_is_live(other_of(t))) {
+    err = begin_next(t, s, verdict, how == RN_FORWARD_TURNED_BACK);
     if (err != RN_OK && err != RN_ERR_AGAIN)
       return false;
-    f->stats.retries += excuse != EXCUSE_FULL || !k->reading.refused;
+    f->stats.retries += !is_full;
+  } else if (is_full && k->replay == REPLAY_HEDGE) { /* workers are too busy for hedges */
+    k->replay = REPLAY_RETRY;
   }
   if (reply != NULL && f->ops->replied != NULL)
     (void)f->ops->replied(f->ctx, t->worker, reply);
-  try_end(t, excuse == EXCUSE_FULL ? RN_FORWARD_TURNED_BACK : RN_FORWARD_ANSWERED);
+  try_end(t, how);
+  k->retry = retry;
+  k->try_count -= is_full;
   k->reading = (struct fwd_reading){ 0 };
-  k->is_error = false;
-  if (err == RN_ERR_AGAIN) {
+  buf_trim(k, &k->status, NULL, k->status.end);
+  if (err == RN_ERR_AGAIN)
     queue_wait(k);
-    return true;
-  }
-  pump_to_worker(other);
-  pump_settle(k);
-  call_arm(k);
+  else
+    catch_up(other_of(t));
   return true;
+}
+
+/* The last try has failed. A stream lasts until its client has the bytes that are kept for it. */
+static void fail_call(struct fwd_try *t, enum rn_forward_outcome how, enum rn_reason why) {
+  struct fwd_call *k = t->call;
+  try_end(t, how);
+  if (why != RN_REASON_FWD_RESET)
+    k->reset_code = 0;
+  if (k->kind == RN_HANDLER_STREAMING && k->resp.end > 0)
+    k->response = RESPONSE_BROKEN;
+  if (k->response != RESPONSE_BROKEN || buf_empty(&k->resp))
+    end_failed(k, why);
+}
+
+void try_failed(struct fwd_try *t, enum rn_setback_kind kind, enum rn_forward_outcome how,
+                enum rn_reason why) {
+  if (t->call->response != RESPONSE_AWAITED ||
+      !try_again(t, (struct rn_setback){ .kind = (uint8_t)kind }, how, NULL))
+    fail_call(t, how, why);
+}
+
+/* Workers reset a stream for an item that is invalid or too large, and another worker would do the
+ * same. So a worker has failed only if it had the whole request of a unary call. */
+void try_rejected(struct fwd_try *t, enum rn_reason why) {
+  if (t->call->kind == RN_HANDLER_UNARY && call_waits_for_worker(t->call))
+    try_failed(t, RN_SETBACK_DROPPED, RN_FORWARD_BROKEN, why);
+  else
+    try_failed(t, RN_SETBACK_NONE, RN_FORWARD_DROPPED, RN_REASON_FWD_RESET);
+}
+
+/* A call leaves a silent worker if we, or else its client, can send it to another. Only a unary
+ * call fails for having no acknowledgement: a stream is likely to outlast the silence. */
+void try_silent(struct fwd_try *t, bool may_fail) {
+  struct fwd_call *k = t->call;
+  const struct rn_forward *f = k->f;
+  const struct rn_setback s = { .kind = (uint8_t)loss_of(t) };
+  const bool may_move =
+      s.kind == RN_SETBACK_UNSENT || (k->repeats && k->retry.attempts + 1u < RN_RETRY_ATTEMPTS);
+  const bool goes_back = k->kind == RN_HANDLER_UNARY && (may_fail || (may_move && k->resends));
+  uint8_t head[HEAD_BYTES];
+  if (!may_move && !goes_back)
+    return;
+  const struct rn_forward_question q = k->req.base == 0
+                                           ? try_question(k, NULL, head)
+                                           : (struct rn_forward_question){ .route = k->route };
+  if (f->ops->has_worker(f->ctx, &q, &t->addr) && !try_again(t, s, RN_FORWARD_BROKEN, NULL) &&
+      goes_back)
+    fail_call(t, RN_FORWARD_BROKEN, RN_REASON_FWD_BROKEN);
 }
 
 /* ---- slow workers ---- */
@@ -430,7 +432,9 @@ static const struct fwd_try *alone(const struct fwd_call *k) {
 
 /* While the client is still sending its request, the worker is not late. */
 static bool may_look(const struct fwd_call *k) {
-  return k->repeats && !k->alone && k->keep && can_repeat(k) && call_is_asked(k);
+  const uint32_t attempts = k->retry.attempts + (alone(k) != NULL ? 1u : 2u);
+  return k->replay == REPLAY_HEDGE && attempts < RN_RETRY_ATTEMPTS && call_is_asked(k) &&
+         !call_has_expired(k);
 }
 
 static uint64_t hedge_at_ns(const struct fwd_call *k) {
@@ -447,7 +451,7 @@ static uint64_t late_at_ns(const struct fwd_call *k, const struct fwd_try *t) {
 }
 
 uint64_t try_look_ns(const struct fwd_call *k) {
-  if (!k->repeats)
+  if (k->replay != REPLAY_HEDGE)
     return UINT64_MAX;
   uint64_t at = hedge_at_ns(k);
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
@@ -460,11 +464,11 @@ uint64_t try_look_ns(const struct fwd_call *k) {
 /* Begins a second try beside `slow`. False: that is not possible, and is not attempted again. */
 static bool begin_hedge(struct fwd_call *k, struct fwd_try *slow) {
   struct fwd_try *t = other_of(slow);
-  k->alone = (slow->state != TRY_WAITING && !allowed(k)) || try_begin(k, t, NULL) != RN_OK;
-  if (k->alone)
+  if ((slow->state != TRY_WAITING && !allowed(k)) || try_begin(k, t, NULL) != RN_OK) {
+    k->replay = REPLAY_RETRY;
     return false;
-  pump_to_worker(t);
-  pump_settle(k);
+  }
+  catch_up(t);
   return true;
 }
 
@@ -476,6 +480,7 @@ static void replace_late(struct fwd_try *t) {
   if (!other && !begin_hedge(k, t))
     return;
   k->f->stats.retries += !other;
+  k->retry.attempts += try_may_have_run(t);
   try_end(t, RN_FORWARD_LATE);
   pump_settle(k);
 }

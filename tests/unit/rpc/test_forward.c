@@ -148,16 +148,20 @@ static void connect_failure_goes_to_another_worker(void **state) {
   assert_int_equal(world->dir.asked, 0); /* nothing was sent, so no retry budget is used */
 }
 
-static void workers_that_cannot_be_reached_run_out(void **state) {
+static void workers_that_cannot_be_reached_get_the_grace(void **state) {
   (void)state;
   for (unsigned int i = 0; i < world->worker_count; i++)
     world->dir.workers[i].addr = world_addr(90 + i, 8080);
+  world->dir.routes[0].cfg.timeout_ns = 0;
   set_there(true, true, true);
   struct outcome o = { 0 };
   call(&o, "echo", "hi", 2);
   run_ms(3500);
-  assert_int_equal(o.done, 1);
-  assert_string_equal(o.text, "Stream error: Stream error: No workers available");
+  assert_int_equal(o.done, 0);
+  run_ms(4000);
+  assert_string_equal(
+      o.text,
+      "Stream error: Stream error: No workers available (none came back within director.grace)");
   forget(&o);
   assert_int_equal(stats()->unreached, 3);
 }
@@ -166,7 +170,7 @@ static void workers_that_cannot_be_reached_run_out(void **state) {
 
 /* An idempotent call is at the first worker. break_it makes that worker fail, and the second one
  * answers. */
-static void another_worker_answers(void (*break_it)(void)) {
+static void another_worker_answers(void (*break_it)(void), uint32_t budget_spent) {
   uint8_t ms[8];
   rn_wire_put_u64(ms, 200);
   world->dir.routes[0].cfg.idempotent = true;
@@ -182,7 +186,7 @@ static void another_worker_answers(void (*break_it)(void)) {
   assert_int_equal(o.err, RN_OK);
   forget(&o);
   assert_int_equal(stats()->retries, 1);
-  assert_int_equal(world->dir.asked, 1);
+  assert_int_equal(world->dir.asked, budget_spent);
   assert_int_equal(world->dir.workers[0].ended[RN_FORWARD_BROKEN], 1);
 }
 
@@ -199,12 +203,12 @@ static void answer_nothing(void) {
 
 static void idempotent_call_survives_the_loss_of_its_worker(void **state) {
   (void)state;
-  another_worker_answers(close_connections);
+  another_worker_answers(close_connections, 0);
 }
 
 static void a_worker_that_answers_nothing_has_failed(void **state) {
   (void)state;
-  another_worker_answers(answer_nothing);
+  another_worker_answers(answer_nothing, 1);
 }
 
 static void other_call_fails_with_its_worker(void **state) {
@@ -253,7 +257,7 @@ static void retry_budget_is_asked(void **state) {
   struct outcome o = { 0 };
   call(&o, "sleep", ms, 8);
   run_ms(50);
-  rn_quic_close_all(world->workers[0].base.q, net_now(world->net), 0);
+  answer_nothing();
   run_ms(50);
   assert_int_equal(o.done, 1);
   assert_int_equal(stats()->retry_refused, 1);
@@ -585,7 +589,7 @@ int main(void) {
     CASE(a_request_in_progress_stays_when_a_diversion_comes),
     CASE(without_workers_the_answer_is_an_error_at_once),
     CASE(connect_failure_goes_to_another_worker),
-    CASE(workers_that_cannot_be_reached_run_out),
+    CASE(workers_that_cannot_be_reached_get_the_grace),
     CASE(idempotent_call_survives_the_loss_of_its_worker),
     CASE(other_call_fails_with_its_worker),
     CASE(begun_answer_is_not_begun_again),

@@ -40,7 +40,7 @@ static void expect(enum rn_handler_kind kind, const void *answer, size_t len, co
     }
     assert_false(answer_read(&t, NULL, &(size_t){ 0 }, true));
     assert_string_equal(told, wanted);
-    assert_int_equal(k.is_error, strstr(wanted, "error") != NULL);
+    assert_int_equal(k.reading.is_error, strstr(wanted, "error") != NULL);
   }
 }
 

@@ -27,6 +27,8 @@ static struct {
 } got;
 
 static uint8_t filler[RN_BLOCK_FIELDS_MAX];
+/* Such a call does not wait for a worker that cannot be reached. */
+static const struct rn_context with_standby = { .has = RN_HAS(STANDBY) };
 
 static size_t value_bytes(struct rn_fields fields) {
   struct rn_metadata m;
@@ -271,7 +273,7 @@ TEST_WITH(a_node_of_another_cluster_gets_no_call, setup, teardown) {
     rn_pool_drop(world->dir.pool, &world->workers[0].host->addr);
     rn_pool_revive(world->dir.pool, &world->workers[0].host->addr);
     name_worker(0, rows[i].name, rows[i].directors);
-    tell(NULL, "a");
+    tell(&with_standby, "a");
     assert_int_equal(seen.calls, rows[i].calls);
     assert_int_equal(got.o.err, rows[i].calls > 0 ? RN_OK : RN_ERR_REFUSED);
     assert_int_equal((got.st.has & RN_HAS(NOT_RUN)) != 0, rows[i].calls == 0);
@@ -345,7 +347,7 @@ TEST_WITH(a_call_that_has_lost_two_tries_still_waits_for_a_place, NULL, teardown
   start(CLIENT | WORKERS | 1u << 4);
   set_there(false, false, false);
   cut_off(3);
-  call_for("tell", NULL, "a", 1, 1020);
+  call_for("tell", &with_standby, "a", 1, 1020);
   assert_int_equal(got.st.code, RPCNET_CODE_UNAVAILABLE);
   set_there(true, true, true);
   world->dir.next = 0;
