@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "machine.h"
+#include "tools/gateway/upstream.h"
 
 #define GATEWAY_STREAM_BYTES (64u << 10)
 #define GATEWAY_CALLS        16384u
@@ -93,6 +94,7 @@ static void open_client(struct callers *c, const struct plan_caller *caller) {
   machine_server_text(caller->server, servers, sizeof(servers));
   if (caller->path == PATH_GATEWAY) {
     options.stream_bytes = GATEWAY_STREAM_BYTES;
+    options.connect_ms = RN_GW_CONNECT_MS;
     options.calls = GATEWAY_CALLS;
   }
   c->client = caller->path == PATH_CLUSTER ? rpcnet_cluster_open(servers, &options, NULL)

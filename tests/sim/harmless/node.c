@@ -44,7 +44,8 @@ struct node {
   struct sockaddr_un socket;
   int listener, parent_channel, maps_channel;
   int fds[START_FDS]; /* as in RN_PARENT_HELLO */
-  size_t fd_count;
+  int parcel[RN_PARENT_PARCEL_FDS];
+  size_t fd_count, parcel_count;
   struct rn_secrets secrets;
 };
 
@@ -124,6 +125,28 @@ static void start_rpcnetd(struct node *n) {
   must(getrandom(n->secrets.of[0].bytes, sizeof(n->secrets.of[0].bytes), 0) < 0, "a secret");
 }
 
+static void close_all(const int *fds, size_t count) {
+  for (size_t i = 0; i < count; i++)
+    close(fds[i]);
+}
+
+/* Of control's later messages, only the parcel for the case of a crash matters. */
+static void read_parent_channel(struct node *n) {
+  struct rn_parent_msg m;
+  int fds[RN_PARENT_PARCEL_FDS];
+  for (size_t len, count = RN_PARENT_PARCEL_FDS;
+       rn_sys_recv(n->parent_channel, &m, sizeof(m), &len, fds, &count) == RN_OK;
+       count = RN_PARENT_PARCEL_FDS) {
+    if (m.type != RN_PARENT_PARCEL) {
+      close_all(fds, count);
+      continue;
+    }
+    close_all(n->parcel, n->parcel_count);
+    memcpy(n->parcel, fds, count * sizeof(fds[0]));
+    n->parcel_count = count;
+  }
+}
+
 static void start_lcores(struct node *n) {
   struct rn_parent_msg m;
   int channel[2];
@@ -158,6 +181,8 @@ static void start_control(struct node *n) {
   c->core.channel = channel[1];
   for (size_t i = 0; i < n->fd_count; i++)
     fds[i] = dup(n->fds[i]);
+  if (n->parcel_count > 0)
+    must(rn_parcel_open(n->parcel, &c->core.parcel), "the parcel");
   must(rn_feature_members.load(&c->core, &n->startup), "the membership");
   must(rn_feature_expected.load(&c->core, &n->startup), "the list of methods");
   must(rn_node_init(&c->core, &hello, fds, n->fd_count, why, sizeof(why)), why);
@@ -195,6 +220,9 @@ static void end(struct node *n) {
        "ENDED");
   node_kill_control(n, n->down_ns);
   close(n->listener);
+  close(n->parent_channel);
+  close_all(n->parcel, n->parcel_count);
+  n->parcel_count = 0;
   n->lcores = NULL;
 }
 
@@ -234,6 +262,7 @@ static bool run_beside_lcores(struct node *n) {
   if (c == NULL || !(machine_reached(c->due_ns) || machine_is_readable(uv_backend_fd(&c->loop))))
     return false;
   run_control(c);
+  read_parent_channel(n);
   while (machine_is_readable(n->maps_channel))
     lcores_map(n->lcores);
   return true;

@@ -14,6 +14,10 @@ struct draw {
   struct plan *plan;
   struct rn_rng rng;
   double span_ms; /* calls and events begin within this time */
+  /* Not 0: all calls that take a slot are jobs of about this length. One long job would make every
+   * wait long in the reference, and so hide unfair turns and needless load shedding. */
+  double job_ms;
+  bool is_heavy; /* batches fill the nodes' buffers */
   uint32_t directors, workers, slots;
   uint32_t gateway; /* its host */
 };
@@ -46,7 +50,7 @@ static struct plan_host *add_host(struct draw *d, enum plan_role role) {
   if (role <= ROLE_WORKER)
     h->lcores = one_in(d, 5) ? 2 : 1;
   if (role == ROLE_WORKER) {
-    h->slots = spread(d, 1, one_in(d, 4) ? 65 : 9);
+    h->slots = spread(d, 1, one_in(d, 4) ? 65 : 5);
     h->slowness_pct = spread(d, 100, 300);
   }
   return h;
@@ -91,9 +95,28 @@ static void add_caller(struct draw *d, enum plan_manner manner) {
 
 /* ---- calls ---- */
 
+static const struct plan_burst *any_burst(struct draw *d) {
+  return &d->plan->bursts[below(d, d->plan->burst_count)];
+}
+
+static uint32_t before(struct draw *d, const struct plan_burst *b, double most_ms) {
+  return b->at_ms - below(d, fmin(most_ms, b->at_ms));
+}
+
+/* Faults need things to meet. So most times are just before an earlier burst, or while it runs. */
+static uint32_t draw_time(struct draw *d) {
+  if (d->plan->burst_count == 0 || one_in(d, 4))
+    return below(d, d->span_ms / 2);
+  const struct plan_burst *b = any_burst(d);
+  if (one_in(d, 3))
+    return before(d, b, spread(d, 10, d->span_ms / 4));
+  return b->at_ms + below(d, fmin(10 + b->work_ms + plan_pauses_ms(b), d->span_ms - b->at_ms));
+}
+
 /* Adds short unary calls of the last caller. */
 static struct plan_burst *add_burst(struct draw *d, uint32_t count) {
   struct plan *p = d->plan;
+  const uint32_t at_ms = draw_time(d);
   struct plan_burst *b = &p->bursts[p->burst_count++];
   *b = (struct plan_burst){ .first = p->call_count,
                             .count = count,
@@ -101,7 +124,7 @@ static struct plan_burst *add_burst(struct draw *d, uint32_t count) {
                             .takes_slot = true,
                             .up = { 1, BYTES_LEAST, 0 },
                             .down = { 1, BYTES_LEAST, 0 } };
-  b->at_ms = below(d, d->span_ms);
+  b->at_ms = at_ms;
   b->kind = one_in(d, 3) ? KIND_IDEMPOTENT : KIND_UNARY;
   p->call_count += count;
   return b;
@@ -117,20 +140,29 @@ static double room_ms(const struct draw *d, const struct plan_burst *b) {
 /* The same for the size of each message. Bytes cost the most to simulate, so few bursts have many. */
 static double room_bytes(struct draw *d, const struct plan_burst *b, uint32_t messages) {
   const struct plan_host *h = &d->plan->hosts[d->plan->callers[b->caller].host];
-  const double budget = one_in(d, 30) ? 1.5e8 : 2e6, carried = h->bytes_per_s * d->span_ms / 4000;
+  const double budget = d->is_heavy && b->count > 1 ? 1.5e8
+                        : one_in(d, 20)             ? 1e7
+                                                    : 1e6,
+               carried = h->bytes_per_s * d->span_ms / 4000;
   return fmin(fmin(budget, carried) / b->count / messages, PLAN_MESSAGE_BYTES);
 }
 
+static uint32_t draw_work(struct draw *d, const struct plan_burst *b, double most_ms) {
+  if (d->job_ms != 0 && b->takes_slot)
+    return spread(d, d->job_ms, 1.5 * d->job_ms);
+  return spread_high(d, 1, most_ms);
+}
+
 static void draw_items(struct draw *d, const struct plan_burst *b, struct plan_messages *m) {
-  m->count = spread(d, 2, 300.0 / b->count);
+  m->count = one_in(d, 4) ? 2 : spread(d, 2, 300.0 / b->count);
   m->bytes = spread_high(d, BYTES_LEAST, room_bytes(d, b, m->count));
-  m->gap_ms = one_in(d, 3) ? 0 : spread_high(d, 1, room_ms(d, b) / (m->count - 1));
+  m->gap_ms = one_in(d, 4) ? 0 : spread_high(d, 1, room_ms(d, b) / (m->count - 1));
 }
 
 static void draw_job(struct draw *d, struct plan_burst *b) {
   struct plan_messages *larger = one_in(d, 3) ? &b->down : &b->up;
   larger->bytes = spread_high(d, BYTES_LEAST, room_bytes(d, b, 1));
-  b->work_ms = spread(d, 1, room_ms(d, b));
+  b->work_ms = draw_work(d, b, room_ms(d, b));
 }
 
 /* With gaps, this is live input. With echoes too, it is a session. */
@@ -162,21 +194,32 @@ static void draw_harmless(struct draw *d) {
   add_caller(d, MANNER_HARMLESS);
   for (uint32_t left = 1 + below(d, 6); left > 0; left--) {
     const uint64_t shape = rn_rng_below(&d->rng, sizeof(shapes) / sizeof(shapes[0]));
-    const uint32_t most = shapes[shape] == draw_job && one_in(d, 4) ? 1500 : 100;
-    struct plan_burst *b = add_burst(d, one_in(d, 3) ? spread(d, 2, most) : 1);
-    b->takes_slot = !one_in(d, 3);
+    const bool is_job = shapes[shape] == draw_job;
+    const uint32_t most = is_job && (d->is_heavy || one_in(d, 4)) ? 1500 : 100;
+    struct plan_burst *b =
+        add_burst(d, one_in(d, 3) ? spread(d, d->is_heavy ? most / 3.0 : 2, most) : 1);
+    b->takes_slot = d->job_ms != 0 ? is_job : !one_in(d, 3);
     shapes[shape](d, b);
   }
 }
 
 /* ---- the bad neighbour ---- */
 
+/* Adds calls that come shortly before others, and have their method if that is unary. */
+static struct plan_burst *add_nuisance(struct draw *d, uint32_t count) {
+  const struct plan_burst *victim = any_burst(d);
+  struct plan_burst *b = add_burst(d, count);
+  b->at_ms = before(d, victim, spread(d, 100, d->span_ms / 4));
+  b->kind = victim->kind != KIND_STREAM ? victim->kind : b->kind;
+  return b;
+}
+
 static void draw_hasty(struct draw *d) {
   add_caller(d, MANNER_HASTY);
   for (uint32_t left = 1 + below(d, 6); left > 0; left--) {
-    struct plan_burst *b = add_burst(d, spread(d, 1, 100));
+    struct plan_burst *b = add_nuisance(d, spread(d, 1, 100));
     b->takes_slot = !one_in(d, 3);
-    b->work_ms = spread_high(d, 2, room_ms(d, b) / 4);
+    b->work_ms = draw_work(d, b, room_ms(d, b) / 4);
     b->deadline_ms = 1 + below(d, 3.0 * b->work_ms);
   }
 }
@@ -185,11 +228,10 @@ static void draw_hasty(struct draw *d) {
 static void draw_killed(struct draw *d) {
   struct plan *p = d->plan;
   add_caller(d, MANNER_KILLED);
-  struct plan_burst *b = add_burst(d, spread(d, 2, 40));
+  struct plan_burst *b = add_nuisance(d, spread(d, 2, 40));
   const struct plan_host *h = &p->hosts[p->callers[b->caller].host];
-  b->at_ms /= 2;
   b->up.bytes = spread(d, 1e5, 1e6);
-  b->work_ms = spread(d, 1, room_ms(d, b));
+  b->work_ms = draw_work(d, b, room_ms(d, b));
   b->deadline_ms = DEADLINE_MOST_MS;
   const double upload_ms = h->delay_us / 50.0 + 1e3 * b->up.bytes * b->count / h->bytes_per_s;
   const uint32_t life_ms = 5 + below(d, fmin(upload_ms, d->span_ms / 2));
@@ -199,20 +241,18 @@ static void draw_killed(struct draw *d) {
 
 static void draw_greedy(struct draw *d) {
   add_caller(d, MANNER_GREEDY);
-  struct plan_burst *b = add_burst(d, spread(d, 100, 1000));
-  b->at_ms /= 2;
+  struct plan_burst *b = add_nuisance(d, spread(d, 100, 1000));
   b->up.bytes = spread(d, BYTES_LEAST, room_bytes(d, b, 1));
-  b->work_ms = spread(d, 1 + room_ms(d, b) / 2, 4 * room_ms(d, b));
+  b->work_ms = draw_work(d, b, 4 * room_ms(d, b));
   b->deadline_ms = spread(d, d->span_ms / 4, DEADLINE_MOST_MS);
 }
 
 /* It reads nothing of its downloads until their deadline. */
 static void draw_deaf(struct draw *d) {
   add_caller(d, MANNER_DEAF);
-  struct plan_burst *b = add_burst(d, spread(d, 1, one_in(d, 8) ? 60 : 4));
+  struct plan_burst *b = add_nuisance(d, spread(d, 1, one_in(d, 8) ? 60 : 4));
   b->kind = KIND_STREAM;
   b->takes_slot = one_in(d, 3);
-  b->at_ms /= 2;
   b->down.bytes = spread(d, 1e4, PLAN_MESSAGE_BYTES);
   b->down.count = 1 + PLAN_MESSAGE_BYTES / b->down.bytes;
   b->deadline_ms = b->read_pause_ms = spread(d, d->span_ms / 4, d->span_ms);
@@ -236,7 +276,7 @@ static void draw_event(struct draw *d) {
                                                 EVENT_CRASH,    EVENT_RELOAD,   EVENT_CONTROL };
   struct plan *p = d->plan;
   struct plan_event e = { .kind = kinds[rn_rng_below(&d->rng, sizeof(kinds) / sizeof(kinds[0]))] };
-  e.at_ms = below(d, d->span_ms);
+  e.at_ms = draw_time(d);
   if (e.kind == EVENT_OUTAGE) {
     e.target = below(d, p->host_count);
     e.for_ms = spread_high(d, 10, fmin(d->span_ms, OUTAGE_MOST_MS));
@@ -257,7 +297,7 @@ static void draw_event(struct draw *d) {
 static void draw_deadline(struct draw *d, struct plan_burst *b, uint32_t slack) {
   if (b->kind == KIND_STREAM && one_in(d, 3))
     return;
-  const double factor = spread(d, 190, one_in(d, 2) ? 800 : 20000) / 100.0;
+  const double factor = spread(d, 195, one_in(d, 2) ? 400 : 20000) / 100.0;
   b->deadline_ms = (uint32_t)fmin(factor * b->reference_ms * slack, DEADLINE_MOST_MS);
   if (b->reference_ms > b->deadline_ms / slack / 2)
     b->verdict = VERDICT_MAY;
@@ -269,13 +309,15 @@ void plan_draw(struct plan *p, uint64_t seed, uint32_t seconds, uint32_t slack) 
   struct draw d = { .plan = p };
   *p = (struct plan){ .seed = seed };
   rn_rng_init(&d.rng, seed);
-  d.span_ms = spread_high(&d, 500, seconds * 1e3);
+  d.span_ms = one_in(&d, 2) ? seconds * 1000 : spread(&d, 500, seconds * 1e3);
+  d.job_ms = one_in(&d, 3) ? spread_high(&d, 1, d.span_ms / 400) : 0;
+  d.is_heavy = one_in(&d, 50);
   draw_cluster(&d);
   for (uint32_t left = 2 + below(&d, 3); left > 0; left--)
     draw_harmless(&d);
   const uint32_t harmless_bursts = p->burst_count;
   neighbours[rn_rng_below(&d.rng, sizeof(neighbours) / sizeof(neighbours[0]))](&d);
-  for (uint32_t left = below(&d, 4); left > 0; left--)
+  for (uint32_t left = below(&d, d.job_ms != 0 ? 2 : 5); left > 0; left--)
     draw_event(&d);
   plan_judge(p);
   for (uint32_t i = 0; i < harmless_bursts; i++)

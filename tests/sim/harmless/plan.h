@@ -108,6 +108,11 @@ static inline uint32_t plan_responses(const struct plan_burst *b) {
   return b->down.count + (b->echoes ? b->up.count : 0);
 }
 
+static inline double plan_pauses_ms(const struct plan_burst *b) {
+  return (b->up.count - 1.0) * b->up.gap_ms + (b->down.count - 1.0) * b->down.gap_ms +
+         b->read_pause_ms + (double)b->down.count * b->read_gap_ms;
+}
+
 static inline double plan_call_bytes(const struct plan_burst *b) {
   return (double)b->up.count * b->up.bytes + (double)plan_responses(b) * b->down.bytes;
 }

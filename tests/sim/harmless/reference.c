@@ -94,10 +94,7 @@ static struct bound alone(const struct reference *r, const struct plan_burst *bu
   const double bytes = plan_call_bytes(burst) * at_once;
   const double slow_start_rtts = 2 * log2(1 + bytes / FIRST_FLIGHT_BYTES);
   b.transfer_ms = bytes / b.bytes_per_ms + (2 + slow_start_rtts) * b.rtt_ms;
-  b.run_ms = b.transfer_ms + burst->work_ms * slowness + burst->read_pause_ms +
-             (burst->up.count - 1.0) * burst->up.gap_ms +
-             (burst->down.count - 1.0) * burst->down.gap_ms +
-             (double)burst->down.count * burst->read_gap_ms;
+  b.run_ms = b.transfer_ms + burst->work_ms * slowness + plan_pauses_ms(burst);
   if (c->manner == MANNER_DEAF)
     b.run_ms = burst->deadline_ms + b.rtt_ms;
   return b;
@@ -105,12 +102,12 @@ static struct bound alone(const struct reference *r, const struct plan_burst *bu
 
 /* ---- other calls ---- */
 
-/* The time for all bytes that may share a link with the call. */
+/* The time for all other bytes that may share a link with the call. */
 static double traffic_ms(const struct reference *r, const struct bound *b) {
   double ms = HANDSHAKE_BYTES * __builtin_popcount(b->workers | b->directors) / b->bytes_per_ms;
   for (const struct bound *o = r->of; o < r->end; o++) {
     if (overlaps(o, b->burst->at_ms, b->end_ms))
-      ms += o->burst->count * (plan_call_bytes(o->burst) + CALL_BYTES) /
+      ms += (o->burst->count - (o == b)) * (plan_call_bytes(o->burst) + CALL_BYTES) /
             (o->caller->host == b->caller->host ? b->bytes_per_ms : r->node_bytes_per_ms);
   }
   return ms;
@@ -258,9 +255,11 @@ static enum plan_verdict verdict_at(const struct reference *r, const struct boun
   const bool may_repeat = burst->kind == KIND_IDEMPOTENT;
   if (e->kind == EVENT_CRASH) /* clause 3 */
     return may_repeat || burst->at_ms > e->at_ms ? VERDICT_MUST : VERDICT_MAY;
-  if (e->kind == EVENT_RESTART && has(b->workers, e->target)) /* clause 1 */
-    return (b->workers & ~hosts_away(r, b)) == 0 && away_ms(r, e) > GRACE_MS ? VERDICT_MAY
-                                                                             : VERDICT_MUST;
+  /* Clause 1. The gateway waits as long for its server as a call does for a service. */
+  if (e->kind == EVENT_RESTART && (has(b->workers, e->target) || b->caller->path == PATH_GATEWAY))
+    return (peers_of(b, e->target) & ~hosts_away(r, b)) == 0 && away_ms(r, e) > GRACE_MS
+               ? VERDICT_MAY
+               : VERDICT_MUST;
   if (e->kind != EVENT_OUTAGE)
     return VERDICT_MUST;
   if (e->target == b->caller->host) { /* clause 5 */
