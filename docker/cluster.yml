@@ -8,7 +8,7 @@ x-node: &node
     - NET_ADMIN # the XDP program; promiscuous mode, if port.mode is owned
     - NET_RAW # the packet socket
     - SYS_ADMIN # loading the XDP program
-  stop_grace_period: 15s
+  stop_grace_period: 3615s
 
 x-worker: &worker
   <<: *node

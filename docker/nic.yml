@@ -16,4 +16,4 @@ services:
       - ${RPCNET_TLS:-./tls}/node.yaml:/etc/rpcnet/node.yaml:ro
       - ${RPCNET_TLS:-./tls}:/etc/rpcnet/tls:ro
       - /lib/firmware:/lib/firmware:ro # the driver of Intel's E810 loads ice.pkg from there
-    stop_grace_period: 15s
+    stop_grace_period: 3615s

@@ -13,7 +13,7 @@ services:
       - ./tls:/etc/rpcnet/tls:ro
       # its sockets, for programs in other containers that serve methods (docs/quickstart.md)
       - run:/run/rpcnet
-    stop_grace_period: 15s
+    stop_grace_period: 3615s
     networks:
       rpcnet:
         ipv4_address: 172.28.80.10

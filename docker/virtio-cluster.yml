@@ -12,7 +12,7 @@ x-apart: &apart
 
 x-node: &node
   <<: *apart
-  stop_grace_period: 15s
+  stop_grace_period: 3615s
   tmpfs: /run/rpcnet:uid=${RPCNET_UID:-8080},mode=0700 # sockets between its processes
   volumes:
     - vhost:/run/vhost

@@ -15,7 +15,7 @@ services:
   node:
     <<: *apart
     container_name: ${COMPOSE_PROJECT_NAME:-rpcnet-virtio}-node
-    stop_grace_period: 15s
+    stop_grace_period: 3615s
     tmpfs: /run/rpcnet:uid=${RPCNET_UID:-8080},mode=0700 # sockets between its processes
     volumes:
       - vhost:/run/vhost

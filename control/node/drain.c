@@ -2,7 +2,10 @@
 #include "control/node/drain.h"
 
 #include <stdbool.h>
+#include <stdio.h>
 
+#include "cluster/worker_tags.h"
+#include "control/apps/apps.h"
 #include "control/members/membership.h"
 #include "control/monitor/health.h"
 #include "control/node/node.h"
@@ -32,6 +35,59 @@ static void drain_enter(struct rn_node *n, enum rn_drain_phase phase) {
 static void tell_parent(const struct rn_node *n, uint64_t within_ns) {
   (void)rn_node_tell(n, RN_PARENT_DRAINING, (uint32_t)(within_ns / RN_NS_PER_MS));
 }
+
+/* ---- how long a drain may take ---- */
+
+/* The longest drain time of this node's services, and for a director of all in its cluster. */
+static uint64_t declared_ns(struct rn_node *n) {
+  const struct rn_cluster *c = n->gossip != NULL ? rn_membership_cluster(n->gossip) : NULL;
+  uint64_t longest_ns = rn_apps_drain_ns(n->apps);
+  if (c == NULL || !n->cfg->director.enabled)
+    return longest_ns;
+  const struct rn_members *all = rn_cluster_members(c);
+  for (uint32_t i = 0; i < rn_members_count(all); i++) {
+    const uint64_t ns = rn_worker_drain_s(&rn_members_at(all, i)->about->tags) * RN_NS_PER_S;
+    longest_ns = ns > longest_ns ? ns : longest_ns;
+  }
+  return longest_ns;
+}
+
+/* A worker that drains drops its tags while its jobs still run, so its time is remembered. */
+static uint64_t timeout_ns(struct rn_node *n, uint64_t now_ns) {
+  const uint64_t until_ns = now_ns + rn_config_drain_ns(RN_CONFIG_AUTO_NS, declared_ns(n));
+  if (until_ns > n->drain.needed_until_ns)
+    n->drain.needed_until_ns = until_ns;
+  return rn_config_drain_ns(n->cfg->node.drain_timeout_ns, n->drain.needed_until_ns - now_ns);
+}
+
+static void set_timeout(struct rn_node *n, uint64_t ns) {
+  n->drain.timeout_ns = ns;
+  tell_parent(n, ns + (n->gossip != NULL ? RN_DRAIN_ANNOUNCE_NS : 0));
+}
+
+static void tell_directors(struct rn_node *n) {
+  const struct rn_cluster *c = n->gossip != NULL ? rn_membership_cluster(n->gossip) : NULL;
+  const uint64_t ns = rn_config_drain_ns(RN_CONFIG_AUTO_NS, rn_apps_drain_ns(n->apps));
+  const bool is_usual = ns == rn_config_drain_ns(RN_CONFIG_AUTO_NS, 0);
+  const uint32_t seconds = is_usual ? 0 : (uint32_t)((ns + RN_NS_PER_S - 1) / RN_NS_PER_S);
+  char text[16];
+  if (c == NULL ||
+      seconds == rn_worker_drain_s(&rn_members_self(rn_cluster_members(c))->about->tags))
+    return;
+  snprintf(text, sizeof(text), "%u", seconds);
+  (void)rn_membership_tag_set(n->gossip, RN_DRAIN_TAG, is_usual ? NULL : text);
+}
+
+/* A control process that starts during a drain learns of the services only afterwards. */
+static void drain_second(struct rn_node *n, uint64_t now_ns) {
+  const uint64_t ns = timeout_ns(n, now_ns);
+  if (n->drain.phase == RN_DRAIN_NONE)
+    tell_directors(n);
+  else if (n->drain.phase != RN_DRAIN_OVER && ns > n->drain.timeout_ns)
+    set_timeout(n, ns);
+}
+
+/* ---- the drain ---- */
 
 /* Tells the lcores to refuse new calls. An lcore whose ring is full is told in a later tick. */
 static void tell_lcores(struct rn_node *n) {
@@ -101,8 +157,7 @@ static void rn_drain_begin(struct rn_node *n, const struct rn_parent_msg *m, con
   if (n->drain.phase != RN_DRAIN_NONE)
     return;
   n->drain.within_ms = m->within_ms;
-  n->drain.timeout_ns = rn_config_drain_ns(n->cfg->node.drain_timeout_ns, 0);
-  tell_parent(n, n->drain.timeout_ns + (n->gossip != NULL ? RN_DRAIN_ANNOUNCE_NS : 0));
+  set_timeout(n, timeout_ns(n, rn_sys_now_ns()));
   /* A control process that was started for this drain leaves as soon as its gossip begins. */
   const bool later = n->gossip != NULL && n->adopted && rn_membership_cluster(n->gossip) == NULL;
   if (later || (n->gossip != NULL && rn_membership_leave(n->gossip) == RN_OK))
@@ -121,14 +176,14 @@ void rn_drain_tick(struct rn_node *n) {
   } else if (d->phase == RN_DRAIN_FINISHING) {
     tell_lcores(n);
     uint64_t unacked = 0;
-    const uint64_t left = n->drain.timeout_ns > 0 ? calls_left(n, &unacked) : 0;
+    const uint64_t left = d->timeout_ns > 0 ? calls_left(n, &unacked) : 0;
     if (left == 0 && (d->answered_ns == 0 || unacked < d->unacked)) {
       n->drain.answered_ns = rn_sys_now_ns();
       n->drain.unacked = unacked;
     }
     const bool waits =
         left > 0 || (unacked > 0 && rn_sys_now_ns() < n->drain.answered_ns + ACKED_NS);
-    if (!waits || took_ns >= n->drain.timeout_ns)
+    if (!waits || took_ns >= d->timeout_ns)
       drain_end(n, left);
   }
 }
@@ -143,6 +198,7 @@ static int drain_start(struct rn_node *n, const struct rn_startup *s) {
 
 const struct rn_feature rn_feature_drain = {
   .start = drain_start,
+  .tick = drain_second,
   .parent_messages = RN_FEATURE_WANTS_PARENT(SHUTDOWN),
   .parent = rn_drain_begin,
 };

@@ -10,10 +10,11 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # At least 10 s more than node.drain_timeout. No preStop hook is needed: after SIGTERM the node
-      # says that it leaves, and takes new calls for 3 s more. End a pod with kubectl delete: after
-      # rpcnetctl drain the kubelet starts the container again.
-      terminationGracePeriodSeconds: 45
+      # The longest drain and 15 s. The node ends with its last call, or at its drain time.
+      # No preStop hook is needed: after SIGTERM the node says that it leaves, and takes new calls for
+      # 3 s more. End a pod with kubectl delete: after rpcnetctl drain the kubelet starts the
+      # container again.
+      terminationGracePeriodSeconds: 3615
       nodeSelector:
         kubernetes.io/os: linux
       containers:
