@@ -81,6 +81,13 @@ bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_b
 bool rn_health_serves(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes) {
   if (!rn_health_ready(n, now_ns, why, why_bytes))
     return false;
+  const char *hung = rn_apps_hung_method(n->apps);
+  if (hung != NULL) {
+    snprintf(why, why_bytes, "handlers without a caller hold all slots of %s", hung);
+    for (char *c = why; *c != '\0'; c++) /* the name is a user's text, and may be cut */
+      *c = *c < ' ' || *c > '~' || *c == '"' || *c == '\\' ? '?' : *c;
+    return false;
+  }
   if (n->cfg->plugins.load_count > 0 || rn_apps_are_serving(n->apps))
     return true;
   snprintf(why, why_bytes, "no application serves a method");

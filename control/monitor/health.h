@@ -21,7 +21,7 @@
 bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes);
 
 /* The same, and an application or a plugin serves a method: whether a new worker can replace an old
- * one. */
+ * one. False while handlers whose callers have gone hold all slots of a method. why_bytes > 0. */
 bool rn_health_serves(struct rn_node *n, uint64_t now_ns, char *why, size_t why_bytes);
 
 /* As rn_health_ready, but false as soon as a drain begins: whether new clients should come. */

@@ -67,6 +67,7 @@ CASES = {
                                   [{'rpc_errors_total{type="rate"}': per_s(9)}]),
     "RpcnetOverloaded page": ([{f"rpcnet_{name}_total": per_s(0.02)} for name in ("method_refused", "queue_expired")],
                               [{"rpcnet_method_refused_total": once(1000)}, {"rpcnet_queue_turned_back_total": per_s(100)}]),
+    "RpcnetHandlersHang ticket": ([{"rpcnet_apps_abandoned": gauge(1)}], [{"rpcnet_apps_abandoned": f"0x{MINUTES - 2} 1 1"}]),
     "RpcnetSpansLost ticket": ([{f"rpcnet_{group}_spans_lost_total": per_s(1)} for group in ("control", "records")],
                                [{"rpcnet_control_spans_lost_total": once(1000)}]),
     "RpcnetCallsSlow ticket": ([latency(0.011)], [latency(0.009), {CALLS: per_s(0.5), **latency(1, 0.5)}]),

@@ -96,6 +96,10 @@ ALERTS = [
           "The alert needs no least rate of calls, so it also covers a few long jobs.",
           "`rpcnetctl doctor queue` names the method and the cause. Add workers, or send fewer calls. See [calls wait](../operations/troubleshoot.md#calls-wait).",
           [Rule("page", "5m", f"sum without (method, kind) ({rates('2m', 'method_refused')})\n+ {rates('2m', 'queue_expired')} > 0")]),
+    Alert("RpcnetHandlersHang", f"{NODE} has {{{{ $value }}}} handlers that run on without a caller.",
+          "Handlers keep running long after their calls were cancelled or timed out. Each of them holds a slot that other calls cannot use.",
+          "`rpcnetctl doctor handlers` names the method and the process. Restart the service if it hangs.",
+          [Rule("ticket", "5m", "sum without (lcore) (rpcnet_apps_abandoned) > 0")]),
     Alert("RpcnetCallsRefused", f"{NODE} refuses {SHARE} of its calls.",
           "The node itself refused more than 1 % of the calls: by `rpc.access` or `rpc.rates`, or because they were too large, malformed or incomplete. "
           "The service works, but a client is misconfigured or misbehaves.",

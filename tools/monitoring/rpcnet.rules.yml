@@ -59,6 +59,16 @@ groups:
           summary: "{{ $labels.instance }} is overloaded, and loses {{ $value | humanize }} calls a second."
           runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnetoverloaded
 
+      - alert: RpcnetHandlersHang
+        expr: |-
+          sum without (lcore) (rpcnet_apps_abandoned{job="rpcnet"}) > 0
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} handlers that run on without a caller."
+          runbook_url: file:///usr/share/doc/rpcnet/reference/alerts.md#rpcnethandlershang
+
       - alert: RpcnetCallsRefused
         expr: |-
           sum without (type) (rate(rpc_errors_total{job="rpcnet", type=~"denied|rate|too_large|bad_request|read_timeout"}[5m]))

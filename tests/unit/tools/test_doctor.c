@@ -91,9 +91,9 @@ static void change_node(yyjson_mut_doc *doc, char *changes, bool is_last) {
 }
 
 static void make_sample(size_t idx, const char *of_node, const char *of_machine) {
-  static const char *const names[RN_DOCTOR_ANSWER_COUNT] = { "status",     "stats", "config",
-                                                             "routes",     "file",  "traces",
-                                                             "connections" };
+  static const char *const names[RN_DOCTOR_ANSWER_COUNT] = { "status", "stats",      "config",
+                                                             "routes", "apps",       "file",
+                                                             "traces", "connections" };
   char *texts[] = { expand(healthy, idx), expand(of_node, idx), expand(quiet_counters, idx),
                     expand(of_machine, idx) };
   yyjson_doc *base = yyjson_read(texts[0], strlen(texts[0]), 0);
@@ -171,6 +171,7 @@ static int end(void **state) {
 #define QUEUED       "/status/calls/waiting=40|/status/methods/0/waiting=40|"
 #define REFUSED      "/status/calls/refused=1#|/status/methods/0/refused=1#|"
 #define ROUTED       "/status/methods/0/kind='forwarded'|"
+#define METHODS(all) "/apps={'applications':[{'name':'gpu','pid':5,'methods':[" all "]}]}"
 #define LATE         "/status/calls/codes={'DEADLINE_EXCEEDED':1#00}|"
 
 #define FINE    RN_CHECK_FINE
@@ -278,6 +279,12 @@ static const struct row {
   { "errors", FINE, "30 of 3000", L0("rpc/errors_unknown=1#0"), "" },
   { "errors", SLOW, "3 of them*overload*more workers", REFUSED ROUTED, "" },
   { "errors", SLOW, "300 of 3000*before their deadline", L0("forward={'errors_expired':1#00}"),
+    "" },
+  { "handlers", FINE, "no handler", METHODS("{'name':'a','abandoned':0}"), "" },
+  { "handlers", SLOW, "of b in gpu (pid 5)*: 2",
+    METHODS("{'name':'a','abandoned':1},{'name':'b','abandoned':2}"), "" },
+  { "handlers", BROKEN, "of b in gpu*No slot",
+    METHODS("{'name':'a','hung':true},{'name':'b','abandoned':1,'hung':true},{'abandoned':9}"),
     "" },
   { "queue", SLOW, "40 calls wait: no application is attached for get", QUEUED, "" },
   { "queue", SLOW, "2 of the node's 2 places*or they hang*more workers",

@@ -30,6 +30,7 @@ enum rn_doctor_answer {
   RN_DOCTOR_STATS,
   RN_DOCTOR_CONFIG,
   RN_DOCTOR_ROUTES,
+  RN_DOCTOR_APPS,
   RN_DOCTOR_FILE, /* how the configuration file differs from what runs */
   RN_DOCTOR_TRACES,
   RN_DOCTOR_CONNECTIONS,

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "sys/clock.h"
+#include "tools/ctl/doctor/check.h"
 #include "tools/ctl/rpcnetctl.h"
 
 #define CLOCK_ROUNDS   5
@@ -16,6 +17,7 @@ static const char *const sample_requests[RN_DOCTOR_ANSWER_COUNT] = {
   [RN_DOCTOR_STATS] = "{\"request\": \"stats\"}",
   [RN_DOCTOR_CONFIG] = "{\"request\": \"config\"}",
   [RN_DOCTOR_ROUTES] = "{\"request\": \"workers\"}",
+  [RN_DOCTOR_APPS] = "{\"request\": \"apps\"}",
   [RN_DOCTOR_FILE] = "{\"request\": \"reload\", \"look\": true}",
   [RN_DOCTOR_TRACES] = "{\"request\": \"trace\", \"count\": 256}",
   [RN_DOCTOR_CONNECTIONS] = "{\"request\": \"connections\"}",
@@ -40,6 +42,8 @@ static bool is_worth_asking(const struct rn_doctor_sample *s, enum rn_doctor_ans
   yyjson_val *status = rn_doctor_result(s, RN_DOCTOR_STATUS);
   if (answer == RN_DOCTOR_ROUTES)
     return yyjson_obj_get(status, "workers") != NULL;
+  if (answer == RN_DOCTOR_APPS)
+    return rn_doctor_metric(s, "apps.abandoned") > 0;
   return answer == RN_DOCTOR_STATUS || status != NULL;
 }
 
