@@ -25,8 +25,10 @@ node:
   # letters, digits and . _ : -.
   # dataplane_user: rpcnet-dataplane
   # How long calls in progress may take to finish when the node shuts down (rpcnetctl drain,
-  # SIGTERM); a second SIGTERM stops it at once. Allowed: a duration from 100ms to 1h, or none.
-  # drain_timeout: 30s
+  # SIGTERM); a second SIGTERM stops it at once. auto: the longest drain time that a service of this
+  # node declares, or on a director one of its cluster, from 30s to 1h. Allowed: a duration from
+  # 100ms to 1h, auto, or none.
+  # drain_timeout: auto
   # Filter the system calls of the node's processes with seccomp, and forbid them to make memory
   # executable. Allowed: true or false.
   # sandbox: true
@@ -271,10 +273,10 @@ rpc:
   # How long a streaming call may wait for the client's next item. Allowed: a duration from 1ms to
   # 24h, or none.
   # stream_item_timeout: none
-  # Rate at which a caller has to send and read while other calls wait for its place or its memory.
-  # A call that stays below it for some seconds is ended (tune.md). Allowed: a rate from 1KiB/s to
-  # 1GiB/s, or none.
-  # min_rate: 16KiB/s
+  # Rate at which a caller has to send and read while other calls wait for its slot or its memory. A
+  # call that stays below it for some seconds is ended. auto: 16 KiB a second, and only for a
+  # request that no handler has yet (tune.md). Allowed: a rate from 1KiB/s to 1GiB/s, auto, or none.
+  # min_rate: auto
   # Serve the example methods, such as echo, sleep and Inference.generate (protocol.md). Turn them
   # off on a node with services, which may then use these names. The methods health, ready and
   # rpcnet.* stay. Allowed: true or false.
@@ -473,14 +475,15 @@ director:
   # from 10ms to 1m.
   # connect_timeout: 2s
   # How long a worker may send no packet, despite a PING every second while it has calls, before its
-  # calls fail or go to another worker. Raise it for Rust workers that get requests of
-  # many megabytes: they can be silent while they read one. Allowed: a duration from 2s to 30s.
-  # silence_timeout: 3s
+  # calls fail or go to another worker. auto: new and idempotent calls leave a silent worker, and
+  # those that it has begun wait for their deadline or quic.max_idle_timeout. Allowed: a duration
+  # from 2s to 30s, auto.
+  # silence_timeout: auto
   # Maximum number of calls that wait for a place at a worker, per lcore. Allowed: a whole number
   # from 1 to 1048576.
   # waiting: 10000
-  # How long queued calls wait while no worker has their method. Allowed: a duration from 10ms to
-  # 1h.
+  # How long calls wait for a worker after the last one that served their method has gone. Allowed:
+  # a duration from 10ms to 1h.
   # grace: 1m
   # Routes of the methods that are forwarded. Empty: nothing is forwarded. Allowed: a list of at
   # most 63, each a mapping.
@@ -507,9 +510,11 @@ apps:
   # number. Not set: the group that rpcnetd was started with. Allowed: a text of at most 63 bytes.
   # group: ""
   # How long calls wait for an application to attach again after it has exited, or after a restart
-  # of the node. auto: 5s, but 60s for a method whose calls waited for a place from the start of the
-  # application's drain to its end. Allowed: a duration from 10ms to 1h, auto, or none.
+  # of the node. auto: 60s. Allowed: a duration from 10ms to 1h, auto, or none.
   # grace: auto
+  # Limit the concurrent calls of a service that declares no concurrency, if it then finishes more
+  # of them in time. Allowed: true or false.
+  # adaptive_limit: true
   # How long an application may read nothing while calls wait in its ring. After that it gets no new
   # calls until it reads again. Allowed: a duration from 10ms to 1h, or none.
   # stall: 1s
@@ -526,8 +531,8 @@ apps:
   # from 1 to 1048576.
   # waiting: 20480
   # Tags that this node has in its cluster, besides cluster.tags, while an application serves a
-  # method here, and for apps.grace after that. Directors find the node by them. Allowed: a mapping
-  # of at most 16 tags to values, texts of at most 255 bytes.
+  # method here, and for 5s after that, or for apps.grace if that is set. Directors find the node by
+  # them. Allowed: a mapping of at most 16 tags to values, texts of at most 255 bytes.
   # tags: {}
   # Methods that the applications of each user may serve. Empty: any application that can connect to
   # apps.socket may serve any method that this node neither serves nor forwards itself. Allowed: a

@@ -13,7 +13,7 @@ test('bench_aliases', python, args: files('test_bench_aliases.py'), suite: 'tidy
 
 # Documents that are made from lib/schema; tools/gen-docs writes them.
 foreach name, file : {'configuration': 'configuration.md', 'sample': 'node.sample.yaml', 'metrics': 'metrics.md',
-                      'commands': 'rpcnetctl.md', 'findings': 'findings.md'}
+                      'commands': 'rpcnetctl.md', 'findings': 'findings.md', 'reasons': 'reasons.md'}
   test('docs_' + name, python, args: [files('docs.py'), gen_docs, name, files('../../docs/reference' / file)], suite: 'tidy')
 endforeach
 

@@ -7,6 +7,7 @@ void gen_sample(FILE *out);        /* docs/reference/node.sample.yaml */
 void gen_metrics(FILE *out);       /* docs/reference/metrics.md */
 void gen_commands(FILE *out);      /* docs/reference/rpcnetctl.md */
 void gen_findings(FILE *out);      /* docs/reference/findings.md */
+void gen_reasons(FILE *out);       /* docs/reference/reasons.md */
 void gen_man(FILE *out);           /* rpcnetctl.1 */
 void gen_config_man(FILE *out);    /* rpcnet.yaml.5 */
 void gen_bash(FILE *out);          /* completion for bash */

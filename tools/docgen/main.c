@@ -14,6 +14,7 @@ int main(int argc, char **argv) {
     { "metrics", gen_metrics },
     { "commands", gen_commands },
     { "findings", gen_findings },
+    { "reasons", gen_reasons },
     { "man", gen_man },
     { "config-man", gen_config_man },
     { "bash", gen_bash },
@@ -25,8 +26,9 @@ int main(int argc, char **argv) {
       return fflush(stdout) == 0 ? 0 : 1;
     }
   }
-  fprintf(stderr,
-          "usage: %s configuration|sample|metrics|commands|findings|man|config-man|bash|zsh\n",
-          argv[0]);
+  fprintf(
+      stderr,
+      "usage: %s configuration|sample|metrics|commands|findings|reasons|man|config-man|bash|zsh\n",
+      argv[0]);
   return 2;
 }

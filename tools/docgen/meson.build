@@ -1,5 +1,5 @@
 # Writes the generated documents; tools/gen-docs runs it, tests/tidy compares.
-gen_docs = executable('rn_gen_docs', 'main.c', 'commands.c', 'completion.c', 'configuration.c', 'findings.c', 'man.c', 'metrics.c',
+gen_docs = executable('rn_gen_docs', 'main.c', 'commands.c', 'completion.c', 'configuration.c', 'findings.c', 'man.c', 'metrics.c', 'reasons.c',
   c_args: version_arg, include_directories: inc, dependencies: [config_dep, ctl_commands_dep, topo_dep, util_dep])
 
 # Manual pages and the completion of rpcnetctl, where man, bash and zsh look for them.
