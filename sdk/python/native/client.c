@@ -5,8 +5,10 @@
  * freed by the last of them. */
 #include "python/native/options.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define SLICE_MS 100u
 
@@ -17,6 +19,12 @@ struct client {
   PyObject *changed; /* the user's function, or None */
   uint32_t users;
   bool closed, freed;
+  _Atomic uint32_t streams; /* that are not closed */
+  /* For client_keep, which runs without the GIL. The lock is recursive, because `changed` may close
+   * the client. A child process does not use it. */
+  pthread_mutex_t keep_lock;
+  struct rpcnet_client *kept; /* cl, guarded by keep_lock */
+  pid_t pid;
 };
 
 struct stream {
@@ -74,7 +82,9 @@ static PyObject *client_new(PyTypeObject *class, PyObject *args, PyObject *keywo
   struct rpcnet_client *cl =
       is_cluster ? rpcnet_cluster_open(server, &o, &co) : rpcnet_client_open(server, &o);
   PyEval_RestoreThread(thread);
-  self->cl = cl;
+  self->cl = self->kept = cl;
+  self->keep_lock = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
+  self->pid = getpid();
   return &self->head;
 }
 
@@ -87,6 +97,11 @@ static void client_settle(struct client *self) {
   PyObject *class, *why, *traceback; /* the callbacks must not see an exception */
   PyErr_Fetch(&class, &why, &traceback);
   PyThreadState *thread = PyEval_SaveThread();
+  if (self->pid == getpid()) {
+    pthread_mutex_lock(&self->keep_lock);
+    self->kept = NULL;
+    pthread_mutex_unlock(&self->keep_lock);
+  }
   rpcnet_client_close(cl);
   PyEval_RestoreThread(thread);
   self->freed = true;
@@ -274,6 +289,29 @@ static PyObject *client_process(PyObject *object, PyObject *unused) {
 
 /* ---- streams ---- */
 
+static PyObject *client_has_streams(PyObject *object, PyObject *unused) {
+  const struct client *self = (struct client *)object;
+  (void)unused;
+  return PyBool_FromLong(!self->closed && self->streams > 0);
+}
+
+/* Runs a blocking client now and then, until it has no stream. It needs no GIL for that, and does
+ * not count as a user, so the client still closes at once. */
+static PyObject *client_keep(PyObject *object, PyObject *unused) {
+  struct client *self = (struct client *)object;
+  (void)unused;
+  PyThreadState *thread = PyEval_SaveThread();
+  for (bool goes_on = true; goes_on;) {
+    usleep(SLICE_MS * 1000);
+    pthread_mutex_lock(&self->keep_lock);
+    goes_on = self->kept != NULL && self->streams > 0;
+    (void)rpcnet_client_process(self->kept);
+    pthread_mutex_unlock(&self->keep_lock);
+  }
+  PyEval_RestoreThread(thread);
+  Py_RETURN_NONE;
+}
+
 static void on_ready(void *user, struct rpcnet_stream *s) {
   const struct stream *self = user;
   const PyGILState_STATE gil = PyGILState_Ensure();
@@ -301,6 +339,7 @@ static PyObject *client_stream(PyObject *object, PyObject *args) {
     client_leave(client);
   }
   rn_py_options_fini(&o);
+  client->streams += self->s != NULL;
   if (self->s != NULL)
     return &self->head;
   Py_DECREF(&self->head);
@@ -316,6 +355,7 @@ static void stream_settle(struct stream *self) {
   PyErr_Fetch(&class, &why, &traceback);
   PyThreadState *thread = PyEval_SaveThread();
   rpcnet_stream_close(s);
+  self->client->streams--;
   PyEval_RestoreThread(thread);
   PyErr_Restore(class, why, traceback);
 }
@@ -399,6 +439,7 @@ static PyMethodDef client_methods[] = {
   RN_PY_ARGS("ask", client_ask),       RN_PY_ARGS("mark", client_mark),
   RN_PY_BARE("fd", client_fd),         RN_PY_BARE("process", client_process),
   RN_PY_BARE("error", client_error),   RN_PY_BARE("servers", client_servers),
+  RN_PY_BARE("keep", client_keep),     RN_PY_BARE("has_streams", client_has_streams),
   RN_PY_BARE("close", client_close),   { 0 },
 };
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Self, Unpack
 
 from rpcnet import _native, errors, exits, options
 from rpcnet.data import Data, flat, items_of
-from rpcnet.links import HubLink, Link, LoopLink, current_hub
+from rpcnet.links import HubLink, Link, LoopLink, current_hub, for_driver
 from rpcnet.metadata import Metadata
 from rpcnet.options import CallOptions, ClientOptions, Context, Servers, Tags, Worker
 from rpcnet.streams import AsyncStream, Stream
@@ -99,7 +99,7 @@ class _Base:
 
         def tell(event: int, worker: tuple[Any, ...]) -> None:
             if event < len(_EVENTS):
-                context.copy().run(changed, _EVENTS[event], Worker(*worker))
+                for_driver(events, functools.partial(context.copy().run, changed, _EVENTS[event], Worker(*worker)))
 
         native = _native.Client(self._server, events,
                                 (with_thread and get("thread"), *numbers, get("unverified"), ca, get("server_name"), cert, key, sessions, get("groups"), *failover,
@@ -205,6 +205,8 @@ class Client(_Base):
         native = link.native.stream(method, options.native(given, None, self._metadata), news)
         if native is None:
             raise self._refusal()
+        if news is not None or not self._given.get("thread"):
+            link.keep()
         return Stream(native, items, given.get("response_metadata"), typed, link, news, self)
 
     def stream(self, method: str, items: Data | Iterable[Data] | None = None, **given: Unpack[CallOptions]) -> Stream[Data, bytes]:
@@ -245,16 +247,19 @@ class AsyncClient(_Base):
 
     async def _call(self, method: str, params: Data, given: CallOptions, to_all: bool = False) -> bytes | Answer:
         loop = asyncio.get_running_loop()
-        native = self._attached(loop).native
+        link, terms = self._attached(loop), self._options(given)
         future: asyncio.Future[bytes | Answer] = asyncio.Future(loop=loop)
-        number = native.start(method, flat(params), self._options(given), to_all, future)
+        number = link.native.start(method, flat(params), terms, to_all, future)
         if number == 0:
             raise self._refusal()
+        link.keep_call(terms, 1)
         try:
             return await future
         except (asyncio.CancelledError, GeneratorExit):
-            native.cancel(number)
+            link.native.cancel(number)
             raise
+        finally:
+            link.keep_call(terms, -1)
 
     async def call(self, method: str, params: Data = b"", timeout: float | None = None, **context: Unpack[Context]) -> bytes:
         """Returns the result, or raises the Error for the answer's code. Cancelling the task cancels the call."""
@@ -262,10 +267,11 @@ class AsyncClient(_Base):
         return result(await self._call(method, params, given), given)
 
     def _stream(self, method: str, items: Iterable[Any] | AsyncIterable[Any] | None, given: CallOptions, typed: Method | None = None) -> AsyncStream[Any, Any]:
-        news = asyncio.Event()
-        native = self._attached(asyncio.get_running_loop()).native.stream(method, options.native(given, None, self._metadata), news)
+        news, link = asyncio.Event(), self._attached(asyncio.get_running_loop())
+        native = link.native.stream(method, options.native(given, None, self._metadata), news)
         if native is None:
             raise self._refusal()
+        link.keep()
         return AsyncStream(native, items, given.get("response_metadata"), typed, news, self)
 
     def stream(self, method: str, items: Data | Iterable[Data] | AsyncIterable[Data] | None = None, **given: Unpack[CallOptions]) -> AsyncStream[Data, bytes]:

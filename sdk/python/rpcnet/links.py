@@ -1,4 +1,8 @@
-"""A client of the C library, and what drives it: the threads that wait for it, an event loop of asyncio, or a hub of gevent."""
+"""A client of the C library, and what drives it: the threads that wait for it, an event loop of asyncio, or a hub of gevent.
+
+A program may be busy with one item of a stream for longer than the idle timeout. So while a link has streams, a thread of its own, the keeper,
+runs the client whenever nothing else does. The same holds for long calls of an event loop, which another task may block.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +14,7 @@ import importlib
 import os
 import sys
 import threading
+import types
 import weakref
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
@@ -20,6 +25,22 @@ if TYPE_CHECKING:
     from rpcnet._native import Answer, Options
 
 _HUB_WAIT_S = 1.0
+_KEEP_S = 0.1
+_LONG_MS = 30_000  # a shorter call ends before the default idle timeout
+_STANDS_IN: contextvars.ContextVar[bool] = contextvars.ContextVar("rpcnet_stands_in", default=False)
+
+
+def _unpatched(module: str, name: str) -> Any:
+    monkey = sys.modules.get("gevent.monkey")
+    return monkey.get_original(module, name) if monkey else getattr(sys.modules[module], name)
+
+
+def for_driver(events: list[tuple[Any, Any]], function: Callable[[], object]) -> None:
+    """Runs a function of the user now, unless a keeper stands in for an event loop. Then the loop does it."""
+    if _STANDS_IN.get():
+        events.append((function, _STANDS_IN))
+    else:
+        function()
 
 
 def in_thread(name: str, function: Callable[..., object], *args: object) -> None:
@@ -41,11 +62,38 @@ class Link:
 
     forget: Callable[[], object]
     """Makes the link's owner open a new link for its next call."""
+    _long_calls = 0
 
     def __init__(self, native: _native.Client, events: list[tuple[Any, Any]]) -> None:
         self.native, self.events = native, events
         self.call: Callable[[str, Any, Options, bool], bytes | Answer | None] = native.call
         """Waits for the answer. None: the call was not started."""
+        self._keeping = _unpatched("_thread", "allocate_lock")()
+
+    def keep(self) -> None:
+        """Starts the keeper, unless it runs. Without a real thread, streams depend on the program alone."""
+        if self._keeping.acquire(False) and isinstance(start := _unpatched("_thread", "start_new_thread"), types.BuiltinFunctionType):
+            try:
+                start(self._run_keeper, ())
+            except RuntimeError:
+                self._keeping.release()
+
+    def keep_call(self, options: Options, change: int) -> None:
+        """Counts a call of an event loop: 1 at its start, and -1 at its end."""
+        if options is not None and options[0] > _LONG_MS:
+            self._long_calls += change
+            if change > 0:
+                self.keep()
+
+    def _run_keeper(self) -> None:
+        while True:
+            self._stand_in()
+            self._keeping.release()  # before the test, or a stream that begins now would get no keeper
+            if not (self.native.has_streams() or self._long_calls) or self.is_over() or not self._keeping.acquire(False):
+                return
+
+    def _stand_in(self) -> None:
+        self.native.keep()
 
     def news(self) -> Any:
         """Returns the event that a stream waits for; None if it waits in C."""
@@ -91,21 +139,40 @@ class _Watched(Link):
     """An event loop watches the client's descriptor, and wakes the callers."""
 
     def __init__(self, link: Link) -> None:
-        self.native, self.events = link.native, link.events
+        self.native, self.events, self._keeping = link.native, link.events, link._keeping
+        self._has_run = self._is_woken = False
         self._fd = self.native.fd()
         if self._fd < 0:
             raise OSError("no file descriptor is left")
 
     def _deliver(self) -> None:
+        self._is_woken = False
         taken = self.events[:]
-        self.events.clear()
+        del self.events[:len(taken)]  # the keeper may have added more
         for token, answer in taken:
             if answer is None:
                 token.set()
+            elif answer is _STANDS_IN:
+                self._soon(token)
             elif not token.done():
                 token.set_result(answer)
 
+    def _soon(self, function: Callable[[], object]) -> None:
+        """Lets the loop run a function. Any thread may use it."""
+        raise NotImplementedError
+
+    def _stand_in(self) -> None:
+        _STANDS_IN.set(True)
+        self._has_run = False
+        _unpatched("time", "sleep")(_KEEP_S)
+        if not self._has_run:
+            self.native.process()
+            if self.events and not self._is_woken:
+                self._is_woken = True
+                self._soon(self._deliver)
+
     def _process(self) -> None:
+        self._has_run = True
         self.native.process()
         if self.events:
             self._deliver()
@@ -118,6 +185,11 @@ class LoopLink(_Watched):
         super().__init__(link)
         self._loop = weakref.ref(loop)
         loop.add_reader(self._fd, self._process)
+
+    def _soon(self, function: Callable[[], object]) -> None:
+        if (loop := self._loop()) is not None:
+            with contextlib.suppress(RuntimeError):  # the loop is closed
+                loop.call_soon_threadsafe(function)
 
     def is_over(self) -> bool:
         return (loop := self._loop()) is None or loop.is_closed()
@@ -164,12 +236,15 @@ class HubLink(_Watched):
     def call(self, method: str, data: Any, options: Options, to_all: bool) -> bytes | Answer | None:
         future = self._waits.AsyncResult()
         number = self.native.start(method, data, options, to_all, future)
+        self.keep_call(options, 1)
         try:
             while number != 0 and not future.ready():
                 future.wait(_HUB_WAIT_S)
         except BaseException:
             self.native.cancel(number)
             raise
+        finally:
+            self.keep_call(options, -1)
         answer: bytes | Answer | None = future.value
         return answer
 
@@ -190,6 +265,10 @@ class HubLink(_Watched):
 
     def is_over(self) -> bool:
         return bool(self._hub.dead) or self._hub.loop is None
+
+    def _soon(self, function: Callable[[], object]) -> None:
+        if (loop := self._hub.loop) is not None:
+            loop.run_callback_threadsafe(function)
 
     def _release(self) -> None:
         self.disown()

@@ -100,7 +100,7 @@ class ClientOptions(TypedDict, total=False):
     silence_ms: int
     directors: Literal["auto", "named", "all"] | None
     thread: bool
-    """Client only: a thread keeps streams alive and calls `changed` while the program does other things."""
+    """Client only: a thread keeps the connection, moves large items at full speed and calls `changed` while the program does other things."""
     cluster: bool
     """The servers are directors, and calls go directly to their workers."""
     strategy: str | None

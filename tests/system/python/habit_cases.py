@@ -248,6 +248,50 @@ def exits(scene):
     same(run(sys.executable, "-c", early), "B\n")
 
 
+def _shorten_idle_timeout(port):
+    config = next(Path(os.environ["XDG_RUNTIME_DIR"]).glob(f"*/{port}/node.yaml"))
+    config.write_text(config.read_text(encoding="utf-8") + "quic: {max_idle_timeout: 1s}\n", encoding="utf-8")
+    run(ROOT / BUILD / "tools/rpcnetctl", "reload", env={**os.environ, "RPCNET_DEV": port})
+
+
+def busy_program(scene):
+    """streams and long calls outlive the idle timeout while the program is busy, also in a blocked loop or hub; their threads then end"""
+    with dev_node(scene.work, "--listen", "8061"):
+        _shorten_idle_timeout("8061")
+        _prints(scene, "busy", """
+            import ctypes, gevent
+            from helpers import same
+            client, looped, calling = (kind("localhost:8061") for kind in (rpcnet.Client, rpcnet.AsyncClient, rpcnet.AsyncClient))
+
+            def around(work):
+                with client.stream("echo_stream") as stream:
+                    stream.send("a"), next(stream), work(), stream.send("b")
+                    same(next(stream), b"b")
+
+            async def in_loop():
+                await calling.call("echo")
+                call = asyncio.ensure_future(calling.call("sleep", (1900).to_bytes(8, "little"), timeout=60))
+                async with looped.stream("echo_stream") as stream:
+                    await stream.send("a"), await anext(stream), await stream.send("b")
+                    time.sleep(2)
+                    await stream.send("c")
+                    same([await anext(stream), await anext(stream)], [b"b", b"c"])
+                await call
+
+            def insist(trial):
+                for _ in range(5):  # a busy machine may stop this process for the whole idle timeout
+                    try:
+                        return trial()
+                    except rpcnet.Unavailable as error:
+                        last = error
+                raise last
+
+            insist(lambda: around(lambda: ctypes.PyDLL(None).usleep(1_500_000)))  # it keeps the GIL
+            gevent.spawn(insist, lambda: around(lambda: asyncio.run(in_loop()))).get()
+            while len(os.listdir("/proc/self/task")) > 1:
+                time.sleep(0.02)""")
+
+
 def killed_client(scene):
     """the jobs of a client that is killed are cancelled after quic.max_idle_timeout"""
     with dev_node(scene.work, "--listen", "8060"), script(scene, "abandoned", """
@@ -264,9 +308,7 @@ def killed_client(scene):
             service.run()""") as service:
         with rpcnet.Client("localhost:8060") as client:
             once_served(client, "here")
-        config = next(Path(os.environ["XDG_RUNTIME_DIR"]).glob("*/8060/node.yaml"))
-        config.write_text(config.read_text(encoding="utf-8") + "quic: {max_idle_timeout: 1s}\n", encoding="utf-8")
-        run(ROOT / BUILD / "tools/rpcnetctl", "reload", env={**os.environ, "RPCNET_DEV": "8060"})
+        _shorten_idle_timeout("8060")
         with script(scene, "killed", """
                 client = rpcnet.Client("localhost:8060")
                 while True:  # on a busy machine, the connection may end before the job begins
