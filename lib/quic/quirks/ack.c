@@ -13,7 +13,7 @@ void rn_quic_conn_ack(struct rn_quic_conn *c) {
 
 void rn_quic_stream_nudge(struct rn_quic_stream *s) {
   ngtcp2_conn *ng = s->conn->ng;
-  if (ng == NULL || s->brief || s->rx_done || s->stop_sent)
+  if (ng == NULL || s->rx_done || s->stop_sent)
     return;
   ngtcp2_strm *strm = ngtcp2_conn_find_stream(ng, s->id);
   ngtcp2_frame_chain *frame;
