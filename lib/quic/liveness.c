@@ -103,9 +103,11 @@ static void count_signs(struct rn_quic_doubt *d, const struct rn_quic_conn *c) {
 }
 
 enum rn_quic_verdict rn_quic_doubt_ping(struct rn_quic_doubt *d, struct rn_quic_conn *c) {
-  const uint64_t now_ns = clock_ns(c->q), silent_ns = now_ns - c->heard_ns;
+  const uint64_t now_ns = clock_ns(c->q), silent_ns = now_ns - ngtcp2_max(c->heard_ns, d->asked_ns);
   if (d->pings == 0 || d->heard_ns != c->heard_ns)
-    *d = (struct rn_quic_doubt){ .heard_ns = c->heard_ns, .first_ns = now_ns };
+    *d = (struct rn_quic_doubt){ .heard_ns = c->heard_ns,
+                                 .first_ns = now_ns,
+                                 .asked_ns = d->asked_ns };
   else
     count_signs(d, c);
   if (d->reset_pings >= PROOF_PINGS || d->replaced_pings > SILENT_PINGS) {

@@ -76,6 +76,7 @@ struct rn_quic_doubt {
   uint64_t next_ns;           /* when the owner calls again */
   uint64_t heard_ns;          /* when the silence began */
   uint64_t first_ns, last_ns; /* of its PINGs */
+  uint64_t asked_ns;          /* the owner may set it: silence counts only from then on */
   uint32_t pings;
   uint32_t reset_pings;    /* those that a reset with an unknown token has answered */
   uint32_t alone_pings;    /* those since another server was heard */

@@ -11,24 +11,15 @@
 #include "client/refusal.h"
 #include "quic/close_text.h"
 #include "quic/liveness.h"
+#include "sys/clock.h"
 #include "util/err.h"
 
-#define NS_PER_MS          UINT64_C(1000000)
-#define NEXT_NS            (250 * NS_PER_MS) /* until the next address, RFC 8305 section 8 */
-#define NEXT_LOCAL_NS      (10 * NS_PER_MS)  /* this machine answers at once, or not at all */
-#define NEXT_CHOOSY_NS     (1000 * NS_PER_MS)
-#define PAUSE_NS           (50 * NS_PER_MS)
-#define PAUSE_MOST_NS      (5000 * NS_PER_MS)
-#define SHORT_LIFE_NS      (1000 * NS_PER_MS) /* a connection lost sooner counts as a failure */
-#define SILENT_NS          (1000 * NS_PER_MS) /* after a PING was due */
-#define STARTING_NS        (1000 * NS_PER_MS) /* a server may start together with its clients */
-#define BUSY_KEEP_ALIVE_NS (1000 * NS_PER_MS)
-#define STALE_NS           (1000 * NS_PER_MS) /* rn_dialler_verify */
-#define STALE_TRIPS        100u
-#define DOUBT_PING_NS      (100 * NS_PER_MS)  /* between PINGs; at least half a round trip */
-#define GONE_NS            (3000 * NS_PER_MS) /* the shortest silence that ends doubt badly */
-#define DOUBT_PINGS        10u
-#define SILENT_PINGS       3u /* rn_dialler_is_silent */
+#define NEXT_LOCAL_NS (10 * RN_NS_PER_MS) /* this machine answers at once, or not at all */
+#define PAUSE_NS      (50 * RN_NS_PER_MS)
+#define SHORT_LIFE_NS (1000 * RN_NS_PER_MS) /* a connection lost sooner counts as a failure */
+#define STARTING_NS   (1000 * RN_NS_PER_MS) /* a server may start together with its clients */
+#define STALE_TRIPS   100u
+#define SILENT_PINGS  3u /* rn_dialler_is_silent */
 /* Probe sockets of a client. A call to 1,000 workers must not take all descriptors of a program. */
 #define PROBES_MAX 32u
 
@@ -89,10 +80,10 @@ static void clear_alarm(struct rn_dialler *d) {
  * that the clients of a restarted server do not all come at the same time. */
 static void pause_dialling(struct rn_dialler *d) {
   uint64_t ns = PAUSE_NS;
-  for (uint32_t i = 0; i < d->failures && ns < PAUSE_MOST_NS; i++)
+  for (uint32_t i = 0; i < d->failures && ns < RN_DIAL_PAUSE_MOST_NS; i++)
     ns *= 2;
-  if (ns > PAUSE_MOST_NS)
-    ns = PAUSE_MOST_NS;
+  if (ns > RN_DIAL_PAUSE_MOST_NS)
+    ns = RN_DIAL_PAUSE_MOST_NS;
   d->failures++;
   dialler_set_state(d, EV_FAILED);
   set_alarm(d, ns - rn_rng_below(&d->rng, ns / 2));
@@ -262,11 +253,10 @@ static bool dial(struct rn_dialler *d, const struct rn_found *to) {
   return dialled;
 }
 
-/* A name that is slow has its turn as an address that is silent: others wait NEXT_NS for it. */
+/* A name that is slow has its turn as an address that is silent: others wait RN_DIAL_NEXT_NS for it. */
 static void dial_next(struct rn_dialler *d) {
   const uint64_t waited_ns = dialler_now(d) - d->round_ns;
-  const struct rn_lookup_order order = { d->used.addr, d->used_first, waited_ns >= NEXT_NS,
-                                         d->more };
+  const struct rn_lookup_order order = { d->used.addr, waited_ns >= RN_DIAL_NEXT_NS, d->more };
   const uint32_t more = d->more != NULL ? d->more->count : 0;
   struct rn_found to;
   int err;
@@ -276,9 +266,9 @@ static void dial_next(struct rn_dialler *d) {
     if (d->state == RN_DIALLER_LOOKUP)
       dialler_set_state(d, EV_FOUND);
     if (dial(d, &to)) {
-      set_alarm(d, d->choosy                       ? NEXT_CHOOSY_NS
+      set_alarm(d, d->choosy                       ? RN_DIAL_STEP_NS
                    : rn_addr_is_loopback(&to.addr) ? NEXT_LOCAL_NS
-                                                   : NEXT_NS);
+                                                   : RN_DIAL_NEXT_NS);
       return;
     }
   }
@@ -286,7 +276,7 @@ static void dial_next(struct rn_dialler *d) {
     d->addr_count = rn_lookup_count(&d->lookup) + more;
   d->awaits_name = err == RN_ERR_AGAIN;
   if (d->awaits_name && !order.hurried)
-    set_alarm(d, NEXT_NS - waited_ns);
+    set_alarm(d, RN_DIAL_NEXT_NS - waited_ns);
   else if (!any_try(d) && (d->tried > 0 || !d->awaits_name))
     end_round(d);
 }
@@ -326,7 +316,7 @@ static void begin(struct rn_dialler *d) {
 
 /* Several PINGs fit into the idle timeout, which the server may have made short. */
 static uint64_t keep_alive_ns(const struct rn_dialler *d, bool busy) {
-  uint64_t ns = busy ? BUSY_KEEP_ALIVE_NS : RN_DIALLER_KEEP_ALIVE_NS;
+  uint64_t ns = busy ? RN_QUIC_BUSY_PING_NS : RN_DIALLER_KEEP_ALIVE_NS;
   if (busy && d->silence_ns != 0 && d->silence_ns / 3 < ns)
     ns = d->silence_ns / 3;
   return ns < d->idle_ns / 3 ? ns : d->idle_ns / 3;
@@ -346,7 +336,7 @@ static void connection_lost(struct rn_dialler *d, bool blames) {
 
 /* False: too many connections were left. */
 static bool leave(struct rn_dialler *d, bool blames) {
-  if (!rn_left_add(&d->left, d->conn))
+  if (!rn_left_add(&d->left, d->conn, &d->doubt))
     return false;
   rn_quic_conn_keep_alive(d->conn, keep_alive_ns(d, true));
   connection_lost(d, blames);
@@ -370,22 +360,25 @@ bool rn_dialler_leave(struct rn_dialler *d, struct rn_quic_conn *c) {
 /* When doubt begins, unless the server is heard before. */
 static uint64_t doubt_ns(const struct rn_dialler *d) {
   const uint64_t heard_ns = rn_quic_conn_heard_ns(d->conn);
-  const uint64_t since_ns = d->busy && d->asked_ns > heard_ns ? d->asked_ns : heard_ns;
+  const uint64_t since_ns = d->busy && d->doubt.asked_ns > heard_ns ? d->doubt.asked_ns : heard_ns;
   const uint64_t soon_ns = d->silence_ns / 3 + d->trip_ns;
-  const bool hurries = d->busy && d->silence_ns != 0 && soon_ns < SILENT_NS;
-  return since_ns + keep_alive_ns(d, d->busy) + (hurries ? soon_ns : SILENT_NS);
+  const bool hurries = d->busy && d->silence_ns != 0 && soon_ns < RN_QUIC_BUSY_PING_NS;
+  return since_ns + keep_alive_ns(d, d->busy) + (hurries ? soon_ns : RN_QUIC_BUSY_PING_NS);
 }
 
-static void ping(struct rn_dialler *d) {
-  const uint64_t half_trip_ns = rn_quic_conn_rtt_ns(d->conn) / 2;
-  const uint64_t soon_ns = d->silence_ns / 3 / SILENT_PINGS;
-  const uint64_t pause_ns = soon_ns != 0 && soon_ns < DOUBT_PING_NS ? soon_ns : DOUBT_PING_NS;
+/* An owner that has set a time gets its PINGs within that time. */
+static enum rn_quic_verdict ping(struct rn_dialler *d) {
+  const enum rn_quic_verdict verdict = rn_quic_doubt_ping(&d->doubt, d->conn);
+  const uint64_t usual_ns = d->doubt.next_ns - dialler_now(d),
+                 part_ns = d->silence_ns / 3 / SILENT_PINGS;
+  const uint64_t soon_ns = part_ns > d->trip_ns / 2 ? part_ns : d->trip_ns / 2;
+  const bool hurries = part_ns != 0 && soon_ns < usual_ns && d->doubt.pings <= SILENT_PINGS;
   struct rn_path path;
   rn_quic_conn_path(d->conn, &path);
-  if (++d->pings == 2) /* the first one was not answered: the fault may be on this machine */
+  if (d->doubt.pings == 2) /* the first one was not answered: the fault may be on this machine */
     rn_udp_follow_host(d->env->udp, &path.local);
-  rn_quic_conn_probe(d->conn);
-  set_alarm(d, half_trip_ns > pause_ns ? half_trip_ns : pause_ns);
+  set_alarm(d, hurries ? soon_ns : usual_ns);
+  return verdict;
 }
 
 static void doubt(struct rn_dialler *d) {
@@ -394,8 +387,7 @@ static void doubt(struct rn_dialler *d) {
   d->heard_ns = rn_quic_conn_heard_ns(d->conn);
   d->doubted_ns = dialler_now(d);
   d->trip_ns = rn_quic_conn_rtt_ns(d->conn);
-  d->pings = 0;
-  ping(d);
+  (void)ping(d);
 }
 
 static bool may_doubt(const struct rn_dialler *d) {
@@ -411,8 +403,8 @@ void rn_dialler_verify(struct rn_dialler *d) {
   if (!may_doubt(d) || d->busy)
     return;
   const uint64_t silent_ns = dialler_now(d) - rn_quic_conn_heard_ns(d->conn);
-  if (silent_ns > d->idle_ns / 2 ||
-      (silent_ns > STALE_NS && silent_ns > STALE_TRIPS * rn_quic_conn_min_rtt_ns(d->conn)))
+  if (silent_ns > d->idle_ns / 2 || (silent_ns > RN_QUIC_BUSY_PING_NS &&
+                                     silent_ns > STALE_TRIPS * rn_quic_conn_min_rtt_ns(d->conn)))
     doubt(d);
 }
 
@@ -425,11 +417,11 @@ bool rn_dialler_doubt(struct rn_dialler *d) {
 
 /* DOUBTED: for how long the server has been silent. */
 static uint64_t silent_for_ns(const struct rn_dialler *d) {
-  return dialler_now(d) - (d->asked_ns > d->heard_ns ? d->asked_ns : d->heard_ns);
+  return dialler_now(d) - (d->doubt.asked_ns > d->heard_ns ? d->doubt.asked_ns : d->heard_ns);
 }
 
 bool rn_dialler_is_silent(const struct rn_dialler *d) {
-  return d->state == RN_DIALLER_DOUBTED && d->silence_ns != 0 && d->pings > SILENT_PINGS &&
+  return d->state == RN_DIALLER_DOUBTED && d->silence_ns != 0 && d->doubt.pings > SILENT_PINGS &&
          rn_quic_conn_heard_ns(d->conn) == d->heard_ns && silent_for_ns(d) >= d->silence_ns &&
          rn_quic_conn_is_ready(d->conn);
 }
@@ -445,19 +437,17 @@ void rn_dialler_set_silence(struct rn_dialler *d, uint64_t silence_ns) {
 }
 
 bool rn_dialler_desert(struct rn_dialler *d) {
-  d->used_first = leave(d, true);
-  return d->used_first;
+  struct rn_quic_conn *c = d->conn;
+  d->deserted = leave(d, true) ? c : NULL;
+  return d->deserted != NULL;
 }
 
 static void go_on_doubting(struct rn_dialler *d) {
   if (rn_quic_conn_heard_ns(d->conn) != d->heard_ns)
     return; /* rn_dialler_look ends the doubt */
   /* An owner that has set a time gets the first word. */
-  if (d->pings < DOUBT_PINGS || silent_for_ns(d) < GONE_NS ||
-      silent_for_ns(d) < d->silence_ns + SILENT_NS)
-    ping(d);
-  else if (d->impatient || !rn_dialler_desert(d))
-    rn_quic_conn_close(d->conn, 0);
+  if (ping(d) >= RN_QUIC_SILENT && silent_for_ns(d) >= d->silence_ns + RN_QUIC_BUSY_PING_NS)
+    (void)rn_dialler_desert(d);
 }
 
 static void on_alarm(struct rn_timer *t) {
@@ -482,7 +472,9 @@ static void use(struct rn_dialler *d, struct rn_quic_conn *c, enum dialler_event
   d->conn = c;
   d->connections++;
   d->trip_ns = rn_quic_conn_rtt_ns(c);
-  d->hopeless = d->busy = d->used_first = d->awaits_name = false;
+  d->deserted = NULL;
+  d->doubt = (struct rn_quic_doubt){ 0 };
+  d->hopeless = d->busy = d->awaits_name = false;
   d->ready_ns = d->heard_ns = dialler_now(d);
   d->env->idle_ns = d->idle_ns = rn_quic_conn_idle_ns(c);
   rn_quic_conn_keep_alive(c, keep_alive_ns(d, false));
@@ -515,14 +507,14 @@ void rn_dialler_watch(struct rn_dialler *d, bool busy) {
   if (busy == d->busy || d->conn == NULL)
     return;
   d->busy = busy;
-  if (busy && d->asked_ns <= d->heard_ns)
-    d->asked_ns = dialler_now(d);
+  if (busy && d->doubt.asked_ns <= d->heard_ns)
+    d->doubt.asked_ns = dialler_now(d);
   rn_quic_conn_keep_alive(d->conn, keep_alive_ns(d, busy));
 }
 
 void rn_dialler_init(struct rn_dialler *d, struct rn_dial_env *env, const struct rn_dial_to *to) {
   uint64_t seed = 0;
-  *d = (struct rn_dialler){ .env = env, .to = *to, .impatient = to->count > 1 };
+  *d = (struct rn_dialler){ .env = env, .to = *to };
   FOR_TRIES(t, d) { t->refusal = -1; }
   rn_left_init(&d->left, rn_quic_wheel(rn_client_quic(env->client)));
   (void)!getrandom(&seed, sizeof(seed), GRND_NONBLOCK);
@@ -533,7 +525,7 @@ void rn_dialler_init(struct rn_dialler *d, struct rn_dial_env *env, const struct
 void rn_dialler_init_spare(struct rn_dialler *spare, const struct rn_dialler *d,
                            const struct rn_lookup_more *more) {
   rn_dialler_init(spare, d->env, &d->to);
-  spare->impatient = spare->own_socket = true;
+  spare->own_socket = true;
   spare->zones = d->zones;
   spare->more = more;
   spare->ready_ns = 1; /* as after a connection: a server that is missing may be restarting */
@@ -572,7 +564,6 @@ void rn_dialler_take_over(struct rn_dialler *d, struct rn_dialler *spare) {
   d->serial = spare->serial;
   use(d, c, EV_TAKEN);
   d->awaited = false;
-  d->asked_ns = 0;
   rn_dialler_verify(d);
 }
 
@@ -613,6 +604,27 @@ static void look_at_connection(struct rn_dialler *d) {
     rn_wheel_set(rn_quic_wheel(rn_client_quic(d->env->client)), &d->alarm, doubt_ns(d));
 }
 
+/* After an outage, a new handshake would wait for its back-off. */
+static void take_back(struct rn_dialler *d) {
+  struct rn_quic_conn *c = d->deserted;
+  if (c == NULL || !rn_left_take_heard(&d->left, c))
+    return;
+  d->serial = ++d->env->serial;
+  use(d, c, EV_TAKEN);
+}
+
+/* The calls of the named servers can only go to their next connection. True if one is silent. */
+static bool look_at_left(struct rn_dialler *d) {
+  const bool is_spare = d->more != NULL, is_worker = !is_spare && d != d->env->server;
+  const bool has_elsewhere = is_worker || d->env->server->state == RN_DIALLER_READY;
+  if (!is_spare)
+    take_back(d);
+  const bool any_silent = rn_left_look(&d->left, has_elsewhere ? &d->env->diverter : NULL);
+  if (any_silent && !is_spare && d->state == RN_DIALLER_IDLE)
+    begin(d);
+  return any_silent;
+}
+
 bool rn_dialler_look(struct rn_dialler *d) {
   if (d->awaits_name)
     dial_next(d);
@@ -620,9 +632,7 @@ bool rn_dialler_look(struct rn_dialler *d) {
     look_at_connection(d);
   if (d->state == RN_DIALLER_DIALLING && !d->persists)
     look_for_refusals(d);
-  if (rn_left_look(&d->left, d->conn, d->impatient) && d->state == RN_DIALLER_IDLE)
-    begin(d);
-  const bool changed = d->state != d->seen;
+  const bool changed = (d->left.count > 0 && look_at_left(d)) || d->state != d->seen;
   d->seen = d->state;
   return changed;
 }

@@ -17,12 +17,9 @@
  *
  * DOUBTED: the server may be gone, or no thread ran the client. New calls wait until the server is
  * heard again: if it was started again meanwhile, they would be lost on the old connection. Doubt
- * begins a second after a PING was due, and sooner before a new call (rn_dialler_verify). It ends
- * badly after 3 s of silence and ten PINGs without an answer. So a pause of the program is not
- * enough.
- *
- * The connection is closed then if the dialler is impatient. Otherwise it is left (client/left.h),
- * and its calls go on. So is a connection to a server that drains.
+ * begins a second after a PING was due, and sooner before a new call (rn_dialler_verify). If the
+ * server stays silent by the rule of quic/liveness.h, the connection is left (client/left.h), and
+ * its calls go on. It is taken back if it is heard before the dialler has another one.
  *
  * An owner that has another server to go to wants to know sooner: rn_dialler_set_silence. */
 #pragma once
@@ -38,7 +35,6 @@
 #include "util/wheel.h"
 
 #define RN_DIALLER_KEEP_ALIVE_NS UINT64_C(10000000000) /* the client's keep_alive_ns */
-#define RN_DIALLER_IDLE_NS       UINT64_C(30000000000) /* and its idle_timeout_ns */
 #define RN_DIALLER_TRIES         16u /* at a time; a further one replaces the oldest */
 
 enum rn_dialler_state {
@@ -56,12 +52,14 @@ struct rn_dial_env {
   struct rn_client *client;
   struct rn_udp *udp; /* the owner calls rn_udp_give for each connection that ends */
   uint64_t idle_ns;   /* the idle timeout of the newest connection; 0: there was none */
-  const char *trusts; /* the CA file's name, for error texts */
-  int bell;           /* rings when a lookup is finished */
-  uint32_t serial;    /* of the last connection that became ready */
-  uint32_t probes;    /* sockets in rn_try.refusal */
-  bool early;         /* the user makes early calls: dials offer early data */
-  bool shook;         /* a handshake has run in this turn; the owner clears it */
+  struct rn_diverter diverter;
+  const struct rn_dialler *server; /* that of the named servers */
+  const char *trusts;              /* the CA file's name, for error texts */
+  int bell;                        /* rings when a lookup is finished */
+  uint32_t serial;                 /* of the last connection that became ready */
+  uint32_t probes;                 /* sockets in rn_try.refusal */
+  bool early;                      /* the user makes early calls: dials offer early data */
+  bool shook;                      /* a handshake has run in this turn; the owner clears it */
 };
 
 struct rn_dial_to {
@@ -83,8 +81,7 @@ struct rn_try {
 struct rn_dialler {
   struct rn_dial_env *env;
   struct rn_dial_to to;
-  /* These three may be set by the owner. */
-  bool impatient;  /* gives up a silent server with its calls; so it is with several targets */
+  /* These two may be set by the owner. */
   bool own_socket; /* also for the first dial; else only later ones get a socket of their own */
   char (*zones)[IF_NAMESIZE]; /* the interface of each link-local target, or ""; may be NULL */
   const struct rn_lookup_more *more; /* of a spare dialler; else NULL */
@@ -95,7 +92,6 @@ struct rn_dialler {
   enum rn_dialler_state seen; /* the state at the last rn_dialler_look */
   struct rn_lookup lookup;
   struct rn_found used; /* by the last connection that was ready */
-  bool used_first;      /* that connection is silent: ask the same address about it */
   bool awaits_name;     /* the next address is dialled as soon as it is known */
   uint32_t addr_count;  /* rn_lookup_count of the last round */
   uint32_t tried;       /* addresses of this round */
@@ -104,10 +100,12 @@ struct rn_dialler {
   struct rn_try tries[RN_DIALLER_TRIES];
   struct rn_quic_conn *conn; /* READY and DOUBTED */
   struct rn_left left;
+  struct rn_quic_doubt doubt; /* of conn; asked_ns: when calls began to wait for it */
+  struct rn_quic_conn
+      *deserted;         /* the last one, if it was left for its silence; it may have ended */
   struct rn_timer alarm; /* the next address, doubt and its PINGs, or the end of a pause */
   /* since when the connection is ready; when the server was last heard */
   uint64_t ready_ns, heard_ns;
-  uint64_t asked_ns;    /* after heard_ns: when calls began to wait for the silent server */
   uint64_t begun_ns;    /* when the first address was looked up; 0: not yet */
   uint64_t round_ns;    /* when this round began */
   uint64_t idle_ns;     /* the connection's idle timeout */
@@ -116,7 +114,6 @@ struct rn_dialler {
   uint64_t connections; /* that were ready so far */
   uint32_t serial;      /* of the last of these; unique in the client */
   uint32_t failures;
-  uint32_t pings; /* DOUBTED: sent so far */
   /* Set by the owner: calls have waited for a handshake, or for the end of doubt. The server's
    * answer is good enough for them, however late the program reads it. */
   bool awaited;
@@ -173,7 +170,7 @@ bool rn_dialler_doubt(struct rn_dialler *d);
 
 /* None of the following functions may be called within events of the client. */
 
-/* Leaves the silent connection, and dials the same address first. False as for rn_dialler_leave. */
+/* Leaves the silent connection. False as for rn_dialler_leave. */
 bool rn_dialler_desert(struct rn_dialler *d);
 /* Leaves the connection; without room for that, closes it. blames: if it is young, a pause
  * follows. */

@@ -7,13 +7,12 @@
 
 #include "client/answer.h"
 #include "quic/liveness.h"
+#include "sys/clock.h"
 #include "util/err.h"
 #include "wire/rpc.h"
 
-#define NS_PER_MS  UINT64_C(1000000)
-#define SILENCE_NS (1000 * NS_PER_MS)  /* without the option silence_ms */
-#define UNFIT_NS   (35000 * NS_PER_MS) /* the scout tries such a server again before that */
-#define ANSWER_NS  (10000 * NS_PER_MS)
+#define SILENCE_NS (1000 * RN_NS_PER_MS) /* without the option silence_ms */
+#define ANSWER_NS  (10000 * RN_NS_PER_MS)
 
 static struct rn_client *client_of(const struct rn_directors *s) { return s->spare.env->client; }
 
@@ -53,7 +52,7 @@ static enum rn_contact contact_of(const struct rn_dialler *d) {
     return RN_CONTACT_UP;
   if (rn_dialler_is_silent(d))
     return RN_CONTACT_SILENT;
-  return d->pings > 1 ? RN_CONTACT_MISSED : RN_CONTACT_DOUBTED;
+  return d->doubt.pings > 1 ? RN_CONTACT_MISSED : RN_CONTACT_DOUBTED;
 }
 
 static void show(struct rn_directors *s, struct rn_demand demand) {
@@ -189,20 +188,18 @@ static void note_cause(struct rn_directors *s, const struct rn_order *order) {
   rn_dialler_note(d, order->cause == RN_CAUSE_FOREIGN ? text : texts[order->cause]);
   if (d == &s->spare)
     memcpy(s->scout.trouble, d->trouble, sizeof(d->trouble));
-  if (rn_cause_is_unfit(order->cause)) {
+  if (rn_cause_is_unfit(order->cause))
     (void)snprintf(s->unfit, sizeof(s->unfit), "%.*s", (int)sizeof(s->unfit) - 1, d->trouble);
-    s->unfit_ns = now_of(s);
-  }
 }
 
 /* Idempotent calls do not wait for a silent server. The others may still get their answers. */
 static void give_up(struct rn_directors *s, const struct rn_order *order) {
   struct rn_dialler *d = s->of[order->role];
   struct rn_quic_conn *before = d->conn;
+  const struct rn_diverter *to = &d->env->diverter;
   if (order->kind == RN_ORDER_ADOPT) {
     rn_dialler_take_over(d, s->of[order->role + 1]);
-    d->impatient |= rn_failover_knows_others(&s->machine);
-    s->unfit_ns = 0;
+    s->unfit[0] = '\0';
     s->of[order->role + 1]->trouble[0] = '\0';
   } else if (order->kind == RN_ORDER_DESERT) {
     (void)rn_dialler_desert(d);
@@ -211,7 +208,7 @@ static void give_up(struct rn_directors *s, const struct rn_order *order) {
     rn_dialler_drop(d, order->role == RN_USED);
   }
   end_stale_asks(s);
-  if (order->cause == RN_CAUSE_SILENT && !s->params.repeat(s->params.ctx, before))
+  if (order->cause == RN_CAUSE_SILENT && !to->divert(to->ctx, before, false))
     rn_left_close(&d->left, before);
 }
 
@@ -274,7 +271,8 @@ static bool run_machine(struct rn_directors *s, struct rn_demand demand) {
   if (f->state == RN_FAILOVER_VETTING || f->state == RN_FAILOVER_QUESTIONING)
     note_cause(s, &(struct rn_order){ .cause = f->state == RN_FAILOVER_VETTING ? RN_CAUSE_NO_ANSWER
                                                                                : RN_CAUSE_DRAINS });
-  rn_dialler_set_silence(s->of[RN_USED], rn_directors_stand_in(s) ? s->silence_ns : 0);
+  const bool may_move = f->cfg.deserts || rn_failover_knows_others(f);
+  rn_dialler_set_silence(s->of[RN_USED], may_move ? s->silence_ns : 0);
   set_alarm(s);
   /* Jobs that wait may go on now. */
   any |=
@@ -326,7 +324,7 @@ void rn_directors_served(struct rn_directors *s, const struct rn_detour *d) {
 void rn_directors_suspect(struct rn_directors *s) { rn_failover_suspect(&s->machine, now_of(s)); }
 
 const char *rn_directors_trouble(const struct rn_directors *s) {
-  return s->unfit_ns != 0 && now_of(s) < s->unfit_ns + UNFIT_NS ? s->unfit : s->scout.trouble;
+  return s->unfit[0] != '\0' && !s->scout.hopeless ? s->unfit : s->scout.trouble;
 }
 
 void rn_directors_ack(struct rn_directors *s) {
@@ -357,7 +355,7 @@ void rn_directors_init(struct rn_directors *s, const struct rn_directors_params 
   s->params = *params;
   s->params.zone = NULL;
   s->active = cfg.uses_lists || cfg.deserts || cfg.named_count > 1;
-  s->silence_ns = cfg.deserts ? params->silence_ms * NS_PER_MS : SILENCE_NS;
+  s->silence_ns = cfg.deserts ? params->silence_ms * RN_NS_PER_MS : SILENCE_NS;
   s->of[RN_USED] = used;
   s->of[RN_SPARE] = &s->spare;
   s->of[RN_SCOUT] = &s->scout;

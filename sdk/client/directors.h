@@ -16,9 +16,6 @@ struct rn_directors_params {
   uint32_t option;         /* enum rpcnet_directors */
   uint32_t silence_ms;     /* the option; 0: not set */
   const char *zone;        /* may be NULL; not kept */
-  /* Makes the idempotent calls of a silent connection again. False: no call is left anywhere. */
-  bool (*repeat)(void *ctx, const struct rn_quic_conn *silent);
-  void *ctx;
 };
 
 /* The calls and streams of the used server, as in struct rn_failover_view. */
@@ -44,7 +41,6 @@ struct rn_directors {
 
   /* Why the last server that answered was no stand-in. Later dials must not hide that. */
   char unfit[512];
-  uint64_t unfit_ns;
 
   struct rn_timer alarm, detour_alarm;
   uint64_t detour_ns; /* of that alarm; 0: it is not set */
@@ -72,11 +68,6 @@ static inline bool rn_directors_hold(const struct rn_directors *s) {
   const struct rn_dialler *d = s->of[RN_USED];
   return rn_failover_holds(f) ||
          (f->cluster[0] != '\0' && (d->conn == NULL || d->serial != f->of[RN_USED].serial));
-}
-
-/* Whether the client knows another server, or was told by silence_ms to look for one. */
-static inline bool rn_directors_stand_in(const struct rn_directors *s) {
-  return s->machine.cfg.deserts || rn_failover_knows_others(&s->machine);
 }
 
 /* The server at conn has refused a job. True: the job is to be queued again. deadline_ns 0: it has

@@ -166,7 +166,7 @@ int rn_lookup_next(struct rn_lookup *l, const struct rn_lookup_order *order, str
     for (uint32_t i = 0; done && i < q->count; i++) {
       uint32_t rank = rank_of(t, i);
       if (rn_addr_eq(&q->addrs[i], &order->special))
-        rank = order->special_first ? 0 : UINT32_MAX - 1;
+        rank = UINT32_MAX - 1;
       if ((l->taken[t] >> i & 1) == 0 && rank < best &&
           (more == NULL || !more->skips(more->ctx, &(struct rn_found){ q->addrs[i], t, false }))) {
         best = rank;

@@ -36,7 +36,6 @@ struct rn_lookup_more {
 
 struct rn_lookup_order {
   struct rn_addr special;            /* comes last, if a host has it */
-  bool special_first;                /* it comes first instead */
   bool hurried;                      /* do not wait for a name whose turn it is */
   const struct rn_lookup_more *more; /* may be NULL */
 };

@@ -153,8 +153,8 @@ static void on_closed(void *user, struct rn_quic_conn *c, const struct rn_quic_c
   rn_jobs_on_closed(cl, c, why);
 }
 
-static bool on_silent(void *cl, const struct rn_quic_conn *c) {
-  return rn_jobs_divert(cl, c, false);
+static bool on_silent(void *cl, const struct rn_quic_conn *c, bool may_fail) {
+  return rn_jobs_divert(cl, c, may_fail);
 }
 
 bool rn_library_neglect(const struct rpcnet_client *cl, uint64_t sent_ns, char *out) {
@@ -162,7 +162,7 @@ bool rn_library_neglect(const struct rpcnet_client *cl, uint64_t sent_ns, char *
     return false;
   snprintf(out, RN_CLIENT_NEGLECT_BYTES,
            "the program did not run the client for %.1f s, and an idle connection ends after %.1f "
-           "s. Call rpcnet_client_process meanwhile, or set the option thread",
+           "s. Run the client or its event loop meanwhile, or set the option thread",
            (double)cl->neglected_ns / 1e9, (double)cl->dial.idle_ns / 1e9);
   return true;
 }
@@ -235,7 +235,7 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, bool is_clu
   cfg.huge_pages = false;
   cfg.resume = true;
   cfg.offer_blocks = true;
-  cfg.idle_timeout_ns = RN_DIALLER_IDLE_NS;
+  cfg.defers_idle = true;
   cfg.keep_alive_ns = RN_DIALLER_KEEP_ALIVE_NS;
   cfg.io = &rn_client_io_udp;
   cfg.io_ctx = cl->udp;
@@ -246,9 +246,12 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, bool is_clu
     return rn_library_fail(cl, "%s", why[0] != '\0' ? why : "there is no memory for a client");
   }
   snprintf(cl->trusts, sizeof(cl->trusts), "%s", f->ca.name);
-  cl->dial = (struct rn_dial_env){
-    .client = cl->io, .udp = cl->udp, .trusts = cl->trusts, .bell = cl->bell
-  };
+  cl->dial = (struct rn_dial_env){ .client = cl->io,
+                                   .udp = cl->udp,
+                                   .diverter = { on_silent, cl },
+                                   .server = &cl->server.dialler,
+                                   .trusts = cl->trusts,
+                                   .bell = cl->bell };
   rn_peer_init(&cl->server, &cl->dial,
                &(struct rn_dial_to){ cl->targets, cl->target_count, cl->where,
                                      cl->server_name[0] != '\0' ? cl->server_name : NULL });
@@ -260,9 +263,7 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, bool is_clu
                     &(struct rn_directors_params){ .used = &cl->server.dialler,
                                                    .option = cl->options.directors,
                                                    .silence_ms = cl->options.silence_ms,
-                                                   .zone = zone,
-                                                   .repeat = on_silent,
-                                                   .ctx = cl });
+                                                   .zone = zone });
   return true;
 }
 

@@ -19,13 +19,12 @@
 #include "quic/liveness.h"
 #include "sys/event.h"
 
-#define NS_PER_S     UINT64_C(1000000000)
-#define NAP_LEAST_NS UINT64_C(20000)    /* a shorter sleep is not worth a system call */
-#define SELDOM_NS    UINT64_C(1000000)  /* ACK at once if calls are further apart than this */
-#define BEHIND_NS    UINT64_C(20000000) /* under load a turn may take this long, and is no pause */
-#define LINGER_NS    UINT64_C(2000000)  /* for pacing, before a function returns */
-#define CONNECT_NS   NS_PER_S /* the longest wait of rn_turn_visit for a stream's connection */
-#define TURNS_MAX    64u      /* of one rpcnet_client_process */
+#define NS_PER_S   UINT64_C(1000000000)
+#define SELDOM_NS  UINT64_C(1000000)  /* ACK at once if calls are further apart than this */
+#define BEHIND_NS  UINT64_C(20000000) /* under load a turn may take this long, and is no pause */
+#define LINGER_NS  UINT64_C(2000000)  /* for pacing, before a function returns */
+#define CONNECT_NS NS_PER_S /* the longest wait of rn_turn_visit for a stream's connection */
+#define TURNS_MAX  64u      /* of one rpcnet_client_process */
 
 /* ---- waiting threads ---- */
 
@@ -207,7 +206,7 @@ static void nap(struct rpcnet_client *cl, uint64_t until_ns) {
   const uint64_t now_ns = rn_client_now(),
                  next_ns = cl->io != NULL ? rn_client_next_ns(cl->io) : UINT64_MAX,
                  at_ns = next_ns < until_ns ? next_ns : until_ns;
-  if (at_ns < now_ns + NAP_LEAST_NS)
+  if (at_ns < now_ns + RN_CLIENT_NAP_LEAST_NS)
     return;
   pthread_mutex_lock(&cl->lock);
   const bool may_sleep = !cl->news && !cl->closing;

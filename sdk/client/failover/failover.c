@@ -5,11 +5,7 @@
 
 #include "util/err.h"
 
-#define LAST_RESORT_NS (2000 * MS) /* without a server, until a poor one will do */
-#define WANTED_NS      (3000 * MS) /* calls with short timeouts are one long wait for a server */
-#define HOPE_NS        (1000 * MS) /* rn_failover_has_hope */
-#define SUSPECT_NS     (2000 * MS) /* between two asks for rn_failover_suspect */
-#define AWAY_NS        (2000 * MS) /* a pause of the program after which SETTLE_NS begins anew */
+#define WANTED_NS (3000 * MS) /* calls with short timeouts are one long wait for a server */
 /* Streams may keep an old connection for long. This much room is for moves that cannot wait. */
 #define ROOM_KEPT 4u
 
@@ -85,7 +81,7 @@ static void follow_calls(struct rn_failover *f) {
 /* ---- the used connection ---- */
 
 static bool is_last_resort(struct rn_failover *f) {
-  return f->wanting_ns != 0 && failover_is_due(f, f->wanting_ns + LAST_RESORT_NS);
+  return f->wanting_ns != 0 && failover_is_due(f, f->wanting_ns + RN_FAILOVER_PASS_NS);
 }
 
 static void begin_serving(struct rn_failover *f) {
@@ -160,7 +156,7 @@ static struct rn_order take_spare(struct rn_failover *f, enum rn_cause cause) {
   failover_set_state(f, EV_CONNECTED);
   begin_serving(f);
   used->ask_ns = used->is_director ? 0 : UINT64_MAX;
-  f->retry_ns = cause != RN_CAUSE_NEEDLESS ? RETRY_NS : 0;
+  f->retry_ns = cause != RN_CAUSE_NEEDLESS ? RN_DIAL_STEP_NS : 0;
   used->since_ns = f->now_ns;
   f->used_group = used->group;
   f->moves++;
@@ -295,8 +291,7 @@ void rn_failover_answered(struct rn_failover *f, uint32_t serial, enum rn_told t
 void rn_failover_suspect(struct rn_failover *f, uint64_t now_ns) {
   struct rn_standing *used = &f->of[RN_USED];
   if (f->state != RN_FAILOVER_SERVING || !used->has_facts || used->ask_ns == UINT64_MAX ||
-      !rn_failover_knows_others(f) ||
-      (f->suspected_ns != 0 && now_ns < f->suspected_ns + SUSPECT_NS))
+      !rn_failover_knows_others(f) || (f->suspected_ns != 0 && now_ns < f->suspected_ns + LACK_NS))
     return;
   failover_enter(f, now_ns);
   f->suspected_ns = now_ns;
@@ -304,13 +299,13 @@ void rn_failover_suspect(struct rn_failover *f, uint64_t now_ns) {
 }
 
 void rn_failover_paused(struct rn_failover *f, uint64_t away_ns, uint64_t now_ns) {
-  if (away_ns >= AWAY_NS)
+  if (away_ns >= RN_FAILOVER_PASS_NS)
     f->search.calm_ns = now_ns + SETTLE_NS;
 }
 
 bool rn_failover_has_hope(const struct rn_failover *f) {
   return f->others + f->formers + f->is_last_unnamed > 0 &&
-         (f->wanting_ns == 0 || f->now_ns < f->wanting_ns + HOPE_NS);
+         (f->wanting_ns == 0 || f->now_ns < f->wanting_ns + RN_DIAL_STEP_NS);
 }
 
 /* ---- invariants ---- */

@@ -37,6 +37,8 @@
 #include "client/failover/roster.h"
 #include "util/rng.h"
 
+/* The time of one pass of the search. Calls wait for one pass before a poor server will do, and a
+ * server that was left, or had no worker, sits one out. After a pause of that length, the search begins anew. */
 #define RN_FAILOVER_PASS_NS    UINT64_C(2000000000)
 #define RN_FAILOVER_NAME_BYTES 64u
 
@@ -82,7 +84,7 @@ enum rn_order_kind {
   RN_ORDER_STOP,  /* the scout stops dialling */
   RN_ORDER_DROP,  /* the role gives up its connection, whose calls may finish */
   RN_ORDER_ADOPT, /* the same, and it takes the connection of the next role */
-  RN_ORDER_DESERT /* `used` gives up its connection, and dials the same address first */
+  RN_ORDER_DESERT /* `used` gives up its connection, and dials anew */
 };
 
 /* Why a connection is given up. */
@@ -251,10 +253,6 @@ static inline bool rn_failover_has_others(const struct rn_failover *f) {
 /* The same, or one was listed earlier. */
 static inline bool rn_failover_knows_others(const struct rn_failover *f) {
   return rn_failover_has_others(f) || f->formers > 0;
-}
-/* Whether a list of the used server may yet give the client another one. */
-static inline bool rn_failover_may_learn(const struct rn_failover *f) {
-  return f->alone == RN_ALONE_UNASKED || f->alone == RN_ALONE_ONLY_ONE;
 }
 /* Whether the client could move now. */
 bool rn_failover_has_spare(const struct rn_failover *f);

@@ -12,12 +12,12 @@
 /* A program that makes one call and ends, or sleeps for long, never finishes a second handshake.
  * So that begins only when the client has run for this long. */
 #define SETTLE_NS (100 * MS)
-/* Between two lists. Clients ask at different times, so a new director fills up slowly. */
+/* Between two lists. Clients ask at different times, so a new director fills up slowly. A server
+ * that was of no use is left alone until the next list is due. */
 #define ASK_LEAST_NS (30000 * MS)
 #define ASK_MOST_NS  (90000 * MS)
-#define RETRY_NS     (1000 * MS) /* the first rn_failover.retry_ns */
-/* A director that had no worker is not dialled for workers again within this time. Workers are
- * looked for as long after the last refusal, and the client moves for them no more often. */
+/* Workers are looked for this long after the last refusal, and the client asks or moves for them no
+ * more often. */
 #define LACK_NS (3000 * MS)
 /* A spare that was heard within this time may get a call. */
 #define FRESH_NS (1000 * MS)

@@ -2,16 +2,8 @@
  * spare. */
 #include "client/failover/failover_priv.h"
 
-#define ALONE_NS   (20 * MS)    /* and three round trips: the named servers are dialled alone */
-#define STAGGER_NS (250 * MS)   /* the owner's pause between two addresses, if calls wait */
-#define CHOOSY_NS  (1000 * MS)  /* the same, if none waits */
-#define HURRIED_NS (1000 * MS)  /* the longest pause between passes, if calls wait */
-#define CALM_NS    (5000 * MS)  /* the same, if none waits */
-#define FIRST_PART 16u          /* the first pause is this part of it, and then doubles */
-#define LEFT_NS    (2000 * MS)  /* a server that was left is not the next spare */
-#define UNFIT_NS   (30000 * MS) /* also after a TLS alert, which the server may log */
-#define TRIED_NS   (10000 * MS) /* for this long, a server that was tried comes after the others */
-#define ANSWER_NS  (1000 * MS)  /* and four round trips: for the scout's answer, if calls wait */
+#define ALONE_NS   (20 * MS) /* and three round trips: the named servers are dialled alone */
+#define FIRST_PART 16u       /* of the longest pause between passes; it then doubles */
 
 static bool is_hurried(enum rn_need need) { return need >= RN_NEED_WORKERS; }
 
@@ -75,16 +67,16 @@ static bool is_of_use(const struct rn_failover *f, const struct rn_found *at,
                       const struct rn_roster_entry *e) {
   static const struct rn_roster_entry unknown;
   e = e != NULL ? e : &unknown;
-  const bool is_unfit = failover_is_recent(f, e->unfit_ns, UNFIT_NS);
+  const bool is_unfit = failover_is_recent(f, e->unfit_ns, ASK_LEAST_NS);
   const bool is_draining = e->listing == RN_LISTED && e->draining;
   switch (f->search.need) {
   case RN_NEED_SERVER:
     return true;
   case RN_NEED_WORKERS:
-    return !failover_is_recent(f, e->unfit_ns, LACK_NS) &&
-           !failover_is_recent(f, e->lacked_ns, LACK_NS);
+    return !failover_is_recent(f, e->unfit_ns, RN_FAILOVER_PASS_NS) &&
+           !failover_is_recent(f, e->lacked_ns, RN_FAILOVER_PASS_NS);
   case RN_NEED_SPARE:
-    return !is_unfit && !is_draining && !failover_is_recent(f, e->tried_ns, LEFT_NS) &&
+    return !is_unfit && !is_draining && !failover_is_recent(f, e->tried_ns, RN_FAILOVER_PASS_NS) &&
            (!at->unnamed || e->listing == RN_LISTED);
   case RN_NEED_BETTER:
     return !is_unfit && !failover_is_recent(f, e->lacked_ns, ASK_LEAST_NS) &&
@@ -105,15 +97,10 @@ bool rn_failover_skips(const struct rn_failover *f, const struct rn_found *at) {
 /* Servers that answer and are of no use must not keep the scout from the others. */
 static bool comes_before(const struct rn_failover *f, const struct rn_roster_entry *a,
                          const struct rn_roster_entry *b) {
-  const bool takes_turns = is_hurried(f->search.need);
-  const uint64_t a_ns =
-      takes_turns && failover_is_recent(f, a->tried_ns, TRIED_NS) ? a->tried_ns : 0;
-  const uint64_t b_ns =
-      takes_turns && failover_is_recent(f, b->tried_ns, TRIED_NS) ? b->tried_ns : 0;
   if (a->listing != b->listing)
     return a->listing > b->listing;
-  if (a_ns != b_ns)
-    return a_ns < b_ns;
+  if (is_hurried(f->search.need) && a->tried_ns != b->tried_ns)
+    return a->tried_ns < b->tried_ns;
   return a->listing == RN_LISTED ? rn_roster_rank(a) > rn_roster_rank(b) : a->seen_ns > b->seen_ns;
 }
 
@@ -138,14 +125,14 @@ static void choose_addrs(struct rn_failover *f) {
 /* ---- passes ---- */
 
 uint64_t rn_search_pass_ns(const struct rn_failover *f) {
-  const uint64_t each_ns = is_hurried(f->search.need) ? STAGGER_NS : CHOOSY_NS;
+  const uint64_t each_ns = is_hurried(f->search.need) ? RN_DIAL_NEXT_NS : RN_DIAL_STEP_NS;
   return RN_FAILOVER_PASS_NS + (f->search.count + f->cfg.named_count - 1) * each_ns;
 }
 
 /* Jitter keeps the clients of a restarted director from coming at the same time. */
 static void end_pass(struct rn_failover *f) {
   struct rn_search *s = &f->search;
-  const uint64_t most_ns = is_hurried(s->need) ? HURRIED_NS : CALM_NS;
+  const uint64_t most_ns = is_hurried(s->need) ? RN_DIAL_STEP_NS : RN_DIAL_PAUSE_MOST_NS;
   const uint64_t doubled_ns = most_ns / FIRST_PART << (s->failures < 8 ? s->failures : 8);
   const uint64_t pause_ns = doubled_ns < most_ns ? doubled_ns : most_ns;
   if (s->need >= RN_NEED_SPARE) {
@@ -153,8 +140,8 @@ static void end_pass(struct rn_failover *f) {
                  rn_rng_below(&f->rng, pause_ns / 2);
     s->failures++;
   }
-  if (s->need == RN_NEED_SPARE && f->view.roles[RN_SCOUT].was_rejected)
-    s->next_ns = f->now_ns + UNFIT_NS;
+  if (s->need == RN_NEED_SPARE && f->view.roles[RN_SCOUT].was_rejected) /* it logs each alert */
+    s->next_ns = f->now_ns + ASK_LEAST_NS;
   if (s->need == RN_NEED_WORKERS)
     f->patience_ns = 0;
   s->wants_better &= s->need != RN_NEED_BETTER;
@@ -228,8 +215,9 @@ static bool is_worth_keeping(struct rn_failover *f, enum rn_role role, enum rn_c
   }
   if (grade == GRADE_UNKNOWN)
     return s->ask_ns == 0 ||
-           (s->is_asked && (f->wanting_ns == 0 ||
-                            !failover_is_due(f, s->asked_ns + ANSWER_NS + 4 * f->view.trip_ns)));
+           (s->is_asked &&
+            (f->wanting_ns == 0 ||
+             !failover_is_due(f, s->asked_ns + RN_DIAL_STEP_NS + 4 * f->view.trip_ns)));
   /* A reload of all directors reaches the client as two answers. */
   if (*cause == RN_CAUSE_OTHER_GROUP && (s->is_asked || f->of[RN_USED].is_asked))
     return true;

@@ -5,8 +5,6 @@
 
 #include "util/text.h"
 
-#define AGAIN_NS (100 * MS) /* after an error, while calls wait for the answer */
-
 /* ---- connections ---- */
 
 static struct rn_roster_entry *entry_of(struct rn_failover *f, const struct rn_standing *s) {
@@ -70,9 +68,9 @@ static uint64_t next_ask_ns(struct rn_failover *f) {
 
 void rn_standing_ask_soon(struct rn_failover *f) {
   struct rn_standing *used = &f->of[RN_USED];
-  if (used->ask_ns == UINT64_MAX || used->ask_ns <= f->now_ns + RETRY_NS)
+  if (used->ask_ns == UINT64_MAX || used->ask_ns <= f->now_ns + RN_DIAL_STEP_NS)
     return;
-  f->retry_ns = RETRY_NS;
+  f->retry_ns = RN_DIAL_STEP_NS;
   used->ask_ns = next_ask_ns(f);
 }
 
@@ -190,7 +188,7 @@ static void hear_used(struct rn_failover *f, const struct rn_director_list_view 
   take_list(f, list);
   rn_standing_count(f);
   if (is_first && used->is_draining) /* it may have just started */
-    f->retry_ns = RETRY_NS;
+    f->retry_ns = RN_DIAL_STEP_NS;
   if (used->is_workerless && failover_is_recent(f, f->suspected_ns, LACK_NS))
     f->lacking_ns = f->now_ns;
 }
@@ -230,12 +228,13 @@ void rn_standing_hear(struct rn_failover *f, enum rn_role role, enum rn_told tol
   else if (told != RN_TOLD_NOT_YET)
     f->alone = RN_ALONE_NO_LIST;
   else if (is_first && f->retry_ns == 0)
-    f->retry_ns = RETRY_NS;
+    f->retry_ns = RN_DIAL_STEP_NS;
   f->search.wants_named = rn_standing_is_unvouched(f);
   if (s->ask_ns != UINT64_MAX) /* it was asked for meanwhile */
     return;
   if (told == RN_TOLD_NOT_YET && f->state == RN_FAILOVER_VETTING)
-    s->ask_ns = f->now_ns + AGAIN_NS + (f->now_ns - s->since_ns < RETRY_NS ? 0 : RETRY_NS);
+    s->ask_ns =
+        f->now_ns + SETTLE_NS + (f->now_ns - s->since_ns < RN_DIAL_STEP_NS ? 0 : RN_DIAL_STEP_NS);
   else if (told == RN_TOLD_NOT_YET || (told == RN_TOLD_LIST && s->is_director))
     s->ask_ns = next_ask_ns(f);
 }

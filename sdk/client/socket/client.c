@@ -7,6 +7,7 @@
 #include "quic/backlog.h"
 #include "quic/tls/certverify.h"
 #include "quic/window.h"
+#include "sys/clock.h"
 #include "util/err.h"
 
 #include <errno.h>
@@ -19,9 +20,6 @@
 
 #include <openssl/evp.h>
 
-#define NS_PER_S        UINT64_C(1000000000)
-#define NS_PER_MS       UINT64_C(1000000)
-#define SLEEP_MIN_NS    UINT64_C(20000) /* a wait shorter than this is not worth a system call */
 #define SPIN_NS         UINT64_C(50000)
 #define RX_MORE         16u   /* fewer datagrams in one read: the queue is empty now */
 #define STREAM_SLACK    1024u /* streams whose call is over and whose last packet is on its way */
@@ -49,13 +47,13 @@ struct rn_client {
   uint64_t busy_at_ns; /* the last time when there was something to do */
   bool behind;         /* the last step left datagrams unread */
   bool stepping;
-  bool offer_blocks;
+  bool offer_blocks, defers_idle;
 };
 
 uint64_t rn_client_now(void) {
   struct timespec ts;
   clock_gettime(CLOCK_MONOTONIC, &ts);
-  return (uint64_t)ts.tv_sec * NS_PER_S + (uint64_t)ts.tv_nsec;
+  return (uint64_t)ts.tv_sec * RN_NS_PER_S + (uint64_t)ts.tv_nsec;
 }
 
 /* ---- events of the endpoint ---- */
@@ -127,8 +125,8 @@ void rn_client_defaults(struct rn_client_config *cfg) {
     .groups = GROUPS,
     .conns = 16,
     .calls = 16384,
-    .keep_alive_ns = 10 * NS_PER_S,
-    .idle_timeout_ns = 30 * NS_PER_S,
+    .keep_alive_ns = 10 * RN_NS_PER_S,
+    .idle_timeout_ns = 30 * RN_NS_PER_S,
     .cc = RN_QUIC_CC_CUBIC,
     .max_body_bytes = 64u << 20,
     .stream_window = 8u << 20,
@@ -162,9 +160,9 @@ static void fill_params(const struct rn_client_config *cfg, struct rn_client *c,
     .config = { .cc = cfg->cc,
                 .idle_timeout_ns = cfg->idle_timeout_ns,
                 .keep_alive_ns = cfg->keep_alive_ns,
-                .handshake_timeout_ns = 10 * NS_PER_S,
-                .initial_rtt_ns = 20 * NS_PER_MS,
-                .max_ack_delay_ns = 5 * NS_PER_MS,
+                .handshake_timeout_ns = 10 * RN_NS_PER_S,
+                .initial_rtt_ns = 20 * RN_NS_PER_MS,
+                .max_ack_delay_ns = 5 * RN_NS_PER_MS,
                 .conn_window = RN_RPC_CLIENT_WINDOW,
                 .stream_window = cfg->stream_window,
                 .first_stream_window = cfg->first_stream_window,
@@ -261,6 +259,7 @@ int rn_client_new(const struct rn_client_config *cfg, const struct rn_client_eve
     goto fail;
   }
   c->offer_blocks = cfg->offer_blocks;
+  c->defers_idle = cfg->defers_idle;
   if (c->io == &rn_client_io_udp)
     rn_udp_tell_mtu(c->io_ctx, c->quic);
   *out = c;
@@ -305,7 +304,8 @@ int rn_client_connect_from(struct rn_client *c, const struct rn_addr *local,
   const uint64_t now_ns = c->stepping ? rn_quic_now(c->quic) : rn_client_now();
   const struct rn_quic_dial dial = { .path = &path,
                                      .server_name = server_name,
-                                     .offer_blocks = c->offer_blocks };
+                                     .offer_blocks = c->offer_blocks,
+                                     .defers_idle = c->defers_idle };
   return rn_quic_connect_with(c->quic, now_ns, &dial, out);
 }
 
@@ -340,7 +340,7 @@ static void wait_for_input(struct rn_client *c, uint64_t wait_ns) {
   uint64_t left = at <= now_ns ? 0 : at - now_ns;
   if (left > wait_ns)
     left = wait_ns;
-  if (left < SLEEP_MIN_NS)
+  if (left < RN_CLIENT_NAP_LEAST_NS)
     return;
   c->io->wait(c->io_ctx, left);
 }

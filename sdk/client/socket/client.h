@@ -12,6 +12,8 @@
 #include "quic/tls/tls.h"
 #include "rpc/client.h"
 
+#define RN_CLIENT_NAP_LEAST_NS UINT64_C(20000) /* a shorter sleep is not worth a system call */
+
 struct rn_client;
 
 struct rn_client_events {
@@ -37,6 +39,7 @@ struct rn_client_config {
   uint32_t conns;                     /* 1..65,536 */
   uint32_t calls;                     /* outstanding, over all connections */
   uint64_t keep_alive_ns, idle_timeout_ns;
+  bool defers_idle; /* as in struct rn_quic_dial */
   enum rn_quic_cc cc;
   uint64_t max_body_bytes;      /* of a request or an answer */
   size_t unary_bytes;           /* as in struct rn_rpc_client_limits */

@@ -252,6 +252,39 @@ static void silence_of_all_directors_fails_no_call(void **state) {
   assert_int_equal(w.by[RPCNET_ANSWER_OK], 1);
 }
 
+/* The directors come back one after the other, the used one last. */
+static void begun_calls_outlive_outages_of_all_named_directors(void **state) {
+  (void)state;
+  open_at("01", OPTIONS(.zone = "a"));
+  DRIVE(who() == 0 && spare_of(0) != DIRECTORS);
+  rpcnet_client_start(w.f->cl, "sleep", &(uint64_t){ 5000 }, 8, 60000, on_answer, NULL);
+  pass(100, 10);
+  for (uint32_t i = 0; i < DIRECTORS; i++)
+    server_lose(w.directors[i], 100);
+  for (uint32_t i = DIRECTORS; i-- > 0;) {
+    pass(4500, 100);
+    server_lose(w.directors[i], 0);
+  }
+  assert_int_equal(w.answers, 0);
+  pass(600, 20);
+  assert_int_equal(w.by[RPCNET_ANSWER_OK], 1);
+}
+
+static void a_restart_ends_the_calls_at_a_director_that_was_left(void **state) {
+  (void)state;
+  open_with_spare(0);
+  rpcnet_client_start(w.f->cl, "sleep", &(uint64_t){ 20000 }, 8, 60000, on_answer, NULL);
+  pass(100, 10);
+  server_kill(w.directors[0]);
+  w.directors[0] = NULL;
+  pass(6000, 100);
+  assert_int_equal(w.answers, 0);
+  w.directors[0] = server_start(
+      &(struct server_options){ .own = w.f->pki, .port = w.listed[0].addr.port, .secret = 1 });
+  pass(1000, 20);
+  assert_int_equal(w.by[RPCNET_ANSWER_LOST], 1);
+}
+
 static void a_client_that_has_slept_finds_another_director(void **state) {
   (void)state;
   open_with_spare(0);
@@ -627,6 +660,8 @@ int main(int argc, char **argv) {
     DIRECTORS_CASE(the_time_may_be_long),
     DIRECTORS_CASE(the_third_director_follows_two_silent_ones),
     DIRECTORS_CASE(silence_of_all_directors_fails_no_call),
+    DIRECTORS_CASE(begun_calls_outlive_outages_of_all_named_directors),
+    DIRECTORS_CASE(a_restart_ends_the_calls_at_a_director_that_was_left),
     DIRECTORS_CASE(a_client_that_has_slept_finds_another_director),
     DIRECTORS_CASE(older_directors_are_not_asked_and_keep_their_order),
     DIRECTORS_CASE(a_text_without_a_code_repeats_no_call),

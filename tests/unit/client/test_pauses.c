@@ -186,6 +186,23 @@ static void a_server_that_pauses_fails_no_call(void **state) {
   rpcnet_stream_close(s);
 }
 
+static void a_long_idle_timeout_bridges_a_long_outage(void **state) {
+  struct fix *f = *state;
+  struct outcome during = { 0 }, after = { 0 };
+  replace_server(f, server_kill, 600000);
+  connect_client(f);
+  server_lose(f->server, 100);
+  rpcnet_client_start(f->cl, "count", "x", 1, 600000, on_answer, &during);
+  hasten(f, &during, 39000);
+  server_lose(f->server, 0);
+  rpcnet_client_start(f->cl, "count", "x", 1, 600000, on_answer, &after);
+  hasten(f, &after, 1000);
+  expect_outcome(&after, RPCNET_ANSWER_OK, "x");
+  hasten(f, &during, 1000);
+  expect_outcome(&during, RPCNET_ANSWER_OK, "x");
+  assert_int_equal(server_runs(f->server), 2);
+}
+
 /* ---- programs that pause ---- */
 
 static void the_servers_idle_timeout_counts(void **state) {
@@ -347,6 +364,7 @@ int main(void) {
     CASE(a_crash_under_calls_is_noticed_before_the_idle_timeout),
     CASE(a_flow_that_leads_nowhere_is_replaced),
     CASE(a_server_that_pauses_fails_no_call),
+    CASE(a_long_idle_timeout_bridges_a_long_outage),
     CASE(the_servers_idle_timeout_counts),
     CASE(a_slow_reader_keeps_the_connection),
     CASE(a_stream_that_was_left_alone_names_the_program),
