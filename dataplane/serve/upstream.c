@@ -1,6 +1,7 @@
 /* dataplane/serve/upstream.c */
 #include "dataplane/serve/upstream.h"
 
+#include "quic/liveness.h"
 #include "util/err.h"
 
 #include <assert.h>
@@ -8,9 +9,8 @@
 #define CONNS_MAX 4096u
 /* With this many streams on each connection to a worker, another connection is made. */
 #define STREAMS_BUSY 256u
-/* At most half of the shortest director.silence_timeout. */
-#define KEEP_ALIVE_NS UINT64_C(1000000000)
-/* For idle connections to hundreds of workers: gossip tells of a failed one sooner. */
+/* For idle connections to hundreds of workers: gossip tells of a failed one sooner. It is half
+ * of the default quic.max_idle_timeout. */
 #define KEEP_ALIVE_MOST_NS UINT64_C(15000000000)
 #define BACKOFF_NS         UINT64_C(100000000)
 #define BACKOFF_MOST       UINT64_C(3200000000)
@@ -38,22 +38,25 @@ static struct rn_pool_config config(const struct rn_module_env *env, uint32_t wa
   const struct rn_config_director *d = &env->topo->config.director;
   const uint64_t half_idle_ns = env->topo->config.quic.max_idle_timeout_ns / 2;
   const bool ends_sooner = half_idle_ns != 0 && half_idle_ns < KEEP_ALIVE_MOST_NS;
+  const bool is_auto = d->silence_timeout_ns == RN_CONFIG_AUTO_NS;
+  /* The worker's key decides, unless the operator has changed the director's. */
+  const bool has_default_idle = half_idle_ns == KEEP_ALIVE_MOST_NS;
   return (struct rn_pool_config){ .conns_per_peer = d->connections_per_worker,
                                   .streams_per_conn = STREAMS_BUSY,
                                   .waiters = waiters,
                                   .dial_timeout_ns = d->connect_timeout_ns,
                                   .idle_timeout_ns = d->idle_timeout_ns,
-                                  .keep_alive_ns = KEEP_ALIVE_NS,
+                                  .keep_alive_ns = RN_QUIC_BUSY_PING_NS,
                                   .keep_alive_most_ns =
                                       ends_sooner ? half_idle_ns : KEEP_ALIVE_MOST_NS,
-                                  .silence_ns = d->silence_timeout_ns != RN_CONFIG_AUTO_NS
-                                                    ? d->silence_timeout_ns
-                                                    : 3 * KEEP_ALIVE_NS,
+                                  .silence_ns = is_auto ? RN_QUIC_SILENT_NS : d->silence_timeout_ns,
+                                  .keeps_silent = is_auto,
                                   .backoff_first_ns = BACKOFF_NS,
                                   .backoff_most_ns = BACKOFF_MOST,
                                   .server_name = env->topo->config.cluster.server_name,
                                   .cluster = env->topo->config.cluster.name,
-                                  .offer_blocks = true };
+                                  .offer_blocks = true,
+                                  .defers_idle = has_default_idle };
 }
 
 int rn_upstream_init(void *mem, const struct rn_module_env *env, uint32_t waiters,

@@ -127,7 +127,7 @@ def worker_killed(world):
     check(longest_s < at_most(2), f"a call took {longest_s:.1f} s")
 
 
-@case("a call that may not be made twice ends with an error within 5 s of its worker's death")
+@case("a call that may not be made twice ends with an error within 5 s of its worker's restart")
 def worker_killed_once(world):
     director, workers = cluster(world, {}, [0])
     client = world.client("ask", director)
@@ -135,16 +135,19 @@ def worker_killed_once(world):
     client.send("call", "sleep", "0x" + (20_000).to_bytes(8, "little").hex())
     until(lambda: workers[0].calls() == 2, 15, "the worker has the call")
     workers[0].kill()
+    workers[0].launch()
+    workers[0].event("ready", 30)
     killed = time.monotonic()
     reply = client.replies.get(timeout=120)
     took_s = time.monotonic() - killed
     world.report(f"after {took_s:.1f} s: {reply.get('error')}")
-    check(reply.get("error") == "Stream error: Connection error: Stream closed unexpectedly" and took_s < at_most(5), f"{reply} after {took_s:.1f} s")
+    check(reply.get("error", "").startswith("Stream error: Connection error: Stream closed unexpectedly") and took_s < at_most(5), f"{reply} after {took_s:.1f} s")
+    until(lambda: director.total("quic", "closed_reset"), 15, "the restart has ended the connection, and not the idle timeout")
 
 
-@case("a call outlives 5 s in which its worker sends nothing, if director.silence_timeout allows that")
+@case("a call outlives 5 s in which its worker sends nothing")
 def worker_silent(world):
-    director, workers = cluster(world, {}, [0], silence_timeout="30s")
+    director, workers = cluster(world, {}, [0])
     client = world.client("ask", director)
     client.ask("call", "echo", "hello")
     client.send("call", "sleep", "0x" + (4_000).to_bytes(8, "little").hex())

@@ -584,6 +584,9 @@ def faults(world, options, **route):
     one joins. The director's control is killed too. Returns the director, and the figures of each run of the client."""
     seconds, rate = (60, 20000) if options.long else (32, 2000)
     first, nodes = director(world, 5, **route)
+    if not route.get("idempotent"):  # else a begun call fails only at its timeout, during a later step
+        first.configure(director={"silence_timeout": "3s"})
+        first.ctl("reload")
     world.clients, step = world.place(), seconds / 8
     new = []
     actions = [
