@@ -87,6 +87,8 @@ enum rn_vet_verdict rn_director_list_vet(const char *cluster, const struct rn_st
   if (rn_director_list_get(r->result, r->result_bytes, &list) != RN_OK)
     return RN_VET_LATER;
   *said = list.facts.cluster;
+  if (said->len == 0)
+    return RN_VET_PASSES;
   const bool is_same = said->len == strlen(cluster) && memcmp(said->p, cluster, said->len) == 0;
-  return said->len == 0 || is_same ? RN_VET_PASSES : RN_VET_FOREIGN;
+  return is_same ? RN_VET_PASSES : RN_VET_FOREIGN;
 }

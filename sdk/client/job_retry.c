@@ -185,7 +185,8 @@ void rn_jobs_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *conn
   collect(cl, conn, &jobs);
   while (!rn_list_empty(&jobs)) {
     struct rn_job *job = put_back(&jobs);
-    const bool untaken = unread || (why->names_untaken && job->stream_id >= why->untaken_id);
+    const bool untaken = unread || job->state == RN_JOB_REFUSED ||
+                         (why->names_untaken && job->stream_id >= why->untaken_id);
     explain_close(job, why, cause);
     job->conn = NULL;
     if (job->rpc == NULL) {

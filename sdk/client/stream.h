@@ -37,7 +37,7 @@ enum response_state { RESPONSE_NONE, RESPONSE_ITEM, RESPONSE_FAILED_ITEM };
 
 enum replay_state {
   REPLAY_KEEPS,   /* `kept` has all items that were sent */
-  REPLAY_STOPPED, /* the same; this server takes no more of them, but another one may */
+  REPLAY_STOPPED, /* the same; this server takes no more of them, but the next server may */
   REPLAY_SPENT    /* the user has seen a response, or the items were too many to keep */
 };
 

@@ -3,20 +3,16 @@
 #include "client/cluster/cluster.h"
 
 #include "cluster/balance/routes.h"
+#include "sys/clock.h"
 #include "util/err.h"
 
-#define NS_PER_S UINT64_C(1000000000)
 /* Time for BEGIN. A published director never answers a streaming method that it does not know. */
-#define BEGIN_NS NS_PER_S
-#define AGAIN_NS (2 * NS_PER_S)  /* from the start of a refused call to the next one */
-#define IDLE_NS  (60 * NS_PER_S) /* the same, while nothing needs the list */
+#define BEGIN_NS RN_NS_PER_S
+#define AGAIN_NS (2 * RN_NS_PER_S)  /* from the start of a refused call to the next one */
+#define IDLE_NS  (60 * RN_NS_PER_S) /* the same, while nothing needs the list */
 /* A director that has just started knows only some workers. So workers that a new list lacks are
  * kept for this long. */
-#define GRACE_NS (5 * NS_PER_S)
-
-static struct rn_wheel *wheel_of(const struct rn_cluster_client *c) {
-  return rn_quic_wheel(rn_client_quic(c->cl->io));
-}
+#define GRACE_NS (5 * RN_NS_PER_S)
 
 static void on_grace(struct rn_timer *t) {
   rn_workers_drop_unnamed(RN_LIST_ENTRY(t, struct rn_cluster_client, watch.grace));
@@ -42,7 +38,7 @@ static void on_done(void *user, struct rn_rpc_client_call *call, const struct rn
   c->watch.begun = c->watch.missed = false;
   c->rang = true;
   director->sent--;
-  rn_wheel_cancel(wheel_of(c), &c->watch.grace);
+  rn_wheel_cancel(rn_library_wheel(c->cl), &c->watch.grace);
   forget_numbers(c);
   /* This director drains, or has no list. The dialler goes on with the next one. */
   if (connected && director->sent == 0 &&
@@ -75,7 +71,7 @@ static void on_item(void *user, struct rn_rpc_client_call *call, const uint8_t *
     break;
   case RN_WORKER_LIST_COMPLETE:
     c->watch.known = true;
-    rn_wheel_set(wheel_of(c), &c->watch.grace, rn_cluster_client_now(c) + GRACE_NS);
+    rn_wheel_set(rn_library_wheel(c->cl), &c->watch.grace, rn_cluster_client_now(c) + GRACE_NS);
     break;
   }
 }
