@@ -73,9 +73,10 @@ const struct rn_handler gate_claims = { .name = RN_CLAIM_METHOD,
                                         .kind = RN_HANDLER_GOSSIP,
                                         .cancel = on_claim_cancel };
 
+/* Without fields the first block is empty, which says that the method needs no claims. */
 static void refuse_claim(struct rn_call *c, enum rpcnet_code code, uint32_t has) {
   struct rn_status st = status_of(code, "", 0);
-  st.has |= RN_HAS(NOT_RUN) | has;
+  st.has |= has;
   if (rn_rpc_write_failure(c->s, RN_HANDLER_STREAMING, 0, &st) != RN_OK)
     rn_reset_stream(c->s, RN_REASON_NO_SEND_BUFFER);
   call_done(c);
@@ -120,7 +121,7 @@ bool rn_claim_grant(struct rn_call *c, uint32_t calls) {
 void rn_claim_end(struct rn_call *c) {
   static const uint8_t end[4 + 1]; /* the end marker, and an empty trailer */
   if (c->head != FIRST_BLOCK_SENT) {
-    refuse_claim(c, RPCNET_CODE_UNAVAILABLE, RN_HAS(NO_PLACE));
+    refuse_claim(c, RPCNET_CODE_UNAVAILABLE, RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE));
     return;
   }
   if (rn_quic_stream_write(c->s, end, sizeof(end), true) != RN_OK)
