@@ -232,6 +232,7 @@ struct rn_wheel *rn_quic_wheel(const struct rn_quic *q) {
 }
 uint64_t rn_quic_now(const struct rn_quic *q) { return rn_wheel_now(&q->wheel); }
 
+bool rn_quic_conn_has_blocks(const struct rn_quic_conn *c) { return c->blocks; }
 bool rn_quic_stream_has_blocks(const struct rn_quic_stream *s) { return s->conn->blocks; }
 
 void rn_quic_conn_path(const struct rn_quic_conn *c, struct rn_path *out) {
