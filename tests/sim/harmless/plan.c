@@ -18,7 +18,7 @@ struct draw {
    * wait long in the reference, and so hide unfair turns and needless load shedding. */
   double job_ms;
   bool is_heavy; /* batches fill the nodes' buffers */
-  uint32_t directors, workers, slots;
+  uint32_t directors, workers, slots, harmless_bursts;
   uint32_t gateway; /* its host */
 };
 
@@ -95,8 +95,11 @@ static void add_caller(struct draw *d, enum plan_manner manner) {
 
 /* ---- calls ---- */
 
+/* A burst of a harmless caller: the larger of two, since batches are rare. */
 static const struct plan_burst *any_burst(struct draw *d) {
-  return &d->plan->bursts[below(d, d->plan->burst_count)];
+  const struct plan_burst *one = &d->plan->bursts[below(d, d->harmless_bursts)];
+  const struct plan_burst *other = &d->plan->bursts[below(d, d->harmless_bursts)];
+  return one->count >= other->count ? one : other;
 }
 
 static uint32_t before(struct draw *d, const struct plan_burst *b, double most_ms) {
@@ -161,7 +164,8 @@ static void draw_items(struct draw *d, const struct plan_burst *b, struct plan_m
 
 static void draw_job(struct draw *d, struct plan_burst *b) {
   struct plan_messages *larger = one_in(d, 3) ? &b->down : &b->up;
-  larger->bytes = spread_high(d, BYTES_LEAST, room_bytes(d, b, 1));
+  const double most = room_bytes(d, b, 1);
+  larger->bytes = spread_high(d, fmax(BYTES_LEAST, d->is_heavy ? most / 2 : 0), most);
   b->work_ms = draw_work(d, b, room_ms(d, b));
 }
 
@@ -200,16 +204,17 @@ static void draw_harmless(struct draw *d) {
         add_burst(d, one_in(d, 3) ? spread(d, d->is_heavy ? most / 3.0 : 2, most) : 1);
     b->takes_slot = d->job_ms != 0 ? is_job : !one_in(d, 3);
     shapes[shape](d, b);
+    d->harmless_bursts++;
   }
 }
 
 /* ---- the bad neighbour ---- */
 
 /* Adds calls that come shortly before others, and have their method if that is unary. */
-static struct plan_burst *add_nuisance(struct draw *d, uint32_t count) {
-  const struct plan_burst *victim = any_burst(d);
+static struct plan_burst *add_nuisance(struct draw *d, const struct plan_burst *victim,
+                                       uint32_t count) {
   struct plan_burst *b = add_burst(d, count);
-  b->at_ms = before(d, victim, spread(d, 100, d->span_ms / 4));
+  b->at_ms = before(d, victim, spread(d, 10, d->span_ms / 8));
   b->kind = victim->kind != KIND_STREAM ? victim->kind : b->kind;
   return b;
 }
@@ -217,10 +222,12 @@ static struct plan_burst *add_nuisance(struct draw *d, uint32_t count) {
 static void draw_hasty(struct draw *d) {
   add_caller(d, MANNER_HASTY);
   for (uint32_t left = 1 + below(d, 6); left > 0; left--) {
-    struct plan_burst *b = add_nuisance(d, spread(d, 1, 100));
-    b->takes_slot = !one_in(d, 3);
-    b->work_ms = draw_work(d, b, room_ms(d, b) / 4);
+    const struct plan_burst *victim = any_burst(d);
+    struct plan_burst *b = add_nuisance(d, victim, spread_high(d, 1, 100));
+    b->takes_slot = victim->takes_slot;
+    b->work_ms = spread(d, victim->work_ms, fmin(10.0 * victim->work_ms, room_ms(d, b)));
     b->deadline_ms = 1 + below(d, 3.0 * b->work_ms);
+    b->at_ms = before(d, victim, 4.0 * b->deadline_ms);
   }
 }
 
@@ -228,7 +235,7 @@ static void draw_hasty(struct draw *d) {
 static void draw_killed(struct draw *d) {
   struct plan *p = d->plan;
   add_caller(d, MANNER_KILLED);
-  struct plan_burst *b = add_nuisance(d, spread(d, 2, 40));
+  struct plan_burst *b = add_nuisance(d, any_burst(d), spread(d, 2, 40));
   const struct plan_host *h = &p->hosts[p->callers[b->caller].host];
   b->up.bytes = spread(d, 1e5, 1e6);
   b->work_ms = draw_work(d, b, room_ms(d, b));
@@ -241,7 +248,7 @@ static void draw_killed(struct draw *d) {
 
 static void draw_greedy(struct draw *d) {
   add_caller(d, MANNER_GREEDY);
-  struct plan_burst *b = add_nuisance(d, spread(d, 100, 1000));
+  struct plan_burst *b = add_nuisance(d, any_burst(d), spread(d, 100, 1000));
   b->up.bytes = spread(d, BYTES_LEAST, room_bytes(d, b, 1));
   b->work_ms = draw_work(d, b, 4 * room_ms(d, b));
   b->deadline_ms = spread(d, d->span_ms / 4, DEADLINE_MOST_MS);
@@ -250,7 +257,7 @@ static void draw_greedy(struct draw *d) {
 /* It reads nothing of its downloads until their deadline. */
 static void draw_deaf(struct draw *d) {
   add_caller(d, MANNER_DEAF);
-  struct plan_burst *b = add_nuisance(d, spread(d, 1, one_in(d, 8) ? 60 : 4));
+  struct plan_burst *b = add_nuisance(d, any_burst(d), spread(d, 1, one_in(d, 8) ? 60 : 4));
   b->kind = KIND_STREAM;
   b->takes_slot = one_in(d, 3);
   b->down.bytes = spread(d, 1e4, PLAN_MESSAGE_BYTES);
@@ -311,15 +318,14 @@ void plan_draw(struct plan *p, uint64_t seed, uint32_t seconds, uint32_t slack) 
   rn_rng_init(&d.rng, seed);
   d.span_ms = one_in(&d, 2) ? seconds * 1000 : spread(&d, 500, seconds * 1e3);
   d.job_ms = one_in(&d, 3) ? spread_high(&d, 1, d.span_ms / 400) : 0;
-  d.is_heavy = one_in(&d, 50);
+  d.is_heavy = one_in(&d, 100);
   draw_cluster(&d);
   for (uint32_t left = 2 + below(&d, 3); left > 0; left--)
     draw_harmless(&d);
-  const uint32_t harmless_bursts = p->burst_count;
   neighbours[rn_rng_below(&d.rng, sizeof(neighbours) / sizeof(neighbours[0]))](&d);
   for (uint32_t left = below(&d, d.job_ms != 0 ? 2 : 5); left > 0; left--)
     draw_event(&d);
   plan_judge(p);
-  for (uint32_t i = 0; i < harmless_bursts; i++)
+  for (uint32_t i = 0; i < d.harmless_bursts; i++)
     draw_deadline(&d, &p->bursts[i], slack);
 }

@@ -135,12 +135,13 @@ static double wait_ms(const struct reference *r, const struct bound *b, double s
     before_ms = ms;
     ms = 0;
     for (const struct bound *o = r->of; o < r->end; o++) {
-      const double count = ahead[o - r->of];
+      const double count = ahead[o - r->of],
+                   left_ms = o->caller == b->caller ? INFINITY : o->end_ms - b->burst->at_ms;
       const double held_up_ms =
           o->outage_ms + o->traffic_ms + (o->caller->manner == MANNER_KILLED ? OWED_MS : 0);
       const double all_ms = count * o->run_ms + fmin(count, slots) * held_up_ms;
       if (count > 0)
-        ms += fmin(all_ms, count * fmin(before_ms, o->end_ms - b->burst->at_ms)) / slots;
+        ms += fmin(all_ms, fmin(count, slots) * fmin(before_ms, left_ms)) / slots;
     }
   } while (ms < before_ms - 0.01);
   return ms;
@@ -243,7 +244,10 @@ static bool grow(const struct reference *r, struct bound *b) {
   }
   if (b->caller->manner == MANNER_KILLED) /* its calls stay until the idle timeout */
     begin_ms += 2 * IDLE_MS;
-  b->begin_ms = fmax(b->begin_ms, begin_ms + b->traffic_ms + b->wait_ms + b->transfer_ms);
+  /* Only the neighbour has its deadlines yet. Its calls leave the queue when they expire. */
+  const double queued_ms =
+      b->burst->deadline_ms != 0 ? fmin(b->wait_ms, b->burst->deadline_ms) : b->wait_ms;
+  b->begin_ms = fmax(b->begin_ms, begin_ms + b->traffic_ms + queued_ms + b->transfer_ms);
   b->end_ms = b->begin_ms + b->run_ms - b->transfer_ms;
   return b->end_ms > before_ms + 0.5;
 }
