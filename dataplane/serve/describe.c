@@ -245,6 +245,9 @@ static void on_request(struct rn_call *c, const uint8_t *params, size_t len) {
     choose(d, rn_director_route(d->director, method, len), "", rn_bal_key(method, len));
     if (d->chosen_count > 0)
       rn_rpc_describe_pass(c, &d->route.handler);
+    else if (rn_director_gone_ns(d->director, rn_director_route(d->director, method, len), method,
+                                 len) != 0) /* its calls wait, so it must not seem to lack types */
+      rn_call_refuse(c, "Connection error: the workers of the method have gone");
     else
       rn_rpc_describe_unknown(c);
   }
