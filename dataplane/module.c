@@ -161,11 +161,3 @@ void rn_modules_publish(struct rn_modules *m, struct rn_lcore_stats *out) {
       m->list[i]->publish(m->self[i], out);
   }
 }
-
-void rn_module_drain_queue(const struct rn_module_env *env, const struct rn_msg *m,
-                           struct rn_timer *t) {
-  struct rn_wheel *wheel = rn_quic_wheel(env->quic);
-  const uint64_t timeout_ns = m->ctl_drain.timeout_ns;
-  if (timeout_ns != 0 && !rn_timer_is_set(t))
-    rn_wheel_set(wheel, t, rn_wheel_now(wheel) + timeout_ns / 2);
-}

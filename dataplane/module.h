@@ -176,9 +176,3 @@ void rn_modules_awake(struct rn_modules *m, const struct pollfd fds[RN_MODULES_M
 
 /* Fills in the counters of all modules. */
 void rn_modules_publish(struct rn_modules *m, struct rn_lcore_stats *out);
-
-/* For CTL_DRAIN: sets t to the time when a module refuses the calls that still wait for a place.
- * Otherwise they would end with their connections, and seem to have run. That is after half of
- * node.drain_timeout: the other half is for the calls that have begun by then. */
-void rn_module_drain_queue(const struct rn_module_env *env, const struct rn_msg *m,
-                           struct rn_timer *t);
