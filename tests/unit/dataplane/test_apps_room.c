@@ -130,3 +130,52 @@ TEST_WITH(an_older_library_answers_without_an_offer, begin, stop) {
   assert_string_equal(outcomes[1].text, "");
   assert_int_equal(outcomes[1].len, LONG_BYTES);
 }
+
+/* Sends what the lcore grants of an item within 500 ms. Returns the bytes that are left. */
+static uint32_t send_parts(struct fake_app *f, uint64_t number, uint32_t left) {
+  static uint8_t item[2 * LONG_BYTES];
+  struct rn_attach_head head;
+  struct rn_ring_msg msg;
+  const uint8_t *bytes;
+  item[sizeof(item) - 1] = 0x5a;
+  for (uint32_t ms = 0; ms < 500; ms++) {
+    turns(1);
+    if (left == 0 || rn_ring_look(&f->down, &msg, &bytes) != RN_OK)
+      continue;
+    memcpy(&head, bytes, sizeof(head));
+    rn_ring_release(&f->down);
+    assert_int_equal(msg.type, head.value < left ? RN_DOWN_PART : RN_DOWN_GRANT);
+    for (const uint32_t rest = left - (uint32_t)head.value; left > rest; turn_all()) {
+      const uint32_t len = left - rest < 16384 ? left - rest : 16384;
+      head = (struct rn_attach_head){ .call = number, .total = left };
+      assert_int_equal(fake_say(f, RN_UP_MORE, &head, item + sizeof(item) - left, len), RN_OK);
+      left -= len;
+    }
+  }
+  return left;
+}
+
+static int begin_with_a_small_window(void **state) {
+  client_window = LONG_BYTES / 4;
+  const int err = begin(state);
+  client_window = 0;
+  return err;
+}
+
+TEST_WITH(the_item_of_a_paused_reader_stays_in_its_application, begin_with_a_small_window, stop) {
+  struct fake_app *other = attach_silent(0, 5, "app.new"), *f = attach_silent(1, 5, "app.unused");
+  serve_method(1, 1, RN_ATTACH_STREAMING, "app.items", false, RN_OK);
+  offer(other, 3 * LONG_BYTES, &outcomes[0]); /* memory is no longer plentiful */
+  next(other, RN_DOWN_GRANT);
+  const uint64_t before = rn_rpc_server_stats(w->rpc_server)->body_bytes;
+  struct rn_rpc_client_call *reader = stream(&outcomes[1]);
+  const uint64_t number = next(f, RN_DOWN_OPEN_WITH);
+  rn_rpc_client_pause(reader);
+  say(f, RN_UP_OFFER, number, 2 * LONG_BYTES, 0);
+  const uint32_t left = send_parts(f, number, 2 * LONG_BYTES);
+  assert_in_range(left, 1, 2 * LONG_BYTES - 1);
+  assert_in_range(rn_rpc_server_stats(w->rpc_server)->body_bytes, before, before + 65536);
+  rn_rpc_client_resume(reader);
+  assert_int_equal(send_parts(f, number, left), 0);
+  assert_true(outcomes[1].items == 1 && outcomes[1].len == (size_t)2 * LONG_BYTES);
+}
