@@ -101,7 +101,7 @@ def a_service_that_stays_away_is_unavailable(world):
     file_of(node).write_bytes(HEAD + b"u greet\ns chat_room\n")
     node.start()
     for words in ["greet"], ["greet"], ["--stream", "chat_room"]:
-        expect(call(world.place(), node.addr, *words, "Ada"), "no application serves this method")
+        expect(call(world.place(), "--verbose", node.addr, *words, "Ada"), "no application serves this method")
 
 
 def python_service(node, *names):

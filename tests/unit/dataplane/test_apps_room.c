@@ -177,5 +177,6 @@ TEST_WITH(the_item_of_a_paused_reader_stays_in_its_application, begin_with_a_sma
   assert_in_range(rn_rpc_server_stats(w->rpc_server)->body_bytes, before, before + 65536);
   rn_rpc_client_resume(reader);
   assert_int_equal(send_parts(f, number, left), 0);
+  say(f, RN_UP_END, number, 0, 0);
   assert_true(outcomes[1].items == 1 && outcomes[1].len == (size_t)2 * LONG_BYTES);
 }
