@@ -474,6 +474,8 @@ static void conn_end(struct rn_quic_conn *c, enum conn_event ev, const struct rn
   q->stats.packed -= c->packed != NULL;
   c->packed = NULL; /* conn_mem_release frees it */
   rn_list_remove(&c->credit_node);
+  c->untaken_id =
+      why->names_untaken ? (int64_t)ngtcp2_min(why->untaken_id, (uint64_t)INT64_MAX) : INT64_MAX;
   while (!rn_list_empty(&c->streams))
     stream_free(RN_LIST_ENTRY(c->streams.next, struct rn_quic_stream, conn_node));
   brief_end(c);

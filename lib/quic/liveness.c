@@ -156,6 +156,10 @@ void rn_quic_conn_tell_silent(struct rn_quic_conn *c, enum rn_quic_verdict verdi
 
 void rn_quic_take_no_streams(struct rn_quic *q) { q->takes_none = true; }
 
+bool rn_quic_stream_is_untaken(const struct rn_quic_stream *s) {
+  return !conn_is_alive(s->conn) && !s->early && s->id >= s->conn->untaken_id;
+}
+
 void liveness_close_reason(const struct rn_quic_conn *c, ngtcp2_ccerr *out) {
   char *text = c->q->close_reason;
   if (!c->server || out->type != NGTCP2_CCERR_TYPE_APPLICATION)

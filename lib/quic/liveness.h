@@ -39,6 +39,9 @@ void rn_quic_conn_probe(struct rn_quic_conn *c);
 /* The owner promises to refuse the work of each stream that a client opens from now on. The closes
  * of its connections pass that promise on: rn_quic_close.untaken_id. */
 void rn_quic_take_no_streams(struct rn_quic *q);
+/* In the event `closed` of a stream that we opened: whether the server's close says that it has
+ * done nothing for s. */
+bool rn_quic_stream_is_untaken(const struct rn_quic_stream *s);
 
 /* Whether any connection has frames that wait only for pacing or for the congestion window. Bytes
  * that wait for the peer's credit do not count. Looks at each connection. */

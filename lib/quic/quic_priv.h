@@ -251,7 +251,7 @@ struct rn_quic_conn {
   bool cid_known : 1;     /* ngtcp2 has taken a packet for `cid`, and still has that ID */
   bool evicts : 1;        /* room.c: some of its streams are `evicted` */
   uint8_t cid[RN_CID_BYTES];
-  int64_t untaken_id; /* server: rn_quic_close.untaken_id */
+  int64_t untaken_id; /* rn_quic_close.untaken_id: a server's own; after the end, the peer's */
   uint64_t close_code;
   const char *close_pool;     /* rn_quic_close.pool */
   uint64_t pace_at_ns;        /* when to call pace_wake; UINT64_MAX: never */
