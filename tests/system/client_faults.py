@@ -7,7 +7,7 @@ how often it runs. The nodes have default settings, as in the quickstart. Each c
 three ways of use side by side: blocking, in an event loop, and with their own thread. After each case:
 
   - every call has got exactly one answer
-  - a call that is not marked as idempotent has run once at most; a marked one four times at most
+  - a call that is not marked as idempotent has run once at most; a marked one three times at most
   - a call with a result has run; a call whose answer says that it has not run has not
 
 --long: each case ten times, and a node that loses its power while its name gets another address.
@@ -236,7 +236,7 @@ class Rig:
         for client in self.clients:
             check(list(client.answers.values()) == [1] * client.started, f"{client.started} calls got {client.answers.total()} answers")
         for number, (method, status, may_have_run, text) in self.outcomes.items():
-            most = 0 if not may_have_run else 1 if method == "once" else 4
+            most = 0 if not may_have_run else 1 if method == "once" else 3
             check((status == OK) <= runs[number] <= most, f"a call of {method} ran {runs[number]} times; its status is {status} {text}")
         return f"{len(self.outcomes)} calls, {self.repeated()} repeated, failed {self.failures()}"
 

@@ -226,7 +226,7 @@ def workers_come_and_go(cluster):
         again.idempotent("sleep")
         with Load(once) as first, Load(again) as second:
             check(sorted(events) == ["joined w0", "joined w1", "joined w2"], f"{events}")
-            new = cluster.node("w3", {"role": "worker"}, quic={"max_idle_timeout": "6s"})  # a call that it has begun waits this long
+            new = cluster.node("w3", {"role": "worker"}, quic={"max_idle_timeout": "11s"})  # a call that it has begun waits this long
             until(lambda: "joined w3" in events, timely(10), "a new worker is reported")
             new.ctl("tag", "set", "zone", "c")
             until(lambda: "changed w3" in events and once.workers(tags="zone=c")[0].calls > 0, timely(10), "its tag is reported, and it gets calls")
