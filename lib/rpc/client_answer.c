@@ -366,20 +366,18 @@ static void client_feed(struct rn_rpc_client_call *c, const uint8_t *data, size_
 /* The code of the peer's reset names a reason. Some of these prove that the call has not run. */
 static void finish_reset(struct rn_rpc_client_call *c, enum rn_reason why) {
   const bool has_no_room = rn_reset_is_not_run(rn_reset_code(why));
-  const struct rn_status st =
-      rn_reason_status(why, RN_HAS(NOT_RUN) | (has_no_room ? RN_HAS(NO_ROOM) : 0));
+  const char *text = rn_reason_text(why);
   struct rn_rpc_result r = { .err = RN_ERR_CLOSED, .text = RESET_TEXT, .id = c->id };
   if (why == RN_REASON_BAD_CONTEXT || why == RN_REASON_LARGE_CONTEXT || has_no_room) {
-    finish_response(
-        c,
-        &(struct rn_wire_response){ .id = c->id, .error = st.text, .error_bytes = st.text_bytes },
-        &st);
+    const struct rn_wire_response w = { .id = c->id, .error = text, .error_bytes = strlen(text) };
+    const uint32_t has = RN_HAS(CODE) | RN_HAS(NOT_RUN) | (has_no_room ? RN_HAS(NO_ROOM) : 0);
+    finish_response(c, &w, &(struct rn_status){ .has = has, .code = (uint8_t)rn_reason_code(why) });
     return;
   }
   if (why == RN_REASON_READ_TOO_SLOW)
-    r.text = st.text;
+    r.text = text;
   else
-    r.cause = st.text + (strstr(st.text, RESET_TEXT ": ") == st.text ? strlen(RESET_TEXT ": ") : 0);
+    r.cause = text + (strstr(text, RESET_TEXT ": ") == text ? strlen(RESET_TEXT ": ") : 0);
   rn_rpc_client_finish(c, &r);
 }
 

@@ -194,7 +194,8 @@ static bool admit(struct rn_call *c) {
     return false;
   }
   if (s->tickets == 0) {
-    rn_call_turn_back(c, NULL);
+    const struct rn_status busy = rn_reason_status(RN_REASON_APP_BUSY, RN_HAS(NOT_RUN));
+    rn_call_send_back(c, &busy);
     return false;
   }
   s->tickets--;
