@@ -10,6 +10,7 @@
 #include "topo/calls.h"
 #include "util/err.h"
 #include "util/layout.h"
+#include "wire/reason.h"
 
 /* What the two words of a call's note are. */
 enum { NOTE_RECORD, NOTE_SEEN };
@@ -52,8 +53,8 @@ static bool admit(void *ctx, struct rn_rpc_arrival *a, struct rn_rpc_refusal *wh
   a->note[NOTE_SEEN] = o->records->listening || o->records->makes_spans;
   if (o->rates.count == 0 || is_within_rate(o, a))
     return true;
-  *why = (struct rn_rpc_refusal){ .code = RPCNET_CODE_RESOURCE_EXHAUSTED,
-                                  .text = RN_WIRE_RATE_EXCEEDED };
+  *why = (struct rn_rpc_refusal){ .code = rn_reason_code(RN_REASON_RATE_LIMIT),
+                                  .text = rn_reason_text(RN_REASON_RATE_LIMIT) };
   return false;
 }
 

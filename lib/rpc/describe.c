@@ -77,7 +77,7 @@ static void list(struct rn_call *c) {
   rn_rpc_describe_each(c, count_line, &bytes);
   const int err = rn_call_begin(c, bytes); /* not empty: it has rpcnet.describe itself */
   if (err == RN_ERR_LIMIT)
-    rn_call_refuse(c, "Internal error: server overloaded");
+    rn_call_refuse(c, rn_reason_text(RN_REASON_NO_MEMORY_TO_FINISH));
   if (err != RN_OK)
     return;
   rn_rpc_describe_each(c, add_line, &(struct lines){ .c = c });

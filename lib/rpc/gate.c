@@ -59,11 +59,6 @@ void rn_call_turn_back(struct rn_call *c, const char *lost) {
               RN_WIRE_OVERLOADED ": the worker has no free place", RN_HAS(NOT_RUN));
 }
 
-void rn_call_turn_back_hung(struct rn_call *c) {
-  turn_back(c, RPCNET_CODE_UNAVAILABLE,
-            "Internal error: the application reads nothing (apps.stall)", RN_HAS(NOT_RUN));
-}
-
 /* ---- claims ---- */
 
 static void on_claim_cancel(struct rn_call *c) { c->claimed->cancel(c); }

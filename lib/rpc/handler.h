@@ -47,7 +47,7 @@ struct rn_handler {
 
   /* For handlers with a limited number of places; both may be NULL. `admit` gets each call before
    * `request` or `open`. is_whole: that follows at once; else only the head of a large request has
-   * come. It may call rn_call_wait, rn_call_turn_back or rn_call_overloaded. If the call ends
+   * come. It may call rn_call_wait, rn_call_send_back or rn_call_reject. If the call ends
    * before `request` or `open`, for whatever reason, `cancel` is called, and perhaps twice. */
   void (*admit)(struct rn_call *c, bool is_whole);
   /* c is a claim (wire/claim.h) for a place of h. It ends with rn_claim_end, or with `cancel`.
@@ -99,10 +99,8 @@ void rn_call_wait(struct rn_call *c);
 void rn_call_wait_ends(struct rn_call *c);
 /* Marks a call that waits to be repeated: no timer may say that it has not run. */
 void rn_call_has_run(struct rn_call *c);
-/* Refuses a call with RESOURCE_EXHAUSTED and NOT_RUN, and counts a failure. The request may be
- * incomplete. text begins with RN_WIRE_OVERLOADED, and names the limit. */
-void rn_call_overloaded(struct rn_call *c, const char *text);
-/* The same with any status of the node's own, which is sent as it is. */
+/* Ends a call with a status of the node's own, which is sent as it is, and counts a failure. The
+ * request may be incomplete. */
 void rn_call_reject(struct rn_call *c, const struct rn_status *st);
 
 /* Adds fields that rn_metadata_add has written to the next block of the answer. For a result in
@@ -169,14 +167,6 @@ void rn_call_nudge(struct rn_call *c);
 void rn_call_judge(struct rn_call *c, bool others_wait);
 /* Whether c should get no slot now: it needs more bytes from a client that has stalled. */
 bool rn_call_is_stalled(const struct rn_call *c);
-/* Whether the caller has sent or read too slowly for some seconds: flow/slow.c. Call it about once
- * a second, while c holds something that other calls wait for. */
-bool rn_call_is_slow(struct rn_call *c);
-/* Ends such a call with an error that names rpc.min_rate. A handler that has the call gets
- * `cancel`. Not from within a function of the handler. */
-void rn_call_end_slow(struct rn_call *c);
-/* Whether a call of the same connection has lately been behind that rate. Others go first then. */
-bool rn_call_is_demoted(const struct rn_call *c);
 
 /* Sets memory aside for the next answer or item, of len bytes. RN_OK; RN_ERR_AGAIN: the call waits
  * in line, and `room` follows; RN_ERR_LIMIT: there will be no room. Asking again keeps the place in
@@ -222,8 +212,6 @@ bool rn_call_may_turn_back(const struct rn_call *c);
 void rn_call_turn_back(struct rn_call *c, const char *lost);
 /* The same with this status. */
 void rn_call_send_back(struct rn_call *c, const struct rn_status *why);
-/* The same for a call that has not run because its service hangs. It counts against the worker. */
-void rn_call_turn_back_hung(struct rn_call *c);
 /* Tells the dispatcher how many calls it may send. False: there is no memory for that. */
 bool rn_claim_grant(struct rn_call *c, uint32_t calls);
 void rn_claim_end(struct rn_call *c);

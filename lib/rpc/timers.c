@@ -220,12 +220,6 @@ void rn_call_reject(struct rn_call *c, const struct rn_status *st) {
   reply_failure(c, st);
 }
 
-void rn_call_overloaded(struct rn_call *c, const char *text) {
-  struct rn_status st = status_of(RPCNET_CODE_RESOURCE_EXHAUSTED, text, strlen(text));
-  st.has |= RN_HAS(NOT_RUN);
-  rn_call_reject(c, &st);
-}
-
 /* ---- timers ---- */
 
 /* The unary method that an incomplete request names; NULL: there is none so far. */

@@ -10,9 +10,6 @@ struct rn_quic_conn;
 struct rn_quic_stream;
 struct rn_rpc_server;
 
-#define RN_TOO_SLOW_TEXT                                                                           \
-  "Stream error: the caller sent or read more slowly than rpc.min_rate while other calls waited"
-
 /* What a caller had done at the last look, in bytes modulo 2^32. Zero at first. */
 struct rn_gauge {
   uint64_t at_ns;

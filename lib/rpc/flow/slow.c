@@ -61,7 +61,8 @@ static void measure(struct rn_rpc_server *v, struct rn_gauge *g, const struct rn
   const int64_t ahead_ns = unread ? READ_NS : AHEAD_NS;
   g->lag_ns = was.lag_ns + (unread ? behind_ns / 2 : behind_ns);
   g->lag_ns = g->lag_ns > -ahead_ns ? g->lag_ns : -ahead_ns;
-  if (unsent && sent == 0 && !call->relayed) {
+  /* On a narrow link, a message may get no turn while the client sends its other calls. */
+  if (unsent && sent == 0 && !call->relayed && paid_ns(v, of_conn) < span_ns) {
     g->wanted_ns = was.wanted_ns;
     v->room.stalls[rn_quic_conn_idx(conn)] = (struct stall){ g->at_ns, g->of_conn };
   }
@@ -129,10 +130,6 @@ static void end_judged(struct rn_call *c, enum rn_reason why) {
 void rn_call_judge(struct rn_call *c, bool others_wait) {
   end_judged(c, verdict_on(c, others_wait));
 }
-
-bool rn_call_is_slow(struct rn_call *c) { return verdict_on(c, true) != RN_REASON_NONE; }
-void rn_call_end_slow(struct rn_call *c) { end_judged(c, RN_REASON_TOO_SLOW); }
-bool rn_call_is_demoted(const struct rn_call *c) { return rn_call_is_stalled(c); }
 
 bool rn_call_is_stalled(const struct rn_call *c) {
   return c->state != CALL_RUNNING && c->input == INPUT_OPEN &&

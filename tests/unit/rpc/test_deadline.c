@@ -3,6 +3,7 @@
 #include "rn_cases.h"
 
 #include "forward_world.h"
+#include "wire/reason.h"
 
 #include "rpc/deadline.h"
 
@@ -304,7 +305,8 @@ TEST_WITH(overload_is_a_failure_and_a_handlers_quota_is_not, setup, teardown) {
   both_have_failures(0);
   job(0, 1);
   run_ms(50);
-  rn_call_overloaded(t.held, RN_WIRE_OVERLOADED " (apps.waiting)");
+  const struct rn_status full = rn_reason_status(RN_REASON_FWD_QUEUE, RN_HAS(NOT_RUN));
+  rn_call_reject(t.held, &full);
   both_have_failures(1);
   assert_true(t.status.code == RPCNET_CODE_RESOURCE_EXHAUSTED &&
               (t.status.has & RN_HAS(NOT_RUN)) != 0);

@@ -238,6 +238,18 @@ TEST_WITH(a_stall_within_an_item_ends_after_others_have_waited_5_s, setup, leave
   assert_true(was_told(k, RN_REASON_STALLED));
 }
 
+TEST_WITH(a_message_may_wait_for_other_calls_of_its_client, setup, leave) {
+  struct caller *k = upload(0);
+  const struct caller *other = upload(0);
+  sends(k, ITEM / 2);
+  world->client.host->link.rate_bytes_s = 25000;
+  world->client.host->link.queue_ns = 200 * MS;
+  sends(other, LARGE);
+  assert_int_equal(keeps_slot(k, 0, true), ALWAYS);
+  world->client.host->link.rate_bytes_s = 0;
+  assert_in_range(keeps_slot(k, 0, true), 5, 6);
+}
+
 TEST_WITH(a_client_owes_nothing_while_its_handler_waits, setup, leave) {
   struct caller *k = upload(0);
   handlers_wait = true;
