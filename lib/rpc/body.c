@@ -57,7 +57,7 @@ struct body *body_alloc(const struct rn_call *c, enum body_use use, size_t bytes
   if (b == NULL)
     return NULL;
   rn_share_add(v->room.shares[use], c->holder, room);
-  *b = (struct body){ .v = v, .cap = room - sizeof(*b), .holder = c->holder, .use = use };
+  *b = (struct body){ .v = v, .cap = room - sizeof(*b), .holder = c->holder, .use = (uint16_t)use };
   v->stats.body_bytes = rn_buddy_in_use(v->bodies);
   return b;
 }

@@ -79,7 +79,8 @@ struct body {
   size_t used;
   size_t left;     /* of an answer: bytes that are missing */
   uint32_t holder; /* in the share of its use */
-  uint32_t use;    /* enum body_use */
+  uint16_t use;    /* enum body_use */
+  uint16_t bucket; /* USE_WAITING: in room.waiting_bytes */
   uint8_t bytes[];
 };
 

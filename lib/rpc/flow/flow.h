@@ -18,9 +18,10 @@ struct rn_rpc_server;
 #define FLOW_SMALL_BLOCK 65536u
 #define FLOW_TINY_BLOCK  4096u /* up to this size, the body of a call that waits stays USE_SMALL */
 /* What a block has beyond the credit that it stands for: headers, and the bytes of nudges. */
-#define FLOW_MARGIN     (FLOW_SMALL_BLOCK - RN_QUIC_FIRST_WINDOW)
-#define FLOW_LOOK_NS    UINT64_C(1000000000)
-#define FLOW_COPY_BYTES 16384u /* an answer up to this size needs no body */
+#define FLOW_MARGIN      (FLOW_SMALL_BLOCK - RN_QUIC_FIRST_WINDOW)
+#define FLOW_LOOK_NS     UINT64_C(1000000000)
+#define FLOW_COPY_BYTES  16384u /* an answer up to this size needs no body */
+#define FLOW_CALLER_BITS 10u    /* callers with the same hash of this length count as one holder */
 
 /* The parts of the memory for bodies. */
 enum body_use {
@@ -77,6 +78,7 @@ struct room {
   struct rn_list inputs, answers; /* the lines */
   struct rn_list holds;
   struct rn_timer serve, look;
+  size_t waiting_bytes[1u << FLOW_CALLER_BITS]; /* of USE_WAITING, by caller */
 };
 
 /* credit.c */

@@ -9,9 +9,9 @@
 #include "rpc/server_priv.h"
 #include "util/layout.h"
 
-#define LOOKED_AT       2048u /* calls of a line, for each choice */
-#define EVICTED_AT_ONCE 256u
-#define CALLER_BITS     10u /* callers with the same hash of this length count as one holder */
+#define LOOKED_AT          2048u /* calls of a line, for each choice */
+#define EVICTED_AT_ONCE    256u
+#define LEFT_TO_OTHER_KEYS 16u /* a key leaves this part of what it holds */
 
 /* Limits, in sixteenths of the memory. */
 enum {
@@ -63,6 +63,27 @@ static uint32_t key_of(const struct rn_call *c) {
   return key == 0 && slow_is_relayed(c) ? (uint32_t)rn_quic_stream_id(c->s) | 1 : key;
 }
 
+static uint64_t caller_of(const struct rn_quic_stream *s, uint32_t key) {
+  return (uint64_t)rn_quic_conn_idx(rn_quic_stream_conn(s)) << 32 | key;
+}
+
+static uint16_t bucket_of(const struct rn_quic_stream *s, uint32_t key) {
+  return (uint16_t)((caller_of(s, key) * UINT64_C(0x9e3779b97f4a7c15)) >> (64 - FLOW_CALLER_BITS));
+}
+
+/* The keys of a proxy divide its share, so that one caller's batch keeps no other out of a queue. */
+static bool has_room_to_wait(const struct rn_call *c, size_t block) {
+  const struct room *r = &c->v->room;
+  const uint32_t key = rn_call_caller_key(c);
+  const size_t left = key != 0 ? r->waiting_bytes[bucket_of(c->s, key)] / LEFT_TO_OTHER_KEYS : 0;
+  return rn_share_room(r->shares[USE_WAITING], c->holder) >= block + left;
+}
+
+static void count_waiting(const struct rn_call *c, struct body *b) {
+  b->bucket = bucket_of(c->s, rn_call_caller_key(c));
+  c->v->room.waiting_bytes[b->bucket] += body_block(b);
+}
+
 static struct body *take_block(struct rn_call *c, enum body_use use, size_t block) {
   struct body *b = body_alloc(c, use, block);
   c->v->stats.body_limit += b == NULL;
@@ -75,6 +96,8 @@ static struct body *take_block(struct rn_call *c, enum body_use use, size_t bloc
       .s = c->s, .key = key_of(c), .use = (uint8_t)use, .order = (uint8_t)__builtin_ctzll(block)
     };
     rn_list_push_back(&c->v->room.holds, &hold_of(b)->node);
+  } else {
+    count_waiting(c, b);
   }
   return b;
 }
@@ -84,6 +107,8 @@ void room_give(struct body *b) {
   if (b->use >= USE_SPARE) {
     rn_list_remove(&hold_of(b)->node);
     serve_soon(b->v);
+  } else {
+    b->v->room.waiting_bytes[b->bucket] -= body_block(b);
   }
 }
 
@@ -92,8 +117,8 @@ static bool stays_within(const struct rn_rpc_server *v, size_t block, size_t cou
 }
 
 struct body *room_for_waiting(struct rn_call *c, size_t block) {
-  const bool may = rn_share_room(c->v->room.shares[USE_WAITING], c->holder) >= block;
-  return may && stays_within(c->v, block, ALL_PARTS) ? take_block(c, USE_WAITING, block) : NULL;
+  const bool may = has_room_to_wait(c, block) && stays_within(c->v, block, ALL_PARTS);
+  return may ? take_block(c, USE_WAITING, block) : NULL;
 }
 
 bool room_lets_wait(struct rn_call *c) {
@@ -101,12 +126,14 @@ bool room_lets_wait(struct rn_call *c) {
   struct body *b = c->body;
   if (b == NULL || b->use != USE_SMALL || body_block(b) <= FLOW_TINY_BLOCK || body_has_plenty(c, 0))
     return true;
-  if (!rn_share_take(v->room.shares[USE_WAITING], c->holder, body_block(b))) {
+  if (!has_room_to_wait(c, body_block(b))) {
     v->stats.body_limit++;
     return false;
   }
   rn_share_give(v->body_share, c->holder, body_block(b));
+  rn_share_add(v->room.shares[USE_WAITING], c->holder, body_block(b));
   b->use = USE_WAITING;
+  count_waiting(c, b);
   resize_small_share(v);
   return true;
 }
@@ -299,10 +326,6 @@ static void on_serve(struct rn_timer *t) {
 
 #define MANY_CALLERS UINT64_MAX
 
-static uint64_t caller_of(const struct rn_quic_stream *s, uint32_t key) {
-  return (uint64_t)rn_quic_conn_idx(rn_quic_stream_conn(s)) << 32 | key;
-}
-
 /* The one caller that waits in a line, which is not empty, or MANY_CALLERS. */
 static uint64_t caller_in_line(struct room *r, enum body_use use) {
   struct rn_list *line = line_of(r, use);
@@ -315,10 +338,6 @@ static uint64_t caller_in_line(struct room *r, enum body_use use) {
   return caller_of(first->s, key_of(first));
 }
 
-static size_t bucket_of(const struct hold *h) {
-  return (caller_of(h->s, h->key) * UINT64_C(0x9e3779b97f4a7c15)) >> (64 - CALLER_BITS);
-}
-
 struct laggards {
   size_t bytes;
   struct hold
@@ -327,13 +346,13 @@ struct laggards {
 
 /* A caller loses nothing for the sake of its own calls, so `spared` is left out of the choice. */
 static struct laggards find_laggards(const struct room *r, uint64_t spared) {
-  size_t sums[1u << CALLER_BITS] = { 0 }, most = 0;
+  size_t sums[1u << FLOW_CALLER_BITS] = { 0 }, most = 0;
   struct laggards found = { 0 };
   for (const struct rn_list *n = r->holds.next; n != &r->holds; n = n->next) {
     struct hold *h = RN_LIST_ENTRY(n, struct hold, node);
     if (!h->lags)
       continue;
-    const size_t sum = sums[bucket_of(h)] += (size_t)1 << h->order;
+    const size_t sum = sums[bucket_of(h->s, h->key)] += (size_t)1 << h->order;
     found.bytes += (size_t)1 << h->order;
     if (sum >= most && caller_of(h->s, h->key) != spared) {
       most = sum;

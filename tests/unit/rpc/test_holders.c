@@ -433,3 +433,18 @@ TEST_WITH(a_short_pool_ends_new_calls_of_a_proxys_largest_caller, setup, leave) 
   for (uint32_t i = 0; i < opened; i++)
     assert_true(callers[i].served != NULL || (i >= 60 && i < 120 && i % 4 != 3));
 }
+
+static const struct caller *waits_with_a_large_request(uint32_t key) {
+  const struct caller *k = begin("job", key, LARGE);
+  rn_call_wait(k->served);
+  sends(k, LARGE);
+  run_ms(100);
+  return k;
+}
+
+TEST_WITH(one_callers_batch_leaves_another_of_its_proxy_room_to_wait, setup, leave) {
+  for (int i = 0; i < 45; i++)
+    waits_with_a_large_request(1);
+  assert_true(was_told(&callers[44], RN_REASON_NO_MEMORY));
+  assert_non_null(waits_with_a_large_request(2)->served);
+}
