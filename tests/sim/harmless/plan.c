@@ -265,6 +265,24 @@ static void draw_deaf(struct draw *d) {
   b->deadline_ms = b->read_pause_ms = spread(d, d->span_ms / 4, d->span_ms);
 }
 
+/* A harmless caller that calls the neighbour's method at a steady rate, before and after the
+ * neighbour does. Whatever a node learns from the neighbour must not hurt it. */
+static void draw_steady(struct draw *d, const struct plan_burst *bad) {
+  const uint32_t rounds = spread(d, 8, 25), count = spread(d, 1, bad->takes_slot ? d->slots : 16);
+  const double most_ms = fmin(1 + bad->work_ms, d->span_ms / rounds / 4);
+  const uint32_t work_ms = spread(d, most_ms / 3, most_ms);
+  const uint32_t every_ms = spread(d, 1 + work_ms, 4.0 * work_ms);
+  const uint32_t first_ms = before(d, bad, every_ms * (rounds / 2.0));
+  add_caller(d, MANNER_HARMLESS);
+  for (uint32_t i = 0; i < rounds; i++) {
+    struct plan_burst *b = add_burst(d, count);
+    b->kind = bad->kind;
+    b->takes_slot = bad->takes_slot;
+    b->at_ms = first_ms + i * every_ms;
+    b->work_ms = work_ms;
+  }
+}
+
 /* ---- events ---- */
 
 /* A host has one event. A plan has one outage, because two could add up to the idle timeout. */
@@ -325,7 +343,11 @@ void plan_draw(struct plan *p, uint64_t seed, uint32_t seconds, uint32_t slack) 
   neighbours[rn_rng_below(&d.rng, sizeof(neighbours) / sizeof(neighbours[0]))](&d);
   for (uint32_t left = below(&d, d.job_ms != 0 ? 2 : 5); left > 0; left--)
     draw_event(&d);
+  if (one_in(&d, 2))
+    draw_steady(&d, &p->bursts[p->burst_count - 1]);
   plan_judge(p);
-  for (uint32_t i = 0; i < d.harmless_bursts; i++)
-    draw_deadline(&d, &p->bursts[i], slack);
+  for (struct plan_burst *b = p->bursts; b < p->bursts + p->burst_count; b++) {
+    if (p->callers[b->caller].manner == MANNER_HARMLESS)
+      draw_deadline(&d, b, slack);
+  }
 }
