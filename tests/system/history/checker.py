@@ -70,7 +70,7 @@ def of_errors(history: History, orders: list[Order], spared: list[str]) -> Viola
             elif outcome.code in ("UNAVAILABLE", "RESOURCE_EXHAUSTED"):  # lost, or lost and then without a place for its next try
                 if order.caller in spared and "fallen silent" not in outcome.text:
                     yield "planned changes lose no call", story
-            elif not (outcome.code == "UNIMPLEMENTED" and history.named("caller")[order.caller]["via"] == "worker"):  # its service outstayed apps.grace
+            else:
                 yield "right codes", story
 
 

@@ -27,7 +27,7 @@ Act = Callable[..., None]  # takes the cluster, the seconds for which the harm l
 class Kind:
     act: Act
     targets: tuple[tuple[str, ...], ...]  # the choices for each argument
-    planned: bool  # an operator's routine, which must fail no forwarded call
+    planned: bool  # a routine event, which must fail no call
     ends: tuple[str, ...]  # processes of its first target
 
 
@@ -55,7 +55,7 @@ def kill_dataplane(_: Cluster, __: float, node: Node) -> None:
     kill_process(node, "dataplane")
 
 
-@kind(NODES, ends=("control", "resolve", "export"))
+@kind(NODES, planned=True, ends=("control", "resolve", "export"))
 def kill_control(_: Cluster, __: float, node: Node) -> None:
     kill_process(node, "control")
 
@@ -196,11 +196,8 @@ class Disturbance:
 
 
 def spared(cluster: Cluster, storm: list[Disturbance]) -> list[str]:
-    """The callers that must lose no call. A direct caller has no other worker to go to."""
-    gone = {target.removeprefix("service@") for one in storm if one.name in ("drain", "redeploy") for target in one.targets}
-    if not all(KINDS[one.name].planned for one in storm) or gone == set(DIRECTORS):
-        return []
-    return [caller.name for caller in cluster.callers if caller.via != "worker" or WORKERS[0] not in gone]
+    """The callers that must lose no call."""
+    return [caller.name for caller in cluster.callers] if all(KINDS[one.name].planned for one in storm) else []
 
 
 def schedule(seed: int, names: list[str], mortal: tuple[str, ...] = NODES + SERVICES) -> Iterator[list[Disturbance]]:
