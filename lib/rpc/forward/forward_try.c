@@ -1,6 +1,7 @@
 /* lib/rpc/forward/forward_try.c: tries workers, one after another or two at a time, until one
  * answers. */
 #include "config/config.h"
+#include "quic/liveness.h"
 #include "rpc/clear.h"
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
@@ -268,6 +269,7 @@ static enum rn_setback_kind loss_of(const struct fwd_try *t) {
 }
 
 void try_lost(struct fwd_try *t) {
+  t->call->reading.refused |= t->call->response == RESPONSE_AWAITED && rn_quic_stream_is_untaken(t->s);
   detach_stream(t);
   try_failed(t, loss_of(t), RN_FORWARD_BROKEN, RN_REASON_FWD_BROKEN);
 }
