@@ -127,24 +127,13 @@ static struct route *route_of(const struct rn_forward_route *r) {
 static uint64_t affinity_of(const struct rn_forward_question *q) {
   if (q->context != NULL && q->context->hash_key_bytes > 0)
     return rn_bal_key((const char *)q->context->hash_key, q->context->hash_key_bytes);
-  const uint8_t *b = q->head;
-  size_t len = q->head_bytes, name_at = 4, name = len >= 4 ? rn_wire_u32(b) : 0, skip = 4;
-  if (b == NULL || len < 4)
-    return 1;
-  /* A unary request has its number first, and then the length of the name in eight octets. */
-  if ((name == 0 || name > len - 4 || b[4] == 0) && len >= 16) {
-    name = (size_t)rn_wire_u64(b + 8);
-    name_at = 16;
-    skip = 8;
-  }
-  if (name > len - name_at)
-    return 1;
-  uint64_t h = rn_bal_key((const char *)b + name_at, name);
-  size_t at = name_at + name + skip;
-  size_t n = at < len ? len - at : 0;
+  const size_t length_bytes = q->kind == RN_HANDLER_UNARY ? 8 : 4;
+  const size_t at = (size_t)((const uint8_t *)q->method - q->head) + q->method_bytes + length_bytes;
+  const uint64_t h = rn_bal_key(q->method, q->method_bytes);
+  size_t n = at < q->head_bytes ? q->head_bytes - at : 0;
   if (n > AFFINITY_BYTES)
     n = AFFINITY_BYTES;
-  return n > 0 ? h ^ rn_bal_key((const char *)b + at, n) : h;
+  return n > 0 ? h ^ rn_bal_key((const char *)q->head + at, n) : h;
 }
 
 /* A call that can wait in the queue for director.grace is not risked on a suspect. */
@@ -257,9 +246,6 @@ static const struct rn_rpc_watch *on_watch(void *ctx) {
   struct rn_tracer *t = ((struct rn_proxy *)ctx)->env->tracer;
   return t != NULL && t->armed ? &t->watch : NULL;
 }
-
-/* rn_bal_pick has counted the call already. */
-static void on_begun(void *ctx, uint32_t worker) { (void)ctx, (void)worker; }
 
 /* If a route hedges by a percentile of the latency, each first try updates the delay of the
  * hedge. */
@@ -385,7 +371,6 @@ static const struct rn_forward_ops ops = { .route = on_route,
                                            .key_of = on_key,
                                            .waited = on_waited,
                                            .starved = on_starved,
-                                           .begun = on_begun,
                                            .ended = on_ended,
                                            .may_retry = on_retry,
                                            .replied = on_replied,

@@ -121,6 +121,7 @@ static int pick(void *ctx, const struct rn_forward_question *q, uint32_t *worker
       continue;
     }
     d->next = at + 1;
+    d->workers[at].begun++;
     *worker = at;
     *addr = d->workers[at].addr;
     return RN_OK;
@@ -145,8 +146,6 @@ static uint64_t key_of(void *ctx, uint32_t worker) {
   (void)ctx;
   return worker + 1;
 }
-
-static void begun(void *ctx, uint32_t worker) { ((struct director *)ctx)->workers[worker].begun++; }
 
 static void ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, uint64_t latency_ns) {
   struct director *d = ctx;
@@ -189,7 +188,6 @@ static const struct rn_forward_ops ops = { .route = route,
                                            .pick = pick,
                                            .has_worker = has_worker,
                                            .key_of = key_of,
-                                           .begun = begun,
                                            .ended = ended,
                                            .may_retry = may_retry,
                                            .answered = answered };

@@ -460,10 +460,7 @@ static void worker_closed(void *owner, struct rn_quic_stream *s) {
   if (t == NULL)
     return;
   call_enter(t->call);
-  if (t->call->response == RESPONSE_FIN)
-    try_spent(t);
-  else
-    try_lost(t);
+  try_closed(t);
   call_leave(t->call);
 }
 

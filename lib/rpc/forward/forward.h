@@ -140,24 +140,23 @@ struct rn_forward_ops {
   uint64_t (*gone_ns)(void *ctx, const struct rn_forward_question *q);
   /* Whether a worker other than the one at `except` answers, and may have q's method. */
   bool (*has_worker)(void *ctx, const struct rn_forward_question *q, const struct rn_addr *except);
-  /* The key that `pick` gives to rn_dispatch_may for this worker, between begun and ended. */
+  /* The key that `pick` gives to rn_dispatch_may for this worker, before `ended`. */
   uint64_t (*key_of)(void *ctx, uint32_t worker);
   /* A call has got a place after this time. May be NULL. */
   void (*waited)(void *ctx, uint64_t ns);
   /* A pinned call has waited in vain since then, for the worker just picked. Takes the place of
-   * begun and ended. May be NULL. */
+   * `ended`. May be NULL. */
   void (*starved)(void *ctx, uint32_t worker, uint64_t since_ns);
-  /* begun: the worker is given a call. ended: called once for each begun. latency_ns: from the
+  /* Called once for each worker that `pick` has chosen. latency_ns: from the
    * stream's opening to the first byte of the answer; 0: none came. */
-  void (*begun)(void *ctx, uint32_t worker);
   void (*ended)(void *ctx, uint32_t worker, enum rn_forward_outcome how, uint64_t latency_ns);
   /* Whether another worker may be tried because the first one, which was reached, failed or is
    * slow. Returning true uses up retry budget. */
   bool (*may_retry)(void *ctx, struct rn_forward_route *route);
-  /* Tells what a worker answers, between begun and ended. Returns true if the worker lacks the
+  /* Tells what a worker answers, before `ended`. Returns true if the worker lacks the
    * method. May be NULL. */
   bool (*replied)(void *ctx, uint32_t worker, const struct rn_forward_reply *r);
-  /* Tells a worker's load report, between begun and ended. May be NULL. */
+  /* Tells a worker's load report, before `ended`. May be NULL. */
   void (*reported)(void *ctx, uint32_t worker, uint32_t open_calls, uint64_t latency_ns);
   /* The end of an answer was passed on. May be NULL. */
   void (*answered)(void *ctx, const struct rn_forward_times *t);

@@ -83,6 +83,16 @@ const uint8_t *buf_at(const struct fwd_buf *b, uint64_t at, size_t *len) {
   return c->bytes + (at - c->at);
 }
 
+size_t buf_copy(const struct fwd_buf *b, uint8_t *out, size_t cap) {
+  size_t at = 0;
+  for (const struct fwd_chunk *c = b->head; c != NULL && at < cap; c = c->next) {
+    const size_t n = rn_least(c->len, cap - at);
+    memcpy(out + at, c->bytes, n);
+    at += n;
+  }
+  return at;
+}
+
 void buf_trim(struct fwd_call *k, struct fwd_buf *b, const struct fwd_chunk *small, uint64_t upto) {
   if (upto <= b->base)
     return;

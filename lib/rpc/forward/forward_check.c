@@ -24,12 +24,11 @@ static int check_try(const struct fwd_call *k, const struct fwd_try *t) {
   RN_REQUIRE((t->state == TRY_OPEN) == (t->s != NULL));
   RN_REQUIRE(t->s == NULL || rn_quic_stream_user(t->s) == t);
   RN_REQUIRE(t->state != TRY_WAITING || !rn_list_empty(&t->w.node));
-  RN_REQUIRE(t->state != TRY_SPENT || (k->from == t && k->response == RESPONSE_FIN));
   if (t->state == TRY_NONE)
     return RN_OK;
   RN_REQUIRE(t->sent <= k->req.end);
-  RN_REQUIRE(t->sent > 0 || t->closed || t->state == TRY_SPENT || k->context.base == 0);
-  RN_REQUIRE(t->closed || t->state == TRY_SPENT || t->sent >= k->req.base);
+  RN_REQUIRE(t->sent > 0 || t->closed || k->context.base == 0);
+  RN_REQUIRE(t->closed || t->sent >= k->req.base);
   RN_REQUIRE(k->from == NULL || k->from == t);
   return RN_OK;
 }
@@ -51,7 +50,8 @@ static int check_call(const struct rn_forward *f, const struct fwd_call *k, uint
       return err;
     live |= try_is_live(&k->tries[i]);
   }
-  RN_REQUIRE(live == (k->response != RESPONSE_BROKEN && k->place != PLACE_QUEUED));
+  RN_REQUIRE(k->response == RESPONSE_FIN ||
+             live == (k->response != RESPONSE_BROKEN && k->place != PLACE_QUEUED));
   RN_REQUIRE(k->place == PLACE_PLAIN || (k->place == PLACE_QUEUED) == rn_job_waits(&k->job));
   RN_REQUIRE(k->place != PLACE_QUEUED || (k->req.base == 0 && k->context.base == 0));
   int err = check_buf(&k->req, &k->small, chunks);

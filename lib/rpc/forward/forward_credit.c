@@ -158,7 +158,7 @@ void credit_client(struct fwd_call *k) {
   const bool has_length = k->kind == RN_HANDLER_UNARY || k->request == REQUEST_FIN;
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     const struct fwd_try *t = &k->tries[i];
-    if (t->state == TRY_OPEN && !t->closed) {
+    if (try_listens(t)) {
       rn_quic_stream_watch(t->s);
       if (!k->repeats && k->params_bytes > k->f->cfg.replay_bytes && worker_has_taken(t))
         k->replay = REPLAY_NONE;

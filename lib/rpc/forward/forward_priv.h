@@ -48,11 +48,8 @@ struct fwd_buf {
 
 /* ---- one worker's part in a call ---- */
 
-/*   NONE --picked--> WAITING --connection--> OPEN --its stream closed after the answer---> SPENT
- *     ^                 |                     |                                              |
- *     +-----ended-------+---------------------+----------------------------------------------+ */
-enum try_state { TRY_NONE, TRY_WAITING, TRY_OPEN, TRY_SPENT, TRY_STATE_COUNT };
-enum try_event { TRY_EV_PICKED, TRY_EV_OPENED, TRY_EV_SPENT, TRY_EV_ENDED, TRY_EV_COUNT };
+/*   NONE --picked--> WAITING --connection--> OPEN        Each of them may end, and is NONE again. */
+enum try_state { TRY_NONE, TRY_WAITING, TRY_OPEN };
 
 struct fwd_try {
   struct fwd_call *call;
@@ -285,6 +282,8 @@ int buf_append(struct fwd_call *k, struct fwd_buf *b, struct fwd_chunk *small, c
                size_t len);
 /* The bytes at offset `at`, base <= at < end; *len: how many, at least 1. */
 const uint8_t *buf_at(const struct fwd_buf *b, uint64_t at, size_t *len);
+/* Copies the first bytes of b, of which none was trimmed. Returns how many, at most cap. */
+size_t buf_copy(const struct fwd_buf *b, uint8_t *out, size_t cap);
 /* Frees everything before offset upto. */
 void buf_trim(struct fwd_call *k, struct fwd_buf *b, const struct fwd_chunk *small, uint64_t upto);
 static inline size_t buf_bytes(const struct fwd_buf *b) { return (size_t)(b->end - b->base); }
@@ -335,9 +334,8 @@ void try_silent(struct fwd_try *t, bool may_fail);
 bool try_may_have_run(const struct fwd_try *t);
 /* Ends t in any state. Its stream, if still open, is given up unless its answer is complete. */
 void try_end(struct fwd_try *t, enum rn_forward_outcome how);
-/* t's stream was closed: try_spent after the end of the answer, try_lost before it. */
-void try_spent(struct fwd_try *t);
-void try_lost(struct fwd_try *t);
+/* t's stream was closed. */
+void try_closed(struct fwd_try *t);
 /* t is the first to answer: ends the other try. No more tries will begin. */
 void try_wins(struct fwd_try *t);
 /* No byte of an answer has come for long: begins a hedge, or replaces a worker that is late. */
@@ -345,6 +343,8 @@ void try_look(struct fwd_call *k);
 /* When to call try_look; UINT64_MAX: never. */
 uint64_t try_look_ns(const struct fwd_call *k);
 bool try_is_live(const struct fwd_try *t);
+/* Whether t has a stream that takes more of the request. */
+bool try_listens(const struct fwd_try *t);
 
 /* forward_queue.c */
 extern const struct rn_dispatch_ops fwd_dispatch_ops;

@@ -29,27 +29,25 @@ static int write_to_worker(struct fwd_try *t, const uint8_t *data, size_t len, b
 
 bool pump_meets_empty(const struct fwd_call *k) {
   for (uint32_t i = 0; k->has_empty && i < TRIES_AT_ONCE; i++) {
-    if (k->tries[i].state == TRY_OPEN && !k->tries[i].blocks && !k->tries[i].closed)
+    if (try_listens(&k->tries[i]) && !k->tries[i].blocks)
       return true;
   }
   return false;
 }
 
 static bool is_behind(const struct fwd_call *k, const struct fwd_try *t) {
-  return t->state == TRY_OPEN && !t->closed && t->sent < k->req.end;
+  return try_listens(t) && t->sent < k->req.end;
 }
 
 /* No try needs the request before this offset. */
 static uint64_t needed_from(const struct fwd_call *k) {
-  bool any = false;
   uint64_t done = k->req.end;
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     const struct fwd_try *t = &k->tries[i];
-    any |= try_is_live(t);
-    if (try_is_live(t) && !t->closed && t->state != TRY_SPENT && t->sent < done)
+    if (try_is_live(t) && !t->closed && t->sent < done)
       done = t->sent;
   }
-  return !any || k->replay != REPLAY_NONE ? k->req.base : done;
+  return k->place == PLACE_QUEUED || k->replay != REPLAY_NONE ? k->req.base : done;
 }
 
 void pump_settle(struct fwd_call *k) {
@@ -72,7 +70,7 @@ void pump_to_worker(struct fwd_try *t) {
     t->fin_sent |= err == RN_OK && fin;
     k->f->stats.request_bytes += err == RN_OK ? n : 0;
   }
-  if (k->request == REQUEST_FIN && !t->fin_sent && !t->closed && t->state == TRY_OPEN)
+  if (k->request == REQUEST_FIN && !t->fin_sent && try_listens(t))
     t->fin_sent = rn_quic_stream_write(t->s, NULL, 0, true) == RN_OK;
 }
 
@@ -106,8 +104,7 @@ static void keep_no_more(struct fwd_call *k) {
  * False: not written. */
 static bool pass_to_worker(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
   struct fwd_try *t = &k->tries[try_is_live(&k->tries[1])];
-  if (t->state != TRY_OPEN || t->closed || t->sent < k->req.end ||
-      (t != k->tries && try_is_live(k->tries)))
+  if (!try_listens(t) || t->sent < k->req.end || (t != k->tries && try_is_live(k->tries)))
     return false;
   if (write_to_worker(t, data, len, fin) != RN_OK)
     return false;
@@ -135,7 +132,7 @@ bool pump_keep(struct fwd_call *k, const uint8_t *data, size_t len) {
 static bool nobody_listens(const struct fwd_call *k) {
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     const struct fwd_try *t = &k->tries[i];
-    if (try_is_live(t) && !t->closed && t->state != TRY_SPENT)
+    if (try_is_live(t) && !t->closed)
       return false;
   }
   return true;

@@ -155,7 +155,7 @@ enum rn_reason queue_judge(struct fwd_call *k) {
   const struct fwd_try *t = &k->tries[try_is_live(&k->tries[1])];
   if (!try_is_live(t) || k->place == PLACE_PLAIN)
     return RN_REASON_NONE;
-  const bool listens = t->state == TRY_OPEN && !t->closed;
+  const bool listens = try_listens(t);
   const uint32_t credit = listens && t->blocks ? (uint32_t)rn_quic_stream_credit_end(t->s) : 0;
   const bool is_nudged =
       credit != flow->worker_credit && credit - flow->worker_credit <= NUDGE_BYTES;

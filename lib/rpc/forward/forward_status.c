@@ -30,15 +30,6 @@ static void skip(struct passage *p, size_t bytes) {
   p->len -= bytes;
 }
 
-static size_t copy_kept(const struct fwd_buf *b, uint8_t *out) {
-  size_t at = 0;
-  for (const struct fwd_chunk *c = b->head; c != NULL; c = c->next) {
-    memcpy(out + at, c->bytes, c->len);
-    at += c->len;
-  }
-  return at;
-}
-
 /* Keeps what p has of a block that comes in pieces. RN_OK: it is whole, in whole[0..*bytes). */
 static int gather(struct passage *p, uint8_t whole[RN_BLOCK_BYTES_MAX], size_t *bytes) {
   struct fwd_call *k = p->t->call;
@@ -59,7 +50,7 @@ static int gather(struct passage *p, uint8_t whole[RN_BLOCK_BYTES_MAX], size_t *
     rn_quic_stream_consume_own(p->t->s, n);
     skip(p, n);
   }
-  (void)copy_kept(&k->status, whole);
+  (void)buf_copy(&k->status, whole, RN_BLOCK_BYTES_MAX);
   buf_trim(k, &k->status, NULL, k->status.end);
   return RN_OK;
 }

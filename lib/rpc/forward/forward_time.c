@@ -25,8 +25,7 @@
 /* Whether the rest of a unary request waits neither for a slot nor for a worker's credit. */
 static bool is_unread(const struct fwd_call *k) {
   for (const struct fwd_try *t = k->tries; t < k->tries + TRIES_AT_ONCE; t++) {
-    if (t->state == TRY_OPEN && !t->closed &&
-        rn_quic_stream_allowed(t->s) <= t->context_bytes + k->req.end)
+    if (try_listens(t) && rn_quic_stream_allowed(t->s) <= t->context_bytes + k->req.end)
       return false;
   }
   return k->place != PLACE_QUEUED && !call_is_asked(k);
@@ -83,8 +82,7 @@ void call_arm(struct fwd_call *k) {
   const uint64_t timeout_ns = call_timeout_ns(k), part_ns = timeout_ns / LOOKS;
   const uint64_t due = late_after(k, timeout_ns), look = try_look_ns(k);
   uint64_t at = forward_now(k->f) + (part_ns != 0 && part_ns < LOOK_NS ? part_ns : LOOK_NS);
-  at = due < at ? due : at;
-  at = k->expires_ns < at ? k->expires_ns : at;
+  at = rn_least(at, rn_least(due, k->expires_ns));
   if (k->has_empty && pump_meets_empty(k))
     at = forward_now(k->f);
   rn_wheel_set(k->f->wheel, &k->timer, look < at ? look : at);
@@ -100,7 +98,7 @@ static bool request_moves(const struct fwd_call *k, struct fwd_flow *flow) {
   bool waits = false;
   for (uint32_t i = 0; i < TRIES_AT_ONCE; i++) {
     const struct fwd_try *t = &k->tries[i];
-    if (t->state != TRY_OPEN || t->closed)
+    if (!try_listens(t))
       continue;
     const uint64_t acked = rn_quic_stream_acked(t->s);
     const uint64_t has = acked > t->context_bytes ? acked - t->context_bytes : 0;

@@ -11,21 +11,12 @@
 
 /* ---- state ---- */
 
-#define NOT_ALLOWED 0xff
-static const uint8_t try_next[TRY_STATE_COUNT][TRY_EV_COUNT] = {
-  /* PICKED, OPENED, SPENT, ENDED */
-  [TRY_NONE] = { TRY_WAITING, NOT_ALLOWED, NOT_ALLOWED, NOT_ALLOWED },
-  [TRY_WAITING] = { NOT_ALLOWED, TRY_OPEN, NOT_ALLOWED, TRY_NONE },
-  [TRY_OPEN] = { NOT_ALLOWED, NOT_ALLOWED, TRY_SPENT, TRY_NONE },
-  [TRY_SPENT] = { NOT_ALLOWED, NOT_ALLOWED, NOT_ALLOWED, TRY_NONE },
-};
-
-static void try_set_state(struct fwd_try *t, enum try_event ev) {
-  uint8_t next = try_next[t->state][ev];
-  RN_ASSERT(next != NOT_ALLOWED);
-  t->state = next;
+static void try_set_state(struct fwd_try *t, enum try_state next) {
+  RN_ASSERT(next == TRY_NONE ? t->state != TRY_NONE : next == t->state + 1u);
+  t->state = (uint8_t)next;
 }
 
+bool try_listens(const struct fwd_try *t) { return t->state == TRY_OPEN && !t->closed; }
 bool try_is_live(const struct fwd_try *t) { return t->state != TRY_NONE; }
 
 static struct fwd_try *other_of(struct fwd_try *t) {
@@ -51,7 +42,7 @@ static int open_stream(struct fwd_try *t, struct rn_quic_conn *c) {
   rn_quic_stream_set_user(t->s, t);
   rn_quic_stream_paid_by(t->s, rn_quic_stream_conn(t->call->client));
   rn_pool_stream_opened(c);
-  try_set_state(t, TRY_EV_OPENED);
+  try_set_state(t, TRY_OPEN);
   t->begun_ns = forward_now(t->call->f);
   return RN_OK;
 }
@@ -88,20 +79,10 @@ static void connected(struct rn_pool_waiter *w, int err, struct rn_quic_conn *c)
   call_leave(t->call);
 }
 
-static size_t copy_head(const struct fwd_buf *b, uint8_t head[HEAD_BYTES]) {
-  size_t at = 0;
-  for (const struct fwd_chunk *c = b->head; c != NULL && at < HEAD_BYTES; c = c->next) {
-    const size_t n = c->len < HEAD_BYTES - at ? c->len : HEAD_BYTES - at;
-    memcpy(head + at, c->bytes, n);
-    at += n;
-  }
-  return at;
-}
-
 struct rn_forward_question try_question(struct fwd_call *k, const struct fwd_first *first,
                                         uint8_t head[HEAD_BYTES]) {
   const bool unary = k->kind == RN_HANDLER_UNARY;
-  const size_t len = first != NULL ? first->len : copy_head(&k->req, head);
+  const size_t len = first != NULL ? first->len : buf_copy(&k->req, head, HEAD_BYTES);
   const uint8_t *bytes = first != NULL ? first->bytes : head;
   return (struct rn_forward_question){ .route = k->route,
                                        .client = k->client,
@@ -152,8 +133,7 @@ static inline void take_picked(struct fwd_call *k, struct fwd_try *t, uint32_t c
   t->begun_ns = forward_now(f);
   k->last = t;
   rn_pool_waiter_init(&t->w, connected);
-  try_set_state(t, TRY_EV_PICKED);
-  f->ops->begun(f->ctx, t->worker);
+  try_set_state(t, TRY_WAITING);
 }
 
 /* Opens a stream to the worker, or waits for a connection. */
@@ -250,7 +230,7 @@ void try_end(struct fwd_try *t, enum rn_forward_outcome how) {
   if (t->s != NULL)
     give_up_stream(t, how);
   detach_stream(t);
-  try_set_state(t, TRY_EV_ENDED);
+  try_set_state(t, TRY_NONE);
   t->call->may_have_run |= try_may_have_run(t);
   f->stats.broken += how == RN_FORWARD_BROKEN;
   f->stats.late += how == RN_FORWARD_LATE;
@@ -259,19 +239,18 @@ void try_end(struct fwd_try *t, enum rn_forward_outcome how) {
   f->ops->ended(f->ctx, t->worker, how, t->latency_ns);
 }
 
-void try_spent(struct fwd_try *t) {
-  detach_stream(t);
-  try_set_state(t, TRY_EV_SPENT);
-}
-
 static enum rn_setback_kind loss_of(const struct fwd_try *t) {
   return try_may_have_run(t) ? RN_SETBACK_LOST : RN_SETBACK_UNSENT;
 }
 
-void try_lost(struct fwd_try *t) {
-  t->call->reading.refused |= t->call->response == RESPONSE_AWAITED && rn_quic_stream_is_untaken(t->s);
+void try_closed(struct fwd_try *t) {
+  struct fwd_call *k = t->call;
+  k->reading.refused |= k->response == RESPONSE_AWAITED && rn_quic_stream_is_untaken(t->s);
   detach_stream(t);
-  try_failed(t, loss_of(t), RN_FORWARD_BROKEN, RN_REASON_FWD_BROKEN);
+  if (k->response == RESPONSE_FIN) /* the rest is up to the client */
+    try_end(t, RN_FORWARD_ANSWERED);
+  else
+    try_failed(t, loss_of(t), RN_FORWARD_BROKEN, RN_REASON_FWD_BROKEN);
 }
 
 void try_wins(struct fwd_try *t) {
