@@ -260,7 +260,7 @@ static const char *text_for(const struct fwd_call *k, enum rn_reason why,
   if (why == RN_REASON_FWD_LATE || why == RN_REASON_FWD_UNREAD)
     return call_late_text(k, room);
   if (why == RN_REASON_FWD_EXPIRED && k->place == PLACE_QUEUED)
-    return RN_DEADLINE_PASSED_WAITING;
+    return rn_reason_text(RN_REASON_DEADLINE_WAITING);
   /* Only a call that may run twice looks for a worker after one has got it. */
   if (why == RN_REASON_FWD_NO_WORKER && k->may_have_run)
     return RN_WIRE_NO_WORKERS " (after a try that failed)";

@@ -5,6 +5,7 @@
 #include "forward_world.h"
 
 #include "wire/context.h"
+#include "wire/reason.h"
 
 enum { CLIENT = 1, WORKERS = 14 }; /* who speaks rpcnet/1 */
 #define LINK_NS            (2 * MS)
@@ -57,6 +58,11 @@ static void add_metadata(struct rn_call *c) {
   assert_int_equal(rn_call_add_metadata(c, fields.data, fields.len), RN_OK);
 }
 
+static void turn_back(struct rn_call *c) {
+  const struct rn_status busy = rn_reason_status(RN_REASON_APP_BUSY, RN_HAS(NOT_RUN));
+  rn_call_send_back(c, &busy);
+}
+
 static void not_found(struct rn_call *c) {
   rn_call_fail(c, &(struct rn_status){ .has = RN_HAS(CODE) | RN_HAS(TEXT),
                                        .code = RPCNET_CODE_NOT_FOUND,
@@ -71,7 +77,7 @@ static void on_request(struct rn_call *c, const uint8_t *params, size_t len) {
   if (params[0] == 'w' || (params[0] == 'l' && seen.calls < 3))
     return;
   if (params[0] == 'l' && seen.calls == 3) {
-    rn_call_turn_back(c, NULL);
+    turn_back(c);
     return;
   }
   add_metadata(c);
@@ -478,7 +484,7 @@ static void request_waits(struct rn_call *c, const uint8_t *params, size_t len) 
 static void wait_ends(struct rn_call *c) {
   const struct rn_meter *m = rn_rpc_server_metering(world->workers[0].server)->of;
   if (seen.calls++ == 0) {
-    rn_call_turn_back(c, NULL);
+    turn_back(c);
     return;
   }
   rn_call_proceed(c);
