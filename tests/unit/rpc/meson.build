@@ -3,7 +3,7 @@ foreach row : [
   {'names': ['handler'], 'deps': [harness_dep, serve_dep]},
   {'names': ['dial_port', 'gossip'], 'deps': [harness_dep, rpc_dep]},
   {'names': ['pool', 'pool_silence'], 'deps': [harness_dep, rpc_dep], 'timeout': 120},
-  {'names': ['client_answer'], 'deps': [wire_dep, util_dep], 'sources': ['../../../lib/rpc/client.c', '../../../lib/rpc/client_answer.c']},
+  {'names': ['client_answer'], 'deps': [wire_dep, util_dep], 'sources': ['../../../lib/rpc/client.c', '../../../lib/rpc/client_answer.c', '../../../lib/rpc/flow/tuning.c']},
   {'names': ['access', 'context', 'deadline', 'early', 'fanout', 'flow', 'holders', 'resume', 'stalls', 'stream_ends'], 'deps': rpc_harness_dep, 'timeout': 120},
   {'names': ['forward', 'forward_answer', 'forward_context', 'forward_items', 'forward_slow', 'forward_time'],
    'deps': rpc_harness_dep, 'timeout': 120},
