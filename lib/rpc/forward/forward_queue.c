@@ -144,7 +144,8 @@ static void on_refuse(void *ctx, struct rn_dispatch_job *job, enum rn_verdict wh
 static bool on_is_stalled(void *ctx, const struct rn_dispatch_job *job) {
   const struct rn_forward *f = ctx;
   const struct fwd_call *k = call_of(job);
-  return !k->relayed && rn_gauge_is_stalled(f->server, rn_quic_stream_conn(k->client));
+  return !k->relayed && !call_is_whole(k) &&
+         rn_gauge_is_stalled(f->server, rn_quic_stream_conn(k->client));
 }
 
 /* We see only the calls that wait on this lcore. The worker tells of the others: while they wait for
