@@ -377,24 +377,28 @@ __attribute__((noinline)) static uint32_t choose_filtered(struct rn_bal *b, stru
                                                           const struct rn_bal_ask *ask) {
   const struct rn_bal_worker *w = rn_worker_set_workers(b->snapshot);
   const struct rn_bal_filter *f = ask->filter;
-  if (!rn_bal_uses_affinity(b)) {
-    set = m != NULL ? without_paused(b, m, set, ask->now_ns) : set;
-    const uint32_t first = (uint32_t)rn_rng_below(&b->rng, set->count);
-    uint64_t out[SET_WORDS] = { 0 };
-    bool all = true;
-    for (uint32_t i = 0; i < set->count; i++) {
-      const uint32_t at = set->at[(first + i) % set->count];
-      const bool may = f->may(f->ctx, w[at].key, w[at].slot, &w[at].addr);
-      out[at / 64] |= (uint64_t)!may << (at % 64);
-      all &= may;
-    }
-    if (!all && !narrow(b, set, out))
+  uint32_t own = UINT32_MAX;
+  if (rn_bal_uses_affinity(b)) {
+    own = m != NULL ? choose_for_method(b, m, set, ask) : choose(b, set, ask);
+    if (f->may(f->ctx, w[own].key, w[own].slot, &w[own].addr))
+      return f->take(f->ctx, w[own].key, w[own].slot) ? own : UINT32_MAX;
+    if (!b->cfg.strategy->spills)
       return UINT32_MAX;
-    set = all ? set : &b->narrow;
   }
-  const uint32_t idx = m != NULL ? choose_for_method(b, m, set, ask) : choose(b, set, ask);
-  if (rn_bal_uses_affinity(b) && !f->may(f->ctx, w[idx].key, w[idx].slot, &w[idx].addr))
+  set = m != NULL ? without_paused(b, m, set, ask->now_ns) : set;
+  const uint32_t first = (uint32_t)rn_rng_below(&b->rng, set->count);
+  uint64_t out[SET_WORDS] = { 0 };
+  bool all = true;
+  for (uint32_t i = 0; i < set->count; i++) {
+    const uint32_t at = set->at[(first + i) % set->count];
+    const bool may = at != own && f->may(f->ctx, w[at].key, w[at].slot, &w[at].addr);
+    out[at / 64] |= (uint64_t)!may << (at % 64);
+    all &= may;
+  }
+  if (!all && !narrow(b, set, out))
     return UINT32_MAX;
+  set = all ? set : &b->narrow;
+  const uint32_t idx = m != NULL ? choose_for_method(b, m, set, ask) : choose(b, set, ask);
   return f->take(f->ctx, w[idx].key, w[idx].slot) ? idx : UINT32_MAX;
 }
 

@@ -54,8 +54,8 @@ struct rn_bal_tried {
 };
 
 /* Has the last word on the workers of a pick. `may` gets each worker that the rules above leave,
- * from a random one on; with a strategy that uses affinity, only the one that the strategy chooses.
- * `take` gets the chosen one. */
+ * from a random one on; with a strategy that uses affinity, the one that the strategy chooses,
+ * and then the others only if it spills. `take` gets the chosen one. */
 struct rn_bal_filter {
   bool (*may)(void *ctx, uint64_t key, uint32_t slot, const struct rn_addr *addr);
   bool (*take)(void *ctx, uint64_t key, uint32_t slot);
@@ -79,6 +79,7 @@ struct rn_bal_strategy {
   /* Called after the usual set has changed: the workers that a first try can go to. May be NULL. */
   void (*changed)(struct rn_bal *b);
   bool uses_affinity; /* pick reads ask->affinity */
+  bool spills;        /* with affinity: if a filter refuses the chosen worker, another will do */
   bool uses_reports;  /* pick reads what rn_bal_reported was told */
   bool batches;       /* rule 7 applies */
 };

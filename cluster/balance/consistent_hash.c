@@ -141,6 +141,6 @@ bool consistent_hash_check(const struct rn_bal *b) {
 const struct rn_bal_strategy rn_bal_consistent_hash = { .pick = pick,
                                                         .changed = changed,
                                                         .uses_affinity = true };
-const struct rn_bal_strategy rn_bal_consistent_hash_bounded = { .pick = pick_bounded,
-                                                                .changed = changed,
-                                                                .uses_affinity = true };
+const struct rn_bal_strategy rn_bal_consistent_hash_bounded = {
+  .pick = pick_bounded, .spills = true, .changed = changed, .uses_affinity = true
+};

@@ -6,7 +6,6 @@
 
 #define FED_AT_ONCE 128u
 #define QUICK_NS    UINT64_C(1000000)
-#define DEMOTED_NS  UINT64_C(10000000000)
 /* The last sixteenth of the open calls is for clients with few streams. */
 #define RESERVE_SHIFT 4
 
@@ -19,8 +18,15 @@ static void on_look(struct rn_timer *t) {
   RN_LIST_ENTRY(t, struct rn_admission, look)->places.is_due = true;
 }
 
+static bool is_held(struct rn_queue_entry *w);
+static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why);
+
 void rn_admission_init(struct rn_admission *a, const struct rn_admission_params *p) {
   a->p = *p;
+  a->queues.wheel = p->wheel;
+  a->queues.share = p->waiting;
+  a->queues.is_held = is_held;
+  a->queues.refuse = on_refuse;
   rn_timer_init(&a->look, on_look);
   rn_list_init(&a->hungry);
   rn_places_init(&a->places, &p->places);
@@ -28,7 +34,7 @@ void rn_admission_init(struct rn_admission *a, const struct rn_admission_params 
 
 void rn_desk_init(struct rn_desk *d, struct rn_admission *a) {
   *d = (struct rn_desk){ .admission = a };
-  rn_queue_init(&d->queue, &a->index);
+  rn_queue_init(&d->queue, &a->queues);
   rn_list_init(&d->waiting_claims);
   rn_list_init(&d->granted);
   rn_list_init(&d->hungry);
@@ -39,7 +45,6 @@ void rn_desk_init(struct rn_desk *d, struct rn_admission *a) {
 /* e has left its desk's queue. */
 static void waits_no_more(struct rn_admission *a, struct rn_entry *e) {
   struct rn_desk *d = e->desk;
-  rn_share_give(a->p.waiting, e->w.client, 1);
   rn_wheel_cancel(a->p.wheel, &e->timer);
   rn_list_remove(&e->node);
   d->claims -= e->is_claim;
@@ -84,8 +89,15 @@ static void send_away(struct rn_admission *a, struct rn_entry *e, enum rn_verdic
   a->p.ops->end(a->p.ctx, e, why);
 }
 
+static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why) {
+  struct rn_entry *e = RN_LIST_ENTRY(w, struct rn_entry, w);
+  struct rn_admission *a = e->desk->admission;
+  send_away(a, e, e->is_claim ? why : refusal(a, e, why));
+}
+
 static struct rn_limit_sample sample_of(const struct rn_entry *e) {
-  return (struct rn_limit_sample){ e->among, e->placed_ns, e->desk->overload.job_ns };
+  return (struct rn_limit_sample){ e->among, e->placed_ns, e->desk->overload.job_ns,
+                                   e->desk->admission->places.p.lcores == 1 };
 }
 
 static __attribute__((noinline)) void pause_batches(const struct rn_entry *e, uint64_t now_ns) {
@@ -132,10 +144,12 @@ void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {
    * in that. */
   const bool is_still =
       d->freed_ns < e->w.since_ns && d->overload.job_ns < (now_ns - e->w.since_ns) / 2;
-  if (e->has_spoken || (d->limit.most == 0 && is_still))
+  if (!a->is_adaptive || d->declared != 0 || e->has_spoken ||
+      ((d->limit.most | d->limit.misses) == 0 && is_still))
     return;
   /* Silent callers that have waited at a dispatcher give up at any age here. */
-  if (ran && (missed || (e->w.is_silent && now_ns - e->placed_ns > 2 * d->limit.base_ns)))
+  if (ran && (missed || (e->w.is_silent &&
+                         now_ns - e->placed_ns > d->limit.base_ns * (d->limit.most != 0 ? 1 : 2))))
     rn_limit_missed(&d->limit, sample_of(e), now_ns - e->w.since_ns, now_ns);
 }
 
@@ -180,8 +194,9 @@ static void on_timer(struct rn_timer *t) {
 
 static bool join(struct rn_admission *a, struct rn_entry *e, uint64_t turn_ns) {
   struct rn_desk *d = e->desk;
-  if (!rn_share_take(a->p.waiting, e->w.client, 1))
+  if (!rn_queue_make_room(&d->queue, &e->w))
     return false;
+  e->w.rtt_ns = a->p.ops->rtt_ns(a->p.ctx, e);
   e->state = RN_ENTRY_WAITING;
   rn_timer_init(&e->timer, on_timer);
   rn_list_init(&e->node);
@@ -198,7 +213,7 @@ enum rn_verdict rn_admission_claim(struct rn_admission *a, struct rn_entry *e, u
   if (backlog_most(a, e) > 0) /* it must not overtake the calls of earlier claims */
     age_ns = 0;
   e->is_claim = true;
-  e->w.since_ns = now_ns;
+  e->w = (struct rn_queue_entry){ .since_ns = now_ns, .client = e->w.client };
   if (!join(a, e, now_ns > age_ns ? now_ns - age_ns : 0))
     return RN_QUEUE_FULL;
   rn_list_push_back(&e->desk->waiting_claims, &e->node);
@@ -207,9 +222,12 @@ enum rn_verdict rn_admission_claim(struct rn_admission *a, struct rn_entry *e, u
   return RN_WAITS;
 }
 
-/* A stream stays open for as long as its client likes. */
-static bool is_held_back(const struct rn_admission *a, struct rn_entry *e) {
-  if (!e->is_stream)
+static bool is_held(struct rn_queue_entry *w) {
+  struct rn_entry *e = RN_LIST_ENTRY(w, struct rn_entry, w);
+  const struct rn_admission *a = e->desk->admission;
+  if (!e->is_claim && a->p.ops->is_stalled != NULL && a->p.ops->is_stalled(a->p.ctx, e))
+    return true;
+  if (!e->is_stream) /* a stream stays open for as long as its client likes */
     return false;
   const struct desk_size s = admission_size(a, e->desk);
   return s.open_left > 0 && s.open_left <= s.open_most >> RESERVE_SHIFT &&
@@ -248,7 +266,6 @@ static enum rn_verdict placed(const struct rn_admission *a, struct rn_entry *e) 
 static __attribute__((noinline)) enum rn_verdict arrive(struct rn_admission *a,
                                                         struct rn_entry *e) {
   struct rn_desk *d = e->desk;
-  const uint64_t now_ns = admission_now(a);
   struct rn_entry *claim = grant_of(d, e->w.client);
   if (claim != NULL)
     use_grant(a, e, claim);
@@ -256,16 +273,13 @@ static __attribute__((noinline)) enum rn_verdict arrive(struct rn_admission *a,
   const struct rn_entry *first = rn_desk_first(d);
   const bool is_next = first == NULL || !rn_admission_is_due(a) ||
                        (first->is_claim && first->w.client == e->w.client);
-  if (e->has_runner || (!is_held_back(a, e) && is_next && admission_take(a, e, e->w.since_ns)))
+  if (e->has_runner || (!is_held(&e->w) && is_next && admission_take(a, e, e->w.since_ns)))
     return placed(a, e);
+  a->stats.limited += d->limit.most != 0;
   const uint32_t most = e->no_queue ? backlog_most(a, e) : UINT32_MAX;
   if (most == 0 || (claim == NULL && backlog_of(d) >= most))
     return refusal(a, e, RN_TURNED_BACK);
-  if (rn_overload_refuses_new(&d->overload, &d->queue, &e->w, now_ns))
-    return refusal(a, e, RN_SHED);
-  const bool is_demoted =
-      !e->no_queue && a->p.ops->is_demoted != NULL && a->p.ops->is_demoted(a->p.ctx, e);
-  if (!join(a, e, e->w.since_ns + (is_demoted ? DEMOTED_NS : 0)))
+  if (!join(a, e, e->w.since_ns))
     return refusal(a, e, RN_QUEUE_FULL);
   if (e->no_queue)
     rn_wheel_set(a->p.wheel, &e->timer, moves_until_ns(d));
@@ -308,9 +322,8 @@ static uint32_t backlog_room(const struct rn_desk *d, uint32_t most) {
 static void serve(struct rn_admission *a, struct rn_entry *e) {
   struct rn_desk *d = e->desk;
   const uint64_t now_ns = admission_now(a);
-  rn_queue_serve(&e->w, now_ns);
+  rn_queue_serve(&e->w);
   waits_no_more(a, e);
-  rn_overload_served(&d->overload, &d->queue, &e->w, now_ns);
   if (!e->is_claim) {
     placed(a, e);
     a->p.ops->start(a->p.ctx, e);
@@ -319,7 +332,7 @@ static void serve(struct rn_admission *a, struct rn_entry *e) {
   const uint32_t free = admission_size(a, d).free,
                  room = rn_limit_room(&d->limit, d->running, now_ns);
   const uint64_t more = (uint64_t)(free < room ? free : room) + backlog_room(d, backlog_most(a, e));
-  const uint64_t part = more / (d->queue.clients + 1);
+  const uint64_t part = more / (d->queue.turns.callers + 1);
   grant(a, e, part < GRANT_ROOM_MOST ? 1 + (uint32_t)part : GRANT_ROOM_MOST);
 }
 
@@ -339,23 +352,19 @@ static bool refill_backlog(struct rn_admission *a, struct rn_desk *d) {
 
 /* Handles one entry of the desk. False: all of them have to wait. */
 static bool feed_desk(struct rn_admission *a, struct rn_desk *d) {
-  for (struct rn_queue_entry *w = NULL; (w = rn_queue_next(&d->queue, w)) != NULL;) {
-    struct rn_entry *e = RN_LIST_ENTRY(w, struct rn_entry, w);
-    if (!e->is_claim && rn_overload_refuses_old(&d->overload, w, admission_now(a))) {
-      send_away(a, e, refusal(a, e, RN_SHED));
-      return true;
-    }
-    if (is_held_back(a, e))
-      continue;
-    if (admission_take(a, e, w->turn_ns)) {
-      serve(a, e);
-      return true;
-    }
-    if (refill_backlog(a, d))
-      return true;
-    admission_want(a, d, w->turn_ns);
-    break;
+  struct rn_queue_entry *w = rn_queue_choose(&d->queue, &d->overload);
+  if ((d->limit.most != 0 || !rn_list_empty(&d->queue.held)) && !rn_timer_is_set(&a->look))
+    rn_wheel_set(a->p.wheel, &a->look, admission_now(a) + RN_QUEUE_LOOK_NS);
+  if (w == NULL)
+    return false;
+  struct rn_entry *e = RN_LIST_ENTRY(w, struct rn_entry, w);
+  if (admission_take(a, e, w->turn_ns)) {
+    serve(a, e);
+    return true;
   }
+  if (refill_backlog(a, d))
+    return true;
+  admission_want(a, d, w->turn_ns);
   return false;
 }
 

@@ -24,8 +24,8 @@
 #include "util/wheel.h"
 #include "wait/batch.h"
 #include "wait/limit.h"
-#include "wait/overload.h"
 #include "wait/places.h"
+#include "wait/queue.h"
 
 #define RN_RUNNERS          64u
 #define RN_LAPSED           4096u                    /* further clients share these marks */
@@ -84,8 +84,7 @@ struct rn_admission_ops {
   void (*start)(void *ctx, struct rn_entry *e);
   /* A claim is GRANTED: its client may send e->room calls. */
   void (*grant)(void *ctx, struct rn_entry *e);
-  /* e has left. A call: RN_TURNED_BACK or RN_SHED. A claim: RN_PLACED if a call has used it, and
-   * RN_SHED if it has expired. */
+  /* e has left. A call: RN_TURNED_BACK, RN_SHED or RN_QUEUE_FULL. A claim: RN_PLACED if a call has used it. */
   void (*end)(void *ctx, struct rn_entry *e, enum rn_verdict why);
   /* The round-trip time to e's client. */
   uint64_t (*rtt_ns)(void *ctx, const struct rn_entry *e);
@@ -95,8 +94,6 @@ struct rn_admission_ops {
   bool (*has_many)(void *ctx, struct rn_entry *e, uint32_t left);
   /* Whether the runner's thread sleeps, so that no handler runs there. Asked only with `batch`. */
   bool (*sleeps)(void *ctx, uint32_t runner);
-  /* Whether e's client has lately been too slow with a place. Its turn comes later. May be NULL. */
-  bool (*is_demoted)(void *ctx, const struct rn_entry *e);
   /* Whether e's caller has stalled in a place, and so gets no other for now. May be NULL. */
   bool (*is_stalled)(void *ctx, const struct rn_entry *e);
 };
@@ -111,7 +108,6 @@ struct rn_admission_params {
   struct rn_places_params places;
   struct rn_wheel *wheel;
   struct rn_share *waiting; /* limits the entries that wait, by rn_queue_entry.client */
-  uint64_t *distrusted;     /* zeroed, one for each client */
   const struct rn_admission_ops *ops;
   void *ctx;
 };
@@ -124,7 +120,7 @@ struct rn_admission {
   uint32_t batch_runner, batch_count; /* of the present batch */
   uint64_t batch_ns;                  /* its turn */
   struct rn_list hungry;
-  struct rn_timer look; /* at the limits that calls wait for */
+  struct rn_timer look; /* at learnt limits and held calls */
   struct rn_places places;
   struct rn_admission_params p;
   struct rn_wait_stats stats;
@@ -132,7 +128,7 @@ struct rn_admission {
   uint32_t group_places[RN_GROUPS];
   /* By client: it has let a grant expire, and gets no place reserved until it uses one. */
   bool lapsed[RN_LAPSED];
-  struct rn_queue_index index;
+  struct rn_queues queues;
 };
 
 /* *a is zeroed. Nothing to release. */
@@ -173,7 +169,7 @@ static inline bool rn_admission_is_due(const struct rn_admission *a) {
 
 /* An entry that waits at the desk; NULL: none does. */
 static inline struct rn_entry *rn_desk_first(const struct rn_desk *d) {
-  struct rn_queue_entry *w = rn_queue_next(&d->queue, NULL);
+  struct rn_queue_entry *w = rn_queue_oldest(&d->queue);
   return w != NULL ? RN_LIST_ENTRY(w, struct rn_entry, w) : NULL;
 }
 

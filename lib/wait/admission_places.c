@@ -5,7 +5,6 @@
  * Such handlers may block, so two lcores should not choose one thread. For quicker ones the shared
  * cache line would cost more than it saves. */
 #define SHARED_FROM_NS UINT64_C(500000)
-#define LOOK_NS        UINT64_C(500000000) /* a learnt limit may end without an event */
 
 static uint64_t bit_of(uint32_t runner) { return UINT64_C(1) << runner; }
 static uint32_t fewer(uint32_t a, uint32_t b) { return a < b ? a : b; }
@@ -141,12 +140,20 @@ static inline bool seat(struct rn_admission *a, struct rn_entry *e, uint32_t run
   return true;
 }
 
+/* A learnt limit is no reason to wait for a call with far more time than those that were late. */
+static bool meets_limit(const struct rn_admission *a, const struct rn_entry *e) {
+  struct rn_desk *d = e->desk;
+  if (!a->is_adaptive)
+    d->limit.most = 0;
+  return rn_limit_room(&d->limit, d->running, admission_now(a)) == 0 &&
+         (e->w.is_silent || e->w.deadline_ns <= e->w.since_ns + 2 * d->limit.budget_ns);
+}
+
 static __attribute__((noinline)) bool take_any(struct rn_admission *a, struct rn_entry *e,
                                                uint64_t turn_ns) {
   struct rn_desk *d = e->desk;
   const uint64_t runners = d->runners & a->open;
-  if (runners == 0 ||
-      (d->limit.most != 0 && rn_limit_room(&d->limit, d->running, admission_now(a)) == 0))
+  if (runners == 0 || (d->limit.most != 0 && meets_limit(a, e)))
     return false;
   uint32_t runner = (uint32_t)__builtin_ctzll(runners);
   if ((runners & (runners - 1)) != 0) {
@@ -204,11 +211,6 @@ void admission_give(struct rn_admission *a, struct rn_entry *e) {
 /* Wants only the first thing that is lacking at each runner. Otherwise a place would be kept free
  * for a call that cannot use it. */
 void admission_want(struct rn_admission *a, const struct rn_desk *d, uint64_t turn_ns) {
-  if (d->limit.most != 0 && d->running >= d->limit.most / RN_LIMIT_ONE) {
-    if (!rn_timer_is_set(&a->look))
-      rn_wheel_set(a->p.wheel, &a->look, admission_now(a) + LOOK_NS);
-    return;
-  }
   for (uint64_t left = d->declared & a->open; left != 0; left &= left - 1) {
     const uint32_t i = (uint32_t)__builtin_ctzll(left), group = d->groups[i];
     if (!has_room(a, i))
@@ -231,7 +233,17 @@ bool rn_admission_is_wanted(const struct rn_admission *a, const struct rn_entry 
 }
 
 bool rn_admission_others_wait(const struct rn_admission *a, const struct rn_entry *e) {
-  return rn_admission_is_wanted(a, e);
+  if ((e->has_place && rn_places_is_wanted_elsewhere(&a->places, e->runner)) ||
+      (e->group != 0 && rn_places_is_wanted_elsewhere(&a->places, RN_RUNNERS + e->group)))
+    return true;
+  for (const struct rn_list *n = a->hungry.next; n != &a->hungry; n = n->next) {
+    const struct rn_desk *d = RN_LIST_ENTRY(n, struct rn_desk, hungry);
+    const bool competes = d == e->desk || ((d->declared & bit_of(e->runner)) != 0 &&
+                                           (e->has_place || d->groups[e->runner] == e->group));
+    if (competes && (d->claims > 0 || rn_queue_has_other(&d->queue, &e->w)))
+      return rn_admission_is_wanted(a, e);
+  }
+  return false;
 }
 
 struct desk_size admission_size(const struct rn_admission *a, const struct rn_desk *d) {

@@ -10,7 +10,7 @@
 #define REFUSALS_MOST   2u /* after these, claims find a place sooner than further tries */
 #define STARTED_AT_ONCE 1024u
 #define COUNTED_MANY    64u
-#define LOOK_NS         UINT64_C(100000000)  /* the end of an ejection has no event */
+#define SORTED_AT_ONCE  256u
 #define BELL_NS         UINT64_C(500000)     /* for places that another lcore gives back */
 #define UNSEEN_NS       UINT64_C(1000000000) /* a post outlasts its worker by this much */
 
@@ -33,6 +33,8 @@ static struct layout layout_of(const struct rn_dispatch_limits *lim) {
 size_t rn_dispatch_footprint(const struct rn_dispatch_limits *lim) { return layout_of(lim).total; }
 
 static void on_pass(struct rn_timer *t);
+static bool is_held(struct rn_queue_entry *w);
+static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why);
 
 struct rn_dispatch *rn_dispatch_init(void *mem, const struct rn_dispatch_params *p) {
   const struct rn_dispatch_limits *lim = &p->limits;
@@ -43,8 +45,11 @@ struct rn_dispatch *rn_dispatch_init(void *mem, const struct rn_dispatch_params 
   struct rn_dispatch *d = mem;
   uint8_t *base = mem;
   d->p = *p;
+  d->queues.wheel = p->wheel;
+  d->queues.is_held = is_held;
+  d->queues.refuse = on_refuse;
   rn_places_init(&d->places, &p->places);
-  rn_share_init(base + l.waiting, &share, &d->waiting);
+  rn_share_init(base + l.waiting, &share, &d->queues.share);
   rn_slab_init(base + l.lines, sizeof(struct rn_line), lim->lines, &d->lines);
   rn_slab_init(base + l.posts, sizeof(struct rn_post), lim->posts + lim->lines, &d->posts);
   rn_list_init(&d->standing);
@@ -69,7 +74,7 @@ static struct rn_line **line_link(struct rn_dispatch *d, uint64_t id) {
 
 static bool stands(struct rn_dispatch *d, uint64_t id) {
   const struct rn_line *l = *line_link(d, id);
-  return l != NULL && l->queue.count > 0;
+  return l != NULL && rn_queue_is_ready(&l->queue);
 }
 
 static bool has_many_counted(const struct rn_dispatch *d) {
@@ -81,17 +86,17 @@ static bool has_many_counted(const struct rn_dispatch *d) {
 
 /* Jobs wait for `most` before any worker has seen them, so their names may be made up. If many such
  * lines stand, further methods share one line of their route. */
-static uint64_t line_id_of(struct rn_dispatch *d, const struct rn_dispatch_job *job) {
-  const uint64_t own = job->method + job->pin + (job->most != 0);
+static uint64_t line_id_of(struct rn_dispatch *d, const struct rn_dispatch_job *job, uint64_t pin) {
+  const uint64_t own = job->method + pin + (job->most != 0);
   const bool shares = job->most != 0 && !job->was_full && !stands(d, own) && has_many_counted(d);
-  return shares ? job->counts + job->pin : own;
+  return shares ? job->counts + pin : own;
 }
 
 static void on_timer(struct rn_timer *t) { line_run(RN_LIST_ENTRY(t, struct rn_line, timer)); }
 
 /* Finds or makes the line; NULL: all lines stand. */
 static struct rn_line *line_of(struct rn_dispatch *d, const struct rn_dispatch_job *job) {
-  const uint64_t id = line_id_of(d, job);
+  const uint64_t id = line_id_of(d, job, job->pin);
   struct rn_line *l = *line_link(d, id);
   if (l != NULL)
     return l;
@@ -108,7 +113,7 @@ static struct rn_line *line_of(struct rn_dispatch *d, const struct rn_dispatch_j
   };
   rn_list_init(&l->posts);
   rn_timer_init(&l->timer, on_timer);
-  rn_queue_init(&l->queue, &d->index);
+  rn_queue_init(&l->queue, &d->queues);
   rn_list_push_back(&d->empty, &l->node);
   *line_link(d, id) = l;
   return l;
@@ -134,7 +139,7 @@ void line_wake(struct rn_line *l, uint64_t after_ns) { set_sooner(l->d, &l->time
 
 /* The line is about to get a job. */
 static void line_stand(struct rn_line *l) {
-  if (l->queue.count > 0)
+  if (rn_queue_is_ready(&l->queue))
     return;
   l->stands_ns = l->alive_ns = dispatch_now(l->d);
   line_move(l, l->is_counted ? &l->d->counted : &l->d->standing);
@@ -157,14 +162,27 @@ void rn_dispatch_changed(struct rn_dispatch *d) {
 
 /* ---- jobs ---- */
 
-bool line_is_ahead(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key) {
-  return key == job->refused_by || (job->is_pinned && stands(d, line_id_of(d, job)));
+static struct rn_dispatch_job *job_of(const struct rn_queue_entry *w) {
+  return RN_LIST_ENTRY(w, struct rn_dispatch_job, w);
+}
+
+static bool is_stalled(const struct rn_dispatch *d, const struct rn_dispatch_job *job) {
+  return d->p.ops->is_stalled != NULL && d->p.ops->is_stalled(d->p.ctx, job);
+}
+
+static bool is_held(struct rn_queue_entry *w) {
+  return is_stalled(RN_LIST_ENTRY(w->queue, struct rn_line, queue)->d, job_of(w));
+}
+
+bool line_stands_at(struct rn_dispatch *d, const struct rn_dispatch_job *job, uint64_t key) {
+  return stands(d, line_id_of(d, job, key));
 }
 
 int rn_dispatch_choose(struct rn_dispatch *d, struct rn_dispatch_job *job,
                        struct rn_dispatch_choice *c) {
   *c = (struct rn_dispatch_choice){ .count = RN_PLACES_NONE, .d = d, .job = job };
-  if (!job->is_pinned && (job->refusals >= REFUSALS_MOST || stands(d, line_id_of(d, job))))
+  if (is_stalled(d, job) ||
+      (!job->is_pinned && (job->refusals >= REFUSALS_MOST || line_stands_at(d, job, job->pin))))
     return RN_ERR_AGAIN;
   const int err = d->p.ops->pick(d->p.ctx, job, c);
   return err == RN_ERR_NOENT && (job->refusals > 0 || job->has_waited || job->gone_ns != 0)
@@ -186,12 +204,8 @@ void rn_dispatch_refused(struct rn_dispatch *d, struct rn_dispatch_job *job, uin
 enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_dispatch_job *job) {
   const uint64_t now_ns = dispatch_now(d);
   struct rn_line *l = line_of(d, job);
-  if (l != NULL && job->has_waited) { /* newer jobs must not have taken its room */
-    rn_share_add(d->waiting, job->w.client, 1);
-  } else if (l != NULL && rn_overload_refuses_new(&l->overload, &l->queue, &job->w, now_ns)) {
-    d->stats.shed++;
-    return RN_SHED;
-  } else if (l == NULL || !rn_share_take(d->waiting, job->w.client, 1)) {
+  /* Newer jobs must not have taken the room of one that comes back. */
+  if (l == NULL || (!job->has_waited && !rn_queue_make_room(&l->queue, &job->w))) {
     d->stats.full++;
     return RN_QUEUE_FULL;
   }
@@ -208,7 +222,7 @@ enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_dispatch_job *
   if (job->refused_by != 0 && !l->is_of_route)
     posts_refused(l, job);
   if (pauses)
-    rn_wheel_set(d->p.wheel, &l->timer, now_ns + LOOK_NS / 4);
+    rn_wheel_set(d->p.wheel, &l->timer, now_ns + RN_QUEUE_LOOK_NS / 4);
   job->refused_by = 0;
   job->refusals = 0;
   return RN_WAITS;
@@ -217,9 +231,16 @@ enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_dispatch_job *
 static void waits_no_more(struct rn_dispatch *d, struct rn_dispatch_job *job) {
   if (rn_job_waits(job))
     rn_queue_leave(&job->w);
-  rn_share_give(d->waiting, job->w.client, 1);
   d->stats.waiting--;
   job->started_ns = dispatch_now(d);
+}
+
+/* A job has left l without a worker. */
+static void line_shrinks(struct rn_line *l) {
+  if (l->is_counted)
+    want_pass(l->d);
+  if (l->queue.count == 0 && l != l->d->busy)
+    line_rest(l);
 }
 
 void rn_dispatch_end(struct rn_dispatch *d, struct rn_dispatch_job *job, bool was_answered) {
@@ -235,10 +256,8 @@ void rn_dispatch_end(struct rn_dispatch *d, struct rn_dispatch_job *job, bool wa
     rn_overload_answered(&l->overload, now_ns - job->started_ns);
   else if (rn_overload_given_up(&l->overload, &job->w, job->started_ns, now_ns))
     d->stats.expired += waited;
-  if (waited && l->is_counted)
-    want_pass(d);
-  if (waited && l->queue.count == 0 && l != d->busy)
-    line_rest(l);
+  if (waited)
+    line_shrinks(l);
 }
 
 void rn_dispatch_give(struct rn_dispatch *d, uint32_t count) {
@@ -249,16 +268,30 @@ void rn_dispatch_give(struct rn_dispatch *d, uint32_t count) {
 
 bool rn_dispatch_others_wait(struct rn_dispatch *d, const struct rn_dispatch_job *job,
                              uint32_t count) {
-  return stands(d, line_id_of(d, job)) ||
-         (count != RN_PLACES_NONE && rn_dispatch_is_wanted(d, count));
+  const struct rn_line *own = *line_link(d, line_id_of(d, job, job->pin));
+  if (own != NULL && rn_queue_has_other(&own->queue, &job->w))
+    return true;
+  if (count == RN_PLACES_NONE || !rn_dispatch_is_wanted(d, count))
+    return false;
+  for (const struct rn_list *n = d->counted.next; n != &d->counted; n = n->next) {
+    const struct rn_queue *q = &line_at(n)->queue;
+    if (rn_queue_has_other(q, &job->w) && job_of(rn_queue_oldest(q))->counts == job->counts)
+      return true;
+  }
+  return rn_places_is_wanted_elsewhere(&d->places, count);
 }
 
 /* ---- running ---- */
 
-static void refuse(struct rn_dispatch *d, struct rn_dispatch_job *job, enum rn_verdict why) {
+static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why) {
+  struct rn_line *l = RN_LIST_ENTRY(w->queue, struct rn_line, queue);
+  struct rn_dispatch *d = l->d;
+  struct rn_dispatch_job *job = job_of(w);
   waits_no_more(d, job);
+  line_shrinks(l);
   job->has_waited = false;
   d->stats.shed += why == RN_SHED;
+  d->stats.full += why == RN_QUEUE_FULL;
   d->p.ops->refuse(d->p.ctx, job, why);
 }
 
@@ -274,24 +307,53 @@ static bool change_line(struct rn_line *l, struct rn_dispatch_job *job) {
   return true;
 }
 
-/* Starts, moves or refuses the line's first job. False: it has to wait. */
+/* Workers come, go and are ejected, so any pinned job may belong in another line by now. */
+static void sort_out(struct rn_line *l) {
+  struct rn_dispatch *d = l->d;
+  if (dispatch_now(d) < l->sorted_ns + RN_QUEUE_LOOK_NS)
+    return;
+  l->sorted_ns = dispatch_now(d);
+  for (uint32_t left = l->queue.count < SORTED_AT_ONCE ? l->queue.count : SORTED_AT_ONCE; left > 0;
+       left--) {
+    struct rn_dispatch_job *job = job_of(rn_queue_visit(&l->queue));
+    struct rn_dispatch_choice c = { .d = d, .job = job, .line = l, .only_pins = true };
+    const uint64_t pin = job->pin;
+    if (!job->is_pinned)
+      return;
+    (void)d->p.ops->pick(d->p.ctx, job, &c);
+    if (c.offers > 1) /* idle workers take such jobs from this line */
+      job->pin = pin;
+    else if (job->pin != pin)
+      (void)change_line(l, job);
+  }
+}
+
+/* Whether no worker seems to serve the job's method now, and its grace is over. */
+static bool is_unserved(const struct rn_line *l, const struct rn_dispatch_job *job) {
+  const uint64_t now_ns = dispatch_now(l->d);
+  const uint64_t gone_ns =
+      job->gone_ns != 0 && job->gone_ns < l->alive_ns ? job->gone_ns : l->alive_ns;
+  return l->alive_ns != now_ns && now_ns - gone_ns > *l->d->p.grace_ns;
+}
+
+/* Starts, moves or refuses the line's next job. False: all have to wait. */
 static bool step(struct rn_line *l) {
   struct rn_dispatch *d = l->d;
-  struct rn_dispatch_job *job =
-      RN_LIST_ENTRY(rn_queue_next(&l->queue, NULL), struct rn_dispatch_job, w);
+  struct rn_queue_entry *w = rn_queue_choose(&l->queue, &l->overload);
+  if (w == NULL) {
+    l->alive_ns = dispatch_now(d);
+    posts_drop(l, UINT64_MAX);
+    return false;
+  }
+  struct rn_dispatch_job *job = job_of(w);
   struct rn_dispatch_choice c = { .count = RN_PLACES_NONE, .d = d, .job = job, .line = l };
   const uint64_t now_ns = dispatch_now(d), pin = job->pin;
-  if (l->is_of_route && stands(d, line_id_of(d, job)) && change_line(l, job))
+  if (l->is_of_route && line_stands_at(d, job, pin) && change_line(l, job))
     return true; /* its method has got a line meanwhile */
-  if (rn_overload_refuses_old(&l->overload, &job->w, now_ns)) {
-    refuse(d, job, RN_SHED);
-    return true;
-  }
   const int err = d->p.ops->pick(d->p.ctx, job, &c);
   if (err == RN_OK) {
-    rn_queue_serve(&job->w, now_ns);
+    rn_queue_serve(w);
     waits_no_more(d, job);
-    rn_overload_served(&l->overload, &l->queue, &job->w, now_ns);
     l->alive_ns = now_ns;
     d->p.ops->start(d->p.ctx, job, &c);
     return true;
@@ -300,12 +362,12 @@ static bool step(struct rn_line *l) {
     return true; /* its key has got another worker */
   if (err == RN_ERR_AGAIN) {
     posts_settle(l);
-    c.claims = true;
+    c = (struct rn_dispatch_choice){ .d = d, .job = job, .line = l, .claims = true };
     (void)d->p.ops->pick(d->p.ctx, job, &c);
   }
-  if ((err == RN_ERR_AGAIN || err == RN_ERR_NOENT) && now_ns - l->alive_ns <= *d->p.grace_ns)
+  if ((err == RN_ERR_AGAIN || err == RN_ERR_NOENT) && !is_unserved(l, job))
     return false;
-  refuse(d, job, RN_UNSERVED);
+  on_refuse(w, RN_UNSERVED);
   return true;
 }
 
@@ -315,7 +377,8 @@ static uint32_t run_alone(struct rn_line *l) {
   const uint64_t now_ns = dispatch_now(d);
   uint32_t n = 0;
   d->busy = l;
-  rn_wheel_set(d->p.wheel, &l->timer, now_ns + LOOK_NS);
+  rn_wheel_set(d->p.wheel, &l->timer, now_ns + RN_QUEUE_LOOK_NS);
+  sort_out(l);
   while (n < STARTED_AT_ONCE && l->queue.count > 0 && step(l))
     n++;
   d->busy = NULL;
@@ -388,7 +451,7 @@ int rn_dispatch_check(const struct rn_dispatch *d) {
   uint32_t posts = 0;
   RN_REQUIRE(check_lines(&d->standing, &jobs, &posts) == RN_OK);
   RN_REQUIRE(check_lines(&d->counted, &jobs, &posts) == RN_OK);
-  RN_REQUIRE(jobs == d->stats.waiting && jobs == d->waiting->used);
+  RN_REQUIRE(jobs == d->stats.waiting && jobs == d->queues.share->used);
   RN_REQUIRE(posts == rn_slab_in_use(d->posts));
   return RN_OK;
 }

@@ -16,8 +16,8 @@
 #pragma once
 #include "util/addr.h"
 #include "util/wheel.h"
-#include "wait/overload.h"
 #include "wait/places.h"
+#include "wait/queue.h"
 
 struct rn_dispatch;
 struct rn_line;
@@ -29,7 +29,7 @@ struct rn_dispatch_job {
   uint32_t most;    /* jobs that one worker may have, over all lcores; 0: any number */
   uint32_t counts;  /* with `most`: a worker's count in the places is this plus its slot */
   uint64_t gone_ns; /* when a service of its method last went; 0: not known. ops.pick may set it */
-  bool is_pinned;   /* the strategy has only one worker for it */
+  bool is_pinned;   /* it waits in the line of the first worker that its strategy offers */
 
   bool was_full, has_waited;
   uint8_t refusals;
@@ -43,8 +43,9 @@ struct rn_post {
   void *claim; /* the owner's, from ops.claim until ops.release */
   struct rn_line *line;
   uint64_t key;
-  uint64_t at_ns;   /* when its state began; for a rest, when that ends */
-  uint64_t seen_ns; /* when the worker was last offered */
+  uint64_t at_ns;      /* when its state began; for a rest, when that ends */
+  uint64_t seen_ns;    /* when the worker was last offered */
+  uint64_t yielded_ns; /* the turn of the job that last left a grant to other dispatchers */
   struct rn_post *chain;
   struct rn_list node;
   uint32_t room;
@@ -63,7 +64,9 @@ struct rn_dispatch_choice {
   struct rn_dispatch *d;
   struct rn_dispatch_job *job;
   struct rn_line *line;
+  uint32_t offers; /* workers that the pick has offered to a pinned job */
   bool claims;
+  bool only_pins; /* it only learns the worker of a pinned job */
 };
 
 struct rn_dispatch_ops {
@@ -72,7 +75,7 @@ struct rn_dispatch_ops {
    * with a filter. RN_OK; RN_ERR_AGAIN: either said no; RN_ERR_NOENT: there is no worker now. After
    * any other error a job that waits is refused. */
   int (*pick)(void *ctx, struct rn_dispatch_job *job, struct rn_dispatch_choice *c);
-  /* A job has left its line, for the worker just picked, or for the reason RN_SHED or RN_UNSERVED.
+  /* A job has left its line, for the worker just picked, or for the reason `why`.
    * These two may call every function but rn_dispatch_granted. */
   void (*start)(void *ctx, struct rn_dispatch_job *job, const struct rn_dispatch_choice *c);
   void (*refuse)(void *ctx, struct rn_dispatch_job *job, enum rn_verdict why);
@@ -105,7 +108,6 @@ struct rn_dispatch {
   struct rn_wait_stats stats;
   struct rn_dispatch_params p;
   struct rn_places places;
-  struct rn_share *waiting;
   struct rn_slab *lines, *posts;
   struct rn_list standing, counted; /* lines with jobs: without and with `most` */
   struct rn_list empty;             /* lines that only remember, the oldest first */
@@ -113,7 +115,7 @@ struct rn_dispatch {
   struct rn_line *busy;             /* the line whose jobs are being started */
   struct rn_line *line_chains[256];
   struct rn_post *post_chains[2048];
-  struct rn_queue_index index;
+  struct rn_queues queues;
 };
 
 /* Bytes needed, 64-byte aligned. */
@@ -132,7 +134,7 @@ static inline bool rn_job_waits(const struct rn_dispatch_job *job) { return job-
  * After RN_ERR_AGAIN the job may call rn_dispatch_wait. */
 int rn_dispatch_choose(struct rn_dispatch *d, struct rn_dispatch_job *job,
                        struct rn_dispatch_choice *c);
-/* RN_WAITS, RN_SHED or RN_QUEUE_FULL. No function of ops is called before it returns. */
+/* RN_WAITS or RN_QUEUE_FULL. No function of ops is called before it returns. */
 enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_dispatch_job *job);
 /* The worker with this key has not run the job: it was full, or else it cannot serve the method
  * now. Go on with rn_dispatch_choose. */

@@ -96,7 +96,8 @@ static void claim(struct rn_post *post, struct rn_dispatch_job *job, const struc
     line_wake(l, CLAIMS_DOUBLE_NS);
     return;
   }
-  const int err = d->p.ops->claim(d->p.ctx, post, job, addr, now_ns - job->w.turn_ns);
+  const int err = d->p.ops->claim(d->p.ctx, post, job, addr,
+                                  now_ns > job->w.turn_ns ? now_ns - job->w.turn_ns : 0);
   if (err == RN_OK) {
     d->stats.claims++;
     post_set_state(post, POST_CLAIMED);
@@ -161,18 +162,34 @@ static void await_place(const struct rn_dispatch_choice *c, struct rn_post *post
     c->line->alive_ns = now_ns;
 }
 
+/* A job without hope gives a grant back, and uses the next: another dispatcher may need the place. */
+static void yield_once(struct rn_post *post, const struct rn_dispatch_job *job, uint64_t now_ns) {
+  if (job->w.turn_ns <= now_ns || now_ns < post->yielded_ns)
+    return;
+  post->yielded_ns = job->w.turn_ns;
+  post->room = 0;
+}
+
 bool rn_dispatch_may(void *choice, uint64_t key, uint32_t slot, const struct rn_addr *addr) {
-  const struct rn_dispatch_choice *c = choice;
-  if (c->job->is_pinned && c->job->pin != key) {
-    c->job->pin = key;
-    if (c->line != NULL) /* only that worker's own line knows whether it rests */
-      return false;
+  struct rn_dispatch_choice *c = choice;
+  struct rn_dispatch_job *job = c->job;
+  const bool is_own = job->is_pinned && c->offers++ == 0;
+  if (is_own) { /* only that worker's own line knows whether it rests */
+    c->only_pins |= c->line != NULL && job->pin != key;
+    job->pin = key;
   }
+  /* A pinned job that waits may take a place of another worker, if no job waits for that one. */
+  if (c->only_pins ||
+      (job->is_pinned && !is_own && (c->line == NULL || line_stands_at(c->d, job, key))))
+    return false;
   if (c->line == NULL)
-    return !line_is_ahead(c->d, c->job, key) && is_below_most(c, slot);
+    return key != job->refused_by && !(is_own && line_stands_at(c->d, job, key)) &&
+           is_below_most(c, slot);
   struct rn_post *post = post_of(c->line, key);
-  if (post != NULL && post->state == POST_GRANTED && !post->was_used)
+  if (post != NULL && post->state == POST_GRANTED && !post->was_used) {
     post->lacked_count = !is_below_most(c, slot);
+    yield_once(post, job, dispatch_now(c->d));
+  }
   if (post != NULL && c->claims)
     await_place(c, post, slot, addr);
   return post != NULL && !c->claims &&

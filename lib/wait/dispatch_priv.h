@@ -20,6 +20,7 @@ struct rn_line {
   struct rn_overload overload;
   uint64_t stands_ns; /* since when it has jobs */
   uint64_t alive_ns;  /* when a worker last seemed to serve its method */
+  uint64_t sorted_ns; /* when its pinned jobs were last asked for their workers */
   uint32_t claims;
   bool is_counted;
   bool has_places;  /* a worker has turned one of its jobs back, so claims are worth making */
@@ -35,8 +36,8 @@ static inline uint64_t dispatch_now(const struct rn_dispatch *d) {
 void line_wake(struct rn_line *l, uint64_t after_ns);
 /* Starts the line's jobs as far as workers allow, and makes claims for the others. */
 void line_run(struct rn_line *l);
-/* Whether a job that does not wait has to leave this worker to others. */
-bool line_is_ahead(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key);
+/* Whether jobs like this pinned one wait for the worker with this key. */
+bool line_stands_at(struct rn_dispatch *d, const struct rn_dispatch_job *job, uint64_t key);
 
 /* dispatch_posts.c */
 /* The job has joined l after a refusal. */

@@ -1,14 +1,15 @@
 /* lib/wait/limit.c */
 #include "wait/limit.h"
 
-#define MISSES_SURE  4u
-#define MISSES_AFTER 8u /* in a row, beside calls that pass the queue */
-#define CUTS_MOST    2u
-#define SAMPLES_BASE 6u /* the first calls under a limit show the base */
-#define SAMPLES_MOST 16u
-#define STEP         (RN_LIMIT_ONE / 16)
-#define HIDDEN_PART  8u
-#define CALM_NS      UINT64_C(2000000000)
+#define MISSES_SURE   4u
+#define MISSES_AFTER  8u  /* in a row, beside calls that pass the queue */
+#define SPELL_BUDGETS 16u /* after this many deadlines without an answer, a limit is worth a try */
+#define CUTS_MOST     2u
+#define SAMPLES_BASE  6u /* the first calls under a limit show the base */
+#define SAMPLES_MOST  16u
+#define STEP          (RN_LIMIT_ONE / 16)
+#define HIDDEN_PART   8u
+#define CALM_NS       UINT64_C(2000000000)
 
 uint32_t rn_limit_room(struct rn_limit *l, uint32_t running, uint64_t now_ns) {
   const uint32_t most = l->most / RN_LIMIT_ONE;
@@ -50,13 +51,15 @@ static void follow(struct rn_limit *l, uint32_t among, uint64_t took_ns) {
   const uint32_t least = least_of(l);
   l->samples += l->samples < SAMPLES_MOST;
   l->took_ns = ((l->samples - 1) * l->took_ns + took_ns) / l->samples;
-  if (l->most <= least || l->samples < SAMPLES_BASE)
+  /* At the lowest limit no call waits, unless behind those of other lcores. */
+  if (l->samples < SAMPLES_BASE ||
+      (l->most <= least && (l->is_alone || l->took_ns > RN_LIMIT_QUICKER * l->base_ns)))
     l->base_ns = l->took_ns;
-  else if (l->took_ns < l->base_ns)
+  else if (l->took_ns < l->base_ns || l->most <= least)
     l->base_ns = (63 * l->base_ns + l->took_ns) / 64;
   const uint64_t spare_ns =
       l->budget_ns > l->base_ns ? (l->budget_ns - l->base_ns) / HIDDEN_PART : 0;
-  if (spare_ns > 0 && 2 * l->base_ns > l->budget_ns)
+  if (spare_ns > 0 && 9 * l->base_ns > 4 * l->budget_ns)
     follow_long(l, among, took_ns);
   else if (l->took_ns > l->base_ns + spare_ns)
     l->most = l->most > least + STEP ? l->most - STEP : least;
@@ -95,8 +98,10 @@ static void missed_under_limit(struct rn_limit *l, uint32_t among, uint64_t ran_
     follow(l, among, ran_ns + l->base_ns / 2);
   if (ran_ns < l->budget_ns / 2 || ++l->misses < MISSES_SURE)
     return;
-  if (l->most >= 2 * RN_LIMIT_ONE && ++l->cuts <= CUTS_MOST) {
-    set(l, l->most / 2, now_ns);
+  if ((l->most >= 2 * RN_LIMIT_ONE || !l->is_alone) &&
+      ++l->cuts <= CUTS_MOST * (l->is_alone ? 1 : 3)) {
+    /* Other lcores may not have found their limits yet. */
+    set(l, l->most >= 2 * RN_LIMIT_ONE ? l->most / 2 : l->most, now_ns);
     l->quick = l->quick < l->most ? l->quick : l->most;
   } else {
     *l = (struct rn_limit){ .set_ns = now_ns };
@@ -110,6 +115,21 @@ static bool follows_slow_answers(const struct rn_limit *l, uint32_t among, uint6
          l->last.passed > 0 && l->last.among > 1 && among >= l->last.among * 3 / 4;
 }
 
+/* Counts a miss. In a slow spell, calls miss their deadlines no faster than they were answered
+ * before. One burst of calls shows nothing either: a limit would come too late for it. */
+static bool shows_overload(struct rn_limit *l, uint64_t budget_ns, uint64_t now_ns) {
+  l->usual.others++;
+  if (l->misses++ == 0)
+    l->missed_ns = now_ns;
+  const uint64_t lasted_ns = now_ns - l->missed_ns, span_ns = l->usual.to_ns - l->usual.from_ns;
+  const bool has_history = l->usual.to_ns - l->usual.first_ns > budget_ns + budget_ns / 2;
+  const uint64_t usual = has_history ? lasted_ns / (span_ns / (l->usual.answers + 1) + 1) + 1 : 0;
+  const uint64_t more = l->misses > usual ? l->misses - usual : 0;
+  /* Chance hardly brings four standard deviations. */
+  return l->misses >= MISSES_SURE && lasted_ns >= budget_ns / 16 &&
+         ((more > usual / 2 && more * more > 16 * usual) || lasted_ns > SPELL_BUDGETS * budget_ns);
+}
+
 void rn_limit_missed(struct rn_limit *l, struct rn_limit_sample s, uint64_t budget_ns,
                      uint64_t now_ns) {
   const uint64_t ran_ns = now_ns - s.placed_ns;
@@ -120,9 +140,9 @@ void rn_limit_missed(struct rn_limit *l, struct rn_limit_sample s, uint64_t budg
     return;
   }
   const bool is_crowded = l->quick > 0 && s.among * RN_LIMIT_ONE > l->quick * 3 / 2 + RN_LIMIT_ONE;
-  if (ran_ns < budget_ns / 2)
+  if (ran_ns < budget_ns / 2 || budget_ns <= l->base_ns) /* it would be late among any number */
     return;
-  if (is_crowded && s.job_ns >= budget_ns / 16 && ++l->misses >= MISSES_SURE) {
+  if (shows_overload(l, budget_ns, now_ns) && is_crowded && s.job_ns >= budget_ns / 16) {
     l->ignores_until_ns = 0;
   } else if (follows_slow_answers(l, s.among, budget_ns) && ++l->last.misses >= MISSES_AFTER) {
     l->ignores_until_ns = now_ns + CALM_NS + 2 * budget_ns;
@@ -134,4 +154,5 @@ void rn_limit_missed(struct rn_limit *l, struct rn_limit_sample s, uint64_t budg
   set(l, least_of(l), now_ns);
   l->cuts = l->samples = l->edge = 0;
   l->budget_ns = budget_ns;
+  l->is_alone = s.is_alone;
 }

@@ -2,8 +2,8 @@
  * behind a lock, or in a pool of its own.
  *
  * Such a queue shows when answers become slow, and calls miss their deadlines that began among many
- * others, while calls among fewer were quick. Half of that smaller number then becomes a limit, so
- * further calls wait where overload.h sees them. The limit follows the time that calls take: the
+ * others, while calls among fewer were quick. More calls must also be late than used to be answered, which tells an overload from a slow spell. Half of that smaller number then becomes a limit, so
+ * further calls wait where queue.h sees them. The limit follows the time that calls take: the
  * hidden queue may use a small part of what a job leaves of the deadline.
  *
  * Some calls of a method may pass that queue, such as the hits of a cache. They are quick among any
@@ -31,6 +31,13 @@ struct rn_limit {
   uint64_t base_ns; /* what a job takes without waiting: the lowest recent average */
   uint64_t took_ns; /* moving average of the calls under the limit */
   uint64_t set_ns, met_ns;
+  uint64_t missed_ns; /* the first of `misses` */
+  bool is_alone;      /* as in the sample that brought the limit about */
+  struct {            /* the rate of calls while the service was well */
+    uint64_t answers, from_ns, to_ns;
+    uint64_t others;   /* slow and late calls since to_ns; they count if the service recovers */
+    uint64_t first_ns; /* of all answers */
+  } usual;
   uint64_t moved_ns;  /* when `running` last changed */
   uint64_t budget_ns; /* the whole time of the calls that missed their deadlines */
   struct {            /* without a limit: the last answer that was not far quicker than others */
@@ -46,6 +53,7 @@ struct rn_limit_sample {
   uint32_t among; /* calls that ran when it began, itself included */
   uint64_t placed_ns;
   uint64_t job_ns; /* how long recent calls took */
+  bool is_alone;   /* no other lcore gives calls to the application */
 };
 
 /* How many more calls may run beside `running`; UINT32_MAX: any number. While calls wait for the
@@ -58,6 +66,19 @@ bool rn_limit_has_passed(struct rn_limit *l, uint64_t placed_ns, uint64_t now_ns
 
 /* Internal: rn_limit_answered while there is a limit. */
 void rn_limit_adjust(struct rn_limit *l, uint32_t among, uint64_t placed_ns, uint64_t now_ns);
+
+/* Internal: counts an answer. Older ones fade. */
+static inline void rn_limit_count(struct rn_limit *l, uint64_t job_ns, uint64_t now_ns) {
+  if (l->usual.answers++ == 0)
+    l->usual.first_ns = l->usual.from_ns = now_ns;
+  l->usual.to_ns = now_ns;
+  l->usual.answers += l->usual.others;
+  l->usual.others = 0;
+  while (l->usual.answers > 64 && now_ns - l->usual.from_ns > 128 * job_ns) {
+    l->usual.answers /= 2;
+    l->usual.from_ns += (now_ns - l->usual.from_ns) / 2;
+  }
+}
 
 static inline void rn_limit_answered(struct rn_limit *l, struct rn_limit_sample s,
                                      uint64_t now_ns) {
@@ -73,6 +94,10 @@ static inline void rn_limit_answered(struct rn_limit *l, struct rn_limit_sample 
     l->last.among = s.among;
     l->last.misses = l->last.passed = 0;
   }
+  if (l->misses == 0 && took_ns <= 3 * l->base_ns)
+    rn_limit_count(l, s.job_ns, now_ns);
+  else
+    l->usual.others++;
   /* The base rises slowly, in case jobs have become longer. 0 wraps around. */
   l->base_ns = s.job_ns <= l->base_ns - 1 ? s.job_ns : l->base_ns + l->base_ns / 1024 + 1;
   if (took_ns <= 2 * l->base_ns) {

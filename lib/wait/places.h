@@ -67,6 +67,11 @@ static inline bool rn_places_is_wanted(const struct rn_places *p, uint32_t idx) 
   return atomic_load(&rn_places_at(p, idx)->wanting) != 0;
 }
 
+/* The same, by another lcore. */
+static inline bool rn_places_is_wanted_elsewhere(const struct rn_places *p, uint32_t idx) {
+  return (atomic_load(&rn_places_at(p, idx)->wanting) & ~(1u << p->p.lcore_idx)) != 0;
+}
+
 /* Internal: how many lcores have an earlier turn; rings the bells of these lcores. */
 uint32_t rn_places_earlier(const struct rn_places *p, struct rn_places_count *c, uint64_t turn_ns);
 void rn_places_ring(struct rn_places *p, uint32_t lcores);

@@ -4,129 +4,230 @@
 #include "util/err.h"
 #include "util/require.h"
 
-/* A call that comes back is sorted in among this many of its client's first calls. */
-#define SORTED_MOST 64u
+#define NOTICE_NS UINT64_C(20000000) /* for a caller to hear a refusal, beyond the round trip */
 
-static struct rn_queue_entry *of_turn(const struct rn_list *n) {
-  return RN_LIST_ENTRY(n, struct rn_queue_entry, turn);
+enum { IN_TURN, PASSED, HELD, DISPLACED };
+
+static struct rn_queue_entry *of_node(const struct rn_list *n) {
+  return RN_LIST_ENTRY(n, struct rn_queue_entry, node);
 }
 
-static struct rn_queue_entry *of_same(const struct rn_list *n) {
-  return RN_LIST_ENTRY(n, struct rn_queue_entry, same);
+static uint64_t queue_now(const struct rn_queue *q) { return rn_wheel_now(q->all->wheel); }
+
+void rn_queue_init(struct rn_queue *q, struct rn_queues *all) {
+  *q = (struct rn_queue){ .all = all, .turns.index = &all->index, .visited = &q->entries };
+  rn_list_init(&q->turns.clients);
+  rn_list_init(&q->entries);
+  rn_list_init(&q->passed);
+  rn_list_init(&q->held);
 }
 
-void rn_queue_init(struct rn_queue *q, struct rn_queue_index *index) {
-  *q = (struct rn_queue){ .index = index };
-  rn_list_init(&q->turns);
+/* Takes w out of the order that it is in. */
+static void step_aside(struct rn_queue_entry *w, uint8_t state) {
+  if (w->state == IN_TURN)
+    rn_turns_leave(&w->queue->turns, w);
+  rn_list_remove(&w->turn);
+  w->state = state;
 }
 
-/* The link that points to the client's first waiter, or the NULL at the end of its chain. */
-static struct rn_queue_entry **link_of(const struct rn_queue *q, uint32_t client) {
-  const uint32_t salt = (uint32_t)((uintptr_t)q * UINT64_C(0x9e3779b97f4a7c15) >> 32);
-  struct rn_queue_entry **link = &q->index->chains[(salt + client) % RN_QUEUE_CHAINS];
-  while (*link != NULL && ((*link)->queue != q || (*link)->client != client))
-    link = &(*link)->chain;
-  return link;
+/* ---- joining and leaving ---- */
+
+/* In a queue that stands still, no other call has used w's slot. It waits until its deadline. */
+static void on_timer(struct rn_timer *t) {
+  struct rn_queue_entry *w = RN_LIST_ENTRY(t, struct rn_queue_entry, timer);
+  if (w->state == DISPLACED || w->queue->served_ns > w->since_ns)
+    w->queue->all->refuse(w, w->state == DISPLACED ? RN_QUEUE_FULL : RN_SHED);
 }
 
-/* Searches from both ends: new turns belong at the back, and old ones near the front. */
-static void sort_in(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns) {
-  struct rn_list *front = q->turns.next, *back = q->turns.prev;
-  w->turn_ns = turn_ns;
-  for (; back != &q->turns && of_turn(back)->turn_ns > turn_ns; back = back->prev) {
-    if (of_turn(front)->turn_ns > turn_ns) {
-      back = front->prev;
-      break;
-    }
-    front = front->next;
+static void note_largest(struct rn_queue *q, uint32_t client) {
+  struct rn_queues *all = q->all;
+  if (all->largest_in == NULL || all->share->held[client] >= all->share->held[all->largest]) {
+    all->largest = client;
+    all->largest_in = q;
   }
-  rn_list_push_front(back, &w->turn);
-}
-
-/* w becomes its client's first waiter, with the turn of the present one. */
-static void succeed(struct rn_queue_entry **link, struct rn_queue_entry *w) {
-  struct rn_queue_entry *first = *link;
-  w->chain = first->chain;
-  w->count = first->count;
-  w->turn_ns = first->turn_ns;
-  rn_list_push_back(&first->turn, &w->turn);
-  rn_list_remove(&first->turn);
-  *link = w;
 }
 
 void rn_queue_join(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns) {
-  struct rn_queue_entry **link = link_of(q, w->client), *first = *link, *before = first;
   w->queue = q;
-  w->turn_ns = turn_ns;
+  w->state = IN_TURN;
+  w->is_behind = false;
   q->count++;
-  rn_list_init(&w->turn);
-  rn_list_init(&w->same);
-  if (first == NULL) {
-    w->chain = NULL;
-    w->count = 1;
-    *link = w;
-    q->clients++;
-    sort_in(q, w, turn_ns);
+  rn_list_push_back(&q->entries, &w->node);
+  rn_turns_join(&q->turns, w, turn_ns);
+  rn_share_add(q->all->share, w->client, 1);
+  note_largest(q, w->client);
+  rn_timer_init(&w->timer, on_timer);
+  if (w->deadline_ns <= w->since_ns)
     return;
-  }
-  first->count++;
-  if (w->since_ns < of_same(first->same.prev)->since_ns) {
-    for (uint32_t i = 0; i < SORTED_MOST && before->since_ns <= w->since_ns; i++)
-      before = of_same(before->same.next);
-  }
-  rn_list_push_back(&before->same, &w->same);
-  if (w->since_ns >= first->since_ns)
-    return;
-  succeed(link, w);
-  if (turn_ns < w->turn_ns) {
-    rn_list_remove(&w->turn);
-    sort_in(q, w, turn_ns);
-  }
+  const uint64_t budget_ns = w->deadline_ns - w->since_ns;
+  const uint64_t notice_ns = w->rtt_ns + NOTICE_NS + budget_ns / 256;
+  rn_wheel_set(q->all->wheel, &w->timer,
+               w->deadline_ns - (notice_ns < budget_ns / 4 ? notice_ns : budget_ns / 4));
 }
 
 void rn_queue_leave(struct rn_queue_entry *w) {
   struct rn_queue *q = w->queue;
-  struct rn_queue_entry **link = link_of(q, w->client);
-  RN_ASSERT(*link != NULL);
-  if (--(*link)->count == 0) {
-    *link = w->chain;
-    rn_list_remove(&w->turn);
-    q->clients--;
-  } else if (*link == w) {
-    succeed(link, of_same(w->same.next));
-  }
-  rn_list_remove(&w->same);
+  step_aside(w, DISPLACED);
+  if (q->visited == &w->node)
+    q->visited = w->node.prev;
+  rn_list_remove(&w->node);
+  rn_wheel_cancel(q->all->wheel, &w->timer);
+  rn_share_give(q->all->share, w->client, 1);
   w->queue = NULL;
-  q->count--;
+  if (--q->count > 0)
+    note_largest(q, of_node(q->entries.prev)->client);
+  else if (q->all->largest_in == q)
+    q->all->largest_in = NULL;
 }
 
-void rn_queue_serve(struct rn_queue_entry *w, uint64_t now_ns) {
+/* The call that makes room for w; NULL: no caller has twice as many calls as that of w. */
+static struct rn_queue_entry *victim_for(const struct rn_queue *q, const struct rn_queue_entry *w) {
+  const struct rn_queue *in = q->all->largest_in;
+  const uint32_t largest = q->all->largest;
+  const uint64_t *held = q->all->share->held;
+  if (in == NULL || held[largest] <= 2 * (held[w->client] + 1))
+    return rn_turns_newest(&q->turns, w->client, 2 * (rn_turns_count(&q->turns, w) + 1));
+  if (!rn_list_empty(&in->held) && rn_turns_entry(in->held.prev)->client == largest)
+    return rn_turns_entry(in->held.prev);
+  if (!rn_list_empty(&in->passed) && rn_turns_entry(in->passed.next)->client == largest)
+    return rn_turns_entry(in->passed.next);
+  return rn_turns_newest(&in->turns, largest, 0);
+}
+
+bool rn_queue_make_room(struct rn_queue *q, const struct rn_queue_entry *w) {
+  struct rn_queues *all = q->all;
+  if (rn_share_may(all->share, w->client, 1))
+    return true;
+  struct rn_queue_entry *victim = victim_for(q, w);
+  if (victim == NULL)
+    return false;
+  step_aside(victim, DISPLACED);
+  rn_wheel_set(all->wheel, &victim->timer, 0);
+  return true;
+}
+
+/* ---- the choice ---- */
+
+static void step_in(struct rn_queue_entry *w) {
+  step_aside(w, IN_TURN);
+  rn_turns_join(&w->queue->turns, w, queue_now(w->queue));
+}
+
+/* Between two looks at all held calls, it stops at the first that is still held. */
+static void release_held(struct rn_queue *q) {
+  const bool looks = queue_now(q) >= q->looked_ns + RN_QUEUE_LOOK_NS;
+  if (looks)
+    q->looked_ns = queue_now(q);
+  for (struct rn_list *n = q->held.next; n != &q->held;) {
+    struct rn_queue_entry *w = rn_turns_entry(n);
+    n = n->next;
+    if (!q->all->is_held(w)) {
+      step_in(w);
+    } else if (!looks) {
+      return;
+    }
+  }
+}
+
+/* A call that is not among those with most time goes to the front, unsorted. */
+static void pass_over(struct rn_queue *q, struct rn_queue_entry *w, uint64_t budget_ns) {
+  struct rn_list *after = q->passed.prev;
+  rn_turns_sibling(w->same.next)->is_behind = true;
+  step_aside(w, PASSED);
+  w->end_ns = w->since_ns + budget_ns;
+  for (uint32_t i = 0; after != &q->passed && rn_turns_entry(after)->end_ns > w->end_ns; i++)
+    after = i < RN_TURNS_SORTED ? after->prev : &q->passed;
+  rn_list_push_front(after, &w->turn);
+}
+
+/* The first call in turn. Else the one with most time, unless all have about the same. */
+static struct rn_queue_entry *candidate(const struct rn_queue *q) {
+  if (q->turns.count > 0 || rn_list_empty(&q->passed))
+    return rn_turns_first(&q->turns);
+  struct rn_queue_entry *first = rn_turns_entry(q->passed.next),
+                        *last = rn_turns_entry(q->passed.prev);
+  return last->end_ns > first->end_ns + (last->end_ns - last->since_ns) / 16 ? last : first;
+}
+
+/* The call with which w's caller uses its turn; NULL: w has to step aside. A caller is below its
+ * share with at most a third of the average backlog. One that loses calls anyway does better with its
+ * newest call than with a doubtful one. */
+static struct rn_queue_entry *use_turn(const struct rn_queue *q, const struct rn_overload *o,
+                                       struct rn_queue_entry *w) {
+  const enum rn_prospect prospect = rn_overload_prospect(o, w, queue_now(q));
+  const bool is_below_share =
+      !w->is_behind && 3 * (uint64_t)w->count * q->turns.callers <= q->turns.count;
+  struct rn_queue_entry *newest = rn_turns_sibling(w->same.prev);
+  if (prospect < (is_below_share ? RN_FITS_QUICK : RN_FITS_EASILY))
+    return NULL;
+  if (!w->is_behind || prospect == RN_FITS_LONG || q->all->is_held(newest) ||
+      rn_overload_prospect(o, newest, queue_now(q)) < prospect)
+    return w;
+  newest->turn_ns = w->turn_ns;
+  return newest;
+}
+
+struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overload *o) {
+  const uint64_t now_ns = queue_now(q);
+  release_held(q);
+  /* A call has time again if an estimate was wrong. */
+  while (!rn_list_empty(&q->passed) &&
+         rn_overload_prospect(o, rn_turns_entry(q->passed.next), now_ns) >= RN_FITS_EASILY)
+    step_in(rn_turns_entry(q->passed.next));
+  for (struct rn_queue_entry *w; (w = candidate(q)) != NULL;) {
+    if (q->all->is_held(w)) {
+      step_aside(w, HELD);
+      rn_list_push_back(&q->held, &w->turn);
+      continue;
+    }
+    if (w->state == PASSED) {
+      const uint64_t turn_ns = w->since_ns > q->served_ns ? w->since_ns : q->served_ns;
+      w->turn_ns = rn_overload_prospect(o, w, now_ns) == RN_FITS_NOTHING ? w->end_ns : turn_ns;
+      return w;
+    }
+    struct rn_queue_entry *chosen = use_turn(q, o, w);
+    if (chosen != NULL)
+      return chosen;
+    pass_over(q, w, rn_overload_budget_ns(o, w, now_ns));
+  }
+  return NULL;
+}
+
+void rn_queue_serve(struct rn_queue_entry *w) {
   struct rn_queue *q = w->queue;
+  const uint64_t turn_ns = w->turn_ns < queue_now(q) ? w->turn_ns : queue_now(q);
+  q->served_ns = queue_now(q);
+  if (w->state == IN_TURN) {
+    rn_turns_entry(q->turns.clients.next)->is_behind = false;
+    rn_turns_advance(&q->turns, q->served_ns);
+  }
   rn_queue_leave(w);
-  struct rn_queue_entry *next = *link_of(q, w->client);
-  if (next == NULL)
-    return;
-  rn_list_remove(&next->turn);
-  sort_in(q, next, now_ns);
+  w->turn_ns = turn_ns; /* in case it comes back */
 }
 
-uint32_t rn_queue_ahead(const struct rn_queue *q, uint32_t client) {
-  const struct rn_queue_entry *first = *link_of(q, client);
-  const uint64_t ahead = (uint64_t)q->clients * (first != NULL ? first->count + 1 : 1);
-  return ahead < q->count ? (uint32_t)ahead : q->count;
+/* ---- questions ---- */
+
+struct rn_queue_entry *rn_queue_visit(struct rn_queue *q) {
+  q->visited = q->visited->next != &q->entries ? q->visited->next : q->entries.next;
+  return of_node(q->visited);
+}
+
+bool rn_queue_has_other(const struct rn_queue *q, const struct rn_queue_entry *w) {
+  if (q->turns.count > rn_turns_count(&q->turns, w))
+    return true;
+  for (const struct rn_list *n = q->passed.next; n != &q->passed; n = n->next)
+    if (rn_turns_entry(n)->client != w->client || rn_turns_entry(n)->caller_key != w->caller_key)
+      return true;
+  return false;
 }
 
 int rn_queue_check(const struct rn_queue *q) {
-  uint32_t count = 0, clients = 0;
-  uint64_t turn_ns = 0;
-  for (const struct rn_queue_entry *w = NULL; (w = rn_queue_next(q, w)) != NULL; clients++) {
-    uint32_t own = 1;
-    for (const struct rn_list *n = w->same.next; n != &w->same; n = n->next, own++)
-      RN_REQUIRE(of_same(n)->queue == q && of_same(n)->client == w->client);
-    RN_REQUIRE(*link_of(q, w->client) == w && w->count == own && w->turn_ns >= turn_ns);
-    turn_ns = w->turn_ns;
-    count += own;
+  uint32_t count = 0, in_turn = 0;
+  for (const struct rn_list *n = q->entries.next; n != &q->entries; n = n->next, count++) {
+    const struct rn_queue_entry *w = of_node(n);
+    RN_REQUIRE(w->queue == q && (w->state != DISPLACED || rn_timer_is_set(&w->timer)));
+    in_turn += w->state == IN_TURN;
   }
-  RN_REQUIRE(count == q->count && clients == q->clients);
-  return RN_OK;
+  RN_REQUIRE(count == q->count && in_turn == q->turns.count);
+  return rn_turns_check(&q->turns);
 }

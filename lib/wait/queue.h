@@ -1,18 +1,21 @@
-/* lib/wait/queue.h: a queue that is fair between clients. One lcore owns each.
+/* lib/wait/queue.h: the calls that wait for a slot of one method, and the choice among them. Workers
+ * and dispatchers use the same queue. One lcore owns each.
  *
- *   turns --> A1 --> B1 --> C1       The first calls of the clients are in the order of turn_ns.
- *             |             |        When A1 is served, A2 gets its turn behind C1.
- *             A2            C2
+ * A free slot goes to the first call in turn (turns.h) that has time for a job (overload.h), or else
+ * to the call with most time. A call steps aside when its turn comes, so no choice searches:
  *
- * Clients with one call each are thus served first come, first served. turn_ns is a time, so the
- * first calls of several queues can be compared, also between lcores and nodes. */
+ *   HELD <-- its caller has stalled --> IN_TURN -- it lacks time --> PASSED
+ *
+ * The queue itself ends a call for two reasons. RN_SHED: its deadline is at hand, and other calls
+ * have got slots meanwhile. RN_QUEUE_FULL: it is the newest call of the largest caller, and a
+ * smaller caller needs its room. */
 #pragma once
-#include <stdbool.h>
-#include <stdint.h>
+#include "util/share.h"
+#include "wait/overload.h"
+#include "wait/turns.h"
 
-#include "util/list.h"
-
-#define RN_QUEUE_CHAINS 2048u /* a power of two */
+/* While calls wait for something that has no event, their owner chooses again this often. */
+#define RN_QUEUE_LOOK_NS UINT64_C(100000000)
 
 /* What becomes of a call that needs a place. */
 enum rn_verdict {
@@ -24,60 +27,64 @@ enum rn_verdict {
   RN_UNSERVED, /* no worker serves its method any more */
 };
 
-struct rn_queue_entry {
-  /* Set by the owner. */
-  uint64_t since_ns;    /* when the call came */
-  uint64_t deadline_ns; /* when it will be ended; 0: never */
-  uint64_t rtt_ns;      /* to its caller */
-  uint32_t client, caller_key;
-  bool is_silent; /* the caller has named no deadline, but may have one */
-  /* The queue's. Only `queue` must be NULL at first. */
-  struct rn_queue *queue; /* NULL: it does not wait */
-  uint64_t turn_ns;
-  struct rn_list turn;          /* the client's first: in queue->turns */
-  struct rn_list same;          /* a ring of the client's waiters */
-  struct rn_queue_entry *chain; /* the client's first: in the index */
-  uint32_t count;               /* the client's first: waiters in the ring */
-};
+/* What the queues of one owner have in common. All zeros, but for the first four fields. */
+struct rn_queues {
+  struct rn_wheel *wheel;
+  struct rn_share *share;                    /* of the calls that wait, by client */
+  bool (*is_held)(struct rn_queue_entry *w); /* whether w may get no slot for now */
+  /* Called from a timer. It has to call rn_queue_leave. */
+  void (*refuse)(struct rn_queue_entry *w, enum rn_verdict why);
 
-/* Finds a client's first waiter. Any number of queues may share one. All zeros: empty. */
-struct rn_queue_index {
-  struct rn_queue_entry *chains[RN_QUEUE_CHAINS];
+  uint32_t largest;            /* the client that was last seen to hold most */
+  struct rn_queue *largest_in; /* where it was seen; may be NULL */
+  struct rn_turns_index index;
 };
 
 struct rn_queue {
-  uint32_t count, clients;
-  struct rn_list turns;
-  struct rn_queue_index *index;
+  uint32_t count;
+  struct rn_queues *all;
+  struct rn_turns turns;
+  struct rn_list entries; /* all of them, in the order of joining */
+  struct rn_list passed;  /* least time first */
+  struct rn_list held;
+  struct rn_list *visited; /* in `entries` */
+  uint64_t served_ns;      /* when a call last got a slot */
+  uint64_t looked_ns;      /* at all held calls */
 };
 
 /* The counters that both sides keep: lib/schema/metrics/queue.def. */
 struct rn_wait_stats {
-  uint64_t waiting, waited, shed, full, expired, turned_back, batched, claims, unused;
+  uint64_t waiting, waited, shed, full, expired, turned_back, batched, claims, unused, limited;
 };
 
-/* Makes q empty. The index must outlive it. */
-void rn_queue_init(struct rn_queue *q, struct rn_queue_index *index);
+/* Makes q empty. `all` must outlive it. */
+void rn_queue_init(struct rn_queue *q, struct rn_queues *all);
 
+/* Whether the share allows w to join q, if need be in place of a larger caller's call. */
+bool rn_queue_make_room(struct rn_queue *q, const struct rn_queue_entry *w);
 /* w waits from now on. turn_ns may lie in the past: a call that comes back keeps its turn. */
 void rn_queue_join(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns);
-
-/* w gives up or is refused. Its client keeps its turn. */
+/* w gives up or is refused. Its caller keeps its turn. */
 void rn_queue_leave(struct rn_queue_entry *w);
 
-/* w is served. Its client's next turn is at now_ns. */
-void rn_queue_serve(struct rn_queue_entry *w, uint64_t now_ns);
+/* The call that gets the next free slot; NULL: none may. If it lacks time even for a quick job,
+ * its turn_ns lies in the future: the calls of other queues go first. */
+struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overload *o);
+/* w, which was just chosen, leaves for its slot. Its caller has had its turn. */
+void rn_queue_serve(struct rn_queue_entry *w);
 
-/* The first waiter of the client whose turn follows that of w. w NULL: of the first client. NULL:
- * there is none. */
-static inline struct rn_queue_entry *rn_queue_next(const struct rn_queue *q,
-                                                   const struct rn_queue_entry *w) {
-  const struct rn_list *n = w != NULL ? w->turn.next : q->turns.next;
-  return n != &q->turns ? RN_LIST_ENTRY(n, struct rn_queue_entry, turn) : NULL;
+/* Whether a call waits that is not held. */
+static inline bool rn_queue_is_ready(const struct rn_queue *q) {
+  return q->turns.count > 0 || !rn_list_empty(&q->passed);
 }
+/* The call that joined first; NULL: q is empty. */
+static inline struct rn_queue_entry *rn_queue_oldest(const struct rn_queue *q) {
+  return q->count > 0 ? RN_LIST_ENTRY(q->entries.next, struct rn_queue_entry, node) : NULL;
+}
+/* Goes round all calls of q, one each time. q is not empty. */
+struct rn_queue_entry *rn_queue_visit(struct rn_queue *q);
+/* Whether a call that could use a slot has another caller than w. */
+bool rn_queue_has_other(const struct rn_queue *q, const struct rn_queue_entry *w);
 
-/* At most this many of the present waiters are served before a new one of this client. */
-uint32_t rn_queue_ahead(const struct rn_queue *q, uint32_t client);
-
-/* Walks all waiters. RN_OK or RN_ERR_STATE. */
+/* Walks all calls. RN_OK or RN_ERR_STATE. */
 int rn_queue_check(const struct rn_queue *q);

@@ -4,10 +4,6 @@
 #include "util/err.h"
 #include "util/require.h"
 
-static struct rn_queue_entry *of_same(const struct rn_list *n) {
-  return RN_LIST_ENTRY(n, struct rn_queue_entry, same);
-}
-
 /* The first call of the client's caller after w; NULL: the ring is back at `head`. */
 static struct rn_queue_entry *next_caller(const struct rn_queue_entry *head,
                                           const struct rn_queue_entry *w) {
@@ -98,9 +94,9 @@ void rn_turns_join(struct rn_turns *t, struct rn_queue_entry *w, uint64_t turn_n
     rn_list_push_back(&(*link)->keys, &w->keys);
   } else {
     struct rn_queue_entry *before = first;
-    const bool is_newest = w->since_ns >= of_same(first->same.prev)->since_ns;
+    const bool is_newest = w->since_ns >= rn_turns_sibling(first->same.prev)->since_ns;
     for (uint32_t i = 0; !is_newest && i < RN_TURNS_SORTED && before->since_ns <= w->since_ns; i++)
-      before = of_same(before->same.next);
+      before = rn_turns_sibling(before->same.next);
     rn_list_push_back(&before->same, &w->same);
     first->count++;
     if (w->since_ns >= first->since_ns)
@@ -120,7 +116,7 @@ void rn_turns_leave(struct rn_turns *t, struct rn_queue_entry *w) {
   if (--first->count == 0)
     t->callers--;
   else if (first == w)
-    lead_caller(link, w, of_same(w->same.next));
+    lead_caller(link, w, rn_turns_sibling(w->same.next));
   if (*link == w)
     lead_client(link, next_caller(w, w));
   if (*link == w) /* it was the last call of its client */
@@ -147,7 +143,7 @@ struct rn_queue_entry *rn_turns_newest(const struct rn_turns *t, uint32_t client
   for (const struct rn_queue_entry *w = head; w != NULL; w = next_caller(head, w))
     if (w->count > largest->count)
       largest = w;
-  return largest != NULL && largest->count > spared ? of_same(largest->same.prev) : NULL;
+  return largest != NULL && largest->count > spared ? rn_turns_sibling(largest->same.prev) : NULL;
 }
 
 int rn_turns_check(const struct rn_turns *t) {
@@ -160,7 +156,8 @@ int rn_turns_check(const struct rn_turns *t) {
     for (const struct rn_queue_entry *w = head; w != NULL; w = next_caller(head, w), callers++) {
       uint32_t own = 1;
       for (const struct rn_list *n = w->same.next; n != &w->same; n = n->next, own++)
-        RN_REQUIRE(of_same(n)->client == head->client && of_same(n)->key == w->key);
+        RN_REQUIRE(rn_turns_sibling(n)->client == head->client &&
+                   rn_turns_sibling(n)->key == w->key);
       RN_REQUIRE(w->count == own);
       count += own;
     }

@@ -31,6 +31,7 @@ struct rn_queue_entry {
   struct rn_timer timer;
   uint64_t end_ns; /* once passed over: when its caller gives up */
   uint8_t state;
+  bool is_behind; /* the call before it, of the same caller, was passed over in this turn */
   /* For turns.c. */
   uint32_t key;   /* under which it takes turns */
   uint32_t count; /* a caller's first: calls in `same` */
@@ -55,6 +56,10 @@ struct rn_turns {
 
 static inline struct rn_queue_entry *rn_turns_entry(const struct rn_list *turn) {
   return RN_LIST_ENTRY(turn, struct rn_queue_entry, turn);
+}
+
+static inline struct rn_queue_entry *rn_turns_sibling(const struct rn_list *same) {
+  return RN_LIST_ENTRY(same, struct rn_queue_entry, same);
 }
 
 /* The call whose turn it is; NULL: there is none. */

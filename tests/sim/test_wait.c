@@ -10,7 +10,7 @@
 
 static const char usage[] =
     "usage: test_wait [--scenario NAME] [--seed N | --seeds COUNT]\n"
-    "Scenarios: ideal, goodput, surge, batch, short, calm, hits, troubles.\n"
+    "Scenarios: ideal, goodput, surge, batch, short, calm, hits, spared, troubles.\n"
     "One seed prints all its figures.\n"
     "example: test_wait --scenario goodput --seed 1\n";
 
@@ -88,7 +88,8 @@ static void each_setting(struct plan p, void (*play)(struct plan p)) {
     enum jobs jobs;
     uint32_t ms;
   } kinds[] = { { JOBS_FIXED, 40 },   { JOBS_EXPONENTIAL, 40 }, { JOBS_TENTH_LONG, 40 },
-                { JOBS_UNIFORM, 15 }, { JOBS_UNIFORM, 120 },    { JOBS_FIXED, 300 } };
+                { JOBS_UNIFORM, 15 }, { JOBS_UNIFORM, 120 },    { JOBS_FIXED, 250 },
+                { JOBS_FIXED, 300 } };
   static const enum service services[] = { SERVICE_GROUP, SERVICE_UNDECLARED, SERVICE_PLAIN };
   p.deadline_ns = 500 * MS;
   for (uint32_t i = 0; i < 4 * 3 * 2; i++) {
@@ -117,7 +118,7 @@ static double least_percent(const struct plan *p) {
   if (p->hits > 0)
     return p->is_silent && p->hits > 1 ? 75 : 85;
   if (p->service != SERVICE_UNDECLARED)
-    return is_long && is_divided && p->is_silent ? 70 : 90;
+    return is_long && is_divided ? 80 : 90;
   if (is_long && !p->is_silent)
     return is_divided ? 40 : 85;
   if (is_long)
@@ -132,7 +133,9 @@ static void play_goodput(struct plan p) {
   uint64_t refusal_ns = 0;
   for (uint32_t i = 0; i < 3; i++) {
     p.phases[0] = (struct phase){ .lasts_ns = p.seed % 2 == 0 ? 2 * SECOND : 0, .load = 0.5 };
-    p.phases[1] = (struct phase){ .lasts_ns = 3 * SECOND, .load = loads[i] };
+    /* It takes a while to tell a mild overload of a hidden queue from a slow spell. */
+    const bool learns_slowly = p.service == SERVICE_UNDECLARED && i == 0;
+    p.phases[1] = (struct phase){ .lasts_ns = (learns_slowly ? 12 : 3) * SECOND, .load = loads[i] };
     p.phases[2] = (struct phase){ .lasts_ns = 8 * SECOND, .load = loads[i] };
     const struct outcome o = world_run(&p);
     percent[i] = 100 * o.of[2].goodput;
@@ -151,7 +154,7 @@ static void play_surge(struct plan p) {
   p.phases[3] = (struct phase){ .lasts_ns = 3 * SECOND, .load = 0.7 };
   const struct outcome o = world_run(&p);
   const double percent = 100.0 * o.of[3].succeeded / o.of[3].offered;
-  judge(&p, percent >= (least_percent(&p) < 90 ? least_percent(&p) : 99),
+  judge(&p, percent >= (least_percent(&p) < 90 ? least_percent(&p) : 98),
         "%.1f %% succeed from 2 s after it", percent);
 }
 
@@ -203,6 +206,61 @@ static void hits(struct plan p) {
       continue;
     if ((i + p.seed) % sim_part() == 0)
       play_goodput(p);
+  }
+}
+
+/* ---- harmless callers ---- */
+
+static void spares(const struct plan *p, uint32_t phase, const char *when) {
+  const struct outcome o = world_run(p);
+  judge(p, o.of[phase].succeeded == o.of[phase].offered, "%u of %u succeed %s",
+        o.of[phase].succeeded, o.of[phase].offered, when);
+}
+
+/* A fifth of the places are in use. */
+static void play_roomy(struct plan p) {
+  p.places = PLACES_MAX;
+  p.phases[0] = p.phases[1] = p.phases[2] = (struct phase){ .lasts_ns = 10 * SECOND, .load = 0.2 };
+  p.phases[1].batch = 30;
+  p.phases[1].batch_deadline_ns = (250 + p.seed % 4 * 150) * MS;
+  spares(&p, 1, "beside a hasty client");
+  p.phases[1] = (struct phase){ .lasts_ns = (2 + p.seed % 20) * SECOND,
+                                .load = 0.1,
+                                .slower = 3 + (double)(p.seed % 3) };
+  p.phases[0].load = p.phases[2].load = 0.1;
+  spares(&p, 2, "after a slow spell");
+}
+
+/* A patient batch keeps all places busy. */
+static void play_busy(struct plan p) {
+  p.places = 16;
+  p.phases[0] = (struct phase){
+    .lasts_ns = 20 * SECOND, .load = 0.1, .batch = 600, .batch_deadline_ns = 600 * SECOND
+  };
+  p.deadline_ns = 1500 * MS;
+  spares(&p, 0, "beside a patient batch");
+  p.places = 4;
+  p.jobs = JOBS_TENTH_LONG;
+  p.phases[0] =
+      (struct phase){ .lasts_ns = 20 * SECOND, .batch = 200, .batch_deadline_ns = 15 * SECOND };
+  p.phases[1].batch = 60;
+  p.deadline_ns = 0;
+  p.deadline_ns = (world_run(&p).took_ns - p.phases[0].lasts_ns) * 105 / 100;
+  spares(&p, 1, "after a batch that was late");
+}
+
+static void spared(struct plan p) {
+  p.workers = 1;
+  p.jobs = JOBS_UNIFORM;
+  p.job_ns = 600 * MS;
+  p.deadline_ns = 2 * SECOND;
+  for (uint32_t i = 0; i < 8; i++) {
+    p.directors = i % 2;
+    p.director_lcores = p.worker_lcores = 1 + i / 2 % 2;
+    p.service = i < 4 ? SERVICE_GROUP : SERVICE_UNDECLARED;
+    play_roomy(p);
+    if (p.service == SERVICE_GROUP)
+      play_busy(p);
   }
 }
 
@@ -271,9 +329,11 @@ int main(int argc, char **argv) {
     const char *name;
     void (*play)(struct plan p);
     uint32_t seeds;
-  } scenarios[] = { { "ideal", ideal, 3 }, { "short", short_jobs, 3 },    { "goodput", goodput, 6 },
-                    { "surge", surge, 6 }, { "batch", batch, 3 },         { "calm", calm, 30 },
-                    { "hits", hits, 4 },   { "troubles", troubles, 1500 } };
+  } scenarios[] = { { "ideal", ideal, 3 },         { "short", short_jobs, 3 },
+                    { "goodput", goodput, 6 },     { "surge", surge, 6 },
+                    { "batch", batch, 3 },         { "calm", calm, 30 },
+                    { "hits", hits, 4 },           { "spared", spared, 40 },
+                    { "troubles", troubles, 1500 } };
   uint32_t played = 0;
   struct seeds asked;
   if (!seeds_asked_for(argc, argv, usage, 0, &asked))

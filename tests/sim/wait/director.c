@@ -41,7 +41,7 @@ static void on_start(void *ctx, struct rn_dispatch_job *job,
 
 static void on_refuse(void *ctx, struct rn_dispatch_job *job, enum rn_verdict why) {
   (void)ctx;
-  call_end(OWNER(job, call, job), why == RN_SHED ? ANSWER_REFUSED : ANSWER_UNSERVED);
+  call_end(OWNER(job, call, job), why != RN_UNSERVED ? ANSWER_REFUSED : ANSWER_UNSERVED);
 }
 
 static void place(struct call *c, bool is_new) {
@@ -62,11 +62,11 @@ static void place(struct call *c, bool is_new) {
 
 void director_call(struct call *c) {
   const struct plan *p = &world.plan;
-  const bool is_silent = p->is_silent || p->deadline_ns == 0;
+  const bool is_silent = p->is_silent || c->deadline_ns == 0;
   c->at = &dispatchers[c->client % count];
   c->job = (struct rn_dispatch_job){
     .w = { .since_ns = now(),
-           .deadline_ns = is_silent ? 0 : now() + p->deadline_ns,
+           .deadline_ns = is_silent ? 0 : now() + c->deadline_ns,
            .client = c->client,
            .is_silent = is_silent },
     .method = (c->method + 1) * UINT64_C(0xff51afd7ed558ccd),

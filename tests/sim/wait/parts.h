@@ -21,9 +21,9 @@ enum answer {
 struct call {
   struct rn_list node; /* in world.calls */
   struct rn_timer gives_up;
-  uint64_t born_ns, work_ns;
+  uint64_t born_ns, work_ns, deadline_ns;
   uint32_t client, method, phase, retries, runs, placed_before;
-  bool is_idempotent, is_hit;
+  bool is_idempotent, is_hit, is_neighbour;
   struct stream *stream;
   /* At a director. */
   struct dispatcher *at;
@@ -57,6 +57,7 @@ struct world {
   struct rn_rng rng;
   struct rn_list calls;
   uint32_t placed, streams;
+  double slower; /* of the present phase */
 };
 extern struct world world;
 

@@ -9,7 +9,6 @@ struct lcore {
   struct rn_admission admission;
   struct rn_desk desks[2];
   struct rn_timer turn;
-  uint64_t distrusted[CLIENTS_MAX];
 };
 
 static struct worker {
@@ -67,7 +66,7 @@ static void run_hidden(struct worker *w) {
     w->running++;
     if (s->call != NULL)
       call_runs(s->call);
-    after(s->work_ns, &s->finishes);
+    after((uint64_t)((double)s->work_ns * (1 + world.slower)), &s->finishes);
   }
 }
 
@@ -208,7 +207,6 @@ static void begin_lcore(struct worker *w, uint32_t idx, void *shared) {
                 .wake = on_bell,
                 .ctx = w },
     .wheel = &world.wheel,
-    .distrusted = l->distrusted,
     .ops = &ops,
     .ctx = w,
   };
@@ -217,6 +215,7 @@ static void begin_lcore(struct worker *w, uint32_t idx, void *shared) {
       &(struct rn_share_config){ .total = plan->queue, .holders = CLIENTS_MAX, .whole = true },
       &p.waiting);
   rn_admission_init(&l->admission, &p);
+  l->admission.is_adaptive = true;
   rn_timer_init(&l->turn, on_turn);
   for (uint32_t i = 0; i < w->threads; i++)
     rn_admission_runner(&l->admission, i, runner);

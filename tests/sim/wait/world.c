@@ -11,6 +11,7 @@
 #define STUCK_NS  (120 * SECOND) /* without an end of any call */
 #define WATCH_NS  (100 * MS)
 #define MODEST    (CLIENTS_MAX - 1)
+#define NEIGHBOUR (CLIENTS_MAX - 2)
 #define WAITS_MAX (1u << 17)
 
 struct world world;
@@ -66,7 +67,7 @@ static void on_return(struct rn_timer *t) {
 
 struct stream *stream_open(const struct call *c, uint32_t worker, uint32_t connection) {
   const struct plan *p = &world.plan;
-  const uint64_t end_ns = c->born_ns + p->deadline_ns;
+  const uint64_t end_ns = c->born_ns + c->deadline_ns;
   struct stream *s = malloc(sizeof(*s));
   MUST(s != NULL);
   *s = (struct stream){ .from = c->at,
@@ -75,7 +76,7 @@ struct stream *stream_open(const struct call *c, uint32_t worker, uint32_t conne
                         .work_ns = c->work_ns,
                         .is_hit = c->is_hit,
                         .entry.w.client = connection };
-  if (p->deadline_ns != 0 && !p->is_silent)
+  if (c->deadline_ns != 0 && !p->is_silent)
     s->budget_ns = end_ns > now() ? end_ns - now() : 1;
   rn_timer_init(&s->arrives, worker_arrives);
   rn_timer_init(&s->reset, worker_reset);
@@ -168,8 +169,8 @@ static void on_send(struct rn_timer *t) {
   rn_timer_init(t, on_give_up);
   if (rn_rng_unit(&world.rng) < p->cancelled)
     after(rn_rng_below(&world.rng, below(2) == 0 ? 4 * p->rtt_ns : 8 * p->job_ns), t);
-  else if (p->deadline_ns != 0)
-    after(p->deadline_ns, t);
+  else if (c->deadline_ns != 0)
+    after(c->deadline_ns, t);
   if (p->directors > 0) {
     director_call(c);
     return;
@@ -197,7 +198,8 @@ static void count(const struct call *c, enum answer answer) {
 void call_end(struct call *c, enum answer answer) {
   MUST((answer != ANSWER_REFUSED && answer != ANSWER_UNSERVED) || c->runs == 0 || c->is_idempotent);
   run.ended_ns = now();
-  count(c, answer);
+  if (!c->is_neighbour)
+    count(c, answer);
   rn_wheel_cancel(&world.wheel, &c->gives_up);
   if (c->at != NULL)
     director_end(c, answer);
@@ -225,15 +227,19 @@ static double job_size(void) {
   return sizes[world.plan.jobs];
 }
 
-static void call(uint32_t client) {
+/* own_deadline_ns: that of a neighbour; 0 for other callers. */
+static void call(uint32_t client, uint64_t own_deadline_ns) {
   struct call *c = malloc(sizeof(*c));
   MUST(c != NULL);
-  *c = (struct call){ .client = client,
-                      .phase = run.phase,
-                      .work_ns = (uint64_t)(job_size() * (double)world.plan.job_ns) };
+  *c =
+      (struct call){ .client = client,
+                     .phase = run.phase,
+                     .is_neighbour = own_deadline_ns != 0,
+                     .deadline_ns = own_deadline_ns != 0 ? own_deadline_ns : world.plan.deadline_ns,
+                     .work_ns = (uint64_t)(job_size() * (double)world.plan.job_ns) };
   c->method = world.plan.two_methods ? below(2) : 0;
   c->is_idempotent = client != MODEST && below(4) == 0;
-  world.outcome.of[run.phase].offered++;
+  world.outcome.of[run.phase].offered += !c->is_neighbour;
   join_ideal_queue(c->work_ns);
   rn_list_push_back(&world.calls, &c->node);
   on_send(&c->gives_up);
@@ -242,7 +248,10 @@ static void call(uint32_t client) {
 static void hit(uint32_t client) {
   struct call *c = malloc(sizeof(*c));
   MUST(c != NULL);
-  *c = (struct call){ .client = client, .work_ns = world.plan.job_ns / 20, .is_hit = true };
+  *c = (struct call){ .client = client,
+                      .work_ns = world.plan.job_ns / 20,
+                      .deadline_ns = world.plan.deadline_ns,
+                      .is_hit = true };
   rn_list_push_back(&world.calls, &c->node);
   on_send(&c->gives_up);
 }
@@ -262,14 +271,14 @@ static void on_arrival(struct rn_timer *t) {
     if (hits > 0 && rn_rng_unit(&run.arrivals) * (1 + hits) < hits)
       hit(client);
     else
-      call(client);
+      call(client, 0);
   }
 }
 
 static void on_modest(struct rn_timer *t) {
   (void)t;
   if (run.phase < PHASES && world.plan.has_modest)
-    call(MODEST);
+    call(MODEST, 0);
 }
 
 /* ---- a run ---- */
@@ -277,10 +286,11 @@ static void on_modest(struct rn_timer *t) {
 static void begin_phase(void) {
   const struct phase *p = &world.plan.phases[run.phase];
   run.arrival_ns = now();
+  world.slower = p->slower;
   if (p->load > 0)
     plan_arrival();
   for (uint32_t i = 0; i < p->batch; i++)
-    call(0);
+    call(p->batch_deadline_ns != 0 ? NEIGHBOUR : 0, p->batch_deadline_ns);
   after(p->lasts_ns, &run.next_phase);
 }
 
@@ -312,7 +322,8 @@ static void on_watch(struct rn_timer *t) {
   after(WATCH_NS, t);
   for (const struct rn_list *n = world.calls.next; n != &world.calls; n = n->next) {
     const struct call *c = OWNER(n, call, node);
-    if (c->job.is_pinned || (c->stream != NULL && c->stream->entry.state != RN_ENTRY_WAITING))
+    if ((c->job.is_pinned && !world.plan.strategy->spills) ||
+        (c->stream != NULL && c->stream->entry.state != RN_ENTRY_WAITING))
       continue;
     const uint64_t idle_ns = workers_idle_ns(), age_ns = now() - c->born_ns;
     if (c->runs == 0 && idle_ns > world.outcome.idle_ns && age_ns > world.outcome.idle_ns)

@@ -42,6 +42,9 @@ struct phase {
   uint64_t lasts_ns;
   double load;    /* random arrivals, as a multiple of the capacity */
   uint32_t batch; /* calls of one client at its start */
+  uint64_t
+      batch_deadline_ns; /* not 0: the batch has this deadline, and its outcome does not count */
+  double slower;         /* jobs that begin in it take this many times longer, in addition */
 };
 
 struct plan {
