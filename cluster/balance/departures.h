@@ -22,8 +22,8 @@ struct rn_departures {
 void rn_departures_note(struct rn_departures *d, const struct rn_worker_set *before,
                         const struct rn_worker_set *after, uint64_t now_ns);
 
-/* When a worker last stopped offering the method; 0: not within RN_DEPARTURES_KEPT_NS. A worker that
- * never said what it has counts for every method, but only while `present` has no usable worker.
- * The result is now_ns if one worker has stopped, but a present one offers the method. */
+/* When a worker last stopped offering the method; 0: not within RN_DEPARTURES_KEPT_NS. A worker
+ * that never said what it has counts for every method, but only while `present` has no usable
+ * worker. The result is now_ns if one worker has stopped, but a present one offers the method. */
 uint64_t rn_departures_gone_ns(const struct rn_departures *d, const struct rn_worker_set *present,
                                const char *method, size_t method_bytes, uint64_t now_ns);

@@ -162,7 +162,8 @@ static void await_place(const struct rn_dispatch_choice *c, struct rn_post *post
     c->line->alive_ns = now_ns;
 }
 
-/* A job without hope gives a grant back, and uses the next: another dispatcher may need the place. */
+/* A job without hope gives a grant back, and uses the next: another dispatcher may need the
+ * place. */
 static void yield_once(struct rn_post *post, const struct rn_dispatch_job *job, uint64_t now_ns) {
   if (job->w.turn_ns <= now_ns || now_ns < post->yielded_ns)
     return;

@@ -2,9 +2,10 @@
  * behind a lock, or in a pool of its own.
  *
  * Such a queue shows when answers become slow, and calls miss their deadlines that began among many
- * others, while calls among fewer were quick. More calls must also be late than used to be answered, which tells an overload from a slow spell. Half of that smaller number then becomes a limit, so
- * further calls wait where queue.h sees them. The limit follows the time that calls take: the
- * hidden queue may use a small part of what a job leaves of the deadline.
+ * others, while calls among fewer were quick. More calls must also be late than used to be
+ * answered, which tells an overload from a slow spell. Half of the smaller number of calls then
+ * becomes a limit, so further calls wait where queue.h sees them. The limit follows the time that
+ * calls take: the hidden queue may use a small part of what a job leaves of the deadline.
  *
  * Some calls of a method may pass that queue, such as the hits of a cache. They are quick among any
  * number of calls. The queue then shows when the other answers slow down to the deadline, and stop.

@@ -32,11 +32,22 @@ static void step_aside(struct rn_queue_entry *w, uint8_t state) {
 
 /* ---- joining and leaving ---- */
 
+static uint64_t shed_at_ns(const struct rn_queue_entry *w) {
+  const uint64_t budget_ns = w->deadline_ns > w->since_ns ? w->deadline_ns - w->since_ns : 0;
+  const uint64_t notice_ns = w->rtt_ns + NOTICE_NS + budget_ns / 256;
+  return w->deadline_ns - (notice_ns < budget_ns / 4 ? notice_ns : budget_ns / 4);
+}
+
 /* In a queue that stands still, no other call has used w's slot. It waits until its deadline. */
 static void on_timer(struct rn_timer *t) {
   struct rn_queue_entry *w = RN_LIST_ENTRY(t, struct rn_queue_entry, timer);
-  if (w->state == DISPLACED || w->queue->served_ns > w->since_ns)
-    w->queue->all->refuse(w, w->state == DISPLACED ? RN_QUEUE_FULL : RN_SHED);
+  const struct rn_queue *q = w->queue;
+  if (w->state == DISPLACED)
+    q->all->refuse(w, RN_QUEUE_FULL);
+  else if (shed_at_ns(w) > queue_now(q)) /* the owner has moved the deadline */
+    rn_wheel_set(q->all->wheel, t, shed_at_ns(w));
+  else if (w->deadline_ns != 0 && q->served_ns > w->since_ns)
+    q->all->refuse(w, RN_SHED);
 }
 
 static void note_largest(struct rn_queue *q, uint32_t client) {
@@ -53,16 +64,12 @@ void rn_queue_join(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_n
   w->is_behind = false;
   q->count++;
   rn_list_push_back(&q->entries, &w->node);
-  rn_turns_join(&q->turns, w, turn_ns);
+  rn_turns_join(&q->turns, w, turn_ns < queue_now(q) ? turn_ns : queue_now(q));
   rn_share_add(q->all->share, w->client, 1);
   note_largest(q, w->client);
   rn_timer_init(&w->timer, on_timer);
-  if (w->deadline_ns <= w->since_ns)
-    return;
-  const uint64_t budget_ns = w->deadline_ns - w->since_ns;
-  const uint64_t notice_ns = w->rtt_ns + NOTICE_NS + budget_ns / 256;
-  rn_wheel_set(q->all->wheel, &w->timer,
-               w->deadline_ns - (notice_ns < budget_ns / 4 ? notice_ns : budget_ns / 4));
+  if (w->deadline_ns != 0)
+    rn_wheel_set(q->all->wheel, &w->timer, shed_at_ns(w));
 }
 
 void rn_queue_leave(struct rn_queue_entry *w) {
@@ -150,8 +157,8 @@ static struct rn_queue_entry *candidate(const struct rn_queue *q) {
 }
 
 /* The call with which w's caller uses its turn; NULL: w has to step aside. A caller is below its
- * share with at most a third of the average backlog. One that loses calls anyway does better with its
- * newest call than with a doubtful one. */
+ * share with at most a third of the average backlog. One that loses calls anyway does better with
+ * its newest call than with a doubtful one. */
 static struct rn_queue_entry *use_turn(const struct rn_queue *q, const struct rn_overload *o,
                                        struct rn_queue_entry *w) {
   const enum rn_prospect prospect = rn_overload_prospect(o, w, queue_now(q));
@@ -195,7 +202,7 @@ struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overl
 
 void rn_queue_serve(struct rn_queue_entry *w) {
   struct rn_queue *q = w->queue;
-  const uint64_t turn_ns = w->turn_ns < queue_now(q) ? w->turn_ns : queue_now(q);
+  const uint64_t turn_ns = w->turn_ns;
   q->served_ns = queue_now(q);
   if (w->state == IN_TURN) {
     rn_turns_entry(q->turns.clients.next)->is_behind = false;

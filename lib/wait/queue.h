@@ -1,8 +1,8 @@
-/* lib/wait/queue.h: the calls that wait for a slot of one method, and the choice among them. Workers
- * and dispatchers use the same queue. One lcore owns each.
+/* lib/wait/queue.h: the calls that wait for a slot of one method, and the choice among them.
+ * Workers and dispatchers use the same queue. One lcore owns each.
  *
- * A free slot goes to the first call in turn (turns.h) that has time for a job (overload.h), or else
- * to the call with most time. A call steps aside when its turn comes, so no choice searches:
+ * A free slot goes to the first call in turn (turns.h) that has time for a job (overload.h), or
+ * else to the call with most time. A call steps aside when its turn comes, so no choice searches:
  *
  *   HELD <-- its caller has stalled --> IN_TURN -- it lacks time --> PASSED
  *
