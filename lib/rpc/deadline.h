@@ -7,9 +7,7 @@
 #include "config/config.h"
 #include "wire/reason.h"
 
-#define RN_DEADLINE_PASSED         "Request timeout: the caller's deadline has passed"
-#define RN_DEADLINE_PASSED_WAITING RN_DEADLINE_PASSED " while the call waited for a place"
-#define RN_DEADLINE_TEXT_BYTES     192u
+#define RN_DEADLINE_TEXT_BYTES 192u
 
 /* Over rpcnet/1, a caller whose timer ends a call resets and stops its stream with this code. */
 #define RN_RESET_DEADLINE 4u

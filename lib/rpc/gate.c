@@ -3,8 +3,6 @@
 #include "util/err.h"
 #include "wire/claim.h"
 
-#include <string.h>
-
 /* ---- calls ---- */
 
 void gate_release(struct rn_call *c) {
@@ -43,20 +41,6 @@ void rn_call_send_back(struct rn_call *c, const struct rn_status *why) {
     call_end(c, RN_RPC_CANCELLED, 0);
   else
     call_done(c);
-}
-
-static void turn_back(struct rn_call *c, enum rpcnet_code code, const char *text, uint32_t has) {
-  struct rn_status st = status_of(code, text, strlen(text));
-  st.has |= has;
-  rn_call_send_back(c, &st);
-}
-
-void rn_call_turn_back(struct rn_call *c, const char *lost) {
-  if (lost != NULL)
-    turn_back(c, RPCNET_CODE_UNAVAILABLE, lost, 0);
-  else
-    turn_back(c, RPCNET_CODE_RESOURCE_EXHAUSTED,
-              RN_WIRE_OVERLOADED ": the worker has no free place", RN_HAS(NOT_RUN));
 }
 
 /* ---- claims ---- */

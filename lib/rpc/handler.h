@@ -207,10 +207,8 @@ size_t rn_call_kept(const struct rn_call *c);
 void rn_call_proceed(struct rn_call *c);
 /* Whether the peer is a dispatcher that keeps the request until it gets credit. */
 bool rn_call_may_turn_back(const struct rn_call *c);
-/* Ends such a call, so that it goes to another worker. lost NULL: it has not run. Else it may have,
- * but can be repeated, and lost is its error if it is not. */
-void rn_call_turn_back(struct rn_call *c, const char *lost);
-/* The same with this status. */
+/* Ends such a call, so that it goes to another worker. Without NOT_RUN it may have run, but can be
+ * retried, and `why` is its error if it is not. */
 void rn_call_send_back(struct rn_call *c, const struct rn_status *why);
 /* Tells the dispatcher how many calls it may send. False: there is no memory for that. */
 bool rn_claim_grant(struct rn_call *c, uint32_t calls);
