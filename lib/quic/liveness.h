@@ -86,7 +86,7 @@ struct rn_quic_doubt {
   uint32_t replaced_pings; /* those since a new handshake with the same address */
 };
 
-/* Judges the earlier PINGs, and sends another one. May close c, which we must have dialled. Never
+/* Judges the earlier PINGs, and sends the next. May close c, which we must have dialled. Never
  * returns RN_QUIC_HEARD. */
 enum rn_quic_verdict rn_quic_doubt_ping(struct rn_quic_doubt *d, struct rn_quic_conn *c);
 /* The same, but only once the answer to a keep-alive PING is overdue. */

@@ -19,7 +19,7 @@
  * heard again: if it was started again meanwhile, they would be lost on the old connection. Doubt
  * begins a second after a PING was due, and sooner before a new call (rn_dialler_verify). If the
  * server stays silent by the rule of quic/liveness.h, the connection is left (client/left.h), and
- * its calls go on. It is taken back if it is heard before the dialler has another one.
+ * its calls go on. It is taken back if it is heard before a new handshake is complete.
  *
  * An owner that has another server to go to wants to know sooner: rn_dialler_set_silence. */
 #pragma once

@@ -275,17 +275,16 @@ async def storm(rig, count=200):
 
 
 async def budget(rig, count=250):
-    """The node dies with many marked calls of each client. Each repeats 100 and a fifth, and no more."""
-    clients, allowed = [rig.client() for _ in WAYS], 100 + count // 5
+    """The node dies with many marked calls of each client. A loss spends no retry budget, so each is repeated once."""
+    clients = [rig.client() for _ in WAYS]
     calls = asyncio.gather(*(rig.call(client, "again") for client in clients for _ in range(count)))
     await rig.named.crash(count * len(clients))
     await calls
     runs = rig.runs()
     for client in clients:
         repeated = sum(runs[number] - 1 for number in client.numbers)
-        refused = sum("too many calls were repeated" in rig.outcomes[number][-1] for number in client.numbers)
-        check(allowed - 5 <= repeated <= allowed and refused == count - repeated, f"{type(client).__name__}: {repeated} repeated, {refused} not")
-    return f"{allowed} may be repeated"
+        check(repeated == count == client.results, f"{type(client).__name__}: {repeated} repeated, {client.results} results")
+    return f"{count} calls of each client are repeated"
 
 
 async def move(rig, end, limit_s):

@@ -106,7 +106,7 @@ TEST_WITH(a_server_with_new_keys_ends_its_old_calls_without_a_dial, start, teard
   assert_int_equal(stats()->dials, 1);
 }
 
-/* Only a new flow gets answers. A node would send resets, so a balancer has chosen another one. */
+/* Only a new flow gets answers. A node would send resets, so this may be a second node. */
 TEST_WITH(a_new_handshake_is_proof_only_for_a_server_that_sends_no_resets, start, teardown) {
   for (unsigned int is_node = 0; is_node < 2; is_node++) {
     const struct rn_addr at = addr(0);
