@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""usage: tests/system/gateway.py [CASE...]
+"""usage: tests/system/gateway.py [--long] [CASE...]
 
 grpcio, curl and Python's HTTP client call a Python service through rpcnet-gateway and a director: the mapping, the
 callers, the guards, reloads and drains.
@@ -17,6 +17,7 @@ import signal
 import subprocess
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -25,7 +26,7 @@ from entry import enter  # noqa: E402
 
 enter()
 import grpc  # noqa: E402
-from nodes import BUILD, PATIENCE_S, check, run, until  # noqa: E402
+from nodes import BUILD, LONG, PATIENCE_S, check, run, until  # noqa: E402
 from python_site import Program, dev_node  # noqa: E402
 from scene import Frames, channel, connect, envelope, failure, is_closed, messages, order, post, run_cases, same  # noqa: E402
 
@@ -251,6 +252,28 @@ def health_follows_the_server(scene):
         error = failure(ch.unary_unary("/echo"), b"")
         check(error.code() == Code.UNAVAILABLE and "certificate" in error.details(), error)
         check(ready(gateway).endswith("503") and "cannot be used" in gateway.log(), gateway.log())
+
+
+@case
+def a_new_gateway_waits_for_a_service_that_is_away(scene):
+    """It has yet to learn which methods have streams or types. Health checks do not wait."""
+    for stops_node in [True, False] if LONG else [True]:
+        scene.service.process.terminate()
+        scene.service.wait()
+        if stops_node:
+            same(scene.worker.stop(), 0)
+        until(lambda: post(scene.gateway, HEALTH, b'{"service": "t.T"}')[0] == 404, PATIENCE_S, "the service has gone")
+        with scene.own("--threads", "1") as gateway, channel(gateway) as ch, ThreadPoolExecutor() as pool:
+            try:
+                items = ch.unary_stream("/t.T/Items")(order(count=2), timeout=PATIENCE_S)
+                typed = pool.submit(post, gateway, "/Kv/put", order(key="away", value="1"))
+                until(lambda gateway=gateway, typed=typed: gateway.metrics()["lists_total"] > 2 or typed.done(), PATIENCE_S, "the calls wait")
+                same(failure(ch.unary_unary(HEALTH), b"\n\3t.T").code(), Code.NOT_FOUND)
+            finally:
+                if stops_node:
+                    scene.worker.start()
+                scene.service = scene.serve()
+            same((list(items), json.loads(typed.result()[2])), ([b"\0"] * 2, {"key": "away", "value": "1", "version": 1}))
 
 
 @case

@@ -20,7 +20,8 @@
 struct rn_gw_method {
   struct rn_gw_loop *loop;
   bool unary, streaming, typed, listed, doubted;
-  bool absent; /* the latest list says only that its service has gone */
+  bool absent;  /* the latest list says only that its service has gone */
+  bool is_away; /* as the last answer about its description says */
   struct rn_gw_question description;
   struct rn_gw_types *types;
   char name[];
@@ -228,6 +229,7 @@ static void on_description(void *user, const struct rpcnet_answer *a) {
   struct rn_gw_method *m = user;
   struct rpcnet_why why = { "the gateway has no memory left" };
   struct rn_gw_types *t = NULL;
+  m->is_away = rn_gw_says_away(a);
   if (a->status != RPCNET_ANSWER_OK && a->code != RPCNET_CODE_NOT_FOUND &&
       a->code != RPCNET_CODE_UNKNOWN) {
     note_answer(m->loop, &m->description, a->data, a->len);
@@ -253,24 +255,19 @@ static void on_description(void *user, const struct rpcnet_answer *a) {
 
 static bool find_types(struct rn_gw_method *m, uint64_t since_ns, struct rn_gw_found *out) {
   struct rn_gw_question *q = &m->description;
+  if (m->absent) { /* only a service describes its methods */
+    out->types = m->types;
+    out->is_away = m->types == NULL;
+    return true;
+  }
   const bool lacks = m->types == NULL && q->trouble != NULL;
   const bool waits = !is_final(q, since_ns) && (lacks || is_stale(q, since_ns));
   if (q->upstream == NULL && (waits || (m->listed && is_old(m->loop, q))))
     ask(m->loop, q, m->name, on_description, m);
   out->types = m->types;
   out->trouble = m->types == NULL ? q->trouble : NULL;
+  out->is_away = out->trouble != NULL && m->is_away;
   return !waits || q->upstream == NULL;
-}
-
-/* Only a service describes its methods. So without an earlier description, JSON waits here for the
- * successor, which must not get it unconverted. */
-static bool find_absent_types(struct rn_gw_method *m, uint64_t since_ns, struct rn_gw_found *out) {
-  out->types = m->types;
-  if (m->types != NULL)
-    return true;
-  out->trouble = "the service of this typed method has gone, and has not come back";
-  rn_gw_catalog_refresh(m->loop);
-  return rn_gw_now(m->loop) >= since_ns + RN_GW_CONNECT_MS * RN_NS_PER_MS;
 }
 
 /* ---- for calls ---- */
@@ -286,7 +283,7 @@ bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
   struct rn_gw_method *m = look_up(&l->catalog, wish->method, len);
   const bool named = (m == NULL || !m->listed) &&
                      rn_routes_match(&l->options->streaming, wish->method, len) != RN_ROUTE_NONE;
-  const bool misses = m != NULL ? m->doubted : !named && !wish->may_lack;
+  const bool misses = wish->is_retry || (m != NULL ? m->doubted : !named && !wish->may_lack);
   const bool waits = misses || is_stale(q, wish->since_ns);
   if (!is_final(q, wish->since_ns) && (waits || is_old(l, q)))
     rn_gw_catalog_refresh(l);
@@ -298,9 +295,7 @@ bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
                                .listed = m != NULL && m->listed,
                                .doubted = m != NULL && m->doubted,
                                .trouble = m == NULL && waits && needs_list ? q->trouble : NULL };
-  if (m == NULL || !m->typed || !wish->types)
-    return true;
-  return (m->absent ? find_absent_types : find_types)(m, wish->since_ns, out);
+  return m == NULL || !m->typed || !wish->types || find_types(m, wish->since_ns, out);
 }
 
 void rn_gw_catalog_learn(struct rn_gw_loop *l, const char *method) {

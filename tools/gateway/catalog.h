@@ -10,6 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <rpcnet/client.h>
+
 #include "tools/call/typed.h"
 #include "util/list.h"
 #include "util/wheel.h"
@@ -45,6 +47,7 @@ struct rn_gw_wish {
   uint64_t since_ns; /* when its call has come */
   bool types;        /* it needs the description, if there is one */
   bool is_json;      /* it is converted if the method has become a typed one */
+  bool is_retry;     /* it waits for a new list in any case */
   bool may_lack;     /* it does not wait just because the list lacks the method */
 };
 
@@ -52,9 +55,15 @@ struct rn_gw_found {
   bool unary, streaming;     /* neither: the method is not known */
   bool listed;               /* by the latest list */
   bool doubted;              /* see rn_gw_catalog_doubt */
+  bool is_away;              /* it is typed, and its service has to come back to describe it */
   struct rn_gw_types *types; /* NULL: plain bytes. Not counted for the caller */
   const char *trouble;       /* not NULL: the server cannot be asked. Valid until the next turn */
 };
+
+/* Whether this answer of rpcnet.describe about one method means that its service may come back. */
+static inline bool rn_gw_says_away(const struct rpcnet_answer *a) {
+  return a->status == RPCNET_ANSWER_ERROR && a->code == RPCNET_CODE_UNAVAILABLE;
+}
 
 void rn_gw_catalog_init(struct rn_gw_catalog *c);
 void rn_gw_catalog_refresh(struct rn_gw_loop *l);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "tools/gateway/upstream.h"
+#include "wire/describe.h"
 
 #define OUT_BYTES     (64u << 10) /* unsent bytes at which no further item is taken */
 #define STREAM_BYTES  (4u << 10)  /* about what a stream takes in librpcnet without items */
@@ -516,17 +517,56 @@ static bool fits(struct rn_gw_exchange *x, const struct rn_gw_found *m) {
   return x->state != RN_GW_OVER;
 }
 
+/* A call whose kind or types only its service can tell waits here, and not at the server. */
+static void await_service(struct rn_gw_exchange *x) {
+  x->away_ns = rn_gw_now(x->loop) + 1;
+  if (x->away_ns - x->since_ns < RN_GW_CONNECT_MS * RN_NS_PER_MS)
+    rn_gw_exchange_wake(x);
+  else
+    rn_gw_fail(x, RN_REASON_GATEWAY_SERVICE_AWAY);
+}
+
+static void on_asked(void *user, const struct rpcnet_answer *a) {
+  struct rn_gw_exchange *x = user;
+  leave_upstream(x);
+  if (x->conn == NULL) {
+    exchange_free(x);
+  } else if (x->state == RN_GW_ASKED) {
+    x->state = RN_GW_LOOK_UP;
+    x->has_asked = !rn_gw_says_away(a);
+    if (x->has_asked && x->away_ns == 0)
+      rn_gw_exchange_wake(x);
+    else
+      await_service(x); /* if it is back, the next list has it */
+  }
+}
+
+/* A director lists nothing of workers that have left a route, but calls still wait for them. */
+static void ask_about_method(struct rn_gw_exchange *x) {
+  const char *method = x->request->method;
+  x->state = RN_GW_ASKED;
+  x->upstream = rn_gw_upstream_take(x->loop);
+  x->call = rpcnet_client_start(x->upstream->client, RN_DESCRIBE_METHOD, method, strlen(method),
+                                RN_GW_CONNECT_MS, on_asked, x);
+  if (x->call == 0) {
+    leave_upstream(x);
+    rn_gw_fail_for_memory(x);
+  }
+}
+
 static void look_up(struct rn_gw_exchange *x) {
   const char *method = x->request->method;
   const bool checks = strcmp(method, RN_HTTP_HEALTH_METHOD) == 0;
   struct rn_gw_found m;
-  if (!rn_gw_catalog_find(x->loop,
-                          &(struct rn_gw_wish){ .method = method,
-                                                .since_ns = x->since_ns,
-                                                .types = x->form->codec != RN_HTTP_BYTES,
-                                                .is_json = x->form->codec == RN_HTTP_JSON,
-                                                .may_lack = checks },
-                          &m)) {
+  if (!rn_gw_catalog_find(
+          x->loop,
+          &(struct rn_gw_wish){ .method = method,
+                                .since_ns = x->away_ns != 0 ? x->away_ns : x->since_ns,
+                                .is_retry = x->away_ns != 0,
+                                .types = x->form->codec != RN_HTTP_BYTES,
+                                .is_json = x->form->codec == RN_HTTP_JSON,
+                                .may_lack = checks },
+          &m)) {
     rn_list_push_back(&x->loop->catalog.waiting, &x->run_node);
     return;
   }
@@ -538,8 +578,12 @@ static void look_up(struct rn_gw_exchange *x) {
   x->is_known = m.unary || m.streaming || x->is_health;
   if (x->is_health) {
     x->state = RN_GW_GATHER;
+  } else if (m.is_away) {
+    await_service(x);
   } else if (m.trouble != NULL) {
     rn_gw_failf(x, RN_REASON_GATEWAY_NO_SERVER, 0, "%s", m.trouble);
+  } else if (!x->is_known && !x->has_asked && x->form->codec != RN_HTTP_BYTES) {
+    ask_about_method(x);
   } else if (fits(x, &m)) {
     x->types = m.types;
     if (x->types != NULL)

@@ -1,7 +1,8 @@
 /* tools/gateway/exchange.h: one request of HTTP with its answer, and the call that it makes.
  *
  *   HEAD --> JUDGE --> LOOK_UP --> GATHER --> CALLED --+--> OVER
- *                              \-> OPEN ----> STREAM --/
+ *                       |  ^   \-> OPEN ----> STREAM --/
+ *                       ASKED
  *
  * Each state may go to OVER. Events of the protocol only wake the exchange; rn_gw_exchange_run
  * does the work. exchange.c has the states, input.c reads messages, and answer.c writes them. */
@@ -15,6 +16,7 @@ enum rn_gw_state {
   RN_GW_HEAD,    /* its headers are coming */
   RN_GW_JUDGE,   /* they are there */
   RN_GW_LOOK_UP, /* it waits for the catalog */
+  RN_GW_ASKED,   /* the server says whether a method that it does not list is only away */
   RN_GW_GATHER,  /* the one message of a unary call is coming */
   RN_GW_CALLED,
   RN_GW_OPEN, /* a stream that may have to wait for memory: uploads.h */
@@ -37,6 +39,8 @@ struct rn_gw_exchange {
   char *method; /* from then on */
   struct rn_gw_types *types;
   bool zipped, is_known, is_doubted, is_patient, is_health, is_counted;
+  bool has_asked;   /* and the method is not away */
+  uint64_t away_ns; /* it needs a list that is newer than this; 0: its service was never away */
   uint64_t since_ns, deadline_ns; /* UINT64_MAX: none */
 
   struct rn_gw_buffer in;
