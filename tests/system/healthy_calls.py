@@ -1,0 +1,152 @@
+#!/usr/bin/env python3
+"""usage: tests/system/healthy_calls.py [--seed N] [--seeds N] [--seconds N] [--jobs N] [--logs]
+
+The test for the harmless caller, with real processes and default settings. A seed draws a cluster, well-behaved callers,
+routine events and one bad neighbour. tests/sim/harmless_plan prints that plan, and marks the calls that have time to spare
+in its reference queue. Each of those must succeed, and only idempotent calls may run twice.
+
+example: tests/system/healthy_calls.py --seed 1 --seeds 20 --jobs 3
+"""
+import argparse
+import collections
+import functools
+import multiprocessing
+import os
+import re
+import signal
+import sys
+import time
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "healthy")]
+from cases import report  # noqa: E402
+from drawn import calls_of, read_plan  # noqa: E402
+from entry import enter  # noqa: E402
+from fleet import Fleet  # noqa: E402
+from gateway import Gateway  # noqa: E402
+from nodes import PATIENCE_S, World, check, run, until  # noqa: E402
+
+SLACK = 10  # times that of the simulation
+
+
+class Trial(Fleet):
+    def __init__(self, world, path):
+        self.path, self.plan = path, read_plan(path)
+        super().__init__(world, ["Job.*", "Free.*"], self.plan["plan"][0].tags)
+        self.nodes, self.places, self.callers, self.began = {}, {}, [], None
+        self.limit_s = PATIENCE_S + max(burst.at_ms + 2 * burst.reference_ms for burst in self.plan["calls"] if burst.verdict != "may") / 1000
+        for host in self.hosts("director"):
+            self.nodes[host.id] = self.add_director(host.lcores)
+        for host in self.hosts("worker"):
+            self.nodes[host.id] = self.add_worker(HERE / "healthy/service.py", path, host.id, lcores=host.lcores)
+        for host in self.hosts("gateway"):
+            servers = self.directors if host.server < 0 else [self.nodes[host.server]]
+            self.nodes[host.id] = Gateway(world, world.place(), servers, "--threads", "1", tls=True, name=f"gateway{host.id}")
+        for host in self.plan["host"]:
+            self.places[host.id] = self.nodes[host.id].place if host.id in self.nodes else world.place()
+
+    def hosts(self, role):
+        return [host for host in self.plan["host"] if host.role == role]
+
+    def start_all(self):
+        self.start("Free.stream", later=[self.nodes[event.target] for event in self.plan["event"] if event.kind == "add"])
+        for host in self.hosts("gateway"):
+            self.nodes[host.id].start()
+        for caller in self.plan["caller"]:
+            host = caller.host if caller.path == "gateway" else caller.server
+            server = self.addr if host < 0 else self.nodes[host].addr
+            self.callers.append(self.python(f"caller{caller.id}", self.places[caller.host], HERE / "healthy/caller.py", self.path, caller.id, server, GRPC_VERBOSITY="NONE"))
+        for program in self.callers:
+            program.awaits("ready")
+        self.began = time.monotonic()
+        for program in self.callers:
+            program.process.send_signal(signal.SIGUSR1)
+
+    def befall(self, event):
+        time.sleep(max(0, self.began + event.at_ms / 1000 - time.monotonic()))
+        node, seconds = self.nodes.get(event.target), event.for_ms / 1000
+        match event.kind:
+            case "redeploy":
+                self.redeploy(node, seconds)
+            case "crash":
+                self.redeploy(node, seconds, signal.SIGKILL)
+            case "restart":
+                self.restart(node, seconds, self.limit_s)
+            case "reload":
+                node.process.send_signal(signal.SIGHUP)
+            case "add":
+                node.start()
+                self.serve(node)
+            case "outage":
+                self.cut_link(self.places[event.target], seconds)
+            case "control":
+                os.kill(node.pids()["control"], signal.SIGKILL)
+            case "kill":
+                self.callers[event.target].process.kill()
+            case _:
+                check(False, f"the event {event.kind} is unknown")
+
+    def results(self):
+        """For each call that has ended: its code, and a text for people."""
+        lines = re.findall(r"(?m)^ended (\d+) (\d+) (\w+) (.*)\n", "".join(program.log() for program in self.callers))
+        return {int(number): (code, f"{code} after {ms} ms: {text}") for number, ms, code, text in lines}
+
+    def faults(self):
+        """Yields the burst of each call that has broken the contract, and how."""
+        results, runs = self.results(), collections.defaultdict(list)
+        for number, at in re.findall(r"(?m)^began (\d+) (\S+)\n", self.service_logs()):
+            runs[int(number)].append(round(1000 * (float(at) - self.began)))
+        for number, burst in calls_of(self.plan).items():
+            code, text = results.get(number, (None, "it has not ended"))
+            met_outage = burst.verdict == "begun" and code == "UNAVAILABLE" and not any(ms <= burst.begun_by_ms for ms in runs[number])
+            if code == "DATA_LOSS" or (code != "OK" and burst.verdict != "may" and not met_outage):
+                yield burst, f"call {number}, begun at {runs[number]} ms: {text}"
+            elif len(runs[number]) > 1 and not burst.method.endswith(".idempotent"):
+                yield burst, f"call {number} has run at {runs[number]} ms"
+
+    def judge(self):
+        by_burst = collections.defaultdict(list)
+        for burst, text in self.faults():
+            by_burst[f"{self.plan['caller'][burst.caller].line}\n#   {burst.line}"].append(text)
+        lines = [f"{len(texts)} such as {texts[0]}\n#   {burst}" for burst, texts in by_burst.items()]
+        check(not lines, "\n# ".join(["calls have failed", *lines, *(one.line for one in self.plan["host"] + self.plan["event"])]))
+
+
+def play(world, seed, seconds):
+    path = Path(world.work, "plan")
+    path.write_text(run(f"{world.build}/tests/sim/harmless_plan", seed, seconds, SLACK), encoding="utf-8")
+    with Trial(world, path) as trial, ThreadPoolExecutor(len(trial.plan["event"]) + 1) as pool:
+        trial.start_all()
+        events = [pool.submit(trial.befall, event) for event in trial.plan["event"]]
+        judged = {number for number, burst in calls_of(trial.plan).items() if burst.verdict != "may"}
+        try:
+            until(lambda: judged <= set(trial.results()), trial.limit_s, "the calls end", 0.5)
+        finally:
+            for program in trial.callers:  # or the neighbour's calls would hold up a drain
+                program.process.terminate()
+            trial.judge()
+        for event in events:
+            event.result()
+        kinds = ", ".join(event.kind for event in trial.plan["event"])
+        return f": {len(judged)} calls in {time.monotonic() - trial.began:.0f} s, with {kinds or 'no event'}"
+
+
+def passes(options, seed):
+    with World() as world:
+        return report(f"seed {seed}", play, world, seed, options.seconds, more=str, logs=world.logs if options.logs else list)
+
+
+def main():
+    enter()
+    parser = argparse.ArgumentParser()
+    for name, default in ("--seed", 1), ("--seeds", 1), ("--seconds", 10), ("--jobs", 1):
+        parser.add_argument(name, type=int, default=default)
+    parser.add_argument("--logs", action="store_true")
+    options = parser.parse_args()
+    with ProcessPoolExecutor(options.jobs, multiprocessing.get_context("fork")) as pool:
+        return not all(list(pool.map(functools.partial(passes, options), range(options.seed, options.seed + options.seeds))))
+
+
+sys.exit(main())
