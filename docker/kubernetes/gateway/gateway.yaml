@@ -25,7 +25,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 45 # more than preStop and --drain-timeout together
+      terminationGracePeriodSeconds: 3615 # more than preStop and --drain-timeout together
       nodeSelector:
         kubernetes.io/os: linux
       securityContext:
@@ -48,7 +48,7 @@ spec:
             - --threads=1
             - --memory=512MiB
             - --connections=4096
-            - --drain-timeout=30s
+            - --drain-timeout=3600s
             - rpcnet.rpcnet:8080 # the director of this machine
           ports:
             - { name: https, containerPort: 8443, protocol: TCP }
