@@ -559,6 +559,23 @@ static void a_draining_director_gives_its_queue_back_to_clients_that_retry(void 
   assert_int_equal(count_good(o, 4), world->client_blocks ? 3 : 4);
 }
 
+static void new_calls_wait_out_the_grace_of_an_idle_worker(void **state) {
+  struct outcome o[2] = { 0 }, health = { 0 };
+  (void)state;
+  workers_are(0, 0);
+  run_ms(100);
+  call(&health, "grpc.health.v1.Health.Check", "", 0);
+  begin_jobs(&o[0], 1, 1);
+  assert_int_equal(count_good(&health, 1), 0);
+  workers_are(0, 1);
+  run_ms(100);
+  assert_int_equal(count_good(&o[0], 1), 1);
+  workers_are(0, 0);
+  run_ms(400);
+  begin_jobs(&o[1], 1, 1);
+  assert_non_null(strstr(o[1].text, "director.grace"));
+}
+
 static void a_reload_reaches_the_calls_that_wait(void **state) {
   struct outcome o[6] = { 0 };
   char why[128];
@@ -672,6 +689,7 @@ int main(void) {
     CASE(a_draining_director_gives_its_queue_back_to_clients_that_retry, start_queueing),
     CASE(a_draining_director_gives_its_queue_back_to_clients_that_retry,
          start_queueing_with_blocks),
+    CASE(new_calls_wait_out_the_grace_of_an_idle_worker, start_once),
     CASE(a_slow_upload_loses_its_place_to_a_call_that_waits, start_queueing),
     CASE(an_upload_above_the_least_rate_keeps_its_place, start_queueing),
     CASE(a_slow_upload_keeps_a_place_that_no_call_wants, start_queueing),
