@@ -653,8 +653,6 @@ void rn_quic_stream_break_off_with(struct rn_quic_stream *s, uint32_t code) {
   }
 }
 
-void rn_quic_stream_break_off(struct rn_quic_stream *s) { rn_quic_stream_break_off_with(s, 0); }
-
 void rn_quic_stream_stop(struct rn_quic_stream *s, uint64_t code) {
   if (s->stop_sent || s->rx_done || s->conn->ng == NULL)
     return;

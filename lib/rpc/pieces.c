@@ -30,7 +30,10 @@ static struct body *answer_body(struct rn_call *c, size_t cap) {
 
 int rn_call_reserve(struct rn_call *c, size_t len) {
   const size_t most = c->state == CALL_RUNNING ? c->v->cfg.max_response_bytes : 0;
-  if (len <= FLOW_COPY_BYTES || (most != 0 && len > most)) /* rn_call_begin reports that */
+  const bool is_part =
+      c->has_flow && len > 0 && c->flow.part == len; /* it needs a body, however short */
+  if ((len <= FLOW_COPY_BYTES && !is_part) ||
+      (most != 0 && len > most)) /* rn_call_begin reports that */
     return RN_OK;
   const size_t bytes = rn_call_kept(c) + framing_of(c) + len;
   return c->answer != NULL && bytes <= c->answer->cap ? RN_OK : room_reserve(c, bytes);

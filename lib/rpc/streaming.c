@@ -15,7 +15,7 @@ void rn_call_nudge(struct rn_call *c) {
   if (c->state != CALL_STREAMING || call_waits(c) || server_now(c->v) - c->nudged_ns < NUDGE_NS)
     return;
   c->nudged_ns = server_now(c->v);
-  credit_nudge(c);
+  credit_nudge(c, NUDGE_ITEMS_TAKEN);
 }
 
 void streaming_await_item(struct rn_call *c) {

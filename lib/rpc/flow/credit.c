@@ -137,9 +137,9 @@ static void grant(struct rn_call *c, size_t more) {
   rn_quic_stream_grant(c->s, more);
 }
 
-void credit_nudge(struct rn_call *c) {
-  flow_of(c)->granted++;
-  rn_quic_stream_grant(c->s, 1);
+void credit_nudge(struct rn_call *c, enum nudge bytes) {
+  flow_of(c)->granted += bytes;
+  rn_quic_stream_grant(c->s, bytes);
   rn_quic_stream_nudge(c->s);
 }
 

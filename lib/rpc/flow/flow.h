@@ -88,8 +88,9 @@ struct call_flow *flow_of(struct rn_call *c);
 void credit_stream(struct rn_call *c);
 /* Whether the peer cannot send because the call waits for a place or for memory. */
 bool credit_is_withheld(const struct rn_call *c);
-/* Gives one byte of credit, and tells the peer at once. */
-void credit_nudge(struct rn_call *c);
+/* Signals to a director, as steps of credit of that many bytes. */
+enum nudge { NUDGE_ITEMS_TAKEN = 1, NUDGE_OTHERS_WAIT = 2 };
+void credit_nudge(struct rn_call *c, enum nudge bytes);
 /* Streaming: items were delivered from c->body. It may be replaced, or freed. */
 void credit_delivered(struct rn_call *c);
 /* For room.windows: frees the buffer behind the window of an idle stream. */

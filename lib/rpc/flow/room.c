@@ -367,6 +367,7 @@ static void evict_hold(struct rn_rpc_server *v, struct hold *h) {
   struct rn_quic_stream *s = h->s;
   struct rn_call *c = rn_quic_stream_user(s);
   v->stats.displaced++;
+  h->lags = false; /* in case the block does not come back at once */
   if (c != NULL && rn_quic_stream_queued(s) == 0) {
     call_evict(c, RN_REASON_NO_MEMORY);
     return;

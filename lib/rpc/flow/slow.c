@@ -114,7 +114,7 @@ static enum rn_reason verdict_on(struct rn_call *c, bool others_wait) {
                                   .alone = !others_wait };
   /* Tells the first hop that others wait. A director without keys would take that for progress. */
   if (others_wait && call.awaits_input && call.is_partial && rn_call_caller_key(c) != 0)
-    credit_nudge(c);
+    credit_nudge(c, NUDGE_OTHERS_WAIT);
   return rn_gauge_look(c->v, &flow_of(c)->gauge, &call);
 }
 

@@ -264,7 +264,7 @@ TEST_WITH(a_worker_only_tells_the_first_hop_that_others_wait, setup, leave) {
   const uint64_t credit = rn_quic_stream_allowed(k->s);
   assert_int_equal(keeps_slot(k, 0, false), ALWAYS);
   assert_int_equal(keeps_slot(k, 0, true), ALWAYS);
-  assert_int_equal(rn_quic_stream_allowed(k->s) - credit, ALWAYS);
+  assert_int_equal(rn_quic_stream_allowed(k->s) - credit, 2 * ALWAYS);
   assert_false(rn_call_is_stalled(k->served));
 }
 
