@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define FRAME_BYTES 256u /* around an answer or item: a block without metadata, a head, an end */
-#define LEAST_PART  512u /* of an item, if its reader has any credit */
+#define LEAST_PART  512u /* of an item */
 
 static size_t framing_of(const struct rn_call *c) {
   return (c->metadata != NULL ? c->metadata->len : 0) + FRAME_BYTES;
@@ -102,7 +102,9 @@ size_t rn_call_takes(struct rn_call *c, size_t left) {
   const uint64_t credit = c->answer == NULL ? rn_quic_stream_credit_left(c->s) : 0;
   /* One byte beyond the credit would keep the whole part in memory. */
   const uint64_t fits = rn_beyond(credit, f->item_left > 0 ? 0 : framing_of(c));
-  const uint64_t wanted = credit > 0 ? rn_most(fits, LEAST_PART) : 0;
+  /* Only queued bytes show quic.stream_timeout and rpc.min_rate that the reader has stopped. */
+  const bool is_drained = c->answer == NULL && rn_quic_stream_queued(c->s) == 0;
+  const uint64_t wanted = credit > 0 || is_drained ? rn_most(fits, LEAST_PART) : 0;
   f->part = (uint32_t)(room_is_plentiful(c->v, left) ? left : rn_least(left, wanted));
   f->awaits_reader = f->part == 0;
   if (f->awaits_reader)

@@ -385,6 +385,17 @@ TEST_WITH(an_item_in_parts_arrives_whole_or_its_reset_says_why, setup, leave) {
   forget(&o);
 }
 
+TEST_WITH(a_set_rate_ends_a_reader_that_stops_between_two_parts, setup, leave) {
+  struct rpc_peer *w = &world->workers[0];
+  for (int i = 0; i < 3; i++)
+    begin("download", 0, SIZE_MAX);
+  rn_quic_stream_grant(callers[2].s, 20000);
+  assert_int_equal(keeps_slot(&callers[2], 0, true), ALWAYS);
+  w->server_config.min_rate_is_auto = false;
+  assert_int_equal(rn_rpc_server_configure(w->server, &w->server_config), RN_OK);
+  assert_in_range(keeps_slot(&callers[2], 0, true), 0, 10);
+}
+
 static void responses_stay_unread(void) {
   static const uint32_t keys[] = { 1, 2, 2, 3 };
   for (int i = 0; i < 4; i++)
