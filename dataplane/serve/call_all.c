@@ -37,6 +37,14 @@ static uint32_t on_count(void *ctx, const struct rn_fanout_route *r) {
   return snapshot != NULL ? snapshot->count : 0;
 }
 
+static bool on_awaits(void *ctx, const struct rn_fanout_route *r) {
+  const struct rn_call_all *a = ctx;
+  const uint64_t gone_ns = rn_director_gone_ns(a->director, (uint32_t)(r - a->routes),
+                                               r->cfg->method, strlen(r->cfg->method));
+  return gone_ns != 0 &&
+         rn_wheel_now(rn_pool_wheel(a->pool)) - gone_ns < a->env->topo->config.director.grace_ns;
+}
+
 static void on_worker(void *ctx, const struct rn_fanout_route *r, uint32_t n,
                       struct rn_fanout_worker *out) {
   const struct rn_worker_set *snapshot = workers_of(ctx, r);
@@ -44,7 +52,9 @@ static void on_worker(void *ctx, const struct rn_fanout_route *r, uint32_t n,
   *out = (struct rn_fanout_worker){ rn_worker_set_text(snapshot, w), w->text_len, w->addr };
 }
 
-static const struct rn_fanout_ops ops = { .count = on_count, .worker = on_worker };
+static const struct rn_fanout_ops ops = { .count = on_count,
+                                          .awaits = on_awaits,
+                                          .worker = on_worker };
 
 /* ---- the object ---- */
 

@@ -203,6 +203,11 @@ static uint32_t fan_count(void *ctx, const struct rn_fanout_route *r) {
   return n;
 }
 
+static bool fan_awaits(void *ctx, const struct rn_fanout_route *r) {
+  (void)r;
+  return ((const struct director *)ctx)->fan.awaits;
+}
+
 static void fan_worker(void *ctx, const struct rn_fanout_route *r, uint32_t n,
                        struct rn_fanout_worker *out) {
   struct director *d = ctx;
@@ -215,7 +220,9 @@ static void fan_worker(void *ctx, const struct rn_fanout_route *r, uint32_t n,
   *out = (struct rn_fanout_worker){ d->fan.id, (size_t)len, d->workers[at].addr };
 }
 
-static const struct rn_fanout_ops fan_ops = { .count = fan_count, .worker = fan_worker };
+static const struct rn_fanout_ops fan_ops = { .count = fan_count,
+                                              .awaits = fan_awaits,
+                                              .worker = fan_worker };
 
 /* ---- on the network ---- */
 

@@ -33,6 +33,7 @@ struct director_fan {
   struct rn_fanout_route r; /* all but r.cfg */
   struct rn_fanout_limits limits;
   struct rn_pool_params pool_params;
+  bool awaits;    /* calls wait while there is no worker */
   uint32_t named; /* how often a worker was asked for */
   char id[16];
 };

@@ -4,6 +4,7 @@
 #include "rpc/forward/fanout_priv.h"
 #include "util/err.h"
 #include "util/layout.h"
+#include "wait/queue.h"
 #include "wire/bincode.h"
 #include "wire/reason.h"
 
@@ -216,6 +217,10 @@ static void for_each_ask(struct fan *k, void (*fn)(struct fan_ask *a)) {
 static int add_workers(struct fan *k, uint32_t count) {
   struct rn_fanout *f = k->f;
   struct rn_fanout_worker w;
+  if (count > rn_slab_free_count(f->asks) || !rn_share_may(f->ask_share, k->holder, count)) {
+    f->stats.ask_limit++;
+    return RN_ERR_LIMIT;
+  }
   for (; k->pending < count; k->pending++) {
     f->ops->worker(f->ctx, k->route, k->pending, &w);
     const size_t bytes = ask_room(w.id_bytes);
@@ -230,30 +235,31 @@ static int add_workers(struct fan *k, uint32_t count) {
   return RN_OK;
 }
 
-static void fanout_begin(struct rn_fanout *f, struct rn_fanout_route *r, struct rn_call *c,
-                         size_t len, uint32_t count) {
-  struct fan *k = fan_new(f, r, c);
-  if (k == NULL) {
+/* Asks the workers of a call that has no asks yet, or lets it wait for the first one. */
+static void fanout_begin(struct fan *k) {
+  struct rn_fanout *f = k->f;
+  struct rn_call *c = k->call;
+  const uint64_t due_ns = k->timeout_ns != 0 ? k->begun_ns + k->timeout_ns : UINT64_MAX;
+  const uint32_t count = f->ops->count(f->ctx, k->route);
+  if (count == 0 && rn_call_now(c) + RN_QUEUE_LOOK_NS < due_ns && f->ops->awaits != NULL &&
+      f->ops->awaits(f->ctx, k->route)) {
+    rn_call_timer(c, rn_call_now(c) + RN_QUEUE_LOOK_NS);
+    return;
+  }
+  const int err = count > 0 ? add_workers(k, count) : RN_ERR_NOENT;
+  if (err == RN_OK) {
+    if (k->timeout_ns != 0)
+      rn_call_timer(c, due_ns);
+    for_each_ask(k, ask_begin);
+    return;
+  }
+  fan_free(k);
+  if (err == RN_ERR_NOENT)
+    fanout_refuse(f, c, RN_REASON_FWD_ALL_NO_WORKER, &f->stats.errors_no_worker);
+  else if (err == RN_ERR_TOOBIG)
+    fanout_refuse(f, c, RN_REASON_FWD_ALL_WORKERS, &f->stats.errors_workers);
+  else
     refuse_overloaded(f, c);
-    return;
-  }
-  int err = add_workers(k, count);
-  if (err == RN_OK)
-    err = rn_call_hold(c, &k->params);
-  if (err != RN_OK) {
-    fan_free(k);
-    if (err == RN_ERR_TOOBIG)
-      fanout_refuse(f, c, RN_REASON_FWD_ALL_WORKERS, &f->stats.errors_workers);
-    else
-      refuse_overloaded(f, c);
-    return;
-  }
-  k->params_bytes = len;
-  *(struct fan **)rn_call_scratch(c) = k;
-  ask_choose_timeout(k);
-  if (k->timeout_ns != 0)
-    rn_call_timer(c, rn_call_now(c) + k->timeout_ns);
-  for_each_ask(k, ask_begin);
 }
 
 static struct rn_fanout_route *route_of(const struct rn_call *c) {
@@ -264,19 +270,21 @@ static void on_request(struct rn_call *c, const uint8_t *params, size_t len) {
   struct rn_fanout_route *r = route_of(c);
   struct rn_fanout *f = r->fanout;
   const uint32_t holder = rn_quic_conn_idx(rn_call_conn(c));
-  const uint32_t count = f->ops->count(f->ctx, r);
-  (void)params; /* rn_call_hold returns them */
   f->stats.calls++;
-  if (count == 0) {
-    fanout_refuse(f, c, RN_REASON_FWD_ALL_NO_WORKER, &f->stats.errors_no_worker);
-  } else if (r->in_flight != NULL && !rn_share_may(r->in_flight, holder, 1)) {
+  if (r->in_flight != NULL && !rn_share_may(r->in_flight, holder, 1)) {
     fanout_refuse(f, c, RN_REASON_FWD_ALL_ROUTE, &f->stats.errors_route);
-  } else if (count > rn_slab_free_count(f->asks) || !rn_share_may(f->ask_share, holder, count)) {
-    f->stats.ask_limit++;
-    refuse_overloaded(f, c);
-  } else {
-    fanout_begin(f, r, c, len, count);
+    return;
   }
+  struct fan *k = rn_call_hold(c, &params) == RN_OK ? fan_new(f, r, c) : NULL;
+  if (k == NULL) {
+    refuse_overloaded(f, c);
+    return;
+  }
+  k->params = params;
+  k->params_bytes = len;
+  *(struct fan **)rn_call_scratch(c) = k;
+  ask_choose_timeout(k);
+  fanout_begin(k);
 }
 
 static void on_timer(struct rn_call *c) {
@@ -284,7 +292,9 @@ static void on_timer(struct rn_call *c) {
   const uint64_t resumed_ns = rn_wheel_since(wheel, 0);
   struct fan *k = *(struct fan **)rn_call_scratch(c);
   const uint64_t due_ns = resumed_ns + k->timeout_ns;
-  if (resumed_ns != 0 && due_ns > rn_call_now(c)) /* we stood still: no worker is late */
+  if (rn_list_empty(&k->asks))
+    fanout_begin(k);
+  else if (resumed_ns != 0 && due_ns > rn_call_now(c)) /* we stood still: no worker is late */
     rn_call_timer(c, due_ns);
   else
     for_each_ask(k, ask_late);

@@ -52,6 +52,8 @@ struct rn_fanout_worker {
 struct rn_fanout_ops {
   /* How many workers the route has now. */
   uint32_t (*count)(void *ctx, const struct rn_fanout_route *r);
+  /* Whether a call should wait for a worker, while the route has none. May be NULL: never. */
+  bool (*awaits)(void *ctx, const struct rn_fanout_route *r);
   /* The n-th worker, from 0; called right after count. out->id must stay valid until the next
    * call. */
   void (*worker)(void *ctx, const struct rn_fanout_route *r, uint32_t n,

@@ -20,7 +20,7 @@ static int check_fan(const struct rn_fanout *f, const struct fan *k, uint64_t *a
     *kept += a->kept;
     ++*asks;
   }
-  RN_REQUIRE(pending > 0 && pending == k->pending);
+  RN_REQUIRE((pending > 0 || rn_list_empty(&k->asks)) && pending == k->pending);
   RN_REQUIRE(bytes == k->bytes && bytes <= f->lim.answer_bytes);
   return RN_OK;
 }
