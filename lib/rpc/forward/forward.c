@@ -450,6 +450,8 @@ static void worker_writable(void *owner, struct rn_quic_stream *s) {
   (void)owner;
   if (t == NULL)
     return;
+  if (t->call->has_flow && t->blocks)
+    queue_note_credit(t);
   pump_to_worker(t);
   pump_settle(t->call);
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 
 static void set_chunks(struct fwd_call *k, uint32_t chunks) {
-  k->f->key_chunks[call_key(k) % KEY_CELLS] += chunks - k->chunks;
+  call_caller(k)->chunks += chunks - k->chunks;
   k->chunks = chunks;
   if (k->client != NULL)
     rn_quic_stream_keeps(k->client, (size_t)chunks * RN_FORWARD_BUFFER_BYTES);

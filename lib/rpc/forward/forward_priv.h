@@ -27,7 +27,8 @@
 #define SMALL_BYTES   128u  /* of a request, kept without a buffer */
 #define CONTEXT_BYTES 192u  /* of a context, the same */
 #define HEAD_BYTES    1152u /* of a request: enough for any name, and for a hash key behind it */
-#define KEY_CELLS     4096u /* callers that are told apart in rn_forward.key_chunks */
+#define KEY_CELLS     4096u /* callers that are told apart in rn_forward.callers */
+#define LOOK_NS       UINT64_C(1000000000) /* between two looks at a call, at most */
 /* A worker may notice this much before our timer that a call's time has run out. */
 #define EARLY_NS UINT64_C(1000000)
 
@@ -101,8 +102,9 @@ struct fwd_window {
 struct fwd_flow {
   struct fwd_window up, down;
   struct rn_gauge gauge;
-  uint32_t worker_credit; /* at the last look, modulo 2^32 */
-  bool up_waited;         /* at the last look, bytes of the request were on their way to a worker */
+  uint32_t worker_credit; /* as queue_note_credit saw it last, modulo 2^32 */
+  bool is_wanted; /* since the last look, the worker has said that calls wait for the slot */
+  bool up_waited; /* at the last look, bytes of the request were on their way to a worker */
 };
 
 /* ---- the states of a call ---- */
@@ -223,7 +225,10 @@ struct rn_forward {
   struct rn_share *window_share; /* credit beyond first windows, in bytes */
   struct rn_credit_pool credits; /* keeps the books of window_share */
   bool drains;
-  uint32_t key_chunks[KEY_CELLS]; /* buffers, by call_key */
+  struct fwd_caller {
+    uint32_t chunks;
+    uint64_t claims_until_ns; /* a whole request of the caller waits, and may have a claim */
+  } callers[KEY_CELLS];
 };
 
 static inline uint64_t forward_now(const struct rn_forward *f) { return rn_wheel_now(f->wheel); }
@@ -246,6 +251,10 @@ static inline struct fwd_flow *call_flow(struct fwd_call *k) {
 static inline uint32_t call_key(const struct fwd_call *k) {
   const uint32_t key = k->caller_key * UINT32_C(0x9e3779b1) + k->holder + 1;
   return key != 0 ? key : UINT32_MAX;
+}
+
+static inline struct fwd_caller *call_caller(const struct fwd_call *k) {
+  return &k->f->callers[call_key(k) % KEY_CELLS];
 }
 
 /* forward.c */
@@ -354,6 +363,8 @@ void queue_make_job(struct fwd_call *k, const struct fwd_first *first);
 void queue_wait(struct fwd_call *k);
 /* k is PLACE_QUEUED, and ends. */
 void queue_give_up(struct fwd_call *k);
+/* The worker may have given credit to t, whose call has a flow. */
+void queue_note_credit(const struct fwd_try *t);
 /* Why k has to give its slot to a call that waits, if it has to. Call it about once a second. */
 enum rn_reason queue_judge(struct fwd_call *k);
 

@@ -86,7 +86,7 @@ static bool has_room_to_keep(const struct fwd_call *k, size_t len) {
   if (k->req.end + len > RN_FORWARD_BUFFER_BYTES || k->request == REQUEST_PARTIAL)
     left += f->lim.buffers / 128;
   if (k->caller_key != 0)
-    left += f->key_chunks[call_key(k) % KEY_CELLS];
+    left += call_caller(k)->chunks;
   return rn_share_room(f->chunk_share, k->holder) > left;
 }
 

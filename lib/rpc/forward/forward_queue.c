@@ -11,8 +11,7 @@
 
 #include <string.h>
 
-#define NUDGE_BYTES                                                                                \
-  8U /* between two looks; credit for bytes that were taken comes in larger steps */
+#define WANTED_BYTES 2U
 
 static struct fwd_call *call_of(const struct rn_dispatch_job *job) {
   return RN_LIST_ENTRY(job, struct fwd_call, job);
@@ -149,19 +148,30 @@ static bool on_is_stalled(void *ctx, const struct rn_dispatch_job *job) {
 }
 
 /* We see only the calls that wait on this lcore. The worker tells of the others: while they wait for
- * the slot of an incomplete message, it gives that stream a byte of credit each second. */
+ * the slot of an incomplete message, that stream gets WANTED_BYTES of credit each second. */
+void queue_note_credit(const struct fwd_try *t) {
+  struct fwd_flow *flow = &t->call->flow;
+  const uint32_t credit = (uint32_t)rn_quic_stream_credit_end(t->s);
+  flow->is_wanted |= credit - flow->worker_credit == WANTED_BYTES;
+  flow->worker_credit = credit;
+}
+
 enum rn_reason queue_judge(struct fwd_call *k) {
   struct rn_dispatch *d = k->f->dispatch;
   struct fwd_flow *flow = call_flow(k);
   const struct fwd_try *t = &k->tries[try_is_live(&k->tries[1])];
+  const uint64_t now_ns = forward_now(k->f);
+  if (k->place == PLACE_QUEUED && call_is_whole(k))
+    call_caller(k)->claims_until_ns = now_ns + 2 * LOOK_NS;
   if (!try_is_live(t) || k->place == PLACE_PLAIN)
     return RN_REASON_NONE;
   const bool listens = try_listens(t);
-  const uint32_t credit = listens && t->blocks ? (uint32_t)rn_quic_stream_credit_end(t->s) : 0;
-  const bool is_nudged =
-      credit != flow->worker_credit && credit - flow->worker_credit <= NUDGE_BYTES;
-  const bool others_wait = is_nudged || rn_dispatch_others_wait(d, &k->job, t->count);
-  flow->worker_credit = credit;
+  if (listens && k->request == REQUEST_PARTIAL)
+    rn_quic_stream_watch(t->s);
+  /* A worker cannot tell whose call a claim is for. */
+  const bool others_wait = (flow->is_wanted && now_ns >= call_caller(k)->claims_until_ns) ||
+                           rn_dispatch_others_wait(d, &k->job, t->count);
+  flow->is_wanted = false;
   /* Under max_per_worker, rpc.min_rate is up to us too: the worker does not know that calls wait. */
   if (!(k->request == REQUEST_PARTIAL && others_wait) &&
       !(t->count != RN_PLACES_NONE && rn_dispatch_is_wanted(d, t->count)))

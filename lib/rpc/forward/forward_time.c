@@ -19,8 +19,7 @@
 #include "rpc/deadline.h"
 #include "rpc/forward/forward_priv.h"
 
-#define LOOK_NS UINT64_C(1000000000) /* between two looks at a call, at most */
-#define LOOKS   4u                   /* within the timeout, at least */
+#define LOOKS 4u /* within the timeout, at least */
 
 /* Whether the rest of a unary request waits neither for a slot nor for a worker's credit. */
 static bool is_unread(const struct fwd_call *k) {

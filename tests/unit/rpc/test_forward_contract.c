@@ -54,6 +54,7 @@ static int setup(void **state) {
   world_prepare();
   director_world_speak(world, UINT64_MAX);
   struct director *d = &world->dir;
+  d->fan.method = "echo";
   d->routes[0].cfg.timeout_ns = RN_CONFIG_AUTO_NS;
   assert_true(rn_places_shared_bytes(1, world->worker_count) <= sizeof(places));
   d->forward_params.places = (struct rn_places_params){ .shared = places, .lcores = 1 };
@@ -182,6 +183,20 @@ TEST_WITH(a_new_call_waits_for_an_unreachable_worker_unless_it_has_a_standby, se
   succeeds(&jobs[0]);
 }
 
+TEST_WITH(a_call_to_every_worker_waits_for_the_first_within_its_timeout, setup, finish) {
+  world->dir.fan.awaits = true;
+  set_there(false, false, false);
+  call(&jobs[0].o, "echo", "x", 1);
+  run_ms(3000);
+  call(&jobs[1].o, "echo", "x", 1);
+  run_ms(3000);
+  assert_non_null(strstr(jobs[0].o.text, RN_WIRE_NO_WORKERS));
+  set_there(true, false, false);
+  run_ms(300);
+  assert_true(jobs[1].o.done == 1 && jobs[1].o.err == RN_OK);
+  assert_int_equal(worker_stats(0)->replies, 1);
+}
+
 /* ---- retries ---- */
 
 TEST_WITH(the_client_may_resend_a_large_idempotent_request, setup, finish) {
@@ -232,7 +247,7 @@ TEST_WITH(a_batch_leaves_buffers_and_a_turn_to_another_user, setup, finish) {
 /* ---- clients that stall in a slot ---- */
 
 struct feeder {
-  bool within_item, trickles, is_wanted;
+  bool within_item, trickles, is_wanted, has_call;
 };
 
 /* A client opens a stream. Only the worker knows whether others wait. Returns after how many seconds
@@ -246,9 +261,13 @@ static uint32_t seconds_of(struct feeder f) {
   run_ms(100);
   if (f.within_item)
     assert_int_equal(rn_quic_stream_write(s, "\x64\0\0\0half", 8, false), RN_OK);
+  if (f.has_call)
+    submit(&jobs[0], 1);
   run_ms(500);
   for (uint32_t second = 1; second <= 15; second++) {
     rn_call_judge(seen.call, f.is_wanted);
+    if (!f.is_wanted) /* as for a handler that takes earlier items */
+      rn_call_nudge(seen.call);
     if (f.trickles && second % 3 == 0)
       assert_int_equal(rn_quic_stream_write(s, "x", 1, false), RN_OK);
     run_ms(1000);
@@ -263,8 +282,14 @@ TEST_WITH(only_a_client_that_stalls_within_an_item_loses_a_wanted_slot, setup, f
   assert_int_equal(seconds_of((struct feeder){ .within_item = true }), 0);
   assert_int_equal(
       seconds_of((struct feeder){ .within_item = true, .trickles = true, .is_wanted = true }), 0);
-  assert_in_range(seconds_of((struct feeder){ .within_item = true, .is_wanted = true }), 5, 8);
+  assert_in_range(seconds_of((struct feeder){ .within_item = true, .is_wanted = true }), 5, 9);
   assert_int_equal(rn_rpc_server_stats(world->dir.server)->slow_callers, 1);
+}
+
+TEST_WITH(a_client_does_not_lose_a_slot_to_the_claim_for_its_own_call, setup, finish) {
+  world->dir.routes[0].cfg.max_per_worker = 1;
+  assert_int_equal(
+      seconds_of((struct feeder){ .within_item = true, .is_wanted = true, .has_call = true }), 0);
 }
 
 /* The other client is a gateway's user, and comes after the stalled client's next turn. */
