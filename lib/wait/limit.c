@@ -139,7 +139,7 @@ void rn_limit_missed(struct rn_limit *l, struct rn_limit_sample s, uint64_t budg
     missed_under_limit(l, s.among, ran_ns, now_ns);
     return;
   }
-  const bool is_crowded = l->quick > 0 && s.among * RN_LIMIT_ONE > l->quick * 3 / 2 + RN_LIMIT_ONE;
+  const bool is_crowded = l->quick > 0 && s.among * RN_LIMIT_ONE > l->quick + RN_LIMIT_ONE;
   if (ran_ns < budget_ns / 2 || budget_ns <= l->base_ns) /* it would be late among any number */
     return;
   if (shows_overload(l, budget_ns, now_ns) && is_crowded && s.job_ns >= budget_ns / 16) {

@@ -52,7 +52,9 @@ static void on_timer(struct rn_timer *t) {
 
 static void note_largest(struct rn_queue *q, uint32_t client) {
   struct rn_queues *all = q->all;
-  if (all->largest_in == NULL || all->share->held[client] >= all->share->held[all->largest]) {
+  if (all->largest_in == NULL ||
+      (client == all->largest ? q->count > all->largest_in->count
+                              : all->share->held[client] >= all->share->held[all->largest])) {
     all->largest = client;
     all->largest_in = q;
   }
@@ -93,7 +95,8 @@ static struct rn_queue_entry *victim_for(const struct rn_queue *q, const struct 
   const uint32_t largest = q->all->largest;
   const uint64_t *held = q->all->share->held;
   if (in == NULL || held[largest] <= 2 * (held[w->client] + 1))
-    return rn_turns_newest(&q->turns, w->client, 2 * (rn_turns_count(&q->turns, w) + 1));
+    return rn_turns_newest(in != NULL && largest == w->client ? &in->turns : &q->turns, w->client,
+                           2 * (rn_turns_count(&q->turns, w) + 1));
   if (!rn_list_empty(&in->held) && rn_turns_entry(in->held.prev)->client == largest)
     return rn_turns_entry(in->held.prev);
   if (!rn_list_empty(&in->passed) && rn_turns_entry(in->passed.next)->client == largest)
