@@ -91,7 +91,7 @@ static void on_answer(void *user, const struct rpcnet_answer *a) {
   w.may_have_run += a->may_have_run;
   if (a->status != RPCNET_ANSWER_OK)
     snprintf(w.error, sizeof(w.error), "%.*s", (int)a->len, (const char *)a->data);
-  else if (strlen(w.order) + 1 < sizeof(w.order))
+  else if (a->len > 0 && strlen(w.order) + 1 < sizeof(w.order))
     w.order[strlen(w.order)] = *(const char *)a->data;
   if (w.closes) {
     rpcnet_client_close(w.f->cl);
@@ -158,6 +158,14 @@ TEST_WITH(a_new_worker_gets_waiting_jobs_even_if_it_knows_no_claims, start, stop
   assert_int_equal(server_sunk(w.workers[2]), 4);
 }
 
+TEST_WITH(a_worker_announces_claims_whatever_its_window, start, stop) {
+  queue_job(HOUR_MS);
+  w.workers[2] = server_start(&(struct server_options){ .own = w.f->pki, .wide = true });
+  tell(RN_WORKER_LIST_WORKER, 2);
+  AWAIT(server_claims(w.workers[2]) == 1);
+  assert_int_equal(server_requests(w.workers[2]), 0);
+}
+
 TEST_WITH(waiting_calls_outlast_workers_that_die_or_leave, start, stop) {
   queue_job(HOUR_MS);
   server_kill(w.workers[0]);
@@ -193,6 +201,49 @@ TEST_WITH(calls_wait_only_a_while_for_a_service_that_has_gone, start, stop) {
   AWAIT_BY(300, w.by[RPCNET_ANSWER_NO_WORKER] == 1);
   assert_in_range((ahead_ms - begun_ms) / 1000, RN_LINES_GRACE_S, RN_LINES_GRACE_S + 2);
   assert_int_equal(w.by[RPCNET_ANSWER_CANCELLED], 1);
+}
+
+static void pass_s(uint32_t seconds) {
+  for (uint32_t i = 0; i < 4 * seconds; i++)
+    step(250);
+}
+
+static void drop_all_workers(void) {
+  for (uint32_t i = 0; i < WORKERS; i++)
+    tell(RN_WORKER_LIST_GONE, i);
+}
+
+TEST_WITH(a_lone_job_waits_for_a_minute_after_the_last_worker_went, start, stop) {
+  rpcnet_client_cancel(w.f->cl, queue_job(HOUR_MS));
+  drop_all_workers();
+  pass_s(5);
+  struct rpcnet_stream *s = upload(0);
+  pass_s(5);
+  add_worker(2, false);
+  server_tickets(w.workers[2], 1);
+  expect_end(s, RPCNET_ANSWER_END, 1, "");
+  drop_all_workers();
+  pass_s(30);
+  job('b', HOUR_MS);
+  pass_s(28);
+  assert_int_equal(w.by[RPCNET_ANSWER_NO_WORKER], 0);
+  pass_s(4);
+  assert_int_equal(w.by[RPCNET_ANSWER_NO_WORKER], 1);
+  assert_int_equal(w.may_have_run, 0);
+}
+
+TEST_WITH(running_calls_outlive_a_silence_in_which_their_worker_leaves_the_list, start, stop) {
+  const struct rpcnet_choice first = { RPCNET_SIZE(first), .worker = "w0" };
+  rpcnet_cluster_start_worker(w.f->cl, &first, "sleep", &(uint64_t){ 5000 }, 8, HOUR_MS, on_answer,
+                              NULL);
+  AWAIT(server_calls(w.workers[0]) == 1);
+  pass_s(1);
+  server_lose(w.workers[0], 100);
+  tell(RN_WORKER_LIST_GONE, 0);
+  pass_s(12);
+  server_lose(w.workers[0], 0);
+  AWAIT_BY(100, w.may_have_run == 1);
+  assert_int_equal(w.by[RPCNET_ANSWER_OK], 1);
 }
 
 TEST_WITH(overload_refuses_early, start, stop) {
