@@ -4,6 +4,7 @@
  * each place has the version at which it last changed. A watcher is one call of the method. It
  * walks over the table, and gets the places that have changed since its previous walk. So nothing
  * is queued for a watcher: one that reads slowly misses steps, but not the result. */
+#include "cluster/balance/departures.h"
 #include "cluster/balance/routes.h"
 #include "cluster/balance/worker_set.h"
 #include "dataplane/module.h"
@@ -24,6 +25,12 @@ struct place {
   uint64_t key;     /* rn_bal_key of the worker's id; 0: free */
   uint64_t changed; /* version */
   uint64_t list;    /* the last list that had the worker */
+};
+
+/* A worker has left the list, or has lost tags. */
+struct departure {
+  uint64_t at_ns;
+  struct rn_tags tags;
 };
 
 struct watcher {
@@ -51,6 +58,8 @@ struct worker_list {
   bool changed;     /* a place has the next version */
   uint32_t used;    /* places from here on were never used */
   uint32_t next;    /* where to look first: lists keep their order */
+  uint64_t departure_count;
+  struct departure departures[RN_DEPARTURES]; /* a ring */
   struct place places[NUMBERS];
   struct rn_listed_worker workers[NUMBERS];
   struct watcher watchers[]; /* PER_CONN for each connection */
@@ -84,12 +93,27 @@ static void put_behind(struct worker_list *l, struct watcher *w) {
     run_soon(l, 0);
 }
 
+static void put_departure(const struct worker_list *l, const struct watcher *w,
+                          struct rn_bin_writer *out) {
+  for (uint64_t back = 1; back <= l->departure_count && back <= RN_DEPARTURES; back++) {
+    const struct departure *d = &l->departures[(l->departure_count - back) % RN_DEPARTURES];
+    const uint64_t age_ns = rn_quic_now(l->env->quic) - d->at_ns;
+    if (age_ns < RN_DEPARTURES_KEPT_NS && rn_tags_match(&d->tags, &w->tags)) {
+      rn_bin_put_u32(out, (uint32_t)(age_ns / 1000000));
+      rn_worker_list_put_tags(out, &d->tags);
+      return;
+    }
+  }
+}
+
 /* False: not sent. The watcher then waits for `writable`, or is released. */
 static bool send_item(struct worker_list *l, struct watcher *w, enum rn_worker_list_kind kind,
                       uint32_t number) {
   uint8_t buf[RN_WORKER_LIST_ITEM_BYTES];
   struct rn_bin_writer out = { .buf = buf, .cap = sizeof(buf) };
   rn_worker_list_put(&out, kind, number, &l->workers[number]);
+  if (kind == RN_WORKER_LIST_COMPLETE)
+    put_departure(l, w, &out);
   RN_ASSERT(out.err == RN_OK);
   const int err = rn_call_item(w->call, buf, out.len);
   l->stats.items += err == RN_OK;
@@ -230,7 +254,12 @@ static uint32_t place_for(struct worker_list *l, uint64_t key) {
   return free_place;
 }
 
-static void change(struct worker_list *l, struct place *p, uint64_t key) {
+/* tag_count: of the worker from now on. */
+static void change(struct worker_list *l, struct place *p, uint64_t key, uint16_t tag_count) {
+  const struct rn_tags *before = &l->workers[p - l->places].tags;
+  if (p->key != 0 && (key == 0 || tag_count < before->count))
+    l->departures[l->departure_count++ % RN_DEPARTURES] =
+        (struct departure){ rn_quic_now(l->env->quic), *before };
   p->key = key;
   p->changed = l->version + 1;
   l->changed = true;
@@ -247,14 +276,14 @@ static void take_worker(struct worker_list *l, const struct rn_listed_worker *wo
   if (l->places[at].key == key && rn_addr_eq(&l->workers[at].addr, &worker->addr) &&
       rn_tags_eq(&l->workers[at].tags, &worker->tags))
     return;
+  change(l, &l->places[at], key, worker->tags.count);
   l->workers[at] = *worker;
-  change(l, &l->places[at], key);
 }
 
 static void finish_list(struct worker_list *l) {
   for (struct place *p = l->places; p < l->places + l->used; p++)
     if (p->key != 0 && p->list != l->lists)
-      change(l, p, 0);
+      change(l, p, 0, 0);
   if (!l->changed && l->version > 0)
     return;
   l->changed = false;

@@ -59,7 +59,7 @@
  * to the second. If you name several servers that list no directors, it keeps their order, and has
  * a spare connection too. The client changes to the spare at once when its server drains or closes
  * the connection, and after a second of silence if the spare answers. Idempotent calls are then
- * made again there. Other calls, and streams, wait for the silent server. Only those that it has
+ * made again there. Other calls, and streams, wait for the silent server. Only calls that it has
  * never acknowledged end after 3 s. See the options `directors` and `silence_ms`, and
  * rpcnet_client_servers.
  *

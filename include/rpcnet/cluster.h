@@ -29,7 +29,7 @@
  * waiting call moves on only while a thread drives the client.
  *
  * A call that a node has not run, as when its service is not there, goes to another worker. If the
- * client has seen the last worker of a method go, calls wait until 60 s after that, and then end
+ * last worker of a method has gone, calls wait until 60 s after that, and then end
  * with RPCNET_ANSWER_NO_WORKER.
  *
  * When a worker fails: a call that was not sent yet goes to another worker, after 500 ms at most.

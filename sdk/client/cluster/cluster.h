@@ -68,7 +68,9 @@ struct rn_watch {
   bool known;                      /* there was a complete list, at any time */
   uint32_t refusals;               /* calls in a row that ended without BEGIN */
   uint64_t asked_ns;               /* when the last call began; 0: never */
-  struct rn_timer grace;           /* see GRACE_NS in watch.c */
+  uint64_t gone_ns;                /* the last departure before that call; 0: none */
+  struct rn_tags gone_tags;
+  struct rn_timer grace; /* see GRACE_NS in watch.c */
 };
 
 struct rn_cluster_client {
@@ -111,6 +113,7 @@ struct rn_choice {
   uint64_t affinity;
   const char *method;
   bool streaming;
+  bool is_part;                 /* of a call to all workers */
   bool good_item, failed_item;  /* the stream has had a good item; its last item has failed */
   bool own_error;               /* the worker has answered with an error that is no failure */
   bool timed_out;               /* the worker has answered that the call's time is over */

@@ -81,6 +81,7 @@ static void start_part(struct part *p, const struct rn_worker *w) {
   call->job.until_ns = whole->job.until_ns;
   call->job.idempotent = whole->job.idempotent;
   call->job.early = whole->job.early;
+  call->job.choice->is_part = true;
   call->done = on_part;
   call->user = p;
   p->call = call;

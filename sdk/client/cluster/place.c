@@ -141,8 +141,13 @@ uint64_t rn_place_gone_ns(struct rn_cluster_client *c, const struct rn_choice *c
   struct rn_pool_of_tags *p;
   if (pool_for(c, choice->tags, &p) != RN_OK || pool_refresh(c, p) != RN_OK)
     return 0;
-  return rn_departures_gone_ns(&p->departures, p->snapshot, choice->method, strlen(choice->method),
-                               rn_cluster_client_now(c));
+  const struct rn_worker_set *present = p->snapshot;
+  const uint64_t now_ns = rn_cluster_client_now(c);
+  const uint64_t seen_ns = rn_departures_gone_ns(&p->departures, present, choice->method,
+                                                 strlen(choice->method), now_ns);
+  const bool was_told = present->count == 0 && now_ns - c->watch.gone_ns < RN_DEPARTURES_KEPT_NS &&
+                        rn_tags_match(&c->watch.gone_tags, &p->tags);
+  return seen_ns == 0 && was_told ? c->watch.gone_ns : seen_ns;
 }
 
 bool rn_place_allows(const struct rn_choice *choice, const struct rn_tags *tags,
@@ -170,8 +175,11 @@ bool rn_place_has_other(struct rn_cluster_client *c, const struct rn_job *job) {
   (void)rn_choice_read_tags(job->choice->tags, &tags);
   RN_FOR_WORKERS(w, c) {
     const struct rn_dialler *d = &w->peer.dialler;
-    const bool is_other = w->key != own || (d->state == RN_DIALLER_READY && d->conn != job->conn);
-    if (is_other && !w->down && rn_place_allows(job->choice, &tags, w))
+    const bool is_new = d->state == RN_DIALLER_READY && d->conn != job->conn;
+    const bool is_silent =
+        d->state == RN_DIALLER_DOUBTED || (d->deserted != NULL && d->left.count > 0);
+    if ((is_new || (w->key != own && !is_silent)) && !w->down &&
+        rn_place_allows(job->choice, &tags, w))
       return true;
   }
   return false;
@@ -219,15 +227,14 @@ static void fail_job(struct rn_cluster_client *c, struct rn_job *job, enum rn_re
   rn_job_fail_as(job, why, "%s", rn_place_trouble(c, job->choice, text));
 }
 
-/* The choice has no worker that is up. A job for one worker does not wait for a worker that is
- * known to be down: a call to all workers would then take all its time. */
+/* The choice has no worker that is up. A call to all workers does not wait for one that is known
+ * to be down: it would then take all its time. */
 static void wait_or_fail(struct rn_cluster_client *c, struct rn_job *job) {
   const struct rn_worker *w = best_hope(c, job->choice);
   if (w == NULL) {
     if (rn_place_gone_ns(c, job->choice) == 0 || !rn_again_place(job))
       fail_job(c, job, RN_REASON_CLIENT_NO_WORKER);
-  } else if (w->peer.dialler.hopeless ||
-             (job->choice->worker_key != 0 && w->peer.dialler.failures > 0)) {
+  } else if (w->peer.dialler.hopeless || (job->choice->is_part && w->peer.dialler.failures > 0)) {
     fail_job(c, job, RN_REASON_CLIENT_UNREACHABLE);
   } else {
     rn_list_remove(&job->node);

@@ -232,6 +232,18 @@ TEST_WITH(a_lone_job_waits_for_a_minute_after_the_last_worker_went, start, stop)
   assert_int_equal(w.may_have_run, 0);
 }
 
+TEST_WITH(a_new_client_waits_for_a_worker_that_left_before_it_came, start, stop) {
+  static const uint8_t complete[4 + 4 + 8] = { RN_WORKER_LIST_COMPLETE, 0, 0, 0, 200 /* ms ago */ };
+  server_forget(w.director);
+  tell(RN_WORKER_LIST_BEGIN, 0);
+  server_tell(w.director, complete, sizeof(complete));
+  job('a', HOUR_MS);
+  pass_s(5);
+  add_worker(2, false);
+  server_tickets(w.workers[2], 1);
+  AWAIT(w.by[RPCNET_ANSWER_OK] == 1);
+}
+
 TEST_WITH(running_calls_outlive_a_silence_in_which_their_worker_leaves_the_list, start, stop) {
   const struct rpcnet_choice first = { RPCNET_SIZE(first), .worker = "w0" };
   rpcnet_cluster_start_worker(w.f->cl, &first, "sleep", &(uint64_t){ 5000 }, 8, HOUR_MS, on_answer,

@@ -16,6 +16,7 @@ static void *self;
 static struct watcher {
   struct rn_rpc_client_call *call; /* NULL: it is over */
   uint32_t kinds[RN_WORKER_LIST_COMPLETE + 1], errors;
+  uint32_t gone_ms;                       /* as COMPLETE says; 0: it names no departure */
   uint32_t names[RN_WORKER_LIST_NUMBERS]; /* by number; 0: none */
 } watchers[5];
 
@@ -81,6 +82,8 @@ static void on_item(void *user, struct rn_rpc_client_call *call, const uint8_t *
     return;
   assert_int_equal(me->kinds[RN_WORKER_LIST_BEGIN], item.kind != RN_WORKER_LIST_BEGIN);
   me->kinds[item.kind]++;
+  if (item.kind == RN_WORKER_LIST_COMPLETE)
+    me->gone_ms = rn_bin_u32(&r);
   if (item.kind == RN_WORKER_LIST_WORKER)
     me->names[item.number] = (uint32_t)atoi(item.worker.id);
   if (item.kind == RN_WORKER_LIST_GONE) {
@@ -122,6 +125,15 @@ static void expect_list(const struct watcher *me, uint32_t first, uint32_t step,
   }
   assert_int_equal(known, count);
   assert_int_equal(me->kinds[RN_WORKER_LIST_COMPLETE], 1);
+}
+
+static void a_new_watcher_hears_when_its_last_worker_left(void **state) {
+  (void)state;
+  send_list(1, 2, 0, true);
+  send_list(1, 1, 0, true);
+  run_ms(500);
+  assert_in_range(watch(0, NO_TAGS, 1)->gone_ms, 500, 600);
+  assert_int_equal(watch(1, ODD, 1)->gone_ms, 0);
 }
 
 static void a_watcher_gets_the_list_and_then_only_changes(void **state) {
@@ -230,6 +242,7 @@ int main(void) {
   (void)setup;
   const struct CMUnitTest tests[] = {
     CASE(a_watcher_gets_the_list_and_then_only_changes),
+    CASE(a_new_watcher_hears_when_its_last_worker_left),
     CASE(a_slow_watcher_misses_steps_but_not_the_result),
     CASE(a_connection_has_four_watchers),
     CASE(wrong_questions_are_refused),
