@@ -525,10 +525,7 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
   rn_timer_init(&a->again, on_again);
   apps_methods_init(a);
   const struct rn_share_config share = { .total = cfg->apps.waiting,
-                                         .holders = cfg->limits.connections,
-                                         .make_room = rn_quic_make_room,
-                                         .ctx = env->quic,
-                                         .name = "apps.waiting" };
+                                         .holders = cfg->limits.connections };
   rn_share_init((uint8_t *)self + l.waiting, &share, &a->waiting);
   a->streams = (uint32_t *)(void *)((uint8_t *)self + l.streams);
   apps_queue_init(a, (uint8_t *)shared + rn_round64(sizeof(struct rn_app_maps)));
@@ -563,7 +560,6 @@ static void publish(void *self, struct rn_lcore_stats *out) {
   struct apps *a = self;
   a->stats.attached = (uint64_t)__builtin_popcountll(a->used);
   apps_queue_publish(a, out);
-  a->stats.ended = a->waiting->ended;
   a->stats.in_flight = a->stats.abandoned = 0;
   for (uint64_t left = a->used; left != 0; left &= left - 1) {
     a->stats.in_flight += a->apps[__builtin_ctzll(left)].in_flight;

@@ -181,13 +181,16 @@ static bool group_ok(const struct rn_msg_app_serve *s) {
          (s->group <= RN_ATTACH_GROUPS_MAX && s->places > 0);
 }
 
-/* If all places are taken, ends a method that no application serves and no call waits for. */
+/* If the table is full, ends the method that has been unserved longest, and has no calls. */
 static void make_room(struct apps *a) {
+  struct app_method *oldest = NULL;
   for (uint32_t i = 0; i < APPS_METHODS && rn_list_empty(&a->free_methods); i++) {
     struct app_method *m = &a->all_methods[i];
-    if (m->desk.runners == 0 && m->calls == 0)
-      end_method(m, METHOD_UNKNOWN);
+    if (m->desk.runners == 0 && m->calls == 0 && (oldest == NULL || m->gone_ns < oldest->gone_ns))
+      oldest = m;
   }
+  if (oldest != NULL)
+    end_method(oldest, METHOD_UNKNOWN);
 }
 
 int apps_method_expect(struct apps *a, const struct rn_msg *msg) {
@@ -240,6 +243,7 @@ static void leave(struct app_method *m, const struct attached *app) {
   if (((m->desk.runners | m->leavers) & app_bit(app)) == 0)
     return;
   rn_desk_forget(&m->desk, app->idx);
+  m->gone_ns = apps_now(m->apps);
   m->leavers &= ~app_bit(app);
   if (app->state == APP_OPEN && app->is_leaving && !is_health_check(m))
     m->leavers |= app_bit(app);
