@@ -15,5 +15,5 @@ enum {
  * events go on until then. If the peer sends while it gives s no credit, it is stopped at once. */
 void rn_quic_stream_stop_after_answer(struct rn_quic_stream *s);
 
-/* As rn_quic_stream_break_off, with a code for the reset. */
+/* Takes no more writes, and resets s with this code once the peer has all that is queued. */
 void rn_quic_stream_break_off_with(struct rn_quic_stream *s, uint32_t code);

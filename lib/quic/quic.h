@@ -549,5 +549,3 @@ void rn_quic_stream_nudge(struct rn_quic_stream *s);
  * sections 3.3 and 3.5. Idempotent. */
 void rn_quic_stream_reset(struct rn_quic_stream *s, uint64_t code);
 void rn_quic_stream_stop(struct rn_quic_stream *s, uint64_t code);
-/* Takes no more writes, and resets s with code 0 once the peer has all that is queued. */
-void rn_quic_stream_break_off(struct rn_quic_stream *s);

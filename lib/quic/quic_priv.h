@@ -120,7 +120,7 @@ struct rn_quic_stream {
   bool owing : 1;             /* pace.c: in conn->owing */
   bool early : 1;             /* client: it was opened before the handshake was complete */
   bool held : 1;              /* server: early.c keeps its bytes until the handshake is complete */
-  bool breaks_off : 1;        /* rn_quic_stream_break_off */
+  bool breaks_off : 1;        /* rn_quic_stream_break_off_with */
   bool heard : 1;             /* bytes of it have come in order */
   bool reset_told : 1;        /* overdue.c: the application was told that the peer has reset it */
   bool unsent : 1;            /* counted in the gauge answers_unsent */
