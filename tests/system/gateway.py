@@ -255,6 +255,20 @@ def health_follows_the_server(scene):
 
 
 @case
+def users_take_turns(scene):
+    for server in scene.director, scene.worker:
+        with scene.own("--threads", "1", servers=[server]) as gateway, channel(gateway) as heavy, channel(gateway) as light:
+            calls = []
+            for user, count in (heavy, 40), (light, 1):
+                calls += [user.unary_unary("/t.T/Turn").future(server.name.encode(), timeout=PATIENCE_S) for _ in range(count)]
+                until(lambda gateway=gateway, calls=calls: gateway.metrics()["open_calls"] == len(calls), PATIENCE_S, "the calls have come")
+                until(lambda server=server: server.total("queue", "waiting") >= 30, PATIENCE_S, "the batch waits")
+            post(gateway, "/t.T/Open", server.name)
+            turns = [int(call.result()) for call in calls]
+            check(turns[-1] - min(turns) <= 20, f"at the {server.name}, the lone call was the last of {turns}")
+
+
+@case
 def a_new_gateway_waits_for_a_service_that_is_away(scene):
     """It has yet to learn which methods have streams or types. Health checks do not wait."""
     for stops_node in [True, False] if LONG else [True]:
