@@ -289,7 +289,9 @@ static uint32_t reset_code_for(const struct fwd_call *k, enum rn_reason why) {
   const bool of_worker =
       (why == RN_REASON_FWD_RESET || why == RN_REASON_FWD_BROKEN) && k->reset_code != 0;
   const uint32_t code = of_worker ? k->reset_code : (uint32_t)rn_reset_code(why);
-  return k->blocks && !(k->may_have_run && rn_reset_is_not_run(code)) ? code : 0;
+  const bool says_not_run = rn_reset_is_not_run(code) || code == RN_RESET_BLOCK_MALFORMED ||
+                            code == RN_RESET_BLOCK_TOO_LARGE;
+  return k->blocks && !(k->may_have_run && says_not_run) ? code : 0;
 }
 
 /* Over h3 a failed item has no text, and only a reset tells the client that a stream is cut. */
