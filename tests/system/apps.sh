@@ -173,12 +173,12 @@ check 'all is given back' within 5 idle
 before=$(holds)
 died=$(total apps.lost)
 calls=$(total apps.calls)
-ended=$(total apps.answered apps.errors apps.cancelled apps.lost apps.given_up)
+ended=$(total apps.answered apps.errors apps.cancelled apps.lost)
 check "an application is killed $kills times, and each call gets its answer" kill_it "$kills"
 echo "# $(says '", ".join(f"{k} {v}" for k, v in r.items())')"
 check 'all is given back again' within 5 idle
 same 'what the clients were told is what the node counted' "$(says 'r["died"] + r["died_thrice"]')" $(($(total apps.lost) - died))
-same 'calls that were given to an application were ended' $(($(total apps.calls) - calls)) $(($(total apps.answered apps.errors apps.cancelled apps.lost apps.given_up) - ended))
+same 'calls that were given to an application were ended' $(($(total apps.calls) - calls)) $(($(total apps.answered apps.errors apps.cancelled apps.lost) - ended))
 becomes 'address space (except the heap of the data plane) and descriptors are what they were' "$before" holds
 # An application that gets no core in its 5 ms answers little. Even then three deaths fail each such call only once.
 check 'calls of an idempotent method hardly notice' test "$(says "r['died_thrice'] <= r['died'] / $(if_timed 20 2)")" = True
