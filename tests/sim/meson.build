@@ -71,7 +71,7 @@ test('sim_failover',
 # The harmless caller. harmless_plan prints the same plans for the run with real processes.
 harmless_plan_lib = static_library('rn_harmless_plan', 'harmless/plan.c', 'harmless/plan_text.c', 'harmless/reference.c', include_directories: inc,
   dependencies: dep_m)
-harmless_plan = executable('harmless_plan', 'harmless/plan_main.c', link_with: harmless_plan_lib)
+harmless_plan = executable('harmless_plan', 'harmless_plan.c', link_with: harmless_plan_lib)
 # Client, control and data plane meet in no other program, and have a few names in common. So the callers are a shared library, and one function is renamed.
 harmless_callers = shared_library('harmless_callers', 'harmless/callers.c', 'harmless/sockets.c', include_directories: [inc, harness_inc],
   link_with: library_objects, dependencies: [client_dep, balance_dep], link_args: '-Wl,--exclude-libs,ALL', override_options: 'b_lundef=false')
@@ -80,3 +80,5 @@ sim_harmless = executable('test_harmless', 'test_harmless.c', 'harmless/lcores.c
   objects: rpcnet_dataplane.extract_objects('capture.c', 'dial.c', 'events.c', 'modules.c', 'quic_of.c', 'settings.c', 'setup.c'),
   c_args: '-Drn_inspect_qlog=rn_lcore_inspect_qlog', include_directories: inc, link_with: [harmless_callers, harmless_plan_lib],
   dependencies: [app_dep, control_dep, dep_net, harness_dep, lcore_parts_dep, serve_dep])
+test('sim_harmless', sim_harmless, args: ['--seeds', get_option('b_sanitize').contains('address') ? '2' : '10'], suite: ['sim', 'whole'], timeout: 300)
+test('sim_harmless_all', sim_harmless, suite: 'long', timeout: 3600)

@@ -252,10 +252,17 @@ int timerfd_settime(int fd, int flags, const struct itimerspec *to, struct itime
   return 0;
 }
 
-/* A service blocks here while it attaches. _FORTIFY_SOURCE gives poll a body, hence the other name. */
+/* A service blocks here while it attaches. _FORTIFY_SOURCE gives poll a body, and a second name. */
 int machine_poll(struct pollfd *fds, nfds_t count, int timeout_ms) __asm__("poll");
 int machine_poll(struct pollfd *fds, nfds_t count, int timeout_ms) {
   if (timeout_ms != 0 && machine_running->meanwhile != NULL)
     machine_running->meanwhile(machine_running->ctx);
   return ppoll(fds, count, &(struct timespec){ 0 }, NULL);
+}
+
+int machine_poll_chk(struct pollfd *fds, nfds_t count, int timeout_ms,
+                     size_t bytes) __asm__("__poll_chk");
+int machine_poll_chk(struct pollfd *fds, nfds_t count, int timeout_ms, size_t bytes) {
+  (void)bytes;
+  return machine_poll(fds, count, timeout_ms);
 }

@@ -1,8 +1,8 @@
-/* tests/sim/harmless/plan_main.c: prints the plan of a seed, for the run with real processes. */
+/* tests/sim/harmless_plan.c: prints the plan of a seed, for the run with real processes. */
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "plan.h"
+#include "harmless/plan.h"
 
 int main(int argc, char **argv) {
   static struct plan plan;
