@@ -418,7 +418,7 @@ static void unblock_line(struct rn_rpc_server *v, enum body_use use) {
     return;
   if (b != NULL) {
     end_wait(c, use, b);
-  } else if (lagging > 0) {
+  } else if (lagging > 0 && (crowded || alone)) { /* else it waits for the handlers */
     evict_laggards(v, use);
   } else if (alone) {
     rn_share_empty(v->body_share, c->holder, block);

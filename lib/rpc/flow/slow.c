@@ -6,7 +6,7 @@
  *
  *                                     rpc.min_rate is auto              it is set
  *   stalled                           ends, at the first hop only       ends, because it lags
- *   lags, and no handler has it yet   ends, at the first hop only       ends
+ *   lags, and no handler has it yet   ends; behind a proxy much later   ends
  *   lags otherwise                    may lose its memory: room.c       ends */
 #include "quic/liveness.h"
 #include "quic/overdue.h"
@@ -41,13 +41,21 @@ static void measure(struct rn_rpc_server *v, struct rn_gauge *g, const struct rn
                           .of_conn = (uint32_t)rn_quic_conn_moved_bytes(conn) };
   if (was.at_ns == 0 || span_ns > 3 * SECOND_NS) /* nobody waited, or we stood still */
     return;
-  if (v->cfg.min_rate_is_auto && call->relayed && rn_quic_conn_heard_ns(conn) < was.at_ns)
-    return; /* the link to the proxy is down, which says nothing about its client */
   const uint32_t sent = g->sent - was.sent, read = g->read - was.read;
   const uint32_t of_conn = g->of_conn - was.of_conn;
   const bool unread = read < was.queued;
   const bool unsent = call->awaits_input && call->is_partial;
   const bool trickles = call->awaits_input && sent > 0 && read == 0;
+  /* On a narrow link, a message may get no turn while the client sends its other calls. */
+  if (unsent && (sent == 0 || call->relayed) && paid_ns(v, of_conn) < span_ns) {
+    g->wanted_ns = was.wanted_ns;
+    if (!call->relayed)
+      v->room.stalls[rn_quic_conn_idx(conn)] = (struct stall){ g->at_ns, g->of_conn };
+  }
+  if (v->cfg.min_rate_is_auto && call->relayed && rn_quic_conn_heard_ns(conn) < was.at_ns) {
+    g->lag_ns = was.lag_ns; /* the link to the proxy is down, which says nothing about its client */
+    return;
+  }
   if (!unread && !unsent && !trickles) {
     g->lag_ns = read == 0 && call->awaits_input ? was.lag_ns : 0;
     return;
@@ -61,11 +69,6 @@ static void measure(struct rn_rpc_server *v, struct rn_gauge *g, const struct rn
   const int64_t ahead_ns = unread ? READ_NS : AHEAD_NS;
   g->lag_ns = was.lag_ns + (unread ? behind_ns / 2 : behind_ns);
   g->lag_ns = g->lag_ns > -ahead_ns ? g->lag_ns : -ahead_ns;
-  /* On a narrow link, a message may get no turn while the client sends its other calls. */
-  if (unsent && sent == 0 && !call->relayed && paid_ns(v, of_conn) < span_ns) {
-    g->wanted_ns = was.wanted_ns;
-    v->room.stalls[rn_quic_conn_idx(conn)] = (struct stall){ g->at_ns, g->of_conn };
-  }
 }
 
 enum rn_reason rn_gauge_look(struct rn_rpc_server *v, struct rn_gauge *g,
@@ -78,10 +81,13 @@ enum rn_reason rn_gauge_look(struct rn_rpc_server *v, struct rn_gauge *g,
   const enum rn_reason by_rate = g->lag_ns >= SLOW_NS ? RN_REASON_TOO_SLOW : RN_REASON_NONE;
   if (!v->cfg.min_rate_is_auto)
     return by_rate;
-  if (call->relayed || call->alone || !call->awaits_input || !call->is_partial)
+  if ((call->relayed && call->begun) || call->alone || !call->awaits_input || !call->is_partial)
     return RN_REASON_NONE;
-  if (g->wanted_ns == 0 || g->sent != (uint32_t)call->sent)
+  if (g->wanted_ns == 0 || (!call->relayed && g->sent != (uint32_t)call->sent))
     g->wanted_ns = now_ns;
+  if (call->relayed) /* any client can pose as a proxy; a real one has judged long before */
+    return now_ns - g->wanted_ns >= RN_CONFIG_REQUEST_TIMEOUT_NS ? RN_REASON_TOO_SLOW
+                                                                 : RN_REASON_NONE;
   if (now_ns - g->wanted_ns >= SLOW_NS)
     return RN_REASON_STALLED;
   return call->begun ? RN_REASON_NONE : by_rate;

@@ -275,6 +275,12 @@ TEST_WITH(a_request_keeps_the_least_rate_while_others_wait, setup, leave) {
   assert_true(was_told(&callers[2], RN_REASON_TOO_SLOW));
 }
 
+TEST_WITH(a_key_does_not_let_half_a_request_keep_its_slot_for_ever, setup, leave) {
+  struct caller *k = begin("job", 7, LARGE);
+  assert_int_equal(keeps_slot(k, 10, true), ALWAYS);
+  assert_int_equal(keeps_slot(k, 10, true), 35 - ALWAYS);
+}
+
 TEST_WITH(a_stalled_client_gets_no_slot_until_it_moves, setup, leave) {
   const struct caller *next = upload(0);
   struct caller *k = upload(0);
@@ -426,6 +432,20 @@ TEST_WITH(an_outage_of_a_proxys_link_makes_no_caller_lag, setup, leave) {
   run_ms(21000);
   for (int i = 0; i < 5; i++)
     reads_all(&callers[i], 1000);
+}
+
+TEST_WITH(a_paused_reader_stays_while_handlers_hold_the_memory, setup, leave) {
+  static uint8_t large_item[LARGE];
+  struct caller *reader = begin("download", 0, SIZE_MAX);
+  rn_wire_put_u32(large_item, LARGE - 4);
+  handlers_wait = true;
+  dial();
+  for (int i = 0; i < 16; i++)
+    assert_int_equal(rn_quic_stream_write_ref(upload(0)->s, large_item, LARGE, false, NULL, NULL),
+                     RN_OK);
+  run_ms(40000);
+  assert_true(worker_stats(0)->body_waiting > 0);
+  reads_all(reader, 1000);
 }
 
 /* ---- proxies ---- */
