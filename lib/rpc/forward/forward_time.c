@@ -104,8 +104,9 @@ static bool request_moves(const struct fwd_call *k, struct fwd_flow *flow) {
     mark += (uint32_t)(streaming ? rn_quic_stream_credit_end(t->s) : has < bytes ? has : bytes);
     waits |= has < bytes;
   }
-  const bool moved =
-      mark != flow->up.seen && (streaming ? flow->up.seen != 0 : waits || flow->up_waited);
+  /* Credit that says that others wait is no progress. */
+  const bool moved = mark != flow->up.seen && (streaming ? flow->up.seen != 0 && !flow->is_wanted
+                                                         : waits || flow->up_waited);
   flow->up.seen = mark;
   flow->up_waited = waits;
   return moved || (streaming && waits);
