@@ -122,7 +122,9 @@ enum rn_quic_verdict rn_quic_doubt_ping(struct rn_quic_doubt *d, struct rn_quic_
   d->last_ns = now_ns;
   if (++d->pings <= SILENT_PINGS || silent_ns < RN_QUIC_SILENT_NS || c->close_wanted)
     return RN_QUIC_DOUBTED;
-  return d->alone_pings > PROOF_PINGS ? RN_QUIC_SILENT_ALONE : RN_QUIC_SILENT;
+  /* After an outage of our own link, ARP brings the paths back up to seconds apart. */
+  const uint32_t enough = ngtcp2_min(d->pings / 2, 3 * SILENT_PINGS);
+  return d->alone_pings > enough ? RN_QUIC_SILENT_ALONE : RN_QUIC_SILENT;
 }
 
 enum rn_quic_verdict rn_quic_doubt_watch(struct rn_quic_doubt *d, struct rn_quic_conn *c) {

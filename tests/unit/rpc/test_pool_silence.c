@@ -75,6 +75,16 @@ TEST_WITH(only_unacknowledged_calls_may_fail_and_only_if_another_server_answers,
   }
 }
 
+TEST_WITH(no_call_may_fail_when_servers_come_back_two_seconds_apart, start, teardown) {
+  call(0, 0, false);
+  call(1, 1, false);
+  cut(w->at[0], 7000);
+  cut(w->at[1], 5000);
+  call(2, 0, true);
+  run_ms(8000);
+  assert_true(told_of[2].is_silent && !told_of[2].may_fail);
+}
+
 /* The server's window is full of lost packets, and its probe timeout has grown to seconds. */
 TEST_WITH(an_answer_goes_on_promptly_after_an_outage, start, teardown) {
   static const uint8_t bytes[200000];
