@@ -133,9 +133,11 @@ static bool may_come_again(const struct app_call *c, enum rn_reason why) {
 
 /* A call that may have run ends as lost, whatever keeps it from another attempt. */
 static struct rn_status status_for(const struct app_call *c, enum rn_reason why) {
-  if (c->past <= PAST_GIVEN)
-    return rn_reason_status(why, RN_HAS(NOT_RUN) | (may_come_again(c, why) ? RN_HAS(NO_ROOM) : 0));
   struct rn_status st = rn_reason_status(RN_REASON_APP_LOST, RN_HAS(ATTEMPTS));
+  if (c->past <= PAST_GIVEN)
+    st = rn_reason_status(why, RN_HAS(NOT_RUN) | (may_come_again(c, why) ? RN_HAS(NO_ROOM) : 0));
+  /* A request can also end a service that has only a part of it. */
+  st.has |= c->entry.no_queue && c->retry.attempts > 0 ? RN_HAS(ATTEMPTS) : 0;
   st.has |= c->past == PAST_RAN_IDEMPOTENT ? RN_HAS(IDEMPOTENT) : 0;
   st.attempts = c->retry.attempts;
   return st;

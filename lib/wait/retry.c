@@ -14,7 +14,7 @@ enum rn_retry_verdict rn_retry_decide(struct rn_retry *r, struct rn_setback s,
     r->attempts++;
   if (s.attempts > r->attempts)
     r->attempts = s.attempts;
-  if (!call.can_resend)
+  if (!call.can_resend || r->attempts >= RN_RETRY_ATTEMPTS)
     return RN_RETRY_NO;
   switch ((enum rn_setback_kind)s.kind) {
   case RN_SETBACK_UNSENT:
@@ -32,7 +32,7 @@ enum rn_retry_verdict rn_retry_decide(struct rn_retry *r, struct rn_setback s,
     return call.picks_worker ? RN_RETRY_NO : after_refusal(r, RN_RETRY_ELSEWHERE);
   case RN_SETBACK_LOST:
   case RN_SETBACK_DROPPED:
-    if (!(call.is_idempotent || s.is_idempotent) || r->attempts >= RN_RETRY_ATTEMPTS)
+    if (!call.is_idempotent && !s.is_idempotent)
       return RN_RETRY_NO;
     return s.kind == RN_SETBACK_LOST ? RN_RETRY_NOW : RN_RETRY_BUDGETED;
   case RN_SETBACK_NONE:

@@ -79,7 +79,7 @@ static void rewrite(const struct fwd_call *k, struct rn_status *st, struct rn_se
               s.kind == RN_SETBACK_UNSERVED)) {
     st->has |= k->may_have_run ? RN_HAS(ATTEMPTS) | RN_HAS(IDEMPOTENT) : RN_HAS(NO_ROOM);
     st->code = k->may_have_run ? RPCNET_CODE_UNAVAILABLE : st->code; /* it stays a loss */
-    st->attempts = k->retry.attempts;
+    st->attempts = (uint8_t)rn_most(s.attempts, k->retry.attempts);
   }
   if (!k->reading.bare_items)
     st->has &= ~RN_HAS(BARE_ITEMS);

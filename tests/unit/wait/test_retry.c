@@ -69,3 +69,12 @@ TEST(a_call_runs_three_times_whichever_hops_keep_it) {
     assert_int_equal(crashes, keepers != 0 ? 3 : 1);
   }
 }
+
+TEST(a_request_that_ends_services_before_it_runs_has_three_attempts_too) {
+  const struct rn_retry_call call = { .can_resend = true };
+  struct rn_retry r = { 0 };
+  for (uint8_t count = 1; count <= 3; count++) {
+    const struct rn_setback s = { .kind = RN_SETBACK_NO_ROOM, .attempts = count };
+    assert_int_equal(rn_retry_decide(&r, s, call), count < 3 ? WAIT : NO);
+  }
+}
