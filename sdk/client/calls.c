@@ -214,10 +214,10 @@ struct rn_client_call *rn_calls_new(struct rpcnet_client *cl, const char *method
   *c = (struct rn_client_call){ .job.span_ns = span_ns,
                                 .len = len,
                                 .params = (uint8_t *)c->method + name_bytes };
+  memcpy(c->method, method, name_bytes);
   rn_job_init(&c->job, cl, &job_ops, c->method);
   rn_list_init(&c->all_node);
   rn_list_init(&c->cancel_node);
-  memcpy(c->method, method, name_bytes);
   if (kept > 0)
     memcpy(c->method + name_bytes, params, kept);
   return c;
