@@ -4,6 +4,7 @@
  * sends FIN when the answer has ended. client_answer.c reads the answers. */
 #include "rpc/client.h"
 #include "quic/liveness.h"
+#include "rpc/clear.h"
 #include "rpc/client_priv.h"
 #include "rpc/flow/tuning.h"
 #include "rpc/deadline.h"
@@ -173,7 +174,7 @@ static inline int call_new(struct rn_rpc_client *v, struct rn_quic_conn *conn, s
   struct rn_rpc_client_call *c = rn_quic_conn_has_room(conn, len) ? rn_slab_take(v->calls) : NULL;
   if (c == NULL)
     return RN_ERR_LIMIT;
-  memset(c, 0, offsetof(struct rn_rpc_client_call, v));
+  rn_clear(c, offsetof(struct rn_rpc_client_call, v));
   c->v = v;
   rn_timer_init(&c->timer, on_timer);
   const int err = rn_quic_stream_open(conn, &c->s);

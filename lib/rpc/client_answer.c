@@ -185,24 +185,29 @@ static void drop_front(struct rn_rpc_client_call *c, size_t used) {
   c->body_read = 0;
 }
 
+static __attribute__((noinline)) void finish_error(struct rn_rpc_client_call *c, const char *error,
+                                                   size_t len, const struct rn_status *status) {
+  char text[RN_RPC_TEXT_BYTES];
+  (void)snprintf(text, sizeof(text), "Stream error: %.*s", (int)rn_least(len, 230), error);
+  rn_rpc_client_finish(c, &(struct rn_rpc_result){ .err = RN_ERR_REFUSED,
+                                                   .text = text,
+                                                   .error = error,
+                                                   .error_bytes = len,
+                                                   .id = c->id,
+                                                   .status = status });
+}
+
 static void finish_response(struct rn_rpc_client_call *c, const struct rn_wire_response *w,
                             const struct rn_status *status) {
-  struct rn_rpc_result r = { .text = "", .id = c->id, .status = status };
   if (w->id != c->id) {
     rn_rpc_client_fail(c, RN_ERR_PROTO, "Connection error: Stream closed unexpectedly");
   } else if (w->result != NULL && w->error == NULL) {
-    r.data = w->result;
-    r.len = w->result_bytes;
+    const struct rn_rpc_result r = {
+      .data = w->result, .len = w->result_bytes, .text = "", .id = c->id, .status = status
+    };
     rn_rpc_client_finish(c, &r);
   } else if (w->error != NULL && w->result == NULL) {
-    char text[RN_RPC_TEXT_BYTES];
-    r.err = RN_ERR_REFUSED;
-    r.text = text;
-    r.error = w->error;
-    r.error_bytes = w->error_bytes;
-    snprintf(text, sizeof(text), "Stream error: %.*s",
-             (int)(w->error_bytes < 230 ? w->error_bytes : 230), w->error);
-    rn_rpc_client_finish(c, &r);
+    finish_error(c, w->error, w->error_bytes, status);
   } else {
     rn_rpc_client_fail(c, RN_ERR_PROTO, "Stream error: Invalid response");
   }
@@ -369,9 +374,9 @@ static void finish_reset(struct rn_rpc_client_call *c, enum rn_reason why) {
   const char *text = rn_reason_text(why);
   struct rn_rpc_result r = { .err = RN_ERR_CLOSED, .text = RESET_TEXT, .id = c->id };
   if (why == RN_REASON_BAD_CONTEXT || why == RN_REASON_LARGE_CONTEXT || has_no_room) {
-    const struct rn_wire_response w = { .id = c->id, .error = text, .error_bytes = strlen(text) };
     const uint32_t has = RN_HAS(CODE) | RN_HAS(NOT_RUN) | (has_no_room ? RN_HAS(NO_ROOM) : 0);
-    finish_response(c, &w, &(struct rn_status){ .has = has, .code = (uint8_t)rn_reason_code(why) });
+    finish_error(c, text, strlen(text),
+                 &(struct rn_status){ .has = has, .code = (uint8_t)rn_reason_code(why) });
     return;
   }
   if (why == RN_REASON_READ_TOO_SLOW)
@@ -449,14 +454,15 @@ void rn_rpc_client_stream_data(void *owner, struct rn_quic_stream *s, const uint
     return;
   }
   rn_quic_stream_consume_conn(s, len); /* other calls do not have to wait for this one */
-  if (c->paused || c->in_line)
+  if (c->paused || c->in_line) {
     c->owed += len;
-  else if (c->streaming)
+    if (c->streaming)
+      book_window(c, c->credit.bytes);
+  } else if (c->streaming) {
     credit_items(c, len);
-  else
+  } else {
     rn_quic_stream_consume_own(s, len);
-  if (c->streaming && c->paused)
-    book_window(c, c->credit.bytes);
+  }
   c->busy = true;
   if (len > 0) {
     if (c->streaming)

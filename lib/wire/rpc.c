@@ -110,6 +110,16 @@ static int get_option(struct cursor *c, const uint8_t **data, size_t *bytes) {
 
 int rn_wire_response_get(const uint8_t *buf, size_t len, size_t max_bytes,
                          struct rn_wire_response *out, size_t *used, size_t *need) {
+  const size_t frame_bytes = RN_WIRE_RESULT_HEAD_BYTES + 1;
+  /* Nearly every buffer is exactly one result, which needs no cursor. */
+  if (len >= frame_bytes && len <= max_bytes && buf[8] == 1 &&
+      rn_wire_u64(buf + 9) == len - frame_bytes && buf[len - 1] == 0) {
+    *out = (struct rn_wire_response){ .id = rn_wire_u64(buf),
+                                      .result = buf + RN_WIRE_RESULT_HEAD_BYTES,
+                                      .result_bytes = len - frame_bytes };
+    *used = len;
+    return RN_OK;
+  }
   struct cursor c = { .buf = buf, .len = len, .max = max_bytes };
   struct rn_wire_response r;
   const uint8_t *error = NULL;
