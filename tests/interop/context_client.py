@@ -165,7 +165,9 @@ def stream_answer(data):
     status = dict(reader.block("status"))
     items = list(iter(lambda: reader.take(reader.unsigned(4)), b""))
     trailer = dict(reader.block("status"))
-    check(not reader.rest and not {CODE, TEXT, DETAILS, NOT_RUN} & set(status), f"the answer is [{data.hex(' ')}]")
+    ending = {kind: status[kind] for kind in (CODE, TEXT, DETAILS, NOT_RUN) if kind in status}
+    refusal = {kind: trailer.get(kind) for kind in (CODE, NOT_RUN)}  # the first block may repeat it
+    check(not reader.rest and ending in ({}, refusal), f"the answer is [{data.hex(' ')}]")
     return Answer(items, trailer)
 
 
