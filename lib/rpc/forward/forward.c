@@ -253,7 +253,8 @@ static bool count_in_flight(struct fwd_call *k) {
 
 /* Moves k->request on for new bytes, before they are passed on. False: k has ended, because its
  * route has too many calls, or because fin came too soon. */
-static bool call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
+static inline __attribute__((always_inline)) bool
+call_hears(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
   if (!call_is_whole(k)) { /* bytes behind a request do not give the worker more time */
     k->request = (uint8_t)(k->kind == RN_HANDLER_UNARY ? follow_params(k, data, len)
                                                        : follow_items(k, data, len));

@@ -2,13 +2,15 @@
  * call. The fields that do not differ from try to try are written once and kept. */
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
+#include "wire/rpc.h"
 
 #include <assert.h>
 #include <string.h>
 
-#define TRY_BYTES  5u /* NO_QUEUE and ATTEMPTS */
-#define FIELDS_MAX (RN_BLOCK_FIELDS_MAX - RN_CONTEXT_HEAD_BYTES - TRY_BYTES)
-#define CHUNKS_MAX 4u /* that kept fields can take */
+#define TRY_BYTES   11U /* CALLER_KEY, NO_QUEUE and ATTEMPTS */
+#define SHORT_BYTES 48U /* kept fields up to this length are copied behind those */
+#define FIELDS_MAX  (RN_BLOCK_FIELDS_MAX - RN_CONTEXT_HEAD_BYTES - TRY_BYTES)
+#define CHUNKS_MAX  4u /* that kept fields can take */
 /* The route's timeout does not run while a request is on its way, but a worker's deadline does. So
  * the worker learns of it only with a request that is complete, and reaches it at once. */
 #define AT_ONCE_BYTES 16384u
@@ -18,12 +20,15 @@ static_assert(CONTEXT_BYTES +
                   FIELDS_MAX,
               "all fields fit");
 
+struct short_fields {
+  uint8_t bytes[SHORT_BYTES];
+};
+
 int context_keep(struct fwd_call *k, const struct rn_context *x) {
   uint8_t block[RN_BLOCK_BYTES_MAX];
   struct rn_context ours = *x;
-  ours.has &= ~(RN_HAS_ONE_HOP | RN_HAS(ATTEMPTS));
-  ours.has |= RN_HAS(CALLER_KEY) | (k->route->wants_load ? RN_HAS(WANTS_LOAD) : 0);
-  ours.caller_key = call_key(k);
+  ours.has &= ~(RN_HAS_ONE_HOP | RN_HAS(ATTEMPTS) | RN_HAS(CALLER_KEY));
+  ours.has |= k->route->wants_load ? RN_HAS(WANTS_LOAD) : 0;
   const size_t bytes = rn_context_put(&ours, block, sizeof(block));
   const struct rn_fields fields = rn_block_fields(block, bytes);
   if (bytes == 0 || fields.len > FIELDS_MAX)
@@ -48,24 +53,35 @@ static uint64_t time_left_ns(const struct fwd_call *k, uint64_t have) {
 
 int context_write(struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
   struct fwd_call *k = t->call;
-  uint8_t head[RN_CONTEXT_HEAD_BYTES + TRY_BYTES];
+  uint8_t head[RN_CONTEXT_HEAD_BYTES + TRY_BYTES + SHORT_BYTES];
   struct rn_quic_part parts[1 + CHUNKS_MAX + 1];
   const size_t more = buf_bytes(&k->context);
   const uint64_t left_ns = time_left_ns(k, k->req.end > len ? k->req.end : len);
+  const bool no_queue = k->replay != REPLAY_NONE, counts = k->retry.attempts > 0 || k->resends;
+  const size_t own = 6 + (no_queue ? 2U : 0) + (counts ? 3U : 0);
+  const size_t head_bytes = rn_context_head(left_ns, own + more, head) + own;
+  uint8_t *at = head + head_bytes - own;
+  *at++ = RN_FIELD_CALLER_KEY;
+  *at++ = 4;
+  rn_wire_put_u32(at, call_key(k));
+  at[4] = RN_FIELD_NO_QUEUE; /* without no_queue, what follows overwrites it */
+  at[5] = 0;
+  if (counts)
+    memcpy(head + head_bytes - 3, (uint8_t[]){ RN_FIELD_ATTEMPTS, 1, k->retry.attempts }, 3);
   size_t count = 0;
-  const size_t no_queue = k->replay != REPLAY_NONE ? 2 : 0;
-  const size_t own = no_queue + (k->retry.attempts > 0 || k->resends ? 3 : 0);
-  const size_t at = rn_context_head(left_ns, own + more, head);
-  memcpy(head + at, (uint8_t[]){ RN_FIELD_NO_QUEUE, 0 }, 2);
-  memcpy(head + at + no_queue, (uint8_t[]){ RN_FIELD_ATTEMPTS, 1, k->retry.attempts }, 3);
-  parts[count++] = (struct rn_quic_part){ head, at + own };
-  for (const struct fwd_chunk *c = k->context.head; c != NULL; c = c->next)
-    parts[count++] = (struct rn_quic_part){ c->bytes, c->len };
+  parts[count++] = (struct rn_quic_part){ head, head_bytes };
+  if (more <= SHORT_BYTES) { /* a copy of fixed length costs less than another part */
+    *(struct short_fields *)(head + head_bytes) = *(const struct short_fields *)k->context_bytes;
+    parts[0].len += more;
+  } else {
+    for (const struct fwd_chunk *c = k->context.head; c != NULL; c = c->next)
+      parts[count++] = (struct rn_quic_part){ c->bytes, c->len };
+  }
   parts[count++] = (struct rn_quic_part){ data, len };
   const int err = rn_quic_stream_writev(t->s, parts, count, fin);
   if (err != RN_OK)
     return err;
-  t->context_bytes = (uint16_t)(parts[0].len + more);
+  t->context_bytes = (uint16_t)(head_bytes + more);
   if (k->replay == REPLAY_NONE)
     context_drop(k);
   return RN_OK;

@@ -202,11 +202,14 @@ void end_answered(struct fwd_call *k) {
   k->f->stats.answered_errors += k->reading.is_error;
   tell_times(k);
   const struct fwd_reading *r = &k->reading;
-  const struct rn_status st = { .code = k->reading.is_error ? r->code : RPCNET_CODE_OK,
-                                .text = k->text,
-                                .text_bytes =
-                                    (uint16_t)rn_wire_utf8_prefix(k->text, r->text_bytes) };
-  tell_outcome(k, k->reading.is_error ? RN_RPC_ERROR : RN_RPC_RESULT, &st);
+  static const struct rn_status result = { .code = RPCNET_CODE_OK };
+  if (r->is_error) {
+    const uint16_t bytes = (uint16_t)rn_wire_utf8_prefix(k->text, r->text_bytes);
+    tell_outcome(k, RN_RPC_ERROR,
+                 &(struct rn_status){ .code = r->code, .text = k->text, .text_bytes = bytes });
+  } else {
+    tell_outcome(k, RN_RPC_RESULT, &result);
+  }
   if (k->name_bytes > 0 && shows_method(k))
     rn_metering_learn(k->route->metering, k->name, k->name_bytes);
   /* Asks the client to stop if it still sends: it could go on for ever. The published server does

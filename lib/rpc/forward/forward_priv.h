@@ -173,22 +173,22 @@ struct fwd_call {
   uint8_t request, response, place, replay; /* enum fwd_request, and so on */
   uint8_t events;                           /* that are being handled: call_enter */
   uint8_t tried_count;
-  uint8_t try_count;     /* for the log; without those that found no free slot */
-  uint8_t reset_code;    /* of the worker's reset, to be passed on */
-  uint8_t watched;       /* rn_rpc_watch.begun's number for it, or 0 */
-  uint8_t length_bytes;  /* unary: how many of the eight have come; streaming: of an item's four */
-  uint8_t kind;          /* enum rn_handler_kind */
-  uint8_t name_bytes;    /* in `name`; 0: its method needs no meter */
-  bool blocks : 1;       /* the client speaks rpcnet/1 */
-  bool bare_items : 1;   /* streaming: the client's context has that field */
-  bool has_standby : 1;  /* the same */
-  bool resends : 1;      /* its context has ATTEMPTS: the client keeps the whole request */
-  bool relayed : 1;      /* the client is a gateway or a director */
-  bool repeats : 1;      /* the route lets it run twice */
-  bool may_have_run : 1; /* a try that has ended may have started a handler */
-  bool counted : 1;      /* in route->in_flight */
-  bool has_empty : 1;    /* the request has an empty item */
-  bool has_flow : 1;     /* `flow` is initialised */
+  uint8_t try_count;    /* for the log; without those that found no free slot */
+  uint8_t reset_code;   /* of the worker's reset, to be passed on */
+  uint8_t watched;      /* rn_rpc_watch.begun's number for it, or 0 */
+  uint8_t length_bytes; /* unary: how many of the eight have come; streaming: of an item's four */
+  uint8_t kind;         /* enum rn_handler_kind */
+  uint8_t name_bytes;   /* in `name`; 0: its method needs no meter */
+  bool blocks;          /* the client speaks rpcnet/1 */
+  bool bare_items;      /* streaming: the client's context has that field */
+  bool has_standby;     /* the same */
+  bool resends;         /* its context has ATTEMPTS: the client keeps the whole request */
+  bool relayed;         /* the client is a gateway or a director */
+  bool repeats;         /* the route lets it run twice */
+  bool may_have_run;    /* a try that has ended may have started a handler */
+  bool counted;         /* in route->in_flight */
+  bool has_empty;       /* the request has an empty item */
+  bool has_flow;        /* `flow` is initialised */
   struct fwd_try tries[TRIES_AT_ONCE];
   struct fwd_chunk small;         /* its bytes are small_bytes */
   struct fwd_chunk small_context; /* its bytes are context_bytes */

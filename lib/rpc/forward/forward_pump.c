@@ -207,7 +207,8 @@ void pump_response(struct fwd_call *k, const struct rn_quic_part *parts, size_t 
   else if (len == 0)
     return;
   if (buf_empty(&k->resp)) {
-    const int err = rn_quic_stream_writev(k->client, parts, count, fin);
+    const int err = count == 1 ? rn_quic_stream_write(k->client, parts->data, len, fin)
+                               : rn_quic_stream_writev(k->client, parts, count, fin);
     if (err == RN_OK) {
       buf_pass(&k->resp, len);
       f->stats.response_bytes += len;

@@ -253,5 +253,8 @@ void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool f
     return;
   }
   k->resp_credited += p.parts[PART_HEAD].len + p.parts[PART_TRAILER].len; /* they are ours */
-  pump_response(k, p.parts, PART_COUNT, fin);
+  if (p.parts[PART_HEAD].len + p.parts[PART_TRAILER].len == 0) /* empty parts cost time */
+    pump_response(k, &p.parts[PART_BODY], 1, fin);
+  else
+    pump_response(k, p.parts, PART_COUNT, fin);
 }

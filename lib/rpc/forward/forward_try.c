@@ -137,7 +137,8 @@ static inline void take_picked(struct fwd_call *k, struct fwd_try *t, uint32_t c
 }
 
 /* Opens a stream to the worker, or waits for a connection. */
-static int reach(struct fwd_try *t, const struct rn_addr *addr) {
+static inline __attribute__((always_inline)) int reach(struct fwd_try *t,
+                                                       const struct rn_addr *addr) {
   struct rn_forward *f = t->call->f;
   struct rn_quic_conn *c;
   int err = rn_pool_get(f->pool, addr, &t->w, &c);
@@ -219,7 +220,8 @@ bool try_may_have_run(const struct fwd_try *t) {
   const struct fwd_call *k = t->call;
   if (t->sent == 0 || k->reading.refused)
     return false;
-  return k->kind == RN_HANDLER_STREAMING || (call_is_whole(k) && t->sent >= call_request_bytes(k));
+  return k->from == t || k->kind == RN_HANDLER_STREAMING ||
+         (call_is_whole(k) && t->sent >= call_request_bytes(k));
 }
 
 void try_end(struct fwd_try *t, enum rn_forward_outcome how) {
