@@ -240,7 +240,7 @@ bool rn_admission_others_wait(const struct rn_admission *a, const struct rn_entr
     const struct rn_desk *d = RN_LIST_ENTRY(n, struct rn_desk, hungry);
     const bool competes = d == e->desk || ((d->declared & bit_of(e->runner)) != 0 &&
                                            (e->has_place || d->groups[e->runner] == e->group));
-    if (competes && (d->claims > 0 || rn_queue_has_other(&d->queue, &e->w)))
+    if (competes && rn_queue_has_other(&d->queue, &e->w))
       return rn_admission_is_wanted(a, e);
   }
   return false;
