@@ -5,6 +5,7 @@ import os
 import signal
 import struct
 import subprocess
+from pathlib import Path
 
 from nodes import BUILD, check
 
@@ -82,6 +83,32 @@ async def batch(look):
     look.undo.callback(second.kill)
     await must(both_serve, "two applications serve")
     return await look.rises_under_bursts("queue.batched", "plus")
+
+
+@probe("apps.adaptive_limit", True, {"apps.adaptive_limit": False, "rpc.request_timeout": "6s"}, alone=True, slow=True)
+async def adaptive_limit(look):
+    """A call that began alone is answered, and those that began among many are late. Each job waits for the file that it names."""
+    threads, done = 24, Path(look.node.directory, "done")
+
+    async def all_serve():
+        return await look.total("apps.attached") == threads and await look.error("mirror") == ""
+
+    def one_more():
+        begin(peer, "Busy.job", b"/")
+        return limited()
+
+    environment = {**os.environ, "RPCNET_APP_SOCKET": f"{look.node.directory}/run/app.sock"}
+    app = await asyncio.create_subprocess_exec(f"{BUILD}/tests/system/busy-service", "serve", str(threads), "0", env=environment, stdout=subprocess.DEVNULL)
+    look.undo.push_async_callback(kill, look, app)
+    await must(all_serve, "all threads serve")
+    peer, limited = await look.connect(), await look.rise("queue.limited")
+    calls = [begin(peer, "Busy.job", bytes(done))]
+    for _ in range(threads // 2):
+        await asyncio.sleep(0.1)
+        calls.append(begin(peer, "Busy.job", bytes(done) + b".never"))
+    done.touch()
+    await must(lambda: all(call.fin for call in calls), "the calls end")
+    return await look.soon(one_more)
 
 
 @probe("apps.tags", {"app": "calculator"})
