@@ -148,8 +148,7 @@ void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {
       ((d->limit.most | d->limit.misses) == 0 && is_still))
     return;
   /* Silent callers that have waited at a dispatcher give up at any age here. */
-  if (ran && (missed || (e->w.is_silent &&
-                         now_ns - e->placed_ns > d->limit.base_ns * (d->limit.most != 0 ? 1 : 2))))
+  if (ran && (missed || (e->w.is_silent && now_ns - e->placed_ns > d->limit.base_ns)))
     rn_limit_missed(&d->limit, sample_of(e), now_ns - e->w.since_ns, now_ns);
 }
 

@@ -35,16 +35,24 @@ static uint32_t least_of(const struct rn_limit *l) {
  * the next one late. The limit then steps back at once, and tries that number again only seldom. */
 static void follow_long(struct rn_limit *l, uint32_t among, uint64_t took_ns) {
   const uint32_t at = among * RN_LIMIT_ONE;
+  if (!l->is_alone && took_ns < l->base_ns) /* the base has included waits behind other lcores */
+    l->base_ns -= (l->base_ns - took_ns) / 4;
   if (took_ns <= l->base_ns + (l->budget_ns - l->base_ns) / 4) {
     if (among > l->edge)
       l->edge = 0;
     if (at + RN_LIMIT_ONE > l->most)
-      l->most += l->edge != 0 && among + 1 >= l->edge ? STEP / 8 : 4 * STEP;
+      l->most += l->edge != 0 && among + 1 >= l->edge ? (l->is_sure ? STEP / 8 : STEP) : 4 * STEP;
   } else if (at <= l->most && at >= least_of(l) + RN_LIMIT_ONE) {
+    /* It may have waited for the trial of another lcore. */
+    l->is_sure = l->is_alone || l->edge == among;
     l->edge = among;
     l->most = at - RN_LIMIT_ONE;
   }
 }
+
+/* Several lcores fill the hidden queue together, so each aims lower and grows more slowly. Calls
+ * that pass the queue need room under the limit, though. */
+static bool is_bold(const struct rn_limit *l) { return l->is_alone || l->ignores_until_ns != 0; }
 
 /* Each call moves the limit by a part of a call, so a round of calls moves it by that part. */
 static void follow(struct rn_limit *l, uint32_t among, uint64_t took_ns) {
@@ -57,14 +65,14 @@ static void follow(struct rn_limit *l, uint32_t among, uint64_t took_ns) {
     l->base_ns = l->took_ns;
   else if (l->took_ns < l->base_ns || l->most <= least)
     l->base_ns = (63 * l->base_ns + l->took_ns) / 64;
-  const uint64_t spare_ns =
-      l->budget_ns > l->base_ns ? (l->budget_ns - l->base_ns) / HIDDEN_PART : 0;
+  const uint32_t part = is_bold(l) ? HIDDEN_PART : 2 * HIDDEN_PART;
+  const uint64_t spare_ns = l->budget_ns > l->base_ns ? (l->budget_ns - l->base_ns) / part : 0;
   if (spare_ns > 0 && 9 * l->base_ns > 4 * l->budget_ns)
     follow_long(l, among, took_ns);
   else if (l->took_ns > l->base_ns + spare_ns)
     l->most = l->most > least + STEP ? l->most - STEP : least;
   else if (2 * among * RN_LIMIT_ONE >= l->most)
-    l->most += l->took_ns < l->base_ns + spare_ns / 4 ? 4 * STEP : STEP;
+    l->most += is_bold(l) && l->took_ns < l->base_ns + spare_ns / 4 ? 4 * STEP : STEP;
 }
 
 bool rn_limit_has_passed(struct rn_limit *l, uint64_t placed_ns, uint64_t now_ns) {
@@ -94,6 +102,8 @@ static void set(struct rn_limit *l, uint32_t most, uint64_t now_ns) {
 
 static void missed_under_limit(struct rn_limit *l, uint32_t among, uint64_t ran_ns,
                                uint64_t now_ns) {
+  if (ran_ns > l->took_ns && !is_bold(l)) /* the lowest limits may add up to too much */
+    l->quick -= l->quick / 8;
   if (ran_ns > l->took_ns)
     follow(l, among, ran_ns + l->base_ns / 2);
   if (ran_ns < l->budget_ns / 2 || ++l->misses < MISSES_SURE)
@@ -119,6 +129,8 @@ static bool follows_slow_answers(const struct rn_limit *l, uint32_t among, uint6
  * before. One burst of calls shows nothing either: a limit would come too late for it. */
 static bool shows_overload(struct rn_limit *l, uint64_t budget_ns, uint64_t now_ns) {
   l->usual.others++;
+  if (l->misses == 0 || budget_ns > l->budget_ns)
+    l->budget_ns = budget_ns;
   if (l->misses++ == 0)
     l->missed_ns = now_ns;
   const uint64_t lasted_ns = now_ns - l->missed_ns, span_ns = l->usual.to_ns - l->usual.from_ns;
@@ -153,6 +165,5 @@ void rn_limit_missed(struct rn_limit *l, struct rn_limit_sample s, uint64_t budg
   l->last.took_ns = 0;
   set(l, least_of(l), now_ns);
   l->cuts = l->samples = l->edge = 0;
-  l->budget_ns = budget_ns;
   l->is_alone = s.is_alone;
 }

@@ -33,6 +33,7 @@ struct rn_limit {
   uint64_t took_ns; /* moving average of the calls under the limit */
   uint64_t set_ns, met_ns;
   uint64_t missed_ns; /* the first of `misses` */
+  bool is_sure;       /* of `edge` */
   bool is_alone;      /* as in the sample that brought the limit about */
   struct {            /* the rate of calls while the service was well */
     uint64_t answers, from_ns, to_ns;

@@ -123,7 +123,7 @@ static double least_percent(const struct plan *p) {
     return is_divided ? 40 : 85;
   if (is_long)
     return is_divided && p->directors > 0 ? 15 : 30;
-  return is_divided && (p->jobs == JOBS_TENTH_LONG || p->job_ns > 100 * MS) ? 80 : 90;
+  return 90;
 }
 
 /* With odd seeds, the overload meets a service that has not had a call yet. */
@@ -133,22 +133,24 @@ static void play_goodput(struct plan p) {
   uint64_t refusal_ns = 0;
   for (uint32_t i = 0; i < 3; i++) {
     p.phases[0] = (struct phase){ .lasts_ns = p.seed % 2 == 0 ? 2 * SECOND : 0, .load = 0.5 };
-    /* It takes a while to tell a mild overload of a hidden queue from a slow spell. */
-    const bool learns_slowly = p.service == SERVICE_UNDECLARED && i == 0;
+    /* It takes a while to tell a mild overload of a hidden queue from a slow spell, or to learn
+     * its limit from few answers. */
+    const bool is_sparse = 2 * p.job_ns == p.deadline_ns;
+    const bool learns_slowly = p.service == SERVICE_UNDECLARED && (i == 0 || is_sparse);
     p.phases[1] = (struct phase){ .lasts_ns = (learns_slowly ? 12 : 3) * SECOND, .load = loads[i] };
-    /* Rare long jobs need a larger sample. */
-    p.phases[2] = (struct phase){ .lasts_ns = (p.jobs == JOBS_TENTH_LONG ? 16 : 8) * SECOND,
-                                  .load = loads[i] };
+    /* Long jobs need a larger sample. */
+    p.phases[2] =
+        (struct phase){ .lasts_ns = (p.jobs == JOBS_TENTH_LONG || is_sparse ? 16 : 8) * SECOND,
+                        .load = loads[i] };
     const struct outcome o = world_run(&p);
     percent[i] = 100 * o.of[2].goodput;
     refusal_ns = o.refusal_ns;
   }
   const double least = least_percent(&p);
-  /* A known gap. Callers without a deadline that have waited at a director give up at any age at
-   * the worker. With jobs this long, it may then not notice a mild overload. */
-  const bool is_blind = p.service == SERVICE_UNDECLARED && p.is_silent && p.directors > 1 &&
-                        2 * p.job_ns == p.deadline_ns;
-  judge(&p, (percent[0] >= least || is_blind) && percent[1] >= least && percent[2] >= least,
+  /* Once three of four lcores have a limit, the last may see too few late calls to learn one. */
+  const bool falls_short =
+      p.service == SERVICE_UNDECLARED && p.worker_lcores > 2 && 2 * p.job_ns == p.deadline_ns;
+  judge(&p, percent[0] >= (falls_short ? 88 : least) && percent[1] >= least && percent[2] >= least,
         "%.0f, %.0f and %.0f %%, refusals after %" PRIu64 " ms", percent[0], percent[1], percent[2],
         refusal_ns / MS);
 }
@@ -160,7 +162,11 @@ static void play_surge(struct plan p) {
   p.phases[3] = (struct phase){ .lasts_ns = 3 * SECOND, .load = 0.7 };
   const struct outcome o = world_run(&p);
   const double percent = 100.0 * o.of[3].succeeded / o.of[3].offered;
-  judge(&p, percent >= (least_percent(&p) < 90 ? least_percent(&p) : 98),
+  /* A learnt limit outlasts the surge, and one lcore cannot use the part of another. */
+  const bool is_rigid = p.service == SERVICE_UNDECLARED && p.worker_lcores > 1 &&
+                        (p.jobs == JOBS_TENTH_LONG || p.job_ns > 100 * MS);
+  const double usual = is_rigid ? 80 : 98;
+  judge(&p, percent >= (least_percent(&p) < 90 ? least_percent(&p) : usual),
         "%.1f %% succeed from 2 s after it", percent);
 }
 
