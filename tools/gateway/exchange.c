@@ -441,10 +441,9 @@ static void take_items(struct rn_gw_exchange *x) {
 static void serve_stream(struct rn_gw_exchange *x) {
   send_items(x);
   take_items(x);
-  if (x->responded)
-    rn_gw_upload_release(x, 0);
   if (x->state == RN_GW_STREAM && !lend(x, STREAM_BYTES + rpcnet_stream_memory(x->stream)))
     rn_gw_fail_for_memory(x);
+  rn_gw_upload_release(x, x->responded ? 0 : x->lent + x->need);
 }
 
 /* ---- before the call ---- */
