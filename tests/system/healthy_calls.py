@@ -35,7 +35,7 @@ class Trial(Fleet):
     def __init__(self, world, path):
         self.path, self.plan = path, read_plan(path)
         super().__init__(world, ["Job.*", "Free.*"], self.plan["plan"][0].tags)
-        self.nodes, self.places, self.callers, self.began = {}, {}, [], None
+        self.nodes, self.places, self.callers, self.crashes, self.began = {}, {}, [], [], None
         self.limit_s = PATIENCE_S + max(burst.at_ms + 2 * burst.reference_ms for burst in self.plan["calls"] if burst.verdict != "may") / 1000
         for host in self.hosts("director"):
             self.nodes[host.id] = self.add_director(host.lcores)
@@ -71,6 +71,7 @@ class Trial(Fleet):
             case "redeploy":
                 self.redeploy(node, seconds)
             case "crash":
+                self.crashes.append(time.monotonic())
                 self.redeploy(node, seconds, signal.SIGKILL)
             case "restart":
                 self.restart(node, seconds, self.limit_s)
@@ -89,9 +90,13 @@ class Trial(Fleet):
                 check(False, f"the event {event.kind} is unknown")
 
     def results(self):
-        """For each call that has ended: its code, and a text for people."""
-        lines = re.findall(r"(?m)^ended (\d+) (\d+) (\w+) (.*)\n", "".join(program.log() for program in self.callers))
-        return {int(number): (code, f"{code} after {ms} ms: {text}") for number, ms, code, text in lines}
+        """For each call that has ended: its code and text, and when it began and ended."""
+        lines = re.findall(r"(?m)^ended (\d+) (\S+) (\S+) (\w+) (.*)\n", "".join(program.log() for program in self.callers))
+        return {int(number): (code, text, float(begin), float(end)) for number, begin, end, code, text in lines}
+
+    def met_crash(self, burst, begin, end):
+        """The plan expects the call to end before a crash. A real one has slack, so it may still have been open."""
+        return not burst.method.endswith(".idempotent") and any(begin <= at <= min(end, begin + SLACK * burst.reference_ms / 1000) for at in self.crashes)
 
     def faults(self):
         """Yields the burst of each call that has broken the contract, and how."""
@@ -99,10 +104,11 @@ class Trial(Fleet):
         for number, at in re.findall(r"(?m)^began (\d+) (\S+)\n", self.service_logs()):
             runs[int(number)].append(round(1000 * (float(at) - self.began)))
         for number, burst in calls_of(self.plan).items():
-            code, text = results.get(number, (None, "it has not ended"))
-            met_outage = burst.verdict == "begun" and code == "UNAVAILABLE" and not any(ms <= burst.begun_by_ms for ms in runs[number])
-            if code == "DATA_LOSS" or (code != "OK" and burst.verdict != "may" and not met_outage):
-                yield burst, f"call {number}, begun at {runs[number]} ms: {text}"
+            code, text, begin, end = results.get(number, ("OPEN", "it has not ended", self.began, time.monotonic()))
+            met_outage = burst.verdict == "begun" and not any(ms <= burst.begun_by_ms for ms in runs[number])
+            may_fail = burst.verdict == "may" or (code == "UNAVAILABLE" and (met_outage or self.met_crash(burst, begin, end)))
+            if code == "DATA_LOSS" or (code != "OK" and not may_fail):
+                yield burst, f"call {number}, begun at {runs[number]} ms: {code} after {end - begin:.3f} s: {text}"
             elif len(runs[number]) > 1 and not burst.method.endswith(".idempotent"):
                 yield burst, f"call {number} has run at {runs[number]} ms"
 

@@ -1,7 +1,7 @@
 """usage: caller.py PLAN CALLER SERVER
 
 One caller of tests/system/healthy_calls.py, which never retries. It prints "ready", and begins at SIGUSR1. For each call it
-then prints "ended CALL MILLISECONDS CODE TEXT".
+then prints "ended CALL BEGIN END CODE TEXT".
 """
 
 import asyncio
@@ -71,7 +71,7 @@ async def make_call(client, number, burst):
         result = "OK " if await is_answered_rightly(client, number, burst) else "DATA_LOSS the response is wrong"
     except client.error as error:
         result = client.describe(error)
-    print(f"ended {number} {1000 * (time.monotonic() - began):.0f} {result}", flush=True)
+    print(f"ended {number} {began} {time.monotonic()} {result}", flush=True)
 
 
 async def main():
