@@ -22,8 +22,8 @@
 #define STALL_NS UINT64_C(15000000000)
 
 /* How long the node waits for the next acknowledgement after the last call. The last answers may be
- * lost, and must then be sent again. */
-#define ACKED_NS UINT64_C(500000000)
+ * lost, and must then be sent again, which takes two round trips of a link with a full queue. */
+#define ACKED_NS UINT64_C(3000000000)
 
 static void drain_enter(struct rn_node *n, enum rn_drain_phase phase) {
   n->drain.phase = (uint8_t)phase;
