@@ -108,7 +108,7 @@ static void dial(void) {
 
 static void widen(struct rn_quic_params *p) {
   p->limits.conns = 4 * MANY;
-  p->limits.streams = p->config.max_streams_bidi = 4 * MANY;
+  p->config.max_streams_bidi = p->limits.streams = 4 * MANY;
   p->limits.segs = 16 * MANY;
   p->limits.heap_bytes = 256u << 20;
   p->config.idle_timeout_ns = 600000 * MS;
