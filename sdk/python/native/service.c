@@ -87,8 +87,8 @@ static PyObject *app_new(PyTypeObject *class, PyObject *args, PyObject *keywords
   PyTypeObject *call_class;
   const char *socket;
   (void)keywords;
-  if (!PyArg_ParseTuple(args, "zsIIO!O!", &socket, &o.name, &o.calls, &o.drain_ms, &PyList_Type, &events,
-                        &PyType_Type, &call_class))
+  if (!PyArg_ParseTuple(args, "zsIIO!O!", &socket, &o.name, &o.calls, &o.drain_ms, &PyList_Type,
+                        &events, &PyType_Type, &call_class))
     return NULL;
   if (!PyType_IsSubtype(call_class, rn_py_call_class))
     return PyErr_Format(PyExc_TypeError, "expected a subclass of Call");
