@@ -8,6 +8,7 @@
 #define LARGE 600000u
 #define ITEM  4000u /* with its length field */
 #define MANY  1000u
+#define BURST ((size_t)10 * ITEM) /* enough to widen a window */
 
 /* A call on a bare stream, so that a case decides about each byte. */
 struct caller {
@@ -315,7 +316,7 @@ TEST_WITH(a_new_client_does_not_inherit_a_stall, setup, leave) {
 /* Returns the credit that a burst has earned a stream, which then idles. */
 static uint64_t bursts_and_rests(uint32_t key) {
   const struct caller *k = upload(key);
-  sends(k, 10 * ITEM);
+  sends(k, BURST);
   run_ms(300);
   return rn_quic_stream_credit_left(k->s);
 }
@@ -326,7 +327,7 @@ TEST_WITH(idle_streams_cost_nothing_and_their_credit_cannot_exhaust_the_memory, 
   run_ms(2000);
   for (uint32_t key = 2; key < MANY; key++)
     credit += bursts_and_rests(key);
-  assert_true(bursts_and_rests(MANY) > 2 * RN_QUIC_FIRST_WINDOW && credit > 8 * POOL);
+  assert_true(bursts_and_rests(MANY) / 2 > RN_QUIC_FIRST_WINDOW && credit / 8 > POOL);
   run_ms(1000);
   assert_int_equal(worker_stats(0)->body_bytes, 0);
   handlers_wait = true;
@@ -342,7 +343,7 @@ TEST_WITH(idle_streams_cost_nothing_and_their_credit_cannot_exhaust_the_memory, 
 
 TEST_WITH(streams_that_begin_together_get_no_more_credit_than_there_is_memory, setup, leave) {
   for (int i = 0; i < 60; i++)
-    sends(upload(0), 10 * ITEM);
+    sends(upload(0), BURST);
   run_ms(100);
   handlers_wait = true;
   for (int i = 0; i < 60; i++)
@@ -453,11 +454,11 @@ TEST_WITH(a_paused_reader_stays_while_handlers_hold_the_memory, setup, leave) {
 TEST_WITH(a_short_pool_ends_new_calls_of_a_proxys_largest_caller, setup, leave) {
   handlers_wait = true;
   for (uint32_t i = 0; i < 120; i++) /* both keys have the same low byte */
-    sends(upload(i % 4 == 3 ? 257 : 1), 10 * ITEM);
+    sends(upload(i % 4 == 3 ? 257 : 1), BURST);
   for (int client = 0; client < 4; client++) {
     dial();
     for (int i = 0; i < 25; i++)
-      sends(upload(0), 10 * ITEM);
+      sends(upload(0), BURST);
   }
   run_ms(1000);
   assert_int_equal(rn_reset_reason(callers[118].reset), RN_REASON_EVICTED);
