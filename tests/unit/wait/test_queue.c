@@ -185,8 +185,8 @@ TEST(two_queues_share_an_index) {
         rn_queue_join(&both[i % 2], w, w->since_ns);
     } else if (i % 2 == 0) {
       rn_queue_leave(rn_queue_visit(w->queue));
-    } else if ((w = rn_queue_choose(w->queue, &times)) != NULL) {
-      rn_queue_serve(w);
+    } else if (rn_queue_choose(w->queue, &times) != NULL) {
+      rn_queue_serve(rn_queue_choose(w->queue, &times));
     }
     assert_int_equal(rn_queue_check(&both[0]) + rn_queue_check(&both[1]), RN_OK);
     assert_int_equal(both[0].count + both[1].count, all.share->used);
