@@ -89,14 +89,13 @@ void rn_test_attach_serve(struct rpcnet_test *t) {
   struct rn_attach_msg m;
   size_t len, fd_count = 0;
   while (rn_sys_recv(t->sockets[0], &m, sizeof(m), &len, NULL, &fd_count) == RN_OK) {
-    struct rn_test_method *method = &t->methods[m.number];
     if (m.type == RN_ATTACH_HELLO) {
       welcome(t);
     } else if (m.type == RN_ATTACH_SERVE) {
-      reply(t, add_method(t, method, &m));
+      reply(t, add_method(t, &t->methods[m.number], &m));
     } else if (m.type == RN_ATTACH_FORGET) {
-      free(method->name);
-      method->name = NULL;
+      free(t->methods[m.number].name);
+      t->methods[m.number].name = NULL;
       reply(t, NULL);
     } else {
       t->leaving = true;

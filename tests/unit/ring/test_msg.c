@@ -89,7 +89,7 @@ static void every_wrong_length_and_type_is_refused(void **state) {
       [RN_MSG_READY] = 1,           [RN_MSG_SIGN_REQ] = 147,     [RN_MSG_CONN] = 257,
       [RN_MSG_CONNS_END] = 1,       [RN_MSG_QLOG_TEXT] = 481,    [RN_MSG_KEYS_DONE] = 1,
       [RN_MSG_GOSSIP_HEARD] = 8193, [RN_MSG_GOSSIP_CAME] = 8193, [RN_MSG_CONN_ENDED] = 65,
-      [RN_MSG_APP_IDLE] = 1,        [RN_MSG_APP_CLOSED] = 1,     [RN_MSG_APP] = 1,
+      [RN_MSG_APP_IDLE] = 1,        [RN_MSG_APP_CLOSED] = 1,     [RN_MSG_APP] = 1025,
       [RN_MSG_APPS_END] = 1,        [RN_MSG_APP_DONE] = 1,       [RN_MSG_SETTINGS_DONE] = 257,
       [RN_MSG_PLUGIN_SLOW] = 257,   [RN_MSG_ADDRESS] = 1,
     };
