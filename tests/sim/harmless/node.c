@@ -3,6 +3,7 @@
 
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <sys/socket.h>
@@ -16,6 +17,7 @@
 #include "control/node/startup.h"
 #include "lcores.h"
 #include "sys/channel.h"
+#include "sys/memfd.h"
 #include "util/err.h"
 
 #define DRAIN_TICK_MS 20u
@@ -130,13 +132,26 @@ static void close_all(const int *fds, size_t count) {
     close(fds[i]);
 }
 
-/* Of control's later messages, only the parcel for the case of a crash matters. */
+/* Keeps cluster.state_file for the next control. */
+static void save_members(struct node *n, int fd) {
+  const struct rn_parent_msg reply = { .type = RN_PARENT_REPLY, .arg = RN_PARENT_SAVE };
+  struct rn_startup *s = &n->startup;
+  must(rn_sys_memfd_check(fd, &s->state_bytes), "SAVE");
+  free(s->state);
+  s->state = must_alloc(s->state_bytes + 1);
+  must(pread(fd, s->state, s->state_bytes, 0) != (ssize_t)s->state_bytes, "SAVE");
+  must(rn_node_on_parent(&n->control->core, &reply, NULL, 0), "SAVE");
+}
+
+/* Of control's later messages, only the members and the parcel for the case of a crash matter. */
 static void read_parent_channel(struct node *n) {
   struct rn_parent_msg m;
   int fds[RN_PARENT_PARCEL_FDS];
   for (size_t len, count = RN_PARENT_PARCEL_FDS;
        rn_sys_recv(n->parent_channel, &m, sizeof(m), &len, fds, &count) == RN_OK;
        count = RN_PARENT_PARCEL_FDS) {
+    if (m.type == RN_PARENT_SAVE)
+      save_members(n, fds[0]);
     if (m.type != RN_PARENT_PARCEL) {
       close_all(fds, count);
       continue;
