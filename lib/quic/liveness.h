@@ -97,3 +97,14 @@ void rn_quic_conn_tell_silent(struct rn_quic_conn *c, enum rn_quic_verdict verdi
 
 /* Whether the peer has acknowledged or answered any part of s. Slow. */
 bool rn_quic_stream_is_acknowledged(const struct rn_quic_stream *s);
+
+/* ---- private to lib/quic ---- */
+
+#define RN_QUIC_SIGNS 64u
+
+/* A sign that the server at path.remote has restarted. It is a stateless reset with an
+ * unknown token, or a completed handshake, for which path.local is zero. */
+struct restart_sign {
+  struct rn_path path;
+  uint64_t at_ns;
+};

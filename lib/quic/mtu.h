@@ -18,3 +18,20 @@ void rn_quic_mtu_reported(struct rn_quic *q, const struct rn_dgram *quoted, uint
  * said that it takes one byte less. */
 void rn_quic_mtu_refused(struct rn_quic *q, const struct rn_addr *remote, uint32_t len,
                          bool shortest);
+
+/* ---- private to lib/quic ---- */
+
+#define RN_QUIC_MTU_PROBES 16u /* sizes that one search may try */
+
+struct conn_mtu {
+  uint64_t search_ns;   /* from then on, traffic begins a search for a larger size */
+  uint64_t wary_ns;     /* until then, the path may well be a black hole */
+  int64_t round_from;   /* the loss of this packet, or of a later one, begins a round trip */
+  uint16_t lost_bytes;  /* the shortest of `losses` */
+  uint8_t losses;       /* of long packets, since one of lost_bytes was acknowledged */
+  uint8_t round_losses; /* those that counted in this round trip */
+  uint8_t pause_s;      /* between searches */
+  bool shortest;        /* for the search that begins: as in struct mtu_hint */
+  uint16_t too_long;    /* the same; 0: no size is known to fail */
+  uint16_t probes[RN_QUIC_MTU_PROBES];
+};

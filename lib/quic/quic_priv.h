@@ -31,6 +31,7 @@
 #include "quic/backlog.h"
 #include "quic/crypto/aead.h"
 #include "quic/inspect.h"
+#include "quic/mtu.h"
 #include "quic/quic.h"
 #include "quic/packet/retry.h"
 #include "quic/crypto/secret.h"
@@ -57,8 +58,6 @@
 #define RN_QUIC_KEPT_TOKENS_MIN  16u /* tokens of servers: one for each connection, in this range */
 #define RN_QUIC_KEPT_TOKENS_MAX  1024u
 #define RN_QUIC_KEPT_TOKEN_BYTES 256
-#define RN_QUIC_MTU_PROBES       16u /* sizes that one search may try */
-#define RN_QUIC_SIGNS            64u
 #define RN_QUIC_MTU_HINTS        128u
 #define RN_QUIC_PLAIN_BYTES      65536u
 
@@ -173,20 +172,6 @@ enum conn_state {
   CONN_STATE_COUNT
 };
 
-/* mtu.c */
-struct conn_mtu {
-  uint64_t search_ns;   /* from then on, traffic begins a search for a larger size */
-  uint64_t wary_ns;     /* until then, the path may well be a black hole */
-  int64_t round_from;   /* the loss of this packet, or of a later one, begins a round trip */
-  uint16_t lost_bytes;  /* the shortest of `losses` */
-  uint8_t losses;       /* of long packets, since one of lost_bytes was acknowledged */
-  uint8_t round_losses; /* those that counted in this round trip */
-  uint8_t pause_s;      /* between searches */
-  bool shortest;        /* for the search that begins: as in struct mtu_hint */
-  uint16_t too_long;    /* the same; 0: no size is known to fail */
-  uint16_t probes[RN_QUIC_MTU_PROBES];
-};
-
 /* What quic/mtu.h was last told of a peer. */
 struct mtu_hint {
   struct rn_addr remote;
@@ -195,13 +180,6 @@ struct mtu_hint {
   bool shortest;     /* one byte less is said to get through */
   bool quoted;       /* by ICMP: dcid has the quoted bytes that begin with the DCID */
   uint8_t dcid[NGTCP2_MAX_CIDLEN];
-};
-
-/* liveness.c: a sign that the server at path.remote has restarted. It is a stateless reset with an
- * unknown token, or a completed handshake, for which path.local is zero. */
-struct restart_sign {
-  struct rn_path path;
-  uint64_t at_ns;
 };
 
 #define CONN_GEN_MASK 0xffffffu /* of rn_quic_conn.gen: what a connection ID has room for */
